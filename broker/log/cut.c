@@ -26,7 +26,7 @@ enum err plog_truncate(struct plog *l, int64_t offset)
 		return ERR_OK;
 	if (offset < l->v[0].base)
 		return plog_restart(l, offset);
-	if (offset < l->exchange_end && (e = plog_exchange_undo(l)) != ERR_OK)
+	if ((e = plog_exchange_undo(l)) != ERR_OK)
 		return e;
 	if ((e = boundary_at(l, offset, &end)) != ERR_OK ||
 	    (e = plog_lower_point(l, end)) != ERR_OK)

@@ -11,7 +11,7 @@
  *
  * The last rename to .swap is the one that counts: a start that finds a .cleaned file of a segment
  * takes all of it away (recover.c).  Names and rules are Kafka's.  Readers hold the files that they
- * read.  While it is under way retention waits, and a truncation of the old segments undoes it. */
+ * read.  While it is under way retention waits, and any truncation undoes it. */
 #pragma once
 #include "broker/log/log.h"
 

@@ -34,7 +34,7 @@ static void forget_above(struct ck *c, int64_t offset)
 		c->n--;
 }
 
-TEST(a_truncation_undoes_an_exchange)
+static void truncate_meanwhile(bool is_behind)
 {
 	struct ck c;
 	struct compaction *round = prepare(&c);
@@ -42,7 +42,7 @@ TEST(a_truncation_undoes_an_exchange)
 
 	EXPECT_OK(plog_exchange_begin(c.kit.l, x));
 	plog_exchange_work(x);
-	EXPECT_OK(plog_truncate(c.kit.l, x->base + 5));
+	EXPECT_OK(plog_truncate(c.kit.l, is_behind ? plog_end(c.kit.l) - 1 : x->base + 5));
 	EXPECT_EQ(plog_exchange_end(c.kit.l, x), ERR_INVALID);
 	forget_above(&c, plog_end(c.kit.l));
 	EXPECT_EQ(ck_count(&c), c.n);
@@ -51,6 +51,12 @@ TEST(a_truncation_undoes_an_exchange)
 	EXPECT_OK(kit_open(&c.kit));
 	EXPECT_EQ(ck_count(&c), c.n);
 	ck_fini(&c);
+}
+
+TEST(a_truncation_undoes_an_exchange_wherever_it_cuts)
+{
+	truncate_meanwhile(false);
+	truncate_meanwhile(true);
 }
 
 TEST(a_log_that_has_changed_takes_no_new_segment)
