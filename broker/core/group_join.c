@@ -153,6 +153,7 @@ static void replace(struct group *g, struct group_join *j, struct group_member *
 		    const struct group_now *now)
 {
 	bool was_leader = g->leader == m;
+	bool is_settled = g->state == GROUP_STABLE && !group_has_orphans_of(g, m);
 
 	group_answer_join(m, KERR_FENCED_INSTANCE_ID, now->fx);
 	group_answer_sync(m, KERR_FENCED_INSTANCE_ID, now->fx);
@@ -164,7 +165,7 @@ static void replace(struct group *g, struct group_join *j, struct group_member *
 	group_set_protocols(m, j->protocols, j->n_protocols);
 	group_touch(g, m, now->ms);
 	wait(j, m, now);
-	if (g->state == GROUP_STABLE && str_eq(choose_protocol(g), g->protocol)) {
+	if (is_settled && str_eq(choose_protocol(g), g->protocol)) {
 		group_store(g, now->fx);
 		j->stored_by = now->fx->store;
 		j->skip_assignment = was_leader && j->knows_skip;

@@ -19,6 +19,8 @@ void group_stored_step(struct group *, uint32_t number, enum kerr, const struct 
 /* Asks everybody to join again, if that is not so already. */
 void group_rebalance(struct group *, const struct group_now *, const char *cause,
 		     const struct group_member *who);
+/* STABLE: did it join with a partition that was then given to nobody? */
+bool group_has_orphans_of(const struct group *, const struct group_member *);
 /* PREPARING: ends the joining when all are here. */
 void group_look(struct group *, const struct group_now *);
 void group_end_joining(struct group *, const struct group_now *); /* time is up */

@@ -408,3 +408,39 @@ TEST(at_random_nobody_waits_for_ever)
 		tear_down(&s);
 	}
 }
+
+#define OF_T(partition) "\0\0\0\1\0\1t\0\0\0\1\0\0\0" partition
+#define NO_DATA "\xff\xff\xff\xff"
+
+/* It has joined with t-0. */
+static enum group_state after_a_restart(struct str assignment)
+{
+	struct client a = { 0 }, again = { 0 };
+	enum group_state state;
+	struct stage s;
+
+	set_up(&s);
+	join_as(&s, &a, "web-1", "t");
+	pass(&s, DELAY);
+	a.protocol.metadata = STR("\0\1\0\0\0\1\0\1t" NO_DATA OF_T("\0"));
+	a.join.member_id = str_of(a.id);
+	step(&s, (struct group_event){ .kind = GROUP_EV_JOIN, .join = &a.join });
+	a.assignments[0] = (struct group_assignment){ str_of(a.id), assignment };
+	a.sync = (struct group_sync){ .member_id = str_of(a.id),
+				      .generation = s.group.generation,
+				      .assignments = a.assignments,
+				      .n_assignments = 1 };
+	step(&s, (struct group_event){ .kind = GROUP_EV_SYNC, .sync = &a.sync });
+	stored(&s, KERR_NONE);
+	EXPECT_EQ(s.group.state, GROUP_STABLE);
+	join_as(&s, &again, "web-1", "t");
+	state = s.group.state;
+	tear_down(&s);
+	return state;
+}
+
+TEST(a_restart_between_two_cooperative_rounds_leaves_no_partition_unread)
+{
+	EXPECT_EQ(after_a_restart(STR("\0\1" OF_T("\0") NO_DATA)), GROUP_STABLE);
+	EXPECT_EQ(after_a_restart(STR("\0\1" OF_T("\1") NO_DATA)), GROUP_COMPLETING);
+}
