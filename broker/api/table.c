@@ -53,7 +53,7 @@ static const struct api rows[] = {
 	{ API_DELETE_RECORDS, 0, 2, API_PLAIN, handle_delete_records },
 	{ API_INIT_PRODUCER_ID, 0, 5, API_PLAIN, handle_init_producer_id },
 	{ API_OFFSET_FOR_LEADER_EPOCH, 0, 4, API_PLAIN, handle_offset_for_leader_epoch },
-	{ API_ADD_PARTITIONS_TO_TXN, 0, 5, API_PLAIN, handle_add_partitions_to_txn },
+	{ API_ADD_PARTITIONS_TO_TXN, 0, 5, API_OVERLAPS, handle_add_partitions_to_txn },
 	{ API_ADD_OFFSETS_TO_TXN, 0, 4, API_PLAIN, handle_add_offsets_to_txn },
 	{ API_END_TXN, 0, 5, API_PLAIN, handle_end_txn },
 	{ API_WRITE_TXN_MARKERS, 1, 2, API_PLAIN, handle_write_txn_markers },

@@ -153,8 +153,8 @@ static void go_remote(struct asked *a, int32_t broker)
 		.done = remote_back,
 		.timeout_ms = i64_max(a->until_ms - env_mono_ms(a->keeper->shard->env), 1)
 	};
-	remote_ask(lines_to(a->keeper->lines, broker), &a->call, ADD_PARTITIONS_TO_TXN, VERSION,
-		   &in);
+	remote_ask(lines_to(a->keeper->lines, broker, LINE_OF_QUESTIONS), &a->call,
+		   ADD_PARTITIONS_TO_TXN, VERSION, &in);
 }
 
 static void remote_back(struct remote_call *call, enum err e, struct reader *r)

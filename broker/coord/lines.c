@@ -10,6 +10,7 @@ struct line {
 	struct shard *shard;
 	struct remote *remote;
 	int32_t broker;
+	enum line_kind kind;
 };
 struct lines {
 	struct shard *shard;
@@ -41,15 +42,15 @@ void lines_free(struct lines *all)
 	mem_free(all);
 }
 
-struct remote *lines_to(struct lines *all, int32_t broker)
+struct remote *lines_to(struct lines *all, int32_t broker, enum line_kind kind)
 {
 	struct line *l;
 
 	LIST_FOR (have, &all->all, struct line, node)
-		if (have->broker == broker)
+		if (have->broker == broker && have->kind == kind)
 			return have->remote;
 	l = mem_alloc(sizeof(*l));
-	*l = (struct line){ .shard = all->shard, .broker = broker };
+	*l = (struct line){ .shard = all->shard, .broker = broker, .kind = kind };
 	l->remote = remote_new(all->shard->env,
 			       &(struct remote_conf){ .broker = broker,
 						      .area = "txn",

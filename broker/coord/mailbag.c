@@ -92,18 +92,22 @@ static void send(struct mailbag *b)
 	struct write_txn_markers_request in = { 0 };
 	struct mailbag_item *item;
 	struct arena a;
+	int32_t n = 0;
 
 	arena_init(&a, ARENA_BYTES_MAX);
-	in.markers = schema_new(&write_txn_markers_request_marker_schema, &a, ITEMS_MAX);
-	while (in.n_markers < ITEMS_MAX &&
-	       (item = LIST_FIRST(&b->waiting, struct mailbag_item, node))) {
+	LIST_FOR (each, &b->waiting, struct mailbag_item, node)
+		if (++n == ITEMS_MAX)
+			break;
+	in.markers = schema_new(&write_txn_markers_request_marker_schema, &a, n);
+	while (in.n_markers < n && (item = LIST_FIRST(&b->waiting, struct mailbag_item, node))) {
 		fill(&a, item, &in.markers[in.n_markers++]);
 		list_remove(&item->node);
 		list_push_back(&b->out, &item->node);
 	}
 	b->state = BAG_IS_OUT;
 	b->call = (struct remote_call){ .done = answered, .timeout_ms = TIMEOUT_MS };
-	remote_ask(lines_to(b->all->lines, b->broker), &b->call, WRITE_TXN_MARKERS, VERSION, &in);
+	remote_ask(lines_to(b->all->lines, b->broker, LINE_OF_MARKERS), &b->call, WRITE_TXN_MARKERS,
+		   VERSION, &in);
 	arena_fini(&a);
 }
 

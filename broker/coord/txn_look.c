@@ -14,7 +14,7 @@ void coord_txn_describe(struct coord *c, struct coord_ask *a)
 	struct describe_transactions_response_transaction_state *out = a->out;
 	const struct coord_txn *t = strmap_find(&c->txns, a->group);
 
-	if (!t) {
+	if (!t || t->core.now.producer_id < 0) {
 		out->error_code = KERR_TRANSACTIONAL_ID_NOT_FOUND;
 		coord_answer(a, KERR_NONE);
 		return;

@@ -15,11 +15,11 @@
 #define KNOWS_EPOCHS 6
 
 struct asked {
-	struct gate_question question;
+	struct gate_waiter waiter;
 	struct coord_ask *ask;
 };
 
-static void passed(struct gate_question *, enum kerr);
+static void passed(struct gate_waiter *, enum kerr);
 static void commit(struct coord *, struct coord_ask *);
 static enum kerr refuse(const struct coord *, const struct image_topic *,
 			const struct txn_offset_commit_request_partition *);
@@ -29,7 +29,6 @@ void coord_txn_commit(struct coord *c, struct coord_ask *a)
 {
 	const struct txn_offset_commit_request *in = a->in;
 	const struct producer_entry *e = producers_find(&c->p->producers, in->producer_id);
-	struct gatekeeper *keeper = c->p->shard->gatekeeper;
 	struct asked *asked;
 
 	if (e && e->txn_first_offset >= 0 && e->epoch == in->producer_epoch) {
@@ -42,20 +41,17 @@ void coord_txn_commit(struct coord *c, struct coord_ask *a)
 	}
 	asked = arena_must(a->arena, sizeof(*asked));
 	asked->ask = a;
-	asked->question = (struct gate_question){ .transactional_id = in->transactional_id,
-						  .topic = COORD_TOPIC,
-						  .partition = c->p->number,
-						  .producer_id = in->producer_id,
-						  .producer_epoch = in->producer_epoch,
-						  .adds = a->version >= ADDS_PARTITIONS,
-						  .answered = passed };
-	keeper->ask(keeper, &asked->question);
+	asked->waiter = (struct gate_waiter){ .transactional_id = in->transactional_id,
+					      .epoch = in->producer_epoch,
+					      .adds = a->version >= ADDS_PARTITIONS,
+					      .pass = passed };
+	gate_wait(c->p, in->producer_id, &asked->waiter);
 }
 
 /* Another coordinator may be in charge by now. */
-static void passed(struct gate_question *q, enum kerr e)
+static void passed(struct gate_waiter *w, enum kerr e)
 {
-	struct coord_ask *a = CONTAINER_OF(q, struct asked, question)->ask;
+	struct coord_ask *a = CONTAINER_OF(w, struct asked, waiter)->ask;
 	struct partition *p = partition_find(a->call.to, a->topic_id, a->partition);
 	struct coord *c = p ? p->tenant : NULL;
 
@@ -63,8 +59,11 @@ static void passed(struct gate_question *q, enum kerr e)
 		e = KERR_INVALID_PRODUCER_EPOCH;
 	else if (e == KERR_TRANSACTION_ABORTABLE && a->version < KNOWS_ABORTABLE)
 		e = KERR_INVALID_TXN_STATE;
-	else if (e == KERR_NOT_COORDINATOR) /* that of the transaction */
-		e = KERR_COORDINATOR_LOAD_IN_PROGRESS;
+	else if (e == KERR_NOT_COORDINATOR || e == KERR_CONCURRENT_TRANSACTIONS)
+		e = KERR_COORDINATOR_LOAD_IN_PROGRESS; /* that of the transaction */
+	else if (e == KERR_NOT_LEADER_OR_FOLLOWER || e == KERR_KAFKA_STORAGE_ERROR ||
+		 e == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+		e = KERR_NOT_COORDINATOR; /* the gate was closed */
 	if (e == KERR_NONE && (!c || c->state != COORD_READY))
 		e = KERR_NOT_COORDINATOR;
 	if (e == KERR_NONE)

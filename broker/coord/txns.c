@@ -10,6 +10,7 @@
 #include "common/base/mark.h"
 
 #define PATIENCE_MS 5000 /* of a question, while another one is worked on */
+#define IN_LINE_MS 50    /* an id that stands still for longer holds no others up */
 #define AGAIN_MS 100     /* a record that could not be written */
 #define LOOK_MS 1000     /* for transactions that are open for too long */
 #define EXPIRY_LOOK_MS 600000
@@ -21,7 +22,7 @@ static void turn(struct coord_txn *);
 static bool step(struct coord_txn *, struct coord_ask *, struct list *answered);
 static void refuse(struct coord_txn *, struct txn_answer *, struct coord_ask *);
 static struct txn_answer decide(const struct coord_txn *, const struct txn_question *);
-static void add(struct coord_txn *, const struct txn_question *);
+static void add_with_those_behind(struct coord_txn *, const struct txn_question *);
 static void write_next(struct coord_txn *, const struct txn_answer *, struct coord_ask *);
 static void written(struct coord_write *, enum kerr);
 static void take(struct coord_txn *, enum kerr);
@@ -82,7 +83,7 @@ static void rest(struct coord_txn *t)
 	mem_free(w);
 	t->work = NULL;
 	if (t->core.now.producer_id < 0)
-		coord_txn_forget(t); /* its first record could not be written */
+		coord_txn_forget(t); /* it has no record */
 }
 
 /* ---- questions ------------------------------------------------------------------------------- */
@@ -90,17 +91,12 @@ static void rest(struct coord_txn *t)
 void coord_txn_ask(struct coord *c, struct coord_ask *a)
 {
 	const struct txn_question *q = a->in;
-	struct coord_txn *t = strmap_find(&c->txns, a->group);
+	struct coord_txn *t = coord_txn_make(c, a->group);
+	int64_t in_line_ms = work_of(t)->written_ms + IN_LINE_MS - env_mono_ms(c->env);
 
-	if (!t && q->kind != TXN_ASK_INIT) {
-		((struct txn_question *)a->out)->error = KERR_INVALID_PRODUCER_ID_MAPPING;
-		coord_answer(a, KERR_NONE);
-		return;
-	}
-	t = coord_txn_make(c, a->group);
 	a->at = c;
 	timer_init(&a->patience, out_of_patience, a);
-	timer_after_ms(c->env, &a->patience, PATIENCE_MS);
+	timer_after_ms(c->env, &a->patience, q->is_in_line ? i64_max(in_line_ms, 0) : PATIENCE_MS);
 	list_push_back(&work_of(t)->asks, &a->node);
 	turn(t);
 }
@@ -140,13 +136,13 @@ static bool step(struct coord_txn *t, struct coord_ask *a, struct list *answered
 	}
 	list_remove(&a->node);
 	timer_clear(t->at->env, &a->patience);
-	if (d.verdict == TXN_REFUSED && t->core.now.producer_id >= 0) {
+	if (d.verdict == TXN_REFUSED) {
 		refuse(t, &d, a);
 		return false;
 	}
 	if (d.verdict == TXN_WRITE) {
 		if (q->kind == TXN_ASK_ADD)
-			add(t, q);
+			add_with_those_behind(t, q);
 		write_next(t, &d, a);
 		return false;
 	}
@@ -156,9 +152,22 @@ static bool step(struct coord_txn *t, struct coord_ask *a, struct list *answered
 }
 
 /* Clients take a refusal for final.  Who was deposed and does not know it would refuse what its
- * successor has begun: so it is told when the same state, written once more, is committed. */
+ * successor has begun: so it is told when the same state, written once more, is committed.  Of
+ * an id that it does not know that is a tombstone. */
 static void refuse(struct coord_txn *t, struct txn_answer *d, struct coord_ask *a)
 {
+	static const char *const wants[] = { [TXN_ASK_INIT] = "an epoch",
+					     [TXN_ASK_ADD] = "a partition",
+					     [TXN_ASK_VERIFY] = "to write",
+					     [TXN_ASK_END] = "an end" };
+	const struct txn_question *q = a->in;
+
+	log_info("txn", "a producer is refused", F_STR("id", t->id), F_Z("wants", wants[q->kind]),
+		 F_Z("why", kerr_text(d->error)),
+		 F_I64("its_epoch", q->kind == TXN_ASK_INIT ? q->init.epoch : q->who.epoch),
+		 F_I64("epoch", t->core.now.epoch),
+		 F_Z("state", txn_state_name(t->core.now.state)));
+	t->work->buries = t->core.now.producer_id < 0;
 	d->next = t->core.now;
 	d->last_epoch = t->core.last_epoch;
 	write_next(t, d, a);
@@ -223,12 +232,26 @@ static void add(struct coord_txn *t, const struct txn_question *q)
 {
 	struct txn_work *w = t->work;
 
-	w->added = mem_alloc(sizeof(w->added[0]) * (size_t)q->n + 1);
-	w->n_added = 0;
+	w->added = mem_grow(w->added, sizeof(w->added[0]) * (size_t)(w->n_added + q->n) + 1);
 	for (int32_t i = 0; i < q->n; i++) {
 		const struct txn_partition *p = txn_put(&t->core, q->v[i].topic, q->v[i].number);
 		if (p)
 			w->added[w->n_added++] = *p;
+	}
+}
+
+/* Each leader of a transaction's partitions asks for its own.  One record serves all that wait: they
+ * find theirs there when it is their turn. */
+static void add_with_those_behind(struct coord_txn *t, const struct txn_question *q)
+{
+	add(t, q);
+	LIST_FOR (a, &t->work->asks, struct coord_ask, node) {
+		const struct txn_question *next = a->in;
+
+		if (next->kind != TXN_ASK_ADD || next->who.producer_id != q->who.producer_id ||
+		    next->who.epoch != q->who.epoch || next->who.version != q->who.version)
+			break;
+		add(t, next);
 	}
 }
 
@@ -239,6 +262,7 @@ static void write_next(struct coord_txn *t, const struct txn_answer *next, struc
 	w->next = *next;
 	w->asking = a;
 	w->is_writing = true;
+	w->written_ms = env_mono_ms(t->at->env);
 	w->write = (struct coord_write){ .done = written, .late = late };
 	if (w->buries)
 		coord_txn_bury(t);
@@ -257,8 +281,6 @@ static void written(struct coord_write *write, enum kerr e)
 
 	w->is_writing = w->buries = false;
 	w->asking = NULL;
-	if (!is_gone)
-		take(t, e);
 	if (a) {
 		fill(a->out, &w->next);
 		if (e != KERR_NONE)
@@ -266,6 +288,8 @@ static void written(struct coord_write *write, enum kerr e)
 	}
 	if (is_gone)
 		txn_begin(&t->core);
+	else
+		take(t, e);
 	if (t->at->state == COORD_READY && e != KERR_NONE)
 		timer_after_ms(t->at->env, &w->again, AGAIN_MS);
 	if (t->at->state == COORD_READY)
@@ -324,11 +348,21 @@ static void go_on(void *arg)
 		turn(t);
 }
 
+/* Where the next transaction waits, its first record goes along with the last of this one.  Should
+ * both be lost, another coordinator sends markers once more that end nothing. */
 void coord_txn_ended(struct coord_txn *t)
 {
+	const struct coord_ask *a = LIST_FIRST(&t->work->asks, struct coord_ask, node);
 	struct txn_answer next = txn_complete(&t->core, env_wall_ms(t->at->env));
 
-	write_next(t, &next, NULL);
+	if (!a || ((const struct txn_question *)a->in)->kind != TXN_ASK_ADD) {
+		write_next(t, &next, NULL);
+		return;
+	}
+	coord_txn_record(t, &next);
+	txn_take(&t->core, &next.next, next.last_epoch);
+	turn(t);
+	ASSERT(t->work->is_writing);
 }
 
 /* ---- with the leadership --------------------------------------------------------------------- */

@@ -29,6 +29,7 @@ struct txn_question { /* `in` of a coord_ask, whose `group` is the transactional
 	int32_t n;
 	bool commits;                     /* END */
 	int64_t fresh_id;                 /* END: -1 at first */
+	bool is_in_line; /* another broker's: its questions about other ids wait behind this one */
 	/* the answer */
 	enum kerr error;
 	bool needs_id; /* nothing was done: ask again with a fresh producer id */

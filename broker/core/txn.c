@@ -93,7 +93,7 @@ static struct txn_answer with_id(const struct txn *t, const struct txn_init *in,
 
 static enum kerr check(const struct txn *t, const struct txn_who *who)
 {
-	if (who->producer_id != t->now.producer_id)
+	if (who->producer_id != t->now.producer_id || who->producer_id < 0)
 		return KERR_INVALID_PRODUCER_ID_MAPPING;
 	return who->epoch == t->now.epoch ? KERR_NONE : KERR_PRODUCER_FENCED;
 }
@@ -152,6 +152,10 @@ struct txn_answer txn_end(const struct txn *t, const struct txn_who *who, bool c
 	struct txn_answer a;
 	enum kerr e;
 
+	/* Nobody repeats an abort as a commit: it was the timeout (KAFKA-20785). */
+	if (is_repeated(s, who) && commits &&
+	    (s->state == TXN_PREPARE_ABORT || s->state == TXN_COMPLETE_ABORT))
+		return refuse(KERR_PRODUCER_FENCED);
 	if (is_repeated(s, who))
 		return end_again(t, commits);
 	if ((e = check(t, who)) != KERR_NONE)

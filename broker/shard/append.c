@@ -30,11 +30,12 @@
 #include "common/wire/codec.h"
 
 #define PRODUCE_KNOWS_ABORTABLE 11 /* version of Produce */
+#define PRODUCE_ADDS_PARTITIONS 12
 
 static void append_one(struct append_call *, struct append_op *);
 static void refuse(struct append_op *);
 static bool waits_at_gate(struct append_op *, struct partition *);
-static void passed(struct append_op *, enum kerr);
+static void passed(struct gate_waiter *, enum kerr);
 static enum kerr admit(struct append_op *, struct partition *);
 static enum kerr ask_order(const struct append_call *, struct append_op *, struct partition *,
 			   struct order_answer *);
@@ -121,13 +122,21 @@ static bool waits_at_gate(struct append_op *op, struct partition *p)
 	    !(b.attributes & BATCH_TRANSACTIONAL) || b.producer_id < 0)
 		return false;
 	by = producer_append_of(&b, p->replica.log_end, 0);
-	return gate_holds(p, op, &by, passed);
+	if (!gate_holds(p, &by))
+		return false;
+	op->gate = (struct gate_waiter){ .transactional_id = op->call->transactional_id,
+					 .epoch = by.epoch,
+					 .adds = op->call->version >= PRODUCE_ADDS_PARTITIONS,
+					 .pass = passed };
+	gate_wait(p, by.id, &op->gate);
+	return true;
 }
 
 /* Older clients know fewer errors of a transaction, and repeat a request after none of those that
  * speak of a coordinator. */
-static void passed(struct append_op *op, enum kerr e)
+static void passed(struct gate_waiter *w, enum kerr e)
 {
+	struct append_op *op = CONTAINER_OF(w, struct append_op, gate);
 	int version = op->call->version;
 
 	if (e == KERR_NONE) {

@@ -6,6 +6,7 @@
  * batch, the producer, and only then the log. */
 #pragma once
 #include "broker/shard/call.h"
+#include "broker/shard/gate.h"
 #include "broker/shard/wait.h"
 #include "common/wire/validate.h"
 
@@ -33,11 +34,7 @@ struct append_op {
 	/* With NOT_LEADER_OR_FOLLOWER: who leads, as far as we know. */
 	int32_t leader, leader_epoch;
 	/* while parked */
-	struct { /* gate.h */
-		struct list node;
-		int16_t epoch;
-		void (*pass)(struct append_op *, enum kerr);
-	} gate;
+	struct gate_waiter gate;
 	struct wait wait;
 	struct append_call *call;
 };

@@ -1,18 +1,15 @@
 /* gate.c - one line of waiting batches for each producer that begins a transaction. */
 #include "broker/shard/gate.h"
 
-#include "broker/shard/append.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/shard.h"
 #include "common/base/mark.h"
-
-#define PRODUCE_ADDS_PARTITIONS 12 /* version of Produce; see gate_question.adds */
 
 struct gate { /* freed with the answer to its question */
 	struct gate_question question;
 	struct list node;    /* of the partition */
 	struct partition *p; /* NULL: closed */
-	struct list line;    /* struct append_op, in the order in which they came */
+	struct list line;    /* struct gate_waiter, in the order in which they came */
 	bool is_stale;       /* the producer's transaction was ended meanwhile */
 	bool is_open;        /* the line passes */
 	size_t id_n, id_cap;
@@ -22,29 +19,30 @@ struct gate { /* freed with the answer to its question */
 
 static bool needs_no_question(const struct partition *, const struct producer_append *);
 static struct gate *find(const struct partition *, int64_t producer_id);
-static struct gate *make(struct partition *, const struct producer_append *);
+static struct gate *make(struct partition *, int64_t producer_id);
 static void ask(struct gate *);
 static void answered(struct gate_question *, enum kerr);
 static void pass_line(struct gate *, enum kerr);
 static void gone(struct gate *);
 
-bool gate_holds(struct partition *p, struct append_op *op, const struct producer_append *by,
-		void (*pass)(struct append_op *, enum kerr))
+bool gate_holds(const struct partition *p, const struct producer_append *by)
 {
-	struct gate *g = find(p, by->id);
+	const struct gate *g = find(p, by->id);
 
-	if (!p->shard->gatekeeper || (g ? g->is_open : needs_no_question(p, by)))
-		return false;
-	op->gate.pass = pass;
-	op->gate.epoch = by->epoch;
+	return p->shard->gatekeeper && !(g ? g->is_open : needs_no_question(p, by));
+}
+
+void gate_wait(struct partition *p, int64_t producer_id, struct gate_waiter *w)
+{
+	struct gate *g = find(p, producer_id);
+
 	if (g) {
-		list_push_back(&g->line, &op->gate.node);
-		return true;
+		list_push_back(&g->line, &w->node);
+		return;
 	}
-	g = make(p, by);
-	list_push_back(&g->line, &op->gate.node);
+	g = make(p, producer_id);
+	list_push_back(&g->line, &w->node);
 	ask(g);
-	return true;
 }
 
 /* Verified with an earlier batch; or it will not be appended whatever the answer is. */
@@ -67,12 +65,12 @@ static struct gate *find(const struct partition *p, int64_t producer_id)
 	return NULL;
 }
 
-static struct gate *make(struct partition *p, const struct producer_append *by)
+static struct gate *make(struct partition *p, int64_t producer_id)
 {
 	struct gate *g = mem_alloc(sizeof(*g));
 
 	*g = (struct gate){ .p = p };
-	g->question.producer_id = by->id;
+	g->question.producer_id = producer_id;
 	list_init(&g->line);
 	list_push_back(&p->gates, &g->node);
 	memcpy(g->topic, p->topic.at, size_min(p->topic.n, sizeof(g->topic)));
@@ -82,8 +80,8 @@ static struct gate *make(struct partition *p, const struct producer_append *by)
 /* The request that the id came with may be answered before this question is. */
 static void ask(struct gate *g)
 {
-	const struct append_op *op = LIST_FIRST(&g->line, struct append_op, gate.node);
-	struct str id = op->call->transactional_id;
+	const struct gate_waiter *w = LIST_FIRST(&g->line, struct gate_waiter, node);
+	struct str id = w->transactional_id;
 	struct gatekeeper *keeper = g->p->shard->gatekeeper;
 
 	if (id.n > g->id_cap) {
@@ -98,8 +96,8 @@ static void ask(struct gate *g)
 					      .topic = { g->topic, g->p->topic.n },
 					      .partition = g->p->number,
 					      .producer_id = g->question.producer_id,
-					      .producer_epoch = op->gate.epoch,
-					      .adds = op->call->version >= PRODUCE_ADDS_PARTITIONS,
+					      .producer_epoch = w->epoch,
+					      .adds = w->adds,
 					      .answered = answered };
 	keeper->ask(keeper, &g->question);
 }
@@ -125,13 +123,12 @@ static void answered(struct gate_question *q, enum kerr e)
 static void pass_line(struct gate *g, enum kerr e)
 {
 	int16_t epoch = g->question.producer_epoch;
-	struct append_op *op;
+	struct gate_waiter *w;
 
 	g->is_open = true;
-	while ((op = LIST_FIRST(&g->line, struct append_op, gate.node)) &&
-	       op->gate.epoch == epoch) {
-		list_remove(&op->gate.node);
-		op->gate.pass(op, e);
+	while ((w = LIST_FIRST(&g->line, struct gate_waiter, node)) && w->epoch == epoch) {
+		list_remove(&w->node);
+		w->pass(w, e);
 	}
 	g->is_open = false;
 }
@@ -157,12 +154,12 @@ void gate_close(struct partition *p, enum kerr e)
 	struct gate *g;
 
 	while ((g = LIST_FIRST(&p->gates, struct gate, node))) {
-		struct append_op *op;
+		struct gate_waiter *w;
 		list_remove(&g->node);
 		g->p = NULL;
-		while ((op = LIST_FIRST(&g->line, struct append_op, gate.node))) {
-			list_remove(&op->gate.node);
-			op->gate.pass(op, e);
+		while ((w = LIST_FIRST(&g->line, struct gate_waiter, node))) {
+			list_remove(&w->node);
+			w->pass(w, e);
 		}
 	}
 }

@@ -12,7 +12,6 @@
 #include "common/base/list.h"
 #include "common/wire/kerr.h"
 
-struct append_op;
 struct partition;
 struct shard;
 
@@ -28,8 +27,14 @@ struct gatekeeper {
 	void (*ask)(struct gatekeeper *, struct gate_question *);
 };
 
-/* True: the batch has to wait; `pass` is called with it later. */
-bool gate_holds(struct partition *, struct append_op *, const struct producer_append *,
-		void (*pass)(struct append_op *, enum kerr));
+struct gate_waiter { /* a batch, or offsets of a group; the gate's until `pass` */
+	struct list node;
+	struct str transactional_id;
+	int16_t epoch;
+	bool adds; /* see gate_question */
+	void (*pass)(struct gate_waiter *, enum kerr); /* perhaps from inside gate_wait */
+};
+bool gate_holds(const struct partition *, const struct producer_append *); /* must it wait? */
+void gate_wait(struct partition *, int64_t producer_id, struct gate_waiter *);
 void gate_recheck(struct partition *, int64_t producer_id);
 void gate_close(struct partition *, enum kerr); /* whoever waits is told e */

@@ -133,7 +133,9 @@ TEST(what_was_decided_is_answered_alike_again)
 			EXPECT(t.last.producer_id == first.producer_id &&
 			       t.last.epoch == first.epoch);
 			if (version == 2 || commits == 0) /* version 0: to abort nothing is fine */
-				EXPECT_EQ(end(&t, &me, !commits), KERR_INVALID_TXN_STATE);
+				EXPECT_EQ(end(&t, &me, !commits), version == 2 && !commits
+									  ? KERR_PRODUCER_FENCED
+									  : KERR_INVALID_TXN_STATE);
 			txn_fini(&t.txn);
 		}
 }
@@ -267,4 +269,21 @@ TEST(partitions_are_there_once)
 		txn_drop(&t, i % 2 ? STR("ab") : STR("a"), i * 37 % 50);
 	EXPECT_EQ(t.n, 0);
 	txn_fini(&t);
+}
+
+TEST(a_commit_behind_the_timeout_is_told_what_applications_recover_from)
+{
+	for (int16_t version = 0; version <= 2; version += 2) {
+		struct tale t;
+
+		begin(&t);
+		(void)init_as(&t, NO_ID, -1);
+		struct txn_who me = who(&t, version);
+		EXPECT_EQ(add(&t, &me, 0), KERR_NONE);
+		EXPECT_EQ(carry_out(&t, txn_time_out(&t.txn, 2 * TIMEOUT_MS)), TXN_FENCE);
+		EXPECT_EQ(end(&t, &me, true), KERR_PRODUCER_FENCED);
+		complete(&t);
+		EXPECT_EQ(end(&t, &me, true), KERR_PRODUCER_FENCED);
+		txn_fini(&t.txn);
+	}
 }
