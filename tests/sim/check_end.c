@@ -2,6 +2,7 @@
 #include <malloc.h>
 #include <stdio.h>
 
+#include "broker/boot.h"
 #include "broker/coord/coord_priv.h"
 #include "broker/shard/shard.h"
 #include "tests/sim/check.h"
@@ -10,6 +11,7 @@
 #include "tests/sim/txns.h"
 
 #define BYTES_GROWTH_MAX (128 << 10)
+#define SCRUB_MS_MAX 5000
 #define FILES_GROWTH_MAX 2
 
 static void check_replica_at_end(struct spot *);
@@ -96,10 +98,26 @@ bool cluster_waits(struct cluster *c, char *why, size_t cap)
 
 /* ---- rest ----------------------------------------------------------------------------------- */
 
+static bool is_scrubbing(const struct cluster *c)
+{
+	for (int b = 0; b < c->n_brokers; b++) {
+		const struct boot *boot = c->broker[b]->broker;
+
+		for (int i = 0; boot && i < boot->broker.n_shards; i++)
+			if (boot->broker.shards[i]->scrubber.run)
+				return true;
+	}
+	return false;
+}
+
+/* A scrub never rests, and has files open while it reads: so between two of them. */
 struct rest rest_measure(const struct cluster *c)
 {
-	struct rest rest = { .bytes = (int64_t)mallinfo2().uordblks };
+	struct rest rest = { 0 };
 
+	for (int ms = 0; ms < SCRUB_MS_MAX && is_scrubbing(c); ms++)
+		world_run(c->world, 1000);
+	rest.bytes = (int64_t)mallinfo2().uordblks;
 	LIST_FOR (conn, &c->world->conns, struct conn, in_world) /* the world keeps them all */
 		rest.bytes -= (int64_t)sizeof(*conn);
 	for (int i = 0; i < c->world->n_machines; i++) {
