@@ -102,6 +102,9 @@ void cgroup_beat(struct cgroup *g, const struct cgroup_now *now, struct cgroup_b
 		  (in->n_subscribed_topic_names >= 0 || !str_null(in->subscribed_topic_regex));
 	m = in->member_epoch == 0 ? take(g, b, m) : m;
 	subscribe(g, m, b, is_new);
+	/* Who asks for Kafka's pace gets its order, too: named topics before a new pattern's. */
+	if (is_new && now->conf->assignment_ms > 0 && m->n_names > 0 && !str_null(m->pattern))
+		cgroup_share_out(g, now);
 	cgroup_refresh(g, now);
 	said = said_of(g, in);
 	has_moved = cgroup_settle(g, m, &said, now);

@@ -22,8 +22,8 @@ OTHERS = """0048 0086 0090 0094 0103 0129 0049 0068 0075 0076 0088 0019 0081
 # Some count rebalances: members that start together must be in the first generation, for which Kafka waits 3 s.
 OPTIONS = {"num.partitions": 4, "group.initial.rebalance.delay.ms": 3000,
            "authorizer.class.name": "weir", "super.users": "User:ANONYMOUS"}
-# With the consumer protocol these fail. Whether they do with Apache Kafka, too, was not tried.
-CLASSIC_ONLY = ("0045", "0113")
+# These count the assignments of the consumer protocol, between which Kafka waits a second.
+PACED = {"0045", "0113"}
 
 
 def build(d):
@@ -56,7 +56,8 @@ def run(c, number, protocol):
 
 def story(number, protocol):
     def one():
-        with Cluster(conf=OPTIONS) as c:
+        pace = {"group.consumer.assignment.interval.ms": 1000} if number in PACED else {}
+        with Cluster(conf={**OPTIONS, **pace}) as c:
             run(c, number, protocol)
     one.__name__ = f"librdkafka_{number}_{protocol}"
     test(one)
@@ -66,8 +67,7 @@ need("npm", "g++")
 FOLDER = once("librdkafka-2.15", build)
 for each in GROUPS:
     story(each, "classic")
-    if each not in CLASSIC_ONLY:
-        story(each, "consumer")
+    story(each, "consumer")
 for each in OTHERS:
     story(each, "classic")
 main()
