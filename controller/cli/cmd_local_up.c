@@ -238,6 +238,11 @@ static int check_shape(struct local *l)
 	int64_t last = l->base_port + each - 1 +
 		       (int64_t)l->port_step * (i32_max(l->n_brokers, l->n_controllers) - 1);
 
+	if (strpbrk(l->dir, ",\\\r\n"))
+		return cli_fail(l->cli, CLI_USAGE,
+				"%s: log.dirs cannot hold a comma, a backslash or a line end; "
+				"choose another --name or --dir",
+				text_of_user(l->cli, l->dir));
 	if (l->n_controllers != 1 && l->n_controllers != 3 && l->n_controllers != 5)
 		return cli_fail(l->cli, CLI_USAGE,
 				"--controllers: 1, 3 or 5, of which a majority must be up");

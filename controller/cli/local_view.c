@@ -163,6 +163,11 @@ const char *local_remedy(struct cli *cli, const struct view *v, int32_t id)
 	node = find(&l, id);
 	if (!node || node->state == LOCAL_RUNNING)
 		return NULL;
+	for (int i = 0; i < l.n_nodes && node->state != LOCAL_PAUSED; i++)
+		if (&l.nodes[i] != node && !l.nodes[i].is_broker &&
+		    l.nodes[i].state != LOCAL_RUNNING && l.nodes[i].state != LOCAL_PAUSED)
+			return arena_printf(&cli->mem, "%s local up", cli->program)
+				.at; /* alone it may find no majority */
 	return arena_printf(&cli->mem, "%s local %s %d", cli->program,
 			    node->state == LOCAL_PAUSED ? "resume" : "restart", id)
 		.at;

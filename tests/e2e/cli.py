@@ -69,6 +69,7 @@ def mistakes_get_one_sentence_and_an_exit_code():
     refused(2, "brokers", "list", "-o", "yaml", says="no output format")
     refused(2, "partitions", "describe", "orders", says="write TOPIC-NUMBER")
     refused(2, "configs", "set", "topics/a", "key", says="KEY=VALUE")
+    refused(2, "local", "up", "--dir", "/nonexistent/a,b", says="cannot hold a comma")
     refused(2, "configs", "get", "orders", says="topics/NAME")
     for what in ("a host:9092", "host:0", "", "x=y", "a:1,b:99999"):
         refused(2, "profile", "use", what, says="is no address")
@@ -713,6 +714,8 @@ def what_to_do_next_can_be_typed():
             run("local", "kill", "2")
             out = wait_for(lambda: (h := run("cluster", "health"))[0] == 1 and h[1], 10, "health to see the kill")
             expect(f"next: {WEIR} local restart 2" in out, out)
+            run("local", "kill", "101")
+            wait_for(lambda: f"next: {WEIR} local up" in run("cluster", "health")[1], 10, "a step that is not refused")
         finally:
             run("local", "purge", "--yes")
         code, out, err = run("local", "up", "-n", "1", "--base-port", "20995")
