@@ -50,14 +50,6 @@ static enum err count(struct cli *cli, const char *path, struct totals *t)
 	return e == ERR_NOT_FOUND ? ERR_OK : e;
 }
 
-static void number_cell(struct out *o, int64_t v)
-{
-	if (v < 0)
-		out_none(o);
-	else
-		out_i64(o, v);
-}
-
 static void time_cell(struct out *o, int64_t ms)
 {
 	if (ms < 0)
@@ -75,15 +67,15 @@ static bool segment_row(struct out *o, const char *path)
 	enum err e = count(o->cli, path, &t);
 
 	out_z(o, slash ? slash + 1 : path);
-	number_cell(o, t.first);
-	number_cell(o, t.last);
+	out_known(o, t.first);
+	out_known(o, t.last);
 	out_i64(o, t.records);
 	out_i64(o, t.batches);
 	out_bytes(o, i64_max(0, size_of(o->cli, path, ".log")));
 	time_cell(o, t.oldest_ms);
 	time_cell(o, t.newest_ms);
-	number_cell(o, index < 0 ? -1 : index / INDEX_ENTRY);
-	number_cell(o, times < 0 ? -1 : times / TIME_ENTRY);
+	out_known(o, index < 0 ? -1 : index / INDEX_ENTRY);
+	out_known(o, times < 0 ? -1 : times / TIME_ENTRY);
 	o->color = e ? OUT_RED : OUT_PLAIN;
 	out_z(o, e == ERR_CORRUPT ? "a torn or damaged batch" : e ? err_text(e) : "ok");
 	return !e;

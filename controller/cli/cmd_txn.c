@@ -1,18 +1,12 @@
-/* cmd_txn.c - weir txn list, describe, abort: transactional ids, and what is open. */
-#include "common/wire/kerr.h"
-#include "controller/cli/ask.h"
+/* cmd_txn.c - weir txn list, describe, abort, producers: transactional ids, and what is open. */
 #include "controller/cli/commands.h"
 #include "controller/cli/confirm.h"
 #include "controller/cli/coordinator.h"
 #include "controller/cli/out.h"
+#include "controller/cli/producers.h"
 #include "controller/cli/txns.h"
-#include "kafka/apis.h"
-#include "kafka/init_producer_id.h"
 
 #include <stdio.h>
-
-#define INIT_VERSION 4
-#define ABORT_TIMEOUT_MS 60000 /* of the transaction that nobody will begin */
 
 static int list_one(struct cli *, const struct image_broker *, struct out *);
 
@@ -73,29 +67,6 @@ static int list_one(struct cli *cli, const struct image_broker *b, struct out *o
 
 /* ---- describe -------------------------------------------------------------------------------- */
 
-/* *t is in cli->mem. */
-static int find(struct cli *cli, const struct view *v, const struct image_broker **b,
-		const txn_said **t)
-{
-	struct str id = str_of(cli->args[0]);
-	int32_t n;
-
-	if (!(*b = coordinator_of(cli, v, COORDINATOR_OF_TRANSACTION, cli->args[0])))
-		return CLI_UNREACHABLE;
-	if (!txns_named(cli, *b, &id, 1, COORDINATOR_ASK_MS, t, &n) || n != 1)
-		return cli_fail(cli, CLI_UNREACHABLE,
-				"broker %d, which coordinates transactional id %s, does not answer",
-				(*b)->id, cli->args[0]);
-	if ((*t)->error_code == KERR_TRANSACTIONAL_ID_NOT_FOUND)
-		return cli_fail(cli, CLI_MISSING,
-				"there is no transactional id %s; weir txn list has all",
-				cli->args[0]);
-	if ((*t)->error_code)
-		return cli_fail_code(cli, (*t)->error_code, (struct str){ 0 },
-				     "transactional id %s cannot be looked at", cli->args[0]);
-	return CLI_OK;
-}
-
 int cmd_txn_describe(struct cli *cli)
 {
 	static const struct out_column columns[] = { { "TOPIC", "topic", OUT_LEFT },
@@ -108,7 +79,7 @@ int cmd_txn_describe(struct cli *cli)
 
 	if ((code = view_load(cli, &v)))
 		return code;
-	if (!(code = find(cli, &v, &b, &t))) {
+	if (!(code = txn_find(cli, &v, cli->args[0], &b, &t))) {
 		if (out_is_for_people(cli)) {
 			printf("%s   %s   producer %lld epoch %d   timeout %s   coordinator %d\n",
 			       text_of_user(cli, cli->args[0]),
@@ -133,30 +104,6 @@ int cmd_txn_describe(struct cli *cli)
 
 /* ---- abort ----------------------------------------------------------------------------------- */
 
-/* As a successor of its client would: the coordinator aborts what is open, and the client that
- * began it can write no more. */
-static int take_over(struct cli *cli, const struct image_broker *b)
-{
-	struct init_producer_id_response out;
-	struct init_producer_id_request in;
-
-	schema_init(&init_producer_id_request_schema, &in);
-	in.transactional_id = str_of(cli->args[0]);
-	in.transaction_timeout_ms = ABORT_TIMEOUT_MS;
-	if (ask_broker(cli, b,
-		       &(struct kafka_call){ API_INIT_PRODUCER_ID, INIT_VERSION,
-					     &init_producer_id_request_schema,
-					     &init_producer_id_response_schema, &in, &out },
-		       COORDINATOR_ASK_MS))
-		return cli_fail(cli, CLI_UNREACHABLE,
-				"broker %d, which coordinates transactional id %s, does not answer",
-				b->id, cli->args[0]);
-	if (out.error_code)
-		return cli_fail_code(cli, out.error_code, (struct str){ 0 },
-				     "the transaction of %s was not aborted", cli->args[0]);
-	return CLI_OK;
-}
-
 int cmd_txn_abort(struct cli *cli)
 {
 	static const struct out_column columns[] = { { "ID", "id", OUT_LEFT },
@@ -169,17 +116,62 @@ int cmd_txn_abort(struct cli *cli)
 
 	if ((code = view_load(cli, &v)))
 		return code;
-	if (!(code = find(cli, &v, &b, &t)) && txn_open_ms(t) < 0)
+	if (!(code = txn_find(cli, &v, cli->args[0], &b, &t)) && txn_open_ms(t) < 0)
 		code = cli_fail(cli, CLI_FAILED, "%s has no open transaction: it is %s",
 				cli->args[0], cli_z(cli, t->transaction_state));
 	if (!code)
 		code = confirm(cli, "abort the open transaction of", cli->args[0], NULL);
-	if (!code && !(code = take_over(cli, b))) {
+	if (!code && !(code = txn_take_over(cli, b, cli->args[0], t))) {
 		out_begin(&o, cli, "TransactionChangeList", columns, ARRAY_LEN(columns));
 		out_z(&o, cli->args[0]);
 		out_z(&o, "aborted");
 		out_end(&o);
 	}
+	view_fini(&v);
+	return code;
+}
+
+/* ---- producers ------------------------------------------------------------------------------- */
+
+static void producer_row(struct out *o, const struct known_producer *p)
+{
+	out_str(o, p->topic);
+	out_i64(o, p->partition);
+	out_i64(o, p->said.producer_id);
+	out_i64(o, p->said.producer_epoch);
+	out_known(o, p->said.last_sequence);
+	if (p->said.last_timestamp >= 0)
+		out_z(o, text_of_time(o->cli, p->said.last_timestamp));
+	else
+		out_none(o);
+	out_known(o, p->said.current_txn_start_offset);
+}
+
+int cmd_txn_producers(struct cli *cli)
+{
+	static const struct out_column columns[] = {
+		{ "TOPIC", "topic", OUT_LEFT },
+		{ "P", "partition", OUT_RIGHT },
+		{ "PRODUCER", "producer_id", OUT_RIGHT },
+		{ "EPOCH", "producer_epoch", OUT_RIGHT },
+		{ "SEQUENCE", "last_sequence", OUT_RIGHT },
+		{ "LAST WRITE", "last_write", OUT_LEFT },
+		{ "OPEN FROM", "open_from", OUT_RIGHT },
+	};
+	struct producers_search search = { cli->args, cli->n_args, .partition = -1, .broker = -1 };
+	struct known_producers found;
+	struct view v;
+	struct out o;
+	int code;
+
+	if ((code = view_load_topics(cli, &v)))
+		return code;
+	code = producers_ask(cli, &v, &search, &found);
+	out_begin(&o, cli, "ProducerList", columns, ARRAY_LEN(columns));
+	for (int32_t i = 0; i < found.n; i++)
+		if (found.v[i].said.current_txn_start_offset >= 0 || !cli_switch(cli, "open"))
+			producer_row(&o, &found.v[i]);
+	out_end(&o);
 	view_fini(&v);
 	return code;
 }

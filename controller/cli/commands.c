@@ -439,6 +439,13 @@ const struct cmd commands[] = {
 	  "The client can write no more with what it has, and has to begin anew.",
 	  "weir txn abort payments --yes", .json = "TransactionChangeList[id:str result:str]",
 	  .run = cmd_txn_abort, .flags = { YES } },
+	{ "txn producers", "[TOPIC...]", 0, CLI_ARGS_MAX,
+	  "the producers that leaders remember, and where their open transactions begin", NULL,
+	  "weir txn producers orders\nweir txn producers --open",
+	  .json = "ProducerList[topic:str partition:int producer_id:int producer_epoch:int "
+		  "last_sequence:int? last_write:str? open_from:int?]",
+	  .complete = COMPLETE_TOPICS, .can_watch = true, .run = cmd_txn_producers,
+	  .flags = { { "open", 0, NULL, "only those with an open transaction" } } },
 
 	{ "isr list", "[TOPIC...]", 0, SOME, "who is in sync, and who is not", NULL,
 	  "weir isr list --shrunk", .json = "IsrList" PARTITIONS, .complete = COMPLETE_TOPICS,

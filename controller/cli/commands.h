@@ -56,6 +56,7 @@ int cmd_cluster_describe_errors(struct cli *);
 int cmd_cluster_features_upgrade(struct cli *);
 int cmd_cluster_features_downgrade(struct cli *);
 int cmd_txn_abort(struct cli *);
+int cmd_txn_producers(struct cli *);
 int cmd_txn_describe(struct cli *);
 int cmd_txn_list(struct cli *);
 int cmd_users_list(struct cli *);

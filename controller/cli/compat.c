@@ -38,6 +38,7 @@ static const struct compat_tool *tools(int *n)
 		  compat_group_list },
 		{ "kafka-acls", compat_acls_flags, COMPAT_ACLS_FLAGS, compat_acls },
 		{ "kafka-get-offsets", compat_offsets_flags, COMPAT_OFFSETS_FLAGS, compat_offsets },
+		{ "kafka-transactions", compat_txn_flags, COMPAT_TXN_FLAGS, compat_txn },
 	};
 
 	*n = ARRAY_LEN(all);

@@ -44,6 +44,7 @@ enum {
 	COMPAT_GROUP_LIST_FLAGS = 6,
 	COMPAT_OFFSETS_FLAGS = 5,
 	COMPAT_ACLS_FLAGS = 20,
+	COMPAT_TXN_FLAGS = 12,
 };
 extern const struct flag compat_topics_flags[COMPAT_TOPICS_FLAGS];
 extern const struct flag compat_configs_flags[COMPAT_CONFIGS_FLAGS];
@@ -54,6 +55,8 @@ extern const struct flag compat_groups_flags[COMPAT_GROUPS_FLAGS];
 extern const struct flag compat_group_list_flags[COMPAT_GROUP_LIST_FLAGS];
 extern const struct flag compat_offsets_flags[COMPAT_OFFSETS_FLAGS];
 extern const struct flag compat_acls_flags[COMPAT_ACLS_FLAGS];
+extern const struct flag compat_txn_flags[COMPAT_TXN_FLAGS];
+int compat_txn(struct cli *);
 int compat_acls(struct cli *);
 int compat_topics(struct cli *);
 int compat_configs(struct cli *);

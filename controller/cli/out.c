@@ -123,6 +123,14 @@ void out_none(struct out *o)
 	out_cell(o, "-", "null");
 }
 
+void out_known(struct out *o, int64_t v)
+{
+	if (v < 0)
+		out_none(o);
+	else
+		out_i64(o, v);
+}
+
 void out_bytes(struct out *o, int64_t v)
 {
 	out_cell(o, o->cli->raw_units ? number(o, v) : text_of_bytes(o->cli, v), number(o, v));

@@ -38,6 +38,7 @@ void out_str(struct out *, struct str);
 void out_z(struct out *, const char *);
 void out_i64(struct out *, int64_t);
 void out_none(struct out *);                        /* "-", null */
+void out_known(struct out *, int64_t);              /* none where it is below 0 */
 void out_bytes(struct out *, int64_t);              /* "118 MB", 118000000 */
 void out_duration(struct out *, int64_t ms);        /* "3m12s", 192000 */
 void out_ids(struct out *, const int32_t *, int n); /* "1,2,3", [1,2,3] */

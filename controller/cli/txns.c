@@ -1,13 +1,28 @@
 #include "controller/cli/txns.h"
 
-#include <time.h>
-
+#include "common/wire/kerr.h"
 #include "controller/cli/ask.h"
+#include "controller/cli/coordinator.h"
+#include "controller/cli/times.h"
 #include "kafka/apis.h"
-#include "kafka/list_transactions.h"
+#include "kafka/init_producer_id.h"
 
+#define INIT_VERSION 4
 #define LIST_VERSION 1
 #define ONGOING STR("Ongoing")
+
+bool txns_listed(struct cli *cli, const struct image_broker *b,
+		 const struct list_transactions_request *in, int64_t patience_ms,
+		 struct list_transactions_response *out)
+{
+	int version = str_null(in->transactional_id_pattern) ? LIST_VERSION : LIST_VERSION + 1;
+
+	return !ask_broker(cli, b,
+			   &(struct kafka_call){ API_LIST_TRANSACTIONS, version,
+						 &list_transactions_request_schema,
+						 &list_transactions_response_schema, in, out },
+			   patience_ms);
+}
 
 bool txns_of(struct cli *cli, const struct image_broker *b, int64_t open_ms, int64_t patience_ms,
 	     const txn_said **v, int32_t *n)
@@ -23,12 +38,7 @@ bool txns_of(struct cli *cli, const struct image_broker *b, int64_t open_ms, int
 		in.n_state_filters = 1;
 		in.duration_filter = open_ms;
 	}
-	if (ask_broker(cli, b,
-		       &(struct kafka_call){ API_LIST_TRANSACTIONS, LIST_VERSION,
-					     &list_transactions_request_schema,
-					     &list_transactions_response_schema, &in, &out },
-		       patience_ms) ||
-	    out.error_code)
+	if (!txns_listed(cli, b, &in, patience_ms, &out) || out.error_code)
 		return false;
 	if (out.n_transaction_states == 0)
 		return true;
@@ -58,6 +68,50 @@ bool txns_named(struct cli *cli, const struct image_broker *b, const struct str 
 	return true;
 }
 
+int txn_find(struct cli *cli, const struct view *v, const char *name, const struct image_broker **b,
+	     const txn_said **t)
+{
+	struct str id = str_of(name);
+	int32_t n;
+
+	if (!(*b = coordinator_of(cli, v, COORDINATOR_OF_TRANSACTION, name)))
+		return CLI_UNREACHABLE;
+	if (!txns_named(cli, *b, &id, 1, COORDINATOR_ASK_MS, t, &n) || n != 1)
+		return cli_fail(cli, CLI_UNREACHABLE,
+				"broker %d, which coordinates transactional id %s, does not answer",
+				(*b)->id, name);
+	if ((*t)->error_code == KERR_TRANSACTIONAL_ID_NOT_FOUND)
+		return cli_fail(cli, CLI_MISSING,
+				"there is no transactional id %s; weir txn list has all", name);
+	if ((*t)->error_code)
+		return cli_fail_code(cli, (*t)->error_code, (struct str){ 0 },
+				     "transactional id %s cannot be looked at", name);
+	return CLI_OK;
+}
+
+int txn_take_over(struct cli *cli, const struct image_broker *b, const char *name,
+		  const txn_said *t)
+{
+	struct init_producer_id_response out;
+	struct init_producer_id_request in;
+
+	schema_init(&init_producer_id_request_schema, &in);
+	in.transactional_id = str_of(name);
+	in.transaction_timeout_ms = t->transaction_timeout_ms;
+	if (ask_broker(cli, b,
+		       &(struct kafka_call){ API_INIT_PRODUCER_ID, INIT_VERSION,
+					     &init_producer_id_request_schema,
+					     &init_producer_id_response_schema, &in, &out },
+		       COORDINATOR_ASK_MS))
+		return cli_fail(cli, CLI_UNREACHABLE,
+				"broker %d, which coordinates transactional id %s, does not answer",
+				b->id, name);
+	if (out.error_code)
+		return cli_fail_code(cli, out.error_code, (struct str){ 0 },
+				     "the transaction of %s was not aborted", name);
+	return CLI_OK;
+}
+
 int32_t txn_partitions(const txn_said *t)
 {
 	int32_t n = 0;
@@ -69,10 +123,7 @@ int32_t txn_partitions(const txn_said *t)
 
 int64_t txn_open_ms(const txn_said *t)
 {
-	struct timespec now;
-
 	if (!str_eq(t->transaction_state, ONGOING))
 		return -1;
-	clock_gettime(CLOCK_REALTIME, &now);
-	return i64_max(now.tv_sec * 1000 + now.tv_nsec / 1000000 - t->transaction_start_time_ms, 0);
+	return i64_max(time_now_ms() - t->transaction_start_time_ms, 0);
 }

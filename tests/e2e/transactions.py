@@ -2,15 +2,17 @@
 """transactions.py - all of a transaction or nothing, whoever dies in the middle."""
 import os
 import random
+import subprocess
 import sys
 import threading
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
-from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, test, wait_for
 from lib.member import Member, coordinator
-from lib.msg import Line
+from lib.moved import anomalies, positions
+from lib.msg import Line, call
 
 WAIT = 30 * PATIENCE
 
@@ -331,6 +333,83 @@ def what_is_moved_arrives_once_and_in_order_though_brokers_are_killed():
         mover.join(WAIT)
         expect_eq(read_all(c, "out", 2), {p: [str(i) for i in range(n) if i % 2 == p] for p in (0, 1)},
                   "each once, in order")
+
+
+@test
+def a_marker_that_was_dropped_is_found_and_made_up_for():
+    marker_bytes = 78
+    with Cluster(brokers=1) as c:
+        def tool(*args):
+            return subprocess.run(["kafka-transactions.sh", "--bootstrap-server", c.bootstrap, *args, "--topic", "out"],
+                                  executable=WEIR, check=True, stdout=subprocess.PIPE, text=True, timeout=WAIT).stdout
+
+        def hanging():
+            return [row.split() for row in tool("find-hanging", "--max-transaction-timeout", "0").splitlines()[1:]]
+        c.create("in", rf=1)
+        c.create("out", rf=1)
+        p, r = writer(c, "w"), reader(c, "g")
+        p.begin_transaction()
+        p.produce("out", "0")
+        p.send_offsets_to_transaction([TopicPartition("in", 0, 1)], r.consumer_group_metadata(), WAIT)
+        p.flush(WAIT)
+        expect_eq(hanging(), [], "what hangs while its coordinator knows it")
+        p.commit_transaction(WAIT)
+        r.close()
+        wait_for(lambda: c.json("txn", "list")["items"][0]["state"] == "CompleteCommit", 20, "the markers")
+        expect_eq((positions(c, "g", "in", 1), anomalies(c, "g", "in", "out", 1)), ([1], []), "a sound history")
+        c.kill(1)
+        os.truncate(os.path.join(c.log_dir(1, "out"), f"{0:020}.log"), len(c.log_bytes(1, "out")) - marker_bytes)
+        c.restart(1)
+        c.wait_leader("out")
+        expect_eq(anomalies(c, "g", "in", "out", 1), ["out-0: 1 lost", "out-0: no marker for offset 0"], "without it")
+        expect_eq([(row[0], row[5]) for row in hanging()], [("out", "0")], "what hangs")
+        tool("abort", "--partition", "0", "--start-offset", "0")
+        expect_eq(c.json("txn", "producers", "--open")["items"], [], "what is open afterwards")
+
+
+@test
+def a_transaction_that_cannot_end_holds_no_other_up():
+    """Leaders ask about all ids on one connection, whose answers keep their order."""
+    with Cluster(brokers=2, conf={"transaction.state.log.num.partitions": 1,
+                                  "transaction.state.log.replication.factor": 1}) as c:
+        writer(c, "first")
+        at = c.wait_leader("__transaction_state")
+        c.create("t", assignment=[[at], [3 - at]])
+        ids = {name: call(c, "InitProducerId", 4, at, transactional_id=name, transaction_timeout_ms=60000,
+                          producer_id=-1, producer_epoch=-1)["producer_id"] for name in ("stuck", "free")}
+        with Line(c.brokers[at]["address"]) as line:
+            def add(name, epoch, partition):
+                line.send("AddPartitionsToTxn", 5, transactions=[{
+                    "transactional_id": name, "producer_id": ids[name], "producer_epoch": epoch, "verify_only": False,
+                    "topics": [{"name": "t", "partitions": [partition]}]}])
+
+            def answer():
+                topic = line.receive("AddPartitionsToTxn", 5)["results_by_transaction"][0]["topic_results"][0]
+                return topic["results_by_partition"][0]["partition_error_code"]
+            add("stuck", 0, 1)
+            expect_eq(answer(), 0, "a partition of the other broker")
+            c.kill(3 - at)
+            call(c, "EndTxn", 5, at, transactional_id="stuck", producer_id=ids["stuck"], producer_epoch=0, committed=True)
+            for _ in range(100):
+                add("stuck", 1, 0)
+            add("free", 0, 0)
+            wait_for(lambda: call(c, "ListTransactions", 0, at, state_filters=["Ongoing"])["transaction_states"], 30,
+                     "the transaction behind them to begin")
+            expect_eq([answer() for _ in range(101)], [KafkaError.CONCURRENT_TRANSACTIONS] * 100 + [0], "the answers")
+
+
+@test
+def a_coordinator_that_cannot_prove_its_place_refuses_nobody_for_good():
+    with Cluster(conf={"transaction.state.log.num.partitions": 1}) as c:
+        def end():
+            return call(c, "EndTxn", 3, at, transactional_id="unknown", producer_id=7, committed=True)["error_code"]
+        writer(c, "first")
+        at = c.wait_leader("__transaction_state")
+        expect_eq(end(), KafkaError.INVALID_PRODUCER_ID_MAPPING, "with its followers")
+        for other in set(c.brokers) - {at}:
+            c.kill(other)
+        c.wait_isr("__transaction_state", [at])
+        expect_eq(end(), KafkaError.COORDINATOR_NOT_AVAILABLE, "without them")
 
 
 if __name__ == "__main__":

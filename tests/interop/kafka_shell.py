@@ -22,6 +22,7 @@ CLASSES = {
     "kafka-groups": "org.apache.kafka.tools.GroupsCommand",
     "kafka-get-offsets": "org.apache.kafka.tools.GetOffsetShell",
     "kafka-acls": "org.apache.kafka.tools.AclCommand",
+    "kafka-transactions": "org.apache.kafka.tools.TransactionsCommand",
 }
 
 
@@ -75,6 +76,30 @@ def change(c, tool, *args, code=0, says=None):
     expect_eq(got, code, f"exit code of {tool} {' '.join(args)} ({out})")
     if says is not None:
         expect_eq(out, says, f"{tool} {' '.join(args)}")
+
+
+@test
+def transactions_as_kafka_prints_them():
+    tool, where = "kafka-transactions", ("--topic", "t", "--partition", "0")
+    with Cluster() as c:
+        c.create("t")
+        writers = {name: producer(c, transactional_id=name, transaction_timeout_ms=900000) for name in ("done", "open")}
+        for p in writers.values():
+            p.init_transactions(30)
+            p.begin_transaction()
+            p.produce("t", b"x")
+            p.flush(30)
+        writers["done"].commit_transaction(30)
+        same_lines(c, tool, "list")
+        same(c, tool, "list", "--transactional-id-pattern", "op.*", "--duration-filter", "0")
+        same_lines(c, tool, "describe-producers", *where)
+        same(c, tool, "find-hanging", "--broker-id", "1", "--max-transaction-timeout", "0")
+        same(c, tool, "describe", "--transactional-id", "nobody")
+        change(c, tool, "abort", *where, "--start-offset", "0", code=1)
+        change(c, tool, "abort", *where, "--start-offset", "1", says="")
+        expect_eq(c.json("txn", "producers", "--open")["items"], [], "what is open")
+        change(c, tool, "forceTerminateTransaction", "--transactionalId", "open", says="")
+        same(c, tool, "describe", "--transactional-id", "open")
 
 
 @test
