@@ -1,8 +1,9 @@
 #!/usr/bin/python3
 """kafka_copier.py - Kafka's TransactionalMessageCopier, through kills of brokers and of itself: each record once, in order."""
-from apps.jvm import Program, committed, kill_each_broker
+from apps.jvm import Program, kill_each_broker
 from apps.story import Cluster, expect_eq, main, test, wait_for
 from lib.clients import producer
+from lib.moved import committed
 
 N, PARTITIONS = 100000, 2
 

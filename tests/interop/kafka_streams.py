@@ -3,9 +3,10 @@
 import struct
 from collections import defaultdict
 
-from apps.jvm import Program, committed, kill_each_broker, properties
+from apps.jvm import Program, kill_each_broker, properties
 from apps.story import Cluster, expect_eq, main, test, wait_for
 from lib.clients import producer, send_ok
+from lib.moved import committed
 
 INPUT, OUTPUT = "streams-plaintext-input", "streams-wordcount-output"
 WORDS = ("log", "leader", "epoch", "replica", "offset", "broker")

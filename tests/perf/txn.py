@@ -4,17 +4,19 @@
     make perf-txn            or    tests/perf/txn.py [--quick] [--only weir|kafka]
 
 Apache Kafka (where Java is; fetched as versus.py does) and then Weir, one after the other, each as three brokers with
-their defaults and replication factor 3; the client is tests/perf/rdkafka_bench.c on the system's librdkafka, the same
-for both.  A transaction writes one record of 100 bytes to each of three partitions.  Readers take turns with and
+their defaults and replication factor 3; the clients, the same for both, are tests/perf/rdkafka_bench.c on the
+system's librdkafka (first generation of the protocol) and Txn.java (second).
+A transaction writes one record of 100 bytes to each of three partitions.  Readers take turns with and
 without isolation.level=read_committed; of each the median counts."""
 import argparse
 import os
 import shutil
 import statistics
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from versus import KafkaCluster, WeirCluster, bench, create
+from versus import KafkaCluster, WeirCluster, bench, create, kafka_jars
 
 PARTITIONS = 3
 RECORDS = 200    # of a transaction that is read, in each partition
@@ -24,16 +26,29 @@ def read(c, topic, n, isolation):
     return bench(c, "consume", topic, "-n", n, "-p", PARTITIONS, "-X", f"isolation.level={isolation}")["mb_s"]
 
 
+def java(c, *args):
+    source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "Txn.java")
+    said = subprocess.run(["java", "-XX:TieredStopAtLevel=1", "-cp", kafka_jars() + "/*", source, c.bootstrap, *map(str, args)],
+                          stdout=subprocess.PIPE, text=True, timeout=600, check=True).stdout
+    return {k: float(v) for k, v in (word.split("=") for word in said.splitlines()[-1].split())}
+
+
+def note(rows, client, one, many):
+    rows[f"{client}, one producer: a transaction, p50, ms"] = one["p50_us"] / 1000
+    rows[f"{client}, one producer: a transaction, p99, ms"] = one["p99_us"] / 1000
+    rows[f"{client}, 20 producers: transactions/s"] = many["txn_s"]
+
+
 def measure(make, o):
     rows = {}
     with make() as c:
         for topic in ("one", "many", "read"):
             create(c, topic, PARTITIONS)
-        bench(c, "txn", "one", "-n", o.transactions)     # a JVM compiles as it runs
-        one = bench(c, "txn", "one", "-n", o.transactions)
-        rows["one producer: a transaction, p50, ms"] = one["p50_us"] / 1000
-        rows["one producer: a transaction, p99, ms"] = one["p99_us"] / 1000
-        rows["20 producers: transactions/s"] = bench(c, "txn", "many", "-j", 20, "-n", o.transactions // 5)["txn_s"]
+        if shutil.which("javac"):    # and the servers' JVMs compile meanwhile
+            many = java(c, "many", 20, 3 * o.seconds, o.seconds)
+            note(rows, "Java", java(c, "one", 1, o.seconds, o.seconds), many)
+        many = bench(c, "txn", "many", "-j", 20, "-n", o.transactions // 5)
+        note(rows, "librdkafka", bench(c, "txn", "one", "-n", o.transactions), many)
         bench(c, "txn", "read", "-n", o.reads, "-r", RECORDS, "-s", 1024)
         n = o.reads * RECORDS * PARTITIONS
         got = {"read_uncommitted": [], "read_committed": []}
@@ -53,7 +68,7 @@ def main():
     p.add_argument("--quick", action="store_true", help="a fifth of everything")
     p.add_argument("--only", choices=("weir", "kafka"))
     o = p.parse_args()
-    o.transactions, o.reads, o.rounds = (500, 200, 3) if o.quick else (2500, 1000, 7)
+    o.transactions, o.reads, o.rounds, o.seconds = (500, 200, 5, 5) if o.quick else (2500, 1000, 7, 25)
     kafka, weir = {}, {}
     if o.only != "weir" and (shutil.which("java") or o.only):
         kafka = measure(KafkaCluster, o)

@@ -25,7 +25,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 from lib.cluster import BUILD, PORT_STEP, Cluster, Failed, end_process, free_base_port, is_alive, wait_for
 
-KAFKA = "4.3.1"
+KAFKA = "4.4.0"
 BENCH = os.path.join(BUILD, "tests/perf/rdkafka_bench")
 TICK = os.sysconf("SC_CLK_TCK")
 POM = """<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>

@@ -2,16 +2,14 @@
 import os
 import signal
 import subprocess
-import time
-
-from confluent_kafka import Consumer, KafkaError, TopicPartition
 
 from .fetch import java
 from .story import PATIENCE, Failed, expect_eq, wait_for
 
-VERSION = "4.3.1"
+VERSION, EXAMPLES = "4.4.0", "4.3.1"
 JAVA = java(f"kafka-{VERSION}", *(f"org.apache.kafka:{a}:{VERSION}" for a in
-                                  ("kafka-tools", "connect-runtime", "connect-file", "kafka-streams-examples")),
+                                  ("kafka-tools", "connect-runtime", "kafka-streams", "kafka_2.13")),
+            *(f"org.apache.kafka:{a}:{EXAMPLES}" for a in ("connect-file", "kafka-streams-examples")),
             *(f"org.apache.logging.log4j:{a}:2.25.4" for a in ("log4j-api", "log4j-core", "log4j-slf4j-impl")))
 
 
@@ -68,21 +66,3 @@ def kill_each_broker(c, meanwhile):
         c.restart(b)
         wait_for(lambda: not any(p["replicas"] != p["isr"] and len(p["isr"]) < len(p["replicas"])
                                  for p in c.json("partitions", "list")["items"]), 60, "all replicas to be in sync")
-
-
-def committed(c, topic, partitions):
-    """{partition: messages} up to the end, as a reader with isolation.level=read_committed gets them."""
-    r = Consumer({"bootstrap.servers": c.bootstrap, "group.id": "none", "isolation.level": "read_committed",
-                  "enable.partition.eof": True, "enable.auto.commit": False})
-    r.assign([TopicPartition(topic, p, 0) for p in range(partitions)])
-    got, ended, end = {p: [] for p in range(partitions)}, set(), time.monotonic() + 60 * PATIENCE
-    while len(ended) < partitions:
-        if time.monotonic() > end:
-            raise Failed(f"{topic} was not read to its end: {sorted(ended)}")
-        for m in r.consume(1000, 0.2):
-            if not m.error():
-                got[m.partition()].append(m)
-            elif m.error().code() == KafkaError._PARTITION_EOF:
-                ended.add(m.partition())
-    r.close()
-    return got
