@@ -64,10 +64,14 @@ def story(number, protocol):
 
 
 need("npm", "g++")
+if not os.path.isdir("/usr/include/rapidjson"):
+    print("SKIP librdkafka_0053: it needs rapidjson-dev")
+    GROUPS.remove("0053")
 FOLDER = once("librdkafka-2.15", build)
 for each in GROUPS:
     story(each, "classic")
-    story(each, "consumer")
+    if each != "0084":      # it skips itself
+        story(each, "consumer")
 for each in OTHERS:
     story(each, "classic")
 main()

@@ -112,7 +112,7 @@ TEST(who_does_not_let_go_in_time_is_fenced)
 	gworld_beat(&w, &c[0], true);
 	gworld_beat(&w, &c[1], true);
 	gworld_beat(&w, &c[0], true);
-	gworld_pass(&w, 59999);
+	gworld_pass(&w, w.conf.heartbeat_ms + 59999);
 	EXPECT_EQ(w.group->by_id.n, 2);
 	gworld_pass(&w, 1);
 	EXPECT_EQ(w.group->by_id.n, 1);
