@@ -162,7 +162,7 @@ mutant loaded_members_have_no_session broker/core/group_sync.c \
 	's/group_touch\(g, m, now_ms\);\n/group_wake_at(g, m->deadline_ms);\n/'
 by scenes
 mutant a_name_does_not_help broker/core/group_join.c \
-	's/if \(g->state == GROUP_STABLE && str_eq\(choose_protocol/if (false \&\& str_eq(choose_protocol/'
+	's/if \(is_settled && str_eq\(choose_protocol/if (false \&\& str_eq(choose_protocol/'
 by story/group_test
 mutant nobody_ends_the_syncing_KAFKA_12890 broker/core/group.c \
 	's/if \(g->phase_ms <= now->ms\)/if (g->phase_ms <= now->ms \&\& g->state == GROUP_PREPARING)/'
