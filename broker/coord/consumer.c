@@ -45,6 +45,7 @@ void coord_beat(struct coord *c, struct coord_ask *a)
 	const char *why;
 	enum kerr e = cgroup_refuse(in, a->version, conf.assignors, &why);
 
+	a->may_wait &= conf.assignment_ms == 0; /* else Kafka's pace is wanted */
 	if (image_feature(now.image, STR("group.version")) < 1) {
 		e = KERR_UNSUPPORTED_VERSION;
 		why = "This cluster has group.version 0: upgrade that feature to 1, or set "

@@ -22,7 +22,8 @@ OTHERS = """0048 0086 0090 0094 0103 0129 0049 0068 0075 0076 0088 0019 0081
 # Some count rebalances: members that start together must be in the first generation, for which Kafka waits 3 s.
 OPTIONS = {"num.partitions": 4, "group.initial.rebalance.delay.ms": 3000,
            "authorizer.class.name": "weir", "super.users": "User:ANONYMOUS"}
-# These count the assignments of the consumer protocol, between which Kafka waits a second.
+# These count the assignments of the consumer protocol, between which Kafka waits a second; and 0113 destroys
+# consumers without closing them, which can hang in librdkafka when an assignment comes at that moment.
 PACED = {"0045", "0113"}
 
 
@@ -70,7 +71,7 @@ if not os.path.isdir("/usr/include/rapidjson"):
 FOLDER = once("librdkafka-2.15", build)
 for each in GROUPS:
     story(each, "classic")
-    if each != "0084":      # it skips itself
+    if each not in ("0084", "0132"):     # they skip themselves
         story(each, "consumer")
 for each in OTHERS:
     story(each, "classic")
