@@ -115,10 +115,10 @@ static enum kerr refuse(struct coord_ask *a, enum kerr e, const char *why)
 }
 
 /* Of all members the shard hears as many heartbeats as it has time for; what an operator set for
- * the group holds as it is. */
+ * the group holds as it is, and so does Kafka's pace. */
 static int32_t interval_ms(const struct coord *c, const struct cgroup_conf *conf)
 {
-	if (conf->is_heartbeat_set)
+	if (conf->is_heartbeat_set || conf->assignment_ms > 0)
 		return conf->heartbeat_ms;
 	return i32_min(conf->heartbeat_ms, i32_max(BEAT_MS_MIN, c->home->n_beating / BEATS_PER_MS));
 }

@@ -66,8 +66,9 @@ def story(number, protocol):
 
 need("npm", "g++")
 if not os.path.isdir("/usr/include/rapidjson"):
-    print("SKIP librdkafka_0053: it needs rapidjson-dev")
+    print("SKIP librdkafka_0053, librdkafka_0110: they need rapidjson-dev")
     GROUPS.remove("0053")
+    OTHERS.remove("0110")
 FOLDER = once("librdkafka-2.15", build)
 for each in GROUPS:
     story(each, "classic")
