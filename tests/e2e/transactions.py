@@ -410,6 +410,49 @@ def a_coordinator_that_cannot_prove_its_place_refuses_nobody_for_good():
             c.kill(other)
         c.wait_isr("__transaction_state", [at])
         expect_eq(end(), KafkaError.COORDINATOR_NOT_AVAILABLE, "without them")
+        call(c, "InitProducerId", 1, at, transactional_id="first", transaction_timeout_ms=60000)
+        said = call(c, "DescribeTransactions", 0, at, transactional_ids=["first"])["transaction_states"][0]
+        expect_eq(said["producer_epoch"], 0, "the epoch, when the next one could not be written")
+
+
+@test
+def a_late_marker_ends_nothing_of_a_successor():
+    with Cluster(brokers=1) as c:
+        c.create("t", rf=1)
+        writer(c, "w")
+        p = writer(c, "w")
+        p.begin_transaction()
+        p.produce("t", "kept")
+        p.flush(WAIT)
+        who = c.json("txn", "producers", "t")["items"][0]
+        said = call(c, "WriteTxnMarkers", 1, markers=[{
+            "producer_id": who["producer_id"], "producer_epoch": who["producer_epoch"] - 1, "transaction_result": False,
+            "topics": [{"name": "t", "partition_indexes": [0]}]}])["markers"][0]["topics"][0]["partitions"][0]
+        expect_eq(said["error_code"], KafkaError.INVALID_PRODUCER_EPOCH, "the answer")
+        p.commit_transaction(WAIT)
+        wait_for(lambda: read_all(c, "t", 1) == {0: ["kept"]}, 20, "its record")
+
+
+@test
+def what_one_program_has_begun_the_next_one_finishes():
+    """$BEFORE may name the `weir` of an earlier commit."""
+    cluster = Cluster()
+    cluster.program = os.environ.get("BEFORE", WEIR)
+    with cluster as c:
+        c.create("t", partitions=3)
+        writers = {name: writer(c, name, transaction_timeout_ms=900000) for name in ("kept", "dropped")}
+        for name, p in writers.items():
+            p.begin_transaction()
+            for n in range(3):
+                p.produce("t", name, partition=n)
+            p.flush(WAIT)
+        c.program = WEIR
+        for node in list(c.nodes):
+            c.restart(node)
+            c.wait_isr("t", list(c.brokers))
+        writers["kept"].commit_transaction(WAIT)
+        writers["dropped"].abort_transaction(WAIT)
+        wait_for(lambda: read_all(c, "t", 3) == {n: ["kept"] for n in range(3)}, 30, "one of them, whole")
 
 
 if __name__ == "__main__":

@@ -50,7 +50,7 @@ done
 
 prepare() {
 	rm -rf $dir && mkdir -p $dir/taken $dir/rows $dir/clean || exit 1
-	make -j2 $sim >$dir/out 2>&1 || { cat $dir/out; exit 1; }
+	make -j2 all >$dir/out 2>&1 || { cat $dir/out; exit 1; }
 	cp $sim $clean
 	$clean --scenes >$dir/out 2>&1 && return
 	grep -a '^FAIL' $dir/out
@@ -93,6 +93,7 @@ look() {
 		case $way in
 		scenes) by_scenes ;;
 		storm) by_seeds $storm_seeds $storm ;;
+		e2e/*) by_script "${way%:*}" "${way#*:}" ;;
 		*) by_test "$way" ;;
 		esac && return
 	done
@@ -135,6 +136,15 @@ by_test() {
 	make -j2 "$test" >"$out" 2>&1 && timeout 600 "$test" >"$out" 2>&1 && return 0
 	how='' what=''
 	return 1
+}
+
+# by_script PATH NAME: real processes; likewise.
+by_script() {
+	make -C $copy -j2 WARN= all >"$out" 2>&1 || { cat "$out"; return 1; }
+	BUILD=$PWD/$copy/build/release timeout 600 "tests/$1" "$2" >"$out" 2>&1 && return 1
+	BUILD=$PWD/build/release timeout 600 "tests/$1" "$2" >"$out.clean" 2>&1 || return 1
+	how="test $1"
+	what=$(grep -a '^FAIL' "$out" | head -n 1 | cut -c 1-100)
 }
 
 # In few words: the rule's number, or what was said instead.

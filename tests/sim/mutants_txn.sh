@@ -8,13 +8,16 @@ mutant a_marker_is_given_up_KAFKA_9749 broker/coord/ending.c \
 	's/else if \(end->txn\)/else if (end->txn \&\& e != KERR_NOT_ENOUGH_REPLICAS)/'
 mutant an_end_is_noted_once_KAFKA_9777 broker/coord/txns.c \
 	's/(e != KERR_NONE\)\n)\t\ttimer_after_ms\(t->at->env, &w->again, AGAIN_MS\);/$1\t\t;/'
+by e2e/transactions.py:cannot_prove
 mutant epochs_of_failed_writes_KAFKA_9666 broker/coord/txns.c \
 	's/if \(e == KERR_NONE\)(\n\t\ttxn_take)/if (true)$1/'
+by unit/core/txn_test
 mutant a_timeout_leaves_the_epoch_KAFKA_6119 broker/core/txn.c \
 	's/(a\.verdict = TXN_FENCE;\n)\ta\.next\.epoch\+\+;\n/$1/'
 by unit/core/producer_test
 mutant producers_expire_in_a_transaction_KAFKA_9144 broker/core/producer.c \
 	's/return e->txn_first_offset >= 0 \|\| e->last/return e->last/'
+by unit/core/producer_test
 mutant what_was_cut_is_open_still_KAFKA_12153 broker/core/producer.c \
 	's/if \(open >= 0 && \(goes \|\| e->txn_first_offset < 0\)\)/if (false)/'
 mutant committed_readers_see_it_all_KAFKA_9807 broker/shard/read_watch.c \
@@ -25,10 +28,13 @@ mutant epochs_run_over_KAFKA_18660 broker/core/txn.c \
 mutant a_marker_again_is_refused_KAFKA_19999 broker/shard/marker.c \
 	's/bool is_again = .*?;/bool is_again = false;/' broker/coord/ending.c \
 	's/if \(e == KERR_INVALID_PRODUCER_EPOCH\) \{/if (false) {/'
+by scenes
 mutant what_is_open_is_forgotten_Redpanda_6018 broker/coord/txns.c \
 	's/(if \(v\[i\]->core\.now\.state == TXN_ONGOING\)\n).*?;/$1\t\t\t;/'
+by e2e/transactions.py:a_late_marker
 mutant a_late_marker_ends_the_next_Redpanda_3232 broker/shard/marker.c \
 	's/if \(c->producer_epoch < e->epoch \|\|/if (false ||/'
+by e2e/transactions.py:who_takes_over
 mutant undecided_offsets_are_told_Redpanda_9571 broker/coord/offsets.c \
 	's/if \(a->wants_stable && g && /if (false \&\& g \&\& /'
 by scenes

@@ -92,6 +92,20 @@ void wait_in_txn(struct stage *s, int64_t after_us)
 	world_run(s->cluster->world, after_us);
 }
 
+static bool is_committing(const struct stage *s, const char *unused)
+{
+	const struct txn_client *w = writer(s, W0);
+
+	(void)unused;
+	return w->txn >= s->asked && w->step == STEP_END && w->commits && w->is_asking;
+}
+
+void wait_committing(struct stage *s)
+{
+	s->asked = s->cluster->txn_id[0]->n;
+	stage_wait(s, is_committing, "", "a commit to be asked for");
+}
+
 static bool has_committed(const struct stage *s, const char *unused)
 {
 	const struct sim_id *id = s->cluster->txn_id[0];

@@ -20,6 +20,7 @@ void writer_dozes(struct stage *, int who), writer_goes_on(struct stage *, int w
 
 /* So long after W0 has asked the first question of a new transaction. */
 void wait_in_txn(struct stage *, int64_t after_us);
+void wait_committing(struct stage *); /* its EndTxn has just left */
 void wait_txn_committed(struct stage *); /* one that W0 begins now or later */
 int txn_coordinator(struct stage *); /* a broker that has read everything back */
 void wait_txns_on(struct stage *, int n_brokers); /* __transaction_state, all in sync */

@@ -152,6 +152,55 @@ static void a_decision_that_nobody_else_has(struct stage *s)
 	close_txns(s);
 }
 
+/* The decision has reached one follower.  That one takes over, reads it, and dies before the other
+ * one has it, who aborts. */
+static void a_decision_that_was_read_back_is_lost(struct stage *s)
+{
+	open_stage(s, &three);
+	open_txns(s, &second);
+	for (int i = 0; i < STEPS; i++) {
+		int x, y, z;
+
+		wait_txns_on(s, 3);
+		x = txn_coordinator(s);
+		y = (x + 1 + i % 2) % 3;
+		z = 3 - x - y;
+		wait_committing(s);
+		hold(s, QUESTIONS, z, x);
+		hold(s, ANSWERS, x, z);
+		hold(s, QUESTIONS, z, y);
+		pass_ms(s, 5);
+		writer_dies(s, W0);
+		kill_node(s, x);
+		pass_ms(s, 200);
+		kill_node(s, y);
+		lose_held(s);
+		pass_ms(s, 200);
+		start_node(s, x);
+		start_node(s, y);
+		writer_returns(s, W0);
+		wait_txn_committed(s);
+		wait_whole(s);
+	}
+	close_txns(s);
+}
+
+static void the_next_coordinator_ends_what_a_dead_client_left(struct stage *s)
+{
+	open_stage(s, &three);
+	open_txns(s, &(struct writing){ .moves = true, .timeout_ms = 3000 });
+	wait_txns_on(s, 3);
+	wait_committing(s);
+	hold(s, QUESTIONS, W0, txn_coordinator(s));
+	writer_dies(s, W0);
+	dies(s, txn_coordinator(s));
+	lose_held(s);
+	pass_ms(s, 6000);
+	expect_all_stable(s);
+	writer_returns(s, W0);
+	close_txns(s);
+}
+
 const struct scene transaction_scenes[] = {
 	{ "the_coordinator_dies_at_every_step", the_coordinator_dies_at_every_step },
 	{ "the_coordinator_dies_at_every_step_of_the_first_generation",
@@ -169,5 +218,8 @@ const struct scene transaction_scenes[] = {
 	{ "a_dead_client_holds_readers_for_its_timeout",
 	  a_dead_client_holds_readers_for_its_timeout },
 	{ "a_decision_that_nobody_else_has", a_decision_that_nobody_else_has },
+	{ "a_decision_that_was_read_back_is_lost", a_decision_that_was_read_back_is_lost },
+	{ "the_next_coordinator_ends_what_a_dead_client_left",
+	  the_next_coordinator_ends_what_a_dead_client_left },
 	{ NULL, NULL },
 };

@@ -378,3 +378,18 @@ TEST(random_batches_match_the_naive_model)
 		producers_fini(&p);
 	}
 }
+
+TEST(a_transaction_that_is_cut_off_holds_no_reader)
+{
+	struct producer_append a = batch_of(0, 0, 1, 100);
+	struct producers p;
+
+	a.is_transactional = true;
+	producers_init(&p, 1);
+	EXPECT_EQ(put(&p, a), PRODUCER_OK);
+	producers_cut(&p, 101);
+	EXPECT_EQ(p.unstable.n, 1);
+	producers_cut(&p, 100);
+	EXPECT_EQ(p.unstable.n, 0);
+	producers_fini(&p);
+}
