@@ -6,6 +6,7 @@
 #include "broker/coord/next.h"
 #include "broker/core/cgroup_classic.h"
 #include "broker/shard/shard.h"
+#include "common/base/log.h"
 #include "kafka/consumer_group_describe.h"
 #include "kafka/consumer_group_heartbeat.h"
 
@@ -53,6 +54,9 @@ void coord_beat(struct coord *c, struct coord_ask *a)
 	}
 	if (e == KERR_NONE && !next && in->member_epoch != 0)
 		why = kerr_text(e = KERR_GROUP_ID_NOT_FOUND);
+	if (e != KERR_NONE && in->member_epoch == 0) /* not every client shows the sentence */
+		log_warn("group", "a member cannot join", F_STR("group", a->group),
+			 F_STR("client_id", a->client_id), F_Z("why", why));
 	if (e != KERR_NONE)
 		(void)refuse(a, e, why);
 	else if (!next)
