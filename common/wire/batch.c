@@ -25,7 +25,7 @@ struct cursor {
 };
 static inline bool take_varint(struct cursor *, int32_t *);
 static inline bool take_varlong(struct cursor *, int64_t *);
-static bool take_bytes(struct cursor *, struct str *);
+static inline bool take_bytes(struct cursor *, struct str *);
 static bool take_record(struct cursor *, const struct batch *, struct record *);
 static inline bool scan_one(struct cursor *, const struct batch *, int32_t i, struct record_scan *);
 static inline bool skip_bytes(struct cursor *, bool *is_null);
@@ -289,7 +289,7 @@ static inline bool take_varlong(struct cursor *c, int64_t *out)
 }
 
 /* Null and empty keep their difference: at is NULL only for length -1. */
-static bool take_bytes(struct cursor *c, struct str *out)
+static inline bool take_bytes(struct cursor *c, struct str *out)
 {
 	int32_t n;
 
