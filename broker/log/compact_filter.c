@@ -31,7 +31,8 @@ struct sum {
 };
 
 static bool inflate(struct compact_filter *, const struct batch *, struct str *records);
-static int next_group(struct compact_filter *, struct record_walk *, const struct compact_map *);
+static int next_group(struct compact_filter *, struct record_walk *, const struct compact_map *,
+		      bool is_filled);
 static bool stays(const struct compact_rules *, const struct batch *, const struct looked_at *);
 static void keep(const struct looked_at *, struct sum *);
 static void end_run(struct compact_filter *, struct sum *, const uint8_t *end);
@@ -82,7 +83,7 @@ static bool inflate(struct compact_filter *f, const struct batch *b, struct str 
 
 /* The next few records, with the map's slots on their way into the cache. */
 static int next_group(struct compact_filter *f, struct record_walk *walk,
-		      const struct compact_map *map)
+		      const struct compact_map *map, bool is_filled)
 {
 	int n = 0;
 
@@ -93,7 +94,8 @@ static int next_group(struct compact_filter *f, struct record_walk *walk,
 		if (!record_walk_next(walk, &g->record))
 			break;
 		n++;
-		if (str_null(g->record.key))
+		if (str_null(g->record.key) ||
+		    (is_filled && compact_map_has_bit(map, g->record.offset)))
 			continue;
 		g->hash = compact_map_hash(map, g->record.key);
 		compact_map_expect(map, g->hash);
@@ -114,7 +116,7 @@ bool compact_filter_index(struct compact_filter *f, struct compact_map *map, con
 	if (!inflate(f, b, &records))
 		return false;
 	record_walk_init(&walk, b, (const uint8_t *)records.at, records.n);
-	while ((n = next_group(f, &walk, map)) > 0)
+	while ((n = next_group(f, &walk, map, false)) > 0)
 		for (int i = 0; i < n; i++) {
 			const struct record *r = &f->group[i].record;
 
@@ -136,6 +138,15 @@ static bool has_passed(const struct compact_rules *rules, const struct batch *b)
 	       b->base_timestamp_ms <= rules->now_ms;
 }
 
+/* As most old batches of a table are: these need not even be inflated. */
+static bool is_all_stale(const struct compact_map *map, const struct batch *b)
+{
+	for (int64_t at = b->base_offset, last = batch_last_offset(b); at <= last; at++)
+		if (!compact_map_has_bit(map, at) || !compact_map_is_stale(map, at))
+			return false;
+	return true;
+}
+
 /* Where every record stays the batch is not touched, unless it has to get a horizon. */
 void compact_filter_batch(struct compact_filter *f, const struct compact_rules *rules,
 			  const struct batch *b, enum compact_txn txn, bool is_last,
@@ -155,6 +166,10 @@ void compact_filter_batch(struct compact_filter *f, const struct compact_rules *
 	}
 	if (txn == TXN_MARKED || (!is_marker && b->base_offset >= rules->map_end))
 		return;
+	if (!is_marker && is_all_stale(rules->map, b)) {
+		drop_all(rules, b, is_last, out);
+		return;
+	}
 	out->fate = COMPACT_BAD;
 	if (!inflate(f, b, &records))
 		return;
@@ -162,7 +177,7 @@ void compact_filter_batch(struct compact_filter *f, const struct compact_rules *
 	if (!codec_buf_room(&f->kept, records.n))
 		return;
 	record_walk_init(&walk, b, (const uint8_t *)records.at, records.n);
-	while ((n = next_group(f, &walk, rules->map)) > 0)
+	while ((n = next_group(f, &walk, rules->map, true)) > 0)
 		for (int i = 0; i < n; i++)
 			if (is_marker || stays(rules, b, &f->group[i]))
 				keep(&f->group[i], &sum);
@@ -186,6 +201,13 @@ void compact_filter_batch(struct compact_filter *f, const struct compact_rules *
 		rewrite(f, &sum, out);
 }
 
+static bool is_stale(const struct compact_map *map, const struct looked_at *g)
+{
+	if (compact_map_has_bit(map, g->record.offset))
+		return compact_map_is_stale(map, g->record.offset);
+	return g->record.offset < compact_map_get(map, g->hash);
+}
+
 static bool stays(const struct compact_rules *rules, const struct batch *b,
 		  const struct looked_at *g)
 {
@@ -193,7 +215,7 @@ static bool stays(const struct compact_rules *rules, const struct batch *b,
 
 	if (r->offset >= rules->map_end)
 		return true;
-	if (str_null(r->key) || r->offset < compact_map_get(rules->map, g->hash))
+	if (str_null(r->key) || is_stale(rules->map, g))
 		return false;
 	return !str_null(r->value) || !has_passed(rules, b);
 }

@@ -4,6 +4,7 @@
 
 #define OFFSET_BITS 40
 #define OFFSET_MASK ((UINT64_C(1) << OFFSET_BITS) - 1)
+#define STALE_PART 16
 #define SLOTS_MIN 16
 #define SLOTS_MAX (INT64_C(1) << 32) /* home_of */
 
@@ -15,13 +16,16 @@ static struct compact_slot *slot_of(const struct compact_map *, struct compact_h
  * could not grow within it. */
 void compact_map_init(struct compact_map *m, int64_t bytes, double load, int64_t keys, int64_t base)
 {
-	uint64_t most =
-		(uint64_t)i64_min(i64_max(bytes / COMPACT_SLOT_BYTES, SLOTS_MIN), SLOTS_MAX);
+	int64_t n_words = i64_min(i64_max(keys, 0) / 64 + 1, bytes / STALE_PART / 8);
+	uint64_t most = (uint64_t)i64_min(
+		i64_max((bytes - 8 * n_words) / COMPACT_SLOT_BYTES, SLOTS_MIN), SLOTS_MAX);
 	double wanted = (double)keys / load + SLOTS_MIN;
 
 	ASSERT(load > 0 && load < 1);
 	m->load = load;
 	m->base = base;
+	m->n_stale = 64 * (uint64_t)n_words;
+	m->stale = n_words > 0 ? mem_alloc(8 * (size_t)n_words) : NULL;
 	m->n_slots_most = wanted < (double)most ? (uint64_t)wanted : most;
 	allocate(m,
 		 m->n_slots_most > most / 3 ? m->n_slots_most : m->n_slots_most / 16 + SLOTS_MIN);
@@ -53,21 +57,27 @@ static void grow(struct compact_map *m)
 void compact_map_fini(struct compact_map *m)
 {
 	mem_free(m->v);
+	mem_free(m->stale);
 	m->v = NULL;
-	m->n = m->n_max = m->n_slots = 0;
+	m->stale = NULL;
+	m->n_stale = m->n = m->n_max = m->n_slots = 0;
 }
 
 bool compact_map_put(struct compact_map *m, struct compact_hash h, int64_t offset)
 {
-	uint64_t delta = (uint64_t)(offset - m->base) + 1;
+	uint64_t delta = (uint64_t)(offset - m->base) + 1, was;
 	struct compact_slot *s;
 
 	ASSERT(offset >= m->base);
-	if (m->n == m->n_max && m->n_slots < m->n_slots_most)
+	/* Early while it can: beyond two thirds a new key passes ever more slots. */
+	if (m->n_slots < m->n_slots_most && (m->n == m->n_max || 3 * m->n > 2 * m->n_slots))
 		grow(m);
 	s = slot_of(m, h);
 	if (delta > OFFSET_MASK || (s->rest == 0 && m->n == m->n_max))
 		return false;
+	was = (s->rest & OFFSET_MASK) - 1; /* of a free slot: beyond all bits */
+	if (was < m->n_stale && was < delta - 1)
+		m->stale[was / 64] |= UINT64_C(1) << was % 64;
 	m->n += s->rest == 0;
 	*s = (struct compact_slot){ h.high, (h.low & ~OFFSET_MASK) | delta };
 	return true;
@@ -149,8 +159,8 @@ struct compact_hash compact_map_hash(const struct compact_map *m, struct str key
 		memcpy(&word, key.at + at, 8);
 		sip_word(v, word);
 	}
-	if (key.n > at)
-		memcpy(&rest, key.at + at, key.n - at);
+	for (size_t i = key.n; i > at; i--) /* a word is slow to load from what memcpy just wrote */
+		rest = rest << 8 | (uint8_t)key.at[i - 1];
 	sip_word(v, rest | (uint64_t)key.n << 56);
 	v[2] ^= 0xee;
 	out.high = sip_end(v);

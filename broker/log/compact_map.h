@@ -2,7 +2,10 @@
  *
  * A key is known by 88 bits of a keyed hash (SipHash-1-3, a new key for every round), so that
  * nobody can choose two keys that meet: among 10 million of them two do once in 10^12 rounds.  With
- * 40 bits for the offset a slot has 16 bytes: 128 MiB hold 7.5 million keys.
+ * 40 bits for the offset a slot has 16 bytes: 128 MiB hold 7 million keys.
+ *
+ * Up to a sixteenth of the memory is one bit for each offset from `base` on: a later record has its
+ * key.  As far as these reach, nobody has to hash a key a second time.
  *
  * Full is full: compact_map_put says so, and whoever fills the map stops there.  Pure. */
 #pragma once
@@ -23,6 +26,7 @@ struct compact_map {
 	double load;
 	int64_t base;
 	uint64_t seed[2];
+	uint64_t *stale, n_stale; /* bits */
 };
 
 /* For at most `bytes` of memory, old and new slots together while it grows, and less if `keys` need
@@ -37,3 +41,15 @@ void compact_map_expect(const struct compact_map *, struct compact_hash);
  */
 must_check bool compact_map_put(struct compact_map *, struct compact_hash, int64_t offset);
 int64_t compact_map_get(const struct compact_map *, struct compact_hash); /* -1: not there */
+
+static inline bool compact_map_has_bit(const struct compact_map *m, int64_t offset)
+{
+	return (uint64_t)offset - (uint64_t)m->base < m->n_stale;
+}
+/* Of an offset that has one: it was put, and a later one for the same key. */
+static inline bool compact_map_is_stale(const struct compact_map *m, int64_t offset)
+{
+	uint64_t bit = (uint64_t)(offset - m->base);
+
+	return m->stale[bit / 64] >> bit % 64 & 1;
+}

@@ -238,6 +238,12 @@ static bool is_dirty_enough(struct partition *p, const struct compact_extent *ex
 	       (compact_ratio(extent) > p->conf.min_cleanable_dirty_ratio || is_overdue(p, extent));
 }
 
+/* A round without the segment that was closed for it would have to be followed by another over all. */
+static bool is_half_closed(const struct partition *p)
+{
+	return plog_is_closing(p->log) && plog_recovery_point(p->log) < p->compact->end_then;
+}
+
 static void look_at(struct partition *p, struct candidate *best)
 {
 	bool is_wanted = p->compact && p->compact->is_wanted;
@@ -246,7 +252,7 @@ static void look_at(struct partition *p, struct candidate *best)
 
 	if (!is_idle(p, env_mono_ms(p->shard->env)) || compacting_extent(p, &extent))
 		return;
-	if (extent.dirty_bytes == 0) {
+	if (extent.dirty_bytes == 0 || (is_wanted && is_half_closed(p))) {
 		/* Until the last segment that was closed for it is on the device.  Its records may
 		 * have been there before: after a clean start only the indexes are new. */
 		if (is_wanted)
@@ -332,6 +338,7 @@ enum err compacting_want(struct partition *p)
 	n->next_ms = 0;
 	n->err = ERR_OK;
 	n->bytes_then = plog_bytes(p->log);
+	n->end_then = plog_end(p->log);
 	n->records_gone = 0;
 	kick(p->shard->broker);
 	return ERR_OK;

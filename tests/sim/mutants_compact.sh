@@ -29,3 +29,6 @@ mutant truncations_know_no_exchange broker/log/cut.c \
 by scenes
 mutant holes_of_the_leader_are_refused broker/shard/follow_apply.c \
 	's/if \(!r->has_holes && !p->conf\.is_compacted\)/if (true)/'
+by unit/log/compact_test
+mutant the_neighbour_is_taken_for_stale broker/log/compact_map.c \
+	's/was = \(s->rest & OFFSET_MASK\) - 1;/was = (s->rest & OFFSET_MASK) - 2;/'
