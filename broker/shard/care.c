@@ -16,7 +16,9 @@
 #define CARE_MS 1000
 #define CHANGES_MIN 1000
 #define LOOK_TURNS 5  /* seconds */
-#define LOOKS_MAX 100 /* at idle partitions, a second */
+#define LOOKS_MAX 100 /* at idle partitions, a turn */
+#define FEW 256       /* partitions */
+#define ASLEEP_MS 5000
 #define RETENTION_FIRST_MS 30000
 #define FILES_SHARD_MAX (1 << 20)
 
@@ -78,24 +80,46 @@ static void care(struct partition *p, void *arg)
 		scrubbing_care(p);
 }
 
-static void begin_turn(struct shard *s)
+/* False: they are too many for one go.  Listed first, as a flush changes who has files. */
+static bool care_for_awake(struct shard *s)
+{
+	struct partition *v[FEW];
+	int n = 0;
+
+	LIST_FOR (u, &s->files.users, struct files_user, node) {
+		if (n == FEW)
+			return false;
+		v[n++] = plog_owner(u);
+	}
+	for (int i = 0; i < n; i++)
+		if (!v[i]->is_dropped)
+			care(v[i], NULL);
+	return true;
+}
+
+/* True: it is for all.  A mere look at thousands that sleep would be half of an idle broker's work,
+ * and what has no file open has nothing to be flushed. */
+static bool begin_turn(struct shard *s)
 {
 	const struct broker_conf *conf = s->broker->conf;
 	int64_t now_ms = env_mono_ms(s->env);
 
 	s->care_retains = take_turn(&s->next_retention_ms, now_ms, conf->retention_check_ms);
 	s->care_forgets = take_turn(&s->next_producers_ms, now_ms, conf->producer_check_ms);
-	s->care_turn++;
 	open_files_tick(&s->files, files_max(s));
+	if (s->partitions.n > FEW && !s->care_retains && !s->care_forgets &&
+	    !dirs_any_offline(s->broker->dirs) && !take_turn(&s->next_care_ms, now_ms, ASLEEP_MS) &&
+	    care_for_awake(s))
+		return false;
+	s->care_turn++;
+	return true;
 }
 
 static void on_care_timer(void *arg)
 {
 	struct shard *s = arg;
 
-	if (s->care_pass.slot == 0)
-		begin_turn(s);
-	if (pass_some(&s->care_pass, s, care, NULL)) {
+	if ((s->care_pass.slot > 0 || begin_turn(s)) && pass_some(&s->care_pass, s, care, NULL)) {
 		timer_after_ms(s->env, &s->care_timer, 1);
 		return;
 	}

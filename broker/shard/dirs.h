@@ -18,6 +18,7 @@ struct dirs_row {        /* a partition directory found at start */
 	/* 0: not in the checkpoint */
 	int64_t recovery_point, high_watermark, log_start, compacted_to;
 	_Atomic bool taken; /* its partition is open: the partition's own offsets count now */
+	_Atomic bool was_open; /* so who comes for it now comes after a drop, like any namesake */
 	char text[];
 };
 struct dir {

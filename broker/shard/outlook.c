@@ -11,6 +11,7 @@
 #include "broker/shard/shard.h"
 
 #define LOOK_MS 5000
+#define LOOK_MS_EACH 3 /* partition, if that is longer: the share of a core stays the same */
 #define TROUBLE_MAX 480
 #define HOUR_MS INT64_C(3600000)
 #define DAY_MS (24 * HOUR_MS)
@@ -27,6 +28,7 @@ struct outlook {
 	struct call call;
 	int at;           /* shard being asked */
 	struct pass pass; /* of its partitions */
+	int64_t n_seen;   /* of all shards */
 	bool is_more, is_stopping;
 	struct forecast dirs[BROKER_DIRS_MAX];
 	int64_t bytes[BROKER_DIRS_MAX]; /* of the logs now */
@@ -77,6 +79,7 @@ static void on_timer(void *arg)
 	memset(o->dirs, 0, sizeof(o->dirs));
 	memset(o->bytes, 0, sizeof(o->bytes));
 	o->rot = (struct rot){ 0 };
+	o->n_seen = 0;
 	ask(o, 0);
 }
 
@@ -95,8 +98,10 @@ static void look_work(struct call *call)
 	struct outlook *o = CONTAINER_OF(call, struct outlook, call);
 
 	o->is_more = !call->to->is_stopping && pass_some(&o->pass, call->to, look_at, o);
-	if (!o->is_more)
+	if (!o->is_more) {
 		o->rot.n_mended += call->to->scrubber.n_mended;
+		o->n_seen += call->to->partitions.n;
+	}
 	call_return(call);
 }
 
@@ -116,7 +121,7 @@ static void looked(struct call *call)
 	}
 	conclude(o);
 	o->told = o->rot;
-	timer_after_ms(o->env, &o->timer, LOOK_MS);
+	timer_after_ms(o->env, &o->timer, i64_max(LOOK_MS, o->n_seen * LOOK_MS_EACH));
 }
 
 /* Full is when produces are refused (space.h). */

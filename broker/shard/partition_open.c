@@ -124,6 +124,12 @@ static bool was_dropped_lately(struct shard *s)
 	return dropped_ms != 0 && dropped_ms >= atomic_load(&s->broker->checkpointed_ms);
 }
 
+/* As found at the start.  What was open since is forgotten by them after its drop. */
+static bool is_in_checkpoints(const struct open_job *j)
+{
+	return j->found && !atomic_load(&j->found->was_open);
+}
+
 /* Our own directory of before is still on its way out.  Or the checkpoints may still speak of
  * another log of this name: written anew once, they do not for all that come now, while each log
  * alone would need five syncs to say so. */
@@ -134,7 +140,7 @@ static bool must_wait(struct open_job *j)
 
 	if (map_find(&s->leaving, partition_key(p->topic_id, p->number)))
 		return true;
-	if (j->found || !was_dropped_lately(s) ||
+	if (is_in_checkpoints(j) || !was_dropped_lately(s) ||
 	    env_mono_ms(s->env) - j->since_ms > FORGOTTEN_MS_MAX)
 		return false;
 	checkpoints_hurry(s->broker);
@@ -194,7 +200,7 @@ static void open_tick(void *arg)
 		look_again(j, OPEN_LACKS, ROOM_AGAIN_MS);
 	} else {
 		j->state = OPEN_WORKS;
-		j->is_namesake = j->found || was_dropped_lately(p->shard);
+		j->is_namesake = is_in_checkpoints(j) || was_dropped_lately(p->shard);
 		env_submit(p->shard->env, &j->job);
 	}
 }
@@ -315,6 +321,8 @@ static void opened(struct open_job *j)
 	plog_share_files(p->log, &p->shard->files, p);
 	replica_load(&p->replica, plog_start(p->log), hw, plog_end(p->log));
 	p->state = PARTITION_OPEN;
+	if (j->found)
+		atomic_store(&j->found->was_open, true);
 	p->compacted_to = j->found && j->left == LEFT_OURS
 				  ? i64_min(j->found->compacted_to, plog_end(p->log))
 				  : 0;

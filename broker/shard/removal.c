@@ -111,7 +111,8 @@ static struct removal *removal_new(struct shard *s, int dir, struct uuid topic_i
 	list_push_back(&s->deletions, &r->node);
 	list_init(&r->queued);
 	timer_init(&r->timer, delay_over, r);
-	r->job = (struct job){ .work = remove_work, .done = remove_done };
+	/* Thousands come at once, and take seconds: flushes must not wait behind them. */
+	r->job = (struct job){ .work = remove_work, .done = remove_done, .is_patient = true };
 	return r;
 }
 

@@ -67,6 +67,7 @@ struct shard {
 	struct timer care_timer; /* flush.ms, retention, producer expiry */
 	struct pass lag_pass, care_pass;
 	uint32_t care_turn;
+	int64_t next_care_ms; /* of all partitions, where there are many */
 	bool care_retains, care_forgets; /* segments; producers: in this turn */
 	struct memory_care memory; /* shard 0 only */
 	int64_t next_retention_ms, next_producers_ms;

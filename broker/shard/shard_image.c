@@ -98,11 +98,12 @@ static void adopt_topic(struct shard *s, const struct image_topic *was, const st
 	}
 }
 
-/* Most of a large topic is, whatever changes. */
+/* Most of a large topic is, whatever changes.  Every change counts in the epochs. */
 static bool is_as_it_was(const struct image_topic *was, const struct image_topic *t, int32_t n)
 {
 	return n < was->n_partitions &&
-	       memcmp(&was->partitions[n], &t->partitions[n], sizeof(t->partitions[n])) == 0;
+	       was->partitions[n].partition_epoch == t->partitions[n].partition_epoch &&
+	       was->partitions[n].leader_epoch == t->partitions[n].leader_epoch;
 }
 
 /* What was found at start and is another broker's by now. */
