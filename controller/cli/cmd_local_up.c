@@ -496,7 +496,8 @@ static int wait_brokers(struct local *l, const struct before *before, int64_t de
 	int which = 0, left, code;
 
 	for (;;) {
-		struct image *image = local_image(l, i64_min(deadline_ms, cli_now_ms() + ASK_MS));
+		int64_t asked_ms = cli_now_ms();
+		struct image *image = local_image(l, i64_min(deadline_ms, asked_ms + ASK_MS));
 
 		if (before->all)
 			local_look(l);
@@ -511,7 +512,8 @@ static int wait_brokers(struct local *l, const struct before *before, int64_t de
 					"broker %d is not ready after %s; its log lies in %s",
 					which, text_of_duration(l->cli, l->cli->timeout_ms),
 					l->dir);
-		cli_sleep_ms(LOOK_EVERY_MS);
+		/* A look at thousands of partitions takes the time of those that we wait for. */
+		cli_sleep_ms(LOOK_EVERY_MS + i64_min(2 * (cli_now_ms() - asked_ms), SETTLE_MS));
 	}
 }
 

@@ -9,18 +9,21 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <ftw.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define OPEN_FILES_MAX 16
-#define REMOVERS 16
+#define REMOVERS 64
 #define TREES_MIN 64 /* fewer are not worth a process */
 
+struct tree {
+	const char *path;
+	ino_t inode;
+};
 struct trees {
-	const char **v;
+	struct tree *v;
 	int n, cap;
 };
 
@@ -37,20 +40,27 @@ static bool remove_tree(const char *path)
 	return nftw(path, remove_one, OPEN_FILES_MAX, FTW_DEPTH | FTW_PHYS) == 0;
 }
 
-static void add_tree(struct trees *t, const char *path)
+static void add_tree(struct trees *t, struct tree one)
 {
 	if (t->n == t->cap) {
 		t->cap = t->cap ? 2 * t->cap : TREES_MIN;
 		t->v = mem_grow(t->v, sizeof(*t->v) * (size_t)t->cap);
 	}
-	t->v[t->n++] = path;
+	t->v[t->n++] = one;
 }
 
-/* The directories so many levels below; what a link leads to is not ours. */
-static void find_trees(struct cli *cli, const char *path, int levels, struct trees *t)
+/* What a link leads to is not ours. */
+static DIR *open_dir(const char *path)
 {
 	int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-	DIR *d = fd < 0 ? NULL : fdopendir(fd);
+
+	return fd < 0 ? NULL : fdopendir(fd);
+}
+
+/* The directories so many levels below. */
+static void find_trees(struct cli *cli, const char *path, int levels, struct trees *t)
+{
+	DIR *d = open_dir(path);
 
 	for (struct dirent *e; d && (e = readdir(d));) {
 		const char *below;
@@ -61,34 +71,46 @@ static void find_trees(struct cli *cli, const char *path, int levels, struct tre
 		if (levels > 1)
 			find_trees(cli, below, levels - 1, t);
 		else
-			add_tree(t, below);
+			add_tree(t, (struct tree){ below, e->d_ino });
 	}
 	if (d)
 		closedir(d);
 }
 
-/* The kernel lets one at a time out of a directory, with all of that waiting: so each process takes
- * them to one of its own. */
-static void remove_share(const struct trees *t, int share, const char *root)
+/* The kernel lets one at a time out of the directory above.  While this one is open its block is
+ * not freed, so the waiting comes afterwards and keeps nobody else out. */
+static void remove_partition(const char *path)
 {
-	char own[PATH_MAX], taken[PATH_MAX + 8];
+	DIR *d = open_dir(path);
 
-	snprintf(own, sizeof(own), "%s/removed-%d", root, share);
-	snprintf(taken, sizeof(taken), "%s/it", own);
-	(void)mkdir(own, 0700);
-	for (int i = share; i < t->n; i += REMOVERS)
-		(void)remove_tree(rename(t->v[i], taken) ? t->v[i] : taken);
+	if (!d)
+		return;
+	for (struct dirent *e; (e = readdir(d));)
+		if (e->d_type != DT_DIR)
+			(void)unlinkat(dirfd(d), e->d_name, 0);
+	(void)rmdir(path);
+	closedir(d);
 }
 
-/* What they leave, for whatever reason, the caller meets again. */
-static void remove_side_by_side(const struct trees *t, const char *root)
+static int by_inode(const void *a, const void *b)
+{
+	const struct tree *x = a, *y = b;
+
+	return (x->inode > y->inode) - (x->inode < y->inode);
+}
+
+/* Neighbours on the disk at the same time, so that it is told of their blocks together.  What they
+ * leave, for whatever reason, the caller meets again. */
+static void remove_side_by_side(const struct trees *t)
 {
 	pid_t pids[REMOVERS];
 
+	qsort(t->v, (size_t)t->n, sizeof(*t->v), by_inode);
 	for (int i = 0; i < REMOVERS; i++) {
 		pids[i] = fork();
 		if (pids[i] == 0) {
-			remove_share(t, i, root);
+			for (int k = i; k < t->n; k += REMOVERS)
+				remove_partition(t->v[k].path);
 			_exit(0);
 		}
 	}
@@ -112,7 +134,7 @@ int local_remove(struct local *l, bool keep_logs)
 	for (int i = 0; i < l->n_nodes; i++)
 		find_trees(l->cli, root_of(l, i, keep_logs), keep_logs ? 1 : 2, &partitions);
 	if (partitions.n >= TREES_MIN)
-		remove_side_by_side(&partitions, root_of(l, 0, keep_logs));
+		remove_side_by_side(&partitions);
 	mem_free(partitions.v);
 	for (int i = 0; i < l->n_nodes; i++) {
 		const char *dir = root_of(l, i, keep_logs);
