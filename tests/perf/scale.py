@@ -14,12 +14,13 @@ never quiet: of the times the CPU is what can be compared.
   delete      `weir topics delete`
   purge       `weir local purge`
 
-With --life a topic with small segments and short retention is written for so long instead: descriptors,
-memory and disk are printed every few seconds, and must be flat at the end, or the exit status is 1.
+With --life a topic with small segments and short retention, and a compacted one, are written for so long
+instead: descriptors, memory and disk are printed every few seconds, and must be flat at the end, or the exit status is 1.
 """
 import argparse
 import json
 import os
+import random
 import resource
 import signal
 import subprocess
@@ -116,20 +117,35 @@ def disk_kb(c):
     return int(subprocess.run(["du", "-sk", c.dir], stdout=subprocess.PIPE, text=True).stdout.split()[0])
 
 
+def write_table(p, seconds):
+    """500 KB a second to 1,000 keys; one record in ten is a tombstone."""
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        for i in range(50):
+            p.produce("table", bytes(1100) if i % 10 else None, key=str(random.randrange(1000)))
+        time.sleep(0.1)
+        p.poll(0)
+
+
 def live(seconds):
-    """Three days of a topic that keeps an hour: a roll each second, a minute's worth of segments."""
-    with Cluster(conf={"log.retention.check.interval.ms": 1000}) as c:
+    """Three days of a topic that keeps some hours: four rolls a second, twenty seconds' worth of segments."""
+    from confluent_kafka import Producer
+    with Cluster(conf={"log.retention.check.interval.ms": 1000, "log.cleaner.backoff.ms": 1000}) as c:
         c.create("life", partitions=20, **{"segment.bytes": 1 << 20, "retention.bytes": 4 << 20,
                                            "file.delete.delay.ms": 1000})
+        c.create("table", cleanup_policy="compact", segment_bytes=1 << 20, delete_retention_ms=5000, file_delete_delay_ms=1000)
+        p = Producer({"bootstrap.servers": c.bootstrap})
         load = subprocess.Popen([os.path.join(BUILD, "tests/perf/load"), "produce", "-b", c.bootstrap.split(",")[0],
-                                 "-t", "life", "-d", str(seconds), "-r", "20"], stdout=subprocess.DEVNULL)
+                                 "-t", "life", "-d", str(seconds), "-r", "4000", "-c", "20", "-B", "16384"],
+                                stdout=subprocess.DEVNULL)
         rows, end = [], time.monotonic() + seconds
         print(f"{'s':>6}{'files':>8}{'RSS MB':>9}{'disk MB':>9}")
         while time.monotonic() < end:
-            time.sleep(seconds / 12)
+            write_table(p, seconds / 12)
             rows.append((worst(c, n_files), worst(c, rss_kb) / 1024, disk_kb(c) / 1024))
             print(f"{seconds - end + time.monotonic():>6.0f}{rows[-1][0]:>8}{rows[-1][1]:>9.1f}{rows[-1][2]:>9.0f}", flush=True)
-        load.wait(timeout=60)
+        if load.wait(timeout=60) or p.flush(60):
+            sys.exit("not everything was written")
         early, late = rows[2:6], rows[-4:]
         return all(max(r[i] for r in late) <= 1.2 * max(r[i] for r in early) + 8 for i in range(3))
 
