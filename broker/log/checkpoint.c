@@ -42,7 +42,7 @@ enum err checkpoint_read(struct env *env, const char *dir, const char *name, str
 	e = small_file_read(env, dir, name, TEXT_MAX, &c->text, &n);
 	if (e == ERR_NOT_FOUND)
 		return ERR_OK;
-	if (e == ERR_OK)
+	if (e == ERR_OK && n > 0) /* Kafka makes it long before it writes to it */
 		e = parse((struct str){ c->text, n }, c);
 	if (e != ERR_OK)
 		checkpoint_fini(c);

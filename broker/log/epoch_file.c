@@ -43,7 +43,7 @@ enum err epoch_file_read(struct env *env, const char *dir, struct epoch_row **v,
 	e = small_file_read(env, dir, EPOCH_FILE, TEXT_MAX, &text, &bytes);
 	if (e == ERR_NOT_FOUND)
 		return ERR_OK;
-	if (e == ERR_OK)
+	if (e == ERR_OK && bytes > 0) /* Kafka makes it long before it writes to it */
 		e = parse((struct str){ text, bytes }, v, n);
 	if (e != ERR_OK) {
 		mem_free(*v);

@@ -10,8 +10,6 @@
 
 #include <stdio.h>
 
-#define FILE_NAME "has-holes"
-
 enum err plog_expect_holes(struct plog *l)
 {
 	char path[SEGMENT_PATH_MAX];
@@ -22,7 +20,7 @@ enum err plog_expect_holes(struct plog *l)
 
 	if (l->has_holes)
 		return ERR_OK;
-	n = snprintf(path, sizeof(path), "%s/" FILE_NAME, l->dir);
+	n = snprintf(path, sizeof(path), "%s/" HOLES_FILE, l->dir);
 	ASSERT(n > 0 && n < SEGMENT_PATH_MAX);
 	e = env->files->open(env, path, FILE_WRITE | FILE_CREATE, &file);
 	if (e != ERR_OK)
@@ -44,5 +42,5 @@ bool plog_has_holes(const struct plog *l)
 
 bool plog_holes_is_name(const char *name)
 {
-	return strcmp(name, FILE_NAME) == 0;
+	return strcmp(name, HOLES_FILE) == 0;
 }

@@ -3,7 +3,7 @@
  *
  *   segments            as common/wire/segment_check.h has it, and each ends where the next begins
  *   .txnindex, .snapshot, leader-epoch-checkpoint, partition.metadata     can be read
- *   the directory's checkpoints     can be read; no log ends before its recovery point
+ *   the directory's checkpoints     can be read; no log is gone, or ends before its recovery point
  *
  * What a start after a crash mends by itself is no fault: a last write that was interrupted, and
  * the indexes of that segment. */
@@ -15,6 +15,9 @@ struct verify {
 	void *arg;
 	/* For each, in the order found; at: byte in the file, -1: all of it. */
 	void (*fault)(void *arg, const char *path, int64_t at, const char *what);
+	/* Not NULL: the directory is Apache Kafka's, and the caller has its lock.  No faults then, but
+	 * told here for adopt.h: a segment whose indexes are not as ours; base -1: a log with holes. */
+	void (*unfit)(void *arg, const char *partition_dir, int64_t base);
 	int64_t partitions, segments, bytes; /* looked at */
 	int64_t torn;                        /* logs that end in an interrupted write */
 };

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/log/adopt.h"
 #include "broker/log/checkpoint.h"
 #include "broker/log/logdir.h"
 #include "broker/log/meta_properties.h"
@@ -37,7 +38,7 @@ enum err verify_dir(struct verify *v, const char *dir)
 	struct whole w = { .v = v, .dir = place.dir };
 	enum err e = verify_place(v, dir, &place);
 
-	if (e == ERR_OK)
+	if (e == ERR_OK && !v->unfit)
 		e = is_in_use(v, place.dir);
 	if (e == ERR_OK && !place.partition)
 		e = verify_list(v, place.dir, &w.names);
@@ -97,7 +98,8 @@ static void check_partition(struct whole *w, const char *name)
 static void check_partitions(struct whole *w)
 {
 	for (int32_t i = 0; i < w->names.n; i++)
-		if (w->names.v[i].is_dir && verify_is_log(w->names.v[i].name))
+		if (w->names.v[i].is_dir && verify_is_log(w->names.v[i].name) &&
+		    strcmp(w->names.v[i].name, ADOPT_METADATA) != 0)
 			check_partition(w, w->names.v[i].name);
 }
 
@@ -118,21 +120,42 @@ static void tell(const struct whole *w, const char *name, const char *what)
 	w->v->fault(w->v->arg, path, -1, what);
 }
 
-/* A crash may come between a deletion and the next checkpoint; a stop in order writes them anew. */
-static void check_missing(const struct whole *w, const char *name, int64_t offset)
+/* Deleted, moved or put aside: under NAME.ID-fate it lies there longer than checkpoints take to
+ * forget it.  A long name is cut before the dot. */
+static bool was_retired(const struct whole *w, const char *name)
 {
+	for (int32_t i = 0; i < w->names.n; i++) {
+		const char *other = w->names.v[i].name, *dot = strrchr(other, '.');
+		size_t n = dot ? (size_t)(dot - other) : 0;
+
+		if (n > 0 && strncmp(other, name, n) == 0 &&
+		    (name[n] == 0 || strlen(other) == LOGDIR_NAME_MAX - 1))
+			return true;
+	}
+	return false;
+}
+
+/* Once for each; one that had no records may never have reached the device. */
+static void check_missing(struct whole *w, const char *name, int64_t offset)
+{
+	struct known *k;
 	char what[160];
 
-	if (!w->was_closed || w->names.n == 0 || offset == 0)
+	if (w->names.n == 0 || offset == 0 || (!w->was_closed && was_retired(w, name)))
 		return;
 	snprintf(what, sizeof(what),
-		 "the directory is missing, and its log was on the device up to offset %lld",
-		 (long long)offset);
+		 "the directory is missing, and its log had reached offset %lld%s",
+		 (long long)offset,
+		 w->was_closed ? "" : "; no fault if it was deleted in the broker's last seconds");
 	tell(w, name, what);
+	k = mem_alloc(sizeof(*k));
+	k->log.is_damaged = true;
+	snprintf(k->path, sizeof(k->path), "%s", name);
+	strmap_put(&w->logs, str_of(k->path), k);
 }
 
 /* What was on the device once is still there, unless somebody took it away. */
-static void check_end(const struct whole *w, const struct checkpoint_row *row)
+static void check_end(struct whole *w, const struct checkpoint_row *row, bool was_synced)
 {
 	char name[LOGDIR_NAME_MAX + 16], what[160];
 	const struct known *k;
@@ -141,7 +164,8 @@ static void check_end(const struct whole *w, const struct checkpoint_row *row)
 	k = strmap_find(&w->logs, str_of(name));
 	if (!k)
 		check_missing(w, name, row->offset);
-	if (!k || k->log.end >= row->offset || k->log.was_lowered || k->log.is_damaged)
+	if (!k || !was_synced || k->log.end >= row->offset || k->log.was_lowered ||
+	    k->log.is_damaged)
 		return;
 	snprintf(what, sizeof(what),
 		 "the log ends at offset %lld, and was on the device up to %lld: records are "
@@ -165,8 +189,8 @@ static void check_checkpoints(struct whole *w)
 		if (e != ERR_OK)
 			tell(w, files[i],
 			     verify_text(e, "it is no list of partitions and offsets"));
-		for (int32_t k = 0; i == 0 && k < c.n; k++)
-			check_end(w, &c.v[k]);
+		for (int32_t k = 0; i < 2 && k < c.n; k++)
+			check_end(w, &c.v[k], i == 0);
 		checkpoint_fini(&c);
 	}
 	e = meta_properties_read(env, w->dir, &meta);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "broker/log/epoch_file.h"
+#include "broker/log/holes.h"
 #include "broker/log/partition_meta.h"
 #include "broker/log/producer_file.h"
 #include "broker/log/segment.h"
@@ -22,6 +23,7 @@ struct look {
 	struct epoch_row *epochs;
 	int32_t n_epochs;
 	bool is_dense;
+	bool lacks_records; /* it has fewer than offsets */
 };
 struct sealed { /* a segment */
 	struct look *look;
@@ -64,7 +66,7 @@ static bool may_have_holes(const struct look *k)
 {
 	for (int32_t i = 0; i < k->names.n; i++)
 		if (strstr(k->names.v[i].name, ".swap") ||
-		    strcmp(k->names.v[i].name, "has-holes") == 0)
+		    strcmp(k->names.v[i].name, HOLES_FILE) == 0)
 			return true;
 	return false;
 }
@@ -82,7 +84,7 @@ void verify_log(struct verify *v, struct verify_log *log)
 	}
 	v->partitions++;
 	log->was_lowered = verify_has(&k.names, "recovery-point-lowered");
-	k.is_dense = !may_have_holes(&k);
+	k.is_dense = !v->unfit && !may_have_holes(&k);
 	check_small_files(&k);
 	at = next_segment(&k, 0, &base);
 	while (at < k.names.n) {
@@ -90,6 +92,8 @@ void verify_log(struct verify *v, struct verify_log *log)
 		check_segment(&k, base, end, at == k.names.n);
 		base = end;
 	}
+	if (v->unfit && (k.lacks_records || may_have_holes(&k)))
+		v->unfit(v->arg, log->dir, -1);
 	mem_free(k.epochs);
 	verify_names_free(&k.names);
 }
@@ -193,6 +197,8 @@ static void take_problem(void *arg, enum segment_file file, int64_t at, const ch
 	if ((file != SEGMENT_LOG && (s->is_torn || s->look->log->is_damaged)) || s->is_told[file])
 		return;
 	s->is_told[file] = true;
+	if (file != SEGMENT_LOG && s->look->v->unfit)
+		return;
 	s->look->log->is_damaged |= file == SEGMENT_LOG;
 	segment_path(path, &home, s->source.base_offset, suffixes[file]);
 	s->look->v->fault(s->look->v->arg, path, at, what);
@@ -244,6 +250,11 @@ static void check_segment(struct look *k, int64_t base, int64_t end, bool is_las
 		take_problem(&s, SEGMENT_LOG, -1, "it cannot be read");
 	for (int i = 0; i < SEGMENT_FILES; i++)
 		file_put(s.file[i]);
+	if (k->v->unfit && (s.is_told[SEGMENT_INDEX] || s.is_told[SEGMENT_TIMEINDEX] ||
+			    is_left_out(&s, SEGMENT_INDEX)))
+		k->v->unfit(k->v->arg, k->log->dir, base);
+	k->lacks_records |=
+		!k->log->is_damaged && facts.records < (is_last ? facts.next_offset : end) - base;
 	k->log->end = facts.next_offset;
 	k->v->segments++;
 	k->v->bytes += i64_max(s.source.size[SEGMENT_LOG], 0);

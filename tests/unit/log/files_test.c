@@ -53,7 +53,6 @@ TEST(checkpoints_have_kafkas_text)
 TEST(broken_checkpoints_are_corrupt_and_empty)
 {
 	static const char *const texts[] = {
-		"",
 		"0",
 		"1\n0\n",
 		"0\n-1\n",
@@ -76,6 +75,10 @@ TEST(broken_checkpoints_are_corrupt_and_empty)
 		EXPECT_EQ(checkpoint_read(&fs.env, DIR_PATH, "x", &c), ERR_CORRUPT);
 		EXPECT(c.n == 0 && !c.v && !c.text);
 	}
+	fakefs_put(&fs, DIR_PATH "/x", "", 0); /* Kafka's, before its first write */
+	EXPECT_OK(checkpoint_read(&fs.env, DIR_PATH, "x", &c));
+	EXPECT_EQ(c.n, 0);
+	checkpoint_fini(&c);
 	fakefs_put(&fs, DIR_PATH "/x", "0\n1\nt 0 5", 9); /* the last line may lack its end */
 	EXPECT_OK(checkpoint_read(&fs.env, DIR_PATH, "x", &c));
 	EXPECT_EQ(c.n, 1);

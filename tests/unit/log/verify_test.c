@@ -137,7 +137,7 @@ static void tear(struct kit *k)
 }
 
 /* After a crash the next start cuts it off; a broker that stopped in order wrote all of it. */
-TEST(an_interrupted_write_is_a_fault_only_after_a_clean_stop)
+TEST(an_interrupted_write_is_a_fault_unless_it_was_retired)
 {
 	for (int is_clean = 0; is_clean < 2; is_clean++) {
 		struct told t;
@@ -175,15 +175,20 @@ TEST(a_directory_that_is_gone_is_a_fault_only_after_a_clean_stop)
 {
 	for (int is_clean = 0; is_clean < 2; is_clean++) {
 		const struct checkpoint_row rows[] = { { STR("gone"), 0, 5 },
-						       { STR("empty"), 0, 0 } };
+						       { STR("empty"), 0, 0 },
+						       { STR("unflushed"), 0, 7 } };
 		struct told t;
 		struct kit k;
 
 		begin(&k, 12, is_clean);
 		EXPECT_OK(checkpoint_write(&k.fs.env, "/data", CHECKPOINT_RECOVERY_POINT, rows, 2));
+		EXPECT_OK(checkpoint_write(&k.fs.env, "/data", CHECKPOINT_HIGH_WATERMARK, rows, 3));
 		(void)look(&k, &t);
-		EXPECT_EQ(t.n, is_clean);
-		EXPECT(!is_clean || strcmp(t.path, "/data/gone-0") == 0);
+		EXPECT_EQ(t.n, 2);
+		EXPECT_OK(k.fs.env.files->mkdir(&k.fs.env, "/data/unflushed-0.00ff-delete"));
+		(void)look(&k, &t);
+		EXPECT_EQ(t.n, 1 + is_clean);
+		EXPECT(is_clean || strcmp(t.path, "/data/gone-0") == 0);
 		(void)look_at(&k, KIT_DIR, &t);
 		EXPECT_EQ(t.n, 0);
 		kit_fini(&k);
