@@ -5,6 +5,7 @@
 
 #include "broker/api/control_rights.h"
 #include "broker/api/forward.h"
+#include "broker/api/known.h"
 #include "broker/api/lag.h"
 #include "broker/api/quotas.h"
 #include "common/rpc/pb_text.h"
@@ -16,6 +17,7 @@ static bool is_for_tools(const Weir__Request *);
 static bool is_look(const Weir__Request *);
 static enum api_ret refuse(struct req *, enum kerr, struct str why);
 static enum api_ret judge_rights(struct req *, const Weir__JudgeRights *);
+static enum api_ret read_known(struct req *, const Weir__ReadSnapshot *);
 static void answer(struct forward *);
 
 enum api_ret handle_weir_control(struct req *q)
@@ -34,6 +36,8 @@ enum api_ret handle_weir_control(struct req *q)
 		return refuse(q, (enum kerr)why.error, why.message);
 	if (m->body_case == WEIR__REQUEST__BODY_JUDGE_RIGHTS)
 		return judge_rights(q, m->judge_rights);
+	if (m->body_case == WEIR__REQUEST__BODY_READ_KNOWN)
+		return read_known(q, m->read_known);
 	if (m->body_case == WEIR__REQUEST__BODY_DESCRIBE_LAG)
 		return lag_describe(q, m->describe_lag);
 	if (m->body_case == WEIR__REQUEST__BODY_READ_POSITIONS)
@@ -120,6 +124,17 @@ static enum api_ret judge_rights(struct req *q, const Weir__JudgeRights *m)
 	answer.judged_rights = &said;
 	at = ARENA_NEW(q, uint8_t, (int64_t)weir__response__get_packed_size(&answer));
 	out->payload = (struct str){ (char *)at, weir__response__pack(&answer, at) };
+	return API_DONE;
+}
+
+static enum api_ret read_known(struct req *q, const Weir__ReadSnapshot *m)
+{
+	struct weir_control_response *out = q->out;
+
+	if (!q->image)
+		return refuse(q, KERR_BROKER_NOT_AVAILABLE,
+			      STR("This broker has not heard from a controller since it started."));
+	out->payload = known_piece(q, m);
 	return API_DONE;
 }
 

@@ -1,0 +1,55 @@
+/* known.c - see known.h. */
+#include "broker/api/known.h"
+
+#include "broker/api/control_rights.h"
+
+#define PIECE_RECORDS 4096
+#define PIECE_BYTES (1 << 20)
+
+struct piece {
+	struct req *q;
+	Weir__Snapshot to;
+	int64_t from, at;
+	size_t bytes;
+};
+
+/* What it is given is borrowed: packing and unpacking is the copy. */
+static void add_record(void *arg, const Weir__MetadataRecord *m)
+{
+	struct piece *p = arg;
+	uint8_t *at;
+	size_t n;
+
+	p->to.more = p->to.n_records == PIECE_RECORDS || p->bytes >= PIECE_BYTES;
+	if (p->at++ < p->from || p->to.more)
+		return;
+	if (m->body_case == WEIR__METADATA_RECORD__BODY_USER)
+		user_hide(m->user);
+	at = arena_must(&p->q->arena, weir__metadata_record__get_packed_size(m));
+	n = weir__metadata_record__pack(m, at);
+	p->bytes += n;
+	p->to.records[p->to.n_records] =
+		ctl_unpack(&weir__metadata_record__descriptor, &p->q->arena, at, n);
+	ASSERT(p->to.records[p->to.n_records]);
+	p->to.n_records++;
+}
+
+struct str known_piece(struct req *q, const Weir__ReadSnapshot *m)
+{
+	struct piece p = { .q = q, .to = WEIR__SNAPSHOT__INIT, .from = m->from };
+	Weir__Response answer = WEIR__RESPONSE__INIT;
+	Weir__Status ok = WEIR__STATUS__INIT;
+	uint8_t *at;
+
+	p.to.records = ARENA_NEW(q, Weir__MetadataRecord *, PIECE_RECORDS);
+	p.to.offset = q->image->offset;
+	p.to.cluster_id = forward_z(q, str_of(q->shard->broker->cluster_id));
+	p.to.has_more = true;
+	image_dump(q->image, add_record, &p);
+	answer.status = &ok;
+	answer.body_case = WEIR__RESPONSE__BODY_SNAPSHOT;
+	answer.snapshot = &p.to;
+	at = arena_must(&q->arena, weir__response__get_packed_size(&answer));
+	return control_show(q, &answer,
+			    (struct str){ (char *)at, weir__response__pack(&answer, at) });
+}
