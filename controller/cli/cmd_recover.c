@@ -5,12 +5,15 @@
  *   brokers   what they know and this directory does not would be deleted there */
 #include "common/env/files_posix.h"
 #include "controller/cli/ahead.h"
+#include "controller/cli/brokers_know.h"
 #include "controller/cli/brokers_say.h"
-#include "controller/cli/commands.h"
+#include "controller/cli/commands_anew.h"
 #include "controller/cli/confirm.h"
 #include "controller/cli/json.h"
 #include "controller/cli/kafka_client.h"
+#include "controller/cli/new_quorum.h"
 #include "controller/cli/out.h"
+#include "controller/cli/saved.h"
 #include "controller/cli/sock.h"
 #include "controller/cli/view.h"
 #include "controller/server/recover.h"
@@ -22,6 +25,12 @@
 
 #define ANSWER_MS 2000
 #define NAMED_MAX 5
+
+/* The state is from a file or from brokers, and the directory has none. */
+static bool is_new(const struct recover *r)
+{
+	return r->copy[0] == 0;
+}
 
 /* metadata.log.dir, or the folder of ours in it. */
 static int find_dir(struct cli *cli, const char **dir)
@@ -36,11 +45,8 @@ static int find_dir(struct cli *cli, const char **dir)
 		return cli_fail(cli, CLI_MISSING,
 				"%s is no controller's directory: its metadata.log.dir is meant",
 				given);
-	/* The controller must be able to read and replace what is written here. */
-	if (st.st_uid == geteuid())
-		return CLI_OK;
-	return cli_fail(cli, CLI_DENIED,
-			"%s belongs to another user: run this as the user of the controller", *dir);
+	return new_quorum_is_ours(cli, arena_printf(&cli->mem, "%s/meta.properties", *dir).at,
+				  "controller");
 }
 
 /* ---- who may know better --------------------------------------------------------------------- */
@@ -63,10 +69,16 @@ static int ask_voters(struct cli *cli, const struct recover *r)
 	int32_t *there = arena_must(&cli->mem, (size_t)im->n_voters * sizeof(*there)), n = 0;
 
 	for (int32_t i = 0; i < im->n_voters; i++)
-		if (im->voters[i].id != r->id && is_there(&im->voters[i]))
+		if ((is_new(r) || im->voters[i].id != r->id) && is_there(&im->voters[i]))
 			there[n++] = im->voters[i].id;
 	if (n == 0)
 		return CLI_OK;
+	if (is_new(r))
+		return cli_fail(
+			cli, CLI_UNSAFE,
+			"controllers that answer: %s. Stop them first; if one of them has its "
+			"disk, recover from that",
+			text_of_ids(cli, there, n));
 	return cli_fail(cli, CLI_UNSAFE,
 			"controllers that answer: %s. Start controller %d, too: together they may "
 			"still be a majority of %d. If they are not, stop them first",
@@ -108,23 +120,24 @@ static int ask_brokers(struct cli *cli, const struct recover *r, int32_t *n_aske
 			return cli_fail(
 				cli, CLI_UNSAFE,
 				"broker %d knows newer metadata than %s, and would delete or cut "
-				"off records of %s. Recover from another controller's directory; "
-				"or copy the brokers' log directories and say --accept-loss",
-				b->id, r->dir, names);
+				"off records of %s. Recover from another controller's directory, "
+				"or "
+				"--from-brokers; or copy the brokers' log directories and say "
+				"--accept-loss",
+				b->id, r->is_old ? cli_flag(cli, "saved") : r->dir, names);
 	}
+	if (r->is_old && *n_asked == 0 && !cli_switch(cli, "accept-loss"))
+		return cli_fail(
+			cli, CLI_UNSAFE,
+			"no broker answers, so nobody knows what has changed since %s: newer "
+			"topics would be put aside, replicas that have moved deleted, and a "
+			"leader of then may lack records. Copy the brokers' log directories "
+			"and say --accept-loss",
+			text_of_time(cli, r->last_ms));
 	return CLI_OK;
 }
 
 /* ---- telling --------------------------------------------------------------------------------- */
-
-static int32_t count_users(const struct users *u)
-{
-	int32_t n = 0;
-
-	for (int32_t i = 0; u && i < u->n; i++)
-		n += u->v[i]->name.n > 0 && (i == 0 || !str_eq(u->v[i]->name, u->v[i - 1]->name));
-	return n;
-}
 
 static void tell_plan(struct cli *cli, const struct recover *r, const int32_t *voters,
 		      int32_t n_asked)
@@ -135,11 +148,15 @@ static void tell_plan(struct cli *cli, const struct recover *r, const int32_t *v
 	       "voted until now  %s\n"
 	       "last record      offset %" PRId64 ", epoch %" PRId64 ", written %s\n"
 	       "what is there    topics: %d, brokers: %d, users: %d\n"
-	       "may be missing   what was decided after that record; %d of %d brokers were asked\n"
-	       "copy of today    %s\n",
+	       "may be missing   what was decided after that record; %d of %d brokers were asked\n",
 	       r->id, r->home.cluster_id, text_of_ids(cli, voters, im->n_voters), im->offset - 1,
 	       r->term, r->last_ms < 0 ? "-" : text_of_time(cli, r->last_ms), im->n_topics,
-	       im->n_brokers, count_users(im->users), n_asked, im->n_brokers, r->copy);
+	       im->n_brokers, new_quorum_users(im), n_asked, im->n_brokers);
+	if (!is_new(r))
+		printf("copy of today    %s\n", r->copy);
+	else if (new_quorum_users(im) > 0)
+		puts("is missing       every user, as only controllers' disks have the passwords; "
+		     "the one of cluster.admin.file is made again");
 	(void)fflush(stdout);
 }
 
@@ -162,7 +179,8 @@ static void tell_json(struct cli *cli, const struct recover *r, const int32_t *v
 	json_i64(&j, "topics", im->n_topics);
 	json_i64(&j, "brokers", im->n_brokers);
 	json_i64(&j, "brokers_asked", n_asked);
-	json_i64(&j, "users", count_users(im->users));
+	json_i64(&j, "users", new_quorum_users(im));
+	json_i64(&j, "users_lost", is_new(r) ? new_quorum_users(im) : 0);
 	json_str(&j, "copy", str_of(r->copy));
 	json_close(&j);
 	json_end(&j);
@@ -179,8 +197,14 @@ static int carry_out(struct cli *cli, struct recover *r, int32_t n_asked)
 		voters[i] = r->image->voters[i].id;
 	(out_is_for_people(cli) ? tell_plan : tell_json)(cli, r, voters, n_asked);
 	if ((code = confirm(cli, "begin a new quorum with controller", id,
-			    "putting back the copy, before it is started,")))
+			    is_new(r) ? "emptying its directory, before it is started,"
+				      : "putting back the copy, before it is started,")))
 		return code;
+	if (is_new(r)) {
+		users_put(r->image->users);
+		r->image->users = NULL;
+		return new_quorum_write(cli, r);
+	}
 	if (recover_write(r, why, sizeof(why)) != ERR_OK)
 		return cli_fail(cli, CLI_FAILED, "%s", why);
 	if (out_is_for_people(cli))
@@ -190,29 +214,81 @@ static int carry_out(struct cli *cli, struct recover *r, int32_t n_asked)
 	return CLI_OK;
 }
 
-int cmd_quorum_recover(struct cli *cli)
+/* ---- where the state comes from -------------------------------------------------------------- */
+
+static int open_disk(struct cli *cli, struct recover *r)
 {
-	struct env env = { .files = &files_posix };
-	struct recover r;
 	char why[1024];
 	const char *dir;
-	int32_t n_asked;
 	enum err e;
 	int code = find_dir(cli, &dir);
 
 	if (code)
 		return code;
-	if ((e = recover_open(&env, dir, &r, why, sizeof(why))) != ERR_OK)
+	if ((e = recover_open(r->env, dir, r, why, sizeof(why))) != ERR_OK)
 		return cli_fail(cli,
 				e == ERR_LOCKED      ? CLI_UNSAFE
 				: e == ERR_NOT_FOUND ? CLI_MISSING
 						     : CLI_FAILED,
 				"%s", why);
-	if (recover_is_alone(&r))
-		code = cli_fail(cli, CLI_UNSAFE,
-				"controller %d needs no other to lead: start it, nothing is to be "
-				"recovered",
-				r.id);
+	if (!recover_is_alone(r))
+		return CLI_OK;
+	return cli_fail(
+		cli, CLI_UNSAFE,
+		"controller %d needs no other to lead: start it, nothing is to be recovered",
+		r->id);
+}
+
+/* In the place of what somebody may not see he gets a record of nothing. */
+static int open_saved(struct cli *cli, const char *path, struct recover *r)
+{
+	const Weir__Saved *saved;
+	int code = saved_load(cli, path, &saved);
+	bool is_whole;
+
+	if (code)
+		return code;
+	r->image = view_fold(saved->snapshot);
+	r->last_ms = saved->time_ms;
+	r->is_old = true;
+	snprintf(r->home.cluster_id, sizeof(r->home.cluster_id), "%s",
+		 saved->controller->cluster_id);
+	is_whole = r->image && r->image->n_voters > 0;
+	for (size_t i = 0; i < saved->snapshot->n_records; i++)
+		is_whole &=
+			saved->snapshot->records[i]->body_case != WEIR__METADATA_RECORD__BODY_NOOP;
+	if (is_whole)
+		return CLI_OK;
+	return cli_fail(
+		cli, CLI_FAILED,
+		"%s has only a part of the metadata: take a file that was saved by somebody "
+		"who may see all, or --from-brokers",
+		path);
+}
+
+static int open_elsewhere(struct cli *cli, struct recover *r)
+{
+	const char *saved = cli_flag(cli, "saved");
+	int code = new_quorum_place(cli, cli->args[0], r);
+
+	if (code || (code = saved ? open_saved(cli, saved, r) : brokers_know(cli, r)))
+		return code;
+	r->term = r->image->controller_epoch;
+	return CLI_OK;
+}
+
+int cmd_quorum_recover(struct cli *cli)
+{
+	struct env env = { .files = &files_posix };
+	struct recover r = { .env = &env, .last_ms = -1 };
+	int n_sources = !!cli_flag(cli, "saved") + cli_switch(cli, "from-brokers"), code;
+	int32_t n_asked = 0;
+
+	if (n_sources > 1 || (n_sources == 0 && cli_flag(cli, "id")))
+		return cli_fail(cli, CLI_USAGE,
+				"a new directory, with --id, is made from either --saved FILE or "
+				"--from-brokers");
+	code = n_sources ? open_elsewhere(cli, &r) : open_disk(cli, &r);
 	if (!code)
 		code = ask_voters(cli, &r);
 	if (!code)

@@ -21,7 +21,7 @@
 
 /* ---- reading ------------------------------------------------------------------------------- */
 
-static int load(struct cli *cli, const char *path, const Weir__Saved **out)
+int saved_load(struct cli *cli, const char *path, const Weir__Saved **out)
 {
 	ProtobufCAllocator memory = arena_pb(&cli->mem);
 	struct str text;
@@ -67,7 +67,7 @@ int saved_call(struct cli *cli, const Weir__Request *request, const char *what,
 	Weir__Response *r = arena_must(&cli->mem, sizeof(*r));
 	const char *path = cli_flag(cli, "saved");
 	const Weir__Saved *saved;
-	int code = load(cli, path, &saved);
+	int code = saved_load(cli, path, &saved);
 
 	if (code)
 		return code;

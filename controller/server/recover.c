@@ -19,6 +19,7 @@
 #define OFFSETS_AHEAD 1000000
 #define EPOCHS_AHEAD 1000
 #define PRODUCERS_AHEAD 1000000
+#define OLD_TIMES 100 /* as far, from a state of any age */
 
 #define NAMES_MAX 4096
 #define COPY_BYTES (1 << 20)
@@ -159,14 +160,14 @@ static enum err vote_alone(struct recover *r)
 }
 
 /* What brokers have heard of the lost controllers is older than all that they hear from now on. */
-static void go_ahead(struct image *im)
+static void go_ahead(struct image *im, int32_t times)
 {
-	im->offset += OFFSETS_AHEAD;
-	im->next_producer_id += PRODUCERS_AHEAD;
+	im->offset += (int64_t)times * OFFSETS_AHEAD;
+	im->next_producer_id += (int64_t)times * PRODUCERS_AHEAD;
 	for (int32_t i = 0; i < im->n_topics; i++)
 		for (int32_t n = 0; n < im->topics[i]->n_partitions; n++) {
-			im->topics[i]->partitions[n].leader_epoch += EPOCHS_AHEAD;
-			im->topics[i]->partitions[n].partition_epoch += EPOCHS_AHEAD;
+			im->topics[i]->partitions[n].leader_epoch += times * EPOCHS_AHEAD;
+			im->topics[i]->partitions[n].partition_epoch += times * EPOCHS_AHEAD;
 		}
 }
 
@@ -185,13 +186,35 @@ enum err recover_write(struct recover *r, char *why, size_t cap)
 		return e;
 	}
 	if ((e = vote_alone(r)) == ERR_OK) {
-		go_ahead(r->image);
+		go_ahead(r->image, 1);
 		e = mlog_write_snapshot(r->env, r->dir, r->image->offset, r->term + EPOCHS_AHEAD,
 					dump, r->image);
 	}
 	if (e != ERR_OK)
 		(void)snprintf(why, cap, "%s: the new state cannot be written: %s", r->dir,
 			       err_text(e));
+	return e;
+}
+
+/* Who has a log that names no voters makes itself the only one (quorum_boot.c).  The cluster's id
+ * comes last: with it and without the state, brokers would be told that they have no topics. */
+enum err recover_write_new(struct recover *r, char *why, size_t cap)
+{
+	const struct meta_dir of = r->home;
+	int32_t times = r->is_old ? OLD_TIMES : 1;
+	enum err e = meta_dir_open(r->env, r->dir, r->id, STR(""), &r->home, why, cap);
+
+	if (e != ERR_OK)
+		return e;
+	r->image->n_voters = 0;
+	go_ahead(r->image, times);
+	e = mlog_write_snapshot(r->env, r->dir, r->image->offset,
+				r->term + (int64_t)times * EPOCHS_AHEAD, dump, r->image);
+	if (e == ERR_OK)
+		e = meta_dir_adopt(r->env, r->dir, r->id, str_of(of.cluster_id), &r->home);
+	if (e != ERR_OK)
+		(void)snprintf(why, cap, "%s cannot be written: %s; empty it before the next try",
+			       r->dir, err_text(e));
 	return e;
 }
 

@@ -19,6 +19,7 @@ struct recover {
 	struct image *image;             /* to the end of the log, committed or not */
 	int64_t term;                    /* the newest that this disk has heard of */
 	int64_t last_ms;                 /* wall clock of the newest record; -1: it is not told */
+	bool is_old;                     /* the image may be months behind: further ahead */
 	char copy[4096];                 /* where recover_write puts a copy of what is there */
 };
 /* Reads, changes nothing.  why: one sentence when it fails. */
@@ -26,4 +27,7 @@ must_check enum err recover_open(struct env *, const char *dir, struct recover *
 				 size_t cap);
 bool recover_is_alone(const struct recover *);   /* it leads without the others already */
 must_check enum err recover_write(struct recover *, char *why, size_t cap);
+/* Instead of both, for an image from elsewhere and a `dir` that is empty: the caller has filled in
+ * all from env to term, of `home` the cluster id.  The image is changed. */
+must_check enum err recover_write_new(struct recover *, char *why, size_t cap);
 void recover_close(struct recover *);

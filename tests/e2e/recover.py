@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""recover.py - two of three controllers lose their disks for good; the third one begins a new quorum."""
+"""recover.py - controllers lose their disks for good; a new quorum begins from one disk, from the brokers, from a file."""
 import glob
 import json
 import os
@@ -10,6 +10,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Producer
 
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.secure import Secure
 
 
 def controllers(c):
@@ -158,6 +159,75 @@ def one_that_was_behind_goes_on_if_the_loss_is_accepted():
         c.wait_isr("t", [1, 2, 3])
         send(c, "t", 10)
         expect_eq([t["topic"] for t in c.json("topics", "list")["items"]], ["t"], "topics")
+
+
+def lose_all(c):
+    """The command that fills the directory of the first one again."""
+    for i in controllers(c):
+        c.kill(i)
+        shutil.rmtree(data(c, i))
+    return ["quorum", "recover", data(c, 101) + "/weir-controller", "--id", "101"]
+
+
+def is_refused(c, words, *args):
+    got = c.weir(*args, check=False)
+    expect(got.returncode == 6 and words in got.stdout + got.stderr, f"exit {got.returncode}: {got.stdout}{got.stderr}")
+
+
+@test
+def without_any_disk_the_brokers_know_it():
+    with Cluster(controllers=3) as c:
+        c.create("t", retention_ms=999999999)
+        c.weir("metadata", "snapshot", "save", c.dir + "/saved")
+        for i in range(40):    # more than one piece
+            c.create(f"wide{i}", rf=1, leader_replication_throttled_replicas=",".join(["0:9"] * 7000))
+        send(c, "t", 100)
+        before = c.json("topics", "list")["items"]
+        is_refused(c, "101,102,103", "quorum", "recover", c.dir + "/new", "--id", "101", "--from-brokers", "--yes")
+        recover = lose_all(c)
+        is_refused(c, "wide0", *recover, "--saved", c.dir + "/saved", "--yes")
+        is_refused(c, "topics: 41", *recover, "--from-brokers")
+        expect(not os.path.exists(data(c, 101)), "written without --yes")
+        c.weir(*recover, "--from-brokers", "--yes")
+        is_refused(c, "not empty", *recover, "--from-brokers", "--yes")
+        lead_alone(c, 101)
+        expect_eq(c.json("topics", "list")["items"], before, "topics")
+        expect("999999999" in c.weir("metadata", "snapshot", "show", "-o", "jsonl").stdout, "a config is gone")
+        start(c, 102)
+        wait_for(lambda: roles(c).get(102) == "observer", 20, "another controller to follow")
+        c.weir("quorum", "add-voter", "102")
+        c.kill(c.partition("t")["leader"])
+        send(c, "t", 100)
+        expect_eq(records(c, "t"), 200, "records")
+
+
+@test
+def rights_come_back_from_the_brokers_and_passwords_do_not():
+    with Secure() as c:
+        c.weir("acls", "allow", "User:alice", "read", "topics/t")
+        before = c.json("acls", "list")["items"]
+        expect_eq(c.json(*lose_all(c), "--from-brokers", "--yes")["users_lost"], 1, "users that are lost")
+        lead_alone(c, 101)
+        expect_eq(c.json("acls", "list")["items"], before, "ACLs, as the first user sees them")
+
+
+@test
+def when_nothing_runs_a_saved_file_is_left():
+    with Cluster() as c:
+        c.create("t", partitions=3)
+        c.weir("metadata", "snapshot", "save", c.dir + "/saved")
+        c.restart(1)
+        c.weir("cluster", "health", "--until-healthy", "30s")
+        send(c, "t", 100)
+        recover = [*lose_all(c), "--saved", c.dir + "/saved", "--yes"]
+        for i in c.brokers:
+            c.kill(i)
+        is_refused(c, "no broker answers", *recover)
+        c.weir(*recover, "--accept-loss")
+        c.weir("local", "up")
+        c.refresh()
+        send(c, "t", 100)
+        wait_for(lambda: records(c, "t") == 200, 20, "all records")
 
 
 if __name__ == "__main__":
