@@ -1,0 +1,127 @@
+#!/usr/bin/python3
+"""adopt.py - `weir storage adopt` on a metadata log that is written here, with what Kafka seldom leaves.  Directories
+of the real one: tests/interop/kafka_adopt.py."""
+import base64
+import glob
+import json
+import os
+import shutil
+import struct
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib.clients import producer, send_ok, values
+from lib.cluster import Cluster, expect, expect_eq, main, test
+from lib.wire import array, compact, uvarint
+
+BEGIN, END, ABORT = 23, 24, 25
+
+
+def record(kind, *fields, version=0):
+    return bytes([1, kind, version]) + b"".join(fields) + b"\0"
+
+
+def topic(name, its_id, numbers=(0,)):
+    one = array([struct.pack(">i", 1)])
+    return [record(2, compact(name), its_id)] + [
+        record(3, struct.pack(">i", n), its_id, one, one, array([]), array([]), struct.pack(">iii", 1, 5, 5)) for n in numbers]
+
+
+def config(name, value):
+    return record(4, b"\2", compact(b"t"), compact(name), compact(value))
+
+
+def crc32c(data):
+    crc = 0xffffffff
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82f63b78 * (crc & 1)
+    return crc ^ 0xffffffff
+
+
+def batches(records, first=0):
+    out = b""
+    for offset, value in enumerate(records, first):
+        one = b"\0\0\0\1" + uvarint(2 * len(value)) + value + b"\0"
+        body = struct.pack(">hiqqqhii", 0, 0, 1, 1, -1, -1, -1, 1) + uvarint(2 * len(one)) + one
+        out += struct.pack(">qiibI", offset, len(body) + 9, 1, 2, crc32c(body)) + body
+    return out
+
+
+class Left:
+    """A broker's directory with one record in t-0, as Kafka would have left it."""
+
+    def __init__(self, c):
+        c.create("t", partitions=3, rf=1)
+        send_ok(producer(c), "t", b"old")
+        c.weir("local", "down")
+        self.c, self.dir = c, os.path.dirname(c.log_dir(1, "t"))
+        self.into = c.nodes[101]["dir"] + "/data/weir-controller"
+        shutil.rmtree(self.into)
+        with open(self.dir + "/t-0/partition.metadata") as f:
+            self.t = topic(b"t", base64.urlsafe_b64decode(f.read().split()[3] + "=="), (2, 0, 1))
+
+    def write(self, log, snapshot=(), voters=(1,)):
+        home = self.dir + "/__cluster_metadata-0"
+        shutil.rmtree(home, ignore_errors=True)
+        os.mkdir(home)
+        for name, data in ((f"{0:020}.log", log), (f"{len(snapshot):020}-{1:010}.checkpoint", batches(snapshot)),
+                           ("quorum-state", json.dumps({"currentVoters": [{"voterId": v} for v in voters]}).encode())):
+            with open(f"{home}/{name}", "wb") as f:
+                f.write(data)
+
+    def adopt(self, code, words, *more):
+        got = self.c.weir("storage", "adopt", self.dir, "--into", self.into, "--id", "101", *more, check=False)
+        expect(got.returncode == code and words in got.stdout + got.stderr, f"{words}: exit {got.returncode}: {got.stdout}{got.stderr}")
+
+
+@test
+def only_what_was_decided_comes_along():
+    with Cluster(brokers=1) as c:
+        k = Left(c)
+        log = [*k.t, record(BEGIN), *topic(b"aborted", b"a" * 16), record(ABORT), record(BEGIN), config(b"retention.ms", b"987654321"),
+               record(END), config(b"remote.storage.enable", b"true"), record(BEGIN), *topic(b"unfinished", b"u" * 16), record(END)]
+        k.write(batches(log)[:-3], snapshot=k.t)
+        os.truncate(f"{k.dir}/t-0/{0:020}.index", 8000)
+        k.adopt(6, "only in tiered storage")
+        expect(not os.path.exists(k.into) and not glob.glob(k.dir + "/*.adopted"), "changed without --yes")
+        k.adopt(0, "indexes of 1 segments", "--yes")
+        k.adopt(6, "not empty", "--yes")
+        c.weir("local", "up")
+        c.refresh()
+        expect_eq([(t["topic"], t["partitions"]) for t in c.json("topics", "list")["items"]], [("t", 3)], "topics")
+        expect("987654321" in c.weir("metadata", "snapshot", "show", "-o", "jsonl").stdout, "a config is gone")
+        send_ok(producer(c), "t", b"new")
+        expect_eq(values(c, "t"), [b"old", b"new"], "records")
+        k.into += "-again"
+        k.adopt(6, "in use", "--yes")
+        c.weir("local", "down")
+        k.adopt(6, "written after this metadata", "--yes")
+
+
+@test
+def what_cannot_be_trusted_is_refused():
+    with Cluster(brokers=1) as c:
+        k = Left(c)
+        k.adopt(7, "ZooKeeper", "--yes")
+        whole = batches(k.t)
+        for log, words in ((whole[:70] + b"?" + whole[71:], "damaged"), (batches(k.t, first=3), "in no segment"),
+                           (batches([*k.t, record(99)]), "kind 99"), (batches([*k.t, record(2, version=1)]), "version 1"),
+                           (batches(k.t[:-1]), "no sense"), (batches(topic(b"../t", b"x" * 16)), "no sense")):
+            k.write(log)
+            k.adopt(1, words, "--yes", "--accept-loss")
+        k.write(whole, voters=(1, 2, 3))
+        k.adopt(6, "controllers (1,2,3)", "--yes")
+        k.adopt(0, "RISK", "--dry-run", "--accept-loss")
+        k.write(batches(topic(b"t", b"x" * 16)))
+        k.adopt(0, "t-0: stays behind", "--dry-run")
+        k.write(whole)
+        os.rename(k.dir + "/t-0", c.dir + "/t-0")
+        k.adopt(6, "the directory is missing", "--yes")
+        os.rename(c.dir + "/t-0", k.dir + "/t-0")
+        expect(not os.path.exists(k.into) and not glob.glob(k.dir + "/*.adopted"), "something was changed")
+
+
+if __name__ == "__main__":
+    main()
