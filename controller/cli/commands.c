@@ -3,6 +3,7 @@
  * The first row of a noun is what the noun alone means. */
 #include "controller/cli/commands.h"
 #include "controller/cli/command_shapes.h"
+#include "controller/cli/commands_anew.h"
 #include "controller/cli/commands_rights.h"
 #include "controller/cli/group_lag.h"
 #include "controller/cli/sight.h"
@@ -562,18 +563,7 @@ const struct cmd commands[] = {
 	{ "quorum transfer-leader", "[ID]", 0, 1, "let another controller lead", NULL,
 	  "weir quorum transfer-leader 102", .json = "QuorumChangeList[controller:str result:str]",
 	  .run = cmd_quorum_transfer_leader, .flags = { DRY_RUN } },
-	{ "quorum recover", "DIR", 1, 1,
-	  "begin a new quorum when most controllers have lost their disks for good",
-	  "DIR is the metadata.log.dir of one that still has it, and is stopped: it leads alone "
-	  "when it is\nstarted again. Says first what is there and what may be missing, and asks.",
-	  "weir quorum recover /var/lib/weir/controller-101",
-	  .json = "QuorumRecovery{controller:int cluster_id:str voters_before:[int] offset:int "
-		  "epoch:int written:str? topics:int brokers:int brokers_asked:int users:int "
-		  "copy:str}",
-	  .complete = COMPLETE_FILES, .run = cmd_quorum_recover,
-	  .flags = { { "accept-loss", 0, NULL,
-		       "even if brokers know newer metadata, and will delete what this lacks" },
-		     YES } },
+	COMMAND_RECOVER,
 
 	{ "metadata log dump", "", 0, 0, "the records that the cluster's state is made of", NULL,
 	  "weir metadata log dump --offset 100..200\nweir metadata log dump -o jsonl",
@@ -680,6 +670,7 @@ const struct cmd commands[] = {
 	  .flags = { { "by", 0, "WHAT", "topic (the default), partition, broker or dir" },
 		     { "older-than", 0, "TIME",
 		       "count what is in segments that are all older" } } },
+	COMMAND_ADOPT,
 
 	{ "local status", "", 0, 0, "processes of the local cluster",
 	  "Exit code 1 when one of them does not run.", "weir local status -o wide",

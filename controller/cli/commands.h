@@ -122,7 +122,6 @@ int cmd_quorum_status(struct cli *);
 int cmd_quorum_add_voter(struct cli *);
 int cmd_quorum_remove_voter(struct cli *);
 int cmd_quorum_transfer_leader(struct cli *);
-int cmd_quorum_recover(struct cli *);
 int cmd_metadata_log_dump(struct cli *);
 int cmd_metadata_snapshot_show(struct cli *);
 int cmd_metadata_snapshot_list(struct cli *);

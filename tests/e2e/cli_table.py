@@ -88,8 +88,8 @@ CHANGES = (
     ("local purge", ["--yes"]),
 )
 # Where there is nothing to be shown: their shape is that of other answers, or of none.  What needs
-# a quorum that is lost is in recover.py.
-ELSEWHERE = {"profile show", "quorum recover"}
+# a quorum that is lost is in recover.py, Kafka's directories are in adopt.py.
+ELSEWHERE = {"profile show", "quorum recover", "storage adopt"}
 
 
 def sections():
