@@ -18,7 +18,7 @@
 #define LOOK_TURNS 5  /* seconds */
 #define LOOKS_MAX 100 /* at idle partitions, a turn */
 #define FEW 256       /* partitions */
-#define ASLEEP_MS 5000
+#define ASLEEP_MS 10000
 #define RETENTION_FIRST_MS 30000
 #define FILES_SHARD_MAX (1 << 20)
 

@@ -26,7 +26,9 @@ static bool is_in_sync(const struct partition *p, int32_t id)
 bool partition_throttles(const struct partition *p, int32_t follower)
 {
 	bool is_named =
-		follower == p->replica.self ? p->is_slow : image_ids_has(&p->slow, follower);
+		follower == p->replica.self
+			? p->is_slow
+			: (p->slow && (p->slow & replica_mask_of(&p->replica, &follower, 1)));
 
 	return is_named && !is_in_sync(p, follower);
 }

@@ -77,7 +77,7 @@ struct partition {
 	/* On the shard's list of high watermarks that followers have not heard of. */
 	struct list hw_lagging;
 	struct list throttled;  /* on the shard's list of those whose followers wait for room */
-	struct image_ids slow;  /* leader.replication.throttled.replicas, of this partition */
+	uint32_t slow;          /* leader.replication.throttled.replicas: a mask, as the ISR */
 	bool is_slow;           /* follower.replication.throttled.replicas names this replica */
 	struct list opening;    /* on the shard's list while OPENING */
 	struct open_job *open_job; /* partition_open.c's, until it is back */

@@ -128,9 +128,9 @@ static void resolve_throttles(struct partition *p, const struct image_topic *t)
 	struct str follower = image_topic_config(t, STR("follower.replication.throttled.replicas"));
 	const struct image_ids *all = &image_partition(t, p->number)->replicas;
 
-	p->slow.n = 0;
+	p->slow = 0;
 	for (int32_t i = 0; i < all->n; i++)
 		if (topic_conf_throttles(leader, p->number, all->v[i]))
-			p->slow.v[p->slow.n++] = all->v[i];
+			p->slow |= 1u << i;
 	p->is_slow = topic_conf_throttles(follower, p->number, p->shard->broker->conf->node_id);
 }

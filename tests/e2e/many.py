@@ -10,7 +10,7 @@ import tempfile
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, TopicPartition
 
-from lib.clients import Outcome, producer
+from lib.clients import Outcome, producer, send_ok
 from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
 
 LIMIT, PARTITIONS = 128, 150
@@ -73,6 +73,16 @@ def more_partitions_than_descriptors():
         c.weir("topics", "create", "many", "-p", str(PARTITIONS))
         write_each(c, b"5")
         read_each(c, 1)
+
+
+@test
+def among_many_that_sleep_one_that_is_written_is_flushed():
+    with Cluster(brokers=1, conf={"num.network.threads": 1, "replica.high.watermark.checkpoint.interval.ms": 100}) as c:
+        c.create("many", partitions=300, rf=1, flush_ms=500)
+        points = os.path.join(os.path.dirname(c.log_dir(1, "many")), "recovery-point-offset-checkpoint")
+        for n in (1, 2):
+            send_ok(producer(c), "many", b"x", partition=7)
+            wait_for(lambda n=n: os.path.exists(points) and f"many 7 {n}\n" in open(points).read(), 30, "the flush")
 
 
 @test

@@ -134,7 +134,7 @@ def live(seconds):
         c.create("life", partitions=20, **{"segment.bytes": 1 << 20, "retention.bytes": 4 << 20,
                                            "file.delete.delay.ms": 1000})
         c.create("table", cleanup_policy="compact", segment_bytes=1 << 20, delete_retention_ms=5000, file_delete_delay_ms=1000)
-        p = Producer({"bootstrap.servers": c.bootstrap})
+        p = Producer({"bootstrap.servers": c.bootstrap, "log_level": 0})
         load = subprocess.Popen([os.path.join(BUILD, "tests/perf/load"), "produce", "-b", c.bootstrap.split(",")[0],
                                  "-t", "life", "-d", str(seconds), "-r", "4000", "-c", "20", "-B", "16384"],
                                 stdout=subprocess.DEVNULL)
