@@ -15,8 +15,9 @@ struct verify {
 	void *arg;
 	/* For each, in the order found; at: byte in the file, -1: all of it. */
 	void (*fault)(void *arg, const char *path, int64_t at, const char *what);
-	/* Not NULL: the directory is Apache Kafka's, and the caller has its lock.  No faults then, but
-	 * told here for adopt.h: a segment whose indexes are not as ours; base -1: a log with holes. */
+	/* Not NULL: the directory is Apache Kafka's, and the caller has its lock.  No faults
+	 * then, but told here for adopt.h: a segment whose indexes are not as ours; with base -1, a
+	 * log that has holes. */
 	void (*unfit)(void *arg, const char *partition_dir, int64_t base);
 	int64_t partitions, segments, bytes; /* looked at */
 	int64_t torn;                        /* logs that end in an interrupted write */

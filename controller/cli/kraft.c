@@ -319,6 +319,7 @@ static void change_tag(struct in *in, uint32_t tag, void *to)
 	} else if (tag < ARRAY_LEN(lists) && lists[tag]) {
 		Weir__BrokerIds *list = *lists[tag] = make(in, sizeof(*list));
 
+		weir__broker_ids__init(list);
 		list->id = ids(in, &list->n_id);
 	}
 }

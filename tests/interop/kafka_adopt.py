@@ -197,6 +197,17 @@ def take_over(c, home):
     expect("stop" in adopt(6, *dirs, "--yes"), "directories in use")
 
 
+def logs_in(c):
+    """With the password that Kafka knew, at a second listener."""
+    address = f"127.0.0.1:{free_base_port(1)}"
+    with open(glob.glob(c.brokers[1]["dir"] + "/*.properties")[0], "a") as f:
+        f.write(f"listeners=PLAINTEXT://{c.brokers[1]['address']},SASL_PLAINTEXT://{address}\nsasl.enabled.mechanisms=SCRAM-SHA-256\n")
+    c.restart(1)
+    alice = A.AdminClient(conf(c, bootstrap_servers=address, security_protocol="SASL_PLAINTEXT", sasl_mechanisms="SCRAM-SHA-256",
+                               sasl_username="alice", sasl_password="secret"))
+    expect("orders" in alice.list_topics(timeout=30).topics, "alice sees no topic")
+
+
 def goes_on(home, had):
     with Cluster() as c:
         take_over(c, home)
@@ -208,7 +219,7 @@ def goes_on(home, had):
         expect_eq(glob.glob(c.dir + "/*/data/*-stray"), [], "directories of other topics' ids")
         expect_eq(c.json("cluster", "info")["cluster_id"], CLUSTER_ID, "cluster")
         state = c.weir("metadata", "snapshot", "show", "-o", "jsonl").stdout
-        for word in ("999999999", "123456", "compact", "log.cleaner.threads", "User:alice", '"alice"'):
+        for word in ("999999999", "123456", "compact", "log.cleaner.threads", "User:alice"):
             expect(word in state, f"{word} has not come along")
         r = Consumer(conf(c, group_id="billing"))
         expect_eq([p.offset for p in r.committed([TopicPartition("orders", i) for i in range(3)], 60)], [100, 101, 102], "offsets")
@@ -228,6 +239,7 @@ def goes_on(home, had):
             send(p, "orders", [b"new"] * 10)
             expect_eq(len(read(c, "orders")), 5000 + 10 * n, f"records without broker {n}")
             c.restart(n)
+        logs_in(c)
 
 
 def story(version, apart):
