@@ -5,7 +5,8 @@
  * 40 bits for the offset a slot has 16 bytes: 128 MiB hold 7 million keys.
  *
  * Up to a sixteenth of the memory is one bit for each offset from `base` on: a later record has its
- * key.  As far as these reach, nobody has to hash a key a second time.
+ * key.  As far as these reach, nobody has to hash a key a second time; so every record from
+ * `base` on must be put.
  *
  * Full is full: compact_map_put says so, and whoever fills the map stops there.  Pure. */
 #pragma once

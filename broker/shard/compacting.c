@@ -238,7 +238,7 @@ static bool is_dirty_enough(struct partition *p, const struct compact_extent *ex
 	       (compact_ratio(extent) > p->conf.min_cleanable_dirty_ratio || is_overdue(p, extent));
 }
 
-/* A round without the segment that was closed for it would have to be followed by another over all. */
+/* A round without the segment that was closed for it would be followed by another over all. */
 static bool is_half_closed(const struct partition *p)
 {
 	return plog_is_closing(p->log) && plog_recovery_point(p->log) < p->compact->end_then;

@@ -163,8 +163,11 @@ TEST(the_last_sequence_of_a_producer_stays_without_records)
 	begin(&r);
 	r.rules.producers = producers;
 	r.rules.n_producers = 3;
-	b = data(&r, 30, 0, 0);
-	EXPECT(compact_filter_index(r.filter, &r.map, &b, 0, &full) && full == INT64_MAX);
+	r.map.base = 20; /* what is before was compacted by an earlier round */
+	for (int64_t at = 20; at <= 30; at += 10) {
+		b = data(&r, at, 0, 0);
+		EXPECT(compact_filter_index(r.filter, &r.map, &b, 20, &full) && full == INT64_MAX);
+	}
 	b = data(&r, 10, 0, 0);
 	EXPECT_EQ(pass(&r, &b), COMPACT_DROP);
 	b = data(&r, 20, 2, 0);
@@ -191,14 +194,14 @@ TEST(a_full_map_says_so_and_keeps_what_it_has)
 		if (!compact_map_put(&m, compact_map_hash(&m, k), 1000 + n))
 			break;
 	}
-	EXPECT_EQ(n, 90);
+	EXPECT_EQ(n, 84); /* of 94 slots: the rest is bits */
 	for (int i = 0; i < n; i++) {
 		struct str k = { key, (size_t)snprintf(key, sizeof(key), "key %d", i) };
 
 		EXPECT_EQ(compact_map_get(&m, compact_map_hash(&m, k)), 1000 + i);
 		EXPECT(compact_map_put(&m, compact_map_hash(&m, k), 2000 + i));
 	}
-	EXPECT_EQ(compact_map_get(&m, compact_map_hash(&m, STR("key 90"))), -1);
+	EXPECT_EQ(compact_map_get(&m, compact_map_hash(&m, STR("key 84"))), -1);
 	EXPECT(!compact_map_put(&m, compact_map_hash(&m, STR("key 1")), 1000 + (INT64_C(1) << 40)));
 	compact_map_fini(&m);
 }
