@@ -210,7 +210,7 @@ def a_dry_run_changes_nothing():
         c.weir("topics", "create", "new", "-p", "2")
         c.weir("topics", "create", "copy", "-p", "1")
         before, offsets = state(c), c.json("partitions", "offsets", "t")
-        dry = [path for path, section in all_of_them.items() if takes(section, "dry-run")]
+        dry = [path for path, section in all_of_them.items() if takes(section, "dry-run") and path not in ELSEWHERE]
         expect(len(dry) > 20, f"only {dry} take --dry-run")
         for path in dry:
             args = [a for a in examples[path] if a != "--yes"]
