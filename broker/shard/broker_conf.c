@@ -203,6 +203,13 @@ static const struct conf_row rows[] = {
 	     "everybody may do everything with what no ACL speaks of"),
 	BOOL("authorizer.report.only", rights_report_only, "false",
 	     "log what would be refused, and refuse nothing"),
+	{ "delegation.token.secret.key", NULL, CONF_STR, AT(delegation_secret), 0, 0, "", NULL,
+	  false, .is_secret = true,
+	  .doc = "switches delegation tokens on: long, random, and the same on every broker" },
+	I64("delegation.token.max.lifetime.ms", delegation_life_ms, 1, INT64_MAX / 4, "604800000",
+	    "no delegation token is renewed beyond this age"),
+	I64("delegation.token.expiry.time.ms", delegation_renew_ms, 1, INT64_MAX / 4, "86400000",
+	    "how long a delegation token lasts unless it is renewed"),
 	/* controller link */
 	TEXT("cluster.secret.file", NULL, secret_file, "",
 	     "a file with the secret by which brokers and controllers know each other, the same in "

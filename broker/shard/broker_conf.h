@@ -70,6 +70,8 @@ struct broker_conf {
 	struct str authorizer; /* empty: nobody is asked */
 	struct str super_users;
 	bool allow_everyone, rights_report_only;
+	struct str delegation_secret; /* empty: there are no delegation tokens */
+	int64_t delegation_life_ms, delegation_renew_ms;
 	/* controller link */
 	struct str secret_file;
 	bool secret_required;
