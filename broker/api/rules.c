@@ -113,6 +113,10 @@ static struct rule rule_of(const struct req *q)
 	case API_DESCRIBE_CLUSTER:
 	case API_DESCRIBE_TOPIC_PARTITIONS:
 	case API_ALTER_REPLICA_LOG_DIRS:
+	case API_CREATE_DELEGATION_TOKEN:
+	case API_RENEW_DELEGATION_TOKEN:
+	case API_EXPIRE_DELEGATION_TOKEN:
+	case API_DESCRIBE_DELEGATION_TOKEN:
 	case API_WEIR_CONTROL:
 	/* What is stored, and no request. */
 	case API_OFFSET_RECORD:

@@ -5,6 +5,7 @@
 #include "broker/api/alter_replica_log_dirs.h"
 #include "broker/api/create_partitions.h"
 #include "broker/api/create_topics.h"
+#include "broker/api/delegations.h"
 #include "broker/api/delete_records.h"
 #include "broker/api/delete_topics.h"
 #include "broker/api/describe_cluster.h"
@@ -67,6 +68,10 @@ static const struct api rows[] = {
 	{ API_DESCRIBE_LOG_DIRS, 0, 5, API_PLAIN, handle_describe_log_dirs },
 	{ API_SASL_AUTHENTICATE, 0, 2, API_PLAIN, handle_sasl_authenticate },
 	{ API_CREATE_PARTITIONS, 0, 3, API_PLAIN, handle_create_partitions },
+	{ API_CREATE_DELEGATION_TOKEN, 0, 3, API_PLAIN, handle_create_delegation },
+	{ API_RENEW_DELEGATION_TOKEN, 0, 2, API_PLAIN, handle_renew_delegation },
+	{ API_EXPIRE_DELEGATION_TOKEN, 0, 2, API_PLAIN, handle_expire_delegation },
+	{ API_DESCRIBE_DELEGATION_TOKEN, 0, 3, API_PLAIN, handle_describe_delegations },
 	{ API_DELETE_GROUPS, 0, 3, API_PLAIN, handle_delete_groups },
 	{ API_ELECT_LEADERS, 0, 2, API_PLAIN, handle_elect_leaders },
 	{ API_INCREMENTAL_ALTER_CONFIGS, 0, 1, API_PLAIN, handle_incremental_alter_configs },

@@ -35,6 +35,13 @@ struct caller *caller_from(struct env *env, struct conn *conn, struct str certif
 	return caller_new(who);
 }
 
+struct str caller_user(const struct caller *c)
+{
+	struct str name = c->who.principal, type;
+
+	return str_cut(&name, ':', &type) && !str_null(name) ? name : c->who.principal;
+}
+
 struct caller *caller_get(struct caller *c)
 {
 	c->refs++;

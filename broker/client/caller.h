@@ -13,6 +13,7 @@
 struct caller {
 	uint32_t refs;
 	bool is_broker; /* of this cluster, by its login: it may do everything */
+	bool is_delegated; /* it has logged in with a delegation token */
 	struct who who;
 	char text[];
 };
@@ -20,5 +21,6 @@ struct caller {
 struct caller *caller_new(struct who); /* a copy */
 /* Who has come by this connection; certificate: his name in it, null without one. */
 struct caller *caller_from(struct env *, struct conn *, struct str certificate);
+struct str caller_user(const struct caller *); /* "alice" of User:alice */
 struct caller *caller_get(struct caller *);
 void caller_put(struct caller *);

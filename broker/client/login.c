@@ -22,8 +22,10 @@ struct login {
 	struct sign_in in;
 	struct list node; /* clients->logins, while it is not done */
 	struct timer deadline;
-	int64_t begun_ms, ends_ms; /* of the session; 0: it has no end */
-	int64_t token_ms;          /* that a token has left; 0: there is none */
+	int64_t begun_ms, ends_ms;  /* of the session; 0: it has no end */
+	int64_t token_ms;           /* that a token has left; 0: there is none */
+	char delegation[UUID_TEXT]; /* of a caller who is_delegated: the id of his token */
+	int64_t delegation_ends_ms; /* as it was at the login, by the wall clock */
 };
 
 static void on_deadline(void *arg);
@@ -113,13 +115,14 @@ bool login_is_over(const struct client *c)
 {
 	const struct image *im = c->home->shard->image;
 	const struct login *l = c->login;
-	struct str name = c->caller->who.principal;
+	const Weir__DelegationRecord *d;
 
-	if (!im || !l || l->state != LOGIN_DONE || !l->is_stored)
+	if (!im || !l || l->state != LOGIN_DONE)
 		return false;
-	name.at += sizeof(USER_TYPE) - 1;
-	name.n -= sizeof(USER_TYPE) - 1;
-	return !users_has(im->users, name);
+	if (!c->caller->is_delegated)
+		return l->is_stored && !users_has(im->users, caller_user(c->caller));
+	d = delegation_find(im->delegations, str_of(l->delegation));
+	return !d || d->expires_ms < l->delegation_ends_ms;
 }
 
 void login_review(struct shard *s)
@@ -127,7 +130,10 @@ void login_review(struct shard *s)
 	LIST_FOR (c, &s->clients->all, struct client, node) {
 		if (!login_is_over(c))
 			continue;
-		log_info("client", "a user was removed, connection closed",
+		log_info("client",
+			 c->caller->is_delegated
+				 ? "a delegation token was cut short, connection closed"
+				 : "a user was removed, connection closed",
 			 F_STR("principal", c->caller->who.principal),
 			 F_STR("address", c->caller->who.host));
 		client_end(c); /* it may be he who asked for that */
@@ -307,10 +313,12 @@ enum api_ret handle_sasl_handshake(struct req *q)
 	l->is_again = l->state == LOGIN_DONE;
 	l->is_bare = q->head.api_version == 0;
 	l->begun_ms = now_ms;
+	l->token_ms = 0;
 	l->state = LOGIN_CHOSEN;
 	l->in = (struct sign_in){ .mechanism = m,
 				  .jaas = l->conf->by[m].jaas,
 				  .peer = peer_of(q->client),
+				  .delegation_secret = q->shard->broker->conf->delegation_secret,
 				  .arena = &l->arena };
 	return API_DONE;
 }
@@ -322,7 +330,7 @@ static int64_t session_of(const struct login *l)
 {
 	int64_t ms = l->conf->by[l->in.mechanism].session_ms;
 
-	if (l->in.mechanism != SASL_BEARER || (ms > 0 && ms < l->token_ms))
+	if (l->token_ms == 0 || (ms > 0 && ms < l->token_ms))
 		return ms;
 	return l->token_ms;
 }
@@ -346,6 +354,7 @@ static enum api_ret let_in(struct req *q)
 		return refuse(q, "the user was removed just now");
 	c->caller = caller_new(who);
 	c->caller->is_broker = is_peer;
+	c->caller->is_delegated = l->in.scram.is_delegated;
 	caller_put(was);
 	out->session_lifetime_ms = session_ms;
 	l->ends_ms = session_ms > 0 ? env_mono_ms(q->shard->env) + session_ms : 0;
@@ -358,6 +367,23 @@ static enum api_ret let_in(struct req *q)
 	client_bind(c);
 	metric_add(&q->shard->counts.logins, 1);
 	return API_DONE;
+}
+
+/* No token makes anybody a broker, whoever owns it. */
+static enum api_ret let_delegate_in(struct req *q)
+{
+	struct login *l = q->client->login;
+	const Weir__DelegationRecord *d = delegation_find(q->shard->image->delegations, l->in.user);
+	int64_t now_ms = env_wall_ms(q->shard->env);
+
+	if (!d || d->expires_ms <= now_ms)
+		return refuse(q, "the delegation token has expired, or was removed");
+	memcpy(l->delegation, d->id, UUID_TEXT);
+	l->delegation_ends_ms = d->expires_ms;
+	l->token_ms = d->expires_ms - now_ms;
+	l->in.user = arena_str(&l->arena, str_of(d->owner));
+	l->in.peer = NULL;
+	return let_in(q);
 }
 
 /* The request outlives the connection, so what the job reads is the request's. */
@@ -387,12 +413,32 @@ static void checked(struct job *j)
 		req_done(q);
 }
 
-static enum api_ret check_slowly(struct req *q)
+static void make_keys(struct job *j)
+{
+	struct check *c = CONTAINER_OF(j, struct check, job);
+
+	scram_keys_of(&c->keys, c->password);
+}
+
+static void keys_made(struct job *j)
+{
+	struct check *c = CONTAINER_OF(j, struct check, job);
+
+	if (c->q->client) {
+		struct sign_in *in = &c->q->client->login->in;
+
+		c->keys.salt = in->keys.salt;
+		in->scram.keys = c->keys;
+	}
+	req_done(c->q);
+}
+
+static enum api_ret slowly(struct req *q, void (*work)(struct job *), void (*done)(struct job *))
 {
 	const struct sign_in *in = &q->client->login->in;
 	struct check *c = ARENA_NEW(q, struct check, 1);
 
-	c->job = (struct job){ .work = check, .done = checked };
+	c->job = (struct job){ .work = work, .done = done };
 	c->q = q;
 	c->password = arena_str(&q->arena, in->password);
 	c->keys = in->keys;
@@ -481,9 +527,10 @@ enum api_ret handle_sasl_authenticate(struct req *q)
 	out->auth_bytes = arena_str(&q->arena, l->in.out);
 	switch (next) {
 	case SIGN_IN_MORE: return API_DONE;
-	case SIGN_IN_DONE: return let_in(q);
+	case SIGN_IN_DONE: return l->in.scram.is_delegated ? let_delegate_in(q) : let_in(q);
 	case SIGN_IN_REFUSED: return refuse(q, l->in.why);
-	case SIGN_IN_SLOW: return check_slowly(q);
+	case SIGN_IN_SLOW: return slowly(q, check, checked);
+	case SIGN_IN_KEYS: return slowly(q, make_keys, keys_made);
 	}
 	UNREACHABLE();
 }

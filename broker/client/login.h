@@ -19,9 +19,9 @@ uint32_t login_frame_max(const struct client *);
 /* May this be asked now?  False: a line was logged, and the connection must be closed. */
 must_check bool login_admits(struct req *);
 
-/* Its user was removed since, and the connection must be closed. */
+/* Its user was removed since, or its delegation token cut short: the connection must be closed. */
 must_check bool login_is_over(const struct client *);
-/* Users have changed: closes the connections of those that are no more. */
+/* Users or tokens have changed: closes the connections whose login is over. */
 void login_review(struct shard *);
 
 /* Another broker, which may speak for its clients. */

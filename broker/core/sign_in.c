@@ -2,6 +2,7 @@
 
 #include "common/base/endian.h"
 #include "common/crypto/jaas.h"
+#include "common/meta/delegations.h"
 
 #define FAKE_SALT_BYTES 16
 
@@ -56,6 +57,25 @@ static enum sign_in_next refuse(struct sign_in *s, const char *why)
 	return SIGN_IN_REFUSED;
 }
 
+/* The password of a token is its HMAC, and nobody keeps keys of that. */
+static enum sign_in_next meet_delegate(struct sign_in *s, struct str nonce)
+{
+	uint8_t hmac[DELEGATION_HMAC_BYTES];
+
+	if (s->delegation_secret.n == 0)
+		return refuse(s, "delegation tokens need delegation.token.secret.key");
+	if (s->user.n != UUID_TEXT - 1)
+		return refuse(s, "with tokenauth=true the username is the id of a token");
+	delegation_hmac(s->delegation_secret, s->user, hmac);
+	s->password = base64_of(s->arena, (struct str){ (char *)hmac, sizeof(hmac) });
+	s->keys = (struct scram_keys){ .hash = s->scram.hash,
+				       .iterations = SCRAM_ITERATIONS_MIN,
+				       .salt = s->user };
+	s->why = "the HMAC is wrong, or another delegation.token.secret.key has made it";
+	s->out = scram_challenge(&s->scram, &s->keys, nonce);
+	return SIGN_IN_KEYS;
+}
+
 static enum sign_in_next take_scram(struct sign_in *s, const struct users *t, struct str token,
 				    struct str nonce)
 {
@@ -67,6 +87,8 @@ static enum sign_in_next take_scram(struct sign_in *s, const struct users *t, st
 		if ((why = scram_meet(&s->scram, token)))
 			return refuse(s, why);
 		s->user = s->scram.user;
+		if (s->scram.is_delegated)
+			return meet_delegate(s, nonce);
 		find_keys(s, t, s->mechanism == SASL_SCRAM_512 ? USER_SCRAM_512 : USER_SCRAM_256);
 		s->out = scram_challenge(&s->scram, &s->keys, nonce);
 		return SIGN_IN_MORE;

@@ -1,7 +1,9 @@
 /* sign_in.h - whom do a client's tokens prove it to be?
  *
  * One struct is one login; its texts live in the arena that it was given.  A user who is not there
- * is asked for a proof like everybody else, so that names cannot be found out. */
+ * is asked for a proof like everybody else, so that names cannot be found out.  With
+ * scram.is_delegated `user` is the id of a token that this secret has made: whether it still counts
+ * is for the caller to look up. */
 #pragma once
 #include "common/crypto/sasl.h"
 #include "common/meta/users.h"
@@ -11,11 +13,13 @@ enum sign_in_next {
 	SIGN_IN_DONE, /* it is `user`; `out` is for the client */
 	SIGN_IN_REFUSED,
 	SIGN_IN_SLOW, /* it is `user` if sign_in_check says so */
+	SIGN_IN_KEYS, /* as MORE, once scram_keys_of has made scram.keys of `password` */
 };
 struct sign_in {
 	enum sasl_mechanism mechanism;
 	struct str jaas; /* of PLAIN: users who are in no log */
 	const struct sasl_peer *peer; /* another broker's user, which no log need have; or NULL */
+	struct str delegation_secret; /* empty: there are no delegation tokens */
 	struct arena *arena;
 	struct scram scram;
 	bool is_challenged;

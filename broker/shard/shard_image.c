@@ -47,7 +47,8 @@ void shard_adopt_image(struct shard *s, struct image *im)
 		take_dynamic(s);
 	refresh(s, was && brokers_differ(was, im),
 		was && configs_differ(was, im, s->broker->conf->node_id));
-	if (was && was->users != im->users && s->users_changed)
+	if (was && (was->users != im->users || was->delegations != im->delegations) &&
+	    s->users_changed)
 		s->users_changed(s);
 	image_put(was);
 	if (!was)

@@ -5,6 +5,7 @@
 
 /* A server may make its clients work for long: no more than a second. */
 #define CLIENT_ITERATIONS_MAX 1000000
+#define DELEGATED "tokenauth=true"
 
 const char SCRAM_WRONG[] = "wrong password";
 
@@ -144,7 +145,7 @@ static const char *meet_gs2(struct scram *s, struct str *rest, struct str *as)
 
 const char *scram_meet(struct scram *s, struct str first)
 {
-	struct str copy, rest, as, user, nonce;
+	struct str copy, rest, as, user, nonce, extension;
 	const char *why;
 
 	if (!is_text(first))
@@ -159,6 +160,8 @@ const char *scram_meet(struct scram *s, struct str first)
 		return "the user's name is malformed";
 	if (as.n > 0 && !str_eq(as, s->user))
 		return "nobody may act as somebody else";
+	while (str_cut(&rest, ',', &extension))
+		s->is_delegated |= str_same(extension, STR(DELEGATED));
 	s->nonce = nonce;
 	return NULL;
 }
@@ -224,8 +227,8 @@ struct str scram_hello(struct scram *s, struct str user, struct str nonce)
 	s->gs2 = STR("n,,");
 	s->user = user;
 	s->nonce = arena_str(s->arena, nonce);
-	s->first_bare = arena_printf(s->arena, "n=%.*s,r=%.*s", (int)name.n, name.at, (int)nonce.n,
-				     nonce.at);
+	s->first_bare = arena_printf(s->arena, "n=%.*s,r=%.*s%s", (int)name.n, name.at,
+				     (int)nonce.n, nonce.at, s->is_delegated ? "," DELEGATED : "");
 	return arena_printf(s->arena, "n,,%.*s", (int)s->first_bare.n, s->first_bare.at);
 }
 

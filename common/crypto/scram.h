@@ -33,6 +33,7 @@ struct scram {
 	struct arena *arena;
 	enum hash hash;
 	struct str user;
+	bool is_delegated; /* tokenauth=true: `user` is the id of a delegation token (KIP-48) */
 	struct str gs2, first_bare, challenge, nonce;
 	uint8_t signature[HASH_SIZE_MAX]; /* the server's */
 	struct scram_keys keys;           /* the server's; null salt: there is no such user */

@@ -26,6 +26,7 @@ static bool tell_voters(struct telling *, const Weir__VotersRecord *);
 static bool tell_user(struct telling *, const Weir__UserRecord *);
 static bool tell_acl(struct telling *, const Weir__AclRecord *);
 static bool tell_quota(struct telling *, const Weir__QuotaRecord *);
+static bool tell_delegation(struct telling *, const Weir__DelegationRecord *);
 static bool tell(struct telling *, const Weir__MetadataRecord *);
 
 #define SAY(t, ...) (arena_printf((t)->mem, __VA_ARGS__).at)
@@ -86,6 +87,7 @@ static bool tell(struct telling *t, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_USER: return tell_user(t, r->user);
 	case WEIR__METADATA_RECORD__BODY_ACL: return tell_acl(t, r->acl);
 	case WEIR__METADATA_RECORD__BODY_QUOTA: return tell_quota(t, r->quota);
+	case WEIR__METADATA_RECORD__BODY_DELEGATION: return tell_delegation(t, r->delegation);
 	case WEIR__METADATA_RECORD__BODY_PRODUCER_IDS:
 	case WEIR__METADATA_RECORD__BODY_ANSWER:
 	case WEIR__METADATA_RECORD__BODY_NOOP:
@@ -290,6 +292,20 @@ static bool tell_user(struct telling *t, const Weir__UserRecord *r)
 		    : had      ? "password changed"
 			       : "added");
 	return r->name[0] != '\0';
+}
+
+static bool tell_delegation(struct telling *t, const Weir__DelegationRecord *r)
+{
+	const Weir__DelegationRecord *was = delegation_find(t->before->delegations, str_of(r->id));
+
+	t->out->type = "user";
+	t->out->subject = SAY(t, "User:%s", r->owner);
+	t->out->change = SAY(t, "delegation token %s %s", r->id,
+			     r->removed                        ? "removed"
+			     : !was                            ? "added"
+			     : r->expires_ms < was->expires_ms ? "shortened"
+							       : "renewed");
+	return true;
 }
 
 /* ---- rights ---------------------------------------------------------------------------------- */

@@ -61,6 +61,7 @@ void image_put(struct image *im)
 	users_put(im->users);
 	meta_rows_put(im->acls);
 	meta_rows_put(im->quotas);
+	meta_rows_put(im->delegations);
 	mem_free(im->groups);
 	mem_free(im->features);
 	mem_free(im->voters);
@@ -87,6 +88,7 @@ struct image *image_clone(struct image *from)
 	im->users = users_get(from->users);
 	im->acls = meta_rows_get(from->acls);
 	im->quotas = meta_rows_get(from->quotas);
+	im->delegations = meta_rows_get(from->delegations);
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		broker_get(im->brokers[i]);
 	for (int32_t i = 0; i < im->n_topics; i++)

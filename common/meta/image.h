@@ -12,6 +12,7 @@
 #pragma once
 #include "common/base/base.h"
 #include "common/meta/acls.h"
+#include "common/meta/delegations.h"
 #include "common/meta/quotas.h"
 #include "common/meta/users.h"
 
@@ -109,7 +110,7 @@ struct image {
 	int32_t n_voters;
 	int64_t next_producer_id;
 	struct users *users;             /* NULL: none */
-	struct meta_rows *acls, *quotas;
+	struct meta_rows *acls, *quotas, *delegations;
 	struct image_topic **topics_by_id;       /* the same topics, by id */
 };
 

@@ -54,6 +54,8 @@ enum err image_apply(struct image *im, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_USER: return users_apply(&im->users, r->user);
 	case WEIR__METADATA_RECORD__BODY_ACL: return acls_apply(&im->acls, r->acl);
 	case WEIR__METADATA_RECORD__BODY_QUOTA: return quotas_apply(&im->quotas, r->quota);
+	case WEIR__METADATA_RECORD__BODY_DELEGATION:
+		return delegations_apply(&im->delegations, r->delegation);
 	case WEIR__METADATA_RECORD__BODY__NOT_SET:
 	case _WEIR__METADATA_RECORD__BODY__CASE_IS_INT_SIZE: break;
 	}

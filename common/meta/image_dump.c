@@ -22,6 +22,7 @@ static void dump_topic(struct dump *, const struct image_topic *);
 static void dump_users(struct dump *, const struct users *);
 static void dump_acls(struct dump *, const struct meta_rows *);
 static void dump_quotas(struct dump *, const struct meta_rows *);
+static void dump_delegations(struct dump *, const struct meta_rows *);
 
 static void emit(struct dump *d, Weir__MetadataRecord__BodyCase kind)
 {
@@ -79,6 +80,7 @@ void image_dump(const struct image *im, void (*each)(void *, const Weir__Metadat
 	dump_users(&d, im->users);
 	dump_acls(&d, im->acls);
 	dump_quotas(&d, im->quotas);
+	dump_delegations(&d, im->delegations);
 }
 
 static void dump_voters(struct dump *d, const struct image *im)
@@ -262,6 +264,16 @@ static void dump_quotas(struct dump *d, const struct meta_rows *t)
 		quota_records(quota_at(t, i), emit_quota, d);
 }
 
+static void dump_delegations(struct dump *d, const struct meta_rows *t)
+{
+	for (int32_t i = 0; i < meta_rows_n(t); i++) {
+		Weir__DelegationRecord r = *delegation_at(t, i);
+
+		d->record.delegation = &r;
+		emit(d, WEIR__METADATA_RECORD__BODY_DELEGATION);
+	}
+}
+
 /* ---- equality -------------------------------------------------------------------------------- */
 
 bool ids_same(const struct image_ids *a, const struct image_ids *b)
@@ -353,7 +365,8 @@ bool image_equal(const struct image *a, const struct image *b)
 	    !configs_equal(a->broker_configs, a->n_broker_configs, b->broker_configs,
 			   b->n_broker_configs) ||
 	    !voters_equal(a, b) || !users_equal(a->users, b->users) ||
-	    !acls_equal(a->acls, b->acls) || !quotas_equal(a->quotas, b->quotas))
+	    !acls_equal(a->acls, b->acls) || !quotas_equal(a->quotas, b->quotas) ||
+	    !delegations_equal(a->delegations, b->delegations))
 		return false;
 	for (int32_t i = 0; i < a->n_features; i++)
 		if (!str_eq(a->features[i].name, b->features[i].name) ||

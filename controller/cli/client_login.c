@@ -14,6 +14,7 @@
 struct cli_login {
 	enum sasl_mechanism mechanism;
 	struct str user, password;
+	bool is_delegated; /* they are id and HMAC of a delegation token */
 	struct prng prng;
 };
 
@@ -39,6 +40,7 @@ static bool read_user(struct cli *cli, struct cli_login *l)
 				      arena_printf(&cli->mem, "sasl.jaas.config %s", wrong).at);
 		l->user = jaas_get(&j, STR("username"));
 		l->password = jaas_get(&j, STR("password"));
+		l->is_delegated = str_same(jaas_get(&j, STR("tokenauth")), STR("true"));
 	}
 	return (l->user.n > 0 && l->password.n > 0) ||
 	       refuse(cli, "sasl.jaas.config must have a username and a password");
@@ -117,6 +119,7 @@ enum err client_login(struct kafka *k, int64_t deadline_ms)
 	struct sasl_client c = { .mechanism = l->mechanism,
 				 .user = l->user,
 				 .password = l->password,
+				 .scram.is_delegated = l->is_delegated,
 				 .scram.arena = &k->cli->mem };
 	struct str heard = { 0 }, token;
 	enum err e = choose(k, deadline_ms);

@@ -43,6 +43,7 @@ static void (*const families[])(struct ctl_result *, const struct ctl_cmd *) = {
 	[CTL_ALTER_USERS] = decide_alter_users,
 	[CTL_ALTER_ACLS] = decide_alter_acls,
 	[CTL_ALTER_QUOTAS] = decide_alter_quotas,
+	[CTL_ALTER_DELEGATION] = decide_alter_delegation,
 	[CTL_REBALANCE] = decide_rebalance,
 	[CTL_ELECT_LEADERLESS] = decide_elect_leaderless,
 	[CTL_SET_VOTERS] = decide_set_voters,
@@ -98,7 +99,8 @@ bool ctl_is_whole(enum ctl_kind kind)
 {
 	return kind == CTL_CREATE_TOPICS || kind == CTL_CREATE_PARTITIONS ||
 	       kind == CTL_ALTER_CONFIGS || kind == CTL_UPDATE_FEATURES ||
-	       kind == CTL_ALTER_USERS || kind == CTL_ALTER_ACLS || kind == CTL_ALTER_QUOTAS;
+	       kind == CTL_ALTER_USERS || kind == CTL_ALTER_ACLS || kind == CTL_ALTER_QUOTAS ||
+	       kind == CTL_ALTER_DELEGATION;
 }
 
 static void refuse_too_large(struct ctl_result *r)

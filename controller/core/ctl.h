@@ -60,7 +60,7 @@ enum ctl_kind {
 	CTL_REASSIGN,
 	CTL_REPORT_LOST,         /* a broker's replicas lack records, or cannot be used */
 	CTL_UPDATE_FEATURES,
-	CTL_ALTER_USERS, CTL_ALTER_ACLS, CTL_ALTER_QUOTAS,
+	CTL_ALTER_USERS, CTL_ALTER_ACLS, CTL_ALTER_QUOTAS, CTL_ALTER_DELEGATION,
 	CTL_REBALANCE,           /* timer: give leadership back to preferred replicas */
 	CTL_ELECT_LEADERLESS,    /* timer: unclean elections where the topic allows them */
 	CTL_SET_VOTERS,          /* decided by raft, written down here */
@@ -112,6 +112,7 @@ struct ctl_cmd {
 		const Weir__AlterUsers *alter_users;
 		const Weir__AlterAcls *alter_acls;
 		const Weir__AlterQuotas *alter_quotas;
+		const Weir__AlterDelegation *alter_delegation;
 		Weir__VotersRecord *voters;
 	};
 };

@@ -31,6 +31,7 @@ void decide_alter_users(struct ctl_result *r, const struct ctl_cmd *cmd)
 		write_secret(r);
 		write_user(r, m->users[i]);
 	}
+	end_delegations(r);
 	r->reply.body_case = WEIR__RESPONSE__BODY_USERS;
 	r->reply.users = out;
 }

@@ -24,6 +24,10 @@ static void take_access(const Weir__Request *q, struct ctl_cmd *cmd, struct aske
 		cmd->kind = CTL_ALTER_ACLS;
 		cmd->alter_acls = q->alter_acls;
 		by->applied_timeout_ms = q->alter_acls->timeout_ms;
+	} else if (q->body_case == WEIR__REQUEST__BODY_ALTER_DELEGATION) {
+		cmd->kind = CTL_ALTER_DELEGATION;
+		cmd->alter_delegation = q->alter_delegation;
+		by->applied_timeout_ms = q->alter_delegation->timeout_ms;
 	} else {
 		cmd->kind = CTL_ALTER_QUOTAS;
 		cmd->alter_quotas = q->alter_quotas;
@@ -88,6 +92,7 @@ void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 		break;
 	case WEIR__REQUEST__BODY_ALTER_USERS:
 	case WEIR__REQUEST__BODY_ALTER_ACLS:
+	case WEIR__REQUEST__BODY_ALTER_DELEGATION:
 	case WEIR__REQUEST__BODY_ALTER_QUOTAS: take_access(q, &cmd, &by); break;
 	default: UNREACHABLE();
 	}

@@ -25,12 +25,12 @@ static struct users *one_user(void)
 static void log_in(enum sasl_mechanism m, struct str tokens)
 {
 	struct arena a;
-	struct sign_in s = { .mechanism = m, .arena = &a };
+	struct sign_in s = { .mechanism = m, .delegation_secret = STR("secret"), .arena = &a };
 	enum sign_in_next next = SIGN_IN_MORE;
 	struct str one;
 
 	arena_init(&a, SIGN_IN_ARENA_BYTES);
-	while (next == SIGN_IN_MORE && str_cut(&tokens, '\n', &one)) {
+	while ((next == SIGN_IN_MORE || next == SIGN_IN_KEYS) && str_cut(&tokens, '\n', &one)) {
 		next = sign_in_take(&s, one_user(), one, STR("nonce"));
 		ASSERT(next != SIGN_IN_DONE);
 		ASSERT(next != SIGN_IN_REFUSED || s.why);

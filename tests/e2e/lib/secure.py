@@ -33,3 +33,8 @@ class Secure(Cluster):
 
     def client(self, **other):
         return {**properties(self.path("kcat.conf")), **other}
+
+    def add_user(self, name, password):
+        with open(self.path("password"), "w") as f:
+            f.write(password)
+        self.weir("users", "add", name, "--password-file", f.name)
