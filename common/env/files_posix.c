@@ -62,6 +62,7 @@ static enum err posix_open(struct env *env, const char *path, unsigned flags, st
 	(void)env;
 	int o = O_CLOEXEC;
 	o |= !(flags & FILE_WRITE) ? O_RDONLY : flags & FILE_READ ? O_RDWR : O_WRONLY;
+	o |= flags & FILE_WRITE ? 0 : O_NONBLOCK; /* a pipe would wait for its writer */
 	o |= flags & FILE_CREATE ? O_CREAT : 0;
 	o |= flags & FILE_EXCLUSIVE ? O_EXCL : 0;
 	o |= flags & FILE_TRUNCATE ? O_TRUNC : 0;
