@@ -122,6 +122,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	space_start(p->space);
 	outlook_start(b->outlook);
 	compacting_start(b->compacting);
+	boot_login_start(p);
 	ctllink_start(p->link);
 	log_info("broker", "started", F_I64("node_id", p->conf.node_id),
 		 F_I64("shards", b->n_shards), F_Z("host", p->conf.listener[0].advertised.host),
@@ -178,6 +179,7 @@ static void stop_shards(void *arg)
 	for (int32_t i = 0; i < p->conf.n_listeners; i++)
 		b->shards[0]->env->peers->unlisten(p->listeners[i]);
 	site_stop(p->site);
+	boot_login_stop(p);
 	ctllink_stop(p->link);
 	p->n_stopping = b->n_shards;
 	for (int i = b->n_shards - 1; i >= 0; i--) {
@@ -230,7 +232,7 @@ void boot_free(struct boot *p, bool is_clean)
 	client_limits_free(p->broker.limits);
 	buckets_free(p->broker.buckets);
 	boot_tls_close(p);
-	arena_fini(&p->peer_mem);
+	boot_login_close(p);
 	if (p->broker.dirs)
 		dirs_free(p->broker.dirs);
 	conf_free(p->store);

@@ -1,8 +1,9 @@
 #include "broker/boot_login.h"
 
+#include "broker/client/token_keys.h"
 #include "common/crypto/jaas.h"
 
-enum err boot_login_open(struct boot *p, char *why, size_t cap)
+static enum err open_peer(struct boot *p, char *why, size_t cap)
 {
 	const struct broker_listener *l = &p->conf.listener[p->conf.inter_broker];
 	struct uuid salt = p->broker.incarnation;
@@ -24,4 +25,37 @@ enum err boot_login_open(struct boot *p, char *why, size_t cap)
 	for (int i = 0; i < p->broker.n_shards; i++)
 		p->env[i]->as_peer = &p->peer;
 	return ERR_OK;
+}
+
+enum err boot_login_open(struct boot *p, char *why, size_t cap)
+{
+	enum err e = open_peer(p, why, cap);
+
+	for (int i = 0; i < p->conf.n_listeners && !e; i++) {
+		const struct sasl_conf *c = &p->conf.listener[i].sasl;
+
+		if (c->is_on && c->has[SASL_BEARER])
+			e = token_keys_open(p->env[0], &c->by[SASL_BEARER],
+					    &p->broker.token_keys[i], why, cap);
+	}
+	return e;
+}
+
+void boot_login_start(struct boot *p)
+{
+	for (size_t i = 0; i < ARRAY_LEN(p->broker.token_keys); i++)
+		token_keys_start(p->broker.token_keys[i]);
+}
+
+void boot_login_stop(struct boot *p)
+{
+	for (size_t i = 0; i < ARRAY_LEN(p->broker.token_keys); i++)
+		token_keys_stop(p->broker.token_keys[i]);
+}
+
+void boot_login_close(struct boot *p)
+{
+	for (size_t i = 0; i < ARRAY_LEN(p->broker.token_keys); i++)
+		token_keys_free(p->broker.token_keys[i]);
+	arena_fini(&p->peer_mem);
 }

@@ -18,7 +18,6 @@
 #include "broker/client/charge.h"
 #include "broker/client/client_limits.h"
 #include "broker/client/login.h"
-#include "broker/client/login_token.h"
 #include "broker/client/rights.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
@@ -580,7 +579,6 @@ void clients_free(struct clients *a)
 
 	ASSERT(list_empty(&a->all));
 	charges_stop(a);
-	token_keys_free(a);
 	while ((q = LIST_FIRST(&a->free_reqs, struct req, node))) {
 		list_remove(&q->node);
 		arena_fini(&q->arena);

@@ -12,11 +12,6 @@
 #pragma once
 #include "broker/client/req.h"
 
-struct jwks;
-struct token_keys { /* of a listener: login_token.h */
-	struct jwks *is; /* NULL: not read yet */
-	int64_t read_ms;
-};
 /* Those of one shard. */
 struct clients {
 	struct shard *shard;
@@ -26,7 +21,6 @@ struct clients {
 	struct list paused; /* clients that wait for request bytes of the shard */
 	struct list logins; /* under way, oldest first: login.h */
 	int32_t n_logins;
-	struct token_keys token_keys[BROKER_LISTENERS_MAX];
 	struct list own;    /* requests of nobody: req_own */
 	struct list free_reqs;
 	int32_t n_free;

@@ -472,7 +472,9 @@ static void token_checked(struct token_check *t)
 	struct req *q = of->q;
 	enum api_ret done = API_DONE;
 
-	if (q->client && t->why) {
+	if (t->is_unsure) { /* clients give up after a refusal, and try again after this */
+		q->answer = ANSWER_BY_CLOSING;
+	} else if (q->client && t->why) {
 		refuse_token(q, t->why);
 	} else if (q->client) {
 		struct login *l = q->client->login;
@@ -503,7 +505,7 @@ static enum api_ret take_token(struct req *q, struct str message)
 		refuse_token(q, why);
 		return API_DONE;
 	}
-	token_check_begin(&of->check, q->client);
+	token_check_begin(&of->check, q);
 	return API_WAIT;
 }
 

@@ -6,7 +6,8 @@
 #include "common/base/json_read.h"
 
 struct bearer_conf {
-	struct str keys;      /* file:///path of a JWKS */
+	struct str keys;      /* the URL of a JWKS */
+	int64_t refresh_ms;   /* of those from a web server */
 	struct str audiences; /* one of them must be the token's; empty: any */
 	struct str issuer;    /* empty: any */
 	bool any_audience, any_issuer; /* somebody has said that he wants that */

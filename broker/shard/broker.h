@@ -24,6 +24,7 @@ struct broker {
 	struct dirs *dirs;
 	struct client_limits *limits; /* broker/client's */
 	struct buckets *buckets;      /* the same */
+	struct token_keys *token_keys[BROKER_LISTENERS_MAX]; /* the same; NULL: no OAUTHBEARER */
 	/* By listener, NULL where it is in the clear; the last is for controllers. */
 	struct tls_context *tls[BROKER_LISTENERS_MAX + 1];
 	struct uuid incarnation; /* random per start */

@@ -4,6 +4,7 @@
 
 #include "common/base/text.h"
 #include "common/crypto/jaas.h"
+#include "common/env/address.h"
 
 #define AT(field) offsetof(struct sasl_options, field)
 
@@ -30,7 +31,11 @@ static const struct conf_row rows[] = {
 	  .doc = "largest request before login; a bigger one closes its connection" },
 	{ .name = "sasl.oauthbearer.jwks.endpoint.url", .type = CONF_STR, .at = AT(bearer.keys),
 	  .def = "", .is_scoped = true,
-	  .doc = "the keys that sign OAUTHBEARER tokens: file:///path of the provider's JWKS" },
+	  .doc = "the keys that sign OAUTHBEARER tokens (a JWKS): https://, http:// or file:///" },
+	{ .name = "sasl.oauthbearer.jwks.endpoint.refresh.ms", .type = CONF_I64,
+	  .at = AT(bearer.refresh_ms), .min = 1000, .max = INT32_MAX, .def = "3600000",
+	  .is_scoped = true,
+	  .doc = "how often a web server is asked for them; sooner for a token that none fits" },
 	{ .name = "sasl.oauthbearer.expected.audience", .type = CONF_LIST,
 	  .at = AT(bearer.audiences), .def = "", .is_scoped = true,
 	  .doc = "tokens are for one of these (aud)" },
@@ -91,13 +96,19 @@ static enum err read_mechanisms(struct str list, struct str listener, struct sas
 static enum err check_bearer(const struct bearer_conf *c, struct str listener, char *why,
 			     size_t cap)
 {
-	static const struct str url = { "file:///", 8 };
-	const char *wrong = NULL;
+	struct web_address web;
+	const char *wrong =
+		str_null(address_file(c->keys)) ? address_parse_web(c->keys, &web) : NULL;
 
-	if (c->keys.n <= url.n || memcmp(c->keys.at, url.at, url.n) != 0)
-		wrong = "sasl.oauthbearer.jwks.endpoint.url has to name the provider's keys, as "
-			"file:///etc/weir/jwks.json";
-	else if (c->audiences.n == 0 && !c->any_audience)
+	if (wrong) {
+		snprintf(why, cap,
+			 "OAUTHBEARER on listener %.*s: sasl.oauthbearer.jwks.endpoint.url %s; it "
+			 "names the provider's keys, as https://HOST/PATH or "
+			 "file:///etc/weir/jwks.json",
+			 (int)listener.n, listener.at, wrong);
+		return ERR_INVALID;
+	}
+	if (c->audiences.n == 0 && !c->any_audience)
 		wrong = "sasl.oauthbearer.expected.audience is needed, or tokens for anything "
 			"would "
 			"let in; sasl.oauthbearer.allow.unverified.audience=true wants that";

@@ -295,10 +295,12 @@ static bool is_signed(const struct key *k, const struct algorithm *a, const stru
 	return ok;
 }
 
+const char JWT_NO_KEY[] = "no key of the set fits the token";
+
 const char *jwt_check(const struct jwt *t, const struct jwks *s)
 {
 	const struct algorithm *a = algorithm_of(t->algorithm);
-	const char *why = "no key of the set fits the token";
+	const char *why = JWT_NO_KEY;
 
 	if (!a)
 		return "the token is not signed as RS, PS or ES with 256, 384 or 512";

@@ -24,3 +24,4 @@ struct jwt {
 };
 const char *jwt_read(struct arena *, struct str token, struct jwt *out);
 const char *jwt_check(const struct jwt *, const struct jwks *);
+extern const char JWT_NO_KEY[]; /* what jwt_check says when newer keys might help */

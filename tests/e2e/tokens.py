@@ -1,57 +1,17 @@
 #!/usr/bin/python3
 """tokens.py - OAUTHBEARER: who has a signed token of the right provider gets in until it ends, and nobody else."""
-import base64
 import json
 import os
-import subprocess
 import sys
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Producer
+from lib.certs import Authority
 from lib.clients import producer, send_ok
 from lib.cluster import Cluster, Failed, expect, expect_eq, free_base_port, main, test, wait_for
 from lib.msg import Line
-
-ISSUER = "https://login.example.org"
-
-
-def text(b):
-    return base64.urlsafe_b64encode(b).rstrip(b"=").decode()
-
-
-class Provider:
-    """Keys made by openssl(1), and tokens signed with them."""
-
-    def __init__(self, folder):
-        self.folder, self.file = folder, os.path.join(folder, "jwks.json")
-        self.keys = {}
-
-    def openssl(self, *args, data=None):
-        return subprocess.run(["openssl", *args], input=data, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
-                              check=True).stdout
-
-    def add(self, kid):
-        path = os.path.join(self.folder, f"{kid}.pem")
-        self.openssl("genrsa", "-out", path, "2048")
-        modulus = self.openssl("rsa", "-in", path, "-noout", "-modulus").decode().strip().partition("=")[2]
-        self.keys[kid] = {"kty": "RSA", "kid": kid, "use": "sig", "alg": "RS256", "n": text(bytes.fromhex(modulus)),
-                          "e": "AQAB"}
-        self.publish(self.keys)
-
-    def publish(self, kids):
-        with open(self.file + ".new", "w", encoding="utf-8") as f:
-            json.dump({"keys": [self.keys[k] for k in kids]}, f)
-        os.rename(self.file + ".new", self.file)
-
-    def token(self, kid, user="alice", lives=300, **claims):
-        now = int(time.time())
-        head = {"alg": "RS256", "kid": kid}
-        body = {"iss": ISSUER, "aud": "weir", "sub": user, "iat": now, "exp": now + lives, **claims}
-        signed = ".".join(text(json.dumps(part).encode()) for part in (head, body))
-        sig = self.openssl("dgst", "-sha256", "-sign", os.path.join(self.folder, f"{kid}.pem"), data=signed.encode())
-        return f"{signed}.{text(sig)}", now + lives
-
+from lib.provider import ISSUER, Provider, Site, text
 
 OPTIONS = """
 listeners=PLAINTEXT://{inside},CLIENTS://{outside}
@@ -76,15 +36,27 @@ class Tokens(Cluster):
             self.provider = Provider(self.dir)
             self.provider.add("first")
             self.outside = f"127.0.0.1:{free_base_port(1)}"
-            b = self.brokers[1]
-            with open(os.path.join(b["dir"], "broker.properties"), "a", encoding="utf-8") as f:
-                f.write(OPTIONS.format(inside=b["address"], outside=self.outside, keys=self.provider.file, issuer=ISSUER))
-            self.restart(1)
+            self.restart_with(OPTIONS.format(inside=self.bootstrap, outside=self.outside, keys=self.provider.file, issuer=ISSUER))
             self.create("t", rf=1)
         except BaseException:
             self.__exit__(*sys.exc_info())
             raise
         return self
+
+    def restart_with(self, *options):
+        with open(os.path.join(self.brokers[1]["dir"], "broker.properties"), "a", encoding="utf-8") as f:
+            f.writelines(f"{line}\n" for line in options)
+        self.restart(1)
+
+    def offer(self, kid):
+        """A connection that has sent a token; `verdict` has the answer."""
+        line = Line(self.outside)
+        line.ask("SaslHandshake", 1, mechanism="OAUTHBEARER")
+        line.send("SaslAuthenticate", 1, auth_bytes=f"n,,\1auth=Bearer {self.provider.token(kid)[0]}\1\1".encode())
+        return line
+
+    def says(self, words):
+        wait_for(lambda: words in self.log_text(1), 20, f"a line that says: {words}")
 
     def login(self, get):
         """librdkafka asks for a token whenever the last one is about to end."""
@@ -100,6 +72,15 @@ class Tokens(Cluster):
         p.purge()
         wait_for(lambda: any("a login failed" in line and why in line for line in self.log_text(1).splitlines()), 10,
                  f"a line that says: {why}")
+
+
+def verdict(line):
+    with line:
+        try:
+            got = line.receive("SaslAuthenticate", 1)
+        except (ConnectionError, Failed):
+            return "closed"
+    return "refused" if got["error_code"] or got["auth_bytes"] else "in"
 
 
 @test
@@ -121,11 +102,58 @@ def a_signed_token_lets_in_and_no_other():
 def keys_come_and_go_without_a_restart():
     with Tokens() as c:
         c.provider.add("second")
-        time.sleep(1.1)    # the file is looked at once a second
         send_ok(producer(c, **c.login(lambda: c.provider.token("second"))), "t", b"a new key")
         c.provider.publish(["second"])
-        time.sleep(1.1)
+        wait_for(lambda: verdict(c.offer("first")) == "refused", 20, "the old key to go")
         c.refused_for("no key of the set fits", c.provider.token("first"))
+        os.remove(c.provider.file)
+        os.mkfifo(c.provider.file)
+        c.says("no plain file")
+        expect_eq(verdict(c.offer("second")), "in", "with a pipe in the place of the keys")
+
+
+@test
+def keys_come_from_a_web_server_that_is_trusted():
+    with Tokens() as c:
+        ca = Authority(c.dir)
+        ca.issue(ca.path("site.pem"))
+        with Site(c.provider, ca.path("site.pem")) as site:
+            c.restart_with(f"sasl.oauthbearer.jwks.endpoint.url={site.url}", f"ssl.truststore.location={ca.pem}")
+            expect_eq((verdict(c.offer("first")), site.asked), ("closed", 0), "with a server that nobody vouches for")
+            c.says("the TLS handshake failed")
+            c.restart_with(f'sasl.jaas.config=OAuthBearerLoginModule required ssl.truststore.location="{ca.pem}";')
+            expect_eq(verdict(c.offer("first")), "in", "with its authority")
+            c.provider.add("second")
+            expect_eq(verdict(c.offer("second")), "in", "the first token of a new key")
+            asked = site.asked
+            expect_eq([verdict(c.offer("second")) for _ in range(5)], ["in"] * 5, "more of them")
+            expect_eq(site.asked, asked, "questions for keys that are known")
+
+            c.provider.add("third")
+            c.provider.publish(["second"])
+            begun = time.monotonic()
+            expect_eq({verdict(line) for line in [c.offer("third") for _ in range(20)]}, {"refused"}, "an unknown key")
+            expect(site.asked - asked <= time.monotonic() - begun + 1, f"strangers made it ask {site.asked - asked} times")
+
+
+@test
+def a_web_server_in_trouble_leaves_the_keys_and_holds_nobody_up():
+    with Tokens() as c, Site(c.provider) as site:
+        c.restart_with(f"sasl.oauthbearer.jwks.endpoint.url={site.url}", "sasl.oauthbearer.jwks.endpoint.refresh.ms=1000")
+        wait_for(lambda: site.asked >= 2, 20, "the keys to be asked for again by themselves")
+        site.instead = b"HTTP/1.1 302 Found\r\nContent-Length: 0\r\n\r\n"
+        c.says("status 302")
+        c.provider.add("second")
+        for site.instead, why in (b"HTTP/1.1 200 OK\r\n\r\n" + bytes(2 << 20), "too long"), (b"HTTP", "not answer in time"):
+            new = c.offer("second")
+            expect_eq((verdict(c.offer("first")), verdict(new)), ("in", "closed"), f"a known key and a new one: {why}")
+            c.says(why)
+        asked, waiting = site.asked, c.offer("second")
+        wait_for(lambda: site.asked > asked, 20, "a question that gets no answer")
+        site.instead = None
+        c.restart(1)
+        waiting.socket.close()
+        expect_eq(verdict(c.offer("second")), "in", "after a stop while a login waited")
 
 
 @test
