@@ -19,10 +19,11 @@ struct tls_conf {
 	struct str protocols, ciphers, identification, principal_rules;
 	int32_t client_auth; /* enum tls_client_auth */
 	bool allow_dn_changes, allow_san_changes;
+	bool in_kernel;
 };
 
 /* The rows of a struct tls_conf at `at` in the options; returns how many. */
-#define TLS_CONF_ROWS 17
+#define TLS_CONF_ROWS 18
 int tls_conf_rows(struct conf_row out[TLS_CONF_ROWS], size_t at);
 /* What a listener with TLS lacks, as the end of a sentence about it; NULL: nothing. */
 const char *tls_conf_lack(const struct tls_conf *);

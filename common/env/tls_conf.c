@@ -112,6 +112,12 @@ static const struct conf_row rows[] = {
 	  .at = AT(allow_san_changes),
 	  .def = "false",
 	  .doc = "whether it may lack some of the old one's names (subjectAltName)" },
+	{ .name = "ssl.kernel.enable",
+	  .type = CONF_BOOL,
+	  .at = AT(in_kernel),
+	  .def = "false",
+	  .doc = "the kernel encrypts what is sent, where it can (kTLS), and fetches use "
+		 "sendfile" },
 };
 
 int tls_conf_rows(struct conf_row out[TLS_CONF_ROWS], size_t at)

@@ -297,9 +297,13 @@ static void after_flush(struct conn *c)
 		return;
 	}
 	if (c->state == CONN_FINISHING && !c->shut) {
+		/* A FIN would overtake records that the kernel has encrypted and not queued yet. */
+		bool in_kernel = c->tls && !tls_seals(c->tls);
+
 		c->shut = true;
-		shutdown(c->fd, SHUT_WR);
-		timer_after_ms(&c->loop->env, &c->patience, 1000);
+		if (!in_kernel)
+			shutdown(c->fd, SHUT_WR);
+		timer_after_ms(&c->loop->env, &c->patience, in_kernel ? LINGER_MS : 1000);
 	}
 	conn_want(c);
 	if (c->state == CONN_OPEN && c->on->drained)

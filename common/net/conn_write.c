@@ -5,7 +5,7 @@
  * it say MSG_MORE so that header and data share packets.  Nothing is remembered about the stage:
  * what the socket did not take is read again next time.
  *
- * With TLS all spans are copied into the stage and sealed there. */
+ * With TLS all spans are copied into the stage and sealed there, unless the kernel encrypts. */
 #include "common/net/tls.h"
 #include "common/base/endian.h"
 #include "common/base/log.h"
@@ -69,14 +69,16 @@ enum err conn_flush(struct conn *c, bool *more)
 	size_t budget = BYTES_PER_TURN;
 	enum err e = ERR_OK;
 	int64_t before = c->out_bytes;
-	while (c->tls && conn_has_output(c) && !c->blocked && budget > 0 && !e)
+	bool seals = c->tls && tls_seals(c->tls);
+	while (seals && conn_has_output(c) && !c->blocked && budget > 0 && !e)
 		e = send_sealed(c, &budget);
-	while (!c->tls && c->out_n > 0 && !c->blocked && budget > 0 && !e) {
+	while (!seals && c->out_n > 0 && !c->blocked && budget > 0 && !e) {
 		const struct conn_out *o = nth(c, 0);
 		e = o->size_left == 0 && is_long(o) ? send_file(c, &budget)
 						    : send_memory(c, &budget);
 	}
-	if (c->tls && c->state == CONN_FINISHING && !conn_has_output(c) && !e)
+	if (c->tls && c->state == CONN_FINISHING && c->out_n == 0 &&
+	    !(seals && conn_has_output(c)) && !e)
 		tls_bye(c);
 	if (c->state == CONN_FINISHING && c->out_bytes < before)
 		c->progress_us = env_mono_us(&c->loop->env);

@@ -2,7 +2,9 @@
  *
  * The handshake talks to the socket itself.  After it conn_write.c hands over up to SEAL_BYTES at a
  * time; the records gather in `out`, a buf of the actor's, and leave in one send.  Reading is
- * OpenSSL's: up to 64 KiB from the socket at a time. */
+ * OpenSSL's: up to 64 KiB from the socket at a time.
+ *
+ * With ssl.kernel.enable OpenSSL hands the keys for sending to the kernel, if that takes them. */
 #include "common/net/tls.h"
 
 #include "common/base/log.h"
@@ -13,6 +15,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <pthread.h>
+#include <stdatomic.h>
 
 /* What a handshake may bring: far above any chain of certificates that people use. */
 #define SHAKE_BYTES_MAX (256u << 10)
@@ -27,6 +30,7 @@ struct tls {
 	char *name;    /* peer_name, NULL: none */
 	char *refusal; /* what is wrong with its certificate */
 	bool has_begun, has_more, is_sealing, has_said_bye;
+	bool in_kernel, owes_bye;
 	struct buf *out; /* sealed, from `out_at` on */
 	uint32_t out_at;
 };
@@ -119,6 +123,34 @@ static int verify(int is_good, X509_STORE_CTX *at)
 
 /* ---- the handshake --------------------------------------------------------------------------- */
 
+/* Reading stays OpenSSL's, whatever its version: it hands no keys over for a plain descriptor. */
+static void attach(struct tls *t, int fd)
+{
+	if (!tls_context_look(t->context)->in_kernel) {
+		SSL_set_fd(t->ssl, fd);
+		return;
+	}
+	SSL_set_options(t->ssl, SSL_OP_ENABLE_KTLS);
+	SSL_set_bio(t->ssl, BIO_new_fd(fd, BIO_NOCLOSE), BIO_new_socket(fd, BIO_NOCLOSE));
+}
+
+/* Each of the two once in a process. */
+static void tell_who_seals(const struct tls *t)
+{
+	static atomic_bool is_told[2];
+
+	if (!tls_context_look(t->context)->in_kernel ||
+	    atomic_exchange(&is_told[t->in_kernel], true))
+		return;
+	if (t->in_kernel)
+		log_info("net", "the kernel encrypts", F_Z("cipher", SSL_get_cipher_name(t->ssl)));
+	else
+		log_warn("net",
+			 "the kernel cannot encrypt, so OpenSSL does: ssl.kernel.enable needs the "
+			 "module tls, a cipher that it has, and an OpenSSL built with ktls",
+			 F_Z("cipher", SSL_get_cipher_name(t->ssl)));
+}
+
 enum err tls_shake(struct conn *c, bool *is_done)
 {
 	struct tls *t = c->tls;
@@ -129,7 +161,7 @@ enum err tls_shake(struct conn *c, bool *is_done)
 
 		if (e)
 			return e == ERR_TIMEOUT ? ERR_OK : e;
-		SSL_set_fd(t->ssl, c->fd);
+		attach(t, c->fd);
 		t->has_begun = true;
 	}
 	ERR_clear_error();
@@ -172,11 +204,15 @@ static enum err settle(struct conn *c)
 	BIO *out;
 
 	t->has_more = true;
-	pthread_once(&once, make_out_method);
-	out = BIO_new(out_method);
-	ASSERT(out);
-	BIO_set_data(out, c);
-	SSL_set0_wbio(t->ssl, out);
+	t->in_kernel = BIO_get_ktls_send(SSL_get_wbio(t->ssl));
+	tell_who_seals(t);
+	if (!t->in_kernel) {
+		pthread_once(&once, make_out_method);
+		out = BIO_new(out_method);
+		ASSERT(out);
+		BIO_set_data(out, c);
+		SSL_set0_wbio(t->ssl, out);
+	}
 	return t->host ? ERR_OK : name_peer(c);
 }
 
@@ -253,12 +289,27 @@ bool tls_has_more(const struct tls *t)
 	return t->has_more;
 }
 
+/* OpenSSL cannot give the kernel a second key.  A new connection has new ones. */
+static bool wants_new_keys(struct conn *c)
+{
+	char peer[80];
+
+	if (!c->tls->in_kernel || SSL_get_key_update_type(c->tls->ssl) == SSL_KEY_UPDATE_NONE)
+		return false;
+	net_peers.name(c, peer, sizeof(peer));
+	log_info("net", "new keys are asked for while the kernel encrypts, connection closed",
+		 F_Z("peer", peer));
+	return true;
+}
+
 ssize_t tls_readv(struct conn *c, const struct iovec *v, int n)
 {
 	struct tls *t = c->tls;
 	size_t all = 0, got;
 	int code;
 
+	if (wants_new_keys(c))
+		return 0;
 	t->has_more = true;
 	ERR_clear_error();
 	for (int i = 0; i < n; i++) {
@@ -340,6 +391,11 @@ static void make_out_method(void)
 	out_method = tls_out_method(take);
 }
 
+bool tls_seals(const struct tls *t)
+{
+	return !t->in_kernel;
+}
+
 enum err tls_seal(struct conn *c, const uint8_t *bytes, size_t n)
 {
 	struct tls *t = c->tls;
@@ -359,7 +415,7 @@ enum err tls_seal(struct conn *c, const uint8_t *bytes, size_t n)
 
 int64_t tls_unsent(const struct tls *t)
 {
-	return t->out ? t->out->len - t->out_at : 0;
+	return t->out ? t->out->len - t->out_at : t->owes_bye;
 }
 
 enum err tls_send(struct conn *c)
@@ -383,12 +439,17 @@ enum err tls_send(struct conn *c)
 	return ERR_OK;
 }
 
+/* Where the kernel encrypts it goes straight to the socket, which may be full. */
 void tls_bye(struct conn *c)
 {
-	if (c->tls->has_said_bye)
+	struct tls *t = c->tls;
+
+	if (t->has_said_bye)
 		return;
-	c->tls->has_said_bye = true;
 	ERR_clear_error();
-	(void)SSL_shutdown(c->tls->ssl);
+	t->owes_bye = SSL_shutdown(t->ssl) < 0 && t->in_kernel &&
+		      SSL_get_error(t->ssl, -1) == SSL_ERROR_WANT_WRITE;
 	ERR_clear_error();
+	t->has_said_bye = !t->owes_bye;
+	c->blocked |= t->owes_bye;
 }

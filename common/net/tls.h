@@ -18,7 +18,7 @@
 
 struct tls_look { /* what is fixed while the files may change */
 	struct principal_rules *rules;
-	bool checks_host;
+	bool checks_host, in_kernel;
 	int32_t client_auth;
 };
 /* A new connection of it, on any thread. */
@@ -69,6 +69,8 @@ must_check enum err tls_shake(struct conn *, bool *is_done);
 /* As readv; what came before an error is told first. */
 ssize_t tls_readv(struct conn *, const struct iovec *, int n);
 bool tls_has_more(const struct tls *); /* the kernel will not tell again of what is in hand */
+/* Else the kernel does, and the socket is written to as if there were no TLS. */
+bool tls_seals(const struct tls *);
 /* Takes all n bytes; tls_send has them leave. */
 must_check enum err tls_seal(struct conn *, const uint8_t *, size_t n);
 int64_t tls_unsent(const struct tls *);

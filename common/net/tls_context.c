@@ -76,6 +76,7 @@ static enum err context_open(struct env *env, const char *name, const struct tls
 	atomic_init(&c->refs, 1);
 	timer_init(&c->timer, on_look, c);
 	c->look.checks_host = conf->identification.n > 0;
+	c->look.in_kernel = conf->in_kernel;
 	c->look.client_auth = conf->client_auth;
 	c->look.rules = principal_rules_new(conf->principal_rules, wrong, sizeof(wrong));
 	if (!c->look.rules) {

@@ -2,11 +2,13 @@
 #include "common/base/log.h"
 #include "common/env/tls.h"
 #include "common/net/loop.h"
+#include "common/net/tls.h"
 #include "tests/lib/certs.h"
 #include "tests/lib/test.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
+#include <unistd.h>
 
 enum { FRAMES = 60, STEP = 9973, FILE_BYTES = 3 << 20, HEAD_BYTES = 40 };
 
@@ -23,7 +25,7 @@ struct pair {
 	struct peer_addr at;
 	struct conn *conn;
 	int n_frames;
-	bool is_up, moves, fails;
+	bool is_up, moves, fails, finishes, rekeys, in_kernel;
 	struct file *file;
 	_Atomic int n_callers;
 	enum err down;
@@ -90,6 +92,7 @@ static void guest_up(void *arg, struct conn *c)
 	struct guest *g = arg;
 	struct str name = g->env->peers->tls->peer_name(c);
 
+	g->pair->in_kernel = !tls_seals(c->tls);
 	snprintf(g->pair->peer, sizeof(g->pair->peer), "%.*s", (int)name.n, name.n ? name.at : "");
 }
 
@@ -104,6 +107,13 @@ static void guest_frame(void *arg, struct conn *c, struct buf *b)
 	g->env->peers->send(c, v, n);
 	if (g->pair->moves)
 		g->env->peers->move(c, loops_env(g->pair->loops, !g->env->id), moved);
+	if (g->pair->finishes) {
+		/* Its last records find the socket full. */
+		setsockopt(c->fd, SOL_SOCKET, SO_SNDBUF,
+			   &(int){ g->pair->in_kernel ? 16 << 10 : 1 << 20 }, sizeof(int));
+		g->env->peers->finish(c);
+		mem_free(g);
+	}
 }
 
 static void guest_down(void *arg, struct conn *c, enum err e)
@@ -150,6 +160,8 @@ static void on_up(void *arg, struct conn *c)
 	struct pair *p = arg;
 
 	p->is_up = true;
+	if (p->rekeys)
+		EXPECT(SSL_key_update(tls_ssl(c->tls), SSL_KEY_UPDATE_REQUESTED));
 	send_frames(loops_env(p->loops, 0), c, p->file ? 1 : FRAMES);
 }
 
@@ -231,7 +243,17 @@ TEST(frames_of_any_size_arrive_whole_while_the_connection_moves)
 	pair_free(&p);
 }
 
-TEST(parts_of_files_are_sealed_too)
+/* To be asked after a connection, which may have loaded the module. */
+static bool kernel_has_tls(void)
+{
+#ifdef OPENSSL_NO_KTLS
+	return false;
+#else
+	return access("/proc/net/tls_stat", F_OK) == 0;
+#endif
+}
+
+static void send_file(bool in_kernel, struct str protocols)
 {
 	struct pair p;
 	struct env *env;
@@ -239,6 +261,9 @@ TEST(parts_of_files_are_sealed_too)
 	uint8_t *bytes = mem_alloc(FILE_BYTES);
 
 	pair_new(&p);
+	p.ours.in_kernel = in_kernel;
+	p.ours.protocols = protocols;
+	p.finishes = true;
 	env = loops_env(p.loops, 0);
 	snprintf(path, sizeof(path), "%s/file", test_tmpdir());
 	EXPECT_OK(env->files->open(env, path, FILE_READ | FILE_WRITE | FILE_CREATE, &p.file));
@@ -247,8 +272,39 @@ TEST(parts_of_files_are_sealed_too)
 	EXPECT_OK(env->files->writev(p.file, &(struct file_iov){ bytes, FILE_BYTES }, 1, 0));
 	pair_run(&p);
 	EXPECT_EQ(p.n_frames, 1);
+	EXPECT_EQ(p.in_kernel, in_kernel && kernel_has_tls());
 	file_put(p.file);
 	mem_free(bytes);
+	pair_free(&p);
+}
+
+TEST(parts_of_files_are_sealed_too)
+{
+	send_file(false, STR("TLSv1.3"));
+}
+
+TEST(the_kernel_encrypts_where_it_can_and_openssl_elsewhere)
+{
+	struct pair p;
+
+	send_file(true, STR("TLSv1.2"));
+	send_file(true, STR("TLSv1.3"));
+	pair_new(&p);
+	p.moves = p.ours.in_kernel = p.theirs.in_kernel = true;
+	pair_run(&p);
+	EXPECT_EQ(p.n_frames, FRAMES);
+	pair_free(&p);
+}
+
+TEST(who_asks_for_new_keys_gets_them_or_from_the_kernel_the_end)
+{
+	struct pair p;
+
+	pair_new(&p);
+	p.rekeys = p.ours.in_kernel = true;
+	pair_run(&p);
+	EXPECT_EQ(p.n_frames == FRAMES, !p.in_kernel);
+	EXPECT_EQ(strstr(lines, "new keys are asked for") != NULL, p.in_kernel);
 	pair_free(&p);
 }
 
