@@ -7,6 +7,8 @@
 #include "broker/api/forward.h"
 #include "broker/api/lag.h"
 #include "broker/api/quotas.h"
+#include "broker/client/charge.h"
+#include "common/base/uuid_pb.h"
 #include "common/rpc/pb_text.h"
 #include "kafka/weir_control.h"
 
@@ -14,6 +16,7 @@
 
 static bool is_for_tools(const Weir__Request *);
 static bool is_look(const Weir__Request *);
+static bool is_within_quota(struct req *, const Weir__Request *);
 static enum api_ret refuse(struct req *, enum kerr, struct str why);
 static enum api_ret judge_rights(struct req *, const Weir__JudgeRights *);
 static void answer(struct forward *);
@@ -44,10 +47,54 @@ enum api_ret handle_weir_control(struct req *q)
 		return refuse(q, KERR_INVALID_REQUEST,
 			      STR("This request is unknown here, or only a broker may send it to "
 				  "the controller."));
+	if (!is_within_quota(q, m))
+		return refuse(q, KERR_THROTTLING_QUOTA_EXCEEDED,
+			      arena_printf(&q->arena,
+					   "The quota of partitions a second is used up: try again "
+					   "in %lld s; `weir quotas list` shows it.",
+					   (long long)charge_partitions_ms(q) / 1000 + 1));
 	f = forward_new(q, m->body_case, WAIT_MS);
 	f->request = m;
 	f->call.is_look = is_look(m);
 	return forward_go(f, answer);
+}
+
+static int64_t partitions_now(const struct req *q, const char *name, const ProtobufCBinaryData *id)
+{
+	const struct image_topic *t;
+	struct uuid u = { 0 };
+
+	if (!q->image || (!name && !(id && uuid_of(id, &u))))
+		return 0;
+	t = api_topic(q, str_of(name), u);
+	return t ? t->n_partitions : 0;
+}
+
+/* Partitions cost the same as through Kafka's requests.  The connection never pauses for them: it
+ * may be the one by which the quota is to be changed. */
+static bool is_within_quota(struct req *q, const Weir__Request *m)
+{
+	int64_t n = 0;
+
+	if (m->body_case == WEIR__REQUEST__BODY_CREATE_TOPICS && !m->create_topics->validate_only)
+		for (size_t i = 0; i < m->create_topics->n_topics; i++) {
+			const Weir__CreateTopic *t = m->create_topics->topics[i];
+
+			if (partitions_now(q, t->name, NULL) == 0)
+				n += i64_max(i64_max(t->partitions, (int64_t)t->n_assignments), 1);
+		}
+	if (m->body_case == WEIR__REQUEST__BODY_CREATE_PARTITIONS &&
+	    !m->create_partitions->validate_only)
+		for (size_t i = 0; i < m->create_partitions->n_topics; i++) {
+			const Weir__CreatePartitionsTopic *t = m->create_partitions->topics[i];
+
+			n += i64_max(t->count - partitions_now(q, t->name, NULL), 0);
+		}
+	if (m->body_case == WEIR__REQUEST__BODY_DELETE_TOPICS)
+		for (size_t i = 0; i < m->delete_topics->n_topics; i++)
+			n += partitions_now(q, m->delete_topics->topics[i]->name,
+					    &m->delete_topics->topics[i]->id);
+	return n == 0 || charge_partitions(q, (int32_t)i64_min(n, INT32_MAX), true);
 }
 
 /* Registration, heartbeats and AlterPartition are for brokers on their own connection. */

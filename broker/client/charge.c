@@ -128,13 +128,17 @@ static bool is_free(int16_t key)
 
 /* What a broker passes on has another caller than its connection.  Where clients log in brokers do,
  * too, and elsewhere they have the right that only they need: nobody is one because he says so. */
-static bool is_charged(const struct req *q)
+static bool is_of_client(const struct req *q)
 {
-	if (!q->client || q->caller->is_broker || q->caller != q->client->caller ||
-	    is_free(q->head.api_key))
+	if (!q->client || q->caller->is_broker || q->caller != q->client->caller)
 		return false;
 	return !is_of_broker(q) || q->client->login ||
 	       (rights_count(q) && !may_see(q, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_THE_CLUSTER));
+}
+
+static bool is_charged(const struct req *q)
+{
+	return !is_free(q->head.api_key) && is_of_client(q);
 }
 
 /* ---- by which quotas ------------------------------------------------------------------------- */
@@ -267,7 +271,7 @@ bool charge_partitions(struct req *q, int32_t n, bool knows_error)
 	int64_t now_us = env_mono_us(q->shard->env);
 	struct bucket *b;
 
-	if (!quotas_now(q->client) || !is_charged(q))
+	if (!quotas_now(q->client) || !is_of_client(q))
 		return true;
 	b = bucket_of(q, usage_of(q), QUOTA_MUTATIONS);
 	q->has_partitions = b != NULL;
@@ -277,6 +281,11 @@ bool charge_partitions(struct req *q, int32_t n, bool knows_error)
 		return false;
 	(void)quota_charge(&b->used, b->limit, i32_max(n, 1), now_us);
 	return true;
+}
+
+int64_t charge_partitions_ms(struct req *q)
+{
+	return use(q, usage_of(q), QUOTA_MUTATIONS, 0, env_mono_us(q->shard->env));
 }
 
 /* ---- connections ----------------------------------------------------------------------------- */

@@ -28,6 +28,7 @@ must_check bool charge_fetch(struct req *, int64_t *bytes_max);
 /* The controller is about to make or remove so many partitions for this request.  False: the quota
  * is used up, and this client knows the error for that (KIP-599). */
 must_check bool charge_partitions(struct req *, int32_t n, bool knows_error);
+int64_t charge_partitions_ms(struct req *); /* after that: for how long */
 /* A connection has come; milliseconds until its address may have another.  0: it is welcome. */
 int64_t charge_connection(const struct client *);
 /* It goes, or goes to another shard. */

@@ -141,7 +141,18 @@ def partitions_come_no_faster_than_they_may():
         expect_eq(create("first", 6), (0, True), "one large request may overdraw")
         expect_eq(create("second", 6), (QUOTA_EXCEEDED, True), "the next one waits")
         expect_eq(create("old", 5), (0, True), "a client that does not know the error")
-        c.weir("topics", "create", "by-an-operator", "-p", "20", "-r", "1")
+
+
+@test
+def the_command_line_pays_for_partitions_too():
+    with Cluster(brokers=1) as c:
+        c.weir("quotas", "set", "--user", "ANONYMOUS", "partitions=0.01/s")
+        c.weir("topics", "create", "first", "-p", "20")
+        for command in ("create", "second"), ("alter", "first", "-p", "21"), ("delete", "first", "--yes"):
+            done = c.weir("topics", *command, check=False)
+            expect(done.returncode and "is used up: try again in" in done.stderr, f"{command}: {done.stderr}")
+        c.weir("quotas", "set", "--user", "ANONYMOUS", "partitions=none")
+        c.weir("topics", "create", "second")
 
 
 @test
