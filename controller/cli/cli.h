@@ -98,6 +98,7 @@ struct cli {
 	int64_t timeout_ms, wait_ms;
 	int late_code; /* of what went wrong while printing; CLI_OK: nothing */
 	int32_t sight; /* the command's; some flags need more */
+	int32_t unseen; /* parts of which something was left out of an answer */
 	const char *only_part; /* why what was seen is less than `sight`; NULL: it is not */
 	struct str conf; /* client_conf.h */
 	const char *conf_path, *conf_scope;

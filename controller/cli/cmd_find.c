@@ -2,6 +2,7 @@
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/out.h"
+#include "controller/cli/sight.h"
 #include "controller/cli/view.h"
 
 static bool offline(const struct view_walk *w)
@@ -95,9 +96,23 @@ static void finding_row(struct out *o, const struct view_walk *w, const char *wh
 	out_i64(o, w->partition->leader);
 	out_ids(o, w->partition->replicas.v, w->partition->replicas.n);
 	out_ids(o, w->partition->isr.v, w->partition->isr.n);
-	out_i64(o, census_min_isr(w->view->image, w->topic));
+	sight_min_isr_cell(o, w->view->image, w->topic);
 	o->color = offline(w) || under_min_isr(w) ? OUT_RED : OUT_YELLOW;
 	out_cell(o, what, json);
+}
+
+/* Who cannot know the minimum must not hear that nothing is below it. */
+static int check_sight(struct cli *cli, struct view *v)
+{
+	struct view_walk w;
+	int code = CLI_OK;
+
+	if (!cli_switch(cli, "under-min-isr") && !cli_switch(cli, "at-min-isr"))
+		return CLI_OK;
+	view_walk_init(&w, v, cli->args, cli->n_args);
+	while (!code && view_walk_partition(&w))
+		code = sight_need_min_isr(cli, v->image, w.topic);
+	return code;
 }
 
 /* Nothing found is good news: exit code 0 either way, the list tells. */
@@ -118,7 +133,7 @@ int cmd_topics_find(struct cli *cli)
 	struct out o;
 	int code = view_load_topics(cli, &v);
 
-	if (code)
+	if (code || (code = check_sight(cli, &v)))
 		goto out;
 	out_begin(&o, cli, "FindingList", columns, ARRAY_LEN(columns));
 	view_walk_init(&w, &v, cli->args, cli->n_args);

@@ -6,6 +6,7 @@
 #include "controller/cli/link.h"
 #include "controller/cli/offsets.h"
 #include "controller/cli/out.h"
+#include "controller/cli/sight.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -36,7 +37,7 @@ static void partition_row(struct out *o, const struct view_walk *w)
 	out_ids(o, p->elr.v, p->elr.n);
 	out_i64(o, p->partition_epoch);
 	out_bool(o, census_is_preferred(p));
-	out_i64(o, census_min_isr(w->view->image, w->topic));
+	sight_min_isr_cell(o, w->view->image, w->topic);
 }
 
 static int list_partitions(struct cli *cli, const char *kind, bool only_shrunk)
@@ -133,11 +134,11 @@ static void describe(struct cli *cli, const struct view *v, const struct image_t
 	at = offsets_find(&offsets, t, number);
 	if (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE) {
 		printf("%s-%d   leader %s   leader epoch %d   partition epoch %d   ISR {%s}   "
-		       "min.insync.replicas %d\n",
+		       "min.insync.replicas %s\n",
 		       name, number,
 		       p->leader < 0 ? "none" : arena_printf(&cli->mem, "%d", p->leader).at,
 		       p->leader_epoch, p->partition_epoch, text_of_ids(cli, p->isr.v, p->isr.n),
-		       census_min_isr(v->image, t));
+		       sight_min_isr_text(cli, v->image, t));
 		print_eligible(cli, name, number, p);
 		if (at->hw >= 0)
 			printf("start %" PRId64 "   high watermark %" PRId64 "\n", at->start,

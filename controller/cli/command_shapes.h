@@ -40,7 +40,7 @@
 	"TopicChangeList[topic:str result:str partitions:int? replication_factor:int? error:str?]"
 #define PARTITIONS                                                                                 \
 	"[topic:str partition:int leader:int leader_epoch:int replicas:[int] isr:[int] "           \
-	"out_of_sync:[int] elr:[int] partition_epoch:int preferred:bool min_insync_replicas:int]"
+	"out_of_sync:[int] elr:[int] partition_epoch:int preferred:bool min_insync_replicas:int?]"
 #define COMPARISONS                                                                                \
 	"ComparisonList[partition:str replicas:int from:int to:int hw:int batches:int "            \
 	"bytes:int verdict:str]"

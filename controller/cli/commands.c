@@ -176,8 +176,8 @@ const struct cmd commands[] = {
 	{ "topics list", "[TOPIC...]", 0, SOME, "topics with their size in partitions", NULL,
 	  "weir topics list -o name",
 	  .json = "TopicList[topic:str partitions:int replication_factor:int "
-		  "min_insync_replicas:int under_replicated:int offline:int "
-		  "configs:int id:str]",
+		  "min_insync_replicas:int? under_replicated:int offline:int "
+		  "configs:int? id:str]",
 	  .complete = COMPLETE_TOPICS, .can_watch = true, .has_kafka = true,
 	  .run = cmd_topics_list },
 	{ "topics describe", "[TOPIC...]", 0, SOME,
@@ -185,7 +185,7 @@ const struct cmd commands[] = {
 	  "Offsets come from the replicas themselves; `-` stands where a replica did not answer.",
 	  "weir topics describe orders\nweir topics describe -o kafka",
 	  .json = "TopicDescriptions[topic:str id:str replication_factor:int "
-		  "min_insync_replicas:int configs:<str> "
+		  "min_insync_replicas:int? configs:<str> "
 		  "partitions:[{partition:int leader:int leader_epoch:int "
 		  "partition_epoch:int replicas:[int] isr:[int] elr:[int] last_known_elr:[int] "
 		  "start:int hw:int leo:int ends:[{broker:int end:int}]}]]",
@@ -253,7 +253,7 @@ const struct cmd commands[] = {
 	  "With flags only those of which one of the named things is true, else all.",
 	  "weir topics find\nweir topics find --under-min-isr --offline -o name",
 	  .json = "FindingList[partition:str leader:int replicas:[int] isr:[int] "
-		  "min_insync_replicas:int found:[str]]",
+		  "min_insync_replicas:int? found:[str]]",
 	  .complete = COMPLETE_TOPICS, .can_watch = true, .run = cmd_topics_find,
 	  .flags = { { "offline", 0, NULL, "without leader" },
 		     { "under-min-isr", 0, NULL, "acks=all writes are refused" },

@@ -4,6 +4,7 @@
 #include "controller/cli/compat.h"
 #include "controller/cli/kafka_layout.h"
 #include "controller/cli/link.h"
+#include "controller/cli/sight.h"
 #include "controller/cli/view.h"
 
 #include <stdio.h>
@@ -155,10 +156,15 @@ static int describe(struct cli *cli)
 {
 	bool named = cli_flag(cli, "topic") || cli_flag(cli, "topic-id");
 	struct view v;
+	bool judges = cli_switch(cli, "under-min-isr-partitions") ||
+		      cli_switch(cli, "at-min-isr-partitions");
 	int code = view_load(cli, &v);
 
 	if (!code && named && !cli_switch(cli, "if-exists") && count_meant(cli, &v) == 0)
 		code = missing(cli);
+	for (int32_t i = 0; !code && judges && i < v.image->n_topics; i++)
+		if (is_meant(cli, v.image->topics[i]))
+			code = sight_need_min_isr(cli, v.image, v.image->topics[i]);
 	for (int32_t i = 0; !code && i < v.image->n_topics; i++)
 		if (is_meant(cli, v.image->topics[i]))
 			describe_topic(cli, &v, v.image->topics[i]);

@@ -1,6 +1,6 @@
 /* sight.c - see sight.h. */
 #include "controller/cli/sight.h"
-#include "controller/cli/out.h"
+#include "common/meta/census.h"
 
 #include <stdio.h>
 
@@ -28,6 +28,7 @@ int sight_heed(struct cli *cli, const Weir__Status *status)
 	const Weir__Hidden *hidden = status->hidden;
 	bool is_json = cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL;
 
+	cli->unseen |= hidden ? hidden->parts : 0;
 	if (!hidden || !cli->cmd) /* Kafka's tools say nothing of it */
 		return CLI_OK;
 	if (hidden->parts & cli->sight) {
@@ -44,4 +45,41 @@ int sight_heed(struct cli *cli, const Weir__Status *status)
 		cli->is_part_told = true;
 	}
 	return CLI_OK;
+}
+
+int32_t sight_min_isr(const struct cli *cli, const struct image *im, const struct image_topic *t)
+{
+	struct str name = STR("min.insync.replicas");
+
+	if (cli->unseen & WEIR__HIDDEN_PART__HIDDEN_CONFIGS &&
+	    str_null(image_topic_config(t, name)) && str_null(image_topic_default(t, name)))
+		return 0;
+	return census_min_isr(im, t);
+}
+
+const char *sight_min_isr_text(struct cli *cli, const struct image *im, const struct image_topic *t)
+{
+	int32_t min = sight_min_isr(cli, im, t);
+
+	return min ? arena_printf(&cli->mem, "%d", min).at : "-";
+}
+
+void sight_min_isr_cell(struct out *o, const struct image *im, const struct image_topic *t)
+{
+	int32_t min = sight_min_isr(o->cli, im, t);
+
+	if (min)
+		out_i64(o, min);
+	else
+		out_none(o);
+}
+
+int sight_need_min_isr(struct cli *cli, const struct image *im, const struct image_topic *t)
+{
+	if (sight_min_isr(cli, im, t))
+		return CLI_OK;
+	return cli_fail(cli, CLI_DENIED,
+			"min.insync.replicas of topic %.*s may stand in configs that you may not "
+			"see: it needs describe-configs for cluster and for \"topics/*\"",
+			(int)t->name.n, t->name.at);
 }

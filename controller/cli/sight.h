@@ -5,7 +5,8 @@
  * lists says on stderr that there may be more. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
-#include "controller/cli/cli.h"
+#include "common/meta/image.h"
+#include "controller/cli/out.h"
 
 /* A command's .sight: parts that it needs, and what becomes of it without them. */
 enum {
@@ -19,3 +20,11 @@ enum {
 /* An answer has come: CLI_OK, or the exit code after a sentence.  Who reads JSON gets it as ever,
  * and the exit code in the end; cli->only_part keeps the judges from a verdict on the whole. */
 must_check int sight_heed(struct cli *, const Weir__Status *);
+
+/* A topic's min.insync.replicas; 0: it may stand in configs that were left out. */
+int32_t sight_min_isr(const struct cli *, const struct image *, const struct image_topic *);
+/* The same for people, and as a cell: "-" and null for 0. */
+const char *sight_min_isr_text(struct cli *, const struct image *, const struct image_topic *);
+void sight_min_isr_cell(struct out *, const struct image *, const struct image_topic *);
+/* For who judges by it: CLI_OK, or the exit code after a sentence. */
+must_check int sight_need_min_isr(struct cli *, const struct image *, const struct image_topic *);

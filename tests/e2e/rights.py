@@ -161,6 +161,24 @@ def a_part_is_not_taken_for_the_whole():
 
 
 @test
+def configs_that_may_not_be_seen_are_unknown_and_not_defaults():
+    def minimum():
+        return [c.json(*command)["items"][0]["min_insync_replicas"]
+                for command in (("topics", "list"), ("topics", "describe", "t"), ("partitions", "list"))]
+
+    def search():
+        return c.weir("topics", "find", "--under-min-isr", check=False).returncode
+    with Cluster(conf=ON) as c:
+        administer(c, "acls", "allow", "ANONYMOUS", "cluster-action", "cluster")
+        administer(c, "topics", "create", "t")
+        administer(c, "acls", "allow", "ANONYMOUS", "describe", "topics/t")
+        expect_eq((minimum(), search()), ([None] * 3, 5), "without describe-configs")
+        expect("min.insync.replicas -" in c.weir("topics", "describe", "t").stdout, "a number for people")
+        administer(c, "acls", "allow", "ANONYMOUS", "describe-configs", "topics/t")
+        expect_eq((minimum(), search()), ([2] * 3, 0), "with it")
+
+
+@test
 def acls_through_kafkas_api():
     with Cluster(1, conf=ON) as c:
         administer(c, "acls", "allow", "ANONYMOUS", "alter,describe", "cluster")
