@@ -2,6 +2,8 @@
  * image without leaving the shard, unless a topic has to be created first. */
 #include "broker/api/metadata.h"
 
+#include "broker/api/forward.h"
+#include "broker/client/charge.h"
 #include "broker/api/metadata_hold.h"
 #include "broker/api/topic_names.h"
 #include "broker/client/rights.h"
@@ -234,7 +236,8 @@ static bool create_missing(struct req *q)
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		struct str name = in->topics[i].name;
 		if (str_null(name) || !topic_name_ok(name) || topic_name_internal(name) ||
-		    image_topic_named(q->image, name) || is_refused(q, NULL, name))
+		    image_topic_named(q->image, name) || is_refused(q, NULL, name) ||
+		    !charge_partitions(q, q->shard->broker->conf->num_partitions, true))
 			continue;
 		Weir__CreateTopic *t = create->topics[create->n_topics++] =
 			ARENA_NEW(q, Weir__CreateTopic, 1);
@@ -245,6 +248,7 @@ static bool create_missing(struct req *q)
 		t->partitions = q->shard->broker->conf->num_partitions;
 		t->replication_factor = q->shard->broker->conf->default_replication_factor;
 	}
+	q->has_partitions = false; /* no pause: records of other topics come the same way */
 	if (create->n_topics == 0)
 		return false;
 	ctl = ARENA_NEW(q, struct ctl_call, 1);
@@ -252,6 +256,7 @@ static bool create_missing(struct req *q)
 	weir__request__init(ctl->request);
 	ctl->request->body_case = WEIR__REQUEST__BODY_CREATE_TOPICS;
 	ctl->request->create_topics = create;
+	ctl->request->caller = forward_caller(q);
 	ctl->timeout_ms = CREATE_WAIT_MS;
 	ctl->is_look = true; /* made twice is made, and without a controller nobody waits */
 	ctl->arena = &q->arena;

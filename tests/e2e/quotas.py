@@ -144,6 +144,15 @@ def partitions_come_no_faster_than_they_may():
 
 
 @test
+def topics_that_are_made_by_asking_for_them_are_charged_and_have_a_maker():
+    with Cluster(brokers=1, conf={"auto.create.topics.enable": "true"}) as c:
+        c.weir("quotas", "set", "--user", "ANONYMOUS", "partitions=0.001/s")
+        got = call(c, "Metadata", 4, topics=[{"name": "first"}, {"name": "second"}], allow_auto_topic_creation=True)
+        expect_eq(([t["topic"] for t in c.json("topics", "list")["items"]], got["throttle_time_ms"]), (["first"], 0), "topics, pause")
+        expect("127.0.0.1" in c.weir("events", "--type", "topic", "-o", "json").stdout, "from where it was made")
+
+
+@test
 def the_command_line_pays_for_partitions_too():
     with Cluster(brokers=1) as c:
         c.weir("quotas", "set", "--user", "ANONYMOUS", "partitions=0.01/s")
