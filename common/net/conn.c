@@ -44,6 +44,7 @@ struct conn *conn_new(struct loop *l, int fd, enum conn_state state)
 	list_init(&c->in_all);
 	list_init(&c->in_again);
 	list_init(&c->in_turn);
+	list_init(&c->in_shakes);
 	timer_init(&c->patience, on_patience, c);
 	list_push_back(&l->all, &c->in_all);
 	atomic_fetch_add_explicit(&l->n_conns, 1, memory_order_relaxed);
@@ -78,7 +79,8 @@ void conn_want(struct conn *c)
 	if (c->fd < 0)
 		return;
 	bool read = (c->state == CONN_OPEN && !c->paused && !c->failure) ||
-		    (c->state == CONN_FINISHING && c->shut) || c->state == CONN_SHAKE;
+		    (c->state == CONN_FINISHING && c->shut) ||
+		    (c->state == CONN_SHAKE && list_empty(&c->in_shakes));
 	bool write =
 		(c->state == CONN_OPEN || c->state == CONN_FINISHING || c->state == CONN_SHAKE) &&
 		c->blocked;
@@ -142,6 +144,7 @@ static void shake(struct conn *c)
 	bool is_done = false;
 	enum err e = tls_shake(c, &is_done);
 
+	list_remove(&c->in_shakes);
 	if (e) {
 		conn_fail(c, e);
 	} else if (is_done) {
@@ -152,6 +155,26 @@ static void shake(struct conn *c)
 	} else {
 		conn_want(c);
 	}
+}
+
+/* Those that have begun go first: what was spent on them is lost when their time is up. */
+static void shake_later(struct conn *c)
+{
+	if (tls_has_begun(c->tls))
+		list_push_front(&c->loop->shakes, &c->in_shakes);
+	else
+		list_push_back(&c->loop->shakes, &c->in_shakes);
+	conn_want(c);
+}
+
+/* A step takes up to milliseconds.  A thousand in one turn, when another broker has died, would
+ * silence this one for so long that it is taken for dead, too. */
+void conns_shake(struct loop *l)
+{
+	int64_t until_us = list_empty(&l->shakes) ? 0 : env_mono_us(&l->env) + SHAKE_US_PER_TURN;
+
+	while (!list_empty(&l->shakes) && env_mono_us(&l->env) < until_us)
+		shake(CONTAINER_OF(l->shakes.next, struct conn, in_shakes));
 }
 
 void conn_fail_later(struct conn *c, enum err why)
@@ -182,7 +205,7 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
 	(void)fd, (void)what;
 	struct conn *c = arg;
 	if (c->state == CONN_SHAKE)
-		shake(c);
+		shake_later(c);
 	else if (c->state == CONN_FINISHING)
 		discard_input(c);
 	else if (list_empty(&c->in_again)) /* otherwise it has its share of this turn to come */
@@ -326,6 +349,7 @@ static void detach(struct conn *c)
 	conn_write_fini(c);
 	tls_free(c->tls);
 	c->tls = NULL;
+	list_remove(&c->in_shakes);
 	list_remove(&c->in_again);
 	list_remove(&c->in_turn);
 	list_remove(&c->in_all);

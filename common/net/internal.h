@@ -24,6 +24,7 @@ enum {
 	STAGE_BYTES = 256 << 10,
 	IOV_MAX_OUT = 64,
 	LINGER_MS = 10000, /* conn_finish: without progress for so long, give up */
+	SHAKE_US_PER_TURN = 2000,
 	ADDRS_MAX = 8,
 	SIZE_BYTES = 4,
 };
@@ -44,6 +45,7 @@ struct loop {
 	int timer_fd;
 	int64_t armed_us; /* what timer_fd is set to; 0: not */
 	struct list all, again, turn, dead;
+	struct list shakes; /* handshakes that can go on, and wait for their share of a turn */
 	struct list listeners;
 	struct buf *scratch; /* READ_AHEAD bytes, lent to a conn that stops in the middle */
 	uint8_t *stage;      /* STAGE_BYTES for file spans on their way into a writev */
@@ -82,7 +84,7 @@ struct conn {
 	enum err failure; /* found outside of a callback's place; told at the end of the turn */
 	bool paused, blocked, reading, writing, shut, unframed;
 	struct event read_event, write_event;
-	struct list in_all, in_again, in_turn;
+	struct list in_all, in_again, in_turn, in_shakes;
 	/* input: head, then frame; ahead holds bytes received but not yet looked at */
 	uint8_t head[SIZE_BYTES];
 	uint32_t head_n, frame_len, ahead_at;
@@ -116,6 +118,7 @@ void stranger_tell(const struct conn *); /* its head is the size of no frame: on
 void conn_fail_later(struct conn *, enum err why); /* anywhere: at the end of the turn */
 void conn_attach(struct conn *, int fd);
 void conn_opened(struct conn *); /* connected; with TLS the handshake begins */
+void conns_shake(struct loop *);
 void conns_end_turn(struct loop *);
 void conns_fini(struct loop *);
 /* conn_read.c */

@@ -219,6 +219,7 @@ static enum err loop_new(struct loops *g, int id, uint64_t seed, struct loop **o
 	list_init(&l->all);
 	list_init(&l->again);
 	list_init(&l->turn);
+	list_init(&l->shakes);
 	list_init(&l->dead);
 	list_init(&l->listeners);
 	l->local.last = &l->local.first;
@@ -287,7 +288,8 @@ static void run(struct loop *l)
 /* Things that wait for no descriptor: then the turn must not sleep. */
 static bool has_work(const struct loop *l)
 {
-	return l->local.first || !list_empty(&l->again) || !list_empty(&l->turn);
+	return l->local.first || !list_empty(&l->again) || !list_empty(&l->turn) ||
+	       !list_empty(&l->shakes);
 }
 
 /* mailbox_sleep says whether mail came since the last look; only if not may epoll block. */
@@ -299,6 +301,7 @@ static void turn(struct loop *l)
 		flags |= EVLOOP_NONBLOCK;
 	event_base_loop(l->base, flags);
 	run_mail(mailbox_take(&l->box));
+	conns_shake(l);
 	run_timers(l);
 	run_again(l);
 	run_local_mail(l);

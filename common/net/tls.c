@@ -151,6 +151,11 @@ static void tell_who_seals(const struct tls *t)
 			 F_Z("cipher", SSL_get_cipher_name(t->ssl)));
 }
 
+bool tls_has_begun(const struct tls *t)
+{
+	return t->has_begun;
+}
+
 enum err tls_shake(struct conn *c, bool *is_done)
 {
 	struct tls *t = c->tls;

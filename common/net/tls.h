@@ -64,6 +64,7 @@ SSL *tls_ssl(struct tls *);
 const char *tls_refusal(struct tls *);
 /* Where records go; BIO_set_data says what for.  For good. */
 BIO_METHOD *tls_out_method(int (*write)(BIO *, const char *, int));
+bool tls_has_begun(const struct tls *); /* the handshake */
 /* Goes on with it.  ERR_OK and !*is_done: it waits for the socket. */
 must_check enum err tls_shake(struct conn *, bool *is_done);
 /* As readv; what came before an error is told first. */
