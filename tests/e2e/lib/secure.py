@@ -8,7 +8,7 @@ NAMES = ("WEIR_COMMAND_CONFIG", "KCAT_CONFIG")
 
 def properties(path):
     with open(path) as f:
-        return dict(line.rstrip("\n").split("=", 1) for line in f if line[0] != "#")
+        return dict(line.rstrip("\n").split("=", 1) for line in f if line[0] not in "#\n")
 
 
 class Secure(Cluster):

@@ -13,8 +13,9 @@ import (
 )
 
 type conf struct {
-	Servers                                               []string
-	Topic, Group, Protocol, CA, Mechanism, User, Password string
+	Servers                                                    []string
+	Topic, Group, Protocol, CA, PEM, Mechanism, User, Password string
+	Delegated                                                  bool
 }
 
 func fatal(err error) {
@@ -35,7 +36,12 @@ func (c conf) tls() *tls.Config {
 	fatal(err)
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(pem)
-	return &tls.Config{RootCAs: pool}
+	if c.PEM == "" {
+		return &tls.Config{RootCAs: pool}
+	}
+	own, err := tls.LoadX509KeyPair(c.PEM, c.PEM)
+	fatal(err)
+	return &tls.Config{RootCAs: pool, Certificates: []tls.Certificate{own}}
 }
 
 func lines(each func(line string)) {

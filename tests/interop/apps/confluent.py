@@ -1,5 +1,6 @@
 """confluent.py - an application on confluent-kafka; story.py says what it does."""
 import sys
+import time
 
 from conf import CONF, ROLE, follow
 from confluent_kafka import Consumer, KafkaException, Producer
@@ -8,6 +9,11 @@ OPTIONS = {"bootstrap.servers": ",".join(CONF["servers"])}
 if CONF.get("mechanism"):
     OPTIONS.update({"security.protocol": "SASL_SSL", "ssl.ca.location": CONF["ca"], "sasl.mechanism": CONF["mechanism"],
                     "sasl.username": CONF["user"], "sasl.password": CONF["password"]})
+if CONF.get("mechanism") == "OAUTHBEARER":
+    OPTIONS["oauth_cb"] = lambda _: (CONF["password"], time.time() + 600)
+if CONF.get("pem"):
+    OPTIONS.update({"security.protocol": "SSL", "ssl.ca.location": CONF["ca"], "ssl.certificate.location": CONF["pem"],
+                    "ssl.key.location": CONF["pem"]})
 
 
 def must(error, _=None):

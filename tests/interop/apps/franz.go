@@ -9,19 +9,24 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 func login(c conf) []kgo.Opt {
+	if c.PEM != "" {
+		return []kgo.Opt{kgo.DialTLSConfig(c.tls())}
+	}
 	if c.Mechanism == "" {
 		return nil
 	}
-	auth := scram.Auth{User: c.User, Pass: c.Password}
+	auth := scram.Auth{User: c.User, Pass: c.Password, IsToken: c.Delegated}
 	how := map[string]kgo.Opt{
 		"PLAIN":         kgo.SASL(plain.Auth{User: c.User, Pass: c.Password}.AsMechanism()),
 		"SCRAM-SHA-256": kgo.SASL(auth.AsSha256Mechanism()),
 		"SCRAM-SHA-512": kgo.SASL(auth.AsSha512Mechanism()),
+		"OAUTHBEARER":   kgo.SASL(oauth.Auth{Token: c.Password}.AsMechanism()),
 	}
 	return []kgo.Opt{kgo.DialTLSConfig(c.tls()), how[c.Mechanism]}
 }

@@ -3,11 +3,20 @@ import sys
 
 from conf import CONF, ROLE, follow
 from kafka import KafkaConsumer, KafkaProducer
+from kafka.net.sasl.oauth import AbstractTokenProvider
+
+
+class Token(AbstractTokenProvider):
+    def token(self):
+        return CONF["password"]
+
 
 OPTIONS = {"bootstrap_servers": CONF["servers"]}
 if CONF.get("mechanism"):
     OPTIONS.update(security_protocol="SASL_SSL", ssl_cafile=CONF["ca"], sasl_mechanism=CONF["mechanism"],
-                   sasl_plain_username=CONF["user"], sasl_plain_password=CONF["password"])
+                   sasl_plain_username=CONF["user"], sasl_plain_password=CONF["password"], sasl_oauth_token_provider=Token())
+if CONF.get("pem"):
+    OPTIONS.update(security_protocol="SSL", ssl_cafile=CONF["ca"], ssl_certfile=CONF["pem"], ssl_keyfile=CONF["pem"])
 
 
 def write():

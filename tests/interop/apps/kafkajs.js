@@ -10,8 +10,12 @@ const kafka = new Kafka({
 	logCreator: () => ({ log }) => console.error(log.message, JSON.stringify(log)),
 	...(conf.mechanism && {
 		ssl: { ca: [fs.readFileSync(conf.ca)] },
-		sasl: { mechanism: conf.mechanism.toLowerCase(), username: conf.user, password: conf.password },
+		sasl: {
+			mechanism: conf.mechanism.toLowerCase(), username: conf.user, password: conf.password,
+			oauthBearerProvider: async () => ({ value: conf.password }),
+		},
 	}),
+	...(conf.pem && { ssl: { ca: [fs.readFileSync(conf.ca)], key: fs.readFileSync(conf.pem), cert: fs.readFileSync(conf.pem) } }),
 });
 const tell = (what, value) => console.log(`${what} ${JSON.stringify(value)}`);
 

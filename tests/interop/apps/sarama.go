@@ -22,14 +22,21 @@ func (p *proof) Begin(user, password, authzID string) error {
 	return err
 }
 
+func (c conf) Token() (*sarama.AccessToken, error) {
+	return &sarama.AccessToken{Token: c.Password}, nil
+}
+
 func options(c conf) *sarama.Config {
 	s := sarama.NewConfig()
 	s.Producer.Return.Successes = true
 	s.Producer.RequiredAcks = sarama.WaitForAll
 	s.Consumer.Offsets.Initial = sarama.OffsetOldest
 	s.Consumer.Offsets.AutoCommit.Enable = false
-	if c.Mechanism != "" {
+	if c.CA != "" {
 		s.Net.TLS.Enable, s.Net.TLS.Config = true, c.tls()
+	}
+	if c.Mechanism != "" {
+		s.Net.SASL.TokenProvider = c
 		s.Net.SASL.Enable, s.Net.SASL.User, s.Net.SASL.Password = true, c.User, c.Password
 		s.Net.SASL.Mechanism = sarama.SASLMechanism(c.Mechanism)
 		hash := map[string]scram.HashGeneratorFcn{"SCRAM-SHA-256": scram.SHA256, "SCRAM-SHA-512": scram.SHA512}

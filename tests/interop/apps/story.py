@@ -12,10 +12,8 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "e2e"))
 from lib.cluster import PATIENCE, Cluster, Failed, expect, expect_eq, free_base_port, main, test, wait_for
-from lib.secure import Secure
+from lib.logins import DELEGATED, MECHANISMS, Logins
 
-MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
-PASSWORD = "pass, word = 1"
 ALL = list(range(6))
 
 
@@ -103,7 +101,7 @@ def conf_of(c, name, **more):
 
 def log_in(c, command, mechanism):
     """A user with no more rights than he needs writes, and reads as a member of a group."""
-    conf = conf_of(c, mechanism, ca=c.path("ca.pem"), mechanism=mechanism, user="alice", password=PASSWORD)
+    conf = conf_of(c, mechanism, **c.login(mechanism))
     c.weir("acls", "allow", "alice", "read,write", f"topics/{mechanism}")
     w = Writer(command, conf)
     w.write()
@@ -112,7 +110,7 @@ def log_in(c, command, mechanism):
     expect_eq(sorted(m.read), sorted(w.written), "what was read")
 
 
-def application(name, command, protocols=("classic",)):
+def application(name, command, protocols=("classic",), mechanisms=MECHANISMS):
     """Tests of the application that command starts."""
     def joins():
         with Cluster() as c:
@@ -120,12 +118,9 @@ def application(name, command, protocols=("classic",)):
                 live(c, command, conf_of(c, p, protocol=p))
 
     def logs_in():
-        with Secure(conf={"sasl.enabled.mechanisms": ",".join(MECHANISMS)}) as c:
-            with open(c.path("password"), "w") as f:
-                f.write(PASSWORD)
-            c.weir("users", "add", "alice", "--password-file", c.path("password"))
+        with Logins() as c:
             c.weir("acls", "allow", "alice", "read", "groups/*")
-            for m in MECHANISMS:
+            for m in mechanisms:
                 log_in(c, command, m)
     for story, what in (joins, "joins_shares_commits_and_resumes"), (logs_in, "logs_in_over_tls_with_each_mechanism"):
         story.__name__ = f"{name}_{what}"
