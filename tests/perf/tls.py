@@ -1,20 +1,33 @@
 #!/usr/bin/python3
-"""tls.py - what TLS costs: `make perf-tls`.
+"""tls.py - what TLS costs: `make perf-tls`, or tests/perf/tls.py [cost] [storm] [crowd] [versus].
 
 Three brokers, each with a listener in the clear and one with TLS; brokers speak to each other in the
 clear.  The same load goes to the one and to the other by turns, so that both meet the same machine;
 the middle of the rounds counts.  The client encrypts on the same machine, and is part of the cost.
+
+  cost    produce and fetch
+  storm   1,000 clients of our own lose their broker and dial another at once
+  crowd   the same with 1,000 producers of librdkafka, until each has its next acknowledgement
+  versus  librdkafka over TLS against Apache Kafka and against Weir, set up as in versus.py
 """
 import os
+import resource
+import signal
 import statistics
 import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from lib.cluster import Failed
-from lib.tls import TlsCluster
+from confluent_kafka import Producer
+from lib.certs import Authority
+from lib.cluster import PORT_STEP, Failed
+from lib.msg import Line
+from lib.tls import TLS_PORT, TlsCluster
 from run import figures, line, server_cpu_s
+from versus import KafkaCluster, WeirCluster, bench, create
 
-ROUNDS, SECONDS = 3, 3
+ROUNDS, SECONDS, CLIENTS, RECORDS = 3, 3, 1000, 400000
 
 
 def load(c, is_tls, mode, *args):
@@ -25,17 +38,17 @@ def load(c, is_tls, mode, *args):
     return got
 
 
-def compare(c, what, text, *args):
+def compare(c, what, text, *args, measure=load):
     runs = {False: [], True: []}
     for _ in range(ROUNDS):
         for is_tls, into in runs.items():
-            into.append(load(c, is_tls, *args))
+            into.append(measure(c, is_tls, *args))
     for is_tls, name in ((False, "plain"), (True, "TLS")):
         middle = {k: statistics.median(r[k] for r in runs[is_tls]) for k in runs[is_tls][0]}
         line(f"{what}, {name}", text.format(**middle))
 
 
-def main():
+def cost():
     with TlsCluster(client_auth="none") as c:
         c.create("t", partitions=6, min_insync_replicas=2)
         flat_out = "{mb_s:.0f} MB/s; servers {server_ns:.2f} ns/B, client {client_ns_per_byte:.2f}"
@@ -44,8 +57,112 @@ def main():
         compare(c, "fetch, 6 connections", flat_out, "fetch", "-B", 1048576)
 
 
+def survivors_cpu_us(c):
+    return sum(time.clock_gettime(~c.brokers[b]["pid"] << 3 | 2) for b in (2, 3)) * 1e6    # clock_getcpuclockid(3)
+
+
+def bring_back(c):
+    c.restart(1)
+    c.wait_isr("t", [1, 2, 3])
+    c.weir("leaders", "elect", "--all")
+
+
+def one_storm(c, is_tls):
+    way = [*c.outside().split(","), c.ca.pem] if is_tls else c.bootstrap.split(",")
+    before = survivors_cpu_us(c)
+    with ThreadPoolExecutor() as pool, Line(c.brokers[2]["address"]) as bystander:
+        run, waits = pool.submit(figures, "storm", CLIENTS, c.brokers[1]["pid"], *way), [0]
+        while not run.done():
+            asked = time.monotonic()
+            bystander.ask("Metadata", 1, topics=[])
+            waits.append(time.monotonic() - asked)
+            time.sleep(0.01)
+    got = {**run.result(), "server_us": (survivors_cpu_us(c) - before) / CLIENTS, "wait_ms": max(waits) * 1000}
+    bring_back(c)
+    return got
+
+
+def one_crowd(c, is_tls):
+    def all_write():
+        """Seconds from now to each acknowledgement."""
+        begun, after = time.monotonic(), []
+        for p in producers:
+            p.produce("t", b"x", on_delivery=lambda e, m, at=time.monotonic(): e or after.append(at + m.latency() - begun))
+        for p in producers:
+            p.flush(max(begun + 60 - time.monotonic(), 0))
+        if len(after) < CLIENTS:
+            raise Failed(f"only {len(after)} of {CLIENTS} producers could write")
+        return sorted(after)
+    way = {"security.protocol": "ssl", "ssl.ca.location": c.ca.pem} if is_tls else {}
+    first = (c.outside() if is_tls else c.bootstrap).split(",")[0]    # so that nobody is connected to another
+    producers = [Producer({"bootstrap.servers": first, "log_level": 0, **way}) for _ in range(CLIENTS)]
+    all_write()
+    os.kill(c.brokers[1]["pid"], signal.SIGKILL)
+    after = all_write()
+    producers.clear()
+    bring_back(c)
+    return {"p99_ms": after[CLIENTS * 99 // 100] * 1000}
+
+
+def deaths(what, text, measure):
+    with TlsCluster(client_auth="none") as c:
+        c.create("t", [[1, 2, 3]])
+        compare(c, f"{CLIENTS} {what} after kill -9", text, measure=measure)
+
+
+def storm():
+    deaths("clients, first answer", "p99 {p99_ms:.0f} ms, a bystander waits {wait_ms:.0f}; "
+           "CPU for each: servers {server_us:.0f} us, client {client_us:.0f}", one_storm)
+
+
+def crowd():
+    deaths("of librdkafka, first ack", "p99 {p99_ms:.0f} ms", one_crowd)
+
+
+class TlsKafka(KafkaCluster):
+    def __init__(self):
+        super().__init__()
+        self.ca, self.addresses = Authority(self.dir), []
+        self.ca.issue(self.ca.path("node.pem"))
+
+    def conf(self, n, base):
+        path, port = super().conf(n, base), base + PORT_STEP * (n - 1)
+        self.addresses.append(f"127.0.0.1:{port + TLS_PORT}")
+        both = f"PLAINTEXT://127.0.0.1:{port},SSL://{self.addresses[-1]}"
+        with open(path, "a") as f:
+            f.write(f"listeners={both},CONTROLLER://127.0.0.1:{port + 1}\nadvertised.listeners={both}\n"
+                    "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL\n"
+                    f"ssl.keystore.type=PEM\nssl.keystore.location={self.ca.path('node.pem')}\n")
+        return path
+
+    def outside(self):
+        return ",".join(self.addresses)
+
+
+class TlsWeir(TlsCluster, WeirCluster):
+    def __init__(self):
+        super().__init__(client_auth="none")
+
+
+def versus():
+    """Each is warmed up first: a JVM compiles as it runs."""
+    for make in TlsWeir, TlsKafka:
+        with make() as c:
+            name = "Weir" if make is TlsWeir else next(f"Kafka {j[11:-4]}" for j in os.listdir(c.jars) if j.startswith("kafka_2.13-"))
+            create(c, "t")
+            tls = ("-b", c.outside(), "-X", "security.protocol=ssl", "-X", f"ssl.ca.location={c.ca.pem}")
+            for mode, more in ("produce", ("-X", "linger.ms=5", "-X", "batch.size=65536")), ("consume", ()):
+                bench(c, mode, "t", "-n", RECORDS, *tls, *more)
+                got = bench(c, mode, "t", "-n", RECORDS, *tls, *more)
+                line(f"{mode} 1 KiB over TLS, {name}", "{mb_s:.0f} MB/s; servers {server_ns:.2f} ns/B".format(**got))
+
+
+PARTS = {part.__name__: part for part in (cost, storm, crowd, versus)}
+
 if __name__ == "__main__":
     try:
-        main()
+        resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
+        for part in sys.argv[1:] or PARTS:
+            PARTS.get(part, lambda: sys.exit(__doc__))()
     except Failed as why:
         sys.exit(f"perf-tls: {why}")
