@@ -77,6 +77,8 @@ enum err conn_flush(struct conn *c, bool *more)
 		e = o->size_left == 0 && is_long(o) ? send_file(c, &budget)
 						    : send_memory(c, &budget);
 	}
+	if (c->tls && !seals && c->blocked)
+		tls_push(c);
 	if (c->tls && c->state == CONN_FINISHING && c->out_n == 0 &&
 	    !(seals && conn_has_output(c)) && !e)
 		tls_bye(c);

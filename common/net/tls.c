@@ -12,6 +12,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <pthread.h>
@@ -399,6 +400,13 @@ static void make_out_method(void)
 bool tls_seals(const struct tls *t)
 {
 	return !t->in_kernel;
+}
+
+/* After a sendfile that stopped halfway TCP waits for the rest of its segment, for which a small
+ * buffer never has room.  Saying TCP_NODELAY again sends what is there. */
+void tls_push(struct conn *c)
+{
+	(void)setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
 }
 
 enum err tls_seal(struct conn *c, const uint8_t *bytes, size_t n)

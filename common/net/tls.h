@@ -72,6 +72,7 @@ ssize_t tls_readv(struct conn *, const struct iovec *, int n);
 bool tls_has_more(const struct tls *); /* the kernel will not tell again of what is in hand */
 /* Else the kernel does, and the socket is written to as if there were no TLS. */
 bool tls_seals(const struct tls *);
+void tls_push(struct conn *); /* the kernel encrypts, and the socket is full */
 /* Takes all n bytes; tls_send has them leave. */
 must_check enum err tls_seal(struct conn *, const uint8_t *, size_t n);
 int64_t tls_unsent(const struct tls *);
