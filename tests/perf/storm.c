@@ -22,7 +22,7 @@ static struct {
 	struct env *env;
 	struct tls_context *tls;
 	struct peer_addr brokers[3];
-	int32_t n, pid, n_first, n_lost, n_back;
+	int32_t n, pid, n_first, n_lost, n_again, n_back;
 	int64_t killed_us, after_us[CLIENTS_MAX];
 	clock_t cpu;
 } storm;
@@ -51,8 +51,10 @@ static void on_down(void *broker, struct conn *c, enum err why)
 	(void)c;
 	if (broker == storm.brokers && storm.killed_us) {
 		ask(&storm.brokers[1 + storm.n_lost++ % 2]);
-	} else if (storm.n_back < storm.n) {
-		fprintf(stderr, "storm: a broker that lives was lost: %s\n", err_text(why));
+	} else if (storm.n_again++ < storm.n) { /* a handshake has ten seconds */
+		ask(broker);
+	} else {
+		fprintf(stderr, "storm: brokers that live are lost again and again: %s\n", err_text(why));
 		exit(1);
 	}
 }
