@@ -140,7 +140,6 @@ bool image_is_moving(const struct image_partition *);
 int32_t image_factor(const struct image_topic *); /* replicas that each partition is to have */
 /* Unfenced and not in controlled shutdown. */
 bool image_broker_active(const struct image *, int32_t id);
-
 /* The state as records, in an order that image_apply accepts; each() gets borrowed memory. */
 void image_dump(const struct image *, void (*each)(void *arg, const Weir__MetadataRecord *),
 		void *arg);

@@ -44,8 +44,7 @@ struct loop {
 	struct heap timers;
 	int timer_fd;
 	int64_t armed_us; /* what timer_fd is set to; 0: not */
-	struct list all, again, turn, dead;
-	struct list shakes; /* handshakes that can go on, and wait for their share of a turn */
+	struct list all, again, turn, dead, shakes; /* the last: handshakes that wait for time */
 	struct list listeners;
 	struct buf *scratch; /* READ_AHEAD bytes, lent to a conn that stops in the middle */
 	uint8_t *stage;      /* STAGE_BYTES for file spans on their way into a writev */

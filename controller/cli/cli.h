@@ -146,6 +146,5 @@ must_check bool cli_partition_arg(struct cli *, const char *text, struct topic_p
 /* "12" or "1,2,3", at most cap. */
 must_check bool cli_ids_arg(struct cli *, const char *text, int32_t *out, int cap, int *n);
 const char *cli_z(struct cli *, struct str); /* NUL terminated copy in cli->mem */
-
 int64_t cli_now_ms(void); /* monotonic */
 void cli_sleep_ms(int64_t ms);

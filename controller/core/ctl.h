@@ -141,7 +141,6 @@ void ctl_decide(const struct ctl *, const struct ctl_cmd *, struct ctl_result *)
 bool ctl_has_done(const struct ctl *, const struct ctl_asker *);
 /* The next record of the log; one that makes no sense here is skipped, as image_apply says. */
 must_check enum err ctl_replay(struct ctl *, const Weir__MetadataRecord *);
-
 /* Its records are one batch, all or none, and refused when they are too many.  Those of the others
  * may be cut anywhere: no state between two records is wrong. */
 bool ctl_is_whole(enum ctl_kind);

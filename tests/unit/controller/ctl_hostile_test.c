@@ -171,6 +171,9 @@ static void hostile_access(struct ctlworld *w, struct prng *p, struct arena *a, 
 		c->alter_users = MAKE(Weir__AlterUsers, weir__alter_users__descriptor);
 	else if (c->kind == CTL_ALTER_ACLS)
 		c->alter_acls = MAKE(Weir__AlterAcls, weir__alter_acls__descriptor);
+	else if (c->kind == CTL_ALTER_DELEGATION)
+		c->alter_delegation =
+			MAKE(Weir__AlterDelegation, weir__alter_delegation__descriptor);
 	else
 		c->alter_quotas = MAKE(Weir__AlterQuotas, weir__alter_quotas__descriptor);
 }
@@ -236,6 +239,7 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 		break;
 	case CTL_ALTER_USERS:
 	case CTL_ALTER_ACLS:
+	case CTL_ALTER_DELEGATION:
 	case CTL_ALTER_QUOTAS: hostile_access(w, p, a, &c); break;
 	case CTL_ACTIVATE:
 	case CTL_REBALANCE:
