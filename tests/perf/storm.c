@@ -54,7 +54,8 @@ static void on_down(void *broker, struct conn *c, enum err why)
 	} else if (storm.n_again++ < storm.n) { /* a handshake has ten seconds */
 		ask(broker);
 	} else {
-		fprintf(stderr, "storm: brokers that live are lost again and again: %s\n", err_text(why));
+		fprintf(stderr, "storm: brokers that live are lost again and again: %s\n",
+			err_text(why));
 		exit(1);
 	}
 }

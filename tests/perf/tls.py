@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""tls.py - what TLS costs: `make perf-tls`, or tests/perf/tls.py [cost] [storm] [crowd] [versus].
+"""tls.py - what TLS costs: `make perf-tls`, or tests/perf/tls.py [cost] [storm] [versus].
 
 Three brokers, each with a listener in the clear and one with TLS; brokers speak to each other in the
 clear.  The same load goes to the one and to the other by turns, so that both meet the same machine;
@@ -7,19 +7,16 @@ the middle of the rounds counts.  The client encrypts on the same machine, and i
 
   cost    produce and fetch
   storm   1,000 clients of our own lose their broker and dial another at once
-  crowd   the same with 1,000 producers of librdkafka, until each has its next acknowledgement
   versus  librdkafka over TLS against Apache Kafka and against Weir, set up as in versus.py
 """
 import os
 import resource
-import signal
 import statistics
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from confluent_kafka import Producer
 from lib.certs import Authority
 from lib.cluster import PORT_STEP, Failed
 from lib.msg import Line
@@ -82,41 +79,11 @@ def one_storm(c, is_tls):
     return got
 
 
-def one_crowd(c, is_tls):
-    def all_write():
-        """Seconds from now to each acknowledgement."""
-        begun, after = time.monotonic(), []
-        for p in producers:
-            p.produce("t", b"x", on_delivery=lambda e, m, at=time.monotonic(): e or after.append(at + m.latency() - begun))
-        for p in producers:
-            p.flush(max(begun + 60 - time.monotonic(), 0))
-        if len(after) < CLIENTS:
-            raise Failed(f"only {len(after)} of {CLIENTS} producers could write")
-        return sorted(after)
-    way = {"security.protocol": "ssl", "ssl.ca.location": c.ca.pem} if is_tls else {}
-    first = (c.outside() if is_tls else c.bootstrap).split(",")[0]    # so that nobody is connected to another
-    producers = [Producer({"bootstrap.servers": first, "log_level": 0, **way}) for _ in range(CLIENTS)]
-    all_write()
-    os.kill(c.brokers[1]["pid"], signal.SIGKILL)
-    after = all_write()
-    producers.clear()
-    bring_back(c)
-    return {"p99_ms": after[CLIENTS * 99 // 100] * 1000}
-
-
-def deaths(what, text, measure):
+def storm():
     with TlsCluster(client_auth="none") as c:
         c.create("t", [[1, 2, 3]])
-        compare(c, f"{CLIENTS} {what} after kill -9", text, measure=measure)
-
-
-def storm():
-    deaths("clients, first answer", "p99 {p99_ms:.0f} ms, a bystander waits {wait_ms:.0f}; "
-           "CPU for each: servers {server_us:.0f} us, client {client_us:.0f}", one_storm)
-
-
-def crowd():
-    deaths("of librdkafka, first ack", "p99 {p99_ms:.0f} ms", one_crowd)
+        compare(c, f"{CLIENTS} clients, first answer after kill -9", "p99 {p99_ms:.0f} ms, a bystander waits {wait_ms:.0f}; "
+                "CPU for each: servers {server_us:.0f} us, client {client_us:.0f}", measure=one_storm)
 
 
 class TlsKafka(KafkaCluster):
@@ -157,7 +124,7 @@ def versus():
                 line(f"{mode} 1 KiB over TLS, {name}", "{mb_s:.0f} MB/s; servers {server_ns:.2f} ns/B".format(**got))
 
 
-PARTS = {part.__name__: part for part in (cost, storm, crowd, versus)}
+PARTS = {part.__name__: part for part in (cost, storm, versus)}
 
 if __name__ == "__main__":
     try:
