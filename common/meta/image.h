@@ -12,6 +12,7 @@
 #pragma once
 #include "common/base/base.h"
 #include "common/meta/acls.h"
+#include "common/meta/delegations.h"
 #include "common/meta/quotas.h"
 #include "common/meta/users.h"
 
@@ -109,7 +110,7 @@ struct image {
 	int32_t n_voters;
 	int64_t next_producer_id;
 	struct users *users;             /* NULL: none */
-	struct meta_rows *acls, *quotas;
+	struct meta_rows *acls, *quotas, *delegations;
 	struct image_topic **topics_by_id;       /* the same topics, by id */
 };
 
@@ -139,7 +140,6 @@ bool image_is_moving(const struct image_partition *);
 int32_t image_factor(const struct image_topic *); /* replicas that each partition is to have */
 /* Unfenced and not in controlled shutdown. */
 bool image_broker_active(const struct image *, int32_t id);
-
 /* The state as records, in an order that image_apply accepts; each() gets borrowed memory. */
 void image_dump(const struct image *, void (*each)(void *arg, const Weir__MetadataRecord *),
 		void *arg);

@@ -98,6 +98,7 @@ struct cli {
 	int64_t timeout_ms, wait_ms;
 	int late_code; /* of what went wrong while printing; CLI_OK: nothing */
 	int32_t sight; /* the command's; some flags need more */
+	int32_t unseen; /* parts of which something was left out of an answer */
 	const char *only_part; /* why what was seen is less than `sight`; NULL: it is not */
 	struct str conf; /* client_conf.h */
 	const char *conf_path, *conf_scope;
@@ -145,6 +146,5 @@ must_check bool cli_partition_arg(struct cli *, const char *text, struct topic_p
 /* "12" or "1,2,3", at most cap. */
 must_check bool cli_ids_arg(struct cli *, const char *text, int32_t *out, int cap, int *n);
 const char *cli_z(struct cli *, struct str); /* NUL terminated copy in cli->mem */
-
 int64_t cli_now_ms(void); /* monotonic */
 void cli_sleep_ms(int64_t ms);

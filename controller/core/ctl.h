@@ -60,7 +60,7 @@ enum ctl_kind {
 	CTL_REASSIGN,
 	CTL_REPORT_LOST,         /* a broker's replicas lack records, or cannot be used */
 	CTL_UPDATE_FEATURES,
-	CTL_ALTER_USERS, CTL_ALTER_ACLS, CTL_ALTER_QUOTAS,
+	CTL_ALTER_USERS, CTL_ALTER_ACLS, CTL_ALTER_QUOTAS, CTL_ALTER_DELEGATION,
 	CTL_REBALANCE,           /* timer: give leadership back to preferred replicas */
 	CTL_ELECT_LEADERLESS,    /* timer: unclean elections where the topic allows them */
 	CTL_SET_VOTERS,          /* decided by raft, written down here */
@@ -112,6 +112,7 @@ struct ctl_cmd {
 		const Weir__AlterUsers *alter_users;
 		const Weir__AlterAcls *alter_acls;
 		const Weir__AlterQuotas *alter_quotas;
+		const Weir__AlterDelegation *alter_delegation;
 		Weir__VotersRecord *voters;
 	};
 };
@@ -140,7 +141,6 @@ void ctl_decide(const struct ctl *, const struct ctl_cmd *, struct ctl_result *)
 bool ctl_has_done(const struct ctl *, const struct ctl_asker *);
 /* The next record of the log; one that makes no sense here is skipped, as image_apply says. */
 must_check enum err ctl_replay(struct ctl *, const Weir__MetadataRecord *);
-
 /* Its records are one batch, all or none, and refused when they are too many.  Those of the others
  * may be cut anywhere: no state between two records is wrong. */
 bool ctl_is_whole(enum ctl_kind);

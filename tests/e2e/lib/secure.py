@@ -8,7 +8,7 @@ NAMES = ("WEIR_COMMAND_CONFIG", "KCAT_CONFIG")
 
 def properties(path):
     with open(path) as f:
-        return dict(line.rstrip("\n").split("=", 1) for line in f if line[0] != "#")
+        return dict(line.rstrip("\n").split("=", 1) for line in f if line[0] not in "#\n")
 
 
 class Secure(Cluster):
@@ -33,3 +33,8 @@ class Secure(Cluster):
 
     def client(self, **other):
         return {**properties(self.path("kcat.conf")), **other}
+
+    def add_user(self, name, password):
+        with open(self.path("password"), "w") as f:
+            f.write(password)
+        self.weir("users", "add", name, "--password-file", f.name)
