@@ -22,21 +22,21 @@ static void look_at(struct look *l, const Weir__GroupLag *g)
 	const char *id = cli_z(cli, (struct str){ (const char *)g->group.data, g->group.len });
 
 	if (g->status == WEIR__LAG_STATUS__LAG_STUCK)
-		finding_tell(cli, &l->groups,
+		finding_tell(&cli->mem, &l->groups,
 			     arena_printf(&cli->mem,
 					  "group %s is stuck: records wait, and it has committed "
 					  "nothing for %s",
 					  id, text_of_duration(cli, g->still_ms))
 				     .at);
 	if (g->n_awaited > 0 && g->rebalancing_ms >= HELD_MS)
-		finding_tell(cli, &l->groups,
+		finding_tell(&cli->mem, &l->groups,
 			     arena_printf(&cli->mem,
 					  "the rebalance of group %s has waited %s for %s", id,
 					  text_of_duration(cli, g->rebalancing_ms),
 					  group_lag_awaited(cli, g))
 				     .at);
 	if (g->has_expires_in_ms)
-		finding_tell(cli, &l->offsets,
+		finding_tell(&cli->mem, &l->offsets,
 			     arena_printf(&cli->mem,
 					  "offsets of group %s expire in %s: let a member join, or "
 					  "raise offsets.retention.minutes",

@@ -23,7 +23,7 @@ static void look_at(struct cli *cli, const txn_said *t, struct finding *f)
 		others = arena_printf(&cli->mem, " and %d more partition%s", more,
 				      more == 1 ? "" : "s")
 				 .at;
-	finding_tell(cli, f,
+	finding_tell(&cli->mem, f,
 		     arena_printf(&cli->mem,
 				  "a transaction of %s is open for %s, readers of committed data "
 				  "wait behind it in %s-%d%s: weir txn abort %s",

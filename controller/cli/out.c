@@ -4,6 +4,7 @@
  * other format is printed from the same cells, so no two of them can disagree. */
 #include "controller/cli/out.h"
 #include "common/base/text.h"
+#include "common/base/words.h"
 #include "common/meta/census.h"
 #include "controller/cli/json.h"
 
@@ -450,32 +451,12 @@ static void print_names(const struct out *o)
 
 const char *text_of_bytes(struct cli *cli, int64_t bytes)
 {
-	static const char *const unit[] = { "B", "kB", "MB", "GB", "TB", "PB" };
-	double v = (double)bytes;
-	size_t u = 0;
-
-	while (v >= 999.5 && u + 1 < ARRAY_LEN(unit)) {
-		v /= 1000;
-		u++;
-	}
-	return arena_printf(&cli->mem, u == 0 || v >= 99.95 ? "%.0f %s" : "%.1f %s", v, unit[u]).at;
+	return words_of_bytes(&cli->mem, bytes);
 }
 
 const char *text_of_duration(struct cli *cli, int64_t ms)
 {
-	int64_t s = ms / 1000;
-
-	if (ms < 1000)
-		return arena_printf(&cli->mem, "%dms", (int)ms).at;
-	if (s < 10)
-		return arena_printf(&cli->mem, "%d.%ds", (int)s, (int)(ms % 1000 / 100)).at;
-	if (s < 60)
-		return arena_printf(&cli->mem, "%ds", (int)s).at;
-	if (s < 3600)
-		return arena_printf(&cli->mem, "%dm%02ds", (int)(s / 60), (int)(s % 60)).at;
-	if (s < 86400)
-		return arena_printf(&cli->mem, "%dh%02dm", (int)(s / 3600), (int)(s / 60 % 60)).at;
-	return arena_printf(&cli->mem, "%" PRId64 "d%02dh", s / 86400, (int)(s / 3600 % 24)).at;
+	return words_of_duration(&cli->mem, ms);
 }
 
 const char *text_of_ids(struct cli *cli, const int32_t *v, int n)

@@ -1,8 +1,6 @@
 /* health_brokers.c - the findings that brokers give: their disks, whom they turn away, racks. */
-#include "common/base/text.h"
-#include "controller/cli/broker_condition.h"
-#include "controller/cli/health.h"
-#include "controller/cli/out.h"
+#include "common/base/words.h"
+#include "common/meta/health.h"
 
 #include <inttypes.h>
 
@@ -13,7 +11,7 @@
 #define CERTIFICATE_SOON_MS (30 * INT64_C(86400000))
 
 struct survey {
-	struct cli *cli;
+	struct arena *mem;
 	int32_t asked, silent; /* silent: fenced ones, too */
 	int worst_percent;     /* -1: none is known */
 	int32_t worst_broker;
@@ -29,27 +27,27 @@ struct survey {
 
 static void tell_dir(struct survey *s, int32_t broker, const Weir__LogDirCondition *d)
 {
-	struct cli *cli = s->cli;
+	struct arena *mem = s->mem;
 
 	s->disks.grade = GRADE_CRITICAL;
 	if (d->is_offline)
 		finding_tell(
-			cli, &s->disks,
+			mem, &s->disks,
 			arena_printf(
-				&cli->mem,
+				mem,
 				"broker %d: directory %s failed, its replicas are offline: mend "
 				"the disk and restart the broker",
 				broker, d->path)
 				.at);
 	else
 		finding_tell(
-			cli, &s->disks,
+			mem, &s->disks,
 			arena_printf(
-				&cli->mem,
+				mem,
 				"broker %d: disk of %s is full, writes to it are refused (%s free, "
 				"%s kept free): trim or delete topics, or add room",
-				broker, d->path, text_of_bytes(cli, d->free_bytes),
-				text_of_bytes(cli, d->free_bytes_min))
+				broker, d->path, words_of_bytes(mem, d->free_bytes),
+				words_of_bytes(mem, d->free_bytes_min))
 				.at);
 }
 
@@ -77,14 +75,14 @@ static void look_at_dir(struct survey *s, int32_t broker, const Weir__LogDirCond
 /* Nothing fails yet. */
 static void tell_near(struct survey *s, int32_t broker, const Weir__BrokerCondition *c)
 {
-	struct cli *cli = s->cli;
+	struct arena *mem = s->mem;
 
 	if (s->doors.grade == GRADE_OK)
 		s->doors.grade = GRADE_WARNING;
 	finding_tell(
-		cli, &s->doors,
+		mem, &s->doors,
 		arena_printf(
-			&cli->mem,
+			mem,
 			"broker %d will soon turn clients away, %" PRId64 " of %" PRId64
 			" file descriptors are in use: raise LimitNOFILE (ulimit -n) and restart "
 			"it",
@@ -96,8 +94,8 @@ static void look_at_doors(struct survey *s, int32_t broker, const Weir__BrokerCo
 {
 	bool is_out = c->has_files_max && c->files >= c->files_max;
 	bool is_near = c->has_files_max && c->files_max - c->files <= c->files_max / 10;
-	struct cli *cli = s->cli;
-	const char *why = is_out ? arena_printf(&cli->mem,
+	struct arena *mem = s->mem;
+	const char *why = is_out ? arena_printf(mem,
 						"%" PRId64 " file descriptors are in use: raise "
 						"LimitNOFILE (ulimit -n) and restart it",
 						c->files)
@@ -111,49 +109,49 @@ static void look_at_doors(struct survey *s, int32_t broker, const Weir__BrokerCo
 	}
 	if (is_out || s->doors.grade == GRADE_OK)
 		s->doors.grade = is_out ? GRADE_CRITICAL : GRADE_WARNING;
-	finding_tell(cli, &s->doors,
-		     arena_printf(&cli->mem, "broker %d turns clients away, %s", broker, why).at);
+	finding_tell(mem, &s->doors,
+		     arena_printf(mem, "broker %d turns clients away, %s", broker, why).at);
 }
 
 /* Its records are all there; but it grows. */
 static void look_at_compaction(struct survey *s, int32_t broker, const Weir__BrokerCondition *c)
 {
-	struct cli *cli = s->cli;
+	struct arena *mem = s->mem;
 
 	if (c->uncompacted <= 0)
 		return;
 	s->compaction.grade = GRADE_WARNING;
 	s->compaction.next = "topics compaction";
 	finding_tell(
-		cli, &s->compaction,
-		arena_printf(&cli->mem, "broker %d cannot compact %d partition%s: %s", broker,
+		mem, &s->compaction,
+		arena_printf(mem, "broker %d cannot compact %d partition%s: %s", broker,
 			     c->uncompacted, c->uncompacted == 1 ? "" : "s",
-			     c->uncompacted_first ? text_of_user(cli, c->uncompacted_first) : "")
+			     c->uncompacted_first ? words_shown(mem, c->uncompacted_first) : "")
 			.at);
 }
 
 /* What was mended is no loss, but disks that forget go on with it. */
 static void look_at_rot(struct survey *s, int32_t broker, const Weir__BrokerCondition *c)
 {
-	struct cli *cli = s->cli;
+	struct arena *mem = s->mem;
 
 	if (c->rotten > 0) {
 		s->rot.grade = GRADE_CRITICAL;
 		s->rot.can_wait = false;
 		finding_tell(
-			cli, &s->rot,
-			arena_printf(&cli->mem,
+			mem, &s->rot,
+			arena_printf(mem,
 				     "broker %d has damaged records in %d partition%s; %s: look "
 				     "at its disk, bring back who may have them",
 				     broker, c->rotten, c->rotten == 1 ? "" : "s",
-				     c->rotten_first ? text_of_user(cli, c->rotten_first) : "")
+				     c->rotten_first ? words_shown(mem, c->rotten_first) : "")
 				.at);
 	} else if (c->mended > 0) {
 		s->rot.can_wait = s->rot.grade != GRADE_CRITICAL;
 		s->rot.grade = i32_max((int32_t)s->rot.grade, GRADE_WARNING);
 		finding_tell(
-			cli, &s->rot,
-			arena_printf(&cli->mem,
+			mem, &s->rot,
+			arena_printf(mem,
 				     "broker %d has mended %" PRId64
 				     " segment%s that had rotted since it started: look at its "
 				     "disk",
@@ -165,7 +163,7 @@ static void look_at_rot(struct survey *s, int32_t broker, const Weir__BrokerCond
 static void look_at_certificate(struct survey *s, int32_t broker, const Weir__BrokerCondition *c)
 {
 	struct finding *f = &s->certificates;
-	struct cli *cli = s->cli;
+	struct arena *mem = s->mem;
 	int64_t left_ms = c->certificate_left_ms;
 	const char *when;
 
@@ -177,23 +175,34 @@ static void look_at_certificate(struct survey *s, int32_t broker, const Weir__Br
 	}
 	f->grade = i32_max((int32_t)f->grade, left_ms > 0 ? GRADE_WARNING : GRADE_CRITICAL);
 	f->can_wait = f->grade == GRADE_WARNING;
-	when = text_of_duration(cli, left_ms > 0 ? left_ms : -left_ms);
-	when = left_ms > 0
-		       ? arena_printf(&cli->mem, "ends in %s", when).at
-		       : arena_printf(&cli->mem, "has ended %s ago, clients refuse it", when).at;
-	finding_tell(cli, f,
-		     arena_printf(&cli->mem,
+	when = words_of_duration(mem, left_ms > 0 ? left_ms : -left_ms);
+	when = left_ms > 0 ? arena_printf(mem, "ends in %s", when).at
+			   : arena_printf(mem, "has ended %s ago, clients refuse it", when).at;
+	finding_tell(mem, f,
+		     arena_printf(mem,
 				  "broker %d: the certificate of its listener %s %s: put a new one "
 				  "in the place of its file, no restart is needed",
 				  broker,
-				  c->certificate_of ? text_of_user(cli, c->certificate_of) : "",
+				  c->certificate_of ? words_shown(mem, c->certificate_of) : "",
 				  when)
 			     .at);
 }
 
-static void survey(struct cli *cli, const struct view *v, struct survey *s)
+static const Weir__BrokerCondition *condition_of(const struct health_facts *v,
+						 const struct image_broker *b)
 {
-	*s = (struct survey){ .cli = cli, .worst_percent = -1, .full_in_ms = DISK_FULL_SOON_MS };
+	for (size_t i = 0; i < v->controller->n_brokers; i++) {
+		const Weir__BrokerState *s = v->controller->brokers[i];
+
+		if (s->id == b->id && s->condition)
+			return s->connected ? s->condition : NULL;
+	}
+	return v->ask ? v->ask(v->arg, b) : NULL;
+}
+
+static void survey(struct arena *mem, const struct health_facts *v, struct survey *s)
+{
+	*s = (struct survey){ .mem = mem, .worst_percent = -1, .full_in_ms = DISK_FULL_SOON_MS };
 	s->disks = (struct finding){ .check = "disks", .is_of_brokers = true };
 	s->doors = (struct finding){ .check = "connections",
 				     .detail = "none is known to turn clients away",
@@ -207,7 +216,7 @@ static void survey(struct cli *cli, const struct view *v, struct survey *s)
 	s->certificates = (struct finding){ .check = "certificates", .is_of_brokers = true };
 	for (int32_t i = 0; i < v->image->n_brokers; i++) {
 		const struct image_broker *b = v->image->brokers[i];
-		const Weir__BrokerCondition *c = broker_condition(cli, v, b);
+		const Weir__BrokerCondition *c = condition_of(v, b);
 
 		s->asked++;
 		s->silent += c == NULL;
@@ -236,7 +245,7 @@ static void judge_room(struct survey *s)
 	f->detail = s->silent == s->asked ? "no broker answers"
 		    : s->worst_percent < 0
 			    ? "not looked at yet"
-			    : arena_printf(&s->cli->mem,
+			    : arena_printf(s->mem,
 					   "fullest %d%% (broker %d), 0 failed directories, %d "
 					   "broker%s silent",
 					   s->worst_percent, s->worst_broker, s->silent,
@@ -245,11 +254,11 @@ static void judge_room(struct survey *s)
 	if (s->full_in_ms < DISK_FULL_SOON_MS) {
 		f->grade = i32_max((int32_t)f->grade, GRADE_WARNING);
 		f->next = "storage usage";
-		f->detail = arena_printf(&s->cli->mem,
+		f->detail = arena_printf(s->mem,
 					 "%s; broker %d: the disk of %s will be full in %s if it "
 					 "goes on like this",
 					 f->detail, s->full_broker, s->full_path,
-					 text_of_duration(s->cli, s->full_in_ms))
+					 words_of_duration(s->mem, s->full_in_ms))
 				    .at;
 	}
 }
@@ -288,30 +297,30 @@ static bool is_in_one_rack(const struct image *im, const struct image_partition 
 	return true;
 }
 
-static void judge_racks(struct cli *cli, const struct view *v, struct health *h)
+static void judge_racks(struct arena *mem, const struct health_facts *v, struct health *h)
 {
 	struct finding f = { .check = "racks", .is_of_brokers = true };
 	int n_racks = racks_of(v->image);
-	struct view_walk w;
 
-	view_walk_init(&w, v, NULL, 0);
-	while (n_racks > 1 && view_walk_partition(&w))
-		h->one_rack += is_in_one_rack(v->image, w.partition);
+	for (int32_t i = 0; n_racks > 1 && i < v->image->n_topics; i++)
+		for (int32_t k = 0; k < v->image->topics[i]->n_partitions; k++)
+			h->one_rack +=
+				is_in_one_rack(v->image, &v->image->topics[i]->partitions[k]);
 	f.grade = h->one_rack ? GRADE_WARNING : GRADE_OK;
 	f.next = h->one_rack ? "replicas rebalance --dry-run" : NULL;
 	f.detail =
-		arena_printf(&cli->mem, "%d of %d partitions %s one rack of %d", h->one_rack,
+		arena_printf(mem, "%d of %d partitions %s one rack of %d", h->one_rack,
 			     h->parts.partitions,
 			     h->one_rack ? "would be gone with" : "have all replicas in", n_racks)
 			.at;
 	health_find(h, f);
 }
 
-void health_of_brokers(struct cli *cli, const struct view *v, struct health *h)
+void health_of_brokers(struct arena *mem, const struct health_facts *v, struct health *h)
 {
 	struct survey s;
 
-	survey(cli, v, &s);
+	survey(mem, v, &s);
 	if (s.disks.n_told == 0)
 		judge_room(&s);
 	health_find(h, s.disks);
@@ -321,5 +330,5 @@ void health_of_brokers(struct cli *cli, const struct view *v, struct health *h)
 	if (s.certificates.detail)
 		health_find(h, s.certificates);
 	h->is_refusing |= s.is_full || s.doors.n_told > 0;
-	judge_racks(cli, v, h);
+	judge_racks(mem, v, h);
 }

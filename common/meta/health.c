@@ -1,0 +1,155 @@
+/* health.c - see health.h: counting, and the findings that the cluster's metadata give. */
+#include "common/meta/health.h"
+
+#include <inttypes.h>
+
+void health_find(struct health *h, struct finding f)
+{
+	ASSERT(h->n < FINDINGS_MAX);
+	h->v[h->n++] = f;
+	if (!f.can_wait && f.grade > h->worst)
+		h->worst = f.grade;
+}
+
+void finding_tell(struct arena *mem, struct finding *f, const char *sentence)
+{
+	if (f->n_told++ < FINDING_TOLD_MAX)
+		f->told[f->n_told - 1] = sentence;
+	f->detail = f->n_told == 1 ? sentence
+		    : f->n_told <= FINDING_TOLD_MAX
+			    ? arena_printf(mem, "%s; %s", f->detail, sentence).at
+			    : f->detail;
+}
+
+const char *health_verdict(const struct health *h)
+{
+	return h->is_well                  ? "HEALTHY"
+	       : h->worst == GRADE_WARNING ? "DEGRADED"
+	       : h->worst == GRADE_UNKNOWN ? "UNKNOWN"
+					   : "CRITICAL";
+}
+
+const char *grade_text(enum grade g)
+{
+	static const char *const words[] = { "ok", "warning", "critical", "unknown" };
+
+	return words[g];
+}
+
+/* ---- counting -------------------------------------------------------------------------------- */
+
+static void count(const struct health_facts *v, struct health *h)
+{
+	for (int32_t i = 0; i < v->image->n_brokers; i++) {
+		const struct image_broker *b = v->image->brokers[i];
+
+		h->brokers++;
+		h->active += image_broker_active(v->image, b->id);
+		h->shutting_down += !b->is_fenced && b->in_controlled_shutdown;
+		if (b->is_fenced && h->fenced.n < IMAGE_REPLICAS_MAX)
+			h->fenced.v[h->fenced.n++] = b->id;
+	}
+	for (int32_t i = 0; i < v->image->n_topics; i++) {
+		const struct image_topic *t = v->image->topics[i];
+		int32_t min_isr = census_min_isr(v->image, t);
+
+		for (int32_t k = 0; k < t->n_partitions; k++)
+			census_add(&h->parts, &t->partitions[k], min_isr);
+	}
+	h->is_leaderless =
+		v->controller->id >= 0 && v->controller->has_active && v->controller->active < 0;
+	h->is_refusing = h->parts.offline + h->parts.under_min > 0;
+}
+
+/* ---- findings -------------------------------------------------------------------------------- */
+
+static void judge_controllers(struct arena *mem, const struct health_facts *v, struct health *h)
+{
+	const Weir__ControllerState *s = v->controller;
+	size_t all = size_max(s->n_voters, 1);
+	struct finding f = { .check = "controllers", .grade = GRADE_CRITICAL };
+
+	if (s->id < 0)
+		f.detail = "none answers: nothing is decided";
+	else if (h->is_leaderless)
+		f.detail = "none is active: nothing is decided";
+	else {
+		f.grade = s->n_silent_voters ? GRADE_WARNING : GRADE_OK;
+		f.detail = arena_printf(mem, "%zu of %zu up, %d leads", all - s->n_silent_voters,
+					all, s->has_active ? s->active : s->id)
+				   .at;
+	}
+	health_find(h, f);
+}
+
+static void judge_brokers(struct arena *mem, struct health *h)
+{
+	struct finding f = { .check = "brokers",
+			     .grade = h->active == 0           ? GRADE_CRITICAL
+				      : h->active < h->brokers ? GRADE_WARNING
+							       : GRADE_OK };
+	struct str up = arena_printf(mem, "%d of %d up", h->active, h->brokers);
+
+	f.detail = h->fenced.n ? arena_printf(mem, "%s, fenced: %s", up.at,
+					      census_ids_text(mem, h->fenced.v, h->fenced.n))
+					 .at
+			       : up.at;
+	health_find(h, f);
+}
+
+static void judge_partitions(struct arena *mem, struct health *h)
+{
+	const struct {
+		const char *name, *what;
+		int32_t n;
+		enum grade bad;
+	} rows[] = {
+		{ "leaders", "without a leader", h->parts.offline, GRADE_CRITICAL },
+		{ "min.insync.replicas", "refuse acks=all", h->parts.under_min, GRADE_CRITICAL },
+		{ "margin", "are one failure away from refusing acks=all", h->parts.at_min,
+		  GRADE_WARNING },
+		{ "replication", "have replicas out of sync", h->parts.under_replicated,
+		  GRADE_WARNING },
+		{ "recovery", "recover from an unclean election", h->parts.recovering,
+		  GRADE_WARNING },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+		health_find(h,
+			    (struct finding){ .check = rows[i].name,
+					      .grade = rows[i].n ? rows[i].bad : GRADE_OK,
+					      .detail = arena_printf(mem, "%d of %d partitions %s",
+								     rows[i].n, h->parts.partitions,
+								     rows[i].what)
+								.at });
+}
+
+/* Records may be lost; counted from the active controller's start.  Nothing is at risk now. */
+static void judge_past(struct arena *mem, const struct health_facts *v, struct health *h)
+{
+	int64_t n = v->controller->unclean_elections;
+
+	health_find(h,
+		    (struct finding){
+			    .check = "unclean elections",
+			    .grade = n ? GRADE_WARNING : GRADE_OK,
+			    .can_wait = true,
+			    .detail = arena_printf(mem,
+						   "%" PRId64 " since this controller started%s", n,
+						   n ? ": records may be lost; weir events "
+						       "--type leader"
+						     : "")
+					      .at });
+}
+
+void health_of_cluster(struct arena *mem, const struct health_facts *v, struct health *h)
+{
+	*h = (struct health){ 0 };
+	count(v, h);
+	judge_controllers(mem, v, h);
+	judge_brokers(mem, h);
+	judge_partitions(mem, h);
+	judge_past(mem, v, h);
+	health_of_brokers(mem, v, h);
+	h->is_well = h->worst == GRADE_OK;
+}

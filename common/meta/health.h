@@ -1,0 +1,57 @@
+/* health.h - how the cluster is: the one judgement of the command, the console and the metrics.
+ *
+ * It comes from the cluster's image, from what the controller knows of its brokers, and from what
+ * each broker last said of itself.  What makes a client fail now is critical, what would after one
+ * more fault a warning. */
+#pragma once
+#include "cluster/rpc.pb-c.h"
+#include "common/meta/census.h"
+
+/* Nagios' plugin codes, too. */
+enum grade { GRADE_OK, GRADE_WARNING, GRADE_CRITICAL, GRADE_UNKNOWN };
+
+#define FINDING_TOLD_MAX 5
+struct finding {
+	const char *check; /* "disks"; there is one finding for each check, also when all is well */
+	const char *detail; /* who and where, with numbers, and the way out */
+	enum grade grade;
+	bool can_wait;      /* nothing is wrong yet, or not any more: no reason not to be healthy */
+	bool is_of_brokers; /* what they say of themselves, and how they stand to each other */
+	bool is_of_clients; /* the cluster does its part: told also when all is well */
+	const char *told[FINDING_TOLD_MAX]; /* the detail's sentences, when there are several; */
+	int n_told;                         /* more than fit are counted only */
+	const char *next;   /* a command that helps, without the program's name; or NULL */
+};
+
+#define FINDINGS_MAX 20
+struct health {
+	int32_t brokers, active, shutting_down;
+	struct image_ids fenced; /* as many as fit */
+	struct census parts;
+	int32_t one_rack;   /* partitions with all replicas in one of several racks */
+	bool is_leaderless; /* no controller is active, though one answers */
+	bool is_refusing;   /* some writes, or some clients, are refused */
+	struct finding v[FINDINGS_MAX];
+	int n;
+	enum grade worst; /* of what cannot wait */
+	bool is_well;
+};
+
+struct health_facts {
+	const struct image *image;
+	const Weir__ControllerState *controller; /* id -1: none answers */
+	/* Of a broker that has told the controller nothing; may be NULL, and may give NULL. */
+	const Weir__BrokerCondition *(*ask)(void *arg, const struct image_broker *);
+	void *arg;
+};
+/* Texts are in the arena, or the facts'. */
+void health_of_cluster(struct arena *, const struct health_facts *, struct health *);
+/* "HEALTHY", "DEGRADED", "CRITICAL"; "UNKNOWN" where only a part could be seen. */
+const char *health_verdict(const struct health *);
+const char *grade_text(enum grade); /* "ok", "warning", "critical", "unknown" */
+/* For the parts of the judgement. */
+void health_find(struct health *, struct finding);
+/* One more sentence of the same kind; those that have no place are counted. */
+void finding_tell(struct arena *, struct finding *, const char *sentence);
+/* health_brokers.c: disks, connections, racks. */
+void health_of_brokers(struct arena *, const struct health_facts *, struct health *);
