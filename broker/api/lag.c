@@ -1,59 +1,132 @@
 /* lag.c - see lag.h.
  *
- *   lag_describe -> coordinators of this broker: groups and offsets -> the partitions' leaders
- *   (positions.h) -> lag_judge -> the answer */
+ *   lag_describe -> coordinators of this broker: names, then offsets of a few groups at a time
+ *   (gather) -> the partitions' leaders (positions.h) -> lag_judge -> the answer
+ *
+ * Monitors ask this all day, of perhaps 100,000 offsets: clients have their turn between slices,
+ * and a large answer is made by a job. */
 #include "broker/api/lag.h"
 
 #include "broker/api/group_ask.h"
 #include "broker/api/positions.h"
+#include "broker/client/client.h"
 #include "broker/client/rights.h"
 #include "broker/coord/lag.h"
 #include "kafka/weir_control.h"
 
+#define SLICE_ROWS 64
+#define SLICE_GROUPS 64
+#define JOB_ROWS_MIN 1000
+
 struct work {
+	struct req *q;
 	const Weir__DescribeLag *in;
 	struct lag_list list;
+	int32_t n_coords;    /* partitions of their topic */
+	int32_t rows_before; /* this slice */
+	struct timer more;
+	struct lag_rules rules;
+	struct job job;
 };
 
-static void prepare(struct group_ask *);
+static void gather(void *work);
 static void refused(struct group_ask *, enum kerr);
-static void ask_leaders(struct group_ask *);
+static void ask_leaders(struct work *);
 static void tell(struct req *, void *arg);
 static Weir__GroupLag *group_of(struct req *, struct lag_group *, struct lag_row **);
 static bool is_troubled(const Weir__GroupLag *);
 static void answer(struct req *, Weir__Response *);
 
+static struct work *work_of(const struct group_ask *g)
+{
+	return CONTAINER_OF(g->ask.out, struct work, list);
+}
+
+static void ask_coords(struct work *w, int32_t n, void (*prepare)(struct group_ask *),
+		       void (*then)(struct group_ask *))
+{
+	struct group_ask *g = group_ask_new(w->q, n, prepare, refused);
+
+	g->ask.in = w->in;
+	g->ask.out = &w->list;
+	g->then = then;
+	(void)group_ask_go(g, NULL);
+}
+
+static void prepare_names(struct group_ask *g)
+{
+	g->ask.work = coord_lag_names;
+	g->partition = g->i;
+}
+
+static void named(struct group_ask *g)
+{
+	gather(work_of(g));
+}
+
 enum api_ret lag_describe(struct req *q, const Weir__DescribeLag *in)
 {
 	const struct image_topic *t = api_topic(q, COORD_TOPIC, (struct uuid){ { 0 } });
 	struct work *w = ARENA_NEW(q, struct work, 1);
-	struct group_ask *g;
 
-	w->in = in;
-	g = group_ask_new(q,
-			  !t             ? 0
-			  : in->n_groups ? (int32_t)in->n_groups
-					 : t->n_partitions,
-			  prepare, refused);
-	g->ask.in = in;
-	g->ask.out = &w->list;
-	g->ask.work = coord_lag;
-	g->then = ask_leaders;
-	(void)group_ask_go(g, NULL);
+	*w = (struct work){ .q = q, .in = in, .n_coords = t ? t->n_partitions : 0 };
+	timer_init(&w->more, gather, w);
+	for (size_t i = in->n_groups; w->n_coords > 0 && i-- > 0;) {
+		struct lag_name *name = ARENA_NEW(q, struct lag_name, 1);
+
+		name->group = (struct str){ (const char *)in->groups[i].data, in->groups[i].len };
+		name->next = w->list.names;
+		w->list.names = name;
+	}
+	ask_coords(w, in->n_groups ? 0 : w->n_coords, prepare_names, named);
 	return API_WAIT;
 }
 
-static void prepare(struct group_ask *g)
+static void prepare_group(struct group_ask *g)
 {
-	const Weir__DescribeLag *in = g->ask.in;
+	struct work *w = work_of(g);
+	const struct lag_name *name = w->list.names;
 
-	if (in->n_groups == 0) {
-		g->partition = g->i;
+	g->ask.work = coord_lag;
+	g->ask.group = str_null(name->group) ? STR("") : name->group;
+	g->partition = coord_partition_of(g->ask.group, w->n_coords);
+	w->list.names = name->next;
+	if (!name->next || w->list.n_rows - w->rows_before >= SLICE_ROWS)
+		g->n = g->i + 1;
+}
+
+static void hurry(struct req *q)
+{
+	struct work *w = q->work;
+
+	timer_clear(q->shard->env, &w->more);
+	gather(w);
+}
+
+static bool is_gathered(const struct work *w)
+{
+	return !w->list.names || w->list.is_cut || w->q->shard->clients->is_stopping;
+}
+
+static void rest(struct group_ask *g)
+{
+	struct work *w = work_of(g);
+
+	if (is_gathered(w)) {
+		ask_leaders(w);
 		return;
 	}
-	g->ask.group = (struct str){ (const char *)in->groups[g->i].data, in->groups[g->i].len };
-	if (!g->ask.group.at)
-		g->ask.group = STR("");
+	w->q->work = w;
+	w->q->hurry = hurry;
+	timer_after_ms(w->q->shard->env, &w->more, 0);
+}
+
+static void gather(void *work)
+{
+	struct work *w = work;
+
+	w->rows_before = w->list.n_rows;
+	ask_coords(w, is_gathered(w) ? 0 : SLICE_GROUPS, prepare_group, rest);
 }
 
 /* Groups that others coordinate are missing in the answer. */
@@ -78,38 +151,37 @@ static void drop_hidden(const struct req *q, struct lag_list *l)
 	}
 }
 
-static void ask_leaders(struct group_ask *g)
+static void ask_leaders(struct work *w)
 {
-	struct work *w = CONTAINER_OF(g->ask.out, struct work, list);
-	struct position *v = ARENA_NEW(g->q, struct position, w->list.n_rows);
+	struct position *v = ARENA_NEW(w->q, struct position, w->list.n_rows);
 	int32_t n = 0;
 
-	if (rights_count(g->q))
-		drop_hidden(g->q, &w->list);
+	if (rights_count(w->q))
+		drop_hidden(w->q, &w->list);
 	for (struct lag_row *r = w->list.rows; r; r = r->next) {
 		r->at.topic_id.data = r->topic_id.b;
 		v[n++] = (struct position){ &r->at, r->leader };
 	}
-	positions_ask(g->q, v, n, false, tell, w);
+	positions_ask(w->q, v, n, false, tell, w);
 }
 
-static void tell(struct req *q, void *arg)
+/* Any thread: it touches nothing but the request's memory. */
+static void judge(struct job *job)
 {
-	struct work *w = arg;
+	struct work *w = CONTAINER_OF(job, struct work, job);
+	struct req *q = w->q;
 	Weir__GroupLags out = WEIR__GROUP_LAGS__INIT;
 	Weir__Response m = WEIR__RESPONSE__INIT;
-	struct lag_rules rules = { .now_ms = env_wall_ms(q->shard->env),
-				   .stuck_ms = q->shard->broker->conf->group_stuck_ms };
 	struct lag_row *rows = w->list.rows;
 
 	for (struct lag_row *r = rows; r; r = r->next)
-		lag_judge(r, &rules);
+		lag_judge(r, &w->rules);
 	out.groups = ARENA_NEW(q, Weir__GroupLag *, w->list.n_groups);
 	out.has_is_cut = out.is_cut = w->list.is_cut;
 	for (struct lag_group *g = w->list.groups; g; g = g->next) {
 		Weir__GroupLag *said = group_of(q, g, &rows);
 
-		if (w->in->only_troubled)
+		if (w->in->only_troubled || w->in->only_sums)
 			said->n_partitions = 0;
 		if (!w->in->only_troubled || is_troubled(said))
 			out.groups[out.n_groups++] = said;
@@ -117,6 +189,25 @@ static void tell(struct req *q, void *arg)
 	m.body_case = WEIR__RESPONSE__BODY_GROUP_LAGS;
 	m.group_lags = &out;
 	answer(q, &m);
+}
+
+static void judged(struct job *job)
+{
+	req_done(CONTAINER_OF(job, struct work, job)->q);
+}
+
+static void tell(struct req *q, void *arg)
+{
+	struct work *w = arg;
+
+	w->rules = (struct lag_rules){ .now_ms = env_wall_ms(q->shard->env),
+				       .stuck_ms = q->shard->broker->conf->group_stuck_ms };
+	w->job = (struct job){ .work = judge, .done = judged };
+	if (w->list.n_rows >= JOB_ROWS_MIN && !q->shard->clients->is_stopping) {
+		env_submit(q->shard->env, &w->job);
+		return;
+	}
+	judge(&w->job);
 	req_done(q);
 }
 

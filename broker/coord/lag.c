@@ -255,14 +255,28 @@ static void add_group(struct coord *c, struct coord_ask *a, const struct coord_g
 	add_partitions(c, a, g, from);
 }
 
+void coord_lag_names(struct coord *c, struct coord_ask *a)
+{
+	struct lag_list *out = a->out;
+
+	STRMAP_FOR (slot, &c->groups) {
+		struct lag_name *name;
+
+		out->is_cut |= a->arena->used_bytes > LIST_BYTES_MAX;
+		if (out->is_cut)
+			break;
+		name = arena_must(a->arena, sizeof(*name));
+		*name = (struct lag_name){ out->names, arena_str(a->arena, slot->key) };
+		out->names = name;
+	}
+	coord_answer(a, KERR_NONE);
+}
+
 void coord_lag(struct coord *c, struct coord_ask *a)
 {
-	const struct coord_group *one = str_null(a->group) ? NULL : coord_group(c, a->group);
+	const struct coord_group *one = coord_group(c, a->group);
 
 	if (one)
 		add_group(c, a, one);
-	if (str_null(a->group))
-		STRMAP_FOR (slot, &c->groups)
-			add_group(c, a, slot->value);
 	coord_answer(a, KERR_NONE);
 }

@@ -1,8 +1,9 @@
 /* lag.h - how far behind the groups of a coordinator are, and what is wrong with them.
  *
- *   coord_lag      groups and committed offsets, as their coordinator knows them
+ *   coord_lag_names  which groups there are
+ *   coord_lag        committed offsets of one, as its coordinator knows them
  *   (broker/api/lag.c asks the partitions' leaders where those offsets stand)
- *   lag_judge      what that means: current, lagging, stopped, stuck
+ *   lag_judge        what that means: current, lagging, stopped, stuck
  *
  * Nothing is kept, and nothing runs, for it: who commits leaves a pace behind (core/pace.h), and
  * the rest is looked up when somebody asks. */
@@ -29,15 +30,21 @@ struct lag_group {
 	int64_t moved_ms; /* when it last committed something new, of whatever partition */
 	bool is_never;    /* one of its partitions will not have caught up */
 };
+struct lag_name {
+	struct lag_name *next;
+	struct str group;
+};
 struct lag_list {
+	struct lag_name *names; /* groups that are yet to be looked at */
 	struct lag_group *groups, *last_group;
 	struct lag_row *rows, *last_row; /* of all groups, one group after the other */
 	int32_t n_groups, n_rows;
 	bool is_cut; /* they take too much memory: not all are here */
 };
 
-/* `work` of a coord_ask.  in: a Weir__DescribeLag; out: a lag_list, which grows by the group that
- * is asked for, or by all that are here when its name is null. */
+/* `work` of a coord_ask.  in: a Weir__DescribeLag; out: a lag_list, which grows by the names of all
+ * groups that are here, or by the group that is asked for. */
+void coord_lag_names(struct coord *, struct coord_ask *);
 void coord_lag(struct coord *, struct coord_ask *);
 
 struct lag_rules {
