@@ -27,6 +27,7 @@ struct counts {
 	struct metric sums[TOPIC_COUNTS];        /* deleted topics included */
 	/* by place in kafka_apis, until they are answered */
 	struct metric_times requests[KAFKA_APIS];
+	struct metric_times commits;             /* acks=all: from the append until all have it */
 	struct metric connections;               /* now */
 	struct metric logins, logins_failed;
 };

@@ -24,6 +24,7 @@ void wait_park(struct wait *w, struct partition *p, int64_t required, int64_t ti
 		pos = pos->prev;
 	w->partition = p;
 	w->required = required;
+	w->since_us = env_mono_us(p->shard->env);
 	list_insert_before(pos, &w->node);
 	timer_init(&w->deadline, expired, w);
 	timer_after_ms(p->shard->env, &w->deadline, i64_max(timeout_ms, 0));
@@ -59,7 +60,11 @@ static void expired(void *arg)
 /* Off the list before done runs: it may free the request. */
 static void finish(struct wait *w, enum kerr e)
 {
-	timer_clear(w->partition->shard->env, &w->deadline);
+	struct shard *s = w->partition->shard;
+
+	if (e == KERR_NONE)
+		metric_time(&s->counts.commits, env_mono_us(s->env) - w->since_us);
+	timer_clear(s->env, &w->deadline);
 	list_remove(&w->node);
 	w->done(w, e);
 }

@@ -13,6 +13,7 @@ struct wait {
 	struct timer deadline;
 	struct partition *partition;
 	int64_t required;                       /* high watermark that makes it done */
+	int64_t since_us;
 	void (*done)(struct wait *, enum kerr); /* once; off the list by then */
 };
 
