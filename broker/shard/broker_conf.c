@@ -68,6 +68,16 @@ static const struct conf_row rows[] = {
 	TEXT("http.listener", NULL, http_listener, "",
 	     "host:port for people and monitors: /console, /metrics, /livez, /readyz and /v1/...; "
 	     ":port is every address, empty is none"),
+	TEXT("http.tls.listener.name", NULL, http_tls_listener, "",
+	     "the listener whose certificate and ssl.* options make http.listener speak HTTPS; "
+	     "empty is none"),
+	BOOL("http.actions.enable", http_actions, "false",
+	     "the console may elect leaders, let brokers in and set configs of topics"),
+	BOOL("http.messages.enable", http_messages, "true",
+	     "the console shows records to who may read their topic"),
+	BOOL("http.metrics.public", http_public_metrics, "false",
+	     "/metrics needs neither a login nor a right; it has names of topics, groups and "
+	     "users"),
 	LIST("controller.listener.names", NULL, controller_listeners, "CONTROLLER",
 	     "listeners of a shared file that belong to the controller"),
 	LIST("controller.quorum.bootstrap.servers", NULL, controller_servers, "",

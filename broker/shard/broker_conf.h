@@ -29,7 +29,8 @@ struct broker_conf {
 	struct str process_roles, listeners, advertised_listeners, security_map,
 		inter_broker_listener, inter_broker_protocol;
 	struct str controller_listeners, controller_servers, controller_voters;
-	struct str log_dirs, rack, cluster_id, http_listener;
+	struct str log_dirs, rack, cluster_id, http_listener, http_tls_listener;
+	bool http_actions, http_messages, http_public_metrics;
 	/* The machine's name, set before finishing: what a listener on every address advertises,
 	 * as Kafka does.  "" is localhost. */
 	char host_name[256];
@@ -84,6 +85,7 @@ struct broker_conf {
 	bool is_tls_to_controllers;
 	struct tls_conf tls_to_controllers;
 	struct peer_addr http; /* port -1: none */
+	int32_t http_tls;      /* index into listener; -1: in the clear */
 };
 
 /* Fills `out` with the rows, those of topic defaults included; returns how many. */

@@ -45,6 +45,22 @@ static enum err finish_controllers(struct broker_conf *c, char *why, size_t cap)
 	return ERR_OK;
 }
 
+static enum err finish_https(struct broker_conf *c, char *why, size_t cap)
+{
+	c->http_tls = -1;
+	for (int32_t i = 0; i < c->n_listeners; i++)
+		if (str_same(c->listener[i].name, c->http_tls_listener) &&
+		    address_has_tls(c->listener[i].protocol))
+			c->http_tls = i;
+	if (c->http_tls >= 0 || c->http_tls_listener.n == 0)
+		return ERR_OK;
+	snprintf(why, cap,
+		 "http.tls.listener.name '%.*s' is no listener with TLS: name one of listeners "
+		 "whose protocol is SSL or SASL_SSL",
+		 (int)c->http_tls_listener.n, c->http_tls_listener.at);
+	return ERR_INVALID;
+}
+
 static enum err finish_http(struct broker_conf *c, char *why, size_t cap)
 {
 	const char *wrong = NULL;
@@ -55,7 +71,7 @@ static enum err finish_http(struct broker_conf *c, char *why, size_t cap)
 	if (wrong)
 		snprintf(why, cap, "http.listener '%.*s' %s", (int)c->http_listener.n,
 			 c->http_listener.at, wrong);
-	return wrong ? ERR_INVALID : ERR_OK;
+	return wrong ? ERR_INVALID : finish_https(c, why, cap);
 }
 
 /* A slash at the end is dropped: the same directory must have one name. */
