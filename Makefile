@@ -61,7 +61,7 @@ ifeq ($(MAKELEVEL),0)
 ifneq ($(filter e2e upgrade pages packages perf perf-tls perf-versus perf-compact perf-groups perf-txn perf-metrics fuzz sim-chance format,$(GOALS)),)
 $(shell sh deploy/setup.sh build test >&2)
 endif
-ifneq ($(filter-out clean help format test ci demo,$(GOALS)),)
+ifneq ($(filter-out clean help format test ci demo uninstall,$(GOALS)),)
 LACKS := $(strip $(shell for t in $(firstword $(CC)) pkg-config protoc protoc-c; do \
 		command -v $$t >/dev/null || echo $$t; done; \
 	for p in $(PKGS); do pkg-config --exists $$p 2>/dev/null || echo $$p; done; \
@@ -118,7 +118,7 @@ FUZZERS  := $(patsubst %.c,$(B)/%,$(FUZZ_C))
 pick      = $(if $(T),$(foreach t,$(1),$(if $(findstring $(T),$(t)),$(t))),$(1))
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-coord perf-tls perf-versus perf-groups perf-txn perf-metrics asan ubsan tsan \
-	lint format run demo install clean help ci check tests tools fuzzers
+	lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
 all: $(PROGRAMS) ## build the programs into build/$(BUILD)/
@@ -128,7 +128,7 @@ all: $(PROGRAMS) ## build the programs into build/$(BUILD)/
 # kgen compiles all schemas at once; only files whose text changed are replaced, so that editing
 # one schema does not rebuild the tree.  kafka.mk names them, and make rereads itself when it is new.
 
-QUIET_GOALS := clean help format
+QUIET_GOALS := clean help format uninstall
 ifneq ($(KAFKA_MK),)
 ifeq ($(filter $(QUIET_GOALS),$(MAKECMDGOALS)),)
 -include $(KAFKA_MK)
@@ -338,6 +338,12 @@ install: all ## programs into $(PREFIX)/bin; weir(1), completions, pages into sh
 	for f in $(PAGES); do install -D -m 644 $$f $(SHARE)/doc/weir/$$f; done
 	for u in deploy/systemd/*; do sed 's,/usr/,$(PREFIX)/,' $$u >$(UNITS)/$${u##*/}; done
 	for t in $(KAFKA_TOOLS); do ln -sf $(PREFIX)/bin/weir $(DESTDIR)$(COMPAT)/$$t.sh; done
+uninstall: ## remove what install has put there; options and data stay
+	rm -f $(addprefix $(DESTDIR)$(PREFIX)/bin/,$(notdir $(PROGRAMS))) $(SHARE)/man/man1/weir.1 \
+		$(addprefix $(SHARE)/man/man8/,$(notdir $(wildcard deploy/man/*.8))) \
+		$(addprefix $(UNITS)/,$(notdir $(wildcard deploy/systemd/*))) $(SHARE)/bash-completion/completions/weir \
+		$(SHARE)/zsh/site-functions/_weir $(SHARE)/fish/vendor_completions.d/weir.fish
+	rm -rf "$(SHARE)/doc/weir" "$(DESTDIR)$(PREFIX)/lib/weir"
 deb: all ## build/weir_VERSION_ARCH.deb, for this release of Debian and later ones
 	@rm -rf build/deb
 	@$(MAKE) install PREFIX=/usr DESTDIR=$(abspath build/deb) >/dev/null
