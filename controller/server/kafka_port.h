@@ -6,5 +6,6 @@
 bool kafka_port_take(struct session *, struct str frame);
 /* rpc_look.c: quorum_describe, and the brokers if this one is active; in the scratch arena. */
 void rpc_look_quorum(struct node *, Weir__Response *);
+void rpc_look_controller(struct node *, Weir__Response *); /* its ControllerState; there, too */
 /* A part of the committed log, likewise. */
 void rpc_look_log(struct node *, const Weir__ReadLog *, Weir__Response *);

@@ -25,6 +25,7 @@
 #include "controller/core/ctl.h"
 #include "controller/server/mlog.h"
 #include "controller/server/quorum.h"
+#include "controller/server/tally.h"
 #include "controller/server/session.h"
 
 struct node_options {
@@ -61,6 +62,7 @@ struct node {
 	struct timer forget_reads;
 	struct arena scratch;                    /* empty between events */
 	int64_t started_us, n_unclean;
+	struct tally tally;
 	struct nudge kick;                       /* to ourselves: something parked need not wait */
 	bool is_stopped;
 	void (*failed)(void *arg);               /* the log can take no more */

@@ -164,6 +164,16 @@ int32_t quorum_leader(const struct quorum *q)
 	return q->phase == QUORUM_RUNNING && q->has_raft ? q->raft.leader : -1;
 }
 
+int32_t quorum_vote(const struct quorum *q)
+{
+	return q->has_raft ? q->raft.voted.id : -1;
+}
+
+struct quorum_traffic quorum_traffic(const struct quorum *q)
+{
+	return q->traffic;
+}
+
 int64_t quorum_term(const struct quorum *q)
 {
 	return q->has_raft ? q->raft.term : 0;
@@ -293,6 +303,8 @@ void quorum_take(struct quorum *q, const Weir__RaftMessage *wire)
 	struct raft_event ev = { .kind = RAFT_EV_MESSAGE, .msg = &msg, .sets = sets };
 	int64_t end = led_end(q);
 
+	q->traffic.n_in++;
+	q->traffic.bytes_in += (int64_t)weir__raft_message__get_packed_size(wire);
 	if (q->phase != QUORUM_RUNNING || !quorum_unpack(wire, &msg))
 		return;
 	if (msg.kind == RAFT_APPEND) {

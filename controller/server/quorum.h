@@ -74,6 +74,11 @@ struct mlog *quorum_log(const struct quorum *);
 bool quorum_leads(const struct quorum *);
 int32_t quorum_leader(const struct quorum *);    /* -1: not known */
 bool quorum_address(const struct quorum *, int32_t id, struct peer_addr *);
+int32_t quorum_vote(const struct quorum *);      /* in this term; -1: for nobody */
+struct quorum_traffic {                          /* raft's messages, since the start */
+	int64_t n_in, n_out, bytes_in, bytes_out;
+};
+struct quorum_traffic quorum_traffic(const struct quorum *);
 int64_t quorum_term(const struct quorum *);
 int64_t quorum_committed(const struct quorum *);
 bool quorum_is_current(const struct quorum *);   /* something was committed by a leader now known */

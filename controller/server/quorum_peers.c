@@ -492,6 +492,8 @@ static void send_one(struct quorum *q, const struct raft_msg *msg)
 		request.body_case = WEIR__REQUEST__BODY_RAFT;
 		response.body_case = WEIR__RESPONSE__BODY_RAFT;
 		request.raft = response.raft = &packed.m;
+		q->traffic.n_out += n;
+		q->traffic.bytes_out += n * (int64_t)weir__raft_message__get_packed_size(&packed.m);
 		for (int i = 0; i < n; i++)
 			(void)rpc_push(way[i].rpc,
 				       way[i].is_dialled ? &request.base : &response.base);

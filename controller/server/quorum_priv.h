@@ -55,6 +55,7 @@ struct quorum {
 	void *arg;
 	struct mlog *log;
 	enum quorum_phase phase;
+	struct quorum_traffic traffic;
 	struct raft raft;
 	struct raft_effects fx;
 	bool has_raft;

@@ -210,6 +210,8 @@ static void follow(struct node *n, int64_t end)
 		const struct mlog_entry *e = mlog_entry(n->log, n->stable->offset);
 		Weir__MetadataRecord *m = mlog_unpack(&n->scratch, e->at, e->n);
 
+		if (m != NULL && n->is_active && e->epoch == quorum_term(n->quorum))
+			tally_record(&n->tally, n->stable, m, env_wall_ms(n->env));
 		if (m == NULL || image_apply(n->stable, m) != ERR_OK)
 			log_warn("controller",
 				 "a metadata record that makes no sense here was skipped",
@@ -217,6 +219,7 @@ static void follow(struct node *n, int64_t end)
 		is_new |= m != NULL && m->body_case == WEIR__METADATA_RECORD__BODY_CONFIG;
 		arena_reset(&n->scratch);
 	}
+	tally_settle(&n->tally, n->stable, n->is_active, env_mono_us(n->env));
 	if (is_new && n->configured != NULL)
 		n->configured(n->arg, n->stable);
 	n->is_configured = true;

@@ -17,7 +17,6 @@
 #define WHOLE_BYTES (RPC_FRAME_MAX - (1 << 20))
 #define READ_MS 30000
 
-static void describe(struct node *, Weir__Response *);
 static Weir__BrokerState **describe_brokers(struct node *, size_t *n_brokers);
 static void describe_broker(struct node *, const struct image_broker *, Weir__BrokerState *);
 static const char *read_snapshot(struct node *, const Weir__ReadSnapshot *, Weir__Response *);
@@ -43,7 +42,7 @@ void rpc_look_call(struct session *s, uint64_t id, const Weir__Request *q)
 		status.active_port = active.port;
 	}
 	switch ((int)q->body_case) {
-	case WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER: describe(n, &out); break;
+	case WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER: rpc_look_controller(n, &out); break;
 	case WEIR__REQUEST__BODY_READ_LOG: rpc_look_log(n, q->read_log, &out); break;
 	case WEIR__REQUEST__BODY_READ_SNAPSHOT:
 		consent_looked(s);
@@ -69,7 +68,7 @@ void rpc_look_quorum(struct node *n, Weir__Response *out)
 
 /* For `weir cluster health` and `brokers list`: the state plus what only this process knows of
  * connections. */
-static void describe(struct node *n, Weir__Response *out)
+void rpc_look_controller(struct node *n, Weir__Response *out)
 {
 	Weir__ControllerState *c = arena_must(&n->scratch, sizeof(*c));
 	const struct image *im = n->stable;
