@@ -7,7 +7,6 @@
 #define WAIT_MS_MAX 60000
 #define GRACE_MS 5000 /* for the way there and back */
 
-static Weir__Caller *caller_of(struct req *);
 static void answered(struct ctl_call *);
 
 struct forward *forward_new(struct req *q, Weir__Request__BodyCase body, int32_t timeout_ms)
@@ -35,7 +34,7 @@ enum api_ret forward_go(struct forward *f, void (*answer)(struct forward *))
 		answer(f);
 		return API_DONE;
 	}
-	f->request->caller = caller_of(f->q);
+	f->request->caller = forward_caller(f->q);
 	f->call.request = f->request;
 	f->call.timeout_ms = f->wait_ms + GRACE_MS;
 	f->call.arena = &f->q->arena;
@@ -46,7 +45,7 @@ enum api_ret forward_go(struct forward *f, void (*answer)(struct forward *))
 }
 
 /* Also of a packed request that a tool made: who it is, is not its own to say. */
-static Weir__Caller *caller_of(struct req *q)
+Weir__Caller *forward_caller(struct req *q)
 {
 	Weir__Caller *c = ARENA_NEW(q, Weir__Caller, 1);
 

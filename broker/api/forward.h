@@ -21,6 +21,7 @@ struct forward {
 /* timeout_ms: the client's; brought into sensible bounds. */
 struct forward *forward_new(struct req *, Weir__Request__BodyCase, int32_t timeout_ms);
 enum api_ret forward_go(struct forward *, void (*answer)(struct forward *));
+Weir__Caller *forward_caller(struct req *); /* who asks, as the controller is told it */
 
 /* The response if it carries this body; otherwise NULL, and code and message say why. */
 const Weir__Response *forward_body(struct forward *, Weir__Response__BodyCase);
