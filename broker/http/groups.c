@@ -1,81 +1,95 @@
 /* groups.c - see groups.h.
  *
- *   /metrics     on_timer -> ask_own -> keep; groups_last -> groups_metrics
- *   /v1/groups   groups_answer -> ask_own, ask_broker for each other one -> one_less -> reply */
+ *   /metrics     on_timer -> lag_describe -> keep -> a job writes the samples -> groups_last
+ *   /v1/groups   groups_answer -> every broker -> answered ... -> fill_groups */
 #include "broker/http/groups.h"
 
 #include "broker/api/lag.h"
-#include "broker/remote/remote.h"
-#include "broker/shard/ctl.h"
 #include "common/web/jsonw.h"
 #include "common/web/prom.h"
+#include "kafka/apis.h"
 #include "kafka/weir_control.h"
 
 #define LOOK_MS 5000
-#define WANTED_MS 60000  /* after the last scrape */
-#define PATIENCE_MS 2000 /* with another broker */
+#define WANTED_MS 360000 /* after the last scrape; Prometheus forgets a sample in five minutes */
+#define UNPACKED_BYTES_MAX ((size_t)512 << 20)
 
 struct groups {
 	struct broker *broker;
 	struct env *env; /* shard 0's */
 	struct timer timer;
-	struct buf *last;
+	struct buf *packed, *samples; /* of the last look */
+	struct job job;
+	struct paper paper;
 	int64_t wanted_ms;
 	bool is_asking, is_stopping;
 };
 
 /* ---- this broker's own groups ---------------------------------------------------------------- */
 
-struct question {
-	Weir__DescribeLag in;
-	void (*told)(void *arg, struct str packed);
-	void *arg;
-};
+static void put_families(struct writer *, const struct buf *packed, bool is_detailed);
 
-static void released(struct req *q)
+static void fill_samples(void *packed, struct writer *w)
+{
+	put_families(w, packed, false);
+}
+
+static void write_samples(struct job *job)
+{
+	struct groups *g = CONTAINER_OF(job, struct groups, job);
+
+	paper_write(&g->paper, fill_samples, g->packed);
+}
+
+static void written(struct job *job)
+{
+	struct groups *g = CONTAINER_OF(job, struct groups, job);
+	const struct buf *text = g->paper.text;
+
+	buf_put(g->samples);
+	g->samples = text ? paper_copy(g->env->bufs, text->at, text->len) : NULL;
+	paper_fini(&g->paper);
+	g->is_asking = false;
+	if (!g->is_stopping)
+		timer_after_ms(g->env, &g->timer, LOOK_MS);
+}
+
+static void keep(struct req *q)
 {
 	const struct weir_control_response *out = q->out;
-	struct question *x = q->in;
+	struct groups *g = q->in;
 
-	x->told(x->arg, out->payload);
-}
-
-/* told() gets a packed Response, which is gone when it returns; empty: there is none. */
-static void ask_own(struct shard *s, void (*told)(void *arg, struct str packed), void *arg)
-{
-	struct req *q = req_own(s, released);
-	struct question *x = ARENA_NEW(q, struct question, 1);
-
-	*x = (struct question){ WEIR__DESCRIBE_LAG__INIT, told, arg };
-	q->in = x;
-	q->out = ARENA_NEW(q, struct weir_control_response, 1);
-	if (!q->image || lag_describe(q, &x->in) == API_DONE)
-		req_done(q);
-}
-
-static void keep(void *arg, struct str packed)
-{
-	struct groups *g = arg;
-
-	g->is_asking = false;
 	if (g->is_stopping)
 		return;
-	buf_put(g->last);
-	g->last = buf_new(g->env->bufs, packed.n + 1);
-	if (packed.n > 0)
-		memcpy(g->last->at, packed.at, packed.n);
-	g->last->len = (uint32_t)packed.n;
-	timer_after_ms(g->env, &g->timer, LOOK_MS);
+	buf_put(g->packed);
+	g->packed = paper_copy(g->env->bufs, out->payload.at, out->payload.n);
+	g->job = (struct job){ .work = write_samples, .done = written };
+	env_submit(g->env, &g->job);
+}
+
+static void forget(struct groups *g)
+{
+	buf_put(g->packed);
+	buf_put(g->samples);
+	g->packed = g->samples = NULL;
 }
 
 static void on_timer(void *arg)
 {
+	static const Weir__DescribeLag all = WEIR__DESCRIBE_LAG__INIT;
 	struct groups *g = arg;
+	struct req *q;
 
-	if (g->is_asking || env_mono_ms(g->env) - g->wanted_ms > WANTED_MS)
+	if (env_mono_ms(g->env) - g->wanted_ms > WANTED_MS) {
+		forget(g);
 		return;
+	}
 	g->is_asking = true;
-	ask_own(g->broker->shards[0], keep, g);
+	q = req_own(g->broker->shards[0], keep);
+	q->in = g;
+	q->out = ARENA_NEW(q, struct weir_control_response, 1);
+	if (!q->image || lag_describe(q, &all) == API_DONE)
+		req_done(q);
 }
 
 struct groups *groups_new(struct broker *b)
@@ -96,16 +110,18 @@ void groups_stop(struct groups *g)
 
 void groups_free(struct groups *g)
 {
-	buf_put(g->last);
+	forget(g);
 	mem_free(g);
 }
 
-struct buf *groups_last(struct groups *g)
+struct buf *groups_last(struct groups *g, bool is_detailed)
 {
+	struct buf *last = is_detailed ? g->packed : g->samples;
+
 	g->wanted_ms = env_mono_ms(g->env);
 	if (!g->is_stopping && !g->is_asking && !g->timer.set)
 		timer_after_ms(g->env, &g->timer, 0);
-	return g->last ? buf_get(g->last) : NULL;
+	return last ? buf_get(last) : NULL;
 }
 
 /* ---- metrics --------------------------------------------------------------------------------- */
@@ -187,7 +203,7 @@ static void put_stuck(struct writer *w, const char *name, const Weir__GroupLag *
 		    g->status == WEIR__LAG_STATUS__LAG_STUCK);
 }
 
-void groups_metrics(struct writer *w, struct arena *mem, const struct buf *last, bool is_detailed)
+static void put_families(struct writer *w, const struct buf *packed, bool is_detailed)
 {
 	static const struct {
 		const char *name, *help;
@@ -210,8 +226,11 @@ void groups_metrics(struct writer *w, struct arena *mem, const struct buf *last,
 		{ "kafka_consumergroup_current_offset", "Committed offsets.", put_each, false,
 		  true },
 	};
-	const Weir__GroupLags *m = last ? unpack(mem, last->at, last->len) : NULL;
+	const Weir__GroupLags *m;
+	struct arena mem;
 
+	arena_init(&mem, UNPACKED_BYTES_MAX);
+	m = packed ? unpack(&mem, packed->at, packed->len) : NULL;
 	for (size_t f = 0; f < ARRAY_LEN(families); f++) {
 		if (families[f].is_detailed != is_detailed)
 			continue;
@@ -219,24 +238,22 @@ void groups_metrics(struct writer *w, struct arena *mem, const struct buf *last,
 		for (size_t i = 0; m && i < m->n_groups; i++)
 			families[f].put(w, families[f].name, m->groups[i], families[f].is_lag);
 	}
+	arena_fini(&mem);
+}
+
+void groups_detail(struct writer *w, const struct buf *last)
+{
+	put_families(w, last, true);
 }
 
 /* ---- all groups, now ------------------------------------------------------------------------- */
 
-struct answer {
-	struct http_ask *ask;
-	struct shard *shard;
-	struct jsonw json;
-	struct writer w;
-	struct list asked; /* struct asked: brokers that have not answered */
-	int32_t n_out;
-};
-struct asked {
-	struct list node;
-	struct answer *all;
-	struct remote *remote;
-	struct remote_call call;
-	int32_t id;
+struct answers {
+	int32_t n_asked, n;
+	struct answer {
+		int32_t broker;
+		struct str packed; /* empty: none came */
+	} * v;
 };
 
 static void put_group(struct jsonw *j, const Weir__GroupLag *g, int32_t coordinator)
@@ -257,114 +274,63 @@ static void put_group(struct jsonw *j, const Weir__GroupLag *g, int32_t coordina
 	jsonw_close(j);
 }
 
-static void add(struct answer *all, struct str packed, int32_t coordinator)
+static void fill_groups(void *arg, struct writer *w)
 {
-	struct arena *mem = &all->ask->mem;
-	struct arena_mark before = arena_mark(mem);
-	const Weir__GroupLags *m = unpack(mem, (const uint8_t *)packed.at, packed.n);
+	struct visit *v = arg;
+	const struct answers *all = v->work;
+	struct jsonw j = { .w = w };
+	bool is_whole = true;
 
-	for (size_t i = 0; m && i < m->n_groups; i++)
-		put_group(&all->json, m->groups[i], coordinator);
-	arena_release(mem, before);
+	jsonw_object(&j, NULL);
+	jsonw_array(&j, "groups");
+	for (const struct answer *a = all->v; a < all->v + all->n; a++) {
+		const Weir__GroupLags *m =
+			unpack(&v->ask->mem, (const uint8_t *)a->packed.at, a->packed.n);
+
+		is_whole &= m && !m->is_cut;
+		for (size_t i = 0; m && i < m->n_groups; i++)
+			put_group(&j, m->groups[i], a->broker);
+	}
+	jsonw_close(&j);
+	jsonw_bool(&j, "whole", is_whole);
+	jsonw_close(&j);
 }
 
-static void one_less(struct answer *all)
+static void answered(struct visit *v, int32_t broker, const void *response)
 {
-	struct buf *body;
+	const struct weir_control_response *out = response;
+	struct answers *all = v->work;
 
-	if (--all->n_out > 0)
-		return;
-	jsonw_close(&all->json);
-	jsonw_close(&all->json);
-	body = writer_take(&all->w);
-	writer_fini(&all->w);
-	http_reply(all->ask, &(struct http_answer){ .type = JSONW_TYPE, .body = body });
+	all->v[all->n++] =
+		(struct answer){ broker, out ? arena_str(&v->ask->mem, out->payload) : STR("") };
+	if (all->n == all->n_asked)
+		http_reply_long(v->ask, JSONW_TYPE, fill_groups, v);
 }
 
-static void told(void *arg, struct str packed)
+void groups_answer(struct visit *v)
 {
-	struct answer *all = arg;
-
-	add(all, packed, all->shard->broker->conf->node_id);
-	one_less(all);
-}
-
-static bool find(void *arg, struct peer_addr *at)
-{
-	const struct asked *a = arg;
-
-	return broker_addr(a->all->shard->broker, a->all->shard->image, a->id, at);
-}
-
-static void answered(struct remote_call *call, enum err e, struct reader *answer)
-{
-	struct asked *a = CONTAINER_OF(call, struct asked, call);
-	struct weir_control_response out;
-
-	schema_init(&weir_control_response_schema, &out);
-	if (!e && !schema_decode(&weir_control_response_schema, 0, answer, &a->all->ask->mem, &out))
-		add(a->all, out.payload, a->id);
-	remote_free(a->remote);
-	list_remove(&a->node);
-	one_less(a->all);
-}
-
-static void ask_broker(struct answer *all, int32_t id, struct str question)
-{
-	struct asked *a = arena_must(&all->ask->mem, sizeof(*a));
-	struct weir_control_request in;
-
-	*a = (struct asked){ .all = all, .id = id };
-	a->call = (struct remote_call){ .done = answered, .timeout_ms = PATIENCE_MS };
-	a->remote = remote_new(all->ask->env,
-			       &(struct remote_conf){ .broker = id,
-						      .area = "http",
-						      .name = STR("console"),
-						      .patience_ms = PATIENCE_MS,
-						      .find = find },
-			       a);
-	list_push_back(&all->asked, &a->node);
-	schema_init(&weir_control_request_schema, &in);
-	in.payload = question;
-	all->n_out++;
-	remote_ask(a->remote, &a->call, API_WEIR_CONTROL, 0, &in);
-}
-
-/* The process ends: nobody will answer any more. */
-static void forsake(struct http_ask *ask)
-{
-	struct answer *all = ask->work;
-
-	LIST_FOR (a, &all->asked, struct asked, node)
-		remote_free(a->remote);
-	writer_fini(&all->w);
-}
-
-void groups_answer(struct http_ask *ask, struct shard *s)
-{
-	struct answer *all = arena_must(&ask->mem, sizeof(*all));
+	struct answers *all = v->work = VISIT_NEW(v, struct answers);
 	Weir__DescribeLag what = WEIR__DESCRIBE_LAG__INIT;
 	Weir__Request m = WEIR__REQUEST__INIT;
-	struct str question;
+	const struct image *im = v->q->image;
+	struct weir_control_request in;
 	char *packed;
 
+	what.has_only_sums = what.only_sums = true;
 	m.body_case = WEIR__REQUEST__BODY_DESCRIBE_LAG;
 	m.describe_lag = &what;
-	packed = arena_must(&ask->mem, weir__request__get_packed_size(&m) + 1);
-	question = (struct str){ packed, weir__request__pack(&m, (uint8_t *)packed) };
-	*all = (struct answer){ .ask = ask, .shard = s, .n_out = 1 };
-	list_init(&all->asked);
-	ask->work = all;
-	ask->forsake = forsake;
-	writer_init(&all->w, ask->env->bufs, 1 << 12);
-	all->json.w = &all->w;
-	jsonw_object(&all->json, NULL);
-	jsonw_array(&all->json, "groups");
-	for (int32_t i = 0; s->image && i < s->image->n_brokers; i++) {
-		int32_t id = s->image->brokers[i]->id;
-
-		if (id != s->broker->conf->node_id && image_broker_active(s->image, id))
-			ask_broker(all, id, question);
+	packed = arena_must(&v->ask->mem, weir__request__get_packed_size(&m));
+	schema_init(&weir_control_request_schema, &in);
+	in.payload = (struct str){ packed, weir__request__pack(&m, (uint8_t *)packed) };
+	all->v = arena_must(&v->ask->mem, ((size_t)im->n_brokers + 1) * sizeof(*all->v));
+	for (int32_t i = 0; i < im->n_brokers; i++) {
+		if (!image_broker_active(im, im->brokers[i]->id))
+			continue;
+		all->n_asked++;
+		visit_ask_broker(v, &(struct visit_question){ im->brokers[i]->id, API_WEIR_CONTROL,
+							      0, &in, &weir_control_response_schema,
+							      answered });
 	}
-	ask_own(s, told, all);
+	if (all->n_asked == 0)
+		http_say(v->ask, 503, "no broker is in service: weir brokers list");
 }

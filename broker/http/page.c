@@ -31,9 +31,9 @@ struct rows { /* of all shards, added up */
 	int n_columns;
 };
 
-static void put_broker(struct writer *, const struct shard *);
-static void put_cluster(struct writer *, const struct shard *);
-static void put_partitions(struct writer *, const struct shard *);
+static void put_broker(struct writer *, const struct page_of *);
+static void put_cluster(struct writer *, const struct page_of *);
+static void put_partitions(struct writer *, const struct page_of *);
 static void put_dirs(struct writer *, const struct dirs *);
 static void put_requests(struct writer *, const struct broker *);
 static void put_times(struct writer *, const struct broker *, int api);
@@ -59,7 +59,7 @@ static const struct {
 	[COUNT_REFUSED_OUT] = { TOPIC_METRIC("failedfetchrequests"), "Those that were refused." },
 };
 
-void page_metrics(struct writer *w, const struct shard *s)
+void page_metrics(struct writer *w, const struct page_of *s)
 {
 	put_broker(w, s);
 	put_cluster(w, s);
@@ -70,7 +70,7 @@ void page_metrics(struct writer *w, const struct shard *s)
 	put_topics(w, s->broker);
 }
 
-const char *page_why_not_ready(const struct shard *s)
+const char *page_why_not_serving(const struct page_of *s)
 {
 	const struct image_broker *b =
 		s->image ? image_broker(s->image, s->broker->conf->node_id) : NULL;
@@ -86,9 +86,25 @@ const char *page_why_not_ready(const struct shard *s)
 			    : NULL;
 }
 
+/* What is being moved here, has no leader or lies on a failed disk does not come by waiting. */
+int32_t page_behind(const struct page_of *s)
+{
+	int32_t self = s->broker->conf->node_id, n = 0;
+
+	for (int32_t i = 0; i < s->image->n_topics; i++)
+		for (int32_t k = 0; k < s->image->topics[i]->n_partitions; k++) {
+			const struct image_partition *p = &s->image->topics[i]->partitions[k];
+
+			n += image_ids_has(&p->replicas, self) && !image_ids_has(&p->isr, self) &&
+			     p->leader >= 0 && !image_ids_has(&p->adding, self) &&
+			     !image_ids_has(&p->offline, self);
+		}
+	return n;
+}
+
 /* ---- the broker, and the cluster ------------------------------------------------------------- */
 
-static void put_broker(struct writer *w, const struct shard *s)
+static void put_broker(struct writer *w, const struct page_of *s)
 {
 	const struct broker *b = s->broker;
 	const struct peer_addr *at = &b->conf->listener[0].advertised;
@@ -110,12 +126,12 @@ static void put_broker(struct writer *w, const struct shard *s)
 				{ .name = "version", .text = STR(WEIR_VERSION) }),
 		    1);
 	prom_one(w, "weir_ready", "gauge", "1 while the cluster lets this broker serve.",
-		 page_why_not_ready(s) == NULL);
+		 page_why_not_serving(s) == NULL);
 	prom_one(w, "kafka_server_socket_server_metrics_connection_count", "gauge",
 		 "Connections of clients and brokers.", connections);
 }
 
-static bool speaks_for_all(const struct shard *s)
+static bool speaks_for_all(const struct page_of *s)
 {
 	const struct image *im = s->image;
 
@@ -125,7 +141,7 @@ static bool speaks_for_all(const struct shard *s)
 	return false;
 }
 
-static void put_cluster(struct writer *w, const struct shard *s)
+static void put_cluster(struct writer *w, const struct page_of *s)
 {
 	const struct image *im = s->image;
 	int32_t n = 0;
@@ -141,7 +157,7 @@ static void put_cluster(struct writer *w, const struct shard *s)
 			    im->topics[i]->n_partitions);
 }
 
-static void put_partitions(struct writer *w, const struct shard *s)
+static void put_partitions(struct writer *w, const struct page_of *s)
 {
 	int32_t self = s->broker->conf->node_id, here = 0, lost = 0, leaderless = 0;
 	const struct image *im = s->image;
@@ -215,6 +231,13 @@ static void put_dirs(struct writer *w, const struct dirs *d)
 
 static void put_requests(struct writer *w, const struct broker *b)
 {
+	struct prom_times commits = { 0 };
+
+	for (int i = 0; i < b->n_shards; i++)
+		prom_times_add(&commits, &b->shards[i]->counts.commits);
+	prom_family(w, "weir_commit_seconds", "histogram",
+		    "From an append with acks=all until every follower in sync has it.");
+	prom_histogram(w, "weir_commit_seconds", NULL, &commits);
 	prom_family(w, "weir_request_seconds", "histogram",
 		    "From a request's last byte to its answer; a long poll waits on purpose.");
 	for (int i = 0; i < KAFKA_APIS; i++)
@@ -224,33 +247,13 @@ static void put_requests(struct writer *w, const struct broker *b)
 /* Only what was ever asked. */
 static void put_times(struct writer *w, const struct broker *b, int api)
 {
-	struct str name = str_of(kafka_apis[api].name);
-	struct prom_labels labels = PROM_LABELS({ .name = "api", .text = name });
-	int64_t n[METRIC_TIMES] = { 0 }, sum_us = 0, so_far = 0;
+	struct prom_label label = { .name = "api", .text = str_of(kafka_apis[api].name) };
+	struct prom_times t = { 0 };
 
-	for (int i = 0; i < b->n_shards; i++) {
-		const struct metric_times *t = &b->shards[i]->counts.requests[api];
-		for (int place = 0; place < METRIC_TIMES; place++)
-			n[place] += metric_read(&t->n[place]);
-		sum_us += metric_read(&t->sum_us);
-	}
-	for (int place = 0; place < METRIC_TIMES; place++)
-		so_far += n[place];
-	if (so_far == 0)
-		return;
-	so_far = 0;
-	for (int place = 0; place < METRIC_TIMES; place++) {
-		char most[32] = "+Inf";
-
-		if (place < METRIC_TIMES - 1)
-			snprintf(most, sizeof(most), "%.6f", (double)metric_time_max(place) / 1e6);
-		prom_sample(w, "weir_request_seconds_bucket",
-			    PROM_LABELS({ .name = "api", .text = name },
-					{ .name = "le", .text = str_of(most) }),
-			    so_far += n[place]);
-	}
-	prom_seconds(w, "weir_request_seconds_sum", labels, sum_us);
-	prom_sample(w, "weir_request_seconds_count", labels, so_far);
+	for (int i = 0; i < b->n_shards; i++)
+		prom_times_add(&t, &b->shards[i]->counts.requests[api]);
+	if (t.count > 0)
+		prom_histogram(w, "weir_request_seconds", &label, &t);
 }
 
 /* ---- topics ---------------------------------------------------------------------------------- */

@@ -1,48 +1,37 @@
-/* site.c - paths and who answers them.
+/* site.c - paths, who may ask for them, and who answers.
+ *
+ *   asked -> probes and the console's files: everybody's
+ *         -> door_enter -> entered: the route's conditions -> its answer
  *
  *   /livez            asks one shard after the other (ask_next); answered when all were there
- *   /metrics          shard 0 has the groups' lag (fetch_groups), the rest is read here
- *   /metrics/detail   the same, and every shard is asked for its partitions
- *   /v1/events        the controller reads its log */
+ *   /metrics          shard 0 has the groups' lag (find_groups), the rest is read here
+ *   /metrics/detail   the same, and every shard is asked for its partitions */
 #include "broker/http/site.h"
 
-#include <stdio.h>
-
+#include "broker/client/client.h"
+#include "broker/http/actions.h"
+#include "broker/http/cluster.h"
 #include "broker/http/detail.h"
+#include "broker/http/door.h"
 #include "broker/http/groups.h"
 #include "broker/http/page.h"
-#include "broker/shard/ctl.h"
-#include "broker/shard/shard.h"
+#include "broker/http/peek.h"
+#include "common/base/text.h"
 #include "common/web/console.h"
-#include "common/web/jsonw.h"
 #include "common/web/process.h"
 #include "common/web/prom.h"
-#include "common/web/state.h"
-
-#define LOG_MS 5000 /* for the controller to answer */
 
 struct site {
 	struct broker *broker;
 	struct http *port;
 	struct groups *groups;
 	int64_t started_ms;
-};
-struct visit { /* one ask that takes more than a moment; in its memory */
-	struct call call;
-	struct site *site;
-	struct http_ask *ask;
-	struct shard *shard;
-	int n_asked;        /* shards, by /livez */
-	struct buf *groups; /* with a reference */
-	struct detail *detail;
-	struct ctl_call question;
-	Weir__Request request;
-	Weir__ReadLog range;
+	_Atomic bool has_caught_up; /* since it was last seen out of service */
+	struct door doors[BROKER_SHARDS_MAX];
+	struct loop_watch watches[BROKER_SHARDS_MAX];
 };
 
 static void asked(void *site, struct http_ask *);
-static struct visit *visit(struct site *, struct http_ask *, struct shard *);
-static void forsake(struct http_ask *);
 
 enum err site_start(struct broker *b, struct site **out, char *why, size_t cap)
 {
@@ -59,6 +48,10 @@ enum err site_start(struct broker *b, struct site **out, char *why, size_t cap)
 		mem_free(s);
 		return e;
 	}
+	if (b->conf->http_tls >= 0)
+		http_secure(s->port, b->tls[b->conf->http_tls]);
+	for (int i = 0; i < b->n_shards; i++)
+		loop_watch_start(&s->watches[i], b->shards[i]->env);
 	s->groups = groups_new(b);
 	*out = s;
 	return ERR_OK;
@@ -77,220 +70,233 @@ void site_free(struct site *s)
 	if (!s)
 		return;
 	http_free(s->port);
+	for (int i = 0; i < s->broker->n_shards; i++)
+		loop_watch_stop(&s->watches[i]);
 	groups_free(s->groups);
 	mem_free(s);
 }
 
-/* ---- what is answered at once ---------------------------------------------------------------- */
+/* ---- probes ---------------------------------------------------------------------------------- */
 
-static void reply_json(struct http_ask *a, struct writer *w)
+/* Who restarts one broker after the other goes on when this one is ready, so it must be back in
+ * sync.  A replica that falls behind later is no reason to keep clients away. */
+static void answer_ready(struct site *site, struct http_ask *a, const struct shard *s)
 {
-	struct buf *body = writer_take(w);
+	struct page_of of = { s->broker, s->image };
+	const char *why = page_why_not_serving(&of);
+	int32_t behind = why || atomic_load(&site->has_caught_up) ? 0 : page_behind(&of);
 
-	writer_fini(w);
-	http_reply(a, &(struct http_answer){ .type = JSONW_TYPE, .body = body });
-}
-
-static void answer_ready(struct http_ask *a, const struct shard *s)
-{
-	const char *why = page_why_not_ready(s);
-	char text[256];
-
-	snprintf(text, sizeof(text), "%s\n", why ? why : "ok");
-	http_reply(a, &(struct http_answer){ .code = why ? 503 : 200, .text = text });
-}
-
-static void answer_state(struct http_ask *a, const struct shard *s, bool is_of_partitions)
-{
-	const struct broker *b = s->broker;
-	struct state_node node = { "broker", b->conf->node_id, str_of(b->cluster_id) };
-	struct writer w;
-
-	writer_init(&w, a->env->bufs, 1 << 14);
-	if (is_of_partitions)
-		state_partitions(&w, s->image);
+	atomic_store(&site->has_caught_up, !why && behind == 0);
+	if (why)
+		http_say(a, 503, "%s", why);
+	else if (behind > 0)
+		http_say(a, 503,
+			 "this broker is catching up with %d of its partitions: weir isr list "
+			 "--shrunk",
+			 behind);
 	else
-		state_cluster(&w, s->image, &node);
-	reply_json(a, &w);
+		http_say(a, 200, "ok");
 }
 
-/* ---- /livez ---------------------------------------------------------------------------------- */
-
-static void was_there(struct call *call)
-{
-	call_return(call);
-}
+struct round {
+	struct call call;
+	struct http_ask *ask;
+	int n_asked;
+};
 
 static void ask_next(struct call *call)
 {
-	struct visit *v = CONTAINER_OF(call, struct visit, call);
-	const struct broker *b = v->site->broker;
+	struct round *r = CONTAINER_OF(call, struct round, call);
+	const struct broker *b = call->from->broker;
 
-	if (v->n_asked == b->n_shards) {
-		http_reply(v->ask, &(struct http_answer){ .text = "ok\n" });
+	if (r->n_asked == b->n_shards) {
+		http_say(r->ask, 200, "ok");
 		return;
 	}
-	v->call = (struct call){
-		.from = v->shard, .to = b->shards[v->n_asked++], .work = was_there, .done = ask_next
-	};
-	call_send(&v->call);
+	*call = (struct call){ .from = call->from,
+			       .to = b->shards[r->n_asked++],
+			       .work = call_return,
+			       .done = ask_next };
+	call_send(call);
+}
+
+static void answer_alive(struct http_ask *a, struct shard *s)
+{
+	struct round *r = arena_must(&a->mem, sizeof(*r));
+
+	r->ask = a;
+	r->call.from = s;
+	ask_next(&r->call);
 }
 
 /* ---- /metrics -------------------------------------------------------------------------------- */
 
-static void reply_metrics(struct visit *v)
-{
-	struct http_ask *a = v->ask;
-	struct buf *body;
-	struct writer w;
+struct scrape {
+	struct call call;
+	struct site *site;
+	struct visit *visit;
+	bool is_detailed;
+	struct buf *groups; /* with a reference */
+	struct detail *detail;
+};
 
-	writer_init(&w, a->env->bufs, 1 << 16);
-	if (v->detail) {
-		detail_metrics(&w, v->detail);
-		detail_end(v->detail);
-	} else {
-		page_metrics(&w, v->shard);
-		process_metrics(&w, a->env, v->site->started_ms);
-	}
-	groups_metrics(&w, &a->mem, v->groups, v->detail != NULL);
-	buf_put(v->groups);
-	body = writer_take(&w);
-	writer_fini(&w);
-	http_reply(a, &(struct http_answer){ .code = body ? 200 : 503,
-					     .type = PROM_TYPE,
-					     .text = "# too large for one answer\n",
-					     .body = body });
+static void fill_metrics(void *arg, struct writer *w)
+{
+	const struct scrape *s = arg;
+	const struct site *site = s->site;
+
+	page_metrics(w, &(struct page_of){ site->broker, s->visit->q->image });
+	process_metrics(w, s->visit->ask->env, site->started_ms);
+	loop_watch_metrics(w, site->watches, site->broker->n_shards);
+	if (s->groups)
+		writer_raw(w, s->groups->at, s->groups->len);
+}
+
+static void fill_detail(void *arg, struct writer *w)
+{
+	const struct scrape *s = arg;
+
+	detail_metrics(w, s->detail);
+	groups_detail(w, s->groups);
 }
 
 static void detailed(void *arg)
 {
-	reply_metrics(arg);
+	struct scrape *s = arg;
+
+	http_reply_long(s->visit->ask, PROM_TYPE, fill_detail, s);
 }
 
 static void find_groups(struct call *call)
 {
-	struct visit *v = CONTAINER_OF(call, struct visit, call);
+	struct scrape *s = CONTAINER_OF(call, struct scrape, call);
 
-	v->groups = groups_last(v->site->groups);
+	s->groups = groups_last(s->site->groups, s->is_detailed);
 	call_return(call);
 }
 
 static void found_groups(struct call *call)
 {
-	struct visit *v = CONTAINER_OF(call, struct visit, call);
+	struct scrape *s = CONTAINER_OF(call, struct scrape, call);
 
-	if (str_eq(v->ask->path, STR("/metrics")))
-		reply_metrics(v);
+	if (s->is_detailed)
+		detail_begin(&s->visit->ask->mem, s->visit->shard, &s->detail, detailed, s);
 	else
-		detail_begin(&v->ask->mem, v->shard, &v->detail, detailed, v);
+		visit_reply(s->visit, PROM_TYPE, fill_metrics, s);
 }
 
-static void answer_metrics(struct visit *v)
+static void end_scrape(struct visit *v)
 {
-	v->call = (struct call){ .from = v->shard,
-				 .to = v->site->broker->shards[0],
+	struct scrape *s = v->work;
+
+	buf_put(s->groups);
+	if (s->detail)
+		detail_end(s->detail);
+}
+
+static void answer_metrics(struct site *site, struct visit *v)
+{
+	struct scrape *s = v->work = VISIT_NEW(v, struct scrape);
+
+	v->end = end_scrape;
+	s->site = site;
+	s->visit = v;
+	s->is_detailed = !str_eq(v->ask->request.path, STR("/metrics"));
+	s->call = (struct call){ .from = v->shard,
+				 .to = site->broker->shards[0],
 				 .work = find_groups,
 				 .done = found_groups };
-	call_send(&v->call);
-}
-
-/* ---- /v1/events ------------------------------------------------------------------------------ */
-
-static void read_log(struct ctl_call *call)
-{
-	struct visit *v = CONTAINER_OF(call, struct visit, question);
-	const Weir__Response *m = call->response;
-	struct writer w;
-
-	if (!m || m->body_case != WEIR__RESPONSE__BODY_LOG) {
-		http_reply(v->ask,
-			   &(struct http_answer){ .code = 503, .text = "no controller answers\n" });
-		return;
-	}
-	writer_init(&w, v->ask->env->bufs, 1 << 14);
-	state_events(&w, &v->ask->mem, v->shard->image, m->log, v->range.from + v->range.count);
-	reply_json(v->ask, &w);
-}
-
-static void answer_events(struct visit *v)
-{
-	int64_t before = http_number(v->ask->query, "before", v->shard->image->offset);
-
-	weir__read_log__init(&v->range);
-	v->range.from = i64_max(i64_min(before, v->shard->image->offset) - STATE_EVENTS_MAX, 0);
-	v->range.has_count = true;
-	v->range.count = (int32_t)i64_max(before - v->range.from, 0);
-	weir__request__init(&v->request);
-	v->request.body_case = WEIR__REQUEST__BODY_READ_LOG;
-	v->request.read_log = &v->range;
-	v->question = (struct ctl_call){ .request = &v->request,
-					 .timeout_ms = LOG_MS,
-					 .is_look = true,
-					 .arena = &v->ask->mem,
-					 .done = read_log };
-	ctl_ask(v->shard, &v->question);
+	call_send(&s->call);
 }
 
 /* ---- who answers ----------------------------------------------------------------------------- */
 
-static struct visit *visit(struct site *site, struct http_ask *a, struct shard *s)
-{
-	struct visit *v = arena_must(&a->mem, sizeof(*v));
+/* The first two need DESCRIBE on the cluster; the others ask for their rights themselves. */
+enum kind { METRICS, OF_CLUSTER, OF_PARTITION, OF_RECORDS, ACTION };
+static const struct route {
+	const char *path;
+	enum kind kind;
+	void (*answer)(struct visit *);
+} routes[] = {
+	{ "/metrics", METRICS, NULL },
+	{ "/metrics/detail", METRICS, NULL },
+	{ "/v1/cluster", OF_CLUSTER, cluster_answer },
+	{ "/v1/partitions", OF_CLUSTER, cluster_answer_partitions },
+	{ "/v1/events", OF_CLUSTER, cluster_answer_events },
+	{ "/v1/groups", OF_CLUSTER, groups_answer },
+	{ "/v1/epochs", OF_PARTITION, peek_epochs },
+	{ "/v1/messages", OF_RECORDS, peek_messages },
+	{ "/v1/actions/elect", ACTION, action_elect },
+	{ "/v1/actions/balance", ACTION, action_balance },
+	{ "/v1/actions/unfence", ACTION, action_unfence },
+	{ "/v1/actions/configure", ACTION, action_configure },
+};
 
-	v->site = site;
-	v->ask = a;
-	v->shard = s;
-	a->work = v;
-	a->forsake = forsake;
-	return v;
+static const struct route *route_of(const struct http_ask *a)
+{
+	for (size_t i = 0; i < ARRAY_LEN(routes); i++)
+		if (str_eq(a->request.path, str_of(routes[i].path)))
+			return &routes[i];
+	return NULL;
 }
 
-static void forsake(struct http_ask *a)
+/* See http_host_is_plain. */
+static bool is_our_name(const struct broker_conf *c, struct str host)
 {
-	struct visit *v = a->work;
-
-	buf_put(v->groups);
-	if (v->detail)
-		detail_end(v->detail);
+	for (int32_t i = 0; i < c->n_listeners; i++)
+		if (str_same(host, str_of(c->listener[i].advertised.host)))
+			return true;
+	return http_host_is_plain(host) || str_same(host, str_of(c->http.host));
 }
 
-/* Before the first image nothing is known of the cluster. */
-static void asked_of_cluster(struct site *site, struct http_ask *a, struct shard *s)
+static void entered(void *site, struct visit *v)
 {
-	if (!s->image)
-		answer_ready(a, s);
-	else if (str_eq(a->path, STR("/v1/cluster")))
-		answer_state(a, s, false);
-	else if (str_eq(a->path, STR("/v1/partitions")))
-		answer_state(a, s, true);
-	else if (str_eq(a->path, STR("/v1/events")))
-		answer_events(visit(site, a, s));
+	const struct broker_conf *c = v->shard->broker->conf;
+	const struct route *r = route_of(v->ask);
+	struct http_ask *a = v->ask;
+
+	if (v->shard->clients->is_stopping)
+		http_say(a, 503, "this broker is shutting down");
+	else if (r->kind >= OF_RECORDS && !v->is_known && !is_our_name(c, a->request.host))
+		http_say(a, 403,
+			 "Without a login this is answered only at the broker's address, or at a "
+			 "name of its advertised.listeners.");
+	else if (r->kind == ACTION && !c->http_actions)
+		http_say(a, 403, "This console is read-only: http.actions.enable is false.");
+	else if (r->kind == ACTION &&
+		 (a->request.method != HTTP_POST || str_null(a->request.intent)))
+		http_say(a, 400, "an action is a POST with the header X-Weir-Action: 1");
+	else if (r->kind <= OF_CLUSTER && !visit_may(v, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
+		return;
+	else if (r->kind == METRICS)
+		answer_metrics(site, v);
 	else
-		groups_answer(a, s);
-}
-
-static bool is_of_cluster(struct str path)
-{
-	return str_eq(path, STR("/v1/cluster")) || str_eq(path, STR("/v1/partitions")) ||
-	       str_eq(path, STR("/v1/events")) || str_eq(path, STR("/v1/groups"));
+		r->answer(v);
 }
 
 static void asked(void *arg, struct http_ask *a)
 {
 	struct site *site = arg;
 	struct shard *s = site->broker->shards[a->env->id];
+	const struct broker_conf *c = site->broker->conf;
+	const struct route *r = route_of(a);
 
-	if (str_eq(a->path, STR("/metrics")) || str_eq(a->path, STR("/metrics/detail")))
-		answer_metrics(visit(site, a, s));
-	else if (str_eq(a->path, STR("/livez")))
-		ask_next(&visit(site, a, s)->call);
-	else if (str_eq(a->path, STR("/readyz")))
-		answer_ready(a, s);
-	else if (is_of_cluster(a->path))
-		asked_of_cluster(site, a, s);
-	else if (!console_answer(a))
-		http_reply(a,
-			   &(struct http_answer){ .code = 404,
-						  .text = "there are " CONSOLE_PATHS
-							  ", /metrics/detail and /v1/groups\n" });
+	if (a->request.method == HTTP_POST && (!r || r->kind != ACTION))
+		http_say(a, 405, "only actions are a POST");
+	else if (str_eq(a->request.path, STR("/livez")))
+		answer_alive(a, s);
+	else if (s->clients->is_stopping)
+		http_say(a, 503, "this broker is shutting down");
+	else if (console_answer(a))
+		return;
+	else if (r && r->kind == METRICS && (c->http_public_metrics || door_is_open(c)))
+		answer_metrics(site, visit_new(a, s));
+	else if (str_eq(a->request.path, STR("/readyz")) || (r && !s->image))
+		answer_ready(site, a, s);
+	else if (!r)
+		http_say(a, 404,
+			 "there are " CONSOLE_PATHS
+			 ", /metrics/detail, /v1/groups, /v1/epochs and /v1/messages");
+	else
+		door_enter(&site->doors[s->id], visit_new(a, s), entered, site);
 }

@@ -26,14 +26,13 @@ bool console_answer(struct http_ask *a)
 {
 	for (size_t i = 0; i < ARRAY_LEN(files); i++) {
 		size_t n = (size_t)(files[i].end - files[i].at);
-		struct buf *body;
+		struct writer w;
 
-		if (!str_eq(a->path, str_of(files[i].path)))
+		if (!str_eq(a->request.path, str_of(files[i].path)))
 			continue;
-		body = buf_new(a->env->bufs, n);
-		memcpy(body->at, files[i].at, n);
-		body->len = (uint32_t)n;
-		http_reply(a, &(struct http_answer){ .type = files[i].type, .body = body });
+		writer_init(&w, a->env->bufs, n);
+		writer_raw(&w, files[i].at, n);
+		http_reply(a, files[i].type, &w);
 		return true;
 	}
 	return false;

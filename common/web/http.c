@@ -1,18 +1,28 @@
 /* http.c - one request, one answer, the end.
  *
- *   on_accept -> on_bytes, until the head is whole -> answer -> asked() ... http_reply -> let_go
+ *   on_accept -> on_bytes, until the head is whole -> answer -> asked() ... -> begin -> send_more,
+ *   as fast as he takes it -> drop
  *
- * An ask that somebody works on stays in memory, though its connection may be gone. */
+ * An ask that somebody works on stays in memory, though its connection may be gone.  Who is slow,
+ * to ask or to listen, gives way when places or memory run out. */
 #include "common/web/http.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 
+#include "common/base/ip.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
+#include "common/env/tls.h"
 
-#define PATIENCE_MS 10000 /* for a request to come, and for its answer */
-#define ASKS_MAX 100      /* of one actor at a time */
+#define REQUEST_MS 10000 /* for a request to come */
+#define ANSWER_MS 30000  /* for its answer to be made and taken */
+#define PIECE_BYTES ((size_t)64 << 10)
 #define ARENA_BYTES_MAX ((size_t)256 << 20)
+/* Of one actor at a time. */
+#define ASKS_MAX 100
+#define IN_LINE_MAX 16
+#define UNSENT_BYTES_MAX ((size_t)128 << 20)
 
 struct http {
 	struct env *env; /* where it was opened */
@@ -20,22 +30,43 @@ struct http {
 	void (*asked)(void *arg, struct http_ask *);
 	void *arg;
 	int n_actors;
+	bool is_local; /* it listens on a loopback address */
+	const char *host;
 	struct asks {
 		struct list all;
-		int n;
+		int n, n_in_line;
+		bool is_writing; /* a job is under way */
+		size_t bytes;    /* of answers that are being sent */
 	} of[];
 };
 
 static void on_accept(void *arg, struct env *, struct conn *);
 static void on_bytes(void *arg, struct conn *, struct buf *);
 static void on_down(void *arg, struct conn *, enum err);
-static void on_patience(void *arg);
-static void let_go(struct http_ask *);
-static bool is_whole(const struct http_ask *);
+static void on_up(void *arg, struct conn *);
+static void on_drained(void *arg, struct conn *);
+static void hang_up(void *ask);
+static void drop(struct http_ask *);
 static void answer(struct http_ask *);
-static void refuse(struct http_ask *, int code, const char *text);
+static void send_more(void *ask);
+static void write_next(struct asks *);
 
-static const struct conn_events events = { .frame = on_bytes, .down = on_down };
+static const struct conn_events events = {
+	.up = on_up, .frame = on_bytes, .down = on_down, .drained = on_drained
+};
+
+static bool is_loopback(const char *host)
+{
+	static const char *const ranges[] = { "127.0.0.0/8", "::1" };
+	struct ip_range range;
+	struct ip ip;
+
+	for (size_t i = 0; i < ARRAY_LEN(ranges); i++)
+		if (ip_parse(str_of(host), &ip) && ip_range_parse(str_of(ranges[i]), &range) &&
+		    ip_range_has(&range, &ip))
+			return true;
+	return str_same(str_of(host), STR("localhost"));
+}
 
 enum err http_open(struct env *env, int n_actors, const struct peer_addr *at, const char *option,
 		   void (*asked)(void *arg, struct http_ask *), void *arg, struct http **out,
@@ -52,6 +83,8 @@ enum err http_open(struct env *env, int n_actors, const struct peer_addr *at, co
 	h = mem_alloc(sizeof(*h) + (size_t)n_actors * sizeof(h->of[0]));
 	h->env = env;
 	h->n_actors = n_actors;
+	h->host = at->host;
+	h->is_local = is_loopback(at->host);
 	h->asked = asked;
 	h->arg = arg;
 	for (int i = 0; i < n_actors; i++)
@@ -65,6 +98,11 @@ enum err http_open(struct env *env, int n_actors, const struct peer_addr *at, co
 	log_info("http", "ready", F_Z("host", at->host), F_I64("port", port));
 	*out = h;
 	return ERR_OK;
+}
+
+void http_secure(struct http *h, struct tls_context *tls)
+{
+	h->env->peers->tls->listen(h->listener, tls);
 }
 
 void http_close(struct http *h)
@@ -83,23 +121,24 @@ void http_free(struct http *h)
 		LIST_FOR (a, &h->of[i].all, struct http_ask, node) {
 			if (a->conn)
 				a->env->peers->close(a->conn);
-			timer_clear(a->env, &a->patience);
-			if (a->forsake)
-				a->forsake(a);
-			arena_fini(&a->mem);
-			mem_free(a);
+			drop(a);
 		}
 	mem_free(h);
 }
 
 /* ---- the connection -------------------------------------------------------------------------- */
 
-/* Who has asked nothing for the longest time makes room: a probe must get through. */
-static bool make_room(struct asks *of)
+static struct asks *asks_of(const struct http_ask *a)
+{
+	return &a->http->of[a->env->id];
+}
+
+/* The one who has been in that state for the longest time; false: nobody is. */
+static bool make_room(struct asks *of, unsigned state)
 {
 	LIST_FOR (a, &of->all, struct http_ask, node)
-		if (!a->is_asked) {
-			on_patience(a);
+		if (a->state == state) {
+			hang_up(a);
 			return true;
 		}
 	return false;
@@ -111,7 +150,7 @@ static void on_accept(void *arg, struct env *env, struct conn *conn)
 	struct asks *of = &h->of[env->id];
 	struct http_ask *a;
 
-	if (of->n >= ASKS_MAX && !make_room(of)) {
+	if (of->n >= ASKS_MAX && !make_room(of, HTTP_READING) && !make_room(of, HTTP_SENDING)) {
 		env->peers->close(conn);
 		return;
 	}
@@ -122,9 +161,16 @@ static void on_accept(void *arg, struct env *env, struct conn *conn)
 	arena_init(&a->mem, ARENA_BYTES_MAX);
 	list_push_back(&of->all, &a->node);
 	of->n++;
-	timer_init(&a->patience, on_patience, a);
-	timer_after_ms(env, &a->patience, PATIENCE_MS);
+	timer_init(&a->patience, hang_up, a);
+	timer_init(&a->more, send_more, a);
+	timer_after_ms(env, &a->patience, REQUEST_MS);
 	env->peers->bind_bytes(conn, &events, a);
+}
+
+static void on_up(void *arg, struct conn *conn)
+{
+	(void)arg;
+	(void)conn;
 }
 
 static void on_bytes(void *arg, struct conn *conn, struct buf *b)
@@ -132,17 +178,18 @@ static void on_bytes(void *arg, struct conn *conn, struct buf *b)
 	struct http_ask *a = arg;
 	size_t n = size_min(b->len, sizeof(a->head) - a->n);
 
-	(void)conn;
-	if (!a->is_asked) /* else it has its question, and goes on talking */
-		memcpy(a->head + a->n, b->at, n);
-	buf_put(b);
-	if (a->is_asked)
+	if (a->state != HTTP_READING) { /* he has asked, and goes on talking */
+		buf_put(b);
+		a->env->peers->pause(conn, true);
 		return;
+	}
+	memcpy(a->head + a->n, b->at, n);
+	buf_put(b);
 	a->n += n;
-	if (is_whole(a))
+	if (http_is_whole((struct str){ a->head, a->n }, a->n - n))
 		answer(a);
 	else if (a->n == sizeof(a->head))
-		refuse(a, 431, "the request is too long\n");
+		http_say(a, 431, "the request is longer than %d bytes", HTTP_HEAD_BYTES_MAX);
 }
 
 static void on_down(void *arg, struct conn *conn, enum err why)
@@ -152,130 +199,229 @@ static void on_down(void *arg, struct conn *conn, enum err why)
 	(void)conn;
 	(void)why;
 	a->conn = NULL;
-	let_go(a);
+	timer_clear(a->env, &a->patience);
+	if (a->state != HTTP_WORKING)
+		drop(a);
 }
 
-static void on_patience(void *arg)
+static void hang_up(void *ask)
 {
-	struct http_ask *a = arg;
+	struct http_ask *a = ask;
 
 	a->env->peers->close(a->conn);
-	a->conn = NULL;
-	let_go(a);
+	on_down(a, NULL, ERR_TIMEOUT);
 }
 
-static void let_go(struct http_ask *a)
+static void release(struct http_ask *a)
 {
+	if (a->release)
+		a->release(a);
+	a->release = NULL;
+	arena_reset(&a->mem);
+}
+
+static void drop(struct http_ask *a)
+{
+	struct asks *of = asks_of(a);
+
 	timer_clear(a->env, &a->patience);
-	if (a->is_asked)
-		return;
+	timer_clear(a->env, &a->more);
+	release(a);
 	list_remove(&a->node);
-	a->http->of[a->env->id].n--;
+	of->n--;
+	of->n_in_line -= a->state == HTTP_IN_LINE;
+	of->bytes -= a->state == HTTP_SENDING ? a->body.text->len : 0;
+	paper_fini(&a->body);
 	arena_fini(&a->mem);
 	mem_free(a);
 }
 
-/* ---- the request ----------------------------------------------------------------------------- */
-
-static bool is_whole(const struct http_ask *a)
-{
-	return memmem(a->head, a->n, "\r\n\r\n", 4) || memmem(a->head, a->n, "\n\n", 2);
-}
-
-/* METHOD /path?query HTTP/1.x; what stands below changes nothing here. */
 static void answer(struct http_ask *a)
 {
-	struct str all = { a->head, a->n }, line = all, method = all;
+	const char *why;
+	int code = http_parse((struct str){ a->head, a->n }, &a->request, &why);
+	struct peer_addr at;
 
-	(void)str_cut(&all, '\n', &line);
-	line = str_trim(line);
-	(void)str_cut(&line, ' ', &method);
-	(void)str_cut(&line, ' ', &a->query);
-	(void)str_cut(&a->query, '?', &a->path);
-	a->is_head = str_eq(method, STR("HEAD"));
-	if (!a->is_head && !str_eq(method, STR("GET"))) {
-		refuse(a, 405, "only GET and HEAD are answered here\n");
-		return;
-	}
-	a->is_asked = true;
-	a->http->asked(a->http->arg, a);
-}
-
-int64_t http_number(struct str query, const char *name, int64_t otherwise)
-{
-	struct str one, key;
-	int64_t n;
-
-	while (str_cut(&query, '&', &one))
-		if (str_cut(&one, '=', &key) && str_eq(key, str_of(name)))
-			return str_null(one) || parse_i64(one, &n) ? otherwise : n;
-	return otherwise;
+	a->state = HTTP_WORKING;
+	a->env->peers->local_addr(a->conn, &at);
+	a->is_local = is_loopback(at.host);
+	timer_after_ms(a->env, &a->patience, ANSWER_MS);
+	if (code)
+		http_say(a, code, "%s", why);
+	else if (a->http->is_local && !http_host_is_plain(a->request.host))
+		http_say(a, 403,
+			 "this port is for its own machine: call it localhost or %s in the header "
+			 "Host",
+			 a->http->host);
+	else
+		a->http->asked(a->http->arg, a);
 }
 
 /* ---- the answer ------------------------------------------------------------------------------ */
 
+/* With the headers that belong to it. */
 static const char *reason(int code)
 {
-	return code == 200   ? "OK"
-	       : code == 404 ? "Not Found"
-	       : code == 405 ? "Method Not Allowed"
-	       : code == 431 ? "Request Header Fields Too Large"
-			     : "Service Unavailable";
+	switch (code) {
+	case 200: return "OK";
+	case 400: return "Bad Request";
+	case 401:
+		return "Unauthorized\r\nWWW-Authenticate: Basic realm=\"Weir\", charset=\"UTF-8\"";
+	case 403: return "Forbidden";
+	case 404: return "Not Found";
+	case 405: return "Method Not Allowed\r\nAllow: GET, HEAD";
+	case 409: return "Conflict";
+	case 429: return "Too Many Requests\r\nRetry-After: 1";
+	case 431: return "Request Header Fields Too Large";
+	default: return "Service Unavailable";
+	}
 }
 
-static void refuse(struct http_ask *a, int code, const char *text)
+static void send_copy(struct http_ask *a, const void *at, size_t n)
 {
-	http_reply(a, &(struct http_answer){ .code = code, .text = text });
+	struct buf *b = paper_copy(a->env->bufs, at, n);
+
+	a->env->peers->send(a->conn, &(struct span){ .buf = b, .n = b->len }, 1);
 }
 
 /* A page may load nothing but from here, and be shown in no other one. */
-static struct buf *head_of(const struct http_ask *a, const struct http_answer *r, size_t n)
+static void send_head(struct http_ask *a, int code)
 {
-	struct buf *head = buf_new(a->env->bufs, 1024);
-	int code = r->code ? r->code : 200;
-	int k = snprintf((char *)head->at, 1024,
-			 "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n"
+	char head[1024];
+	int n = snprintf(head, sizeof(head),
+			 "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %u\r\n"
 			 "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
 			 "Content-Security-Policy: default-src 'none'; script-src 'self'; "
 			 "style-src 'self'; connect-src 'self'; img-src data:; "
 			 "frame-ancestors 'none'; base-uri 'none'; form-action 'none'\r\n"
-			 "Referrer-Policy: no-referrer\r\nConnection: close\r\n%s\r\n",
-			 code, reason(code), r->type ? r->type : "text/plain; charset=utf-8", n,
-			 code == 405 ? "Allow: GET, HEAD\r\n" : "");
+			 "Referrer-Policy: no-referrer\r\nConnection: close\r\n\r\n",
+			 code, reason(code), a->type, a->body.text->len);
 
-	ASSERT(k > 0 && k < 1024);
-	head->len = (uint32_t)k;
-	return head;
+	ASSERT(n > 0 && n < (int)sizeof(head));
+	send_copy(a, head, (size_t)n);
 }
 
-static struct buf *line_of(const struct http_ask *a, const char *text)
+static void send_more(void *ask)
 {
-	size_t n = strlen(text);
-	struct buf *b = buf_new(a->env->bufs, n);
+	struct http_ask *a = ask;
+	const struct buf *text = a->body.text;
+	size_t n = size_min(text->len - a->n_sent, PIECE_BYTES);
 
-	memcpy(b->at, text, n);
-	b->len = (uint32_t)n;
-	return b;
+	if (n > 0)
+		send_copy(a, text->at + a->n_sent, n);
+	a->n_sent += n;
+	if (a->n_sent < text->len)
+		return;
+	a->env->peers->finish(a->conn);
+	drop(a);
 }
 
-void http_reply(struct http_ask *a, const struct http_answer *r)
+/* After the others had their turn. */
+static void on_drained(void *arg, struct conn *conn)
 {
-	struct buf *body = r->body ? r->body : line_of(a, r->text ? r->text : "");
-	const struct peers_ops *peers = a->env->peers;
+	struct http_ask *a = arg;
 
-	a->is_asked = false;
+	(void)conn;
+	if (a->state == HTTP_SENDING)
+		timer_after_ms(a->env, &a->more, 0);
+}
+
+static void begin(struct http_ask *a, int code)
+{
+	struct asks *of = asks_of(a);
+
 	if (!a->conn) {
-		buf_put(body);
-		let_go(a);
+		drop(a);
 		return;
 	}
-	struct buf *head = head_of(a, r, body->len);
+	release(a);
+	of->bytes += a->body.text->len;
+	while (of->bytes > UNSENT_BYTES_MAX && make_room(of, HTTP_SENDING))
+		continue;
+	a->state = HTTP_SENDING;
+	a->n_sent = a->request.method == HTTP_HEAD ? a->body.text->len : 0;
+	send_head(a, code);
+	send_more(a);
+}
 
-	peers->send(a->conn, &(struct span){ .buf = head, .n = head->len }, 1);
-	if (!a->is_head && body->len > 0)
-		peers->send(a->conn, &(struct span){ .buf = buf_get(body), .n = body->len }, 1);
-	buf_put(body);
-	peers->finish(a->conn);
-	a->conn = NULL;
-	let_go(a);
+void http_say(struct http_ask *a, int code, const char *fmt, ...)
+{
+	char line[2048];
+	va_list args;
+	size_t n;
+
+	va_start(args, fmt);
+	(void)vsnprintf(line, sizeof(line), fmt, args);
+	va_end(args);
+	n = strlen(line);
+	line[n] = '\n';
+	paper_fini(&a->body);
+	a->body.text = paper_copy(a->env->bufs, line, n + 1);
+	a->type = "text/plain; charset=utf-8";
+	begin(a, code);
+}
+
+static void reply_body(struct http_ask *a)
+{
+	if (a->body.text)
+		begin(a, 200);
+	else
+		http_say(a, 503, "the answer would be larger than %u bytes", BUF_BYTES_MAX);
+}
+
+void http_reply(struct http_ask *a, const char *type, struct writer *w)
+{
+	a->type = type;
+	a->body.text = writer_take(w);
+	writer_fini(w);
+	reply_body(a);
+}
+
+/* ---- long answers ---------------------------------------------------------------------------- */
+
+static void write_long(struct job *job)
+{
+	struct http_ask *a = CONTAINER_OF(job, struct http_ask, job);
+
+	paper_write(&a->body, a->fill, a->fill_arg);
+}
+
+static void written(struct job *job)
+{
+	struct http_ask *a = CONTAINER_OF(job, struct http_ask, job);
+	struct asks *of = asks_of(a);
+
+	of->is_writing = false;
+	reply_body(a);
+	write_next(of);
+}
+
+static void write_next(struct asks *of)
+{
+	LIST_FOR (a, &of->all, struct http_ask, node)
+		if (a->state == HTTP_IN_LINE && !of->is_writing) {
+			a->state = HTTP_WORKING;
+			of->n_in_line--;
+			of->is_writing = true;
+			a->job = (struct job){ .work = write_long, .done = written };
+			env_submit(a->env, &a->job);
+			return;
+		}
+}
+
+void http_reply_long(struct http_ask *a, const char *type, void (*fill)(void *arg, struct writer *),
+		     void *arg)
+{
+	struct asks *of = asks_of(a);
+
+	if (!a->conn || of->n_in_line >= IN_LINE_MAX) {
+		http_say(a, 429, "too many long answers are being made: ask again in a moment");
+		return;
+	}
+	a->type = type;
+	a->fill = fill;
+	a->fill_arg = arg;
+	a->state = HTTP_IN_LINE;
+	of->n_in_line++;
+	write_next(of);
 }

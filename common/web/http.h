@@ -1,31 +1,35 @@
 /* http.h - a port where people and machines ask: one answer for each connection, which then closes.
  *
- *   http_open -> asked(arg, ask) -> http_reply, at once or later
+ *   http_open -> asked(arg, ask) -> http_say, http_reply or http_reply_long, at once or later
  *
- * asked() runs on whichever of the process's actors got the connection, and http_reply there, too.
- * Only a whole GET or HEAD gets that far.  Nobody has to say who he is, so an answer may only have
- * what everybody who reaches the port may know, and nothing can be changed here. */
+ * asked() runs on whichever of the process's actors got the connection, and the reply there, too.
+ * Who may know what is the answerer's to say. */
 #pragma once
-#include "common/base/arena.h"
 #include "common/env/env.h"
-
-#define HTTP_HEAD_BYTES_MAX 8192
+#include "common/web/paper.h"
+#include "common/web/request.h"
 
 struct http;
 struct http_ask {
-	struct env *env;         /* the actor's */
-	struct str path, query;  /* as they came, "/v1/events" and "count=10" */
-	struct arena mem;        /* the answerer's, until it has replied */
-	/* While an answer is on its way; forsake: the process ends, and it will not come. */
+	struct env *env; /* the actor's */
+	struct http_request request;
+	struct conn *conn; /* NULL: he has gone; never within asked() */
+	bool is_local;     /* he has come to a loopback address */
+	struct arena mem;  /* the answerer's, until release */
+	/* release: the answer is made, or the process ends and it will not be; may be NULL. */
 	void *work;
-	void (*forsake)(struct http_ask *);
+	void (*release)(struct http_ask *);
 	/* the port's */
+	enum { HTTP_READING, HTTP_WORKING, HTTP_IN_LINE, HTTP_SENDING } state;
 	struct http *http;
 	struct list node;
-	struct conn *conn;
-	struct timer patience;
-	bool is_head, is_asked;
-	size_t n;
+	struct timer patience, more;
+	struct job job;
+	void (*fill)(void *arg, struct writer *);
+	void *fill_arg;
+	const char *type;
+	struct paper body;
+	size_t n, n_sent;
 	char head[HTTP_HEAD_BYTES_MAX];
 };
 
@@ -34,15 +38,14 @@ struct http_ask {
 must_check enum err http_open(struct env *, int n_actors, const struct peer_addr *,
 			      const char *option, void (*asked)(void *arg, struct http_ask *),
 			      void *arg, struct http **, char *why, size_t cap);
+void http_secure(struct http *, struct tls_context *); /* right after http_open */
 void http_close(struct http *); /* where it was opened: takes no more callers; NULL is fine */
 void http_free(struct http *);  /* when the loops have ended; NULL is fine */
 
-/* A body is moved; NULL: `text`, a line.  The ask is gone when it returns. */
-struct http_answer {
-	int code; /* 200 if 0 */
-	const char *type, *text;
-	struct buf *body;
-};
-void http_reply(struct http_ask *, const struct http_answer *);
-/* A number out of "a=1&b=2"; `otherwise` when it is not there, or none. */
-int64_t http_number(struct str query, const char *name, int64_t otherwise);
+/* With each of these the ask is no longer the caller's. */
+void http_say(struct http_ask *, int code, const char *fmt, ...) printf_like(3, 4); /* one line */
+void http_reply(struct http_ask *, const char *type, struct writer *); /* ends the writer */
+/* What would hold the loop up: fill() runs in a job, one at a time for each actor, and may read
+ * only what does not change.  It does not run when too many wait, or he has gone. */
+void http_reply_long(struct http_ask *, const char *type, void (*fill)(void *arg, struct writer *),
+		     void *arg);

@@ -73,6 +73,14 @@ void jsonw_i64(struct jsonw *j, const char *key, int64_t v)
 	writer_raw(j->w, small, t.n);
 }
 
+void jsonw_bool(struct jsonw *j, const char *key, bool v)
+{
+	struct str word = v ? STR("true") : STR("false");
+
+	item(j, key);
+	writer_raw(j->w, word.at, word.n);
+}
+
 void jsonw_ids(struct jsonw *j, const char *key, const int32_t *v, int32_t n)
 {
 	jsonw_array(j, key);

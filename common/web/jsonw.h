@@ -16,4 +16,5 @@ void jsonw_array(struct jsonw *, const char *key);
 void jsonw_close(struct jsonw *);
 void jsonw_str(struct jsonw *, const char *key, struct str); /* null: null */
 void jsonw_i64(struct jsonw *, const char *key, int64_t);
+void jsonw_bool(struct jsonw *, const char *key, bool);
 void jsonw_ids(struct jsonw *, const char *key, const int32_t *, int32_t n);

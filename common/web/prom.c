@@ -1,62 +1,131 @@
 /* prom.c - see prom.h. */
 #include "common/web/prom.h"
 
-#include <inttypes.h>
+#include <stdio.h>
 
 #include "common/base/text.h"
 
-#define LINE_BYTES 8192
 #define LABEL_BYTES 1000 /* a longer text is cut; escaped it may have three times as many */
 
-static void put_name(struct text *t, const char *name, struct prom_labels labels)
+static void put(struct writer *w, const char *text)
 {
-	text_str(t, str_of(name));
-	for (size_t i = 0; i < labels.n; i++) {
-		const struct prom_label *l = &labels.v[i];
+	writer_raw(w, text, strlen(text));
+}
 
-		text_printf(t, "%c%s=", i ? ',' : '{', l->name);
-		if (str_null(l->text))
-			text_printf(t, "\"%" PRId64 "\"", l->number);
-		else
-			text_label(t, (struct str){ l->text.at, size_min(l->text.n, LABEL_BYTES) });
+/* Without printf: a page may have a million of them. */
+static void put_number(struct writer *w, int64_t v)
+{
+	uint64_t left = v < 0 ? -(uint64_t)v : (uint64_t)v;
+	char digits[24];
+	size_t at = sizeof(digits);
+
+	do
+		digits[--at] = (char)('0' + left % 10);
+	while (left /= 10);
+	if (v < 0)
+		digits[--at] = '-';
+	writer_raw(w, digits + at, sizeof(digits) - at);
+}
+
+static void put_value(struct writer *w, const struct prom_label *l)
+{
+	if (str_null(l->text)) {
+		put(w, "\"");
+		put_number(w, l->number);
+		put(w, "\"");
+		return;
 	}
-	text_str(t, labels.n ? STR("} ") : STR(" "));
+	char quoted[3 * LABEL_BYTES + 8];
+	struct text t;
+
+	text_init(&t, quoted, sizeof(quoted));
+	text_label(&t, (struct str){ l->text.at, size_min(l->text.n, LABEL_BYTES) });
+	writer_raw(w, quoted, t.n);
+}
+
+static void put_name(struct writer *w, const char *name, struct prom_labels labels)
+{
+	put(w, name);
+	for (size_t i = 0; i < labels.n; i++) {
+		put(w, i ? "," : "{");
+		put(w, labels.v[i].name);
+		put(w, "=");
+		put_value(w, &labels.v[i]);
+	}
+	put(w, labels.n ? "} " : " ");
+}
+
+static void put_real(struct writer *w, const char *name, struct prom_labels labels, double v)
+{
+	char text[48];
+
+	(void)snprintf(text, sizeof(text), "%.6f\n", v);
+	put_name(w, name, labels);
+	put(w, text);
 }
 
 void prom_family(struct writer *w, const char *name, const char *kind, const char *help)
 {
-	char line[LINE_BYTES];
-	struct text t;
+	const char *parts[] = { "# HELP ", name, " ", help, "\n# TYPE ", name, " ", kind, "\n" };
 
-	text_init(&t, line, sizeof(line));
-	text_printf(&t, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, kind);
-	writer_raw(w, line, t.n);
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+		put(w, parts[i]);
 }
 
 void prom_sample(struct writer *w, const char *name, struct prom_labels labels, int64_t value)
 {
-	char line[LINE_BYTES];
-	struct text t;
-
-	text_init(&t, line, sizeof(line));
-	put_name(&t, name, labels);
-	text_printf(&t, "%" PRId64 "\n", value);
-	writer_raw(w, line, t.n);
+	put_name(w, name, labels);
+	put_number(w, value);
+	put(w, "\n");
 }
 
 void prom_seconds(struct writer *w, const char *name, struct prom_labels labels, int64_t us)
 {
-	char line[LINE_BYTES];
-	struct text t;
-
-	text_init(&t, line, sizeof(line));
-	put_name(&t, name, labels);
-	text_printf(&t, "%.6f\n", (double)us / 1e6);
-	writer_raw(w, line, t.n);
+	put_real(w, name, labels, (double)us / 1e6);
 }
 
 void prom_one(struct writer *w, const char *name, const char *kind, const char *help, int64_t v)
 {
 	prom_family(w, name, kind, help);
 	prom_sample(w, name, (struct prom_labels){ 0 }, v);
+}
+
+void prom_gauge(struct writer *w, const char *name, const char *help, double v)
+{
+	prom_family(w, name, "gauge", help);
+	put_real(w, name, (struct prom_labels){ 0 }, v);
+}
+
+void prom_times_add(struct prom_times *to, const struct metric_times *t)
+{
+	for (int place = 0; place < METRIC_TIMES; place++) {
+		int64_t n = metric_read(&t->n[place]);
+
+		to->n[place] += n;
+		to->count += n;
+	}
+	to->sum_us += metric_read(&t->sum_us);
+}
+
+void prom_histogram(struct writer *w, const char *name, const struct prom_label *label,
+		    const struct prom_times *t)
+{
+	struct prom_label v[2] = { label ? *label : (struct prom_label){ 0 } };
+	struct prom_labels own = { v, label != NULL };
+	int64_t so_far = 0;
+
+	for (int place = 0; place < METRIC_TIMES; place++) {
+		char most[32] = "+Inf";
+
+		if (place < METRIC_TIMES - 1)
+			snprintf(most, sizeof(most), "%.6f", (double)metric_time_max(place) / 1e6);
+		v[own.n] = (struct prom_label){ .name = "le", .text = str_of(most) };
+		put(w, name);
+		prom_sample(w, "_bucket", (struct prom_labels){ v, own.n + 1 },
+			    so_far += t->n[place]);
+	}
+	put(w, name);
+	prom_seconds(w, "_sum", own, t->sum_us);
+	put(w, name);
+	prom_sample(w, "_count", own, t->count);
 }

@@ -1,5 +1,6 @@
 /* prom.h - metrics in Prometheus' text format.  All samples of a name stand below its family. */
 #pragma once
+#include "common/base/metric.h"
 #include "common/wire/writer.h"
 
 #define PROM_TYPE "text/plain; version=0.0.4; charset=utf-8"
@@ -22,3 +23,12 @@ void prom_sample(struct writer *, const char *name, struct prom_labels, int64_t 
 void prom_seconds(struct writer *, const char *name, struct prom_labels, int64_t us);
 /* A family of one sample without labels. */
 void prom_one(struct writer *, const char *name, const char *kind, const char *help, int64_t);
+void prom_gauge(struct writer *, const char *name, const char *help, double);
+
+/* A histogram: what several threads have counted is added up first.  The label may be NULL. */
+struct prom_times {
+	int64_t n[METRIC_TIMES], count, sum_us;
+};
+void prom_times_add(struct prom_times *, const struct metric_times *);
+void prom_histogram(struct writer *, const char *name, const struct prom_label *,
+		    const struct prom_times *);

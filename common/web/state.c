@@ -4,17 +4,26 @@
 #include "common/base/version.h"
 #include "common/meta/census.h"
 #include "common/meta/event.h"
+#include "common/meta/health.h"
 #include "common/web/jsonw.h"
+#include "common/web/request.h"
+
+#define EVENTS_MAX 1000 /* records looked at for one answer */
 
 struct share { /* of one broker */
 	int32_t leaders, replicas, out_of_sync;
 };
 struct survey {
-	struct census all;
+	struct health health;
 	struct share *of;      /* as the image's brokers */
 	int32_t up, first_out; /* the first broker that is out of service; -1: none */
 	bool is_held;
 };
+
+static bool may(const struct state_sight *s, enum acl_op op, enum acl_type type, struct str name)
+{
+	return !s || s->may(s->arg, op, type, name);
+}
 
 /* ---- the cluster ----------------------------------------------------------------------------- */
 
@@ -52,12 +61,9 @@ static void survey(struct survey *s, const struct image *im)
 	s->of = mem_alloc(((size_t)im->n_brokers + 1) * sizeof(*s->of));
 	for (int32_t i = 0; i < im->n_topics; i++) {
 		const struct image_topic *t = im->topics[i];
-		int32_t min_isr = census_min_isr(im, t);
 
-		for (int32_t j = 0; j < t->n_partitions; j++) {
-			census_add(&s->all, &t->partitions[j], min_isr);
+		for (int32_t j = 0; j < t->n_partitions; j++)
 			look_at(s, im, &t->partitions[j]);
-		}
 	}
 	for (int32_t i = 0; i < im->n_brokers; i++) {
 		bool is_up = image_broker_active(im, im->brokers[i]->id);
@@ -70,58 +76,83 @@ static void survey(struct survey *s, const struct image *im)
 	}
 }
 
-/* The weightiest of what is wrong, and a command that goes on from there. */
-static void put_verdict(struct jsonw *j, const struct survey *s, const struct image *im,
-			struct arena *mem)
-{
-	const struct census *c = &s->all;
-	const char *verdict = "CRITICAL", *says, *next = "weir topics find --offline";
+struct advice {
+	const char *says, *next; /* NULL: nothing to say; no command */
+};
 
-	if (s->up == 0) {
-		says = "No broker is in service: nothing can be written or read.";
-		next = "weir brokers list";
-	} else if (c->offline > 0) {
-		says = arena_printf(mem,
-				    "%d of %d partitions have no leader: they take no records and "
-				    "give none.",
-				    c->offline, c->partitions)
-			       .at;
-	} else if (c->under_min > 0) {
-		says = arena_printf(mem,
-				    "%d of %d partitions refuse acks=all: too few of their "
-				    "replicas are in sync.",
-				    c->under_min, c->partitions)
-			       .at;
-		next = "weir topics find --under-min-isr";
-	} else if (s->first_out >= 0) {
-		verdict = "DEGRADED";
-		says = arena_printf(mem,
-				    "Broker %d is out of service; %d of %d partitions have a "
-				    "replica out of sync, and all can be written.",
-				    s->first_out, c->under_replicated, c->partitions)
-			       .at;
-		next = arena_printf(mem, "weir brokers %s %d", s->is_held ? "unfence" : "describe",
-				    s->first_out)
-			       .at;
-	} else if (c->under_replicated > 0) {
-		verdict = "DEGRADED";
-		says = arena_printf(mem,
-				    "%d of %d partitions have a replica out of sync; all can be "
-				    "written.",
-				    c->under_replicated, c->partitions)
-			       .at;
-		next = "weir isr list --shrunk";
-	} else {
-		verdict = "HEALTHY";
-		says = arena_printf(mem,
-				    "%d of %d brokers serve, and all %d partitions are in sync.",
-				    s->up, im->n_brokers, c->partitions)
-			       .at;
-		next = NULL;
+#define SAY(...) (arena_printf(mem, __VA_ARGS__).at)
+
+/* What is most often wrong has a sentence of its own. */
+static struct advice advise_partitions(const struct survey *s, struct arena *mem)
+{
+	const struct census *c = &s->health.parts;
+
+	if (s->up == 0)
+		return (struct advice){ "No broker is in service: nothing can be written or read.",
+					"brokers list" };
+	if (c->offline > 0)
+		return (struct advice){ SAY("%d of %d partitions have no leader: they take no "
+					    "records and give none.",
+					    c->offline, c->partitions),
+					"topics find --offline" };
+	if (c->under_min > 0)
+		return (struct advice){ SAY("%d of %d partitions refuse acks=all: too few of their "
+					    "replicas are in sync.",
+					    c->under_min, c->partitions),
+					"topics find --under-min-isr" };
+	if (s->health.worst == GRADE_CRITICAL)
+		return (struct advice){ 0 };
+	if (s->first_out >= 0)
+		return (struct advice){ SAY("Broker %d is out of service; %d of %d partitions have "
+					    "a replica out of sync, and all can be written.",
+					    s->first_out, c->under_replicated, c->partitions),
+					SAY("brokers %s %d", s->is_held ? "unfence" : "describe",
+					    s->first_out) };
+	if (c->under_replicated > 0)
+		return (struct advice){
+			SAY("%d of %d partitions have a replica out of sync; all can be written.",
+			    c->under_replicated, c->partitions),
+			"isr list --shrunk"
+		};
+	return (struct advice){ 0 };
+}
+
+/* The weightiest of what is wrong, and a command that goes on from there. */
+static struct advice advise(const struct survey *s, struct arena *mem)
+{
+	const struct health *h = &s->health;
+	struct advice a = advise_partitions(s, mem);
+
+	if (h->is_well)
+		return (struct advice){
+			SAY("%d of %d brokers serve, and all %d partitions are in sync.", h->active,
+			    h->brokers, h->parts.partitions),
+			NULL
+		};
+	for (const struct finding *f = h->v; !a.says && f < h->v + h->n; f++)
+		if (!f->can_wait && f->grade == h->worst)
+			a = (struct advice){ SAY("%s: %s.", f->check, f->detail),
+					     f->next ? f->next : "cluster check" };
+	return a;
+}
+
+static void put_verdict(struct jsonw *j, const struct survey *s, struct arena *mem)
+{
+	const struct health *h = &s->health;
+	struct advice a = advise(s, mem);
+
+	jsonw_str(j, "verdict", str_of(health_verdict(h)));
+	jsonw_str(j, "says", str_of(a.says));
+	jsonw_str(j, "next", str_of(a.next ? SAY("weir %s", a.next) : NULL));
+	jsonw_array(j, "checks");
+	for (int i = 0; i < h->n; i++) {
+		jsonw_object(j, NULL);
+		jsonw_str(j, "check", str_of(h->v[i].check));
+		jsonw_str(j, "grade", str_of(grade_text(h->v[i].grade)));
+		jsonw_str(j, "detail", str_of(h->v[i].detail));
+		jsonw_close(j);
 	}
-	jsonw_str(j, "verdict", str_of(verdict));
-	jsonw_str(j, "says", str_of(says));
-	jsonw_str(j, "next", str_of(next));
+	jsonw_close(j);
 }
 
 static void put_brokers(struct jsonw *j, const struct survey *s, const struct image *im)
@@ -156,35 +187,53 @@ static void put_counts(struct jsonw *j, const struct census *c)
 	jsonw_close(j);
 }
 
-void state_cluster(struct writer *w, const struct image *im, const struct state_node *node)
+void state_cluster(struct writer *w, struct arena *mem, const struct image *im,
+		   const struct state_node *node)
 {
 	struct jsonw j = { .w = w };
-	struct arena mem;
+	Weir__ControllerState nobody = WEIR__CONTROLLER_STATE__INIT;
+	struct health_facts facts = { .image = im,
+				      .controller = node->controller ? node->controller : &nobody };
 	struct survey s;
 
-	arena_init(&mem, 1 << 16);
+	nobody.id = -1;
 	survey(&s, im);
+	health_of_cluster(mem, &facts, &s.health);
 	jsonw_object(&j, NULL);
 	jsonw_str(&j, "cluster_id", node->cluster_id);
 	jsonw_object(&j, "node");
 	jsonw_str(&j, "role", str_of(node->role));
 	jsonw_i64(&j, "id", node->id);
 	jsonw_str(&j, "version", STR(WEIR_VERSION));
+	jsonw_bool(&j, "actions", node->has_actions);
+	jsonw_bool(&j, "messages", node->has_messages);
 	jsonw_close(&j);
+	jsonw_str(&j, "principal", node->principal);
 	jsonw_i64(&j, "metadata_offset", im->offset);
 	jsonw_i64(&j, "controller", im->controller);
-	put_verdict(&j, &s, im, &mem);
+	put_verdict(&j, &s, mem);
 	put_brokers(&j, &s, im);
 	jsonw_i64(&j, "topics", im->n_topics);
-	put_counts(&j, &s.all);
+	put_counts(&j, &s.health.parts);
 	jsonw_close(&j);
 	mem_free(s.of);
-	arena_fini(&mem);
 }
 
 /* ---- partitions ------------------------------------------------------------------------------ */
 
-void state_partitions(struct writer *w, const struct image *im)
+static void put_configs(struct jsonw *j, const struct image_topic *t)
+{
+	jsonw_array(j, "configs");
+	for (int32_t i = 0; i < t->n_configs; i++) {
+		jsonw_object(j, NULL);
+		jsonw_str(j, "name", t->configs[i].name);
+		jsonw_str(j, "value", t->configs[i].value);
+		jsonw_close(j);
+	}
+	jsonw_close(j);
+}
+
+void state_partitions(struct writer *w, const struct image *im, const struct state_sight *sight)
 {
 	struct jsonw j = { .w = w };
 
@@ -194,9 +243,14 @@ void state_partitions(struct writer *w, const struct image *im)
 	for (int32_t i = 0; i < im->n_topics; i++) {
 		const struct image_topic *t = im->topics[i];
 
+		if (!may(sight, ACL_DESCRIBE, ACL_TOPIC, t->name))
+			continue;
 		jsonw_object(&j, NULL);
 		jsonw_str(&j, "name", t->name);
-		jsonw_i64(&j, "min_insync_replicas", census_min_isr(im, t));
+		if (may(sight, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, t->name)) {
+			jsonw_i64(&j, "min_insync_replicas", census_min_isr(im, t));
+			put_configs(&j, t);
+		}
 		jsonw_array(&j, "partitions");
 		for (int32_t k = 0; k < t->n_partitions; k++) {
 			const struct image_partition *p = &t->partitions[k];
@@ -217,16 +271,79 @@ void state_partitions(struct writer *w, const struct image *im)
 
 /* ---- events ---------------------------------------------------------------------------------- */
 
-/* That a topic of a thousand partitions was made is one piece of news. */
-static bool is_for_all(const struct event *e, const Weir__MetadataRecord *r)
+Weir__ReadLog state_range(struct str query, int64_t end)
 {
-	return strcmp(e->type, "partition") != 0 && strcmp(e->type, "user") != 0 &&
-	       strcmp(e->type, "acl") != 0 && strcmp(e->type, "quota") != 0 &&
-	       (r->body_case != WEIR__METADATA_RECORD__BODY_CONFIG ||
-		r->config->resource_type != IMAGE_BROKER);
+	int64_t before = i64_max(i64_min(http_number(query, "before", end), end), 0);
+	Weir__ReadLog range = WEIR__READ_LOG__INIT;
+
+	range.from = i64_min(
+		i64_max(http_number(query, "from", 0), i64_max(before - EVENTS_MAX, 0)), before);
+	range.has_count = true;
+	range.count = (int32_t)(before - range.from);
+	return range;
 }
 
-static void put_event(struct jsonw *j, const struct event *e)
+/* A kind of record that is not named here is not shown. */
+static bool is_shown(const struct event *e, const Weir__MetadataRecord *r,
+		     const struct state_sight *sight)
+{
+	switch ((int)r->body_case) {
+	case WEIR__METADATA_RECORD__BODY_CONFIG:
+		return r->config->resource_type != IMAGE_BROKER &&
+		       may(sight, ACL_DESCRIBE_CONFIGS,
+			   r->config->resource_type == IMAGE_TOPIC ? ACL_TOPIC : ACL_GROUP,
+			   str_of(r->config->resource));
+	case WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE: /* its name may be gone */
+		return may(sight, ACL_DESCRIBE, ACL_TOPIC, str_null(e->topic) ? STR("") : e->topic);
+	case WEIR__METADATA_RECORD__BODY_TOPIC:
+	case WEIR__METADATA_RECORD__BODY_PARTITION:
+	case WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE:
+		return !str_null(e->topic) && may(sight, ACL_DESCRIBE, ACL_TOPIC, e->topic);
+	case WEIR__METADATA_RECORD__BODY_BROKER:
+	case WEIR__METADATA_RECORD__BODY_BROKER_CHANGE:
+	case WEIR__METADATA_RECORD__BODY_BROKER_REMOVE:
+	case WEIR__METADATA_RECORD__BODY_FEATURE:
+	case WEIR__METADATA_RECORD__BODY_LEADER:
+	case WEIR__METADATA_RECORD__BODY_VOTERS: return true;
+	default: return false;
+	}
+}
+
+static void put_change(struct jsonw *j, const Weir__PartitionChangeRecord *c)
+{
+	if (c->has_leader)
+		jsonw_i64(j, "leader", c->leader);
+	if (c->replicas)
+		jsonw_ids(j, "replicas", c->replicas->id, (int32_t)c->replicas->n_id);
+	if (c->isr)
+		jsonw_ids(j, "isr", c->isr->id, (int32_t)c->isr->n_id);
+}
+
+/* The values that a record gives its subject: with them a reader can go back in time. */
+static void put_sets(struct jsonw *j, const Weir__MetadataRecord *r)
+{
+	jsonw_object(j, "sets");
+	switch ((int)r->body_case) {
+	case WEIR__METADATA_RECORD__BODY_PARTITION:
+		jsonw_bool(j, "created", true);
+		jsonw_i64(j, "leader", r->partition->leader);
+		jsonw_ids(j, "replicas", r->partition->replicas, (int32_t)r->partition->n_replicas);
+		jsonw_ids(j, "isr", r->partition->isr, (int32_t)r->partition->n_isr);
+		break;
+	case WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE:
+		put_change(j, r->partition_change);
+		break;
+	case WEIR__METADATA_RECORD__BODY_BROKER: jsonw_bool(j, "fenced", r->broker->fenced); break;
+	case WEIR__METADATA_RECORD__BODY_BROKER_CHANGE:
+		if (r->broker_change->has_fenced)
+			jsonw_bool(j, "fenced", r->broker_change->fenced);
+		break;
+	default: break;
+	}
+	jsonw_close(j);
+}
+
+static void put_event(struct jsonw *j, const struct event *e, const Weir__MetadataRecord *r)
 {
 	jsonw_object(j, NULL);
 	jsonw_i64(j, "offset", e->offset);
@@ -235,12 +352,13 @@ static void put_event(struct jsonw *j, const struct event *e)
 	jsonw_str(j, "subject", str_of(e->subject));
 	jsonw_str(j, "change", str_of(e->change));
 	jsonw_str(j, "cause", str_of(e->cause));
+	put_sets(j, r);
 	jsonw_close(j);
 }
 
 /* What was before a record is not known here. */
 void state_events(struct writer *w, struct arena *mem, const struct image *now,
-		  const Weir__LogEntries *log, int64_t before)
+		  const Weir__LogEntries *log, int64_t before, const struct state_sight *sight)
 {
 	struct image *nothing = image_new();
 	struct jsonw j = { .w = w };
@@ -248,14 +366,14 @@ void state_events(struct writer *w, struct arena *mem, const struct image *now,
 
 	jsonw_object(&j, NULL);
 	jsonw_i64(&j, "start", log->start);
-	jsonw_i64(&j, "from", log->n_entries ? log->entries[0]->offset : log->end);
+	jsonw_i64(&j, "from", log->n_entries ? log->entries[0]->offset : before);
 	jsonw_i64(&j, "end", log->end);
 	jsonw_array(&j, "events");
 	for (size_t i = 0; i < log->n_entries && log->entries[i]->offset < before; i++) {
 		log->entries[i]->record->by = NULL; /* who asked for it is not for everybody */
 		if (event_of(mem, nothing, now, log->entries[i], &e) &&
-		    is_for_all(&e, log->entries[i]->record))
-			put_event(&j, &e);
+		    is_shown(&e, log->entries[i]->record, sight))
+			put_event(&j, &e, log->entries[i]->record);
 	}
 	jsonw_close(&j);
 	jsonw_close(&j);

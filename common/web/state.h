@@ -6,16 +6,25 @@
 #include "common/wire/writer.h"
 
 struct arena;
-struct state_node { /* who answers */
+struct state_node { /* who answers, and to whom */
 	const char *role;
 	int32_t id;
-	struct str cluster_id;
+	struct str cluster_id, principal; /* null: nobody was asked who he is */
+	bool has_actions, has_messages;
+	const Weir__ControllerState *controller; /* NULL: none answers */
 };
-void state_cluster(struct writer *, const struct image *, const struct state_node *);
-void state_partitions(struct writer *, const struct image *);
+/* What the asker may know; a NULL pointer to it: everything. */
+struct state_sight {
+	bool (*may)(const void *arg, enum acl_op, enum acl_type, struct str name);
+	const void *arg;
+};
+void state_cluster(struct writer *, struct arena *, const struct image *,
+		   const struct state_node *);
+void state_partitions(struct writer *, const struct image *, const struct state_sight *);
 
-/* What happened, out of a part of the metadata log.  Nothing about users and rights, and no
- * broker's configs: whoever reaches the port may read it. */
-#define STATE_EVENTS_MAX 1000 /* records looked at for one answer */
+/* Which records a query's "from=" and "before=" ask for, of a log that ends at `end`. */
+Weir__ReadLog state_range(struct str query, int64_t end);
+/* What happened, out of that part of the metadata log.  Nothing about users and rights, and no
+ * broker's configs. */
 void state_events(struct writer *, struct arena *, const struct image *now,
-		  const Weir__LogEntries *, int64_t before);
+		  const Weir__LogEntries *, int64_t before, const struct state_sight *);

@@ -1,0 +1,86 @@
+/* cluster.c - see cluster.h.  What fills an answer may run in a job. */
+#include "broker/http/cluster.h"
+
+#include "broker/client/rights.h"
+#include "common/web/jsonw.h"
+#include "common/web/state.h"
+
+static bool may_know(const void *q, enum acl_op op, enum acl_type type, struct str name)
+{
+	return may_see(q, op, type, name);
+}
+
+static void fill_cluster(void *arg, struct writer *w)
+{
+	struct visit *v = arg;
+
+	state_cluster(w, &v->ask->mem, v->q->image, v->work);
+}
+
+static void described(struct visit *v, const struct ctl_call *call)
+{
+	struct state_node *node = v->work = VISIT_NEW(v, struct state_node);
+	const struct broker *b = v->shard->broker;
+	const Weir__Response *m = call->response;
+
+	*node = (struct state_node){ .role = "broker",
+				     .id = b->conf->node_id,
+				     .cluster_id = arena_str(&v->ask->mem, str_of(b->cluster_id)),
+				     .has_actions = b->conf->http_actions,
+				     .has_messages = b->conf->http_messages };
+	if (v->is_known)
+		node->principal = v->q->caller->who.principal;
+	if (m && m->body_case == WEIR__RESPONSE__BODY_CONTROLLER)
+		node->controller = m->controller;
+	visit_reply(v, JSONW_TYPE, fill_cluster, v);
+}
+
+void cluster_answer(struct visit *v)
+{
+	Weir__Request m = WEIR__REQUEST__INIT;
+
+	m.body_case = WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER;
+	m.describe_controller = VISIT_NEW(v, Weir__DescribeController);
+	weir__describe_controller__init(m.describe_controller);
+	visit_ask_controller(v, &m, true, described);
+}
+
+static void fill_partitions(void *arg, struct writer *w)
+{
+	struct visit *v = arg;
+
+	state_partitions(w, v->q->image, &(struct state_sight){ may_know, v->q });
+}
+
+void cluster_answer_partitions(struct visit *v)
+{
+	http_reply_long(v->ask, JSONW_TYPE, fill_partitions, v);
+}
+
+static void fill_events(void *arg, struct writer *w)
+{
+	struct visit *v = arg;
+	const Weir__ReadLog *range = v->work;
+
+	state_events(w, &v->ask->mem, v->q->image, v->question.response->log,
+		     range->from + range->count, &(struct state_sight){ may_know, v->q });
+}
+
+static void read_log(struct visit *v, const struct ctl_call *call)
+{
+	if (call->response && call->response->body_case == WEIR__RESPONSE__BODY_LOG)
+		http_reply_long(v->ask, JSONW_TYPE, fill_events, v);
+	else
+		http_say(v->ask, 503,
+			 "no controller answers, and only they know what has happened");
+}
+
+void cluster_answer_events(struct visit *v)
+{
+	Weir__Request m = WEIR__REQUEST__INIT;
+
+	m.body_case = WEIR__REQUEST__BODY_READ_LOG;
+	m.read_log = v->work = VISIT_NEW(v, Weir__ReadLog);
+	*m.read_log = state_range(v->ask->request.query, v->q->image->offset);
+	visit_ask_controller(v, &m, true, read_log);
+}

@@ -1,0 +1,7 @@
+/* cluster.h - the cluster as JSON (common/web/state.h), as far as the visitor may see it. */
+#pragma once
+#include "broker/http/visit.h"
+
+void cluster_answer(struct visit *);
+void cluster_answer_partitions(struct visit *);
+void cluster_answer_events(struct visit *);
