@@ -5,7 +5,7 @@ ARG BASE=debian:12-slim
 FROM $BASE AS build
 WORKDIR /weir
 COPY . .
-RUN deploy/setup.sh build deb && make deb
+RUN deploy/setup.sh build deb && make -j"$(nproc)" deb
 
 FROM $BASE
 COPY --from=build /weir/build/weir_*.deb /tmp/

@@ -1,16 +1,16 @@
 #!/bin/bash
 # bare.sh SUITE... : build/weir_*.deb on a bare Debian (bookworm, trixie) that systemd itself has booted: install, two files,
 # systemctl start, a working node, an upgrade, removal.  Needs root, debootstrap and cgroup2; trees are kept in
-# build/bare for the next time.
+# build/bare for the next time.  FROM=git: the last commit is cloned there instead, built, and installed by `make install`.
 set -eu
 cd "$(dirname "$0")/../.."
-deb=$(ls "$PWD"/build/weir_*.deb)
-work=$PWD/build/bare
+from=${FROM:-deb}
+work=$PWD/build/bare/$from
 mirror=$(awk '/^URIs:/ { print $2; exit } /^deb / { print $2; exit }' /etc/apt/sources.list.d/* /etc/apt/sources.list 2>/dev/null)
 group=$(awk '$3 == "cgroup2" { print $2; exit }' /proc/mounts)/weir-bare-$$
 
 # What the newcomer types, as the last unit that systemd starts.
-try() {
+try_deb() {
 	cat <<-'END'
 		#!/bin/bash
 		set -eux
@@ -30,9 +30,47 @@ try() {
 		apt purge -y weir
 		[ -z "$(systemctl list-units --plain --no-legend --state=active 'weir-*')" ]
 		find / -xdev -name '*weir*' -not -path '/var/lib/weir*' -not -path '/root/*' -not -path '/var/log/*' >/root/left
-		[ ! -s /root/left ] && ls /var/lib/weir/broker-1
+		[ ! -s /root/left ]
+		ls /var/lib/weir/broker-1
 		touch /root/worked
 	END
+}
+
+try_git() {
+	cat <<-'END'
+		#!/bin/bash
+		set -eux
+		trap 'systemctl status --no-pager "weir-*"; journalctl --no-pager -n 40' ERR
+		make -C /root/weir install
+		[ -z "$(systemctl list-units --plain --no-legend 'weir*')" ]
+		id weir || useradd --system --no-create-home --shell /usr/sbin/nologin weir
+		mkdir -p /etc/weir
+		cp /usr/local/share/doc/weir/controller.properties /etc/weir/controller-101.properties
+		cp /usr/local/share/doc/weir/broker.properties /etc/weir/broker-1.properties
+		systemctl daemon-reload
+		systemctl start weir-controller@101 weir-broker@1
+		weir topics create orders
+		weir cluster health
+		systemctl stop weir-broker@1 weir-controller@101
+		make -C /root/weir uninstall
+		rm -r /etc/weir
+		find / -xdev -name '*weir*' -not -path '/var/lib/weir*' -not -path '/root/*' -not -path '/var/log/*' >/root/left
+		[ ! -s /root/left ]
+		ls /var/lib/weir/broker-1
+		touch /root/worked
+	END
+}
+
+# There is no network once it has booted.
+bring_deb() { # ROOT
+	cp build/weir_*.deb "$1/root/weir.deb"
+	chroot "$1" sh -c 'apt-get update && apt-get install -y --download-only /root/weir.deb'
+}
+
+bring_git() { # ROOT
+	rm -rf "$1/root/weir"
+	git clone -q --depth 1 "file://$PWD" "$1/root/weir"
+	chroot "$1" sh -c "cd /root/weir && deploy/setup.sh build && make -j$(nproc)"
 }
 
 prepare() { # SUITE ROOT
@@ -44,14 +82,12 @@ prepare() { # SUITE ROOT
 		touch "$2/.ready"
 	}
 	cp /etc/resolv.conf /etc/hosts "$2/etc/"
-	cp "$deb" "$2/root/weir.deb"
 	rm -f "$2/root/worked" "$2/root/left"
 	chroot "$2" apt-get purge -qq -y weir >/dev/null 2>&1 || :
 	rm -rf "$2/var/lib/weir"
-	try >"$2/root/try"
+	"try_$from" >"$2/root/try"
 	chmod +x "$2/root/try"
-	# There is no network once it has booted.
-	chroot "$2" sh -c 'apt-get update && apt-get install -y --download-only /root/weir.deb' >>"$work/$1.log" 2>&1
+	"bring_$from" "$2" >>"$work/$1.log" 2>&1 || { tail "$work/$1.log" && false; }
 	cat >"$2/etc/systemd/system/try.service" <<-END
 		[Unit]
 		SuccessAction=exit-force
