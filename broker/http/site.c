@@ -1,6 +1,6 @@
 /* site.c - paths, who may ask for them, and who answers.
  *
- *   asked -> probes and the console's files: everybody's
+ *   asked -> probes and the console's script and style: everybody's
  *         -> door_enter -> entered: the route's conditions -> its answer
  *
  *   /livez            asks one shard after the other (ask_next); answered when all were there
@@ -211,8 +211,14 @@ static void answer_metrics(struct site *site, struct visit *v)
 
 /* ---- who answers ----------------------------------------------------------------------------- */
 
+/* It holds no secret, but here a browser asks for the password, once. */
+static void answer_page(struct visit *v)
+{
+	(void)console_answer(v->ask);
+}
+
 /* The first two need DESCRIBE on the cluster; the others ask for their rights themselves. */
-enum kind { METRICS, OF_CLUSTER, OF_PARTITION, OF_RECORDS, ACTION };
+enum kind { METRICS, OF_CLUSTER, PAGE, OF_PARTITION, OF_RECORDS, ACTION };
 static const struct route {
 	const char *path;
 	enum kind kind;
@@ -220,6 +226,8 @@ static const struct route {
 } routes[] = {
 	{ "/metrics", METRICS, NULL },
 	{ "/metrics/detail", METRICS, NULL },
+	{ "/", PAGE, answer_page },
+	{ "/console", PAGE, answer_page },
 	{ "/v1/cluster", OF_CLUSTER, cluster_answer },
 	{ "/v1/partitions", OF_CLUSTER, cluster_answer_partitions },
 	{ "/v1/events", OF_CLUSTER, cluster_answer_events },
@@ -287,7 +295,7 @@ static void asked(void *arg, struct http_ask *a)
 		answer_alive(a, s);
 	else if (s->clients->is_stopping)
 		http_say(a, 503, "this broker is shutting down");
-	else if (console_answer(a))
+	else if ((!r || door_is_open(c)) && console_answer(a))
 		return;
 	else if (r && r->kind == METRICS && (c->http_public_metrics || door_is_open(c)))
 		answer_metrics(site, visit_new(a, s));

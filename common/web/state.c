@@ -125,8 +125,8 @@ static struct advice advise(const struct survey *s, struct arena *mem)
 
 	if (h->is_well)
 		return (struct advice){
-			SAY("%d of %d brokers serve, and all %d partitions are in sync.", h->active,
-			    h->brokers, h->parts.partitions),
+			SAY("%d of %d brokers serve, and every partition is in sync.", h->active,
+			    h->brokers),
 			NULL
 		};
 	for (const struct finding *f = h->v; !a.says && f < h->v + h->n; f++)
@@ -356,7 +356,18 @@ static void put_event(struct jsonw *j, const struct event *e, const Weir__Metada
 	jsonw_close(j);
 }
 
-/* What was before a record is not known here. */
+/* What was before a record is not known here, so nothing is said of it. */
+static const char *change_of(struct arena *mem, const struct event *e,
+			     const Weir__MetadataRecord *r)
+{
+	if (r->body_case == WEIR__METADATA_RECORD__BODY_CONFIG)
+		return SAY("%s = %s", r->config->name,
+			   r->config->value ? r->config->value : "(default)");
+	if (r->body_case == WEIR__METADATA_RECORD__BODY_FEATURE)
+		return SAY("level %d", r->feature->level);
+	return e->change;
+}
+
 void state_events(struct writer *w, struct arena *mem, const struct image *now,
 		  const Weir__LogEntries *log, int64_t before, const struct state_sight *sight)
 {
@@ -370,10 +381,13 @@ void state_events(struct writer *w, struct arena *mem, const struct image *now,
 	jsonw_i64(&j, "end", log->end);
 	jsonw_array(&j, "events");
 	for (size_t i = 0; i < log->n_entries && log->entries[i]->offset < before; i++) {
-		log->entries[i]->record->by = NULL; /* who asked for it is not for everybody */
-		if (event_of(mem, nothing, now, log->entries[i], &e) &&
-		    is_shown(&e, log->entries[i]->record, sight))
-			put_event(&j, &e, log->entries[i]->record);
+		Weir__MetadataRecord *r = log->entries[i]->record;
+
+		r->by = NULL; /* who asked for it is not for everybody */
+		if (!event_of(mem, nothing, now, log->entries[i], &e) || !is_shown(&e, r, sight))
+			continue;
+		e.change = change_of(mem, &e, r);
+		put_event(&j, &e, r);
 	}
 	jsonw_close(&j);
 	jsonw_close(&j);

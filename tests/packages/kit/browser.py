@@ -9,6 +9,7 @@ import time
 import urllib.request
 
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
+TAB, ENTER, ESCAPE, LEFT = "\ue004", "\ue007", "\ue00c", "\ue012"
 FLAGS = ["--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
          "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage"]
 
@@ -75,8 +76,13 @@ class Browser:
             "features": [{"name": "prefers-color-scheme", "value": "dark" if on else "light"}]}})
 
     def keys(self, text):
-        element = self.run("return document.activeElement")[ELEMENT]
-        self.call(f"/element/{element}/value", {"text": text})
+        """Each goes to what has the focus at its moment."""
+        presses = [{"type": way, "value": key} for key in text for way in ("keyDown", "keyUp")]
+        self.call("/actions", {"actions": [{"type": "key", "id": "keyboard", "actions": presses}]})
+
+    def click(self, selector):
+        element = self.run(f"return document.querySelector({selector!r})")[ELEMENT]
+        self.call(f"/element/{element}/click", {})
 
     def shot(self, path):
         with open(path, "wb") as f:

@@ -1,7 +1,6 @@
 """watched.py - a cluster whose nodes answer over HTTP, with something to see: a topic, and a group that is behind."""
 import glob
 import os
-import re
 import subprocess
 import sys
 import urllib.error
@@ -12,18 +11,18 @@ sys.path.insert(0, os.path.join(TOP, "tests/e2e"))
 from confluent_kafka import Consumer, TopicPartition
 from lib.clients import producer, send_ok
 from lib.cluster import Cluster
+from lib.web import port
 
 CONTROLLER = 101
 
 
-def watched(conf=None, **kw):
+def watched(conf=None, kind=Cluster, **kw):
     at = "127.0.0.1:0"
-    return Cluster(conf={"http.listener": at, **(conf or {})}, controller_conf={"controller.http.listener": at}, **kw)
+    return kind(conf={"http.listener": at, **(conf or {})}, controller_conf={"controller.http.listener": at}, **kw)
 
 
 def address(c, node):
-    line = next(line for line in c.log_text(node).splitlines() if " http ready " in line)
-    return "127.0.0.1:" + re.search(r"port=(\d+)", line).group(1)
+    return f"127.0.0.1:{port(c, node)}"
 
 
 def get(c, node, path):
