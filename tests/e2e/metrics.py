@@ -2,34 +2,21 @@
 """metrics.py - what a broker says over HTTP: its metrics, read strictly, and its health."""
 import os
 import re
+import resource
+import signal
 import socket
+import subprocess
 import sys
-import urllib.error
-import urllib.request
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import BUILD, Cluster, expect, expect_eq, is_alive, main, test, wait_for
+from lib.msg import call
+from lib.web import CONF, CONTROLLER_CONF, get, get_json, port
 
-CONF = {"http.listener": "127.0.0.1:0"}
 NAME = r"[a-zA-Z_:][a-zA-Z0-9_:]*"
 LABEL = r'([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\\n]|\\\\|\\"|\\n)*)"'
 SAMPLE = re.compile(rf"({NAME})(?:\{{({LABEL}(?:,{LABEL})*)\}})? (\S+)")
-
-
-def port(c, node):
-    line = next(line for line in c.log_text(node).splitlines() if " http ready " in line)
-    return int(re.search(r"port=(\d+)", line).group(1))
-
-
-def get(c, node, path, method="GET"):
-    """Status, content type, body."""
-    ask = urllib.request.Request(f"http://127.0.0.1:{port(c, node)}{path}", method=method)
-    try:
-        with urllib.request.urlopen(ask, timeout=10) as r:
-            return r.status, r.headers["Content-Type"], r.read().decode()
-    except urllib.error.HTTPError as e:
-        return e.code, e.headers["Content-Type"], e.read().decode()
 
 
 def parse(text):
@@ -98,6 +85,7 @@ def what_goes_through_a_topic_is_counted():
         expect(m["kafka_server_replicamanager_leadercount", ()] >= 1, "leaders")
         expect(m["kafka_server_socket_server_metrics_connection_count", ()] >= 1, "connections")
         expect(m["weir_request_seconds_count", (("api", "Produce"),)] >= 5, "produces")
+        expect_eq(m["weir_commit_seconds_count", ()], 5, "commits")
         check_histograms(m)
         c.weir("topics", "delete", "t", "--yes")
         wait_for(lambda: counted(metrics(c, 1), "bytesin") is None, 10, "the topic to go")
@@ -132,13 +120,123 @@ def probes_tell_alive_from_ready():
 
 
 @test
-def a_probe_gets_through_crowds_that_say_nothing():
+def a_thousand_slow_clients_disturb_nobody():
+    """Half of them never end their question, the others never take their answer."""
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with Cluster(brokers=1, conf=CONF) as c:
-        idle = [socket.create_connection(("127.0.0.1", port(c, 1))) for _ in range(300)]
-        for _ in range(10):
-            expect_eq(get(c, 1, "/livez")[0], 200, "alive")
-        for s in idle:
-            s.close()
+        c.create("t" * 200, partitions=50, rf=1)
+        p, at, slow = producer(c), ("127.0.0.1", port(c, 1)), []
+        for i in range(1000):
+            slow.append(socket.socket())
+            slow[-1].setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1024)
+            slow[-1].connect(at)
+            slow[-1].sendall(b"GET /metrics/detail HTTP/1.1\r\n" + b"\r\n" * (i % 2))
+            if i % 50 == 49:
+                expect_eq(get(c, 1, "/livez")[0], 200, "alive")
+                send_ok(p, "t" * 200, b"x")
+        expect_eq(counted(metrics(c, 1), "messagesin", "t" * 200), 20, "records")
+    for s in slow:    # the broker has stopped with them at its door
+        s.close()
+
+
+@test
+def readyz_is_enough_for_a_rolling_restart():
+    with Cluster(brokers=5, conf=CONF) as c:
+        c.create("t", partitions=20, min_insync_replicas=2)
+        p, outcomes, started = producer(c, enable_idempotence=True), [], []
+
+        def write():
+            for number in range(20):
+                p.produce("t", b"x" * 1000, partition=number, on_delivery=lambda error, _: outcomes.append(error))
+            p.poll(0)
+
+        def is_ready(node):
+            try:
+                return get(c, node, "/readyz")[0] == 200
+            except OSError:
+                return False
+        try:
+            for node, it in c.brokers.items():
+                os.kill(it["pid"], signal.SIGTERM)
+                wait_for(lambda: write() or not is_alive(it["pid"]), 60, f"broker {node} to stop")
+                with open(it["log"], "ab") as log:    # not by `weir local`, which would wait for it
+                    started.append(subprocess.Popen([f"{BUILD}/weir-broker", f"{it['dir']}/broker.properties"], stderr=log))
+                wait_for(lambda: write() or is_ready(node), 60, f"broker {node} to be ready")
+                expect_eq(get_json(c, node, "/v1/cluster")["brokers"][node - 1]["out_of_sync"], 0, "replicas behind")
+            expect_eq((p.flush(60), set(outcomes)), (0, {None}), "writes that wait, and errors")
+            ends = [get_json(c, 1, f"/v1/epochs?topic=t&partition={number}")["end"] for number in range(20)]
+            expect_eq(sum(ends), len(outcomes), "records")
+        finally:
+            for broker in started:
+                broker.terminate()
+                broker.wait()
+
+
+@test
+def a_broker_that_catches_up_is_not_ready():
+    with Cluster(conf=CONF) as c:
+        c.create("t", [[1, 2, 3]], follower_replication_throttled_replicas="*")
+        c.weir("configs", "set", "brokers/3", "follower.replication.throttled.rate=1000")
+        c.kill(3)
+        p = producer(c)
+        for _ in range(6):
+            send_ok(p, "t", b"x" * 900000)
+        c.restart(3)
+        wait_for(lambda: "catching up with 1 " in get(c, 3, "/readyz")[2], 10, "the reason")
+        c.weir("configs", "set", "brokers/3", "follower.replication.throttled.rate=1000000000")
+        wait_for(lambda: get(c, 3, "/readyz")[0] == 200, 30, "the broker to be ready")
+
+
+@test
+def leader_changes_have_causes_and_all_judge_alike():
+    with Cluster(conf=CONF, controller_conf=CONTROLLER_CONF) as c:
+        def verdicts():
+            return {("HEALTHY", "DEGRADED", "CRITICAL")[int(metrics(c, 101)["weir_health", ()])],
+                    c.weir("cluster", "health", check=False).stdout.split()[0].strip(":"),
+                    *(get_json(c, node, "/v1/cluster")["verdict"] for node in (3, 101))}
+
+        def leaderless():
+            return metrics(c, 101)["weir_partition_leaderless_seconds_total", ()]
+
+        def back():
+            c.wait_isr("t", [1, 2, 3])
+            c.weir("leaders", "elect", "t-0")
+
+        c.create("t", [[1, 2, 3]])
+        c.restart(1)
+        back()
+        c.weir("brokers", "fence", "1")
+        wait_for(lambda: verdicts() == {"DEGRADED"}, 20, "one verdict")
+        c.weir("brokers", "unfence", "1")
+        back()
+        expect_eq(leaderless(), 0, "time without a leader")
+        c.create("alone", [[1]])
+        c.kill(1)
+        wait_for(lambda: leaderless() > 0, 20, "time without a leader")
+        c.restart(1)
+        wait_for(lambda: verdicts() == {"HEALTHY"}, 20, "one verdict")
+        expect_eq(leaderless(), leaderless(), "time without a leader, now that all have one")
+        expect_eq({labels[0][1]: n for (name, labels), n in metrics(c, 101).items() if name == "weir_leader_changes_total" and n},
+                  {"shutdown": 1, "operator": 1, "preferred": 2, "failure": 1, "return": 1}, "causes")
+        c.weir("configs", "set", "brokers/2", f"log.dir.free.bytes.min={1 << 60}")
+        wait_for(lambda: verdicts() == {"CRITICAL"}, 20, "one verdict of a full disk")
+        expect("is full" in get_json(c, 3, "/v1/cluster")["says"], "no word of the disk")
+
+
+@test
+def many_groups_are_all_there():
+    """More offsets than are looked at in one turn, and than are judged without a job."""
+    with Cluster(brokers=1, conf={**CONF, "offsets.topic.num.partitions": 3}) as c:
+        c.create("t", partitions=20, rf=1)
+        send_ok(producer(c), "t", b"x")
+        call(c, "FindCoordinator", 4, key_type=0, coordinator_keys=["g"])
+        topics = [{"name": "t", "partitions": [{"partition_index": i, "committed_offset": 0} for i in range(20)]}]
+        for i in range(70):
+            wait_for(lambda: call(c, "OffsetCommit", 8, group_id=f"g{i}", topics=topics)["topics"][0]["partitions"][0]["error_code"] == 0,
+                     20, "the commit")
+        expect_eq([g["lag"] for g in get_json(c, 1, "/v1/groups")["groups"]], [1] * 70, "lags")
+        wait_for(lambda: sum(n for (name, _), n in metrics(c, 1).items() if name == "kafka_consumergroup_lag_sum") == 70, 20, "sums")
+        expect_eq(sum(name == "kafka_consumergroup_lag" for name, _ in parse(get(c, 1, "/metrics/detail")[2])), 1400, "samples")
 
 
 @test
@@ -147,7 +245,8 @@ def what_is_no_such_request_is_refused():
         expect_eq(get(c, 1, "/v1")[0], 404, "another path")
         expect_eq(get(c, 1, "/metrics", "POST")[0], 405, "another method")
         expect_eq(get(c, 1, "/metrics", "HEAD")[::2], (200, ""), "HEAD")
-        for bad, code in (b"x" * 9000, b"431"), (b"\r\n\r\n", b"405"), (b"GET /livez\n\n", b"200"):
+        for bad, code in (b"x" * 9000, b"431"), (b"\r\n\r\n", b"405"), (b"GET /livez\n\n", b"200"), \
+                (b"GET\n\n", b"400"), (b"GET /\nHost: a\nhost: b\n\n", b"400"), (b"GET /\nHost: weir.example\n\n", b"403"):
             with socket.create_connection(("127.0.0.1", port(c, 1)), timeout=10) as s:
                 s.sendall(bad)
                 answer = b""
