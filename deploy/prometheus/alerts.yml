@@ -79,6 +79,13 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} is nearly full, or will be in four hours"
           next: weir storage usage
+      - alert: WeirCheckFails    # those that have no alert of their own
+        expr: max by (cluster, check) (weir_health_check{check=~"certificates|rot|compaction|racks|recovery|connections"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the check of {{ $labels.check }} fails"
+          next: weir cluster check
       - alert: WeirConnectionsNearLimit
         expr: process_open_fds{job="weir"} / (process_max_fds{job="weir"} > 0) > 0.8
         for: 5m

@@ -2,6 +2,19 @@
 rule_files: [alerts.yml]
 evaluation_interval: 30s
 tests:
+  - name: a certificate is about to end
+    interval: 30s
+    input_series:
+      - {series: 'weir_health_check{cluster="a", check="certificates"}', values: "1x20"}
+      - {series: 'weir_health_check{cluster="a", check="rot"}', values: "0x20"}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: WeirCheckFails
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: a, check: certificates}
+            exp_annotations:
+              summary: "the check of certificates fails"
+              next: weir cluster check
   - name: partitions lose their leader
     interval: 30s
     input_series:

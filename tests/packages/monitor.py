@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """monitor.py - what deploy/prometheus and deploy/grafana ask for is there, in the samples of a live cluster and in the
-answers of a real Prometheus; and so is what the dashboards ask for that people bring along from Kafka."""
+answers of a real Prometheus; and so is what the dashboards ask for that people bring along from Kafka.
+
+BOARDS=DIR: every query of the dashboards in that folder is asked, too: Strimzi's and kafka_exporter's, which no package has."""
 import glob
 import json
 import os
@@ -17,8 +19,7 @@ from lib.cluster import expect, expect_eq, free_base_port, main, test, wait_for
 
 RULES = os.path.join(TOP, "deploy/prometheus")
 
-# By Strimzi's dashboards of Kafka and KRaft and by kafka_exporter's.  Not here: what is about Java and containers,
-# and how idle threads are.
+# By Strimzi's dashboards of Kafka and KRaft and by kafka_exporter's.  Not here: what is about Java and containers.
 ASKED_BY_OTHERS = """
 kafka_server_replicamanager_leadercount kafka_server_replicamanager_partitioncount
 kafka_server_replicamanager_underreplicatedpartitions kafka_cluster_partition_atminisr kafka_cluster_partition_underminisr
@@ -30,13 +31,33 @@ kafka_server_brokertopicmetrics_failedfetchrequests_total process_open_fds
 kafka_controller_kafkacontroller_activecontrollercount kafka_controller_kafkacontroller_offlinepartitionscount
 kafka_controller_controllerstats_uncleanleaderelections_total kafka_server_raftmetrics_current_state
 kafka_server_raftmetrics_current_leader kafka_server_raftmetrics_current_epoch kafka_server_raftmetrics_high_watermark
-kafka_server_raftmetrics_log_end_offset
+kafka_server_raftmetrics_log_end_offset kafka_server_raftmetrics_current_vote kafka_server_raftmetrics_commit_latency_avg
+kafka_server_raftmetrics_append_records_rate kafka_server_raftmetrics_fetch_records_rate
+kafka_server_raftchannelmetrics_incoming_byte_total kafka_server_raftchannelmetrics_outgoing_byte_total
+kafka_server_raftchannelmetrics_request_total kafka_server_raftchannelmetrics_response_total
+kafka_network_socketserver_networkprocessoravgidle_percent kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent
 kafka_brokers kafka_broker_info kafka_topic_partitions kafka_topic_partition_current_offset
 kafka_topic_partition_oldest_offset kafka_topic_partition_leader kafka_topic_partition_replicas
 kafka_topic_partition_in_sync_replica kafka_topic_partition_leader_is_preferred
 kafka_topic_partition_under_replicated_partition kafka_consumergroup_current_offset kafka_consumergroup_lag
 kafka_consumergroup_current_offset_sum kafka_consumergroup_lag_sum kafka_consumergroup_members
 """.split()
+if os.path.exists("/proc/self/io"):
+    ASKED_BY_OTHERS += [f"kafka_server_kafkaserver_linux_disk_{way}_bytes" for way in ("read", "write")]
+THEIR_LABELS = 'namespace="weir",container="kafka",strimzi_io_cluster="main",strimzi_io_name="main-kafka",kubernetes_pod_name=~"main-.+"'
+# What somebody would choose at the top of a dashboard; of the rest, all.
+CHOSEN = {"cluster": "main", "strimzi_cluster_name": "main", "kubernetes_namespace": "weir", "instance": "weir", "__rate_interval": "20s"}
+
+
+def queries_of_others():
+    found = []
+    for path in glob.glob(f"{os.environ['BOARDS']}/*.json") if "BOARDS" in os.environ else ():
+        with open(path, encoding="utf-8") as f:
+            json.load(f, object_hook=lambda o: found.append(o["expr"]) if o.get("expr") else None)
+    of_kafka = [q for q in found if not re.search(r"\b(jvm|container|kubelet)_", q)]
+    if found:
+        print(f"{len(of_kafka)} queries of BOARDS; {len(found) - len(of_kafka)} more are about Java and containers")
+    return [*of_kafka, *(f"{name}{{{THEIR_LABELS}}}" for name in ASKED_BY_OTHERS), 'kafka_topic_partitions{instance="weir"}']
 
 
 def dashboards():
@@ -118,11 +139,14 @@ def dashboards_show_values():
             except OSError:
                 return None
 
-        def empty():
-            return [title for title, exprs in {**dashboards(), **{n: [n] for n in ASKED_BY_OTHERS}}.items() for e in exprs
-                    if not ask(re.sub(r"\$(topic|group)", ".+", e.replace("$cluster", "main").replace("$__rate_interval", "20s")))]
+        empty = [re.sub(r"\$(\w+)", lambda m: CHOSEN.get(m.group(1), ".+"), q) for q in sum(dashboards().values(), queries_of_others())]
+
+        def all_have_values():
+            empty[:] = [q for q in empty if not ask(q)]
+            return not empty
         try:
-            wait_for(lambda: not empty(), 30, f"values in each of {dashboards().keys()}")
+            wait_for(all_have_values, 40, empty)
+            wait_for(lambda: len(ask('kafka_log_log_size{topic="orders"}')) == 6, 20, "the size of every replica")
             groups = ask('sum by (consumergroup, topic) (kafka_consumergroup_lag{instance="weir"})')
             expect_eq([(g["metric"], g["value"][1]) for g in groups], [({"consumergroup": "billing", "topic": "orders"}, "7")], "lag")
             expect_eq(ask("sum(kafka_controller_kafkacontroller_activecontrollercount)")[0]["value"][1], "1", "controllers")
