@@ -10,7 +10,11 @@
 #include "kafka/apis.h"
 #include "kafka/weir_control.h"
 
-#define LOOK_MS 5000
+/* Between two looks.  Each offset costs a read of its log, so the rest grows with the answer: about
+ * 1 % of a core, up to 100,000 offsets. */
+#define REST_MS_MIN 5000
+#define REST_MS_MAX 30000
+#define BYTES_PER_REST_MS 150
 #define WANTED_MS 360000 /* after the last scrape; Prometheus forgets a sample in five minutes */
 #define UNPACKED_BYTES_MAX ((size_t)512 << 20)
 
@@ -51,7 +55,9 @@ static void written(struct job *job)
 	paper_fini(&g->paper);
 	g->is_asking = false;
 	if (!g->is_stopping)
-		timer_after_ms(g->env, &g->timer, LOOK_MS);
+		timer_after_ms(g->env, &g->timer,
+			       i64_min(i64_max(g->packed->len / BYTES_PER_REST_MS, REST_MS_MIN),
+				       REST_MS_MAX));
 }
 
 static void keep(struct req *q)

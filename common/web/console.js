@@ -420,7 +420,7 @@ async function loadGroups() {
 	$("behind").textContent = `${count(groups.length)}${late ? `, ${count(late)} behind` : ""}` +
 		(groups.length > GROUPS_MAX ? `; the ${GROUPS_MAX} that are furthest behind` : "") + (whole ? "" : "; some may be missing");
 	$("groups").querySelector("tbody").replaceChildren(...groups.slice(0, GROUPS_MAX).map(groupRow));
-	return GROUPS_MS + Math.min(20 * (performance.now() - began), 4 * GROUPS_MS);
+	return GROUPS_MS + Math.min(50 * (performance.now() - began), 9 * GROUPS_MS);
 }
 
 // ---- asking again and again ----------------------------------------------------------------------

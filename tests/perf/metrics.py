@@ -68,7 +68,7 @@ def main():
     args = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     args.add_argument("--partitions", type=int, default=40000)
     args.add_argument("--groups", type=int, default=1000)
-    args.add_argument("--seconds", type=int, default=10)
+    args.add_argument("--seconds", type=int, default=30, help="of a round: long enough to hold a look at the groups")
     args = args.parse_args()
     with watched(brokers=1, conf={"offsets.topic.num.partitions": 1}) as c:
         c.weir("topics", "create", "t", "-p", str(PARTITIONS))
@@ -85,7 +85,7 @@ def main():
         del p
         at = address(c, 1)    # out of a log of megabytes: once
         os.sync()
-        for _ in range(3):
+        for _ in range(2):
             produce(c, args.seconds, "never scraped")
         wait_for(lambda: get(at).count(b"kafka_consumergroup_members{") >= args.groups, 60, "the groups")
         pid, rows = c.brokers[1]["pid"], []
@@ -98,10 +98,10 @@ def main():
               f"{size:,} bytes", flush=True)
         ms_all, size_all = scrape(at, "/metrics/detail")
         print(f"/metrics/detail  {ms_all:6.1f} ms, {size_all:,} bytes")
-        for _ in range(3):
+        for _ in range(2):
             produce(c, args.seconds, "a scrape each second", lambda: scrape(at))
         slow = list(crowd(at))
-        produce(c, args.seconds, f"{len(slow):,} slow clients")
+        produce(c, 8, f"{len(slow):,} slow clients")    # after ten seconds they are sent away
     sys.exit(ms >= MS_MAX or size >= BYTES_MAX)
 
 
