@@ -269,7 +269,7 @@ function drawRows() {
 // ---- timeline ------------------------------------------------------------------------------------
 
 function eventItem(e) {
-	const item = el("li", `${e.type}-type${state.moment && e.offset > state.moment.offset ? " yet" : ""}`), what = el("div");
+	const item = el("li", `${e.type}-type`), what = el("div");
 	const when = button(clock(e.time_ms), () => goTo(log.moments.find((m) => m.offset >= e.offset)), `Go back to record ${e.offset}`);
 	when.className = "when";
 	what.append(button(e.subject, () => setFilter(state.filter === e.subject ? "" : e.subject), `Only ${e.subject}`), ` ${e.change}`);
@@ -284,7 +284,7 @@ function folded(events) {
 	const lines = new Map();
 	for (const e of events) {
 		const isOfMany = !state.filter && ["leader", "isr", "replicas"].includes(e.type);
-		const key = isOfMany ? [e.time_ms, e.type, e.subject.replace(/\d+$/, ""), e.cause].join() : e.offset;
+		const key = isOfMany ? [e.time_ms, e.type, e.subject.replace(/\d+$/, ""), e.cause?.replace(/\d+/g, "")].join() : e.offset;
 		if (lines.has(key)) lines.get(key).more++;
 		else lines.set(key, { ...e, more: 0 });
 	}
@@ -292,7 +292,8 @@ function folded(events) {
 }
 
 function drawEvents() {
-	const all = folded(log.events.filter((e) => isNews(e) && e.subject.includes(state.filter))).reverse();
+	const last = state.moment?.offset ?? Infinity;
+	const all = folded(log.events.filter((e) => e.offset <= last && isNews(e) && e.subject.includes(state.filter))).reverse();
 	swap($("events"), all.slice(0, state.eventsMax).map(eventItem));
 	if (!all.length) $("events").append(el("li", "empty", "Nothing in this part of the log."));
 	$("older").hidden = log.from <= log.start && all.length <= state.eventsMax;
