@@ -62,7 +62,7 @@ struct node {
 	struct timer forget_reads;
 	struct arena scratch;                    /* empty between events */
 	int64_t started_us, n_unclean;
-	struct tally tally;
+	struct node_tally tally;
 	struct nudge kick;                       /* to ourselves: something parked need not wait */
 	bool is_stopped;
 	void (*failed)(void *arg);               /* the log can take no more */

@@ -167,7 +167,7 @@ static void put_rates(struct writer *w, struct control_site *s)
 
 static void put_tally(struct writer *w, struct node *n)
 {
-	struct tally *t = &n->tally;
+	struct node_tally *t = &n->tally;
 
 	tally_settle(t, n->stable, n->is_active, env_mono_us(n->env));
 	prom_family(w, "weir_leader_changes_total", "counter",

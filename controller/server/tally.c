@@ -26,7 +26,7 @@ static enum tally_cause cause_of(const struct image_partition *was,
 	return was->leader < 0 ? TALLY_RETURN : c->replicas ? TALLY_REASSIGNMENT : TALLY_FAILURE;
 }
 
-static void tally_change(struct tally *t, const struct image *im,
+static void tally_change(struct node_tally *t, const struct image *im,
 			 const Weir__PartitionChangeRecord *c)
 {
 	struct uuid id;
@@ -45,7 +45,7 @@ static void tally_change(struct tally *t, const struct image *im,
 		t->leaders[cause_of(was, c)]++;
 }
 
-void tally_record(struct tally *t, const struct image *im, const Weir__MetadataRecord *r,
+void tally_record(struct node_tally *t, const struct image *im, const Weir__MetadataRecord *r,
 		  int64_t wall_ms)
 {
 	if (r->has_time_ms) {
@@ -59,7 +59,7 @@ void tally_record(struct tally *t, const struct image *im, const Weir__MetadataR
 		t->is_counted = false;
 }
 
-void tally_settle(struct tally *t, const struct image *im, bool is_active, int64_t now_us)
+void tally_settle(struct node_tally *t, const struct image *im, bool is_active, int64_t now_us)
 {
 	t->leaderless_us += t->n_leaderless * (now_us - t->at_us);
 	t->at_us = now_us;

@@ -15,7 +15,7 @@ enum tally_cause {
 };
 extern const char *const tally_causes[TALLY_CAUSES];
 
-struct tally {
+struct node_tally {
 	int64_t leaders[TALLY_CAUSES]; /* partitions that got another one */
 	int64_t isr_shrinks, isr_expands;
 	int64_t leaderless_us;      /* of all partitions, added up */
@@ -25,7 +25,7 @@ struct tally {
 	bool is_counted; /* n_leaderless is the image's */
 };
 /* Of what this one has decided itself, before the record is applied to the image. */
-void tally_record(struct tally *, const struct image *, const Weir__MetadataRecord *,
+void tally_record(struct node_tally *, const struct image *, const Weir__MetadataRecord *,
 		  int64_t wall_ms);
 /* When records were applied, and before leaderless_us is read. */
-void tally_settle(struct tally *, const struct image *, bool is_active, int64_t now_us);
+void tally_settle(struct node_tally *, const struct image *, bool is_active, int64_t now_us);
