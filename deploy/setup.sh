@@ -9,7 +9,7 @@ build="gcc libc6-dev make pkg-config libevent-dev libprotobuf-c-dev protobuf-c-c
 	protobuf-compiler zlib1g-dev liblz4-dev libzstd-dev libsnappy-dev libpcre2-dev libssl-dev"
 demo="kcat librdkafka-dev"
 test="kcat python3 python3-confluent-kafka librdkafka-dev openssl clang clang-format cppcheck
-	valgrind procps"
+	valgrind procps libclang-rt-dev"
 
 deb="dpkg-dev"
 kafka="maven default-jre-headless"
