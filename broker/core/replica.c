@@ -14,7 +14,8 @@
  *
  *   who joins the ISR      expand                   at a fetch that has reached the leader's start
  *   who leaves it          take_tick                not caught up for replica.lag.time.max.ms
- *   what is committed      advance_high_watermark   the least log end of the maximal ISR
+ *   what is committed      advance_high_watermark   the least log end of the maximal ISR; of our
+ *                                                   own log what is flushed, with flush.ack=fsync
  *   may a produce begin    replica_has_enough       committed ISR against min.insync.replicas */
 #include "broker/core/replica.h"
 
@@ -59,6 +60,7 @@ void replica_init(struct replica *r, int32_t self, int64_t lag_max_ms)
 			       .leader_epoch = -1,
 			       .partition_epoch = -1,
 			       .min_isr = 1,
+			       .flushed = INT64_MAX,
 			       .lag_max_ms = lag_max_ms,
 			       .expand_after_ms = TIME_NEVER };
 }
@@ -97,6 +99,7 @@ void replica_step(struct replica *r, const struct replica_event *ev, struct repl
 	case REPLICA_EV_BROKERS: take_brokers(r, ev->brokers.known, ev->brokers.n); break;
 	case REPLICA_EV_MIN_ISR: r->min_isr = i32_max(1, ev->min_isr); break;
 	case REPLICA_EV_APPENDED: take_append(r, ev, out); break;
+	case REPLICA_EV_FLUSHED: r->flushed = ev->flushed; break;
 	case REPLICA_EV_TRUNCATED: take_cut(r, ev, out); break;
 	case REPLICA_EV_FETCHED_BY: take_fetch(r, ev, out); break;
 	case REPLICA_EV_ISR_ANSWER: take_answer(r, ev, out); break;
@@ -370,6 +373,8 @@ static void take_cut(struct replica *r, const struct replica_event *ev, struct r
 	ASSERT(r->role != REPLICA_LEADER || ev->truncated.log_end == r->log_end);
 	ASSERT(r->role != REPLICA_LEADER || ev->truncated.log_start <= r->high_watermark);
 	r->log_start = ev->truncated.log_start;
+	if (ev->truncated.log_end < r->log_end && r->flushed != INT64_MAX)
+		r->flushed = i64_min(r->flushed, ev->truncated.log_end);
 	r->log_end = ev->truncated.log_end;
 	r->high_watermark = i64_max(r->log_start, i64_min(r->high_watermark, r->log_end));
 	out->hw_moved = r->high_watermark != was;
@@ -489,7 +494,7 @@ static void expand(struct replica *r, int64_t now_ms, int fetcher, struct replic
  * (strict min ISR, KAFKA-15583). */
 static void advance_high_watermark(struct replica *r, int64_t now_ms, struct replica_effects *out)
 {
-	int64_t high = r->log_end;
+	int64_t high = i64_min(r->log_end, r->flushed);
 
 	if (!replica_has_enough(r)) {
 		MARK(high_watermark_held_below_min_isr);

@@ -46,6 +46,7 @@ struct replica {
 	int32_t leader_epoch, partition_epoch;
 	int64_t log_start, high_watermark, log_end;
 	int64_t epoch_start;             /* log end when this leader epoch began here */
+	int64_t flushed; /* of our log what is below counts; INT64_MAX: all, synced or not */
 	int32_t min_isr;                 /* the topic's min.insync.replicas */
 	int64_t lag_max_ms;              /* replica.lag.time.max.ms */
 	int32_t n_peers;                 /* the assignment, self included when hosted here */
@@ -66,6 +67,7 @@ enum replica_event_kind {
 	REPLICA_EV_APPENDED,     /* the log end moved; on a follower with the leader's marks */
 	REPLICA_EV_FETCHED_BY,   /* leader: a peer's accepted fetch, never one told to diverge */
 	REPLICA_EV_ISR_ANSWER,   /* leader: the controller answered our AlterPartition */
+	REPLICA_EV_FLUSHED,      /* the device has more of it, or need not have it any more */
 	REPLICA_EV_TRUNCATED,    /* the log was cut (follower) or its start moved */
 	REPLICA_EV_TICK,         /* every lag_max_ms / 2 */
 };
@@ -93,6 +95,7 @@ struct replica_event {
 			int32_t n;
 		} brokers;
 		int32_t min_isr;
+		int64_t flushed;
 		struct {
 			int64_t log_end;
 			int64_t leader_high_watermark, leader_log_start; /* -1: we lead */

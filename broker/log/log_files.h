@@ -16,4 +16,5 @@ void *plog_owner(const struct files_user *);
 /* Now and then: indexes are opened again when needed. */
 void plog_rest(struct plog *);
 bool plog_flushes(const struct plog *); /* a flush is under way */
+must_check enum err plog_flush_now(struct plog *); /* all of one, here; blocks */
 bool plog_has_doomed(struct plog *); /* is there, or may there be, anything to purge? */

@@ -143,7 +143,6 @@ must_check enum err plog_sync_begins(struct env *, const char *dir);
 must_check enum err plog_sync_ended(struct env *, const char *dir); /* well */
 bool plog_sync_is_name(const char *name);
 /* flush.c */
-must_check enum err plog_flush_now(struct plog *); /* all three halves at once; blocks */
 must_check enum err plog_sync_segment(struct segment *); /* blocks; its files stay open */
 /* The directory's own name, whose it is, and the names in it; blocks. */
 must_check enum err plog_sync_home(struct env *, const char *dir);

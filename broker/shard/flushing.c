@@ -2,7 +2,8 @@
 #include "broker/shard/flushing.h"
 
 #include "broker/log/log_files.h"
-#include "broker/shard/partition.h"
+#include "broker/shard/follow.h"
+#include "broker/shard/move.h"
 #include "broker/shard/shard.h"
 
 struct flush_job {
@@ -14,11 +15,30 @@ static bool start_flush(struct partition *);
 static void flush_work(struct job *);
 static void flush_done(struct job *);
 
-/* One round at a time; what arrives meanwhile is the next one's (flush_done). */
+/* With one round after the other the partition could never move. */
 void flushing_due(struct partition *p)
 {
-	if (plog_flush_due(p->log, env_wall_ms(p->shard->env)))
+	if (move_is_next(p))
+		return;
+	if (!flushing_is_over(p) || plog_flush_due(p->log, env_wall_ms(p->shard->env)))
 		(void)start_flush(p);
+}
+
+bool flushing_is_over(const struct partition *p)
+{
+	return p->conf.flush_ack != TOPIC_ACK_SYNCED ||
+	       plog_recovery_point(p->log) == plog_end(p->log);
+}
+
+void flushing_tell(struct partition *p)
+{
+	int64_t flushed =
+		p->conf.flush_ack == TOPIC_ACK_SYNCED ? plog_recovery_point(p->log) : INT64_MAX;
+
+	if (flushed != p->replica.flushed)
+		partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_FLUSHED,
+							   .now_ms = env_mono_ms(p->shard->env),
+							   .flushed = flushed });
 }
 
 void flushing_before_close(struct files_user *u)
@@ -51,7 +71,14 @@ static void flush_work(struct job *job)
 	plog_flush_work(j->flush);
 }
 
-/* The next round begins at once if more has become due. */
+/* The next round begins at once if more has become due; then whoever waited for this one. */
+static void go_on(struct partition *p)
+{
+	flushing_due(p);
+	flushing_tell(p);
+	follow_flushed(p);
+}
+
 static void flush_done(struct job *job)
 {
 	struct flush_job *j = CONTAINER_OF(job, struct flush_job, job);
@@ -61,7 +88,7 @@ static void flush_done(struct job *job)
 	if (e && e != ERR_NOFILES && !j->p->is_dropped)
 		partition_fail(j->p, e);
 	else if (!e && !j->p->is_dropped && j->p->state == PARTITION_OPEN)
-		flushing_due(j->p);
+		go_on(j->p);
 	partition_job_back(j->p);
 	mem_free(j);
 }

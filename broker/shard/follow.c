@@ -27,7 +27,7 @@
  * way, and a new one finds it.  Soon enough to be back before the leader drops us from the ISR. */
 #define ANSWER_MS 5000
 
-static struct follow *follow_of(struct shard *, int32_t broker);
+static struct follow *follow_of(struct shard *, int32_t broker, bool is_synced);
 static bool find(void *arg, struct peer_addr *);
 static void on_up(void *arg);
 static void on_down(void *arg, enum err why, bool is_lost);
@@ -45,11 +45,13 @@ void follow_start(struct partition *p, int32_t leader)
 {
 	struct following *me = &p->follow;
 	struct follow *f = me->at;
+	bool is_synced = p->conf.flush_ack == TOPIC_ACK_SYNCED;
 
-	if (f && f->broker == leader && me->epoch == p->replica.leader_epoch)
+	if (f && f->broker == leader && f->is_synced == is_synced &&
+	    me->epoch == p->replica.leader_epoch)
 		return;
 	follow_stop(p); /* the last partition to leave takes the fetcher along */
-	f = follow_of(p->shard, leader);
+	f = follow_of(p->shard, leader, is_synced);
 	me->epoch = p->replica.leader_epoch;
 	me->at = f;
 	list_push_back(&f->members, &me->node);
@@ -63,6 +65,12 @@ void follow_start(struct partition *p, int32_t leader)
 	follow_ask_more(f);
 }
 
+void follow_flushed(struct partition *p)
+{
+	if (p->follow.at && p->follow.at->is_synced)
+		follow_ask_more(p->follow.at);
+}
+
 /* A broker that came back at another address; one that is gone is left to its connection. */
 void follow_refresh_brokers(struct shard *s)
 {
@@ -70,8 +78,7 @@ void follow_refresh_brokers(struct shard *s)
 		remote_hurry(((struct follow *)slot->value)->remote);
 }
 
-/* One fetcher per (shard, leading broker): keys are broker ids plus one, as 0 is no key. */
-static struct follow *follow_of(struct shard *s, int32_t broker)
+static struct follow *follow_of(struct shard *s, int32_t broker, bool is_synced)
 {
 	struct remote_conf conf = { .broker = broker,
 				    .area = "follow",
@@ -80,13 +87,14 @@ static struct follow *follow_of(struct shard *s, int32_t broker)
 				    .find = find,
 				    .up = on_up,
 				    .down = on_down };
-	struct follow *f = map_find(&s->follows, (uint64_t)broker + 1);
+	struct follow *f = map_find(&s->follows, follow_key(broker, is_synced));
 
 	if (f)
 		return f;
 	f = mem_alloc(sizeof(*f));
 	f->shard = s;
 	f->broker = broker;
+	f->is_synced = is_synced;
 	for (int i = 0; i < ASKED_KINDS; i++) {
 		f->asked[i].follow = f;
 		f->asked[i].call.done = on_answer;
@@ -95,7 +103,7 @@ static struct follow *follow_of(struct shard *s, int32_t broker)
 	list_init(&f->changes);
 	timer_init(&f->timer, on_timer, f);
 	arena_init(&f->arena, ANSWER_BYTES_MAX);
-	map_put(&s->follows, (uint64_t)broker + 1, f);
+	map_put(&s->follows, follow_key(broker, is_synced), f);
 	f->remote = remote_new(s->env, &conf, f);
 	return f;
 }

@@ -1,4 +1,6 @@
-/* follow.h - the follower's side of replication: one fetcher per (shard, leading broker).
+/* follow.h - the follower's side of replication: one fetcher per (shard, leading broker), and one
+ * more for partitions with flush.ack=fsync: it asks on when all that came is on the disk, for which
+ * others need not wait.
  *
  * One connection to the leader's inter-broker listener and an incremental fetch session over all
  * partitions this shard follows there; normally one Fetch in flight, a second one when a partition
@@ -16,4 +18,5 @@
 /* Also after a new leader epoch of the same leader. */
 void follow_start(struct partition *, int32_t leader);
 void follow_stop(struct partition *);
+void follow_flushed(struct partition *); /* more of its log is on the device */
 void follow_refresh_brokers(struct shard *); /* the image's endpoints changed */

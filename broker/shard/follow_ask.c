@@ -1,5 +1,6 @@
 /* follow_ask.c - what a fetcher asks: one fetch for all of its partitions, and ranges where a log
  * is out of its leader's range. */
+#include "broker/shard/flushing.h"
 #include "broker/shard/follow_priv.h"
 #include "broker/shard/shard.h"
 #include "kafka/apis.h"
@@ -50,6 +51,17 @@ static void ask_ranges(struct follow *f)
 	f->has_ranging = false;
 }
 
+/* A fetch tells the leader that all before it is stored: here that means on the disk. */
+static bool is_stored(const struct follow *f)
+{
+	if (!f->is_synced)
+		return true;
+	LIST_FOR (p, &f->members, struct partition, follow.node)
+		if (!flushing_is_over(p))
+			return false;
+	return true;
+}
+
 /* Normally one fetch in flight.  A second one goes out for a partition that was just added: the
  * leader ends the long poll of the first when it reads it. */
 void follow_ask_more(struct follow *f)
@@ -60,6 +72,8 @@ void follow_ask_more(struct follow *f)
 		return;
 	if (f->has_ranging && !f->is_ranging)
 		ask_ranges(f);
+	if (!is_stored(f))
+		return; /* follow_flushed */
 	if (!is_first_out && !is_second_out)
 		send_fetch(f, ASKED_FETCH);
 	else if (is_first_out != is_second_out && f->session_id != 0 && has_urgent(f))

@@ -23,6 +23,7 @@ struct forgotten {
 struct follow {
 	struct shard *shard;
 	int32_t broker;
+	bool is_synced; /* of partitions with flush.ack=fsync */
 	struct remote *remote;
 	struct timer timer; /* partitions whose backoff is over */
 	int32_t session_id, session_epoch;
@@ -42,6 +43,11 @@ struct follow {
 	bool is_working, is_over;
 };
 
+/* In shard->follows. */
+static inline uint64_t follow_key(int32_t broker, bool is_synced)
+{
+	return ((uint64_t)broker + 1) << 1 | is_synced;
+}
 void follow_ask_more(struct follow *); /* whatever there is to ask, unless enough is on its way */
 void follow_free(struct follow *);
 /* The next request tells of it. */

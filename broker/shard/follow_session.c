@@ -17,6 +17,8 @@ void follow_stop(struct partition *p)
 	me->state = FOLLOW_NONE;
 	if (list_empty(&f->members))
 		follow_free(f);
+	else if (f->is_synced && !f->is_working)
+		follow_ask_more(f); /* it may be the one whose flush the others waited for */
 }
 
 /* Its memory stays while an answer is worked, which may be what ended it: a partition's log
@@ -24,7 +26,7 @@ void follow_stop(struct partition *p)
 void follow_free(struct follow *f)
 {
 	if (!f->is_over) {
-		map_remove(&f->shard->follows, (uint64_t)f->broker + 1);
+		map_remove(&f->shard->follows, follow_key(f->broker, f->is_synced));
 		timer_clear(f->shard->env, &f->timer);
 		remote_free(f->remote);
 		f->is_over = true;

@@ -14,6 +14,7 @@
 #include "broker/log/partition_meta.h"
 #include "broker/log/producer_file.h"
 #include "broker/shard/dirs.h"
+#include "broker/shard/flushing.h"
 #include "broker/shard/removal.h"
 #include "broker/shard/shard.h"
 #include "common/base/log.h"
@@ -296,14 +297,24 @@ static bool is_of_now(const struct move *m)
 
 /* ---- copying --------------------------------------------------------------------------------- */
 
+bool move_is_next(const struct partition *p)
+{
+	return p->move && p->move->is_next;
+}
+
 static void on_timer(void *arg)
 {
 	struct move *m = arg;
+	struct partition *p = m->p;
 
-	if (m->log)
-		pump(m);
-	else
+	if (!m->log) {
 		submit(m, open_work, open_done);
+		return;
+	}
+	m->is_next = false;
+	pump(m);
+	if (p->state == PARTITION_OPEN)
+		flushing_due(p); /* it had waited for us */
 }
 
 /* Small pieces are copied in place, to catch up with a replica that is being written to. */
@@ -457,7 +468,7 @@ static void caught_up(struct move *m)
 		fail(m, "cannot be copied", e);
 	else if (!m->is_flushed && (m->flush = plog_flush_begin(m->log)))
 		submit(m, flush_work, flush_done);
-	else if (m->p->n_jobs > 0)
+	else if ((m->is_next = m->p->n_jobs > 0))
 		timer_after_ms(m->p->shard->env, &m->timer, AGAIN_MS);
 	else if ((e = move_swap(m)))
 		fail(m, "cannot take the place of the present log", e);

@@ -27,6 +27,9 @@ void move_truncated(struct partition *, int64_t offset);
 
 void move_refresh_conf(struct partition *, const struct plog_config *);
 
+/* It takes its place within milliseconds, if no job is at work on the present log until then. */
+bool move_is_next(const struct partition *);
+
 struct move_state {
 	int dir; /* -1: none under way */
 	int64_t bytes, lag;

@@ -11,6 +11,7 @@ struct move {
 	struct job job;
 	bool is_busy, is_ending, is_new, is_flushed;
 	bool is_short;       /* of descriptors, and said so */
+	bool is_next;        /* caught up: when the present job is back, the place is taken */
 	int32_t last_epoch;  /* of the last batch that an earlier life copied, and */
 	int64_t last_offset; /* where it ends; -1: it copied none */
 	int64_t cut;         /* keep nothing from here on; INT64_MAX: nothing was cut meanwhile */

@@ -10,6 +10,8 @@
 #include "broker/log/log_files.h"
 #include "broker/log/partition_meta.h"
 #include "broker/shard/dirs.h"
+#include "broker/shard/flushing.h"
+#include "broker/shard/follow.h"
 #include "broker/shard/move_priv.h"
 #include "broker/shard/persist_now.h"
 #include "broker/shard/removal.h"
@@ -31,6 +33,9 @@ enum err move_swap(struct move *m)
 	enum err e = ERR_OK;
 
 	ASSERT(p->n_jobs == 0 && plog_end(m->log) == plog_end(p->log));
+	/* What was acknowledged as being on a disk must be on this one, too. */
+	if (p->conf.flush_ack == TOPIC_ACK_SYNCED && (e = plog_flush_now(m->log)))
+		return e;
 	if (plog_start(p->log) > plog_start(m->log))
 		e = plog_advance_start(m->log, plog_start(p->log));
 	if (e || (e = write_epochs(m)) || (e = move_write_producers(m)) ||
@@ -49,6 +54,8 @@ enum err move_swap(struct move *m)
 		 F_Z("to", dirs->v[p->dir].path), F_I64("log_end", plog_end(p->log)));
 	if (retired[0])
 		removal_of_retired(p, from, retired);
+	flushing_tell(p);
+	follow_flushed(p); /* whatever waited for the old one's flush */
 	return ERR_OK;
 }
 

@@ -1,6 +1,7 @@
 /* partition_adopt.c - what metadata says of a partition: its role, its peers, its settings. */
 #include <stdatomic.h>
 
+#include "broker/shard/flushing.h"
 #include "broker/shard/follow.h"
 #include "broker/shard/move.h"
 #include "broker/shard/partition_open.h"
@@ -8,6 +9,7 @@
 #include "broker/shard/succession.h"
 
 static void adopt(struct partition *, const struct image_topic *);
+static void follow(struct partition *);
 static void take_conf(struct partition *, const struct image_topic *);
 static void resolve_throttles(struct partition *, const struct image_topic *);
 static int32_t known_peers(const struct partition *, const struct image_ids *,
@@ -58,6 +60,11 @@ static void adopt(struct partition *p, const struct image_topic *t)
 							  .is_recovering = ip->is_recovering,
 							  .min_isr = p->conf.min_insync_replicas,
 							  .known = known } });
+	follow(p);
+}
+
+static void follow(struct partition *p)
+{
 	if (p->replica.role == REPLICA_FOLLOWER && p->replica.leader >= 0)
 		follow_start(p, p->replica.leader);
 	else
@@ -108,6 +115,7 @@ void partition_refresh_conf(struct partition *p, const struct image_topic *t)
 			       &(struct replica_event){ .kind = REPLICA_EV_MIN_ISR,
 							.now_ms = env_mono_ms(p->shard->env),
 							.min_isr = p->conf.min_insync_replicas });
+	follow(p);
 }
 
 /* Log settings take effect with the next append, min.insync.replicas with the next step. */
@@ -120,6 +128,9 @@ static void take_conf(struct partition *p, const struct image_topic *t)
 	c = partition_log_config(p);
 	plog_set_config(p->log, &c);
 	move_refresh_conf(p, &c);
+	flushing_tell(p);
+	if (!flushing_is_over(p))
+		flushing_due(p);
 }
 
 static void resolve_throttles(struct partition *p, const struct image_topic *t)

@@ -48,7 +48,7 @@ struct shard {
 	struct dynamic_conf dynamic; /* in force here */
 	struct shard_topic_conf topic_conf;
 	struct map partitions; /* partition_key -> struct partition */
-	struct map follows;    /* broker id + 1 -> struct follow */
+	struct map follows;    /* follow_key -> struct follow */
 	struct lost lost;      /* leaders that were there a moment ago */
 	struct counts counts;
 	struct refused refused; /* batches; core/batch_order.h asks */

@@ -55,6 +55,9 @@ const struct conf_row topic_conf_rows[] = {
 	    "86400000", "How long a compacted topic keeps the marker of a deleted key."),
 	I64("file.delete.delay.ms", "log.segment.delete.delay.ms", file_delete_delay_ms, 0, MANY,
 	    "60000", "How long a deleted segment's files stay on disk.", "0|100|60000"),
+	ENUM("flush.ack", "log.flush.ack", flush_ack, "none,fsync", "none",
+	     "When a replica counts for acks=all: once it has the records, or once its disk has "
+	     "them (fsync). The latter outlives a power failure of all brokers."),
 	I64("flush.messages", "log.flush.interval.messages", flush_messages, 1, MANY, NEVER,
 	    "Force a partition to disk after this many records.", "1|10|9223372036854775807"),
 	I64("flush.ms", "log.flush.interval.ms", flush_ms, 0, MANY, NEVER,

@@ -24,6 +24,7 @@ enum topic_compression {
 	TOPIC_LZ4,
 	TOPIC_ZSTD,
 };
+enum topic_flush_ack { TOPIC_ACK_WRITTEN, TOPIC_ACK_SYNCED };
 enum topic_timestamp { TOPIC_CREATE_TIME, TOPIC_LOG_APPEND_TIME };
 
 /* Numbers mean what Kafka's docs say: -1 no limit, INT64_MAX never. */
@@ -38,7 +39,7 @@ struct topic_conf {
 	double min_cleanable_dirty_ratio;
 	int32_t index_interval_bytes, max_message_bytes, min_insync_replicas;
 	int32_t segment_bytes, segment_index_bytes;
-	int32_t compression, timestamp_type;     /* the enums above */
+	int32_t compression, timestamp_type, flush_ack; /* the enums above */
 	int32_t gzip_level, lz4_level, zstd_level;
 	bool preallocate, unclean_election;
 	bool remote_storage, remote_copy_disabled, remote_delete_on_disable;

@@ -7,54 +7,12 @@ import shutil
 import struct
 import subprocess
 import sys
-import tempfile
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.disk import NotHere, Small
 from lib.history import equal_replicas
-
-
-class Small:
-    """A file system of its own size, mounted over a node's data; None when this machine cannot."""
-
-    def __init__(self, path, mib, kind="tmpfs"):
-        self.path = path
-        if kind == "tmpfs":
-            cmd = ["mount", "-t", "tmpfs", "-o", f"size={mib}m", "weir-test", path]
-            self.image = None
-        else:
-            self.image = tempfile.NamedTemporaryFile(prefix="weir-e2e-", suffix=".img")
-            self.image.truncate(mib << 20)
-            subprocess.run(["mkfs.ext4", "-q", "-m", "0", self.image.name], check=True, stderr=subprocess.DEVNULL)
-            cmd = ["mount", "-o", "loop", self.image.name, path]
-        done = subprocess.run(cmd, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        if done.returncode:
-            raise NotHere(done.stdout.strip())
-        shutil.rmtree(os.path.join(path, "lost+found"), ignore_errors=True)
-
-    def fill(self, leave=0):
-        """A file takes what is left."""
-        st = os.statvfs(self.path)
-        with open(os.path.join(self.path, "ballast"), "wb") as f:
-            try:
-                for _ in range(max((st.f_bavail * st.f_frsize - leave) // 4096, 0)):
-                    f.write(b"\1" * 4096)
-                f.flush()
-            except OSError:
-                pass
-
-    def free(self):
-        os.unlink(os.path.join(self.path, "ballast"))
-
-    def unmount(self):
-        subprocess.run(["umount", "-l", self.path], check=False, stderr=subprocess.DEVNULL)
-        if self.image:
-            self.image.close()
-
-
-class NotHere(Exception):
-    """This machine cannot stage the story."""
 
 
 def with_small_disk(node, mib, story, kind="tmpfs", **conf):

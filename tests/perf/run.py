@@ -76,8 +76,23 @@ def has_files(c, topic):
     return any(d.startswith(f"{topic}-") for _, dirs, _ in os.walk(c.dir) for d in dirs)
 
 
-def weir_turn(c, *args):
-    c.create("turn", partitions=6, min_insync_replicas=2, file_delete_delay_ms=0)
+def sync_turn(c):
+    """One file, a kilobyte and an fdatasync at a time: the middle one, in microseconds."""
+    path, us = os.path.join(c.dir, "synced"), []
+    fd = os.open(path, os.O_WRONLY | os.O_CREAT)
+    end = time.monotonic() + 2
+    while time.monotonic() < end:
+        t = time.monotonic()
+        os.write(fd, b"x" * 1100)
+        os.fdatasync(fd)
+        us.append((time.monotonic() - t) * 1e6)
+    os.close(fd)
+    os.unlink(path)
+    return {"p50_us": statistics.median(us)}
+
+
+def weir_turn(c, *args, partitions=6, **conf):
+    c.create("turn", partitions=partitions, min_insync_replicas=2, file_delete_delay_ms=0, **conf)
     got = load(c, "turn", "produce", *args)
     os.sync()
     c.weir("topics", "delete", "turn", "--yes")
@@ -123,6 +138,16 @@ def against_the_floor(clusters, rounds):
              f"p99 {middle(runs, 'p99_us')} us")
 
 
+def on_disk(c, rounds):
+    """Acknowledged when it is on three disks, which here are one."""
+    players = {"one fdatasync": lambda: sync_turn(c)}
+    for n in (1, 64):
+        players[f"{n} x 1 KiB, flush.ack=fsync"] = lambda n=n: weir_turn(
+            c, "-c", n, "-w", 1, "-B", 1100, "-d", 2, "-W", 0.5, partitions=n, flush_ack="fsync")
+    for name, runs in take_turns(rounds, players).items():
+        line(name, f"p50 {middle(runs, 'p50_us')} us")
+
+
 def one_by_one(c):
     c.create("t", partitions=6, min_insync_replicas=2)
     rate = load(c, "t", "produce", "-r", 15000, "-B", 16384, "-c", 6)
@@ -162,6 +187,7 @@ def main():
                 against_the_floor({"Weir": c, "the other one": other}, o.rounds)
         else:
             against_the_floor({"Weir": c}, o.rounds)
+        on_disk(c, o.rounds)
         one_by_one(c)
 
 

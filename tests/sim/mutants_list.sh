@@ -366,6 +366,22 @@ mutant votes_of_the_living_are_taken controller/core/raft_voters.c \
 # ---- compaction
 . tests/sim/mutants_compact.sh
 
+# ---- what flush.ack=fsync promises
+by scenes
+mutant a_flush_is_skipped broker/log/flush.c \
+	's/f->err = f->files\[i\]->ops->sync\(f->files\[i\]\);/f->err = ERR_OK;/'
+by scenes
+mutant a_leader_counts_what_is_not_flushed broker/shard/flushing.c \
+	's/\? plog_recovery_point\(p->log\)/? plog_end(p->log)/'
+by scenes
+mutant a_follower_asks_on_before_its_flush broker/shard/follow_ask.c \
+	's/if \(!is_stored\(f\)\)/if (false \&\& !is_stored(f))/'
+mutant what_came_during_a_flush_counts_with_it broker/log/flush.c \
+	's/i64_max\(l->recovery_point, f->upto\)/i64_max(l->recovery_point, l->end)/'
+by scenes
+mutant the_flush_of_another_file_counts broker/log/flush.c \
+	's/pin\(f, s->file\)/pin(f, l->v[first].file)/'
+
 # ---- scrubbing
 by unit/log/scrub_test
 mutant a_rotten_copy_mends broker/log/mend.c 's/if \(!batch_crc_ok\(&b\)\)/if (false)/'

@@ -38,7 +38,7 @@ typedef bool strikes(struct strike *); /* false: it makes no sense now */
 static void on_fault(void *nemesis, void *fault);
 static bool find(struct strike *);
 static bool may_lose(struct nemesis *, const struct sim_node *);
-static strikes kill_it, stop_it, power_it, pause_it, slow_it, shift_it;
+static strikes kill_it, stop_it, power_it, darken_all, pause_it, slow_it, shift_it;
 static strikes cut_it, clog_it, reset_it, lose_it, sip_it, deafen_it;
 static strikes fill_it, break_it, drag_it, hang_it, evict_it, damage_it;
 static strikes unregister_it, wipe_it, vote_it, break_dir_of;
@@ -60,6 +60,7 @@ static strikes *const by_kind[FAULT_KINDS] = {
 	[FAULT_DIR] = break_dir_of,    [FAULT_DIE] = end_member,
 	[FAULT_STALL] = stall_member,  [FAULT_LEAVE] = dismiss_member,
 	[FAULT_FALL] = end_writer,     [FAULT_DOZE] = stall_writer,
+	[FAULT_DARK] = darken_all,
 };
 
 static struct nemesis *nemesis_of_run(void)
@@ -237,6 +238,32 @@ static bool power_it(struct strike *k)
 	tell(k->machine, "loses its power");
 	sim_node_power_off(k->node);
 	after(k, bring_up, k->node, NULL);
+	return true;
+}
+
+/* Nothing that was acknowledged is lost, if no broker lacks anything before; but until they have
+ * fetched from each other, only the last leader is known to have it. */
+static bool darken_all(struct strike *k)
+{
+	struct nemesis *n = k->nemesis;
+	struct cluster *c = n->cluster;
+
+	for (int i = 0; i < c->n_brokers; i++)
+		if (!c->decided || !image_broker(c->decided, c->broker[i]->id) ||
+		    (n->lost_in[i] >= 0 && !has_recovered(n, i)))
+			return false;
+	if (!n->swarm->is_synced)
+		return false;
+	story_tell(c->world, "---- all brokers lose their power ----");
+	for (int i = 0; i < c->n_brokers; i++) {
+		n->lost_in[i] = image_broker(c->decided, c->broker[i]->id)->epoch;
+		if (sim_node_runs(c->broker[i]))
+			sim_node_power_off(c->broker[i]);
+		else
+			machine_power_off(c->broker[i]->machine);
+		world_at(c->world, c->world->now_us + (i + 1) * k->fault->for_us / c->n_brokers,
+			 bring_up, c->broker[i], NULL);
+	}
 	return true;
 }
 

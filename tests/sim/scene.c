@@ -14,7 +14,7 @@ static const struct scene *const tables[] = {
 	recovery_scenes,   min_isr_scenes,    election_scenes, eligible_scenes,    reassign_scenes,
 	truncation_scenes, epoch_scenes,      isr_scenes,      watermark_scenes,   storage_scenes,
 	moves_scenes,      regression_scenes, shutdown_scenes, quorum_scenes,      silent_scenes,
-	producer_scenes,   compaction_scenes, group_scenes,    transaction_scenes,
+	producer_scenes,   compaction_scenes, group_scenes,    transaction_scenes, power_scenes,
 };
 
 static void play_in(uint64_t seed, const struct scene *, bool is_loud);
@@ -138,6 +138,8 @@ static struct sim_node *add_broker(struct stage *s, int i, const struct staging 
 	sim_node_option(n, "offsets.topic.segment.bytes=%d", OFFSETS_SEGMENT_BYTES);
 	sim_node_option(n, "offsets.retention.minutes=1");
 	sim_node_option(n, "transaction.state.log.num.partitions=1");
+	if (how->is_synced)
+		sim_node_option(n, "log.flush.ack=fsync");
 	if (how->is_uncompacted)
 		sim_node_option(n, "log.cleaner.min.compaction.lag.ms=3600000");
 	sim_node_option(n, "offsets.retention.check.interval.ms=1000");

@@ -26,6 +26,7 @@ struct staging { /* 0: the usual */
 	/* all partitions begin on X; scenes speak of 0 */
 	int brokers, rf, min_isr, log_dirs, partitions;
 	bool is_unclean, is_uncompacted; /* the latter for an hour */
+	bool is_synced; /* flush.ack=fsync */
 	int64_t lag_ms; /* usual: long, so that a silent follower stays in sync */
 	int64_t session_ms, grace_ms;
 	int64_t roll_ms, retention_ms; /* usual: one segment, kept for ever */
@@ -42,7 +43,8 @@ enum held {
 extern const struct scene recovery_scenes[], min_isr_scenes[], election_scenes[], eligible_scenes[],
 	reassign_scenes[], truncation_scenes[], epoch_scenes[], isr_scenes[], watermark_scenes[],
 	storage_scenes[], moves_scenes[], regression_scenes[], shutdown_scenes[], quorum_scenes[],
-	producer_scenes[], compaction_scenes[], group_scenes[], transaction_scenes[];
+	producer_scenes[], compaction_scenes[], group_scenes[], transaction_scenes[],
+	power_scenes[];
 
 bool scene_is(const char *name); /* one of them, "@7" or not behind it */
 void scene_play(const char *name, bool is_loud);

@@ -53,6 +53,7 @@ static const struct {
 	[FAULT_LEAVE] = { "leave", draw_member },
 	[FAULT_FALL] = { "fall", draw_writer },
 	[FAULT_DOZE] = { "doze", draw_writer },
+	[FAULT_DARK] = { "dark", draw_down },
 };
 
 const char *fault_name(enum fault_kind kind)
@@ -206,9 +207,9 @@ static void draw_writer(struct fault *f, const struct swarm *s, struct prng *p)
 
 static bool has_victims(const struct swarm *s, int kind)
 {
-	if (kind >= FAULT_FALL)
+	if (kind == FAULT_FALL || kind == FAULT_DOZE)
 		return s->writers > 0;
-	return kind < FAULT_DIE || s->members > 0;
+	return kind < FAULT_DIE || kind == FAULT_DARK || s->members > 0;
 }
 
 static int by_time(const void *x, const void *y)

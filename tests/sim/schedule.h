@@ -40,6 +40,7 @@ enum fault_kind {
 	FAULT_LEAVE, /* it says good-bye, and comes back */
 	FAULT_FALL,  /* a transactional producer is killed; comes back after for_us */
 	FAULT_DOZE,  /* it stands still */
+	FAULT_DARK,  /* all brokers lose their power at once */
 	FAULT_KINDS
 };
 

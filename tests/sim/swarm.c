@@ -32,6 +32,7 @@ static void draw_dirs(struct swarm *, uint64_t seed);
 static void draw_voters(struct swarm *, uint64_t seed);
 static void draw_groups(struct swarm *, uint64_t seed);
 static void draw_txns(struct swarm *, uint64_t seed);
+static void draw_synced(struct swarm *, uint64_t seed);
 
 void swarm_draw(struct swarm *s, uint64_t seed)
 {
@@ -92,6 +93,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
 	draw_voters(s, seed);
 	draw_groups(s, seed);
 	draw_txns(s, seed);
+	draw_synced(s, seed);
 }
 
 /* A stream of its own: the number of controllers, and moves, change nothing else. */
@@ -177,6 +179,15 @@ static void draw_txns(struct swarm *s, uint64_t seed)
 		s->writers = 0;
 }
 
+static void draw_synced(struct swarm *s, uint64_t seed)
+{
+	struct prng prng, *p = &prng;
+
+	prng_seed(p, seed ^ 0xf5c);
+	s->is_synced = prng_chance(p, 1, 4);
+	s->every_us[FAULT_DARK] = s->is_synced ? maybe(p, SECOND) : 0;
+}
+
 void swarm_plain(struct swarm *s)
 {
 	memset(s->every_us, 0, sizeof(s->every_us));
@@ -185,6 +196,7 @@ void swarm_plain(struct swarm *s)
 	s->dir_move_us = 0;
 	s->members = s->writers = 0;
 	s->has_secret = false;
+	s->is_synced = false;
 	s->n_conf = 0;
 }
 
@@ -210,6 +222,8 @@ static void set_up_broker(const struct swarm *s, struct sim_node *n)
 	sim_node_option(n, "broker.session.timeout.ms=%lld", (long long)s->session_ms);
 	sim_node_option(n, "replica.lag.time.max.ms=%lld", (long long)s->lag_ms);
 	sim_node_option(n, "log.roll.ms=%lld", (long long)s->roll_ms);
+	if (s->is_synced)
+		sim_node_option(n, "log.flush.ack=fsync");
 	sim_node_log_dirs(n, s->log_dirs);
 	sim_node_option(n, "log.index.interval.bytes=1024");
 	sim_node_option(n, "log.retention.check.interval.ms=500");

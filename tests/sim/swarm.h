@@ -23,6 +23,7 @@ struct swarm {
 	bool has_secret;        /* the nodes know each other by it */
 	int64_t safety_us, liveness_us;
 	bool is_unclean;
+	bool is_synced;         /* flush.ack=fsync */
 	int64_t heartbeat_ms, session_ms, lag_ms, roll_ms, retention_ms;
 	int64_t patience_ms, snapshot_bytes; /* of controllers */
 	int64_t latency_us, jitter_us, turn_us, job_us;

@@ -101,6 +101,27 @@ TEST(hw_waits_for_slowest_isr_member)
 	EXPECT_EQ(r.high_watermark, 7);
 }
 
+/* flush.ack=fsync */
+TEST(of_its_own_log_a_leader_counts_what_is_flushed)
+{
+	struct replica r = leader_of_three();
+
+	step(&r,
+	     (struct replica_event){ .kind = REPLICA_EV_FLUSHED, .now_ms = 1000, .flushed = 0 });
+	append(&r, 10);
+	fetched(&r, 2, 10, 1000);
+	fetched(&r, 3, 10, 1000);
+	EXPECT_EQ(r.high_watermark, 0);
+	step(&r,
+	     (struct replica_event){ .kind = REPLICA_EV_FLUSHED, .now_ms = 1000, .flushed = 6 });
+	EXPECT(fx.hw_moved);
+	EXPECT_EQ(r.high_watermark, 6);
+	step(&r, (struct replica_event){ .kind = REPLICA_EV_FLUSHED,
+					 .now_ms = 1000,
+					 .flushed = INT64_MAX }); /* nobody asks any more */
+	EXPECT_EQ(r.high_watermark, 10);
+}
+
 TEST(silent_member_is_voted_out_and_the_hw_goes_on)
 {
 	struct replica r = leader_of_three();

@@ -1,0 +1,54 @@
+"""disk.py - file systems of their own, mounted over a part of a cluster."""
+import os
+import shutil
+import subprocess
+import tempfile
+
+
+class NotHere(Exception):
+    """This machine cannot stage the story."""
+
+
+class Small:
+    """A file system of its own size, mounted over a folder; NotHere when this machine cannot."""
+
+    def __init__(self, path, mib, kind="tmpfs"):
+        self.path = path
+        if kind == "tmpfs":
+            cmd = ["mount", "-t", "tmpfs", "-o", f"size={mib}m", "weir-test", path]
+            self.image = None
+        else:
+            self.image = tempfile.NamedTemporaryFile(prefix="weir-e2e-", suffix=".img")
+            self.image.truncate(mib << 20)
+            subprocess.run(["mkfs.ext4", "-q", "-m", "0", self.image.name], check=True, stderr=subprocess.DEVNULL)
+            cmd = ["mount", "-o", "loop", self.image.name, path]
+        self.mount = cmd
+        self.mount_again()
+        shutil.rmtree(os.path.join(path, "lost+found"), ignore_errors=True)
+
+    def mount_again(self):
+        """It comes back with what its device has."""
+        while os.path.ismount(self.path):
+            subprocess.run(["umount", self.path], check=True, stderr=subprocess.DEVNULL)
+        done = subprocess.run(self.mount, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        if done.returncode:
+            raise NotHere(done.stdout.strip())
+
+    def fill(self, leave=0):
+        """A file takes what is left."""
+        st = os.statvfs(self.path)
+        with open(os.path.join(self.path, "ballast"), "wb") as f:
+            try:
+                for _ in range(max((st.f_bavail * st.f_frsize - leave) // 4096, 0)):
+                    f.write(b"\1" * 4096)
+                f.flush()
+            except OSError:
+                pass
+
+    def free(self):
+        os.unlink(os.path.join(self.path, "ballast"))
+
+    def unmount(self):
+        subprocess.run(["umount", "-l", self.path], check=False, stderr=subprocess.DEVNULL)
+        if self.image:
+            self.image.close()

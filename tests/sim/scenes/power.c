@@ -1,0 +1,86 @@
+/* power.c - flush.ack=fsync: what was acknowledged with acks=all is on disks. */
+#include "tests/sim/scene.h"
+
+static void all_of_them(struct stage *s, void (*do_it)(struct stage *, int who))
+{
+	for (int who = X; who <= Z; who++)
+		do_it(s, who);
+}
+
+static void all_go_dark(struct stage *s)
+{
+	all_of_them(s, power_off_node);
+	all_of_them(s, start_node);
+	wait_whole(s);
+}
+
+static void all_lose_their_power(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2, .is_synced = true });
+	acked(s, "M1", ALL);
+	acked(s, "M2", ALL);
+	all_go_dark(s);
+	expect_everywhere(s, "M1 M2");
+	all_go_dark(s);
+	expect_everywhere(s, "M1 M2");
+}
+
+/* One copy is one disk: enough against the power, not against the loss of that disk. */
+static void the_last_in_sync_loses_its_power(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 1, .is_synced = true });
+	acked(s, "M1", ALL);
+	kill_node(s, Y);
+	kill_node(s, Z);
+	wait_isr(s, "X");
+	acked(s, "M2", ALL);
+	all_go_dark(s);
+	expect_everywhere(s, "M1 M2");
+}
+
+/* All have the record; it is acknowledged when their disks have it, too. */
+static void a_slow_disk_is_waited_for(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2, .is_synced = true });
+	acked(s, "M1", ALL);
+	slow_jobs(s, 1500);
+	send_on(s, "M2", ALL);
+	not_yet_acked(s, "M2");
+	then_acked(s, "M2");
+	slow_jobs(s, 0);
+	expect_everywhere(s, "M1 M2");
+}
+
+/* With its log comes the end of it that no disk had when it followed. */
+static void the_next_leader_flushes_what_it_has(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2, .is_synced = true });
+	acked(s, "M1", ALL);
+	kill_node(s, X);
+	(void)wait_new_leader(s, X);
+	acked(s, "M2", ALL);
+	all_go_dark(s);
+	expect_everywhere(s, "M1 M2");
+}
+
+/* One flush for the old segment and the new one. */
+static void each_record_begins_a_segment(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2, .is_synced = true, .roll_ms = 1 });
+	acked(s, "M1", ALL);
+	pass_ms(s, 10);
+	acked(s, "M2", ALL);
+	pass_ms(s, 10);
+	acked(s, "M3", ALL);
+	all_go_dark(s);
+	expect_everywhere(s, "M1 M2 M3");
+}
+
+const struct scene power_scenes[] = {
+	{ "all_lose_their_power", all_lose_their_power },
+	{ "the_last_in_sync_loses_its_power", the_last_in_sync_loses_its_power },
+	{ "a_slow_disk_is_waited_for", a_slow_disk_is_waited_for },
+	{ "the_next_leader_flushes_what_it_has", the_next_leader_flushes_what_it_has },
+	{ "each_record_begins_a_segment", each_record_begins_a_segment },
+	{ NULL, NULL },
+};
