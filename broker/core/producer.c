@@ -129,7 +129,7 @@ void producers_note(struct producers *p, const struct producer_append *a)
 	e->last_timestamp_ms = i64_max(e->last_timestamp_ms, a->timestamp_ms);
 	if (a->is_control) {
 		if (e->txn_first_offset >= 0)
-			unstable_end(&p->unstable, e->txn_first_offset, a->last_offset);
+			unstable_end(&p->unstable, e->txn_first_offset, a->last_offset, a->id);
 		e->txn_first_offset = -1;
 		e->coordinator_epoch = a->coordinator_epoch;
 		return;

@@ -25,16 +25,17 @@ void unstable_open(struct unstable *u, int64_t first)
 		u->v = mem_grow(u->v, (size_t)u->cap * sizeof(u->v[0]));
 	}
 	memmove(u->v + at + 1, u->v + at, (size_t)(u->n - at) * sizeof(u->v[0]));
-	u->v[at] = (struct unstable_txn){ first, -1 };
+	u->v[at] = (struct unstable_txn){ .first = first, .marker = -1 };
 	u->n++;
 }
 
-void unstable_end(struct unstable *u, int64_t first, int64_t marker)
+void unstable_end(struct unstable *u, int64_t first, int64_t marker, int64_t producer_id)
 {
 	int32_t at = place_of(u, first);
 
 	ASSERT(at < u->n && u->v[at].first == first);
 	u->v[at].marker = marker;
+	u->v[at].producer_id = producer_id;
 }
 
 void unstable_forget(struct unstable *u, int64_t first)

@@ -9,6 +9,7 @@
 struct unstable_txn {
 	int64_t first;
 	int64_t marker; /* -1: it is open */
+	int64_t producer_id; /* of the marker */
 };
 struct unstable { /* zero: none */
 	struct unstable_txn *v; /* ascending */
@@ -16,7 +17,7 @@ struct unstable { /* zero: none */
 };
 void unstable_fini(struct unstable *);
 void unstable_open(struct unstable *, int64_t first);
-void unstable_end(struct unstable *, int64_t first, int64_t marker);
+void unstable_end(struct unstable *, int64_t first, int64_t marker, int64_t producer_id);
 void unstable_forget(struct unstable *, int64_t first);
 /* Those whose marker lies below are stable: they need not be looked at again. */
 void unstable_committed(struct unstable *, int64_t high_watermark);

@@ -10,6 +10,9 @@
  * one row it would be out of order, which an idempotent producer takes as fatal.  A reader that
  * knows one row for each producer keeps the last, which is the one that Kafka writes.
  *
+ * Before them stands a row for each transaction whose marker is not committed yet: offset delta -1,
+ * the marker as its last offset.  Readers of committed data stop before it, after a restart too.
+ *
  * A snapshot is written at every roll (offset = base of the new segment) and at a clean close; it
  * goes when its segment goes.  At the start plog_open removes those that belong to no segment but
  * the newest. */

@@ -66,12 +66,14 @@ struct producers_copy *producers_copy(const struct partition *p, int64_t offset)
 {
 	int32_t n = producers_count(&p->producers);
 	const struct producer_entry **rows = mem_alloc(sizeof(*rows) * (size_t)(n + 1));
+	size_t room = (size_t)n * PRODUCER_ROWS_MAX + (size_t)p->producers.unstable.n;
 	struct producers_copy *c;
 
 	n = producers_rows(&p->producers, 0, rows, n);
-	c = mem_alloc(sizeof(*c) + sizeof(c->rows[0]) * (size_t)n * PRODUCER_ROWS_MAX);
+	c = mem_alloc(sizeof(*c) + sizeof(c->rows[0]) * room);
 	c->offset = offset;
-	c->n = producer_rows_of(rows, n, c->rows);
+	c->n = producer_rows_of_ended(&p->producers, p->replica.high_watermark, c->rows);
+	c->n += producer_rows_of(rows, n, c->rows + c->n);
 	mem_free(rows);
 	partition_path(p, c->dir);
 	return c;

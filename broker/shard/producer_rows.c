@@ -2,6 +2,8 @@
  * sequence. */
 #include "broker/shard/producer_rows.h"
 
+#define DELTA_OF_ENDED (-1) /* no batch has it */
+
 static int32_t rows_of_one(const struct producer_entry *, struct producer_row *out);
 static struct producer_row row_of(const struct producer_entry *, const struct producer_batch *);
 
@@ -41,17 +43,51 @@ static struct producer_row row_of(const struct producer_entry *e, const struct p
 	};
 }
 
+int32_t producer_rows_of_ended(const struct producers *p, int64_t high_watermark,
+			       struct producer_row *out)
+{
+	int32_t rows = 0;
+
+	for (int32_t i = 0; i < p->unstable.n; i++) {
+		const struct unstable_txn *t = &p->unstable.v[i];
+		const struct producer_entry *e =
+			t->marker >= high_watermark ? producers_find(p, t->producer_id) : NULL;
+
+		if (!e)
+			continue;
+		out[rows] = row_of(e, NULL);
+		out[rows].offset_delta = DELTA_OF_ENDED;
+		out[rows].last_offset = t->marker;
+		out[rows++].txn_first_offset = t->first;
+	}
+	return rows;
+}
+
+static void load_batch(struct producers *p, const struct producer_row *row)
+{
+	struct producer_entry entry = { .id = row->id,
+					.epoch = row->epoch,
+					.coordinator_epoch = row->coordinator_epoch,
+					.last_timestamp_ms = row->timestamp_ms,
+					.txn_first_offset = row->txn_first_offset,
+					.n = row->last_sequence >= 0 };
+
+	entry.batches[0] = (struct producer_batch){ row->last_sequence, row->offset_delta,
+						    row->last_offset, row->timestamp_ms };
+	producers_load(p, &entry);
+}
+
+static void load_ended(struct producers *p, const struct producer_row *row)
+{
+	unstable_open(&p->unstable, row->txn_first_offset);
+	unstable_end(&p->unstable, row->txn_first_offset, row->last_offset, row->id);
+}
+
 void producer_rows_load(struct producers *p, const struct producer_row *v, int32_t n)
 {
-	for (int32_t i = 0; i < n; i++) {
-		struct producer_entry entry = { .id = v[i].id,
-						.epoch = v[i].epoch,
-						.coordinator_epoch = v[i].coordinator_epoch,
-						.last_timestamp_ms = v[i].timestamp_ms,
-						.txn_first_offset = v[i].txn_first_offset,
-						.n = v[i].last_sequence >= 0 };
-		entry.batches[0] = (struct producer_batch){ v[i].last_sequence, v[i].offset_delta,
-							    v[i].last_offset, v[i].timestamp_ms };
-		producers_load(p, &entry);
-	}
+	for (int32_t i = 0; i < n; i++)
+		if (v[i].offset_delta == DELTA_OF_ENDED)
+			load_ended(p, &v[i]);
+		else
+			load_batch(p, &v[i]);
 }

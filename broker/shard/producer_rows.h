@@ -8,4 +8,7 @@
 
 /* How many were put into `out`, which has room for n * PRODUCER_ROWS_MAX. */
 int32_t producer_rows_of(const struct producer_entry *const *, int32_t n, struct producer_row *out);
+/* Likewise the transactions that end at `high_watermark` or later; room for all unstable ones. */
+int32_t producer_rows_of_ended(const struct producers *, int64_t high_watermark,
+			       struct producer_row *out);
 void producer_rows_load(struct producers *, const struct producer_row *, int32_t n);
