@@ -23,6 +23,11 @@ void handover_give_up(struct handover *h, int64_t now_ms)
 	h->quiet_until_ms = now_ms + HANDOVER_QUIET_MS;
 }
 
+void handover_doubt(struct handover *h, int64_t now_ms)
+{
+	h->quiet_until_ms = now_ms + HANDOVER_MS;
+}
+
 bool handover_waits(struct handover *h, const enum former_state *state, int64_t now_ms)
 {
 	int32_t n = 0;
@@ -44,6 +49,6 @@ static bool settle_former(struct handover *h, struct former *f, enum former_stat
 	if (now_ms - f->until_ms >= HANDOVER_MS)
 		return true;
 	if (state == FORMER_OVER)
-		h->quiet_until_ms = now_ms + HANDOVER_QUIET_MS;
+		h->quiet_until_ms = i64_max(h->quiet_until_ms, now_ms + HANDOVER_QUIET_MS);
 	return state == FORMER_OVER;
 }

@@ -10,6 +10,8 @@
  * but not when it is known to follow, or to be another process by now: whatever it had is refused,
  * or its connections are closed.  What was refused there is sent again within HANDOVER_QUIET_MS.
  *
+ * Only a machine that lost its power closes nothing: see handover_doubt.
+ *
  * Pure. */
 #pragma once
 #include "common/base/base.h"
@@ -34,5 +36,8 @@ void handover_note(struct handover *, const struct former *);
 /* An unclean election, where they are allowed: what was on its way may be lost like the rest, and
  * nobody waits for it. */
 void handover_give_up(struct handover *, int64_t now_ms);
+/* A leader of before, this broker too, may have lost its power: its clients hear nothing until
+ * their patience ends, whatever runs there by now. */
+void handover_doubt(struct handover *, int64_t now_ms);
 /* May something be on its way?  state[i] is v[i]'s of now. */
 bool handover_waits(struct handover *, const enum former_state *state, int64_t now_ms);

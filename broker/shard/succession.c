@@ -12,7 +12,9 @@ static enum former_state state_of(const struct partition *, const struct former 
  *
  * Who allows unclean elections would rather lose what is on its way than wait for it.  Elsewhere
  * one is unclean because the last leader came back without a proof that it has everything: most
- * often it has, and what is behind a gap is only early. */
+ * often it has, and what is behind a gap is only early.
+ *
+ * Images do not tell whether a leader lost its power.  Who has asked to outlive that assumes it. */
 void succession_note(struct partition *p, const struct image_partition *next)
 {
 	const struct replica *r = &p->replica;
@@ -24,6 +26,8 @@ void succession_note(struct partition *p, const struct image_partition *next)
 	else
 		for (int32_t i = 0; i < next->replicas.n; i++)
 			note(p, next->replicas.v[i]);
+	if (next->leader_epoch > 0 && p->conf.flush_ack == TOPIC_ACK_SYNCED)
+		handover_doubt(&p->handover, env_mono_ms(p->shard->env));
 	if (next->is_recovering && p->conf.unclean_election)
 		handover_give_up(&p->handover, env_mono_ms(p->shard->env));
 	if (next->is_recovering)

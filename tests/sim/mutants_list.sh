@@ -381,6 +381,9 @@ mutant what_came_during_a_flush_counts_with_it broker/log/flush.c \
 by scenes
 mutant the_flush_of_another_file_counts broker/log/flush.c \
 	's/pin\(f, s->file\)/pin(f, l->v[first].file)/'
+by scenes
+mutant a_power_failure_closes_connections broker/shard/succession.c \
+	's/handover_doubt\(.*?\);/(void)0;/'
 
 # ---- scrubbing
 by unit/log/scrub_test

@@ -76,11 +76,28 @@ static void each_record_begins_a_segment(struct stage *s)
 	expect_everywhere(s, "M1 M2 M3");
 }
 
+/* M2 went to X, and nobody tells its producer that this connection is no more. */
+static void no_batch_overtakes_one_that_went_into_the_dark(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2, .is_synced = true });
+	acked_as(s, "M1", 0);
+	all_go_dark(s);
+	for (int i = 0; i < 2; i++) {
+		pass_ms(s, 2000);
+		refused_as_by(s, "M3", 2, KERR_LEADER_NOT_AVAILABLE, leader(s));
+	}
+	acked_as_by(s, "M2", 1, leader(s));
+	acked_as_by(s, "M3", 2, leader(s));
+	expect_everywhere(s, "M1 M2 M3");
+}
+
 const struct scene power_scenes[] = {
 	{ "all_lose_their_power", all_lose_their_power },
 	{ "the_last_in_sync_loses_its_power", the_last_in_sync_loses_its_power },
 	{ "a_slow_disk_is_waited_for", a_slow_disk_is_waited_for },
 	{ "the_next_leader_flushes_what_it_has", the_next_leader_flushes_what_it_has },
 	{ "each_record_begins_a_segment", each_record_begins_a_segment },
+	{ "no_batch_overtakes_one_that_went_into_the_dark",
+	  no_batch_overtakes_one_that_went_into_the_dark },
 	{ NULL, NULL },
 };
