@@ -61,6 +61,8 @@ struct plog_flush *plog_flush_begin(struct plog *l)
 	f->dir = l->dir;
 	f->names_changed = l->names_changed;
 	f->is_unnamed = l->is_unnamed;
+	f->is_marked = l->is_marked;
+	f->keeps_mark = l->config.flushes_always;
 	l->names_changed = false;
 	l->dirty_since_ms = 0;
 	l->rolled_unflushed = n_segments > FLUSH_SEGMENTS_MAX;
@@ -76,14 +78,14 @@ bool plog_flushes(const struct plog *l)
 /* On a thread of the io pool.  The directory last: a name is durable only with it. */
 void plog_flush_work(struct plog_flush *f)
 {
-	f->err = plog_sync_begins(f->env, f->dir);
+	f->err = plog_sync_mark(f);
 	for (int i = 0; i < f->n_files && !f->err; i++)
 		f->err = f->files[i]->ops->sync(f->files[i]);
 	if (f->names_changed && !f->err)
 		f->err = f->env->files->sync_dir(f->env, f->dir);
 	if (f->is_unnamed && !f->err)
 		f->err = plog_sync_home(f->env, f->dir);
-	if (!f->err)
+	if (!f->err && !f->keeps_mark)
 		f->err = plog_sync_ended(f->env, f->dir);
 }
 
@@ -109,6 +111,7 @@ enum err plog_flush_end(struct plog *l, struct plog_flush *f)
 	for (int i = 0; i < f->n_files; i++)
 		file_put(f->files[i]);
 	l->flush = NULL;
+	l->is_marked = f->is_marked && f->keeps_mark;
 	e = settle(l, f);
 	mem_free(f);
 	open_files_flushed(&l->files);

@@ -56,6 +56,8 @@ bool plog_sleep(struct plog *l)
 
 	if (is_clean && !l->failed)
 		(void)plog_fail(l, plog_return_room(l));
+	if (is_clean)
+		(void)plog_fail(l, plog_sync_rests(l));
 	if (is_clean && segment_spill(&l->home, active, &l->writer) == ERR_OK) {
 		mem_free(l->recent);
 		l->recent = NULL;
@@ -147,7 +149,7 @@ static enum err sync_rest(struct plog *l)
 	for (int32_t i = 0; i < l->n && !e; i++)
 		if (l->v[i].dirty)
 			e = plog_sync_segment(&l->v[i]);
-	if (!e && is_dirty)
+	if (!e && (is_dirty || l->is_marked))
 		e = plog_sync_ended(env, l->dir);
 	if (!e)
 		e = plog_forget_lowered(l, true);

@@ -22,6 +22,7 @@ struct plog_config { /* may change at run time: plog_set_config */
 	int64_t retention_ms, retention_bytes;  /* -1: no limit */
 	int64_t file_delete_delay_ms;
 	bool preallocate; /* room for a whole segment before its first record */
+	bool flushes_always; /* one flush follows the other: flush.ack=fsync */
 	bool compacted; /* cleanup.policy has compact: offsets may have holes */
 };
 

@@ -38,6 +38,7 @@ struct plog_flush {
 	const char *dir; /* the log's */
 	bool names_changed;
 	bool is_unnamed; /* its own name is not known to be durable */
+	bool is_marked, keeps_mark; /* the file of syncing.c is there; it stays for the next */
 	struct file *files[(INDEX_KINDS + 1) * FLUSH_SEGMENTS_MAX];
 	int n_files;
 	int64_t upto;        /* durable when the work is done */
@@ -82,6 +83,7 @@ struct plog {
 	void *owner;             /* who flushes it */
 	bool rolled_unflushed, names_changed;
 	bool has_unsynced_cut; /* segments went; nothing may be appended before that is durable */
+	bool is_marked;  /* the file of syncing.c was left for the next flush */
 	bool is_blank;   /* nothing was ever written to it */
 	bool is_unnamed; /* its directory's own name was not synced since it was opened */
 	int64_t dirty_since_ms; /* now_ms of the oldest append not flushed; 0: none */
@@ -141,6 +143,8 @@ bool plog_lowered_is_name(const char *name);
 /* syncing.c: around every sync of what a log holds */
 must_check enum err plog_sync_begins(struct env *, const char *dir);
 must_check enum err plog_sync_ended(struct env *, const char *dir); /* well */
+must_check enum err plog_sync_mark(struct plog_flush *); /* begins, unless it is marked */
+must_check enum err plog_sync_rests(struct plog *); /* no next flush is in sight */
 bool plog_sync_is_name(const char *name);
 /* flush.c */
 must_check enum err plog_sync_segment(struct segment *); /* blocks; its files stay open */

@@ -6,7 +6,9 @@
  * between the two has told nobody, and what the next process syncs there succeeds without being
  * written.  So a log that finds this name writes what it scans again, and only then may its
  * recovery point pass it.  The name itself is never synced: with the power the page cache goes, and
- * the doubt.  Kafka ignores the file. */
+ * the doubt.  Kafka ignores the file.
+ *
+ * Making and removing it costs more than a small sync: it stays while one follows the other. */
 #include <stdio.h>
 
 #include "broker/log/segment.h"
@@ -16,8 +18,7 @@
 
 static void path_of(char out[SEGMENT_PATH_MAX], const char *dir);
 
-/* A full disk must not stop a sync, which is how it gets rid of what it has. */
-enum err plog_sync_begins(struct env *env, const char *dir)
+static enum err create(struct env *env, const char *dir)
 {
 	char path[SEGMENT_PATH_MAX];
 	struct file *file;
@@ -27,7 +28,31 @@ enum err plog_sync_begins(struct env *env, const char *dir)
 	e = env->files->open(env, path, FILE_WRITE | FILE_CREATE, &file);
 	if (e == ERR_OK)
 		file_put(file);
+	return e;
+}
+
+/* A full disk must not stop a sync, which is how it gets rid of what it has. */
+enum err plog_sync_begins(struct env *env, const char *dir)
+{
+	enum err e = create(env, dir);
+
 	return e == ERR_NOSPACE ? ERR_OK : e;
+}
+
+enum err plog_sync_mark(struct plog_flush *f)
+{
+	enum err e = f->is_marked ? ERR_OK : create(f->env, f->dir);
+
+	f->is_marked = e == ERR_OK;
+	return e == ERR_NOSPACE ? ERR_OK : e;
+}
+
+enum err plog_sync_rests(struct plog *l)
+{
+	if (!l->is_marked || l->flush || l->failed)
+		return ERR_OK;
+	l->is_marked = false;
+	return plog_sync_ended(l->home.env, l->dir);
 }
 
 enum err plog_sync_ended(struct env *env, const char *dir)

@@ -51,10 +51,16 @@ static void ask_ranges(struct follow *f)
 	f->has_ranging = false;
 }
 
-/* A fetch tells the leader that all before it is stored: here that means on the disk. */
+/* A fetch tells the leader that all before it is stored: here that means on the disk.  Within a
+ * session it tells only of those that changed, and there may be thousands of others. */
 static bool is_stored(const struct follow *f)
 {
 	if (!f->is_synced)
+		return true;
+	LIST_FOR (p, &f->changes, struct partition, follow.change)
+		if (!flushing_is_over(p))
+			return false;
+	if (f->session_id != 0)
 		return true;
 	LIST_FOR (p, &f->members, struct partition, follow.node)
 		if (!flushing_is_over(p))

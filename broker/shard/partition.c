@@ -65,6 +65,7 @@ struct plog_config partition_log_config(const struct partition *p)
 		.retention_bytes = c->is_deleted ? c->retention_bytes : -1,
 		.file_delete_delay_ms = c->file_delete_delay_ms,
 		.preallocate = c->preallocate,
+		.flushes_always = c->flush_ack == TOPIC_ACK_SYNCED,
 		.compacted = c->is_compacted,
 	};
 }
