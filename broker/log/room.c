@@ -7,6 +7,7 @@
 #define STRETCH_MAX (INT64_C(128) << 20)
 #define PACE_MS 1000    /* for STRETCH_MIN: slower is no hurry */
 #define PART_OF_FREE 16 /* of what the disk has left no log takes more for later */
+#define PART_OF_FREE_ASKED 4 /* the same with preallocate */
 
 /* Small segments have small ones, or they would be full before the first. */
 static int64_t stretch_min(const struct plog *l)
@@ -14,31 +15,22 @@ static int64_t stretch_min(const struct plog *l)
 	return i64_min(STRETCH_MIN, i64_max(l->config.segment_bytes / 8, 1));
 }
 
-/* A full disk may have given a part of it. */
+static bool can_spare(const struct plog *l, int64_t n, int64_t part)
+{
+	int64_t left, total;
+
+	return l->home.env->files->space(l->home.env, l->dir, &left, &total) == ERR_OK &&
+	       n <= (left - l->config.spare_bytes) / part;
+}
+
+/* A full disk may have given a part of it.  The write will tell, if it comes to that. */
 static enum err reserve(struct plog *l, int64_t n)
 {
 	struct segment *s = plog_active(l);
-	enum err e = s->file->ops->reserve(s->file, s->bytes, n), e2;
+	enum err e = s->file->ops->reserve(s->file, s->bytes, n);
 
 	l->room.is_real = true;
-	if (e != ERR_NOSPACE)
-		return e;
-	e2 = plog_return_room(l);
-	return e2 ? e2 : e;
-}
-
-/* Where there is none the write will tell, if it comes to that. */
-static enum err reserve_ahead(struct plog *l, int64_t n)
-{
-	int64_t left, total;
-	enum err e;
-
-	if (l->home.env->files->space(l->home.env, l->dir, &left, &total) ||
-	    left / PART_OF_FREE < n)
-		return ERR_OK;
-	MARK(blocks_ahead);
-	e = reserve(l, n);
-	return e == ERR_NOSPACE ? ERR_OK : e;
+	return plog_fail(l, e == ERR_NOSPACE ? plog_return_room(l) : e);
 }
 
 enum err plog_make_room(struct plog *l, int64_t bytes, int64_t now_ms)
@@ -50,9 +42,10 @@ enum err plog_make_room(struct plog *l, int64_t bytes, int64_t now_ms)
 
 	if (end <= r->end || !s->file->ops->reserve)
 		return ERR_OK;
-	if (l->config.preallocate && s->bytes == 0) {
+	if (l->config.preallocate && s->bytes == 0 &&
+	    can_spare(l, l->config.segment_bytes, PART_OF_FREE_ASKED)) {
 		r->end = l->config.segment_bytes;
-		return plog_fail(l, reserve(l, r->end));
+		return reserve(l, r->end);
 	}
 	took_ms = now_ms - r->since_ms;
 	is_fast = r->end > 0 && took_ms >= 0 && took_ms <= (end - r->from) / min * PACE_MS;
@@ -62,7 +55,10 @@ enum err plog_make_room(struct plog *l, int64_t bytes, int64_t now_ms)
 	r->from = s->bytes;
 	r->end = s->bytes + n;
 	r->since_ms = now_ms;
-	return is_fast ? plog_fail(l, reserve_ahead(l, n)) : ERR_OK;
+	if (!is_fast || !can_spare(l, n, PART_OF_FREE))
+		return ERR_OK;
+	MARK(blocks_ahead);
+	return reserve(l, n);
 }
 
 enum err plog_return_room(struct plog *l)

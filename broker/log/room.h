@@ -5,8 +5,8 @@
  * that grows fast asks for a stretch at a time, half of what it holds; one that grows slowly only
  * has its pace measured.  The file's size is what was written, always.
  *
- * With preallocate it is the whole segment, before its first record: a full disk then refuses that
- * one, and none in the middle. */
+ * With preallocate it is the whole segment, before its first record.  Either is a favour: on a disk
+ * that others need for their records a log goes without. */
 #pragma once
 #include "common/base/base.h"
 

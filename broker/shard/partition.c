@@ -64,6 +64,7 @@ struct plog_config partition_log_config(const struct partition *p)
 		.retention_ms = c->is_deleted ? c->retention_ms : -1,
 		.retention_bytes = c->is_deleted ? c->retention_bytes : -1,
 		.file_delete_delay_ms = c->file_delete_delay_ms,
+		.spare_bytes = 2 * p->shard->dynamic.free_bytes_min, /* "room again", space.h */
 		.preallocate = c->preallocate,
 		.flushes_always = c->flush_ack == TOPIC_ACK_SYNCED,
 		.compacted = c->is_compacted,

@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from compaction import check_with_kafka
 from lib.clients import producer, send, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.disk import NotHere, Small
@@ -68,6 +69,38 @@ def a_full_disk_refuses(reserve):
         expect("offline" not in c.log_text(1), "a full disk is no failed disk")
     with_small_disk(1, 8, a_full_disk_refuses_records_and_comes_back,
                     conf={"log.dir.free.bytes.min": reserve})
+
+
+@test
+def a_preallocated_topic_leaves_room_for_others():
+    def a_preallocated_topic_leaves_room_for_others(c, disk):
+        c.create("wide", [[1]] * 16, preallocate="true", segment_bytes=1 << 20)
+        c.create("huge", [[1]], preallocate="true")
+        c.create("plain", [[1]])
+        p = producer(c)
+        for topic, partition in [("wide", i) for i in range(16)] + [("huge", 0), ("plain", 0)]:
+            send_ok(p, topic, b"one", partition)
+        free = shutil.disk_usage(disk.path).free
+        expect(8 << 20 < free < 15 << 20, f"{free} bytes of 16 MiB are free")
+    with_small_disk(1, 16, a_preallocated_topic_leaves_room_for_others, conf={"log.dir.free.bytes.min": 4 << 20})
+
+
+@test
+def a_kill_within_reserved_blocks_leaves_a_whole_log():
+    def a_kill_within_reserved_blocks_leaves_a_whole_log(c, _):
+        c.create("t", [[1, 2, 3]], preallocate="true", segment_bytes=8 << 20)
+        expect_eq(fill_by_producing(c, "t", n=20), [None] * 20, "what the producer was told")
+        c.kill(1)
+        segment = os.path.join(c.log_dir(1, "t"), f"{0:020}.log")
+        before = os.stat(segment)
+        expect(before.st_blocks * 512 >= 8 << 20, "no blocks were reserved")
+        c.restart(1)
+        wait_for(lambda: os.stat(segment).st_blocks * 512 < 2 << 20, 30, "the blocks to go back")
+        c.wait_isr("t", [1, 2, 3])
+        expect_eq(os.stat(segment).st_size, before.st_size, "the segment's size")
+        expect(c.log_bytes(1, "t") == c.log_bytes(2, "t"), "the replicas differ")
+        check_with_kafka(c, "t")
+    with_small_disk(1, 64, a_kill_within_reserved_blocks_leaves_a_whole_log, "ext4", conf={"log.dir.free.bytes.min": 0})
 
 
 @test

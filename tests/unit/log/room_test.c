@@ -142,22 +142,30 @@ TEST(a_disk_that_is_nearly_full_is_not_filled_by_room)
 	EXPECT(fit[1] >= fit[0] * 9 / 10);
 }
 
-TEST(preallocate_is_the_whole_segment_or_no_record_at_all)
+TEST(preallocate_is_the_whole_segment_where_the_disk_can_spare_it)
 {
-	struct kit k;
+	static const struct {
+		int64_t disk, spare_bytes;
+		bool is_given;
+	} cases[] = { { 90000, 0, false },
+		      { 110000, 0, false },
+		      { 500000, 0, true },
+		      { 500000, 200000, false },
+		      { 500000, 600000, false } };
 
-	kit_init(&k, 3);
-	k.o.config.preallocate = true;
-	k.o.config.segment_bytes = 100000;
-	EXPECT_OK(kit_open(&k));
-	k.fs.bytes_max = 90000;
-	EXPECT_EQ(kit_append(&k, 1), ERR_NOSPACE);
-	EXPECT_EQ(kit_append(&k, 1), ERR_NOSPACE);
-	EXPECT_EQ(spare(&k), 0);
-	k.fs.bytes_max = 110000;
-	EXPECT_OK(kit_append(&k, 1));
-	EXPECT_EQ(spare(&k) + plog_bytes(k.l), 100000);
-	kit_close(&k);
-	EXPECT_EQ(spare(&k), 0);
-	kit_fini(&k);
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct kit k;
+
+		kit_init(&k, 3);
+		k.o.config.preallocate = true;
+		k.o.config.segment_bytes = 100000;
+		k.o.config.spare_bytes = cases[i].spare_bytes;
+		k.fs.bytes_max = cases[i].disk;
+		EXPECT_OK(kit_open(&k));
+		EXPECT_OK(kit_append(&k, 1));
+		EXPECT_EQ(spare(&k), cases[i].is_given ? 100000 - plog_bytes(k.l) : 0);
+		kit_close(&k);
+		EXPECT_EQ(spare(&k), 0);
+		kit_fini(&k);
+	}
 }
