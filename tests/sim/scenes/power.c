@@ -82,8 +82,9 @@ static void no_batch_overtakes_one_that_went_into_the_dark(struct stage *s)
 	open_stage(s, &(struct staging){ .min_isr = 2, .is_synced = true });
 	acked_as(s, "M1", 0);
 	all_go_dark(s);
+	send_on_as(s, "M1", 0); /* ours finds out, and dials again */
 	for (int i = 0; i < 2; i++) {
-		pass_ms(s, 2000);
+		pass_ms(s, 4000);
 		refused_as_by(s, "M3", 2, KERR_LEADER_NOT_AVAILABLE, leader(s));
 	}
 	acked_as_by(s, "M2", 1, leader(s));
