@@ -63,7 +63,7 @@ enum api_ret handle_fetch(struct req *q)
 	out->session_id = w->plan.session_id;
 	route(q, w);
 	if (in->max_wait_ms > 0 && w->n_calls > 0)
-		timer_after_ms(q->shard->env, &w->deadline, in->max_wait_ms);
+		timer_after_ms(q->shard->env, &w->deadline, w->plan.wait_ms);
 	for (int i = 0; i < q->shard->broker->n_shards; i++) {
 		struct read_call *c = &w->calls[i];
 		c->may_wait = c->may_wait && !w->is_finishing;
@@ -79,6 +79,44 @@ enum api_ret handle_fetch(struct req *q)
 
 /* ---- phase 1 --------------------------------------------------------------------------------- */
 
+static void add_op(struct req *q, struct read_call *c, struct fetch_slot *s)
+{
+	const struct fetch_work *w = q->work;
+
+	s->op = ARENA_NEW(q, struct read_op, 1);
+	*s->op = (struct read_op){ .topic_id = s->topic_id,
+				   .partition = s->ask.partition,
+				   .leader_epoch = s->ask.current_leader_epoch,
+				   .last_fetched_epoch = s->ask.last_fetched_epoch,
+				   .max_bytes = s->ask.max_bytes,
+				   .offset = s->ask.fetch_offset,
+				   .log_start_of_follower = s->ask.log_start,
+				   .producers_from = s->ask.producers_from,
+				   .wants_news = s->member && w->plan.replica >= 0,
+				   .told_high_watermark =
+					   s->member ? s->member->sent_high_watermark : -1 };
+	CALL_ADD(c, s->op);
+}
+
+static bool gather(struct read_call *c)
+{
+	struct req *q = c->arg;
+	struct fetch_work *w = q->work;
+	int32_t from = w->plan.n;
+	bool may_wait = fetch_plan_gather(&w->plan, q);
+
+	for (int32_t i = from; i < w->plan.n; i++) {
+		struct fetch_slot *s = &w->plan.slots[i];
+		if (s->error != KERR_NONE) {
+			may_wait = false;
+			continue;
+		}
+		add_op(q, c, s);
+		s->op->woken = READ_MOVED;
+	}
+	return may_wait;
+}
+
 static void route(struct req *q, struct fetch_work *w)
 {
 	const struct fetch_request *in = q->in;
@@ -92,21 +130,12 @@ static void route(struct req *q, struct fetch_work *w)
 			w->is_late = true; /* an error is answered at once */
 			continue;
 		}
-		struct read_call *c = &w->calls[broker_shard(b, s->topic_id, s->ask.partition)->id];
-		s->op = ARENA_NEW(q, struct read_op, 1);
-		*s->op =
-			(struct read_op){ .topic_id = s->topic_id,
-					  .partition = s->ask.partition,
-					  .leader_epoch = s->ask.current_leader_epoch,
-					  .last_fetched_epoch = s->ask.last_fetched_epoch,
-					  .max_bytes = s->ask.max_bytes,
-					  .offset = s->ask.fetch_offset,
-					  .log_start_of_follower = s->ask.log_start,
-					  .producers_from = s->ask.producers_from,
-					  .wants_news = s->member && !is_consumer,
-					  .told_high_watermark =
-						  s->member ? s->member->sent_high_watermark : -1 };
-		CALL_ADD(c, s->op);
+		struct shard *owner = broker_shard(b, s->topic_id, s->ask.partition);
+		add_op(q, &w->calls[owner->id], s);
+		if (owner != q->shard) { /* what stirs there is not heard here */
+			fetch_plan_owes(&w->plan);
+			w->is_late |= w->plan.is_sparse;
+		}
 	}
 	for (int i = 0; i < b->n_shards; i++)
 		w->n_calls += w->calls[i].n > 0;
@@ -114,6 +143,8 @@ static void route(struct req *q, struct fetch_work *w)
 		struct read_call *c = &w->calls[i];
 		c->call = (struct call){ .from = q->shard, .to = b->shards[i], .done = call_done };
 		c->cancelled = cancelled;
+		c->gather = w->plan.is_sparse && c->call.to == q->shard ? gather : NULL;
+		c->seen = &w->plan.seen;
 		c->arg = q;
 		c->replica = w->plan.replica;
 		c->replica_epoch = w->plan.replica_epoch;
@@ -309,6 +340,8 @@ static void fill(struct req *q)
 	out->responses = schema_new(&fetch_response_topic_schema, &q->arena, w->plan.n);
 	for (int32_t i = 0; i < w->plan.n; i++) {
 		const struct fetch_slot *s = &w->plan.slots[i];
+		if (s->op && s->op->has_more && s->op->data.n == 0)
+			fetch_plan_owes(&w->plan);
 		if (!is_due(&w->plan, s))
 			continue;
 		if (!before || !uuid_eq(before->ask.topic_id, s->ask.topic_id) ||

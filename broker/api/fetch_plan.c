@@ -10,13 +10,21 @@
 
 #include "broker/client/client.h"
 #include "broker/client/rights.h"
+#include "common/base/mark.h"
 #include "kafka/fetch.h"
+
+/* How long plans may be sparse: at most so long, and a small part of replica.lag.time.max.ms. */
+#define SPARSE_MS 1000
+#define SPARSE_PART_OF_LAG 8
 
 static int32_t count(const struct fetch_request *);
 static struct fetch_ask ask_of(const struct req *, const struct fetch_request_topic *,
 			       const struct fetch_request_partition *);
 static void take_named(struct fetch_plan *, struct req *, bool remember);
 static void take_session(struct fetch_plan *, struct req *);
+static void choose_sparse(struct fetch_plan *, const struct req *);
+static void add_member(struct fetch_plan *, struct req *, struct fetch_partition *);
+static void make_room(struct fetch_plan *, struct req *, int32_t n);
 static void forget(struct fetch_plan *, const struct fetch_request *);
 static void add_slot(struct fetch_plan *, struct req *, const struct fetch_ask *,
 		     struct fetch_partition *);
@@ -37,6 +45,7 @@ enum kerr fetch_plan_open(struct fetch_plan *plan, struct req *q)
 
 	plan->replica = q->head.api_version >= 15 ? in->replica_state.replica_id : in->replica_id;
 	plan->replica_epoch = q->head.api_version >= 15 ? in->replica_state.replica_epoch : -1;
+	plan->wait_ms = in->max_wait_ms;
 	if (e != KERR_NONE)
 		return e;
 	if (open.session) {
@@ -69,6 +78,7 @@ void fetch_plan_close(struct fetch_plan *plan)
 void fetch_plan_skip(struct fetch_plan *plan)
 {
 	plan->n = 0;
+	fetch_plan_owes(plan);
 	if (plan->is_incremental || !plan->session)
 		return;
 	fetch_session_close(plan->session);
@@ -107,7 +117,7 @@ static void take_named(struct fetch_plan *plan, struct req *q, bool remember)
 {
 	const struct fetch_request *in = q->in;
 
-	plan->slots = ARENA_NEW(q, struct fetch_slot, count(in));
+	make_room(plan, q, count(in));
 	for (int32_t i = 0; i < in->n_topics; i++)
 		for (int32_t j = 0; j < in->topics[i].n_partitions; j++) {
 			struct fetch_ask ask =
@@ -128,18 +138,98 @@ static void take_session(struct fetch_plan *plan, struct req *q)
 	const struct fetch_request *in = q->in;
 
 	forget(plan, in);
+	choose_sparse(plan, q);
 	for (int32_t i = 0; i < in->n_topics; i++)
 		for (int32_t j = 0; j < in->topics[i].n_partitions; j++) {
 			struct fetch_ask ask =
 				ask_of(q, &in->topics[i], &in->topics[i].partitions[j]);
-			if (!fetch_session_add(plan->session, &ask)) {
+			struct fetch_partition *member = fetch_session_add(plan->session, &ask);
+			if (!member) {
 				fetch_session_close(plan->session);
 				plan->session_id = 0;
+			} else if (plan->is_sparse) {
+				add_member(plan, q, member);
 			}
 		}
-	plan->slots = ARENA_NEW(q, struct fetch_slot, plan->session->n);
-	LIST_FOR (member, &plan->session->order, struct fetch_partition, node)
-		add_slot(plan, q, &member->ask, member);
+	if (plan->is_sparse)
+		(void)fetch_plan_gather(plan, q); /* choose_sparse has seen that it can */
+	plan->session->seen = plan->seen;
+	if (!plan->is_sparse)
+		make_room(plan, q, plan->session->n);
+	LIST_FOR (member, &plan->session->order, struct fetch_partition, node) {
+		if (plan->is_sparse && plan->n > 0)
+			break; /* it takes one to wait */
+		add_member(plan, q, member);
+	}
+}
+
+/* Not beside an earlier fetch of the session: what that one leaves unread is not known yet. */
+static void choose_sparse(struct fetch_plan *plan, const struct req *q)
+{
+	const struct broker_conf *c = q->shard->broker->conf;
+	struct fetch_session *s = plan->session;
+	int64_t now_ms = s->used_ms;
+
+	plan->round = ++s->round;
+	if (plan->replica < 0 || !s->by_id || s->n < c->sparse_partitions || !q->image) {
+		fetch_plan_owes(plan);
+		return;
+	}
+	plan->is_sparse = now_ms < s->whole_at_ms && s->image_offset == q->image->offset &&
+			  s->pins == 1 && stirred_reaches(&q->shard->stirred, s->seen);
+	if (plan->is_sparse) {
+		MARK(sparse_fetch);
+		plan->seen = s->seen;
+		plan->wait_ms = i64_min(plan->wait_ms, s->whole_at_ms - now_ms);
+		return;
+	}
+	plan->seen = stirred_begin(&q->shard->stirred);
+	s->whole_at_ms = now_ms + i64_min(SPARSE_MS, c->lag_max_ms / SPARSE_PART_OF_LAG);
+	s->image_offset = q->image->offset;
+}
+
+bool fetch_plan_gather(struct fetch_plan *plan, struct req *q)
+{
+	const struct stirred *all = &q->shard->stirred;
+	const struct stir *one;
+
+	if (plan->round != plan->session->round || !stirred_reaches(all, plan->seen))
+		return false;
+	while ((one = stirred_next(all, &plan->seen))) {
+		struct fetch_ask ask = { .topic_id = one->topic_id, .partition = one->partition };
+		struct fetch_partition *member = fetch_session_find(plan->session, &ask);
+
+		if (member)
+			add_member(plan, q, member);
+	}
+	return true;
+}
+
+void fetch_plan_owes(struct fetch_plan *plan)
+{
+	if (plan->session)
+		plan->session->whole_at_ms = 0;
+}
+
+/* Once. */
+static void add_member(struct fetch_plan *plan, struct req *q, struct fetch_partition *member)
+{
+	if (member->round == plan->round)
+		return;
+	member->round = plan->round;
+	if (plan->n == plan->cap)
+		make_room(plan, q, 2 * plan->n + 16);
+	add_slot(plan, q, &member->ask, member);
+}
+
+static void make_room(struct fetch_plan *plan, struct req *q, int32_t n)
+{
+	const struct fetch_slot *old = plan->slots;
+
+	plan->slots = ARENA_NEW(q, struct fetch_slot, n);
+	plan->cap = n;
+	for (int32_t i = 0; i < plan->n; i++)
+		plan->slots[i] = old[i];
 }
 
 static void forget(struct fetch_plan *plan, const struct fetch_request *in)

@@ -1,5 +1,10 @@
 /* fetch_plan.h - which partitions a fetch reads: those it names, or those its session remembers
- * (KIP-227), in the order in which they are read. */
+ * (KIP-227), in the order in which they are read.
+ *
+ * A follower asks thousands of times a second, and its session may have thousands of partitions.
+ * So its plan is sparse: those that it names, and those that stirred (core/stirred.h), also while
+ * it waits.  To pass one over proves nothing and sends nothing, which is always safe.  All are read
+ * after a change of metadata, and so often that an idle one is seen to be in sync. */
 #pragma once
 #include "broker/api/api.h"
 #include "broker/core/fetch_session.h"
@@ -14,7 +19,7 @@ struct fetch_slot {
 };
 struct fetch_plan {
 	struct fetch_slot *slots;
-	int32_t n;
+	int32_t n, cap;
 	int32_t replica; /* -1: a consumer */
 	int64_t replica_epoch;
 	struct fetch_session *session; /* pinned until fetch_plan_close; NULL: none */
@@ -22,10 +27,17 @@ struct fetch_plan {
 	bool is_incremental;           /* the answer leaves out what did not change */
 	struct str judged;             /* the last topic whose rights were asked for */
 	bool may_read;
+	bool is_sparse;
+	uint64_t round, seen; /* see struct fetch_session */
+	int64_t wait_ms;      /* at most */
 };
 
 enum kerr fetch_plan_open(struct fetch_plan *, struct req *);
 void fetch_plan_close(struct fetch_plan *);
+/* Of a sparse one: more slots, for what stirred meanwhile.  False: that is not known. */
+bool fetch_plan_gather(struct fetch_plan *, struct req *);
+/* Something is left to read of which no stir will tell: the next plan has all. */
+void fetch_plan_owes(struct fetch_plan *);
 /* Reads nothing this time: an incremental fetch has no news, a full one is asked again
  * (KIP-219). */
 void fetch_plan_skip(struct fetch_plan *);

@@ -41,6 +41,7 @@ struct fetch_partition {
 	struct fetch_ask ask; /* topic: the session's copy */
 	int64_t sent_high_watermark, sent_log_start; /* -1: send again */
 	void *user;                                  /* the shard's own handle */
+	uint64_t round;                              /* the last that read it */
 	bool is_gone;                                /* forgotten; kept for a pin */
 	struct str key;
 	uint8_t bytes[]; /* of the key: partition, then topic id or name */
@@ -55,6 +56,11 @@ struct fetch_session {
 	struct strmap by_key;
 	int32_t n;
 	int64_t created_ms, used_ms;
+	/* For who reads only a part of it, see api/fetch_plan.h: */
+	uint64_t round;      /* counts its fetches */
+	uint64_t seen;       /* of stirred.h, when the last one began */
+	int64_t whole_at_ms; /* from when on all is read again */
+	int64_t image_offset; /* of the metadata when all was read */
 	struct list lru;
 	struct fetch_sessions *home;
 };

@@ -5,8 +5,8 @@
 
 #define STRETCH_MIN (INT64_C(1) << 20)
 #define STRETCH_MAX (INT64_C(128) << 20)
-#define PACE_MS 1000    /* for STRETCH_MIN: slower is no hurry */
-#define PART_OF_FREE 16 /* of what the disk has left no log takes more for later */
+#define PACE_MS 1000         /* for STRETCH_MIN: slower is no hurry */
+#define PART_OF_FREE 16      /* of what the disk has left no log takes more for later */
 #define PART_OF_FREE_ASKED 4 /* the same with preallocate */
 
 /* Small segments have small ones, or they would be full before the first. */

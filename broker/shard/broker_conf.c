@@ -136,6 +136,8 @@ static const struct conf_row rows[] = {
 	    "request bytes in flight per connection before it stops reading", "16384..67108864"),
 	I32("max.incremental.fetch.session.cache.slots", session_slots, 0, 1000000, "1000",
 	    "fetch sessions remembered", "0|1|2|1000"),
+	I32("replica.fetch.sparse.partitions", sparse_partitions, 1, INT32_MAX, "32",
+	    "partitions in a follower's fetch session from which on idle ones are passed over"),
 	I32("max.request.partition.size.limit", partitions_per_reply_max, 1, 100000, "2000",
 	    "partitions in one answer of DescribeTopicPartitions"),
 	/* groups */

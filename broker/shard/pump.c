@@ -56,6 +56,7 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	metric_table_init(&s->counts.topics, TOPIC_COUNTS, s->partitions.seed);
 	list_init(&s->openings);
 	list_init(&s->ready);
+	list_init(&s->gatherers);
 	list_init(&s->hw_lagging);
 	list_init(&s->throttled);
 	list_init(&s->scrubber.due);
@@ -130,6 +131,7 @@ void shard_free(struct shard *s)
 	map_fini(&s->follows);
 	map_fini(&s->leaving);
 	refused_fini(&s->refused);
+	stirred_fini(&s->stirred);
 	metric_table_fini(&s->counts.topics);
 	image_put(s->image);
 	validator_free(s->validator);

@@ -152,7 +152,8 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	op->last_stable = partition_last_stable(p);
 	op->log_start = r->log_start;
 	int64_t max = i64_min(op->max_bytes, budget);
-	if (op->offset >= bound || (max <= 0 && !min_one) || is_throttled(c, p, &max))
+	op->has_more = op->offset < bound;
+	if (!op->has_more || (max <= 0 && !min_one) || is_throttled(c, p, &max))
 		return;
 	if ((op->error = scrubbing_admits(p, op->offset, &bound)) != KERR_NONE)
 		return;
@@ -282,7 +283,10 @@ void read_ready(struct shard *s)
 	}
 	while ((c = LIST_FIRST(&now, struct read_call, ready))) {
 		read_unpark(c);
+		bool is_blind = c->gather && !c->gather(c);
 		read_all(c, true);
+		if (is_blind)
+			c->found = READ_URGENT;
 		if (c->found != READ_LITTLE)
 			go_back(c);
 		else

@@ -41,6 +41,7 @@ struct read_op {
 	struct plog_read data; /* a reference to the file, the asker's to put */
 	struct fetch_response_producers *producers; /* heap, likewise; NULL: none */
 	bool has_holes; /* for a follower: offsets may be missing between batches */
+	bool has_more;  /* there are records behind `offset`, whether or not it was given any */
 	struct metric *counts; /* the topic's; NULL: it is not here */
 	/* while parked */
 	struct list watch;
@@ -74,6 +75,10 @@ struct read_call {
 	enum read_trip trip;
 	struct list ready;
 	void (*cancelled)(struct read_call *); /* on the asker: the cancel mail is back */
+	/* Of an asker on this very shard who left out partitions that stood still; else NULL.  It
+	 * adds ops, as woken, for what stirred since *seen.  False: it cannot, answer now. */
+	bool (*gather)(struct read_call *);
+	const uint64_t *seen;
 	void *arg;
 };
 

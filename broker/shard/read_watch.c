@@ -17,6 +17,13 @@ static bool lacks_news(const struct read_op *op)
 	return op->wants_news && op->told_high_watermark != op->at->replica.high_watermark;
 }
 
+static void make_ready(struct read_call *c)
+{
+	list_remove(&c->ready);
+	list_push_back(&c->call.to->ready, &c->ready);
+	shard_want_ready(c->call.to);
+}
+
 void read_park(struct read_call *c)
 {
 	ASSERT(c->stage == READ_AGAIN);
@@ -30,6 +37,10 @@ void read_park(struct read_call *c)
 		if (lacks_news(op))
 			shard_note_hw(op->at->shard, &op->at->hw_lagging);
 	}
+	if (c->gather && *c->seen != c->call.to->stirred.n)
+		make_ready(c);
+	else if (c->gather)
+		list_push_back(&c->call.to->gatherers, &c->ready);
 }
 
 void read_unpark(struct read_call *c)
@@ -43,9 +54,20 @@ void read_unpark(struct read_call *c)
 	}
 }
 
+static void stir(const struct partition *p)
+{
+	struct read_call *c;
+
+	stirred_note(&p->shard->stirred, p->topic_id, p->number);
+	while ((c = LIST_FIRST(&p->shard->gatherers, struct read_call, ready)))
+		make_ready(c);
+}
+
 /* Only watches that the news concerns: a consumer does not wake for a log end it may not read. */
 void read_wake(struct partition *p, enum read_wake why)
 {
+	if (why == READ_LOST || (why == READ_MOVED && p->replica.role == REPLICA_LEADER))
+		stir(p);
 	LIST_FOR (op, &p->watches, struct read_op, watch) {
 		int64_t bound = read_bound(op->call, p);
 		if ((why == READ_MOVED && bound <= op->offset) ||
@@ -53,8 +75,6 @@ void read_wake(struct partition *p, enum read_wake why)
 			continue;
 		if (op->woken < why)
 			op->woken = why;
-		list_remove(&op->call->ready);
-		list_push_back(&p->shard->ready, &op->call->ready);
-		shard_want_ready(p->shard);
+		make_ready(op->call);
 	}
 }

@@ -6,6 +6,7 @@
  * it going. */
 #pragma once
 #include "broker/core/refused.h"
+#include "broker/core/stirred.h"
 #include "broker/log/open_files.h"
 #include "broker/shard/broker.h"
 #include "broker/shard/call.h"
@@ -56,6 +57,8 @@ struct shard {
 	struct scrubber scrubber;
 	struct list openings;  /* partitions whose logs are being opened, oldest first */
 	struct list ready;     /* woken read_calls */
+	struct stirred stirred;
+	struct list gatherers; /* parked read_calls that wake whenever a partition stirs */
 	struct nudge look_at_ready;
 	/* Partitions whose parked followers have not heard the high watermark. */
 	struct list hw_lagging;

@@ -385,6 +385,10 @@ by scenes
 mutant a_power_failure_closes_connections broker/shard/succession.c \
 	's/handover_doubt\(.*?\);/(void)0;/'
 
+# ---- sparse fetches
+by scenes
+mutant a_stir_wakes_nobody broker/shard/read_watch.c 's/else if \(c->gather\)/else if (false)/'
+
 # ---- scrubbing
 by unit/log/scrub_test
 mutant a_rotten_copy_mends broker/log/mend.c 's/if \(!batch_crc_ok\(&b\)\)/if (false)/'

@@ -140,6 +140,8 @@ static struct sim_node *add_broker(struct stage *s, int i, const struct staging 
 	sim_node_option(n, "transaction.state.log.num.partitions=1");
 	if (how->is_synced)
 		sim_node_option(n, "log.flush.ack=fsync");
+	if (how->is_sparse)
+		sim_node_option(n, "replica.fetch.sparse.partitions=1");
 	if (how->is_uncompacted)
 		sim_node_option(n, "log.cleaner.min.compaction.lag.ms=3600000");
 	sim_node_option(n, "offsets.retention.check.interval.ms=1000");

@@ -26,7 +26,7 @@ struct staging { /* 0: the usual */
 	/* all partitions begin on X; scenes speak of 0 */
 	int brokers, rf, min_isr, log_dirs, partitions;
 	bool is_unclean, is_uncompacted; /* the latter for an hour */
-	bool is_synced; /* flush.ack=fsync */
+	bool is_synced, is_sparse; /* flush.ack=fsync; replica.fetch.sparse.partitions=1 */
 	int64_t lag_ms; /* usual: long, so that a silent follower stays in sync */
 	int64_t session_ms, grace_ms;
 	int64_t roll_ms, retention_ms; /* usual: one segment, kept for ever */
@@ -56,6 +56,7 @@ void open_stage(struct stage *, const struct staging *);
 /* Sends once and waits: acknowledged, or refused with that code. */
 void acked(struct stage *, const char *record, int acks);
 void acked_by(struct stage *, const char *record, int acks, int broker);
+int64_t acked_in(struct stage *, const char *record, int partition); /* after so many ms */
 /* By the idempotent producer, with that sequence number: acks=all. */
 void acked_as(struct stage *, const char *record, int32_t sequence);
 void acked_as_by(struct stage *, const char *record, int32_t sequence, int broker);
@@ -83,8 +84,7 @@ void throttle(struct stage *, const char *side, const char *rate); /* of "leader
 void read_on(struct stage *, int broker);
 void pass_ms(struct stage *, int64_t);
 
-void kill_node(struct stage *, int who);
-void power_off_node(struct stage *, int who);
+void kill_node(struct stage *, int who), power_off_node(struct stage *, int who);
 void start_node(struct stage *, int who);
 void wait_end(struct stage *, int who);
 void stop_node(struct stage *, int who);  /* SIGTERM; waits for the end */

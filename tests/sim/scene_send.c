@@ -75,6 +75,7 @@ static void send_now(void *x, void *y)
 	schema_init(&produce_request_schema, &q);
 	schema_init(&produce_request_topic_schema, &topic);
 	schema_init(&produce_request_partition_schema, &part);
+	part.index = s->partition;
 	part.records.at = bytes;
 	part.records.n = (int32_t)batch_builder_finish(&b);
 	topic.name = str_of(s->topic->name);
@@ -121,7 +122,8 @@ static void expect_acked(struct stage *s, const struct sending *sending)
 		story_fail(EXIT_SAFETY, "%s: %s was refused: %s", s->name, sending->record,
 			   kerr_text(sending->code));
 	if (sending->acks == ALL)
-		check_acked(s->cluster, s->topic, 0, sending->offset, stage_value(sending->record));
+		check_acked(s->cluster, s->topic, s->partition, sending->offset,
+			    stage_value(sending->record));
 }
 
 static void expect_refused(struct stage *s, const struct sending *sending, enum kerr code)
@@ -141,6 +143,16 @@ static void expect_unacked(const struct stage *s, const struct sending *sending)
 void acked_by(struct stage *s, const char *record, int acks, int broker)
 {
 	expect_acked(s, send_by(s, &s->prompt, record, acks, broker));
+}
+
+int64_t acked_in(struct stage *s, const char *record, int partition)
+{
+	int64_t began_us = s->cluster->world->now_us;
+
+	s->partition = partition;
+	acked_by(s, record, ALL, X);
+	s->partition = 0;
+	return (s->cluster->world->now_us - began_us) / 1000;
 }
 
 void acked_as(struct stage *s, const char *record, int32_t sequence)

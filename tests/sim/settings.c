@@ -42,6 +42,8 @@ static const struct field fields[] = {
 	  "yes: unclean elections, which may lose records" },
 	{ "fsync", FIELD_FLAG, AT(is_synced), 0, 1,
 	  "yes: log.flush.ack=fsync, a replica counts when its disk has the records" },
+	{ "sparse", FIELD_FLAG, AT(is_sparse), 0, 1,
+	  "yes: leaders pass idle partitions over, as if they had many" },
 	{ "secret", FIELD_FLAG, AT(has_secret), 0, 1,
 	  "yes: brokers and controllers have a cluster.secret.file" },
 	{ "heartbeat", FIELD_MS, AT(heartbeat_ms), 10, 60000, "broker.heartbeat.interval.ms" },

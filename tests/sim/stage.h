@@ -33,6 +33,7 @@ struct stage {
 	struct client reader;
 	struct sending *sent; /* the newest first */
 	int32_t next_sequence; /* -1: what is sent next is of no idempotent producer */
+	int partition;         /* that is sent to */
 	struct holding holding[HOLDS_MAX];
 	int n_holding;
 	/* what is asked in the client's turn, and its answer */

@@ -186,6 +186,7 @@ static void draw_synced(struct swarm *s, uint64_t seed)
 	prng_seed(p, seed ^ 0xf5c);
 	s->is_synced = prng_chance(p, 1, 4);
 	s->every_us[FAULT_DARK] = s->is_synced ? maybe(p, SECOND) : 0;
+	s->is_sparse = s->is_synced && seed % 2 == 1;
 }
 
 void swarm_plain(struct swarm *s)
@@ -196,7 +197,7 @@ void swarm_plain(struct swarm *s)
 	s->dir_move_us = 0;
 	s->members = s->writers = 0;
 	s->has_secret = false;
-	s->is_synced = false;
+	s->is_synced = s->is_sparse = false;
 	s->n_conf = 0;
 }
 
@@ -224,6 +225,8 @@ static void set_up_broker(const struct swarm *s, struct sim_node *n)
 	sim_node_option(n, "log.roll.ms=%lld", (long long)s->roll_ms);
 	if (s->is_synced)
 		sim_node_option(n, "log.flush.ack=fsync");
+	if (s->is_sparse)
+		sim_node_option(n, "replica.fetch.sparse.partitions=1");
 	sim_node_log_dirs(n, s->log_dirs);
 	sim_node_option(n, "log.index.interval.bytes=1024");
 	sim_node_option(n, "log.retention.check.interval.ms=500");

@@ -24,6 +24,7 @@ struct swarm {
 	int64_t safety_us, liveness_us;
 	bool is_unclean;
 	bool is_synced;         /* flush.ack=fsync */
+	bool is_sparse;         /* followers' fetches, however few partitions they have */
 	int64_t heartbeat_ms, session_ms, lag_ms, roll_ms, retention_ms;
 	int64_t patience_ms, snapshot_bytes; /* of controllers */
 	int64_t latency_us, jitter_us, turn_us, job_us;

@@ -158,6 +158,21 @@ static void the_whole_cluster_is_stopped(struct stage *s)
 	expect_everywhere(s, "M1 M2 M3");
 }
 
+/* Partitions 0 and 2 share a session.  A long poll would end by itself after 500 ms. */
+static void a_partition_that_was_passed_over_is_fetched_when_it_stirs(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2, .partitions = 4, .is_sparse = true });
+	wait_whole(s);
+	pass_ms(s, 2000);
+	for (int i = 1; i <= 40; i++) {
+		expect(s, acked_in(s, "M", 0) < 100, "no wait for the end of a poll");
+		pass_ms(s, i % 2 * 50);
+		expect(s, acked_in(s, "N", 2) < 100, "no wait for the end of a poll");
+		pass_ms(s, 50);
+		expect(s, watermark(s, Y) == i, "a follower to know what is committed");
+	}
+}
+
 const struct scene watermark_scenes[] = {
 	{ "a_shrink_frees_who_waits", a_shrink_frees_who_waits },
 	{ "a_fencing_frees_who_waits", a_fencing_frees_who_waits },
@@ -167,5 +182,7 @@ const struct scene watermark_scenes[] = {
 	{ "the_watermark_at_the_end_of_a_segment", the_watermark_at_the_end_of_a_segment },
 	{ "clean_restarts_keep_the_watermark", clean_restarts_keep_the_watermark },
 	{ "the_whole_cluster_is_stopped", the_whole_cluster_is_stopped },
+	{ "a_partition_that_was_passed_over_is_fetched_when_it_stirs",
+	  a_partition_that_was_passed_over_is_fetched_when_it_stirs },
 	{ NULL, NULL },
 };
