@@ -1,0 +1,22 @@
+#!/bin/sh
+# released.sh debug|release: builds the released programs from the history, and prints their tree.
+# Exit code 2: this clone lacks the commit.
+released=f73277c
+cd "$(dirname "$0")/../.." || exit 1
+old=$PWD/build/upgrade/$released
+
+if ! [ -d "$old" ]; then
+	if ! why=$(git cat-file -e "$released^{commit}" 2>&1); then
+		echo "no commit $released here (git fetch --unshallow brings it): $why"
+		exit 2
+	fi
+	mkdir -p "$old.new" && git archive "$released" | tar -x -C "$old.new" && mv "$old.new" "$old" || exit 1
+fi
+# Whatever make was told about this tree is not for that one.
+env -u MAKEFLAGS -u MAKELEVEL -u MFLAGS make -C "$old" -j"$(nproc)" BUILD="$1" \
+	"build/$1/weir" "build/$1/weir-broker" "build/$1/weir-controller" >"$old.log" 2>&1 || {
+	tail -n 30 "$old.log" >&2
+	echo "$released does not build"
+	exit 1
+}
+echo "$old"
