@@ -2,14 +2,16 @@
  * is measured is the cluster.
  *
  *   load produce -b HOST:PORT -t TOPIC [-c CONNECTIONS] [-w WINDOW] [-s RECORD_BYTES]
- *                [-B BATCH_BYTES] [-a ACKS] [-r RECORDS_PER_SECOND] [-d SECONDS] [-W
- * WARMUP_SECONDS] load fetch   -b HOST:PORT -t TOPIC [-c CONNECTIONS] [-B MAX_BYTES] [-d SECONDS]
+ *                [-B BATCH_BYTES] [-a ACKS] [-r RECORDS_PER_SECOND] [-d SECONDS]
+ *                [-W WARMUP_SECONDS] [-A]
+ *   load fetch   -b HOST:PORT -t TOPIC [-c CONNECTIONS] [-B MAX_BYTES] [-d SECONDS]
  * Both with -T FILE for TLS: who signed the brokers' certificates.
  *
  * Connection i speaks to the leader of partition i modulo the topic's partitions.  Every produce
  * request carries the same batch, built once: a request costs one small buffer and no copy.  With
  * -r the sends are scheduled, and latency counts from the scheduled time, not from the moment a
  * stalled client got round to it (no coordinated omission); flat out it counts from the send.
+ * With -A the connections to a broker write to all partitions that it leads, in turn.
  * Fetch reads round and round: at the end of a partition it begins again at its start.
  *
  * Prints one line of key=value.  Exit status 1 when a request was refused or a connection lost. */
@@ -36,18 +38,26 @@
 #define FETCH_VERSION 12
 #define METADATA_VERSION 9
 #define SAMPLES_MAX 4000000
+#define DRAIN_MS 10000
 #define WINDOW_MAX 4096
 #define FRAME_MAX (256u << 20)
-#define CORRELATION_END 12 /* size, api key, version, correlation id */
+#define CORRELATION_AT 8                /* behind size, api key and version */
+#define NO_PARTITION "\x7f\xfe\xfd\xfc" /* shows where in a request its number goes */
 
 struct load;
+
+struct place {
+	int32_t partition, leader_id;
+};
 
 struct stream { /* one connection */
 	struct load *load;
 	struct conn *conn;
 	int32_t partition;
 	struct peer_addr leader;
-	struct buf *rest;           /* produce: the request behind the correlation id, shared */
+	int32_t leader_id;
+	struct stream *first;       /* of those to this leader */
+	int32_t turn;               /* the first one's: in load->places */
 	int64_t due_us[WINDOW_MAX]; /* ring by correlation id: when the request was due */
 	int32_t sent, answered;
 	int64_t next_due_us;
@@ -61,11 +71,15 @@ struct load {
 	const char *topic;
 	const char *authority; /* NULL: in the clear */
 	struct tls_context *tls;
-	bool is_fetch, measuring, draining;
+	bool is_fetch, is_in_turn, measuring, draining;
 	int32_t n_streams, window, batch_bytes, record_bytes, n_records;
 	int16_t acks;
 	double rate, seconds, warmup;
 	struct stream *streams;
+	struct place *places;
+	int32_t n_places;
+	struct buf *request; /* produce */
+	uint32_t head_bytes; /* up to the partition; the rest is shared */
 	struct arena arena;
 	struct timer tick, phase;
 	int64_t start_us, requests, bytes, records, wall_us;
@@ -144,11 +158,11 @@ static size_t build_batch(struct load *l, uint8_t *to)
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
-static void build_produce(struct stream *s)
+static void build_produce(struct load *l)
 {
-	struct load *l = s->load;
+	const uint8_t *number = (const uint8_t *)NO_PARTITION;
 	uint8_t *bytes = mem_alloc((size_t)l->batch_bytes + (size_t)l->record_bytes + 128);
-	struct produce_request_partition p = { .index = s->partition };
+	struct produce_request_partition p = { .index = (int32_t)load_be32(number) };
 	struct produce_request_topic t = { .name = str_of(l->topic),
 					   .partition_data = &p,
 					   .n_partition_data = 1 };
@@ -160,23 +174,37 @@ static void build_produce(struct stream *s)
 	r.timeout_ms = 30000;
 	r.topic_data = &t;
 	r.n_topic_data = 1;
-	s->rest = raw_encode(l->env, API_PRODUCE, PRODUCE_VERSION, &produce_request_schema, &r);
+	l->request = raw_encode(l->env, API_PRODUCE, PRODUCE_VERSION, &produce_request_schema, &r);
+	number = memmem(l->request->at, l->request->len, number, 4);
+	l->head_bytes = (uint32_t)(number + 4 - l->request->at);
 	mem_free(bytes);
+}
+
+static int32_t next_partition(struct stream *s)
+{
+	const struct load *l = s->load;
+	int32_t *turn = &s->first->turn;
+
+	if (!l->is_in_turn)
+		return s->partition;
+	do
+		*turn = (*turn + 1) % l->n_places;
+	while (l->places[*turn].leader_id != s->leader_id);
+	return l->places[*turn].partition;
 }
 
 static void send_produce(struct stream *s, int64_t due_us)
 {
-	struct buf *head = buf_new(s->load->env->bufs, CORRELATION_END);
-	struct span v[2] = {
-		{ .buf = head, .at = RAW_SIZE_BYTES, .n = CORRELATION_END - RAW_SIZE_BYTES },
-		{ .buf = buf_get(s->rest),
-		  .at = CORRELATION_END,
-		  .n = s->rest->len - CORRELATION_END }
-	};
+	const struct load *l = s->load;
+	uint32_t n = l->head_bytes;
+	struct buf *head = buf_new(l->env->bufs, n);
+	struct span v[2] = { { .buf = head, .at = RAW_SIZE_BYTES, .n = n - RAW_SIZE_BYTES },
+			     { .buf = buf_get(l->request), .at = n, .n = l->request->len - n } };
 
-	memcpy(head->at, s->rest->at, CORRELATION_END);
-	head->len = CORRELATION_END;
-	store_be32(head->at + 8, (uint32_t)s->sent);
+	memcpy(head->at, l->request->at, n);
+	head->len = n;
+	store_be32(head->at + CORRELATION_AT, (uint32_t)s->sent);
+	store_be32(head->at + n - 4, (uint32_t)next_partition(s));
 	s->due_us[s->sent++ % WINDOW_MAX] = due_us;
 	s->load->env->peers->send(s->conn, v, 2);
 }
@@ -245,13 +273,14 @@ static void sample(struct stream *s, int64_t records, int64_t bytes)
 	l->total_bytes += bytes;
 	if (!l->first_us)
 		l->first_us = env_mono_us(l->env);
+	/* A stall that lasts beyond the end is one all the same. */
+	if ((l->measuring || l->draining) && l->n_samples < SAMPLES_MAX)
+		l->samples_us[l->n_samples++] = (int32_t)us;
 	if (!l->measuring)
 		return;
 	l->requests++;
 	l->records += records;
 	l->bytes += bytes;
-	if (l->n_samples < SAMPLES_MAX)
-		l->samples_us[l->n_samples++] = (int32_t)us;
 }
 
 static void on_produced(struct stream *s, const struct buf *frame)
@@ -271,7 +300,7 @@ static void on_produced(struct stream *s, const struct buf *frame)
 		fail(l, "produce", kerr_name(p->error_code));
 		return;
 	}
-	sample(s, l->n_records, s->rest->len);
+	sample(s, l->n_records, l->request->len);
 }
 
 static int64_t whole_batches(struct stream *s, const struct records *set, int64_t *records)
@@ -311,6 +340,17 @@ static void on_fetched(struct stream *s, const struct buf *frame)
 	sample(s, records, bytes);
 }
 
+/* All that the servers worked on is counted. */
+static void stop_if_drained(struct load *l)
+{
+	if (!l->draining)
+		return;
+	for (int32_t i = 0; i < l->n_streams; i++)
+		if (l->streams[i].answered < l->streams[i].sent)
+			return;
+	stop(l, 0);
+}
+
 static void on_stream_up(void *arg, struct conn *c)
 {
 	struct stream *s = arg;
@@ -331,6 +371,7 @@ static void on_stream_frame(void *arg, struct conn *c, struct buf *frame)
 		on_produced(s, frame);
 	buf_put(frame);
 	pump(s);
+	stop_if_drained(s->load);
 }
 
 static void on_down(void *arg, struct conn *c, enum err why)
@@ -368,7 +409,8 @@ static void on_measured(void *arg)
 	l->wall_us = env_mono_us(l->env) - l->start_us;
 	l->cpu_s = cpu_s() - l->cpu_at_start_s;
 	timer_init(&l->phase, on_drained, l);
-	timer_after_ms(l->env, &l->phase, 200);
+	timer_after_ms(l->env, &l->phase, DRAIN_MS);
+	stop_if_drained(l);
 }
 
 static void on_warm(void *arg)
@@ -386,11 +428,14 @@ static void start_streams(struct load *l)
 {
 	static const struct conn_events events = { on_stream_up, on_stream_frame, on_down, NULL };
 
+	if (!l->is_fetch)
+		build_produce(l);
 	for (int32_t i = 0; i < l->n_streams; i++) {
 		struct stream *s = &l->streams[i];
 
-		if (!l->is_fetch)
-			build_produce(s);
+		s->first = l->streams;
+		while (s->first->leader_id != s->leader_id)
+			s->first++;
 		s->conn = dial(l, &s->leader, &events, s);
 	}
 	timer_init(&l->tick, on_tick, l);
@@ -415,10 +460,17 @@ static void on_metadata(void *arg, struct conn *c, struct buf *frame)
 		goto out;
 	}
 	t = r.topics;
+	l->n_places = t->n_partitions;
+	l->places = mem_alloc(sizeof(*l->places) * (size_t)l->n_places);
+	for (int32_t i = 0; i < l->n_places; i++)
+		l->places[i] = (struct place){ t->partitions[i].partition_index,
+					       t->partitions[i].leader_id };
 	for (int32_t i = 0; i < l->n_streams; i++) {
 		const struct metadata_response_partition *p = &t->partitions[i % t->n_partitions];
 
-		l->streams[i] = (struct stream){ .load = l, .partition = p->partition_index };
+		l->streams[i] = (struct stream){ .load = l,
+						 .partition = p->partition_index,
+						 .leader_id = p->leader_id };
 		if (!raw_leader_addr(&r, p->leader_id, &l->streams[i].leader)) {
 			fail(l, l->topic, "a partition has no leader");
 			goto out;
@@ -489,7 +541,7 @@ static const char usage[] =
 	"RECORD_BYTES]\n"
 	"            [-B BATCH_BYTES] [-a -1|0|1] [-r RECORDS_PER_SECOND] [-d SECONDS] [-W "
 	"WARMUP_SECONDS]\n"
-	"            [-T FILE_OF_AUTHORITIES]\n";
+	"            [-A] [-T FILE_OF_AUTHORITIES]\n";
 
 static void parse(struct load *l, int argc, char **argv)
 {
@@ -499,10 +551,11 @@ static void parse(struct load *l, int argc, char **argv)
 		args_usage(usage);
 	l->is_fetch = !strcmp(argv[1], "fetch");
 	optind = 2;
-	while ((c = getopt(argc, argv, "b:t:c:w:s:B:a:r:d:W:T:")) != -1) {
+	while ((c = getopt(argc, argv, "b:t:c:w:s:B:a:r:d:W:T:A")) != -1) {
 		switch (c) {
 		case 'b': args_address(usage, str_of(optarg), &l->addr); break;
 		case 't': l->topic = optarg; break;
+		case 'A': l->is_in_turn = true; break;
 		case 'T': l->authority = optarg; break;
 		case 'c': l->n_streams = args_number(usage, optarg, 1, 10000); break;
 		case 'w': l->window = args_number(usage, optarg, 1, WINDOW_MAX); break;
@@ -548,11 +601,11 @@ int main(int argc, char **argv)
 	loops_run(loops);
 	report(&l);
 	l.env->peers->tls->close(l.tls);
-	for (int32_t i = 0; i < l.n_streams; i++)
-		buf_put(l.streams[i].rest);
+	buf_put(l.request);
 	loops_free(loops);
 	arena_fini(&l.arena);
 	mem_free(l.samples_us);
 	mem_free(l.streams);
+	mem_free(l.places);
 	return l.status;
 }

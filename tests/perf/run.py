@@ -9,9 +9,12 @@ The machine is never quiet, and a disk remembers what was written before.  So We
 (tests/perf/floor.c) take turns in one run, each turn with new files, which are on the disk and gone
 before the next one begins.  Medians count, the range stands beside them.
 
-    tests/perf/run.py [--rounds 5] [--beside build/of/another/version]
+    tests/perf/run.py [--rounds 5] [--beside released | build/of/another/version] [PART...]
 """
 import argparse
+import concurrent.futures
+import contextlib
+import glob
 import os
 import shutil
 import statistics
@@ -23,6 +26,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from lib.cluster import BUILD, Cluster, Failed, wait_for
 
 TICK = os.sysconf("SC_CLK_TCK")
+SYNCERS = 3 * 8     # num.io.threads
 
 
 def figures(*cmd):
@@ -72,31 +76,54 @@ def floor_turn(c, *args):
     return got
 
 
-def has_files(c, topic):
-    return any(d.startswith(f"{topic}-") for _, dirs, _ in os.walk(c.dir) for d in dirs)
+def count_files(c, name=""):
+    """In the replicas of this turn's topic."""
+    return sum(len(glob.glob(os.path.join(b["dir"], "*", "turn-*", name))) for b in c.brokers.values())
 
 
-def sync_turn(c):
-    """One file, a kilobyte and an fdatasync at a time: the middle one, in microseconds."""
-    path, us = os.path.join(c.dir, "synced"), []
-    fd = os.open(path, os.O_WRONLY | os.O_CREAT)
-    end = time.monotonic() + 2
-    while time.monotonic() < end:
-        t = time.monotonic()
-        os.write(fd, b"x" * 1100)
-        os.fdatasync(fd)
-        us.append((time.monotonic() - t) * 1e6)
-    os.close(fd)
-    os.unlink(path)
+def sync_turn(c, n_files):
+    """A kilobyte and an fdatasync for each file, by as many threads as three brokers have for it."""
+    paths, us = [os.path.join(c.dir, f"synced-{i}") for i in range(n_files)], []
+    fds = [os.open(path, os.O_WRONLY | os.O_CREAT) for path in paths]
+
+    def sync(some):
+        for fd in some:
+            os.fdatasync(fd)
+    with concurrent.futures.ThreadPoolExecutor(SYNCERS) as pool:
+        end = time.monotonic() + 1
+        while time.monotonic() < end:
+            t = time.monotonic()
+            for fd in fds:
+                os.write(fd, b"x" * 1100)
+            if n_files == 1:
+                sync(fds)
+            else:
+                list(pool.map(sync, (fds[i::SYNCERS] for i in range(SYNCERS))))
+            us.append((time.monotonic() - t) * 1e6)
+    for fd, path in zip(fds, paths):
+        os.close(fd)
+        os.unlink(path)
     return {"p50_us": statistics.median(us)}
+
+
+def begin_all(c, partitions):
+    """A partition's first record makes files and syncs them: that is no cost per byte."""
+    def have_begun():
+        load(c, "turn", "produce", "-A", "-s", 100, "-B", 200, "-w", 100, "-d", 0.1 + partitions / 3000, "-W", 0)
+        return count_files(c, "leader-epoch-checkpoint") == 3 * partitions
+    wait_for(lambda: count_files(c, f"{0:020}.log") == 3 * partitions, 120, "every log")
+    wait_for(have_begun, 120, "a record in every partition")
+    os.sync()
 
 
 def weir_turn(c, *args, partitions=6, **conf):
     c.create("turn", partitions=partitions, min_insync_replicas=2, file_delete_delay_ms=0, **conf)
+    if "-A" in args:
+        begin_all(c, partitions)
     got = load(c, "turn", "produce", *args)
     os.sync()
     c.weir("topics", "delete", "turn", "--yes")
-    wait_for(lambda: not has_files(c, "turn"), 30, "the topic's files to be gone")
+    wait_for(lambda: not count_files(c), 120, "the topic's files to be gone")
     return got
 
 
@@ -118,8 +145,7 @@ def share(runs, of, key):
     return statistics.median(r[key] / f[key] for r, f in zip(runs, of))
 
 
-def against_the_floor(clusters, rounds):
-    """Flat out, and one record under way."""
+def flat_out(clusters, rounds):
     players = {"the floor": lambda: floor_turn(clusters["Weir"], "-w", 30, "-s", 4)}    # as load: 6 x 5
     players |= {name: lambda c=c: weir_turn(c, "-d", 3, "-W", 1) for name, c in clusters.items()}
     got = take_turns(rounds, players)
@@ -128,27 +154,51 @@ def against_the_floor(clusters, rounds):
         line(f"1 KiB in 64 KiB batches, 6 connections x 5: {name}",
              f"{middle(runs, 'mb_s')} MB/s, {100 * share(runs, got['the floor'], 'mb_s'):.0f} % of the floor; "
              f"{middle(runs, ns, 2)} ns/B; p99.9 {middle(runs, 'p999_us')} us")
+
+
+def one_in_flight(clusters, rounds):
     players = {"the floor": lambda: floor_turn(clusters["Weir"], "-b", 1100, "-w", 1, "-s", 2)}
     players |= {name: lambda c=c: weir_turn(c, "-c", 1, "-w", 1, "-B", 1100, "-d", 2, "-W", 0.5)
                 for name, c in clusters.items()}
     got = take_turns(rounds, players)
     for name, runs in got.items():
         line(f"1 KiB, one in flight: {name}",
-             f"p50 {middle(runs, 'p50_us')}, {share(runs, got['the floor'], 'p50_us'):.1f} times the floor's; "
+             f"p50 {middle(runs, 'p50_us')}, {share(runs, got['the floor'], 'p50_us'):.2f} times the floor's; "
              f"p99 {middle(runs, 'p99_us')} us")
 
 
-def on_disk(c, rounds):
+def on_disk(clusters, rounds):
     """Acknowledged when it is on three disks, which here are one."""
-    players = {"one fdatasync": lambda: sync_turn(c)}
-    for n in (1, 64):
-        players[f"{n} x 1 KiB, flush.ack=fsync"] = lambda n=n: weir_turn(
-            c, "-c", n, "-w", 1, "-B", 1100, "-d", 2, "-W", 0.5, partitions=n, flush_ack="fsync")
+    c = clusters["Weir"]
+    players = {"one fdatasync": lambda: sync_turn(c, 1), "3 x 64 files, an fdatasync each": lambda: sync_turn(c, 192)}
+    for n, ack in (1, "fsync"), (64, "fsync"), (64, "none"):
+        players[f"{n} x 1 KiB in flight, flush.ack={ack}"] = lambda n=n, ack=ack: weir_turn(
+            c, "-c", n, "-w", 1, "-B", 1100, "-d", 1, "-W", 0.5, partitions=n, flush_ack=ack)
     for name, runs in take_turns(rounds, players).items():
         line(name, f"p50 {middle(runs, 'p50_us')} us")
 
 
-def one_by_one(c):
+def costs(rounds, players):
+    got = take_turns(rounds, players)
+    first = next(iter(got.values()))
+    for name, runs in got.items():
+        line(name, f"{middle(runs, 'mb_s')} MB/s; {middle(runs, 'server_ns', 2)} ns/B, "
+                   f"{share(runs, first, 'server_ns'):.2f} times the first")
+
+
+def by_connections(clusters, rounds):
+    costs(rounds, {f"64 KiB batches, connections x 5: {n:,}":
+                   lambda n=n: weir_turn(clusters["Weir"], "-c", n, "-d", 1.5, "-W", 0.5) for n in (1, 10, 100, 1000)})
+
+
+def by_partitions(clusters, rounds):
+    costs(rounds, {f"64 KiB batches, partitions in turn: {n:,}":
+                   lambda n=n: weir_turn(clusters["Weir"], "-A", "-d", 2.5, "-W", 0.5, partitions=n)
+                   for n in (6, 600, 6000)})
+
+
+def one_by_one(clusters, _):
+    c = clusters["Weir"]
     c.create("t", partitions=6, min_insync_replicas=2)
     rate = load(c, "t", "produce", "-r", 15000, "-B", 16384, "-c", 6)
     line("15,000 records/s of 1 KiB, scheduled",
@@ -172,23 +222,38 @@ def first_record(c, ready_ms):
     line("idle broker RSS", f"{rss_mb(c):.1f} MB")
 
 
+def other_version(where):
+    if where == "released":
+        built = subprocess.run([os.path.join(os.path.dirname(__file__), "../upgrade/released.sh"), "release"],
+                               stdout=subprocess.PIPE, text=True)
+        if built.returncode:
+            raise Failed(built.stdout.strip())
+        where = os.path.join(built.stdout.strip(), "build/release")
+    other = Cluster()
+    other.program = os.path.join(os.path.abspath(where), "weir")
+    return other
+
+
+PARTS = {"flat": flat_out, "one": one_in_flight, "disk": on_disk, "rest": one_by_one,
+         "connections": by_connections, "partitions": by_partitions}
+
+
 def main():
     args = argparse.ArgumentParser()
     args.add_argument("--rounds", type=int, default=5)
-    args.add_argument("--beside", help="the folder of another version's programs: it takes its turns, too")
+    args.add_argument("--beside", help="`released`, or the folder of another version's programs: it takes its turns, too")
+    args.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)}; without any: all")
     o = args.parse_args()
-    t = time.monotonic()
-    with Cluster() as c:
-        first_record(c, (time.monotonic() - t) * 1000)
+    if set(o.parts) - set(PARTS):
+        args.error(f"the parts are {', '.join(PARTS)}")
+    with contextlib.ExitStack() as running:
+        t = time.monotonic()
+        clusters = {"Weir": running.enter_context(Cluster())}
+        first_record(clusters["Weir"], (time.monotonic() - t) * 1000)
         if o.beside:
-            other = Cluster()
-            other.program = os.path.join(os.path.abspath(o.beside), "weir")
-            with other:
-                against_the_floor({"Weir": c, "the other one": other}, o.rounds)
-        else:
-            against_the_floor({"Weir": c}, o.rounds)
-        on_disk(c, o.rounds)
-        one_by_one(c)
+            clusters["the other one"] = running.enter_context(other_version(o.beside))
+        for part in o.parts or PARTS:
+            PARTS[part](clusters, o.rounds)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """versus.py - Apache Kafka and Weir, one after the other, on this machine, with the same client.
 
-    make perf-versus            or    tests/perf/versus.py [--quick] [--kills N] [--only weir|kafka]
+    make perf-versus            or    tests/perf/versus.py [--quick] [--kills N] [--only weir|kafka] [--on-disk]
 
 Both run as three brokers on loopback, replication factor 3, min.insync.replicas 2, six partitions,
 acks=all, all defaults otherwise; the clients share the machine.  Kafka is three combined
@@ -24,6 +24,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 from lib.cluster import BUILD, PORT_STEP, Cluster, Failed, end_process, free_base_port, is_alive, wait_for
+from run import figures as raw_figures
 
 KAFKA = "4.4.0"
 BENCH = os.path.join(BUILD, "tests/perf/rdkafka_bench")
@@ -148,14 +149,14 @@ def admin(c):
     return AdminClient({"bootstrap.servers": c.bootstrap})
 
 
-def create(c, topic, partitions=6):
+def create(c, topic, partitions=6, conf=None):
     from confluent_kafka.admin import NewTopic
 
     client = admin(c)
 
     def done():
         try:
-            client.create_topics([NewTopic(topic, partitions, 3, config={"min.insync.replicas": "2"})],
+            client.create_topics([NewTopic(topic, partitions, 3, config={"min.insync.replicas": "2", **(conf or {})})],
                                  request_timeout=20)[topic].result()
             return True
         except Exception as why:
@@ -220,10 +221,20 @@ def failover_gap_ms(c, topic, seconds):
     return victim, float(out.rsplit("gap_ms=", 1)[1])
 
 
+def on_disk(name, c):
+    """Acks on disk: 64 partitions, each with one record under way, which librdkafka cannot be told."""
+    create(c, "synced", 64, {"flush.messages": "1"} if name == "kafka" else {"flush.ack": "fsync"})
+    bench(c, "produce", "synced", "-n", 6400, "-p", 64)     # it waits for leaders that are not ready
+    return raw_figures("load", "produce", "-b", c.bootstrap.split(",")[0], "-t", "synced",
+                       "-c", 64, "-w", 1, "-B", 1100, "-W", 20, "-d", 5)
+
+
 def measure(name, make, o):
     figures = {}
     scale = 0.2 if o.quick else 1
     with make() as c:
+        if o.on_disk:
+            return {"on_disk": on_disk(name, c)}
         create(c, "first", 1)
         bench(c, "latency", "first", "-n", 1)
         figures["start"] = (time.monotonic() - c.started) * 1000
@@ -238,6 +249,7 @@ def measure(name, make, o):
         figures["consume"] = bench(c, "consume", "bench", "-n", int(1400000 * scale))
         figures["latency"] = bench(c, "latency", "first", "-n", int(5000 * scale))
         figures["rss_load"] = rss_mb(c)
+        figures["on_disk"] = on_disk(name, c)
         figures["gap"] = []
         create(c, "gap", 3)     # a leader on each broker: librdkafka is connected to all of them
         victim, ms = failover_gap_ms(c, "gap", 25 if name == "kafka" else 8)
@@ -255,6 +267,10 @@ def measure(name, make, o):
     return figures
 
 
+ON_DISK = [
+    ("acks on disk, 64 x 1 KiB in flight, records/s", lambda f: f["on_disk"]["records_s"], True),
+    ("  p50 us", lambda f: f["on_disk"]["p50_us"], False),
+]
 ROWS = [
     ("produce 1 KiB, 64 KiB batches, MB/s", lambda f: f["produce"]["mb_s"], True),
     ("  servers' CPU, ns per byte", lambda f: f["produce"]["server_ns"], False),
@@ -265,6 +281,7 @@ ROWS = [
     ("1 KiB, one in flight, p50 us", lambda f: f["latency"]["p50_us"], False),
     ("  p99 us", lambda f: f["latency"]["p99_us"], False),
     ("  p99.9 us", lambda f: f["latency"]["p999_us"], False),
+    *ON_DISK,
     ("gap after kill -9 of the leader, worst, ms", lambda f: max(f["gap"]), False),
     ("exec to first acknowledged record, ms", lambda f: f["start"], False),
     ("RSS idle, MB (largest server)", lambda f: f["rss_idle"], False),
@@ -272,9 +289,9 @@ ROWS = [
 ]
 
 
-def table(kafka, weir):
+def table(rows, kafka, weir):
     print(f"| measure | Apache Kafka {KAFKA} | Weir | ratio |\n|---|---|---|---|")
-    for name, of, more_is_better in ROWS:
+    for name, of, more_is_better in rows:
         k, w = (of(f) if f else None for f in (kafka, weir))
         ratio = f"{(w / k if more_is_better else k / w):.1f}x" if k and w else "-"
         cells = ["-" if v is None else f"{v:,.0f}" if v >= 100 else f"{v:.2f}" for v in (k, w)]
@@ -286,13 +303,14 @@ def main():
     p.add_argument("--quick", action="store_true", help="a fifth of the records")
     p.add_argument("--kills", type=int, default=5, help="kills of the leader measured on Weir")
     p.add_argument("--only", choices=("weir", "kafka"))
+    p.add_argument("--on-disk", action="store_true", help="only flush.ack=fsync beside flush.messages=1")
     o = p.parse_args()
     try:
         kafka = measure("kafka", KafkaCluster, o) if o.only != "weir" else None
         weir = measure("weir", WeirCluster, o) if o.only != "kafka" else None
     except Failed as why:
         sys.exit(f"versus: {why}")
-    table(kafka, weir)
+    table(ON_DISK if o.on_disk else ROWS, kafka, weir)
 
 
 if __name__ == "__main__":
