@@ -104,7 +104,8 @@ const struct conf_row topic_conf_rows[] = {
 	    "neither "
 	    "topic nor cluster says how many, two of three replicas or more, else one."),
 	BOOL("preallocate", "log.preallocate", preallocate, "false",
-	     "Reserve the room of a whole segment before its first record, if the disk can spare it."),
+	     "Reserve the room of a whole segment before its first record, if the disk can spare "
+	     "it."),
 	BOOL("remote.log.copy.disable", NULL, remote_copy_disabled, "false",
 	     "With tiered storage: stop copying. Accepted, without effect yet.", .is_idle = true),
 	BOOL("remote.log.delete.on.disable", NULL, remote_delete_on_disable, "false",
