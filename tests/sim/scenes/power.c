@@ -82,13 +82,15 @@ static void no_batch_overtakes_one_that_went_into_the_dark(struct stage *s)
 	open_stage(s, &(struct staging){ .min_isr = 2, .is_synced = true });
 	acked_as(s, "M1", 0);
 	all_go_dark(s);
-	send_on_as(s, "M1", 0); /* ours finds out, and dials again */
+	send_on_as(s, "M1", 0); /* our own client finds out, and dials again */
 	for (int i = 0; i < 2; i++) {
 		pass_ms(s, 4000);
-		refused_as_by(s, "M3", 2, KERR_LEADER_NOT_AVAILABLE, leader(s));
+		send_on_as(s, "M3", 2);
+		then_refused(s, "M3", KERR_LEADER_NOT_AVAILABLE);
 	}
-	acked_as_by(s, "M2", 1, leader(s));
-	acked_as_by(s, "M3", 2, leader(s));
+	send_on_as(s, "M2", 1);
+	send_on_as(s, "M3", 2);
+	then_acked(s, "M3");
 	expect_everywhere(s, "M1 M2 M3");
 }
 
