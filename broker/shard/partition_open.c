@@ -259,6 +259,18 @@ static void open_end(struct open_job *j)
 	shard_note_applied(s);
 }
 
+/* The last leader, known to have lost its end: the process that said so may have died before it came
+ * to scan this log.  To call what it left damage would leave nobody to lead. */
+static bool is_last_resort(const struct partition *p)
+{
+	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
+	const struct image_partition *ip = t ? image_partition(t, p->number) : NULL;
+	int32_t self = p->replica.self;
+
+	return ip && image_ids_has(&ip->last_known_elr, self) && !image_ids_has(&ip->elr, self) &&
+	       !image_ids_has(&ip->isr, self);
+}
+
 /* A directory that lost the end of its logs with the power said so when the broker registered: what
  * a scan cuts there is no news, unless it was synced.  Elsewhere nothing may be missing at all.
  * What an earlier start had set aside (no bytes are now) is told again, in case it was not told. */
@@ -273,7 +285,8 @@ static bool is_unvouched(const struct open_job *j, enum report_of *of)
 		return j->err != ERR_EXISTS;
 	*of = r->bytes_quarantined > 0 ? REPORT_DAMAGED : REPORT_SHORT;
 	if (r->corrupt_offset >= 0)
-		return is_whole || r->corrupt_offset < j->options.recovery_point;
+		return (is_whole && !is_last_resort(j->p)) ||
+		       r->corrupt_offset < j->options.recovery_point;
 	/* Its directory was taken away, or the disk.  One that was never made had nothing. */
 	if (!j->found || j->left == LEFT_TAKEN) {
 		*of = REPORT_DAMAGED;

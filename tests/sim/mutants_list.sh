@@ -128,7 +128,7 @@ mutant stale_proposals_KAFKA_12367 controller/core/ctl_partition.c \
 	's/item->partition_epoch < p->partition_epoch\)/false)/'
 mutant any_boot_will_do_KIP_966 broker/log/run_marker.c 's/uuid_eq\(boot, was\)/true/'
 mutant damage_is_kept_quiet broker/shard/partition_open.c \
-	's/return is_whole \|\| r->corrupt_offset < j->options\.recovery_point;/return false;/'
+	's/return \(is_whole [^;]*r->corrupt_offset < j->options\.recovery_point;/return false;/'
 mutant leader_epoch_stays_KAFKA_18106 controller/core/election.c \
 	's/if \(to->leader != was->leader \|\|/if ((to->leader >= 0 \&\& to->leader != was->leader) ||/; s/to->leader_epoch \+= \(/to->leader_epoch += was->leader >= 0 \&\& (/'
 mutant metadata_is_not_synced controller/server/mlog.c \
