@@ -255,6 +255,7 @@ void conns_end_turn(struct loop *l)
 		list_remove(&c->in_turn);
 		end_turn(c);
 	}
+	conn_forget_stage(l);
 	while (!list_empty(&l->dead))
 		bury(CONTAINER_OF(l->dead.next, struct conn, in_all));
 }

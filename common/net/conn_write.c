@@ -2,7 +2,7 @@
  *
  * Output is a ring of spans.  A turn's worth of memory spans and short file spans, read into the
  * loop's stage, leaves in one sendmsg; a long file span leaves by sendfile, and the bytes before
- * it say MSG_MORE so that header and data share packets.  Nothing is remembered about the stage:
+ * it say MSG_MORE so that header and data share packets.  The stage is forgotten with the turn:
  * what the socket did not take is read again next time.
  *
  * With TLS all spans are copied into the stage and sealed there. */
@@ -27,6 +27,7 @@ static bool is_long(const struct conn_out *);
 static void gather(struct conn *, size_t budget, struct gather *);
 static bool gather_one(struct conn *, const struct conn_out *, struct gather *);
 static enum err stage_read(struct conn *, const struct conn_out *, size_t n, uint8_t *to);
+static enum err stage_first(struct conn *, const struct conn_out *);
 static enum err send_memory(struct conn *, size_t *budget);
 static enum err send_file(struct conn *, size_t *budget);
 static void sent(struct conn *, size_t n);
@@ -193,7 +194,7 @@ static bool gather_one(struct conn *c, const struct conn_out *o, struct gather *
 	if (o->span.file) {
 		at = c->loop->stage + g->staged;
 		g->staged += n;
-		g->err = stage_read(c, o, n, at);
+		g->err = at == c->loop->stage ? stage_first(c, o) : stage_read(c, o, n, at);
 	} else {
 		at = o->span.buf->at + o->span.at;
 	}
@@ -214,6 +215,27 @@ static enum err stage_read(struct conn *c, const struct conn_out *o, size_t n, u
 		e = ERR_IO;
 	}
 	return e;
+}
+
+/* A new batch goes to each follower, and to each reader that waited, in the same turn. */
+static enum err stage_first(struct conn *c, const struct conn_out *o)
+{
+	struct span *had = &c->loop->staged;
+	enum err e;
+
+	if (had->file == o->span.file && had->at == o->span.at && had->n == o->span.n)
+		return ERR_OK;
+	conn_forget_stage(c->loop);
+	if ((e = stage_read(c, o, (size_t)o->span.n, c->loop->stage)))
+		return e;
+	*had = (struct span){ .file = file_get(o->span.file), .at = o->span.at, .n = o->span.n };
+	return ERR_OK;
+}
+
+void conn_forget_stage(struct loop *l)
+{
+	file_put(l->staged.file);
+	l->staged.file = NULL;
 }
 
 /* Books n bytes against the ring's head; a span that is done drops its reference. */
@@ -277,6 +299,7 @@ static enum err stage_all(struct conn *c, size_t room, size_t *n)
 	uint8_t *to = c->loop->stage;
 	enum err e = ERR_OK;
 
+	conn_forget_stage(c->loop);
 	for (uint32_t i = 0; i < c->out_n && *n < room && !e; i++) {
 		const struct conn_out *o = nth(c, i);
 		size_t k = size_min(o->size_left, room - *n);

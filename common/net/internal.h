@@ -47,6 +47,7 @@ struct loop {
 	struct list listeners;
 	struct buf *scratch; /* READ_AHEAD bytes, lent to a conn that stops in the middle */
 	uint8_t *stage;      /* STAGE_BYTES for file spans on their way into a writev */
+	struct span staged;  /* lies at its beginning, until the turn ends; file NULL: nothing */
 	struct iovec iov[IOV_MAX_OUT];
 	_Atomic int n_conns; /* read by listeners of other loops */
 	bool stop;
@@ -124,6 +125,7 @@ void conn_read_again(struct conn *); /* next turn, if frames are in hand */
 void conn_read_fini(struct conn *);
 /* conn_write.c */
 void conn_push(struct conn *, const struct span *, int n);
+void conn_forget_stage(struct loop *);
 enum err conn_flush(struct conn *, bool *more); /* more: the turn's budget is used up */
 void conn_write_fini(struct conn *);
 /* dial.c, listener.c */
