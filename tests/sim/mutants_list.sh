@@ -370,7 +370,6 @@ mutant votes_of_the_living_are_taken controller/core/raft_voters.c \
 by scenes
 mutant a_flush_is_skipped broker/log/flush.c \
 	's/f->err = f->files\[i\]->ops->sync\(f->files\[i\]\);/f->err = ERR_OK;/'
-by scenes
 mutant a_leader_counts_what_is_not_flushed broker/shard/flushing.c \
 	's/\? plog_recovery_point\(p->log\)/? plog_end(p->log)/'
 by scenes
