@@ -17,13 +17,11 @@ struct plog;
 
 struct plog_config { /* may change at run time: plog_set_config */
 	int64_t segment_bytes, segment_ms, segment_jitter_ms;
-	int64_t segment_index_bytes, index_interval_bytes;
+	int64_t segment_index_bytes, index_interval_bytes, file_delete_delay_ms;
 	int64_t flush_messages, flush_ms;       /* INT64_MAX: never */
 	int64_t retention_ms, retention_bytes;  /* -1: no limit */
-	int64_t file_delete_delay_ms;
 	int64_t spare_bytes; /* of the disk: never taken for records that are not there yet */
-	bool preallocate; /* room for a whole segment before its first record */
-	bool flushes_always; /* one flush follows the other: flush.ack=fsync */
+	bool preallocate, flushes_always; /* room for a whole segment at once; flush.ack=fsync */
 	bool compacted; /* cleanup.policy has compact: offsets may have holes */
 };
 

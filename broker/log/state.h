@@ -36,8 +36,7 @@ struct read_cursor {
 struct plog_flush {
 	struct env *env;
 	const char *dir; /* the log's */
-	bool names_changed;
-	bool is_unnamed; /* its own name is not known to be durable */
+	bool names_changed, is_unnamed; /* the latter: its own name is not known to be durable */
 	bool is_marked, keeps_mark; /* the file of syncing.c is there; it stays for the next */
 	struct file *files[(INDEX_KINDS + 1) * FLUSH_SEGMENTS_MAX];
 	int n_files;
@@ -137,8 +136,7 @@ must_check enum err plog_cap_point(struct plog *, int64_t *recovery_point);
 must_check enum err plog_forget_lowered(struct plog *, bool now);
 /* exchange.c: before offsets that it covers are taken back; blocks */
 must_check enum err plog_exchange_undo(struct plog *);
-/* holes.c */
-bool plog_holes_is_name(const char *name);
+bool plog_holes_is_name(const char *name); /* holes.c */
 bool plog_lowered_is_name(const char *name);
 /* syncing.c: around every sync of what a log holds */
 must_check enum err plog_sync_begins(struct env *, const char *dir);

@@ -259,8 +259,8 @@ static void open_end(struct open_job *j)
 	shard_note_applied(s);
 }
 
-/* The last leader, known to have lost its end: the process that said so may have died before it came
- * to scan this log.  To call what it left damage would leave nobody to lead. */
+/* The last leader, known to have lost its end: the process that said so may have died before it
+ * came to scan this log.  To call what it left damage would leave nobody to lead. */
 static bool is_last_resort(const struct partition *p)
 {
 	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
