@@ -442,6 +442,25 @@ TEST(a_failed_sync_is_not_tried_again)
 	kit_fini(&k);
 }
 
+TEST(what_comes_during_a_flush_is_the_next_ones)
+{
+	struct plog_flush *f;
+	struct kit k;
+	int64_t end;
+
+	kit_init(&k, 20);
+	EXPECT_OK(kit_open(&k));
+	EXPECT_OK(kit_append(&k, 1));
+	end = plog_end(k.l);
+	f = plog_flush_begin(k.l);
+	ASSERT(f);
+	plog_flush_work(f);
+	EXPECT_OK(kit_append(&k, 1));
+	EXPECT_OK(plog_flush_end(k.l, f));
+	EXPECT_EQ(plog_recovery_point(k.l), end);
+	kit_fini(&k);
+}
+
 TEST(the_mark_of_a_sync_stays_while_one_follows_the_other)
 {
 	struct kit k;
