@@ -58,7 +58,7 @@ endif
 PKGS := libevent_core libprotobuf-c zlib liblz4 libzstd libpcre2-8 openssl
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
-ifneq ($(filter e2e upgrade pages packages perf perf-tls perf-versus perf-compact perf-groups perf-txn perf-metrics fuzz sim-chance format,$(GOALS)),)
+ifneq ($(filter e2e upgrade pages packages perf perf-released perf-stalls perf-tls perf-versus perf-compact perf-groups perf-txn perf-metrics fuzz sim-chance format,$(GOALS)),)
 $(shell sh deploy/setup.sh build test >&2)
 endif
 ifneq ($(filter-out clean help format test ci demo,$(GOALS)),)
@@ -117,7 +117,7 @@ TOOLS    := $(patsubst %.c,$(B)/%,$(TOOL_C))
 FUZZERS  := $(patsubst %.c,$(B)/%,$(FUZZ_C))
 pick      = $(if $(T),$(foreach t,$(1),$(if $(findstring $(T),$(t)),$(t))),$(1))
 
-.PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-coord perf-tls perf-versus perf-groups perf-txn perf-metrics asan ubsan tsan \
+.PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-metrics asan ubsan tsan \
 	lint format run demo install clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -286,6 +286,10 @@ asan ubsan tsan: ## unit, wire and story under that sanitizer
 
 perf: all tools ## load generator against the machine's own floor
 	BUILD=$(abspath $(B)) tests/perf/run.py
+perf-released: all tools ## the same load by turns with the released version
+	BUILD=$(abspath $(B)) tests/perf/run.py --beside released flat one
+perf-stalls: all tools ## where the slowest hundred writes of a run waited; needs perf and root
+	BUILD=$(abspath $(B)) tests/perf/stalls.py
 perf-coord: all ## coordinators of groups: loading, heartbeats, kills
 	for what in load members kill; do BUILD=$(abspath $(B)) tests/perf/coord_$$what.py || exit; done
 perf-tls: all tools ## what TLS costs: the same load in the clear and with it, by turns
