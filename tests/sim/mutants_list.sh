@@ -375,7 +375,7 @@ mutant a_leader_counts_what_is_not_flushed broker/shard/flushing.c \
 by scenes
 mutant a_follower_asks_on_before_its_flush broker/shard/follow_ask.c \
 	's/if \(!is_stored\(f\)\)/if (false \&\& !is_stored(f))/'
-by unit/log/recover_test
+by unit/log/flush_test
 mutant what_came_during_a_flush_counts_with_it broker/log/flush.c \
 	's/i64_max\(l->recovery_point, f->upto\)/i64_max(l->recovery_point, l->end)/'
 by scenes

@@ -1,5 +1,4 @@
 /* Opening what a crash, a power cut or a bad disk left behind. */
-#include "broker/log/log_files.h"
 #include "broker/log/log.h"
 #include "tests/lib/test.h"
 #include "tests/unit/log/logkit.h"
@@ -439,45 +438,6 @@ TEST(a_failed_sync_is_not_tried_again)
 	k.fs.fail_after = -1;
 	EXPECT_EQ(plog_recovery_point(k.l), 0);
 	EXPECT(plog_failed(k.l) && !plog_flush_begin(k.l));
-	kit_fini(&k);
-}
-
-TEST(what_comes_during_a_flush_is_the_next_ones)
-{
-	struct plog_flush *f;
-	struct kit k;
-	int64_t end;
-
-	kit_init(&k, 20);
-	EXPECT_OK(kit_open(&k));
-	EXPECT_OK(kit_append(&k, 1));
-	end = plog_end(k.l);
-	f = plog_flush_begin(k.l);
-	ASSERT(f);
-	plog_flush_work(f);
-	EXPECT_OK(kit_append(&k, 1));
-	EXPECT_OK(plog_flush_end(k.l, f));
-	EXPECT_EQ(plog_recovery_point(k.l), end);
-	kit_fini(&k);
-}
-
-TEST(the_mark_of_a_sync_stays_while_one_follows_the_other)
-{
-	struct kit k;
-
-	kit_init(&k, 20);
-	k.o.config.flushes_always = true;
-	EXPECT_OK(kit_open(&k));
-	for (int closes = 0; closes < 2; closes++) {
-		EXPECT_OK(kit_append(&k, 3));
-		kit_flush(&k);
-		EXPECT_EQ(count_names(&k, "sync-under-way"), 1);
-		if (closes)
-			kit_close(&k);
-		else
-			EXPECT(plog_sleep(k.l));
-		EXPECT_EQ(count_names(&k, "sync-under-way"), 0);
-	}
 	kit_fini(&k);
 }
 
