@@ -36,8 +36,8 @@ struct read_cursor {
 struct plog_flush {
 	struct env *env;
 	const char *dir; /* the log's */
-	bool names_changed;
-	bool is_unnamed; /* its own name is not known to be durable */
+	bool names_changed, is_unnamed; /* the latter: its own name is not known to be durable */
+	bool is_marked, keeps_mark; /* the file of syncing.c is there; it stays for the next */
 	struct file *files[(INDEX_KINDS + 1) * FLUSH_SEGMENTS_MAX];
 	int n_files;
 	int64_t upto;        /* durable when the work is done */
@@ -82,6 +82,7 @@ struct plog {
 	void *owner;             /* who flushes it */
 	bool rolled_unflushed, names_changed;
 	bool has_unsynced_cut; /* segments went; nothing may be appended before that is durable */
+	bool is_marked;  /* the file of syncing.c was left for the next flush */
 	bool is_blank;   /* nothing was ever written to it */
 	bool is_unnamed; /* its directory's own name was not synced since it was opened */
 	int64_t dirty_since_ms; /* now_ms of the oldest append not flushed; 0: none */
@@ -135,15 +136,15 @@ must_check enum err plog_cap_point(struct plog *, int64_t *recovery_point);
 must_check enum err plog_forget_lowered(struct plog *, bool now);
 /* exchange.c: before offsets that it covers are taken back; blocks */
 must_check enum err plog_exchange_undo(struct plog *);
-/* holes.c */
-bool plog_holes_is_name(const char *name);
+bool plog_holes_is_name(const char *name); /* holes.c */
 bool plog_lowered_is_name(const char *name);
 /* syncing.c: around every sync of what a log holds */
 must_check enum err plog_sync_begins(struct env *, const char *dir);
 must_check enum err plog_sync_ended(struct env *, const char *dir); /* well */
+must_check enum err plog_sync_mark(struct plog_flush *); /* begins, unless it is marked */
+must_check enum err plog_sync_rests(struct plog *); /* no next flush is in sight */
 bool plog_sync_is_name(const char *name);
 /* flush.c */
-must_check enum err plog_flush_now(struct plog *); /* all three halves at once; blocks */
 must_check enum err plog_sync_segment(struct segment *); /* blocks; its files stay open */
 /* The directory's own name, whose it is, and the names in it; blocks. */
 must_check enum err plog_sync_home(struct env *, const char *dir);

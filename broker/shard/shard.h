@@ -6,6 +6,7 @@
  * it going. */
 #pragma once
 #include "broker/core/refused.h"
+#include "broker/core/stirred.h"
 #include "broker/log/open_files.h"
 #include "broker/shard/broker.h"
 #include "broker/shard/call.h"
@@ -48,7 +49,7 @@ struct shard {
 	struct dynamic_conf dynamic; /* in force here */
 	struct shard_topic_conf topic_conf;
 	struct map partitions; /* partition_key -> struct partition */
-	struct map follows;    /* broker id + 1 -> struct follow */
+	struct map follows;    /* follow_key -> struct follow */
 	struct lost lost;      /* leaders that were there a moment ago */
 	struct counts counts;
 	struct refused refused; /* batches; core/batch_order.h asks */
@@ -56,6 +57,8 @@ struct shard {
 	struct scrubber scrubber;
 	struct list openings;  /* partitions whose logs are being opened, oldest first */
 	struct list ready;     /* woken read_calls */
+	struct stirred stirred;
+	struct list gatherers; /* parked read_calls that wake whenever a partition stirs */
 	struct nudge look_at_ready;
 	/* Partitions whose parked followers have not heard the high watermark. */
 	struct list hw_lagging;

@@ -128,7 +128,7 @@ mutant stale_proposals_KAFKA_12367 controller/core/ctl_partition.c \
 	's/item->partition_epoch < p->partition_epoch\)/false)/'
 mutant any_boot_will_do_KIP_966 broker/log/run_marker.c 's/uuid_eq\(boot, was\)/true/'
 mutant damage_is_kept_quiet broker/shard/partition_open.c \
-	's/return is_whole \|\| r->corrupt_offset < j->options\.recovery_point;/return false;/'
+	's/return \(is_whole [^;]*r->corrupt_offset < j->options\.recovery_point;/return false;/'
 mutant leader_epoch_stays_KAFKA_18106 controller/core/election.c \
 	's/if \(to->leader != was->leader \|\|/if ((to->leader >= 0 \&\& to->leader != was->leader) ||/; s/to->leader_epoch \+= \(/to->leader_epoch += was->leader >= 0 \&\& (/'
 mutant metadata_is_not_synced controller/server/mlog.c \
@@ -365,6 +365,29 @@ mutant votes_of_the_living_are_taken controller/core/raft_voters.c \
 
 # ---- compaction
 . tests/sim/mutants_compact.sh
+
+# ---- what flush.ack=fsync promises
+by scenes
+mutant a_flush_is_skipped broker/log/flush.c \
+	's/f->err = f->files\[i\]->ops->sync\(f->files\[i\]\);/f->err = ERR_OK;/'
+mutant a_leader_counts_what_is_not_flushed broker/shard/flushing.c \
+	's/\? plog_recovery_point\(p->log\)/? plog_end(p->log)/'
+by scenes
+mutant a_follower_asks_on_before_its_flush broker/shard/follow_ask.c \
+	's/if \(!is_stored\(f\)\)/if (false \&\& !is_stored(f))/'
+by unit/log/flush_test
+mutant what_came_during_a_flush_counts_with_it broker/log/flush.c \
+	's/i64_max\(l->recovery_point, f->upto\)/i64_max(l->recovery_point, l->end)/'
+by scenes
+mutant the_flush_of_another_file_counts broker/log/flush.c \
+	's/pin\(f, s->file\)/pin(f, l->v[first].file)/'
+by scenes
+mutant a_power_failure_closes_connections broker/shard/succession.c \
+	's/handover_doubt\(.*?\);/(void)0;/'
+
+# ---- sparse fetches
+by scenes
+mutant a_stir_wakes_nobody broker/shard/read_watch.c 's/else if \(c->gather\)/else if (false)/'
 
 # ---- scrubbing
 by unit/log/scrub_test
