@@ -240,8 +240,8 @@ static void add(struct coord_txn *t, const struct txn_question *q)
 	}
 }
 
-/* Each leader of a transaction's partitions asks for its own.  One record serves all that wait: they
- * find theirs there when it is their turn. */
+/* Each leader of a transaction's partitions asks for its own.  One record serves all that wait:
+ * they find theirs there when it is their turn. */
 static void add_with_those_behind(struct coord_txn *t, const struct txn_question *q)
 {
 	add(t, q);

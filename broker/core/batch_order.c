@@ -80,6 +80,13 @@ static struct order_answer judge(const struct order_facts *f, const struct produ
 		       : place(f, a);
 }
 
+/* Its first batch may hang in a connection that nobody knows to be dead.  A known producer is safe
+ * from that by its sequence. */
+static bool may_be_new(const struct order_facts *f, const struct producer_append *a)
+{
+	return f->is_recent && f->lost_from < 0 && a->id >= f->known->expired_below;
+}
+
 /* It is not the next one that we expect: the first of an unknown producer, or out of sequence. */
 static struct order_answer place(const struct order_facts *f, const struct producer_append *a)
 {
@@ -93,7 +100,7 @@ static struct order_answer place(const struct order_facts *f, const struct produ
 	}
 	if (!e && a->first_seq <= 0)
 		return (struct order_answer){ .verdict = ORDER_APPEND };
-	if (f->may_come) {
+	if (f->may_come || (!e && may_be_new(f, a))) {
 		MARK(batch_overtook_its_leader);
 		return refuse(KERR_LEADER_NOT_AVAILABLE,
 			      "the batches before it may still come from the leader of before; "

@@ -8,7 +8,8 @@
  *                              a leader of before (handover.h)
  *   behind what is lost        appended: an unclean election took the batches before it, and nobody
  *                              can make them good
- *   of nobody we know          appended, wherever its sequence stands: it was silent for a day
+ *   of nobody we know          appended, wherever its sequence stands: it was silent for a day.
+ *                              Too early, if the leader is new and has not seen it expire
  *   anything else              out of order
  *
  * A leader that takes a batch too early shuts out those before it for ever, and librdkafka takes
@@ -28,6 +29,7 @@ struct order_facts {
 	int before;     /* order_before, asked by who did not know the partition; 0: none */
 	int barred;     /* nothing new is taken now, for this reason; 0: it is */
 	bool may_come;  /* handover_waits */
+	bool is_recent; /* the last leader, whatever became of it: handover.recent_until_ms */
 	int64_t lost_from; /* who wrote nothing from here on may have lost its last batches; -1 */
 	int64_t now_ms;
 };

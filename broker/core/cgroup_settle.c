@@ -48,7 +48,7 @@ static void ask_back(struct cgroup *g, struct cgroup_member *m, struct parts *ke
 	parts_move(&m->assigned, keep);
 	parts_move(&m->revoking, back);
 	m->state = CGROUP_UNREVOKED;
-	/* It hears of this at once, in Kafka with its next heartbeat: that must not cost it time. */
+	/* It hears this at once, in Kafka with its next heartbeat: that must not cost it time. */
 	m->revoke_ms = now->ms + now->conf->heartbeat_ms + i32_max(m->rebalance_ms, 1000);
 	cgroup_wake_at(g, m->revoke_ms);
 	cgroup_changed(g, m, CHANGED_CURRENT);

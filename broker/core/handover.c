@@ -15,11 +15,13 @@ void handover_note(struct handover *h, const struct former *f)
 		memmove(h->v, h->v + 1, sizeof(h->v[0]) * (size_t)--n);
 	h->v[n++] = *f;
 	h->n = n;
+	h->recent_until_ms = f->until_ms + HANDOVER_MS;
 }
 
 void handover_give_up(struct handover *h, int64_t now_ms)
 {
 	h->n = 0;
+	h->recent_until_ms = 0;
 	h->quiet_until_ms = now_ms + HANDOVER_QUIET_MS;
 }
 

@@ -30,6 +30,7 @@ struct handover { /* zero: nobody led before */
 	int32_t n;
 	struct former v[HANDOVER_MAX];
 	int64_t quiet_until_ms;
+	int64_t recent_until_ms; /* a client whose connection lost its way may not know yet */
 };
 
 void handover_note(struct handover *, const struct former *);

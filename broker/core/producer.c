@@ -154,6 +154,12 @@ void producers_expire(struct producers *p, int64_t now_ms, int64_t expiration_ms
 {
 	int64_t born_after_ms = now_ms - expiration_ms;
 
+	MAP_FOR (slot, &p->by_id) {
+		struct producer_entry *e = slot->value;
+
+		if (!is_young(e, &born_after_ms) && e->id < INT64_MAX)
+			p->expired_below = i64_max(p->expired_below, e->id + 1);
+	}
 	keep_those(p, is_young, &born_after_ms);
 }
 

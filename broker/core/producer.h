@@ -47,6 +47,7 @@ struct producer_entry {
 struct producers {
 	struct map by_id;                /* id -> struct producer_entry, heap, owned */
 	struct unstable unstable;        /* their transactions */
+	int64_t expired_below;           /* no id from here on has expired since this was made */
 };
 
 /* What producers need to know of a batch. */

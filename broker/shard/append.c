@@ -188,6 +188,7 @@ static enum kerr ask_order(const struct append_call *c, struct append_op *op, st
 		.before = op->before,
 		.barred = barred_by(c, p),
 		.may_come = succession_waits(p),
+		.is_recent = env_mono_ms(p->shard->env) < p->handover.recent_until_ms,
 		.lost_from = succession_lost_from(p),
 		.now_ms = env_mono_ms(p->shard->env),
 	};

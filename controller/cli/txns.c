@@ -24,6 +24,26 @@ bool txns_listed(struct cli *cli, const struct image_broker *b,
 			   patience_ms);
 }
 
+static bool txns_named(struct cli *cli, const struct image_broker *b, const struct str *ids,
+		       int32_t n_ids, int64_t patience_ms, const txn_said **v, int32_t *n)
+{
+	struct describe_transactions_response out;
+	struct describe_transactions_request in;
+
+	schema_init(&describe_transactions_request_schema, &in);
+	in.transactional_ids = (struct str *)(uintptr_t)ids;
+	in.n_transactional_ids = n_ids;
+	if (ask_broker(cli, b,
+		       &(struct kafka_call){ API_DESCRIBE_TRANSACTIONS, 0,
+					     &describe_transactions_request_schema,
+					     &describe_transactions_response_schema, &in, &out },
+		       patience_ms))
+		return false;
+	*v = out.transaction_states;
+	*n = out.n_transaction_states;
+	return true;
+}
+
 bool txns_of(struct cli *cli, const struct image_broker *b, int64_t open_ms, int64_t patience_ms,
 	     const txn_said **v, int32_t *n)
 {
@@ -46,26 +66,6 @@ bool txns_of(struct cli *cli, const struct image_broker *b, int64_t open_ms, int
 	for (int32_t i = 0; i < out.n_transaction_states; i++)
 		ids[i] = out.transaction_states[i].transactional_id;
 	return txns_named(cli, b, ids, out.n_transaction_states, patience_ms, v, n);
-}
-
-bool txns_named(struct cli *cli, const struct image_broker *b, const struct str *ids, int32_t n_ids,
-		int64_t patience_ms, const txn_said **v, int32_t *n)
-{
-	struct describe_transactions_response out;
-	struct describe_transactions_request in;
-
-	schema_init(&describe_transactions_request_schema, &in);
-	in.transactional_ids = (struct str *)(uintptr_t)ids;
-	in.n_transactional_ids = n_ids;
-	if (ask_broker(cli, b,
-		       &(struct kafka_call){ API_DESCRIBE_TRANSACTIONS, 0,
-					     &describe_transactions_request_schema,
-					     &describe_transactions_response_schema, &in, &out },
-		       patience_ms))
-		return false;
-	*v = out.transaction_states;
-	*n = out.n_transaction_states;
-	return true;
 }
 
 int txn_find(struct cli *cli, const struct view *v, const char *name, const struct image_broker **b,

@@ -11,9 +11,6 @@ typedef struct describe_transactions_response_transaction_state txn_said;
  * than open_ms.  *v is in cli->mem.  False: it does not answer. */
 must_check bool txns_of(struct cli *, const struct image_broker *, int64_t open_ms,
 			int64_t patience_ms, const txn_said **v, int32_t *n);
-/* Those ids. */
-must_check bool txns_named(struct cli *, const struct image_broker *, const struct str *ids,
-			   int32_t n_ids, int64_t patience_ms, const txn_said **v, int32_t *n);
 /* Names and states alone, by any filter. */
 must_check bool txns_listed(struct cli *, const struct image_broker *,
 			    const struct list_transactions_request *, int64_t patience_ms,

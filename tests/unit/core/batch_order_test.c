@@ -240,3 +240,18 @@ TEST(so_it_is_with_an_epoch_whose_beginning_is_lost)
 	EXPECT_EQ(sent_in(&t, 1, 4), KERR_NONE);
 	end(&t);
 }
+
+TEST(a_new_leader_takes_no_stranger_in_the_middle_of_its_sequence)
+{
+	struct tale t;
+
+	begin(&t);
+	t.facts.is_recent = true;
+	EXPECT_EQ(sent(&t, 1), KERR_LEADER_NOT_AVAILABLE);
+	EXPECT_EQ(sent(&t, 0), KERR_NONE);
+	EXPECT_EQ(sent(&t, 1), KERR_NONE);
+	producers_expire(&t.known, 2000, 1000);
+	EXPECT_EQ(producers_count(&t.known), 0);
+	EXPECT_EQ(sent(&t, 2), KERR_NONE);
+	end(&t);
+}
