@@ -118,7 +118,7 @@ static void rest(struct group_ask *g)
 	}
 	w->q->work = w;
 	w->q->hurry = hurry;
-	timer_after_ms(w->q->shard->env, &w->more, 0);
+	timer_after_ms(w->q->shard->env, &w->more, positions_pause_ms(w->q));
 }
 
 static void gather(void *work)
@@ -202,7 +202,7 @@ static void tell(struct req *q, void *arg)
 
 	w->rules = (struct lag_rules){ .now_ms = env_wall_ms(q->shard->env),
 				       .stuck_ms = q->shard->broker->conf->group_stuck_ms };
-	w->job = (struct job){ .work = judge, .done = judged };
+	w->job = (struct job){ .work = judge, .done = judged, .is_patient = !q->client };
 	if (w->list.n_rows >= JOB_ROWS_MIN && !q->shard->clients->is_stopping) {
 		env_submit(q->shard->env, &w->job);
 		return;

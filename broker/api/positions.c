@@ -17,7 +17,7 @@
 
 struct positions {
 	struct req *q;
-	int32_t n_out;
+	int32_t n_out, pause_ms;
 	struct list asked; /* struct asked: brokers that have not answered */
 	void (*done)(struct req *, void *arg);
 	void *arg;
@@ -102,7 +102,9 @@ void positions_ask(struct req *q, struct position *v, int32_t n, bool only_here,
 {
 	struct positions *all = ARENA_NEW(q, struct positions, 1);
 
-	*all = (struct positions){ .q = q, .n_out = 1, .done = done, .arg = arg };
+	*all = (struct positions){
+		.q = q, .n_out = 1, .pause_ms = positions_pause_ms(q), .done = done, .arg = arg
+	};
 	list_init(&all->asked);
 	for (int32_t i = 0; i < n && !only_here; i++)
 		if (v[i].leader >= 0 && v[i].leader != q->shard->broker->conf->node_id) {
@@ -134,6 +136,8 @@ static void look_at(const struct partition *p, Weir__Position *to, int64_t now_m
 	to->has_start = to->has_end = to->has_bytes = true;
 	to->start = p->replica.log_start;
 	to->end = p->replica.high_watermark;
+	to->unstable = to->end - partition_last_stable(p);
+	to->has_unstable = to->unstable > 0;
 	if (to->offset < 0 || from >= to->end)
 		return;
 	to->bytes = plog_bytes_between(p->log, from, to->end);
@@ -167,7 +171,7 @@ static void look_on(void *arg)
 			look_at(p, l->v[l->at], now_ms);
 	}
 	if (l->at < l->n)
-		timer_after_ms(l->env, &l->more, 0);
+		timer_after_ms(l->env, &l->more, l->all->pause_ms);
 	else
 		call_return(&l->call);
 }
@@ -232,6 +236,7 @@ static void take(struct asked *a, const Weir__ReadPositions *in)
 		to->bytes = from->bytes;
 		to->next_ms = from->next_ms;
 		to->lately = from->lately;
+		to->unstable = from->unstable;
 	}
 }
 

@@ -12,3 +12,9 @@ struct position { /* one question; `said` gets the answer, or stays without one 
  * `done`, at once or later, at the latest after a second or when the asker has gone. */
 void positions_ask(struct req *, struct position *, int32_t n, bool only_here,
 		   void (*done)(struct req *, void *arg), void *arg);
+/* Between two slices of work.  Nobody waits for the broker's own look, so it leaves the processor
+ * to others. */
+static inline int32_t positions_pause_ms(const struct req *q)
+{
+	return q->client ? 0 : 1;
+}

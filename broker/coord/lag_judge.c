@@ -23,7 +23,8 @@ static Weir__LagStatus status_of(const struct lag_row *r, const struct lag_rules
 		return WEIR__LAG_STATUS__LAG_UNKNOWN;
 	if (p->records == 0)
 		return WEIR__LAG_STATUS__LAG_CURRENT;
-	if (r->is_left || stands_still(r, rules))
+	/* Who reads committed data alone cannot pass an open transaction. */
+	if (r->is_left || (stands_still(r, rules) && !(r->is_read && p->stable_records == 0)))
 		return r->is_read ? WEIR__LAG_STATUS__LAG_STUCK : WEIR__LAG_STATUS__LAG_STOPPED;
 	return p->age_ms < FRESH_MS ? WEIR__LAG_STATUS__LAG_CURRENT : WEIR__LAG_STATUS__LAG_LAGGING;
 }
@@ -57,6 +58,8 @@ static void measure(struct lag_row *r, const struct lag_rules *rules)
 		return;
 	}
 	p->records = i64_max(at->end - i64_max(p->committed, at->start), 0);
+	p->has_stable_records = true;
+	p->stable_records = i64_max(p->records - at->unstable, 0);
 	p->bytes = at->bytes;
 	p->has_age_ms = p->records == 0 || at->has_next_ms;
 	if (p->records == 0)
@@ -83,6 +86,8 @@ static void add_up(struct lag_group *group, const struct lag_row *r)
 		return;
 	g->has_records = g->has_bytes = true;
 	g->records += p->records;
+	g->has_stable_records = true;
+	g->stable_records += p->stable_records;
 	g->bytes += p->bytes;
 	g->has_age_ms |= p->has_age_ms;
 	g->age_ms = i64_max(g->age_ms, p->age_ms);

@@ -69,7 +69,7 @@ static void keep(struct req *q)
 		return;
 	buf_put(g->packed);
 	g->packed = paper_copy(g->env->bufs, out->payload.at, out->payload.n);
-	g->job = (struct job){ .work = write_samples, .done = written };
+	g->job = (struct job){ .work = write_samples, .done = written, .is_patient = true };
 	env_submit(g->env, &g->job);
 }
 

@@ -65,7 +65,7 @@ static const struct conf_row rows[] = {
 	TEXT("security.inter.broker.protocol", NULL, inter_broker_protocol, "",
 	     "the same for listeners that are called after their protocol, where "
 	     "inter.broker.listener.name is not set"),
-	TEXT("http.listener", NULL, http_listener, "",
+	TEXT("http.listener", "admin.listeners", http_listener, "",
 	     "host:port for people and monitors: /console, /metrics, /livez, /readyz and /v1/...; "
 	     ":port is every address, empty is none"),
 	TEXT("http.tls.listener.name", NULL, http_tls_listener, "",

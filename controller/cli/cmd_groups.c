@@ -45,21 +45,13 @@ int cmd_groups_list(struct cli *cli)
 
 /* ---- one group ------------------------------------------------------------------------------- */
 
-static void offset_cell(struct out *o, int64_t n)
-{
-	if (n < 0)
-		out_none(o);
-	else
-		out_i64(o, n);
-}
-
 static void partition_row(struct out *o, const struct group_partition *p)
 {
 	out_str(o, p->topic->name);
 	out_i64(o, p->number);
-	offset_cell(o, p->committed);
-	offset_cell(o, p->end);
-	offset_cell(o, group_lag(p));
+	out_known(o, p->committed);
+	out_known(o, p->end);
+	out_known(o, group_lag(p));
 	out_str(o, p->member ? p->member->client_id : (struct str){ 0 });
 	out_str(o, p->member ? p->member->client_host : (struct str){ 0 });
 	out_str(o, p->member ? p->member->member_id : (struct str){ 0 });

@@ -361,7 +361,7 @@ const struct cmd commands[] = {
 	  "STATUS is current (nothing older than 10 s to\nread), lagging, stopped "
 	  "(records wait, and the group has no members) or stuck: it has members "
 	  "and\nhas committed nothing for the brokers' group.stuck.ms, or one partition for five "
-	  "times as long.",
+	  "times as long.\nSTABLE LAG leaves out what lies behind an open transaction.",
 	  "weir groups lag -w",
 	  .json = "GroupLagList[group:str state:str members:int partitions:int unread:int "
 		  "lag:int?" GROUP_LAG_JSON "]",

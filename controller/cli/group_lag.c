@@ -68,6 +68,7 @@ struct cells {
 	int64_t bytes, age_ms, caught_up_in_ms, expires_in_ms;
 	double rate;
 	Weir__LagStatus status;
+	int64_t stable_records;
 };
 
 static void rate_cell(struct out *o, double rate)
@@ -90,6 +91,7 @@ static void print(struct out *o, const struct cells *c)
 {
 	const char *status = status_text(c->status);
 
+	out_known(o, c->stable_records);
 	if (c->bytes < 0)
 		out_none(o);
 	else
@@ -119,7 +121,8 @@ static void print(struct out *o, const struct cells *c)
 			(l) && (l)->has_caught_up_in_ms ? (l)->caught_up_in_ms : -1,               \
 			(l) && (l)->has_expires_in_ms ? (l)->expires_in_ms : -1,                   \
 			(l) && (l)->has_rate ? (l)->rate : -1,                                     \
-			(l) ? (l)->status : WEIR__LAG_STATUS__LAG_UNKNOWN                          \
+			(l) ? (l)->status : WEIR__LAG_STATUS__LAG_UNKNOWN,                         \
+			(l) && (l)->has_stable_records ? (l)->stable_records : -1                  \
 	}
 
 void group_lag_cells(struct out *o, const Weir__GroupLag *l)
@@ -146,6 +149,9 @@ const char *group_lag_sentence(struct cli *cli, const Weir__GroupLag *l)
 	text_init(&t, arena_must(&cli->mem, 400), 400);
 	text_printf(&t, "%s: %" PRId64 " records to read (%s)", status, l->records,
 		    text_of_bytes(cli, l->bytes));
+	if (l->has_stable_records && l->stable_records < l->records)
+		text_printf(&t, ", %" PRId64 " of them behind an open transaction",
+			    l->records - l->stable_records);
 	if (l->records > 0 && l->has_age_ms)
 		text_printf(&t, ", the next one is %s old", text_of_duration(cli, l->age_ms));
 	if (l->status == WEIR__LAG_STATUS__LAG_STUCK)

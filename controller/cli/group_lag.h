@@ -18,13 +18,15 @@ const Weir__GroupLags *group_lag_ask(struct cli *, const struct image_broker *,
 struct out;
 /* Six columns: bytes, age, rate, caught up in, status, and when offsets expire. */
 #define GROUP_LAG_COLUMNS                                                                          \
-	{ "BYTES", "bytes", OUT_RIGHT | OUT_WIDE }, { "AGE", "age_ms", OUT_RIGHT },                \
+	{ "STABLE LAG", "stable_lag", OUT_RIGHT | OUT_WIDE },                                      \
+		{ "BYTES", "bytes", OUT_RIGHT | OUT_WIDE }, { "AGE", "age_ms", OUT_RIGHT },        \
 		{ "RATE", "rate", OUT_RIGHT }, { "CAUGHT UP IN", "caught_up_in_ms", OUT_RIGHT },   \
 		{ "EXPIRES IN", "expires_in_ms", OUT_RIGHT | OUT_WIDE },                           \
 	{                                                                                          \
 		"STATUS", "status", OUT_LEFT                                                       \
 	}
 #define GROUP_LAG_JSON                                                                             \
+	" stable_lag:int?"                                                                         \
 	" bytes:int? age_ms:int? rate:num? caught_up_in_ms:int? expires_in_ms:int? status:str?"
 void group_lag_cells(struct out *, const Weir__GroupLag *);          /* NULL: nothing is known */
 void group_lag_partition_cells(struct out *, const Weir__PartitionLag *); /* NULL likewise */

@@ -57,7 +57,7 @@ static const struct conf_row own[] = {
 	       "500",
 	       "Silence of the active controller after which another one is elected, at most twice "
 	       "as long; the end of its connection counts at once."),
-	STRING("controller.http.listener", NULL, http_listener, "",
+	STRING("controller.http.listener", "admin.listeners", http_listener, "",
 	       "host:port for people and monitors: /console, /metrics, /livez, /readyz and "
 	       "/v1/...; "
 	       ":port is every address, empty is none."),

@@ -51,6 +51,11 @@ def read_all(c, topic, partitions, isolation="read_committed"):
     return got
 
 
+def lag(c):
+    row = c.json("groups", "lag", "g")["items"][0]
+    return row["lag"], row["stable_lag"]
+
+
 @test
 def readers_see_committed_transactions_whole_and_aborted_ones_never():
     with Cluster() as c:
@@ -82,8 +87,11 @@ def an_open_transaction_holds_readers_until_it_is_decided():
         other.produce("t", "second")
         other.commit_transaction(WAIT)
         expect_eq(read_all(c, "t", 1), {0: []}, "before the first is decided")
+        c.weir("groups", "reset-offsets", "g", "t", "--to", "earliest", "--yes")
+        wait_for(lambda: lag(c) == (3, 0), 20, "lag, and none of it stable")
         open_one.commit_transaction(WAIT)
         expect_eq(read_all(c, "t", 1), {0: ["first", "second"]}, "afterwards")
+        wait_for(lambda: lag(c) == (4, 4), 20, "lag, all of it stable")
 
 
 @test
