@@ -2,6 +2,9 @@
 #include "broker/api/group_ask.h"
 
 #include "broker/client/client.h"
+#include "kafka/apis.h"
+
+#include "broker/client/client.h"
 
 #define REPLY_BYTES_MAX ((size_t)64 << 20) /* of memory; a list of groups may repeat one */
 
@@ -72,6 +75,7 @@ static bool ask_one(struct group_ask *g)
 {
 	const struct image_topic *t = api_topic(g->q, g->home, (struct uuid){ { 0 } });
 	struct coord_ask *a = &g->ask;
+	struct shard *owner;
 
 	g->partition = -1;
 	g->prepare(g);
@@ -86,7 +90,10 @@ static bool ask_one(struct group_ask *g)
 	a->topic_id = t->id;
 	a->partition =
 		g->partition >= 0 ? g->partition : coord_partition_of(a->group, t->n_partitions);
-	coord_ask(a, g->q->shard, broker_shard(g->q->shard->broker, t->id, a->partition));
+	owner = broker_shard(g->q->shard->broker, t->id, a->partition);
+	if (g->q->head.api_key == API_HEARTBEAT || g->q->head.api_key == API_OFFSET_COMMIT)
+		client_note_owner(g->q, owner);
+	coord_ask(a, g->q->shard, owner);
 	return true;
 }
 

@@ -1,6 +1,6 @@
 /* client_move.c - a connection goes to the shard that owns what it asks for.
  *
- *   client_note_owner   each produce or fetch that one shard alone answers
+ *   client_note_owner   each produce, fetch, heartbeat or commit that one shard alone answers
  *   MOVE_AFTER in a row -> MOVING: pump starts nothing until all is answered
  *   client_move -> peers->move -> moved, on the other shard's thread */
 #include "broker/client/charge.h"

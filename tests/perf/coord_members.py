@@ -105,7 +105,7 @@ def main():
                     for g in range(first, min(first + AT_ONCE, args.groups)) for _ in range(args.members)]
             join(some)
             lines += some
-        beat(lines, BEAT_S)
+        beat(lines, 9 * BEAT_S)     # connections have found their threads
         began, used = time.monotonic(), cpu_s(pid)
         beat(lines, args.seconds)
         took = time.monotonic() - began
