@@ -51,7 +51,7 @@ static void list_one(struct coord_ask *a, const struct coord_txn *t, int64_t now
 	if (t->core.now.producer_id >= 0 && is_wanted(a->in, t, now_ms))
 		out->transaction_states[out->n_transaction_states++] =
 			(struct list_transactions_response_transaction_state){
-				.transactional_id = arena_str(a->arena, t->id),
+				.transactional_id = arena_str(a->arena, coord_txn_id(t)),
 				.producer_id = t->core.now.producer_id,
 				.transaction_state = str_of(txn_state_name(t->core.now.state)),
 			};
@@ -101,7 +101,7 @@ static bool is_wanted(const struct txn_search *search, const struct coord_txn *t
 	    (s->started_ms < 0 || now_ms - s->started_ms <= in->duration_filter))
 		return false;
 	if (by_state && by_id && search->pattern &&
-	    topic_pattern_match(search->pattern, t->id, &is_named))
+	    topic_pattern_match(search->pattern, coord_txn_id(t), &is_named))
 		return false; /* it takes too many steps to tell */
 	return by_state && by_id && is_named;
 }

@@ -31,7 +31,7 @@ static void fill_partitions(const struct txn *t, struct arena *a, struct txn_rec
 void coord_txn_record(struct coord_txn *t, const struct txn_answer *next)
 {
 	const struct txn_status *s = &next->next;
-	struct txn_record_key key = { t->id };
+	struct txn_record_key key = { coord_txn_id(t) };
 	struct txn_record_value v = { .producer_id = s->producer_id,
 				      .producer_epoch = s->epoch,
 				      .transaction_timeout_ms = s->timeout_ms,
@@ -57,7 +57,7 @@ void coord_txn_record(struct coord_txn *t, const struct txn_answer *next)
 
 void coord_txn_bury(struct coord_txn *t)
 {
-	struct txn_record_key key = { t->id };
+	struct txn_record_key key = { coord_txn_id(t) };
 
 	coord_add(t->at, RECORD_TXN, &txn_record_key_schema, &key, RECORD_VERSION, NULL, NULL);
 }

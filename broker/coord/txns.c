@@ -43,19 +43,19 @@ struct coord_txn *coord_txn_make(struct coord *c, struct str id)
 
 	if (t)
 		return t;
-	t = mem_alloc(sizeof(*t) + id.n + 1);
+	t = mem_alloc(size_max(sizeof(*t), offsetof(struct coord_txn, text) + id.n));
 	memcpy(t->text, id.at, id.n);
-	t->id = (struct str){ t->text, id.n };
+	t->text_n = (uint32_t)id.n;
 	t->at = c;
 	t->work = NULL;
 	txn_begin(&t->core);
-	strmap_put(&c->txns, t->id, t);
+	strmap_put(&c->txns, coord_txn_id(t), t);
 	return t;
 }
 
 void coord_txn_forget(struct coord_txn *t)
 {
-	strmap_remove(&t->at->txns, t->id);
+	strmap_remove(&t->at->txns, coord_txn_id(t));
 	txn_fini(&t->core);
 	mem_free(t);
 }
@@ -130,7 +130,8 @@ static bool step(struct coord_txn *t, struct coord_ask *a, struct list *answered
 		return false;
 	if (d.verdict == TXN_FENCE) {
 		log_info("txn", "an open transaction is aborted: its client has a successor",
-			 F_STR("id", t->id), F_I64("producer_id", t->core.now.producer_id));
+			 F_STR("id", coord_txn_id(t)),
+			 F_I64("producer_id", t->core.now.producer_id));
 		write_next(t, &d, NULL);
 		return false;
 	}
@@ -145,6 +146,11 @@ static bool step(struct coord_txn *t, struct coord_ask *a, struct list *answered
 			add_with_those_behind(t, q);
 		write_next(t, &d, a);
 		return false;
+	}
+	if (d.verdict == TXN_EARLY) {
+		log_info("txn", "a commit came before any record, and is to come again",
+			 F_STR("id", coord_txn_id(t)));
+		t->core.was_early = true;
 	}
 	fill(q, &d);
 	list_push_back(answered, &a->node);
@@ -162,8 +168,8 @@ static void refuse(struct coord_txn *t, struct txn_answer *d, struct coord_ask *
 					     [TXN_ASK_END] = "an end" };
 	const struct txn_question *q = a->in;
 
-	log_info("txn", "a producer is refused", F_STR("id", t->id), F_Z("wants", wants[q->kind]),
-		 F_Z("why", kerr_text(d->error)),
+	log_info("txn", "a producer is refused", F_STR("id", coord_txn_id(t)),
+		 F_Z("wants", wants[q->kind]), F_Z("why", kerr_text(d->error)),
 		 F_I64("its_epoch", q->kind == TXN_ASK_INIT ? q->init.epoch : q->who.epoch),
 		 F_I64("epoch", t->core.now.epoch),
 		 F_Z("state", txn_state_name(t->core.now.state)));
@@ -197,7 +203,7 @@ static struct txn_answer decide(const struct coord_txn *t, const struct txn_ques
 static void fill(struct txn_question *q, const struct txn_answer *d)
 {
 	q->needs_id = d->verdict == TXN_NEEDS_ID;
-	q->error = d->verdict == TXN_REFUSED ? d->error : KERR_NONE;
+	q->error = d->error;
 	q->producer_id = d->producer_id;
 	q->epoch = d->epoch;
 }
@@ -433,7 +439,8 @@ static void on_look(void *arg)
 		if (d.verdict != TXN_FENCE || w->is_writing)
 			continue;
 		log_warn("txn", "a transaction was open for longer than its timeout and is aborted",
-			 F_STR("id", w->of->id), F_I64("timeout_ms", w->of->core.now.timeout_ms),
+			 F_STR("id", coord_txn_id(w->of)),
+			 F_I64("timeout_ms", w->of->core.now.timeout_ms),
 			 F_I64("producer_id", w->of->core.now.producer_id));
 		write_next(w->of, &d, NULL);
 	}

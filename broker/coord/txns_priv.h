@@ -26,9 +26,13 @@ struct coord_txn {
 	struct coord *at;
 	struct txn core;
 	struct txn_work *work;
-	struct str id;
+	uint32_t text_n; /* no struct str: there may be millions */
 	char text[];
 };
+static inline struct str coord_txn_id(const struct coord_txn *t)
+{
+	return (struct str){ t->text, t->text_n };
+}
 struct coord_txn *coord_txn_make(struct coord *, struct str id);
 void coord_txn_forget(struct coord_txn *); /* idle, and its record is gone */
 

@@ -162,6 +162,11 @@ struct txn_answer txn_end(const struct txn *t, const struct txn_who *who, bool c
 		return refuse(e);
 	if (s->state != TXN_ONGOING && who->version < 2)
 		return txn_is_ending(s->state) ? end_again(t, commits) : end_none(t, who, commits);
+	/* The Java client now and then sends a commit before the transaction's first batch, and a
+	 * refusal is its end.  Asked to come again, it sends its batches first. */
+	if (s->state != TXN_ONGOING && commits && !t->was_early)
+		return (struct txn_answer){ .verdict = TXN_EARLY,
+					    .error = KERR_COORDINATOR_LOAD_IN_PROGRESS };
 	if (s->state != TXN_ONGOING && (commits || txn_is_ending(s->state)))
 		return refuse(commits ? KERR_INVALID_TXN_STATE : KERR_PRODUCER_FENCED);
 	if (runs_out && fresh_id < 0)
@@ -270,6 +275,7 @@ static struct txn_answer later(void)
 void txn_take(struct txn *t, const struct txn_status *next, int16_t last_epoch)
 {
 	t->now = *next;
+	t->was_early = false;
 	t->last_epoch = last_epoch;
 	if (next->state != TXN_ONGOING && !txn_is_ending(next->state))
 		forget_partitions(t);

@@ -45,6 +45,7 @@ struct txn_partition {
 struct txn {
 	struct txn_status now;
 	int16_t last_epoch; /* before the last InitProducerId, if that named it; -1 */
+	bool was_early;     /* TXN_EARLY was answered since the last record; the shell notes it */
 	struct txn_partition *v; /* ascending by topic and number, heap */
 	int32_t n, cap;
 };
@@ -54,6 +55,7 @@ enum txn_verdict {
 	TXN_WRITE,    /* write `next`, then answer */
 	TXN_FENCE,    /* write `next`: the open transaction is aborted; ask again when it is over */
 	TXN_LATER,    /* the last transaction is being finished: ask again when it is over */
+	TXN_EARLY,    /* answer `error`, with which the client comes again */
 	TXN_NEEDS_ID, /* ask again with a fresh producer id */
 	TXN_REFUSED,  /* answer `error` */
 };

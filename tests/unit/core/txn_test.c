@@ -47,6 +47,7 @@ static enum kerr init_as(struct tale *t, int64_t id, int16_t epoch)
 		case TXN_LATER: complete(t); break;
 		case TXN_WRITE:
 		case TXN_DONE: return KERR_NONE;
+		case TXN_EARLY:
 		case TXN_REFUSED: return t->last.error;
 		}
 	}
@@ -78,11 +79,12 @@ static enum kerr end(struct tale *t, const struct txn_who *who, bool commits)
 	if (a.verdict == TXN_NEEDS_ID)
 		a = txn_end(&t->txn, who, commits, t->fresh_id++, t->now_ms);
 	(void)carry_out(t, a);
-	if (a.verdict == TXN_REFUSED)
+	t->txn.was_early |= a.verdict == TXN_EARLY;
+	if (a.error)
 		t->last = was;
 	if (a.verdict == TXN_LATER)
 		return KERR_CONCURRENT_TRANSACTIONS;
-	return a.verdict == TXN_REFUSED ? a.error : KERR_NONE;
+	return a.error;
 }
 
 TEST(each_instance_of_a_client_has_an_epoch_of_its_own)
@@ -202,6 +204,7 @@ TEST(to_abort_nothing_is_no_error)
 		begin(&t);
 		(void)init_as(&t, NO_ID, -1);
 		struct txn_who me = who(&t, version);
+		t.txn.was_early = true;
 		EXPECT_EQ(end(&t, &me, true), KERR_INVALID_TXN_STATE);
 		EXPECT_EQ(end(&t, &me, false), KERR_NONE);
 		txn_fini(&t.txn);
@@ -286,4 +289,21 @@ TEST(a_commit_behind_the_timeout_is_told_what_applications_recover_from)
 		EXPECT_EQ(end(&t, &me, true), KERR_PRODUCER_FENCED);
 		txn_fini(&t.txn);
 	}
+}
+
+TEST(a_commit_that_overtook_its_batches_may_come_again_once)
+{
+	struct tale t;
+
+	begin(&t);
+	(void)init_as(&t, NO_ID, -1);
+	struct txn_who me = who(&t, 2);
+	EXPECT_EQ(end(&t, &me, true), KERR_COORDINATOR_LOAD_IN_PROGRESS);
+	EXPECT_EQ(add(&t, &me, 0), KERR_NONE);
+	EXPECT_EQ(end(&t, &me, true), KERR_NONE);
+	complete(&t);
+	me = who(&t, 2);
+	EXPECT_EQ(end(&t, &me, true), KERR_COORDINATOR_LOAD_IN_PROGRESS);
+	EXPECT_EQ(end(&t, &me, true), KERR_INVALID_TXN_STATE);
+	txn_fini(&t.txn);
 }
