@@ -2,6 +2,7 @@
 #include "broker/shard/partition.h"
 #include "broker/shard/read.h"
 #include "broker/shard/shard.h"
+#include "common/base/mark.h"
 
 int64_t read_bound(const struct read_call *c, const struct partition *p)
 {
@@ -24,8 +25,17 @@ static void make_ready(struct read_call *c)
 	shard_want_ready(c->call.to);
 }
 
+/* A follower's fetch commits records while it is read, and who waited for them may append at once:
+ * to a partition that this call has looked at already, and did not watch yet. */
+static bool has_missed(const struct read_op *op)
+{
+	return !op->has_more && op->offset < read_bound(op->call, op->at);
+}
+
 void read_park(struct read_call *c)
 {
+	bool has_news = c->gather && *c->seen != c->call.to->stirred.n;
+
 	ASSERT(c->stage == READ_AGAIN);
 	c->stage = READ_PARKED;
 	list_init(&c->ready);
@@ -36,8 +46,13 @@ void read_park(struct read_call *c)
 		list_push_back(&op->at->watches, &op->watch);
 		if (lacks_news(op))
 			shard_note_hw(op->at->shard, &op->at->hw_lagging);
+		if (has_missed(op)) {
+			MARK(appended_while_its_fetch_was_read);
+			op->woken = READ_MOVED;
+			has_news = true;
+		}
 	}
-	if (c->gather && *c->seen != c->call.to->stirred.n)
+	if (has_news)
 		make_ready(c);
 	else if (c->gather)
 		list_push_back(&c->call.to->gatherers, &c->ready);

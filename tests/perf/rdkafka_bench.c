@@ -263,6 +263,15 @@ static int64_t one_txn(rd_kafka_t *rk, const struct options *o, const char *valu
 	return now_us() - t0;
 }
 
+/* Without a delivery report to wake it, a commit looks for the end of its flush every 10 ms. */
+static void txn_delivered(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque)
+{
+	(void)rk;
+	(void)opaque;
+	if (m->err)
+		die("delivery", rd_kafka_err2str(m->err));
+}
+
 static void *txn_work(void *arg)
 {
 	struct txn_producer *t = arg;
@@ -271,6 +280,8 @@ static void *txn_work(void *arg)
 
 	set(t->conf, "transactional.id", t->id);
 	set(t->conf, "linger.ms", "0");
+	set(t->conf, "socket.nagle.disable", "true");
+	rd_kafka_conf_set_dr_msg_cb(t->conf, txn_delivered);
 	rk = rd_kafka_new(RD_KAFKA_PRODUCER, t->conf, why, sizeof(why));
 	if (!rk)
 		die("client", why);
