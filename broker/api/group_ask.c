@@ -38,8 +38,12 @@ struct group_ask *group_ask_new(struct req *q, int32_t n, void (*prepare)(struct
 static struct str host_of(struct req *q)
 {
 	struct str host = q->caller->who.host;
+	char *text = arena_must(&q->arena, host.n + 1);
 
-	return arena_printf(&q->arena, "/%.*s", (int)host.n, host.at);
+	text[0] = '/';
+	if (host.n > 0)
+		memcpy(text + 1, host.at, host.n);
+	return (struct str){ text, host.n + 1 };
 }
 
 enum api_ret group_ask_go(struct group_ask *g, void (*finish)(struct req *))

@@ -10,6 +10,12 @@
 #include "common/base/endian.h"
 #include <errno.h>
 
+enum {
+	TAIL_AHEAD = 4 << 10, /* in place of READ_AHEAD behind a frame that is larger than it */
+	TRUST_MAX = 1 << 20,  /* a larger frame gets its memory once TRUST_FIRST bytes came */
+	TRUST_FIRST = 64 << 10,
+};
+
 static bool parse(struct conn *, int *frames);
 static void hand_out(struct conn *);
 static bool take_head(struct conn *);

@@ -15,9 +15,6 @@
 
 enum {
 	READ_AHEAD = 16 << 10, /* bytes received before their frame's size is known */
-	TAIL_AHEAD = 4 << 10,  /* the same behind a frame that is larger than READ_AHEAD */
-	TRUST_MAX = 1 << 20,   /* a larger frame gets its memory once TRUST_FIRST bytes came */
-	TRUST_FIRST = 64 << 10,
 	FRAMES_PER_TURN = 16,
 	BYTES_PER_TURN = 1 << 20, /* per connection and direction */
 	COPY_SPAN_MAX = 64 << 10, /* file spans below this are copied and coalesced */
