@@ -6,6 +6,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "broker/shard/read.h"
+
 #define DETAIL_BYTES 300
 
 static void check_replica(struct cluster *, int broker, struct sim_topic *, int partition);
@@ -90,6 +92,16 @@ static void check_table(struct spot *s)
 	remember(s);
 }
 
+/* For one whose offset was deleted meanwhile there are no records, only an error. */
+static void check_sleepers(const struct spot *s)
+{
+	LIST_FOR (op, &s->p->watches, struct read_op, watch)
+		if (!op->woken && !op->has_more && op->offset >= s->p->replica.log_start &&
+		    op->offset < read_bound(op->call, s->p))
+			spot_broken(s, 62, "one waits at %lld and may read up to %lld",
+				    (long long)op->offset, (long long)read_bound(op->call, s->p));
+}
+
 static void check_replica(struct cluster *c, int broker, struct sim_topic *t, int number)
 {
 	struct spot s;
@@ -98,6 +110,7 @@ static void check_replica(struct cluster *c, int broker, struct sim_topic *t, in
 		check_absence(&s);
 		return;
 	}
+	check_sleepers(&s);
 	if (s.p->conf.is_compacted) {
 		check_table(&s);
 		return;

@@ -388,6 +388,7 @@ mutant a_power_failure_closes_connections broker/shard/succession.c \
 # ---- sparse fetches
 by scenes
 mutant a_stir_wakes_nobody broker/shard/read_watch.c 's/else if \(c->gather\)/else if (false)/'
+mutant a_fetch_misses_what_it_set_off broker/shard/read_watch.c 's/if \(has_missed\(op\)\)/if (false)/'
 
 # ---- scrubbing
 by unit/log/scrub_test

@@ -25,6 +25,7 @@ static const struct rule rules[] = {
 	{ 14, "consumers are given what lies between log start and high watermark, in order" },
 	{ 15, "what a consumer was once given at an offset never changes" },
 	{ 16, "acks=all means: all in sync had it, and they were enough" },
+	{ 62, "no fetch that found nothing sleeps on when there is something for it" },
 	/* metadata: check_meta.c */
 	{ 17, "the ISR is a part of the assignment" },
 	{ 18, "the leader is in the ISR, or there is none" },
