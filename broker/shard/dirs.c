@@ -113,7 +113,8 @@ void dirs_fail(struct dirs *d, int dir)
 	/* What the kernel still shows of it need not be on the device. */
 	if (!is_gone && run_marker_remove(d->env, d->v[dir].path) == ERR_OK)
 		return;
-	log_error("dirs", "nor can it be marked as failed: the others are",
+	log_error("dirs",
+		  "its failure cannot be noted in it: other log directories, if any, note it",
 		  F_Z("path", d->v[dir].path));
 	for (int i = 0; i < d->n; i++)
 		if (i != dir && run_marker_remove(d->env, d->v[i].path))

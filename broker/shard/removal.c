@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "broker/log/logdir.h"
+#include "broker/log/meta_properties.h"
 #include "broker/log/partition_meta.h"
 #include "broker/shard/dirs.h"
 #include "broker/shard/partition.h"
@@ -156,14 +157,24 @@ static enum err sync_renamed(const struct shard *s, int dir)
 	return ERR_OK;
 }
 
+/* A node's own directory may lie here and be named like a partition, as "controller-101" is. */
+static bool is_a_nodes(struct env *env, const char *path)
+{
+	struct meta_properties whose;
+
+	return meta_properties_read(env, path, &whose) != ERR_NOT_FOUND;
+}
+
 static void rename_one(struct env *env, struct removal *r)
 {
 	char path[PARTITION_PATH_MAX];
 	struct uuid id;
 	enum err e = ERR_OK;
 
+	snprintf(path, sizeof(path), "%s/%s", r->root, r->name);
+	if (r->fate == LOGDIR_STRAY && is_a_nodes(env, path))
+		return;
 	if (r->fate != LOGDIR_STRAY) {
-		snprintf(path, sizeof(path), "%s/%s", r->root, r->name);
 		e = partition_meta_read(env, path, &id);
 		r->is_put_off = e == ERR_NOFILES;
 		/* Never a directory that a later topic of this name has made since. */

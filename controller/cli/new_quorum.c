@@ -5,6 +5,7 @@
 #include "controller/cli/out.h"
 
 #include <errno.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <sys/random.h>
 #include <sys/stat.h>
@@ -27,6 +28,19 @@ static void note_name(void *is_used, const struct file_name *f)
 	*(bool *)is_used |= strcmp(f->name, "lost+found") != 0;
 }
 
+/* A broker deletes partitions with all that is in them, and a disk that is replaced takes both. */
+static bool lies_in_a_nodes(struct cli *cli, const char *dir)
+{
+	char *above = (char *)(uintptr_t)arena_printf(&cli->mem, "%s", dir).at;
+
+	do {
+		above = dirname(above);
+		if (access(arena_printf(&cli->mem, "%s/meta.properties", above).at, F_OK) == 0)
+			return true;
+	} while (strchr(above + 1, '/') || (above[0] != '/' && above[0] != '.'));
+	return false;
+}
+
 int new_quorum_place(struct cli *cli, const char *dir, struct recover *r)
 {
 	int why = strlen(dir) > DIR_BYTES_MAX ? ENAMETOOLONG : log_dirs_unread(dir);
@@ -35,11 +49,18 @@ int new_quorum_place(struct cli *cli, const char *dir, struct recover *r)
 
 	if (!cli_number(cli, "id", -1, &id))
 		return CLI_USAGE;
-	if (id < 0 || id > INT32_MAX || !dir[0])
+	if (!dir[0])
+		return cli_fail(cli, CLI_USAGE,
+				"the new controller needs a directory of its own: see --help");
+	if (id < 0 || id > INT32_MAX)
 		return cli_fail(cli, CLI_USAGE,
 				"the new controller needs a directory, and its node.id: --id N");
 	r->id = (int32_t)id;
 	r->dir = dir;
+	if (why != ENAMETOOLONG && lies_in_a_nodes(cli, dir))
+		return cli_fail(cli, CLI_UNSAFE,
+				"%s lies in the directory of another node: name one beside it",
+				dir);
 	if (why)
 		return why == ENOENT ? CLI_OK
 				     : cli_fail(cli, CLI_FAILED, "%s: %s", dir, strerror(why));

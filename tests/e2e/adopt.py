@@ -11,7 +11,7 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, main, test
+from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.wire import array, compact, uvarint
 
 BEGIN, END, ABORT = 23, 24, 25
@@ -101,6 +101,21 @@ def only_what_was_decided_comes_along():
 
 
 @test
+def a_nodes_directory_is_no_stray_partition():
+    with Cluster(brokers=1) as c:
+        c.create("t", partitions=1, rf=1)
+        logs = os.path.dirname(c.log_dir(1, "t"))
+        c.weir("local", "down")
+        shutil.copytree(c.nodes[101]["dir"] + "/data/weir-controller", logs + "/controller-101")
+        shutil.copytree(logs + "/t-0", logs + "/gone-0")
+        c.weir("local", "up")
+        c.refresh()
+        wait_for(lambda: glob.glob(logs + "/gone-0.*-stray"), 30, "a stray to be put aside")
+        c.weir("local", "down")
+        expect_eq(glob.glob(logs + "/controller-*"), [logs + "/controller-101"], "the controller's directory")
+
+
+@test
 def what_cannot_be_trusted_is_refused():
     with Cluster(brokers=1) as c:
         k = Left(c)
@@ -117,6 +132,10 @@ def what_cannot_be_trusted_is_refused():
         k.write(batches(topic(b"t", b"x" * 16)))
         k.adopt(0, "t-0: stays behind", "--dry-run")
         k.write(whole)
+        beside = k.into
+        for k.into in (k.dir + "/controller-101", k.dir + "/t-0/a/b/"):
+            k.adopt(6, "lies in the directory of another node", "--yes")
+        k.into = beside
         os.rename(k.dir + "/t-0", c.dir + "/t-0")
         k.adopt(6, "the directory is missing", "--yes")
         os.rename(c.dir + "/t-0", k.dir + "/t-0")
