@@ -1,4 +1,5 @@
 /* cmd_transfer.c - weir groups export, import: committed offsets out to a file and in from one. */
+#include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/confirm.h"
 #include "controller/cli/groups.h"
@@ -6,7 +7,18 @@
 #include "controller/cli/offset_plan.h"
 #include "controller/cli/out.h"
 
+#include <ctype.h>
+
 /* ---- export ---------------------------------------------------------------------------------- */
+
+/* A sheet is read without the blanks around its cells, and written without control characters. */
+static bool survives_a_sheet(struct str s)
+{
+	for (size_t i = 0; i < s.n; i++)
+		if (iscntrl((unsigned char)s.at[i]))
+			return false;
+	return s.n == 0 || str_trim(s).n == s.n;
+}
 
 static int export_group(struct cli *cli, const struct view *v, const char *id, bool is_named,
 			struct out *o)
@@ -17,6 +29,13 @@ static int export_group(struct cli *cli, const struct view *v, const char *id, b
 	for (int i = 0; !code && i < g.n; i++) {
 		if (g.v[i].committed < 0)
 			continue;
+		if (cli->format == FORMAT_CSV &&
+		    !(survives_a_sheet(str_of(id)) && survives_a_sheet(g.v[i].metadata)))
+			return cli_fail(
+				cli, CLI_FAILED,
+				"the name or metadata of group '%s' has blanks at an end or "
+				"control characters, which CSV would change: add -o json",
+				text_of_user_str(cli, str_of(id)));
 		out_z(o, id);
 		out_str(o, g.v[i].topic->name);
 		out_i64(o, g.v[i].number);

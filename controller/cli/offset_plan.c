@@ -88,7 +88,7 @@ void offset_step_find(struct cli *cli, const struct view *v, const struct offset
 	case TO_CURRENT: to = p->committed < 0 ? p->end : p->committed; break;
 	case TO_OFFSET: to = aim->n; break;
 	case TO_TIME: to = offset_at(cli, v, p, aim->n); break;
-	case BY_SHIFT: to = p->committed + aim->n; break;
+	case BY_SHIFT: to = p->committed + i64_min(aim->n, INT64_MAX - p->committed); break;
 	}
 	if (to >= 0 || aim->where == BY_SHIFT)
 		s->to = i64_max(p->start, i64_min(to, p->end));

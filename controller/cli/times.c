@@ -76,7 +76,7 @@ static bool read_fraction(const char *text, int64_t *ms)
 	return !*text || strcmp(text, "Z") == 0;
 }
 
-bool time_read(const char *text, int64_t *out_ms)
+static bool read_any(const char *text, int64_t *out_ms)
 {
 	static const char *const forms[] = { "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M:%S",
 					     "%Y-%m-%dT%H:%M", "%Y-%m-%d" };
@@ -85,17 +85,27 @@ bool time_read(const char *text, int64_t *out_ms)
 	for (size_t i = 0; i < ARRAY_LEN(forms); i++) {
 		struct tm tm = { 0 };
 		const char *end = strptime(text, forms[i], &tm);
+		int day = tm.tm_mday;
 
 		if (!end || !read_fraction(end, &ms))
 			continue;
 		*out_ms = (int64_t)timegm(&tm) * 1000 + ms;
-		return true;
+		return tm.tm_mday == day; /* timegm makes March of the 31st of February */
 	}
 	if (time_read_span(text, &ms)) {
 		*out_ms = time_now_ms() - ms;
 		return true;
 	}
 	return read_ago(text, out_ms);
+}
+
+/* In Kafka's protocol times below zero are words: -1 is "latest". */
+bool time_read(const char *text, int64_t *out_ms)
+{
+	if (!read_any(text, out_ms))
+		return false;
+	*out_ms = i64_max(*out_ms, 0);
+	return true;
 }
 
 int64_t time_now_ms(void)

@@ -192,6 +192,12 @@ def offsets_go_to_files_and_back():
         expect_eq(done.returncode, 7, "exit code for a topic that is not there")
         expect("line 2" in done.stderr and "elsewhere-0" in done.stderr, done.stderr)
         expect_eq([r["committed"] for r in rows(c, "describe", "a")], [10, 20, 30], "after that")
+        for odd in ("a ", "a\r"):
+            commit(c, odd, [7, 8, 9])
+            done = c.weir("groups", "export", odd, check=False)
+            expect(done.returncode == 1 and not done.stdout and "-o json" in done.stderr, f"{odd!r} as CSV: {done}")
+        far = c.json("groups", "reset-offsets", "a", "--shift", str(2**63 - 1), "--dry-run")["items"]
+        expect_eq(far, c.json("groups", "reset-offsets", "a", "--to", "latest", "--dry-run")["items"], "the largest shift")
 
 
 @test
