@@ -79,6 +79,8 @@ void cluster_answer_events(struct visit *v)
 {
 	Weir__Request m = WEIR__REQUEST__INIT;
 
+	if (http_refuses_numbers(v->ask, STATE_RANGE_NAMES))
+		return;
 	m.body_case = WEIR__REQUEST__BODY_READ_LOG;
 	m.read_log = v->work = VISIT_NEW(v, Weir__ReadLog);
 	*m.read_log = state_range(v->ask->request.query, v->q->image->offset);

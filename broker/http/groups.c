@@ -134,7 +134,7 @@ struct buf *groups_last(struct groups *g, bool is_detailed)
 
 static struct str name_of(const Weir__GroupLag *g)
 {
-	return (struct str){ (const char *)g->group.data, g->group.len };
+	return g->group.len ? (struct str){ (const char *)g->group.data, g->group.len } : STR("");
 }
 
 static const Weir__GroupLags *unpack(struct arena *mem, const uint8_t *at, size_t n)

@@ -211,13 +211,14 @@ static void ask_offset(struct visit *v)
 
 static void begin(struct visit *v, bool is_of_records)
 {
+	static const char *const numbers[] = { "count", "offset", "time_ms", NULL };
 	int64_t time_ms = http_number(v->ask->request.query, "time_ms", -1);
 	struct peek *p = v->work = VISIT_NEW(v, struct peek);
 	int32_t n;
 	const struct image_topic *t =
 		visit_partition(v, is_of_records ? ACL_READ : ACL_DESCRIBE, &n);
 
-	if (!t)
+	if (!t || http_refuses_numbers(v->ask, numbers))
 		return;
 	*p = (struct peek){ .topic = t->name,
 			    .number = n,

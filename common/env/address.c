@@ -35,6 +35,8 @@ const char *address_parse(struct str s, struct peer_addr *out)
 	port = (struct str){ s.at + colon, s.n - colon };
 	if (host.n >= 2 && host.at[0] == '[' && host.at[host.n - 1] == ']')
 		host = (struct str){ host.at + 1, host.n - 2 };
+	if (memchr(host.at, '/', host.n) || memchr(host.at, ',', host.n))
+		return "has a scheme or a list before its port: write one host:port";
 	if (host.n >= sizeof(out->host) || !is_host(host))
 		return "has no host's name or address before its port";
 	e = parse_i32(port, &number);

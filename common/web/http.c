@@ -369,6 +369,15 @@ static void reply_body(struct http_ask *a)
 		http_say(a, 503, "the answer would be larger than %u bytes", BUF_BYTES_MAX);
 }
 
+bool http_refuses_numbers(struct http_ask *a, const char *const *names)
+{
+	while (*names && !http_is_no_number(a->request.query, *names))
+		names++;
+	if (*names)
+		http_say(a, 400, "The parameter %s takes a whole number.", *names);
+	return *names != NULL;
+}
+
 void http_reply(struct http_ask *a, const char *type, struct writer *w)
 {
 	a->type = type;

@@ -44,6 +44,8 @@ void http_free(struct http *);  /* when the loops have ended; NULL is fine */
 
 /* With each of these the ask is no longer the caller's. */
 void http_say(struct http_ask *, int code, const char *fmt, ...) printf_like(3, 4); /* one line */
+/* Says 400 if one of these parameters, a list that ends in NULL, is no number; else false. */
+bool http_refuses_numbers(struct http_ask *, const char *const *names);
 void http_reply(struct http_ask *, const char *type, struct writer *); /* ends the writer */
 /* What would hold the loop up: fill() runs in a job, one at a time for each actor, and may read
  * only what does not change.  It does not run when too many wait, or he has gone. */

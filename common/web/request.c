@@ -137,6 +137,14 @@ struct str http_text(struct arena *mem, struct str query, const char *name)
 	return (struct str){ to, n };
 }
 
+bool http_is_no_number(struct str query, const char *name)
+{
+	struct str text = find(query, name);
+	int64_t n;
+
+	return text.n > 0 && parse_i64(text, &n);
+}
+
 int64_t http_number(struct str query, const char *name, int64_t otherwise)
 {
 	struct str text = find(query, name);

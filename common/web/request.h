@@ -25,6 +25,7 @@ must_check int http_parse(struct str head, struct http_request *, const char **w
  * and holds none. */
 struct str http_text(struct arena *, struct str query, const char *name);
 int64_t http_number(struct str query, const char *name, int64_t otherwise);
+bool http_is_no_number(struct str query, const char *name); /* it has a value, and that is none */
 /* "Basic ..." as the token of SASL PLAIN with that name and password; null: it is none. */
 struct str http_plain_token(struct arena *, struct str authorization);
 

@@ -24,6 +24,7 @@ void state_partitions(struct writer *, const struct image *, const struct state_
 
 /* Which records a query's "from=" and "before=" ask for, of a log that ends at `end`. */
 Weir__ReadLog state_range(struct str query, int64_t end);
+#define STATE_RANGE_NAMES ((const char *const[]){ "from", "before", NULL })
 /* What happened, out of that part of the metadata log.  Nothing about users and rights, and no
  * broker's configs. */
 void state_events(struct writer *, struct arena *, const struct image *now,

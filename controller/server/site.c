@@ -253,6 +253,8 @@ static void answer_events(struct node *n, struct http_ask *a)
 	Weir__Response m = WEIR__RESPONSE__INIT;
 	struct writer w;
 
+	if (http_refuses_numbers(a, STATE_RANGE_NAMES))
+		return;
 	rpc_look_log(n, &range, &m);
 	writer_init(&w, a->env->bufs, 1 << 14);
 	state_events(&w, &a->mem, n->stable, m.log, range.from + range.count, NULL);

@@ -62,6 +62,8 @@ def messages_are_shown_by_any_broker():
         expect_eq([m["aborted"] for m in page("&offset=28")["messages"]], [True, False], "aborted, committed and open")
         for query, code in (("", 400), ("topic=t%00&partition=0", 400), ("topic=t&partition=1", 404), ("topic=u&partition=0", 404)):
             expect_eq(get(c, 3, f"/v1/messages?{query}")[0], code, query)
+        for path in (*(f"{MESSAGES}&{name}=1x" for name in ("count", "offset", "time_ms")), "/v1/events?from=x"):
+            expect_eq(get(c, 3, path)[0], 400, path)
 
 
 @test

@@ -38,6 +38,8 @@ TEST(each_mistake_has_its_reason)
 	EXPECT_Z(wrong("localhost:9092/"), "does not end in a port: write host:port");
 	EXPECT_Z(wrong("localhost:90921"), "has a port that is not between 0 and 65535");
 	EXPECT_Z(wrong("localhost:99999999999"), "has a port that is not between 0 and 65535");
+	EXPECT_Z(wrong("http://a:1"),
+		 "has a scheme or a list before its port: write one host:port");
 	EXPECT_Z(wrong("a b:1"), "has no host's name or address before its port");
 	EXPECT(strstr(wrong("${HOST}:1"), "placeholder"));
 	EXPECT(strstr(wrong("<public-ip>:1"), "placeholder"));
