@@ -113,6 +113,7 @@ def a_nodes_directory_is_no_stray_partition():
         wait_for(lambda: glob.glob(logs + "/gone-0.*-stray"), 30, "a stray to be put aside")
         c.weir("local", "down")
         expect_eq(glob.glob(logs + "/controller-*"), [logs + "/controller-101"], "the controller's directory")
+        shutil.rmtree(logs + "/controller-101")    # the check of all files would read it as a partition
 
 
 @test
