@@ -91,7 +91,7 @@ look() {
 	fi
 	for way in $first; do
 		case $way in
-		scenes) by_scenes ;;
+		scene/*) by_scene "${way#*/}" || by_scenes ;;
 		storm) by_seeds $storm_seeds $storm ;;
 		e2e/*) by_script "${way%:*}" "${way#*:}" ;;
 		*) by_test "$way" ;;
@@ -116,6 +116,13 @@ by_seeds() {
 		return 0
 	done
 	return 1
+}
+
+by_scene() {
+	$copy/$sim --scene "$1" >"$out" 2>&1 && return 1
+	$clean --scene "$1" >"$out.clean" 2>&1 || return 1
+	how="scene $1"
+	what=$(told)
 }
 
 by_scenes() {

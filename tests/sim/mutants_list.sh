@@ -2,7 +2,7 @@
 #
 #   mutant NAME FILE PERL [FILE PERL]...    each perl expression must change its file
 #   by WHAT                                 before it: what is tried first, for hundreds of seeds do
-#                                           not find it: scenes, storm, a test program's path
+#                                           not find it: scene/NAME, storm, a test program's path
 #
 # Names end with the id of the report or proposal that the bug is from.
 
@@ -14,25 +14,25 @@ mutant hw_below_min_isr_KAFKA_15583 broker/core/replica.c \
 by story/controller_test
 mutant a_widened_topic_keeps_its_min_isr controller/core/ctl.c \
 	's/\t\traise_min_isr\(r\);\n//'
-by scenes
+by scene/a_lower_minimum_is_the_next_leaders
 mutant min_isr_is_heard_before_the_isr broker/shard/partition_adopt.c \
 	's/(\n\t)take_conf(\(p, t\);\n\tpartition_step\()/$1partition_refresh_conf$2/'
-by scenes
+by scene/a_fetch_of_an_earlier_epoch_does_not_count
 mutant hw_counts_earlier_epochs_KIP_320 broker/core/replica.c \
 	's/(p->broker_epoch = )p->log_end = (p->log_start = )/$1$2/'
-by scenes
+by scene/an_earlier_fetch_of_the_same_log_does_not_count
 mutant fetch_of_another_epoch_counts_KAFKA_7395 broker/shard/read.c \
 	's/op->leader_epoch < p->replica.leader_epoch\)/op->leader_epoch < 0)/; s/ && op->leader_epoch == r->leader_epoch\)/)/; s/op->leader_epoch > p->replica.leader_epoch\)/op->leader_epoch < 0)/'
 mutant diverging_fetch_counts_KAFKA_13141 broker/shard/read.c \
 	's/(diverges\(op, p\)\) \{\n)/$1\t\tpartition_step(p, &(struct replica_event){ .kind = REPLICA_EV_FETCHED_BY, .now_ms = env_mono_ms(c->call.to->env), .fetched = { c->replica, c->replica_epoch, op->offset, op->log_start_of_follower } });\n/'
 mutant joins_at_stale_hw_KAFKA_7128 broker/core/replica.c \
 	's/i64_max\(r->high_watermark, r->epoch_start\)/0/'
-by scenes
+by scene/a_dead_broker_is_not_let_in
 mutant ineligible_holds_back_KAFKA_15021 broker/core/replica.c \
 	's/\(is_eligible\(p\) && is_caught_up/(is_caught_up/'
 mutant retry_is_forgotten_KAFKA_14144 broker/core/replica.c \
 	's/(case ISR_RETRY:.*?)\t\tpropose\(r, r->isr_pending, out\);\n/$1/s'
-by scenes
+by scene/an_earlier_life_is_not_let_in
 mutant an_old_life_counts_KAFKA_14617 broker/core/replica.c \
 	's/\(broker_epoch < p->alive_epoch \|\| broker_epoch < p->broker_epoch\)/false/; s/ && \(p->broker_epoch == -1 \|\| p->broker_epoch == p->alive_epoch\)//; s/\t\tif \(r->peers\[at\]\.broker_epoch >= 0 &&\n.*?-1;\n//s' \
 	controller/core/ctl_partition.c 's/member->broker_epoch != b->epoch\)/false)/'
@@ -45,48 +45,48 @@ mutant duplicates_are_appended broker/core/producer.c \
 	's/return PRODUCER_DUPLICATE;/return PRODUCER_OK;/'
 mutant gaps_are_appended broker/core/producer.c \
 	's/return PRODUCER_OUT_OF_ORDER;/return PRODUCER_OK;/'
-by scenes
+by scene/what_was_written_long_ago_is_not_out_of_order
 mutant what_was_long_ago_is_out_of_order broker/core/producer.c \
 	's/return producer_seq_is_after\(producer_first_seq.*?;/return false;/'
-by scenes
+by scene/who_writes_old_records_is_not_forgotten
 mutant producers_age_by_their_records broker/core/producer.c \
 	's/i64_max\(b->max_timestamp_ms, now_ms\)/b->max_timestamp_ms/'
-by scenes
+by scene/a_new_replica_knows_who_wrote_what_is_deleted
 mutant new_replicas_know_no_producers broker/shard/producer_sync.c \
 	's/return p->sync.piece \?.*?;/return PRODUCERS_KNOWN;/'
 by unit/core/replica_test
 mutant who_does_not_know_the_producers_joins broker/core/replica.c \
 	's/!p->lacks_producers && //'
-by scenes
+by scene/a_truncation_forgets_no_producer
 mutant truncations_forget_producers broker/shard/partition_rebuild.c \
 	's/\tproducers_merge\(&p->producers, &before\);\n//'
 mutant producers_of_an_unread_log_are_believed broker/shard/producer_sync.c \
 	's/s->piece && s->piece_end <= plog_end\(p->log\)/s->piece/'
-by scenes
+by scene/a_second_batch_does_not_overtake_a_refused_first
 mutant a_refused_first_batch_is_overtaken broker/core/batch_order.c \
 	's/return refused_before\(.*?\);/return 0;/'
-by scenes
+by scene/what_follows_a_refused_batch_is_not_out_of_order
 mutant what_follows_a_refused_batch_is_out_of_order broker/core/batch_order.c \
 	's/int error = refused_with\(f, a\);/int error = e ? 0 : refused_with(f, a);/'
-by scenes
+by scene/what_another_leader_took_is_not_refused_any_more
 mutant what_another_leader_took_stays_refused broker/core/batch_order.c \
 	's/(v == PRODUCER_OK && producers_find\(f->known, a->id\))/$1 \&\& !refused_with(f, a)/'
-by scenes
+by scene/a_second_batch_does_not_overtake_the_leader_of_before
 mutant the_leader_of_before_is_overtaken broker/core/batch_order.c \
 	's/if \(f->may_come\)/if (e \&\& f->may_come)/'
-by scenes
+by scene/what_follows_the_leader_of_before_is_not_out_of_order
 mutant what_is_still_at_the_leader_of_before_is_lost broker/core/batch_order.c \
 	's/if \(f->may_come\)/if (!e \&\& f->may_come)/'
-by scenes
+by scene/an_unclean_leader_takes_a_lost_producer
 mutant unclean_elections_stop_producers broker/core/batch_order.c \
 	's/if \(e && !is_lost\(e, a, f->lost_from\)\)/if (e)/'
-by scenes
+by scene/an_unclean_leader_keeps_no_producer_waiting
 mutant unclean_leaders_keep_producers_waiting broker/shard/succession.c \
 	's/handover_give_up\(.*?\);//'
-by scenes
+by scene/a_last_leader_that_is_back_waits_for_what_is_early
 mutant the_last_leader_is_back_and_waits_for_nothing broker/shard/succession.c \
 	's/ && p->conf\.unclean_election//'
-by scenes
+by scene/a_leader_of_before_that_follows_has_nothing
 mutant who_follows_may_hold_something_still broker/shard/succession.c \
 	's/peer && peer->began_ms != TIME_NEVER/false/'
 # ---- what the follower does
@@ -106,7 +106,7 @@ mutant empty_epochs_stay_KAFKA_10706 broker/core/epoch_cache.c \
 	's/(truncate_end.*?)start_offset >= offset\)/$1start_offset > offset)/s'
 mutant epoch_of_no_records_KAFKA_7415 broker/shard/partition_step.c \
 	's/\tepoch_cache_assign\(&p->epochs, p->replica\.leader_epoch, p->replica\.log_end\);\n//'
-by scenes
+by scene/level_after_truncation
 mutant marks_lost_with_a_divergence broker/api/fetch.c \
 	's/ \|\|\s+op->diverging\.epoch != EPOCH_NONE/, .must_tell = op->diverging.epoch != EPOCH_NONE/'
 # ---- what the controller decides, and who believes it
@@ -136,16 +136,16 @@ mutant metadata_is_not_synced controller/server/mlog.c \
 # ---- the coordinators of groups
 mutant deposed_coordinators_go_on_KAFKA_16118 broker/shard/partition_step.c \
 	's/\tpartition_evict_tenant\(p\);\n(\twait_fail\(p, KERR_NOT_LEADER)/$1/'
-by scenes
+by scene/a_commit_that_was_not_answered_is_there
 mutant commits_of_before_are_not_shown_KAFKA_5600 broker/coord/offsets.c \
 	's/c->load_end >= 0 && c->p->replica\.high_watermark < c->load_end/false/'
-by scenes
+by scene/a_commit_meets_the_tidying
 mutant an_old_offset_behind_a_newer_KAFKA_4704 broker/coord/tidy.c \
 	's/return g->n_writes == 0 &&/return/'
-by scenes
+by scene/an_offset_is_told_when_it_is_certain
 mutant commits_are_answered_before_they_are_committed broker/coord/write.c \
 	's/w->end <= c->p->replica\.high_watermark/w->end <= c->p->replica.log_end/'
-by scenes
+by scene/a_long_rebalance_keeps_the_offsets
 mutant offsets_expire_in_a_rebalance_KAFKA_13636 broker/coord/expire.c \
 	's/is_there && coord_group_reads/is_there \&\& g->core.state == GROUP_STABLE \&\& coord_group_reads/; s/\telse if \(!str_null\(g->protocol_type\) &&\n.*?\n\t\treturn INT64_MAX;\n//s'
 by story/group_test
@@ -157,10 +157,10 @@ mutant assignments_are_told_before_they_are_stored broker/core/group_sync.c \
 by story/group_test
 mutant who_is_silent_stays_KAFKA_9752 broker/core/group.c \
 	's/if \(m->deadline_ms > now->ms\) \{/if (true) {/'
-by scenes
+by scene/a_new_coordinator_costs_no_rebalance
 mutant loaded_members_have_no_session broker/core/group_sync.c \
 	's/group_touch\(g, m, now_ms\);\n/group_wake_at(g, m->deadline_ms);\n/'
-by scenes
+by scene/members_with_names_are_restarted
 mutant a_name_does_not_help broker/core/group_join.c \
 	's/if \(is_settled && str_eq\(choose_protocol/if (false \&\& str_eq(choose_protocol/'
 by story/group_test
@@ -169,24 +169,24 @@ mutant nobody_ends_the_syncing_KAFKA_12890 broker/core/group.c \
 mutant coordinators_answer_while_they_load broker/coord/coord.c \
 	's/\} else if \(c->state == COORD_READY[^{]*\{/} else if (true) {/'
 # ---- what is on the device
-by scenes
+by scene/producers_move_with_the_log
 mutant producers_stay_behind_a_move broker/shard/move_swap.c \
 	's/m->producers != plog_end\(m->p->log\)/false/'
-by scenes
+by scene/a_truncation_waits_for_descriptors
 mutant truncation_needs_its_descriptors broker/shard/partition_cut.c 's/return e == ERR_NOFILES \? ERR_OK : e; \/\* the log is cut/return e; \/*/'
 by unit/log/recover_test
 mutant cut_needs_its_descriptors broker/log/cut.c 's/ && \(e = plog_settle_cut\(l\)\) == ERR_NOFILES\)\n\t\te = ERR_OK;/)\n\t\te = plog_settle_cut(l);/'
-by scenes
+by scene/a_move_waits_for_descriptors
 mutant moves_end_without_descriptors broker/shard/move.c 's/e == ERR_NOFILES \|\| \(m->log/(m->log/'
-by scenes
+by scene/a_move_waits_for_descriptors
 mutant copy_keeps_the_name_it_could_not_sync broker/shard/move_swap.c \
 	's/e = env->files->rename\(env, to, m->path\);/e = ERR_OK;/'
-by scenes
+by scene/a_snapshot_is_made_up_for
 mutant snapshot_of_a_roll_is_lost broker/shard/retention.c 's/p->lacks_producers \|\| //'
-by scenes
+by scene/the_scan_teaches_epochs
 mutant epochs_of_the_scan_are_forgotten broker/shard/partition_open.c \
 	's/p->epochs_saved = j->epochs_loaded;/p->epochs_saved = p->epochs.version;/'
-by scenes
+by scene/stopped_before_it_could_register
 mutant clean_mark_over_torn_logs broker/shard/dirs.c \
 	's/\(dir->was_clean \|\| is_recovered\(d, i\)\)/(is_recovered(d, i) + 1 > 0)/'
 mutant clean_mark_before_the_sync broker/log/log.c \
@@ -207,7 +207,7 @@ mutant segment_outgrows_its_index_KAFKA_5413 broker/log/append.c \
 	's/\tif \(in->last_offset - s->base > INT32_MAX\)\n\t\treturn true;\n//'
 mutant retention_past_hw_KAFKA_5634 broker/shard/retention.c \
 	's/plog_retain\(p->log, p->replica\.high_watermark,/plog_retain(p->log, plog_end(p->log),/'
-by scenes
+by scene/retention_forgets_no_producer
 mutant retention_forgets_producers broker/shard/retention.c \
 	's/producers_count\(&p->producers\) > 0 &&/false \&\&/'
 # ---- replicas that move
@@ -254,50 +254,50 @@ mutant removed_leader_leads_on controller/core/election.c \
 	's/if \(to->leader >= 0 && is_valid\(e, to, to->leader\)\)/if (to->leader >= 0 \&\& can_lead(e, to, to->leader))/'
 mutant moved_replica_is_kept broker/shard/shard_image.c \
 	's/\t\telse if \(\(p = partition_find\(s, t->id, n\)\)\)\n.*?;\n/\t\t(void)p;\n/'
-by scenes
+by scene/who_was_away_lets_go
 mutant start_keeps_what_moved_away broker/shard/shard_image.c \
 	's/\tif \(!was\)\n\t\tremove_moved\(s\);\n/\t(void)remove_moved;\n/'
-by scenes
+by scene/a_leader_slows_only_who_catches_up
 mutant throttle_slows_those_in_sync_KIP_73 broker/shard/partition.c \
 	's/return is_named && !is_in_sync\(p, follower\);/return is_named;/'
-by scenes
+by scene/a_leader_slows_only_who_catches_up
 mutant leader_minds_no_throttle_KIP_73 broker/shard/read.c \
 	's/if \(c->replica < 0 \|\| rate == THROTTLE_NONE \|\|/if (true ||/'
-by scenes
+by scene/a_follower_is_slow_only_to_catch_up
 mutant follower_minds_no_throttle_KIP_73 broker/shard/follow_apply.c \
 	's/if \(rate == THROTTLE_NONE \|\|/if (true ||/'
 # ---- a replica that moves between log directories
-by scenes
+by scene/a_truncation_reaches_the_copy
 mutant copy_hears_of_no_truncation broker/shard/move.c \
 	's/\tif \(p->move\)\n\t\tp->move->cut = i64_min.*?;\n/\t(void)p, (void)offset;\n/'
-by scenes
+by scene/what_was_synced_stays_so
 mutant copy_is_not_synced broker/shard/move.c 's/if \(!m->is_flushed && .*?\)\)\)/if (false)/'
-by scenes
+by scene/epochs_move_with_the_log
 mutant copy_has_no_epochs broker/shard/move_swap.c \
 	's/e = epoch_file_write\(.*?\);/e = ERR_OK;/'
-by scenes
+by scene/epochs_move_with_the_log
 mutant copy_lacks_the_last_epoch broker/shard/move_swap.c 's/(epoch_file_write\(.*?, v, )c->n\)/$1c->n - 1)/'
-by scenes
+by scene/leaders_change_during_a_move
 mutant leader_change_ends_the_copy_KAFKA_9654 broker/shard/partition_step.c \
 	's/(static void leave_leadership\(struct partition \*p\)\n\{\n)/$1\tmove_end(p);\n/'
-by scenes
+by scene/a_move_goes_on_after_a_kill
 mutant move_is_forgotten_by_a_start broker/shard/partition_adopt.c 's/\tmove_resume\(p\);\n//'
-by scenes
+by scene/a_copy_that_lost_its_power_is_not_believed
 mutant copy_of_before_is_believed broker/shard/move.c 's/if \(!is_of_now\(m\)\)/(void)is_of_now; if (false)/'
-by scenes
+by scene/the_directory_of_before_fails
 mutant copy_is_not_placed broker/shard/move_swap.c \
 	's/\(e = partition_meta_place\(p->shard->env, m->path.*?\)\)\) \|\|/false ||/'
 # ---- a broker that stops, or was stopped
-by scenes
+by scene/the_next_leader_hears_of_it_late
 mutant relay_asks_once broker/api/relay.c \
 	's/is_refused\(out\) && env_mono_ms\(env\) < w->until_ms/false \&\& is_refused(out)/'
-by scenes
+by scene/what_was_passed_on_is_passed_on_once
 mutant relay_asks_again_without_an_answer broker/api/relay.c \
 	's/i64_max\(w->until_ms - env_mono_ms\(r->all->shard->env\), 1\)/AGAIN_MS/; s/if \(e \|\| read_answer/if (e == ERR_TIMEOUT)\n\t\task(r);\n\telse if (e || read_answer/'
 by unit/core/handover_test
 mutant overtaken_batch_is_told_as_loss broker/core/handover.c \
 	's/if \(state == FORMER_PASSES_ON\)/if (false)/'
-by scenes
+by scene/a_leader_that_stops_passes_produces_on
 mutant leads_on_in_shutdown controller/core/ctl_broker.c \
 	's/(void decide_begin_shutdown.*?)\tleave_everything\(r,\n.*?\);\n/$1/s'
 by story/controller_test
@@ -318,12 +318,12 @@ mutant asked_again_is_decided_again controller/core/ctl_again.c \
 mutant vote_asked_again_is_refused controller/server/quorum_admin.c \
 	's/if \(is_so\(verdict\) && /if (false && /'
 # ---- who is silent, and who is gone
-by scenes
+by scene/a_short_stall_costs_no_leadership
 mutant a_stall_is_taken_for_the_end controller/core/suspect.c 's/beat_us \+ s->stall_us/beat_us/'
-by scenes
+by scene/a_stopped_leader_is_replaced_soon
 mutant a_connection_is_a_sign_of_life broker/link/look.c \
 	's/(\tenv->peers->send\(conn, &out, 1\);\n)/$1\ttell(k, true);\n/'
-by scenes
+by scene/a_stopped_leader_is_replaced_soon
 mutant nobody_looks_who_is_there broker/link/look.c 's/if \(k->n_ticks < TICKS\)/if (true)/'
 by story/suspect_test
 mutant one_that_stood_still_judges_at_once controller/core/suspect.c \
@@ -367,26 +367,26 @@ mutant votes_of_the_living_are_taken controller/core/raft_voters.c \
 . tests/sim/mutants_compact.sh
 
 # ---- what flush.ack=fsync promises
-by scenes
+by scene/all_lose_their_power
 mutant a_flush_is_skipped broker/log/flush.c \
 	's/f->err = f->files\[i\]->ops->sync\(f->files\[i\]\);/f->err = ERR_OK;/'
 mutant a_leader_counts_what_is_not_flushed broker/shard/flushing.c \
 	's/\? plog_recovery_point\(p->log\)/? plog_end(p->log)/'
-by scenes
+by scene/a_slow_disk_is_waited_for
 mutant a_follower_asks_on_before_its_flush broker/shard/follow_ask.c \
 	's/if \(!is_stored\(f\)\)/if (false \&\& !is_stored(f))/'
 by unit/log/flush_test
 mutant what_came_during_a_flush_counts_with_it broker/log/flush.c \
 	's/i64_max\(l->recovery_point, f->upto\)/i64_max(l->recovery_point, l->end)/'
-by scenes
+by scene/each_record_begins_a_segment
 mutant the_flush_of_another_file_counts broker/log/flush.c \
 	's/pin\(f, s->file\)/pin(f, l->v[first].file)/'
-by scenes
+by scene/no_batch_overtakes_one_that_went_into_the_dark
 mutant a_power_failure_closes_connections broker/shard/succession.c \
 	's/handover_doubt\(.*?\);/(void)0;/'
 
 # ---- sparse fetches
-by scenes
+by scene/a_partition_that_was_passed_over_is_fetched_when_it_stirs
 mutant a_stir_wakes_nobody broker/shard/read_watch.c 's/else if \(c->gather\)/else if (false)/'
 mutant a_fetch_misses_what_it_set_off broker/shard/read_watch.c 's/if \(has_missed\(op\)\)/if (false)/'
 
