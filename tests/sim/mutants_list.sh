@@ -73,10 +73,10 @@ mutant what_another_leader_took_stays_refused broker/core/batch_order.c \
 	's/(v == PRODUCER_OK && producers_find\(f->known, a->id\))/$1 \&\& !refused_with(f, a)/'
 by scene/a_second_batch_does_not_overtake_the_leader_of_before
 mutant the_leader_of_before_is_overtaken broker/core/batch_order.c \
-	's/if \(f->may_come\)/if (e \&\& f->may_come)/'
+	's/if \(f->may_come \|\|/if ((e \&\& f->may_come) || false \&\&/'
 by scene/what_follows_the_leader_of_before_is_not_out_of_order
 mutant what_is_still_at_the_leader_of_before_is_lost broker/core/batch_order.c \
-	's/if \(f->may_come\)/if (!e \&\& f->may_come)/'
+	's/if \(f->may_come \|\|/if ((!e \&\& f->may_come) ||/'
 by scene/an_unclean_leader_takes_a_lost_producer
 mutant unclean_elections_stop_producers broker/core/batch_order.c \
 	's/if \(e && !is_lost\(e, a, f->lost_from\)\)/if (e)/'
