@@ -32,6 +32,11 @@ enum err plog_exchange_begin(struct plog *l, struct plog_exchange *x)
 	return ERR_OK;
 }
 
+bool plog_exchange_fits(const struct plog *l, const struct plog_exchange *x)
+{
+	return first_of(l, x) >= 0;
+}
+
 void plog_exchange_work(struct plog_exchange *x)
 {
 	x->err = x->env->files->sync_dir(x->env, x->dir);

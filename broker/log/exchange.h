@@ -33,6 +33,8 @@ struct plog_exchange {
 /* ERR_INVALID: the log is not what it was when the old segments were read; nothing was done.  Any
  * other error: likewise, but for what the log says of itself (plog_failed). */
 must_check enum err plog_exchange_begin(struct plog *, struct plog_exchange *);
+/* Are the old segments still those that it names? */
+bool plog_exchange_fits(const struct plog *, const struct plog_exchange *);
 void plog_exchange_work(struct plog_exchange *);
 /* ERR_INVALID: it was undone by a truncation. */
 must_check enum err plog_exchange_end(struct plog *, struct plog_exchange *);

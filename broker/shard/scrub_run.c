@@ -152,6 +152,12 @@ static bool is_over(const struct scrub_run *r)
 	       atomic_load(&p->shard->broker->dirs->v[p->dir].offline);
 }
 
+/* What looks wrong may be the work of a compaction or truncation since the reading began. */
+static bool is_outdated(const struct scrub_run *r)
+{
+	return r->s->what && !plog_exchange_fits(r->p->log, scrub_exchange(r->s));
+}
+
 static void slice_done(struct job *job)
 {
 	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
@@ -162,7 +168,7 @@ static void slice_done(struct job *job)
 	throttle_take(&s->broker->scrub_throttle, rate_of(r), env_mono_us(s->env),
 		      (bytes - r->counted_bytes) / (is_urgent(r) ? SCRUB_URGENT : 1));
 	r->counted_bytes = bytes;
-	if (is_over(r)) {
+	if (is_over(r) || is_outdated(r)) {
 		end(r, SOON_MS);
 		return;
 	}

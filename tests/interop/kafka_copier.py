@@ -9,7 +9,7 @@ N, PARTITIONS = 100000, 2
 
 
 def fill(c):
-    p = producer(c, enable_idempotence=True, linger_ms=5)
+    p = producer(c, enable_idempotence=True, linger_ms=5, queue_buffering_max_messages=N * PARTITIONS)
     for i in range(N):
         for n in range(PARTITIONS):
             p.produce("in", b"%d" % i, partition=n)

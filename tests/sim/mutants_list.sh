@@ -100,6 +100,7 @@ mutant last_fetched_epoch_is_forgotten_KAFKA_15510 broker/shard/follow_ask.c \
 	's/epoch_cache_latest\(&p->epochs\);/EPOCH_NONE;/'
 mutant hw_before_truncation_KAFKA_14704 broker/shard/follow_apply.c \
 	's/(\te = partition_truncate\(p, to\);)/\tpartition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED, .now_ms = env_mono_ms(p->shard->env), .appended = { plog_end(p->log), INT64_MAX \/ 2, 0 } });\n$1/'
+by scene/histories_with_epochs_in_turns
 mutant fast_failover_KAFKA_6361 broker/core/epoch_cache.c \
 	's/(KIP_279\);\n\t\treturn i64_min\()ours\.start_offset/$1leader_end.start_offset/'
 mutant empty_epochs_stay_KAFKA_10706 broker/core/epoch_cache.c \
