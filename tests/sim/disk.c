@@ -95,7 +95,12 @@ int64_t disk_bytes(const struct disk *d)
 
 int64_t disk_memory(const struct disk *d)
 {
-	return d->memory;
+	size_t notes = sizeof(*d->pending) * (size_t)d->cap_pending; /* of names not yet synced */
+
+	for (int i = 0; i < d->n_pending; i++)
+		notes += strlen(d->pending[i].path) +
+			 (d->pending[i].to ? strlen(d->pending[i].to) : 0);
+	return d->memory + (int64_t)notes;
 }
 
 /* A machine has a device for each directory below the root. */

@@ -42,7 +42,13 @@ public class Move {
         var plan = new StreamsBuilder();
         plan.stream("in", Consumed.with(TEXT, TEXT)).mapValues(value -> "+" + value)
                 .to(name, Produced.with(TEXT, TEXT, (topic, key, value, n) -> Optional.of(Set.of(Integer.parseInt(key)))));
-        new KafkaStreams(plan.build(), conf).start();
+        var streams = new KafkaStreams(plan.build(), conf);
+        streams.setUncaughtExceptionHandler(why -> {    // or the process would stay, and do nothing
+            why.printStackTrace();
+            Runtime.getRuntime().halt(1);
+            return null;
+        });
+        streams.start();
     }
 
     public static void main(String[] args) {
