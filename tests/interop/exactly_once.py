@@ -37,6 +37,9 @@ class Mover:
 
     def has_moved(self, n):
         if self.process.poll() is not None:
+            with open(os.path.join(self.c.dir, f"{self.name}.out")) as out:    # no kill here excuses a minute's wait
+                late = [line for line in out if "Exception" in line and ("timed out" in line or "Timeout" in line)]
+            expect_eq(late, [], f"{self.name} gave up, with {self.c.weir('txn', 'list', check=False).stdout}")
             self.gave_up += 1
             self.start()
         time.sleep(0.1)
