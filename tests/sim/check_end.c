@@ -110,6 +110,15 @@ static bool is_scrubbing(const struct cluster *c)
 	return false;
 }
 
+/* A sanitizer has an allocator of its own, of which the C library knows nothing. */
+size_t __sanitizer_get_current_allocated_bytes(void) __attribute__((weak));
+
+static size_t heap_bytes(void)
+{
+	return __sanitizer_get_current_allocated_bytes ? __sanitizer_get_current_allocated_bytes()
+						       : mallinfo2().uordblks;
+}
+
 /* A scrub never rests, and has files open while it reads: so between two of them. */
 struct rest rest_measure(const struct cluster *c)
 {
@@ -117,7 +126,7 @@ struct rest rest_measure(const struct cluster *c)
 
 	for (int ms = 0; ms < SCRUB_MS_MAX && is_scrubbing(c); ms++)
 		world_run(c->world, 1000);
-	rest.bytes = (int64_t)mallinfo2().uordblks;
+	rest.bytes = (int64_t)heap_bytes();
 	LIST_FOR (conn, &c->world->conns, struct conn, in_world) /* the world keeps them all */
 		rest.bytes -= (int64_t)sizeof(*conn);
 	for (int i = 0; i < c->world->n_machines; i++) {
