@@ -8,6 +8,7 @@
 
 /* How much of the newest part is taken to be in the page cache without asking. */
 #define HOT_BYTES (INT64_C(64) << 20)
+#define BARE_MAX 1000 /* batches without records that one read passes; each may be a file to open */
 
 /* The first batch of a read. */
 struct spot {
@@ -23,6 +24,8 @@ struct boundary {
 	int64_t at, next_offset;
 };
 
+static enum err find_span(struct plog *, int64_t offset, int n_bare, int64_t bound,
+			  int64_t max_bytes, bool min_one, struct plog_read *);
 static const struct recent_batch *recent(const struct plog *, uint32_t k);
 static int64_t recent_size(const struct plog *, uint32_t k);
 static enum err find_spot(struct plog *, int64_t offset, struct spot *);
@@ -41,9 +44,32 @@ static enum err indexed_start(struct plog *, const struct spot *, const struct l
 static bool is_cold(const struct plog *, const struct plog_read *, int32_t segment);
 static int64_t guess_position(const struct plog *, int32_t segment, int64_t offset);
 
-/* No record byte is touched: the answer is a file and a range, which the connection sends. */
 enum err plog_read(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes, bool min_one,
 		   struct plog_read *out)
+{
+	return find_span(l, offset, 0, bound, max_bytes, min_one, out);
+}
+
+enum err plog_read_records(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
+			   bool min_one, struct plog_read *out)
+{
+	return find_span(l, offset, BARE_MAX, bound, max_bytes, min_one, out);
+}
+
+/* The last one below the bound is not passed: by it the reader gets there.  What goes wrong behind
+ * one he meets with his next read, at the offset where it is. */
+static void pass_bare(struct plog *l, int n, int64_t bound, struct spot *spot)
+{
+	struct spot next;
+
+	while (n-- > 0 && spot->size == BATCH_HEADER_BYTES && spot->next_offset < bound &&
+	       find_spot(l, spot->next_offset, &next) == ERR_OK && next.next_offset <= bound)
+		*spot = next;
+}
+
+/* No record byte is touched: the answer is a file and a range, which the connection sends. */
+static enum err find_span(struct plog *l, int64_t offset, int n_bare, int64_t bound,
+			  int64_t max_bytes, bool min_one, struct plog_read *out)
 {
 	struct limits limits = { i64_min(bound, l->end), 0 };
 	struct boundary end;
@@ -59,6 +85,7 @@ enum err plog_read(struct plog *l, int64_t offset, int64_t bound, int64_t max_by
 		return ERR_OK;
 	if ((e = find_spot(l, offset, &spot)) != ERR_OK)
 		return e == ERR_NOT_FOUND ? ERR_OK : plog_fail(l, e);
+	pass_bare(l, n_bare, limits.bound, &spot);
 	if ((e = plog_use(l, spot.segment)) != ERR_OK)
 		return plog_fail(l, e);
 	if (spot.next_offset > limits.bound || (spot.size > max_bytes && !min_one))

@@ -157,7 +157,8 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 		return;
 	if ((op->error = scrubbing_admits(p, op->offset, &bound)) != KERR_NONE)
 		return;
-	enum err e = plog_read(p->log, op->offset, bound, max, min_one, &op->data);
+	enum err e = (c->replica >= 0 ? plog_read : plog_read_records)(p->log, op->offset, bound,
+								       max, min_one, &op->data);
 	if (e == ERR_NOT_FOUND)
 		op->error = KERR_OFFSET_OUT_OF_RANGE;
 	else if (e)

@@ -146,6 +146,18 @@ def a_new_replica_takes_a_compacted_log():
 
 
 @test
+def segments_that_compaction_has_emptied_stop_no_reader():
+    with Cluster(brokers=1) as c:
+        c.create("t", rf=1, cleanup_policy="compact", **{"internal.segment.bytes": 2000})
+        p = producer(c)
+        for i in range(60):
+            send_ok(p, "t", f"{i:01500}", key=f"k{i % 3}")
+        c.weir("topics", "compact", "t")
+        expect(len(glob.glob(c.log_dir(1, "t") + "/*.log")) > 50, "most segments have only a header")
+        expect_eq([int(offset) for _, offset, _, _ in read(c, "t")[0]], [57, 58, 59], "offsets that kcat reads")
+
+
+@test
 def a_record_without_a_key_is_refused():
     with Cluster(brokers=1) as c:
         c.create("t", rf=1, cleanup_policy="compact")
