@@ -27,6 +27,6 @@ bool guard_refuses(struct forward *f)
 	f->call.message = STR(
 		"Nobody could administer the cluster any more: no user with a password would be "
 		"left who may alter it. Let another one do so first (weir acls allow NAME all "
-		"cluster), or repeat this with weir and --force.");
+		"cluster), or add --force to the weir command.");
 	return true;
 }

@@ -66,6 +66,16 @@ static size_t utf8_char(const char *text, size_t n, uint32_t *code)
 	return want;
 }
 
+bool str_is_utf8(struct str s)
+{
+	uint32_t c;
+
+	for (size_t i = 0, n; i < s.n; i += n)
+		if ((n = utf8_char(s.at + i, s.n - i, &c)) == 0)
+			return false;
+	return true;
+}
+
 /* C0, DEL, C1; line and paragraph separators; what changes the direction of writing. */
 static bool is_control(uint32_t c)
 {

@@ -24,6 +24,7 @@ must_check enum err parse_i64(struct str, int64_t *); /* the whole text, decimal
 must_check enum err parse_i32(struct str, int32_t *);
 must_check enum err parse_bool(struct str, bool *);      /* true, false; any case */
 must_check enum err parse_f64(struct str, double *);
+bool str_is_utf8(struct str);
 struct str str_trim(struct str);
 bool str_same(struct str, struct str);                   /* but for the case of ASCII's letters */
 /* Next field; a text ending in sep has an empty last field; rest becomes null with the last one. */

@@ -3,6 +3,7 @@
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/out.h"
+#include "controller/cli/times.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -51,30 +52,28 @@ bool cli_number(struct cli *cli, const char *name, int64_t fallback, int64_t *ou
 	return false;
 }
 
-bool cli_duration(struct cli *cli, const char *name, int64_t fallback_ms, int64_t *out_ms)
+bool cli_age(struct cli *cli, const char *name, int64_t fallback_ms, int64_t *out_ms)
 {
-	static const struct {
-		const char *name;
-		int64_t ms;
-	} units[] = { { "ms", 1 }, { "s", 1000 }, { "m", 60000 }, { "h", 3600000 }, { "", 1000 } };
 	const char *text = cli_flag(cli, name);
-	size_t digits = text ? strspn(text, "0123456789") : 0;
-	int64_t n;
 
 	*out_ms = fallback_ms;
-	if (!text || !*text)
+	if (!text || !*text || time_read_amount(text, out_ms))
 		return true;
-	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
-		if (strcmp(text + digits, units[i].name) != 0 ||
-		    parse_i64((struct str){ text, digits }, &n))
-			continue;
-		*out_ms = i64_min(n, DURATION_MAX_MS) * units[i].ms;
-		*out_ms = i64_min(*out_ms, DURATION_MAX_MS);
+	if (!text[strspn(text, "0123456789")] &&
+	    time_read_amount(arena_printf(&cli->mem, "%ss", text).at, out_ms))
 		return true;
-	}
-	cli_fail(cli, CLI_USAGE, "--%s %s: write 30s, 500ms, 2m or a number of seconds", name,
-		 text);
+	cli_fail(cli, CLI_USAGE, "--%s %s: write 30s, 500ms, 2m, 3h, 1d or a number of seconds",
+		 name, text);
 	return false;
+}
+
+bool cli_duration(struct cli *cli, const char *name, int64_t fallback_ms, int64_t *out_ms)
+{
+	bool is_good = cli_age(cli, name, fallback_ms, out_ms);
+
+	if (cli_flag(cli, name) && *cli_flag(cli, name))
+		*out_ms = i64_min(*out_ms, DURATION_MAX_MS);
+	return is_good;
 }
 
 bool cli_rate(const char *text, int64_t *out)

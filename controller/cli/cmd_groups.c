@@ -146,7 +146,7 @@ int cmd_groups_delete(struct cli *cli)
 	static const struct out_column columns[] = { { "GROUP", "group", OUT_LEFT },
 						     { "RESULT", "result", OUT_LEFT },
 						     { "ERROR", "error", OUT_LEFT } };
-	int code, failed = 0;
+	int code, failed = 0, missing = 0;
 	struct view v;
 	struct out o;
 
@@ -159,10 +159,12 @@ int cmd_groups_delete(struct cli *cli)
 		if ((code = group_delete(cli, &v, cli->args[i], &error)))
 			break;
 		failed += error != 0;
+		missing += error == KERR_GROUP_ID_NOT_FOUND;
 		out_z(&o, cli->args[i]);
-		out_z(&o, error == KERR_NON_EMPTY_GROUP ? "still has members: stop them first"
-			  : error                       ? "failed"
-							: "deleted");
+		out_z(&o, error == KERR_NON_EMPTY_GROUP      ? "still has members: stop them first"
+			  : error == KERR_GROUP_ID_NOT_FOUND ? "there is no such group"
+			  : error                            ? "failed"
+							     : "deleted");
 		if (error)
 			out_z(&o, kerr_name(error));
 		else
@@ -175,5 +177,5 @@ int cmd_groups_delete(struct cli *cli)
 	view_fini(&v);
 	if (code || failed == 0)
 		return code;
-	return failed < cli->n_args ? CLI_PARTLY : CLI_FAILED;
+	return failed < cli->n_args ? CLI_PARTLY : missing == failed ? CLI_MISSING : CLI_FAILED;
 }

@@ -327,16 +327,19 @@ int cmd_local_purge(struct cli *cli)
 	int code;
 
 	local_init(&l, cli);
-	if ((code = local_open(&l)) ||
+	if ((code = local_open_any(&l)) ||
 	    (code = confirm(cli, "delete the local cluster and all its data,", l.name, NULL)))
 		return code;
 	stop_all(&l, SIGKILL, pids);
 	if ((code = local_remove(&l, false)))
 		return code;
 	profile_forget(cli, l.dir);
-	if (out_is_for_people(cli))
-		printf("deleted %s\n", l.dir);
-	else
+	if (!out_is_for_people(cli))
 		tell_all(&l, "deleted", pids, true, cli_now_ms() - began_ms);
+	else if (access(l.dir, F_OK) == 0)
+		printf("deleted the cluster; files that others have put into %s stay there\n",
+		       l.dir);
+	else
+		printf("deleted %s\n", l.dir);
 	return CLI_OK;
 }

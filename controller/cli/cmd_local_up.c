@@ -13,6 +13,7 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #define LOOK_EVERY_MS 2
@@ -113,12 +114,16 @@ static void undo(struct local *l)
 		fprintf(stderr, "nothing of it runs; the logs stay in %s\n", l->dir);
 }
 
-/* What a command needs to mean the same cluster again. */
+/* What a command needs to mean the same cluster again: the shell may have another one in mind. */
 static const char *dir_flag(struct local *l)
 {
-	const char *dir = cli_flag(l->cli, "dir");
+	const char *dir = cli_flag(l->cli, "dir"), *other = getenv("WEIR_LOCAL_DIR");
 
-	return dir ? arena_printf(&l->cli->mem, " --dir %s", local_quoted(l->cli, dir)).at : "";
+	if (dir)
+		return arena_printf(&l->cli->mem, " --dir %s", local_quoted(l->cli, dir)).at;
+	if (other && *other && strcmp(other, l->dir) != 0)
+		return arena_printf(&l->cli->mem, " --name %s", local_quoted(l->cli, l->name)).at;
+	return "";
 }
 
 static int running_controllers(const struct local *l)

@@ -26,6 +26,7 @@ struct dump {
 	int64_t batches, records, bytes, problems, next_offset;
 };
 
+static bool is_side_file(const char *path);
 static void problem(struct dump *, const char *what);
 static void check_batch(struct dump *);
 static void batch_row(struct dump *);
@@ -58,6 +59,10 @@ int cmd_log_dump(struct cli *cli)
 	enum err e;
 	int code;
 
+	if (is_side_file(path))
+		return cli_fail(
+			cli, CLI_USAGE,
+			"%s is no segment: those end in .log; weir log index shows an index", path);
 	d.codecs = codec_state_new();
 	codec_buf_init(&d.inflated, INFLATED_MAX);
 	out_begin(&d.out, cli, "BatchList", columns, ARRAY_LEN(columns));
@@ -72,10 +77,23 @@ int cmd_log_dump(struct cli *cli)
 	return code;
 }
 
+static bool is_side_file(const char *path)
+{
+	static const char *const ends[] = { ".index", ".timeindex", ".txnindex", ".snapshot" };
+	const char *end = strrchr(path, '.');
+
+	for (size_t i = 0; end && i < ARRAY_LEN(ends); i++)
+		if (strcmp(end, ends[i]) == 0)
+			return true;
+	return false;
+}
+
 static int refuse(struct cli *cli, const char *path, enum err e)
 {
 	return cli_fail(cli, e == ERR_NOT_FOUND ? CLI_MISSING : CLI_FAILED, "%s: %s", path,
-			e == ERR_NOT_FOUND ? "no such file" : err_text(e));
+			e == ERR_NOT_FOUND ? "no such file"
+			: e == ERR_INVALID ? "it is named like a segment, and is no file"
+					   : err_text(e));
 }
 
 /* ERR_INVALID: it is no file. */
@@ -121,7 +139,7 @@ static int dump_partition(struct dump *d, const char *dir)
 	for (int i = 0; !e && i < r.n_segments; i++)
 		e = dump_segment(d, r.segments[i]);
 	partition_reader_close(&r);
-	return e ? refuse(d->cli, dir, e) : CLI_OK;
+	return e ? refuse(d->cli, d->reader.path, e) : CLI_OK;
 }
 
 static void problem(struct dump *d, const char *what)
@@ -139,6 +157,8 @@ static void check_batch(struct dump *d)
 		problem(d, "the CRC does not match");
 	if (d->batches && b->base_offset < d->next_offset)
 		problem(d, "offsets go back");
+	if (d->reader.batch_at == 0 && b->base_offset < segment_named_base(d->reader.path))
+		problem(d, "the file's name says that it begins later");
 	if (b->n_records < 0 || b->last_offset_delta < 0)
 		problem(d, "a negative record count or offset delta");
 	d->next_offset = batch_last_offset(b) + 1;

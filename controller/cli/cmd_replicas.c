@@ -173,6 +173,8 @@ int cmd_replicas_reassign(struct cli *cli)
 		return cli_fail(cli, CLI_USAGE,
 				"what is to be moved? --topics T --to 1,2,3, or --drain ID, or "
 				"--plan FILE");
+	if (!topics && cli_flag(cli, "to"))
+		fputs("warning: --to goes with --topics, and has no effect here\n", stderr);
 	if (off)
 		return drain(cli, off);
 	if ((code = view_load(cli, &v)))

@@ -6,7 +6,10 @@
 #include "controller/cli/confirm.h"
 #include "controller/cli/offset_file.h"
 #include "controller/cli/offset_plan.h"
+#include "controller/cli/out.h"
 #include "controller/cli/times.h"
+
+#include <stdio.h>
 
 static int read_where(struct cli *cli, struct offset_aim *r)
 {
@@ -42,22 +45,33 @@ static int read_where(struct cli *cli, struct offset_aim *r)
 
 /* ---- which partitions ------------------------------------------------------------------------ */
 
+/* The first `n` were named before. */
+static void add_once(struct cli *cli, const struct group_look *g, const struct image_topic *t,
+		     int32_t number, int n, struct offset_plan *out)
+{
+	for (int i = 0; i < n; i++)
+		if (out->v[i].at.topic == t && out->v[i].at.number == number)
+			return;
+	offset_plan_add(cli, g, t, number, out);
+}
+
 /* One argument: a topic, whose partitions are all meant, or one partition of it. */
 static int add_named(struct cli *cli, const struct view *v, const struct group_look *g,
 		     const char *text, struct offset_plan *out)
 {
 	const struct image_topic *t = image_topic_named(v->image, str_of(text));
 	struct topic_partition tp;
+	int had = out->n;
 
 	if (t) {
 		for (int32_t p = 0; p < t->n_partitions; p++)
-			offset_plan_add(cli, g, t, p, out);
+			add_once(cli, g, t, p, had, out);
 		return CLI_OK;
 	}
 	if (!strrchr(text, '-') || !cli_partition_arg(cli, text, &tp) ||
 	    !(t = image_topic_named(v->image, tp.topic)) || tp.partition >= t->n_partitions)
 		return cli_fail(cli, CLI_MISSING, "there is no topic or partition %s", text);
-	offset_plan_add(cli, g, t, tp.partition, out);
+	add_once(cli, g, t, tp.partition, had, out);
 	return CLI_OK;
 }
 
@@ -105,6 +119,9 @@ static int reset(struct cli *cli, const struct view *v, const struct offset_aim 
 		return code;
 	if ((code = offset_plan_may(cli, &g)))
 		return code;
+	if (group_is_new(&g))
+		fprintf(stderr, "note: there is no group %s yet; this makes it\n",
+			text_of_user(cli, g.id));
 	if (is_dry)
 		return offset_plan_print(cli, &plan, "would be set");
 	if ((code = confirm(cli, "move the offsets of group", g.id, NULL)) ||
@@ -119,6 +136,9 @@ int cmd_groups_reset_offsets(struct cli *cli)
 	struct view v;
 	int code = read_where(cli, &aim);
 
+	if (!code && !cli->args[0][0])
+		return cli_fail(cli, CLI_USAGE,
+				"the group's name is empty; weir groups list has all");
 	if (!code && cli_flag(cli, "file") && cli->n_args > 1)
 		return cli_fail(cli, CLI_USAGE, "the file says which partitions: leave out %s",
 				cli->args[1]);

@@ -345,7 +345,7 @@ static int read_flags(struct cli *cli, struct usage *u)
 	const char *by = cli_flag(cli, "by");
 
 	u->cli = cli;
-	if (!cli_duration(cli, "older-than", -1, &u->older_than_ms))
+	if (!cli_age(cli, "older-than", -1, &u->older_than_ms))
 		return CLI_USAGE;
 	for (size_t i = 0; i < ARRAY_LEN(words); i++)
 		if (!by || strcmp(by, words[i]) == 0) {

@@ -8,6 +8,7 @@
 #include "controller/cli/out.h"
 
 #include <ctype.h>
+#include <stdio.h>
 
 /* ---- export ---------------------------------------------------------------------------------- */
 
@@ -45,6 +46,34 @@ static int export_group(struct cli *cli, const struct view *v, const char *id, b
 	return code;
 }
 
+/* Clients can make others, too. */
+static bool is_a_name(struct str id)
+{
+	return id.n > 0 && !memchr(id.at, 0, id.n) && str_is_utf8(id);
+}
+
+static int export_all(struct cli *cli, const struct view *v, const struct group_listing *all,
+		      struct out *o, int *n_left_out)
+{
+	int code = CLI_OK;
+
+	for (int i = 0; !code && i < all->n; i++) {
+		struct str id = all->v[i].said.group_id;
+
+		if (is_a_name(id)) {
+			code = export_group(cli, v, cli_z(cli, id), false, o);
+			continue;
+		}
+		++*n_left_out;
+		fprintf(stderr,
+			"warning: group '%s' is left out: no file holds a name that is empty, has "
+			"a "
+			"zero byte or is not UTF-8\n",
+			text_of_user_str(cli, id));
+	}
+	return code;
+}
+
 /* A file is what this is for: without another wish it is CSV, on a terminal, too. */
 int cmd_groups_export(struct cli *cli)
 {
@@ -56,7 +85,7 @@ int cmd_groups_export(struct cli *cli)
 	struct group_listing all = { 0 };
 	struct view v;
 	struct out o;
-	int code;
+	int code, n_left_out = 0;
 
 	if (!cli_flag(cli, "output"))
 		cli->format = FORMAT_CSV;
@@ -71,14 +100,14 @@ int cmd_groups_export(struct cli *cli)
 	out_begin(&o, cli, "GroupOffsetList", columns, ARRAY_LEN(columns));
 	for (int i = 0; !code && i < cli->n_args; i++)
 		code = export_group(cli, &v, cli->args[i], true, &o);
-	for (int i = 0; !code && i < all.n; i++)
-		code = export_group(cli, &v, cli_z(cli, all.v[i].said.group_id), false, &o);
+	if (!code)
+		code = export_all(cli, &v, &all, &o, &n_left_out);
 	if (code)
 		out_drop(&o);
 	else
 		out_end(&o);
 	view_fini(&v);
-	return code;
+	return code || n_left_out == 0 ? code : CLI_PARTLY;
 }
 
 /* ---- import ---------------------------------------------------------------------------------- */

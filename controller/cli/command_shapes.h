@@ -20,7 +20,7 @@
 	}
 #define NAME                                                                                       \
 	{                                                                                          \
-		"name", 0, "NAME", "name of the cluster (default: the last one)"                   \
+		"name", 0, "NAME", "which cluster (default: WEIR_LOCAL_DIR, else the last one up)" \
 	}
 #define AT                                                                                         \
 	{                                                                                          \

@@ -359,9 +359,10 @@ const struct cmd commands[] = {
 	  "UNREAD counts partitions that no member reads, LAG records, AGE is that of "
 	  "the next record to be\nread, RATE what was committed in the last minute. "
 	  "STATUS is current (nothing older than 10 s to\nread), lagging, stopped "
-	  "(records wait, and the group has no members) or stuck: it has members "
+	  "(records wait, and its members have left) or stuck: it has members "
 	  "and\nhas committed nothing for the brokers' group.stuck.ms, or one partition for five "
-	  "times as long.\nSTABLE LAG leaves out what lies behind an open transaction.",
+	  "times as long.\nA group that commits without members is stopped after that time.\n"
+	  "STABLE LAG leaves out what lies behind an open transaction.",
 	  "weir groups lag -w",
 	  .json = "GroupLagList[group:str state:str members:int partitions:int unread:int "
 		  "lag:int?" GROUP_LAG_JSON "]",
@@ -656,11 +657,11 @@ const struct cmd commands[] = {
 
 	{ "storage usage", "[TOPIC...]", 0, SOME,
 	  "who fills the disks, how fast, until when, and what retention will free",
-	  "The largest first, all replicas counted. How fast is the average of the last hour. A "
-	  "disk "
-	  "is full\nwhen writes to it are refused; what retention and compaction take away until "
-	  "then "
-	  "is taken off.\n--older-than 3d says how much retention.ms=3d would free.",
+	  "The largest first, all replicas counted. Growth is the average of the last hour, or "
+	  "since\n"
+	  "the broker started. A disk is full when writes to it are refused; the forecast allows "
+	  "for\n"
+	  "retention and compaction. --older-than 3d says how much retention.ms=3d would free.",
 	  "weir storage usage\nweir storage usage --by dir\nweir storage usage orders --older-than "
 	  "3d",
 	  .json = "TopicUsageList[topic:str" USAGE "] | PartitionUsageList[partition:str" USAGE

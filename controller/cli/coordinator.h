@@ -6,6 +6,6 @@
 enum coordinator_kind { COORDINATOR_OF_GROUP, COORDINATOR_OF_TRANSACTION };
 
 #define COORDINATOR_ASK_MS 10000
-/* NULL: a sentence was printed. */
-const struct image_broker *coordinator_of(struct cli *, const struct view *, enum coordinator_kind,
-					  const char *id);
+/* An exit code. */
+must_check int coordinator_of(struct cli *, const struct view *, enum coordinator_kind,
+			      const char *id, const struct image_broker **);

@@ -15,9 +15,11 @@
 #define TEXT_BYTES_MAX ((size_t)64 << 20)
 #define FILE_BYTES_MAX ((size_t)256 << 20) /* far beyond any that we write */
 
-/* Whoever types a command hears when a place is closed to him. */
+/* Whoever types a command hears when a place is closed to him, or of the wrong kind. */
 static enum err err_of(int why)
 {
+	if (why == EISDIR || why == ENOTDIR)
+		return why == EISDIR ? ERR_IS_DIR : ERR_NOT_DIR;
 	return why == EACCES || why == EPERM || why == EROFS ? ERR_DENIED : err_of_errno(why);
 }
 

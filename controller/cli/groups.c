@@ -66,22 +66,25 @@ int group_look(struct cli *cli, const struct view *v, const char *id, bool may_b
 {
 	int code;
 
-	*g = (struct group_look){ .id = id,
-				  .coordinator = coordinator_of(cli, v, COORDINATOR_OF_GROUP, id) };
-	if (!g->coordinator)
-		return CLI_UNREACHABLE;
-	if ((code = describe(cli, g)) || (code = read_offsets(cli, v, g)))
+	*g = (struct group_look){ .id = id };
+	if ((code = coordinator_of(cli, v, COORDINATOR_OF_GROUP, id, &g->coordinator)) ||
+	    (code = describe(cli, g)) || (code = read_offsets(cli, v, g)))
 		return code;
 	if (strcmp(cli_z(cli, g->said->group_state), "Dead") != 0 ||
 	    !group_describe_consumer(cli, v, g))
 		read_assignments(cli, v, g);
 	merge(g);
-	if (!may_be_new && g->n == 0 && strcmp(cli_z(cli, g->said->group_state), "Dead") == 0)
+	if (!may_be_new && group_is_new(g))
 		return cli_fail(cli, CLI_MISSING, "there is no group %s; weir groups list has all",
 				id);
 	read_lag(cli, g);
 	read_ends(cli, v, g);
 	return CLI_OK;
+}
+
+bool group_is_new(const struct group_look *g)
+{
+	return g->n == 0 && str_eq(g->said->group_state, STR("Dead"));
 }
 
 static int describe(struct cli *cli, struct group_look *g)
@@ -286,13 +289,14 @@ int64_t group_lag(const struct group_partition *p)
 
 int group_delete(struct cli *cli, const struct view *v, const char *id, int *error)
 {
-	const struct image_broker *b = coordinator_of(cli, v, COORDINATOR_OF_GROUP, id);
+	const struct image_broker *b;
 	struct delete_groups_response out;
 	struct delete_groups_request in;
 	struct str name = str_of(id);
+	int code = coordinator_of(cli, v, COORDINATOR_OF_GROUP, id, &b);
 
-	if (!b)
-		return CLI_UNREACHABLE;
+	if (code)
+		return code;
 	schema_init(&delete_groups_request_schema, &in);
 	in.groups_names = &name;
 	in.n_groups_names = 1;

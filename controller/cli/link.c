@@ -493,7 +493,8 @@ static int connect_any(struct cli *cli, const char *what)
 static const char *closed_text(const struct cli *cli)
 {
 	return cli->tls ? "closed: no broker, a port without TLS, or no more room for clients"
-			: "closed: no broker, a port with TLS or a login (see security.protocol), "
+			: "closed: no broker, a port with TLS or a login (--command-config with "
+			  "security.protocol), "
 			  "or no more room for clients";
 }
 

@@ -59,38 +59,52 @@ bool local_exists(const struct local *l)
 	return access(local_marker(l), F_OK) == 0;
 }
 
-static void read_number(struct cli *cli, struct str text, const char *key, int32_t *out)
+const char *local_failed_marker(const struct local *l)
 {
-	struct str value = properties_get(cli, text, key);
-	int32_t number;
-
-	if (!str_null(value) && !parse_i32(value, &number))
-		*out = number;
+	return arena_printf(&l->cli->mem, "%s/failed.properties", l->dir).at;
 }
 
-int local_open(struct local *l)
+static bool read_number(struct cli *cli, struct str text, const char *key, int32_t *out)
+{
+	struct str value = properties_get(cli, text, key);
+
+	return !str_null(value) && !parse_i32(value, out) && *out > 0 && *out <= UINT16_MAX;
+}
+
+/* Nothing is guessed: at the usual ports there may be another cluster. */
+static int read_marker(struct local *l, const char *path)
 {
 	struct str text;
-	enum err e = file_read_all(l->cli, local_marker(l), &text);
+	enum err e = file_read_text(l->cli, path, &text);
 
 	if (e == ERR_NOT_FOUND)
 		return cli_fail(l->cli, CLI_MISSING,
 				"no local cluster in %s; start one: weir local up", l->dir);
 	if (e)
-		return cli_fail(l->cli, CLI_FAILED, "%s: %s", local_marker(l), err_text(e));
-	read_number(l->cli, text, "brokers", &l->n_brokers);
-	read_number(l->cli, text, "controllers", &l->n_controllers);
-	read_number(l->cli, text, "base.port", &l->base_port);
-	read_number(l->cli, text, "port.step", &l->port_step);
-	l->is_secure = str_eq(properties_get(l->cli, text, "secure"), STR("true"));
-	if (l->n_brokers < 1 || l->n_controllers < 1 ||
+		return cli_fail(l->cli, CLI_FAILED, "%s: %s", path, err_text(e));
+	if (!read_number(l->cli, text, "brokers", &l->n_brokers) ||
+	    !read_number(l->cli, text, "controllers", &l->n_controllers) ||
+	    !read_number(l->cli, text, "base.port", &l->base_port) ||
+	    !read_number(l->cli, text, "port.step", &l->port_step) ||
 	    l->n_brokers + l->n_controllers > LOCAL_NODES_MAX)
-		return cli_fail(l->cli, CLI_FAILED,
-				"%s makes no sense: brokers and controllers must be 1 or more, "
-				"%d in all at most",
-				local_marker(l), LOCAL_NODES_MAX);
+		return cli_fail(
+			l->cli, CLI_FAILED,
+			"%s is damaged: it needs a line each for brokers=, controllers= (%d in "
+			"all at most), base.port= and port.step=, as the nodes' files have them",
+			path, LOCAL_NODES_MAX);
+	l->is_secure = str_eq(properties_get(l->cli, text, "secure"), STR("true"));
 	local_layout(l);
 	return CLI_OK;
+}
+
+int local_open(struct local *l)
+{
+	return read_marker(l, local_marker(l));
+}
+
+int local_open_any(struct local *l)
+{
+	return read_marker(l, local_exists(l) ? local_marker(l) : local_failed_marker(l));
 }
 
 static void add_node(struct local *l, bool is_broker, int32_t id, int32_t port)
@@ -106,6 +120,7 @@ static void add_node(struct local *l, bool is_broker, int32_t id, int32_t port)
 	n->inner_port = l->is_secure && is_broker ? port + INNER_PORT : 0;
 	n->log = arena_printf(mem, "%s/%s.log", dir, role).at;
 	n->config = arena_printf(mem, "%s/%s.properties", dir, role).at;
+	n->pid_file = arena_printf(mem, "%s/pid", dir).at;
 }
 
 void local_layout(struct local *l)
@@ -182,8 +197,9 @@ void local_show_last_words(struct local *l, const struct local_node *n)
 	struct str text, line;
 	const char *from;
 
-	if (file_read_all(l->cli, n->log, &text) || text.n == 0)
+	if (file_read_all(l->cli, n->log, &text) || text.n <= (size_t)n->log_from)
 		return;
+	text = (struct str){ text.at + n->log_from, text.n - (size_t)n->log_from };
 	from = text.at + text.n;
 	for (int lines = 0; from > text.at; from--)
 		if (from[-1] == '\n' && from != text.at + text.n && ++lines == LAST_WORDS)

@@ -25,7 +25,7 @@ struct local_node {
 	int32_t inner_port; /* of brokers among themselves, in a secure cluster; else 0 */
 	bool is_broker;
 	const char *role; /* "broker", "controller" */
-	const char *dir, *log, *config;
+	const char *dir, *log, *config, *pid_file;
 	int64_t log_from; /* where local_start found the end of its log */
 	/* As local_look found it: */
 	enum local_state state;
@@ -47,11 +47,13 @@ struct local {
 void local_init(struct local *, struct cli *);
 /* Reads its shape.  CLI_MISSING after a sentence when there is no cluster. */
 must_check int local_open(struct local *);
+must_check int local_open_any(struct local *); /* also what a first start that failed has left */
 bool local_exists(const struct local *);
 const char *local_marker(const struct local *); /* DIR/cluster.properties */
+const char *local_failed_marker(const struct local *); /* the same, when only logs are left */
 void local_layout(struct local *); /* nodes from the shape */
 /* Removes the nodes' files and the mark, so that there is no cluster any more, with or without the
- * logs.  An exit code. */
+ * logs.  What others have put there stays.  An exit code. */
 must_check int local_remove(struct local *, bool keep_logs);
 const char *local_bootstrap(const struct local *);
 const char *local_controllers(const struct local *);

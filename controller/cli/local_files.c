@@ -64,21 +64,22 @@ static enum err write_node(struct local *l, const struct local_node *n, struct s
 	return e ? e : file_write_all(n->config, text);
 }
 
+/* What is refused leaves nothing behind. */
 int local_files_make(struct local *l)
 {
-	char *memory = arena_must(&l->cli->mem, FILE_BYTES);
-	struct text t;
-	enum err e = dirs_make(l->dir);
+	struct text t[LOCAL_NODES_MAX];
+	enum err e = ERR_OK;
 
-	for (int i = 0; !e && i < l->n_nodes; i++) {
-		text_init(&t, memory, FILE_BYTES);
-		if (!write_config(&t, l, &l->nodes[i]))
+	for (int i = 0; i < l->n_nodes; i++) {
+		text_init(&t[i], arena_must(&l->cli->mem, FILE_BYTES), FILE_BYTES);
+		if (!write_config(&t[i], l, &l->nodes[i]))
 			return CLI_USAGE;
-		if (t.cut)
+		if (t[i].cut)
 			return cli_fail(l->cli, CLI_USAGE,
 					"more configuration than fits into %d bytes", FILE_BYTES);
-		e = write_node(l, &l->nodes[i], (struct str){ t.at, t.n });
 	}
+	for (int i = 0; !e && i < l->n_nodes; i++)
+		e = write_node(l, &l->nodes[i], (struct str){ t[i].at, t[i].n });
 	if (!e && l->is_secure)
 		e = local_secure_make(l);
 	return refuse(l, e ? e : write_mark(l));

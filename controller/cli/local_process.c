@@ -29,11 +29,6 @@ struct process {
 	int64_t rss_pages;   /* field 24 */
 };
 
-static const char *pid_file(struct local *l, const struct local_node *n)
-{
-	return arena_printf(&l->cli->mem, "%s/pid", n->dir).at;
-}
-
 /* The name in field 2 may hold anything, so fields are counted from its closing parenthesis. */
 static bool read_process(struct cli *cli, pid_t pid, struct process *out)
 {
@@ -107,7 +102,7 @@ void local_look_node(struct local *l, struct local_node *n)
 	n->pid = 0;
 	n->is_ending = false;
 	n->rss_bytes = n->uptime_ms = 0;
-	if (file_read_all(l->cli, pid_file(l, n), &text))
+	if (file_read_all(l->cli, n->pid_file, &text))
 		return;
 	text = str_trim(text);
 	if (!str_cut(&text, ' ', &first) || parse_i64(first, &pid) || str_null(text) ||
@@ -181,11 +176,11 @@ static int record_pid(struct local *l, struct local_node *n, pid_t pid)
 
 	if (!read_process(l->cli, pid, &p))
 		return cli_fail(l->cli, CLI_FAILED, "%s %d ended at once", n->role, n->id);
-	e = file_write_all(pid_file(l, n), arena_printf(&l->cli->mem, "%d %lld\n", (int)pid,
-							(long long)p.start_ticks));
+	e = file_write_all(n->pid_file, arena_printf(&l->cli->mem, "%d %lld\n", (int)pid,
+						     (long long)p.start_ticks));
 	if (e) {
 		kill(pid, SIGKILL);
-		return cli_fail(l->cli, CLI_FAILED, "%s: %s", pid_file(l, n), err_text(e));
+		return cli_fail(l->cli, CLI_FAILED, "%s: %s", n->pid_file, err_text(e));
 	}
 	n->pid = pid;
 	n->state = LOCAL_RUNNING;

@@ -57,8 +57,8 @@ static DIR *open_dir(const char *path)
 	return fd < 0 ? NULL : fdopendir(fd);
 }
 
-/* The directories so many levels below. */
-static void find_trees(struct cli *cli, const char *path, int levels, struct trees *t)
+/* The directories in it. */
+static void find_trees(struct cli *cli, const char *path, struct trees *t)
 {
 	DIR *d = open_dir(path);
 
@@ -68,10 +68,7 @@ static void find_trees(struct cli *cli, const char *path, int levels, struct tre
 		if (e->d_type != DT_DIR || !strcmp(e->d_name, ".") || !strcmp(e->d_name, ".."))
 			continue;
 		below = arena_printf(&cli->mem, "%s/%s", path, e->d_name).at;
-		if (levels > 1)
-			find_trees(cli, below, levels - 1, t);
-		else
-			add_tree(t, (struct tree){ below, e->d_ino });
+		add_tree(t, (struct tree){ below, e->d_ino });
 	}
 	if (d)
 		closedir(d);
@@ -119,32 +116,66 @@ static void remove_side_by_side(const struct trees *t)
 			waitpid(pids[i], NULL, 0);
 }
 
-static const char *root_of(struct local *l, int node, bool keep_logs)
+static bool has(struct cli *cli, const char *dir, const char *name)
 {
-	const char *dir = l->nodes[node].dir;
-
-	return keep_logs ? arena_printf(&l->cli->mem, "%s/data", dir).at : dir;
+	return access(arena_printf(&cli->mem, "%s/%s", dir, name).at, F_OK) == 0;
 }
 
-/* Only what we made: the nodes' directories and the marker, then the directory if it is empty. */
-int local_remove(struct local *l, bool keep_logs)
+/* The one that we made, and those beside it that log.dirs has named since. */
+static void find_log_dirs(struct local *l, const struct local_node *n, struct trees *t)
 {
-	struct trees partitions = { 0 };
+	struct trees all = { 0 };
+
+	add_tree(t, (struct tree){ arena_printf(&l->cli->mem, "%s/data", n->dir).at, 0 });
+	find_trees(l->cli, n->dir, &all);
+	for (int i = 0; i < all.n; i++)
+		if (strcmp(strrchr(all.v[i].path, '/'), "/data") != 0 &&
+		    has(l->cli, all.v[i].path, "meta.properties"))
+			add_tree(t, all.v[i]);
+	mem_free(all.v);
+}
+
+static int remove_data(struct local *l)
+{
+	struct trees dirs = { 0 }, partitions = { 0 };
+	int code = CLI_OK;
 
 	for (int i = 0; i < l->n_nodes; i++)
-		find_trees(l->cli, root_of(l, i, keep_logs), keep_logs ? 1 : 2, &partitions);
+		find_log_dirs(l, &l->nodes[i], &dirs);
+	if (l->is_secure)
+		add_tree(&dirs, (struct tree){ local_secure_dir(l), 0 });
+	for (int i = 0; i < dirs.n; i++)
+		find_trees(l->cli, dirs.v[i].path, &partitions);
 	if (partitions.n >= TREES_MIN)
 		remove_side_by_side(&partitions);
+	for (int i = 0; i < dirs.n && !code; i++)
+		if (access(dirs.v[i].path, F_OK) == 0 && !remove_tree(dirs.v[i].path))
+			code = cli_fail(l->cli, CLI_FAILED, "cannot remove all of %s",
+					dirs.v[i].path);
 	mem_free(partitions.v);
-	for (int i = 0; i < l->n_nodes; i++) {
-		const char *dir = root_of(l, i, keep_logs);
+	mem_free(dirs.v);
+	return code;
+}
 
-		if (access(dir, F_OK) == 0 && !remove_tree(dir))
-			return cli_fail(l->cli, CLI_FAILED, "cannot remove all of %s", dir);
+/* Only what we made; a directory goes if that leaves it empty. */
+int local_remove(struct local *l, bool keep_logs)
+{
+	int code = remove_data(l);
+
+	if (code)
+		return code;
+	if (keep_logs) {
+		rename(local_marker(l), local_failed_marker(l));
+		return CLI_OK;
 	}
-	if (l->is_secure && !remove_tree(local_secure_dir(l)))
-		return cli_fail(l->cli, CLI_FAILED, "cannot remove all of %s", local_secure_dir(l));
+	for (int i = 0; i < l->n_nodes; i++) {
+		unlink(l->nodes[i].config);
+		unlink(l->nodes[i].log);
+		unlink(l->nodes[i].pid_file);
+		rmdir(l->nodes[i].dir);
+	}
 	unlink(local_marker(l));
+	unlink(local_failed_marker(l));
 	rmdir(l->dir);
 	return CLI_OK;
 }

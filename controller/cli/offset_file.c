@@ -16,6 +16,7 @@ struct reading {
 	const char *path;
 	struct offset_file *out;
 	int column[FIELDS]; /* of a sheet; -1: it has none */
+	int n_columns;
 };
 
 static struct offset_line *add(struct reading *r, int line)
@@ -92,6 +93,7 @@ static bool take_header(struct reading *r, const struct sheet_row *row)
 	if (column[TOPIC] < 0 || column[PARTITION] < 0 || column[OFFSET] < 0)
 		return false;
 	memcpy(r->column, column, sizeof(column));
+	r->n_columns = row->n;
 	return true;
 }
 
@@ -102,6 +104,7 @@ static void assume_columns(struct reading *r, const struct sheet_row *row)
 
 	for (int f = 0; f < FIELDS; f++)
 		r->column[f] = f <= OFFSET ? f - 1 + first : -1;
+	r->n_columns = 3 + first;
 }
 
 /* A spreadsheet guards a name that could be a formula with an apostrophe, and so do we. */
@@ -123,6 +126,32 @@ static bool read_whole(struct str s, int64_t *out)
 	if (s.n > 2 && s.at[s.n - 1] == '0' && s.at[s.n - 2] == '.')
 		s.n -= 2;
 	return !parse_i64(s, out);
+}
+
+/* Empty cells behind the last column are a separator too many, unless 1,234 has pushed them there. */
+static bool has_too_many(const struct reading *r, const struct sheet_row *row)
+{
+	int next = r->column[OFFSET] + 1;
+	int64_t n;
+
+	for (int i = r->n_columns; i < row->n; i++)
+		if (row->v[i].n > 0)
+			return row->v[i].at[0] != '#';
+	return row->n > r->n_columns && row->v[next].n == 3 && !parse_i64(row->v[next], &n);
+}
+
+static int check_shape(const struct reading *r, const struct sheet_row *row)
+{
+	if (row->is_unclosed)
+		return cli_fail(r->cli, CLI_USAGE,
+				"%s, line %d: a quote is opened and never closed", r->path,
+				row->line);
+	if (has_too_many(r, row))
+		return cli_fail(r->cli, CLI_USAGE,
+				"%s, line %d: %d cells for %d columns: write numbers without "
+				"separators, and put text that has one in quotes",
+				r->path, row->line, row->n, r->n_columns);
+	return CLI_OK;
 }
 
 static int take_row(struct reading *r, const struct sheet_row *row)
@@ -164,11 +193,12 @@ static int read_sheet(struct reading *r, struct str text)
 	if (r->column[TOPIC] < 0)
 		sheet_open(&s, text);
 	while (!code && sheet_next(&s, row)) {
-		if (row->v[0].n > 0 && row->v[0].at[0] == '#')
+		if (row->v[0].n > 0 && row->v[0].at[0] == '#' && !row->is_unclosed)
 			continue;
 		if (r->column[TOPIC] < 0)
 			assume_columns(r, row);
-		code = take_row(r, row);
+		if (!(code = check_shape(r, row)))
+			code = take_row(r, row);
 	}
 	return code;
 }
@@ -278,6 +308,15 @@ static int find_doubles(const struct reading *r)
 	return CLI_OK;
 }
 
+static struct str behind_comments(struct str text)
+{
+	struct str line;
+
+	while ((text = str_trim(text)).n > 1 && (text.at[0] == '#' || !memcmp(text.at, "//", 2)))
+		(void)str_cut(&text, '\n', &line);
+	return text;
+}
+
 int offset_file_read(struct cli *cli, const char *path, struct offset_file *out)
 {
 	struct reading r = { .cli = cli, .path = path, .out = out, .column = { -1, -1 } };
@@ -289,7 +328,7 @@ int offset_file_read(struct cli *cli, const char *path, struct offset_file *out)
 	if (e)
 		return cli_fail(cli, e == ERR_NOT_FOUND ? CLI_MISSING : CLI_FAILED, "%s: %s", path,
 				e == ERR_NOT_FOUND ? "no such file" : err_text(e));
-	trimmed = str_trim(text);
+	trimmed = behind_comments(text);
 	if (memchr(text.at, 0, text.n))
 		return cli_fail(cli, CLI_USAGE,
 				"%s: there are zero bytes in it: this is no text file", path);

@@ -285,6 +285,8 @@ static int rows_of(const struct out *o)
 	return o->n_cells / o->n_columns;
 }
 
+#define PADDED_MAX 120
+
 /* Columns on the screen: code points, which is right for all that we print. */
 static int width_of(const char *z)
 {
@@ -313,13 +315,21 @@ static void print_cell(const struct out *o, int column, const char *text, const 
 		       int width)
 {
 	bool last = column == last_shown(o);
-	int pad = width - width_of(text);
+	int pad = i32_max(width - width_of(text), 0);
 
 	if (o->columns[column].how & OUT_RIGHT)
 		printf("%*s%s", pad, "", colored);
 	else
 		printf("%s%*s", colored, last ? 0 : pad, "");
 	fputs(last ? "" : "  ", stdout);
+}
+
+/* One that is too long sticks out of its row, and leaves the others as they are. */
+static int room_for(const char *text)
+{
+	int width = width_of(text);
+
+	return width > PADDED_MAX ? 0 : width;
 }
 
 static void print_table(const struct out *o)
@@ -330,7 +340,7 @@ static void print_table(const struct out *o)
 	for (int c = 0; c < o->n_columns; c++) {
 		width[c] = o->cli->headers ? width_of(o->columns[c].title) : 0;
 		for (int r = 0; r < rows; r++)
-			width[c] = i32_max(width[c], width_of(cell_at(o, r, c)->text));
+			width[c] = i32_max(width[c], room_for(cell_at(o, r, c)->text));
 	}
 	for (int r = o->cli->headers ? -1 : 0; r < rows; r++) {
 		for (int c = 0; c < o->n_columns; c++) {

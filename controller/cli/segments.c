@@ -97,6 +97,14 @@ static bool is_segment(const char *name)
 	       strcmp(name + NAME_DIGITS, ".log") == 0;
 }
 
+int64_t segment_named_base(const char *path)
+{
+	const char *name = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+	int64_t base;
+
+	return is_segment(name) && !parse_i64((struct str){ name, NAME_DIGITS }, &base) ? base : -1;
+}
+
 static int by_name(const void *a, const void *b)
 {
 	return strcmp(*(const char *const *)a, *(const char *const *)b);

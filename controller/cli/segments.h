@@ -24,6 +24,8 @@ void segment_reader_close(struct segment_reader *);
  * tail (then `at` tells where). */
 must_check enum err segment_reader_next(struct segment_reader *);
 
+int64_t segment_named_base(const char *path); /* -1: not named like a segment */
+
 /* All segments of a partition's directory in offset order. */
 struct partition_reader {
 	struct cli *cli;

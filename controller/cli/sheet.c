@@ -65,14 +65,16 @@ static bool is_end(const struct sheet *s)
 }
 
 /* Behind the first quote; a doubled one is a quote, and what follows moves up. */
-static struct str quoted(struct sheet *s)
+static struct str quoted(struct sheet *s, bool *is_unclosed)
 {
 	char *to = (char *)(uintptr_t)s->at;
 	struct str cell = { to, 0 };
 
-	for (; s->at < s->end; s->at++) {
-		if (*s->at == '"' && (s->end - s->at == 1 || *++s->at != '"'))
+	for (*is_unclosed = true; s->at < s->end; s->at++) {
+		if (*s->at == '"' && (s->end - s->at == 1 || *++s->at != '"')) {
+			*is_unclosed = false;
 			break;
+		}
 		s->line += *s->at == '\n';
 		*to++ = *s->at;
 	}
@@ -82,7 +84,7 @@ static struct str quoted(struct sheet *s)
 	return cell;
 }
 
-static struct str next_cell(struct sheet *s)
+static struct str next_cell(struct sheet *s, bool *is_unclosed)
 {
 	const char *begin;
 
@@ -90,7 +92,7 @@ static struct str next_cell(struct sheet *s)
 		s->at++;
 	if (s->at < s->end && *s->at == '"') {
 		s->at++;
-		return str_trim(quoted(s));
+		return str_trim(quoted(s, is_unclosed));
 	}
 	for (begin = s->at; !is_end(s);)
 		s->at++;
@@ -103,7 +105,7 @@ static bool next_row(struct sheet *s, struct sheet_row *r)
 
 	*r = (struct sheet_row){ .line = s->line };
 	for (;;) {
-		struct str cell = next_cell(s);
+		struct str cell = next_cell(s, &r->is_unclosed);
 
 		is_empty &= cell.n == 0;
 		if (r->n < SHEET_COLUMNS_MAX)

@@ -14,6 +14,7 @@ struct sheet {
 struct sheet_row {
 	struct str v[SHEET_COLUMNS_MAX]; /* without quotes and the blanks around them */
 	int n, line;
+	bool is_unclosed; /* a quote: its cell has taken all the rest of the text */
 };
 /* Finds out what separates the columns. */
 void sheet_open(struct sheet *, struct str text);

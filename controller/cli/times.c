@@ -4,7 +4,7 @@
 
 #include <time.h>
 
-static bool read_ago(const char *text, int64_t *out_ms)
+bool time_read_amount(const char *text, int64_t *out_ms)
 {
 	static const struct {
 		const char *name;
@@ -13,16 +13,26 @@ static bool read_ago(const char *text, int64_t *out_ms)
 		{ "ms", 1 }, { "s", 1000 }, { "m", 60000 }, { "h", 3600000 }, { "d", 86400000 }
 	};
 	size_t digits = strspn(text, "0123456789");
-	int64_t n, now_ms = time_now_ms();
+	int64_t n;
 
 	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
 		if (strcmp(text + digits, units[i].name) != 0 ||
-		    parse_i64((struct str){ text, digits }, &n) || n > now_ms / units[i].ms)
+		    parse_i64((struct str){ text, digits }, &n))
 			continue;
-		*out_ms = now_ms - n * units[i].ms;
+		*out_ms = i64_min(n, INT64_MAX / units[i].ms) * units[i].ms;
 		return true;
 	}
 	return false;
+}
+
+static bool read_ago(const char *text, int64_t *out_ms)
+{
+	int64_t ms, now_ms = time_now_ms();
+
+	if (!time_read_amount(text, &ms) || ms > now_ms)
+		return false;
+	*out_ms = now_ms - ms;
+	return true;
 }
 
 /* One part, "30M"; its letter must come after `after` in the order of the units. */

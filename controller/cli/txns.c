@@ -72,10 +72,11 @@ int txn_find(struct cli *cli, const struct view *v, const char *name, const stru
 	     const txn_said **t)
 {
 	struct str id = str_of(name);
+	int code = coordinator_of(cli, v, COORDINATOR_OF_TRANSACTION, name, b);
 	int32_t n;
 
-	if (!(*b = coordinator_of(cli, v, COORDINATOR_OF_TRANSACTION, name)))
-		return CLI_UNREACHABLE;
+	if (code)
+		return code;
 	if (!txns_named(cli, *b, &id, 1, COORDINATOR_ASK_MS, t, &n) || n != 1)
 		return cli_fail(cli, CLI_UNREACHABLE,
 				"broker %d, which coordinates transactional id %s, does not answer",

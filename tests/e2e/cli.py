@@ -108,6 +108,9 @@ def a_closed_descriptor_is_never_reused():
     refused(2, "partitions", "describe", "orders", "0", says="write orders-0")
     refused(7, "local", "status", "--dir", "/nonexistent/weir", says="weir local up")
     refused(7, "log", "dump", "/nonexistent/0.log", says="no such file")
+    refused(2, "log", "dump", "/nonexistent/0.index", says="weir log index")
+    refused(1, "groups", "import", "/", says="a directory, where a file is needed")
+    refused(2, "groups", "reset-offsets", "", "t", "--to", "0", says="name is empty")
     refused(3, "topics", "list", "-b", "127.0.0.1:1", says="127.0.0.1:1 (refused)")
     refused(3, "topics", "list", "--controller", "127.0.0.1:1", says="127.0.0.1:1 (refused)")
 
@@ -687,6 +690,40 @@ def a_start_that_fails_says_why():
             refused(1, "local", "up", "--dir", d + "/new", "--base-port", "20993", says="choose --base-port")
         expect(not os.path.exists(d + "/new"), "what could not start left files")
         expect_eq(weir("local", "purge", "--dir", d, "--yes")[0], 0, "purge")
+
+
+@test
+def purge_deletes_what_up_has_made_and_nothing_else():
+    with tempfile.TemporaryDirectory() as top:
+        d, up = top + "/c", ("local", "up", "-n", "1", "--base-port", "20995", "--dir")
+        refused(2, *up, d, "-c", "novalue", says="write KEY=VALUE")
+        expect_eq(os.listdir(top), [], "what a refused start has left")
+        expect_eq(weir(*up, d, "-c", "min.insync.replicas=none")[0], 1, "a start that fails")
+        expect_eq(weir("local", "purge", "--dir", d, "--yes")[:2], (0, f"deleted {d}\n"), "purge of its logs")
+        os.makedirs(d + "/broker-1/mine")
+        open(d + "/broker-1/notes", "w").close()
+        refused(1, *up, d + "/broker-1/notes", says="a file, where a directory is needed")
+        expect_eq(weir(*up, d, "-c", f"log.dirs={d}/broker-1/disk")[0], 0, "up")
+        expect("stay there" in weir("local", "purge", "--dir", d, "--yes")[1], "purge does not say that it left something")
+        expect_eq((os.listdir(d), sorted(os.listdir(d + "/broker-1"))), (["broker-1"], ["mine", "notes"]), "what is left")
+
+
+@test
+def the_shape_of_a_cluster_is_never_guessed():
+    with tempfile.TemporaryDirectory() as d:
+        for text in ("", "brokers=1\ncontrollers=1\nbase.port=x\nport.step=100\n"):
+            with open(d + "/cluster.properties", "w") as f:
+                f.write(text)
+            refused(1, "local", "status", "--dir", d, says="cluster.properties is damaged")
+
+
+@test
+def hints_name_the_cluster_when_the_shell_means_another():
+    with tempfile.TemporaryDirectory() as d:
+        env = {"XDG_STATE_HOME": d, "WEIR_LOCAL_DIR": d + "/weir/old"}
+        out = weir("local", "up", "--name", "new", "-n", "1", "--base-port", "20997", env=env)[1]
+        expect_eq(weir("local", "purge", "--name", "new", "--yes", env=env)[0], 0, "purge")
+        expect("local env --name new" in out and "local down --name new" in out, out)
 
 
 @test

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """lag.py - how far behind groups are, as the brokers tell it; who is stuck, for whom a rebalance waits; offsets out
 to files and back."""
+import json
 import os
 import subprocess
 import sys
@@ -11,7 +12,7 @@ from confluent_kafka import Consumer, TopicPartition
 from lib.clients import producer
 from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, test, wait_for
 from lib.member import Member, coordinator
-from lib.msg import call_at
+from lib.msg import call, call_at
 
 
 def consumer(c, group, **conf):
@@ -198,6 +199,44 @@ def offsets_go_to_files_and_back():
             expect(done.returncode == 1 and not done.stdout and "-o json" in done.stderr, f"{odd!r} as CSV: {done}")
         far = c.json("groups", "reset-offsets", "a", "--shift", str(2**63 - 1), "--dry-run")["items"]
         expect_eq(far, c.json("groups", "reset-offsets", "a", "--to", "latest", "--dry-run")["items"], "the largest shift")
+
+
+@test
+def a_file_of_offsets_is_read_as_meant_or_refused():
+    with Cluster(brokers=1) as c:
+        c.create("t", partitions=2, rf=1)
+        fill(c, "t", 20, 2)
+        path, head = os.path.join(c.dir, "f"), "group,topic,partition,offset"
+
+        def read(text):
+            with open(path, "w") as f:
+                f.write(text)
+            done = c.weir("groups", "import", path, "--dry-run", "-o", "json", check=False)
+            return done.stderr if done.returncode else [r["new"] for r in json.loads(done.stdout)["items"]]
+        for text, says in ((f'{head},metadata\ng,t,0,5,"x\ng,t,1,5,\n', "line 2: a quote is opened"),
+                           (f"{head}\ng,t,0,1,234\n", "line 2: 5 cells for 4"),
+                           (f"{head},metadata\ng,t,0,1,234,\n", "line 2: 6 cells for 5"), ("g,t,0,1,234\n", "5 cells for 4")):
+            expect(says in read(text), f"{text!r}: {read(text)}")
+        for text in (f"{head}\ng,t,0,5,\n", f"{head}\ng,t,0,5,# as of Monday\n", f'{head},metadata\ng,t,0,5,"x"',
+                     '# saved\n[{"group":"g","topic":"t","partition":0,"offset":5}]'):
+            expect_eq(read(text), [5], repr(text))
+
+
+@test
+def odd_names_of_groups_are_told_and_spoil_nothing_else():
+    with Cluster(brokers=1) as c:
+        c.create("t", partitions=2, rf=1)
+        done = c.weir("groups", "reset-offsets", "g", "t", "t-0", "--to", "0", "--yes", "-o", "json")
+        expect("there is no group g yet" in done.stderr and len(json.loads(done.stdout)["items"]) == 2, str(done))
+        for name in ("", "g\0h", "x" * 1000):
+            call(c, "OffsetCommit", 8, group_id=name, generation_id_or_member_epoch=-1, member_id="",
+                 topics=[{"name": "t", "partitions": [{"partition_index": 0, "committed_offset": 0}]}])
+        done = c.weir("groups", "export", "-o", "json", check=False)
+        expect_eq((done.returncode, done.stderr.count("is left out")), (4, 2), done.stderr)
+        expect_eq(sorted(len(r["group"]) for r in json.loads(done.stdout)["items"]), [1, 1, 1000], "groups in the file")
+        expect_eq(sum(len(row) > 200 for row in c.weir("groups", "list").stdout.splitlines()), 1, "long rows")
+        expect_eq(c.weir("groups", "delete", "nobody", "--yes", check=False).returncode, 7, "exit code of delete")
+        expect("40000 bytes" in c.weir("groups", "describe", "x" * 40000, check=False).stderr, "a name that is too long")
 
 
 @test

@@ -5,9 +5,10 @@ import random
 import shutil
 import subprocess
 import sys
+import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from lib.clients import producer, values
+from lib.clients import producer, send_ok, values
 from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib.history import equal_replicas
 
@@ -46,6 +47,12 @@ def the_disk_is_told_who_fills_it_and_until_when():
         expect_eq(small["older_bytes"], None, "what was not asked for")
         expect(usage(c, "large", "--older-than", "0s")[0]["older_bytes"] > 10e6, "closed segments older than 0 s")
         expect_eq(usage(c, "large", "--older-than", "1h")[0]["older_bytes"], 0, "bytes older than an hour")
+        c.create("old", **{"internal.segment.bytes": 2000})
+        p = producer(c)
+        for _ in range(3):
+            send_ok(p, "old", b"x" * 1500, timestamp=int((time.time() - 2 * 86400) * 1000))
+        expect_eq([usage(c, "old", "--older-than", age)[0]["older_bytes"] > 0 for age in ("1d", "72h", "3d")],
+                  [True, False, False], "of records that are two days old")
         # Written for ever at this rate, with nothing that goes: there is an end to every disk.
         c.weir("configs", "set", "topics/large", "retention.ms=-1")
         for r in wait_for(lambda: all(r["full_in_ms"] for r in usage(c, "--by", "dir")) and usage(c, "--by", "dir"), 20,
