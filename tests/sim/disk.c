@@ -587,7 +587,7 @@ static void disk_file_id(struct env *env, const char *path, struct uuid *out)
 
 	*out = (struct uuid){ { 0 } };
 	if (name)
-		memcpy(out->b, &name->id, sizeof(name->id));
+		memcpy(out->b, name->inode ? &name->inode->id : &name->id, sizeof(name->id));
 }
 
 const struct files_ops disk_files = {

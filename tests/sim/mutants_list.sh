@@ -127,6 +127,7 @@ mutant what_nobody_agreed_to_is_lost controller/core/ctl_elect.c \
 by story/controller_test
 mutant stale_proposals_KAFKA_12367 controller/core/ctl_partition.c \
 	's/item->partition_epoch < p->partition_epoch\)/false)/'
+by scene/an_eligible_replica_loses_its_power
 mutant any_boot_will_do_KIP_966 broker/log/run_marker.c 's/uuid_eq\(boot, was\)/true/'
 mutant damage_is_kept_quiet broker/shard/partition_open.c \
 	's/return \(is_whole [^;]*r->corrupt_offset < j->options\.recovery_point;/return false;/'
@@ -303,6 +304,7 @@ mutant leads_on_in_shutdown controller/core/ctl_broker.c \
 	's/(void decide_begin_shutdown.*?)\tleave_everything\(r,\n.*?\);\n/$1/s'
 by story/controller_test
 mutant shutting_down_may_lead common/meta/image.c 's/ && !b->in_controlled_shutdown//'
+by scene/an_eligible_replica_loses_its_power
 mutant marker_outlives_the_power broker/log/run_marker.c 's/!uuid_is_zero\(boot\) && //; s/ && uuid_eq\(boot, was\)//'
 by story/controller_test
 mutant damaged_may_be_last_known_KIP_966 controller/core/election.c \
@@ -400,3 +402,12 @@ mutant a_copy_of_another_history_mends broker/log/mend.c \
 by unit/log/scrub_test
 mutant a_copy_with_gaps_mends broker/log/mend.c \
 	's/return r->is_dense \|\| r->is\.to > r->order\.clean_to;/return false;/'
+
+# ---- what rare seeds and clients of others have shown
+by scene/what_compaction_changes_is_no_rot
+mutant compacted_is_rotten broker/shard/scrub_run.c 's/ \|\| is_outdated\(r\)//'
+by e2e/compaction.py:stop_no_reader
+mutant consumers_get_bare_headers broker/log/read.c 's/offset, BARE_MAX,/offset, 0,/'
+by unit/api/client_test
+mutant a_starting_broker_denies_its_cluster broker/client/client.c \
+	's/ \|\| q->head.api_version >= 5//'

@@ -227,8 +227,11 @@ static void add(struct names *names, const char *path, struct inode *inode)
 		names->v = mem_grow(names->v, sizeof(*names->v) * (size_t)names->cap);
 	}
 	names->v[names->n++] = (struct name){ copy(path), inode, ++names->last_id };
-	if (inode)
-		inode->refs++;
+	if (!inode)
+		return;
+	inode->refs++;
+	if (inode->id == 0)
+		inode->id = names->last_id;
 }
 
 static void drop(struct disk *d, struct names *names, int at)

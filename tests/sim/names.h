@@ -15,6 +15,7 @@ struct inode {
 	int64_t room; /* has blocks up to here; may be below n */
 	int64_t dirty_from, dirty_to; /* differs from the device at most here; from > to: nowhere */
 	int refs;
+	uint64_t id; /* of its first name; it outlives the power, as an inode's number does */
 	int64_t lost_from, lost_to; /* a sync of it failed: clean, and not on the device */
 	struct handle *locked_by;
 	char device[DEVICE_BYTES];

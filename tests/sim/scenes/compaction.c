@@ -1,5 +1,6 @@
 /* compaction.c - tables in logs.  Whatever is killed while segments are exchanged, each key's last
  * value is there afterwards, on every replica. */
+#include "broker/shard/partition.h"
 #include "tests/sim/scene_table.h"
 #include "tests/sim/stage.h"
 
@@ -119,7 +120,24 @@ static void a_consumer_reads_while_segments_are_exchanged(struct stage *s)
 	expect_unread(s, "A6");
 }
 
+/* Between the scrub's choice of a segment and its reading compaction may put another one there. */
+static void what_compaction_changes_is_no_rot(struct stage *s)
+{
+	open_table(s, &(struct staging){ .min_isr = 2, .is_scrubbed = true },
+		   "delete.retention.ms=300");
+	slow_jobs(s, 40);
+	for (int ms = 0; ms < PUTS * 100; ms++) {
+		if (ms % 100 == 0)
+			put_something(s);
+		pass_ms(s, 1);
+		for (int b = X; b <= Z; b++)
+			expect(s, !cluster_replica(s->cluster, b, s->topic, 0)->scrubbed.note,
+			       "no sound segment to be called rotten");
+	}
+}
+
 const struct scene compaction_scenes[] = {
+	{ "what_compaction_changes_is_no_rot", what_compaction_changes_is_no_rot },
 	{ "a_table_outlives_kills", a_table_outlives_kills },
 	{ "a_table_outlives_power_failures", a_table_outlives_power_failures },
 	{ "a_follower_far_behind_takes_holes", a_follower_far_behind_takes_holes },
