@@ -379,6 +379,13 @@ static void hurry(struct req *q)
 		fn(q);
 }
 
+/* ApiVersions 5 asks "are you of my cluster?" (KIP-1242), which is known by the first image.  Told
+ * no by the coordinator of its transaction, the Java client sleeps for request.timeout.ms. */
+static bool needs_image(const struct req *q)
+{
+	return q->head.api_key != API_API_VERSIONS || q->head.api_version >= 5;
+}
+
 /* Kafka runs one request of a connection at a time.  Produces may overlap, because their batches
  * keep their order by themselves (call.h); nothing runs while the connection is moving. */
 static bool may_start(const struct client *c, const struct req *q)
@@ -386,7 +393,7 @@ static bool may_start(const struct client *c, const struct req *q)
 	const struct req *before = first_of(&c->started);
 
 	if (c->state == CLIENT_MOVING || c->throttled_until_ms ||
-	    (!c->home->shard->image && q->head.api_key != API_API_VERSIONS))
+	    (!c->home->shard->image && needs_image(q)))
 		return false;
 	/* One that does not overlap runs alone, so the first that runs speaks for all. */
 	return !before || (q->api->flags == API_OVERLAPS && before->api->flags == API_OVERLAPS);

@@ -62,6 +62,28 @@ TEST(versions_are_told_before_anything_else_is_known)
 	api_rig_end(&r);
 }
 
+TEST(a_broker_that_starts_denies_nobody_its_cluster)
+{
+	struct api_versions_request in;
+	struct api_rig r;
+	struct reader answer;
+
+	api_rig_begin(&r);
+	schema_init(&api_versions_request_schema, &in);
+	in.client_software_name = in.client_software_version = STR("x");
+	in.cluster_id = STR("ours");
+	in.node_id = r.shard.broker->conf->node_id;
+	api_rig_ask(&r, API_API_VERSIONS, 5, 7, &api_versions_request_schema, &in);
+	EXPECT_EQ(r.conn.n_sent, 0);
+	strcpy(r.shard.broker->cluster_id, "ours");
+	take_first_image(&r);
+	EXPECT_EQ(r.conn.n_sent, 1);
+	reader_init(&answer, r.conn.sent[0]->at, r.conn.sent[0]->len);
+	EXPECT_EQ(reader_i32(&answer), 7);
+	EXPECT_EQ(reader_i16(&answer), KERR_NONE);
+	api_rig_end(&r);
+}
+
 TEST(an_unknown_version_of_api_versions_is_answered_in_version_0)
 {
 	struct api_rig r;
