@@ -14,7 +14,7 @@
 #include "kafka/fetch.h"
 
 /* How long plans may be sparse: at most so long, and a small part of replica.lag.time.max.ms. */
-#define SPARSE_MS 1000
+#define SPARSE_MS 2500
 #define SPARSE_PART_OF_LAG 8
 
 static int32_t count(const struct fetch_request *);

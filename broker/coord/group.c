@@ -114,11 +114,12 @@ void coord_group_restore(struct coord_group *g)
 	coord_group_look(g);
 }
 
+/* Compared in milliseconds: the timer is up to one behind what it was asked for. */
 void coord_group_set_clock(struct coord_group *g)
 {
 	int64_t wake_ms = g->next ? g->next->wake_ms : g->core.wake_ms;
 
-	if (wake_ms != INT64_MAX && (!g->wake.set || wake_ms * 1000 < g->wake.at_us))
+	if (wake_ms != INT64_MAX && (!g->wake.set || wake_ms + 1 < g->wake.at_us / 1000))
 		timer_after_ms(g->at->env, &g->wake, i64_max(wake_ms - env_mono_ms(g->at->env), 0));
 }
 

@@ -142,7 +142,6 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 					  .fetched = { c->replica, c->replica_epoch, op->offset,
 						       op->log_start_of_follower,
 						       lacks_producers(op, p) } });
-	op->has_holes = c->replica >= 0 && plog_has_holes(p->log);
 	if (c->replica >= 0 && lacks_producers(op, p))
 		producer_sync_give(p, op, &c->producers_room);
 	if (c->committed_only && (op->error = know_transactions(p)) != KERR_NONE)
@@ -159,6 +158,7 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 		return;
 	enum err e = (c->replica >= 0 ? plog_read : plog_read_records)(p->log, op->offset, bound,
 								       max, min_one, &op->data);
+	op->has_holes = c->replica >= 0 && plog_has_holes(p->log);
 	if (e == ERR_NOT_FOUND)
 		op->error = KERR_OFFSET_OUT_OF_RANGE;
 	else if (e)

@@ -13,6 +13,8 @@
 #include <sys/sendfile.h>
 #include <unistd.h>
 
+enum { SHORT_BYTES = 256 };
+
 struct gather {
 	int n; /* entries of loop->iov */
 	size_t bytes, staged;
@@ -144,6 +146,20 @@ static bool is_long(const struct conn_out *o)
 	return o->span.file && o->span.n >= COPY_SPAN_MAX;
 }
 
+/* Copying a short answer into one piece costs less than the kernel's reading of a vector. */
+static ssize_t send_gathered(struct conn *c, const struct gather *g)
+{
+	struct msghdr m = { .msg_iov = c->loop->iov, .msg_iovlen = (size_t)g->n };
+	int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (g->before_file ? MSG_MORE : 0);
+	uint8_t whole[SHORT_BYTES], *at = whole;
+
+	if (g->bytes > sizeof(whole))
+		return sendmsg(c->fd, &m, flags);
+	for (int i = 0; i < g->n; i++)
+		at = mempcpy(at, m.msg_iov[i].iov_base, m.msg_iov[i].iov_len);
+	return send(c->fd, whole, g->bytes, flags);
+}
+
 /* Less taken than offered means that the socket's buffer is full: wait for EV_WRITE. */
 static enum err send_memory(struct conn *c, size_t *budget)
 {
@@ -151,9 +167,7 @@ static enum err send_memory(struct conn *c, size_t *budget)
 	gather(c, *budget, &g);
 	if (g.err)
 		return g.err;
-	struct msghdr m = { .msg_iov = c->loop->iov, .msg_iovlen = (size_t)g.n };
-	int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (g.before_file ? MSG_MORE : 0);
-	ssize_t n = sendmsg(c->fd, &m, flags);
+	ssize_t n = send_gathered(c, &g);
 	if (n < 0 && errno == EINTR)
 		return ERR_OK;
 	if (n < 0 && errno != EAGAIN)

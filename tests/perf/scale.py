@@ -12,7 +12,7 @@ never quiet: of the times the CPU is what can be compared.
   led         a broker is killed: until its partitions are led by others
   back        it is started: until it is in every ISR again
   delete      `weir topics delete`
-  purge       `weir local purge`
+  purge       `weir local purge` right after it: the topic's directories are all still there
 
 With --life a topic with small segments and short retention, and a compacted one, are written for so long
 instead: descriptors, memory and disk are printed every few seconds, and must be flat at the end, or the exit status is 1.
@@ -97,7 +97,6 @@ def measure(n, idle_s):
         row["led s"] = took(lambda: os.kill(c.nodes[2]["pid"], signal.SIGKILL), lambda: is_led(c))
         row["back s"] = took(lambda: c.weir("local", "up", timeout=300), lambda: is_whole(c, n))
         row["delete s"] = took(lambda: c.weir("topics", "delete", "big", "--yes", timeout=300))
-        c.weir("topics", "create", "big", "-p", str(n), timeout=300)
         row["purge s"] = took(lambda: c.weir("local", "purge", "--yes", timeout=300))
         return row
 
