@@ -5,7 +5,7 @@ mutant tombstones_are_dropped_early_KAFKA_8522 broker/log/compact_filter.c \
 by unit/log/compact_test
 mutant tombstones_are_never_dropped_KAFKA_4529 broker/log/compact_filter.c \
 	's/return rules->may_forget && .*?;/return false;/s'
-by scenes
+by scene/a_tombstone_waits_for_a_replica_round_after_round
 mutant tombstones_go_while_a_replica_is_behind broker/shard/compact_run.c \
 	's/return ip && ip->isr\.n == ip->replicas\.n;/return ip != NULL;/'
 by unit/log/compact_test

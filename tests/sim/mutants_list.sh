@@ -77,7 +77,7 @@ mutant the_leader_of_before_is_overtaken broker/core/batch_order.c \
 by scene/what_follows_the_leader_of_before_is_not_out_of_order
 mutant what_is_still_at_the_leader_of_before_is_lost broker/core/batch_order.c \
 	's/if \(f->may_come \|\|/if ((!e \&\& f->may_come) ||/'
-by scene/an_unclean_leader_takes_a_lost_producer
+by scene/an_unclean_leader_keeps_no_producer_waiting
 mutant unclean_elections_stop_producers broker/core/batch_order.c \
 	's/if \(e && !is_lost\(e, a, f->lost_from\)\)/if (e)/'
 by scene/an_unclean_leader_keeps_no_producer_waiting
@@ -98,6 +98,7 @@ mutant follower_is_never_told_to_truncate broker/shard/read.c \
 	's/\t\top->diverging = end;/\t\t;/'
 mutant last_fetched_epoch_is_forgotten_KAFKA_15510 broker/shard/follow_ask.c \
 	's/epoch_cache_latest\(&p->epochs\);/EPOCH_NONE;/'
+by scene/what_is_left_after_a_cut_is_not_committed_by_it
 mutant hw_before_truncation_KAFKA_14704 broker/shard/follow_apply.c \
 	's/(\te = partition_truncate\(p, to\);)/\tpartition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED, .now_ms = env_mono_ms(p->shard->env), .appended = { plog_end(p->log), INT64_MAX \/ 2, 0 } });\n$1/'
 by scene/histories_with_epochs_in_turns
@@ -129,6 +130,7 @@ mutant stale_proposals_KAFKA_12367 controller/core/ctl_partition.c \
 	's/item->partition_epoch < p->partition_epoch\)/false)/'
 by scene/an_eligible_replica_loses_its_power
 mutant any_boot_will_do_KIP_966 broker/log/run_marker.c 's/uuid_eq\(boot, was\)/true/'
+by scene/rot_in_an_eligible_replica_keeps_it_from_leading
 mutant damage_is_kept_quiet broker/shard/partition_open.c \
 	's/return \(is_whole [^;]*r->corrupt_offset < j->options\.recovery_point;/return false;/'
 mutant leader_epoch_stays_KAFKA_18106 controller/core/election.c \
@@ -138,13 +140,13 @@ mutant metadata_is_not_synced controller/server/mlog.c \
 # ---- the coordinators of groups
 mutant deposed_coordinators_go_on_KAFKA_16118 broker/shard/partition_step.c \
 	's/\tpartition_evict_tenant\(p\);\n(\twait_fail\(p, KERR_NOT_LEADER)/$1/'
-by scene/a_commit_that_was_not_answered_is_there
+by scene/an_offset_is_told_when_it_is_certain
 mutant commits_of_before_are_not_shown_KAFKA_5600 broker/coord/offsets.c \
 	's/c->load_end >= 0 && c->p->replica\.high_watermark < c->load_end/false/'
 by scene/a_commit_meets_the_tidying
 mutant an_old_offset_behind_a_newer_KAFKA_4704 broker/coord/tidy.c \
 	's/return g->n_writes == 0 &&/return/'
-by scene/an_offset_is_told_when_it_is_certain
+by scene/a_coordinator_of_before_is_back
 mutant commits_are_answered_before_they_are_committed broker/coord/write.c \
 	's/w->end <= c->p->replica\.high_watermark/w->end <= c->p->replica.log_end/'
 by scene/a_long_rebalance_keeps_the_offsets
@@ -191,6 +193,7 @@ mutant epochs_of_the_scan_are_forgotten broker/shard/partition_open.c \
 by scene/stopped_before_it_could_register
 mutant clean_mark_over_torn_logs broker/shard/dirs.c \
 	's/\(dir->was_clean \|\| is_recovered\(d, i\)\)/(is_recovered(d, i) + 1 > 0)/'
+by scene/a_clean_stop_is_proof_against_a_power_failure
 mutant clean_mark_before_the_sync broker/log/log.c \
 	's/\t\t\te = plog_sync_segment\(&l->v\[i\]\);/\t\t\te = ERR_OK;/'
 by unit/log/crash_test
@@ -198,6 +201,7 @@ mutant names_are_not_synced broker/log/flush.c \
 	's/if \(f->names_changed && !f->err\)/if (false)/'
 mutant home_is_not_synced_KAFKA_3968 broker/log/flush.c \
 	's/if \(f->is_unnamed && !f->err\)/if (false)/'
+by storm
 mutant failed_sync_is_ignored broker/log/flush.c \
 	's/if \(f->err != ERR_OK\)/if (false)/'
 by storm
@@ -228,10 +232,12 @@ mutant drained_is_forgotten_by_a_new_process common/meta/image_apply.c \
 	's/had && im->brokers\[at\]->is_drained/false/'
 by story/controller_test
 mutant throttles_outlive_their_moves controller/core/ctl.c 's/end_throttles\(r\);/;/'
+by scene/a_target_dies_on_the_way
 mutant one_target_in_sync_is_enough_KAFKA_15665 controller/core/election.c \
 	's/!contains\(&to->isr, &targets\)\)/image_ids_without(&targets, &to->isr).n == targets.n)/'
 mutant old_replicas_go_first controller/core/ctl_reassign.c \
 	's/\tfor \(int32_t i = 0; i < x\.removing\.n; i\+\+\)\n.*?;\n/\tx.removing.n = 0;\n/'
+by scene/a_move_is_taken_back
 mutant cancelled_ones_stay_in_sync_KAFKA_9672 controller/core/election.c \
 	's/\tto->isr = image_ids_without\(&to->isr, &gone\);\n/\t(void)gone;\n/'
 by story/controller_test
@@ -284,7 +290,7 @@ mutant leader_change_ends_the_copy_KAFKA_9654 broker/shard/partition_step.c \
 	's/(static void leave_leadership\(struct partition \*p\)\n\{\n)/$1\tmove_end(p);\n/'
 by scene/a_move_goes_on_after_a_kill
 mutant move_is_forgotten_by_a_start broker/shard/partition_adopt.c 's/\tmove_resume\(p\);\n//'
-by scene/a_copy_that_lost_its_power_is_not_believed
+by scene/a_kill_before_the_copy_is_cut
 mutant copy_of_before_is_believed broker/shard/move.c 's/if \(!is_of_now\(m\)\)/(void)is_of_now; if (false)/'
 by scene/the_directory_of_before_fails
 mutant copy_is_not_placed broker/shard/move_swap.c \
@@ -311,13 +317,16 @@ mutant damaged_may_be_last_known_KIP_966 controller/core/election.c \
 	's/\tif \(e->is_damaged\)\n.*?;\n//'
 mutant elr_stays_beside_enough_KIP_966 controller/core/election.c \
 	's/\tto->elr\.n = 0;\n\tif \(is_enough\(e, to\)\)\n\t\treturn;/\tto->elr.n = 0;/; s/\tASSERT\(out\.to\.elr\.n == 0.*?;\n//'
+by scene/the_first_one_back_leads
 mutant elr_forgets_the_others_KIP_966 controller/core/election.c \
 	's/(i < eligible\.n && )!out->is_unclean/$1false/'
 by story/controller_test
 mutant recovering_leader_lets_others_in controller/core/election.c \
 	's/to->is_recovering = to->is_recovering \|\| out->is_unclean;/;/'
+by scene/what_was_done_is_no_reason_to_refuse_it
 mutant asked_again_is_decided_again controller/core/ctl_again.c \
 	's/if \(str_null\(packed\)\)/if (packed.n < INT32_MAX)/'
+by scene/a_vote_that_was_given_is_no_reason_to_refuse_it
 mutant vote_asked_again_is_refused controller/server/quorum_admin.c \
 	's/if \(is_so\(verdict\) && /if (false && /'
 # ---- who is silent, and who is gone
@@ -352,6 +361,7 @@ mutant installed_snapshot_is_not_synced controller/server/mlog.c \
 	's/enum err e = l->incoming->ops->sync\(l->incoming\);/enum err e = ERR_OK;/'
 mutant metadata_file_name_is_not_synced controller/server/mlog.c \
 	's/return l->env->files->sync_dir\(l->env, l->options\.dir\);/return ERR_OK;/'
+by scene/a_leader_without_a_majority_grants_nothing
 mutant cut_is_not_carried_out controller/server/mlog.c \
 	's/e = mlog_cut\(l->env, l->options\.dir, r->work\.cut, /e = mlog_cut(l->env, l->options.dir, r->end, /'
 mutant starts_with_who_is_there controller/server/quorum_boot.c \
@@ -360,6 +370,7 @@ mutant a_new_disk_is_the_old_voter controller/server/meta_dir.c \
 	's/uuid_text\(prng_uuid\(&env->prng\), out->directory_id\);/uuid_text((struct uuid){ .b = { 1, (uint8_t)node_id } }, out->directory_id);/'
 mutant hello_to_one_voter_alone controller/core/raft_voters.c \
 	's/\(struct raft_voter\)\{ \.id = -1 \}\);/r->voters.set.v[0]);/'
+by scene/the_vote_of_the_living_is_not_taken
 mutant votes_of_the_living_are_taken controller/core/raft_voters.c \
 	's/return n > set->n \/ 2;/return n >= 0;/'
 

@@ -6,6 +6,7 @@ mutant any_epoch_may_commit_KAFKA_9600 broker/core/txn.c \
 	's/return who->epoch == t->now\.epoch \? KERR_NONE/return who->epoch <= t->now.epoch ? KERR_NONE/'
 mutant a_marker_is_given_up_KAFKA_9749 broker/coord/ending.c \
 	's/else if \(end->txn\)/else if (end->txn \&\& e != KERR_NOT_ENOUGH_REPLICAS)/'
+by scene/the_coordinator_has_no_room_at_every_step
 mutant an_end_is_noted_once_KAFKA_9777 broker/coord/txns.c \
 	's/(e != KERR_NONE\)\n)\t\ttimer_after_ms\(t->at->env, &w->again, AGAIN_MS\);/$1\t\t;/'
 by e2e/transactions.py:cannot_prove
@@ -28,7 +29,7 @@ mutant epochs_run_over_KAFKA_18660 broker/core/txn.c \
 mutant a_marker_again_is_refused_KAFKA_19999 broker/shard/marker.c \
 	's/bool is_again = .*?;/bool is_again = false;/' broker/coord/ending.c \
 	's/if \(e == KERR_INVALID_PRODUCER_EPOCH\) \{/if (false) {/'
-by scenes
+by scene/the_next_coordinator_ends_what_a_dead_client_left
 mutant what_is_open_is_forgotten_Redpanda_6018 broker/coord/txns.c \
 	's/(if \(v\[i\]->core\.now\.state == TXN_ONGOING\)\n).*?;/$1\t\t\t;/'
 by e2e/transactions.py:a_late_marker
@@ -37,6 +38,6 @@ mutant a_late_marker_ends_the_next_Redpanda_3232 broker/shard/marker.c \
 by e2e/transactions.py:who_takes_over
 mutant undecided_offsets_are_told_Redpanda_9571 broker/coord/offsets.c \
 	's/if \(a->wants_stable && g && /if (false \&\& g \&\& /'
-by scenes
+by scene/a_decision_that_was_read_back_is_lost
 mutant decided_before_it_is_committed broker/coord/coord.c \
 	's/c->load_end < 0 \|\|\n\s+c->p->replica\.high_watermark < c->load_end/c->load_end < 0/'

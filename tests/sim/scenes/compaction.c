@@ -136,7 +136,27 @@ static void what_compaction_changes_is_no_rot(struct stage *s)
 	}
 }
 
+/* Z has B1, and would keep it for ever. */
+static void a_tombstone_waits_for_a_replica_round_after_round(struct stage *s)
+{
+	static const char *const records[] = { "B-", "A1", "A2", "A3", "A4" };
+
+	open_table(s, &(struct staging){ .min_isr = 1 }, "delete.retention.ms=100");
+	acked(s, "B1", ALL);
+	wait_whole(s);
+	kill_node(s, Z);
+	wait_isr(s, "XY");
+	for (size_t i = 0; i < ARRAY_LEN(records); i++) {
+		pass_ms(s, 1000);
+		acked(s, records[i], ALL);
+	}
+	pass_ms(s, 1000);
+	expect_log(s, X, "B- A3 A4");
+}
+
 const struct scene compaction_scenes[] = {
+	{ "a_tombstone_waits_for_a_replica_round_after_round",
+	  a_tombstone_waits_for_a_replica_round_after_round },
 	{ "what_compaction_changes_is_no_rot", what_compaction_changes_is_no_rot },
 	{ "a_table_outlives_kills", a_table_outlives_kills },
 	{ "a_table_outlives_power_failures", a_table_outlives_power_failures },

@@ -72,6 +72,7 @@ static void the_first_one_back_leads(struct stage *s)
 	wait_no_leader(s);
 	start_node(s, X);
 	wait_leader(s, X);
+	expect_elr(s, "Z");
 	acked(s, "M2", 1);
 	start_node(s, Y);
 	start_node(s, Z);

@@ -86,7 +86,20 @@ static void what_was_passed_on_is_passed_on_once(struct stage *s)
 	expect_everywhere(s, "M1 M2");
 }
 
+static void a_clean_stop_is_proof_against_a_power_failure(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1 });
+	acked(s, "M1", ALL);
+	stop_node(s, X);
+	power_off_node(s, X);
+	start_node(s, X);
+	wait_leader(s, X);
+	expect_log(s, X, "M1");
+}
+
 const struct scene shutdown_scenes[] = {
+	{ "a_clean_stop_is_proof_against_a_power_failure",
+	  a_clean_stop_is_proof_against_a_power_failure },
 	{ "a_leader_that_stops_passes_produces_on", a_leader_that_stops_passes_produces_on },
 	{ "what_asks_the_leader_alone_is_passed_on_too",
 	  what_asks_the_leader_alone_is_passed_on_too },

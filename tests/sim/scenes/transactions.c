@@ -32,6 +32,13 @@ static void stands_still(struct stage *s, int who)
 	resume_node(s, who);
 }
 
+static void has_no_room(struct stage *s, int who)
+{
+	fill_disk(s, who);
+	pass_ms(s, MOMENT_MS);
+	mend_disk(s, who);
+}
+
 static void at_every_step(struct stage *s, const struct writing *how, befalls *what,
 			  bool is_coordinator)
 {
@@ -201,7 +208,14 @@ static void the_next_coordinator_ends_what_a_dead_client_left(struct stage *s)
 	close_txns(s);
 }
 
+/* It stays the coordinator, and must write later what it could not. */
+static void the_coordinator_has_no_room_at_every_step(struct stage *s)
+{
+	at_every_step(s, &second, has_no_room, true);
+}
+
 const struct scene transaction_scenes[] = {
+	{ "the_coordinator_has_no_room_at_every_step", the_coordinator_has_no_room_at_every_step },
 	{ "the_coordinator_dies_at_every_step", the_coordinator_dies_at_every_step },
 	{ "the_coordinator_dies_at_every_step_of_the_first_generation",
 	  the_coordinator_dies_at_every_step_of_the_first_generation },

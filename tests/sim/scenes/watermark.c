@@ -173,7 +173,30 @@ static void a_partition_that_was_passed_over_is_fetched_when_it_stirs(struct sta
 	}
 }
 
+/* X gives up S3 and keeps M2, which Z never had (KAFKA-14704). */
+static void what_is_left_after_a_cut_is_not_committed_by_it(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 3 });
+	acked(s, "M1", ALL);
+	wait_whole(s);
+	kill_node(s, Z);
+	wait_isr(s, "XY");
+	acked(s, "M2", 1);
+	wait_log(s, Y, "M1 M2");
+	hold(s, ANSWERS, X, Y);
+	acked(s, "S3", 1);
+	kill_node(s, X);
+	lose_held(s);
+	wait_leader(s, Y);
+	acked(s, "M4", 1);
+	start_node(s, X);
+	wait_log(s, X, "M1 M2 M4");
+	expect(s, watermark(s, X) <= 1, "nothing but M1 to be committed");
+}
+
 const struct scene watermark_scenes[] = {
+	{ "what_is_left_after_a_cut_is_not_committed_by_it",
+	  what_is_left_after_a_cut_is_not_committed_by_it },
 	{ "a_shrink_frees_who_waits", a_shrink_frees_who_waits },
 	{ "a_fencing_frees_who_waits", a_fencing_frees_who_waits },
 	{ "below_min_isr_nothing_is_committed", below_min_isr_nothing_is_committed },
