@@ -231,6 +231,7 @@ struct env_ops {
 	void (*submit)(struct env *, struct job *);
 	void (*stop)(struct env *); /* leave the actor's loop after this turn */
 	void (*work_all)(struct env *, struct job *first); /* env_work_all; NULL: one by one */
+	void (*give_way)(void); /* in a job: whoever waits for this core goes first; may be NULL */
 };
 
 struct env {

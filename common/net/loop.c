@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <malloc.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -410,6 +411,11 @@ static void loop_work_all(struct env *e, struct job *first)
 	iopool_work_all(loop_of(e)->group->pool, e, first);
 }
 
+static void loop_give_way(void)
+{
+	sched_yield();
+}
+
 static int64_t loop_mono_us(struct env *e)
 {
 	(void)e;
@@ -490,5 +496,6 @@ static const struct env_ops env_ops_of_loops = {
 	.post = loop_post,
 	.submit = loop_submit,
 	.work_all = loop_work_all,
+	.give_way = loop_give_way,
 	.stop = loop_stop,
 };
