@@ -231,7 +231,7 @@ static int64_t waited_ms(struct plog *l, const struct incoming *in, int64_t now_
  * the same place. */
 static enum err write_batches(struct plog *l, const struct plog_batch *b, int n)
 {
-	struct file_iov iov[2 * IOV_BATCHES];
+	not_zeroed struct file_iov iov[2 * IOV_BATCHES];
 	struct segment *s = plog_active(l);
 	int64_t at = s->bytes;
 	enum err e = ERR_OK;

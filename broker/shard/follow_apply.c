@@ -130,10 +130,12 @@ static enum follow_verdict cut(struct partition *p, struct epoch_entry leader_en
 static enum err append_all(struct partition *p, const struct fetch_response_partition *r,
 			   bool *is_refused)
 {
-	struct piece piece = { .next = plog_end(p->log) };
+	not_zeroed struct piece piece;
 	const uint8_t *at = r->records.at, *end = at + r->records.n;
 	enum err e;
 
+	piece.n = 0;
+	piece.next = plog_end(p->log);
 	while (at < end) {
 		struct batch b;
 		if (batch_view(&b, at, end - at) != BATCH_OK || b.size > end - at)

@@ -14,6 +14,7 @@
 
 #define must_check         __attribute__((warn_unused_result))
 #define printf_like(f, a)  __attribute__((format(printf, f, a)))
+#define not_zeroed         __attribute__((uninitialized)) /* kilobytes of stack, on a hot path */
 #define no_return          __attribute__((noreturn))
 #define ARRAY_LEN(a)       (sizeof(a) / sizeof((a)[0]))
 #define CONTAINER_OF(p, type, member) ((type *)(void *)((char *)(p)-offsetof(type, member)))

@@ -98,7 +98,7 @@ static enum err posix_writev(struct file *f, const struct file_iov *v, int n, in
 {
 	ASSERT(n >= 0 && at >= 0);
 	while (n > 0) {
-		struct iovec iov[IOV_AT_ONCE];
+		not_zeroed struct iovec iov[IOV_AT_ONCE];
 		int k = n < IOV_AT_ONCE ? n : IOV_AT_ONCE;
 		for (int i = 0; i < k; i++)
 			iov[i] = (struct iovec){ (void *)(uintptr_t)v[i].at, v[i].n };

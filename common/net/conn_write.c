@@ -151,7 +151,8 @@ static ssize_t send_gathered(struct conn *c, const struct gather *g)
 {
 	struct msghdr m = { .msg_iov = c->loop->iov, .msg_iovlen = (size_t)g->n };
 	int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (g->before_file ? MSG_MORE : 0);
-	uint8_t whole[SHORT_BYTES], *at = whole;
+	not_zeroed uint8_t whole[SHORT_BYTES];
+	uint8_t *at = whole;
 
 	if (g->bytes > sizeof(whole))
 		return sendmsg(c->fd, &m, flags);

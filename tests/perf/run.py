@@ -15,6 +15,7 @@ import argparse
 import concurrent.futures
 import contextlib
 import glob
+import itertools
 import os
 import shutil
 import statistics
@@ -128,11 +129,11 @@ def weir_turn(c, *args, partitions=6, **conf):
 
 
 def take_turns(rounds, players):
-    """Name -> one dict of figures per round."""
-    got = {name: [] for name in players}
+    """Name -> one dict of figures per round.  The order changes: each inherits memory and disk from the one before."""
+    got, orders = {name: [] for name in players}, itertools.cycle(itertools.permutations(players))
     for _ in range(rounds):
-        for name, play in players.items():
-            got[name].append(play())
+        for name in next(orders):
+            got[name].append(players[name]())
     return got
 
 
