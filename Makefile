@@ -290,7 +290,7 @@ perf-released: all tools ## the same load by turns with the released version
 	BUILD=$(abspath $(B)) tests/perf/run.py --beside released flat one
 perf-stalls: all tools ## where the slowest hundred writes of a run waited; needs perf and root
 	BUILD=$(abspath $(B)) tests/perf/stalls.py
-perf-coord: all ## coordinators of groups: loading, heartbeats, kills
+perf-coord: all tools ## coordinators of groups: loading, heartbeats, kills
 	for what in load members kill; do BUILD=$(abspath $(B)) tests/perf/coord_$$what.py || exit; done
 perf-tls: all tools ## what TLS costs: the same load in the clear and with it, by turns
 	BUILD=$(abspath $(B)) tests/perf/tls.py

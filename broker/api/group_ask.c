@@ -4,8 +4,6 @@
 #include "broker/client/client.h"
 #include "kafka/apis.h"
 
-#include "broker/client/client.h"
-
 #define REPLY_BYTES_MAX ((size_t)64 << 20) /* of memory; a list of groups may repeat one */
 
 static bool walk(struct group_ask *);
@@ -95,7 +93,8 @@ static bool ask_one(struct group_ask *g)
 	a->partition =
 		g->partition >= 0 ? g->partition : coord_partition_of(a->group, t->n_partitions);
 	owner = broker_shard(g->q->shard->broker, t->id, a->partition);
-	if (g->q->head.api_key == API_HEARTBEAT || g->q->head.api_key == API_OFFSET_COMMIT)
+	if (g->q->head.api_key == API_HEARTBEAT || g->q->head.api_key == API_OFFSET_COMMIT ||
+	    g->q->head.api_key == API_CONSUMER_GROUP_HEARTBEAT)
 		client_note_owner(g->q, owner);
 	coord_ask(a, g->q->shard, owner);
 	return true;

@@ -12,6 +12,7 @@
 
 #define BEATS_PER_MS 1 /* of all members of a shard: more of them are heard less often */
 #define BEAT_MS_MIN 1000
+#define TOGETHER_MS 20
 #define SLACK_MS 100  /* a held answer is back so long before the next heartbeat is due */
 #define GRACE_MS 2000 /* beyond its interval, for a member whose connection is gone */
 
@@ -144,6 +145,16 @@ static void answer(struct coord_ask *a, enum kerr e)
  * it, a little shorter than the interval: clients see nothing but a slow answer, and a change is
  * known everywhere at once.  Whatever the client sends meanwhile ends the wait. */
 
+/* Until a round time before so long: thousands of answers leave in a few turns, not in one each. */
+static void wait_with_others(struct coord_ask *a, int64_t ms)
+{
+	struct env *env = a->at->env;
+	int64_t at_us = env_mono_us(env) + ms * 1000;
+
+	env->ops->timer_set(env, &a->patience,
+			    ms > TOGETHER_MS ? at_us - at_us % (TOGETHER_MS * 1000) : at_us);
+}
+
 static bool hold(struct coord_ask *a)
 {
 	const struct consumer_group_heartbeat_request *in = a->in;
@@ -162,7 +173,7 @@ static bool hold(struct coord_ask *a)
 	a->is_held = true;
 	list_push_back(&g->beats, &a->node);
 	timer_init(&a->patience, out_of_patience, a);
-	timer_after_ms(a->at->env, &a->patience, out->heartbeat_interval_ms - slack);
+	wait_with_others(a, out->heartbeat_interval_ms - slack);
 	return true;
 }
 
