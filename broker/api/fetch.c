@@ -332,12 +332,14 @@ static void fill(struct req *q)
 	struct fetch_work *w = q->work;
 	struct fetch_response *out = q->out;
 	struct fetch_response_topic *t = NULL;
+	struct fetch_response_partition *next;
 	const struct fetch_slot *before = NULL;
 	int64_t left = w->max_bytes;
 
 	if (!q->client)
 		return;
 	out->responses = schema_new(&fetch_response_topic_schema, &q->arena, w->plan.n);
+	next = schema_new(&fetch_response_partition_schema, &q->arena, w->plan.n);
 	for (int32_t i = 0; i < w->plan.n; i++) {
 		const struct fetch_slot *s = &w->plan.slots[i];
 		if (s->op && s->op->has_more && s->op->data.n == 0)
@@ -349,11 +351,11 @@ static void fill(struct req *q)
 			t = &out->responses[out->n_responses++];
 			t->topic = s->ask.topic;
 			t->topic_id = s->ask.topic_id;
-			t->partitions = schema_new(&fetch_response_partition_schema, &q->arena,
-						   w->plan.n - i);
+			t->partitions = next;
 		}
 		before = s;
-		fill_partition(q, s, &t->partitions[t->n_partitions++], &left);
+		t->n_partitions++;
+		fill_partition(q, s, next++, &left);
 	}
 	q->n_fetched = w->max_bytes - left;
 }

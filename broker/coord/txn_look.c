@@ -32,13 +32,14 @@ static void fill_topics(const struct txn *t, struct arena *a,
 			struct describe_transactions_response_transaction_state *out)
 {
 	struct describe_transactions_response_topic *to = NULL;
+	int32_t *numbers = arena_must(a, sizeof(*numbers) * (size_t)t->n);
 
 	out->topics = schema_new(&describe_transactions_response_topic_schema, a, t->n);
 	for (int32_t i = 0; i < t->n; i++) {
 		if (!to || !str_eq(to->topic, t->v[i].topic)) {
 			to = &out->topics[out->n_topics++];
 			to->topic = arena_str(a, t->v[i].topic);
-			to->partitions = arena_must(a, sizeof(int32_t) * (size_t)(t->n - i));
+			to->partitions = numbers + i;
 		}
 		to->partitions[to->n_partitions++] = t->v[i].number;
 	}

@@ -14,6 +14,7 @@ static bool load(struct coord *, const struct txn_record_key *, const struct txn
 static void fill_partitions(const struct txn *t, struct arena *a, struct txn_record_value *v)
 {
 	struct txn_record_value_transaction_partition *to = NULL;
+	int32_t *numbers = arena_must(a, sizeof(*numbers) * (size_t)t->n);
 
 	v->transaction_partitions =
 		schema_new(&txn_record_value_transaction_partition_schema, a, t->n);
@@ -22,7 +23,7 @@ static void fill_partitions(const struct txn *t, struct arena *a, struct txn_rec
 		if (!to || !str_eq(to->topic, t->v[i].topic)) {
 			to = &v->transaction_partitions[v->n_transaction_partitions++];
 			to->topic = t->v[i].topic;
-			to->partition_ids = arena_must(a, sizeof(int32_t) * (size_t)(t->n - i));
+			to->partition_ids = numbers + i;
 		}
 		to->partition_ids[to->n_partition_ids++] = t->v[i].number;
 	}

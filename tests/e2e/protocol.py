@@ -151,6 +151,29 @@ def configs_are_checked_together_and_the_last_counts():
 
 
 @test
+def an_answer_costs_what_it_holds_however_many_topics_are_named():
+    n = 10000
+    with Cluster(brokers=1) as c:
+        got = call(c, "Fetch", 11, replica_id=-1, max_bytes=1000, session_epoch=-1,
+                   topics=[{"topic": f"t{i}", "partitions": [{"partition": i}]} for i in range(n)])
+        expect_eq([(t["topic"], [p["partition_index"] for p in t["partitions"]]) for t in got["responses"]],
+                  [(f"t{i}", [i]) for i in range(n)], "topics and partitions of the answer")
+        names = sorted(f"t{i}" for i in range(300))
+        call(c, "CreateTopics", 5, timeout_ms=30000, topics=[{"name": t, "num_partitions": 2, "replication_factor": 1} for t in names])
+        wait_for(lambda: not call(c, "FindCoordinator", 3, key="x", key_type=1)["error_code"], 30, "a coordinator")
+
+        def begin():
+            got = call(c, "InitProducerId", 4, transactional_id="x", transaction_timeout_ms=60000, producer_id=-1, producer_epoch=-1)
+            return not got["error_code"] and got
+        me = wait_for(begin, 30, "a producer id")
+        call(c, "AddPartitionsToTxn", 3, v3_and_below_transactional_id="x", v3_and_below_producer_id=me["producer_id"],
+             v3_and_below_producer_epoch=me["producer_epoch"], v3_and_below_topics=[{"name": t, "partitions": [0, 1]} for t in names])
+        c.restart(1)
+        told = wait_for(lambda: call(c, "DescribeTransactions", 0, transactional_ids=["x"])["transaction_states"][0]["topics"], 30, "topics")
+        expect_eq(told, [{"topic": t, "partitions": [0, 1]} for t in names], "the transaction, read back")
+
+
+@test
 def a_client_says_who_it_is_and_whom_it_means():
     with Cluster(brokers=1) as c:
         def error(version, name="a-b.c", **more):
