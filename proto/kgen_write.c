@@ -185,6 +185,29 @@ static void write_range(FILE *h, struct versions v)
 		fprintf(h, " %d-%d", v.lo, v.hi);
 }
 
+/* What is not zero; `path` leads to it from the outermost struct. */
+static void write_defaults(FILE *c, const struct record *r, const char *path)
+{
+	for (const struct field *f = r->fields; f; f = f->next) {
+		bool is_text = f->kind == KIND_STR || f->kind == KIND_BYTES;
+		char inner[8 * NAME_MAX_BYTES];
+
+		if (f->is_array) {
+			if (f->is_null_default)
+				fprintf(c, "\t%s.n_%s = -1,\n", path, f->name);
+		} else if (is_text && !f->is_null_default) {
+			fprintf(c, "\t%s.%s.at = \"\",\n", path, f->name);
+		} else if (f->kind == KIND_RECORDS && f->is_null_default) {
+			fprintf(c, "\t%s.%s.n = -1,\n", path, f->name);
+		} else if (f->kind == KIND_STRUCT && f->nullable.lo > f->nullable.hi) {
+			snprintf(inner, sizeof(inner), "%s.%s", path, f->name);
+			write_defaults(c, f->sub, inner);
+		} else if (f->number_default) {
+			fprintf(c, "\t%s.%s = %" PRId64 ",\n", path, f->name, f->number_default);
+		}
+	}
+}
+
 static void write_tables(FILE *c, const struct api *api, const struct record *r, int flexible_from)
 {
 	int n = 0, n_plain = 0;
@@ -197,7 +220,12 @@ static void write_tables(FILE *c, const struct api *api, const struct record *r,
 			write_row(c, r, f);
 		fprintf(c, "};\n");
 	}
-	fprintf(c, "\nconst struct schema %s_schema = {\n\t.name = \"%s\",\n", r->name, r->name);
+	/* Empty braces are not C11. */
+	fprintf(c, "\n__extension__ static const struct %s %s_defaults = {\n", r->name, r->name);
+	write_defaults(c, r, "");
+	fprintf(c, "};\n\nconst struct schema %s_schema = {\n\t.name = \"%s\",\n", r->name,
+		r->name);
+	fprintf(c, "\t.defaults = &%s_defaults,\n", r->name);
 	if (n > 0)
 		fprintf(c, "\t.rows = %s_rows,\n", r->name);
 	fprintf(c, "\t.n_rows = %d,\n\t.n_plain = %d,\n\t.size = sizeof(struct %s),\n", n, n_plain,

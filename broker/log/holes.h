@@ -9,3 +9,8 @@
 must_check enum err plog_expect_holes(struct plog *);
 bool plog_was_compacted(const struct plog *); /* expected, here or by an earlier process */
 bool plog_has_holes(const struct plog *);     /* may have: that, or config.compacted */
+
+/* plog_read for consumers: it begins behind the headers that compaction has left of batches.  An
+ * answer with only those is a record too large to librdkafka, which gives up at the tenth. */
+must_check enum err plog_read_records(struct plog *, int64_t offset, int64_t bound,
+				     int64_t max_bytes, bool min_one, struct plog_read *);

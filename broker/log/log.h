@@ -109,10 +109,6 @@ struct plog_read {
 };
 must_check enum err plog_read(struct plog *, int64_t offset, int64_t bound, int64_t max_bytes,
 			     bool min_one, struct plog_read *);
-/* For consumers: it begins behind the headers that compaction has left of batches.  librdkafka
- * takes an answer with only those for a record that is too large, and gives up at the tenth. */
-must_check enum err plog_read_records(struct plog *, int64_t offset, int64_t bound,
-				     int64_t max_bytes, bool min_one, struct plog_read *);
 /* Bytes between two offsets, exact at the tail and rough elsewhere: for fetch.min.bytes. */
 int64_t plog_bytes_between(const struct plog *, int64_t from, int64_t to);
 

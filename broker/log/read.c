@@ -4,6 +4,7 @@
  * sequential reader goes on where it stopped), else the offset index and a hop.
  * Finding the end: the end of the segment when all of it is wanted, else the ring, else the index
  * and a hop over the last few batches only. */
+#include "broker/log/holes.h"
 #include "broker/log/state.h"
 
 /* How much of the newest part is taken to be in the page cache without asking. */

@@ -181,6 +181,7 @@ static enum kerr admit(struct append_op *op, struct partition *p)
 static enum kerr ask_order(const struct append_call *c, struct append_op *op, struct partition *p,
 			   struct order_answer *out)
 {
+	int64_t now_ms = env_mono_ms(p->shard->env);
 	struct order_facts f = {
 		.known = &p->producers,
 		.refused = &p->shard->refused,
@@ -188,9 +189,9 @@ static enum kerr ask_order(const struct append_call *c, struct append_op *op, st
 		.before = op->before,
 		.barred = barred_by(c, p),
 		.may_come = succession_waits(p),
-		.is_recent = env_mono_ms(p->shard->env) < p->handover.recent_until_ms,
+		.is_recent = now_ms < p->handover.recent_until_ms,
 		.lost_from = succession_lost_from(p),
-		.now_ms = env_mono_ms(p->shard->env),
+		.now_ms = now_ms,
 	};
 
 	*out = batch_order(&f, op->records);

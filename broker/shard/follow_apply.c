@@ -72,10 +72,11 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 static bool is_throttled(const struct partition *p, int64_t bytes)
 {
 	struct throttle *t = &p->shard->broker->follower_throttle;
-	int64_t rate = p->shard->dynamic.follower_throttle, now_us = env_mono_us(p->shard->env);
+	int64_t rate = p->shard->dynamic.follower_throttle, now_us;
 
 	if (rate == THROTTLE_NONE || !partition_throttles(p, p->replica.self))
 		return false;
+	now_us = env_mono_us(p->shard->env);
 	throttle_take(t, rate, now_us, bytes);
 	return throttle_wait_us(t, rate, now_us) > 0;
 }

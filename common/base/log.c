@@ -152,7 +152,7 @@ static bool pass(struct text *line, size_t skip, const char *msg)
 
 void log_settle(bool all)
 {
-	char line[REPEAT_LINE_MAX + 64];
+	not_zeroed char line[REPEAT_LINE_MAX + 64];
 	struct text t;
 	int64_t held;
 	bool found = true;

@@ -23,8 +23,6 @@ struct encoder {
 	bool compact;
 };
 
-static void init_rows(const struct schema_row *, int n, uint8_t *out);
-static void init_field(const struct schema_row *, uint8_t *out);
 static void decode_struct(struct decoder *, const struct schema *, uint8_t *out);
 static void decode_tags(struct decoder *, const struct schema *, uint8_t *out);
 static void decode_field(struct decoder *, const struct schema_row *, uint8_t *out);
@@ -47,11 +45,9 @@ static bool is_default_struct(const struct schema *, const uint8_t *in);
 
 void schema_init(const struct schema *s, void *out)
 {
-	memset(out, 0, s->size);
-	init_rows(s->rows, s->n_rows, out);
+	memcpy(out, s->defaults, s->size);
 }
 
-/* arena memory is zeroed, so only the fields with another default need work. */
 void *schema_new(const struct schema *s, struct arena *arena, int32_t n)
 {
 	uint8_t *items;
@@ -59,51 +55,8 @@ void *schema_new(const struct schema *s, struct arena *arena, int32_t n)
 	ASSERT(n >= 0);
 	items = arena_must(arena, (size_t)n * s->size);
 	for (int32_t i = 0; i < n; i++)
-		init_rows(s->rows, s->n_rows, items + (size_t)i * s->size);
+		schema_init(s, items + (size_t)i * s->size);
 	return items;
-}
-
-static void init_rows(const struct schema_row *row, int n, uint8_t *out)
-{
-	for (const struct schema_row *end = row + n; row < end; row++)
-		init_field(row, out);
-}
-
-static void init_field(const struct schema_row *row, uint8_t *out)
-{
-	uint8_t *at = out + row->at;
-
-	if (row->is_array) {
-		*(void **)(void *)at = NULL;
-		*(int32_t *)(void *)(out + row->n_at) = row->is_null ? -1 : 0;
-		return;
-	}
-	switch ((enum schema_kind)row->kind) {
-	case KIND_STR:
-	case KIND_BYTES:
-		*(struct str *)(void *)at = (struct str){ row->is_null ? NULL : "", 0 };
-		break;
-	case KIND_RECORDS:
-		*(struct records *)(void *)at = (struct records){ .n = row->is_null ? -1 : 0 };
-		break;
-	case KIND_UUID: memset(at, 0, sizeof(struct uuid)); break;
-	case KIND_STRUCT:
-		if (walk_is_pointer(row))
-			*(void **)(void *)at = NULL;
-		else
-			schema_init(row->sub, at);
-		break;
-	case KIND_BOOL:
-	case KIND_I8:
-	case KIND_I16:
-	case KIND_I32:
-	case KIND_I64:
-	case KIND_U16:
-	case KIND_U32:
-	case KIND_F64: /* every number is little-endian and every f64 defaults to 0 */
-		memcpy(at, &row->number, walk_size(row));
-		break;
-	}
 }
 
 /* ---- decode ---------------------------------------------------------------------------------- */
@@ -121,18 +74,15 @@ enum err schema_decode(const struct schema *s, int version, struct reader *r, st
 	return r->bad ? ERR_CORRUPT : ERR_OK;
 }
 
-/* Tagged fields get their defaults first, because the wire mentions only those that differ. */
+/* Defaults first: a version may lack a field, and the wire has only tagged ones that differ. */
 static void decode_struct(struct decoder *d, const struct schema *s, uint8_t *out)
 {
 	const struct schema_row *row = s->rows, *plain_end = row + s->n_plain;
 
-	for (; row < plain_end; row++) {
+	schema_init(s, out);
+	for (; row < plain_end; row++)
 		if (walk_has(row, d->version))
 			decode_field(d, row, out);
-		else
-			init_field(row, out);
-	}
-	init_rows(plain_end, s->n_rows - s->n_plain, out);
 	if (d->compact)
 		decode_tags(d, s, out);
 }

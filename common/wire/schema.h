@@ -73,6 +73,7 @@ struct schema_row {
 struct schema {
 	const char *name;
 	const struct schema_row *rows; /* n_plain in wire order, then the tagged ones by tag */
+	const void *defaults; /* the C struct, as it begins */
 	uint16_t n_rows, n_plain;
 	uint32_t size;     /* of the C struct */
 	uint16_t wire_min; /* no version takes fewer bytes */

@@ -52,21 +52,6 @@ bool cli_number(struct cli *cli, const char *name, int64_t fallback, int64_t *ou
 	return false;
 }
 
-bool cli_age(struct cli *cli, const char *name, int64_t fallback_ms, int64_t *out_ms)
-{
-	const char *text = cli_flag(cli, name);
-
-	*out_ms = fallback_ms;
-	if (!text || !*text || time_read_amount(text, out_ms))
-		return true;
-	if (!text[strspn(text, "0123456789")] &&
-	    time_read_amount(arena_printf(&cli->mem, "%ss", text).at, out_ms))
-		return true;
-	cli_fail(cli, CLI_USAGE, "--%s %s: write 30s, 500ms, 2m, 3h, 1d or a number of seconds",
-		 name, text);
-	return false;
-}
-
 bool cli_duration(struct cli *cli, const char *name, int64_t fallback_ms, int64_t *out_ms)
 {
 	bool is_good = cli_age(cli, name, fallback_ms, out_ms);

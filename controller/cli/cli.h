@@ -123,9 +123,7 @@ bool cli_switch(const struct cli *, const char *name);
 const char *cli_flag_at(const struct cli *, const char *name, int i);
 /* Numbers: `fallback` when absent; a bad one prints a sentence and gives false. */
 must_check bool cli_number(struct cli *, const char *name, int64_t fallback, int64_t *out);
-/* "2s", "500ms", "3m", "1h", "7d"; a bare number is seconds.  A duration is waited for: a day at
- * most. */
-must_check bool cli_age(struct cli *, const char *name, int64_t fallback_ms, int64_t *out_ms);
+/* As cli_age (times.h), and to be waited for: a day at most. */
 must_check bool cli_duration(struct cli *, const char *name, int64_t fallback_ms, int64_t *out_ms);
 /* "50MB/s", "1048576": bytes a second, above 0.  False: it is none, and nothing was said. */
 must_check bool cli_rate(const char *text, int64_t *out);

@@ -7,6 +7,7 @@
 #include "controller/cli/ask.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/out.h"
+#include "controller/cli/times.h"
 #include "controller/cli/view.h"
 #include "kafka/apis.h"
 #include "kafka/weir_storage.h"

@@ -128,7 +128,7 @@ static bool read_whole(struct str s, int64_t *out)
 	return !parse_i64(s, out);
 }
 
-/* Empty cells behind the last column are a separator too many, unless 1,234 has pushed them there. */
+/* Empty cells behind the last column are harmless, unless 1,234 has pushed them there. */
 static bool has_too_many(const struct reading *r, const struct sheet_row *row)
 {
 	int next = r->column[OFFSET] + 1;

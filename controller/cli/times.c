@@ -4,7 +4,8 @@
 
 #include <time.h>
 
-bool time_read_amount(const char *text, int64_t *out_ms)
+/* Saturates. */
+static bool read_amount(const char *text, int64_t *out_ms)
 {
 	static const struct {
 		const char *name;
@@ -25,11 +26,26 @@ bool time_read_amount(const char *text, int64_t *out_ms)
 	return false;
 }
 
+bool cli_age(struct cli *cli, const char *name, int64_t fallback_ms, int64_t *out_ms)
+{
+	const char *text = cli_flag(cli, name);
+
+	*out_ms = fallback_ms;
+	if (!text || !*text || read_amount(text, out_ms))
+		return true;
+	if (!text[strspn(text, "0123456789")] &&
+	    read_amount(arena_printf(&cli->mem, "%ss", text).at, out_ms))
+		return true;
+	cli_fail(cli, CLI_USAGE, "--%s %s: write 30s, 500ms, 2m, 3h, 1d or a number of seconds",
+		 name, text);
+	return false;
+}
+
 static bool read_ago(const char *text, int64_t *out_ms)
 {
 	int64_t ms, now_ms = time_now_ms();
 
-	if (!time_read_amount(text, &ms) || ms > now_ms)
+	if (!read_amount(text, &ms) || ms > now_ms)
 		return false;
 	*out_ms = now_ms - ms;
 	return true;

@@ -25,9 +25,8 @@ struct staging { /* 0: the usual */
 	int controllers;
 	/* all partitions begin on X; scenes speak of 0 */
 	int brokers, rf, min_isr, log_dirs, partitions;
-	bool is_unclean, is_uncompacted; /* the latter for an hour */
+	bool is_unclean, is_uncompacted, is_scrubbed; /* for an hour; without a pause */
 	bool is_synced, is_sparse; /* flush.ack=fsync; replica.fetch.sparse.partitions=1 */
-	bool is_scrubbed;          /* without a pause */
 	int64_t lag_ms; /* usual: long, so that a silent follower stays in sync */
 	int64_t session_ms, grace_ms;
 	int64_t roll_ms, retention_ms; /* usual: one segment, kept for ever */

@@ -75,7 +75,7 @@ TEST(a_broker_that_starts_denies_nobody_its_cluster)
 	in.node_id = r.shard.broker->conf->node_id;
 	api_rig_ask(&r, API_API_VERSIONS, 5, 7, &api_versions_request_schema, &in);
 	EXPECT_EQ(r.conn.n_sent, 0);
-	strcpy(r.shard.broker->cluster_id, "ours");
+	memcpy(r.shard.broker->cluster_id, "ours", sizeof("ours"));
 	take_first_image(&r);
 	EXPECT_EQ(r.conn.n_sent, 1);
 	reader_init(&answer, r.conn.sent[0]->at, r.conn.sent[0]->len);
