@@ -52,7 +52,7 @@ void offsets_put(struct offsets *o, struct str name, int32_t partition,
 	if (is_new || e->offset < to->offset)
 		pace_begin(&to->pace, e->committed_ms);
 	else if (e->offset > to->offset)
-		pace_move(&to->pace, e->offset - to->offset, e->committed_ms);
+		pace_move(&to->pace, e->offset - i64_max(to->offset, 0), e->committed_ms);
 	to->offset = e->offset;
 	to->leader_epoch = e->leader_epoch;
 	to->partition = partition;

@@ -26,7 +26,7 @@ void pace_begin(struct pace *p, int64_t at_ms)
 void pace_move(struct pace *p, int64_t records, int64_t at_ms)
 {
 	turn(p, at_ms);
-	p->now = (uint32_t)i64_min(p->now + i64_max(records, 0), UINT32_MAX);
+	p->now += (uint32_t)i64_min(i64_max(records, 0), UINT32_MAX - p->now);
 	p->moved_ms = i64_max(p->moved_ms, at_ms);
 }
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """lag.py - how far behind groups are, as the brokers tell it; who is stuck, for whom a rebalance waits; offsets out
 to files and back."""
+import itertools
 import json
 import os
 import subprocess
@@ -220,6 +221,23 @@ def a_file_of_offsets_is_read_as_meant_or_refused():
         for text in (f"{head}\ng,t,0,5,\n", f"{head}\ng,t,0,5,# as of Monday\n", f'{head},metadata\ng,t,0,5,"x"',
                      '# saved\n[{"group":"g","topic":"t","partition":0,"offset":5}]'):
             expect_eq(read(text), [5], repr(text))
+
+
+@test
+def any_number_may_be_committed_as_an_offset_or_a_time():
+    """Sums and differences of these overflow, which the sanitizers tell."""
+    ends = (-2**63, -1, 1, 2**63 - 1)
+    with Cluster(brokers=1) as c:
+        c.create("t", partitions=1, rf=1)
+        fill(c, "t", 3, 1)
+        commit(c, "g", [0])
+        for version, ms, offset in itertools.product((1, 2), ends, (*ends, -2**63, 2**63 - 1)):
+            call(c, "OffsetCommit", version, group_id="g", generation_id_or_member_epoch=-1, member_id="", retention_time_ms=ms,
+                 topics=[{"name": "t", "partitions": [{"partition_index": 0, "committed_offset": offset, "commit_timestamp": ms}]}])
+            expect_eq(c.weir("groups", "describe", "g", "-o", "wide", check=False).stderr, "", f"describe at {offset}, {ms}")
+        c.restart(1)
+        commit(c, "g", [1])
+        expect_eq([r["lag"] for r in rows(c, "describe", "g")], [2], "lag in the end")
 
 
 @test
