@@ -189,7 +189,8 @@ for job in $(seq "${JOBS:-2}"); do work "$job" & done
 wait
 if [ -z "$only" ] || tests/sim/raft_mutants.sh --list | grep -qxF "$(echo "$only" | tr ' ' '\n')"; then
 	# shellcheck disable=SC2086
-	SEEDS= tests/sim/raft_mutants.sh $only | grep -a / | tee $dir/raft
+	{ SEEDS= tests/sim/raft_mutants.sh $only || echo "FAIL mutant/of_raft not all were built and found"; } |
+		grep -a / | tee $dir/raft
 fi
 summary
 if [ "$failed" -gt 0 ]; then

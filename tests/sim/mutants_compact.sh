@@ -26,7 +26,6 @@ mutant the_last_sequence_goes broker/log/compact_filter.c \
 by unit/log/exchange_test
 mutant truncations_know_no_exchange broker/log/cut.c \
 	's/\tif \(\(e = plog_exchange_undo.*?\n\t\treturn e;\n//s'
-by scenes
 mutant holes_of_the_leader_are_refused broker/shard/follow_apply.c \
 	's/if \(!r->has_holes && !p->conf\.is_compacted\)/if (true)/'
 by unit/log/compact_test

@@ -13,15 +13,14 @@ prepare() {
 	rm -rf $dir && mkdir -p $dir/obj || exit 1
 
 	objects=
-	for f in controller/core/raft*.c common/base/base.c common/base/prng.c common/base/text.c \
-		common/base/log.c tests/lib/test.c tests/lib/tale.c tests/story/raft*.c \
+	for f in controller/core/raft*.c common/base/*.c tests/lib/test.c tests/lib/tale.c tests/story/raft*.c \
 		tests/unit/controller/raft*_test.c; do
 		[ -e "$f" ] || continue
 		o=$dir/obj/$(basename "$f" .c).o
 		$cc -c -o "$o" "$f" || exit 1
 		objects="$objects $o"
 	done
-	$cc -o $dir/tests $objects || exit 1
+	$cc -o $dir/tests $objects -lm || exit 1
 	if ! RAFT_STATES=20000 RAFT_SEEDS=100 $dir/tests >$dir/out 2>&1; then
 		cat $dir/out
 		echo "FAIL raft_mutants: the tests fail without any mistake"
@@ -49,7 +48,7 @@ mutant() {
 		left=$(echo "$left" | sed "s,$dir/obj/${1%.c}.o,${m%.c}.o,")
 		shift 2
 	done
-	$cc -o $dir/mutant $left || exit 1
+	$cc -o $dir/mutant $left -lm || exit 1
 	if RAFT_STATES=50000 RAFT_SEEDS=$seeds timeout 300 $dir/mutant >$dir/out 2>&1; then
 		echo "FAIL mutant/$name survived $seeds walks"
 		failed=$((failed + 1))
