@@ -92,7 +92,7 @@ static void ask(struct gate *g)
 		memcpy(g->id, id.at, id.n);
 	g->id_n = id.n;
 	g->is_stale = false;
-	g->question = (struct gate_question){ .transactional_id = { g->id, g->id_n },
+	g->question = (struct gate_question){ .transactional_id = { g->id ? g->id : "", g->id_n },
 					      .topic = { g->topic, g->p->topic.n },
 					      .partition = g->p->number,
 					      .producer_id = g->question.producer_id,

@@ -475,6 +475,17 @@ def without_a_controller_the_answer_is_an_error_in_time():
 
 
 @test
+def an_empty_transactional_id_is_refused_like_any_unknown_one():
+    with Cluster(brokers=1) as c:
+        c.create("t", rf=1)
+        for kind in 0, 1:
+            wait_for(lambda: not call(c, "FindCoordinator", 3, key="g", key_type=kind)["error_code"], 30, "a coordinator")
+        wait_for(lambda: call(c, "TxnOffsetCommit", 3, transactional_id="", group_id="g", producer_id=7, generation_id=-1,
+                              topics=[{"name": "t", "partitions": [{"partition_index": 0}]}]
+                              )["topics"][0]["partitions"][0]["error_code"] == 49, 30, "INVALID_PRODUCER_ID_MAPPING")
+
+
+@test
 def every_version_of_every_api_is_answered():
     """Random requests, half of them aimed at a topic that is there."""
     with Cluster() as c:

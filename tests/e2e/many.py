@@ -111,7 +111,7 @@ def a_purge_takes_every_partition_and_nothing_that_a_link_leads_to():
         os.symlink(other, os.path.join(c.nodes[1]["dir"], "data", "link"))
         c.weir("topics", "create", "many", "-p", str(PARTITIONS))
         c.weir("local", "purge", "--yes")
-        expect(not os.path.exists(c.dir), "something is left")
+        expect_eq((os.listdir(c.dir), os.listdir(c.nodes[1]["dir"])), (["broker-1"], ["link"]), "what is left: the user's")
         expect(os.path.exists(os.path.join(other, "kept", "kept")), "what a link leads to is gone")
 
 
