@@ -4,6 +4,8 @@ import shutil
 import subprocess
 import tempfile
 
+from lib.cluster import wait_for
+
 
 class NotHere(Exception):
     """This machine cannot stage the story."""
@@ -27,9 +29,10 @@ class Small:
         shutil.rmtree(os.path.join(path, "lost+found"), ignore_errors=True)
 
     def mount_again(self):
-        """It comes back with what its device has."""
+        """It comes back with what its device has.  Files of a killed process may be in use a moment longer than it is there."""
         while os.path.ismount(self.path):
-            subprocess.run(["umount", self.path], check=True, stderr=subprocess.DEVNULL)
+            wait_for(lambda: subprocess.run(["umount", self.path], stderr=subprocess.DEVNULL).returncode == 0, 10,
+                     f"{self.path} to be unmounted")
         done = subprocess.run(self.mount, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         if done.returncode:
             raise NotHere(done.stdout.strip())
