@@ -5,13 +5,17 @@ import os
 import urllib.error
 import urllib.request
 
-from apps.jvm import Program, kill_each_broker, properties
+from apps.fetch import java
+from apps.jvm import EXAMPLES, LOG4J, Program, kill_each_broker, properties
 from apps.story import Cluster, expect, expect_eq, free_base_port, main, test, wait_for
 
 STRINGS = "org.apache.kafka.connect.storage.StringConverter"
 
 
 class Worker(Program):
+    # The file connectors load in no later runtime than their own.
+    java = java(f"connect-{EXAMPLES}", *(f"org.apache.kafka:{a}:{EXAMPLES}" for a in ("connect-runtime", "connect-file")), *LOG4J)
+
     def __init__(self, c, port):
         topics = {f"{t}_storage_topic": f"connect-{t}" for t in ("offset", "config", "status")}
         self.url = f"http://127.0.0.1:{port}"

@@ -7,19 +7,19 @@ from .fetch import java
 from .story import PATIENCE, Failed, expect_eq, wait_for
 
 VERSION, EXAMPLES = "4.4.0", "4.3.1"
-JAVA = java(f"kafka-{VERSION}", *(f"org.apache.kafka:{a}:{VERSION}" for a in
-                                  ("kafka-tools", "connect-runtime", "kafka-streams", "kafka_2.13")),
-            *(f"org.apache.kafka:{a}:{EXAMPLES}" for a in ("connect-file", "kafka-streams-examples")),
-            *(f"org.apache.logging.log4j:{a}:2.25.4" for a in ("log4j-api", "log4j-core", "log4j-slf4j-impl")))
+LOG4J = [f"org.apache.logging.log4j:{a}:2.25.4" for a in ("log4j-api", "log4j-core", "log4j-slf4j-impl")]
+JAVA = java(f"kafka-{VERSION}", *(f"org.apache.kafka:{a}:{VERSION}" for a in ("kafka-tools", "kafka-streams", "kafka_2.13")),
+            f"org.apache.kafka:kafka-streams-examples:{EXAMPLES}", *LOG4J)
 
 
 class Program:
     """One JVM.  Its output is in a file beside the cluster's, whose end is shown when a test fails."""
+    java = JAVA
 
     def __init__(self, c, name, main, *args):
         self.log = os.path.join(c.dir, f"{name}.out")
         with open(self.log, "a") as out:
-            self.process = subprocess.Popen([*JAVA, main, *args], stdout=out, stderr=subprocess.STDOUT)
+            self.process = subprocess.Popen([*self.java, main, *args], stdout=out, stderr=subprocess.STDOUT)
 
     def text(self):
         with open(self.log, errors="replace") as f:
