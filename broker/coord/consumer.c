@@ -12,9 +12,9 @@
 
 #define BEATS_PER_MS 1 /* of all members of a shard: more of them are heard less often */
 #define BEAT_MS_MIN 1000
-#define TOGETHER_MS 20
-#define SLACK_MS 100  /* a held answer is back so long before the next heartbeat is due */
-#define GRACE_MS 2000 /* beyond its interval, for a member whose connection is gone */
+#define TOGETHER_MS 20 /* held answers leave at multiples of it */
+#define SLACK_MS 100   /* a held answer is back so long before the next heartbeat is due */
+#define GRACE_MS 2000  /* beyond its interval, for a member whose connection is gone */
 
 static struct cgroup *begin(struct coord *, struct coord_ask *, const struct coord_group *,
 			    const struct cgroup_now *);

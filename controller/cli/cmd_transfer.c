@@ -67,8 +67,7 @@ static int export_all(struct cli *cli, const struct view *v, const struct group_
 		++*n_left_out;
 		fprintf(stderr,
 			"warning: group '%s' is left out: no file holds a name that is empty, has "
-			"a "
-			"zero byte or is not UTF-8\n",
+			"a zero byte or is not UTF-8\n",
 			text_of_user_str(cli, id));
 	}
 	return code;

@@ -658,10 +658,9 @@ const struct cmd commands[] = {
 	{ "storage usage", "[TOPIC...]", 0, SOME,
 	  "who fills the disks, how fast, until when, and what retention will free",
 	  "The largest first, all replicas counted. Growth is the average of the last hour, or "
-	  "since\n"
-	  "the broker started. A disk is full when writes to it are refused; the forecast allows "
-	  "for\n"
-	  "retention and compaction. --older-than 3d says how much retention.ms=3d would free.",
+	  "since\nthe broker started. A disk is full when writes to it are refused; the forecast "
+	  "allows for\nretention and compaction. --older-than 3d says how much retention.ms=3d "
+	  "would free.",
 	  "weir storage usage\nweir storage usage --by dir\nweir storage usage orders --older-than "
 	  "3d",
 	  .json = "TopicUsageList[topic:str" USAGE "] | PartitionUsageList[partition:str" USAGE

@@ -494,8 +494,7 @@ static const char *closed_text(const struct cli *cli)
 {
 	return cli->tls ? "closed: no broker, a port without TLS, or no more room for clients"
 			: "closed: no broker, a port with TLS or a login (--command-config with "
-			  "security.protocol), "
-			  "or no more room for clients";
+			  "security.protocol), or no more room for clients";
 }
 
 /* The first one that does not answer has cost its time; those after it get less. */

@@ -9,7 +9,8 @@ compiled.  Bytes are those of the log before; CPU is that of Weir's whole proces
 its cleaner thread alone: what its garbage collector does meanwhile is not counted against it.
 
 Then records are produced at a fixed rate to three brokers, in turns beside compaction at full speed
-and without: a key map of 32 KiB makes it go over the same log again and again.
+and without: a key map of 32 KiB makes it go over the same log again and again.  The floor is the same load beside
+a process of the lowest priority that only copies a MiB and yields: what this machine charges for a busy core.
 """
 import argparse
 import glob
@@ -22,7 +23,7 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 from lib.cluster import BUILD, Cluster, Failed, wait_for
-from run import figures, line
+from run import figures, line, middle, share, take_turns
 from versus import KafkaCluster, TICK
 
 KEYS, VALUE_BYTES, SEGMENT = 200000, 200, 64 << 20
@@ -121,31 +122,53 @@ def size_of_last(d):
 # ---- beside producers ---------------------------------------------------------------------------
 
 
+BUSY_CORE = """
+import os, time
+os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+a, b, end = bytearray(1 << 20), bytearray(1 << 20), time.monotonic() + 60
+while time.monotonic() < end:
+    a[:] = b
+    os.sched_yield()
+"""
+
+
 def patient_s(c):
     return sum(cpu_s(b["pid"], "io-patient") for b in c.brokers.values())
 
 
-def latency(records, rounds=5):
+def latency(records, rounds=6):
     with Cluster(conf={"log.cleaner.threads": 0, "log.cleaner.dedupe.buffer.size": 32 << 10,
                        "log.cleaner.backoff.ms": 10}) as c:
         c.create("table", cleanup_policy="compact", segment_bytes=8 << 20, min_cleanable_dirty_ratio=0)
         c.create("load", partitions=6, min_insync_replicas=2)
         fill(c.bootstrap, "table", records)
-        found, cores = {0: [], 1: []}, []
-        for _ in range(rounds):
-            for threads in (0, 1):
-                c.weir("configs", "set", "brokers/", f"log.cleaner.threads={threads}")
-                time.sleep(0.5)
-                cpu, t = patient_s(c), time.monotonic()
-                got = figures("load", "produce", "-b", c.bootstrap.split(",")[0], "-t", "load", "-r", 15000, "-B", 16384, "-c", 6)
-                found[threads].append(got["p99_us"])
-                cores.append((patient_s(c) - cpu) / (time.monotonic() - t))
-        if min(cores[1::2]) < 0.05:
+        cores = []
+
+        def produce():
+            return figures("load", "produce", "-b", c.bootstrap.split(",")[0], "-t", "load", "-r", 15000, "-B", 16384, "-c", 6, "-d", 3)
+
+        def beside_compaction():
+            c.weir("configs", "set", "brokers/", "log.cleaner.threads=1")
+            cpu, t = patient_s(c), time.monotonic()
+            got = produce()
+            cores.append((patient_s(c) - cpu) / (time.monotonic() - t))
+            c.weir("configs", "set", "brokers/", "log.cleaner.threads=0")
+            time.sleep(0.5)
+            return got
+
+        def beside_a_busy_core():
+            with subprocess.Popen([sys.executable, "-c", BUSY_CORE]) as busy:
+                try:
+                    return produce()
+                finally:
+                    busy.kill()
+        got = take_turns(rounds, {"alone": produce, "beside compaction at full speed": beside_compaction,
+                                  "beside a busy core (the floor)": beside_a_busy_core})
+        if min(cores) < 0.05:
             raise Failed("compaction had nothing to do, or found no core: take more --records, or a calmer machine")
-        calm, busy = (sorted(found[t])[rounds // 2] for t in (0, 1))
-        line("produce p99 without compaction, median of runs", f"{calm:.0f} us")
-        line("the same with compaction at full speed", f"{busy:.0f} us: {busy / calm:.2f}x; it took "
-             f"{min(cores[1::2]):.2f} to {max(cores[1::2]):.2f} of {os.cpu_count()} cores")
+        for name, runs in got.items():
+            line(f"produce p99 {name}", f"{middle(runs, 'p99_us')} us, {share(runs, got['alone'], 'p99_us'):.2f}x")
+        line("compaction took", f"{min(cores):.2f} to {max(cores):.2f} of {os.cpu_count()} cores")
 
 
 def main():
