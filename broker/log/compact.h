@@ -55,7 +55,8 @@ struct compaction {
 /* What was appended so far becomes old enough for compaction.  *offset: where a new segment begins,
  * as log_appended's roll_offset; -1: the last one was empty. */
 must_check enum err plog_end_segment(struct plog *, int64_t *offset);
-bool plog_is_closing(const struct plog *); /* a segment that ended is not on the device yet */
+/* Does a segment that has ended, and is not on the device yet with its indexes, begin before it? */
+bool plog_is_closing(const struct plog *, int64_t offset);
 /* Cheap unless min_lag_ms is set: then segments are asked for their youngest record. */
 must_check enum err plog_compact_look(struct plog *, const struct compact_bounds *,
 				     struct compact_extent *);

@@ -47,9 +47,11 @@ static int32_t n_closed(const struct plog *l)
 	return n;
 }
 
-bool plog_is_closing(const struct plog *l)
+bool plog_is_closing(const struct plog *l, int64_t offset)
 {
-	return n_closed(l) < l->n - 1;
+	int32_t n = n_closed(l);
+
+	return n < l->n - 1 && l->v[n].base < offset;
 }
 
 static enum err list_segments(struct plog *l, const struct compact_bounds *b,

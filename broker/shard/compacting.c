@@ -238,10 +238,11 @@ static bool is_dirty_enough(struct partition *p, const struct compact_extent *ex
 	       (compact_ratio(extent) > p->conf.min_cleanable_dirty_ratio || is_overdue(p, extent));
 }
 
-/* A round without the segment that was closed for it would be followed by another over all. */
+/* A round without the segment that was closed for it would be followed by another over all.  The
+ * recovery point does not tell: its records may have been on the device before its indexes. */
 static bool is_half_closed(const struct partition *p)
 {
-	return plog_is_closing(p->log) && plog_recovery_point(p->log) < p->compact->end_then;
+	return plog_is_closing(p->log, p->compact->end_then);
 }
 
 static void look_at(struct partition *p, struct candidate *best)
@@ -253,10 +254,8 @@ static void look_at(struct partition *p, struct candidate *best)
 	if (!is_idle(p, env_mono_ms(p->shard->env)) || compacting_extent(p, &extent))
 		return;
 	if (extent.dirty_bytes == 0 || (is_wanted && is_half_closed(p))) {
-		/* Until the last segment that was closed for it is on the device.  Its records may
-		 * have been there before: after a clean start only the indexes are new. */
 		if (is_wanted)
-			p->compact->is_wanted = plog_is_closing(p->log);
+			p->compact->is_wanted = is_half_closed(p);
 		best->is_waiting |= is_wanted && p->compact->is_wanted;
 		return;
 	}

@@ -4,7 +4,6 @@ tool accepts every file."""
 import glob
 import os
 import random
-import shutil
 import subprocess
 import sys
 import time
@@ -13,6 +12,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 from lib.clients import producer, send, send_ok
 from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
+from lib.kafka_dump import check_with_kafka
 from lib.wire import reassign
 
 FAST = {"log.cleaner.backoff.ms": 100, "log.retention.check.interval.ms": 500}
@@ -58,24 +58,6 @@ def alive(table):
 
 def log_size(c, topic, number=0):
     return {b: sum(os.path.getsize(f) for f in glob.glob(c.log_dir(b, topic, number) + "/*.log")) for b in c.brokers}
-
-
-JARS = os.environ.get("KAFKA_JARS") or os.path.abspath("build/kafka/jars")
-
-
-def check_with_kafka(c, topic, number=0):
-    """DumpLogSegments reads every file of every replica, or the test goes on without it."""
-    if not shutil.which("java") or not glob.glob(JARS + "/kafka_2.13-*.jar"):
-        return
-    for b in c.brokers:
-        files = [f for kind in ("log", "index", "timeindex", "snapshot")
-                 for f in sorted(glob.glob(f"{c.log_dir(b, topic, number)}/*.{kind}"))]
-        done = subprocess.run(["java", "-Xmx256m", "-cp", JARS + "/*", "org.apache.kafka.tools.DumpLogSegments",
-                               "--deep-iteration", "--files", ",".join(files)], capture_output=True, text=True,
-                              timeout=120 * PATIENCE)
-        bad = [x for x in (done.stdout + done.stderr).splitlines()
-               if any(w in x.lower() for w in ("mismatch", "isvalid: false", "invalid", "not found", "corrupt", "exception"))]
-        expect(done.returncode == 0 and not bad, f"broker {b}: {bad[:5]}")
 
 
 def read_each_replica(c, topic):
@@ -153,8 +135,20 @@ def segments_that_compaction_has_emptied_stop_no_reader():
         for i in range(60):
             send_ok(p, "t", f"{i:01500}", key=f"k{i % 3}")
         c.weir("topics", "compact", "t")
-        expect(len(glob.glob(c.log_dir(1, "t") + "/*.log")) > 50, "most segments have only a header")
+        expect_eq(len(glob.glob(c.log_dir(1, "t") + "/*.log")), 61, "segments, which a second round would have joined")
         expect_eq([int(offset) for _, offset, _, _ in read(c, "t")[0]], [57, 58, 59], "offsets that kcat reads")
+
+
+@test
+def one_round_does_what_was_asked_however_far_the_flush_has_got():
+    with Cluster(brokers=1) as c:
+        for topic, conf in (("behind", {}), ("ahead", {"flush_ack": "fsync"})):
+            c.create(topic, rf=1, cleanup_policy="compact", **{"internal.segment.bytes": 2000}, **conf)
+            p = producer(c)
+            for i in range(5):
+                send_ok(p, topic, f"{i:01500}", key="k")
+            c.weir("topics", "compact", topic)
+            expect_eq(c.log_text(1).count(f"compacted partition={topic}-0"), 1, f"rounds of {topic}")
 
 
 @test
