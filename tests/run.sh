@@ -10,7 +10,7 @@
 #   sim     simulated clusters: scenes, schedules, seeds, some of them twice, some sanitized; chance
 #   asan    unit, wire, story and e2e under AddressSanitizer and UndefinedBehaviorSanitizer
 #   tsan    what has threads, in unit tests and e2e with several shards, under ThreadSanitizer
-# The last line is `N passed, N failed`; logs are in build/test-logs.
+# What failed is named again at the end, before the last line `N passed, N failed`; logs are in build/test-logs.
 cd "$(dirname "$0")/.." || exit 1
 sh deploy/setup.sh build test || exit 1
 
@@ -20,8 +20,8 @@ jobs=$(nproc)
 logs=build/test-logs
 passed=0 failed=0
 mkdir -p $logs
-count=$(mktemp)
-trap 'rm -f "$count"' EXIT
+count=$(mktemp) failures=$(mktemp)
+trap 'rm -f "$count" "$failures"' EXIT
 
 # part NAME SECONDS COMMAND...: one make; its last `N passed, N failed` counts.  Verdicts are shown
 # as they come, and the end of the log when something failed.  SECONDS end what hangs: a machine that
@@ -38,6 +38,7 @@ part() {
 	read -r p _ f _ <"$count"
 	if [ "$rc" != 0 ]; then
 		tail -n 60 "$logs/$name.log"
+		{ grep '^FAIL ' "$logs/$name.log" || echo "FAIL exit $rc"; } | cut -c 1-400 | sed "s/^/$name: /" >>"$failures"
 		[ "${f:-0}" != 0 ] || f=1
 	fi
 	passed=$((passed + ${p:-0})) failed=$((failed + ${f:-0}))
@@ -84,5 +85,6 @@ step_tsan() {
 for step in ${*:-lint plain upgrade pages packages interop clang sim asan tsan}; do
 	"step_$step"
 done
+head -n 20 "$failures"
 echo "$passed passed, $failed failed"
 [ $failed -eq 0 ]

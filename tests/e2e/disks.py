@@ -9,11 +9,11 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from compaction import check_with_kafka
 from lib.clients import producer, send, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.disk import NotHere, Small
 from lib.history import equal_replicas
+from lib.kafka_dump import check_with_kafka
 
 
 def with_small_disk(node, mib, story, kind="tmpfs", **conf):

@@ -6,14 +6,9 @@ import shlex
 import subprocess
 import sys
 
-TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(TOP, "tests/e2e"))
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from kit.manifests import TOP, objects, pods, yaml
 from lib.cluster import BUILD, expect, expect_eq, main, test
-
-try:
-    import yaml
-except ImportError:
-    yaml = None
 
 
 def skip(name, why):
@@ -44,21 +39,6 @@ def compose_nodes_would_start():
     expect_eq([name.split("-")[1] for name in services], ids(commands), "ids and names")
     taken = [p.split(":")[1] for s in services.values() for p in s.get("ports", ())]
     expect_eq(len(set(taken)), len(taken), "ports of the machine")
-
-
-def objects():
-    """[(kind, name, object)] as kubectl would send them."""
-    done = subprocess.run(["kubectl", "kustomize", f"{TOP}/deploy/kubernetes"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True)
-    expect_eq(done.returncode, 0, done.stdout)
-    return [(o["kind"], o["metadata"]["name"], o) for o in yaml.safe_load_all(done.stdout)]
-
-
-def pods(s):
-    """The commands of a StatefulSet's pods, with what Kubernetes puts in."""
-    name, template = s["metadata"]["name"], s["spec"]["template"]["spec"]["containers"][0]
-    for i in range(s["spec"]["replicas"]):
-        yield [w.replace("$(NAME)", f"{name}-{i}").replace("$(INDEX)", str(i)) for w in template["command"]]
 
 
 def check_pod(s, others):

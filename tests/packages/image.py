@@ -15,10 +15,9 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from files import TOP, objects, pods, yaml
-from lib.cluster import TESTS, expect, expect_eq, main, test, wait_for
+from kit.manifests import TOP, objects, pods, yaml
+from lib.cluster import expect, expect_eq, main, test, wait_for
 
-TESTS.clear()    # those of files.py
 WORK = os.path.join(TOP, "build/image")
 BUILDAH = ["buildah", "--root", f"{WORK}/store", "--runroot", f"{WORK}/run", "--storage-driver", "vfs"]
 ENTER = """mount -o bind,ro "$1" "$1" && mount --bind "$2" "$1/var/lib/weir" && mount --bind "$3" "$1/etc/hosts" &&

@@ -279,6 +279,7 @@ TESTS = []
 
 
 def test(fn):
+    assert fn.__module__ == "__main__", "a script that is imported runs its tests a second time: share through lib/"
     TESTS.append(fn)
     return fn
 
