@@ -52,11 +52,9 @@ def commands_flags_and_exit_codes_are_still_there():
 def released_tests(name):
     """The released tests of the command, with the released reference: what they call and expect is what
     scripts do.  More fields than they know are no fault."""
-    before = list(cluster.TESTS)
     spec = importlib.util.spec_from_file_location(f"released_{name}", os.path.join(RELEASED, f"tests/e2e/{name}.py"))
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
-    cluster.TESTS[:] = before
     module.sections = lambda: {path: section for path, section in OLD.items() if path}
     return module
 

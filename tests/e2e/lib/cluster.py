@@ -279,8 +279,9 @@ TESTS = []
 
 
 def test(fn):
-    assert fn.__module__ == "__main__", "a script that is imported runs its tests a second time: share through lib/"
-    TESTS.append(fn)
+    """Those of a script that is imported are not run with the importer's."""
+    if fn.__module__ == "__main__":
+        TESTS.append(fn)
     return fn
 
 
