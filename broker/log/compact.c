@@ -120,9 +120,7 @@ void compaction_work(struct compaction *c, int64_t bytes)
 		case STAGE_GROUP: begin_group(r); break;
 		case STAGE_COPY: copy_some(r); break;
 		}
-		/* A low priority alone lets it keep the core until the kernel's next tick. */
-		if (r->env->ops && r->env->ops->give_way)
-			r->env->ops->give_way();
+		env_give_way(r->env);
 	} while (c->state == COMPACTION_ON && r->in.read_bytes + r->out.written_bytes < until);
 	c->counts.read_bytes = r->in.read_bytes;
 	c->counts.written_bytes = r->out.written_bytes;

@@ -3,6 +3,8 @@
 #include "broker/log/state.h"
 #include "broker/log/txn_index.h"
 
+#define WRITE_BACK_BYTES (512 << 10)
+
 static enum err write_txns(struct compact_writer *, struct compact_txns *);
 
 void compact_write_init(struct compact_writer *w, const struct segment_home *home,
@@ -82,6 +84,21 @@ void compact_write_note(struct compact_writer *w, const struct batch *b)
 	w->segment.bytes += b->size;
 }
 
+/* Left to the last sync, a whole segment would be in the device's queue before anybody else's
+ * bytes, and the kernel would keep the core until it is. */
+static void write_back(struct compact_writer *w, int64_t from, int64_t to)
+{
+	struct file *f = w->segment.file;
+
+	from -= from % WRITE_BACK_BYTES;
+	to -= to % WRITE_BACK_BYTES;
+	if (to == from || !f->ops->write_back)
+		return;
+	env_give_way(w->home.env);
+	f->ops->write_back(f, from, to - from);
+	env_give_way(w->home.env);
+}
+
 enum err compact_write_flush(struct compact_writer *w)
 {
 	int64_t n = 0;
@@ -92,6 +109,7 @@ enum err compact_write_flush(struct compact_writer *w)
 	for (int i = 0; i < w->n_pieces; i++)
 		n += (int64_t)w->piece[i].n;
 	e = w->segment.file->ops->writev(w->segment.file, w->piece, w->n_pieces, w->at);
+	write_back(w, w->at, w->at + n);
 	w->at += n;
 	w->written_bytes += n;
 	w->n_pieces = 0;

@@ -162,27 +162,30 @@ static enum err rename_all(struct plog *l, const struct plog_exchange *x, const 
 	return e;
 }
 
-/* The producers' snapshot of the first one tells of what is before it, and stays; the others have
- * no segment any more. */
-static enum err retire_old(struct plog *l, int32_t first, int32_t n)
+/* Not replaced by a rename, which would free their blocks on the shard: with `discard` that waits
+ * for the device.  The producers' snapshot tells of what is before the segment, and stays. */
+static enum err retire_first(struct plog *l, struct segment *s)
 {
-	for (int32_t i = first; i < first + n; i++) {
-		struct segment *s = &l->v[i];
+	segment_close(s);
+	for (size_t i = ARRAY_LEN(suffixes); i-- > 0;) {
+		char deleted[32];
 		enum err e;
 
-		if (i > first) {
-			e = segment_rename_deleted(&l->home, s);
-		} else {
-			segment_close(s);
-			e = rename_one(l, s->base, ".log", ".log.deleted");
-			if (e == ERR_OK)
-				e = rename_one(l, s->base, ".txnindex", ".txnindex.deleted");
-			e = e == ERR_NOT_FOUND ? ERR_OK : e;
-		}
-		if (e != ERR_OK)
+		snprintf(deleted, sizeof(deleted), "%s.deleted", suffixes[i]);
+		e = rename_one(l, s->base, suffixes[i], deleted);
+		if (e != ERR_OK && e != ERR_NOT_FOUND)
 			return e;
 	}
 	return ERR_OK;
+}
+
+static enum err retire_old(struct plog *l, int32_t first, int32_t n)
+{
+	enum err e = retire_first(l, &l->v[first]);
+
+	for (int32_t i = first + 1; i < first + n && !e; i++)
+		e = segment_rename_deleted(&l->home, &l->v[i]);
+	return e;
 }
 
 static void forget_cursors(struct plog *l, const struct plog_exchange *x)

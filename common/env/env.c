@@ -40,6 +40,12 @@ const char *listen_text(enum err e)
 	return err_text(e);
 }
 
+void env_give_way(struct env *env)
+{
+	if (env->ops && env->ops->give_way)
+		env->ops->give_way();
+}
+
 void env_work_all(struct env *env, struct job *first)
 {
 	if (env->ops->work_all) {

@@ -97,6 +97,8 @@ struct files_ops {
 	 * gives back what is left of it.  ERR_NOSPACE is not logged; a file system that has no such
 	 * thing answers ERR_OK. */
 	enum err (*reserve)(struct file *, int64_t at, int64_t n);
+	/* The range sets out for the device, and only sync tells what came of it.  May be NULL. */
+	void (*write_back)(struct file *, int64_t at, int64_t n);
 	enum err (*sync)(struct file *); /* fdatasync; never retried after a failure */
 	enum err (*lock)(struct file *); /* ERR_LOCKED when another process holds it */
 	enum err (*sync_dir)(struct env *, const char *path);
@@ -231,7 +233,7 @@ struct env_ops {
 	void (*submit)(struct env *, struct job *);
 	void (*stop)(struct env *); /* leave the actor's loop after this turn */
 	void (*work_all)(struct env *, struct job *first); /* env_work_all; NULL: one by one */
-	void (*give_way)(void); /* in a job: whoever waits for this core goes first; may be NULL */
+	void (*give_way)(void); /* env_give_way; may be NULL */
 };
 
 struct env {
@@ -270,6 +272,9 @@ const char *listen_text(enum err); /* why peers->listen failed, for people */
 /* At the end of a process, when the loops have: work() of all jobs (a list by `next`), on as many
  * threads as there are; returns when all are over, and calls no done(). */
 void env_work_all(struct env *, struct job *first);
+/* In a job: whoever waits for this core goes first.  With a low priority alone the job would keep
+ * it until the kernel's next tick. */
+void env_give_way(struct env *);
 void timer_init(struct timer *, void (*fn)(void *arg), void *arg);
 void timer_after_ms(struct env *, struct timer *, int64_t ms);
 void timer_clear(struct env *, struct timer *); /* clearing an unset timer is fine */

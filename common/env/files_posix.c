@@ -181,6 +181,12 @@ static enum err posix_reserve(struct file *f, int64_t at, int64_t n)
 	return errno == EIO ? failed("fallocate", path_of(f)) : ERR_OK;
 }
 
+/* Without a wait it takes no error away from the next fdatasync. */
+static void posix_write_back(struct file *f, int64_t at, int64_t n)
+{
+	(void)sync_file_range(f->fd, at, n, SYNC_FILE_RANGE_WRITE);
+}
+
 /* fdatasync: the size is flushed where it grew, mtime is nobody's business.  Never retried, because
  * after a failure the kernel may have dropped the dirty pages and the second call would lie. */
 static enum err posix_sync(struct file *f)
@@ -450,6 +456,7 @@ const struct files_ops files_posix = {
 	.size = posix_size,
 	.truncate = posix_truncate,
 	.reserve = posix_reserve,
+	.write_back = posix_write_back,
 	.sync = posix_sync,
 	.lock = posix_lock,
 	.sync_dir = posix_sync_dir,

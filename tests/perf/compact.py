@@ -1,19 +1,21 @@
 #!/usr/bin/python3
 """compact.py - what compaction costs: `make perf-compact`.
 
-    tests/perf/compact.py [--records N] [--only weir|kafka|latency]
+    tests/perf/compact.py [--records N] [--rounds 5] [--only weir|kafka|speed|latency]
 
 A table of keys with several versions of each is written to one broker and compacted once; the same
-to Apache Kafka's cleaner, which has compacted as much before it is measured, so that its code is
-compiled.  Bytes are those of the log before; CPU is that of Weir's whole process and, of Kafka, of
+to Apache Kafka's cleaner, in turns.  The first round is not counted: it compiles Kafka's code.
+Bytes are those of the log before; CPU is that of Weir's whole process and, of Kafka, of
 its cleaner thread alone: what its garbage collector does meanwhile is not counted against it.
 
-Then records are produced at a fixed rate to three brokers, in turns beside compaction at full speed
-and without: a key map of 32 KiB makes it go over the same log again and again.  The floor is the same load beside
-a process of the lowest priority that only copies a MiB and yields: what this machine charges for a busy core.
+Then records are produced at a fixed rate to one broker and to three, in turns beside compaction at full speed
+and without: a key map of 8 KiB makes it go over the same log again and again.  The floor is the same load beside
+a process for each broker that has the cleaner's priority and only copies files: what this machine charges for that.
 """
 import argparse
+import contextlib
 import glob
+import itertools
 import os
 import random
 import subprocess
@@ -22,9 +24,9 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from lib.cluster import BUILD, Cluster, Failed, wait_for
+from lib.cluster import Cluster, Failed, wait_for
 from run import figures, line, middle, share, take_turns
-from versus import KafkaCluster, TICK
+from versus import KafkaCluster
 
 KEYS, VALUE_BYTES, SEGMENT = 200000, 200, 64 << 20
 
@@ -53,33 +55,23 @@ def size(directory):
     return sum(os.path.getsize(f) for f in glob.glob(directory + "/*.log"))
 
 
-def cpu_s(pid, thread=None):
-    """Of a process, or of its threads of that name."""
-    stats = [f"/proc/{pid}/stat"]
-    if thread:
-        stats = [f"/proc/{pid}/task/{t}/stat" for t in os.listdir(f"/proc/{pid}/task")]
+def cpu_s(pid, thread=""):
+    """Of the threads of a process whose names begin so."""
     total = 0
-    for path in stats:
-        with open(path) as f:
-            head, rest = f.read().rsplit(")", 1)
-        if not thread or head.split("(", 1)[1].startswith(thread):
-            total += sum(map(int, rest.split()[11:13]))
-    return total / TICK
+    for task in glob.glob(f"/proc/{pid}/task/*"):
+        with contextlib.suppress(OSError), open(f"{task}/comm") as comm, open(f"{task}/schedstat") as stat:
+            total += int(stat.read().split()[0]) if comm.read().startswith(thread) else 0
+    return total / 1e9
 
 
-def say(what, before, after, cpu, wall):
-    line(f"{what}: {before >> 20} MiB to {after >> 20} MiB", f"{before / cpu / 1e6:.0f} MB per CPU second, {wall:.1f} s")
-    return before / cpu
-
-
-def of_weir(records):
-    with Cluster(brokers=1, conf={"log.cleaner.backoff.ms": 3600000}) as c:
-        c.create("table", rf=1, cleanup_policy="compact", segment_bytes=SEGMENT)
-        fill(c.bootstrap, "table", records)
-        d, pid = c.log_dir(1, "table"), c.brokers[1]["pid"]
-        before, cpu, t = size(d), cpu_s(pid), time.monotonic()
-        c.weir("topics", "compact", "table", timeout=300)
-        return say("Weir", before, size(d), cpu_s(pid) - cpu, time.monotonic() - t)
+def weir_turn(c, topic, records):
+    c.create(topic, rf=1, cleanup_policy="compact", segment_bytes=SEGMENT)
+    fill(c.bootstrap, topic, records)
+    os.sync()
+    d, pid = c.log_dir(1, topic), c.brokers[1]["pid"]
+    before, cpu = size(d), cpu_s(pid)
+    c.weir("topics", "compact", topic, timeout=300)
+    return {"mb_s": before / (cpu_s(pid) - cpu) / 1e6, "left": 100 * size(d) / before}
 
 
 def compacted_to(c, topic):
@@ -91,28 +83,40 @@ def compacted_to(c, topic):
         return 0
 
 
-def of_kafka(records):
+def kafka_turn(c, topic, records):
     from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
-    with KafkaCluster() as c:
-        admin, thread = AdminClient({"bootstrap.servers": c.bootstrap}), "kafka-log-clean"
-        for topic in ("warm", "table"):
-            config = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "1", "segment.bytes": str(SEGMENT),
-                      "min.insync.replicas": "1"}
-            new = NewTopic(topic, 1, replica_assignment=[[1]], config=config)
-            wait_for(lambda: len(admin.list_topics(timeout=10).brokers) == 3, 60, "Kafka's brokers")
-            admin.create_topics([new])[topic].result()
-            fill(c.bootstrap, topic, records if topic == "table" else records // 2)
-            d = f"{c.dir}/1/{topic}-0"
-            last = max(int(os.path.basename(f)[:20]) for f in glob.glob(d + "/*.log"))
-            before = size(d) - size_of_last(d)
-            cpu, t = cpu_s(c.pids[1], thread), time.monotonic()
-            config["min.cleanable.dirty.ratio"] = "0.01"
-            for done in admin.alter_configs([ConfigResource("topic", topic, set_config=config)]).values():
-                done.result()
-            wait_for(lambda: compacted_to(c, topic) >= last, 300, f"Kafka to compact {topic}")
-            cpu, wall = cpu_s(c.pids[1], thread) - cpu, time.monotonic() - t
-            if topic == "table":
-                return say("Apache Kafka", before, size(d) - size_of_last(d), cpu, wall)
+    admin, thread = AdminClient({"bootstrap.servers": c.bootstrap}), "kafka-log-clean"
+    config = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "1", "segment.bytes": str(SEGMENT),
+              "min.insync.replicas": "1"}
+    wait_for(lambda: len(admin.list_topics(timeout=10).brokers) == 3, 60, "Kafka's brokers")
+    admin.create_topics([NewTopic(topic, 1, replica_assignment=[[1]], config=config)])[topic].result()
+    fill(c.bootstrap, topic, records)
+    os.sync()
+    d = f"{c.dir}/1/{topic}-0"
+    last = max(int(os.path.basename(f)[:20]) for f in glob.glob(d + "/*.log"))
+    before, cpu = size(d) - size_of_last(d), cpu_s(c.pids[1], thread)
+    config["min.cleanable.dirty.ratio"] = "0.01"
+    for done in admin.alter_configs([ConfigResource("topic", topic, set_config=config)]).values():
+        done.result()
+    wait_for(lambda: compacted_to(c, topic) >= last, 300, f"Kafka to compact {topic}")
+    return {"mb_s": before / (cpu_s(c.pids[1], thread) - cpu) / 1e6, "left": 100 * (size(d) - size_of_last(d)) / before}
+
+
+def speed(only, records, rounds):
+    topics, players = (f"table{n}" for n in itertools.count()), {}
+    with contextlib.ExitStack() as running:
+        if only != "kafka":
+            weir = running.enter_context(Cluster(brokers=1, conf={"log.cleaner.backoff.ms": 3600000}))
+            players["Weir"] = lambda: weir_turn(weir, next(topics), records)
+        if only != "weir":
+            kafka = running.enter_context(KafkaCluster())
+            players["Apache Kafka"] = lambda: kafka_turn(kafka, next(topics), records)
+        take_turns(1, players)
+        got = take_turns(rounds, players)
+    for name, runs in got.items():
+        line(name, f"{middle(runs, 'mb_s')} MB per CPU second; {runs[0]['left']:.0f} % of the log is left")
+    if len(got) == 2:
+        line("Weir's bytes per CPU second to Kafka's", f"{share(got['Weir'], got['Apache Kafka'], 'mb_s'):.1f}x")
 
 
 def size_of_last(d):
@@ -122,13 +126,18 @@ def size_of_last(d):
 # ---- beside producers ---------------------------------------------------------------------------
 
 
-BUSY_CORE = """
-import os, time
-os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
-a, b, end = bytearray(1 << 20), bytearray(1 << 20), time.monotonic() + 60
+COPIER = """
+import os, sys, time
+os.nice(15)
+end, path = time.monotonic() + 60, sys.argv[1]
+with open(path, "wb") as f:
+    f.write(bytes(8 << 20))
 while time.monotonic() < end:
-    a[:] = b
-    os.sched_yield()
+    with open(path, "rb", 0) as old, open(path + ".new", "wb", 0) as new:
+        while new.write(old.read(256 << 10)):
+            os.sched_yield()
+        os.fdatasync(new.fileno())
+    os.rename(path + ".new", path)
 """
 
 
@@ -136,16 +145,18 @@ def patient_s(c):
     return sum(cpu_s(b["pid"], "io-patient") for b in c.brokers.values())
 
 
-def latency(records, rounds=6):
-    with Cluster(conf={"log.cleaner.threads": 0, "log.cleaner.dedupe.buffer.size": 32 << 10,
-                       "log.cleaner.backoff.ms": 10}) as c:
-        c.create("table", cleanup_policy="compact", segment_bytes=8 << 20, min_cleanable_dirty_ratio=0)
-        c.create("load", partitions=6, min_insync_replicas=2)
+def latency(brokers, records, rounds):
+    with Cluster(brokers=brokers, conf={"log.cleaner.threads": 0, "log.cleaner.dedupe.buffer.size": 8 << 10,
+                                        "log.cleaner.backoff.ms": 10}) as c:
+        c.create("table", rf=brokers, cleanup_policy="compact", segment_bytes=8 << 20, min_cleanable_dirty_ratio=0)
+        c.create("load", partitions=6, rf=brokers, min_insync_replicas=min(brokers, 2))
         fill(c.bootstrap, "table", records)
         cores = []
 
         def produce():
-            return figures("load", "produce", "-b", c.bootstrap.split(",")[0], "-t", "load", "-r", 15000, "-B", 16384, "-c", 6, "-d", 3)
+            os.sync()
+            return figures("load", "produce", "-b", c.bootstrap.split(",")[0], "-t", "load", "-r", 15000, "-B", 16384, "-c", 6,
+                           "-d", 1.5, "-W", 0.3)
 
         def beside_compaction():
             c.weir("configs", "set", "brokers/", "log.cleaner.threads=1")
@@ -156,35 +167,31 @@ def latency(records, rounds=6):
             time.sleep(0.5)
             return got
 
-        def beside_a_busy_core():
-            with subprocess.Popen([sys.executable, "-c", BUSY_CORE]) as busy:
-                try:
-                    return produce()
-                finally:
-                    busy.kill()
-        got = take_turns(rounds, {"alone": produce, "beside compaction at full speed": beside_compaction,
-                                  "beside a busy core (the floor)": beside_a_busy_core})
+        def beside_copiers():
+            with contextlib.ExitStack() as running:
+                for n in range(brokers):
+                    copier = subprocess.Popen([sys.executable, "-c", COPIER, f"{c.dir}/copied-{n}"], start_new_session=True)
+                    running.enter_context(copier)
+                    running.callback(copier.kill)
+                return produce()
+        got = take_turns(rounds, {"alone": produce, "beside compaction": beside_compaction, "beside copiers (the floor)": beside_copiers})
         if min(cores) < 0.05:
             raise Failed("compaction had nothing to do, or found no core: take more --records, or a calmer machine")
         for name, runs in got.items():
-            line(f"produce p99 {name}", f"{middle(runs, 'p99_us')} us, {share(runs, got['alone'], 'p99_us'):.2f}x")
+            line(f"brokers: {brokers}; produce p99 {name}", f"{middle(runs, 'p99_us')} us, {share(runs, got['alone'], 'p99_us'):.2f}x")
         line("compaction took", f"{min(cores):.2f} to {max(cores):.2f} of {os.cpu_count()} cores")
 
 
 def main():
     args = argparse.ArgumentParser()
     args.add_argument("--records", type=int, default=1000000)
-    args.add_argument("--only")
+    args.add_argument("--rounds", type=int, default=5, help="of compaction; three times as many of the short ones beside producers")
+    args.add_argument("--only", choices=("weir", "kafka", "speed", "latency"))
     args = args.parse_args()
-    weir = kafka = None
-    if args.only in (None, "weir"):
-        weir = of_weir(args.records)
-    if args.only in (None, "kafka"):
-        kafka = of_kafka(args.records)
-    if weir and kafka:
-        line("Weir's bytes per CPU second to Kafka's", f"{weir / kafka:.1f}x")
-    if args.only in (None, "latency"):
-        latency(args.records // 2)
+    if args.only != "latency":
+        speed(args.only, args.records, args.rounds)
+    for brokers in (1, 3) if args.only in (None, "latency") else ():
+        latency(brokers, args.records // 2, 3 * args.rounds)
 
 
 if __name__ == "__main__":
