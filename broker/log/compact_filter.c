@@ -13,7 +13,7 @@
 #define GROUP 32
 
 struct looked_at {
-	const uint8_t *at; /* its first byte */
+	const uint8_t *at, *end; /* its bytes */
 	struct record record;
 	struct compact_hash hash;
 };
@@ -27,15 +27,15 @@ struct sum {
 	int32_t n_kept;
 	bool has_tombstone;
 	int64_t max_timestamp_ms;
-	const uint8_t *run; /* the first of the last records that stay; NULL: the last one goes */
+	const uint8_t *run, *run_end; /* the last neighbours that stay, not copied yet */
 };
 
 static bool inflate(struct compact_filter *, const struct batch *, struct str *records);
 static int next_group(struct compact_filter *, struct record_walk *, const struct compact_map *,
 		      bool is_filled);
 static bool stays(const struct compact_rules *, const struct batch *, const struct looked_at *);
-static void keep(const struct looked_at *, struct sum *);
-static void end_run(struct compact_filter *, struct sum *, const uint8_t *end);
+static void keep(struct compact_filter *, const struct looked_at *, struct sum *);
+static void end_run(struct compact_filter *, struct sum *);
 static void drop_all(const struct compact_rules *, const struct batch *, bool is_last,
 		     struct compact_result *);
 static void rewrite(struct compact_filter *, const struct sum *, struct compact_result *);
@@ -81,19 +81,38 @@ static bool inflate(struct compact_filter *f, const struct batch *b, struct str 
 	return true;
 }
 
-/* The next few records, with the map's slots on their way into the cache. */
+static bool is_known_stale(const struct compact_map *map, int64_t offset)
+{
+	return compact_map_has_bit(map, offset) && compact_map_is_stale(map, offset);
+}
+
+/* The first pass has seen these: no more than their offsets is read again. */
+static void skip_stale(struct record_walk *walk, const struct compact_map *map)
+{
+	struct record_walk ahead = *walk;
+	int64_t offset;
+
+	while (record_walk_skip(&ahead, &offset) && is_known_stale(map, offset))
+		*walk = ahead;
+}
+
+/* The next few records that may count, with the map's slots on their way into the cache. */
 static int next_group(struct compact_filter *f, struct record_walk *walk,
 		      const struct compact_map *map, bool is_filled)
 {
 	int n = 0;
 
-	while (n < GROUP) {
+	for (; n < GROUP; n++) {
 		struct looked_at *g = &f->group[n];
 
+		if (is_filled)
+			skip_stale(walk, map);
 		g->at = walk->at;
 		if (!record_walk_next(walk, &g->record))
 			break;
-		n++;
+		g->end = walk->at;
+	}
+	for (struct looked_at *g = f->group; g < f->group + n; g++) {
 		if (str_null(g->record.key) ||
 		    (is_filled && compact_map_has_bit(map, g->record.offset)))
 			continue;
@@ -142,7 +161,7 @@ static bool has_passed(const struct compact_rules *rules, const struct batch *b)
 static bool is_all_stale(const struct compact_map *map, const struct batch *b)
 {
 	for (int64_t at = b->base_offset, last = batch_last_offset(b); at <= last; at++)
-		if (!compact_map_has_bit(map, at) || !compact_map_is_stale(map, at))
+		if (!is_known_stale(map, at))
 			return false;
 	return true;
 }
@@ -180,9 +199,7 @@ void compact_filter_batch(struct compact_filter *f, const struct compact_rules *
 	while ((n = next_group(f, &walk, rules->map, true)) > 0)
 		for (int i = 0; i < n; i++)
 			if (is_marker || stays(rules, b, &f->group[i]))
-				keep(&f->group[i], &sum);
-			else
-				end_run(f, &sum, f->group[i].at);
+				keep(f, &f->group[i], &sum);
 	if (walk.bad)
 		return;
 	if (sum.n_kept == 0) {
@@ -194,7 +211,7 @@ void compact_filter_batch(struct compact_filter *f, const struct compact_rules *
 	out->fate = COMPACT_KEEP;
 	if (sum.n_kept == b->n_records && !needs_horizon)
 		return;
-	end_run(f, &sum, walk.at);
+	end_run(f, &sum);
 	if (needs_horizon && !set_horizon(f, rules, &out->batch))
 		out->fate = COMPACT_BAD;
 	else
@@ -220,22 +237,25 @@ static bool stays(const struct compact_rules *rules, const struct batch *b,
 	return !str_null(r->value) || !has_passed(rules, b);
 }
 
-static void keep(const struct looked_at *g, struct sum *sum)
+static void keep(struct compact_filter *f, const struct looked_at *g, struct sum *sum)
 {
-	sum->run = sum->run ? sum->run : g->at;
+	if (g->at != sum->run_end) {
+		end_run(f, sum);
+		sum->run = g->at;
+	}
+	sum->run_end = g->end;
 	sum->n_kept++;
 	sum->has_tombstone |= str_null(g->record.value);
 	sum->max_timestamp_ms = i64_max(sum->max_timestamp_ms, g->record.timestamp_ms);
 }
 
 /* Neighbours are copied together, and nothing is as long as nobody goes. */
-static void end_run(struct compact_filter *f, struct sum *sum, const uint8_t *end)
+static void end_run(struct compact_filter *f, struct sum *sum)
 {
 	if (sum->run) {
-		memcpy(f->kept.at + f->kept.n, sum->run, (size_t)(end - sum->run));
-		f->kept.n += (size_t)(end - sum->run);
+		memcpy(f->kept.at + f->kept.n, sum->run, (size_t)(sum->run_end - sum->run));
+		f->kept.n += (size_t)(sum->run_end - sum->run);
 	}
-	sum->run = NULL;
 }
 
 /* ---- what is written ------------------------------------------------------------------------- */

@@ -46,6 +46,8 @@ static void grow(struct compact_map *m)
 	uint64_t twice = 2 * m->n_slots;
 
 	allocate(m, twice < m->n_slots_most ? twice : m->n_slots_most);
+	/* Zero already, but a fresh page that is read before it is written faults twice. */
+	memset(m->v, 0, m->n_slots * sizeof(*m->v));
 	for (struct compact_slot *s = old; s != end; s++)
 		if (s->rest != 0) {
 			*slot_of(m, (struct compact_hash){ s->high, s->rest }) = *s;
@@ -147,21 +149,33 @@ static inline uint64_t sip_end(uint64_t v[4])
 	return v[0] ^ v[1] ^ v[2] ^ v[3];
 }
 
+/* What is left behind the whole words.  Without a loop where it can be: lengths vary. */
+static inline uint64_t tail_of(struct str key)
+{
+	uint64_t word = 0;
+
+	if (key.n >= 8) {
+		memcpy(&word, key.at + key.n - 8, 8);
+		return word >> 8 >> (56 - key.n % 8 * 8);
+	}
+	for (size_t i = key.n; i > 0; i--)
+		word = word << 8 | (uint8_t)key.at[i - 1];
+	return word;
+}
+
 struct compact_hash compact_map_hash(const struct compact_map *m, struct str key)
 {
 	uint64_t v[4] = { m->seed[0] ^ 0x736f6d6570736575u, m->seed[1] ^ 0x646f72616e646f6du ^ 0xee,
 			  m->seed[0] ^ 0x6c7967656e657261u, m->seed[1] ^ 0x7465646279746573u };
 	struct compact_hash out;
-	uint64_t word, rest = 0;
+	uint64_t word;
 	size_t at = 0;
 
 	for (; key.n - at >= 8; at += 8) {
 		memcpy(&word, key.at + at, 8);
 		sip_word(v, word);
 	}
-	for (size_t i = key.n; i > at; i--) /* a word is slow to load from what memcpy just wrote */
-		rest = rest << 8 | (uint8_t)key.at[i - 1];
-	sip_word(v, rest | (uint64_t)key.n << 56);
+	sip_word(v, tail_of(key) | (uint64_t)key.n << 56);
 	v[2] ^= 0xee;
 	out.high = sip_end(v);
 	v[1] ^= 0xdd;

@@ -139,6 +139,24 @@ bool record_walk_next(struct record_walk *w, struct record *out)
 	return true;
 }
 
+bool record_walk_skip(struct record_walk *w, int64_t *offset)
+{
+	struct cursor c = { w->at, w->end };
+	int64_t timestamp_delta;
+	int32_t length, offset_delta;
+
+	if (w->bad || w->left <= 0 || !take_varint(&c, &length) || length < 1 ||
+	    length > c.end - c.at)
+		return false;
+	c.end = c.at++ + length;
+	if (!take_varlong(&c, &timestamp_delta) || !take_varint(&c, &offset_delta))
+		return false;
+	*offset = w->batch->base_offset + offset_delta;
+	w->at = c.end;
+	w->left--;
+	return true;
+}
+
 /* The loop behind every produced record: no allocation, nothing stored, each byte of framing looked
  * at once. */
 bool record_scan(const struct batch *b, const uint8_t *records, size_t n, struct record_scan *out)

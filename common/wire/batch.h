@@ -69,6 +69,8 @@ struct record_walk {
 };
 void record_walk_init(struct record_walk *, const struct batch *, const uint8_t *records, size_t n);
 bool record_walk_next(struct record_walk *, struct record *);
+/* Passes a record of which only the offset is read: for who has walked these bytes before. */
+bool record_walk_skip(struct record_walk *, int64_t *offset);
 struct header_walk {
 	const uint8_t *at, *end;
 	int32_t left;
