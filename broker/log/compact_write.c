@@ -108,6 +108,7 @@ enum err compact_write_flush(struct compact_writer *w)
 		return ERR_OK;
 	for (int i = 0; i < w->n_pieces; i++)
 		n += (int64_t)w->piece[i].n;
+	env_give_way(w->home.env);
 	e = w->segment.file->ops->writev(w->segment.file, w->piece, w->n_pieces, w->at);
 	write_back(w, w->at, w->at + n);
 	w->at += n;
