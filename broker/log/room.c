@@ -5,6 +5,8 @@
 
 #define STRETCH_MIN (INT64_C(1) << 20)
 #define STRETCH_MAX (INT64_C(128) << 20)
+#define PIECE_STRETCHES 2    /* of the smallest ones make a piece */
+#define PIECES_BEHIND 8      /* a device that is further behind is the kernel's to feed */
 #define PACE_MS 1000         /* for STRETCH_MIN: slower is no hurry */
 #define PART_OF_FREE 16      /* of what the disk has left no log takes more for later */
 #define PART_OF_FREE_ASKED 4 /* the same with preallocate */
@@ -59,6 +61,22 @@ enum err plog_make_room(struct plog *l, int64_t bytes, int64_t now_ms)
 		return ERR_OK;
 	MARK(blocks_ahead);
 	return reserve(l, n);
+}
+
+/* Whole pieces only: the page that the next append goes on in must not be on its way. */
+bool plog_take_piece(struct plog *l, struct room_piece *out)
+{
+	struct segment *s = plog_active(l);
+	struct room *r = &l->room;
+	int64_t piece = PIECE_STRETCHES * stretch_min(l), end = s->bytes / piece * piece;
+
+	if (!r->is_real || end <= r->sent || !s->file)
+		return false;
+	out->file = file_get(s->file);
+	out->at = i64_max(r->sent, end - PIECES_BEHIND * piece);
+	out->n = end - out->at;
+	r->sent = end;
+	return true;
 }
 
 enum err plog_return_room(struct plog *l)

@@ -2,6 +2,7 @@
 #include "broker/shard/flushing.h"
 
 #include "broker/log/log_files.h"
+#include "broker/log/room.h"
 #include "broker/shard/follow.h"
 #include "broker/shard/move.h"
 #include "broker/shard/shard.h"
@@ -11,6 +12,14 @@ struct flush_job {
 	struct partition *p;
 	struct plog_flush *flush;
 };
+struct piece_job {
+	struct job job;
+	struct partition *p;
+	struct room_piece piece;
+};
+static void start_piece(struct partition *);
+static void piece_work(struct job *);
+static void piece_done(struct job *);
 static bool start_flush(struct partition *);
 static void flush_work(struct job *);
 static void flush_done(struct job *);
@@ -22,6 +31,8 @@ void flushing_due(struct partition *p)
 		return;
 	if (!flushing_is_over(p) || plog_flush_due(p->log, env_wall_ms(p->shard->env)))
 		(void)start_flush(p);
+	else
+		start_piece(p);
 }
 
 bool flushing_is_over(const struct partition *p)
@@ -89,6 +100,43 @@ static void flush_done(struct job *job)
 		partition_fail(j->p, e);
 	else if (!e && !j->p->is_dropped && j->p->state == PARTITION_OPEN)
 		go_on(j->p);
+	partition_job_back(j->p);
+	mem_free(j);
+}
+
+/* ---- write-back ------------------------------------------------------------------------------ */
+
+/* The job waits when the device's queue is full: more of them would take every thread. */
+static void start_piece(struct partition *p)
+{
+	struct room_piece piece;
+	struct piece_job *j;
+
+	if (p->shard->is_writing_back || !plog_take_piece(p->log, &piece))
+		return;
+	j = mem_alloc(sizeof(*j));
+	*j = (struct piece_job){ .job = { .work = piece_work, .done = piece_done },
+				 .p = p,
+				 .piece = piece };
+	p->shard->is_writing_back = true;
+	p->n_jobs++;
+	env_submit(p->shard->env, &j->job);
+}
+
+static void piece_work(struct job *job)
+{
+	struct room_piece *piece = &CONTAINER_OF(job, struct piece_job, job)->piece;
+
+	if (piece->file->ops->write_back)
+		piece->file->ops->write_back(piece->file, piece->at, piece->n);
+	file_put(piece->file);
+}
+
+static void piece_done(struct job *job)
+{
+	struct piece_job *j = CONTAINER_OF(job, struct piece_job, job);
+
+	j->p->shard->is_writing_back = false;
 	partition_job_back(j->p);
 	mem_free(j);
 }

@@ -54,6 +54,7 @@ struct shard {
 	struct counts counts;
 	struct refused refused; /* batches; core/batch_order.h asks */
 	struct open_files files; /* of the partitions' logs */
+	bool is_writing_back;    /* flushing.c: one job at most */
 	struct scrubber scrubber;
 	struct list openings;  /* partitions whose logs are being opened, oldest first */
 	struct list ready;     /* woken read_calls */

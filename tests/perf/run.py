@@ -47,6 +47,13 @@ def server_cpu_s(c):
     return total / TICK
 
 
+def machine_cpu_s():
+    """All that is not idle, waiting for the disk or taken by the host: the kernel's write-back, too."""
+    with open("/proc/stat") as f:
+        user, nice, system, _, _, irq, softirq = map(int, f.readline().split()[1:8])
+    return (user + nice + system + irq + softirq) / TICK
+
+
 def load(c, topic, mode, *args):
     before = server_cpu_s(c)
     got = figures("load", mode, "-b", c.bootstrap.split(",")[0], "-t", topic, *args)
@@ -121,8 +128,10 @@ def weir_turn(c, *args, partitions=6, **conf):
     c.create("turn", partitions=partitions, min_insync_replicas=2, file_delete_delay_ms=0, **conf)
     if "-A" in args:
         begin_all(c, partitions)
+    before = machine_cpu_s()
     got = load(c, "turn", "produce", *args)
     os.sync()
+    got["machine_ns"] = (machine_cpu_s() - before) * 1e9 / max(1, got["total_bytes"])
     c.weir("topics", "delete", "turn", "--yes")
     wait_for(lambda: not count_files(c), 120, "the topic's files to be gone")
     return got
@@ -155,6 +164,8 @@ def flat_out(clusters, rounds):
         line(f"1 KiB in 64 KiB batches, 6 connections x 5: {name}",
              f"{middle(runs, 'mb_s')} MB/s, {100 * share(runs, got['the floor'], 'mb_s'):.0f} % of the floor; "
              f"{middle(runs, ns, 2)} ns/B; p99.9 {middle(runs, 'p999_us')} us")
+        if "machine_ns" in runs[0]:
+            line("  the whole machine, until all is on the disk", f"{middle(runs, 'machine_ns', 2)} ns/B")
 
 
 def one_in_flight(clusters, rounds):
