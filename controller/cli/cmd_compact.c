@@ -7,6 +7,7 @@
 #include "common/wire/kerr.h"
 #include "controller/cli/ask.h"
 #include "controller/cli/commands.h"
+#include "controller/cli/compat.h"
 #include "controller/cli/out.h"
 #include "controller/cli/view.h"
 #include "kafka/apis.h"
@@ -89,6 +90,11 @@ static void take(struct replicas *to, const struct view *v, int32_t broker,
 		}
 }
 
+static bool is_internal(const struct replica *r)
+{
+	return compat_is_internal(r->topic->name);
+}
+
 static int dirtiest_first(const void *a, const void *b)
 {
 	const struct replica *x = a, *y = b;
@@ -96,6 +102,8 @@ static int dirtiest_first(const void *a, const void *b)
 
 	if (x->share != y->share)
 		return x->share > y->share ? -1 : 1;
+	if (is_internal(x) != is_internal(y)) /* a hundred clean ones would hide the user's */
+		return is_internal(x) ? 1 : -1;
 	if ((order = str_cmp(x->topic->name, y->topic->name)) != 0)
 		return order;
 	if (x->is.partition_index != y->is.partition_index)
