@@ -411,7 +411,7 @@ static enum err disk_read(struct file *f, void *to, size_t n, int64_t at, size_t
 	struct inode *i = handle_of(f)->inode;
 
 	*got = 0;
-	if (fails(handle_of(f)->disk, DISK_READ, i->device))
+	if (fails(handle_of(f)->disk, DISK_READ, i->device) || at < i->unreadable_to)
 		return ERR_IO;
 	if (at >= i->n)
 		return ERR_OK;

@@ -72,7 +72,7 @@ static int help(void)
 	       "  --twice                run each seed twice: both runs must be the same\n"
 	       "  --brief                only what failed\n"
 	       "  --loud                 tell the story as it happens\n"
-	       "  --marks                fail if a rare branch was taken in no run\n"
+	       "  --marks                play the scenes, too; fail if no run took a rare branch\n"
 	       "\nWhat failed\n"
 	       "  --schedule FILE        the seed, options and faults of a file\n"
 	       "  --dump-schedule FILE   write such a file\n"
@@ -355,6 +355,10 @@ static int many(const struct arguments *a, run_next *next, run_done *done)
 	struct series s = { .a = a };
 
 	run_all((int)a->jobs, next, done, &s);
+	if (a->is_marking && next == next_seed) { /* some branches are too rare for chance */
+		s.n_begun = 0;
+		run_all((int)a->jobs, next_scene, seed_done, &s);
+	}
 	if (a->is_marking)
 		run_marks(tell_mark, &s);
 	if (next == next_seed)

@@ -17,6 +17,7 @@ struct inode {
 	int refs;
 	uint64_t id; /* of its first name; it outlives the power, as an inode's number does */
 	int64_t lost_from, lost_to; /* a sync of it failed: clean, and not on the device */
+	int64_t unreadable_to;      /* the device fails a read that begins below */
 	struct handle *locked_by;
 	char device[DEVICE_BYTES];
 };

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "broker/shard/move.h"
+#include "broker/shard/move_priv.h"
 #include "common/wire/schema.h"
 #include "kafka/alter_replica_log_dirs.h"
 #include "tests/sim/disk.h"
@@ -104,6 +104,15 @@ void wait_moved(struct stage *s, int broker, int dir)
 
 	s->asked = dir;
 	stage_wait(s, is_moved, name, "the end of the move of");
+}
+
+void remove_first_of_copy(struct stage *s, int broker)
+{
+	struct env *env = &stage_machine(s, broker)->actor[0].env;
+	char path[PARTITION_PATH_MAX + 32];
+
+	snprintf(path, sizeof(path), "%s/%020d.log", replica_of(s, broker)->move->path, 0);
+	expect(s, env->files->unlink(env, path) == ERR_OK, "the copy to have its first segment");
 }
 
 int dir_of(struct stage *s, int broker)

@@ -7,6 +7,7 @@ void slow_moves(struct stage *, const char *rate);        /* NULL: as fast as th
 void begin_dir_move(struct stage *, int broker, int dir); /* waits for the broker's yes */
 void wait_copied(struct stage *, int broker, int64_t records); /* exactly so many */
 void wait_moved(struct stage *, int broker, int dir);
+void remove_first_of_copy(struct stage *, int broker); /* its first segment, under it */
 int dir_of(struct stage *, int broker); /* -1: it has no replica, or not yet */
 bool has_file(struct stage *, int broker, int dir, const char *name); /* beside its log */
 

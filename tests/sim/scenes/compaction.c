@@ -1,6 +1,7 @@
 /* compaction.c - tables in logs.  Whatever is killed while segments are exchanged, each key's last
  * value is there afterwards, on every replica. */
 #include "broker/shard/partition.h"
+#include "tests/sim/scene_move.h"
 #include "tests/sim/scene_table.h"
 #include "tests/sim/stage.h"
 
@@ -154,7 +155,39 @@ static void a_tombstone_waits_for_a_replica_round_after_round(struct stage *s)
 	expect_log(s, X, "B- A3 A4");
 }
 
+/* X hears that S1 must go when its new segment is whole and waits for the names to be synced. */
+static void a_truncation_meets_an_exchange(struct stage *s)
+{
+	static const char *const records[] = { "A1", "A2", "B1" };
+	bool is_there = false;
+
+	open_table(s, &(struct staging){ .min_isr = 1 }, "delete.retention.ms=100");
+	slow_jobs(s, 2000);
+	for (size_t i = 0; i < ARRAY_LEN(records); i++) {
+		acked(s, records[i], ALL);
+		pass_ms(s, 5);
+	}
+	wait_whole(s);
+	isolate(s, X);
+	acked_by(s, "S1", 1, X);
+	for (int ms = 0; ms < 60000 && !is_there; ms++) {
+		pass_ms(s, 1);
+		is_there = has_file(s, X, 0, "00000000000000000000.log.swap");
+	}
+	expect(s, is_there, "an exchange to begin");
+	slow_jobs(s, 1);
+	mend_all(s);
+	acked_by(s, "C1", ALL, wait_new_leader(s, X));
+	wait_whole(s);
+	pass_ms(s, 5000);
+	expect_everywhere(s, "A2 B1 C1");
+	power_off_node(s, X);
+	start_node(s, X);
+	expect_everywhere(s, "A2 B1 C1");
+}
+
 const struct scene compaction_scenes[] = {
+	{ "a_truncation_meets_an_exchange", a_truncation_meets_an_exchange },
 	{ "a_tombstone_waits_for_a_replica_round_after_round",
 	  a_tombstone_waits_for_a_replica_round_after_round },
 	{ "what_compaction_changes_is_no_rot", what_compaction_changes_is_no_rot },

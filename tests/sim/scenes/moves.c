@@ -349,7 +349,26 @@ static void a_copy_is_cut_without_descriptors(struct stage *s)
 	expect_one_place(s, X);
 }
 
+/* As a power failure leaves it that takes the oldest name of the copy alone. */
+static void a_copy_without_its_beginning_is_made_anew(struct stage *s)
+{
+	int to;
+
+	open_with_three_synced(s);
+	to = OTHER(s, X);
+	slow_moves(s, SLOW);
+	begin_dir_move(s, X, to);
+	wait_copied(s, X, 2);
+	remove_first_of_copy(s, X);
+	kill_node(s, X);
+	start_node(s, X);
+	slow_moves(s, NULL);
+	wait_moved(s, X, to);
+	expect_synced_in_one_place(s);
+}
+
 const struct scene moves_scenes[] = {
+	{ "a_copy_without_its_beginning_is_made_anew", a_copy_without_its_beginning_is_made_anew },
 	{ "a_truncation_reaches_the_copy", a_truncation_reaches_the_copy },
 	{ "what_was_synced_stays_so", what_was_synced_stays_so },
 	{ "a_move_goes_on_after_a_kill", a_move_goes_on_after_a_kill },

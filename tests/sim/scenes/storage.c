@@ -1,5 +1,10 @@
 /* storage.c - what disks and clocks do to replication. */
+#include <stdio.h>
+
+#include "broker/shard/partition.h"
+#include "tests/sim/names.h"
 #include "tests/sim/scene_move.h"
+#include "tests/sim/stage.h"
 
 /* M2 to M5 are above the high watermark and older than retention.ms.  They must not be deleted
  * while they are not committed: the log would begin above the high watermark (KAFKA-5634). */
@@ -323,7 +328,57 @@ static void retention_is_put_off_half_way(struct stage *s)
 	}
 }
 
+static struct inode *first_segment(struct stage *s, int broker)
+{
+	char path[96];
+
+	snprintf(path, sizeof(path), "/data/%s-0/%020d.log", s->topic->name, 0);
+	return names_find(&stage_machine(s, broker)->disk->seen, path)->inode;
+}
+
+static bool is_given_up(const struct stage *s, const char *who)
+{
+	const struct partition *p = cluster_replica(s->cluster, stage_who(*who), s->topic, 0);
+
+	return p->scrubbed.note && p->scrubbed.note->n > 0 && p->scrubbed.note->v[0].is_lost;
+}
+
+static bool is_sound_again(const struct stage *s, const char *who)
+{
+	const struct partition *p = cluster_replica(s->cluster, stage_who(*who), s->topic, 0);
+
+	return !p->scrubbed.note || p->scrubbed.note->n == 0;
+}
+
+/* There is no replica to ask for the first page.  A segment without it would lose it for good. */
+static void what_cannot_be_read_today_is_kept_for_tomorrow(struct stage *s)
+{
+	uint64_t id;
+
+	open_stage(s, &(struct staging){ .brokers = 1,
+					 .rf = 1,
+					 .min_isr = 1,
+					 .roll_ms = 9000,
+					 .is_scrubbed = true });
+	while (end_offset(s, X) == 0 || first_segment(s, X)->n < 6000)
+		acked(s, "M1", ALL);
+	pass_ms(s, 10000);
+	acked(s, "M2", ALL);
+	pass_ms(s, 100);
+	id = first_segment(s, X)->id;
+	s->cluster->is_at_rest = true; /* a look by the checks would fail the log */
+	first_segment(s, X)->unreadable_to = 1;
+	stage_wait(s, is_given_up, "X", "the scrub to give up a place of");
+	pass_ms(s, 1000);
+	expect(s, first_segment(s, X)->id == id, "the segment to be the old one");
+	first_segment(s, X)->unreadable_to = 0;
+	s->cluster->is_at_rest = false;
+	stage_wait(s, is_sound_again, "X", "the scrub to find all well at");
+}
+
 const struct scene storage_scenes[] = {
+	{ "what_cannot_be_read_today_is_kept_for_tomorrow",
+	  what_cannot_be_read_today_is_kept_for_tomorrow },
 	{ "one_directory_of_two_fails", one_directory_of_two_fails },
 	{ "a_directory_is_unmounted", a_directory_is_unmounted },
 	{ "a_replica_is_removed_by_hand", a_replica_is_removed_by_hand },
