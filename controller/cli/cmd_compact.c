@@ -32,17 +32,8 @@ struct replica {
 struct replicas {
 	struct replica *v;
 	int32_t n;
-	int32_t n_silent; /* brokers that did not answer */
+	int32_t *silent, n_silent; /* brokers that did not answer */
 };
-
-static bool is_compacted(const struct view *v, const struct image_topic *t)
-{
-	struct topic_conf fixed, conf;
-
-	topic_conf_defaults(&fixed);
-	topic_conf_of(&fixed, v->image, -1, t, &conf);
-	return conf.is_compacted;
-}
 
 /* The partitions of the chosen topics that have a replica there. */
 static int32_t list_for(struct cli *cli, const struct view *v, int32_t broker,
@@ -57,7 +48,7 @@ static int32_t list_for(struct cli *cli, const struct view *v, int32_t broker,
 	while (view_walk_topic(&w)) {
 		struct weir_compaction_request_topic *t = &in->topics[in->n_topics];
 
-		if (!is_compacted(v, w.topic))
+		if (!view_topic_conf(v, w.topic).is_compacted)
 			continue;
 		schema_init(&weir_compaction_request_topic_schema, t);
 		t->name = w.topic->name;
@@ -115,7 +106,8 @@ static void ask_all(struct cli *cli, const struct view *v, bool begin, struct re
 {
 	const struct image *im = v->image;
 
-	*out = (struct replicas){ 0 };
+	*out = (struct replicas){ .silent = arena_must(&cli->mem, ((size_t)im->n_brokers + 1) *
+									  sizeof(*out->silent)) };
 	for (int32_t i = 0; i < im->n_brokers; i++) {
 		const struct image_broker *b = im->brokers[i];
 		struct weir_compaction_request in;
@@ -132,7 +124,7 @@ static void ask_all(struct cli *cli, const struct view *v, bool begin, struct re
 				       API_WEIR_COMPACTION, 0, &weir_compaction_request_schema,
 				       &weir_compaction_response_schema, &in, &answer },
 			       ASK_MS)) {
-			out->n_silent++;
+			out->silent[out->n_silent++] = b->id;
 			continue;
 		}
 		more = arena_must(&cli->mem, (size_t)(out->n + n) * sizeof(*more));
@@ -170,9 +162,26 @@ static int say_silent(const struct replicas *all)
 {
 	if (all->n_silent == 0)
 		return CLI_OK;
-	fprintf(stderr, "%d broker%s did not answer\n", all->n_silent,
-		all->n_silent == 1 ? "" : "s");
+	for (int32_t i = 0; i < all->n_silent; i++)
+		fprintf(stderr, "broker %d did not answer: its replicas are left out\n",
+			all->silent[i]);
 	return all->n > 0 ? CLI_PARTLY : CLI_UNREACHABLE;
+}
+
+static int refuse_others(struct cli *cli, const struct view *v)
+{
+	struct view_walk w;
+
+	view_walk_init(&w, v, cli->args, cli->n_args);
+	while (view_walk_topic(&w))
+		if (!view_topic_conf(v, w.topic).is_compacted)
+			return cli_fail(
+				cli, CLI_USAGE,
+				"%.*s is not compacted: its cleanup.policy is delete; weir "
+				"configs set topics/%.*s cleanup.policy=compact changes that",
+				(int)w.topic->name.n, w.topic->name.at, (int)w.topic->name.n,
+				w.topic->name.at);
+	return CLI_OK;
 }
 
 /* ---- weir topics compaction ------------------------------------------------------------------ */
@@ -220,7 +229,8 @@ int cmd_topics_compaction(struct cli *cli)
 
 	if (code)
 		return code;
-	if (!(code = view_has_topics(cli, &v, cli->args, cli->n_args))) {
+	if (!(code = view_has_topics(cli, &v, cli->args, cli->n_args)) &&
+	    (cli->n_args == 0 || !(code = refuse_others(cli, &v)))) {
 		ask_all(cli, &v, false, &all);
 		out_begin(&o, cli, "CompactionList", columns, ARRAY_LEN(columns));
 		for (int32_t i = 0; i < all.n; i++)
@@ -313,20 +323,20 @@ static int print_results(struct cli *cli, const struct replicas *all)
 	return failed == 0 ? CLI_OK : failed < all->n ? CLI_PARTLY : CLI_FAILED;
 }
 
-static int refuse_others(struct cli *cli, const struct view *v)
+static void say_lags(struct cli *cli, const struct view *v)
 {
 	struct view_walk w;
 
 	view_walk_init(&w, v, cli->args, cli->n_args);
-	while (view_walk_topic(&w))
-		if (!is_compacted(v, w.topic))
-			return cli_fail(
-				cli, CLI_USAGE,
-				"%.*s is not compacted: its cleanup.policy is delete; weir "
-				"configs set topics/%.*s cleanup.policy=compact changes that",
-				(int)w.topic->name.n, w.topic->name.at, (int)w.topic->name.n,
-				w.topic->name.at);
-	return CLI_OK;
+	while (view_walk_topic(&w)) {
+		int64_t ms = view_topic_conf(v, w.topic).min_compaction_lag_ms;
+
+		if (ms > 0)
+			fprintf(stderr,
+				"%.*s: segments with records younger than "
+				"min.compaction.lag.ms=%" PRId64 " stay as they are\n",
+				(int)w.topic->name.n, w.topic->name.at, ms);
+	}
 }
 
 int cmd_topics_compact(struct cli *cli)
@@ -342,6 +352,7 @@ int cmd_topics_compact(struct cli *cli)
 		ask_all(cli, &v, true, &all);
 		wait_for_all(cli, &v, &all);
 		code = print_results(cli, &all);
+		say_lags(cli, &v);
 		silent = say_silent(&all);
 		code = code ? code : silent;
 	}

@@ -90,10 +90,13 @@ static bool is_side_file(const char *path)
 
 static int refuse(struct cli *cli, const char *path, enum err e)
 {
-	return cli_fail(cli, e == ERR_NOT_FOUND ? CLI_MISSING : CLI_FAILED, "%s: %s", path,
-			e == ERR_NOT_FOUND ? "no such file"
-			: e == ERR_INVALID ? "it is named like a segment, and is no file"
-					   : err_text(e));
+	return cli_fail(
+		cli, e == ERR_NOT_FOUND ? CLI_MISSING : CLI_FAILED, "%s: %s", path,
+		e == ERR_NOT_FOUND && !strchr(path, '/') && !strchr(path, '.')
+			? "no such file; for a partition of the local cluster add --broker N"
+		: e == ERR_NOT_FOUND ? "no such file"
+		: e == ERR_INVALID   ? "it is named like a segment, and is no file"
+				     : err_text(e));
 }
 
 /* ERR_INVALID: it is no file. */

@@ -197,6 +197,10 @@ static struct cut plan_cut(struct cli *cli, const struct view *v, const struct t
 	else if (c.to < 0)
 		c.to = at->hw;
 	c.to = i64_max(c.from, i64_min(c.to, at->hw));
+	if (!c.code && c.to > c.from && !view_topic_conf(v, t->topic).is_deleted) {
+		c.code = KERR_POLICY_VIOLATION;
+		c.to = c.from;
+	}
 	return c;
 }
 
@@ -224,15 +228,22 @@ static int print_cuts(struct cli *cli, const struct trim *t, const struct cut *c
 		{ "START", "start", OUT_RIGHT },        { "RECORDS", "deleted", OUT_RIGHT },
 		{ "RESULT", "result", OUT_LEFT },       { "ERROR", "error", OUT_LEFT },
 	};
-	int failed = 0;
+	int failed = 0, kept = 0;
 	struct out o;
 
 	out_begin(&o, cli, "TrimList", columns, ARRAY_LEN(columns));
 	for (int i = 0; i < n; i++) {
 		cut_row(&o, t, &cuts[i], result);
 		failed += cuts[i].code != 0;
+		kept += cuts[i].code == KERR_POLICY_VIOLATION;
 	}
 	out_end(&o);
+	if (kept > 0)
+		fprintf(stderr,
+			"its cleanup.policy deletes nothing; weir configs set topics/%s "
+			"cleanup.policy=compact,delete allows it, and lets retention.ms delete, "
+			"too\n",
+			cli_z(cli, t->topic->name));
 	return failed == 0 ? CLI_OK : failed < n ? CLI_PARTLY : CLI_FAILED;
 }
 

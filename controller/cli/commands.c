@@ -226,7 +226,8 @@ const struct cmd commands[] = {
 	{ "topics trim", "TOPIC|TOPIC-PARTITION", 1, 1,
 	  "delete the records before an offset or time",
 	  "Asks for the name on a terminal; elsewhere --yes is needed. Never goes above the high "
-	  "watermark. An offset behind the last record is refused; latest deletes all there is.",
+	  "watermark. An offset behind the last record is refused; latest deletes all there is. "
+	  "The topic's cleanup.policy must have delete.",
 	  "weir topics trim orders --before 2026-03-01T00:00:00Z --dry-run\nweir topics trim "
 	  "orders-2 --before 120000 --yes",
 	  .json = "TrimList[partition:str old_start:int start:int deleted:int result:str "
@@ -239,13 +240,15 @@ const struct cmd commands[] = {
 	{ "topics compact", "TOPIC...", 1, SOME, "keep only the last record of each key, now",
 	  "Every replica is compacted, up to its last record; otherwise that happens by itself "
 	  "once "
-	  "enough\nis dirty. Topics need cleanup.policy=compact.",
+	  "enough\nis dirty. Topics need cleanup.policy=compact. What is younger than "
+	  "min.compaction.lag.ms stays.",
 	  "weir topics compact customers",
 	  .json = "CompactedList[partition:str broker:int bytes_before:int bytes_after:int "
 		  "records_gone:int result:str problem:str?]",
 	  .complete = COMPLETE_TOPICS, .run = cmd_topics_compact },
 	{ "topics compaction", "[TOPIC...]", 0, SOME, "compacted partitions, the dirtiest first",
-	  "Dirty is what was written since the last round. IN says when the next one may begin.",
+	  "Dirty is what was written since the last round, in segments that are closed. "
+	  "IN says\nwhen the next round may begin.",
 	  "weir topics compaction\nweir topics compaction -w",
 	  .json = "CompactionList[partition:str broker:int dirty_ratio:num dirty_bytes:int "
 		  "clean_bytes:int state:str next_in_ms:int? last:str? problem:str?]",

@@ -149,6 +149,15 @@ const char *view_waits_for(struct cli *cli, const char *topic, int32_t number,
 		.at;
 }
 
+struct topic_conf view_topic_conf(const struct view *v, const struct image_topic *t)
+{
+	struct topic_conf fixed, conf;
+
+	topic_conf_defaults(&fixed);
+	topic_conf_of(&fixed, v->image, -1, t, &conf);
+	return conf;
+}
+
 int view_has_topics(struct cli *cli, const struct view *v, const char *const *names, int n)
 {
 	for (int i = 0; i < n; i++) {

@@ -2,6 +2,7 @@
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/meta/census.h"
+#include "common/meta/topic_conf.h"
 #include "controller/cli/cli.h"
 
 struct view {
@@ -29,6 +30,8 @@ const char *view_waits_for(struct cli *, const char *topic, int32_t number,
 /* Walks the partitions of the named topics (of all when none is named); next gives false at the
  * end.  A name that is no topic is an error: check with view_has_topics first. */
 must_check int view_has_topics(struct cli *, const struct view *, const char *const *names, int n);
+/* As far as the metadata knows it: without what stands in brokers' files. */
+struct topic_conf view_topic_conf(const struct view *, const struct image_topic *);
 /* view_load, and every topic that the command line names is there. */
 must_check int view_load_topics(struct cli *, struct view *);
 struct view_walk {

@@ -152,6 +152,24 @@ def one_round_does_what_was_asked_however_far_the_flush_has_got():
 
 
 @test
+def a_command_that_a_setting_holds_back_names_it():
+    with Cluster(brokers=1) as c:
+        c.create("t", rf=1, cleanup_policy="compact")
+        c.create("young", rf=1, cleanup_policy="compact", min_compaction_lag_ms=3600000)
+        c.create("plain", rf=1)
+        for topic in ("t", "young"):
+            send_ok(producer(c), topic, b"value", key=b"k")
+        c.weir("configs", "set", "brokers/", "log.cleaner.threads=0")
+        for words, code, says in (("trim t --before latest --dry-run", 1, "cleanup.policy=compact,delete"),
+                                  ("trim t --before latest --yes", 1, "cleanup.policy=compact,delete"),
+                                  ("compact t", 1, "log.cleaner.threads is 0"), ("compaction plain", 2, "cleanup.policy is delete")):
+            done = c.weir("topics", *words.split(), check=False)
+            expect(done.returncode == code and says in done.stdout + done.stderr, str(done))
+        c.weir("configs", "set", "brokers/", "log.cleaner.threads=1")
+        expect("min.compaction.lag.ms=3600000" in c.weir("topics", "compact", "young").stderr, "the lag is not named")
+
+
+@test
 def a_record_without_a_key_is_refused():
     with Cluster(brokers=1) as c:
         c.create("t", rf=1, cleanup_policy="compact")
