@@ -33,19 +33,20 @@ void aborted_raise_start(struct aborted *a, int64_t start)
 	a->n -= n;
 }
 
+void aborted_forget(struct aborted *a, int64_t from, int64_t to,
+		    bool (*is_gone)(const void *arg, int64_t marker), const void *arg)
+{
+	int32_t n = aborted_from(a, from);
+
+	for (int32_t i = n; i < a->n; i++)
+		if (a->v[i].last_offset >= to || !is_gone(arg, a->v[i].last_offset))
+			a->v[n++] = a->v[i];
+	a->n = n;
+}
+
 int32_t aborted_from(const struct aborted *a, int64_t offset)
 {
-	int32_t low = 0, high = a->n;
-
-	while (low < high) {
-		int32_t mid = low + (high - low) / 2;
-
-		if (a->v[mid].last_offset < offset)
-			low = mid + 1;
-		else
-			high = mid;
-	}
-	return low;
+	return aborted_txn_from(a->v, a->n, offset);
 }
 
 /* Whatever ended behind a row began at or behind its last stable offset. */

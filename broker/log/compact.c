@@ -307,7 +307,8 @@ static void begin_group(struct round *r)
 	}
 	r->next = compact_group(r->v, r->extent.n, r->first, r->segment_bytes, r->index_bytes);
 	r->next = i32_min(r->next, r->first + EXCHANGE_SEGMENTS_MAX);
-	r->is_trying = r->next == r->first + 1;
+	r->is_trying = r->next == r->first + 1 &&
+		       !compact_txns_has_row(&r->txns, r->v[r->first].base, r->v[r->first].end);
 	r->txns.n_kept = 0;
 	r->stage = STAGE_COPY;
 	if (!r->is_trying)
@@ -375,6 +376,8 @@ static enum err copy_batch(struct round *r, const struct batch *b)
 		begin_writing(r);
 		return ERR_OK;
 	}
+	if (out.fate == COMPACT_DROP || out.batch.n_records == 0)
+		compact_txns_drop(&r->txns, b);
 	r->is.counts.records_gone +=
 		b->n_records - (out.fate == COMPACT_DROP ? 0 : out.batch.n_records);
 	if (r->is_trying || out.fate == COMPACT_DROP)
@@ -417,6 +420,11 @@ static void end_group(struct round *r)
 struct plog_exchange *compaction_exchange(struct compaction *c)
 {
 	return &CONTAINER_OF(c, struct round, is)->exchange;
+}
+
+bool compaction_drops_abort(const struct compaction *c, int64_t marker)
+{
+	return compact_txns_is_gone(&CONTAINER_OF(c, const struct round, is)->txns, marker);
 }
 
 void compaction_exchanged(struct compaction *c, enum err e)

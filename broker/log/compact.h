@@ -73,5 +73,8 @@ void compaction_free(struct compaction *);
 void compaction_work(struct compaction *, int64_t bytes);
 /* The exchange that is ready, or the last one. */
 struct plog_exchange *compaction_exchange(struct compaction *);
+/* Of a transaction that was aborted at that offset, in its old segments: the new one has no
+ * marker. */
+bool compaction_drops_abort(const struct compaction *, int64_t marker);
 /* What became of it. */
 void compaction_exchanged(struct compaction *, enum err);

@@ -87,9 +87,32 @@ static enum compact_txn pass_abort(struct compact_txns *t, const struct batch *b
 	while (t->passed < t->n && t->v[t->passed].last_offset < b->base_offset)
 		t->passed++;
 	if (t->passed < t->n && t->v[t->passed].last_offset == b->base_offset) {
-		if (had_data)
-			add(&t->kept, &t->n_kept, &t->cap_kept, &t->v[t->passed]);
+		add(&t->kept, &t->n_kept, &t->cap_kept, &t->v[t->passed]);
 		t->passed++;
 	}
 	return had_data ? TXN_MARKED : TXN_EMPTY;
+}
+
+void compact_txns_drop(struct compact_txns *t, const struct batch *b)
+{
+	if (t->n_kept > 0 && t->kept[t->n_kept - 1].last_offset == b->base_offset)
+		t->n_kept--;
+}
+
+static bool has_row(const struct aborted_txn *v, int32_t n, int64_t from, int64_t to)
+{
+	int32_t i = aborted_txn_from(v, n, from);
+
+	return i < n && v[i].last_offset < to;
+}
+
+bool compact_txns_has_row(const struct compact_txns *t, int64_t from, int64_t to)
+{
+	return has_row(t->v, t->n, from, to);
+}
+
+bool compact_txns_is_gone(const struct compact_txns *t, int64_t marker)
+{
+	return has_row(t->v, t->n, marker, marker + 1) &&
+	       !has_row(t->kept, t->n_kept, marker, marker + 1);
 }

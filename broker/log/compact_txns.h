@@ -2,8 +2,9 @@
  *
  * The data of an aborted one goes.  A marker stays as long as something of its transaction is left
  * before it, and after that until its delete horizon: readers that began earlier still need it
- * (KIP-534).  Which transactions were aborted is known from the segments' .txnindex files; entries
- * whose markers stay go into the new one.  Pure. */
+ * (KIP-534).  Which transactions were aborted is known from the segments' .txnindex files; a row
+ * lives exactly as long as its marker, because a reader who is told of it skips that producer's
+ * records until he meets the marker.  Pure. */
 #pragma once
 #include "common/base/map.h"
 #include "common/wire/marker.h"
@@ -33,3 +34,10 @@ enum compact_txn {
 };
 /* Batches in offset order; a control batch is whole at batch->at. */
 enum compact_txn compact_txns_pass(struct compact_txns *, const struct batch *);
+/* The batch that passed last is not written, or only its header. */
+void compact_txns_drop(struct compact_txns *, const struct batch *);
+/* Do the files have a row with its marker in [from, to)? */
+bool compact_txns_has_row(const struct compact_txns *, int64_t from, int64_t to);
+/* Of a marker in the segments that were written last: the files had its row, the new one has
+ * not. */
+bool compact_txns_is_gone(const struct compact_txns *, int64_t marker);

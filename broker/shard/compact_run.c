@@ -214,12 +214,20 @@ static void names_work(struct job *job)
 	plog_exchange_work(compaction_exchange(r->round));
 }
 
+static bool is_dropped(const void *round, int64_t marker)
+{
+	return compaction_drops_abort(round, marker);
+}
+
 /* Brought to its end whatever else is wanted: half an exchange is no state to leave a log in. */
 static void names_done(struct job *job)
 {
 	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
-	enum err e = plog_exchange_end(r->p->log, compaction_exchange(r->round));
+	struct plog_exchange *x = compaction_exchange(r->round);
+	enum err e = plog_exchange_end(r->p->log, x);
 
+	if (e == ERR_OK)
+		aborted_forget(&r->p->aborted, x->base, x->end, is_dropped, r->round);
 	r->must_clear = e == ERR_OK;
 	compaction_exchanged(r->round, e);
 	if (e != ERR_OK)

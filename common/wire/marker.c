@@ -41,3 +41,18 @@ size_t marker_write(uint8_t out[MARKER_BYTES_MAX], const struct marker *m, int64
 		UNREACHABLE();
 	return batch_builder_finish(&b);
 }
+
+int32_t aborted_txn_from(const struct aborted_txn *v, int32_t n, int64_t offset)
+{
+	int32_t low = 0, high = n;
+
+	while (low < high) {
+		int32_t mid = low + (high - low) / 2;
+
+		if (v[mid].last_offset < offset)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	return low;
+}

@@ -25,3 +25,5 @@ size_t marker_write(uint8_t out[MARKER_BYTES_MAX], const struct marker *, int64_
 struct aborted_txn {
 	int64_t producer_id, first_offset, last_offset, last_stable;
 };
+/* Of rows that ascend by their markers: the first with its marker at `offset` or later; n: none. */
+int32_t aborted_txn_from(const struct aborted_txn *, int32_t n, int64_t offset);

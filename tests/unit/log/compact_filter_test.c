@@ -123,7 +123,7 @@ TEST(an_aborted_transaction_goes_and_its_marker_later)
 	compact_txns_rewind(&r.txns);
 	b = marker(&r, 14, 0);
 	EXPECT_EQ(pass(&r, &b), COMPACT_REWRITE);
-	EXPECT_EQ(r.txns.n_kept, 0);
+	EXPECT(!compact_txns_is_gone(&r.txns, 14));
 	b = again(&r);
 	EXPECT_EQ(b.base_timestamp_ms, NOW + RETENTION);
 	EXPECT_EQ(pass(&r, &b), COMPACT_KEEP);
@@ -132,6 +132,8 @@ TEST(an_aborted_transaction_goes_and_its_marker_later)
 	EXPECT_EQ(pass(&r, &b), COMPACT_KEEP);
 	r.rules.may_forget = true;
 	EXPECT_EQ(pass(&r, &b), COMPACT_DROP);
+	compact_txns_drop(&r.txns, &b);
+	EXPECT(compact_txns_is_gone(&r.txns, 14) && !compact_txns_is_gone(&r.txns, 17));
 	end(&r);
 }
 
