@@ -129,7 +129,7 @@ static int64_t rate_of(const struct shard *s)
 {
 	double rate = s->dynamic.cleaner_rate;
 
-	return rate >= 1e18 ? THROTTLE_NONE : i64_max((int64_t)rate, 1);
+	return rate <= 0 || rate >= 1e18 ? THROTTLE_NONE : i64_max((int64_t)rate, 1);
 }
 
 static void begin_slice(struct compact_run *r)

@@ -312,8 +312,10 @@ int64_t compacting_next_ms(struct partition *p, const struct compact_extent *ext
 
 struct compact_note *compacting_note(struct partition *p)
 {
-	if (!p->compact)
+	if (!p->compact) {
 		p->compact = mem_alloc(sizeof(*p->compact));
+		p->compact->bytes_then = -1;
+	}
 	return p->compact;
 }
 

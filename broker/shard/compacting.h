@@ -18,7 +18,7 @@ struct partition;
 struct compact_note {
 	struct compact_run *run; /* NULL: not at work */
 	bool is_wanted;          /* somebody asked: dirty enough or not */
-	int64_t bytes_then, end_then; /* of the log */
+	int64_t bytes_then, end_then; /* of the log; bytes -1: this process was never asked */
 	int64_t records_gone;    /* since then */
 	int64_t ended_ms;        /* of the last round, wall clock; 0: none */
 	int64_t next_ms;         /* monotonic: not before, after a failure */

@@ -40,7 +40,8 @@ const struct conf_row dynamic_conf_rows[] = {
 	I64("log.cleaner.io.buffer.size", cleaner_buffer_bytes, 1, INT32_MAX, "524288",
 	    "memory for reading and writing, of all threads together", "1024|524288"),
 	F64("log.cleaner.io.max.bytes.per.second", cleaner_rate, "1.7976931348623157E308",
-	    "bytes a second that compaction reads and writes, of all threads together"),
+	    "bytes a second that compaction reads and writes, of all threads together; 0 or less: "
+	    "no limit"),
 	I64("log.cleaner.backoff.ms", cleaner_backoff_ms, 0, INT64_MAX / 4, "15000",
 	    "how long to wait when there was nothing to compact", "10..5000"),
 	I64("log.scrub.bytes.per.second", scrub_rate, 0, INT64_MAX, "2097152",

@@ -302,12 +302,13 @@ static int print_results(struct cli *cli, const struct replicas *all)
 	out_begin(&o, cli, "CompactedList", columns, ARRAY_LEN(columns));
 	for (int32_t i = 0; i < all->n; i++) {
 		const struct replica *r = &all->v[i];
-		bool is_bad = r->is.error_code || !str_null(r->is.problem);
+		bool is_forgotten = r->is.bytes_before < 0;
+		bool is_bad = r->is.error_code || !str_null(r->is.problem) || is_forgotten;
 
 		failed += is_bad;
 		out_z(&o, name_of(cli, r));
 		out_i64(&o, r->broker);
-		out_bytes(&o, r->is.bytes_before);
+		out_bytes(&o, is_forgotten ? r->is.bytes_after : r->is.bytes_before);
 		out_bytes(&o, r->is.bytes_after);
 		out_i64(&o, r->is.records_gone);
 		o.color = is_bad ? OUT_RED : OUT_PLAIN;
@@ -316,6 +317,8 @@ static int print_results(struct cli *cli, const struct replicas *all)
 			out_z(&o, kerr_name(r->is.error_code));
 		else if (!str_null(r->is.problem))
 			out_str(&o, r->is.problem);
+		else if (is_forgotten)
+			out_z(&o, "its broker was restarted meanwhile: ask again");
 		else
 			out_none(&o);
 	}

@@ -79,7 +79,9 @@ static int read_marker(struct local *l, const char *path)
 
 	if (e == ERR_NOT_FOUND)
 		return cli_fail(l->cli, CLI_MISSING,
-				"no local cluster in %s; start one: weir local up", l->dir);
+				"no local cluster in %s; start one: weir local up, or name another "
+				"with --dir or --name",
+				l->dir);
 	if (e)
 		return cli_fail(l->cli, CLI_FAILED, "%s: %s", path, err_text(e));
 	if (!read_number(l->cli, text, "brokers", &l->n_brokers) ||

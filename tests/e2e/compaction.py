@@ -4,6 +4,7 @@ tool accepts every file."""
 import glob
 import os
 import random
+import signal
 import subprocess
 import sys
 import time
@@ -167,6 +168,60 @@ def a_command_that_a_setting_holds_back_names_it():
             expect(done.returncode == code and says in done.stdout + done.stderr, str(done))
         c.weir("configs", "set", "brokers/", "log.cleaner.threads=1")
         expect("min.compaction.lag.ms=3600000" in c.weir("topics", "compact", "young").stderr, "the lag is not named")
+
+
+@test
+def readers_of_committed_data_get_the_table_whichever_markers_are_gone():
+    """Each round takes a step: aborted records go, their marker gets a horizon, the marker goes."""
+    with Cluster(conf={"log.cleaner.dedupe.buffer.size": 1024}) as c:
+        c.create("t", assignment=[[1, 2]], cleanup_policy="compact", delete_retention_ms=0, **{"internal.segment.bytes": 3000})
+        rng, table = random.Random(6), {}
+        writers = [producer(c, transactional_id=f"w{n}", transaction_timeout_ms=300000) for n in range(3)]
+        for w in writers:
+            w.init_transactions(30 * PATIENCE)
+        for turn in range(12):
+            some = {w: {f"k{n}{rng.randrange(40)}": f"turn{turn}" for _ in range(6)} for n, w in enumerate(writers)}
+            for w, values in some.items():
+                w.begin_transaction()
+                for key, value in values.items():
+                    send_ok(w, "t", value, key=key)
+            for w in rng.sample(writers, 3):
+                if rng.random() < 0.5:
+                    w.abort_transaction(30 * PATIENCE)
+                else:
+                    w.commit_transaction(30 * PATIENCE)
+                    table |= some[w]
+            end = send_ok(producer(c), "t", "end", key="k")
+            wait_for(lambda: any(int(row[1]) == end for row in read(c, "t")[0]), 15, "every marker")
+            c.weir("topics", "compact", "t", timeout=60)
+            expect_eq(read(c, "t")[1], table | {"k": "end"}, f"the table after turn {turn}")
+            if turn == 7:
+                expect_eq(reassign(c, "t", {0: [3, 2, 1]}), {}, "the reassignment")
+            if turn % 5 == 4:
+                c.restart(c.partition("t")["leader"])
+                wait_for(lambda: len(c.partition("t")["isr"]) == (3 if turn > 7 else 2), 15, "all in sync")
+        for b, _, got in read_each_replica(c, "t"):
+            expect_eq(got, table | {"k": "end"}, f"the table of broker {b}")
+
+
+@test
+def a_round_that_a_restart_ended_is_not_called_done():
+    with Cluster(brokers=1, conf={"log.cleaner.io.max.bytes.per.second": 1000}) as c:
+        c.create("t", rf=1, cleanup_policy="compact")
+        write(c, "t", {}, 5000, 10, random.Random(7))
+        with subprocess.Popen([c.program, "topics", "compact", "t", "-b", c.bootstrap], stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True) as asked:
+            wait_for(lambda: "at work" in c.weir("topics", "compaction", "t").stdout, 10, "the round to begin")
+            os.kill(asked.pid, signal.SIGSTOP)
+            try:
+                c.restart(1)
+                c.wait_leader("t")
+            finally:
+                os.kill(asked.pid, signal.SIGCONT)
+            said = asked.communicate(timeout=60 * PATIENCE)[0]
+        expect(asked.returncode != 0 and " compacted " not in said, said)
+        c.weir("configs", "set", "brokers/1", "log.cleaner.io.max.bytes.per.second=-1")
+        expect(" compacted " in c.weir("topics", "compact", "t").stdout, "-1 is no limit")
 
 
 @test

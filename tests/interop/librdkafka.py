@@ -24,7 +24,7 @@ OPTIONS = {"num.partitions": 4, "group.initial.rebalance.delay.ms": 3000,
            "authorizer.class.name": "weir", "super.users": "User:ANONYMOUS"}
 # These count the assignments of the consumer protocol, between which Kafka waits a second; and 0113 destroys
 # consumers without closing them, which can hang in librdkafka when an assignment comes at that moment.
-PACED = {"0045", "0113"}
+PACED = {"0045", "0091", "0113"}
 
 
 def build(d):
