@@ -5,12 +5,14 @@
  * bytes behind it and lane B over L: crc(ABC) = A x^16L + B x^8L + C.  The product with the
  * constant x^(8L-33) is taken without carries (PCLMUL), and the CRC instruction itself reduces it.
  *
+ * With AVX-512's wide product a block of 256 bytes is moved onto the next one in the same way, and
+ * only the last block meets the CRC instruction (Gopal and others, Intel, 2009).
+ *
  * Tables and constants are computed once, before main, and never written again. */
 #include "common/base/crc32c.h"
 
 #if defined(__x86_64__)
-#include <nmmintrin.h>
-#include <wmmintrin.h>
+#include <immintrin.h>
 #elif defined(__ARM_FEATURE_CRC32)
 #include <arm_acle.h>
 #endif
@@ -20,6 +22,8 @@
  * against 12 KiB, and short lanes take what is left of it. */
 #define LANE_LONG 4096
 #define LANE_SHORT 256
+#define BLOCK 256
+#define FOLD_MIN 16384 /* bytes; below it waking the wide units does not pay */
 
 struct shift {
 	uint64_t one, two; /* constants that move a CRC over one and over two lanes */
@@ -29,7 +33,8 @@ struct shift {
 static struct {
 	uint32_t slice[8][256];
 	struct shift over_long, over_short;
-	bool has_instruction;
+	uint32_t fold_low, fold_high; /* move the halves of 16 bytes over one block */
+	bool has_instruction, can_fold;
 } k;
 
 /* x^n modulo the polynomial, in the reflected order of bits that the instruction uses. */
@@ -60,6 +65,9 @@ __attribute__((constructor)) static void prepare(void)
 #if defined(__x86_64__)
 	__builtin_cpu_init();
 	k.has_instruction = __builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("pclmul");
+	k.can_fold = __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("vpclmulqdq");
+	k.fold_low = x_to(8 * (BLOCK + 8) - 33);
+	k.fold_high = x_to(8 * BLOCK - 33);
 #endif
 }
 
@@ -129,6 +137,33 @@ WITH_SSE42 static uint32_t with_instruction(uint32_t crc, const uint8_t *p, size
 		c = _mm_crc32_u8((uint32_t)c, *p);
 	return ~(uint32_t)c;
 }
+
+#define WITH_AVX512 __attribute__((target("sse4.2,pclmul,avx512f,vpclmulqdq")))
+
+WITH_AVX512 static __m512i fold(__m512i x, __m512i by, const uint8_t *onto)
+{
+	return _mm512_clmulepi64_epi128(x, by, 0x00) ^ _mm512_clmulepi64_epi128(x, by, 0x11) ^
+	       _mm512_loadu_si512(onto);
+}
+
+WITH_AVX512 static uint32_t by_folding(uint32_t crc, const uint8_t *p, size_t n)
+{
+	__m512i by = _mm512_set4_epi64(k.fold_high, k.fold_low, k.fold_high, k.fold_low);
+	__m512i a = _mm512_loadu_si512(p) ^ _mm512_maskz_set1_epi32(1, (int)~crc);
+	__m512i b = _mm512_loadu_si512(p + 64), c = _mm512_loadu_si512(p + 128),
+		d = _mm512_loadu_si512(p + 192);
+	__m512i last[4];
+
+	for (p += BLOCK, n -= BLOCK; n >= BLOCK; p += BLOCK, n -= BLOCK) {
+		a = fold(a, by, p);
+		b = fold(b, by, p + 64);
+		c = fold(c, by, p + 128);
+		d = fold(d, by, p + 192);
+	}
+	last[0] = a, last[1] = b, last[2] = c, last[3] = d;
+	_mm256_zeroupper(); /* gcc 12 forgets it here, and all SSE code after would be slow */
+	return with_instruction(with_instruction(UINT32_MAX, (const uint8_t *)last, BLOCK), p, n);
+}
 #elif defined(__ARM_FEATURE_CRC32)
 static uint32_t with_instruction(uint32_t crc, const uint8_t *p, size_t n)
 {
@@ -146,7 +181,8 @@ uint32_t crc32c(uint32_t crc, const void *at, size_t n)
 {
 #if defined(__x86_64__)
 	if (k.has_instruction)
-		return with_instruction(crc, at, n);
+		return k.can_fold && n >= FOLD_MIN ? by_folding(crc, at, n)
+						   : with_instruction(crc, at, n);
 #elif defined(__ARM_FEATURE_CRC32)
 	return with_instruction(crc, at, n);
 #endif
