@@ -12,15 +12,11 @@
 #define KEEP_BYTES ((size_t)1 << 20) /* buffers above this are given back after use */
 #define GROUP 32
 
-struct looked_at {
-	const uint8_t *at, *end; /* its bytes */
-	struct record record;
-	struct compact_hash hash;
-};
 struct compact_filter {
 	struct codec_state *codecs;
 	struct codec_buf inflated, kept, packed;
-	struct looked_at group[GROUP];
+	struct record_key group[GROUP];
+	struct compact_hash hash[GROUP]; /* of those that have to be looked up */
 };
 /* What is known of a batch when all its records were looked at. */
 struct sum {
@@ -33,8 +29,8 @@ struct sum {
 static bool inflate(struct compact_filter *, const struct batch *, struct str *records);
 static int next_group(struct compact_filter *, struct record_walk *, const struct compact_map *,
 		      bool is_filled);
-static bool stays(const struct compact_rules *, const struct batch *, const struct looked_at *);
-static void keep(struct compact_filter *, const struct looked_at *, struct sum *);
+static bool sift(struct compact_filter *, const struct compact_rules *, const struct batch *, int i,
+		 struct sum *);
 static void end_run(struct compact_filter *, struct sum *);
 static void drop_all(const struct compact_rules *, const struct batch *, bool is_last,
 		     struct compact_result *);
@@ -86,38 +82,19 @@ static bool is_known_stale(const struct compact_map *map, int64_t offset)
 	return compact_map_has_bit(map, offset) && compact_map_is_stale(map, offset);
 }
 
-/* The first pass has seen these: no more than their offsets is read again. */
-static void skip_stale(struct record_walk *walk, const struct compact_map *map)
-{
-	struct record_walk ahead = *walk;
-	int64_t offset;
-
-	while (record_walk_skip(&ahead, &offset) && is_known_stale(map, offset))
-		*walk = ahead;
-}
-
-/* The next few records that may count, with the map's slots on their way into the cache. */
+/* The next few records, with the map's slots on their way into the cache. */
 static int next_group(struct compact_filter *f, struct record_walk *walk,
 		      const struct compact_map *map, bool is_filled)
 {
-	int n = 0;
+	int n = record_walk_keys(walk, f->group, GROUP);
 
-	for (; n < GROUP; n++) {
-		struct looked_at *g = &f->group[n];
+	for (int i = 0; i < n; i++) {
+		const struct record_key *k = &f->group[i];
 
-		if (is_filled)
-			skip_stale(walk, map);
-		g->at = walk->at;
-		if (!record_walk_next(walk, &g->record))
-			break;
-		g->end = walk->at;
-	}
-	for (struct looked_at *g = f->group; g < f->group + n; g++) {
-		if (str_null(g->record.key) ||
-		    (is_filled && compact_map_has_bit(map, g->record.offset)))
+		if (str_null(k->key) || (is_filled && compact_map_has_bit(map, k->offset)))
 			continue;
-		g->hash = compact_map_hash(map, g->record.key);
-		compact_map_expect(map, g->hash);
+		f->hash[i] = compact_map_hash(map, k->key);
+		compact_map_expect(map, f->hash[i]);
 	}
 	return n;
 }
@@ -137,11 +114,11 @@ bool compact_filter_index(struct compact_filter *f, struct compact_map *map, con
 	record_walk_init(&walk, b, (const uint8_t *)records.at, records.n);
 	while ((n = next_group(f, &walk, map, false)) > 0)
 		for (int i = 0; i < n; i++) {
-			const struct record *r = &f->group[i].record;
+			const struct record_key *r = &f->group[i];
 
 			if (r->offset < from || str_null(r->key))
 				continue;
-			if (!compact_map_put(map, f->group[i].hash, r->offset)) {
+			if (!compact_map_put(map, f->hash[i], r->offset)) {
 				*full = r->offset;
 				return true;
 			}
@@ -198,8 +175,8 @@ void compact_filter_batch(struct compact_filter *f, const struct compact_rules *
 	record_walk_init(&walk, b, (const uint8_t *)records.at, records.n);
 	while ((n = next_group(f, &walk, rules->map, true)) > 0)
 		for (int i = 0; i < n; i++)
-			if (is_marker || stays(rules, b, &f->group[i]))
-				keep(f, &f->group[i], &sum);
+			if (!sift(f, rules, b, i, &sum))
+				return;
 	if (walk.bad)
 		return;
 	if (sum.n_kept == 0) {
@@ -218,35 +195,41 @@ void compact_filter_batch(struct compact_filter *f, const struct compact_rules *
 		rewrite(f, &sum, out);
 }
 
-static bool is_stale(const struct compact_map *map, const struct looked_at *g)
+static bool is_stale(const struct compact_map *map, int64_t offset, const struct compact_hash *hash)
 {
-	if (compact_map_has_bit(map, g->record.offset))
-		return compact_map_is_stale(map, g->record.offset);
-	return g->record.offset < compact_map_get(map, g->hash);
+	if (compact_map_has_bit(map, offset))
+		return compact_map_is_stale(map, offset);
+	return offset < compact_map_get(map, *hash);
 }
 
-static bool stays(const struct compact_rules *rules, const struct batch *b,
-		  const struct looked_at *g)
+static void keep(struct compact_filter *f, const struct record_key *k, const struct record *r,
+		 struct sum *sum)
 {
-	const struct record *r = &g->record;
-
-	if (r->offset >= rules->map_end)
-		return true;
-	if (str_null(r->key) || is_stale(rules->map, g))
-		return false;
-	return !str_null(r->value) || !has_passed(rules, b);
-}
-
-static void keep(struct compact_filter *f, const struct looked_at *g, struct sum *sum)
-{
-	if (g->at != sum->run_end) {
+	if (k->at != sum->run_end) {
 		end_run(f, sum);
-		sum->run = g->at;
+		sum->run = k->at;
 	}
-	sum->run_end = g->end;
+	sum->run_end = k->end;
 	sum->n_kept++;
-	sum->has_tombstone |= str_null(g->record.value);
-	sum->max_timestamp_ms = i64_max(sum->max_timestamp_ms, g->record.timestamp_ms);
+	sum->has_tombstone |= str_null(r->value);
+	sum->max_timestamp_ms = i64_max(sum->max_timestamp_ms, r->timestamp_ms);
+}
+
+/* Record i of the group; what lies behind a stale one's key is not read.  False: it is malformed. */
+static bool sift(struct compact_filter *f, const struct compact_rules *rules, const struct batch *b,
+		 int i, struct sum *sum)
+{
+	const struct record_key *k = &f->group[i];
+	bool must_stay = (b->attributes & BATCH_CONTROL) || k->offset >= rules->map_end;
+	struct record r;
+
+	if (!must_stay && (str_null(k->key) || is_stale(rules->map, k->offset, &f->hash[i])))
+		return true;
+	if (!record_of_key(b, k, &r))
+		return false;
+	if (must_stay || !str_null(r.value) || !has_passed(rules, b))
+		keep(f, k, &r, sum);
+	return true;
 }
 
 /* Neighbours are copied together, and nothing is as long as nobody goes. */

@@ -139,22 +139,41 @@ bool record_walk_next(struct record_walk *w, struct record *out)
 	return true;
 }
 
-bool record_walk_skip(struct record_walk *w, int64_t *offset)
+int record_walk_keys(struct record_walk *w, struct record_key *out, int n)
 {
-	struct cursor c = { w->at, w->end };
-	int64_t timestamp_delta;
-	int32_t length, offset_delta;
+	const uint8_t *at = w->at, *end = w->end;
+	int64_t base = w->batch->base_offset, timestamp_delta;
+	int i;
 
-	if (w->bad || w->left <= 0 || !take_varint(&c, &length) || length < 1 ||
-	    length > c.end - c.at)
-		return false;
-	c.end = c.at++ + length;
-	if (!take_varlong(&c, &timestamp_delta) || !take_varint(&c, &offset_delta))
-		return false;
-	*offset = w->batch->base_offset + offset_delta;
-	w->at = c.end;
-	w->left--;
-	return true;
+	n = w->bad ? 0 : i32_min(n, w->left);
+	for (i = 0; i < n; i++) {
+		struct cursor c = { at, end };
+		int32_t length, offset_delta;
+
+		if (!take_varint(&c, &length) || length < 1 || length > c.end - c.at)
+			break;
+		c.end = c.at++ + length;
+		/* The next but three, if they are as long: its place is known late otherwise. */
+		if ((int64_t)length * 4 < end - c.end)
+			__builtin_prefetch(c.end + (c.end - at) * 3);
+		if (!take_varlong(&c, &timestamp_delta) || !take_varint(&c, &offset_delta) ||
+		    !take_bytes(&c, &out[i].key))
+			break;
+		out[i].offset = base + offset_delta;
+		out[i].at = at;
+		out[i].end = at = c.end;
+	}
+	w->at = at;
+	w->left -= i;
+	w->bad |= i < n || (w->left <= 0 && at != end);
+	return i;
+}
+
+bool record_of_key(const struct batch *b, const struct record_key *k, struct record *out)
+{
+	struct record_walk w = { .batch = b, .at = k->at, .end = k->end, .left = 1 };
+
+	return record_walk_next(&w, out);
 }
 
 /* The loop behind every produced record: no allocation, nothing stored, each byte of framing looked

@@ -43,6 +43,25 @@ static void unpack(uint8_t pick, struct str in)
 	codec_state_free(s);
 }
 
+/* Where the whole walk ends well, the one that reads up to the keys finds the same. */
+static void walk_keys(const struct batch *b, bool is_sound)
+{
+	struct record_walk w;
+	struct record_key k[3];
+	struct record r;
+	bool are_whole = true;
+	int n;
+
+	record_walk_init(&w, b, b->at + BATCH_HEADER_BYTES, (size_t)b->size - BATCH_HEADER_BYTES);
+	while ((n = record_walk_keys(&w, k, ARRAY_LEN(k))) > 0)
+		for (int i = 0; i < n && are_whole; i++) {
+			are_whole = record_of_key(b, &k[i], &r);
+			ASSERT(!are_whole || (r.offset == k[i].offset && r.key.at == k[i].key.at &&
+					      r.key.n == k[i].key.n));
+		}
+	ASSERT(is_sound == (are_whole && !w.bad));
+}
+
 /* Everything a reader of logs does, on bytes that nobody checked. */
 static void walk(const uint8_t *at, size_t n)
 {
@@ -66,6 +85,7 @@ static void walk(const uint8_t *at, size_t n)
 		sum += r.key.n + r.value.n;
 	}
 	ASSERT(sum <= n);
+	walk_keys(&b, !w.bad);
 }
 
 static void patch(uint8_t *at, size_t n)
