@@ -410,7 +410,7 @@ enum err plog_find_end(struct plog *l, int64_t *whole)
 		index_close(ix);
 	hop_init(&hop, s->file, segment_entry_ok(s, &last) ? last.value : 0, s->bytes, s->base);
 	while ((state = hop_next(&hop)) == HOP_BATCH) {
-		if (hop.batch.max_timestamp_ms <= s->max_time_ms)
+		if (batch_newest_ms(&hop.batch) <= s->max_time_ms)
 			continue;
 		s->max_time_ms = hop.batch.max_timestamp_ms;
 		s->max_time_offset = batch_last_offset(&hop.batch);

@@ -113,12 +113,16 @@ static enum err count_expired(struct plog *l, int64_t now_ms, int32_t n_max, int
 }
 
 /* Kafka asks the file's mtime when no record carries a timestamp; here such a segment ages from
- * the first look at it, which can only keep it longer. */
+ * the first look at it, which can only keep it longer.  One of which compaction has left bare
+ * headers goes with the next. */
 static enum err newest_of(struct plog *l, int32_t i, int64_t now_ms, int64_t *out_ms)
 {
 	struct segment *s = &l->v[i];
 	enum err e = segment_max_time(&l->home, s);
 
+	while (!e && s->max_time_ms < 0 && l->has_holes && s->bytes % BATCH_HEADER_BYTES == 0 &&
+	       ++i < l->n)
+		e = segment_max_time(&l->home, s = &l->v[i]);
 	if (e != ERR_OK)
 		return e;
 	if (s->max_time_ms < 0 && s->timeless_since_ms == 0)

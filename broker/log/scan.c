@@ -171,7 +171,7 @@ static enum err note_times(struct segment *s, int64_t at)
 		return e;
 	hop_init(&hop, s->file, i < 0 ? 0 : from.value, at, s->base);
 	while (hop_next(&hop) == HOP_BATCH) {
-		if (hop.batch.max_timestamp_ms <= s->max_time_ms)
+		if (batch_newest_ms(&hop.batch) <= s->max_time_ms)
 			continue;
 		s->max_time_ms = hop.batch.max_timestamp_ms;
 		s->max_time_offset = batch_last_offset(&hop.batch);

@@ -229,7 +229,7 @@ void segment_note(const struct segment_home *home, struct segment *s, struct seg
 	ASSERT(s->max_time_ms != TIME_UNKNOWN);
 	if (at == 0)
 		show_indexes(home, s);
-	if (view->max_timestamp_ms > s->max_time_ms) {
+	if (batch_newest_ms(view) > s->max_time_ms) {
 		s->max_time_ms = view->max_timestamp_ms;
 		s->max_time_offset = batch_last_offset(view);
 	}

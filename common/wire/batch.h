@@ -53,6 +53,13 @@ int32_t batch_last_sequence(const struct batch *); /* wraps at 2^31; -1 without 
 void batch_stamp(uint8_t out[BATCH_HEADER_BYTES], const uint8_t *header, int64_t base_offset,
 		 int32_t leader_epoch);
 
+/* Of its records.  A header that compaction has left keeps a time that no record has: an index that
+ * names it is refused by Kafka's DumpLogSegments. */
+static inline int64_t batch_newest_ms(const struct batch *b)
+{
+	return b->n_records > 0 ? b->max_timestamp_ms : -1;
+}
+
 struct record {
 	int64_t offset, timestamp_ms;
 	struct str key, value; /* null: at == NULL */

@@ -154,7 +154,7 @@ static void match_time(struct segment_check *c, const struct batch *b)
 	struct segment_walk *w = &c->times;
 	int64_t last = batch_last_offset(b);
 
-	c->facts->max_timestamp_ms = i64_max(c->facts->max_timestamp_ms, b->max_timestamp_ms);
+	c->facts->max_timestamp_ms = i64_max(c->facts->max_timestamp_ms, batch_newest_ms(b));
 	while (w->at >= 0 && w->offset <= last) {
 		if (w->offset < last)
 			problem(c, SEGMENT_TIMEINDEX, w->at, "names an offset that ends no batch");

@@ -138,6 +138,20 @@ def segments_that_compaction_has_emptied_stop_no_reader():
         c.weir("topics", "compact", "t")
         expect_eq(len(glob.glob(c.log_dir(1, "t") + "/*.log")), 61, "segments, which a second round would have joined")
         expect_eq([int(offset) for _, offset, _, _ in read(c, "t")[0]], [57, 58, 59], "offsets that kcat reads")
+        check_with_kafka(c, "t")
+
+
+@test
+def segments_that_compaction_has_emptied_hold_no_retention_up():
+    with Cluster(brokers=1, conf={"log.retention.check.interval.ms": 100}) as c:
+        c.create("t", rf=1, cleanup_policy="compact", **{"internal.segment.bytes": 2000})
+        p, long_ago = producer(c), int(time.time() - 7200) * 1000
+        for i in range(5):
+            send_ok(p, "t", f"{i:01500}", key="k", timestamp=long_ago)
+        send_ok(p, "t", "young" * 300, key="other")
+        c.weir("topics", "compact", "t")
+        c.weir("configs", "set", "topics/t", "cleanup.policy=compact,delete", "retention.ms=3600000")
+        wait_for(lambda: [row[1] for row in read(c, "t")[0]] == ["5"], 10, "the old record to go")
 
 
 @test
