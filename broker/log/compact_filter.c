@@ -215,7 +215,7 @@ static void keep(struct compact_filter *f, const struct record_key *k, const str
 	sum->max_timestamp_ms = i64_max(sum->max_timestamp_ms, r->timestamp_ms);
 }
 
-/* Record i of the group; what lies behind a stale one's key is not read.  False: it is malformed. */
+/* Record i of the group; of a stale one only the key is read.  False: it is malformed. */
 static bool sift(struct compact_filter *f, const struct compact_rules *rules, const struct batch *b,
 		 int i, struct sum *sum)
 {
