@@ -2,7 +2,6 @@
 #include "broker/shard/flushing.h"
 
 #include "broker/log/log_files.h"
-#include "broker/log/room.h"
 #include "broker/shard/follow.h"
 #include "broker/shard/move.h"
 #include "broker/shard/shard.h"
@@ -11,11 +10,6 @@ struct flush_job {
 	struct job job;
 	struct partition *p;
 	struct plog_flush *flush;
-};
-struct piece_job {
-	struct job job;
-	struct partition *p;
-	struct room_piece piece;
 };
 static void start_piece(struct partition *);
 static void piece_work(struct job *);
@@ -109,16 +103,12 @@ static void flush_done(struct job *job)
 /* The job waits when the device's queue is full: more of them would take every thread. */
 static void start_piece(struct partition *p)
 {
-	struct room_piece piece;
-	struct piece_job *j;
+	struct piece_job *j = &p->shard->write_back;
 
-	if (p->shard->is_writing_back || !plog_take_piece(p->log, &piece))
+	if (j->p || !plog_take_piece(p->log, &j->piece))
 		return;
-	j = mem_alloc(sizeof(*j));
-	*j = (struct piece_job){ .job = { .work = piece_work, .done = piece_done },
-				 .p = p,
-				 .piece = piece };
-	p->shard->is_writing_back = true;
+	j->job = (struct job){ .work = piece_work, .done = piece_done };
+	j->p = p;
 	p->n_jobs++;
 	env_submit(p->shard->env, &j->job);
 }
@@ -136,7 +126,6 @@ static void piece_done(struct job *job)
 {
 	struct piece_job *j = CONTAINER_OF(job, struct piece_job, job);
 
-	j->p->shard->is_writing_back = false;
 	partition_job_back(j->p);
-	mem_free(j);
+	j->p = NULL;
 }

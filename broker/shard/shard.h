@@ -11,6 +11,7 @@
 #include "broker/shard/broker.h"
 #include "broker/shard/call.h"
 #include "broker/shard/counts.h"
+#include "broker/shard/flushing.h"
 #include "broker/shard/lost.h"
 #include "broker/shard/pass.h"
 #include "broker/shard/scrub_state.h"
@@ -54,7 +55,7 @@ struct shard {
 	struct counts counts;
 	struct refused refused; /* batches; core/batch_order.h asks */
 	struct open_files files; /* of the partitions' logs */
-	bool is_writing_back;    /* flushing.c: one job at most */
+	struct piece_job write_back;
 	struct scrubber scrubber;
 	struct list openings;  /* partitions whose logs are being opened, oldest first */
 	struct list ready;     /* woken read_calls */
