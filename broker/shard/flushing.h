@@ -5,17 +5,10 @@
  * up to there for the high watermark, a follower fetches on when all that it has is there
  * (follow_ask.c). */
 #pragma once
-#include "broker/log/room.h"
-#include "common/env/env.h"
+#include "common/base/base.h"
 
 struct partition;
 struct files_user;
-struct piece_job { /* a shard has one */
-	struct job job;
-	struct partition *p; /* NULL: not under way */
-	struct room_piece piece;
-};
-
 /* After an append: begins a round when flush.ack, flush.messages, flush.ms or a roll asks for one.
  * Without one a log that grows fast sends a piece on its way, which promises nothing (room.h). */
 void flushing_due(struct partition *);
