@@ -23,7 +23,7 @@
 #define LANE_LONG 4096
 #define LANE_SHORT 256
 #define BLOCK 256
-#define FOLD_MIN 16384 /* bytes; below it waking the wide units does not pay */
+#define FOLD_MIN 16384 /* bytes; above three long lanes, so that the tests reach those, too */
 
 struct shift {
 	uint64_t one, two; /* constants that move a CRC over one and over two lanes */

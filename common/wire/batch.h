@@ -76,14 +76,14 @@ struct record_walk {
 };
 void record_walk_init(struct record_walk *, const struct batch *, const uint8_t *records, size_t n);
 bool record_walk_next(struct record_walk *, struct record *);
-/* The next n records at most, each read up to its key alone; returns how many. */
 struct record_key {
 	const uint8_t *at, *end; /* the record's bytes */
 	int64_t offset;
 	struct str key;
 };
+/* The next n records at most, each read up to its key alone; returns how many. */
 int record_walk_keys(struct record_walk *, struct record_key *out, int n);
-/* all of it */
+/* The whole record.  False: it is malformed behind its key. */
 bool record_of_key(const struct batch *, const struct record_key *, struct record *);
 struct header_walk {
 	const uint8_t *at, *end;

@@ -106,8 +106,7 @@ static void what_was_synced_stays_so(struct stage *s)
 	expect_synced_in_one_place(s);
 }
 
-/* Likewise of a copy that an earlier life of the process began. */
-static void a_move_goes_on_after_a_kill(struct stage *s)
+static void kill_half_way(struct stage *s, bool loses_first_segment)
 {
 	int to;
 
@@ -116,11 +115,25 @@ static void a_move_goes_on_after_a_kill(struct stage *s)
 	slow_moves(s, SLOW);
 	begin_dir_move(s, X, to);
 	wait_copied(s, X, 2);
+	if (loses_first_segment)
+		remove_first_of_copy(s, X);
 	kill_node(s, X);
 	start_node(s, X);
 	slow_moves(s, NULL);
 	wait_moved(s, X, to);
 	expect_synced_in_one_place(s);
+}
+
+/* Likewise of a copy that an earlier life of the process began. */
+static void a_move_goes_on_after_a_kill(struct stage *s)
+{
+	kill_half_way(s, false);
+}
+
+/* As a power failure leaves it that takes the oldest name of the copy alone. */
+static void a_copy_without_its_beginning_is_made_anew(struct stage *s)
+{
+	kill_half_way(s, true);
 }
 
 /* Three leaders wrote the log whose place X's copy takes.  After a clean end no batch is read
@@ -347,24 +360,6 @@ static void a_copy_is_cut_without_descriptors(struct stage *s)
 	wait_moved(s, X, to);
 	expect_everywhere(s, "M1 M2 M3 M4");
 	expect_one_place(s, X);
-}
-
-/* As a power failure leaves it that takes the oldest name of the copy alone. */
-static void a_copy_without_its_beginning_is_made_anew(struct stage *s)
-{
-	int to;
-
-	open_with_three_synced(s);
-	to = OTHER(s, X);
-	slow_moves(s, SLOW);
-	begin_dir_move(s, X, to);
-	wait_copied(s, X, 2);
-	remove_first_of_copy(s, X);
-	kill_node(s, X);
-	start_node(s, X);
-	slow_moves(s, NULL);
-	wait_moved(s, X, to);
-	expect_synced_in_one_place(s);
 }
 
 const struct scene moves_scenes[] = {

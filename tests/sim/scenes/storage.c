@@ -360,7 +360,7 @@ static void what_cannot_be_read_today_is_kept_for_tomorrow(struct stage *s)
 					 .min_isr = 1,
 					 .roll_ms = 9000,
 					 .is_scrubbed = true });
-	while (end_offset(s, X) == 0 || first_segment(s, X)->n < 6000)
+	for (int i = 0; i < 90; i++) /* more than a page */
 		acked(s, "M1", ALL);
 	pass_ms(s, 10000);
 	acked(s, "M2", ALL);
