@@ -4,6 +4,7 @@
 All nodes lie on a file system of their own, which is shut down as it stands: what no sync has brought to
 its device is gone, as is the page cache."""
 import fcntl
+import glob
 import os
 import subprocess
 import sys
@@ -39,6 +40,9 @@ class OnItsOwnDisk(Cluster):
             end_process(node["pid"])
         wait_for(lambda: not any(is_alive(n["pid"]) for n in self.nodes.values()), 20, "the processes to be gone")
         self.disk.mount_again()
+        # A new kernel would void these.  Under the old one they say that only the process ended, and a torn batch is damage.
+        for marker in glob.glob(f"{self.dir}/*/*/.weir_running"):
+            os.unlink(marker)
 
     def start_all(self):
         for node in self.nodes:
