@@ -100,7 +100,7 @@ def members_of_the_new_protocol_keep_their_partitions_meanwhile():
     with Cluster(brokers=5) as c:
         c.create("t", partitions=PARTITIONS)
         members = [NextMember(c, "g", ["t"]) for _ in range(CONSUMERS)]
-        wait_for(lambda: is_shared(members, PARTITIONS) and not any(m.has_news for m in members), 60, "they share")
+        wait_for(lambda: is_shared(members, PARTITIONS), 60, "they share")
         before = [(m.partitions(), m.epoch, m.given, m.taken) for m in members]
         for broker in sorted(c.brokers):
             c.restart(broker)

@@ -98,7 +98,10 @@ class Member(threading.Thread):
 
 
 def is_shared(members, partitions):
-    """Everything is read, nothing by two, and nobody has two more than another."""
+    """Everything is read, nothing by two, nobody has two more than another, and the rebalance is over: a member that
+    keeps its partitions hears of the new epoch only with its next heartbeat."""
+    if len({m.epoch for m in members}) > 1 or any(m.has_news for m in members):
+        return False
     owned = [m.partitions() for m in members]
     sizes = list(map(len, owned))
     return sum(sizes) == partitions == len(set().union(*owned)) and max(sizes) - min(sizes) < 2
