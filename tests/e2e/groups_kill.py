@@ -44,7 +44,7 @@ class Source(threading.Thread):
 
     def __init__(self, c, topic):
         super().__init__(daemon=True)
-        self.p, self.topic, self.n, self.over = producer(c), topic, 0, threading.Event()
+        self.p, self.topic, self.n, self.over = producer(c, enable_idempotence=True), topic, 0, threading.Event()
         self.start()
 
     def run(self):
