@@ -42,7 +42,8 @@ void txn_fini(struct txn *t)
 /* ---- who writes ------------------------------------------------------------------------------ */
 
 /* A new instance of the client takes over: whatever the old one left open is aborted first.  One
- * that names its producer id and epoch wants a new epoch for itself (KIP-360). */
+ * that names its producer id and epoch wants a new epoch for itself (KIP-360); if that epoch is of
+ * the past, what is open is another's.  Kafka aborts it all the same. */
 struct txn_answer txn_init_producer(const struct txn *t, const struct txn_init *in, int64_t now_ms)
 {
 	const struct txn_status *s = &t->now;
@@ -53,7 +54,7 @@ struct txn_answer txn_init_producer(const struct txn *t, const struct txn_init *
 		return refuse(KERR_PRODUCER_FENCED);
 	if (txn_is_ending(s->state))
 		return later();
-	if (s->state == TXN_ONGOING) {
+	if (s->state == TXN_ONGOING && (in->epoch < 0 || in->epoch == s->epoch)) {
 		MARK(txn_taken_over);
 		return fence(t, now_ms);
 	}

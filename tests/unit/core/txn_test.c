@@ -117,6 +117,20 @@ TEST(a_successor_aborts_what_was_open)
 	txn_fini(&t.txn);
 }
 
+TEST(a_predecessor_that_asks_for_an_epoch_changes_nothing)
+{
+	struct tale t;
+
+	begin(&t);
+	(void)init_as(&t, NO_ID, -1);
+	(void)init_as(&t, NO_ID, -1);
+	struct txn_who second = who(&t, 0);
+	EXPECT_EQ(add(&t, &second, 3), KERR_NONE);
+	EXPECT_EQ(init_as(&t, 1000, 0), KERR_PRODUCER_FENCED);
+	EXPECT_EQ(end(&t, &second, true), KERR_NONE);
+	txn_fini(&t.txn);
+}
+
 TEST(what_was_decided_is_answered_alike_again)
 {
 	for (int16_t version = 0; version <= 2; version += 2)
