@@ -4,7 +4,8 @@
 #include "broker/shard/partition.h"
 #include "broker/shard/shard.h"
 
-static struct txn_index_row *rows_of(const struct partition *, int32_t from, int32_t to);
+static struct txn_index_row *rows_of(const struct partition *, const struct plog *, int32_t from,
+				     int32_t to);
 
 /* From the first transaction on that is still open nothing is decided. */
 void aborts_note(struct partition *p, const struct producer_append *a)
@@ -63,22 +64,23 @@ struct txn_index_row *aborts_unsaved(const struct partition *p, int64_t upto, in
 		return NULL;
 	from = aborted_from(&p->aborted, plog_segment_base(p->log, p->aborted.v[from].last_offset));
 	*n = to - from;
-	return rows_of(p, from, to);
+	return rows_of(p, p->log, from, to);
 }
 
-struct txn_index_row *aborts_all(const struct partition *p, int32_t *n)
+struct txn_index_row *aborts_all(const struct partition *p, const struct plog *copy, int32_t *n)
 {
 	*n = p->aborted.n;
-	return rows_of(p, 0, p->aborted.n);
+	return rows_of(p, copy, 0, p->aborted.n);
 }
 
-static struct txn_index_row *rows_of(const struct partition *p, int32_t from, int32_t to)
+static struct txn_index_row *rows_of(const struct partition *p, const struct plog *log,
+				     int32_t from, int32_t to)
 {
 	struct txn_index_row *v = mem_alloc((size_t)(to - from) * sizeof(*v) + 1);
 
 	for (int32_t i = from; i < to; i++)
 		v[i - from] = (struct txn_index_row){ .segment = plog_segment_base(
-							      p->log, p->aborted.v[i].last_offset),
+							      log, p->aborted.v[i].last_offset),
 						      .txn = p->aborted.v[i] };
 	return v;
 }

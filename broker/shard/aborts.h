@@ -7,6 +7,7 @@
 #include "broker/log/txn_index.h"
 
 struct partition;
+struct plog;
 
 /* Before the producers take note of a batch. */
 void aborts_note(struct partition *, const struct producer_append *);
@@ -16,7 +17,8 @@ void aborts_raise_start(struct partition *, int64_t start);
 
 /* Those below `upto` that are not saved yet, with all of their segments; heap.  *n may be 0. */
 struct txn_index_row *aborts_unsaved(const struct partition *, int64_t upto, int32_t *n);
-struct txn_index_row *aborts_all(const struct partition *, int32_t *n);
+/* By the segments of `copy`, which need not be those of its own log. */
+struct txn_index_row *aborts_all(const struct partition *, const struct plog *copy, int32_t *n);
 void aborts_saved(struct partition *, int64_t upto);
 /* The files tell of every one below. */
 int64_t aborts_told_to(const struct partition *);

@@ -13,6 +13,7 @@
 #include "broker/log/log_files.h"
 #include "broker/log/partition_meta.h"
 #include "broker/log/producer_file.h"
+#include "broker/log/txn_index.h"
 #include "broker/shard/dirs.h"
 #include "broker/shard/flushing.h"
 #include "broker/shard/removal.h"
@@ -358,6 +359,8 @@ static enum err fit(struct move *m)
 	m->is_flushed = false;
 	m->producers = -1;
 	e = producer_file_drop_above(m->p->shard->env, m->path, is_void ? -1 : cut);
+	if (!e && !is_void)
+		e = txn_index_remove(m->p->shard->env, m->path, plog_segment_base(m->log, cut));
 	if (!e && !(is_void && is_empty))
 		e = is_void ? plog_restart(m->log, start) : plog_truncate(m->log, cut);
 	if (!e)
@@ -462,7 +465,7 @@ static enum err append(struct move *m)
  * what is known of producers: their records may be deleted. */
 static void caught_up(struct move *m)
 {
-	enum err e = m->is_flushed ? ERR_OK : move_write_producers(m);
+	enum err e = m->is_flushed ? ERR_OK : move_write_beside(m);
 
 	if (e)
 		fail(m, "cannot be copied", e);

@@ -26,5 +26,5 @@ struct move {
 
 /* Caught up and flushed, and no job is at work on the present log: that one's place is taken. */
 must_check enum err move_swap(struct move *);
-/* What is known of the replica's producers, beside the future log. */
-must_check enum err move_write_producers(struct move *);
+/* What is known of the replica's producers, transactions and holes, beside the future log. */
+must_check enum err move_write_beside(struct move *);

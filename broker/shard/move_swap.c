@@ -7,8 +7,10 @@
 #include <stdio.h>
 
 #include "broker/log/epoch_file.h"
+#include "broker/log/holes.h"
 #include "broker/log/log_files.h"
 #include "broker/log/partition_meta.h"
+#include "broker/shard/aborts.h"
 #include "broker/shard/dirs.h"
 #include "broker/shard/flushing.h"
 #include "broker/shard/follow.h"
@@ -38,7 +40,7 @@ enum err move_swap(struct move *m)
 		return e;
 	if (plog_start(p->log) > plog_start(m->log))
 		e = plog_advance_start(m->log, plog_start(p->log));
-	if (e || (e = write_epochs(m)) || (e = move_write_producers(m)) ||
+	if (e || (e = write_epochs(m)) || (e = move_write_beside(m)) ||
 	    (e = partition_meta_place(p->shard->env, m->path, p->topic_id, dirs_placement(dirs))) ||
 	    (e = rename_both(m, retired)))
 		return e;
@@ -48,6 +50,7 @@ enum err move_swap(struct move *m)
 	plog_share_files(p->log, &p->shard->files, p);
 	p->dir = m->dir;
 	p->lacks_producers = false;
+	aborts_saved(p, plog_end(p->log));
 	atomic_fetch_sub(&dirs->v[from].n_partitions, 1);
 	atomic_fetch_add(&dirs->v[p->dir].n_partitions, 1);
 	log_info("move", "done", F_Z("partition", p->dir_name), F_Z("from", dirs->v[from].path),
@@ -115,13 +118,14 @@ static enum err write_epochs(struct move *m)
 	return e;
 }
 
-/* As of the log's end.  Of an older one the copy has the batches that follow it. */
-enum err move_write_producers(struct move *m)
+/* Producers and aborted transactions as of the log's end: of an older state the copy has the
+ * batches that follow it. */
+enum err move_write_beside(struct move *m)
 {
-	enum err e = ERR_OK;
+	enum err e = plog_was_compacted(m->p->log) ? plog_expect_holes(m->log) : ERR_OK;
 
-	if (m->producers != plog_end(m->p->log))
-		e = persist_producers_beside(m->p, m->path);
+	if (!e && m->producers != plog_end(m->p->log))
+		e = persist_producers_beside(m->p, m->log, m->path);
 	if (!e)
 		m->producers = plog_end(m->p->log);
 	return e;

@@ -42,12 +42,12 @@ enum err persist_producers_now(struct partition *p)
 	enum err e;
 
 	partition_path(p, dir);
-	e = persist_producers_beside(p, dir);
+	e = persist_producers_beside(p, p->log, dir);
 	p->lacks_producers &= e != ERR_OK;
 	return e;
 }
 
-enum err persist_producers_beside(struct partition *p, const char *dir)
+enum err persist_producers_beside(struct partition *p, const struct plog *copy, const char *dir)
 {
 	struct producers_copy *c;
 	enum err e = partition_know_producers(p);
@@ -55,7 +55,7 @@ enum err persist_producers_beside(struct partition *p, const char *dir)
 	if (e)
 		return e;
 	c = producers_copy(p, plog_end(p->log));
-	c->aborts = aborts_all(p, &c->n_aborts);
+	c->aborts = aborts_all(p, copy, &c->n_aborts);
 	snprintf(c->dir, sizeof(c->dir), "%s", dir);
 	e = producers_copy_write(p->shard->env, c);
 	producers_copy_free(c);
