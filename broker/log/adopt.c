@@ -33,8 +33,7 @@ static enum err index_anew(struct env *env, const char *dir, int64_t base)
 
 enum err adopt_fit(struct env *env, const char *partition_dir, int64_t base)
 {
-	return base < 0 ? small_file_write(env, partition_dir, HOLES_FILE, "", 0)
-			: index_anew(env, partition_dir, base);
+	return base < 0 ? holes_adopt(env, partition_dir) : index_anew(env, partition_dir, base);
 }
 
 enum err adopt_dir(struct env *env, const char *dir)

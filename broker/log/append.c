@@ -19,6 +19,7 @@ struct incoming {
 static enum err weigh(const struct plog *, const struct plog_batch *, int n, struct incoming *);
 static enum err bound_unflushed(struct plog *);
 static bool must_roll(struct plog *, const struct incoming *, int64_t now_ms);
+static int64_t next_base(const struct plog *, const struct incoming *);
 static int64_t waited_ms(struct plog *, const struct incoming *, int64_t now_ms);
 static enum err write_batches(struct plog *, const struct plog_batch *, int n);
 static void note_batches(struct plog *, const struct plog_batch *, int n);
@@ -47,10 +48,10 @@ enum err plog_append(struct plog *l, const struct plog_batch *b, int n, int64_t 
 	*out = (struct plog_appended){ .first_offset = in.first_offset,
 				       .last_offset = in.last_offset };
 	if (must_roll(l, &in, now_ms)) {
-		if ((e = plog_roll(l, in.first_offset)) != ERR_OK)
+		out->roll_offset = next_base(l, &in);
+		if ((e = plog_roll(l, out->roll_offset)) != ERR_OK)
 			return e;
 		out->rolled = true;
-		out->roll_offset = in.first_offset;
 	}
 	l->is_blank = false;
 	if ((e = plog_make_room(l, in.bytes, now_ms)) != ERR_OK ||
@@ -205,6 +206,12 @@ static bool must_roll(struct plog *l, const struct incoming *in, int64_t now_ms)
 	       waited_ms(l, in, now_ms) > l->config.segment_ms - l->jitter_ms ||
 	       index_count(&s->index[INDEX_OFFSET]) >= slots / index_entry_bytes(INDEX_OFFSET) ||
 	       index_count(&s->index[INDEX_TIME]) >= slots / index_entry_bytes(INDEX_TIME) - 1;
+}
+
+/* A hole before the batches belongs to the new segment (holes.c), if there is room for it. */
+static int64_t next_base(const struct plog *l, const struct incoming *in)
+{
+	return in->last_offset - l->end > INT32_MAX ? in->first_offset : l->end;
 }
 
 /* By the records' timestamps where they have some, as in Kafka: replaying old data rolls by its

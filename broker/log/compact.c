@@ -20,12 +20,13 @@ struct round {
 	struct compact_segment *v; /* all segments of the log, the active one too */
 	int32_t n;
 	struct compact_extent extent;
-	int32_t i;           /* the segment being read */
-	int32_t first, next; /* the group being written: [first, next) */
-	bool is_trying;      /* a single one: does it change at all? */
-	int32_t n_indexed;   /* segments before this one were read to their end */
-	int64_t n_records;   /* to be indexed */
-	int64_t done_bytes;  /* of segments that were read to their end */
+	int32_t i;                  /* the segment being read */
+	int32_t first, next;        /* the group being written: [first, next) */
+	bool is_trying;             /* a single one: does it change at all? */
+	int32_t epoch, first_epoch; /* of the batch that was copied last; and before the group */
+	int32_t n_indexed;          /* segments before this one were read to their end */
+	int64_t n_records;          /* to be indexed */
+	int64_t done_bytes;         /* of segments that were read to their end */
 	struct compact_map map;
 	struct compact_rules rules;
 	struct compact_txns txns;
@@ -310,6 +311,7 @@ static void begin_group(struct round *r)
 	r->is_trying = r->next == r->first + 1 &&
 		       !compact_txns_has_row(&r->txns, r->v[r->first].base, r->v[r->first].end);
 	r->txns.n_kept = 0;
+	r->first_epoch = r->epoch;
 	r->stage = STAGE_COPY;
 	if (!r->is_trying)
 		begin_writing(r);
@@ -321,6 +323,7 @@ static void begin_writing(struct round *r)
 
 	plog_exchange_forget(r->env, r->dir, base);
 	r->is_trying = false;
+	r->epoch = r->first_epoch;
 	fail(r, compact_write_begin(&r->out, base, r->interval_bytes));
 }
 
@@ -361,12 +364,14 @@ static void copy_some(struct round *r)
 
 static enum err copy_batch(struct round *r, const struct batch *b)
 {
-	bool is_last = r->i == r->next - 1 && r->in.at == r->in.bytes;
+	bool is_landmark =
+		(r->i == r->next - 1 && r->in.at == r->in.bytes) || b->leader_epoch > r->epoch;
 	struct compact_result out = { .fate = COMPACT_DROP };
 
+	r->epoch = b->leader_epoch;
 	if (!r->is_trying || !is_of_txn(b))
 		compact_filter_batch(r->filter, &r->rules, b, compact_txns_pass(&r->txns, b),
-				     is_last, &out);
+				     is_landmark, &out);
 	if (out.fate == COMPACT_BAD) {
 		r->is.upto = b->base_offset;
 		return ERR_CORRUPT;
@@ -387,6 +392,14 @@ static enum err copy_batch(struct round *r, const struct batch *b)
 		       : compact_write_new(&r->out, &out.batch, out.header, out.body);
 }
 
+/* An empty one takes the place of an old one, which a start could not tell from a new one. */
+static bool needs_txn_index(const struct round *r)
+{
+	const struct compact_segment *first = &r->v[r->first];
+
+	return r->txns.n_kept > 0 || compact_txns_has_row(&r->txns, first->base, first->end);
+}
+
 static void end_group(struct round *r)
 {
 	struct plog_exchange *x = &r->exchange;
@@ -396,7 +409,7 @@ static void end_group(struct round *r)
 		r->stage = STAGE_GROUP;
 		return;
 	}
-	if ((e = compact_write_end(&r->out, &r->txns)) != ERR_OK) {
+	if ((e = compact_write_end(&r->out, needs_txn_index(r) ? &r->txns : NULL)) != ERR_OK) {
 		fail(r, e);
 		return;
 	}
@@ -407,7 +420,6 @@ static void end_group(struct round *r)
 	x->bytes = r->out.segment.bytes;
 	x->max_time_ms = r->out.segment.max_time_ms;
 	x->max_time_offset = r->out.segment.max_time_offset;
-	x->has_txns = r->txns.n_kept > 0;
 	x->n = r->next - r->first;
 	x->old_bytes = 0;
 	for (int32_t i = 0; i < x->n; i++) {

@@ -32,7 +32,7 @@ static int next_group(struct compact_filter *, struct record_walk *, const struc
 static bool sift(struct compact_filter *, const struct compact_rules *, const struct batch *, int i,
 		 struct sum *);
 static void end_run(struct compact_filter *, struct sum *);
-static void drop_all(const struct compact_rules *, const struct batch *, bool is_last,
+static void drop_all(const struct compact_rules *, const struct batch *, bool is_landmark,
 		     struct compact_result *);
 static void rewrite(struct compact_filter *, const struct sum *, struct compact_result *);
 static bool set_horizon(struct compact_filter *, const struct compact_rules *, struct batch *);
@@ -145,7 +145,7 @@ static bool is_all_stale(const struct compact_map *map, const struct batch *b)
 
 /* Where every record stays the batch is not touched, unless it has to get a horizon. */
 void compact_filter_batch(struct compact_filter *f, const struct compact_rules *rules,
-			  const struct batch *b, enum compact_txn txn, bool is_last,
+			  const struct batch *b, enum compact_txn txn, bool is_landmark,
 			  struct compact_result *out)
 {
 	bool is_marker = b->attributes & BATCH_CONTROL;
@@ -157,13 +157,13 @@ void compact_filter_batch(struct compact_filter *f, const struct compact_rules *
 
 	*out = (struct compact_result){ .fate = COMPACT_KEEP, .batch = *b };
 	if (b->n_records == 0 || txn == TXN_ABORTED || (txn == TXN_EMPTY && has_passed(rules, b))) {
-		drop_all(rules, b, is_last, out);
+		drop_all(rules, b, is_landmark, out);
 		return;
 	}
 	if (txn == TXN_MARKED || (!is_marker && b->base_offset >= rules->map_end))
 		return;
 	if (!is_marker && is_all_stale(rules->map, b)) {
-		drop_all(rules, b, is_last, out);
+		drop_all(rules, b, is_landmark, out);
 		return;
 	}
 	out->fate = COMPACT_BAD;
@@ -180,7 +180,7 @@ void compact_filter_batch(struct compact_filter *f, const struct compact_rules *
 	if (walk.bad)
 		return;
 	if (sum.n_kept == 0) {
-		drop_all(rules, b, is_last, out);
+		drop_all(rules, b, is_landmark, out);
 		return;
 	}
 	needs_horizon =
@@ -271,9 +271,9 @@ static bool is_last_of_producer(const struct compact_rules *rules, const struct 
 	return (b->attributes & BATCH_CONTROL) && b->producer_epoch == p->epoch;
 }
 
-/* One that only ends its segment says nothing of its producer any more, or the marker behind it
+/* One that is only a landmark says nothing of its producer any more, or the marker behind it
  * would stay for ever. */
-static void drop_all(const struct compact_rules *rules, const struct batch *b, bool is_last,
+static void drop_all(const struct compact_rules *rules, const struct batch *b, bool is_landmark,
 		     struct compact_result *out)
 {
 	struct batch *to = &out->batch;
@@ -281,7 +281,7 @@ static void drop_all(const struct compact_rules *rules, const struct batch *b, b
 	*to = *b;
 	out->fate = COMPACT_DROP;
 	if (!is_last_of_producer(rules, b)) {
-		if (!is_last)
+		if (!is_landmark)
 			return;
 		to->producer_id = to->base_sequence = -1;
 		to->producer_epoch = -1;

@@ -9,8 +9,11 @@
  *   without a key                            goes: written before the topic was compacted
  *
  * A batch keeps its offsets, sequence and epochs, whatever goes.  Of one without records the header
- * stays when it holds the last sequence of a producer that is alive, or ends its segment: so what a
- * segment covers is the same before and after.  Pure; one user at a time. */
+ * stays when it holds the last sequence of a producer that is alive, or is a landmark: the last of
+ * its segment, so that what a segment covers is the same before and after, or the first of its
+ * leader epoch.  A follower learns from that one where the epoch began; else, leading one day, it
+ * would tell another replica to keep what an earlier leader never committed.  Pure; one user at a
+ * time. */
 #pragma once
 #include "broker/log/compact_map.h"
 #include "broker/log/compact_txns.h"
@@ -50,7 +53,7 @@ void compact_filter_free(struct compact_filter *);
  * was no room; INT64_MAX: all went in.  False: the batch cannot be read. */
 must_check bool compact_filter_index(struct compact_filter *, struct compact_map *,
 				     const struct batch *, int64_t from, int64_t *full);
-/* is_last: of its segment.  txn: what compact_txns_pass said. */
+/* txn: what compact_txns_pass said. */
 void compact_filter_batch(struct compact_filter *, const struct compact_rules *,
-			  const struct batch *, enum compact_txn txn, bool is_last,
+			  const struct batch *, enum compact_txn txn, bool is_landmark,
 			  struct compact_result *);

@@ -22,15 +22,24 @@ void compact_write_fini(struct compact_writer *w)
 	mem_free(w->made);
 }
 
+static enum err sync_names(const struct compact_writer *w)
+{
+	return w->home.env->files->sync_dir(w->home.env, w->home.dir);
+}
+
+/* A start that finds a .cleaned file removes .swap files: those of the last exchange must have
+ * their own names by then. */
 enum err compact_write_begin(struct compact_writer *w, int64_t base, int64_t index_interval_bytes)
 {
+	enum err e = sync_names(w);
+
 	segment_close(&w->segment);
 	segment_init(&w->segment, base, 0);
 	segment_attach(&w->segment, &w->indexes, index_interval_bytes);
 	w->n_pieces = 0;
 	w->n_made = 0;
 	w->at = 0;
-	return segment_create(&w->home, &w->segment);
+	return e == ERR_OK ? segment_create(&w->home, &w->segment) : e;
 }
 
 enum err compact_write_same(struct compact_writer *w, const struct batch *b)
@@ -126,17 +135,17 @@ enum err compact_write_end(struct compact_writer *w, struct compact_txns *txns)
 		e = segment_finish(&w->home, &w->segment, &w->indexes);
 	if (e == ERR_OK)
 		e = plog_sync_segment(&w->segment);
-	if (e == ERR_OK && txns->n_kept > 0)
+	if (e == ERR_OK && txns)
 		e = write_txns(w, txns);
 	segment_detach(&w->segment);
 	segment_close(&w->segment);
-	return e;
+	return e == ERR_OK ? sync_names(w) : e;
 }
 
 static enum err write_txns(struct compact_writer *w, struct compact_txns *txns)
 {
 	size_t n = (size_t)txns->n_kept * TXN_INDEX_ROW_BYTES;
-	uint8_t *bytes = mem_alloc(n);
+	uint8_t *bytes = mem_alloc(n + 1);
 	char path[SEGMENT_PATH_MAX];
 	struct file *file;
 	enum err e;
@@ -147,7 +156,7 @@ static enum err write_txns(struct compact_writer *w, struct compact_txns *txns)
 	e = w->home.env->files->open(w->home.env, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE,
 				     &file);
 	if (e == ERR_OK) {
-		e = file->ops->writev(file, &(struct file_iov){ bytes, n }, 1, 0);
+		e = n > 0 ? file->ops->writev(file, &(struct file_iov){ bytes, n }, 1, 0) : ERR_OK;
 		if (e == ERR_OK)
 			e = file->ops->sync(file);
 		file_put(file);

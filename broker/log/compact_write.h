@@ -33,5 +33,6 @@ must_check enum err compact_write_same(struct compact_writer *, const struct bat
 must_check enum err compact_write_new(struct compact_writer *, const struct batch *,
 				      const uint8_t *header, struct str body);
 must_check enum err compact_write_flush(struct compact_writer *);
-/* Everything on the device, but for the names; txns->kept becomes the .txnindex. */
+/* Everything on the device, the names too.  txns->kept becomes the .txnindex; NULL: there is
+ * none. */
 must_check enum err compact_write_end(struct compact_writer *, struct compact_txns *);

@@ -10,6 +10,7 @@ static enum err drop_segments(struct plog *, int32_t keep);
 static enum err cut_active(struct plog *, int64_t offset);
 static enum err cut_index(struct plog *, enum index_kind, enum index_field, int64_t below);
 static void note_cut(struct plog *);
+static enum err sync_beginning(struct plog *);
 
 /* What a follower does when the leader's history differs (follow_apply.c), and a leader never.
  * Order: the recovery point is lowered durably, the active segment's indexes are finished so that
@@ -78,9 +79,20 @@ enum err plog_restart(struct plog *l, int64_t offset)
 	*plog_push_segment(l, offset, 0) = fresh;
 	l->start = l->end = l->recovery_point = offset;
 	l->fresh_bytes = 0;
+	l->names_changed = true;
 	e = plog_activate(l);
 	note_cut(l);
-	return e;
+	return e == ERR_OK && l->config.flushes_always ? sync_beginning(l) : e;
+}
+
+/* Its owner counts from now on as one who has all below on a disk, and may be elected for it. */
+static enum err sync_beginning(struct plog *l)
+{
+	enum err e = l->home.env->files->sync_dir(l->home.env, l->dir);
+
+	if (e == ERR_OK && l->is_unnamed)
+		e = plog_sync_home(l->home.env, l->dir);
+	return e == ERR_OK ? ERR_OK : plog_fail_midway(l, e);
 }
 
 /* Where the log will end: offset, or the base of the batch that reaches past it. */

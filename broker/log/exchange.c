@@ -9,8 +9,7 @@
 static const char *const suffixes[] = { ".index", ".timeindex", ".txnindex", ".log" };
 
 static enum err rename_one(struct plog *, int64_t base, const char *from, const char *to);
-static enum err rename_all(struct plog *, const struct plog_exchange *, const char *from,
-			   const char *to);
+static enum err rename_all(struct plog *, int64_t base, const char *from, const char *to);
 static int32_t first_of(const struct plog *, const struct plog_exchange *);
 static enum err retire_old(struct plog *, int32_t first, int32_t n);
 static void forget_cursors(struct plog *, const struct plog_exchange *);
@@ -25,7 +24,7 @@ enum err plog_exchange_begin(struct plog *l, struct plog_exchange *x)
 	if (first_of(l, x) < 0)
 		return ERR_INVALID;
 	/* Whatever is renamed already is taken away with the .cleaned files that are left. */
-	if ((e = rename_all(l, x, ".cleaned", ".swap")) != ERR_OK)
+	if ((e = rename_all(l, x->base, ".cleaned", ".swap")) != ERR_OK)
 		return e;
 	l->exchange_base = x->base;
 	l->exchange_end = x->end;
@@ -45,7 +44,7 @@ void plog_exchange_work(struct plog_exchange *x)
 /* A reader asks the log between two turns of its shard, so he meets the old segments or the new
  * one.  There is no way back from here: what fails half way is the end of this log, and the next
  * start goes on. */
-enum err plog_exchange_end(struct plog *l, struct plog_exchange *x)
+enum err plog_exchange_switch(struct plog *l, struct plog_exchange *x)
 {
 	int32_t i = first_of(l, x);
 	struct segment *s;
@@ -60,18 +59,44 @@ enum err plog_exchange_end(struct plog *l, struct plog_exchange *x)
 		return plog_exchange_undo(l) ? ERR_IO : ERR_NOFILES;
 	if (x->err != ERR_OK)
 		return plog_fail(l, ERR_IO);
-	l->exchange_end = 0;
-	if ((e = retire_old(l, i, x->n)) != ERR_OK || (e = rename_all(l, x, ".swap", "")) != ERR_OK)
+	if ((e = retire_old(l, i, x->n)) != ERR_OK)
 		return plog_fail_midway(l, e);
+	l->home.has_swap = true;
+	l->home.swap_base = x->base;
 	s = &l->v[i];
 	segment_init(s, x->base, x->bytes);
 	s->max_time_ms = x->max_time_ms;
 	s->max_time_offset = x->max_time_offset;
 	memmove(s + 1, s + x->n, (size_t)(l->n - i - x->n) * sizeof(*s));
 	l->n -= x->n - 1;
-	l->names_changed = true;
 	forget_cursors(l, x);
 	return ERR_OK;
+}
+
+/* Short of descriptors the order is left to the file system. */
+static enum err finish(struct plog *l, enum err synced)
+{
+	enum err e;
+
+	if (synced != ERR_OK && synced != ERR_NOFILES)
+		return plog_fail(l, ERR_IO);
+	l->exchange_end = 0;
+	l->home.has_swap = false;
+	l->names_changed = true;
+	e = rename_all(l, l->exchange_base, ".swap", "");
+	return e == ERR_OK ? ERR_OK : plog_fail_midway(l, e);
+}
+
+enum err plog_exchange_end(struct plog *l, struct plog_exchange *x)
+{
+	if (l->failed)
+		return ERR_IO;
+	return l->home.has_swap ? finish(l, x->err) : ERR_OK;
+}
+
+static enum err sync_names(struct plog *l)
+{
+	return l->home.env->files->sync_dir(l->home.env, l->dir);
 }
 
 /* What is cut off must not come back with the new segment after a crash.  The .log goes last here,
@@ -82,6 +107,11 @@ enum err plog_exchange_undo(struct plog *l)
 
 	if (l->exchange_end == 0)
 		return ERR_OK;
+	if (l->home.has_swap) {
+		enum err e = finish(l, sync_names(l));
+
+		return e == ERR_OK ? plog_fail(l, sync_names(l)) : e;
+	}
 	MARK(exchange_undone);
 	l->exchange_end = 0;
 	for (size_t i = 0; i < ARRAY_LEN(suffixes); i++) {
@@ -94,7 +124,7 @@ enum err plog_exchange_undo(struct plog *l)
 		if (e != ERR_OK && e != ERR_NOT_FOUND)
 			return plog_fail_midway(l, e);
 	}
-	return plog_fail(l, l->home.env->files->sync_dir(l->home.env, l->dir));
+	return plog_fail(l, sync_names(l));
 }
 
 void plog_exchange_clear(struct plog_exchange *x)
@@ -128,8 +158,8 @@ static int32_t first_of(const struct plog *l, const struct plog_exchange *x)
 	int32_t i = plog_segment_of(l, x->base);
 	int64_t bytes = 0;
 
-	if (l->generation != x->generation || l->v[i].base != x->base || i + x->n >= l->n ||
-	    l->v[i + x->n].base != x->end)
+	if (x->is_void || l->generation != x->generation || l->v[i].base != x->base ||
+	    i + x->n >= l->n || l->v[i + x->n].base != x->end)
 		return -1;
 	for (int32_t k = i; k < i + x->n; k++)
 		bytes += l->v[k].dirty ? -1 : l->v[k].bytes;
@@ -145,19 +175,18 @@ static enum err rename_one(struct plog *l, int64_t base, const char *from, const
 	return l->home.env->files->rename(l->home.env, old, fresh);
 }
 
-static enum err rename_all(struct plog *l, const struct plog_exchange *x, const char *from,
-			   const char *to)
+static enum err rename_all(struct plog *l, int64_t base, const char *from, const char *to)
 {
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; i < ARRAY_LEN(suffixes) && !e; i++) {
 		char old[32], fresh[32];
 
-		if (!x->has_txns && strcmp(suffixes[i], ".txnindex") == 0)
-			continue;
 		snprintf(old, sizeof(old), "%s%s", suffixes[i], from);
 		snprintf(fresh, sizeof(fresh), "%s%s", suffixes[i], to);
-		e = rename_one(l, x->base, old, fresh);
+		e = rename_one(l, base, old, fresh);
+		if (e == ERR_NOT_FOUND && strcmp(suffixes[i], ".txnindex") == 0)
+			e = ERR_OK;
 	}
 	return e;
 }

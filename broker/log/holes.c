@@ -3,12 +3,20 @@
  * In a log that was never compacted a hole between two batches is damage, and a start cuts it
  * there.  The topic's cleanup.policy does not tell: it may have changed since.  Followers get the
  * holes with the batches, and with them this file.  Its name becomes durable with the log's next
- * sync of names, which whatever is compacted or fetched waits for.  Kafka ignores the file. */
+ * sync of names, which whatever is compacted or fetched waits for.  Kafka ignores the file.
+ *
+ * Holes lie within segments: each ends where the next begins, so a start still sees that the power
+ * took the end of one.  Not so in what Kafka has compacted: of an adopted log the file has the
+ * offset up to which that was. */
 #include "broker/log/holes.h"
 
+#include "broker/log/names.h"
+#include "broker/log/small_file.h"
 #include "broker/log/state.h"
 
 #include <stdio.h>
+
+#define OFFSET_BYTES 24
 
 enum err plog_expect_holes(struct plog *l)
 {
@@ -27,6 +35,41 @@ enum err plog_expect_holes(struct plog *l)
 		return e;
 	file_put(file);
 	l->has_holes = l->names_changed = true;
+	return ERR_OK;
+}
+
+enum err holes_adopt(struct env *env, const char *dir)
+{
+	struct plog_names names = { 0 };
+	char text[OFFSET_BYTES];
+	const struct found *last;
+	enum err e = plog_names_read(env, dir, &names);
+
+	if (e != ERR_OK)
+		return e;
+	last = plog_names_last(&names, ".log", INT64_MAX);
+	snprintf(text, sizeof(text), "%lld\n", last ? (long long)last->base : 0);
+	plog_names_free(&names);
+	return small_file_write(env, dir, HOLES_FILE, text, strlen(text));
+}
+
+enum err plog_may_follow(const struct plog *l, int64_t end, int64_t base, bool *may)
+{
+	struct str rest, line;
+	int64_t adopted;
+	char *text;
+	enum err e;
+
+	*may = base == end || (plog_has_holes(l) && base - end > HOLE_WIDE);
+	if (*may || base < end || !l->has_holes)
+		return ERR_OK;
+	e = small_file_read(l->home.env, l->dir, HOLES_FILE, OFFSET_BYTES, &text, &rest.n);
+	if (e != ERR_OK)
+		return e;
+	rest.at = text;
+	*may = small_file_line(&rest, &line) && parse_i64(line, &adopted) == ERR_OK &&
+	       base <= adopted;
+	mem_free(text);
 	return ERR_OK;
 }
 

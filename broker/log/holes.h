@@ -4,11 +4,16 @@
 #include "broker/log/log.h"
 
 #define HOLES_FILE "has-holes"
+#define HOLE_WIDE (1 << 30) /* offsets: a wider one may not fit into a segment */
 
 /* There may be some from now on, whatever config.compacted says later. */
 must_check enum err plog_expect_holes(struct plog *);
 bool plog_was_compacted(const struct plog *); /* expected, here or by an earlier process */
 bool plog_has_holes(const struct plog *);     /* may have: that, or config.compacted */
+/* May a segment begin at `base` when the one before it ends at `end`?  Blocks. */
+must_check enum err plog_may_follow(const struct plog *, int64_t end, int64_t base, bool *may);
+/* Marks a log that Kafka has compacted; durable. */
+must_check enum err holes_adopt(struct env *, const char *partition_dir);
 
 /* plog_read for consumers: it begins behind the headers that compaction has left of batches.  An
  * answer with only those is a record too large to librdkafka, which gives up at the tenth. */

@@ -409,7 +409,7 @@ static void finish(struct scrub_round *r)
 {
 	struct compact_txns txns = { .kept = r->order.aborted, .n_kept = r->order.n_aborted };
 	struct plog_exchange *x = &r->exchange;
-	enum err e = compact_write_end(&r->out, &txns);
+	enum err e = compact_write_end(&r->out, txns.n_kept > 0 ? &txns : NULL);
 
 	scrub_close_files(r);
 	if (e != ERR_OK) {
@@ -423,7 +423,6 @@ static void finish(struct scrub_round *r)
 	x->bytes = r->out.segment.bytes;
 	x->max_time_ms = r->out.segment.max_time_ms;
 	x->max_time_offset = r->out.segment.max_time_offset;
-	x->has_txns = txns.n_kept > 0;
 	r->is.state = SCRUB_READY;
 }
 

@@ -171,6 +171,8 @@ static enum err clear_leftovers(struct plog *l, const struct plog_names *names, 
 	for (int32_t i = names->n - 1; i >= 0 && !e; i--)
 		if (ends_with(names->v[i].suffix, ".swap") && names->v[i].base >= cleaned_from)
 			e = unlink_found(l, &names->v[i], changed);
+	if (!e && *changed)
+		e = l->home.env->files->sync_dir(l->home.env, l->dir);
 	for (int32_t i = 0; i < names->n && !e; i++)
 		if (is_leftover(names, &names->v[i]))
 			e = unlink_found(l, &names->v[i], changed);
@@ -254,6 +256,8 @@ static enum err finish_swap(struct plog *l, const struct plog_names *names,
 		if (f->base >= swap->base && f->base < hop.next_offset && found_is(f, ".log"))
 			e = unlink_old(l, f->base);
 	}
+	if (!e)
+		e = env->files->sync_dir(env, l->dir);
 	for (size_t i = 0; i < ARRAY_LEN(suffixes) && !e; i++) {
 		snprintf(swapped, sizeof(swapped), "%s.swap", suffixes[i]);
 		segment_path(from, &l->home, swap->base, swapped);

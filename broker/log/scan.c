@@ -16,7 +16,6 @@
 #define CRC_FROM 21
 
 static enum err scan_from(struct scan *, int32_t first);
-static bool may_follow(const struct scan *, const struct segment *);
 static enum err find_start(struct scan *, struct segment *, int64_t *at);
 static enum err trust_index(struct scan *, struct segment *, int64_t at);
 static enum err note_times(struct segment *, int64_t at);
@@ -57,8 +56,11 @@ static enum err scan_from(struct scan *sc, int32_t first)
 	for (int32_t i = first; i < l->n && !e; i++) {
 		struct segment *s = &l->v[i];
 		int64_t at = 0, begin;
+		bool follows = true;
 
-		if (i > first && !may_follow(sc, s))
+		if (i > first && (e = plog_may_follow(l, sc->next_offset, s->base, &follows)))
+			return e;
+		if (!follows)
 			return salvage_misplaced(sc, i);
 		s->dirty = true;
 		sc->next_offset = s->base;
@@ -83,12 +85,6 @@ static enum err scan_from(struct scan *sc, int32_t first)
 	}
 	l->end = sc->next_offset;
 	return e;
-}
-
-/* A log that was never compacted has no holes: one can only be bytes that were lost. */
-static bool may_follow(const struct scan *sc, const struct segment *s)
-{
-	return s->base == sc->next_offset || (s->base > sc->next_offset && plog_has_holes(sc->l));
 }
 
 /* The position of the first batch that reaches the recovery point.  Header hops only. */
@@ -245,9 +241,11 @@ static enum err reindex_before(struct scan *sc, int32_t i, bool *whole)
 	segment_attach(s, &l->writer, l->config.index_interval_bytes);
 	e = segment_reindex(&l->home, s, s->bytes, &l->writer, &end, &end_offset);
 	sc->rec->indexes_rebuilt++;
+	if (e == ERR_OK)
+		e = plog_may_follow(l, end_offset, l->v[i + 1].base, whole);
 	if (e == ERR_OK) {
 		sc->next_offset = end_offset;
-		*whole = end == s->bytes && may_follow(sc, &l->v[i + 1]);
+		*whole = *whole && end == s->bytes;
 		return finish_segment(sc, s);
 	}
 	segment_detach(s);

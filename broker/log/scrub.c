@@ -68,6 +68,8 @@ struct scrub *scrub_new(struct plog *l, struct env *env, const struct scrub_orde
 					      .end = r->is.end,
 					      .old_bytes = r->bytes,
 					      .generation = l->generation,
+					      .is_void = l->home.has_swap &&
+							 l->home.swap_base == r->is.base,
 					      .n = 1,
 					      .old = { r->is.base } };
 	keep_aborted(r);

@@ -25,8 +25,9 @@ static enum err unlink_one(const struct segment_home *, int64_t base, const char
 void segment_path(char out[SEGMENT_PATH_MAX], const struct segment_home *home, int64_t base,
 		  const char *suffix)
 {
+	const char *more = home->has_swap && base == home->swap_base ? ".swap" : home->more;
 	int n = snprintf(out, SEGMENT_PATH_MAX, "%s/%020lld%s%s", home->dir, (long long)base,
-			 suffix, home->more ? home->more : "");
+			 suffix, more ? more : "");
 
 	ASSERT(n > 0 && n < SEGMENT_PATH_MAX);
 }

@@ -20,6 +20,9 @@ struct segment_home {
 	struct env *env;
 	const char *dir;
 	const char *more; /* behind every name: ".cleaned" of one that is being made; or NULL */
+	/* the segment at swap_base has .swap behind its names for now (exchange.h) */
+	bool has_swap;
+	int64_t swap_base;
 	int32_t *n_open; /* descriptors of this log, counted here; NULL: nobody does */
 };
 

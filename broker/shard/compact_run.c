@@ -2,8 +2,8 @@
  *
  *   compact_run_start -> slice_work (job) -> slice_done -> ... -> end
  *                          ^  waits for log.cleaner.io.max.bytes.per.second
- *                          |  a segment is ready: plog_exchange_begin -> names_work (job)
- *                          +-----------------------------------------<- names_done
+ *                          |  a segment is ready: exchange -> names_work (job) -> switch_over
+ *                          +------------------------------<- names_done <- names_work (job)
  *
  * The partition stays as long as a round is under way (n_jobs); who wants it otherwise ends the
  * round after the slice that is being worked on. */
@@ -42,6 +42,7 @@ static void slice_done(struct job *);
 static void go_on(void *run);
 static void exchange(struct compact_run *);
 static void names_work(struct job *);
+static void switch_over(struct job *);
 static void names_done(struct job *);
 static void end(struct compact_run *);
 static void free_work(struct job *);
@@ -77,13 +78,17 @@ bool compact_run_start(struct partition *p, struct call *back)
 	};
 	struct compact_run *r;
 	struct compaction *round;
+	enum err e;
 
 	ASSERT(!note->run);
-	if (plog_expect_holes(p->log) != ERR_OK) /* before the first one */
+	if ((e = plog_expect_holes(p->log)) != ERR_OK) { /* before the first one */
+		note_result(p, &(struct compaction){ .state = COMPACTION_FAILED, .err = e });
 		return false;
+	}
 	o.producers = producers_of(p, &o.n_producers);
 	if (!(round = compaction_new(p->log, p->shard->env, &o))) {
 		mem_free(o.producers);
+		note->next_ms = env_mono_ms(p->shard->env) + CHANGED_AGAIN_MS;
 		return false;
 	}
 	r = mem_alloc(sizeof(*r));
@@ -200,7 +205,7 @@ static void exchange(struct compact_run *r)
 	enum err e = plog_exchange_begin(r->p->log, compaction_exchange(r->round));
 
 	if (e == ERR_OK) {
-		submit(r, names_work, names_done);
+		submit(r, names_work, switch_over);
 		return;
 	}
 	compaction_exchanged(r->round, e);
@@ -220,14 +225,26 @@ static bool is_dropped(const void *round, int64_t marker)
 }
 
 /* Brought to its end whatever else is wanted: half an exchange is no state to leave a log in. */
-static void names_done(struct job *job)
+static void switch_over(struct job *job)
 {
 	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
 	struct plog_exchange *x = compaction_exchange(r->round);
-	enum err e = plog_exchange_end(r->p->log, x);
+	enum err e = plog_exchange_switch(r->p->log, x);
 
-	if (e == ERR_OK)
-		aborted_forget(&r->p->aborted, x->base, x->end, is_dropped, r->round);
+	if (e != ERR_OK) {
+		compaction_exchanged(r->round, e);
+		end(r);
+		return;
+	}
+	aborted_forget(&r->p->aborted, x->base, x->end, is_dropped, r->round);
+	submit(r, names_work, names_done);
+}
+
+static void names_done(struct job *job)
+{
+	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
+	enum err e = plog_exchange_end(r->p->log, compaction_exchange(r->round));
+
 	r->must_clear = e == ERR_OK;
 	compaction_exchanged(r->round, e);
 	if (e != ERR_OK)

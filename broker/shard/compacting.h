@@ -51,7 +51,7 @@ bool compacting_trouble(const struct partition *, char *why, size_t cap);
 
 /* ---- one round, on the partition's shard (compact_run.c) ------------------------------------- */
 
-/* False: there was nothing to do, and no call comes back. */
+/* False: it cannot begin and is passed over for a while; no call comes back. */
 bool compact_run_start(struct partition *, struct call *back);
 void compact_run_stop(struct partition *); /* the process ends; or the log is wanted otherwise */
 void compact_run_free(struct partition *);

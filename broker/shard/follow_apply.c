@@ -203,6 +203,7 @@ static bool take_batch(struct partition *p, struct piece *piece, const struct ba
  * written. */
 static enum err write_piece(struct partition *p, struct piece *piece)
 {
+	int64_t end = plog_end(p->log);
 	struct plog_appended done;
 	enum err e;
 
@@ -213,10 +214,16 @@ static enum err write_piece(struct partition *p, struct piece *piece)
 	e = plog_append(p->log, piece->v, piece->n, env_wall_ms(p->shard->env), &done);
 	if (e)
 		return e;
+	if (done.rolled)
+		persist_producers(p, done.roll_offset);
+	/* Where an epoch began may be deleted, and a hole follow: who has an older epoch there must
+	 * not be told to keep it. */
+	if (p->epochs.n == 0 && end > 0)
+		epoch_cache_assign(&p->epochs, piece->v[0].view.leader_epoch,
+				   i64_min(end, done.first_offset));
 	for (int i = 0; i < piece->n; i++) {
 		const struct batch *b = &piece->v[i].view;
-		if (done.rolled && b->base_offset == done.roll_offset)
-			persist_producers(p, done.roll_offset);
+
 		epoch_cache_assign(&p->epochs, b->leader_epoch, b->base_offset);
 		partition_note(p, b, env_wall_ms(p->shard->env));
 		counts_add(&p->shard->counts, p->counts, COUNT_COPIED_IN, b->size);

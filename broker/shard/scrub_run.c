@@ -4,7 +4,7 @@
  *     sound                      the next segment
  *     rotten                     told, and written anew (log/mend.c):
  *       wants                    second_copy_ask -> on_copy -> give_work (job) -> slice_done
- *       ready                    plog_exchange_begin -> names_work (job) -> names_done
+ *       ready                    names_work (job) -> switch_over -> names_work -> names_done
  *
  * The partition stays as long as this goes on (n_jobs); who wants it otherwise ends it after the
  * slice that is being worked on. */
@@ -54,6 +54,7 @@ static void give_work(struct job *);
 static void give_up_work(struct job *);
 static void exchange(struct scrub_run *);
 static void names_work(struct job *);
+static void switch_over(struct job *);
 static void names_done(struct job *);
 static void segment_over(struct scrub_run *, bool is_well);
 static void end(struct scrub_run *, int64_t again_ms);
@@ -309,7 +310,7 @@ static void exchange(struct scrub_run *r)
 		return;
 	}
 	submit(r, names_work);
-	r->job.done = names_done;
+	r->job.done = switch_over;
 }
 
 static void names_work(struct job *job)
@@ -320,6 +321,19 @@ static void names_work(struct job *job)
 }
 
 /* Brought to its end whatever else is wanted: half an exchange is no state to leave a log in. */
+static void switch_over(struct job *job)
+{
+	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
+
+	r->is_busy = false;
+	if (plog_exchange_switch(r->p->log, scrub_exchange(r->s))) {
+		segment_over(r, false);
+		return;
+	}
+	submit(r, names_work);
+	r->job.done = names_done;
+}
+
 static void names_done(struct job *job)
 {
 	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);

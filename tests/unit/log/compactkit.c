@@ -129,6 +129,9 @@ static enum err exchange(struct ck *c, struct compaction *round)
 	if (e)
 		return e;
 	plog_exchange_work(x);
+	if ((e = plog_exchange_switch(c->kit.l, x)) != ERR_OK)
+		return e;
+	plog_exchange_work(x);
 	if ((e = plog_exchange_end(c->kit.l, x)) == ERR_OK)
 		plog_exchange_clear(x);
 	return e;

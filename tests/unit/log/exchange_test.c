@@ -43,7 +43,7 @@ static void truncate_meanwhile(bool is_behind)
 	EXPECT_OK(plog_exchange_begin(c.kit.l, x));
 	plog_exchange_work(x);
 	EXPECT_OK(plog_truncate(c.kit.l, is_behind ? plog_end(c.kit.l) - 1 : x->base + 5));
-	EXPECT_EQ(plog_exchange_end(c.kit.l, x), ERR_INVALID);
+	EXPECT_EQ(plog_exchange_switch(c.kit.l, x), ERR_INVALID);
 	forget_above(&c, plog_end(c.kit.l));
 	EXPECT_EQ(ck_count(&c), c.n);
 	compaction_free(round);
@@ -57,6 +57,31 @@ TEST(a_truncation_undoes_an_exchange_wherever_it_cuts)
 {
 	truncate_meanwhile(false);
 	truncate_meanwhile(true);
+}
+
+TEST(after_its_switch_an_exchange_is_read_and_a_truncation_ends_it)
+{
+	struct ck c;
+	struct compaction *round = prepare(&c);
+	struct plog_exchange *x = compaction_exchange(round);
+	int left;
+
+	EXPECT_OK(plog_exchange_begin(c.kit.l, x));
+	plog_exchange_work(x);
+	EXPECT_OK(plog_exchange_switch(c.kit.l, x));
+	left = ck_count(&c);
+	EXPECT(left > 0 && left < c.n);
+	EXPECT_OK(plog_truncate(c.kit.l, plog_end(c.kit.l) - 1));
+	left -= c.n;
+	forget_above(&c, plog_end(c.kit.l));
+	left += c.n;
+	plog_exchange_work(x);
+	EXPECT_OK(plog_exchange_end(c.kit.l, x));
+	compaction_free(round);
+	kit_crash(&c.kit);
+	EXPECT_OK(kit_open(&c.kit));
+	EXPECT_EQ(ck_count(&c), left);
+	ck_fini(&c);
 }
 
 TEST(a_log_that_has_changed_takes_no_new_segment)

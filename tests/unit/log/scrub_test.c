@@ -87,6 +87,8 @@ static enum scrub_state run(struct story *s, struct scrub *scrub)
 	if (state == SCRUB_READY) {
 		EXPECT_OK(plog_exchange_begin(s->kit.l, x));
 		plog_exchange_work(x);
+		EXPECT_OK(plog_exchange_switch(s->kit.l, x));
+		plog_exchange_work(x);
 		EXPECT_OK(plog_exchange_end(s->kit.l, x));
 		plog_exchange_clear(x);
 	} else {
