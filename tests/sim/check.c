@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "broker/shard/read.h"
+#include "tests/sim/table.h"
 
 #define DETAIL_BYTES 300
 
@@ -79,8 +80,8 @@ void check_machine(struct cluster *c, const struct machine *m)
 	}
 }
 
-/* Of a compacted topic: what is left in its log its scene looks at (scene_table.h). */
-static void check_table(struct spot *s)
+/* Of what the coordinators write, and of the table of a scene, which looks at it by itself. */
+static void check_marks_only(struct spot *s)
 {
 	if (is_as_before(s))
 		return;
@@ -102,6 +103,32 @@ static void check_sleepers(const struct spot *s)
 				    (long long)op->offset, (long long)read_bound(op->call, s->p));
 }
 
+static void check_change(struct spot *s)
+{
+	check_marks(s);
+	check_log(s);
+	if (s->p->replica.role == REPLICA_LEADER)
+		check_leader(s);
+	else
+		check_follower(s);
+	if (is_table(s->c, s->topic))
+		check_table_committed(s);
+	else
+		check_committed(s);
+	check_stable(s);
+	remember(s);
+}
+
+/* After a start and after an exchange.  Reading opens files: not while those are counted. */
+static void check_rewriting(struct spot *s)
+{
+	int64_t bytes = plog_bytes(s->p->log);
+
+	if ((bytes < s->view->bytes || s->view->bytes == 0) && !s->c->is_at_rest)
+		check_table_whole(s);
+	s->view->bytes = bytes;
+}
+
 static void check_replica(struct cluster *c, int broker, struct sim_topic *t, int number)
 {
 	struct spot s;
@@ -111,25 +138,18 @@ static void check_replica(struct cluster *c, int broker, struct sim_topic *t, in
 		return;
 	}
 	check_sleepers(&s);
-	if (s.p->conf.is_compacted) {
-		check_table(&s);
+	if (s.p->conf.is_compacted && !is_table(c, t)) {
+		check_marks_only(&s);
 		return;
 	}
 	if (!s.view->is_known || s.view->life != c->broker[broker]->machine->life)
 		check_reopened(&s);
 	s.view->durable = plog_recovery_point(s.p->log);
 	check_index(&s, false);
-	if (is_as_before(&s))
-		return;
-	check_marks(&s);
-	check_log(&s);
-	if (s.p->replica.role == REPLICA_LEADER)
-		check_leader(&s);
-	else
-		check_follower(&s);
-	check_committed(&s);
-	check_stable(&s);
-	remember(&s);
+	if (!is_as_before(&s))
+		check_change(&s);
+	if (is_table(c, t))
+		check_rewriting(&s);
 }
 
 /* 27: a replica that was open in this life goes with its topic, or to another broker. */

@@ -26,6 +26,13 @@ bool spot_is_registered(const struct spot *);
 void check_candidates(struct cluster *, struct sim_topic *, int partition);
 
 /* check_log.c */
+#define SPOT_READ_BYTES (1 << 20)
+struct piece { /* bytes of a log that were copied out; they live until the next are */
+	const uint8_t *at;
+	int64_t n;
+};
+struct piece spot_read(const struct spot *, int64_t offset, int64_t max); /* a batch at least */
+void check_write_down(struct spot *, int64_t base_offset); /* the next batch of the truth */
 void check_reopened(struct spot *); /* a new process opened the log */
 void check_log(struct spot *);      /* the log may have grown or been cut */
 void check_committed(struct spot *);
@@ -33,8 +40,12 @@ void check_index(struct spot *, bool is_thorough); /* 53: one place, or all */
 void check_bytes(struct spot *); /* every batch again, from the files */
 void truth_skip_unseen(struct truth *, int64_t to);
 
-/* check_txn.c: 45, 47 */
-void check_txn_batch(const struct spot *, const struct batch *, uint64_t first_value);
+/* check_table.c: 63, 64 */
+void check_table_committed(struct spot *);
+void check_table_whole(struct spot *);
+
+/* check_txn.c: 45, 47.  The transaction that the batch belongs to, or ends; -1: none. */
+int32_t check_txn_batch(const struct spot *, const struct batch *, uint64_t first_value);
 void check_stable(const struct spot *);
 
 /* check_meta.c: 23, 24 */

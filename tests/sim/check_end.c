@@ -8,6 +8,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/net.h"
+#include "tests/sim/table.h"
 #include "tests/sim/txns.h"
 
 #define BYTES_GROWTH_MAX (128 << 10)
@@ -30,7 +31,8 @@ void check_end(struct cluster *c)
 			for (int b = 0; b < c->n_brokers; b++) {
 				struct spot s;
 
-				if (spot_at(&s, c, b, &c->topic[t], i) && !s.p->conf.is_compacted)
+				if (spot_at(&s, c, b, &c->topic[t], i) &&
+				    (!s.p->conf.is_compacted || is_table(c, s.topic)))
 					check_replica_at_end(&s);
 			}
 		}
@@ -44,7 +46,10 @@ static void check_replica_at_end(struct spot *s)
 		spot_broken(s, 3, "the high watermark is %lld, the end %lld, committed is %lld",
 			    (long long)r->high_watermark, (long long)r->log_end,
 			    (long long)s->truth->n);
-	check_bytes(s);
+	if (is_table(s->c, s->topic))
+		check_table_whole(s);
+	else
+		check_bytes(s);
 	check_index(s, true);
 	check_places(s);
 }

@@ -4,26 +4,19 @@
 #include "common/wire/batch.h"
 #include "tests/sim/check.h"
 #include "tests/sim/disk.h"
+#include "tests/sim/table.h"
 
-#define READ_BYTES (1 << 20)
 #define INDEX_ODDS 400 /* one look at an index in so many events */
-
-struct piece { /* bytes of a log that were copied out */
-	const uint8_t *at;
-	int64_t n;
-};
 
 static void check_producers(const struct spot *);
 static bool is_still_there(const struct spot *, const struct seen_batch *);
 static int64_t follow_piece(struct spot *, int64_t offset);
-static struct piece read_piece(const struct spot *, int64_t offset, int64_t max);
 static void follow(struct spot *, const struct batch *);
 static void check_matching(const struct spot *, const struct batch *);
 static void add_batch(struct view *, const struct batch *);
 static void cut_batches(struct spot *);
 static int32_t batch_at(const struct view *, int64_t offset);
 static void check_fact(struct spot *, const struct seen_batch *);
-static void write_down(struct spot *, const struct seen_batch *);
 static void check_sequence(const struct spot *, const struct batch *);
 static struct fact *add_fact(struct truth *);
 
@@ -40,6 +33,10 @@ void check_log(struct spot *s)
 	struct view *v = s->view;
 	int64_t at;
 
+	if (is_table(s->c, s->topic)) {
+		check_producers(s);
+		return;
+	}
 	cut_batches(s);
 	if (v->log_end == r->log_end && end_of(v) == r->log_end)
 		return;
@@ -75,14 +72,14 @@ static bool is_still_there(const struct spot *s, const struct seen_batch *last)
 
 	if (last->last_offset < s->p->replica.log_start)
 		return true;
-	piece = read_piece(s, i64_max(last->base_offset, s->p->replica.log_start), 1);
+	piece = spot_read(s, i64_max(last->base_offset, s->p->replica.log_start), 1);
 	return batch_view(&b, piece.at, piece.n) == BATCH_OK && b.crc == last->crc &&
 	       b.base_offset == last->base_offset && b.leader_epoch == last->epoch;
 }
 
 static int64_t follow_piece(struct spot *s, int64_t offset)
 {
-	struct piece piece = read_piece(s, offset, READ_BYTES);
+	struct piece piece = spot_read(s, offset, SPOT_READ_BYTES);
 	struct batch b;
 
 	for (int64_t at = 0; at < piece.n; at += b.size) {
@@ -95,9 +92,9 @@ static int64_t follow_piece(struct spot *s, int64_t offset)
 	return offset;
 }
 
-static struct piece read_piece(const struct spot *s, int64_t offset, int64_t max)
+struct piece spot_read(const struct spot *s, int64_t offset, int64_t max)
 {
-	static uint8_t bytes[READ_BYTES];
+	static uint8_t bytes[SPOT_READ_BYTES];
 	struct plog_read part;
 	enum err e = plog_read(s->p->log, offset, s->p->replica.log_end, max, true, &part);
 	bool is_whole;
@@ -105,7 +102,7 @@ static struct piece read_piece(const struct spot *s, int64_t offset, int64_t max
 	if (e || part.n == 0)
 		spot_broken(s, 12, "offset %lld cannot be read: %s", (long long)offset,
 			    err_text(e));
-	ASSERT(part.n <= READ_BYTES);
+	ASSERT(part.n <= SPOT_READ_BYTES);
 	is_whole = disk_copy_out(part.file, part.at, (size_t)part.n, bytes);
 	file_put(part.file);
 	if (!is_whole)
@@ -287,7 +284,7 @@ static void check_fact(struct spot *s, const struct seen_batch *b)
 		spot_broken(s, 12, "offsets %lld to %lld are missing", (long long)truth->n,
 			    (long long)b->base_offset);
 	if (b->base_offset == truth->n) {
-		write_down(s, b);
+		check_write_down(s, b->base_offset);
 		return;
 	}
 	if (b->base_offset < s->p->replica.log_start) /* deleted in the middle of a batch */
@@ -320,38 +317,46 @@ static struct fact *add_fact(struct truth *truth)
 void truth_skip_unseen(struct truth *truth, int64_t to)
 {
 	while (truth->n < to)
-		*add_fact(truth) = (struct fact){ .base_offset = UNSEEN };
+		*add_fact(truth) = (struct fact){ .base_offset = UNSEEN, .txn = -1 };
 	map_fini(&truth->producers);
 	map_init(&truth->producers, 1);
 	truth->lacks_txns = true;
 }
 
-static void write_down(struct spot *s, const struct seen_batch *seen)
+void check_write_down(struct spot *s, int64_t base_offset)
 {
-	struct piece piece = read_piece(s, seen->base_offset, 1);
+	struct piece piece = spot_read(s, base_offset, 1);
 	struct truth *truth = s->truth;
 	struct record_walk walk;
 	struct record r;
 	struct str records;
 	struct batch b;
 	int64_t first = truth->n;
+	int32_t txn;
 
-	if (batch_view(&b, piece.at, piece.n) != BATCH_OK || b.base_offset != seen->base_offset)
-		spot_broken(s, 12, "the batch at %lld is gone", (long long)seen->base_offset);
+	if (batch_view(&b, piece.at, piece.n) != BATCH_OK || b.base_offset != base_offset)
+		spot_broken(s, 12, "the batch at %lld is gone", (long long)base_offset);
 	check_sequence(s, &b);
 	records = cluster_records(s->c, &b);
 	record_walk_init(&walk, &b, (const uint8_t *)records.at, records.n);
 	while (record_walk_next(&walk, &r)) {
-		struct fact f = { cluster_value(&r), b.crc, b.leader_epoch, b.base_offset };
+		struct fact f = { .value = cluster_value(&r),
+				  .crc = b.crc,
+				  .epoch = b.leader_epoch,
+				  .base_offset = b.base_offset,
+				  .timestamp_ms = r.timestamp_ms,
+				  .is_marker = b.attributes & BATCH_CONTROL };
 
-		ASSERT(s->topic->is_internal || b.attributes & BATCH_CONTROL ||
-		       r.value.n >= sizeof(f.value));
+		ASSERT(s->topic->is_internal || f.is_marker || r.value.n >= sizeof(f.value) ||
+		       r.n_headers > 0);
 		*add_fact(truth) = f;
 	}
 	if (walk.bad || truth->n != batch_last_offset(&b) + 1)
 		spot_broken(s, 12, "the records of the batch at %lld do not fill it",
 			    (long long)b.base_offset);
-	check_txn_batch(s, &b, truth_at(truth, first)->value);
+	txn = check_txn_batch(s, &b, truth_at(truth, first)->value);
+	for (int64_t at = first; at < truth->n; at++)
+		truth_at(truth, at)->txn = txn;
 }
 
 /* Kept is (1, epoch, next sequence). */

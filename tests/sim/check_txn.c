@@ -4,40 +4,45 @@
 #include "tests/sim/check.h"
 #include "tests/sim/txns.h"
 
-static void open_txn(struct truth *truth, const struct batch *b, uint64_t value)
+static int32_t find_open(const struct truth *truth, int64_t producer_id)
 {
 	for (int32_t i = 0; i < truth->n_txns; i++)
-		if (truth->txns[i].producer_id == b->producer_id && truth->txns[i].marker < 0)
-			return;
+		if (truth->txns[i].producer_id == producer_id && truth->txns[i].marker < 0)
+			return i;
+	return -1;
+}
+
+static int32_t open_txn(struct truth *truth, const struct batch *b, uint64_t value)
+{
 	if (truth->n_txns == truth->cap_txns) {
 		truth->cap_txns = 2 * truth->cap_txns + 64;
 		truth->txns = mem_grow(truth->txns, sizeof(*truth->txns) * (size_t)truth->cap_txns);
 	}
-	truth->txns[truth->n_txns++] =
-		(struct past_txn){ b->producer_id, b->base_offset, -1, value };
+	truth->txns[truth->n_txns] = (struct past_txn){
+		.producer_id = b->producer_id, .first = b->base_offset, .marker = -1, .value = value
+	};
+	return truth->n_txns++;
 }
 
-void check_txn_batch(const struct spot *s, const struct batch *b, uint64_t first_value)
+int32_t check_txn_batch(const struct spot *s, const struct batch *b, uint64_t first_value)
 {
 	struct truth *truth = s->truth;
 	struct marker m;
+	int32_t i;
 
 	if (!(b->attributes & BATCH_TRANSACTIONAL))
-		return;
-	if (!(b->attributes & BATCH_CONTROL)) {
-		open_txn(truth, b, first_value);
-		return;
-	}
+		return -1;
+	i = find_open(truth, b->producer_id);
+	if (!(b->attributes & BATCH_CONTROL))
+		return i >= 0 ? i : open_txn(truth, b, first_value);
 	if (!marker_read(b, &m))
 		spot_broken(s, 12, "the marker at %lld is none", (long long)b->base_offset);
-	for (int32_t i = 0; i < truth->n_txns; i++) {
-		struct past_txn *t = &truth->txns[i];
-
-		if (t->producer_id != b->producer_id || t->marker >= 0)
-			continue;
-		t->marker = b->base_offset;
-		sim_txn_marked(s->c, t->value, m.is_commit);
+	if (i >= 0) {
+		truth->txns[i].marker = b->base_offset;
+		truth->txns[i].is_committed = m.is_commit;
+		sim_txn_marked(s->c, truth->txns[i].value, m.is_commit);
 	}
+	return i;
 }
 
 /* Where readers of committed data must stop: before the first transaction that is open, or has its

@@ -107,10 +107,15 @@ struct sim_topic *cluster_txns_topic(struct cluster *c, int n_partitions, int mi
 /* Coordinators write tombstones, too. */
 uint64_t cluster_value(const struct record *r)
 {
+	struct str bytes = r->value, name;
+	struct header_walk walk;
 	uint64_t value = 0;
 
-	if (r->value.n >= sizeof(value))
-		memcpy(&value, r->value.at, sizeof(value));
+	header_walk_init(&walk, r);
+	if (str_null(bytes) && !header_walk_next(&walk, &name, &bytes))
+		return 0;
+	if (bytes.n >= sizeof(value))
+		memcpy(&value, bytes.at, sizeof(value));
 	return value;
 }
 

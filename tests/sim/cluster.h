@@ -24,7 +24,7 @@
 #define SIM_CLIENTS_MAX (9 + SIM_PRODUCERS_MAX + SIM_MEMBERS_MAX + SIM_WRITERS_MAX)
 #define SIM_IDS_MAX 256
 #define SIM_IMAGES 64
-#define SIM_CONF_MAX 4
+#define SIM_CONF_MAX 8
 
 enum { EXIT_CRASH = 127, EXIT_LIVENESS = 128, EXIT_SAFETY = 129 };
 
@@ -62,6 +62,7 @@ struct cluster {
 	int64_t id[SIM_IDS_MAX]; /* of producers */
 	int n_ids;
 	const char *topic_conf[SIM_CONF_MAX]; /* NAME=VALUE of every topic; NULL: none */
+	int keys;         /* the topics are tables of so many (table.h); 0: they are not */
 	bool is_quiet;    /* no new work: what is under way must end */
 	bool is_at_rest;  /* nothing may grow */
 	int64_t n_acked, n_consumed, n_refused, n_faults;

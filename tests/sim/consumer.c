@@ -10,6 +10,7 @@
 #include "kafka/fetch.h"
 #include "tests/sim/consumer.h"
 #include "tests/sim/isolation.h"
+#include "tests/sim/table.h"
 #include "tests/sim/txns.h"
 
 #define WAIT_MS 200
@@ -310,6 +311,17 @@ static bool take(struct round *round, int topic, const struct fetch_response_par
 	return false;
 }
 
+static void pass_holes(struct consumer *c, int topic, int32_t partition, int64_t to)
+{
+	struct cluster *cluster = c->client.cluster;
+	struct reading *r = &c->reading[topic][partition];
+
+	if (!is_table(cluster, &cluster->topic[topic]) || to <= r->offset)
+		return;
+	table_passed_over(cluster, &cluster->topic[topic], partition, r->offset, to);
+	r->offset = to;
+}
+
 /* False: what follows was asked before records were lost, or of another topic. */
 static bool take_batch(struct consumer *c, int topic, int32_t partition, const struct batch *b,
 		       bool is_shown)
@@ -325,6 +337,7 @@ static bool take_batch(struct consumer *c, int topic, int32_t partition, const s
 	while (record_walk_next(&walk, &record)) {
 		if (record.offset < r->offset)
 			continue;
+		pass_holes(c, topic, partition, record.offset);
 		if (record.offset != r->offset && (t->is_unclean || t->may_go))
 			return false;
 		if (record.offset != r->offset)
@@ -335,6 +348,7 @@ static bool take_batch(struct consumer *c, int topic, int32_t partition, const s
 			sim_txn_read(cluster, cluster_value(&record), c->is_last);
 		r->offset++;
 	}
+	pass_holes(c, topic, partition, batch_last_offset(b) + 1);
 	return true;
 }
 

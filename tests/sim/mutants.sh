@@ -92,6 +92,7 @@ look() {
 	for way in $first; do
 		case $way in
 		scene/*) by_scene "${way#*/}" || by_scenes ;;
+		schedule/*) by_schedule "${way#*/}" ;;
 		storm) by_seeds $storm_seeds $storm ;;
 		e2e/*) by_script "${way%:*}" "${way#*:}" ;;
 		*) by_test "$way" ;;
@@ -122,6 +123,13 @@ by_scene() {
 	$copy/$sim --scene "$1" >"$out" 2>&1 && return 1
 	$clean --scene "$1" >"$out.clean" 2>&1 || return 1
 	how="scene $1"
+	what=$(told)
+}
+
+by_schedule() {
+	$copy/$sim --schedule "tests/sim/schedules/$1.jsonl" >"$out" 2>&1 && return 1
+	$clean --schedule "tests/sim/schedules/$1.jsonl" >"$out.clean" 2>&1 || return 1
+	how="schedule $1"
 	what=$(told)
 }
 

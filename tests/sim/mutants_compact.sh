@@ -10,7 +10,7 @@ mutant tombstones_go_while_a_replica_is_behind broker/shard/compact_run.c \
 	's/return ip && ip->isr\.n == ip->replicas\.n;/return ip != NULL;/'
 by unit/log/compact_test
 mutant new_segments_come_before_the_old_are_gone_KAFKA_6324 broker/log/exchange.c \
-	's/\(e = (retire_old\(l, i, x->n\))\) != ERR_OK \|\|\s+\(e = (rename_all\(l, x, "\.swap", ""\))\)/(e = $2) != ERR_OK || (e = $1)/'
+	's/(\tif \(\(e = retire_old\()/\te = rename_all(l, x->base, ".swap", "");\n$1/'
 by unit/log/compact_test
 mutant offsets_are_counted_anew broker/log/compact_filter.c \
 	's/(to->n_records = sum->n_kept;)/$1\n\tto->last_offset_delta = sum->n_kept - 1;/'
@@ -31,3 +31,27 @@ mutant holes_of_the_leader_are_refused broker/shard/follow_apply.c \
 by unit/log/compact_test
 mutant the_neighbour_is_taken_for_stale broker/log/compact_map.c \
 	's/was = \(s->rest & OFFSET_MASK\) - 1;/was = (s->rest & OFFSET_MASK) - 2;/'
+by schedule/where_an_epoch_began_is_compacted
+mutant the_beginning_of_an_epoch_goes broker/log/compact.c \
+	's/b->leader_epoch > r->epoch;/false;/'
+by schedule/a_new_replica_begins_with_a_hole
+mutant a_first_hole_is_of_older_epochs broker/shard/follow_apply.c \
+	's/if \(p->epochs\.n == 0 && end > 0\)/if (false)/'
+by schedule/the_power_takes_the_end_of_a_segment_of_a_table
+mutant a_lost_end_is_taken_for_a_hole broker/log/holes.c \
+	's/base - end > HOLE_WIDE/base > end/'
+by schedule/the_power_keeps_the_last_rename_of_an_exchange
+mutant an_exchange_trusts_the_order_of_renames broker/log/exchange.c \
+	's/x->err = x->env->files->sync_dir\(x->env, x->dir\);/x->err = ERR_OK;/'
+by schedule/aborts_move_to_other_segments
+mutant aborts_move_by_the_old_segments broker/shard/aborts.c \
+	's/rows_of\(p, copy, 0/rows_of(p, p->log, 0/'
+by schedule/no_room_for_the_first_round
+mutant a_round_that_cannot_begin_is_tried_at_once broker/shard/compact_run.c \
+	's/\t\tnote_result\(p, &\(struct compaction\).*?;\n//s'
+by schedule/the_dark_takes_a_new_beginning
+mutant a_new_beginning_counts_unsynced broker/log/cut.c \
+	's/e == ERR_OK && l->config\.flushes_always \?/false ?/'
+by unit/core/txn_test
+mutant a_predecessor_aborts_what_is_open broker/core/txn.c \
+	's/ && \(in->epoch < 0 \|\| in->epoch == s->epoch\)//'

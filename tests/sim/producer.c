@@ -19,6 +19,7 @@
 #include "kafka/produce.h"
 #include "tests/sim/client.h"
 #include "tests/sim/rules.h"
+#include "tests/sim/table.h"
 
 #define IN_FLIGHT_MAX 5
 #define BATCH_BYTES 4096
@@ -155,12 +156,14 @@ static void fill(struct producer *p, struct lane *lane, struct made *m)
 	m->n_records = 1 + (int)prng_below(prng, RECORDS_MAX);
 	for (int i = 0; i < m->n_records; i++) {
 		struct record r = { .timestamp_ms = now };
+		struct table_dress dress;
 		bool is_in;
 
 		memcpy(bytes, &p->next_value, sizeof(p->next_value));
 		p->next_value++;
 		r.value = (struct str){ (const char *)bytes,
 					sizeof(uint64_t) + prng_below(prng, PADDING_MAX) };
+		table_dress(p->client.cluster, &r, &dress);
 		is_in = batch_builder_add(&b, &r);
 		ASSERT(is_in);
 	}

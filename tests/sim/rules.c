@@ -68,6 +68,9 @@ static const struct rule rules[] = {
 	{ 53, "the indexes find what a scan finds" },
 	{ 55, "a cluster at rest opens no more files and takes no more memory" },
 	{ 56, "in the end a replica lies in one log directory" },
+	/* compaction: table.c, check_table.c */
+	{ 63, "the last record of a key that is in force stays, and is given to every reader" },
+	{ 64, "a tombstone or a marker stays as long as what it is about" },
 	/* administration: admin.c */
 	{ 57, "whoever creates a topic is not told that it was there before" },
 };

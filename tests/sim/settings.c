@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "tests/sim/fuzz.h"
 #include "tests/sim/member.h"
+#include "tests/sim/table.h"
 
 #define HOUR_US 3600000000
 #define NEVER_US INT64_MAX
@@ -52,6 +53,9 @@ static const struct field fields[] = {
 	{ "lag", FIELD_MS, AT(lag_ms), 1, INT32_MAX, "replica.lag.time.max.ms" },
 	{ "roll", FIELD_MS, AT(roll_ms), 1, INT32_MAX, "log.roll.ms" },
 	{ "retention", FIELD_MS, AT(retention_ms), -1, INT32_MAX, "retention.ms; -1: for ever" },
+	{ "keys", FIELD_COUNT, AT(keys), 0, TABLE_KEYS_MAX,
+	  "of topics that are compacted; 0: they are not" },
+	{ "tombstones", FIELD_MS, AT(tombstone_ms), 0, INT32_MAX, "their delete.retention.ms" },
 	{ "set", FIELD_CONF, 0, 0, 0, "any option: broker:NAME=VALUE, topic:..., controller:..." },
 	/* the past */
 	{ "first-record", FIELD_OFFSET, AT(past.record), 0, 0,
@@ -322,10 +326,12 @@ static void fit(struct swarm *s, const struct setting *v, int n)
 		s->producers = s->topics;
 	if (!has(v, n, "topics"))
 		lower(&s->topics, s->producers);
-	/* What an unclean election takes may be a marker: nothing can be said of transactions. */
-	s->is_unclean = s->is_unclean && (!has(v, n, "writers") || has(v, n, "unclean"));
+	/* What an unclean election takes may be a marker, or the last record of a key: nothing can
+	 * be said of transactions and tables. */
+	if ((has(v, n, "writers") || (has(v, n, "keys") && s->keys > 0)) && !has(v, n, "unclean"))
+		s->is_unclean = false;
 	if (s->is_unclean)
-		s->writers = 0;
+		s->writers = s->keys = 0;
 	if (!has(v, n, "txn-ids"))
 		lower(&s->txn_ids, s->writers > 1 ? s->writers : 1);
 	past_fit(&s->past);

@@ -4,6 +4,7 @@
 
 #include "tests/sim/fuzz.h"
 #include "tests/sim/member.h"
+#include "tests/sim/table.h"
 #include "tests/sim/voters.h"
 #include "tests/sim/txn_client.h"
 
@@ -33,6 +34,7 @@ static void draw_voters(struct swarm *, uint64_t seed);
 static void draw_groups(struct swarm *, uint64_t seed);
 static void draw_txns(struct swarm *, uint64_t seed);
 static void draw_synced(struct swarm *, uint64_t seed);
+static void draw_tables(struct swarm *, uint64_t seed);
 
 void swarm_draw(struct swarm *s, uint64_t seed)
 {
@@ -94,6 +96,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
 	draw_groups(s, seed);
 	draw_txns(s, seed);
 	draw_synced(s, seed);
+	draw_tables(s, seed);
 }
 
 /* A stream of its own: the number of controllers, and moves, change nothing else. */
@@ -189,13 +192,26 @@ static void draw_synced(struct swarm *s, uint64_t seed)
 	s->is_sparse = s->is_synced && seed % 2 == 1;
 }
 
+static void draw_tables(struct swarm *s, uint64_t seed)
+{
+	static const int keys[] = { 2, 10, 30, 100, TABLE_KEYS_MAX };
+	struct prng prng, *p = &prng;
+
+	prng_seed(p, seed ^ 0x7ab1e);
+	s->tombstone_ms = between(p, 50, 2000);
+	if (!prng_chance(p, 1, 5) || s->is_unclean)
+		return;
+	s->keys = keys[prng_below(p, ARRAY_LEN(keys))];
+	s->roll_ms = between(p, 50, 1000);
+}
+
 void swarm_plain(struct swarm *s)
 {
 	memset(s->every_us, 0, sizeof(s->every_us));
 	s->past = (struct past){ 0 };
 	s->log_dirs = 1;
 	s->dir_move_us = 0;
-	s->members = s->writers = 0;
+	s->members = s->writers = s->keys = 0;
 	s->has_secret = false;
 	s->is_synced = s->is_sparse = false;
 	s->n_conf = 0;
@@ -231,6 +247,12 @@ static void set_up_broker(const struct swarm *s, struct sim_node *n)
 	sim_node_option(n, "log.index.interval.bytes=1024");
 	sim_node_option(n, "log.retention.check.interval.ms=500");
 	sim_node_option(n, "replica.high.watermark.checkpoint.interval.ms=500");
+	if (s->keys > 0) {
+		sim_node_option(n, "log.cleaner.backoff.ms=100");
+		sim_node_option(n, "log.cleaner.min.cleanable.ratio=0.1");
+		sim_node_option(n, "log.cleaner.delete.retention.ms=%lld",
+				(long long)s->tombstone_ms);
+	}
 	if (s->writers > 0) {
 		sim_node_option(n, "transaction.state.log.num.partitions=%d", s->txn_partitions);
 		sim_node_option(n, "transaction.state.log.min.isr=%d", s->min_isr);
@@ -250,6 +272,18 @@ static void set_up_broker(const struct swarm *s, struct sim_node *n)
 		sim_node_option(n, "group.consumer.heartbeat.interval.ms=%lld",
 				(long long)i64_max(50, s->member_session_ms / 4));
 	}
+}
+
+static void set_up_topics(const struct swarm *s, struct cluster *c)
+{
+	int n = 0;
+
+	c->keys = s->keys;
+	if (s->keys > 0)
+		c->topic_conf[n++] = s->retention_ms < 0 ? "cleanup.policy=compact"
+							 : "cleanup.policy=compact,delete";
+	for (int i = 0; fuzz_at(s, "topic", i) && n < SIM_CONF_MAX; i++)
+		c->topic_conf[n++] = fuzz_at(s, "topic", i);
 }
 
 static void after_event(void *arg)
@@ -364,8 +398,7 @@ struct cluster *swarm_build(const struct swarm *s)
 	cluster_add_controllers(c, s->controllers);
 	for (int i = 0; i < s->controllers; i++)
 		set_up_controller(s, c->controllers[i]);
-	for (int i = 0; fuzz_at(s, "topic", i) && i < SIM_CONF_MAX; i++)
-		c->topic_conf[i] = fuzz_at(s, "topic", i);
+	set_up_topics(s, c);
 	c->n_brokers = s->brokers;
 	for (int i = 0; i < s->brokers; i++) {
 		c->broker[i] = sim_node_add(w, i + 1, false, s->shards);

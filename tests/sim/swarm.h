@@ -39,6 +39,8 @@ struct swarm {
 	int txn_ids, writers; /* of all of them together; 0: there are none */
 	int txn_partitions;   /* of __transaction_state */
 	int64_t txn_timeout_ms;
+	int keys;             /* of compacted topics; 0: they are not */
+	int64_t tombstone_ms; /* their delete.retention.ms */
 	struct past past;
 	char conf[SWARM_CONF_MAX][SWARM_CONF_BYTES]; /* options that are not at their default */
 	int n_conf;

@@ -13,6 +13,9 @@ struct fact { /* of one committed offset */
 	uint32_t crc;        /* of its batch */
 	int32_t epoch;       /* likewise */
 	int64_t base_offset; /* likewise; UNSEEN: deleted before anybody looked */
+	int64_t timestamp_ms;
+	int32_t txn; /* of the truth's: it belongs to it, or ends it; -1: none */
+	bool is_marker;
 };
 struct seen_batch { /* of a replica's log, as it was written */
 	int64_t base_offset, last_offset, max_timestamp_ms;
@@ -30,6 +33,7 @@ struct view {                  /* what was last seen of a replica */
 	int64_t durable;       /* as the log reported it */
 	uint32_t isr, maximal; /* bit i: broker id i */
 	int32_t n_isr, min_isr;
+	int64_t bytes;              /* of a table's log */
 	int64_t verified;           /* equal to the truth below it */
 	struct seen_batch *batches; /* in the log, in order; the first ones may be deleted */
 	int32_t n_batches, cap_batches;
@@ -42,6 +46,7 @@ struct past_txn { /* of the committed log */
 	int64_t producer_id, first;
 	int64_t marker; /* -1: it is open */
 	uint64_t value; /* of its first record */
+	bool is_committed;
 };
 struct truth {
 	struct fact *facts;     /* by offset - base */

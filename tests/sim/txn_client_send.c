@@ -4,6 +4,7 @@
 #include "common/wire/schema.h"
 #include "kafka/produce.h"
 #include "tests/sim/rules.h"
+#include "tests/sim/table.h"
 #include "tests/sim/txn_client.h"
 
 #define REQUEST_MS 1500
@@ -34,8 +35,11 @@ static void fill(struct txn_client *w, struct parcel *p)
 		uint64_t value = sim_txn_add(w->id, w->txn, p->topic, p->partition);
 		struct record r = { .timestamp_ms = env_wall_ms(c->env),
 				    .value = { (const char *)&value, sizeof(value) } };
-		bool is_in = batch_builder_add(&b, &r);
+		struct table_dress dress;
+		bool is_in;
 
+		table_dress(c->cluster, &r, &dress);
+		is_in = batch_builder_add(&b, &r);
 		ASSERT(is_in);
 	}
 	p->n = batch_builder_finish(&b);

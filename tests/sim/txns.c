@@ -171,6 +171,15 @@ void sim_txn_read(struct cluster *c, uint64_t value, bool is_last_reader)
 		t->seen_last |= 1u << record;
 }
 
+void sim_txn_compacted(struct cluster *c, uint64_t value)
+{
+	int txn;
+	struct sim_id *id = id_of(c, value, &txn);
+
+	if (id)
+		id->v[txn].compacted |= 1u << (value & UINT16_MAX);
+}
+
 void sim_txn_marked(struct cluster *c, uint64_t value, bool is_commit)
 {
 	enum sim_marking marking = is_commit ? MARKED_COMMIT : MARKED_ABORT;
@@ -212,7 +221,7 @@ static void check_id_end(struct cluster *c, const struct sim_id *id)
 
 		n_committed += t->fate == FATE_COMMITTED;
 		for (int r = 0; r < t->n && t->fate == FATE_COMMITTED; r++)
-			if (!(t->seen_last & 1u << r) && !may_be_deleted(c, t, r))
+			if (!((t->seen_last | t->compacted) & 1u << r) && !may_be_deleted(c, t, r))
 				rule_broken(46,
 					    "%s: transaction %d is committed, and its record %d in "
 					    "%s-%d is not to be read",

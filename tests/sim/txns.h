@@ -25,6 +25,7 @@ struct sim_txn {
 		int64_t offset; /* -1: not known */
 	} at[SIM_TXN_RECORDS_MAX];
 	uint32_t seen, seen_last; /* records that any, and the last, reader of all was given */
+	uint32_t compacted;       /* those that compaction took */
 	int64_t from, to;         /* of the tape */
 };
 struct sim_id {
@@ -59,6 +60,8 @@ void sim_id_fetched(struct sim_id *, int64_t offset);
 /* A reader of committed data was given this record; others than those of transactions do not count.
  * 46 */
 void sim_txn_read(struct cluster *, uint64_t value, bool is_last_reader);
+/* A reader found it compacted away, and may have: nobody will be given it any more. */
+void sim_txn_compacted(struct cluster *, uint64_t value);
 /* A marker in a log ended the transaction of that record.  45 */
 void sim_txn_marked(struct cluster *, uint64_t value, bool is_commit);
 bool sim_txn_is_decided(const struct sim_id *, int txn);
