@@ -116,6 +116,8 @@ static enum follow_verdict cut(struct partition *p, struct epoch_entry leader_en
 		 F_I64("diverging_end", leader_end.start_offset));
 	if (to >= end && epoch_cache_latest(&p->epochs) <= leader_end.epoch)
 		return FOLLOW_REST; /* nothing to cut: the leader will see it differently soon */
+	if (persist_is_busy(p))
+		return FOLLOW_REST;
 	MARK(follower_truncates);
 	e = partition_truncate(p, to);
 	if (plog_end(p->log) == end && partition_note_full(p, e))
@@ -185,7 +187,7 @@ static bool take_batch(struct partition *p, struct piece *piece, const struct ba
 		bool straddles = piece->n == 0 && plog_start(p->log) == plog_end(p->log) &&
 				 b->base_offset < piece->next &&
 				 batch_last_offset(b) >= piece->next;
-		if (!straddles || partition_restart(p, b->base_offset)) {
+		if (!straddles || persist_is_busy(p) || partition_restart(p, b->base_offset)) {
 			MARK(gap_in_what_the_leader_sent);
 			log_warn("follow", "a batch from the leader does not continue the log",
 				 F_Z("partition", p->dir_name),
@@ -241,6 +243,8 @@ enum follow_verdict follow_fit_range(struct partition *p, int64_t leader_start, 
 	int64_t end = plog_end(p->log);
 	enum err e = ERR_OK;
 
+	if (persist_is_busy(p))
+		return FOLLOW_REST;
 	if (leader_end < end) {
 		log_warn("follow", "ahead of the leader: truncate", F_Z("partition", p->dir_name),
 			 F_I64("from", end), F_I64("to", leader_end),

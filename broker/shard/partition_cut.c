@@ -15,7 +15,6 @@ static void ends_moved(struct partition *p)
 				  .kind = REPLICA_EV_TRUNCATED,
 				  .now_ms = env_mono_ms(p->shard->env),
 				  .truncated = { plog_start(p->log), plog_end(p->log) } });
-	p->saving_producers = 0; /* of another history */
 	p->compacted_to = i64_min(p->compacted_to, plog_end(p->log));
 	scrubbing_note(p, plog_end(p->log), INT64_MAX, NULL, 0);
 	persist_epochs(p);

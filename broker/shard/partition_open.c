@@ -164,6 +164,7 @@ static struct partition *partition_new(struct shard *s, const struct image_topic
 	replica_init(&p->replica, s->broker->conf->node_id, s->broker->conf->lag_max_ms);
 	epoch_cache_init(&p->epochs);
 	producers_init(&p->producers, prng_u64(&s->env->prng));
+	list_init(&p->saves);
 	list_init(&p->waits);
 	list_init(&p->watches);
 	list_init(&p->deletes);

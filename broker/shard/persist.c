@@ -19,6 +19,7 @@ struct epochs_job {
 };
 struct producers_job {
 	struct job job;
+	struct list node; /* of the partition's saves; the first is under way */
 	struct partition *p;
 	struct producers_copy *copy;
 	enum err err;
@@ -92,21 +93,39 @@ int64_t persist_recovery_point(const struct partition *p)
 
 /* ---- producers ------------------------------------------------------------------------------- */
 
-/* Two writers of one file would take its temporary name from each other. */
+static void begin_save(struct partition *p)
+{
+	struct producers_job *j = LIST_FIRST(&p->saves, struct producers_job, node);
+
+	if (!j)
+		return;
+	j->copy->aborts = aborts_unsaved(p, j->copy->offset, &j->copy->n_aborts);
+	env_submit(p->shard->env, &j->job);
+}
+
+/* One after the other: two may write the same .txnindex, and the later one has more rows. */
 void persist_producers(struct partition *p, int64_t offset)
 {
-	struct producers_job *j;
+	struct producers_job *j = mem_alloc(sizeof(*j));
+	bool is_first = !persist_is_busy(p);
 
-	if (offset > 0 && p->saving_producers == offset)
-		return;
-	j = mem_alloc(sizeof(*j));
 	j->job = (struct job){ .work = producers_work, .done = producers_done };
 	j->p = p;
 	j->copy = producers_copy(p, offset);
-	j->copy->aborts = aborts_unsaved(p, offset, &j->copy->n_aborts);
-	p->saving_producers = offset;
 	p->n_jobs++;
-	env_submit(p->shard->env, &j->job);
+	list_push_back(&p->saves, &j->node);
+	if (is_first)
+		begin_save(p);
+}
+
+bool persist_is_busy(const struct partition *p)
+{
+	return !list_empty(&p->saves);
+}
+
+int64_t persist_busy_at(const struct partition *p)
+{
+	return LIST_FIRST(&p->saves, struct producers_job, node)->copy->offset;
 }
 
 static void producers_work(struct job *job)
@@ -116,20 +135,32 @@ static void producers_work(struct job *job)
 	j->err = producers_copy_write(job->home, j->copy);
 }
 
+static void end_save(struct producers_job *j)
+{
+	struct partition *p = j->p;
+
+	list_remove(&j->node);
+	producers_copy_free(j->copy);
+	mem_free(j);
+	partition_job_back(p);
+}
+
+/* Those behind it are given up when the log or the process is at its end. */
 static void producers_done(struct job *job)
 {
 	struct producers_job *j = CONTAINER_OF(job, struct producers_job, job);
-	bool is_of_now = j->p->saving_producers == j->copy->offset; /* not cut since */
+	struct partition *p = j->p;
 
-	if (is_of_now)
-		j->p->saving_producers = 0;
 	/* Without this snapshot a start has more of the log to read; see retention.c. */
-	j->p->lacks_producers |= j->err != ERR_OK;
-	if (!j->err && is_of_now)
-		aborts_saved(j->p, j->copy->offset);
-	producers_copy_free(j->copy);
-	if (j->err && !j->p->is_dropped && !partition_note_full(j->p, j->err))
-		partition_fail(j->p, j->err);
-	partition_job_back(j->p);
-	mem_free(j);
+	p->lacks_producers |= j->err != ERR_OK;
+	if (!j->err)
+		aborts_saved(p, j->copy->offset);
+	if (j->err && !p->is_dropped && !partition_note_full(p, j->err))
+		partition_fail(p, j->err);
+	list_remove(&j->node);
+	if (p->is_dropped || p->state != PARTITION_OPEN || p->shard->is_stopping)
+		LIST_FOR (later, &p->saves, struct producers_job, node)
+			end_save(later);
+	begin_save(p);
+	end_save(j);
 }

@@ -13,3 +13,7 @@ void persist_epochs(struct partition *); /* when they changed since the last tim
  * be learnt from the batches after a crash. */
 int64_t persist_recovery_point(const struct partition *);
 void persist_producers(struct partition *, int64_t offset); /* their state just before `offset` */
+/* Some of these are not written yet: nobody else may write or remove their files, or cut the
+ * log. */
+bool persist_is_busy(const struct partition *);
+int64_t persist_busy_at(const struct partition *); /* then: the offset of the first of them */

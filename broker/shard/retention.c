@@ -7,6 +7,7 @@
 
 #include "broker/shard/dirs.h"
 #include "broker/shard/partition.h"
+#include "broker/shard/persist.h"
 #include "broker/shard/persist_now.h"
 #include "broker/shard/shard.h"
 #include "common/base/log.h"
@@ -17,22 +18,23 @@ struct purge_job {
 	int64_t now_ms;
 };
 
-static enum err keep_producers(struct partition *, int64_t now_ms);
+static enum err keep_producers(struct partition *, int64_t now_ms, int64_t *bound);
 static void purge_work(struct job *);
 static void purge_done(struct job *);
 
 void retention_look(struct partition *p)
 {
 	int64_t now_ms = env_wall_ms(p->shard->env), start = plog_start(p->log);
+	int64_t bound = p->replica.high_watermark;
 	int32_t n = 0;
 	struct purge_job *j;
 	enum err e;
 
 	if (atomic_load(&p->shard->broker->dirs->v[p->dir].offline))
 		return; /* nothing is changed there any more */
-	e = keep_producers(p, now_ms);
+	e = keep_producers(p, now_ms, &bound);
 	if (!e)
-		e = plog_retain(p->log, p->replica.high_watermark, now_ms, &n);
+		e = plog_retain(p->log, bound, now_ms, &n);
 	if (partition_note_full(p, e)) {
 		partition_start_moved(p); /* some may be gone */
 		return;                   /* the next round tries again */
@@ -57,13 +59,17 @@ void retention_look(struct partition *p)
 }
 
 /* Without their records a snapshot is all that a restart knows producers by.  A full disk must not
- * keep what is deleted to make room; descriptors come back. */
-static enum err keep_producers(struct partition *p, int64_t now_ms)
+ * keep what is deleted to make room; descriptors come back.  While snapshots are being written,
+ * only segments go whose successors have theirs. */
+static enum err keep_producers(struct partition *p, int64_t now_ms, int64_t *bound)
 {
 	enum err e = ERR_OK;
 
-	if (producers_count(&p->producers) > 0 &&
-	    (p->lacks_producers || plog_expires(p->log, p->replica.high_watermark, now_ms)))
+	if (producers_count(&p->producers) == 0)
+		return ERR_OK;
+	if (persist_is_busy(p))
+		*bound = p->lacks_producers ? 0 : i64_min(*bound, persist_busy_at(p) - 1);
+	else if (p->lacks_producers || plog_expires(p->log, *bound, now_ms))
 		e = persist_producers_now(p);
 	return e != ERR_NOFILES && partition_note_full(p, e) ? ERR_OK : e;
 }
