@@ -53,24 +53,33 @@ enum err holes_adopt(struct env *env, const char *dir)
 	return small_file_write(env, dir, HOLES_FILE, text, strlen(text));
 }
 
-enum err plog_may_follow(const struct plog *l, int64_t end, int64_t base, bool *may)
+enum err holes_adopted(struct env *env, const char *dir, int64_t *upto)
 {
 	struct str rest, line;
-	int64_t adopted;
 	char *text;
-	enum err e;
+	enum err e = small_file_read(env, dir, HOLES_FILE, OFFSET_BYTES, &text, &rest.n);
 
-	*may = base == end || (plog_has_holes(l) && base - end > HOLE_WIDE);
-	if (*may || base < end || !l->has_holes)
-		return ERR_OK;
-	e = small_file_read(l->home.env, l->dir, HOLES_FILE, OFFSET_BYTES, &text, &rest.n);
+	*upto = 0;
 	if (e != ERR_OK)
-		return e;
+		return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
 	rest.at = text;
-	*may = small_file_line(&rest, &line) && parse_i64(line, &adopted) == ERR_OK &&
-	       base <= adopted;
+	if (!small_file_line(&rest, &line) || parse_i64(line, upto) != ERR_OK)
+		*upto = 0;
 	mem_free(text);
 	return ERR_OK;
+}
+
+enum err plog_may_follow(const struct plog *l, int64_t end, int64_t base, bool *may)
+{
+	int64_t adopted;
+	enum err e;
+
+	*may = base == end;
+	if (base <= end || !plog_has_holes(l))
+		return ERR_OK;
+	e = holes_adopted(l->home.env, l->dir, &adopted);
+	*may = !holes_is_whole(adopted, end, base);
+	return e;
 }
 
 bool plog_was_compacted(const struct plog *l)

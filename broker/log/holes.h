@@ -12,6 +12,13 @@ bool plog_was_compacted(const struct plog *); /* expected, here or by an earlier
 bool plog_has_holes(const struct plog *);     /* may have: that, or config.compacted */
 /* May a segment begin at `base` when the one before it ends at `end`?  Blocks. */
 must_check enum err plog_may_follow(const struct plog *, int64_t end, int64_t base, bool *may);
+/* Up to where a log was Kafka's; 0: not at all.  Blocks. */
+must_check enum err holes_adopted(struct env *, const char *partition_dir, int64_t *upto);
+/* Must a segment of a log with holes that has `offset` reach to the next one? */
+static inline bool holes_is_whole(int64_t adopted, int64_t offset, int64_t next_base)
+{
+	return next_base > adopted && next_base - offset <= HOLE_WIDE;
+}
 /* Marks a log that Kafka has compacted; durable. */
 must_check enum err holes_adopt(struct env *, const char *partition_dir);
 

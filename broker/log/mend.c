@@ -236,7 +236,7 @@ static void next_place(struct scrub_round *r)
 	struct batch b;
 	enum err e;
 
-	if (r->at >= r->bytes && (r->next_offset == r->is.end || !r->is_dense)) {
+	if (r->at >= r->bytes && (r->next_offset == r->is.end || !r->is_whole)) {
 		finish(r);
 		return;
 	}
@@ -306,6 +306,23 @@ static void gap_closed(struct scrub_round *r)
 	r->is.state = SCRUB_ON;
 }
 
+/* The other replica has compacted our last batch away: a bare header says where we end. */
+static enum err write_end(struct scrub_round *r)
+{
+	uint8_t header[BATCH_HEADER_BYTES];
+	struct batch b = { .base_offset = r->is.end - 1,
+			   .leader_epoch = scrub_epoch_of(r, r->is.end - 1, -1),
+			   .size = BATCH_HEADER_BYTES,
+			   .base_timestamp_ms = -1,
+			   .max_timestamp_ms = -1,
+			   .producer_id = -1,
+			   .producer_epoch = -1,
+			   .base_sequence = -1 };
+
+	batch_seal(header, &b, header, 0);
+	return compact_write_new(&r->out, &b, header, STR(""));
+}
+
 bool scrub_give(struct scrub *s, const uint8_t *at, size_t n, bool is_all)
 {
 	struct scrub_round *r = CONTAINER_OF(s, struct scrub_round, is);
@@ -332,6 +349,8 @@ bool scrub_give(struct scrub *s, const uint8_t *at, size_t n, bool is_all)
 		at += b.size;
 		n -= (size_t)b.size;
 	}
+	if (e == ERR_OK && is_past && s->from < s->to && s->to == s->end)
+		e = write_end(r);
 	if (e == ERR_OK)
 		e = compact_write_flush(&r->out); /* the bytes are the caller's */
 	if (e == ERR_OK && (s->from == s->to || is_past))

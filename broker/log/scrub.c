@@ -132,11 +132,14 @@ void scrub_work(struct scrub *s, int64_t bytes)
 /* An index that is missing is made at the next start. */
 static enum err begin_check(struct scrub_round *r)
 {
-	enum err e = ERR_OK;
+	int64_t adopted = 0;
+	enum err e = r->is_dense ? ERR_OK : holes_adopted(r->env, r->dir, &adopted);
 
+	r->is_whole = r->is_dense || holes_is_whole(adopted, r->is.base, r->is.end);
 	r->source = (struct segment_source){ .arg = r,
 					     .base_offset = r->is.base,
 					     .end_offset = r->is.end,
+					     .is_whole = r->is_whole,
 					     .is_dense = r->is_dense,
 					     .is_of_epoch = is_of_epoch,
 					     .read = read_part,

@@ -13,6 +13,7 @@ struct scrub_round {
 	struct scrub_order order; /* aborted: only those of this segment */
 	int64_t bytes, interval_bytes;
 	bool is_dense; /* no offset may be missing between batches */
+	bool is_whole; /* nor behind the last one */
 	bool is_log_rotten, are_indexes_rotten, has_changed;
 	struct plog_exchange exchange;
 

@@ -22,6 +22,7 @@ struct look {
 	struct verify_names names;
 	struct epoch_row *epochs;
 	int32_t n_epochs;
+	int64_t adopted; /* segments below may end early */
 	bool is_dense;
 	bool lacks_records; /* it has fewer than offsets */
 };
@@ -62,13 +63,17 @@ static int32_t next_segment(const struct look *k, int32_t at, int64_t *base)
 }
 
 /* While a new segment takes the place of others, some of them may be there no more. */
-static bool may_have_holes(const struct look *k)
+static bool is_exchanging(const struct look *k)
 {
 	for (int32_t i = 0; i < k->names.n; i++)
-		if (strstr(k->names.v[i].name, ".swap") ||
-		    strcmp(k->names.v[i].name, HOLES_FILE) == 0)
+		if (strstr(k->names.v[i].name, ".swap"))
 			return true;
 	return false;
+}
+
+static bool may_have_holes(const struct look *k)
+{
+	return is_exchanging(k) || verify_has(&k->names, HOLES_FILE);
 }
 
 void verify_log(struct verify *v, struct verify_log *log)
@@ -85,6 +90,8 @@ void verify_log(struct verify *v, struct verify_log *log)
 	v->partitions++;
 	log->was_lowered = verify_has(&k.names, "recovery-point-lowered");
 	k.is_dense = !v->unfit && !may_have_holes(&k);
+	if (v->unfit || is_exchanging(&k) || holes_adopted(v->env, log->dir, &k.adopted))
+		k.adopted = INT64_MAX;
 	check_small_files(&k);
 	at = next_segment(&k, 0, &base);
 	while (at < k.names.n) {
@@ -240,6 +247,7 @@ static void check_segment(struct look *k, int64_t base, int64_t end, bool is_las
 	s.source = (struct segment_source){ .arg = &s,
 					    .base_offset = base,
 					    .end_offset = is_last ? 0 : end,
+					    .is_whole = holes_is_whole(k->adopted, base, end),
 					    .is_dense = k->is_dense,
 					    .is_of_epoch = k->n_epochs > 0 ? is_of_epoch : NULL,
 					    .read = read_part,

@@ -78,7 +78,7 @@ static void check_end(struct segment_check *c)
 		problem(c, SEGMENT_TIMEINDEX, c->times.at, "names an offset past the last batch");
 	if (facts->valid_bytes == from->size[SEGMENT_LOG] && from->end_offset > 0 &&
 	    (facts->next_offset > from->end_offset ||
-	     (from->is_dense && facts->next_offset < from->end_offset)))
+	     ((from->is_dense || from->is_whole) && facts->next_offset < from->end_offset)))
 		problem(c, SEGMENT_LOG, facts->valid_bytes,
 			"the segment does not end where the next one begins");
 }

@@ -19,6 +19,7 @@ struct segment_source {
 	int64_t base_offset;  /* of the name */
 	int64_t size[SEGMENT_FILES];  /* -1: no such file, nothing to say about it */
 	int64_t end_offset;   /* where the next segment begins; 0: unknown */
+	bool is_whole;        /* its last batch ends there */
 	bool is_dense;        /* no offset may be missing up to there */
 	/* Was the offset written in that leader epoch, as far as is known?  NULL: nothing is. */
 	bool (*is_of_epoch)(void *arg, int64_t offset, int32_t epoch);
