@@ -85,6 +85,8 @@ static void fill(struct facts *f, struct partition *p)
 	r->bytes_before = n->bytes_then;
 	r->bytes_after = plog_bytes(p->log);
 	r->records_gone = n->records_gone;
+	if (partition_last_stable(p) < i64_min(p->replica.high_watermark, n->end_then))
+		r->open_from = partition_last_stable(p);
 	if (compacting_trouble(p, f->problem, sizeof(f->problem)))
 		r->problem = str_of(f->problem);
 	if (compacting_extent(p, &extent))

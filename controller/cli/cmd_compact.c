@@ -178,7 +178,8 @@ static int refuse_others(struct cli *cli, const struct view *v)
 			return cli_fail(
 				cli, CLI_USAGE,
 				"%.*s is not compacted: its cleanup.policy is delete; weir "
-				"configs set topics/%.*s cleanup.policy=compact changes that",
+				"configs set topics/%.*s cleanup.policy=compact changes that: only "
+				"the last record of a key stays, and none without a key",
 				(int)w.topic->name.n, w.topic->name.at, (int)w.topic->name.n,
 				w.topic->name.at);
 	return CLI_OK;
@@ -285,6 +286,13 @@ static void wait_for_all(struct cli *cli, const struct view *v, struct replicas 
 		fprintf(stderr, "\r%60s\r", "");
 }
 
+static const char *result_of(const struct replica *r)
+{
+	if (is_busy(r))
+		return "goes on";
+	return r->is.open_from >= 0 ? "in part" : "compacted";
+}
+
 static int print_results(struct cli *cli, const struct replicas *all)
 {
 	static const struct out_column columns[] = {
@@ -312,13 +320,18 @@ static int print_results(struct cli *cli, const struct replicas *all)
 		out_bytes(&o, r->is.bytes_after);
 		out_i64(&o, r->is.records_gone);
 		o.color = is_bad ? OUT_RED : OUT_PLAIN;
-		out_z(&o, is_bad ? "failed" : is_busy(r) ? "goes on" : "compacted");
+		out_z(&o, is_bad ? "failed" : result_of(r));
 		if (r->is.error_code)
 			out_z(&o, kerr_name(r->is.error_code));
 		else if (!str_null(r->is.problem))
 			out_str(&o, r->is.problem);
 		else if (is_forgotten)
 			out_z(&o, "its broker was restarted meanwhile: ask again");
+		else if (r->is.open_from >= 0)
+			out_str(&o, arena_printf(&cli->mem,
+						 "a transaction is open from offset %" PRId64
+						 " on: weir txn list",
+						 r->is.open_from));
 		else
 			out_none(&o);
 	}

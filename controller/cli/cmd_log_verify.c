@@ -108,5 +108,8 @@ int cmd_log_verify(struct cli *cli)
 		out_drop(&faults.out);
 	if (out_is_for_people(cli))
 		sum_up(cli, &v, faults.n);
+	if (faults.n > 0 && out_is_for_people(cli))
+		puts("If another replica is in sync, move the partition's directory away: its "
+		     "broker fetches it anew.");
 	return faults.n > 0 ? CLI_FAILED : code;
 }

@@ -241,7 +241,7 @@ const struct cmd commands[] = {
 	  "Every replica is compacted, up to its last record; otherwise that happens by itself "
 	  "once "
 	  "enough\nis dirty. Topics need cleanup.policy=compact. What is younger than "
-	  "min.compaction.lag.ms stays.",
+	  "min.compaction.lag.ms stays,\nand so does everything from an open transaction on.",
 	  "weir topics compact customers",
 	  .json = "CompactedList[partition:str broker:int bytes_before:int bytes_after:int "
 		  "records_gone:int result:str problem:str?]",
@@ -437,7 +437,7 @@ const struct cmd commands[] = {
 	  .json = "TransactionList[id:str state:str open_ms:int? partitions:int producer_id:int "
 		  "coordinator:int]",
 	  .can_watch = true, .run = cmd_txn_list },
-	{ "txn describe", "ID", 1, 1, "one transactional id: its client, its partitions", NULL,
+	{ "txn describe", "ID", 1, 1, "one transactional id: its producer, its partitions", NULL,
 	  "weir txn describe payments", .json = "TransactionPartitionList[topic:str partition:int]",
 	  .can_watch = true, .run = cmd_txn_describe },
 	{ "txn abort", "ID", 1, 1, "abort the open transaction of a client that is gone",
@@ -626,8 +626,11 @@ const struct cmd commands[] = {
 	  "DIR is one of log.dirs, or a partition's directory in it. Nothing is changed. Each "
 	  "fault "
 	  "has\n"
-	  "a row; exit code 1 if there is one. A running broker does the same, slowly, and mends "
-	  "what it finds.",
+	  "a row; exit code 1 if there is one. A running broker checks closed segments only, about "
+	  "every\n"
+	  "two weeks, and mends them. To mend a replica now, move its directory away while its "
+	  "broker is\n"
+	  "stopped and another replica is in sync: the broker then fetches it anew.",
 	  "weir log verify /var/lib/weir/broker-1", .json = "FaultList[file:str at:int? fault:str]",
 	  .complete = COMPLETE_FILES, .run = cmd_log_verify },
 	{ "log segments", "DIR|TOPIC-PARTITION", 1, 1,

@@ -1,5 +1,6 @@
 # Weir's own: how far the compaction of this broker's replicas is, and the wish to have it done now.
 # Never advertised. State: 0 at rest, 1 asked for or dirty enough, 2 at work.
+# open_from: where the first transaction that is open begins, and compaction ends.
 api 10001 WeirCompaction versions 0-0 flexible 0+ advertise none
 request {
 	begin bool
@@ -26,6 +27,7 @@ response {
 			bytes_after i64
 			records_gone i64
 			problem str? = null
+			open_from i64 = -1 tag 0
 		}
 	}
 }

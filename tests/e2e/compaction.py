@@ -182,6 +182,14 @@ def a_command_that_a_setting_holds_back_names_it():
             expect(done.returncode == code and says in done.stdout + done.stderr, str(done))
         c.weir("configs", "set", "brokers/", "log.cleaner.threads=1")
         expect("min.compaction.lag.ms=3600000" in c.weir("topics", "compact", "young").stderr, "the lag is not named")
+        w = producer(c, transactional_id="w")
+        w.init_transactions(30 * PATIENCE)
+        w.begin_transaction()
+        send_ok(w, "t", b"open", key=b"k")
+        row = c.json("topics", "compact", "t")["items"][0]
+        expect(row["result"] == "in part" and "open from offset 1 on" in row["problem"], str(row))
+        w.commit_transaction(30 * PATIENCE)
+        wait_for(lambda: c.json("topics", "compact", "t")["items"][0]["result"] == "compacted", 10, "all is compacted")
 
 
 @test
@@ -216,6 +224,56 @@ def readers_of_committed_data_get_the_table_whichever_markers_are_gone():
                 wait_for(lambda: len(c.partition("t")["isr"]) == (3 if turn > 7 else 2), 15, "all in sync")
         for b, _, got in read_each_replica(c, "t"):
             expect_eq(got, table | {"k": "end"}, f"the table of broker {b}")
+
+
+@test
+def a_follower_that_rolls_often_while_it_catches_up_keeps_what_was_aborted():
+    with Cluster() as c:
+        c.create("t", assignment=[[1, 2, 3]], cleanup_policy="compact", min_cleanable_dirty_ratio=1,
+                 **{"internal.segment.bytes": 1000})
+        w, table = producer(c, transactional_id="w"), {}
+        w.init_transactions(30 * PATIENCE)
+        c.kill(3)
+        for turn in range(60):
+            w.begin_transaction()
+            send_ok(w, "t", f"{turn:0300}", key=f"k{turn // 2}")
+            if turn % 2:
+                w.abort_transaction(30 * PATIENCE)
+            else:
+                w.commit_transaction(30 * PATIENCE)
+                table[f"k{turn // 2}"] = f"{turn:0300}"
+        c.restart(3)
+        c.wait_isr("t", [1, 2, 3])
+        c.weir("topics", "compact", "t", timeout=60)
+        expect("its log cannot be used" not in c.log_text(3), "broker 3 gave its log up")
+        for b, _, got in read_each_replica(c, "t"):
+            expect_eq(got, table, f"the table of broker {b}")
+
+
+@test
+def a_segment_that_a_table_lacks_is_found_and_fetched_again():
+    with Cluster(conf={"log.scrub.interval.ms": 50, "log.scrub.bytes.per.second": 1 << 30}) as c:
+        c.create("t", assignment=[[1, 2, 3]], cleanup_policy="compact", min_cleanable_dirty_ratio=1,
+                 **{"internal.segment.bytes": 2000})
+        p, table = producer(c), {}
+        for i in range(40):
+            key = f"k{i}" if i % 4 == 0 else "k"
+            table[key] = f"{i:0800}"
+            send_ok(p, "t", table[key], key=key)
+        c.wait_isr("t", [1, 2, 3])
+        c.weir("topics", "compact", "t", timeout=60)
+        c.weir("local", "down")
+        segments = sorted(glob.glob(c.log_dir(3, "t") + "/*.log"))
+        for path in glob.glob(segments[len(segments) // 2][:-3] + "*"):
+            os.remove(path)
+        said = c.weir("log", "verify", c.log_dir(3, "t"), check=False).stdout
+        expect("does not end where the next one begins" in said, said)
+        c.weir("local", "up")
+        c.refresh()
+        wait_for(lambda: "mended: look at the disk" in c.log_text(3), 20, "the scrub to mend it")
+        c.wait_isr("t", [1, 2, 3])
+        for b, _, got in read_each_replica(c, "t"):
+            expect_eq(got, table, f"the table of broker {b}")
 
 
 @test
