@@ -65,7 +65,7 @@ struct cluster {
 	int keys;         /* the topics are tables of so many (table.h); 0: they are not */
 	bool is_quiet;    /* no new work: what is under way must end */
 	bool is_at_rest;  /* nothing may grow */
-	int64_t n_acked, n_consumed, n_refused, n_faults;
+	int64_t n_acked, n_consumed, n_refused, n_faults, n_spared;
 	struct uuid *gone; /* ids of deleted topics */
 	int n_gone;
 	struct image *decided; /* the newest committed state seen */

@@ -29,6 +29,7 @@ struct series { /* of many runs */
 	const struct arguments *a;
 	int64_t n_begun, n_done, n_failed;
 	int64_t n_acked, n_faults, virtual_us;
+	int64_t n_spared, n_unclean;
 	int worst, n_unmarked;
 };
 
@@ -239,11 +240,41 @@ static void tell_failure(const struct arguments *a, const struct run *r, const s
 		printf("reduce: weir-sim --shrink%s\n", name);
 }
 
+static void add(struct series *s, const struct outcome *o)
+{
+	s->n_done++;
+	s->n_failed += o->code != 0;
+	s->worst = s->worst > o->code ? s->worst : o->code;
+	s->n_acked += o->is_unclean ? 0 : o->n_acked;
+	s->n_faults += o->n_faults;
+	s->n_spared += o->n_spared;
+	s->n_unclean += o->is_unclean;
+	s->virtual_us += o->virtual_us;
+}
+
+static void tell_limits(const struct series *s)
+{
+	if (s->n_spared > 0)
+		printf("NOT TRIED: %lld faults, with which min.insync.replicas brokers would have "
+		       "lost data at once: that can lose records\n",
+		       (long long)s->n_spared);
+	if (s->n_unclean > 0)
+		printf("NOT CHECKED: the records of %lld of %lld, where unclean elections may lose "
+		       "them; --unclean no\n",
+		       (long long)s->n_unclean, (long long)s->n_done);
+}
+
 static void tell_verdict(const struct series *s)
 {
 	const char *clusters = s->n_done == 1 ? "cluster" : "clusters";
 
 	if (s->worst == 0)
+		tell_limits(s);
+	if (s->worst == 0 && s->n_unclean == s->n_done)
+		printf("HELD: %lld %s, %.0f s with %lld faults; whole again in the end\n",
+		       (long long)s->n_done, clusters, (double)s->virtual_us / 1e6,
+		       (long long)s->n_faults);
+	else if (s->worst == 0)
 		printf("HELD: %lld %s, %.0f s with %lld faults; all %lld records acknowledged "
 		       "with acks=all are there, on every replica\n",
 		       (long long)s->n_done, clusters, (double)s->virtual_us / 1e6,
@@ -279,11 +310,9 @@ static int one(const struct arguments *a)
 	if (o.code)
 		tell_failure(a, &r, &o);
 	if (!r.scene && !a->schedules) {
-		struct series s = { .n_done = 1, .worst = o.code, .n_failed = o.code != 0 };
+		struct series s = { 0 };
 
-		s.n_acked = o.n_acked;
-		s.n_faults = o.n_faults;
-		s.virtual_us = o.virtual_us;
+		add(&s, &o);
 		tell_verdict(&s);
 	}
 	schedule_free(&r.faults);
@@ -319,12 +348,7 @@ static bool count(struct series *s, const struct run *r, const struct outcome *o
 {
 	if (o->code)
 		tell_failure(s->a, r, o);
-	s->n_done++;
-	s->n_failed += o->code != 0;
-	s->worst = s->worst > o->code ? s->worst : o->code;
-	s->n_acked += o->n_acked;
-	s->n_faults += o->n_faults;
-	s->virtual_us += o->virtual_us;
+	add(s, o);
 	return !o->code || !s->a->is_stopping;
 }
 

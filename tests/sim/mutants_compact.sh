@@ -39,7 +39,7 @@ mutant a_first_hole_is_of_older_epochs broker/shard/follow_apply.c \
 	's/if \(p->epochs\.n == 0 && end > 0\)/if (false)/'
 by schedule/the_power_takes_the_end_of_a_segment_of_a_table
 mutant a_lost_end_is_taken_for_a_hole broker/log/holes.c \
-	's/base - end > HOLE_WIDE/base > end/'
+	's/\*may = !holes_is_whole\(adopted, end, base\);/*may = true;/'
 by schedule/the_power_keeps_the_last_rename_of_an_exchange
 mutant an_exchange_trusts_the_order_of_renames broker/log/exchange.c \
 	's/x->err = x->env->files->sync_dir\(x->env, x->dir\);/x->err = ERR_OK;/'
@@ -55,3 +55,6 @@ mutant a_new_beginning_counts_unsynced broker/log/cut.c \
 by unit/core/txn_test
 mutant a_predecessor_aborts_what_is_open broker/core/txn.c \
 	's/ && \(in->epoch < 0 \|\| in->epoch == s->epoch\)//'
+by e2e/compaction.py:rolls_often
+mutant snapshots_are_written_side_by_side broker/shard/persist.c \
+	's/\tif \(is_first\)\n\t\tbegin_save\(p\);/\tj->copy->aborts = aborts_unsaved(p, offset, &j->copy->n_aborts);\n\tenv_submit(p->shard->env, &j->job);/; s/\tbegin_save\(p\);\n\tend_save/\tend_save/'

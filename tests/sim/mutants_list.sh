@@ -212,10 +212,10 @@ mutant rolled_in_a_flush_is_clean broker/log/flush.c \
 mutant segment_outgrows_its_index_KAFKA_5413 broker/log/append.c \
 	's/\tif \(in->last_offset - s->base > INT32_MAX\)\n\t\treturn true;\n//'
 mutant retention_past_hw_KAFKA_5634 broker/shard/retention.c \
-	's/plog_retain\(p->log, p->replica\.high_watermark,/plog_retain(p->log, plog_end(p->log),/'
+	's/bound = p->replica\.high_watermark;/bound = plog_end(p->log);/'
 by scene/retention_forgets_no_producer
 mutant retention_forgets_producers broker/shard/retention.c \
-	's/producers_count\(&p->producers\) > 0 &&/false \&\&/'
+	's/producers_count\(&p->producers\) == 0/true/'
 # ---- replicas that move
 by unit/cli/plan_test
 mutant moves_forget_the_factor common/meta/image.c \

@@ -165,8 +165,10 @@ static bool may_lose(struct nemesis *n, const struct sim_node *node)
 			n_lossy += n->lost_in[i] >= 0;
 	}
 	if (!b || n_lossy >= n->swarm->min_isr - 1 || is_narrow(n, im, STR("__consumer_offsets")) ||
-	    is_narrow(n, im, STR("__transaction_state")))
+	    is_narrow(n, im, STR("__transaction_state"))) {
+		n->cluster->n_spared++;
 		return false;
+	}
 	n->lost_in[at] = b->epoch;
 	return true;
 }

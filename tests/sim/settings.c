@@ -55,7 +55,8 @@ static const struct field fields[] = {
 	{ "retention", FIELD_MS, AT(retention_ms), -1, INT32_MAX, "retention.ms; -1: for ever" },
 	{ "keys", FIELD_COUNT, AT(keys), 0, TABLE_KEYS_MAX,
 	  "of topics that are compacted; 0: they are not" },
-	{ "tombstones", FIELD_MS, AT(tombstone_ms), 0, INT32_MAX, "their delete.retention.ms" },
+	{ "tombstones", FIELD_MS, AT(tombstone_ms), 0, INT32_MAX,
+	  "their delete.retention.ms; a power loss may undo one that is short-lived" },
 	{ "set", FIELD_CONF, 0, 0, 0, "any option: broker:NAME=VALUE, topic:..., controller:..." },
 	/* the past */
 	{ "first-record", FIELD_OFFSET, AT(past.record), 0, 0,
@@ -334,9 +335,19 @@ static void fit(struct swarm *s, const struct setting *v, int n)
 		s->writers = s->keys = 0;
 	if (!has(v, n, "txn-ids"))
 		lower(&s->txn_ids, s->writers > 1 ? s->writers : 1);
+	if (has(v, n, "keys") && s->keys > 0 && !has(v, n, "roll"))
+		s->roll_ms = i64_min(s->roll_ms, 1000); /* only closed segments are compacted */
 	past_fit(&s->past);
 	if (!has(v, n, "think"))
 		s->pause_us = i64_max(1, s->safety_us / s->batches);
+}
+
+static bool sets_cleanup_policy(const struct swarm *s)
+{
+	for (int i = 0; i < s->n_conf; i++)
+		if (strstr(s->conf[i], "cleanup.policy="))
+			return true;
+	return false;
 }
 
 bool settings_apply(struct swarm *s, const struct setting *v, int n, char *why, size_t cap)
@@ -347,12 +358,22 @@ bool settings_apply(struct swarm *s, const struct setting *v, int n, char *why, 
 			say_wanted(&v[i], why, cap);
 			return false;
 		}
+	if (s->is_unclean && has(v, n, "unclean") && s->keys > 0 && has(v, n, "keys")) {
+		snprintf(why, cap,
+			 "--keys needs --unclean no: nothing can be said of a table that may lose "
+			 "records");
+		return false;
+	}
 	fit(s, v, n);
 	if (s->rf > s->brokers)
 		snprintf(why, cap, "--rf %d needs as many brokers; there are %d", s->rf,
 			 s->brokers);
 	else if (s->min_isr > s->rf)
 		snprintf(why, cap, "--min-isr %d is more than the %d replicas", s->min_isr, s->rf);
+	else if (sets_cleanup_policy(s))
+		snprintf(why, cap,
+			 "cleanup.policy cannot be set: --keys N compacts the topics, and gives "
+			 "their records keys");
 	else if (s->producers < s->topics)
 		snprintf(why, cap, "--producers %d: each of the %d topics needs one", s->producers,
 			 s->topics);

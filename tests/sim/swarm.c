@@ -9,6 +9,7 @@
 #include "tests/sim/txn_client.h"
 
 #define SECOND 1000000
+#define HOUR_MS 3600000
 #define WHY_BYTES 160
 #define SETTLED_CHECK_US 100000
 #define REST_SEEDS 4 /* one seed in so many is watched at rest */
@@ -203,6 +204,12 @@ static void draw_tables(struct swarm *s, uint64_t seed)
 		return;
 	s->keys = keys[prng_below(p, ARRAY_LEN(keys))];
 	s->roll_ms = between(p, 50, 1000);
+	/* A tombstone must live longer than a replica needs to have it on its disk. */
+	if (!s->is_synced && prng_chance(p, 1, 2))
+		s->every_us[FAULT_POWER] = s->every_us[FAULT_SYNC] = s->every_us[FAULT_ROT] =
+			s->every_us[FAULT_MISDIRECT] = 0;
+	else if (!s->is_synced)
+		s->tombstone_ms = HOUR_MS;
 }
 
 void swarm_plain(struct swarm *s)
