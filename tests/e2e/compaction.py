@@ -182,7 +182,7 @@ def a_command_that_a_setting_holds_back_names_it():
             expect(done.returncode == code and says in done.stdout + done.stderr, str(done))
         c.weir("configs", "set", "brokers/", "log.cleaner.threads=1")
         expect("min.compaction.lag.ms=3600000" in c.weir("topics", "compact", "young").stderr, "the lag is not named")
-        w = producer(c, transactional_id="w")
+        w = producer(c, transactional_id="w", transaction_timeout_ms=300000)
         w.init_transactions(30 * PATIENCE)
         w.begin_transaction()
         send_ok(w, "t", b"open", key=b"k")
@@ -231,7 +231,7 @@ def a_follower_that_rolls_often_while_it_catches_up_keeps_what_was_aborted():
     with Cluster() as c:
         c.create("t", assignment=[[1, 2, 3]], cleanup_policy="compact", min_cleanable_dirty_ratio=1,
                  **{"internal.segment.bytes": 1000})
-        w, table = producer(c, transactional_id="w"), {}
+        w, table = producer(c, transactional_id="w", transaction_timeout_ms=300000), {}
         w.init_transactions(30 * PATIENCE)
         c.kill(3)
         for turn in range(60):
