@@ -74,6 +74,31 @@ static void a_follower_far_behind_takes_holes(struct stage *s)
 	expect_everywhere(s, "A2 C1 D1 D2");
 }
 
+/* Z cannot write down that its log will have holes: it takes none until it can. */
+static void holes_wait_for_a_descriptor(struct stage *s)
+{
+	static const char *const records[] = { "A1", "A2", "A3", "C1" };
+
+	open_table(s, &(struct staging){ .min_isr = 1, .lag_ms = 200 }, "delete.retention.ms=100");
+	acked(s, "B1", ALL);
+	wait_whole(s);
+	pause_node(s, Z);
+	acked(s, "B2", 1);
+	wait_isr(s, "XY");
+	for (size_t i = 0; i < ARRAY_LEN(records); i++) {
+		pass_ms(s, 5);
+		acked(s, records[i], ALL);
+	}
+	wait_log(s, X, "B2 A3 C1");
+	starve(s, Z, 0);
+	resume_node(s, Z);
+	pass_ms(s, 2000);
+	expect(s, end_offset(s, Z) <= 2, "nothing to be taken behind a hole");
+	mend_disk(s, Z);
+	wait_isr(s, "XYZ");
+	wait_log(s, Z, "B2 A3 C1");
+}
+
 /* A1 and A2 are gone when A2 comes again; Z knows of them from the compacted log alone. */
 static void the_last_sequence_outlives_its_record(struct stage *s)
 {
@@ -191,6 +216,7 @@ const struct scene compaction_scenes[] = {
 	{ "a_tombstone_waits_for_a_replica_round_after_round",
 	  a_tombstone_waits_for_a_replica_round_after_round },
 	{ "what_compaction_changes_is_no_rot", what_compaction_changes_is_no_rot },
+	{ "holes_wait_for_a_descriptor", holes_wait_for_a_descriptor },
 	{ "a_table_outlives_kills", a_table_outlives_kills },
 	{ "a_table_outlives_power_failures", a_table_outlives_power_failures },
 	{ "a_follower_far_behind_takes_holes", a_follower_far_behind_takes_holes },
