@@ -43,7 +43,7 @@ void log_set_level(enum log_level); /* of all areas */
 void log_settle(bool all);
 void log_set_name(const char *node); /* printed on every line, e.g. "broker-1" */
 /* The simulator and tests take the lines instead of stderr, without the time, so that equal runs
- * give equal text; NULL restores stderr. */
+ * give equal text; NULL restores stderr.  Every thread that logs calls it, and no lock is held. */
 void log_set_sink(void (*sink)(void *arg, const char *line, size_t n), void *arg);
 
 /* The ring, oldest line first, to stderr; what ASSERT calls before it aborts. */

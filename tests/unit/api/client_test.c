@@ -1,8 +1,8 @@
 /* A connection's requests in order: what waits, what leaves, what closes it. */
-#include "common/base/log.h"
 #include "kafka/api_versions.h"
 #include "kafka/apis.h"
 #include "kafka/metadata.h"
+#include "tests/lib/heard.h"
 #include "tests/lib/test.h"
 #include "tests/unit/api/api_rig.h"
 
@@ -140,14 +140,6 @@ TEST(a_client_that_ends_does_not_move_any_more)
 	api_rig_end(&r);
 }
 
-static char said[2048];
-
-static void hear(void *arg, const char *line, size_t n)
-{
-	(void)arg;
-	memcpy(said, line, n < sizeof(said) ? n : sizeof(said) - 1);
-}
-
 /* The client cannot be told; whoever looks for it needs its name and the way out. */
 TEST(who_is_closed_for_a_version_is_named_with_those_that_there_are)
 {
@@ -164,13 +156,12 @@ TEST(who_is_closed_for_a_version_is_named_with_those_that_there_are)
 		struct api_rig r;
 
 		api_rig_begin(&r);
-		memset(said, 0, sizeof(said));
-		log_set_sink(hear, NULL);
+		heard_begin();
 		ask(&r, refused[i].key, refused[i].version, 1);
-		log_set_sink(NULL, NULL);
-		EXPECT(strstr(said, "client_id="));
+		heard_end();
+		EXPECT(strstr(heard(), "client_id="));
 		for (int k = 0; k < 3; k++)
-			EXPECT(strstr(said, refused[i].says[k]));
+			EXPECT(strstr(heard(), refused[i].says[k]));
 		api_rig_end(&r);
 	}
 }

@@ -1,6 +1,7 @@
 #include "common/base/conf.h"
 
 #include "common/base/log.h"
+#include "tests/lib/heard.h"
 #include "tests/lib/test.h"
 
 struct options {
@@ -136,15 +137,9 @@ TEST(a_bad_value_gets_one_sentence_with_its_line)
 	conf_free(c);
 }
 
-static void remember(void *arg, const char *line, size_t n)
-{
-	memcpy(arg, line, size_min(n, 255));
-}
-
 TEST(an_unknown_key_names_the_nearest_one)
 {
 	struct conf_store *c = fresh();
-	char line[256] = "";
 
 	EXPECT_EQ(conf_set(c, STR("log.segmen.bytes"), STR("1"), "--override", why, sizeof(why)),
 		  ERR_NOT_FOUND);
@@ -153,10 +148,10 @@ TEST(an_unknown_key_names_the_nearest_one)
 	EXPECT_EQ(conf_set(c, STR("zookeeper.connect"), STR("1"), "--override", why, sizeof(why)),
 		  ERR_NOT_FOUND);
 	EXPECT_Z(why, "--override: zookeeper.connect: no such option");
-	log_set_sink(remember, line);
+	heard_begin();
 	EXPECT_OK(parse(c, "log.dirz=/x\nnode.id=9"));
-	log_set_sink(NULL, NULL);
-	EXPECT_Z(line,
+	heard_end();
+	EXPECT_Z(heard(),
 		 "WARN  conf option ignored why=\"server.properties:1: log.dirz: no such option; "
 		 "did you mean log.dirs?\"\n");
 	EXPECT_EQ(o.node_id, 9);
@@ -214,26 +209,18 @@ TEST(names_of_directories_and_racks_may_be_strange)
 	conf_free(c);
 }
 
-static void collect(void *arg, const char *line, size_t n)
-{
-	size_t have = strlen(arg);
-
-	memcpy((char *)arg + have, line, size_min(n, 1000 - have));
-}
-
 /* As in Kafka the last one counts, and log.dirs before log.dir wherever it stands. */
 TEST(an_option_that_is_given_twice_is_said)
 {
 	struct conf_store *c = fresh();
-	char lines[1024] = "";
 
-	log_set_sink(collect, lines);
+	heard_begin();
 	EXPECT_OK(parse(c, "log.dirs=/a\nlog.dir=/b\nnode.id=1\nbroker.id=1\nlog.cleanup.policy="
 			   "delete\nlog.cleanup.policy=compact\n"));
-	log_set_sink(NULL, NULL);
+	heard_end();
 	EXPECT_STR(o.log_dirs, "/a");
 	EXPECT_EQ(o.cleanup, 0);
-	EXPECT_Z(lines,
+	EXPECT_Z(heard(),
 		 "WARN  conf option ignored why=\"server.properties:2: log.dir=/b: line 1 says "
 		 "log.dirs=/a, which counts\"\n"
 		 "WARN  conf option ignored why=\"server.properties:5: log.cleanup.policy=delete: "
@@ -290,13 +277,12 @@ TEST(a_listener_may_have_its_own_value)
 TEST(a_secret_said_twice_is_not_logged)
 {
 	struct conf_store *c = fresh();
-	char lines[1024] = "";
 
-	log_set_sink(collect, lines);
+	heard_begin();
 	EXPECT_OK(parse(c, "ssl.key.password=a\nssl.key.password=b\n"));
-	log_set_sink(NULL, NULL);
-	EXPECT_Z(lines, "WARN  conf option ignored why=\"server.properties:1: ssl.key.password: "
-			"line 2 has it again, which counts\"\n");
+	heard_end();
+	EXPECT_Z(heard(), "WARN  conf option ignored why=\"server.properties:1: ssl.key.password: "
+			  "line 2 has it again, which counts\"\n");
 	EXPECT_STR(o.password, "b");
 	conf_free(c);
 }
@@ -320,14 +306,13 @@ static enum conf_verdict say(const void *options, struct str key, struct str val
 TEST(other_keys_are_judged_by_who_knows_them)
 {
 	struct conf_store *c = fresh();
-	char lines[1024] = "";
 
 	conf_ask(c, say);
-	log_set_sink(collect, lines);
+	heard_begin();
 	EXPECT_OK(parse(c, "quiet=1\nwarned=2\nnodeid=3\nnode.id=9\n"));
 	EXPECT_EQ(parse(c, "refused=1\nnode.id=9"), ERR_UNSUPPORTED);
-	log_set_sink(NULL, NULL);
-	EXPECT_Z(lines,
+	heard_end();
+	EXPECT_Z(heard(),
 		 "WARN  conf option ignored why=\"server.properties:2: no\"\n"
 		 "WARN  conf option ignored why=\"server.properties:3: nodeid: no such option; did "
 		 "you mean node.id?\"\n");

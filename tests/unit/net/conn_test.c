@@ -1,7 +1,7 @@
 /* Output, back-pressure, moves, endings and limits of connections. */
-#include "common/base/log.h"
 #include "common/base/endian.h"
 #include "common/env/files_posix.h"
+#include "tests/lib/heard.h"
 #include "tests/lib/test.h"
 #include "tests/unit/net/net_rig.h"
 #include <stdatomic.h>
@@ -659,19 +659,6 @@ TEST(a_steady_echo_allocates_nothing)
 	rig_free(&r);
 }
 
-static char said[4096];
-static _Atomic int n_said;
-
-static void hear(void *arg, const char *line, size_t n)
-{
-	size_t at = strlen(said);
-
-	(void)arg;
-	if (at + n < sizeof(said))
-		memcpy(said + at, line, n);
-	atomic_fetch_add(&n_said, 1);
-}
-
 static void call_as_a_stranger(struct net_rig *r)
 {
 	static const char *const first[] = { "GET / HTTP/1.1\r\n\r\n", "\x16\x03\x01\x02",
@@ -696,11 +683,11 @@ TEST(who_speaks_no_frames_is_called_by_its_name)
 	rig_new(&r, 1);
 	r.frame_max = 1 << 20;
 	rig_listen(&r, rig_echo_accept);
-	log_set_sink(hear, NULL);
+	heard_begin();
 	rig_run(&r, call_as_a_stranger);
-	log_set_sink(NULL, NULL);
+	heard_end();
 	for (size_t i = 0; i < ARRAY_LEN(lines); i++)
-		EXPECT(strstr(said, lines[i]));
-	EXPECT_EQ(n_said, ARRAY_LEN(lines));
+		EXPECT(strstr(heard(), lines[i]));
+	EXPECT_EQ(heard_lines(), ARRAY_LEN(lines));
 	rig_free(&r);
 }

@@ -1,9 +1,9 @@
 /* Both ends in one process: what a listener with TLS and who dials it make of each other. */
-#include "common/base/log.h"
 #include "common/env/tls.h"
 #include "common/net/loop.h"
 #include "common/net/tls.h"
 #include "tests/lib/certs.h"
+#include "tests/lib/heard.h"
 #include "tests/lib/test.h"
 
 #include <stdatomic.h>
@@ -33,15 +33,7 @@ struct pair {
 };
 
 static struct cert ca, other_ca, own, alice;
-static char why[1024], lines[8192], own_pem[512], ca_pem[512], other_pem[512];
-
-static void collect(void *arg, const char *line, size_t n)
-{
-	size_t have = strlen(lines);
-
-	(void)arg;
-	memcpy(lines + have, line, size_min(n, sizeof(lines) - 1 - have));
-}
+static char why[1024], own_pem[512], ca_pem[512], other_pem[512];
 
 static void write_certs(void)
 {
@@ -57,13 +49,12 @@ static void write_certs(void)
 	cert_write(own_pem, (const char *[]){ own.key, own.text }, 2);
 	cert_write(ca_pem, (const char *[]){ ca.text }, 1);
 	cert_write(other_pem, (const char *[]){ other_ca.text }, 1);
-	memset(lines, 0, sizeof(lines));
-	log_set_sink(collect, NULL);
+	heard_begin();
 }
 
 static void forget_certs(void)
 {
-	log_set_sink(NULL, NULL);
+	heard_end();
 	cert_free(&ca);
 	cert_free(&other_ca);
 	cert_free(&own);
@@ -304,7 +295,7 @@ TEST(who_asks_for_new_keys_gets_them_or_from_the_kernel_the_end)
 	p.rekeys = p.ours.in_kernel = true;
 	pair_run(&p);
 	EXPECT_EQ(p.n_frames == FRAMES, !p.in_kernel);
-	EXPECT_EQ(strstr(lines, "new keys are asked for") != NULL, p.in_kernel);
+	EXPECT_EQ(strstr(heard(), "new keys are asked for") != NULL, p.in_kernel);
 	pair_free(&p);
 }
 
@@ -340,8 +331,8 @@ static void refused(struct pair *p, const char *word)
 	pair_run(p);
 	EXPECT_EQ(p->n_frames, 0);
 	EXPECT(p->down != ERR_OK);
-	if (!strstr(lines, word))
-		FAIL("no '%s' in: %s", word, lines);
+	if (!strstr(heard(), word))
+		FAIL("no '%s' in: %s", word, heard());
 	pair_free(p);
 }
 

@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
-#include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/crypto/jaas.h"
+#include "tests/lib/heard.h"
 #include "tests/lib/test.h"
 
 /* The file that comes with Kafka 4, as people run it. */
@@ -28,15 +28,7 @@ static struct broker_conf conf;
 static struct conf_row rows[BROKER_ROWS_MAX];
 static int n_rows;
 static struct conf_store *store;
-static char why[1024], lines[4096];
-
-static void collect(void *arg, const char *line, size_t n)
-{
-	size_t have = strlen(lines);
-
-	(void)arg;
-	memcpy(lines + have, line, size_min(n, sizeof(lines) - 1 - have));
-}
+static char why[1024];
 
 /* Loads both texts as one file, named f. */
 static enum err load(const char *first, const char *second)
@@ -45,18 +37,17 @@ static enum err load(const char *first, const char *second)
 	enum err e;
 
 	conf_free(store);
-	memset(lines, 0, sizeof(lines));
 	conf = (struct broker_conf){ .host_name = "machine" };
 	why[0] = '\0';
 	n_rows = broker_conf_rows(rows);
 	store = conf_new(rows, n_rows, &conf);
 	conf_ask(store, broker_conf_judge);
 	snprintf(text, sizeof(text), "%s%s", first, second);
-	log_set_sink(collect, NULL);
+	heard_begin();
 	e = conf_parse(store, str_of(text), "f", why, sizeof(why));
 	if (!e)
 		e = broker_conf_finish(&conf, store, rows, n_rows, why, sizeof(why));
-	log_set_sink(NULL, NULL);
+	heard_end();
 	return e;
 }
 
@@ -75,7 +66,7 @@ static struct str value(const char *name)
 TEST(kafkas_own_file_starts_without_a_warning)
 {
 	EXPECT_OK(load(kafkas, ""));
-	EXPECT_Z(lines, "");
+	EXPECT_Z(heard(), "");
 	EXPECT_EQ(conf.n_listeners, 1);
 	EXPECT_EQ(conf.num_partitions, 1);
 	EXPECT(conf.auto_create_topics);
@@ -90,7 +81,7 @@ TEST(what_would_leave_a_broker_open_is_refused)
 			   "has no certificate"));
 	EXPECT(refused_for("listeners=OUT://:9092", "listener.security.protocol.map"));
 	EXPECT_OK(load(least, "authorizer.class.name=\nsecurity.inter.broker.protocol=PLAINTEXT"));
-	EXPECT_Z(lines, "");
+	EXPECT_Z(heard(), "");
 }
 
 /* As in Kafka: a listener's own options before the general ones; with SASL_SSL the general
@@ -134,7 +125,7 @@ TEST(a_listener_says_how_its_callers_log_in)
 	EXPECT_EQ(s->by[SASL_SCRAM_512].session_ms, 8);
 	EXPECT_STR(s->by[SASL_PLAIN].jaas, "a.B required user_a=\"b\";");
 	EXPECT_EQ(s->by[SASL_SCRAM_512].jaas.n, 0);
-	EXPECT(strstr(lines, "passwords") != NULL);
+	EXPECT(strstr(heard(), "passwords") != NULL);
 }
 
 static enum err find_peer(const char *lines_of_it, struct sasl_peer *out)
@@ -171,10 +162,10 @@ TEST(a_mistake_in_what_keeps_others_out_is_named)
 	EXPECT_OK(load(least,
 		       "listener.name.out.ssl.client.aut=required\nssl.client.auht=required\n"
 		       "ssl.provider=SunJSSE\nsasl.jaas.confg=secret\n"));
-	EXPECT(strstr(lines, "did you mean listener.name.out.ssl.client.auth?"));
-	EXPECT(strstr(lines, "did you mean ssl.client.auth?"));
-	EXPECT(strstr(lines, "did you mean sasl.jaas.config?"));
-	EXPECT(!strstr(lines, "SunJSSE") && !strstr(lines, "secret"));
+	EXPECT(strstr(heard(), "did you mean listener.name.out.ssl.client.auth?"));
+	EXPECT(strstr(heard(), "did you mean ssl.client.auth?"));
+	EXPECT(strstr(heard(), "did you mean sasl.jaas.config?"));
+	EXPECT(!strstr(heard(), "SunJSSE") && !strstr(heard(), "secret"));
 }
 
 TEST(logins_that_nobody_could_pass_are_refused)
@@ -208,20 +199,21 @@ TEST(what_has_no_effect_is_said_and_not_shown)
 		     "delete.topic.enable=false\nlog.cleaner.enable=false\nzookeeper.connect=z:1\n"
 		     "num.replica.fetchers=4\nauto.leader.rebalance.enable=true\n"
 		     "log.local.retention.ms=7\nbroker.session.timeout.ms=900\n"));
-	EXPECT(strstr(lines, "unclean.leader.election.enable") &&
-	       strstr(lines, "the controllers decide"));
-	EXPECT(strstr(lines, "min.insync.replicas"));
-	EXPECT(strstr(lines,
+	EXPECT(strstr(heard(), "unclean.leader.election.enable") &&
+	       strstr(heard(), "the controllers decide"));
+	EXPECT(strstr(heard(), "min.insync.replicas"));
+	EXPECT(strstr(heard(),
 		      "f:6: delete.topic.enable=false: has no effect here: the controllers"));
-	EXPECT(strstr(lines, "log.cleaner.enable=false") && strstr(lines, "zookeeper.connect=z:1"));
-	EXPECT(!strstr(lines, "fetchers") && !strstr(lines, "rebalance"));
+	EXPECT(strstr(heard(), "log.cleaner.enable=false") &&
+	       strstr(heard(), "zookeeper.connect=z:1"));
+	EXPECT(!strstr(heard(), "fetchers") && !strstr(heard(), "rebalance"));
 	EXPECT_STR(value("unclean.leader.election.enable"), "false");
 	EXPECT(!conf.topic.unclean_election);
-	EXPECT(strstr(lines, "log.local.retention.ms") && conf.topic.local_retention_ms == -2);
-	EXPECT(strstr(lines, "broker.session.timeout.ms"));
+	EXPECT(strstr(heard(), "log.local.retention.ms") && conf.topic.local_retention_ms == -2);
+	EXPECT(strstr(heard(), "broker.session.timeout.ms"));
 
 	EXPECT_OK(load(kafkas, "unclean.leader.election.enable=true\ndelete.topic.enable=false\n"));
-	EXPECT_Z(lines, ""); /* the controller reads the same file */
+	EXPECT_Z(heard(), ""); /* the controller reads the same file */
 	EXPECT_STR(value("unclean.leader.election.enable"), "true");
 }
 
@@ -298,5 +290,5 @@ TEST(a_strange_rack_is_taken_and_said)
 {
 	EXPECT_OK(load(least, "broker.rack=${ZONE}"));
 	EXPECT_STR(conf.rack, "${ZONE}");
-	EXPECT(strstr(lines, "strange rack") && strstr(lines, "placeholder"));
+	EXPECT(strstr(heard(), "strange rack") && strstr(heard(), "placeholder"));
 }

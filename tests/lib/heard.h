@@ -1,0 +1,10 @@
+/* heard.h - what the code under test writes to its log, from any thread, as one text. */
+#pragma once
+
+/* Forgets what was heard and takes the lines from now on, without their time. */
+void heard_begin(void);
+/* Lines go to stderr again; the text stays. */
+void heard_end(void);
+/* Whole lines in the order in which they came.  To be read when no other thread logs. */
+const char *heard(void);
+int heard_lines(void);
