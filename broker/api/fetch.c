@@ -148,6 +148,7 @@ static void route(struct req *q, struct fetch_work *w)
 		c->arg = q;
 		c->replica = w->plan.replica;
 		c->replica_epoch = w->plan.replica_epoch;
+		c->unseen_ms = w->plan.unseen_ms;
 		c->any_replica = is_consumer && q->head.api_version >= 11;
 		c->committed_only = is_consumer && in->isolation_level == READ_COMMITTED;
 		c->may_wait = in->max_wait_ms > 0 && !w->is_late;

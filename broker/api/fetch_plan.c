@@ -13,9 +13,10 @@
 #include "common/base/mark.h"
 #include "kafka/fetch.h"
 
-/* How long plans may be sparse: at most so long, and a small part of replica.lag.time.max.ms. */
-#define SPARSE_MS 2500
-#define SPARSE_PART_OF_LAG 8
+/* How long plans may be sparse.  Longer with many partitions: the share of a core stays the same. */
+#define SPARSE_MS 1250
+#define SPARSE_MS_EACH 3
+#define SPARSE_MS_MAX 5000
 
 static int32_t count(const struct fetch_request *);
 static struct fetch_ask ask_of(const struct req *, const struct fetch_request_topic *,
@@ -163,6 +164,13 @@ static void take_session(struct fetch_plan *plan, struct req *q)
 	}
 }
 
+static int32_t sparse_ms(const struct broker_conf *c, int32_t n)
+{
+	int64_t ms = i64_max(i64_min(SPARSE_MS, c->lag_max_ms / 8), (int64_t)n * SPARSE_MS_EACH);
+
+	return (int32_t)i64_min(ms, i64_min(SPARSE_MS_MAX, c->lag_max_ms / 2));
+}
+
 /* Not beside an earlier fetch of the session: what that one leaves unread is not known yet. */
 static void choose_sparse(struct fetch_plan *plan, const struct req *q)
 {
@@ -175,6 +183,7 @@ static void choose_sparse(struct fetch_plan *plan, const struct req *q)
 		fetch_plan_owes(plan);
 		return;
 	}
+	plan->unseen_ms = sparse_ms(c, s->n);
 	plan->is_sparse = now_ms < s->whole_at_ms && s->image_offset == q->image->offset &&
 			  s->pins == 1 && stirred_reaches(&q->shard->stirred, s->seen);
 	if (plan->is_sparse) {
@@ -184,7 +193,7 @@ static void choose_sparse(struct fetch_plan *plan, const struct req *q)
 		return;
 	}
 	plan->seen = stirred_begin(&q->shard->stirred);
-	s->whole_at_ms = now_ms + i64_min(SPARSE_MS, c->lag_max_ms / SPARSE_PART_OF_LAG);
+	s->whole_at_ms = now_ms + plan->unseen_ms;
 	s->image_offset = q->image->offset;
 }
 

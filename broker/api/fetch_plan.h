@@ -4,7 +4,7 @@
  * A follower asks thousands of times a second, and its session may have thousands of partitions.
  * So its plan is sparse: those that it names, and those that stirred (core/stirred.h), also while
  * it waits.  To pass one over proves nothing and sends nothing, which is always safe.  All are read
- * after a change of metadata, and so often that an idle one is seen to be in sync. */
+ * after a change of metadata, and every unseen_ms; a replica does not count that time as lag. */
 #pragma once
 #include "broker/api/api.h"
 #include "broker/core/fetch_session.h"
@@ -28,6 +28,7 @@ struct fetch_plan {
 	struct str judged;             /* the last topic whose rights were asked for */
 	bool may_read;
 	bool is_sparse;
+	int32_t unseen_ms;    /* until all are read again, at most; 0: always */
 	uint64_t round, seen; /* see struct fetch_session */
 	int64_t wait_ms;      /* at most */
 };

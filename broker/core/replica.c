@@ -344,6 +344,19 @@ static void take_brokers(struct replica *r, const struct replica_peer *known, in
 	r->expand_after_ms = TIME_NEVER;
 }
 
+/* Who has everything may have fetched since without a look at this partition: its lag begins with
+ * the append, or when its next fetch was due to be seen. */
+static void credit_unseen(struct replica *r, int64_t now_ms)
+{
+	for (int i = 0; i < r->n_peers; i++) {
+		struct replica_peer *p = &replica_peers(r)[i];
+
+		if (p->log_end == r->log_end && p->unseen_ms > 0)
+			p->caught_up_ms = i64_max(p->caught_up_ms,
+						  i64_min(now_ms, p->last_fetch_ms + p->unseen_ms));
+	}
+}
+
 /* A follower learns the high watermark here only, after its fetch was found not to diverge
  * (KAFKA-14704).  It does not go back when a new leader still knows less: what was committed stays
  * committed, and its readers must not see it vanish. */
@@ -353,6 +366,8 @@ static void take_append(struct replica *r, const struct replica_event *ev,
 	int64_t high, start;
 
 	ASSERT(ev->appended.log_end >= r->log_end);
+	if (r->role == REPLICA_LEADER)
+		credit_unseen(r, ev->now_ms);
 	r->log_end = ev->appended.log_end;
 	if (r->role == REPLICA_LEADER)
 		return;
@@ -403,6 +418,7 @@ static void take_fetch(struct replica *r, const struct replica_event *ev,
 	p->broker_epoch = ev->fetched.broker_epoch;
 	p->leader_end_at_fetch = r->log_end;
 	p->last_fetch_ms = ev->now_ms;
+	p->unseen_ms = ev->fetched.unseen_ms;
 	p->lacks_producers = ev->fetched.lacks_producers;
 	expand(r, ev->now_ms, at, out);
 }

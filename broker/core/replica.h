@@ -6,9 +6,8 @@
  * KIP-841, KIP-903 (broker epochs), KIP-966 (strict min ISR).
  *
  * Invariants (replica_check, before and after every step):
- *   log_start <= high watermark <= log end
- *   leader => self is in isr;  isr and the maximal isr are subsets of the assignment
- *   isr (committed) is a subset of the maximal isr (committed plus pending additions)
+ *   log_start <= high watermark <= log end;  leader => self is in isr
+ *   isr (committed) is within the maximal isr (with pending additions), that within the assignment
  *   the high watermark never moves back on one leader within one leader epoch, never moves while
  *   |isr| < min(min.insync.replicas, assignment), and never past a member of the maximal isr
  *
@@ -29,6 +28,7 @@ enum replica_role { REPLICA_OFFLINE, REPLICA_FOLLOWER, REPLICA_LEADER };
 
 struct replica_peer {
 	int32_t id;
+	int32_t unseen_ms; /* after last_fetch_ms its fetches may pass this one over */
 	int64_t broker_epoch;            /* as carried by its last accepted fetch; -1 unknown */
 	int64_t log_end, log_start;      /* -1 unknown in this leader epoch */
 	int64_t leader_end_at_fetch;     /* our log end when its last fetch was answered */
@@ -104,6 +104,7 @@ struct replica_event {
 			int32_t peer;
 			int64_t broker_epoch, offset, log_start;
 			bool lacks_producers;
+			int32_t unseen_ms;
 		} fetched;
 		struct {
 			enum replica_verdict verdict;
@@ -133,8 +134,7 @@ struct replica_peer *replica_peers(const struct replica *); /* n_peers of them *
 void replica_load(struct replica *, int64_t log_start, int64_t high_watermark, int64_t log_end);
 void replica_step(struct replica *, const struct replica_event *, struct replica_effects *);
 void replica_check(const struct replica *);
-
-int32_t replica_isr_count(const struct replica *);              /* committed */
+int32_t replica_isr_count(const struct replica *); /* committed */
 int32_t replica_min_isr(const struct replica *); /* min(min.insync.replicas, assignment) */
 uint32_t replica_maximal_isr(const struct replica *);
 const struct replica_peer *replica_peer_of(const struct replica *, int32_t id); /* or NULL */

@@ -49,7 +49,7 @@ static void start(struct checkpoints *);
 static void begin(struct checkpoints *);
 static void ask_work(struct call *);
 static void ask_done(struct call *);
-static void gather(struct checkpoints *, struct shard *);
+static void gather(struct partition *, void *checkpoints);
 static void gather_unopened(struct checkpoints *);
 static void add(struct checkpoints *, int dir, int kind, struct str topic, int32_t number,
 		int64_t offset);
@@ -142,7 +142,7 @@ static void begin(struct checkpoints *c)
 
 static void ask_work(struct call *call)
 {
-	gather(CONTAINER_OF(call, struct checkpoints, call), call->to);
+	pass_all(call->to, gather, CONTAINER_OF(call, struct checkpoints, call));
 	call_return(call);
 }
 
@@ -160,20 +160,20 @@ static void ask_done(struct call *call)
 }
 
 /* Open logs have offsets of their own; others keep what they had. */
-static void gather(struct checkpoints *c, struct shard *s)
+static void gather(struct partition *p, void *arg)
 {
-	MAP_FOR (slot, &s->partitions) {
-		struct partition *p = slot->value;
-		if (p->state != PARTITION_OPEN)
-			continue;
-		struct str topic = arena_str(&c->text, p->topic);
-		add(c, p->dir, RECOVERY_POINT, topic, p->number, persist_recovery_point(p));
-		add(c, p->dir, HIGH_WATERMARK, topic, p->number, p->replica.high_watermark);
-		if (p->replica.log_start > 0)
-			add(c, p->dir, LOG_START, topic, p->number, p->replica.log_start);
-		if (p->compacted_to > 0)
-			add(c, p->dir, COMPACTED, topic, p->number, p->compacted_to);
-	}
+	struct checkpoints *c = arg;
+	struct str topic;
+
+	if (p->state != PARTITION_OPEN)
+		return;
+	topic = arena_str(&c->text, p->topic);
+	add(c, p->dir, RECOVERY_POINT, topic, p->number, persist_recovery_point(p));
+	add(c, p->dir, HIGH_WATERMARK, topic, p->number, p->replica.high_watermark);
+	if (p->replica.log_start > 0)
+		add(c, p->dir, LOG_START, topic, p->number, p->replica.log_start);
+	if (p->compacted_to > 0)
+		add(c, p->dir, COMPACTED, topic, p->number, p->compacted_to);
 }
 
 static void gather_unopened(struct checkpoints *c)
@@ -253,7 +253,7 @@ void checkpoints_finish(struct checkpoints *c)
 {
 	begin(c);
 	for (int i = 0; i < c->broker->n_shards; i++)
-		gather(c, c->broker->shards[i]);
+		pass_all(c->broker->shards[i], gather, c);
 	write_work(&c->job);
 	write_done(&c->job);
 }

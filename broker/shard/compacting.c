@@ -202,16 +202,21 @@ static void note_trouble(const struct partition *p, struct troubles *t)
 		snprintf(t->first, sizeof(t->first), "%s: %s", p->dir_name, why);
 }
 
+static void look_for_worker(struct partition *p, void *arg)
+{
+	struct worker *w = arg;
+
+	note_trouble(p, &w->troubles);
+	look_at(p, &w->found);
+}
+
 static void look_work(struct call *call)
 {
 	struct worker *w = CONTAINER_OF(call, struct worker, call);
 
 	w->found = (struct candidate){ .ratio = -1 };
 	if (!call->to->is_stopping)
-		MAP_FOR (slot, &call->to->partitions) {
-			note_trouble(slot->value, &w->troubles);
-			look_at(slot->value, &w->found);
-		}
+		pass_all(call->to, look_for_worker, w);
 	call_return(call);
 }
 

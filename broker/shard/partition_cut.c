@@ -5,6 +5,7 @@
 #include "broker/shard/partition.h"
 #include "broker/shard/partition_rebuild.h"
 #include "broker/shard/persist.h"
+#include "broker/shard/read.h"
 #include "broker/shard/scrubbing.h"
 #include "broker/shard/shard.h"
 
@@ -76,4 +77,5 @@ void partition_start_moved(struct partition *p)
 	epoch_cache_truncate_start(&p->epochs, plog_start(p->log));
 	aborts_raise_start(p, plog_start(p->log));
 	ends_moved(p);
+	read_wake(p, READ_MOVED); /* followers' fetches pass over what does not stir */
 }

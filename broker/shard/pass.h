@@ -13,3 +13,5 @@ struct pass { /* zeroed: before the first */
  * let another one miss its turn, or have it twice. */
 must_check bool pass_some(struct pass *, struct shard *,
 			  void (*each)(struct partition *, void *arg), void *arg);
+/* In one go, where none may be missed.  `each` makes none come or go. */
+void pass_all(struct shard *, void (*each)(struct partition *, void *arg), void *arg);

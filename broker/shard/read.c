@@ -141,7 +141,7 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 					  .now_ms = env_mono_ms(c->call.to->env),
 					  .fetched = { c->replica, c->replica_epoch, op->offset,
 						       op->log_start_of_follower,
-						       lacks_producers(op, p) } });
+						       lacks_producers(op, p), c->unseen_ms } });
 	if (c->replica >= 0 && lacks_producers(op, p))
 		producer_sync_give(p, op, &c->producers_room);
 	if (c->committed_only && (op->error = know_transactions(p)) != KERR_NONE)

@@ -65,6 +65,7 @@ struct read_call {
 	int32_t n;
 	int32_t replica; /* -1 consumer, >= 0 follower */
 	int64_t replica_epoch;
+	int32_t unseen_ms;       /* for so long its next fetches may leave out what stands still */
 	bool committed_only;     /* up to the last stable offset, with what was aborted */
 	bool any_replica;        /* a consumer that may read from a follower (KIP-392) */
 	bool may_wait;

@@ -519,6 +519,32 @@ TEST(in_sync_means_caught_up_once_within_the_lag)
 	EXPECT(!fx.propose_isr);
 }
 
+/* Both had everything when they were last seen, at 1000; one's fetches may be passed over. */
+static uint32_t isr_after_a_late_append(int32_t unseen_ms, int64_t append_ms, int64_t tick_ms)
+{
+	struct replica r = leader_of_three();
+
+	fetched(&r, 2, 0, 1000);
+	step(&r, (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
+					 .now_ms = 1000,
+					 .fetched = { 3, 103, 0, 0, false, unseen_ms } });
+	for (int64_t i = 0; i < 2; i++) /* the second finds it behind already */
+		step(&r, (struct replica_event){ .kind = REPLICA_EV_APPENDED,
+						 .now_ms = append_ms + 500 * i,
+						 .appended = { 1 + i, -1, -1 } });
+	tick(&r, tick_ms);
+	return fx.propose_isr ? fx.isr : r.isr;
+}
+
+TEST(who_was_passed_over_lags_from_the_append_on_or_from_when_it_was_due)
+{
+	EXPECT_EQ(isr_after_a_late_append(0, 4000, 1001 + LAG), 1);
+	EXPECT_EQ(isr_after_a_late_append(5000, 4000, 4000 + LAG), 5);
+	EXPECT_EQ(isr_after_a_late_append(5000, 4000, 4001 + LAG), 1);
+	EXPECT_EQ(isr_after_a_late_append(5000, 9000, 6000 + LAG), 5);
+	EXPECT_EQ(isr_after_a_late_append(5000, 9000, 6001 + LAG), 1);
+}
+
 TEST(two_joiners_need_not_wait_for_two_fetches)
 {
 	struct replica r = leader_of_three();
