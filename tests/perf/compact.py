@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """compact.py - what compaction costs: `make perf-compact`.
 
-    tests/perf/compact.py [--records N] [--rounds 5] [--only weir|kafka|speed|latency]
+    tests/perf/compact.py [--records N] [--rounds 5] [--only weir|kafka|speed|latency] [--brokers N]...
 
 A table of keys with several versions of each is written to one broker and compacted once; the same
 to Apache Kafka's cleaner, in turns.  The first round is not counted: it compiles Kafka's code.
@@ -13,11 +13,13 @@ and without: a key map of 8 KiB makes it go over the same log again and again.  
 a process for each broker that has the cleaner's priority and only copies files: what this machine charges for that.
 """
 import argparse
+import collections
 import contextlib
 import glob
 import itertools
 import os
 import random
+import statistics
 import subprocess
 import sys
 import time
@@ -29,6 +31,7 @@ from run import figures, line, middle, share, take_turns
 from versus import KafkaCluster
 
 KEYS, VALUE_BYTES, SEGMENT = 200000, 200, 64 << 20
+ROUNDS_OF_A_LOG = 18    # beside producers: after many more nothing is left to compact
 
 
 def fill(bootstrap, topic, records, seed=1):
@@ -145,13 +148,19 @@ def patient_s(c):
     return sum(cpu_s(b["pid"], "io-patient") for b in c.brokers.values())
 
 
-def latency(brokers, records, rounds):
+def ratios(runs, alone):
+    """Their median, and between which of them the true one lies in 95 of 100 runs (the sign test's interval)."""
+    v = sorted(r["p99_us"] / a["p99_us"] for r, a in zip(runs, alone))
+    out = max(0, int(len(v) / 2 - 0.98 * len(v) ** 0.5))
+    return f"{statistics.median(v):.2f}x ({v[out]:.2f} to {v[-1 - out]:.2f})"
+
+
+def latency_turns(brokers, records, rounds, cores):
     with Cluster(brokers=brokers, conf={"log.cleaner.threads": 0, "log.cleaner.dedupe.buffer.size": 8 << 10,
                                         "log.cleaner.backoff.ms": 10}) as c:
         c.create("table", rf=brokers, cleanup_policy="compact", segment_bytes=8 << 20, min_cleanable_dirty_ratio=0)
         c.create("load", partitions=6, rf=brokers, min_insync_replicas=min(brokers, 2))
         fill(c.bootstrap, "table", records)
-        cores = []
 
         def produce():
             os.sync()
@@ -174,12 +183,19 @@ def latency(brokers, records, rounds):
                     running.enter_context(copier)
                     running.callback(copier.kill)
                 return produce()
-        got = take_turns(rounds, {"alone": produce, "beside compaction": beside_compaction, "beside copiers (the floor)": beside_copiers})
-        if min(cores) < 0.05:
-            raise Failed("compaction had nothing to do, or found no core: take more --records, or a calmer machine")
-        for name, runs in got.items():
-            line(f"brokers: {brokers}; produce p99 {name}", f"{middle(runs, 'p99_us')} us, {share(runs, got['alone'], 'p99_us'):.2f}x")
-        line("compaction took", f"{min(cores):.2f} to {max(cores):.2f} of {os.cpu_count()} cores")
+        return take_turns(rounds, {"alone": produce, "beside compaction": beside_compaction, "beside copiers (the floor)": beside_copiers})
+
+
+def latency(brokers, records, rounds):
+    got, cores = collections.defaultdict(list), []
+    for done in range(0, rounds, ROUNDS_OF_A_LOG):
+        for name, runs in latency_turns(brokers, records, min(rounds - done, ROUNDS_OF_A_LOG), cores).items():
+            got[name] += runs
+    if min(cores) < 0.05:
+        raise Failed("compaction had nothing to do, or found no core: take more --records, or a calmer machine")
+    for name, runs in got.items():
+        line(f"brokers: {brokers}; produce p99 {name}", f"{middle(runs, 'p99_us')} us, {ratios(runs, got['alone'])}")
+    line("compaction took", f"{min(cores):.2f} to {max(cores):.2f} of {os.cpu_count()} cores")
 
 
 def main():
@@ -187,10 +203,11 @@ def main():
     args.add_argument("--records", type=int, default=1000000)
     args.add_argument("--rounds", type=int, default=5, help="of compaction; three times as many of the short ones beside producers")
     args.add_argument("--only", choices=("weir", "kafka", "speed", "latency"))
+    args.add_argument("--brokers", type=int, action="append", help="beside producers; 1 and 3")
     args = args.parse_args()
     if args.only != "latency":
         speed(args.only, args.records, args.rounds)
-    for brokers in (1, 3) if args.only in (None, "latency") else ():
+    for brokers in (args.brokers or (1, 3)) if args.only in (None, "latency") else ():
         latency(brokers, args.records // 2, 3 * args.rounds)
 
 
