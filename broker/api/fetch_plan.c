@@ -13,7 +13,7 @@
 #include "common/base/mark.h"
 #include "kafka/fetch.h"
 
-/* How long plans may be sparse.  Longer with many partitions: the share of a core stays the same. */
+/* How long plans may be sparse.  Longer with many partitions, so that the cost stays the same. */
 #define SPARSE_MS 1250
 #define SPARSE_MS_EACH 3
 #define SPARSE_MS_MAX 5000

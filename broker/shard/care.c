@@ -8,6 +8,7 @@
 #include "broker/shard/dirs.h"
 #include "broker/shard/flushing.h"
 #include "broker/shard/partition.h"
+#include "broker/shard/pass.h"
 #include "broker/shard/retention.h"
 #include "broker/shard/scrubbing.h"
 #include "broker/shard/shard.h"

@@ -13,6 +13,7 @@
 #include "broker/shard/call.h"
 #include "broker/shard/dirs.h"
 #include "broker/shard/partition.h"
+#include "broker/shard/pass.h"
 #include "broker/shard/persist.h"
 #include "broker/shard/shard.h"
 #include "common/base/arena.h"

@@ -11,6 +11,7 @@
 #include "broker/shard/dirs.h"
 #include "broker/shard/flushing.h"
 #include "broker/shard/partition.h"
+#include "broker/shard/pass.h"
 #include "broker/shard/persist.h"
 #include "broker/shard/scrubbing.h"
 #include "broker/shard/shard.h"

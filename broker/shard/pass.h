@@ -4,11 +4,9 @@
 #include "common/base/base.h"
 
 struct partition;
+struct pass; /* shard.h */
 struct shard;
 
-struct pass { /* zeroed: before the first */
-	uint32_t slot;
-};
 /* False: all had their turn, and the next call begins anew.  One that comes or goes meanwhile may
  * let another one miss its turn, or have it twice. */
 must_check bool pass_some(struct pass *, struct shard *,

@@ -15,6 +15,7 @@
 #include "broker/shard/ctl.h"
 #include "broker/shard/move.h"
 #include "broker/shard/partition.h"
+#include "broker/shard/pass.h"
 #include "broker/shard/read.h"
 #include "broker/shard/removal.h"
 #include "broker/shard/scrubbing.h"

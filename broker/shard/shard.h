@@ -12,7 +12,6 @@
 #include "broker/shard/call.h"
 #include "broker/shard/counts.h"
 #include "broker/shard/lost.h"
-#include "broker/shard/pass.h"
 #include "broker/shard/piece_job.h"
 #include "broker/shard/scrub_state.h"
 #include "common/base/map.h"
@@ -41,6 +40,9 @@ struct memory_care {
 	bool is_busy;
 };
 
+struct pass { /* how far one has come (pass.h); zeroed: before the first partition */
+	uint32_t slot;
+};
 struct shard {
 	struct broker *broker;
 	struct env *env;
