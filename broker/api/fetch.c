@@ -94,7 +94,8 @@ static void add_op(struct req *q, struct read_call *c, struct fetch_slot *s)
 				   .producers_from = s->ask.producers_from,
 				   .wants_news = s->member && w->plan.replica >= 0,
 				   .told_high_watermark =
-					   s->member ? s->member->sent_high_watermark : -1 };
+					   s->member ? s->member->sent_high_watermark : -1,
+				   .told_log_start = s->member ? s->member->sent_log_start : -1 };
 	CALL_ADD(c, s->op);
 }
 

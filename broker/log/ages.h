@@ -11,6 +11,7 @@ must_check enum err plog_time_at(struct plog *, int64_t offset, int64_t *out_ms)
 must_check enum err plog_first_since(struct plog *, int64_t timestamp_ms, int64_t *out_offset);
 
 int32_t plog_segments(const struct plog *);
+bool plog_segment_is_trimmed(const struct plog *, int32_t i); /* all of it lies below the start */
 /* Segment i's size, and the age of its youngest record; that of one whose index cannot be asked now
  * is 0. */
 must_check enum err plog_segment_age(struct plog *, int32_t i, int64_t now_ms, int64_t *bytes,

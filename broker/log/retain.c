@@ -89,7 +89,8 @@ void plog_purge(struct plog *l, int64_t now_ms)
 	atomic_store(&l->doomed_taken, false);
 }
 
-/* How many of the first n_max segments go: always a prefix of the log. */
+/* How many of the first n_max segments go: always a prefix of the log.  Unlike Kafka's, the active
+ * one goes too when all its records were deleted: who trims a topic wants the room. */
 static enum err count_expired(struct plog *l, int64_t now_ms, int32_t n_max, int32_t *n)
 {
 	int64_t excess =
@@ -99,7 +100,7 @@ static enum err count_expired(struct plog *l, int64_t now_ms, int32_t n_max, int
 	for (*n = 0; *n < n_max; (*n)++) {
 		bool expired = false;
 
-		if (plog_segment_end(l, *n) <= l->start && *n < l->n - 1)
+		if (plog_segment_end(l, *n) <= l->start)
 			expired = true;
 		else if (excess > 0 && excess >= l->v[*n].bytes)
 			expired = true;
@@ -144,6 +145,11 @@ static enum err is_expired(struct plog *l, int32_t i, int64_t now_ms, bool *expi
 int32_t plog_segments(const struct plog *l)
 {
 	return l->n;
+}
+
+bool plog_segment_is_trimmed(const struct plog *l, int32_t i)
+{
+	return plog_segment_end(l, i) <= l->start;
 }
 
 int64_t plog_written(const struct plog *l)

@@ -125,7 +125,9 @@ static const struct conf_row rows[] = {
 	I32("replica.fetch.response.max.bytes", fetch_response_bytes, 1, INT32_MAX, "10485760",
 	    "bytes a follower asks for per fetch", "256..10485760"),
 	I32("replica.fetch.wait.max.ms", fetch_wait_ms, 1, 60000, "500",
-	    "how long a leader may hold a follower's fetch", "1..500"),
+	    "how long a leader may hold a follower's fetch; at most half of "
+	    "replica.lag.time.max.ms counts",
+	    "1..500"),
 	I32("replica.fetch.min.bytes", fetch_min_bytes, 0, INT32_MAX, "1",
 	    "bytes that a follower's fetch waits for", "0|1|64"),
 	I32("replica.fetch.backoff.ms", fetch_backoff_ms, 1, 60000, "1000",

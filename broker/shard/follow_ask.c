@@ -19,13 +19,15 @@ static void send_range(struct follow *, struct partition *);
 static void send_request(struct follow *, enum asked_kind, const void *);
 
 /* A poll that ends with nothing costs both sides a look at each partition of the session, so one of
- * thousands is longer.  News end it at once, whatever its length. */
+ * thousands is longer.  News end it at once, whatever its length.  A leader counts from the fetch's
+ * arrival: one that waited for as long as a follower may lag would cost the place in the ISR. */
 static int64_t wait_ms(const struct follow *f)
 {
 	const struct broker_conf *c = f->shard->broker->conf;
 	int64_t longer = (int64_t)c->fetch_wait_ms * f->n_members / MEMBERS_PER_WAIT;
 
-	return i64_max(c->fetch_wait_ms, i64_min(longer, i64_min(c->lag_max_ms / 6, WAIT_MS_MAX)));
+	return i64_max(i64_min(c->fetch_wait_ms, c->lag_max_ms / 2 + 1),
+		       i64_min(longer, i64_min(c->lag_max_ms / 6, WAIT_MS_MAX)));
 }
 
 static bool is_out(const struct follow *f, enum asked_kind kind)

@@ -7,6 +7,7 @@
 #include "broker/log/ages.h"
 #include "broker/shard/dirs.h"
 #include "broker/shard/partition.h"
+#include "broker/shard/pass.h"
 #include "broker/shard/scrubbing.h"
 #include "broker/shard/shard.h"
 
@@ -196,6 +197,8 @@ static int64_t goes_in_ms(struct partition *p, int32_t segment, int64_t *bytes, 
 	*age_ms = 0;
 	if (plog_segment_age(p->log, segment, env_wall_ms(p->shard->env), bytes, age_ms))
 		*age_ms = 0;
+	if (plog_segment_is_trimmed(p->log, segment))
+		return 0;
 	return ms == FORECAST_EVER ? ms : i64_max(ms - *age_ms, 0);
 }
 
@@ -244,11 +247,12 @@ void outlook_of(struct partition *p, int64_t older_than_ms, struct outlook_log *
 		if (excess >= bytes && i < n - 1)
 			ms = 0;
 		excess -= bytes;
-		if (bytes == 0 || (i == n - 1 && p->growth.hourly_bytes > 0))
+		if (bytes == 0 || (i == n - 1 && p->growth.hourly_bytes > 0 &&
+				   !plog_segment_is_trimmed(p->log, i)))
 			continue;
 		if (ms != FORECAST_EVER && (out->next_ms < 0 || ms < out->next_ms))
 			out->next_ms = ms;
 		out->day_bytes += ms < DAY_MS ? bytes : 0;
-		out->older_bytes += age_ms > older_than_ms ? bytes : 0;
+		out->older_bytes += p->conf.is_deleted && age_ms > older_than_ms ? bytes : 0;
 	}
 }

@@ -78,4 +78,6 @@ void partition_start_moved(struct partition *p)
 	aborts_raise_start(p, plog_start(p->log));
 	ends_moved(p);
 	read_wake(p, READ_MOVED); /* followers' fetches pass over what does not stir */
+	if (partition_is_leader(p) && !list_empty(&p->watches))
+		shard_note_hw(p->shard, &p->hw_lagging);
 }

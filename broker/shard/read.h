@@ -29,8 +29,8 @@ struct read_op {
 	int32_t leader_epoch, last_fetched_epoch, max_bytes;
 	int64_t offset, log_start_of_follower;
 	int64_t producers_from; /* producer_sync.h */
-	bool wants_news; /* a follower with a session: it shall know the high watermark */
-	int64_t told_high_watermark; /* what it was told last; -1: nothing yet */
+	bool wants_news; /* a follower with a session: it shall know high watermark and log start */
+	int64_t told_high_watermark, told_log_start; /* what it was told last; -1: nothing yet */
 	/* the answer */
 	enum kerr error;
 	int64_t high_watermark, last_stable, log_start;

@@ -12,10 +12,14 @@ int64_t read_bound(const struct read_call *c, const struct partition *p)
 }
 
 /* A follower that becomes the leader should know what is committed, so it is told within some
- * milliseconds even when there is nothing else to tell. */
+ * milliseconds even when there is nothing else to tell.  DeleteRecords waits until it knows the
+ * log's start. */
 static bool lacks_news(const struct read_op *op)
 {
-	return op->wants_news && op->told_high_watermark != op->at->replica.high_watermark;
+	const struct replica *r = &op->at->replica;
+
+	return op->wants_news &&
+	       (op->told_high_watermark != r->high_watermark || op->told_log_start != r->log_start);
 }
 
 static void make_ready(struct read_call *c)

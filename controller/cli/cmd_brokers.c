@@ -3,6 +3,7 @@
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/ask.h"
+#include "controller/cli/broker_dirs.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/confirm.h"
 #include "controller/cli/json.h"
@@ -11,13 +12,12 @@
 #include "controller/cli/view.h"
 #include "kafka/api_versions.h"
 #include "kafka/apis.h"
-#include "kafka/describe_log_dirs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #define ASK_MS 3000
-enum { LOG_DIRS_VERSION = 4, API_VERSIONS_VERSION = 0 };
+enum { API_VERSIONS_VERSION = 0 };
 
 static int find_broker(struct cli *cli, const struct view *v, const struct image_broker **out)
 {
@@ -31,30 +31,10 @@ static int find_broker(struct cli *cli, const struct view *v, const struct image
 	return cli_fail(cli, CLI_MISSING, "no broker %d; see: weir brokers list", id);
 }
 
-static enum err ask_log_dirs(struct cli *cli, const struct image_broker *b,
-			     struct describe_log_dirs_response *out)
-{
-	struct describe_log_dirs_request in;
-
-	schema_init(&describe_log_dirs_request_schema, &in);
-	in.n_topics = -1;
-	return ask_broker(cli, b,
-			  &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
-						&describe_log_dirs_request_schema,
-						&describe_log_dirs_response_schema, &in, out },
-			  ASK_MS);
-}
-
 struct dir_use {
 	int64_t bytes; /* what deleted topics left counts, too */
 	int32_t partitions;
 };
-
-/* The directory of a topic that is no more (broker/api/describe_log_dirs.c). */
-static bool is_stray(const struct describe_log_dirs_response_topic *t)
-{
-	return t->name.n > 6 && memcmp(t->name.at + t->name.n - 6, "-stray", 6) == 0;
-}
 
 static struct dir_use use_of(const struct describe_log_dirs_response_result *d)
 {
@@ -63,7 +43,8 @@ static struct dir_use use_of(const struct describe_log_dirs_response_result *d)
 	for (int32_t t = 0; t < d->n_topics; t++) {
 		for (int32_t p = 0; p < d->topics[t].n_partitions; p++)
 			use.bytes += d->topics[t].partitions[p].partition_size;
-		use.partitions += is_stray(&d->topics[t]) ? 0 : d->topics[t].n_partitions;
+		use.partitions +=
+			broker_dirs_is_stray(&d->topics[t]) ? 0 : d->topics[t].n_partitions;
 	}
 	return use;
 }
@@ -100,7 +81,7 @@ static void dir_row(struct out *o, int32_t broker,
 static void tell_strays(int32_t broker, const struct describe_log_dirs_response_result *d)
 {
 	for (int32_t i = 0; i < d->n_topics; i++)
-		if (is_stray(&d->topics[i]))
+		if (broker_dirs_is_stray(&d->topics[i]))
 			fprintf(stderr,
 				"broker %d: %.*s/%.*s has %" PRId64
 				" bytes of a topic that is no more; remove it, or rename it back\n",
@@ -111,7 +92,7 @@ static void tell_strays(int32_t broker, const struct describe_log_dirs_response_
 static bool dir_rows(struct out *o, const struct image_broker *b)
 {
 	struct describe_log_dirs_response dirs;
-	enum err e = ask_log_dirs(o->cli, b, &dirs);
+	enum err e = broker_dirs_ask(o->cli, b, &dirs);
 
 	if (e || dirs.error_code) {
 		fprintf(stderr, "broker %d: %s\n", b->id,
@@ -286,7 +267,7 @@ int cmd_brokers_describe(struct cli *cli)
 
 	if (!code && !(code = find_broker(cli, &v, &b))) {
 		/* A broker that is down is described all the same: that is when people look. */
-		if (ask_log_dirs(cli, b, &dirs))
+		if (broker_dirs_ask(cli, b, &dirs))
 			dirs.n_results = 0;
 		if (out_is_for_people(cli))
 			describe_text(cli, &v, b, &dirs);

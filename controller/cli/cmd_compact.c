@@ -355,11 +355,25 @@ static void say_lags(struct cli *cli, const struct view *v)
 	}
 }
 
+static int say_busy(struct cli *cli, const struct replicas *all)
+{
+	int64_t done, of;
+	int32_t n = n_busy(all, &done, &of);
+
+	if (n == 0)
+		return CLI_OK;
+	fprintf(stderr,
+		"%d of %d replicas are not compacted yet after %s; that goes on: weir topics "
+		"compaction -w shows it, --timeout waits longer\n",
+		n, all->n, text_of_duration(cli, cli->wait_ms));
+	return CLI_UNREACHABLE;
+}
+
 int cmd_topics_compact(struct cli *cli)
 {
 	struct replicas all;
 	struct view v;
-	int code = view_load(cli, &v), silent;
+	int code = view_load(cli, &v), silent, busy;
 
 	if (code)
 		return code;
@@ -370,7 +384,8 @@ int cmd_topics_compact(struct cli *cli)
 		code = print_results(cli, &all);
 		say_lags(cli, &v);
 		silent = say_silent(&all);
-		code = code ? code : silent;
+		busy = say_busy(cli, &all);
+		code = code ? code : silent ? silent : busy;
 	}
 	view_fini(&v);
 	return code;

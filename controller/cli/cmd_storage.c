@@ -5,6 +5,7 @@
  * too); here they are only added up. */
 #include "common/wire/kerr.h"
 #include "controller/cli/ask.h"
+#include "controller/cli/broker_dirs.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/out.h"
 #include "controller/cli/times.h"
@@ -111,7 +112,8 @@ static void ask(struct usage *u, const struct image_broker *b)
 		       &(struct kafka_call){ API_WEIR_STORAGE, 0, &weir_storage_request_schema,
 					     &weir_storage_response_schema, &in, r },
 		       ASK_MS)) {
-		fprintf(stderr, "broker %d does not answer, or is too old to tell\n", b->id);
+		fprintf(stderr, "broker %d does not answer%s\n", b->id,
+			b->is_fenced ? "" : ", or is too old to tell");
 		u->n_silent++;
 		return;
 	}
@@ -127,6 +129,8 @@ static void ask(struct usage *u, const struct image_broker *b)
 	for (int32_t i = 0; i < r->n_topics; i++)
 		if (is_asked_for(u->cli, r->topics[i].name))
 			take_topic(u, b->id, r, &r->topics[i]);
+	if (u->cli->n_args == 0)
+		broker_dirs_sum_up_strays(u->cli, b);
 }
 
 /* ---- adding up ------------------------------------------------------------------------------- */

@@ -1,6 +1,6 @@
 /* cmd_trim.c - weir topics trim: records below an offset, or older than a time, are deleted.
  *
- * Each leader is asked for its own partitions (DeleteRecords), one after the other.  What will go
+ * Each leader is asked for its own partitions (DeleteRecords), many at a time.  What will go
  * is counted first: it is what the confirmation is about. */
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
@@ -19,6 +19,7 @@
 #include <time.h>
 
 #define ASK_MS 10000
+#define AT_A_TIME 200 /* partitions: their leader does nothing else meanwhile */
 enum { DELETE_VERSION = 2, OFFSETS_VERSION = 7, AS_CONSUMER = -1 };
 
 struct trim {
@@ -151,36 +152,63 @@ static enum err offset_at(struct cli *cli, const struct image_broker *leader, co
 	return e;
 }
 
-static int delete_below(struct cli *cli, const struct image_broker *leader,
-			const struct image_topic *t, int32_t partition, int64_t offset,
-			int64_t *start)
+/* The answer comes when the followers have deleted, too, or after --timeout. */
+static void delete_below(struct cli *cli, const struct image_broker *leader,
+			 const struct image_topic *t, struct cut **cuts, int n)
 {
-	struct delete_records_request_partition p;
 	struct delete_records_request_topic topic;
 	struct delete_records_request in;
 	struct delete_records_response out;
-	enum err e;
+	bool is_answered;
 
 	schema_init(&delete_records_request_schema, &in);
 	schema_init(&delete_records_request_topic_schema, &topic);
-	schema_init(&delete_records_request_partition_schema, &p);
-	p.partition_index = partition;
-	p.offset = offset;
 	topic.name = t->name;
-	topic.partitions = &p;
-	topic.n_partitions = 1;
+	topic.partitions = schema_new(&delete_records_request_partition_schema, &cli->mem, n);
+	topic.n_partitions = n;
+	for (int i = 0; i < n; i++) {
+		topic.partitions[i].partition_index = cuts[i]->partition;
+		topic.partitions[i].offset = cuts[i]->to;
+	}
 	in.topics = &topic;
 	in.n_topics = 1;
 	in.timeout_ms = (int32_t)i64_min(cli->timeout_ms, INT32_MAX);
-	e = ask_broker(cli, leader,
-		       &(struct kafka_call){ API_DELETE_RECORDS, DELETE_VERSION,
-					     &delete_records_request_schema,
-					     &delete_records_response_schema, &in, &out },
-		       ASK_MS);
-	if (e || out.n_topics != 1 || out.topics[0].n_partitions != 1)
-		return KERR_NETWORK_EXCEPTION;
-	*start = out.topics[0].partitions[0].low_watermark;
-	return out.topics[0].partitions[0].error_code;
+	is_answered =
+		!ask_broker(cli, leader,
+			    &(struct kafka_call){ API_DELETE_RECORDS, DELETE_VERSION,
+						  &delete_records_request_schema,
+						  &delete_records_response_schema, &in, &out },
+			    (int64_t)in.timeout_ms + ASK_MS) &&
+		out.n_topics == 1;
+	for (int i = 0; i < n; i++) {
+		cuts[i]->code = KERR_NETWORK_EXCEPTION;
+		for (int32_t j = 0; is_answered && j < out.topics[0].n_partitions; j++) {
+			const struct delete_records_response_partition *p =
+				&out.topics[0].partitions[j];
+
+			if (p->partition_index != cuts[i]->partition)
+				continue;
+			cuts[i]->code = p->error_code;
+			cuts[i]->to = p->error_code ? cuts[i]->to : p->low_watermark;
+		}
+	}
+}
+
+static void delete_at(struct cli *cli, const struct image_broker *leader,
+		      const struct image_topic *t, struct cut *cuts, int n)
+{
+	struct cut *some[AT_A_TIME];
+	int n_some = 0;
+
+	for (int i = 0; i < n; i++) {
+		if (t->partitions[cuts[i].partition].leader == leader->id && !cuts[i].code &&
+		    cuts[i].to > cuts[i].from)
+			some[n_some++] = &cuts[i];
+		if (n_some == AT_A_TIME || (n_some > 0 && i == n - 1)) {
+			delete_below(cli, leader, t, some, n_some);
+			n_some = 0;
+		}
+	}
 }
 
 static struct cut plan_cut(struct cli *cli, const struct view *v, const struct trim *t,
@@ -264,14 +292,8 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 		return print_cuts(cli, t, cuts, n, "would be deleted");
 	if ((code = confirm(cli, "delete records of", cli->args[0], NULL)))
 		return code;
-	for (int i = 0; i < n; i++) {
-		const struct image_broker *leader =
-			image_broker(v->image, t->topic->partitions[cuts[i].partition].leader);
-
-		if (!cuts[i].code && cuts[i].to > cuts[i].from)
-			cuts[i].code = delete_below(cli, leader, t->topic, cuts[i].partition,
-						    cuts[i].to, &cuts[i].to);
-	}
+	for (int32_t i = 0; i < v->image->n_brokers; i++)
+		delete_at(cli, v->image->brokers[i], t->topic, cuts, n);
 	return print_cuts(cli, t, cuts, n, "deleted");
 }
 

@@ -206,7 +206,8 @@ const struct cmd commands[] = {
 		     { "if-not-exists", 0, NULL, "a topic that exists already is fine" },
 		     { "dry-run", 0, NULL, "check everything, create nothing" } } },
 	{ "topics delete", "TOPIC...", 1, SOME, "delete topics and their records",
-	  "Asks for the topic's name on a terminal; elsewhere --yes is needed.",
+	  "Asks for the topic's name on a terminal; elsewhere --yes is needed. A broker that is "
+	  "down keeps its files, as -stray directories: weir storage usage names them.",
 	  "weir topics delete orders --yes", .json = TOPIC_CHANGES, .complete = COMPLETE_TOPICS,
 	  .run = cmd_topics_delete,
 	  .flags = { YES,
@@ -227,7 +228,8 @@ const struct cmd commands[] = {
 	  "delete the records before an offset or time",
 	  "Asks for the name on a terminal; elsewhere --yes is needed. Never goes above the high "
 	  "watermark. An offset behind the last record is refused; latest deletes all there is. "
-	  "The topic's cleanup.policy must have delete.",
+	  "The topic's cleanup.policy must have delete. Room comes back in whole segments, within "
+	  "twice log.retention.check.interval.ms.",
 	  "weir topics trim orders --before 2026-03-01T00:00:00Z --dry-run\nweir topics trim "
 	  "orders-2 --before 120000 --yes",
 	  .json = "TrimList[partition:str old_start:int start:int deleted:int result:str "
@@ -239,9 +241,9 @@ const struct cmd commands[] = {
 		     YES } },
 	{ "topics compact", "TOPIC...", 1, SOME, "keep only the last record of each key, now",
 	  "Every replica is compacted, up to its last record; otherwise that happens by itself "
-	  "once "
-	  "enough\nis dirty. Topics need cleanup.policy=compact. What is younger than "
-	  "min.compaction.lag.ms stays,\nand so does everything from an open transaction on.",
+	  "once enough\nis dirty. Topics need cleanup.policy=compact. What is younger than "
+	  "min.compaction.lag.ms stays,\nand so does everything from an open transaction on.\n"
+	  "What is not done within --timeout goes on, and the exit code is 3.",
 	  "weir topics compact customers",
 	  .json = "CompactedList[partition:str broker:int bytes_before:int bytes_after:int "
 		  "records_gone:int result:str problem:str?]",

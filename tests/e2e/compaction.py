@@ -297,6 +297,15 @@ def a_round_that_a_restart_ended_is_not_called_done():
 
 
 @test
+def a_round_that_outlasts_the_wait_is_not_called_done():
+    with Cluster(brokers=1, conf={"log.cleaner.io.max.bytes.per.second": 100}) as c:
+        c.create("t", rf=1, cleanup_policy="compact")
+        write(c, "t", {}, 5000, 10, random.Random(7))
+        got = c.weir("topics", "compact", "t", "--timeout", "3s", check=False)
+        expect(got.returncode == 3 and "goes on" in got.stdout and "1 of 1 replicas are not compacted yet" in got.stderr, f"{got}")
+
+
+@test
 def a_record_without_a_key_is_refused():
     with Cluster(brokers=1) as c:
         c.create("t", rf=1, cleanup_policy="compact")

@@ -65,6 +65,45 @@ def the_disk_is_told_who_fills_it_and_until_when():
 
 
 @test
+def what_is_said_to_be_freed_is_what_retention_frees():
+    with Cluster(brokers=1, conf={"log.retention.check.interval.ms": 3600000}) as c:
+        c.create("table", [[1]], cleanup_policy="compact", **{"internal.segment.bytes": 2000})
+        c.create("t", [[1]], retention_ms=-1, **{"internal.segment.bytes": 2000})
+        p = producer(c)
+        for topic in ("table", "t") * 3:
+            send_ok(p, topic, b"x" * 1500, key=b"k", timestamp=int((time.time() - 86400) * 1000))
+        expect_eq(usage(c, "table", "--older-than", "1h")[0]["older_bytes"], 0, "where age deletes nothing")
+        c.weir("topics", "trim", "t", "--before", "latest", "--yes")
+        row = usage(c, "t")[0]
+        expect_eq((row["next_in_ms"], row["day_bytes"]), (0, row["bytes"]), "what was trimmed")
+
+
+@test
+def a_trim_of_many_partitions_waits_for_no_long_poll():
+    """Each leader has more of them than go into one request."""
+    n = 410
+    with Cluster(brokers=2, conf={"replica.fetch.wait.max.ms": 60000, "replica.lag.time.max.ms": 600000}) as c:
+        c.create("t", partitions=n, rf=2)
+        p, errors = producer(c), []
+        for i in range(n):
+            p.produce("t", b"x", partition=i, on_delivery=lambda error, _: error and errors.append(str(error)))
+        expect_eq((p.flush(50 * PATIENCE), errors[:3]), (0, []), "records not acknowledged")
+        rows = c.json("topics", "trim", "t", "--before", "latest", "--yes")["items"]
+        expect_eq([(r["partition"], r["start"], r["result"]) for r in rows], [(f"t-{i}", 1, "deleted") for i in range(n)], "rows")
+
+
+@test
+def a_topic_that_was_trimmed_whole_gives_its_room_back():
+    with Cluster(conf={"log.retention.check.interval.ms": 200}) as c:
+        c.create("t", [[1, 2, 3]], retention_ms=-1)
+        fill(c, "t", 10)
+        c.weir("topics", "trim", "t", "--before", "latest", "--yes")
+        wait_for(lambda: usage(c, "t")[0]["bytes"] == 0, 20, "the active segments to go")
+        send_ok(producer(c), "t", b"next")
+        expect_eq(values(c, "t"), [b"next"], "records")
+
+
+@test
 def health_warns_of_a_disk_that_will_be_full_tomorrow():
     with Cluster(brokers=1) as c:
         c.create("t", [[1]], retention_ms=-1)
