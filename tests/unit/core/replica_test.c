@@ -56,7 +56,7 @@ static void fetched(struct replica *r, int32_t peer, int64_t offset, int64_t now
 {
 	step(r, (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
 					.now_ms = now_ms,
-					.fetched = { peer, 100 + peer, offset, 0, false } });
+					.fetched = { peer, 100 + peer, offset, 0, false, 0 } });
 }
 
 static void answer(struct replica *r, enum replica_verdict v, int32_t partition_epoch, uint32_t isr)
@@ -308,11 +308,11 @@ TEST(joiner_whose_epoch_differs_from_metadata_waits)
 	assign(&r, 1001, (struct given){ 1, 5, 11, { 1, 2, 0 }, false });
 	step(&r, (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
 					 .now_ms = 1002,
-					 .fetched = { 3, 500, 0, 0, false } });
+					 .fetched = { 3, 500, 0, 0, false, 0 } });
 	EXPECT(!fx.propose_isr);
 	step(&r, (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
 					 .now_ms = 1002,
-					 .fetched = { 3, -1, 0, 0, false } });
+					 .fetched = { 3, -1, 0, 0, false, 0 } });
 	EXPECT(fx.propose_isr); /* -1: it does not say, and is believed */
 }
 
