@@ -49,7 +49,7 @@ mutant aborts_move_by_the_old_segments broker/shard/aborts.c \
 by schedule/no_room_for_the_first_round
 mutant a_round_that_cannot_begin_is_tried_at_once broker/shard/compact_run.c \
 	's/\t\tnote_result\(p, &\(struct compaction\).*?;\n//s'
-by schedule/the_dark_takes_a_new_beginning
+by unit/log/cut_test
 mutant a_new_beginning_counts_unsynced broker/log/cut.c \
 	's/e == ERR_OK && l->config\.flushes_always \?/false ?/'
 by unit/core/txn_test

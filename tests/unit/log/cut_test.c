@@ -117,3 +117,25 @@ TEST(retention_never_passes_its_bound)
 		kit_fini(&k);
 	}
 }
+
+/* With flush.ack=fsync its owner counts as one who has all below, and may be elected for it. */
+TEST(a_new_beginning_that_counts_as_synced_outlives_the_power)
+{
+	for (uint64_t seed = 1; seed <= 20; seed++) {
+		struct kit k;
+
+		kit_init(&k, seed);
+		k.o.config.flushes_always = true;
+		EXPECT_OK(kit_open(&k));
+		if (seed % 2)
+			EXPECT_OK(kit_append(&k, 3));
+		EXPECT_OK(plog_restart(k.l, 100000));
+		kit_forget_from(&k, 0);
+		kit_crash(&k);
+		fakefs_power_loss(&k.fs);
+		k.o.clean = false;
+		EXPECT_OK(kit_open(&k));
+		EXPECT_EQ(plog_end(k.l), 100000);
+		kit_fini(&k);
+	}
+}
