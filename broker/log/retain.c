@@ -100,7 +100,7 @@ static enum err count_expired(struct plog *l, int64_t now_ms, int32_t n_max, int
 	for (*n = 0; *n < n_max; (*n)++) {
 		bool expired = false;
 
-		if (plog_segment_end(l, *n) <= l->start)
+		if (plog_segment_is_trimmed(l, *n))
 			expired = true;
 		else if (excess > 0 && excess >= l->v[*n].bytes)
 			expired = true;
