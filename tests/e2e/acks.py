@@ -5,6 +5,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib import live
 from lib.clients import producer, read_all, send, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 
@@ -15,11 +16,7 @@ PATIENT = {"conf": {"replica.lag.time.max.ms": 60000},
 
 def unread(pid, port):
     """Bytes that wait in the process's sockets to that port."""
-    files = {os.readlink(f"/proc/{pid}/fd/{fd}") for fd in os.listdir(f"/proc/{pid}/fd")}
-    with open("/proc/net/tcp") as f:
-        rows = [line.split() for line in f][1:]
-    return sum(int(r[4].split(":")[1], 16) for r in rows
-               if r[2].endswith(":%04X" % port) and f"socket:[{r[9]}]" in files)
+    return sum(int(r[4].split(":")[1], 16) for r in live.connections(pid, port))
 
 
 def deafen(c, leader, followers):

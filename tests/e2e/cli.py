@@ -12,7 +12,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from lib import shape
+from lib import live, shape
 from lib.cluster import PATIENCE, WEIR, Cluster, Failed, expect, expect_eq, main, test, wait_for
 
 
@@ -35,13 +35,7 @@ def refused(code, *args, says):
 
 def connected(pid, port):
     """Waits until the process has a connection to the port."""
-    inodes = lambda: {os.readlink(f"/proc/{pid}/fd/{fd}") for fd in os.listdir(f"/proc/{pid}/fd")}
-
-    def is_there():
-        with open("/proc/net/tcp") as f:
-            rows = [line.split() for line in f]
-        return any(r[2].endswith(":%04X" % port) and r[3] == "01" and f"socket:[{r[9]}]" in inodes() for r in rows[1:])
-    wait_for(is_there, 10, f"process {pid} to ask port {port}")
+    wait_for(lambda: any(r[3] == "01" for r in live.connections(pid, port)), 10, f"process {pid} to ask port {port}")
 
 
 def golden(text, want):
@@ -94,8 +88,8 @@ def a_closed_descriptor_is_never_reused():
             wait_for(lambda: c.json("local", "status", check=False)["items"][node == 1]["state"] != "running", 5, "the end")
             p = subprocess.Popen(["sh", "-c", f"exec {program} {conf} <&- >&- 2>&-"])
             try:
-                wait_for(lambda: [os.readlink(f"/proc/{p.pid}/fd/{n}") for n in (0, 1, 2)] == ["/dev/null"] * 3
-                         if os.path.exists(f"/proc/{p.pid}/fd/2") else False, 10, "three descriptors of nothing")
+                wait_for(lambda: live.each([f"/proc/{p.pid}/fd/{n}" for n in (0, 1, 2)], os.readlink) == ["/dev/null"] * 3,
+                         10, "three descriptors of nothing")
             finally:
                 p.kill()
                 p.wait()

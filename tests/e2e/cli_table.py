@@ -8,7 +8,6 @@ without an example here fails the test.
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -16,7 +15,7 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, Producer, TopicPartition
-from lib import shape
+from lib import live, shape
 from lib.cluster import WEIR, Cluster, Failed, expect, expect_eq, main, test, wait_for
 
 # Arguments after the command's own words; FILE and DIR are made by the test.
@@ -116,7 +115,7 @@ def fill(c, args):
         words.update({"LOGDIR": log_dir, "SEGMENT": first + ".log", "INDEX": first + ".index",
                       "DATA1": os.path.dirname(log_dir), "DATA2": os.path.dirname(c.log_dir(2, "t"))})
     if "COPY" in args:    # what a broker uses is refused
-        words["COPY"] = shutil.copytree(c.log_dir(1, "t"), os.path.join(free, "t-0"))
+        words["COPY"] = live.copy(c.log_dir(1, "t"), os.path.join(free, "t-0"))
     if "OFFSETS" in args:
         words["OFFSETS"] = os.path.join(free, "offsets.csv")
         with open(words["OFFSETS"], "w", encoding="utf-8") as f:

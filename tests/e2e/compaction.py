@@ -11,6 +11,7 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, KafkaError, TopicPartition
+from lib import live
 from lib.clients import producer, send, send_ok
 from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib.kafka_dump import check_with_kafka
@@ -58,7 +59,7 @@ def alive(table):
 
 
 def log_size(c, topic, number=0):
-    return {b: sum(os.path.getsize(f) for f in glob.glob(c.log_dir(b, topic, number) + "/*.log")) for b in c.brokers}
+    return {b: sum(live.segments(c.log_dir(b, topic, number), os.path.getsize)) for b in c.brokers}
 
 
 def read_each_replica(c, topic):

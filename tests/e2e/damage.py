@@ -8,6 +8,7 @@ import shutil
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib import live
 from lib.clients import producer, send_ok, values
 from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib.history import equal_replicas
@@ -319,7 +320,7 @@ def an_old_copy_of_a_data_directory_does_not_lead():
         c.create("t", [[2, 1, 3]], min_insync_replicas=2)
         fill(c, 10)
         data = os.path.dirname(c.log_dir(2, "t"))
-        shutil.copytree(data, data + ".copy", ignore=shutil.ignore_patterns("*.tmp"))   # they come and go
+        live.copy(data, data + ".copy")
         fill(c)
         before = values(c, "t")
         for node in (1, 2, 3):

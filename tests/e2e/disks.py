@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib import live
 from lib.clients import producer, send, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.disk import NotHere, Small
@@ -232,11 +233,7 @@ def one_of_two_directories_fails():
 
 def is_traced(pid):
     """Every thread is."""
-    for task in os.listdir(f"/proc/{pid}/task"):
-        with open(f"/proc/{pid}/task/{task}/status") as f:
-            if "TracerPid:\t0\n" in f.read():
-                return False
-    return True
+    return not any("TracerPid:\t0\n" in status for status in live.of_threads(pid, "status"))
 
 
 @test

@@ -83,15 +83,20 @@ def start(name):
             pass
 
 
+def is_running(pid):
+    try:
+        with open(f"/proc/{pid}/stat", encoding="utf-8") as f:
+            return f.read().rsplit(")", 1)[1].split()[0] != "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
 def stop(name):
     with open(pid_file(name), encoding="utf-8") as f:
         pid = int(f.read())
     os.kill(pid, signal.SIGTERM)
     end = time.monotonic() + int(dict(load(name))["TimeoutStopSec"])
-    while os.path.exists(f"/proc/{pid}"):
-        with open(f"/proc/{pid}/stat", encoding="utf-8") as f:
-            if f.read().rsplit(")", 1)[1].split()[0] == "Z":
-                break
+    while is_running(pid):
         if time.monotonic() > end:
             fail(f"{name} does not stop")
         time.sleep(0.01)

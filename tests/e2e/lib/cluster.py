@@ -16,6 +16,8 @@ import tempfile
 import time
 import traceback
 
+from . import live
+
 # The folder of the programs, as `make` hands it over.
 BUILD = os.environ.get("BUILD", "build/release")
 WEIR = os.path.abspath(os.path.join(BUILD, "weir"))
@@ -158,14 +160,7 @@ class Cluster:
         """Every thread stands still when this returns; a signal alone would only have been sent."""
         pid = self.nodes[node]["pid"]
         os.kill(pid, signal.SIGSTOP)
-
-        def is_stopped():
-            for task in os.listdir(f"/proc/{pid}/task"):
-                with open(f"/proc/{pid}/task/{task}/stat") as f:
-                    if f.read().rsplit(")", 1)[1].split()[0] != "T":
-                        return False
-            return True
-        wait_for(is_stopped, 5, f"broker {node} to stand still")
+        wait_for(lambda: set(live.thread_states(pid)) == {"T"}, 5, f"broker {node} to stand still")
 
     def resume(self, node):
         os.kill(self.nodes[node]["pid"], signal.SIGCONT)
@@ -211,9 +206,7 @@ class Cluster:
 
     def log_bytes(self, node, topic, number=0):
         """The partition's segments, joined: what is compared between replicas."""
-        d = self.log_dir(node, topic, number)
-        return b"".join(open(os.path.join(d, f), "rb").read() for f in sorted(os.listdir(d))
-                        if f.endswith(".log"))
+        return b"".join(live.segments(self.log_dir(node, topic, number), live.content))
 
     def check_files(self):
         """Everything that the story left behind is what its format says, whoever wrote it."""
