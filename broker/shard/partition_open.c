@@ -91,7 +91,9 @@ static struct open_job *open_job_new(struct partition *p, struct dirs_row *found
 	struct open_job *j;
 
 	partition_path(p, path);
-	j = mem_alloc(sizeof(*j) + strlen(path) + 1);
+	if (s->n_open_jobs++ == 0)
+		arena_init(&s->open_jobs, SIZE_MAX);
+	j = arena_must(&s->open_jobs, sizeof(*j) + strlen(path) + 1);
 	memcpy(j->path, path, strlen(path) + 1);
 	j->p = p;
 	j->found = found;
@@ -115,6 +117,15 @@ static struct open_job *open_job_new(struct partition *p, struct dirs_row *found
 	timer_init(&j->again, open_tick, j);
 	p->open_job = j;
 	return j;
+}
+
+/* Jobs lie together and go together: between partitions they would leave holes that are too small
+ * to give back, a tenth of what an idle partition takes. */
+static void open_job_free(struct partition *p)
+{
+	p->open_job = NULL;
+	if (--p->shard->n_open_jobs == 0)
+		arena_fini(&p->shard->open_jobs);
 }
 
 static bool was_dropped_lately(struct shard *s)
@@ -256,8 +267,7 @@ static void open_end(struct open_job *j)
 		report_lost(p, of);
 	else
 		list_remove(&p->opening);
-	p->open_job = NULL;
-	mem_free(j);
+	open_job_free(p);
 	if (!p->is_dropped && p->state == PARTITION_OPEN) {
 		persist_epochs(p); /* what the scan taught: after a clean end nothing is scanned */
 		partition_opened(p);
@@ -373,5 +383,5 @@ void partition_open_free(struct partition *p)
 	timer_clear(p->shard->env, &j->again);
 	if (j->log)
 		plog_drop(j->log);
-	mem_free(j);
+	open_job_free(p);
 }

@@ -14,6 +14,7 @@
 #include "broker/shard/lost.h"
 #include "broker/shard/piece_job.h"
 #include "broker/shard/scrub_state.h"
+#include "common/base/arena.h"
 #include "common/base/map.h"
 #include "common/env/env.h"
 #include "common/env/nudge.h"
@@ -60,6 +61,8 @@ struct shard {
 	struct piece_job write_back;
 	struct scrubber scrubber;
 	struct list openings;  /* partitions whose logs are being opened, oldest first */
+	struct arena open_jobs; /* their memory, while there are any */
+	int32_t n_open_jobs;
 	struct list ready;     /* woken read_calls */
 	struct stirred stirred;
 	struct list gatherers; /* parked read_calls that wake whenever a partition stirs */
