@@ -8,8 +8,8 @@
 #include "controller/cli/ask.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/compat.h"
+#include "controller/cli/configs.h"
 #include "controller/cli/out.h"
-#include "controller/cli/view.h"
 #include "kafka/apis.h"
 #include "kafka/weir_compaction.h"
 
@@ -230,6 +230,7 @@ int cmd_topics_compaction(struct cli *cli)
 
 	if (code)
 		return code;
+	configs_learn_cleanup(cli, &v);
 	if (!(code = view_has_topics(cli, &v, cli->args, cli->n_args)) &&
 	    (cli->n_args == 0 || !(code = refuse_others(cli, &v)))) {
 		ask_all(cli, &v, false, &all);
@@ -377,6 +378,7 @@ int cmd_topics_compact(struct cli *cli)
 
 	if (code)
 		return code;
+	configs_learn_cleanup(cli, &v);
 	if (!(code = view_has_topics(cli, &v, cli->args, cli->n_args)) &&
 	    !(code = refuse_others(cli, &v))) {
 		ask_all(cli, &v, true, &all);

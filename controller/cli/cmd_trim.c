@@ -6,6 +6,7 @@
 #include "common/wire/kerr.h"
 #include "controller/cli/ask.h"
 #include "controller/cli/commands.h"
+#include "controller/cli/configs.h"
 #include "controller/cli/confirm.h"
 #include "controller/cli/offsets.h"
 #include "controller/cli/out.h"
@@ -305,6 +306,7 @@ int cmd_topics_trim(struct cli *cli)
 
 	if (code || (code = view_load(cli, &v)))
 		return code;
+	configs_learn_cleanup(cli, &v);
 	if (!(code = read_what(cli, &v, &t)))
 		code = trim(cli, &v, &t);
 	view_fini(&v);

@@ -176,7 +176,7 @@ int compat_main(struct cli *cli, const struct compat_tool *tool, int argc, char 
 		}
 	}
 	if (cli_switch(cli, "version")) {
-		puts("4.3.1 (weir " WEIR_VERSION ")");
+		puts("4.4.0 (weir " WEIR_VERSION ")");
 		return CLI_OK;
 	}
 	if (cli_switch(cli, "help")) {

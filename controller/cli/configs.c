@@ -90,6 +90,28 @@ enum err configs_ask(struct cli *cli, const struct view *v, const struct config_
 		       ASK_MS);
 }
 
+void configs_learn_cleanup(struct cli *cli, struct view *v)
+{
+	struct config_resource any = { .type = RESOURCE_TOPIC };
+	struct describe_configs_response said;
+
+	if (v->image->n_topics == 0)
+		return;
+	any.name = cli->n_args > 0 ? cli->args[0] : cli_z(cli, v->image->topics[0]->name);
+	if (configs_ask(cli, v, &any, &said) || said.n_results < 1)
+		return;
+	for (int32_t i = 0; i < said.results[0].n_configs; i++) {
+		const struct describe_configs_response_config *c = &said.results[0].configs[i];
+
+		if (!str_eq(c->name, STR("cleanup.policy")) &&
+		    !str_eq(c->name, STR("min.compaction.lag.ms")))
+			continue;
+		for (int32_t k = 0; k < c->n_synonyms; k++)
+			if (c->synonyms[k].source == SOURCE_STATIC)
+				topic_conf_set(&v->fixed, c->name, c->synonyms[k].value);
+	}
+}
+
 int configs_describe(struct cli *cli, const struct view *v, const struct config_resource *r,
 		     struct describe_configs_response *out)
 {

@@ -17,6 +17,7 @@ int view_load(struct cli *cli, struct view *v)
 	int code;
 
 	*v = (struct view){ 0 };
+	topic_conf_defaults(&v->fixed);
 	arena_init(&cli->mem, command.max_bytes);
 	link_refresh(cli);
 	code = load(cli, v);
@@ -151,10 +152,9 @@ const char *view_waits_for(struct cli *cli, const char *topic, int32_t number,
 
 struct topic_conf view_topic_conf(const struct view *v, const struct image_topic *t)
 {
-	struct topic_conf fixed, conf;
+	struct topic_conf conf;
 
-	topic_conf_defaults(&fixed);
-	topic_conf_of(&fixed, v->image, -1, t, &conf);
+	topic_conf_of(&v->fixed, v->image, -1, t, &conf);
 	return conf;
 }
 

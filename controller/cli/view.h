@@ -8,6 +8,7 @@
 struct view {
 	struct image *image;
 	const Weir__ControllerState *controller; /* soft state; never NULL */
+	struct topic_conf fixed;                 /* what topics have where the metadata is silent */
 	struct arena mem; /* what the answers took: who looks again and again keeps none of them */
 };
 
@@ -30,7 +31,7 @@ const char *view_waits_for(struct cli *, const char *topic, int32_t number,
 /* Walks the partitions of the named topics (of all when none is named); next gives false at the
  * end.  A name that is no topic is an error: check with view_has_topics first. */
 must_check int view_has_topics(struct cli *, const struct view *, const char *const *names, int n);
-/* As far as the metadata knows it: without what stands in brokers' files. */
+/* With what stands in brokers' files only after configs_learn_cleanup. */
 struct topic_conf view_topic_conf(const struct view *, const struct image_topic *);
 /* view_load, and every topic that the command line names is there. */
 must_check int view_load_topics(struct cli *, struct view *);

@@ -130,6 +130,21 @@ def a_new_replica_takes_a_compacted_log():
 
 
 @test
+def commands_know_the_policy_that_stands_in_brokers_files():
+    with Cluster(brokers=1, conf={"log.cleanup.policy": "compact"}) as c:
+        c.create("a", rf=1, cleanup_policy="delete")
+        c.create("t", rf=1)
+        p = producer(c)
+        for i in range(5):
+            send_ok(p, "t", str(i), key="k")
+        expect_eq([row["partition"] for row in c.json("topics", "compaction")["items"]], ["t-0"], "what is compacted")
+        c.weir("topics", "compact", "t")
+        expect_eq(len(read(c, "t")[0]), 1, "records of one key")
+        said = c.weir("topics", "trim", "t", "--before", "5", "--dry-run", check=False)
+        expect("its cleanup.policy deletes nothing" in said.stderr, said.stdout + said.stderr)
+
+
+@test
 def segments_that_compaction_has_emptied_stop_no_reader():
     with Cluster(brokers=1) as c:
         c.create("t", rf=1, cleanup_policy="compact", **{"internal.segment.bytes": 2000})
