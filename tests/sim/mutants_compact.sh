@@ -49,6 +49,9 @@ mutant aborts_move_by_the_old_segments broker/shard/aborts.c \
 by schedule/no_room_for_the_first_round
 mutant a_round_that_cannot_begin_is_tried_at_once broker/shard/compact_run.c \
 	's/\t\tnote_result\(p, &\(struct compaction\).*?;\n//s'
+by scene/a_long_poll_is_no_lag
+mutant a_fetch_waits_longer_than_a_follower_may_lag broker/shard/follow_ask.c \
+	's/i64_min\(c->fetch_wait_ms, c->lag_max_ms \/ 2 \+ 1\)/c->fetch_wait_ms/'
 by unit/log/cut_test
 mutant a_new_beginning_counts_unsynced broker/log/cut.c \
 	's/e == ERR_OK && l->config\.flushes_always \?/false ?/'

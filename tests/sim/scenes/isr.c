@@ -197,6 +197,27 @@ static void a_follower_that_lost_its_log_is_out(struct stage *s)
 	expect_everywhere(s, "M1 M2 M3");
 }
 
+/* Y counts as caught up when its fetch arrives.  If that waited for all of the 500 ms that are
+ * configured, a record at the end of the wait would find Y later than it may be. */
+static void a_long_poll_is_no_lag(struct stage *s)
+{
+	char record[] = "Ma";
+	int32_t epoch;
+
+	open_stage(s, &(struct staging){ .lag_ms = 300 });
+	acked(s, "M1", ALL);
+	wait_whole(s);
+	epoch = partition_epoch(s);
+	for (; record[1] <= 'j'; record[1]++) {
+		pass_ms(s, 410);
+		hold(s, ANSWERS, X, Y);
+		acked(s, record, 1);
+		pass_ms(s, 60);
+		let_go(s);
+	}
+	expect(s, partition_epoch(s) == epoch, "nobody to have left the ISR");
+}
+
 const struct scene isr_scenes[] = {
 	{ "a_joiner_needs_what_was_there_when_the_epoch_began",
 	  a_joiner_needs_what_was_there_when_the_epoch_began },
@@ -207,6 +228,7 @@ const struct scene isr_scenes[] = {
 	{ "a_shrink_counts_when_it_is_granted", a_shrink_counts_when_it_is_granted },
 	{ "an_addition_counts_from_the_question_on", an_addition_counts_from_the_question_on },
 	{ "an_idle_follower_stays_in_sync", an_idle_follower_stays_in_sync },
+	{ "a_long_poll_is_no_lag", a_long_poll_is_no_lag },
 	{ "a_follower_on_its_way_out_holds_nobody", a_follower_on_its_way_out_holds_nobody },
 	{ "a_follower_that_lost_its_log_is_out", a_follower_that_lost_its_log_is_out },
 	{ NULL, NULL },

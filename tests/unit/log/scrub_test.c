@@ -12,6 +12,7 @@ struct story {
 	uint8_t *replica; /* everything, as another one has it */
 	int64_t n_replica;
 	bool is_alone;
+	int64_t clean_to;
 };
 
 static void begin_with(struct story *s, uint64_t seed, int64_t segment_bytes)
@@ -44,6 +45,7 @@ static struct scrub *next(struct story *s, int64_t from)
 {
 	struct scrub_order o = { .from = from,
 				 .bound = plog_end(s->kit.l),
+				 .clean_to = s->clean_to,
 				 .epochs = mem_alloc(8 * sizeof(struct epoch_row)) };
 
 	for (int i = 0; i < s->kit.n; i++) {
@@ -240,6 +242,38 @@ TEST(a_replica_that_has_rotted_too_is_of_no_use)
 	s.replica[75] ^= 4;
 	EXPECT_EQ(run(&s, scrub), SCRUB_READY);
 	kit_check(&s.kit, 50);
+	end(&s);
+}
+
+/* The other replica's compaction has dropped it.  Our segment must still end where the next one
+ * begins, or it would be found short for ever. */
+TEST(a_last_batch_that_was_superseded_leaves_a_header_in_its_place)
+{
+	struct story s;
+	struct scrub *scrub;
+	struct plog_read out;
+	int64_t at = 0;
+	char path[128];
+	int last = 0;
+
+	begin(&s, 8);
+	s.kit.o.config.compacted = true;
+	kit_close(&s.kit);
+	EXPECT_OK(kit_open(&s.kit));
+	s.clean_to = plog_end(s.kit.l);
+	scrub = next(&s, 0);
+	while (batch_last_offset(&s.kit.v[last].view) + 1 < scrub->end)
+		at += s.kit.v[last++].view.size;
+	path_of(path, sizeof(path), 0, ".log");
+	flip(&s, path, at + 70, 1);
+	while (scrub->state != SCRUB_WANTS && scrub->state != SCRUB_SOUND)
+		scrub_work(scrub, 1 << 20);
+	EXPECT(scrub_give(scrub, s.replica + at + s.kit.v[last].view.size, 1000, false));
+	EXPECT_EQ(run(&s, scrub), SCRUB_READY);
+	EXPECT_EQ(run(&s, next(&s, 0)), SCRUB_SOUND);
+	EXPECT_OK(plog_read(s.kit.l, 0, INT64_MAX, 1 << 20, true, &out));
+	EXPECT_EQ(out.n, at + BATCH_HEADER_BYTES);
+	file_put(out.file);
 	end(&s);
 }
 
