@@ -269,8 +269,8 @@ static inline void env_submit(struct env *e, struct job *j)
 	e->ops->submit(e, j);
 }
 const char *listen_text(enum err); /* why peers->listen failed, for people */
-/* At the end of a process, when the loops have: work() of all jobs (a list by `next`), on as many
- * threads as there are; returns when all are over, and calls no done(). */
+/* At the end of a process, when the loops have: work() of all jobs (a list by `next`), many at
+ * once; returns when all are over, and calls no done(). */
 void env_work_all(struct env *, struct job *first);
 /* In a job: whoever waits for this core goes first.  With a low priority alone the job would keep
  * it until the kernel's next tick. */

@@ -9,6 +9,8 @@
 
 #define PATIENT_MAX 8
 #define PATIENT_NICE 15
+#define HANDS_MAX 64
+#define FILES_PER_HAND 64 /* of the process's limit; a job opens four at most */
 
 struct queue {
 	pthread_cond_t work;
@@ -27,6 +29,7 @@ struct iopool {
 
 static void *prompt_main(void *arg);
 static void *patient_main(void *arg);
+static void *hand_main(void *arg);
 static void take_jobs(struct iopool *, struct queue *);
 static void run(struct job *);
 static void job_done(struct mail *);
@@ -113,16 +116,65 @@ void iopool_settle(struct iopool *p)
 	pthread_mutex_unlock(&p->lock);
 }
 
+/* How many threads may work at once without running out of descriptors. */
+static int hands_allowed(void)
+{
+	struct rlimit r;
+
+	if (getrlimit(RLIMIT_NOFILE, &r) != 0)
+		return 0;
+	return r.rlim_cur / FILES_PER_HAND < HANDS_MAX ? (int)(r.rlim_cur / FILES_PER_HAND)
+						       : HANDS_MAX;
+}
+
+/* These jobs wait for syncs, and a device serves many of those with one flush: more threads lend a
+ * hand.  One that cannot be started is not missed. */
 void iopool_work_all(struct iopool *p, struct env *home, struct job *first)
 {
-	while (first) {
+	pthread_t hands[HANDS_MAX];
+	int n_jobs = 0, n_hands = 0, n_wanted;
+
+	for (; first; n_jobs++) {
 		struct job *j = first;
 
 		ASSERT(!j->done);
 		first = j->next;
 		iopool_submit(p, home, j);
 	}
+	n_wanted = i32_min(n_jobs, hands_allowed()) - p->n_threads;
+	while (n_hands < n_wanted && pthread_create(&hands[n_hands], NULL, hand_main, p) == 0)
+		n_hands++;
+	while (n_hands > 0)
+		pthread_join(hands[--n_hands], NULL);
 	iopool_settle(p);
+}
+
+/* With the lock, which it lets go meanwhile. */
+static void run_first(struct iopool *p, struct queue *q)
+{
+	struct job *j = q->first;
+
+	q->first = j->next;
+	if (!q->first)
+		q->last = &q->first;
+	p->n_busy++;
+	pthread_mutex_unlock(&p->lock);
+	run(j);
+	pthread_mutex_lock(&p->lock);
+	if (--p->n_busy == 0 && !p->prompt.first && !p->patient.first)
+		pthread_cond_broadcast(&p->idle);
+}
+
+static void *hand_main(void *arg)
+{
+	struct iopool *p = arg;
+
+	pthread_setname_np(pthread_self(), "io");
+	pthread_mutex_lock(&p->lock);
+	while (p->prompt.first)
+		run_first(p, &p->prompt);
+	pthread_mutex_unlock(&p->lock);
+	return NULL;
 }
 
 static void *prompt_main(void *arg)
@@ -150,22 +202,13 @@ static void take_jobs(struct iopool *p, struct queue *q)
 {
 	pthread_mutex_lock(&p->lock);
 	while (q->first || !p->stop) {
-		struct job *j = q->first;
-		if (!j) {
+		if (q->first) {
+			run_first(p, q);
+		} else {
 			q->n_idle++;
 			pthread_cond_wait(&q->work, &p->lock);
 			q->n_idle--;
-			continue;
 		}
-		q->first = j->next;
-		if (!q->first)
-			q->last = &q->first;
-		p->n_busy++;
-		pthread_mutex_unlock(&p->lock);
-		run(j);
-		pthread_mutex_lock(&p->lock);
-		if (--p->n_busy == 0 && !p->prompt.first && !p->patient.first)
-			pthread_cond_broadcast(&p->idle);
 	}
 	pthread_mutex_unlock(&p->lock);
 }

@@ -10,6 +10,7 @@ struct iopool;
 must_check enum err iopool_new(int n_threads, struct iopool **out);
 void iopool_free(struct iopool *); /* runs what is queued, then joins */
 void iopool_submit(struct iopool *, struct env *home, struct job *);
-/* Jobs without done(), a list by `next`; returns when they are over. */
+/* Jobs without done(), a list by `next`; returns when they are over.  More threads than the
+ * pool's own work on them, as far as the limit of descriptors allows. */
 void iopool_work_all(struct iopool *, struct env *home, struct job *first);
 void iopool_settle(struct iopool *); /* returns when nothing is queued or running */

@@ -13,6 +13,7 @@ never quiet: of the times the CPU is what can be compared.
   back        it is started: until it is in every ISR again
   delete      `weir topics delete`
   purge       `weir local purge` right after it: the topic's directories are all still there
+  stop        `weir local down` of another cluster, each of whose partitions has just got its first record
 
 With --life a topic with small segments and short retention, and a compacted one, are written for so long
 instead: descriptors, memory and disk are printed every few seconds, and must be flat at the end, or the exit status is 1.
@@ -81,6 +82,18 @@ def is_led(c):
     return h.get("fenced") == [2] and h["offline"] == 0
 
 
+def stop_s(n):
+    from confluent_kafka import Producer
+    with Cluster() as c:
+        c.weir("topics", "create", "big", "-p", str(n), timeout=300)
+        p = Producer({"bootstrap.servers": c.bootstrap, "log_level": 0})
+        for partition in range(n):
+            p.produce("big", b"x", partition=partition)
+        if p.flush(300):
+            sys.exit("not everything was written")
+        return took(lambda: c.weir("local", "down", timeout=300))
+
+
 def measure(n, idle_s):
     with Cluster() as c:
         empty_kb, empty_s = worst(c, rss_kb), worst(c, cpu_s)
@@ -98,7 +111,8 @@ def measure(n, idle_s):
         row["back s"] = took(lambda: c.weir("local", "up", timeout=300), lambda: is_whole(c, n))
         row["delete s"] = took(lambda: c.weir("topics", "delete", "big", "--yes", timeout=300))
         row["purge s"] = took(lambda: c.weir("local", "purge", "--yes", timeout=300))
-        return row
+    row["stop s"] = stop_s(n)
+    return row
 
 
 def show(rows):

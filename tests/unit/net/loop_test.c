@@ -382,6 +382,30 @@ TEST(work_for_the_end_of_a_process_needs_no_loop)
 	loops_free(g);
 }
 
+static pthread_barrier_t all_at_work;
+
+static void meet_work(struct job *j)
+{
+	(void)j;
+	pthread_barrier_wait(&all_at_work);
+}
+
+/* With the pool's four threads alone they would wait for each other for ever. */
+TEST(work_for_the_end_of_a_process_waits_for_the_device_side_by_side)
+{
+	struct loops *g = one_actor();
+	struct job v[12];
+
+	loops_stop(g);
+	loops_run(g);
+	for (size_t i = 0; i < ARRAY_LEN(v); i++)
+		v[i] = (struct job){ .work = meet_work, .next = i > 0 ? &v[i - 1] : NULL };
+	pthread_barrier_init(&all_at_work, NULL, ARRAY_LEN(v));
+	env_work_all(loops_env(g, 0), &v[ARRAY_LEN(v) - 1]);
+	EXPECT_EQ(pthread_barrier_destroy(&all_at_work), 0);
+	loops_free(g);
+}
+
 /* ---- signals --------------------------------------------------------------------------------- */
 
 static void on_signal(void *arg, int signo)
