@@ -17,19 +17,22 @@
 struct replica {
 	struct partition_reader reader;
 	const char *dir;
+	int64_t end; /* behind the last batch that was read below the bound */
 	bool at_end; /* nothing more below the bound */
 };
 struct compare {
 	struct replica replicas[COMPARE_REPLICAS_MAX];
 	int n;
 	int64_t bound;
-	bool is_compacted; /* one of them is */
+	bool is_compacted;   /* one of them is */
+	bool none_in_common; /* of what is left */
 	struct compare_result *result;
 };
 
 static enum err step(struct compare *, struct replica *);
 static enum err align(struct compare *);
 static enum err meet(struct compare *);
+static enum err pass_last_holes(struct compare *);
 static bool is_compacted(const char *dir);
 static bool is_rewritten(const struct batch *, const struct batch *);
 static bool same_batch(struct compare *, const struct batch *, struct replica *);
@@ -52,7 +55,7 @@ enum err compare_replicas(struct cli *cli, const char *const *dirs, int n_dirs, 
 		e = align(&c);
 	if (!e && c.is_compacted)
 		e = meet(&c);
-	while (!e && result->same && !c.replicas[0].at_end) {
+	while (!e && result->same && !c.replicas[0].at_end && !c.none_in_common) {
 		const struct batch *b = partition_reader_batch(&c.replicas[0].reader);
 
 		for (int i = 1; i < c.n && same_batch(&c, b, &c.replicas[i]); i++) {
@@ -70,6 +73,10 @@ enum err compare_replicas(struct cli *cli, const char *const *dirs, int n_dirs, 
 		if (!e && c.is_compacted)
 			e = meet(&c);
 	}
+	if (!e && result->same && c.is_compacted)
+		e = pass_last_holes(&c);
+	if (result->from < 0)
+		result->from = result->to;
 	for (int i = 1; !e && result->same && i < c.n && !c.is_compacted; i++)
 		if (!c.replicas[i].at_end)
 			differ(&c, "%s holds offset %" PRId64 " and %s does not", c.replicas[i].dir,
@@ -87,12 +94,40 @@ static enum err step(struct compare *c, struct replica *r)
 
 	r->at_end = e == ERR_NOT_FOUND ||
 		    (!e && batch_last_offset(partition_reader_batch(&r->reader)) >= c->bound);
+	if (!e && !r->at_end)
+		r->end = batch_last_offset(partition_reader_batch(&r->reader)) + 1;
 	/* Torn above the bound is a writer at work; below it, it shows as missing. */
 	if (e == ERR_CORRUPT) {
 		r->at_end = true;
 		return ERR_OK;
 	}
 	return e == ERR_NOT_FOUND ? ERR_OK : e;
+}
+
+/* An empty segment has no batch to tell where it stands, but its name does. */
+static int64_t base_of(const struct replica *r, int segment)
+{
+	return r->reader.n_segments > 0 ? segment_named_base(r->reader.segments[segment]) : 0;
+}
+
+/* Compaction may have taken the last batches, of one replica or of all. */
+static enum err pass_last_holes(struct compare *c)
+{
+	int64_t to = c->bound;
+
+	for (int i = 0; i < c->n; i++) {
+		struct replica *r = &c->replicas[i];
+
+		while (!r->at_end) {
+			enum err e = step(c, r);
+
+			if (e)
+				return e;
+		}
+		to = i64_min(to, i64_max(r->end, base_of(r, r->reader.n_segments - 1)));
+	}
+	c->result->to = to;
+	return ERR_OK;
 }
 
 static bool is_compacted(const char *dir)
@@ -119,7 +154,7 @@ static enum err meet(struct compare *c)
 				return e;
 		}
 		if (r->at_end) {
-			c->replicas[0].at_end = true;
+			c->none_in_common = true;
 			return ERR_OK;
 		}
 		at = partition_reader_batch(&r->reader)->base_offset;
@@ -144,14 +179,15 @@ static enum err align(struct compare *c)
 	int64_t from = 0;
 
 	for (int i = 0; i < c->n; i++) {
-		enum err e = step(c, &c->replicas[i]);
+		struct replica *r = &c->replicas[i];
+		enum err e = step(c, r);
 
 		if (e)
 			return e;
-		if (!c->replicas[i].at_end)
-			from = i64_max(from,
-				       partition_reader_batch(&c->replicas[i].reader)->base_offset);
+		from = i64_max(from, r->at_end ? base_of(r, 0)
+					       : partition_reader_batch(&r->reader)->base_offset);
 	}
+	c->result->to = i64_min(from, c->bound);
 	for (int i = 0; i < c->n; i++) {
 		struct replica *r = &c->replicas[i];
 

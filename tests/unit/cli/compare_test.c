@@ -15,12 +15,13 @@ struct fixture {
 
 static void set_up(struct fixture *f)
 {
+	static int n_made;
 	const char *root = test_tmpdir();
 
 	*f = (struct fixture){ 0 };
 	arena_init(&f->cli.mem, 1 << 20);
 	for (int i = 0; i < 2; i++) {
-		f->dirs[i] = arena_printf(&f->cli.mem, "%s/%d", root, i).at;
+		f->dirs[i] = arena_printf(&f->cli.mem, "%s/%d", root, n_made++).at;
 		EXPECT_EQ(mkdir(f->dirs[i], 0700), 0);
 	}
 }
@@ -49,6 +50,14 @@ static void append(struct fixture *f, int replica, int64_t segment, int64_t offs
 	n = batch_builder_finish(&b);
 	EXPECT(n > 0 && file);
 	EXPECT_EQ(fwrite(bytes, 1, n, file), n);
+	fclose(file);
+}
+
+static void touch(struct fixture *f, int replica, const char *name)
+{
+	FILE *file = fopen(arena_printf(&f->cli.mem, "%s/%s", f->dirs[replica], name).at, "w");
+
+	EXPECT(file != NULL);
 	fclose(file);
 }
 
@@ -148,7 +157,6 @@ TEST(an_empty_replica_lacks_everything)
 TEST(compacted_replicas_may_lack_what_the_other_has)
 {
 	struct fixture f;
-	FILE *mark;
 
 	set_up(&f);
 	for (int64_t i = 0; i < 6; i++) {
@@ -158,10 +166,49 @@ TEST(compacted_replicas_may_lack_what_the_other_has)
 			append(&f, 1, 0, i, i == 4 ? "other" : "same");
 	}
 	EXPECT(!compare(&f, 4).same);
-	mark = fopen(arena_printf(&f.cli.mem, "%s/has-holes", f.dirs[1]).at, "w");
-	EXPECT(mark != NULL);
-	fclose(mark);
+	touch(&f, 1, "has-holes");
 	EXPECT(compare(&f, 4).same);
 	EXPECT(!compare(&f, 6).same);
 	tear_down(&f);
+}
+
+/* Retention or a trim has taken all of one replica, or of both. */
+TEST(what_was_deleted_is_not_missed)
+{
+	for (int emptied = 1; emptied < 4; emptied++) {
+		struct compare_result r;
+		struct fixture f;
+
+		set_up(&f);
+		for (int i = 0; i < 2; i++)
+			if (emptied & (1 << i))
+				touch(&f, i, "00000000000000000001.log");
+			else
+				append(&f, i, 0, 0, "a");
+		r = compare(&f, 1);
+		EXPECT(r.same);
+		EXPECT_EQ(r.from, 1);
+		EXPECT_EQ(r.to, 1);
+		EXPECT_EQ(compare(&f, 2).to, 1);
+		tear_down(&f);
+	}
+}
+
+TEST(what_was_compacted_away_at_the_end_is_not_missed)
+{
+	for (int shorter = 0; shorter < 2; shorter++) {
+		struct fixture f;
+
+		set_up(&f);
+		append(&f, shorter, 0, 0, "a");
+		for (int64_t i = 0; i < 3; i++)
+			append(&f, !shorter, 0, i, "a");
+		touch(&f, shorter, "has-holes");
+		EXPECT_EQ(compare(&f, 3).to, 1);
+		touch(&f, shorter, "00000000000000000003.log");
+		EXPECT(compare(&f, 3).same);
+		EXPECT_EQ(compare(&f, 3).to, 3);
+		EXPECT_EQ(compare(&f, 4).to, 3);
+		tear_down(&f);
+	}
 }
