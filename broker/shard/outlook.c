@@ -230,7 +230,7 @@ static void look_at(struct partition *p, void *outlook)
 	forecast_add(&o->dirs[p->dir], &f);
 }
 
-/* The last segment goes, too, once nothing is written to it any more. */
+/* The last segment goes, too, once nothing is written to it any more, or all of it is too old. */
 void outlook_of(struct partition *p, int64_t older_than_ms, struct outlook_log *out)
 {
 	int64_t excess = p->conf.is_deleted && p->conf.retention_bytes >= 0
@@ -247,12 +247,11 @@ void outlook_of(struct partition *p, int64_t older_than_ms, struct outlook_log *
 		if (excess >= bytes && i < n - 1)
 			ms = 0;
 		excess -= bytes;
-		if (bytes == 0 || (i == n - 1 && p->growth.hourly_bytes > 0 &&
-				   !plog_segment_is_trimmed(p->log, i)))
+		out->older_bytes += p->conf.is_deleted && age_ms > older_than_ms ? bytes : 0;
+		if (bytes == 0 || (i == n - 1 && p->growth.hourly_bytes > 0 && ms > 0))
 			continue;
 		if (ms != FORECAST_EVER && (out->next_ms < 0 || ms < out->next_ms))
 			out->next_ms = ms;
 		out->day_bytes += ms < DAY_MS ? bytes : 0;
-		out->older_bytes += p->conf.is_deleted && age_ms > older_than_ms ? bytes : 0;
 	}
 }

@@ -25,7 +25,7 @@ struct outlook_log {
 	int64_t bytes, hourly_bytes;
 	int64_t next_ms;     /* until retention takes a segment away; -1: it will not */
 	int64_t day_bytes;   /* what it takes away within a day */
-	int64_t older_bytes; /* in closed segments, all older than was asked for */
+	int64_t older_bytes; /* in segments that are all older than was asked for */
 };
 /* On the partition's shard; its log is open. */
 void outlook_of(struct partition *, int64_t older_than_ms, struct outlook_log *);

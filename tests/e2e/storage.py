@@ -73,6 +73,8 @@ def what_is_said_to_be_freed_is_what_retention_frees():
         for topic in ("table", "t") * 3:
             send_ok(p, topic, b"x" * 1500, key=b"k", timestamp=int((time.time() - 86400) * 1000))
         expect_eq(usage(c, "table", "--older-than", "1h")[0]["older_bytes"], 0, "where age deletes nothing")
+        row = wait_for(lambda: [r for r in usage(c, "t", "--older-than", "1h") if r["hourly_bytes"]], 30, "growth")[0]
+        expect_eq(row["older_bytes"], row["bytes"], "what is too old, with the segment that is written to")
         c.weir("topics", "trim", "t", "--before", "latest", "--yes")
         row = usage(c, "t")[0]
         expect_eq((row["next_in_ms"], row["day_bytes"]), (0, row["bytes"]), "what was trimmed")
