@@ -151,6 +151,9 @@ static void print_last(struct tail *t)
 	bool follows = cli_switch(t->cli, "follow");
 	struct out o;
 
+	if (from > 0 && t->cli->format == FORMAT_TABLE && !cli_flag(t->cli, "last"))
+		fprintf(stderr, "note: the last %d of %zu events; --last 0 shows all\n",
+			LAST_DEFAULT, t->n);
 	if (!follows)
 		out_begin(&o, t->cli, "EventList", columns, ARRAY_LEN(columns));
 	for (size_t i = from; i < t->n; i++) {

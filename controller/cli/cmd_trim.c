@@ -257,6 +257,7 @@ static int print_cuts(struct cli *cli, const struct trim *t, const struct cut *c
 		{ "START", "start", OUT_RIGHT },        { "RECORDS", "deleted", OUT_RIGHT },
 		{ "RESULT", "result", OUT_LEFT },       { "ERROR", "error", OUT_LEFT },
 	};
+	const char *name = cli_z(cli, t->topic->name);
 	int failed = 0, kept = 0;
 	struct out o;
 
@@ -268,11 +269,12 @@ static int print_cuts(struct cli *cli, const struct trim *t, const struct cut *c
 	}
 	out_end(&o);
 	if (kept > 0)
-		fprintf(stderr,
-			"its cleanup.policy deletes nothing; weir configs set topics/%s "
-			"cleanup.policy=compact,delete allows it, and lets retention.ms delete, "
-			"too\n",
-			cli_z(cli, t->topic->name));
+		return cli_fail(
+			cli, failed < n ? CLI_PARTLY : CLI_FAILED,
+			"%s is not trimmed: its cleanup.policy deletes nothing; weir configs set "
+			"topics/%s cleanup.policy=compact,delete allows it, and lets "
+			"retention.ms delete, too",
+			name, name);
 	return failed == 0 ? CLI_OK : failed < n ? CLI_PARTLY : CLI_FAILED;
 }
 

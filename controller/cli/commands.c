@@ -242,15 +242,15 @@ const struct cmd commands[] = {
 	{ "topics compact", "TOPIC...", 1, SOME, "keep only the last record of each key, now",
 	  "Every replica is compacted, up to its last record; otherwise that happens by itself "
 	  "once enough\nis dirty. Topics need cleanup.policy=compact. What is younger than "
-	  "min.compaction.lag.ms stays,\nand so does everything from an open transaction on.\n"
-	  "What is not done within --timeout goes on, and the exit code is 3.",
+	  "min.compaction.lag.ms stays,\nand so does everything from an open transaction on: the "
+	  "exit code is 0.\nWhat is not done within --timeout goes on, and the exit code is 3.",
 	  "weir topics compact customers",
 	  .json = "CompactedList[partition:str broker:int bytes_before:int bytes_after:int "
 		  "records_gone:int result:str problem:str?]",
 	  .complete = COMPLETE_TOPICS, .run = cmd_topics_compact },
 	{ "topics compaction", "[TOPIC...]", 0, SOME, "compacted partitions, the dirtiest first",
 	  "Dirty is what was written since the last round, in segments that are closed. "
-	  "IN says\nwhen the next round may begin.",
+	  "The column IN says\nwhen the next round may begin.",
 	  "weir topics compaction\nweir topics compaction -w",
 	  .json = "CompactionList[partition:str broker:int dirty_ratio:num dirty_bytes:int "
 		  "clean_bytes:int state:str next_in_ms:int? last:str? problem:str?]",
@@ -366,8 +366,8 @@ const struct cmd commands[] = {
 	  "STATUS is current (nothing older than 10 s to\nread), lagging, stopped "
 	  "(records wait, and its members have left) or stuck: it has members "
 	  "and\nhas committed nothing for the brokers' group.stuck.ms, or one partition for five "
-	  "times as long.\nA group that commits without members is stopped after that time.\n"
-	  "STABLE LAG leaves out what lies behind an open transaction.",
+	  "times as long.\nA group that never has members is stopped once its commits are that "
+	  "old.\nSTABLE LAG leaves out what lies behind an open transaction.",
 	  "weir groups lag -w",
 	  .json = "GroupLagList[group:str state:str members:int partitions:int unread:int "
 		  "lag:int?" GROUP_LAG_JSON "]",
@@ -665,10 +665,10 @@ const struct cmd commands[] = {
 
 	{ "storage usage", "[TOPIC...]", 0, SOME,
 	  "who fills the disks, how fast, until when, and what retention will free",
-	  "The largest first, all replicas counted. Growth is the average of the last hour, or "
-	  "since\nthe broker started. A disk is full when writes to it are refused; the forecast "
-	  "allows for\nretention and compaction. --older-than 3d says how much retention.ms=3d "
-	  "would free.",
+	  "The largest first, all replicas counted. Growth is the average of the last 10 to 60 "
+	  "minutes.\nA disk is full when writes to it are refused; the forecast allows for "
+	  "retention and compaction.\nA segment that grows is not counted as freed. "
+	  "--older-than 3d: what retention.ms=3d would free.",
 	  "weir storage usage\nweir storage usage --by dir\nweir storage usage orders --older-than "
 	  "3d",
 	  .json = "TopicUsageList[topic:str" USAGE "] | PartitionUsageList[partition:str" USAGE
