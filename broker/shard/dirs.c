@@ -8,6 +8,7 @@
 #include "broker/log/clean_marker.h"
 #include "broker/log/meta_properties.h"
 #include "broker/log/run_marker.h"
+#include "common/base/crc32c.h"
 #include "common/base/log.h"
 
 void dirs_free(struct dirs *d)
@@ -55,6 +56,21 @@ struct dirs_row *dirs_found(const struct dirs *d, struct str name)
 bool dirs_had(const struct dirs *d, struct str name)
 {
 	return strmap_find(&d->checkpointed, name) != NULL;
+}
+
+static _Atomic bool *name_slot(struct dirs *d, const char *name)
+{
+	return &d->names[crc32c(0, name, strlen(name)) % DIRS_NAMES];
+}
+
+bool dirs_name_take(struct dirs *d, const char *name)
+{
+	return !atomic_exchange(name_slot(d, name), true);
+}
+
+void dirs_name_give(struct dirs *d, const char *name)
+{
+	atomic_store(name_slot(d, name), false);
 }
 
 bool dirs_any_offline(const struct dirs *d)

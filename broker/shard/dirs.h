@@ -19,6 +19,7 @@ struct dirs_row {        /* a partition directory found at start */
 	int64_t recovery_point, high_watermark, log_start, compacted_to;
 	_Atomic bool taken; /* its partition is open: the partition's own offsets count now */
 	_Atomic bool was_open; /* so who comes for it now comes after a drop, like any namesake */
+	bool is_claimed; /* a partition of this process has the path; under dirs_name_take */
 	char text[];
 };
 struct dir {
@@ -38,6 +39,7 @@ struct dir {
 	_Atomic int64_t full_at_ms;   /* wall clock; 0: not in sight (outlook.h) */
 	_Atomic int32_t n_partitions; /* for placement */
 };
+#define DIRS_NAMES 4096
 struct dirs {
 	struct env *env;
 	struct dir v[BROKER_DIRS_MAX];
@@ -50,6 +52,7 @@ struct dirs {
 	struct strmap futures;
 	struct strmap checkpointed; /* the same of those that had records, and no directory now */
 	_Atomic int64_t broker_epoch, n_placed; /* of this process */
+	_Atomic bool names[DIRS_NAMES];         /* taken, by their hash */
 };
 
 must_check enum err dirs_open(struct env *, const struct broker_conf *, struct dirs **, char *why,
@@ -60,6 +63,13 @@ must_check enum err dirs_adopt_cluster(struct env *, struct dirs *, const struct
 				       const char *cluster_id);
 struct dirs_row *dirs_found(const struct dirs *, struct str name);
 bool dirs_had(const struct dirs *, struct str name); /* records, says a checkpoint; not found */
+/* Topics that had one name in turn belong to different shards, and their jobs run side by side.
+ * Whoever looks whose directory "topic-0" is, and then makes or renames it, takes the name for that
+ * long.  False: somebody has it, or one of the same hash; ask again in DIRS_NAME_AGAIN_MS.  Any
+ * thread. */
+#define DIRS_NAME_AGAIN_MS 2
+must_check bool dirs_name_take(struct dirs *, const char *name);
+void dirs_name_give(struct dirs *, const char *name);
 bool dirs_any_offline(const struct dirs *);
 /* A new one, for a replica that gets another directory. */
 struct placement dirs_placement(struct dirs *);

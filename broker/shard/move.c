@@ -473,7 +473,9 @@ static void caught_up(struct move *m)
 		submit(m, flush_work, flush_done);
 	else if ((m->is_next = m->p->n_jobs > 0))
 		timer_after_ms(m->p->shard->env, &m->timer, AGAIN_MS);
-	else if ((e = move_swap(m)))
+	else if ((e = move_swap(m)) == ERR_LOCKED)
+		timer_after_ms(m->p->shard->env, &m->timer, SHORT_AGAIN_MS);
+	else if (e)
 		fail(m, "cannot take the place of the present log", e);
 	else
 		move_free(m);

@@ -24,7 +24,8 @@ struct move {
 	char name[LOGDIR_NAME_MAX], path[PARTITION_PATH_MAX];
 };
 
-/* Caught up and flushed, and no job is at work on the present log: that one's place is taken. */
+/* Caught up and flushed, and no job is at work on the present log: that one's place is taken.
+ * ERR_LOCKED: the name is not free yet. */
 must_check enum err move_swap(struct move *);
 /* What is known of the replica's producers, transactions and holes, beside the future log. */
 must_check enum err move_write_beside(struct move *);

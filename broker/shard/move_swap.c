@@ -20,7 +20,8 @@
 #include "broker/shard/shard.h"
 #include "common/base/log.h"
 
-static enum err rename_both(struct move *, char retired[LOGDIR_NAME_MAX]);
+static enum err rename_if_free(struct move *, char retired[LOGDIR_NAME_MAX]);
+static enum err rename_both(struct move *, const char *to, char retired[LOGDIR_NAME_MAX]);
 static void stay(struct partition *);
 static enum err write_epochs(struct move *);
 
@@ -42,7 +43,7 @@ enum err move_swap(struct move *m)
 		e = plog_advance_start(m->log, plog_start(p->log));
 	if (e || (e = write_epochs(m)) || (e = move_write_beside(m)) ||
 	    (e = partition_meta_place(p->shard->env, m->path, p->topic_id, dirs_placement(dirs))) ||
-	    (e = rename_both(m, retired)))
+	    (e = rename_if_free(m, retired)))
 		return e;
 	plog_drop(p->log);
 	p->log = m->log;
@@ -62,18 +63,34 @@ enum err move_swap(struct move *m)
 	return ERR_OK;
 }
 
+/* Another topic of this name may lie there: one that is on its way out, or the next one, which
+ * another shard has heard of first. */
+static enum err rename_if_free(struct move *m, char retired[LOGDIR_NAME_MAX])
+{
+	struct partition *p = m->p;
+	struct dirs *dirs = p->shard->broker->dirs;
+	char to[PARTITION_PATH_MAX];
+	struct uuid id;
+	enum err e;
+
+	if (!dirs_name_take(dirs, p->dir_name))
+		return ERR_LOCKED;
+	snprintf(to, sizeof(to), "%s/%s", dirs->v[m->dir].path, p->dir_name);
+	e = partition_meta_read(p->shard->env, to, &id);
+	e = !e && !uuid_eq(id, p->topic_id) ? ERR_LOCKED : rename_both(m, to, retired);
+	dirs_name_give(dirs, p->dir_name);
+	return e;
+}
+
 /* The new name first: a crash may leave the partition twice, never not at all.  A failure of the
  * second is the old directory's, and the replica is no longer in it. */
-static enum err rename_both(struct move *m, char retired[LOGDIR_NAME_MAX])
+static enum err rename_both(struct move *m, const char *to, char retired[LOGDIR_NAME_MAX])
 {
 	struct partition *p = m->p;
 	struct env *env = p->shard->env;
 	struct dirs *dirs = p->shard->broker->dirs;
-	char to[PARTITION_PATH_MAX];
-	enum err e;
+	enum err e = env->files->rename(env, m->path, to);
 
-	snprintf(to, sizeof(to), "%s/%s", dirs->v[m->dir].path, p->dir_name);
-	e = env->files->rename(env, m->path, to);
 	if (!e && (e = env->files->sync_dir(env, dirs->v[m->dir].path)) == ERR_NOFILES) {
 		e = env->files->rename(env, to, m->path);
 		if (!e)

@@ -18,6 +18,7 @@ static enum err load(struct open_job *, struct plog_names *);
 static enum err learn_epochs_again(struct open_job *);
 static void note_epoch(void *arg, const struct batch *);
 static enum err claim(struct open_job *);
+static void note_claimed(const struct open_job *);
 static enum err is_nobodys(const struct open_job *, bool *);
 static bool is_missing(struct env *, const char *path);
 static void ignore(void *arg, const struct file_name *);
@@ -26,13 +27,20 @@ static void distrust(struct open_job *);
 void partition_load(struct job *job)
 {
 	struct open_job *j = CONTAINER_OF(job, struct open_job, job);
+	struct dirs *dirs = j->p->shard->broker->dirs;
 	struct plog_names names;
 
-	if (!dirs_check(j->p->shard->broker->dirs, j->p->dir)) {
+	if (!dirs_check(dirs, j->p->dir)) {
 		j->err = ERR_IO;
 		return;
 	}
-	if ((j->err = claim(j)))
+	if (!dirs_name_take(dirs, j->p->dir_name)) {
+		j->err = ERR_LOCKED;
+		return;
+	}
+	j->err = claim(j);
+	dirs_name_give(dirs, j->p->dir_name);
+	if (j->err)
 		return;
 	if (j->options.is_new) {
 		j->snapshot = j->next = -1;
@@ -120,10 +128,12 @@ static enum err claim(struct open_job *j)
 	enum err e = partition_meta_read(env, j->path, &id), asked = ERR_OK;
 	bool is_so = false, has_none;
 
-	if (!e && uuid_eq(id, j->p->topic_id))
+	if (!e && uuid_eq(id, j->p->topic_id)) {
+		note_claimed(j);
 		return ERR_OK;
+	}
 	/* A deleted topic of this name is still being let go by its own shard: wait for that. */
-	if (!e && (!j->found || atomic_load(&j->found->taken)))
+	if (!e && (!j->found || atomic_load(&j->found->taken) || j->found->is_claimed))
 		return ERR_EXISTS;
 	if (e == ERR_NOT_FOUND || e == ERR_CORRUPT)
 		asked = is_nobodys(j, &is_so);
@@ -154,6 +164,7 @@ static enum err claim(struct open_job *j)
 	} else if (e != ERR_NOT_FOUND) {
 		return e;
 	}
+	note_claimed(j);
 	/* One that is there may have records, and have lost the file that says whose they are. */
 	has_none = e == ERR_NOT_FOUND && is_missing(env, j->path);
 	if ((e = env->files->mkdir(env, j->path)) != ERR_OK)
@@ -171,6 +182,13 @@ static enum err claim(struct open_job *j)
 	if ((e = env->files->sync_dir(env, root)) || (e = plog_void_point(env, j->path)))
 		return e;
 	return partition_meta_write(env, j->path, j->p->topic_id);
+}
+
+/* What lies there from now on is no leftover for anybody to put aside. */
+static void note_claimed(const struct open_job *j)
+{
+	if (j->found)
+		j->found->is_claimed = true;
 }
 
 static bool is_missing(struct env *env, const char *path)

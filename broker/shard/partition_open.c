@@ -229,7 +229,9 @@ static void open_done(struct job *job)
 	struct partition *p = j->p;
 	bool ends = p->is_dropped || p->shard->is_stopping;
 
-	if (j->err == ERR_EXISTS && !ends) {
+	if (j->err == ERR_LOCKED) {
+		look_again(j, OPEN_WORKS, DIRS_NAME_AGAIN_MS);
+	} else if (j->err == ERR_EXISTS && !ends) {
 		look_again(j, OPEN_WAITS, CLAIM_AGAIN_MS);
 	} else if (partition_note_full(p, j->err) && !ends) {
 		look_again(j, OPEN_LACKS, ROOM_AGAIN_MS);

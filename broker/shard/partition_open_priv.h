@@ -7,7 +7,7 @@
 enum open_state {
 	OPEN_WAITS, /* an older directory of this name is on its way out */
 	OPEN_LACKS, /* room, or a descriptor: it may take days, and nobody waits for it */
-	OPEN_WORKS, /* on a thread of the pool */
+	OPEN_WORKS, /* on a thread of the pool, or about to try for its name again */
 };
 /* What lay in its directory. */
 enum open_left {

@@ -30,6 +30,7 @@ struct removal {
 	bool is_retired; /* it has a name of its own */
 	bool is_renamed; /* or that was tried */
 	bool is_put_off; /* no descriptor was free: the same again after a pause */
+	bool lacks_name; /* dirs_name_take: the same, after a shorter one */
 	int64_t delay_ms;
 };
 static struct removal *removal_new(struct shard *, int dir, struct uuid topic_id);
@@ -96,6 +97,7 @@ void removal_put_aside(struct shard *s, struct dirs_row *row)
 		return;
 	r = removal_new(s, row->dir, (struct uuid){ { 0 } });
 	r->fate = LOGDIR_STRAY;
+	r->found = row;
 	snprintf(r->name, sizeof(r->name), "%.*s", (int)row->name.n, row->name.at);
 	queue_rename(r);
 }
@@ -140,8 +142,12 @@ static void rename_work(struct job *job)
 	struct shard *s = CONTAINER_OF(job, struct shard, rename_job);
 	struct dirs *dirs = s->broker->dirs;
 
-	LIST_FOR (r, &s->renaming, struct removal, queued)
+	LIST_FOR (r, &s->renaming, struct removal, queued) {
+		if ((r->lacks_name = !dirs_name_take(dirs, r->name)))
+			continue;
 		rename_one(job->home, r);
+		dirs_name_give(dirs, r->name);
+	}
 	for (int i = 0; i < dirs->n; i++)
 		/* Who makes a replica anew elsewhere must know that this one is still there. */
 		if (sync_renamed(s, i) == ERR_IO)
@@ -172,7 +178,7 @@ static void rename_one(struct env *env, struct removal *r)
 	enum err e = ERR_OK;
 
 	snprintf(path, sizeof(path), "%s/%s", r->root, r->name);
-	if (r->fate == LOGDIR_STRAY && is_a_nodes(env, path))
+	if (r->fate == LOGDIR_STRAY && (r->found->is_claimed || is_a_nodes(env, path)))
 		return;
 	if (r->fate != LOGDIR_STRAY) {
 		e = partition_meta_read(env, path, &id);
@@ -204,6 +210,10 @@ static void renamed(struct removal *r)
 {
 	struct shard *s = r->shard;
 
+	if (r->lacks_name) {
+		timer_after_ms(s->env, &r->timer, DIRS_NAME_AGAIN_MS);
+		return;
+	}
 	if (r->fate == LOGDIR_STRAY) {
 		atomic_store(&s->broker->dirs->v[r->dir].has_strays, true);
 		if (r->is_retired)

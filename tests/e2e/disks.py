@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """disks.py - full, read-only and failing disks: errors for clients, never a crash, and a way back."""
+import contextlib
 import fcntl
 import glob
 import os
@@ -236,6 +237,41 @@ def is_traced(pid):
     return not any("TracerPid:\t0\n" in status for status in live.of_threads(pid, "status"))
 
 
+@contextlib.contextmanager
+def tampered(pid, calls, how):
+    """strace does this to these system calls of the process."""
+    tracer = subprocess.Popen(["strace", "-f", "-qq", "-p", str(pid), "-e", f"trace={calls}", "-e", f"inject={calls}:{how}",
+                               "-o", "/dev/null"], stderr=subprocess.DEVNULL)
+    try:
+        wait_for(lambda: tracer.poll() is not None or is_traced(pid), 20, "strace to hold it")
+        expect(tracer.poll() is None, f"strace: {tracer.poll()}")
+        yield
+    finally:
+        tracer.terminate()
+        tracer.wait()
+
+
+@test
+def topics_of_one_name_never_share_a_directory():
+    """One is deleted while its directories are made, and the next is there before they have gone."""
+    if not shutil.which("strace"):
+        print("SKIP topics_of_one_name_never_share_a_directory no strace")
+        return
+    with Cluster(brokers=1, conf={"num.io.threads": 16}) as c:
+        with tampered(c.nodes[1]["pid"], "/^mkdir", "delay_exit=1s"):
+            c.weir("topics", "create", "t", "-p", "3", "--no-wait")
+            wait_for(lambda: glob.glob(c.nodes[1]["dir"] + "/data/t-?"), 20, "a directory of the first")
+            c.weir("topics", "delete", "t", "--yes", "--no-wait")
+            c.weir("topics", "create", "t", "-p", "3", "--timeout", "60s", timeout=70)
+        p = producer(c)
+        for n in range(3):
+            send_ok(p, "t", b"kept", partition=n)
+        c.weir("local", "restart", "1")
+        c.refresh()
+        expect_eq([values(c, "t", n) for n in range(3)], [[b"kept"]] * 3, "records")
+        expect_eq([line for line in c.log_text(1).splitlines() if " ERROR " in line or "put aside" in line], [], "its log")
+
+
 @test
 def a_failed_write_fences_the_directory():
     if not shutil.which("strace"):
@@ -244,17 +280,9 @@ def a_failed_write_fences_the_directory():
     with Cluster() as c:
         c.create("t", [[1, 2, 3]], min_insync_replicas=2)
         send_ok(producer(c), "t", b"before")
-        tracer = subprocess.Popen(["strace", "-f", "-qq", "-p", str(c.nodes[1]["pid"]), "-e", "trace=pwritev,pwrite64,writev,fdatasync,fsync",
-                                   "-e", "inject=pwritev,pwrite64,fdatasync,fsync:error=EIO", "-o", "/dev/null"],
-                                  stderr=subprocess.PIPE, text=True)
-        try:
-            wait_for(lambda: tracer.poll() is not None or is_traced(c.nodes[1]["pid"]), 20, "strace to hold it")
-            expect(tracer.poll() is None, f"strace: {tracer.poll()}")
+        with tampered(c.nodes[1]["pid"], "pwritev,pwrite64,fdatasync,fsync", "error=EIO"):
             send_ok(producer(c), "t", b"after")
             expect(c.wait_leader("t", other_than=1) != 1, "still led by a broker that cannot write")
-        finally:
-            tracer.terminate()
-            tracer.wait()
         expect_eq(values(c, "t"), [b"before", b"after"], "records")
         c.restart(1)
         c.wait_isr("t", [1, 2, 3])
