@@ -207,6 +207,19 @@ static void doubt_rack(const struct broker_conf *c)
 			 F_Z("why", slip));
 }
 
+/* A topic would be refused these values.  Files that have them have always been taken. */
+static void doubt_topic_defaults(const struct conf_store *store, const struct conf_row *v, int n)
+{
+	char why[256];
+
+	for (const struct conf_row *r = v; r != v + n; r++)
+		if (conf_is_set(store, r) &&
+		    topic_conf_doubts_default(str_of(r->name), conf_value(store, r), why,
+					      sizeof(why)))
+			log_warn("conf", "this option does not do what it seems to: correct it",
+				 F_Z("option", r->name), F_Z("why", why));
+}
+
 /* Either pair the other way round, and no group would ever come to rest. */
 static enum err finish_groups(const struct broker_conf *c, char *why, size_t cap)
 {
@@ -337,6 +350,7 @@ enum err broker_conf_finish(struct broker_conf *c, struct conf_store *store,
 	    (e = finish_super_users(c, why, cap)) || (e = finish_http(c, why, cap)))
 		return e;
 	take_back_all(c, store, v, n);
+	doubt_topic_defaults(store, v, n);
 	finish_times(c, store, v, n);
 	doubt_rack(c);
 	return ERR_OK;
