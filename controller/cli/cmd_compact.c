@@ -177,11 +177,14 @@ static int refuse_others(struct cli *cli, const struct view *v)
 		if (!view_topic_conf(v, w.topic).is_compacted)
 			return cli_fail(
 				cli, CLI_USAGE,
-				"%.*s is not compacted: its cleanup.policy is delete; weir "
+				"%.*s is not compacted: its cleanup.policy is %s; weir "
 				"configs set topics/%.*s cleanup.policy=compact changes that: only "
 				"the last record of a key stays, and none without a key",
-				(int)w.topic->name.n, w.topic->name.at, (int)w.topic->name.n,
-				w.topic->name.at);
+				(int)w.topic->name.n, w.topic->name.at,
+				view_topic_conf(v, w.topic).is_deleted
+					? "delete"
+					: "empty, or misspelt in a broker's file",
+				(int)w.topic->name.n, w.topic->name.at);
 	return CLI_OK;
 }
 
@@ -230,7 +233,7 @@ int cmd_topics_compaction(struct cli *cli)
 
 	if (code)
 		return code;
-	configs_learn_cleanup(cli, &v);
+	configs_learn_cleanup(cli, &v, cli->n_args > 0 ? cli->args[0] : NULL);
 	if (!(code = view_has_topics(cli, &v, cli->args, cli->n_args)) &&
 	    (cli->n_args == 0 || !(code = refuse_others(cli, &v)))) {
 		ask_all(cli, &v, false, &all);
@@ -378,7 +381,7 @@ int cmd_topics_compact(struct cli *cli)
 
 	if (code)
 		return code;
-	configs_learn_cleanup(cli, &v);
+	configs_learn_cleanup(cli, &v, cli->n_args > 0 ? cli->args[0] : NULL);
 	if (!(code = view_has_topics(cli, &v, cli->args, cli->n_args)) &&
 	    !(code = refuse_others(cli, &v))) {
 		ask_all(cli, &v, true, &all);

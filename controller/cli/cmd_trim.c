@@ -235,12 +235,17 @@ static struct cut plan_cut(struct cli *cli, const struct view *v, const struct t
 
 static void cut_row(struct out *o, const struct trim *t, const struct cut *c, const char *result)
 {
+	/* Without an answer it may have been done. */
+	bool is_refused =
+		c->code && c->code != KERR_REQUEST_TIMED_OUT && c->code != KERR_NETWORK_EXCEPTION;
+	int64_t to = is_refused ? c->from : c->to;
+
 	out_z(o, arena_printf(&o->cli->mem, "%.*s-%d", (int)t->topic->name.n, t->topic->name.at,
 			      c->partition)
 			 .at);
 	out_i64(o, c->from);
-	out_i64(o, c->to);
-	out_i64(o, c->to - c->from);
+	out_i64(o, to);
+	out_i64(o, to - c->from);
 	o->color = c->code ? OUT_RED : OUT_PLAIN;
 	out_z(o, c->code ? "failed" : c->to == c->from ? "is as it was" : result);
 	if (c->code)
@@ -308,9 +313,10 @@ int cmd_topics_trim(struct cli *cli)
 
 	if (code || (code = view_load(cli, &v)))
 		return code;
-	configs_learn_cleanup(cli, &v);
-	if (!(code = read_what(cli, &v, &t)))
+	if (!(code = read_what(cli, &v, &t))) {
+		configs_learn_cleanup(cli, &v, cli_z(cli, t.topic->name));
 		code = trim(cli, &v, &t);
+	}
 	view_fini(&v);
 	return code;
 }

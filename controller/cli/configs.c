@@ -90,14 +90,14 @@ enum err configs_ask(struct cli *cli, const struct view *v, const struct config_
 		       ASK_MS);
 }
 
-void configs_learn_cleanup(struct cli *cli, struct view *v)
+void configs_learn_cleanup(struct cli *cli, struct view *v, const char *topic)
 {
 	struct config_resource any = { .type = RESOURCE_TOPIC };
 	struct describe_configs_response said;
 
 	if (v->image->n_topics == 0)
 		return;
-	any.name = cli->n_args > 0 ? cli->args[0] : cli_z(cli, v->image->topics[0]->name);
+	any.name = topic ? topic : cli_z(cli, v->image->topics[0]->name);
 	if (configs_ask(cli, v, &any, &said) || said.n_results < 1)
 		return;
 	for (int32_t i = 0; i < said.results[0].n_configs; i++) {

@@ -184,8 +184,10 @@ static int find_column(const struct out *o, struct str name)
 	for (int c = 0; c < o->n_columns; c++)
 		if (o->columns[c].key)
 			text_printf(&t, "%s%s", t.n ? ", " : "", o->columns[c].key);
-	o->cli->late_code = cli_fail(o->cli, CLI_USAGE, "no column %.*s; there are %s", (int)name.n,
-				     name.at, t.at);
+	o->cli->late_code = cli_fail(o->cli, CLI_USAGE,
+				     "no column %.*s; there are %s. The command itself has run, "
+				     "only its table is not shown",
+				     (int)name.n, name.at, t.at);
 	return -1;
 }
 

@@ -140,8 +140,20 @@ def commands_know_the_policy_that_stands_in_brokers_files():
         expect_eq([row["partition"] for row in c.json("topics", "compaction")["items"]], ["t-0"], "what is compacted")
         c.weir("topics", "compact", "t")
         expect_eq(len(read(c, "t")[0]), 1, "records of one key")
-        said = c.weir("topics", "trim", "t", "--before", "5", "--dry-run", check=False)
-        expect("its cleanup.policy deletes nothing" in said.stderr, said.stdout + said.stderr)
+        for what in ("t", "t-0"):
+            said = c.weir("topics", "trim", what, "--before", "5", "--dry-run", check=False)
+            expect("its cleanup.policy deletes nothing" in said.stderr, said.stdout + said.stderr)
+        expect("does not do what it seems to" not in c.log_text(1), "a warning about a sound file")
+
+
+@test
+def a_default_that_no_topic_could_have_is_warned_about():
+    with Cluster(brokers=1, conf={"log.cleanup.policy": "Compact", "log.cleaner.min.cleanable.ratio": 50}) as c:
+        for words in ("cleanup.policy=Compact: must be delete, compact or", "ratio=50: must be between 0 and 1"):
+            expect(words in c.log_text(1), c.log_text(1))
+        c.create("t", rf=1)
+        said = c.weir("topics", "compact", "t", check=False)
+        expect("misspelt in a broker's file" in said.stderr, said.stderr)
 
 
 @test
