@@ -772,7 +772,7 @@ const struct cmd commands[] = {
 
 	{ "doctor", "", 0, 0, "can this machine use the cluster as a client would",
 	  "Resolves, dials and asks every address that brokers advertise. Exit code 1 when one is "
-	  "broken.",
+	  "broken.\nTells of brokers whose defaults for retention or cleanup.policy differ.",
 	  "weir doctor -b broker-1.example.net:9092",
 	  .json = "DoctorReport[check:str result:str detail:str]", .run = cmd_doctor },
 	{ "cheat", "[SHEET]", 0, 1,

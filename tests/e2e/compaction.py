@@ -147,6 +147,22 @@ def commands_know_the_policy_that_stands_in_brokers_files():
 
 
 @test
+def brokers_that_would_keep_different_records_are_told():
+    with Cluster(brokers=2) as c:
+        def doubts():
+            return [row["detail"].split(":")[0] for row in c.json("doctor")["items"] if row["check"] == "defaults"]
+        expect_eq(doubts(), [], "with equal files")
+        with open(glob.glob(c.nodes[2]["dir"] + "/*.properties")[0], "a") as f:
+            f.write("log.cleanup.policy=compact\nlog.retention.hours=1\n")
+        c.restart(2)
+        c.weir("cluster", "health", "--until-healthy", "60s", timeout=70)
+        expect_eq(doubts(), ["log.cleanup.policy is delete at broker 1 and compact at broker 2",
+                             "log.retention.ms is 604800000 at broker 1 and 3600000 at broker 2"], "with others")
+        c.weir("configs", "set", "brokers/", "log.cleanup.policy=compact", "log.retention.ms=7200000")
+        wait_for(lambda: not doubts(), 20, "one value for all to count")
+
+
+@test
 def a_default_that_no_topic_could_have_is_warned_about():
     with Cluster(brokers=1, conf={"log.cleanup.policy": "Compact", "log.cleaner.min.cleanable.ratio": 50}) as c:
         for words in ("cleanup.policy=Compact: must be delete, compact or", "ratio=50: must be between 0 and 1"):
