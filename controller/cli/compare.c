@@ -17,7 +17,7 @@
 struct replica {
 	struct partition_reader reader;
 	const char *dir;
-	int64_t end; /* behind the last batch that was read below the bound */
+	int64_t end; /* it is known to reach this far */
 	bool at_end; /* nothing more below the bound */
 };
 struct compare {
@@ -32,7 +32,7 @@ struct compare {
 static enum err step(struct compare *, struct replica *);
 static enum err align(struct compare *);
 static enum err meet(struct compare *);
-static enum err pass_last_holes(struct compare *);
+static enum err compare_ends(struct compare *);
 static bool is_compacted(const char *dir);
 static bool is_rewritten(const struct batch *, const struct batch *);
 static bool same_batch(struct compare *, const struct batch *, struct replica *);
@@ -74,7 +74,7 @@ enum err compare_replicas(struct cli *cli, const char *const *dirs, int n_dirs, 
 			e = meet(&c);
 	}
 	if (!e && result->same && c.is_compacted)
-		e = pass_last_holes(&c);
+		e = compare_ends(&c);
 	if (result->from < 0)
 		result->from = result->to;
 	for (int i = 1; !e && result->same && i < c.n && !c.is_compacted; i++)
@@ -94,8 +94,11 @@ static enum err step(struct compare *c, struct replica *r)
 
 	r->at_end = e == ERR_NOT_FOUND ||
 		    (!e && batch_last_offset(partition_reader_batch(&r->reader)) >= c->bound);
-	if (!e && !r->at_end)
-		r->end = batch_last_offset(partition_reader_batch(&r->reader)) + 1;
+	if (!e) {
+		const struct batch *b = partition_reader_batch(&r->reader);
+
+		r->end = r->at_end ? b->base_offset : batch_last_offset(b) + 1;
+	}
 	/* Torn above the bound is a writer at work; below it, it shows as missing. */
 	if (e == ERR_CORRUPT) {
 		r->at_end = true;
@@ -104,29 +107,32 @@ static enum err step(struct compare *c, struct replica *r)
 	return e == ERR_NOT_FOUND ? ERR_OK : e;
 }
 
-/* An empty segment has no batch to tell where it stands, but its name does. */
-static int64_t base_of(const struct replica *r, int segment)
+/* An empty log has no batch to tell where it stands, but the name of its segment does. */
+static int64_t start_of(const struct replica *r)
 {
-	return r->reader.n_segments > 0 ? segment_named_base(r->reader.segments[segment]) : 0;
+	return r->reader.n_segments > 0 ? segment_named_base(r->reader.segments[0]) : 0;
 }
 
-/* Compaction may have taken the last batches, of one replica or of all. */
-static enum err pass_last_holes(struct compare *c)
+/* Whatever compaction takes, the header of a segment's last batch stays: all reach equally far. */
+static enum err compare_ends(struct compare *c)
 {
-	int64_t to = c->bound;
+	const struct replica *shortest = c->replicas, *longest = c->replicas;
 
-	for (int i = 0; i < c->n; i++) {
-		struct replica *r = &c->replicas[i];
-
+	for (struct replica *r = c->replicas; r != c->replicas + c->n; r++) {
 		while (!r->at_end) {
 			enum err e = step(c, r);
 
 			if (e)
 				return e;
 		}
-		to = i64_min(to, i64_max(r->end, base_of(r, r->reader.n_segments - 1)));
+		r->end = i64_min(i64_max(r->end, start_of(r)), c->bound);
+		shortest = r->end < shortest->end ? r : shortest;
+		longest = r->end > longest->end ? r : longest;
 	}
-	c->result->to = to;
+	c->result->to = shortest->end;
+	if (shortest->end < longest->end)
+		differ(c, "%s ends at offset %" PRId64 ", and %s at %" PRId64, shortest->dir,
+		       shortest->end, longest->dir, longest->end);
 	return ERR_OK;
 }
 
@@ -184,7 +190,7 @@ static enum err align(struct compare *c)
 
 		if (e)
 			return e;
-		from = i64_max(from, r->at_end ? base_of(r, 0)
+		from = i64_max(from, r->at_end ? start_of(r)
 					       : partition_reader_batch(&r->reader)->base_offset);
 	}
 	c->result->to = i64_min(from, c->bound);

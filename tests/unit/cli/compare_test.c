@@ -194,21 +194,25 @@ TEST(what_was_deleted_is_not_missed)
 	}
 }
 
-TEST(what_was_compacted_away_at_the_end_is_not_missed)
+/* The empty segment behind it does not vouch for what is cut off. */
+TEST(a_compacted_replica_that_is_cut_short_differs)
 {
 	for (int shorter = 0; shorter < 2; shorter++) {
 		struct fixture f;
 
 		set_up(&f);
 		append(&f, shorter, 0, 0, "a");
-		for (int64_t i = 0; i < 3; i++)
+		for (int64_t i = 0; i < 4; i++)
 			append(&f, !shorter, 0, i, "a");
 		touch(&f, shorter, "has-holes");
-		EXPECT_EQ(compare(&f, 3).to, 1);
-		touch(&f, shorter, "00000000000000000003.log");
-		EXPECT(compare(&f, 3).same);
-		EXPECT_EQ(compare(&f, 3).to, 3);
-		EXPECT_EQ(compare(&f, 4).to, 3);
+		touch(&f, shorter, "00000000000000000004.log");
+		EXPECT(!compare(&f, 4).same);
+		EXPECT_EQ(compare(&f, 4).to, 1);
+		append(&f, shorter, 0, 3, "a");
+		for (int64_t bound = 1; bound <= 4; bound++) {
+			EXPECT(compare(&f, bound).same);
+			EXPECT_EQ(compare(&f, bound).to, bound);
+		}
 		tear_down(&f);
 	}
 }
