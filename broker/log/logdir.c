@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #define FILE_NAME_MAX 255
+#define DELETE "-delete"
 #define FUTURE "-future"
 
 /* Names to act upon once the listing is over: the directory must not change under it. */
@@ -61,7 +62,9 @@ enum err logdir_scan(struct env *env, const char *dir, void (*each)(void *arg, c
 		struct str name = str_of(names.v[i]), topic;
 		int32_t partition;
 
-		if (ends_with(name, "-delete")) {
+		if (ends_with(name, DELETE)) {
+			if (logdir_deleted_parse(name, &topic))
+				each(arg, names.v[i]);
 			e = logdir_remove(env, dir, names.v[i]);
 			continue;
 		}
@@ -100,16 +103,26 @@ void logdir_future_name(const char *name, struct uuid unique, char out[LOGDIR_NA
 	add_suffix(name, unique, FUTURE, out);
 }
 
-bool logdir_future_parse(struct str future, struct str *name)
+static bool cut_suffix(struct str whole, const char *suffix, struct str *name)
 {
-	size_t tail = 1 + 32 + strlen(FUTURE);
+	size_t tail = 1 + 32 + strlen(suffix);
 	struct str topic;
 	int32_t partition;
 
-	if (!ends_with(future, FUTURE) || future.n <= tail || future.at[future.n - tail] != '.')
+	if (!ends_with(whole, suffix) || whole.n <= tail || whole.at[whole.n - tail] != '.')
 		return false;
-	*name = (struct str){ future.at, future.n - tail };
+	*name = (struct str){ whole.at, whole.n - tail };
 	return logdir_parse(*name, &topic, &partition);
+}
+
+bool logdir_future_parse(struct str future, struct str *name)
+{
+	return cut_suffix(future, FUTURE, name);
+}
+
+bool logdir_deleted_parse(struct str deleted, struct str *name)
+{
+	return cut_suffix(deleted, DELETE, name);
 }
 
 enum err logdir_rename(struct env *env, const char *dir, const char *name, struct uuid id,
@@ -117,7 +130,7 @@ enum err logdir_rename(struct env *env, const char *dir, const char *name, struc
 {
 	char from[SMALL_PATH_MAX], to[SMALL_PATH_MAX];
 
-	add_suffix(name, id, fate == LOGDIR_DELETE ? "-delete" : "-stray", out);
+	add_suffix(name, id, fate == LOGDIR_DELETE ? DELETE : "-stray", out);
 	join(from, dir, name);
 	join(to, dir, out);
 	return env->files->rename(env, from, to);

@@ -19,9 +19,10 @@ bool logdir_parse(struct str name, struct str *topic, int32_t *partition);
  * none, or its name was cut. */
 void logdir_future_name(const char *name, struct uuid unique, char out[LOGDIR_NAME_MAX]);
 bool logdir_future_parse(struct str future, struct str *name);
+bool logdir_deleted_parse(struct str deleted, struct str *name); /* the same of a -delete */
 bool logdir_is_stray(const char *name);
-/* Calls each(arg, name) for every partition directory, future and stray ones too, name valid during
- * the call only.  Removes what a deletion left half done; a -stray is logged. */
+/* Calls each(arg, name) for every partition directory, future, stray and deleted ones too, name
+ * valid during the call only.  Removes what a deletion left half done; a -stray is logged. */
 must_check enum err logdir_scan(struct env *, const char *dir,
 				void (*each)(void *arg, const char *name), void *arg);
 

@@ -48,9 +48,17 @@ enum err dirs_adopt_cluster(struct env *env, struct dirs *d, const struct broker
 	return ERR_OK;
 }
 
-struct dirs_row *dirs_found(const struct dirs *d, struct str name)
+struct dirs_row *dirs_found(const struct dirs *d, struct str name, struct uuid topic_id)
 {
-	return strmap_find(&d->found, name);
+	struct dirs_row *best = strmap_find(&d->found, name);
+
+	for (struct dirs_row *row = best; row; row = row->namesake) {
+		if (uuid_eq(row->topic_id, topic_id))
+			return row;
+		if (uuid_is_zero(row->topic_id))
+			best = row;
+	}
+	return best;
 }
 
 bool dirs_had(const struct dirs *d, struct str name)

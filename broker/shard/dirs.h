@@ -15,6 +15,10 @@
 struct dirs_row {        /* a partition directory found at start */
 	struct str name; /* "topic-0" */
 	int dir;
+	/* Other topics' directories of this name, in other log directories.  Only metadata knows
+	 * which is the one of now.  `topic_id` is read for these alone; zero: it does not say. */
+	struct dirs_row *namesake;
+	struct uuid topic_id;
 	/* 0: not in the checkpoint */
 	int64_t recovery_point, high_watermark, log_start, compacted_to;
 	_Atomic bool taken; /* its partition is open: the partition's own offsets count now */
@@ -46,7 +50,8 @@ struct dirs {
 	int n;
 	bool has_namesakes;  /* checkpoints have rows of logs that are not there (any more) */
 	char cluster_id[64]; /* of meta.properties; "" on new directories */
-	struct strmap found; /* name -> struct dirs_row */
+	/* name -> struct dirs_row; its namesakes under keys that are no names */
+	struct strmap found;
 	/* The same of moves that were under way: by the partition's name, text has the future
 	 * one's */
 	struct strmap futures;
@@ -61,7 +66,8 @@ void dirs_free(struct dirs *);
 /* Writes meta.properties where the cluster id is not recorded yet; blocks. */
 must_check enum err dirs_adopt_cluster(struct env *, struct dirs *, const struct broker_conf *,
 				       const char *cluster_id);
-struct dirs_row *dirs_found(const struct dirs *, struct str name);
+/* Of several that topic's, else one that does not say whose it is, else any. */
+struct dirs_row *dirs_found(const struct dirs *, struct str name, struct uuid topic_id);
 bool dirs_had(const struct dirs *, struct str name); /* records, says a checkpoint; not found */
 /* Topics that had one name in turn belong to different shards, and their jobs run side by side.
  * Whoever looks whose directory "topic-0" is, and then makes or renames it, takes the name for that

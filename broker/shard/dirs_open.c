@@ -17,18 +17,22 @@
 struct finding {
 	struct dirs *dirs;
 	int dir;
-	enum err err; /* the first */
+	enum err err;          /* the first */
+	struct strmap deleted; /* name -> struct dirs_row: this broker has renamed it to -delete */
 };
 static enum err open_one(struct env *, const struct broker_conf *, struct dirs *, int at, char *why,
 			 size_t cap);
 static enum err take_markers(struct env *, struct dir *);
 static enum err read_identity(struct env *, const struct broker_conf *, struct dirs *, struct dir *,
 			      char *why, size_t cap);
-static enum err read_offsets(struct env *, struct dirs *, int at, const char *name, size_t field);
+static enum err find_all(struct finding *);
+static enum err read_offsets(struct finding *, const char *name, size_t field);
 static void found_one(void *arg, const char *name);
-static void note_checkpointed(struct dirs *, int dir, const char *name);
 static struct dirs_row *row_new(int dir, const char *name);
-static void settle(struct finding *, struct dirs_row *was, const char *name, bool is_future);
+static void keep_first(struct strmap *, struct dirs_row *);
+static void found_again(struct finding *, struct dirs_row *first, const char *name);
+static enum err learn_topic_id(const struct dirs *, struct dirs_row *);
+static void settle(struct finding *, struct dirs_row *was, const char *name);
 static enum err placement_of(const struct dirs *, int dir, const char *name, struct placement *);
 static void remove_copy(struct dirs *, int dir, const char *name);
 
@@ -64,17 +68,8 @@ enum err dirs_open(struct env *env, const struct broker_conf *c, struct dirs **o
 static enum err open_one(struct env *env, const struct broker_conf *c, struct dirs *d, int at,
 			 char *why, size_t cap)
 {
-	static const struct {
-		const char *name;
-		size_t field;
-	} kept[] = {
-		{ CHECKPOINT_RECOVERY_POINT, offsetof(struct dirs_row, recovery_point) },
-		{ CHECKPOINT_HIGH_WATERMARK, offsetof(struct dirs_row, high_watermark) },
-		{ CHECKPOINT_LOG_START, offsetof(struct dirs_row, log_start) },
-		{ CHECKPOINT_COMPACTED, offsetof(struct dirs_row, compacted_to) },
-	};
 	struct dir *dir = &d->v[at];
-	struct finding finding = { d, at, ERR_OK };
+	struct finding finding = { .dirs = d, .dir = at };
 	enum err e;
 
 	snprintf(why, cap, "log.dirs: %s cannot be used: see the line above", dir->path);
@@ -84,13 +79,33 @@ static enum err open_one(struct env *env, const struct broker_conf *c, struct di
 		return e;
 	}
 	dir->found_as = file_id(env, dir->path);
-	if ((e = read_identity(env, c, d, dir, why, cap)) || (e = take_markers(env, dir)) ||
-	    (e = logdir_scan(env, dir->path, found_one, &finding)) || (e = finding.err))
+	if ((e = read_identity(env, c, d, dir, why, cap)) || (e = take_markers(env, dir)))
 		return e;
-	for (size_t i = 0; i < ARRAY_LEN(kept); i++)
-		if ((e = read_offsets(env, d, at, kept[i].name, kept[i].field)))
-			return e;
-	return ERR_OK;
+	strmap_init(&finding.deleted, d->found.seed);
+	e = find_all(&finding);
+	STRMAP_FOR (slot, &finding.deleted)
+		mem_free(slot->value);
+	strmap_fini(&finding.deleted);
+	return e;
+}
+
+static enum err find_all(struct finding *f)
+{
+	static const struct {
+		const char *name;
+		size_t field;
+	} kept[] = {
+		{ CHECKPOINT_RECOVERY_POINT, offsetof(struct dirs_row, recovery_point) },
+		{ CHECKPOINT_HIGH_WATERMARK, offsetof(struct dirs_row, high_watermark) },
+		{ CHECKPOINT_LOG_START, offsetof(struct dirs_row, log_start) },
+		{ CHECKPOINT_COMPACTED, offsetof(struct dirs_row, compacted_to) },
+	};
+	enum err e = logdir_scan(f->dirs->env, f->dirs->v[f->dir].path, found_one, f);
+
+	e = e ? e : f->err;
+	for (size_t i = 0; !e && i < ARRAY_LEN(kept); i++)
+		e = read_offsets(f, kept[i].name, kept[i].field);
+	return e;
 }
 
 /* What the one says is written into the other at once: a process that never comes to register must
@@ -151,25 +166,77 @@ static void found_one(void *arg, const char *name)
 		return;
 	}
 	row = row_new(f->dir, name);
+	if (logdir_deleted_parse(str_of(row->text), &row->name)) {
+		keep_first(&f->deleted, row);
+		return;
+	}
 	if (logdir_future_parse(str_of(row->text), &row->name))
 		to = &f->dirs->futures;
 	was = strmap_find(to, row->name);
-	if (!was) {
+	keep_first(to, row);
+	if (was && to == &f->dirs->futures) /* what was on its way has no worth of its own */
+		remove_copy(f->dirs, f->dir, name);
+	else if (was)
+		found_again(f, was, name);
+}
+
+static void keep_first(struct strmap *to, struct dirs_row *row)
+{
+	if (strmap_find(to, row->name))
+		mem_free(row);
+	else
 		strmap_put(to, row->name, row);
+}
+
+/* Another copy of one that is known, or the directory of another topic that had this name. */
+static void found_again(struct finding *f, struct dirs_row *first, const char *name)
+{
+	struct dirs *d = f->dirs;
+	char key[LOGDIR_NAME_MAX + 16];
+	struct dirs_row *row, *same = first;
+	enum err e;
+
+	snprintf(key, sizeof(key), "%s/%d", name, f->dir);
+	row = row_new(f->dir, key);
+	row->name.n = strlen(name);
+	if ((e = learn_topic_id(d, first)) || (e = learn_topic_id(d, row))) {
+		f->err = f->err ? f->err : e;
+		mem_free(row);
 		return;
 	}
-	settle(f, was, name, to == &f->dirs->futures);
-	mem_free(row);
+	while (same && (uuid_is_zero(row->topic_id) || !uuid_eq(same->topic_id, row->topic_id)))
+		same = same->namesake;
+	if (same) {
+		settle(f, same, name);
+		mem_free(row);
+		return;
+	}
+	row->namesake = first->namesake;
+	first->namesake = row;
+	strmap_put(&d->found, str_of(row->text), row);
+}
+
+static enum err learn_topic_id(const struct dirs *d, struct dirs_row *row)
+{
+	char path[SMALL_PATH_MAX];
+	struct uuid id;
+	enum err e;
+
+	snprintf(path, sizeof(path), "%s/%.*s", d->v[row->dir].path, (int)row->name.n,
+		 row->name.at);
+	if (!(e = partition_meta_read(d->env, path, &id)))
+		row->topic_id = id;
+	return e == ERR_NOT_FOUND || e == ERR_CORRUPT ? ERR_OK : e;
 }
 
 /* A move that a crash cut short leaves two equal copies, a failed directory one of long ago: the
- * replica was dropped, or went elsewhere, while nothing could be removed there.  What was on its
- * way has no worth of its own.  Which one goes is never guessed from a file that cannot be read. */
-static void settle(struct finding *f, struct dirs_row *was, const char *name, bool is_future)
+ * replica was dropped, or went elsewhere, while nothing could be removed there.  Which one goes is
+ * never guessed from a file that cannot be read. */
+static void settle(struct finding *f, struct dirs_row *was, const char *name)
 {
 	struct dirs *d = f->dirs;
 	struct placement old, new;
-	enum err e = placement_of(d, was->dir, was->text, &old);
+	enum err e = placement_of(d, was->dir, name, &old);
 
 	if (!e)
 		e = placement_of(d, f->dir, name, &new);
@@ -177,10 +244,10 @@ static void settle(struct finding *f, struct dirs_row *was, const char *name, bo
 		f->err = f->err ? f->err : e;
 		return;
 	}
-	if (is_future || placement_is_later(old, new)) {
+	if (placement_is_later(old, new)) {
 		remove_copy(d, f->dir, name);
 	} else if (placement_is_later(new, old)) {
-		remove_copy(d, was->dir, was->text);
+		remove_copy(d, was->dir, name);
 		was->dir = f->dir;
 		was->recovery_point = was->high_watermark = was->log_start = was->compacted_to = 0;
 	} else {
@@ -211,16 +278,6 @@ static void remove_copy(struct dirs *d, int dir, const char *name)
 		 F_Z("partition", name), F_Z("how", err_text(e)));
 }
 
-static void note_checkpointed(struct dirs *d, int dir, const char *name)
-{
-	struct dirs_row *row;
-
-	if (strmap_find(&d->checkpointed, str_of(name)))
-		return;
-	row = row_new(dir, name);
-	strmap_put(&d->checkpointed, row->name, row);
-}
-
 static struct dirs_row *row_new(int dir, const char *name)
 {
 	size_t n = strlen(name);
@@ -233,12 +290,20 @@ static struct dirs_row *row_new(int dir, const char *name)
 	return row;
 }
 
-/* An unreadable checkpoint counts as empty: more to scan, a high watermark to learn again. */
-static enum err read_offsets(struct env *env, struct dirs *d, int at, const char *name,
-			     size_t field)
+/* It had records and is gone.  But after a kill the checkpoints may be older than a deletion, and
+ * the name another topic's by now. */
+static void note_missing(struct finding *f, const char *name)
 {
+	if (f->dirs->v[f->dir].was_clean || !strmap_find(&f->deleted, str_of(name)))
+		keep_first(&f->dirs->checkpointed, row_new(f->dir, name));
+}
+
+/* An unreadable checkpoint counts as empty: more to scan, a high watermark to learn again. */
+static enum err read_offsets(struct finding *f, const char *name, size_t field)
+{
+	struct dirs *d = f->dirs;
 	struct checkpoint cp;
-	enum err e = checkpoint_read(env, d->v[at].path, name, &cp);
+	enum err e = checkpoint_read(d->env, d->v[f->dir].path, name, &cp);
 	char dir_name[LOGDIR_NAME_MAX];
 
 	if (e && e != ERR_CORRUPT)
@@ -246,12 +311,14 @@ static enum err read_offsets(struct env *env, struct dirs *d, int at, const char
 	for (int32_t i = 0; i < cp.n; i++) {
 		snprintf(dir_name, sizeof(dir_name), "%.*s-%d", (int)cp.v[i].topic.n,
 			 cp.v[i].topic.at, cp.v[i].partition);
-		struct dirs_row *row = dirs_found(d, str_of(dir_name));
+		struct dirs_row *row = strmap_find(&d->found, str_of(dir_name));
 		d->has_namesakes |= !row;
 		if (!row && field == offsetof(struct dirs_row, high_watermark) &&
 		    cp.v[i].offset > 0)
-			note_checkpointed(d, at, dir_name);
-		if (row && row->dir == at)
+			note_missing(f, dir_name);
+		while (row && row->dir != f->dir)
+			row = row->namesake;
+		if (row)
 			*(int64_t *)(void *)((char *)row + field) = i64_max(0, cp.v[i].offset);
 	}
 	checkpoint_fini(&cp);

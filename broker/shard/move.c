@@ -83,7 +83,7 @@ void move_resume(struct partition *p)
 	if (!row || atomic_exchange(&row->taken, true) || p->move)
 		return;
 	if (row->dir == p->dir || atomic_load(&dirs->v[row->dir].offline)) {
-		removal_of_named(p, row->dir, row->text);
+		removal_of_future(p->shard, row->dir, row->text);
 		return;
 	}
 	m = move_new(p, row->dir, row->text);
@@ -105,7 +105,7 @@ void move_end(struct partition *p)
 	if (m->is_busy)
 		return; /* job_back comes here again */
 	next = m->next_dir;
-	removal_of_named(p, m->dir, m->name);
+	removal_of_future(p->shard, m->dir, m->name);
 	log_info("move", "ended before its end", F_Z("partition", p->dir_name));
 	move_free(m);
 	if (next >= 0 && p->state == PARTITION_OPEN && !p->is_dropped)
@@ -272,6 +272,11 @@ static void open_done(struct job *job)
 
 	if (!job_back(m))
 		return;
+	/* Left by an earlier topic of this name, or by a kill while it was made. */
+	if (!m->is_new && (m->err == ERR_EXISTS || m->err == ERR_NOT_FOUND)) {
+		move_end(m->p);
+		return;
+	}
 	if (m->err) {
 		fail(m, "the directory to move to cannot be opened", m->err);
 		return;

@@ -76,7 +76,7 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 static struct dirs_row *found_for(const struct partition *p)
 {
 	struct dirs *dirs = p->shard->broker->dirs;
-	struct dirs_row *row = dirs_found(dirs, str_of(p->dir_name));
+	struct dirs_row *row = dirs_found(dirs, str_of(p->dir_name), p->topic_id);
 
 	if (row && atomic_load(&row->taken) && atomic_load(&dirs->v[row->dir].offline))
 		return NULL;

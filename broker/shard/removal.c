@@ -27,6 +27,7 @@ struct removal {
 	struct dirs_row *found;
 	char name[LOGDIR_NAME_MAX + 32], retired[LOGDIR_NAME_MAX];
 	enum logdir_fate fate;
+	bool is_future;  /* its name is nobody else's, whatever it says of itself */
 	bool is_retired; /* it has a name of its own */
 	bool is_renamed; /* or that was tried */
 	bool is_put_off; /* no descriptor was free: the same again after a pause */
@@ -57,10 +58,11 @@ void removal_of_dropped(struct partition *p)
 	queue_rename(r);
 }
 
-void removal_of_named(struct partition *p, int dir, const char *name)
+void removal_of_future(struct shard *s, int dir, const char *name)
 {
-	struct removal *r = removal_new(p->shard, dir, p->topic_id);
+	struct removal *r = removal_new(s, dir, (struct uuid){ { 0 } });
 
+	r->is_future = true;
 	snprintf(r->name, sizeof(r->name), "%s", name);
 	queue_rename(r);
 }
@@ -180,7 +182,7 @@ static void rename_one(struct env *env, struct removal *r)
 	snprintf(path, sizeof(path), "%s/%s", r->root, r->name);
 	if (r->fate == LOGDIR_STRAY && (r->found->is_claimed || is_a_nodes(env, path)))
 		return;
-	if (r->fate != LOGDIR_STRAY) {
+	if (r->fate != LOGDIR_STRAY && !r->is_future) {
 		e = partition_meta_read(env, path, &id);
 		r->is_put_off = e == ERR_NOFILES;
 		/* Never a directory that a later topic of this name has made since. */

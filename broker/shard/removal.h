@@ -10,7 +10,7 @@ struct dirs_row;
 void removal_of_dropped(struct partition *);
 /* Of a move that ended: the future directory by its name, or the one it replaced, renamed already.
  */
-void removal_of_named(struct partition *, int dir, const char *name);
+void removal_of_future(struct shard *, int dir, const char *name);
 void removal_of_retired(struct partition *, int dir, const char *retired);
 /* After a start: a directory found of a partition that was moved away meanwhile. */
 void removal_of_found(struct shard *, struct dirs_row *, struct uuid topic_id, int32_t partition);

@@ -18,6 +18,7 @@ static void adopt_topic(struct shard *, const struct image_topic *was, const str
 static bool is_as_it_was(const struct image_topic *was, const struct image_topic *, int32_t n);
 static void remove_moved(struct shard *);
 static void put_strays_aside(struct shard *);
+static void remove_futures(struct shard *);
 static bool brokers_differ(const struct image *, const struct image *);
 static bool configs_differ(const struct image *, const struct image *, int32_t self);
 static void take_dynamic(struct shard *);
@@ -53,8 +54,10 @@ void shard_adopt_image(struct shard *s, struct image *im)
 	image_put(was);
 	if (!was)
 		remove_moved(s);
-	if (s->id == 0 && !s->has_no_strays && shard_is_in_service(s))
+	if (s->id == 0 && !s->has_no_strays && shard_is_in_service(s)) {
 		put_strays_aside(s);
+		remove_futures(s);
+	}
 	shard_note_applied(s);
 	if (!was && s->image_adopted)
 		s->image_adopted(s);
@@ -122,7 +125,8 @@ static void remove_moved(struct shard *s)
 		t = image_topic_named(s->image, topic);
 		p = t ? image_partition(t, number) : NULL;
 		if (p && !image_ids_has(&p->replicas, s->broker->conf->node_id) &&
-		    broker_shard(s->broker, t->id, number) == s)
+		    broker_shard(s->broker, t->id, number) == s &&
+		    row == dirs_found(s->broker->dirs, row->name, t->id))
 			removal_of_found(s, row, t->id, number);
 	}
 }
@@ -141,8 +145,29 @@ static void put_strays_aside(struct shard *s)
 		if (!logdir_parse(row->name, &topic, &number))
 			continue;
 		t = image_topic_named(s->image, topic);
-		if (!t || !image_partition(t, number))
+		if (!t || !image_partition(t, number) ||
+		    row != dirs_found(s->broker->dirs, row->name, t->id))
 			removal_put_aside(s, row);
+	}
+}
+
+/* Copies that were on their way for replicas that are no longer ours: nobody goes on with them. */
+static void remove_futures(struct shard *s)
+{
+	STRMAP_FOR (slot, &s->broker->dirs->futures) {
+		struct dirs_row *row = slot->value;
+		const struct image_topic *t;
+		const struct image_partition *p;
+		struct str topic;
+		int32_t number;
+
+		if (!logdir_parse(row->name, &topic, &number))
+			continue;
+		t = image_topic_named(s->image, topic);
+		p = t ? image_partition(t, number) : NULL;
+		if ((!p || !image_ids_has(&p->replicas, s->broker->conf->node_id)) &&
+		    !atomic_exchange(&row->taken, true))
+			removal_of_future(s, row->dir, row->text);
 	}
 }
 

@@ -327,9 +327,14 @@ TEST(the_run_marker_counts_within_one_run_of_the_kernel)
 
 static void count_dir(void *arg, const char *name)
 {
+	struct str was;
 	int *n = arg;
 
-	EXPECT(strcmp(name, "t-0") == 0 || strcmp(name, "a-b-12") == 0 || logdir_is_stray(name));
+	if (logdir_deleted_parse(str_of(name), &was))
+		EXPECT_STR(was, "gone-1");
+	else
+		EXPECT(strcmp(name, "t-0") == 0 || strcmp(name, "a-b-12") == 0 ||
+		       logdir_is_stray(name));
 	(*n)++;
 }
 
@@ -365,7 +370,7 @@ TEST(log_directories)
 	EXPECT_OK(logdir_retire(&fs.env, DIR_PATH, "old-1", (struct uuid){ { 1 } }, LOGDIR_STRAY,
 				name));
 	EXPECT_OK(logdir_scan(&fs.env, DIR_PATH, count_dir, &n));
-	EXPECT_EQ(n, 3);
+	EXPECT_EQ(n, 4);
 	for (int i = 0; i < fs.names.n; i++)
 		EXPECT(!strstr(fs.names.v[i].path, "gone"));
 	memset(longest, 'x', sizeof(longest));
