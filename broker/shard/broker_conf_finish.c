@@ -210,14 +210,18 @@ static void doubt_rack(const struct broker_conf *c)
 /* A topic would be refused these values.  Files that have them have always been taken. */
 static void doubt_topic_defaults(const struct conf_store *store, const struct conf_row *v, int n)
 {
-	char why[256];
+	for (const struct conf_row *r = v; r != v + n; r++) {
+		char why[256];
+		enum err e;
 
-	for (const struct conf_row *r = v; r != v + n; r++)
-		if (conf_is_set(store, r) &&
-		    topic_conf_doubts_default(str_of(r->name), conf_value(store, r), why,
-					      sizeof(why)))
+		if (!conf_is_set(store, r))
+			continue;
+		e = topic_conf_check_default(str_of(r->name), conf_value(store, r), why,
+					     sizeof(why));
+		if (e && e != ERR_NOT_FOUND) /* that one is no default of topics */
 			log_warn("conf", "this option does not do what it seems to: correct it",
 				 F_Z("option", r->name), F_Z("why", why));
+	}
 }
 
 /* Either pair the other way round, and no group would ever come to rest. */

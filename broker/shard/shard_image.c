@@ -110,24 +110,44 @@ static bool is_as_it_was(const struct image_topic *was, const struct image_topic
 	       was->partitions[n].leader_epoch == t->partitions[n].leader_epoch;
 }
 
+/* What the metadata says of the partition that a directory is named after. */
+struct named {
+	const struct image_topic *topic; /* NULL: it knows no such partition */
+	int32_t number;
+	bool is_ours;
+};
+
+/* False: it is not named like a partition. */
+static bool look_up(const struct shard *s, const struct dirs_row *row, struct named *out)
+{
+	const struct image_topic *t;
+	const struct image_partition *p;
+	struct str topic;
+
+	if (!logdir_parse(row->name, &topic, &out->number))
+		return false;
+	t = image_topic_named(s->image, topic);
+	p = t ? image_partition(t, out->number) : NULL;
+	out->topic = p ? t : NULL;
+	out->is_ours = p && image_ids_has(&p->replicas, s->broker->conf->node_id);
+	return true;
+}
+
+static bool is_of_now(const struct shard *s, const struct dirs_row *row, const struct named *n)
+{
+	return n->topic && row == dirs_found(s->broker->dirs, row->name, n->topic->id);
+}
+
 /* What was found at start and is another broker's by now. */
 static void remove_moved(struct shard *s)
 {
 	STRMAP_FOR (slot, &s->broker->dirs->found) {
 		struct dirs_row *row = slot->value;
-		const struct image_topic *t;
-		const struct image_partition *p;
-		struct str topic;
-		int32_t number;
+		struct named n;
 
-		if (!logdir_parse(row->name, &topic, &number))
-			continue;
-		t = image_topic_named(s->image, topic);
-		p = t ? image_partition(t, number) : NULL;
-		if (p && !image_ids_has(&p->replicas, s->broker->conf->node_id) &&
-		    broker_shard(s->broker, t->id, number) == s &&
-		    row == dirs_found(s->broker->dirs, row->name, t->id))
-			removal_of_found(s, row, t->id, number);
+		if (look_up(s, row, &n) && !n.is_ours && is_of_now(s, row, &n) &&
+		    broker_shard(s->broker, n.topic->id, n.number) == s)
+			removal_of_found(s, row, n.topic->id, n.number);
 	}
 }
 
@@ -138,15 +158,9 @@ static void put_strays_aside(struct shard *s)
 	s->has_no_strays = true;
 	STRMAP_FOR (slot, &s->broker->dirs->found) {
 		struct dirs_row *row = slot->value;
-		const struct image_topic *t;
-		struct str topic;
-		int32_t number;
+		struct named n;
 
-		if (!logdir_parse(row->name, &topic, &number))
-			continue;
-		t = image_topic_named(s->image, topic);
-		if (!t || !image_partition(t, number) ||
-		    row != dirs_found(s->broker->dirs, row->name, t->id))
+		if (look_up(s, row, &n) && !is_of_now(s, row, &n))
 			removal_put_aside(s, row);
 	}
 }
@@ -156,17 +170,9 @@ static void remove_futures(struct shard *s)
 {
 	STRMAP_FOR (slot, &s->broker->dirs->futures) {
 		struct dirs_row *row = slot->value;
-		const struct image_topic *t;
-		const struct image_partition *p;
-		struct str topic;
-		int32_t number;
+		struct named n;
 
-		if (!logdir_parse(row->name, &topic, &number))
-			continue;
-		t = image_topic_named(s->image, topic);
-		p = t ? image_partition(t, number) : NULL;
-		if ((!p || !image_ids_has(&p->replicas, s->broker->conf->node_id)) &&
-		    !atomic_exchange(&row->taken, true))
+		if (look_up(s, row, &n) && !n.is_ours && !atomic_exchange(&row->taken, true))
 			removal_of_future(s, row->dir, row->text);
 	}
 }

@@ -269,17 +269,6 @@ enum err topic_conf_check_default(struct str broker_name, struct str value, char
 	return topic_conf_check(broker_name, value, why, cap);
 }
 
-bool topic_conf_doubts_default(struct str broker_name, struct str value, char *why, size_t cap)
-{
-	for (int i = 0; i < topic_conf_n_rows; i++) {
-		const struct conf_row *row = &topic_conf_rows[i];
-
-		if (row->alias && str_eq(str_of(row->alias), broker_name))
-			return topic_conf_check(str_of(row->name), value, why, cap) != ERR_OK;
-	}
-	return false;
-}
-
 /* Rows without an alias exist for topics only. */
 int topic_conf_broker_rows(struct conf_row *out, size_t at)
 {

@@ -63,8 +63,6 @@ must_check enum err topic_conf_check(struct str name, struct str value, char *wh
  * which somebody empties one topic, can only be a mistake. */
 must_check enum err topic_conf_check_default(struct str broker_name, struct str value, char *why,
 					     size_t cap);
-/* Is this a default of every topic, and one that no topic could be given?  Then `why` says so. */
-bool topic_conf_doubts_default(struct str broker_name, struct str value, char *why, size_t cap);
 #define TOPIC_CONF_KEEPS_NOTHING                                                                   \
 	"would delete every record of every topic; -1 keeps them for ever"
 
