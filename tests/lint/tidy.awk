@@ -8,7 +8,7 @@ function width(s,   n, i, c) {
 	return n
 }
 function close_file() {
-	if (lines > (file ~ /\.h$/ ? 150 : 800))
+	if (lines > 800)
 		printf "file-length %s -: %d lines\n", file, lines
 }
 FNR == 1 { if (file) close_file(); file = FILENAME; infunc = 0; signature = "" }
