@@ -5,39 +5,21 @@
  * min.insync.replicas - 1 brokers at a time may be without what they had, by their power or their
  * disk; until one of them is in every ISR again it counts as such.  That is what eligible leader
  * replicas promise (KIP-966), whatever else happens meanwhile. */
+#include "tests/sim/nemesis.h"
+
 #include <stdio.h>
 
 #include "broker/shard/partition.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/member.h"
-#include "tests/sim/swarm.h"
 #include "tests/sim/voters.h"
 #include "tests/sim/txn_client.h"
 
 #define STOP_POLL_US 300000
 #define USUAL_TURN_US 20
 
-struct nemesis {
-	const struct swarm *swarm;
-	struct cluster *cluster;
-	int64_t cut_until_us[WORLD_MACHINES_MAX][WORLD_MACHINES_MAX];
-	/* The broker epoch in which it lost what it had; -1: all is there, or was fetched again. */
-	int64_t lost_in[SIM_BROKERS_MAX];
-	bool is_over;
-};
-struct strike { /* one fault, with names resolved */
-	struct nemesis *nemesis;
-	const struct fault *fault;
-	struct sim_node *node;        /* NULL: a client */
-	struct member *member;        /* NULL: none of a group */
-	struct txn_client *writer;    /* NULL: no transactional producer */
-	struct machine *machine, *to; /* to: NULL for everybody */
-};
-typedef bool strikes(struct strike *); /* false: it makes no sense now */
-
 static void on_fault(void *nemesis, void *fault);
 static bool find(struct strike *);
-static bool may_lose(struct nemesis *, const struct sim_node *);
 static strikes kill_it, stop_it, power_it, darken_all, pause_it, slow_it, shift_it;
 static strikes cut_it, clog_it, reset_it, lose_it, sip_it, deafen_it;
 static strikes fill_it, break_it, drag_it, hang_it, evict_it, damage_it;
@@ -149,8 +131,7 @@ static bool is_narrow(const struct nemesis *n, const struct image *im, struct st
 	return false;
 }
 
-/* May this broker lose records, too?  If so it counts as having lost them. */
-static bool may_lose(struct nemesis *n, const struct sim_node *node)
+bool nemesis_may_lose(struct nemesis *n, const struct sim_node *node)
 {
 	const struct image *im = n->cluster->decided;
 	const struct image_broker *b = im ? image_broker(im, node->id) : NULL;
@@ -173,28 +154,28 @@ static bool may_lose(struct nemesis *n, const struct sim_node *node)
 	return true;
 }
 
-static void after(const struct strike *k, happen *fn, void *a, void *b)
+void nemesis_after(const struct strike *k, happen *fn, void *a, void *b)
 {
 	struct world *w = k->machine->world;
 
 	world_at(w, w->now_us + k->fault->for_us, fn, a, b);
 }
 
-static void tell(const struct machine *m, const char *what)
+void nemesis_tell(const struct machine *m, const char *what)
 {
 	story_tell(m->world, "---- %s %s ----", m->name, what);
 }
 
 /* ---- processes ------------------------------------------------------------------------------ */
 
-static void bring_up(void *x, void *unused)
+void nemesis_bring_up(void *x, void *unused)
 {
 	struct sim_node *node = x;
 
 	(void)unused;
 	if (sim_node_runs(node))
 		return;
-	tell(node->machine, "starts");
+	nemesis_tell(node->machine, "starts");
 	sim_node_start(node);
 }
 
@@ -202,9 +183,9 @@ static bool kill_it(struct strike *k)
 {
 	if (k->machine->state != MACHINE_UP)
 		return false;
-	tell(k->machine, "is killed");
+	nemesis_tell(k->machine, "is killed");
 	sim_node_kill(k->node);
-	after(k, bring_up, k->node, NULL);
+	nemesis_after(k, nemesis_bring_up, k->node, NULL);
 	return true;
 }
 
@@ -218,16 +199,16 @@ static void bring_up_when_stopped(void *x, void *y)
 	if (sim_node_runs(node))
 		world_at(w, w->now_us + STOP_POLL_US, bring_up_when_stopped, node, w);
 	else
-		bring_up(node, NULL);
+		nemesis_bring_up(node, NULL);
 }
 
 static bool stop_it(struct strike *k)
 {
 	if (k->machine->state != MACHINE_UP || k->node->is_stopping)
 		return false;
-	tell(k->machine, "is asked to stop");
+	nemesis_tell(k->machine, "is asked to stop");
 	sim_node_stop(k->node);
-	after(k, bring_up_when_stopped, k->node, k->machine->world);
+	nemesis_after(k, bring_up_when_stopped, k->node, k->machine->world);
 	return true;
 }
 
@@ -235,11 +216,11 @@ static bool power_it(struct strike *k)
 {
 	if (!sim_node_runs(k->node))
 		return false;
-	if (!k->node->is_controller && !may_lose(k->nemesis, k->node))
+	if (!k->node->is_controller && !nemesis_may_lose(k->nemesis, k->node))
 		return false;
-	tell(k->machine, "loses its power");
+	nemesis_tell(k->machine, "loses its power");
 	sim_node_power_off(k->node);
-	after(k, bring_up, k->node, NULL);
+	nemesis_after(k, nemesis_bring_up, k->node, NULL);
 	return true;
 }
 
@@ -264,7 +245,7 @@ static bool darken_all(struct strike *k)
 		else
 			machine_power_off(c->broker[i]->machine);
 		world_at(c->world, c->world->now_us + (i + 1) * k->fault->for_us / c->n_brokers,
-			 bring_up, c->broker[i], NULL);
+			 nemesis_bring_up, c->broker[i], NULL);
 	}
 	return true;
 }
@@ -281,9 +262,9 @@ static bool pause_it(struct strike *k)
 {
 	if (k->machine->state != MACHINE_UP)
 		return false;
-	tell(k->machine, "is paused");
+	nemesis_tell(k->machine, "is paused");
 	machine_pause(k->machine);
-	after(k, resume, k->machine, (void *)(uintptr_t)k->machine->life);
+	nemesis_after(k, resume, k->machine, (void *)(uintptr_t)k->machine->life);
 	return true;
 }
 
@@ -296,9 +277,9 @@ static void quicken(void *x, void *us)
 
 static bool slow_it(struct strike *k)
 {
-	tell(k->machine, "is slow");
+	nemesis_tell(k->machine, "is slow");
 	k->machine->turn_us_max = k->fault->n;
-	after(k, quicken, k->machine, (void *)(intptr_t)k->nemesis->swarm->turn_us);
+	nemesis_after(k, quicken, k->machine, (void *)(intptr_t)k->nemesis->swarm->turn_us);
 	return true;
 }
 
@@ -315,7 +296,7 @@ static bool shift_it(struct strike *k)
 	story_tell(k->machine->world, "---- %s's clock is %lld ms off ----", k->machine->name,
 		   (long long)k->fault->n);
 	k->machine->wall_skew_ms = k->fault->n;
-	after(k, set_right, k->machine, NULL);
+	nemesis_after(k, set_right, k->machine, NULL);
 	return true;
 }
 
@@ -331,9 +312,9 @@ static bool end_member(struct strike *k)
 {
 	if (k->machine->state != MACHINE_UP)
 		return false;
-	tell(k->machine, "is killed");
+	nemesis_tell(k->machine, "is killed");
 	member_kill(k->member);
-	after(k, bring_back, k->member, NULL);
+	nemesis_after(k, bring_back, k->member, NULL);
 	return true;
 }
 
@@ -346,9 +327,9 @@ static bool dismiss_member(struct strike *k)
 {
 	if (k->machine->state != MACHINE_UP)
 		return false;
-	tell(k->machine, "leaves its group");
+	nemesis_tell(k->machine, "leaves its group");
 	member_leave(k->member);
-	after(k, bring_back, k->member, NULL);
+	nemesis_after(k, bring_back, k->member, NULL);
 	return true;
 }
 
@@ -364,9 +345,9 @@ static bool end_writer(struct strike *k)
 {
 	if (!k->writer || k->machine->state != MACHINE_UP)
 		return false;
-	tell(k->machine, "is killed");
+	nemesis_tell(k->machine, "is killed");
 	txn_client_kill(k->writer);
-	after(k, bring_back_writer, k->writer, NULL);
+	nemesis_after(k, bring_back_writer, k->writer, NULL);
 	return true;
 }
 
@@ -398,7 +379,7 @@ static void cut(const struct strike *k, struct machine *from, struct machine *to
 		return;
 	*until = i64_max(*until, w->now_us + k->fault->for_us);
 	w->route[from->id][to->id].is_cut = true;
-	after(k, mend, from, to);
+	nemesis_after(k, mend, from, to);
 }
 
 static bool cut_it(struct strike *k)
@@ -456,15 +437,15 @@ static void gulp(void *x, void *unused)
 
 static bool sip_it(struct strike *k)
 {
-	tell(k->machine, "hardly reads");
+	nemesis_tell(k->machine, "hardly reads");
 	k->machine->sip_us = k->fault->n;
-	after(k, gulp, k->machine, NULL);
+	nemesis_after(k, gulp, k->machine, NULL);
 	return true;
 }
 
 static bool deafen_it(struct strike *k)
 {
-	tell(k->machine, "accepts no connection");
+	nemesis_tell(k->machine, "accepts no connection");
 	k->machine->deaf_until_us = k->machine->world->now_us + k->fault->for_us;
 	return true;
 }
@@ -498,19 +479,19 @@ static void on_repair(void *x, void *unused)
 	lost_until_now(nemesis_of_run(), node);
 	repair(node->machine);
 	if (machine_runs(node->machine)) {
-		tell(node->machine, "gets a new disk controller, and is killed");
+		nemesis_tell(node->machine, "gets a new disk controller, and is killed");
 		sim_node_kill(node);
 	}
-	bring_up(node, NULL);
+	nemesis_bring_up(node, NULL);
 }
 
 static bool fill_it(struct strike *k)
 {
 	if (k->machine->state != MACHINE_UP)
 		return false;
-	tell(k->machine, "has a full disk");
+	nemesis_tell(k->machine, "has a full disk");
 	disk_limit(k->machine->disk, disk_bytes(k->machine->disk) + k->fault->n);
-	after(k, on_repair, k->node, NULL);
+	nemesis_after(k, on_repair, k->node, NULL);
 	return true;
 }
 
@@ -529,11 +510,11 @@ static bool break_it(struct strike *k)
 		return false;
 	/* Where one in sync is enough to commit the last leader is waited for, see election.c. */
 	if (!k->node->is_controller && k->nemesis->swarm->min_isr > 1 &&
-	    !may_lose(k->nemesis, k->node))
+	    !nemesis_may_lose(k->nemesis, k->node))
 		return false;
-	tell(k->machine, how[k->fault->kind].what);
+	nemesis_tell(k->machine, how[k->fault->kind].what);
 	disk_fail(k->machine->disk, how[k->fault->kind].fault, (uint32_t)k->fault->n);
-	after(k, on_repair, k->node, NULL);
+	nemesis_after(k, on_repair, k->node, NULL);
 	return true;
 }
 
@@ -544,18 +525,18 @@ static bool break_dir_of(struct strike *k)
 	const char *dir = sim_log_dir((int)((k->fault->n - 1) % s->log_dirs));
 
 	if (k->node->is_controller || k->machine->state != MACHINE_UP || s->log_dirs < 2 ||
-	    (s->min_isr > 1 && !may_lose(k->nemesis, k->node)))
+	    (s->min_isr > 1 && !nemesis_may_lose(k->nemesis, k->node)))
 		return false;
 	story_tell(k->machine->world, "---- %s's directory %s fails ----", k->machine->name, dir);
 	disk_fail_below(k->machine->disk, dir);
-	after(k, on_repair, k->node, NULL);
+	nemesis_after(k, on_repair, k->node, NULL);
 	return true;
 }
 
 static bool evict_it(struct strike *k)
 {
 	if (!k->node->is_controller && disk_has_lost(k->machine->disk) &&
-	    !may_lose(k->nemesis, k->node))
+	    !nemesis_may_lose(k->nemesis, k->node))
 		return false;
 	disk_evict(k->machine->disk);
 	return true;
@@ -601,14 +582,14 @@ static bool damage_it(struct strike *k)
 	w->is_watched = false;
 	if (!p)
 		return false;
-	if (may_lose(k->nemesis, k->node)) {
+	if (nemesis_may_lose(k->nemesis, k->node)) {
 		story_tell(w, "---- %s is killed, and a sector of %s %s ----", k->machine->name,
 			   p->dir_name, is_misdirected ? "has another one's bytes" : "is bad");
 		disk_damage(where.file, where.at, where.at + where.n, (uint64_t)k->fault->n,
 			    is_misdirected);
 		k->machine->losses++; /* as with the power: only what was synced must be there */
 		sim_node_kill(k->node);
-		after(k, bring_up, k->node, NULL);
+		nemesis_after(k, nemesis_bring_up, k->node, NULL);
 	}
 	file_put(where.file);
 	return k->machine->state != MACHINE_UP;
@@ -624,15 +605,15 @@ static void hurry(void *x, void *unused)
 
 static bool drag_it(struct strike *k)
 {
-	tell(k->machine, "has a slow disk");
+	nemesis_tell(k->machine, "has a slow disk");
 	k->machine->job_us_more = k->fault->n;
-	after(k, hurry, k->machine, NULL);
+	nemesis_after(k, hurry, k->machine, NULL);
 	return true;
 }
 
 static bool hang_it(struct strike *k)
 {
-	tell(k->machine, "has a disk that does not answer");
+	nemesis_tell(k->machine, "has a disk that does not answer");
 	k->machine->hung_until_us = k->machine->world->now_us + k->fault->for_us;
 	return true;
 }
@@ -658,9 +639,9 @@ static bool unregister_it(struct strike *k)
 	struct sim_node *by = cluster_active(k->nemesis->cluster);
 
 	if (k->node->is_controller || !by || by->machine->state != MACHINE_UP ||
-	    !may_lose(k->nemesis, k->node))
+	    !nemesis_may_lose(k->nemesis, k->node))
 		return false;
-	tell(k->machine, "is unregistered");
+	nemesis_tell(k->machine, "is unregistered");
 	actor_run(&by->machine->actor[0], unregister, by->controller->node, k->node);
 	return true;
 }
@@ -674,11 +655,11 @@ static bool wipe_it(struct strike *k)
 {
 	if (!k->node->is_controller || !voters_may_wipe(k->nemesis->cluster, k->node))
 		return false;
-	tell(k->machine, "loses its disk");
+	nemesis_tell(k->machine, "loses its disk");
 	if (sim_node_runs(k->node))
 		sim_node_kill(k->node);
 	voters_wipe(k->nemesis->cluster, k->node);
-	after(k, bring_up, k->node, NULL);
+	nemesis_after(k, nemesis_bring_up, k->node, NULL);
 	return true;
 }
 
@@ -701,7 +682,7 @@ static void heal_node(struct sim_node *node)
 	}
 	if (sim_node_runs(node) && is_hurt)
 		sim_node_kill(node);
-	bring_up(node, NULL);
+	nemesis_bring_up(node, NULL);
 }
 
 static void heal_writer(struct txn_client *w)

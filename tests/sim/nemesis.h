@@ -1,0 +1,28 @@
+/* nemesis.h - what a fault needs to strike, for the faults that have a file of their own. */
+#pragma once
+#include "tests/sim/swarm.h"
+
+struct nemesis {
+	const struct swarm *swarm;
+	struct cluster *cluster;
+	int64_t cut_until_us[WORLD_MACHINES_MAX][WORLD_MACHINES_MAX];
+	/* The broker epoch in which it lost what it had; -1: all is there, or was fetched again. */
+	int64_t lost_in[SIM_BROKERS_MAX];
+	bool is_over;
+};
+struct strike { /* one fault, with names resolved */
+	struct nemesis *nemesis;
+	const struct fault *fault;
+	struct sim_node *node;        /* NULL: a client */
+	struct member *member;        /* NULL: none of a group */
+	struct txn_client *writer;    /* NULL: no transactional producer */
+	struct machine *machine, *to; /* to: NULL for everybody */
+};
+typedef bool strikes(struct strike *); /* false: it makes no sense now */
+
+/* May this broker lose records, too?  If so it counts as having lost them. */
+bool nemesis_may_lose(struct nemesis *, const struct sim_node *);
+/* Calls fn(a, b) when the fault's time is over. */
+void nemesis_after(const struct strike *, happen *fn, void *a, void *b);
+void nemesis_tell(const struct machine *, const char *what);
+void nemesis_bring_up(void *node, void *unused);
