@@ -9,6 +9,7 @@
  *
  * A leader that goes in between leaves records that say the same twice. */
 #include "broker/coord/write.h"
+#include "broker/shard/discard.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/shard.h"
 #include "common/base/log.h"
@@ -157,7 +158,9 @@ static void cut(struct coord *c)
 	if (p->replica.high_watermark < c->tidy.end)
 		return;
 	c->tidy.stage = TIDY_IDLE;
-	if ((e = partition_raise_start(p, c->tidy.from)))
+	e = discard_log_start(p, c->tidy.from,
+			      (struct discard){ DISCARD_REWRITTEN, EVIDENCE_COMMITTED_COPY });
+	if (e)
 		log_warn("group", "the log of offsets could not be cut; it is tried again",
 			 F_Z("partition", p->dir_name), F_Z("error", err_text(e)));
 	c->tidy.limit = i64_max(short_bytes(c), 2 * plog_bytes_between(p->log, p->replica.log_start,

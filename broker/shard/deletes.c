@@ -6,6 +6,7 @@
  * Followers learn the new start from the answers to their fetches. */
 #include "broker/shard/deletes.h"
 
+#include "broker/shard/discard.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/shard.h"
 
@@ -43,7 +44,8 @@ static void begin(struct delete_op *op, struct partition *p)
 			op->error = KERR_OFFSET_OUT_OF_RANGE;
 	}
 	if (op->error == KERR_NONE && op->offset > p->replica.log_start &&
-	    partition_raise_start(p, op->offset))
+	    discard_log_start(p, op->offset,
+			      (struct discard){ DISCARD_TRIMMED, EVIDENCE_OPERATOR_ORDER }))
 		op->error = KERR_KAFKA_STORAGE_ERROR;
 	if (op->error != KERR_NONE || low_watermark(p) >= op->offset) {
 		op->low_watermark = op->error == KERR_NONE ? low_watermark(p) : -1;

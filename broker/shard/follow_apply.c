@@ -9,6 +9,7 @@
 
 #include "broker/log/holes.h"
 #include "broker/shard/dirs.h"
+#include "broker/shard/discard.h"
 #include "broker/shard/partition_rebuild.h"
 #include "broker/shard/persist.h"
 #include "broker/shard/flushing.h"
@@ -32,6 +33,15 @@ static enum err append_all(struct partition *, const struct fetch_response_parti
 static bool accept_holes(struct partition *, const struct fetch_response_partition *);
 static bool take_batch(struct partition *, struct piece *, const struct batch *);
 static enum err write_piece(struct partition *, struct piece *);
+
+static const struct discard behind_leader = { DISCARD_BEHIND_LEADER, EVIDENCE_LEADER_LOG_START };
+
+static struct discard divergence_at(const struct partition *p, int64_t offset)
+{
+	return (struct discard){ DISCARD_DIVERGED, offset >= p->replica.high_watermark
+							   ? EVIDENCE_UNCOMMITTED
+							   : EVIDENCE_UNCLEAN_ELECTION };
+}
 
 /* Errors first, then divergence, then records; the leader's marks are believed only at the end. */
 enum follow_verdict follow_apply(struct partition *p, const struct fetch_response_partition *r)
@@ -119,7 +129,7 @@ static enum follow_verdict cut(struct partition *p, struct epoch_entry leader_en
 	if (persist_is_busy(p))
 		return FOLLOW_REST;
 	MARK(follower_truncates);
-	e = partition_truncate(p, to);
+	e = discard_log_end(p, to, divergence_at(p, to));
 	if (plog_end(p->log) == end && partition_note_full(p, e))
 		return FOLLOW_REST; /* not one byte was left to write down that it will be cut */
 	if (e) {
@@ -187,7 +197,8 @@ static bool take_batch(struct partition *p, struct piece *piece, const struct ba
 		bool straddles = piece->n == 0 && plog_start(p->log) == plog_end(p->log) &&
 				 b->base_offset < piece->next &&
 				 batch_last_offset(b) >= piece->next;
-		if (!straddles || persist_is_busy(p) || partition_restart(p, b->base_offset)) {
+		if (!straddles || persist_is_busy(p) ||
+		    discard_whole_log(p, b->base_offset, behind_leader)) {
 			MARK(gap_in_what_the_leader_sent);
 			log_warn("follow", "a batch from the leader does not continue the log",
 				 F_Z("partition", p->dir_name),
@@ -249,13 +260,13 @@ enum follow_verdict follow_fit_range(struct partition *p, int64_t leader_start, 
 		log_warn("follow", "ahead of the leader: truncate", F_Z("partition", p->dir_name),
 			 F_I64("from", end), F_I64("to", leader_end),
 			 F_I64("high_watermark", p->replica.high_watermark));
-		e = partition_truncate(p, leader_end);
+		e = discard_log_end(p, leader_end, divergence_at(p, leader_end));
 	} else if (leader_start > end) {
 		log_warn("follow", "behind the leader's log start: begin again there",
 			 F_Z("partition", p->dir_name), F_I64("log_end", end),
 			 F_I64("leader_start", leader_start));
 		MARK(follower_begins_at_the_leaders_start);
-		e = partition_restart(p, leader_start);
+		e = discard_whole_log(p, leader_start, behind_leader);
 	}
 	if (!e)
 		return FOLLOW_GO_ON;

@@ -8,6 +8,7 @@
  * and what follows, partition_end.c the end.  A produce's life and a fetch's: broker/README.md. */
 #pragma once
 #include "broker/core/aborted.h"
+#include "broker/core/discard_rule.h"
 #include "broker/core/epoch_cache.h"
 #include "broker/core/forecast.h"
 #include "broker/core/handover.h"
@@ -54,6 +55,7 @@ struct partition {
 	int dir;          /* index in dirs; -1: none yet */
 	enum partition_state state;
 	bool is_dropped; /* metadata took it away: it goes when no job holds it */
+	enum discard_verdict verdict; /* once dropped: what becomes of its directory */
 	bool is_leaving; /* dropped, and the one that shard->leaving names */
 	int32_t n_jobs;  /* jobs that hold this partition: it stays until they are back */
 	struct topic_conf conf;
@@ -131,7 +133,6 @@ bool partition_note_full(struct partition *, enum err);
 must_check enum err partition_truncate(struct partition *, int64_t offset);
 /* Follower, far behind: drops everything and begins empty at `offset`. */
 must_check enum err partition_restart(struct partition *, int64_t offset);
-must_check enum err partition_raise_start(struct partition *, int64_t offset);
 /* Answers whoever waits on it, stops following. */
 void partition_let_go(struct partition *, enum kerr);
 void partition_start_moved(struct partition *); /* the log's start is a new one */

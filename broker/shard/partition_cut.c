@@ -61,15 +61,6 @@ enum err partition_restart(struct partition *p, int64_t offset)
 	return ERR_OK;
 }
 
-enum err partition_raise_start(struct partition *p, int64_t offset)
-{
-	enum err e = plog_advance_start(p->log, offset);
-
-	if (!e)
-		partition_start_moved(p);
-	return e;
-}
-
 void partition_start_moved(struct partition *p)
 {
 	if (plog_start(p->log) == p->replica.log_start)

@@ -59,7 +59,6 @@ void partition_drop(struct partition *p, enum kerr e)
 		map_put(&s->leaving, key, p);
 	partition_let_go(p, e);
 	move_end(p);
-	log_info("partition", "dropped", F_Z("partition", p->dir_name));
 	if (p->n_jobs == 0)
 		partition_forget(p);
 }

@@ -14,6 +14,7 @@
 
 #include "broker/shard/deletes.h"
 #include "broker/shard/dirs.h"
+#include "broker/shard/discard.h"
 #include "broker/shard/follow.h"
 #include "broker/shard/gate.h"
 #include "broker/shard/move.h"
@@ -85,7 +86,9 @@ static void isr_changed(struct partition *p)
 /* A follower's log starts where its leader's does; epochs that ended below are forgotten. */
 static void start_raised(struct partition *p)
 {
-	if (plog_advance_start(p->log, p->replica.log_start)) {
+	if (discard_log_start(
+		    p, p->replica.log_start,
+		    (struct discard){ DISCARD_LEADER_LOG_START, EVIDENCE_LEADER_LOG_START })) {
 		partition_fail(p, ERR_IO);
 		return;
 	}

@@ -21,13 +21,13 @@ struct removal {
 	struct job job;
 	struct shard *shard;
 	const char *root;
-	int dir; /* the same */
-	struct uuid topic_id, unique;
+	int dir;              /* the same */
+	struct uuid topic_id; /* zero: whatever topic the directory belongs to */
+	struct uuid unique;
 	uint64_t key; /* in shard->leaving; 0: not there */
 	struct dirs_row *found;
 	char name[LOGDIR_NAME_MAX + 32], retired[LOGDIR_NAME_MAX];
 	enum logdir_fate fate;
-	bool is_future;  /* its name is nobody else's, whatever it says of itself */
 	bool is_retired; /* it has a name of its own */
 	bool is_renamed; /* or that was tried */
 	bool is_put_off; /* no descriptor was free: the same again after a pause */
@@ -53,6 +53,7 @@ void removal_of_dropped(struct partition *p)
 	struct removal *r = removal_new(p->shard, p->dir, p->topic_id);
 
 	r->key = p->is_leaving ? partition_key(p->topic_id, p->number) : 0;
+	r->fate = p->verdict == DISCARD_REFUSE ? LOGDIR_STRAY : LOGDIR_DELETE;
 	r->delay_ms = p->conf.file_delete_delay_ms;
 	snprintf(r->name, sizeof(r->name), "%s", p->dir_name);
 	queue_rename(r);
@@ -62,7 +63,6 @@ void removal_of_future(struct shard *s, int dir, const char *name)
 {
 	struct removal *r = removal_new(s, dir, (struct uuid){ { 0 } });
 
-	r->is_future = true;
 	snprintf(r->name, sizeof(r->name), "%s", name);
 	queue_rename(r);
 }
@@ -81,8 +81,6 @@ void removal_of_found(struct shard *s, struct dirs_row *row, struct uuid topic_i
 {
 	struct removal *r = removal_new(s, row->dir, topic_id);
 
-	log_info("partition", "moved away while this broker was down",
-		 F_STR("partition", row->name));
 	r->found = row;
 	r->key = partition_key(topic_id, partition);
 	r->delay_ms = s->broker->conf->topic.file_delete_delay_ms;
@@ -180,9 +178,9 @@ static void rename_one(struct env *env, struct removal *r)
 	enum err e = ERR_OK;
 
 	snprintf(path, sizeof(path), "%s/%s", r->root, r->name);
-	if (r->fate == LOGDIR_STRAY && (r->found->is_claimed || is_a_nodes(env, path)))
+	if (r->fate == LOGDIR_STRAY && r->found && (r->found->is_claimed || is_a_nodes(env, path)))
 		return;
-	if (r->fate != LOGDIR_STRAY && !r->is_future) {
+	if (!uuid_is_zero(r->topic_id)) {
 		e = partition_meta_read(env, path, &id);
 		r->is_put_off = e == ERR_NOFILES;
 		/* Never a directory that a later topic of this name has made since. */
@@ -216,6 +214,12 @@ static void renamed(struct removal *r)
 		timer_after_ms(s->env, &r->timer, DIRS_NAME_AGAIN_MS);
 		return;
 	}
+	if (r->is_put_off) {
+		timer_after_ms(s->env, &r->timer, SHORT_AGAIN_MS);
+		return;
+	}
+	if (r->key)
+		map_remove(&s->leaving, r->key);
 	if (r->fate == LOGDIR_STRAY) {
 		atomic_store(&s->broker->dirs->v[r->dir].has_strays, true);
 		if (r->is_retired)
@@ -225,12 +229,6 @@ static void renamed(struct removal *r)
 		mem_free(r);
 		return;
 	}
-	if (r->is_put_off) {
-		timer_after_ms(s->env, &r->timer, SHORT_AGAIN_MS);
-		return;
-	}
-	if (r->key)
-		map_remove(&s->leaving, r->key);
 	if (r->found && r->is_retired)
 		atomic_store(&r->found->taken, true); /* nothing is left there to be recovered */
 	r->is_renamed = true;

@@ -6,6 +6,7 @@
 #include "broker/log/log_files.h"
 
 #include "broker/shard/dirs.h"
+#include "broker/shard/discard.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/persist.h"
 #include "broker/shard/persist_now.h"
@@ -34,7 +35,7 @@ void retention_look(struct partition *p)
 		return; /* nothing is changed there any more */
 	e = keep_producers(p, now_ms, &bound);
 	if (!e)
-		e = plog_retain(p->log, bound, now_ms, &n);
+		e = discard_old_segments(p, bound, &n);
 	if (partition_note_full(p, e)) {
 		partition_start_moved(p); /* some may be gone */
 		return;                   /* the next round tries again */

@@ -8,6 +8,7 @@
 
 #include "broker/log/logdir.h"
 #include "broker/shard/dirs.h"
+#include "broker/shard/discard.h"
 #include "broker/shard/follow.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/removal.h"
@@ -68,7 +69,10 @@ static void drop_topic(struct shard *s, const struct image_topic *t)
 	for (int32_t n = 0; n < t->n_partitions; n++) {
 		struct partition *p = partition_find(s, t->id, n);
 		if (p)
-			partition_drop(p, KERR_UNKNOWN_TOPIC_OR_PARTITION);
+			discard_replica(
+				p,
+				(struct discard){ DISCARD_TOPIC_DELETED, EVIDENCE_REMOVAL_RECORD },
+				KERR_UNKNOWN_TOPIC_OR_PARTITION);
 	}
 	metric_row_give(&s->counts.topics, t->name);
 	if (s->tenants)
@@ -98,7 +102,10 @@ static void adopt_topic(struct shard *s, const struct image_topic *was, const st
 		if (image_ids_has(&t->partitions[n].replicas, s->broker->conf->node_id))
 			partition_assign(s, t, n);
 		else if ((p = partition_find(s, t->id, n)))
-			partition_drop(p, KERR_NOT_LEADER_OR_FOLLOWER);
+			discard_replica(
+				p,
+				(struct discard){ DISCARD_REPLICA_MOVED, EVIDENCE_REMOVAL_RECORD },
+				KERR_NOT_LEADER_OR_FOLLOWER);
 	}
 }
 
@@ -147,7 +154,9 @@ static void remove_moved(struct shard *s)
 
 		if (look_up(s, row, &n) && !n.is_ours && is_of_now(s, row, &n) &&
 		    broker_shard(s->broker, n.topic->id, n.number) == s)
-			removal_of_found(s, row, n.topic->id, n.number);
+			discard_found_replica(
+				s, row, n.topic->id, n.number,
+				(struct discard){ DISCARD_REPLICA_MOVED, EVIDENCE_REMOVAL_RECORD });
 	}
 }
 

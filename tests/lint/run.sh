@@ -39,6 +39,8 @@ awk -f "$lint/tidy.awk" $c_files $h_files >"$tmp/out" 2>&1
 verdict tidy
 sh "$lint/purity.sh" "$B/obj" "$PWD/$lint" >"$tmp/out" 2>&1
 verdict purity
+sh "$lint/discard.sh" "$B/obj" "$PWD/$lint/discard.txt" >"$tmp/out" 2>&1
+verdict discard
 # While a program is missing nobody can tell what it will use.
 if [ -f broker/main.c ] && [ -f controller/main.c ] && [ -f controller/cli/main.c ]; then
 	sh "$lint/singleuse.sh" "$B/obj" >"$tmp/out" 2>&1
