@@ -38,3 +38,10 @@ bool disk_has(struct disk *, const char *path);
 bool disk_has_below(const struct disk *, const char *dir); /* any file */
 /* For a conn that sends a part of a file: false when the file is shorter. */
 bool disk_copy_out(struct file *, int64_t at, size_t n, void *to);
+
+/* disk_copy.c.  The copy has what processes see now; free it with disk_free. */
+struct disk *disk_copy(const struct disk *);
+/* While no process runs there: the disk is emptied and gets the copy's files, synced. */
+void disk_restore(struct disk *, const struct disk *copy);
+/* The same without emptying it: files that the copy does not have stay. */
+void disk_overwrite(struct disk *, const struct disk *copy);

@@ -167,6 +167,17 @@ void names_sync(struct disk *d, const char *dir)
 		}
 }
 
+/* Copied, not replayed: a tree that was removed may have had names that never were durable. */
+void names_sync_all(struct disk *d)
+{
+	while (d->n_pending > 0)
+		settle(d, d->n_pending - 1);
+	while (d->durable.n > 0)
+		drop(d, &d->durable, d->durable.n - 1);
+	for (int i = 0; i < d->seen.n; i++)
+		add(&d->durable, d->seen.v[i].path, d->seen.v[i].inode);
+}
+
 static void settle(struct disk *d, int at)
 {
 	struct change *c = &d->pending[at];

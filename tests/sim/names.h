@@ -63,6 +63,7 @@ struct name *names_create(struct disk *, const char *path, struct inode *);
 bool names_rename(struct disk *, const char *from, const char *to);
 bool names_remove(struct disk *, const char *path, bool is_tree);
 void names_sync(struct disk *, const char *dir);
+void names_sync_all(struct disk *);
 void names_free(struct disk *);
 
 /* disk.c */
