@@ -386,6 +386,8 @@ static void fill_partition(struct req *q, const struct fetch_slot *s,
 	out->diverging_epoch.end_offset = op->diverging.start_offset;
 	out->producers = op->producers;
 	out->has_holes = op->has_holes && op->data.n > 0;
+	if (out->has_holes && op->tombstones_removed_to > op->offset)
+		out->tombstones_removed_to = op->tombstones_removed_to;
 	if (op->n_aborted > 0)
 		fill_aborted(q, op, out);
 	if (op->leader >= 0 &&

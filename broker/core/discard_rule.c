@@ -11,6 +11,8 @@ static const struct discard_row {
 	[DISCARD_DIVERGED] = { "diverged from the leader", EVIDENCE_UNCOMMITTED,
 			       EVIDENCE_UNCLEAN_ELECTION },
 	[DISCARD_BEHIND_LEADER] = { "behind the leader's log start", 0, EVIDENCE_LEADER_LOG_START },
+	[DISCARD_MISSED_TOMBSTONES] = { "older than removed tombstones", 0,
+					EVIDENCE_COMMITTED_COPY },
 	[DISCARD_TRIMMED] = { "trimmed", 0, EVIDENCE_OPERATOR_ORDER },
 	[DISCARD_LEADER_LOG_START] = { "below the leader's log start", 0,
 				       EVIDENCE_LEADER_LOG_START },

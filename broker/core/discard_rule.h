@@ -15,6 +15,7 @@ enum discard_reason {
 	/* the end of a follower's log, or all of it */
 	DISCARD_DIVERGED,      /* the leader's log differs from here on */
 	DISCARD_BEHIND_LEADER, /* the log ends below the leader's log start */
+	DISCARD_MISSED_TOMBSTONES, /* the log is older than tombstones that the leader removed */
 	/* the start of a log */
 	DISCARD_TRIMMED,          /* DeleteRecords */
 	DISCARD_LEADER_LOG_START, /* a follower takes over the leader's log start */

@@ -14,6 +14,7 @@
 #define CHECKPOINT_HIGH_WATERMARK "replication-offset-checkpoint"
 #define CHECKPOINT_LOG_START      "log-start-offset-checkpoint"
 #define CHECKPOINT_COMPACTED      "cleaner-offset-checkpoint"
+#define CHECKPOINT_TOMBSTONES     ".weir_tombstones-checkpoint"
 
 struct checkpoint_row {
 	struct str topic;

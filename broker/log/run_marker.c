@@ -16,53 +16,94 @@ bool run_marker_works(struct env *env)
 
 /* In place and always as long: a full disk must not stand between a restart and its proof, and one
  * write of so few bytes is whole or not there, whatever kills the process. */
-enum err run_marker_write(struct env *env, const char *dir, int64_t broker_epoch)
+static enum err write_marker(struct env *env, const char *path, int64_t broker_epoch,
+			     bool is_running)
 {
-	struct uuid boot = boot_id(env);
-	char path[SMALL_PATH_MAX], id[UUID_TEXT], file_text[UUID_TEXT], buf[MARKER_BYTES + 1];
+	char id[UUID_TEXT], file_text[UUID_TEXT], buf[MARKER_BYTES + 1];
 	struct file_iov iov = { buf, MARKER_BYTES };
 	struct file *file;
 	struct text t;
-	enum err e;
+	enum err e = env->files->open(env, path, FILE_WRITE | FILE_CREATE, &file);
 
-	if (broker_epoch < 0 || uuid_is_zero(boot))
-		return run_marker_remove(env, dir);
-	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
-	if ((e = env->files->open(env, path, FILE_WRITE | FILE_CREATE, &file)))
+	if (e)
 		return e;
-	uuid_text(boot, id);
+	uuid_text(boot_id(env), id);
 	uuid_text(file_id(env, path), file_text);
 	text_init(&t, buf, sizeof(buf));
-	text_printf(&t, "{\"version\":0,\"brokerEpoch\":%lld,\"bootId\":\"%s\",\"file\":\"%s\"}\n",
-		    (long long)broker_epoch, id, file_text);
+	text_printf(&t,
+		    "{\"version\":0,\"brokerEpoch\":%lld,\"bootId\":\"%s\",\"file\":\"%s\","
+		    "\"running\":%d}\n",
+		    (long long)broker_epoch, id, file_text, is_running);
 	ASSERT(!t.cut);
 	memset(buf + t.n, ' ', MARKER_BYTES - t.n);
 	e = file->ops->writev(file, &iov, 1, 0);
+	if (!e && !is_running)
+		e = file->ops->sync(file);
 	file_put(file);
 	return e;
 }
 
-enum err run_marker_read(struct env *env, const char *dir, int64_t *broker_epoch)
+enum err run_marker_write(struct env *env, const char *dir, int64_t broker_epoch)
 {
-	struct uuid boot = boot_id(env), was, file, self;
+	char path[SMALL_PATH_MAX];
+
+	if (broker_epoch < 0 || !run_marker_works(env))
+		return run_marker_remove(env, dir);
+	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
+	return write_marker(env, path, broker_epoch, true);
+}
+
+enum err run_marker_renew(struct env *env, const char *dir)
+{
+	char path[SMALL_PATH_MAX], fresh[SMALL_PATH_MAX];
+	struct run_marker was, now;
+	enum err e = run_marker_read(env, dir, &was);
+
+	if (e || was.broker_epoch < 0)
+		return e;
+	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
+	snprintf(fresh, sizeof(fresh), "%s/" FILE_NAME ".tmp", dir);
+	if ((e = write_marker(env, fresh, was.broker_epoch, true)) ||
+	    (e = run_marker_read(env, dir, &now)))
+		return e;
+	/* A registration on another thread has changed it: the next checkpoint renews that one. */
+	return now.broker_epoch == was.broker_epoch ? env->files->rename(env, fresh, path) : ERR_OK;
+}
+
+/* If both fail, the next start takes the directory for a copy, and its replicas catch up first. */
+void run_marker_stop(struct env *env, const char *dir)
+{
+	char path[SMALL_PATH_MAX];
+	struct run_marker was;
+
+	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
+	if (run_marker_read(env, dir, &was) != ERR_OK ||
+	    (was.was_running && write_marker(env, path, was.broker_epoch, false) != ERR_OK))
+		(void)env->files->unlink(env, path);
+}
+
+enum err run_marker_read(struct env *env, const char *dir, struct run_marker *out)
+{
+	struct uuid boot = boot_id(env), was, file;
 	char path[SMALL_PATH_MAX];
 	int64_t epoch;
 	char *text;
 	size_t n;
 	enum err e = small_file_read(env, dir, FILE_NAME, TEXT_MAX, &text, &n);
-	struct str all, id;
+	struct str all;
 
-	*broker_epoch = -1;
+	*out = (struct run_marker){ .broker_epoch = -1 };
 	if (e != ERR_OK)
 		return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
 	all = (struct str){ text, n };
-	id = small_file_value(all, "\"bootId\"");
 	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
-	self = file_id(env, path);
-	if (!uuid_is_zero(boot) && uuid_parse(id, &was) == ERR_OK && uuid_eq(boot, was) &&
-	    uuid_parse(small_file_value(all, "\"file\""), &file) == ERR_OK && uuid_eq(file, self) &&
+	out->was_running = str_eq(small_file_value(all, "\"running\""), STR("1"));
+	out->is_copy = uuid_parse(small_file_value(all, "\"file\""), &file) != ERR_OK ||
+		       !uuid_eq(file, file_id(env, path));
+	if (!out->is_copy && !uuid_is_zero(boot) &&
+	    uuid_parse(small_file_value(all, "\"bootId\""), &was) == ERR_OK && uuid_eq(boot, was) &&
 	    parse_i64(small_file_value(all, "\"brokerEpoch\""), &epoch) == ERR_OK)
-		*broker_epoch = epoch;
+		out->broker_epoch = epoch;
 	mem_free(text);
 	return ERR_OK;
 }

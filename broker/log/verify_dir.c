@@ -177,7 +177,8 @@ static void check_end(struct whole *w, const struct checkpoint_row *row, bool wa
 static void check_checkpoints(struct whole *w)
 {
 	static const char *const files[] = { CHECKPOINT_RECOVERY_POINT, CHECKPOINT_HIGH_WATERMARK,
-					     CHECKPOINT_LOG_START, CHECKPOINT_COMPACTED };
+					     CHECKPOINT_LOG_START, CHECKPOINT_COMPACTED,
+					     CHECKPOINT_TOMBSTONES };
 	struct env *env = w->v->env;
 	struct meta_properties meta;
 	enum err e;

@@ -19,10 +19,11 @@
 #include "common/base/arena.h"
 
 #define ARENA_BYTES_MAX ((size_t)256 << 20)
-enum { RECOVERY_POINT, HIGH_WATERMARK, LOG_START, COMPACTED, KINDS };
+enum { RECOVERY_POINT, HIGH_WATERMARK, LOG_START, COMPACTED, TOMBSTONES, KINDS };
 
 static const char *const names[KINDS] = { CHECKPOINT_RECOVERY_POINT, CHECKPOINT_HIGH_WATERMARK,
-					  CHECKPOINT_LOG_START, CHECKPOINT_COMPACTED };
+					  CHECKPOINT_LOG_START, CHECKPOINT_COMPACTED,
+					  CHECKPOINT_TOMBSTONES };
 
 struct rows {
 	struct checkpoint_row *v; /* heap */
@@ -175,6 +176,8 @@ static void gather(struct partition *p, void *arg)
 		add(c, p->dir, LOG_START, topic, p->number, p->replica.log_start);
 	if (p->compacted_to > 0)
 		add(c, p->dir, COMPACTED, topic, p->number, p->compacted_to);
+	if (p->reconcile.tombstones_removed_to > 0)
+		add(c, p->dir, TOMBSTONES, topic, p->number, p->reconcile.tombstones_removed_to);
 }
 
 static void gather_unopened(struct checkpoints *c)
@@ -191,6 +194,8 @@ static void gather_unopened(struct checkpoints *c)
 			add(c, r->dir, LOG_START, topic, number, r->log_start);
 		if (r->compacted_to > 0)
 			add(c, r->dir, COMPACTED, topic, number, r->compacted_to);
+		if (r->tombstones_removed_to > 0)
+			add(c, r->dir, TOMBSTONES, topic, number, r->tombstones_removed_to);
 	}
 }
 
@@ -224,6 +229,8 @@ static void write_work(struct job *job)
 				continue;
 			r->err = checkpoint_write(c->env, dirs->v[i].path, names[k], r->v, r->n);
 			r->written = r->err ? 0 : r->digest;
+			if (k == HIGH_WATERMARK && !r->err)
+				dirs_renew_marker(dirs, i);
 		}
 }
 

@@ -85,6 +85,10 @@ bool compact_run_start(struct partition *p, struct call *back)
 		note_result(p, &(struct compaction){ .state = COMPACTION_FAILED, .err = e });
 		return false;
 	}
+	if (o.may_forget)
+		p->reconcile.tombstones_removed_to = i64_max(
+			p->reconcile.tombstones_removed_to,
+			i64_min(o.bounds.most, plog_segment_base(p->log, plog_end(p->log))));
 	o.producers = producers_of(p, &o.n_producers);
 	if (!(round = compaction_new(p->log, p->shard->env, &o))) {
 		mem_free(o.producers);

@@ -192,6 +192,15 @@ void dirs_registered(struct dirs *d, int64_t broker_epoch)
 	}
 }
 
+/* A failure is noted by removing markers, and that may have happened meanwhile. */
+void dirs_renew_marker(struct dirs *d, int dir)
+{
+	if (dirs_any_offline(d) || run_marker_renew(d->env, d->v[dir].path) != ERR_OK)
+		return;
+	if (dirs_any_offline(d) && run_marker_remove(d->env, d->v[dir].path) != ERR_OK)
+		dirs_fail(d, dir);
+}
+
 /* After an unclean end only what was opened since has been recovered. */
 static bool is_recovered(const struct dirs *d, int dir)
 {
@@ -215,6 +224,8 @@ void dirs_mark_clean(struct env *env, struct dirs *d, int64_t broker_epoch)
 			continue;
 		e = clean_marker_write(env, dir->path,
 				       broker_epoch >= 0 ? broker_epoch : dir->previous_epoch);
+		if (e == ERR_OK)
+			run_marker_stop(env, dir->path);
 		if (e != ERR_OK && e != ERR_NOFILES)
 			dirs_fail(d, i);
 	}

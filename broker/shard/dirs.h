@@ -20,7 +20,7 @@ struct dirs_row {        /* a partition directory found at start */
 	struct dirs_row *namesake;
 	struct uuid topic_id;
 	/* 0: not in the checkpoint */
-	int64_t recovery_point, high_watermark, log_start, compacted_to;
+	int64_t recovery_point, high_watermark, log_start, compacted_to, tombstones_removed_to;
 	_Atomic bool taken; /* its partition is open: the partition's own offsets count now */
 	_Atomic bool was_open; /* so who comes for it now comes after a drop, like any namesake */
 	bool is_claimed; /* a partition of this process has the path; under dirs_name_take */
@@ -94,6 +94,8 @@ int64_t dirs_previous_epoch(const struct dirs *);
 bool dirs_are_unsure(const struct dirs *);
 /* A new registration counts from here on; before anything is done under it. */
 void dirs_registered(struct dirs *, int64_t broker_epoch);
+/* Keeps a copy of the directory as it was until now from passing for it (run_marker.h).  Blocks. */
+void dirs_renew_marker(struct dirs *, int dir);
 /* Writes the clean-shutdown marker where every log is as a clean end leaves it; blocks; the last
  * thing a stopping broker does.  Epoch -1: it never came to register. */
 void dirs_mark_clean(struct env *, struct dirs *, int64_t broker_epoch);

@@ -99,6 +99,7 @@ static enum err find_all(struct finding *f)
 		{ CHECKPOINT_HIGH_WATERMARK, offsetof(struct dirs_row, high_watermark) },
 		{ CHECKPOINT_LOG_START, offsetof(struct dirs_row, log_start) },
 		{ CHECKPOINT_COMPACTED, offsetof(struct dirs_row, compacted_to) },
+		{ CHECKPOINT_TOMBSTONES, offsetof(struct dirs_row, tombstones_removed_to) },
 	};
 	enum err e = logdir_scan(f->dirs->env, f->dirs->v[f->dir].path, found_one, f);
 
@@ -108,17 +109,24 @@ static enum err find_all(struct finding *f)
 	return e;
 }
 
-/* What the one says is written into the other at once: a process that never comes to register must
- * not look like a loss. */
+/* The clean-shutdown marker's epoch is written into the run marker at once: a process that never
+ * comes to register must not look like a loss.  A copy may have been written over newer segments,
+ * so its logs are scanned even after a clean shutdown. */
 static enum err take_markers(struct env *env, struct dir *dir)
 {
+	struct run_marker run;
 	int64_t epoch;
-	enum err e = run_marker_read(env, dir->path, &dir->previous_epoch);
+	enum err e = run_marker_read(env, dir->path, &run);
 
 	if (e != ERR_OK || (e = clean_marker_take(env, dir->path, &dir->was_clean, &epoch)))
 		return e;
-	if (dir->was_clean)
-		dir->previous_epoch = epoch;
+	dir->previous_epoch = !dir->was_clean ? run.broker_epoch : run.was_running ? -1 : epoch;
+	if (run.was_running && (dir->was_clean || run.is_copy))
+		log_warn("dirs",
+			 "this directory has files copied from a running broker: its replicas "
+			 "must catch up before they may lead",
+			 F_Z("path", dir->path));
+	dir->was_clean &= !run.was_running && !run.is_copy;
 	e = run_marker_write(env, dir->path, dir->previous_epoch);
 	return e == ERR_NOSPACE ? ERR_OK : e;
 }
@@ -250,6 +258,7 @@ static void settle(struct finding *f, struct dirs_row *was, const char *name)
 		remove_copy(d, was->dir, name);
 		was->dir = f->dir;
 		was->recovery_point = was->high_watermark = was->log_start = was->compacted_to = 0;
+		was->tombstones_removed_to = 0;
 	} else {
 		log_error("dirs", "a partition lies in two log directories, this one is left alone",
 			  F_Z("path", d->v[f->dir].path), F_Z("partition", name));

@@ -13,6 +13,7 @@
 #include "broker/shard/partition_rebuild.h"
 #include "broker/shard/persist.h"
 #include "broker/shard/flushing.h"
+#include "broker/shard/reconcile.h"
 #include "broker/shard/shard.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
@@ -27,7 +28,9 @@ struct piece { /* batches to be written by one writev */
 
 static bool is_throttled(const struct partition *, int64_t bytes);
 static enum follow_verdict refused(struct partition *, int16_t code);
-static enum follow_verdict cut(struct partition *, struct epoch_entry leader_end);
+static enum follow_verdict truncate_log(struct partition *,
+					const struct fetch_response_partition *);
+static enum follow_verdict fetch_anew(struct partition *, const struct fetch_response_partition *);
 static enum err append_all(struct partition *, const struct fetch_response_partition *,
 			   bool *is_refused);
 static bool accept_holes(struct partition *, const struct fetch_response_partition *);
@@ -35,13 +38,6 @@ static bool take_batch(struct partition *, struct piece *, const struct batch *)
 static enum err write_piece(struct partition *, struct piece *);
 
 static const struct discard behind_leader = { DISCARD_BEHIND_LEADER, EVIDENCE_LEADER_LOG_START };
-
-static struct discard divergence_at(const struct partition *p, int64_t offset)
-{
-	return (struct discard){ DISCARD_DIVERGED, offset >= p->replica.high_watermark
-							   ? EVIDENCE_UNCOMMITTED
-							   : EVIDENCE_UNCLEAN_ELECTION };
-}
 
 /* Errors first, then divergence, then records; the leader's marks are believed only at the end. */
 enum follow_verdict follow_apply(struct partition *p, const struct fetch_response_partition *r)
@@ -54,8 +50,13 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 	if (r->error_code != KERR_NONE)
 		return refused(p, r->error_code);
 	if (r->diverging_epoch.end_offset >= 0 || r->diverging_epoch.epoch >= 0)
-		return cut(p, (struct epoch_entry){ r->diverging_epoch.epoch,
-						    r->diverging_epoch.end_offset });
+		return truncate_log(p, r);
+	p->reconcile.checkpointed_high_watermark = 0;
+	if (r->tombstones_removed_to > p->reconcile.tombstones_removed_to) {
+		if (reconcile_missed_tombstones(p, r->tombstones_removed_to))
+			return fetch_anew(p, r);
+		p->reconcile.tombstones_removed_to = r->tombstones_removed_to;
+	}
 	if (r->records.n > 0 && atomic_load(&p->shard->broker->dirs->v[p->dir].is_full))
 		return FOLLOW_REST; /* falls out of the ISR by its lag, and keeps its log whole */
 	e = r->records.n > 0 ? append_all(p, r, &is_refused) : ERR_OK;
@@ -106,37 +107,65 @@ static enum follow_verdict refused(struct partition *p, int16_t code)
 	return FOLLOW_REST;
 }
 
-/* Cutting below the high watermark is possible only after an unclean election: it
- * is said loudly. */
-static enum follow_verdict cut(struct partition *p, struct epoch_entry leader_end)
+/* What follows from an attempt to truncate or empty the log, which ended at `end` before. */
+static enum follow_verdict judge_discard(struct partition *p, enum err e, int64_t end)
 {
+	if (!e)
+		return FOLLOW_GO_ON;
+	if (plog_end(p->log) == end && !plog_failed(p->log) && partition_note_full(p, e))
+		return FOLLOW_REST; /* nothing was changed */
+	partition_fail(p, e);
+	return FOLLOW_DEAD;
+}
+
+static enum follow_verdict truncate_at(struct partition *p, int64_t to,
+				       int64_t leader_high_watermark)
+{
+	int64_t end = plog_end(p->log), committed = p->replica.high_watermark;
+	enum err e;
+
+	if (persist_is_busy(p))
+		return FOLLOW_REST;
+	e = discard_log_end(p, to, reconcile_truncation(p, to));
+	if (e == ERR_DENIED) {
+		reconcile_report_refusal(p, to, leader_high_watermark);
+		return FOLLOW_REST;
+	}
+	MARK(follower_truncates);
+	if (!e && to < committed)
+		log_warn("follow", "truncating below the high watermark",
+			 F_Z("partition", p->dir_name), F_I64("high_watermark", committed),
+			 F_I64("to", to));
+	if (!e)
+		log_info("follow", "truncate", F_Z("partition", p->dir_name), F_I64("from", end),
+			 F_I64("to", to), F_I64("leader", p->replica.leader),
+			 F_I64("leader_epoch", p->replica.leader_epoch));
+	return judge_discard(p, e, end);
+}
+
+static enum follow_verdict truncate_log(struct partition *p,
+					const struct fetch_response_partition *r)
+{
+	struct epoch_entry leader_end = { r->diverging_epoch.epoch, r->diverging_epoch.end_offset };
 	int64_t end = plog_end(p->log);
 	int64_t to = epoch_cache_truncation_point(&p->epochs, leader_end, p->replica.high_watermark,
 						  end);
-	enum err e;
 
-	if (to < p->replica.high_watermark)
-		log_warn("follow", "truncating below the high watermark",
-			 F_Z("partition", p->dir_name),
-			 F_I64("high_watermark", p->replica.high_watermark), F_I64("to", to));
-	log_info("follow", "truncate", F_Z("partition", p->dir_name), F_I64("from", end),
-		 F_I64("to", to), F_I64("leader", p->replica.leader),
-		 F_I64("leader_epoch", p->replica.leader_epoch),
-		 F_I64("diverging_epoch", leader_end.epoch),
-		 F_I64("diverging_end", leader_end.start_offset));
 	if (to >= end && epoch_cache_latest(&p->epochs) <= leader_end.epoch)
-		return FOLLOW_REST; /* nothing to cut: the leader will see it differently soon */
+		return FOLLOW_REST; /* nothing to truncate: the next fetch will match */
+	return truncate_at(p, to, r->high_watermark);
+}
+
+/* Otherwise this replica would keep deleted keys, or transactions without an end, for ever. */
+static enum follow_verdict fetch_anew(struct partition *p, const struct fetch_response_partition *r)
+{
+	struct discard why = { DISCARD_MISSED_TOMBSTONES, EVIDENCE_COMMITTED_COPY };
+	int64_t end = plog_end(p->log);
+
 	if (persist_is_busy(p))
 		return FOLLOW_REST;
-	MARK(follower_truncates);
-	e = discard_log_end(p, to, divergence_at(p, to));
-	if (plog_end(p->log) == end && partition_note_full(p, e))
-		return FOLLOW_REST; /* not one byte was left to write down that it will be cut */
-	if (e) {
-		partition_fail(p, e);
-		return FOLLOW_DEAD;
-	}
-	return FOLLOW_GO_ON;
+	MARK(follower_missed_tombstones);
+	return judge_discard(p, discard_whole_log(p, r->log_start_offset, why), end);
 }
 
 /* A partial batch at the end is cut off by the leader's byte limit: it comes again. */
@@ -247,31 +276,22 @@ static enum err write_piece(struct partition *p, struct piece *piece)
 	return ERR_OK;
 }
 
-/* Ahead of the leader: cut to its end.  Behind its start: nothing we hold is of use any more.
- * Otherwise the leader's log moved between the two questions: ask again. */
+/* Ahead of the leader: truncate to its end; all that it has counts as committed, as this response
+ * does not say.  Behind its start: nothing we hold is of use any more.  Otherwise the leader's log
+ * moved between the two requests: fetch again. */
 enum follow_verdict follow_fit_range(struct partition *p, int64_t leader_start, int64_t leader_end)
 {
 	int64_t end = plog_end(p->log);
-	enum err e = ERR_OK;
 
+	if (leader_end < end)
+		return truncate_at(p, leader_end, leader_start < leader_end ? leader_end + 1 : 0);
 	if (persist_is_busy(p))
 		return FOLLOW_REST;
-	if (leader_end < end) {
-		log_warn("follow", "ahead of the leader: truncate", F_Z("partition", p->dir_name),
-			 F_I64("from", end), F_I64("to", leader_end),
-			 F_I64("high_watermark", p->replica.high_watermark));
-		e = discard_log_end(p, leader_end, divergence_at(p, leader_end));
-	} else if (leader_start > end) {
-		log_warn("follow", "behind the leader's log start: begin again there",
-			 F_Z("partition", p->dir_name), F_I64("log_end", end),
-			 F_I64("leader_start", leader_start));
-		MARK(follower_begins_at_the_leaders_start);
-		e = discard_whole_log(p, leader_start, behind_leader);
-	}
-	if (!e)
+	if (leader_start <= end)
 		return FOLLOW_GO_ON;
-	if (e == ERR_NOFILES && plog_end(p->log) == end)
-		return FOLLOW_REST; /* nothing was changed */
-	partition_fail(p, e);
-	return FOLLOW_DEAD;
+	log_warn("follow", "behind the leader's log start: begin again there",
+		 F_Z("partition", p->dir_name), F_I64("log_end", end),
+		 F_I64("leader_start", leader_start));
+	MARK(follower_begins_at_the_leaders_start);
+	return judge_discard(p, discard_whole_log(p, leader_start, behind_leader), end);
 }

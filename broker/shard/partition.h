@@ -17,6 +17,7 @@
 #include "broker/log/log.h"
 #include "broker/shard/isr.h"
 #include "broker/shard/producer_sync.h"
+#include "broker/shard/reconcile_state.h"
 #include "broker/shard/scrub_state.h"
 #include "common/meta/topic_conf.h"
 #include "common/wire/kerr.h"
@@ -90,6 +91,7 @@ struct partition {
 	struct handover handover; /* who led before (succession.h) */
 	int32_t lost_epoch; /* of the last unclean election; 0: none */
 	struct following follow;
+	struct reconcile reconcile;
 	struct report *report;  /* of what it lost, or NULL (report.h) */
 	struct move *move;      /* to another log directory, or NULL (move.h) */
 	int64_t compacted_to;   /* each key once below; cleaner-offset-checkpoint */

@@ -43,6 +43,7 @@ static void adopt(struct partition *p, const struct image_topic *t)
 	struct replica_peer known[REPLICAS_MAX];
 	const struct image_partition *ip = image_partition(t, p->number);
 	int32_t n = known_peers(p, &ip->replicas, known);
+	bool has_resigned = ip->leader_epoch > 0 && ip->leader_epoch == p->reconcile.resigned_epoch;
 
 	atomic_fetch_add_explicit(&p->shard->broker->n_changes, 1, memory_order_relaxed);
 	succession_note(p, ip);
@@ -50,7 +51,7 @@ static void adopt(struct partition *p, const struct image_topic *t)
 	partition_step(
 		p, &(struct replica_event){ .kind = REPLICA_EV_ASSIGNED,
 					    .now_ms = env_mono_ms(p->shard->env),
-					    .assigned = { .leader = ip->leader,
+					    .assigned = { .leader = has_resigned ? -1 : ip->leader,
 							  .leader_epoch = ip->leader_epoch,
 							  .partition_epoch = ip->partition_epoch,
 							  .replicas = ip->replicas.v,

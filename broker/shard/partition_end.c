@@ -13,6 +13,7 @@
 #include "broker/shard/partition_open.h"
 #include "broker/shard/persist_now.h"
 #include "broker/shard/read.h"
+#include "broker/shard/reconcile.h"
 #include "broker/shard/removal.h"
 #include "broker/shard/report.h"
 #include "broker/shard/scrubbing.h"
@@ -30,6 +31,7 @@ void partition_free(struct partition *p)
 	list_remove(&p->throttled);
 	list_remove(&p->opening);
 	report_free(p);
+	reconcile_free(p);
 	mem_free(p->isr); /* the process ends before its answer */
 	partition_open_free(p);
 	if (p->log)

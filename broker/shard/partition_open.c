@@ -331,6 +331,22 @@ static bool lacks_dirs(const struct shard *s)
 	return self && self->lacks_dirs;
 }
 
+/* After a crash the checkpoint of removed tombstones may be older than the last compaction.  A log
+ * that may have lost its end has seen no tombstone behind it. */
+static void load_reconcile(const struct open_job *j)
+{
+	struct partition *p = j->p;
+	int64_t removed_to = j->found->tombstones_removed_to;
+
+	if (!j->options.clean)
+		removed_to = i64_max(removed_to, p->compacted_to);
+	if (j->options.is_vouched)
+		p->reconcile.checkpointed_high_watermark = j->found->high_watermark;
+	if (!j->options.is_vouched || j->found->high_watermark > plog_end(p->log))
+		removed_to = i64_min(removed_to, plog_end(p->log));
+	p->reconcile.tombstones_removed_to = removed_to;
+}
+
 /* The high watermark of the checkpoint, clamped to what the log has; damage is
  * told, see salvage.c. */
 static void opened(struct open_job *j)
@@ -352,6 +368,8 @@ static void opened(struct open_job *j)
 	p->compacted_to = j->found && j->left == LEFT_OURS
 				  ? i64_min(j->found->compacted_to, plog_end(p->log))
 				  : 0;
+	if (j->found && j->left == LEFT_OURS)
+		load_reconcile(j);
 	/* Records are missing behind the snapshot, or before it: see partition_rebuild.c. */
 	if ((j->has_gap && !plog_has_holes(p->log)) ||
 	    (j->next >= 0 && j->next != plog_end(p->log))) {

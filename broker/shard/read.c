@@ -12,6 +12,7 @@
 #include "broker/log/holes.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/partition_rebuild.h"
+#include "broker/shard/reconcile.h"
 #include "broker/shard/scrubbing.h"
 #include "broker/shard/shard.h"
 #include "common/base/mark.h"
@@ -123,6 +124,13 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 		return;
 	r = &p->replica;
 	if (op->last_fetched_epoch >= 0 && diverges(op, p)) {
+		if (c->replica >= 0 &&
+		    reconcile_favour_follower(p, c->replica, c->replica_epoch, op->offset,
+					      op->last_fetched_epoch)) {
+			op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
+			op->error = KERR_LEADER_NOT_AVAILABLE;
+			return;
+		}
 		op->high_watermark = r->high_watermark;
 		op->last_stable = partition_last_stable(p);
 		op->log_start = r->log_start;
@@ -159,6 +167,7 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	enum err e = (c->replica >= 0 ? plog_read : plog_read_records)(p->log, op->offset, bound,
 								       max, min_one, &op->data);
 	op->has_holes = c->replica >= 0 && plog_has_holes(p->log);
+	op->tombstones_removed_to = i64_min(p->reconcile.tombstones_removed_to, r->high_watermark);
 	if (e == ERR_NOT_FOUND)
 		op->error = KERR_OFFSET_OUT_OF_RANGE;
 	else if (e)

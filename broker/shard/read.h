@@ -40,6 +40,7 @@ struct read_op {
 	int32_t leader, leader_epoch_now;
 	struct plog_read data; /* a reference to the file, the asker's to put */
 	struct fetch_response_producers *producers; /* heap, likewise; NULL: none */
+	int64_t tombstones_removed_to; /* with has_holes: see reconcile.h */
 	bool has_holes; /* for a follower: offsets may be missing between batches */
 	bool has_more;  /* there are records behind `offset`, whether or not it was given any */
 	struct metric *counts; /* the topic's; NULL: it is not here */

@@ -9,6 +9,7 @@ void census_add(struct census *c, const struct image_partition *p, int32_t min_i
 
 	c->partitions++;
 	c->recovering += p->is_recovering;
+	c->conflicts += p->has_conflict;
 	if (p->leader < 0) {
 		c->offline++;
 		return;

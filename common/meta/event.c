@@ -16,6 +16,12 @@ struct telling {
 	struct event *out;
 };
 
+static bool concerns_leader(const Weir__PartitionChangeRecord *c, const struct image_partition *was)
+{
+	return c->has_conflict || c->has_basis ||
+	       (c->has_leader && (!was || was->leader != c->leader));
+}
+
 static bool tell_partition_change(struct telling *, const Weir__PartitionChangeRecord *);
 static bool tell_partition(struct telling *, const Weir__PartitionRecord *);
 static bool tell_broker(struct telling *, const Weir__BrokerRecord *);
@@ -154,13 +160,16 @@ static bool tell_partition_change(struct telling *t, const Weir__PartitionChange
 	add_ids(t, &text, "replicas", was ? &was->replicas : NULL, c->replicas);
 	add_ids(t, &text, "ELR", was ? &was->elr : NULL, c->elr);
 	if (text.n == 0)
-		text_printf(&text, "%s", c->has_recovery ? "recovered" : "noted");
+		text_printf(&text, "%s",
+			    c->has_conflict   ? "conflict"
+			    : c->has_recovery ? "recovered"
+					      : "noted");
 	/* One type for each event, the weightiest of what changed: whoever filters by `leader` must
 	 * not miss one because the ISR changed, too. */
-	t->out->type = c->has_leader && (!was || was->leader != c->leader) ? "leader"
-		       : c->isr                                            ? "isr"
-		       : c->replicas                                       ? "replicas"
-									   : "partition";
+	t->out->type = concerns_leader(c, was) ? "leader"
+		       : c->isr                ? "isr"
+		       : c->replicas           ? "replicas"
+					       : "partition";
 	t->out->change = text.at;
 	t->out->cause = c->reason;
 	return true;

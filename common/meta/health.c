@@ -124,6 +124,25 @@ static void judge_partitions(struct arena *mem, struct health *h)
 								.at });
 }
 
+static void judge_conflicts(struct arena *mem, struct health *h)
+{
+	struct finding f = { .check = "conflicts",
+			     .grade = GRADE_CRITICAL,
+			     .is_of_brokers = true,
+			     .next = "partitions resolve" };
+
+	if (h->parts.conflicts == 0)
+		return;
+	finding_tell(mem, &f,
+		     arena_printf(mem,
+				  "in %d partition(s) a follower has acknowledged records that the "
+				  "leader lacks, and the leader has acknowledged others; both logs "
+				  "are kept until you choose one",
+				  h->parts.conflicts)
+			     .at);
+	health_find(h, f);
+}
+
 /* Records may be lost; counted from the active controller's start.  Nothing is at risk now. */
 static void judge_past(struct arena *mem, const struct health_facts *v, struct health *h)
 {
@@ -149,6 +168,7 @@ void health_of_cluster(struct arena *mem, const struct health_facts *v, struct h
 	judge_controllers(mem, v, h);
 	judge_brokers(mem, h);
 	judge_partitions(mem, h);
+	judge_conflicts(mem, h);
 	judge_past(mem, v, h);
 	health_of_brokers(mem, v, h);
 	h->is_well = h->worst == GRADE_OK;

@@ -61,7 +61,9 @@ struct image_partition {
 	struct image_ids replicas, isr, adding, removing, elr, last_known_elr;
 	struct image_ids offline; /* in a directory that failed, of a broker that runs */
 	int32_t leader, leader_epoch, partition_epoch;  /* leader -1: none */
-	bool is_recovering;
+	int32_t loss_epoch, unverified_epoch;           /* see records.proto; 0: there was none */
+	int32_t conflict;                               /* likewise; only with has_conflict */
+	bool is_recovering, has_conflict;
 };
 struct image_feature {
 	struct str name;

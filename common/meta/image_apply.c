@@ -301,6 +301,10 @@ static enum err apply_partition(struct image *im, const Weir__PartitionRecord *r
 		.leader = r->leader,
 		.leader_epoch = r->leader_epoch,
 		.partition_epoch = r->partition_epoch,
+		.loss_epoch = r->loss_epoch,
+		.unverified_epoch = r->unverified_epoch,
+		.has_conflict = r->has_conflict,
+		.conflict = r->conflict,
 		.is_recovering = r->has_recovery && r->recovery == WEIR__RECOVERY_STATE__RECOVERING
 	};
 	struct image_topic *t;
@@ -322,6 +326,27 @@ static enum err apply_partition(struct image *im, const Weir__PartitionRecord *r
 	}
 	t->partitions[r->partition] = p;
 	return ERR_OK;
+}
+
+/* After the record's other fields. */
+static void apply_basis(struct image_partition *p, const Weir__PartitionChangeRecord *r)
+{
+	bool is_loss = r->has_basis ? r->basis == WEIR__LEADER_BASIS__LOSS_ACCEPTED
+				    : r->has_recovery && p->is_recovering;
+
+	if (is_loss)
+		p->loss_epoch = p->leader_epoch;
+	else if (r->has_basis)
+		p->unverified_epoch = p->leader_epoch;
+	if (r->has_conflict) {
+		p->has_conflict = true;
+		p->conflict = r->conflict;
+	}
+	if (is_loss || !image_ids_has(&p->replicas, p->conflict) ||
+	    (r->isr && image_ids_has(&p->isr, p->conflict))) {
+		p->has_conflict = false;
+		p->conflict = 0;
+	}
 }
 
 /* Fields that the record lacks stay.  The leader epoch grows whenever the record sets the leader,
@@ -347,6 +372,7 @@ static enum err apply_partition_change(struct image *im, const Weir__PartitionCh
 	}
 	if (r->has_recovery)
 		p.is_recovering = r->recovery == WEIR__RECOVERY_STATE__RECOVERING;
+	apply_basis(&p, r);
 	p.partition_epoch++;
 	topic_own(im, at)->partitions[r->partition] = p;
 	return ERR_OK;

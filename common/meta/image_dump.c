@@ -218,6 +218,12 @@ static void dump_topic(struct dump *d, const struct image_topic *t)
 		r.partition_epoch = p->partition_epoch;
 		r.has_recovery = p->is_recovering;
 		r.recovery = WEIR__RECOVERY_STATE__RECOVERING;
+		r.has_loss_epoch = p->loss_epoch > 0;
+		r.loss_epoch = p->loss_epoch;
+		r.has_unverified_epoch = p->unverified_epoch > 0;
+		r.unverified_epoch = p->unverified_epoch;
+		r.has_conflict = p->has_conflict;
+		r.conflict = p->conflict;
 		IDS(replicas, p->replicas);
 		IDS(isr, p->isr);
 		IDS(adding, p->adding);
@@ -288,7 +294,9 @@ static bool partition_equal(const struct image_partition *a, const struct image_
 	       ids_same(&a->elr, &b->elr) && ids_same(&a->last_known_elr, &b->last_known_elr) &&
 	       ids_same(&a->offline, &b->offline) && a->leader == b->leader &&
 	       a->leader_epoch == b->leader_epoch && a->partition_epoch == b->partition_epoch &&
-	       a->is_recovering == b->is_recovering;
+	       a->is_recovering == b->is_recovering && a->loss_epoch == b->loss_epoch &&
+	       a->unverified_epoch == b->unverified_epoch && a->has_conflict == b->has_conflict &&
+	       a->conflict == b->conflict;
 }
 
 static bool configs_equal(const struct image_config *a, int32_t n_a, const struct image_config *b,

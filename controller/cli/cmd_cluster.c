@@ -70,14 +70,16 @@ static const char *partitions(struct cli *cli, int32_t n)
 	return arena_printf(&cli->mem, "%d partition%s", n, n == 1 ? "" : "s").at;
 }
 
-static void print_next_finding(struct cli *cli, const struct health *h)
+/* False: no finding of at least that grade names a command. */
+static bool print_next_finding(struct cli *cli, const struct health *h, enum grade least)
 {
 	for (int i = 0; i < h->n; i++) {
-		if (!h->v[i].next)
+		if (!h->v[i].next || h->v[i].grade < least)
 			continue;
 		printf("  next: %s %s\n", cli->program, h->v[i].next);
-		return;
+		return true;
 	}
+	return false;
 }
 
 static void print_finding(struct cli *cli, const struct finding *f, const char *mark)
@@ -112,6 +114,8 @@ static void print_next(struct cli *cli, const struct view *v, const struct healt
 			     : c->n_silent_voters ? local_remedy(cli, v, c->silent_voters[0])
 						  : NULL;
 
+	if (!h->fenced.n && print_next_finding(cli, h, GRADE_CRITICAL))
+		return;
 	if (h->fenced.n && image_broker(v->image, h->fenced.v[0])->is_held)
 		printf("  next: %s brokers unfence %d\n", cli->program, h->fenced.v[0]);
 	else if (remedy)
@@ -126,7 +130,7 @@ static void print_next(struct cli *cli, const struct view *v, const struct healt
 	else if (v->controller->n_silent_voters > 0 || h->is_leaderless)
 		printf("  next: %s quorum describe\n", cli->program);
 	else
-		print_next_finding(cli, h);
+		(void)print_next_finding(cli, h, GRADE_OK);
 }
 
 /* The first few partitions without a leader: what each of them waits for. */

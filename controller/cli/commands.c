@@ -307,6 +307,16 @@ const struct cmd commands[] = {
 	  "missing.",
 	  "weir partitions verify orders", .json = COMPARISONS, .complete = COMPLETE_TOPICS,
 	  .run = cmd_partitions_verify, .flags = { DIR, NAME } },
+	{ "partitions resolve", "[TOPIC-PARTITION...]", 0, SOME,
+	  "list the partitions whose replicas have different acknowledged records, or choose a log",
+	  "A leader that was restored from a backup may acknowledge new records before a follower "
+	  "shows\nthat it lacks older ones. Both logs are then kept. --keep chooses one; the "
+	  "records that differ\nin the other go to the trash. weir events says how many each side "
+	  "has.",
+	  "weir partitions resolve\nweir partitions resolve orders-0 --keep follower",
+	  .json = "ConflictList[topic:str partition:int leader:int follower:int result:str]",
+	  .complete = COMPLETE_PARTITIONS, .run = cmd_partitions_resolve,
+	  .flags = { { "keep", 0, "SIDE", "leader or follower" }, YES } },
 
 	{ "leaders list", "", 0, 0, "how many partitions each broker leads", NULL,
 	  "weir leaders list\nweir leaders list --by rack",

@@ -100,6 +100,7 @@ int cmd_partitions_epochs(struct cli *);
 int cmd_partitions_offsets(struct cli *);
 int cmd_partitions_verify(struct cli *);
 int cmd_leaders_list(struct cli *);
+int cmd_partitions_resolve(struct cli *);
 int cmd_leaders_elect(struct cli *);
 int cmd_leaders_balance(struct cli *);
 int cmd_leaders_move(struct cli *);

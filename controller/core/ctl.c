@@ -39,6 +39,7 @@ static void (*const families[])(struct ctl_result *, const struct ctl_cmd *) = {
 	[CTL_ELECT_LEADERS] = decide_elect_leaders,
 	[CTL_REASSIGN] = decide_reassign,
 	[CTL_REPORT_LOST] = decide_report_lost,
+	[CTL_REPORT_DIVERGENCE] = decide_report_divergence,
 	[CTL_UPDATE_FEATURES] = decide_update_features,
 	[CTL_ALTER_USERS] = decide_alter_users,
 	[CTL_ALTER_ACLS] = decide_alter_acls,
@@ -298,6 +299,8 @@ void emit_elected(struct ctl_result *r, const struct election *e, const struct e
 	m->has_recovery = (x->changed & ELECTED_RECOVERY) != 0;
 	m->recovery = x->to.is_recovering ? WEIR__RECOVERY_STATE__RECOVERING
 					  : WEIR__RECOVERY_STATE__RECOVERED;
+	m->has_basis = x->basis != BASIS_CLEAN;
+	m->basis = (Weir__LeaderBasis)x->basis;
 	m->reason = x->is_unclean ? zprintf(r, "unclean election%s: %s",
 					    x->is_last_known ? " of the last leader" : "", reason)
 				  : zdup(r, str_of(reason));

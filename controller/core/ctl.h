@@ -59,6 +59,7 @@ enum ctl_kind {
 	CTL_ELECT_LEADERS,
 	CTL_REASSIGN,
 	CTL_REPORT_LOST,         /* a broker's replicas lack records, or cannot be used */
+	CTL_REPORT_DIVERGENCE,   /* a replica has records that its leader lacks */
 	CTL_UPDATE_FEATURES,
 	CTL_ALTER_USERS, CTL_ALTER_ACLS, CTL_ALTER_QUOTAS, CTL_ALTER_DELEGATION,
 	CTL_REBALANCE,           /* timer: give leadership back to preferred replicas */
@@ -101,6 +102,7 @@ struct ctl_cmd {
 		const Weir__DrainBroker *drain;
 		const Weir__AlterPartition *alter_partition;
 		const Weir__ReportLost *report_lost;
+		const Weir__ReportDivergence *report_divergence;
 		const Weir__AllocateProducerIds *producer_ids;
 		const Weir__CreateTopics *create_topics;
 		const Weir__DeleteTopics *delete_topics;

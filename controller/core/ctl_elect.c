@@ -13,6 +13,7 @@ struct verdict {
 struct ask {
 	int32_t partition, type;
 	const Weir__AgreedLoss *agreed;
+	const int32_t *keep; /* resolves a conflict instead; or NULL */
 };
 static struct verdict elect_one(struct ctl_result *, const struct image_topic *,
 				const struct ask *);
@@ -151,8 +152,8 @@ void decide_elect_leaders(struct ctl_result *r, const struct ctl_cmd *cmd)
 	if (m->has_all && m->all) {
 		for (int32_t i = 0; i < im->n_topics; i++)
 			for (int32_t p = 0; p < im->topics[i]->n_partitions; p++) {
-				struct verdict v = elect_one(r, im->topics[i],
-							     &(struct ask){ p, m->type, NULL });
+				struct verdict v = elect_one(
+					r, im->topics[i], &(struct ask){ p, m->type, NULL, NULL });
 
 				if (v.code != KERR_ELECTION_NOT_NEEDED)
 					answer(r, out, im->topics[i]->name, p, v);
@@ -165,7 +166,8 @@ void decide_elect_leaders(struct ctl_result *r, const struct ctl_cmd *cmd)
 
 		answer(r, out, name, p->partition,
 		       elect_one(r, image_topic_named(view(r), name),
-				 &(struct ask){ p->partition, m->type, p->agreed }));
+				 &(struct ask){ p->partition, m->type, p->agreed,
+						p->has_keep ? &p->keep : NULL }));
 	}
 }
 
@@ -183,6 +185,11 @@ static struct verdict elect_one(struct ctl_result *r, const struct image_topic *
 	if (p == NULL)
 		return (struct verdict){ KERR_UNKNOWN_TOPIC_OR_PARTITION,
 					 "No such topic or partition." };
+	if (type == 1 && ask->keep != NULL) {
+		struct kerr_why w = resolve_conflict(r, t, ask->partition, *ask->keep);
+
+		return (struct verdict){ w.code, w.message };
+	}
 	if (type == 0 && p->leader == p->replicas.v[0])
 		return (struct verdict){ KERR_ELECTION_NOT_NEEDED,
 					 "The preferred replica leads already." };

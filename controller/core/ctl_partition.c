@@ -62,7 +62,7 @@ static const char *cause_of(struct ctl_result *r, const Weir__AlterPartition *m,
 	return ok ? zprintf(r, "%s", item->cause) : zprintf(r, "asked for by leader %d", m->broker);
 }
 
-static const struct image_topic *topic_of(const struct image *im, const ProtobufCBinaryData *id)
+const struct image_topic *find_topic_by_id(const struct image *im, const ProtobufCBinaryData *id)
 {
 	struct uuid its;
 
@@ -74,7 +74,7 @@ static void alter_one(struct ctl_result *r, const Weir__AlterPartition *m,
 		      const Weir__AlterPartitionItem *item, Weir__AlterPartitionResult *out)
 {
 	const struct image *im = view(r);
-	const struct image_topic *t = topic_of(im, &item->topic_id);
+	const struct image_topic *t = find_topic_by_id(im, &item->topic_id);
 	const struct image_partition *p;
 	struct election e;
 	struct elected x;
@@ -198,7 +198,7 @@ void decide_report_lost(struct ctl_result *r, const struct ctl_cmd *cmd)
 static void lose_one(struct ctl_result *r, int32_t broker, const Weir__LostReplica *lost)
 {
 	const struct image *im = view(r);
-	const struct image_topic *t = topic_of(im, &lost->topic_id);
+	const struct image_topic *t = find_topic_by_id(im, &lost->topic_id);
 	const struct image_partition *p;
 	struct election e;
 	struct elected x;
@@ -220,5 +220,5 @@ static void lose_one(struct ctl_result *r, int32_t broker, const Weir__LostRepli
 		return;
 	/* Nobody waits for that one any more: where the topic allows it, another may lead. */
 	im = view(r);
-	elect_leaderless(r, im, topic_of(im, &lost->topic_id), why);
+	elect_leaderless(r, im, find_topic_by_id(im, &lost->topic_id), why);
 }

@@ -48,6 +48,9 @@ bool refuse_too_many(struct ctl_result *, size_t n, size_t max, const char *thin
 /* The broker that claims this epoch; NULL: refused already. */
 const struct image_broker *sender(struct ctl_result *, int32_t id, int64_t epoch);
 
+/* NULL: the id is malformed, or no topic has it. */
+const struct image_topic *find_topic_by_id(const struct image *, const ProtobufCBinaryData *id);
+
 /* Everything that the election routine must know of a partition as it is: a change is made to
  * it. */
 struct election election_of(const struct ctl_result *, const struct image *,
@@ -72,6 +75,7 @@ void decide_fence(struct ctl_result *, const struct ctl_cmd *);
 void decide_unfence(struct ctl_result *, const struct ctl_cmd *);
 void decide_begin_shutdown(struct ctl_result *, const struct ctl_cmd *);
 void decide_report_lost(struct ctl_result *, const struct ctl_cmd *);
+void decide_report_divergence(struct ctl_result *, const struct ctl_cmd *);
 void decide_alter_partition(struct ctl_result *, const struct ctl_cmd *);
 void decide_create_topics(struct ctl_result *, const struct ctl_cmd *);
 void decide_delete_topics(struct ctl_result *, const struct ctl_cmd *);
@@ -101,6 +105,9 @@ struct kerr_why {
 	char *message;
 };
 struct kerr_why because(struct ctl_result *, enum kerr, const char *fmt, ...) printf_like(3, 4);
+/* An operator chooses the log of broker `keep`; the topic is one of view(). */
+struct kerr_why resolve_conflict(struct ctl_result *, const struct image_topic *, int32_t partition,
+				 int32_t keep);
 /* The brokers of a manual assignment, checked as Kafka does. */
 struct kerr_why check_assignment(struct ctl_result *, const Weir__BrokerIds *, struct image_ids *);
 /* min.insync.replicas of a topic with so many replicas while neither it nor the cluster says what

@@ -29,7 +29,7 @@ static void settle_leader(const struct election *, const struct image_partition 
 			  struct elected *);
 static void settle_known(const struct election *, const struct image_partition *was,
 			 struct image_partition *to);
-static void compare(const struct image_partition *was, struct elected *);
+static void compare(const struct election *, const struct image_partition *was, struct elected *);
 static int32_t choose_clean(const struct election *, const struct image_partition *to);
 static int32_t choose_unclean(const struct election *, const struct image_partition *to);
 static bool is_valid(const struct election *, const struct image_partition *to, int32_t broker);
@@ -55,7 +55,7 @@ struct elected elect(const struct election *e)
 	settle_elr(e, p, &out.to);
 	settle_leader(e, p, &out);
 	settle_known(e, p, &out.to);
-	compare(p, &out);
+	compare(e, p, &out);
 	ASSERT(out.to.leader < 0 || image_ids_has(&out.to.isr, out.to.leader));
 	ASSERT(out.to.elr.n == 0 || !is_enough(e, &out.to));
 	return out;
@@ -111,7 +111,7 @@ static void settle_elr(const struct election *e, const struct image_partition *w
 	const struct image_ids *from[] = { &was->elr, &was->isr };
 
 	to->elr.n = 0;
-	if (is_enough(e, to))
+	if (is_enough(e, to) || e->forgets_elr)
 		return;
 	for (size_t k = 0; k < ARRAY_LEN(from); k++)
 		for (int32_t i = 0; i < from[k]->n; i++) {
@@ -130,12 +130,15 @@ static void settle_leader(const struct election *e, const struct image_partition
 	struct image_ids eligible = to->elr;
 
 	to->leader = choose_clean(e, to);
+	out->basis = e->basis;
 	if (to->leader < 0) {
 		to->leader = choose_unclean(e, to);
 		out->is_unclean = to->leader >= 0;
 		out->is_last_known = image_ids_has(&was->last_known_elr, to->leader);
 		to->is_recovering = to->is_recovering || out->is_unclean;
 	}
+	if (out->is_unclean)
+		out->basis = e->kind == ELECT_UNCLEAN ? BASIS_LOSS_ACCEPTED : BASIS_UNVERIFIED;
 	if (to->leader < 0)
 		MARK(nobody_may_lead);
 	if (to->leader < 0 || image_ids_has(&to->isr, to->leader))
@@ -163,7 +166,8 @@ static void settle_known(const struct election *e, const struct image_partition 
 		image_ids_drop(&to->last_known_elr, e->lossy);
 }
 
-static void compare(const struct image_partition *was, struct elected *out)
+static void compare(const struct election *e, const struct image_partition *was,
+		    struct elected *out)
 {
 	static const struct {
 		enum elected_part part;
@@ -184,7 +188,7 @@ static void compare(const struct image_partition *was, struct elected *out)
 			      (const void *)((const char *)was + lists[i].at)))
 			out->changed |= lists[i].part;
 	/* A new leader epoch shuts out the fetches of a replica that was removed. */
-	if (to->leader != was->leader || out->is_unclean ||
+	if (to->leader != was->leader || out->is_unclean || e->renews_epoch ||
 	    !contains(&to->replicas, &was->replicas))
 		out->changed |= ELECTED_LEADER;
 	if (to->is_recovering != was->is_recovering)

@@ -10,7 +10,7 @@
  *          the ISR is empty.  Empty while the ISR is large enough; who loses records leaves it
  *   last known leader      of a partition without one (last_known_elr): it may lead when nobody is
  *          left in ISR and ELR, which takes as many losses as min.insync.replicas; such an election
- *          counts as unclean
+ *          counts as unclean, but accepts no loss: a replica that has more may replace it
  *
  *   leader epoch      grows whenever the record sets the leader
  *   partition epoch   grows with every change; a change that changes nothing emits nothing */
@@ -21,6 +21,12 @@ enum election_kind {
 	ELECT_ONLINE, /* keep the leader if it can lead, else the first replica that can */
 	ELECT_PREFERRED,         /* the first replica of the assignment if it can lead */
 	ELECT_UNCLEAN,           /* as ONLINE; if nobody eligible can lead, anyone alive */
+};
+
+enum leader_basis { /* LeaderBasis of records.proto */
+	BASIS_CLEAN,
+	BASIS_LOSS_ACCEPTED = WEIR__LEADER_BASIS__LOSS_ACCEPTED,
+	BASIS_UNVERIFIED = WEIR__LEADER_BASIS__UNVERIFIED,
 };
 
 struct reassignment {                    /* replicas: the targets, then what is to be removed */
@@ -40,6 +46,10 @@ struct election {
 	const struct reassignment *reassign;     /* begun or cancelled here; NULL: as it stands */
 	bool is_recovered;               /* the leader reports the end of recovery */
 	int32_t min_isr;                 /* the topic's min.insync.replicas */
+	/* For ctl_divergence.c, whose `isr` names a replica that was not in sync: */
+	enum leader_basis basis;
+	bool forgets_elr;                /* no other replica is known to be complete */
+	bool renews_epoch;               /* even if the leader stays */
 };
 
 enum elected_part { /* of a partition, in whose record it stands when it has changed */
@@ -57,6 +67,7 @@ struct elected {
 	struct image_partition to;       /* the partition after the change */
 	uint32_t changed;                /* enum elected_part; 0: nothing is to be recorded */
 	bool is_unclean, is_last_known;
+	enum leader_basis basis;
 };
 
 struct elected elect(const struct election *);

@@ -27,6 +27,10 @@ void rpc_broker_call(struct session *s, uint64_t id, const Weir__Request *q)
 		cmd.kind = CTL_REPORT_LOST;
 		cmd.report_lost = q->report_lost;
 		break;
+	case WEIR__REQUEST__BODY_REPORT_DIVERGENCE:
+		cmd.kind = CTL_REPORT_DIVERGENCE;
+		cmd.report_divergence = q->report_divergence;
+		break;
 	case WEIR__REQUEST__BODY_ALLOCATE_PRODUCER_IDS:
 		cmd.kind = CTL_PRODUCER_IDS;
 		cmd.producer_ids = q->allocate_producer_ids;

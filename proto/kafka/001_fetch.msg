@@ -4,6 +4,7 @@
 # formats and are gone.
 # The fields with tags from 100 on are Weir's own, between its brokers; others skip them.  100: see
 # broker/shard/producer_sync.h.  101: the log was compacted, offsets may be missing between batches.
+# 103: below this offset tombstones may have been removed (broker/core/divergence.h).
 api 1 Fetch versions 4-18 flexible 12+
 request {
 	cluster_id str? 12+ = null tag 0
@@ -75,6 +76,7 @@ response {
 				snapshot bytes
 			}
 			has_holes bool 12+ tag 101
+			tombstones_removed_to i64 12+ tag 103
 			preferred_read_replica i32 11+ = -1
 			records records?
 		}

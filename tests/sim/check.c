@@ -232,6 +232,15 @@ static void remember(struct spot *s)
 
 /* ---- one replica by itself ------------------------------------------------------------------ */
 
+/* A replica that may have missed tombstones begins again, while nobody counts on it. */
+static bool is_fetched_anew(const struct spot *s)
+{
+	const struct replica *r = &s->p->replica;
+
+	return s->p->conf.is_compacted && r->log_start == r->log_end &&
+	       !(r->isr & replica_mask_of(r, &r->self, 1));
+}
+
 static void check_marks(struct spot *s)
 {
 	const struct replica *r = &s->p->replica;
@@ -246,7 +255,8 @@ static void check_marks(struct spot *s)
 			    (long long)r->log_end, (long long)plog_end(s->p->log));
 	/* 11; whoever begins at a start inside a batch goes back to that batch: what it cuts is
 	 * deleted everywhere */
-	if (r->log_end < v->verified && v->verified > s->truth->log_start && !s->topic->is_unclean)
+	if (r->log_end < v->verified && v->verified > s->truth->log_start &&
+	    !s->topic->is_unclean && !is_fetched_anew(s))
 		spot_broken(s, 11, "cut from %lld to %lld, committed there is %lld",
 			    (long long)v->log_end, (long long)r->log_end, (long long)v->verified);
 	if (r->log_end < v->log_end)
@@ -283,7 +293,8 @@ static void check_leader(struct spot *s)
 			truth->views[s->broker].verified = 0;
 		}
 	}
-	if (r->leader_epoch == truth->newest_epoch && r->log_end < truth->high_watermark)
+	if (r->leader_epoch == truth->newest_epoch && r->log_end < truth->high_watermark &&
+	    !(truth->restored & 1u << s->broker))
 		spot_broken(s, 6, "the leader's log ends at %lld, committed is %lld",
 			    (long long)r->log_end, (long long)truth->high_watermark);
 	if (r->leader_epoch == truth->newest_epoch || !s->topic->is_unclean) { /* 3 */
@@ -376,7 +387,8 @@ void check_candidates(struct cluster *c, struct sim_topic *t, int number)
 		}
 		is_kept |= s.p->replica.log_end >= committed;
 		if ((image_ids_has(&p->isr, id) || image_ids_has(&p->elr, id)) &&
-		    spot_is_registered(&s) && s.p->replica.log_end < committed)
+		    spot_is_registered(&s) && s.p->replica.log_end < committed &&
+		    !(t->truth[number].restored & 1u << (id - 1)))
 			spot_broken(&s, 7,
 				    "it could be elected with its %lld records, committed "
 				    "are %lld",

@@ -225,6 +225,10 @@ static bool is_unclean(const struct cluster *c, const struct image *image,
 
 	if (after->leader < 0 || after->leader == before->leader)
 		return false;
+	/* A replica with more records replaces a leader: rules 6 and 7 check that it has them. */
+	if (before->leader >= 0 && after->unverified_epoch == after->leader_epoch &&
+	    after->is_recovering == before->is_recovering)
+		return false;
 	if (after->is_recovering && !before->is_recovering && n_others > 0)
 		return true;
 	/* The end of a reassignment: the leader that goes has just said that it is in sync. */

@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 
 #include "broker/shard/partition.h"
+#include "tests/sim/disk.h"
 #include "tests/sim/rules.h"
 #include "tests/sim/txns.h"
 
@@ -181,6 +182,9 @@ void cluster_free(struct cluster *c)
 	mem_free(c->gone);
 	codec_buf_fini(&c->records);
 	codec_state_free(c->codec);
+	for (int i = 0; i < c->n_brokers; i++)
+		if (c->backup[i])
+			disk_free(c->backup[i]);
 	world_free(c->world);
 	mem_free(c->decrees);
 	for (int i = 0; i < c->n_controllers; i++)

@@ -50,6 +50,7 @@ struct cluster {
 	int n_controllers;
 	struct sim_node *broker[SIM_BROKERS_MAX]; /* ids 1, 2, ... */
 	int n_brokers;
+	struct disk *backup[SIM_BROKERS_MAX]; /* restore.h; NULL: none was taken */
 	struct sim_topic topic[SIM_TOPICS_MAX];
 	int n_topics;
 	struct client *client[SIM_CLIENTS_MAX];

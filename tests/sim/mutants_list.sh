@@ -93,14 +93,14 @@ mutant who_follows_may_hold_something_still broker/shard/succession.c \
 mutant truncates_to_its_hw_KIP_101 broker/shard/follow_apply.c \
 	's/epoch_cache_truncation_point\(&p->epochs, leader_end, p->replica\.high_watermark,\s*end\);/i64_min(p->replica.high_watermark, end);/'
 mutant follower_never_truncates broker/shard/follow_apply.c \
-	's/\te = partition_truncate\(p, to\);/\te = ERR_OK;/'
+	's/\te = discard_log_end\(p, to, .*;/\te = ERR_OK;/'
 mutant follower_is_never_told_to_truncate broker/shard/read.c \
 	's/\t\top->diverging = end;/\t\t;/'
 mutant last_fetched_epoch_is_forgotten_KAFKA_15510 broker/shard/follow_ask.c \
 	's/epoch_cache_latest\(&p->epochs\);/EPOCH_NONE;/'
 by scene/what_is_left_after_a_cut_is_not_committed_by_it
 mutant hw_before_truncation_KAFKA_14704 broker/shard/follow_apply.c \
-	's/(\te = partition_truncate\(p, to\);)/\tpartition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED, .now_ms = env_mono_ms(p->shard->env), .appended = { plog_end(p->log), INT64_MAX \/ 2, 0 } });\n$1/'
+	's/(\treturn truncate_at\(p, to, r->high_watermark\);)/\tpartition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED, .now_ms = env_mono_ms(p->shard->env), .appended = { plog_end(p->log), INT64_MAX \/ 2, 0 } });\n$1/'
 by scene/histories_with_epochs_in_turns
 mutant fast_failover_KAFKA_6361 broker/core/epoch_cache.c \
 	's/(KIP_279\);\n\t\treturn i64_min\()ours\.start_offset/$1leader_end.start_offset/'
@@ -115,7 +115,7 @@ mutant marks_lost_with_a_divergence broker/api/fetch.c \
 mutant leader_from_outside_the_isr controller/core/election.c \
 	's/return image_ids_has\(to->isr\.n > 0 \? &to->isr : &to->elr, broker\) &&/return/'
 mutant elr_is_ignored_KIP_966 controller/core/election.c \
-	's/\tif \(is_enough\(e, to\)\)\n\t\treturn;\n/\treturn;\n/'
+	's/\tif \(is_enough\(e, to\) \|\| e->forgets_elr\)\n\t\treturn;\n/\treturn;\n/'
 mutant lossy_restart_stays_eligible_KIP_966 controller/core/ctl_broker.c \
 	's/e\.lossy = l->is_lossy \? l->broker->id : -1;/e.lossy = -1;/'
 mutant lossy_restart_unnoticed_KAFKA_18635 controller/core/ctl_broker.c \
@@ -379,6 +379,9 @@ mutant votes_of_the_living_are_taken controller/core/raft_voters.c \
 
 # ---- compaction
 . tests/sim/mutants_compact.sh
+
+# ---- restored brokers
+. tests/sim/mutants_restore.sh
 
 # ---- what flush.ack=fsync promises
 by scene/all_lose_their_power

@@ -54,6 +54,7 @@ static const struct {
 	[FAULT_FALL] = { "fall", draw_writer },
 	[FAULT_DOZE] = { "doze", draw_writer },
 	[FAULT_DARK] = { "dark", draw_down },
+	[FAULT_RESTORE] = { "restore", draw_damage },
 };
 
 const char *fault_name(enum fault_kind kind)
@@ -209,7 +210,7 @@ static bool has_victims(const struct swarm *s, int kind)
 {
 	if (kind == FAULT_FALL || kind == FAULT_DOZE)
 		return s->writers > 0;
-	return kind < FAULT_DIE || kind == FAULT_DARK || s->members > 0;
+	return kind < FAULT_DIE || kind >= FAULT_DARK || s->members > 0;
 }
 
 static int by_time(const void *x, const void *y)

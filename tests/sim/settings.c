@@ -109,6 +109,8 @@ static const struct field fields[] = {
 	  "power losses: what was not synced may be gone" },
 	{ "dark-rate", FIELD_RATE, RATE(FAULT_DARK), 0, 0,
 	  "the same of all brokers at once; only with --fsync" },
+	{ "restore-rate", FIELD_RATE, RATE(FAULT_RESTORE), 0, 0,
+	  "brokers that are backed up, or restored from that copy" },
 	{ "pause-rate", FIELD_RATE, RATE(FAULT_PAUSE), 0, 0, "processes that stand still" },
 	{ "slow-rate", FIELD_RATE, RATE(FAULT_SLOW), 0, 0, "slow processors" },
 	{ "cut-rate", FIELD_RATE, RATE(FAULT_CUT), 0, 0, "partitions of the network" },

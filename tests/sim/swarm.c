@@ -124,6 +124,7 @@ static void draw_rare(struct swarm *s, uint64_t seed)
 	if (prng_chance(p, 1, 6))
 		past_draw(&s->past, p);
 	s->has_secret = prng_chance(p, 1, 5);
+	s->every_us[FAULT_RESTORE] = maybe(p, SECOND / 10);
 }
 
 static void draw_dirs(struct swarm *s, uint64_t seed)

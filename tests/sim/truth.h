@@ -59,6 +59,7 @@ struct truth {
 	struct map producers; /* id + 1 -> epoch and next sequence of what is committed */
 	struct map matching;  /* epoch and base offset -> crc of the batch and of the one before */
 	bool is_unclean;      /* the topic's */
+	uint32_t restored;    /* bit i: broker i may be elected with an old copy of this log */
 	struct past_txn *txns; /* ascending by their first offset */
 	int32_t n_txns, cap_txns;
 	bool lacks_txns; /* some may have begun in what was deleted before anybody looked */

@@ -302,26 +302,26 @@ TEST(the_clean_marker_is_taken_once)
 TEST(the_run_marker_counts_within_one_run_of_the_kernel)
 {
 	struct fakefs fs;
-	int64_t epoch;
+	struct run_marker run;
 
 	fakefs_init(&fs, 1);
-	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &epoch));
-	EXPECT_EQ(epoch, -1);
+	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
+	EXPECT_EQ(run.broker_epoch, -1);
 	EXPECT_OK(run_marker_write(&fs.env, DIR_PATH, 17));
 	EXPECT_OK(run_marker_write(&fs.env, DIR_PATH, 18));
-	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &epoch));
-	EXPECT_EQ(epoch, 18);
+	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
+	EXPECT_EQ(run.broker_epoch, 18);
 	EXPECT_OK(fs.env.files->sync_dir(&fs.env, DIR_PATH));
 	fakefs_power_loss(&fs);
-	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &epoch));
-	EXPECT_EQ(epoch, -1);
+	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
+	EXPECT_EQ(run.broker_epoch, -1);
 	EXPECT_OK(run_marker_write(&fs.env, DIR_PATH, 19));
 	EXPECT_OK(run_marker_write(&fs.env, DIR_PATH, -1));
-	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &epoch));
-	EXPECT_EQ(epoch, -1);
+	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
+	EXPECT_EQ(run.broker_epoch, -1);
 	fakefs_put(&fs, DIR_PATH "/.weir_running", "{\"brokerEpoch\":7", 16);
-	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &epoch));
-	EXPECT_EQ(epoch, -1);
+	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
+	EXPECT_EQ(run.broker_epoch, -1);
 	fakefs_fini(&fs);
 }
 

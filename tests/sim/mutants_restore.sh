@@ -1,0 +1,19 @@
+# shellcheck shell=sh
+# mutants_restore.sh: bugs that cost records when a broker is restored; mutants_list.sh reads this file.
+by scene/a_follower_keeps_what_a_rolled_back_leader_lacks
+mutant a_follower_truncates_committed_records broker/core/divergence.c \
+	's/if \(from >= committed\)/if (true)/'
+by scene/a_copy_over_a_stopped_broker_does_not_lead
+mutant a_clean_marker_covers_an_older_copy broker/shard/dirs_open.c \
+	's/run\.was_running \? -1 : epoch/epoch/'
+by scene/a_copy_over_a_killed_broker_does_not_lead
+mutant the_run_marker_is_never_renewed broker/shard/checkpoints.c \
+	's/k == HIGH_WATERMARK && !r->err/false/'
+by scene/the_last_leader_gives_way_to_a_longer_log
+mutant an_unverified_leader_never_resigns broker/core/divergence.c \
+	's/return follower_epoch < f->metadata->unverified_epoch/return false/'
+by scene/two_committed_logs_are_both_kept
+mutant a_conflict_is_decided_without_the_operator controller/core/ctl_divergence.c \
+	's/m->leader_high_watermark > m->offset/false/'
+mutant a_restored_replica_keeps_deleted_keys broker/core/divergence.c \
+	's/leaders > own &&/false \&\&/'

@@ -1,0 +1,158 @@
+/* restore.c - a broker comes back from a backup, and the others have more than it. */
+#include "broker/shard/partition.h"
+#include "tests/sim/restore.h"
+#include "tests/sim/stage.h"
+
+static const struct image_partition *decided(struct stage *s)
+{
+	return cluster_decided(s->cluster, s->topic, 0);
+}
+
+/* The checks then expect that X may lead without committed records, and still forbid truncating
+ * them. */
+static void restore_x(struct stage *s, enum restore_method method)
+{
+	restore_broker(s->cluster, X, method);
+	s->topic->truth[0].restored = 1u << X;
+}
+
+/* X has M1 in its backup; all three have M2 and know that it is committed. */
+static void write_around_a_backup(struct stage *s, int min_isr)
+{
+	open_stage(s, &(struct staging){ .min_isr = min_isr });
+	acked(s, "M1", ALL);
+	restore_take_backup(s->cluster, X);
+	acked(s, "M2", ALL);
+	wait_watermark(s, Y, 2);
+	wait_watermark(s, Z, 2);
+}
+
+static void a_copy_over_a_stopped_broker_does_not_lead(struct stage *s)
+{
+	write_around_a_backup(s, 2);
+	stop_node(s, Z);
+	stop_node(s, Y);
+	stop_node(s, X);
+	restore_broker(s->cluster, X, RESTORE_OVERWRITE);
+	start_node(s, X);
+	pass_ms(s, 2000);
+	wait_no_leader(s);
+	start_node(s, Y);
+	start_node(s, Z);
+	expect_everywhere(s, "M1 M2");
+}
+
+static void a_copy_over_a_killed_broker_does_not_lead(struct stage *s)
+{
+	write_around_a_backup(s, 2);
+	pass_ms(s, 61000); /* a checkpoint */
+	kill_node(s, Z);
+	wait_isr(s, "XY");
+	kill_node(s, Y);
+	wait_isr(s, "X");
+	kill_node(s, X);
+	restore_broker(s->cluster, X, RESTORE_OVERWRITE);
+	start_node(s, X);
+	pass_ms(s, 2000);
+	wait_no_leader(s);
+	start_node(s, Y);
+	start_node(s, Z);
+	expect_everywhere(s, "M1 M2");
+}
+
+/* Nothing shows the roll-back, so X is elected as if it were complete. */
+static void a_follower_keeps_what_a_rolled_back_leader_lacks(struct stage *s)
+{
+	write_around_a_backup(s, 2);
+	stop_node(s, Z);
+	stop_node(s, Y);
+	kill_node(s, X);
+	restore_x(s, RESTORE_ROLL_BACK);
+	start_node(s, X);
+	wait_leader(s, X);
+	acked(s, "N2", 1);
+	start_node(s, Y);
+	wait_leader(s, Y);
+	start_node(s, Z);
+	acked(s, "M3", 1);
+	expect_everywhere(s, "M1 M2 M3");
+}
+
+/* After their kill Y and Z do not know that M2 is committed. */
+static void the_last_leader_gives_way_to_a_longer_log(struct stage *s)
+{
+	write_around_a_backup(s, 1);
+	kill_node(s, Z);
+	kill_node(s, Y);
+	wait_isr(s, "X");
+	kill_node(s, X);
+	restore_x(s, RESTORE_REPLACE);
+	start_node(s, X);
+	wait_leader(s, X);
+	start_node(s, Y);
+	wait_leader(s, Y);
+	start_node(s, Z);
+	expect_everywhere(s, "M1 M2");
+}
+
+/* M2 is of a later epoch than anything in the backup; Y's checkpoint says that it is committed. */
+static void a_checkpoint_shows_what_was_committed_before_a_kill(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 1 });
+	acked(s, "M1", ALL);
+	restore_take_backup(s->cluster, X);
+	stop_node(s, X);
+	start_node(s, X);
+	wait_whole(s);
+	elect_preferred(s);
+	wait_leader(s, X);
+	acked(s, "M2", ALL);
+	pass_ms(s, 61000);
+	kill_node(s, Z);
+	kill_node(s, Y);
+	wait_isr(s, "X");
+	kill_node(s, X);
+	restore_x(s, RESTORE_REPLACE);
+	start_node(s, X);
+	wait_leader(s, X);
+	start_node(s, Y);
+	wait_leader(s, Y);
+	start_node(s, Z);
+	expect_everywhere(s, "M1 M2");
+}
+
+/* X alone may commit, and does: no election can keep both M2 and N2. */
+static void two_committed_logs_are_both_kept(struct stage *s)
+{
+	write_around_a_backup(s, 1);
+	stop_node(s, Z);
+	stop_node(s, Y);
+	stop_node(s, X);
+	restore_x(s, RESTORE_REPLACE);
+	s->topic->is_unclean = s->topic->truth[0].is_unclean = true; /* for the checks only */
+	start_node(s, X);
+	wait_leader(s, X);
+	acked(s, "N2", ALL);
+	start_node(s, Y);
+	pass_ms(s, 5000);
+	expect(s, decided(s)->has_conflict && decided(s)->conflict == Y + 1, "a conflict with Y");
+	expect_isr(s, "X");
+	kill_node(s, X); /* it forgets its high watermark */
+	start_node(s, X);
+	pass_ms(s, 5000);
+	expect_log(s, X, "M1 N2");
+	expect_log(s, Y, "M1 M2");
+}
+
+const struct scene restore_scenes[] = {
+	{ "a_copy_over_a_stopped_broker_does_not_lead",
+	  a_copy_over_a_stopped_broker_does_not_lead },
+	{ "a_copy_over_a_killed_broker_does_not_lead", a_copy_over_a_killed_broker_does_not_lead },
+	{ "a_follower_keeps_what_a_rolled_back_leader_lacks",
+	  a_follower_keeps_what_a_rolled_back_leader_lacks },
+	{ "the_last_leader_gives_way_to_a_longer_log", the_last_leader_gives_way_to_a_longer_log },
+	{ "a_checkpoint_shows_what_was_committed_before_a_kill",
+	  a_checkpoint_shows_what_was_committed_before_a_kill },
+	{ "two_committed_logs_are_both_kept", two_committed_logs_are_both_kept },
+	{ NULL, NULL },
+};
