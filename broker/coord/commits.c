@@ -3,6 +3,7 @@
  * One piece of memory for each: the rows, and behind them their texts. */
 #include "broker/coord/next.h"
 
+#include "broker/coord/conf.h"
 #include "broker/shard/partition.h"
 #include "kafka/group_record.h"
 #include "kafka/offset_record.h"
@@ -14,6 +15,7 @@ struct row {
 	struct str topic;
 	int32_t partition;
 	bool is_removal;
+	bool is_cancelled; /* of an open transaction: a later record removed its key */
 	struct offset_entry entry;
 };
 struct coord_change {
@@ -24,7 +26,9 @@ struct coord_change {
 	char *texts;
 	int32_t n, n_max;
 	bool ends_group, has_group;
-	int64_t producer_id; /* of its transaction; -1 */
+	bool is_in_flight, is_own; /* counted in the group's n_changes; and n_own_changes */
+	uint64_t topics;           /* coord_topics_hash when it was made; 0: it was read back */
+	int64_t producer_id;       /* of its transaction; -1 */
 	struct list held;
 	struct row rows[];
 };
@@ -35,7 +39,8 @@ static void committed(struct coord_write *, enum kerr);
 static void finish(struct coord_change *, enum kerr);
 static void stored(struct coord_write *, enum kerr);
 static void late(struct coord_write *);
-static void apply(struct coord_group *, const struct row *);
+static void note_in_flight(struct coord_change *, bool is_own);
+static void apply(struct coord_group *, const struct row *, int64_t log_end);
 
 struct coord_change *coord_change_new(struct coord_group *g, int32_t n, size_t texts)
 {
@@ -47,6 +52,7 @@ struct coord_change *coord_change_new(struct coord_group *g, int32_t n, size_t t
 	list_init(&c->held);
 	c->group = g;
 	c->n_max = n;
+	c->topics = coord_topics_hash(g->at);
 	c->texts = (char *)&c->rows[i32_max(n, 1)];
 	g->n_writes++;
 	return c;
@@ -68,6 +74,7 @@ void coord_change_put(struct coord_change *c, struct str topic, int32_t partitio
 	struct row *r = add(c, topic, partition);
 
 	r->entry = *e;
+	r->entry.is_id_assumed = false;
 	r->entry.metadata = coord_change_text(c, e->metadata);
 	record(c, r);
 }
@@ -97,11 +104,12 @@ static void record(struct coord_change *c, const struct row *r)
 					     .leader_epoch = e->leader_epoch,
 					     .metadata = e->metadata,
 					     .commit_timestamp = e->committed_ms,
-					     .expire_timestamp = e->expires_ms };
+					     .expire_timestamp = e->expires_ms,
+					     .topic_id = e->topic_id };
 
-	coord_add(c->group->at, RECORD_OFFSET, &offset_record_key_schema, &key,
-		  e->expires_ms < 0 ? OFFSET_RECORD_VERSION : OFFSET_RECORD_WITH_EXPIRY,
-		  &offset_record_value_schema, r->is_removal ? NULL : &value);
+	coord_add_offset(c->group->at, &key,
+			 e->expires_ms < 0 ? OFFSET_RECORD_VERSION : OFFSET_RECORD_WITH_EXPIRY,
+			 r->is_removal ? NULL : &value);
 }
 
 void coord_change_group(struct coord_change *c)
@@ -127,10 +135,19 @@ void coord_change_go(struct coord_change *c, struct coord_ask *ask,
 {
 	c->ask = ask;
 	c->answer = fn;
+	note_in_flight(c, !ask);
 	if (c->n > 0 || c->ends_group || c->has_group)
 		coord_write(c->group->at, &c->write);
 	else
 		committed(&c->write, KERR_NONE);
+}
+
+static void note_in_flight(struct coord_change *c, bool is_own)
+{
+	c->is_in_flight = true;
+	c->is_own = is_own;
+	c->group->n_changes++;
+	c->group->n_own_changes += is_own;
 }
 
 void coord_change_take(struct coord *c, struct str group, struct str topic, int32_t partition,
@@ -143,7 +160,7 @@ void coord_change_take(struct coord *c, struct str group, struct str topic, int3
 	if (e)
 		r.entry = *e;
 	if (at < c->load_hw && c->load_txn < 0) {
-		apply(g, &r);
+		apply(g, &r, at + 1);
 		return;
 	}
 	change = coord_change_new(g, 1, topic.n + r.entry.metadata.n);
@@ -151,10 +168,14 @@ void coord_change_take(struct coord *c, struct str group, struct str topic, int3
 	r.entry.metadata = coord_change_text(change, r.entry.metadata);
 	change->rows[change->n++] = r;
 	change->producer_id = c->load_txn;
-	if (c->load_txn >= 0)
+	change->topics = 0;
+	change->write.end = at + 1;
+	if (c->load_txn >= 0) {
 		list_push_back(&c->held, &change->held);
-	else
-		coord_write_resume(c, &change->write, at + 1);
+		return;
+	}
+	note_in_flight(change, false);
+	coord_write_resume(c, &change->write, at + 1);
 }
 
 /* ---- in a transaction ------------------------------------------------------------------------ */
@@ -203,7 +224,7 @@ void coord_change_decide(struct coord *at, int64_t producer_id, bool commits)
 			continue;
 		list_remove(&c->held);
 		for (int32_t i = 0; i < c->n && commits && !c->group->is_gone; i++)
-			apply(c->group, &c->rows[i]);
+			apply(c->group, &c->rows[i], c->write.end);
 		finish(c, KERR_NONE);
 	}
 }
@@ -266,10 +287,10 @@ static void committed(struct coord_write *w, enum kerr e)
 	if (c->has_group && e != KERR_NONE && !g->is_gone)
 		coord_next_not_recorded(g);
 	for (int32_t i = 0; i < c->n && e == KERR_NONE && !g->is_gone; i++)
-		apply(g, &c->rows[i]);
-	if (c->ends_group && e == KERR_NONE && !g->is_gone && g->offsets.n == 0 &&
-	    g->n_writes == 1 && coord_group_is_empty(g)) /* no newer commit is under way */
-		coord_group_drop(g);
+		apply(g, &c->rows[i], w->end);
+	if (c->ends_group && e == KERR_NONE && !g->is_gone && g->n_writes == 1 &&
+	    coord_group_is_empty(g)) /* no newer commit is in flight */
+		coord_group_clear(g);
 	finish(c, e);
 }
 
@@ -279,6 +300,9 @@ static void finish(struct coord_change *c, enum kerr e)
 	struct coord_ask *ask = c->ask;
 	void (*fn)(struct coord_ask *, enum kerr) = c->answer;
 
+	g->n_changes -= c->is_in_flight;
+	g->n_own_changes -= c->is_own;
+	coord_rekey_after_change(g, c->topics, e);
 	mem_free(c);
 	coord_group_unpin(g);
 	if (ask)
@@ -295,10 +319,29 @@ static void late(struct coord_write *w)
 		c->answer(ask, KERR_COORDINATOR_NOT_AVAILABLE);
 }
 
-static void apply(struct coord_group *g, const struct row *r)
+/* A removal leaves no entry to compare with, so earlier rows of open transactions are marked. */
+static void cancel_held(const struct coord_group *g, const struct row *removal, int64_t log_end)
 {
+	LIST_FOR (c, &g->at->held, struct coord_change, held)
+		for (int32_t i = 0; c->group == g && c->write.end < log_end && i < c->n; i++)
+			c->rows[i].is_cancelled |= c->rows[i].partition == removal->partition &&
+						   str_eq(c->rows[i].topic, removal->topic);
+}
+
+/* The record that is later in the log wins, as in compaction.  A transaction's row counts at its
+ * own place in the log, not at that of its marker. */
+static void apply(struct coord_group *g, const struct row *r, int64_t log_end)
+{
+	const struct offset_entry *have = offsets_find(&g->offsets, r->topic, r->partition);
+	struct offset_entry e = r->entry;
+
+	if (r->is_removal)
+		cancel_held(g, r, log_end);
+	if (r->is_cancelled || (have && have->log_end > log_end))
+		return;
+	e.log_end = log_end;
 	if (r->is_removal)
 		offsets_remove(&g->offsets, r->topic, r->partition);
 	else
-		offsets_put(&g->offsets, r->topic, r->partition, &r->entry);
+		offsets_put(&g->offsets, r->topic, r->partition, &e);
 }

@@ -4,7 +4,7 @@
 #include "broker/shard/shard.h"
 #include "common/meta/group_conf.h"
 
-static uint64_t hash_topics(const struct image *);
+static uint64_t hash_topics(const struct image *, uint64_t n_deleted);
 
 struct cgroup_conf coord_conf_of(const struct coord *c, struct str group)
 {
@@ -25,26 +25,32 @@ struct cgroup_conf coord_conf_of(const struct coord *c, struct str group)
 				     .assignors = conf->consumer_assignors };
 }
 
-struct cgroup_now coord_now(struct coord *c, const struct cgroup_conf *conf)
+uint64_t coord_topics_hash(struct coord *c)
 {
 	const struct image *im = c->p->shard->image;
 	struct coords *all = c->home;
 
 	if (im->offset != all->topics.offset) {
 		all->topics.offset = im->offset;
-		all->topics.hash = hash_topics(im);
+		all->topics.hash = hash_topics(im, all->topics.n_deleted);
 	}
+	return all->topics.hash;
+}
+
+struct cgroup_now coord_now(struct coord *c, const struct cgroup_conf *conf)
+{
 	return (struct cgroup_now){ .ms = env_mono_ms(c->env),
 				    .wall_ms = env_wall_ms(c->env),
-				    .image = im,
-				    .topics = all->topics.hash,
+				    .image = c->p->shard->image,
+				    .topics = coord_topics_hash(c),
 				    .conf = conf };
 }
 
-/* Which topics there are, and how many partitions they have; never 0. */
-static uint64_t hash_topics(const struct image *im)
+/* Which topics there are, and how many partitions they have.  Deletions count, too: an id can come
+ * back, also under another name. */
+static uint64_t hash_topics(const struct image *im, uint64_t n_deleted)
 {
-	uint64_t h = 0xcbf29ce484222325u, id;
+	uint64_t h = 0xcbf29ce484222325u + 2 * n_deleted, id;
 
 	for (int32_t i = 0; i < im->n_topics; i++) {
 		const struct image_topic *t = im->topics[i];

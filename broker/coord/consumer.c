@@ -259,7 +259,7 @@ void coord_member_lost(struct coord *c, struct coord_ask *a)
 void coord_describe_consumer(struct coord *c, struct coord_ask *a)
 {
 	struct consumer_group_describe_response_group *out = a->out;
-	const struct coord_group *g = coord_group(c, a->group);
+	const struct coord_group *g = coord_group_visible(c, a->group);
 
 	if (g && g->next) {
 		cgroup_describe(g->next, a->arena, out);

@@ -112,6 +112,7 @@ void coord_loaded(struct coord *c, enum err e)
 	if (!e && c->kind) {
 		settle(c);
 	} else if (!e) {
+		coord_rekey_start(c);
 		coord_committed(c); /* the high watermark may have passed while we read */
 		coord_expire_start(c);
 		if (!c->is_strange) /* its log is all there is of them */
@@ -151,6 +152,7 @@ static void leave(struct partition *p)
 	coord_load_stop(c);
 	c->state = COORD_GONE;
 	timer_clear(c->env, &c->expiry);
+	timer_clear(c->env, &c->rekey.timer);
 	coord_tidy_stop(c);
 	coord_widen_stop(c);
 	coord_release(c, KERR_NOT_COORDINATOR);
@@ -192,9 +194,11 @@ static void topic_gone(struct tenants *t, const struct image_topic *topic)
 {
 	struct coords *all = CONTAINER_OF(t, struct coords, tenants);
 
+	(void)topic;
+	all->topics.n_deleted++;
+	all->topics.offset = -1;
 	LIST_FOR (c, &all->there, struct coord, node)
-		if (c->state == COORD_READY)
-			coord_topic_gone(c, topic->name);
+		coord_rekey_soon(c);
 }
 
 /* ---- questions ------------------------------------------------------------------------------- */

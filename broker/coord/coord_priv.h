@@ -3,7 +3,7 @@
  *   coord.c  who is asked, and when it may answer     group.c  what is known of each group
  *   load.c   the partition read back                  write.c, commits.c  on the way into it
  *   members.c, offsets.c, look.c, lag.c   what is asked
- *   expire.c, tidy.c, widen.c, held.c     now and then */
+ *   expire.c, rekey.c, tidy.c, widen.c, held.c     now and then */
 #pragma once
 #include "broker/coord/coord.h"
 #include "broker/core/cgroup.h"
@@ -35,9 +35,9 @@ struct coords {
 	struct keeper *keeper;
 	struct group_rules rules;
 	int32_t n_beating; /* members of the new protocol: they share the shard's time */
-	struct {           /* see coord_now */
+	struct {           /* see coord_topics_hash */
 		int64_t offset;
-		uint64_t hash;
+		uint64_t hash, n_deleted;
 	} topics;
 	struct list there, gone; /* struct coord; gone: until their last mail has arrived */
 };
@@ -81,6 +81,10 @@ struct coord {
 		uint32_t round;
 		int64_t limit, from, end; /* bytes; offsets */
 	} tidy;
+	struct {
+		struct timer timer;
+		bool has_waiters, has_progress; /* requests wait; a write has ended since */
+	} rekey;
 };
 
 void coord_free(struct coord *);
@@ -102,12 +106,20 @@ struct coord_group {
 	bool is_held;           /* its next commits wait: tidy.c */
 	bool is_gone;           /* deleted; stays for the writes that name it */
 	int32_t n_writes;
+	/* Of these, changes of offsets outside transactions; of those, the ones of no request. */
+	int32_t n_changes, n_own_changes;
+	uint64_t keyed_for; /* the hash of topics for which its keys are right (rekey.c); 0: none */
+	bool is_rekeying, has_returning; /* keys are wrong; some, of a topic that exists */
 	int64_t rebalance_ms;   /* when this one began; 0: none */
 	uint32_t tidied;        /* the last round of tidy.c that wrote it */
 	struct str id;
 	char text[];
 };
 struct coord_group *coord_group(struct coord *, struct str id); /* NULL: no such group */
+/* Only offsets of deleted topics are left of it: to clients it does not exist. */
+bool coord_group_is_hidden(const struct coord_group *);
+struct coord_group *coord_group_visible(struct coord *, struct str id); /* NULL if hidden, too */
+void coord_group_clear(struct coord_group *); /* forgets all but its offsets; it has no members */
 struct coord_group *coord_group_make(struct coord *, struct str id);
 void coord_group_drop(struct coord_group *); /* forgets it; who waits is told */
 void coord_group_unpin(struct coord_group *); /* a write that counted in n_writes is over */
@@ -123,6 +135,11 @@ void coord_load(struct coord *);
 void coord_load_stop(struct coord *);
 void coord_loaded(struct coord *, enum err); /* in coord.c */
 
+/* The header of an offset's record that holds the 16 bytes of the topic id.  Version 4 of the value
+ * has a field for it, but lag monitors that read the topic, such as Burrow before late 2025, stop
+ * at version 3, and only version 1 has a time of expiry. */
+#define TOPIC_ID_HEADER "topic-id"
+
 enum coord_record { /* the i16 that a record's key begins with */
 	RECORD_OFFSET_OLD = 0,
 	RECORD_OFFSET = 1,
@@ -137,9 +154,28 @@ enum kerr coord_group_step(struct coord_group *, struct group_event *);
 
 /* ---- expire.c */
 void coord_expire_start(struct coord *);
-void coord_topic_gone(struct coord *, struct str topic); /* with all that was committed of it */
 /* When an offset goes that no member reads on from, by the wall clock; INT64_MAX: never. */
-int64_t coord_expires_ms(const struct group *, const struct offset_entry *, int64_t retention_ms);
+int64_t coord_expires_ms(const struct coord_group *, const struct offset_entry *,
+			 int64_t retention_ms);
+
+/* ---- rekey.c */
+void coord_rekey_start(struct coord *);
+void coord_rekey_soon(struct coord *); /* checks all groups in the next turn */
+/* A change of the group's offsets, made for that hash of topics, has ended. */
+void coord_rekey_after_change(struct coord_group *, uint64_t topics, enum kerr);
+/* Returns whether all offsets of the group are under the right keys; otherwise starts on it. */
+bool coord_rekey_group(struct coord_group *);
+
+enum coord_access {
+	ACCESS_READ,  /* waits only for offsets that return: wrong ids are filtered out */
+	ACCESS_WRITE, /* must not overwrite an offset that has no hidden copy yet */
+	/* A transaction's batch overtakes gathered records, so it also waits for the coordinator's
+	 * own writes: an old offset that is rewritten would otherwise be later in the log. */
+	ACCESS_TRANSACTION,
+};
+/* True: the request waits, and its `work` is called again. */
+bool coord_rekey_delays(struct coord *, struct coord_ask *, enum coord_access);
+
 /* ---- tidy.c */
 void coord_tidy_start(struct coord *);
 void coord_tidy_stop(struct coord *);

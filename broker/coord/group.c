@@ -1,7 +1,11 @@
 /* group.c - what a coordinator knows of each group, from the first that is heard of it until it is
  * forgotten. */
+#include "broker/coord/conf.h"
 #include "broker/coord/held.h"
 #include "broker/coord/next.h"
+#include "broker/core/offsets_rekey.h"
+#include "broker/shard/partition.h"
+#include "broker/shard/shard.h"
 #include "common/base/log.h"
 #include "kafka/group_record.h"
 
@@ -27,6 +31,7 @@ struct coord_group *coord_group_make(struct coord *c, struct str id)
 	memcpy(g->text, id.at, id.n);
 	g->id = (struct str){ g->text, id.n };
 	g->at = c;
+	g->keyed_for = c->state == COORD_READY ? coord_topics_hash(c) : 0;
 	group_init(&g->core, g->id, &c->home->rules, c->groups.seed);
 	offsets_init(&g->offsets, c->groups.seed);
 	timer_init(&g->wake, on_wake, g);
@@ -36,11 +41,29 @@ struct coord_group *coord_group_make(struct coord *c, struct str id)
 	return g;
 }
 
+/* Nothing but offsets is known of it. */
+static bool is_blank(const struct coord_group *g)
+{
+	return !g->is_stored && group_is_blank(&g->core) && (!g->next || cgroup_is_blank(g->next));
+}
+
+bool coord_group_is_hidden(const struct coord_group *g)
+{
+	return g->offsets.n > 0 && is_blank(g) &&
+	       !offsets_have_topic(&g->offsets, g->at->p->shard->image);
+}
+
+struct coord_group *coord_group_visible(struct coord *c, struct str id)
+{
+	struct coord_group *g = coord_group(c, id);
+
+	return g && !coord_group_is_hidden(g) ? g : NULL;
+}
+
 void coord_group_look(struct coord_group *g)
 {
-	if (!g->is_gone && !g->is_stored && !g->is_waking && g->n_writes == 0 &&
-	    g->offsets.n == 0 && str_null(g->loaded) && group_is_blank(&g->core) &&
-	    (!g->next || cgroup_is_blank(g->next)))
+	if (!g->is_gone && !g->is_waking && g->n_writes == 0 && g->offsets.n == 0 &&
+	    str_null(g->loaded) && is_blank(g))
 		coord_group_drop(g);
 }
 
@@ -53,6 +76,21 @@ void coord_group_reset_core(struct coord_group *g, struct list *asks)
 {
 	coord_group_dismiss(g, KERR_REBALANCE_IN_PROGRESS, asks);
 	group_init(&g->core, g->id, &g->at->home->rules, g->at->groups.seed);
+}
+
+void coord_group_clear(struct coord_group *g)
+{
+	struct list asks;
+
+	list_init(&asks);
+	coord_group_reset_core(g, &asks);
+	coord_next_dismiss(g, KERR_NOT_COORDINATOR, &asks);
+	coord_next_forget(g);
+	g->is_stored = false;
+	g->rebalance_ms = 0;
+	timer_clear(g->at->env, &g->wake);
+	timer_clear(g->at->env, &g->held);
+	coord_answer_all(&asks);
 }
 
 void coord_group_drop(struct coord_group *g)

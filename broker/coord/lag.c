@@ -3,6 +3,7 @@
 
 #include "broker/coord/held.h"
 #include "broker/coord/look.h"
+#include "broker/core/offsets_rekey.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/shard.h"
 #include "kafka/consumer_protocol.h"
@@ -48,7 +49,6 @@ static void add_row(struct coord_ask *a, struct lag_group *g, const struct lag_r
 struct source {
 	struct source *next;
 	const struct image_topic *topic;
-	const struct offsets_topic *offsets; /* NULL: nothing is committed */
 	char *name;
 	bool *assigned; /* by partition */
 	bool is_read;
@@ -136,7 +136,7 @@ static void note_assignments(struct survey *s)
 static void fill_expiry(const struct survey *s, const struct offset_entry *e, Weir__PartitionLag *p)
 {
 	int64_t retention_ms = s->conf->offsets_retention_minutes * 60000;
-	int64_t at_ms = coord_expires_ms(&s->from->core, e, retention_ms);
+	int64_t at_ms = coord_expires_ms(s->from, e, retention_ms);
 	int64_t left_ms = i64_max(at_ms - s->now_ms, 0);
 	Weir__GroupLag *g = &s->group->said;
 
@@ -154,8 +154,7 @@ static void fill_expiry(const struct survey *s, const struct offset_entry *e, We
 /* What moved lately cannot be stuck: no leader is asked about it when only that matters. */
 static void add_partition(struct survey *s, const struct source *t, int32_t number)
 {
-	const struct offset_entry *e =
-		t->offsets ? offsets_find(&s->from->offsets, t->offsets->name, number) : NULL;
+	const struct offset_entry *e = offsets_of_topic(&s->from->offsets, t->topic, number);
 	struct lag_row r = {
 		.topic_id = t->topic->id,
 		.leader = t->topic->partitions[number].leader,
@@ -196,11 +195,8 @@ static void add_partitions(struct coord *c, struct coord_ask *a, struct lag_grou
 		.only_troubled = ((const Weir__DescribeLag *)a->in)->only_troubled,
 	};
 
-	STRMAP_FOR (slot, &from->offsets.topics) {
-		struct source *t = source_of(&s, slot->key);
-		if (t)
-			t->offsets = slot->value;
-	}
+	STRMAP_FOR (slot, &from->offsets.topics)
+		(void)source_of(&s, slot->key);
 	if (!s.only_troubled)
 		note_assignments(&s);
 	for (const struct source *t = s.sources; t; t = t->next)
@@ -265,6 +261,8 @@ void coord_lag_names(struct coord *c, struct coord_ask *a)
 		out->is_cut |= a->arena->used_bytes > LIST_BYTES_MAX;
 		if (out->is_cut)
 			break;
+		if (coord_group_is_hidden(slot->value))
+			continue;
 		name = arena_must(a->arena, sizeof(*name));
 		*name = (struct lag_name){ out->names, arena_str(a->arena, slot->key) };
 		out->names = name;
@@ -274,8 +272,10 @@ void coord_lag_names(struct coord *c, struct coord_ask *a)
 
 void coord_lag(struct coord *c, struct coord_ask *a)
 {
-	const struct coord_group *one = coord_group(c, a->group);
+	const struct coord_group *one = coord_group_visible(c, a->group);
 
+	if (coord_rekey_delays(c, a, ACCESS_READ))
+		return;
 	if (one)
 		add_group(c, a, one);
 	coord_answer(a, KERR_NONE);

@@ -86,11 +86,40 @@ static void take_marker(struct coord *c, const struct batch *b, const struct rec
 				    load_be16((const uint8_t *)r->key.at + 2) == MARKER_COMMIT);
 }
 
+static struct uuid read_topic_id(const struct record *r)
+{
+	struct uuid id = { { 0 } };
+	struct header_walk walk;
+	struct str key, value;
+
+	header_walk_init(&walk, r);
+	while (header_walk_next(&walk, &key, &value))
+		if (str_eq(key, STR(TOPIC_ID_HEADER)) && value.n == sizeof(id.b))
+			memcpy(id.b, value.at, sizeof(id.b));
+	return id;
+}
+
+/* A record without an id, of an earlier release, is taken to be of the topic that has its name now;
+ * rekey.c then records that id. */
+static void find_topic_id(const struct coord *c, const struct record *r, struct str name,
+			  struct offset_entry *e)
+{
+	const struct image_topic *t;
+
+	if (uuid_is_zero(e->topic_id))
+		e->topic_id = read_topic_id(r);
+	if (!uuid_is_zero(e->topic_id) || !(t = image_topic_named(c->p->shard->image, name)))
+		return;
+	e->topic_id = t->id;
+	e->is_id_assumed = true;
+}
+
 /* Arrays and texts of an offset are views: no memory is needed, and a million of them load. */
 static bool take_offset(struct coord *c, struct reader *key, const struct record *r)
 {
 	struct offset_record_key k;
 	struct offset_record_value v;
+	struct offset_entry e;
 	struct reader value;
 	int16_t version;
 
@@ -105,13 +134,14 @@ static bool take_offset(struct coord *c, struct reader *key, const struct record
 	if (version < 0 || version > 4 ||
 	    schema_decode(&offset_record_value_schema, version, &value, NULL, &v))
 		return false;
-	coord_change_take(c, k.group, k.topic, k.partition,
-			  &(struct offset_entry){ .offset = v.offset,
-						  .leader_epoch = v.leader_epoch,
-						  .committed_ms = v.commit_timestamp,
-						  .expires_ms = v.expire_timestamp,
-						  .metadata = v.metadata },
-			  r->offset);
+	e = (struct offset_entry){ .offset = v.offset,
+				   .leader_epoch = v.leader_epoch,
+				   .committed_ms = v.commit_timestamp,
+				   .expires_ms = v.expire_timestamp,
+				   .topic_id = v.topic_id,
+				   .metadata = v.metadata };
+	find_topic_id(c, r, k.topic, &e);
+	coord_change_take(c, k.group, k.topic, k.partition, &e, r->offset);
 	return true;
 }
 

@@ -19,7 +19,7 @@ static void answer_delete(struct coord_ask *, enum kerr);
 void coord_describe(struct coord *c, struct coord_ask *a)
 {
 	struct describe_groups_response_group *out = a->out;
-	const struct coord_group *g = coord_group(c, a->group);
+	const struct coord_group *g = coord_group_visible(c, a->group);
 	const struct group *core = g && !g->next ? &g->core : NULL;
 
 	out->group_state = STR("Dead");
@@ -80,7 +80,8 @@ void coord_list(struct coord *c, struct coord_ask *a)
 		const char *state =
 			g->next ? cgroup_state_name(g->next) : group_state_name(&g->core);
 
-		if (!is_wanted(in->states_filter, in->n_states_filter, state) ||
+		if (coord_group_is_hidden(g) ||
+		    !is_wanted(in->states_filter, in->n_states_filter, state) ||
 		    !is_wanted(in->types_filter, in->n_types_filter, type))
 			continue;
 		*next(a, out) = (struct list_groups_response_group){
@@ -109,10 +110,12 @@ static bool is_wanted(const struct str *filter, int32_t n, const char *value)
 void coord_delete_group(struct coord *c, struct coord_ask *a)
 {
 	struct delete_groups_response_result *out = a->out;
-	struct coord_group *g = coord_group(c, a->group);
+	struct coord_group *g = coord_group_visible(c, a->group);
 	struct coord_change *change;
 	size_t texts = 0;
 
+	if (coord_rekey_delays(c, a, ACCESS_WRITE))
+		return;
 	if (!g || !coord_group_is_empty(g)) {
 		out->error_code = (int16_t)(g ? KERR_NON_EMPTY_GROUP : KERR_GROUP_ID_NOT_FOUND);
 		coord_answer(a, KERR_NONE);

@@ -251,6 +251,7 @@ void coord_next_end(struct coord_group *g)
 {
 	struct saving *s = mem_alloc(sizeof(*s));
 
+	g->core.since_ms = g->next->target_wall_ms; /* it has been empty since then */
 	coord_next_bury(g);
 	coord_next_forget(g);
 	*s = (struct saving){ .write = { .done = saved }, .group = g };

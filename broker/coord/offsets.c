@@ -3,6 +3,7 @@
 
 #include "broker/coord/write.h"
 #include "broker/coord/look.h"
+#include "broker/core/offsets_rekey.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/shard.h"
 #include "kafka/offset_commit.h"
@@ -55,6 +56,8 @@ void coord_commit(struct coord *c, struct coord_ask *a)
 		coord_wait(c, a);
 		return;
 	}
+	if (coord_rekey_delays(c, a, ACCESS_WRITE))
+		return;
 	e = may_commit(c, a);
 	out->topics = schema_new(&offset_commit_response_topic_schema, a->arena, in->n_topics);
 	out->n_topics = in->n_topics;
@@ -113,7 +116,7 @@ static enum kerr may_commit_next(const struct coord *c, const struct coord_ask *
 static enum kerr may_commit(struct coord *c, const struct coord_ask *a)
 {
 	const struct offset_commit_request *in = a->in;
-	struct coord_group *g = coord_group(c, a->group);
+	struct coord_group *g = coord_group_visible(c, a->group);
 	struct group_event ev = { .kind = GROUP_EV_COMMIT,
 				  .member = { in->member_id, in->group_instance_id,
 					      in->generation_id_or_member_epoch } };
@@ -154,6 +157,7 @@ static void take_topic(struct coord *c, struct coord_ask *a, struct coord_change
 						      ? -1
 						      : now + i64_min(in->retention_time_ms,
 								      INT64_MAX - now),
+				.topic_id = known->id,
 				.metadata = p->committed_metadata });
 	}
 }
@@ -195,6 +199,8 @@ void coord_fetch_offsets(struct coord *c, struct coord_ask *a)
 		coord_wait(c, a); /* what the last coordinator answered may lie above it */
 		return;
 	}
+	if (coord_rekey_delays(c, a, ACCESS_READ))
+		return;
 	if (a->wants_stable && g && is_undecided(c, a, g)) {
 		coord_wait(c, a); /* until the marker is here, mostly for milliseconds */
 		return;
@@ -256,15 +262,16 @@ static void fetch_all(const struct coord *c, struct coord_ask *a, const struct c
 		const struct image_topic *known = image_topic_named(image_of(c), t->name);
 		struct offset_fetch_response_group_topic *to = &out->topics[out->n_topics];
 
-		if (!known && a->version >= 10)
+		if (!known)
 			continue;
-		out->n_topics++;
 		to->name = arena_str(a->arena, t->name);
-		to->topic_id = known ? known->id : (struct uuid){ { 0 } };
+		to->topic_id = known->id;
 		to->partitions =
 			schema_new(&offset_fetch_response_group_partition_schema, a->arena, t->n);
 		OFFSETS_FOR (e, t)
-			to->partitions[to->n_partitions++] = found(a, e->partition, e);
+			if (uuid_eq(e->topic_id, known->id))
+				to->partitions[to->n_partitions++] = found(a, e->partition, e);
+		out->n_topics += to->n_partitions > 0;
 	}
 }
 
@@ -272,9 +279,9 @@ static void fetch_topic(const struct coord *c, struct coord_ask *a, const struct
 			const struct offset_fetch_request_group_topic *in,
 			struct offset_fetch_response_group_topic *out)
 {
-	const struct image_topic *known =
-		a->version >= 10 ? image_topic_by_id(image_of(c), in->topic_id) : NULL;
-	struct str name = a->version >= 10 ? known ? known->name : (struct str){ 0 } : in->name;
+	const struct image_topic *known = a->version >= 10
+						  ? image_topic_by_id(image_of(c), in->topic_id)
+						  : image_topic_named(image_of(c), in->name);
 
 	out->name = in->name;
 	out->topic_id = in->topic_id;
@@ -283,9 +290,9 @@ static void fetch_topic(const struct coord *c, struct coord_ask *a, const struct
 				     in->n_partition_indexes);
 	for (int32_t i = 0; i < in->n_partition_indexes; i++) {
 		int32_t p = in->partition_indexes[i];
-		out->partitions[i] = found(
-			a, p, g && !str_null(name) ? offsets_find(&g->offsets, name, p) : NULL);
-		if (str_null(name))
+		out->partitions[i] =
+			found(a, p, g ? offsets_of_topic(&g->offsets, known, p) : NULL);
+		if (!known && a->version >= 10)
 			out->partitions[i].error_code = KERR_UNKNOWN_TOPIC_ID;
 	}
 }
@@ -308,11 +315,13 @@ void coord_delete_offsets(struct coord *c, struct coord_ask *a)
 {
 	const struct offset_delete_request *in = a->in;
 	struct offset_delete_response *out = a->out;
-	struct coord_group *g = coord_group(c, a->group);
+	struct coord_group *g = coord_group_visible(c, a->group);
 	struct coord_change *change;
 	size_t texts = 0;
 	int32_t n = 0;
 
+	if (coord_rekey_delays(c, a, ACCESS_WRITE))
+		return;
 	if (!g || (!g->next && group_size(&g->core) > 0 &&
 		   !str_eq(g->core.protocol_type, STR("consumer")))) {
 		out->error_code = (int16_t)(g ? KERR_NON_EMPTY_GROUP : KERR_GROUP_ID_NOT_FOUND);
@@ -328,6 +337,7 @@ void coord_delete_offsets(struct coord *c, struct coord_ask *a)
 	out->n_topics = in->n_topics;
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		const struct offset_delete_request_topic *t = &in->topics[i];
+		const struct image_topic *known = image_topic_named(image_of(c), t->name);
 		bool is_read = coord_group_reads(g, t->name);
 		struct str name = coord_change_text(change, t->name);
 		out->topics[i].name = t->name;
@@ -340,7 +350,8 @@ void coord_delete_offsets(struct coord *c, struct coord_ask *a)
 			if (is_read)
 				out->topics[i].partitions[j].error_code =
 					KERR_GROUP_SUBSCRIBED_TO_TOPIC;
-			else if (offsets_find(&g->offsets, t->name, p))
+			else if (offsets_of_topic(&g->offsets, known, p) ||
+				 (known && coord_change_is_held(g, t->name, p)))
 				coord_change_remove(change, name, p);
 		}
 	}

@@ -102,7 +102,7 @@ static enum kerr may_commit_next(const struct coord *c, const struct coord_ask *
 static enum kerr may_commit(struct coord *c, const struct coord_ask *a)
 {
 	const struct txn_offset_commit_request *in = a->in;
-	struct coord_group *g = coord_group(c, a->group);
+	struct coord_group *g = coord_group_visible(c, a->group);
 	struct group_event ev = { .kind = GROUP_EV_COMMIT,
 				  .member = { in->member_id, in->group_instance_id,
 					      in->generation_id } };
@@ -143,10 +143,13 @@ static void commit(struct coord *c, struct coord_ask *a)
 	struct txn_offset_commit_response *out = a->out;
 	struct coord_change *change;
 	struct coord_batch aside;
-	enum kerr e = may_commit(c, a);
 	size_t texts = 0;
 	int32_t n = 0;
+	enum kerr e;
 
+	if (coord_rekey_delays(c, a, ACCESS_TRANSACTION))
+		return;
+	e = may_commit(c, a);
 	fill(a, &n, &texts);
 	if (e != KERR_NONE) {
 		answer(a, e);
@@ -170,6 +173,7 @@ static void commit(struct coord *c, struct coord_ask *a)
 						 .leader_epoch = p->committed_leader_epoch,
 						 .committed_ms = env_wall_ms(c->env),
 						 .expires_ms = -1,
+						 .topic_id = known->id,
 						 .metadata = str_null(p->committed_metadata)
 								     ? STR("")
 								     : p->committed_metadata });

@@ -8,11 +8,14 @@
 #include "broker/shard/own.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/shard.h"
+#include "kafka/offset_record.h"
 
 #define BATCH_BYTES_FIRST ((size_t)4 << 10)
 #define BATCH_BYTES_KEPT ((size_t)1 << 20) /* of the memory that batches are made in */
 #define COMMIT_TIMEOUT_MS 5000             /* offsets.commit.timeout.ms */
 
+static void add_record(struct coord *, struct record *, int16_t type, const struct schema *,
+		       const void *key, int16_t version, const struct schema *, const void *value);
 static struct str encode(struct coord *, struct buf **, int16_t prefix, const struct schema *,
 			 int version, const void *);
 static void make_room(struct coord *, size_t more);
@@ -37,14 +40,40 @@ void coord_write_init(struct coord *c)
 void coord_add(struct coord *c, int16_t type, const struct schema *key_schema, const void *key,
 	       int16_t version, const struct schema *value_schema, const void *value)
 {
-	struct buf *kept[2] = { NULL, NULL };
-	struct record r = { .timestamp_ms = env_wall_ms(c->env) };
+	add_record(c, &(struct record){ 0 }, type, key_schema, key, version, value_schema, value);
+}
 
-	r.key = encode(c, &kept[0], type, key_schema, 0, key);
+/* A header is its key and its value, each behind its length as a zigzag varint. */
+void coord_add_offset(struct coord *c, const struct offset_record_key *key, int16_t version,
+		      const struct offset_record_value *value)
+{
+	enum { KEY = sizeof(TOPIC_ID_HEADER) - 1, ID = sizeof(struct uuid) };
+	uint8_t header[1 + KEY + 1 + ID] = { [0] = 2 * KEY, [1 + KEY] = 2 * ID };
+	struct record r = { 0 };
+
+	if (value && !uuid_is_zero(value->topic_id)) {
+		memcpy(header + 1, TOPIC_ID_HEADER, KEY);
+		memcpy(header + 1 + KEY + 1, value->topic_id.b, ID);
+		r.n_headers = 1;
+		r.headers = header;
+		r.headers_end = header + sizeof(header);
+	}
+	add_record(c, &r, RECORD_OFFSET, &offset_record_key_schema, key, version,
+		   &offset_record_value_schema, value);
+}
+
+static void add_record(struct coord *c, struct record *r, int16_t type,
+		       const struct schema *key_schema, const void *key, int16_t version,
+		       const struct schema *value_schema, const void *value)
+{
+	struct buf *kept[2] = { NULL, NULL };
+
+	r->timestamp_ms = env_wall_ms(c->env);
+	r->key = encode(c, &kept[0], type, key_schema, 0, key);
 	if (value)
-		r.value = encode(c, &kept[1], version, value_schema, version, value);
-	make_room(c, record_size_max(&r));
-	if (!batch_builder_add(&c->builder, &r))
+		r->value = encode(c, &kept[1], version, value_schema, version, value);
+	make_room(c, record_size_max(r));
+	if (!batch_builder_add(&c->builder, r))
 		UNREACHABLE();
 	buf_put(kept[0]);
 	buf_put(kept[1]);

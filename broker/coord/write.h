@@ -18,6 +18,11 @@ void coord_write_init(struct coord *);
 /* value NULL: a tombstone.  The texts are copied. */
 void coord_add(struct coord *, int16_t type, const struct schema *key_schema, const void *key,
 	       int16_t version, const struct schema *value_schema, const void *value);
+/* The same for a committed offset; a topic id that is not zero goes into TOPIC_ID_HEADER. */
+struct offset_record_key;
+struct offset_record_value;
+void coord_add_offset(struct coord *, const struct offset_record_key *, int16_t version,
+		      const struct offset_record_value *);
 void coord_write(struct coord *, struct coord_write *);
 /* Without records: it is done when all that was written before is committed.  There must be
  * something that is not: coord_is_behind. */

@@ -168,7 +168,19 @@ void cgroup_fence(struct cgroup *g, struct cgroup_member *m, const char *cause)
 	if (g->by_id.n > 0)
 		return;
 	g->target_epoch = g->epoch;
+	g->target_wall_ms = 0; /* until cgroup_note_empty */
 	g->changes |= CHANGED_TARGET_EPOCH;
+}
+
+/* The time is stored as that of the empty assignment.  Earlier releases left the time and the hash
+ * of the last real assignment there; such a group counts as empty from now. */
+void cgroup_note_empty(struct cgroup *g, const struct cgroup_now *now)
+{
+	if (g->by_id.n > 0 || cgroup_is_blank(g) || (g->target_wall_ms != 0 && g->hash == 0))
+		return;
+	g->target_wall_ms = now->wall_ms;
+	g->hash = 0;
+	g->changes |= CHANGED_EPOCH | CHANGED_TARGET_EPOCH;
 }
 
 /* Another process took the place of a static member. */
@@ -254,6 +266,7 @@ void cgroup_tick(struct cgroup *g, const struct cgroup_now *now)
 
 void cgroup_refresh(struct cgroup *g, const struct cgroup_now *now)
 {
+	cgroup_note_empty(g, now);
 	cgroup_look_at_topics(g, now);
 	cgroup_share_out(g, now);
 }

@@ -82,7 +82,7 @@ struct cgroup_news { /* since it was last looked at; for the log */
 struct cgroup {
 	struct str id; /* the owner's text */
 	int32_t epoch, target_epoch;
-	int64_t target_wall_ms, target_ms; /* when it was shared out */
+	int64_t target_wall_ms, target_ms; /* when it was shared out, or the last member left */
 	struct str assignor;               /* that did it; a constant, or null */
 	uint64_t hash, topics_seen;        /* of the topics that are read; cgroup_now.topics */
 	struct list members;

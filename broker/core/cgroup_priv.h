@@ -54,6 +54,8 @@ struct cgroup_member *cgroup_add(struct cgroup *, struct str id, struct str inst
 void cgroup_remove(struct cgroup *, struct cgroup_member *);
 /* The same, and the group's epoch moves on. */
 void cgroup_fence(struct cgroup *, struct cgroup_member *, const char *cause);
+/* Records when the group became empty: the retention of its offsets counts from then. */
+void cgroup_note_empty(struct cgroup *, const struct cgroup_now *);
 void cgroup_rename(struct cgroup *, struct cgroup_member *, struct str id);
 /* A tombstone, for a member or a pattern that is gone. */
 void cgroup_owe(struct cgroup *, struct str id, bool is_pattern);

@@ -491,4 +491,5 @@ void cgroup_loaded(struct cgroup *g, const struct cgroup_now *now)
 		cgroup_touch(g, m, now->ms);
 		cgroup_wake_at(g, m->revoke_ms);
 	}
+	cgroup_note_empty(g, now);
 }

@@ -104,7 +104,7 @@ static int32_t read_one(struct cgroup *g, const struct image_topic *from, struct
 	if (t->n > 0)
 		return at;
 	t->n = from->n_partitions;
-	if (str_null(t->name))
+	if (!str_eq(t->name, from->name)) /* an undeleted topic may have a new name */
 		cgroup_set_text(&t->name, from->name);
 	for (size_t i = 0; i < sizeof(from->id.b); i++)
 		h = (h ^ from->id.b[i]) * 0x100000001b3u;

@@ -49,7 +49,7 @@ void offsets_put(struct offsets *o, struct str name, int32_t partition,
 	struct offset_entry *to = &p->v[place(partition)];
 	bool is_new = str_null(to->metadata);
 
-	if (is_new || e->offset < to->offset)
+	if (is_new || e->offset < to->offset || !uuid_eq(e->topic_id, to->topic_id))
 		pace_begin(&to->pace, e->committed_ms);
 	else if (e->offset > to->offset)
 		pace_move(&to->pace, e->offset - i64_max(to->offset, 0), e->committed_ms);
@@ -58,6 +58,9 @@ void offsets_put(struct offsets *o, struct str name, int32_t partition,
 	to->partition = partition;
 	to->committed_ms = e->committed_ms;
 	to->expires_ms = e->expires_ms;
+	to->log_end = e->log_end;
+	to->topic_id = e->topic_id;
+	to->is_id_assumed = e->is_id_assumed;
 	set_metadata(to, e->metadata);
 	p->n += is_new;
 	t->n += is_new;

@@ -13,6 +13,9 @@ struct offset_entry {
 	int32_t partition;     /* kept by offsets_put */
 	int64_t committed_ms;  /* wall clock */
 	int64_t expires_ms;    /* -1: by offsets.retention.minutes */
+	int64_t log_end;       /* where its record ends in the log: the later record wins */
+	struct uuid topic_id;  /* zero: unknown */
+	bool is_id_assumed;    /* its record has no id: this one is of the topic with that name */
 	struct str metadata;   /* never null; owned */
 	struct pace pace;      /* kept by offsets_put */
 };
@@ -31,7 +34,7 @@ struct offsets {
 void offsets_init(struct offsets *, uint64_t seed);
 void offsets_fini(struct offsets *);
 
-/* Copies the texts; replaces what was there. */
+/* Copies the texts; replaces what was there, whatever its topic id or log_end. */
 void offsets_put(struct offsets *, struct str topic, int32_t partition,
 		 const struct offset_entry *);
 const struct offset_entry *offsets_find(const struct offsets *, struct str topic,
