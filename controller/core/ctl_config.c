@@ -8,6 +8,7 @@
 #include "common/base/text.h"
 #include "common/meta/dynamic_conf.h"
 #include "common/meta/group_conf.h"
+#include "controller/core/ctl_internal.h"
 #include "controller/core/decide.h"
 
 /* There are some forty topic configs; the rest is room for brokers' own. */
@@ -347,6 +348,16 @@ static enum err check_value(const struct edit *e, const struct conf_row *row,
 	return topic_conf_check(row != NULL ? str_of(row->name) : o->name, o->value, why, cap);
 }
 
+/* Only a change is checked, so a policy that an older version accepted blocks no other config. */
+static struct kerr_why check_policy_change(const struct edit *e)
+{
+	for (int32_t i = 0; e->topic != NULL && i < e->n; i++)
+		if (str_eq(e->v[i].name, STR("cleanup.policy")) &&
+		    !str_eq(e->v[i].value, image_topic_config(e->topic, e->v[i].name)))
+			return check_internal_policy(e->r, e->topic->name, e->v[i].value);
+	return (struct kerr_why){ KERR_NONE, NULL };
+}
+
 /* Allowing unclean elections is acted on at once, as in Kafka: that is why it was set; and so is
  * another min.insync.replicas, before a leader hears of it. */
 static struct kerr_why finish(struct edit *e)
@@ -360,7 +371,8 @@ static struct kerr_why finish(struct edit *e)
 	if (touched.code != KERR_NONE)
 		return touched;
 	topic_conf_of(fixed, view(e->r), -1, e->topic, &was);
-	if ((why = check_edit(e, was)).code != KERR_NONE)
+	if ((why = check_edit(e, was)).code != KERR_NONE ||
+	    (why = check_policy_change(e)).code != KERR_NONE)
 		return why;
 	/* Rows of view() live until the next record is emitted, so after each of the following
 	 * steps the topic is looked up again. */

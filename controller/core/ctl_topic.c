@@ -12,6 +12,7 @@
 #include "common/base/text.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/placer.h"
+#include "controller/core/ctl_internal.h"
 #include "controller/core/decide.h"
 
 /* 255, the longest file name, less "-12345" for the partition. */
@@ -106,11 +107,21 @@ void decide_create_topics(struct ctl_result *r, const struct ctl_cmd *cmd)
 	only_validate(r, m->has_validate_only && m->validate_only);
 }
 
+/* NULL: the request sets no cleanup.policy. */
+static const char *find_policy(const Weir__CreateTopic *m)
+{
+	for (size_t i = m->n_configs; i > 0; i--)
+		if (strcmp(m->configs[i - 1]->name, "cleanup.policy") == 0)
+			return m->configs[i - 1]->value;
+	return NULL;
+}
+
 /* Everything is checked before the first record is emitted. */
 static struct kerr_why create_one(struct ctl_result *r, const Weir__CreateTopic *m,
 				  struct prng *prng, struct placer *placer, Weir__TopicResult *out)
 {
 	struct uuid id = prng_uuid(prng);
+	const char *policy = find_policy(m);
 	struct topic_conf conf = r->ctl->options->topic;
 	struct plan plan;
 	struct kerr_why w;
@@ -123,7 +134,8 @@ static struct kerr_why create_one(struct ctl_result *r, const Weir__CreateTopic 
 		return w;
 	for (size_t i = 0; i < m->n_configs; i++)
 		topic_conf_set(&conf, str_of(m->configs[i]->name), str_of(m->configs[i]->value));
-	if ((w = check_together(r, &conf)).code != KERR_NONE)
+	if ((w = check_together(r, &conf)).code != KERR_NONE ||
+	    (policy && (w = check_internal_policy(r, str_of(m->name), str_of(policy))).code))
 		return w;
 	/* Ids are never used again (brokers keep and delete files by them); zero means "no id" in
 	 * requests. */
@@ -134,6 +146,8 @@ static struct kerr_why create_one(struct ctl_result *r, const Weir__CreateTopic 
 	topic->id = uuid_dup(r, id);
 	for (size_t i = 0; i < m->n_configs; i++) /* of one given twice the last counts */
 		write_config(r, m->name, m->configs[i]->name, m->configs[i]->value);
+	if (is_coordinator_topic(str_of(m->name)) && !policy)
+		write_config(r, m->name, "cleanup.policy", "compact");
 	write_safe_default(r, m, plan.replicas[0].n);
 	write_partitions(r, id, 0, &plan);
 	out->has_id = out->has_partitions = out->has_replication_factor = true;
@@ -496,6 +510,8 @@ static struct kerr_why grow_one(struct ctl_result *r, const Weir__CreatePartitio
 
 	if (t == NULL)
 		return WHY(KERR_UNKNOWN_TOPIC_OR_PARTITION, "There is no such topic.");
+	if ((w = check_internal_growth(r, t->name)).code != KERR_NONE)
+		return w;
 	have = t->n_partitions;
 	rf = image_factor(t);
 	if (m->count == have)
