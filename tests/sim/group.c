@@ -29,14 +29,20 @@ static const struct sim_topic *home_of_groups(const struct cluster *c)
 	UNREACHABLE();
 }
 
-int32_t sim_coordinator_epoch(const struct cluster *c, const char *group, int broker)
+const struct partition *sim_coordinator_partition(const struct cluster *c, const char *group,
+						  int broker)
 {
 	const struct sim_topic *home = home_of_groups(c);
 	int32_t i = coord_partition_of(str_of(group), home->n_partitions);
 
-	if (!cluster_leads(c, broker, home, i))
-		return -1;
-	return cluster_replica(c, broker, home, i)->replica.leader_epoch;
+	return cluster_leads(c, broker, home, i) ? cluster_replica(c, broker, home, i) : NULL;
+}
+
+int32_t sim_coordinator_epoch(const struct cluster *c, const char *group, int broker)
+{
+	const struct partition *p = sim_coordinator_partition(c, group, broker);
+
+	return p ? p->replica.leader_epoch : -1;
 }
 
 int32_t sim_group_epoch(const struct sim_group *g, int broker)

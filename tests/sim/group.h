@@ -28,6 +28,9 @@ struct sim_group *sim_group_new(struct cluster *, bool is_cooperative, bool is_n
  * own; -1: it does not. */
 int32_t sim_group_epoch(const struct sim_group *, int broker);
 int32_t sim_coordinator_epoch(const struct cluster *, const char *group, int broker);
+/* That broker's partition of __consumer_offsets, on the same condition; NULL. */
+const struct partition *sim_coordinator_partition(const struct cluster *, const char *group,
+						  int broker);
 
 /* 51 */
 void sim_group_assigned(struct sim_group *, int member, int32_t generation,
