@@ -20,8 +20,9 @@
 #define SIM_GROUPS_MAX 2
 #define SIM_TXN_IDS_MAX 2
 #define SIM_WRITERS_MAX 4
-/* The others: an admin, an operator, a mover, an asker, one producer more and four readers. */
-#define SIM_CLIENTS_MAX (9 + SIM_PRODUCERS_MAX + SIM_MEMBERS_MAX + SIM_WRITERS_MAX)
+/* The others: an admin, an operator, a mover, an asker, a committer, one producer more and four
+ * readers. */
+#define SIM_CLIENTS_MAX (10 + SIM_PRODUCERS_MAX + SIM_MEMBERS_MAX + SIM_WRITERS_MAX)
 #define SIM_IDS_MAX 256
 #define SIM_IMAGES 64
 #define SIM_CONF_MAX 8

@@ -151,7 +151,7 @@ mutant commits_are_answered_before_they_are_committed broker/coord/write.c \
 	's/w->end <= c->p->replica\.high_watermark/w->end <= c->p->replica.log_end/'
 by scene/a_long_rebalance_keeps_the_offsets
 mutant offsets_expire_in_a_rebalance_KAFKA_13636 broker/coord/expire.c \
-	's/is_there && coord_group_reads/is_there \&\& g->core.state == GROUP_STABLE \&\& coord_group_reads/; s/\telse if \(!str_null\(g->protocol_type\) &&\n.*?\n\t\treturn INT64_MAX;\n//s'
+	's/!is_hidden && coord_group_reads/!is_hidden \&\& g->core.state == GROUP_STABLE \&\& coord_group_reads/; s/\treturn INT64_MAX;\n\}/\treturn add_retention(e, 0, retention_ms);\n}/'
 by story/group_test
 mutant commits_of_any_generation_count broker/core/group.c \
 	's/(may_commit\(struct group \*g, const.*?)ev->member\.generation != g->generation/$1false/s'
@@ -379,6 +379,9 @@ mutant votes_of_the_living_are_taken controller/core/raft_voters.c \
 
 # ---- compaction
 . tests/sim/mutants_compact.sh
+
+# ---- committed offsets
+. tests/sim/mutants_offsets.sh
 
 # ---- what flush.ack=fsync promises
 by scene/all_lose_their_power

@@ -63,6 +63,7 @@ static const struct rule rules[] = {
 	  "a partition has one owner in a generation, and what is of an earlier one is refused" },
 	{ 58, "a member is forgotten when it was silent, late or left, and not before" },
 	{ 59, "a group passes no record over" },
+	{ 77, "a group is never given an offset that was committed for another topic id" },
 	/* storage: check_log.c, check_end.c */
 	{ 52, "a process that ended lost nothing, a power loss nothing reported as durable" },
 	{ 53, "the indexes find what a scan finds" },

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "tests/sim/committer.h"
 #include "tests/sim/fuzz.h"
 #include "tests/sim/member.h"
 #include "tests/sim/table.h"
@@ -374,6 +375,8 @@ static void add_clients(const struct swarm *s, struct cluster *c)
 		(void)mover_new(c, "mover", s->log_dirs, s->dir_move_us);
 	add_members(s, c);
 	add_writers(s, c);
+	if (s->has_passing && (s->members > 0 || s->writers > 0))
+		(void)committer_new(c, "committer", s->topics);
 }
 
 /* As while one is exchanged: some nodes have the next one, too. */
