@@ -472,6 +472,9 @@ bool check_may_be_committed(const struct sim_topic *t, int number, uint64_t valu
 {
 	const struct truth *truth = &t->truth[number];
 
+	/* A leader committed more and lost its log in the same turn: the truth is behind. */
+	if (truth->n_open > 0 && truth->open[truth->n_open - 1].offset >= truth->n)
+		return true;
 	for (int64_t i = truth->n - 1; i >= truth->base; i--)
 		if (truth_at(truth, i)->base_offset == UNSEEN)
 			return true;
