@@ -7,7 +7,7 @@ by scene/a_recreated_topic_inherits_no_offsets
 mutant topic_ids_are_not_recorded broker/coord/write.c \
 	's/if \(value && !uuid_is_zero\(value->topic_id\)\)/if (false)/'
 mutant a_recreated_topic_inherits_offsets broker/core/offsets_rekey.c \
-	's/return e && uuid_eq\(e->topic_id, t->id\) \? e : NULL;/return e;/; s/!topic \|\| !uuid_eq\(e->topic_id, topic->id\)/false/'
+	's/return e && uuid_eq\(e->topic_id, t->id\) \? e : NULL;/return e;/; s/!topic \|\| !uuid_eq\(e->topic_id, topic->id\)/!topic \&\& false/'
 by scene/offsets_return_with_their_topic_id
 mutant a_fetch_overtakes_returning_offsets broker/coord/rekey.c 's/ && !g->has_returning//'
 by scene/the_later_offset_wins
