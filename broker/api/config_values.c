@@ -6,10 +6,13 @@
  * on. */
 #include "broker/api/config_values.h"
 
+#include "broker/shard/agreement.h"
 #include "common/base/text.h"
 
 static int dynamic_levels(struct req *, const char *name, struct config_level *v);
 static bool file_says(const struct req *, const struct conf_row *topic_row);
+static int add_lenient(struct req *, const struct conf_row *topic_row, struct config_level *v,
+		       int n);
 static void add(struct config_level *v, int *n, struct str name, struct str value,
 		enum config_source);
 
@@ -33,7 +36,7 @@ int config_topic_levels(struct req *q, const struct image_topic *t, const struct
 		add(v, &n, alias, image_topic_default(t, name), CONFIG_DEFAULT);
 	else
 		add(v, &n, alias, str_of(row->def ? row->def : ""), CONFIG_DEFAULT);
-	return n;
+	return v[0].source == CONFIG_OF_TOPIC ? n : add_lenient(q, row, v, n);
 }
 
 int config_broker_levels(struct req *q, const struct conf_row *row,
@@ -100,6 +103,36 @@ static int dynamic_levels(struct req *q, const char *name, struct config_level *
 			add(v, &n, str_of(name), q->image->broker_configs[i].value,
 			    CONFIG_OF_CLUSTER);
 	return n;
+}
+
+/* Where another broker keeps more than this one would, that broker's value goes in front. */
+static int add_lenient(struct req *q, const struct conf_row *topic_row, struct config_level *v,
+		       int n)
+{
+	enum retention_option k = topic_conf_retention_option(topic_row);
+	struct retention_conf own = agreement_own_retention(q->shard->broker);
+	int8_t source = CONFIG_OF_FILE;
+	int64_t effective, value;
+	char tmp[32];
+
+	if (k == RETENTION_OPTIONS || !config_self(q))
+		return n;
+	effective = retention_conf_effective(&own, q->image, config_self(q)->id).v[k];
+	if (retention_of_broker(q->image, config_self(q), k, &value) == RETENTION_UNKNOWN)
+		value = own.v[k];
+	if (value == effective)
+		return n;
+	for (int32_t i = 0; i < q->image->n_brokers; i++)
+		if (retention_of_broker(q->image, q->image->brokers[i], k, &value) ==
+			    RETENTION_DYNAMIC &&
+		    value == effective)
+			source = CONFIG_OF_BROKER;
+	memmove(v + 1, v, (size_t)n * sizeof(*v));
+	v[0] = (struct config_level){
+		str_of(topic_row->alias),
+		arena_str(&q->arena, retention_value_text(k, effective, tmp, sizeof(tmp))), source
+	};
+	return n + 1;
 }
 
 static bool file_says(const struct req *q, const struct conf_row *topic_row)

@@ -198,6 +198,9 @@ static int32_t hide(struct req *q, Weir__MetadataRecord *r)
 		r->by = r->by_host = NULL;
 		parts = WEIR__HIDDEN_PART__HIDDEN_CLUSTER;
 	}
+	if (r->body_case == WEIR__METADATA_RECORD__BODY_BROKER &&
+	    !may_see(q, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_THE_CLUSTER))
+		r->broker->retention = NULL;
 	if (may_see_record(q, r))
 		return parts;
 	parts |= part_of(q, r);
@@ -214,6 +217,7 @@ static int32_t hide_conditions(const struct req *q, Weir__ControllerState *m)
 
 	if (may_see(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
 		return 0;
+	m->clocks = NULL;
 	for (size_t i = 0; i < m->n_brokers; i++) {
 		if (m->brokers[i]->condition)
 			parts = WEIR__HIDDEN_PART__HIDDEN_CLUSTER;

@@ -135,7 +135,8 @@ static void note_assignments(struct survey *s)
 
 static void fill_expiry(const struct survey *s, const struct offset_entry *e, Weir__PartitionLag *p)
 {
-	int64_t retention_ms = s->conf->offsets_retention_minutes * 60000;
+	int64_t retention_ms =
+		s->from->at->p->shard->retention.v[RETENTION_OFFSETS_MINUTES] * 60000;
 	int64_t at_ms = coord_expires_ms(&s->from->core, e, retention_ms);
 	int64_t left_ms = i64_max(at_ms - s->now_ms, 0);
 	Weir__GroupLag *g = &s->group->said;

@@ -4,6 +4,7 @@
  *                                                     or, decided: markers -> ended -> write */
 #include "broker/coord/txns_priv.h"
 
+#include "broker/shard/discard.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/shard.h"
 #include "common/base/log.h"
@@ -428,14 +429,29 @@ const struct coord_kind coord_txns = { .take = coord_txn_take, .settled = settle
 
 /* ---- now and then ---------------------------------------------------------------------------- */
 
+/* The time by which a transaction's timeout is judged.  How long this coordinator has seen it open
+ * holds by any clock: so a wrong one, here or at its start, neither aborts it early nor lets it
+ * block readers for good. */
+static int64_t time_for_timeout(struct coord *c, struct txn_work *w)
+{
+	int64_t started_ms = w->of->core.now.started_ms, at_least_ms;
+
+	if (w->seen_start_ms != started_ms) {
+		w->seen_start_ms = started_ms;
+		w->seen_ms = env_mono_ms(c->env);
+	}
+	at_least_ms = started_ms + (env_mono_ms(c->env) - w->seen_ms);
+	return discard_is_allowed(c->p, DISCARD_EXPIRED) ? i64_max(at_least_ms, env_wall_ms(c->env))
+							 : at_least_ms;
+}
+
 /* A client that died in the middle holds readers up for its timeout, and no longer. */
 static void on_look(void *arg)
 {
 	struct coord *c = arg;
-	int64_t now_ms = env_wall_ms(c->env);
 
 	LIST_FOR (w, &c->open_txns, struct txn_work, open) {
-		struct txn_answer d = txn_time_out(&w->of->core, now_ms);
+		struct txn_answer d = txn_time_out(&w->of->core, time_for_timeout(c, w));
 		if (d.verdict != TXN_FENCE || w->is_writing)
 			continue;
 		log_warn("txn", "a transaction was open for longer than its timeout and is aborted",
@@ -444,14 +460,14 @@ static void on_look(void *arg)
 			 F_I64("producer_id", w->of->core.now.producer_id));
 		write_next(w->of, &d, NULL);
 	}
-	if (env_mono_ms(c->env) >= c->next_expiry_ms)
+	if (env_mono_ms(c->env) >= c->next_expiry_ms && discard_is_allowed(c->p, DISCARD_EXPIRED))
 		look_for_expired(c);
 	timer_after_ms(c->env, &c->expiry, LOOK_MS);
 }
 
 static void look_for_expired(struct coord *c)
 {
-	int64_t before_ms = env_wall_ms(c->env) - c->p->shard->broker->conf->txn_id_expiration_ms;
+	int64_t before_ms = env_wall_ms(c->env) - c->p->shard->retention.v[RETENTION_TXN_ID_MS];
 	int n = 0;
 
 	c->next_expiry_ms = env_mono_ms(c->env) + EXPIRY_LOOK_MS;

@@ -15,6 +15,7 @@ struct txn_work { /* of an id that is at work; one at rest has none */
 	struct coord_write write;
 	struct timer again;           /* after a record that could not be written */
 	int64_t written_ms;           /* when its last record was begun; monotonic */
+	int64_t seen_start_ms, seen_ms; /* a transaction's start; monotonic: first seen here */
 	bool is_writing, is_turning;
 	bool buries;                  /* the record being written is a tombstone */
 	struct txn_answer next;       /* what is being written */

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "broker/link/link_priv.h"
+#include "broker/shard/agreement.h"
 #include "broker/shard/condition.h"
 #include "broker/shard/dirs.h"
 #include "common/base/log.h"
@@ -233,12 +234,15 @@ static void send_register(struct ctllink *l)
 	Weir__RegisterBroker in = WEIR__REGISTER_BROKER__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
 	ProtobufCBinaryData ids[BROKER_DIRS_MAX];
+	struct retention_conf own = agreement_own_retention(l->broker);
+	Weir__RetentionDefaults retention;
 
 	l->state = CTL_REGISTERING;
 	in.id = c->node_id;
 	in.cluster_id = (char *)(uintptr_t)dirs->cluster_id;
 	in.incarnation = uuid_bytes(&l->broker->incarnation);
 	in.rack = c->rack.n ? (char *)(uintptr_t)arena_str_z(&l->arena, c->rack) : NULL;
+	in.retention = retention_conf_write(&own, &retention);
 	for (int i = 0; i < dirs->n; i++)
 		ids[i] = uuid_bytes(&dirs->v[i].id);
 	in.n_log_dirs = (size_t)dirs->n;
@@ -397,6 +401,8 @@ static void beat(struct ctllink *l)
 	in.metadata_offset = l->sent_applied = ctllink_applied(l);
 	in.has_interval_ms = true;
 	in.interval_ms = l->broker->conf->heartbeat_ms;
+	in.has_wall_ms = true;
+	in.wall_ms = env_machine_wall_ms(l->env);
 	in.has_want_shutdown = true;
 	in.want_shutdown = l->want_shutdown;
 	in.offline_log_dirs = offline;
@@ -433,6 +439,8 @@ static void heartbeat_answer(struct ctllink *l, const Weir__HeartbeatAnswer *a)
 			send_register(l);
 		return;
 	}
+	if (!a->has_code)
+		agreement_take_time(l->broker, a->time);
 	if (a->is_fenced != l->is_fenced)
 		log_info("controller", a->is_fenced ? "fenced" : "unfenced",
 			 F_I64("broker_epoch", l->broker_epoch));

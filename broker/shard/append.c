@@ -17,6 +17,7 @@
 #include <stdio.h>
 
 #include "broker/core/batch_order.h"
+#include "broker/shard/agreement.h"
 #include "broker/shard/dirs.h"
 #include "broker/shard/flushing.h"
 #include "broker/shard/gate.h"
@@ -282,6 +283,11 @@ static enum kerr validate(struct append_call *c, struct append_op *op, struct pa
 	};
 
 	validate_batch(c->call.to->validator, &rules, op->records, env_wall_ms(c->call.to->env), r);
+	/* After a suspend this machine's clock is right, and the cluster's time follows later. */
+	if (r->kerr == KERR_INVALID_TIMESTAMP &&
+	    !agreement_confirms_clock(p->shard->broker, p->shard->id))
+		validate_batch(c->call.to->validator, &rules, op->records,
+			       env_machine_wall_ms(c->call.to->env), r);
 	if (r->kerr == KERR_NONE && r->batch.attributes & BATCH_TRANSACTIONAL &&
 	    str_null(c->transactional_id))
 		return KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;

@@ -5,6 +5,7 @@
  * names, for the life of the process; nobody else touches it. */
 #pragma once
 #include "broker/core/throttle.h"
+#include "broker/shard/agreement_state.h"
 #include "broker/shard/broker_conf.h"
 #include "common/env/env.h"
 
@@ -38,6 +39,7 @@ struct broker {
 	struct throttle scrub_throttle;
 	struct compacting *compacting; /* shard 0's */
 	struct outlook *outlook;       /* the same */
+	struct agreement agreement;
 	/* Called once on shard 0, when no log directory is left to work with; NULL: nobody
 	 * cares. */
 	void (*failed)(void *arg);

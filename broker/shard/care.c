@@ -6,6 +6,7 @@
 
 #include "broker/log/log_files.h"
 #include "broker/shard/dirs.h"
+#include "broker/shard/discard.h"
 #include "broker/shard/flushing.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/pass.h"
@@ -73,9 +74,9 @@ static void care(struct partition *p, void *arg)
 	(void)arg;
 	if (p->state != PARTITION_OPEN)
 		return;
-	if (s->care_forgets)
+	if (s->care_forgets && discard_is_allowed(p, DISCARD_EXPIRED))
 		producers_expire(&p->producers, env_wall_ms(s->env),
-				 s->dynamic.producer_expiration_ms);
+				 s->retention.v[RETENTION_PRODUCER_MS]);
 	look_after(p, s->care_retains);
 	if (p->state == PARTITION_OPEN)
 		scrubbing_care(p);

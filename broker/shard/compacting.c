@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "broker/shard/dirs.h"
+#include "broker/shard/discard.h"
 #include "broker/shard/flushing.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/pass.h"
@@ -231,11 +232,19 @@ static void run_work(struct call *call)
 		call_return(call);
 }
 
+/* A round depends on the clock three times: for min.compaction.lag.ms, for the tombstones that it
+ * drops, and for the delete horizon that it writes into the others. */
+static bool may_compact(const struct partition *p)
+{
+	return discard_is_allowed(p, DISCARD_COMPACTED) && discard_is_allowed(p, DISCARD_EXPIRED);
+}
+
 static bool is_idle(const struct partition *p, int64_t now_ms)
 {
 	return p->state == PARTITION_OPEN && p->conf.is_compacted && !p->move &&
 	       !scrubbing_mends(p) &&
-	       (!p->compact || (!p->compact->run && p->compact->next_ms <= now_ms));
+	       (!p->compact || (!p->compact->run && p->compact->next_ms <= now_ms)) &&
+	       may_compact(p);
 }
 
 static bool is_dirty_enough(struct partition *p, const struct compact_extent *extent)
@@ -355,6 +364,10 @@ bool compacting_trouble(const struct partition *p, char *why, size_t cap)
 {
 	const struct compact_note *n = p->compact;
 
+	if (n && n->is_wanted && !n->run && !discard_is_allowed(p, DISCARD_EXPIRED)) {
+		snprintf(why, cap, "%s", discard_missing_text(DISCARD_EXPIRED, 0));
+		return true;
+	}
 	if (!n || n->err == ERR_OK)
 		return false;
 	if (n->err == ERR_CORRUPT)

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "broker/shard/agreement.h"
 #include "broker/shard/compacting.h"
 #include "broker/shard/dirs.h"
 #include "broker/shard/outlook.h"
@@ -100,6 +101,8 @@ void condition_fill(struct condition *c, struct broker *b)
 	if (c->message.rotten > 0)
 		c->message.rotten_first = c->rotten_first;
 	fill_certificate(c, b, env);
+	c->message.has_is_clock_unconfirmed = true;
+	c->message.is_clock_unconfirmed = !agreement_confirms_clock(b, 0);
 	c->message.has_is_at_limit = true;
 	c->message.is_at_limit = limit_ms > 0 && env_mono_ms(env) - limit_ms < LIMIT_MS;
 }

@@ -51,6 +51,7 @@ struct shard {
 	struct secret secret;  /* of the cluster */
 	struct image *image;   /* NULL before the first */
 	struct dynamic_conf dynamic; /* in force here */
+	struct retention_conf retention; /* effective: the most lenient of all brokers */
 	struct shard_topic_conf topic_conf;
 	struct map partitions; /* partition_key -> struct partition */
 	struct map follows;    /* follow_key -> struct follow */

@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "broker/log/logdir.h"
+#include "broker/shard/agreement.h"
 #include "broker/shard/dirs.h"
 #include "broker/shard/discard.h"
 #include "broker/shard/follow.h"
@@ -23,6 +24,7 @@ static void remove_futures(struct shard *);
 static bool brokers_differ(const struct image *, const struct image *);
 static bool configs_differ(const struct image *, const struct image *, int32_t self);
 static void take_dynamic(struct shard *);
+static bool take_retention(struct shard *, const struct image *);
 static void refresh(struct shard *, bool brokers, bool configs);
 
 /* A topic of the same name with another id was deleted and created again: drop, then adopt. */
@@ -30,6 +32,7 @@ void shard_adopt_image(struct shard *s, struct image *im)
 {
 	struct image *was = s->image;
 	int32_t i = 0, j = 0, n_was = was ? was->n_topics : 0;
+	bool is_retention_new = take_retention(s, im);
 
 	s->image = im;
 	s->image_before = was ? was->offset : 0;
@@ -48,7 +51,7 @@ void shard_adopt_image(struct shard *s, struct image *im)
 	if (!was)
 		take_dynamic(s);
 	refresh(s, was && brokers_differ(was, im),
-		was && configs_differ(was, im, s->broker->conf->node_id));
+		was && (is_retention_new || configs_differ(was, im, s->broker->conf->node_id)));
 	if (was && (was->users != im->users || was->delegations != im->delegations) &&
 	    s->users_changed)
 		s->users_changed(s);
@@ -210,6 +213,15 @@ static bool configs_differ(const struct image *a, const struct image *b, int32_t
 			     b->n_broker_configs) ||
 	       !same_configs(was ? was->configs : NULL, was ? was->n_configs : 0,
 			     now ? now->configs : NULL, now ? now->n_configs : 0);
+}
+
+/* True: the effective values have changed, perhaps by another broker's file or configs. */
+static bool take_retention(struct shard *s, const struct image *im)
+{
+	struct retention_conf was = s->retention, own = agreement_own_retention(s->broker);
+
+	s->retention = retention_conf_effective(&own, im, s->broker->conf->node_id);
+	return !retention_conf_equal(&was, &s->retention);
 }
 
 /* What the shards share is shard 0's to change. */

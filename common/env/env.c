@@ -1,5 +1,8 @@
 /* env.c - the few helpers of the seam that are the same in every world. */
 #include "common/env/env.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
 #include "common/base/log.h"
 #include <stdatomic.h>
 
@@ -131,4 +134,23 @@ enum err files_make_home(struct env *env, const char *path)
 		part[i] = path[i];
 	}
 	return e;
+}
+
+int64_t env_wall_ms(struct env *e)
+{
+	int64_t own_ms = env_machine_wall_ms(e), tolerance_ms = atomic_load(&e->clock_tolerance_ms);
+	int64_t cluster_ms;
+
+	if (tolerance_ms == 0)
+		return own_ms;
+	cluster_ms = env_mono_ms(e) + atomic_load(&e->cluster_offset_ms);
+	return llabs(own_ms - cluster_ms) <= tolerance_ms ? own_ms : cluster_ms;
+}
+
+/* The offset first: a reader that sees a tolerance sees an offset, too. */
+void env_set_cluster_time(struct env *e, int64_t offset_ms, int64_t tolerance_ms)
+{
+	if (tolerance_ms > 0)
+		atomic_store(&e->cluster_offset_ms, offset_ms);
+	atomic_store(&e->clock_tolerance_ms, tolerance_ms);
 }

@@ -246,6 +246,9 @@ struct env {
 	/* How it dials them; NULL: in the clear. */
 	struct tls_context *to_brokers, *to_controllers;
 	const struct sasl_peer *as_peer; /* as whom it logs in at other brokers; NULL: as nobody */
+	/* The cluster's time minus the monotonic clock, and how far the machine's wall clock may be
+	 * from it; tolerance 0: the cluster's time is not known. */
+	_Atomic int64_t cluster_offset_ms, clock_tolerance_ms;
 };
 
 static inline int64_t env_mono_us(struct env *e)
@@ -256,10 +259,15 @@ static inline int64_t env_mono_ms(struct env *e)
 {
 	return e->ops->mono_us(e) / 1000;
 }
-static inline int64_t env_wall_ms(struct env *e)
+/* The machine's wall clock, right or wrong: for comparing it with other nodes. */
+static inline int64_t env_machine_wall_ms(struct env *e)
 {
 	return e->ops->wall_ms(e);
 }
+/* The time of day: the machine's, or the cluster's while the machine's is far from it.  So a wrong
+ * clock writes no timestamp by which another node would expire data too early. */
+int64_t env_wall_ms(struct env *);
+void env_set_cluster_time(struct env *, int64_t offset_ms, int64_t tolerance_ms); /* any thread */
 static inline void env_post(struct env *to, struct mail *m)
 {
 	to->ops->post(to, m);

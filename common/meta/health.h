@@ -23,7 +23,7 @@ struct finding {
 	const char *next;   /* a command that helps, without the program's name; or NULL */
 };
 
-#define FINDINGS_MAX 20
+#define FINDINGS_MAX 32
 struct health {
 	int32_t brokers, active, shutting_down;
 	struct image_ids fenced; /* as many as fit */
@@ -55,3 +55,6 @@ void health_find(struct health *, struct finding);
 void finding_tell(struct arena *, struct finding *, const char *sentence);
 /* health_brokers.c: disks, connections, racks. */
 void health_of_brokers(struct arena *, const struct health_facts *, struct health *);
+/* health_agreement.c; without a detail there is nothing to judge by. */
+struct finding health_of_clocks(struct arena *, const Weir__ControllerState *);
+struct finding health_of_defaults(struct arena *, const struct image *);

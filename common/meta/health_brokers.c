@@ -318,6 +318,8 @@ static void judge_racks(struct arena *mem, const struct health_facts *v, struct 
 
 void health_of_brokers(struct arena *mem, const struct health_facts *v, struct health *h)
 {
+	struct finding clocks = health_of_clocks(mem, v->controller);
+	struct finding defaults = health_of_defaults(mem, v->image);
 	struct survey s;
 
 	survey(mem, v, &s);
@@ -329,6 +331,10 @@ void health_of_brokers(struct arena *mem, const struct health_facts *v, struct h
 	health_find(h, s.rot);
 	if (s.certificates.detail)
 		health_find(h, s.certificates);
+	if (clocks.detail)
+		health_find(h, clocks);
+	if (defaults.detail)
+		health_find(h, defaults);
 	h->is_refusing |= s.is_full || s.doors.n_told > 0;
 	judge_racks(mem, v, h);
 }

@@ -14,6 +14,7 @@
 #include "common/meta/acls.h"
 #include "common/meta/delegations.h"
 #include "common/meta/quotas.h"
+#include "common/meta/retention_values.h"
 #include "common/meta/users.h"
 
 #define IMAGE_REPLICAS_MAX 16
@@ -47,6 +48,7 @@ struct image_broker {
 	bool is_drained;                 /* gets no replicas until an operator wants it back */
 	bool lacks_dirs;                 /* see records.proto; false once it has been unfenced */
 	int64_t vouched_epoch;           /* see records.proto; -1 once it has been unfenced */
+	struct retention_conf retention; /* of its options file */
 	struct image_config *configs;    /* dynamic configs of this broker alone, by name */
 	int32_t n_configs;
 	/* To what this process asked the controller, by number; only those it may not have. */

@@ -10,6 +10,7 @@
 #include "common/base/text.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/image_priv.h"
+#include "common/meta/retention_conf.h"
 
 static enum err apply_broker(struct image *, const Weir__BrokerRecord *);
 static enum err apply_broker_change(struct image *, const Weir__BrokerChangeRecord *);
@@ -143,6 +144,7 @@ static enum err apply_broker(struct image *im, const Weir__BrokerRecord *r)
 	b->vouched_epoch = r->vouched_epoch;
 	b->is_held = r->has_held && r->held;
 	b->lacks_dirs = r->has_lacks_dirs && r->lacks_dirs;
+	b->retention = retention_conf_read(r->retention);
 	set_endpoints(b, r->endpoints, r->n_endpoints);
 	set_log_dirs(b, r->log_dirs, r->n_log_dirs);
 	had = broker_find(im, r->id, &at);

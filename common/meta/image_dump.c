@@ -6,6 +6,7 @@
 #include "common/base/text.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/image_priv.h"
+#include "common/meta/retention_conf.h"
 
 struct dump {
 	void (*each)(void *arg, const Weir__MetadataRecord *);
@@ -111,6 +112,7 @@ static void dump_voters(struct dump *d, const struct image *im)
 static void dump_broker(struct dump *d, const struct image_broker *b)
 {
 	Weir__BrokerRecord r = WEIR__BROKER_RECORD__INIT;
+	Weir__RetentionDefaults retention;
 	size_t n_ends = (size_t)b->n_endpoints, n_dirs = (size_t)b->n_log_dirs;
 	Weir__Endpoint *ends = mem_alloc(n_ends * sizeof(*ends) + 1);
 	Weir__Endpoint **at = mem_alloc(n_ends * sizeof(*at) + 1);
@@ -146,6 +148,7 @@ static void dump_broker(struct dump *d, const struct image_broker *b)
 	r.has_drained = b->is_drained;
 	r.drained = b->is_drained;
 	r.has_lacks_dirs = r.lacks_dirs = b->lacks_dirs;
+	r.retention = retention_conf_write(&b->retention, &retention);
 	d->record.broker = &r;
 	emit(d, WEIR__METADATA_RECORD__BODY_BROKER);
 	mem_free(ends);
@@ -324,7 +327,7 @@ static bool broker_equal(const struct image_broker *a, const struct image_broker
 	    a->in_controlled_shutdown != b->in_controlled_shutdown ||
 	    a->vouched_epoch != b->vouched_epoch || a->is_held != b->is_held ||
 	    a->is_drained != b->is_drained || a->lacks_dirs != b->lacks_dirs ||
-	    a->n_answers != b->n_answers ||
+	    a->n_answers != b->n_answers || !retention_conf_equal(&a->retention, &b->retention) ||
 	    !configs_equal(a->configs, a->n_configs, b->configs, b->n_configs))
 		return false;
 	for (int32_t i = 0; i < a->n_endpoints; i++) {

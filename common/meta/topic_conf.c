@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "common/base/text.h"
+#include "common/meta/retention_conf.h"
 
 #define AT(field) offsetof(struct topic_conf, field)
 /* Versions of clang-format disagree about braces in macros. */
@@ -240,6 +241,18 @@ bool topic_conf_is_shared(const struct conf_row *row)
 	return strcmp(row->name, "min.insync.replicas") == 0;
 }
 
+enum retention_option topic_conf_retention_option(const struct conf_row *row)
+{
+	switch (row->at) {
+	case AT(cleanup_policy): return RETENTION_POLICY;
+	case AT(retention_ms): return RETENTION_MS;
+	case AT(retention_bytes): return RETENTION_BYTES;
+	case AT(delete_retention_ms): return RETENTION_TOMBSTONE_MS;
+	case AT(min_compaction_lag_ms): return RETENTION_COMPACTION_LAG_MS;
+	default: return RETENTION_OPTIONS;
+	}
+}
+
 void topic_conf_defaults(struct topic_conf *c)
 {
 	*c = (struct topic_conf){ 0 };
@@ -298,13 +311,18 @@ void topic_conf_settle(struct topic_conf *c)
 }
 
 /* From the weakest to the strongest would set fields twice; so per row the strongest that is set
- * wins: topic, this broker, all brokers, and `fixed` (options file, else default) below them. */
+ * wins: topic, this broker, all brokers, and `fixed` (options file, else default) below them.  The
+ * rows of retention_conf.h come from the topic or else from all brokers together. */
 void topic_conf_of(const struct topic_conf *fixed, const struct image *im, int32_t self,
 		   const struct image_topic *topic, struct topic_conf *out)
 {
 	const struct image_broker *me = image_broker(im, self);
+	struct retention_conf retention = { 0 };
 
 	*out = *fixed;
+	retention_conf_from_topic(&retention, fixed);
+	retention = retention_conf_effective(&retention, im, self);
+	retention_conf_to_topic(&retention, out);
 	for (int i = 0; i < topic_conf_n_rows; i++) {
 		const struct conf_row *row = &topic_conf_rows[i];
 		struct str broker_name = str_of(row->alias), v = { NULL, 0 };
@@ -313,6 +331,8 @@ void topic_conf_of(const struct topic_conf *fixed, const struct image *im, int32
 			v = image_topic_config(topic, str_of(row->name));
 		if (topic != NULL && str_null(v))
 			v = image_topic_default(topic, str_of(row->name));
+		if (str_null(v) && topic_conf_retention_option(row) != RETENTION_OPTIONS)
+			continue;
 		if (topic_conf_is_shared(row))
 			set_row(out, row, str_of(row->def));
 		else if (str_null(v) && me != NULL)

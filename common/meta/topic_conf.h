@@ -3,7 +3,8 @@
  * A topic's value is its own override, else this broker's dynamic config, else the cluster-wide
  * dynamic default (both under the broker's name for it, the row's alias), else the broker's options
  * file, else the row's default.  The controller checks against the rows, brokers run on the values
- * and answer DescribeConfigs from both.
+ * and answer DescribeConfigs from both.  Of the defaults that remove data, the most lenient of all
+ * brokers counts (retention_conf.h).
  *
  * min.insync.replicas comes from the records alone, topic or cluster-wide: leader and controller
  * must mean the same by it, or one commits without replicas that the other takes for complete
@@ -56,6 +57,8 @@ extern const int topic_conf_n_rows;
 
 const struct conf_row *topic_conf_row(struct str name);          /* NULL: no such topic config */
 bool topic_conf_is_shared(const struct conf_row *);      /* never of one broker: see above */
+/* RETENTION_OPTIONS: the row does not decide when data is removed. */
+enum retention_option topic_conf_retention_option(const struct conf_row *);
 /* Does the value fit?  why: one sentence with the way out. */
 must_check enum err topic_conf_check(struct str name, struct str value, char *why, size_t cap);
 

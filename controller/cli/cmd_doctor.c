@@ -3,8 +3,8 @@
  * A client asks one address and is then sent to the addresses that brokers advertise; most trouble
  * lies in the second step.  So every advertised address is resolved, dialled and asked. */
 #include "common/base/text.h"
+#include "common/meta/health.h"
 #include "controller/cli/commands.h"
-#include "controller/cli/configs.h"
 #include "controller/cli/kafka_client.h"
 #include "controller/cli/out.h"
 #include "controller/cli/view.h"
@@ -18,22 +18,14 @@
 #define SLOW_MS 100
 #define FILES_MIN 1024
 
-enum finding { FINE, DOUBTFUL, BROKEN };
-
-/* Defaults by which each replica deletes for itself: the one that keeps least may come to lead. */
-static const char *const keeping[] = { "log.cleanup.policy", "log.retention.ms",
-				       "log.retention.bytes" };
+enum result { FINE, DOUBTFUL, BROKEN };
 
 struct doctor {
 	struct out out;
 	int broken;
-	struct {
-		struct str value; /* null: nobody has said it yet */
-		int32_t broker;
-	} first[ARRAY_LEN(keeping)];
 };
 
-static void say(struct doctor *d, const char *what, enum finding f, const char *detail)
+static void say(struct doctor *d, const char *what, enum result f, const char *detail)
 {
 	static const char *const words[] = { "ok", "doubtful", "broken" };
 	static const enum out_color colors[] = { OUT_GREEN, OUT_YELLOW, OUT_RED };
@@ -86,42 +78,7 @@ static const char *why_text(struct cli *cli, enum err e, const char *host)
 	return err_text(e);
 }
 
-static void compare_keeping(struct doctor *d, size_t k, int32_t broker, struct str value)
-{
-	struct str first = d->first[k].value;
-
-	if (str_null(first)) {
-		d->first[k].value = value;
-		d->first[k].broker = broker;
-	} else if (!str_eq(first, value)) {
-		say(d, "defaults", DOUBTFUL,
-		    arena_printf(&d->out.cli->mem,
-				 "%s is %.*s at broker %d and %.*s at broker %d: records that one "
-				 "keeps are lost when the other leads; weir configs set brokers/ "
-				 "sets it for all",
-				 keeping[k], (int)first.n, first.at, d->first[k].broker,
-				 (int)value.n, value.at, broker)
-			    .at);
-	}
-}
-
-/* Who may not see configs is told nothing of them. */
-static void check_keeping(struct doctor *d, const struct view *v, int32_t broker)
-{
-	struct config_resource r = { RESOURCE_BROKER,
-				     arena_printf(&d->out.cli->mem, "%d", broker).at };
-	struct describe_configs_response said;
-
-	if (configs_ask(d->out.cli, v, &r, &said) || said.n_results < 1)
-		return;
-	for (int32_t i = 0; i < said.results[0].n_configs; i++)
-		for (size_t k = 0; k < ARRAY_LEN(keeping); k++)
-			if (str_eq(said.results[0].configs[i].name, str_of(keeping[k])) &&
-			    !str_null(said.results[0].configs[i].value))
-				compare_keeping(d, k, broker, said.results[0].configs[i].value);
-}
-
-static void check_broker(struct doctor *d, const struct view *v, const struct image_broker *b)
+static void check_broker(struct doctor *d, const struct image_broker *b)
 {
 	struct cli *cli = d->out.cli;
 	const char *what = arena_printf(&cli->mem, "broker %d", b->id).at;
@@ -152,8 +109,6 @@ static void check_broker(struct doctor *d, const struct view *v, const struct im
 			 e ? why_text(cli, e, at.host)
 			   : arena_printf(&cli->mem, "answers in %" PRId64 " ms", took_ms).at)
 		    .at);
-	if (!e)
-		check_keeping(d, v, b->id);
 }
 
 /* ---- the rest ------------------------------------------------------------------------------ */
@@ -189,6 +144,12 @@ static void check_metadata(struct doctor *d, const struct view *v)
 	}
 }
 
+static void say_finding(struct doctor *d, struct finding f)
+{
+	for (int i = 0; i < i32_min(f.n_told, FINDING_TOLD_MAX); i++)
+		say(d, f.check, DOUBTFUL, f.told[i]);
+}
+
 static void check_here(struct doctor *d)
 {
 	struct rlimit files;
@@ -219,7 +180,9 @@ int cmd_doctor(struct cli *cli)
 	out_begin(&d.out, cli, "DoctorReport", columns, ARRAY_LEN(columns));
 	check_controller(&d, &v);
 	for (int32_t i = 0; i < v.image->n_brokers; i++)
-		check_broker(&d, &v, v.image->brokers[i]);
+		check_broker(&d, v.image->brokers[i]);
+	say_finding(&d, health_of_defaults(&cli->mem, v.image));
+	say_finding(&d, health_of_clocks(&cli->mem, v.controller));
 	check_metadata(&d, &v);
 	check_here(&d);
 	out_end(&d.out);

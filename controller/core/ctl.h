@@ -78,6 +78,7 @@ struct ctl_cmd {
 	struct ctl_asker asker;
 	uint64_t seed;                           /* for topic ids and placement */
 	bool is_check;                           /* decided, answered and forgotten */
+	int64_t wall_ms; /* the controller's, for expired delegation tokens; 0: not known */
 	/* Brokers that are away or restarting, but not for long: while one of them is the last in
 	 * an ISR, nobody else is elected in its place, even where the topic would allow it. */
 	const int32_t *awaited;

@@ -16,6 +16,7 @@
 #include <stdio.h>
 
 #include "common/base/uuid_pb.h"
+#include "common/meta/retention_conf.h"
 #include "controller/core/decide.h"
 
 struct leaving {
@@ -191,6 +192,7 @@ static void write_registration(struct ctl_result *r, const Weir__RegisterBroker 
 	rec->endpoints = m->endpoints;
 	rec->n_endpoints = m->n_endpoints;
 	rec->rack = m->rack;
+	rec->retention = m->retention;
 	rec->log_dirs = m->log_dirs;
 	rec->n_log_dirs = m->n_log_dirs;
 	rec->has_fenced = rec->has_in_controlled_shutdown = true;
@@ -222,8 +224,11 @@ static bool lacks_dirs(const Weir__RegisterBroker *m, const struct image_broker 
 /* The same process registering again on a new connection, which writes nothing. */
 static bool is_unchanged(const Weir__RegisterBroker *m, const struct image_broker *b)
 {
+	struct retention_conf retention = retention_conf_read(m->retention);
 	struct uuid dir;
 
+	if (!retention_conf_equal(&retention, &b->retention))
+		return false;
 	if (m->n_endpoints != (size_t)b->n_endpoints || m->n_log_dirs != (size_t)b->n_log_dirs ||
 	    !str_eq(str_of(m->rack), b->rack))
 		return false;

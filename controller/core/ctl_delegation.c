@@ -67,13 +67,15 @@ static Weir__DelegationRecord *create(struct ctl_result *r, const Weir__AlterDel
 {
 	const struct meta_rows *t = r->ctl->image->delegations;
 	Weir__DelegationRecord d = *m->create;
+	/* Tokens are removed only when they have expired by the clocks of both nodes. */
+	int64_t expired_ms = r->cmd->wall_ms ? i64_min(m->now_ms, r->cmd->wall_ms) : m->now_ms;
 	char id[UUID_TEXT];
 	struct prng p;
 
 	if (!has_room(r, &d, m->now_ms))
 		return NULL;
 	for (int32_t i = 0; i < meta_rows_n(t) && r->n_records < SWEPT_MAX; i++)
-		if (delegation_at(t, i)->expires_ms <= m->now_ms)
+		if (delegation_at(t, i)->expires_ms <= expired_ms)
 			(void)emit_removal(r, delegation_at(t, i));
 	prng_seed(&p, r->cmd->seed);
 	do /* a command line would take one with a dash in front for a flag */

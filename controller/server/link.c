@@ -63,6 +63,7 @@ void links_expect_all(struct node *n)
 void links_free(struct node *n)
 {
 	suspects_end(n);
+	clocks_forget(n);
 	MAP_FOR (slot, &n->links) {
 		struct link *l = slot->value;
 
@@ -111,6 +112,7 @@ void link_bind(struct node *n, struct session *s, int32_t broker, int64_t epoch)
 	if (epoch != l->epoch) {
 		l->shutdown_end = -1;
 		l->want_shutdown = false;
+		l->clock = (struct peer_clock){ 0 };
 	}
 	l->epoch = epoch;
 	l->session = s;
@@ -252,6 +254,7 @@ void link_heartbeat(struct session *s, const Weir__Heartbeat *m)
 	}
 	link_contact(l);
 	suspects_beat(l, m);
+	clocks_note_broker(s->node, &l->clock, m);
 	l->applied = i64_max(l->applied, m->metadata_offset);
 	condition_keep(&l->condition, m->condition);
 	l->want_shutdown = m->has_want_shutdown && m->want_shutdown;
@@ -299,9 +302,12 @@ static void push_answer(struct link *l)
 {
 	const struct image_broker *b = row_of(l, l->node->stable);
 	Weir__HeartbeatAnswer out = WEIR__HEARTBEAT_ANSWER__INIT;
+	Weir__ClusterTime time;
 
 	if (!l->is_streaming)
 		return;
+	clocks_tell_time(l->node, &time);
+	out.time = &time;
 	out.is_fenced = b == NULL || b->is_fenced;
 	if (l->want_shutdown && b != NULL)
 		out.should_shut_down =

@@ -24,6 +24,7 @@ struct link {
 	bool is_streaming;                       /* the registration is committed and answered */
 	int64_t sent, applied;                   /* offsets: the next record to send, to apply */
 	int64_t contact_us;
+	struct peer_clock clock;
 	struct last_condition condition;              /* as its last heartbeat said */
 	bool want_shutdown;
 	int64_t shutdown_end;                    /* its farewell's records end here; -1 none */

@@ -23,6 +23,7 @@
 #include "common/rpc/rpc.h"
 #include "common/wire/header.h"
 #include "controller/core/ctl.h"
+#include "controller/server/clocks.h"
 #include "controller/server/mlog.h"
 #include "controller/server/quorum.h"
 #include "controller/server/tally.h"
@@ -35,6 +36,7 @@ struct node_options {
 	struct ctl_options ctl;
 	int64_t session_timeout_ms, stall_max_ms; /* silence until a broker is fenced: suspect.h */
 	int64_t disconnect_grace_ms;             /* from its connection's end until then */
+	int64_t clock_tolerance_ms;
 	bool rebalance_enable;
 	int64_t rebalance_interval_ms, unclean_interval_ms;
 	struct str secret_file;                  /* empty: none */
@@ -63,6 +65,7 @@ struct node {
 	struct arena scratch;                    /* empty between events */
 	int64_t started_us, n_unclean;
 	struct node_tally tally;
+	struct node_clocks clocks;
 	struct nudge kick;                       /* to ourselves: something parked need not wait */
 	bool is_stopped;
 	void (*failed)(void *arg);               /* the log can take no more */

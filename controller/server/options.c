@@ -91,6 +91,10 @@ static const struct conf_row own[] = {
 	       "How long a broker may stand still.  One that is silent for longer is fenced before "
 	       "its session is over if other brokers get no answer from it either.",
 	       "100|1000|60000"),
+	NUMBER("cluster.clock.tolerance.ms", NULL, CONF_I64, clock_tolerance_ms, 1000,
+	       INT64_MAX / 4, "30000",
+	       "A broker whose clock is further than this from the majority of the nodes deletes "
+	       "and expires nothing by time, and uses the majority's time."),
 	FLAG("auto.leader.rebalance.enable", rebalance_enable, "true",
 	     "Give leadership back to preferred replicas from time to time.", "true|false"),
 	NUMBER("leader.imbalance.check.interval.seconds", NULL, CONF_I64, rebalance_interval_s, 1,
@@ -220,6 +224,7 @@ enum err options_resolve(struct options *o, struct resolved *out, char *why, siz
 		.session_timeout_ms = o->session_timeout_ms,
 		.disconnect_grace_ms = o->disconnect_grace_ms,
 		.stall_max_ms = o->stall_max_ms,
+		.clock_tolerance_ms = o->clock_tolerance_ms,
 		.rebalance_enable = o->rebalance_enable,
 		.rebalance_interval_ms = o->rebalance_interval_s * 1000,
 		.unclean_interval_ms = o->unclean_interval_ms,

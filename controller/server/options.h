@@ -11,7 +11,7 @@ struct options {
 	struct str metadata_dir, log_dirs, cluster_id, log_level, secret_file, admin_file;
 	struct str http_listener;
 	int64_t session_timeout_ms, disconnect_grace_ms, stall_max_ms, election_ms;
-	int64_t rebalance_interval_s, unclean_interval_ms, snapshot_bytes;
+	int64_t rebalance_interval_s, unclean_interval_ms, snapshot_bytes, clock_tolerance_ms;
 	bool rebalance_enable, delete_topic_enable, secret_required;
 	int32_t num_partitions, replication_factor, min_insync;
 	struct topic_conf topic;

@@ -307,6 +307,7 @@ void quorum_take(struct quorum *q, const Weir__RaftMessage *wire)
 	q->traffic.bytes_in += (int64_t)weir__raft_message__get_packed_size(wire);
 	if (q->phase != QUORUM_RUNNING || !quorum_unpack(wire, &msg))
 		return;
+	q->on->heard(q->arg, wire);
 	if (msg.kind == RAFT_APPEND) {
 		if (mlog_check_raw(wire->payload.data, wire->payload.len, msg.append.prev,
 				   msg.append.end) != ERR_OK) {

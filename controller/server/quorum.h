@@ -60,6 +60,7 @@ struct quorum_events {
 	void (*snapshot_record)(void *state, const Weir__MetadataRecord *);
 	void (*snapshot_end)(void *arg, void *state, int64_t offset);
 	void (*failed)(void *arg, enum err);
+	void (*heard)(void *arg, const Weir__RaftMessage *); /* for the sender's clock */
 };
 
 struct quorum;

@@ -487,6 +487,8 @@ static void send_one(struct quorum *q, const struct raft_msg *msg)
 	if (n == 0)
 		return;
 	quorum_pack(msg, &packed);
+	packed.m.has_wall_ms = true;
+	packed.m.wall_ms = env_machine_wall_ms(q->env);
 	if (fill_payload(q, msg, &packed.m)) {
 		response.status = &status;
 		request.body_case = WEIR__REQUEST__BODY_RAFT;

@@ -297,6 +297,7 @@ static void on_failed(void *arg, enum err e)
 }
 
 const struct quorum_events node_quorum_events = {
+	.heard = clocks_note_controller,
 	.adopt_cluster = on_adopt_cluster,
 	.cluster_id = on_cluster_id,
 	.self = on_self,

@@ -96,6 +96,7 @@ void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 	case WEIR__REQUEST__BODY_ALTER_QUOTAS: take_access(q, &cmd, &by); break;
 	default: UNREACHABLE();
 	}
+	cmd.wall_ms = env_wall_ms(s->node->env);
 	(void)node_submit(s->node, &cmd, &by);
 }
 

@@ -96,6 +96,7 @@ void rpc_look_controller(struct node *n, Weir__Response *out)
 			c->replaced_voters[c->n_replaced_voters++] = c->voters[i];
 	}
 	c->brokers = describe_brokers(n, &c->n_brokers);
+	c->clocks = clocks_describe(n, &n->scratch);
 	out->body_case = WEIR__RESPONSE__BODY_CONTROLLER;
 	out->controller = c;
 }

@@ -1,6 +1,8 @@
 /* site.c - see site.h.  Nothing waits here: all of it is in memory. */
 #include "controller/server/site.h"
 
+#include <stdio.h>
+
 #include "common/base/text.h"
 #include "common/base/version.h"
 #include "common/meta/health.h"
@@ -111,6 +113,21 @@ static void put_quorum(struct writer *w, const struct node *n)
 		 mlog_end(n->log));
 }
 
+static void put_clocks(struct writer *w, const Weir__ClusterClocks *all)
+{
+	prom_family(w, "weir_clock_offset_ms", "gauge",
+		    "How far a node's clock is ahead of the median of all; below 0: behind.");
+	for (size_t i = 0; all && i < all->n_nodes; i++) {
+		char node[32];
+
+		snprintf(node, sizeof(node), "%s-%d",
+			 all->nodes[i]->is_controller ? "controller" : "broker", all->nodes[i]->id);
+		prom_sample(w, "weir_clock_offset_ms",
+			    PROM_LABELS({ .name = "clock", .text = str_of(node) }),
+			    all->nodes[i]->offset_ms);
+	}
+}
+
 static void put_health(struct writer *w, struct node *n)
 {
 	Weir__Response m = WEIR__RESPONSE__INIT;
@@ -121,6 +138,7 @@ static void put_health(struct writer *w, struct node *n)
 			  &(struct health_facts){ .image = n->stable, .controller = m.controller },
 			  &h);
 	put_cluster(w, n, &h.parts);
+	put_clocks(w, m.controller->clocks);
 	prom_one(w, "weir_health", "gauge",
 		 "As weir cluster health: 0 healthy, 1 degraded, 2 critical.", h.worst);
 	prom_family(w, "weir_health_check", "gauge",
