@@ -4,6 +4,7 @@
  * nobody ever was a member.  What a live group reads never expires. */
 #include "broker/coord/write.h"
 #include "broker/coord/look.h"
+#include "broker/shard/discard.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/shard.h"
 #include "common/base/log.h"
@@ -29,10 +30,12 @@ static void on_expiry(void *arg)
 {
 	struct coord *c = arg;
 
-	sweep(c, &(struct sweep){ .now_ms = env_wall_ms(c->env),
-				  .retention_ms =
-					  c->p->shard->broker->conf->offsets_retention_minutes *
-					  60000 });
+	if (discard_is_allowed(c->p, DISCARD_EXPIRED))
+		sweep(c,
+		      &(struct sweep){ .now_ms = env_wall_ms(c->env),
+				       .retention_ms =
+					       c->p->shard->retention.v[RETENTION_OFFSETS_MINUTES] *
+					       60000 });
 	coord_expire_start(c);
 }
 
