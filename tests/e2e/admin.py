@@ -297,8 +297,10 @@ def defaults_of_all_brokers_change_at_run_time():
         set_config(c, 4, "1", log_retention_bytes=50000000)
         expect_eq(described(c, 2, b"t", 1)[b"retention.bytes"][0], (b"log.retention.bytes", b"50000000", OF_BROKER),
                   "in force on broker 1")
-        expect_eq(described(c, 2, b"t", 2)[b"retention.bytes"][0], (b"log.retention.bytes", b"1000000", OF_CLUSTER),
-                  "in force on broker 2")
+        expect_eq(described(c, 2, b"t", 2)[b"retention.bytes"][0], (b"log.retention.bytes", b"50000000", OF_BROKER),
+                  "effective on broker 2, too: the most lenient value")
+        expect_eq(described(c, 4, b"2", 2)[b"log.retention.bytes"][0], (b"log.retention.bytes", b"1000000", OF_CLUSTER),
+                  "broker 2's own value")
         for name, value in (("unclean_leader_election_enable", "true"), ("log_flush_interval_messages", 1),
                             ("log_flush_interval_ms", 1000), ("message_max_bytes", 2000000),
                             ("producer_id_expiration_ms", 3600000), ("log_dir_free_bytes_min", 1),
