@@ -124,6 +124,8 @@ void admin_create(struct client *client, const struct sim_topic *t, int broker, 
 		configs[n_configs].value = str_of(c->topic_conf[n_configs - CONFIGS]);
 		(void)str_cut(&configs[n_configs].value, '=', &configs[n_configs].name);
 	}
+	if (t->is_retained_by_files)
+		configs[2] = configs[--n_configs];
 	topic.n_configs = n_configs;
 	place(t, &topic, assignments, ids);
 	q.topics = &topic;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "broker/shard/read.h"
+#include "tests/sim/retention.h"
 #include "tests/sim/table.h"
 
 #define DETAIL_BYTES 300
@@ -106,6 +107,7 @@ static void check_sleepers(const struct spot *s)
 static void check_change(struct spot *s)
 {
 	check_marks(s);
+	check_retention(s);
 	check_log(s);
 	if (s->p->replica.role == REPLICA_LEADER)
 		check_leader(s);

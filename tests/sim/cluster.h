@@ -36,6 +36,7 @@ struct sim_topic {
 	bool may_go;     /* somebody may delete it */
 	bool is_internal; /* the brokers make it, and write it */
 	int64_t retention_ms; /* -1: for ever */
+	bool is_retained_by_files; /* retention_ms is no config of the topic, but of a broker */
 	bool is_placed;  /* replicas on brokers 1, 2, ..., in that order */
 	struct truth truth[SIM_PARTITIONS_MAX];
 	struct sim_topic *past; /* of the same name, deleted; the newest first */
@@ -59,6 +60,8 @@ struct cluster {
 	struct sim_id *txn_id[SIM_TXN_IDS_MAX];
 	int n_ids_of_txns;
 	bool has_true_clocks; /* no wall clock jumps */
+	bool watches_retention;     /* rule 72 */
+	int64_t retention_slack_ms; /* so much earlier a record may go */
 	int64_t id[SIM_IDS_MAX]; /* of producers */
 	int n_ids;
 	const char *topic_conf[SIM_CONF_MAX]; /* NAME=VALUE of every topic; NULL: none */

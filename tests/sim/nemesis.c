@@ -42,7 +42,7 @@ static strikes *const by_kind[FAULT_KINDS] = {
 	[FAULT_DIR] = break_dir_of,    [FAULT_DIE] = end_member,
 	[FAULT_STALL] = stall_member,  [FAULT_LEAVE] = dismiss_member,
 	[FAULT_FALL] = end_writer,     [FAULT_DOZE] = stall_writer,
-	[FAULT_DARK] = darken_all,
+	[FAULT_DARK] = darken_all,     [FAULT_WRONG_CLOCK] = shift_it,
 };
 
 static struct nemesis *nemesis_of_run(void)

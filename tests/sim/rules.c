@@ -73,6 +73,8 @@ static const struct rule rules[] = {
 	{ 64, "a tombstone or a marker stays as long as what it is about" },
 	/* administration: admin.c */
 	{ 57, "whoever creates a topic is not told that it was there before" },
+	{ 72,
+	  "no record is deleted before its time by the true clock and the most lenient setting" },
 };
 
 const struct rule *rule_find(int number)

@@ -15,6 +15,7 @@ static const struct scene *const tables[] = {
 	truncation_scenes, epoch_scenes,      isr_scenes,      watermark_scenes,   storage_scenes,
 	moves_scenes,      regression_scenes, shutdown_scenes, quorum_scenes,      silent_scenes,
 	producer_scenes,   compaction_scenes, group_scenes,    transaction_scenes, power_scenes,
+	clock_scenes,
 };
 
 static void play_in(uint64_t seed, const struct scene *, bool is_loud);
@@ -107,6 +108,7 @@ void open_stage(struct stage *s, const struct staging *how)
 	s->topic = cluster_topic(c, how->partitions ? how->partitions : 1, how->rf ? how->rf : 3,
 				 how->min_isr ? how->min_isr : 1, how->is_unclean);
 	s->topic->is_placed = true;
+	s->topic->is_retained_by_files = how->is_retained_by_files;
 	if (how->retention_ms)
 		s->topic->retention_ms = how->retention_ms;
 	(void)admin_new(c, "admin", 0);

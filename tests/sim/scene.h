@@ -30,6 +30,7 @@ struct staging { /* 0: the usual */
 	int64_t lag_ms; /* usual: long, so that a silent follower stays in sync */
 	int64_t session_ms, grace_ms;
 	int64_t roll_ms, retention_ms; /* usual: one segment, kept for ever */
+	bool is_retained_by_files;     /* the topic has no retention.ms of its own */
 };
 enum held {
 	QUESTIONS,       /* of `from` on connections that it made */
@@ -45,6 +46,7 @@ extern const struct scene recovery_scenes[], min_isr_scenes[], election_scenes[]
 	storage_scenes[], moves_scenes[], regression_scenes[], shutdown_scenes[], quorum_scenes[],
 	producer_scenes[], compaction_scenes[], group_scenes[], transaction_scenes[],
 	power_scenes[];
+extern const struct scene clock_scenes[];
 
 bool scene_is(const char *name); /* one of them, "@7" or not behind it */
 void scene_play(const char *name, bool is_loud);

@@ -5,6 +5,7 @@
 
 #include "common/base/prng.h"
 #include "common/base/text.h"
+#include "tests/sim/retention.h"
 #include "tests/sim/settings.h"
 
 #define DOWN_US_MAX 3000000
@@ -54,6 +55,7 @@ static const struct {
 	[FAULT_FALL] = { "fall", draw_writer },
 	[FAULT_DOZE] = { "doze", draw_writer },
 	[FAULT_DARK] = { "dark", draw_down },
+	[FAULT_WRONG_CLOCK] = { "wrong-clock", retention_draw_wrong_clock },
 };
 
 const char *fault_name(enum fault_kind kind)

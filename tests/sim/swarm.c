@@ -4,6 +4,7 @@
 
 #include "tests/sim/fuzz.h"
 #include "tests/sim/member.h"
+#include "tests/sim/retention.h"
 #include "tests/sim/table.h"
 #include "tests/sim/voters.h"
 #include "tests/sim/txn_client.h"
@@ -98,6 +99,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
 	draw_txns(s, seed);
 	draw_synced(s, seed);
 	draw_tables(s, seed);
+	retention_draw_swarm(s, seed);
 }
 
 /* A stream of its own: the number of controllers, and moves, change nothing else. */
@@ -220,6 +222,7 @@ void swarm_plain(struct swarm *s)
 	s->dir_move_us = 0;
 	s->members = s->writers = s->keys = 0;
 	s->has_secret = false;
+	s->have_files_differing = false;
 	s->is_synced = s->is_sparse = false;
 	s->n_conf = 0;
 }
@@ -422,6 +425,7 @@ struct cluster *swarm_build(const struct swarm *s)
 		(void)cluster_offsets_topic(c, s->offsets_partitions, s->min_isr);
 	if (s->writers > 0)
 		(void)cluster_txns_topic(c, s->txn_partitions, s->min_isr);
+	retention_set_up(s, c);
 	c->has_true_clocks = s->every_us[FAULT_CLOCK] <= 0;
 	w->after = after_event;
 	w->arg = c;
@@ -495,6 +499,7 @@ void swarm_run(const struct swarm *s, const struct schedule *faults, struct clus
 	add_clients(s, c);
 	world_run(c->world, SECOND);
 	ASSERT(c->world->now_us == SWARM_FAULTS_FROM_US);
+	retention_begin(s, c);
 	nemesis_begin(s, faults, c);
 	world_run(c->world, s->safety_us);
 	story_tell(c->world, "---- the faults end; everything must come together ----");

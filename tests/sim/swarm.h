@@ -23,6 +23,7 @@ struct swarm {
 	bool has_secret;        /* the nodes know each other by it */
 	int64_t safety_us, liveness_us;
 	bool is_unclean;
+	bool have_files_differing; /* the brokers', in retention */
 	bool is_synced;         /* flush.ack=fsync */
 	bool is_sparse;         /* followers' fetches, however few partitions they have */
 	int64_t heartbeat_ms, session_ms, lag_ms, roll_ms, retention_ms;

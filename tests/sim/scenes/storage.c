@@ -163,6 +163,7 @@ static void who_writes_old_records_is_not_forgotten(struct stage *s)
 	open_stage(s, &(struct staging){ .min_isr = 2 });
 	for (int broker = X; broker <= Z; broker++)
 		skew_clock(s, broker, 2 * 86400000);
+	pass_ms(s, 500); /* until that is the cluster's time */
 	acked_as(s, "M1", 0);
 	pass_ms(s, 601000); /* somebody looks for idle ones every ten minutes */
 	acked_as(s, "M1", 0);
