@@ -7,6 +7,7 @@
 #include "broker/coord/next.h"
 #include "broker/core/offsets_rekey.h"
 #include "broker/shard/discard.h"
+#include "broker/shard/discard.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/shard.h"
 #include "common/base/log.h"
@@ -33,7 +34,7 @@ static void on_expiry(void *arg)
 	struct coord *c = arg;
 	const struct sweep s = {
 		.now_ms = env_wall_ms(c->env),
-		.retention_ms = c->p->shard->broker->conf->offsets_retention_minutes * 60000,
+		.retention_ms = c->p->shard->retention.v[RETENTION_OFFSETS_MINUTES] * 60000,
 	};
 
 	if (discard_is_allowed(c->p, DISCARD_EXPIRED))

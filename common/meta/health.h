@@ -55,3 +55,6 @@ void health_find(struct health *, struct finding);
 void finding_tell(struct arena *, struct finding *, const char *sentence);
 /* health_brokers.c: disks, connections, racks. */
 void health_of_brokers(struct arena *, const struct health_facts *, struct health *);
+/* health_agreement.c; without a detail there is nothing to judge by. */
+struct finding health_of_clocks(struct arena *, const Weir__ControllerState *);
+struct finding health_of_defaults(struct arena *, const struct image *);

@@ -17,6 +17,7 @@ static const struct scene *const tables[] = {
 	producer_scenes,   compaction_scenes, group_scenes,    transaction_scenes, power_scenes,
 	restore_scenes,
 	offset_scenes,
+	clock_scenes,
 };
 
 static void play_in(uint64_t seed, const struct scene *, bool is_loud);
@@ -109,6 +110,7 @@ void open_stage(struct stage *s, const struct staging *how)
 	s->topic = cluster_topic(c, how->partitions ? how->partitions : 1, how->rf ? how->rf : 3,
 				 how->min_isr ? how->min_isr : 1, how->is_unclean);
 	s->topic->is_placed = true;
+	s->topic->is_retained_by_files = how->is_retained_by_files;
 	if (how->retention_ms)
 		s->topic->retention_ms = how->retention_ms;
 	(void)admin_new(c, "admin", 0);
