@@ -52,6 +52,7 @@ struct partition {
 	int32_t number;
 	struct str topic; /* within dir_name */
 	struct metric *counts; /* of the topic, on this shard */
+	int64_t overcounted[2]; /* bytes counted as sent but not sent: to consumers, to followers */
 	int dir;          /* index in dirs; -1: none yet */
 	enum partition_state state;
 	bool is_dropped; /* metadata took it away: it goes when no job holds it */
