@@ -62,6 +62,8 @@ struct client {
 	struct shard *owner;   /* of the partitions in its last requests, when there is one */
 	int32_t n_owned;       /* requests in a row that were all for `owner` */
 	struct shard *move_to; /* while MOVING */
+	int32_t fetch_session_id;             /* the last that it used; 0: none */
+	struct fetch_session *moving_session; /* that session, between two shards */
 	/* Called once, when the connection is gone, whoever ended it; frees its argument. */
 	void (*farewell)(struct client *, void *arg);
 	void *farewell_arg;

@@ -89,4 +89,6 @@ struct api_table {
 	/* Where rights count: false, and it is answered; and when its reply is about to leave. */
 	bool (*admit)(struct req *);
 	void (*complete)(struct req *);
+	/* A connection moves: called on the shard that it leaves, then on the new one. */
+	void (*leave)(struct client *), (*arrive)(struct client *);
 };
