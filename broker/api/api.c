@@ -1,6 +1,7 @@
 /* api.c - what the handlers of one shard keep between requests; its clients get the table. */
 #include "broker/api/api.h"
 
+#include "broker/api/fetch.h"
 #include "broker/api/producer_ids.h"
 #include "broker/api/relay.h"
 #include "broker/api/rules.h"
@@ -11,7 +12,9 @@
 static const struct api_table table = { .row = api_row,
 					.greet_unsupported = versions_unsupported,
 					.admit = rules_admit,
-					.complete = rules_complete };
+					.complete = rules_complete,
+					.leave = fetch_pack_session,
+					.arrive = fetch_unpack_session };
 
 void api_shard_start(struct shard *s)
 {

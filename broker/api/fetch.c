@@ -1,12 +1,13 @@
 /* Fetch(1).  Phase 1 finds out what is asked (fetch_plan.c: the request and its session) and sends
  * each shard the partitions it owns (shard/read.c).  Phase 2 ends when enough came back, at the
- * deadline, or when another request waits behind this one: what is still out is called back, cold
- * files are read ahead by a job, and the reply is spliced out of the segments. */
+ * deadline, or when another request waits behind this one: what is still out is called back, reads
+ * beyond max_bytes are shortened (shard/read_limit.c), cold files are read ahead by a job, and the
+ * reply is spliced out of the segments. */
 #include "broker/api/fetch.h"
 
-#include "broker/client/charge.h"
 #include "broker/api/fetch_plan.h"
 #include "broker/api/leader_hints.h"
+#include "broker/client/charge.h"
 #include "broker/shard/read.h"
 #include "common/wire/marker.h"
 #include "kafka/fetch.h"
@@ -19,7 +20,7 @@ struct fetch_work {
 	struct read_call *calls; /* by shard */
 	int32_t n_out;           /* calls and cancels under way, and one for phase 1 */
 	int32_t n_calls;
-	bool is_finishing, is_late;
+	bool is_finishing, is_late, is_granted;
 	int64_t min_bytes, max_bytes;
 	struct timer deadline;
 	struct job warm;
@@ -33,12 +34,14 @@ static void look(struct req *);
 static void finish(struct req *);
 static void on_deadline(void *arg);
 static void on_release(struct req *);
+static bool start_shortening(struct req *);
+static void on_shortened(struct call *);
 static bool start_warming(struct req *);
 static void warm_work(struct job *);
 static void warm_done(struct job *);
 static void fill(struct req *);
 static void fill_partition(struct req *, const struct fetch_slot *,
-			   struct fetch_response_partition *, int64_t *left);
+			   struct fetch_response_partition *);
 static void fill_aborted(struct req *, const struct read_op *, struct fetch_response_partition *);
 
 /* The deadline is set before the calls go out: one to our own shard may end the request at once. */
@@ -50,16 +53,18 @@ enum api_ret handle_fetch(struct req *q)
 
 	out->error_code = (int16_t)fetch_plan_open(&w->plan, q);
 	w->q = q;
+	if (q->client && w->plan.session)
+		q->client->fetch_session_id = w->plan.session->id;
 	if (out->error_code != KERR_NONE)
 		return API_DONE;
 	q->hurry = finish;
 	q->release = on_release;
 	timer_init(&w->deadline, on_deadline, q);
 	w->n_out = 1;
-	w->min_bytes = in->min_bytes;
 	w->max_bytes = i64_min(in->max_bytes, q->shard->broker->conf->fetch_bytes_max);
 	if (!charge_fetch(q, &w->max_bytes))
 		fetch_plan_skip(&w->plan);
+	w->min_bytes = i64_min(in->min_bytes, i64_max(w->max_bytes, 1));
 	out->session_id = w->plan.session_id;
 	route(q, w);
 	if (in->max_wait_ms > 0 && w->n_calls > 0)
@@ -75,6 +80,21 @@ enum api_ret handle_fetch(struct req *q)
 	w->n_out--;
 	look(q);
 	return q->state == REQ_DONE ? API_DONE : API_WAIT;
+}
+
+void fetch_pack_session(struct client *c)
+{
+	c->moving_session =
+		fetch_session_detach(c->home->shard->api->sessions, c->fetch_session_id);
+}
+
+void fetch_unpack_session(struct client *c)
+{
+	struct shard *s = c->home->shard;
+
+	if (c->moving_session)
+		fetch_session_attach(s->api->sessions, c->moving_session, env_mono_ms(s->env));
+	c->moving_session = NULL;
 }
 
 /* ---- phase 1 --------------------------------------------------------------------------------- */
@@ -153,6 +173,7 @@ static void route(struct req *q, struct fetch_work *w)
 		c->any_replica = is_consumer && q->head.api_version >= 11;
 		c->committed_only = is_consumer && in->isolation_level == READ_COMMITTED;
 		c->may_wait = in->max_wait_ms > 0 && !w->is_late;
+		c->is_only = w->n_calls == 1;
 		c->bytes_max = w->max_bytes;
 		/* With several shards nobody but us sees the sum: each comes back with its first
 		 * bytes. */
@@ -199,10 +220,9 @@ static void look(struct req *q)
 
 	for (int i = 0; i < q->shard->broker->n_shards; i++) {
 		struct read_call *c = &w->calls[i];
-		if (c->n == 0 || c->trip != READ_HOME)
-			continue;
-		bytes += c->bytes;
-		urgent |= c->found == READ_URGENT || !c->may_wait;
+		bytes += c->bytes_home; /* also of a call that is out again */
+		if (c->n > 0 && c->trip == READ_HOME)
+			urgent |= c->found == READ_URGENT || !c->may_wait;
 	}
 	if (w->is_finishing || urgent || bytes >= w->min_bytes) {
 		finish(q);
@@ -239,7 +259,7 @@ static void finish(struct req *q)
 		read_call_cancel(own);
 		return;
 	}
-	if (w->n_out > 0 || start_warming(q))
+	if (w->n_out > 0 || start_shortening(q) || start_warming(q))
 		return;
 	fill(q);
 	req_done(q);
@@ -260,6 +280,53 @@ static void on_release(struct req *q)
 		for (struct read_op *op = w->calls[i].ops; op; op = op->next)
 			read_op_release(op);
 	fetch_plan_close(&w->plan);
+}
+
+/* ---- max_bytes ------------------------------------------------------------------------------- */
+
+static bool has_excess(const struct read_call *c)
+{
+	for (const struct read_op *op = c->ops; op; op = op->next)
+		if (op->granted < op->data.n)
+			return true;
+	return false;
+}
+
+/* Each shard has read as if it had all of max_bytes.  True: some are shortening their reads. */
+static bool start_shortening(struct req *q)
+{
+	struct fetch_work *w = q->work;
+	struct read_budget budget = { .left = w->max_bytes };
+	bool fits = true;
+
+	if (w->is_granted)
+		return false;
+	w->is_granted = true;
+	for (int32_t i = 0; i < w->plan.n; i++) {
+		struct read_op *op = w->plan.slots[i].op;
+		if (!op || !op->has_more)
+			continue;
+		op->granted = read_budget_take(&budget, op);
+		fits &= op->granted == op->data.n;
+	}
+	if (fits)
+		return false;
+	w->n_out++; /* our own shard returns inside the call */
+	for (int i = 0; i < q->shard->broker->n_shards; i++)
+		if (has_excess(&w->calls[i])) {
+			w->n_out++;
+			read_call_shorten(&w->calls[i], on_shortened);
+		}
+	return --w->n_out > 0;
+}
+
+static void on_shortened(struct call *call)
+{
+	struct req *q = CONTAINER_OF(call, struct read_call, call)->arg;
+	struct fetch_work *w = q->work;
+
+	if (--w->n_out == 0)
+		finish(q);
 }
 
 /* ---- cold files ------------------------------------------------------------------------------ */
@@ -336,10 +403,10 @@ static void fill(struct req *q)
 	struct fetch_response_topic *t = NULL;
 	struct fetch_response_partition *next;
 	const struct fetch_slot *before = NULL;
-	int64_t left = w->max_bytes;
 
 	if (!q->client)
 		return;
+	q->n_fetched = 0;
 	out->responses = schema_new(&fetch_response_topic_schema, &q->arena, w->plan.n);
 	next = schema_new(&fetch_response_partition_schema, &q->arena, w->plan.n);
 	for (int32_t i = 0; i < w->plan.n; i++) {
@@ -357,17 +424,15 @@ static void fill(struct req *q)
 		}
 		before = s;
 		t->n_partitions++;
-		fill_partition(q, s, next++, &left);
+		fill_partition(q, s, next++);
 	}
-	q->n_fetched = w->max_bytes - left;
 }
 
 /* Errors older clients do not know are given as ones they do. */
 static void fill_partition(struct req *q, const struct fetch_slot *s,
-			   struct fetch_response_partition *out, int64_t *left)
+			   struct fetch_response_partition *out)
 {
 	const struct fetch_request *in = q->in;
-	const struct fetch_work *w = q->work;
 	const struct read_op *op = s->op;
 	enum kerr e = op ? op->error : s->error;
 
@@ -394,12 +459,9 @@ static void fill_partition(struct req *q, const struct fetch_slot *s,
 		out->current_leader.leader_epoch = op->leader_epoch_now;
 		fetch_hint(q, q->out, op->leader);
 	}
-	/* Shards did not know of each other: what they read past the limit together is cut off, but
-	 * never the first of all. */
-	int64_t n = *left == w->max_bytes ? op->data.n : i64_min(op->data.n, i64_max(*left, 0));
-	*left -= n;
-	if (n > 0)
-		out->records = (struct records){ .n = (int32_t)n,
+	q->n_fetched += op->data.n;
+	if (op->data.n > 0)
+		out->records = (struct records){ .n = (int32_t)op->data.n,
 						 .file = op->data.file,
 						 .file_at = op->data.at };
 }

@@ -182,6 +182,38 @@ void fetch_session_close(struct fetch_session *s)
 		free_session(s);
 }
 
+struct fetch_session *fetch_session_detach(struct fetch_sessions *c, int32_t id)
+{
+	struct fetch_session *s = id > 0 ? map_find(&c->by_id, (uint64_t)id) : NULL;
+
+	if (s == NULL || s->pins > 0)
+		return NULL;
+	map_remove(&c->by_id, (uint64_t)id);
+	list_remove(&s->lru);
+	c->n--;
+	c->partitions -= s->n;
+	s->home = NULL;
+	return s;
+}
+
+void fetch_session_attach(struct fetch_sessions *c, struct fetch_session *s, int64_t now_ms)
+{
+	bool fits = map_find(&c->by_id, (uint64_t)s->id) == NULL &&
+		    make_room(c, s->is_follower, s->n, now_ms);
+
+	s->home = c;
+	c->partitions += s->n;
+	if (!fits) {
+		free_session(s);
+		return;
+	}
+	s->used_ms = now_ms;
+	s->whole_at_ms = 0; /* `seen` counted the changes of the other shard */
+	map_put(&c->by_id, (uint64_t)s->id, s);
+	list_push_back(&c->lru, &s->lru);
+	c->n++;
+}
+
 void fetch_session_pin(struct fetch_session *s)
 {
 	s->pins++;

@@ -90,6 +90,10 @@ struct fetch_partition *fetch_session_add(struct fetch_session *, const struct f
 void fetch_session_forget(struct fetch_session *, const struct fetch_ask *);
 struct fetch_partition *fetch_session_find(struct fetch_session *, const struct fetch_ask *);
 void fetch_session_close(struct fetch_session *);
+/* Takes a session out of its cache, for another shard's.  NULL: unknown, or pinned. */
+struct fetch_session *fetch_session_detach(struct fetch_sessions *, int32_t id);
+/* Puts a detached session into a cache, or frees it if there is no slot or its id is taken. */
+void fetch_session_attach(struct fetch_sessions *, struct fetch_session *, int64_t now_ms);
 void fetch_session_pin(struct fetch_session *);
 void fetch_session_unpin(struct fetch_session *);
 

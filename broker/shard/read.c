@@ -44,6 +44,7 @@ void read_call_home(struct read_call *c)
 {
 	ASSERT(c->trip == READ_OUT || c->trip == READ_RECALLED);
 	c->trip = c->trip == READ_OUT ? READ_HOME : READ_RECALL_OUT;
+	c->bytes_home = c->bytes;
 }
 
 static void work(struct call *call)
@@ -58,20 +59,32 @@ static void work(struct call *call)
 		read_park(c);
 }
 
-/* What was read before and read again counts once. */
+/* Counters never go back: bytes that were counted and then did not fit their response are taken off
+ * the partition's next reads. */
+static void count_bytes(const struct read_call *c, struct read_op *op)
+{
+	int64_t n = op->data.n - op->n_counted, ahead = i64_min(n, *op->overcounted);
+
+	*op->overcounted -= ahead;
+	op->n_counted = op->data.n;
+	counts_add(&c->call.to->counts, op->counts,
+		   c->replica >= 0 ? COUNT_COPIED_OUT : COUNT_BYTES_OUT, n - ahead);
+}
+
+/* A call that is sent again to wait for min_bytes counts once. */
 static void go_back(struct read_call *c)
 {
 	struct counts *counts = &c->call.to->counts;
 
 	for (struct read_op *op = c->ops; op; op = op->next) {
-		counts_add(counts, op->counts, COUNT_ASKED_OUT, 1);
+		if (!c->is_counted)
+			counts_add(counts, op->counts, COUNT_ASKED_OUT, 1);
 		if (op->error != KERR_NONE)
 			counts_add(counts, op->counts, COUNT_REFUSED_OUT, 1);
-		else if (op->data.n > 0)
-			counts_add(counts, op->counts,
-				   c->replica >= 0 ? COUNT_COPIED_OUT : COUNT_BYTES_OUT,
-				   op->data.n);
+		else if (op->data.n > op->n_counted)
+			count_bytes(c, op);
 	}
+	c->is_counted = true;
 	call_return(&c->call);
 }
 
@@ -85,10 +98,11 @@ void read_op_release(struct read_op *op)
 	producer_sync_release(op);
 }
 
-/* Reads in the order asked: each partition gets what the ones before it left of bytes_max, and
- * the first batch of the first partition that has one is given however large it is. */
+/* Reads in the order of the request, within the limits of read_limit.c.  When a limit holds records
+ * back, waiting for min_bytes would not bring them: the response is due. */
 static void read_all(struct read_call *c, bool only_woken)
 {
+	struct read_budget budget = { .left = c->bytes_max };
 	int64_t bytes = 0;
 	bool is_urgent = false;
 
@@ -96,13 +110,20 @@ static void read_all(struct read_call *c, bool only_woken)
 	for (struct read_op *op = c->ops; op; op = op->next) {
 		if (!only_woken || op->woken) {
 			read_op_release(op);
-			read_one(c, op, bytes == 0, c->bytes_max - bytes);
+			read_one(c, op, !budget.has_records, budget.is_full ? 0 : budget.left);
 			is_urgent |= op->woken == READ_NEWS;
 		}
 		op->woken = READ_ASLEEP;
-		bytes += op->data.n;
 		is_urgent |= op->error != KERR_NONE || op->diverging.epoch != EPOCH_NONE ||
 			     op->producers;
+		if (!op->has_more)
+			continue;
+		int64_t n = read_budget_take(&budget, op);
+		bool is_oversized = n > 0 && n > op->max_bytes;
+		if (is_oversized && !c->is_only)
+			budget.left += n; /* it is not sent if another shard has the first batch */
+		is_urgent |= budget.is_full || is_oversized || (n == 0 && budget.has_records);
+		bytes += n;
 	}
 	c->bytes = bytes;
 	c->found = is_urgent ? READ_URGENT : bytes >= c->threshold ? READ_ENOUGH : READ_LITTLE;
@@ -116,7 +137,9 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	op->high_watermark = op->last_stable = op->log_start = -1;
 	op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
 	op->leader = op->leader_epoch_now = -1;
+	op->has_more = op->has_rest = false;
 	op->counts = p ? p->counts : NULL;
+	op->overcounted = p ? &p->overcounted[c->replica >= 0] : NULL;
 	if (p)
 		(void)partition_fail_if_lost(p); /* check says so */
 	if ((op->error = check(c, op, p)) != KERR_NONE)
@@ -151,13 +174,14 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	op->last_stable = partition_last_stable(p);
 	op->log_start = r->log_start;
 	int64_t max = i64_min(op->max_bytes, budget);
-	op->has_more = op->offset < bound;
+	op->has_more = op->has_rest = op->offset < bound;
 	if (!op->has_more || (max <= 0 && !min_one) || is_throttled(c, p, &max))
 		return;
 	if ((op->error = scrubbing_admits(p, op->offset, &bound)) != KERR_NONE)
 		return;
 	enum err e = (c->replica >= 0 ? plog_read : plog_read_records)(p->log, op->offset, bound,
 								       max, min_one, &op->data);
+	op->has_rest = op->data.n == 0 || op->data.next_offset < bound;
 	op->has_holes = c->replica >= 0 && plog_has_holes(p->log);
 	if (e == ERR_NOT_FOUND)
 		op->error = KERR_OFFSET_OUT_OF_RANGE;

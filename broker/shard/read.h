@@ -42,7 +42,11 @@ struct read_op {
 	struct fetch_response_producers *producers; /* heap, likewise; NULL: none */
 	bool has_holes; /* for a follower: offsets may be missing between batches */
 	bool has_more;  /* there are records behind `offset`, whether or not it was given any */
+	bool has_rest;  /* there are records behind `data` */
+	int64_t granted; /* bytes of `data` that the response has room for */
 	struct metric *counts; /* the topic's; NULL: it is not here */
+	int64_t *overcounted;  /* the partition's, likewise */
+	int64_t n_counted;     /* bytes that earlier returns of the call have counted */
 	/* while parked */
 	struct list watch;
 	struct partition *at; /* NULL: not watching */
@@ -69,7 +73,10 @@ struct read_call {
 	bool committed_only;     /* up to the last stable offset, with what was aborted */
 	bool any_replica;        /* a consumer that may read from a follower (KIP-392) */
 	bool may_wait;
+	bool is_only;    /* no other shard reads for this fetch */
+	bool is_counted; /* it has returned before */
 	int64_t bytes_max, threshold, bytes;
+	int64_t bytes_home; /* `bytes` at its last return; the requesting shard's field */
 	int32_t producers_room; /* how many one answer may still tell of */
 	enum read_found found;
 	enum read_stage stage;
@@ -89,6 +96,16 @@ void read_call_home(struct read_call *); /* first of all in its `done` */
  * `cancelled` runs after that. */
 void read_call_cancel(struct read_call *);
 void read_op_release(struct read_op *); /* drops the file and the producers */
+
+/* read_limit.c: the room that is left in a response. */
+struct read_budget {
+	int64_t left;
+	bool has_records, is_full;
+};
+/* Charges the next partition of the response; returns how many of its bytes there is room for. */
+int64_t read_budget_take(struct read_budget *, const struct read_op *);
+/* Sends a call that is home to its shard again, which shortens each read to `granted`. */
+void read_call_shorten(struct read_call *, void (*done)(struct call *));
 
 /* On the owner: something moved; wakes the watches it concerns. */
 void read_wake(struct partition *, enum read_wake why);

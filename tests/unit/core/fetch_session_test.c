@@ -201,3 +201,24 @@ TEST(pinned_session_outlives_its_eviction)
 	EXPECT_EQ(fetch_sessions_partitions(c), 1);
 	fetch_sessions_free(c);
 }
+
+TEST(a_session_moves_to_another_cache_if_that_has_a_slot)
+{
+	struct fetch_sessions *from = fetch_sessions_new(2, 1), *to = fetch_sessions_new(1, 2);
+	struct fetch_session *first = session_of(from, false, 3, 0);
+	int32_t second = session_of(from, false, 2, 0)->id;
+	struct fetch_opening o;
+
+	fetch_session_pin(first);
+	EXPECT(fetch_session_detach(from, first->id) == NULL);
+	fetch_session_unpin(first);
+	fetch_session_attach(to, fetch_session_detach(from, first->id), 0);
+	EXPECT_EQ(open_at(from, &o, first->id, 1), KERR_FETCH_SESSION_ID_NOT_FOUND);
+	EXPECT_EQ(open_at(to, &o, first->id, 1), KERR_NONE);
+	fetch_session_attach(to, fetch_session_detach(from, second), 1000);
+	EXPECT_EQ(open_at(to, &o, second, 1), KERR_FETCH_SESSION_ID_NOT_FOUND);
+	EXPECT_EQ(fetch_sessions_partitions(from), 0);
+	EXPECT_EQ(fetch_sessions_partitions(to), 3);
+	fetch_sessions_free(from);
+	fetch_sessions_free(to);
+}
