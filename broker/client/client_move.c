@@ -33,6 +33,7 @@ void client_move(struct client *c)
 	struct shard *to = c->move_to;
 
 	charge_leave(c);
+	c->home->table->leave(c);
 	list_remove(&c->node);
 	list_remove(&c->paused);
 	c->home->bytes -= c->bytes;
@@ -51,6 +52,7 @@ static void moved(void *arg, struct conn *conn)
 
 	(void)conn;
 	client_turn(c, CLIENT_AT_HOME);
+	c->home->table->arrive(c);
 	c->n_owned = 0;
 	c->home->bytes += c->bytes;
 	metric_add(&c->home->shard->counts.connections, 1);
