@@ -248,6 +248,8 @@ static enum err fetch_answer(struct follow *f, uint64_t number, struct reader *r
 			if (!p || p->follow.at != f || p->follow.state != FOLLOW_FETCHING ||
 			    number < p->follow.since)
 				continue;
+			if (one->records.n > 0)
+				follow_move_last(p);
 			take_verdict(f, p, follow_apply(p, one));
 			if (f->is_over)
 				return ERR_OK;

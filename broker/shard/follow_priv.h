@@ -52,5 +52,6 @@ void follow_ask_more(struct follow *); /* whatever there is to ask, unless enoug
 void follow_free(struct follow *);
 /* The next request tells of it. */
 void follow_note_change(struct partition *);
+void follow_move_last(struct partition *);
 void follow_leave_session(struct follow *, struct partition *);
 void follow_end_session(struct follow *);

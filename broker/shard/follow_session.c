@@ -44,6 +44,14 @@ void follow_note_change(struct partition *p)
 	list_push_back(&p->follow.at->changes, &p->follow.change);
 }
 
+/* Without a fetch session the leader serves partitions in our order until the response is full, so
+ * a partition that got records goes to the end (KIP-74). */
+void follow_move_last(struct partition *p)
+{
+	list_remove(&p->follow.node);
+	list_push_back(&p->follow.at->members, &p->follow.node);
+}
+
 void follow_leave_session(struct follow *f, struct partition *p)
 {
 	list_remove(&p->follow.change);
