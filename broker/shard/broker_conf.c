@@ -147,7 +147,7 @@ static const struct conf_row rows[] = {
 	I64("connection.max.request.bytes", conn_bytes_max, 1024, INT64_MAX, "67108864",
 	    "request bytes in flight per connection before it stops reading", "16384..67108864"),
 	I32("max.incremental.fetch.session.cache.slots", session_slots, 0, 1000000, "1000",
-	    "fetch sessions remembered", "0|1|2|1000"),
+	    "fetch sessions remembered per shard", "0|1|2|1000"),
 	I32("replica.fetch.sparse.partitions", sparse_partitions, 1, INT32_MAX, "32",
 	    "partitions in a follower's fetch session from which on idle ones are passed over"),
 	I32("max.request.partition.size.limit", partitions_per_reply_max, 1, 100000, "2000",
