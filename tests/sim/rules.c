@@ -73,6 +73,8 @@ static const struct rule rules[] = {
 	{ 64, "a tombstone or a marker stays as long as what it is about" },
 	/* administration: admin.c */
 	{ 57, "whoever creates a topic is not told that it was there before" },
+	/* Fetch responses: check_fetch.c */
+	{ 81, "a Fetch response has whole batches within its limits, and only their aborts" },
 };
 
 const struct rule *rule_find(int number)
