@@ -1,13 +1,15 @@
 /* consumer.c - reads every partition of every topic from the beginning, and believes nothing.
  *
  * Some fetch everything anew each time, some in incremental sessions (KIP-227): then a request
- * names only what changed since the last one.  Now and then one goes back and reads again. */
+ * names only what changed since the last one.  Now and then one goes back and reads again.
+ * Some requests have byte limits of a few batches or less, so that responses fill up. */
 #include <stdio.h>
 
 #include "common/wire/batch.h"
 #include "common/wire/kerr.h"
 #include "common/wire/schema.h"
 #include "kafka/fetch.h"
+#include "tests/sim/check_fetch.h"
 #include "tests/sim/consumer.h"
 #include "tests/sim/isolation.h"
 #include "tests/sim/table.h"
@@ -16,6 +18,7 @@
 #define WAIT_MS 200
 #define FETCH_BYTES (64 << 10)
 #define SEEK_ODDS 100
+#define SMALL_BYTES_MAX 2048
 
 struct request {
 	struct fetch_request q;
@@ -62,6 +65,7 @@ void consumer_init(struct consumer *c, struct cluster *cluster, const char *name
 	c->client.on_topic = on_topic;
 	c->client.arg = c;
 	c->has_sessions = prng_chance(&c->client.env->prng, 2, 3);
+	c->limits = c->client.env->prng;
 	consumer_forget(c);
 }
 
@@ -119,6 +123,13 @@ static bool may_seek(struct consumer *c)
 	       prng_chance(&c->client.env->prng, 1, SEEK_ODDS);
 }
 
+/* Once in so many times a small limit, else the usual one. */
+static int32_t draw_limit(struct consumer *c, uint32_t odds, int32_t usual)
+{
+	return prng_chance(&c->limits, 1, odds) ? (int32_t)prng_below(&c->limits, SMALL_BYTES_MAX)
+						: usual;
+}
+
 /* In a session only what the broker does not know yet. */
 static void ask_for(struct round *r, struct request *q, int t, int i)
 {
@@ -135,12 +146,12 @@ static void ask_for(struct round *r, struct request *q, int t, int i)
 	if (r->session_epoch > 0 && last->is_told && last->offset == reading->offset &&
 	    last->epoch == epoch)
 		return;
-	*last = (struct asked_for){ true, reading->offset, epoch };
+	*last = (struct asked_for){ true, reading->offset, epoch, draw_limit(c, 8, FETCH_BYTES) };
 	schema_init(&fetch_request_partition_schema, p);
 	p->partition = i;
 	p->current_leader_epoch = epoch;
 	p->fetch_offset = reading->offset;
-	p->partition_max_bytes = FETCH_BYTES;
+	p->partition_max_bytes = last->max_bytes;
 	topic->n_partitions++;
 }
 
@@ -197,6 +208,7 @@ static void fetch(struct round *r)
 		return;
 	q.q.max_wait_ms = WAIT_MS;
 	q.q.min_bytes = 1;
+	q.q.max_bytes = r->max_bytes = draw_limit(c, 3, INT32_MAX);
 	q.q.isolation_level = c->is_committed;
 	if (c->has_sessions) {
 		q.q.session_id = r->session_id;
@@ -256,6 +268,26 @@ static int topic_of(const struct client *c, const struct fetch_response_topic *r
 	story_fail(EXIT_SAFETY, "a reply names the topic %.*s", (int)r->topic.n, r->topic.at);
 }
 
+/* After an unclean election a log may be rewritten while a response is sent from its file. */
+static void check_response(const struct round *r, const struct fetch_response *f)
+{
+	const struct client *c = &r->consumer->client;
+	struct fetch_tally tally = { .max_bytes = r->max_bytes };
+
+	for (int32_t k = 0; k < f->n_responses; k++) {
+		int t = topic_of(c, &f->responses[k]);
+
+		if (t < 0 || c->cluster->topic[t].is_unclean)
+			continue;
+		for (int32_t i = 0; i < f->responses[k].n_partitions; i++) {
+			const struct fetch_response_partition *p = &f->responses[k].partitions[i];
+
+			check_fetched(&tally, p, r->asked[t][p->partition_index].max_bytes,
+				      is_table(c->cluster, &c->cluster->topic[t]));
+		}
+	}
+}
+
 static void on_reply(void *arg, enum err e, const void *reply)
 {
 	struct round *r = arg;
@@ -264,6 +296,8 @@ static void on_reply(void *arg, enum err e, const void *reply)
 	bool is_good = !e && f->error_code == KERR_NONE;
 
 	r->is_in_flight = false;
+	if (is_good)
+		check_response(r, f);
 	for (int32_t k = 0; is_good && k < f->n_responses; k++) {
 		int t = topic_of(&c->client, &f->responses[k]);
 

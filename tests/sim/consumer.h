@@ -11,6 +11,7 @@ struct asked_for { /* the last time; a broker's session remembers the same */
 	bool is_told;
 	int64_t offset;
 	int32_t epoch;
+	int32_t max_bytes;
 };
 struct consumer;
 struct round { /* one request at a time to each broker */
@@ -19,10 +20,12 @@ struct round { /* one request at a time to each broker */
 	bool is_in_flight;
 	bool is_void; /* begun anew meanwhile: what the answer says of the session is of before */
 	int32_t session_id, session_epoch; /* 0: a full request, which may begin a session */
+	int32_t max_bytes;                 /* of the request in flight */
 	struct asked_for asked[SIM_TOPICS_MAX][SIM_PARTITIONS_MAX];
 };
 struct consumer {
 	struct client client;
+	struct prng limits; /* draws the byte limits of requests, and nothing else */
 	bool has_sessions;
 	bool is_member; /* it reads what is_mine, and nothing else */
 	bool is_committed; /* isolation.level=read_committed */
