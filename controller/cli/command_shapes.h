@@ -38,6 +38,10 @@
 /* Shapes that several commands share. */
 #define TOPIC_CHANGES                                                                              \
 	"TopicChangeList[topic:str result:str partitions:int? replication_factor:int? error:str?]"
+#define TOPIC_DELETIONS                                                                            \
+	"TopicChangeList[topic:str result:str partitions:int? replication_factor:int? error:str? " \
+	"records:int? readers:[{group:str members:int unread:int?}]? "                             \
+	"open_transactions:[{transactional_id:str open_ms:int}]?]"
 #define PARTITIONS                                                                                 \
 	"[topic:str partition:int leader:int leader_epoch:int replicas:[int] isr:[int] "           \
 	"out_of_sync:[int] elr:[int] partition_epoch:int preferred:bool min_insync_replicas:int?]"
@@ -51,7 +55,9 @@
 	" replicas:int bytes:int share:num hourly_bytes:int next_in_ms:int? day_bytes:int "        \
 	"older_bytes:int?"
 #define LEADS " leaders:int preferred:int not_preferred:int"
-#define CONFIG_CHANGES "ConfigChangeList[resource:str key:str old:str? new:str? dry_run:bool]"
+#define CONFIG_CHANGES                                                                             \
+	"ConfigChangeList[resource:str key:str old:str? new:str? dry_run:bool "                    \
+	"deletes:[{topic:str records:int bytes:int? unchecked_partitions:int}]]"
 #define QUORUM_MEMBERS                                                                             \
 	"QuorumMemberList[id:int role:str state:str? address:str? log_end:int? lag:int? "          \
 	"last_heard_ms:int? caught_up_ms:int? directory_id:str leader:int epoch:int "              \

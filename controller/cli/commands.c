@@ -208,7 +208,7 @@ const struct cmd commands[] = {
 	{ "topics delete", "TOPIC...", 1, SOME, "delete topics and their records",
 	  "Asks for the topic's name on a terminal; elsewhere --yes is needed. A broker that is "
 	  "down keeps its files, as -stray directories: weir storage usage names them.",
-	  "weir topics delete orders --yes", .json = TOPIC_CHANGES, .complete = COMPLETE_TOPICS,
+	  "weir topics delete orders --yes", .json = TOPIC_DELETIONS, .complete = COMPLETE_TOPICS,
 	  .run = cmd_topics_delete,
 	  .flags = { YES,
 		     { "if-exists", 0, NULL, "a topic that is not there is fine" },
@@ -531,14 +531,16 @@ const struct cmd commands[] = {
 	  .complete = COMPLETE_CONFIGS, .run = cmd_configs_describe },
 	{ "configs set", "topics/NAME|groups/NAME|brokers/ID KEY=VALUE...", 2, SOME,
 	  "change configuration; takes effect at once",
-	  "brokers/ with nothing behind it means every broker.",
-	  "weir configs set topics/orders retention.ms=86400000", .json = CONFIG_CHANGES,
+	  "brokers/ with nothing behind it means every broker. Durations and sizes may have units: "
+	  "7d, 12h, 30min; 10GB, 512MiB. A change that deletes records asks first on a terminal; "
+	  "elsewhere it warns on stderr.",
+	  "weir configs set topics/orders retention.ms=7d", .json = CONFIG_CHANGES,
 	  .complete = COMPLETE_CONFIGS, .run = cmd_configs_set,
-	  .flags = { { "dry-run", 0, NULL, "check, change nothing" } } },
+	  .flags = { YES, { "dry-run", 0, NULL, "say what would be deleted, change nothing" } } },
 	{ "configs unset", "topics/NAME|groups/NAME|brokers/ID KEY...", 2, SOME,
 	  "back to the default", NULL, "weir configs unset topics/orders retention.ms",
 	  .json = CONFIG_CHANGES, .complete = COMPLETE_CONFIGS, .run = cmd_configs_unset,
-	  .flags = { { "dry-run", 0, NULL, "check, change nothing" } } },
+	  .flags = { YES, { "dry-run", 0, NULL, "say what would be deleted, change nothing" } } },
 
 	COMMANDS_OF_RIGHTS{
 		"quorum describe", "", 0, 0,
