@@ -6,7 +6,10 @@
 #include "common/meta/topic_conf.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
+#include "controller/cli/config_loss.h"
+#include "controller/cli/config_units.h"
 #include "controller/cli/configs.h"
+#include "controller/cli/confirm.h"
 #include "controller/cli/link.h"
 #include "controller/cli/out.h"
 #include "controller/cli/view.h"
@@ -151,7 +154,8 @@ static int read_changes(struct cli *cli, Weir__ConfigOp op, Weir__AlterConfigsRe
 		c->op = op;
 		c->name = (char *)(uintptr_t)cli_z(cli, (struct str){ cli->args[i], n });
 		if (equals)
-			c->value = (char *)(uintptr_t)(equals + 1);
+			c->value = (char *)(uintptr_t)config_plain_value(cli, str_of(c->name),
+									 equals + 1);
 	}
 	return CLI_OK;
 }
@@ -221,22 +225,25 @@ static const char *default_text(struct cli *cli, const struct view *v,
 }
 
 static void print_changes(struct cli *cli, const struct view *v, const struct config_resource *r,
-			  const Weir__AlterConfigsResource *changes)
+			  const Weir__AlterConfigsResource *changes, const struct config_loss *loss)
 {
 	static const struct out_column columns[] = {
 		{ "RESOURCE", "resource", OUT_LEFT }, { "KEY", "key", OUT_LEFT },
 		{ "OLD", "old", OUT_LEFT },           { "NEW", "new", OUT_LEFT },
-		{ "DRY RUN", "dry_run", OUT_LEFT },
+		{ "DRY RUN", "dry_run", OUT_LEFT },   { "DELETES", "deletes", OUT_LEFT },
 	};
+	bool is_json = cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL;
 	struct out o;
 
-	out_begin(&o, cli, "ConfigChangeList", columns, ARRAY_LEN(columns));
+	out_begin(&o, cli, "ConfigChangeList", columns, (int)ARRAY_LEN(columns) - !is_json);
 	for (size_t i = 0; i < changes->n_configs; i++) {
 		const Weir__AlterConfig *c = changes->configs[i];
 		struct str old = recorded(v, r, c->name);
 		const char *value = c->op == WEIR__CONFIG_OP__CONFIG_SET ? c->value : NULL;
 
 		change_row(&o, c->name, old, value);
+		if (is_json)
+			out_cell(&o, "-", config_loss_json(cli, loss));
 		if (out_is_for_people(cli) && str_null(old) && !value)
 			printf("%s   %s was not set, nothing to unset\n", cli->args[0], c->name);
 		else if (out_is_for_people(cli))
@@ -251,13 +258,79 @@ static void print_changes(struct cli *cli, const struct view *v, const struct co
 		out_end(&o);
 }
 
-static int alter(struct cli *cli, Weir__ConfigOp op)
+/* *note: the controller's remark on an accepted change, or NULL. */
+static int send_changes(struct cli *cli, Weir__AlterConfigsResource *changes, bool validate_only,
+			const char **note)
 {
-	Weir__AlterConfigsResource changes = WEIR__ALTER_CONFIGS_RESOURCE__INIT,
-				   *one[] = { &changes };
 	Weir__AlterConfigs alter_configs = WEIR__ALTER_CONFIGS__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
+	const Weir__ConfigResult *result;
 	Weir__Response *response;
+	int code;
+
+	alter_configs.resources = &changes;
+	alter_configs.n_resources = 1;
+	alter_configs.has_validate_only = alter_configs.has_timeout_ms = true;
+	alter_configs.validate_only = validate_only;
+	alter_configs.timeout_ms = cli_wait_ms(cli);
+	request.body_case = WEIR__REQUEST__BODY_ALTER_CONFIGS;
+	request.alter_configs = &alter_configs;
+	if ((code = link_call(cli, &request, "change configs", &response)))
+		return code;
+	if (response->body_case != WEIR__RESPONSE__BODY_CONFIGS ||
+	    response->configs->n_resources != 1)
+		return cli_fail(cli, CLI_FAILED, "change configs: the answer is of another kind");
+	result = response->configs->resources[0];
+	*note = result->message;
+	if (!result->code)
+		return CLI_OK;
+	return cli_fail_code(cli, result->code,
+			     str_of(result->message ? result->message : kerr_text(result->code)),
+			     "%s", cli->args[0]);
+}
+
+/* Validates first, so that no change is confirmed and then refused. */
+static int confirm_loss(struct cli *cli, Weir__AlterConfigsResource *changes,
+			const struct config_loss *loss)
+{
+	const char *note;
+	int code = send_changes(cli, changes, true, &note);
+
+	if (code)
+		return code;
+	config_loss_warn(cli, loss, "would be");
+	if (changes->type == RESOURCE_TOPIC)
+		return confirm(cli, "delete records of", changes->name, NULL);
+	return confirm(cli, "delete records by the defaults of", cli->args[0], NULL);
+}
+
+static int apply_changes(struct cli *cli, struct view *v, const struct config_resource *r,
+			 Weir__AlterConfigsResource *changes)
+{
+	bool is_dry = cli_switch(cli, "dry-run"), may_delete, asks;
+	const char *note = NULL;
+	struct config_loss loss;
+	int code;
+
+	config_loss_find(cli, v, changes, &loss);
+	may_delete = loss.n > 0 || loss.is_partial;
+	asks = may_delete && !is_dry && confirm_is_interactive(cli);
+	if ((asks && (code = confirm_loss(cli, changes, &loss))) ||
+	    (code = send_changes(cli, changes, is_dry, &note)))
+		return code;
+	if (note)
+		fprintf(stderr, "note: %s\n", note);
+	if (!asks)
+		config_loss_warn(cli, &loss, is_dry ? "would be" : "will be");
+	if (is_dry && loss.is_relevant && !may_delete)
+		fprintf(stderr, "note: this change would delete no records now\n");
+	print_changes(cli, v, r, changes, &loss);
+	return CLI_OK;
+}
+
+static int alter(struct cli *cli, Weir__ConfigOp op)
+{
+	Weir__AlterConfigsResource changes = WEIR__ALTER_CONFIGS_RESOURCE__INIT;
 	struct config_resource r;
 	struct view v;
 	int code;
@@ -269,30 +342,7 @@ static int alter(struct cli *cli, Weir__ConfigOp op)
 		return code;
 	changes.type = r.type;
 	changes.name = (char *)(uintptr_t)r.name;
-	alter_configs.resources = one;
-	alter_configs.n_resources = 1;
-	alter_configs.has_validate_only = alter_configs.has_timeout_ms = true;
-	alter_configs.validate_only = cli_switch(cli, "dry-run");
-	alter_configs.timeout_ms = cli_wait_ms(cli);
-	request.body_case = WEIR__REQUEST__BODY_ALTER_CONFIGS;
-	request.alter_configs = &alter_configs;
-	code = link_call(cli, &request, "change configs", &response);
-	if (!code && (response->body_case != WEIR__RESPONSE__BODY_CONFIGS ||
-		      response->configs->n_resources != 1))
-		code = cli_fail(cli, CLI_FAILED, "change configs: the answer is of another kind");
-	if (!code && !response->configs->resources[0]->code &&
-	    response->configs->resources[0]->message)
-		fprintf(stderr, "note: %s\n", response->configs->resources[0]->message);
-	if (!code && response->configs->resources[0]->code) {
-		const Weir__ConfigResult *result = response->configs->resources[0];
-
-		code = cli_fail_code(
-			cli, result->code,
-			str_of(result->message ? result->message : kerr_text(result->code)), "%s",
-			cli->args[0]);
-	}
-	if (!code)
-		print_changes(cli, &v, &r, &changes);
+	code = apply_changes(cli, &v, &r, &changes);
 	view_fini(&v);
 	return code;
 }

@@ -2,9 +2,11 @@
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
+#include "controller/cli/config_units.h"
 #include "controller/cli/confirm.h"
 #include "controller/cli/link.h"
 #include "controller/cli/out.h"
+#include "controller/cli/topic_users.h"
 #include "controller/cli/view.h"
 
 #include <stdio.h>
@@ -12,6 +14,8 @@
 #define ASSIGNMENTS_MAX CLI_GIVEN_MAX
 
 static int report(struct cli *, const char *verb, const Weir__Response *, int forgiven);
+static int report_with_users(struct cli *, const char *verb, const Weir__Response *, int forgiven,
+			     const struct image *, const struct topic_users *);
 static int read_configs(struct cli *, Weir__Config ***, size_t *n);
 static int read_assignments(struct cli *, Weir__BrokerIds ***, size_t *n);
 
@@ -133,7 +137,7 @@ static int read_configs(struct cli *cli, Weir__Config ***out, size_t *n)
 		weir__config__init(c);
 		c->name = (char *)(uintptr_t)cli_z(cli,
 						   (struct str){ text, (size_t)(equals - text) });
-		c->value = z_of(cli, equals + 1);
+		c->value = z_of(cli, config_plain_value(cli, str_of(c->name), equals + 1));
 	}
 	return CLI_OK;
 }
@@ -178,16 +182,19 @@ static int confirm_all(struct cli *cli)
 	return CLI_OK;
 }
 
-/* --dry-run: what is there to be deleted. */
+/* --dry-run: the topics that would be deleted, and the clients that use them. */
 static int tell_delete(struct cli *cli)
 {
 	Weir__TopicResults results = WEIR__TOPIC_RESULTS__INIT;
 	Weir__Response response = WEIR__RESPONSE__INIT;
+	struct topic_users users;
 	struct view v;
 	int code = view_load(cli, &v);
 
+	if (code)
+		return code;
 	results.topics = arena_must(&cli->mem, (size_t)cli->n_args * sizeof(*results.topics));
-	for (int i = 0; !code && i < cli->n_args; i++) {
+	for (int i = 0; i < cli->n_args; i++) {
 		const struct image_topic *t = image_topic_named(v.image, str_of(cli->args[i]));
 		Weir__TopicResult *r = arena_must(&cli->mem, sizeof(*r));
 
@@ -199,13 +206,15 @@ static int tell_delete(struct cli *cli)
 		r->replication_factor = t ? image_factor(t) : 0;
 		results.topics[results.n_topics++] = r;
 	}
-	view_fini(&v);
+	topic_users_load(cli, &v, &users);
 	response.body_case = WEIR__RESPONSE__BODY_TOPICS;
 	response.topics = &results;
-	return code ? code
-		    : report(cli, "would be deleted", &response,
-			     cli_switch(cli, "if-exists") ? KERR_UNKNOWN_TOPIC_OR_PARTITION
-							  : KERR_NONE);
+	code = report_with_users(cli, "would be deleted", &response,
+				 cli_switch(cli, "if-exists") ? KERR_UNKNOWN_TOPIC_OR_PARTITION
+							      : KERR_NONE,
+				 v.image, &users);
+	view_fini(&v);
+	return code;
 }
 
 int cmd_topics_delete(struct cli *cli)
@@ -303,7 +312,11 @@ static const struct out_column columns[] = {
 	{ "PARTITIONS", "partitions", OUT_RIGHT },
 	{ "RF", "replication_factor", OUT_RIGHT },
 	{ "ERROR", "error", OUT_LEFT },
+	{ "RECORDS", "records", OUT_RIGHT },
+	{ "READERS", "readers", OUT_LEFT },
+	{ "OPEN TRANSACTIONS", "open_transactions", OUT_LEFT },
 };
+#define USER_COLUMNS 3 /* the last ones: in the JSON of a delete only, and null but in a dry run */
 
 static void number_cell(struct out *o, bool has, int32_t v)
 {
@@ -338,9 +351,13 @@ static void print_sentence(const Weir__TopicResult *t, const char *result)
 }
 
 /* What became of each topic; one exit code for all: that of the failure, or 4 when only some
- * failed. */
-static int report(struct cli *cli, const char *verb, const Weir__Response *response, int forgiven)
+ * failed.  users: NULL, or of the topics in that image. */
+static int report_with_users(struct cli *cli, const char *verb, const Weir__Response *response,
+			     int forgiven, const struct image *image,
+			     const struct topic_users *users)
 {
+	bool has_cells = cli->cmd->run == cmd_topics_delete &&
+			 (cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL);
 	const Weir__TopicResults *results = response->topics;
 	size_t n_failed = 0;
 	int code = CLI_OK;
@@ -348,9 +365,12 @@ static int report(struct cli *cli, const char *verb, const Weir__Response *respo
 
 	if (response->body_case != WEIR__RESPONSE__BODY_TOPICS)
 		return cli_fail(cli, CLI_FAILED, "the answer is of another kind");
-	out_begin(&o, cli, "TopicChangeList", columns, ARRAY_LEN(columns));
+	out_begin(&o, cli, "TopicChangeList", columns,
+		  (int)ARRAY_LEN(columns) - (has_cells ? 0 : USER_COLUMNS));
 	for (size_t i = 0; i < results->n_topics; i++) {
 		const Weir__TopicResult *t = results->topics[i];
+		const struct image_topic *known =
+			users ? image_topic_named(image, str_of(t->name)) : NULL;
 		bool failed = t->code != KERR_NONE && t->code != forgiven;
 		const char *result = failed ? "failed" : t->code ? "is as it was" : verb;
 
@@ -360,12 +380,21 @@ static int report(struct cli *cli, const char *verb, const Weir__Response *respo
 					     "%s", t->name ? t->name : "?");
 		else if (out_is_for_people(cli))
 			print_sentence(t, result);
+		if (known && out_is_for_people(cli))
+			topic_users_print(cli, users, known);
 		n_failed += failed;
 		result_row(&o, t, result, failed);
+		if (has_cells)
+			topic_users_add_cells(&o, users, known);
 	}
 	if (out_is_for_people(cli))
 		out_drop(&o);
 	else
 		out_end(&o);
 	return n_failed && n_failed < results->n_topics ? CLI_PARTLY : code;
+}
+
+static int report(struct cli *cli, const char *verb, const Weir__Response *response, int forgiven)
+{
+	return report_with_users(cli, verb, response, forgiven, NULL, NULL);
 }

@@ -104,7 +104,9 @@ void configs_learn_cleanup(struct cli *cli, struct view *v, const char *topic)
 		const struct describe_configs_response_config *c = &said.results[0].configs[i];
 
 		if (!str_eq(c->name, STR("cleanup.policy")) &&
-		    !str_eq(c->name, STR("min.compaction.lag.ms")))
+		    !str_eq(c->name, STR("min.compaction.lag.ms")) &&
+		    !str_eq(c->name, STR("retention.ms")) &&
+		    !str_eq(c->name, STR("retention.bytes")))
 			continue;
 		for (int32_t k = 0; k < c->n_synonyms; k++)
 			if (c->synonyms[k].source == SOURCE_STATIC)

@@ -21,8 +21,9 @@ must_check enum err configs_ask(struct cli *, const struct view *, const struct 
 /* The same with a sentence where there is no answer, or a refusal; an exit code. */
 must_check int configs_describe(struct cli *, const struct view *, const struct config_resource *,
 				struct describe_configs_response *);
-/* Tells the view what a broker's file says of all topics' cleanup.policy and min.compaction.lag.ms.
- * It is asked about this topic, or with NULL about any.  Without an answer the defaults stay. */
+/* Tells the view what a broker's file says of all topics' cleanup.policy, retention and
+ * min.compaction.lag.ms.  It is asked about this topic, or with NULL about any.  Without an answer
+ * the defaults stay. */
 void configs_learn_cleanup(struct cli *, struct view *, const char *topic);
 const char *configs_source(int source); /* "topic", "broker (dynamic)", ... */
 const char *configs_type(int type);     /* "int", "list", ... */

@@ -4,6 +4,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
+bool confirm_is_interactive(const struct cli *cli)
+{
+	return !cli_switch(cli, "yes") && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+}
+
 int confirm(struct cli *cli, const char *what, const char *name, const char *undo)
 {
 	const char *end =

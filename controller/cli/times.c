@@ -4,15 +4,13 @@
 
 #include <time.h>
 
-/* Saturates. */
-static bool read_amount(const char *text, int64_t *out_ms)
+bool time_read_amount(const char *text, int64_t *out_ms)
 {
 	static const struct {
 		const char *name;
 		int64_t ms;
-	} units[] = {
-		{ "ms", 1 }, { "s", 1000 }, { "m", 60000 }, { "h", 3600000 }, { "d", 86400000 }
-	};
+	} units[] = { { "ms", 1 },      { "s", 1000 },     { "m", 60000 },    { "min", 60000 },
+		      { "h", 3600000 }, { "d", 86400000 }, { "w", 604800000 } };
 	size_t digits = strspn(text, "0123456789");
 	int64_t n;
 
@@ -31,10 +29,10 @@ bool cli_age(struct cli *cli, const char *name, int64_t fallback_ms, int64_t *ou
 	const char *text = cli_flag(cli, name);
 
 	*out_ms = fallback_ms;
-	if (!text || !*text || read_amount(text, out_ms))
+	if (!text || !*text || time_read_amount(text, out_ms))
 		return true;
 	if (!text[strspn(text, "0123456789")] &&
-	    read_amount(arena_printf(&cli->mem, "%ss", text).at, out_ms))
+	    time_read_amount(arena_printf(&cli->mem, "%ss", text).at, out_ms))
 		return true;
 	cli_fail(cli, CLI_USAGE, "--%s %s: write 30s, 500ms, 2m, 3h, 1d or a number of seconds",
 		 name, text);
@@ -45,7 +43,7 @@ static bool read_ago(const char *text, int64_t *out_ms)
 {
 	int64_t ms, now_ms = time_now_ms();
 
-	if (!read_amount(text, &ms) || ms > now_ms)
+	if (!time_read_amount(text, &ms) || ms > now_ms)
 		return false;
 	*out_ms = now_ms - ms;
 	return true;
