@@ -4,6 +4,7 @@
  * number, ports and directories of its own. */
 #include "controller/cli/local_files.h"
 #include "common/base/text.h"
+#include "controller/cli/config_units.h"
 #include "controller/cli/files.h"
 #include "controller/cli/local_secure.h"
 
@@ -20,7 +21,9 @@ static bool write_overrides(struct text *t, struct local *l, const char *flag)
 			cli_fail(l->cli, CLI_USAGE, "--%s %s: write KEY=VALUE", flag, pair);
 			return false;
 		}
-		text_printf(t, "%s\n", pair);
+		struct str key = { pair, strcspn(pair, "=") };
+		text_printf(t, "%.*s=%s\n", (int)key.n, key.at,
+			    config_plain_value(l->cli, key, pair + key.n + 1));
 	}
 	return true;
 }
