@@ -11,3 +11,6 @@ mutant min_bytes_forgets_a_waiting_shard broker/api/fetch.c \
 by e2e/fetch_limits.py:follower
 mutant a_follower_fetches_in_a_fixed_order broker/shard/follow.c \
 	's/if \(one->records\.n > 0\)/if (false)/'
+by e2e/fetch_limits.py:same_responses
+mutant a_session_stays_behind_its_connection broker/client/client_move.c \
+	's/\tc->home->table->leave\(c\);\n//'
