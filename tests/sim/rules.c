@@ -76,6 +76,8 @@ static const struct rule rules[] = {
 	{ 57, "whoever creates a topic is not told that it was there before" },
 	{ 72,
 	  "no record is deleted before its time by the true clock and the most lenient setting" },
+	/* Fetch responses: check_fetch.c */
+	{ 81, "a Fetch response has whole batches within its limits, and only their aborts" },
 };
 
 const struct rule *rule_find(int number)
