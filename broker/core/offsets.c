@@ -138,7 +138,9 @@ static struct offset_entry *find(const struct offsets_topic *t, int32_t partitio
 
 const struct offset_entry *offsets_find(const struct offsets *o, struct str name, int32_t partition)
 {
-	return find(strmap_find(&o->topics, name), partition);
+	bool is_last = o->last && str_eq(o->last->name, name);
+
+	return find(is_last ? o->last : strmap_find(&o->topics, name), partition);
 }
 
 static struct page *page_of(const struct offset_entry *e)
