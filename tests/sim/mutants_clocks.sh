@@ -11,3 +11,9 @@ mutant a_wrong_clock_writes_timestamps common/env/env.c \
 by scene/a_shorter_retention_waits_for_the_last_file
 mutant the_strictest_file_decides common/meta/retention_conf.c \
 	's/-1 : i64_max\(a, b\);/i64_max(a, b) : i64_min(a, b);/'
+by scene/a_wrong_clock_still_ends_a_dead_transaction
+mutant a_wrong_clock_times_out_no_transaction broker/coord/txns.c \
+	's/: at_least_ms;/: started_ms;/'
+by scene/a_wrong_clock_pauses_compaction
+mutant a_wrong_clock_compacts broker/shard/compacting.c \
+	's/ && discard_is_allowed\(p, DISCARD_EXPIRED\);/;/'

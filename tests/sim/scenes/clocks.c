@@ -1,4 +1,5 @@
 /* clocks.c - wrong clocks, and brokers whose files differ in retention. */
+#include "broker/shard/partition.h"
 #include "tests/sim/scene_group.h"
 #include "tests/sim/scene_table.h"
 #include "tests/sim/scene_txn.h"
@@ -150,17 +151,28 @@ static void a_coordinator_behind_keeps_offsets(struct stage *s)
 	keep_offsets_with_clock_off_by(s, -YEAR_MS);
 }
 
+static bool has_unstable_records(const struct stage *s, const char *unused)
+{
+	const struct partition *p = cluster_replica(s->cluster, stage_leader(s), s->topic, 0);
+
+	(void)unused;
+	return p && partition_last_stable(p) < p->replica.high_watermark;
+}
+
 static void a_wrong_clock_still_ends_a_dead_transaction(struct stage *s)
 {
 	open_stage(s, &(struct staging){ .min_isr = 2 });
 	open_txns(s, &(struct writing){ .moves = true, .timeout_ms = 3000 });
 	skew_clock(s, txn_coordinator(s), YEAR_MS);
 	wait_txn_committed(s);
-	wait_in_txn(s, 5 * STEP_US);
-	writer_dies(s, W0);
-	pass_ms(s, 7000);
-	expect_all_stable(s);
-	writer_returns(s, W0);
+	for (int i = 1; i <= 3; i++) { /* its EndTxn may have left already */
+		wait_in_txn(s, 0);
+		stage_wait(s, has_unstable_records, "", "an open transaction with records");
+		writer_dies(s, W0);
+		pass_ms(s, 7000);
+		expect_all_stable(s);
+		writer_returns(s, W0);
+	}
 	close_txns(s);
 }
 

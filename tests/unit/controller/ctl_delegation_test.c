@@ -5,12 +5,14 @@
 
 static const struct ctl_options options;
 static char alice[] = "alice", bob[] = "bob", carol[] = "carol";
+static int64_t controller_ms; /* 0: not known */
 
 static int32_t decide(struct ctl *c, const Weir__AlterDelegation *m, char *id)
 {
 	static uint64_t seed;
 	struct ctl_cmd cmd = { .kind = CTL_ALTER_DELEGATION,
 			       .seed = ++seed,
+			       .wall_ms = controller_ms,
 			       .alter_delegation = m };
 	struct ctl_result r;
 	struct arena a;
@@ -86,6 +88,20 @@ TEST(one_user_leaves_room_for_others_and_expired_tokens_go)
 	for (int i = 0; i < 10; i++)
 		EXPECT_EQ(create(&c, alice, 100, id), KERR_NONE);
 	EXPECT_EQ(meta_rows_n(c.image->delegations), 11);
+	ctl_fini(&c);
+}
+
+TEST(a_broker_whose_clock_is_ahead_has_no_token_removed)
+{
+	char id[UUID_TEXT];
+	struct ctl c;
+
+	ctl_init(&c, &options);
+	EXPECT_EQ(create(&c, alice, 0, id), KERR_NONE);
+	controller_ms = 50;
+	EXPECT_EQ(create(&c, carol, 5000, id), KERR_NONE);
+	controller_ms = 0;
+	EXPECT_EQ(meta_rows_n(c.image->delegations), 2);
 	ctl_fini(&c);
 }
 
