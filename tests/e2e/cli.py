@@ -375,7 +375,8 @@ def changes_are_told_in_json_too():
         expect_eq([(i["result"], i["error"]) for i in made],
                   [("failed", "TOPIC_ALREADY_EXISTS"), ("created", None)], "one of two failed")
         expect_eq(items("configs", "set", "topics/t", "retention.ms=1000"),
-                  [{"resource": "topics/t", "key": "retention.ms", "old": None, "new": "1000", "dry_run": False}], "set")
+                  [{"resource": "topics/t", "key": "retention.ms", "old": None, "new": "1000", "dry_run": False,
+                    "deletes": []}], "set")
         expect_eq(items("topics", "alter", "t", "-p", "2")[0]["result"], "altered", "alter")
         elected = items("leaders", "elect", "t-0")[0]
         expect_eq((elected["result"], elected["leader"]), ("stays", elected["old_leader"]), "elect")

@@ -236,7 +236,9 @@ def what_destroys_asks_first():
     with ready() as c:
         begin_all(c)
         c.weir("topics", "create", "copy", "-p", "1")
-        asks = [path for path, section in all_of_them.items() if takes(section, "yes") and path not in ELSEWHERE]
+        on_terminals_only = "configs set", "configs unset"    # scripts get a warning: cli_deletes.py
+        asks = [path for path, section in all_of_them.items()
+                if takes(section, "yes") and path not in (*ELSEWHERE, *on_terminals_only)]
         expect(set(asks) >= {"topics delete", "topics trim", "brokers unregister", "quorum remove-voter", "local purge"},
                f"{asks}")
         c.weir("local", "kill", "4")
