@@ -8,6 +8,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -39,6 +40,10 @@ static enum err failed_quietly(int quiet_errno, enum err quiet, const char *op, 
 static enum err write_chunk(struct file *f, struct iovec *iov, int n, int64_t *at);
 static enum err next_name(DIR *d, const char *path, struct dirent **out);
 static enum err look_at(int dir_fd, const char *name, const char *path, struct stat *st);
+static enum err posix_rmdir(struct env *env, const char *path);
+static enum err move_directory(struct env *env, const char *from, const char *to);
+static enum err link_below(const char *from, const char *to, int depth);
+static enum err link_entry(const char *from, const char *to, const char *name, int depth);
 static enum err remove_below(int dir_fd, const char *path, int depth);
 static enum err remove_entry(int dir_fd, const char *name, const char *path, int depth);
 
@@ -216,9 +221,57 @@ static enum err posix_sync_dir(struct env *env, const char *path)
 
 static enum err posix_rename(struct env *env, const char *from, const char *to)
 {
-	(void)env;
-	return rename(from, to) == 0 ? ERR_OK
-				     : failed_quietly(ENOENT, ERR_NOT_FOUND, "rename", from);
+	struct stat st;
+
+	if (rename(from, to) == 0)
+		return ERR_OK;
+	if (errno == EXDEV && lstat(from, &st) == 0 && S_ISDIR(st.st_mode))
+		return move_directory(env, from, to);
+	return failed_quietly(ENOENT, ERR_NOT_FOUND, "rename", from);
+}
+
+/* overlayfs does not rename a directory of a lower layer.  Its files get their new names before
+ * they lose the old ones, so that at any time one of the two directories is complete. */
+static enum err move_directory(struct env *env, const char *from, const char *to)
+{
+	enum err e;
+
+	if (mkdir(to, 0755) != 0)
+		return failed("mkdir", to);
+	if ((e = link_below(from, to, 0)) || (e = posix_sync_dir(env, to))) {
+		(void)posix_rmdir(env, to);
+		return e;
+	}
+	return posix_rmdir(env, from);
+}
+
+static enum err link_below(const char *from, const char *to, int depth)
+{
+	DIR *d = opendir(from);
+	struct dirent *x;
+	enum err e;
+
+	if (!d)
+		return failed("open directory", from);
+	while ((e = next_name(d, from, &x)) == ERR_OK && x)
+		if ((e = link_entry(from, to, x->d_name, depth)) != ERR_OK)
+			break;
+	closedir(d);
+	return e;
+}
+
+static enum err link_entry(const char *from, const char *to, const char *name, int depth)
+{
+	char old[PATH_MAX], fresh[PATH_MAX];
+	struct stat st;
+
+	errno = ENAMETOOLONG;
+	if (snprintf(old, sizeof(old), "%s/%s", from, name) >= PATH_MAX || depth >= DEPTH_MAX ||
+	    snprintf(fresh, sizeof(fresh), "%s/%s", to, name) >= PATH_MAX || lstat(old, &st) != 0)
+		return failed("link below", from);
+	if (!S_ISDIR(st.st_mode))
+		return link(old, fresh) == 0 ? ERR_OK : failed("link", old);
+	return mkdir(fresh, 0755) == 0 ? link_below(old, fresh, depth + 1) : failed("mkdir", fresh);
 }
 
 static enum err posix_unlink(struct env *env, const char *path)
