@@ -60,6 +60,7 @@ enum err plog_append(struct plog *l, const struct plog_batch *b, int n, int64_t 
 	if (plog_active(l)->bytes == 0) {
 		l->first_time_ms = b[0].view.max_timestamp_ms;
 		l->created_ms = now_ms;
+		l->active_id = active_id(l); /* overlayfs has copied an empty file up only now */
 	}
 	if (l->dirty_since_ms == 0)
 		l->dirty_since_ms = now_ms;
@@ -76,7 +77,8 @@ enum err plog_roll(struct plog *l, int64_t base)
 	enum err e;
 
 	ASSERT(base > old->base && base >= l->end);
-	if ((e = bound_unflushed(l)) != ERR_OK)
+	if ((l->has_torn_tail && (e = plog_settle_cut(l)) != ERR_OK) ||
+	    (e = bound_unflushed(l)) != ERR_OK)
 		return e;
 	if ((e = segment_may_finish(&l->home, old)) != ERR_OK)
 		return e;
@@ -262,7 +264,7 @@ static enum err write_batches(struct plog *l, const struct plog_batch *b, int n)
 		return ERR_OK;
 	/* A full disk must leave no half batch behind: the next append goes to the same place. */
 	l->room = (struct room){ 0 };
-	if (e == ERR_NOSPACE && s->file->ops->truncate(s->file, s->bytes) == ERR_OK)
+	if (e == ERR_NOSPACE && plog_cut_tail(l) != ERR_IO)
 		return ERR_NOSPACE;
 	return plog_fail(l, ERR_IO);
 }

@@ -32,6 +32,12 @@ enum err clean_marker_take(struct env *env, const char *dir, bool *found, int64_
 				     broker_epoch) != ERR_OK)
 		*broker_epoch = -1;
 	mem_free(text);
-	e = small_file_remove(env, dir, FILE_NAME);
+	return clean_marker_remove(env, dir);
+}
+
+enum err clean_marker_remove(struct env *env, const char *dir)
+{
+	enum err e = small_file_remove(env, dir, FILE_NAME);
+
 	return e == ERR_OK ? env->files->sync_dir(env, dir) : e;
 }

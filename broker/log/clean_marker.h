@@ -9,3 +9,5 @@ must_check enum err clean_marker_write(struct env *, const char *dir, int64_t br
  * from the device. */
 must_check enum err clean_marker_take(struct env *, const char *dir, bool *found,
 				      int64_t *broker_epoch);
+/* The last step of clean_marker_take, to be retried when that returned ERR_NOSPACE. */
+must_check enum err clean_marker_remove(struct env *, const char *dir);

@@ -17,7 +17,8 @@ static enum err sync_beginning(struct plog *);
  * all entries are in files, whole segments go, the last one is cut. */
 enum err plog_truncate(struct plog *l, int64_t offset)
 {
-	int64_t end;
+	int64_t end, bytes = plog_bytes(l);
+	int32_t n = l->n;
 	enum err e;
 
 	ASSERT(offset >= 0);
@@ -39,6 +40,8 @@ enum err plog_truncate(struct plog *l, int64_t offset)
 		e = drop_segments(l, plog_segment_of(l, offset) + 1);
 	if (e == ERR_OK)
 		e = cut_active(l, offset);
+	if (e == ERR_NOSPACE && l->n == n && plog_bytes(l) == bytes)
+		return e; /* the first step was refused */
 	note_cut(l);
 	return e == ERR_OK ? ERR_OK : plog_fail_midway(l, e);
 }
@@ -59,6 +62,7 @@ static enum err may_cut(struct plog *l, int64_t offset)
 enum err plog_restart(struct plog *l, int64_t offset)
 {
 	struct segment fresh;
+	int32_t n = l->n;
 	enum err e;
 
 	ASSERT(offset >= 0);
@@ -66,12 +70,14 @@ enum err plog_restart(struct plog *l, int64_t offset)
 		return ERR_IO;
 	if ((e = plog_exchange_undo(l)) != ERR_OK)
 		return e;
-	/* What a failure or a crash leaves of the old segments is no damage. */
-	if ((e = plog_lower_point(l, i64_min(offset, l->v[0].base))) != ERR_OK)
+	/* What a failure or a crash leaves of the old segments is no damage.  A full disk must not
+	 * keep a log that was deleted to free it: no old recovery point covers later offsets. */
+	e = plog_lower_point(l, i64_min(offset, l->v[0].base));
+	if (e != ERR_OK && (e != ERR_NOSPACE || offset < l->end))
 		return plog_fail(l, e);
 	l->is_blank = false;
 	if ((e = drop_segments(l, 0)) != ERR_OK)
-		return plog_fail_midway(l, e);
+		return e == ERR_NOSPACE && l->n == n ? e : plog_fail_midway(l, e);
 	segment_init(&fresh, offset, 0);
 	/* There is no way back to the old segments: even a full disk is the end of this log. */
 	if ((e = segment_create(&l->home, &fresh)) != ERR_OK)
@@ -129,12 +135,14 @@ static enum err drop_segments(struct plog *l, int32_t keep)
 	enum err e = ERR_OK;
 
 	while (l->n > keep && !e) {
-		e = segment_unlink(&l->home, plog_active(l));
+		if ((e = segment_unlink(&l->home, plog_active(l))) == ERR_NOSPACE)
+			break;
 		l->n--;
+		l->has_torn_tail = false;
 		dropped = true;
 	}
 	l->has_unsynced_cut |= dropped;
-	if (e == ERR_OK && (e = plog_settle_cut(l)) == ERR_NOFILES)
+	if (e == ERR_OK && plog_is_shortage(e = plog_settle_cut(l)))
 		e = ERR_OK;
 	return e;
 }
@@ -144,11 +152,27 @@ enum err plog_settle_cut(struct plog *l)
 {
 	enum err e;
 
+	if (l->has_torn_tail && ((e = plog_use(l, l->n - 1)) || (e = plog_cut_tail(l))))
+		return plog_fail(l, e);
 	if (!l->has_unsynced_cut)
 		return ERR_OK;
 	if ((e = l->home.env->files->sync_dir(l->home.env, l->dir)) == ERR_OK)
 		l->has_unsynced_cut = false;
 	return plog_fail(l, e);
+}
+
+/* On a copy-on-write file system truncating within a block needs a new block. */
+enum err plog_cut_tail(struct plog *l)
+{
+	struct segment *s = plog_active(l);
+	enum err e = s->file->ops->truncate(s->file, s->bytes);
+	int64_t bytes;
+
+	if (e == ERR_NOSPACE && s->file->ops->size(s->file, &bytes) == ERR_OK && bytes == s->bytes)
+		e = ERR_OK;
+	s->dirty = true;
+	l->has_torn_tail = e == ERR_NOSPACE;
+	return e;
 }
 
 /* Everything from the first batch that reaches past `offset` on goes. */
@@ -162,7 +186,8 @@ static enum err cut_active(struct plog *l, int64_t offset)
 	e = segment_seek(&l->home, s, offset, &hop);
 	if (e == ERR_OK) {
 		s->dirty = true;
-		e = s->file->ops->truncate(s->file, hop.at);
+		if ((e = s->file->ops->truncate(s->file, hop.at)) == ERR_NOSPACE)
+			return e;
 		if (e == ERR_OK)
 			e = cut_index(l, INDEX_OFFSET, INDEX_BY_VALUE, hop.at);
 		if (e == ERR_OK)

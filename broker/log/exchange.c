@@ -58,7 +58,7 @@ enum err plog_exchange_switch(struct plog *l, struct plog_exchange *x)
 	if (x->err == ERR_NOFILES)
 		return plog_exchange_undo(l) ? ERR_IO : ERR_NOFILES;
 	if (x->err != ERR_OK)
-		return plog_fail(l, ERR_IO);
+		return plog_fail_midway(l, x->err);
 	if ((e = retire_old(l, i, x->n)) != ERR_OK)
 		return plog_fail_midway(l, e);
 	l->home.has_swap = true;
@@ -79,7 +79,7 @@ static enum err finish(struct plog *l, enum err synced)
 	enum err e;
 
 	if (synced != ERR_OK && synced != ERR_NOFILES)
-		return plog_fail(l, ERR_IO);
+		return plog_fail_midway(l, synced);
 	l->exchange_end = 0;
 	l->home.has_swap = false;
 	l->names_changed = true;

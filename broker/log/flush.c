@@ -32,7 +32,7 @@ struct plog_flush *plog_flush_begin(struct plog *l)
 	int32_t first = plog_segment_of(l, l->recovery_point);
 	int n_segments = 0;
 
-	if (l->failed || l->flush)
+	if (l->failed || l->flush || plog_rewrite(l) != ERR_OK)
 		return NULL;
 	while (first > 0 && l->v[first - 1].dirty)
 		first--; /* rolled at the recovery point: only its indexes are new */
@@ -81,6 +81,7 @@ void plog_flush_work(struct plog_flush *f)
 	f->err = plog_sync_mark(f);
 	for (int i = 0; i < f->n_files && !f->err; i++)
 		f->err = f->files[i]->ops->sync(f->files[i]);
+	f->has_lost_write = f->err == ERR_NOSPACE;
 	if (f->names_changed && !f->err)
 		f->err = f->env->files->sync_dir(f->env, f->dir);
 	if (f->is_unnamed && !f->err)
@@ -122,15 +123,17 @@ enum err plog_flush_end(struct plog *l, struct plog_flush *f)
  * files. */
 static enum err settle(struct plog *l, const struct plog_flush *f)
 {
-	/* No descriptor to begin or to end with is no failed sync: all of it is done again. */
-	if (f->err == ERR_NOFILES) {
+	/* No descriptor to begin or to end with, or no space for names, is no failed sync: all of
+	 * it is done again. */
+	if (plog_is_shortage(f->err) && !f->has_lost_write) {
 		l->names_changed |= f->names_changed;
 		l->rolled_unflushed = true; /* due, whatever the config says */
-		return l->failed ? ERR_IO : ERR_NOFILES;
+		return l->failed ? ERR_IO : f->err;
 	}
-	/* A full disk found at write-back is a lost write like any other: the log is failed. */
+	/* A full disk found at write-back is a lost write like any other: the log is failed.  The
+	 * other logs of its directory go on, provided that the next start finds the mark. */
 	if (f->err != ERR_OK)
-		return plog_fail(l, ERR_IO);
+		return plog_fail_midway(l, f->is_marked ? f->err : ERR_IO);
 	if (l->failed)
 		return ERR_IO;
 	l->is_unnamed = l->is_unnamed && !f->is_unnamed;
@@ -174,7 +177,7 @@ enum err plog_flush_now(struct plog *l)
 	struct plog_flush *f = plog_flush_begin(l);
 
 	if (!f)
-		return ERR_OK;
+		return l->owes_rewrite ? ERR_NOSPACE : ERR_OK;
 	plog_flush_work(f);
 	return plog_flush_end(l, f);
 }

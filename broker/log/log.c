@@ -31,6 +31,8 @@ enum err plog_open(struct env *env, const struct plog_options *o, struct plog **
 		plog_rest(l);
 		if (!plog_sleep(l) && o->is_crowded)
 			e = plog_flush_now(l);
+		if (e == ERR_NOSPACE)
+			e = ERR_OK; /* its files stay open until there is space */
 	}
 	if (e != ERR_OK) {
 		plog_drop(l);
@@ -119,6 +121,10 @@ enum err plog_close(struct plog *l)
 	enum err e = l->failed ? ERR_IO : ERR_OK;
 
 	ASSERT(!l->flush);
+	if (!e && l->has_torn_tail)
+		e = plog_settle_cut(l);
+	if (!e)
+		e = plog_rewrite(l);
 	if (!e && l->is_blank) {
 		e = segment_finish(&l->home, plog_active(l), &l->writer);
 		plog_drop(l);
@@ -131,6 +137,8 @@ enum err plog_close(struct plog *l)
 			e = plog_return_room(l);
 	}
 	if (!e)
+		e = segment_drop_broken(&l->home, plog_active(l));
+	if (!e)
 		e = sync_rest(l);
 	plog_drop(l);
 	return e;
@@ -140,15 +148,18 @@ static enum err sync_rest(struct plog *l)
 {
 	bool is_dirty = false;
 	struct env *env = l->home.env;
+	struct plog_flush mark = { .env = env, .dir = l->dir };
 	enum err e = ERR_OK;
 
 	for (int32_t i = 0; i < l->n; i++)
 		is_dirty |= l->v[i].dirty;
 	if (is_dirty)
-		e = plog_sync_begins(env, l->dir);
+		e = plog_sync_mark(&mark);
 	for (int32_t i = 0; i < l->n && !e; i++)
 		if (l->v[i].dirty)
 			e = plog_sync_segment(&l->v[i]);
+	if (e == ERR_NOSPACE && !mark.is_marked)
+		return ERR_IO; /* a lost write that the next start would not know of */
 	if (!e && (is_dirty || l->is_marked))
 		e = plog_sync_ended(env, l->dir);
 	if (!e)
@@ -226,7 +237,7 @@ enum err plog_fail(struct plog *l, enum err e)
 enum err plog_fail_midway(struct plog *l, enum err e)
 {
 	(void)plog_fail(l, ERR_IO);
-	if (e == ERR_NOFILES)
+	if (plog_is_shortage(e))
 		l->failed = PLOG_RAN_OUT;
 	return ERR_IO;
 }

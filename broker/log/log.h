@@ -15,6 +15,12 @@
 
 struct plog;
 
+/* Space and descriptors come back: the lack of them says nothing about the device. */
+static inline bool plog_is_shortage(enum err e)
+{
+	return e == ERR_NOSPACE || e == ERR_NOFILES;
+}
+
 struct plog_config { /* may change at run time: plog_set_config */
 	int64_t segment_bytes, segment_ms, segment_jitter_ms;
 	int64_t segment_index_bytes, index_interval_bytes, file_delete_delay_ms;
@@ -73,7 +79,7 @@ int64_t plog_end(const struct plog *);  /* next offset to be written */
 int64_t plog_recovery_point(const struct plog *);
 int64_t plog_bytes(const struct plog *);
 bool plog_failed(const struct plog *);
-bool plog_ran_out(const struct plog *); /* it failed for want of a descriptor, half way */
+bool plog_ran_out(const struct plog *); /* it failed half way, for want of descriptors or space */
 bool plog_is_there(const struct plog *); /* false: somebody took its files away */
 void plog_set_config(struct plog *, const struct plog_config *);
 

@@ -65,7 +65,8 @@ enum err logdir_scan(struct env *env, const char *dir, void (*each)(void *arg, c
 		if (ends_with(name, DELETE)) {
 			if (logdir_deleted_parse(name, &topic))
 				each(arg, names.v[i]);
-			e = logdir_remove(env, dir, names.v[i]);
+			if ((e = logdir_remove(env, dir, names.v[i])) == ERR_NOSPACE)
+				e = ERR_OK; /* a broker starts on any full disk */
 			continue;
 		}
 		if (logdir_is_stray(names.v[i]))
@@ -129,11 +130,14 @@ enum err logdir_rename(struct env *env, const char *dir, const char *name, struc
 		       enum logdir_fate fate, char out[LOGDIR_NAME_MAX])
 {
 	char from[SMALL_PATH_MAX], to[SMALL_PATH_MAX];
+	enum err e;
 
 	add_suffix(name, id, fate == LOGDIR_DELETE ? DELETE : "-stray", out);
 	join(from, dir, name);
 	join(to, dir, out);
-	return env->files->rename(env, from, to);
+	e = env->files->rename(env, from, to);
+	/* A full disk that has no space for the new name may still unlink. */
+	return e == ERR_NOSPACE && fate == LOGDIR_DELETE ? env->files->rmdir(env, from) : e;
 }
 
 enum err logdir_retire(struct env *env, const char *dir, const char *name, struct uuid id,
@@ -145,7 +149,7 @@ enum err logdir_retire(struct env *env, const char *dir, const char *name, struc
 		return e;
 	/* Without a descriptor the name is what it should be all the same, until the power goes. */
 	e = env->files->sync_dir(env, dir);
-	return e == ERR_NOFILES ? ERR_OK : e;
+	return e == ERR_NOFILES || e == ERR_NOSPACE ? ERR_OK : e;
 }
 
 enum err logdir_remove(struct env *env, const char *dir, const char *name)

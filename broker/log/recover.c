@@ -23,6 +23,7 @@
 #include "common/base/mark.h"
 #include <stdio.h>
 
+static void keep_point(struct plog *, int64_t recovery_point);
 static enum err tidy(struct plog *, struct plog_names *known, struct plog_names *);
 static enum err list_dir(struct plog *, struct plog_names *);
 static void take_bytes(void *arg, const struct file_name *);
@@ -77,10 +78,14 @@ enum err plog_load(struct plog *l, const struct plog_options *o, struct plog_rec
 		e = settle_end(l, &known, o->clean || is_empty(l, &names), rec);
 	/* The scan has moved the point past what no flush had covered. */
 	if (e == ERR_OK && l->recovery_point > i64_max(known.recovery_point, l->start)) {
-		e = plog_sync_home(l->home.env, l->dir);
+		e = l->owes_rewrite ? ERR_NOSPACE : plog_sync_home(l->home.env, l->dir);
 		l->is_unnamed = e != ERR_OK;
+		if (e == ERR_NOSPACE && !o->clean)
+			keep_point(l, known.recovery_point);
+		if (e == ERR_NOSPACE)
+			e = ERR_OK;
 	}
-	if (e == ERR_OK && (has_doubt || names.was_syncing))
+	if (e == ERR_OK && !l->owes_rewrite && (has_doubt || names.was_syncing))
 		e = plog_sync_ended(l->home.env, l->dir);
 	if (e == ERR_OK)
 		remember_corruption(l, &names, rec);
@@ -92,6 +97,13 @@ enum err plog_load(struct plog *l, const struct plog_options *o, struct plog_rec
 				o->replay, o->arg);
 	rec->segments = l->n;
 	return e;
+}
+
+/* A full disk has kept what was scanned from becoming durable. */
+static void keep_point(struct plog *l, int64_t recovery_point)
+{
+	l->recovery_point = i64_max(recovery_point, l->v[0].base);
+	l->owes_rewrite = l->rolled_unflushed = true;
 }
 
 /* Each round of clearing changes names, so look again until nothing is left to clear. */
@@ -197,6 +209,8 @@ static enum err unlink_found(struct plog *l, const struct found *f, bool *change
 
 	segment_path(path, &l->home, f->base, f->suffix);
 	e = l->home.env->files->unlink(l->home.env, path);
+	if (e == ERR_NOSPACE && ends_with(f->suffix, ".deleted"))
+		return ERR_OK; /* nothing reads it; the next start retries */
 	*changed = true;
 	return e == ERR_NOT_FOUND ? ERR_OK : e;
 }
@@ -314,7 +328,7 @@ static enum err drop_stray_snapshots(struct plog *l, const struct plog_names *na
 		segment_path(path, &l->home, names->v[i].base, ".snapshot");
 		e = l->home.env->files->unlink(l->home.env, path);
 	}
-	return e;
+	return e == ERR_NOSPACE ? ERR_OK : e;
 }
 
 /* Missing or misshapen index files of closed segments; the last one is the caller's business. */

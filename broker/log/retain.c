@@ -32,6 +32,10 @@ enum err plog_retain(struct plog *l, int64_t bound, int64_t now_ms, int32_t *n_s
 		MARK(everything_expired);
 		e = plog_roll(l, l->end);
 	}
+	if (e == ERR_NOSPACE) { /* the older segments make space for the roll */
+		e = ERR_OK;
+		n = i32_min(n, l->n - 1);
+	}
 	if (e == ERR_OK && n > 0)
 		e = delete_first(l, n, now_ms);
 	atomic_store(&l->doomed_taken, false);
@@ -70,6 +74,7 @@ void plog_purge(struct plog *l, int64_t now_ms)
 	static const char *const suffixes[] = { ".log.deleted", ".index.deleted",
 						".timeindex.deleted" };
 	struct env *env = l->home.env;
+	bool is_refused = false;
 	int32_t n = 0;
 
 	if (atomic_exchange(&l->doomed_taken, true))
@@ -80,8 +85,10 @@ void plog_purge(struct plog *l, int64_t now_ms)
 			char path[SEGMENT_PATH_MAX];
 
 			segment_path(path, &l->home, l->doomed[n].base, suffixes[k]);
-			(void)env->files->unlink(env, path);
+			is_refused |= env->files->unlink(env, path) == ERR_NOSPACE;
 		}
+		if (is_refused)
+			break; /* retried by the next call */
 	}
 	l->n_doomed -= n;
 	if (n > 0 && l->n_doomed > 0)
@@ -188,7 +195,11 @@ static enum err delete_first(struct plog *l, int32_t n, int64_t now_ms)
 		l->doomed[l->n_doomed++] =
 			(struct doomed_segment){ l->v[done].base,
 						 now_ms + l->config.file_delete_delay_ms };
-		if ((e = segment_rename_deleted(&l->home, &l->v[done++])) != ERR_OK)
+		if ((e = segment_rename_deleted(&l->home, &l->v[done])) == ERR_NOSPACE)
+			l->n_doomed--; /* it stays in the log: the next one would leave a hole */
+		else
+			done++;
+		if (e != ERR_OK)
 			break;
 	}
 	l->n -= done;

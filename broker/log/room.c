@@ -79,13 +79,22 @@ bool plog_take_piece(struct plog *l, struct room_piece *out)
 	return true;
 }
 
+/* A full copy-on-write file system may refuse even that: the blocks then stay until the next start.
+ */
+static enum err release_blocks(struct segment *s)
+{
+	enum err e = s->file->ops->truncate(s->file, s->bytes);
+
+	return e == ERR_NOSPACE ? ERR_OK : e;
+}
+
 enum err plog_return_room(struct plog *l)
 {
 	struct segment *s = plog_active(l);
 	bool is_real = l->room.is_real;
 
 	l->room = (struct room){ 0 };
-	return is_real && s->file ? s->file->ops->truncate(s->file, s->bytes) : ERR_OK;
+	return is_real && s->file ? release_blocks(s) : ERR_OK;
 }
 
 enum err plog_return_rooms(struct plog *l, const struct plog_names *names)
@@ -100,7 +109,7 @@ enum err plog_return_rooms(struct plog *l, const struct plog_names *names)
 		MARK(blocks_ahead_of_a_dead_process);
 		segment_init(&s, names->v[i].base, names->v[i].bytes);
 		if ((e = segment_open(&l->home, &s)) == ERR_OK)
-			e = s.file->ops->truncate(s.file, s.bytes);
+			e = release_blocks(&s);
 		segment_close(&s);
 	}
 	return e;

@@ -51,9 +51,9 @@ enum err salvage_tail(struct scan *sc, int32_t i, int64_t at)
 	}
 	if (e == ERR_OK)
 		e = remove_later(sc, i + 1, corrupt);
-	if (e == ERR_OK)
-		e = s->file->ops->truncate(s->file, at);
 	s->bytes = at;
+	if (e == ERR_OK && (e = plog_cut_tail(l)) == ERR_NOSPACE && !corrupt)
+		e = ERR_OK; /* it is served up to there, and truncated before the next append */
 	l->end = sc->next_offset;
 	return e;
 }

@@ -22,6 +22,7 @@ static enum err note_times(struct segment *, int64_t at);
 static enum err resume_writer(struct scan *, struct segment *, int64_t at);
 static enum err scan_segment(struct scan *, struct segment *, int64_t *at);
 static enum err write_again(struct scan *, struct segment *, int64_t at, int64_t end);
+static enum err defer_if_full(struct scan *, enum err);
 static enum err finish_segment(struct scan *, struct segment *);
 static enum err reindex_before(struct scan *, int32_t i, bool *whole);
 static enum err check_crc(struct scan *, struct segment *, int64_t at, const struct batch *,
@@ -114,7 +115,7 @@ static enum err resume_writer(struct scan *sc, struct segment *s, int64_t at)
 	int64_t end, end_offset;
 	enum err e = at > 0 && !sc->is_unsure ? trust_index(sc, s, at) : ERR_CORRUPT;
 
-	if (e != ERR_CORRUPT)
+	if (e != ERR_CORRUPT && e != ERR_NOSPACE)
 		return e;
 	if (at > 0)
 		MARK(index_rebuilt_after_a_crash);
@@ -201,7 +202,7 @@ static enum err write_again(struct scan *sc, struct segment *s, int64_t at, int6
 	enum err e = ERR_OK;
 
 	MARK(written_again_after_a_failed_sync);
-	while (at < end && e == ERR_OK) {
+	while (at < end && e == ERR_OK && !sc->l->owes_rewrite) {
 		const uint8_t *bytes;
 		int64_t got;
 
@@ -213,7 +214,14 @@ static enum err write_again(struct scan *sc, struct segment *s, int64_t at, int6
 						 1, at);
 		at += got;
 	}
-	return e;
+	return defer_if_full(sc, e);
+}
+
+/* See plog_rewrite. */
+static enum err defer_if_full(struct scan *sc, enum err e)
+{
+	sc->l->owes_rewrite |= e == ERR_NOSPACE;
+	return e == ERR_NOSPACE ? ERR_OK : e;
 }
 
 /* What was checked is synced at once, so that the recovery point may pass it. */
@@ -222,7 +230,9 @@ static enum err finish_segment(struct scan *sc, struct segment *s)
 	enum err e = segment_finish(&sc->l->home, s, &sc->l->writer);
 
 	if (e == ERR_OK)
-		e = plog_sync_segment(s);
+		e = defer_if_full(sc, segment_drop_broken(&sc->l->home, s));
+	if (e == ERR_OK)
+		e = defer_if_full(sc, plog_sync_segment(s));
 	segment_detach(s);
 	segment_close(s);
 	s->dirty = false;

@@ -18,6 +18,7 @@ static bool add_entry(const struct segment_home *, struct segment *, struct segm
 		      enum index_kind, const struct index_entry *);
 static void add_time(const struct segment_home *, struct segment *, struct segment_writer *);
 static enum err finish_index(const struct segment_home *, struct segment *, enum index_kind);
+static void forget_index(struct index *);
 static enum err start_of(const struct segment_home *, struct segment *, int64_t offset,
 			 struct index_entry *);
 static enum err unlink_one(const struct segment_home *, int64_t base, const char *suffix);
@@ -101,7 +102,8 @@ enum err segment_open(const struct segment_home *home, struct segment *s)
 enum err segment_open_index(const struct segment_home *home, struct segment *s,
 			    enum index_kind kind)
 {
-	enum err e = open_index(home, s, kind, false);
+	bool is_stale = s->index[kind].broken && !s->index[kind].file;
+	enum err e = is_stale ? ERR_NOT_FOUND : open_index(home, s, kind, false);
 
 	if (e == ERR_NOT_FOUND) {
 		s->index[kind].n_file = 0;
@@ -139,35 +141,41 @@ enum err segment_unlink(const struct segment_home *home, struct segment *s)
 	enum err first = ERR_OK;
 
 	/* The .log goes first: without it the others are leftovers that any start removes. */
-	segment_close(s);
 	for (size_t i = 0; i < ARRAY_LEN(suffixes); i++) {
 		enum err e = unlink_one(home, s->base, suffixes[i]);
 
-		first = first ? first : e;
+		if (i == 0 && e == ERR_NOSPACE)
+			return e; /* the segment is as it was */
+		segment_close(s);
+		first = first ? first : e == ERR_NOSPACE ? ERR_OK : e;
 	}
 	return first;
 }
 
-/* The .log first, since a start looks for it; missing index files are fine. */
+/* The .log first, since a start looks for it; missing index files are fine.  A full disk that has
+ * no space for a new name may still unlink.  ERR_NOSPACE: the segment is as it was. */
 enum err segment_rename_deleted(const struct segment_home *home, struct segment *s)
 {
 	static const char *const suffixes[] = { ".log", ".index", ".timeindex" };
 	char from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX], deleted[32];
 	enum err e = ERR_OK, e2;
 
-	segment_close(s);
 	for (size_t i = 0; i < ARRAY_LEN(suffixes) && !e; i++) {
 		snprintf(deleted, sizeof(deleted), "%s.deleted", suffixes[i]);
 		segment_path(from, home, s->base, suffixes[i]);
 		segment_path(to, home, s->base, deleted);
 		e = home->env->files->rename(home->env, from, to);
+		if (e == ERR_NOSPACE)
+			return segment_unlink(home, s);
 		if (e == ERR_NOT_FOUND && i > 0)
 			e = ERR_OK;
 	}
+	segment_close(s);
 	if (!e)
 		e = unlink_one(home, s->base, ".txnindex");
 	e2 = unlink_one(home, s->base, ".snapshot");
-	return e ? e : e2;
+	e = e ? e : e2;
+	return e == ERR_NOSPACE ? ERR_OK : e; /* the next start removes what is left */
 }
 
 /* The writer lives in the log, because only one segment grows at a time. */
@@ -277,9 +285,10 @@ enum err segment_reindex(const struct segment_home *home, struct segment *s, int
 		e = open_index(home, s, (enum index_kind)kind, true);
 		if (e == ERR_OK)
 			e = index_keep(&s->index[kind], 0);
-		if (e != ERR_OK)
+		if (e != ERR_OK && e != ERR_NOSPACE)
 			return e;
-		s->index[kind].broken = false;
+		if ((s->index[kind].broken = e != ERR_OK))
+			forget_index(&s->index[kind]);
 	}
 	if ((e = segment_open(home, s)) != ERR_OK)
 		return e;
@@ -403,12 +412,27 @@ static enum err finish_index(const struct segment_home *home, struct segment *s,
 	}
 	if (!ix->broken)
 		return ERR_OK;
+	forget_index(ix);
+	(void)unlink_one(home, s->base, index_suffix(kind));
+	return e == ERR_IO ? ERR_IO : ERR_OK;
+}
+
+static void forget_index(struct index *ix)
+{
 	index_close(ix);
 	ix->n_file = 0;
 	if (ix->tail)
 		ix->tail->n = 0;
-	(void)unlink_one(home, s->base, index_suffix(kind));
-	return e == ERR_IO ? ERR_IO : ERR_OK;
+}
+
+enum err segment_drop_broken(const struct segment_home *home, struct segment *s)
+{
+	enum err e = ERR_OK;
+
+	for (int kind = 0; kind < INDEX_KINDS && !e; kind++)
+		if (s->index[kind].broken && !s->index[kind].file)
+			e = unlink_one(home, s->base, index_suffix((enum index_kind)kind));
+	return e;
 }
 
 /* Where to begin the hop to `offset`.  An entry must name the last offset of the batch it points

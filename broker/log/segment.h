@@ -90,3 +90,5 @@ must_check enum err segment_seek(const struct segment_home *, struct segment *, 
 bool segment_entry_ok(const struct segment *, const struct index_entry *);
 /* Makes max_time_ms known. */
 must_check enum err segment_max_time(const struct segment_home *, struct segment *);
+/* Removes the files of indexes that could not be written, so that the next start rebuilds them. */
+must_check enum err segment_drop_broken(const struct segment_home *, struct segment *);

@@ -43,6 +43,7 @@ struct plog_flush {
 	int64_t upto;        /* durable when the work is done */
 	int64_t active_base; /* of the segment whose indexes were still being written */
 	uint32_t generation; /* of the log when it began */
+	bool has_lost_write; /* err is that of a file's sync */
 	enum err err;
 };
 
@@ -53,7 +54,7 @@ struct doomed_segment {
 enum plog_failure {
 	PLOG_WELL,
 	PLOG_FAILED, /* by its device */
-	PLOG_RAN_OUT, /* of descriptors, half way through a change */
+	PLOG_RAN_OUT, /* of descriptors or space, half way through a change */
 };
 struct plog {
 	struct segment_home home;
@@ -82,6 +83,8 @@ struct plog {
 	void *owner;             /* who flushes it */
 	bool rolled_unflushed, names_changed;
 	bool has_unsynced_cut; /* segments went; nothing may be appended before that is durable */
+	bool has_torn_tail; /* a full disk kept bytes behind the active segment's end */
+	bool owes_rewrite;  /* a full disk kept the start from writing again what it scanned */
 	bool is_marked;  /* the file of syncing.c was left for the next flush */
 	bool is_blank;   /* nothing was ever written to it */
 	bool is_unnamed; /* its directory's own name was not synced since it was opened */
@@ -111,6 +114,8 @@ static inline int64_t plog_segment_end(const struct plog *l, int32_t i)
 /* Marks the log failed when e is ERR_IO; returns e. */
 enum err plog_fail(struct plog *, enum err e);
 must_check enum err plog_settle_cut(struct plog *);
+/* Truncates the active segment's file to its known end.  ERR_NOSPACE: plog_settle_cut retries. */
+must_check enum err plog_cut_tail(struct plog *);
 enum err plog_fail_midway(struct plog *, enum err e); /* marks it failed and returns ERR_IO */
 struct segment *plog_push_segment(struct plog *, int64_t base, int64_t bytes);
 /* The segment that holds offset: the last with base <= offset, or the first. */
@@ -143,6 +148,7 @@ must_check enum err plog_sync_begins(struct env *, const char *dir);
 must_check enum err plog_sync_ended(struct env *, const char *dir); /* well */
 must_check enum err plog_sync_mark(struct plog_flush *); /* begins, unless it is marked */
 must_check enum err plog_sync_rests(struct plog *); /* no next flush is in sight */
+must_check enum err plog_rewrite(struct plog *); /* if it owes that; blocks */
 bool plog_sync_is_name(const char *name);
 /* flush.c */
 must_check enum err plog_sync_segment(struct segment *); /* blocks; its files stay open */

@@ -15,6 +15,7 @@
 #include "broker/log/state.h"
 
 #define FILE_NAME "sync-under-way"
+#define CHUNK_BYTES (256 << 10)
 
 static void path_of(char out[SEGMENT_PATH_MAX], const char *dir);
 
@@ -49,7 +50,7 @@ enum err plog_sync_mark(struct plog_flush *f)
 
 enum err plog_sync_rests(struct plog *l)
 {
-	if (!l->is_marked || l->flush || l->failed)
+	if (!l->is_marked || l->flush || l->failed || l->owes_rewrite)
 		return ERR_OK;
 	l->is_marked = false;
 	return plog_sync_ended(l->home.env, l->dir);
@@ -62,7 +63,50 @@ enum err plog_sync_ended(struct env *env, const char *dir)
 
 	path_of(path, dir);
 	e = env->files->unlink(env, path);
-	return e == ERR_NOT_FOUND ? ERR_OK : e;
+	return e == ERR_NOT_FOUND || e == ERR_NOSPACE ? ERR_OK : e; /* it only costs a rewrite */
+}
+
+static enum err rewrite_segment(struct plog *l, struct segment *s, uint8_t *chunk)
+{
+	struct hop hop = { .at = 0 };
+	size_t got = 1;
+	enum err e = segment_open(&l->home, s);
+
+	if (!e && s->base < l->recovery_point)
+		e = segment_seek(&l->home, s, l->recovery_point, &hop);
+	if (e == ERR_NOT_FOUND)
+		return ERR_OK; /* all of it lies below the recovery point */
+	s->dirty |= e == ERR_OK;
+	for (int64_t at = hop.at; !e && got > 0 && at < s->bytes; at += (int64_t)got) {
+		e = s->file->ops->read(s->file, chunk, (size_t)i64_min(s->bytes - at, CHUNK_BYTES),
+				       at, &got);
+		if (!e)
+			e = s->file->ops->writev(s->file, &(struct file_iov){ chunk, got }, 1, at);
+	}
+	return e;
+}
+
+/* A copy-on-write file system needs space to overwrite.  A log that could not be rewritten at the
+ * start is served all the same, and its recovery point stays until this has succeeded. */
+enum err plog_rewrite(struct plog *l)
+{
+	int64_t left, total;
+	uint8_t *chunk;
+	enum err e;
+
+	if (!l->owes_rewrite)
+		return ERR_OK;
+	e = l->home.env->files->space(l->home.env, l->dir, &left, &total);
+	if (!e && left < plog_bytes_between(l, l->recovery_point, l->end) + CHUNK_BYTES)
+		return ERR_NOSPACE;
+	chunk = mem_alloc(CHUNK_BYTES);
+	for (int32_t i = 0; i < l->n && !e; i++)
+		if (!(e = segment_drop_broken(&l->home, &l->v[i])) &&
+		    plog_segment_end(l, i) > l->recovery_point)
+			e = rewrite_segment(l, &l->v[i], chunk);
+	mem_free(chunk);
+	l->owes_rewrite = e != ERR_OK;
+	return plog_fail(l, e);
 }
 
 bool plog_sync_is_name(const char *name)

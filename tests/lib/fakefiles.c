@@ -181,7 +181,7 @@ static enum err fake_open(struct env *env, const char *path, unsigned flags, str
 	if (i < 0) {
 		if (!has_parent(fs, path))
 			return ERR_IO;
-		if (fs->bytes >= fs->bytes_max)
+		if (fs->bytes >= fs->bytes_max || (fs->full_kinds & FAKE_OPEN))
 			return ERR_NOSPACE;
 		inode = mem_alloc(sizeof(*inode));
 		add_name(fs, path, inode);
@@ -217,7 +217,8 @@ static enum err fake_writev(struct file *file, const struct file_iov *iov, int n
 	f->fs->writes++;
 	for (int i = 0; i < n; i++) {
 		int64_t k = (int64_t)iov[i].n, grow = i64_max(0, at + k - taken(f->inode));
-		bool full = f->fs->bytes + grow > f->fs->bytes_max,
+		bool full = f->fs->bytes + grow > f->fs->bytes_max ||
+			    (f->fs->full_kinds & FAKE_WRITE),
 		     broken = fails(f->fs, FAKE_WRITE);
 
 		if (full || broken)
@@ -282,6 +283,8 @@ static enum err fake_truncate(struct file *file, int64_t bytes)
 
 	if (fails(f->fs, FAKE_TRUNCATE))
 		return ERR_IO;
+	if (f->fs->full_kinds & FAKE_TRUNCATE)
+		return ERR_NOSPACE;
 	set_room(f->fs, f->inode, 0);
 	resize(f->fs, f->inode, bytes);
 	return ERR_OK;
@@ -318,6 +321,8 @@ static enum err fake_sync(struct file *file)
 	f->fs->syncs++;
 	if (fails(f->fs, FAKE_SYNC))
 		return ERR_IO;
+	if (f->fs->full_kinds & FAKE_SYNC)
+		return ERR_NOSPACE;
 	make_durable(f->inode);
 	return ERR_OK;
 }
@@ -363,6 +368,8 @@ static enum err fake_rename(struct env *env, const char *from, const char *to)
 		return ERR_IO;
 	if (i < 0)
 		return ERR_NOT_FOUND;
+	if (fs->full_kinds & FAKE_OPEN) /* no new name */
+		return ERR_NOSPACE;
 	if ((old = find(&fs->names, to)) >= 0 && old != i)
 		drop_name(fs, old);
 	/* A directory takes what lies in it along. */
@@ -391,6 +398,8 @@ static enum err fake_unlink(struct env *env, const char *path)
 		return ERR_IO;
 	if (i < 0)
 		return ERR_NOT_FOUND;
+	if (fs->full_kinds & FAKE_NAME)
+		return ERR_NOSPACE;
 	drop_name(fs, i);
 	return ERR_OK;
 }

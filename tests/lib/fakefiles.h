@@ -35,6 +35,8 @@ struct fakefs {
 	int n_open, n_open_max; /* what needs another one answers ERR_NOFILES, */
 	int64_t opens_left;     /* and so does what comes after so many more; -1: any number */
 	int64_t bytes, bytes_max; /* of all files; writes past the maximum answer ERR_NOSPACE */
+	/* A full copy-on-write disk: calls of these kinds answer ERR_NOSPACE, an overwrite too. */
+	unsigned full_kinds;
 	/* Faults: after `fail_after` more calls of a kind in fail_kinds each one fails; -1: never.
 	 */
 	int64_t fail_after;
