@@ -92,6 +92,7 @@ static void add_op(struct req *q, struct read_call *c, struct fetch_slot *s)
 				   .offset = s->ask.fetch_offset,
 				   .log_start_of_follower = s->ask.log_start,
 				   .producers_from = s->ask.producers_from,
+				   .is_full = s->ask.is_full,
 				   .wants_news = s->member && w->plan.replica >= 0,
 				   .told_high_watermark =
 					   s->member ? s->member->sent_high_watermark : -1,
@@ -386,6 +387,7 @@ static void fill_partition(struct req *q, const struct fetch_slot *s,
 	out->diverging_epoch.end_offset = op->diverging.start_offset;
 	out->producers = op->producers;
 	out->has_holes = op->has_holes && op->data.n > 0;
+	out->uses_reserve = op->is_full && op->data.n > 0;
 	if (op->n_aborted > 0)
 		fill_aborted(q, op, out);
 	if (op->leader >= 0 &&

@@ -110,6 +110,7 @@ static struct fetch_ask ask_of(const struct req *q, const struct fetch_request_t
 		.fetch_offset = p->fetch_offset,
 		.log_start = p->log_start_offset,
 		.producers_from = p->producers_from,
+		.is_full = p->is_full,
 	};
 }
 

@@ -34,6 +34,7 @@ struct fetch_ask {
 	int32_t current_leader_epoch, last_fetched_epoch, max_bytes;
 	int64_t fetch_offset, log_start;
 	int64_t producers_from; /* of a follower; -1: it knows all */
+	bool is_full;           /* the follower's disk is */
 };
 
 struct fetch_partition {

@@ -33,6 +33,7 @@ struct follow {
 	int32_t n_members;
 	/* Members may need their range, or rest: looked at only then, as there may be thousands. */
 	bool has_ranging, has_resting;
+	uint32_t space_changes; /* dirs->n_space_changes when the members were last checked */
 	struct forgotten *forgotten;
 	int32_t n_forgotten, cap_forgotten;
 	struct arena arena;

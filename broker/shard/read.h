@@ -29,6 +29,7 @@ struct read_op {
 	int32_t leader_epoch, last_fetched_epoch, max_bytes;
 	int64_t offset, log_start_of_follower;
 	int64_t producers_from; /* producer_sync.h */
+	bool is_full;           /* the follower's disk is (space.h) */
 	bool wants_news; /* a follower with a session: it shall know high watermark and log start */
 	int64_t told_high_watermark, told_log_start; /* what it was told last; -1: nothing yet */
 	/* the answer */

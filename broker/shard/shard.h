@@ -59,6 +59,7 @@ struct shard {
 	struct refused refused; /* batches; core/batch_order.h asks */
 	struct open_files files; /* of the partitions' logs */
 	struct piece_job write_back;
+	int64_t bytes_to_measure; /* appended until the free space is measured again (space.h) */
 	struct scrubber scrubber;
 	struct list openings;  /* partitions whose logs are being opened, oldest first */
 	struct arena open_jobs; /* their memory, while there are any */

@@ -4,6 +4,7 @@
 # formats and are gone.
 # The fields with tags from 100 on are Weir's own, between its brokers; others skip them.  100: see
 # broker/shard/producer_sync.h.  101: the log was compacted, offsets may be missing between batches.
+# 102: the follower's disk is full; it shall store these records all the same (broker/shard/space.h).
 api 1 Fetch versions 4-18 flexible 12+
 request {
 	cluster_id str? 12+ = null tag 0
@@ -31,6 +32,7 @@ request {
 			replica_directory_id uuid 17+ tag 0
 			high_watermark i64 18+ = 0x7fffffffffffffff tag 1
 			producers_from i64 12+ = -1 tag 100
+			is_full bool 12+ tag 102
 		}
 	}
 	forgotten_topics_data [] forgotten_topic 7+ {
@@ -75,6 +77,7 @@ response {
 				snapshot bytes
 			}
 			has_holes bool 12+ tag 101
+			uses_reserve bool 12+ tag 102
 			preferred_read_replica i32 11+ = -1
 			records records?
 		}
