@@ -14,6 +14,7 @@
  *
  *   who joins the ISR      expand                   at a fetch that has reached the leader's start
  *   who leaves it          take_tick                not caught up for replica.lag.time.max.ms
+ *                          drop_full                its disk is full, and enough others remain
  *   what is committed      advance_high_watermark   the least log end of the maximal ISR; of our
  *                                                   own log what is flushed, with flush.ack=fsync
  *   may a produce begin    replica_has_enough       committed ISR against min.insync.replicas */
@@ -42,6 +43,10 @@ static void propose(struct replica *, uint32_t isr, struct replica_effects *);
 static void expand(struct replica *, int64_t now_ms, int fetcher, struct replica_effects *);
 static void advance_high_watermark(struct replica *, int64_t now_ms, struct replica_effects *);
 static bool counts(const struct replica *, int at, int64_t now_ms);
+static void note_full(struct replica *);
+static void drop_full(struct replica *, struct replica_effects *);
+static uint32_t withheld(const struct replica *);
+static bool is_stalled(const struct replica *, int at);
 static bool is_eligible(const struct replica_peer *);
 static bool is_caught_up(const struct replica *, const struct replica_peer *, int64_t now_ms);
 static uint32_t everybody(const struct replica *);
@@ -105,6 +110,8 @@ void replica_step(struct replica *r, const struct replica_event *ev, struct repl
 	case REPLICA_EV_ISR_ANSWER: take_answer(r, ev, out); break;
 	case REPLICA_EV_TICK: take_tick(r, ev, out); break;
 	}
+	if (r->full)
+		drop_full(r, out);
 	if (r->role == REPLICA_LEADER)
 		advance_high_watermark(r, ev->now_ms, out);
 	ASSERT(r->role != REPLICA_LEADER || ev->kind == REPLICA_EV_TRUNCATED ||
@@ -186,6 +193,16 @@ bool replica_kept_enough(const struct replica *r)
 	return __builtin_popcount(replica_maximal_isr(r)) >= replica_min_isr(r);
 }
 
+bool replica_needs_full(const struct replica *r)
+{
+	return r->full && __builtin_popcount(r->isr & ~r->full) < replica_min_isr(r);
+}
+
+bool replica_withholds(const struct replica *r, int32_t peer)
+{
+	return (withheld(r) & replica_mask_of(r, &peer, 1)) != 0;
+}
+
 /* KIP-903: a fetch sent before its broker restarted must not speak for the log it has now. */
 enum replica_admission replica_admits(const struct replica *r, int32_t peer, int64_t broker_epoch)
 {
@@ -215,6 +232,7 @@ static void take_assignment(struct replica *r, const struct replica_event *ev,
 	r->partition_epoch = ev->assigned.partition_epoch;
 	r->is_recovering = ev->assigned.is_recovering;
 	take_role(r, ev, out);
+	note_full(r);
 }
 
 /* The same epochs again are accepted: a restarted metadata stream repeats itself.  Older ones are
@@ -252,6 +270,7 @@ static void take_peers(struct replica *r, const struct replica_event *ev,
 			.caught_up_ms = TIME_NEVER,
 			.began_ms = TIME_NEVER,
 			.left_epoch = -1,
+			.left_at = -1,
 			.alive_epoch = -1,
 		};
 		for (int32_t k = 0; k < n_old; k++)
@@ -274,6 +293,7 @@ static void take_isr(struct replica *r, uint32_t was, uint32_t isr, struct repli
 
 		if ((was & ~isr & bit(i)) == 0)
 			continue;
+		p->left_at = p->log_end;
 		p->log_end = p->leader_end_at_fetch = -1;
 		p->caught_up_ms = p->began_ms = TIME_NEVER;
 		p->left_epoch = p->broker_epoch;
@@ -317,7 +337,8 @@ static void begin_leading(struct replica *r, const struct replica_event *ev,
 		struct replica_peer *p = &replica_peers(r)[i];
 
 		p->broker_epoch = p->log_end = p->log_start = p->leader_end_at_fetch = -1;
-		p->left_epoch = -1;
+		p->left_epoch = p->left_at = -1;
+		p->is_full = false;
 		p->last_fetch_ms = p->began_ms = TIME_NEVER;
 		p->caught_up_ms = r->isr & bit(i) ? ev->now_ms : TIME_NEVER;
 	}
@@ -342,6 +363,7 @@ static void take_brokers(struct replica *r, const struct replica_peer *known, in
 			p->log_end = p->leader_end_at_fetch = -1;
 	}
 	r->expand_after_ms = TIME_NEVER;
+	note_full(r);
 }
 
 /* Who has everything may have fetched since without a look at this partition: its lag begins with
@@ -420,6 +442,11 @@ static void take_fetch(struct replica *r, const struct replica_event *ev,
 	p->last_fetch_ms = ev->now_ms;
 	p->unseen_ms = ev->fetched.unseen_ms;
 	p->lacks_producers = ev->fetched.lacks_producers;
+	if (p->is_full || ev->fetched.is_full) {
+		p->is_full = ev->fetched.is_full;
+		r->opens_reserve = p->is_full ? ev->fetched.opens_reserve : r->opens_reserve;
+		note_full(r);
+	}
 	expand(r, ev->now_ms, at, out);
 }
 
@@ -472,6 +499,38 @@ static void take_tick(struct replica *r, const struct replica_event *ev,
 		propose(r, isr, out);
 }
 
+static void note_full(struct replica *r)
+{
+	r->full = 0;
+	for (int i = 0; r->role == REPLICA_LEADER && i < r->n_peers; i++)
+		if (replica_peers(r)[i].is_full && replica_peers(r)[i].eligible)
+			r->full |= bit(i);
+}
+
+/* The followers that get no records.  While producers are rejected little is appended, and full
+ * followers store that in their reserve. */
+static uint32_t withheld(const struct replica *r)
+{
+	return !r->full || r->opens_reserve || replica_needs_full(r) ? 0 : r->full;
+}
+
+/* A follower that gets no records will not catch up: producers need not wait
+ * replica.lag.time.max.ms for it. */
+static void drop_full(struct replica *r, struct replica_effects *out)
+{
+	uint32_t isr = r->isr;
+
+	if (r->is_pending || !(withheld(r) & isr))
+		return;
+	for (int i = 0; i < r->n_peers; i++)
+		if ((withheld(r) & bit(i)) && replica_peers(r)[i].log_end < r->log_end)
+			isr &= ~bit(i);
+	if (isr == r->isr)
+		return;
+	MARK(full_follower_leaves_the_isr);
+	propose(r, isr, out);
+}
+
 /* One proposal at a time; is_pending makes its additions count for the high watermark at once. */
 static void propose(struct replica *r, uint32_t isr, struct replica_effects *out)
 {
@@ -499,11 +558,21 @@ static void expand(struct replica *r, int64_t now_ms, int fetcher, struct replic
 		const struct replica_peer *p = &replica_peers(r)[i];
 
 		if (p->id != r->self && p->log_end >= floor && is_eligible(p) &&
-		    !p->lacks_producers && (i == fetcher || is_caught_up(r, p, now_ms)))
+		    !p->lacks_producers && !is_stalled(r, i) &&
+		    (i == fetcher || is_caught_up(r, p, now_ms)))
 			isr |= bit(i);
 	}
 	if (isr != r->isr)
 		propose(r, isr, out);
+}
+
+/* Below min.insync.replicas the high watermark does not move, so a follower that stores nothing
+ * would reach it with every fetch, join, and leave again. */
+static bool is_stalled(const struct replica *r, int at)
+{
+	const struct replica_peer *p = &replica_peers(r)[at];
+
+	return p->log_end < r->log_end && (p->log_end == p->left_at || (withheld(r) & bit(at)));
 }
 
 /* Too few in sync: what the controller may elect could lack it, so nothing more is committed
@@ -534,7 +603,7 @@ static bool counts(const struct replica *r, int at, int64_t now_ms)
 	if (p->id == r->self)
 		return false;
 	return (replica_maximal_isr(r) & bit(at)) != 0 ||
-	       (is_eligible(p) && is_caught_up(r, p, now_ms));
+	       (is_eligible(p) && is_caught_up(r, p, now_ms) && !(withheld(r) & bit(at)));
 }
 
 /* A fenced broker, one shutting down, or one whose fetches are of an earlier life must not join. */

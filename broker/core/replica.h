@@ -35,6 +35,8 @@ struct replica_peer {
 	int64_t last_fetch_ms, caught_up_ms;     /* TIME_NEVER: not in this leader epoch */
 	int64_t began_ms;                /* first fetch since it left, or in this epoch */
 	int64_t left_epoch;              /* its broker_epoch when it left the isr; -1 unknown */
+	int64_t left_at;                 /* its log end when it left the isr; -1 unknown */
+	bool is_full;                    /* its last fetch said that its disk is full */
 	bool eligible;                   /* unfenced, not shutting down, by the metadata image */
 	int64_t alive_epoch;             /* its broker epoch in the metadata image */
 	bool lacks_producers;            /* it is being told of them, and must not join yet */
@@ -55,6 +57,8 @@ struct replica {
 	uint32_t isr;                    /* bit i <=> replica_peers[i]; the controller's */
 	uint32_t isr_pending;            /* proposed and unanswered; meaningful while is_pending */
 	uint32_t proposal;               /* number of the latest proposal */
+	uint32_t full;                   /* the peers that are alive and have a full disk */
+	bool opens_reserve;              /* as in the last fetch of one of them */
 	bool is_pending;                 /* an AlterPartition of ours is not settled */
 	int64_t expand_after_ms; /* the controller refused a joiner: ask again then, or on news */
 	bool is_recovering; /* after an unclean election, until the controller recorded RECOVERED */
@@ -105,6 +109,8 @@ struct replica_event {
 			int64_t broker_epoch, offset, log_start;
 			bool lacks_producers;
 			int32_t unseen_ms;
+			bool is_full;       /* the peer's disk is */
+			bool opens_reserve; /* no producer's records are appended here anyway */
 		} fetched;
 		struct {
 			enum replica_verdict verdict;
@@ -144,6 +150,11 @@ int32_t replica_ids_of(const struct replica *, uint32_t mask, int32_t ids[REPLIC
  * high watermark passed it: was it kept by enough, else NOT_ENOUGH_REPLICAS_AFTER_APPEND. */
 bool replica_has_enough(const struct replica *);
 bool replica_kept_enough(const struct replica *);
+/* Leader: min.insync.replicas cannot be met without followers whose disks are full.  Producers are
+ * then rejected, and those followers stay in the ISR to store transaction markers. */
+bool replica_needs_full(const struct replica *);
+/* Leader: this follower gets no records, because its disk is full and others can commit them. */
+bool replica_withholds(const struct replica *, int32_t peer);
 /* Leader, before a fetch is served: UNASSIGNED answers UNKNOWN_LEADER_EPOCH, STALE (a broker epoch
  * of an earlier life) NOT_LEADER_OR_FOLLOWER.  The step ignores both. */
 enum replica_admission { REPLICA_ADMIT, REPLICA_UNASSIGNED, REPLICA_STALE };

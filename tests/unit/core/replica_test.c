@@ -88,6 +88,57 @@ static struct replica leader_of_three(void)
 	return r;
 }
 
+static void fetched_full(struct replica *r, int32_t peer, int64_t offset, bool opens_reserve)
+{
+	step(r, (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
+					.now_ms = 1000,
+					.fetched = { peer, 100 + peer, offset, 0, .is_full = true,
+						     .opens_reserve = opens_reserve } });
+}
+
+TEST(a_full_follower_leaves_with_the_first_record_unless_it_is_needed)
+{
+	struct replica r = leader_of_three();
+
+	fetched_full(&r, 3, 0, false);
+	EXPECT(!fx.propose_isr && replica_withholds(&r, 3) && !replica_needs_full(&r));
+	append(&r, 10);
+	EXPECT(fx.propose_isr && fx.isr == 3);
+	answer(&r, ISR_ADOPTED, 11, 3);
+	fetched_full(&r, 3, 0, false);
+	EXPECT(!fx.propose_isr);
+	fetched_full(&r, 2, 0, false);
+	EXPECT(!fx.propose_isr && replica_needs_full(&r));
+	EXPECT(!replica_withholds(&r, 2) && !replica_withholds(&r, 3));
+	fetched(&r, 2, 10, 1000);
+	EXPECT(!replica_needs_full(&r) && replica_withholds(&r, 3));
+	EXPECT_EQ(r.high_watermark, 10);
+}
+
+TEST(a_full_follower_stays_where_no_producer_writes)
+{
+	struct replica r = leader_of_three();
+
+	fetched_full(&r, 3, 0, true);
+	append(&r, 10);
+	EXPECT(!fx.propose_isr && !replica_withholds(&r, 3));
+}
+
+TEST(a_follower_that_left_the_isr_joins_only_after_it_has_stored_more)
+{
+	struct replica r = leader_of_three();
+
+	append(&r, 10);
+	fetched(&r, 2, 4, 1000);
+	fetched(&r, 3, 4, 1000);
+	tick(&r, 2000 + LAG);
+	answer(&r, ISR_ADOPTED, 11, 1);
+	fetched(&r, 2, 4, 3000 + LAG);
+	EXPECT(!fx.propose_isr);
+	fetched(&r, 2, 5, 3000 + LAG);
+	EXPECT(fx.propose_isr && fx.isr == 3);
+}
+
 TEST(hw_waits_for_slowest_isr_member)
 {
 	struct replica r = leader_of_three();
