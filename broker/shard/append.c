@@ -25,6 +25,7 @@
 #include "broker/shard/persist.h"
 #include "broker/shard/read.h"
 #include "broker/shard/shard.h"
+#include "broker/shard/space.h"
 #include "broker/shard/succession.h"
 #include "common/base/mark.h"
 #include "common/wire/codec.h"
@@ -42,6 +43,7 @@ static enum kerr ask_order(const struct append_call *, struct append_op *, struc
 static enum kerr barred_by(const struct append_call *, const struct partition *);
 static enum kerr refuse_barred(struct append_op *, const struct partition *, enum kerr);
 static enum kerr refuse_full(struct append_op *, const struct partition *);
+static enum kerr refuse_full_follower(struct append_op *, const struct partition *);
 static enum kerr refuse_short(struct append_op *);
 static enum kerr explain(struct append_op *, enum kerr, const char *fmt, ...) printf_like(3, 4);
 static enum kerr validate(struct append_call *, struct append_op *, struct partition *,
@@ -169,8 +171,8 @@ static enum kerr admit(struct append_op *op, struct partition *p)
 		return partition_refusal(p);
 	if ((e = partition_know_producers(p)) == ERR_OK)
 		return KERR_NONE;
-	if (e == ERR_NOFILES)
-		return refuse_short(op);
+	if (partition_note_full(p, e))
+		return e == ERR_NOFILES ? refuse_short(op) : refuse_full(op, p);
 	partition_fail(p, e);
 	return KERR_KAFKA_STORAGE_ERROR;
 }
@@ -207,22 +209,27 @@ static enum kerr barred_by(const struct append_call *c, const struct partition *
 {
 	if (c->acks == -1 && !replica_has_enough(&p->replica))
 		return KERR_NOT_ENOUGH_REPLICAS;
-	return atomic_load(&p->shard->broker->dirs->v[p->dir].is_full) ? KERR_KAFKA_STORAGE_ERROR
-								       : KERR_NONE;
+	if (dirs_is_full(p->shard->broker->dirs, p->dir) || replica_needs_full(&p->replica))
+		return KERR_KAFKA_STORAGE_ERROR;
+	return KERR_NONE;
 }
 
 static enum kerr refuse_barred(struct append_op *op, const struct partition *p, enum kerr e)
 {
 	if (e != KERR_NOT_ENOUGH_REPLICAS) {
 		MARK(produce_refused_by_a_full_disk);
-		return refuse_full(op, p);
+		return replica_needs_full(&p->replica) &&
+				       !dirs_is_full(p->shard->broker->dirs, p->dir)
+			       ? refuse_full_follower(op, p)
+			       : refuse_full(op, p);
 	}
 	MARK(produce_refused_below_min_isr);
 	return explain(op, e,
 		       "%d of %d replicas are in sync, min.insync.replicas asks for %d; "
-		       "nothing was written",
+		       "%snothing was written",
 		       replica_isr_count(&p->replica), p->replica.n_peers,
-		       replica_min_isr(&p->replica));
+		       replica_min_isr(&p->replica),
+		       p->replica.full ? "a follower's disk is full; " : "");
 }
 
 static enum kerr refuse_full(struct append_op *op, const struct partition *p)
@@ -232,6 +239,17 @@ static enum kerr refuse_full(struct append_op *op, const struct partition *p)
 	return explain(op, KERR_KAFKA_STORAGE_ERROR,
 		       "%s has %lld bytes left: delete topics or records, or add room", dir->path,
 		       (long long)atomic_load(&dir->free_bytes));
+}
+
+static enum kerr refuse_full_follower(struct append_op *op, const struct partition *p)
+{
+	int32_t ids[REPLICAS_MAX];
+	int32_t n = replica_ids_of(&p->replica, p->replica.full, ids);
+
+	return explain(op, KERR_KAFKA_STORAGE_ERROR,
+		       "the disk of broker %d is full (%d of %d replicas, min.insync.replicas=%d): "
+		       "delete topics or records, or add space",
+		       ids[0], n, p->replica.n_peers, replica_min_isr(&p->replica));
 }
 
 static enum kerr refuse_short(struct append_op *op)
@@ -346,6 +364,7 @@ static enum err write_batch(struct partition *p, struct validate_result *r,
 		persist_producers(p, done.roll_offset);
 	counts_add(&p->shard->counts, p->counts, COUNT_BYTES_IN, r->batch.size);
 	counts_add(&p->shard->counts, p->counts, COUNT_RECORDS_IN, r->batch.n_records);
+	space_note_append(p, r->batch.size);
 	if (by->id >= 0)
 		partition_noted(p, by);
 	partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED,

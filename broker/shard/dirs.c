@@ -147,9 +147,36 @@ void dirs_fail(struct dirs *d, int dir)
 
 void dirs_fill(struct dirs *d, int dir)
 {
-	if (!atomic_exchange(&d->v[dir].is_full, true))
+	if (dirs_set_full(d, dir, true))
 		log_error("dirs", "full: produces to it are refused until there is room",
 			  F_Z("path", d->v[dir].path));
+}
+
+bool dirs_is_full(const struct dirs *d, int dir)
+{
+	return atomic_load(&d->v[dir].is_full);
+}
+
+bool dirs_set_full(struct dirs *d, int dir, bool is_full)
+{
+	if (atomic_exchange(&d->v[dir].is_full, is_full) == is_full)
+		return false;
+	atomic_fetch_add(&d->n_space_changes, 1);
+	return true;
+}
+
+void dirs_retry_markers(struct dirs *d, int dir)
+{
+	struct dir *v = &d->v[dir];
+
+	if (atomic_load(&v->has_clean_marker) && clean_marker_remove(d->env, v->path) == ERR_OK)
+		atomic_store(&v->has_clean_marker, false);
+	if (!atomic_load(&v->lacks_run_marker) || atomic_load(&v->free_bytes) == 0 ||
+	    run_marker_write(d->env, v->path, atomic_load(&d->broker_epoch)) != ERR_OK)
+		return;
+	atomic_store(&v->lacks_run_marker, false);
+	if (atomic_load(&v->offline)) /* dirs_fail came in between, and must have the last word */
+		(void)!run_marker_remove(d->env, v->path);
 }
 
 void dirs_unsettle(struct dirs *d, int dir)
@@ -184,6 +211,7 @@ void dirs_registered(struct dirs *d, int64_t broker_epoch)
 		enum err e = dirs_check(d, i) ? run_marker_write(d->env, d->v[i].path, broker_epoch)
 					      : ERR_OK;
 
+		atomic_store(&d->v[i].lacks_run_marker, e == ERR_NOSPACE);
 		if (e == ERR_NOSPACE || e == ERR_NOFILES)
 			log_warn("dirs", "cannot be marked: after a kill it counts as incomplete",
 				 F_Z("path", d->v[i].path), F_Z("why", err_text(e)));
@@ -215,7 +243,7 @@ void dirs_mark_clean(struct env *env, struct dirs *d, int64_t broker_epoch)
 			continue;
 		e = clean_marker_write(env, dir->path,
 				       broker_epoch >= 0 ? broker_epoch : dir->previous_epoch);
-		if (e != ERR_OK && e != ERR_NOFILES)
+		if (e != ERR_OK && e != ERR_NOFILES && e != ERR_NOSPACE)
 			dirs_fail(d, i);
 	}
 }

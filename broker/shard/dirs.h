@@ -37,6 +37,9 @@ struct dir {
 	_Atomic bool offline;
 	_Atomic bool is_unsettled;    /* the next start must scan: a log was left half way */
 	_Atomic bool is_full;         /* space.h */
+	_Atomic bool has_clean_marker; /* a full disk kept it: no log may change until it is gone */
+	_Atomic bool lacks_run_marker; /* a full disk kept it from being written */
+	_Atomic int64_t floor_bytes;  /* while full: what followers that catch up leave free */
 	_Atomic bool has_strays;      /* -stray directories, for DescribeLogDirs to look for */
 	_Atomic int64_t free_bytes;   /* as of the last look */
 	_Atomic int64_t total_bytes;  /* 0: not looked yet */
@@ -57,6 +60,7 @@ struct dirs {
 	struct strmap futures;
 	struct strmap checkpointed; /* the same of those that had records, and no directory now */
 	_Atomic int64_t broker_epoch, n_placed; /* of this process */
+	_Atomic uint32_t n_space_changes;       /* counts the changes of any is_full */
 	_Atomic bool names[DIRS_NAMES];         /* taken, by their hash */
 };
 
@@ -88,6 +92,10 @@ void dirs_fail(struct dirs *, int dir); /* any thread; logs once */
 void dirs_unsettle(struct dirs *, int dir);
 /* A write met a full disk: no more is produced to it until space.h finds room; any thread. */
 void dirs_fill(struct dirs *, int dir);
+bool dirs_is_full(const struct dirs *, int dir); /* short of space (space.h); any thread */
+bool dirs_set_full(struct dirs *, int dir, bool is_full); /* true: that is a change */
+/* Retries the changes of markers that a full disk has refused; blocks. */
+void dirs_retry_markers(struct dirs *, int dir);
 /* Under which nothing was lost, in no directory; -1: something may be missing. */
 int64_t dirs_previous_epoch(const struct dirs *);
 /* Something may be missing in some directory: the marks do not say in which. */

@@ -115,8 +115,15 @@ static enum err take_markers(struct env *env, struct dir *dir)
 	int64_t epoch;
 	enum err e = run_marker_read(env, dir->path, &dir->previous_epoch);
 
-	if (e != ERR_OK || (e = clean_marker_take(env, dir->path, &dir->was_clean, &epoch)))
+	if (e != ERR_OK)
 		return e;
+	e = clean_marker_take(env, dir->path, &dir->was_clean, &epoch);
+	if (e == ERR_NOSPACE) {
+		atomic_store(&dir->has_clean_marker, true);
+		atomic_store(&dir->is_full, true);
+	} else if (e != ERR_OK) {
+		return e;
+	}
 	if (dir->was_clean)
 		dir->previous_epoch = epoch;
 	e = run_marker_write(env, dir->path, dir->previous_epoch);

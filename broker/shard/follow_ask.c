@@ -1,5 +1,8 @@
 /* follow_ask.c - what a fetcher asks: one fetch for all of its partitions, and ranges where a log
  * is out of its leader's range. */
+#include <stdatomic.h>
+
+#include "broker/shard/dirs.h"
 #include "broker/shard/flushing.h"
 #include "broker/shard/follow_priv.h"
 #include "broker/shard/shard.h"
@@ -70,6 +73,25 @@ static bool is_stored(const struct follow *f)
 	return true;
 }
 
+static bool is_full(const struct partition *p)
+{
+	return dirs_is_full(p->shard->broker->dirs, p->dir);
+}
+
+/* The leader's session keeps what it was told last, so a disk that became full or has space again
+ * is a change of all its partitions. */
+static void note_space_changes(struct follow *f)
+{
+	uint32_t n = atomic_load(&f->shard->broker->dirs->n_space_changes);
+
+	if (n == f->space_changes)
+		return;
+	f->space_changes = n;
+	LIST_FOR (p, &f->members, struct partition, follow.node)
+		if (p->follow.state == FOLLOW_FETCHING && p->follow.told_full != is_full(p))
+			follow_note_change(p);
+}
+
 /* Normally one fetch in flight.  A second one goes out for a partition that was just added: the
  * leader ends the long poll of the first when it reads it. */
 void follow_ask_more(struct follow *f)
@@ -80,6 +102,7 @@ void follow_ask_more(struct follow *f)
 		return;
 	if (f->has_ranging && !f->is_ranging)
 		ask_ranges(f);
+	note_space_changes(f);
 	if (!is_stored(f))
 		return; /* follow_flushed */
 	if (!is_first_out && !is_second_out)
@@ -146,6 +169,7 @@ static void fill_fetch(struct follow *f, struct fetch_request *in)
 		t->partitions[0].log_start_offset = p->replica.log_start;
 		t->partitions[0].partition_max_bytes = piece(p);
 		t->partitions[0].producers_from = producer_sync_from(p);
+		t->partitions[0].is_full = p->follow.told_full = is_full(p);
 		p->follow.in_session = true;
 		p->follow.is_urgent = false;
 	}

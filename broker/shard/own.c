@@ -7,6 +7,7 @@
 #include "broker/shard/read.h"
 #include "broker/shard/flushing.h"
 #include "broker/shard/shard.h"
+#include "broker/shard/space.h"
 
 /* It fits a follower's frame; one above segment.bytes has a segment of its own. */
 #define OWN_BYTES_MAX ((int64_t)64 << 20)
@@ -21,6 +22,8 @@ enum err partition_append_own(struct partition *p, uint8_t *at, size_t n, int64_
 	batch_stamp(at, at, p->replica.log_end, p->replica.leader_epoch);
 	if (batch_view(&b.view, at, (int64_t)n) != BATCH_OK || (int64_t)n > OWN_BYTES_MAX)
 		return ERR_LIMIT;
+	if (!space_admits_append(p))
+		return ERR_NOSPACE;
 	if ((e = plog_append(p->log, &b, 1, env_wall_ms(p->shard->env), &done))) {
 		if (!partition_note_full(p, e))
 			partition_fail(p, e);

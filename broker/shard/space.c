@@ -6,11 +6,15 @@
 #include <stdatomic.h>
 
 #include "broker/shard/dirs.h"
+#include "broker/shard/partition.h"
 #include "broker/shard/shard.h"
 #include "common/base/log.h"
 
 #define LOOK_MS 1000
 #define ROOM_BYTES (1 << 20) /* the least that counts as room again */
+#define MEASURES_PER_RESERVE 16
+#define MEASURE_BYTES_MIN (64 << 10)
+#define MEASURE_BYTES_MAX (4 << 20)
 
 struct space {
 	struct broker *broker;
@@ -21,6 +25,7 @@ struct space {
 };
 
 static void on_timer(void *arg);
+static int64_t measure(struct broker *, struct env *, int dir);
 static void look_work(struct job *);
 static void look_done(struct job *);
 
@@ -61,33 +66,98 @@ static void on_timer(void *arg)
 	env_submit(s->env, &s->job);
 }
 
+/* Returns the free bytes, or -1.  Any thread. */
+static int64_t measure(struct broker *b, struct env *env, int dir)
+{
+	struct dir *d = &b->dirs->v[dir];
+	int64_t min = atomic_load(&b->free_bytes_min), left, total;
+
+	if (env->files->space(env, d->path, &left, &total))
+		return -1;
+	atomic_store(&d->free_bytes, left);
+	atomic_store(&d->total_bytes, total);
+	if (left < min && dirs_set_full(b->dirs, dir, true))
+		log_error("dirs", "nearly full: produces are refused until there is room",
+			  F_Z("path", d->path), F_I64("free_bytes", left),
+			  F_I64("log.dir.free.bytes.min", min));
+	/* Half of the reserve that there really is: the disk may be smaller than the setting. */
+	if (dirs_is_full(b->dirs, dir))
+		atomic_store(&d->floor_bytes,
+			     i64_max(atomic_load(&d->floor_bytes), i64_min(left, min) / 2));
+	return left;
+}
+
 /* On a thread of the io pool; the shards read the flags without asking. */
 static void look_work(struct job *job)
 {
 	struct space *s = CONTAINER_OF(job, struct space, job);
 	struct dirs *dirs = s->broker->dirs;
-	int64_t min = atomic_load(&s->broker->free_bytes_min);
+	int64_t enough = i64_max(2 * atomic_load(&s->broker->free_bytes_min), ROOM_BYTES);
 
 	for (int i = 0; i < dirs->n; i++) {
 		struct dir *d = &dirs->v[i];
-		int64_t left, total;
-		if (!dirs_check(dirs, i) ||
-		    job->home->files->space(job->home, d->path, &left, &total))
+		int64_t left;
+
+		if (!dirs_check(dirs, i))
 			continue;
-		atomic_store(&d->free_bytes, left);
-		atomic_store(&d->total_bytes, total);
-		if (left < min && !atomic_exchange(&d->is_full, true))
-			log_error("dirs", "nearly full: produces are refused until there is room",
-				  F_Z("path", d->path), F_I64("free_bytes", left),
-				  F_I64("log.dir.free.bytes.min", min));
-		else if (left >= i64_max(2 * min, ROOM_BYTES) &&
-			 atomic_exchange(&d->is_full, false))
-			log_info("dirs", "there is room again", F_Z("path", d->path),
-				 F_I64("free_bytes", left));
+		left = measure(s->broker, job->home, i);
+		dirs_retry_markers(dirs, i);
+		if (left < enough || atomic_load(&d->has_clean_marker) ||
+		    !dirs_set_full(dirs, i, false))
+			continue;
+		atomic_store(&d->floor_bytes, 0);
+		log_info("dirs", "there is room again", F_Z("path", d->path),
+			 F_I64("free_bytes", left));
 	}
 }
 
 static void look_done(struct job *job)
 {
 	CONTAINER_OF(job, struct space, job)->is_busy = false;
+}
+
+/* Fast producers write more than the whole reserve between two runs of the job. */
+void space_note_append(struct partition *p, int64_t bytes)
+{
+	struct shard *s = p->shard;
+	int64_t step;
+
+	if ((s->bytes_to_measure -= bytes) > 0)
+		return;
+	step = s->dynamic.free_bytes_min / MEASURES_PER_RESERVE / s->broker->n_shards;
+	s->bytes_to_measure = i64_min(i64_max(step, MEASURE_BYTES_MIN), MEASURE_BYTES_MAX);
+	(void)measure(s->broker, s->env, p->dir);
+}
+
+static bool is_internal(const struct partition *p)
+{
+	return str_eq(p->topic, STR("__consumer_offsets")) ||
+	       str_eq(p->topic, STR("__transaction_state"));
+}
+
+bool space_opens_reserve(const struct partition *p)
+{
+	return is_internal(p) || dirs_is_full(p->shard->broker->dirs, p->dir);
+}
+
+/* A member of the ISR lacks only what was in flight.  Any other follower may lack more than the
+ * reserve holds, and leaves half of it to the offsets and markers of other partitions. */
+bool space_admits_fetched(const struct partition *p, bool uses_reserve)
+{
+	const struct dir *d = &p->shard->broker->dirs->v[p->dir];
+	const struct replica *r = &p->replica;
+
+	if (!atomic_load(&d->is_full))
+		return true;
+	if (!space_admits_append(p))
+		return false;
+	if (is_internal(p))
+		return true;
+	return uses_reserve && ((r->isr & replica_mask_of(r, &r->self, 1)) ||
+				atomic_load(&d->free_bytes) > atomic_load(&d->floor_bytes));
+}
+
+bool space_admits_append(const struct partition *p)
+{
+	return !atomic_load(&p->shard->broker->dirs->v[p->dir].has_clean_marker);
 }
