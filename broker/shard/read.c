@@ -14,6 +14,7 @@
 #include "broker/shard/partition_rebuild.h"
 #include "broker/shard/scrubbing.h"
 #include "broker/shard/shard.h"
+#include "broker/shard/space.h"
 #include "common/base/mark.h"
 
 #define PRODUCERS_MAX 10000 /* about 1 MB, at most 3 */
@@ -136,12 +137,14 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	 * and never a fetch that was told to diverge (KAFKA-13141) or that does not know our epoch.
 	 */
 	if (c->stage == READ_FIRST && c->replica >= 0 && op->leader_epoch == r->leader_epoch)
-		partition_step(p, &(struct replica_event){
-					  .kind = REPLICA_EV_FETCHED_BY,
-					  .now_ms = env_mono_ms(c->call.to->env),
-					  .fetched = { c->replica, c->replica_epoch, op->offset,
-						       op->log_start_of_follower,
-						       lacks_producers(op, p), c->unseen_ms } });
+		partition_step(
+			p, &(struct replica_event){
+				   .kind = REPLICA_EV_FETCHED_BY,
+				   .now_ms = env_mono_ms(c->call.to->env),
+				   .fetched = { c->replica, c->replica_epoch, op->offset,
+						op->log_start_of_follower, lacks_producers(op, p),
+						c->unseen_ms, op->is_full,
+						op->is_full && space_opens_reserve(p) } });
 	if (c->replica >= 0 && lacks_producers(op, p))
 		producer_sync_give(p, op, &c->producers_room);
 	if (c->committed_only && (op->error = know_transactions(p)) != KERR_NONE)
@@ -152,6 +155,8 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	op->log_start = r->log_start;
 	int64_t max = i64_min(op->max_bytes, budget);
 	op->has_more = op->offset < bound;
+	if (op->is_full && replica_withholds(r, c->replica))
+		return;
 	if (!op->has_more || (max <= 0 && !min_one) || is_throttled(c, p, &max))
 		return;
 	if ((op->error = scrubbing_admits(p, op->offset, &bound)) != KERR_NONE)
@@ -179,7 +184,7 @@ static enum kerr know_transactions(struct partition *p)
 {
 	enum err e = partition_know_producers(p);
 
-	if (e && e != ERR_NOFILES)
+	if (e && !partition_note_full(p, e))
 		partition_fail(p, e);
 	return e ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
 }
