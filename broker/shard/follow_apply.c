@@ -5,15 +5,13 @@
  * taken (KAFKA-18723): the caller drops answers to requests of an earlier epoch. */
 #include "broker/shard/follow_apply.h"
 
-#include <stdatomic.h>
-
 #include "broker/log/holes.h"
-#include "broker/shard/dirs.h"
 #include "broker/shard/discard.h"
 #include "broker/shard/partition_rebuild.h"
 #include "broker/shard/persist.h"
 #include "broker/shard/flushing.h"
 #include "broker/shard/shard.h"
+#include "broker/shard/space.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
 
@@ -47,7 +45,7 @@ static struct discard divergence_at(const struct partition *p, int64_t offset)
 enum follow_verdict follow_apply(struct partition *p, const struct fetch_response_partition *r)
 {
 	bool is_refused = false;
-	enum err e;
+	enum err e = ERR_OK;
 
 	if (partition_fail_if_lost(p))
 		return FOLLOW_DEAD;
@@ -56,9 +54,12 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 	if (r->diverging_epoch.end_offset >= 0 || r->diverging_epoch.epoch >= 0)
 		return cut(p, (struct epoch_entry){ r->diverging_epoch.epoch,
 						    r->diverging_epoch.end_offset });
-	if (r->records.n > 0 && atomic_load(&p->shard->broker->dirs->v[p->dir].is_full))
-		return FOLLOW_REST; /* falls out of the ISR by its lag, and keeps its log whole */
-	e = r->records.n > 0 ? append_all(p, r, &is_refused) : ERR_OK;
+	/* Without its records the response still tells the log start, which frees space.  A leader
+	 * that has not heard of the full disk yet is told at once. */
+	if (r->records.n > 0 && !space_admits_fetched(p, r->uses_reserve))
+		is_refused = p->follow.told_full;
+	else if (r->records.n > 0)
+		e = append_all(p, r, &is_refused);
 	if (partition_note_full(p, e)) {
 		is_refused = true; /* what came before the end of the disk counts */
 	} else if (e) {
@@ -240,6 +241,7 @@ static enum err write_piece(struct partition *p, struct piece *piece)
 		epoch_cache_assign(&p->epochs, b->leader_epoch, b->base_offset);
 		partition_note(p, b, env_wall_ms(p->shard->env));
 		counts_add(&p->shard->counts, p->counts, COUNT_COPIED_IN, b->size);
+		space_note_append(p, b->size);
 	}
 	persist_epochs(p);
 	flushing_due(p);
