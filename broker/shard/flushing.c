@@ -89,8 +89,8 @@ static void flush_done(struct job *job)
 	struct flush_job *j = CONTAINER_OF(job, struct flush_job, job);
 	enum err e = plog_flush_end(j->p->log, j->flush);
 
-	/* Without a descriptor the next look at what is due tries again. */
-	if (e && e != ERR_NOFILES && !j->p->is_dropped)
+	/* Without a descriptor or space, the next check of what is due retries. */
+	if (e && !j->p->is_dropped && !partition_note_full(j->p, e))
 		partition_fail(j->p, e);
 	else if (!e && !j->p->is_dropped && j->p->state == PARTITION_OPEN)
 		go_on(j->p);

@@ -91,11 +91,11 @@ static enum err rename_both(struct move *m, const char *to, char retired[LOGDIR_
 	struct dirs *dirs = p->shard->broker->dirs;
 	enum err e = env->files->rename(env, m->path, to);
 
-	if (!e && (e = env->files->sync_dir(env, dirs->v[m->dir].path)) == ERR_NOFILES) {
-		e = env->files->rename(env, to, m->path);
-		if (!e)
-			return ERR_NOFILES;
-	}
+	if (e == ERR_NOSPACE)
+		return e; /* nothing has changed */
+	if (!e && plog_is_shortage(e = env->files->sync_dir(env, dirs->v[m->dir].path)) &&
+	    env->files->rename(env, to, m->path) == ERR_OK)
+		return e;
 	if (e) {
 		dirs_fail(dirs, m->dir);
 		stay(p);

@@ -73,11 +73,11 @@ struct plog_config partition_log_config(const struct partition *p)
 	};
 }
 
-/* Out of descriptors half way, or its files were taken away: that says nothing about
+/* Out of descriptors or space half way, or its files were taken away: that says nothing about
  * the device. */
 bool partition_failed_alone(struct partition *p, enum err e)
 {
-	return e == ERR_NOFILES || (p->log && plog_ran_out(p->log)) ||
+	return plog_is_shortage(e) || (p->log && plog_ran_out(p->log)) ||
 	       (p->log && !plog_is_there(p->log) && p->dir >= 0 &&
 		dirs_check(p->shard->broker->dirs, p->dir));
 }

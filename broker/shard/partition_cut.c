@@ -35,7 +35,7 @@ enum err partition_truncate(struct partition *p, int64_t offset)
 		return e;
 	p->doubts_producers = true;
 	e = partition_know_producers(p);
-	return e == ERR_NOFILES ? ERR_OK : e; /* the log is cut, and with that right */
+	return plog_is_shortage(e) ? ERR_OK : e; /* the log is cut, and with that right */
 }
 
 enum err partition_restart(struct partition *p, int64_t offset)

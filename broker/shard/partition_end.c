@@ -79,6 +79,7 @@ void partition_forget(struct partition *p)
 void partition_close(struct partition *p)
 {
 	enum err e, closed;
+	int64_t end;
 
 	move_close(p);
 	if (p->state != PARTITION_OPEN)
@@ -90,17 +91,22 @@ void partition_close(struct partition *p)
 	e = persist_epochs_now(p);
 	if (!e && plog_end(p->log) > 0)
 		e = persist_producers_now(p);
-	p->recovery_point = plog_end(p->log);
+	p->recovery_point = plog_recovery_point(p->log);
+	end = plog_end(p->log);
 	closed = plog_close(p->log);
-	if (closed || e) {
-		p->state = PARTITION_OFFLINE;
-		if ((!closed || closed == ERR_NOFILES) && (!e || e == ERR_NOFILES))
-			dirs_unsettle(p->shard->broker->dirs, p->dir);
-		else
-			dirs_fail(p->shard->broker->dirs, p->dir);
-		log_error("partition", "its log did not close well", F_Z("partition", p->dir_name));
-	}
 	p->log = NULL;
+	if (!closed)
+		p->recovery_point = end;
+	if (!closed && !e)
+		return;
+	log_error("partition", "its log did not close well", F_Z("partition", p->dir_name),
+		  F_Z("error", err_text(closed ? closed : e)));
+	if ((!closed || plog_is_shortage(closed)) && (!e || plog_is_shortage(e))) {
+		dirs_unsettle(p->shard->broker->dirs, p->dir); /* it keeps its checkpoint rows */
+	} else {
+		p->state = PARTITION_OFFLINE;
+		dirs_fail(p->shard->broker->dirs, p->dir);
+	}
 }
 
 /* Nobody may wait here any longer: parked reads are answered before this returns. */

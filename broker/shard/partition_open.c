@@ -31,6 +31,7 @@
 /* So long a namesake waits for the checkpoints to forget the one that was dropped. */
 #define FORGOTTEN_MS_MAX 2000
 #define ROOM_AGAIN_MS 1000
+#define OPEN_BYTES_MIN (256 << 10) /* of the reserve: enough to retry an opening */
 
 static struct partition *partition_new(struct shard *, const struct image_topic *, int32_t number);
 static void open_done(struct job *);
@@ -208,7 +209,7 @@ static void open_tick(void *arg)
 		look_again(j, j->state, j->pause_ms);
 		j->pause_ms = i64_min(2 * j->pause_ms, CLAIM_AGAIN_MS_MAX);
 	} else if (!ends && j->err == ERR_NOSPACE &&
-		   atomic_load(&p->shard->broker->dirs->v[p->dir].is_full)) {
+		   atomic_load(&p->shard->broker->dirs->v[p->dir].free_bytes) < OPEN_BYTES_MIN) {
 		look_again(j, OPEN_LACKS, ROOM_AGAIN_MS);
 	} else {
 		j->state = OPEN_WORKS;
@@ -258,7 +259,7 @@ static void open_end(struct open_job *j)
 		p->state = PARTITION_OFFLINE; /* it never was there */
 	} else if (j->err) {
 		p->state = PARTITION_OFFLINE;
-		if (j->err == ERR_NOFILES)
+		if (plog_is_shortage(j->err) || (p->log && plog_ran_out(p->log)))
 			dirs_unsettle(s->broker->dirs, p->dir);
 		else
 			dirs_fail(s->broker->dirs, p->dir);
@@ -361,7 +362,7 @@ static void opened(struct open_job *j)
 	if ((j->err = aborts_cut(p, plog_end(p->log))))
 		return;
 	j->err = partition_know_producers(p);
-	if (j->err == ERR_NOFILES)
+	if (plog_is_shortage(j->err))
 		j->err = ERR_OK; /* looked for again before the first append */
 	if (j->recovery.bytes_scanned > 0 || j->recovery.bytes_cut > 0)
 		log_info("partition", "recovered", F_Z("partition", p->dir_name),
