@@ -177,6 +177,7 @@ static void rename_one(struct env *env, struct removal *r)
 	struct uuid id;
 	enum err e = ERR_OK;
 
+	r->is_put_off = false;
 	snprintf(path, sizeof(path), "%s/%s", r->root, r->name);
 	if (r->fate == LOGDIR_STRAY && r->found && (r->found->is_claimed || is_a_nodes(env, path)))
 		return;
@@ -190,6 +191,7 @@ static void rename_one(struct env *env, struct removal *r)
 	if (!e)
 		e = logdir_rename(env, r->root, r->name, r->unique, r->fate, r->retired);
 	r->is_retired = e == ERR_OK;
+	r->is_put_off |= e == ERR_NOSPACE;
 	if (r->fate != LOGDIR_STRAY && (e == ERR_IO || !dirs_check(r->shard->broker->dirs, r->dir)))
 		dirs_fail(r->shard->broker->dirs, r->dir);
 }
@@ -251,7 +253,7 @@ static void remove_work(struct job *job)
 
 	enum err e = r->is_retired ? logdir_remove(job->home, r->root, r->retired) : ERR_OK;
 
-	r->is_put_off = e == ERR_NOFILES;
+	r->is_put_off = plog_is_shortage(e);
 	if (e && !r->is_put_off)
 		log_warn("retention", "a deleted partition's directory stays", F_Z("dir", r->root),
 			 F_Z("name", r->retired));
