@@ -6,6 +6,7 @@
 #include "tests/sim/names.h"
 
 #define PARENT_BYTES 1024
+#define RESERVE_LEFT_BYTES (32 << 20)
 
 static struct disk *disk_of(struct env *env)
 {
@@ -22,7 +23,7 @@ struct disk *disk_new(struct world *w)
 	struct disk *d = mem_alloc(sizeof(*d));
 
 	d->world = w;
-	d->bytes_max = INT64_MAX;
+	d->bytes_max = d->quota = INT64_MAX;
 	d->opens_left = -1;
 	return d;
 }
@@ -37,6 +38,7 @@ void disk_fail(struct disk *d, unsigned faults, uint32_t den)
 {
 	d->faults = faults;
 	d->fault_den = den;
+	d->has_failed |= den > 0;
 }
 
 void disk_fail_below(struct disk *d, const char *dir)
@@ -45,6 +47,7 @@ void disk_fail_below(struct disk *d, const char *dir)
 
 	ASSERT(n < sizeof(d->dead));
 	memcpy(d->dead, dir, n + 1);
+	d->has_failed |= n > 0;
 }
 
 static void away(const char *dir, char out[2 * DEVICE_BYTES])
@@ -71,6 +74,29 @@ void disk_mount(struct disk *d, const char *dir)
 void disk_limit(struct disk *d, int64_t bytes_max)
 {
 	d->bytes_max = bytes_max;
+}
+
+void disk_fill(struct disk *d, enum disk_fill fill)
+{
+	d->fill = fill;
+	d->quota = fill == FILL_NONE ? INT64_MAX
+				     : d->bytes + (fill == FILL_RESERVE ? RESERVE_LEFT_BYTES : 0);
+}
+
+bool disk_has_failed(const struct disk *d)
+{
+	return d->has_failed;
+}
+
+static int64_t capacity(const struct disk *d)
+{
+	return i64_min(d->bytes_max, d->quota);
+}
+
+/* Does a full disk refuse a change that needs no space elsewhere? */
+static bool refuses(const struct disk *d, enum disk_fill from)
+{
+	return d->fill >= (int)from && d->bytes >= d->quota && !d->world->is_watched;
 }
 
 void disk_starve(struct disk *d, int64_t opens)
@@ -226,6 +252,7 @@ void disk_damage(struct file *f, int64_t from, int64_t to, uint64_t place, bool 
 		i->at[at] = is_misdirected ? i->at[source++] : (uint8_t)~i->at[at];
 	touch(i, from, end);
 	make_durable(handle_of(f)->disk, i);
+	handle_of(f)->disk->has_failed = true;
 }
 
 bool disk_has_lost(const struct disk *d)
@@ -351,12 +378,14 @@ static enum err disk_open(struct env *env, const char *path, unsigned flags, str
 	if (!name) {
 		if (!has_parent(d, path))
 			return ERR_IO;
-		if (d->bytes >= d->bytes_max)
+		if (d->bytes >= capacity(d))
 			return ERR_NOSPACE;
 		name = names_create(d, path, mem_alloc(sizeof(struct inode)));
 		name->inode->dirty_from = INT64_MAX;
 		name_device(path, name->inode->device);
 	}
+	if ((flags & FILE_TRUNCATE) && refuses(d, FILL_COPYING))
+		return ERR_NOSPACE;
 	if (flags & FILE_TRUNCATE)
 		resize(d, name->inode, 0);
 	h = mem_alloc(sizeof(*h));
@@ -389,11 +418,16 @@ static enum err disk_writev(struct file *f, const struct file_iov *iov, int n, i
 
 	for (int k = 0; k < n; k++) {
 		int64_t bytes = (int64_t)iov[k].n, grow = i64_max(0, at + bytes - taken(i));
-		bool is_full = d->bytes + grow > d->bytes_max,
+		bool is_full = (d->bytes + grow > capacity(d) &&
+				(grow > 0 || d->bytes > d->bytes_max)) ||
+			       refuses(d, FILL_COPYING),
 		     is_broken = fails(d, DISK_WRITE, i->device);
 
 		if (is_full || is_broken) /* a short write */
 			bytes = (int64_t)world_chance(d->world, STREAM_DISK, (uint64_t)bytes + 1);
+		if (is_full &&
+		    d->fill != FILL_NONE) /* of an overwrite nothing, of an append not all */
+			bytes = at < i->n ? 0 : bytes / 2;
 		if (at + bytes > i->n && bytes > 0)
 			resize(d, i, at + bytes);
 		if (bytes > 0)
@@ -440,6 +474,8 @@ static enum err disk_truncate(struct file *f, int64_t bytes)
 
 	if (fails(handle_of(f)->disk, DISK_WRITE, i->device))
 		return ERR_IO;
+	if (refuses(handle_of(f)->disk, FILL_COPYING))
+		return ERR_NOSPACE;
 	set_room(handle_of(f)->disk, i, 0);
 	resize(handle_of(f)->disk, i, bytes);
 	return ERR_OK;
@@ -452,7 +488,7 @@ static enum err disk_reserve(struct file *f, int64_t at, int64_t n)
 
 	if (fails(d, DISK_WRITE, i->device))
 		return ERR_IO;
-	if (d->bytes + i64_max(0, at + n - taken(i)) > d->bytes_max)
+	if (d->bytes + i64_max(0, at + n - taken(i)) > capacity(d))
 		return ERR_NOSPACE;
 	set_room(d, i, i64_max(i->room, at + n));
 	return ERR_OK;
@@ -503,6 +539,8 @@ static enum err disk_rename(struct env *env, const char *from, const char *to)
 {
 	if (is_dead(disk_of(env), to))
 		return ERR_IO;
+	if (refuses(disk_of(env), FILL_COPYING) && disk_has(disk_of(env), from))
+		return ERR_NOSPACE;
 	return names_rename(disk_of(env), from, to) ? ERR_OK : ERR_NOT_FOUND;
 }
 
@@ -510,6 +548,8 @@ static enum err disk_unlink(struct env *env, const char *path)
 {
 	if (is_dead(disk_of(env), path))
 		return ERR_IO;
+	if (refuses(disk_of(env), FILL_FROZEN) && disk_has(disk_of(env), path))
+		return ERR_NOSPACE;
 	return names_remove(disk_of(env), path, false) ? ERR_OK : ERR_NOT_FOUND;
 }
 
@@ -519,8 +559,11 @@ static enum err disk_mkdir(struct env *env, const char *path)
 
 	if (is_dead(d, path) || !has_parent(d, path))
 		return ERR_IO;
-	if (!names_find(&d->seen, path))
-		names_create(d, path, NULL);
+	if (names_find(&d->seen, path))
+		return ERR_OK;
+	if (refuses(d, FILL_COPYING) && !disk_has_below(d, path))
+		return ERR_NOSPACE;
+	names_create(d, path, NULL);
 	return ERR_OK;
 }
 
@@ -530,6 +573,8 @@ static enum err disk_rmdir(struct env *env, const char *path)
 		return ERR_NOFILES;
 	if (is_dead(disk_of(env), path))
 		return ERR_IO;
+	if (refuses(disk_of(env), FILL_FROZEN) && disk_has(disk_of(env), path))
+		return ERR_NOSPACE;
 	(void)names_remove(disk_of(env), path, true);
 	return ERR_OK;
 }
@@ -564,8 +609,8 @@ static enum err disk_space(struct env *env, const char *path, int64_t *free_byte
 	struct disk *d = disk_of(env);
 
 	(void)path;
-	*total_bytes = d->bytes_max;
-	*free_bytes = i64_max(0, d->bytes_max - d->bytes);
+	*total_bytes = capacity(d);
+	*free_bytes = i64_max(0, capacity(d) - d->bytes);
 	return ERR_OK;
 }
 

@@ -9,6 +9,15 @@
 
 enum disk_fault { DISK_WRITE = 1, DISK_SYNC = 2, DISK_READ = 4 };
 
+enum disk_fill {
+	FILL_NONE,
+	FILL_RESERVE,   /* half of the default log.dir.free.bytes.min is left */
+	FILL_LAST_BYTE, /* no file grows or is created */
+	FILL_COPYING,   /* copy-on-write: nor is one overwritten, truncated or renamed */
+	FILL_FROZEN,    /* nor removed */
+	FILLS
+};
+
 extern const struct files_ops disk_files;
 struct disk *disk_new(struct world *);
 void disk_free(struct disk *);
@@ -29,6 +38,9 @@ void disk_damage(struct file *, int64_t from, int64_t to, uint64_t place, bool i
 bool disk_has_lost(const struct disk *); /* something that an eviction takes */
 void disk_evict(struct disk *); /* clean pages: what comes back is what the device has */
 void disk_limit(struct disk *, int64_t bytes_max); /* beyond it: ERR_NOSPACE */
+/* Other files take the space, or give it back.  What the broker deletes meanwhile is free. */
+void disk_fill(struct disk *, enum disk_fill);
+bool disk_has_failed(const struct disk *);
 void disk_starve(struct disk *, int64_t opens); /* after so many more: ERR_NOFILES; -1: never */
 int64_t disk_files_open(const struct disk *);
 bool disk_is_sound(const struct disk *); /* none of these */

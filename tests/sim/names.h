@@ -48,6 +48,9 @@ struct disk {
 	uint32_t fault_den;
 	char dead[DEVICE_BYTES]; /* a device that answers nothing; empty: none */
 	uint8_t n_power_losses;
+	int64_t quota; /* disk_fill: a second limit, which needs no repair */
+	int fill;      /* enum disk_fill */
+	bool has_failed; /* any call, ever, with ERR_IO */
 };
 struct handle {
 	struct file file;
