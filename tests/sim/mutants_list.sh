@@ -177,14 +177,14 @@ by scene/producers_move_with_the_log
 mutant producers_stay_behind_a_move broker/shard/move_swap.c \
 	's/m->producers != plog_end\(m->p->log\)/false/'
 by scene/a_truncation_waits_for_descriptors
-mutant truncation_needs_its_descriptors broker/shard/partition_cut.c 's/return e == ERR_NOFILES \? ERR_OK : e; \/\* the log is cut/return e; \/*/'
+mutant truncation_needs_its_descriptors broker/shard/partition_cut.c 's/return plog_is_shortage\(e\) \? ERR_OK : e; \/\* the log is cut/return e; \/*/'
 by unit/log/recover_test
-mutant cut_needs_its_descriptors broker/log/cut.c 's/ && \(e = plog_settle_cut\(l\)\) == ERR_NOFILES\)\n\t\te = ERR_OK;/)\n\t\te = plog_settle_cut(l);/'
+mutant cut_needs_its_descriptors broker/log/cut.c 's/ && plog_is_shortage\(e = plog_settle_cut\(l\)\)\)\n\t\te = ERR_OK;/)\n\t\te = plog_settle_cut(l);/'
 by scene/a_move_waits_for_descriptors
 mutant moves_end_without_descriptors broker/shard/move.c 's/e == ERR_NOFILES \|\| \(m->log/(m->log/'
 by scene/a_move_waits_for_descriptors
 mutant copy_keeps_the_name_it_could_not_sync broker/shard/move_swap.c \
-	's/e = env->files->rename\(env, to, m->path\);/e = ERR_OK;/'
+	's/env->files->rename\(env, to, m->path\) == ERR_OK/true/'
 by scene/a_snapshot_is_made_up_for
 mutant snapshot_of_a_roll_is_lost broker/shard/retention.c 's/p->lacks_producers \|\| //'
 by scene/the_scan_teaches_epochs
@@ -376,6 +376,7 @@ mutant votes_of_the_living_are_taken controller/core/raft_voters.c \
 
 # ---- transactions
 . tests/sim/mutants_txn.sh
+. tests/sim/mutants_full_disks.sh
 
 # ---- compaction
 . tests/sim/mutants_compact.sh

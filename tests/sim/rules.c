@@ -71,6 +71,9 @@ static const struct rule rules[] = {
 	/* compaction: table.c, check_table.c */
 	{ 63, "the last record of a key that is in force stays, and is given to every reader" },
 	{ 64, "a tombstone or a marker stays as long as what it is about" },
+	/* full disks: full_disks.c */
+	{ 79, "a full disk fails no log directory, and a stalled follower stays out of the ISR" },
+	{ 80, "with all disks at the reserve, offsets are committed and transactions end" },
 	/* administration: admin.c */
 	{ 57, "whoever creates a topic is not told that it was there before" },
 };

@@ -19,6 +19,8 @@ static draw draw_none, draw_damage, draw_down, draw_long, draw_slow, draw_drag, 
 	draw_clock, draw_full, draw_failing, draw_controller, draw_wipe, draw_dir, draw_member,
 	draw_writer;
 
+static draw draw_space;
+
 static const struct {
 	const char *name;
 	draw *draw;
@@ -54,6 +56,7 @@ static const struct {
 	[FAULT_FALL] = { "fall", draw_writer },
 	[FAULT_DOZE] = { "doze", draw_writer },
 	[FAULT_DARK] = { "dark", draw_down },
+	[FAULT_SPACE] = { "space", draw_space },
 };
 
 const char *fault_name(enum fault_kind kind)
@@ -167,6 +170,16 @@ static void draw_full(struct fault *f, const struct swarm *s, struct prng *p)
 	f->n = 1000;
 }
 
+/* Some brokers, or all. */
+static void draw_space(struct fault *f, const struct swarm *s, struct prng *p)
+{
+	int64_t all = (1 << s->brokers) - 1;
+
+	f->for_us = up_to(p, CUT_US_MAX);
+	f->n = 4 * (prng_chance(p, 1, 3) ? all : up_to(p, all));
+	f->n += (int64_t)prng_below(p, 4);
+}
+
 static void draw_failing(struct fault *f, const struct swarm *s, struct prng *p)
 {
 	(void)s;
@@ -207,6 +220,8 @@ static void draw_writer(struct fault *f, const struct swarm *s, struct prng *p)
 
 static bool has_victims(const struct swarm *s, int kind)
 {
+	if (kind == FAULT_SPACE)
+		return true;
 	if (kind == FAULT_FALL || kind == FAULT_DOZE)
 		return s->writers > 0;
 	return kind < FAULT_DIE || kind == FAULT_DARK || s->members > 0;

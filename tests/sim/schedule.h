@@ -41,6 +41,7 @@ enum fault_kind {
 	FAULT_FALL,  /* a transactional producer is killed; comes back after for_us */
 	FAULT_DOZE,  /* it stands still */
 	FAULT_DARK,  /* all brokers lose their power at once */
+	FAULT_SPACE, /* full disks: n % 4 says how full, the bits of n / 4 on which brokers */
 	FAULT_KINDS
 };
 

@@ -120,6 +120,8 @@ static const struct field fields[] = {
 	{ "deaf-rate", FIELD_RATE, RATE(FAULT_DEAF), 0, 0, "machines that accept no connection" },
 	{ "clock-rate", FIELD_RATE, RATE(FAULT_CLOCK), 0, 0, "wall clocks that jump" },
 	{ "full-rate", FIELD_RATE, RATE(FAULT_FULL), 0, 0, "full disks" },
+	{ "space-rate", FIELD_RATE, RATE(FAULT_SPACE), 0, 0,
+	  "full disks on some or all brokers, which get space again without a restart" },
 	{ "write-rate", FIELD_RATE, RATE(FAULT_WRITE), 0, 0, "disks whose writes fail" },
 	{ "sync-rate", FIELD_RATE, RATE(FAULT_SYNC), 0, 0, "disks whose syncs fail" },
 	{ "evict-rate", FIELD_RATE, RATE(FAULT_EVICT), 0, 0,

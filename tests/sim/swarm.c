@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "tests/sim/full_disks.h"
 #include "tests/sim/fuzz.h"
 #include "tests/sim/member.h"
 #include "tests/sim/table.h"
@@ -98,6 +99,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
 	draw_txns(s, seed);
 	draw_synced(s, seed);
 	draw_tables(s, seed);
+	full_disks_draw(s, seed);
 }
 
 /* A stream of its own: the number of controllers, and moves, change nothing else. */
@@ -500,6 +502,7 @@ void swarm_run(const struct swarm *s, const struct schedule *faults, struct clus
 	story_tell(c->world, "---- the faults end; everything must come together ----");
 	nemesis_heal(c);
 	c->is_quiet = true;
+	full_disks_settle(s, c);
 	come_together(s, c);
 	come_to_rest(s, c);
 	check_end(c);
