@@ -13,33 +13,9 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import live
 from lib.clients import producer, send, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
-from lib.disk import NotHere, Small
+from lib.disk import NotHere, Small, with_small_disk
 from lib.history import equal_replicas
 from lib.kafka_dump import check_with_kafka
-
-
-def with_small_disk(node, mib, story, kind="tmpfs", **conf):
-    """The cluster starts, the node stops, gets a small disk with what it had, and starts again."""
-    with Cluster(**conf) as c:
-        c.weir("local", "kill", str(node))
-        data = os.path.join(c.nodes[node]["dir"], "data")
-        kept = data + ".kept"
-        os.rename(data, kept)
-        os.mkdir(data)
-        try:
-            disk = Small(data, mib, kind)
-        except (NotHere, OSError, subprocess.CalledProcessError) as why:
-            print(f"SKIP {story.__name__} {why}")
-            os.rmdir(data)
-            os.rename(kept, data)
-            return
-        try:
-            subprocess.run(["cp", "-a", kept + "/.", data], check=True)
-            c.restart(node)
-            story(c, disk)
-        finally:
-            c.weir("local", "down", check=False, timeout=60)
-            disk.unmount()
 
 
 def fill_by_producing(c, topic, n=400, size=50000):

@@ -4,7 +4,7 @@ import shutil
 import subprocess
 import tempfile
 
-from lib.cluster import wait_for
+from lib.cluster import Cluster, wait_for
 
 
 class NotHere(Exception):
@@ -22,7 +22,8 @@ class Small:
         else:
             self.image = tempfile.NamedTemporaryFile(prefix="weir-e2e-", suffix=".img")
             self.image.truncate(mib << 20)
-            subprocess.run(["mkfs.ext4", "-q", "-m", "0", self.image.name], check=True, stderr=subprocess.DEVNULL)
+            mkfs = ["mkfs.btrfs", "-q"] if kind == "btrfs" else ["mkfs.ext4", "-q", "-m", "0"]
+            subprocess.run([*mkfs, self.image.name], check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
             cmd = ["mount", "-o", "loop", self.image.name, path]
         self.mount = cmd
         self.mount_again()
@@ -55,3 +56,27 @@ class Small:
         subprocess.run(["umount", "-l", self.path], check=False, stderr=subprocess.DEVNULL)
         if self.image:
             self.image.close()
+
+
+def with_small_disk(node, mib, story, kind="tmpfs", **conf):
+    """The cluster starts, the node stops, gets a small disk with what it had, and starts again."""
+    with Cluster(**conf) as c:
+        c.weir("local", "kill", str(node))
+        data = os.path.join(c.nodes[node]["dir"], "data")
+        kept = data + ".kept"
+        os.rename(data, kept)
+        os.mkdir(data)
+        try:
+            disk = Small(data, mib, kind)
+        except (NotHere, OSError, subprocess.CalledProcessError) as why:
+            print(f"SKIP {story.__name__} {why}")
+            os.rmdir(data)
+            os.rename(kept, data)
+            return
+        try:
+            subprocess.run(["cp", "-a", kept + "/.", data], check=True)
+            c.restart(node)
+            story(c, disk)
+        finally:
+            c.weir("local", "down", check=False, timeout=60)
+            disk.unmount()
