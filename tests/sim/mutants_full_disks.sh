@@ -1,5 +1,5 @@
-# shellcheck shell=sh
-# mutants_full_disks.sh: known bugs of full disks; mutants_list.sh reads this file.
+# shellcheck shell=sh disable=SC2016
+# mutants_full_disks.sh: known bugs of full disks; mutants_list.sh reads this file.  $1 is perl's.
 by scene/a_group_commits_in_the_reserve
 mutant full_followers_store_no_offsets broker/shard/space.c \
 	's/(is_internal\(p\)\)\n\t\treturn) true;/$1 false;/'
