@@ -39,7 +39,7 @@ struct dir {
 	_Atomic bool is_full;         /* space.h */
 	_Atomic bool has_clean_marker; /* a full disk kept it: no log may change until it is gone */
 	_Atomic bool lacks_run_marker; /* a full disk kept it from being written */
-	_Atomic int64_t floor_bytes;  /* while full: what followers that catch up leave free */
+	_Atomic int64_t caught_up_bytes; /* while full: stored by followers outside the ISR */
 	_Atomic bool has_strays;      /* -stray directories, for DescribeLogDirs to look for */
 	_Atomic int64_t free_bytes;   /* as of the last look */
 	_Atomic int64_t total_bytes;  /* 0: not looked yet */

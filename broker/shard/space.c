@@ -80,10 +80,6 @@ static int64_t measure(struct broker *b, struct env *env, int dir)
 		log_error("dirs", "nearly full: produces are refused until there is room",
 			  F_Z("path", d->path), F_I64("free_bytes", left),
 			  F_I64("log.dir.free.bytes.min", min));
-	/* Half of the reserve that there really is: the disk may be smaller than the setting. */
-	if (dirs_is_full(b->dirs, dir))
-		atomic_store(&d->floor_bytes,
-			     i64_max(atomic_load(&d->floor_bytes), i64_min(left, min) / 2));
 	return left;
 }
 
@@ -105,7 +101,7 @@ static void look_work(struct job *job)
 		if (left < enough || atomic_load(&d->has_clean_marker) ||
 		    !dirs_set_full(dirs, i, false))
 			continue;
-		atomic_store(&d->floor_bytes, 0);
+		atomic_store(&d->caught_up_bytes, 0);
 		log_info("dirs", "there is room again", F_Z("path", d->path),
 			 F_I64("free_bytes", left));
 	}
@@ -116,12 +112,26 @@ static void look_done(struct job *job)
 	CONTAINER_OF(job, struct space, job)->is_busy = false;
 }
 
+static bool is_internal(const struct partition *p)
+{
+	return str_eq(p->topic, STR("__consumer_offsets")) ||
+	       str_eq(p->topic, STR("__transaction_state"));
+}
+
+static bool is_in_isr(const struct partition *p)
+{
+	return (p->replica.isr & replica_mask_of(&p->replica, &p->replica.self, 1)) != 0;
+}
+
 /* Fast producers write more than the whole reserve between two runs of the job. */
 void space_note_append(struct partition *p, int64_t bytes)
 {
 	struct shard *s = p->shard;
+	struct dir *d = &s->broker->dirs->v[p->dir];
 	int64_t step;
 
+	if (atomic_load(&d->is_full) && !is_in_isr(p) && !is_internal(p))
+		atomic_fetch_add(&d->caught_up_bytes, bytes);
 	if ((s->bytes_to_measure -= bytes) > 0)
 		return;
 	step = s->dynamic.free_bytes_min / MEASURES_PER_RESERVE / s->broker->n_shards;
@@ -129,23 +139,16 @@ void space_note_append(struct partition *p, int64_t bytes)
 	(void)measure(s->broker, s->env, p->dir);
 }
 
-static bool is_internal(const struct partition *p)
-{
-	return str_eq(p->topic, STR("__consumer_offsets")) ||
-	       str_eq(p->topic, STR("__transaction_state"));
-}
-
 bool space_opens_reserve(const struct partition *p)
 {
 	return is_internal(p) || dirs_is_full(p->shard->broker->dirs, p->dir);
 }
 
-/* A member of the ISR lacks only what was in flight.  Any other follower may lack more than the
- * reserve holds, and leaves half of it to the offsets and markers of other partitions. */
+/* A member of the ISR lacks only what was in flight.  Other followers may lack more than the
+ * reserve holds: together they take half of what is left, which keeps the rest for markers. */
 bool space_admits_fetched(const struct partition *p, bool uses_reserve)
 {
 	const struct dir *d = &p->shard->broker->dirs->v[p->dir];
-	const struct replica *r = &p->replica;
 
 	if (!atomic_load(&d->is_full))
 		return true;
@@ -153,8 +156,8 @@ bool space_admits_fetched(const struct partition *p, bool uses_reserve)
 		return false;
 	if (is_internal(p))
 		return true;
-	return uses_reserve && ((r->isr & replica_mask_of(r, &r->self, 1)) ||
-				atomic_load(&d->free_bytes) > atomic_load(&d->floor_bytes));
+	return uses_reserve &&
+	       (is_in_isr(p) || atomic_load(&d->caught_up_bytes) < atomic_load(&d->free_bytes));
 }
 
 bool space_admits_append(const struct partition *p)
