@@ -24,11 +24,12 @@ enum err plog_exchange_begin(struct plog *l, struct plog_exchange *x)
 	if (first_of(l, x) < 0)
 		return ERR_INVALID;
 	/* Whatever is renamed already is taken away with the .cleaned files that are left. */
-	if ((e = rename_all(l, x->base, ".cleaned", ".swap")) != ERR_OK)
+	if ((e = rename_all(l, x->base, ".cleaned", ".swap")) != ERR_OK && e != ERR_NOSPACE)
 		return e;
 	l->exchange_base = x->base;
 	l->exchange_end = x->end;
-	return ERR_OK;
+	/* The log goes on after a full disk, and a start would take a lone .swap for its index. */
+	return e && plog_exchange_undo(l) == ERR_IO ? ERR_IO : e;
 }
 
 bool plog_exchange_fits(const struct plog *l, const struct plog_exchange *x)

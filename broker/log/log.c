@@ -236,8 +236,15 @@ enum err plog_fail(struct plog *l, enum err e)
 /* Half a change is no state to go on from, whatever stopped it. */
 enum err plog_fail_midway(struct plog *l, enum err e)
 {
+	if (e == ERR_NOSPACE && !l->failed) {
+		log_error(
+			"log",
+			"the disk became full during a change: free space, then restart the broker",
+			F_Z("dir", l->dir), F_I64("end", l->end));
+		l->failed = PLOG_RAN_OUT;
+	}
 	(void)plog_fail(l, ERR_IO);
-	if (plog_is_shortage(e))
+	if (e == ERR_NOFILES)
 		l->failed = PLOG_RAN_OUT;
 	return ERR_IO;
 }
