@@ -27,6 +27,7 @@ struct follower { /* as the watch saw it last */
 };
 struct watch {
 	bool is_on; /* one fault of this kind at a time */
+	bool may_lose[SIM_BROKERS_MAX];
 	struct follower v[SIM_TOPICS_MAX][SIM_PARTITIONS_MAX][SIM_BROKERS_MAX];
 };
 
@@ -75,23 +76,6 @@ static void check_follower(const struct cluster *c, int topic, int number, int b
 			    t->name, number, f->n_joins, (long long)f->log_end);
 }
 
-static void watch_cluster(void *cluster, void *unused)
-{
-	struct cluster *c = cluster;
-
-	if (!watch_of_run()->is_on)
-		return;
-	for (int b = 0; b < c->n_brokers; b++) {
-		check_dirs(c->broker[b]);
-		for (int t = 0; t < c->n_topics; t++)
-			for (int i = 0; i < c->topic[t].n_partitions; i++)
-				check_follower(c, t, i, b);
-	}
-	world_at(c->world, c->world->now_us + WATCH_US, watch_cluster, c, unused);
-}
-
-/* ---- the fault ------------------------------------------------------------------------------- */
-
 static void note_offline(struct partition *p, void *found)
 {
 	*(bool *)found |= p->state == PARTITION_OFFLINE;
@@ -108,17 +92,46 @@ static bool has_offline_replica(const struct sim_node *n)
 	return found;
 }
 
-static void free_disks(void *cluster, void *unused)
+/* Such a replica leaves the ISR and the ELR, like one that has lost records.  So do all replicas of
+ * a broker that is killed before it could overwrite .weir_running with its new epoch. */
+static void count_as_lost(struct nemesis *n, int broker)
+{
+	const struct cluster *c = n->cluster;
+	const struct image_broker *b = c->decided ? image_broker(c->decided, broker + 1) : NULL;
+
+	if (b && (watch_of_run()->may_lose[broker] || has_offline_replica(c->broker[broker])))
+		n->lost_in[broker] = b->epoch;
+}
+
+static void watch_cluster(void *cluster, void *nemesis)
 {
 	struct cluster *c = cluster;
 
-	(void)unused;
+	if (!watch_of_run()->is_on)
+		return;
+	for (int b = 0; b < c->n_brokers; b++) {
+		check_dirs(c->broker[b]);
+		count_as_lost(nemesis, b);
+		for (int t = 0; t < c->n_topics; t++)
+			for (int i = 0; i < c->topic[t].n_partitions; i++)
+				check_follower(c, t, i, b);
+	}
+	world_at(c->world, c->world->now_us + WATCH_US, watch_cluster, c, nemesis);
+}
+
+/* ---- the fault ------------------------------------------------------------------------------- */
+
+static void free_disks(void *cluster, void *nemesis)
+{
+	struct cluster *c = cluster;
+
 	watch_of_run()->is_on = false;
 	story_tell(c->world, "---- the disks have space again ----");
 	for (int i = 0; i < c->n_brokers; i++) {
 		struct sim_node *n = c->broker[i];
 
 		check_dirs(n);
+		count_as_lost(nemesis, i);
 		disk_fill(n->machine->disk, FILL_NONE);
 		if (n->machine->state != MACHINE_UP || n->is_stopping || !has_offline_replica(n))
 			continue;
@@ -136,20 +149,26 @@ bool full_disks_strike(struct strike *k)
 		[FILL_COPYING] = "has a full copy-on-write disk",
 		[FILL_FROZEN] = "has a full copy-on-write disk that cannot unlink",
 	};
-	enum disk_fill fill = (enum disk_fill)(FILL_RESERVE + k->fault->n % 4);
 	struct cluster *c = k->nemesis->cluster;
 
 	if (watch_of_run()->is_on || k->fault->n < 0)
 		return false;
 	*watch_of_run() = (struct watch){ .is_on = true };
 	for (int i = 0; i < c->n_brokers; i++) {
+		enum disk_fill fill = (enum disk_fill)(FILL_RESERVE + k->fault->n % 4);
+
 		if (!(k->fault->n / 4 >> i & 1))
 			continue;
+		/* As for failing disks: see break_it in nemesis.c. */
+		if (fill >= FILL_COPYING && k->nemesis->swarm->min_isr > 1 &&
+		    !nemesis_may_lose(k->nemesis, c->broker[i]))
+			fill = FILL_LAST_BYTE;
+		watch_of_run()->may_lose[i] = fill >= FILL_COPYING;
 		nemesis_tell(c->broker[i]->machine, says[fill]);
 		disk_fill(c->broker[i]->machine->disk, fill);
 	}
-	watch_cluster(c, NULL);
-	nemesis_after(k, free_disks, c, NULL);
+	watch_cluster(c, k->nemesis);
+	nemesis_after(k, free_disks, c, k->nemesis);
 	return true;
 }
 
