@@ -112,6 +112,7 @@ static void add_op(struct req *q, struct read_call *c, struct fetch_slot *s)
 				   .offset = s->ask.fetch_offset,
 				   .log_start_of_follower = s->ask.log_start,
 				   .producers_from = s->ask.producers_from,
+				   .is_full = s->ask.is_full,
 				   .wants_news = s->member && w->plan.replica >= 0,
 				   .told_high_watermark =
 					   s->member ? s->member->sent_high_watermark : -1,
@@ -453,6 +454,7 @@ static void fill_partition(struct req *q, const struct fetch_slot *s,
 	out->has_holes = op->has_holes && op->data.n > 0;
 	if (out->has_holes && op->tombstones_removed_to > op->offset)
 		out->tombstones_removed_to = op->tombstones_removed_to;
+	out->uses_reserve = op->is_full && op->data.n > 0;
 	if (op->n_aborted > 0)
 		fill_aborted(q, op, out);
 	if (op->leader >= 0 &&

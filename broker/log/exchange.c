@@ -24,11 +24,12 @@ enum err plog_exchange_begin(struct plog *l, struct plog_exchange *x)
 	if (first_of(l, x) < 0)
 		return ERR_INVALID;
 	/* Whatever is renamed already is taken away with the .cleaned files that are left. */
-	if ((e = rename_all(l, x->base, ".cleaned", ".swap")) != ERR_OK)
+	if ((e = rename_all(l, x->base, ".cleaned", ".swap")) != ERR_OK && e != ERR_NOSPACE)
 		return e;
 	l->exchange_base = x->base;
 	l->exchange_end = x->end;
-	return ERR_OK;
+	/* The log goes on after a full disk, and a start would take a lone .swap for its index. */
+	return e && plog_exchange_undo(l) == ERR_IO ? ERR_IO : e;
 }
 
 bool plog_exchange_fits(const struct plog *l, const struct plog_exchange *x)
@@ -58,7 +59,7 @@ enum err plog_exchange_switch(struct plog *l, struct plog_exchange *x)
 	if (x->err == ERR_NOFILES)
 		return plog_exchange_undo(l) ? ERR_IO : ERR_NOFILES;
 	if (x->err != ERR_OK)
-		return plog_fail(l, ERR_IO);
+		return plog_fail_midway(l, x->err);
 	if ((e = retire_old(l, i, x->n)) != ERR_OK)
 		return plog_fail_midway(l, e);
 	l->home.has_swap = true;
@@ -79,7 +80,7 @@ static enum err finish(struct plog *l, enum err synced)
 	enum err e;
 
 	if (synced != ERR_OK && synced != ERR_NOFILES)
-		return plog_fail(l, ERR_IO);
+		return plog_fail_midway(l, synced);
 	l->exchange_end = 0;
 	l->home.has_swap = false;
 	l->names_changed = true;

@@ -118,8 +118,15 @@ static enum err take_markers(struct env *env, struct dir *dir)
 	int64_t epoch;
 	enum err e = run_marker_read(env, dir->path, &run);
 
-	if (e != ERR_OK || (e = clean_marker_take(env, dir->path, &dir->was_clean, &epoch)))
+	if (e != ERR_OK)
 		return e;
+	e = clean_marker_take(env, dir->path, &dir->was_clean, &epoch);
+	if (e == ERR_NOSPACE) {
+		atomic_store(&dir->has_clean_marker, true);
+		atomic_store(&dir->is_full, true);
+	} else if (e != ERR_OK) {
+		return e;
+	}
 	dir->previous_epoch = !dir->was_clean ? run.broker_epoch : run.was_running ? -1 : epoch;
 	if (run.was_running && (dir->was_clean || run.is_copy))
 		log_warn("dirs",

@@ -15,6 +15,7 @@
 #include "broker/shard/reconcile.h"
 #include "broker/shard/scrubbing.h"
 #include "broker/shard/shard.h"
+#include "broker/shard/space.h"
 #include "common/base/mark.h"
 
 #define PRODUCERS_MAX 10000 /* about 1 MB, at most 3 */
@@ -130,6 +131,37 @@ static void read_all(struct read_call *c, bool only_woken)
 	c->found = is_urgent ? READ_URGENT : bytes >= c->threshold ? READ_ENOUGH : READ_LITTLE;
 }
 
+static void tell_offsets(struct read_op *op, const struct partition *p)
+{
+	op->high_watermark = p->replica.high_watermark;
+	op->last_stable = partition_last_stable(p);
+	op->log_start = p->replica.log_start;
+}
+
+static void tell_divergence(const struct read_call *c, struct read_op *op, struct partition *p)
+{
+	if (c->replica < 0 || !reconcile_favour_follower(p, c->replica, c->replica_epoch,
+							 op->offset, op->last_fetched_epoch)) {
+		tell_offsets(op, p);
+		return;
+	}
+	op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
+	op->error = KERR_LEADER_NOT_AVAILABLE;
+}
+
+/* A fetch at N proves that the follower holds everything below N: count it before reading, and
+ * never a fetch that was told to diverge (KAFKA-13141) or that does not know our epoch. */
+static void count_fetch(const struct read_call *c, const struct read_op *op, struct partition *p)
+{
+	partition_step(p, &(struct replica_event){
+				  .kind = REPLICA_EV_FETCHED_BY,
+				  .now_ms = env_mono_ms(c->call.to->env),
+				  .fetched = { c->replica, c->replica_epoch, op->offset,
+					       op->log_start_of_follower, lacks_producers(op, p),
+					       c->unseen_ms, op->is_full,
+					       op->is_full && space_opens_reserve(p) } });
+}
+
 static void read_one(struct read_call *c, struct read_op *op, bool min_one, int64_t budget)
 {
 	struct partition *p = partition_find(c->call.to, op->topic_id, op->partition);
@@ -147,42 +179,25 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 		return;
 	r = &p->replica;
 	if (op->last_fetched_epoch >= 0 && diverges(op, p)) {
-		if (c->replica >= 0 &&
-		    reconcile_favour_follower(p, c->replica, c->replica_epoch, op->offset,
-					      op->last_fetched_epoch)) {
-			op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
-			op->error = KERR_LEADER_NOT_AVAILABLE;
-			return;
-		}
-		op->high_watermark = r->high_watermark;
-		op->last_stable = partition_last_stable(p);
-		op->log_start = r->log_start;
+		tell_divergence(c, op, p);
 		return;
 	}
 	if (op->error == KERR_NONE && (op->offset < r->log_start || op->offset > r->log_end))
 		op->error = KERR_OFFSET_OUT_OF_RANGE;
 	if (op->error != KERR_NONE)
 		return;
-	/* A fetch at N proves that the follower holds everything below N: count it before reading,
-	 * and never a fetch that was told to diverge (KAFKA-13141) or that does not know our epoch.
-	 */
 	if (c->stage == READ_FIRST && c->replica >= 0 && op->leader_epoch == r->leader_epoch)
-		partition_step(p, &(struct replica_event){
-					  .kind = REPLICA_EV_FETCHED_BY,
-					  .now_ms = env_mono_ms(c->call.to->env),
-					  .fetched = { c->replica, c->replica_epoch, op->offset,
-						       op->log_start_of_follower,
-						       lacks_producers(op, p), c->unseen_ms } });
+		count_fetch(c, op, p);
 	if (c->replica >= 0 && lacks_producers(op, p))
 		producer_sync_give(p, op, &c->producers_room);
 	if (c->committed_only && (op->error = know_transactions(p)) != KERR_NONE)
 		return;
 	int64_t bound = read_bound(c, p);
-	op->high_watermark = r->high_watermark;
-	op->last_stable = partition_last_stable(p);
-	op->log_start = r->log_start;
+	tell_offsets(op, p);
 	int64_t max = i64_min(op->max_bytes, budget);
 	op->has_more = op->has_rest = op->offset < bound;
+	if (op->is_full && replica_withholds(r, c->replica))
+		return;
 	if (!op->has_more || (max <= 0 && !min_one) || is_throttled(c, p, &max))
 		return;
 	if ((op->error = scrubbing_admits(p, op->offset, &bound)) != KERR_NONE)
@@ -199,7 +214,7 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	else if (c->committed_only)
 		tell_aborted(op, p);
 	if (e == ERR_CORRUPT && scrubbing_suspect(p, op->offset))
-		return; /* it is mended, or named: until then he asks again */
+		return; /* the reader retries until the batch is repaired */
 	if (op->error == KERR_KAFKA_STORAGE_ERROR && e != ERR_NOFILES)
 		partition_fail(p, e);
 	else if (c->replica >= 0 && partition_throttles(p, c->replica))
@@ -212,7 +227,7 @@ static enum kerr know_transactions(struct partition *p)
 {
 	enum err e = partition_know_producers(p);
 
-	if (e && e != ERR_NOFILES)
+	if (e && !partition_note_full(p, e))
 		partition_fail(p, e);
 	return e ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
 }

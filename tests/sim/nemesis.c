@@ -11,6 +11,7 @@
 
 #include "broker/shard/partition.h"
 #include "tests/sim/disk.h"
+#include "tests/sim/full_disks.h"
 #include "tests/sim/member.h"
 #include "tests/sim/restore.h"
 #include "tests/sim/voters.h"
@@ -44,7 +45,7 @@ static strikes *const by_kind[FAULT_KINDS] = {
 	[FAULT_STALL] = stall_member,   [FAULT_LEAVE] = dismiss_member,
 	[FAULT_FALL] = end_writer,      [FAULT_DOZE] = stall_writer,
 	[FAULT_DARK] = darken_all,      [FAULT_RESTORE] = restore_strike,
-	[FAULT_WRONG_CLOCK] = shift_it,
+	[FAULT_WRONG_CLOCK] = shift_it, [FAULT_SPACE] = full_disks_strike,
 };
 
 static struct nemesis *nemesis_of_run(void)

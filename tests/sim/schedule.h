@@ -43,6 +43,7 @@ enum fault_kind {
 	FAULT_DARK,  /* all brokers lose their power at once */
 	FAULT_RESTORE, /* a broker is backed up, or restored from its backup: how, by n */
 	FAULT_WRONG_CLOCK, /* one node's wall clock is n ms off, up to years */
+	FAULT_SPACE, /* full disks: n % 4 says how full, the bits of n / 4 on which brokers */
 	FAULT_KINDS
 };
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "tests/sim/committer.h"
+#include "tests/sim/full_disks.h"
 #include "tests/sim/fuzz.h"
 #include "tests/sim/member.h"
 #include "tests/sim/retention.h"
@@ -101,6 +102,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
 	draw_synced(s, seed);
 	draw_tables(s, seed);
 	retention_draw_swarm(s, seed);
+	full_disks_draw(s, seed);
 }
 
 /* A stream of its own: the number of controllers, and moves, change nothing else. */
@@ -509,6 +511,7 @@ void swarm_run(const struct swarm *s, const struct schedule *faults, struct clus
 	story_tell(c->world, "---- the faults end; everything must come together ----");
 	nemesis_heal(c);
 	c->is_quiet = true;
+	full_disks_settle(s, c);
 	come_together(s, c);
 	come_to_rest(s, c);
 	check_end(c);
