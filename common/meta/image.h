@@ -13,6 +13,7 @@
 #include "common/base/base.h"
 #include "common/meta/acls.h"
 #include "common/meta/delegations.h"
+#include "common/meta/history.h"
 #include "common/meta/quotas.h"
 #include "common/meta/users.h"
 
@@ -96,6 +97,11 @@ struct image {
 	int64_t offset;                  /* the next record to apply */
 	int32_t controller;              /* of the newest LeaderRecord; -1 none */
 	int64_t controller_epoch;
+	struct history history;
+	int32_t highest_epoch;           /* no leader or partition epoch so far was higher */
+	/* On a broker, and not part of the state: how often a snapshot replaced the metadata
+	 * without proof that it continues the same history. */
+	int32_t n_breaks;
 	struct image_broker **brokers;   /* by id */
 	int32_t n_brokers;
 	struct image_topic **topics;     /* by name */

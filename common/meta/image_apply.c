@@ -47,6 +47,7 @@ enum err image_apply(struct image *im, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_LEADER:
 		im->controller = r->leader->controller;
 		im->controller_epoch = r->leader->epoch;
+		history_apply(&im->history, r->leader);
 		return ERR_OK;
 	case WEIR__METADATA_RECORD__BODY_NOOP: return ERR_OK;
 	case WEIR__METADATA_RECORD__BODY_VOTERS: return apply_voters(im, r->voters);
@@ -321,6 +322,7 @@ static enum err apply_partition(struct image *im, const Weir__PartitionRecord *r
 		t->n_partitions++;
 	}
 	t->partitions[r->partition] = p;
+	im->highest_epoch = i32_max(im->highest_epoch, i32_max(p.leader_epoch, p.partition_epoch));
 	return ERR_OK;
 }
 
@@ -349,6 +351,7 @@ static enum err apply_partition_change(struct image *im, const Weir__PartitionCh
 		p.is_recovering = r->recovery == WEIR__RECOVERY_STATE__RECOVERING;
 	p.partition_epoch++;
 	topic_own(im, at)->partitions[r->partition] = p;
+	im->highest_epoch = i32_max(im->highest_epoch, i32_max(p.leader_epoch, p.partition_epoch));
 	return ERR_OK;
 }
 

@@ -44,7 +44,9 @@ void image_dump(const struct image *im, void (*each)(void *, const Weir__Metadat
 
 	if (im->controller >= 0) {
 		Weir__LeaderRecord r = WEIR__LEADER_RECORD__INIT;
+		struct history_rows rows;
 
+		history_dump(&im->history, &rows, &r);
 		r.controller = im->controller;
 		r.epoch = im->controller_epoch;
 		d.record.leader = &r;
@@ -364,8 +366,9 @@ bool image_equal(const struct image *a, const struct image *b)
 	    a->next_producer_id != b->next_producer_id ||
 	    !configs_equal(a->broker_configs, a->n_broker_configs, b->broker_configs,
 			   b->n_broker_configs) ||
-	    !voters_equal(a, b) || !users_equal(a->users, b->users) ||
-	    !acls_equal(a->acls, b->acls) || !quotas_equal(a->quotas, b->quotas) ||
+	    !history_equal(&a->history, &b->history) || !voters_equal(a, b) ||
+	    !users_equal(a->users, b->users) || !acls_equal(a->acls, b->acls) ||
+	    !quotas_equal(a->quotas, b->quotas) ||
 	    !delegations_equal(a->delegations, b->delegations))
 		return false;
 	for (int32_t i = 0; i < a->n_features; i++)

@@ -139,6 +139,7 @@ static void decide_activate(struct ctl_result *r, const struct ctl_cmd *cmd)
 	*m = (Weir__LeaderRecord)WEIR__LEADER_RECORD__INIT;
 	m->controller = cmd->activate.controller;
 	m->epoch = i64_max(cmd->activate.epoch, r->ctl->image->controller_epoch + 1);
+	history_begin_term(r->ctl->image, cmd->seed, r->arena, m);
 	emit(r, WEIR__METADATA_RECORD__BODY_LEADER)->leader = m;
 	write_first_features(r);
 }
