@@ -116,6 +116,7 @@ struct raft_effects {
 	bool store_chunk;                /* keep the message's chunk; at offset 0 begin anew */
 	bool install;                    /* replace log and state by the snapshot just stored */
 	int64_t install_end, install_term;
+	bool is_contradicted;            /* the message was ignored: its sender's history differs */
 	bool commit_moved;               /* apply up to `commit` */
 	bool role_changed;               /* role, term or leader: look at all three */
 	bool activate;                   /* append the first batch of the term, at once */

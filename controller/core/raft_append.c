@@ -8,7 +8,8 @@
 
 static bool is_sound(const struct raft_msg *);
 static bool fits(const struct raft *, const struct raft_msg *);
-static int64_t conflict(const struct raft *, const struct raft_msg *);
+static bool contradicts(const struct raft *, const struct raft_msg *);
+static int64_t conflict(const struct raft *, const struct raft_msg *, int64_t from);
 static void write_records(struct raft *, const struct raft_event *, struct raft_effects *);
 static void acknowledge(struct raft *, const struct raft_msg *, int64_t match,
 			struct raft_effects *);
@@ -27,6 +28,8 @@ void raft_on_append(struct raft *r, const struct raft_event *ev, struct raft_eff
 	int64_t prev = m->append.prev, end = m->append.end;
 
 	if (!is_sound(m))
+		return;
+	if ((out->is_contradicted = contradicts(r, m)))
 		return;
 	raft_hear_leader(r, m, out);
 	/* The log is about to be replaced.  The answer keeps the leader's majority and claims no
@@ -82,6 +85,19 @@ static bool is_sound(const struct raft_msg *m)
 	return run[n - 1].first < m->append.end && run[n - 1].term <= m->term;
 }
 
+/* A second leader of this term, or one that lacks committed records: only voters that have
+ * forgotten their log or vote elect one.  This log may be the last complete one, and stays. */
+static bool contradicts(const struct raft *r, const struct raft_msg *m)
+{
+	int64_t own = raft_log_term(&r->log, m->append.prev);
+
+	if (r->leader >= 0 && r->leader != m->from.id)
+		return true;
+	if (m->append.prev <= r->known_commit && own != RAFT_NO_TERM && own != m->append.prev_term)
+		return true;
+	return conflict(r, m, r->log.start) < i64_min(m->append.end, r->known_commit);
+}
+
 /* What is committed is the same everywhere (leader completeness). */
 static bool fits(const struct raft *r, const struct raft_msg *m)
 {
@@ -99,7 +115,7 @@ static bool fits(const struct raft *r, const struct raft_msg *m)
 static void write_records(struct raft *r, const struct raft_event *ev, struct raft_effects *out)
 {
 	const struct raft_msg *m = ev->msg;
-	int64_t at = conflict(r, m), end = m->append.end;
+	int64_t at = conflict(r, m, r->known_commit), end = m->append.end;
 
 	/* A real conflict: these records were never committed, or leader completeness is broken. */
 	if (at < i64_min(end, r->log.end)) {
@@ -124,10 +140,10 @@ static void write_records(struct raft *r, const struct raft_event *ev, struct ra
 }
 
 /* The first record that both have and that differs; else where the shorter one ends. */
-static int64_t conflict(const struct raft *r, const struct raft_msg *m)
+static int64_t conflict(const struct raft *r, const struct raft_msg *m, int64_t from)
 {
 	int64_t end = i64_min(m->append.end, r->log.end);
-	int64_t at = i64_min(end, i64_max(m->append.prev, r->known_commit));
+	int64_t at = i64_min(end, i64_max(m->append.prev, from));
 
 	for (int32_t i = 0; i < m->append.n_runs; i++) {
 		bool is_last = i + 1 == m->append.n_runs;

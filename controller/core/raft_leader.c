@@ -255,15 +255,19 @@ static void send_records(struct raft *r, struct raft_peer *p, struct raft_effect
 	p->sent_ms = r->now_ms;
 }
 
-/* A late refusal, of what has been matched since, says nothing. */
+/* A late refusal, of what has been matched since, says nothing.  But a peer that was restored from
+ * a backup refuses what it had matched for ever, so its match is found anew.  Should that refusal
+ * only be late, this costs a probe: what is committed stays so. */
 static void take_refusal(struct raft *r, struct raft_peer *p, const struct raft_msg *m)
 {
 	int64_t next;
 
 	if (p->state == RAFT_SENDING_SNAPSHOT)
 		return;
-	if (p->state == RAFT_PROBE ? m->appended.prev != p->next : m->appended.prev <= p->match)
+	if (p->state == RAFT_PROBE ? m->appended.prev != p->next : m->appended.prev < p->match)
 		return;
+	if (m->appended.prev == p->match)
+		p->match = 0;
 	next = raft_log_back(&r->log, m->appended.hint, m->appended.hint_term);
 	raft_peer_probe(p, i64_max(next, p->match));
 }
