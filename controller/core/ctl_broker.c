@@ -93,8 +93,9 @@ static bool check_registration(struct ctl_result *r, const struct ctl_cmd *cmd)
 
 	if (m->cluster_id[0] != 0 && !str_eq(str_of(m->cluster_id), cluster)) {
 		refuse(r, KERR_INCONSISTENT_CLUSTER_ID,
-		       "broker %d belongs to cluster %s, this is cluster %.*s; give it empty log "
-		       "directories or the right controller",
+		       "broker %d belongs to cluster %s, this is cluster %.*s; check its "
+		       "controller.quorum.bootstrap.servers and log.dirs. If that cluster's "
+		       "controllers lost their disks: weir quorum recover --from-brokers",
 		       m->id, m->cluster_id, (int)cluster.n, cluster.at);
 		return false;
 	}

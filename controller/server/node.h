@@ -23,6 +23,7 @@
 #include "common/rpc/rpc.h"
 #include "common/wire/header.h"
 #include "controller/core/ctl.h"
+#include "controller/server/behind.h"
 #include "controller/server/mlog.h"
 #include "controller/server/quorum.h"
 #include "controller/server/tally.h"
@@ -52,6 +53,7 @@ struct node {
 	struct secret secret;
 	struct rpc_self self;                    /* what it proves to others */
 	bool is_active;
+	struct behind behind;
 	struct list sessions, parked, applying;  /* parked: by end of its records */
 	struct list waiting;                     /* requests, until it is known who is active */
 	struct map links;                        /* by broker id */
@@ -130,6 +132,7 @@ void node_reply_error(struct rpc *, uint64_t id, int32_t code, const char *messa
 extern const struct quorum_events node_quorum_events;
 /* Not here: says where, as soon as that is known. */
 void node_refuse(struct node *, struct rpc *, uint64_t id);
+void node_resign(struct node *); /* stops deciding, whether or not raft still says that it leads */
 void node_answer_waiting(struct node *, bool is_over);
 void node_on_leaving(void *node);
 

@@ -273,6 +273,7 @@ void quorum_run(struct quorum *q)
 	q->phase = QUORUM_RUNNING;
 	raft_init(&q->raft, &o, &f, env_mono_ms(q->env));
 	q->has_raft = true;
+	quorum_witness_start(q);
 	mem_free(runs);
 	(void)quorum_step(q, &ev);
 }
@@ -305,7 +306,7 @@ void quorum_take(struct quorum *q, const Weir__RaftMessage *wire)
 
 	q->traffic.n_in++;
 	q->traffic.bytes_in += (int64_t)weir__raft_message__get_packed_size(wire);
-	if (q->phase != QUORUM_RUNNING || !quorum_unpack(wire, &msg))
+	if (q->phase != QUORUM_RUNNING || !quorum_unpack(wire, &msg) || quorum_blocks_vote(q, &msg))
 		return;
 	if (msg.kind == RAFT_APPEND) {
 		if (mlog_check_raw(wire->payload.data, wire->payload.len, msg.append.prev,
@@ -330,6 +331,12 @@ void quorum_take(struct quorum *q, const Weir__RaftMessage *wire)
 	}
 	ev.now_ms = env_mono_ms(q->env);
 	raft_step(&q->raft, &ev, &q->fx);
+	if (q->fx.is_contradicted)
+		log_error("quorum",
+			  "ignoring a leader that contradicts committed metadata; was a controller "
+			  "restored from a backup? Stop all controllers and run weir quorum "
+			  "recover on this one's directory",
+			  F_I64("leader", wire->from), F_Z("dir", q->o->dir));
 	carry_out(q, &ev, wire, end);
 }
 
@@ -426,6 +433,7 @@ static void carry_out(struct quorum *q, struct raft_event *ev, const Weir__RaftM
 	 * them, and what the next leader sends begins at raft's end. */
 	if (end >= 0 && q->raft.role != RAFT_LEADER && mlog_end(q->log) > end)
 		mlog_truncate(q->log, end);
+	quorum_witness_step(q);
 	write_log(q, wire);
 	if (fx->store_chunk)
 		store_chunk(q, ev->msg, wire);

@@ -8,6 +8,7 @@
  *   quorum_boot.c   who the first voters are; joining a cluster that exists
  *   quorum_peers.c  connections to the other controllers, and who is at their end
  *   quorum_admin.c  describe, add and remove voters, transfer
+ *   quorum_witness.c no votes for a log that lacks records that brokers have seen
  *   quorum_msg.c    raft's messages on the wire
  *   quorum_voters.c voters there, in records and in the file
  *
@@ -24,6 +25,7 @@
 #include "controller/server/mlog.h"
 
 #define QUORUM_SERVERS_MAX 8
+#define QUORUM_BEHIND_BYTES 768
 
 struct quorum_server {                   /* a configured controller */
 	int32_t id;                      /* -1: not said */
@@ -92,6 +94,15 @@ struct visitor;
 struct visitor *quorum_hello(struct quorum *, struct visitor *, struct rpc *, const Weir__Hello *);
 void quorum_message(struct quorum *, struct visitor *, const Weir__RaftMessage *);
 void quorum_leave(struct quorum *, struct visitor *);    /* its connection is gone; NULL is fine */
+
+/* quorum_witness.c */
+/* A broker has seen the log committed up to `end`, whose last record is of `term`. */
+void quorum_note_committed(struct quorum *, int64_t end, int64_t term);
+/* A majority has been present for a while, and elects no leader because it lacks those records. */
+bool quorum_lacks_committed(const struct quorum *);
+/* Tells the other controllers why this leader decides nothing; "": it does again. */
+void quorum_announce_behind(struct quorum *, const char *why);
+const char *quorum_leader_behind(const struct quorum *); /* as the leader announced; or NULL */
 
 /* quorum_admin.c */
 /* The leader hands over to the best of the others.  True: it is under way, or soon may be; the role

@@ -302,6 +302,8 @@ static bool take_hello(const Weir__Hello *m, struct hello *h)
 	memcpy(h->cluster_id, m->cluster_id, strlen(m->cluster_id));
 	memcpy(h->self.addr.host, m->host, strlen(m->host));
 	h->self.addr.port = m->port;
+	if (m->behind != NULL)
+		memcpy(h->behind, m->behind, size_min(strlen(m->behind), sizeof(h->behind) - 1));
 	return quorum_read_voters(m->voters, m->n_voters, &h->voters);
 }
 
@@ -395,6 +397,7 @@ static void say_hello(struct quorum *q, struct rpc *rpc, bool is_dialled)
 	m.host = (char *)(uintptr_t)q->o->self.host;
 	m.port = q->o->self.port;
 	m.is_member = q->phase == QUORUM_RUNNING;
+	m.behind = q->behind[0] != 0 ? q->behind : NULL;
 	voters_to_tell(q, &voters);
 	quorum_write_voters(&voters, &rows);
 	m.voters = rows.list;
@@ -460,6 +463,8 @@ void quorum_send(struct quorum *q, const struct raft_msg *msg)
 {
 	struct raft_msg one = *msg;
 
+	if (quorum_blocks_vote(q, msg))
+		return;
 	if (msg->to.id >= 0) {
 		send_one(q, msg);
 		return;

@@ -18,6 +18,7 @@ struct hello {                           /* what somebody said of himself */
 	struct quorum_voter self;
 	char cluster_id[CLUSTER_ID_MAX];
 	bool is_member;
+	char behind[QUORUM_BEHIND_BYTES];
 	struct quorum_voters voters;
 };
 struct peer {                            /* whom this controller dials */
@@ -76,6 +77,11 @@ struct quorum {
 	struct raft_voters_at snapshot_set;
 	bool has_snapshot_set;
 	struct arena scratch;
+	/* quorum_witness.c */
+	int64_t witnessed_end, witnessed_term;
+	int64_t led_ms;                  /* when a leader was known last; before that, the start */
+	bool awaits_witness;
+	char behind[QUORUM_BEHIND_BYTES];
 };
 
 /* quorum.c */
@@ -108,6 +114,10 @@ void quorum_say_hello(struct quorum *);  /* to all, again */
 const struct hello *quorum_heard(const struct quorum *, int32_t id);     /* NULL: not here */
 const struct hello *quorum_at(const struct quorum *, const struct peer_addr *);  /* who is there */
 bool quorum_is_self(const struct quorum *, const struct peer_addr *);
+/* quorum_witness.c */
+void quorum_witness_start(struct quorum *);
+void quorum_witness_step(struct quorum *); /* after each step of raft */
+bool quorum_blocks_vote(const struct quorum *, const struct raft_msg *);
 /* quorum_admin.c */
 void quorum_settle_changes(struct quorum *);
 void quorum_drop_changes(struct quorum *);

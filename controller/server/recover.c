@@ -40,6 +40,18 @@ static enum err copy_all(struct recover *);
 
 enum err recover_open(struct env *env, const char *dir, struct recover *r, char *why, size_t cap)
 {
+	enum err e = recover_open_any(env, dir, r, why, cap);
+
+	if (e != ERR_OK || r->image->n_voters > 0)
+		return e;
+	(void)snprintf(why, cap, "%s has no metadata of a quorum: nothing can begin from it", dir);
+	recover_close(r);
+	return ERR_NOT_FOUND;
+}
+
+enum err recover_open_any(struct env *env, const char *dir, struct recover *r, char *why,
+			  size_t cap)
+{
 	int64_t end = 0;
 	enum err e;
 
@@ -96,11 +108,7 @@ static enum err read_log(struct recover *r, int64_t *end, char *why, size_t cap)
 	e = mlog_look(r->env, r->dir, take_record, &in, &found, why, cap);
 	arena_fini(&in.arena);
 	*end = r->image->offset = found.end;
-	if (e != ERR_OK || r->image->n_voters > 0)
-		return e;
-	(void)snprintf(why, cap, "%s has no metadata of a quorum: nothing can begin from it",
-		       r->dir);
-	return ERR_NOT_FOUND;
+	return e;
 }
 
 static enum err read_state(struct recover *r, int64_t end, char *why, size_t cap)
@@ -112,7 +120,7 @@ static enum err read_state(struct recover *r, int64_t end, char *why, size_t cap
 
 	arena_init(&arena, 1 << 20);
 	e = quorum_state_look(r->env, r->dir, &file, &arena, &state, why, cap);
-	if (e == ERR_OK && (state == NULL || end < file.log_end)) {
+	if (e == ERR_OK && (state == NULL ? r->image->n_voters > 0 : end < file.log_end)) {
 		(void)snprintf(why, cap,
 			       "%s: %s: put back what is missing, or take the directory of "
 			       "another controller",
@@ -121,8 +129,9 @@ static enum err read_state(struct recover *r, int64_t end, char *why, size_t cap
 					     : "the metadata log ends before what was on disk");
 		e = ERR_CORRUPT;
 	}
-	if (e == ERR_OK)
+	if (e == ERR_OK && state != NULL)
 		r->term = i64_max(r->term, state->term);
+	r->is_member = e == ERR_OK && state != NULL;
 	quorum_state_close(&file);
 	arena_fini(&arena);
 	return e;
@@ -133,6 +142,39 @@ bool recover_is_alone(const struct recover *r)
 	const struct image_voter *v = r->image->voters;
 
 	return r->image->n_voters == 1 && v->id == r->id && uuid_eq(v->directory, r->directory);
+}
+
+/* The row without a name is the cluster's secret for tokens and unknown users. */
+static struct users *keep_known_users(const struct users *with_keys, const struct users *current)
+{
+	struct users *kept = NULL;
+
+	for (int32_t i = 0; with_keys && i < with_keys->n; i++) {
+		Weir__UserRecord m = user_record(with_keys->v[i]);
+		bool is_current = m.name[0] == 0;
+
+		for (int32_t k = 0; current && k < current->n && !is_current; k++)
+			is_current = str_eq(current->v[k]->name, with_keys->v[i]->name) &&
+				     current->v[k]->mechanism == m.mechanism;
+		if (is_current && users_apply(&kept, &m) != ERR_OK)
+			log_warn("controller", "a user could not be kept", F_Z("user", m.name));
+	}
+	return kept;
+}
+
+void recover_replace(struct recover *r, struct image *im, const char *cluster_id)
+{
+	bool is_same_cluster = r->image != NULL && strcmp(cluster_id, r->home.cluster_id) == 0;
+	struct users *users = is_same_cluster ? keep_known_users(r->image->users, im->users) : NULL;
+
+	users_put(im->users);
+	im->users = users;
+	if (r->image != NULL)
+		r->seen = history_position_max(r->seen, history_position_of(r->image));
+	r->term = i64_max(r->term, im->controller_epoch);
+	(void)snprintf(r->cluster_id, sizeof(r->cluster_id), "%s", cluster_id);
+	image_put(r->image);
+	r->image = im;
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
@@ -160,20 +202,44 @@ static enum err vote_alone(struct recover *r)
 }
 
 /* What brokers have heard of the lost controllers is older than all that they hear from now on. */
-static void go_ahead(struct image *im, int32_t times)
+static void go_ahead(struct recover *r)
 {
-	im->offset += (int64_t)times * OFFSETS_AHEAD;
-	im->next_producer_id += (int64_t)times * PRODUCERS_AHEAD;
+	struct image *im = r->image;
+	struct history_position start = history_position_max(r->seen, history_position_of(im));
+	int64_t times = r->is_old ? OLD_TIMES : 1;
+
+	for (int32_t i = 0; i < im->n_topics; i++) /* an adopted image was not made of records */
+		for (int32_t n = 0; n < im->topics[i]->n_partitions; n++) {
+			const struct image_partition *p = &im->topics[i]->partitions[n];
+
+			start.highest_epoch = i64_max(start.highest_epoch,
+						      i32_max(p->leader_epoch, p->partition_epoch));
+		}
+	start.offset += times * OFFSETS_AHEAD;
+	start.epoch = i64_max(start.epoch, r->term) + times * EPOCHS_AHEAD;
+	start.highest_epoch += times * EPOCHS_AHEAD;
+	start.next_producer_id += times * PRODUCERS_AHEAD;
+	im->history = (struct history){ .recovered = start };
+	im->offset = start.offset;
+	im->next_producer_id = start.next_producer_id;
 	for (int32_t i = 0; i < im->n_topics; i++)
 		for (int32_t n = 0; n < im->topics[i]->n_partitions; n++) {
-			im->topics[i]->partitions[n].leader_epoch += times * EPOCHS_AHEAD;
-			im->topics[i]->partitions[n].partition_epoch += times * EPOCHS_AHEAD;
+			struct image_partition *p = &im->topics[i]->partitions[n];
+
+			p->leader_epoch = p->partition_epoch = (int32_t)start.highest_epoch;
 		}
 }
 
 static void dump(void *state, void (*each)(void *arg, const Weir__MetadataRecord *), void *arg)
 {
 	image_dump(state, each, arg);
+}
+
+static enum err write_state(struct recover *r)
+{
+	go_ahead(r);
+	return mlog_write_snapshot(r->env, r->dir, r->image->offset,
+				   r->image->history.recovered.epoch, dump, r->image);
 }
 
 enum err recover_write(struct recover *r, char *why, size_t cap)
@@ -185,11 +251,14 @@ enum err recover_write(struct recover *r, char *why, size_t cap)
 			       err_text(e));
 		return e;
 	}
-	if ((e = vote_alone(r)) == ERR_OK) {
-		go_ahead(r->image, 1);
-		e = mlog_write_snapshot(r->env, r->dir, r->image->offset, r->term + EPOCHS_AHEAD,
-					dump, r->image);
-	}
+	if (r->is_member)
+		e = vote_alone(r);
+	else
+		r->image->n_voters = 0; /* see recover_write_new */
+	if (e == ERR_OK)
+		e = write_state(r);
+	if (e == ERR_OK && r->cluster_id[0] != 0)
+		e = meta_dir_adopt(r->env, r->dir, r->id, str_of(r->cluster_id), &r->home);
 	if (e != ERR_OK)
 		(void)snprintf(why, cap, "%s: the new state cannot be written: %s", r->dir,
 			       err_text(e));
@@ -201,17 +270,16 @@ enum err recover_write(struct recover *r, char *why, size_t cap)
 enum err recover_write_new(struct recover *r, char *why, size_t cap)
 {
 	const struct meta_dir of = r->home;
-	int32_t times = r->is_old ? OLD_TIMES : 1;
 	enum err e = meta_dir_open(r->env, r->dir, r->id, STR(""), &r->home, why, cap);
 
 	if (e != ERR_OK)
 		return e;
 	r->image->n_voters = 0;
-	go_ahead(r->image, times);
-	e = mlog_write_snapshot(r->env, r->dir, r->image->offset,
-				r->term + (int64_t)times * EPOCHS_AHEAD, dump, r->image);
+	e = write_state(r);
 	if (e == ERR_OK)
-		e = meta_dir_adopt(r->env, r->dir, r->id, str_of(of.cluster_id), &r->home);
+		e = meta_dir_adopt(r->env, r->dir, r->id,
+				   str_of(r->cluster_id[0] ? r->cluster_id : of.cluster_id),
+				   &r->home);
 	if (e != ERR_OK)
 		(void)snprintf(why, cap, "%s cannot be written: %s; empty it before the next try",
 			       r->dir, err_text(e));

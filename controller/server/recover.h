@@ -5,7 +5,8 @@
  *
  * recover_write changes the directory by one rename: a snapshot of the whole state in which this
  * controller alone votes.  Whoever survived may have been behind, so offsets, terms, the epochs of
- * partitions and producer ids go on far above its own: no number is given out twice. */
+ * partitions and producer ids go on far above its own: no number is given out twice.  The state
+ * records where the new history begins, so that brokers accept it (common/meta/history.h). */
 #pragma once
 #include "common/meta/image.h"
 #include "controller/server/meta_dir.h"
@@ -19,13 +20,23 @@ struct recover {
 	struct image *image;             /* to the end of the log, committed or not */
 	int64_t term;                    /* the newest that this disk has heard of */
 	int64_t last_ms;                 /* wall clock of the newest record; -1: it is not told */
+	bool is_member;                  /* the directory has a quorum-state */
 	bool is_old;                     /* the image may be months behind: further ahead */
+	struct history_position seen;    /* the highest numbers that brokers have told */
+	char cluster_id[64];             /* of the image, after recover_replace; else empty */
 	char copy[4096];                 /* where recover_write puts a copy of what is there */
 };
 /* Reads, changes nothing.  why: one sentence when it fails. */
 must_check enum err recover_open(struct env *, const char *dir, struct recover *, char *why,
 				 size_t cap);
 bool recover_is_alone(const struct recover *);   /* it leads without the others already */
+/* Opens a directory like recover_open, also one that has no metadata yet. */
+must_check enum err recover_open_any(struct env *, const char *dir, struct recover *, char *why,
+				     size_t cap);
+/* Before either write: this image, which is moved, takes the place of the directory's.  It comes
+ * without the keys of passwords; users that the directory knows keep theirs from there, and the
+ * others are dropped. */
+void recover_replace(struct recover *, struct image *, const char *cluster_id);
 must_check enum err recover_write(struct recover *, char *why, size_t cap);
 /* Instead of both, for an image from elsewhere and a `dir` that is empty: the caller has filled in
  * all from env to term, of `home` the cluster id.  The image is changed. */

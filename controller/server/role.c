@@ -30,7 +30,6 @@ struct waiting {
 	struct timer deadline;
 };
 
-static void resign(struct node *);
 static void follow(struct node *, int64_t end);
 static void on_waited(void *arg);
 static void send_elsewhere(struct waiting *);
@@ -59,7 +58,9 @@ static struct image *everything(struct node *n)
 static void on_lead(void *arg, int64_t term)
 {
 	struct node *n = arg;
-	struct ctl_cmd cmd = { .kind = CTL_ACTIVATE, .activate = { n->options->id, term } };
+	struct ctl_cmd cmd = { .kind = CTL_ACTIVATE,
+			       .seed = prng_u64(&n->env->prng),
+			       .activate = { n->options->id, term } };
 	struct asked_by nobody = { 0 };
 
 	if (n->is_stopped)
@@ -116,8 +117,10 @@ static void on_role(void *arg)
 
 	if (n->is_stopped)
 		return;
+	if (!quorum_leads(n->quorum))
+		behind_end(n);
 	if (n->is_active && !quorum_leads(n->quorum))
-		resign(n);
+		node_resign(n);
 	else if (!n->is_active && leader >= 0 && leader != n->options->id)
 		log_info("controller", "standby", F_I64("active", leader),
 			 F_I64("term", quorum_term(n->quorum)));
@@ -128,7 +131,7 @@ static void on_role(void *arg)
 		timer_after_ms(n->env, &n->leaving, 1);
 }
 
-static void resign(struct node *n)
+void node_resign(struct node *n)
 {
 	log_warn("controller", "not active any more", F_I64("term", quorum_term(n->quorum)),
 		 F_I64("active", quorum_leader(n->quorum)));
@@ -354,12 +357,19 @@ static void send_elsewhere(struct waiting *w)
 	Weir__Status status = WEIR__STATUS__INIT;
 	int32_t leader = quorum_leader(n->quorum);
 	struct peer_addr addr;
-	char why[512];
+	char why[QUORUM_BEHIND_BYTES];
 	struct text t;
 
 	text_init(&t, why, sizeof(why));
-	/* It waited here while we were elected; its connection is the right one already. */
-	if (leader == n->options->id)
+	status.is_behind = behind_explain(n, &t);
+	if (status.is_behind || n->behind.has_resigned)
+		leader = -1;
+	if (status.is_behind)
+		status.has_is_behind = true;
+	else if (n->behind.has_resigned)
+		text_printf(&t, "controller %d is not active: a broker has seen newer metadata",
+			    n->options->id);
+	else if (leader == n->options->id) /* it waited here while we were elected */
 		text_printf(&t, "controller %d was just elected: ask again", leader);
 	else if (leader >= 0)
 		text_printf(&t, "controller %d is not active, %d is", n->options->id, leader);

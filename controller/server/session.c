@@ -83,16 +83,21 @@ static void session_call(void *arg, struct rpc *rpc, uint64_t id, const Protobuf
 	const Weir__Request *q = (const Weir__Request *)(const void *)m;
 	take_request *take = taker_of(q);
 	bool may_look = take == rpc_look_call && quorum_is_current(n->quorum);
+	bool must_resign = q->body_case == WEIR__REQUEST__BODY_REGISTER_BROKER &&
+			   behind_note_broker(n, q->register_broker);
 
 	if (s->link != NULL)
 		link_contact(s->link);
 	if (take == NULL)
 		node_reply_error(rpc, id, KERR_UNSUPPORTED_VERSION,
 				 "this controller does not know the request");
-	else if (n->is_active || may_look || q->body_case == WEIR__REQUEST__BODY_DESCRIBE_QUORUM)
+	else if (q->body_case == WEIR__REQUEST__BODY_DESCRIBE_QUORUM ||
+		 ((n->is_active || may_look) && !must_resign && !behind_refuses(n, q)))
 		take(s, id, q);
 	else
 		node_refuse(n, rpc, id);
+	if (must_resign) /* last: it may end this session */
+		node_resign(n);
 }
 
 static void quorum_call(struct session *s, uint64_t id, const Weir__Request *q)
