@@ -2,6 +2,7 @@
 #include "broker/api/known.h"
 
 #include "broker/api/control_rights.h"
+#include "broker/shard/dirs.h"
 
 #define PIECE_RECORDS 4096
 #define PIECE_BYTES (1 << 20)
@@ -39,13 +40,18 @@ struct str known_piece(struct req *q, const Weir__ReadSnapshot *m)
 	struct piece p = { .q = q, .to = WEIR__SNAPSHOT__INIT, .from = m->from };
 	Weir__Response answer = WEIR__RESPONSE__INIT;
 	Weir__Status ok = WEIR__STATUS__INIT;
+	const struct broker *b = q->shard->broker;
+	Weir__HistoryPosition seen = history_position_message(
+		q->image ? history_position_of(q->image) : b->seen_at_start);
 	uint8_t *at;
 
+	p.to.seen = &seen;
 	p.to.records = ARENA_NEW(q, Weir__MetadataRecord *, PIECE_RECORDS);
-	p.to.offset = q->image->offset;
-	p.to.cluster_id = forward_z(q, str_of(q->shard->broker->cluster_id));
+	p.to.offset = seen.offset;
+	p.to.cluster_id = forward_z(q, str_of(q->image ? b->cluster_id : b->dirs->cluster_id));
 	p.to.has_more = true;
-	image_dump(q->image, add_record, &p);
+	if (q->image)
+		image_dump(q->image, add_record, &p);
 	answer.status = &ok;
 	answer.body_case = WEIR__RESPONSE__BODY_SNAPSHOT;
 	answer.snapshot = &p.to;

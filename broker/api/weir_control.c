@@ -35,6 +35,9 @@ enum api_ret handle_weir_control(struct req *q)
 				    in->payload.n))
 		return refuse(q, KERR_INVALID_REQUEST,
 			      STR("The payload is not a packed Request of Weir's control plane."));
+	if (!q->image && !is_look(m) && m->body_case != WEIR__REQUEST__BODY_READ_KNOWN)
+		return refuse(q, KERR_BROKER_NOT_AVAILABLE,
+			      STR("This broker has no metadata: see `weir cluster health`."));
 	if (!control_admit(q, m, &why))
 		return refuse(q, (enum kerr)why.error, why.message);
 	if (m->body_case == WEIR__REQUEST__BODY_JUDGE_RIGHTS)
@@ -178,9 +181,9 @@ static enum api_ret read_known(struct req *q, const Weir__ReadSnapshot *m)
 {
 	struct weir_control_response *out = q->out;
 
-	if (!q->image)
-		return refuse(q, KERR_BROKER_NOT_AVAILABLE,
-			      STR("This broker has not heard from a controller since it started."));
+	if (!q->image) /* the payload then has only the position in its log directories */
+		(void)refuse(q, KERR_BROKER_NOT_AVAILABLE,
+			     STR("This broker has not heard from a controller since it started."));
 	out->payload = known_piece(q, m);
 	return API_DONE;
 }

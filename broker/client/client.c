@@ -383,6 +383,9 @@ static void hurry(struct req *q)
  * no by the coordinator of its transaction, the Java client sleeps for request.timeout.ms. */
 static bool needs_image(const struct req *q)
 {
+	/* No image will come before a recovery, and `weir` needs this broker's help for that. */
+	if (q->head.api_key == API_WEIR_CONTROL)
+		return !atomic_load(&q->shard->broker->has_refused_metadata);
 	return q->head.api_key != API_API_VERSIONS || q->head.api_version >= 5;
 }
 

@@ -5,6 +5,7 @@
 #include "broker/log/adopt.h"
 
 #include "broker/log/holes.h"
+#include "broker/log/position_file.h"
 #include "broker/log/small_file.h"
 #include "broker/log/state.h"
 
@@ -41,6 +42,9 @@ enum err adopt_dir(struct env *env, const char *dir)
 	char from[SMALL_PATH_MAX], to[SMALL_PATH_MAX];
 	enum err e;
 
+	/* Of an earlier time with Weir: its brokers would refuse the adopted metadata. */
+	if ((e = small_file_remove(env, dir, POSITION_FILE)) && e != ERR_NOT_FOUND)
+		return e;
 	snprintf(from, sizeof(from), "%s/" ADOPT_METADATA, dir);
 	snprintf(to, sizeof(to), "%s/" ADOPT_METADATA_ASIDE, dir);
 	e = env->files->rename(env, from, to);

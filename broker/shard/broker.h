@@ -7,6 +7,7 @@
 #include "broker/core/throttle.h"
 #include "broker/shard/broker_conf.h"
 #include "common/env/env.h"
+#include "common/meta/history.h"
 
 struct image;
 struct shard;
@@ -28,6 +29,10 @@ struct broker {
 	/* By listener, NULL where it is in the clear; the last is for controllers. */
 	struct tls_context *tls[BROKER_LISTENERS_MAX + 1];
 	struct uuid incarnation; /* random per start */
+	struct history_position seen_at_start; /* of the metadata, as the log directories say */
+	_Atomic bool has_refused_metadata; /* the controllers had less than that */
+	/* A replica was put aside because the metadata lacks it and no record removed it. */
+	_Atomic bool has_unexplained_replicas;
 	struct ctl_line *ctl; /* the line to the controller: used on shard 0 alone */
 	int n_shards;
 	struct shard *shards[BROKER_SHARDS_MAX];

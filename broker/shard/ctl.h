@@ -8,6 +8,8 @@
 #include "common/base/arena.h"
 #include "common/base/buf.h"
 
+#define CTL_WHY_BYTES 768
+
 struct ctl_call;
 struct isr_item;
 
@@ -37,7 +39,7 @@ struct ctl_call {
 	struct list node; /* the link's */
 	struct timer deadline;
 	int64_t until_us;
-	char why[256];            /* no controller was active, in a standby's words; empty */
+	char why[CTL_WHY_BYTES];  /* no controller was active, in a standby's words; empty */
 	int32_t undecided_by;     /* it knows of no active one; -1: nobody says so */
 	int32_t n_broken;         /* connections that ended while it was under way */
 	struct ctllink *link;
