@@ -31,6 +31,7 @@
 #define REST_MAX_OF_MANY_MS 250
 #define SHUTDOWN_ALONE_MS 1000
 #define COMPLAIN_EVERY_US 10000000
+#define BEHIND_EVERY_US 60000000
 
 static void dial(void *arg);
 static void rest(struct ctllink *);
@@ -44,6 +45,7 @@ static void send_register(struct ctllink *);
 static void fill_endpoints(struct ctllink *, Weir__RegisterBroker *);
 static void registered(void *arg, enum err, const ProtobufCMessage *);
 static void go_elsewhere(struct ctllink *, const Weir__Status *);
+static void report_behind(struct ctllink *);
 static bool accept_cluster(struct ctllink *, const char *cluster_id);
 static void on_heartbeat_timer(void *arg);
 static void beat(struct ctllink *);
@@ -72,6 +74,7 @@ struct ctllink *ctllink_new(struct shard *zero)
 	timer_init(&l->retry, dial, l);
 	timer_init(&l->heartbeat, on_heartbeat_timer, l);
 	timer_init(&l->shutdown, on_shutdown_timer, l);
+	seen_open(&l->seen, l->broker);
 	ctllink_ask_init(l);
 	return l;
 }
@@ -99,6 +102,7 @@ void ctllink_stop(struct ctllink *l)
 	timer_clear(l->env, &l->retry);
 	timer_clear(l->env, &l->heartbeat);
 	timer_clear(l->env, &l->shutdown);
+	seen_stop(&l->seen);
 	ctllink_ask_stop(l);
 }
 
@@ -131,6 +135,8 @@ static void rest(struct ctllink *l)
 		l->down_us = env_mono_us(l->env);
 	l->state = CTL_RESTING;
 	l->rpc = NULL;
+	image_put(l->snapshot); /* the next stream must not add its pieces to these */
+	l->snapshot = NULL;
 	ctllink_probe_end(l);
 	l->hint.port = 0;
 	l->controller = next_controller(l);
@@ -232,11 +238,13 @@ static void send_register(struct ctllink *l)
 	const struct dirs *dirs = l->broker->dirs;
 	Weir__RegisterBroker in = WEIR__REGISTER_BROKER__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
+	Weir__HistoryPosition seen = history_position_message(l->seen.position);
 	ProtobufCBinaryData ids[BROKER_DIRS_MAX];
 
 	l->state = CTL_REGISTERING;
 	in.id = c->node_id;
-	in.cluster_id = (char *)(uintptr_t)dirs->cluster_id;
+	in.cluster_id = l->broker->cluster_id[0] ? l->broker->cluster_id
+						 : (char *)(uintptr_t)dirs->cluster_id;
 	in.incarnation = uuid_bytes(&l->broker->incarnation);
 	in.rack = c->rack.n ? (char *)(uintptr_t)arena_str_z(&l->arena, c->rack) : NULL;
 	for (int i = 0; i < dirs->n; i++)
@@ -249,6 +257,7 @@ static void send_register(struct ctllink *l)
 	in.metadata_offset = l->image ? l->image->offset : 0;
 	in.has_metadata_epoch = l->image != NULL;
 	in.metadata_epoch = l->image ? l->image->controller_epoch : 0;
+	in.seen = &seen;
 	fill_endpoints(l, &in);
 	request.body_case = WEIR__REQUEST__BODY_REGISTER_BROKER;
 	request.register_broker = &in;
@@ -303,6 +312,10 @@ static void registered(void *arg, enum err e, const ProtobufCMessage *m)
 		ctllink_restart(l);
 		return;
 	}
+	if (r->registered_broker->metadata_end < l->seen.position.offset) {
+		ctllink_refuse_history(l, r->registered_broker->metadata_end);
+		return;
+	}
 	l->tries = l->n_refused = 0;
 	l->refusal[0] = '\0';
 	l->undecided_by = -1;
@@ -330,6 +343,8 @@ static void go_elsewhere(struct ctllink *l, const Weir__Status *s)
 	text_str(&t, str_of(s->message ? s->message : ""));
 	l->undecided_by = s->has_active_controller ? -1 : s->answered_by;
 	l->ended = ERR_OK;
+	if (s->is_behind)
+		report_behind(l);
 	if (s->active_host && s->has_active_port && strlen(s->active_host) < sizeof(there.host)) {
 		memcpy(there.host, s->active_host, strlen(s->active_host));
 		there.port = s->active_port;
@@ -345,6 +360,41 @@ static void go_elsewhere(struct ctllink *l, const Weir__Status *s)
 		l->hint = there;
 		timer_after_ms(l->env, &l->retry, 0);
 	}
+}
+
+static void report_behind(struct ctllink *l)
+{
+	int64_t now_us = i64_max(env_mono_us(l->env), 1);
+
+	atomic_store(&l->broker->has_refused_metadata, true);
+	if (l->behind_logged_us > 0 && now_us < l->behind_logged_us + BEHIND_EVERY_US)
+		return;
+	l->behind_logged_us = now_us;
+	log_error("controller", "the controllers lack metadata that brokers have seen",
+		  F_Z("why", l->refusal));
+}
+
+void ctllink_refuse_history(struct ctllink *l, int64_t offset)
+{
+	struct text t;
+
+	text_init(&t, l->refusal, sizeof(l->refusal));
+	text_printf(
+		&t,
+		"broker %d refuses the controller at %s:%d: its metadata (offset %lld) does not "
+		"continue what the broker has seen (offset %lld). If no controller with the "
+		"newer metadata can be started, keep the brokers running, stop all "
+		"controllers, and run with the metadata.log.dir of one: weir quorum recover DIR "
+		"%s",
+		l->broker->conf->node_id, l->addr.host, l->addr.port, (long long)offset,
+		(long long)l->seen.position.offset, l->image ? "--from-brokers" : "--accept-loss");
+	l->undecided_by = l->image ? i32_max(l->image->controller, 0) : 0;
+	l->ended = ERR_OK;
+	/* Where there are several, it may be a deposed leader: the others are tried first. */
+	if (l->n_refused++ > 0 || l->broker->conf->n_controllers == 1)
+		report_behind(l);
+	ctllink_restart(l);
+	timer_after_ms(l->env, &l->retry, REST_MAX_OF_MANY_MS);
 }
 
 /* A directory that belongs to one cluster never joins another. */
@@ -417,6 +467,7 @@ static void applied(struct ctl_line *ctl)
 {
 	struct ctllink *l = CONTAINER_OF(ctl, struct ctllink, ctl);
 
+	ctllink_meta_applied(l);
 	if (ctllink_applied(l) != l->sent_applied)
 		beat(l);
 }

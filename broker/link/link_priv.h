@@ -2,6 +2,7 @@
 #pragma once
 #include "broker/link/link.h"
 #include "broker/link/pulse.h"
+#include "broker/link/seen.h"
 #include "broker/shard/isr.h"
 #include "common/rpc/rpc.h"
 
@@ -19,7 +20,7 @@ struct ctllink {
 	int n_refused; /* registrations, since the last that was taken */
 	struct peer_addr addr; /* of the attempt that is under way, or the last one */
 	struct peer_addr hint; /* where the active one is, as another said; port 0: unknown */
-	char refusal[256];     /* why there is none, in its words; empty */
+	char refusal[CTL_WHY_BYTES]; /* why there is none, in its words; empty */
 	int32_t undecided_by;  /* the one that knows of no active one; -1 */
 	enum err ended;        /* the last attempt, why; ERR_OK: as `refusal` says */
 	int64_t complained_us; /* that there is none */
@@ -38,6 +39,9 @@ struct ctllink {
 	struct image *image;    /* the newest; NULL before the first */
 	struct image *snapshot; /* one being received */
 	bool is_published;
+	struct seen seen;
+	int64_t break_offset;     /* of the last image that came without proof; 0: dealt with */
+	int64_t behind_logged_us; /* that the controllers lack metadata; 0: not since registering */
 	/* questions and ISR proposals (ask.c) */
 	struct list asks;  /* waiting for the link */
 	struct list asked; /* on their way */
@@ -61,6 +65,9 @@ void ctllink_probe_end(struct ctllink *);
 void ctllink_look(struct ctllink *, const Weir__LookAt *);
 void ctllink_look_end(struct ctllink *);
 void ctllink_restart(struct ctllink *); /* closes the connection and dials again */
+/* Leaves a controller whose metadata, which ends at `offset`, does not continue ours. */
+void ctllink_refuse_history(struct ctllink *, int64_t offset);
+void ctllink_meta_applied(struct ctllink *); /* some shard's `applied` moved */
 void ctllink_meta_push(struct ctllink *, const Weir__MetadataBatch *);
 void ctllink_meta_free(struct ctllink *);
 int64_t ctllink_applied(const struct ctllink *); /* the lowest of all shards */

@@ -2,13 +2,18 @@
  * is handed to every shard.
  *
  * A snapshot comes in pieces and replaces the image when its last piece is there; a batch continues
- * the image at exactly its offset.  Anything else ends the connection: a fresh stream mends it. */
+ * the image at exactly its offset.  Anything else ends the connection: a fresh stream mends it.
+ *
+ * A snapshot must continue the history that this broker has seen (common/meta/history.h).  One that
+ * contradicts it is refused.  One that cannot prove it counts as a break: the shards adopt it, but
+ * delete nothing because of what it lacks. */
 #include <stdatomic.h>
 
 #include "broker/link/link_priv.h"
 #include "common/base/log.h"
 
 static void fold(struct image *, const Weir__MetadataBatch *);
+static void take_snapshot(struct ctllink *, struct image *);
 static void adopt(struct ctllink *, struct image *);
 static bool is_ours(const struct ctllink *);
 
@@ -26,7 +31,7 @@ void ctllink_meta_push(struct ctllink *l, const Weir__MetadataBatch *b)
 		l->snapshot->offset = b->has_end_offset ? b->end_offset : b->base_offset;
 		im = l->snapshot;
 		l->snapshot = NULL;
-		adopt(l, im);
+		take_snapshot(l, im);
 		return;
 	}
 	if (!l->image || b->base_offset != l->image->offset) {
@@ -53,10 +58,49 @@ static void fold(struct image *im, const Weir__MetadataBatch *b)
 				 F_I64("kind", b->records[i]->body_case));
 }
 
+/* A controller of this version has made the same check; an older one has not. */
+static void take_snapshot(struct ctllink *l, struct image *im)
+{
+	enum history_verdict verdict = history_judge(im, l->seen.position);
+
+	if (verdict == HISTORY_UNPROVEN && l->image && history_epochs_go_back(l->image, im))
+		verdict = HISTORY_DIVERGED;
+	if (history_is_refused(verdict)) {
+		ctllink_refuse_history(l, im->offset);
+		image_put(im);
+		return;
+	}
+	if (verdict == HISTORY_RECOVERED)
+		log_warn("controller",
+			 "the metadata was recovered: replicas that it lacks are kept as -stray",
+			 F_I64("seen", l->seen.position.offset), F_I64("offset", im->offset));
+	im->n_breaks = l->image ? l->image->n_breaks : 0;
+	if (verdict != HISTORY_CONTINUES || (!l->image && !l->seen.is_exact)) {
+		im->n_breaks++;
+		l->break_offset = im->offset;
+		l->seen.is_exact = false;
+	}
+	adopt(l, im);
+}
+
+/* A replica that is being put aside may still have its name at the next start, which must not take
+ * it for one that a record removed. */
+void ctllink_meta_applied(struct ctllink *l)
+{
+	if (l->break_offset == 0 || ctllink_applied(l) < l->break_offset)
+		return;
+	l->break_offset = 0;
+	l->seen.is_exact = !atomic_load(&l->broker->has_unexplained_replicas);
+	seen_save(&l->seen, l->broker_epoch);
+}
+
 static void adopt(struct ctllink *l, struct image *im)
 {
 	image_put(l->image);
 	l->image = im;
+	l->behind_logged_us = 0;
+	l->seen.position = history_position_of(im);
+	seen_save(&l->seen, l->broker_epoch);
 	/* Until the image holds this very process, what it says of us is about an earlier life. */
 	if (!l->is_published && !is_ours(l))
 		return;
@@ -86,4 +130,5 @@ void ctllink_meta_free(struct ctllink *l)
 {
 	image_put(l->image);
 	image_put(l->snapshot);
+	seen_close(&l->seen);
 }

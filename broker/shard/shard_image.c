@@ -1,7 +1,10 @@
 /* shard_image.c - from one image to the next: which partitions come, go or change.
  *
  * Both images list their topics by name and share the rows that did not change, so the difference
- * is a merge that compares pointers: its price is that of the topics that changed. */
+ * is a merge that compares pointers: its price is that of the topics that changed.
+ *
+ * A replica that the new image lacks was removed by a record, unless a break lies between the two
+ * images (broker/link/meta.c).  Only then does the gate get evidence. */
 #include "broker/shard/shard_image.h"
 
 #include <stdatomic.h>
@@ -14,10 +17,11 @@
 #include "broker/shard/removal.h"
 #include "broker/shard/tenant.h"
 
-static void drop_topic(struct shard *, const struct image_topic *);
-static void adopt_topic(struct shard *, const struct image_topic *was, const struct image_topic *);
+static void drop_topic(struct shard *, const struct image_topic *, unsigned evidence);
+static void adopt_topic(struct shard *, const struct image_topic *was, const struct image_topic *,
+			unsigned evidence);
 static bool is_as_it_was(const struct image_topic *was, const struct image_topic *, int32_t n);
-static void remove_moved(struct shard *);
+static void remove_moved(struct shard *, unsigned evidence);
 static void put_strays_aside(struct shard *);
 static void remove_futures(struct shard *);
 static bool brokers_differ(const struct image *, const struct image *);
@@ -25,25 +29,40 @@ static bool configs_differ(const struct image *, const struct image *, int32_t s
 static void take_dynamic(struct shard *);
 static void refresh(struct shard *, bool brokers, bool configs);
 
-/* A topic of the same name with another id was deleted and created again: drop, then adopt. */
+/* The row of the same name and id, if `im` has one; *at moves along its topics, by name. */
+static const struct image_topic *find_same(const struct image *im, const struct image_topic *t,
+					   int32_t *at)
+{
+	for (; im && *at < im->n_topics; (*at)++) {
+		const struct image_topic *other = im->topics[*at];
+		int order = other == t ? 0 : str_cmp(other->name, t->name);
+
+		if (order > 0)
+			break;
+		if (order == 0) {
+			(*at)++;
+			return uuid_eq(other->id, t->id) ? other : NULL;
+		}
+	}
+	return NULL;
+}
+
+/* All drops come first: a topic that is adopted may have the name, or the id, of one that went. */
 void shard_adopt_image(struct shard *s, struct image *im)
 {
 	struct image *was = s->image;
-	int32_t i = 0, j = 0, n_was = was ? was->n_topics : 0;
+	unsigned evidence = im->n_breaks == (was ? was->n_breaks : 0) ? EVIDENCE_REMOVAL_RECORD : 0;
 
 	s->image = im;
 	s->image_before = was ? was->offset : 0;
-	while (i < n_was || j < im->n_topics) {
-		const struct image_topic *old = i < n_was ? was->topics[i] : NULL;
-		const struct image_topic *new = j < im->n_topics ? im->topics[j] : NULL;
-		int order = !old ? 1 : !new ? -1 : str_cmp(old->name, new->name);
-		bool is_same = order == 0 && uuid_eq(old->id, new->id);
-		if (order <= 0 && !is_same)
-			drop_topic(s, old);
-		if (order >= 0 && old != new)
-			adopt_topic(s, is_same ? old : NULL, new);
-		i += order <= 0;
-		j += order >= 0;
+	for (int32_t i = 0, at = 0; was && i < was->n_topics; i++)
+		if (!find_same(im, was->topics[i], &at))
+			drop_topic(s, was->topics[i], evidence);
+	for (int32_t i = 0, at = 0; i < im->n_topics; i++) {
+		const struct image_topic *old = find_same(was, im->topics[i], &at);
+
+		if (old != im->topics[i])
+			adopt_topic(s, old, im->topics[i], evidence);
 	}
 	if (!was)
 		take_dynamic(s);
@@ -54,7 +73,7 @@ void shard_adopt_image(struct shard *s, struct image *im)
 		s->users_changed(s);
 	image_put(was);
 	if (!was)
-		remove_moved(s);
+		remove_moved(s, evidence);
 	if (s->id == 0 && !s->has_no_strays && shard_is_in_service(s)) {
 		put_strays_aside(s);
 		remove_futures(s);
@@ -64,18 +83,23 @@ void shard_adopt_image(struct shard *s, struct image *im)
 		s->image_adopted(s);
 }
 
-static void drop_topic(struct shard *s, const struct image_topic *t)
+static struct discard note_removal(struct shard *s, enum discard_reason reason, unsigned evidence)
+{
+	if (!evidence)
+		atomic_store(&s->broker->has_unexplained_replicas, true);
+	return (struct discard){ reason, evidence };
+}
+
+static void drop_topic(struct shard *s, const struct image_topic *t, unsigned evidence)
 {
 	for (int32_t n = 0; n < t->n_partitions; n++) {
 		struct partition *p = partition_find(s, t->id, n);
 		if (p)
-			discard_replica(
-				p,
-				(struct discard){ DISCARD_TOPIC_DELETED, EVIDENCE_REMOVAL_RECORD },
-				KERR_UNKNOWN_TOPIC_OR_PARTITION);
+			discard_replica(p, note_removal(s, DISCARD_TOPIC_DELETED, evidence),
+					KERR_UNKNOWN_TOPIC_OR_PARTITION);
 	}
 	metric_row_give(&s->counts.topics, t->name);
-	if (s->tenants)
+	if (s->tenants && evidence)
 		s->tenants->topic_gone(s->tenants, t);
 }
 
@@ -88,7 +112,8 @@ static bool same_configs(const struct image_config *a, int32_t n_a, const struct
 	return n_a == n_b;
 }
 
-static void adopt_topic(struct shard *s, const struct image_topic *was, const struct image_topic *t)
+static void adopt_topic(struct shard *s, const struct image_topic *was, const struct image_topic *t,
+			unsigned evidence)
 {
 	bool has_confs = was &&
 			 same_configs(was->configs, was->n_configs, t->configs, t->n_configs) &&
@@ -102,10 +127,16 @@ static void adopt_topic(struct shard *s, const struct image_topic *was, const st
 		if (image_ids_has(&t->partitions[n].replicas, s->broker->conf->node_id))
 			partition_assign(s, t, n);
 		else if ((p = partition_find(s, t->id, n)))
-			discard_replica(
-				p,
-				(struct discard){ DISCARD_REPLICA_MOVED, EVIDENCE_REMOVAL_RECORD },
-				KERR_NOT_LEADER_OR_FOLLOWER);
+			discard_replica(p, note_removal(s, DISCARD_REPLICA_MOVED, evidence),
+					KERR_NOT_LEADER_OR_FOLLOWER);
+	}
+	/* No record removes a partition from its topic, but recovered metadata may lack one. */
+	for (int32_t n = t->n_partitions; was && n < was->n_partitions; n++) {
+		struct partition *p = partition_find(s, t->id, n);
+
+		if (p)
+			discard_replica(p, note_removal(s, DISCARD_TOPIC_DELETED, 0),
+					KERR_UNKNOWN_TOPIC_OR_PARTITION);
 	}
 }
 
@@ -146,7 +177,7 @@ static bool is_of_now(const struct shard *s, const struct dirs_row *row, const s
 }
 
 /* What was found at start and is another broker's by now. */
-static void remove_moved(struct shard *s)
+static void remove_moved(struct shard *s, unsigned evidence)
 {
 	STRMAP_FOR (slot, &s->broker->dirs->found) {
 		struct dirs_row *row = slot->value;
@@ -154,9 +185,8 @@ static void remove_moved(struct shard *s)
 
 		if (look_up(s, row, &n) && !n.is_ours && is_of_now(s, row, &n) &&
 		    broker_shard(s->broker, n.topic->id, n.number) == s)
-			discard_found_replica(
-				s, row, n.topic->id, n.number,
-				(struct discard){ DISCARD_REPLICA_MOVED, EVIDENCE_REMOVAL_RECORD });
+			discard_found_replica(s, row, n.topic->id, n.number,
+					      note_removal(s, DISCARD_REPLICA_MOVED, evidence));
 	}
 }
 
