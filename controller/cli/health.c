@@ -1,6 +1,7 @@
 /* health.c - see health.h. */
 #include "controller/cli/health.h"
 #include "controller/cli/broker_condition.h"
+#include "controller/cli/link.h"
 
 bool health_leads_any(const struct view *v, struct str topic, int32_t broker)
 {
@@ -44,6 +45,10 @@ void health_judge(struct cli *cli, const struct view *v, struct health *h)
 
 	health_of_cluster(&cli->mem,
 			  &(struct health_facts){ v->image, v->controller, ask, &asking }, h);
+	/* The controllers' own words have the cause and the way out. */
+	for (int i = 0; i < h->n && v->controller->id < 0 && link_refusal(cli); i++)
+		if (strcmp(h->v[i].check, "controllers") == 0)
+			h->v[i].detail = cli_z(cli, str_of(link_refusal(cli)));
 	health_of_groups(cli, v, h);
 	health_of_txns(cli, v, h);
 	if (cli->only_part)
