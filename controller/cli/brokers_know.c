@@ -4,7 +4,7 @@
 
 #include "common/base/arena_pb.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/ask.h"
+#include "controller/cli/kafka_client.h"
 #include "controller/cli/view.h"
 #include "kafka/apis.h"
 #include "kafka/weir_control.h"
@@ -14,26 +14,60 @@
 #define ANSWER_MS 5000
 #define REQUEST_BYTES 64
 
-/* *out NULL: it does not answer. */
+static enum err request_piece(struct cli *cli, const struct image_broker *b,
+			      Weir__ReadSnapshot *piece, struct weir_control_response *said)
+{
+	int64_t deadline_ms = cli_now_ms() + ANSWER_MS;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	struct weir_control_request in;
+	uint8_t packed[REQUEST_BYTES];
+	struct kafka k;
+	enum err e;
+
+	if (b->n_endpoints == 0)
+		return ERR_NOT_FOUND;
+	request.body_case = WEIR__REQUEST__BODY_READ_KNOWN;
+	request.read_known = piece;
+	in.payload = (struct str){ (char *)packed, weir__request__pack(&request, packed) };
+	if (!(e = kafka_open(&k, cli, kafka_addr(cli, b), deadline_ms)))
+		e = kafka_exchange(&k,
+				   &(struct kafka_call){ API_WEIR_CONTROL, 0,
+							 &weir_control_request_schema,
+							 &weir_control_response_schema, &in, said },
+				   deadline_ms);
+	kafka_close(&k);
+	return e;
+}
+
+enum broker_memory broker_ask_position(struct cli *cli, const struct image_broker *b,
+				       const char *cluster_id, struct history_position *out)
+{
+	ProtobufCAllocator memory = arena_pb(&cli->mem);
+	Weir__ReadSnapshot first = WEIR__READ_SNAPSHOT__INIT;
+	struct weir_control_response said;
+	Weir__Response *m;
+
+	*out = (struct history_position){ 0 };
+	if (request_piece(cli, b, &first, &said) || said.payload.n == 0)
+		return BROKER_SILENT;
+	m = weir__response__unpack(&memory, said.payload.n, (const uint8_t *)said.payload.at);
+	if (!m || m->body_case != WEIR__RESPONSE__BODY_SNAPSHOT || !m->snapshot->seen ||
+	    !m->snapshot->cluster_id || strcmp(m->snapshot->cluster_id, cluster_id) != 0)
+		return BROKER_SILENT;
+	*out = history_position_read(m->snapshot->seen);
+	return said.error_code ? BROKER_RESTARTED : BROKER_HAS_IMAGE;
+}
+
+/* *out NULL: it does not answer, or has no image. */
 static int ask_piece(struct cli *cli, const struct image_broker *b, Weir__ReadSnapshot *piece,
 		     Weir__Snapshot **out)
 {
 	ProtobufCAllocator memory = arena_pb(&cli->mem);
-	Weir__Request request = WEIR__REQUEST__INIT;
-	struct weir_control_request in;
 	struct weir_control_response said;
-	uint8_t packed[REQUEST_BYTES];
 	Weir__Response *m;
 
 	*out = NULL;
-	request.body_case = WEIR__REQUEST__BODY_READ_KNOWN;
-	request.read_known = piece;
-	in.payload = (struct str){ (char *)packed, weir__request__pack(&request, packed) };
-	if (ask_broker(cli, b,
-		       &(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
-					     &weir_control_response_schema, &in, &said },
-		       ANSWER_MS) ||
-	    said.error_code == KERR_BROKER_NOT_AVAILABLE)
+	if (request_piece(cli, b, piece, &said) || said.error_code == KERR_BROKER_NOT_AVAILABLE)
 		return CLI_OK;
 	if (said.error_code)
 		return cli_fail_code(cli, said.error_code, said.error_message,
@@ -52,46 +86,96 @@ static int ask_piece(struct cli *cli, const struct image_broker *b, Weir__ReadSn
 	return CLI_OK;
 }
 
-static int read_broker(struct cli *cli, const struct image_broker *b, struct recover *r)
+struct reading {
+	struct cli *cli;
+	const struct recover *dir;
+	struct known *best;
+	bool has_answers; /* some broker has an image of the directory's cluster */
+};
+
+/* A broker that has followed a restored controller may have a high offset, and knows no more than
+ * that controller's directory. */
+static bool is_better(struct reading *r, const Weir__Snapshot *first)
+{
+	const struct image *own = r->dir->image;
+	struct history_position seen = history_position_read(first->seen);
+
+	if (r->best->image && r->best->image->offset >= first->offset)
+		return false;
+	if (!own || own->n_brokers == 0)
+		return true;
+	if (strcmp(first->cluster_id, r->dir->home.cluster_id) != 0)
+		return false;
+	r->has_answers = true;
+	if (!first->seen && first->n_records > 0 &&
+	    first->records[0]->body_case == WEIR__METADATA_RECORD__BODY_LEADER)
+		seen = (struct history_position){ .offset = first->offset,
+						  .epoch = first->records[0]->leader->epoch };
+	return history_is_refused(history_judge(own, seen));
+}
+
+static int read_broker(struct reading *r, const struct image_broker *b)
 {
 	Weir__ReadSnapshot next = WEIR__READ_SNAPSHOT__INIT;
 	Weir__Snapshot *piece;
-	int code = ask_piece(cli, b, &next, &piece);
+	struct image *im;
+	int code = ask_piece(r->cli, b, &next, &piece);
 
-	if (code || !piece || (r->image && r->image->offset >= piece->offset))
+	if (code || !piece || !is_better(r, piece))
 		return code;
-	image_put(r->image);
-	r->image = image_new();
-	r->image->offset = piece->offset;
-	snprintf(r->home.cluster_id, sizeof(r->home.cluster_id), "%s", piece->cluster_id);
-	for (next.has_from = true; piece && piece->offset == r->image->offset;) {
+	image_put(r->best->image);
+	*r->best = (struct known){ im = image_new(), piece->cluster_id };
+	im->offset = piece->offset;
+	for (next.has_from = true; piece && piece->offset == im->offset;) {
 		for (size_t i = 0; i < piece->n_records; i++, next.from++)
-			if (image_apply(r->image, piece->records[i]))
-				return cli_fail(cli, CLI_FAILED,
+			if (image_apply(im, piece->records[i]))
+				return cli_fail(r->cli, CLI_FAILED,
 						"broker %d knows what this weir does not: take the "
 						"one of its version",
 						b->id);
-		if (!piece->more || (code = ask_piece(cli, b, &next, &piece)))
+		if (!piece->more || (code = ask_piece(r->cli, b, &next, &piece)))
 			return code;
 	}
-	return cli_fail(cli, CLI_UNREACHABLE,
+	return cli_fail(r->cli, CLI_UNREACHABLE,
 			"broker %d has ended, or heard from a controller, while it was asked",
 			b->id);
 }
 
-int brokers_know(struct cli *cli, struct recover *r)
+static int read_brokers(struct reading *r, struct image *list)
 {
-	struct view v;
-	int code = view_load(cli, &v);
+	int code = CLI_OK;
 
-	if (code)
+	image_get(list); /* it may be the best one so far, and be replaced */
+	for (int32_t i = 0; i < list->n_brokers && !code; i++)
+		code = read_broker(r, list->brokers[i]);
+	image_put(list);
+	return code;
+}
+
+/* An old directory may lack brokers or have old addresses, so its list is only the start. */
+int brokers_know(struct cli *cli, const struct recover *dir, struct known *out)
+{
+	struct reading r = { cli, dir, out, false };
+	int code = dir->image ? read_brokers(&r, dir->image) : CLI_OK;
+	struct view v;
+
+	if (!code && out->image) {
+		code = read_brokers(&r, out->image);
+	} else if (!code && !r.has_answers && !(code = view_load(cli, &v))) {
+		code = read_brokers(&r, v.image);
+		view_fini(&v);
+	}
+	if (code || out->image)
 		return code;
-	for (int32_t i = 0; i < v.image->n_brokers && !code; i++)
-		code = read_broker(cli, v.image->brokers[i], r);
-	view_fini(&v);
-	if (code || r->image)
-		return code;
-	return cli_fail(cli, CLI_UNREACHABLE,
-			"no broker tells what it knows: only one can that runs since there was a "
-			"controller. Without any, --saved FILE is left");
+	if (r.has_answers)
+		return cli_fail(cli, CLI_UNSAFE,
+				"%s is not empty, and has all the metadata that running brokers "
+				"have: start its controller, or recover without --from-brokers",
+				dir->dir);
+	return cli_fail(
+		cli, CLI_UNREACHABLE,
+		"no broker returned metadata%s: only a broker that has been running since a "
+		"controller was last up has it. If there is none, recover from a "
+		"controller's directory or with --saved FILE",
+		dir->image && dir->image->n_brokers ? " of this directory's cluster" : "");
 }

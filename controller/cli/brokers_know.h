@@ -4,5 +4,18 @@
 #include "controller/cli/cli.h"
 #include "controller/server/recover.h"
 
-/* Image and cluster id, from the broker that knows most.  An exit code. */
-must_check int brokers_know(struct cli *, struct recover *);
+struct known {
+	struct image *image; /* the caller's, also after a failure */
+	const char *cluster_id;
+};
+/* Reads the image of the broker that knows most.  If `dir` has an image, only brokers that have
+ * seen more than that count.  An exit code. */
+must_check int brokers_know(struct cli *, const struct recover *dir, struct known *);
+
+enum broker_memory {
+	BROKER_SILENT,    /* or of an older version, or of another cluster */
+	BROKER_RESTARTED, /* it has only the position */
+	BROKER_HAS_IMAGE,
+};
+enum broker_memory broker_ask_position(struct cli *, const struct image_broker *,
+				       const char *cluster_id, struct history_position *);

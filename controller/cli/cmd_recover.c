@@ -2,7 +2,10 @@
  * then server/recover.h does it.
  *
  *   voters    one that listens may still have its disk: then the old quorum is to be had
- *   brokers   what they know and this directory does not would be deleted there */
+ *   brokers   they refuse a new quorum that does not begin above all that they have seen, and
+ *             put aside the replicas that it lacks */
+#include "broker/log/checkpoint.h"
+#include "broker/log/position_file.h"
 #include "common/env/files_posix.h"
 #include "controller/cli/ahead.h"
 #include "controller/cli/brokers_know.h"
@@ -26,22 +29,44 @@
 #define ANSWER_MS 2000
 #define NAMED_MAX 5
 
+struct survey {
+	int32_t n_users; /* in the state's source, with or without their passwords */
+	int32_t n_asked; /* brokers that told their metadata */
+	bool is_behind;  /* some broker would refuse the state as it is */
+};
+
 /* The state is from a file or from brokers, and the directory has none. */
 static bool is_new(const struct recover *r)
 {
 	return r->copy[0] == 0;
 }
 
-/* metadata.log.dir, or the folder of ours in it. */
+static const char *cluster_of(const struct recover *r)
+{
+	return r->cluster_id[0] ? r->cluster_id : r->home.cluster_id;
+}
+
+static bool has_source(struct cli *cli)
+{
+	return cli_flag(cli, "saved") || cli_switch(cli, "from-brokers");
+}
+
+/* metadata.log.dir, or the folder of ours in it.  False: no node has used it. */
+static bool is_used_dir(struct cli *cli, const char **dir)
+{
+	struct stat st;
+
+	*dir = arena_printf(&cli->mem, "%s/weir-controller", cli->args[0]).at;
+	if (stat(*dir, &st) != 0)
+		*dir = cli->args[0];
+	return stat(arena_printf(&cli->mem, "%s/meta.properties", *dir).at, &st) == 0;
+}
+
 static int find_dir(struct cli *cli, const char **dir)
 {
 	const char *given = cli->args[0];
-	struct stat st;
 
-	*dir = arena_printf(&cli->mem, "%s/weir-controller", given).at;
-	if (stat(*dir, &st) != 0)
-		*dir = given;
-	if (stat(arena_printf(&cli->mem, "%s/meta.properties", *dir).at, &st) != 0)
+	if (!is_used_dir(cli, dir))
 		return cli_fail(cli, CLI_MISSING,
 				"%s is no controller's directory: its metadata.log.dir is meant",
 				given);
@@ -73,11 +98,11 @@ static int ask_voters(struct cli *cli, const struct recover *r)
 			there[n++] = im->voters[i].id;
 	if (n == 0)
 		return CLI_OK;
-	if (is_new(r))
+	if (has_source(cli))
 		return cli_fail(
 			cli, CLI_UNSAFE,
-			"controllers that answer: %s. Stop them first; if one of them has its "
-			"disk, recover from that",
+			"controllers that answer: %s. Stop them first; if one of them has all "
+			"the metadata, recover from that",
 			text_of_ids(cli, there, n));
 	return cli_fail(cli, CLI_UNSAFE,
 			"controllers that answer: %s. Start controller %d, too: together they may "
@@ -108,31 +133,51 @@ static bool ask_broker(struct cli *cli, const struct image_broker *b, const stru
 	return true;
 }
 
-static int ask_brokers(struct cli *cli, const struct recover *r, int32_t *n_asked)
+static int refuse_loss(struct cli *cli, const struct recover *r, int32_t broker, const char *names)
 {
-	*n_asked = 0;
+	const char *state = r->is_old         ? cli_flag(cli, "saved")
+			    : has_source(cli) ? "the running brokers"
+					      : r->dir;
+
+	if (*names)
+		return cli_fail(cli, CLI_UNSAFE,
+				"broker %d knows newer metadata than %s, about %s. Recover "
+				"--from-brokers, which loses nothing; or say --accept-loss: "
+				"replicas that the old metadata lacks are then kept as -stray",
+				broker, state, names);
+	return cli_fail(
+		cli, CLI_UNSAFE,
+		"broker %d has seen newer metadata than %s, and was restarted since. Recover "
+		"from a newer directory, or --from-brokers if one still runs; or say "
+		"--accept-loss: replicas that the old metadata lacks are then kept as -stray",
+		broker, state);
+}
+
+static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
+{
 	for (int32_t i = 0; i < r->image->n_brokers; i++) {
 		const struct image_broker *b = r->image->brokers[i];
-		const char *names;
+		struct history_position seen;
+		enum broker_memory memory = broker_ask_position(cli, b, cluster_of(r), &seen);
+		bool is_ahead = history_is_refused(history_judge(r->image, seen));
+		const char *names = "";
 
-		*n_asked += ask_broker(cli, b, r->image, &names);
-		if (*names && !cli_switch(cli, "accept-loss"))
-			return cli_fail(
-				cli, CLI_UNSAFE,
-				"broker %d knows newer metadata than %s, and would delete or cut "
-				"off records of %s. Recover from another controller's directory, "
-				"or "
-				"--from-brokers; or copy the brokers' log directories and say "
-				"--accept-loss",
-				b->id, r->is_old ? cli_flag(cli, "saved") : r->dir, names);
+		r->seen = history_position_max(r->seen, seen);
+		s->is_behind |= is_ahead;
+		if (memory != BROKER_RESTARTED)
+			s->n_asked += ask_broker(cli, b, r->image, &names);
+		if (memory == BROKER_HAS_IMAGE && !is_ahead) /* it may still know deleted topics */
+			continue;
+		if ((*names || (memory == BROKER_RESTARTED && is_ahead)) &&
+		    !cli_switch(cli, "accept-loss"))
+			return refuse_loss(cli, r, b->id, names);
 	}
-	if (r->is_old && *n_asked == 0 && !cli_switch(cli, "accept-loss"))
+	if (r->is_old && s->n_asked == 0 && !cli_switch(cli, "accept-loss"))
 		return cli_fail(
 			cli, CLI_UNSAFE,
 			"no broker answers, so nobody knows what has changed since %s: newer "
-			"topics would be put aside, replicas that have moved deleted, and a "
-			"leader of then may lack records. Copy the brokers' log directories "
-			"and say --accept-loss",
+			"topics and replicas that have moved would be kept as -stray, and a "
+			"leader of then may lack records. Say --accept-loss",
 			text_of_time(cli, r->last_ms));
 	return CLI_OK;
 }
@@ -140,7 +185,7 @@ static int ask_brokers(struct cli *cli, const struct recover *r, int32_t *n_aske
 /* ---- telling --------------------------------------------------------------------------------- */
 
 static void tell_plan(struct cli *cli, const struct recover *r, const int32_t *voters,
-		      int32_t n_asked)
+		      const struct survey *s)
 {
 	const struct image *im = r->image;
 
@@ -149,19 +194,24 @@ static void tell_plan(struct cli *cli, const struct recover *r, const int32_t *v
 	       "last record      offset %" PRId64 ", epoch %" PRId64 ", written %s\n"
 	       "what is there    topics: %d, brokers: %d, users: %d\n"
 	       "may be missing   what was decided after that record; %d of %d brokers were asked\n",
-	       r->id, r->home.cluster_id, text_of_ids(cli, voters, im->n_voters), im->offset - 1,
+	       r->id, cluster_of(r), text_of_ids(cli, voters, im->n_voters), im->offset - 1,
 	       r->term, r->last_ms < 0 ? "-" : text_of_time(cli, r->last_ms), im->n_topics,
-	       im->n_brokers, new_quorum_users(im), n_asked, im->n_brokers);
+	       im->n_brokers, s->n_users, s->n_asked, im->n_brokers);
 	if (!is_new(r))
 		printf("copy of today    %s\n", r->copy);
-	else if (new_quorum_users(im) > 0)
+	if (new_quorum_users(im) > 0 && has_source(cli))
+		printf("passwords        as this directory has them, so later changes are undone; "
+		       "users "
+		       "to add anew: %d\n",
+		       s->n_users - new_quorum_users(im));
+	else if (s->n_users > new_quorum_users(im))
 		puts("is missing       every user, as only controllers' disks have the passwords; "
 		     "the one of cluster.admin.file is made again");
 	(void)fflush(stdout);
 }
 
 static void tell_json(struct cli *cli, const struct recover *r, const int32_t *voters,
-		      int32_t n_asked)
+		      const struct survey *s)
 {
 	const struct image *im = r->image;
 	struct json j = { 0 };
@@ -170,7 +220,7 @@ static void tell_json(struct cli *cli, const struct recover *r, const int32_t *v
 	json_str(&j, "kind", STR("QuorumRecovery"));
 	json_i64(&j, "version", 1);
 	json_i64(&j, "controller", r->id);
-	json_str(&j, "cluster_id", str_of(r->home.cluster_id));
+	json_str(&j, "cluster_id", str_of(cluster_of(r)));
 	json_ids(&j, "voters_before", voters, im->n_voters);
 	json_i64(&j, "offset", im->offset - 1);
 	json_i64(&j, "epoch", r->term);
@@ -178,15 +228,15 @@ static void tell_json(struct cli *cli, const struct recover *r, const int32_t *v
 		 r->last_ms < 0 ? (struct str){ NULL, 0 } : str_of(text_of_time(cli, r->last_ms)));
 	json_i64(&j, "topics", im->n_topics);
 	json_i64(&j, "brokers", im->n_brokers);
-	json_i64(&j, "brokers_asked", n_asked);
-	json_i64(&j, "users", new_quorum_users(im));
-	json_i64(&j, "users_lost", is_new(r) ? new_quorum_users(im) : 0);
+	json_i64(&j, "brokers_asked", s->n_asked);
+	json_i64(&j, "users", s->n_users);
+	json_i64(&j, "users_lost", s->n_users - new_quorum_users(im));
 	json_str(&j, "copy", str_of(r->copy));
 	json_close(&j);
 	json_end(&j);
 }
 
-static int carry_out(struct cli *cli, struct recover *r, int32_t n_asked)
+static int carry_out(struct cli *cli, struct recover *r, const struct survey *s)
 {
 	int32_t *voters = arena_must(&cli->mem, (size_t)r->image->n_voters * sizeof(*voters));
 	const char *id = arena_printf(&cli->mem, "%d", r->id).at;
@@ -195,20 +245,18 @@ static int carry_out(struct cli *cli, struct recover *r, int32_t n_asked)
 
 	for (int32_t i = 0; i < r->image->n_voters; i++)
 		voters[i] = r->image->voters[i].id;
-	(out_is_for_people(cli) ? tell_plan : tell_json)(cli, r, voters, n_asked);
+	(out_is_for_people(cli) ? tell_plan : tell_json)(cli, r, voters, s);
 	if ((code = confirm(cli, "begin a new quorum with controller", id,
 			    is_new(r) ? "emptying its directory, before it is started,"
 				      : "putting back the copy, before it is started,")))
 		return code;
-	if (is_new(r)) {
-		users_put(r->image->users);
-		r->image->users = NULL;
+	r->is_old |= cli_switch(cli, "accept-loss"); /* brokers that are down may be far ahead */
+	if (is_new(r))
 		return new_quorum_write(cli, r);
-	}
 	if (recover_write(r, why, sizeof(why)) != ERR_OK)
 		return cli_fail(cli, CLI_FAILED, "%s", why);
 	if (out_is_for_people(cli))
-		printf("done. Start controller %d: it leads alone. The lost ones come back with "
+		printf("done. Start controller %d: it leads alone. The others come back with "
 		       "empty disks only;\nthen weir quorum add-voter ID gives each its vote\n",
 		       r->id);
 	return CLI_OK;
@@ -225,22 +273,18 @@ static int open_disk(struct cli *cli, struct recover *r)
 
 	if (code)
 		return code;
-	if ((e = recover_open(r->env, dir, r, why, sizeof(why))) != ERR_OK)
+	if ((e = (has_source(cli) ? recover_open_any : recover_open)(r->env, dir, r, why,
+								     sizeof(why))) != ERR_OK)
 		return cli_fail(cli,
 				e == ERR_LOCKED      ? CLI_UNSAFE
 				: e == ERR_NOT_FOUND ? CLI_MISSING
 						     : CLI_FAILED,
 				"%s", why);
-	if (!recover_is_alone(r))
-		return CLI_OK;
-	return cli_fail(
-		cli, CLI_UNSAFE,
-		"controller %d needs no other to lead: start it, nothing is to be recovered",
-		r->id);
+	return CLI_OK;
 }
 
 /* In the place of what somebody may not see he gets a record of nothing. */
-static int open_saved(struct cli *cli, const char *path, struct recover *r)
+static int open_saved(struct cli *cli, const char *path, struct recover *r, struct known *out)
 {
 	const Weir__Saved *saved;
 	int code = saved_load(cli, path, &saved);
@@ -248,12 +292,10 @@ static int open_saved(struct cli *cli, const char *path, struct recover *r)
 
 	if (code)
 		return code;
-	r->image = view_fold(saved->snapshot);
+	*out = (struct known){ view_fold(saved->snapshot), saved->controller->cluster_id };
 	r->last_ms = saved->time_ms;
 	r->is_old = true;
-	snprintf(r->home.cluster_id, sizeof(r->home.cluster_id), "%s",
-		 saved->controller->cluster_id);
-	is_whole = r->image && r->image->n_voters > 0;
+	is_whole = out->image && out->image->n_voters > 0;
 	for (size_t i = 0; i < saved->snapshot->n_records; i++)
 		is_whole &=
 			saved->snapshot->records[i]->body_case != WEIR__METADATA_RECORD__BODY_NOOP;
@@ -266,14 +308,52 @@ static int open_saved(struct cli *cli, const char *path, struct recover *r)
 		path);
 }
 
-static int open_elsewhere(struct cli *cli, struct recover *r)
+/* It has a meta.properties, too, but no controller's files. */
+static bool is_brokers_dir(struct cli *cli, const char *dir)
 {
-	const char *saved = cli_flag(cli, "saved");
-	int code = new_quorum_place(cli, cli->args[0], r);
+	static const char *const names[] = { CHECKPOINT_HIGH_WATERMARK, POSITION_FILE };
+	bool has_any = false;
 
-	if (code || (code = saved ? open_saved(cli, saved, r) : brokers_know(cli, r)))
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		has_any |= access(arena_printf(&cli->mem, "%s/%s", dir, names[i]).at, F_OK) == 0;
+	return has_any;
+}
+
+/* A directory that is in use: restored from a backup, or begun anew on an empty disk. */
+static int open_used(struct cli *cli, struct recover *r)
+{
+	int code = open_disk(cli, r);
+	int64_t id;
+
+	if (code || !cli_number(cli, "id", r->id, &id))
+		return code ? code : CLI_USAGE;
+	if (id != r->id)
+		return cli_fail(cli, CLI_UNSAFE, "%s is not empty, and belongs to node %d", r->dir,
+				r->id);
+	if (r->image->n_brokers > 0 && cli_flag(cli, "saved"))
+		return cli_fail(cli, CLI_UNSAFE,
+				"%s is not empty: set aside what is there, or name a new directory",
+				r->dir);
+	r->last_ms = -1;
+	return CLI_OK;
+}
+
+static int open_elsewhere(struct cli *cli, struct recover *r, struct survey *s)
+{
+	const char *saved = cli_flag(cli, "saved"), *dir;
+	struct known source = { 0 };
+	int code = is_used_dir(cli, &dir) && !is_brokers_dir(cli, dir)
+			   ? open_used(cli, r)
+			   : new_quorum_place(cli, cli->args[0], r);
+
+	if (!code)
+		code = saved ? open_saved(cli, saved, r, &source) : brokers_know(cli, r, &source);
+	if (code) {
+		image_put(source.image);
 		return code;
-	r->term = r->image->controller_epoch;
+	}
+	s->n_users = new_quorum_users(source.image);
+	recover_replace(r, source.image, source.cluster_id);
 	return CLI_OK;
 }
 
@@ -282,19 +362,27 @@ int cmd_quorum_recover(struct cli *cli)
 	struct env env = { .files = &files_posix };
 	struct recover r = { .env = &env, .last_ms = -1 };
 	int n_sources = !!cli_flag(cli, "saved") + cli_switch(cli, "from-brokers"), code;
-	int32_t n_asked = 0;
+	struct survey s = { 0 };
 
 	if (n_sources > 1 || (n_sources == 0 && cli_flag(cli, "id")))
 		return cli_fail(cli, CLI_USAGE,
 				"a new directory, with --id, is made from either --saved FILE or "
 				"--from-brokers");
-	code = n_sources ? open_elsewhere(cli, &r) : open_disk(cli, &r);
+	code = n_sources ? open_elsewhere(cli, &r, &s) : open_disk(cli, &r);
+	if (!code && n_sources == 0)
+		s.n_users = new_quorum_users(r.image);
 	if (!code)
 		code = ask_voters(cli, &r);
 	if (!code)
-		code = ask_brokers(cli, &r, &n_asked);
+		code = ask_brokers(cli, &r, &s);
+	if (!code && n_sources == 0 && recover_is_alone(&r) && !s.is_behind &&
+	    !cli_switch(cli, "accept-loss"))
+		code = cli_fail(cli, CLI_UNSAFE,
+				"controller %d needs no other to lead: start it, nothing is to be "
+				"recovered",
+				r.id);
 	if (!code)
-		code = carry_out(cli, &r, n_asked);
+		code = carry_out(cli, &r, &s);
 	recover_close(&r);
 	return code;
 }

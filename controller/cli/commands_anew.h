@@ -12,7 +12,8 @@ int cmd_storage_adopt(struct cli *);
 	  "begin a new quorum when most controllers have lost their disks for good",               \
 	  "DIR is the metadata.log.dir of one that still has it, and is stopped: it leads alone "  \
 	  "when it is\nstarted again. Says first what is there and what may be missing, and "      \
-	  "asks.\nIf none has, an empty DIR is filled --from-brokers or from --saved FILE.",       \
+	  "asks.\nIf none has, or DIR was restored from a backup, it is filled --from-brokers; "   \
+	  "an empty one\nalso from --saved FILE.",                                                 \
 	  "weir quorum recover /var/lib/weir/controller-101\n"                                     \
 	  "weir quorum recover /var/lib/weir/controller-101 --id 101 --from-brokers",              \
 	  .json = "QuorumRecovery{controller:int cluster_id:str voters_before:[int] offset:int "   \
@@ -20,7 +21,7 @@ int cmd_storage_adopt(struct cli *);
 		  "users_lost:int copy:str}",                                                      \
 	  .complete = COMPLETE_FILES, .run = cmd_quorum_recover,                                   \
 	  .flags = { { "accept-loss", 0, NULL,                                                     \
-		       "even if brokers know newer metadata, and will delete what this lacks" },   \
+		       "even if brokers have seen newer metadata; what this lacks is -stray" },    \
 		     { "from-brokers", 0, NULL, "take the metadata that running brokers have" },   \
 		     { "id", 0, "N", "node.id of the controller, for an empty DIR" },              \
 		     YES } }
