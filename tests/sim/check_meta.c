@@ -273,6 +273,11 @@ void check_known(struct cluster *c, int broker)
 
 		if (!known || known->offset == c->compared[broker][i])
 			continue;
+		if (known->offset < c->compared[broker][i] ||
+		    (known->offset <= c->n_decrees &&
+		     history_is_refused(history_judge(c->folded, history_position_of(known)))))
+			rule_broken(70, "broker %d, shard %d: offset %lld after %lld", broker + 1,
+				    i, (long long)known->offset, (long long)c->compared[broker][i]);
 		c->compared[broker][i] = known->offset;
 		if (known->offset > c->n_decrees)
 			rule_broken(25, "broker %d, shard %d: knows %lld records of %lld",

@@ -25,6 +25,8 @@ void check_controller(struct cluster *c, int controller)
 		w->life = node->machine->life;
 	}
 	voters_note(c, controller);
+	if (w->is_forked)
+		return;
 	check_leader(c, controller, n);
 	if (n->quorum->has_raft)
 		check_promise(c, controller, n->quorum);

@@ -12,6 +12,7 @@
 #include "broker/shard/partition.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/member.h"
+#include "tests/sim/rollback.h"
 #include "tests/sim/voters.h"
 #include "tests/sim/txn_client.h"
 
@@ -42,7 +43,7 @@ static strikes *const by_kind[FAULT_KINDS] = {
 	[FAULT_DIR] = break_dir_of,    [FAULT_DIE] = end_member,
 	[FAULT_STALL] = stall_member,  [FAULT_LEAVE] = dismiss_member,
 	[FAULT_FALL] = end_writer,     [FAULT_DOZE] = stall_writer,
-	[FAULT_DARK] = darken_all,
+	[FAULT_DARK] = darken_all,     [FAULT_ROLLBACK] = rollback_strike,
 };
 
 static struct nemesis *nemesis_of_run(void)
@@ -68,7 +69,7 @@ static void on_fault(void *x, void *fault)
 	struct strike k = { .nemesis = x, .fault = fault };
 	struct nemesis *n = x;
 
-	if (n->is_over || !find(&k))
+	if (n->is_over || n->is_suspended || !find(&k))
 		return;
 	if (by_kind[k.fault->kind](&k))
 		n->cluster->n_faults++;

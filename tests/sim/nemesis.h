@@ -9,6 +9,8 @@ struct nemesis {
 	/* The broker epoch in which it lost what it had; -1: all is there, or was fetched again. */
 	int64_t lost_in[SIM_BROKERS_MAX];
 	bool is_over;
+	bool is_suspended; /* no new fault strikes while controllers are restored */
+	bool has_rollback; /* a copy of controllers waits to be restored */
 };
 struct strike { /* one fault, with names resolved */
 	struct nemesis *nemesis;

@@ -39,6 +39,7 @@ static const struct rule rules[] = {
 	{ 26, "an unclean election happens only where the topic allows it" },
 	{ 27, "topic ids are never used again; only a deleted topic's data may go" },
 	{ 28, "no producer id is given twice" },
+	{ 70, "a broker's metadata never goes back, nor over to another history" },
 	/* the quorum: check_quorum.c */
 	{ 29, "a term has one leader, in one life" },
 	{ 30, "a controller's term never goes back, whatever becomes of its process" },

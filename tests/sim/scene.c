@@ -15,6 +15,7 @@ static const struct scene *const tables[] = {
 	truncation_scenes, epoch_scenes,      isr_scenes,      watermark_scenes,   storage_scenes,
 	moves_scenes,      regression_scenes, shutdown_scenes, quorum_scenes,      silent_scenes,
 	producer_scenes,   compaction_scenes, group_scenes,    transaction_scenes, power_scenes,
+	history_scenes,
 };
 
 static void play_in(uint64_t seed, const struct scene *, bool is_loud);

@@ -19,6 +19,8 @@ static draw draw_none, draw_damage, draw_down, draw_long, draw_slow, draw_drag, 
 	draw_clock, draw_full, draw_failing, draw_controller, draw_wipe, draw_dir, draw_member,
 	draw_writer;
 
+static draw draw_rollback;
+
 static const struct {
 	const char *name;
 	draw *draw;
@@ -54,6 +56,7 @@ static const struct {
 	[FAULT_FALL] = { "fall", draw_writer },
 	[FAULT_DOZE] = { "doze", draw_writer },
 	[FAULT_DARK] = { "dark", draw_down },
+	[FAULT_ROLLBACK] = { "rollback", draw_rollback },
 };
 
 const char *fault_name(enum fault_kind kind)
@@ -186,6 +189,13 @@ static void draw_wipe(struct fault *f, const struct swarm *s, struct prng *p)
 	draw_down(f, s, p);
 }
 
+static void draw_rollback(struct fault *f, const struct swarm *s, struct prng *p)
+{
+	draw_controller(f, s, p);
+	f->for_us = up_to(p, SPELL_US_MAX);
+	f->n = (int64_t)prng_below(p, 4); /* bits of rollback.h */
+}
+
 static void draw_dir(struct fault *f, const struct swarm *s, struct prng *p)
 {
 	f->for_us = up_to(p, DOWN_US_MAX);
@@ -207,6 +217,8 @@ static void draw_writer(struct fault *f, const struct swarm *s, struct prng *p)
 
 static bool has_victims(const struct swarm *s, int kind)
 {
+	if (kind == FAULT_ROLLBACK)
+		return true;
 	if (kind == FAULT_FALL || kind == FAULT_DOZE)
 		return s->writers > 0;
 	return kind < FAULT_DIE || kind == FAULT_DARK || s->members > 0;

@@ -41,6 +41,7 @@ enum fault_kind {
 	FAULT_FALL,  /* a transactional producer is killed; comes back after for_us */
 	FAULT_DOZE,  /* it stands still */
 	FAULT_DARK,  /* all brokers lose their power at once */
+	FAULT_ROLLBACK, /* controllers are copied, and restored after for_us: see rollback.h */
 	FAULT_KINDS
 };
 

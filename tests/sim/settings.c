@@ -133,6 +133,8 @@ static const struct field fields[] = {
 	{ "unregister-rate", FIELD_RATE, RATE(FAULT_UNREGISTER), 0, 0,
 	  "brokers that the operator unregisters while they run" },
 	{ "wipe-rate", FIELD_RATE, RATE(FAULT_WIPE), 0, 0, "controllers that lose their disk" },
+	{ "rollback-rate", FIELD_RATE, RATE(FAULT_ROLLBACK), 0, 0,
+	  "controllers, one or all, that are restored from an earlier copy" },
 	{ "voter-rate", FIELD_RATE, RATE(FAULT_VOTER), 0, 0,
 	  "controllers whose vote the operator takes, or gives back" },
 	{ "dir-rate", FIELD_RATE, RATE(FAULT_DIR), 0, 0,

@@ -146,6 +146,8 @@ static void draw_voters(struct swarm *s, uint64_t seed)
 	prng_seed(p, seed ^ 0x707e);
 	s->every_us[FAULT_WIPE] = maybe(p, SECOND);
 	s->every_us[FAULT_VOTER] = maybe(p, SECOND / 5);
+	prng_seed(p, seed ^ 0x4011bac);
+	s->every_us[FAULT_ROLLBACK] = prng_chance(p, 1, 3) ? maybe(p, SECOND) : 0;
 }
 
 static void draw_groups(struct swarm *s, uint64_t seed)

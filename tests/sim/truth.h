@@ -85,4 +85,5 @@ struct witness {      /* what was last seen of a controller */
 	/* what it promised, on that disk */
 	struct raft_voter disk, voted;
 	int64_t promised_term;
+	bool is_forked; /* restored with all the others: what it commits counts for nothing */
 };
