@@ -380,6 +380,7 @@ mutant votes_of_the_living_are_taken controller/core/raft_voters.c \
 
 # ---- compaction
 . tests/sim/mutants_compact.sh
+. tests/sim/mutants_history.sh
 
 # ---- restored brokers
 . tests/sim/mutants_restore.sh

@@ -14,6 +14,7 @@
 #include "tests/sim/full_disks.h"
 #include "tests/sim/member.h"
 #include "tests/sim/restore.h"
+#include "tests/sim/rollback.h"
 #include "tests/sim/voters.h"
 #include "tests/sim/txn_client.h"
 
@@ -29,23 +30,41 @@ static strikes unregister_it, wipe_it, vote_it, break_dir_of;
 static strikes end_member, stall_member, dismiss_member, end_writer, stall_writer;
 
 static strikes *const by_kind[FAULT_KINDS] = {
-	[FAULT_KILL] = kill_it,         [FAULT_STOP] = stop_it,
-	[FAULT_POWER] = power_it,       [FAULT_PAUSE] = pause_it,
-	[FAULT_SLOW] = slow_it,         [FAULT_CUT] = cut_it,
-	[FAULT_CLOG] = clog_it,         [FAULT_RESET] = reset_it,
-	[FAULT_LOSE] = lose_it,         [FAULT_SIP] = sip_it,
-	[FAULT_DEAF] = deafen_it,       [FAULT_CLOCK] = shift_it,
-	[FAULT_FULL] = fill_it,         [FAULT_WRITE] = break_it,
-	[FAULT_SYNC] = break_it,        [FAULT_ROT] = damage_it,
-	[FAULT_MISDIRECT] = damage_it,  [FAULT_EVICT] = evict_it,
-	[FAULT_READ] = break_it,        [FAULT_DRAG] = drag_it,
-	[FAULT_HANG] = hang_it,         [FAULT_UNREGISTER] = unregister_it,
-	[FAULT_WIPE] = wipe_it,         [FAULT_VOTER] = vote_it,
-	[FAULT_DIR] = break_dir_of,     [FAULT_DIE] = end_member,
-	[FAULT_STALL] = stall_member,   [FAULT_LEAVE] = dismiss_member,
-	[FAULT_FALL] = end_writer,      [FAULT_DOZE] = stall_writer,
-	[FAULT_DARK] = darken_all,      [FAULT_RESTORE] = restore_strike,
-	[FAULT_WRONG_CLOCK] = shift_it, [FAULT_SPACE] = full_disks_strike,
+	[FAULT_KILL] = kill_it,
+	[FAULT_STOP] = stop_it,
+	[FAULT_POWER] = power_it,
+	[FAULT_PAUSE] = pause_it,
+	[FAULT_SLOW] = slow_it,
+	[FAULT_CUT] = cut_it,
+	[FAULT_CLOG] = clog_it,
+	[FAULT_RESET] = reset_it,
+	[FAULT_LOSE] = lose_it,
+	[FAULT_SIP] = sip_it,
+	[FAULT_DEAF] = deafen_it,
+	[FAULT_CLOCK] = shift_it,
+	[FAULT_FULL] = fill_it,
+	[FAULT_WRITE] = break_it,
+	[FAULT_SYNC] = break_it,
+	[FAULT_ROT] = damage_it,
+	[FAULT_MISDIRECT] = damage_it,
+	[FAULT_EVICT] = evict_it,
+	[FAULT_READ] = break_it,
+	[FAULT_DRAG] = drag_it,
+	[FAULT_HANG] = hang_it,
+	[FAULT_UNREGISTER] = unregister_it,
+	[FAULT_WIPE] = wipe_it,
+	[FAULT_VOTER] = vote_it,
+	[FAULT_DIR] = break_dir_of,
+	[FAULT_DIE] = end_member,
+	[FAULT_STALL] = stall_member,
+	[FAULT_LEAVE] = dismiss_member,
+	[FAULT_FALL] = end_writer,
+	[FAULT_DOZE] = stall_writer,
+	[FAULT_DARK] = darken_all,
+	[FAULT_RESTORE] = restore_strike,
+	[FAULT_WRONG_CLOCK] = shift_it,
+	[FAULT_SPACE] = full_disks_strike,
+	[FAULT_ROLLBACK] = rollback_strike,
 };
 
 static struct nemesis *nemesis_of_run(void)
@@ -71,7 +90,7 @@ static void on_fault(void *x, void *fault)
 	struct strike k = { .nemesis = x, .fault = fault };
 	struct nemesis *n = x;
 
-	if (n->is_over || !find(&k))
+	if (n->is_over || n->is_suspended || !find(&k))
 		return;
 	if (by_kind[k.fault->kind](&k))
 		n->cluster->n_faults++;

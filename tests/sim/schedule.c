@@ -22,6 +22,8 @@ static draw draw_none, draw_damage, draw_down, draw_long, draw_slow, draw_drag, 
 
 static draw draw_space;
 
+static draw draw_rollback;
+
 static const struct {
 	const char *name;
 	draw *draw;
@@ -60,6 +62,7 @@ static const struct {
 	[FAULT_RESTORE] = { "restore", draw_damage },
 	[FAULT_WRONG_CLOCK] = { "wrong-clock", retention_draw_wrong_clock },
 	[FAULT_SPACE] = { "space", draw_space },
+	[FAULT_ROLLBACK] = { "rollback", draw_rollback },
 };
 
 const char *fault_name(enum fault_kind kind)
@@ -202,6 +205,13 @@ static void draw_wipe(struct fault *f, const struct swarm *s, struct prng *p)
 	draw_down(f, s, p);
 }
 
+static void draw_rollback(struct fault *f, const struct swarm *s, struct prng *p)
+{
+	draw_controller(f, s, p);
+	f->for_us = up_to(p, SPELL_US_MAX);
+	f->n = (int64_t)prng_below(p, 4); /* bits of rollback.h */
+}
+
 static void draw_dir(struct fault *f, const struct swarm *s, struct prng *p)
 {
 	f->for_us = up_to(p, DOWN_US_MAX);
@@ -223,6 +233,8 @@ static void draw_writer(struct fault *f, const struct swarm *s, struct prng *p)
 
 static bool has_victims(const struct swarm *s, int kind)
 {
+	if (kind == FAULT_ROLLBACK)
+		return true;
 	if (kind == FAULT_FALL || kind == FAULT_DOZE)
 		return s->writers > 0;
 	return kind < FAULT_DIE || kind >= FAULT_DARK || s->members > 0;

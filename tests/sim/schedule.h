@@ -44,6 +44,7 @@ enum fault_kind {
 	FAULT_RESTORE, /* a broker is backed up, or restored from its backup: how, by n */
 	FAULT_WRONG_CLOCK, /* one node's wall clock is n ms off, up to years */
 	FAULT_SPACE, /* full disks: n % 4 says how full, the bits of n / 4 on which brokers */
+	FAULT_ROLLBACK, /* controllers are copied, and restored after for_us: see rollback.h */
 	FAULT_KINDS
 };
 
