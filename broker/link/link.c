@@ -32,6 +32,7 @@
 #define SHUTDOWN_ALONE_MS 1000
 #define COMPLAIN_EVERY_US 10000000
 #define BEHIND_EVERY_US 60000000
+#define REFUSALS_OF_DEPOSED 4 /* by then a deposed leader has stepped down */
 
 static void dial(void *arg);
 static void rest(struct ctllink *);
@@ -391,7 +392,7 @@ void ctllink_refuse_history(struct ctllink *l, int64_t offset)
 	l->undecided_by = l->image ? i32_max(l->image->controller, 0) : 0;
 	l->ended = ERR_OK;
 	/* Where there are several, it may be a deposed leader: the others are tried first. */
-	if (l->n_refused++ > 0 || l->broker->conf->n_controllers == 1)
+	if (++l->n_refused > REFUSALS_OF_DEPOSED || l->broker->conf->n_controllers == 1)
 		report_behind(l);
 	ctllink_restart(l);
 	timer_after_ms(l->env, &l->retry, REST_MAX_OF_MANY_MS);

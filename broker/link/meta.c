@@ -12,6 +12,8 @@
 #include "broker/link/link_priv.h"
 #include "common/base/log.h"
 
+#define RECOVERY_EPOCHS 1000 /* every version of `weir quorum recover` skips at least so many */
+
 static void fold(struct image *, const Weir__MetadataBatch *);
 static void take_snapshot(struct ctllink *, struct image *);
 static void adopt(struct ctllink *, struct image *);
@@ -58,12 +60,21 @@ static void fold(struct image *im, const Weir__MetadataBatch *b)
 				 F_I64("kind", b->records[i]->body_case));
 }
 
+/* For a snapshot without term ids.  An older controller that was refused goes on deciding, and soon
+ * passes our offset; the one that has our history would have continued the stream instead. */
+static bool is_implausible(const struct ctllink *l, const struct image *im)
+{
+	return history_epochs_go_back(l->image, im) ||
+	       (l->behind_logged_us > 0 &&
+		im->controller_epoch < l->image->controller_epoch + RECOVERY_EPOCHS);
+}
+
 /* A controller of this version has made the same check; an older one has not. */
 static void take_snapshot(struct ctllink *l, struct image *im)
 {
 	enum history_verdict verdict = history_judge(im, l->seen.position);
 
-	if (verdict == HISTORY_UNPROVEN && l->image && history_epochs_go_back(l->image, im))
+	if (verdict == HISTORY_UNPROVEN && l->image && is_implausible(l, im))
 		verdict = HISTORY_DIVERGED;
 	if (history_is_refused(verdict)) {
 		ctllink_refuse_history(l, im->offset);

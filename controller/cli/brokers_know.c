@@ -98,7 +98,7 @@ struct reading {
 static bool is_better(struct reading *r, const Weir__Snapshot *first)
 {
 	const struct image *own = r->dir->image;
-	struct history_position seen = history_position_read(first->seen);
+	enum history_verdict verdict;
 
 	if (r->best->image && r->best->image->offset >= first->offset)
 		return false;
@@ -107,11 +107,8 @@ static bool is_better(struct reading *r, const Weir__Snapshot *first)
 	if (strcmp(first->cluster_id, r->dir->home.cluster_id) != 0)
 		return false;
 	r->has_answers = true;
-	if (!first->seen && first->n_records > 0 &&
-	    first->records[0]->body_case == WEIR__METADATA_RECORD__BODY_LEADER)
-		seen = (struct history_position){ .offset = first->offset,
-						  .epoch = first->records[0]->leader->epoch };
-	return history_is_refused(history_judge(own, seen));
+	verdict = history_judge(own, history_position_read(first->seen));
+	return verdict != HISTORY_CONTINUES && verdict != HISTORY_RECOVERED;
 }
 
 static int read_broker(struct reading *r, const struct image_broker *b)

@@ -8,8 +8,8 @@ struct known {
 	struct image *image; /* the caller's, also after a failure */
 	const char *cluster_id;
 };
-/* Reads the image of the broker that knows most.  If `dir` has an image, only brokers that have
- * seen more than that count.  An exit code. */
+/* Reads the image of the broker that knows most.  If `dir` has an image, brokers that provably
+ * know no more than that do not count.  An exit code. */
 must_check int brokers_know(struct cli *, const struct recover *dir, struct known *);
 
 enum broker_memory {

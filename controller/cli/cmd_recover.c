@@ -159,14 +159,15 @@ static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
 		const struct image_broker *b = r->image->brokers[i];
 		struct history_position seen;
 		enum broker_memory memory = broker_ask_position(cli, b, cluster_of(r), &seen);
-		bool is_ahead = history_is_refused(history_judge(r->image, seen));
+		enum history_verdict verdict = history_judge(r->image, seen);
+		bool is_ahead = history_is_refused(verdict);
 		const char *names = "";
 
 		r->seen = history_position_max(r->seen, seen);
 		s->is_behind |= is_ahead;
 		if (memory != BROKER_RESTARTED)
 			s->n_asked += ask_broker(cli, b, r->image, &names);
-		if (memory == BROKER_HAS_IMAGE && !is_ahead) /* it may still know deleted topics */
+		if (verdict == HISTORY_CONTINUES) /* it may still know deleted topics */
 			continue;
 		if ((*names || (memory == BROKER_RESTARTED && is_ahead)) &&
 		    !cli_switch(cli, "accept-loss"))

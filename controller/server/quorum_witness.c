@@ -8,7 +8,7 @@
  * controller that has the records.
  *
  * After a start a voter takes no part in elections until it has heard a leader or a broker, for at
- * most WITNESS_WAIT_MS.  If no broker comes in time, behind.h is the second line. */
+ * most WITNESS_WAIT_MS.  If no informed broker comes in time, behind.h is the second line. */
 #include "controller/server/quorum_priv.h"
 
 #define WITNESS_WAIT_MS 1500 /* a broker tries every controller within this time */
@@ -36,10 +36,8 @@ static bool lacks_witnessed(const struct quorum *q, int64_t end, int64_t term)
 
 void quorum_note_committed(struct quorum *q, int64_t end, int64_t term)
 {
-	if (end <= 0)
-		return;
 	q->awaits_witness = false;
-	if (lacks_witnessed(q, end, term))
+	if (end <= 0 || lacks_witnessed(q, end, term))
 		return;
 	q->witnessed_end = end;
 	q->witnessed_term = term;

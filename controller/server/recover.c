@@ -217,7 +217,8 @@ static void go_ahead(struct recover *r)
 		}
 	start.offset += times * OFFSETS_AHEAD;
 	start.epoch = i64_max(start.epoch, r->term) + times * EPOCHS_AHEAD;
-	start.highest_epoch += times * EPOCHS_AHEAD;
+	/* Epochs have 32 bits: near their end the step takes half of what is left. */
+	start.highest_epoch += i64_min(times * EPOCHS_AHEAD, (INT32_MAX - start.highest_epoch) / 2);
 	start.next_producer_id += times * PRODUCERS_AHEAD;
 	im->history = (struct history){ .recovered = start };
 	im->offset = start.offset;
