@@ -58,7 +58,7 @@ enum broker_memory broker_ask_position(struct cli *cli, const struct image_broke
 	return said.error_code ? BROKER_RESTARTED : BROKER_HAS_IMAGE;
 }
 
-/* *out NULL: it does not answer, or has no image. */
+/* *out NULL: it does not answer, has no image, or is too old to know the request. */
 static int ask_piece(struct cli *cli, const struct image_broker *b, Weir__ReadSnapshot *piece,
 		     Weir__Snapshot **out)
 {
@@ -67,7 +67,8 @@ static int ask_piece(struct cli *cli, const struct image_broker *b, Weir__ReadSn
 	Weir__Response *m;
 
 	*out = NULL;
-	if (request_piece(cli, b, piece, &said) || said.error_code == KERR_BROKER_NOT_AVAILABLE)
+	if (request_piece(cli, b, piece, &said) || said.error_code == KERR_BROKER_NOT_AVAILABLE ||
+	    said.error_code == KERR_INVALID_REQUEST)
 		return CLI_OK;
 	if (said.error_code)
 		return cli_fail_code(cli, said.error_code, said.error_message,
