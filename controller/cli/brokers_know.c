@@ -58,7 +58,7 @@ enum broker_memory broker_ask_position(struct cli *cli, const struct image_broke
 	return said.error_code ? BROKER_RESTARTED : BROKER_HAS_IMAGE;
 }
 
-/* *out NULL: it does not answer, or has no image. */
+/* *out NULL: it does not answer, has no image, or is too old to know the request. */
 static int ask_piece(struct cli *cli, const struct image_broker *b, Weir__ReadSnapshot *piece,
 		     Weir__Snapshot **out)
 {
@@ -67,7 +67,8 @@ static int ask_piece(struct cli *cli, const struct image_broker *b, Weir__ReadSn
 	Weir__Response *m;
 
 	*out = NULL;
-	if (request_piece(cli, b, piece, &said) || said.error_code == KERR_BROKER_NOT_AVAILABLE)
+	if (request_piece(cli, b, piece, &said) || said.error_code == KERR_BROKER_NOT_AVAILABLE ||
+	    said.error_code == KERR_INVALID_REQUEST)
 		return CLI_OK;
 	if (said.error_code)
 		return cli_fail_code(cli, said.error_code, said.error_message,
@@ -98,7 +99,7 @@ struct reading {
 static bool is_better(struct reading *r, const Weir__Snapshot *first)
 {
 	const struct image *own = r->dir->image;
-	struct history_position seen = history_position_read(first->seen);
+	enum history_verdict verdict;
 
 	if (r->best->image && r->best->image->offset >= first->offset)
 		return false;
@@ -107,11 +108,8 @@ static bool is_better(struct reading *r, const Weir__Snapshot *first)
 	if (strcmp(first->cluster_id, r->dir->home.cluster_id) != 0)
 		return false;
 	r->has_answers = true;
-	if (!first->seen && first->n_records > 0 &&
-	    first->records[0]->body_case == WEIR__METADATA_RECORD__BODY_LEADER)
-		seen = (struct history_position){ .offset = first->offset,
-						  .epoch = first->records[0]->leader->epoch };
-	return history_is_refused(history_judge(own, seen));
+	verdict = history_judge(own, history_position_read(first->seen));
+	return verdict != HISTORY_CONTINUES && verdict != HISTORY_RECOVERED;
 }
 
 static int read_broker(struct reading *r, const struct image_broker *b)
