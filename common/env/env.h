@@ -103,6 +103,8 @@ struct files_ops {
 	enum err (*lock)(struct file *); /* ERR_LOCKED when another process holds it */
 	enum err (*sync_dir)(struct env *, const char *path);
 	enum err (*rename)(struct env *, const char *from, const char *to);
+	/* A second name for a file.  NULL: there are no hard links. */
+	enum err (*link)(struct env *, const char *from, const char *to);
 	enum err (*unlink)(struct env *, const char *path); /* ERR_NOT_FOUND is not logged */
 	enum err (*mkdir)(struct env *, const char *path); /* existing is fine; ERR_IO: no parent */
 	enum err (*rmdir)(struct env *, const char *path);  /* with everything below it */

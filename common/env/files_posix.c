@@ -227,6 +227,12 @@ static enum err posix_unlink(struct env *env, const char *path)
 	return unlink(path) == 0 ? ERR_OK : failed_quietly(ENOENT, ERR_NOT_FOUND, "unlink", path);
 }
 
+static enum err posix_link(struct env *env, const char *from, const char *to)
+{
+	(void)env;
+	return link(from, to) == 0 ? ERR_OK : failed("link", from);
+}
+
 static enum err posix_mkdir(struct env *env, const char *path)
 {
 	(void)env;
@@ -461,6 +467,7 @@ const struct files_ops files_posix = {
 	.lock = posix_lock,
 	.sync_dir = posix_sync_dir,
 	.rename = posix_rename,
+	.link = posix_link,
 	.unlink = posix_unlink,
 	.mkdir = posix_mkdir,
 	.rmdir = posix_rmdir,

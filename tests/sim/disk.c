@@ -513,6 +513,17 @@ static enum err disk_unlink(struct env *env, const char *path)
 	return names_remove(disk_of(env), path, false) ? ERR_OK : ERR_NOT_FOUND;
 }
 
+static enum err disk_link(struct env *env, const char *from, const char *to)
+{
+	struct disk *d = disk_of(env);
+	const struct name *name = names_find(&d->seen, from);
+
+	if (is_dead(d, to) || !has_parent(d, to) || !name || names_find(&d->seen, to))
+		return ERR_IO;
+	names_create(d, to, name->inode);
+	return ERR_OK;
+}
+
 static enum err disk_mkdir(struct env *env, const char *path)
 {
 	struct disk *d = disk_of(env);
@@ -602,6 +613,7 @@ const struct files_ops disk_files = {
 	.lock = disk_lock,
 	.sync_dir = disk_sync_dir,
 	.rename = disk_rename,
+	.link = disk_link,
 	.unlink = disk_unlink,
 	.mkdir = disk_mkdir,
 	.rmdir = disk_rmdir,
