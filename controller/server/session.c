@@ -132,6 +132,7 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_ADD_VOTER:
 	case WEIR__REQUEST__BODY_REMOVE_VOTER:
 	case WEIR__REQUEST__BODY_TRANSFER_LEADER: return quorum_call;
+	case WEIR__REQUEST__BODY_TRASH:
 	case WEIR__REQUEST__BODY_READ_KNOWN:
 	case WEIR__REQUEST__BODY_DESCRIBE_LAG:
 	case WEIR__REQUEST__BODY_DESCRIBE_USAGE:
