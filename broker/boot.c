@@ -24,6 +24,7 @@
 #include "broker/shard/dirs.h"
 #include "broker/shard/outlook.h"
 #include "broker/shard/space.h"
+#include "broker/shard/trash.h"
 #include "common/base/log.h"
 #include "common/env/tls.h"
 
@@ -113,6 +114,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	p->link = ctllink_new(b->shards[0]);
 	p->checkpoints = checkpoints_new(b);
 	p->space = space_new(b);
+	b->trash = trash_new(b);
 	b->outlook = outlook_new(b);
 	b->compacting = compacting_new(b);
 	/* Before there are jobs, for which nobody would wait. */
@@ -120,6 +122,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 		return e;
 	checkpoints_start(p->checkpoints);
 	space_start(p->space);
+	trash_start(b->trash);
 	outlook_start(b->outlook);
 	compacting_start(b->compacting);
 	boot_login_start(p);
@@ -246,6 +249,7 @@ static void close_shards(struct boot *p, bool is_clean)
 
 	checkpoints_stop(p->checkpoints);
 	space_stop(p->space);
+	trash_stop(b->trash);
 	outlook_stop(b->outlook);
 	compacting_stop(b->compacting);
 	ctllink_free(p->link);
@@ -267,5 +271,6 @@ static void close_shards(struct boot *p, bool is_clean)
 	compacting_free(b->compacting);
 	for (int i = 0; i < b->n_shards; i++)
 		shard_free(b->shards[i]);
+	trash_free(b->trash);
 	log_info("broker", "stopped", F_I64("broker_epoch", epoch), F_I64("clean", is_clean));
 }

@@ -43,6 +43,18 @@ static bool may_judge(struct req *q, const Weir__JudgeRights *m, struct refusal 
 	       needs_cluster(q, ACL_DESCRIBE, why);
 }
 
+/* Restoring needs the cluster's right: under another name the records get other readers. */
+static bool may_use_trash(struct req *q, const Weir__TrashRequest *m, struct refusal *why)
+{
+	enum acl_op on_cluster = m->purge || m->n_stage > 0 ? ACL_ALTER : ACL_DESCRIBE;
+
+	if (!m->topic || m->n_stage > 0 || may_see(q, on_cluster, ACL_CLUSTER, ACL_THE_CLUSTER))
+		return needs_cluster(q, on_cluster, why);
+	if (may_see(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER))
+		return true;
+	return needs(q, m->purge ? ACL_DELETE : ACL_DESCRIBE, ACL_TOPIC, str_of(m->topic), why);
+}
+
 bool control_admit(struct req *q, const Weir__Request *m, struct refusal *why)
 {
 	if (!rights_count(q))
@@ -54,6 +66,7 @@ bool control_admit(struct req *q, const Weir__Request *m, struct refusal *why)
 	case WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER: return true;
 	case WEIR__REQUEST__BODY_DESCRIBE_LAG: return may_look_at_groups(q, m->describe_lag, why);
 	case WEIR__REQUEST__BODY_JUDGE_RIGHTS: return may_judge(q, m->judge_rights, why);
+	case WEIR__REQUEST__BODY_TRASH: return may_use_trash(q, m->trash, why);
 	case WEIR__REQUEST__BODY_ALTER_QUOTAS: return needs_cluster(q, ACL_ALTER_CONFIGS, why);
 	case WEIR__REQUEST__BODY_DESCRIBE_USAGE: return needs_cluster(q, ACL_DESCRIBE_CONFIGS, why);
 	case WEIR__REQUEST__BODY_READ_POSITIONS: return needs_cluster(q, ACL_CLUSTER_ACTION, why);
@@ -90,6 +103,10 @@ static bool may_change_topics(struct req *q, const Weir__Request *m, struct refu
 		for (size_t i = 0; ok && i < m->create_topics->n_topics; i++)
 			ok = needs(q, ACL_CREATE, ACL_TOPIC,
 				   str_of(m->create_topics->topics[i]->name), why);
+	if (m->body_case == WEIR__REQUEST__BODY_CREATE_TOPICS)
+		for (size_t i = 0; ok && i < m->create_topics->n_topics; i++)
+			ok = !m->create_topics->topics[i]->restored ||
+			     needs_cluster(q, ACL_ALTER, why);
 	if (m->body_case == WEIR__REQUEST__BODY_DELETE_TOPICS &&
 	    !may_see(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER))
 		for (size_t i = 0; ok && i < m->delete_topics->n_topics; i++)

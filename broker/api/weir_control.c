@@ -8,6 +8,7 @@
 #include "broker/api/known.h"
 #include "broker/api/lag.h"
 #include "broker/api/quotas.h"
+#include "broker/api/weir_trash.h"
 #include "broker/client/charge.h"
 #include "common/base/uuid_pb.h"
 #include "common/rpc/pb_text.h"
@@ -47,6 +48,8 @@ enum api_ret handle_weir_control(struct req *q)
 		return lag_positions(q, m->read_positions);
 	if (m->body_case == WEIR__REQUEST__BODY_DESCRIBE_USAGE)
 		return quotas_describe_usage(q);
+	if (m->body_case == WEIR__REQUEST__BODY_TRASH)
+		return weir_trash_serve(q, m->trash);
 	if (!is_for_tools(m))
 		return refuse(q, KERR_INVALID_REQUEST,
 			      STR("This request is unknown here, or only a broker may send it to "

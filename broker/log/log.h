@@ -134,6 +134,9 @@ must_check enum err plog_advance_start(struct plog *, int64_t offset);
  * renamed to .deleted at once and unlinked after the delay by plog_purge.  Also closes files of
  * old segments that nobody read since the last call. */
 must_check enum err plog_retain(struct plog *, int64_t bound, int64_t now_ms, int32_t *n_segments);
+/* Where the log would start after plog_retain with these limits; changes nothing. */
+must_check enum err plog_retained_from(struct plog *, int64_t retention_ms, int64_t retention_bytes,
+				       int64_t bound, int64_t now_ms, int64_t *start);
 /* It would leave nothing: the caller's last chance to write down what only the records say. */
 bool plog_expires(struct plog *, int64_t bound, int64_t now_ms);
 /* From a job: while it runs, plog_retain deletes nothing and all else goes on. */

@@ -9,6 +9,7 @@
 #include "broker/shard/flushing.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/pass.h"
+#include "broker/shard/removal.h"
 #include "broker/shard/retention.h"
 #include "broker/shard/scrubbing.h"
 #include "broker/shard/shard.h"
@@ -125,6 +126,7 @@ static void on_care_timer(void *arg)
 		return;
 	}
 	scrubbing_begin(s);
+	removal_hurry(s);
 	timer_after_ms(s->env, &s->care_timer, CARE_MS);
 	if (s->id != 0)
 		return;
@@ -202,6 +204,5 @@ static void look_after(struct partition *p, bool retain)
 		return;
 	if (!plog_sleeps(p->log))
 		flushing_due(p);
-	if (retain)
-		retention_look(p);
+	retention_look(p, retain);
 }

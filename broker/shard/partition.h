@@ -15,6 +15,7 @@
 #include "broker/core/producer.h"
 #include "broker/core/replica.h"
 #include "broker/log/log.h"
+#include "broker/shard/former_retention.h"
 #include "broker/shard/isr.h"
 #include "broker/shard/producer_sync.h"
 #include "broker/shard/scrub_state.h"
@@ -56,6 +57,8 @@ struct partition {
 	enum partition_state state;
 	bool is_dropped; /* metadata took it away: it goes when no job holds it */
 	enum discard_verdict verdict; /* once dropped: what becomes of its directory */
+	struct trash_draft *trash;    /* once dropped: its manifest (trash_put.h), or NULL */
+	struct former_retention former_retention;
 	bool is_leaving; /* dropped, and the one that shard->leaving names */
 	int32_t n_jobs;  /* jobs that hold this partition: it stays until they are back */
 	struct topic_conf conf;

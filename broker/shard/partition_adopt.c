@@ -124,6 +124,7 @@ static void take_conf(struct partition *p, const struct image_topic *t)
 	struct plog_config c;
 
 	partition_resolve_conf(p, t);
+	former_retention_note(p);
 	resolve_throttles(p, t);
 	c = partition_log_config(p);
 	plog_set_config(p->log, &c);

@@ -22,6 +22,7 @@
 #include "broker/shard/partition_open_priv.h"
 #include "broker/shard/report.h"
 #include "broker/shard/shard.h"
+#include "broker/shard/trash.h"
 #include "common/base/log.h"
 
 /* A topic deleted and created again under its name, or a replica moved away and back: the old
@@ -53,11 +54,14 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 	struct partition *p = partition_new(s, t, number);
 	struct dirs *dirs = s->broker->dirs;
 	struct dirs_row *found = found_for(p);
+	int staged_dir = trash_find_staged(s, t->id, number);
 	struct open_job *j;
 
+	if (found && staged_dir >= 0 && found->dir != staged_dir)
+		found = NULL;
 	p->opening_before = s->image_before;
 	list_push_back(&s->openings, &p->opening);
-	p->dir = found ? found->dir : dirs_place(dirs);
+	p->dir = found ? found->dir : staged_dir >= 0 ? staged_dir : dirs_place(dirs);
 	if (p->dir < 0 || atomic_load(&dirs->v[p->dir].offline)) {
 		log_error("partition", "no log directory is usable for it",
 			  F_Z("partition", p->dir_name));
@@ -68,6 +72,7 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 	atomic_fetch_add(&dirs->v[p->dir].n_partitions, 1);
 	partition_resolve_conf(p, t);
 	j = open_job_new(p, found);
+	j->is_staged = staged_dir >= 0;
 	p->n_jobs++;
 	open_tick(j);
 }
@@ -342,6 +347,7 @@ static void opened(struct open_job *j)
 	 * truncation had removed: committed is only what the leader says again. */
 	if (!j->options.clean)
 		hw = i64_min(hw, j->options.recovery_point);
+	hw = i64_max(hw, j->staged_high_watermark);
 
 	p->epochs_saved = j->epochs_loaded;
 	plog_share_files(p->log, &p->shard->files, p);

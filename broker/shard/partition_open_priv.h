@@ -34,6 +34,8 @@ struct open_job {
 	bool is_of_before;      /* the replica was assigned before this process began */
 	bool has_gap;           /* records are missing before that */
 	bool was_tried;         /* the directory may have been made then */
+	bool is_staged;         /* its records come from the trash (trash_stage.h) */
+	int64_t staged_start, staged_high_watermark;
 	struct timer again;
 	int64_t since_ms, pause_ms;
 	char path[]; /* ten thousand of these may wait */

@@ -70,7 +70,7 @@ static void drop_topic(struct shard *s, const struct image_topic *t)
 		struct partition *p = partition_find(s, t->id, n);
 		if (p)
 			discard_replica(
-				p,
+				p, t,
 				(struct discard){ DISCARD_TOPIC_DELETED, EVIDENCE_REMOVAL_RECORD },
 				KERR_UNKNOWN_TOPIC_OR_PARTITION);
 	}
@@ -103,7 +103,7 @@ static void adopt_topic(struct shard *s, const struct image_topic *was, const st
 			partition_assign(s, t, n);
 		else if ((p = partition_find(s, t->id, n)))
 			discard_replica(
-				p,
+				p, t,
 				(struct discard){ DISCARD_REPLICA_MOVED, EVIDENCE_REMOVAL_RECORD },
 				KERR_NOT_LEADER_OR_FOLLOWER);
 	}

@@ -30,6 +30,10 @@ const struct conf_row dynamic_conf_rows[] = {
 	    "an idle producer is forgotten after this"),
 	I64("log.dir.free.bytes.min", free_bytes_min, 0, INT64_MAX / 4, "67108864",
 	    "free bytes of a log directory below which produces to it are refused"),
+	I64("log.trash.retention.ms", trash_retention_ms, 0, INT64_MAX / 4, "3600000",
+	    "how long deleted topics and trimmed records can be restored, while the disk has room; "
+	    "0: there is no trash",
+	    "0|2000|3600000"),
 	I64("log.cleaner.threads", cleaner_threads, 0, 64, "1",
 	    "partitions that are compacted at the same time; 0: none is", "0..4"),
 	I64("log.cleaner.dedupe.buffer.size", cleaner_map_bytes, 1, INT64_MAX / 4, "134217728",
