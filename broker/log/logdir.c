@@ -52,6 +52,18 @@ bool logdir_parse(struct str name, struct str *topic, int32_t *partition)
 	return true;
 }
 
+static bool may_have_manifest(struct env *env, const char *dir, const char *name)
+{
+	char path[SMALL_PATH_MAX];
+	struct file *file;
+	enum err e;
+
+	snprintf(path, sizeof(path), "%s/%s/" LOGDIR_MANIFEST, dir, name);
+	if (!(e = env->files->open(env, path, FILE_READ, &file)))
+		file_put(file);
+	return e != ERR_NOT_FOUND;
+}
+
 enum err logdir_scan(struct env *env, const char *dir, void (*each)(void *arg, const char *name),
 		     void *arg)
 {
@@ -65,13 +77,13 @@ enum err logdir_scan(struct env *env, const char *dir, void (*each)(void *arg, c
 		if (ends_with(name, DELETE)) {
 			if (logdir_deleted_parse(name, &topic))
 				each(arg, names.v[i]);
-			e = logdir_remove(env, dir, names.v[i]);
+			if (!may_have_manifest(env, dir, names.v[i]))
+				e = logdir_remove(env, dir, names.v[i]);
 			continue;
 		}
 		if (logdir_is_stray(names.v[i]))
 			log_warn("log",
-				 "a stray partition is kept but not served: remove it or rename it "
-				 "back",
+				 "a stray partition is kept but not served: see weir trash list",
 				 F_Z("dir", dir), F_Z("name", names.v[i]));
 		else if (!logdir_parse(name, &topic, &partition) && !ends_with(name, FUTURE))
 			continue;
@@ -84,6 +96,11 @@ enum err logdir_scan(struct env *env, const char *dir, void (*each)(void *arg, c
 bool logdir_is_stray(const char *name)
 {
 	return ends_with(str_of(name), "-stray");
+}
+
+bool logdir_is_deleted(const char *name)
+{
+	return ends_with(str_of(name), DELETE);
 }
 
 /* The name is cut so that it still fits in 255 bytes with id and suffix, as Kafka does. */
@@ -125,12 +142,23 @@ bool logdir_deleted_parse(struct str deleted, struct str *name)
 	return cut_suffix(deleted, DELETE, name);
 }
 
+bool logdir_stray_parse(struct str stray, struct str *name)
+{
+	return cut_suffix(stray, "-stray", name);
+}
+
+void logdir_retired_name(const char *name, struct uuid id, enum logdir_fate fate,
+			 char out[LOGDIR_NAME_MAX])
+{
+	add_suffix(name, id, fate == LOGDIR_DELETE ? DELETE : "-stray", out);
+}
+
 enum err logdir_rename(struct env *env, const char *dir, const char *name, struct uuid id,
 		       enum logdir_fate fate, char out[LOGDIR_NAME_MAX])
 {
 	char from[SMALL_PATH_MAX], to[SMALL_PATH_MAX];
 
-	add_suffix(name, id, fate == LOGDIR_DELETE ? DELETE : "-stray", out);
+	logdir_retired_name(name, id, fate, out);
 	join(from, dir, name);
 	join(to, dir, out);
 	return env->files->rename(env, from, to);

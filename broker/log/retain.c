@@ -42,6 +42,21 @@ enum err plog_retain(struct plog *l, int64_t bound, int64_t now_ms, int32_t *n_s
 	return ERR_OK;
 }
 
+enum err plog_retained_from(struct plog *l, int64_t retention_ms, int64_t retention_bytes,
+			    int64_t bound, int64_t now_ms, int64_t *start)
+{
+	struct plog_config usual = l->config;
+	int32_t n = 0;
+	enum err e;
+
+	l->config.retention_ms = retention_ms;
+	l->config.retention_bytes = retention_bytes;
+	e = l->failed ? ERR_IO : count_expired(l, now_ms, n_below(l, bound), &n);
+	l->config = usual;
+	*start = i64_max(l->start, n > 0 ? plog_segment_end(l, n - 1) : 0);
+	return e;
+}
+
 bool plog_expires(struct plog *l, int64_t bound, int64_t now_ms)
 {
 	int32_t n = 0;

@@ -3,7 +3,8 @@
  * A caller names a reason and the evidence that it has; core/discard_rule.h decides; the gate logs
  * the removal with its reason and carries it out.  The gate adds the evidence that holds for the
  * whole broker (agreement.h).  `make lint` rejects any other caller of the functions that remove
- * data: tests/lint/discard.txt lists them.
+ * data: tests/lint/discard.txt lists them.  With the verdict DISCARD_TO_TRASH the gate first makes
+ * an entry in the trash (trash.h).
  *
  * ERR_DENIED: the evidence is not enough, and nothing was changed. */
 #pragma once
@@ -12,6 +13,7 @@
 #include "common/wire/kerr.h"
 
 struct dirs_row;
+struct image_topic;
 struct partition;
 struct shard;
 
@@ -21,8 +23,9 @@ struct discard {
 };
 
 /* Stops serving a replica and removes its directory; waiting requests get the error.  Without
- * evidence the directory is renamed to -stray and kept. */
-void discard_replica(struct partition *, struct discard, enum kerr);
+ * evidence the directory is renamed to -stray and kept.  The topic, as it last was, is for the
+ * trash; NULL: unknown. */
+void discard_replica(struct partition *, const struct image_topic *, struct discard, enum kerr);
 /* The same for a directory that was found at the start and never opened. */
 void discard_found_replica(struct shard *, struct dirs_row *, struct uuid topic_id,
 			   int32_t partition, struct discard);

@@ -16,6 +16,7 @@
 #include "broker/shard/removal.h"
 #include "broker/shard/report.h"
 #include "broker/shard/scrubbing.h"
+#include "broker/shard/trash_put.h"
 #include "broker/shard/wait.h"
 #include "common/base/log.h"
 
@@ -30,6 +31,7 @@ void partition_free(struct partition *p)
 	list_remove(&p->throttled);
 	list_remove(&p->opening);
 	report_free(p);
+	trash_put_free(p->trash);
 	mem_free(p->isr); /* the process ends before its answer */
 	partition_open_free(p);
 	if (p->log)
@@ -87,6 +89,7 @@ void partition_close(struct partition *p)
 		dirs_unsettle(p->shard->broker->dirs, p->dir);
 		return;
 	}
+	former_retention_persist(p);
 	e = persist_epochs_now(p);
 	if (!e && plog_end(p->log) > 0)
 		e = persist_producers_now(p);

@@ -11,6 +11,9 @@
 #include "broker/shard/partition_rebuild.h"
 #include "broker/shard/persist_now.h"
 #include "broker/shard/shard.h"
+#include "broker/shard/trash.h"
+#include "broker/shard/trash_manifest.h"
+#include "broker/shard/trash_stage.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
 
@@ -18,6 +21,8 @@ static enum err load(struct open_job *, struct plog_names *);
 static enum err learn_epochs_again(struct open_job *);
 static void note_epoch(void *arg, const struct batch *);
 static enum err claim(struct open_job *);
+static enum err make_directory(struct open_job *, bool has_no_metadata);
+static enum err adopt_staged(struct open_job *);
 static void note_claimed(const struct open_job *);
 static enum err is_nobodys(const struct open_job *, bool *);
 static bool is_missing(struct env *, const char *path);
@@ -126,7 +131,7 @@ static enum err claim(struct open_job *j)
 	char aside[LOGDIR_NAME_MAX];
 	struct uuid id;
 	enum err e = partition_meta_read(env, j->path, &id), asked = ERR_OK;
-	bool is_so = false, has_none;
+	bool is_so = false;
 
 	if (!e && uuid_eq(id, j->p->topic_id)) {
 		note_claimed(j);
@@ -165,8 +170,46 @@ static enum err claim(struct open_job *j)
 		return e;
 	}
 	note_claimed(j);
+	if (j->is_staged && (asked = adopt_staged(j)) != ERR_NOT_FOUND)
+		return asked;
+	return make_directory(j, e == ERR_NOT_FOUND);
+}
+
+/* ERR_NOT_FOUND: nothing is staged.  The log is then opened as after a crash. */
+static enum err adopt_staged(struct open_job *j)
+{
+	struct env *env = j->job.home;
+	struct broker *b = j->p->shard->broker;
+	const char *root = b->dirs->v[j->p->dir].path;
+	char aside[LOGDIR_NAME_MAX];
+	Weir__TrashEntry *staged;
+	enum err e = trash_stage_read(env, root, j->p->topic_id, j->p->number, &staged);
+
+	if (e)
+		return e;
+	j->left = LEFT_NOTHING;
+	j->options.recovery_point = staged->recovery_point;
+	j->options.start_offset = j->staged_start = staged->start;
+	j->staged_high_watermark = staged->high_watermark;
+	if (!is_missing(env, j->path))
+		e = logdir_retire(env, root, j->p->dir_name, j->stray_id, LOGDIR_STRAY, aside);
+	trash_begin_change(b->trash);
+	if (!e)
+		e = trash_stage_adopt(env, root, staged, j->path, j->is_namesake);
+	trash_end_change(b->trash);
+	trash_manifest_free(staged);
+	return e;
+}
+
+static enum err make_directory(struct open_job *j, bool has_no_metadata)
+{
+	struct env *env = j->job.home;
+	struct dirs *dirs = j->p->shard->broker->dirs;
+	const char *root = dirs->v[j->p->dir].path;
 	/* One that is there may have records, and have lost the file that says whose they are. */
-	has_none = e == ERR_NOT_FOUND && is_missing(env, j->path);
+	bool has_none = has_no_metadata && is_missing(env, j->path);
+	enum err e;
+
 	if ((e = env->files->mkdir(env, j->path)) != ERR_OK)
 		return e;
 	if (dirs_any_offline(dirs)) {
@@ -216,7 +259,8 @@ static enum err is_nobodys(const struct open_job *j, bool *is_so)
 static void distrust(struct open_job *j)
 {
 	j->options.clean = false;
-	j->options.recovery_point = j->options.start_offset = 0;
+	j->options.recovery_point = 0;
+	j->options.start_offset = j->staged_start;
 	if (j->left == LEFT_OURS)
 		j->left = LEFT_NOTHING;
 }

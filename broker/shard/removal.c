@@ -1,6 +1,7 @@
 /* removal.c - see removal.h.
  *
- *   queue_rename -> rename_work (job) -> file.delete.delay.ms -> remove_work (job) */
+ *   queue_rename -> rename_work (job) -> file.delete.delay.ms -> remove_work (job)
+ *                                     -> the trash, if it has a manifest */
 #include "broker/shard/removal.h"
 
 #include <stdatomic.h>
@@ -11,6 +12,8 @@
 #include "broker/log/partition_meta.h"
 #include "broker/shard/dirs.h"
 #include "broker/shard/partition.h"
+#include "broker/shard/trash.h"
+#include "broker/shard/trash_put.h"
 #include "common/base/log.h"
 
 #define SHORT_AGAIN_MS 1000
@@ -28,13 +31,19 @@ struct removal {
 	struct dirs_row *found;
 	char name[LOGDIR_NAME_MAX + 32], retired[LOGDIR_NAME_MAX];
 	enum logdir_fate fate;
+	struct trash_draft *draft; /* NULL: it does not go to the trash */
+	bool has_manifest;
+	bool is_delayed; /* the timer runs for file.delete.delay.ms */
 	bool is_retired; /* it has a name of its own */
 	bool is_renamed; /* or that was tried */
-	bool is_put_off; /* no descriptor was free: the same again after a pause */
+	bool is_put_off; /* no descriptor or no space: the same again after a pause */
 	bool lacks_name; /* dirs_name_take: the same, after a shorter one */
 	int64_t delay_ms;
 };
 static struct removal *removal_new(struct shard *, int dir, struct uuid topic_id);
+static void removal_free(struct removal *);
+static void take_draft(struct removal *, struct trash_draft *);
+static void start_delay(struct removal *);
 static void queue_rename(struct removal *);
 static void start_renames(struct shard *);
 static void rename_work(struct job *);
@@ -56,6 +65,8 @@ void removal_of_dropped(struct partition *p)
 	r->fate = p->verdict == DISCARD_REFUSE ? LOGDIR_STRAY : LOGDIR_DELETE;
 	r->delay_ms = p->conf.file_delete_delay_ms;
 	snprintf(r->name, sizeof(r->name), "%s", p->dir_name);
+	take_draft(r, p->trash);
+	p->trash = NULL;
 	queue_rename(r);
 }
 
@@ -73,11 +84,12 @@ void removal_of_retired(struct partition *p, int dir, const char *retired)
 
 	snprintf(r->retired, sizeof(r->retired), "%s", retired);
 	r->is_retired = true;
-	timer_after_ms(p->shard->env, &r->timer, p->conf.file_delete_delay_ms);
+	r->delay_ms = p->conf.file_delete_delay_ms;
+	start_delay(r);
 }
 
 void removal_of_found(struct shard *s, struct dirs_row *row, struct uuid topic_id,
-		      int32_t partition)
+		      int32_t partition, struct trash_draft *draft)
 {
 	struct removal *r = removal_new(s, row->dir, topic_id);
 
@@ -86,6 +98,7 @@ void removal_of_found(struct shard *s, struct dirs_row *row, struct uuid topic_i
 	r->delay_ms = s->broker->conf->topic.file_delete_delay_ms;
 	snprintf(r->name, sizeof(r->name), "%.*s", (int)row->name.n, row->name.at);
 	map_put(&s->leaving, r->key, r);
+	take_draft(r, draft);
 	queue_rename(r);
 }
 
@@ -117,6 +130,36 @@ static struct removal *removal_new(struct shard *s, int dir, struct uuid topic_i
 	/* Thousands come at once, and take seconds: flushes must not wait behind them. */
 	r->job = (struct job){ .work = remove_work, .done = remove_done, .is_patient = true };
 	return r;
+}
+
+static void removal_free(struct removal *r)
+{
+	list_remove(&r->node);
+	trash_put_free(r->draft);
+	mem_free(r);
+}
+
+static void take_draft(struct removal *r, struct trash_draft *draft)
+{
+	r->draft = draft;
+	if (draft)
+		r->unique = draft->unique;
+}
+
+static void start_delay(struct removal *r)
+{
+	r->is_delayed = true;
+	timer_after_ms(r->shard->env, &r->timer,
+		       trash_is_urgent(r->shard->broker, r->dir) ? 0 : r->delay_ms);
+}
+
+void removal_hurry(struct shard *s)
+{
+	LIST_FOR (r, &s->deletions, struct removal, node)
+		if (r->is_delayed && trash_is_urgent(s->broker, r->dir)) {
+			timer_clear(s->env, &r->timer);
+			start_delay(r);
+		}
 }
 
 static void queue_rename(struct removal *r)
@@ -177,19 +220,26 @@ static void rename_one(struct env *env, struct removal *r)
 	struct uuid id;
 	enum err e = ERR_OK;
 
+	r->is_put_off = false;
 	snprintf(path, sizeof(path), "%s/%s", r->root, r->name);
 	if (r->fate == LOGDIR_STRAY && r->found && (r->found->is_claimed || is_a_nodes(env, path)))
 		return;
 	if (!uuid_is_zero(r->topic_id)) {
 		e = partition_meta_read(env, path, &id);
-		r->is_put_off = e == ERR_NOFILES;
 		/* Never a directory that a later topic of this name has made since. */
 		if (!e && !uuid_eq(id, r->topic_id))
 			return;
 	}
+	if (!e && r->draft) {
+		enum err written = trash_put_write(env, r->draft, path);
+
+		r->has_manifest = written == ERR_OK;
+		e = written == ERR_NOFILES ? written : ERR_OK;
+	}
 	if (!e)
 		e = logdir_rename(env, r->root, r->name, r->unique, r->fate, r->retired);
 	r->is_retired = e == ERR_OK;
+	r->is_put_off = e == ERR_NOFILES || e == ERR_NOSPACE;
 	if (r->fate != LOGDIR_STRAY && (e == ERR_IO || !dirs_check(r->shard->broker->dirs, r->dir)))
 		dirs_fail(r->shard->broker->dirs, r->dir);
 }
@@ -225,20 +275,26 @@ static void renamed(struct removal *r)
 		if (r->is_retired)
 			log_warn("partition", "no topic of now: put aside, yours to remove",
 				 F_Z("partition", r->name), F_Z("as", r->retired));
-		list_remove(&r->node);
-		mem_free(r);
+		removal_free(r);
 		return;
 	}
 	if (r->found && r->is_retired)
 		atomic_store(&r->found->taken, true); /* nothing is left there to be recovered */
+	if (r->has_manifest && r->is_retired) {
+		removal_free(r);
+		return;
+	}
+	trash_put_free(r->draft);
+	r->draft = NULL;
 	r->is_renamed = true;
-	timer_after_ms(s->env, &r->timer, r->delay_ms);
+	start_delay(r);
 }
 
 static void delay_over(void *arg)
 {
 	struct removal *r = arg;
 
+	r->is_delayed = false;
 	if (r->is_renamed || r->is_retired)
 		env_submit(r->shard->env, &r->job);
 	else
@@ -251,7 +307,7 @@ static void remove_work(struct job *job)
 
 	enum err e = r->is_retired ? logdir_remove(job->home, r->root, r->retired) : ERR_OK;
 
-	r->is_put_off = e == ERR_NOFILES;
+	r->is_put_off = e == ERR_NOFILES || e == ERR_NOSPACE;
 	if (e && !r->is_put_off)
 		log_warn("retention", "a deleted partition's directory stays", F_Z("dir", r->root),
 			 F_Z("name", r->retired));
@@ -265,8 +321,7 @@ static void remove_done(struct job *job)
 		timer_after_ms(r->shard->env, &r->timer, SHORT_AGAIN_MS);
 		return;
 	}
-	list_remove(&r->node);
-	mem_free(r);
+	removal_free(r);
 }
 
 /* Renamed directories are left to the next start. */
@@ -274,8 +329,7 @@ void removal_forget(struct shard *s)
 {
 	while (!list_empty(&s->deletions)) {
 		struct removal *r = CONTAINER_OF(s->deletions.next, struct removal, node);
-		list_remove(&r->node);
 		timer_clear(s->env, &r->timer);
-		mem_free(r);
+		removal_free(r);
 	}
 }

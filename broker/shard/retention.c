@@ -11,6 +11,7 @@
 #include "broker/shard/persist.h"
 #include "broker/shard/persist_now.h"
 #include "broker/shard/shard.h"
+#include "broker/shard/trash.h"
 #include "common/base/log.h"
 
 struct purge_job {
@@ -22,8 +23,16 @@ struct purge_job {
 static enum err keep_producers(struct partition *, int64_t now_ms, int64_t *bound);
 static void purge_work(struct job *);
 static void purge_done(struct job *);
+static void apply_retention(struct partition *);
 
-void retention_look(struct partition *p)
+void retention_look(struct partition *p, bool is_due)
+{
+	former_retention_persist(p);
+	if (is_due || trash_is_urgent(p->shard->broker, p->dir))
+		apply_retention(p);
+}
+
+static void apply_retention(struct partition *p)
 {
 	int64_t now_ms = env_wall_ms(p->shard->env), start = plog_start(p->log);
 	int64_t bound = p->replica.high_watermark;
@@ -54,7 +63,8 @@ void retention_look(struct partition *p)
 	j = mem_alloc(sizeof(*j));
 	*j = (struct purge_job){ .job = { .work = purge_work, .done = purge_done },
 				 .p = p,
-				 .now_ms = now_ms };
+				 .now_ms = trash_is_urgent(p->shard->broker, p->dir) ? INT64_MAX
+										     : now_ms };
 	p->n_jobs++;
 	env_submit(p->shard->env, &j->job);
 }

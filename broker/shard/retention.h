@@ -1,6 +1,8 @@
 /* retention.h - segments that retention.ms, retention.bytes or a raised start have done with. */
 #pragma once
+#include "common/base/base.h"
 
 struct partition;
-/* Every log.retention.check.interval.ms. */
-void retention_look(struct partition *);
+/* Every second; is_due every log.retention.check.interval.ms.  On a disk that is short of space it
+ * is always due, and segments are unlinked without the delay. */
+void retention_look(struct partition *, bool is_due);

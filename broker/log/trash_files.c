@@ -1,0 +1,154 @@
+/* trash_files.c - see trash_files.h. */
+#include "broker/log/trash_files.h"
+
+#include "broker/log/epoch_file.h"
+#include "broker/log/names.h"
+#include "broker/log/state.h"
+
+#define COPY_BYTES (256 << 10)
+
+enum err trash_files_link(const struct plog *l, int64_t from, int64_t to, const char *dir)
+{
+	struct env *env = l->home.env;
+	char old[SEGMENT_PATH_MAX], new[SEGMENT_PATH_MAX];
+	enum err e = env->files->link ? ERR_OK : ERR_UNSUPPORTED;
+
+	for (int32_t i = plog_segment_of(l, from); !e && i < l->n && l->v[i].base < to; i++) {
+		if (l->v[i].bytes == 0)
+			continue;
+		segment_path(old, &l->home, l->v[i].base, ".log");
+		segment_path(new, &(struct segment_home){ .dir = dir }, l->v[i].base, ".log");
+		e = env->files->link(env, old, new);
+	}
+	return e;
+}
+
+static enum err open_segment(const struct segment_home *home, int64_t base, unsigned flags,
+			     struct file **out)
+{
+	char path[SEGMENT_PATH_MAX];
+
+	segment_path(path, home, base, ".log");
+	return home->env->files->open(home->env, path, flags, out);
+}
+
+static enum err copy_bytes(struct file *from, int64_t at, int64_t end,
+			   const struct segment_home *to, int64_t base)
+{
+	struct file *file;
+	uint8_t *buf;
+	enum err e = open_segment(to, base, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &file);
+
+	if (e)
+		return e;
+	buf = mem_alloc(COPY_BYTES);
+	for (int64_t done = 0; !e && at + done < end; done += COPY_BYTES) {
+		size_t n = (size_t)i64_min(COPY_BYTES, end - at - done), got;
+
+		if (!(e = from->ops->read(from, buf, n, at + done, &got)))
+			e = got < n ? ERR_CORRUPT
+				    : file->ops->writev(file, &(struct file_iov){ buf, n }, 1,
+							done);
+	}
+	mem_free(buf);
+	file_put(file);
+	return e;
+}
+
+/* The copy is named after *next even where compaction has removed that offset: a segment must
+ * begin where the one before it ends (holes.c). */
+static enum err copy_segment(const struct segment_home *from, int64_t base, int64_t bytes,
+			     const char *to_dir, int64_t *next, int64_t end)
+{
+	int64_t first = -1, last = 0, new_base = *next;
+	enum hop_state state;
+	struct file *file;
+	struct hop hop;
+	enum err e = open_segment(from, base, FILE_READ, &file);
+
+	if (e)
+		return e;
+	hop_init(&hop, file, 0, bytes, base);
+	while ((state = hop_next(&hop)) == HOP_BATCH && hop.batch.base_offset < end) {
+		if (batch_last_offset(&hop.batch) < *next)
+			continue;
+		first = first < 0 ? hop.at : first;
+		last = hop.next;
+		new_base = i64_min(new_base, hop.batch.base_offset);
+		*next = batch_last_offset(&hop.batch) + 1;
+	}
+	if (state == HOP_FAILED)
+		e = hop.err;
+	else if (first >= 0)
+		e = copy_bytes(file, first, last,
+			       &(struct segment_home){ .env = from->env, .dir = to_dir }, new_base);
+	file_put(file);
+	return e;
+}
+
+enum err trash_files_keep_tail(const struct plog *l, int64_t from, const char *dir)
+{
+	int32_t i = plog_segment_of(l, from);
+	enum err e = copy_segment(&l->home, l->v[i].base, l->v[i].bytes, dir, &from, l->end);
+
+	return e || i + 1 == l->n ? e : trash_files_link(l, l->v[i + 1].base, l->end, dir);
+}
+
+enum err trash_files_copy(struct env *env, const char *from_dir, const char *to_dir, int64_t *next,
+			  int64_t end)
+{
+	struct segment_home from = { .env = env, .dir = from_dir };
+	struct plog_names names = { 0 };
+	enum err e = plog_names_read(env, from_dir, &names);
+
+	for (int32_t i = 0; !e && i < names.n; i++)
+		if (found_is(&names.v[i], ".log"))
+			e = copy_segment(&from, names.v[i].base, names.v[i].bytes, to_dir, next,
+					 end);
+	plog_names_free(&names);
+	return e;
+}
+
+static enum err measure_end(const struct segment_home *home, const struct found *segment,
+			    struct trash_extent *out)
+{
+	enum hop_state state;
+	struct file *file;
+	struct hop hop;
+	enum err e = open_segment(home, segment->base, FILE_READ, &file);
+
+	if (e)
+		return e;
+	hop_init(&hop, file, 0, segment->bytes, segment->base);
+	while ((state = hop_next(&hop)) == HOP_BATCH)
+		out->leader_epoch = i32_max(out->leader_epoch, hop.batch.leader_epoch);
+	out->end = hop.next_offset;
+	file_put(file);
+	return state == HOP_FAILED ? hop.err : ERR_OK;
+}
+
+enum err trash_files_measure(struct env *env, const char *dir, struct trash_extent *out)
+{
+	const struct found *last = NULL;
+	struct plog_names names = { 0 };
+	struct epoch_row *epochs = NULL;
+	int32_t n_epochs = 0;
+	enum err e = plog_names_read(env, dir, &names);
+
+	*out = (struct trash_extent){ 0 };
+	for (int32_t i = 0; !e && i < names.n; i++) {
+		if (!found_is(&names.v[i], ".log"))
+			continue;
+		if (!last)
+			out->start = names.v[i].base;
+		if (!last || names.v[i].bytes > 0)
+			last = &names.v[i];
+	}
+	if (last)
+		e = measure_end(&(struct segment_home){ .env = env, .dir = dir }, last, out);
+	if (!e && !epoch_file_read(env, dir, &epochs, &n_epochs) && n_epochs > 0)
+		out->leader_epoch = i32_max(out->leader_epoch, epochs[n_epochs - 1].epoch);
+	mem_free(epochs);
+	plog_names_free(&names);
+	return e;
+}

@@ -1,0 +1,28 @@
+/* former_retention.h - the retention that a replica had before it was shortened.  Segments that it
+ * would have kept go to the trash; all other retention is routine.
+ *
+ * It counts for one log.trash.retention.ms from the first time that the shorter one is applied.  A
+ * file beside the log, "retention-limits", carries it over a restart, which also covers a change in
+ * the options file or while the broker was down.  Kafka ignores the file. */
+#pragma once
+#include "common/base/base.h"
+
+struct retention_limits {
+	int64_t ms, bytes; /* -1: no limit */
+};
+struct former_retention {
+	struct retention_limits current;
+	struct retention_limits limits; /* never shorter than the current ones */
+	struct retention_limits saved;  /* in the file */
+	int64_t applied_ms;             /* monotonic; 0: the current ones were not applied yet */
+	int saved_dir;                  /* a move to another log directory leaves the file behind */
+	bool is_loaded;
+};
+
+struct partition;
+/* After p->conf has changed; touches no file. */
+void former_retention_note(struct partition *);
+/* Reads the file once, and writes it after a change; does nothing for an empty log. */
+void former_retention_persist(struct partition *);
+/* Retention has run, with all of the current limits or not. */
+void former_retention_note_run(struct partition *, bool is_complete);
