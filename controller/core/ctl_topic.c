@@ -19,10 +19,13 @@
 
 struct plan { /* what a new topic, or its growth, will get */
 	struct image_ids *replicas;
+	const Weir__RestoredTopic *restored; /* NULL: the partitions begin empty */
 	int32_t n;
 };
 static struct kerr_why create_one(struct ctl_result *, const Weir__CreateTopic *, struct prng *,
 				  struct placer *, Weir__TopicResult *);
+static struct kerr_why check_restored(struct ctl_result *, const struct plan *, struct uuid *id);
+static struct image_ids first_isr(const struct ctl_result *, const struct plan *, int32_t i);
 static void write_config(struct ctl_result *, const char *topic, const char *name,
 			 const char *value);
 static void write_safe_default(struct ctl_result *, const Weir__CreateTopic *, int32_t rf);
@@ -112,7 +115,7 @@ static struct kerr_why create_one(struct ctl_result *r, const Weir__CreateTopic 
 {
 	struct uuid id = prng_uuid(prng);
 	struct topic_conf conf = r->ctl->options->topic;
-	struct plan plan;
+	struct plan plan = { .restored = m->restored };
 	struct kerr_why w;
 	Weir__TopicRecord *topic;
 
@@ -125,8 +128,10 @@ static struct kerr_why create_one(struct ctl_result *r, const Weir__CreateTopic 
 		topic_conf_set(&conf, str_of(m->configs[i]->name), str_of(m->configs[i]->value));
 	if ((w = check_together(r, &conf)).code != KERR_NONE)
 		return w;
-	/* Ids are never used again (brokers keep and delete files by them); zero means "no id" in
-	 * requests. */
+	if (m->restored && (w = check_restored(r, &plan, &id)).code != KERR_NONE)
+		return w;
+	/* An id comes back only with its records (brokers keep and delete files by it); zero means
+	 * "no id" in requests. */
 	while (image_topic_by_id(view(r), id) != NULL || uuid_is_zero(id))
 		id = prng_uuid(prng);
 	topic = emit_topic(r);
@@ -141,6 +146,29 @@ static struct kerr_why create_one(struct ctl_result *r, const Weir__CreateTopic 
 	out->partitions = plan.n;
 	out->replication_factor = plan.replicas[0].n;
 	return (struct kerr_why){ KERR_NONE, config_warning(r, &conf, plan.replicas[0].n) };
+}
+
+static struct kerr_why check_restored(struct ctl_result *r, const struct plan *plan,
+				      struct uuid *id)
+{
+	const Weir__RestoredTopic *m = plan->restored;
+	const struct image_topic *other;
+
+	if (!uuid_of(&m->id, id) || uuid_is_zero(*id) || m->n_holders != (size_t)plan->n ||
+	    m->epoch < 0 || m->epoch > INT32_MAX / 2)
+		return WHY(KERR_INVALID_REQUEST,
+			   "A restored topic needs an id, an epoch, and the holders of each "
+			   "partition.");
+	if ((other = image_topic_by_id(view(r), *id)) != NULL)
+		return WHY(KERR_TOPIC_ALREADY_EXISTS, "It was restored already, as '%.*s'.",
+			   (int)other->name.n, other->name.at);
+	for (int32_t i = 0; i < plan->n; i++)
+		if (first_isr(r, plan, i).n == 0)
+			return WHY(KERR_INVALID_REPLICA_ASSIGNMENT,
+				   "No broker that has the records of partition %d is in service: "
+				   "start one, and try again.",
+				   i);
+	return fine;
 }
 
 static void write_config(struct ctl_result *r, const char *topic, const char *name,
@@ -235,7 +263,8 @@ static struct kerr_why plan_topic(struct ctl_result *r, const Weir__CreateTopic 
 			   "A manual partition assignment was specified, so the numbers of "
 			   "partitions and replicas must be -1.");
 	if (m->n_assignments > 0)
-		return plan_assigned(r, m->assignments, m->n_assignments, 0, plan);
+		return plan_assigned(r, m->assignments, m->n_assignments, m->restored ? -1 : 0,
+				     plan);
 	if (partitions == 0 || partitions < -1)
 		return WHY(KERR_INVALID_PARTITIONS,
 			   "The number of partitions must be positive, or -1 for the default; it "
@@ -323,7 +352,7 @@ static struct kerr_why too_few_brokers(struct ctl_result *r, int32_t rf, int32_t
 		   rf, rf, usable);
 }
 
-/* rf 0: whatever the first one has, for all of them. */
+/* rf 0: whatever the first one has, for all of them; -1: they may differ. */
 static struct kerr_why plan_assigned(struct ctl_result *r, Weir__BrokerIds *const *v, size_t n,
 				     int32_t rf, struct plan *plan)
 {
@@ -346,7 +375,7 @@ static struct kerr_why plan_assigned(struct ctl_result *r, Weir__BrokerIds *cons
 			is_alive |= image_broker_active(im, to->v[k]);
 		if (rf == 0)
 			rf = to->n;
-		if (to->n != rf)
+		if (rf > 0 && to->n != rf)
 			return WHY(KERR_INVALID_REPLICA_ASSIGNMENT,
 				   "The manual partition assignment includes a partition with %d "
 				   "replica(s), but others have %d.",
@@ -388,17 +417,30 @@ struct kerr_why check_assignment(struct ctl_result *r, const Weir__BrokerIds *m,
 	return fine;
 }
 
-/* In sync from the start: every replica that is alive; the first of them leads. */
+/* In sync from the start: every replica that is alive and, in a restored partition, has the
+ * records.  The first of them leads. */
+static struct image_ids first_isr(const struct ctl_result *r, const struct plan *plan, int32_t i)
+{
+	const Weir__BrokerIds *holders = plan->restored ? plan->restored->holders[i] : NULL;
+	bool has_holders = holders && holders->n_id > 0;
+	const int32_t *ids = has_holders ? holders->id : plan->replicas[i].v;
+	size_t n = has_holders ? holders->n_id : (size_t)plan->replicas[i].n;
+	struct image_ids isr = { .n = 0 };
+
+	for (size_t k = 0; k < n; k++)
+		if (image_broker_active(r->ctl->image, ids[k]) &&
+		    image_ids_has(&plan->replicas[i], ids[k]) && !image_ids_has(&isr, ids[k]))
+			isr.v[isr.n++] = ids[k];
+	return isr;
+}
+
 static void write_partitions(struct ctl_result *r, struct uuid topic, int32_t from,
 			     const struct plan *plan)
 {
 	for (int32_t i = 0; i < plan->n; i++) {
 		Weir__PartitionRecord *m = emit_partition(r);
-		struct image_ids isr = { .n = 0 };
+		struct image_ids isr = first_isr(r, plan, i);
 
-		for (int32_t k = 0; k < plan->replicas[i].n; k++)
-			if (image_broker_active(r->ctl->image, plan->replicas[i].v[k]))
-				isr.v[isr.n++] = plan->replicas[i].v[k];
 		ASSERT(isr.n > 0);
 		m->topic_id = uuid_dup(r, topic);
 		m->partition = from + i;
@@ -407,6 +449,8 @@ static void write_partitions(struct ctl_result *r, struct uuid topic, int32_t fr
 		/* The first of the assignment that is alive, so the preferred one where it can
 		 * be. */
 		m->leader = isr.v[0];
+		if (plan->restored)
+			m->leader_epoch = m->partition_epoch = plan->restored->epoch;
 	}
 }
 
