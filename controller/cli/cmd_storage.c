@@ -9,6 +9,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/out.h"
 #include "controller/cli/times.h"
+#include "controller/cli/trash.h"
 #include "controller/cli/view.h"
 #include "kafka/apis.h"
 #include "kafka/weir_storage.h"
@@ -102,6 +103,18 @@ static void take_topic(struct usage *u, int32_t broker, const struct weir_storag
 	}
 }
 
+static void tell_trash(struct cli *cli, const struct image_broker *b)
+{
+	int64_t bytes = trash_sum_bytes(cli, b);
+
+	if (bytes > 0)
+		fprintf(stderr,
+			"broker %d: the trash has up to %s more, which go when the disk runs "
+			"short; "
+			"weir trash list shows them\n",
+			b->id, text_of_bytes(cli, bytes));
+}
+
 static void ask(struct usage *u, const struct image_broker *b)
 {
 	struct weir_storage_response *r = arena_must(&u->cli->mem, sizeof(*r));
@@ -129,8 +142,10 @@ static void ask(struct usage *u, const struct image_broker *b)
 	for (int32_t i = 0; i < r->n_topics; i++)
 		if (is_asked_for(u->cli, r->topics[i].name))
 			take_topic(u, b->id, r, &r->topics[i]);
-	if (u->cli->n_args == 0)
-		broker_dirs_sum_up_strays(u->cli, b);
+	if (u->cli->n_args > 0)
+		return;
+	broker_dirs_sum_up_strays(u->cli, b);
+	tell_trash(u->cli, b);
 }
 
 /* ---- adding up ------------------------------------------------------------------------------- */

@@ -11,6 +11,7 @@
 #include "controller/cli/offsets.h"
 #include "controller/cli/out.h"
 #include "controller/cli/times.h"
+#include "controller/cli/trash.h"
 #include "kafka/apis.h"
 #include "kafka/delete_records.h"
 #include "kafka/list_offsets.h"
@@ -288,7 +289,7 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 	const char *name = cli_z(cli, t->topic->name);
 	struct cut *cuts = arena_must(&cli->mem, (size_t)t->topic->n_partitions * sizeof(*cuts));
 	struct offsets at;
-	int n = 0, code;
+	int n = 0, code, purge_code = CLI_OK;
 
 	offsets_load(cli, v, &name, 1, &at);
 	for (int32_t p = 0; p < t->topic->n_partitions; p++)
@@ -298,11 +299,17 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 		return code;
 	if (cli_switch(cli, "dry-run"))
 		return print_cuts(cli, t, cuts, n, "would be deleted");
-	if ((code = confirm(cli, "delete records of", cli->args[0], NULL)))
+	if ((code = confirm(cli, "delete records of", cli->args[0],
+			    cli_switch(cli, "purge")
+				    ? NULL
+				    : "while they are in the trash, weir trash restore")))
 		return code;
 	for (int32_t i = 0; i < v->image->n_brokers; i++)
 		delete_at(cli, v->image->brokers[i], t->topic, cuts, n);
-	return print_cuts(cli, t, cuts, n, "deleted");
+	code = print_cuts(cli, t, cuts, n, "deleted");
+	if (cli_switch(cli, "purge") && code != CLI_FAILED)
+		purge_code = trash_purge_trimmed(cli, v, t->topic, t->partition);
+	return code ? code : purge_code;
 }
 
 int cmd_topics_trim(struct cli *cli)

@@ -1,0 +1,49 @@
+/* trash_plan.h - what the entries in the brokers' trash add up to, and which of them a restore may
+ * use.  Functions of their arguments alone. */
+#pragma once
+#include "cluster/trash.pb-c.h"
+#include "common/base/arena.h"
+#include "common/meta/image.h"
+
+/* A restored topic's epochs begin so far above the highest that its entries know: a broker or a
+ * client may have seen later ones. */
+#define TRASH_EPOCH_GAP 1000
+
+struct trash_copy {
+	int32_t broker;
+	const Weir__TrashEntry *entry;
+};
+enum trash_kind {
+	TRASH_KIND_TOPIC, /* whole replicas: deleted, or stray */
+	TRASH_KIND_START, /* trimmed or expired records */
+	TRASH_KIND_TAIL,  /* what one truncation took from one partition */
+};
+struct trash_item {
+	char id[9];
+	enum trash_kind kind;
+	struct uuid topic_id;
+	const Weir__TrashEntry *newest;
+	const struct trash_copy *copies; /* by partition, broker and start */
+	int32_t n_copies, n_partitions;
+};
+/* Sorts the copies; the items point into them, the oldest first.  Returns how many. */
+int32_t trash_plan_items(struct arena *, struct trash_copy *, int32_t n, struct trash_item **out);
+
+/* One broker's records of one partition, in one entry or in several that follow each other. */
+struct trash_holder {
+	int32_t broker;
+	char **directories;
+	size_t n_directories;
+	int64_t start, end;
+	int64_t open_from; /* once staged: its first open transaction; -1: none */
+	int64_t end_min; /* a staged log that ends below this has lost records */
+};
+struct trash_partition_plan {
+	struct trash_holder holders[IMAGE_REPLICAS_MAX]; /* the longest log first */
+	int32_t n_holders;
+	struct image_ids replicas; /* registered brokers; the holders are among them */
+	bool may_lack_records;     /* committed ones: no holder is known to have all */
+};
+/* Only brokers that the image has in service become holders. */
+struct trash_partition_plan trash_plan_partition(struct arena *, const struct trash_item *,
+						 int32_t partition, const struct image *);
