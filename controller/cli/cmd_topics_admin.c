@@ -5,6 +5,7 @@
 #include "controller/cli/confirm.h"
 #include "controller/cli/link.h"
 #include "controller/cli/out.h"
+#include "controller/cli/trash.h"
 #include "controller/cli/view.h"
 
 #include <stdio.h>
@@ -173,7 +174,10 @@ static int confirm_all(struct cli *cli)
 			return code;
 	}
 	for (int i = 0; i < cli->n_args; i++)
-		if ((code = confirm(cli, "delete topic", cli->args[i], NULL)))
+		if ((code = confirm(cli, "delete topic", cli->args[i],
+				    cli_switch(cli, "purge")
+					    ? NULL
+					    : "while it is in the trash, weir topics undelete")))
 			return code;
 	return CLI_OK;
 }
@@ -233,8 +237,9 @@ int cmd_topics_delete(struct cli *cli)
 	request.delete_topics = &delete;
 	if ((code = link_call(cli, &request, "delete topics", &response)))
 		return code;
-	return report(cli, "deleted", response,
+	code = report(cli, "deleted", response,
 		      cli_switch(cli, "if-exists") ? KERR_UNKNOWN_TOPIC_OR_PARTITION : KERR_NONE);
+	return cli_switch(cli, "purge") ? trash_purge_deleted(cli, response, code) : code;
 }
 
 /* ---- alter --------------------------------------------------------------------------------- */

@@ -5,6 +5,7 @@
 #include "controller/cli/command_shapes.h"
 #include "controller/cli/commands_anew.h"
 #include "controller/cli/commands_rights.h"
+#include "controller/cli/commands_trash.h"
 #include "controller/cli/group_lag.h"
 #include "controller/cli/sight.h"
 
@@ -207,12 +208,15 @@ const struct cmd commands[] = {
 		     { "dry-run", 0, NULL, "check everything, create nothing" } } },
 	{ "topics delete", "TOPIC...", 1, SOME, "delete topics and their records",
 	  "Asks for the topic's name on a terminal; elsewhere --yes is needed. A broker that is "
-	  "down keeps its files, as -stray directories: weir storage usage names them.",
+	  "down keeps its files, as -stray directories. weir topics undelete brings a topic back "
+	  "from the trash, for an hour by default.",
 	  "weir topics delete orders --yes", .json = TOPIC_CHANGES, .complete = COMPLETE_TOPICS,
 	  .run = cmd_topics_delete,
 	  .flags = { YES,
 		     { "if-exists", 0, NULL, "a topic that is not there is fine" },
-		     DRY_RUN } },
+		     DRY_RUN,
+		     PURGE } },
+	COMMAND_UNDELETE,
 	{ "topics alter", "TOPIC", 1, 1, "add partitions to a topic",
 	  "Existing records stay where they are.", "weir topics alter orders -p 24",
 	  .json = TOPIC_CHANGES, .complete = COMPLETE_TOPICS, .run = cmd_topics_alter,
@@ -238,7 +242,8 @@ const struct cmd commands[] = {
 	  .flags = { { "before", 0, "OFFSET|TIME|latest",
 		       "the first offset, or time in UTC, to keep" },
 		     { "dry-run", 0, NULL, "count what would go" },
-		     YES } },
+		     YES,
+		     PURGE } },
 	{ "topics compact", "TOPIC...", 1, SOME, "keep only the last record of each key, now",
 	  "Every replica is compacted, up to its last record; otherwise that happens by itself "
 	  "once enough\nis dirty. Topics need cleanup.policy=compact. What is younger than "
@@ -679,6 +684,8 @@ const struct cmd commands[] = {
 		     { "older-than", 0, "TIME",
 		       "count what is in segments that are all older" } } },
 	COMMAND_ADOPT,
+
+	COMMANDS_TRASH,
 
 	{ "local status", "", 0, 0, "processes of the local cluster",
 	  "Exit code 1 when one of them does not run.", "weir local status -o wide",

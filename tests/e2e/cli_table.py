@@ -49,6 +49,10 @@ CHANGES = (
     ("configs unset", ["topics/new", "retention.ms"]),
     ("topics trim", ["t", "--before", "3", "--yes"]),
     ("topics delete", ["copy", "--yes"]),
+    ("trash list", []),
+    ("topics undelete", ["gone"]),
+    ("trash restore", ["lost", "--as", "found"]),
+    ("trash purge", ["junk", "--yes"]),
     ("topics compact", ["table"]),
     ("groups reset-offsets", ["g", "--to", "earliest", "--yes"]),
     ("groups import", ["OFFSETS", "--yes"]),
@@ -171,6 +175,8 @@ def begin_all(c):
     c.weir("acls", "allow", "alice", "read", "topics/t")
     c.weir("quotas", "set", "--user", "alice", "produce=10MB/s")
     c.weir("topics", "create", "table", "-p", "1", "--config", "cleanup.policy=compact")
+    c.weir("topics", "create", "gone", "lost", "junk", "-p", "1")
+    c.weir("topics", "delete", "gone", "lost", "junk", "--yes")
     group = Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g", "log_level": 0})
     group.commit(offsets=[TopicPartition("t", 0, 3)], asynchronous=False)
     group.close()
