@@ -1,0 +1,359 @@
+#!/usr/bin/python3
+"""trash.py - what is deleted, trimmed, expired early or truncated can be restored, until its time is over or the disk runs short."""
+import glob
+import os
+import shutil
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from confluent_kafka import Consumer, TopicPartition
+from disks import with_small_disk
+from lib.clients import producer, read_all, send_ok, values
+from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, test, wait_for
+from logdirs import two_dirs
+from rights import ON, administer
+
+USAGE, PARTLY, DENIED, UNSAFE, MISSING = 2, 4, 5, 6, 7
+MIB = 1 << 20
+OFTEN = {"log.retention.check.interval.ms": 200}
+
+
+def write(c, topic, n, partition=0, size=0, **record):
+    """The values, all acknowledged."""
+    p, errors = producer(c), []
+    written = [b"%d-%d" % (partition, i) + b"." * size for i in range(n)]
+    for value in written:
+        p.produce(topic, value=value, partition=partition, on_delivery=lambda e, _: errors.append(e), **record)
+        if size:
+            p.flush(30 * PATIENCE)    # a batch each, so that segments roll
+    p.flush(30 * PATIENCE)
+    expect_eq(errors, [None] * n, "deliveries")
+    return written
+
+
+def items(c, *topic):
+    return c.json("trash", "list", *topic, check=False)["items"]
+
+
+def reasons(c):
+    return [(i["topic"], i["reason"]) for i in items(c)]
+
+
+def entries(c, broker, pattern="*-delete"):
+    return glob.glob(f"{c.nodes[broker]['dir']}/*/{pattern}")
+
+
+def records(c, topic, partition=0):
+    return [(m.offset(), m.value()) for m in read_all(c, topic, partition)]
+
+
+def start_of(c, topic):
+    consumer = Consumer({"bootstrap.servers": c.bootstrap, "group.id": "none"})
+    try:
+        return consumer.get_watermark_offsets(TopicPartition(topic, 0), timeout=20 * PATIENCE)[0]
+    finally:
+        consumer.close()
+
+
+def delete(c, topic, *flags):
+    c.weir("topics", "delete", topic, "--yes", *flags)
+
+
+def refused(c, code, words, *args):
+    done = c.weir(*args, check=False)
+    expect(done.returncode == code and words in done.stderr, f"{args}: exit {done.returncode}: {done.stderr}")
+
+
+def restart_all(c):
+    c.weir("local", "down")
+    c.weir("local", "up")
+    c.refresh()
+
+
+def read_committed(c, topic, last):
+    consumer = Consumer({"bootstrap.servers": c.bootstrap, "group.id": "none", "isolation.level": "read_committed",
+                         "enable.auto.commit": False})
+    consumer.assign([TopicPartition(topic, 0, -2)])
+    got = []
+
+    def has_last():
+        m = consumer.poll(0.2)
+        if m and not m.error():
+            got.append(m.value())
+        return last in got
+    try:
+        wait_for(has_last, 30, f"{last} in {topic}")
+    finally:
+        consumer.close()
+    return got
+
+
+@test
+def a_deleted_topic_comes_back_after_restarts_with_its_id_and_configs():
+    with Cluster(conf={"num.network.threads": 3}) as c:
+        two_dirs(c)
+        c.create("t", partitions=4, retention_ms=123456789)
+        written = [write(c, "t", 20 * p, p) for p in range(4)]    # the first stays empty
+        c.weir("topics", "trim", "t-3", "--before", "7", "--yes", "--purge")
+        epoch = c.partition("t", 1)["leader_epoch"]
+        delete(c, "t")
+        [item] = items(c)
+        expect_eq((item["reason"], item["partitions"], item["records"], item["brokers"]),
+                  ("deleted", 4, 113, [1, 2, 3]), "the item")
+        expect("the trash has" in c.weir("storage", "usage").stderr, "storage usage does not tell of it")
+        c.kill(2)
+        restart_all(c)
+        expect_eq({r["result"] for r in c.json("topics", "undelete", "t", "--dry-run")["items"]},
+                  {"would be restored"}, "a dry run")
+        c.weir("topics", "undelete", "t")
+        expect_eq([values(c, "t", p) for p in range(4)], [*written[:3], written[3][7:]], "records")
+        expect("123456789" in c.weir("configs", "get", "topics/t", "--raw-units").stdout, "its configs are gone")
+        expect(c.partition("t", 1)["leader_epoch"] > epoch, "the leader epoch went back")
+        expect_eq(send_ok(producer(c), "t", b"more", 1), 20, "the next offset")
+        expect_eq(items(c), [], "the trash afterwards")
+        restart_all(c)
+        expect_eq(values(c, "t", 1), [*written[1], b"more"], "records after a restart")
+        delete(c, "t")
+        expect_eq([i["topic_id"] for i in items(c)], [item["topic_id"]], "the topic id")
+
+
+@test
+def only_replicas_with_all_records_lead_and_the_others_fetch():
+    with Cluster() as c:
+        c.create("t", [[1, 2, 3]])
+        written = write(c, "t", 50, size=10)
+        delete(c, "t")
+        expect_eq(reasons(c), [("t", "deleted")], "the trash")
+        shutil.rmtree(entries(c, 1)[0])
+        os.truncate(glob.glob(entries(c, 2)[0] + "/*.log")[0], 1000)
+        c.kill(3)
+        refused(c, UNSAFE, "--accept-loss", "topics", "undelete", "t")
+        refused(c, UNSAFE, "--accept-loss", "topics", "undelete", "t")    # the attempt has not made it whole
+        c.restart(3)
+        expect_eq(c.json("topics", "undelete", "t")["items"][0]["brokers"], [3], "who had it")
+        expect_eq(values(c, "t"), written, "records")
+        c.wait_isr("t", [1, 2, 3])
+        expect_eq({c.log_bytes(n, "t") for n in (1, 2)}, {c.log_bytes(3, "t")}, "the other replicas")
+
+
+@test
+def a_name_that_was_taken_again_is_no_obstacle():
+    with Cluster(1) as c:
+        c.create("t", [[1]])
+        send_ok(producer(c), "t", b"first")
+        delete(c, "t")
+        c.create("t", [[1]])
+        send_ok(producer(c), "t", b"second")
+        refused(c, 1, "--as", "topics", "undelete", "t")
+        refused(c, 1, "invalid", "topics", "undelete", "t", "--as", "no/name")
+        c.weir("topics", "undelete", "t", "--as", "old")
+        expect_eq((values(c, "old"), values(c, "t")), ([b"first"], [b"second"]), "records")
+        delete(c, "t")
+        c.create("t", [[1]])    # as a client does that asks for it
+        delete(c, "t")
+        refused(c, USAGE, "by its ID", "trash", "restore", "t")
+        c.weir("topics", "undelete", "t")
+        expect_eq(values(c, "t"), [b"second"], "records")
+        refused(c, MISSING, "not in the trash", "topics", "undelete", "never")
+
+
+@test
+def transactions_and_compaction_survive():
+    with Cluster(1) as c:
+        c.create("t", [[1]], cleanup_policy="compact,delete")
+        p = producer(c, transactional_id="x")
+        p.init_transactions(30 * PATIENCE)
+
+        def transact(key, value, end):
+            p.begin_transaction()
+            send_ok(p, "t", value, key=key)
+            end(30 * PATIENCE)
+        transact(b"a", b"old", p.commit_transaction)
+        transact(b"a", b"new", p.commit_transaction)
+        c.weir("topics", "compact", "t")
+        transact(b"b", b"aborted", p.abort_transaction)
+        transact(b"c", b"last", p.commit_transaction)
+        want = read_committed(c, "t", b"last")
+        expect_eq(want, [b"new", b"last"], "before")
+        delete(c, "t")
+        c.weir("topics", "undelete", "t")
+        expect_eq(read_committed(c, "t", b"last"), want, "undeleted")
+        c.weir("topics", "trim", "t", "--before", "latest", "--yes")
+        c.weir("trash", "restore", "t", "--as", "copy")
+        restart_all(c)
+        expect_eq(read_committed(c, "copy", b"last"), want, "trimmed and restored")
+
+
+@test
+def an_open_transaction_is_named_with_the_command_that_ends_it():
+    with Cluster(1) as c:
+        c.create("t", [[1]])
+        send_ok(producer(c), "t", b"before")
+        p = producer(c, transactional_id="x")
+        p.init_transactions(30 * PATIENCE)
+        p.begin_transaction()
+        send_ok(p, "t", b"open")
+        send_ok(producer(c), "t", b"behind")
+        delete(c, "t")
+
+        def restore(topic, *command):
+            advice = c.weir(*command, "--as", topic).stderr.split("kafka-transactions.sh")[1].split()
+            subprocess.run(["kafka-transactions.sh", "--bootstrap-server", c.bootstrap, *advice], executable=WEIR,
+                           check=True, timeout=60 * PATIENCE)
+            expect_eq(read_committed(c, topic, b"behind"), [b"before", b"behind"], topic)
+        restore("undeleted", "topics", "undelete", "t")
+        c.weir("topics", "trim", "undeleted", "--before", "3", "--yes")    # without the marker
+        restore("trimmed", "trash", "restore", "undeleted")
+
+
+@test
+def trimmed_records_come_back_at_their_offsets_from_any_replica():
+    with Cluster(conf=OFTEN) as c:
+        c.create("t", [[1, 2, 3], [1, 2, 3]], segment_bytes=MIB)
+        written = write(c, "t", 30, size=100000)
+        c.weir("topics", "trim", "t", "--before", "3", "--yes", "--purge")
+        expect_eq(items(c), [], "after --purge")
+        for before in ("5", "25"):
+            c.weir("topics", "trim", "t", "--before", before, "--yes")
+        wait_for(lambda: len(glob.glob(c.log_dir(2, "t") + "/*.log")) == 1, 30, "the segments to go")
+        expect_eq([(i["reason"], i["records"], i["brokers"]) for i in items(c, "t")], [("trimmed", 22, [1, 2, 3])], "items")
+        c.kill(1)
+        c.wait_leader("t", other_than=1)
+        refused(c, USAGE, "--as", "trash", "restore", "t")
+        c.weir("trash", "restore", "t", "--as", "back")
+        expect_eq(records(c, "back"), list(enumerate(written))[3:25], "restored")
+        expect_eq(values(c, "t"), written[25:], "the topic itself")
+        expect_eq(c.weir("trash", "purge", "t", "--yes", check=False).returncode, PARTLY, "a purge with a broker down")
+        expect_eq(entries(c, 2) + entries(c, 3), [], "entries")
+
+
+@test
+def a_shortened_retention_fills_the_trash_and_routine_retention_does_not():
+    with Cluster(2, conf=OFTEN) as c:
+        c.create("by-time", [[1, 2]], retention_ms=1000)
+        c.create("by-size", [[1, 2]], retention_bytes=2 * MIB, segment_bytes=MIB)
+        c.create("t", [[1, 2]])
+        write(c, "by-time", 5)
+        write(c, "by-size", 45, size=100000)
+        written = write(c, "t", 5)
+        c.weir("configs", "set", "topics/t", "retention.ms=7")
+        for topic in ("by-time", "by-size", "t"):
+            wait_for(lambda topic=topic: start_of(c, topic) > 0, 30, f"retention of {topic}")
+        expect_eq(reasons(c), [("t", "retention shortened")], "the trash")
+        c.weir("trash", "restore", "t", "--as", "back")
+        expect_eq(values(c, "back"), written, "records")
+
+
+@test
+def a_retention_that_is_shortened_in_the_file_of_a_stopped_broker_fills_the_trash():
+    with Cluster(1, conf=OFTEN) as c:
+        c.create("t", [[1]])
+        written = write(c, "t", 5)
+        c.weir("local", "down")
+        with open(glob.glob(c.nodes[1]["dir"] + "/*.properties")[0], "a") as f:
+            f.write("log.retention.ms=7\n")
+        restart_all(c)
+        wait_for(lambda: start_of(c, "t") == 5, 30, "retention")
+        c.weir("trash", "restore", "t", "--as", "back")
+        expect_eq(values(c, "back"), written, "records")
+
+
+@test
+def records_that_an_unclean_election_cut_off_come_back():
+    with Cluster(2) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1, unclean_leader_election_enable="true", segment_bytes=MIB)
+        write(c, "t", 3)
+        c.weir("local", "kill", "2")
+        c.wait_isr("t", [1])
+        lost = write(c, "t", 15, size=100000)
+        c.restart(1)    # its high watermark is on the disk
+        c.weir("local", "kill", "1")
+        c.restart(2)
+        c.wait_leader("t", other_than=1, seconds=60)
+        send_ok(producer(c), "t", b"instead")
+        c.restart(1)
+        c.wait_isr("t", [1, 2])
+        expect_eq(reasons(c), [("t", "truncated")], "the trash")
+        c.weir("trash", "restore", items(c)[0]["id"], "--as", "lost")
+        expect_eq(records(c, "lost"), list(enumerate(lost, 3)), "records")
+
+
+@test
+def a_stray_directory_is_listed_restored_and_purged():
+    with Cluster(1) as c:
+        c.create("t", [[1], [1]])
+        written = [write(c, "t", 5, p) for p in (0, 1)]
+        c.weir("local", "down")
+        for p in (0, 1):
+            shutil.copytree(c.log_dir(1, "t", p), f"{c.dir}/t-{p}")
+        restart_all(c)
+        delete(c, "t", "--purge")
+        expect_eq(entries(c, 1), [], "after --purge")
+        home = c.nodes[1]["dir"] + "/data"
+        for p in (0, 1):
+            shutil.move(f"{c.dir}/t-{p}", f"{home}/t-{p}.{'a' * 32}-stray")
+        os.mkdir(f"{home}/nameless-0.{'b' * 32}-stray")
+        expect_eq(sorted((i["topic"], i["reason"], i["records"], i["expires_in_ms"]) for i in items(c)),
+                  [("nameless", "stray", 0, None), ("t", "stray", 10, None)], "the trash")
+        c.weir("trash", "restore", "t")
+        expect_eq([values(c, "t", p) for p in (0, 1)], written, "records")
+        refused(c, UNSAFE, "--yes", "trash", "purge", "--all")
+        c.weir("trash", "purge", "--all", "--yes")
+        expect_eq(entries(c, 1, "*-stray") + entries(c, 1), [], "directories")
+
+
+@test
+def entries_go_when_their_time_is_over():
+    with Cluster(1) as c:
+        for topic, configs in (("kept", {}), ("delayed", {"file_delete_delay_ms": 100}), ("brief", {})):
+            c.create(topic, [[1]], **configs)
+            send_ok(producer(c), topic, b"a")
+        delete(c, "kept")
+        delete(c, "delayed")
+        c.weir("configs", "set", "brokers/1", "log.trash.retention.ms=500")
+        delete(c, "brief")
+        wait_for(lambda: len(entries(c, 1)) == 1 and not entries(c, 1, "brief-0"), 30, "two of three to go")
+        expect_eq(reasons(c), [("kept", "deleted")], "the trash")
+
+
+@test
+def the_trash_gives_way_to_producers():
+    def the_trash_gives_way_to_producers(c, _):
+        for topic in ("older", "newer", "t"):
+            c.create(topic, [[1]], segment_bytes=MIB)
+        for topic, n in (("older", 200), ("newer", 1)):
+            write(c, topic, n, size=100000)
+            delete(c, topic)
+        expect_eq(reasons(c), [("older", "deleted"), ("newer", "deleted")], "the trash")
+        write(c, "t", 170, size=100000)    # 11 MB are left: above the minimum, below what the trash leaves
+        wait_for(lambda: reasons(c) == [("newer", "deleted")], 30, "the oldest entry to go")
+        write(c, "t", 200, size=100000)
+        wait_for(lambda: not items(c), 30, "the last entry to go")
+        c.weir("topics", "trim", "t", "--before", "latest", "--yes")
+        wait_for(lambda: shutil.disk_usage(c.nodes[1]["dir"] + "/data").free > 45 * MIB, 20, "the trim to free the disk")
+        expect("refused" not in c.log_text(1), "producers were refused")
+    with_small_disk(1, 48, the_trash_gives_way_to_producers, brokers=1, conf={"log.dir.free.bytes.min": 4 * MIB})
+
+
+@test
+def rights_on_a_topic_list_and_purge_it_but_restoring_needs_the_cluster():
+    with Cluster(1, conf=ON) as c:
+        for topic in ("mine", "other"):
+            administer(c, "topics", "create", topic)
+            administer(c, "topics", "delete", topic, "--yes")
+        administer(c, "acls", "allow", "ANONYMOUS", "delete,create", "topics/mine")
+        for args in (("list",), ("list", "other"), ("purge", "other", "--yes"), ("restore", "mine")):
+            refused(c, DENIED, "AUTHORIZATION_FAILED", "trash", *args)
+        expect_eq([i["topic"] for i in items(c, "mine")], ["mine"], "one's own")
+        administer(c, "acls", "allow", "ANONYMOUS", "describe", "cluster")
+        refused(c, DENIED, "AUTHORIZATION_FAILED", "topics", "undelete", "other", "--as", "mine")
+        refused(c, DENIED, "AUTHORIZATION_FAILED", "trash", "purge", "other", "--yes")
+        c.weir("trash", "purge", "mine", "--yes")
+        administer(c, "acls", "allow", "ANONYMOUS", "alter", "cluster")
+        c.weir("topics", "undelete", "other", "--as", "mine")
+        expect_eq(items(c), [], "the trash")
+
+
+if __name__ == "__main__":
+    main()
