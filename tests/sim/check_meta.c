@@ -128,6 +128,9 @@ static void check_gone(struct cluster *c, const struct image_topic *t)
 
 static void check_created(const struct cluster *c, const struct image_topic *t)
 {
+	for (int i = 0; i < c->n_topics; i++)
+		if (uuid_eq(c->topic[i].id, t->id) && c->topic[i].may_return)
+			return;
 	for (int i = 0; i < c->n_gone; i++)
 		if (uuid_eq(c->gone[i], t->id))
 			rule_broken(27, "%.*s has the id of a deleted topic", (int)t->name.n,

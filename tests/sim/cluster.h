@@ -34,6 +34,7 @@ struct sim_topic {
 	int n_partitions, rf, min_isr;
 	bool is_unclean; /* may lose what was committed */
 	bool may_go;     /* somebody may delete it */
+	bool may_return; /* somebody may undelete it, with its id */
 	bool is_internal; /* the brokers make it, and write it */
 	int64_t retention_ms; /* -1: for ever */
 	bool is_placed;  /* replicas on brokers 1, 2, ..., in that order */

@@ -380,6 +380,8 @@ mutant votes_of_the_living_are_taken controller/core/raft_voters.c \
 # ---- compaction
 . tests/sim/mutants_compact.sh
 
+. tests/sim/mutants_trash.sh
+
 # ---- what flush.ack=fsync promises
 by scene/all_lose_their_power
 mutant a_flush_is_skipped broker/log/flush.c \

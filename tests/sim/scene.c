@@ -1,6 +1,7 @@
 /* scene.c - which scenes there are, how one is played, and the stage it finds. */
 #include "tests/sim/scene_group.h"
 #include "tests/sim/scene_silent.h"
+#include "tests/sim/scene_trash.h"
 #include "tests/sim/stage.h"
 
 #include <stdio.h>
@@ -15,6 +16,7 @@ static const struct scene *const tables[] = {
 	truncation_scenes, epoch_scenes,      isr_scenes,      watermark_scenes,   storage_scenes,
 	moves_scenes,      regression_scenes, shutdown_scenes, quorum_scenes,      silent_scenes,
 	producer_scenes,   compaction_scenes, group_scenes,    transaction_scenes, power_scenes,
+	trash_scenes,
 };
 
 static void play_in(uint64_t seed, const struct scene *, bool is_loud);

@@ -1,0 +1,92 @@
+/* trash.c - a topic is deleted and undeleted: every acknowledged record is there again. */
+#include "tests/sim/scene_trash.h"
+
+static void open_with_two_records(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 1, .log_dirs = 2, .lag_ms = 1000 });
+	acked(s, "M1", ALL);
+	acked(s, "M2", ALL);
+}
+
+static void expect_whole_topic(struct stage *s, const char *records)
+{
+	wait_whole(s);
+	acked(s, "M9", ALL);
+	expect_everywhere(s, records);
+}
+
+static void a_deleted_topic_outlives_restarts(struct stage *s)
+{
+	open_with_two_records(s);
+	delete_topic(s);
+	pass_ms(s, 3000);
+	power_off_node(s, X);
+	kill_node(s, Y);
+	stop_node(s, Z);
+	for (int broker = X; broker <= Z; broker++)
+		start_node(s, broker);
+	pass_ms(s, 10000);
+	undelete_topic(s);
+	expect_whole_topic(s, "M1 M2 M9");
+}
+
+static void a_replica_whose_trash_was_purged_does_not_lead(struct stage *s)
+{
+	open_with_two_records(s);
+	delete_topic(s);
+	purge_trash(s, X);
+	undelete_topic(s);
+	expect_whole_topic(s, "M1 M2 M9");
+}
+
+static void a_replica_that_was_behind_does_not_lead_an_undeleted_topic(struct stage *s)
+{
+	open_with_two_records(s);
+	cut_off(s, X, Y);
+	send_on(s, "M3", ALL);
+	wait_isr(s, "XZ");
+	then_acked(s, "M3");
+	delete_topic(s);
+	mend_all(s);
+	purge_trash(s, X);
+	undelete_topic(s);
+	expect(s, leader(s) == Z, "Z to lead");
+	expect_whole_topic(s, "M1 M2 M3 M9");
+}
+
+static void a_broker_misses_the_delete_and_the_undelete(struct stage *s)
+{
+	open_with_two_records(s);
+	stop_node(s, X);
+	wait_new_leader(s, X);
+	acked(s, "M3", ALL);
+	delete_topic(s);
+	undelete_topic(s);
+	start_node(s, X);
+	expect_whole_topic(s, "M1 M2 M3 M9");
+}
+
+static void the_power_goes_right_after_an_undelete(struct stage *s)
+{
+	open_with_two_records(s);
+	delete_topic(s);
+	undelete_topic(s);
+	for (int broker = X; broker <= Z; broker++)
+		power_off_node(s, broker);
+	for (int broker = X; broker <= Z; broker++)
+		start_node(s, broker);
+	pass_ms(s, 10000);
+	expect_everywhere(s, "M1 M2");
+}
+
+const struct scene trash_scenes[] = {
+	{ "a_deleted_topic_outlives_restarts", a_deleted_topic_outlives_restarts },
+	{ "a_replica_whose_trash_was_purged_does_not_lead",
+	  a_replica_whose_trash_was_purged_does_not_lead },
+	{ "a_replica_that_was_behind_does_not_lead_an_undeleted_topic",
+	  a_replica_that_was_behind_does_not_lead_an_undeleted_topic },
+	{ "a_broker_misses_the_delete_and_the_undelete",
+	  a_broker_misses_the_delete_and_the_undelete },
+	{ "the_power_goes_right_after_an_undelete", the_power_goes_right_after_an_undelete },
+	{ NULL, NULL },
+};
