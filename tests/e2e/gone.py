@@ -132,7 +132,7 @@ def what_a_deleted_topic_left_is_told():
         rows = {r["broker"]: r for r in json.loads(told.stdout)["items"]}
         expect("-stray has" in told.stderr and "broker 3" in told.stderr, f"nobody tells: {told.stderr}")
         told = c.weir("storage", "usage").stderr
-        expect("broker 3: " in told and "-stray has at least" in told and "broker 1" not in told, f"among what fills the disk: {told}")
+        expect("broker 3: " in told and "-stray has at least" in told and told.count("-stray") == 1, f"among what fills the disk: {told}")
         expect(rows[3]["used_bytes"] > 1000 and rows[3]["partitions"] == 0 and rows[1]["used_bytes"] == 0, f"{rows}")
 
 
