@@ -45,6 +45,7 @@ struct broker {
 	struct compacting *compacting; /* shard 0's */
 	struct outlook *outlook;       /* the same */
 	struct agreement agreement;
+	struct trash *trash;           /* the same, but for what trash.h allows; NULL: none */
 	/* Called once on shard 0, when no log directory is left to work with; NULL: nobody
 	 * cares. */
 	void (*failed)(void *arg);

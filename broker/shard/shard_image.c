@@ -98,7 +98,7 @@ static void drop_topic(struct shard *s, const struct image_topic *t, unsigned ev
 	for (int32_t n = 0; n < t->n_partitions; n++) {
 		struct partition *p = partition_find(s, t->id, n);
 		if (p)
-			discard_replica(p, note_removal(s, DISCARD_TOPIC_DELETED, evidence),
+			discard_replica(p, t, note_removal(s, DISCARD_TOPIC_DELETED, evidence),
 					KERR_UNKNOWN_TOPIC_OR_PARTITION);
 	}
 	metric_row_give(&s->counts.topics, t->name);
@@ -130,7 +130,7 @@ static void adopt_topic(struct shard *s, const struct image_topic *was, const st
 		if (image_ids_has(&t->partitions[n].replicas, s->broker->conf->node_id))
 			partition_assign(s, t, n);
 		else if ((p = partition_find(s, t->id, n)))
-			discard_replica(p, note_removal(s, DISCARD_REPLICA_MOVED, evidence),
+			discard_replica(p, t, note_removal(s, DISCARD_REPLICA_MOVED, evidence),
 					KERR_NOT_LEADER_OR_FOLLOWER);
 	}
 	/* No record removes a partition from its topic, but recovered metadata may lack one. */
@@ -138,7 +138,7 @@ static void adopt_topic(struct shard *s, const struct image_topic *was, const st
 		struct partition *p = partition_find(s, t->id, n);
 
 		if (p)
-			discard_replica(p, note_removal(s, DISCARD_TOPIC_DELETED, 0),
+			discard_replica(p, was, note_removal(s, DISCARD_TOPIC_DELETED, 0),
 					KERR_UNKNOWN_TOPIC_OR_PARTITION);
 	}
 }
