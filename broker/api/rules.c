@@ -59,6 +59,7 @@ static struct rule rule_of(const struct req *q)
 	case API_DELETE_RECORDS:
 	case API_OFFSET_FOR_LEADER_EPOCH:
 	case API_DESCRIBE_PRODUCERS:
+	case API_WEIR_APPEND:
 	case API_WEIR_COMPACTION:
 	case API_WEIR_STORAGE: return rule_of_data(q);
 	case API_OFFSET_COMMIT:
@@ -156,6 +157,9 @@ static struct rule rule_of_data(const struct req *q)
 		RULE(.part = ON(DESCRIBE, TOPIC, "topics"), .answers = "topics",
 		     .or_parts = ACL_CLUSTER_ACTION);
 	case API_DESCRIBE_PRODUCERS: RULE(.part = ON(READ, TOPIC, "topics"), .answers = "topics");
+	case API_WEIR_APPEND: /* it writes markers and producer ids: more than a producer may */
+		RULE(.whole = { CLUSTER(ALTER) }, .part = ON(WRITE, TOPIC, "topics"),
+		     .answers = "topics");
 	case API_WEIR_COMPACTION:
 		if (((const struct weir_compaction_request *)q->in)->begin)
 			RULE(.part = ON(ALTER, TOPIC, "topics"), .answers = "topics",

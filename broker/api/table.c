@@ -27,6 +27,7 @@
 #include "broker/api/update_features.h"
 #include "broker/api/users.h"
 #include "broker/api/versions.h"
+#include "broker/api/weir_append.h"
 #include "broker/api/weir_compaction.h"
 #include "broker/api/weir_storage.h"
 #include "broker/api/weir_control.h"
@@ -97,6 +98,7 @@ static const struct api rows[] = {
 	{ API_ADD_RAFT_VOTER, 0, 1, API_PLAIN, handle_add_raft_voter },
 	{ API_REMOVE_RAFT_VOTER, 0, 0, API_PLAIN, handle_remove_raft_voter },
 	{ API_WEIR_CONTROL, 0, 0, API_HIDDEN, handle_weir_control },
+	{ API_WEIR_APPEND, 0, 0, API_HIDDEN, handle_weir_append },
 	{ API_WEIR_COMPACTION, 0, 0, API_HIDDEN, handle_weir_compaction },
 	{ API_WEIR_STORAGE, 0, 0, API_HIDDEN, handle_weir_storage },
 };

@@ -19,6 +19,7 @@
 #include <stdlib.h>
 
 #include "common/base/mark.h"
+#include "common/meta/restoring.h"
 
 static bool find_duplicate(const struct producer_entry *, const struct producer_append *,
 			   struct producer_batch *was);
@@ -157,7 +158,9 @@ void producers_expire(struct producers *p, int64_t now_ms, int64_t expiration_ms
 	MAP_FOR (slot, &p->by_id) {
 		struct producer_entry *e = slot->value;
 
-		if (!is_young(e, &born_after_ms) && e->id < INT64_MAX)
+		/* A restored id says nothing about the ids that this cluster hands out. */
+		if (!is_young(e, &born_after_ms) && e->id < INT64_MAX &&
+		    !producer_id_is_restored(e->id))
 			p->expired_below = i64_max(p->expired_below, e->id + 1);
 	}
 	keep_those(p, is_young, &born_after_ms);

@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "common/wire/codec.h"
+#include "common/wire/marker.h"
 
 #define NO_TIMESTAMP (-1)
 #define GROWTH 20            /* bytes by which rewriting can make a record longer */
@@ -120,6 +121,37 @@ void validate_batch(struct validator *v, const struct validate_rules *rules, str
 			   (size_t)out->batch.size - BATCH_HEADER_BYTES);
 	else
 		memcpy(out->header, out->batch.at, BATCH_HEADER_BYTES);
+}
+
+const char *validate_copied(struct validator *v, const struct batch *b)
+{
+	struct str records = { (const char *)b->at + BATCH_HEADER_BYTES,
+			       (size_t)b->size - BATCH_HEADER_BYTES };
+	int64_t next = b->base_offset;
+	struct record_walk walk;
+	struct marker marker;
+	struct record r;
+
+	codec_buf_trim(&v->inflated, KEEP_BYTES);
+	if (!batch_crc_ok(b))
+		return "its checksum does not match";
+	if (b->producer_id < 0 ? b->attributes & (BATCH_TRANSACTIONAL | BATCH_CONTROL)
+			       : b->producer_epoch < 0)
+		return "it lacks a producer id or epoch";
+	if (b->n_records == 0)
+		return records.n == 0 ? NULL : "it has bytes but no records";
+	if (b->attributes & BATCH_CONTROL && !marker_read(b, &marker))
+		return "it is a control batch but no transaction marker";
+	if (codec_of(b) != CODEC_NONE) {
+		if (codec_decompress(v->codecs, codec_of(b), records, &v->inflated))
+			return "it cannot be decompressed";
+		records = (struct str){ (const char *)v->inflated.at, v->inflated.n };
+	}
+	record_walk_init(&walk, b, (const uint8_t *)records.at, records.n);
+	for (; record_walk_next(&walk, &r); next = r.offset + 1)
+		if (r.offset < next || r.offset > batch_last_offset(b))
+			return "the offsets of its records do not ascend within its range";
+	return walk.bad ? "its records are malformed" : NULL;
 }
 
 /* Anything that cannot be one whole v2 batch.  The magic is looked at before the size, because old

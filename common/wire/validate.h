@@ -44,6 +44,9 @@ struct validator;
 /* inflated_max: what one batch may grow to when decompressed; more is MESSAGE_TOO_LARGE. */
 struct validator *validator_new(size_t inflated_max);
 void validator_free(struct validator *);
+/* A whole batch from another log, which may be a marker or thinned by compaction.  NULL: readers
+ * can decode it; otherwise the fault, as static text. */
+const char *validate_copied(struct validator *, const struct batch *);
 /* The record set of one partition: exactly one batch. */
 void validate_batch(struct validator *, const struct validate_rules *, struct str records,
 		    int64_t now_ms, struct validate_result *);

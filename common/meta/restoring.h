@@ -1,0 +1,28 @@
+/* restoring.h - what `weir backup restore` and the brokers agree on. */
+#pragma once
+#include "common/base/base.h"
+
+/* A topic config that names the backup.  While it begins with RESTORE_RUNNING, leaders accept
+ * batches at given offsets (WeirAppend). */
+#define RESTORE_CONFIG "internal.restore"
+#define RESTORE_RUNNING "running: "
+#define RESTORE_DONE "done: "
+
+/* The producer ids of restored batches lie in [2^62, 2^62 + 2^61).  Controllers count ids up from 0,
+ * so a live producer is never mistaken for one of the cluster that was backed up. */
+static inline int64_t producer_id_as_restored(int64_t id)
+{
+	return (id & ((INT64_C(1) << 61) - 1)) | INT64_C(1) << 62;
+}
+
+static inline bool producer_id_is_restored(int64_t id)
+{
+	return id == producer_id_as_restored(id);
+}
+
+static inline bool restore_is_running(struct str config)
+{
+	struct str prefix = STR(RESTORE_RUNNING);
+
+	return config.n >= prefix.n && memcmp(config.at, prefix.at, prefix.n) == 0;
+}
