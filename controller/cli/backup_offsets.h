@@ -1,0 +1,18 @@
+/* backup_offsets.h - the committed offsets of consumer groups, into a backup and out of it.
+ * Both functions return an exit code. */
+#pragma once
+#include "controller/cli/backup_cluster.h"
+#include "controller/cli/backup_manifest.h"
+
+/* Replaces the commits of all the manifest's topics.  It fails rather than miss a group. */
+must_check int backup_offsets_read(struct backup_cluster *, Weir__BackupManifest *);
+
+struct restored_commit {
+	struct str group, topic, metadata;
+	int32_t partition;
+	int64_t offset;
+};
+/* Commits those that their group lacks; sorts the array.  A group with members is left alone,
+ * named on stderr and counted. */
+must_check int backup_offsets_restore(struct backup_cluster *, struct restored_commit *, size_t n,
+				      int *n_active_groups);
