@@ -4,6 +4,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/command_shapes.h"
 #include "controller/cli/commands_anew.h"
+#include "controller/cli/commands_backup.h"
 #include "controller/cli/commands_rights.h"
 #include "controller/cli/group_lag.h"
 #include "controller/cli/sight.h"
@@ -679,6 +680,7 @@ const struct cmd commands[] = {
 		     { "older-than", 0, "TIME",
 		       "count what is in segments that are all older" } } },
 	COMMAND_ADOPT,
+	COMMANDS_BACKUP,
 
 	{ "local status", "", 0, 0, "processes of the local cluster",
 	  "Exit code 1 when one of them does not run.", "weir local status -o wide",

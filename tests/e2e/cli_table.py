@@ -87,8 +87,9 @@ CHANGES = (
     ("local purge", ["--yes"]),
 )
 # Where there is nothing to be shown: their shape is that of other answers, or of none.  What needs
-# a quorum that is lost is in recover.py, Kafka's directories are in adopt.py.
-ELSEWHERE = {"profile show", "quorum recover", "storage adopt"}
+# a quorum that is lost is in recover.py, Kafka's directories are in adopt.py, backups in backup.py.
+ELSEWHERE = {"profile show", "quorum recover", "storage adopt",
+             "backup create", "backup list", "backup verify", "backup restore"}
 
 
 def sections():
