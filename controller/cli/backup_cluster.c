@@ -55,6 +55,19 @@ int backup_cluster_reload(struct backup_cluster *c)
 	return view_load(c->cli, &c->view);
 }
 
+int64_t backup_epoch_sum(const struct backup_cluster *c, const char *topic)
+{
+	const struct image_topic *t = image_topic_named(c->view.image, str_of(topic));
+	int64_t sum = 0;
+
+	for (int32_t i = 0; t && i < t->n_partitions; i++) {
+		if (t->partitions[i].leader < 0)
+			return -1;
+		sum += t->partitions[i].leader_epoch;
+	}
+	return sum;
+}
+
 void backup_cluster_add(struct backup_cluster *c, struct backup_task *t)
 {
 	struct topic_tasks *of = strmap_find(&c->topics, str_of(t->topic));

@@ -44,6 +44,8 @@ must_check int backup_cluster_open(struct backup_cluster *, struct cli *);
 void backup_cluster_close(struct backup_cluster *);
 must_check int backup_cluster_reload(struct backup_cluster *); /* pointers into the view end */
 void backup_cluster_add(struct backup_cluster *, struct backup_task *);
+/* Of the topic's leader epochs: it grows with every leader change.  -1: a partition has no leader. */
+int64_t backup_epoch_sum(const struct backup_cluster *, const char *topic);
 
 /* Runs until no task is pending. */
 must_check int backup_cluster_run(struct backup_cluster *, const struct backup_step *, void *arg);

@@ -4,6 +4,7 @@
 #include "common/base/uuid_pb.h"
 #include "common/wire/batch.h"
 #include "common/wire/kerr.h"
+#include "controller/cli/backup_txns.h"
 #include "kafka/apis.h"
 #include "kafka/fetch.h"
 #include "kafka/list_offsets.h"
@@ -19,6 +20,8 @@
 #define FILE_BYTES ((int64_t)256 << 20)
 #define COMPACTED_SLACK_BYTES ((int64_t)64 << 20)
 #define RESTARTS_MAX 10
+#define QUIET_MS 5000 /* how long a moment without commits is looked for */
+#define QUIET_TRIES_MIN 5
 
 static struct copy_task *copy_task_of(struct backup_task *t)
 {
@@ -180,6 +183,29 @@ static int list_offsets(struct backup_copy *c, int64_t time)
 	return backup_cluster_run(c->cluster, &step, &(struct range_request){ c, time });
 }
 
+/* Reads the high watermarks, if possible at a moment when no transaction commits. */
+static int choose_targets(struct backup_copy *c)
+{
+	int64_t deadline_ms = cli_now_ms() + QUIET_MS;
+	int code = CLI_OK;
+
+	c->is_atomic = false;
+	for (int i = 0;
+	     !code && !c->is_atomic && (i < QUIET_TRIES_MIN || cli_now_ms() < deadline_ms); i++) {
+		struct txn_sample before;
+
+		cli_sleep_ms(i % 7); /* out of step with a producer's rhythm */
+		c->cluster->has_error = false;
+		before = backup_txns_sample(c->cluster);
+		if (c->cluster->has_error && (code = backup_cluster_reload(c->cluster)))
+			return code;
+		code = list_offsets(c, TIME_LATEST);
+		c->is_atomic =
+			!code && backup_txns_were_quiet(before, backup_txns_sample(c->cluster));
+	}
+	return code;
+}
+
 /* ---- fetching -------------------------------------------------------------------------------- */
 
 /* In each leader epoch the last saved batch is fetched once more, to compare it. */
@@ -282,8 +308,10 @@ static int take_batches(struct backup_copy *c, struct copy_task *t, const uint8_
 			if (t->is_incremental)
 				return restart_copy(c, t,
 						    "copied again: compacted since the last run");
-			if (c->follows_compaction)
-				t->target = i64_max(t->target, high_watermark);
+			if (c->follows_compaction && high_watermark > t->target) {
+				t->target = high_watermark;
+				c->is_atomic = false;
+			}
 			c->needs_pass |= !c->follows_compaction;
 		}
 		base_offset = at == from ? b.base_offset : base_offset;
@@ -371,7 +399,7 @@ int backup_copy_pass(struct backup_copy *c)
 	int code;
 
 	c->needs_pass = false;
-	if ((code = list_offsets(c, TIME_LATEST)) || (code = list_offsets(c, TIME_EARLIEST)))
+	if ((code = choose_targets(c)) || (code = list_offsets(c, TIME_EARLIEST)))
 		return code;
 	c->progress.total = c->progress.done;
 	for (int i = 0; i < c->cluster->n_tasks; i++) {

@@ -31,6 +31,7 @@ struct backup_copy {
 	/* Set by a pass.  Compaction may have replaced a record by one behind the target, or retention
 	 * has overtaken the copy. */
 	bool needs_pass;
+	bool is_atomic; /* set by a pass: no transaction is committed in only some partitions */
 };
 
 /* Adds the task of a partition.  before: its state in the last run, or NULL. */

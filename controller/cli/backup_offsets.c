@@ -108,24 +108,10 @@ static int read_broker(struct backup_cluster *c, int32_t broker, Weir__BackupMan
 	return code;
 }
 
-/* It grows whenever a group gets another coordinator; -1: some groups have none. */
-static int64_t sum_coordinator_epochs(const struct image *image)
-{
-	const struct image_topic *t = image_topic_named(image, STR("__consumer_offsets"));
-	int64_t sum = 0;
-
-	for (int32_t i = 0; t && i < t->n_partitions; i++) {
-		if (t->partitions[i].leader < 0)
-			return -1;
-		sum += t->partitions[i].leader_epoch;
-	}
-	return sum;
-}
-
 static int read_all_brokers(struct backup_cluster *c, Weir__BackupManifest *m)
 {
 	const struct image *image = c->view.image;
-	int64_t epochs = sum_coordinator_epochs(image);
+	int64_t epochs = backup_epoch_sum(c, "__consumer_offsets");
 	int code = CLI_OK;
 
 	for (size_t i = 0; i < m->n_topics; i++)
@@ -135,7 +121,7 @@ static int read_all_brokers(struct backup_cluster *c, Weir__BackupManifest *m)
 			code = read_broker(c, image->brokers[i]->id, m);
 	if (code || (code = backup_cluster_reload(c)))
 		return code;
-	if (epochs >= 0 && epochs == sum_coordinator_epochs(c->view.image))
+	if (epochs >= 0 && epochs == backup_epoch_sum(c, "__consumer_offsets"))
 		return CLI_OK;
 	backup_note_problem(c, "a partition of __consumer_offsets has no stable leader");
 	return RETRY;

@@ -174,6 +174,7 @@ static const struct out_column columns[] = {
 	{ "SIZE", "bytes", OUT_RIGHT },
 	{ "COPIED", "copied_bytes", OUT_RIGHT },
 	{ "GENERATION", "generation", OUT_RIGHT | OUT_WIDE },
+	{ "ATOMIC", "atomic", OUT_LEFT | OUT_WIDE },
 	{ "NOTE", "note", OUT_LEFT },
 };
 
@@ -198,11 +199,13 @@ static bool finish_topic(struct create_run *r, Weir__BackupTopic *t, struct back
 	for (size_t i = 0; i < t->n_commits; i++)
 		t->commits[i]->offset = i64_min(
 			t->commits[i]->offset, t->partitions[t->commits[i]->partition]->end_offset);
+	t->is_atomic = r->copy.is_atomic;
 	out_z(o, t->name);
 	out_i64(o, (int64_t)t->n_partitions);
 	out_bytes(o, backup_topic_bytes(t));
 	out_bytes(o, copied);
 	out_i64(o, r->next.generation);
+	out_bool(o, t->is_atomic);
 	if (note)
 		out_z(o, note);
 	else
@@ -259,6 +262,10 @@ static int write_generation(struct create_run *r)
 		return code;
 	}
 	out_end(&o);
+	if (!r->copy.is_atomic)
+		fputs("note: transactions were committing all the time; one that committed during "
+		      "this run may be restored in only some of its partitions\n",
+		      stderr);
 	if (out_is_for_people(r->cli))
 		printf("generation %lld is complete in %s; %s copied\n",
 		       (long long)r->next.generation, text_of_user(r->cli, r->dir.path),

@@ -134,6 +134,9 @@ static int check_target(struct restore_run *r, struct restore_target *t, int32_t
 			t->name);
 	if (topic)
 		t->factor = image_factor(topic);
+	if (!t->source->is_atomic)
+		add_note(r, t,
+			 STR("a transaction that committed during the backup may be partial"));
 	if (t->factor < t->source->replication_factor)
 		add_note(r, t,
 			 arena_printf(&r->cli->mem, "the replication factor was %d",

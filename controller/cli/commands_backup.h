@@ -23,7 +23,7 @@ int cmd_backup_restore(struct cli *);
 	  "the earlier ones valid.",                                                               \
 	  "weir backup create /backup/weir\nweir backup create /backup/weir orders --keep 30",     \
 	  .json = "BackupTopicList[topic:str partitions:int bytes:int copied_bytes:int "           \
-		  "generation:int note:str?]",                                                     \
+		  "generation:int atomic:bool note:str?]",                                         \
 	  .complete = COMPLETE_FILES, .sight = SIGHT_ALL | SIGHT_PLANS, .run = cmd_backup_create,  \
 	  .flags = { { "keep", 0, "N", "how many generations stay in DIR (default: 7)" },          \
 		     { "full", 0, NULL, "copy all records again" } } },                            \

@@ -117,7 +117,7 @@ def files(directory):
 class Stepped:
     """A command that stands still after its n-th response of an API: --explain writes to a pipe that holds one line."""
 
-    def __init__(self, c, api, n, *args):
+    def __init__(self, c, api, n, *args, arrow="<-"):
         self.out, into = os.pipe2(os.O_DIRECT)
         fcntl.fcntl(into, fcntl.F_SETPIPE_SZ, 4096)
         self.process = subprocess.Popen([WEIR, "backup", *args, "--explain", "-b", c.bootstrap], stderr=into,
@@ -126,7 +126,7 @@ class Stepped:
         while n > 0:
             line = os.read(self.out, 4096).decode()
             expect(line, f"{args} ended before {n} more {api} responses")
-            n -= line.startswith("<-") and f" {api} " in line
+            n -= line.startswith(arrow) and f" {api} " in line
 
     def __enter__(self):
         return self
@@ -202,6 +202,20 @@ def transactions_offsets_and_settings_come_back_on_fewer_brokers():
             expect_eq(values(c, "t")[-2:], [b"new 5", b"last"], "new records")
             refused(c, 6, "never overwrites", "restore", d)
             refused(c, 6, "is a backup of cluster", "create", d)
+
+
+@test
+def a_commit_while_the_ends_are_read_is_not_split():
+    with tempfile.TemporaryDirectory() as d, cluster(4) as c:
+        c.create("t", [[1], [2], [3], [4]])
+        p = transactional(c, "one")
+        transact(p, None, (0, "first"), (3, "last"))
+        with Stepped(c, "ListOffsets", 2, "create", d, arrow="->") as run:    # broker 1 has its request, broker 4 has not
+            p.commit_transaction(30 * PATIENCE)
+            wait_for(lambda: [leader_range(c, "t", n)[1] for n in (0, 3)] == [2, 2], 20, "the markers")
+            run.finish()
+        row = backup(c, "restore", d, "t", "--as", "copy")["copy"]
+        expect_eq((values(c, "copy", 0), values(c, "copy", 3), row["note"]), ([b"first"], [b"last"], None), "the transaction")
 
 
 @test
