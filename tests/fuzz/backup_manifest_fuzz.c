@@ -1,0 +1,38 @@
+/* backup_manifest_fuzz.c - arbitrary bytes as a manifest, as they are and behind a right checksum:
+ * an accepted one is safe to build paths from, and survives packing. */
+#include "common/base/crc32c.h"
+#include "common/base/endian.h"
+#include "controller/cli/backup_manifest.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
+
+static void check_manifest(struct arena *mem, struct str bytes)
+{
+	Weir__BackupManifest *m, *again;
+
+	if (backup_manifest_parse(mem, bytes, &m))
+		return;
+	for (size_t i = 0; i < m->n_topics; i++) {
+		ASSERT(!strchr(m->topics[i]->name, '/') && backup_topic_bytes(m->topics[i]) >= 0);
+		ASSERT(backup_topic_named(m, m->topics[i]->name) == m->topics[i]);
+	}
+	ASSERT(!backup_manifest_parse(mem, backup_manifest_pack(mem, m), &again));
+	ASSERT(again->n_topics == m->n_topics);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
+{
+	struct arena mem;
+	uint8_t *sealed;
+
+	arena_init(&mem, (size_t)1 << 30);
+	check_manifest(&mem, (struct str){ (const char *)bytes, n });
+	sealed = arena_must(&mem, 12 + n);
+	memcpy(sealed, "WEIRBAK1", 8);
+	store_be32(sealed + 8, crc32c(0, bytes, n));
+	if (n > 0)
+		memcpy(sealed + 12, bytes, n);
+	check_manifest(&mem, (struct str){ (const char *)sealed, 12 + n });
+	arena_fini(&mem);
+	return 0;
+}
