@@ -138,8 +138,8 @@ static enum kerr check_batches(struct append_at_call *c, struct partition *p)
 	return KERR_NONE;
 }
 
-/* Takes batches from `rest`, with this leader's epoch.  A group has no gap and no huge offset range,
- * so it always fits one segment. */
+/* Takes batches from `rest`, with this leader's epoch.  A group has no gap and no huge offset
+ * range, so it always fits one segment. */
 static void take_group(const struct partition *p, struct str *rest, struct write_group *g)
 {
 	int64_t bytes = 0, next = -1;

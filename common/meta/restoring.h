@@ -8,7 +8,7 @@
 #define RESTORE_RUNNING "running: "
 #define RESTORE_DONE "done: "
 
-/* The producer ids of restored batches lie in [2^62, 2^62 + 2^61).  Controllers count ids up from 0,
+/* The producer ids of restored batches lie in [2^62, 2^62 + 2^61).  Controllers count up from 0,
  * so a live producer is never mistaken for one of the cluster that was backed up. */
 static inline int64_t producer_id_as_restored(int64_t id)
 {

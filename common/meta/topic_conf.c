@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "common/base/text.h"
+#include "common/meta/restoring.h"
 
 #define AT(field) offsetof(struct topic_conf, field)
 /* Versions of clang-format disagree about braces in macros. */
@@ -130,7 +131,7 @@ const struct conf_row topic_conf_rows[] = {
 	BOOL("unclean.leader.election.enable", "unclean.leader.election.enable", unclean_election,
 	     "false",
 	     "Let a replica that was not in sync lead when no other is left: loses records."),
-	LIST("internal.restore", NULL, text, NULL, NULL,
+	LIST(RESTORE_CONFIG, NULL, text, NULL, NULL,
 	     "Set by weir backup restore: the backup that fills or filled the topic."),
 	/* After segment.bytes, so that it wins. */
 	I32("internal.segment.bytes", NULL, segment_bytes, 256, INT32_MAX, NULL,
@@ -178,7 +179,8 @@ enum err topic_conf_check(struct str name, struct str value, char *why, size_t c
 			    (int)value.n, value.at);
 		return ERR_INVALID;
 	}
-	if (strstr(row->name, ".throttled.replicas") && !is_replica_list(str_trim(value))) {
+	if (row->at == AT(text) && !str_eq(name, STR(RESTORE_CONFIG)) &&
+	    !is_replica_list(str_trim(value))) {
 		text_printf(&t, "%s: must be * or partition:broker pairs, as in 0:1,0:2",
 			    row->name);
 		return ERR_INVALID;

@@ -11,7 +11,7 @@
  * nothing either, the controller gives each topic a default that fits its replicas
  * (image_topic_default): no override, and replaced by what the cluster says later.
  *
- * Rows named internal.* are for tests and not described. */
+ * Rows named internal.* are for tests and tools, and described only where they are set. */
 #pragma once
 #include "common/base/conf.h"
 #include "common/meta/image.h"
