@@ -1,8 +1,8 @@
 /* backup_cluster.h - requests to the leaders of many partitions, with retries.
  *
  * A step runs in rounds: one request to every broker that leads a pending partition, then the
- * responses.  After an error the metadata is read again, so leaders may change.  The step fails when
- * no partition has made progress for --timeout.  Functions that return int return an exit code. */
+ * responses.  After an error the metadata is read again, so leaders may change.  The step fails
+ * when no partition has made progress for --timeout.  An int result is an exit code. */
 #pragma once
 #include "common/base/map.h"
 #include "controller/cli/kafka_client.h"
@@ -44,7 +44,8 @@ must_check int backup_cluster_open(struct backup_cluster *, struct cli *);
 void backup_cluster_close(struct backup_cluster *);
 must_check int backup_cluster_reload(struct backup_cluster *); /* pointers into the view end */
 void backup_cluster_add(struct backup_cluster *, struct backup_task *);
-/* Of the topic's leader epochs: it grows with every leader change.  -1: a partition has no leader. */
+/* Of the topic's leader epochs: it grows with every leader change.  -1: a partition has no
+ * leader. */
 int64_t backup_epoch_sum(const struct backup_cluster *, const char *topic);
 
 /* Runs until no task is pending. */

@@ -26,10 +26,11 @@ struct backup_copy {
 	struct backup_dir *dir;
 	int64_t generation;
 	struct backup_progress progress;
-	/* Copy up to the high watermark of any response with a gap, instead of needing another pass. */
+	/* Copy up to the high watermark of any response with a gap, instead of needing another
+	 * pass. */
 	bool follows_compaction;
-	/* Set by a pass.  Compaction may have replaced a record by one behind the target, or retention
-	 * has overtaken the copy. */
+	/* Set by a pass.  Compaction may have replaced a record by one behind the target, or
+	 * retention has overtaken the copy. */
 	bool needs_pass;
 	bool is_atomic; /* set by a pass: no transaction is committed in only some partitions */
 };

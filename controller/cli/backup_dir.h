@@ -6,7 +6,7 @@
  *   lock                  flock: exclusive for a run that writes, shared for readers
  *
  * A run only creates files or appends behind the bytes that manifests cover, so an interruption
- * leaves every generation valid.  Functions that return int return an exit code, after a message. */
+ * leaves every generation valid.  An int result is an exit code, after a message. */
 #pragma once
 #include "controller/cli/backup_manifest.h"
 #include "controller/cli/cli.h"

@@ -1,4 +1,4 @@
-/* backup_manifest.h - the bytes of a manifest: "WEIRBAK1", a CRC-32C of the rest, a BackupManifest. */
+/* backup_manifest.h - a manifest is "WEIRBAK1", a CRC-32C of the rest, and a BackupManifest. */
 #pragma once
 #include "cluster/backup.pb-c.h"
 #include "common/base/arena.h"

@@ -10,7 +10,8 @@
 
 struct partition_plan {
 	int64_t files_end;   /* offset */
-	int64_t records_end; /* before the markers that were added; no group is restored beyond it */
+	/* before the markers that were added; no group is restored beyond it */
+	int64_t records_end;
 	int64_t end;
 	struct str tail;
 	int64_t records, bytes;

@@ -1,4 +1,4 @@
-/* backup_progress.h - progress on stderr: one redrawn line on a terminal, else a line now and then. */
+/* backup_progress.h - progress on stderr: redrawn on a terminal, otherwise a line every 5 s. */
 #pragma once
 #include "controller/cli/cli.h"
 

@@ -5,8 +5,8 @@
 #include "controller/cli/backup_progress.h"
 #include "controller/cli/backup_dir.h"
 
-/* Appends to `to` the whole batches from byte `at` on that fit `want` bytes, at least one.  NULL, or
- * the problem as static text. */
+/* Appends to `to` the whole batches from byte `at` on that fit `want` bytes, at least one.  NULL,
+ * or the problem as static text. */
 const char *backup_read_batches(const char *path, const Weir__BackupFile *, int64_t at,
 				int64_t want, struct codec_buf *to);
 void backup_buffer_init(struct codec_buf *);

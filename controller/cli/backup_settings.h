@@ -13,7 +13,8 @@ void backup_config_set(struct arena *, struct config_list *, struct str name, st
 
 /* The settings that decide which records stay, as the brokers give them to a topic without its own:
  * a new cluster may have other defaults.  `topic` is any existing one. */
-must_check int backup_read_defaults(struct backup_cluster *, const char *topic, struct config_list *);
+must_check int backup_read_defaults(struct backup_cluster *, const char *topic,
+				    struct config_list *);
 /* Puts the view's ACLs, quotas and group configs into the manifest. */
 void backup_settings_save(struct backup_cluster *, Weir__BackupManifest *);
 

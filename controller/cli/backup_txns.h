@@ -1,8 +1,9 @@
 /* backup_txns.h - detects whether a transaction may have committed between two moments.
  *
  * A commit writes its markers to one partition after the other, so high watermarks that are read
- * meanwhile can have the transaction committed in some partitions and open in others.  If two samples
- * of all coordinators are equal and show no commit in progress, that did not happen between them. */
+ * meanwhile can have the transaction committed in some partitions and open in others.  If two
+ * samples of all coordinators are equal and show no commit in progress, that did not happen between
+ * them. */
 #pragma once
 #include "controller/cli/backup_cluster.h"
 

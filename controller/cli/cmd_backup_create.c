@@ -97,6 +97,10 @@ static int check_source(struct create_run *r)
 	if (cli->is_orphan_told)
 		return cli_fail(cli, CLI_UNREACHABLE,
 				"a backup needs a controller: brokers do not tell ACLs and quotas");
+	if (cli->unseen & WEIR__HIDDEN_PART__HIDDEN_GROUP_CONFIGS)
+		return cli_fail(
+			cli, CLI_DENIED,
+			"a backup needs describe-configs for \"groups/*\"; see: weir acls allow");
 	if (r->previous && strcmp(r->previous->cluster_id, v->controller->cluster_id) != 0)
 		return cli_fail(
 			cli, CLI_UNSAFE,

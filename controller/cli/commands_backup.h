@@ -1,6 +1,6 @@
 /* commands_backup.h - the rows of commands.c for weir backup. */
 #pragma once
-#include "controller/cli/commands.h"
+#include "controller/cli/cli.h"
 
 int cmd_backup_list(struct cli *);
 int cmd_backup_create(struct cli *);
