@@ -263,10 +263,11 @@ def a_tombstone_that_vanished_between_runs_does_not_revive_its_key():
         with cluster(**{"log.cleanup.policy": "compact"}) as c:
             c.create("table", rf=1, delete_retention_ms=1, **{k: v for k, v in TABLE.items() if k != "cleanup_policy"})
             write(c, "table", ["value"], key=lambda _: "gone")
+            write(c, "table", ["value"], key=lambda _: "stays")    # compaction leaves the backup's last batch as it is
             backup(c, "create", d)
             write(c, "table", [None], key=lambda _: "gone")
             wait_for(lambda: fill(100) or b"gone" not in [r[2] for r in read(c, "table")], 60, "the tombstone to go")
-            expect("copied again" in backup(c, "create", d)["table"]["note"], "no new copy")
+            expect("compacted since" in backup(c, "create", d)["table"]["note"], "no new copy")
             want, end = table(c, "table"), leader_range(c, "table")[2]
         with cluster(2) as c:
             backup(c, "restore", d, "--replication-factor", "2")
@@ -353,6 +354,7 @@ def damage_is_named_and_never_restored():
         c.create("t", rf=1)
         write(c, "t", ["x" * 100] * 100)
         backup(c, "create", good)
+        expect_eq(c.weir("backup", "verify", good, "--explain").stderr, "", "requests of verify")
         log = f"{d}/data/1/t-0/{0:020}.log"
         for path, code, harm in ((log, 1, lambda p: flip(p, 500)), (log, 1, lambda p: flip(p, 15)), (log, 1, lambda p: flip(p, 8)),
                                  (log, 1, lambda p: os.truncate(p, 1000)), (f"{d}/manifest", 1, lambda p: flip(p, 30)),
@@ -360,7 +362,7 @@ def damage_is_named_and_never_restored():
             shutil.rmtree(d, ignore_errors=True)
             shutil.copytree(good, d)
             harm(path)
-            refused(c, code, path, "verify", d, "-b", "127.0.0.1:1")
+            refused(c, code, path, "verify", d)
             refused(c, code, path, "restore", d, "t", "--as", "copy")
         expect_eq([t["topic"] for t in c.json("topics", "list")["items"]], ["t"], "topics")
         expect("missing" in backup(c, "create", d)["t"]["note"], "a missing file is not copied again")
@@ -454,6 +456,34 @@ def acls_come_last_and_an_active_group_keeps_its_offsets():
             expect_eq(call(c, "WeirAppend", 0, topics=[])["error_code"], 31, "the error of an unauthorized append")
             c.weir(*controller, "acls", "allow", "ANONYMOUS", "all", "topics/t")
             expect_eq((values(c, "t"), committed(c, "g", "t")), ([b"secret"], 1), "records and offset")
+
+
+@test
+def the_permissions_of_the_page_are_enough():
+    def allow(c, **operations):
+        for kind, names in operations.items():
+            c.weir("--controller", c.nodes[101]["address"], "acls", "allow", "ANONYMOUS", names,
+                   kind if kind == "cluster" else f"{kind}/*")
+    with tempfile.TemporaryDirectory() as d:
+        with cluster() as c:
+            c.create("t", rf=1)
+            write(c, "t", ["a", "b"])
+            c.weir("topics", "trim", "t", "--before", "1", "--yes")
+            commit(c, "g", "t", 0, 2)
+            c.weir("configs", "set", "groups/g", "consumer.session.timeout.ms=50000")
+            c.weir("quotas", "set", "--user", "alice", "produce=10MB/s")
+            backup(c, "create", f"{d}/first")
+        with cluster(**AUTHORIZER) as c:
+            allow(c, cluster="alter,alter-configs", topics="create,read,write,delete,alter-configs", groups="read,alter-configs")
+            backup(c, "restore", f"{d}/first")
+            c.weir("--controller", c.nodes[101]["address"], "acls", "remove", "ANONYMOUS", "--yes", "--force")
+            allow(c, cluster="describe,describe-configs", topics="describe-configs,describe", groups="describe", transactions="describe")
+            refused(c, 5, "groups/*", "create", f"{d}/second")
+            allow(c, groups="describe-configs")
+            refused(c, 5, "TOPIC_AUTHORIZATION_FAILED", "create", f"{d}/second")
+            allow(c, topics="read")
+            backup(c, "create", f"{d}/second")
+            expect_eq((values(c, "t"), committed(c, "g", "t")), ([b"b"], 2), "records and offset")
 
 
 @test

@@ -108,6 +108,8 @@ static void validate(uint8_t pick, const uint8_t *at, size_t n)
 	struct validate_result out, again;
 	struct batch b;
 
+	if (batch_view(&b, at, (int64_t)n) == BATCH_OK && b.size <= (int64_t)n)
+		(void)validate_copied(v, &b);
 	validate_batch(v, &rules, (struct str){ (const char *)at, n }, NOW, &out);
 	ASSERT((out.kerr == KERR_NONE) == (out.text[0] == 0));
 	if (out.kerr == KERR_NONE) {
