@@ -4,6 +4,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/command_shapes.h"
 #include "controller/cli/commands_anew.h"
+#include "controller/cli/commands_backup.h"
 #include "controller/cli/commands_rights.h"
 #include "controller/cli/commands_trash.h"
 #include "controller/cli/group_lag.h"
@@ -696,6 +697,7 @@ const struct cmd commands[] = {
 		     { "older-than", 0, "TIME",
 		       "count what is in segments that are all older" } } },
 	COMMAND_ADOPT,
+	COMMANDS_BACKUP,
 
 	COMMANDS_TRASH,
 
