@@ -164,6 +164,21 @@ def fast_producers_leave_the_reserve():
 
 
 @test
+def writes_resume_after_a_trim_of_a_disk_without_a_free_byte():
+    def writes_resume_after_a_trim_of_a_disk_without_a_free_byte(c, disk):
+        c.create("t", [[1]], min_insync_replicas=1)
+        p = producer(c)
+        for _ in range(50):
+            send_ok(p, "t", bytes(200000))
+        disk.fill()
+        wait_rejected(c, "all")
+        c.weir("topics", "trim", "t", "--before", "latest", "--yes")
+        send_ok(p, "t", b"after", seconds=20)
+        expect_eq(values(c, "t"), [b"after"], "records")
+    with_small_disk(1, 32, writes_resume_after_a_trim_of_a_disk_without_a_free_byte, brokers=1, conf={RESERVE: 2 << 20})
+
+
+@test
 def a_full_btrfs_is_served_after_a_stop_and_after_a_kill():
     def a_full_btrfs_is_served_after_a_stop_and_after_a_kill(c, disk):
         c.create("t", [[1]], min_insync_replicas=1)
