@@ -7,7 +7,6 @@
 #include <stdio.h>
 
 #include "broker/shard/read.h"
-#include "tests/sim/retention.h"
 #include "tests/sim/table.h"
 
 #define DETAIL_BYTES 300

@@ -44,6 +44,9 @@ void truth_skip_unseen(struct truth *, int64_t to);
 void check_table_committed(struct spot *);
 void check_table_whole(struct spot *);
 
+/* check_retention.c: 72.  Call it before the view forgets deleted batches. */
+void check_retention(const struct spot *);
+
 /* check_txn.c: 45, 47.  The transaction that the batch belongs to, or ends; -1: none. */
 int32_t check_txn_batch(const struct spot *, const struct batch *, uint64_t first_value);
 void check_stable(const struct spot *);

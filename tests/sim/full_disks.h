@@ -1,6 +1,6 @@
 /* full_disks.h - brokers' disks fill up and get space again, without a restart; rules 79 and 80. */
 #pragma once
-#include "tests/sim/nemesis.h"
+#include "tests/sim/strike.h"
 
 void full_disks_draw(struct swarm *, uint64_t seed);
 strikes full_disks_strike;

@@ -3,7 +3,7 @@
 
 #include "tests/sim/disk.h"
 #include "tests/sim/names.h"
-#include "tests/sim/nemesis.h"
+#include "tests/sim/strike.h"
 
 #define STOP_POLL_US 10000
 

@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "broker/shard/shard.h"
-#include "tests/sim/table.h"
 
 #define SECOND 1000000
 #define MINUTE_MS INT64_C(60000)
@@ -81,28 +80,4 @@ void retention_draw_wrong_clock(struct fault *f, const struct swarm *s, struct p
 	f->n = 2 * MINUTE_MS + (int64_t)prng_below(p, (uint64_t)f->n);
 	if (prng_chance(p, 1, 2))
 		f->n = -f->n;
-}
-
-/* Compaction changes which record of a segment is the newest, so tables are left to check_table.c.
- */
-void check_retention(const struct spot *s)
-{
-	const struct world *w = s->c->world;
-	const struct view *v = s->view;
-	int64_t now_ms = w->wall_base_ms + w->now_us / 1000, keep_ms = s->topic->retention_ms;
-	int64_t start = i64_min(s->p->replica.log_start, v->verified);
-
-	if (!s->c->watches_retention || start <= v->log_start || s->topic->is_internal ||
-	    s->topic->is_unclean || is_table(s->c, s->topic))
-		return;
-	for (int32_t i = 0; i < v->n_batches && v->batches[i].last_offset < start; i++) {
-		const struct seen_batch *b = &v->batches[i];
-		int64_t age_ms = now_ms - b->max_timestamp_ms;
-
-		if (b->last_offset >= v->log_start &&
-		    (keep_ms < 0 || age_ms + s->c->retention_slack_ms < keep_ms))
-			spot_broken(s, 72, "the batch at %lld is deleted after %lld ms of %lld",
-				    (long long)b->base_offset, (long long)age_ms,
-				    (long long)keep_ms);
-	}
 }

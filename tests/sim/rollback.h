@@ -4,7 +4,7 @@
  * One controller beside a healthy quorum must catch up by itself.  If all are restored, brokers
  * must refuse them, and `weir quorum recover --from-brokers` must lose nothing. */
 #pragma once
-#include "tests/sim/nemesis.h"
+#include "tests/sim/strike.h"
 
 enum { ROLLBACK_ALL = 1, ROLLBACK_STOPPED = 2 }; /* bits of the fault's n */
 

@@ -233,8 +233,6 @@ static void draw_writer(struct fault *f, const struct swarm *s, struct prng *p)
 
 static bool has_victims(const struct swarm *s, int kind)
 {
-	if (kind == FAULT_ROLLBACK)
-		return true;
 	if (kind == FAULT_FALL || kind == FAULT_DOZE)
 		return s->writers > 0;
 	return kind < FAULT_DIE || kind >= FAULT_DARK || s->members > 0;

@@ -1,7 +1,13 @@
 #!/bin/sh
-# released.sh debug|release: builds the released programs from the history, and prints their tree.
+# released.sh debug|release [COMMIT]: builds a release from the history, and prints its tree.  Default: the newest.
+# released.sh list: the commits of all releases, oldest first.
 # Exit code 2: this clone lacks the commit.
-released=f73277c
+releases="f73277c b62d9f9"
+if [ "$1" = list ]; then
+	echo "$releases"
+	exit 0
+fi
+released=${2:-${releases##* }}
 cd "$(dirname "$0")/../.." || exit 1
 old=$PWD/build/upgrade/$released
 

@@ -1,29 +1,38 @@
 #!/bin/sh
-# run.sh [TEST...]: the released programs, and those in $BUILD after them, on the same clusters.
-# The released ones are built from the history; where a clone lacks it, the tests are skipped.
+# run.sh [TEST...]: each release, and the programs in $BUILD after it, on the same clusters.
+# Releases are built from the history; where a clone lacks one, its tests are skipped.
+# RELEASES chooses some.  tests/upgrade/COMMIT/ has the tests of what only that release stores.
 cd "$(dirname "$0")/../.." || exit 1
 
-old=$(tests/upgrade/released.sh debug) # unoptimized, they build in half the time
-case $? in
-0) ;;
-2)
-	printf 'SKIP upgrade: %s\n0 passed, 0 failed\n' "$old"
-	exit 0
-	;;
-*)
-	printf 'FAIL upgrade: %s\n0 passed, 1 failed\n' "$old"
-	exit 1
-	;;
-esac
-export RELEASED="$old"
-for t in tests/upgrade/*.py; do
-	"$t" "$@"
+test_release() {
+	release=$1
+	shift
+	old=$(tests/upgrade/released.sh debug "$release") # unoptimized, they build in half the time
+	case $? in
+	0)
+		for t in tests/upgrade/*.py "tests/upgrade/$release"/*.py; do
+			[ ! -f "$t" ] || RELEASED=$old "$t" "$@" || echo "exit $? of $t"
+		done
+		;;
+	2) echo "SKIP upgrade: $old" ;;
+	*) echo "FAIL upgrade: $old" ;;
+	esac | sed -u "s/^\(PASS\|FAIL\|SKIP\) /&$release /"
+}
+
+for release in ${RELEASES:-$(tests/upgrade/released.sh list)}; do
+	test_release "$release" "$@"
 done | {
-	passed=0 failed=0
+	passed=0 failed=0 skipped=0 broken=0
 	while IFS= read -r line; do
 		echo "$line"
-		case $line in "PASS "*) passed=$((passed + 1)) ;; "FAIL "*) failed=$((failed + 1)) ;; esac
+		case $line in
+		"PASS "*) passed=$((passed + 1)) ;;
+		"FAIL "*) failed=$((failed + 1)) ;;
+		"SKIP "*) skipped=$((skipped + 1)) ;;
+		"exit "*) broken=1 ;; # also a script that ended before its first test
+		esac
 	done
+	[ $failed -gt 0 ] || failed=$broken
 	echo "$passed passed, $failed failed"
-	[ $failed -eq 0 ] && [ $passed -gt 0 ]
+	[ $failed -eq 0 ] && [ $((passed + skipped)) -gt 0 ]
 }

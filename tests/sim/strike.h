@@ -1,4 +1,4 @@
-/* nemesis.h - what a fault needs to strike, for the faults that have a file of their own. */
+/* strike.h - what a fault needs to strike; nemesis.c calls each fault at its time. */
 #pragma once
 #include "tests/sim/swarm.h"
 
@@ -22,6 +22,8 @@ struct strike { /* one fault, with names resolved */
 };
 typedef bool strikes(struct strike *); /* false: it makes no sense now */
 
+/* Is broker i in a new epoch, with a good disk, and in every ISR? */
+bool nemesis_has_recovered(const struct nemesis *, int i);
 /* May this broker lose records, too?  If so it counts as having lost them. */
 bool nemesis_may_lose(struct nemesis *, const struct sim_node *);
 /* Calls fn(a, b) when the fault's time is over. */
