@@ -91,7 +91,9 @@ static enum err read_row(struct trash_index *x, struct trash_row *row, enum tras
 	if (e)
 		return e;
 	row->expires_ms = is_stray ? TRASH_NEVER : env_mono_ms(x->env) + row->entry->keep_ms;
-	row->entry->has_bytes = !x->env->files->list(x->env, path, add_size, &row->entry->bytes);
+	if (!row->entry->has_bytes)
+		row->entry->has_bytes =
+			!x->env->files->list(x->env, path, add_size, &row->entry->bytes);
 	/* Shards do not wait for this: deleting a topic would take a sync for each partition. */
 	if (how == TRASH_SCAN_START || is_stray || row->entry->start == row->entry->end ||
 	    (e = small_file_sync(x->env, path, LOGDIR_MANIFEST)))

@@ -193,8 +193,7 @@ static enum err fill_entry(struct partition *p, const Weir__TrashEntry *entry, c
 	if (entry->reason != WEIR__TRASH_REASON__TRASH_TRUNCATED)
 		e = trash_files_link(p->log, entry->start, entry->end, path);
 	else if (trash_is_short(p->shard->broker, p->dir,
-				i64_min(plog_bytes_between(p->log, entry->start, entry->end),
-					p->conf.segment_bytes)))
+				i64_min(entry->bytes, p->conf.segment_bytes)))
 		e = ERR_NOSPACE;
 	else
 		e = trash_files_keep_tail(p->log, entry->start, path);
@@ -212,6 +211,8 @@ void trash_put_records(struct partition *p, Weir__TrashReason reason, int64_t fr
 
 	entry.start = i64_max(from, entry.start);
 	entry.end = i64_min(to, entry.end);
+	entry.has_bytes = true; /* not its files' sizes: many entries may share one segment */
+	entry.bytes = plog_bytes_between(p->log, entry.start, entry.end);
 	if (entry.start >= entry.end || !dirs_check(s->broker->dirs, p->dir) ||
 	    !(d = make_draft(s, p->dir, str_of(p->dir_name),
 			     image_topic_by_id(s->image, p->topic_id), entry)))

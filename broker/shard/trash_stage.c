@@ -132,14 +132,20 @@ static bool belong_together(const struct trash_source *v, size_t n)
 static enum err finish_stage(struct env *env, const char *root, const char *from,
 			     struct uuid topic_id, const Weir__TrashEntry *staged)
 {
+	bool has_records = staged->end > 0;
 	char to[SMALL_PATH_MAX];
-	enum err e;
+	struct uuid was;
+	enum err e = partition_meta_read(env, from, &was);
 
 	snprintf(to, sizeof(to), "%s/%s", root, staged->directory);
-	if ((e = partition_meta_write(env, from, topic_id)) ||
-	    (e = env->files->rename(env, from, to)) || (e = env->files->sync_dir(env, root)))
+	if (e || !uuid_eq(was, topic_id))
+		e = partition_meta_write(env, from, topic_id);
+	else if (has_records)
+		e = partition_meta_sync(env, from);
+	if (e || (e = env->files->rename(env, from, to)) ||
+	    (has_records && (e = env->files->sync_dir(env, root))))
 		return e;
-	return trash_manifest_write(env, to, staged, true);
+	return trash_manifest_write(env, to, staged, has_records);
 }
 
 enum err trash_stage(struct env *env, const struct trash_source *v, size_t n, struct uuid topic_id,
@@ -194,7 +200,8 @@ enum err trash_stage_adopt(struct env *env, const char *root, const Weir__TrashE
 	snprintf(from, sizeof(from), "%s/%s", root, staged->directory);
 	if (is_namesake && (e = plog_void_point(env, from)))
 		return e;
-	if ((e = env->files->rename(env, from, path)) || (e = env->files->sync_dir(env, root)))
+	if ((e = env->files->rename(env, from, path)) ||
+	    (staged->end > 0 && (e = env->files->sync_dir(env, root))))
 		return e;
 	log_info("trash", "replica restored", F_Z("path", path), F_I64("from", staged->start),
 		 F_I64("to", staged->end));

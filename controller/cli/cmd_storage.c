@@ -109,7 +109,7 @@ static void tell_trash(struct cli *cli, const struct image_broker *b)
 
 	if (bytes > 0)
 		fprintf(stderr,
-			"broker %d: the trash has up to %s more, which go when the disk runs "
+			"broker %d: the trash has about %s more, which go when the disk runs "
 			"short; "
 			"weir trash list shows them\n",
 			b->id, text_of_bytes(cli, bytes));

@@ -13,6 +13,21 @@
 #define ASK_MS 15000
 #define CHANGE_MS 3600000 /* staging reads the records, and may copy them */
 
+/* A change takes as long as the records are large, so --timeout bounds only the connecting. */
+static enum err call_broker(struct cli *cli, const struct image_broker *b,
+			    const struct kafka_call *call, bool is_change)
+{
+	struct kafka k;
+	enum err e;
+
+	if (!is_change)
+		return ask_broker(cli, b, call, ASK_MS);
+	if (!(e = kafka_open(&k, cli, kafka_addr(cli, b), cli_now_ms() + cli->timeout_ms)))
+		e = kafka_exchange(&k, call, cli_now_ms() + CHANGE_MS);
+	kafka_close(&k);
+	return e;
+}
+
 /* Kafka's error code. */
 static int exchange(struct cli *cli, const struct image_broker *b, const Weir__TrashRequest *m,
 		    struct str *message, const Weir__TrashEntries **out)
@@ -30,10 +45,10 @@ static int exchange(struct cli *cli, const struct image_broker *b, const Weir__T
 	at = arena_must(&cli->mem, weir__request__get_packed_size(&request));
 	in.payload = (struct str){ (char *)at, weir__request__pack(&request, at) };
 	*message = STR("it does not answer");
-	if (ask_broker(cli, b,
-		       &(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
-					     &weir_control_response_schema, &in, &said },
-		       m->purge || m->n_stage > 0 ? CHANGE_MS : ASK_MS))
+	if (call_broker(cli, b,
+			&(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
+					      &weir_control_response_schema, &in, &said },
+			m->purge || m->n_stage > 0))
 		return KERR_NETWORK_EXCEPTION;
 	*message = said.error_code == KERR_INVALID_REQUEST ? STR("it is too old to have a trash")
 							   : said.error_message;

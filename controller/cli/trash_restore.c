@@ -13,6 +13,7 @@
 #include "controller/cli/trash.h"
 
 #define PARTITIONS_MAX 10000 /* what the controller creates at once */
+#define AT_A_TIME 50         /* partitions: meanwhile the broker's trash gives no space back */
 
 struct restore {
 	struct cli *cli;
@@ -128,15 +129,15 @@ static struct trash_holder *find_holder(const struct restore *r, int32_t partiti
 }
 
 /* Afterwards the holders have the offsets that the broker really has; end -1: nothing. */
-static int stage_on_broker(const struct restore *r, const struct image_broker *b)
+static int stage_on_broker(const struct restore *r, const struct image_broker *b, int32_t from)
 {
 	Weir__TrashRequest request = WEIR__TRASH_REQUEST__INIT;
 	const Weir__TrashEntries *staged;
 	struct trash_holder *h;
 	int code;
 
-	request.stage = arena_must(&r->cli->mem, sizeof(*request.stage) * (size_t)r->n);
-	for (int32_t p = 0; p < r->n; p++) {
+	request.stage = arena_must(&r->cli->mem, sizeof(*request.stage) * AT_A_TIME);
+	for (int32_t p = from; p < from + AT_A_TIME; p++) {
 		Weir__TrashStage *m;
 
 		if (!(h = find_holder(r, p, b->id)))
@@ -284,7 +285,8 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 		return CLI_OK;
 	}
 	for (int32_t i = 0; !code && i < v->image->n_brokers; i++)
-		code = stage_on_broker(&r, v->image->brokers[i]);
+		for (int32_t p = 0; !code && p < r.n; p += AT_A_TIME)
+			code = stage_on_broker(&r, v->image->brokers[i], p);
 	for (int32_t p = 0; !code && p < r.n; p++)
 		code = drop_short_holders(&r, p);
 	if (code || (code = create_topic(&r, false)))

@@ -119,6 +119,17 @@ def a_deleted_topic_comes_back_after_restarts_with_its_id_and_configs():
 
 
 @test
+def many_partitions_are_restored_in_several_requests():
+    with Cluster(1) as c:
+        c.create("t", partitions=120, rf=1)
+        written = {p: write(c, "t", 2, p) for p in (0, 49, 50, 119)}
+        delete(c, "t")
+        c.weir("topics", "undelete", "t")
+        expect_eq({p: values(c, "t", p) for p in written}, written, "records")
+        expect_eq(items(c), [], "the trash")
+
+
+@test
 def only_replicas_with_all_records_lead_and_the_others_fetch():
     with Cluster() as c:
         c.create("t", [[1, 2, 3]])
@@ -218,6 +229,7 @@ def trimmed_records_come_back_at_their_offsets_from_any_replica():
             c.weir("topics", "trim", "t", "--before", before, "--yes")
         wait_for(lambda: len(glob.glob(c.log_dir(2, "t") + "/*.log")) == 1, 30, "the segments to go")
         expect_eq([(i["reason"], i["records"], i["brokers"]) for i in items(c, "t")], [("trimmed", 22, [1, 2, 3])], "items")
+        expect(items(c)[0]["bytes"] < 3 * 24 * 100000, "a segment that two entries share is counted twice")
         c.kill(1)
         c.wait_leader("t", other_than=1)
         refused(c, USAGE, "--as", "trash", "restore", "t")
