@@ -78,6 +78,12 @@ void follow_refresh_brokers(struct shard *s)
 		remote_hurry(((struct follow *)slot->value)->remote);
 }
 
+void follow_report_space(struct shard *s)
+{
+	MAP_FOR (slot, &s->follows)
+		follow_ask_more(slot->value);
+}
+
 static struct follow *follow_of(struct shard *s, int32_t broker, bool is_synced)
 {
 	struct remote_conf conf = { .broker = broker,

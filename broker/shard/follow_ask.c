@@ -88,8 +88,10 @@ static void note_space_changes(struct follow *f)
 		return;
 	f->space_changes = n;
 	LIST_FOR (p, &f->members, struct partition, follow.node)
-		if (p->follow.state == FOLLOW_FETCHING && p->follow.told_full != is_full(p))
+		if (p->follow.state == FOLLOW_FETCHING && p->follow.told_full != is_full(p)) {
+			p->follow.is_urgent = true;
 			follow_note_change(p);
+		}
 }
 
 /* Normally one fetch in flight.  A second one goes out for a partition that was just added: the

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 
 #include "broker/shard/dirs.h"
+#include "broker/shard/follow.h"
 #include "broker/shard/partition.h"
 #include "broker/shard/shard.h"
 #include "common/base/log.h"
@@ -16,16 +17,23 @@
 #define MEASURE_BYTES_MIN (64 << 10)
 #define MEASURE_BYTES_MAX (4 << 20)
 
+struct wakeup { /* of a shard's fetchers */
+	struct nudge nudge;
+	struct shard *shard;
+};
 struct space {
 	struct broker *broker;
 	struct env *env; /* shard 0's */
 	struct timer timer;
 	struct job job;
 	bool is_busy;
+	uint32_t space_changes; /* dirs->n_space_changes at the last wakeup */
+	struct wakeup wakeups[BROKER_SHARDS_MAX];
 };
 
 static void on_timer(void *arg);
 static int64_t measure(struct broker *, struct env *, int dir);
+static void wake_fetchers(struct nudge *);
 static void look_work(struct job *);
 static void look_done(struct job *);
 
@@ -37,6 +45,10 @@ struct space *space_new(struct broker *b)
 	s->env = b->shards[0]->env;
 	s->job = (struct job){ .work = look_work, .done = look_done };
 	timer_init(&s->timer, on_timer, s);
+	for (int i = 0; i < b->n_shards; i++) {
+		nudge_init(&s->wakeups[i].nudge, wake_fetchers);
+		s->wakeups[i].shard = b->shards[i];
+	}
 	return s;
 }
 
@@ -107,9 +119,23 @@ static void look_work(struct job *job)
 	}
 }
 
+/* A fetcher in a long poll would tell its leader only when that ends. */
 static void look_done(struct job *job)
 {
-	CONTAINER_OF(job, struct space, job)->is_busy = false;
+	struct space *s = CONTAINER_OF(job, struct space, job);
+	uint32_t n = atomic_load(&s->broker->dirs->n_space_changes);
+
+	s->is_busy = false;
+	if (n == s->space_changes || !s->timer.set)
+		return;
+	s->space_changes = n;
+	for (int i = 0; i < s->broker->n_shards; i++)
+		nudge_send(s->wakeups[i].shard->env, &s->wakeups[i].nudge);
+}
+
+static void wake_fetchers(struct nudge *n)
+{
+	follow_report_space(CONTAINER_OF(n, struct wakeup, nudge)->shard);
 }
 
 static bool is_internal(const struct partition *p)
