@@ -46,11 +46,14 @@ static enum err write_marker(struct env *env, const char *path, int64_t broker_e
 enum err run_marker_write(struct env *env, const char *dir, int64_t broker_epoch)
 {
 	char path[SMALL_PATH_MAX];
+	enum err e;
 
-	if (broker_epoch < 0 || !run_marker_works(env))
+	if (!run_marker_works(env))
 		return run_marker_remove(env, dir);
 	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
-	return write_marker(env, path, broker_epoch, true);
+	/* Also without an epoch: a copy that is taken now must say that the broker was running. */
+	e = write_marker(env, path, broker_epoch, true);
+	return e && broker_epoch < 0 ? run_marker_remove(env, dir) : e;
 }
 
 enum err run_marker_renew(struct env *env, const char *dir)

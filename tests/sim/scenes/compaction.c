@@ -140,6 +140,7 @@ static void a_consumer_reads_while_segments_are_exchanged(struct stage *s)
 	}
 	wait_read(s, "C4");
 	wait_log(s, X, "C3 B5 A7 C4");
+	expect_unread(s, "D1"); /* responses from before the last exchange have arrived */
 	s->n_seen = 0;
 	wait_read(s, "B5");
 	wait_read(s, "C4");
