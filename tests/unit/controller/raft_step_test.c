@@ -277,3 +277,24 @@ TEST(a_slow_disk_confirms_late_but_never_early)
 	EXPECT_EQ(r.commit, 200);
 	raft_fini(&r);
 }
+
+/* Only voters that were restored from a backup elect such a leader. */
+TEST(a_leader_that_contradicts_the_committed_log_is_ignored)
+{
+	struct raft_msg first = append(0, 0, 10, 1), second = append(10, 1, 11, 1);
+	struct raft_msg shorter = append(5, 1, 12, 2), other_term = append(6, 2, 6, 2);
+	const struct raft_msg *wrong[] = { &second, &shorter, &other_term };
+
+	start(3);
+	first.append.commit = 10;
+	receive(&first);
+	second.from.id = second.from.directory.b[0] = 3;
+	for (size_t i = 0; i < ARRAY_LEN(wrong); i++) {
+		receive(wrong[i]);
+		EXPECT(out.is_contradicted);
+		EXPECT_EQ(out.n, 0);
+		EXPECT_EQ(r.log.end, 10);
+		EXPECT_EQ(raft_log_end_term(&r.log), 1);
+	}
+	raft_fini(&r);
+}
