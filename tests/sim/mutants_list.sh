@@ -261,10 +261,10 @@ mutant removed_replica_is_not_fenced controller/core/election.c \
 mutant removed_leader_leads_on controller/core/election.c \
 	's/if \(to->leader >= 0 && is_valid\(e, to, to->leader\)\)/if (to->leader >= 0 \&\& can_lead(e, to, to->leader))/'
 mutant moved_replica_is_kept broker/shard/shard_image.c \
-	's/\t\telse if \(\(p = partition_find\(s, t->id, n\)\)\)\n.*?;\n/\t\t(void)p;\n/'
+	's/\t\telse if \(\(p = partition_find\(s, t->id, n\)\)\)\n[^;]*;\n/\t\t(void)p;\n\t\t(void)evidence;\n/'
 by scene/who_was_away_lets_go
 mutant start_keeps_what_moved_away broker/shard/shard_image.c \
-	's/\tif \(!was\)\n\t\tremove_moved\(s\);\n/\t(void)remove_moved;\n/'
+	's/\tif \(!was\)\n\t\tremove_moved\(s, evidence\);\n/\t(void)remove_moved;\n/'
 by scene/a_leader_slows_only_who_catches_up
 mutant throttle_slows_those_in_sync_KIP_73 broker/shard/partition.c \
 	's/return is_named && !is_in_sync\(p, follower\);/return is_named;/'

@@ -90,7 +90,7 @@ mutant wiped_voter_keeps_its_vote \
 	raft_msg.c 's/raft_voter_eq\(set->v\[i\], v\) \|\|/set->v[i].id == v.id ||/' \
 	raft_voters.c 's/\(uuid_eq\(a.directory, b.directory\).*?;/true;/s'
 # ---- logs
-mutant cuts_without_a_conflict raft_append.c 's/int64_t at = conflict\(r, m\),/int64_t at = m->append.prev,/'
+mutant cuts_without_a_conflict raft_append.c 's/int64_t at = conflict\(r, m, r->known_commit\),/int64_t at = m->append.prev,/'
 mutant never_cuts raft_append.c 's/!= m->append.runs\[i\].term\)\n/< 0)\n/'
 mutant prev_is_not_compared raft_append.c 's/return own == m->append.prev_term;/return own >= 0;/'
 mutant listens_to_old_leaders raft.c 's/return m->term == r->term \|\|/return is_request || m->term == r->term ||/'

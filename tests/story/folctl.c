@@ -66,6 +66,7 @@ static void on_call(void *x, struct rpc *rpc, uint64_t id, const ProtobufCMessag
 	memcpy(w->incarnation, q->register_broker->incarnation.data, sizeof(w->incarnation));
 	in.broker_epoch = 100 + ++w->n_lives;
 	in.cluster_id = story_id;
+	in.metadata_end = w->n_records;
 	r.status = &status;
 	r.body_case = WEIR__RESPONSE__BODY_REGISTERED_BROKER;
 	r.registered_broker = &in;
