@@ -109,6 +109,18 @@ static enum err find_all(struct finding *f)
 	return e;
 }
 
+/* Its files are from different moments, so the recovery points prove nothing: all is scanned. */
+static enum err distrust_copy(struct env *env, struct dir *dir)
+{
+	enum err e = small_file_remove(env, dir->path, CHECKPOINT_RECOVERY_POINT);
+
+	log_warn("dirs",
+		 "this directory has files copied from a running broker: its replicas must catch "
+		 "up before they may lead",
+		 F_Z("path", dir->path));
+	return e == ERR_NOSPACE ? ERR_OK : e;
+}
+
 /* The clean-shutdown marker's epoch is written into the run marker at once: a process that never
  * comes to register must not look like a loss.  A copy may have been written over newer segments,
  * so its logs are scanned even after a clean shutdown. */
@@ -128,11 +140,8 @@ static enum err take_markers(struct env *env, struct dir *dir)
 		return e;
 	}
 	dir->previous_epoch = !dir->was_clean ? run.broker_epoch : run.was_running ? -1 : epoch;
-	if (run.was_running && (dir->was_clean || run.is_copy))
-		log_warn("dirs",
-			 "this directory has files copied from a running broker: its replicas "
-			 "must catch up before they may lead",
-			 F_Z("path", dir->path));
+	if (run.was_running && (dir->was_clean || run.is_copy) && (e = distrust_copy(env, dir)))
+		return e;
 	dir->was_clean &= !run.was_running && !run.is_copy;
 	e = run_marker_write(env, dir->path, dir->previous_epoch);
 	return e == ERR_NOSPACE ? ERR_OK : e;

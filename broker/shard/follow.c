@@ -78,6 +78,12 @@ void follow_refresh_brokers(struct shard *s)
 		remote_hurry(((struct follow *)slot->value)->remote);
 }
 
+void follow_drop_responses(struct partition *p)
+{
+	if (p->follow.at)
+		p->follow.since = p->follow.at->n_asked + 1;
+}
+
 void follow_report_space(struct shard *s)
 {
 	MAP_FOR (slot, &s->follows)

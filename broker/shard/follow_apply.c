@@ -7,6 +7,7 @@
 
 #include "broker/log/holes.h"
 #include "broker/shard/discard.h"
+#include "broker/shard/follow.h"
 #include "broker/shard/partition_rebuild.h"
 #include "broker/shard/persist.h"
 #include "broker/shard/flushing.h"
@@ -108,9 +109,11 @@ static enum follow_verdict refused(struct partition *p, int16_t code)
 	return FOLLOW_REST;
 }
 
-/* What follows from an attempt to truncate or empty the log, which ended at `end` before. */
+/* What follows from an attempt to truncate or empty the log, which ended at `end` before.  A second
+ * fetch may be in flight for the old end, and a compacted log would take its records behind a gap. */
 static enum follow_verdict judge_discard(struct partition *p, enum err e, int64_t end)
 {
+	follow_drop_responses(p);
 	if (!e)
 		return FOLLOW_GO_ON;
 	if (plog_end(p->log) == end && !plog_failed(p->log) && partition_note_full(p, e))

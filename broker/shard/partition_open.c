@@ -44,6 +44,7 @@ static struct open_job *open_job_new(struct partition *, struct dirs_row *found)
 static bool was_dropped_lately(struct shard *);
 static bool must_wait(struct open_job *);
 static void opened(struct open_job *);
+static bool is_damage_unexpected(const struct open_job *);
 static bool is_unvouched(const struct open_job *, enum report_of *);
 static bool had_records(const struct partition *);
 static bool lacks_dirs(const struct shard *);
@@ -103,6 +104,7 @@ static struct open_job *open_job_new(struct partition *p, struct dirs_row *found
 	memcpy(j->path, path, strlen(path) + 1);
 	j->p = p;
 	j->found = found;
+	j->recovery.corrupt_offset = -1;
 	j->options = (struct plog_options){ .dir = j->path,
 					    .config = partition_log_config(p),
 					    .replay = partition_load_batch,
@@ -241,7 +243,11 @@ static void open_done(struct job *job)
 		look_again(j, OPEN_WAITS, CLAIM_AGAIN_MS);
 	} else if (partition_note_full(p, j->err) && !ends) {
 		look_again(j, OPEN_LACKS, ROOM_AGAIN_MS);
-		list_remove(&p->opening);
+		/* Known damage is reported now: the broker is unfenced before there is space. */
+		if (is_damage_unexpected(j))
+			report_lost(p, REPORT_SHORT);
+		else
+			list_remove(&p->opening);
 		shard_note_applied(p->shard);
 	} else {
 		open_end(j);
@@ -297,8 +303,18 @@ static bool is_last_resort(const struct partition *p)
 }
 
 /* A directory that lost the end of its logs with the power said so when the broker registered: what
- * a scan cuts there is no news, unless it was synced.  Elsewhere nothing may be missing at all.
- * What an earlier start had set aside (no bytes are now) is told again, in case it was not told. */
+ * a scan cuts there is no news, unless it was synced. */
+static bool is_damage_unexpected(const struct open_job *j)
+{
+	const struct dir *dir = &j->p->shard->broker->dirs->v[j->p->dir];
+	int64_t offset = j->recovery.corrupt_offset;
+
+	return offset >= 0 && ((dir->previous_epoch >= 0 && !is_last_resort(j->p)) ||
+			       offset < j->options.recovery_point);
+}
+
+/* In a directory that is whole nothing may be missing.  Damage that an earlier start quarantined
+ * is reported again, in case that report was lost. */
 static bool is_unvouched(const struct open_job *j, enum report_of *of)
 {
 	const struct dir *dir = &j->p->shard->broker->dirs->v[j->p->dir];
@@ -310,8 +326,7 @@ static bool is_unvouched(const struct open_job *j, enum report_of *of)
 		return j->err != ERR_EXISTS;
 	*of = r->bytes_quarantined > 0 ? REPORT_DAMAGED : REPORT_SHORT;
 	if (r->corrupt_offset >= 0)
-		return (is_whole && !is_last_resort(j->p)) ||
-		       r->corrupt_offset < j->options.recovery_point;
+		return is_damage_unexpected(j);
 	/* Its directory was taken away, or the disk.  One that was never made had nothing. */
 	if (!j->found || j->left == LEFT_TAKEN) {
 		*of = REPORT_DAMAGED;

@@ -15,5 +15,12 @@ mutant an_unverified_leader_never_resigns broker/core/divergence.c \
 by scene/two_committed_logs_are_both_kept
 mutant a_conflict_is_decided_without_the_operator controller/core/ctl_divergence.c \
 	's/m->leader_high_watermark > m->offset/false/'
+by e2e/restored_broker.py:tombstones
 mutant a_restored_replica_keeps_deleted_keys broker/core/divergence.c \
 	's/leaders > own &&/false \&\&/'
+by schedule/a_response_arrives_after_the_log_was_emptied
+mutant an_emptied_log_takes_an_earlier_response broker/shard/follow_apply.c \
+	's/\tfollow_drop_responses\(p\);\n//'
+by schedule/an_overlay_leaves_a_newer_recovery_point
+mutant a_copy_keeps_its_recovery_points broker/shard/dirs_open.c \
+	's/small_file_remove\(env, dir->path, CHECKPOINT_RECOVERY_POINT\)/env ? ERR_OK : ERR_IO/'

@@ -4,5 +4,5 @@ mutant an_empty_replica_leads_an_undeleted_topic controller/core/ctl_topic.c \
 	's/(bool has_holders = )holders && holders->n_id > 0;/$1false;/'
 by scene/a_replica_whose_trash_was_purged_does_not_lead
 mutant a_start_empties_the_trash broker/log/logdir.c \
-	's/if \(!may_have_manifest\(env, dir, names\.v\[i\]\)\)/if (may_have_manifest(env, dir, names.v[i]) || true)/'
+	's/!may_have_manifest\(env, dir, names\.v\[i\]\)/(may_have_manifest(env, dir, names.v[i]) || true)/'
 by scene/a_deleted_topic_outlives_restarts
