@@ -3,6 +3,8 @@
 
 #include <inttypes.h>
 
+#include "common/meta/restoring.h"
+
 void health_find(struct health *h, struct finding f)
 {
 	ASSERT(h->n < FINDINGS_MAX);
@@ -143,6 +145,26 @@ static void judge_conflicts(struct arena *mem, struct health *h)
 	health_find(h, f);
 }
 
+static void judge_restores(struct arena *mem, const struct image *im, struct health *h)
+{
+	struct finding f = { .check = "restores", .grade = GRADE_WARNING, .is_of_brokers = true };
+
+	for (int32_t i = 0; i < im->n_topics; i++) {
+		const struct image_topic *t = im->topics[i];
+
+		if (restore_is_running(image_topic_config(t, STR(RESTORE_CONFIG))))
+			finding_tell(mem, &f,
+				     arena_printf(mem,
+						  "topic %.*s rejects producers until weir backup "
+						  "restore has finished; if it was interrupted, "
+						  "run it again",
+						  (int)t->name.n, t->name.at)
+					     .at);
+	}
+	if (f.n_told > 0)
+		health_find(h, f);
+}
+
 /* Records may be lost; counted from the active controller's start.  Nothing is at risk now. */
 static void judge_past(struct arena *mem, const struct health_facts *v, struct health *h)
 {
@@ -169,6 +191,7 @@ void health_of_cluster(struct arena *mem, const struct health_facts *v, struct h
 	judge_brokers(mem, h);
 	judge_partitions(mem, h);
 	judge_conflicts(mem, h);
+	judge_restores(mem, v->image, h);
 	judge_past(mem, v, h);
 	health_of_brokers(mem, v, h);
 	h->is_well = h->worst == GRADE_OK;

@@ -218,7 +218,8 @@ static void build_commit(struct arena *mem, const struct restored_commit *v, siz
 	}
 }
 
-static int restore_group(struct backup_cluster *c, struct restored_commit *v, size_t n)
+static int commit_group(struct backup_cluster *c, struct restored_commit *v, size_t n,
+			bool overwrites)
 {
 	const struct offset_fetch_response_group *said = NULL;
 	struct offset_commit_response out;
@@ -229,7 +230,8 @@ static int restore_group(struct backup_cluster *c, struct restored_commit *v, si
 	if ((code = find_coordinator(c, v->group, &broker)) ||
 	    (code = fetch_offsets(c, broker, v->group, &said)))
 		return code;
-	drop_existing(said, v, n);
+	if (!overwrites)
+		drop_existing(said, v, n);
 	build_commit(&c->cli->mem, v, n, &in);
 	if (in.n_topics == 0)
 		return CLI_OK;
@@ -250,8 +252,8 @@ static int restore_group(struct backup_cluster *c, struct restored_commit *v, si
 	return code;
 }
 
-int backup_offsets_restore(struct backup_cluster *c, struct restored_commit *v, size_t n,
-			   int *n_active_groups)
+static int commit_groups(struct backup_cluster *c, struct restored_commit *v, size_t n,
+			 bool overwrites, int *n_active_groups)
 {
 	int code = CLI_OK;
 
@@ -262,12 +264,12 @@ int backup_offsets_restore(struct backup_cluster *c, struct restored_commit *v, 
 		while (end < n && str_eq(v[end].group, v[first].group))
 			end++;
 		c->stalled_ms = 0;
-		while ((code = restore_group(c, v + first, end - first)) == RETRY)
+		while ((code = commit_group(c, v + first, end - first, overwrites)) == RETRY)
 			if ((code = backup_cluster_retry(c, "commit offsets")))
 				break;
 		if (code == IS_ACTIVE) {
 			fprintf(stderr,
-				"note: group %s has members, so its offsets were not restored\n",
+				"note: group %s has members, so its offsets were not changed\n",
 				text_of_user_str(c->cli, v[first].group));
 			++*n_active_groups;
 			code = CLI_OK;
@@ -275,4 +277,55 @@ int backup_offsets_restore(struct backup_cluster *c, struct restored_commit *v, 
 		arena_release(&c->cli->mem, mark);
 	}
 	return code;
+}
+
+int backup_offsets_restore(struct backup_cluster *c, struct restored_commit *v, size_t n,
+			   int *n_active_groups)
+{
+	return commit_groups(c, v, n, false, n_active_groups);
+}
+
+static struct str str_of_bytes(ProtobufCBinaryData bytes)
+{
+	return bytes.len ? (struct str){ (const char *)bytes.data, bytes.len } : STR("");
+}
+
+struct restored_commit backup_offsets_limit(const Weir__BackupCommit *saved, const char *topic,
+					    int64_t end)
+{
+	return (struct restored_commit){ .group = str_of_bytes(saved->group),
+					 .topic = str_of(topic),
+					 .metadata = str_of_bytes(saved->metadata),
+					 .partition = saved->partition,
+					 .offset = i64_min(saved->offset, end) };
+}
+
+int backup_offsets_lower(struct backup_cluster *c, const char *topic, const int64_t *ends,
+			 int32_t n_partitions, int *n_active_groups)
+{
+	Weir__BackupTopic t = WEIR__BACKUP_TOPIC__INIT, *topics[] = { &t };
+	Weir__BackupManifest m = WEIR__BACKUP_MANIFEST__INIT;
+	struct restored_commit *v;
+	size_t n = 0;
+	int code;
+
+	t.name = (char *)(uintptr_t)topic;
+	t.n_partitions = (size_t)n_partitions;
+	m.topics = topics;
+	m.n_topics = 1;
+	if ((code = backup_offsets_read(c, &m)))
+		return code;
+	v = arena_must(&c->mem, (t.n_commits + 1) * sizeof(*v));
+	for (size_t i = 0; i < t.n_commits; i++) {
+		const Weir__BackupCommit *saved = t.commits[i];
+
+		if (saved->offset <= ends[saved->partition])
+			continue;
+		v[n] = backup_offsets_limit(saved, topic, ends[saved->partition]);
+		fprintf(stderr, "group %s had read %s-%d up to %lld; it goes on at %lld\n",
+			text_of_user_str(c->cli, v[n].group), topic, saved->partition,
+			(long long)saved->offset, (long long)v[n].offset);
+		n++;
+	}
+	return commit_groups(c, v, n, true, n_active_groups);
 }

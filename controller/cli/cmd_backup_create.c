@@ -24,6 +24,7 @@ struct create_run {
 	Weir__BackupManifest *previous; /* NULL: this is the first run */
 	Weir__BackupManifest next;
 	struct config_list defaults;
+	int n_left_out; /* topics that are being restored */
 };
 
 static bool is_chosen(const struct cli *cli, struct str topic)
@@ -142,11 +143,13 @@ static int plan_generation(struct create_run *r)
 
 		if (compat_is_internal(t->name) || !is_chosen(r->cli, t->name))
 			continue;
-		if (restore_is_running(image_topic_config(t, STR(RESTORE_CONFIG))))
-			fprintf(stderr, "note: %s is left out: its restore has not finished\n",
-				cli_z(r->cli, t->name));
-		else
+		if (!restore_is_running(image_topic_config(t, STR(RESTORE_CONFIG)))) {
 			add_topic(r, t);
+			continue;
+		}
+		fprintf(stderr, "%s is left out: its restore has not finished\n",
+			cli_z(r->cli, t->name));
+		r->n_left_out++;
 	}
 	return CLI_OK;
 }
@@ -274,7 +277,7 @@ static int write_generation(struct create_run *r)
 		printf("generation %lld is complete in %s; %s copied\n",
 		       (long long)r->next.generation, text_of_user(r->cli, r->dir.path),
 		       text_of_bytes(r->cli, r->copy.progress.bytes));
-	return CLI_OK;
+	return r->n_left_out > 0 ? CLI_PARTLY : CLI_OK;
 }
 
 int cmd_backup_create(struct cli *cli)

@@ -170,6 +170,7 @@ static int plan_targets(struct restore_run *r)
 		scan.progress.total += backup_topic_bytes(r->targets[i].source);
 	for (size_t i = 0; i < r->n_targets; i++) {
 		struct restore_target *t = &r->targets[i];
+		int64_t records = 0;
 
 		t->tasks = arena_must(mem, t->source->n_partitions * sizeof(*t->tasks));
 		for (int32_t k = 0; !code && (size_t)k < t->source->n_partitions; k++) {
@@ -177,7 +178,10 @@ static int plan_targets(struct restore_run *r)
 			t->tasks[k].source = t->source;
 			code = backup_plan_partition(&r->dir, &scan, t->source, k, r->until_ms, mem,
 						     &t->tasks[k].plan);
+			records += t->tasks[k].plan.records;
 		}
+		if (records == 0 && r->until_ms != INT64_MAX && backup_topic_bytes(t->source) > 0)
+			add_note(r, t, STR("it is empty: every record is later than --until"));
 	}
 	backup_progress_end(&scan.progress);
 	codec_buf_fini(&scan.buffer);
@@ -399,11 +403,6 @@ static void remove_marks(struct restore_run *r)
 
 /* ---- the rest -------------------------------------------------------------------------------- */
 
-static struct str str_of_bytes(ProtobufCBinaryData bytes)
-{
-	return bytes.len ? (struct str){ (const char *)bytes.data, bytes.len } : STR("");
-}
-
 static int restore_offsets(struct restore_run *r)
 {
 	struct restored_commit *v;
@@ -417,14 +416,8 @@ static int restore_offsets(struct restore_run *r)
 		for (size_t i = 0; i < t->source->n_commits; i++) {
 			const Weir__BackupCommit *c = t->source->commits[i];
 
-			v[n++] = (struct restored_commit){
-				.group = str_of_bytes(c->group),
-				.topic = str_of(t->name),
-				.metadata = str_of_bytes(c->metadata),
-				.partition = c->partition,
-				.offset =
-					i64_min(c->offset, t->tasks[c->partition].plan.records_end),
-			};
+			v[n++] = backup_offsets_limit(c, t->name,
+						      t->tasks[c->partition].plan.records_end);
 		}
 	return backup_offsets_restore(&r->cluster, v, n, &r->n_active_groups);
 }

@@ -16,7 +16,7 @@ int cmd_topics_undelete(struct cli *);
 #define RESTORE_FLAGS                                                                              \
 	{ { "as", 0, "NAME", "the name of the restored topic" },                                   \
 	  { "accept-loss", 0, NULL, "even if records or whole partitions are missing" }, DRY_RUN }
-#define PURGE { "purge", 0, NULL, "keep nothing in the trash: it cannot be undone" }
+#define PURGE { "purge", 0, NULL, "empty its trash, earlier trims too: it cannot be undone" }
 #define COMMAND_UNDELETE                                                                           \
 	{ "topics undelete", "TOPIC", 1, 1, "bring a deleted topic back from the trash",           \
 	  "With its records, configs and committed offsets. Of several deleted topics with this "  \

@@ -124,7 +124,11 @@ void topic_users_print(struct cli *cli, const struct topic_users *u, const struc
 {
 	struct reader_of_topic r;
 
-	printf("  records: %s\n", format_count(cli, count_records(u, t), "unknown"));
+	printf("  records, at most: %s\n", format_count(cli, count_records(u, t), "unknown"));
+	if (str_eq(t->name, STR("__consumer_offsets")))
+		puts("  every consumer group loses its committed offsets");
+	if (str_eq(t->name, STR("__transaction_state")))
+		puts("  every transactional producer loses its state; open transactions hang");
 	for (int i = 0; i < u->n_groups; i++)
 		if (find_reader(u, &u->groups[i], t, &r))
 			printf("  read by group %s: %d member%s, unread records: %s\n",

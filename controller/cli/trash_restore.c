@@ -8,6 +8,7 @@
 
 #include "common/base/uuid_pb.h"
 #include "common/wire/kerr.h"
+#include "controller/cli/backup_offsets.h"
 #include "controller/cli/link.h"
 #include "controller/cli/out.h"
 #include "controller/cli/trash.h"
@@ -188,30 +189,27 @@ static int drop_short_holders(const struct restore *r, int32_t partition)
 	return CLI_OK;
 }
 
-/* Of stray directories alone nobody can tell whether they are complete: the best one counts, if
- * every broker was asked. */
 static int check_plans(const struct restore *r, const struct trash_list *list)
 {
-	bool are_strays = r->item->newest->n_replicas == 0;
-
-	for (int32_t p = 0; p < r->n && !r->accepts_loss; p++) {
-		const struct trash_partition_plan *plan = &r->plans[p];
-
-		if (!plan->may_lack_records ||
-		    (are_strays && plan->n_holders > 0 && list->n_silent + list->n_too_old == 0))
-			continue;
-		return cli_fail(r->cli, CLI_UNSAFE,
+	if (r->accepts_loss)
+		return CLI_OK;
+	if (r->item->newest->n_replicas == 0)
+		return cli_fail(
+			r->cli, CLI_UNSAFE,
+			"only -stray directories of %s are left. They may lack the last "
+			"records and partitions; the topic would have one replica for each "
+			"directory, and no retention limit in place of its configs. Nothing "
+			"was changed; --accept-loss restores what there is",
+			r->item->newest->topic);
+	for (int32_t p = 0; p < r->n; p++)
+		if (r->plans[p].may_lack_records)
+			return cli_fail(
+				r->cli, CLI_UNSAFE,
 				"partition %d: no broker in service %s in its trash; nothing was "
 				"changed. %s--accept-loss restores what there is",
-				p, plan->n_holders ? "is known to have all records" : "has it",
+				p,
+				r->plans[p].n_holders ? "is known to have all records" : "has it",
 				list->n_silent > 0 ? "Start the brokers that are down; or " : "");
-	}
-	if (are_strays)
-		fprintf(stderr,
-			"%s is restored from directories without its metadata: it may lack its "
-			"last records and partitions, and gets no retention limit in place of its "
-			"configs\n",
-			r->name);
 	return CLI_OK;
 }
 
@@ -257,6 +255,40 @@ static void warn_of_open_transactions(const struct restore *r)
 	}
 }
 
+/* A trim may end inside a batch. */
+static void note_whole_batches(const struct restore *r)
+{
+	for (int32_t p = 0; r->item->kind == TRASH_KIND_START && p < r->n; p++) {
+		const struct trash_holder *h = &r->plans[p].holders[0];
+
+		if (r->plans[p].n_holders > 0 && h->end_min > h->start && h->end > h->end_min)
+			fprintf(stderr,
+				"%s-%d: batches are restored whole, so it also has offsets %lld to "
+				"%lld, which %s has kept\n",
+				r->name, p, (long long)h->end_min, (long long)h->end - 1,
+				r->item->newest->topic);
+	}
+}
+
+static int lower_offsets(const struct restore *r)
+{
+	int64_t *ends = arena_must(&r->cli->mem, sizeof(*ends) * (size_t)r->n);
+	struct backup_cluster cluster;
+	int n_active = 0, code = backup_cluster_open(&cluster, r->cli);
+
+	for (int32_t p = 0; p < r->n; p++)
+		ends[p] = r->plans[p].n_holders > 0 ? r->plans[p].holders[0].end : 0;
+	code = code ? code : backup_offsets_lower(&cluster, r->name, ends, r->n, &n_active);
+	backup_cluster_close(&cluster);
+	if (!code && n_active == 0)
+		return CLI_OK;
+	return cli_fail(
+		r->cli, CLI_PARTLY,
+		"%s is restored, but a group whose offset lies beyond its end would skip new "
+		"records; see: weir groups describe, weir groups reset",
+		r->name);
+}
+
 int trash_restore_item(struct cli *cli, const struct view *v, const struct trash_list *list,
 		       const struct trash_item *item, const char *name)
 {
@@ -292,6 +324,7 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 	if (code || (code = create_topic(&r, false)))
 		return code;
 	print_result(&r, "restored");
+	note_whole_batches(&r);
 	warn_of_open_transactions(&r);
-	return CLI_OK;
+	return r.accepts_loss && uuid_eq(r.id, item->topic_id) ? lower_offsets(&r) : CLI_OK;
 }

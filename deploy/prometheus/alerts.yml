@@ -80,7 +80,7 @@ groups:
           summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} is nearly full, or will be in four hours"
           next: weir storage usage
       - alert: WeirCheckFails    # those that have no alert of their own
-        expr: max by (cluster, check) (weir_health_check{check=~"certificates|rot|compaction|racks|recovery|connections|clocks|defaults"}) > 0
+        expr: max by (cluster, check) (weir_health_check{check=~"certificates|rot|compaction|racks|recovery|connections|clocks|defaults|conflicts|restores"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

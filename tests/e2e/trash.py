@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from backup import commit, committed
 from confluent_kafka import Consumer, TopicPartition
 from disks import with_small_disk
 from lib.clients import producer, read_all, send_ok, values
@@ -308,11 +309,35 @@ def a_stray_directory_is_listed_restored_and_purged():
         os.mkdir(f"{home}/nameless-0.{'b' * 32}-stray")
         expect_eq(sorted((i["topic"], i["reason"], i["records"], i["expires_in_ms"]) for i in items(c)),
                   [("nameless", "stray", 0, None), ("t", "stray", 10, None)], "the trash")
-        c.weir("trash", "restore", "t")
+        refused(c, UNSAFE, "--accept-loss", "trash", "restore", "t")
+        c.weir("trash", "restore", "t", "--accept-loss")
         expect_eq([values(c, "t", p) for p in (0, 1)], written, "records")
         refused(c, UNSAFE, "--yes", "trash", "purge", "--all")
         c.weir("trash", "purge", "--all", "--yes")
         expect_eq(entries(c, 1, "*-stray") + entries(c, 1), [], "directories")
+
+
+@test
+def committed_offsets_come_back_and_never_lie_beyond_the_end():
+    with Cluster(3, {"offsets.topic.num.partitions": 1}) as c:
+        c.create("t")
+        write(c, "t", 5)
+        commit(c, "early", "t", 0, 3)
+        delete(c, "t")
+        c.weir("topics", "undelete", "t")
+        expect_eq(committed(c, "early", "t"), 3, "the offset after an undelete")
+        c.wait_isr("t", [1, 2, 3])
+        c.kill(3)
+        c.wait_isr("t", [1, 2])
+        write(c, "t", 3)
+        commit(c, "late", "t", 0, 8)
+        expect_eq(c.weir("topics", "delete", "t", "--yes", "--purge", check=False).returncode, PARTLY, "exit code")
+        c.restart(3)
+        wait_for(lambda: [i["reason"] for i in items(c)] == ["stray"], 20, "only the stray directory to be left")
+        refused(c, UNSAFE, "--accept-loss", "topics", "undelete", "t")
+        c.weir("topics", "undelete", "t", "--accept-loss")
+        expect_eq((len(values(c, "t")), committed(c, "early", "t"), committed(c, "late", "t")), (5, 3, 5),
+                  "records and offsets")
 
 
 @test
