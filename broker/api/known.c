@@ -1,6 +1,8 @@
 /* known.c - see known.h. */
 #include "broker/api/known.h"
 
+#include <stdatomic.h>
+
 #include "broker/api/control_rights.h"
 #include "broker/shard/dirs.h"
 
@@ -35,12 +37,24 @@ static void add_record(void *arg, const Weir__MetadataRecord *m)
 	p->to.n_records++;
 }
 
+/* Two recovered controllers would both lead.  A claim ends when the broker gets new metadata. */
+static int32_t claim_recovery(struct broker *b, const Weir__ReadSnapshot *m, int64_t offset)
+{
+	uint64_t claim = (uint64_t)(offset + 1) << 32 | (uint32_t)m->recovers;
+	uint64_t was = atomic_load(&b->recovery_claim);
+
+	if ((was >> 32 != claim >> 32 || m->replaces_recovered) &&
+	    atomic_compare_exchange_strong(&b->recovery_claim, &was, claim))
+		return m->recovers;
+	return (int32_t)(uint32_t)was;
+}
+
 struct str known_piece(struct req *q, const Weir__ReadSnapshot *m)
 {
 	struct piece p = { .q = q, .to = WEIR__SNAPSHOT__INIT, .from = m->from };
 	Weir__Response answer = WEIR__RESPONSE__INIT;
 	Weir__Status ok = WEIR__STATUS__INIT;
-	const struct broker *b = q->shard->broker;
+	struct broker *b = q->shard->broker;
 	Weir__HistoryPosition seen = history_position_message(
 		q->image ? history_position_of(q->image) : b->seen_at_start);
 	uint8_t *at;
@@ -50,7 +64,9 @@ struct str known_piece(struct req *q, const Weir__ReadSnapshot *m)
 	p.to.offset = seen.offset;
 	p.to.cluster_id = forward_z(q, str_of(q->image ? b->cluster_id : b->dirs->cluster_id));
 	p.to.has_more = true;
-	if (q->image)
+	if ((p.to.has_recovered = m->has_recovers))
+		p.to.recovered = claim_recovery(b, m, seen.offset);
+	else if (q->image)
 		image_dump(q->image, add_record, &p);
 	answer.status = &ok;
 	answer.body_case = WEIR__RESPONSE__BODY_SNAPSHOT;

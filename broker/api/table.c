@@ -98,9 +98,9 @@ static const struct api rows[] = {
 	{ API_ADD_RAFT_VOTER, 0, 1, API_PLAIN, handle_add_raft_voter },
 	{ API_REMOVE_RAFT_VOTER, 0, 0, API_PLAIN, handle_remove_raft_voter },
 	{ API_WEIR_CONTROL, 0, 0, API_HIDDEN, handle_weir_control },
-	{ API_WEIR_APPEND, 0, 0, API_HIDDEN, handle_weir_append },
 	{ API_WEIR_COMPACTION, 0, 0, API_HIDDEN, handle_weir_compaction },
 	{ API_WEIR_STORAGE, 0, 0, API_HIDDEN, handle_weir_storage },
+	{ API_WEIR_APPEND, 0, 0, API_HIDDEN, handle_weir_append },
 };
 
 const struct api *api_row(int key)

@@ -57,6 +57,18 @@ bool divergence_favours_follower(const struct divergence_facts *f, int64_t follo
 	       ours.epoch == follower_epoch && ours.start_offset == end;
 }
 
+/* A restored leader may not know the epoch of the follower's last records at all. */
+int32_t divergence_epoch_to_offer(const struct divergence_facts *f, int64_t offset)
+{
+	int32_t latest = epoch_cache_latest(f->epochs), shared;
+
+	if (offset <= f->replica->log_start || offset >= f->replica->log_end ||
+	    latest >= f->metadata->unverified_epoch)
+		return -1;
+	shared = epoch_cache_at(f->epochs, offset - 1);
+	return shared < latest ? shared : -1;
+}
+
 /* A follower that began with an empty log took the leader's value then, and has missed nothing
  * until that value grows. */
 bool divergence_missed_tombstones(const struct divergence_facts *f, int64_t leaders, int64_t own)

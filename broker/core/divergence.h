@@ -24,6 +24,9 @@ unsigned divergence_evidence(const struct divergence_facts *, int64_t offset);
 /* Leader: should it resign in favour of a follower whose log ends like this? */
 bool divergence_favours_follower(const struct divergence_facts *, int64_t follower_end,
 				 int32_t follower_epoch);
+/* Follower that must truncate at `offset`, where an epoch of the leader ends: the epoch to name in
+ * one more fetch, so that an unverified leader sees that the follower has all its log; or -1. */
+int32_t divergence_epoch_to_offer(const struct divergence_facts *, int64_t offset);
 /* Follower: may it hold values whose tombstones the leader has removed?  The last two arguments are
  * the leader's and its own `tombstones_removed_to`. */
 bool divergence_missed_tombstones(const struct divergence_facts *, int64_t leaders, int64_t own);

@@ -34,6 +34,7 @@ struct broker {
 	_Atomic bool has_refused_metadata; /* the controllers had less than that */
 	/* A replica was put aside because the metadata lacks it and no record removed it. */
 	_Atomic bool has_unexplained_replicas;
+	_Atomic uint64_t recovery_claim; /* api/known.c: metadata offset and controller id */
 	struct ctl_line *ctl; /* the line to the controller: used on shard 0 alone */
 	int n_shards;
 	struct shard *shards[BROKER_SHARDS_MAX];

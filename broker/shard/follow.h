@@ -18,7 +18,7 @@
 /* Also after a new leader epoch of the same leader. */
 void follow_start(struct partition *, int32_t leader);
 void follow_stop(struct partition *);
-/* Its log end has moved back: responses to the requests that are in flight are ignored. */
+/* Its position has changed: responses to the requests that are in flight are ignored. */
 void follow_drop_responses(struct partition *);
 void follow_flushed(struct partition *); /* more of its log is on the device */
 void follow_refresh_brokers(struct shard *); /* the image's endpoints changed */

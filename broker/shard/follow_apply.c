@@ -110,10 +110,11 @@ static enum follow_verdict refused(struct partition *p, int16_t code)
 }
 
 /* What follows from an attempt to truncate or empty the log, which ended at `end` before.  A second
- * fetch may be in flight for the old end, and a compacted log would take its records behind a gap. */
+ * fetch may be in flight for the old end; a compacted log would append that behind a gap. */
 static enum follow_verdict judge_discard(struct partition *p, enum err e, int64_t end)
 {
 	follow_drop_responses(p);
+	reconcile_end_offer(p);
 	if (!e)
 		return FOLLOW_GO_ON;
 	if (plog_end(p->log) == end && !plog_failed(p->log) && partition_note_full(p, e))
@@ -155,6 +156,11 @@ static enum follow_verdict truncate_log(struct partition *p,
 	int64_t to = epoch_cache_truncation_point(&p->epochs, leader_end, p->replica.high_watermark,
 						  end);
 
+	if (to == leader_end.start_offset && reconcile_offer_log(p, to)) {
+		follow_drop_responses(p);
+		return FOLLOW_GO_ON;
+	}
+	reconcile_end_offer(p);
 	if (to >= end && epoch_cache_latest(&p->epochs) <= leader_end.epoch)
 		return FOLLOW_REST; /* nothing to truncate: the next fetch will match */
 	return truncate_at(p, to, r->high_watermark);

@@ -5,6 +5,7 @@
 #include "broker/shard/dirs.h"
 #include "broker/shard/flushing.h"
 #include "broker/shard/follow_priv.h"
+#include "broker/shard/reconcile.h"
 #include "broker/shard/shard.h"
 #include "kafka/apis.h"
 #include "kafka/fetch.h"
@@ -167,7 +168,7 @@ static void fill_fetch(struct follow *f, struct fetch_request *in)
 		t->partitions[0].partition = p->number;
 		t->partitions[0].current_leader_epoch = p->replica.leader_epoch;
 		t->partitions[0].fetch_offset = p->replica.log_end;
-		t->partitions[0].last_fetched_epoch = epoch_cache_latest(&p->epochs);
+		t->partitions[0].last_fetched_epoch = reconcile_fetch_epoch(p);
 		t->partitions[0].log_start_offset = p->replica.log_start;
 		t->partitions[0].partition_max_bytes = piece(p);
 		t->partitions[0].producers_from = producer_sync_from(p);

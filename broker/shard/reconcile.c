@@ -147,6 +147,31 @@ struct discard reconcile_truncation(const struct partition *p, int64_t offset)
 	return (struct discard){ DISCARD_DIVERGED, evidence };
 }
 
+bool reconcile_offer_log(struct partition *p, int64_t offset)
+{
+	struct divergence_facts f = gather_facts(p);
+	int32_t epoch = divergence_epoch_to_offer(&f, offset);
+
+	if (epoch < 0 || p->reconcile.offered_in_epoch == p->replica.leader_epoch)
+		return false;
+	p->reconcile.offered_in_epoch = p->replica.leader_epoch;
+	p->reconcile.offered_epoch = epoch;
+	return true;
+}
+
+void reconcile_end_offer(struct partition *p)
+{
+	p->reconcile.offered_epoch = -1;
+}
+
+int32_t reconcile_fetch_epoch(const struct partition *p)
+{
+	bool is_offering = p->reconcile.offered_in_epoch == p->replica.leader_epoch &&
+			   p->reconcile.offered_in_epoch > 0 && p->reconcile.offered_epoch >= 0;
+
+	return is_offering ? p->reconcile.offered_epoch : epoch_cache_latest(&p->epochs);
+}
+
 void reconcile_report_refusal(struct partition *p, int64_t offset, int64_t leader_high_watermark)
 {
 	struct divergence_facts f = gather_facts(p);

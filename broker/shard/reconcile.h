@@ -8,6 +8,11 @@
 
 /* Follower: the reason and evidence for truncating at `offset`. */
 struct discard reconcile_truncation(const struct partition *, int64_t offset);
+/* Follower, before it truncates at `offset`, where an epoch of the leader ends.  True, once in each
+ * leader epoch: it first fetches with reconcile_fetch_epoch, and the leader may resign to it. */
+bool reconcile_offer_log(struct partition *, int64_t offset);
+void reconcile_end_offer(struct partition *);
+int32_t reconcile_fetch_epoch(const struct partition *); /* last_fetched_epoch of its next fetch */
 /* Follower: the gate refused that truncation. */
 void reconcile_report_refusal(struct partition *, int64_t offset, int64_t leader_high_watermark);
 /* Follower: must it fetch its log anew?  The argument is the leader's tombstones_removed_to. */

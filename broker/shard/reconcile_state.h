@@ -11,5 +11,6 @@ struct reconcile { /* of a partition; zeroed at first */
 	int32_t resigned_epoch;      /* we do not lead in it, whatever metadata says; 0: none */
 	int32_t unsupported_epoch;   /* in it, the controller was too old for a report; 0: none */
 	int32_t logged_epoch;        /* the refusal to truncate was logged in it */
+	int32_t offered_in_epoch, offered_epoch; /* reconcile_offer_log */
 	struct reconcile_call *call; /* in flight, or NULL */
 };

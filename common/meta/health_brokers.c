@@ -45,7 +45,8 @@ static void tell_dir(struct survey *s, int32_t broker, const Weir__LogDirConditi
 			arena_printf(
 				mem,
 				"broker %d: disk of %s is full, writes to it are refused (%s free, "
-				"%s kept free): trim or delete topics, or add room",
+				"%s kept free): add room, delete topics or trim whole segments, "
+				"purge -stray directories from the trash, or move its leaders",
 				broker, d->path, words_of_bytes(mem, d->free_bytes),
 				words_of_bytes(mem, d->free_bytes_min))
 				.at);

@@ -39,23 +39,48 @@ static enum err request_piece(struct cli *cli, const struct image_broker *b,
 	return e;
 }
 
-enum broker_memory broker_ask_position(struct cli *cli, const struct image_broker *b,
-				       const char *cluster_id, struct history_position *out)
+/* NULL: it is silent, of an older version or of another cluster. */
+static const Weir__Snapshot *ask_head(struct cli *cli, const struct image_broker *b,
+				      const char *cluster_id, Weir__ReadSnapshot *request,
+				      bool *has_image)
 {
 	ProtobufCAllocator memory = arena_pb(&cli->mem);
-	Weir__ReadSnapshot first = WEIR__READ_SNAPSHOT__INIT;
 	struct weir_control_response said;
 	Weir__Response *m;
 
-	*out = (struct history_position){ 0 };
-	if (request_piece(cli, b, &first, &said) || said.payload.n == 0)
-		return BROKER_SILENT;
+	if (request_piece(cli, b, request, &said) || said.payload.n == 0)
+		return NULL;
 	m = weir__response__unpack(&memory, said.payload.n, (const uint8_t *)said.payload.at);
 	if (!m || m->body_case != WEIR__RESPONSE__BODY_SNAPSHOT || !m->snapshot->seen ||
 	    !m->snapshot->cluster_id || strcmp(m->snapshot->cluster_id, cluster_id) != 0)
-		return BROKER_SILENT;
-	*out = history_position_read(m->snapshot->seen);
-	return said.error_code ? BROKER_RESTARTED : BROKER_HAS_IMAGE;
+		return NULL;
+	*has_image = !said.error_code;
+	return m->snapshot;
+}
+
+enum broker_memory broker_ask_position(struct cli *cli, const struct image_broker *b,
+				       const char *cluster_id, struct history_position *out)
+{
+	Weir__ReadSnapshot first = WEIR__READ_SNAPSHOT__INIT;
+	bool has_image;
+	const Weir__Snapshot *head = ask_head(cli, b, cluster_id, &first, &has_image);
+
+	*out = head ? history_position_read(head->seen) : (struct history_position){ 0 };
+	return !head ? BROKER_SILENT : has_image ? BROKER_HAS_IMAGE : BROKER_RESTARTED;
+}
+
+int32_t broker_claim_recovery(struct cli *cli, const struct image_broker *b, const char *cluster_id,
+			      int32_t controller, bool replaces)
+{
+	Weir__ReadSnapshot claim = WEIR__READ_SNAPSHOT__INIT;
+	const Weir__Snapshot *head;
+	bool has_image;
+
+	claim.has_recovers = claim.has_replaces_recovered = true;
+	claim.recovers = controller;
+	claim.replaces_recovered = replaces;
+	head = ask_head(cli, b, cluster_id, &claim, &has_image);
+	return head && head->has_recovered ? head->recovered : controller;
 }
 
 /* *out NULL: it does not answer, has no image, or is too old to know the request. */

@@ -19,3 +19,7 @@ enum broker_memory {
 };
 enum broker_memory broker_ask_position(struct cli *, const struct image_broker *,
 				       const char *cluster_id, struct history_position *);
+/* Tells the broker which controller is recovered.  Returns that id, or the id of one that was
+ * recovered before and that the broker has not heard from since. */
+int32_t broker_claim_recovery(struct cli *, const struct image_broker *, const char *cluster_id,
+			      int32_t controller, bool replaces);

@@ -230,7 +230,8 @@ static void print_text(struct cli *cli, const struct view *v, const struct healt
 
 	printf("%s  cluster %s   data at risk: %s   writes blocked: %s\n",
 	       text_colored(cli, color, health_verdict(h)), c->cluster_id,
-	       h->parts.under_min + h->parts.offline ? "yes" : "no", h->is_refusing ? "yes" : "no");
+	       h->parts.under_min + h->parts.offline + h->parts.conflicts ? "yes" : "no",
+	       h->is_refusing ? "yes" : "no");
 	if (c->id < 0)
 		printf("  controllers  %s\n",
 		       link_refusal(cli) ? link_refusal(cli)

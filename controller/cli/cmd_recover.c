@@ -139,6 +139,13 @@ static int refuse_loss(struct cli *cli, const struct recover *r, int32_t broker,
 			    : has_source(cli) ? "the running brokers"
 					      : r->dir;
 
+	if (*names && cli_switch(cli, "from-brokers"))
+		return cli_fail(cli, CLI_UNSAFE,
+				"the brokers followed different controllers: broker %d has other "
+				"metadata about %s. With --accept-loss the metadata of the broker "
+				"that has seen most counts, and replicas that it lacks are kept as "
+				"-stray",
+				broker, names);
 	if (*names)
 		return cli_fail(cli, CLI_UNSAFE,
 				"broker %d knows newer metadata than %s, about %s. Recover "
@@ -180,6 +187,25 @@ static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
 			"topics and replicas that have moved would be kept as -stray, and a "
 			"leader of then may lack records. Say --accept-loss",
 			text_of_time(cli, r->last_ms));
+	return CLI_OK;
+}
+
+/* A controller that was recovered but not started answers nobody, so the brokers remember it. */
+static int claim_recovery(struct cli *cli, const struct recover *r)
+{
+	for (int32_t i = 0; i < r->image->n_brokers; i++) {
+		int32_t first = broker_claim_recovery(cli, r->image->brokers[i], cluster_of(r),
+						      r->id, cli_switch(cli, "force"));
+
+		if (first != r->id)
+			return cli_fail(
+				cli, CLI_UNSAFE,
+				"controller %d was recovered already, and two would split the "
+				"cluster. Start it; then start %d on an empty directory and run "
+				"weir quorum add-voter %d. If its directory is gone for good: "
+				"--force",
+				first, r->id, r->id);
+	}
 	return CLI_OK;
 }
 
@@ -249,7 +275,8 @@ static int carry_out(struct cli *cli, struct recover *r, const struct survey *s)
 	(out_is_for_people(cli) ? tell_plan : tell_json)(cli, r, voters, s);
 	if ((code = confirm(cli, "begin a new quorum with controller", id,
 			    is_new(r) ? "emptying its directory, before it is started,"
-				      : "putting back the copy, before it is started,")))
+				      : "putting back the copy, before it is started,")) ||
+	    (code = claim_recovery(cli, r)))
 		return code;
 	r->is_old |= cli_switch(cli, "accept-loss"); /* brokers that are down may be far ahead */
 	if (is_new(r))

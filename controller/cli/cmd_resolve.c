@@ -108,7 +108,8 @@ static int resolve_conflicts(struct cli *cli, const struct view *v, const char *
 		       "in %zu partition(s), truncate acknowledged records and keep the log of the",
 		       elect.n_partitions)
 		       .at;
-	if ((code = confirm(cli, what, keep, NULL)))
+	if ((code = confirm(cli, what, keep,
+			    "while the other records are in the trash, weir trash restore")))
 		return code;
 	elect.type = 1;
 	elect.has_any_loss = elect.any_loss = elect.has_timeout_ms = true;

@@ -119,6 +119,7 @@ const char *flag_example(const struct flag *f)
 		{ "PORT", "19092" },
 		{ "RATE", "50MB/s" },
 		{ "SECONDS", "30" },
+		{ "SIDE", "leader" },
 		{ "TIME", "60s" },
 		{ "TOPIC,...", "orders" },
 		{ "TOPIC-PARTITION", "orders-0" },

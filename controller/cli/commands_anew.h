@@ -24,6 +24,7 @@ int cmd_storage_adopt(struct cli *);
 		       "even if brokers have seen newer metadata; what this lacks is -stray" },    \
 		     { "from-brokers", 0, NULL, "take the metadata that running brokers have" },   \
 		     { "id", 0, "N", "node.id of the controller, for an empty DIR" },              \
+		     { "force", 0, NULL, "although another one was recovered: that is gone" },     \
 		     YES } }
 #define COMMAND_ADOPT                                                                              \
 	{ "storage adopt", "DIR...", 1, SOME,                                                      \

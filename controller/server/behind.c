@@ -16,7 +16,8 @@ static void explain_lack(const struct node *n, struct text *why)
 		why,
 		"controller %d lacks metadata that broker %d has seen (up to offset %lld), as "
 		"after a restore from a backup, and decides nothing. If no controller with the "
-		"newer metadata can be started, %s, and run for controller %d: weir quorum recover "
+		"newer metadata can be started, %s, and recover only one. Run for controller %d: "
+		"weir quorum recover "
 		"%s %s",
 		n->options->id, b->broker, (long long)b->offset,
 		b->has_image ? "keep the brokers running, stop all controllers"
@@ -34,7 +35,8 @@ static void explain_empty(const struct node *n, struct text *why)
 		"to another one. Check metadata.log.dir and the broker's "
 		"controller.quorum.bootstrap.servers. If the controllers lost their disks, "
 		"leave the brokers and their log directories as they are, stop all "
-		"controllers, and run for controller %d: weir quorum recover %s --from-brokers",
+		"controllers, and recover only one. Run for controller %d: weir quorum recover %s "
+		"--from-brokers",
 		n->options->id, n->behind.broker, n->options->id, n->options->dir);
 	if (!n->behind.has_image)
 		text_printf(why, " (if all brokers were restarted: --saved FILE --accept-loss "

@@ -4,8 +4,8 @@
 # formats and are gone.
 # The fields with tags from 100 on are Weir's own, between its brokers; others skip them.  100: see
 # broker/shard/producer_sync.h.  101: the log was compacted, offsets may be missing between batches.
-# 103: below this offset tombstones may have been removed (broker/core/divergence.h).
 # 102: the follower's disk is full; it shall store these records all the same (broker/shard/space.h).
+# 103: below this offset tombstones may have been removed (broker/core/divergence.h).
 api 1 Fetch versions 4-18 flexible 12+
 request {
 	cluster_id str? 12+ = null tag 0

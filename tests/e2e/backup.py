@@ -333,6 +333,8 @@ def runs_survive_a_kill_and_a_leader_change():
             pass
         expect(0 < leader_range(c, "copy")[2] < len(want), "the killed restore is not half done")
         expect(send(producer(c), "copy", "too early").error, "a half restored topic takes records")
+        expect("topic copy rejects producers" in c.weir("cluster", "health", check=False).stdout, "health misses the restore")
+        refused(c, 4, "copy is left out", "create", f"{c.dir}/other", "copy")
         refused(c, 6, "half filled by another restore", *restore, "--generation", "1")
         with Stepped(c, "WeirAppend", 6, *restore) as run:
             c.kill(c.partition("copy")["leader"])

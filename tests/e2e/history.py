@@ -93,6 +93,9 @@ def is_refused_and_recovered(n_controllers):
         lossy = c.weir(*command[:-1], "--yes", check=False)
         expect(lossy.returncode == 6 and "--from-brokers" in lossy.stderr, lossy.stderr)
         c.weir(*command, "--yes")
+        for other in set(controllers(c)) - {node}:
+            second = c.weir("quorum", "recover", data(c, other), "--from-brokers", "--yes", check=False)
+            expect(second.returncode == 6 and f"controller {node} was recovered already" in second.stderr, second.stderr)
         lead_alone(c, node)
         expect_eq(topics(c), ["new", "old"], "topics")
         expect(c.partition("old")["leader_epoch"] > epoch, "a leader epoch is used again")

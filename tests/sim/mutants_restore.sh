@@ -20,7 +20,10 @@ mutant a_restored_replica_keeps_deleted_keys broker/core/divergence.c \
 	's/leaders > own &&/false \&\&/'
 by schedule/a_response_arrives_after_the_log_was_emptied
 mutant an_emptied_log_takes_an_earlier_response broker/shard/follow_apply.c \
-	's/\tfollow_drop_responses\(p\);\n//'
+	's/\{\n\tfollow_drop_responses\(p\);\n/{\n/'
 by schedule/an_overlay_leaves_a_newer_recovery_point
 mutant a_copy_keeps_its_recovery_points broker/shard/dirs_open.c \
 	's/small_file_remove\(env, dir->path, CHECKPOINT_RECOVERY_POINT\)/env ? ERR_OK : ERR_IO/'
+by scene/a_leader_gives_way_to_an_epoch_that_it_never_saw
+mutant a_follower_of_a_later_epoch_just_truncates broker/core/divergence.c \
+	's/return shared < latest \? shared : -1/return shared < 0 ? shared : -1/'

@@ -95,8 +95,8 @@ static void the_last_leader_gives_way_to_a_longer_log(struct stage *s)
 	expect_everywhere(s, "M1 M2");
 }
 
-/* M2 is of a later epoch than anything in the backup; Y's checkpoint says that it is committed. */
-static void a_checkpoint_shows_what_was_committed_before_a_kill(struct stage *s)
+/* M2 is of a later epoch than anything in the backup. */
+static void restore_behind_a_later_epoch(struct stage *s, int64_t idle_ms)
 {
 	open_stage(s, &(struct staging){ .min_isr = 1 });
 	acked(s, "M1", ALL);
@@ -107,7 +107,7 @@ static void a_checkpoint_shows_what_was_committed_before_a_kill(struct stage *s)
 	elect_preferred(s);
 	wait_leader(s, X);
 	acked(s, "M2", ALL);
-	pass_ms(s, 61000);
+	pass_ms(s, idle_ms);
 	kill_node(s, Z);
 	kill_node(s, Y);
 	wait_isr(s, "X");
@@ -119,6 +119,16 @@ static void a_checkpoint_shows_what_was_committed_before_a_kill(struct stage *s)
 	wait_leader(s, Y);
 	start_node(s, Z);
 	expect_everywhere(s, "M1 M2");
+}
+
+static void a_checkpoint_shows_what_was_committed_before_a_kill(struct stage *s)
+{
+	restore_behind_a_later_epoch(s, 61000);
+}
+
+static void a_leader_gives_way_to_an_epoch_that_it_never_saw(struct stage *s)
+{
+	restore_behind_a_later_epoch(s, 1);
 }
 
 /* X alone may commit, and does: no election can keep both M2 and N2. */
@@ -153,6 +163,8 @@ const struct scene restore_scenes[] = {
 	{ "the_last_leader_gives_way_to_a_longer_log", the_last_leader_gives_way_to_a_longer_log },
 	{ "a_checkpoint_shows_what_was_committed_before_a_kill",
 	  a_checkpoint_shows_what_was_committed_before_a_kill },
+	{ "a_leader_gives_way_to_an_epoch_that_it_never_saw",
+	  a_leader_gives_way_to_an_epoch_that_it_never_saw },
 	{ "two_committed_logs_are_both_kept", two_committed_logs_are_both_kept },
 	{ NULL, NULL },
 };

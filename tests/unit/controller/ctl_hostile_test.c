@@ -178,6 +178,15 @@ static void hostile_access(struct ctlworld *w, struct prng *p, struct arena *a, 
 		c->alter_quotas = MAKE(Weir__AlterQuotas, weir__alter_quotas__descriptor);
 }
 
+static void hostile_report(struct ctlworld *w, struct prng *p, struct arena *a, struct ctl_cmd *c)
+{
+	if (c->kind == CTL_REPORT_LOST)
+		c->report_lost = MAKE(Weir__ReportLost, weir__report_lost__descriptor);
+	else
+		c->report_divergence =
+			MAKE(Weir__ReportDivergence, weir__report_divergence__descriptor);
+}
+
 static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 {
 	struct ctl_cmd c = { .kind = (enum ctl_kind)prng_below(p, CTL_ELECT_LEADERLESS + 1) };
@@ -229,8 +238,7 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 		c.elect_leaders = MAKE(Weir__ElectLeaders, weir__elect_leaders__descriptor);
 		break;
 	case CTL_REPORT_LOST:
-		c.report_lost = MAKE(Weir__ReportLost, weir__report_lost__descriptor);
-		break;
+	case CTL_REPORT_DIVERGENCE: hostile_report(w, p, a, &c); break;
 	case CTL_REASSIGN:
 		c.reassign = MAKE(Weir__ReassignPartitions, weir__reassign_partitions__descriptor);
 		break;
