@@ -79,7 +79,7 @@ def the_released_command_asks_new_servers():
     """It lies on other machines, too, which are upgraded later."""
     table = released_tests("cli_table")
     with Cluster(brokers=4) as c:
-        table.begin(c)
+        getattr(table, "begin_all", table.begin)(c)    # f73277c has no groups
         # As scripts do, deploy/demo.sh of that version among them.
         brokers = subprocess.run(f"{WEIR} local env --dir {c.dir} | sed 's/.*=//'", shell=True, text=True,
                                  stdout=subprocess.PIPE, check=True).stdout.strip()

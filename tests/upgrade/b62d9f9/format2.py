@@ -68,8 +68,8 @@ def begin_transaction(c, name, value, group, offset):
 def fill(c):
     """Returns the token, and a producer whose transaction is open."""
     c.weir("cluster", "features", "upgrade", "group.version", "transaction.version")
-    c.create("t")
-    c.create("table", cleanup_policy="compact", **{"internal.segment.bytes": 2000})
+    c.weir("topics", "create", "t")
+    c.weir("topics", "create", "table", "--config", "cleanup.policy=compact", "--config", "internal.segment.bytes=2000")
     p = Producer(settings(c, **{"batch.num.messages": 10}))
     for i in range(600):
         p.produce("table", key=b"%d" % (i % 50), value=None if i >= 590 else b"%d" % i, partition=0)
@@ -128,7 +128,7 @@ def everything_stays_after_each_node():
         expect_eq(read(c, "table", "read_committed"), before["the compacted log"], "an undeleted topic")
         wait_for(lambda: committed(c, "plain", "table") == 7, 30, "the undeleted topic's offset")
         c.weir("topics", "delete", "table", "--yes")
-        c.create("table")
+        c.weir("topics", "create", "table")
         expect(committed(c, "plain", "table") < 0, "a recreated topic inherited an offset")
 
 
