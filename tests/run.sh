@@ -2,7 +2,7 @@
 # run.sh [STEP...]: installs what is missing, builds, runs every test.  A bare Debian 12 or 13 will do.
 #   lint    the rules of tests/lint
 #   plain   unit, wire and story tests, release build
-#   upgrade clusters, directories and scripts of the released version, taken over by this one
+#   upgrade clusters, directories and scripts of each release, taken over by this one
 #   pages   every command in the pages, as a reader types it
 #   packages the package under apt, alerts and dashboards under Prometheus, the console in a browser
 #   interop applications on five client libraries, where their registries answer
