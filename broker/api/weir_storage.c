@@ -55,7 +55,9 @@ static void fill_dirs(struct req *q)
 			continue;
 		to->total_bytes = atomic_load(&d->total_bytes);
 		to->free_bytes = atomic_load(&d->free_bytes);
-		if (full_at_ms > 0)
+		if (atomic_load(&d->is_full))
+			to->full_in_ms = 0;
+		else if (full_at_ms > 0)
 			to->full_in_ms = i64_max(full_at_ms - now_ms, 0);
 	}
 }

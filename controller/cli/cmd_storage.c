@@ -344,6 +344,10 @@ static void tell_disks(const struct usage *u)
 			puts(text_colored(cli, OUT_RED, "failed"));
 		else if (d->total_bytes < 0)
 			puts("not looked at yet");
+		else if (d->full_in_ms == 0)
+			printf("%s of %s free, %s\n", text_of_bytes(cli, d->free_bytes),
+			       text_of_bytes(cli, d->total_bytes),
+			       text_colored(cli, OUT_RED, "full"));
 		else
 			printf("%s of %s free, %s\n", text_of_bytes(cli, d->free_bytes),
 			       text_of_bytes(cli, d->total_bytes),
