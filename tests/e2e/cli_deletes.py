@@ -85,7 +85,8 @@ def a_dry_run_counts_the_records_that_a_change_would_delete():
                             ("set topics/t cleanup.policy=compact", {"t": 50}), ("set topics/t flush.ms=1", {}),
                             ("unset topics/long retention.ms", {"long": 10}),    # the file's 10 days, not the usual 7
                             ("set topics/table retention.ms=1", {}), ("unset topics/table cleanup.policy", {"table": 10}),
-                            ("set brokers/ log.retention.ms=2d", {"t": 30}), ("set brokers/2 log.retention.ms=2d", {"t": 10}),
+                            ("set brokers/ log.retention.ms=2d", {"t": 30}),
+                            ("set brokers/2 log.retention.ms=2d", {}),    # broker 1 keeps more, and that counts
                             ("set brokers/ log.cleanup.policy=compact", {"long": 20, "t": 50})):
             expect_eq(dry_run(c, *words.split()), want, words)
         done = c.weir("configs", "set", "topics/t", "retention.ms=2d", "--dry-run")

@@ -92,7 +92,7 @@ CHANGES = (
 )
 # Where there is nothing to be shown: their shape is that of other answers, or of none.  What needs
 # a quorum that is lost is in recover.py, Kafka's directories are in adopt.py, backups in backup.py.
-ELSEWHERE = {"profile show", "quorum recover", "storage adopt",
+ELSEWHERE = {"profile show", "quorum recover", "storage adopt", "partitions resolve",
              "backup create", "backup list", "backup verify", "backup restore"}
 
 

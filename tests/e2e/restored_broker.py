@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib import shape
 from lib.clients import producer, read_all, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, is_alive, main, test, wait_for
 
@@ -110,6 +111,8 @@ def two_logs_with_acknowledged_records_wait_for_the_operator():
             c.restart(2)
             c.restart(3)
             found = wait_for(lambda: c.json("partitions", "resolve")["items"], 30, "the conflict")
+            section = c.weir("reference").stdout.split("## weir partitions resolve\n")[1]
+            shape.check(c.json("partitions", "resolve"), section.split("`-o json`: `")[1].split("`")[0])
             expect_eq((found[0]["topic"], found[0]["leader"]), ("t", 1), "the conflict")
             expect(b"new 2" in c.log_bytes(2, "t") and b"new 2" in c.log_bytes(3, "t"), "the followers keep theirs")
             health = c.weir("cluster", "health", check=False)

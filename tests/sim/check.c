@@ -225,6 +225,7 @@ static void remember(struct spot *s)
 	v->log_start = r->log_start;
 	v->high_watermark = r->high_watermark;
 	v->log_end = r->log_end;
+	v->is_restored = false;
 	v->isr = ids_of(r, r->isr);
 	v->maximal = ids_of(r, replica_maximal_isr(r));
 	v->n_isr = replica_isr_count(r);
@@ -352,7 +353,7 @@ static void check_follower(struct spot *s)
 	struct spot leader;
 	int at;
 
-	if (v->leader_epoch != r->leader_epoch || r->log_end < v->log_end)
+	if (v->leader_epoch != r->leader_epoch || r->log_end < v->log_end || v->is_restored)
 		v->took_records = false;
 	else if (r->log_end > v->log_end)
 		v->took_records = true;

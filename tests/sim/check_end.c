@@ -54,7 +54,7 @@ static void check_replica_at_end(struct spot *s)
 	check_places(s);
 }
 
-/* 56 */
+/* 56.  A backup that was written over the disk may bring a second copy back, which is kept. */
 static void check_places(struct spot *s)
 {
 	const struct sim_node *node = s->c->broker[s->broker];
@@ -65,7 +65,7 @@ static void check_places(struct spot *s)
 
 		snprintf(path, sizeof(path), "%s/%s-%d", sim_log_dir(i), s->topic->name, s->number);
 		is_there = disk_has_below(node->machine->disk, path);
-		if (is_there != (i == s->p->dir))
+		if (i == s->p->dir ? !is_there : is_there && !s->c->was_overwritten[s->broker])
 			spot_broken(s, 56, "it is served from %s, and %s is %s",
 				    sim_log_dir(s->p->dir), path, is_there ? "there" : "not there");
 	}

@@ -279,6 +279,7 @@ void check_committed(struct spot *s)
 static void check_fact(struct spot *s, const struct seen_batch *b)
 {
 	struct truth *truth = s->truth;
+	int64_t from;
 
 	if (b->base_offset > truth->n)
 		spot_broken(s, 12, "offsets %lld to %lld are missing", (long long)truth->n,
@@ -289,7 +290,10 @@ static void check_fact(struct spot *s, const struct seen_batch *b)
 	}
 	if (b->base_offset < s->p->replica.log_start) /* deleted in the middle of a batch */
 		truth_skip_unseen(truth, b->last_offset + 1);
-	for (int64_t at = b->base_offset; at <= b->last_offset; at++) {
+	/* Below its log start, an unclean leader's truth is still that of its predecessor. */
+	from = s->topic->is_unclean ? i64_max(b->base_offset, s->p->replica.log_start)
+				    : b->base_offset;
+	for (int64_t at = from; at <= b->last_offset; at++) {
 		const struct fact *f = truth_at(truth, at);
 
 		if (at < truth->n && f->base_offset == UNSEEN)

@@ -54,6 +54,7 @@ struct cluster {
 	struct sim_node *broker[SIM_BROKERS_MAX]; /* ids 1, 2, ... */
 	int n_brokers;
 	struct disk *backup[SIM_BROKERS_MAX]; /* restore.h; NULL: none was taken */
+	bool was_overwritten[SIM_BROKERS_MAX]; /* by its backup */
 	struct sim_topic topic[SIM_TOPICS_MAX];
 	int n_topics;
 	struct client *client[SIM_CLIENTS_MAX];

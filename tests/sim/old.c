@@ -184,9 +184,9 @@ static void tell_topic(struct writing *w, struct sim_topic *t)
 			ids[k] = (first + i + k) % w->swarm->brokers + 1;
 		p.topic_id = m.id;
 		p.partition = i;
-		p.replicas = p.isr = ids;
+		p.replicas = p.isr = p.last_known_elr = ids;
 		p.n_replicas = (size_t)t->rf;
-		p.n_isr = 1;
+		p.n_isr = p.n_last_known_elr = 1;
 		p.leader = -1;
 		p.leader_epoch = p.partition_epoch = (int32_t)past->epoch;
 		apply(w, WEIR__METADATA_RECORD__BODY_PARTITION, &p);

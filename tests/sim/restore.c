@@ -1,6 +1,8 @@
 /* restore.c - see restore.h. */
 #include "tests/sim/restore.h"
 
+#include <stdio.h>
+
 #include "tests/sim/disk.h"
 #include "tests/sim/names.h"
 #include "tests/sim/strike.h"
@@ -45,11 +47,28 @@ void restore_broker(struct cluster *c, int broker, enum restore_method method)
 		keep_identities(m->disk, c->backup[broker]);
 	m->losses++;
 	check_expect_rot(c, broker);
+	c->was_overwritten[broker] |= method == RESTORE_OVERWRITE;
+	for (int t = 0; t < c->n_topics; t++)
+		for (int i = 0; i < SIM_PARTITIONS_MAX; i++)
+			c->topic[t].truth[i].views[broker].is_restored = true;
+}
+
+static bool has_stopped_cleanly(const struct sim_node *node, int n_dirs)
+{
+	char path[64];
+
+	for (int i = 0; i < n_dirs; i++) {
+		snprintf(path, sizeof(path), "%s/.kafka_cleanshutdown", sim_log_dir(i));
+		if (!disk_has(node->machine->disk, path))
+			return false;
+	}
+	return true;
 }
 
 /* The first strike takes a backup, and so does every third one.  The others end the broker, by a
- * kill or a controlled shutdown, and restore it.  A roll-back is left to the scenes: until a
- * follower reports it, the restored leader breaks rules that hold everywhere else. */
+ * kill or a controlled shutdown, and restore it.  A roll-back, and a copy over a broker that did not
+ * stop cleanly, may leave no trace and are left to the scenes: until a follower reports it, the
+ * restored leader breaks rules that hold everywhere else. */
 static void restore_when_down(void *x, void *y)
 {
 	struct nemesis *n = x;
@@ -65,7 +84,10 @@ static void restore_when_down(void *x, void *y)
 		return;
 	}
 	if (nemesis_may_lose(n, node))
-		restore_broker(c, broker, fault->n % 4 == 3 ? RESTORE_OVERWRITE : RESTORE_REPLACE);
+		restore_broker(c, broker,
+			       fault->n % 4 == 3 && has_stopped_cleanly(node, n->swarm->log_dirs)
+				       ? RESTORE_OVERWRITE
+				       : RESTORE_REPLACE);
 	world_at(c->world, c->world->now_us + fault->for_us, nemesis_bring_up, node, NULL);
 }
 

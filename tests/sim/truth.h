@@ -27,6 +27,7 @@ struct view {                  /* what was last seen of a replica */
 	bool is_known, is_leader, is_pending;
 	bool is_harmed;    /* a bad disk ended the last life: only what was durable counts */
 	bool is_rotten;    /* bytes of it went bad by themselves: nothing counts */
+	bool is_restored;  /* from a backup, since it was last seen */
 	bool took_records; /* as a follower, in this leader epoch */
 	int32_t leader_epoch, partition_epoch;
 	int64_t log_start, high_watermark, log_end;
