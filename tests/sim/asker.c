@@ -119,7 +119,7 @@ static void ask_epoch(struct asker *a)
 	struct offset_for_leader_epoch_request_partition part;
 
 	a->newest = a->client.epoch[a->topic][a->partition];
-	a->epoch = (int32_t)prng_below(&a->client.env->prng, (uint64_t)a->newest + 1);
+	a->epoch = (int32_t)prng_below(&a->client.env->prng, (uint64_t)a->newest + 2);
 	schema_init(&offset_for_leader_epoch_request_schema, &q);
 	schema_init(&offset_for_leader_epoch_request_topic_schema, &topic);
 	schema_init(&offset_for_leader_epoch_request_partition_schema, &part);
@@ -178,7 +178,7 @@ static void on_offset(void *arg, enum err e, const void *reply)
 }
 
 /* What comes before the end is of that epoch or an older one, what comes at it of a newer one; the
- * newest epoch has no end yet. */
+ * newest epoch has no end yet, and a later one is undefined (KAFKA-6857). */
 static void on_epoch(void *arg, enum err e, const void *reply)
 {
 	struct asker *a = arg;
@@ -190,7 +190,11 @@ static void on_epoch(void *arg, enum err e, const void *reply)
 	a->is_asking = false;
 	if (!p || p->error_code != KERR_NONE)
 		client_refresh(&a->client);
-	if (!truth || a->epoch == a->newest || p->leader_epoch == a->newest ||
+	if (truth && a->newest >= 0 && a->epoch > a->newest && p->end_offset >= 0)
+		rule_broken(10, "%s-%d: epoch %d has not begun, and ends at %lld, says a leader",
+			    a->client.cluster->topic[a->topic].name, a->partition, a->epoch,
+			    (long long)p->end_offset);
+	if (!truth || a->epoch >= a->newest || p->leader_epoch == a->newest ||
 	    p->end_offset <= truth->log_start || p->end_offset >= truth->n)
 		return;
 	for (int64_t at = p->end_offset - 1; at <= p->end_offset; at++) {

@@ -97,7 +97,7 @@ mutant follower_never_truncates broker/shard/follow_apply.c \
 mutant follower_is_never_told_to_truncate broker/shard/read.c \
 	's/\t\top->diverging = end;/\t\t;/'
 mutant last_fetched_epoch_is_forgotten_KAFKA_15510 broker/shard/follow_ask.c \
-	's/epoch_cache_latest\(&p->epochs\);/EPOCH_NONE;/'
+	's/reconcile_fetch_epoch\(p\);/EPOCH_NONE;/'
 by scene/what_is_left_after_a_cut_is_not_committed_by_it
 mutant hw_before_truncation_KAFKA_14704 broker/shard/follow_apply.c \
 	's/(\treturn truncate_at\(p, to, r->high_watermark\);)/\tpartition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED, .now_ms = env_mono_ms(p->shard->env), .appended = { plog_end(p->log), INT64_MAX \/ 2, 0 } });\n$1/'
@@ -132,7 +132,7 @@ by scene/an_eligible_replica_loses_its_power
 mutant any_boot_will_do_KIP_966 broker/log/run_marker.c 's/uuid_eq\(boot, was\)/true/'
 by scene/rot_in_an_eligible_replica_keeps_it_from_leading
 mutant damage_is_kept_quiet broker/shard/partition_open.c \
-	's/return \(is_whole [^;]*r->corrupt_offset < j->options\.recovery_point;/return false;/'
+	's/return is_damage_unexpected\(j\);/return false;/'
 mutant leader_epoch_stays_KAFKA_18106 controller/core/election.c \
 	's/if \(to->leader != was->leader \|\|/if ((to->leader >= 0 \&\& to->leader != was->leader) ||/; s/to->leader_epoch \+= \(/to->leader_epoch += was->leader >= 0 \&\& (/'
 mutant metadata_is_not_synced controller/server/mlog.c \
