@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # mutants_clocks.sh: wrong clocks, and files that differ; mutants_list.sh reads this file.
 by scene/a_leader_a_year_ahead_deletes_nothing
 mutant a_broker_trusts_its_own_clock broker/link/link.c \
