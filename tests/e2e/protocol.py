@@ -79,7 +79,7 @@ def only_brokers_write_to_internal_topics():
                 {"topic_id": topics(c)[name]["topic_id"], "partition_data": [{"index": 0, "records": b"x" * 70}]}])
             expect_eq(one_of(one_of(by_id, "responses"), "partition_responses")["error_code"], INVALID_TOPIC, "by id")
             expect_eq(values(c, name), [], f"records of {name}")
-            got = send(producer(c, client_id="__admin_client"), name, "repaired")
+            got = send(producer(c, client_id="__admin_client"), name, "repaired", key="k")    # they are compacted
             expect(not got.error, f"{name} by the admin client: {got.error}")
 
 

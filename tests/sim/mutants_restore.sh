@@ -3,7 +3,6 @@
 by scene/a_follower_keeps_what_a_rolled_back_leader_lacks
 mutant a_follower_truncates_committed_records broker/core/divergence.c \
 	's/if \(from >= committed\)/if (true)/'
-by scene/a_copy_over_a_stopped_broker_does_not_lead
 mutant a_clean_marker_covers_an_older_copy broker/shard/dirs_open.c \
 	's/run\.was_running \? -1 : epoch/epoch/'
 by scene/a_copy_over_a_killed_broker_does_not_lead

@@ -9,6 +9,8 @@ def producer(cluster, **conf):
     base = {"bootstrap.servers": cluster.bootstrap, "acks": "all", "linger.ms": 0,
             "message.timeout.ms": int(30000 * PATIENCE), "socket.timeout.ms": 10000}
     base.update({k if k.endswith("_cb") else k.replace("_", "."): v for k, v in conf.items()})
+    if "transactional.id" in base:    # librdkafka refuses a shorter one
+        base.setdefault("transaction.timeout.ms", max(60000, base["message.timeout.ms"]))
     return Producer(base)
 
 
