@@ -17,7 +17,7 @@ mutant a_conflict_is_decided_without_the_operator controller/core/ctl_divergence
 by e2e/restored_broker.py:tombstones
 mutant a_restored_replica_keeps_deleted_keys broker/core/divergence.c \
 	's/leaders > own &&/false \&\&/'
-by schedule/a_response_arrives_after_the_log_was_emptied
+by story/follower_test
 mutant an_emptied_log_takes_an_earlier_response broker/shard/follow_apply.c \
 	's/\{\n\tfollow_drop_responses\(p\);\n/{\n/'
 by schedule/an_overlay_leaves_a_newer_recovery_point

@@ -21,6 +21,7 @@ static void write_around_a_backup(struct stage *s, int min_isr)
 {
 	open_stage(s, &(struct staging){ .min_isr = min_isr });
 	acked(s, "M1", ALL);
+	pass_ms(s, 61000); /* the backup has checkpoints, or newer ones would show an overlay */
 	restore_take_backup(s->cluster, X);
 	acked(s, "M2", ALL);
 	wait_watermark(s, Y, 2);
