@@ -66,9 +66,9 @@ static bool has_stopped_cleanly(const struct sim_node *node, int n_dirs)
 }
 
 /* The first strike takes a backup, and so does every third one.  The others end the broker, by a
- * kill or a controlled shutdown, and restore it.  A roll-back, and a copy over a broker that did not
- * stop cleanly, may leave no trace and are left to the scenes: until a follower reports it, the
- * restored leader breaks rules that hold everywhere else. */
+ * kill or a controlled shutdown, and restore it.  A roll-back, and a copy over a broker that did
+ * not stop cleanly, may leave no trace and are left to the scenes: until a follower reports it,
+ * the restored leader breaks rules that hold everywhere else. */
 static void restore_when_down(void *x, void *y)
 {
 	struct nemesis *n = x;

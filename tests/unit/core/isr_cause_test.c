@@ -41,9 +41,10 @@ static void append(struct replica *r, int64_t end)
 static void fetched(struct replica *r, int32_t peer, int64_t broker_epoch, int64_t offset,
 		    int64_t now_ms)
 {
-	step(r, (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
-					.now_ms = now_ms,
-					.fetched = { peer, broker_epoch, offset, 0, false, 0 } });
+	step(r, (struct replica_event){
+			.kind = REPLICA_EV_FETCHED_BY,
+			.now_ms = now_ms,
+			.fetched = { peer, broker_epoch, offset, 0, false, 0, false } });
 }
 
 static void answered(struct replica *r, int32_t partition_epoch)
