@@ -44,7 +44,7 @@ static void fetched(struct replica *r, int32_t peer, int64_t broker_epoch, int64
 	step(r, (struct replica_event){
 			.kind = REPLICA_EV_FETCHED_BY,
 			.now_ms = now_ms,
-			.fetched = { peer, broker_epoch, offset, 0, false, 0, false } });
+			.fetched = { peer, broker_epoch, offset, 0, false, 0, false, false } });
 }
 
 static void answered(struct replica *r, int32_t partition_epoch)

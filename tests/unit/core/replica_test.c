@@ -54,10 +54,10 @@ static void append(struct replica *r, int64_t end)
 
 static void fetched(struct replica *r, int32_t peer, int64_t offset, int64_t now_ms)
 {
-	step(r,
-	     (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
-				     .now_ms = now_ms,
-				     .fetched = { peer, 100 + peer, offset, 0, false, 0, false } });
+	step(r, (struct replica_event){
+			.kind = REPLICA_EV_FETCHED_BY,
+			.now_ms = now_ms,
+			.fetched = { peer, 100 + peer, offset, 0, false, 0, false, false } });
 }
 
 static void answer(struct replica *r, enum replica_verdict v, int32_t partition_epoch, uint32_t isr)
@@ -360,11 +360,11 @@ TEST(joiner_whose_epoch_differs_from_metadata_waits)
 	assign(&r, 1001, (struct given){ 1, 5, 11, { 1, 2, 0 }, false });
 	step(&r, (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
 					 .now_ms = 1002,
-					 .fetched = { 3, 500, 0, 0, false, 0, false } });
+					 .fetched = { 3, 500, 0, 0, false, 0, false, false } });
 	EXPECT(!fx.propose_isr);
 	step(&r, (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
 					 .now_ms = 1002,
-					 .fetched = { 3, -1, 0, 0, false, 0, false } });
+					 .fetched = { 3, -1, 0, 0, false, 0, false, false } });
 	EXPECT(fx.propose_isr); /* -1: it does not say, and is believed */
 }
 
@@ -577,9 +577,10 @@ static uint32_t isr_after_a_late_append(int32_t unseen_ms, int64_t append_ms, in
 	struct replica r = leader_of_three();
 
 	fetched(&r, 2, 0, 1000);
-	step(&r, (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
-					 .now_ms = 1000,
-					 .fetched = { 3, 103, 0, 0, false, unseen_ms, false } });
+	step(&r,
+	     (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
+				     .now_ms = 1000,
+				     .fetched = { 3, 103, 0, 0, false, unseen_ms, false, false } });
 	for (int64_t i = 0; i < 2; i++) /* the second finds it behind already */
 		step(&r, (struct replica_event){ .kind = REPLICA_EV_APPENDED,
 						 .now_ms = append_ms + 500 * i,
