@@ -121,7 +121,8 @@ def a_terminal_is_asked_and_a_script_is_warned():
         expect("warning: script: up to 10 of 10 records" in done.stderr, done.stderr)
         expect_eq(c.weir("configs", "set", "topics/script", "flush.ms=1", "-o", "csv").stdout.splitlines()[0].count(","),
                   4, "commas of the CSV header")
-        wait_for(lambda: not any(values(c, t) for t in ("asked", "yes", "script")), 60, "the records are deleted")
+        wait_for(lambda: [c.json("partitions", "offsets", t)["items"][0]["start"] for t in ("asked", "yes", "script")] == [10] * 3,
+                 60, "the records to be deleted")
 
 
 @test
