@@ -11,6 +11,7 @@
 #include "broker/shard/persist.h"
 #include "broker/shard/read.h"
 #include "broker/shard/shard.h"
+#include "broker/shard/space.h"
 #include "common/meta/restoring.h"
 
 #define GROUP_BATCHES 64
@@ -185,6 +186,8 @@ static enum err write_group(struct partition *p, const struct write_group *g)
 	struct plog_appended done;
 	enum err e;
 
+	if (!space_admits_append(p))
+		return ERR_NOSPACE;
 	if (g->v[0].view.base_offset > plog_end(p->log) && (e = plog_expect_holes(p->log)))
 		return e;
 	if ((e = plog_append(p->log, g->v, g->n, now_ms, &done)))
@@ -195,6 +198,7 @@ static enum err write_group(struct partition *p, const struct write_group *g)
 		counts_add(&p->shard->counts, p->counts, COUNT_BYTES_IN, g->v[i].view.size);
 		counts_add(&p->shard->counts, p->counts, COUNT_RECORDS_IN, g->v[i].view.n_records);
 		partition_note(p, &g->v[i].view, now_ms);
+		space_note_append(p, g->v[i].view.size);
 	}
 	partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
 						   .now_ms = env_mono_ms(p->shard->env),
