@@ -35,6 +35,10 @@ class Failed(Exception):
     """A test's expectation does not hold."""
 
 
+class Skipped(Exception):
+    """The machine lacks something that the test needs; the message names it."""
+
+
 def expect(ok, why):
     if not ok:
         raise Failed(why)
@@ -288,6 +292,8 @@ def main():
         try:
             fn()
             print(f"PASS {fn.__name__} ({time.monotonic() - start:.1f} s)", flush=True)
+        except Skipped as why:
+            print(f"SKIP {fn.__name__} {why}", flush=True)
         except Failed as why:
             failed += 1
             print(f"FAIL {fn.__name__} {why}", flush=True)
