@@ -18,6 +18,7 @@
 #include "kafka/metadata.h"
 #include "kafka/produce.h"
 #include "tests/lib/kclient.h"
+#include "tests/lib/ports.h"
 #include "tests/lib/test.h"
 
 #define WARM_UP 500
@@ -111,7 +112,7 @@ static bool begin(struct rig *r)
 	const char *dir = test_tmpdir();
 	struct env *env;
 	char why[512] = "", text[1024];
-	int port = 21330 + (int)(getpid() % 60);
+	int port = test_take_port();
 
 	*r = (struct rig){ 0 };
 	r->controller = spawn_controller(dir, port);

@@ -3,6 +3,7 @@
 #include "common/wire/kerr.h"
 #include "controller/server/mlog_disk.h"
 #include "tests/lib/fakebroker.h"
+#include "tests/lib/ports.h"
 #include "tests/lib/test.h"
 
 #include <fcntl.h>
@@ -13,9 +14,6 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
-
-#define PORT_FIRST 21200
-#define PORTS 1000
 
 struct rig {
 	char dir[256];
@@ -93,13 +91,8 @@ static int stop(struct rig *r, int signo)
 
 static bool rig_init(struct rig *r, const char *extra)
 {
-	static int32_t next;
-
-	*r = (struct rig){ .extra = extra };
+	*r = (struct rig){ .extra = extra, .port = test_take_port() };
 	(void)snprintf(r->dir, sizeof(r->dir), "%s", test_tmpdir());
-	do
-		r->port = PORT_FIRST + (getpid() % 50 * 20 + next++) % PORTS;
-	while (is_listening(r));
 	for (int32_t i = 0; i < 4; i++)
 		fake_init(&r->b[i], i, r->port);
 	return start(r);

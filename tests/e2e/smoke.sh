@@ -4,7 +4,10 @@
 set -u
 bin=$(realpath "${BUILD:-build/release}")
 dir=$(mktemp -d)
-base=${SMOKE_PORT:-21320}
+# The ports stay reserved as long as this helper runs.
+coproc { PYTHONPATH=$(dirname "$0") exec python3 -c \
+	'from lib.ports import free_base_port; print(free_base_port(1), flush=True); input()'; }
+read -r base <&"${COPROC[0]}"
 brokers=127.0.0.1:$((base + 1)),127.0.0.1:$((base + 2)),127.0.0.1:$((base + 3))
 trap 'kill -9 $(jobs -p) 2>/dev/null; wait 2>/dev/null; rm -rf "$dir"' EXIT
 

@@ -23,6 +23,7 @@
 #include "kafka/metadata.h"
 #include "kafka/produce.h"
 #include "tests/lib/kclient.h"
+#include "tests/lib/ports.h"
 #include "tests/lib/test.h"
 
 enum { BROKERS = 3, SHARDS = 2, PARTITIONS = 2, WINDOW = 5, RECORDS = 8, RECORD_BYTES = 128 };
@@ -60,18 +61,6 @@ static int64_t now_us(void)
 
 /* ---- the cluster ----------------------------------------------------------------------------- */
 
-static int free_port(void)
-{
-	struct sockaddr_in a = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
-	socklen_t n = sizeof(a);
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-	EXPECT_EQ(bind(fd, (struct sockaddr *)&a, n), 0);
-	EXPECT_EQ(getsockname(fd, (struct sockaddr *)&a, &n), 0);
-	close(fd);
-	return ntohs(a.sin_port);
-}
-
 static void *run_loops(void *arg)
 {
 	loops_run(arg);
@@ -84,7 +73,7 @@ static bool start_controller(struct rig *r)
 	char why[512] = "", text[3][300];
 	enum err e = ERR_OK;
 
-	r->controller_port = free_port();
+	r->controller_port = test_take_port();
 	snprintf(text[0], sizeof(text[0]), "node.id=100");
 	snprintf(text[1], sizeof(text[1]), "listeners=CONTROLLER://127.0.0.1:%d",
 		 r->controller_port);
@@ -117,7 +106,7 @@ static bool start_broker(struct rig *r, int id)
 		 "controller.quorum.bootstrap.servers=127.0.0.1:%d\n"
 		 /* Checkpoints are written every few seconds, busy or idle: not in this minute. */
 		 "replica.high.watermark.checkpoint.interval.ms=3600000\n",
-		 id, free_port(), r->dir, id, r->controller_port);
+		 id, test_take_port(), r->dir, id, r->controller_port);
 	boot_init(&b->boot);
 	e = boot_conf(&b->boot, str_of(text), "test", why, sizeof(why));
 	if (!e)

@@ -9,7 +9,6 @@ import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -17,6 +16,7 @@ import time
 import traceback
 
 from . import live
+from .ports import PORT_STEP, free_base_port  # noqa: F401 (tests import both from here)
 
 # The folder of the programs, as `make` hands it over.
 BUILD = os.environ.get("BUILD", "build/release")
@@ -59,34 +59,6 @@ def wait_for(condition, seconds, what):
         if time.monotonic() > end:
             raise Failed(f"not within {seconds * PATIENCE:.0f} s: {what}")
         time.sleep(0.02)
-
-
-PORT_STEP = 100     # from one node's port to the next one's, as `weir local up` does
-
-
-def free_base_port(nodes=3):
-    """A base such that base, base+1, base+100, base+101 ... are free and below the range that the
-    kernel hands to clients: there a killed broker's port may be a client's by the time the broker
-    comes back."""
-    with open("/proc/sys/net/ipv4/ip_local_port_range") as f:
-        lowest = min(int(f.read().split()[0]), 32768)
-    room = lowest - 9100 - nodes * PORT_STEP
-    for step in range(0, room, 7):
-        base = 9100 + (os.getpid() * 7 + step) % room
-        ports = [base + node * PORT_STEP + d for node in range(nodes) for d in (0, 1)]
-        socks = []
-        try:
-            for p in ports:
-                s = socket.socket()
-                socks.append(s)
-                s.bind(("127.0.0.1", p))
-            return base
-        except OSError:
-            continue
-        finally:
-            for s in socks:
-                s.close()
-    raise Failed("no free ports")
 
 
 class Cluster:
