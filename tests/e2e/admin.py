@@ -9,7 +9,7 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send, send_ok, values
-from lib.cluster import BUILD, PATIENCE, Cluster, Failed, expect, expect_eq, main, test, wait_for
+from lib.cluster import BUILD, PATIENCE, Cluster, Failed, Skipped, expect, expect_eq, main, test, wait_for
 from lib.msg import call
 from lib.wire import Reader, ask, compact, set_config, uvarint
 
@@ -511,8 +511,7 @@ def kafka_python_administers():
         from kafka.admin import NewPartitions as Grow
         from kafka.admin import NewTopic as Topic
     except ImportError as why:
-        print(f"SKIP kafka-python is not usable here: {why}")
-        return
+        raise Skipped(f"kafka-python is not usable here: {why}") from why
     with Cluster() as c:
         a = KafkaAdminClient(bootstrap_servers=c.bootstrap.split(","))
         a.create_topics([Topic("t", 2, 3)])

@@ -18,7 +18,7 @@ from confluent_kafka import Consumer, KafkaError, TopicPartition
 from lib import shape
 from lib.clients import producer, send, send_ok
 from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, test, wait_for
-from lib.disk import NotHere, Small
+from lib.disk import Small
 from lib.msg import call
 from lib.secure import Secure
 
@@ -392,12 +392,15 @@ def a_failed_write_leaves_the_previous_backup():
                               check=False)
         expect(done.returncode == 1 and "cannot write" in done.stderr, done.stderr)
         expect_eq((files(d), backup(c, "verify", d)["records"]), (before, 1), "the backup")
+
+
+@test
+def a_full_backup_disk_is_reported_and_left_empty():
+    with cluster() as c:
+        c.create("t", rf=1)
+        write(c, "t", ["x" * 10000] * 300)
         os.mkdir(small := f"{c.dir}/small")
-        try:
-            disk = Small(small, 1)
-        except NotHere as why:
-            print(f"SKIP a_full_backup_disk {why}")
-            return
+        disk = Small(small, 1)
         try:
             refused(c, 1, "backup disk is full", "create", small)
             expect_eq(files(small), {}, "files of the failed run")

@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import shutil
 import signal
 import socket
 import subprocess
@@ -13,7 +12,7 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import live, shape
-from lib.cluster import PATIENCE, WEIR, Cluster, Failed, expect, expect_eq, main, test, wait_for
+from lib.cluster import PATIENCE, WEIR, Cluster, Failed, expect, expect_eq, main, require_tools, test, wait_for
 
 
 def weir(*args, env=None, stdin=None):
@@ -144,16 +143,15 @@ def completion_offers_words_and_flags():
 
 @test
 def shells_accept_their_completion():
-    for shell, check in (("bash", ["-n"]), ("zsh", ["-n"]), ("fish", ["-n"])):
-        if not shutil.which(shell):
-            continue
-        script = weir("completion", shell)[1]
-        run = subprocess.run([shell, *check], input=script, text=True, stderr=subprocess.PIPE, timeout=30)
-        expect_eq((run.returncode, run.stderr), (0, ""), shell)
     script = weir("completion", "bash")[1] + "COMP_LINE='%s topics cre'; COMP_POINT=${#COMP_LINE}; _weir; " \
         'echo "${COMPREPLY[@]}"' % WEIR
     run = subprocess.run(["bash", "-c", script], stdout=subprocess.PIPE, text=True, timeout=30)
     expect_eq(run.stdout, "create\n", "what bash completes")
+    for shell in ("bash", "zsh", "fish"):
+        require_tools(shell)
+        script = weir("completion", shell)[1]
+        run = subprocess.run([shell, "-n"], input=script, text=True, stderr=subprocess.PIPE, timeout=30)
+        expect_eq((run.returncode, run.stderr), (0, ""), shell)
 
 
 @test
@@ -166,8 +164,7 @@ def manual_pages_are_clean():
             expect(code == 0 and page.startswith(".Dd"), f"man {words}: {err}")
             with open(os.path.join(d, "-".join(["weir", *words]) + ".1"), "w") as f:
                 f.write(page)
-        if not shutil.which("mandoc"):
-            return
+        require_tools("mandoc")
         run = subprocess.run(["mandoc", "-T", "lint", *sorted(os.listdir(d))], cwd=d, stdout=subprocess.PIPE,
                              text=True, timeout=60)
         # Pages that are not installed cannot be found; that says nothing about ours.

@@ -7,7 +7,7 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, read_all, send_ok, values
-from lib.cluster import BUILD, PATIENCE, Cluster, expect, expect_eq, main, test
+from lib.cluster import BUILD, PATIENCE, Cluster, Skipped, expect, expect_eq, main, test
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 
@@ -98,8 +98,7 @@ def kafka_python_produces_and_consumes():
     try:
         from kafka import KafkaConsumer, KafkaProducer, TopicPartition
     except ImportError as why:
-        print(f"SKIP kafka-python is not usable here: {why}")
-        return
+        raise Skipped(f"kafka-python is not usable here: {why}") from why
     with Cluster() as c:
         c.create("t", partitions=2)
         p = KafkaProducer(bootstrap_servers=c.bootstrap.split(","), acks="all")

@@ -14,7 +14,7 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send, send_ok, values
-from lib.cluster import BUILD, Cluster, end_process, expect, expect_eq, main, test, wait_for
+from lib.cluster import BUILD, Cluster, Skipped, end_process, expect, expect_eq, main, test, wait_for
 from lib.history import Load, equal_replicas
 
 SECONDS = float(os.environ.get("CHAOS_SECONDS", "8"))
@@ -30,7 +30,7 @@ def sh(cmd, check=True):
 
 
 def enter_namespace():
-    """Runs this program again inside namespaces of its own; False where that is not allowed."""
+    """Runs this program again inside namespaces of its own; skips the tests where that is not allowed."""
     if os.environ.get("WEIR_CUTS") == "inside":
         sh("mount -t tmpfs run /run; ip link set lo up; ip link add br0 type bridge; ip link set br0 up;"
            f"ip addr add 10.99.0.{HERE}/24 dev br0")
@@ -38,12 +38,11 @@ def enter_namespace():
             sh(f"ip netns add w{node}; ip link add v{node} type veth peer name eth0 netns w{node};"
                f"ip link set v{node} master br0 up; ip -n w{node} addr add 10.99.0.{node}/24 dev eth0;"
                f"ip -n w{node} link set eth0 up; ip -n w{node} link set lo up")
-        return True
+        return
     probe = sh("unshare -n -m sh -ec 'mount -t tmpfs run /run; ip link add br0 type bridge; ip netns add w;"
                "ip link add v type veth peer name eth0 netns w; ip -n w neigh help 2>/dev/null || true'", check=False)
     if probe.returncode:
-        print(f"SKIP cuts {probe.stdout.strip().splitlines()[-1:]}")
-        return False
+        raise Skipped(f"cannot make network namespaces: {probe.stdout.strip().splitlines()[-1]}")
     os.environ["WEIR_CUTS"] = "inside"
     os.execvp("unshare", ["unshare", "-n", "-m", sys.executable, *sys.argv])
 
@@ -219,5 +218,4 @@ def random_cuts():
 
 
 if __name__ == "__main__":
-    if enter_namespace():
-        main()
+    main(setup=enter_namespace)

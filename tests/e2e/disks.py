@@ -12,8 +12,8 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import live
 from lib.clients import producer, send, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
-from lib.disk import NotHere, Small, with_small_disk
+from lib.cluster import Cluster, Skipped, expect, expect_eq, main, require_tools, test, wait_for
+from lib.disk import Small, with_small_disk
 from lib.history import equal_replicas
 from lib.kafka_dump import check_with_kafka
 
@@ -152,8 +152,7 @@ def a_dead_disk_takes_the_directory_offline():
         try:
             fcntl.ioctl(fd, EXT4_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
         except OSError as why:
-            print(f"SKIP a_dead_disk_takes_the_directory_offline {why}")
-            return
+            raise Skipped(f"ext4 cannot be shut down here: {why}") from why
         finally:
             os.close(fd)
         send_ok(producer(c), "t", b"after")
@@ -175,11 +174,7 @@ def one_of_two_directories_fails():
         with open(conf, "w") as f:
             f.write(text.replace("/data", "/data," + more, 1))
         os.mkdir(more)
-        try:
-            disk = Small(more, 16, "ext4")
-        except (NotHere, OSError, subprocess.CalledProcessError) as why:
-            print(f"SKIP one_of_two_directories_fails {why}")
-            return
+        disk = Small(more, 16, "ext4")
         try:
             c.restart(1)
             c.create("t", [[1, 2, 3]] * 6, min_insync_replicas=2)
@@ -192,8 +187,7 @@ def one_of_two_directories_fails():
             try:
                 fcntl.ioctl(fd, EXT4_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
             except OSError as why:
-                print(f"SKIP one_of_two_directories_fails {why}")
-                return
+                raise Skipped(f"ext4 cannot be shut down here: {why}") from why
             finally:
                 os.close(fd)
             send_ok(producer(c), "t", b"after", partition=there[0])
@@ -230,9 +224,7 @@ def tampered(pid, calls, how):
 @test
 def topics_of_one_name_never_share_a_directory():
     """One is deleted while its directories are made, and the next is there before they have gone."""
-    if not shutil.which("strace"):
-        print("SKIP topics_of_one_name_never_share_a_directory no strace")
-        return
+    require_tools("strace")
     with Cluster(brokers=1, conf={"num.io.threads": 16}) as c:
         with tampered(c.nodes[1]["pid"], "/^mkdir", "delay_exit=1s"):
             c.weir("topics", "create", "t", "-p", "3", "--no-wait")
@@ -250,9 +242,7 @@ def topics_of_one_name_never_share_a_directory():
 
 @test
 def a_failed_write_fences_the_directory():
-    if not shutil.which("strace"):
-        print("SKIP a_failed_write_fences_the_directory no strace")
-        return
+    require_tools("strace")
     with Cluster() as c:
         c.create("t", [[1, 2, 3]], min_insync_replicas=2)
         send_ok(producer(c), "t", b"before")
@@ -281,8 +271,7 @@ def blocks_ahead_go_back_after_a_kill():
         size, spare = log_of(c, 1)
         expect_eq(size, len(c.log_bytes(1, "t")), "the file's size")
         if spare < 1 << 20:
-            print("SKIP blocks_ahead_go_back_after_a_kill this file system reserves nothing")
-            return
+            raise Skipped("this file system preallocates no blocks")
         c.kill(1)
         c.restart(1)
         wait_for(lambda: log_of(c, 1)[1] < 1 << 16, 20, "the room to go back")

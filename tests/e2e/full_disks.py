@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 from lib.clients import producer, send, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import Cluster, Skipped, expect, expect_eq, main, test, wait_for
 from lib.disk import with_small_disk
 from lib.history import equal_replicas
 
@@ -219,10 +219,7 @@ def partitions_in_a_lower_layer_of_overlayfs_are_written_and_deleted():
         mounted = subprocess.run(["mount", "-t", "overlay", "-o", options, "weir-test", data],
                                  capture_output=True, text=True, check=False)
         if mounted.returncode:
-            print(f"SKIP partitions_in_a_lower_layer_of_overlayfs_are_written_and_deleted {mounted.stderr.strip()}")
-            os.rmdir(data)
-            os.rename(data + ".lower", data)
-            return
+            raise Skipped(f"cannot mount overlayfs: {mounted.stderr.strip().splitlines()[0]}")
         try:
             c.restart(1)
             send_ok(producer(c), "empty", b"first")

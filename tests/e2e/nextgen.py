@@ -1,31 +1,25 @@
 #!/usr/bin/python3
 """nextgen.py - consumer groups with group.protocol=consumer (KIP-848): nobody stops for a rebalance, a coordinator's
-death costs nothing, and clients of both protocols share a group while an application is upgraded.
-
-With Java and Kafka's jars ($KAFKA_JARS, or `make perf-versus` once) Kafka's own consumer and tools take part."""
+death costs nothing, and clients of both protocols share a group while an application is upgraded."""
 import glob
 import os
 import re
-import shutil
 import subprocess
 import sys
-import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.kafka_dump import DUMP, kafka_tools
 from lib.member import Member, coordinator, is_shared
 from lib.msg import call, call_at
 
-JARS = os.environ.get("KAFKA_JARS") or os.path.abspath("build/kafka/jars")
-HAS_KAFKA = bool(shutil.which("java") and glob.glob(JARS + "/kafka_2.13-*.jar"))
 CONSOLE = "org.apache.kafka.tools.consumer.ConsoleConsumer"
 GROUPS = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"
 
 
-def kafka(c, tool, *args, **kw):
-    return subprocess.Popen(["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", JARS + "/*", tool,
-                             "--bootstrap-server", c.bootstrap, *args],
-                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **kw)
+def kafka(c, tool, *args, stdout=subprocess.PIPE):
+    return subprocess.Popen([*kafka_tools(), tool, "--bootstrap-server", c.bootstrap, *args], stdout=stdout,
+                            stderr=subprocess.STDOUT, text=True)
 
 
 def partition_of(group, partitions=50):
@@ -220,14 +214,16 @@ def records(c, text):
 
 @test
 def kafkas_console_consumer_reads_and_its_tools_describe_it():
-    if not HAS_KAFKA:
-        print("SKIP kafkas_console_consumer: no java, or no Kafka jars (set KAFKA_JARS)")
-        return
     with Cluster() as c:
         c.create("t", partitions=4)
         records(c, "\n".join(map(str, range(1000))))
-        readers = [kafka(c, CONSOLE, "--topic", "t", "--group", "g", "--from-beginning", "--timeout-ms",
-                         str(int(30000 * PATIENCE)), "--command-property", "group.protocol=consumer") for _ in range(2)]
+        with open(f"{c.dir}/read.txt", "a") as out:
+            readers = [kafka(c, CONSOLE, "--topic", "t", "--group", "g", "--from-beginning", "--command-property",
+                             "group.protocol=consumer", stdout=out) for _ in range(2)]
+
+        def read_numbers():
+            with open(out.name) as f:
+                return sorted(map(int, re.findall(r"^(\d+)\n", f.read(), re.M)))
         try:
             wait_for(lambda: coordinator(c, "g") and state(c, "g") == "Stable" and
                      len(call_at(coordinator(c, "g"), "ConsumerGroupDescribe", 1,
@@ -236,20 +232,16 @@ def kafkas_console_consumer_reads_and_its_tools_describe_it():
             expect_eq(len(re.findall(r"console-consumer +2 ", text)), 2, f"members with two partitions in {text}")
             c.kill(c.partition("__consumer_offsets", partition_of("g"))["leader"])
             records(c, "\n".join(map(str, range(1000, 2000))))
-            got = [line for r in readers for line in r.communicate(timeout=90 * PATIENCE)[0].splitlines() if line.isdigit()]
+            wait_for(lambda: set(read_numbers()) == set(range(2000)), 90, "every record to be read")
         finally:
             for r in readers:
                 r.kill()
-        numbers = sorted(map(int, got))
-        missing, twice = sorted(set(range(2000)) - set(numbers)), len(numbers) - len(set(numbers))
-        expect(not missing and not twice, f"{len(missing)} records missing, as {missing[:5]}; {twice} read twice")
+                r.wait()
+        expect_eq(len(read_numbers()), 2000, "records read, duplicates included")
 
 
 @test
 def kafkas_dump_tool_reads_the_groups_records():
-    if not HAS_KAFKA:
-        print("SKIP kafkas_dump_tool: no java, or no Kafka jars (set KAFKA_JARS)")
-        return
     with Cluster(brokers=1) as c:
         c.create("t", partitions=4, rf=1)
         members = [Member(c, "g", ["t"]), Member(c, "g", pattern="t.*", instance="i")]
@@ -258,8 +250,8 @@ def kafkas_dump_tool_reads_the_groups_records():
         members[1].leave(-2)
         log = glob.glob(os.path.join(c.log_dir(1, "__consumer_offsets", partition_of("g")), "*.log"))[0]
         c.weir("local", "down")
-        text = subprocess.run(["java", "-Xmx256m", "-cp", JARS + "/*", "org.apache.kafka.tools.DumpLogSegments",
-                               "--offsets-decoder", "--files", log], stdout=subprocess.PIPE, text=True, check=True).stdout
+        text = subprocess.run([*kafka_tools(), DUMP, "--offsets-decoder", "--files", log],
+                              stdout=subprocess.PIPE, text=True, check=True).stdout
         types = set(re.findall(r'key: {"type":"(\d+)"', text))
         expect(types >= {"3", "5", "6", "7", "8", "16"}, f"types {types}")
         expect("Unknown" not in text and "Could not decode" not in text, text[-2000:])

@@ -6,12 +6,11 @@ its device is gone, as is the page cache."""
 import fcntl
 import glob
 import os
-import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from lib.cluster import Cluster, end_process, expect_eq, is_alive, main, test, wait_for
-from lib.disk import NotHere, Small
+from lib.cluster import Cluster, Skipped, end_process, expect_eq, is_alive, main, test, wait_for
+from lib.disk import Small
 from lib.history import Load
 
 EXT4_IOC_SHUTDOWN, NOLOGFLUSH = 0x8004587d, 2
@@ -21,7 +20,11 @@ TIMES = int(os.environ.get("TIMES", 5))
 class OnItsOwnDisk(Cluster):
     def __init__(self, **conf):
         super().__init__(**conf)
-        self.disk = Small(self.dir, 1024, "ext4")
+        try:
+            self.disk = Small(self.dir, 1024, "ext4")
+        except Skipped:
+            os.rmdir(self.dir)
+            raise
 
     def __exit__(self, *why):
         try:
@@ -52,12 +55,7 @@ class OnItsOwnDisk(Cluster):
 
 @test
 def all_lose_their_power():
-    try:
-        cluster = OnItsOwnDisk(conf={"log.flush.ack": "fsync"})
-    except (NotHere, OSError, subprocess.CalledProcessError) as why:
-        print(f"SKIP all_lose_their_power {why}")
-        return
-    with cluster as c:
+    with OnItsOwnDisk(conf={"log.flush.ack": "fsync"}) as c:
         c.create("t", partitions=3, min_insync_replicas=2)
         os.sync()
         with Load(c, "t", partitions=3, read=False) as load:

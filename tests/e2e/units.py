@@ -10,7 +10,7 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, free_base_port, main, test, wait_for
+from lib.cluster import Cluster, Skipped, expect, expect_eq, free_base_port, main, test, wait_for
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ["BUILD"]
@@ -46,8 +46,7 @@ def why_not():
 def a_kill_under_the_unit_is_no_power_failure():
     reason = why_not()
     if reason:
-        print(f"SKIP a_kill_under_the_unit_is_no_power_failure {reason}")
-        return
+        raise Skipped(reason)
     unit = options("weir-broker@.service")
     program = os.path.join(BUILD, os.path.basename(unit["ExecStart"].split()[0]))
     with Cluster(brokers=1) as c:

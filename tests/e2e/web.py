@@ -8,7 +8,7 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import Cluster, Skipped, expect, expect_eq, main, test, wait_for
 from lib.secure import Secure
 from lib.tls import TlsCluster
 from lib.web import CONF, CONTROLLER_CONF, get, get_json
@@ -149,8 +149,7 @@ def from_afar():
 def other_machines_are_trusted_less():
     own_network = ["unshare", "-Urn", "sh", "-c", f'ip link set lo up && ip address add {AFAR} dev lo && exec "$@"', "_"]
     if subprocess.run([*own_network, "true"], capture_output=True).returncode:
-        print("SKIP other_machines_are_trusted_less: no network namespace can be made here")
-        return
+        raise Skipped("cannot make a network namespace")
     expect_eq(subprocess.run([*own_network, sys.executable, __file__, "--from-afar"]).returncode, 0, "exit status")
 
 

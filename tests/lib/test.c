@@ -15,6 +15,7 @@ static struct {
 	struct test_case *first, **last;
 	struct test_case *running;
 	int failures;
+	const char *skip_reason;
 	char tmpdir[64];
 } t = { .last = &t.first };
 
@@ -85,6 +86,11 @@ bool test_failed(void)
 	return t.failures > 0;
 }
 
+void test_skip(const char *reason)
+{
+	t.skip_reason = reason;
+}
+
 const char *test_tmpdir(void)
 {
 	if (!t.tmpdir[0]) {
@@ -124,6 +130,7 @@ static bool run(struct test_case *c, unsigned seconds)
 {
 	t.running = c;
 	t.failures = 0;
+	t.skip_reason = NULL;
 	alarm(seconds);
 	c->run();
 	alarm(0);
@@ -132,13 +139,15 @@ static bool run(struct test_case *c, unsigned seconds)
 	t.tmpdir[0] = '\0';
 	if (t.failures)
 		printf("FAIL %s (%s), %d checks\n", c->name, c->file, t.failures);
+	else if (t.skip_reason)
+		printf("SKIP %s %s\n", c->name, t.skip_reason);
 	return t.failures == 0;
 }
 
 int main(int argc, char **argv)
 {
 	const char *seconds = getenv("TEST_SECONDS");
-	int passed = 0, failed = 0;
+	int passed = 0, failed = 0, skipped = 0;
 
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	signal(SIGALRM, on_alarm);
@@ -146,11 +155,13 @@ int main(int argc, char **argv)
 	for (struct test_case *c = t.first; c; c = c->next) {
 		if (argc > 1 && !strstr(c->name, argv[1]))
 			continue;
-		if (run(c, seconds ? (unsigned)strtoul(seconds, NULL, 10) : SECONDS_DEFAULT))
-			passed++;
-		else
+		if (!run(c, seconds ? (unsigned)strtoul(seconds, NULL, 10) : SECONDS_DEFAULT))
 			failed++;
+		else if (t.skip_reason)
+			skipped++;
+		else
+			passed++;
 	}
-	printf("%d passed, %d failed\n", passed, failed);
+	printf("%d passed, %d failed, %d skipped\n", passed, failed, skipped);
 	return failed != 0;
 }

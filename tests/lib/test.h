@@ -2,7 +2,7 @@
  *
  * A failed check prints both values, marks its test as failed and goes on.  A test that runs
  * longer than TEST_SECONDS (60) ends the program.  `arena_test reset` runs the tests whose name
- * contains "reset".  The last line is `N passed, N failed`. */
+ * contains "reset".  The last line is `N passed, N failed, N skipped`. */
 #pragma once
 #include "common/base/base.h"
 
@@ -39,6 +39,9 @@ bool test_mem(const void *a, const void *b, size_t n, const char *exprs, const c
 /* Fails with a message of its own, for checks inside loops over seeds. */
 bool test_fail(const char *file, int line, const char *fmt, ...) printf_like(3, 4);
 #define FAIL(...) test_fail(__FILE__, __LINE__, __VA_ARGS__)
+
+/* Reports the running test as skipped, because the machine lacks something; the test then returns. */
+void test_skip(const char *reason);
 
 /* An empty directory that is removed with all it holds when the test ends. */
 const char *test_tmpdir(void);

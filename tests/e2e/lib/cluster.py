@@ -49,6 +49,12 @@ def expect_eq(got, want, what):
         raise Failed(f"{what}: got {got!r}, want {want!r}")
 
 
+def require_tools(*tools):
+    for tool in tools:
+        if not shutil.which(tool):
+            raise Skipped(f"{tool} is not installed")
+
+
 def wait_for(condition, seconds, what):
     """Polls until condition() is true; its last value is returned."""
     end = time.monotonic() + seconds * PATIENCE
@@ -89,10 +95,10 @@ class Cluster:
 
     def __exit__(self, kind, value, tb):
         try:
-            if value is not None:
+            if value is not None and kind is not Skipped:
                 self.show_logs()    # inside: a closed pipe must not leave processes behind
             self.weir("local", "down", check=False, timeout=60)
-            self.sanitizer_reports(raise_on_any=kind is None)
+            self.sanitizer_reports(raise_on_any=kind in (None, Skipped))
             if kind is None:
                 self.check_files()
         finally:
@@ -254,12 +260,18 @@ def test(fn):
     return fn
 
 
-def main():
-    """Runs the file's tests, or those whose name contains one of the arguments."""
+def main(setup=lambda: None):
+    """Runs the file's tests, or those whose name contains one of the arguments.  If setup() raises
+    Skipped, each of them is reported as skipped."""
+    chosen = [fn for fn in TESTS if not sys.argv[1:] or any(a in fn.__name__ for a in sys.argv[1:])]
+    try:
+        setup()
+    except Skipped as why:
+        for fn in chosen:
+            print(f"SKIP {fn.__name__} {why}")
+        sys.exit(0)
     failed = 0
-    for fn in TESTS:
-        if sys.argv[1:] and not any(a in fn.__name__ for a in sys.argv[1:]):
-            continue
+    for fn in chosen:
         start = time.monotonic()
         try:
             fn()

@@ -4,15 +4,11 @@ import shutil
 import subprocess
 import tempfile
 
-from lib.cluster import Cluster, wait_for
-
-
-class NotHere(Exception):
-    """This machine cannot stage the story."""
+from lib.cluster import Cluster, Failed, Skipped, require_tools, wait_for
 
 
 class Small:
-    """A file system of its own size, mounted over a folder; NotHere when this machine cannot."""
+    """A file system of its own size, mounted over a folder; skips the test where mounting is not allowed."""
 
     def __init__(self, path, mib, kind="tmpfs"):
         self.path = path
@@ -23,10 +19,15 @@ class Small:
             self.image = tempfile.NamedTemporaryFile(prefix="weir-e2e-", suffix=".img")
             self.image.truncate(mib << 20)
             mkfs = ["mkfs.btrfs", "-q"] if kind == "btrfs" else ["mkfs.ext4", "-q", "-m", "0"]
+            require_tools(mkfs[0])
             subprocess.run([*mkfs, self.image.name], check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
             cmd = ["mount", "-o", "loop", self.image.name, path]
         self.mount = cmd
-        self.mount_again()
+        require_tools("mount")
+        try:
+            self.mount_again()
+        except Failed as why:
+            raise Skipped(f"cannot mount {kind}: {why}") from why
         shutil.rmtree(os.path.join(path, "lost+found"), ignore_errors=True)
 
     def mount_again(self):
@@ -36,7 +37,7 @@ class Small:
                      f"{self.path} to be unmounted")
         done = subprocess.run(self.mount, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         if done.returncode:
-            raise NotHere(done.stdout.strip())
+            raise Failed(done.stdout.strip().splitlines()[0])
 
     def fill(self, leave=0):
         """A file takes what is left."""
@@ -66,13 +67,7 @@ def with_small_disk(node, mib, story, kind="tmpfs", **conf):
         kept = data + ".kept"
         os.rename(data, kept)
         os.mkdir(data)
-        try:
-            disk = Small(data, mib, kind)
-        except (NotHere, OSError, subprocess.CalledProcessError) as why:
-            print(f"SKIP {story.__name__} {why}")
-            os.rmdir(data)
-            os.rename(kept, data)
-            return
+        disk = Small(data, mib, kind)
         try:
             subprocess.run(["cp", "-a", kept + "/.", data], check=True)
             c.restart(node)

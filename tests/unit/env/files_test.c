@@ -172,8 +172,10 @@ TEST(space_is_told_and_a_full_device_is_no_space)
 	struct file *full = NULL;
 	EXPECT_OK(fs->space(NULL, test_tmpdir(), &free_bytes, &total));
 	EXPECT(free_bytes > 0 && total >= free_bytes);
-	if (access("/dev/full", W_OK) != 0)
+	if (access("/dev/full", W_OK) != 0) {
+		test_skip("/dev/full is not writable");
 		return;
+	}
 	EXPECT_OK(fs->open(NULL, "/dev/full", FILE_WRITE, &full));
 	EXPECT_EQ(fs->writev(full, &(struct file_iov){ "x", 1 }, 1, 0), ERR_NOSPACE);
 	file_put(full);
