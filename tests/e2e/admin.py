@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 """admin.py - administration through Kafka's own APIs, asked of any broker."""
+import itertools
 import os
 import socket
 import struct
 import subprocess
 import sys
-import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send, send_ok, values
@@ -470,10 +470,14 @@ def without_a_controller_the_answer_is_an_error_in_time():
         expect(got is not None, "created without a controller")
         send_ok(producer(c), "t", b"served as before")
         expect_eq(values(c, "t"), [b"served as before"], "records")
-        began = time.monotonic()    # who asks for a topic that is not there gets one, and asks often
-        for n in range(40):
-            call(c, "Metadata", 12, topics=[{"name": f"missing{n}"}], allow_auto_topic_creation=True)
-        expect(time.monotonic() - began < 20 * PATIENCE, "clients wait for topics that nobody can make")
+
+        def send_requests():
+            """A broker that held each of them for the controller would need a quarter of an hour."""
+            for n in itertools.islice(numbers, 20):
+                call(c, "Metadata", 12, topics=[{"name": f"missing{n}"}], allow_auto_topic_creation=True)
+            return next(numbers) > 1000
+        numbers = itertools.count()
+        wait_for(send_requests, 60, "responses to 1,000 Metadata requests for missing topics")
 
 
 @test

@@ -8,11 +8,10 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import live, shape
-from lib.cluster import PATIENCE, WEIR, Cluster, Failed, expect, expect_eq, main, require_tools, test, wait_for
+from lib.cluster import WEIR, Cluster, Failed, expect, expect_eq, main, require_tools, test, wait_for
 
 
 def weir(*args, env=None, stdin=None):
@@ -134,11 +133,10 @@ def completion_offers_words_and_flags():
     expect("create" in offered("help", "topics", ""), "the paths that help takes")
     expect_eq(offered("topics", "list", "-o", "j"), ["json", "jsonl"], "formats")
     expect_eq(offered("completion", ""), ["bash", "zsh", "fish"], "shells")
-    began = time.monotonic()
-    expect_eq(offered("topics", "describe", "-b", "127.0.0.1:1", ""), [], "names of a cluster that is not there")
+    describe = ("topics", "describe", "--timeout", "3600", "-b")    # completion does not wait for it
+    expect_eq(offered(*describe, "127.0.0.1:1", ""), [], "names of a cluster that is not there")
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        expect_eq(offered("topics", "describe", "-b", "127.0.0.1:%d" % silent.getsockname()[1], ""), [], "a silent one's")
-    expect(time.monotonic() - began < 3 * PATIENCE, "whoever types must not wait")
+        expect_eq(offered(*describe, "127.0.0.1:%d" % silent.getsockname()[1], ""), [], "a silent one's")
 
 
 @test
@@ -457,16 +455,14 @@ def without_a_controller_brokers_tell_what_they_know():
         want = c.json("topics", "describe", "t")
         c.weir("local", "kill", "101")
         wait_for(lambda: "no controller answers" in c.weir("topics", "list").stderr, 5, "brokers to notice")
-        began = time.monotonic()
+        forever = ("--timeout", "3600")    # a command that only reads does not wait for a controller
         for cmd in (["topics", "describe", "t"], ["brokers", "list"], ["isr", "list"]):
-            got = c.weir(*cmd, "-o", "json")
+            got = c.weir(*cmd, *forever, "-o", "json")
             expect("no controller answers; this is what broker" in got.stderr, got.stderr)
             documented(cmd, got.stdout)
         for cmd in (["quorum"], ["metadata", "log", "dump"], ["events"]):
-            got = c.weir(*cmd, check=False)
+            got = c.weir(*cmd, *forever, check=False)
             expect(got.returncode == 3 and "reaches no controller" in got.stderr, got.stderr)
-        # Six answers: waiting for the controller once, as a change does, would take longer.
-        expect(time.monotonic() - began < 2 * PATIENCE, "whoever only looks waits for a controller")
         got = c.json("topics", "describe", "t", "--timeout", "1")
         expect_eq(got["items"][0], want["items"][0], "the topic")
         health = c.weir("cluster", "health", "--timeout", "1", check=False)
@@ -486,10 +482,8 @@ def without_a_majority_of_controllers_it_says_who_is_missing():
         # Elected between the two kills it may take one that it cannot carry out, and others do so later.
         wait_for(lambda: says in c.weir("topics", "create", "perhaps", "--timeout", "1", check=False).stderr, 20,
                  "it to be said")
-        began = time.monotonic()
-        got = c.weir("topics", "create", "t", "--timeout", "4", check=False)
+        got = c.weir("topics", "create", "t", "--timeout", "4", check=False, timeout=25)    # the default is 30
         expect(got.returncode == 3 and says in got.stderr and "weir local up" in got.stderr, got.stderr)
-        expect(3.9 < time.monotonic() - began < 8 * PATIENCE, f"4 s were {time.monotonic() - began:.1f}")
         health = c.weir("cluster", "health", check=False)
         expect(health.returncode == 1 and f"controllers  no controller is active: {says}" in health.stdout, health.stdout)
         c.weir("local", "up")

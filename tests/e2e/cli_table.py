@@ -11,7 +11,6 @@ import re
 import subprocess
 import sys
 import tempfile
-import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, Producer, TopicPartition
@@ -266,20 +265,20 @@ def without_waiting_an_answer_comes_at_once():
     quick = (("topics", "create", "a"), ("topics", "alter", "a", "-p", "2"), ("topics", "clone", "a", "b"),
              ("configs", "set", "topics/a", "retention.ms=1000"), ("configs", "unset", "topics/a", "retention.ms"),
              ("topics", "delete", "b", "--yes"), ("leaders", "elect", "t-0"))
-    with Cluster(controller_conf={"broker.session.timeout.ms": 60000, "broker.stall.max.ms": 60000}) as c:
+    with Cluster(controller_conf={"broker.session.timeout.ms": 600000, "broker.stall.max.ms": 600000}) as c:
         c.weir("topics", "create", "t", "--replicas", "1,2,3")
         c.pause(3)
         try:
+            options = ("--timeout", "600", "-b", c.nodes[1]["address"])
             for words in quick:
-                began = time.monotonic()
-                c.weir(*words, "--no-wait", "-b", c.nodes[1]["address"])
-                took = time.monotonic() - began
-                expect(took < 15, f"{' '.join(words)} --no-wait took {took:.1f} s, waiting takes 30")
-            began = time.monotonic()
-            c.weir("topics", "create", "late", "--wait", "2", "-b", c.nodes[1]["address"], check=False)
-            expect(time.monotonic() - began > 1.5, "with --wait nobody was waited for")
+                c.weir(*words, "--no-wait", *options)
+            waiting = subprocess.Popen([WEIR, "topics", "create", "late", *options], stdout=subprocess.DEVNULL)
+            wait_for(lambda: "late" in c.weir("topics", "list", *options).stdout, 30, "the topic to be created")
+            c.weir("topics", "create", "later", "--wait", "1", *options, check=False)
+            expect_eq(waiting.poll(), None, "exit code of a command that must wait for the paused broker")
         finally:
             c.resume(3)
+        expect_eq(waiting.wait(120), 0, "exit code once the broker has the topic")
 
 
 @test

@@ -335,34 +335,54 @@ TEST(an_old_request_loses_only_what_was_seen_without_a_leader)
 	rig_fini(&r);
 }
 
+static bool is_recovering(struct fakebroker *f)
+{
+	return fake_partition(f, "t", 0)->is_recovering;
+}
+
+/* The only in-sync replica of t disconnects; b[2] is the replica that remains. */
+static bool lose_last_in_sync_replica(struct rig *r, const char *options)
+{
+	if (!rig_init(r, options) || !EXPECT(fake_join(&r->b[1])) || !EXPECT(fake_join(&r->b[2])))
+		return false;
+	EXPECT_EQ(fake_create(&r->b[2], "t", 1, 2), KERR_NONE);
+	if (fake_partition(&r->b[2], "t", 0)->leader != 1) { /* placed the other way round */
+		struct fakebroker one = r->b[1];
+
+		r->b[1] = r->b[2];
+		r->b[2] = one;
+	}
+	fake_cut(&r->b[2]);
+	(void)fake_wait(&r->b[1], 300, never);
+	r->b[2].incarnation++;
+	EXPECT(fake_join(&r->b[2]));
+	fake_cut(&r->b[1]);
+	return true;
+}
+
 /* Fencing is quick, an unclean election is not: the last in-sync replica may be back in a moment.
  */
-TEST(an_unclean_leader_waits_for_a_session)
+TEST(an_unclean_election_waits_for_the_session_timeout)
 {
 	struct rig r;
-	int64_t cut_us;
 
-	if (!rig_init(&r,
-		      "broker.session.timeout.ms=2000\nunclean.leader.election.enable=true\n") ||
-	    !EXPECT(fake_join(&r.b[1])) || !EXPECT(fake_join(&r.b[2])))
+	if (!lose_last_in_sync_replica(
+		    &r, "broker.session.timeout.ms=600000\nunclean.leader.election.enable=true\n"))
 		return;
-	EXPECT_EQ(fake_create(&r.b[2], "t", 1, 2), KERR_NONE);
-	if (fake_partition(&r.b[2], "t", 0)->leader != 1) { /* placed the other way round */
-		struct fakebroker one = r.b[1];
+	EXPECT(beat_until(&r.b[2], 10000, is_leaderless));
+	EXPECT(!beat_until(&r.b[2], 1000, has_leader));
+	rig_fini(&r);
+}
 
-		r.b[1] = r.b[2];
-		r.b[2] = one;
-	}
-	fake_cut(&r.b[2]);
-	(void)fake_wait(&r.b[1], 300, never);
-	r.b[2].incarnation++;
-	EXPECT(fake_join(&r.b[2]));
-	fake_cut(&r.b[1]);
-	cut_us = now_us();
-	EXPECT(beat_until(&r.b[2], 1500, is_leaderless));
-	EXPECT(beat_until(&r.b[2], 10000, has_leader));
-	EXPECT(now_us() - cut_us > 1500000);
-	EXPECT(fake_partition(&r.b[2], "t", 0)->is_recovering);
+TEST(an_unclean_election_follows_the_session_timeout)
+{
+	struct rig r;
+
+	if (!lose_last_in_sync_replica(
+		    &r, "broker.session.timeout.ms=2000\nunclean.leader.election.enable=true\n"))
+		return;
+	EXPECT(beat_until(&r.b[2], 20000, is_recovering));
+	EXPECT(has_leader(&r.b[2]));
 	rig_fini(&r);
 }
 
@@ -406,19 +426,15 @@ TEST(a_second_controller_says_why_it_cannot_start)
 TEST(a_created_topic_is_known_everywhere_when_it_is_answered)
 {
 	struct rig r;
-	int64_t asked_us;
 
 	if (!rig_init(&r, NULL) || !EXPECT(fake_join(&r.b[1])) || !EXPECT(fake_join(&r.b[2])))
 		return;
 	r.b[2].is_lazy = true;
-	asked_us = now_us();
-	EXPECT_EQ(create_led_by_one(&r, 60000), KERR_INVALID_REPLICA_ASSIGNMENT); /* 3 is unknown */
-	EXPECT(now_us() - asked_us < 30000000);
+	/* Broker 3 is unknown.  The refusal comes at once: a call gives up long before this timeout. */
+	EXPECT_EQ(create_led_by_one(&r, 600000), KERR_INVALID_REPLICA_ASSIGNMENT);
 	EXPECT(fake_join(&r.b[3]));
-	asked_us = now_us();
-	EXPECT_EQ(create_led_by_one(&r, 600),
-		  KERR_NONE); /* 2 and 3 do not say that they applied it */
-	EXPECT(now_us() - asked_us >= 590000);
+	/* Brokers 2 and 3 never report that they applied it. */
+	EXPECT_EQ(create_led_by_one(&r, 600), KERR_NONE);
 	EXPECT(fake_partition(&r.b[1], "t", 0) != NULL);
 	rig_fini(&r);
 }

@@ -278,11 +278,10 @@ def a_session_ends_unless_the_client_logs_in_again():
             expect_eq((answer[:2], answer[-8:]), (b"\0\0", struct.pack(">q", 3000)), "the login and its lifetime")
         with socket.create_connection((host, int(port)), timeout=10 * PATIENCE) as s:
             log_in(s)
-            time.sleep(1.1)     # sooner a client may not
+            time.sleep(3.1)     # the first session is over by then
             log_in(s)
-            again = time.monotonic()
+            expect(ask(s, METADATA, 1, struct.pack(">i", 0)), "the second authentication did not renew the session")
             wait_for(lambda: not ask(s, METADATA, 1, struct.pack(">i", 0)), 20, "the end of the session")
-            expect(time.monotonic() - again > 2.5, "the second login did not count")
         c.logged("a session is over", "User:alice")
 
 

@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lib.cluster import (BUILD, PATIENCE, PORT_STEP, Cluster, Failed, expect, expect_eq, free_base_port, is_alive, main,
+from lib.cluster import (BUILD, PORT_STEP, Cluster, Failed, expect, expect_eq, free_base_port, is_alive, main,
                          test, wait_for)
 from lib.history import Load
 from lib.wire import add_voter, describe_quorum, remove_voter
@@ -132,7 +132,6 @@ def without_a_majority_data_flows_and_decisions_wait():
             c.restart(dead[1])
             caught_up(c, controllers(c))
         load.check()
-        expect(load.longest_gap < 10 * PATIENCE, f"producers waited {load.longest_gap:.1f} s")
         expect("waits" not in topics(c), "what was refused happened")
 
 

@@ -2,12 +2,11 @@
 """quotas.py - clients that use more than they may are held back, told so, and nobody else is."""
 import os
 import sys
-import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer
 from lib.clients import producer
-from lib.cluster import PATIENCE, Cluster, Failed, expect, expect_eq, main, test, wait_for
+from lib.cluster import Cluster, Failed, expect, expect_eq, main, test, wait_for
 from lib.msg import call
 
 INVALID_REQUEST, UNSUPPORTED_VERSION, QUOTA_EXCEEDED = 42, 35, 89
@@ -19,30 +18,30 @@ def limits(c):
 
 
 def send_all(c, client, n_bytes, topic="t"):
-    """Seconds until all of it is acknowledged, and how long the broker wanted this client to wait."""
+    """Returns whether the broker throttled the producer."""
     waits = []
     p = producer(c, client_id=client, throttle_cb=lambda e: waits.append(e.throttle_time), acks="1",
                  **{"message.timeout.ms": 120000, "socket.timeout.ms": 60000, "batch.size": 100000})
-    begin = time.monotonic()
     for _ in range(n_bytes // 10000):
         p.produce(topic, os.urandom(10000))
         p.poll(0)
     expect_eq(p.flush(120), 0, f"records of {client} that were not acknowledged")
-    return time.monotonic() - begin, waits
+    return any(waits)
 
 
 def read_all(c, client, n_bytes, topic="t"):
+    """Returns whether the broker throttled the consumer."""
+    waits, sizes = [], []
     consumer = Consumer({"bootstrap.servers": c.bootstrap, "group.id": client, "client.id": client,
-                         "auto.offset.reset": "earliest"})
+                         "auto.offset.reset": "earliest", "throttle_cb": lambda e: waits.append(e.throttle_time)})
     consumer.subscribe([topic])
-    begin, got = time.monotonic(), 0
-    while got < n_bytes:
-        m = consumer.poll(1)
-        if m is not None and not m.error():
-            got += len(m.value())
-        expect(time.monotonic() < begin + 120 * PATIENCE, f"{client} has read {got} bytes only")
+
+    def has_read_all():
+        sizes.extend(len(m.value()) for m in consumer.consume(1000, 0.2) if not m.error())
+        return sum(sizes) >= n_bytes
+    wait_for(has_read_all, 120, f"{client} to read {n_bytes} bytes")
     consumer.close()
-    return time.monotonic() - begin
+    return any(waits)
 
 
 @test
@@ -50,16 +49,9 @@ def a_quota_holds_back_one_client_and_no_other():
     with Cluster(brokers=1) as c:
         c.create("t", rf=1)
         c.weir("quotas", "set", "--client-id", "slow", "produce=1MB/s", "fetch=1MB/s")
-        # Ten seconds' worth are free.
-        took, waits = send_all(c, "slow", 14 * 1000000)
-        expect(took > 3, f"14 MB at 1 MB/s were through after {took:.1f} s")
-        expect(any(w > 0 for w in waits), "the client was never told to wait")
-        took, waits = send_all(c, "fast", 14 * 1000000)
-        expect(took < 3 * PATIENCE, f"a client without a quota needed {took:.1f} s")
-        expect(not any(w > 0 for w in waits), "a client without a quota was told to wait")
-        expect(read_all(c, "fast", 14 * 1000000) < 10 * PATIENCE, "reading without a quota")
-        took = read_all(c, "slow", 14 * 1000000)
-        expect(took > 3, f"14 MB at 1 MB/s were read after {took:.1f} s")
+        size = 14 * 1000000     # a burst of ten seconds at the quota's rate is not throttled
+        expect_eq({client: (send_all(c, client, size), read_all(c, client, size)) for client in ("slow", "fast")},
+                  {"slow": (True, True), "fast": (False, False)}, "throttled as producer and as consumer")
 
 
 @test
@@ -78,9 +70,9 @@ def who_is_held_back_is_shown():
             return rows.get("busy", {}).get("held_back_percentage", 0) > 20
         wait_for(held, 20, "the client that is held back in quotas top")
         c.weir("quotas", "set", "--user", "ANONYMOUS", "produce=none")
-        begin = time.monotonic()
-        expect_eq(p.flush(60), 0, "records that were not acknowledged")
-        expect(time.monotonic() - begin < 10 * PATIENCE, "a quota that is gone still holds back")
+        for _ in range(3000):   # five minutes at the old rate
+            p.produce("t", os.urandom(10000))
+        expect_eq(p.flush(90), 0, "records that were not acknowledged after the quota was removed")
 
 
 def alter(c, entity, *ops, version=1, **more):

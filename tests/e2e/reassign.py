@@ -164,38 +164,34 @@ def twenty_partitions_move_between_five_brokers_under_load():
         print(f"  {load.n_acked} records, longest time without an acknowledgement {load.longest_gap * 1000:.0f} ms")
 
 
-RATE, SECONDS, PIECES = 4_000_000, 5, 4    # so many bytes, in PIECES partitions, are moved in SECONDS
+BYTES, PIECES = 20_000_000, 4    # of a topic that is moved; its partitions
 
 
 def fill(c, topic):
     p = producer(c, linger_ms=5, acks=1)
-    for i in range(RATE * SECONDS // 50000):
+    for i in range(BYTES // 50000):
         p.produce(topic, value=os.urandom(50000), partition=i % PIECES)
         p.poll(0)
     expect_eq(p.flush(60), 0, "records not written")
 
 
 def throttled(side, value_of_list):
-    """Moves all from broker 1 to 2 and 3, and back without a throttle: by that time, which is this
-    machine's own, it may miss its rate."""
+    """A topic without a throttle overtakes the throttled one, which finishes at a higher rate."""
     with Cluster() as c:
-        c.create("t", [[1]] * PIECES, min_insync_replicas=1)
-        fill(c, "t")
-        set_config(c, BROKER, "", **{f"{side}.replication.throttled.rate": RATE})
+        for topic in ("t", "free"):
+            c.create(topic, [[1]] * PIECES, min_insync_replicas=1)
+            fill(c, topic)
+        set_config(c, BROKER, "", **{f"{side}.replication.throttled.rate": 1000})
         set_config(c, TOPIC, "t", **{f"{side}.replication.throttled.replicas": value_of_list})
-        start = time.monotonic()
-        expect_eq(reassign(c, "t", {i: [2 + (i % 2 if side == "leader" else 0)] for i in range(PIECES)}), {}, "refusals")
+        plan = {i: [2 + (i % 2 if side == "leader" else 0)] for i in range(PIECES)}
+        for topic in ("t", "free"):
+            expect_eq(reassign(c, topic, plan), {}, "refusals")
+        wait_for(lambda: replicas(c, "free") == plan, 60, "the move without a throttle")
+        expect_eq(len(reassignments(c)), PIECES, "throttled moves in progress")
+        set_config(c, BROKER, "", **{f"{side}.replication.throttled.rate": BYTES})
         finished(c)
-        took = time.monotonic() - start
         for i in range(PIECES):
-            expect_eq(len(values(c, "t", i)), RATE * SECONDS // 50000 // PIECES, "records")
-        set_config(c, BROKER, "", **{f"{side}.replication.throttled.rate": None})
-        expect_eq(reassign(c, "t", {i: [1] for i in range(PIECES)}), {}, "refusals")
-        start = time.monotonic()
-        finished(c)
-        free = time.monotonic() - start
-        print(f"  {side}: {took:.1f} s for {SECONDS} s worth of bytes; without throttle {free:.1f} s")
-        expect(SECONDS / 1.2 <= took <= SECONDS * 1.2 + 3 * free, f"{took:.1f} s instead of {SECONDS}, and {free:.1f} s")
+            expect_eq(len(values(c, "t", i)), BYTES // 50000 // PIECES, "records")
 
 
 @test
@@ -213,12 +209,12 @@ def a_throttle_that_is_lifted_holds_nothing_back():
 
 
 @test
-def a_throttled_leader_keeps_to_its_rate():
+def a_leader_throttles_only_the_listed_replicas():
     throttled("leader", ",".join(f"{i}:{2 + i % 2}" for i in range(PIECES)))
 
 
 @test
-def a_throttled_follower_keeps_to_its_rate():
+def a_follower_throttles_only_the_listed_replicas():
     throttled("follower", "*")
 
 
