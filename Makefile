@@ -49,6 +49,8 @@ FLAGS_asanubsan = -O1 $(SAN_address) $(SAN_undefined)
 FLAGS_tsan      = -O1 -fsanitize=thread
 FLAGS_fuzz      = -O1 $(SAN_address) $(SAN_undefined) -fsanitize=fuzzer-no-link
 MODE := $(FLAGS_$(BUILD))
+# A sanitizer's report needs only line numbers, and full debug information slows the build.
+DEBUG_INFO ?= $(if $(filter release debug,$(BUILD)),-g,-g1)
 ifeq ($(MODE),)
 $(error BUILD=$(BUILD) is unknown: release, debug, asan, ubsan, asanubsan, tsan or fuzz)
 endif
@@ -58,10 +60,10 @@ endif
 PKGS := libevent_core libprotobuf-c zlib liblz4 libzstd libpcre2-8 openssl
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
-ifneq ($(filter e2e upgrade pages packages perf perf-released perf-stalls perf-tls perf-versus perf-compact perf-groups perf-txn perf-metrics fuzz sim-chance format,$(GOALS)),)
+ifneq ($(filter e2e upgrade pages packages perf perf-released perf-stalls perf-tls perf-versus perf-compact perf-groups perf-txn perf-metrics perf-throttles fuzz fuzz-save sim-chance format,$(GOALS)),)
 $(shell sh deploy/setup.sh build test >&2)
 endif
-ifneq ($(filter-out clean help format test ci demo uninstall,$(GOALS)),)
+ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
 LACKS := $(strip $(shell for t in $(firstword $(CC)) pkg-config protoc protoc-c; do \
 		command -v $$t >/dev/null || echo $$t; done; \
 	for p in $(PKGS); do pkg-config --exists $$p 2>/dev/null || echo $$p; done; \
@@ -76,7 +78,7 @@ PKG_LIBS   := $(shell pkg-config --libs $(PKGS) 2>/dev/null) -lsnappy -lpthread 
 RDKAFKA    := $(shell pkg-config --exists rdkafka 2>/dev/null && echo yes)
 
 CPPFLAGS += -D_GNU_SOURCE -I. -I$(GEN) $(PKG_CFLAGS)
-CFLAGS   += -std=gnu11 -g $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)/=
+CFLAGS   += -std=gnu11 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)/=
 LDFLAGS  += $(filter -fsanitize=address -fsanitize=undefined -fsanitize=thread,$(MODE)) -pie \
 	-Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code,--as-needed
 
@@ -115,9 +117,11 @@ PROGRAMS := $(if $(wildcard broker/main.c),$(B)/weir-broker) \
 TESTS    := $(patsubst %.c,$(B)/%,$(TEST_C))
 TOOLS    := $(patsubst %.c,$(B)/%,$(TOOL_C))
 FUZZERS  := $(patsubst %.c,$(B)/%,$(FUZZ_C))
-pick      = $(if $(T),$(foreach t,$(1),$(if $(findstring $(T),$(t)),$(t))),$(1))
+# Those of the paths that contain one of the words of T.
+pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstring $(word),$(t)),$(t))))),$(1))
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-metrics asan ubsan tsan \
+	quick test-syntax fuzz-save fuzz-replay perf-throttles \
 	lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -128,7 +132,7 @@ all: $(PROGRAMS) ## build the programs into build/$(BUILD)/
 # kgen compiles all schemas at once; only files whose text changed are replaced, so that editing
 # one schema does not rebuild the tree.  kafka.mk names them, and make rereads itself when it is new.
 
-QUIET_GOALS := clean help format uninstall
+QUIET_GOALS := clean help format uninstall quick
 ifneq ($(KAFKA_MK),)
 ifeq ($(filter $(QUIET_GOALS),$(MAKECMDGOALS)),)
 -include $(KAFKA_MK)
@@ -207,11 +211,15 @@ $(B)/weir: $(B)/obj/controller/cli/main.o $(LIBCLI) $(LIBBROKER) $(LIBCONTROLLER
 	$(link)
 $(B)/weir-sim: $(call obj,$(SIM_C)) $(filter-out $(LIBTEST),$(LIBS_ALL))
 	$(link)
+ifeq ($(BUILD),fuzz)
 $(B)/tests/fuzz/%: $(B)/obj/tests/fuzz/%.o $(LIBS_ALL)
 	@mkdir -p $(@D)
 	$(call say,LD)
 	$(Q)$(CC) $(CFLAGS) $(LDFLAGS) -fsanitize=fuzzer -o $@ $< -Wl,--start-group $(filter %.a,$^) \
 		-Wl,--end-group $(PKG_LIBS)
+else
+$(FUZZERS): $(B)/obj/tests/fuzz/lib/replay.o
+endif
 $(B)/tests/story/follower_test $(B)/tests/story/txn_test: $(LIBSIM)
 $(B)/tests/%: $(B)/obj/tests/%.o $(LIBS_ALL)
 	$(link)
@@ -225,30 +233,33 @@ fuzzers: $(FUZZERS)
 
 # ---- running -----------------------------------------------------------------------------------
 
-unit_T  := $(call pick,$(filter $(B)/tests/unit/%,$(TESTS)))
+unit_T  := $(call pick,$(filter $(B)/tests/unit/%,$(TESTS)) $(wildcard tests/perf/*_test.py))
 wire_T  := $(call pick,$(filter $(B)/tests/wire/%,$(TESTS)))
 story_T := $(call pick,$(filter $(B)/tests/story/%,$(TESTS)))
 
+JOBS ?= $(shell nproc)
+# Tests of real processes mostly wait.  Each needs one of the port blocks of tests/e2e/lib/ports.py.
+WAITING_JOBS ?= $(shell echo $$(($(JOBS) < 4 ? 3 * $(JOBS) : 12)))
 # Of several goals one may have no test that T and N name.
-alone = ALONE=$(filter 1,$(words $(MAKECMDGOALS)))
+run = BUILD=$(abspath $(B)) MAY_BE_EMPTY=$(word 2,$(MAKECMDGOALS)) tests/lib/run_programs.sh
+e2e_T := $(call pick,$(wildcard tests/e2e/*.py tests/e2e/*.sh) $(filter $(B)/tests/e2e/%,$(TESTS)))
 
 unit: $(unit_T) ## run the unit tests; T=replica runs those whose path says so
-	@$(alone) tests/lib/run_c.sh unit $^
+	@$(run) $(JOBS) $^
 wire: $(wire_T) ## round trips, cuts and bit flips over every (api, version)
-	@$(alone) tests/lib/run_c.sh wire $^
+	@$(run) $(JOBS) $^
 story: $(story_T) ## golden narratives
-	@$(alone) tests/lib/run_c.sh story $^
-e2e: all tools $(filter $(B)/tests/e2e/%,$(TESTS)) ## real processes and real clients; T= picks
-	@BUILD=$(abspath $(B)) tests/lib/run_e2e.sh $(T)
+	@$(run) $(JOBS) $^
+e2e: all tools $(e2e_T) ## real processes and real clients; T= picks
+	@$(run) $(WAITING_JOBS) $(e2e_T)
 interop: all ## clients and tools that others wrote, from their registries; T= picks
-	@BUILD=$(abspath $(B)) SCRIPTS='tests/interop/*.py' TEST_TIMEOUT=7200 tests/lib/run_e2e.sh $(T)
+	@TEST_TIMEOUT=7200 $(run) $(JOBS) $(call pick,$(wildcard tests/interop/*.py))
 upgrade: all ## the released version's clusters, directories and scripts with these programs
 	@BUILD=$(abspath $(B)) tests/upgrade/run.sh $(T)
 pages: all ## every command in the pages, as a reader types it
 	@BUILD=$(abspath $(B)) tests/pages/run.py $(T)
 packages: deb ## what deploy/ brings onto machines: installed, upgraded, removed, loaded
-	@BUILD=$(abspath $(B)) SCRIPTS='tests/packages/*.py' tests/lib/run_e2e.sh $(T)
-JOBS ?= $(shell nproc)
+	@$(run) $(JOBS) $(call pick,$(wildcard tests/packages/*.py))
 ifdef SEED
 sim: $(B)/weir-sim
 	@$< $(SEED)
@@ -262,7 +273,7 @@ sim-nightly: $(B)/weir-sim ## 10,000 seeds, and every rare branch taken
 sim-swarm: $(B)/weir-sim ## many of them: N= seeds from SEED= on
 	@$< $(or $(SEED),1) --seeds $(or $(N),30) --jobs $(JOBS) --brief
 sim-scenes: $(B)/weir-sim ## short stories with a known end
-	@$< --scenes
+	@$< --scenes --jobs $(JOBS)
 sim-schedules: $(B)/weir-sim ## faults that found a bug once: tests/sim/schedules
 	@$< --schedules tests/sim/schedules
 sim-twice: $(B)/weir-sim ## the same, each seed two times: both runs must be equal
@@ -271,11 +282,15 @@ sim-chance: $(B)/weir-sim ## sources of chance put into a copy of the tree: lint
 	@tests/sim/nondeterminism.sh
 mutants: ## known bugs put back, one at a time: the simulator must find each; BUG= picks some
 	@tests/sim/mutants.sh $(BUG)
-fuzz: ## libFuzzer, F=name of a target, S=seconds for each
+fuzz fuzz-save: ## libFuzzer, F=name of a target, S=seconds for each; fuzz-save adds to the seeds
 	@$(MAKE) BUILD=fuzz CC=clang fuzzers
-	@tests/lib/run_fuzz.sh build/fuzz/tests/fuzz "$(F)" "$(or $(S),30)"
+	@tests/lib/run_fuzz.sh build/fuzz/tests/fuzz "$(F)" "$(or $(S),30)" $(findstring save,$@)
+fuzz-replay: $(FUZZERS) ## each fuzz target on its seeds in tests/fuzz/seeds
+	@$(run) $(JOBS) $^
 
-test: ## install what is needed, build, run everything; ends with `N passed, N failed`
+quick: ## the check for every edit: lint, unit tests, scenes, 50 seeds, one real cluster
+	@env -u MAKEFLAGS -u MAKELEVEL tests/run.sh quick
+test: ## install what is needed, build, run everything; ends with `N passed, N failed, N skipped`
 	tests/run.sh
 ci: ## what the project demands of every change
 	.ci/run
@@ -294,6 +309,8 @@ perf-coord: all tools ## coordinators of groups: loading, heartbeats, kills
 	for what in load members kill; do BUILD=$(abspath $(B)) tests/perf/coord_$$what.py || exit; done
 perf-tls: all tools ## what TLS costs: the same load in the clear and with it, by turns
 	BUILD=$(abspath $(B)) tests/perf/tls.py
+perf-throttles: all ## the rate that a throttled move achieves
+	BUILD=$(abspath $(B)) tests/perf/throttles.py
 perf-scale: all ## what a partition costs when there are 100, 1,000 and 10,000
 	BUILD=$(abspath $(B)) tests/perf/scale.py
 perf-versus: all tools ## the same clients against Apache Kafka and Weir
@@ -314,7 +331,11 @@ format: ## clang-format for .c files; long lines of headers are wrapped
 	@find common broker controller proto tests -name '*.h' | xargs tests/lint/wrap.py
 
 check: all tests tools ## everything compiles
-	@echo "1 passed, 0 failed"
+	@echo "1 passed, 0 failed, 0 skipped"
+test-syntax: gen ## the compiler's warnings about test programs and fuzz targets, without a build
+	@echo $(TEST_C) $(TESTLIB_C) $(call find_c,tests/fuzz) | \
+		xargs -n 16 -P $(JOBS) $(CC) $(CPPFLAGS) -std=gnu11 $(WARN) -fsyntax-only
+	@echo "1 passed, 0 failed, 0 skipped"
 
 run: all ## a local cluster: one controller and three brokers
 	$(B)/weir local up

@@ -1,90 +1,124 @@
 #!/bin/sh
 # run.sh [STEP...]: installs what is missing, builds, runs every test.  A bare Debian 12 or 13 will do.
-#   lint    the rules of tests/lint
-#   plain   unit, wire and story tests, release build
-#   upgrade clusters, directories and scripts of each release, taken over by this one
-#   pages   every command in the pages, as a reader types it
+#   lint     the rules of tests/lint; every known bug of `make mutants` still applies
+#   plain    unit, wire and story tests on the release build
+#   e2e      real processes and real clients on the release build
+#   upgrade  clusters, directories and scripts of each release, taken over by this one
+#   pages    every command in the pages, as a reader types it
 #   packages the package under apt, alerts and dashboards under Prometheus, the console in a browser
-#   interop applications on five client libraries, where their registries answer
-#   clang   everything compiles with clang too
-#   sim     simulated clusters: scenes, schedules, seeds, some of them twice, some sanitized; chance
-#   asan    unit, wire, story and e2e under AddressSanitizer and UndefinedBehaviorSanitizer
-#   tsan    what has threads, in unit tests and e2e with several shards, under ThreadSanitizer
-# What failed is named again at the end, before the last line `N passed, N failed`; logs are in build/test-logs.
+#   interop  applications on the client libraries, where their registries answer
+#   clang    everything compiles with clang too
+#   sim      simulated clusters: scenes, schedules, seeds, some of them twice, some sanitized
+#   asan     unit, wire, story and e2e under AddressSanitizer and UndefinedBehaviorSanitizer
+#   fuzz     the fuzz targets replay their seeds under the same sanitizers
+#   tsan     code with threads, in unit tests and e2e with several shards, under ThreadSanitizer
+#   quick    not part of the default: the short selection that `make quick` runs
+# Skips and failures are listed before the last line, `N passed, N failed, N skipped`.
+# Logs are in build/test-logs.
 cd "$(dirname "$0")/.." || exit 1
+all_steps="lint plain e2e upgrade pages packages interop clang sim asan fuzz tsan"
+steps=${*:-$all_steps}
+for step in $steps; do
+	case " $all_steps quick " in *" $step "*) continue ;; esac
+	echo "run.sh: there is no step $step; the steps are: $all_steps quick" >&2
+	exit 2
+done
+began=$(date +%s)
 sh deploy/setup.sh build test || exit 1
 
-# Sanitizers cost an order of magnitude, and a busy machine another few.
-export TEST_SECONDS=300
-jobs=$(nproc)
+# These limits only end tests that hang: sanitizers and a busy machine each cost a large factor.
+export TEST_SECONDS=600 TEST_TIMEOUT=1800
+part_seconds=3600
 logs=build/test-logs
-passed=0 failed=0
-mkdir -p $logs
-count=$(mktemp) failures=$(mktemp)
-trap 'rm -f "$count" "$failures"' EXIT
+rm -rf $logs && mkdir -p $logs || exit 1
+: >$logs/counts
+niceness=0
 
-# part NAME SECONDS COMMAND...: one make; its last `N passed, N failed` counts.  Verdicts are shown
-# as they come, and the end of the log when something failed.  SECONDS end what hangs: a machine that
-# is slow and busy needs far less.
-part() {
-	name=$1 seconds=$2
+# is_wanted STEPS: whether one of the comma-separated steps was asked for.
+is_wanted() {
+	for wanted in $steps; do
+		case ",$1," in *",$wanted,"*) return 0 ;; esac
+	done
+	return 1
+}
+
+# run_part STEPS NAME COMMAND...: runs the command if one of the steps is wanted, and records its counts.
+run_part() {
+	is_wanted "$1" || return 0
+	name=$2 log=$logs/$2.log started=$(date +%s)
 	shift 2
-	started=$(date +%s)
-	{ timeout -k 10 "$seconds" "$@" 2>&1; echo "exit $?"; } | tee "$logs/$name.log" |
-		grep --line-buffered '^PASS \|^FAIL \|^SKIP \|[1-9][0-9]* failed$' | sed -u "s/^/  /"
-	rc=$(sed -n 's/^exit \([0-9]*\)$/\1/p' "$logs/$name.log" | tail -n 1)
-	grep -o '^[0-9]* passed, [0-9]* failed$' "$logs/$name.log" | tail -n 1 >"$count"
-	p=0 f=0
-	read -r p _ f _ <"$count"
-	if [ "$rc" != 0 ]; then
-		tail -n 60 "$logs/$name.log"
-		{ grep '^FAIL ' "$logs/$name.log" || echo "FAIL exit $rc"; } | cut -c 1-400 | sed "s/^/$name: /" >>"$failures"
-		[ "${f:-0}" != 0 ] || f=1
-	fi
-	passed=$((passed + ${p:-0})) failed=$((failed + ${f:-0}))
-	echo "$name: ${p:-0} passed, ${f:-0} failed, $(($(date +%s) - started)) s"
+	nice -n $niceness timeout --foreground -k 10 $part_seconds "$@" >"$log" 2>&1 </dev/null
+	status=$?
+	awk -v status=$status -f tests/lib/count.awk "$log" | tee -a $logs/counts | {
+		read -r passed failed skipped
+		[ "$failed" = 0 ] || tail -n 60 "$log"
+		echo "$name: $passed passed, $failed failed, $skipped skipped ($(($(date +%s) - started)) s)"
+	}
+	[ $status = 0 ] || grep -aq '^FAIL ' "$log" || echo "FAIL exit code $status" >>"$log"
+	return $status
 }
 
-step_lint() { part lint 900 make -j"$jobs" lint; }
-step_plain() {
+make="make -j$(nproc)"
+asan="$make BUILD=asanubsan"
+# The clang build is the ThreadSanitizer's, so one build serves two checks.
+tsan="$make BUILD=tsan CC=clang"
+# ThreadSanitizer needs the address layout that setarch -R gives on kernels with many random bits.
+! setarch -R true 2>/dev/null || tsan="setarch -R $tsan"
+
+# shellcheck disable=SC2086 # the three commands above are lists of words
+run_steps() {
+	# Most tests of real processes wait, so builds and simulations run beside them at a lower priority.
+	# Two makes never build in the same folder at the same time.
+	run_part quick,lint,plain,e2e,upgrade,pages,packages,interop,sim build $make check || return
+	[ -d build/gen ] || $make gen >/dev/null || return
+	(
+		niceness=4
+		run_part asan,fuzz,sim asan-build $asan check fuzzers
+		run_part clang,tsan clang-build $tsan all tools
+	) &
+	builds=$!
+	(
+		niceness=10
+		run_part lint,quick lint $make lint
+		run_part lint,quick mutants-apply tests/sim/mutants.sh --check
+		run_part sim,quick sim-scenes $make sim-scenes
+		run_part quick sim-swarm $make sim-swarm N=50
+		run_part sim sim-schedules $make sim-schedules
+		run_part sim sim-swarm $make sim-swarm N=2000
+		run_part sim sim-twice $make sim-twice SEED=100 N=50
+		run_part sim sim-chance $make sim-chance
+		run_part clang clang-tests $make CC=clang test-syntax
+	) &
 	for kind in unit wire story; do
-		part plain-$kind 900 make -j"$jobs" $kind
+		run_part plain,quick $kind $make $kind
 	done
-}
-step_upgrade() { part upgrade 900 make -j"$jobs" upgrade; }
-step_pages() { part pages 900 make -j"$jobs" pages; }
-step_packages() { part packages 900 make -j"$jobs" packages; }
-step_interop() { part interop 900 make -j"$jobs" interop T=app_; }
-step_clang() { part clang 900 make -j"$jobs" CC=clang check; }
-step_asan() {
+	run_part quick e2e-smoke $make e2e T=smoke
+	for kind in e2e upgrade pages packages; do
+		run_part $kind $kind $make $kind
+	done
+	run_part interop interop $make interop T=app_
+
+	wait $builds
+	(
+		niceness=10
+		run_part sim asan-sim $asan sim-swarm SEED=5000 N=500
+	) &
+	run_part asan asan-e2e $asan e2e
 	for kind in unit wire story; do
-		part asan-$kind 1800 make -j"$jobs" BUILD=asanubsan $kind
+		run_part asan asan-$kind $asan $kind
 	done
-	part asan-e2e 2700 make -j"$jobs" BUILD=asanubsan e2e
-}
-step_sim() {
-	part sim-scenes 600 make -j"$jobs" sim-scenes
-	part sim-schedules 600 make -j"$jobs" sim-schedules
-	part sim-swarm 1200 make -j"$jobs" sim-swarm N=2000
-	part sim-twice 600 make -j"$jobs" sim-twice SEED=100 N=50
-	part sim-chance 1200 make -j"$jobs" sim-chance
-	part asan-sim 1800 make -j"$jobs" BUILD=asanubsan sim-swarm SEED=5000 N=500
-}
-# TSan needs the address layout that setarch -R gives on kernels with many random bits.
-step_tsan() {
-	fixed=
-	setarch -R true 2>/dev/null && fixed="setarch -R"
-	for what in net base/buf env rpc; do
-		# shellcheck disable=SC2086
-		part tsan-"${what#base/}" 900 $fixed make -j"$jobs" BUILD=tsan unit T=unit/$what
-	done
-	# shellcheck disable=SC2086
-	part tsan-e2e 900 $fixed make -j"$jobs" BUILD=tsan e2e T=acks
+	run_part fuzz fuzz-seeds $asan fuzz-replay
+	run_part tsan tsan-unit $tsan unit T="unit/net unit/base/buf unit/env unit/rpc"
+	run_part tsan tsan-e2e $tsan e2e T=acks
+	wait
 }
 
-for step in ${*:-lint plain upgrade pages packages interop clang sim asan tsan}; do
-	"step_$step"
+# A shell's background jobs ignore Ctrl-C, so it is passed on to them.
+trap 'trap "" TERM; kill 0; exit 130' INT
+run_steps
+echo "took $(($(date +%s) - began)) s"
+for verdict in SKIP FAIL; do
+	(cd $logs && grep -aH "^$verdict " ./*.log) | sed 's,^\./\(.*\)\.log:,\1: ,' | cut -c 1-400
 done
-head -n 20 "$failures"
-echo "$passed passed, $failed failed"
-[ $failed -eq 0 ]
+awk '{ passed += $1; failed += $2; skipped += $3 }
+	END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped; exit failed > 0 || NR == 0 }' $logs/counts

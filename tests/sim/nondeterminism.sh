@@ -1,16 +1,16 @@
 #!/bin/sh
 # nondeterminism.sh [NAME]: puts sources of chance that no seed controls into a copy of the tree, one
 # at a time, and shows who catches each: lint, two runs of a seed, or valgrind.  Two runs of a seed
-# are in one process, so that addresses differ.  The last line is `N passed, N failed`.
+# are in one process, so that addresses differ.  The last line is `N passed, N failed, N skipped`.
 cd "$(dirname "$0")/../.." || exit 1
 copy=build/nondeterminism
 only=$1
-passed=0 failed=0
+passed=0 failed=0 skipped=0
 out=$(mktemp)
 trap 'rm -f "$out"' EXIT
 rm -rf $copy && mkdir -p $copy/build && cp -a Makefile broker common controller proto tests $copy || exit 1
-for made in build/gen build/release; do
-	[ ! -d $made ] || cp -a $made $copy/build # what is built already need not be again
+for made in build/gen build/release/obj build/release/*.a; do
+	[ ! -e "$made" ] || cp -a --parents "$made" $copy # what is built already need not be again
 done
 cd $copy || exit 1
 
@@ -27,6 +27,7 @@ chance() {
 	[ -z "$only" ] || [ "$only" = "$1" ] || return
 	if [ "$2" = by_valgrind ] && ! command -v valgrind >/dev/null; then
 		echo "SKIP nondeterminism/$1 valgrind is not installed"
+		skipped=$((skipped + 1))
 		return
 	fi
 	cp "$3" "$3.kept"
@@ -56,5 +57,5 @@ chance uninitialised_byte by_valgrind broker/core/epoch_cache.c \
 	's/c->v\[c->n\+\+\] = e;/c->v[c->n++].epoch = e.epoch;/'
 build
 by_hash && { cat "$out"; echo "FAIL nondeterminism/none the tree itself differs"; failed=$((failed + 1)); }
-echo "$passed passed, $failed failed"
+echo "$passed passed, $failed failed, $skipped skipped"
 [ $failed -eq 0 ]

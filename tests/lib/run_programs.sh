@@ -1,0 +1,56 @@
+#!/bin/sh
+# run_programs.sh JOBS PROGRAM...: runs test programs and scripts, JOBS of them at a time.
+# N selects tests inside each program.  When a program ends, its verdicts are shown; all of its output
+# if it failed, runs alone, or V is set.  The last line is `N passed, N failed, N skipped`.  Finding no test at all
+# is a failure, since a name was probably mistyped, unless MAY_BE_EMPTY is set.
+lib=$(dirname "$0")
+
+# run_program PROGRAM: appends its counts to $RESULTS/counts.
+run_program() {
+	out=$(mktemp "$RESULTS/out.XXXXXX")
+	started=$(date +%s)
+	{
+		timeout -k 10 "${TEST_TIMEOUT:-900}" "$1" ${N:+"$N"} </dev/null 2>&1
+		echo $? >"$out.status"
+	} | if [ "$IS_ALONE" ]; then tee "$out"; else cat >"$out"; fi
+	status=$(cat "$out.status")
+	awk -v status="$status" -f "$lib/count.awk" "$out" | tee -a "$RESULTS/counts" >"$out.counts"
+	read -r passed failed skipped <"$out.counts"
+	{
+		flock 9
+		[ "$failed" = 0 ] && [ -z "$V" ] && shown='^\(PASS\|SKIP\) ' || shown=
+		[ "$IS_ALONE" ] || grep -a "$shown" "$out"
+		[ "$status" = 0 ] || grep -aq '^FAIL ' "$out" || echo "FAIL ${1##*tests/} exit code $status"
+		printf '%-44s %4d passed, %d failed, %d skipped (%d s)\n' "${1##*tests/}" "$passed" "$failed" \
+			"$skipped" $(($(date +%s) - started))
+	} 9>"$RESULTS/lock"
+}
+
+if [ "$1" = --one ]; then
+	run_program "$2"
+	exit 0
+fi
+
+jobs=$1
+shift
+RESULTS=$(mktemp -d) IS_ALONE=
+[ $# -gt 1 ] || IS_ALONE=yes
+export RESULTS IS_ALONE
+trap 'rm -rf "$RESULTS"' EXIT
+trap 'exit 130' INT TERM
+: >"$RESULTS/counts"
+# The largest first: they tend to take longest, and should not run alone at the end.
+[ $# = 0 ] || stat -c '%s %n' "$@" | sort -rn | cut -d ' ' -f 2- | xargs -d '\n' -n 1 -P "$jobs" "$0" --one
+awk -v programs=$# -v may_be_empty="$MAY_BE_EMPTY" '
+	{ passed += $1; failed += $2; skipped += $3 }
+	END {
+		if (NR < programs) {
+			print "FAIL " programs - NR " of the programs gave no result"
+			failed++
+		} else if (passed + failed + skipped == 0 && !may_be_empty) {
+			print "FAIL no test has such a name"
+			failed++
+		}
+		printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped
+		exit failed > 0
+	}' "$RESULTS/counts"
