@@ -3,48 +3,69 @@
 #   build  compiler and libraries       demo  what deploy/demo.sh runs     test  what tests/run.sh runs
 #   deb    what `make deb` needs        kafka what fetches and runs Apache Kafka, to compare with
 # Asks apt only when something is missing; as root, or through sudo.  Says nothing when all is there.
+# Optional packages that cannot be installed are no error: the tests that need them are skipped.
 set -eu
 
 build="gcc libc6-dev make pkg-config libevent-dev libprotobuf-c-dev protobuf-c-compiler
 	protobuf-compiler zlib1g-dev liblz4-dev libzstd-dev libsnappy-dev libpcre2-dev libssl-dev"
 demo="kcat librdkafka-dev"
-test="kcat python3 python3-confluent-kafka librdkafka-dev openssl clang clang-format cppcheck
-	valgrind procps libclang-rt-dev"
+test="kcat python3 python3-confluent-kafka librdkafka-dev openssl clang procps libclang-rt-dev"
+# PACKAGE:COMMAND is not installed where the command exists: Go, Node and Java often come from elsewhere.
+# Versions of clang-format disagree, and 19 is the one that Debian 12 and 13 share.
+# Without dbus-x11, Chromium's dependencies would install systemd and a system bus.
+# Prometheus is absent because its package starts a service: tests/packages unpacks it into build/.
+test_optional="git:git ca-certificates clang-format-19 clang-tidy cppcheck shellcheck mypy valgrind
+	strace iproute2 mount e2fsprogs btrfs-progs man-db mandoc zsh fish
+	python3-pip python3-yaml python3-kafka chromium chromium-driver dbus-x11:dbus-daemon
+	default-jdk-headless:javac maven:mvn golang-go:go npm:npm"
 
 deb="dpkg-dev"
 kafka="maven default-jre-headless"
 
 wanted=
+optional=
 for set in "$@"; do
 	case $set in
 	build) wanted="$wanted $build" ;;
 	demo) wanted="$wanted $demo" ;;
-	test) wanted="$wanted $test $deb" ;;
+	test) wanted="$wanted $test $deb" optional=$test_optional ;;
 	deb) wanted="$wanted $deb" ;;
 	kafka) wanted="$wanted $kafka" ;;
 	*) echo "setup.sh: no such set: $set (build, demo, test, deb, kafka)" >&2; exit 2 ;;
 	esac
 done
 
-# dpkg-query fails when it does not know one of them: that is the answer, not an error.
-# shellcheck disable=SC2086 # lists of words on purpose
-there=" $(dpkg-query -W -f '${db:Status-Abbrev}${Package} ' $wanted 2>/dev/null || :) "
-missing=
-for p in $wanted; do
-	case $there in *"i $p "* | *"i  $p "*) ;; *) missing="$missing $p" ;; esac
-done
+# shellcheck disable=SC2016 # dpkg-query expands the format
+installed=" $(dpkg-query -W -f '${db:Status-Abbrev}${Package} ' 2>/dev/null || :) "
+
+list_missing() {
+	for entry in $1; do
+		package=${entry%:*}
+		case $entry in *:*) ! command -v "${entry#*:}" >/dev/null || continue ;; esac
+		case $installed in *"i $package "*) ;; *) printf ' %s' "$package" ;; esac
+	done
+}
+
+required=$(list_missing "$wanted")
+optional=$(list_missing "$optional")
+missing=$required$optional
 [ -n "$missing" ] || exit 0
 
-if ! command -v apt-get >/dev/null; then
-	echo "setup.sh: this is not Debian; please install what these packages hold:$missing" >&2
+give_up() {
+	[ -z "$optional" ] || echo "setup.sh: $1; tests that need these packages will be skipped:$optional" >&2
+	[ -n "$required" ] || exit 0
+	echo "setup.sh: $1; please have these packages installed:$required" >&2
 	exit 1
+}
+
+if ! command -v apt-get >/dev/null; then
+	give_up "this is not Debian"
 elif [ "$(id -u)" = 0 ]; then
 	as_root="env"
 elif command -v sudo >/dev/null; then
 	as_root="sudo"
 else
-	echo "setup.sh: neither root nor sudo here; please have these packages installed:$missing" >&2
-	exit 1
+	give_up "neither root nor sudo here"
 fi
 
 echo "installing:$missing"
@@ -52,8 +73,7 @@ log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 apt="$as_root DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=300"
 # shellcheck disable=SC2086 # lists of words on purpose
-if ! { $apt update && $apt install -y --no-install-recommends $missing; } </dev/null >"$log" 2>&1; then
+if ! { $apt update && $apt install -y --no-remove --no-install-recommends $missing; } </dev/null >"$log" 2>&1; then
 	tail -n 20 "$log" >&2
-	echo "setup.sh: apt could not install:$missing" >&2
-	exit 1
+	give_up "apt failed"
 fi
