@@ -260,7 +260,7 @@ static void put_times(struct writer *w, const struct broker *b, int api)
 
 static void read_rows(struct rows *t, const struct broker *b, bool of_topics)
 {
-	*t = (struct rows){ .n_columns = of_topics ? TOPIC_COUNTS : USER_COUNTS };
+	*t = (struct rows){ .n_columns = of_topics ? (int)TOPIC_COUNTS : (int)USER_COUNTS };
 	arena_init(&t->arena, ROWS_BYTES_MAX);
 	strmap_init(&t->by_name, 1);
 	for (int i = 0; i < b->n_shards; i++) {
