@@ -9,7 +9,11 @@ prompt=no
 CN=x
 [ca]
 basicConstraints=critical,CA:TRUE
+keyUsage=critical,keyCertSign,cRLSign
+subjectKeyIdentifier=hash
 [leaf]
+basicConstraints=CA:FALSE
+authorityKeyIdentifier=keyid:always
 subjectAltName=IP:127.0.0.1,DNS:localhost
 """
 

@@ -13,6 +13,7 @@ TLS_PORT = 2    # above the plain one; the next is a controller's
 def shake(at, ca, pem, version=ssl.TLSVersion.TLSv1_3):
     """The version of TLS, and the serial number of the certificate that is shown."""
     context = ssl.create_default_context(cafile=ca)
+    context.verify_flags |= ssl.VERIFY_X509_STRICT    # the default from Python 3.13 on
     context.minimum_version = context.maximum_version = version
     context.load_cert_chain(pem)
     with socket.create_connection(at, timeout=10 * PATIENCE) as s:
