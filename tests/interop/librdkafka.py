@@ -66,7 +66,7 @@ def story(number, protocol):
 
 need("npm", "g++")
 if not os.path.isdir("/usr/include/rapidjson"):
-    print("SKIP librdkafka_0053, librdkafka_0110: they need rapidjson-dev")
+    print("SKIP librdkafka_0053 needs rapidjson-dev\nSKIP librdkafka_0110 needs rapidjson-dev")
     GROUPS.remove("0053")
     OTHERS.remove("0110")
 FOLDER = once("librdkafka-2.15", build)

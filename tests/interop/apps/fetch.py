@@ -1,20 +1,38 @@
 """fetch.py - software that others wrote, from its own registry, once, into build/interop.
 
-What a machine lacks (a tool, the registry) ends a script with `SKIP name why`; what was fetched and
-then does not build is a failure."""
+What a machine lacks (a tool, the registry) skips the test, or the whole script when no test is running.
+Software that was fetched and then does not build is a failure."""
+import contextlib
+import fcntl
+import glob
 import os
+import re
 import shutil
 import subprocess
 import sys
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "e2e"))
+from lib.cluster import Skipped
+
 ROOT = os.path.abspath("build/interop")
 APPS = os.path.dirname(os.path.abspath(__file__))
 NAME = os.path.splitext(os.path.basename(sys.argv[0]))[0]
+GO_VERSION = "1.26.8"    # the pinned Go clients need 1.26
+
+
+def report_uncaught(kind, error, trace):
+    """A skip outside a test is the script's one verdict."""
+    if not issubclass(kind, Skipped):
+        return sys.__excepthook__(kind, error, trace)
+    print(f"SKIP {NAME} {error}", flush=True)
+    sys.exit(0)
+
+
+sys.excepthook = report_uncaught
 
 
 def skip(why):
-    print(f"SKIP {NAME}: {why}")
-    sys.exit(0)
+    raise Skipped(why)
 
 
 def need(*tools):
@@ -23,27 +41,37 @@ def need(*tools):
             skip(f"{tool} is not installed")
 
 
-def ask(*command, seconds=60, **more):
+def ask(*command, seconds=300, **more):
     """A command that asks a registry."""
     try:
         done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=seconds, **more)
     except subprocess.TimeoutExpired:
         skip(f"{command[0]} did not get it from its registry within {seconds} s")
     if done.returncode:
-        skip(f"{' '.join(command[:3])}: {done.stdout.strip().splitlines()[-1:]}")
+        skip(f"{' '.join(command[:3])}: {' '.join(done.stdout.split())[-300:]}")
     return done.stdout
+
+
+@contextlib.contextmanager
+def lock_folder(path):
+    """Scripts that run side by side share the folders of build/interop."""
+    os.makedirs(ROOT, exist_ok=True)
+    with open(f"{path}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
 def once(name, fill):
     """The folder build/interop/NAME.  fill(folder) makes it; half of one is never taken for whole."""
     there, new = os.path.join(ROOT, name), os.path.join(ROOT, f"{name}.{os.getpid()}")
-    if not os.path.isdir(there):
-        os.makedirs(new)
-        try:
-            fill(new)
-            os.rename(new, there)
-        finally:
-            shutil.rmtree(new, ignore_errors=True)
+    with lock_folder(there):
+        if not os.path.isdir(there):
+            os.makedirs(new)
+            try:
+                fill(new)
+                os.rename(new, there)
+            finally:
+                shutil.rmtree(new, ignore_errors=True)
     return there
 
 
@@ -62,9 +90,33 @@ def node(package, version, program):
     return ["env", f"NODE_PATH={there}/node_modules", "node", os.path.join(APPS, program)]
 
 
+def download_go(folder):
+    """Go publishes its toolchains as modules.  Debian 12's Go can download and verify one, but cannot switch to it."""
+    platform = "-".join(ask("go", "env", "GOHOSTOS", "GOHOSTARCH").split())
+    module, cache = f"golang.org/toolchain@v0.0.1-go{GO_VERSION}.{platform}", f"{folder}/modules"
+    ask("go", "mod", "download", "-modcacherw", module, cwd=folder, env={**os.environ, "GOMODCACHE": cache})
+    os.rename(f"{cache}/{module}", f"{folder}/go")
+    shutil.rmtree(cache)
+    # A module has no executable files and no nested go.mod.
+    for program in glob.glob(f"{folder}/go/bin/*") + glob.glob(f"{folder}/go/pkg/tool/*/*"):
+        os.chmod(program, 0o755)
+    for hidden in glob.glob(f"{folder}/go/src/**/_go.mod", recursive=True):
+        shutil.copy(hidden, os.path.join(os.path.dirname(hidden), "go.mod"))
+
+
+def select_go():
+    """Puts a Go that is new enough first on the PATH."""
+    def parse_release(text):
+        return [int(n) for n in re.findall(r"\d+", text)[:2]]
+    need("go")
+    if parse_release(ask("go", "version")) < parse_release(GO_VERSION):
+        root = once(f"go-{GO_VERSION}", download_go) + "/go"
+        os.environ.update(GOROOT=root, PATH=f"{root}/bin:{os.environ['PATH']}")
+
+
 def go(name, *modules):
     """The folder of a Go module that has these, MODULE@VERSION each."""
-    need("go")
+    select_go()
 
     def fill(d):
         ask("go", "mod", "init", "interop", cwd=d)
@@ -78,10 +130,12 @@ def franz_go():
 
 def go_program(there, *sources):
     """Compiles sources of apps/ there; the compiler's cache makes the second time quick."""
-    for s in sources:
-        shutil.copy(os.path.join(APPS, s), there)
-    subprocess.run(["go", "build", "-o", "app", *sources], cwd=there, check=True, timeout=600)
-    return os.path.join(there, "app")
+    program = os.path.join(there, os.path.splitext(sources[0])[0])
+    with lock_folder(there):
+        for s in sources:
+            shutil.copy(os.path.join(APPS, s), there)
+        subprocess.run(["go", "build", "-o", program, *sources], cwd=there, check=True, timeout=600)
+    return program
 
 
 def java(name, *artifacts):
