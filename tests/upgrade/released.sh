@@ -1,7 +1,7 @@
 #!/bin/sh
 # released.sh debug|release [COMMIT]: builds a release from the history, and prints its tree.  Default: the newest.
 # released.sh list: the commits of all releases, oldest first.
-# Exit code 2: this clone lacks the commit.
+# Exit code 2: git is not installed, or this clone lacks the commit.
 releases="f73277c b62d9f9"
 if [ "$1" = list ]; then
 	echo "$releases"
@@ -11,12 +11,20 @@ released=${2:-${releases##* }}
 cd "$(dirname "$0")/../.." || exit 1
 old=$PWD/build/upgrade/$released
 
+# The clone may belong to another user; running its scripts already trusts it.
+run_git() { git -c safe.directory="$(pwd -P)" "$@"; }
+
+mkdir -p build/upgrade
+exec 9>"$old.lock" && flock 9 || exit 1
 if ! [ -d "$old" ]; then
-	if ! why=$(git cat-file -e "$released^{commit}" 2>&1); then
-		echo "no commit $released here (git fetch --unshallow brings it): $why"
+	if ! command -v git >/dev/null; then
+		echo "git is not installed"
+		exit 2
+	elif ! why=$(run_git cat-file -e "$released^{commit}" 2>&1); then
+		echo "no commit $released here (git fetch --unshallow brings it): $(echo "$why" | head -n 1)"
 		exit 2
 	fi
-	mkdir -p "$old.new" && git archive "$released" | tar -x -C "$old.new" && mv "$old.new" "$old" || exit 1
+	mkdir -p "$old.new" && run_git archive "$released" | tar -x -C "$old.new" && mv "$old.new" "$old" || exit 1
 fi
 # Whatever make was told about this tree is not for that one.
 env -u MAKEFLAGS -u MAKELEVEL -u MFLAGS make -C "$old" -j"$(nproc)" BUILD="$1" \

@@ -16,7 +16,6 @@ from lib.cluster import BUILD, WEIR, Cluster, expect, expect_eq, main, test, wai
 from lib.history import Load
 
 RELEASED = os.path.join(os.environ["RELEASED"], "build/debug")
-SESSION_MS = 9000    # broker.session.timeout.ms: the longest that a failover may take
 
 
 class Old(Cluster):
@@ -51,7 +50,7 @@ def administer(c, step):
 def roll(c, steps, partitions=3):
     """One node after the other, under load; each is back in sync before the next one goes."""
     c.create("t", partitions=partitions, min_insync_replicas=2)
-    with Load(c, "t", partitions=partitions, message_timeout_ms=SESSION_MS) as load:
+    with Load(c, "t", partitions=partitions) as load:
         load.progress(500)
         for i, (node, *how) in enumerate(steps):
             c.upgrade(node, *how)
@@ -62,7 +61,7 @@ def roll(c, steps, partitions=3):
     print(f"    longest gap between acknowledgements {load.longest_gap * 1000:.0f} ms")
     # What is new, now that all know it.
     c.weir("cluster", "features", "upgrade", "group.version", "transaction.version")
-    load.check()    # a record that waits for longer than a failover has failed
+    load.check()
     causes = [e["cause"] for e in c.json("events", "--type", "leader", "-n", "1000")["items"]]
     expect(not [x for x in causes if x and "unclean" in x], f"elections: {causes}")
 

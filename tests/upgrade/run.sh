@@ -14,9 +14,9 @@ test_release() {
 			[ ! -f "$t" ] || RELEASED=$old "$t" "$@" || echo "exit $? of $t"
 		done
 		;;
-	2) echo "SKIP upgrade: $old" ;;
-	*) echo "FAIL upgrade: $old" ;;
-	esac | sed -u "s/^\(PASS\|FAIL\|SKIP\) /&$release /"
+	2) echo "SKIP upgrade $old" ;;
+	*) echo "FAIL upgrade $old" ;;
+	esac | sed -u "s,^\(PASS\|FAIL\|SKIP\) ,&$release/,"
 }
 
 for release in ${RELEASES:-$(tests/upgrade/released.sh list)}; do
@@ -33,6 +33,6 @@ done | {
 		esac
 	done
 	[ $failed -gt 0 ] || failed=$broken
-	echo "$passed passed, $failed failed"
+	echo "$passed passed, $failed failed, $skipped skipped"
 	[ $failed -eq 0 ] && [ $((passed + skipped)) -gt 0 ]
 }
