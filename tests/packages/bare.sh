@@ -126,5 +126,5 @@ for suite in "$@"; do
 		failed=$((failed + 1))
 	fi
 done
-echo "$(($# - failed)) passed, $failed failed"
+echo "$(($# - failed)) passed, $failed failed, 0 skipped"
 [ $failed -eq 0 ]

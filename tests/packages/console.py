@@ -2,11 +2,10 @@
 """console.py - /console in a real browser.  SHOTS=DIR keeps pictures of it."""
 import os
 import sys
-import time
 import urllib.parse
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from kit.browser import ENTER, ESCAPE, LEFT, TAB, Browser, chromium
+from kit.browser import ENTER, ESCAPE, LEFT, TAB, Browser
 from kit.watched import CONTROLLER, address, get, give_news, watched
 from lib.clients import producer, send_ok
 from lib.cluster import expect, expect_eq, free_base_port, main, test, wait_for
@@ -25,17 +24,9 @@ def text(b, selector):
     return b.run(f"return document.querySelector({selector!r}).innerText")
 
 
-def is_skipped(name):
-    if not chromium():
-        print(f"SKIP {name}: Debian's packages chromium and chromium-driver are not installed")
-    return not chromium()
-
-
 @test
 def page_shows_the_cluster_as_it_is_now():
-    if is_skipped("page_shows_the_cluster_as_it_is_now"):
-        return
-    with watched() as c, Browser(free_base_port()) as b:
+    with Browser(free_base_port()) as b, watched() as c:
         give_news(c, group=EVIL)
         b.open(f"http://{address(c, 2)}/console")
         b.run("window.first = 1")
@@ -43,11 +34,9 @@ def page_shows_the_cluster_as_it_is_now():
         wait_for(lambda: EVIL in text(b, "#groups"), 20, "the group")
         expect_eq(b.run("return [window.hit, document.querySelectorAll('img').length]"), [None, 0], "text that became markup")
         shot(b, "healthy")
-        began = time.monotonic()
         c.kill(1)
         wait_for(lambda: text(b, "#verdict") == "DEGRADED" and "orders-0 ! L s 1 out of sync" in b.run(ROWS),
                  20, "the new leader")
-        print(f"the new leader was shown {time.monotonic() - began:.2f} s after the kill")
         wait_for(lambda: "orders-0 leader 2" in text(b, "#events"), 10, "the event")
         expect_eq(b.run("return window.first"), 1, "a page that was not loaded again")
         expect("weir brokers describe 1" in text(b, "#next"), "no word about what to do next")
@@ -68,9 +57,7 @@ def page_shows_the_cluster_as_it_is_now():
 
 @test
 def a_partition_is_looked_into_and_changed_by_keyboard():
-    if is_skipped("a_partition_is_looked_into_and_changed_by_keyboard"):
-        return
-    with watched({"http.actions.enable": "true"}) as c, Browser(free_base_port()) as b:
+    with Browser(free_base_port()) as b, watched({"http.actions.enable": "true"}) as c:
         def tab_to(name):
             wait_for(lambda: b.keys(TAB) or name in b.run("const e = document.activeElement; return [e.id, e.innerText]"), 20, name)
 
@@ -133,9 +120,7 @@ SCROLL = """return (async () => {
 
 @test
 def many_partitions_are_few_rows():
-    if is_skipped("many_partitions_are_few_rows"):
-        return
-    with watched(brokers=1) as c, Browser(free_base_port()) as b:
+    with Browser(free_base_port()) as b, watched(brokers=1) as c:
         b.open(f"http://{address(c, CONTROLLER)}/")
         wait_for(lambda: text(b, "#verdict") == "HEALTHY" and b.run("return state.offset > 0"), 20, "the cluster")
         b.run("""const replicas = [1];
@@ -152,9 +137,7 @@ def many_partitions_are_few_rows():
 
 @test
 def a_secured_cluster_is_shown_after_a_login():
-    if is_skipped("a_secured_cluster_is_shown_after_a_login"):
-        return
-    with watched(brokers=1, kind=Secure) as c, Browser(free_base_port()) as b:
+    with Browser(free_base_port()) as b, watched(brokers=1, kind=Secure) as c:
         b.open(f"http://{address(c, CONTROLLER)}/")
         wait_for(lambda: text(b, "#verdict") == "REFUSED", 20, "the controller's refusal")
         b.open(f"http://admin:{urllib.parse.quote(c.client()['sasl.password'], safe='')}@{address(c, 1)}/")

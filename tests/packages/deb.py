@@ -3,13 +3,14 @@
 leaves behind.  In a machine of its own: tests/pages/machine.py."""
 import glob
 import os
+import shutil
 import subprocess
 import sys
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path[:0] = [os.path.join(TOP, "tests/e2e"), os.path.join(TOP, "tests/pages")]
-from lib.cluster import Failed, expect, expect_eq, main, test
-from run import isolated
+from lib.cluster import Failed, Skipped, expect, expect_eq, main, test
+from run import MACHINE, why_no_machine
 
 # One machine, in the order of an operator's life; each test looks at its part.
 STORY = """set -e
@@ -22,7 +23,7 @@ apt install PACKAGE
 echo ::: running after the installation; systemctl list-units '*'
 echo ::: wanted at the next boot; find /etc/systemd -name '*weir*'
 echo ::: files that are not as packed; dpkg --verify weir
-echo ::: faults of manual pages; for p in weir weir-broker weir-controller; do man --warnings $p 2>&1 >/dev/null; done
+echo ::: faults of manual pages; for p in weir weir-broker weir-controller; do man --warnings $p 2>&1 >/dev/null || echo "no page $p"; done
 echo ::: versions; { weir version | head -n 1; weir-broker --version; weir-controller --version; } | cut -d ' ' -f 2 | uniq
 
 cp /usr/share/weir/controller.properties /etc/weir/controller-101.properties
@@ -55,9 +56,11 @@ echo ::: end
 
 def story(told=[]):    # one list, filled by the first call
     """{mark: lines}"""
+    if why_no_machine():
+        raise Skipped(why_no_machine())
     if not told:
         package, = glob.glob(f"{TOP}/build/weir_*.deb")
-        done = subprocess.run(isolated(True), input=STORY.replace("PACKAGE", package), text=True, cwd=TOP, timeout=300,
+        done = subprocess.run(MACHINE, input=STORY.replace("PACKAGE", package), text=True, cwd=TOP, timeout=300,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         told.append((done.returncode, done.stdout))
     code, text = told[0]
@@ -69,10 +72,16 @@ def story(told=[]):    # one list, filled by the first call
 @test
 def installing_starts_nothing():
     said = story()
-    for nothing in ("running after the installation", "wanted at the next boot", "files that are not as packed",
-                    "faults of manual pages"):
+    for nothing in ("running after the installation", "wanted at the next boot", "files that are not as packed"):
         expect_eq(said[nothing], [], nothing)
     expect_eq(len(said["versions"]), 1, "versions")
+
+
+@test
+def manual_pages_are_installed_and_have_no_warnings():
+    if not shutil.which("man"):
+        raise Skipped("man-db is not installed")
+    expect_eq(story()["faults of manual pages"], [], "warnings")
 
 
 @test

@@ -7,12 +7,8 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from kit.manifests import TOP, objects, pods, yaml
+from kit.manifests import TOP, compose, objects, pods
 from lib.cluster import BUILD, expect, expect_eq, main, test
-
-
-def skip(name, why):
-    print(f"SKIP {name}: {why}")
 
 
 def check_command(words):
@@ -29,10 +25,7 @@ def ids(commands):
 
 @test
 def compose_nodes_would_start():
-    if not yaml:
-        return skip("compose_nodes_would_start", "python3-yaml is not installed")
-    with open(f"{TOP}/deploy/container/compose.yml", encoding="utf-8") as f:
-        services = yaml.safe_load(f)["services"]
+    services = compose()
     commands = [shlex.split(s["command"]) for s in services.values()]
     for c in commands:
         check_command(c)
@@ -55,9 +48,6 @@ def check_pod(s, others):
 
 @test
 def kubernetes_pods_would_start():
-    name = "kubernetes_pods_would_start"
-    if not yaml or subprocess.run(["sh", "-c", "command -v kubectl"], stdout=subprocess.DEVNULL).returncode:
-        return skip(name, "python3-yaml or kubectl is not installed")
     found = objects()
     sets = [o for kind, _, o in found if kind == "StatefulSet"]
     commands = [c for s in sets for c in pods(s)]

@@ -4,6 +4,7 @@ network address and a volume of its own, as the image's user, on a root that is 
 
 No engine and no registry are needed: buildah builds on a Debian from debootstrap, and this script stands in for compose and
 the kubelet.  It takes minutes, so only with IMAGE=1; IMAGE=again takes the last build, which is kept in build/image."""
+import contextlib
 import functools
 import json
 import os
@@ -15,8 +16,8 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from kit.manifests import TOP, objects, pods, yaml
-from lib.cluster import expect, expect_eq, main, test, wait_for
+from kit.manifests import TOP, compose, objects, pods
+from lib.cluster import Skipped, expect, expect_eq, main, test, wait_for
 
 WORK = os.path.join(TOP, "build/image")
 BUILDAH = ["buildah", "--root", f"{WORK}/store", "--runroot", f"{WORK}/run", "--storage-driver", "vfs"]
@@ -95,11 +96,6 @@ class Network:
         wait_for(lambda: subprocess.run(self.inside(name, *probe), stderr=subprocess.DEVNULL).returncode == 0, 60, name)
 
 
-def compose():
-    with open(f"{TOP}/deploy/container/compose.yml", encoding="utf-8") as f:
-        return yaml.safe_load(f)["services"]
-
-
 def live_through(commands, broker, page):
     """The `weir` commands of the page, before and after an update of every node."""
     with open(f"{TOP}/deploy/{page}/README.md", encoding="utf-8") as f:
@@ -117,26 +113,35 @@ def live_through(commands, broker, page):
         expect(subprocess.run(net.inside(broker, *create), capture_output=True).returncode, "the topic could be made again")
 
 
+def require_image():
+    if not os.environ.get("IMAGE"):
+        raise Skipped("takes minutes: IMAGE=1 make packages T=image")
+    if not os.environ.get("IMAGE_INSIDE"):
+        raise Skipped("needs root, buildah, debootstrap and iproute2")
+
+
 @test
 def compose_nodes_make_a_cluster():
+    require_image()
     live_through({name: shlex.split(s["command"]) for name, s in compose().items()}, "broker-1", "container")
 
 
 @test
 def kubernetes_pods_make_a_cluster():
+    require_image()
     live_through({f"{name}-{i}.{s['spec']['serviceName']}": command for kind, name, s in objects() if kind == "StatefulSet"
                   for i, command in enumerate(pods(s))}, "weir-broker-0.weir-broker", "kubernetes")
 
 
 if __name__ == "__main__":
-    if not os.environ.get("IMAGE"):
-        print("SKIP image: it takes minutes; IMAGE=1 make packages T=image")
-    elif os.geteuid() or not yaml or not all(map(shutil.which, ("buildah", "debootstrap", "ip", "kubectl"))):
-        print("SKIP image: it needs root, buildah, debootstrap, iproute2, kubectl and python3-yaml")
+    if not os.environ.get("IMAGE") or os.geteuid() or not all(map(shutil.which, ("buildah", "debootstrap", "ip"))):
+        main()    # reports the skips
     elif os.environ.get("IMAGE_INSIDE"):
         run("mount", "-t", "tmpfs", "tmpfs", "/run")    # names of namespaces end with this process
         main()
     else:
+        with contextlib.suppress(Skipped):
+            objects()    # downloads kubectl while there is a network
         if os.environ["IMAGE"] != "again":
             build()
         os.execvpe("unshare", ["unshare", "-n", "-m", sys.executable, *sys.argv], {**os.environ, "IMAGE_INSIDE": "1"})

@@ -14,7 +14,8 @@ import urllib.parse
 import urllib.request
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from kit.watched import CONTROLLER, TOP, address, get, give_news, program, watched
+from kit.programs import find_program
+from kit.watched import CONTROLLER, TOP, address, get, give_news, watched
 from lib.cluster import expect, expect_eq, free_base_port, main, test, wait_for
 
 RULES = os.path.join(TOP, "deploy/prometheus")
@@ -94,10 +95,7 @@ def every_name_is_in_a_scrape():
 
 @test
 def alerts_are_raised_when_they_should():
-    promtool = program("promtool", "prometheus")
-    if not promtool:
-        print("SKIP alerts_are_raised_when_they_should: Debian's package prometheus is not to be had")
-        return
+    promtool = find_program("promtool")
     for what in (["check", "rules", "alerts.yml"], ["check", "config", "prometheus.yml"], ["test", "rules", "alerts_test.yml"]):
         done = subprocess.run([promtool, *what], cwd=RULES, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         expect_eq(done.returncode, 0, f"promtool {' '.join(what)}: {done.stdout}")
@@ -118,10 +116,7 @@ def config(c, rules):
 
 @test
 def dashboards_show_values():
-    prometheus = program("prometheus", "prometheus")
-    if not prometheus:
-        print("SKIP dashboards_show_values: Debian's package prometheus is not to be had")
-        return
+    prometheus = find_program("prometheus")
     with watched() as c, tempfile.TemporaryDirectory(prefix="weir-prometheus-") as d:
         give_news(c)
         at = f"127.0.0.1:{free_base_port()}"

@@ -2,7 +2,8 @@
 """machine.py - inside namespaces of its own: a machine to be installed on.  Runs the script from stdin.
 
 What is written to /etc, /usr and /var is gone afterwards, /usr/local is empty, loopback is the only network; sudo and
-systemctl are stand-ins, everything else is this machine's."""
+systemctl are stand-ins, everything else is this machine's.
+With --network-only, it brings up loopback and changes nothing else."""
 import fcntl
 import glob
 import os
@@ -46,6 +47,10 @@ def stand_in(name, text):
 
 
 def main():
+    with socket.socket() as s:
+        fcntl.ioctl(s, 0x8914, struct.pack("16sh14x", b"lo", UP))    # SIOCSIFFLAGS
+    if sys.argv[1:] == ["--network-only"]:
+        os.execvp("bash", ["bash"])
     mount("--make-rprivate", "/")
     top = tempfile.mkdtemp()
     mount("-t", "tmpfs", "-o", "mode=755", "machine", top)
@@ -62,8 +67,6 @@ def main():
         os.unlink("/var/lib/man-db/auto-update")
     stand_in("sudo", '#!/bin/sh\nexec "$@"\n')
     stand_in("systemctl", f'#!/bin/sh\nexec {sys.executable} {HERE}/systemctl.py "$@"\n')
-    with socket.socket() as s:
-        fcntl.ioctl(s, 0x8914, struct.pack("16sh14x", b"lo", UP))    # SIOCSIFFLAGS
     path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
     done = subprocess.run(["bash"], env={**os.environ, "PATH": path})
     sys.exit(done.returncode or check_units())

@@ -3,7 +3,9 @@
 comment behind it says (`# exit code 1: ...`).  markdown.py has the kinds of blocks.
 
 V=1 shows what they say.  Each page begins in a fresh copy of the tree's top folder, with an empty home.
+Pages use fixed ports, so each has a network namespace of its own where the machine allows that.
 What needs root runs in namespaces of its own, where systemctl is tests/pages/systemctl.py."""
+import functools
 import os
 import re
 import shutil
@@ -11,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from markdown import GENERATED, TOP, blocks, commands, pages, unknown_targets
@@ -18,13 +21,21 @@ from markdown import GENERATED, TOP, blocks, commands, pages, unknown_targets
 BUILD = os.environ.get("BUILD", os.path.join(TOP, "build/release"))
 PAGE_SECONDS = 300
 PAUSE = 0.1    # between two commands: nobody types faster, and a killed broker is missed after 30 ms
+PAGES_AT_ONCE = 3
+# Readers install these from elsewhere, and no test runs them.
+FOREIGN_COMMANDS = ("docker", "kubectl")
+
+# Commands that run a script from stdin.  The processes that it leaves behind in a MACHINE end with it.
+STAGE = [sys.executable, os.path.join(TOP, "tests/pages/machine.py")]
+MACHINE = ["unshare", "--fork", "--pid", "--kill-child", "--mount-proc", "--mount", "--net", *STAGE]
+NETWORK = ["unshare", "--net", *(["--map-current-user", "--keep-caps"] if os.geteuid() else []), *STAGE, "--network-only"]
 
 
 def checkout(where):
-    """The tree as links: make finds everything built."""
-    for name in os.listdir(TOP):
-        if name not in (".git",):
-            os.symlink(os.path.join(TOP, name), os.path.join(where, name))
+    """The tree as links: make finds everything built.  `make deb` writes to this copy's own build/."""
+    os.mkdir(os.path.join(where, "build"))
+    for name in {*os.listdir(TOP), "build/gen", "build/release"} - {".git", "build"}:
+        os.symlink(os.path.join(TOP, name), os.path.join(where, name))
 
 
 def environment(home):
@@ -47,25 +58,41 @@ def script(page):
     return "\n".join(out) + "\necho '::: end'\n"
 
 
-def isolated(root):
-    """The command that runs a script from stdin; the processes it leaves behind end with it."""
-    inside = ["unshare", "--fork", "--pid", "--kill-child", "--mount-proc", "--mount", "--net"]
-    stage = [sys.executable, os.path.join(TOP, "tests/pages/machine.py")]
-    return inside + stage if root else ["bash"]
+def probe_shell(command):
+    """Why the command cannot run a script here, or None."""
+    done = subprocess.run(command, input="true", text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    return (done.stdout.strip() or f"exit {done.returncode}").splitlines()[-1] if done.returncode else None
+
+
+@functools.cache
+def why_no_machine():
+    if os.geteuid():
+        return "needs root"
+    why = probe_shell(MACHINE)
+    return why and f"needs mount namespaces and overlayfs: {why}"
+
+
+@functools.cache
+def has_private_network():
+    return not probe_shell(NETWORK)
+
+
+def needs_root(page):
+    return any(kind == "sh root" for kind, _, _ in blocks(page))
 
 
 def run_page(page):
-    root = any(kind == "sh root" for kind, _, _ in blocks(page))
-    if root and subprocess.run(isolated(True), input="true", text=True, stdout=subprocess.PIPE,
-                               stderr=subprocess.STDOUT).returncode:
-        return "SKIP", "no namespaces for what needs root here"
+    root = needs_root(page)
+    if root and why_no_machine():
+        return "SKIP", why_no_machine()
+    shell = MACHINE if root else NETWORK if has_private_network() else ["bash"]
     with tempfile.TemporaryDirectory(prefix="weir-pages-") as d:
         home, tree = os.path.join(d, "home"), os.path.join(d, "weir")
         os.mkdir(home), os.mkdir(tree)
         checkout(tree)
         env = environment(home)
         limit = ["timeout", "-k", "10", str(PAGE_SECONDS)]
-        done = subprocess.run(limit + isolated(root), input=script(page), text=True, cwd=tree, env=env,
+        done = subprocess.run(limit + shell, input=script(page), text=True, cwd=tree, env=env,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         if not root:    # whatever the page has left running
             subprocess.run([os.path.join(BUILD, "weir"), "local", "purge", "--yes"], env=env, cwd=tree,
@@ -104,7 +131,7 @@ def missing(command):
         return unknown_targets(command)
     path = os.path.join(TOP, words[0])
     return not (os.access(path, os.X_OK) or os.access(os.path.join(BUILD, words[0]), os.X_OK) or
-                shutil.which(words[0]))
+                words[0] in FOREIGN_COMMANDS or shutil.which(words[0]))
 
 
 def refused(lines):
@@ -131,22 +158,29 @@ def check_rest(page):
     return None
 
 
+def check_page(page):
+    """Prints the page's verdicts and returns them."""
+    began = time.monotonic()
+    verdict, why = run_page(page)
+    rest = check_rest(page)
+    if rest:
+        verdict, why = "FAIL", f"{why}\n{rest}"
+    if verdict != "SKIP":
+        why = f"({time.monotonic() - began:.1f} s) {why}".rstrip()
+    results = [(verdict, page, why)]
+    if verdict == "PASS" and needs_root(page) and not shutil.which("systemd-analyze"):
+        results.append(("SKIP", f"{page}:units", "systemd-analyze is not installed"))
+    print("".join(" ".join(result) + "\n" for result in results), end="", flush=True)
+    return [result[0] for result in results]
+
+
 def main():
-    passed = failed = 0
-    for page in pages():
-        if page in GENERATED or (sys.argv[1:] and not any(a in page for a in sys.argv[1:])):
-            continue
-        if not list(blocks(page)):
-            continue
-        began = time.monotonic()
-        verdict, why = run_page(page)
-        rest = check_rest(page)
-        if rest:
-            verdict, why = "FAIL", f"{why}\n{rest}"
-        print(f"{verdict} {page} ({time.monotonic() - began:.1f} s) {why}".rstrip(), flush=True)
-        passed, failed = passed + (verdict == "PASS"), failed + (verdict == "FAIL")
-    print(f"{passed} passed, {failed} failed")
-    sys.exit(failed > 0)
+    chosen = [page for page in pages() if page not in GENERATED and list(blocks(page))
+              and any(a in page for a in sys.argv[1:] or [""])]
+    with ThreadPoolExecutor(PAGES_AT_ONCE if has_private_network() else 1) as pool:
+        verdicts = [verdict for of_page in pool.map(check_page, chosen) for verdict in of_page]
+    print(f"{verdicts.count('PASS')} passed, {verdicts.count('FAIL')} failed, {verdicts.count('SKIP')} skipped")
+    sys.exit("FAIL" in verdicts or not verdicts)
 
 
 if __name__ == "__main__":

@@ -1,12 +1,16 @@
 """browser.py - headless Chromium, driven through chromedriver's HTTP interface (WebDriver)."""
 import base64
+import contextlib
 import json
 import os
 import shutil
+import socket
 import subprocess
 import tempfile
-import time
+import urllib.error
 import urllib.request
+
+from lib.cluster import Failed, Skipped, wait_for
 
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 TAB, ENTER, ESCAPE, LEFT = "\ue004", "\ue007", "\ue00c", "\ue012"
@@ -14,10 +18,13 @@ FLAGS = ["--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", 
          "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage"]
 
 
-def chromium():
-    """Paths of both programs, or None."""
-    both = shutil.which("chromium"), shutil.which("chromedriver")
-    return both if all(both) else None
+def require_chromium():
+    if not shutil.which("chromium") or not shutil.which("chromedriver"):
+        raise Skipped("chromium and chromium-driver are not installed")
+    # Only root runs it without its sandbox, which needs user namespaces or a setuid helper.
+    if os.geteuid() and not os.path.exists("/usr/lib/chromium/chrome-sandbox") and subprocess.run(
+            ["unshare", "--user", "true"], stderr=subprocess.DEVNULL).returncode:
+        raise Skipped("Chromium's sandbox needs user namespaces or the package chromium-sandbox")
 
 
 class Browser:
@@ -26,39 +33,40 @@ class Browser:
         self.port = port
 
     def __enter__(self):
-        self.dir = tempfile.mkdtemp(prefix="weir-browser-")
-        program, driver = chromium()
-        self.driver = subprocess.Popen([driver, f"--port={self.port}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        root = ["--no-sandbox"] if os.geteuid() == 0 else []
-        options = {"binary": program, "args": [*FLAGS, *root, f"--user-data-dir={self.dir}"]}
-        for _ in range(100):
-            try:
-                self.session = self.call("", {"capabilities": {"alwaysMatch": {"goog:chromeOptions": options}}},
-                                         path="/session")["sessionId"]
-                break
-            except ConnectionRefusedError:
-                time.sleep(0.05)
-            except urllib.error.URLError as e:
-                if not isinstance(e.reason, ConnectionRefusedError):
-                    raise
-                time.sleep(0.05)
-        self.resize(*self.size)
+        require_chromium()
+        with contextlib.ExitStack() as stack:
+            folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="weir-browser-", ignore_cleanup_errors=True))
+            # Chromium writes to the home and temporary directories whatever its profile is.
+            driver = stack.enter_context(subprocess.Popen(["chromedriver", f"--port={self.port}", "--silent"],
+                                                          env={**os.environ, "HOME": folder, "TMPDIR": folder},
+                                                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+            stack.callback(driver.terminate)
+            wait_for(self.is_listening, 60, "chromedriver to listen")
+            root = ["--no-sandbox"] if os.geteuid() == 0 else []
+            options = {"binary": shutil.which("chromium"), "args": [*FLAGS, *root, f"--user-data-dir={folder}/profile"]}
+            self.session = self.call("", {"capabilities": {"alwaysMatch": {"goog:chromeOptions": options}}},
+                                     path="/session")["sessionId"]
+            stack.callback(self.call, "", None, method="DELETE")
+            self.resize(*self.size)
+            self.cleanup = stack.pop_all()
         return self
 
     def __exit__(self, *_):
-        try:
-            self.call("", None, method="DELETE")
-        finally:
-            self.driver.terminate()
-            self.driver.wait()
-            shutil.rmtree(self.dir, ignore_errors=True)
+        self.cleanup.close()
+
+    def is_listening(self):
+        with socket.socket() as s:
+            return s.connect_ex(("127.0.0.1", self.port)) == 0
 
     def call(self, what, body, method="POST", path=None):
         url = self.at + (path or f"/session/{self.session}{what}")
         ask = urllib.request.Request(url, method=method, data=None if body is None else json.dumps(body).encode(),
                                      headers={"Content-Type": "application/json"})
-        with urllib.request.urlopen(ask, timeout=60) as r:
-            return json.load(r)["value"]
+        try:
+            with urllib.request.urlopen(ask, timeout=120) as r:
+                return json.load(r)["value"]
+        except urllib.error.HTTPError as error:
+            raise Failed(f"chromedriver, {path or what}: {error.read(500).decode(errors='replace')}") from None
 
     def open(self, url):
         self.call("/url", {"url": url})

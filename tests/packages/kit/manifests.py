@@ -1,24 +1,34 @@
-"""manifests.py - what deploy/kubernetes gives to a cluster.  `yaml` is None where it is not installed."""
+"""manifests.py - what deploy/kubernetes gives to a cluster."""
 import os
 import subprocess
-import sys
+
+from lib.cluster import Skipped, expect_eq
+
+from .programs import find_program
 
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
-sys.path.insert(0, os.path.join(TOP, "tests/e2e"))
-from lib.cluster import expect_eq
 
-try:
-    import yaml
-except ImportError:
-    yaml = None
+
+def parse_yaml(text):
+    """The documents of the text."""
+    try:
+        import yaml
+    except ImportError:
+        raise Skipped("python3-yaml is not installed") from None
+    return list(yaml.safe_load_all(text))
+
+
+def compose():
+    """The services of compose.yml."""
+    with open(f"{TOP}/deploy/container/compose.yml", encoding="utf-8") as f:
+        return parse_yaml(f.read())[0]["services"]
 
 
 def objects():
     """[(kind, name, object)] as kubectl would send them."""
-    done = subprocess.run(["kubectl", "kustomize", f"{TOP}/deploy/kubernetes"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True)
-    expect_eq(done.returncode, 0, done.stdout)
-    return [(o["kind"], o["metadata"]["name"], o) for o in yaml.safe_load_all(done.stdout)]
+    done = subprocess.run([find_program("kubectl"), "kustomize", f"{TOP}/deploy/kubernetes"], capture_output=True, text=True)
+    expect_eq(done.returncode, 0, done.stderr)
+    return [(o["kind"], o["metadata"]["name"], o) for o in parse_yaml(done.stdout)]
 
 
 def pods(s):

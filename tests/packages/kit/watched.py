@@ -1,18 +1,14 @@
 """watched.py - a cluster whose nodes answer over HTTP, with something to see: a topic, and a group that is behind."""
-import glob
 import os
-import subprocess
-import sys
 import urllib.error
 import urllib.request
 
-TOP = os.path.abspath(os.path.join(os.path.dirname(os.path.abspath(__file__)), *[".."] * 3))
-sys.path.insert(0, os.path.join(TOP, "tests/e2e"))
 from confluent_kafka import Consumer, TopicPartition
 from lib.clients import producer, send_ok
 from lib.cluster import Cluster
 from lib.web import port
 
+TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
 CONTROLLER = 101
 
 
@@ -39,19 +35,3 @@ def give_news(c, topic="orders", group="billing", records=20):
     reader = Consumer({"bootstrap.servers": c.bootstrap, "group.id": group, "enable.auto.commit": False})
     reader.commit(offsets=[TopicPartition(topic, 0, 3)], asynchronous=False)
     reader.close()
-
-
-def program(name, package):
-    """Its path: of this machine, or out of Debian's package, which is not installed; None: not to be had."""
-    for folder in os.environ["PATH"].split(":"):
-        if os.access(os.path.join(folder, name), os.X_OK):
-            return os.path.join(folder, name)
-    where = os.path.join(TOP, "build/tools", package)
-    path = os.path.join(where, "usr/bin", name)
-    if not os.path.exists(path):
-        os.makedirs(where, exist_ok=True)
-        subprocess.run(["apt-get", "download", package], cwd=where, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        for deb in glob.glob(f"{where}/*.deb"):
-            subprocess.run(["dpkg", "-x", deb, where], check=True)
-            os.unlink(deb)
-    return path if os.path.exists(path) else None
