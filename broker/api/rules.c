@@ -26,18 +26,9 @@ struct rule {
 	enum acl_op or_shown;
 };
 
-#define CLUSTER(op)                                                                                \
-	{                                                                                          \
-		ACL_##op, ACL_CLUSTER, NULL                                                        \
-	}
-#define ON(op, type, field)                                                                        \
-	{                                                                                          \
-		ACL_##op, ACL_##type, field                                                        \
-	}
-#define OF_PARTS(field)                                                                            \
-	{                                                                                          \
-		0, (enum acl_type)0, field                                                         \
-	}
+#define CLUSTER(op) { ACL_##op, ACL_CLUSTER, NULL }
+#define ON(op, type, field) { ACL_##op, ACL_##type, field }
+#define OF_PARTS(field) { 0, (enum acl_type)0, field }
 #define RULE(...)                                                                                  \
 	return (struct rule)                                                                       \
 	{                                                                                          \
@@ -422,7 +413,7 @@ struct withheld *rules_withhold(struct req *q, const struct schema *s, void *mes
 			w = ARENA_NEW(q, struct withheld, 1);
 			w->parts = p;
 			w->parts.n = 0;
-			w->parts.at = ARENA_NEW(q, uint8_t, (int64_t)p.size * (p.n - i));
+			w->parts.at = ARENA_NEW(q, uint8_t, (p.n - i) * (int64_t)p.size);
 			w->why = ARENA_NEW(q, struct refusal, p.n - i);
 		}
 		memcpy(w->parts.at + (size_t)w->parts.n * p.size, part, p.size);

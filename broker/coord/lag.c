@@ -77,7 +77,7 @@ static struct source *source_of(struct survey *s, struct str topic)
 	if (!(new->topic = image_topic_named(s->image, topic)))
 		return NULL;
 	new->name = (char *)(uintptr_t)arena_printf(mem, "%.*s", (int)topic.n, topic.at).at;
-	new->assigned = arena_must(mem, (size_t) new->topic->n_partitions + 1);
+	new->assigned = arena_must(mem, (size_t)new->topic->n_partitions + 1);
 	new->is_read = coord_group_reads(s->from, topic);
 	new->next = s->sources;
 	return s->sources = new;

@@ -259,7 +259,7 @@ struct answers {
 	struct answer {
 		int32_t broker;
 		struct str packed; /* empty: none came */
-	} * v;
+	} *v;
 };
 
 static void put_group(struct jsonw *j, const Weir__GroupLag *g, int32_t coordinator)

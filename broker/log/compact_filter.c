@@ -287,7 +287,7 @@ static void drop_all(const struct compact_rules *rules, const struct batch *b, b
 		to->producer_epoch = -1;
 		to->attributes &= BATCH_LOG_APPEND_TIME;
 	}
-	to->attributes &= (uint16_t) ~(BATCH_CODEC_MASK | BATCH_DELETE_HORIZON);
+	to->attributes &= (uint16_t)~(BATCH_CODEC_MASK | BATCH_DELETE_HORIZON);
 	to->n_records = 0;
 	to->base_timestamp_ms = -1;
 	to->size = BATCH_HEADER_BYTES;

@@ -114,16 +114,13 @@ static void print(struct out *o, const struct cells *c)
 }
 
 #define CELLS_OF(l)                                                                                \
-	(struct cells)                                                                             \
-	{                                                                                          \
-		(l) && (l)->has_bytes ? (l)->bytes : -1,                                           \
+	(struct cells){ (l) && (l)->has_bytes ? (l)->bytes : -1,                                   \
 			(l) && (l)->has_age_ms ? (l)->age_ms : -1,                                 \
 			(l) && (l)->has_caught_up_in_ms ? (l)->caught_up_in_ms : -1,               \
 			(l) && (l)->has_expires_in_ms ? (l)->expires_in_ms : -1,                   \
 			(l) && (l)->has_rate ? (l)->rate : -1,                                     \
 			(l) ? (l)->status : WEIR__LAG_STATUS__LAG_UNKNOWN,                         \
-			(l) && (l)->has_stable_records ? (l)->stable_records : -1                  \
-	}
+			(l) && (l)->has_stable_records ? (l)->stable_records : -1 }
 
 void group_lag_cells(struct out *o, const Weir__GroupLag *l)
 {

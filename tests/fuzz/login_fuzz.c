@@ -13,7 +13,7 @@ static struct users *one_user(void)
 
 	if (t)
 		return t;
-	r.name = (char *)(uintptr_t) "u";
+	r.name = (char *)(uintptr_t)"u";
 	r.mechanism = USER_SCRAM_256;
 	r.has_salt = r.has_iterations = r.has_stored_key = r.has_server_key = true;
 	r.iterations = SCRAM_ITERATIONS_MIN;

@@ -5,10 +5,7 @@
 
 #include <stdio.h>
 
-#define ONE_TOPIC                                                                                  \
-	{                                                                                          \
-		"t0"                                                                               \
-	}
+#define ONE_TOPIC { "t0" }
 
 static struct group_world w; /* too large for a stack */
 

@@ -67,7 +67,7 @@ TEST(an_answer_is_unpacked_in_the_askers_memory)
 	EXPECT(r.asked == &r.call);
 	EXPECT_EQ(r.n_done, 0);
 	status.code = KERR_TOPIC_ALREADY_EXISTS;
-	status.message = (char *)(uintptr_t) "it is there";
+	status.message = (char *)(uintptr_t)"it is there";
 	answer.status = &status;
 	r.call.reply = buf_new(r.fake.env.bufs, weir__response__get_packed_size(&answer));
 	r.call.reply->len = (uint32_t)weir__response__pack(&answer, r.call.reply->at);
