@@ -310,7 +310,7 @@ perf-metrics: all tools ## what it costs to be watched, with 40,000 partitions a
 lint: tests gen all ## layers, purity, headers, size of functions and files, unused exports, format
 	@B=$(B) CC="$(CC)" CPPFLAGS="$(CPPFLAGS)" tests/lint/run.sh
 format: ## clang-format for .c files; long lines of headers are wrapped
-	@find common broker controller proto tests -name '*.c' | xargs clang-format -i
+	@find common broker controller proto tests -name '*.c' | xargs clang-format-19 -i
 	@find common broker controller proto tests -name '*.h' | xargs tests/lint/wrap.py
 
 check: all tests tools ## everything compiles
