@@ -1,8 +1,9 @@
 #!/bin/sh
 # Everything the project demands of its text and its objects.  Called by `make lint` with B, CC and
-# CPPFLAGS set, the objects built.  Ends with `N passed, N failed`, counting checks.
+# CPPFLAGS set, the objects built.  Ends with `N passed, N failed, N skipped`, counting checks.
 lint=$(dirname "$0")
-passed=0 failed=0
+passed=0 failed=0 skipped=0
+jobs=$(nproc)
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 c_files=$(find common broker controller proto tests -name '*.c' 2>/dev/null | sort)
@@ -14,14 +15,31 @@ verdict() {
 	     !(($1 " " $2 " " $3) in ok)' "$lint/exceptions.txt" "$tmp/out" >"$tmp/left"
 	if [ -s "$tmp/left" ]; then
 		cat "$tmp/left"
-		echo "FAIL lint/$1"
+		echo "FAIL lint/$1 see above"
 		failed=$((failed + 1))
 	else
 		echo "PASS lint/$1"
 		passed=$((passed + 1))
 	fi
 }
-skip() { echo "SKIP lint/$1: $2"; }
+skip() {
+	echo "SKIP lint/$1 $2"
+	skipped=$((skipped + 1))
+}
+
+# count_script SCRIPT: runs a script of this folder that prints its own verdicts, and counts them.
+count_script() {
+	if [ ! -x /usr/bin/python3 ]; then
+		skip "$1" "python3 is not installed"
+		return
+	fi
+	"$lint/$1" >"$tmp/out" 2>&1 || grep -q '^FAIL ' "$tmp/out" ||
+		echo "FAIL lint/$1 it ended without a verdict" >>"$tmp/out"
+	cat "$tmp/out"
+	passed=$((passed + $(grep -c '^PASS ' "$tmp/out")))
+	failed=$((failed + $(grep -c '^FAIL ' "$tmp/out")))
+	skipped=$((skipped + $(grep -c '^SKIP ' "$tmp/out")))
+}
 
 # An object whose source has moved away speaks for nobody.
 find "$B/obj" -name '*.o' | while read -r o; do
@@ -64,13 +82,13 @@ else
 fi
 
 # A header compiles as the first and only include; *_rows.h are tables that others expand.
-for h in $h_files; do echo "$h"; done | grep -v '_rows\.h$' | xargs -P 2 -I{} sh -c \
+for h in $h_files; do echo "$h"; done | grep -v '_rows\.h$' | xargs -P "$jobs" -I{} sh -c \
 	'echo "#include \"{}\"" | $CC -std=gnu11 $CPPFLAGS -Wall -Wextra -Wpedantic -Werror -x c -fsyntax-only -' \
 	>"$tmp/out" 2>&1
 verdict headers
 
 if command -v clang-format >/dev/null; then
-	for f in $c_files; do echo "$f"; done | xargs -P 2 -n 8 clang-format --dry-run -Werror \
+	for f in $c_files; do echo "$f"; done | xargs -P "$jobs" -n 8 clang-format --dry-run -Werror \
 		>"$tmp/out" 2>&1
 	grep -o '^[^:]*:[0-9]*' "$tmp/out" | sort -u >"$tmp/where"
 	sed 's/$/: clang-format would change this (make format)/' "$tmp/where" >"$tmp/out"
@@ -81,7 +99,7 @@ fi
 
 if command -v cppcheck >/dev/null; then
 	mkdir -p build/cppcheck
-	cppcheck --quiet -j 2 --cppcheck-build-dir=build/cppcheck --std=c11 --inline-suppr \
+	cppcheck --quiet -j "$jobs" --cppcheck-build-dir=build/cppcheck --std=c11 --inline-suppr \
 		--enable=warning,portability --suppressions-list="$lint/cppcheck.txt" \
 		--template='{file}:{line}: {id}: {message}' -I. -Ibuild/gen -D_GNU_SOURCE \
 		$(echo "$c_files" | grep -v '^tests/') >"$tmp/out" 2>&1
@@ -90,5 +108,8 @@ else
 	skip cppcheck "cppcheck is not installed"
 fi
 
-echo "$passed passed, $failed failed"
+count_script new_files.py
+count_script selftest.py
+
+echo "$passed passed, $failed failed, $skipped skipped"
 [ $failed -eq 0 ]

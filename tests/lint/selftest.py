@@ -1,0 +1,95 @@
+#!/usr/bin/python3
+"""Runs the lint scripts on small trees with known faults: a linter that finds nothing is no use."""
+import shutil
+import subprocess
+import sys
+import tempfile
+from functools import partial
+from pathlib import Path
+
+import new_files
+
+HERE = Path(__file__).resolve().parent
+BAD_SHELL = "#!/bin/sh\nrm $1\n"
+# linter: a file's name, a bad text, the finding, and a good text
+CASES = {
+    "ruff": ("tests/a.py", "import os\n", "F401", "def f(x):\n    return x\n"),
+    "mypy": ("deploy/a.py", "def f(x):\n    return x\n", "no-untyped-def", "A: int = 1\n"),
+    "shellcheck": ("deploy/hook", BAD_SHELL, "SC2086", '#!/bin/sh\nrm "$1"\n'),
+    "clang-tidy": ("tests/a.c", "int f(void)\n{\n\tint *p = 0;\n\treturn *p;\n}\n",
+                   "NullDereference", "int f(void)\n{\n\treturn 0;\n}\n"),
+}
+
+
+def run_script(tree, script, *args):
+    done = subprocess.run([HERE / script, *args], cwd=tree, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True)
+    return done.returncode, done.stdout
+
+
+def write_file(tree, name, text):
+    (tree / name).parent.mkdir(parents=True, exist_ok=True)
+    (tree / name).write_text(text)
+
+
+def check_only_new_files_are_linted(linter, tree):
+    name, bad, finding, good = CASES[linter]
+    write_file(tree, name, bad)
+    write_file(tree, new_files.EXEMPT, "")
+    code, out = run_script(tree, "new_files.py")
+    if f"SKIP lint/{linter} " in out:
+        raise new_files.Unavailable(out.split(f"SKIP lint/{linter} ")[1].splitlines()[0])
+    assert code == 1 and finding in out and f"FAIL lint/{linter} " in out, out
+
+    write_file(tree, new_files.EXEMPT, f"{name}\n")
+    write_file(tree, name.replace("/", "/new/"), good)
+    code, out = run_script(tree, "new_files.py")
+    assert code == 0 and f"PASS lint/{linter}\n" in out, out
+
+
+def check_exempt_list_cannot_grow(tree):
+    write_file(tree, "a.sh", BAD_SHELL)
+    write_file(tree, new_files.EXEMPT, "a.sh\n" * (new_files.EXEMPT_MAX + 1))
+    code, out = run_script(tree, "new_files.py")
+    assert code == 1 and "may only shrink" in out, out
+
+
+def check_moved_file_stays_exempt(tree):
+    if not shutil.which("git"):
+        raise new_files.Unavailable("git is not installed")
+    git = partial(subprocess.check_output, cwd=tree, text=True)
+    write_file(tree, "old.sh", BAD_SHELL)
+    write_file(tree, new_files.EXEMPT, "old.sh\n")
+    git(["git", "init", "-q"])
+    git(["git", "add", "."])
+    before = git(["git", "write-tree"]).strip()
+    git(["git", "mv", "old.sh", "moved.sh"])
+    code, out = run_script(tree, "new_files.py")
+    assert code == 1 and "old.sh does not exist: rename the entry" in out, out
+
+    run_script(tree, "new_files.py", "--follow-renames", before)
+    code, out = run_script(tree, "new_files.py")
+    assert code == 0, out
+
+
+def main():
+    tests = {f"{linter}_checks_only_new_files": partial(check_only_new_files_are_linted, linter)
+             for linter in CASES}
+    tests["exempt_list_cannot_grow"] = check_exempt_list_cannot_grow
+    tests["moved_file_stays_exempt"] = check_moved_file_stays_exempt
+    n_failed = 0
+    for name, test in tests.items():
+        with tempfile.TemporaryDirectory(prefix="weir-lint-") as tree:
+            try:
+                test(Path(tree))
+                print(f"PASS lint/selftest/{name}")
+            except new_files.Unavailable as why:
+                print(f"SKIP lint/selftest/{name} {why}")
+            except AssertionError as output:
+                print(f"FAIL lint/selftest/{name} {str(output)!r}")
+                n_failed += 1
+    return 1 if n_failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
