@@ -56,9 +56,11 @@ bool prng_chance(struct prng *p, uint32_t num, uint32_t den)
 /* Never one whose text begins with '-': tools would take it for an option, and Kafka makes none. */
 struct uuid prng_uuid(struct prng *p)
 {
-	uint64_t half[2] = { prng_u64(p), prng_u64(p) };
+	uint64_t half[2];
 	struct uuid u;
 
+	half[0] = prng_u64(p);
+	half[1] = prng_u64(p);
 	memcpy(u.b, half, sizeof(u.b));
 	u.b[6] = (uint8_t)((u.b[6] & 0x0f) | 0x40);
 	u.b[8] = (uint8_t)((u.b[8] & 0x3f) | 0x80);

@@ -196,6 +196,7 @@ static void find(struct member *m)
 	struct client *c = &m->consumer.client;
 	struct str key = str_of(m->o.group->name);
 	struct find_coordinator_request q;
+	int version = member_version(m, 0, FIND_VERSION_MAX);
 
 	schema_init(&find_coordinator_request_schema, &q);
 	q.key = key;
@@ -203,7 +204,7 @@ static void find(struct member *m)
 	q.n_coordinator_keys = 1;
 	m->is_asking = true;
 	client_ask(c, (int)prng_below(chance(m), (uint64_t)c->cluster->n_brokers),
-		   API_FIND_COORDINATOR, member_version(m, 0, FIND_VERSION_MAX), &q, on_found, m);
+		   API_FIND_COORDINATOR, version, &q, on_found, m);
 }
 
 static void on_found(void *arg, enum err e, const void *reply)

@@ -64,7 +64,8 @@ void swarm_draw(struct swarm *s, uint64_t seed)
 	s->is_unclean = prng_chance(p, 1, 10);
 	s->heartbeat_ms = 10 * scale[prng_below(p, ARRAY_LEN(scale))];
 	s->session_ms = i64_max(100, s->heartbeat_ms * between(p, 4, 18));
-	s->lag_ms = between(p, 2, 12) * 25 * lag_scale[prng_below(p, ARRAY_LEN(lag_scale))];
+	s->lag_ms = between(p, 2, 12) * 25;
+	s->lag_ms *= lag_scale[prng_below(p, ARRAY_LEN(lag_scale))];
 	s->roll_ms = prng_chance(p, 1, 2) ? between(p, 50, 2000) : 3600000;
 	s->retention_ms = prng_chance(p, 1, 4) ? between(p, 500, 5000) : -1;
 	s->latency_us = between(p, 20, 300);

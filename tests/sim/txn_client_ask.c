@@ -87,6 +87,7 @@ static void find(struct txn_client *w, bool is_group)
 	struct client *c = &w->client;
 	struct str key = str_of(w->id->name);
 	struct find_coordinator_request q;
+	int api_version = version(w, 1, 6);
 
 	schema_init(&find_coordinator_request_schema, &q);
 	q.key = key;
@@ -95,8 +96,8 @@ static void find(struct txn_client *w, bool is_group)
 	q.n_coordinator_keys = 1;
 	w->is_asking = true;
 	client_ask(c, (int)prng_below(&c->env->prng, (uint64_t)c->cluster->n_brokers),
-		   API_FIND_COORDINATOR, version(w, 1, 6), &q,
-		   is_group ? on_found_group : on_found_id, w);
+		   API_FIND_COORDINATOR, api_version, &q, is_group ? on_found_group : on_found_id,
+		   w);
 }
 
 /* ---- its epoch ------------------------------------------------------------------------------ */

@@ -66,9 +66,10 @@ void txn_client_fill(struct txn_client *w)
 		struct parcel *p = &w->parcel[i];
 		int topic = any_topic(w);
 		const struct sim_topic *t = &w->client.cluster->topic[topic];
+		int partition = (int)prng_below(prng, (uint64_t)t->n_partitions);
 
 		*p = (struct parcel){ .topic = topic,
-				      .partition = (int)prng_below(prng, (uint64_t)t->n_partitions),
+				      .partition = partition,
 				      .n_records = 1 + (int)prng_below(prng, PARCEL_RECORDS_MAX),
 				      .first = w->id->v[w->txn].n };
 		p->sequence = w->next_sequence[topic][p->partition];

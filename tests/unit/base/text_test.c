@@ -187,7 +187,8 @@ TEST(varints_round_trip_at_every_length)
 
 	prng_seed(&p, 4);
 	for (int i = 0; i < 20000; i++) {
-		int64_t v = (int64_t)(prng_u64(&p) >> prng_below(&p, 64)), back = 0;
+		uint64_t bits = prng_u64(&p);
+		int64_t v = (int64_t)(bits >> prng_below(&p, 64)), back = 0;
 		size_t n = varlong_put(at, prng_chance(&p, 1, 2) ? v : (v = -v));
 
 		EXPECT_EQ(varlong_size(v), n);
@@ -250,7 +251,9 @@ TEST(random_numbers_are_reproducible_and_fair)
 	prng_seed(&a, 42);
 	prng_seed(&b, 42);
 	for (int i = 0; i < 7000; i++) {
-		EXPECT_EQ(prng_u64(&a), prng_u64(&b));
+		uint64_t expected = prng_u64(&b);
+
+		EXPECT_EQ(prng_u64(&a), expected);
 		seen[prng_below(&a, 7)]++;
 		prng_below(&b, 7);
 	}

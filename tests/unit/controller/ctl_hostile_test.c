@@ -208,9 +208,12 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 	case CTL_DRAIN: c.drain = MAKE(Weir__DrainBroker, weir__drain_broker__descriptor); break;
 	case CTL_FENCE:
 	case CTL_UNFENCE:
-	case CTL_BEGIN_SHUTDOWN:
-		ctlworld_broker(w, prng_chance(p, 2, 3) ? CTL_UNFENCE : c.kind, number(p), "why");
+	case CTL_BEGIN_SHUTDOWN: {
+		int32_t id = number(p);
+
+		ctlworld_broker(w, prng_chance(p, 2, 3) ? CTL_UNFENCE : c.kind, id, "why");
 		return;
+	}
 	case CTL_ALTER_PARTITION:
 		c.alter_partition = MAKE(Weir__AlterPartition, weir__alter_partition__descriptor);
 		break;

@@ -155,6 +155,17 @@ static void walk_reassign(struct ctlworld *w, struct prng *p)
 	(void)ctlworld_do(w, &cmd);
 }
 
+static void register_any_broker(struct ctlworld *w, struct prng *p)
+{
+	int32_t id = any_broker(p);
+	bool is_old_alive, is_new;
+
+	w->previous_epoch = prng_chance(p, 1, 2) ? ctlworld_epoch(w, id) : -1;
+	is_old_alive = prng_chance(p, 1, 4);
+	is_new = prng_chance(p, 3, 4);
+	ctlworld_register(w, id, prng_chance(p, 1, 2) ? "a" : NULL, is_new, is_old_alive);
+}
+
 static void walk_step(struct ctlworld *w, struct prng *p)
 {
 	Weir__UnregisterBroker m = WEIR__UNREGISTER_BROKER__INIT;
@@ -165,12 +176,7 @@ static void walk_step(struct ctlworld *w, struct prng *p)
 
 	switch (prng_below(p, 14)) {
 	case 0:
-	case 1:
-		id = any_broker(p);
-		w->previous_epoch = prng_chance(p, 1, 2) ? ctlworld_epoch(w, id) : -1;
-		ctlworld_register(w, id, prng_chance(p, 1, 2) ? "a" : NULL, prng_chance(p, 3, 4),
-				  prng_chance(p, 1, 4));
-		return;
+	case 1: register_any_broker(w, p); return;
 	case 2:
 	case 3:
 	case 4: ctlworld_broker(w, CTL_UNFENCE, any_broker(p), "caught up"); return;

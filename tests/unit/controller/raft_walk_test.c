@@ -30,7 +30,9 @@ static void cut_network(void)
 	uint32_t side = (uint32_t)below(1 << (w.n + 1));
 
 	if (one_in(3)) {
-		w.cut[1 + below(w.n)][1 + below(w.n)] = true;
+		int64_t from = 1 + below(w.n);
+
+		w.cut[from][1 + below(w.n)] = true;
 		return;
 	}
 	if (one_in(2))
@@ -159,10 +161,10 @@ static bool walk(uint64_t seed)
 	int64_t calm, end = 8000 + (int64_t)(seed % 7) * 1000;
 
 	raftworld_init(&w, n + more, n, seed % 4 != 1, seed);
-	w.faults = (struct rw_faults){ .lose = (int32_t)below(100),
-				       .twice = (int32_t)below(100),
-				       .no_close = (int32_t)below(1000),
-				       .delay = one_in(3) ? 100 : 5 };
+	w.faults.lose = (int32_t)below(100);
+	w.faults.twice = (int32_t)below(100);
+	w.faults.no_close = (int32_t)below(1000);
+	w.faults.delay = one_in(3) ? 100 : 5;
 	calm = 20 + below(500);
 	for (int32_t id = 1; id <= w.n; id++)
 		raftworld_start(&w, id);

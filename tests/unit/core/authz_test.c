@@ -210,13 +210,13 @@ static const char *const hosts[] = { "*", "10.0.0.1", "10.0.0.0/8", "::1", "*", 
 
 static struct acl draw_acl(struct prng *p, char *name)
 {
-	struct acl a = { .type = (uint8_t)(ACL_TOPIC + prng_below(p, 2)),
-			 .pattern = prng_chance(p, 1, 2) ? ACL_LITERAL : ACL_PREFIXED,
-			 .op = (uint8_t)(ACL_ALL + prng_below(p, 10)),
-			 .permission = prng_chance(p, 1, 5) ? ACL_DENY : ACL_ALLOW,
-			 .principal = str_of(people[prng_below(p, ARRAY_LEN(people))]),
-			 .host = str_of(hosts[prng_below(p, ARRAY_LEN(hosts))]) };
+	struct acl a = { .type = (uint8_t)(ACL_TOPIC + prng_below(p, 2)) };
 
+	a.pattern = prng_chance(p, 1, 2) ? ACL_LITERAL : ACL_PREFIXED;
+	a.op = (uint8_t)(ACL_ALL + prng_below(p, 10));
+	a.permission = prng_chance(p, 1, 5) ? ACL_DENY : ACL_ALLOW;
+	a.principal = str_of(people[prng_below(p, ARRAY_LEN(people))]);
+	a.host = str_of(hosts[prng_below(p, ARRAY_LEN(hosts))]);
 	a.resource = draw_name(p, name, a.pattern == ACL_LITERAL);
 	return a;
 }
@@ -235,11 +235,12 @@ TEST(judged_as_by_reading_every_acl)
 			give(&t, draw_acl(&p, name));
 		}
 		for (int i = 0; i < 50; i++) {
-			struct authz_ask ask = { str_of(people[prng_below(&p, 3)]),
-						 str_of(prng_chance(&p, 1, 2) ? "10.0.0.1" : "::1"),
-						 (enum acl_op)(ACL_READ + prng_below(&p, 9)),
-						 prng_chance(&p, 1, 2) ? ACL_TOPIC : ACL_GROUP,
-						 draw_name(&p, name, false) };
+			struct authz_ask ask = { .principal = str_of(people[prng_below(&p, 3)]) };
+
+			ask.host = str_of(prng_chance(&p, 1, 2) ? "10.0.0.1" : "::1");
+			ask.op = (enum acl_op)(ACL_READ + prng_below(&p, 9));
+			ask.type = prng_chance(&p, 1, 2) ? ACL_TOPIC : ACL_GROUP;
+			ask.name = draw_name(&p, name, false);
 			if (authz_judge(&rules, t, &ask).is_allowed != naive(&rules, t, &ask))
 				FAIL("seed %llu: %.*s %s %.*s", (unsigned long long)seed,
 				     (int)ask.principal.n, ask.principal.at,

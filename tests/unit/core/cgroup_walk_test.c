@@ -37,9 +37,12 @@ static void step(struct client *c, struct prng *p)
 	struct client *one = &c[prng_below(p, CLIENTS)];
 
 	switch (prng_below(p, 16)) {
-	case 0:
-		gworld_topic(&w, (int)prng_below(p, TOPICS), 1 + (int)prng_below(p, PARTITIONS));
+	case 0: {
+		int n_partitions = 1 + (int)prng_below(p, PARTITIONS);
+
+		gworld_topic(&w, (int)prng_below(p, TOPICS), n_partitions);
 		break;
+	}
 	case 1: gworld_take_over(&w); break;
 	case 2:
 		if (one->is_alive && one->epoch > 0)

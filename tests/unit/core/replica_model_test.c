@@ -146,11 +146,13 @@ static void heal(void)
 static bool walk(uint64_t seed)
 {
 	struct prng p;
+	int32_t min_isr;
 
 	prng_seed(&p, seed);
 	memset(leader_of, 0, sizeof(leader_of));
 	n_committed = 0;
-	world_init(&w, 3 + (int32_t)prng_below(&p, 2), 1 + (int32_t)prng_below(&p, 3), 30000);
+	min_isr = 1 + (int32_t)prng_below(&p, 3);
+	world_init(&w, 3 + (int32_t)prng_below(&p, 2), min_isr, 30000);
 	for (int i = 0; i < 600 && !test_failed(); i++) {
 		random_event(&p);
 		(void)check_world();

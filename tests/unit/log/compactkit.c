@@ -80,8 +80,8 @@ enum err ck_append(struct ck *c, int records)
 	to.head.leader_epoch = 3;
 	for (int i = 0; i < records; i++) {
 		char key[32], value[32];
-		struct ck_record r = { end + i,
-				       c->kit.now_ms - (int64_t)prng_below(&c->kit.prng, 9),
+		int64_t age_ms = (int64_t)prng_below(&c->kit.prng, 9);
+		struct ck_record r = { end + i, c->kit.now_ms - age_ms,
 				       (int)prng_below(&c->kit.prng, CK_KEYS), 0 };
 
 		if (!prng_chance(&c->kit.prng, 1, 5))

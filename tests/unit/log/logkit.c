@@ -136,10 +136,12 @@ enum err kit_append(struct kit *k, int n)
 
 	for (int i = 0; i < n; i++) {
 		int records = 1 + (int)prng_below(&k->prng, 5);
+		int64_t timestamp_ms;
 
 		k->now_ms += (int64_t)prng_below(&k->prng, 50);
-		made[i] = make_batch(k, base, records, (int)prng_below(&k->prng, 120),
-				     k->now_ms - (int64_t)prng_below(&k->prng, 500));
+		timestamp_ms = k->now_ms - (int64_t)prng_below(&k->prng, 500);
+		made[i] =
+			make_batch(k, base, records, (int)prng_below(&k->prng, 120), timestamp_ms);
 		base = batch_last_offset(&made[i].view) + 1;
 	}
 	return append_made(k, made, n);
@@ -182,11 +184,12 @@ void kit_check(struct kit *k, int n_reads)
 			start + (int64_t)prng_below(&k->prng, (uint64_t)(k->end - start + 1));
 		int64_t bound =
 			start + (int64_t)prng_below(&k->prng, (uint64_t)(k->end - start + 3));
+		bool min_one;
 
 		if (prng_chance(&k->prng, 1, 2))
 			bound = INT64_MAX;
-		read_one(k, offset, bound, (int64_t)prng_below(&k->prng, 3000),
-			 prng_chance(&k->prng, 1, 2));
+		min_one = prng_chance(&k->prng, 1, 2);
+		read_one(k, offset, bound, (int64_t)prng_below(&k->prng, 3000), min_one);
 	}
 	while (at < k->end && !test_failed()) {
 		struct plog_read out;

@@ -55,9 +55,11 @@ static void set_up(struct fixture *f, uint64_t seed, int32_t brokers, uint64_t r
 	*f = (struct fixture){ .image = image_new(), .seed = seed };
 	arena_init(&f->mem, 1 << 26);
 	prng_seed(&f->prng, seed);
-	for (int32_t id = 1; id <= brokers; id++)
-		apply(f, id, any_rack(&f->prng, racks),
-		      id == 1 || all_well ? "up" : states[prng_below(&f->prng, 7)]);
+	for (int32_t id = 1; id <= brokers; id++) {
+		const char *state = id == 1 || all_well ? "up" : states[prng_below(&f->prng, 7)];
+
+		apply(f, id, any_rack(&f->prng, racks), state);
+	}
 }
 
 static void tear_down(struct fixture *f)
@@ -78,6 +80,13 @@ static void add_topic(struct fixture *f, int32_t partitions, int32_t factor)
 		for (int32_t k = 0; k < factor; k++)
 			r->replicas.v[k] = PLACER_OPEN;
 	}
+}
+
+static void add_random_topic(struct fixture *f, int32_t partitions_max, int32_t factor_max)
+{
+	int32_t factor = 1 + (int32_t)prng_below(&f->prng, (uint64_t)factor_max);
+
+	add_topic(f, 1 + (int32_t)prng_below(&f->prng, (uint64_t)partitions_max), factor);
 }
 
 static void place(struct fixture *f, struct placer *p, enum placer_care care, const char *step)
@@ -207,8 +216,7 @@ TEST(new_partitions_are_spread_over_racks_and_brokers)
 
 		set_up(&f, seed, 1 + (int32_t)(seed % BROKERS), seed % 5, false);
 		p = placer(&f);
-		add_topic(&f, 1 + (int32_t)prng_below(&f.prng, ROWS),
-			  1 + (int32_t)prng_below(&f.prng, (uint64_t)i32_min(5, placer_usable(p))));
+		add_random_topic(&f, ROWS, i32_min(5, placer_usable(p)));
 		place(&f, p, PLACER_FILL, "create");
 		check(&f, true);
 		for (int32_t i = 0; i < f.n; i++)
@@ -229,8 +237,7 @@ TEST(racks_of_one_size_are_even_to_the_replica)
 		set_up(&f, seed, 0, 0, true);
 		for (int32_t id = 1; id <= racks * each; id++)
 			apply(&f, id, (const char *[]){ "a", "b", "c", "d" }[id % racks], "up");
-		add_topic(&f, 1 + (int32_t)prng_below(&f.prng, ROWS),
-			  1 + (int32_t)prng_below(&f.prng, (uint64_t)(racks * each)));
+		add_random_topic(&f, ROWS, racks * each);
 		place(&f, placer(&f), PLACER_FILL, "create");
 		for (int32_t id = 1; id <= racks * each; id++) {
 			most = i32_max(most, holds(&f, id));
@@ -347,8 +354,7 @@ TEST(whatever_changes_keeps_the_rules)
 
 		set_up(&f, seed, brokers, seed % 5, true);
 		for (int32_t i = 0; i < 6; i++)
-			add_topic(&f, 1 + (int32_t)prng_below(&f.prng, 12),
-				  1 + (int32_t)prng_below(&f.prng, (uint64_t)i32_min(4, brokers)));
+			add_random_topic(&f, 12, i32_min(4, brokers));
 		place(&f, placer(&f), PLACER_FILL, "create");
 		for (int i = 0; i < 12 && !test_failed(); i++) {
 			int32_t id = 1 + (int32_t)prng_below(&f.prng, (uint64_t)brokers);

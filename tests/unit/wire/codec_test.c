@@ -105,8 +105,11 @@ TEST(damaged_input_ends_in_an_answer)
 		enum err e;
 
 		EXPECT_OK(codec_compress(s, c, CODEC_LEVEL_DEFAULT, some_text(&p, 500), &packed));
-		for (uint64_t i = 1 + prng_below(&p, 4); i > 0; i--)
-			packed.at[prng_below(&p, packed.n)] = (uint8_t)prng_u64(&p);
+		for (uint64_t i = 1 + prng_below(&p, 4); i > 0; i--) {
+			uint8_t byte = (uint8_t)prng_u64(&p);
+
+			packed.at[prng_below(&p, packed.n)] = byte;
+		}
 		e = codec_decompress(s, c, (struct str){ (char *)packed.at, packed.n }, &out);
 		EXPECT(e == ERR_OK || e == ERR_CORRUPT || e == ERR_LIMIT);
 		EXPECT(out.cap <= out.max);
