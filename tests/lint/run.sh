@@ -77,7 +77,10 @@ verdict areas
 if [ -x /usr/bin/python3 ]; then
 	tests/pages/lint.py >"$tmp/out" 2>&1
 	verdict pages
+	"$lint/draw_order.py" $c_files $h_files >"$tmp/out" 2>&1
+	verdict draw-order
 else
+	skip draw-order "python3 is not installed"
 	skip pages "python3 is not installed"
 fi
 
@@ -87,14 +90,14 @@ for h in $h_files; do echo "$h"; done | grep -v '_rows\.h$' | xargs -P "$jobs" -
 	>"$tmp/out" 2>&1
 verdict headers
 
-if command -v clang-format >/dev/null; then
-	for f in $c_files; do echo "$f"; done | xargs -P "$jobs" -n 8 clang-format --dry-run -Werror \
+if command -v clang-format-19 >/dev/null; then
+	for f in $c_files; do echo "$f"; done | xargs -P "$jobs" -n 8 clang-format-19 --dry-run -Werror \
 		>"$tmp/out" 2>&1
 	grep -o '^[^:]*:[0-9]*' "$tmp/out" | sort -u >"$tmp/where"
 	sed 's/$/: clang-format would change this (make format)/' "$tmp/where" >"$tmp/out"
 	verdict format
 else
-	skip format "clang-format is not installed"
+	skip format "clang-format-19 is not installed"
 fi
 
 if command -v cppcheck >/dev/null; then

@@ -19,6 +19,13 @@ CASES = {
     "clang-tidy": ("tests/a.c", "int f(void)\n{\n\tint *p = 0;\n\treturn *p;\n}\n",
                    "NullDereference", "int f(void)\n{\n\treturn 0;\n}\n"),
 }
+DRAWING_HEADER = "int draw(void)\n{\n\treturn prng_u64(p);\n}\n#define DRAW() draw()\n"
+UNORDERED = ["f(draw(), draw());", "x = draw() - helper();", "a[draw()] = DRAW();",
+             "int a[] = { draw(), 1, draw() };", "return (struct s){ .a = draw(), .b = draw() };",
+             "f(x ? draw() : 0, g(draw()));"]
+ORDERED = ["x = draw(); y = draw();", "if (draw()) x = draw();", "x = draw() ? draw() : draw();",
+           "x = draw() && draw();", "int a = draw(), b = draw();", "helper(draw());",
+           "for (i = draw(); i < draw(); i++) { f(draw(), 1); } draw();", 'f(draw(), "draw()");']
 
 
 def run_script(tree, script, *args):
@@ -72,11 +79,21 @@ def check_moved_file_stays_exempt(tree):
     assert code == 0, out
 
 
+def check_unordered_draws_are_found(tree):
+    write_file(tree, "a.h", DRAWING_HEADER)
+    write_file(tree, "a.c", "static int helper(void) { return draw(); }\n" + "".join(
+        f"void f{i}(void) {{ {code} }}\n" for i, code in enumerate(UNORDERED + ORDERED)))
+    _, out = run_script(tree, "draw_order.py", "a.c", "a.h")
+    found = [line.split()[2] for line in out.splitlines()]
+    assert found == [f"f{i}:" for i in range(len(UNORDERED))], out
+
+
 def main():
     tests = {f"{linter}_checks_only_new_files": partial(check_only_new_files_are_linted, linter)
              for linter in CASES}
     tests["exempt_list_cannot_grow"] = check_exempt_list_cannot_grow
     tests["moved_file_stays_exempt"] = check_moved_file_stays_exempt
+    tests["unordered_draws_are_found"] = check_unordered_draws_are_found
     n_failed = 0
     for name, test in tests.items():
         with tempfile.TemporaryDirectory(prefix="weir-lint-") as tree:
