@@ -2,6 +2,7 @@
 # setup.sh SET... : installs the Debian packages that a set needs and that are not there yet.
 #   build  compiler and libraries       demo  what deploy/demo.sh runs     test  what tests/run.sh runs
 #   deb    what `make deb` needs        kafka what fetches and runs Apache Kafka, to compare with
+#   arm64  what `make arm64` needs
 # Asks apt only when something is missing; as root, or through sudo.  Says nothing when all is there.
 set -eu
 
@@ -13,6 +14,7 @@ test="kcat python3 python3-confluent-kafka librdkafka-dev openssl clang clang-fo
 
 deb="dpkg-dev"
 kafka="maven default-jre-headless"
+arm64="gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user"
 
 wanted=
 for set in "$@"; do
@@ -22,7 +24,8 @@ for set in "$@"; do
 	test) wanted="$wanted $test $deb" ;;
 	deb) wanted="$wanted $deb" ;;
 	kafka) wanted="$wanted $kafka" ;;
-	*) echo "setup.sh: no such set: $set (build, demo, test, deb, kafka)" >&2; exit 2 ;;
+	arm64) wanted="$wanted $arm64" ;;
+	*) echo "setup.sh: no such set: $set (build, demo, test, deb, kafka, arm64)" >&2; exit 2 ;;
 	esac
 done
 
