@@ -77,6 +77,8 @@ RDKAFKA    := $(shell pkg-config --exists rdkafka 2>/dev/null && echo yes)
 
 CPPFLAGS += -D_GNU_SOURCE -I. -I$(GEN) $(PKG_CFLAGS)
 CFLAGS   += -std=gnu11 -g $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)/=
+# Compute as on x86, where char is signed and a * b + c is rounded twice.
+CFLAGS   += $(if $(filter x86_64%,$(shell $(CC) -dumpmachine 2>/dev/null)),,-fsigned-char -ffp-contract=off)
 LDFLAGS  += $(filter -fsanitize=address -fsanitize=undefined -fsanitize=thread,$(MODE)) -pie \
 	-Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code,--as-needed
 
@@ -118,7 +120,7 @@ FUZZERS  := $(patsubst %.c,$(B)/%,$(FUZZ_C))
 pick      = $(if $(T),$(foreach t,$(1),$(if $(findstring $(T),$(t)),$(t))),$(1))
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-metrics asan ubsan tsan \
-	lint format run demo install uninstall clean help ci check tests tools fuzzers
+	arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
 all: $(PROGRAMS) ## build the programs into build/$(BUILD)/
@@ -248,6 +250,8 @@ pages: all ## every command in the pages, as a reader types it
 	@BUILD=$(abspath $(B)) tests/pages/run.py $(T)
 packages: deb ## what deploy/ brings onto machines: installed, upgraded, removed, loaded
 	@BUILD=$(abspath $(B)) SCRIPTS='tests/packages/*.py' tests/lib/run_e2e.sh $(T)
+arm64: $(B)/weir-sim ## cross-build; unit tests and simulator seeds under qemu-user; T= picks, SEEDS=
+	@B=$(B) tests/arm64/run.sh
 JOBS ?= $(shell nproc)
 ifdef SEED
 sim: $(B)/weir-sim
