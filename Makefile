@@ -324,6 +324,7 @@ run: all ## a local cluster: one controller and three brokers
 	$(B)/weir local up
 demo: ## kill the leader in the middle of a million records, lose nothing
 	deploy/demo.sh
+VERSION = $(shell sed -n 's/.*WEIR_VERSION "\(.*\)"/\1/p' common/base/version.h)
 SHARE = $(DESTDIR)$(PREFIX)/share
 UNITS = $(DESTDIR)$(PREFIX)/lib/systemd/system
 # Called by these names, weir takes Kafka's flags and prints Kafka's layout.
@@ -336,7 +337,7 @@ install: all ## programs into $(PREFIX)/bin; weir(1), completions, pages into sh
 		$(SHARE)/zsh/site-functions $(SHARE)/fish/vendor_completions.d
 	install -m 755 $(PROGRAMS) $(DESTDIR)$(PREFIX)/bin
 	$(B)/weir man >$(SHARE)/man/man1/weir.1
-	install -m 644 deploy/man/*.8 $(SHARE)/man/man8
+	for m in deploy/man/*.8; do sed 's/^\.Os$$/.Os Weir $(VERSION)/' $$m >$(SHARE)/man/man8/$${m##*/}; done
 	$(B)/weir completion bash >$(SHARE)/bash-completion/completions/weir
 	$(B)/weir completion zsh >$(SHARE)/zsh/site-functions/_weir
 	$(B)/weir completion fish >$(SHARE)/fish/vendor_completions.d/weir.fish
