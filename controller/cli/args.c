@@ -38,6 +38,8 @@ bool args_parse(struct cli *cli, int argc, char **argv)
 	for (p.at = 1; p.at < argc; p.at++) {
 		const char *arg = argv[p.at];
 
+		if (p.at == 1 && strcmp(arg, "--version") == 0)
+			arg = "version";
 		if (!p.flags_ended && strcmp(arg, "--") == 0)
 			p.flags_ended = true;
 		else if (!p.flags_ended && arg[0] == '-' && arg[1] != '\0') {

@@ -139,7 +139,7 @@ void flag_text(const struct flag *f, char *out, size_t cap)
 		text_printf(&t, " %s", f->value);
 }
 
-/* What a distributor asks for; zstd is licensed either way, BSD is what we take. */
+/* Every linked library but the C library.  Of the two licences of zstd, Weir uses BSD. */
 static void print_deps(void)
 {
 	static const struct {
@@ -151,10 +151,12 @@ static void print_deps(void)
 		{ "lz4", "1.9", "BSD-2-Clause", "lz4" },
 		{ "zstd", "1.5", "BSD-3-Clause", "zstd" },
 		{ "snappy", "1.1", "BSD-3-Clause", "snappy" },
+		{ "OpenSSL", "3.0", "Apache-2.0", "TLS, hashes, passwords, tokens" },
+		{ "PCRE2", "10.42", "BSD-3-Clause", "regular expressions" },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(deps); i++)
-		printf("%-12s %s or newer   %-14s %s\n", deps[i].name, deps[i].version,
+		printf("%-12s %5s or newer   %-14s %s\n", deps[i].name, deps[i].version,
 		       deps[i].licence, deps[i].use);
 }
 

@@ -127,7 +127,7 @@ static void title(const char *name)
 	fputs(".Dt ", stdout);
 	for (const char *z = name; *z; z++)
 		putchar(toupper((unsigned char)*z));
-	puts(" 1\n.Os");
+	puts(" 1\n.Os Weir " WEIR_VERSION);
 }
 
 static void print_exits(void)

@@ -4,7 +4,7 @@
 name: weir
 
 x-node: &node
-  image: weir
+  image: weir:0.3.0
   build: {context: ../.., dockerfile: deploy/container/Dockerfile}
   read_only: true
   restart: unless-stopped

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/text.h"
+#include "common/base/version.h"
 #include "tests/sim/settings.h"
 #include "tests/sim/run.h"
 #include "tests/sim/scene.h"
@@ -41,7 +42,7 @@ static int usage(FILE *to)
 		    "       weir-sim --schedule FILE [--loud]\n"
 		    "       weir-sim --shrink [SEED | --schedule FILE] [--out FILE]\n"
 		    "       weir-sim --scenes | --scene NAME [--loud] | --schedules FOLDER\n"
-		    "       weir-sim --help\n");
+		    "       weir-sim --help | --version\n");
 	return to == stdout ? 0 : EXIT_USAGE;
 }
 
@@ -462,6 +463,8 @@ int main(int argc, char **argv)
 
 	if (argc > 1 && strcmp(argv[1], "--help") == 0)
 		return help();
+	if (argc > 1 && strcmp(argv[1], "--version") == 0)
+		return puts("weir-sim " WEIR_VERSION) < 0;
 	if (!parse(argc, argv, &a))
 		return usage(stderr);
 	if (a.scene && !scene_is(a.scene))
