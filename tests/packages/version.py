@@ -62,13 +62,16 @@ def package_and_manual_pages_have_the_version():
 
 @test
 def image_manifests_and_release_notes_have_the_version():
+    differing = {}
     for path, pattern in (("container/Dockerfile", r"(?:image\.version=|-t weir:?)(\S*)"),
                           ("container/compose.yml", r"image: weir:?(\S*)"),
                           ("container/README.md", r"-t weir:?(\S*)"),
                           ("kubernetes/kustomization.yaml", r"newTag: (\S*)"),
                           ("docs/releases.md", r"(?s)\A.*?\n## (\d\S*)")):
         found = set(re.findall(pattern, (TOP / "deploy" / path).read_text()))
-        expect_eq(found, {VERSION}, f"versions in deploy/{path}")
+        if found != {VERSION}:
+            differing[f"deploy/{path}"] = found
+    expect(not differing, f"not {VERSION}: {differing}")
 
 
 @test
