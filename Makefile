@@ -79,6 +79,8 @@ RDKAFKA    := $(shell pkg-config --exists rdkafka 2>/dev/null && echo yes)
 
 CPPFLAGS += -D_GNU_SOURCE -I. -I$(GEN) $(PKG_CFLAGS)
 CFLAGS   += -std=gnu11 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)/=
+# Compute as on x86, where char is signed and a * b + c is rounded twice.
+CFLAGS   += $(if $(filter x86_64%,$(shell $(CC) -dumpmachine 2>/dev/null)),,-fsigned-char -ffp-contract=off)
 LDFLAGS  += $(filter -fsanitize=address -fsanitize=undefined -fsanitize=thread,$(MODE)) -pie \
 	-Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code,--as-needed
 
@@ -122,7 +124,7 @@ pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstr
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-metrics asan ubsan tsan \
 	quick test-syntax fuzz-save fuzz-replay perf-throttles \
-	lint format run demo install uninstall clean help ci check tests tools fuzzers
+	arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
 all: $(PROGRAMS) ## build the programs into build/$(BUILD)/
@@ -260,6 +262,8 @@ pages: all ## every command in the pages, as a reader types it
 	@BUILD=$(abspath $(B)) tests/pages/run.py $(T)
 packages: deb ## what deploy/ brings onto machines: installed, upgraded, removed, loaded
 	@$(run) $(JOBS) $(call pick,$(wildcard tests/packages/*.py))
+arm64: $(B)/weir-sim ## cross-build; unit tests and simulator seeds under qemu-user; T= picks, SEEDS=
+	@B=$(B) tests/arm64/run.sh
 ifdef SEED
 sim: $(B)/weir-sim
 	@$< $(SEED)
@@ -341,6 +345,7 @@ run: all ## a local cluster: one controller and three brokers
 	$(B)/weir local up
 demo: ## kill the leader in the middle of a million records, lose nothing
 	deploy/demo.sh
+VERSION = $(shell sed -n 's/.*WEIR_VERSION "\(.*\)"/\1/p' common/base/version.h)
 SHARE = $(DESTDIR)$(PREFIX)/share
 UNITS = $(DESTDIR)$(PREFIX)/lib/systemd/system
 # Called by these names, weir takes Kafka's flags and prints Kafka's layout.
@@ -353,7 +358,7 @@ install: all ## programs into $(PREFIX)/bin; weir(1), completions, pages into sh
 		$(SHARE)/zsh/site-functions $(SHARE)/fish/vendor_completions.d
 	install -m 755 $(PROGRAMS) $(DESTDIR)$(PREFIX)/bin
 	$(B)/weir man >$(SHARE)/man/man1/weir.1
-	install -m 644 deploy/man/*.8 $(SHARE)/man/man8
+	for m in deploy/man/*.8; do sed 's/^\.Os$$/.Os Weir $(VERSION)/' $$m >$(SHARE)/man/man8/$${m##*/}; done
 	$(B)/weir completion bash >$(SHARE)/bash-completion/completions/weir
 	$(B)/weir completion zsh >$(SHARE)/zsh/site-functions/_weir
 	$(B)/weir completion fish >$(SHARE)/fish/vendor_completions.d/weir.fish
