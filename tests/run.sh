@@ -24,7 +24,8 @@ for step in $steps; do
 	exit 2
 done
 began=$(date +%s)
-sh deploy/setup.sh build test || exit 1
+[ "$steps" = quick ] || clients=clients
+sh deploy/setup.sh build test $clients || exit 1
 
 # These limits only end tests that hang: sanitizers and a busy machine each cost a large factor.
 export TEST_SECONDS=600 TEST_TIMEOUT=1800

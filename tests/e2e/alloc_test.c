@@ -23,8 +23,12 @@
 
 #define WARM_UP 500
 #define COUNTED 3000
-/* Room for a heartbeat of the second that it takes; one per request would be thousands. */
+/* Room for a rare background task; one allocation per request would be thousands. */
 #define ALLOWED 10
+/* Periodic work allocates, and a slow machine would see more of it. */
+#define NO_HEARTBEATS "broker.heartbeat.interval.ms=60000\n"
+#define NO_CHECKPOINTS "replica.high.watermark.checkpoint.interval.ms=3600000\n"
+#define LONG_SESSION "broker.session.timeout.ms=3600000\n"
 
 struct rig {
 	pid_t controller;
@@ -53,7 +57,8 @@ static pid_t spawn_controller(const char *dir, int port)
 	f = fopen(conf, "w");
 	ASSERT(f);
 	(void)fprintf(f,
-		      "node.id=100\nlisteners=CONTROLLER://127.0.0.1:%d\nmetadata.log.dir=%s/c\n",
+		      "node.id=100\nlisteners=CONTROLLER://127.0.0.1:%d\nmetadata.log.dir=%s/"
+		      "c\n" LONG_SESSION,
 		      port, dir);
 	(void)fclose(f);
 	if ((pid = fork()) != 0)
@@ -117,10 +122,11 @@ static bool begin(struct rig *r)
 	*r = (struct rig){ 0 };
 	r->controller = spawn_controller(dir, port);
 	boot_init(&r->boot);
-	(void)snprintf(text, sizeof(text),
-		       "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs=%s/b\n"
-		       "controller.quorum.bootstrap.servers=127.0.0.1:%d\n",
-		       dir, port);
+	(void)snprintf(
+		text, sizeof(text),
+		"node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs=%s/b\n"
+		"controller.quorum.bootstrap.servers=127.0.0.1:%d\n" NO_HEARTBEATS NO_CHECKPOINTS,
+		dir, port);
 	if (!EXPECT_OK(boot_conf(&r->boot, str_of(text), "test", why, sizeof(why))) ||
 	    !EXPECT_OK(boot_conf_finish(&r->boot, why, sizeof(why))) ||
 	    !EXPECT_OK(loops_new(&o, &r->loops)))

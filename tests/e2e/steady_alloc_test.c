@@ -70,7 +70,7 @@ static void *run_loops(void *arg)
 static bool start_controller(struct rig *r)
 {
 	const struct loops_options o = { .n_actors = 1, .n_io_threads = 1 };
-	char why[512] = "", text[3][300];
+	char why[512] = "", text[4][300];
 	enum err e = ERR_OK;
 
 	r->controller_port = test_take_port();
@@ -78,8 +78,9 @@ static bool start_controller(struct rig *r)
 	snprintf(text[1], sizeof(text[1]), "listeners=CONTROLLER://127.0.0.1:%d",
 		 r->controller_port);
 	snprintf(text[2], sizeof(text[2]), "metadata.log.dir=%s/meta", r->dir);
+	snprintf(text[3], sizeof(text[3]), "broker.session.timeout.ms=3600000");
 	options_init(&r->options);
-	for (int i = 0; i < 3 && !e; i++)
+	for (int i = 0; i < 4 && !e; i++)
 		e = options_override(&r->options, text[i], why, sizeof(why));
 	if (!e)
 		e = options_resolve(&r->options, &r->resolved, why, sizeof(why));
@@ -101,12 +102,14 @@ static bool start_broker(struct rig *r, int id)
 	char why[512] = "", text[600];
 	enum err e;
 
-	snprintf(text, sizeof(text),
-		 "node.id=%d\nlisteners=PLAINTEXT://127.0.0.1:%d\nlog.dirs=%s/%d\n"
-		 "controller.quorum.bootstrap.servers=127.0.0.1:%d\n"
-		 /* Checkpoints are written every few seconds, busy or idle: not in this minute. */
-		 "replica.high.watermark.checkpoint.interval.ms=3600000\n",
-		 id, test_take_port(), r->dir, id, r->controller_port);
+	snprintf(
+		text, sizeof(text),
+		"node.id=%d\nlisteners=PLAINTEXT://127.0.0.1:%d\nlog.dirs=%s/%d\n"
+		"controller.quorum.bootstrap.servers=127.0.0.1:%d\n"
+		/* Checkpoints and heartbeats allocate, and their number depends on elapsed time. */
+		"broker.heartbeat.interval.ms=60000\n"
+		"replica.high.watermark.checkpoint.interval.ms=3600000\n",
+		id, test_take_port(), r->dir, id, r->controller_port);
 	boot_init(&b->boot);
 	e = boot_conf(&b->boot, str_of(text), "test", why, sizeof(why));
 	if (!e)
