@@ -57,14 +57,15 @@ def require_tools(*tools):
 
 def wait_for(condition, seconds, what):
     """Polls until condition() is true; its last value is returned."""
-    end = time.monotonic() + seconds * PATIENCE
+    start = time.monotonic()
     while True:
         value = condition()
         if value:
             return value
-        if time.monotonic() > end:
+        waited = time.monotonic() - start
+        if waited > seconds * PATIENCE:
             raise Failed(f"not within {seconds * PATIENCE:.0f} s: {what}")
-        time.sleep(0.02)
+        time.sleep(min(0.02 + waited / 8, 0.25))    # most conditions start a process, which costs CPU
 
 
 class Cluster:
