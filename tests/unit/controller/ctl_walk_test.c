@@ -172,7 +172,6 @@ static void walk_step(struct ctlworld *w, struct prng *p)
 	struct ctl_cmd unregister = { .kind = CTL_UNREGISTER, .unregister = &m };
 	Weir__HoldBroker h = WEIR__HOLD_BROKER__INIT;
 	struct ctl_cmd hold = { .kind = CTL_HOLD, .hold = &h };
-	int32_t id;
 
 	switch (prng_below(p, 14)) {
 	case 0:
