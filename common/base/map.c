@@ -35,7 +35,7 @@ void *map_find(const struct map *m, uint64_t key)
 /* Twice the slots; the seed stays, so two maps filled in the same order iterate alike. */
 static void map_rehash(struct map *m)
 {
-	struct map_slot *old = m->v, *end = old + m->cap;
+	struct map_slot *old = m->v, *end = old ? old + m->cap : NULL;
 
 	m->cap = m->cap ? m->cap * 2 : CAP_MIN;
 	m->v = mem_alloc(m->cap * sizeof(*m->v));
@@ -99,7 +99,7 @@ void *strmap_find(const struct strmap *m, struct str key)
 
 static void strmap_rehash(struct strmap *m)
 {
-	struct strmap_slot *old = m->v, *end = old + m->cap;
+	struct strmap_slot *old = m->v, *end = old ? old + m->cap : NULL;
 
 	m->cap = m->cap ? m->cap * 2 : CAP_MIN;
 	m->v = mem_alloc(m->cap * sizeof(*m->v));

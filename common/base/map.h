@@ -38,8 +38,8 @@ void strmap_put(struct strmap *, struct str key, void *value);
 void *strmap_remove(struct strmap *, struct str key);
 
 #define MAP_FOR(slot, m)                                                                           \
-	for (struct map_slot *slot = (m)->v; slot != (m)->v + (m)->cap; slot++)                    \
+	for (struct map_slot *slot = (m)->v; slot && slot != (m)->v + (m)->cap; slot++)            \
 		if (slot->value)
 #define STRMAP_FOR(slot, m)                                                                        \
-	for (struct strmap_slot *slot = (m)->v; slot != (m)->v + (m)->cap; slot++)                 \
+	for (struct strmap_slot *slot = (m)->v; slot && slot != (m)->v + (m)->cap; slot++)         \
 		if (slot->value)
