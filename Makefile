@@ -60,8 +60,8 @@ endif
 PKGS := libevent_core libprotobuf-c zlib liblz4 libzstd libpcre2-8 openssl
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
-ifneq ($(filter e2e upgrade pages packages perf perf-released perf-stalls perf-tls perf-versus perf-compact perf-groups perf-txn perf-metrics perf-throttles fuzz fuzz-save sim-chance format,$(GOALS)),)
-$(shell sh deploy/setup.sh build test >&2)
+ifneq ($(filter e2e interop upgrade pages packages perf perf-released perf-stalls perf-tls perf-versus perf-compact perf-groups perf-txn perf-metrics perf-throttles fuzz fuzz-save sim-chance format,$(GOALS)),)
+$(shell sh deploy/setup.sh build test $(if $(filter packages interop perf-groups perf-txn,$(GOALS)),clients) >&2)
 endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
 LACKS := $(strip $(shell for t in $(firstword $(CC)) pkg-config protoc protoc-c; do \

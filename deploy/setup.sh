@@ -2,7 +2,7 @@
 # setup.sh SET... : installs the Debian packages that a set needs and that are not there yet.
 #   build  compiler and libraries       demo  what deploy/demo.sh runs     test  what tests/run.sh runs
 #   deb    what `make deb` needs        kafka what fetches and runs Apache Kafka, to compare with
-#   arm64  what `make arm64` needs
+#   arm64  what `make arm64` needs      clients  Java, Go, Node and a browser, for the tests that use them
 # Asks apt only when something is missing; as root, or through sudo.  Says nothing when all is there.
 # Optional packages that cannot be installed are no error: the tests that need them are skipped.
 set -eu
@@ -13,12 +13,13 @@ demo="kcat librdkafka-dev"
 test="kcat python3 python3-confluent-kafka librdkafka-dev openssl clang procps libclang-rt-dev"
 # PACKAGE:COMMAND is not installed where the command exists: Go, Node and Java often come from elsewhere.
 # Versions of clang-format disagree, and 19 is the one that Debian 12 and 13 share.
-# Without dbus-x11, Chromium's dependencies would install systemd and a system bus.
 # Prometheus is absent because its package starts a service: tests/packages unpacks it into build/.
 test_optional="git:git ca-certificates clang-format-19 clang-tidy cppcheck shellcheck mypy valgrind
 	strace iproute2 mount e2fsprogs btrfs-progs man-db mandoc zsh fish
-	python3-pip python3-yaml python3-kafka chromium chromium-driver dbus-x11:dbus-daemon
-	default-jdk-headless:javac maven:mvn golang-go:go npm:npm"
+	python3-pip python3-yaml python3-kafka"
+# Without dbus-x11, Chromium's dependencies would install systemd and a system bus.
+clients_optional="default-jdk-headless:javac maven:mvn golang-go:go npm:npm
+	chromium chromium-driver dbus-x11:dbus-daemon"
 
 deb="dpkg-dev"
 kafka="maven default-jre-headless"
@@ -30,11 +31,12 @@ for set in "$@"; do
 	case $set in
 	build) wanted="$wanted $build" ;;
 	demo) wanted="$wanted $demo" ;;
-	test) wanted="$wanted $test $deb" optional=$test_optional ;;
+	test) wanted="$wanted $test $deb" optional="$optional $test_optional" ;;
+	clients) optional="$optional $clients_optional" ;;
 	deb) wanted="$wanted $deb" ;;
 	kafka) wanted="$wanted $kafka" ;;
 	arm64) wanted="$wanted $arm64" ;;
-	*) echo "setup.sh: no such set: $set (build, demo, test, deb, kafka, arm64)" >&2; exit 2 ;;
+	*) echo "setup.sh: no such set: $set (build, demo, test, clients, deb, kafka, arm64)" >&2; exit 2 ;;
 	esac
 done
 
