@@ -253,13 +253,15 @@ struct str conn_peer_name(const struct conn *c)
 	return str_of(c->tls ? c->tls->name : NULL);
 }
 
-/* A connection that only closes is somebody who looks whether the port is open. */
+/* A closed or reset connection is no refusal: it may be a port check.  Newer versions of OpenSSL
+ * also put a failed send's errno on the error queue. */
 const char *tls_refusal(struct tls *t)
 {
+	unsigned long error = ERR_peek_last_error();
 	struct text why;
 
-	if (ERR_peek_error() == 0 ||
-	    ERR_GET_REASON(ERR_peek_last_error()) == SSL_R_UNEXPECTED_EOF_WHILE_READING) {
+	if (error == 0 || ERR_SYSTEM_ERROR(error) ||
+	    ERR_GET_REASON(error) == SSL_R_UNEXPECTED_EOF_WHILE_READING) {
 		ERR_clear_error();
 		return t->refusal;
 	}
