@@ -218,13 +218,20 @@ static void print_shape(const struct cmd *c)
 	puts(".Ed");
 }
 
+static void print_summary(const struct cmd *c)
+{
+	char summary[256];
+
+	snprintf(summary, sizeof(summary), "%c%s.", toupper((unsigned char)c->one_line[0]),
+		 c->one_line + 1);
+	paragraph(summary);
+}
+
 static void print_details(const struct cmd *c)
 {
 	print_usage(c);
 	puts(".Pp");
-	printf("%c", toupper((unsigned char)c->one_line[0]));
-	escape(str_of(c->one_line + 1));
-	puts(".");
+	print_summary(c);
 	if (c->details)
 		paragraph(c->details);
 	if (c->flags[0].name) {
@@ -250,9 +257,7 @@ static void print_one(const struct cmd *c)
 	puts("\n.Sh SYNOPSIS");
 	print_usage(c);
 	puts(".Op Ar flags\n.Sh DESCRIPTION");
-	printf("%c", toupper((unsigned char)c->one_line[0]));
-	escape(str_of(c->one_line + 1));
-	puts(".");
+	print_summary(c);
 	if (c->details)
 		paragraph(c->details);
 	if (c->json)
