@@ -1,6 +1,9 @@
 """certs.py - an authority and the certificates that it signs, made with openssl in a directory."""
 import os
 import subprocess
+import tempfile
+import time
+from pathlib import Path
 
 CONF = """[req]
 distinguished_name=dn
@@ -15,17 +18,29 @@ subjectKeyIdentifier=hash
 basicConstraints=CA:FALSE
 authorityKeyIdentifier=keyid:always
 subjectAltName=IP:127.0.0.1,DNS:localhost
+[signing]
+database=index
+serial=serial
+new_certs_dir=.
+default_md=sha256
+policy=any_name
+[any_name]
+commonName=optional
 """
 
 
-def openssl(*args):
+def openssl(*args, cwd=None):
     return subprocess.run(["openssl", *args], check=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                          timeout=60).stdout
+                          timeout=60, cwd=cwd).stdout
+
+
+def format_date(days_from_now):
+    return time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + days_from_now * 86400))
 
 
 class Authority:
     def __init__(self, directory, name="ca"):
-        self.dir, self.serial = directory, 0
+        self.dir, self.serial = os.path.abspath(directory), 0
         self.conf = self.path("openssl.cnf")
         with open(self.conf, "w") as f:
             f.write(CONF)
@@ -43,8 +58,13 @@ class Authority:
         key, request, cert = (self.path(f"new.{end}") for end in ("key", "csr", "crt"))
         openssl("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-config", self.conf,
                 "-subj", subject, "-keyout", key, "-out", request)
-        openssl("x509", "-req", "-in", request, "-CA", self.pem, "-CAkey", self.key, "-extfile", self.conf,
-                "-extensions", "leaf", "-days", str(days), "-set_serial", str(self.serial), "-out", cert)
+        # Only `openssl ca` makes an expired certificate in every version of OpenSSL 3.
+        with tempfile.TemporaryDirectory() as d:
+            Path(d, "index").touch()
+            Path(d, "serial").write_text(f"{self.serial:08X}\n")
+            openssl("ca", "-batch", "-notext", "-preserveDN", "-config", self.conf, "-name", "signing", "-extensions", "leaf",
+                    "-cert", self.pem, "-keyfile", self.key, "-startdate", format_date(min(days - 1, 0)),
+                    "-enddate", format_date(days), "-in", request, "-out", cert, cwd=d)
         with open(to + ".new", "wb") as out:
             for part in (key, cert):
                 with open(part, "rb") as f:
