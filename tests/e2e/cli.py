@@ -163,7 +163,8 @@ def manual_pages_are_clean():
             with open(os.path.join(d, "-".join(["weir", *words]) + ".1"), "w") as f:
                 f.write(page)
         require_tools("mandoc")
-        run = subprocess.run(["mandoc", "-T", "lint", *sorted(os.listdir(d))], cwd=d, stdout=subprocess.PIPE,
+        # The one level below "style" is for pages of a BSD base system, which may not name their own version.
+        run = subprocess.run(["mandoc", "-T", "lint", "-W", "style", *sorted(os.listdir(d))], cwd=d, stdout=subprocess.PIPE,
                              text=True, timeout=60)
         # Pages that are not installed cannot be found; that says nothing about ours.
         bad = [line for line in run.stdout.splitlines() if "not found: Xr" not in line]

@@ -8,10 +8,10 @@ import threading
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Producer
-from lib.certs import Authority
+from lib.certs import Authority, openssl
 from lib.clients import Outcome, producer, send, send_ok, values
 from lib.cluster import PATIENCE, Cluster, expect, expect_eq, free_base_port, main, test, wait_for
-from lib.secure import NAMES, Secure
+from lib.secure import NAMES, Secure, properties
 
 
 def kcat(*args, text=None, conf=None):
@@ -28,6 +28,13 @@ def refused(conf):
     wait_for(lambda: p.poll(0.05) or said, 15, f"{conf} to be refused")
     p.purge()
     return " ".join(e.str() for e in said)
+
+
+@test
+def generated_certificates_pass_strict_verification():
+    with Secure(brokers=1) as c:
+        openssl("verify", "-x509_strict", "-purpose", "sslserver", "-CAfile", c.path("ca.pem"),
+                properties(os.path.join(c.brokers[1]["dir"], "broker.properties"))["ssl.keystore.location"])
 
 
 @test
