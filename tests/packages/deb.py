@@ -15,7 +15,8 @@ from run import MACHINE, why_no_machine
 # One machine, in the order of an operator's life; each test looks at its part.
 STORY = """set -e
 pid() { cat /run/units/weir-broker@1.pid; }
-list() { find /etc /usr /var /run -xdev \\( -name dpkg -o -name cache -o -path /var/log -o -path /run/units \\) -prune -o -print | sort; }
+# /etc/*- are useradd's backups of passwd, shadow and so on.
+list() { find /etc /usr /var /run -xdev \\( -path '/etc/*-' -o -name dpkg -o -name cache -o -path /var/log -o -path /run/units \\) -prune -o -print | sort; }
 apt() { /usr/bin/apt -y -o Dpkg::Use-Pty=0 "$@" </dev/null 2>&1; }
 list >/run/before
 
