@@ -1,5 +1,5 @@
 #!/bin/sh
-# run.sh [TEST...]: each release, and the programs in $BUILD after it, on the same clusters.
+# run.sh [TEST]: each release, and the programs in $BUILD after it, on the same clusters.
 # Releases are built from the history; where a clone lacks one, its tests are skipped.
 # RELEASES chooses some.  tests/upgrade/COMMIT/ has the tests of what only that release stores.
 cd "$(dirname "$0")/../.." || exit 1
@@ -10,9 +10,10 @@ test_release() {
 	old=$(tests/upgrade/released.sh debug "$release") # unoptimized, they build in half the time
 	case $? in
 	0)
-		for t in tests/upgrade/*.py "tests/upgrade/$release"/*.py; do
-			[ ! -f "$t" ] || RELEASED=$old "$t" "$@" || echo "exit $? of $t"
-		done
+		if [ $# -gt 0 ]; then export N="$1"; fi
+		# shellcheck disable=SC2046 # the names have no blanks
+		RELEASED=$old MAY_BE_EMPTY=yes tests/lib/run_programs.sh "${JOBS:-$(nproc)}" \
+			$(ls tests/upgrade/*.py "tests/upgrade/$release"/*.py 2>/dev/null) | grep -av --line-buffered '^[0-9]* passed, '
 		;;
 	2) echo "SKIP upgrade $old" ;;
 	*) echo "FAIL upgrade $old" ;;
@@ -22,17 +23,15 @@ test_release() {
 for release in ${RELEASES:-$(tests/upgrade/released.sh list)}; do
 	test_release "$release" "$@"
 done | {
-	passed=0 failed=0 skipped=0 broken=0
+	passed=0 failed=0 skipped=0
 	while IFS= read -r line; do
 		echo "$line"
 		case $line in
 		"PASS "*) passed=$((passed + 1)) ;;
 		"FAIL "*) failed=$((failed + 1)) ;;
 		"SKIP "*) skipped=$((skipped + 1)) ;;
-		"exit "*) broken=1 ;; # also a script that ended before its first test
 		esac
 	done
-	[ $failed -gt 0 ] || failed=$broken
 	echo "$passed passed, $failed failed, $skipped skipped"
 	[ $failed -eq 0 ] && [ $((passed + skipped)) -gt 0 ]
 }
