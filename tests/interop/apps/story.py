@@ -124,4 +124,5 @@ def application(name, command, protocols=("classic",), mechanisms=MECHANISMS):
                 log_in(c, command, m)
     for story, what in (joins, "joins_shares_commits_and_resumes"), (logs_in, "logs_in_over_tls_with_each_mechanism"):
         story.__name__ = f"{name}_{what}"
+        story.__module__ = "__main__"    # test() ignores the functions of imported modules
         test(story)
