@@ -117,7 +117,7 @@ static void on_down(void *arg, struct conn *conn, enum err why)
 
 	(void)conn;
 	k->conn = NULL;
-	if (why == ERR_REFUSED)
+	if (why == ERR_REFUSED || why == ERR_UNREACHABLE)
 		tell(k, false);
 	end(k);
 }

@@ -39,6 +39,7 @@ enum err {
 	ERR_TIMEOUT,
 	ERR_CLOSED,      /* the peer or the object is gone */
 	ERR_REFUSED,     /* nobody listens there, or the address is in use */
+	ERR_UNREACHABLE, /* there is no route to the host */
 	ERR_DENIED,      /* this process may not */
 	ERR_LIMIT,       /* a stated maximum was passed */
 	ERR_INVALID,     /* an argument, an option, a file that makes no sense */

@@ -10,16 +10,15 @@
 #include <netinet/tcp.h>
 #include <stdio.h>
 
-/* errno of a socket call.  Codes that mean "nobody there" to a caller are one error, exhausted
- * resources another; the rest is ERR_IO. */
+/* errno of a socket call.  Codes that callers treat alike are one error; the rest is ERR_IO. */
 enum err sock_err(int code)
 {
 	switch (code) {
 	case ECONNREFUSED:
 	case EADDRINUSE:
-	case EHOSTUNREACH:
-	case ENETUNREACH:
 	case EACCES: return ERR_REFUSED;
+	case EHOSTUNREACH:
+	case ENETUNREACH: return ERR_UNREACHABLE;
 	case ETIMEDOUT: return ERR_TIMEOUT;
 	case ECONNRESET:
 	case ECONNABORTED:

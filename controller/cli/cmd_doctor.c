@@ -73,6 +73,8 @@ static const char *why_text(struct cli *cli, enum err e, const char *host)
 			.at;
 	if (e == ERR_REFUSED)
 		return "nobody listens there: a wrong port in advertised.listeners, or a firewall";
+	if (e == ERR_UNREACHABLE)
+		return "no route to it: a wrong host in advertised.listeners, or a firewall";
 	if (e == ERR_TIMEOUT)
 		return "no answer: a firewall, or the broker hangs";
 	return err_text(e);
