@@ -53,6 +53,7 @@ enum api_ret handle_fetch(struct req *q)
 
 	out->error_code = (int16_t)fetch_plan_open(&w->plan, q);
 	w->q = q;
+	metric_add(&q->shard->counts.follower_fetches, w->plan.replica >= 0);
 	if (q->client && w->plan.session)
 		q->client->fetch_session_id = w->plan.session->id;
 	if (out->error_code != KERR_NONE)

@@ -39,10 +39,12 @@ static void on_down(void *arg, struct conn *, enum err why);
 static void on_drained(void *arg, struct conn *);
 static struct req *req_new(struct client *, struct buf *frame);
 static void req_free(struct req *);
-static void refuse(struct req *, enum err why);
+static bool is_turned_away(const struct req *);
+static void refuse(struct req *);
 static void pump(struct client *);
 static void hurry(struct req *);
 static bool may_start(const struct client *, const struct req *);
+static bool is_greeting(int16_t key);
 static void start(struct req *);
 static void reply(struct client *, struct req *);
 static void admit(struct client *);
@@ -154,20 +156,34 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 	}
 	q = req_new(c, frame);
 	q->at_us = now_us;
-	if ((e = client_read(q))) {
-		refuse(q, e);
+	if ((e = client_read(q)))
+		client_tell_refused(q, e);
+	if (e || is_turned_away(q)) {
+		refuse(q);
 		return;
 	}
 	list_push_back(&c->waiting, &q->node);
 	pump(c);
 }
 
+/* An isolated broker (shard/isolation.h) still serves the probes of other brokers, and `weir`,
+ * which must be able to inspect the last broker of a cluster.  It closes the connection, because
+ * after an error code clients would request metadata from it again. */
+static bool is_turned_away(const struct req *q)
+{
+	int16_t key = q->head.api_key;
+
+	if (!atomic_load(&q->shard->broker->is_isolated) || is_greeting(key) ||
+	    key == API_DESCRIBE_CLUSTER)
+		return false;
+	return key == API_PRODUCE || !str_eq(q->head.client_id, STR("weir"));
+}
+
 /* What was asked before it is still answered; then the connection goes. */
-static void refuse(struct req *q, enum err why)
+static void refuse(struct req *q)
 {
 	struct client *c = q->client;
 
-	client_tell_refused(q, why);
 	req_free(q);
 	client_turn(c, CLIENT_ENDING);
 	pump(c);
@@ -348,7 +364,7 @@ static void pump(struct client *c)
 
 void client_arrived(struct client *c)
 {
-	if (!c->home->is_stopping) {
+	if (!c->home->is_stopping && !atomic_load(&c->home->shard->broker->is_isolated)) {
 		client_resume(c);
 		return;
 	}
@@ -501,6 +517,12 @@ static void on_drained(void *arg, struct conn *conn)
 
 /* ---- the shard's part ------------------------------------------------------------------------ */
 
+static void close_clients(struct shard *s)
+{
+	while (!list_empty(&s->clients->all))
+		client_close(CONTAINER_OF(s->clients->all.next, struct client, node));
+}
+
 struct clients *clients_new(struct shard *s, const struct api_table *table)
 {
 	struct clients *a = mem_alloc(sizeof(*a));
@@ -515,6 +537,7 @@ struct clients *clients_new(struct shard *s, const struct api_table *table)
 	timer_init(&a->drain, on_drain, a);
 	s->image_adopted = image_adopted;
 	s->users_changed = login_review;
+	s->close_clients = close_clients;
 	client_idle_start(a);
 	charges_start(a);
 	return a;
@@ -558,8 +581,7 @@ void clients_stop(struct clients *a)
 	a->is_stopping = true;
 	timer_clear(a->shard->env, &a->drain);
 	client_idle_stop(a);
-	while (!list_empty(&a->all))
-		client_close(CONTAINER_OF(a->all.next, struct client, node));
+	close_clients(a->shard);
 	LIST_FOR (q, &a->own, struct req, node)
 		hurry(q);
 }

@@ -81,6 +81,8 @@ const char *page_why_not_serving(const struct page_of *s)
 		return "this broker is not registered yet";
 	if (b->in_controlled_shutdown)
 		return "this broker is shutting down";
+	if (atomic_load(&s->broker->is_isolated))
+		return "this broker is cut off from the controllers and the other brokers";
 	return b->is_fenced ? "the controllers keep this broker out of service: it is catching up, "
 			      "or was fenced; weir brokers list says which"
 			    : NULL;

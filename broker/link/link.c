@@ -7,7 +7,8 @@
  * pause: after an election every millisecond counts, and a standby knows.
  *
  * While it is down the broker goes on with the image it has: leaders serve, followers fetch; only
- * what needs a decision waits.  Questions and ISR changes are ask.c, metadata is meta.c. */
+ * what needs a decision waits, unless the other brokers are lost too (shard/isolation.h).
+ * Questions and ISR changes are ask.c, metadata is meta.c. */
 #include "broker/link/link.h"
 
 #include <stdatomic.h>
@@ -73,6 +74,7 @@ struct ctllink *ctllink_new(struct shard *zero)
 	l->down_us = env_mono_us(l->env);
 	list_init(&l->looks);
 	l->pulse = pulse_new(l->broker);
+	l->isolation = isolation_new(zero);
 	timer_init(&l->retry, dial, l);
 	timer_init(&l->heartbeat, on_heartbeat_timer, l);
 	timer_init(&l->shutdown, on_shutdown_timer, l);
@@ -87,6 +89,7 @@ void ctllink_free(struct ctllink *l)
 	ctllink_probe_end(l);
 	ctllink_look_end(l);
 	pulse_free(l->pulse);
+	isolation_free(l->isolation);
 	ctllink_meta_free(l);
 	arena_fini(&l->arena);
 	mem_free(l);
@@ -99,6 +102,7 @@ void ctllink_stop(struct ctllink *l)
 	ctllink_probe_end(l);
 	ctllink_look_end(l);
 	pulse_tell(l->pulse, NULL, -1);
+	isolation_stop_checks(l->isolation);
 	l->rpc = NULL;
 	l->state = CTL_RESTING;
 	timer_clear(l->env, &l->retry);
@@ -140,6 +144,7 @@ static void rest(struct ctllink *l)
 	image_put(l->snapshot); /* the next stream must not add its pieces to these */
 	l->snapshot = NULL;
 	ctllink_probe_end(l);
+	isolation_start_checks(l->isolation);
 	l->hint.port = 0;
 	l->controller = next_controller(l);
 	timer_clear(l->env, &l->heartbeat);
@@ -221,6 +226,7 @@ static void on_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 
 	(void)rpc;
 	l->heard_us = env_mono_us(l->env);
+	isolation_stop_checks(l->isolation);
 	if (r->body_case == WEIR__RESPONSE__BODY_METADATA)
 		ctllink_meta_push(l, r->metadata);
 	else if (r->body_case == WEIR__RESPONSE__BODY_HEARTBEAT)

@@ -3,6 +3,7 @@
 #include "broker/link/link.h"
 #include "broker/link/pulse.h"
 #include "broker/link/seen.h"
+#include "broker/shard/isolation.h"
 #include "broker/shard/isr.h"
 #include "common/rpc/rpc.h"
 
@@ -31,6 +32,7 @@ struct ctllink {
 	int n_deaf;            /* how often ours answered there in a row, and not here */
 	struct list looks;     /* at other brokers, for the controller (look.c) */
 	struct pulse *pulse;   /* NULL: one shard */
+	struct isolation *isolation;
 	struct timer retry, heartbeat;
 	int64_t broker_epoch; /* -1 before the first registration */
 	int64_t sent_applied;

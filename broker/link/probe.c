@@ -23,9 +23,14 @@ static const struct rpc_events events = { .down = on_down };
 
 void ctllink_watch(struct ctllink *l)
 {
-	if (l->state == CTL_REGISTERED && !is_silent(l))
+	if (l->state != CTL_REGISTERED)
+		return;
+	if (!is_silent(l)) {
 		l->n_deaf = 0;
-	else if (l->state == CTL_REGISTERED && l->probe == NULL)
+		return;
+	}
+	isolation_start_checks(l->isolation);
+	if (l->probe == NULL)
 		ask(l);
 }
 

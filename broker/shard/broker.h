@@ -31,6 +31,7 @@ struct broker {
 	struct tls_context *tls[BROKER_LISTENERS_MAX + 1];
 	struct uuid incarnation; /* random per start */
 	struct history_position seen_at_start; /* of the metadata, as the log directories say */
+	_Atomic bool is_isolated; /* cut off from the cluster: isolation.h */
 	_Atomic bool has_refused_metadata; /* the controllers had less than that */
 	/* A replica was put aside because the metadata lacks it and no record removed it. */
 	_Atomic bool has_unexplained_replicas;

@@ -29,6 +29,7 @@ struct counts {
 	struct metric_times requests[KAFKA_APIS];
 	struct metric_times commits;             /* acks=all: from the append until all have it */
 	struct metric connections;               /* now */
+	struct metric follower_fetches;          /* requests: isolation.h */
 	struct metric logins, logins_failed;
 };
 

@@ -100,6 +100,7 @@ struct shard {
 	void (*image_adopted)(struct shard *); /* broker/client's, after the first image */
 	/* broker/client's, after each image with other users */
 	void (*users_changed)(struct shard *);
+	void (*close_clients)(struct shard *); /* broker/client's, when isolation begins */
 	void (*forget)(struct partition *); /* a dropped one that no job holds any more */
 	_Atomic int64_t applied; /* image offset in force here, logs open; read by shard 0 */
 };
