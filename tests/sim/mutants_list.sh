@@ -337,6 +337,16 @@ mutant a_connection_is_a_sign_of_life broker/link/look.c \
 	's/(\tenv->peers->send\(conn, &out, 1\);\n)/$1\ttell(k, true);\n/'
 by scene/a_stopped_leader_is_replaced_soon
 mutant nobody_looks_who_is_there broker/link/look.c 's/if \(k->n_ticks < TICKS\)/if (true)/'
+by scene/an_isolated_leader_disconnects_its_clients
+mutant isolation_keeps_waiting_requests broker/shard/isolation.c 's/if \(!m->to->is_stopping\)/if (false)/'
+by scene/an_isolated_leader_disconnects_its_clients
+mutant isolation_accepts_new_requests broker/client/client.c 's/e \|\| is_turned_away\(q\)/e || (false && is_turned_away(q))/'
+by scene/a_leader_that_peers_list_as_fenced_disconnects_its_clients
+mutant isolation_ignores_fencing broker/shard/isolation.c 's/return is_fenced;/return false && is_fenced;/'
+by scene/brokers_serve_without_a_controller
+mutant a_lost_controller_is_isolation broker/shard/isolation.c 's/return is_fenced;/return true || is_fenced;/'
+by scene/the_last_running_broker_serves
+mutant dead_peers_are_isolation broker/shard/isolation.c 's/\+\+iso->n_down == iso->n_probes/false/'
 by story/suspect_test
 mutant one_that_stood_still_judges_at_once controller/core/suspect.c \
 	's/s->heard_us =\s*i64_max\(s->heard_us,\s*i64_min.*?;/;/s'

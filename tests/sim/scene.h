@@ -46,7 +46,7 @@ extern const struct scene recovery_scenes[], min_isr_scenes[], election_scenes[]
 	storage_scenes[], moves_scenes[], regression_scenes[], shutdown_scenes[], quorum_scenes[],
 	producer_scenes[], compaction_scenes[], group_scenes[], transaction_scenes[],
 	power_scenes[], restore_scenes[], offset_scenes[], clock_scenes[], full_disk_scenes[];
-extern const struct scene history_scenes[];
+extern const struct scene history_scenes[], isolation_scenes[];
 
 bool scene_is(const char *name); /* one of them, "@7" or not behind it */
 void scene_play(const char *name, bool is_loud);
@@ -74,6 +74,7 @@ void send_on_to(struct stage *, const char *record, int acks, int broker);
 void send_on_as(struct stage *, const char *record, int32_t sequence);
 void not_yet_acked(struct stage *, const char *record), then_acked(struct stage *, const char *);
 void then_refused(struct stage *, const char *record, enum kerr);
+void then_disconnected(struct stage *, const char *record); /* by the broker, with no response */
 void elect_preferred(struct stage *); /* X, of partition 0 */
 void begin_preferred(struct stage *); /* asks for it, and goes on */
 void delete_below(struct stage *, int64_t offset);

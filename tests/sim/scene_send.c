@@ -244,6 +244,13 @@ void then_refused(struct stage *s, const char *record, enum kerr code)
 	expect_refused(s, sent(s, record), code);
 }
 
+void then_disconnected(struct stage *s, const char *record)
+{
+	const struct sending *sending = sent(s, record);
+
+	expect(s, sending->is_answered && sending->err == ERR_CLOSED, "a closed connection");
+}
+
 /* ---- other questions ------------------------------------------------------------------------- */
 
 static bool is_done(const struct stage *s, const char *unused)
