@@ -50,6 +50,7 @@ def enter_namespace():
 
 class Split(Cluster):
     """A cluster whose nodes have addresses of their own."""
+    controller_options, broker_options = CONF, BROKER
 
     def __enter__(self):
         self.nodes = {}
@@ -59,7 +60,8 @@ class Split(Cluster):
             os.makedirs(os.path.join(d, "data"))
             listener = "CONTROLLER" if node == BOSS else "PLAINTEXT"
             conf = {"node.id": node, "log.dirs": f"{d}/data", "listeners": f"{listener}://10.99.0.{node}:9092",
-                    "controller.quorum.bootstrap.servers": f"10.99.0.{BOSS}:9092", **(CONF if node == BOSS else BROKER)}
+                    "controller.quorum.bootstrap.servers": f"10.99.0.{BOSS}:9092",
+                    **(self.controller_options if node == BOSS else self.broker_options)}
             with open(f"{d}/{role}.properties", "w") as f:
                 f.writelines(f"{k}={v}\n" for k, v in conf.items())
             self.nodes[node] = {"id": node, "role": role, "dir": d, "log": f"{d}/{role}.log",
