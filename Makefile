@@ -58,7 +58,7 @@ endif
 PKGS := libevent_core libprotobuf-c zlib liblz4 libzstd libpcre2-8 openssl
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
-ifneq ($(filter e2e upgrade pages packages perf perf-released perf-stalls perf-tls perf-versus perf-compact perf-groups perf-txn perf-metrics fuzz sim-chance format,$(GOALS)),)
+ifneq ($(filter e2e upgrade pages packages perf perf-released perf-stalls perf-tls perf-versus perf-compact perf-groups perf-txn perf-outage perf-metrics fuzz sim-chance format,$(GOALS)),)
 $(shell sh deploy/setup.sh build test >&2)
 endif
 ifneq ($(filter-out clean help format test ci demo uninstall,$(GOALS)),)
@@ -117,7 +117,7 @@ TOOLS    := $(patsubst %.c,$(B)/%,$(TOOL_C))
 FUZZERS  := $(patsubst %.c,$(B)/%,$(FUZZ_C))
 pick      = $(if $(T),$(foreach t,$(1),$(if $(findstring $(T),$(t)),$(t))),$(1))
 
-.PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-metrics asan ubsan tsan \
+.PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
 	lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -304,6 +304,8 @@ perf-groups: all tools ## consumer groups: how long a join, a leave, a death tak
 	BUILD=$(abspath $(B)) tests/perf/groups.py
 perf-txn: all tools ## transactions: how long one takes, how many a second, readers; beside Apache Kafka
 	BUILD=$(abspath $(B)) tests/perf/txn.py
+perf-outage: all ## how long Java, librdkafka and franz-go wait for a paused or cut-off leader; needs root
+	BUILD=$(abspath $(B)) tests/perf/outage.py
 perf-metrics: all tools ## what it costs to be watched, with 40,000 partitions and 1,000 groups
 	BUILD=$(abspath $(B)) tests/perf/metrics.py
 

@@ -15,7 +15,8 @@ COMMANDS = "deploy/docs/commands.md"
 # Names with dots that are no options of ours: systemd's, Kafka's clients', files.
 OTHER_NAMES = re.compile(r".*\.(md|c|h|py|sh|txt|awk|msg|proto|properties|log|index|timeindex|corrupt|target|service|"
                          r"weir|snapshot|metadata|com|jsonl|pem|conf)$|listener\.name\.|enable\.|group\.protocol|retry\.|request\.timeout|"
-                         r"ctl\.|delivery\.|.*\.version$|kafka\.|org\.|localhost|message\.timeout|auto\.offset|linger")
+                         r"ctl\.|delivery\.|.*\.version$|kafka\.|org\.|localhost|message\.timeout|auto\.offset|linger|"
+                         r"socket\.timeout|reconnect\.")
 
 
 def say(page, text):
