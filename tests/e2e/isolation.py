@@ -86,5 +86,4 @@ def a_broker_without_routes_serves_only_weir_until_they_return():
 
 
 if __name__ == "__main__":
-    if enter_namespace() is not False:
-        main()
+    main(setup=enter_namespace)

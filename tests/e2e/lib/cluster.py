@@ -9,7 +9,6 @@ import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -17,6 +16,7 @@ import time
 import traceback
 
 from . import live
+from .ports import PORT_STEP, free_base_port  # noqa: F401 (tests import both from here)
 
 # The folder of the programs, as `make` hands it over.
 BUILD = os.environ.get("BUILD", "build/release")
@@ -49,6 +49,12 @@ def expect_eq(got, want, what):
         raise Failed(f"{what}: got {got!r}, want {want!r}")
 
 
+def require_tools(*tools):
+    for tool in tools:
+        if not shutil.which(tool):
+            raise Skipped(f"{tool} is not installed")
+
+
 def wait_for(condition, seconds, what):
     """Polls until condition() is true; its last value is returned."""
     end = time.monotonic() + seconds * PATIENCE
@@ -59,34 +65,6 @@ def wait_for(condition, seconds, what):
         if time.monotonic() > end:
             raise Failed(f"not within {seconds * PATIENCE:.0f} s: {what}")
         time.sleep(0.02)
-
-
-PORT_STEP = 100     # from one node's port to the next one's, as `weir local up` does
-
-
-def free_base_port(nodes=3):
-    """A base such that base, base+1, base+100, base+101 ... are free and below the range that the
-    kernel hands to clients: there a killed broker's port may be a client's by the time the broker
-    comes back."""
-    with open("/proc/sys/net/ipv4/ip_local_port_range") as f:
-        lowest = min(int(f.read().split()[0]), 32768)
-    room = lowest - 9100 - nodes * PORT_STEP
-    for step in range(0, room, 7):
-        base = 9100 + (os.getpid() * 7 + step) % room
-        ports = [base + node * PORT_STEP + d for node in range(nodes) for d in (0, 1)]
-        socks = []
-        try:
-            for p in ports:
-                s = socket.socket()
-                socks.append(s)
-                s.bind(("127.0.0.1", p))
-            return base
-        except OSError:
-            continue
-        finally:
-            for s in socks:
-                s.close()
-    raise Failed("no free ports")
 
 
 class Cluster:
@@ -117,10 +95,10 @@ class Cluster:
 
     def __exit__(self, kind, value, tb):
         try:
-            if value is not None:
+            if value is not None and kind is not Skipped:
                 self.show_logs()    # inside: a closed pipe must not leave processes behind
             self.weir("local", "down", check=False, timeout=60)
-            self.sanitizer_reports(raise_on_any=kind is None)
+            self.sanitizer_reports(raise_on_any=kind in (None, Skipped))
             if kind is None:
                 self.check_files()
         finally:
@@ -282,12 +260,18 @@ def test(fn):
     return fn
 
 
-def main():
-    """Runs the file's tests, or those whose name contains one of the arguments."""
+def main(setup=lambda: None):
+    """Runs the file's tests, or those whose name contains one of the arguments.  If setup() raises
+    Skipped, each of them is reported as skipped."""
+    chosen = [fn for fn in TESTS if not sys.argv[1:] or any(a in fn.__name__ for a in sys.argv[1:])]
+    try:
+        setup()
+    except Skipped as why:
+        for fn in chosen:
+            print(f"SKIP {fn.__name__} {why}")
+        sys.exit(0)
     failed = 0
-    for fn in TESTS:
-        if sys.argv[1:] and not any(a in fn.__name__ for a in sys.argv[1:]):
-            continue
+    for fn in chosen:
         start = time.monotonic()
         try:
             fn()
