@@ -235,6 +235,8 @@ static const struct conf_row rows[] = {
 	    "how often the broker reports to the controller"),
 	I32("broker.session.timeout.ms", session_timeout_ms, 100, 3600000, "9000",
 	    "the controllers' file decides: a broker that is silent for so long is fenced"),
+	BOOL("broker.isolation.enable", isolation_enable, "true",
+	     "close client connections while cut off from the controllers and all other brokers"),
 	I32("controlled.shutdown.timeout.ms", shutdown_timeout_ms, 0, 3600000, "20000",
 	    "longest wait for leaders to move away before stopping", "0|100|20000"),
 };

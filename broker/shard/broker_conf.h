@@ -77,6 +77,7 @@ struct broker_conf {
 	struct str secret_file;
 	bool secret_required;
 	int32_t heartbeat_ms, session_timeout_ms, shutdown_timeout_ms;
+	bool isolation_enable;
 	/* derived by broker_conf_finish */
 	struct broker_listener listener[BROKER_LISTENERS_MAX];
 	int32_t n_listeners, inter_broker; /* index into listener */

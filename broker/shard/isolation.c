@@ -74,7 +74,7 @@ static int64_t count_follower_fetches(const struct broker *b)
 
 void isolation_start_checks(struct isolation *iso)
 {
-	if (iso->tick.set)
+	if (iso->tick.set || !iso->zero->broker->conf->isolation_enable)
 		return;
 	iso->follower_fetches = count_follower_fetches(iso->zero->broker);
 	timer_after_ms(iso->zero->env, &iso->tick, TICK_MS);

@@ -32,10 +32,27 @@ def is_closed(line):
         return True
 
 
+def send_long_poll(line, wait_ms):
+    line.send("Fetch", 12, replica_id=-1, max_wait_ms=wait_ms, min_bytes=1, max_bytes=1000, topics=[
+        {"topic": "t", "partitions": [{"partition": 0, "fetch_offset": 1, "partition_max_bytes": 1000}]}])
+
+
 def is_turned_away(address, api, version, fields):
     with Line(address) as line:
         line.send(api, version, **fields)
         return is_closed(line)
+
+
+def read_next(reader):
+    return wait_for(lambda: [m.value() for m in reader.consume(1, 0.1) if not m.error()], 60, "a record")[0]
+
+
+def read_first_value(address):
+    reader = Consumer({"bootstrap.servers": address, "client.id": "weir", "group.id": "g", "enable.auto.commit": False})
+    reader.assign([TopicPartition("t", 0, 0)])
+    value = read_next(reader)
+    reader.close()
+    return value
 
 
 @test
@@ -46,15 +63,12 @@ def clients_of_an_isolated_leader_move_to_the_new_one():
         writer = producer(c, enable_idempotence=True, request_timeout_ms=LONG_MS, message_timeout_ms=LONG_MS, **only_leader)
         reader = Consumer({"group.id": "g", "enable.auto.commit": False, **only_leader})
         reader.assign([TopicPartition("t", 0, 0)])
-
-        def read_next():
-            return wait_for(lambda: [m.value() for m in reader.consume(1, 0.1) if not m.error()], 60, "a record")[0]
         send_ok(writer, "t", b"before")
-        expect_eq(read_next(), b"before", "the first record")
+        expect_eq(read_next(reader), b"before", "the first record")
         for node in OTHERS:
             c.cut(1, node)
         send_ok(writer, "t", b"during", seconds=60)
-        expect_eq(read_next(), b"during", "the second record")
+        expect_eq(read_next(reader), b"during", "the second record")
         reader.close()
         c.heal()
         c.wait_isr("t", [1, 2, 3])
@@ -69,8 +83,7 @@ def a_broker_without_routes_serves_only_weir_until_they_return():
         send_ok(producer(c), "t", b"before")
         address = c.nodes[1]["address"]
         with Line(address) as waiting:
-            waiting.send("Fetch", 12, replica_id=-1, max_wait_ms=LONG_MS, min_bytes=1, max_bytes=1000, topics=[
-                {"topic": "t", "partitions": [{"partition": 0, "fetch_offset": 1, "partition_max_bytes": 1000}]}])
+            send_long_poll(waiting, LONG_MS)
             try:
                 for node in OTHERS:
                     c.cut(1, node)
@@ -79,10 +92,25 @@ def a_broker_without_routes_serves_only_weir_until_they_return():
                 for request in NEW_REQUESTS:
                     expect(is_turned_away(address, *request), f"{request[0]} got a response")
                 expect_eq([t["topic"] for t in c.json("topics", "list", "-b", address)["items"]], ["t"], "topics")
+                expect_eq(read_first_value(address), b"before", "the record, read with client.id=weir")
             finally:
                 sh("ip -n w1 route flush type unreachable")
         c.heal()
         wait_for(lambda: not is_turned_away(address, *NEW_REQUESTS[0]), 60, "broker 1 to serve Metadata")
+
+
+@test
+def the_option_keeps_a_cut_off_broker_serving():
+    cluster = Split()
+    cluster.broker_options = {"broker.isolation.enable": "false"}
+    with cluster as c:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=2)
+        send_ok(producer(c), "t", b"before")
+        for node in OTHERS:
+            c.cut(1, node)
+        with Line(c.nodes[1]["address"]) as waiting:
+            send_long_poll(waiting, 5000)    # twice as long as the detection takes
+            expect(not is_closed(waiting), "the connection was closed")
 
 
 if __name__ == "__main__":
