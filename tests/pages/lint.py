@@ -16,7 +16,7 @@ COMMANDS = "deploy/docs/commands.md"
 OTHER_NAMES = re.compile(r".*\.(md|c|h|py|sh|txt|awk|msg|proto|properties|log|index|timeindex|corrupt|target|service|"
                          r"weir|snapshot|metadata|com|jsonl|pem|conf)$|listener\.name\.|enable\.|group\.protocol|retry\.|request\.timeout|"
                          r"ctl\.|delivery\.|.*\.version$|kafka\.|org\.|localhost|message\.timeout|auto\.offset|linger|"
-                         r"socket\.timeout|reconnect\.")
+                         r"socket\.timeout|reconnect\.|client\.id$")
 
 
 def say(page, text):
