@@ -46,7 +46,7 @@ FLAGS_debug     = -Og
 FLAGS_asan      = -O1 $(SAN_address)
 FLAGS_ubsan     = -O1 $(SAN_undefined)
 FLAGS_asanubsan = -O1 $(SAN_address) $(SAN_undefined)
-FLAGS_tsan      = -O1 -fsanitize=thread
+FLAGS_tsan      = -O0 -fsanitize=thread
 FLAGS_fuzz      = -O1 $(SAN_address) $(SAN_undefined) -fsanitize=fuzzer-no-link
 MODE := $(FLAGS_$(BUILD))
 # A sanitizer's report needs only line numbers, and full debug information slows the build.
@@ -176,6 +176,11 @@ $(B)/obj/%.o: %.c | $(GEN_H)
 	@mkdir -p $(@D)
 	$(call say,CC)
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) $(WARN) -MMD -MP -c -o $@ $<
+
+# Under the sanitizers a test program takes longer to optimize than to run.
+ifeq ($(BUILD),asanubsan)
+$(B)/obj/tests/%_test.o: CFLAGS += -Og
+endif
 
 # What the assembler puts into it.
 $(B)/obj/common/web/console.o: $(addprefix common/web/console.,html css js)

@@ -13,14 +13,19 @@ run_program() {
 		timeout -k 10 "${TEST_TIMEOUT:-900}" "$1" ${N:+"$N"} </dev/null 2>&1
 		echo $? >"$out.status"
 	} | if [ "$IS_ALONE" ]; then tee "$out"; else cat >"$out"; fi
-	status=$(cat "$out.status")
+	status=$(cat "$out.status") problem=
+	if [ "$status" != 0 ]; then
+		problem="exit code $status"
+	elif [ -z "$N" ] && ! grep -aqE '^(PASS|FAIL|SKIP) |^[0-9]+ passed, ' "$out"; then
+		status=1 problem="ran no test"
+	fi
 	awk -v status="$status" -f "$lib/count.awk" "$out" | tee -a "$RESULTS/counts" >"$out.counts"
 	read -r passed failed skipped <"$out.counts"
 	{
 		flock 9
 		[ "$failed" = 0 ] && [ -z "$V" ] && shown='^\(PASS\|SKIP\) ' || shown=
 		[ "$IS_ALONE" ] || grep -a "$shown" "$out"
-		[ "$status" = 0 ] || grep -aq '^FAIL ' "$out" || echo "FAIL ${1##*tests/} exit code $status"
+		[ "$status" = 0 ] || grep -aq '^FAIL ' "$out" || echo "FAIL ${1##*tests/} $problem"
 		printf '%-44s %4d passed, %d failed, %d skipped (%d s)\n' "${1##*tests/}" "$passed" "$failed" \
 			"$skipped" $(($(date +%s) - started))
 	} 9>"$RESULTS/lock"
