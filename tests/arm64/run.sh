@@ -25,6 +25,8 @@ for program in $tests $out/weir-sim; do
 	chmod +x "$wrapper"
 done
 
-export TEST_SECONDS="${TEST_SECONDS:-600}" NATIVE_SIM="$B/weir-sim" ARM64_SIM=$out/qemu/weir-sim
+# The exhaustive tests take minutes in the emulator.
+export TEST_SECONDS="${TEST_SECONDS:-3000}" TEST_TIMEOUT="${TEST_TIMEOUT:-3600}"
+export NATIVE_SIM="$B/weir-sim" ARM64_SIM=$out/qemu/weir-sim
 # shellcheck disable=SC2046 # a list of words
 tests/lib/run_programs.sh "$jobs" $(find $out/qemu -name '*_test') tests/arm64/seeds.sh
