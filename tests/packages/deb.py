@@ -61,7 +61,7 @@ def story(told=[]):    # one list, filled by the first call
         raise Skipped(why_no_machine())
     if not told:
         package, = glob.glob(f"{TOP}/build/weir_*.deb")
-        done = subprocess.run(MACHINE, input=STORY.replace("PACKAGE", package), text=True, cwd=TOP, timeout=300,
+        done = subprocess.run(MACHINE, input=STORY.replace("PACKAGE", package), text=True, cwd=TOP, timeout=840,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         told.append((done.returncode, done.stdout))
     code, text = told[0]

@@ -19,7 +19,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from markdown import GENERATED, TOP, blocks, commands, pages, unknown_targets
 
 BUILD = os.environ.get("BUILD", os.path.join(TOP, "build/release"))
-PAGE_SECONDS = 300
+PAGE_SECONDS = 840    # only ends a page that hangs: apt takes minutes on a loaded machine
 PAUSE = 0.1    # between two commands: nobody types faster, and a killed broker is missed after 30 ms
 PAGES_AT_ONCE = 3
 # Readers install these from elsewhere, and no test runs them.
