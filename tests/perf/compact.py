@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 """compact.py - what compaction costs: `make perf-compact`.
 
-    tests/perf/compact.py [--records N] [--rounds 5] [--only weir|kafka|speed|latency] [--brokers N]...
+    tests/perf/compact.py [--records N] [--rounds 5] [--only speed|latency] [--peer defaults|tuned|weir]...
+                          [--brokers N]...
 
 A table of keys with several versions of each is written to one broker and compacted once; the same
-to Apache Kafka's cleaner, in turns.  The first round is not counted: it compiles Kafka's code.
+to Apache Kafka's cleaner, by the method of method.py.
 Bytes are those of the log before; CPU is that of Weir's whole process and, of Kafka, of
 its cleaner thread alone: what its garbage collector does meanwhile is not counted against it.
 
@@ -27,27 +28,29 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 from lib.cluster import Cluster, Failed, wait_for
-from run import figures, line, middle, share, take_turns
-from versus import KafkaCluster
+from method import Plan, Row, compare, format_header
+from peers import KAFKA_VERSION, KINDS, PROMPT_DELETION, Kafka, Weir, bind_rounds, run_peers
+from run import figures, line, middle, take_turns
 
 KEYS, VALUE_BYTES, SEGMENT = 200000, 200, 64 << 20
+CLEANER_TUNING = {"log.cleaner.dedupe.buffer.size": 16 << 20}    # Kafka clears the whole map for each pass
 ROUNDS_OF_A_LOG = 18    # beside producers: after many more nothing is left to compact
 
 
 def fill(bootstrap, topic, records, seed=1):
     from confluent_kafka import Producer
-    p, rng, errors = Producer({"bootstrap.servers": bootstrap, "linger.ms": 20, "batch.size": 500000,
-                               "queue.buffering.max.messages": 1000000}), random.Random(seed), []
+    rng, errors = random.Random(seed), []
+    p = Producer({"bootstrap.servers": bootstrap, "linger.ms": 20, "batch.size": 500000, "delivery.report.only.error": True,
+                  "on_delivery": lambda error, _: errors.append(str(error))})
     value = rng.randbytes(VALUE_BYTES * 2)
     for i in range(records):
         at = i % VALUE_BYTES
         while True:
             try:
-                p.produce(topic, value[at:at + VALUE_BYTES], key=b"customer-%d" % rng.randrange(KEYS), partition=0,
-                          on_delivery=lambda e, _: e and errors.append(str(e)))
+                p.produce(topic, value[at:at + VALUE_BYTES], key=b"customer-%d" % rng.randrange(KEYS), partition=0)
                 break
             except BufferError:
-                p.poll(0.1)
+                p.poll(0.01)
         if i % 10000 == 0:
             p.poll(0)
     if p.flush(120) or errors:
@@ -67,8 +70,9 @@ def cpu_s(pid, thread=""):
     return total / 1e9
 
 
-def weir_turn(c, topic, records):
-    c.create(topic, rf=1, cleanup_policy="compact", segment_bytes=SEGMENT)
+def weir_turn(peer, topic, records):
+    c = peer.cluster
+    c.create(topic, [[1]], cleanup_policy="compact", segment_bytes=SEGMENT, min_insync_replicas=1)
     fill(c.bootstrap, topic, records)
     os.sync()
     d, pid = c.log_dir(1, topic), c.brokers[1]["pid"]
@@ -87,8 +91,8 @@ def compacted_to(c, topic):
 
 
 def kafka_turn(c, topic, records):
-    from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
-    admin, thread = AdminClient({"bootstrap.servers": c.bootstrap}), "kafka-log-clean"
+    from confluent_kafka.admin import ConfigResource, NewTopic
+    admin, thread = c.admin(), "kafka-log-clean"
     config = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "1", "segment.bytes": str(SEGMENT),
               "min.insync.replicas": "1"}
     wait_for(lambda: len(admin.list_topics(timeout=10).brokers) == 3, 60, "Kafka's brokers")
@@ -97,29 +101,32 @@ def kafka_turn(c, topic, records):
     os.sync()
     d = f"{c.dir}/1/{topic}-0"
     last = max(int(os.path.basename(f)[:20]) for f in glob.glob(d + "/*.log"))
-    before, cpu = size(d) - size_of_last(d), cpu_s(c.pids[1], thread)
+    before, cpu = size(d) - size_of_last(d), cpu_s(c.pids()[1], thread)
     config["min.cleanable.dirty.ratio"] = "0.01"
     for done in admin.alter_configs([ConfigResource("topic", topic, set_config=config)]).values():
         done.result()
     wait_for(lambda: compacted_to(c, topic) >= last, 300, f"Kafka to compact {topic}")
-    return {"mb_s": before / (cpu_s(c.pids[1], thread) - cpu) / 1e6, "left": 100 * (size(d) - size_of_last(d)) / before}
+    return {"mb_s": before / (cpu_s(c.pids()[1], thread) - cpu) / 1e6, "left": 100 * (size(d) - size_of_last(d)) / before}
 
 
-def speed(only, records, rounds):
-    topics, players = (f"table{n}" for n in itertools.count()), {}
-    with contextlib.ExitStack() as running:
-        if only != "kafka":
-            weir = running.enter_context(Cluster(brokers=1, conf={"log.cleaner.backoff.ms": 3600000}))
-            players["Weir"] = lambda: weir_turn(weir, next(topics), records)
-        if only != "weir":
-            kafka = running.enter_context(KafkaCluster())
-            players["Apache Kafka"] = lambda: kafka_turn(kafka, next(topics), records)
-        take_turns(1, players)
-        got = take_turns(rounds, players)
-    for name, runs in got.items():
-        line(name, f"{middle(runs, 'mb_s')} MB per CPU second; {runs[0]['left']:.0f} % of the log is left")
-    if len(got) == 2:
-        line("Weir's bytes per CPU second to Kafka's", f"{share(got['Weir'], got['Apache Kafka'], 'mb_s'):.1f}x")
+def speed(kinds, records, rounds):
+    topics = (f"table{n}" for n in itertools.count())
+
+    def compact_table(peer):
+        topic = next(topics)
+        got = (weir_turn if isinstance(peer, Weir) else kafka_turn)(peer, topic, records)
+        peer.delete_topic(topic)
+        return got
+
+    # Kafka's cleaner would sleep for 15 s before each round; Weir's runs only on the command.
+    prompt = {**PROMPT_DELETION, "log.cleaner.backoff.ms": 250}
+    makers = {"defaults": lambda: Kafka(settings=prompt),
+              "tuned": lambda: Kafka(tuned=True, settings={**prompt, **CLEANER_TUNING}),
+              "weir": lambda: Weir({**PROMPT_DELETION, "log.cleaner.backoff.ms": 3600000})}
+    with run_peers([makers[kind]() for kind in kinds]) as peers:
+        print(format_header(KAFKA_VERSION), flush=True)
+        compare(bind_rounds(peers, compact_table), [Row("compaction, MB per CPU second", "mb_s", more_is_better=True)],
+                Plan(rounds, max_warmups=8))
 
 
 def size_of_last(d):
@@ -202,11 +209,12 @@ def main():
     args = argparse.ArgumentParser()
     args.add_argument("--records", type=int, default=1000000)
     args.add_argument("--rounds", type=int, default=5, help="of compaction; three times as many of the short ones beside producers")
-    args.add_argument("--only", choices=("weir", "kafka", "speed", "latency"))
+    args.add_argument("--only", choices=("speed", "latency"))
+    args.add_argument("--peer", choices=KINDS, action="append", help="of the comparison; default: all")
     args.add_argument("--brokers", type=int, action="append", help="beside producers; 1 and 3")
     args = args.parse_args()
     if args.only != "latency":
-        speed(args.only, args.records, args.rounds)
+        speed(args.peer or KINDS, args.records, args.rounds)
     for brokers in (args.brokers or (1, 3)) if args.only in (None, "latency") else ():
         latency(brokers, args.records // 2, 3 * args.rounds)
 

@@ -7,6 +7,7 @@ import abc
 import contextlib
 import functools
 import glob
+import json
 import os
 import shutil
 import socket
@@ -47,6 +48,9 @@ TUNED_SETTINGS: Settings = {
     "broker.session.timeout.ms": 2000,
     "broker.heartbeat.interval.ms": 400,
 }
+# Deleted data leaves the disk within a round instead of minutes later. Kafka ignores the last key.
+PROMPT_DELETION: Settings = {"log.retention.check.interval.ms": 250, "log.segment.delete.delay.ms": 250,
+                             "log.trash.retention.ms": 0}
 
 POM = """<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
 <groupId>weir</groupId><artifactId>versus</artifactId><version>1</version><packaging>pom</packaging>
@@ -109,13 +113,17 @@ class Peer(abc.ABC):
         """CPU time of all running servers."""
         return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.pids().values())    # clock_getcpuclockid(3)
 
-    def rss_mb(self) -> float:
-        """Resident memory of all running servers."""
-        pages = 0
+    def rss_mb(self, field: str = "VmRSS") -> float:
+        """Resident memory of all running servers; with VmHWM, the sum of their peaks."""
+        kib = 0
         for pid in self.pids().values():
-            with open(f"/proc/{pid}/statm") as f:
-                pages += int(f.read().split()[1])
-        return pages * os.sysconf("SC_PAGESIZE") / 1e6
+            with open(f"/proc/{pid}/status") as f:
+                kib += next(int(line.split()[1]) for line in f if line.startswith(field))
+        return kib * 1024 / 1e6
+
+    def find_active_controller(self) -> int | None:
+        """The broker whose process is also the active controller, if there is one."""
+        return None
 
     def admin(self) -> AdminClient:
         """A new client each time: an old one may still wait for a killed broker."""
@@ -255,6 +263,10 @@ class Kafka(Peer):
     def pids(self) -> dict[int, int]:
         return {node: process.pid for node, process in self.processes.items()}
 
+    def find_active_controller(self) -> int:
+        with open(f"{self.dir}/{min(self.processes)}/__cluster_metadata-0/quorum-state") as f:
+            return int(json.load(f)["leaderId"])
+
     def kill(self, node: int) -> None:
         process = self.processes.pop(node)
         process.kill()
@@ -297,10 +309,14 @@ class Weir(Peer):
         self.killed.discard(node)
 
 
-def make_peers(only: Sequence[str] | None = None, tuning: Settings | None = None, tls: bool = False) -> list[Peer]:
-    """The peers of the KINDS in `only`, not yet started. `tuning` adds to the tuned Kafka's settings."""
-    return [Weir(tls=tls) if kind == "weir" else Kafka(kind == "tuned", tuning if kind == "tuned" else None, tls)
-            for kind in KINDS if kind in (only or KINDS)]
+def make_peers(only: Sequence[str] | None = None, tuning: Settings | None = None, tls: bool = False,
+               settings: Settings | None = None) -> list[Peer]:
+    """The peers of the KINDS in `only`, not yet started. All get `settings`, the tuned Kafka also `tuning`."""
+    def make_peer(kind: str) -> Peer:
+        if kind == "tuned":
+            return Kafka(True, {**(settings or {}), **(tuning or {})}, tls)
+        return Weir(settings, tls) if kind == "weir" else Kafka(False, settings, tls)
+    return [make_peer(kind) for kind in KINDS if kind in (only or KINDS)]
 
 
 @contextlib.contextmanager

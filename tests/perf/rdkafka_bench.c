@@ -10,6 +10,9 @@
  *   rdkafka_bench check   -b BROKERS -t TOPIC [-p PARTITIONS]
  *   rdkafka_bench create  -b BROKERS -t TOPIC -o FILE [-n TOPICS]
  *
+ * produce, latency: with -d SECONDS they end after that time if -n records take longer.  The clock
+ * of produce starts when every partition has acknowledged a record.
+ *
  * gap: one 100-byte record a millisecond to the partitions in turn (default: only 0), idempotent;
  * prints "go" once acknowledgements flow.  The longest time between two delivery reports of one
  * partition is what a kill of its leader costs a user.  With one partition librdkafka holds no
@@ -44,7 +47,7 @@
 
 struct options {
 	const char *mode, *brokers, *topic;
-	int64_t n, first;
+	int64_t n, first, limit_us;
 	size_t bytes;
 	int partitions, producers, records;
 	const char *out;
@@ -161,27 +164,41 @@ static char *payload(size_t n)
 	return p;
 }
 
+static void wait_for_reports(rd_kafka_t *rk, const struct run *r, int64_t sent)
+{
+	while (r->acked + r->failed < sent && rd_kafka_outq_len(rk) > 0)
+		rd_kafka_poll(rk, 100);
+}
+
 static int produce(struct options *o)
 {
 	struct run r = { 0 };
 	char *value = payload(o->bytes);
 	rd_kafka_t *rk;
-	int64_t t0, t1;
+	int64_t t0, t1, sent = 0;
 	double cpu;
 
-	set(o->conf, "queue.buffering.max.messages", "1000000");
-	set(o->conf, "queue.buffering.max.kbytes", "1048576");
+	/* The Java client's buffer.memory.  A longer queue only costs the client page faults. */
+	set(o->conf, "queue.buffering.max.kbytes", "32768");
 	rk = open_client(o, RD_KAFKA_PRODUCER, &r);
+	if (o->limit_us < INT64_MAX) {
+		for (int32_t p = 0; p < o->partitions; p++)
+			send_one(rk, o, p, value);
+		wait_for_reports(rk, &r, o->partitions);
+		r.acked = 0;
+	}
 	cpu = cpu_s();
 	t0 = now_us();
-	for (int64_t i = 0; i < o->n; i++) {
+	while (sent < o->n) {
 		/* Runs of 64 records fill a batch for one partition, then for the next. */
-		send_one(rk, o, (int32_t)(i / 64 % o->partitions), value);
-		if (i % 256 == 0)
-			rd_kafka_poll(rk, 0);
+		send_one(rk, o, (int32_t)(sent / 64 % o->partitions), value);
+		if (++sent % 256)
+			continue;
+		rd_kafka_poll(rk, 0);
+		if (now_us() - t0 > o->limit_us)
+			break;
 	}
-	while (r.acked + r.failed < o->n && rd_kafka_outq_len(rk) > 0)
-		rd_kafka_poll(rk, 100);
+	wait_for_reports(rk, &r, sent);
 	t1 = now_us();
 	cpu = cpu_s() - cpu;
 	double bytes = (double)r.acked * (double)o->bytes;
@@ -192,7 +209,7 @@ static int produce(struct options *o)
 	       cpu * 1e9 / bytes);
 	rd_kafka_destroy(rk);
 	mem_free(value);
-	return r.failed > 0 || r.acked != o->n;
+	return r.failed > 0 || r.acked != sent;
 }
 
 static int compare_i64(const void *a, const void *b)
@@ -207,24 +224,28 @@ static int latency(struct options *o)
 	struct run r = { 0 };
 	char *value = payload(o->bytes);
 	int64_t *us = mem_alloc(sizeof(int64_t) * (size_t)o->n);
+	int64_t n = 0, total_us = 0;
 	rd_kafka_t *rk;
 
 	set(o->conf, "linger.ms", "0");
 	rk = open_client(o, RD_KAFKA_PRODUCER, &r);
-	for (int64_t i = -LATENCY_WARMUP; i < o->n && !r.failed; i++) {
+	for (int64_t i = -LATENCY_WARMUP; i < o->n && total_us < o->limit_us && !r.failed; i++) {
 		int64_t t0 = now_us(), want = r.acked + 1;
 
 		send_one(rk, o, 0, value);
 		while (r.acked < want && !r.failed)
 			rd_kafka_poll(rk, 1000);
-		if (i >= 0)
-			us[i] = now_us() - t0;
+		if (i < 0)
+			continue;
+		us[n] = now_us() - t0;
+		total_us += us[n++];
 	}
-	qsort(us, (size_t)o->n, sizeof(*us), compare_i64);
+	if (!n)
+		die("latency", "no record was acknowledged");
+	qsort(us, (size_t)n, sizeof(*us), compare_i64);
 	printf("records=%lld failed=%lld p50_us=%lld p99_us=%lld p999_us=%lld max_us=%lld\n",
-	       (long long)o->n, (long long)r.failed, (long long)us[o->n / 2],
-	       (long long)us[o->n * 99 / 100], (long long)us[o->n * 999 / 1000],
-	       (long long)us[o->n - 1]);
+	       (long long)n, (long long)r.failed, (long long)us[n / 2], (long long)us[n * 99 / 100],
+	       (long long)us[n * 999 / 1000], (long long)us[n - 1]);
 	rd_kafka_destroy(rk);
 	mem_free(value);
 	mem_free(us);
@@ -593,7 +614,7 @@ static void usage(void)
 {
 	fputs("usage: rdkafka_bench produce|latency|consume|txn|gap|check|create -b BROKERS -t "
 	      "TOPIC "
-	      "[-n N] [-s "
+	      "[-n N] [-d SECONDS] [-s "
 	      "BYTES] "
 	      "[-p PARTITIONS] [-o FILE] [-X key=value]...\n",
 	      stderr);
@@ -609,9 +630,10 @@ static void parse(struct options *o, int argc, char **argv)
 		usage();
 	o->mode = argv[1];
 	optind = 2;
-	while ((c = getopt(argc, argv, "b:t:n:f:j:r:s:p:o:X:")) != -1) {
+	while ((c = getopt(argc, argv, "b:d:t:n:f:j:r:s:p:o:X:")) != -1) {
 		switch (c) {
 		case 'b': o->brokers = optarg; break;
+		case 'd': o->limit_us = (int64_t)(strtod(optarg, NULL) * 1e6); break;
 		case 'f': o->first = strtoll(optarg, NULL, 10); break;
 		case 'j': o->producers = (int)strtol(optarg, NULL, 10); break;
 		case 'o': o->out = optarg; break;
@@ -651,7 +673,9 @@ int main(int argc, char **argv)
 		{ "check", check, 0, 0, 3 },
 		{ "create", create, 300, 0, 0 },
 	};
-	struct options o = { .conf = rd_kafka_conf_new(), .producers = 1, .records = 1 };
+	struct options o = {
+		.conf = rd_kafka_conf_new(), .producers = 1, .records = 1, .limit_us = INT64_MAX
+	};
 
 	parse(&o, argc, argv);
 	for (size_t i = 0; i < ARRAY_LEN(modes); i++) {

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""tls.py - what TLS costs: `make perf-tls`, or tests/perf/tls.py [cost] [storm] [versus].
+"""tls.py - what TLS costs: `make perf-tls`, or tests/perf/tls.py [cost] [storm].
 
 Three brokers, each with a listener in the clear and one with TLS; brokers speak to each other in the
 clear.  The same load goes to the one and to the other by turns, so that both meet the same machine;
@@ -7,7 +7,8 @@ the middle of the rounds counts.  The client encrypts on the same machine, and i
 
   cost    produce and fetch
   storm   1,000 clients of our own lose their broker and dial another at once
-  versus  librdkafka over TLS against Apache Kafka and against Weir, set up as in versus.py
+
+versus.py compares TLS with Apache Kafka's.
 """
 import os
 import resource
@@ -17,14 +18,12 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from lib.certs import Authority
-from lib.cluster import PORT_STEP, Failed
+from lib.cluster import Failed
 from lib.msg import Line
-from lib.tls import TLS_PORT, TlsCluster
+from lib.tls import TlsCluster
 from run import figures, line, server_cpu_s
-from versus import KafkaCluster, WeirCluster, bench, create
 
-ROUNDS, SECONDS, CLIENTS, RECORDS = 3, 3, 1000, 400000
+ROUNDS, SECONDS, CLIENTS = 3, 3, 1000
 
 
 def load(c, is_tls, mode, *args):
@@ -86,45 +85,7 @@ def storm():
                 "CPU for each: servers {server_us:.0f} us, client {client_us:.0f}", measure=one_storm)
 
 
-class TlsKafka(KafkaCluster):
-    def __init__(self):
-        super().__init__()
-        self.ca, self.addresses = Authority(self.dir), []
-        self.ca.issue(self.ca.path("node.pem"))
-
-    def conf(self, n, base):
-        path, port = super().conf(n, base), base + PORT_STEP * (n - 1)
-        self.addresses.append(f"127.0.0.1:{port + TLS_PORT}")
-        both = f"PLAINTEXT://127.0.0.1:{port},SSL://{self.addresses[-1]}"
-        with open(path, "a") as f:
-            f.write(f"listeners={both},CONTROLLER://127.0.0.1:{port + 1}\nadvertised.listeners={both}\n"
-                    "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL\n"
-                    f"ssl.keystore.type=PEM\nssl.keystore.location={self.ca.path('node.pem')}\n")
-        return path
-
-    def outside(self):
-        return ",".join(self.addresses)
-
-
-class TlsWeir(TlsCluster, WeirCluster):
-    def __init__(self):
-        super().__init__(client_auth="none")
-
-
-def versus():
-    """Each is warmed up first: a JVM compiles as it runs."""
-    for make in TlsWeir, TlsKafka:
-        with make() as c:
-            name = "Weir" if make is TlsWeir else next(f"Kafka {j[11:-4]}" for j in os.listdir(c.jars) if j.startswith("kafka_2.13-"))
-            create(c, "t")
-            tls = ("-b", c.outside(), "-X", "security.protocol=ssl", "-X", f"ssl.ca.location={c.ca.pem}")
-            for mode, more in ("produce", ("-X", "linger.ms=5", "-X", "batch.size=65536")), ("consume", ()):
-                bench(c, mode, "t", "-n", RECORDS, *tls, *more)
-                got = bench(c, mode, "t", "-n", RECORDS, *tls, *more)
-                line(f"{mode} 1 KiB over TLS, {name}", "{mb_s:.0f} MB/s; servers {server_ns:.2f} ns/B".format(**got))
-
-
-PARTS = {part.__name__: part for part in (cost, storm, versus)}
+PARTS = {part.__name__: part for part in (cost, storm)}
 
 if __name__ == "__main__":
     try:

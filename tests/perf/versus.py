@@ -1,317 +1,238 @@
 #!/usr/bin/python3
-"""versus.py - Apache Kafka and Weir, one after the other, on this machine, with the same client.
+"""versus.py - Weir beside Apache Kafka, on this machine, with the same clients: `make perf-versus`.
 
-    make perf-versus            or    tests/perf/versus.py [--quick] [--kills N] [--only weir|kafka] [--on-disk]
-
-Both run as three brokers on loopback, replication factor 3, min.insync.replicas 2, six partitions,
-acks=all, all defaults otherwise; the clients share the machine.  Kafka is three combined
-broker+controller nodes with the heap its users give it (-Xms512m -Xmx1g), fetched from Maven
-Central into build/kafka; Weir is one controller and three brokers.  CPU is that of every server
-process together.  The client is tests/perf/rdkafka_bench.c on the system's librdkafka.
-
-Kafka is warmed up before it is measured (its JVM compiles as it runs); Weir gets the same.
+The peers are those of peers.py and the method is that of method.py. The table goes to the standard
+output row by row, every single round to the standard error. Topics have six partitions, three
+replicas and min.insync.replicas 2; producers use acks=all. A full run needs 25 GB of disk.
 """
 import argparse
 import glob
+import itertools
 import os
-import shutil
-import signal
-import socket
 import subprocess
 import sys
-import tempfile
 import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from lib.cluster import BUILD, PORT_STEP, Cluster, Failed, end_process, free_base_port, is_alive, wait_for
-from run import figures as raw_figures
+from method import Figures, Plan, Row, compare, format_header
+from peers import (
+    BENCH,
+    BUILD,
+    KAFKA_VERSION,
+    KINDS,
+    NODES,
+    PROMPT_DELETION,
+    Failed,
+    Peer,
+    Weir,
+    bind_rounds,
+    make_peers,
+    parse_figures,
+    run_peers,
+    wait_for,
+    wait_until_quiet,
+)
 
-KAFKA = "4.4.0"
-BENCH = os.path.join(BUILD, "tests/perf/rdkafka_bench")
-TICK = os.sysconf("SC_CLK_TCK")
-POM = """<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
-<groupId>weir</groupId><artifactId>versus</artifactId><version>1</version><packaging>pom</packaging>
-<dependencies>%s</dependencies></project>"""
-ARTIFACTS = [("org.apache.kafka", "kafka_2.13", KAFKA), ("org.apache.kafka", "kafka-tools", KAFKA)] + \
-    [("org.apache.logging.log4j", a, "2.24.3") for a in ("log4j-api", "log4j-core", "log4j-slf4j-impl")]
-
-
-def kafka_jars():
-    """The folder with Kafka's jars: $KAFKA_JARS, or fetched once with Maven."""
-    there = os.environ.get("KAFKA_JARS") or os.path.abspath("build/kafka/jars")
-    if glob.glob(os.path.join(there, "kafka_2.13-*.jar")):
-        return there
-    if not shutil.which("mvn") or not shutil.which("java"):
-        if subprocess.run(["sh", "deploy/setup.sh", "kafka"]).returncode:    # it says what is missing
-            sys.exit(1)
-    os.makedirs("build/kafka", exist_ok=True)
-    deps = "".join(f"<dependency><groupId>{g}</groupId><artifactId>{a}</artifactId><version>{v}</version></dependency>"
-                   for g, a, v in ARTIFACTS)
-    with open("build/kafka/pom.xml", "w") as f:
-        f.write(POM % deps)
-    subprocess.run(["mvn", "-q", "-f", "build/kafka/pom.xml", "dependency:copy-dependencies",
-                    f"-DoutputDirectory={there}"], check=True)
-    return there
+LOAD = os.path.join(BUILD, "tests/perf/load")
+SEGMENT_BYTES = 64 << 20
+FILL_RECORDS = 1_200_000    # of 1 KiB: three segments in each partition
+READ_RECORDS = 800_000
+UNLIMITED = 10**9           # records: the round ends by time
+HEAP = "each JVM has a heap of fixed size"
 
 
-class KafkaCluster:
-    """Three combined nodes; the same small surface as lib.cluster.Cluster."""
+@dataclass
+class Run:
+    peers: Sequence[Peer]
+    plan: Plan
+    scale: float    # of the length of a round
 
-    def __init__(self):
-        self.jars = kafka_jars()
-        self.dir = tempfile.mkdtemp(prefix="weir-versus-")
-        self.pids = {}
+    def compare(self, measure: Callable[[Peer], Figures], *rows: Row, warm_up: bool = True) -> None:
+        compare(bind_rounds(self.peers, measure), rows, self.plan if warm_up else replace(self.plan, max_warmups=0))
 
-    def java(self, *args, **kw):
-        return subprocess.run(["java", "-cp", self.jars + "/*", *args], check=True, stdout=subprocess.DEVNULL, **kw)
+    def create_topic(self, topic: str, partitions: int = 6, config: dict[str, object] | None = None) -> None:
+        for peer in self.peers:
+            peer.create_topic(topic, partitions, config)
 
-    def conf(self, n, base):
-        ports = [base + PORT_STEP * (i - 1) for i in (1, 2, 3)]
-        voters = ",".join(f"{i}@127.0.0.1:{p + 1}" for i, p in zip((1, 2, 3), ports))
-        path = os.path.join(self.dir, f"{n}.properties")
-        with open(path, "w") as f:
-            f.write(f"""process.roles=broker,controller
-node.id={n}
-listeners=PLAINTEXT://127.0.0.1:{ports[n - 1]},CONTROLLER://127.0.0.1:{ports[n - 1] + 1}
-advertised.listeners=PLAINTEXT://127.0.0.1:{ports[n - 1]}
-controller.listener.names=CONTROLLER
-listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT
-inter.broker.listener.name=PLAINTEXT
-controller.quorum.voters={voters}
-log.dirs={self.dir}/{n}
-default.replication.factor=3
-min.insync.replicas=2
-""")
-        return path
+    def delete_topic(self, topic: str) -> None:
+        for peer in self.peers:
+            peer.delete_topic(topic)
+        wait_for(lambda: not any(glob.glob(f"{peer.dir}/**/{topic}-*/*.log", recursive=True) for peer in self.peers),
+                 120, f"the files of {topic} to be deleted")
 
-    def __enter__(self):
-        base = free_base_port()
-        log4j = os.path.join(self.dir, "log4j2.properties")
-        with open(log4j, "w") as f:
-            f.write("rootLogger.level=ERROR\n")
-        paths = {n: self.conf(n, base) for n in (1, 2, 3)}
-        cluster_id = "MkU3OEVBNTcwNTJENDM2Qk"
-        for n, path in paths.items():
-            self.java("kafka.tools.StorageTool", "format", "-t", cluster_id, "-c", path, stderr=subprocess.DEVNULL)
-        self.started = time.monotonic()
-        for n, path in paths.items():
-            p = subprocess.Popen(["java", "-Xms512m", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
-                                  f"-Dlog4j2.configurationFile={log4j}", "-cp", self.jars + "/*", "kafka.Kafka", path],
-                                 stdout=open(os.path.join(self.dir, f"{n}.out"), "w"), stderr=subprocess.STDOUT)
-            self.pids[n] = p.pid
-        self.bootstrap = ",".join(f"127.0.0.1:{base + PORT_STEP * i}" for i in range(3))
+
+def add_cpu(got: Figures, megabytes: float) -> Figures:
+    """client_cores near 1 means that the client limits the round, not the cluster."""
+    return {**got, "server_ns": got["server_cpu_s"] * 1e3 / megabytes,
+            "client_cores": got["client_ns_per_byte"] * got["mb_s"] / 1e3}
+
+
+def transfer(peer: Peer, mode: str, topic: str, *args: object, tls: bool = False) -> Figures:
+    if tls:
+        args += ("-b", peer.tls_bootstrap, "-X", "security.protocol=ssl", "-X", f"ssl.ca.location={peer.ca_file}")
+    got = peer.bench(mode, topic, *args)
+    return add_cpu(got, got["mb_s"] * got["seconds"])
+
+
+def run_load(peer: Peer, mode: str, topic: str, *args: object) -> Figures:
+    got = peer.run_client(LOAD, mode, "-b", peer.bootstrap.split(",")[0], "-t", topic, *args)
+    return add_cpu(got, got["total_bytes"] / 1e6)
+
+
+def make_rows(label: str, key: str = "mb_s") -> tuple[Row, Row]:
+    return Row(label, key, more_is_better=True), Row("servers' CPU, ns per byte", "server_ns")
+
+
+def compare_produce(run: Run) -> None:
+    """The steady state: retention deletes as much as is written, so disk use and page cache stay level."""
+    def produce(seconds: float, *args: object, tls: bool = False) -> Callable[[Peer], Figures]:
+        return lambda peer: transfer(peer, "produce", "steady", "-n", UNLIMITED, "-d", seconds * run.scale, *args, tls=tls)
+
+    run.create_topic("steady", config={"segment.bytes": SEGMENT_BYTES, "retention.bytes": SEGMENT_BYTES})
+    for peer in run.peers:
+        peer.bench("produce", "steady", "-n", int(FILL_RECORDS * run.scale))
+    run.compare(produce(4), *make_rows("produce 1 KiB, MB/s"))
+    run.compare(produce(2, "-s", 100), *make_rows("produce 100 B, records/s", "records_s"))
+    run.compare(produce(2.5, tls=True), *make_rows("produce 1 KiB over TLS, MB/s"))
+    run.delete_topic("steady")
+
+
+def compare_latency(run: Run) -> None:
+    run.create_topic("single", 1)
+    for peer in run.peers:    # a JVM optimizes a method after thousands of calls, and large batches make few
+        peer.bench("latency", "single", "-n", int(15000 * run.scale))
+    run.compare(lambda peer: peer.bench("latency", "single", "-n", 10**6, "-d", 1.5 * run.scale),
+                Row("1 KiB, one in flight, p50, us", "p50_us"), Row("the same, p99, us", "p99_us"))
+    run.delete_topic("single")
+
+
+def compare_synced(run: Run) -> None:
+    """One record in flight in each of 64 partitions, which librdkafka cannot be told to keep."""
+    for peer in run.peers:
+        peer.create_topic("synced", 64, {"flush.ack": "fsync"} if isinstance(peer, Weir) else {"flush.messages": 1})
+        peer.bench("produce", "synced", "-n", 64 * 64, "-p", 64)    # unlike load, it waits for leaders that are not ready
+    run.compare(lambda peer: run_load(peer, "produce", "synced", "-c", 64, "-w", 1, "-B", 1100, "-W", 0.3, "-d", 1.2 * run.scale),
+                Row("acks on disk, 64 x 1 KiB in flight, records/s", "records_s", more_is_better=True))
+    run.delete_topic("synced")
+
+
+def compare_growth_and_reads(run: Run) -> None:
+    """Nothing is deleted, so every write needs new page cache; then the same log is read."""
+    records = int(READ_RECORDS * run.scale)
+    written = dict.fromkeys(run.peers, 0)
+
+    def grow(peer: Peer) -> Figures:
+        got = transfer(peer, "produce", "growing", "-n", UNLIMITED, "-d", 2.5 * run.scale)
+        written[peer] += int(got["records"])
+        return got
+
+    def consume(tls: bool) -> Callable[[Peer], Figures]:
+        return lambda peer: transfer(peer, "consume", "growing", "-n", records, tls=tls)
+
+    run.create_topic("growing")
+    # The part `produce` was the warm-up: another one would use up the free memory.
+    run.compare(grow, *make_rows("produce 1 KiB into a growing log, MB/s"), warm_up=False)
+    for peer in run.peers:
+        if written[peer] < records:
+            peer.bench("produce", "growing", "-n", records - written[peer])
+    run.compare(consume(tls=False), *make_rows("consume 1 KiB, MB/s"))
+    run.compare(consume(tls=True), *make_rows("consume 1 KiB over TLS, MB/s"))
+    run.compare(lambda peer: run_load(peer, "fetch", "growing", "-B", 1 << 20, "-W", 0.2, "-d", run.scale),
+                *make_rows("fetch without decoding, 6 connections, MB/s"))
+    run.delete_topic("growing")
+
+
+def compare_memory(run: Run) -> None:
+    compare(bind_rounds(run.peers, lambda peer: {"rss": peer.rss_mb(), "peak": peer.rss_mb("VmHWM")}),
+            [Row("memory of all servers after these loads, MB", "rss", cause=HEAP), Row("the same, peak, MB", "peak", cause=HEAP)],
+            Plan(rounds=1, max_warmups=0))
+
+
+def kill_leader(peer: Peer, number: int) -> Figures:
+    """The longest gap between acknowledgements of an idempotent producer; the broker is back on return."""
+    topic = f"gap{number}"
+    peer.create_topic(topic, len(NODES))    # a new topic has a leader on each broker
+    leaders = sorted(set(peer.wait_in_sync(topic).values()) - {peer.find_active_controller()})
+    victim = leaders[number % len(leaders)]
+    command = [BENCH, "gap", "-b", peer.bootstrap, "-t", topic, "-p", str(len(NODES)), "-o", os.devnull, "-X", "log_level=0"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as client:
         try:
-            wait_for(self.is_up, 300, "Kafka's three brokers")
-        except Failed:
-            self.__exit__()     # nobody else ends them
-            raise
-        return self
-
-    def is_up(self):
-        if not all(map(is_alive, self.pids.values())):    # who answers there is somebody else
-            raise Failed("one of Kafka's brokers has ended; was its port taken meanwhile?")
-        for address in self.bootstrap.split(","):
-            host, port = address.split(":")
-            try:
-                socket.create_connection((host, int(port)), timeout=1).close()
-            except OSError:
-                return False
-        return True
-
-    def __exit__(self, *_):
-        for pid in self.pids.values():
-            end_process(pid)
-        for pid in self.pids.values():
-            try:
-                os.waitpid(pid, 0)
-            except ChildProcessError:
-                pass
-        shutil.rmtree(self.dir, ignore_errors=True)
-
-    def kill(self, n):
-        os.kill(self.pids[n], signal.SIGKILL)
-
-    def servers(self):
-        return list(self.pids.values())
-
-
-class WeirCluster(Cluster):
-    def __enter__(self):
-        self.started = time.monotonic()
-        return super().__enter__()
-
-    def servers(self):
-        return [n["pid"] for n in self.nodes.values()]
-
-
-def admin(c):
-    from confluent_kafka.admin import AdminClient
-    return AdminClient({"bootstrap.servers": c.bootstrap})
-
-
-def create(c, topic, partitions=6, conf=None):
-    from confluent_kafka.admin import NewTopic
-
-    client = admin(c)
-
-    def done():
-        try:
-            client.create_topics([NewTopic(topic, partitions, 3, config={"min.insync.replicas": "2", **(conf or {})})],
-                                 request_timeout=20)[topic].result()
-            return True
-        except Exception as why:
-            return "EXISTS" in str(why)
-    wait_for(done, 60, f"topic {topic}")
-    wait_for(lambda: leader(c, topic) is not None, 30, f"leaders of {topic}")
-
-
-def leader(c, topic, partition=0):
-    client = admin(c)
-    t = client.list_topics(topic, timeout=10).topics[topic]
-    if t.error or any(p.leader < 0 for p in t.partitions.values()):
-        return None
-    return t.partitions[partition].leader
-
-
-def cpu_s(c):
-    total = 0
-    for pid in c.servers():
-        try:
-            with open(f"/proc/{pid}/stat") as f:
-                fields = f.read().rsplit(")", 1)[1].split()
-            total += int(fields[11]) + int(fields[12])
-        except FileNotFoundError:
-            pass
-    return total / TICK
-
-
-def rss_mb(c):
-    """Of the largest server process."""
-    best = 0
-    for pid in c.servers():
-        with open(f"/proc/{pid}/status") as f:
-            best = max(best, next(int(x.split()[1]) for x in f if x.startswith("VmRSS")))
-    return best / 1024
-
-
-def bench(c, mode, topic, *args):
-    """Runs the client; its figures plus the servers' CPU in ns per byte of payload."""
-    before = cpu_s(c)
-    run = subprocess.run([BENCH, mode, "-b", c.bootstrap, "-t", topic, *map(str, args)], stdout=subprocess.PIPE,
-                         text=True, timeout=600)
-    if run.returncode:
-        raise Failed(f"rdkafka_bench {mode}: exit {run.returncode}: {run.stdout}")
-    got = {k: float(v) for k, v in (f.split("=") for f in run.stdout.split())}
-    if "mb_s" in got:
-        got["server_ns"] = (cpu_s(c) - before) * 1e3 / (got["mb_s"] * got["seconds"])
-    return got
-
-
-def failover_gap_ms(c, topic, seconds):
-    """kill -9 of the leader under an idempotent producer with defaults; the gap it saw."""
-    client = subprocess.Popen([BENCH, "gap", "-b", c.bootstrap, "-t", topic, "-n", str(seconds), "-p", "3"],
-                              stdout=subprocess.PIPE, text=True)
-    client.stdout.readline()
-    time.sleep(1)
-    victim = leader(c, topic)
-    c.kill(victim)
-    out, _ = client.communicate(timeout=seconds + 60)
+            assert client.stdout
+            client.stdout.readline()    # acknowledgements flow
+            time.sleep(1)
+            peer.kill(victim)
+            time.sleep(1)    # no metadata requests of ours during a short gap
+            admin = peer.admin()
+            wait_for(lambda: all(victim not in p.isrs for p in admin.list_topics(timeout=30).topics[topic].partitions.values()),
+                     60, f"{peer.name} to replace broker {victim}")
+            client.terminate()    # it waits for the records in flight
+            output = client.communicate(timeout=60)[0]
+        finally:
+            client.kill()
     if client.returncode:
-        raise Failed(f"records were lost or refused over the kill: {out}")
-    return victim, float(out.rsplit("gap_ms=", 1)[1])
+        raise Failed(f"{peer.name}: records failed during the failover: {output}")
+    peer.restart(victim)
+    peer.wait_in_sync(topic)
+    return parse_figures(output)
 
 
-def on_disk(name, c):
-    """Acks on disk: 64 partitions, each with one record under way, which librdkafka cannot be told."""
-    create(c, "synced", 64, {"flush.messages": "1"} if name == "kafka" else {"flush.ack": "fsync"})
-    bench(c, "produce", "synced", "-n", 6400, "-p", 64)     # it waits for leaders that are not ready
-    return raw_figures("load", "produce", "-b", c.bootstrap.split(",")[0], "-t", "synced",
-                       "-c", 64, "-w", 1, "-B", 1100, "-W", 20, "-d", 5)
+def compare_failover(run: Run) -> None:
+    """Timers decide the gap, and each kill leaves a cold JVM behind: there is no warm-up."""
+    numbers = {peer: itertools.count() for peer in run.peers}
+    run.compare(lambda peer: kill_leader(peer, next(numbers[peer])),
+                Row("gap after kill -9 of a leader, ms", "gap_ms",
+                    cause="Kafka waits for `broker.session.timeout.ms`; Weir acts on the closed connection"), warm_up=False)
 
 
-def measure(name, make, o):
-    figures = {}
-    scale = 0.2 if o.quick else 1
-    with make() as c:
-        if o.on_disk:
-            return {"on_disk": on_disk(name, c)}
-        create(c, "first", 1)
-        bench(c, "latency", "first", "-n", 1)
-        figures["start"] = (time.monotonic() - c.started) * 1000
-        time.sleep(1)
-        figures["rss_idle"] = rss_mb(c)
-        create(c, "bench")
-        batching = ("-X", "linger.ms=5", "-X", "batch.size=65536", "-X", "batch.num.messages=10000")
-        bench(c, "produce", "bench", "-n", int(400000 * scale), *batching)
-        figures["produce"] = bench(c, "produce", "bench", "-n", int(1000000 * scale), *batching)
-        create(c, "small")
-        figures["small"] = bench(c, "produce", "small", "-n", int(3000000 * scale), "-s", 100, *batching)
-        figures["consume"] = bench(c, "consume", "bench", "-n", int(1400000 * scale))
-        figures["latency"] = bench(c, "latency", "first", "-n", int(5000 * scale))
-        figures["rss_load"] = rss_mb(c)
-        figures["on_disk"] = on_disk(name, c)
-        figures["gap"] = []
-        create(c, "gap", 3)     # a leader on each broker: librdkafka is connected to all of them
-        victim, ms = failover_gap_ms(c, "gap", 25 if name == "kafka" else 8)
-        figures["gap"].append(ms)
-        if name == "weir":
-            for _ in range(o.kills - 1):
-                c.restart(victim)
-                for partition in range(3):
-                    c.wait_isr("gap", [1, 2, 3], partition)
-                # Leaders go home, but for topics that are still catching up: they do not matter here.
-                c.weir("leaders", "elect", "--all", check=False)
-                victim, ms = failover_gap_ms(c, "gap", 6)
-                figures["gap"].append(ms)
-    print(f"{name}: measured", file=sys.stderr)
-    return figures
+def start_cluster(kind: str) -> Figures:
+    with make_peers([kind])[0] as peer:
+        peer.create_topic("first", 1)
+        peer.bench("produce", "first", "-n", 1, "-p", 1)
+        start_ms = (time.monotonic() - peer.started) * 1000
+        wait_until_quiet([peer])
+        return {"start_ms": start_ms, "rss": peer.rss_mb()}
 
 
-ON_DISK = [
-    ("acks on disk, 64 x 1 KiB in flight, records/s", lambda f: f["on_disk"]["records_s"], True),
-    ("  p50 us", lambda f: f["on_disk"]["p50_us"], False),
-]
-ROWS = [
-    ("produce 1 KiB, 64 KiB batches, MB/s", lambda f: f["produce"]["mb_s"], True),
-    ("  servers' CPU, ns per byte", lambda f: f["produce"]["server_ns"], False),
-    ("produce 100 B, records/s", lambda f: f["small"]["records_s"], True),
-    ("  servers' CPU, ns per byte", lambda f: f["small"]["server_ns"], False),
-    ("consume 1 KiB, MB/s", lambda f: f["consume"]["mb_s"], True),
-    ("  servers' CPU, ns per byte", lambda f: f["consume"]["server_ns"], False),
-    ("1 KiB, one in flight, p50 us", lambda f: f["latency"]["p50_us"], False),
-    ("  p99 us", lambda f: f["latency"]["p99_us"], False),
-    ("  p99.9 us", lambda f: f["latency"]["p999_us"], False),
-    *ON_DISK,
-    ("gap after kill -9 of the leader, worst, ms", lambda f: max(f["gap"]), False),
-    ("exec to first acknowledged record, ms", lambda f: f["start"], False),
-    ("RSS idle, MB (largest server)", lambda f: f["rss_idle"], False),
-    ("RSS after load, MB", lambda f: f["rss_load"], False),
-]
+def compare_start(kinds: Sequence[str], rounds: int) -> None:
+    """Each round starts a new cluster, alone on the machine."""
+    compare({make_peers([kind])[0].name: lambda kind=kind: start_cluster(kind) for kind in kinds},
+            [Row("exec to the first acknowledged record, ms", "start_ms", cause="three JVMs load and compile their classes"),
+             Row("memory of all servers then, MB", "rss", cause="each JVM holds its classes, compiled code and heap")],
+            Plan(rounds, max_warmups=0))
 
 
-def table(rows, kafka, weir):
-    print(f"| measure | Apache Kafka {KAFKA} | Weir | ratio |\n|---|---|---|---|")
-    for name, of, more_is_better in rows:
-        k, w = (of(f) if f else None for f in (kafka, weir))
-        ratio = f"{(w / k if more_is_better else k / w):.1f}x" if k and w else "-"
-        cells = ["-" if v is None else f"{v:,.0f}" if v >= 100 else f"{v:.2f}" for v in (k, w)]
-        print(f"| {name} | {cells[0]} | {cells[1]} | {ratio} |")
+# In this order: minutes lie between the last large deletion and `growth`, and the kills come last.
+PARTS = {"produce": compare_produce, "latency": compare_latency, "synced": compare_synced,
+         "growth": compare_growth_and_reads, "memory": compare_memory, "failover": compare_failover}
 
 
-def main():
-    p = argparse.ArgumentParser(description=__doc__.split("\n")[0])
-    p.add_argument("--quick", action="store_true", help="a fifth of the records")
-    p.add_argument("--kills", type=int, default=5, help="kills of the leader measured on Weir")
-    p.add_argument("--only", choices=("weir", "kafka"))
-    p.add_argument("--on-disk", action="store_true", help="only flush.ack=fsync beside flush.messages=1")
-    o = p.parse_args()
-    try:
-        kafka = measure("kafka", KafkaCluster, o) if o.only != "weir" else None
-        weir = measure("weir", WeirCluster, o) if o.only != "kafka" else None
-    except Failed as why:
-        sys.exit(f"versus: {why}")
-    table(ON_DISK if o.on_disk else ROWS, kafka, weir)
+def main() -> None:
+    names = [*PARTS, "start"]
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(names)}; default: all")
+    parser.add_argument("--only", choices=KINDS, action="append", help="a peer; may be repeated")
+    parser.add_argument("--rounds", type=int, default=Plan.rounds, help="counted rounds, and kills, of each peer")
+    parser.add_argument("--warmups", type=int, default=8, help="the most warm-up rounds of each peer")
+    parser.add_argument("--scale", type=float, default=1, help="multiplies the length of every round")
+    options = parser.parse_args()
+    parts = options.parts or names
+    if set(parts) - set(names) or options.rounds < 1 or options.scale <= 0:
+        parser.error(f"the parts are {', '.join(names)}; --rounds and --scale must be positive")
+    if "growth" in parts:
+        parts = [*parts, "produce"]    # its warm-up
+    print(format_header(KAFKA_VERSION), flush=True)
+    if set(parts) & set(PARTS):
+        with run_peers(make_peers(options.only, tls=True, settings=PROMPT_DELETION)) as peers:
+            for name, compare_part in PARTS.items():
+                if name in parts:
+                    compare_part(Run(peers, Plan(options.rounds, options.warmups), options.scale))
+    if "start" in parts:
+        compare_start(options.only or KINDS, min(options.rounds, 3))
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except Failed as why:
+        sys.exit(f"versus: {why}")
