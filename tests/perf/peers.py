@@ -239,6 +239,7 @@ class Kafka(Peer):
             "log.dirs": f"{self.dir}/{node}",
             "default.replication.factor": 3,
             "min.insync.replicas": 2,
+            "initial.broker.registration.timeout.ms": 300000,    # a busy machine needs more than the default minute
             **({"ssl.keystore.type": "PEM", "ssl.keystore.location": f"{self.dir}/node.pem"} if self.tls else {}),
             **self.settings,
         }

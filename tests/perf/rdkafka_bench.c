@@ -11,7 +11,8 @@
  *   rdkafka_bench create  -b BROKERS -t TOPIC -o FILE [-n TOPICS]
  *
  * produce, latency: with -d SECONDS they end after that time if -n records take longer.  The clock
- * of produce starts when every partition has acknowledged a record.
+ * of produce then starts when every partition has acknowledged a record; that of consume always
+ * starts with the first record.
  *
  * gap: one 100-byte record a millisecond to the partitions in turn (default: only 0), idempotent;
  * prints "go" once acknowledgements flow.  The longest time between two delivery reports of one
@@ -366,7 +367,9 @@ static int consume(struct options *o)
 
 	set(o->conf, "group.id", "rdkafka_bench");
 	set(o->conf, "enable.auto.commit", "false");
+	/* With a full queue librdkafka stops fetching for up to a second. */
 	set(o->conf, "queued.min.messages", "1000000");
+	set(o->conf, "queued.max.messages.kbytes", "1048576");
 	rk = open_client(o, RD_KAFKA_CONSUMER, &r);
 	for (int32_t p = 0; p < o->partitions; p++)
 		rd_kafka_topic_partition_list_add(parts, o->topic, p)->offset =
@@ -377,16 +380,22 @@ static int consume(struct options *o)
 		die("assign", o->topic);
 	q = rd_kafka_queue_get_consumer(rk);
 	while (n < o->n && now_us() - idle_since < CONSUME_IDLE_MS * 1000) {
-		ssize_t got = rd_kafka_consume_batch_queue(q, 100, batch, ARRAY_LEN(batch));
+		int64_t before = n;
+		/* A batch that does not fill up would wait for its timeout. */
+		int64_t want = n ? i64_min(o->n - n, (int64_t)ARRAY_LEN(batch)) : 1;
+		ssize_t got = rd_kafka_consume_batch_queue(q, 100, batch, (size_t)want);
 
+		if (!n)
+			t0 = now_us();
 		for (ssize_t i = 0; i < got; i++) {
 			if (!batch[i]->err) {
 				n++;
 				bytes += (int64_t)batch[i]->len;
-				idle_since = now_us();
 			}
 			rd_kafka_message_destroy(batch[i]);
 		}
+		if (n > before)
+			idle_since = now_us();
 	}
 	double us = (double)(now_us() - t0);
 	cpu = cpu_s() - cpu;
