@@ -126,7 +126,7 @@ def speed(kinds, records, rounds):
     with run_peers([makers[kind]() for kind in kinds]) as peers:
         print(format_header(KAFKA_VERSION), flush=True)
         compare(bind_rounds(peers, compact_table), [Row("compaction, MB per CPU second", "mb_s", more_is_better=True)],
-                Plan(rounds, max_warmups=8))
+                Plan(rounds))
 
 
 def size_of_last(d):

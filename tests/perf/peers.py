@@ -30,7 +30,7 @@ KAFKA_VERSION = "4.4.0"
 NODES = (1, 2, 3)
 KINDS = ("defaults", "tuned", "weir")
 BENCH = os.path.join(BUILD, "tests/perf/rdkafka_bench")
-QUIET_CORES = 0.15    # all servers together, before a round begins
+QUIET_CORES = 0.3    # all servers together, before a round begins
 
 Settings = Mapping[str, object]
 
@@ -329,12 +329,12 @@ def run_peers(peers: Sequence[Peer]) -> Iterator[Sequence[Peer]]:
 
 
 def wait_until_quiet(peers: Sequence[Peer]) -> None:
-    """Lets the previous round's write-back, compilation and deletion end, for 3 s at most."""
+    """Lets the previous round's write-back, compilation and deletion end, for 2 s at most."""
     os.sync()
-    for _ in range(15):
+    for _ in range(20):
         before = sum(peer.cpu_s() for peer in peers)
-        time.sleep(0.2)
-        if sum(peer.cpu_s() for peer in peers) - before < 0.2 * QUIET_CORES:
+        time.sleep(0.1)
+        if sum(peer.cpu_s() for peer in peers) - before < 0.1 * QUIET_CORES:
             return
 
 

@@ -37,7 +37,7 @@ from peers import (
 LOAD = os.path.join(BUILD, "tests/perf/load")
 SEGMENT_BYTES = 64 << 20
 FILL_RECORDS = 1_200_000    # of 1 KiB: three segments in each partition
-READ_RECORDS = 800_000
+READ_RECORDS = 600_000
 UNLIMITED = 10**9           # records: the round ends by time
 HEAP = "each JVM has a heap of fixed size"
 
@@ -92,7 +92,7 @@ def compare_produce(run: Run) -> None:
     run.create_topic("steady", config={"segment.bytes": SEGMENT_BYTES, "retention.bytes": SEGMENT_BYTES})
     for peer in run.peers:
         peer.bench("produce", "steady", "-n", int(FILL_RECORDS * run.scale))
-    run.compare(produce(4), *make_rows("produce 1 KiB, MB/s"))
+    run.compare(produce(3), *make_rows("produce 1 KiB, MB/s"))
     run.compare(produce(2, "-s", 100), *make_rows("produce 100 B, records/s", "records_s"))
     run.compare(produce(2.5, tls=True), *make_rows("produce 1 KiB over TLS, MB/s"))
     run.delete_topic("steady")
@@ -213,7 +213,7 @@ def main() -> None:
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(names)}; default: all")
     parser.add_argument("--only", choices=KINDS, action="append", help="a peer; may be repeated")
     parser.add_argument("--rounds", type=int, default=Plan.rounds, help="counted rounds, and kills, of each peer")
-    parser.add_argument("--warmups", type=int, default=8, help="the most warm-up rounds of each peer")
+    parser.add_argument("--warmups", type=int, default=Plan.max_warmups, help="the most warm-up rounds of each peer")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the length of every round")
     options = parser.parse_args()
     parts = options.parts or names
