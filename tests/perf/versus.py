@@ -38,6 +38,7 @@ LOAD = os.path.join(BUILD, "tests/perf/load")
 SEGMENT_BYTES = 64 << 20
 FILL_RECORDS = 1_200_000    # of 1 KiB: three segments in each partition
 READ_RECORDS = 600_000
+PRELOAD_S = 40
 UNLIMITED = 10**9           # records: the round ends by time
 HEAP = "each JVM has a heap of fixed size"
 
@@ -84,17 +85,37 @@ def make_rows(label: str, key: str = "mb_s") -> tuple[Row, Row]:
     return Row(label, key, more_is_better=True), Row("servers' CPU, ns per byte", "server_ns")
 
 
-def compare_produce(run: Run) -> None:
-    """The steady state: retention deletes as much as is written, so disk use and page cache stay level."""
-    def produce(seconds: float, *args: object, tls: bool = False) -> Callable[[Peer], Figures]:
-        return lambda peer: transfer(peer, "produce", "steady", "-n", UNLIMITED, "-d", seconds * run.scale, *args, tls=tls)
+def produce_for(peer: Peer, topic: str, seconds: float, *args: object, tls: bool = False) -> Figures:
+    return transfer(peer, "produce", topic, "-n", UNLIMITED, "-d", seconds, *args, tls=tls)
 
-    run.create_topic("steady", config={"segment.bytes": SEGMENT_BYTES, "retention.bytes": SEGMENT_BYTES})
+
+def create_steady_topic(run: Run, topic: str) -> None:
+    """Fills a topic until retention deletes as much as is written: disk use and page cache then stay level."""
+    run.create_topic(topic, config={"segment.bytes": SEGMENT_BYTES, "retention.bytes": SEGMENT_BYTES})
     for peer in run.peers:
-        peer.bench("produce", "steady", "-n", int(FILL_RECORDS * run.scale))
-    run.compare(produce(3), *make_rows("produce 1 KiB, MB/s"))
-    run.compare(produce(2, "-s", 100), *make_rows("produce 100 B, records/s", "records_s"))
-    run.compare(produce(2.5, tls=True), *make_rows("produce 1 KiB over TLS, MB/s"))
+        peer.bench("produce", topic, "-n", int(FILL_RECORDS * run.scale))
+
+
+def preload(run: Run) -> None:
+    """A cold JVM gains speed so slowly that three rounds may agree long before it is warm."""
+    create_steady_topic(run, "preload")
+    for peer in run.peers:
+        if not isinstance(peer, Weir):
+            produce_for(peer, "preload", PRELOAD_S * run.scale)
+    run.delete_topic("preload")
+
+
+def compare_small_and_tls(run: Run) -> None:
+    create_steady_topic(run, "small")
+    run.compare(lambda peer: produce_for(peer, "small", 2 * run.scale, "-s", 100),
+                *make_rows("produce 100 B, records/s", "records_s"))
+    run.compare(lambda peer: produce_for(peer, "small", 2.5 * run.scale, tls=True), *make_rows("produce 1 KiB over TLS, MB/s"))
+    run.delete_topic("small")
+
+
+def compare_produce(run: Run) -> None:
+    create_steady_topic(run, "steady")
+    run.compare(lambda peer: produce_for(peer, "steady", 3 * run.scale), *make_rows("produce 1 KiB, MB/s"))
     run.delete_topic("steady")
 
 
@@ -123,7 +144,7 @@ def compare_growth_and_reads(run: Run) -> None:
     written = dict.fromkeys(run.peers, 0)
 
     def grow(peer: Peer) -> Figures:
-        got = transfer(peer, "produce", "growing", "-n", UNLIMITED, "-d", 2.5 * run.scale)
+        got = produce_for(peer, "growing", 2.5 * run.scale)
         written[peer] += int(got["records"])
         return got
 
@@ -131,7 +152,7 @@ def compare_growth_and_reads(run: Run) -> None:
         return lambda peer: transfer(peer, "consume", "growing", "-n", records, tls=tls)
 
     run.create_topic("growing")
-    # The part `produce` was the warm-up: another one would use up the free memory.
+    # The preload was the warm-up: another one would use up the free memory.
     run.compare(grow, *make_rows("produce 1 KiB into a growing log, MB/s"), warm_up=False)
     for peer in run.peers:
         if written[peer] < records:
@@ -145,7 +166,8 @@ def compare_growth_and_reads(run: Run) -> None:
 
 def compare_memory(run: Run) -> None:
     compare(bind_rounds(run.peers, lambda peer: {"rss": peer.rss_mb(), "peak": peer.rss_mb("VmHWM")}),
-            [Row("memory of all servers after these loads, MB", "rss", cause=HEAP), Row("the same, peak, MB", "peak", cause=HEAP)],
+            [Row("memory of all servers after these loads, MB", "rss", cause=HEAP),
+             Row("the same, peak, MB", "peak", cause=HEAP)],
             Plan(rounds=1, max_warmups=0))
 
 
@@ -202,9 +224,10 @@ def compare_start(kinds: Sequence[str], rounds: int) -> None:
             Plan(rounds, max_warmups=0))
 
 
-# In this order: minutes lie between the last large deletion and `growth`, and the kills come last.
-PARTS = {"produce": compare_produce, "latency": compare_latency, "synced": compare_synced,
-         "growth": compare_growth_and_reads, "memory": compare_memory, "failover": compare_failover}
+# Minutes lie between a large deletion and `growth`; the kills, which leave cold JVMs, come last.
+PARTS = {"small": compare_small_and_tls, "latency": compare_latency, "synced": compare_synced,
+         "growth": compare_growth_and_reads, "memory": compare_memory, "produce": compare_produce,
+         "failover": compare_failover}
 
 
 def main() -> None:
@@ -219,14 +242,14 @@ def main() -> None:
     parts = options.parts or names
     if set(parts) - set(names) or options.rounds < 1 or options.scale <= 0:
         parser.error(f"the parts are {', '.join(names)}; --rounds and --scale must be positive")
-    if "growth" in parts:
-        parts = [*parts, "produce"]    # its warm-up
     print(format_header(KAFKA_VERSION), flush=True)
     if set(parts) & set(PARTS):
         with run_peers(make_peers(options.only, tls=True, settings=PROMPT_DELETION)) as peers:
+            run = Run(peers, Plan(options.rounds, options.warmups), options.scale)
+            preload(run)
             for name, compare_part in PARTS.items():
                 if name in parts:
-                    compare_part(Run(peers, Plan(options.rounds, options.warmups), options.scale))
+                    compare_part(run)
     if "start" in parts:
         compare_start(options.only or KINDS, min(options.rounds, 3))
 
