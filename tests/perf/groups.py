@@ -1,85 +1,166 @@
 #!/usr/bin/python3
-"""groups.py - consumer groups: how long a join, a leave and a death take until everything is read again, and commits.
+"""groups.py - consumer groups beside Apache Kafka, with the Java client, librdkafka and franz-go.
 
-    make perf-groups            or    tests/perf/groups.py [--quick] [--only weir|kafka] [--commits]
+Measures one offset commit, and the time from a member's join, leave or death until every partition has one owner again
+and the shares are even. Rows go to standard output as they are ready, single rounds to standard error.
 
-Apache Kafka (where Java is; fetched as versus.py does) and then Weir, one after the other, each as three brokers with
-their defaults, replication factor 3 and a topic of 1,000 partitions; the members are those of tests/perf/groups.c,
-the same for both.  Figures are medians in milliseconds; a death happens once for each row."""
-import argparse
-import os
-import shutil
-import statistics
-import subprocess
+Commits follow method.py. The other rows mostly wait for heartbeats, so the clusters run them side by side.
+"""
+import contextlib
+import functools
 import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from versus import BUILD, KafkaCluster, WeirCluster, cpu_s, create, wait_for
+import method
+import peers
+from drivers import Driver, parse_options, wait_for_drivers
+from lib.cluster import Failed
 
-TOOL = os.path.join(BUILD, "tests/perf/groups")
 PROTOCOLS = ("consumer", "classic")
+MEMBERS, PARTITIONS = 100, 300
+SURVIVORS, FEW_PARTITIONS = 2, 3    # of the groups in which a member dies
+CLASSIC_HEARTBEAT_S = 3
+MAX_ROUNDS = 100
+
+# Shorter waits that an operator can set. In the classic protocol, heartbeats and sessions are the client's settings.
+TUNING = {
+    "group.consumer.heartbeat.interval.ms": 500,
+    "group.consumer.min.heartbeat.interval.ms": 500,
+    "group.consumer.session.timeout.ms": 6000,
+    "group.consumer.min.session.timeout.ms": 6000,
+    "group.consumer.assignment.interval.ms": 0,
+    "group.initial.rebalance.delay.ms": 0,
+    "group.coordinator.append.linger.ms": 0,
+}
 
 
-def run(c, *args):
-    """What the tool says, as {name: [numbers]}."""
-    done = subprocess.run([TOOL, args[0], c.bootstrap.split(",")[0], *map(str, args[1:])], stdout=subprocess.PIPE,
-                          text=True, timeout=1800, check=True)
-    out = {}
-    for word in done.stdout.split():
-        name, _, value = word.partition("=")
-        out.setdefault(name, []).append(float(value))
-    return out
+class Group:
+    """One consumer group on one cluster. Its members may live in several drivers."""
+
+    def __init__(self, peer, name, protocol, topic, partitions):
+        self.peer, self.protocol, self.topic, self.partitions = peer, protocol, topic, partitions
+        self.name = f"{peer.name}-{protocol}-{name}".replace(" ", "-")
+        self.members = {}    # the driver of each, oldest first
+        self.n_joined = 0
+
+    def add_member(self, driver):
+        self.n_joined += 1
+        member = f"{self.name}/{self.n_joined}"
+        self.members[member] = driver
+        driver.send("join", member, self.peer.bootstrap, self.topic, self.name, self.protocol)
+        return member
+
+    def find_settled_time(self):
+        """The time of the last assignment if each partition has one owner and the shares are even, else None."""
+        states = [driver.members[member] for member, driver in self.members.items()]
+        shares = [len(state.partitions) for state in states]
+        if sum(shares) != self.partitions or max(shares) - min(shares) > 1 or min(shares) == 0:
+            return None
+        if len(set().union(*(state.partitions for state in states))) != self.partitions:
+            return None
+        return max(state.times["assigned"] for state in states)
+
+    def wait_settled(self):
+        return wait_for_drivers(set(self.members.values()), self.find_settled_time, f"{self.name} to settle")
+
+    def time_join(self, driver):
+        member = self.add_member(driver)
+        return self.wait_settled() - driver.members[member].times["joining"]
+
+    def time_leave(self, driver):
+        member = next(iter(self.members))
+        del self.members[member]
+        driver.send("leave", member)
+        return self.wait_settled() - driver.members[member].times["leaving"]
 
 
-def commits(c, *args):
-    """None: nobody coordinates yet."""
-    try:
-        return run(c, "commit", "t", *args)
-    except subprocess.CalledProcessError:
-        return None
+def measure_commits(clusters, client, options):
+    with Driver(options.commands[client]) as driver:
+        rounds = peers.bind_rounds(clusters, lambda peer: driver.repeat("commit", peer, "few", 1, options.seconds))
+        method.compare(rounds, [method.Row(f"one commit, {client}, p50, ms", "p50_ms")], options.plan)
 
 
-def measure(make, o):
-    rows = {}
-    with make() as c:
-        create(c, "t", o.partitions)
-        wait_for(lambda: commits(c, 32, 20), 300, "commits")    # and a JVM compiles as it runs
-        for protocol in PROTOCOLS:
-            for members in o.members:    # none with --commits
-                got = run(c, "settle", "t", protocol, members, o.rounds)
-                for what in ("join", "leave", "death"):
-                    rows[f"{protocol}, {members} members: {what}, ms"] = statistics.median(got[what])
-                if "round" in got:
-                    rows[f"{protocol}, {members} members: after the last JoinGroup, ms"] = statistics.median(got["round"])
-                print(f"{make.__name__}: {protocol} {members}: {got}", file=sys.stderr, flush=True)
-        one = run(c, "commit", "t", 1, 5)
-        before = cpu_s(c)
-        many = run(c, "commit", "t", 32, 5)
-        rows["commit, one at a time, p50 us"] = one["p50_us"][0]
-        rows["commits/s, 32 at a time"] = many["commits_s"][0]
-        rows["  servers' CPU, us per commit"] = (cpu_s(c) - before) * 1e6 / (many["commits_s"][0] * 5)
-    return rows
+def pause_before_change(n):
+    """A rebalance aligns the members' heartbeats. These pauses spread the changes evenly over the interval."""
+    time.sleep(0.6 + n * 0.618 % 1 * CLASSIC_HEARTBEAT_S)
+
+
+def measure_changes(clusters, client, protocol, options):
+    """A member joins, then the oldest one leaves. Every cluster repeats that until the slowest has all its rounds."""
+    result = method.Result({peer.name: [] for peer in clusters})
+
+    def run_rounds(driver, group):
+        rounds = result.rounds[group.peer.name]
+        for n in range(MAX_ROUNDS):
+            if min(map(len, result.rounds.values())) >= options.plan.rounds:
+                return
+            pause_before_change(n)
+            join = group.time_join(driver)
+            pause_before_change(n + 0.5)
+            leave = group.time_leave(driver)
+            rounds.append({"join": join * 1000, "leave": leave * 1000})
+            method.log_progress(f"{group.name}, round {n + 1}: join={join * 1000:.0f} leave={leave * 1000:.0f}")
+
+    groups = [Group(peer, client, protocol, "many", PARTITIONS) for peer in clusters]
+    with ThreadPoolExecutor(len(groups)) as threads, Driver(options.commands[client]) as driver:
+        for group in groups:
+            for _ in range(10 if options.smoke else MEMBERS):
+                group.add_member(driver)
+        for group in groups:
+            group.wait_settled()
+        list(threads.map(functools.partial(run_rounds, driver), groups))
+    for change in ("join", "leave"):
+        print(method.format_row(method.Row(f"{change}, `{protocol}`, {client}, ms", change), result), flush=True)
+
+
+def measure_deaths(clusters, options):
+    """Each round is a small group of its own. One SIGKILL for each client ends one member of each of its groups."""
+    with contextlib.ExitStack() as stack:
+        survivors, victims = ({client: stack.enter_context(Driver(command)) for client, command in options.commands.items()}
+                              for _ in range(2))
+        groups = {(client, protocol): [Group(peer, f"{client}-death-{n}", protocol, "few", FEW_PARTITIONS)
+                                       for peer in clusters for n in range(options.plan.rounds)]
+                  for client in options.commands for protocol in PROTOCOLS}
+        everyone = [(client, group) for (client, _), some in groups.items() for group in some]
+        for client, group in everyone:
+            for driver in [survivors[client]] * SURVIVORS + [victims[client]]:
+                group.add_member(driver)
+        for _, group in everyone:
+            group.wait_settled()
+        time.sleep(CLASSIC_HEARTBEAT_S)
+        killed = time.time()
+        for driver in victims.values():
+            driver.process.kill()
+        for _, group in everyone:
+            group.members.popitem()
+        for (client, protocol), some in groups.items():
+            result = method.Result({peer.name: [] for peer in clusters})
+            for group in some:
+                seconds = group.wait_settled() - killed
+                result.rounds[group.peer.name].append({"death": seconds * 1000})
+                method.log_progress(f"{group.name}: death={seconds * 1000:.0f}")
+            print(method.format_row(method.Row(f"death, `{protocol}`, {client}, ms", "death"), result), flush=True)
 
 
 def main():
-    p = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
-    p.add_argument("--quick", action="store_true", help="10 members only, one round")
-    p.add_argument("--only", choices=("weir", "kafka"))
-    p.add_argument("--commits", action="store_true", help="no joins, leaves and deaths: they take minutes")
-    p.add_argument("--partitions", type=int, default=1000)
-    o = p.parse_args()
-    o.members, o.rounds = [] if o.commits else [10] if o.quick else [10, 100], 1 if o.quick else 5
-    kafka, weir = {}, {}
-    if o.only != "weir" and (shutil.which("java") or o.only):
-        kafka = measure(KafkaCluster, o)
-    if o.only != "kafka":
-        weir = measure(WeirCluster, o)
-    print("| measure | Apache Kafka | Weir | ratio |\n|---|---|---|---|")
-    for name in weir or kafka:
-        k, w = kafka.get(name), weir.get(name)
-        ratio = "" if not k or not w else f"{max(k / w, w / k):.0f}x"
-        print(f"| {name} | {'' if k is None else f'{k:,.1f}'} | {'' if w is None else f'{w:,.1f}'} | {ratio} |")
+    options = parse_options(__doc__, seconds=1.5)
+    with peers.run_peers(peers.make_peers(options.only, TUNING)) as clusters:
+        for peer in clusters:
+            peer.create_topic("few", FEW_PARTITIONS)
+        print(method.format_header(peers.KAFKA_VERSION), flush=True)
+        for client in options.commands:
+            measure_commits(clusters, client, options)
+        measure_deaths(clusters, options)
+        for peer in clusters:
+            peer.create_topic("many", PARTITIONS)
+        for protocol in PROTOCOLS:
+            for client in options.commands:
+                measure_changes(clusters, client, protocol, options)
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except Failed as error:
+        sys.exit(f"groups: {error}")

@@ -1,85 +1,62 @@
 #!/usr/bin/python3
-"""txn.py - transactions: how long one takes, how many there are a second, and what reading only committed data costs.
+"""txn.py - transactions beside Apache Kafka, with the Java client, librdkafka and franz-go.
 
-    make perf-txn            or    tests/perf/txn.py [--quick] [--only weir|kafka]
-
-Apache Kafka (where Java is; fetched as versus.py does) and then Weir, one after the other, each as three brokers with
-their defaults and replication factor 3; the clients, the same for both, are tests/perf/rdkafka_bench.c on the
-system's librdkafka (first generation of the protocol) and Txn.java (second).
-A transaction writes one record of 100 bytes to each of three partitions.  Readers take turns with and
-without isolation.level=read_committed; of each the median counts."""
-import argparse
-import os
-import shutil
-import statistics
-import subprocess
+A transaction writes one record of 100 bytes to each of three partitions. Measures how many 20 producers commit in a
+second and how long one producer's takes, as method.py describes; then the cost of read_committed to a consumer of Weir.
+Rows go to standard output as they are ready, single rounds to standard error.
+"""
+import functools
 import sys
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from versus import KafkaCluster, WeirCluster, bench, create, kafka_jars
+import method
+import peers
+from drivers import Driver, parse_options
+from lib.cluster import Failed
 
 PARTITIONS = 3
-RECORDS = 200    # of a transaction that is read, in each partition
+PRODUCERS = 20
+RECORDS = 200    # in each partition, of a transaction that is read
+
+# A broker retries after this time when the producer's previous transaction is still being completed. Default: 20.
+TUNING = {"add.partitions.to.txn.retry.backoff.ms": 2}
 
 
-def read(c, topic, n, isolation):
-    return bench(c, "consume", topic, "-n", n, "-p", PARTITIONS, "-X", f"isolation.level={isolation}")["mb_s"]
+def measure_transactions(clusters, client, options):
+    """Many producers come first because they warm the brokers up faster."""
+    workloads = [(PRODUCERS, method.Row(f"{PRODUCERS} producers, {client}, transactions/s", "per_s", more_is_better=True)),
+                 (1, method.Row(f"one transaction, {client}, p50, ms", "p50_ms"))]
+    with Driver(options.commands[client]) as driver:
+        for producers, row in workloads:
+            measure = functools.partial(driver.repeat, "transact", topic="txn", clients=producers, seconds=options.seconds)
+            method.compare(peers.bind_rounds(clusters, measure), [row], options.plan)
 
 
-def java(c, *args):
-    source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "Txn.java")
-    said = subprocess.run(["java", "-XX:TieredStopAtLevel=1", "-cp", kafka_jars() + "/*", source, c.bootstrap, *map(str, args)],
-                          stdout=subprocess.PIPE, text=True, timeout=600, check=True).stdout
-    return {k: float(v) for k, v in (word.split("=") for word in said.splitlines()[-1].split())}
-
-
-def note(rows, client, one, many):
-    rows[f"{client}, one producer: a transaction, p50, ms"] = one["p50_us"] / 1000
-    rows[f"{client}, one producer: a transaction, p99, ms"] = one["p99_us"] / 1000
-    rows[f"{client}, 20 producers: transactions/s"] = many["txn_s"]
-
-
-def measure(make, o):
-    rows = {}
-    with make() as c:
-        for topic in ("one", "many", "read"):
-            create(c, topic, PARTITIONS)
-        if shutil.which("javac"):    # and the servers' JVMs compile meanwhile
-            many = java(c, "many", 20, 3 * o.seconds, o.seconds)
-            note(rows, "Java", java(c, "one", 1, o.seconds, o.seconds), many)
-        many = bench(c, "txn", "many", "-j", 20, "-n", o.transactions // 5)
-        note(rows, "librdkafka", bench(c, "txn", "one", "-n", o.transactions), many)
-        bench(c, "txn", "read", "-n", o.reads, "-r", RECORDS, "-s", 1024)
-        n = o.reads * RECORDS * PARTITIONS
-        got = {"read_uncommitted": [], "read_committed": []}
-        for i in range(2 * o.rounds + 2):
-            isolation = list(got)[i % 2]
-            mb_s = read(c, "read", n, isolation)
-            if i >= 2:
-                got[isolation].append(mb_s)
-        for isolation, v in got.items():
-            rows[f"{isolation}, MB/s"] = statistics.median(v)
-        print(f"{make.__name__}: {rows} {got}", file=sys.stderr, flush=True)
-    return rows
+def measure_isolation(weir, options):
+    transactions = 20 if options.smoke else 500
+    weir.create_topic("read", PARTITIONS)
+    weir.bench("txn", "read", "-n", transactions, "-r", RECORDS, "-s", 1024)
+    levels = {level: functools.partial(weir.bench, "consume", "read", "-n", transactions * RECORDS * PARTITIONS,
+                                       "-p", PARTITIONS, "-X", f"isolation.level={level}")
+              for level in ("read_uncommitted", "read_committed")}
+    for level, rounds in method.run_rounds(levels, "mb_s", options.plan).rounds.items():
+        print(f"Weir, {level}, MB/s: {method.format_spread([figures['mb_s'] for figures in rounds])}", flush=True)
 
 
 def main():
-    p = argparse.ArgumentParser(description=__doc__.split("\n\n", maxsplit=1)[0])
-    p.add_argument("--quick", action="store_true", help="a fifth of everything")
-    p.add_argument("--only", choices=("weir", "kafka"))
-    o = p.parse_args()
-    o.transactions, o.reads, o.rounds, o.seconds = (500, 200, 5, 5) if o.quick else (2500, 1000, 7, 25)
-    kafka, weir = {}, {}
-    if o.only != "weir" and (shutil.which("java") or o.only):
-        kafka = measure(KafkaCluster, o)
-    if o.only != "kafka":
-        weir = measure(WeirCluster, o)
-    print("| measure | Apache Kafka | Weir | ratio |\n|---|---|---|---|")
-    for name in weir or kafka:
-        k, w = kafka.get(name), weir.get(name)
-        ratio = "" if not k or not w else f"{max(k / w, w / k):.1f}x"
-        print(f"| {name} | {'' if k is None else f'{k:,.2f}'} | {'' if w is None else f'{w:,.2f}'} | {ratio} |")
+    options = parse_options(__doc__, seconds=2)
+    with peers.run_peers(peers.make_peers(options.only, TUNING)) as clusters:
+        for peer in clusters:
+            peer.create_topic("txn", PARTITIONS)
+        print(method.format_header(peers.KAFKA_VERSION), flush=True)
+        for client in options.commands:
+            measure_transactions(clusters, client, options)
+        for peer in clusters:
+            if peer.name == method.WEIR:
+                measure_isolation(peer, options)
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except Failed as error:
+        sys.exit(f"txn: {error}")
