@@ -14,14 +14,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import method
 import peers
-from drivers import Driver, parse_options, wait_for_drivers
+from drivers import Driver, parse_options, preheat_kafka, wait_for_drivers
 from lib.cluster import Failed
 
 PROTOCOLS = ("consumer", "classic")
 MEMBERS, PARTITIONS = 100, 300
 SURVIVORS, FEW_PARTITIONS = 2, 3    # of the groups in which a member dies
-CLASSIC_HEARTBEAT_S = 3
-MAX_ROUNDS = 100
+HEARTBEAT_S = {"consumer": 5, "classic": 3}    # the longest default interval
+CHANGE_ROUNDS = 40    # joins and leaves go on for this many times --seconds
 
 # Shorter waits that an operator can set. In the classic protocol, heartbeats and sessions are the client's settings.
 TUNING = {
@@ -32,6 +32,7 @@ TUNING = {
     "group.consumer.assignment.interval.ms": 0,
     "group.initial.rebalance.delay.ms": 0,
     "group.coordinator.append.linger.ms": 0,
+    "broker.session.timeout.ms": 9000,    # the default: starting hundreds of clients must not fence a broker
 }
 
 
@@ -81,32 +82,33 @@ def measure_commits(clusters, client, options):
         method.compare(rounds, [method.Row(f"one commit, {client}, p50, ms", "p50_ms")], options.plan)
 
 
-def pause_before_change(n):
+def pause_before_change(protocol, n):
     """A rebalance aligns the members' heartbeats. These pauses spread the changes evenly over the interval."""
-    time.sleep(0.6 + n * 0.618 % 1 * CLASSIC_HEARTBEAT_S)
+    time.sleep(0.6 + n * 0.618 % 1 * HEARTBEAT_S[protocol])
 
 
 def measure_changes(clusters, client, protocol, options):
-    """A member joins, then the oldest one leaves. Every cluster repeats that until the slowest has all its rounds."""
+    """A member joins, then the oldest one leaves. Every cluster repeats that for the same length of time."""
     result = method.Result({peer.name: [] for peer in clusters})
 
     def run_rounds(driver, group):
         rounds = result.rounds[group.peer.name]
-        for n in range(MAX_ROUNDS):
-            if min(map(len, result.rounds.values())) >= options.plan.rounds:
-                return
-            pause_before_change(n)
+        end = time.monotonic() + CHANGE_ROUNDS * options.seconds
+        while time.monotonic() < end:
+            n = len(rounds)
+            pause_before_change(protocol, n)
             join = group.time_join(driver)
-            pause_before_change(n + 0.5)
+            pause_before_change(protocol, n + 0.8)
             leave = group.time_leave(driver)
             rounds.append({"join": join * 1000, "leave": leave * 1000})
             method.log_progress(f"{group.name}, round {n + 1}: join={join * 1000:.0f} leave={leave * 1000:.0f}")
 
     groups = [Group(peer, client, protocol, "many", PARTITIONS) for peer in clusters]
     with ThreadPoolExecutor(len(groups)) as threads, Driver(options.commands[client]) as driver:
-        for group in groups:
-            for _ in range(10 if options.smoke else MEMBERS):
+        for _ in range(MEMBERS):
+            for group in groups:
                 group.add_member(driver)
+            time.sleep(HEARTBEAT_S[protocol] / MEMBERS)    # spreads their heartbeats over the interval
         for group in groups:
             group.wait_settled()
         list(threads.map(functools.partial(run_rounds, driver), groups))
@@ -128,7 +130,7 @@ def measure_deaths(clusters, options):
                 group.add_member(driver)
         for _, group in everyone:
             group.wait_settled()
-        time.sleep(CLASSIC_HEARTBEAT_S)
+        time.sleep(max(HEARTBEAT_S.values()))
         killed = time.time()
         for driver in victims.values():
             driver.process.kill()
@@ -144,11 +146,12 @@ def measure_deaths(clusters, options):
 
 
 def main():
-    options = parse_options(__doc__, seconds=1.5)
+    options = parse_options(__doc__, seconds=1)
     with peers.run_peers(peers.make_peers(options.only, TUNING)) as clusters:
         for peer in clusters:
             peer.create_topic("few", FEW_PARTITIONS)
         print(method.format_header(peers.KAFKA_VERSION), flush=True)
+        preheat_kafka(clusters, options, "commit", "few", 1)
         for client in options.commands:
             measure_commits(clusters, client, options)
         measure_deaths(clusters, options)

@@ -10,7 +10,7 @@ import sys
 
 import method
 import peers
-from drivers import Driver, parse_options
+from drivers import Driver, parse_options, preheat_kafka
 from lib.cluster import Failed
 
 PARTITIONS = 3
@@ -22,13 +22,15 @@ TUNING = {"add.partitions.to.txn.retry.backoff.ms": 2}
 
 
 def measure_transactions(clusters, client, options):
-    """Many producers come first because they warm the brokers up faster."""
-    workloads = [(PRODUCERS, method.Row(f"{PRODUCERS} producers, {client}, transactions/s", "per_s", more_is_better=True)),
-                 (1, method.Row(f"one transaction, {client}, p50, ms", "p50_ms"))]
+    def run_round(peer):
+        many = driver.repeat("transact", peer, "txn", PRODUCERS, options.seconds)
+        return {**many, "one_ms": driver.repeat("transact", peer, "txn", 1, options.seconds / 2)["p50_ms"]}
+
+    rows = [method.Row(f"{PRODUCERS} producers, {client}, transactions/s", "per_s", more_is_better=True),
+            method.Row("servers' CPU for each, ms", "server_cpu_ms"),
+            method.Row(f"one producer, {client}, p50, ms", "one_ms")]
     with Driver(options.commands[client]) as driver:
-        for producers, row in workloads:
-            measure = functools.partial(driver.repeat, "transact", topic="txn", clients=producers, seconds=options.seconds)
-            method.compare(peers.bind_rounds(clusters, measure), [row], options.plan)
+        method.compare(peers.bind_rounds(clusters, run_round), rows, options.plan)
 
 
 def measure_isolation(weir, options):
@@ -48,6 +50,7 @@ def main():
         for peer in clusters:
             peer.create_topic("txn", PARTITIONS)
         print(method.format_header(peers.KAFKA_VERSION), flush=True)
+        preheat_kafka(clusters, options, "transact", "txn", PRODUCERS)
         for client in options.commands:
             measure_transactions(clusters, client, options)
         for peer in clusters:

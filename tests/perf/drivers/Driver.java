@@ -1,6 +1,7 @@
 // Driver.java - the benchmark driver for Kafka's Java client; __init__.py describes its commands.
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.io.PrintStream;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -23,11 +24,12 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 public class Driver {
+    static final PrintStream out = System.out;
     static final Map<String, KafkaConsumer<byte[], byte[]>> members = new ConcurrentHashMap<>();
     static final Map<String, Runnable> operations = new ConcurrentHashMap<>();
 
     static void report(String event, String member, Collection<TopicPartition> partitions) {
-        System.out.println(event + " " + member + " " + ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now())
+        out.println(event + " " + member + " " + ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now())
                 + partitions.stream().map(p -> " " + p.partition()).collect(Collectors.joining()));
     }
 
@@ -83,7 +85,7 @@ public class Driver {
     static void repeat(String kind, String bootstrap, String topic, int clients, double seconds) throws InterruptedException {
         var prepared = new ArrayList<Runnable>();
         for (int i = 0; i < clients; i++) {
-            String name = "java-" + kind + "-" + i;
+            String name = kind + "-" + ProcessHandle.current().pid() + "-" + i;
             prepared.add(operations.computeIfAbsent(name + bootstrap, key -> kind.equals("commit")
                     ? prepareCommit(name, bootstrap, topic) : prepareTransaction(name, bootstrap, topic)));
         }
@@ -98,11 +100,12 @@ public class Driver {
         threads.forEach(Thread::start);
         for (var thread : threads)
             thread.join();
-        System.out.println("done " + (System.nanoTime() - start) / 1000
+        out.println("done " + (System.nanoTime() - start) / 1000
                 + durations.stream().map(us -> " " + us).collect(Collectors.joining()));
     }
 
     public static void main(String[] args) throws Exception {
+        System.setOut(System.err);    // the client logs there
         Thread.setDefaultUncaughtExceptionHandler((thread, error) -> {
             error.printStackTrace();
             Runtime.getRuntime().halt(1);

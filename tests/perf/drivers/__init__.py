@@ -32,7 +32,8 @@ sys.path.append(os.path.join(HERE, "..", "..", "interop"))
 from apps import fetch
 
 CLIENTS = ("Java", "librdkafka", "franz-go")
-TIMEOUT_S = 180
+TIMEOUT_S = 120
+PREHEAT_ROUNDS = 20
 
 changed = threading.Condition()    # guards the state of all drivers
 
@@ -45,7 +46,9 @@ def parse_options(description, seconds):
     parser.add_argument("--seconds", type=float, default=seconds, help="length of a round")
     parser.add_argument("--smoke", action="store_true", help="check that the benchmark works; the figures mean nothing")
     options = parser.parse_args()
-    options.plan = method.Plan(rounds=1, max_warmups=1) if options.smoke else method.Plan()
+    options.plan = method.Plan()
+    if options.smoke:
+        options.plan, options.seconds = method.Plan(rounds=1, max_warmups=1), 0.2
     options.commands = {client: build_command(client) for client in options.client or CLIENTS}
     _, limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))    # one driver has hundreds of clients
@@ -113,17 +116,28 @@ class Driver:
 
     def repeat(self, operation, peer, topic, clients, seconds):
         """One round of commits or transactions."""
+        cpu_before = peer.cpu_s()
         self.send(operation, peer.bootstrap, topic, clients, seconds)
         elapsed, *durations = wait_for_drivers([self], lambda: self.results and self.results.pop(),
-                                               f"{peer.name}: {operation}")
+                                               f"{peer.name}: {operation}", seconds + TIMEOUT_S)
         durations.sort()
-        return {"p50_ms": durations[len(durations) // 2] / 1000, "per_s": len(durations) * 1e6 / elapsed}
+        return {"p50_ms": durations[len(durations) // 2] / 1000, "per_s": len(durations) * 1e6 / elapsed,
+                "server_cpu_ms": (peer.cpu_s() - cpu_before) * 1000 / len(durations)}
 
 
-def wait_for_drivers(drivers, condition, what):
+def preheat_kafka(clusters, options, operation, topic, clients):
+    """Loads each Kafka without a pause. Short rounds alone can agree while its JVMs still compile."""
+    with Driver(next(reversed(options.commands.values()))) as driver:
+        for peer in clusters:
+            if peer.name != method.WEIR:
+                figures = driver.repeat(operation, peer, topic, clients, PREHEAT_ROUNDS * options.seconds)
+                method.log_progress(f"{peer.name}, preheated: {figures}")
+
+
+def wait_for_drivers(drivers, condition, what, timeout=TIMEOUT_S):
     """Returns the first true value of condition(), which is called after each event."""
     with changed:
-        value = changed.wait_for(lambda: any(driver.has_exited for driver in drivers) or condition(), TIMEOUT_S)
+        value = changed.wait_for(lambda: any(driver.has_exited for driver in drivers) or condition(), timeout)
         if any(driver.has_exited for driver in drivers):
             raise Failed(f"a driver exited while waiting for {what}")
         if not value:

@@ -92,7 +92,7 @@ func repeat(kind, bootstrap, topic string, clients int, length time.Duration) {
 	prepare := map[string]func(string, string, string) func(){"commit": prepareCommit, "transact": prepareTransaction}[kind]
 	var prepared []func()
 	for i := range clients {
-		name := fmt.Sprintf("franz-go-%s-%d", kind, i)
+		name := fmt.Sprintf("%s-%d-%d", kind, os.Getpid(), i)
 		if operations[name+bootstrap] == nil {
 			operations[name+bootstrap] = prepare(name, bootstrap, topic)
 		}

@@ -58,7 +58,7 @@ def prepare_transaction(name, bootstrap, topic):
 
 def repeat(kind, bootstrap, topic, clients, seconds):
     prepare = {"commit": prepare_commit, "transact": prepare_transaction}[kind]
-    prepared = [prepare(f"librdkafka-{kind}-{i}", bootstrap, topic) for i in range(int(clients))]
+    prepared = [prepare(f"{kind}-{os.getpid()}-{i}", bootstrap, topic) for i in range(int(clients))]
     durations = []
     start = time.monotonic()
 
