@@ -6,6 +6,7 @@ and the shares are even. Rows go to standard output as they are ready, single ro
 
 Commits follow method.py. The other rows mostly wait for heartbeats, so the clusters run them side by side.
 """
+import argparse
 import contextlib
 import functools
 import sys
@@ -14,13 +15,15 @@ from concurrent.futures import ThreadPoolExecutor
 
 import method
 import peers
+import txn
 from drivers import Driver, parse_options, preheat_kafka, wait_for_drivers
 from lib.cluster import Failed
 
 PROTOCOLS = ("consumer", "classic")
 MEMBERS, PARTITIONS = 100, 300
 SURVIVORS, FEW_PARTITIONS = 2, 3    # of the groups in which a member dies
-HEARTBEAT_S = {"consumer": 5, "classic": 3}    # the longest default interval
+# Changes are spread over this time: a whole number of heartbeat intervals of Weir and of the tuned Kafka.
+SPREAD_S = {"consumer": 2, "classic": 3}
 CHANGE_ROUNDS = 40    # joins and leaves go on for this many times --seconds
 
 # Shorter waits that an operator can set. In the classic protocol, heartbeats and sessions are the client's settings.
@@ -84,7 +87,7 @@ def measure_commits(clusters, client, options):
 
 def pause_before_change(protocol, n):
     """A rebalance aligns the members' heartbeats. These pauses spread the changes evenly over the interval."""
-    time.sleep(0.6 + n * 0.618 % 1 * HEARTBEAT_S[protocol])
+    time.sleep(0.6 + n * 0.618 % 1 * SPREAD_S[protocol])
 
 
 def measure_changes(clusters, client, protocol, options):
@@ -108,7 +111,7 @@ def measure_changes(clusters, client, protocol, options):
         for _ in range(MEMBERS):
             for group in groups:
                 group.add_member(driver)
-            time.sleep(HEARTBEAT_S[protocol] / MEMBERS)    # spreads their heartbeats over the interval
+            time.sleep(SPREAD_S[protocol] / MEMBERS)    # spreads their heartbeats over the interval
         for group in groups:
             group.wait_settled()
         list(threads.map(functools.partial(run_rounds, driver), groups))
@@ -130,7 +133,7 @@ def measure_deaths(clusters, options):
                 group.add_member(driver)
         for _, group in everyone:
             group.wait_settled()
-        time.sleep(max(HEARTBEAT_S.values()))
+        time.sleep(max(SPREAD_S.values()))
         killed = time.time()
         for driver in victims.values():
             driver.process.kill()
@@ -145,21 +148,30 @@ def measure_deaths(clusters, options):
             print(method.format_row(method.Row(f"death, `{protocol}`, {client}, ms", "death"), result), flush=True)
 
 
-def main():
-    options = parse_options(__doc__, seconds=1)
-    with peers.run_peers(peers.make_peers(options.only, TUNING)) as clusters:
-        for peer in clusters:
-            peer.create_topic("few", FEW_PARTITIONS)
-        print(method.format_header(peers.KAFKA_VERSION), flush=True)
-        preheat_kafka(clusters, options, "commit", "few", 1)
+def measure_all(clusters, options):
+    for peer in clusters:
+        peer.create_topic("few", FEW_PARTITIONS)
+    preheat_kafka(clusters, options, "commit", "few", 1, 20 * options.seconds)
+    print(method.format_header(peers.KAFKA_VERSION), flush=True)
+    for client in options.commands:
+        measure_commits(clusters, client, options)
+    for peer in clusters:
+        peer.create_topic("many", PARTITIONS)
+    measure_deaths(clusters, options)
+    for protocol in PROTOCOLS:
         for client in options.commands:
-            measure_commits(clusters, client, options)
-        measure_deaths(clusters, options)
-        for peer in clusters:
-            peer.create_topic("many", PARTITIONS)
-        for protocol in PROTOCOLS:
-            for client in options.commands:
-                measure_changes(clusters, client, protocol, options)
+            measure_changes(clusters, client, protocol, options)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--after-txn", action="store_true",
+                        help="run txn.py's rows first on the same clusters, which leaves Kafka warmer")
+    options = parse_options(parser)
+    with peers.run_peers(peers.make_peers(options.only, {**txn.TUNING, **TUNING})) as clusters:
+        if options.after_txn:
+            txn.measure_all(clusters, options)
+        measure_all(clusters, options)
 
 
 if __name__ == "__main__":

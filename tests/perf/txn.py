@@ -5,6 +5,7 @@ A transaction writes one record of 100 bytes to each of three partitions. Measur
 second and how long one producer's takes, as method.py describes; then the cost of read_committed to a consumer of Weir.
 Rows go to standard output as they are ready, single rounds to standard error.
 """
+import argparse
 import functools
 import sys
 
@@ -23,8 +24,8 @@ TUNING = {"add.partitions.to.txn.retry.backoff.ms": 2}
 
 def measure_transactions(clusters, client, options):
     def run_round(peer):
-        many = driver.repeat("transact", peer, "txn", PRODUCERS, options.seconds)
-        return {**many, "one_ms": driver.repeat("transact", peer, "txn", 1, options.seconds / 2)["p50_ms"]}
+        many = driver.repeat("transact", peer, "txn", PRODUCERS, 2 * options.seconds)
+        return {**many, "one_ms": driver.repeat("transact", peer, "txn", 1, options.seconds)["p50_ms"]}
 
     rows = [method.Row(f"{PRODUCERS} producers, {client}, transactions/s", "per_s", more_is_better=True),
             method.Row("servers' CPU for each, ms", "server_cpu_ms"),
@@ -44,18 +45,22 @@ def measure_isolation(weir, options):
         print(f"Weir, {level}, MB/s: {method.format_spread([figures['mb_s'] for figures in rounds])}", flush=True)
 
 
+def measure_all(clusters, options):
+    for peer in clusters:
+        peer.create_topic("txn", PARTITIONS)
+    preheat_kafka(clusters, options, "transact", "txn", PRODUCERS, 80 * options.seconds)
+    print(method.format_header(peers.KAFKA_VERSION), flush=True)
+    for client in options.commands:
+        measure_transactions(clusters, client, options)
+    for peer in clusters:
+        if peer.name == method.WEIR:
+            measure_isolation(peer, options)
+
+
 def main():
-    options = parse_options(__doc__, seconds=2)
+    options = parse_options(argparse.ArgumentParser(description=__doc__))
     with peers.run_peers(peers.make_peers(options.only, TUNING)) as clusters:
-        for peer in clusters:
-            peer.create_topic("txn", PARTITIONS)
-        print(method.format_header(peers.KAFKA_VERSION), flush=True)
-        preheat_kafka(clusters, options, "transact", "txn", PRODUCERS)
-        for client in options.commands:
-            measure_transactions(clusters, client, options)
-        for peer in clusters:
-            if peer.name == method.WEIR:
-                measure_isolation(peer, options)
+        measure_all(clusters, options)
 
 
 if __name__ == "__main__":

@@ -14,7 +14,6 @@ The clients of commit and transact stay open for the next such command. Times ar
     joining|leaving|assigned|revoked MEMBER WALL_CLOCK PARTITION...
     done ELAPSED DURATION...                               after commit and transact, a duration for each operation
 """
-import argparse
 import os
 import resource
 import subprocess
@@ -33,20 +32,18 @@ from apps import fetch
 
 CLIENTS = ("Java", "librdkafka", "franz-go")
 TIMEOUT_S = 120
-PREHEAT_ROUNDS = 20
 
 changed = threading.Condition()    # guards the state of all drivers
 
 
-def parse_options(description, seconds):
-    """The command line that groups.py and txn.py share; `seconds` is the default length of a round."""
-    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+def parse_options(parser):
+    """Adds the options that groups.py and txn.py share, and parses the command line."""
     parser.add_argument("--only", action="append", choices=peers.KINDS, help="only this cluster; may be repeated")
     parser.add_argument("--client", action="append", choices=CLIENTS, help="only this client; may be repeated")
-    parser.add_argument("--seconds", type=float, default=seconds, help="length of a round")
+    parser.add_argument("--seconds", type=float, default=0.75, help="length of the shortest round; all others scale with it")
     parser.add_argument("--smoke", action="store_true", help="check that the benchmark works; the figures mean nothing")
     options = parser.parse_args()
-    options.plan = method.Plan()
+    options.plan = method.Plan(max_warmups=6)
     if options.smoke:
         options.plan, options.seconds = method.Plan(rounds=1, max_warmups=1), 0.2
     options.commands = {client: build_command(client) for client in options.client or CLIENTS}
@@ -125,12 +122,12 @@ class Driver:
                 "server_cpu_ms": (peer.cpu_s() - cpu_before) * 1000 / len(durations)}
 
 
-def preheat_kafka(clusters, options, operation, topic, clients):
+def preheat_kafka(clusters, options, operation, topic, clients, seconds):
     """Loads each Kafka without a pause. Short rounds alone can agree while its JVMs still compile."""
     with Driver(next(reversed(options.commands.values()))) as driver:
         for peer in clusters:
             if peer.name != method.WEIR:
-                figures = driver.repeat(operation, peer, topic, clients, PREHEAT_ROUNDS * options.seconds)
+                figures = driver.repeat(operation, peer, topic, clients, seconds)
                 method.log_progress(f"{peer.name}, preheated: {figures}")
 
 
