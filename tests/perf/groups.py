@@ -116,7 +116,8 @@ def measure_changes(clusters, client, protocol, options):
             group.wait_settled()
         list(threads.map(functools.partial(run_rounds, driver), groups))
     for change in ("join", "leave"):
-        print(method.format_row(method.Row(f"{change}, `{protocol}`, {client}, ms", change), result), flush=True)
+        row = method.Row(f"{change}, `{protocol}`, {client}, ms", change, cause="Kafka waits for the next heartbeat")
+        print(method.format_row(row, result), flush=True)
 
 
 def measure_deaths(clusters, options):

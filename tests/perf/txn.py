@@ -28,8 +28,7 @@ def measure_transactions(clusters, client, options):
         return {**many, "one_ms": driver.repeat("transact", peer, "txn", 1, options.seconds)["p50_ms"]}
 
     rows = [method.Row(f"{PRODUCERS} producers, {client}, transactions/s", "per_s", more_is_better=True),
-            method.Row("servers' CPU for each, ms", "server_cpu_ms"),
-            method.Row(f"one producer, {client}, p50, ms", "one_ms")]
+            method.Row(f"one producer, {client}, p50, ms", "one_ms", cause="backoff after CONCURRENT_TRANSACTIONS")]
     with Driver(options.commands[client]) as driver:
         method.compare(peers.bind_rounds(clusters, run_round), rows, options.plan)
 
@@ -48,7 +47,7 @@ def measure_isolation(weir, options):
 def measure_all(clusters, options):
     for peer in clusters:
         peer.create_topic("txn", PARTITIONS)
-    preheat_kafka(clusters, options, "transact", "txn", PRODUCERS, 80 * options.seconds)
+    preheat_kafka(clusters, options, "transact", "txn", PRODUCERS, 160 * options.seconds)
     print(method.format_header(peers.KAFKA_VERSION), flush=True)
     for client in options.commands:
         measure_transactions(clusters, client, options)

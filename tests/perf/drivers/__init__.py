@@ -123,8 +123,8 @@ class Driver:
 
 
 def preheat_kafka(clusters, options, operation, topic, clients, seconds):
-    """Loads each Kafka without a pause. Short rounds alone can agree while its JVMs still compile."""
-    with Driver(next(reversed(options.commands.values()))) as driver:
+    """Loads each Kafka with the first client. Short rounds alone can agree while its JVMs still compile."""
+    with Driver(next(iter(options.commands.values()))) as driver:
         for peer in clusters:
             if peer.name != method.WEIR:
                 figures = driver.repeat(operation, peer, topic, clients, seconds)
