@@ -132,6 +132,8 @@ static void attach(struct tls *t, int fd)
 		return;
 	}
 	SSL_set_options(t->ssl, SSL_OP_ENABLE_KTLS);
+	/* With that option OpenSSL 3.5 loses the bytes that it has read past a key update. */
+	SSL_set_read_ahead(t->ssl, 0);
 	SSL_set_bio(t->ssl, BIO_new_fd(fd, BIO_NOCLOSE), BIO_new_socket(fd, BIO_NOCLOSE));
 }
 
