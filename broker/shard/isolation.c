@@ -107,7 +107,7 @@ static void note_contact(struct isolation *iso)
 	end_probes(iso);
 	iso->quiet_ticks = 0;
 	if (atomic_exchange(&iso->zero->broker->is_isolated, false))
-		log_info("isolation", "no longer cut off from the cluster: serving clients");
+		log_info("broker", "no longer cut off from the cluster: serving clients");
 }
 
 static void start_probes(struct isolation *iso)
@@ -124,7 +124,7 @@ static void start_probes(struct isolation *iso)
 		const struct image_broker *peer = im->brokers[iso->next_peer];
 		struct peer_probe *p = &iso->probes[iso->n_probes];
 		struct remote_conf conf = { .broker = peer->id,
-					    .area = "isolation",
+					    .area = "broker",
 					    .name = STR("broker"),
 					    .patience_ms = 2 * ROUND_TICKS * TICK_MS,
 					    .find = find_peer };
@@ -189,7 +189,7 @@ static bool lists_as_fenced(struct reader *r, int32_t broker)
 static void isolate_broker(struct broker *b)
 {
 	MARK(broker_isolated);
-	log_warn("isolation",
+	log_warn("broker",
 		 "cut off from the cluster: closing client connections until it is reachable");
 	atomic_store(&b->is_isolated, true);
 	for (int i = 0; i < b->n_shards; i++) {

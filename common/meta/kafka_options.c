@@ -22,6 +22,7 @@ static const struct kafka_option options[] = {
 	{ .name = "broker.heartbeat.interval.ms", .role = KAFKA_BROKER },
 	{ .name = "broker.id", .role = KAFKA_BROKER },
 	{ .name = "broker.id.generation.enable" },
+	{ .name = "broker.isolation.enable", .role = KAFKA_BROKER },
 	{ .name = "broker.rack", .role = KAFKA_BROKER },
 	{ .name = "broker.session.timeout.ms", .role = KAFKA_BROKER },
 	{ .name = "client.quota.callback.class", .says = "quotas are those of `weir quotas`" },
