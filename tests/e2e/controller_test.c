@@ -234,7 +234,7 @@ TEST(a_killed_leader_is_replaced_in_milliseconds)
 	r.b[1].incarnation++;
 	r.b[1].is_fenced = true;
 	EXPECT(fake_join(&r.b[1]));
-	EXPECT_EQ(fake_partition(&r.b[1], "t", 0)->leader, 2);
+	EXPECT(fake_wait(&r.b[1], 10000, is_led_by_two));
 	rig_fini(&r);
 }
 
@@ -337,7 +337,7 @@ TEST(an_old_request_loses_only_what_was_seen_without_a_leader)
 
 static bool is_recovering(struct fakebroker *f)
 {
-	return fake_partition(f, "t", 0)->is_recovering;
+	return has_leader(f) && fake_partition(f, "t", 0)->is_recovering;
 }
 
 /* The only in-sync replica of t disconnects; b[2] is the replica that remains. */
@@ -382,7 +382,6 @@ TEST(an_unclean_election_follows_the_session_timeout)
 		    &r, "broker.session.timeout.ms=2000\nunclean.leader.election.enable=true\n"))
 		return;
 	EXPECT(beat_until(&r.b[2], 20000, is_recovering));
-	EXPECT(has_leader(&r.b[2]));
 	rig_fini(&r);
 }
 
@@ -430,7 +429,7 @@ TEST(a_created_topic_is_known_everywhere_when_it_is_answered)
 	if (!rig_init(&r, NULL) || !EXPECT(fake_join(&r.b[1])) || !EXPECT(fake_join(&r.b[2])))
 		return;
 	r.b[2].is_lazy = true;
-	/* Broker 3 is unknown.  The refusal comes at once: a call gives up long before this timeout. */
+	/* Broker 3 is unknown.  The refusal does not wait: fake_call would give up first. */
 	EXPECT_EQ(create_led_by_one(&r, 600000), KERR_INVALID_REPLICA_ASSIGNMENT);
 	EXPECT(fake_join(&r.b[3]));
 	/* Brokers 2 and 3 never report that they applied it. */

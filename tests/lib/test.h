@@ -40,7 +40,7 @@ bool test_mem(const void *a, const void *b, size_t n, const char *exprs, const c
 bool test_fail(const char *file, int line, const char *fmt, ...) printf_like(3, 4);
 #define FAIL(...) test_fail(__FILE__, __LINE__, __VA_ARGS__)
 
-/* Reports the running test as skipped, because the machine lacks something; the test then returns. */
+/* Reports the running test as skipped, because the machine lacks something. */
 void test_skip(const char *reason);
 
 /* An empty directory that is removed with all it holds when the test ends. */
