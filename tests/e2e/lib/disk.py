@@ -11,6 +11,8 @@ class Small:
     """A file system of its own size, mounted over a folder; skips the test where mounting is not allowed."""
 
     def __init__(self, path, mib, kind="tmpfs"):
+        if os.geteuid():
+            raise Skipped(f"needs root to mount {kind}")
         self.path = path
         if kind == "tmpfs":
             cmd = ["mount", "-t", "tmpfs", "-o", f"size={mib}m", "weir-test", path]
