@@ -17,11 +17,13 @@ PKG_CONFIG_SYSROOT_DIR=$sysroot PKG_CONFIG_LIBDIR=$sysroot/usr/lib/aarch64-linux
 	make -j"$jobs" B=$out CC="aarch64-linux-gnu-gcc --sysroot=$sysroot" all $tests || exit 1
 
 # The runner starts programs directly, so each gets a script that starts it in the emulator.
+# The emulated processor has no pointer authentication, which would make it five times slower.
 rm -rf $out/qemu
 for program in $tests $out/weir-sim; do
 	wrapper=$out/qemu/${program#"$out"/}
 	mkdir -p "${wrapper%/*}"
-	printf '#!/bin/sh\nexec qemu-aarch64 -L "%s" "%s" "$@"\n' "$sysroot" "$PWD/$program" >"$wrapper"
+	printf '#!/bin/sh\nexec qemu-aarch64 -cpu neoverse-n1 -L "%s" "%s" "$@"\n' \
+		"$sysroot" "$PWD/$program" >"$wrapper"
 	chmod +x "$wrapper"
 done
 
