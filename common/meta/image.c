@@ -71,12 +71,24 @@ void image_put(struct image *im)
 	mem_free(im);
 }
 
+_Static_assert(offsetof(struct image, refs) == 0 && offsetof(struct image_broker, refs) == 0 &&
+		       offsetof(struct image_topic, refs) == 0,
+	       "copy_after_refs skips the first member");
+
+/* Other threads change the source's reference count meanwhile, so it must not be read. */
+static void copy_after_refs(void *to, const void *from, size_t size)
+{
+	size_t skip = sizeof(_Atomic uint32_t);
+
+	memcpy((char *)to + skip, (const char *)from + skip, size - skip);
+}
+
 /* Small arrays (features, cluster-wide configs) are copied; rows are shared. */
 struct image *image_clone(struct image *from)
 {
 	struct image *im = mem_alloc(sizeof(*im));
 
-	memcpy(im, from, sizeof(*im));
+	copy_after_refs(im, from, sizeof(*im));
 	atomic_init(&im->refs, 1);
 	im->brokers = array_copy(from->brokers, from->n_brokers, sizeof(from->brokers[0]));
 	im->topics = array_copy(from->topics, from->n_topics, sizeof(from->topics[0]));
@@ -265,7 +277,7 @@ static struct image_broker *broker_copy(const struct image_broker *from)
 {
 	struct image_broker *b = mem_alloc(sizeof(*b));
 
-	memcpy(b, from, sizeof(*b));
+	copy_after_refs(b, from, sizeof(*b));
 	atomic_init(&b->refs, 1);
 	b->endpoints = array_copy(from->endpoints, from->n_endpoints, sizeof(from->endpoints[0]));
 	for (int32_t i = 0; i < b->n_endpoints; i++) {
@@ -301,7 +313,7 @@ static struct image_topic *topic_copy(const struct image_topic *from)
 {
 	struct image_topic *t = mem_alloc(sizeof(*t));
 
-	memcpy(t, from, sizeof(*t));
+	copy_after_refs(t, from, sizeof(*t));
 	atomic_init(&t->refs, 1);
 	t->name = text_dup(from->name);
 	t->partitions =
