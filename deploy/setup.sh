@@ -14,7 +14,8 @@ test="kcat python3 python3-confluent-kafka librdkafka-dev openssl clang procps l
 # PACKAGE:COMMAND is not installed where the command exists: Go, Node and Java often come from elsewhere.
 # Versions of clang-format disagree, and 19 is the one that Debian 12 and 13 share.
 # Prometheus is absent because its package starts a service: tests/packages unpacks it into build/.
-test_optional="git:git ca-certificates clang-format-19 clang-tidy cppcheck shellcheck mypy valgrind
+# llvm has the symbolizer that puts function names into the reports of clang's sanitizers.
+test_optional="git:git ca-certificates llvm clang-format-19 clang-tidy cppcheck shellcheck mypy valgrind
 	strace iproute2 mount e2fsprogs btrfs-progs man-db mandoc zsh fish
 	python3-pip python3-yaml python3-kafka"
 # Without dbus-x11, Chromium's dependencies would install systemd and a system bus.

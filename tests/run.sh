@@ -119,7 +119,7 @@ trap 'trap "" TERM; kill 0; exit 130' INT
 run_steps
 echo "took $(($(date +%s) - began)) s"
 for verdict in SKIP FAIL; do
-	(cd $logs && grep -aH "^$verdict " ./*.log) | sed 's,^\./\(.*\)\.log:,\1: ,' | cut -c 1-400
+	(cd $logs && grep -aH "^$verdict " ./*.log) | sed 's,^\./\([^:]*\)\.log:,\1: ,' | cut -c 1-400
 done
 awk '{ passed += $1; failed += $2; skipped += $3 }
 	END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped; exit failed > 0 || NR == 0 }' $logs/counts
