@@ -21,7 +21,9 @@
 #include <time.h>
 
 #define ASK_MS 10000
-#define AT_A_TIME 200 /* partitions: their leader does nothing else meanwhile */
+#define RETRY_MS 250
+#define RETRY_FOR_MS 10000 /* several elections; a partition may have no leader for days */
+#define AT_A_TIME 200      /* partitions: their leader does nothing else meanwhile */
 enum { DELETE_VERSION = 2, OFFSETS_VERSION = 7, AS_CONSUMER = -1 };
 
 struct trim {
@@ -36,8 +38,15 @@ struct trim {
 struct cut {
 	int32_t partition;
 	int64_t from, to, hw;
-	int code; /* Kafka's */
+	int code;        /* Kafka's */
+	bool is_pending; /* planned, and no leader has responded to the deletion yet */
 };
+
+static bool lacks_leader(const struct cut *c)
+{
+	return c->code == KERR_LEADER_NOT_AVAILABLE || c->code == KERR_NOT_LEADER_OR_FOLLOWER ||
+	       c->code == KERR_NETWORK_EXCEPTION;
+}
 
 static int read_bound(struct cli *cli, struct trim *out)
 {
@@ -193,6 +202,7 @@ static void delete_below(struct cli *cli, const struct image_broker *leader,
 			cuts[i]->code = p->error_code;
 			cuts[i]->to = p->error_code ? cuts[i]->to : p->low_watermark;
 		}
+		cuts[i]->is_pending = lacks_leader(cuts[i]);
 	}
 }
 
@@ -203,8 +213,7 @@ static void delete_at(struct cli *cli, const struct image_broker *leader,
 	int n_some = 0;
 
 	for (int i = 0; i < n; i++) {
-		if (t->partitions[cuts[i].partition].leader == leader->id && !cuts[i].code &&
-		    cuts[i].to > cuts[i].from)
+		if (t->partitions[cuts[i].partition].leader == leader->id && cuts[i].is_pending)
 			some[n_some++] = &cuts[i];
 		if (n_some == AT_A_TIME || (n_some > 0 && i == n - 1)) {
 			delete_below(cli, leader, t, some, n_some);
@@ -231,7 +240,65 @@ static struct cut plan_cut(struct cli *cli, const struct view *v, const struct t
 		c.code = KERR_POLICY_VIOLATION;
 		c.to = c.from;
 	}
+	c.is_pending = !c.code && c.to > c.from;
 	return c;
+}
+
+/* A step works on the cuts that still lack a leader's response; false when none is left. */
+typedef bool trim_step(struct cli *, const struct view *, const struct trim *, struct cut *, int n);
+
+static bool plan_cuts(struct cli *cli, const struct view *v, const struct trim *t, struct cut *cuts,
+		      int n)
+{
+	const char *name = cli_z(cli, t->topic->name);
+	bool has_more = false;
+	struct offsets at;
+
+	offsets_load(cli, v, &name, 1, &at);
+	for (struct cut *c = cuts; c < cuts + n; c++) {
+		if (lacks_leader(c))
+			*c = plan_cut(cli, v, t, c->partition,
+				      offsets_find(&at, t->topic, c->partition));
+		has_more |= lacks_leader(c);
+	}
+	return has_more;
+}
+
+static bool apply_cuts(struct cli *cli, const struct view *v, const struct trim *t,
+		       struct cut *cuts, int n)
+{
+	bool has_more = false;
+
+	for (int32_t i = 0; i < v->image->n_brokers; i++)
+		delete_at(cli, v->image->brokers[i], t->topic, cuts, n);
+	for (const struct cut *c = cuts; c < cuts + n; c++)
+		has_more |= c->is_pending;
+	return has_more;
+}
+
+/* Runs the step with current metadata, and retries it while leaders move. */
+static void run_step(struct cli *cli, const struct view *v, const struct trim *t, struct cut *cuts,
+		     int n, trim_step *step)
+{
+	int64_t deadline_ms = 0;
+	struct view fresh;
+
+	while (!view_load(cli, &fresh)) {
+		struct trim now = *t;
+		bool has_more;
+
+		fresh.fixed = v->fixed;
+		now.topic = image_topic_named(fresh.image, t->topic->name);
+		/* A new topic of the same name is not the one that was confirmed. */
+		has_more = now.topic && uuid_eq(now.topic->id, t->topic->id) &&
+			   step(cli, &fresh, &now, cuts, n);
+		view_fini(&fresh);
+		if (!deadline_ms)
+			deadline_ms = cli_now_ms() + i64_min(RETRY_FOR_MS, cli->timeout_ms);
+		if (!has_more || cli_now_ms() >= deadline_ms)
+			return;
+		cli_sleep_ms(RETRY_MS);
+	}
 }
 
 static void cut_row(struct out *o, const struct trim *t, const struct cut *c, const char *result)
@@ -286,15 +353,14 @@ static int print_cuts(struct cli *cli, const struct trim *t, const struct cut *c
 
 static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 {
-	const char *name = cli_z(cli, t->topic->name);
 	struct cut *cuts = arena_must(&cli->mem, (size_t)t->topic->n_partitions * sizeof(*cuts));
-	struct offsets at;
 	int n = 0, code, purge_code = CLI_OK;
 
-	offsets_load(cli, v, &name, 1, &at);
 	for (int32_t p = 0; p < t->topic->n_partitions; p++)
 		if (t->partition < 0 || t->partition == p)
-			cuts[n++] = plan_cut(cli, v, t, p, offsets_find(&at, t->topic, p));
+			cuts[n++] =
+				(struct cut){ .partition = p, .code = KERR_LEADER_NOT_AVAILABLE };
+	run_step(cli, v, t, cuts, n, plan_cuts);
 	if ((code = refuse_beyond(cli, t, cuts, n)))
 		return code;
 	if (cli_switch(cli, "dry-run"))
@@ -304,8 +370,10 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 				    ? NULL
 				    : "while they are in the trash, weir trash restore")))
 		return code;
-	for (int32_t i = 0; i < v->image->n_brokers; i++)
-		delete_at(cli, v->image->brokers[i], t->topic, cuts, n);
+	for (int i = 0; i < n; i++)
+		if (cuts[i].is_pending)
+			cuts[i].code = KERR_LEADER_NOT_AVAILABLE; /* until a leader responds */
+	run_step(cli, v, t, cuts, n, apply_cuts);
 	code = print_cuts(cli, t, cuts, n, "deleted");
 	if (cli_switch(cli, "purge") && code != CLI_FAILED)
 		purge_code = trash_purge_trimmed(cli, v, t->topic, t->partition);

@@ -90,8 +90,20 @@ def a_trim_of_many_partitions_waits_for_no_long_poll():
         for i in range(n):
             p.produce("t", b"x", partition=i, on_delivery=lambda error, _: error and errors.append(str(error)))
         expect_eq((p.flush(50 * PATIENCE), errors[:3]), (0, []), "records not acknowledged")
-        rows = c.json("topics", "trim", "t", "--before", "latest", "--yes")["items"]
+        rows = c.json("topics", "trim", "t", "--before", "latest", "--yes", "--timeout", "55s", check=False)["items"]
+        expect_eq([r for r in rows if r["error"]][:3], [], "partitions that failed")
         expect_eq([(r["partition"], r["start"], r["result"]) for r in rows], [(f"t-{i}", 1, "deleted") for i in range(n)], "rows")
+
+
+@test
+def a_trim_follows_a_leader_that_moves():
+    with Cluster(brokers=3) as c:
+        c.create("t", [[2, 1, 3]])
+        fill(c, "t", 10)
+        c.pause(2)
+        rows = c.json("topics", "trim", "t", "--before", "latest", "--yes", "-b", c.brokers[1]["address"])["items"]
+        c.resume(2)
+        expect_eq([(r["start"], r["result"]) for r in rows], [(10, "deleted")], "rows")
 
 
 @test

@@ -120,7 +120,7 @@ class Cluster:
         done = subprocess.run(cmd, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
                               timeout=timeout * PATIENCE)
         if check and done.returncode:
-            raise Failed(f"{' '.join(args)}: exit {done.returncode}: {done.stderr.strip() or done.stdout.strip()}")
+            raise Failed(f"{' '.join(args)}: exit {done.returncode}: {' '.join((done.stderr or done.stdout).split())}")
         return done
 
     def json(self, *args, check=True):
