@@ -246,7 +246,9 @@ story_T := $(call pick,$(filter $(B)/tests/story/%,$(TESTS)))
 
 JOBS ?= $(shell nproc)
 # Tests of real processes mostly wait.  Each needs one of the port blocks of tests/e2e/lib/ports.py.
-WAITING_JOBS ?= $(shell echo $$(($(JOBS) < 4 ? 3 * $(JOBS) : 12)))
+# Sanitized nodes need more CPU, and one that starves for a second is fenced.
+JOBS_PER_CORE := $(if $(filter release debug,$(BUILD)),3,2)
+WAITING_JOBS ?= $(shell echo $$(($(JOBS_PER_CORE) * ($(JOBS) < 4 ? $(JOBS) : 4))))
 # Of several goals one may have no test that T and N name.
 run = BUILD=$(abspath $(B)) MAY_BE_EMPTY=$(word 2,$(MAKECMDGOALS)) tests/lib/run_programs.sh
 e2e_T := $(call pick,$(wildcard tests/e2e/*.py tests/e2e/*.sh) $(filter $(B)/tests/e2e/%,$(TESTS)))
