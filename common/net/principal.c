@@ -22,7 +22,8 @@ struct principal_rules {
 };
 
 static const char *read_rule(struct str *rest, struct rule *, char *why, size_t cap);
-static bool apply(const struct rule *, struct str subject, struct text *);
+static const char *check_replacement(const struct rule *);
+static int apply(const struct rule *, struct str subject, struct text *);
 
 struct principal_rules *principal_rules_new(struct str text, char *why, size_t cap)
 {
@@ -65,12 +66,14 @@ bool principal_of(const struct principal_rules *r, struct str subject, char out[
 {
 	for (int i = 0; i < r->n; i++) {
 		struct text t;
+		int result;
 
 		text_init(&t, out, PRINCIPAL_MAX);
-		if (!apply(&r->v[i], subject, &t))
+		result = apply(&r->v[i], subject, &t);
+		if (result == PCRE2_ERROR_NOMATCH)
 			continue;
-		*n = t.n;
-		return t.n > 0 && !t.cut;
+		*n = t.n; /* after any other error, a later rule might give a wrong name */
+		return result > 0 && (t.n > 0 || subject.n == 0) && !t.cut;
 	}
 	return false;
 }
@@ -103,6 +106,7 @@ static const char *compile(struct str pattern, struct rule *r, char *why, size_t
 {
 	PCRE2_SIZE at = 0;
 	uint32_t n_groups = 0;
+	const char *wrong;
 	int e = 0;
 	char text[200];
 
@@ -117,10 +121,10 @@ static const char *compile(struct str pattern, struct rule *r, char *why, size_t
 		return why;
 	}
 	pcre2_pattern_info(r->code, PCRE2_INFO_CAPTURECOUNT, &n_groups);
-	if (n_groups < GROUPS_MAX)
-		return NULL;
-	pcre2_code_free(r->code);
-	return "has a pattern with too many groups";
+	wrong = n_groups < GROUPS_MAX ? check_replacement(r) : "has a pattern with too many groups";
+	if (wrong)
+		pcre2_code_free(r->code);
+	return wrong;
 }
 
 /* Commas between rules; those inside one are part of it. */
@@ -154,32 +158,85 @@ static const char *read_rule(struct str *rest, struct rule *r, char *why, size_t
 
 /* ---- applying -------------------------------------------------------------------------------- */
 
-/* As Java: the longest number that is a group's, \x is x. */
-static void replace(const struct rule *r, struct str subject, const PCRE2_SIZE *at, size_t n_groups,
-		    struct text *out)
+static bool is_digit(char c)
 {
-	struct str s = r->replacement;
+	return c >= '0' && c <= '9';
+}
 
-	for (size_t i = 0; i < s.n; i++) {
-		size_t group = 0, used = 0;
+/* Takes $1 or ${name} from the front of *s and returns its group; negative: there is none, and *s
+ * stays.  As in Java, a number is the longest one that is a group's. */
+static int take_reference(const struct rule *r, struct str *s)
+{
+	uint32_t n_groups = 0;
+	struct str rest = *s, name;
+	char name_z[64];
+	int group = -1;
 
-		while (s.at[i] == '$' && i + used + 1 < s.n) {
-			size_t digit = (size_t)(s.at[i + used + 1] - '0');
+	pcre2_pattern_info(r->code, PCRE2_INFO_CAPTURECOUNT, &n_groups);
+	if (skip(&rest, STR("${"))) {
+		if (!str_cut(&rest, '}', &name) || str_null(rest) || name.n >= sizeof(name_z))
+			return -1;
+		snprintf(name_z, sizeof(name_z), "%.*s", (int)name.n, name.at);
+		group = pcre2_substring_number_from_name(r->code, (PCRE2_SPTR)name_z);
+	} else if (skip(&rest, STR("$"))) {
+		while (rest.n > 0 && is_digit(rest.at[0])) {
+			int longer = i32_max(group, 0) * 10 + rest.at[0] - '0';
 
-			if (digit > 9 || group * 10 + digit >= n_groups)
+			if (longer > (int)n_groups)
 				break;
-			group = group * 10 + digit;
-			used++;
+			group = longer;
+			rest = (struct str){ rest.at + 1, rest.n - 1 };
 		}
-		if (used > 0) {
-			if (at[2 * group] != PCRE2_UNSET)
-				text_str(out, (struct str){ subject.at + at[2 * group],
-							    at[2 * group + 1] - at[2 * group] });
-			i += used;
+	}
+	if (group >= 0)
+		*s = rest;
+	return group;
+}
+
+/* Takes one character, or \x, which stands for x. */
+static struct str take_literal(struct str *s)
+{
+	size_t n = s->at[0] == '\\' && s->n > 1 ? 2 : 1;
+
+	*s = (struct str){ s->at + n, s->n - n };
+	return (struct str){ s->at - 1, 1 };
+}
+
+/* A mistyped reference, taken literally, would give all certificates the same name. */
+static const char *check_replacement(const struct rule *r)
+{
+	bool has_reference = false, has_mistake = false;
+
+	for (struct str s = r->replacement; s.n > 0;) {
+		if (take_reference(r, &s) >= 0) {
+			has_reference = true;
 			continue;
 		}
-		i += s.at[i] == '\\' && i + 1 < s.n;
-		text_str(out, (struct str){ s.at + i, 1 });
+		if (s.n > 1 && s.at[0] == '$' && s.at[1] == '{')
+			return "has a ${name} that is no named group of its pattern: write "
+			       "(?<name>...) there, or use $1";
+		has_mistake |=
+			s.n > 1 && (s.at[0] == '$' || (s.at[0] == '\\' && is_digit(s.at[1])));
+		(void)take_literal(&s);
+	}
+	return has_mistake && !has_reference
+		       ? "has a replacement that refers to no group of its pattern, so all "
+			 "certificates would be one user: write $1 or ${name}, or \\$ for a dollar "
+			 "sign"
+		       : NULL;
+}
+
+static void replace(const struct rule *r, struct str subject, const PCRE2_SIZE *at,
+		    struct text *out)
+{
+	for (struct str s = r->replacement; s.n > 0;) {
+		int group = take_reference(r, &s);
+
+		if (group < 0)
+			text_str(out, take_literal(&s));
+		else if (at[2 * group] != PCRE2_UNSET)
+			text_str(out, (struct str){ subject.at + at[2 * group],
+						    at[2 * group + 1] - at[2 * group] });
 	}
 }
 
@@ -193,7 +250,8 @@ static void turn_case(char *s, size_t n, char to)
 	}
 }
 
-static bool apply(const struct rule *r, struct str subject, struct text *out)
+/* Returns what pcre2_match does: positive after a match. */
+static int apply(const struct rule *r, struct str subject, struct text *out)
 {
 	pcre2_match_context *limits;
 	pcre2_match_data *found;
@@ -201,21 +259,18 @@ static bool apply(const struct rule *r, struct str subject, struct text *out)
 
 	if (!r->code) {
 		text_str(out, subject);
-		return true;
+		return 1;
 	}
 	limits = pcre2_match_context_create(NULL);
 	found = pcre2_match_data_create(GROUPS_MAX, NULL);
 	pcre2_set_match_limit(limits, STEPS_MAX);
 	n = pcre2_match(r->code, (PCRE2_SPTR)subject.at, subject.n, 0, 0, found, limits);
 	if (n > 0) {
-		uint32_t n_groups = 0;
-
-		pcre2_pattern_info(r->code, PCRE2_INFO_CAPTURECOUNT, &n_groups);
-		replace(r, subject, pcre2_get_ovector_pointer(found), n_groups + 1, out);
+		replace(r, subject, pcre2_get_ovector_pointer(found), out);
 		if (r->turn)
 			turn_case(out->at, out->n, r->turn);
 	}
 	pcre2_match_data_free(found);
 	pcre2_match_context_free(limits);
-	return n > 0;
+	return n;
 }
