@@ -58,6 +58,7 @@ endif
 # What a goal lacks is installed, or named, before anything else is tried: the tests' packages as
 # tests/run.sh does it, the compiler's never without being asked.
 PKGS := libevent_core libprotobuf-c zlib liblz4 libzstd libpcre2-8 openssl
+PKGS += libcurl jose jansson
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
 ifneq ($(filter e2e interop upgrade pages packages perf% fuzz fuzz-save sim-chance format,$(GOALS)),)
@@ -83,6 +84,8 @@ CFLAGS   += -std=gnu11 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-poin
 CFLAGS   += $(if $(filter x86_64%,$(shell $(CC) -dumpmachine 2>/dev/null)),,-fsigned-char -ffp-contract=off)
 LDFLAGS  += $(filter -fsanitize=address -fsanitize=undefined -fsanitize=thread,$(MODE)) -pie \
 	-Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code,--as-needed
+# Our functions must not replace those of the same name in a shared library: Jansson has json_object.
+LDFLAGS  += -Wl,--exclude-libs,libcommon.a:libbroker.a:libcontroller.a:libcli.a
 
 # ---- what there is -----------------------------------------------------------------------------
 

@@ -13,6 +13,7 @@
 
 struct checkpoints;
 struct coords;
+struct download_ops;
 struct site;
 struct ctllink;
 
@@ -26,6 +27,7 @@ struct boot {
 	struct secret secret;
 	struct sasl_peer peer; /* as whom we log in at other brokers; its texts: */
 	struct arena peer_mem;
+	const struct download_ops *download; /* set by main; NULL: no URL can be fetched */
 	struct listener *listeners[BROKER_LISTENERS_MAX];
 	struct ctllink *link;
 	struct checkpoints *checkpoints;

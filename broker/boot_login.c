@@ -1,7 +1,12 @@
 #include "broker/boot_login.h"
 
+#include <stdio.h>
+
 #include "broker/client/token_keys.h"
+#include "common/base/log.h"
 #include "common/crypto/jaas.h"
+#include "common/env/address.h"
+#include "common/rpc/node_login.h"
 
 static enum err open_peer(struct boot *p, char *why, size_t cap)
 {
@@ -27,15 +32,42 @@ static enum err open_peer(struct boot *p, char *why, size_t cap)
 	return ERR_OK;
 }
 
+/* Without credentials the broker still starts: its controller may have no SASL, and one that has
+ * will turn it away. */
+static void derive_secret(struct boot *p)
+{
+	struct broker_conf scoped = p->conf;
+	struct node_login login = { .mechanism = p->conf.sasl.to_controllers,
+				    .file = &p->conf.sasl.jaas_file };
+	struct str names = p->conf.controller_listeners;
+	char scope[256], why[512];
+
+	(void)str_cut(&names, ',', &login.listener);
+	login.listener = str_trim(login.listener);
+	if (p->secret.n > 0 ||
+	    !address_has_login(address_protocol(p->conf.security_map, login.listener)))
+		return;
+	snprintf(scope, sizeof(scope), "%.*s.%.*s", (int)login.listener.n, login.listener.at,
+		 (int)login.mechanism.n, login.mechanism.at);
+	conf_scoped(p->store, login.listener, &scoped);
+	conf_scoped(p->store, str_of(scope), &scoped);
+	login.jaas = scoped.sasl.jaas;
+	if (node_login_dial(&login, &p->secret, why, sizeof(why)))
+		log_warn("conf", "this broker cannot authenticate to the controllers",
+			 F_Z("why", why));
+	p->secret.is_required &= p->conf.secret_required;
+}
+
 enum err boot_login_open(struct boot *p, char *why, size_t cap)
 {
 	enum err e = open_peer(p, why, cap);
 
+	derive_secret(p);
 	for (int i = 0; i < p->conf.n_listeners && !e; i++) {
 		const struct sasl_conf *c = &p->conf.listener[i].sasl;
 
 		if (c->is_on && c->has[SASL_BEARER])
-			e = token_keys_open(p->env[0], &c->by[SASL_BEARER],
+			e = token_keys_open(p->env[0], p->download, &c->by[SASL_BEARER],
 					    &p->broker.token_keys[i], why, cap);
 	}
 	return e;
@@ -58,4 +90,5 @@ void boot_login_close(struct boot *p)
 	for (size_t i = 0; i < ARRAY_LEN(p->broker.token_keys); i++)
 		token_keys_free(p->broker.token_keys[i]);
 	arena_fini(&p->peer_mem);
+	jaas_file_free(&p->conf.sasl.jaas_file);
 }

@@ -17,6 +17,7 @@
 #include "common/base/version.h"
 #include "common/env/files_posix.h"
 #include "common/env/options_file.h"
+#include "common/net/download.h"
 #include "common/net/loop.h"
 #include "common/net/service.h"
 
@@ -60,6 +61,7 @@ int main(int argc, char **argv)
 	if (status >= 0)
 		return status;
 	boot_init(&process.boot);
+	process.boot.download = &net_download;
 	if ((status = load_config(&process, &a)) == 0 && a.mode == PRINT)
 		status = print_config(&process.boot);
 	else if (status == 0 && a.mode == CHECK)
@@ -130,6 +132,9 @@ static int load_config(struct process *p, const struct arguments *a)
 		e = boot_override(&p->boot, a->overrides[i], why, sizeof(why));
 	if (gethostname(p->boot.conf.host_name, sizeof(p->boot.conf.host_name) - 1))
 		p->boot.conf.host_name[0] = '\0';
+	if (!e)
+		e = jaas_file_read(p->boot.conf.sasl.jaas_path, &p->boot.conf.sasl.jaas_file, why,
+				   sizeof(why));
 	if (!e)
 		e = boot_conf_finish(&p->boot, why, sizeof(why));
 	if (e)

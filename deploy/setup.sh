@@ -9,6 +9,7 @@ set -eu
 
 build="gcc libc6-dev make pkg-config libevent-dev libprotobuf-c-dev protobuf-c-compiler
 	protobuf-compiler zlib1g-dev liblz4-dev libzstd-dev libsnappy-dev libpcre2-dev libssl-dev"
+build="$build libcurl4-openssl-dev libjose-dev libjansson-dev"
 demo="kcat librdkafka-dev"
 test="kcat python3 python3-confluent-kafka librdkafka-dev openssl clang procps libclang-rt-dev"
 # PACKAGE:COMMAND is not installed where the command exists: Go, Node and Java often come from elsewhere.

@@ -18,6 +18,7 @@ struct login {
 	const struct sasl_conf *conf;
 	enum login_state state;
 	bool is_bare, is_again, is_peer, is_stored;
+	bool has_failed; /* the reason is in the log; a rejected token's final message may be due */
 	struct arena arena; /* of the tokens; empty when it is done */
 	struct sign_in in;
 	struct list node; /* clients->logins, while it is not done */
@@ -87,8 +88,10 @@ static void on_deadline(void *arg)
 {
 	struct login *l = arg;
 
-	log_warn("client", "a client did not log in, connection closed",
-		 F_STR("address", l->client->caller->who.host), F_I64("after_ms", LOGIN_MS_MAX));
+	if (!l->has_failed)
+		log_warn("client", "a client did not log in, connection closed",
+			 F_STR("address", l->client->caller->who.host),
+			 F_I64("after_ms", LOGIN_MS_MAX));
 	client_close(l->client);
 }
 
@@ -166,7 +169,7 @@ bool login_admits(struct req *q)
 		c->login ? out_of_turn(c->login, q->head.api_key, env_mono_ms(q->shard->env))
 			 : NULL;
 
-	if (why)
+	if (why && !c->login->has_failed)
 		log_warn("client", why, F_STR("client_id", q->head.client_id),
 			 F_STR("address", q->caller->who.host),
 			 F_STR("principal", q->caller->who.principal),
@@ -234,6 +237,21 @@ static void hurry_refusal(struct req *q)
 	req_done(q);
 }
 
+/* Logs and counts a failed authentication, once. */
+static void record_failure(struct req *q, const char *why)
+{
+	struct login *l = q->client->login;
+
+	if (l->has_failed)
+		return;
+	l->has_failed = true;
+	log_warn("client", "a login failed", F_STR("user", l->in.user),
+		 F_STR("address", q->caller->who.host),
+		 F_STR("mechanism", sasl_name(l->in.mechanism)), F_Z("why", why),
+		 F_STR("client_id", q->head.client_id));
+	metric_add(&q->shard->counts.logins_failed, 1);
+}
+
 /* The client is told nothing that it did not know; the log has who, from where, why. */
 static enum api_ret refuse(struct req *q, const char *why)
 {
@@ -242,10 +260,7 @@ static enum api_ret refuse(struct req *q, const char *why)
 	struct refusal *r = q->work = ARENA_NEW(q, struct refusal, 1);
 	struct str mechanism = sasl_name(l->in.mechanism);
 
-	log_warn("client", "a login failed", F_STR("user", l->in.user),
-		 F_STR("address", q->caller->who.host), F_STR("mechanism", mechanism),
-		 F_Z("why", why), F_STR("client_id", q->head.client_id));
-	metric_add(&q->shard->counts.logins_failed, 1);
+	record_failure(q, why);
 	out->error_code = KERR_SASL_AUTHENTICATION_FAILED;
 	out->error_message = arena_printf(&q->arena,
 					  "Authentication failed: invalid credentials with SASL "
@@ -449,7 +464,8 @@ static enum api_ret slowly(struct req *q, void (*work)(struct job *), void (*don
 
 /* ---- tokens of others ------------------------------------------------------------------------ */
 
-/* He is told so in JSON, as if he were asked something, and says a last word (RFC 7628, 3.2.3). */
+/* Reports the rejected token as a JSON error challenge.  The client should then send one final
+ * message (RFC 7628, 3.2.3), but many just disconnect: the reason is logged now. */
 static void refuse_token(struct req *q, const char *why)
 {
 	struct sasl_authenticate_response *out = q->out;
@@ -458,10 +474,12 @@ static void refuse_token(struct req *q, const char *why)
 	out->auth_bytes = STR("{\"status\":\"invalid_token\"}");
 	l->in.is_challenged = true;
 	l->in.why = why;
+	record_failure(q, why);
 }
 
 struct token_login {
 	struct token_check check;
+	struct str authzid;
 	struct req *q;
 };
 
@@ -482,7 +500,9 @@ static void token_checked(struct token_check *t)
 		l->in.user = arena_str(&l->arena, t->is.user);
 		l->in.peer = NULL;
 		l->token_ms = i64_max(t->is.ends_ms - t->now_ms, 1);
-		done = let_in(q);
+		done = sasl_authzid_fits(of->authzid, l->in.user)
+			       ? let_in(q)
+			       : refuse(q, "the authorization id differs from the token's subject");
 	}
 	token_check_end(t);
 	if (done == API_DONE)
@@ -501,7 +521,7 @@ static enum api_ret take_token(struct req *q, struct str message)
 	of->q = q;
 	of->check.conf = &l->conf->by[SASL_BEARER].bearer;
 	of->check.done = token_checked;
-	if ((why = sasl_read_bearer(message, &of->check.token))) {
+	if ((why = sasl_read_bearer(message, &of->authzid, &of->check.token))) {
 		refuse_token(q, why);
 		return API_DONE;
 	}

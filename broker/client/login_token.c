@@ -4,20 +4,18 @@
 static void work(struct job *j)
 {
 	struct token_check *t = CONTAINER_OF(j, struct token_check, job);
-	struct jwt token;
 
-	t->why = jwt_read(&t->arena, t->token, &token);
+	t->why = jwt_read(t->token, &t->jwt);
 	if (!t->why)
-		t->why = t->keys ? jwt_check(&token, t->keys) : JWT_NO_KEY;
+		t->why = t->keys ? jwt_check(&t->jwt, t->keys) : JWT_NO_KEY;
 	if (!t->why)
-		t->why = bearer_judge(t->conf, token.claims, t->now_ms, &t->is);
+		t->why = bearer_judge(t->conf, t->jwt.claims, t->now_ms, &t->is);
 }
 
 static void check(struct call *c)
 {
 	struct token_check *t = CONTAINER_OF(c, struct token_check, call);
 
-	arena_init(&t->arena, JWT_ARENA_BYTES);
 	t->keys = token_keys_get(t->shelf);
 	t->now_ms = env_wall_ms(c->to->env);
 	env_submit(c->to->env, &t->job);
@@ -41,7 +39,7 @@ static void worked(struct job *j)
 
 	jwks_put(t->keys);
 	if (t->why)
-		arena_fini(&t->arena);
+		jwt_fini(&t->jwt);
 	if (t->why != JWT_NO_KEY || t->has_waited)
 		call_return(&t->call);
 	else if (!token_keys_wait(t->shelf, &t->wait))
@@ -70,6 +68,5 @@ void token_check_begin(struct token_check *t, const struct req *q)
 
 void token_check_end(struct token_check *t)
 {
-	if (!t->why)
-		arena_fini(&t->arena);
+	jwt_fini(&t->jwt);
 }

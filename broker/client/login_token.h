@@ -22,7 +22,7 @@ struct token_check {
 	struct token_keys *shelf;
 	struct jwks *keys;
 	bool has_waited;
-	struct arena arena;
+	struct jwt jwt;
 };
 void token_check_begin(struct token_check *, const struct req *);
 void token_check_end(struct token_check *);

@@ -3,13 +3,16 @@
  *   timer -> begin -> [download -> downloaded] -> parse (job) -> parsed -> end: wake, timer */
 #include "broker/client/token_keys.h"
 
-#include "broker/client/download.h"
+#include <stdio.h>
+
 #include "common/base/log.h"
 #include "common/crypto/jaas.h"
+#include "common/env/address.h"
 #include "common/env/tls.h"
 
 #define OPTION "sasl.oauthbearer.jwks.endpoint.url"
 #define APART_MS 1000 /* anybody can send tokens with unknown keys */
+#define DOWNLOAD_MS 5000
 #define RETRY_MS_MAX 10000
 #define WAITING_BYTES_MAX (16 << 20)
 #define WAITER_BYTES 4096 /* a request, beside its frame */
@@ -19,7 +22,9 @@ struct token_keys {
 	const struct bearer_conf *conf;
 	struct arena mem; /* texts of the options */
 	const char *path; /* NULL: they come from `web` */
-	struct download web;
+	const struct download_ops *downloads;
+	struct download *web;
+	struct tls_context *trust;
 	struct jwks *is;
 	struct list waiting, served; /* for the next read; for the one under way */
 	int64_t waiting_bytes;
@@ -128,14 +133,22 @@ static void parsed(struct job *j)
 	if (k->next) {
 		jwks_put(k->is);
 		k->is = k->next;
-		log_info("client", "new keys of tokens are in force", F_STR(OPTION, k->conf->keys));
+		if (jwks_count(k->is) > 0)
+			log_info("client", "new keys of tokens are in force",
+				 F_STR(OPTION, k->conf->keys), F_I64("keys", jwks_count(k->is)));
+		else
+			log_warn("client",
+				 "the key set has no usable key, so every token is rejected: it "
+				 "needs "
+				 "RSA of 2048 bits or more, or EC with P-256, P-384 or P-521",
+				 F_STR(OPTION, k->conf->keys));
 	}
 	end(k, k->why);
 }
 
-static void downloaded(struct download *d, struct str body, const char *why)
+static void downloaded(void *arg, struct str body, const char *why)
 {
-	struct token_keys *k = CONTAINER_OF(d, struct token_keys, web);
+	struct token_keys *k = arg;
 
 	if (why) {
 		end(k, why);
@@ -159,7 +172,7 @@ static void begin(void *arg)
 	if (k->path)
 		env_submit(k->env, &k->job);
 	else
-		download_begin(&k->web);
+		k->downloads->begin(k->web);
 }
 
 /* ---- beginning and end ----------------------------------------------------------------------- */
@@ -175,12 +188,34 @@ static enum err open_tls(struct token_keys *k, struct str jaas, char *why, size_
 		c.truststore = jaas_get(&j, STR("ssl.truststore.location"));
 		c.truststore_password = jaas_get(&j, STR("ssl.truststore.password"));
 	}
-	return k->env->peers->tls->open(k->env, "sasl.jaas.config of OAUTHBEARER", &c, &k->web.tls,
+	return k->env->peers->tls->open(k->env, "sasl.jaas.config of OAUTHBEARER", &c, &k->trust,
 					why, cap);
 }
 
-enum err token_keys_open(struct env *env, const struct sasl_options *o, struct token_keys **out,
-			 char *why, size_t cap)
+static enum err open_web(struct token_keys *k, struct str jaas, char *why, size_t cap)
+{
+	struct download_conf c = { .env = k->env,
+				   .url = arena_str(&k->mem, k->conf->keys).at,
+				   .bytes_max = JWKS_TEXT_MAX,
+				   .timeout_ms = DOWNLOAD_MS,
+				   .done = downloaded,
+				   .arg = k };
+	enum err e = ERR_UNSUPPORTED;
+
+	if (k->downloads) {
+		if ((e = open_tls(k, jaas, why, cap))) /* http may redirect to https */
+			return e;
+		c.trust = k->trust;
+		e = k->downloads->open(&c, &k->web);
+	}
+	if (e)
+		snprintf(why, cap, OPTION ": the HTTP client cannot be started: %s", err_text(e));
+	return e;
+}
+
+enum err token_keys_open(struct env *env, const struct download_ops *downloads,
+			 const struct sasl_options *o, struct token_keys **out, char *why,
+			 size_t cap)
 {
 	struct token_keys *k = *out = mem_alloc(sizeof(*k));
 	struct str path = address_file(o->bearer.keys);
@@ -188,16 +223,15 @@ enum err token_keys_open(struct env *env, const struct sasl_options *o, struct t
 	k->env = env;
 	k->conf = &o->bearer;
 	k->job = (struct job){ .work = parse, .done = parsed };
-	k->web = (struct download){ .env = env, .bytes_max = JWKS_TEXT_MAX, .done = downloaded };
+	k->downloads = downloads;
 	arena_init(&k->mem, JAAS_ARENA_BYTES);
 	list_init(&k->waiting);
 	list_init(&k->served);
 	timer_init(&k->timer, begin, k);
-	if (!str_null(path))
-		k->path = arena_str(&k->mem, path).at;
-	else /* sasl_conf_of has looked at it */
-		ASSERT(!address_parse_web(o->bearer.keys, &k->web.from));
-	return k->web.from.has_tls ? open_tls(k, o->jaas, why, cap) : ERR_OK;
+	if (str_null(path))
+		return open_web(k, o->jaas, why, cap);
+	k->path = arena_str(&k->mem, path).at;
+	return ERR_OK;
 }
 
 void token_keys_start(struct token_keys *k)
@@ -212,7 +246,8 @@ void token_keys_stop(struct token_keys *k)
 		return;
 	k->is_stopped = true;
 	timer_clear(k->env, &k->timer);
-	download_cancel(&k->web);
+	if (k->web)
+		k->downloads->stop(k->web);
 	wake(k, &k->served, false);
 	wake(k, &k->waiting, false);
 }
@@ -221,8 +256,10 @@ void token_keys_free(struct token_keys *k)
 {
 	if (!k)
 		return;
-	if (k->web.tls)
-		k->env->peers->tls->close(k->web.tls);
+	if (k->web)
+		k->downloads->close(k->web);
+	if (k->trust)
+		k->env->peers->tls->close(k->trust);
 	jwks_put(k->is);
 	arena_fini(&k->mem);
 	mem_free(k);

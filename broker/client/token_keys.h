@@ -1,17 +1,18 @@
 /* token_keys.h - the keys of a listener's identity provider (a JWKS), from a file or a web server.
  *
  * A file is read every second, a URL every sasl.oauthbearer.jwks.endpoint.refresh.ms; both sooner
- * for a login that waits, but at most once a second.  What cannot be had or makes no sense leaves
- * the last good keys in force, and is tried again.  All of it on shard 0. */
+ * for a login that waits, but at most once a second.  A failed read keeps the last keys and is
+ * retried; every valid set replaces them, also an empty one.  All of it on shard 0. */
 #pragma once
 #include "broker/shard/sasl_conf.h"
 #include "common/crypto/jwt.h"
-#include "common/env/env.h"
+#include "common/env/download.h"
 
 struct token_keys;
 /* The options must outlive it.  On failure `why` is a sentence, and *out is to be freed. */
-must_check enum err token_keys_open(struct env *, const struct sasl_options *,
-				    struct token_keys **out, char *why, size_t cap);
+must_check enum err token_keys_open(struct env *, const struct download_ops *,
+				    const struct sasl_options *, struct token_keys **out, char *why,
+				    size_t cap);
 /* NULL is fine for these three. */
 void token_keys_start(struct token_keys *);
 void token_keys_stop(struct token_keys *); /* wakes who waits */

@@ -1,21 +1,22 @@
 /* bearer.c - see bearer.h. */
 #include "broker/core/bearer.h"
 
+#include <jansson.h>
+
 #include "common/base/text.h"
 
 #define USER_BYTES_MAX 255
+#define SECONDS_MAX 1e12 /* later times count as this one, so that milliseconds cannot overflow */
 
 /* Seconds since 1970, whole or not; false: the claim is not there, or no time. */
-static bool read_time(const struct json_value *claims, const char *name, double *out_s)
+static bool read_time(const json_t *claims, const char *name, double *out_s)
 {
-	const struct json_value *v = json_member(claims, name);
+	const json_t *v = json_object_get(claims, name);
 
-	if (v && v->kind == JSON_INT) {
-		*out_s = (double)v->number;
-		return *out_s >= 0;
-	}
-	return v && v->kind == JSON_REAL && !parse_f64(v->text, out_s) && *out_s >= 0 &&
-	       *out_s < 1e12;
+	*out_s = json_number_value(v);
+	if (*out_s > SECONDS_MAX)
+		*out_s = SECONDS_MAX;
+	return json_is_number(v) && *out_s >= 0;
 }
 
 static bool is_one_of(struct str list, struct str one)
@@ -29,21 +30,18 @@ static bool is_one_of(struct str list, struct str one)
 }
 
 /* A text, or a list of them. */
-static bool is_for(struct str audiences, const struct json_value *aud)
+static bool is_for(struct str audiences, const json_t *aud)
 {
-	if (!aud)
-		return false;
-	if (aud->kind == JSON_TEXT)
-		return is_one_of(audiences, aud->text);
-	for (const struct json_value *v = aud->kind == JSON_LIST ? aud->first : NULL; v;
-	     v = v->next)
-		if (v->kind == JSON_TEXT && is_one_of(audiences, v->text))
+	if (json_is_string(aud))
+		return is_one_of(audiences, str_of(json_string_value(aud)));
+	for (size_t i = 0; i < json_array_size(aud); i++)
+		if (is_one_of(audiences, str_of(json_string_value(json_array_get(aud, i)))))
 			return true;
 	return false;
 }
 
-static const char *judge_times(const struct bearer_conf *c, const struct json_value *claims,
-			       double now_s, double *ends_s)
+static const char *judge_times(const struct bearer_conf *c, const json_t *claims, double now_s,
+			       double *ends_s)
 {
 	double begins_s;
 
@@ -55,33 +53,31 @@ static const char *judge_times(const struct bearer_conf *c, const struct json_va
 		return "the token is over: its client has to get a new one";
 	if (begins_s > *ends_s)
 		return "the token ends before it was made";
-	if (json_member(claims, "nbf") &&
+	if (json_object_get(claims, "nbf") &&
 	    (!read_time(claims, "nbf", &begins_s) || begins_s > now_s + c->skew_s))
 		return "the token does not hold yet (nbf): do the clocks agree?";
 	return NULL;
 }
 
-const char *bearer_judge(const struct bearer_conf *c, const struct json_value *claims,
-			 int64_t now_ms, struct bearer *out)
+const char *bearer_judge(const struct bearer_conf *c, const json_t *claims, int64_t now_ms,
+			 struct bearer *out)
 {
-	char name[128] = "";
-	const struct json_value *user, *issuer = json_member(claims, "iss");
+	struct str issuer = str_of(json_string_value(json_object_get(claims, "iss")));
+	struct str user = str_of(
+		json_string_value(json_object_getn(claims, c->user_claim.at, c->user_claim.n)));
 	const char *why;
 	double ends_s;
 
 	if ((why = judge_times(c, claims, (double)now_ms / 1000, &ends_s)))
 		return why;
-	if (c->issuer.n > 0 &&
-	    (!issuer || issuer->kind != JSON_TEXT || !str_eq(issuer->text, c->issuer)))
+	if (c->issuer.n > 0 && !str_eq(issuer, c->issuer))
 		return "the token is not from sasl.oauthbearer.expected.issuer";
-	if (c->audiences.n > 0 && !is_for(c->audiences, json_member(claims, "aud")))
+	if (c->audiences.n > 0 && !is_for(c->audiences, json_object_get(claims, "aud")))
 		return "the token is not for sasl.oauthbearer.expected.audience";
-	memcpy(name, c->user_claim.at, size_min(c->user_claim.n, sizeof(name) - 1));
-	user = json_member(claims, name);
-	if (!user || user->kind != JSON_TEXT || str_trim(user->text).n == 0)
+	if (str_trim(user).n == 0)
 		return "the token names nobody: see sasl.oauthbearer.sub.claim.name";
-	if (user->text.n > USER_BYTES_MAX)
+	if (user.n > USER_BYTES_MAX)
 		return "the token's user has too long a name";
-	*out = (struct bearer){ user->text, (int64_t)(ends_s * 1000) };
+	*out = (struct bearer){ user, (int64_t)(ends_s * 1000) };
 	return NULL;
 }

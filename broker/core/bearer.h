@@ -3,7 +3,9 @@
  * As Kafka's validator: a token has an end and a beginning, is meant for this cluster (audience)
  * and comes from its identity provider (issuer).  Pure; that it is signed was checked before. */
 #pragma once
-#include "common/base/json_read.h"
+#include "common/base/base.h"
+
+struct json_t;
 
 struct bearer_conf {
 	struct str keys;      /* the URL of a JWKS */
@@ -19,6 +21,5 @@ struct bearer {
 	int64_t ends_ms; /* by the wall clock */
 };
 /* NULL: it is good; else why not, for the log.  Texts stay the token's. */
-const char *bearer_judge(const struct bearer_conf *, const struct json_value *claims,
-			 int64_t now_ms,
+const char *bearer_judge(const struct bearer_conf *, const struct json_t *claims, int64_t now_ms,
 			 struct bearer *out);

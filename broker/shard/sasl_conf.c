@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/crypto/jaas.h"
 #include "common/env/address.h"
@@ -20,6 +21,12 @@ static const struct conf_row rows[] = {
 	{ .name = "sasl.jaas.config", .type = CONF_STR, .at = AT(jaas), .def = "",
 	  .is_scoped = true, .is_secret = true,
 	  .doc = "MODULE required user_NAME=\"PASSWORD\"; gives PLAIN users besides weir users'" },
+	{ .name = JAAS_FILE_OPTION, .type = CONF_STR, .at = AT(jaas_path), .def = "",
+	  .doc = JAAS_FILE_DOC },
+	{ .name = "sasl.mechanism.controller.protocol", .type = CONF_STR, .at = AT(to_controllers),
+	  .def = "SCRAM-SHA-256",
+	  .doc = "with SASL on the controller listener: the mechanism whose JAAS username and "
+		 "password authenticate this broker there" },
 	{ .name = "connections.max.reauth.ms", .type = CONF_I64, .at = AT(session_ms), .min = 0,
 	  .max = INT64_MAX / 4, .def = "0", .is_scoped = true,
 	  .doc = "a client must log in again after this, or is cut off; 0 is never" },
@@ -67,6 +74,7 @@ int sasl_conf_rows(struct conf_row *out, size_t at)
 static enum err read_mechanisms(struct str list, struct str listener, struct sasl_conf *out,
 				char *why, size_t cap)
 {
+	bool has_kerberos = false, has_other = false;
 	struct str one;
 
 	while (str_cut(&list, ',', &one)) {
@@ -75,6 +83,10 @@ static enum err read_mechanisms(struct str list, struct str listener, struct sas
 		one = str_trim(one);
 		if (one.n == 0)
 			continue;
+		if (str_same(one, STR("GSSAPI"))) {
+			has_kerberos = true;
+			continue;
+		}
 		if (!sasl_find(one, &m)) {
 			snprintf(why, cap,
 				 "sasl.enabled.mechanisms of listener %.*s: there is no %.*s here; "
@@ -82,11 +94,22 @@ static enum err read_mechanisms(struct str list, struct str listener, struct sas
 				 (int)listener.n, listener.at, (int)one.n, one.at);
 			return ERR_UNSUPPORTED;
 		}
-		out->has[m] = true;
+		out->has[m] = has_other = true;
 	}
-	for (int m = 0; m < SASL_MECHANISMS; m++)
-		if (out->has[m])
-			return ERR_OK;
+	if (has_kerberos && !has_other) {
+		snprintf(why, cap,
+			 "sasl.enabled.mechanisms of listener %.*s: there is no GSSAPI (Kerberos) "
+			 "here: add PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER",
+			 (int)listener.n, listener.at);
+		return ERR_UNSUPPORTED;
+	}
+	if (has_kerberos)
+		log_warn("conf",
+			 "GSSAPI in sasl.enabled.mechanisms is ignored: Kerberos clients cannot "
+			 "authenticate",
+			 F_STR("listener", listener));
+	if (has_other)
+		return ERR_OK;
 	snprintf(why, cap, "sasl.enabled.mechanisms is empty: nobody could log in on listener %.*s",
 		 (int)listener.n, listener.at);
 	return ERR_INVALID;
@@ -96,9 +119,7 @@ static enum err read_mechanisms(struct str list, struct str listener, struct sas
 static enum err check_bearer(const struct bearer_conf *c, struct str listener, char *why,
 			     size_t cap)
 {
-	struct web_address web;
-	const char *wrong =
-		str_null(address_file(c->keys)) ? address_parse_web(c->keys, &web) : NULL;
+	const char *wrong = str_null(address_file(c->keys)) ? address_check_web(c->keys) : NULL;
 
 	if (wrong) {
 		snprintf(why, cap,
@@ -137,13 +158,25 @@ static enum err check_jaas(struct str text, struct str listener, char *why, size
 	return wrong ? ERR_INVALID : ERR_OK;
 }
 
+static enum err take_jaas_file(struct sasl_options *o, struct str listener, enum sasl_mechanism m,
+			       char *why, size_t cap)
+{
+	const struct jaas_file *f = &o->jaas_file;
+	struct text t;
+
+	text_init(&t, why, cap);
+	return jaas_find_module(f->path, (struct str){ f->text, f->n }, listener, m, &o->jaas, &t)
+		       ? ERR_OK
+		       : ERR_INVALID;
+}
+
 enum err sasl_conf_peer(struct arena *a, const struct sasl_conf *c, struct str listener,
 			struct sasl_peer *out, char *why, size_t cap)
 {
 	struct str name = c->by[0].to_brokers;
 	struct jaas j = { 0 };
 
-	if (str_eq(name, sasl_name(SASL_BEARER))) {
+	if (str_eq(name, sasl_name(SASL_BEARER)) || str_same(name, STR("GSSAPI"))) {
 		snprintf(why, cap,
 			 "brokers log in at each other with a password: set "
 			 "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256");
@@ -164,8 +197,8 @@ enum err sasl_conf_peer(struct arena *a, const struct sasl_conf *c, struct str l
 	    (out->password = jaas_get(&j, STR("password"))).n == 0) {
 		snprintf(why, cap,
 			 "listener %.*s is for other brokers, too, and they log in there: "
-			 "sasl.jaas.config needs a username and a password, the same for every "
-			 "broker",
+			 "sasl.jaas.config or the JAAS file needs a username and a password, the "
+			 "same for every broker",
 			 (int)listener.n, listener.at);
 		return ERR_INVALID;
 	}
@@ -198,7 +231,9 @@ enum err sasl_conf_of(const struct conf_store *store, const void *options, size_
 		memcpy(of_one, own, size);
 		read_scope(store, listener, sasl_name((enum sasl_mechanism)m), of_one);
 		memcpy(&out->by[m], of_one + at, sizeof(out->by[m]));
-		if (out->has[m])
+		if (out->has[m] && out->by[m].jaas.n == 0)
+			e = take_jaas_file(&out->by[m], listener, (enum sasl_mechanism)m, why, cap);
+		else if (out->has[m])
 			e = check_jaas(out->by[m].jaas, listener, why, cap);
 		if (!e && m == SASL_BEARER && out->has[m])
 			e = check_bearer(&out->by[m].bearer, listener, why, cap);

@@ -1,11 +1,13 @@
 /* sasl_conf.h - how callers of a listener say who they are, from the broker's options.
  *
  * The general sasl.* options, over them those of the listener (listener.name.NAME.*), over them
- * those of one mechanism there (listener.name.NAME.MECHANISM.*): as in Kafka. */
+ * those of one mechanism there (listener.name.NAME.MECHANISM.*): as in Kafka.  A mechanism
+ * without any sasl.jaas.config takes its module from the JAAS file. */
 #pragma once
 #include "broker/core/bearer.h"
 #include "common/base/conf.h"
 #include "common/crypto/sasl.h"
+#include "common/env/jaas_file.h"
 
 struct sasl_options {
 	struct str mechanisms; /* the names of those that may be used */
@@ -14,6 +16,9 @@ struct sasl_options {
 	int32_t refusal_ms;    /* what it costs to be wrong */
 	int32_t frame_bytes;   /* before login */
 	struct str to_brokers; /* the mechanism by which brokers log in at each other */
+	struct str to_controllers;  /* the same at controllers */
+	struct str jaas_path;       /* the option that names the JAAS file */
+	struct jaas_file jaas_file; /* read by main; the broker's general options own it */
 	struct bearer_conf bearer;
 };
 struct sasl_conf {

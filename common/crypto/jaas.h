@@ -3,9 +3,12 @@
  *   org.apache.kafka.common.security.plain.PlainLoginModule required username="a" user_b="pw";
  *
  * Quotes are ' or ", with \ before what stands for itself; a word may do without.  Nobody asks for
- * the module here: sasl.mechanism says how to log in. */
+ * the module here: sasl.mechanism says how to log in.  Java's comments may stand between words.
+ *
+ * A JAAS file has sections of such modules: KafkaServer { MODULE required ...; }; */
 #pragma once
-#include "common/base/arena.h"
+#include "common/base/text.h"
+#include "common/crypto/sasl.h"
 
 #define JAAS_TEXT_MAX    (1 << 20)
 #define JAAS_ARENA_BYTES (64 << 20) /* is always enough */
@@ -22,4 +25,10 @@ struct jaas {
 /* NULL: it is one; else what is wrong with it, as the end of a sentence that shows no secret.
  * Texts live in the arena. */
 const char *jaas_read(struct arena *, struct str text, struct jaas *out);
-struct str jaas_get(const struct jaas *, struct str name); /* null: it has none */
+struct str jaas_get(const struct jaas *, struct str name); /* the last one; null: it has none */
+
+/* Finds a mechanism's module in a JAAS file, as Kafka does: in the section LISTENER.KafkaServer if
+ * there is one, else in KafkaServer.  *out is a part of `text` for jaas_read, or null if there is
+ * none.  False: `why` got the file, the line and the mistake, without any secret. */
+must_check bool jaas_find_module(const char *path, struct str text, struct str listener,
+				 enum sasl_mechanism, struct str *out, struct text *why);

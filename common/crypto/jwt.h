@@ -1,27 +1,29 @@
-/* jwt.h - JSON Web Tokens that an identity provider has signed, and the keys that tell (a JWKS).
+/* jwt.h - JSON Web Tokens signed by an identity provider, and its public keys (a JWKS).
  *
- * RS, PS and ES with 256, 384 and 512; "none" and secrets that both sides share (HS) are refused.
- * Functions of their arguments.  What reads or checks gives NULL when all is well, else why not, as
- * the end of a sentence: for logs, never for the other side.
- * Sources: RFC 7515 (signatures), 7517 (keys), 7518 (algorithms), 7519 (claims). */
+ * libjose and Jansson decode and verify; this module decides which algorithms and keys count: RS,
+ * PS and ES with 256, 384 and 512.  "none" and shared secrets (HS) are refused.
+ * Functions that read or check return NULL on success, else a reason for the log, never for the
+ * client.  Sources: RFC 7515 (signatures), 7517 (keys), 7518 (algorithms), 7519 (claims). */
 #pragma once
-#include "common/base/json_read.h"
+#include "common/base/base.h"
 
-#define JWT_TEXT_MAX    (64 << 10)
-#define JWT_ARENA_BYTES (16 << 20) /* is always enough for a token */
-#define JWKS_TEXT_MAX   (1 << 20)
+#define JWT_TEXT_MAX  (64 << 10)
+#define JWKS_TEXT_MAX (1 << 20)
 
-/* Public keys; immutable, any thread. */
+struct json_t;
+
+/* Immutable, for any thread.  A valid set may have no usable key: it then verifies no token. */
 struct jwks;
-const char *jwks_read(struct str json, struct jwks **out);
+const char *jwks_read(struct str file, struct jwks **out); /* in any encoding of utf8.h */
+size_t jwks_count(const struct jwks *);
 struct jwks *jwks_get(struct jwks *);
 void jwks_put(struct jwks *); /* NULL is fine */
 
 struct jwt {
-	struct str algorithm, key; /* "RS256"; which key, null: it does not say */
-	struct str text, signature; /* what was signed */
-	const struct json_value *claims;
+	struct json_t *header, *claims;
+	struct json_t *jws; /* the three parts, still encoded */
 };
-const char *jwt_read(struct arena *, struct str token, struct jwt *out);
+const char *jwt_read(struct str token, struct jwt *out); /* jwt_fini follows in any case */
 const char *jwt_check(const struct jwt *, const struct jwks *);
-extern const char JWT_NO_KEY[]; /* what jwt_check says when newer keys might help */
+void jwt_fini(struct jwt *);
+extern const char JWT_NO_KEY[]; /* what jwt_check returns when newer keys might help */

@@ -57,18 +57,41 @@ const char *sasl_read_plain(struct str token, struct str *user, struct str *pass
 }
 
 /* gs2 header, 01, then key=value 01 for each, and another 01. */
-const char *sasl_read_bearer(struct str token, struct str *jwt)
+const char *sasl_read_bearer(struct str token, struct str *authzid, struct str *jwt)
 {
 	size_t n = sizeof(BEARER) - 1;
 	struct str gs2, one;
 
-	*jwt = (struct str){ 0 };
-	if (token.n < 2 || memcmp(token.at, "n,", 2) != 0 || !str_cut(&token, '\1', &gs2))
+	*authzid = *jwt = (struct str){ 0 };
+	if (!str_cut(&token, '\1', &gs2))
+		return "the message is malformed";
+	if (gs2.n >= 5 && memcmp(gs2.at, "n,a=", 4) == 0 && gs2.at[gs2.n - 1] == ',')
+		*authzid = (struct str){ gs2.at + 4, gs2.n - 5 };
+	else if (!str_eq(gs2, STR("n,,")))
 		return "the message is malformed";
 	while (str_cut(&token, '\1', &one) && one.n > 0)
 		if (one.n > n && memcmp(one.at, BEARER, n) == 0)
 			*jwt = (struct str){ one.at + n, one.n - n };
 	return str_null(*jwt) ? "the message has no bearer token" : NULL;
+}
+
+bool sasl_authzid_fits(struct str authzid, struct str user)
+{
+	size_t at = 0;
+
+	if (authzid.n == 0 || str_eq(authzid, user))
+		return true;
+	for (size_t i = 0; i < user.n; i++) {
+		struct str escaped = user.at[i] == ','   ? STR("=2C")
+				     : user.at[i] == '=' ? STR("=3D")
+							 : (struct str){ user.at + i, 1 };
+
+		if (authzid.n - at < escaped.n ||
+		    memcmp(authzid.at + at, escaped.at, escaped.n) != 0)
+			return false;
+		at += escaped.n;
+	}
+	return at == authzid.n;
 }
 
 /* ---- the client ------------------------------------------------------------------------------ */

@@ -24,7 +24,10 @@ struct str sasl_nonce(struct arena *, struct prng *);
 
 /* Views into the token. */
 const char *sasl_read_plain(struct str token, struct str *user, struct str *password);
-const char *sasl_read_bearer(struct str token, struct str *jwt);
+/* *authzid is the authorization id as it was sent; empty: there is none. */
+const char *sasl_read_bearer(struct str token, struct str *authzid, struct str *jwt);
+/* May a token of this user come with this authorization id?  Java sends it without escapes. */
+bool sasl_authzid_fits(struct str authzid, struct str user);
 
 /* The client's side of any of them.  A token of OAUTHBEARER is its password. */
 struct sasl_client {

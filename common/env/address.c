@@ -77,33 +77,31 @@ struct str address_file(struct str url)
 	return behind(url, STR("file:///")).n > 0 ? behind(url, STR("file://")) : (struct str){ 0 };
 }
 
-const char *address_parse_web(struct str url, struct web_address *out)
+const char *address_check_web(struct str url)
 {
 	struct str rest = behind(url, STR("https://")), host;
-	char with_port[sizeof(out->at.host) + 8];
+	struct peer_addr at;
+	char with_port[sizeof(at.host) + 8];
 	const char *why;
 	struct text t;
 
-	out->has_tls = !str_null(rest);
-	if (!out->has_tls)
+	if (str_null(rest))
 		rest = behind(url, STR("http://"));
 	if (!str_cut(&rest, '/', &host))
 		return "does not begin with https:// or http://";
 	for (size_t i = 0; i < url.n; i++)
 		if (url.at[i] <= ' ' || url.at[i] > '~' || url.at[i] == '#')
 			return "has a character that a URL writes with %";
-	if (host.n == 0 || host.at[0] == ':' || host.n >= sizeof(out->at.host) ||
+	if (host.n == 0 || host.at[0] == ':' || host.n >= sizeof(at.host) ||
 	    memchr(host.at, '@', host.n))
 		return "needs a host, without a user";
-	out->authority = host;
-	out->path = str_null(rest) ? STR("") : rest;
 	text_init(&t, with_port, sizeof(with_port));
 	text_str(&t, host);
 	if (host.at[host.n - 1] == ']' || !memchr(host.at, ':', host.n))
-		text_printf(&t, ":%d", out->has_tls ? 443 : 80);
-	if ((why = address_parse((struct str){ t.at, t.n }, &out->at)))
+		text_str(&t, STR(":80"));
+	if ((why = address_parse((struct str){ t.at, t.n }, &at)))
 		return why;
-	return out->at.host[0] && out->at.port > 0 ? NULL : "names nothing that could be dialled";
+	return at.host[0] && at.port > 0 ? NULL : "names nothing that could be dialled";
 }
 
 bool address_is_any(const char *host)

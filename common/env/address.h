@@ -11,13 +11,8 @@ const char *address_parse(struct str, struct peer_addr *out);
 const char *address_parse_listener(struct str, struct str *name, struct peer_addr *out);
 bool address_is_any(const char *host); /* nothing that one could connect to: "", 0.0.0.0, :: */
 
-struct web_address { /* its texts stay the URL's */
-	struct peer_addr at;
-	struct str authority, path; /* before and behind the slash */
-	bool has_tls;
-};
 /* http://host[:port][/path] or https://; as address_parse. */
-const char *address_parse_web(struct str url, struct web_address *out);
+const char *address_check_web(struct str url);
 struct str address_file(struct str url); /* the path of file:///path; null: it is no such URL */
 
 bool address_names(struct str list, struct str name); /* is it in "A,B"? */

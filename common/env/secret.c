@@ -79,7 +79,7 @@ void secret_renew(struct env *env, struct secret *s)
 	char text[FILE_BYTES_MAX], wrong[200] = "cannot be read";
 	struct str all = { text, sizeof(text) };
 
-	if (s->n == 0 || env_mono_us(env) - s->read_us < LOOK_EVERY_US)
+	if (s->n == 0 || s->is_sasl || env_mono_us(env) - s->read_us < LOOK_EVERY_US)
 		return;
 	s->read_us = env_mono_us(env);
 	if (read_file(env, s, &all) || !secret_parse(all, &now, wrong, sizeof(wrong))) {

@@ -12,6 +12,8 @@
 #define SECRET_LINES_MAX 2
 #define SECRET_BYTES_MIN 16
 #define SECRET_BYTES_MAX 256
+#define SECRET_KEY_BYTES 32
+#define SECRET_USERS_MAX 32
 
 struct env;
 struct secret {
@@ -23,6 +25,11 @@ struct secret {
 		size_t n;
 	} line[SECRET_LINES_MAX];
 	int64_t read_us;
+	/* With SASL there is no file, and the one line is a key: common/rpc/node_login.h. */
+	bool is_sasl;
+	int32_t n_users; /* if there are any, they are accepted instead of the line */
+	uint8_t user_key[SECRET_USERS_MAX][SECRET_KEY_BYTES];
+	uint8_t nonce_key[SECRET_KEY_BYTES]; /* random: no nonce may help to guess a password */
 };
 
 /* The lines of a text; false: `why` is the end of a sentence. */

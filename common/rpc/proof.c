@@ -9,8 +9,8 @@ static enum proof_turn fail(struct proof *, struct text *why, const char *senten
 static void read_node(struct proof *, enum side, const Weir__Proof *);
 static bool read_nonce(struct proof *, enum side, const Weir__Proof *);
 static void say(struct proof *, Weir__Proof *out, bool has_nonce);
-static void say_mac(struct proof *, Weir__Proof *out, int line, enum side);
-static bool has_mac(const struct proof *, const Weir__Proof *, int line, enum side);
+static void say_mac(struct proof *, Weir__Proof *out, struct str key, enum side);
+static bool has_mac(const struct proof *, const Weir__Proof *, struct str key, enum side);
 
 static enum side self(const struct proof *p)
 {
@@ -22,13 +22,14 @@ static enum side self(const struct proof *p)
 void proof_init(struct proof *p, const struct secret *secret, struct proof_node node,
 		bool has_dialled, struct prng *prng)
 {
+	struct str nonce_key = { (const char *)secret->nonce_key, SECRET_KEY_BYTES };
 	uint64_t drawn[4];
 
 	*p = (struct proof){ .secret = *secret, .has_dialled = has_dialled };
 	p->node[self(p)] = node;
 	for (size_t i = 0; i < ARRAY_LEN(drawn); i++)
 		drawn[i] = prng_u64(prng);
-	hmac_of(HASH_SHA256, secret_line(secret, 0),
+	hmac_of(HASH_SHA256, secret->is_sasl ? nonce_key : secret_line(secret, 0),
 		(struct str){ (const char *)drawn, sizeof(drawn) }, p->nonce[self(p)]);
 }
 
@@ -58,6 +59,13 @@ enum proof_turn proof_hear(struct proof *p, const Weir__Response *r, Weir__Proof
 		return fail(p, why, r->status->message ? r->status->message : "refused");
 	if (in != NULL && p->n_turns == 0)
 		read_node(p, ACCEPTED, in);
+	if (p->secret.is_sasl && (in == NULL || !in->is_sasl))
+		return !p->secret.is_required
+			       ? PROOF_DONE
+			       : fail(p, why,
+				      "this node has SASL on the controller listener and the "
+				      "controller does not: give both the same "
+				      "listener.security.protocol.map and cluster.secret.file");
 	if (in == NULL || (p->n_turns == 0 && !in->has_nonce)) {
 		if (!p->secret.is_required)
 			return PROOF_DONE;
@@ -69,11 +77,11 @@ enum proof_turn proof_hear(struct proof *p, const Weir__Response *r, Weir__Proof
 	if (p->n_turns++ == 0 && read_nonce(p, ACCEPTED, in)) {
 		say(p, out, true);
 		for (int i = 0; i < p->secret.n; i++)
-			say_mac(p, out, i, DIALLED);
+			say_mac(p, out, secret_line(&p->secret, i), DIALLED);
 		return PROOF_SAY;
 	}
 	for (int i = 0; i < p->secret.n; i++)
-		if (has_mac(p, in, i, ACCEPTED))
+		if (has_mac(p, in, secret_line(&p->secret, i), ACCEPTED))
 			return PROOF_DONE;
 	return fail(p, why,
 		    "whoever answers there does not know the cluster's secret: is it a controller "
@@ -82,10 +90,27 @@ enum proof_turn proof_hear(struct proof *p, const Weir__Response *r, Weir__Proof
 
 /* ---- who accepted ---------------------------------------------------------------------------- */
 
+/* Finds the key that made one of the MACs; null: there is none. */
+static struct str find_key(const struct proof *p, const Weir__Proof *in)
+{
+	const struct secret *s = &p->secret;
+
+	for (int i = 0; i < (s->n_users > 0 ? s->n_users : s->n); i++) {
+		struct str key = s->n_users > 0 ? (struct str){ (const char *)s->user_key[i],
+								SECRET_KEY_BYTES }
+						: secret_line(s, i);
+
+		if (has_mac(p, in, key, DIALLED))
+			return key;
+	}
+	return (struct str){ 0 };
+}
+
 enum proof_turn proof_answer(struct proof *p, const Weir__Proof *in, Weir__Proof *out,
 			     struct text *why)
 {
 	bool is_first = p->n_turns++ == 0;
+	struct str key;
 
 	if (is_first) {
 		read_node(p, DIALLED, in);
@@ -93,13 +118,15 @@ enum proof_turn proof_answer(struct proof *p, const Weir__Proof *in, Weir__Proof
 		return PROOF_SAY;
 	}
 	say(p, out, false);
-	if (p->n_turns == 2 && read_nonce(p, DIALLED, in))
-		for (int i = 0; i < p->secret.n; i++)
-			if (has_mac(p, in, i, DIALLED)) {
-				say_mac(p, out, i, ACCEPTED);
-				return PROOF_DONE;
-			}
+	if (p->n_turns == 2 && read_nonce(p, DIALLED, in) && !str_null(key = find_key(p, in))) {
+		say_mac(p, out, key, ACCEPTED);
+		return PROOF_DONE;
+	}
 	name_node(p->node[DIALLED], why);
+	if (p->secret.is_sasl) {
+		text_printf(why, " failed to authenticate: " PROOF_SASL_NEEDS);
+		return PROOF_FAILED;
+	}
 	text_printf(why, " and ");
 	name_node(p->node[ACCEPTED], why);
 	text_printf(why, " have different cluster secrets: the files that cluster.secret.file "
@@ -135,12 +162,13 @@ static void say(struct proof *p, Weir__Proof *out, bool has_nonce)
 	out->id = p->node[self(p)].id;
 	out->has_is_controller = true;
 	out->is_controller = p->node[self(p)].is_controller;
+	out->has_is_sasl = out->is_sasl = p->secret.is_sasl;
 	out->has_nonce = has_nonce;
 	out->nonce = (ProtobufCBinaryData){ PROOF_BYTES, p->nonce[self(p)] };
 	out->macs = p->macs;
 }
 
-static void mac_of(const struct proof *p, int line, enum side by, uint8_t out[PROOF_BYTES])
+static void mac_of(const struct proof *p, struct str secret, enum side by, uint8_t out[PROOF_BYTES])
 {
 	uint8_t key[PROOF_BYTES], said[1 + 2 * (5 + PROOF_BYTES)], *at = said;
 
@@ -151,25 +179,26 @@ static void mac_of(const struct proof *p, int line, enum side by, uint8_t out[PR
 		memcpy(at + 5, p->nonce[i], PROOF_BYTES);
 		at += 5 + PROOF_BYTES;
 	}
-	hmac_of(HASH_SHA256, secret_line(&p->secret, line), STR("weir control plane"), key);
+	hmac_of(HASH_SHA256, secret, STR("weir control plane"), key);
 	hmac_of(HASH_SHA256, (struct str){ (const char *)key, sizeof(key) },
 		(struct str){ (const char *)said, sizeof(said) }, out);
 }
 
-static void say_mac(struct proof *p, Weir__Proof *out, int line, enum side by)
+static void say_mac(struct proof *p, Weir__Proof *out, struct str key, enum side by)
 {
 	uint8_t *mac = p->mac[out->n_macs];
 
-	mac_of(p, line, by, mac);
+	mac_of(p, key, by, mac);
 	p->macs[out->n_macs++] = (ProtobufCBinaryData){ PROOF_BYTES, mac };
 }
 
-static bool has_mac(const struct proof *p, const Weir__Proof *in, int line, enum side by)
+/* Further MACs are ignored: each would be one more guess. */
+static bool has_mac(const struct proof *p, const Weir__Proof *in, struct str key, enum side by)
 {
 	uint8_t mac[PROOF_BYTES];
 
-	mac_of(p, line, by, mac);
-	for (size_t i = 0; i < in->n_macs; i++)
+	mac_of(p, key, by, mac);
+	for (size_t i = 0; i < size_min(in->n_macs, SECRET_LINES_MAX); i++)
 		if (in->macs[i].len == PROOF_BYTES &&
 		    same_secret(in->macs[i].data, mac, PROOF_BYTES))
 			return true;

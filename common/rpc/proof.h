@@ -19,6 +19,9 @@
 
 #define PROOF_BYTES 32
 #define PROOF_REFUSED 58 /* Kafka's SASL_AUTHENTICATION_FAILED, in the status of a refusal */
+#define PROOF_SASL_NEEDS                                                                           \
+	"the controller listener has SASL, and takes the controller's own JAAS username and "      \
+	"password, or with PLAIN a user_NAME entry that is in super.users"
 
 struct proof_node {
 	int32_t id; /* -1: somebody's command */

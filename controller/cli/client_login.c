@@ -3,6 +3,7 @@
 #include "common/crypto/jaas.h"
 #include "common/crypto/sasl.h"
 #include "common/env/address.h"
+#include "common/rpc/node_login.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client_conf.h"
 #include "kafka/apis.h"
@@ -61,6 +62,12 @@ bool client_login_load(struct cli *cli)
 		return refuse(cli, "this machine has no randomness to log in with");
 	cli->login = l;
 	return read_user(cli, l);
+}
+
+void client_login_derive_secret(const struct cli *cli, struct secret *out)
+{
+	if (cli->login)
+		node_login_derive(cli->login->user, cli->login->password, out);
 }
 
 /* ---- a connection ---------------------------------------------------------------------------- */

@@ -151,6 +151,9 @@ static void print_deps(void)
 		{ "lz4", "1.9", "BSD-2-Clause", "lz4" },
 		{ "zstd", "1.5", "BSD-3-Clause", "zstd" },
 		{ "snappy", "1.1", "BSD-3-Clause", "snappy" },
+		{ "libcurl", "7.87", "curl", "fetching the keys of tokens" },
+		{ "libjose", "11", "Apache-2.0", "signatures of tokens" },
+		{ "Jansson", "2.14", "MIT", "JSON of tokens and their keys" },
 		{ "OpenSSL", "3.0", "Apache-2.0", "TLS, hashes, passwords, tokens" },
 		{ "PCRE2", "10.42", "BSD-3-Clause", "regular expressions" },
 	};

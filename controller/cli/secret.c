@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "controller/cli/client_conf.h"
+#include "controller/cli/client_login.h"
 #include "controller/cli/files.h"
 #include "controller/cli/local.h"
 
@@ -38,4 +39,6 @@ void cli_secret(struct cli *cli, struct secret *s)
 
 	if (wrong)
 		fprintf(stderr, "warning: %s\n", wrong);
+	if (s->n == 0)
+		client_login_derive_secret(cli, s);
 }

@@ -59,6 +59,8 @@ enum err node_new(struct env *env, const struct node_options *o, struct node **o
 	timer_init(&n->forget_reads, node_forget_reads, n);
 	n->self = (struct rpc_self){ &n->secret, o->id, .is_controller = true };
 	e = secret_open(env, o->secret_file, o->secret_required, &n->secret, why, cap);
+	if (o->sasl_secret.n > 0)
+		n->secret = o->sasl_secret;
 	if (e == ERR_OK)
 		e = quorum_new(env, &o->quorum, &node_quorum_events, n, &n->quorum, why, cap);
 	if (e != ERR_OK) {

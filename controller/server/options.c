@@ -12,6 +12,8 @@
 #include "common/env/address.h"
 #include "common/env/options_file.h"
 #include "common/meta/kafka_options.h"
+#include "common/rpc/node_login.h"
+#include "controller/server/listener_sasl.h"
 
 #define AT(f) offsetof(struct options, f)
 #define HEARTBEATS 8 /* of the active controller, within the time after which it counts as gone */
@@ -77,6 +79,16 @@ static const struct conf_row own[] = {
 	FLAG("cluster.secret.required", secret_required, "true",
 	     "Whether nodes without the secret are turned away; false while it is brought into a "
 	     "running cluster."),
+	STRING("sasl.mechanism.controller.protocol", NULL, sasl.mechanism, "SCRAM-SHA-256",
+	       NODE_LOGIN_MECHANISM_DOC),
+	STRING("sasl.jaas.config", NULL, sasl.jaas, "",
+	       "With SASL on the listener: the username and password of the nodes.",
+	       .is_scoped = true, .is_secret = true),
+	STRING(JAAS_FILE_OPTION, NULL, sasl.jaas_path, "", JAAS_FILE_DOC),
+	STRING("authorizer.class.name", NULL, sasl.authorizer, "",
+	       "With SASL on the listener: if set, further PLAIN users must be in super.users."),
+	STRING("super.users", NULL, sasl.super_users, "",
+	       "With SASL on the listener: the PLAIN users that may act as nodes."),
 	STRING("cluster.admin.file", NULL, admin_file, "",
 	       "A client's properties with the first user of a cluster that has none. The active "
 	       "controller writes it, with a password of chance, where it is missing."),
@@ -237,7 +249,8 @@ enum err options_resolve(struct options *o, struct resolved *out, char *why, siz
 			    .election_ms = o->election_ms,
 			    .heartbeat_ms = i64_max(1, o->election_ms / HEARTBEATS) },
 	};
-	if (find_listener(o, out, why, cap) != ERR_OK || find_http(o, out, why, cap) != ERR_OK)
+	if (find_listener(o, out, why, cap) != ERR_OK || find_http(o, out, why, cap) != ERR_OK ||
+	    listener_sasl_resolve(o, out, why, cap) != ERR_OK)
 		return ERR_INVALID;
 	return find_servers(o, out, why, cap);
 }
@@ -366,9 +379,6 @@ static const char *refuse_protocol(const struct options *o, struct str name)
 	bool is_said =
 		protocol.at != name.at || address_names(STR("SSL,SASL_PLAINTEXT,SASL_SSL"), name);
 
-	if (address_has_login(protocol))
-		return "has SASL, which controllers do not speak: their protocol may be SSL or "
-		       "PLAINTEXT";
 	return is_said ? address_refuse_protocol(protocol) : NULL;
 }
 
@@ -389,9 +399,13 @@ static const char *take_tls(const struct options *o, struct str name, struct res
 {
 	struct options of_listener = *o;
 
+	out->listener_name = name;
 	out->has_tls = address_has_tls(address_protocol(o->security_map, name));
 	if (!out->has_tls)
 		return NULL;
+	/* As in Kafka, only the listener's own ssl.client.auth counts for SASL_SSL. */
+	if (address_has_login(address_protocol(o->security_map, name)))
+		of_listener.tls.client_auth = TLS_AUTH_NONE;
 	conf_scoped(o->store, name, &of_listener);
 	out->tls = of_listener.tls;
 	return tls_conf_lack(&out->tls);

@@ -16,6 +16,9 @@ struct options {
 	int32_t num_partitions, replication_factor, min_insync;
 	struct topic_conf topic;
 	struct tls_conf tls; /* of listeners that say nothing of their own */
+	struct {
+		struct str mechanism, jaas, jaas_path, super_users, authorizer;
+	} sasl; /* listener_sasl.h */
 	/* private */
 	struct conf_row *rows;
 	int n_rows;
@@ -33,6 +36,7 @@ struct resolved {
 	struct peer_addr listen, http; /* http.port -1: none */
 	struct tls_conf tls;
 	bool has_tls;
+	struct str listener_name;
 	char dir[2048];
 	struct node_options node;
 };

@@ -4,14 +4,16 @@ import json
 import os
 import sys
 import time
+from unittest import mock
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Producer
-from lib.certs import Authority
+from lib.certs import Authority, openssl
 from lib.clients import producer, send_ok
 from lib.cluster import Cluster, Failed, expect, expect_eq, free_base_port, main, test, wait_for
 from lib.msg import Line
 from lib.provider import ISSUER, Provider, Site, text
+from lib.web_proxy import WebProxy
 
 OPTIONS = """
 listeners=PLAINTEXT://{inside},CLIENTS://{outside}
@@ -48,11 +50,11 @@ class Tokens(Cluster):
             f.writelines(f"{line}\n" for line in options)
         self.restart(1)
 
-    def offer(self, kid):
+    def offer(self, kid, authzid="", **claims):
         """A connection that has sent a token; `verdict` has the answer."""
         line = Line(self.outside)
         line.ask("SaslHandshake", 1, mechanism="OAUTHBEARER")
-        line.send("SaslAuthenticate", 1, auth_bytes=f"n,,\1auth=Bearer {self.provider.token(kid)[0]}\1\1".encode())
+        line.send("SaslAuthenticate", 1, auth_bytes=f"n,{authzid},\1auth=Bearer {self.provider.token(kid, **claims)[0]}\1\1".encode())
         return line
 
     def says(self, words):
@@ -72,6 +74,10 @@ class Tokens(Cluster):
         p.purge()
         wait_for(lambda: any("a login failed" in line and why in line for line in self.log_text(1).splitlines()), 10,
                  f"a line that says: {why}")
+
+
+def trusting(truststore):
+    return f'sasl.jaas.config=OAuthBearerLoginModule required ssl.truststore.location="{truststore}";'
 
 
 def verdict(line):
@@ -97,6 +103,12 @@ def a_signed_token_lets_in_and_no_other():
         none = text(b'{"alg":"none"}')
         c.refused_for("is not signed as", (f"{none}.{other}.", ends))
 
+        expect_eq(verdict(c.offer("first", lives=-60, iat=1)), "refused", "an expired token")
+        c.says("the token is over")    # although the client sent no final message
+        expect_eq(verdict(c.offer("first", "a=alice")), "in", "the subject as authorization id")
+        expect_eq(verdict(c.offer("first", "a=admin")), "refused", "another authorization id")
+        c.says("the authorization id differs")
+
 
 @test
 def keys_come_and_go_without_a_restart():
@@ -110,6 +122,9 @@ def keys_come_and_go_without_a_restart():
         os.mkfifo(c.provider.file)
         c.says("no plain file")
         expect_eq(verdict(c.offer("second")), "in", "with a pipe in the place of the keys")
+        c.provider.publish([])
+        c.says("no usable key")
+        expect_eq(verdict(c.offer("second")), "refused", "after the last key was withdrawn")
 
 
 @test
@@ -121,7 +136,13 @@ def keys_come_from_a_web_server_that_is_trusted():
             c.restart_with(f"sasl.oauthbearer.jwks.endpoint.url={site.url}", f"ssl.truststore.location={ca.pem}")
             expect_eq((verdict(c.offer("first")), site.asked), ("closed", 0), "with a server that nobody vouches for")
             c.says("the TLS handshake failed")
-            c.restart_with(f'sasl.jaas.config=OAuthBearerLoginModule required ssl.truststore.location="{ca.pem}";')
+            openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=other",
+                    "-keyout", ca.path("other.pem"), "-out", ca.path("other.pem"))
+            with Site(c.provider, ca.path("other.pem")) as other:
+                c.restart_with(f"sasl.oauthbearer.jwks.endpoint.url={other.url}", trusting(ca.path("other.pem")))
+                expect_eq((verdict(c.offer("first")), other.asked), ("closed", 0), "with a certificate for another host")
+                c.says("does not match")
+            c.restart_with(f"sasl.oauthbearer.jwks.endpoint.url={site.url}", trusting(ca.pem))
             expect_eq(verdict(c.offer("first")), "in", "with its authority")
             c.provider.add("second")
             expect_eq(verdict(c.offer("second")), "in", "the first token of a new key")
@@ -154,6 +175,50 @@ def a_web_server_in_trouble_leaves_the_keys_and_holds_nobody_up():
         c.restart(1)
         waiting.socket.close()
         expect_eq(verdict(c.offer("second")), "in", "after a stop while a login waited")
+
+
+def redirect(url, size=5):
+    return f"HTTP/1.1 307 Moved\r\nLocation: {url}\r\nContent-Length: {size}\r\nConnection: close\r\n\r\n".encode() + bytes(size)
+
+
+@test
+def redirects_are_followed_but_never_to_less_security():
+    with Tokens() as c:
+        ca = Authority(c.dir)
+        ca.issue(ca.path("site.pem"))
+        with Site(c.provider) as first, Site(c.provider, ca.path("site.pem")) as secure, Site(c.provider) as plain:
+            first.instead = b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n" + redirect(secure.url)
+            c.restart_with(f"sasl.oauthbearer.jwks.endpoint.url={first.url}", trusting(ca.pem))
+            wait_for(lambda: verdict(c.offer("first")) == "in", 20, "keys behind 1xx responses and a redirect to https")
+            c.provider.add("second")
+            for site, site.instead, why in ((secure, redirect(plain.url), "that is not https"),
+                                            (first, redirect(f"file://{c.provider.file}"), "that is not http or https"),
+                                            (first, redirect(first.url), "more than 5 times"),
+                                            (first, redirect(first.url, 400000), "too long")):
+                wait_for(lambda why=why: verdict(c.offer("second")) != "closed" or why in c.log_text(1), 20, why)
+                expect_eq(verdict(c.offer("second")), "closed", f"a new key after: {why}")
+            expect_eq(plain.asked, 0, "requests in the clear after https")
+
+
+@test
+def keys_come_through_the_proxy_of_the_environment():
+    with Tokens() as c:
+        ca = Authority(c.dir)
+        ca.issue(ca.path("site.pem"))
+        with Site(c.provider, ca.path("site.pem")) as site, WebProxy(site.server_port, "weir:s3cret") as proxy:
+            def restart(**variables):
+                with mock.patch.dict(os.environ, variables):
+                    c.restart_with(f"sasl.oauthbearer.jwks.endpoint.url={site.url}", trusting(ca.pem))
+
+            restart(https_proxy=f"http://weir:wr0ng@{proxy.address}")
+            c.says("the proxy responds with status 407")
+            expect("wr0ng" not in c.log_text(1), "the proxy's password is in the log")
+            restart(https_proxy=f"http://weir:wr0ng@{proxy.address}", no_proxy="127.0.0.1")
+            wait_for(lambda: verdict(c.offer("first")) == "in", 20, "keys past the proxy")
+            expect_eq(proxy.tunnels, 0, "tunnels with no_proxy")
+            restart(https_proxy=f"http://weir:s3cret@{proxy.address}")
+            wait_for(lambda: verdict(c.offer("first")) == "in", 20, "keys through the proxy")
+            expect(proxy.tunnels > 0, "the proxy was bypassed")
 
 
 @test

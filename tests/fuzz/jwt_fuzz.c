@@ -8,7 +8,7 @@ static const char known[] = "{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\","
 			    "\"x\":\"TXUOK60-hNK22VxNmQmYlYG72l-L3gsPCyoUXkKRoB8\","
 			    "\"y\":\"pVAKi2-cKK34eGpcxnLvCyW3B17XwdYven6fmjqxcB4\"}]}";
 
-static void judge(const struct json_value *claims)
+static void judge(const struct json_t *claims)
 {
 	struct bearer_conf c = { .user_claim = STR("sub"), .skew_s = 30 };
 	struct bearer is;
@@ -24,18 +24,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t n)
 	struct str text = { (const char *)at, n };
 	static struct jwks *keys;
 	struct jwks *own;
-	struct arena a;
 	struct jwt t;
 
 	if (!keys)
 		ASSERT(!jwks_read(STR(known), &keys));
 	if (!jwks_read(text, &own))
 		jwks_put(own);
-	arena_init(&a, JWT_ARENA_BYTES);
-	if (!jwt_read(&a, text, &t)) {
+	if (!jwt_read(text, &t)) {
 		ASSERT(jwt_check(&t, keys));
 		judge(t.claims);
 	}
-	arena_fini(&a);
+	jwt_fini(&t);
 	return 0;
 }

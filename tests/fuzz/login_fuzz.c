@@ -3,6 +3,7 @@
 #include "broker/core/sign_in.h"
 #include "common/base/text.h"
 #include "common/crypto/jaas.h"
+#include "common/env/address.h"
 
 /* The key of no password: the last message would have to find what hashes to it. */
 static struct users *one_user(void)
@@ -47,6 +48,17 @@ static void read_options(struct str text)
 	if (!jaas_read(&a, text, &j))
 		ASSERT(j.module.n > 0 && jaas_get(&j, STR("user_u")).n <= text.n);
 	arena_fini(&a);
+	if (!address_check_web(text))
+		ASSERT(!memchr(text.at, '\n', text.n));
+}
+
+static void read_bearer(struct str message)
+{
+	struct str authzid, jwt;
+
+	if (!sasl_read_bearer(message, &authzid, &jwt) && sasl_authzid_fits(authzid, STR("a,b")))
+		ASSERT(authzid.n == 0 || str_eq(authzid, STR("a,b")) ||
+		       str_eq(authzid, STR("a=2Cb")));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *at, size_t n);
@@ -59,5 +71,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t n)
 	log_in(SASL_SCRAM_512, text);
 	log_in(SASL_PLAIN, text);
 	read_options(text);
+	read_bearer(text);
 	return 0;
 }

@@ -49,10 +49,13 @@ class Provider:
 
 
 class Site(http.server.ThreadingHTTPServer):
-    """Serves a provider's keys in chunks, over TLS if it has a `pem`; or the bytes `instead`, and then nothing."""
+    """Serves a provider's keys in chunks, over TLS if it has a `pem`; or the bytes `instead`, and then nothing.
+    Brokers that start from now on inherit no proxy variable."""
 
     def __init__(self, provider, pem=None):
         super().__init__(("127.0.0.1", 0), Keys)
+        for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
+            del os.environ[name]
         self.provider, self.instead, self.asked = provider, None, 0
         self.url = f"http{'s' if pem else ''}://127.0.0.1:{self.server_port}/keys?of=weir"
         if pem:

@@ -1,6 +1,8 @@
 /* Claims of tokens: for whom, from whom, until when. */
 #include "broker/core/bearer.h"
 
+#include <jansson.h>
+
 #include "tests/lib/test.h"
 
 #define NOW_MS 1700000000000
@@ -12,13 +14,11 @@ static const struct bearer_conf conf = { .audiences = { "kafka, weir", 11 },
 
 static const char *judge(const struct bearer_conf *c, const char *claims, struct bearer *out)
 {
-	static struct arena a; /* texts of the answer are its */
-	struct json_value *v;
-	size_t at;
+	static json_t *v; /* owns the texts of the result */
 
-	arena_fini(&a);
-	arena_init(&a, 1 << 20);
-	EXPECT_OK(json_read(&a, str_of(claims), &v, &at));
+	json_decref(v);
+	v = json_loads(claims, 0, NULL);
+	EXPECT(v != NULL);
 	return bearer_judge(c, v, NOW_MS, out);
 }
 

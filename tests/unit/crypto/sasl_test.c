@@ -82,15 +82,26 @@ TEST(plain_has_three_parts)
 /* RFC 7628, section 4.1. */
 TEST(bearer_has_one_token)
 {
-	struct str jwt;
+	struct str authzid, jwt;
 
 	EXPECT(!sasl_read_bearer(STR("n,a=user@example.com,\1host=server.example.com\1port=143\1"
 				     "auth=Bearer vF9dft4qmTc2Nvb3RlckBhbHRhdmlzdGEuY29tCg==\1\1"),
-				 &jwt));
+				 &authzid, &jwt));
+	EXPECT_STR(authzid, "user@example.com");
 	EXPECT_STR(jwt, "vF9dft4qmTc2Nvb3RlckBhbHRhdmlzdGEuY29tCg==");
-	EXPECT(sasl_read_bearer(STR("n,,\1auth=Basic x\1\1"), &jwt) != NULL);
-	EXPECT(sasl_read_bearer(STR("n,,"), &jwt) != NULL);
-	EXPECT(sasl_read_bearer(STR("\1"), &jwt) != NULL);
+	EXPECT(sasl_read_bearer(STR("n,,\1auth=Basic x\1\1"), &authzid, &jwt) != NULL);
+	EXPECT(sasl_read_bearer(STR("n,bob,\1auth=Bearer x\1\1"), &authzid, &jwt) != NULL);
+	EXPECT(sasl_read_bearer(STR("n,,"), &authzid, &jwt) != NULL);
+	EXPECT(sasl_read_bearer(STR("\1"), &authzid, &jwt) != NULL);
+}
+
+TEST(an_authorization_id_must_be_the_user)
+{
+	EXPECT(sasl_authzid_fits(STR(""), STR("alice")));
+	EXPECT(sasl_authzid_fits(STR("a=b"), STR("a=b")));
+	EXPECT(sasl_authzid_fits(STR("CN=3Da=2CO=3Db"), STR("CN=a,O=b")));
+	EXPECT(!sasl_authzid_fits(STR("alic"), STR("alice")));
+	EXPECT(!sasl_authzid_fits(STR("alice2"), STR("alice")));
 }
 
 TEST(a_client_speaks_each_mechanism)

@@ -72,15 +72,12 @@ TEST(a_url_says_whom_to_dial_and_what_to_ask)
 					     "https://u:p@a/",
 					     "http://a/b c",
 					     "http://a/\r\nX:" };
-	struct web_address u;
 
-	EXPECT(!address_parse_web(STR("https://example.org/a/b?c=d"), &u));
-	EXPECT(u.has_tls && u.at.port == 443 && str_eq(u.path, STR("a/b?c=d")));
-	EXPECT_Z(u.at.host, "example.org");
-	EXPECT(!address_parse_web(STR("http://[::1]"), &u) && !u.has_tls && u.at.port == 80);
-	EXPECT(!address_parse_web(STR("http://[::1]:81/"), &u) && u.at.port == 81);
+	EXPECT(!address_check_web(STR("https://example.org/a/b?c=d")));
+	EXPECT(!address_check_web(STR("http://[::1]")));
+	EXPECT(!address_check_web(STR("http://[::1]:81/")));
 	for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
-		EXPECT(address_parse_web(str_of(wrong[i]), &u) != NULL);
+		EXPECT(address_check_web(str_of(wrong[i])) != NULL);
 	EXPECT(str_eq(address_file(STR("file:///a")), STR("/a")));
 	EXPECT(str_null(address_file(STR("file://a"))));
 }

@@ -175,6 +175,8 @@ TEST(logins_that_nobody_could_pass_are_refused)
 
 	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=GSSAPI", sasl);
 	EXPECT(refused_for(text, "there is no GSSAPI"));
+	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=GSSAPI,PLAIN,SCRAM-SHA-1", sasl);
+	EXPECT(refused_for(text, "there is no SCRAM-SHA-1"));
 	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=PLAIN,OAUTHBEARER", sasl);
 	EXPECT(refused_for(text, "sasl.oauthbearer.jwks.endpoint.url"));
 	snprintf(text, sizeof(text),

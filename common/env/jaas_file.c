@@ -1,0 +1,96 @@
+/* jaas_file.c - plain stdio: this runs once, before there is an env. */
+#include "common/env/jaas_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/base/log.h"
+#include "common/base/utf8_text.h"
+
+#define FILE_BYTES_MAX ((size_t)1 << 20)
+#define BLANKS " \t\r\n"
+
+static bool skip_prefix(struct str *s, struct str prefix)
+{
+	if (s->n < prefix.n || memcmp(s->at, prefix.at, prefix.n) != 0)
+		return false;
+	*s = (struct str){ s->at + prefix.n, s->n - prefix.n };
+	return true;
+}
+
+/* Kafka's scripts split the variable at blanks, and the last -D counts. */
+static struct str find_in_kafka_opts(void)
+{
+	const char *at = getenv("KAFKA_OPTS");
+	struct str path = { 0 };
+
+	while (at && *at) {
+		struct str word = { at, strcspn(at, BLANKS) };
+
+		at += word.n + strspn(at + word.n, BLANKS);
+		if (skip_prefix(&word, STR("-D" JAAS_FILE_OPTION "=")))
+			path = word;
+	}
+	return path;
+}
+
+/* Java also takes "=PATH", which means this file alone, and a file: URL. */
+static char *copy_path(struct str path)
+{
+	(void)skip_prefix(&path, STR("="));
+	if (skip_prefix(&path, STR("file:")))
+		(void)skip_prefix(&path, STR("//"));
+	return memcpy(mem_alloc(path.n + 1), path.at, path.n);
+}
+
+/* Returns NULL, or the cause of the failure. */
+static const char *read_text(struct jaas_file *file)
+{
+	FILE *f = fopen(file->path, "re");
+	const char *cause = NULL;
+	char *bytes;
+	size_t n;
+
+	if (!f)
+		return strerror(errno);
+	bytes = mem_alloc(FILE_BYTES_MAX + 1);
+	n = fread(bytes, 1, FILE_BYTES_MAX + 1, f);
+	if (ferror(f))
+		cause = strerror(errno);
+	else if (n > FILE_BYTES_MAX)
+		cause = "it is longer than 1 MiB";
+	else
+		file->text = utf8_text_decode((struct str){ bytes, n }, &file->n);
+	mem_free(bytes);
+	(void)fclose(f);
+	return cause;
+}
+
+enum err jaas_file_read(struct str option, struct jaas_file *out, char *why, size_t cap)
+{
+	struct str path = option.n > 0 ? option : find_in_kafka_opts();
+	const char *cause;
+
+	*out = (struct jaas_file){ 0 };
+	if (path.n == 0)
+		return ERR_OK;
+	out->path = copy_path(path);
+	cause = read_text(out);
+	if (!cause)
+		return ERR_OK;
+	if (option.n > 0)
+		(void)snprintf(why, cap, JAAS_FILE_OPTION ": cannot read %s: %s", out->path, cause);
+	else
+		log_warn("conf", "the JAAS file named in KAFKA_OPTS cannot be read and is ignored",
+			 F_Z("path", out->path), F_Z("why", cause));
+	jaas_file_free(out);
+	return option.n > 0 ? ERR_IO : ERR_OK;
+}
+
+void jaas_file_free(struct jaas_file *file)
+{
+	mem_free(file->path);
+	mem_free(file->text);
+	*file = (struct jaas_file){ 0 };
+}
