@@ -205,6 +205,7 @@ static void fill_configs(struct req *q, const struct create_topics_request_topic
 		slot->configs[slot->n_configs++] = (struct create_topics_response_config){
 			.name = str_of(topic_conf_rows[i].name),
 			.value = v[0].value,
+			.read_only = topic_conf_is_extension(&topic_conf_rows[i]),
 			.config_source = v[0].source
 		};
 	}

@@ -209,8 +209,12 @@ static void document(struct req *q, const struct conf_row *row, int8_t source,
 {
 	const struct describe_configs_request *in = q->in;
 	bool is_set = source == CONFIG_OF_BROKER || source == CONFIG_OF_CLUSTER, is_kept;
-	const char *excuse;
+	const char *excuse = topic_conf_explain_idle(c->name, c->value);
 
+	if (excuse && in->include_documentation) {
+		c->documentation = arena_printf(&q->arena, "Kept, but without effect: %s.", excuse);
+		return;
+	}
 	if (row && row->dynamic) {
 		c->documentation = in->include_documentation ? str_of(row->doc) : c->documentation;
 		return;
@@ -253,6 +257,8 @@ static void add(struct req *q, struct describe_configs_response_result *out,
 				   : v[0].source == CONFIG_DEFAULT;
 	c->config_type = row ? wire_type(row) : TYPE_STRING;
 	document(q, row, v[0].source, c);
+	if (is_topic)
+		c->read_only = topic_conf_is_extension(row);
 	n -= is_nameless(row, &v[n - 1], is_topic);
 	if (!in->include_synonyms || n == 0 || (n == 1 && str_null(v[0].value)))
 		return;

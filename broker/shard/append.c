@@ -296,6 +296,7 @@ static enum kerr validate(struct append_call *c, struct append_op *op, struct pa
 			(int8_t)(p->conf.compression - TOPIC_UNCOMPRESSED), /* -1: the producer's */
 		.codec_level = level_of(&p->conf),
 		.message_bytes_max = p->conf.max_message_bytes,
+		.decompressed_bytes_max = p->conf.max_decompressed_bytes,
 		.before_max_ms = p->conf.timestamp_before_max_ms,
 		.after_max_ms = p->conf.timestamp_after_max_ms,
 	};

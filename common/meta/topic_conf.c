@@ -3,8 +3,9 @@
  * Names, defaults, ranges and broker synonyms are those of Kafka 4.x's topic configs.  A row's
  * `name` is the topic's config, its `alias` the broker option that gives the default.
  *
- * Accepted and shown, but without effect so far, because there is no tiered storage: the
- * local.retention.* and remote.*. */
+ * Every topic config of Kafka has a row, because a tool that copies topics loses all configs when
+ * one is refused.  Those of tiered storage and share groups are idle: stored and shown, without
+ * effect. */
 #include "common/meta/topic_conf.h"
 
 #include <stdio.h>
@@ -55,6 +56,10 @@ const struct conf_row topic_conf_rows[] = {
 	    "Level for compression.type=zstd."),
 	I64("delete.retention.ms", "log.cleaner.delete.retention.ms", delete_retention_ms, 0, MANY,
 	    "86400000", "How long a compacted topic keeps the marker of a deleted key."),
+	BOOL("errors.deadletterqueue.group.enable", NULL, is_dead_letter_queue, "false",
+	     "Let share groups write undeliverable records to the topic. Accepted, without effect "
+	     "yet.",
+	     .is_idle = true),
 	I64("file.delete.delay.ms", "log.segment.delete.delay.ms", file_delete_delay_ms, 0, MANY,
 	    "60000", "How long a deleted segment's files stay on disk.", "0|100|60000"),
 	ENUM("flush.ack", "log.flush.ack", flush_ack, "none,fsync", "none",
@@ -85,6 +90,10 @@ const struct conf_row topic_conf_rows[] = {
 	    .is_idle = true),
 	I64("max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", max_compaction_lag_ms, 1,
 	    MANY, NEVER, "A record is compacted at the latest after this time."),
+	I32("max.decompressed.message.bytes", "max.decompressed.message.bytes",
+	    max_decompressed_bytes, 1, INT32_MAX - 8, "2147483639",
+	    "The largest record that is accepted in a compressed batch, measured after "
+	    "decompression."),
 	I32("max.message.bytes", "message.max.bytes", max_message_bytes, 0, INT32_MAX, "1048588",
 	    "The largest record batch that is accepted."),
 	I64("message.timestamp.after.max.ms", "log.message.timestamp.after.max.ms",
@@ -108,6 +117,15 @@ const struct conf_row topic_conf_rows[] = {
 	BOOL("preallocate", "log.preallocate", preallocate, "false",
 	     "Reserve the room of a whole segment before its first record, if the disk can spare "
 	     "it."),
+	I64("remote.copy.lag.bytes", "log.remote.copy.lag.bytes", remote_copy_lag_bytes, -1, MANY,
+	    "-1",
+	    "With tiered storage: copy a segment once this many bytes follow it. Accepted, without "
+	    "effect yet.",
+	    .is_idle = true),
+	I64("remote.copy.lag.ms", "log.remote.copy.lag.ms", remote_copy_lag_ms, -1, MANY, "0",
+	    "With tiered storage: copy a segment once it is this old. Accepted, without effect "
+	    "yet.",
+	    .is_idle = true),
 	BOOL("remote.log.copy.disable", NULL, remote_copy_disabled, "false",
 	     "With tiered storage: stop copying. Accepted, without effect yet.", .is_idle = true),
 	BOOL("remote.log.delete.on.disable", NULL, remote_delete_on_disable, "false",
@@ -243,6 +261,22 @@ bool topic_conf_throttles(struct str list, int32_t partition, int32_t broker)
 bool topic_conf_is_shared(const struct conf_row *row)
 {
 	return strcmp(row->name, "min.insync.replicas") == 0;
+}
+
+bool topic_conf_is_extension(const struct conf_row *row)
+{
+	return strcmp(row->name, "flush.ack") == 0 || strcmp(row->name, RESTORE_CONFIG) == 0;
+}
+
+const char *topic_conf_explain_idle(struct str name, struct str value)
+{
+	const struct conf_row *row = topic_conf_row(name);
+
+	if (row == NULL || !row->is_idle || str_null(value) ||
+	    str_same(str_trim(value), str_of(row->def)))
+		return NULL;
+	return row->at == AT(is_dead_letter_queue) ? "Weir has no share groups"
+						   : "Weir has no tiered storage";
 }
 
 enum retention_option topic_conf_retention_option(const struct conf_row *row)

@@ -37,12 +37,13 @@ struct topic_conf {
 	int64_t retention_bytes, retention_ms;
 	int64_t segment_ms, segment_jitter_ms;
 	int64_t local_retention_bytes, local_retention_ms;
+	int64_t remote_copy_lag_bytes, remote_copy_lag_ms;
 	double min_cleanable_dirty_ratio;
 	int32_t index_interval_bytes, max_message_bytes, min_insync_replicas;
-	int32_t segment_bytes, segment_index_bytes;
+	int32_t segment_bytes, segment_index_bytes, max_decompressed_bytes;
 	int32_t compression, timestamp_type, flush_ack; /* the enums above */
 	int32_t gzip_level, lz4_level, zstd_level;
-	bool preallocate, unclean_election;
+	bool preallocate, unclean_election, is_dead_letter_queue;
 	bool remote_storage, remote_copy_disabled, remote_delete_on_disable;
 	bool is_deleted, is_compacted;           /* cleanup.policy */
 	struct str cleanup_policy; /* only of an options file; see topic_conf_settle */
@@ -57,6 +58,11 @@ extern const int topic_conf_n_rows;
 
 const struct conf_row *topic_conf_row(struct str name);          /* NULL: no such topic config */
 bool topic_conf_is_shared(const struct conf_row *);      /* never of one broker: see above */
+/* Whether Kafka lacks this topic config.  Responses mark it read-only, so that MirrorMaker and
+ * other tools leave it out when they copy a topic; it can be changed nevertheless. */
+bool topic_conf_is_extension(const struct conf_row *);
+/* Why this value of a topic config has no effect.  NULL: it has one, or is the default. */
+const char *topic_conf_explain_idle(struct str name, struct str value);
 /* RETENTION_OPTIONS: the row does not decide when data is removed. */
 enum retention_option topic_conf_retention_option(const struct conf_row *);
 /* Does the value fit?  why: one sentence with the way out. */

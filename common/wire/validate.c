@@ -16,6 +16,7 @@
 
 #include "common/wire/codec.h"
 #include "common/wire/marker.h"
+#include "common/wire/reader.h"
 
 #define NO_TIMESTAMP (-1)
 #define GROWTH 20            /* bytes by which rewriting can make a record longer */
@@ -40,6 +41,7 @@ static bool validate_header(struct validate_result *);
 static bool validate_records(struct validator *, const struct validate_rules *, int64_t now_ms,
 			     struct validate_result *, struct findings *);
 static bool inflate_records(struct validator *, struct validate_result *, struct findings *);
+static bool validate_sizes(const struct validate_rules *, struct str, struct validate_result *);
 static bool is_fine(const struct validate_rules *, const struct record_scan *, int64_t now_ms);
 static bool refuse_records(const struct validate_rules *, int64_t now_ms, struct str records,
 			   struct validate_result *);
@@ -245,11 +247,37 @@ static bool validate_records(struct validator *v, const struct validate_rules *r
 		return refuse(out, KERR_INVALID_RECORD,
 			      "the records are malformed, or not the %d that the header says",
 			      out->batch.n_records);
+	if (codec_of(&out->batch) != CODEC_NONE && !validate_sizes(rules, found->records, out))
+		return false;
 	found->max_timestamp_ms = scan.max_timestamp_ms;
 	found->offsets_wrong = scan.offsets_wrong;
 	if (is_fine(rules, &scan, now_ms))
 		return true;
 	return refuse_records(rules, now_ms, found->records, out);
+}
+
+/* As in Kafka, a record's size is the length that precedes it.  The walk ends as soon as the rest
+ * is within the limit, so with the default it never begins. */
+static bool validate_sizes(const struct validate_rules *rules, struct str records,
+			   struct validate_result *out)
+{
+	int32_t max = rules->decompressed_bytes_max;
+	struct reader r;
+
+	if (max == 0 || records.n <= (size_t)max)
+		return true;
+	reader_init(&r, records.at, records.n);
+	for (int32_t i = 0; reader_left(&r) > (size_t)max; i++) {
+		int32_t size = reader_varint(&r);
+
+		if (size > max)
+			return refuse(out, KERR_INVALID_RECORD,
+				      "record %d has %d bytes after decompression, "
+				      "max.decompressed.message.bytes allows %d",
+				      i, size, max);
+		(void)reader_take(&r, (size_t)size);
+	}
+	return true;
 }
 
 static bool is_fine(const struct validate_rules *rules, const struct record_scan *scan,

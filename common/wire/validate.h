@@ -19,6 +19,7 @@ struct validate_rules {
 	int8_t codec;                        /* compression.type; -1: producer's */
 	int32_t codec_level;                 /* or CODEC_LEVEL_DEFAULT */
 	int32_t message_bytes_max;           /* max.message.bytes */
+	int32_t decompressed_bytes_max;      /* max.decompressed.message.bytes; 0: no limit */
 	int64_t before_max_ms, after_max_ms; /* message.timestamp.{before,after}.max.ms */
 };
 

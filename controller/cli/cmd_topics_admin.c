@@ -385,6 +385,8 @@ static int report_with_users(struct cli *cli, const char *verb, const Weir__Resp
 					     "%s", t->name ? t->name : "?");
 		else if (out_is_for_people(cli))
 			print_sentence(t, result);
+		if (t->code == KERR_NONE && t->message)
+			fprintf(stderr, "note: %s: %s\n", t->name ? t->name : "?", t->message);
 		if (known && out_is_for_people(cli))
 			topic_users_print(cli, users, known);
 		n_failed += failed;

@@ -72,6 +72,7 @@ enum err configs_ask(struct cli *cli, const struct view *v, const struct config_
 	struct describe_configs_request_resource one;
 	struct describe_configs_request in;
 	int32_t id = -1;
+	enum err e;
 
 	schema_init(&describe_configs_request_schema, &in);
 	schema_init(&describe_configs_request_resource_schema, &one);
@@ -83,11 +84,16 @@ enum err configs_ask(struct cli *cli, const struct view *v, const struct config_
 	in.include_synonyms = in.include_documentation = true;
 	if (r->type == RESOURCE_BROKER && parse_i32(str_of(r->name), &id))
 		id = -1;
-	return ask_any(cli, v->image, id,
-		       &(struct kafka_call){ API_DESCRIBE_CONFIGS, DESCRIBE_VERSION,
-					     &describe_configs_request_schema,
-					     &describe_configs_response_schema, &in, out },
-		       ASK_MS);
+	e = ask_any(cli, v->image, id,
+		    &(struct kafka_call){ API_DESCRIBE_CONFIGS, DESCRIBE_VERSION,
+					  &describe_configs_request_schema,
+					  &describe_configs_response_schema, &in, out },
+		    ASK_MS);
+	/* Every topic config can be changed: see topic_conf_is_extension. */
+	if (!e && r->type == RESOURCE_TOPIC && out->n_results > 0)
+		for (int32_t i = 0; i < out->results[0].n_configs; i++)
+			out->results[0].configs[i].read_only = false;
+	return e;
 }
 
 void configs_learn_cleanup(struct cli *cli, struct view *v, const char *topic)

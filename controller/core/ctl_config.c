@@ -508,6 +508,16 @@ char *config_warning(struct ctl_result *r, const struct topic_conf *c, int32_t r
 			       "min.insync.replicas is %d but the topic has %d replica(s): every "
 			       "write with acks=all will be refused.",
 			       c->min_insync_replicas, replication_factor);
+	for (int i = 0; i < topic_conf_n_rows; i++) {
+		const struct conf_row *row = &topic_conf_rows[i];
+		const char *excuse;
+		char tmp[32];
+
+		if (row->is_idle &&
+		    (excuse = topic_conf_explain_idle(str_of(row->name),
+						      topic_conf_text(c, row, tmp, sizeof(tmp)))))
+			return zprintf(r, "%s is kept, but has no effect: %s", row->name, excuse);
+	}
 	return NULL;
 }
 

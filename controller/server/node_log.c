@@ -4,11 +4,13 @@
 
 #include "common/base/log.h"
 #include "common/base/uuid_pb.h"
+#include "common/meta/topic_conf.h"
 #include "controller/server/node.h"
 
 static void log_broker_change(const struct image *, const Weir__BrokerChangeRecord *);
 static void log_topic_remove(const struct image *, const Weir__TopicRemoveRecord *, struct who);
 static struct log_field asked_by(struct who);
+static void warn_of_idle_config(const Weir__ConfigRecord *);
 static void log_partition_change(const struct image *, const Weir__PartitionChangeRecord *);
 
 /* Level info for what an operator did or must know, warn where records may be lost. */
@@ -36,6 +38,7 @@ void node_log_record(const struct image *before, const Weir__MetadataRecord *m, 
 		log_partition_change(before, m->partition_change);
 		break;
 	case WEIR__METADATA_RECORD__BODY_CONFIG:
+		warn_of_idle_config(m->config);
 		log_info("controller", m->config->value != NULL ? "config set" : "config removed",
 			 F_I64("resource_type", m->config->resource_type),
 			 F_Z("resource", m->config->resource), F_Z("name", m->config->name),
@@ -64,6 +67,16 @@ static void log_broker_change(const struct image *before, const Weir__BrokerChan
 			 F_Z("reason", m->reason));
 	else
 		log_info("controller", "broker is shutting down", F_I64("broker", m->id));
+}
+
+/* Kafka's clients drop the remark in a successful response, so the log has it too. */
+static void warn_of_idle_config(const Weir__ConfigRecord *m)
+{
+	const char *why = topic_conf_explain_idle(str_of(m->name), str_of(m->value));
+
+	if (m->resource_type == IMAGE_TOPIC && why != NULL)
+		log_warn("controller", "topic config has no effect", F_Z("topic", m->resource),
+			 F_Z("name", m->name), F_Z("why", why));
 }
 
 /* A broker's or controller's own doing has no such field. */

@@ -93,6 +93,18 @@ TEST(values_are_checked_against_their_rows)
 	EXPECT_Z(why, "Unknown topic config name: retention.mss; did you mean retention.ms?");
 }
 
+TEST(an_idle_config_is_explained_unless_it_has_its_default)
+{
+	EXPECT(fits("remote.copy.lag.ms", "-1") && !fits("remote.copy.lag.bytes", "-2"));
+	EXPECT_Z(topic_conf_explain_idle(STR("remote.copy.lag.ms"), STR("5")),
+		 "Weir has no tiered storage");
+	EXPECT_Z(topic_conf_explain_idle(STR("errors.deadletterqueue.group.enable"), STR("true")),
+		 "Weir has no share groups");
+	EXPECT(!topic_conf_explain_idle(STR("errors.deadletterqueue.group.enable"), STR("FALSE")));
+	EXPECT(!topic_conf_explain_idle(STR("remote.copy.lag.ms"), (struct str){ 0 }));
+	EXPECT(!topic_conf_explain_idle(STR("max.decompressed.message.bytes"), STR("5")));
+}
+
 TEST(an_override_beats_the_cluster_which_beats_the_file)
 {
 	struct image *im = one_topic(2);

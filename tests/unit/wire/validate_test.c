@@ -187,6 +187,25 @@ TEST(size_and_zstd_rules)
 	done();
 }
 
+TEST(each_record_of_a_compressed_batch_is_limited_after_decompression)
+{
+	struct validate_rules rules = rules_of_a_plain_topic();
+	/* One record, without the header of its batch and its own length. */
+	int32_t size = (int32_t)make_batch(1, true).n - BATCH_HEADER_BYTES - 1;
+
+	for (int codec = CODEC_NONE + 1; codec < CODECS; codec++) {
+		rules.decompressed_bytes_max = size;
+		EXPECT_EQ(run(rules, pack(make_batch(64, true), codec)), KERR_NONE);
+		/* From the 65th on, the deltas of time and offset take a byte more each. */
+		EXPECT_EQ(run(rules, pack(make_batch(65, true), codec)), KERR_INVALID_RECORD);
+		EXPECT(strstr(out.text, "record 64 ") && strstr(out.text, "max.decompressed"));
+		rules.decompressed_bytes_max = size - 1;
+		EXPECT_EQ(run(rules, pack(make_batch(1, true), codec)), KERR_INVALID_RECORD);
+	}
+	EXPECT_EQ(run(rules, make_batch(1, true)), KERR_NONE);
+	done();
+}
+
 TEST(compacted_topic_wants_keys)
 {
 	struct validate_rules rules = rules_of_a_plain_topic();
