@@ -180,6 +180,7 @@ enum err topic_conf_check(struct str name, struct str value, char *why, size_t c
 	struct topic_conf v = { 0 };
 	struct text t;
 	double f;
+	int64_t n;
 	enum err e;
 
 	text_init(&t, why, cap);
@@ -191,6 +192,8 @@ enum err topic_conf_check(struct str name, struct str value, char *why, size_t c
 			text_printf(&t, "; did you mean %s?", near);
 		return ERR_NOT_FOUND;
 	}
+	if (row->at == AT(retention_bytes) && parse_i64(str_trim(value), &n) == ERR_OK && n < 0)
+		return ERR_OK; /* as in Kafka, any negative number means no limit */
 	if ((e = conf_check(row, value, why, cap)) != ERR_OK)
 		return e;
 	if (row->at == AT(cleanup_policy) && !policy_of(value, &v.is_deleted, &v.is_compacted)) {
@@ -312,8 +315,10 @@ enum err topic_conf_check_default(struct str broker_name, struct str value, char
 
 		if (!row->alias || !str_eq(str_of(row->alias), broker_name))
 			continue;
-		if (!keeps_nothing_at_zero(row) || parse_i64(str_trim(value), &n) || n != 0)
+		if (!keeps_nothing_at_zero(row) || parse_i64(str_trim(value), &n) || n > 0)
 			return topic_conf_check(str_of(row->name), value, why, cap);
+		if (n < 0) /* brokers compare these defaults, so "no limit" has one spelling */
+			return conf_check(row, value, why, cap);
 		snprintf(why, cap, "%s=0: %s", row->alias, TOPIC_CONF_KEEPS_NOTHING);
 		return ERR_LIMIT;
 	}

@@ -29,8 +29,9 @@ def the_decompressed_size_of_a_record_is_limited() -> None:
     with Cluster(brokers=1, conf={"max.decompressed.message.bytes": 5000}) as c:
         c.create("t", rf=1)
         produce = functools.partial(produce_record, c, "t")
-        expect_eq(produce("zstd", 4900), 0, "a record below the broker's default")
-        expect_eq(produce("zstd", 5100), KafkaError.INVALID_RECORD, "a record above it")
+        # As in Kafka, seven bytes of this record's framing count.
+        expect_eq(produce("zstd", 4993), 0, "a record at the broker's limit")
+        expect_eq(produce("zstd", 4994), KafkaError.INVALID_RECORD, "a record above it")
         expect_eq(produce("none", 5100), 0, "an uncompressed record above it")
         c.weir("configs", "set", "topics/t", "max.decompressed.message.bytes=6000")
         expect_eq(produce("gzip", 5100), 0, "a record below the topic's limit")

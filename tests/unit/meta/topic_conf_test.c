@@ -84,7 +84,9 @@ TEST(values_are_checked_against_their_rows)
 	       !fits("min.cleanable.dirty.ratio", "1.5"));
 	EXPECT(fits("compression.type", "zstd") && !fits("compression.type", "lzma"));
 	EXPECT(!fits("min.insync.replicas", "0") && !fits("segment.bytes", "100"));
-	EXPECT(fits("internal.segment.bytes", "1000"));
+	EXPECT(fits("internal.segment.bytes", "1000") && fits("retention.bytes", "-2"));
+	EXPECT_EQ(topic_conf_check_default(STR("log.retention.bytes"), STR("-2"), why, sizeof(why)),
+		  ERR_LIMIT);
 	EXPECT(fits("remote.storage.enable", "false") && !fits("remote.storage.enable", "true"));
 	EXPECT(!fits("log.retention.ms", "5"));
 	EXPECT(!fits("compression.gzip.level", "0"));
