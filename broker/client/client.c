@@ -31,6 +31,7 @@
 #define FREE_REQS_MAX 256
 #define DRAIN_MS 300        /* what is unanswered then is cut off */
 #define BUSY_MS 30          /* since it asked: it will soon ask again */
+#define IMAGE_WAIT_MS 1000  /* of a request, for the broker's first metadata */
 #define REFUSED_MS_MAX 1000 /* a connection too many of an address, before it is closed */
 
 static void on_up(void *arg, struct conn *);
@@ -40,6 +41,7 @@ static void on_drained(void *arg, struct conn *);
 static struct req *req_new(struct client *, struct buf *frame);
 static void req_free(struct req *);
 static bool is_turned_away(const struct req *);
+static bool lacks_image(const struct req *);
 static void refuse(struct req *);
 static void pump(struct client *);
 static void hurry(struct req *);
@@ -162,6 +164,8 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 		refuse(q);
 		return;
 	}
+	if (lacks_image(q) && !c->home->image_wait.set)
+		timer_after_ms(q->shard->env, &c->home->image_wait, IMAGE_WAIT_MS);
 	list_push_back(&c->waiting, &q->node);
 	pump(c);
 }
@@ -173,6 +177,8 @@ static bool is_turned_away(const struct req *q)
 {
 	int16_t key = q->head.api_key;
 
+	if (q->shard->clients->is_image_overdue && lacks_image(q))
+		return true;
 	if (!atomic_load(&q->shard->broker->is_isolated) || is_greeting(key) ||
 	    key == API_DESCRIBE_CLUSTER)
 		return false;
@@ -381,8 +387,22 @@ void client_resume(struct client *c)
  * the cluster is empty. */
 static void image_adopted(struct shard *s)
 {
+	timer_clear(s->env, &s->clients->image_wait);
 	LIST_FOR (c, &s->clients->all, struct client, node)
 		client_resume(c);
+}
+
+/* The controller refuses this broker or cannot be reached, perhaps for good.  A closed connection
+ * sends a client to its next bootstrap server at once. */
+static void on_image_overdue(void *arg)
+{
+	struct clients *a = arg;
+
+	log_info("client", "no metadata from a controller yet: closing client connections");
+	a->is_image_overdue = true;
+	LIST_FOR (c, &a->all, struct client, node)
+		if (!list_empty(&c->waiting))
+			client_close(c);
 }
 
 /* A long poll holds up what its client sent after it: end it, as far as it can be. */
@@ -397,8 +417,10 @@ static void hurry(struct req *q)
 
 /* ApiVersions 5 asks "are you of my cluster?" (KIP-1242), which is known by the first image.  Told
  * no by the coordinator of its transaction, the Java client sleeps for request.timeout.ms. */
-static bool needs_image(const struct req *q)
+static bool lacks_image(const struct req *q)
 {
+	if (q->shard->image)
+		return false;
 	/* No image will come before a recovery, and `weir` needs this broker's help for that. */
 	if (q->head.api_key == API_WEIR_CONTROL)
 		return !atomic_load(&q->shard->broker->has_refused_metadata);
@@ -411,8 +433,7 @@ static bool may_start(const struct client *c, const struct req *q)
 {
 	const struct req *before = first_of(&c->started);
 
-	if (c->state == CLIENT_MOVING || c->throttled_until_ms ||
-	    (!c->home->shard->image && needs_image(q)))
+	if (c->state == CLIENT_MOVING || c->throttled_until_ms || lacks_image(q))
 		return false;
 	/* One that does not overlap runs alone, so the first that runs speaks for all. */
 	return !before || (q->api->flags == API_OVERLAPS && before->api->flags == API_OVERLAPS);
@@ -535,6 +556,7 @@ struct clients *clients_new(struct shard *s, const struct api_table *table)
 	list_init(&a->own);
 	list_init(&a->logins);
 	timer_init(&a->drain, on_drain, a);
+	timer_init(&a->image_wait, on_image_overdue, a);
 	s->image_adopted = image_adopted;
 	s->users_changed = login_review;
 	s->close_clients = close_clients;
@@ -580,6 +602,7 @@ void clients_stop(struct clients *a)
 {
 	a->is_stopping = true;
 	timer_clear(a->shard->env, &a->drain);
+	timer_clear(a->shard->env, &a->image_wait);
 	client_idle_stop(a);
 	close_clients(a->shard);
 	LIST_FOR (q, &a->own, struct req, node)

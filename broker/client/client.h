@@ -32,6 +32,8 @@ struct clients {
 	void (*drained)(void *arg);
 	void *drained_arg;
 	bool is_stopping;
+	struct timer image_wait; /* runs while requests wait for the first image */
+	bool is_image_overdue;   /* it has run out: such requests close their connection */
 };
 /* From one to the next in this order, but a client that has moved is at home again. */
 enum client_state {

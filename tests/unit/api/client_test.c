@@ -51,6 +51,20 @@ TEST(replies_leave_in_the_order_of_the_requests)
 	api_rig_end(&r);
 }
 
+TEST(a_request_waits_for_the_first_image_only_for_a_while)
+{
+	struct api_rig r;
+
+	api_rig_begin(&r);
+	ask(&r, API_METADATA, 1, 1);
+	fake_env_pass(&r.fake, 500);
+	EXPECT(!r.conn.is_finished);
+	fake_env_pass(&r.fake, 1000);
+	EXPECT(r.conn.is_finished);
+	EXPECT_EQ(r.conn.n_sent, 0);
+	api_rig_end(&r);
+}
+
 TEST(versions_are_told_before_anything_else_is_known)
 {
 	struct api_rig r;
