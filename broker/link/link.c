@@ -155,7 +155,8 @@ static void rest(struct ctllink *l)
 	timer_after_ms(l->env, &l->retry, pause_ms(l));
 }
 
-/* When all have been asked, then every COMPLAIN_EVERY_US: a controller may be away for long. */
+/* When all have been asked, then every COMPLAIN_EVERY_US: a controller may be away for long.  Only
+ * then is it a warning, because every election and every restart of a controller begins so. */
 static void complain(struct ctllink *l)
 {
 	int64_t now_us = env_mono_us(l->env);
@@ -164,9 +165,9 @@ static void complain(struct ctllink *l)
 	if (l->tries < n || (l->tries > n && now_us < l->complained_us + COMPLAIN_EVERY_US))
 		return;
 	l->complained_us = now_us;
-	log_warn("controller", "no active controller, trying again",
-		 F_Z("controller", l->addr.host), F_I64("port", l->addr.port),
-		 F_Z("why", l->ended ? err_text(l->ended) : l->refusal));
+	log_warn_if(l->tries > n, "controller", "no active controller, trying again",
+		    F_Z("controller", l->addr.host), F_I64("port", l->addr.port),
+		    F_Z("why", l->ended ? err_text(l->ended) : l->refusal));
 }
 
 /* Behind the one that was tried last, hint or not: it comes last in this round. */
@@ -215,7 +216,7 @@ static void on_down(void *arg, struct rpc *rpc, enum err why)
 	(void)rpc;
 	l->ended = why;
 	if (l->state == CTL_REGISTERED)
-		log_warn("controller", "the connection closed", F_Z("why", err_text(why)));
+		log_info("controller", "the connection closed", F_Z("why", err_text(why)));
 	rest(l);
 }
 

@@ -100,7 +100,7 @@ static enum follow_verdict refused(struct partition *p, int16_t code)
 		return FOLLOW_ASK_RANGE;
 	if (code == KERR_FENCED_LEADER_EPOCH) {
 		MARK(follower_fenced);
-		log_warn("follow", "fenced by the leader, waiting for metadata",
+		log_info("follow", "fenced by the leader, waiting for metadata",
 			 F_Z("partition", p->dir_name),
 			 F_I64("leader_epoch", p->replica.leader_epoch),
 			 F_I64("leader", p->replica.leader));
@@ -300,9 +300,10 @@ enum follow_verdict follow_fit_range(struct partition *p, int64_t leader_start, 
 		return FOLLOW_REST;
 	if (leader_start <= end)
 		return FOLLOW_GO_ON;
-	log_warn("follow", "behind the leader's log start: begin again there",
-		 F_Z("partition", p->dir_name), F_I64("log_end", end),
-		 F_I64("leader_start", leader_start));
+	/* A new replica of a partition whose oldest records are deleted always begins so. */
+	log_warn_if(end > 0, "follow", "behind the leader's log start: begin again there",
+		    F_Z("partition", p->dir_name), F_I64("log_end", end),
+		    F_I64("leader_start", leader_start));
 	MARK(follower_begins_at_the_leaders_start);
 	return judge_discard(p, discard_whole_log(p, leader_start, behind_leader), end);
 }

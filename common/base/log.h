@@ -36,6 +36,9 @@ void log_write(enum log_level, const char *sub, const char *msg, const struct lo
 #define log_warn(sub, ...)  LOG_LINE(LOG_WARN, sub, __VA_ARGS__, F_END)
 #define log_info(sub, ...)  LOG_LINE(LOG_INFO, sub, __VA_ARGS__, F_END)
 #define log_debug(sub, ...) LOG_LINE(LOG_DEBUG, sub, __VA_ARGS__, F_END)
+/* For an event that is routine in some circumstances: then it is logged as info. */
+#define log_warn_if(is_unusual, sub, ...)                                                          \
+	LOG_LINE((is_unusual) ? LOG_WARN : LOG_INFO, sub, __VA_ARGS__, F_END)
 
 void log_set_level(enum log_level); /* of all areas */
 /* Of lines that came again and again, the last ones, when nothing has followed them for a second;

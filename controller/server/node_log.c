@@ -53,6 +53,8 @@ static void log_broker_change(const struct image *before, const Weir__BrokerChan
 	/* A broker's partitions change in the records before this one, so what its fencing cost
 	 * counts. */
 	int32_t led = 0;
+	const struct image_broker *b = image_broker(before, m->id);
+	bool is_planned = m->has_held || (b != NULL && b->in_controlled_shutdown);
 
 	for (int32_t i = 0; i < before->n_topics; i++)
 		for (int32_t p = 0; p < before->topics[i]->n_partitions; p++)
@@ -60,8 +62,8 @@ static void log_broker_change(const struct image *before, const Weir__BrokerChan
 	if (m->has_held && !m->held)
 		log_info("controller", "broker is let in again", F_I64("broker", m->id));
 	else if (m->has_fenced && m->fenced)
-		log_warn("controller", "broker fenced", F_I64("broker", m->id),
-			 F_Z("reason", m->reason), F_I64("leaderless_partitions", led));
+		log_warn_if(!is_planned, "controller", "broker fenced", F_I64("broker", m->id),
+			    F_Z("reason", m->reason), F_I64("leaderless_partitions", led));
 	else if (m->has_fenced)
 		log_info("controller", "broker unfenced", F_I64("broker", m->id),
 			 F_Z("reason", m->reason));

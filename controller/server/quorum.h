@@ -109,6 +109,8 @@ const char *quorum_leader_behind(const struct quorum *); /* as the leader announ
 /* The leader hands over to the best of the others.  True: it is under way, or soon may be; the role
  * changes, or it is asked again. */
 bool quorum_hand_over(struct quorum *);
+/* Whether an operator's transfer of the leadership began the current term. */
+bool quorum_was_transferred(const struct quorum *);
 void quorum_why(struct quorum *, struct text *); /* nobody leads: the reason, for an operator */
 /* is that controller there, as seen here */
 bool quorum_hears_of(const struct quorum *, int32_t id);

@@ -83,10 +83,17 @@ static void transfer(struct change *c, int32_t to)
 	}
 	list_remove(&c->in_quorum);
 	verdict = quorum_step(c->quorum, &ev);
-	if (verdict == RAFT_OK)
-		finish(c, KERR_NONE, NULL);
-	else
+	if (verdict != RAFT_OK) {
 		finish(c, KERR_INVALID_REQUEST, raft_verdict_text(verdict));
+		return;
+	}
+	c->quorum->successor_term = quorum_term(c->quorum) + 1;
+	finish(c, KERR_NONE, NULL);
+}
+
+bool quorum_was_transferred(const struct quorum *q)
+{
+	return q->successor_term == quorum_term(q);
 }
 
 bool quorum_hand_over(struct quorum *q)

@@ -56,6 +56,7 @@ struct quorum {
 	void *arg;
 	struct mlog *log;
 	enum quorum_phase phase;
+	int64_t successor_term; /* the term after our last transfer of the leadership */
 	struct quorum_traffic traffic;
 	struct raft raft;
 	struct raft_effects fx;

@@ -133,8 +133,11 @@ static void on_role(void *arg)
 
 void node_resign(struct node *n)
 {
-	log_warn("controller", "not active any more", F_I64("term", quorum_term(n->quorum)),
-		 F_I64("active", quorum_leader(n->quorum)));
+	bool is_planned = n->left != NULL || quorum_was_transferred(n->quorum);
+
+	log_warn_if(!is_planned, "controller", "not active any more",
+		    F_I64("term", quorum_term(n->quorum)),
+		    F_I64("active", quorum_leader(n->quorum)));
 	n->is_active = false;
 	timer_clear(n->env, &n->rebalance);
 	timer_clear(n->env, &n->leaderless);
