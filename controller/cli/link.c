@@ -11,12 +11,11 @@
 #include "common/rpc/frame.h"
 #include "common/rpc/proof.h"
 #include "common/wire/kerr.h"
+#include "controller/cli/apache_kafka.h"
 #include "controller/cli/brokers_say.h"
 #include "controller/cli/kafka_client.h"
-#include "controller/cli/local.h"
-#include "controller/cli/local_secure.h"
+#include "controller/cli/link_targets.h"
 #include "controller/cli/out.h"
-#include "controller/cli/profile.h"
 #include "controller/cli/saved.h"
 #include "controller/cli/secret.h"
 #include "controller/cli/sight.h"
@@ -28,23 +27,16 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-/* Addresses tried; how long each may take to answer; what the way adds to a
- * request's own timeout. */
-#define TARGETS_MAX 32
+/* How long each address may take to answer; what the way adds to a request's own timeout. */
 #define PROBE_MS 2000
 #define ASK_AGAIN_MS 50
 #define AGAIN_MS 300
 #define ALIVE_MS 1000
 #define ANSWER_SPARE_MS 2000 /* beyond the request's own timeout */
 #define PAUSE_SHARE 10       /* of the time waited so far: what the next try waits for */
-#define CONTROLLER_PORT 9093
-#define BROKER_PORT 9092
 #define WHY_BYTES 400
+#define NOT_SERVING "too many clients, or a broker that no controller has accepted (see its log)"
 
-struct target {
-	struct addr addr;
-	bool is_controller;
-};
 /* What it says of itself lies in its own memory: it outlives the question that it was made for. */
 struct cli_link {
 	struct arena mem;
@@ -55,6 +47,7 @@ struct cli_link {
 	bool is_read;           /* the snapshot has been asked for; its answer is on the way */
 	Weir__Response *probed; /* what it said when it was found; until the first question */
 	bool is_orphan;         /* a broker that reaches no controller: it says what it knows */
+	bool is_kafka;          /* an orphan that is no Weir: apache_kafka.h */
 	const char *why_orphan; /* the sentence for what it cannot do */
 	const char *refusal;    /* of the last controller it reached, in its words; or NULL */
 	Weir__Snapshot *snapshot;
@@ -152,7 +145,8 @@ static int call(struct cli *cli, const Weir__Request *request, const char *what,
 		if (!cli->link && (code = connect_any(cli, what)))
 			return code;
 		if (cli->link->is_orphan) {
-			if (is_look(request) || cli_now_ms() >= began_ms + patience_ms_of(cli))
+			if (is_look(request) || cli->link->is_kafka ||
+			    cli_now_ms() >= began_ms + patience_ms_of(cli))
 				return ask_orphan(cli, request, what, out);
 			drop_link(cli); /* a controller may be on its way */
 			continue;
@@ -260,59 +254,6 @@ void link_close(struct cli_link *link)
 }
 
 /* ---- choosing whom to ask ------------------------------------------------------------------ */
-
-static bool add_targets(struct cli *cli, struct str list, bool is_controller, struct target *to,
-			int *n)
-{
-	struct str one;
-
-	while (*n < TARGETS_MAX && str_cut(&list, ',', &one)) {
-		if (!addr_parse(cli, one, is_controller ? CONTROLLER_PORT : BROKER_PORT,
-				&to[*n].addr)) {
-			cli_fail(cli, CLI_USAGE, "%.*s is no address: write host:port", (int)one.n,
-				 one.at);
-			return false;
-		}
-		to[(*n)++].is_controller = is_controller;
-	}
-	return true;
-}
-
-/* Those of the cluster that `weir local env` has named, if it is the one that is asked. */
-static bool add_local_controllers(struct cli *cli, const char *brokers, struct target *to, int *n)
-{
-	struct local l;
-
-	if (!getenv("WEIR_LOCAL_DIR"))
-		return true;
-	local_init(&l, cli);
-	return !local_exists(&l) || local_open(&l) || strcmp(local_bootstrap(&l), brokers) != 0 ||
-	       add_targets(cli, str_of(local_controllers(&l)), true, to, n);
-}
-
-/* A local cluster's controllers come after its brokers, for the day when no broker is up. */
-static bool find_targets(struct cli *cli, struct target *to, int *n)
-{
-	const char *controller = cli_flag(cli, "controller"), *brokers = cli_flag(cli, "bootstrap");
-	struct profile local;
-
-	*n = 0;
-	if (controller)
-		return add_targets(cli, str_of(controller), true, to, n);
-	if (!brokers && (controller = getenv("WEIR_CONTROLLER")) && *controller)
-		return add_targets(cli, str_of(controller), true, to, n);
-	if (!brokers)
-		brokers = getenv("WEIR_BOOTSTRAP");
-	if (brokers && *brokers)
-		return add_targets(cli, str_of(brokers), false, to, n) &&
-		       add_local_controllers(cli, brokers, to, n);
-	if (profile_load(cli, &local))
-		return local_secure_default(cli, local.dir) &&
-		       add_targets(cli, str_of(local.bootstrap), false, to, n) &&
-		       (!*local.controller ||
-			add_targets(cli, str_of(local.controller), true, to, n));
-	return add_targets(cli, STR("localhost:9092"), false, to, n);
-}
 
 /* The snapshot behind the small question: both are on the way before the first answer is read. */
 static enum err ask_both(struct cli *cli, struct cli_link *link, const Weir__Request *probe,
@@ -431,6 +372,17 @@ static bool adopt_orphan(struct cli *cli, struct cli_link *link, struct target b
 	return true;
 }
 
+static int adopt_kafka(struct cli *cli, struct cli_link *link, struct target node)
+{
+	link->is_kafka = true;
+	if (!apache_kafka_supports(cli) || !adopt_orphan(cli, link, node, ""))
+		return apache_kafka_fail(cli, node.addr);
+	if (!cli->is_orphan_told)
+		fprintf(stderr, "note: %s:%d is Apache Kafka, not Weir; using Kafka's protocol\n",
+			node.addr.host, node.addr.port);
+	return CLI_OK;
+}
+
 static bool is_state(const Weir__Request *request)
 {
 	return request->body_case == WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER ||
@@ -453,7 +405,9 @@ static int ask_orphan(struct cli *cli, const Weir__Request *request, const char 
 
 	/* Brokers do not tell users and ACLs: none would be a lie. */
 	if (!is_state(request) || cli->sight == SIGHT_CLUSTER)
-		return cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what, link->why_orphan);
+		return link->is_kafka
+			       ? apache_kafka_fail(cli, link->target.addr)
+			       : cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what, link->why_orphan);
 	weir__response__init(r);
 	r->status = &fine;
 	*out = r;
@@ -462,7 +416,7 @@ static int ask_orphan(struct cli *cli, const Weir__Request *request, const char 
 		r->snapshot = link->snapshot;
 		return CLI_OK;
 	}
-	if (!cli->is_orphan_told)
+	if (!cli->is_orphan_told && !link->is_kafka)
 		fprintf(stderr, "note: no controller %s; this is what broker %s:%d knows\n",
 			link->refusal ? "decides" : "answers", link->target.addr.host,
 			link->target.addr.port);
@@ -492,23 +446,23 @@ static int connect_any(struct cli *cli, const char *what)
 
 static const char *closed_text(const struct cli *cli)
 {
-	return cli->tls ? "closed: no broker, a port without TLS, or no more room for clients"
+	return cli->tls ? "closed: no broker, a port without TLS, " NOT_SERVING
 			: "closed: no broker, a port with TLS or a login (--command-config with "
-			  "security.protocol), or no more room for clients";
+			  "security.protocol), " NOT_SERVING;
 }
 
 /* The first one that does not answer has cost its time; those after it get less. */
 static int search(struct cli *cli, struct cli_link *link, const char *what)
 {
 	int64_t patience_ms = i64_min(cli->timeout_ms, PROBE_MS);
-	const struct target *alive = NULL;
+	const struct target *alive = NULL, *kafka = NULL;
 	struct target active;
 	struct target to[TARGETS_MAX];
-	char tried[512];
+	char tried[1024];
 	struct text t;
 	int n;
 
-	if (!find_targets(cli, to, &n))
+	if (!link_find_targets(cli, to, &n))
 		return CLI_USAGE;
 	text_init(&t, tried, sizeof(tried));
 	for (int i = 0; i < n; i++) {
@@ -527,6 +481,11 @@ static int search(struct cli *cli, struct cli_link *link, const char *what)
 			go_to_active(cli, link, to[i], active, patience_ms);
 			return CLI_OK;
 		}
+		if (e == ERR_CLOSED && !kafka &&
+		    apache_kafka_detect(cli, to[i].addr, cli_now_ms() + patience_ms))
+			kafka = &to[i];
+		if (kafka)
+			continue;
 		text_printf(&t, "%s%s:%d (%s)", i ? ", " : "", to[i].addr.host, to[i].addr.port,
 			    link->has_heard   ? "reaches no controller"
 			    : e == ERR_CLOSED ? closed_text(cli)
@@ -537,6 +496,8 @@ static int search(struct cli *cli, struct cli_link *link, const char *what)
 		if (alive)
 			patience_ms = i64_min(patience_ms, AGAIN_MS);
 	}
+	if (kafka)
+		return adopt_kafka(cli, link, *kafka);
 	if (alive && adopt_orphan(cli, link, *alive, tried))
 		return CLI_OK;
 	if (link->refusal)
