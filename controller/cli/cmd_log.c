@@ -225,6 +225,21 @@ static void print_headers(struct json *j, const struct record *r)
 	json_close(j);
 }
 
+/* As key=value, because a key may occur more than once. */
+static void print_headers_text(const struct record *r)
+{
+	struct header_walk w;
+	struct str key, value;
+
+	header_walk_init(&w, r);
+	while (header_walk_next(&w, &key, &value)) {
+		fputs("  ", stdout);
+		json_str(&(struct json){ 0 }, NULL, key);
+		putchar('=');
+		json_str(&(struct json){ 0 }, NULL, value);
+	}
+}
+
 static void print_record(struct dump *d, const struct record *r)
 {
 	struct json j = { 0 };
@@ -236,6 +251,7 @@ static void print_record(struct dump *d, const struct record *r)
 		fputs("  ", stdout);
 		j.used[0] = false;
 		json_str(&j, NULL, r->value);
+		print_headers_text(r);
 		putchar('\n');
 		return;
 	}

@@ -7,17 +7,25 @@
 #include "controller/cli/offset_plan.h"
 #include "controller/cli/out.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 /* ---- export ---------------------------------------------------------------------------------- */
 
-/* A sheet is read without the blanks around its cells, and written without control characters. */
-static bool survives_a_sheet(struct str s)
+/* A sheet is read without the blanks around its cells and without the apostrophe that guards a
+ * formula.  It is written with escapes for control characters and for bytes that are not UTF-8. */
+static bool survives_a_sheet(struct cli *cli, struct str s)
 {
+	size_t cap = 6 * s.n + sizeof("null"), n_plain = s.n + 2;
+	struct text json;
+
+	text_init(&json, arena_must(&cli->mem, cap), cap);
+	text_json(&json, s);
 	for (size_t i = 0; i < s.n; i++)
-		if (iscntrl((unsigned char)s.at[i]))
-			return false;
+		n_plain += s.at[i] == '"' || s.at[i] == '\\';
+	if (s.n > 0 && json.n != n_plain)
+		return false;
+	if (s.n > 1 && s.at[0] == '\'' && strchr("=+-@", s.at[1]))
+		return false;
 	return s.n == 0 || str_trim(s).n == s.n;
 }
 
@@ -31,11 +39,12 @@ static int export_group(struct cli *cli, const struct view *v, const char *id, b
 		if (g.v[i].committed < 0)
 			continue;
 		if (cli->format == FORMAT_CSV &&
-		    !(survives_a_sheet(str_of(id)) && survives_a_sheet(g.v[i].metadata)))
+		    !(survives_a_sheet(cli, str_of(id)) && survives_a_sheet(cli, g.v[i].metadata)))
 			return cli_fail(
 				cli, CLI_FAILED,
-				"the name or metadata of group '%s' has blanks at an end or "
-				"control characters, which CSV would change: add -o json",
+				"the name or metadata of group '%s' has blanks at an end, control "
+				"characters or a leading apostrophe, which CSV would change: add "
+				"-o json",
 				text_of_user_str(cli, str_of(id)));
 		out_z(o, id);
 		out_str(o, g.v[i].topic->name);
@@ -112,6 +121,7 @@ int cmd_groups_export(struct cli *cli)
 /* ---- import ---------------------------------------------------------------------------------- */
 
 struct import {
+	const struct offset_line *first; /* of its lines */
 	struct group_look group;
 	struct offset_plan plan;
 };
@@ -146,28 +156,49 @@ static int find_groups(struct cli *cli, const struct offset_file *f, struct impo
 		group = group.n == 0 ? str_of(only) : group;
 		is_there |= only && str_eq(group, str_of(only));
 		if ((!only || str_eq(group, str_of(only))) && !is_known(all, group))
-			all->v[all->n++].group.id = cli_z(cli, group);
+			all->v[all->n++] =
+				(struct import){ &f->v[i], .group.id = cli_z(cli, group) };
 	}
 	return !only || is_there ? CLI_OK
 				 : cli_fail(cli, CLI_MISSING, "%s says nothing of group %s",
 					    cli->args[0], only);
 }
 
+/* Lines that begin with # belong to a group of that name if it exists or --group names it. */
+static bool is_commented_out(struct cli *cli, const struct import *one)
+{
+	if (!one->first->may_be_comment || cli_flag(cli, "group") || !group_is_new(&one->group))
+		return false;
+	fprintf(stderr,
+		"warning: %s, line %d: left out as a comment, as there is no group %s; quote the "
+		"name to import its offsets\n",
+		cli->args[0], one->first->line, text_of_user_str(cli, one->first->group));
+	return true;
+}
+
 static int prepare(struct cli *cli, const struct view *v, const struct offset_file *f,
 		   struct imports *all)
 {
-	int code = find_groups(cli, f, all);
+	int code = find_groups(cli, f, all), n = 0;
 
 	for (int i = 0; !code && i < all->n; i++) {
-		struct import *one = &all->v[i];
+		struct import *one = &all->v[n];
 
+		*one = all->v[i];
 		code = group_look(cli, v, one->group.id, true, &one->group);
-		if (!code)
-			code = offset_plan_of_file(cli, v, &one->group, cli->args[0], f,
-						   &one->plan);
+		if (code || is_commented_out(cli, one))
+			continue;
+		n++;
+		if (group_is_new(&one->group)) /* a spreadsheet may have turned 007 into 7 */
+			fprintf(stderr, "note: there is no group %s yet; this makes it\n",
+				text_of_user_str(cli, str_of(one->group.id)));
+		code = offset_plan_of_file(cli, v, &one->group, cli->args[0], f, &one->plan);
 		if (!code)
 			code = offset_plan_may(cli, &one->group);
 	}
+	all->n = n;
+	if (!code && n == 0)
+		return cli_fail(cli, CLI_USAGE, "%s: there are no offsets in it", cli->args[0]);
 	return code;
 }
 

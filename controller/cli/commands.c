@@ -417,7 +417,9 @@ const struct cmd commands[] = {
 	{ "groups import", "FILE", 1, 1, "set committed offsets as a file says",
 	  "Reads what weir groups export and kafka-consumer-groups --export write, also "
 	  "after a spreadsheet has\nsaved it; - is standard input. The groups must have "
-	  "no members. An offset outside of a partition becomes\nits nearest one.",
+	  "no members. An offset outside of a partition becomes\nits nearest one. "
+	  "A line that begins with # is a comment, unless it holds "
+	  "an offset of an\nexisting group whose name begins so.",
 	  "weir groups import offsets.csv --dry-run\nweir groups import offsets.csv "
 	  "--group billing --yes",
 	  .json = "OffsetImportList[group:str topic:str partition:int old:int? new:int? "

@@ -16,6 +16,7 @@ struct reading {
 	const char *path;
 	struct offset_file *out;
 	int column[FIELDS]; /* of a sheet; -1: it has none */
+	int twin[FIELDS];   /* another column whose name means the same; -1 */
 	int n_columns;
 };
 
@@ -54,7 +55,10 @@ static enum field field_of(struct str name)
 	} names[] = {
 		{ "group", GROUP },
 		{ "group id", GROUP },
+		{ "group name", GROUP },
+		{ "groupid", GROUP },
 		{ "consumer group", GROUP },
+		{ "consumer group id", GROUP },
 		{ "topic", TOPIC },
 		{ "partition", PARTITION },
 		{ "p", PARTITION },
@@ -68,31 +72,36 @@ static enum field field_of(struct str name)
 	};
 	char plain[32];
 
+	if (name.n > 0 && name.at[0] == '#') /* a header that is written as a comment */
+		name = str_trim((struct str){ name.at + 1, name.n - 1 });
 	if (name.n >= sizeof(plain))
 		return FIELDS;
 	for (size_t i = 0; i < name.n; i++)
-		plain[i] = name.at[i] == '_' || name.at[i] == '-' ? ' ' : name.at[i];
+		plain[i] = name.at[i] && strchr("_-.", name.at[i]) ? ' ' : name.at[i];
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
 		if (str_same(str_of(names[i].name), (struct str){ plain, name.n }))
 			return names[i].field;
 	return FIELDS;
 }
 
-/* A row that names topic, partition and offset; whatever stood above it was a title. */
+/* A row that names topic, partition and offset. */
 static bool take_header(struct reading *r, const struct sheet_row *row)
 {
-	int column[FIELDS];
+	int column[FIELDS], twin[FIELDS];
 
 	for (int f = 0; f < FIELDS; f++)
-		column[f] = -1;
+		column[f] = twin[f] = -1;
 	for (int i = 0; i < row->n; i++) {
 		enum field f = field_of(row->v[i]);
 		if (f < FIELDS && column[f] < 0)
 			column[f] = i;
+		else if (f < FIELDS)
+			twin[f] = i;
 	}
 	if (column[TOPIC] < 0 || column[PARTITION] < 0 || column[OFFSET] < 0)
 		return false;
 	memcpy(r->column, column, sizeof(column));
+	memcpy(r->twin, twin, sizeof(twin));
 	r->n_columns = row->n;
 	return true;
 }
@@ -102,8 +111,10 @@ static void assume_columns(struct reading *r, const struct sheet_row *row)
 {
 	int first = row->n > 3 && row->v[3].n > 0;
 
-	for (int f = 0; f < FIELDS; f++)
+	for (int f = 0; f < FIELDS; f++) {
 		r->column[f] = f <= OFFSET ? f - 1 + first : -1;
+		r->twin[f] = -1;
+	}
 	r->n_columns = 3 + first;
 }
 
@@ -146,6 +157,18 @@ static int check_shape(const struct reading *r, const struct sheet_row *row)
 		return cli_fail(r->cli, CLI_USAGE,
 				"%s, line %d: a quote is opened and never closed", r->path,
 				row->line);
+	if (row->has_stray_text)
+		return cli_fail(r->cli, CLI_USAGE,
+				"%s, line %d: text follows a closing quote: quote the whole cell, "
+				"and double each quote inside it",
+				r->path, row->line);
+	for (int f = 0; f < FIELDS; f++)
+		if (r->twin[f] >= 0 && r->twin[f] < row->n &&
+		    !str_eq(row->v[r->twin[f]], row->v[r->column[f]]))
+			return cli_fail(r->cli, CLI_USAGE,
+					"%s, line %d: columns %d and %d have the same meaning but "
+					"different values: remove or rename one of them",
+					r->path, row->line, r->column[f] + 1, r->twin[f] + 1);
 	if (has_too_many(r, row))
 		return cli_fail(r->cli, CLI_USAGE,
 				"%s, line %d: %d cells for %d columns: write numbers without "
@@ -160,6 +183,13 @@ static int take_row(struct reading *r, const struct sheet_row *row)
 	struct offset_line *l = add(r, row->line);
 	int64_t n;
 
+	if (row->starts_with_hash && r->column[GROUP] != 0)
+		return cli_fail(
+			r->cli, CLI_USAGE,
+			"%s, line %d: it begins with # like a comment, but holds an offset: "
+			"delete the line, or quote its first cell",
+			r->path, row->line);
+	l->may_be_comment = row->starts_with_hash;
 	l->group = cell(r, row, GROUP);
 	l->topic = cell(r, row, TOPIC);
 	l->metadata = r->column[METADATA] < 0 ? STR("") : cell(r, row, METADATA);
@@ -177,23 +207,63 @@ static int take_row(struct reading *r, const struct sheet_row *row)
 	return CLI_OK;
 }
 
-/* Twice: a header may come after title lines, and if there is none every line counts. */
+static bool holds_offset(const struct reading *r, const struct sheet_row *row)
+{
+	struct str topic = cell(r, row, TOPIC);
+	int64_t n;
+	int n_numbers = read_whole(cell(r, row, PARTITION), &n);
+
+	n_numbers += read_whole(cell(r, row, OFFSET), &n);
+	/* A mistyped number must not turn the line of group #ops into a comment. */
+	return topic.n > 0 && topic.at[0] != '#' &&
+	       n_numbers >= (row->starts_with_hash && r->column[GROUP] == 0 ? 1 : 2);
+}
+
+/* A comment or a title is skipped only if it cannot hide an offset: in its own cells, or in the
+ * lines that a stray quote has joined to it.  "# text" is a comment in any case. */
+static bool is_remark(const struct reading *r, const struct sheet_row *row, bool may_be_title)
+{
+	struct reading guess = *r;
+
+	if (row->is_unclosed || (row->has_stray_text && row->is_multiline))
+		return false;
+	if (!row->starts_with_hash && !may_be_title)
+		return false;
+	if (row->starts_with_hash && row->v[0].n > 1 && row->v[0].at[1] == ' ')
+		return true;
+	if (r->column[TOPIC] < 0)
+		assume_columns(&guess, row);
+	return !holds_offset(&guess, row);
+}
+
+/* On a copy, because reading a sheet changes its text. */
+static bool has_header(const struct reading *r, struct str text, struct sheet_row *row)
+{
+	struct reading trial = *r;
+	struct sheet s;
+
+	sheet_open(&s, arena_str(&r->cli->mem, text));
+	while (sheet_next(&s, row))
+		if (take_header(&trial, row))
+			return true;
+	return false;
+}
+
+/* A title may stand above the first header.  Files that were concatenated have several headers. */
 static int read_sheet(struct reading *r, struct str text)
 {
-	char *copy = arena_must(&r->cli->mem, text.n + 1);
 	struct sheet_row *row = arena_must(&r->cli->mem, sizeof(*row));
+	bool is_above_header = has_header(r, text, row);
 	struct sheet s;
 	int code = CLI_OK;
 
-	memcpy(copy, text.at, text.n);
-	sheet_open(&s, (struct str){ copy, text.n });
-	while (sheet_next(&s, row))
-		if (take_header(r, row))
-			break;
-	if (r->column[TOPIC] < 0)
-		sheet_open(&s, text);
+	sheet_open(&s, text);
 	while (!code && sheet_next(&s, row)) {
-		if (row->v[0].n > 0 && row->v[0].at[0] == '#' && !row->is_unclosed)
+		if (!holds_offset(r, row) && take_header(r, row)) {
+			is_above_header = false;
+			continue;
+		}
+		if (is_remark(r, row, is_above_header))
 			continue;
 		if (r->column[TOPIC] < 0)
 			assume_columns(r, row);
@@ -230,11 +300,33 @@ static int64_t whole_member(const struct json_value *v, enum field f)
 	return m && m->kind == JSON_INT ? m->number : -1;
 }
 
+/* The first member that would be dropped or overridden without notice; NULL: none. */
+static const struct json_value *find_unclear_member(const struct json_value *v)
+{
+	for (const struct json_value *m = v->kind == JSON_OBJECT ? v->first : NULL; m;
+	     m = m->next) {
+		enum field f = field_of(m->key);
+
+		if (f < FIELDS && member(v, f) != m)
+			return m;
+		if ((f == GROUP || f == METADATA) && m->kind != JSON_TEXT && m->kind != JSON_NULL)
+			return m;
+	}
+	return NULL;
+}
+
 static int take_item(struct reading *r, const struct json_value *v, int number)
 {
+	const struct json_value *unclear = find_unclear_member(v);
 	struct offset_line *l = add(r, number);
 	int64_t partition = whole_member(v, PARTITION);
 
+	if (unclear)
+		return cli_fail(r->cli, CLI_USAGE, "%s, item %d: \"%s\" %s", r->path, number,
+				text_of_user_str(r->cli, unclear->key),
+				member(v, field_of(unclear->key)) == unclear
+					? "must be a string"
+					: "means the same as an earlier key: remove one of them");
 	l->group = text_member(v, GROUP);
 	l->topic = text_member(v, TOPIC);
 	l->offset = whole_member(v, OFFSET);
@@ -308,6 +400,23 @@ static int find_doubles(const struct reading *r)
 	return CLI_OK;
 }
 
+/* As with merged cells: --group would give such a line to a group that it may not belong to. */
+static int find_missing_group(const struct reading *r)
+{
+	const struct offset_line *named = NULL, *unnamed = NULL;
+
+	for (int i = r->out->n - 1; i >= 0; i--)
+		if (r->out->v[i].group.n > 0)
+			named = &r->out->v[i];
+		else
+			unnamed = &r->out->v[i];
+	if (!named || !unnamed)
+		return CLI_OK;
+	return cli_fail(r->cli, CLI_USAGE,
+			"%s, line %d: the group is missing, although line %d names one", r->path,
+			unnamed->line, named->line);
+}
+
 static struct str behind_comments(struct str text)
 {
 	struct str line;
@@ -334,7 +443,7 @@ int offset_file_read(struct cli *cli, const char *path, struct offset_file *out)
 				"%s: there are zero bytes in it: this is no text file", path);
 	code = trimmed.n > 0 && strchr("[{", trimmed.at[0]) ? read_json(&r, trimmed)
 							    : read_sheet(&r, text);
-	if (code)
+	if (code || (code = find_missing_group(&r)))
 		return code;
 	return out->n > 0 ? find_doubles(&r)
 			  : cli_fail(cli, CLI_USAGE, "%s: there are no offsets in it", path);

@@ -9,6 +9,8 @@ struct offset_line {
 	int32_t partition;
 	int64_t offset;
 	struct str metadata; /* never null */
+	/* Its group begins with an unquoted #, so it may also be a line that was commented out. */
+	bool may_be_comment;
 	int line;            /* for messages: of the text, or the item of a JSON list */
 };
 struct offset_file {

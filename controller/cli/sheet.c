@@ -65,26 +65,28 @@ static bool is_end(const struct sheet *s)
 }
 
 /* Behind the first quote; a doubled one is a quote, and what follows moves up. */
-static struct str quoted(struct sheet *s, bool *is_unclosed)
+static struct str quoted(struct sheet *s, struct sheet_row *r)
 {
 	char *to = (char *)(uintptr_t)s->at;
 	struct str cell = { to, 0 };
 
-	for (*is_unclosed = true; s->at < s->end; s->at++) {
+	for (r->is_unclosed = true; s->at < s->end; s->at++) {
 		if (*s->at == '"' && (s->end - s->at == 1 || *++s->at != '"')) {
-			*is_unclosed = false;
+			r->is_unclosed = false;
+			s->at += s->at < s->end && *s->at == '"';
 			break;
 		}
 		s->line += *s->at == '\n';
+		r->is_multiline |= *s->at == '\n' || *s->at == '\r';
 		*to++ = *s->at;
 	}
-	while (!is_end(s))
-		s->at++;
+	for (; !is_end(s); s->at++)
+		r->has_stray_text |= *s->at != ' ' && *s->at != '\t';
 	cell.n = (size_t)(to - cell.at);
 	return cell;
 }
 
-static struct str next_cell(struct sheet *s, bool *is_unclosed)
+static struct str next_cell(struct sheet *s, struct sheet_row *r)
 {
 	const char *begin;
 
@@ -92,8 +94,9 @@ static struct str next_cell(struct sheet *s, bool *is_unclosed)
 		s->at++;
 	if (s->at < s->end && *s->at == '"') {
 		s->at++;
-		return str_trim(quoted(s, is_unclosed));
+		return str_trim(quoted(s, r));
 	}
+	r->starts_with_hash |= r->n == 0 && s->at < s->end && *s->at == '#';
 	for (begin = s->at; !is_end(s);)
 		s->at++;
 	return str_trim((struct str){ begin, (size_t)(s->at - begin) });
@@ -105,7 +108,7 @@ static bool next_row(struct sheet *s, struct sheet_row *r)
 
 	*r = (struct sheet_row){ .line = s->line };
 	for (;;) {
-		struct str cell = next_cell(s, &r->is_unclosed);
+		struct str cell = next_cell(s, r);
 
 		is_empty &= cell.n == 0;
 		if (r->n < SHEET_COLUMNS_MAX)

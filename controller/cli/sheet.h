@@ -15,6 +15,9 @@ struct sheet_row {
 	struct str v[SHEET_COLUMNS_MAX]; /* without quotes and the blanks around them */
 	int n, line;
 	bool is_unclosed; /* a quote: its cell has taken all the rest of the text */
+	bool has_stray_text; /* behind a closing quote; it is not in the cell */
+	bool is_multiline;   /* a quoted cell contains a line end */
+	bool starts_with_hash; /* outside of quotes, as a comment does */
 };
 /* Finds out what separates the columns. */
 void sheet_open(struct sheet *, struct str text);

@@ -123,3 +123,36 @@ TEST(what_is_not_clear_is_refused)
 	for (size_t i = 0; i < ARRAY_LEN(bad); i++)
 		expect_read(bad[i], "exit 2");
 }
+
+TEST(no_line_with_an_offset_is_skipped)
+{
+	expect_read("group,topic,partition,offset\n\"#ops\",t,0,1\n# g,t,0,2\n#note,,x\n",
+		    "#ops/t-0=1");
+	expect_read("#ops,t,0,1\ng,t,0,2\n", "#ops/t-0=1 g/t-0=2");
+	expect_read("#t,0,1\nt,0,2\n", "/t-0=2");
+	expect_read("# group,topic,partition,offset\ng,t,0,1\n", "g/t-0=1");
+	/* Concatenated files. */
+	expect_read("a,t,0,1\ngroup,topic,partition,offset\nb,t,0,2\noffset,partition,topic,group\n"
+		    "3,0,t,c\n",
+		    "a/t-0=1 b/t-0=2 c/t-0=3");
+	expect_read("topic,partition,offset,committed\nt,0,1,1\n", "/t-0=1");
+	expect_read("\"t\" ,0,\"1\"", "/t-0=1");
+}
+
+TEST(input_that_would_be_dropped_is_refused)
+{
+	static const char *const bad[] = {
+		"t,0,\"1\"234\n",
+		"\"g\"x,t,0,1\n",
+		"g,t,0,1\n#ops,t,O,1\n",
+		"# see,\"below\n\"a\",t,0,1\nb,t,0,2\n",
+		"topic,partition,current-offset,new-offset\nt,0,1,2\n",
+		"note,topic,partition,offset\n#1,t,0,1\nx,t,1,2\n",
+		"group,topic,partition,offset\na,t,0,1\n,t,1,2\n",
+		"{\"group\":7,\"topic\":\"t\",\"partition\":0,\"offset\":1}",
+		"{\"topic\":\"t\",\"partition\":0,\"committed\":1,\"new\":2}",
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(bad); i++)
+		expect_read(bad[i], "exit 2");
+}
