@@ -375,8 +375,14 @@ static bool adopt_orphan(struct cli *cli, struct cli_link *link, struct target b
 static int adopt_kafka(struct cli *cli, struct cli_link *link, struct target node)
 {
 	link->is_kafka = true;
-	if (!apache_kafka_supports(cli) || !adopt_orphan(cli, link, node, ""))
+	if (!apache_kafka_supports(cli))
 		return apache_kafka_fail(cli, node.addr);
+	if (!adopt_orphan(cli, link, node, ""))
+		return cli_fail(
+			cli, CLI_UNREACHABLE,
+			"%s:%d is Apache Kafka, not Weir, and did not describe its cluster: "
+			"that needs a broker of Kafka 4.0 or later that responds in time",
+			node.addr.host, node.addr.port);
 	if (!cli->is_orphan_told)
 		fprintf(stderr, "note: %s:%d is Apache Kafka, not Weir; using Kafka's protocol\n",
 			node.addr.host, node.addr.port);
@@ -482,7 +488,7 @@ static int search(struct cli *cli, struct cli_link *link, const char *what)
 			return CLI_OK;
 		}
 		if (e == ERR_CLOSED && !kafka &&
-		    apache_kafka_detect(cli, to[i].addr, cli_now_ms() + patience_ms))
+		    apache_kafka_detect(cli, to[i].addr, cli_now_ms() + cli->timeout_ms))
 			kafka = &to[i];
 		if (kafka)
 			continue;
@@ -493,6 +499,10 @@ static int search(struct cli *cli, struct cli_link *link, const char *what)
 		if (!alive && !to[i].is_controller &&
 		    (link->has_heard || !kafka_knock(cli, to[i].addr, cli_now_ms() + ALIVE_MS)))
 			alive = &to[i];
+		/* A busy Kafka may not have closed the connection in time. */
+		if (alive == &to[i] && !link->has_heard &&
+		    apache_kafka_detect(cli, alive->addr, cli_now_ms() + PROBE_MS))
+			kafka = alive;
 		if (alive)
 			patience_ms = i64_min(patience_ms, AGAIN_MS);
 	}

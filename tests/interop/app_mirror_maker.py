@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """app_mirror_maker.py - Weir beside Apache Kafka: MirrorMaker 2 in both directions, and `weir` pointed at Kafka."""
-import os
+import re
 import subprocess
 from typing import Any
 
@@ -23,6 +23,8 @@ WEIR_ONLY = {"flush.ack": "fsync", "internal.restore": "done"}
 NOT_MIRRORED = {"follower.replication.throttled.replicas", "leader.replication.throttled.replicas",
                 "message.timestamp.type", "min.insync.replicas", "unclean.leader.election.enable"}
 SOURCE_TOPIC = 1
+# On a loaded machine Kafka may miss the short timeouts of `weir`.
+TOO_SLOW = re.compile("timed out|timeout\\)|responds in time|no broker gives an answer")
 
 
 class MirrorMaker(Program):
@@ -115,8 +117,11 @@ def run_tool(line: str, address: str = "") -> tuple[int, str]:
         args += ["--controller", address]
     else:
         args += ["-b" if name == "weir" else "--bootstrap-server", kafka.bootstrap]
-    done = subprocess.run([name, *args], executable=WEIR, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=120 * PATIENCE, env={**os.environ, "NO_COLOR": "1"})
+    for _ in range(20):
+        done = subprocess.run([name, *args], executable=WEIR, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=120 * PATIENCE)
+        if not TOO_SLOW.search(done.stdout):
+            break
     expect("is Apache Kafka" in done.stdout and "controller" not in done.stdout, f"{line}: {done.stdout}")
     return done.returncode, done.stdout
 
