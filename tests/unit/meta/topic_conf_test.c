@@ -84,13 +84,27 @@ TEST(values_are_checked_against_their_rows)
 	       !fits("min.cleanable.dirty.ratio", "1.5"));
 	EXPECT(fits("compression.type", "zstd") && !fits("compression.type", "lzma"));
 	EXPECT(!fits("min.insync.replicas", "0") && !fits("segment.bytes", "100"));
-	EXPECT(fits("internal.segment.bytes", "1000"));
+	EXPECT(fits("internal.segment.bytes", "1000") && fits("retention.bytes", "-2"));
+	EXPECT_EQ(topic_conf_check_default(STR("log.retention.bytes"), STR("-2"), why, sizeof(why)),
+		  ERR_LIMIT);
 	EXPECT(fits("remote.storage.enable", "false") && !fits("remote.storage.enable", "true"));
 	EXPECT(!fits("log.retention.ms", "5"));
 	EXPECT(!fits("compression.gzip.level", "0"));
 	EXPECT_EQ(topic_conf_check(STR("retention.mss"), STR("5"), why, sizeof(why)),
 		  ERR_NOT_FOUND);
 	EXPECT_Z(why, "Unknown topic config name: retention.mss; did you mean retention.ms?");
+}
+
+TEST(an_idle_config_is_explained_unless_it_has_its_default)
+{
+	EXPECT(fits("remote.copy.lag.ms", "-1") && !fits("remote.copy.lag.bytes", "-2"));
+	EXPECT_Z(topic_conf_explain_idle(STR("remote.copy.lag.ms"), STR("5")),
+		 "Weir has no tiered storage");
+	EXPECT_Z(topic_conf_explain_idle(STR("errors.deadletterqueue.group.enable"), STR("true")),
+		 "Weir has no share groups");
+	EXPECT(!topic_conf_explain_idle(STR("errors.deadletterqueue.group.enable"), STR("FALSE")));
+	EXPECT(!topic_conf_explain_idle(STR("remote.copy.lag.ms"), (struct str){ 0 }));
+	EXPECT(!topic_conf_explain_idle(STR("max.decompressed.message.bytes"), STR("5")));
 }
 
 TEST(an_override_beats_the_cluster_which_beats_the_file)
