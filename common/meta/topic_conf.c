@@ -133,7 +133,8 @@ const struct conf_row topic_conf_rows[] = {
 	     "effect yet.",
 	     .is_idle = true),
 	BOOL("remote.storage.enable", NULL, remote_storage, "false",
-	     "Tiered storage, which this server does not have: only false is accepted."),
+	     "Tiered storage. Accepted, without effect yet: all records stay on the brokers.",
+	     .is_idle = true),
 	I64("retention.bytes", "log.retention.bytes", retention_bytes, -1, MANY, "-1",
 	    "Delete the oldest segments of a partition larger than this; -1 no limit."),
 	I64("retention.ms", "log.retention.ms", retention_ms, -1, MANY, WEEK,
@@ -173,7 +174,7 @@ const struct conf_row *topic_conf_row(struct str name)
 }
 
 /* What the row's type and range cannot say is checked by hand: policy words, a float's range, gzip
- * level 0 (which Kafka refuses), tiered storage. */
+ * level 0 (which Kafka refuses). */
 enum err topic_conf_check(struct str name, struct str value, char *why, size_t cap)
 {
 	const struct conf_row *row = topic_conf_row(name);
@@ -215,11 +216,6 @@ enum err topic_conf_check(struct str name, struct str value, char *why, size_t c
 	if (row->at == AT(gzip_level) && str_eq(str_trim(value), STR("0"))) {
 		text_printf(&t, "compression.gzip.level=0: must be -1 or between 1 and 9");
 		return ERR_LIMIT;
-	}
-	set_row(&v, row, value);
-	if (v.remote_storage) {
-		text_printf(&t, "remote.storage.enable=true: tiered storage is not available here");
-		return ERR_UNSUPPORTED;
 	}
 	return ERR_OK;
 }

@@ -96,12 +96,13 @@ static bool comes_along(struct copying *to, const Weir__ConfigRecord *c)
 							     : "brokers";
 	char why[512];
 
-	if (check_config(c, why, sizeof(why)) == ERR_OK) {
+	if (strcmp(c->name, "remote.storage.enable") == 0 &&
+	    str_same(str_trim(str_of(c->value)), STR("true"))) {
+		snprintf(why, sizeof(why), "and so do all records that are only in tiered storage");
+	} else if (check_config(c, why, sizeof(why)) == ERR_OK) {
 		to->has_min_isr |= !c->resource[0] && strcmp(c->name, MIN_ISR) == 0;
 		return true;
 	}
-	if (strcmp(c->name, "remote.storage.enable") == 0)
-		snprintf(why, sizeof(why), "and so do all records that are only in tiered storage");
 	kraft_leave(to->k, arena_printf(a, "%s of %s/%s", c->name, kind, c->resource),
 		    arena_printf(a, "stays behind: %s", why).at);
 	arena_reset(a);

@@ -87,7 +87,8 @@ TEST(values_are_checked_against_their_rows)
 	EXPECT(fits("internal.segment.bytes", "1000") && fits("retention.bytes", "-2"));
 	EXPECT_EQ(topic_conf_check_default(STR("log.retention.bytes"), STR("-2"), why, sizeof(why)),
 		  ERR_LIMIT);
-	EXPECT(fits("remote.storage.enable", "false") && !fits("remote.storage.enable", "true"));
+	EXPECT(fits("remote.storage.enable", "false") && fits("remote.storage.enable", "true"));
+	EXPECT(topic_conf_explain_idle(STR("remote.storage.enable"), STR("true")) != NULL);
 	EXPECT(!fits("log.retention.ms", "5"));
 	EXPECT(!fits("compression.gzip.level", "0"));
 	EXPECT_EQ(topic_conf_check(STR("retention.mss"), STR("5"), why, sizeof(why)),
