@@ -55,7 +55,11 @@ static void derive_secret(struct boot *p)
 	if (node_login_dial(&login, &p->secret, why, sizeof(why)))
 		log_warn("conf", "this broker cannot authenticate to the controllers",
 			 F_Z("why", why));
-	p->secret.is_required &= p->conf.secret_required;
+	/* Earlier releases ran such a file against a controller without SASL, so refusing one takes
+	 * an explicit option. */
+	p->secret.is_required = p->secret.n > 0 && p->conf.secret_required &&
+				conf_is_set(p->store, conf_find(p->rows, p->n_rows,
+								STR("cluster.secret.required")));
 }
 
 enum err boot_login_open(struct boot *p, char *why, size_t cap)

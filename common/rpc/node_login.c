@@ -121,7 +121,7 @@ static enum err make_secret(const struct node_login *l, bool is_controller, stru
 	if (ok) {
 		node_login_derive(jaas_get(&j, STR("username")), jaas_get(&j, STR("password")),
 				  out);
-		out->is_required = is_controller || mechanism != SASL_PLAIN;
+		out->is_required = is_controller;
 	}
 	if (ok && is_controller && mechanism == SASL_PLAIN && add_users(l, &j, out) &&
 	    out->n_users == 0) {

@@ -24,7 +24,7 @@ struct node_login {
 /* Makes the secret of one user; it does not demand that the other side proves itself. */
 void node_login_derive(struct str user, struct str password, struct secret *out);
 
-/* Makes a broker's secret.  As in SASL, the controller must prove itself with SCRAM only.
+/* Makes a broker's secret.  It does not demand that the controller proves itself.
  * On failure `why` is a sentence without any secret. */
 must_check enum err node_login_dial(const struct node_login *, struct secret *out, char *why,
 				    size_t cap);

@@ -59,13 +59,13 @@ enum proof_turn proof_hear(struct proof *p, const Weir__Response *r, Weir__Proof
 		return fail(p, why, r->status->message ? r->status->message : "refused");
 	if (in != NULL && p->n_turns == 0)
 		read_node(p, ACCEPTED, in);
-	if (p->secret.is_sasl && (in == NULL || !in->is_sasl))
-		return !p->secret.is_required
-			       ? PROOF_DONE
-			       : fail(p, why,
-				      "this node has SASL on the controller listener and the "
-				      "controller does not: give both the same "
-				      "listener.security.protocol.map and cluster.secret.file");
+	if (p->secret.is_sasl && (in == NULL || !in->is_sasl)) {
+		text_printf(why, "this node has SASL on the controller listener and the controller "
+				 "does not: "
+				 "give both the same listener.security.protocol.map and "
+				 "cluster.secret.file");
+		return p->secret.is_required ? PROOF_FAILED : PROOF_DONE;
+	}
 	if (in == NULL || (p->n_turns == 0 && !in->has_nonce)) {
 		if (!p->secret.is_required)
 			return PROOF_DONE;

@@ -126,7 +126,11 @@ static void heard(void *arg, enum err e, const ProtobufCMessage *m)
 	text_init(&why, text, sizeof(text));
 	switch (proof_hear(&r->prove->proof, (const Weir__Response *)(const void *)m, &out, &why)) {
 	case PROOF_SAY: ask(r, &out); break;
-	case PROOF_DONE: pass(r); break;
+	case PROOF_DONE:
+		if (why.n > 0)
+			tell(r, "the connection to the controller is not authenticated", why.at);
+		pass(r);
+		break;
 	case PROOF_FAILED:
 		tell(r, "no connection without the cluster's secret", why.at);
 		rpc_end(r, ERR_DENIED, false);

@@ -99,7 +99,7 @@ TEST(a_controller_without_usable_credentials_does_not_start)
 	}
 }
 
-TEST(with_scram_a_broker_refuses_a_controller_without_sasl)
+TEST(a_controller_without_sasl_is_refused_only_on_request)
 {
 	struct node_login plain = make_login("PLAIN", USERS);
 	struct node_login scram = make_login("SCRAM-SHA-256", USERS);
@@ -109,8 +109,10 @@ TEST(with_scram_a_broker_refuses_a_controller_without_sasl)
 	EXPECT_OK(node_login_dial(&plain, &broker, why, sizeof(why)));
 	EXPECT(run_proof(&broker, &controller));
 	EXPECT_OK(node_login_dial(&scram, &broker, why, sizeof(why)));
-	EXPECT(!run_proof(&broker, &controller));
+	EXPECT(run_proof(&broker, &controller));
 	EXPECT(strstr(why, "the controller does not") != NULL);
+	broker.is_required = true;
+	EXPECT(!run_proof(&broker, &controller));
 }
 
 /* Else an observer who knows the generator's state could test passwords against a nonce. */
