@@ -1,5 +1,5 @@
 /* DescribeAcls(29) from this broker's image; CreateAcls(30) and DeleteAcls(31) are the controller's
- * to decide (controller/core/ctl_acl.c).  Where no rights count all three say so, as in Kafka. */
+ * to decide (controller/core/ctl_acl.c).  Without an authorizer all three say so, as in Kafka. */
 #include "broker/api/acls.h"
 
 #include "broker/api/forward.h"
@@ -57,7 +57,7 @@ enum api_ret handle_describe_acls(struct req *q)
 			      .op = (uint8_t)in->operation,
 			      .permission = (uint8_t)in->permission_type };
 
-	if (!rights_count(q)) {
+	if (!has_authorizer(q)) {
 		out->error_code = KERR_SECURITY_DISABLED;
 		out->error_message = NO_RIGHTS;
 		return API_DONE;
@@ -104,12 +104,12 @@ enum api_ret handle_create_acls(struct req *q)
 		r->host = forward_z(q, c->host);
 		r->operation = c->operation;
 		r->permission = c->permission_type;
-		if (!rights_count(q)) {
+		if (!has_authorizer(q)) {
 			out->results[i].error_code = KERR_SECURITY_DISABLED;
 			out->results[i].error_message = NO_RIGHTS;
 		}
 	}
-	return rights_count(q) && m->n_create > 0 ? forward_go(f, created) : API_DONE;
+	return has_authorizer(q) && m->n_create > 0 ? forward_go(f, created) : API_DONE;
 }
 
 static void created(struct forward *f)
@@ -153,12 +153,12 @@ enum api_ret handle_delete_acls(struct req *q)
 		r->host = forward_z(q, c->host_filter);
 		r->operation = c->operation;
 		r->permission = c->permission_type;
-		if (!rights_count(q)) {
+		if (!has_authorizer(q)) {
 			out->filter_results[i].error_code = KERR_SECURITY_DISABLED;
 			out->filter_results[i].error_message = NO_RIGHTS;
 		}
 	}
-	return rights_count(q) && m->n_remove > 0 ? forward_go(f, deleted) : API_DONE;
+	return has_authorizer(q) && m->n_remove > 0 ? forward_go(f, deleted) : API_DONE;
 }
 
 static void take_gone(struct req *q, const Weir__AclResult *from,

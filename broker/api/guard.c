@@ -16,11 +16,14 @@ bool guard_refuses(struct forward *f)
 {
 	const struct broker_conf *c = f->q->shard->broker->conf;
 	struct authz_rules rules = { c->super_users, c->allow_everyone };
+	const struct caller *caller = f->q->caller;
 
 	if (!rights_count(f->q) || c->rights_report_only || !may_lock_out(f->request))
 		return false;
 	req_new_image(f->q);
-	if (!f->q->image || !lockout_by(&rules, f->q->image, f->request))
+	/* A delegation token expires, and cannot be used to create another one. */
+	if (!f->q->image || !lockout_by(&rules, f->q->image,
+					caller->is_delegated ? NULL : &caller->who, f->request))
 		return false;
 	f->call.code = KERR_POLICY_VIOLATION;
 	f->call.undecided_by = -1;

@@ -1,8 +1,8 @@
-/* guard.h - changes that would lock the last administrator out, where rights count, are refused
- * before the controller hears of them: Kafka's clients and `weir` alike.  Whoever asks a controller
- * himself is not asked back: that is the way in for who is locked out. */
+/* guard.h - where ACLs are enforced, refuses changes that would lock the last administrator out,
+ * before they reach the controller.  `weir --controller` does not pass here: it is the way back in
+ * after a lock-out. */
 #pragma once
 #include "broker/api/forward.h"
 
-/* The call has its code and message then. */
+/* True: the call has its error code and message. */
 bool guard_refuses(struct forward *);

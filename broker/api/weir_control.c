@@ -164,7 +164,7 @@ static enum api_ret judge_rights(struct req *q, const Weir__JudgeRights *m)
 			      STR("There is no such operation, or no such type of resource."));
 	v = rights_judge(q, &ask);
 	said.allowed = v.is_allowed;
-	said.enforced = rights_count(q) && !q->shard->broker->conf->rights_report_only;
+	said.enforced = has_authorizer(q) && !q->shard->broker->conf->rights_report_only;
 	said.why = forward_z(q, str_of(authz_why_text(&v)));
 	if (v.acl) {
 		acl = acl_record(v.acl);

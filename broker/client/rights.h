@@ -9,10 +9,14 @@
 #include "broker/core/authz.h"
 #include "common/wire/schema_refuse.h"
 
-/* Of who asks; brokers that have logged in are not asked. */
+static inline bool has_authorizer(const struct req *q)
+{
+	return q->shard->broker->conf->authorizer.n > 0;
+}
+/* Whether ACLs apply to the caller: the user that brokers authenticate as is exempt. */
 static inline bool rights_count(const struct req *q)
 {
-	return q->shard->broker->conf->authorizer.n > 0 && !q->caller->is_broker;
+	return has_authorizer(q) && !q->caller->is_broker;
 }
 /* He wants to do it: what he may not is a line in the log, with the command that would allow it.
  * A null name asks for any resource of that type. */

@@ -47,6 +47,27 @@ static bool has_named_admin(const struct authz_rules *rules, const struct state 
 	return false;
 }
 
+static bool is_scram_user(const struct state *s, struct str principal)
+{
+	struct str type;
+
+	return str_cut(&principal, ':', &type) && !str_null(principal) &&
+	       users_has(s->users, principal);
+}
+
+/* The caller has just authenticated, perhaps with a certificate, a token or a password from the
+ * broker's file.  It can do so again unless the change removes its SCRAM credentials. */
+static bool caller_stays_admin(const struct authz_rules *rules, const struct state *now,
+			       const struct state *then, const struct who *caller)
+{
+	struct authz_ask ask = { caller->principal, caller->host, ACL_ALTER, ACL_CLUSTER,
+				 ACL_THE_CLUSTER };
+
+	if (is_scram_user(now, caller->principal) && !is_scram_user(then, caller->principal))
+		return false;
+	return authz_judge(rules, then->acls, &ask).is_allowed;
+}
+
 /* What is wrong with a change, the controller will say. */
 static void change_users(struct state *s, const Weir__AlterUsers *m)
 {
@@ -67,7 +88,8 @@ static void change_acls(struct state *s, const Weir__AlterAcls *m)
 		(void)!acls_apply(&s->acls, m->create[i]);
 }
 
-bool lockout_by(const struct authz_rules *rules, const struct image *image, const Weir__Request *q)
+bool lockout_by(const struct authz_rules *rules, const struct image *image,
+		const struct who *caller, const Weir__Request *q)
 {
 	struct state now = { image->users, image->acls };
 	struct state then = { users_get(image->users), meta_rows_get(image->acls) };
@@ -79,7 +101,8 @@ bool lockout_by(const struct authz_rules *rules, const struct image *image, cons
 		change_users(&then, q->alter_users);
 	else
 		change_acls(&then, q->alter_acls);
-	locks_out = has_admin(rules, &now) && !has_admin(rules, &then);
+	locks_out = has_admin(rules, &now) && !has_admin(rules, &then) &&
+		    !(caller && caller_stays_admin(rules, &now, &then, caller));
 	users_put(then.users);
 	meta_rows_put(then.acls);
 	return locks_out;

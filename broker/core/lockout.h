@@ -1,10 +1,15 @@
-/* lockout.h - would a change of users or rights leave nobody who may administer the cluster?
+/* lockout.h - detects a change of users or ACLs that would leave the cluster without an
+ * administrator.
  *
- * An administrator may ALTER the cluster and has a password.  Where no such one is, those count
- * whom ACLs name: they may have certificates. */
+ * An administrator may ALTER the cluster and is known to be able to authenticate: the caller, or a
+ * SCRAM user.  In a cluster without such a SCRAM user, the principals in ACLs count instead: they
+ * may have certificates. */
 #pragma once
 #include "broker/core/authz.h"
 #include "common/meta/image.h"
+#include "common/wire/header.h"
 
-/* There is an administrator now, and would be none after this AlterUsers or AlterAcls. */
-bool lockout_by(const struct authz_rules *, const struct image *, const Weir__Request *);
+/* True if there is an administrator now, and would be none after this AlterUsers or AlterAcls.
+ * `caller` is NULL if its credentials do not last. */
+bool lockout_by(const struct authz_rules *, const struct image *, const struct who *caller,
+		const Weir__Request *);

@@ -8,6 +8,7 @@
 static const struct authz_rules rules = { { SUPER_USERS, sizeof(SUPER_USERS) - 1 }, false };
 static char salt[] = "salt", any[] = "*", cluster[] = "kafka-cluster";
 static uint8_t key[HASH_SIZE_MAX];
+static const struct who *caller;
 
 static Weir__UserRecord user(const char *name, bool goes)
 {
@@ -61,7 +62,7 @@ static bool by_leaving(const struct image *im, const char *name)
 	m.n_users = 1;
 	q.body_case = WEIR__REQUEST__BODY_ALTER_USERS;
 	q.alter_users = &m;
-	return lockout_by(&rules, im, &q);
+	return lockout_by(&rules, im, caller, &q);
 }
 
 /* His rights are taken away, or denied. */
@@ -81,7 +82,7 @@ static bool by_right(const struct image *im, const char *principal, bool denies)
 	m.n_create = denies;
 	q.body_case = WEIR__REQUEST__BODY_ALTER_ACLS;
 	q.alter_acls = &m;
-	return lockout_by(&rules, im, &q);
+	return lockout_by(&rules, im, caller, &q);
 }
 
 TEST(the_last_user_who_may_alter_the_cluster_must_stay)
@@ -120,5 +121,25 @@ TEST(without_passwords_those_count_whom_acls_name)
 	EXPECT(by_right(im, "User:CN=ops", false));
 	add_right(im, "User:CN=dev");
 	EXPECT(!by_right(im, "User:CN=ops", false));
+	image_put(im);
+}
+
+TEST(a_caller_that_stays_an_administrator_locks_nobody_out)
+{
+	struct image *im = image_new();
+	struct who who = { STR("User:admin"), STR("127.0.0.1") }; /* a super user without SCRAM */
+
+	caller = &who;
+	add_user(im, "bob");
+	add_right(im, "User:bob");
+	EXPECT(!by_right(im, "User:bob", false) && !by_right(im, "User:bob", true));
+	EXPECT(!by_leaving(im, "bob"));
+	who.principal = STR("User:bob");
+	EXPECT(by_right(im, "User:bob", false) && by_right(im, "User:bob", true));
+	EXPECT(by_leaving(im, "bob"));
+	who.principal = STR("User:CN=ops");
+	add_right(im, "User:CN=ops");
+	EXPECT(!by_right(im, "User:bob", false));
+	caller = NULL;
 	image_put(im);
 }
