@@ -4,6 +4,9 @@
 #include <stdatomic.h>
 
 #include "common/base/ip.h"
+#include "common/base/text.h"
+
+#define PRINCIPAL_BYTES 1100 /* more than the name of an entity may have */
 
 /* ---- whose limit ----------------------------------------------------------------------------- */
 
@@ -12,6 +15,20 @@ static double limit_of(const struct meta_rows *t, const struct quota_entity *e, 
 	const struct quota *q = quotas_find(t, e);
 
 	return q ? q->limit[key] : 0;
+}
+
+/* Kafka's tools also accept the user as a principal, "User:alice". */
+static double limit_of_principal(const struct meta_rows *t, struct quota_entity e,
+				 enum quota_key key)
+{
+	char principal[PRINCIPAL_BYTES];
+	struct text text;
+
+	text_init(&text, principal, sizeof(principal));
+	text_str(&text, QUOTA_USER_PREFIX);
+	text_str(&text, e.name[QUOTA_USER]);
+	e.name[QUOTA_USER] = (struct str){ text.at, text.n };
+	return limit_of(t, &e, key);
 }
 
 struct quota_share quota_of(const struct meta_rows *t, struct str user, struct str client,
@@ -32,6 +49,8 @@ struct quota_share quota_of(const struct meta_rows *t, struct str user, struct s
 		if (order[i][1] == NAMED)
 			e.name[QUOTA_CLIENT] = client;
 		limit = limit_of(t, &e, key);
+		if (limit <= 0 && order[i][0] == NAMED)
+			limit = limit_of_principal(t, e, key);
 		if (limit > 0)
 			return (struct quota_share){ limit, e.has[QUOTA_USER],
 						     e.has[QUOTA_CLIENT] };

@@ -1,11 +1,13 @@
 /* quotas.c - see quotas.h. */
 #include "common/meta/quotas.h"
 
+#include <float.h>
+
 #include "common/base/ip.h"
 #include "common/base/text.h"
 
-#define NAME_BYTES_MAX 1024 /* all of them go into one answer */
-#define QUOTA_MAX 9.2e18    /* Kafka's tools write the largest int64 for "no limit" */
+#define NAME_BYTES_MAX 1024     /* all of them go into one answer */
+#define RECORD_VALUE_MAX 9.2e18 /* release 0.2.0 reads no more; it stands for QUOTA_UNLIMITED */
 
 static const char *const parts[QUOTA_PARTS] = { "user", "client-id", "ip" };
 static const struct {
@@ -86,13 +88,25 @@ const char *quota_refuse(const struct quota_entity *e, const Weir__QuotaRecord *
 		return "This kind of entity has no such quota.";
 	if (!r->has_value)
 		return NULL;
-	if (!(r->value > 0 && r->value <= QUOTA_MAX))
+	if (!(r->value > 0 && r->value <= DBL_MAX))
 		return "A quota is a number above 0.";
-	if (keys[key].is_whole && r->value != (double)(int64_t)r->value)
-		return "This quota is a whole number.";
-	if (keys[key].of_ip && r->value > INT32_MAX)
+	if (keys[key].is_whole && r->value > (keys[key].of_ip ? INT32_MAX : QUOTA_UNLIMITED))
 		return "This quota is too large.";
+	if (keys[key].is_whole && r->value != (double)(uint64_t)r->value)
+		return "This quota is a whole number.";
 	return NULL;
+}
+
+double quota_record_value(double limit)
+{
+	return limit < RECORD_VALUE_MAX ? limit : RECORD_VALUE_MAX;
+}
+
+double quota_record_limit(const Weir__QuotaRecord *r)
+{
+	if (!r->has_value)
+		return 0;
+	return r->value < RECORD_VALUE_MAX ? r->value : QUOTA_UNLIMITED;
 }
 
 /* ---- rows ------------------------------------------------------------------------------------ */
@@ -172,7 +186,7 @@ enum err quotas_apply(struct meta_rows **at, const Weir__QuotaRecord *r)
 	q = quota_new(&e);
 	if (had)
 		memcpy(q->limit, quota_at(*at, i)->limit, sizeof(q->limit));
-	q->limit[key] = r->has_value ? r->value : 0;
+	q->limit[key] = quota_record_limit(r);
 	for (int k = 0; k < QUOTA_KEYS; k++)
 		is_empty &= q->limit[k] == 0;
 	if (had)
@@ -218,7 +232,7 @@ void quota_records(const struct quota *q, void (*each)(void *, const Weir__Quota
 			continue;
 		r.key = (char *)(uintptr_t)keys[k].name;
 		r.has_value = true;
-		r.value = q->limit[k];
+		r.value = quota_record_value(q->limit[k]);
 		each(arg, &r);
 	}
 }

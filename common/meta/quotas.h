@@ -30,6 +30,13 @@ static inline const struct quota *quota_at(const struct meta_rows *t, int32_t i)
 	return (const struct quota *)(const void *)t->v[i];
 }
 
+#define QUOTA_USER_PREFIX STR("User:") /* optional in the name of a user */
+/* The largest int64, as a double: Kafka's users set it to exempt a client from a default quota. */
+#define QUOTA_UNLIMITED 0x1p63
+/* Convert between a limit and the value in a record, whose range is smaller.  Limit 0: none. */
+double quota_record_value(double limit);
+double quota_record_limit(const Weir__QuotaRecord *);
+
 must_check enum err quotas_apply(struct meta_rows **, const Weir__QuotaRecord *);
 bool quotas_equal(const struct meta_rows *, const struct meta_rows *);
 /* NULL: it has none. */

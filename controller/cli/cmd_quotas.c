@@ -86,6 +86,27 @@ static int read_entity(struct cli *cli, struct quota_entity *out)
 			"stands for all that have no quota of their own");
 }
 
+/* Removes "User:", so that both spellings change the same quota.  The prefix stays if Kafka's tools
+ * have stored a quota under it. */
+static int strip_user_prefix(struct cli *cli, struct quota_entity *e)
+{
+	struct str *name = &e->name[QUOTA_USER], prefix = QUOTA_USER_PREFIX;
+	struct view v;
+	int code;
+
+	if (name->n < prefix.n || memcmp(name->at, prefix.at, prefix.n) != 0)
+		return CLI_OK;
+	if ((code = view_load(cli, &v)))
+		return code;
+	if (!quotas_find(v.image->quotas, e)) {
+		*name = (struct str){ name->at + prefix.n, name->n - prefix.n };
+		if (str_eq(*name, STR("*")))
+			*name = (struct str){ 0 };
+	}
+	view_fini(&v);
+	return CLI_OK;
+}
+
 static void tell(struct cli *cli, const struct quota_entity *e, const Weir__QuotaRecord *v)
 {
 	bool is_dry = cli_switch(cli, "dry-run");
@@ -93,7 +114,7 @@ static void tell(struct cli *cli, const struct quota_entity *e, const Weir__Quot
 
 	out_begin(&o, cli, "QuotaChangeList", columns, ARRAY_LEN(columns));
 	for (int i = 0; i < cli->n_args; i++) {
-		double limit = v[i].has_value ? v[i].value : 0;
+		double limit = quota_record_limit(&v[i]);
 		enum quota_key key;
 
 		ASSERT(quota_key_named(str_of(v[i].key), &key));
@@ -120,7 +141,8 @@ int cmd_quotas_set(struct cli *cli)
 		list[i] = &v[i];
 		code = quotas_read(cli, cli->args[i], list[i]);
 	}
-	if (code || (code = quotas_change(cli, &e, list, (size_t)cli->n_args)))
+	if (code || (code = strip_user_prefix(cli, &e)) ||
+	    (code = quotas_change(cli, &e, list, (size_t)cli->n_args)))
 		return code;
 	tell(cli, &e, v);
 	return CLI_OK;

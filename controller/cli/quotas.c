@@ -24,6 +24,8 @@ static bool is_of_bytes(enum quota_key key)
 
 const char *quotas_limit_text(struct cli *cli, enum quota_key key, double limit)
 {
+	if (limit >= QUOTA_UNLIMITED)
+		return "unlimited";
 	if (is_of_bytes(key) && limit < 1e18)
 		return arena_printf(&cli->mem, "%s/s", text_of_bytes(cli, (int64_t)limit)).at;
 	return arena_printf(&cli->mem, "%.15g%s", limit, short_names[key].unit).at;
@@ -44,6 +46,10 @@ static bool read_limit(const char *text, enum quota_key key, double *out)
 	struct str s = str_of(text), unit = str_of(short_names[key].unit);
 	int64_t bytes;
 
+	if (strcmp(text, "unlimited") == 0) {
+		*out = key == QUOTA_CONNECTIONS ? INT32_MAX : QUOTA_UNLIMITED;
+		return true;
+	}
 	if (is_of_bytes(key) && cli_rate(text, &bytes)) {
 		*out = (double)bytes;
 		return true;

@@ -73,7 +73,7 @@ static void emit_change(struct ctl_result *r, const Weir__AlterQuota *m, const W
 	ASSERT(!quota_entity_of(m->entity, m->n_entity, &e));
 	ASSERT(quota_key_named(str_of(c->key), &key));
 	q = quotas_find(view(r)->quotas, &e);
-	if ((q ? q->limit[key] : 0) == (c->has_value ? c->value : 0))
+	if ((q ? q->limit[key] : 0) == quota_record_limit(c))
 		return;
 	out = arena_must(r->arena, sizeof(*out));
 	*out = (Weir__QuotaRecord)WEIR__QUOTA_RECORD__INIT;
@@ -81,6 +81,6 @@ static void emit_change(struct ctl_result *r, const Weir__AlterQuota *m, const W
 	out->n_entity = m->n_entity;
 	out->key = zdup(r, str_of(c->key));
 	out->has_value = c->has_value;
-	out->value = c->value;
+	out->value = quota_record_value(c->value);
 	emit(r, WEIR__METADATA_RECORD__BODY_QUOTA)->quota = out;
 }

@@ -55,6 +55,25 @@ def a_quota_holds_back_one_client_and_no_other():
 
 
 @test
+def a_user_is_found_under_both_spellings_and_can_be_exempted():
+    def alter(user, value):
+        entry = {"entity": [{"entity_type": "user", "entity_name": user}], "ops": [{"key": "producer_byte_rate", "value": value}]}
+        return call(c, "AlterClientQuotas", 1, entries=[entry])["entries"][0]["error_code"]
+
+    with Cluster(brokers=1) as c:
+        c.create("t", rf=1)
+        c.weir("quotas", "set", "--user", "User:alice", "produce=50KB/s")
+        c.weir("quotas", "set", "--user", "User:*", "produce=1KiB/s")
+        expect_eq({key[0]: limit for key, limit in limits(c).items()}, {"alice": 50000, "*": 1024}, "limits by user")
+        expect_eq([alter("User:ANONYMOUS", value) for value in (1e19, 2 ** 63 - 1)], [INVALID_REQUEST, 0], "errors")
+        described = call(c, "DescribeClientQuotas", 1, components=[{"entity_type": "user", "match": "User:ANONYMOUS"}])
+        expect_eq(described["entries"][0]["values"][0]["value"], float(2 ** 63 - 1), "the limit")
+        expect(not send_all(c, "exempt", 500000), "the default quota applies to the exempted user")
+        c.weir("quotas", "set", "--user", "User:ANONYMOUS", "produce=none")
+        expect_eq({key[0] for key in limits(c)}, {"alice", "*"}, "users with a quota")
+
+
+@test
 def who_is_held_back_is_shown():
     with Cluster(brokers=1) as c:
         c.create("t", rf=1)

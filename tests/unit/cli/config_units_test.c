@@ -38,3 +38,35 @@ TEST(a_value_takes_the_units_of_its_key_only)
 			  cases[i].value);
 	}
 }
+
+TEST(a_rate_is_read_in_its_usual_spellings)
+{
+	static const struct {
+		const char *text;
+		int64_t bytes; /* -1: refused */
+	} cases[] = {
+		{ "1048576", 1048576 },
+		{ "50kB/s", 50000 },
+		{ "50KB/s", 50000 },
+		{ "50kb/s", 50000 },
+		{ "10MiB/s", 10485760 },
+		{ "1gib/S", 1073741824 },
+		{ "10MB", 10000000 },
+		{ "1.5 MB/s", 1500000 },
+		{ "10Mb/s", -1 },
+		{ "10Mib/s", -1 },
+		{ "10M/s", -1 },
+		{ "1.5", -1 },
+		{ "1.2.3MB/s", -1 },
+		{ "0MB/s", -1 },
+		{ "-1", -1 },
+		{ "MB/s", -1 },
+		{ "", -1 },
+		{ "9999999999GB/s", -1 },
+		{ "9999999999.5GB/s", -1 },
+	};
+	int64_t bytes;
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+		EXPECT_EQ(cli_rate(cases[i].text, &bytes) ? bytes : -1, cases[i].bytes);
+}

@@ -75,6 +75,39 @@ static void set_ip(struct meta_rows **t, const char *ip, double value)
 	EXPECT_OK(quotas_apply(t, &r));
 }
 
+TEST(a_user_may_be_named_as_a_principal)
+{
+	struct meta_rows *t = NULL;
+
+	set(&t, "*", NULL, 1);
+	set(&t, "User:alice", NULL, 2);
+	EXPECT(quota_of(t, STR("alice"), STR("app"), QUOTA_PRODUCED).limit == 2);
+	EXPECT(quota_of(t, STR("bob"), STR("app"), QUOTA_PRODUCED).limit == 1);
+	set(&t, "alice", NULL, 3);
+	EXPECT(quota_of(t, STR("alice"), STR("app"), QUOTA_PRODUCED).limit == 3);
+	set(&t, "User:alice", "app", 4);
+	EXPECT(quota_of(t, STR("alice"), STR("app"), QUOTA_PRODUCED).limit == 4);
+	meta_rows_put(t);
+}
+
+static void take_value(void *value, const Weir__QuotaRecord *r)
+{
+	*(double *)value = r->value;
+}
+
+TEST(no_limit_is_stored_in_the_range_of_older_releases)
+{
+	struct meta_rows *t = NULL;
+	double stored = 0;
+
+	set(&t, "alice", NULL, (double)INT64_MAX);
+	quota_records(quota_at(t, 0), take_value, &stored);
+	EXPECT(stored == 9.2e18);
+	set(&t, "alice", NULL, stored);
+	EXPECT(quota_at(t, 0)->limit[QUOTA_PRODUCED] == (double)INT64_MAX);
+	meta_rows_put(t);
+}
+
 TEST(an_address_is_the_same_however_it_is_written)
 {
 	struct meta_rows *t = NULL;
