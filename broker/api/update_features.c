@@ -1,5 +1,5 @@
 /* UpdateFeatures(57): the controller raises or lowers finalised levels (KIP-584), all or none.
- * From version 2 the reply has one error for all of them. */
+ * The top-level error covers all of them; versions 0 and 1 also have a result for each. */
 #include "broker/api/update_features.h"
 
 #include "broker/api/forward.h"
@@ -8,6 +8,7 @@
 enum { UPGRADE = 1, UNSAFE_DOWNGRADE = 3 };
 
 static void answer(struct forward *);
+static void set_error(struct req *, const Weir__FeatureResults *);
 static void answer_each(struct req *, const Weir__FeatureResults *);
 
 enum api_ret handle_update_features(struct req *q)
@@ -49,12 +50,17 @@ static void answer(struct forward *f)
 		out->error_message = f->call.message;
 		return;
 	}
-	if (q->head.api_version <= 1) {
+	set_error(q, r->features);
+	if (q->head.api_version <= 1)
 		answer_each(q, r->features);
-		return;
-	}
-	for (size_t i = 0; i < r->features->n_features; i++) {
-		const Weir__FeatureResult *one = r->features->features[i];
+}
+
+static void set_error(struct req *q, const Weir__FeatureResults *r)
+{
+	struct update_features_response *out = q->out;
+
+	for (size_t i = 0; i < r->n_features; i++) {
+		const Weir__FeatureResult *one = r->features[i];
 		if (one->code == KERR_NONE)
 			continue;
 		out->error_code = (int16_t)one->code;
@@ -77,8 +83,9 @@ static void answer_each(struct req *q, const Weir__FeatureResults *r)
 		const Weir__FeatureResult *one = r->features[i];
 		struct update_features_response_result *slot = &out->results[out->n_results++];
 		slot->feature = arena_str(&q->arena, str_of(one->name));
-		slot->error_code = (int16_t)one->code;
-		if (one->code != KERR_NONE)
-			slot->error_message = forward_message(q, one->code, one->message);
+		/* A valid update is not applied either when another one fails. */
+		slot->error_code = (int16_t)(one->code ? one->code : out->error_code);
+		slot->error_message = one->code ? forward_message(q, one->code, one->message)
+						: out->error_message;
 	}
 }

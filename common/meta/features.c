@@ -7,7 +7,8 @@ const struct feature features[] = {
 	{ "eligible.leader.replicas.version", 1, 1, 1 }, /* KIP-966 is always in force */
 	{ "group.version", 0, 1, 1 },                    /* consumer groups of KIP-848 */
 	{ "kraft.version", 1, 1, 1 },                    /* voters have directory ids (KIP-853) */
-	{ "metadata.version", 7, 30, 30 },               /* 3.3-IV3 to 4.3-IV0 */
+	/* 3.3-IV3 to 4.4-IV2.  A new cluster gets 4.3-IV0, the highest of release 0.2.0. */
+	{ "metadata.version", 7, 33, 30 },
 	{ "transaction.version", 0, 2, 2 }, /* 2: each transaction has its own epoch (KIP-890) */
 };
 const int n_features = (int)ARRAY_LEN(features);
@@ -18,4 +19,9 @@ const struct feature *feature_named(struct str name)
 		if (str_eq(str_of(features[i].name), name))
 			return &features[i];
 	return NULL;
+}
+
+bool feature_is_unimplemented(struct str name)
+{
+	return str_eq(name, STR("share.version")) || str_eq(name, STR("streams.version"));
 }

@@ -16,3 +16,5 @@ extern const struct feature features[];
 extern const int n_features;
 
 const struct feature *feature_named(struct str name); /* NULL: unknown here */
+/* True for a feature of Kafka 4.4 that Weir lacks. */
+bool feature_is_unimplemented(struct str name);

@@ -76,11 +76,16 @@ static int tell(struct cli *cli, const struct view *v, const Weir__UpdateFeature
 	for (size_t i = 0; i < asked->n_updates && i < said->n_features; i++) {
 		const Weir__FeatureUpdate *u = asked->updates[i];
 		const Weir__FeatureResult *r = said->features[i];
+		int32_t old = image_feature(v->image, str_of(u->name));
+		bool is_same = old == u->level || feature_is_unimplemented(str_of(u->name));
 
 		out_z(&o, u->name);
-		out_i64(&o, image_feature(v->image, str_of(u->name)));
+		out_i64(&o, old);
 		out_i64(&o, u->level);
-		out_z(&o, failed ? "failed" : dry ? "would change" : "changed");
+		out_z(&o, failed    ? "failed"
+			  : is_same ? "unchanged"
+			  : dry     ? "would change"
+				    : "changed");
 		out_z(&o, r->code ? kerr_name(r->code) : NULL);
 	}
 	out_end(&o);

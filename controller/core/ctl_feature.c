@@ -8,7 +8,8 @@
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE };
 
-static struct kerr_why check(struct ctl_result *, const Weir__FeatureUpdate *);
+static bool is_release_update(const Weir__UpdateFeatures *);
+static struct kerr_why check(struct ctl_result *, const Weir__FeatureUpdate *, bool is_release);
 static void write_level(struct ctl_result *, const char *name, int32_t level);
 
 /* A cluster from before there were levels gets them, too. */
@@ -28,6 +29,7 @@ void decide_update_features(struct ctl_result *r, const struct ctl_cmd *cmd)
 	/* Asking to validate only is being refused without an error: everything is decided, nothing
 	 * stays. */
 	bool is_refused = m->has_validate_only && m->validate_only;
+	bool is_release = is_release_update(m);
 
 	if (refuse_too_many(r, m->n_updates, UPDATES_MAX, "features"))
 		return;
@@ -37,7 +39,7 @@ void decide_update_features(struct ctl_result *r, const struct ctl_cmd *cmd)
 	for (size_t i = 0; i < m->n_updates; i++) {
 		const Weir__FeatureUpdate *u = m->updates[i];
 		Weir__FeatureResult *one = arena_must(r->arena, sizeof(*one));
-		struct kerr_why w = check(r, u);
+		struct kerr_why w = check(r, u, is_release);
 
 		*one = (Weir__FeatureResult)WEIR__FEATURE_RESULT__INIT;
 		one->name = zdup(r, str_of(u->name));
@@ -47,7 +49,8 @@ void decide_update_features(struct ctl_result *r, const struct ctl_cmd *cmd)
 		is_refused |= w.code != KERR_NONE;
 		/* The level that it has already is no change, and no error: Kafka's tools ask for
 		 * all of a release. */
-		if (w.code == KERR_NONE && image_feature(view(r), str_of(u->name)) != u->level)
+		if (w.code == KERR_NONE && feature_named(str_of(u->name)) != NULL &&
+		    image_feature(view(r), str_of(u->name)) != u->level)
 			write_level(r, u->name, u->level);
 	}
 	if (is_refused)
@@ -56,9 +59,22 @@ void decide_update_features(struct ctl_result *r, const struct ctl_cmd *cmd)
 	r->reply.features = out;
 }
 
+/* `kafka-features --release-version` sends the release's metadata.version together with the default
+ * levels of the other features. */
+static bool is_release_update(const Weir__UpdateFeatures *m)
+{
+	bool has_metadata = false, has_kraft = false;
+
+	for (size_t i = 0; i < m->n_updates; i++) {
+		has_metadata |= str_eq(str_of(m->updates[i]->name), STR("metadata.version"));
+		has_kraft |= str_eq(str_of(m->updates[i]->name), STR("kraft.version"));
+	}
+	return has_metadata && has_kraft;
+}
+
 /* In view(), not the image: a feature that is named twice is judged by what the first row made of
  * it. */
-static struct kerr_why check(struct ctl_result *r, const Weir__FeatureUpdate *u)
+static struct kerr_why check(struct ctl_result *r, const Weir__FeatureUpdate *u, bool is_release)
 {
 	const struct feature *f = feature_named(str_of(u->name));
 	int32_t now = image_feature(view(r), str_of(u->name));
@@ -67,6 +83,9 @@ static struct kerr_why check(struct ctl_result *r, const Weir__FeatureUpdate *u)
 		return because(r, KERR_INVALID_UPDATE_VERSION,
 			       "The controller does not support the given upgrade type %d.",
 			       u->upgrade_type);
+	/* A feature that Weir lacks stays disabled; only a request to enable it by name fails. */
+	if (feature_is_unimplemented(str_of(u->name)) && (u->level == 0 || is_release))
+		return (struct kerr_why){ KERR_NONE, NULL };
 	if (f == NULL)
 		return because(r, KERR_INVALID_UPDATE_VERSION,
 			       "Invalid update version %d for feature %s. The controller does not "
