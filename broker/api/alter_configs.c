@@ -1,8 +1,10 @@
 /* AlterConfigs(33), which replaces everything a resource has, and IncrementalAlterConfigs(44): both
- * become one question to the controller, which checks every value and answers per resource. */
+ * become one question to the controller, which checks every value and answers per resource.
+ * Only log levels are changed by the broker itself. */
 #include "broker/api/alter_configs.h"
 
 #include "broker/api/forward.h"
+#include "broker/api/loggers.h"
 #include "kafka/alter_configs.h"
 #include "kafka/incremental_alter_configs.h"
 
@@ -64,6 +66,10 @@ enum api_ret handle_incremental_alter_configs(struct req *q)
 		struct incremental_alter_configs_response_response *slot = &out->responses[i];
 		slot->resource_type = from->resource_type;
 		slot->resource_name = from->resource_name;
+		if (from->resource_type == CONFIG_RESOURCE_LOGGER) {
+			loggers_alter(q, from, in->validate_only, slot);
+			continue;
+		}
 		if (!changes_fit(q, from, slot))
 			continue;
 		Weir__AlterConfigsResource *r =
@@ -170,7 +176,8 @@ static void incremental_answer(struct forward *f)
 	int32_t at = 0;
 
 	for (int32_t i = 0; i < out->n_responses; i++)
-		if (out->responses[i].error_code == KERR_NONE)
+		if (out->responses[i].error_code == KERR_NONE &&
+		    out->responses[i].resource_type != CONFIG_RESOURCE_LOGGER)
 			out->responses[i].error_code =
 				code_at(f, r, at++, &out->responses[i].error_message);
 }

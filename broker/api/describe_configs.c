@@ -4,6 +4,7 @@
 #include "broker/api/describe_configs.h"
 
 #include "broker/api/config_values.h"
+#include "broker/api/loggers.h"
 #include "broker/api/topic_names.h"
 #include "common/base/text.h"
 #include "kafka/describe_configs.h"
@@ -11,7 +12,7 @@
 
 #define REPLY_BYTES_MAX ((size_t)64 << 20) /* of memory; a list of resources may repeat one */
 
-enum { LOGGER = 8, CLIENT_METRICS = 16 }; /* further resource types: nothing to tell */
+enum { LOGGER = CONFIG_RESOURCE_LOGGER, CLIENT_METRICS = 16 }; /* further resource types */
 enum { TYPE_BOOLEAN = 1, TYPE_STRING, TYPE_INT, TYPE_LONG = 5, TYPE_DOUBLE, TYPE_LIST };
 
 static void describe(struct req *, const struct describe_configs_request_resource *,
@@ -63,12 +64,14 @@ static void describe(struct req *q, const struct describe_configs_request_resour
 		describe_broker(q, in, out);
 	else if (in->resource_type == IMAGE_GROUP)
 		describe_group(q, in, out);
+	else if (in->resource_type == LOGGER)
+		loggers_describe(q, in, out);
 	else
 		refuse(out, KERR_INVALID_REQUEST,
 		       arena_printf(
 			       &q->arena,
 			       "Resource type %d has no configs here; 2 is topic, 4 is broker, "
-			       "32 is group.",
+			       "8 is broker logger, 32 is group.",
 			       in->resource_type));
 }
 
@@ -316,12 +319,15 @@ enum api_ret handle_list_config_resources(struct req *q)
 	}
 	if (q->head.api_version == 0 || !im)
 		return API_DONE;
-	out->config_resources = schema_new(&list_config_resources_response_config_resource_schema,
-					   &q->arena, im->n_topics + im->n_brokers + im->n_groups);
+	out->config_resources =
+		schema_new(&list_config_resources_response_config_resource_schema, &q->arena,
+			   im->n_topics + 2 * im->n_brokers + im->n_groups);
 	for (int32_t i = 0; is_asked(in, IMAGE_TOPIC) && i < im->n_topics; i++)
 		list(out, im->topics[i]->name, IMAGE_TOPIC);
 	for (int32_t i = 0; is_asked(in, IMAGE_BROKER) && i < im->n_brokers; i++)
 		list(out, arena_printf(&q->arena, "%d", im->brokers[i]->id), IMAGE_BROKER);
+	for (int32_t i = 0; is_asked(in, LOGGER) && i < im->n_brokers; i++)
+		list(out, arena_printf(&q->arena, "%d", im->brokers[i]->id), LOGGER);
 	for (int32_t i = 0; is_asked(in, IMAGE_GROUP) && i < im->n_groups; i++)
 		list(out, im->groups[i]->name, IMAGE_GROUP);
 	return API_DONE;

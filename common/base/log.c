@@ -28,6 +28,7 @@ struct ring_line {
 /* The sink: the one mutable global of the tree. */
 static struct {
 	_Atomic int level, area[LOG_AREAS_MAX]; /* of an area 0: as all, else its level + 1 */
+	struct log_levels configured;           /* by the last log_set_levels */
 	char name[NAME_MAX_BYTES];
 	void (*sink)(void *arg, const char *line, size_t n);
 	void *arg;
@@ -41,7 +42,6 @@ static struct {
 static void put_time(struct text *);
 static void put_field(struct text *, const struct log_field *);
 static void keep(const struct text *);
-static int level_of(struct str area);
 static bool pass(struct text *line, size_t skip, const char *msg);
 static void emit(const char *line, size_t n);
 
@@ -55,9 +55,28 @@ void log_set_level(enum log_level level)
 
 void log_set_levels(const struct log_levels *v)
 {
+	if (memcmp(v, &out.configured, sizeof(*v)) == 0)
+		return; /* overrides stay */
+	out.configured = *v;
 	atomic_store_explicit(&out.level, (int)v->all, memory_order_relaxed);
 	for (int i = 0; i < LOG_AREAS_MAX; i++)
 		atomic_store_explicit(&out.area[i], v->of[i] + 1, memory_order_relaxed);
+}
+
+void log_override_level(int area, int level)
+{
+	if (area == LOG_ROOT)
+		atomic_store_explicit(&out.level, level, memory_order_relaxed);
+	else
+		atomic_store_explicit(&out.area[area], level + 1, memory_order_relaxed);
+}
+
+enum log_level log_effective_level(int area)
+{
+	int own = area < 0 ? 0 : atomic_load_explicit(&out.area[area], memory_order_relaxed);
+
+	return (enum log_level)(own ? own - 1
+				    : atomic_load_explicit(&out.level, memory_order_relaxed));
 }
 
 void log_set_name(const char *node)
@@ -78,7 +97,7 @@ void log_write(enum log_level level, const char *sub, const char *msg, const str
 	       int n)
 {
 	static const char *const names[] = { "ERROR", "WARN", "INFO", "DEBUG" };
-	int shown = level_of(str_of(sub));
+	int shown = (int)log_effective_level(log_area(str_of(sub)));
 	char line[LINE_MAX];
 	struct text t;
 	size_t skip;
@@ -99,14 +118,6 @@ void log_write(enum log_level level, const char *sub, const char *msg, const str
 		return;
 	line[t.n++] = '\n';
 	emit(line, t.n);
-}
-
-static int level_of(struct str area)
-{
-	int i = log_area(area);
-	int own = i < 0 ? 0 : atomic_load_explicit(&out.area[i], memory_order_relaxed);
-
-	return own ? own - 1 : atomic_load_explicit(&out.level, memory_order_relaxed);
 }
 
 /* ---- lines that come again and again --------------------------------------------------------- */

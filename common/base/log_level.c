@@ -19,8 +19,12 @@ int log_area(struct str name)
 	return -1;
 }
 
-/* Our names and those of log4j, which Kafka's users know, in any case. */
-static bool parse_level(struct str text, enum log_level *out)
+const char *log_area_name(int area)
+{
+	return (size_t)area < ARRAY_LEN(areas) ? areas[area] : NULL;
+}
+
+bool log_level_parse(struct str text, enum log_level *out)
 {
 	static const struct {
 		const char *name;
@@ -55,7 +59,7 @@ static enum err parse_one(struct str one, struct log_levels *out, struct text *w
 
 	if (memchr(one.at, '=', one.n))
 		(void)str_cut(&rest, '=', &area);
-	if (!parse_level(str_trim(rest), &level)) {
+	if (!log_level_parse(str_trim(rest), &level)) {
 		text_printf(why,
 			    "'%.*s' is no level; write error, warn, info or debug, "
 			    "or AREA=LEVEL",
