@@ -11,7 +11,7 @@ from lib.clients import producer, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 
 TOOLS = {
-    "configs": "kafka.admin.ConfigCommand",
+    "configs": "org.apache.kafka.tools.ConfigCommand",
     "reassign": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
     "features": "org.apache.kafka.tools.FeatureCommand",
     "quorum": "org.apache.kafka.tools.MetadataQuorumCommand",
@@ -137,12 +137,11 @@ def configs_of_topics_brokers_and_the_cluster():
 def features_are_described_lowered_and_raised():
     with Cluster() as c:
         text = run(c, "features", "describe")
-        says(text, r"metadata.version\s+SupportedMinVersion: 3.3-IV3\s+SupportedMaxVersion: 4.3-IV0\s+"
+        says(text, r"metadata.version\s+SupportedMinVersion: 3.3-IV3\s+SupportedMaxVersion: 4.4-IV2\s+"
                    r"FinalizedVersionLevel: 4.3-IV0", "kraft.version", "eligible.leader.replicas.version")
         run(c, "features", "downgrade", "--metadata", "4.1")
         says(run(c, "features", "describe"), "metadata.version.*FinalizedVersionLevel: 4.1-IV1")
-        run(c, "features", "upgrade", "--release-version", "4.3", fails=True)      # it names features that are not here
-        run(c, "features", "upgrade", "--feature", "metadata.version=30")
+        run(c, "features", "upgrade", "--release-version", "4.3")
         says(run(c, "features", "describe"), "metadata.version.*FinalizedVersionLevel: 4.3-IV0")
         says(run(c, "features", "upgrade", "--feature", "share.version=1", fails=True), "share.version")
         says(run(c, "features", "upgrade", "--feature", "metadata.version=30", "--dry-run"), "metadata.version")

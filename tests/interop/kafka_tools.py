@@ -60,9 +60,9 @@ def console_producer_and_consumer():
 def kafka_configs_and_broker_api_versions():
     with Cluster() as c:
         c.create("t")
-        java("kafka.admin.ConfigCommand", "--bootstrap-server", c.bootstrap, "--alter", "--entity-type", "topics",
+        java("org.apache.kafka.tools.ConfigCommand", "--bootstrap-server", c.bootstrap, "--alter", "--entity-type", "topics",
              "--entity-name", "t", "--add-config", "retention.ms=1000000")
-        text = java("kafka.admin.ConfigCommand", "--bootstrap-server", c.bootstrap, "--describe", "--entity-type",
+        text = java("org.apache.kafka.tools.ConfigCommand", "--bootstrap-server", c.bootstrap, "--describe", "--entity-type",
                     "topics", "--entity-name", "t")
         expect("retention.ms=1000000" in text, text)
 
@@ -76,7 +76,7 @@ def throttles_are_described_while_they_are_set():
             f.write('{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1,3]}]}')
 
         def described():
-            return [java("kafka.admin.ConfigCommand", "--bootstrap-server", c.bootstrap, "--describe", *entity)
+            return [java("org.apache.kafka.tools.ConfigCommand", "--bootstrap-server", c.bootstrap, "--describe", *entity)
                     for entity in (("--broker", "1"), ("--topic", "t"))]
 
         def reassign(*args):
