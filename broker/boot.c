@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "broker/api/api.h"
+#include "broker/api/envelope.h"
 #include "broker/boot_login.h"
 #include "broker/boot_tls.h"
 #include "broker/client/client.h"
@@ -112,6 +113,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 		shard_start(b->shards[i]);
 	}
 	p->link = ctllink_new(b->shards[0]);
+	b->ctl->on_envelope = envelope_handle;
 	p->checkpoints = checkpoints_new(b);
 	p->space = space_new(b);
 	b->trash = trash_new(b);

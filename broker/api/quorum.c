@@ -1,5 +1,5 @@
-/* DescribeQuorum(55), AddRaftVoter(80), RemoveRaftVoter(81): passed on to the active controller
- * (KIP-595, KIP-853). */
+/* DescribeQuorum(55), AddRaftVoter(80), RemoveRaftVoter(81), UnregisterController(94): forwarded to
+ * the active controller (KIP-595, KIP-853). */
 #include "broker/api/quorum.h"
 
 #include "broker/api/forward.h"
@@ -8,8 +8,9 @@
 #include "kafka/add_raft_voter.h"
 #include "kafka/describe_quorum.h"
 #include "kafka/remove_raft_voter.h"
+#include "kafka/unregister_controller.h"
 
-#define WAIT_MS 10000 /* two of the requests carry no timeout */
+#define WAIT_MS 10000 /* for the requests that carry no timeout */
 
 static void described(struct forward *);
 static bool is_our_cluster(struct req *, struct str cluster_id);
@@ -126,4 +127,26 @@ static void removed(struct forward *f)
 	out->error_message = f->call.message;
 	if (f->call.code != KERR_NONE && str_null(out->error_message))
 		out->error_message = str_of(kerr_text(f->call.code));
+}
+
+/* ---- UnregisterController -------------------------------------------------------------------- */
+
+static void on_controller_unregistered(struct forward *f)
+{
+	struct unregister_controller_response *out = f->q->out;
+
+	out->error_code = (int16_t)f->call.code;
+	out->error_message = f->call.message;
+}
+
+enum api_ret handle_unregister_controller(struct req *q)
+{
+	const struct unregister_controller_request *in = q->in;
+	struct forward *f = forward_new(q, WEIR__REQUEST__BODY_UNREGISTER_CONTROLLER, WAIT_MS);
+	Weir__UnregisterController *m = ARENA_NEW(q, Weir__UnregisterController, 1);
+
+	weir__unregister_controller__init(m);
+	m->id = in->controller_id;
+	f->request->unregister_controller = m;
+	return forward_go(f, on_controller_unregistered);
 }

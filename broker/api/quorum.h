@@ -1,7 +1,8 @@
-/* quorum.h - DescribeQuorum(55), AddRaftVoter(80), RemoveRaftVoter(81); see quorum.c. */
+/* quorum.h - requests about the controller quorum; see quorum.c. */
 #pragma once
 #include "broker/api/api.h"
 
 enum api_ret handle_describe_quorum(struct req *);
 enum api_ret handle_add_raft_voter(struct req *);
 enum api_ret handle_remove_raft_voter(struct req *);
+enum api_ret handle_unregister_controller(struct req *);

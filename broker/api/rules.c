@@ -95,6 +95,7 @@ static struct rule rule_of(const struct req *q)
 	case API_DESCRIBE_QUORUM:
 	case API_UPDATE_FEATURES:
 	case API_UNREGISTER_BROKER:
+	case API_UNREGISTER_CONTROLLER:
 	case API_ADD_RAFT_VOTER:
 	case API_REMOVE_RAFT_VOTER: return rule_of_admin(q);
 	/* Nothing is needed, or the handler asks for each thing that it shows or does. */
@@ -297,6 +298,7 @@ static struct rule rule_of_admin(const struct req *q)
 	case API_ALTER_PARTITION_REASSIGNMENTS:
 	case API_UPDATE_FEATURES:
 	case API_UNREGISTER_BROKER:
+	case API_UNREGISTER_CONTROLLER:
 	case API_ADD_RAFT_VOTER:
 	case API_REMOVE_RAFT_VOTER: RULE(.whole = { CLUSTER(ALTER) });
 	default: return rule_of_topics(q);

@@ -97,6 +97,7 @@ static const struct api rows[] = {
 	{ API_DESCRIBE_TOPIC_PARTITIONS, 0, 0, API_PLAIN, handle_describe_topic_partitions },
 	{ API_ADD_RAFT_VOTER, 0, 1, API_PLAIN, handle_add_raft_voter },
 	{ API_REMOVE_RAFT_VOTER, 0, 0, API_PLAIN, handle_remove_raft_voter },
+	{ API_UNREGISTER_CONTROLLER, 0, 0, API_PLAIN, handle_unregister_controller },
 	{ API_WEIR_CONTROL, 0, 0, API_HIDDEN, handle_weir_control },
 	{ API_WEIR_COMPACTION, 0, 0, API_HIDDEN, handle_weir_compaction },
 	{ API_WEIR_STORAGE, 0, 0, API_HIDDEN, handle_weir_storage },

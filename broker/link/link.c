@@ -44,6 +44,7 @@ static int64_t pause_ms(struct ctllink *);
 static void on_up(void *arg, struct rpc *);
 static void on_down(void *arg, struct rpc *, enum err why);
 static void on_push(void *arg, struct rpc *, const ProtobufCMessage *);
+static void push_request(struct ctl_line *, const Weir__Request *);
 static void send_register(struct ctllink *);
 static void fill_endpoints(struct ctllink *, Weir__RegisterBroker *);
 static void registered(void *arg, enum err, const ProtobufCMessage *);
@@ -62,8 +63,9 @@ struct ctllink *ctllink_new(struct shard *zero)
 {
 	struct ctllink *l = mem_alloc(sizeof(*l));
 
-	l->ctl =
-		(struct ctl_line){ .ask = ctllink_ask, .alter = ctllink_alter, .applied = applied };
+	l->ctl = (struct ctl_line){
+		.ask = ctllink_ask, .alter = ctllink_alter, .applied = applied, .push = push_request
+	};
 	zero->broker->ctl = &l->ctl;
 	l->zero = zero;
 	l->env = zero->env;
@@ -233,6 +235,16 @@ static void on_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 		heartbeat_answer(l, r->heartbeat);
 	else if (r->body_case == WEIR__RESPONSE__BODY_LOOK_AT)
 		ctllink_look(l, r->look_at);
+	else if (r->body_case == WEIR__RESPONSE__BODY_ENVELOPE && l->ctl.on_envelope)
+		l->ctl.on_envelope(l->zero, r->envelope);
+}
+
+static void push_request(struct ctl_line *ctl, const Weir__Request *m)
+{
+	struct ctllink *l = CONTAINER_OF(ctl, struct ctllink, ctl);
+
+	if (l->state == CTL_REGISTERED)
+		(void)rpc_push(l->rpc, &m->base);
 }
 
 /* ---- registration ---------------------------------------------------------------------------- */
@@ -260,6 +272,7 @@ static void send_register(struct ctllink *l)
 	in.retention = retention_conf_write(&own, &retention);
 	for (int i = 0; i < dirs->n; i++)
 		ids[i] = uuid_bytes(&dirs->v[i].id);
+	in.has_handles_envelopes = in.handles_envelopes = l->ctl.on_envelope != NULL;
 	in.n_log_dirs = (size_t)dirs->n;
 	in.log_dirs = ids;
 	in.has_previous_epoch = true;

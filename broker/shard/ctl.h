@@ -17,6 +17,9 @@ struct ctl_line {
 	void (*ask)(struct ctl_line *, struct ctl_call *); /* ends with call_return(&c->call) */
 	void (*alter)(struct ctl_line *, struct isr_item *); /* ends with isr_answer */
 	void (*applied)(struct ctl_line *); /* some shard's `applied` moved */
+	void (*push)(struct ctl_line *, const Weir__Request *); /* dropped without a connection */
+	/* Set by the broker, called by the link; NULL: envelopes are not handled. */
+	void (*on_envelope)(struct shard *, const Weir__Envelope *);
 };
 
 /* A question to the controller from any shard.  The asker sets request, timeout and arena; its

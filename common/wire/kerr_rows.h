@@ -180,4 +180,5 @@
 	X(STREAMS_INVALID_TOPOLOGY_EPOCH, 131, false, "the streams topology epoch is not valid")   \
 	X(STREAMS_TOPOLOGY_FENCED, 132, false, "the streams topology epoch is an old one")         \
 	X(SHARE_SESSION_LIMIT_REACHED, 133, true,                                                  \
-	  "the broker has as many share sessions as it may have")
+	  "the broker has as many share sessions as it may have")                                  \
+	X(CONTROLLER_ID_NOT_REGISTERED, 136, false, "the controller id is not registered")

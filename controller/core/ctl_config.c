@@ -144,6 +144,19 @@ static void drop_min_isr_defaults(struct edit *e, const struct image *im)
 			emit_min_isr_default(e->r, im->topics[i]->name, 0);
 }
 
+/* With --bootstrap-controller, kafka-reassign-partitions clears throttles on controllers, too. */
+static bool deletes_from_voter(const struct image *im, const Weir__AlterConfigsResource *m,
+			       int32_t id)
+{
+	for (size_t i = 0; i < m->n_configs; i++)
+		if (m->configs[i]->op != WEIR__CONFIG_OP__CONFIG_DELETE)
+			return false;
+	for (int32_t i = 0; i < im->n_voters; i++)
+		if (im->voters[i].id == id)
+			return true;
+	return false;
+}
+
 /* Writes what differs; true: min.insync.replicas is another one, for all topics perhaps. */
 static bool write_all(struct edit *e)
 {
@@ -200,6 +213,8 @@ static bool find_resource(struct edit *e)
 		return false;
 	}
 	b = image_broker(im, id);
+	if (b == NULL && deletes_from_voter(im, e->m, id))
+		return false; /* no error, and nothing to do */
 	if (b == NULL) {
 		e->why = WHY(KERR_BROKER_ID_NOT_REGISTERED, "No broker with id %d is registered.",
 			     id);

@@ -114,6 +114,8 @@ void quorum_why(struct quorum *, struct text *); /* nobody leads: the reason, fo
 bool quorum_hears_of(const struct quorum *, int32_t id);
 /* That voter runs with another disk than the one that has the vote. */
 bool quorum_is_replaced(const struct quorum *, int32_t id);
+/* Forgets a controller that is no longer a voter.  Returns an enum kerr, explained in `why`. */
+int32_t quorum_unregister(struct quorum *, int32_t id, struct text *why);
 void quorum_describe(struct quorum *, struct arena *, Weir__Response *);
 void quorum_change(struct quorum *, struct rpc *, uint64_t id, const Weir__Request *,
 		   const struct ctl_asker *);

@@ -317,6 +317,28 @@ static const struct raft_voter *voter_of(const struct quorum *q, int32_t id)
 	return NULL;
 }
 
+/* Controllers have no registration records: the voter set is all that the log has of them.  One
+ * that still runs stays an observer until it stops, just as it would register again in Kafka. */
+int32_t quorum_unregister(struct quorum *q, int32_t id, struct text *why)
+{
+	if (id == q->o->id) {
+		text_printf(why, "Controller %d cannot unregister itself while it is active.", id);
+		return KERR_INVALID_REQUEST;
+	}
+	if (voter_of(q, id) != NULL) {
+		text_printf(
+			why,
+			"Controller %d is a voter. Remove it from the quorum first: weir quorum "
+			"remove-voter %d",
+			id, id);
+		return KERR_INVALID_REQUEST;
+	}
+	if (quorum_forget_address(q, id) || quorum_heard(q, id) != NULL)
+		return KERR_NONE;
+	text_printf(why, "Controller %d is not registered.", id);
+	return KERR_CONTROLLER_ID_NOT_REGISTERED;
+}
+
 bool quorum_is_replaced(const struct quorum *q, int32_t id)
 {
 	const struct hello *h = id == q->o->id ? NULL : quorum_heard(q, id);

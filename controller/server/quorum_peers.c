@@ -107,6 +107,42 @@ void quorum_meet_all(struct quorum *q, const struct quorum_voters *set)
 		     set->v[i].addr.port);
 }
 
+static void free_peer(struct peer *p)
+{
+	timer_clear(p->quorum->env, &p->retry);
+	rpc_close(p->rpc);
+	list_remove(&p->in_quorum);
+	mem_free(p);
+}
+
+static bool is_address_needed(const struct quorum *q, const struct peer_addr *addr)
+{
+	for (int32_t i = 0; i < q->o->n_servers; i++)
+		if (same_address(&q->o->servers[i].addr, addr))
+			return true;
+	for (int32_t i = 0; i < q->met.n; i++)
+		if (same_address(&q->met.v[i].addr, addr))
+			return true;
+	return false;
+}
+
+bool quorum_forget_address(struct quorum *q, int32_t id)
+{
+	struct peer_addr addr;
+	int32_t i = 0;
+
+	while (i < q->met.n && q->met.v[i].who.id != id)
+		i++;
+	if (i == q->met.n)
+		return false;
+	addr = q->met.v[i].addr;
+	q->met.v[i] = q->met.v[--q->met.n];
+	LIST_FOR (p, &q->peers, struct peer, in_quorum)
+		if (!p->has_hello && same_address(&p->addr, &addr) && !is_address_needed(q, &addr))
+			free_peer(p);
+	return true;
+}
+
 bool quorum_address(const struct quorum *q, int32_t id, struct peer_addr *out)
 {
 	const struct hello *h = id == q->o->id ? NULL : quorum_heard(q, id);
@@ -220,12 +256,8 @@ static void on_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 
 void quorum_hang_up(struct quorum *q)
 {
-	LIST_FOR (p, &q->peers, struct peer, in_quorum) {
-		timer_clear(q->env, &p->retry);
-		rpc_close(p->rpc);
-		list_remove(&p->in_quorum);
-		mem_free(p);
-	}
+	LIST_FOR (p, &q->peers, struct peer, in_quorum)
+		free_peer(p);
 	LIST_FOR (v, &q->visitors, struct visitor, in_quorum) {
 		list_remove(&v->in_quorum);
 		mem_free(v);

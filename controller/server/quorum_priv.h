@@ -107,6 +107,8 @@ void quorum_on_missing(void *quorum);
 void quorum_tell_missing(const struct quorum *, struct text *); /* whom a new one waits for */
 /* quorum_peers.c */
 void quorum_meet_all(struct quorum *, const struct quorum_voters *); /* voters are dialled, too */
+/* Drops a former voter's address and stops dialling it.  False: the id is unknown. */
+bool quorum_forget_address(struct quorum *, int32_t id);
 void quorum_dial_all(struct quorum *);
 void quorum_hang_up(struct quorum *);
 void quorum_send(struct quorum *, const struct raft_msg *);

@@ -79,6 +79,7 @@ static void register_broker(struct session *s, uint64_t id, const Weir__Register
 	}
 	b = image_broker(n->ctl.image, m->id);
 	link_bind(n, s, m->id, b->epoch);
+	s->handles_envelopes = m->handles_envelopes;
 }
 
 /* Where the broker's image goes on, if it is of this history: the record before has the epoch that

@@ -39,6 +39,7 @@ void node_accept(void *arg, struct env *env, struct conn *conn)
 	struct session *s = mem_alloc(sizeof(*s));
 
 	s->node = n;
+	s->conn = conn;
 	list_push_back(&n->sessions, &s->in_node);
 	s->rpc = rpc_accept(env, conn, &weir__request__descriptor, &session_events, s);
 	rpc_prove(s->rpc, &n->self);
@@ -49,6 +50,7 @@ void session_end(struct session *s, enum session_end how)
 	struct visitor *visitor = s->visitor;
 	struct node *n = s->node;
 
+	kafka_port_end(s);
 	if (s->link != NULL)
 		link_unbind(s->link);
 	if (how == SESSION_CLOSE)
@@ -108,6 +110,17 @@ static void quorum_call(struct session *s, uint64_t id, const Weir__Request *q)
 	quorum_change(s->node->quorum, s->rpc, id, q, &cmd.asker);
 }
 
+static void unregister_controller(struct session *s, uint64_t id, const Weir__Request *q)
+{
+	char why[160];
+	struct text t;
+	int32_t code;
+
+	text_init(&t, why, sizeof(why));
+	code = quorum_unregister(s->node->quorum, q->unregister_controller->id, &t);
+	node_reply_error(s->rpc, id, code, code == KERR_NONE ? NULL : why);
+}
+
 static take_request *taker_of(const Weir__Request *q)
 {
 	switch (q->body_case) {
@@ -138,6 +151,7 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_ADD_VOTER:
 	case WEIR__REQUEST__BODY_REMOVE_VOTER:
 	case WEIR__REQUEST__BODY_TRANSFER_LEADER: return quorum_call;
+	case WEIR__REQUEST__BODY_UNREGISTER_CONTROLLER: return unregister_controller;
 	case WEIR__REQUEST__BODY_TRASH:
 	case WEIR__REQUEST__BODY_READ_KNOWN:
 	case WEIR__REQUEST__BODY_DESCRIBE_LAG:
@@ -146,6 +160,7 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_JUDGE_RIGHTS:
 	case WEIR__REQUEST__BODY_HEARTBEAT:
 	case WEIR__REQUEST__BODY_LOOKED:
+	case WEIR__REQUEST__BODY_ENVELOPE_RESPONSE:
 	case WEIR__REQUEST__BODY_PULSE:
 	case WEIR__REQUEST__BODY_HELLO:
 	case WEIR__REQUEST__BODY_RAFT:
@@ -191,6 +206,8 @@ static void session_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 		link_heartbeat(s, q->heartbeat);
 	else if (q->body_case == WEIR__REQUEST__BODY_LOOKED && n->is_active)
 		suspects_looked(s, q->looked);
+	else if (q->body_case == WEIR__REQUEST__BODY_ENVELOPE_RESPONSE)
+		kafka_port_take_response(s, q->envelope_response);
 	else if (q->body_case == WEIR__REQUEST__BODY_PULSE && n->is_active)
 		suspects_pulse(n, q->pulse);
 	else if (q->body_case == WEIR__REQUEST__BODY_HELLO && s->link != NULL)

@@ -9,10 +9,14 @@
 struct node;
 struct visitor;
 struct link;
+struct kafka_client;
 struct session {                                 /* a connection */
 	struct list in_node;
 	struct node *node;
 	struct rpc *rpc;
+	struct conn *conn;                       /* the rpc's */
+	struct kafka_client *kafka;              /* NULL: it has sent no Kafka request */
+	bool handles_envelopes;                  /* it is a broker that does */
 	struct link *link;                       /* of the broker that registered on it, or NULL */
 	struct visitor *visitor;                 /* of the controller that said hello, or NULL */
 	int64_t looked_end, looked_us;           /* the state that was read last; 0: none was */

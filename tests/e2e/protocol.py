@@ -245,7 +245,8 @@ def a_controllers_port_answers_kafkas_tools_or_refuses_at_once():
         for version in 0, 3, 5:
             got = call_at(c.nodes[max(controllers)]["address"], "ApiVersions", version,
                           **({"client_software_name": "x", "client_software_version": "1"} if version >= 3 else {}))
-            expect_eq({k["api_key"] for k in got["api_keys"]}, {18, 55, 60}, "what is announced")
+            expect_eq({k["api_key"] for k in got["api_keys"]}, {18, 29, 30, 31, 32, 44, 45, 46, 55, 57, 60, 64, 80, 81, 94},
+                      "what is announced")
         seen = {i: call_at(at, "DescribeCluster", 1, endpoint_type=2) for i, at in controllers.items()}
         leaders = {s["controller_id"] for s in seen.values()}
         expect(len(leaders) == 1 and leaders <= set(controllers), f"active are {leaders}")
