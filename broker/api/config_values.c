@@ -9,7 +9,6 @@
 #include "broker/shard/agreement.h"
 #include "common/base/text.h"
 
-static int dynamic_levels(struct req *, const char *name, struct config_level *v);
 static bool file_says(const struct req *, const struct conf_row *topic_row);
 static int add_lenient(struct req *, const struct conf_row *topic_row, struct config_level *v,
 		       int n);
@@ -27,7 +26,7 @@ int config_topic_levels(struct req *q, const struct image_topic *t, const struct
 	if (t)
 		add(v, &n, name, image_topic_config(t, name), CONFIG_OF_TOPIC);
 	if (row->alias)
-		n += dynamic_levels(q, row->alias, v + n);
+		n += config_dynamic_levels(q, alias, v + n);
 	if (file_says(q, row))
 		add(v, &n, alias,
 		    arena_str(&q->arena, topic_conf_text(&c->topic, row, tmp, sizeof(tmp))),
@@ -39,12 +38,40 @@ int config_topic_levels(struct req *q, const struct image_topic *t, const struct
 	return v[0].source == CONFIG_OF_TOPIC ? n : add_lenient(q, row, v, n);
 }
 
+/* Three options have a value that leaves the choice to the cluster or the machine.  Tools compute
+ * with them, so the chosen number is reported.  Null: the row has no such value. */
+static struct str resolve_automatic(struct req *q, const struct conf_row *row)
+{
+	const struct broker *b = q->shard->broker;
+	int32_t n;
+
+	if (row->at == offsetof(struct broker_conf, shards) && b->conf->shards == 0) {
+		n = b->n_shards;
+	} else if (row->at == offsetof(struct broker_conf, num_partitions) &&
+		   b->conf->num_partitions < 0) {
+		n = i32_max(atomic_load(&b->default_partitions), 1);
+	} else if (row->at == offsetof(struct broker_conf, default_replication_factor) &&
+		   b->conf->default_replication_factor < 0) {
+		n = atomic_load(&b->default_replication_factor);
+		if (n <= 0)
+			n = q->image ? i32_max(i32_min(q->image->n_brokers, 3), 1) : 1;
+	} else {
+		return (struct str){ 0 };
+	}
+	return arena_printf(&q->arena, "%d", n);
+}
+
 int config_broker_levels(struct req *q, const struct conf_row *row,
 			 struct config_level v[CONFIG_LEVELS_MAX])
 {
 	const struct conf_store *store = q->shard->broker->store;
-	int n = dynamic_levels(q, row->name, v);
+	struct str automatic = resolve_automatic(q, row);
+	int n = config_dynamic_levels(q, str_of(row->name), v);
 
+	if (!str_null(automatic)) {
+		add(v, &n, str_of(row->name), automatic, CONFIG_DEFAULT);
+		return n;
+	}
 	if (conf_is_set(store, row) && !topic_conf_is_shared(row))
 		add(v, &n, str_of(row->name), conf_value(store, row), CONFIG_OF_FILE);
 	/* The controller gives each topic the default that fits its replicas; this is the usual
@@ -90,18 +117,17 @@ bool config_is_told(const struct image_topic *t, const struct conf_row *row)
 }
 
 /* Both dynamic levels know a config by its broker name. */
-static int dynamic_levels(struct req *q, const char *name, struct config_level *v)
+int config_dynamic_levels(struct req *q, struct str name, struct config_level *v)
 {
 	const struct image_broker *self = config_self(q);
 	int n = 0;
 
 	for (int32_t i = 0; self && i < self->n_configs; i++)
-		if (str_eq(self->configs[i].name, str_of(name)))
-			add(v, &n, str_of(name), self->configs[i].value, CONFIG_OF_BROKER);
+		if (str_eq(self->configs[i].name, name))
+			add(v, &n, name, self->configs[i].value, CONFIG_OF_BROKER);
 	for (int32_t i = 0; q->image && i < q->image->n_broker_configs; i++)
-		if (str_eq(q->image->broker_configs[i].name, str_of(name)))
-			add(v, &n, str_of(name), q->image->broker_configs[i].value,
-			    CONFIG_OF_CLUSTER);
+		if (str_eq(q->image->broker_configs[i].name, name))
+			add(v, &n, name, q->image->broker_configs[i].value, CONFIG_OF_CLUSTER);
 	return n;
 }
 

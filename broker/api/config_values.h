@@ -28,6 +28,8 @@ int config_broker_levels(struct req *, const struct conf_row *,
 			 struct config_level v[CONFIG_LEVELS_MAX]);
 int config_group_levels(struct req *, struct str group, const struct conf_row *,
 			struct config_level v[CONFIG_LEVELS_MAX]);
+/* Gives the levels of this broker and of all brokers that set the name: none, one or both. */
+int config_dynamic_levels(struct req *, struct str name, struct config_level *v);
 /* This broker in the request's image; NULL: not there. */
 const struct image_broker *config_self(const struct req *);
 /* Rows for tests, which nobody is shown. */

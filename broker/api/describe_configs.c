@@ -6,6 +6,7 @@
 #include "broker/api/config_values.h"
 #include "broker/api/topic_names.h"
 #include "common/base/text.h"
+#include "common/meta/kafka_options.h"
 #include "kafka/describe_configs.h"
 #include "kafka/list_config_resources.h"
 
@@ -150,25 +151,25 @@ static void describe_group(struct req *q, const struct describe_configs_request_
 			    config_group_levels(q, in->resource_name, &group_conf_rows[i], v));
 }
 
-/* Dynamic configs that this broker has no option for: told, so that they can be found and removed.
- */
+/* Dynamic configs that this broker has no row for, such as a listener's: each once, with both
+ * levels, so that they can be found and removed. */
 static void describe_unknown(struct req *q, const struct describe_configs_request_resource *in,
 			     struct describe_configs_response_result *out)
 {
 	const struct broker *b = q->shard->broker;
 	const struct image_broker *self = config_self(q);
+	int32_t n_own = self ? self->n_configs : 0;
+	int32_t n_all = n_own + (q->image ? q->image->n_broker_configs : 0);
+	struct config_level v[CONFIG_LEVELS_MAX];
 
-	for (int32_t i = 0; self && i < self->n_configs; i++) {
-		struct config_level v = { self->configs[i].name, self->configs[i].value,
-					  CONFIG_OF_BROKER };
-		if (!conf_find(b->rows, b->n_rows, v.name) && is_wanted(in, v.name))
-			add(q, out, NULL, &v, 1);
-	}
-	for (int32_t i = 0; q->image && i < q->image->n_broker_configs; i++) {
-		struct config_level v = { q->image->broker_configs[i].name,
-					  q->image->broker_configs[i].value, CONFIG_OF_CLUSTER };
-		if (!conf_find(b->rows, b->n_rows, v.name) && is_wanted(in, v.name))
-			add(q, out, NULL, &v, 1);
+	for (int32_t i = 0; i < n_all; i++) {
+		struct str name = i < n_own ? self->configs[i].name
+					    : q->image->broker_configs[i - n_own].name;
+		int n = config_dynamic_levels(q, name, v);
+
+		if ((i < n_own || n == 1) && !conf_find(b->rows, b->n_rows, name) &&
+		    is_wanted(in, name))
+			add(q, out, NULL, v, n);
 	}
 }
 
@@ -215,6 +216,8 @@ static void document(struct req *q, const struct conf_row *row, int8_t source,
 		c->documentation = arena_printf(&q->arena, "Kept, but without effect: %s.", excuse);
 		return;
 	}
+	if (!row)
+		row = dynamic_conf_row(c->name); /* a listener's limit */
 	if (row && row->dynamic) {
 		c->documentation = in->include_documentation ? str_of(row->doc) : c->documentation;
 		return;
@@ -227,10 +230,10 @@ static void document(struct req *q, const struct conf_row *row, int8_t source,
 		c->documentation = str_of(row->doc);
 }
 
-/* Of a secret everybody may know that there is one. */
-static struct str shown(const struct conf_row *row, struct str value)
+/* A sensitive config is described with a null value. */
+static struct str shown(const struct describe_configs_response_config *c, struct str value)
 {
-	return row && row->is_secret ? (struct str){ 0 } : value;
+	return c->is_sensitive ? (struct str){ 0 } : value;
 }
 
 /* Kafka names a default only where its brokers have an option for it: throttles have none. */
@@ -249,8 +252,8 @@ static void add(struct req *q, struct describe_configs_response_result *out,
 	bool is_group = out->resource_type == IMAGE_GROUP;
 
 	c->name = row ? str_of(row->name) : v[0].name;
-	c->value = shown(row, v[0].value);
-	c->is_sensitive = row && row->is_secret;
+	c->is_sensitive = row ? row->is_secret : kafka_option_is_hidden(c->name);
+	c->value = shown(c, v[0].value);
 	c->config_source = v[0].source;
 	c->is_default = is_topic   ? v[0].source != CONFIG_OF_TOPIC
 			: is_group ? v[0].source != CONFIG_OF_GROUP
@@ -265,7 +268,7 @@ static void add(struct req *q, struct describe_configs_response_result *out,
 	c->synonyms = schema_new(&describe_configs_response_synonym_schema, &q->arena, n);
 	for (; c->n_synonyms < n; c->n_synonyms++)
 		c->synonyms[c->n_synonyms] = (struct describe_configs_response_synonym){
-			v[c->n_synonyms].name, shown(row, v[c->n_synonyms].value),
+			v[c->n_synonyms].name, shown(c, v[c->n_synonyms].value),
 			v[c->n_synonyms].source
 		};
 }

@@ -94,7 +94,7 @@ void clients_accept(void *arg, struct env *env, struct conn *conn)
 {
 	struct broker *b = arg;
 	struct shard *s = b->shards[env->id];
-	int64_t pause_ms;
+	int64_t pause_ms, delay_ms = 0;
 	struct client *c;
 
 	if (s->clients->is_stopping) {
@@ -110,7 +110,7 @@ void clients_accept(void *arg, struct env *env, struct conn *conn)
 	list_init(&c->started);
 	list_init(&c->waiting);
 	list_init(&c->paused);
-	if (!client_limits_enter(b->limits, c)) {
+	if (!client_limits_enter(b->limits, c, &delay_ms)) {
 		env->peers->close(conn);
 		caller_put(c->caller);
 		mem_free(c);
@@ -123,6 +123,9 @@ void clients_accept(void *arg, struct env *env, struct conn *conn)
 	if ((pause_ms = charge_connection(c)) > 0) {
 		client_turn(c, CLIENT_ENDING);
 		client_throttle(c, i64_min(pause_ms, REFUSED_MS_MAX));
+		pump(c);
+	} else if (delay_ms > 0) {
+		client_throttle(c, delay_ms);
 		pump(c);
 	}
 }

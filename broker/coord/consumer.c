@@ -5,6 +5,8 @@
 #include "broker/coord/conf.h"
 #include "broker/coord/next.h"
 #include "broker/core/cgroup_classic.h"
+#include "broker/shard/partition.h"
+#include "broker/shard/shard.h"
 #include "broker/shard/shard.h"
 #include "common/base/log.h"
 #include "kafka/consumer_group_describe.h"
@@ -51,6 +53,12 @@ void coord_beat(struct coord *c, struct coord_ask *a)
 	if (image_feature(now.image, STR("group.version")) < 1) {
 		e = KERR_UNSUPPORTED_VERSION;
 		why = "This cluster has group.version 0: upgrade that feature to 1, or set "
+		      "group.protocol=classic.";
+	}
+	if (c->p->shard->broker->conf->is_consumer_protocol_off) {
+		e = KERR_UNSUPPORTED_VERSION;
+		why = "The broker's group.coordinator.rebalance.protocols lacks consumer: add it, "
+		      "or set "
 		      "group.protocol=classic.";
 	}
 	if (e == KERR_NONE && !next && in->member_epoch != 0)

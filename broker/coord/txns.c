@@ -14,7 +14,6 @@
 #define IN_LINE_MS 50    /* an id that stands still for longer holds no others up */
 #define AGAIN_MS 100     /* a record that could not be written */
 #define LOOK_MS 1000     /* for transactions that are open for too long */
-#define EXPIRY_LOOK_MS 600000
 #define EXPIRED_MAX 1000 /* at a look: their records go out in one batch */
 
 static struct txn_work *work_of(struct coord_txn *);
@@ -470,7 +469,7 @@ static void look_for_expired(struct coord *c)
 	int64_t before_ms = env_wall_ms(c->env) - c->p->shard->retention.v[RETENTION_TXN_ID_MS];
 	int n = 0;
 
-	c->next_expiry_ms = env_mono_ms(c->env) + EXPIRY_LOOK_MS;
+	c->next_expiry_ms = env_mono_ms(c->env) + c->p->shard->broker->conf->txn_id_check_ms;
 	STRMAP_FOR (slot, &c->txns) {
 		struct coord_txn *t = slot->value;
 		if (t->work || t->core.now.updated_ms > before_ms)

@@ -499,6 +499,10 @@ static void heartbeat_answer(struct ctllink *l, const Weir__HeartbeatAnswer *a)
 	}
 	if (!a->has_code)
 		agreement_take_time(l->broker, a->time);
+	if (a->has_default_partitions) {
+		atomic_store(&l->broker->default_partitions, a->default_partitions);
+		atomic_store(&l->broker->default_replication_factor, a->default_replication_factor);
+	}
 	if (a->is_fenced != l->is_fenced)
 		log_info("controller", a->is_fenced ? "fenced" : "unfenced",
 			 F_I64("broker_epoch", l->broker_epoch));

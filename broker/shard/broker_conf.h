@@ -20,6 +20,7 @@ struct broker_listener {
 	struct str name, protocol;   /* PLAINTEXT, SSL, ... */
 	struct tls_conf tls;         /* where the protocol has it */
 	struct sasl_conf sasl;
+	struct connection_limits connections; /* its own, from the file */
 	struct peer_addr bind;       /* where we listen */
 	struct peer_addr advertised; /* what others are told; port 0 follows the bound one */
 };
@@ -59,12 +60,14 @@ struct broker_conf {
 	int32_t group_session_min_ms, group_session_max_ms, group_size_max, group_initial_delay_ms;
 	int32_t consumer_session_ms, consumer_heartbeat_ms, consumer_assignment_ms;
 	int32_t consumer_size_max, consumer_policy; /* enum cgroup_policy */
-	struct str consumer_assignors;
+	struct str consumer_assignors; /* after finishing, by their short names */
+	struct str group_protocols;
+	bool is_consumer_protocol_off; /* derived from group_protocols */
 	int32_t offset_metadata_max;
 	int64_t offsets_retention_minutes, offsets_check_ms, group_stuck_ms;
 	int32_t offsets_partitions, offsets_replicas, offsets_segment_bytes;
 	/* transactions */
-	int64_t txn_id_expiration_ms;
+	int64_t txn_id_expiration_ms, txn_id_check_ms;
 	int32_t txn_timeout_max_ms;
 	int32_t txn_partitions, txn_replicas, txn_min_isr, txn_segment_bytes;
 	/* rights */

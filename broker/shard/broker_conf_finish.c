@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "broker/shard/broker_conf.h"
+#include "broker/shard/broker_conf_lists.h"
 #include "broker/shard/broker_listeners.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
@@ -190,9 +191,7 @@ static void take_back_all(const struct broker_conf *c, struct conf_store *store,
 			  const struct conf_row *v, int n)
 {
 	for (const struct conf_row *r = v; r != v + n; r++)
-		if (r->is_idle)
-			take_back(store, r, "it has no effect yet");
-		else if (is_controllers(r) && !is_shared(c))
+		if (is_controllers(r) && !is_shared(c))
 			take_back(store, r,
 				  "no effect in a broker's file: " KAFKA_CONTROLLERS_DECIDE);
 }
@@ -353,6 +352,9 @@ enum err broker_conf_finish(struct broker_conf *c, struct conf_store *store,
 	    (e = finish_dirs(c, why, cap)) || (e = finish_groups(c, why, cap)) ||
 	    (e = finish_super_users(c, why, cap)) || (e = finish_http(c, why, cap)))
 		return e;
+	broker_conf_settle_groups(c);
+	broker_conf_settle_limits(c, store);
+	broker_conf_warn_of_scopes(c, store);
 	take_back_all(c, store, v, n);
 	doubt_topic_defaults(store, v, n);
 	finish_times(c, store, v, n);

@@ -10,6 +10,7 @@
 #include "common/base/text.h"
 
 #define SCOPE "listener.name."
+#define SCOPE_END_MAX 512 /* bounds the look-ups for a key that consists of dots */
 #define HIDDEN "[hidden]"
 
 /* What one listener has of its own. */
@@ -109,6 +110,7 @@ enum err conf_set(struct conf_store *c, struct str key, struct str value, const 
 	struct str scope = { 0 };
 	struct text t;
 	union conf_parsed v;
+	char digits[24];
 	enum err e;
 
 	value = str_trim(value);
@@ -116,9 +118,16 @@ enum err conf_set(struct conf_store *c, struct str key, struct str value, const 
 		return judge(c, key, value, where, why, why_cap);
 	text_init(&t, why, why_cap);
 	text_printf(&t, "%s: ", where);
+	value = conf_adjust_value(r, value, where, digits);
 	e = conf_read(r, value, &v, &t);
 	if (e)
 		return e;
+	if (r->is_idle) {
+		text_printf(&t, "%s=%.*s: it has no effect yet", r->name, (int)value.n, value.at);
+		if (!str_same(value, str_of(r->def)))
+			log_warn("conf", "option ignored", F_Z("why", why));
+		return ERR_OK;
+	}
 	if (!str_null(scope)) {
 		store_scoped(c, r, key, scope, value);
 		return ERR_OK;
@@ -130,25 +139,44 @@ enum err conf_set(struct conf_store *c, struct str key, struct str value, const 
 
 /* ---- what one listener has of its own -------------------------------------------------------- */
 
-/* The shortest scope after which an option's name stands: both may have dots. */
-static const struct conf_row *find_scoped(const struct conf_store *c, struct str key,
-					  struct str *scope)
+bool conf_split_scope(struct str key, struct conf_scope *split)
 {
 	size_t from = sizeof(SCOPE) - 1;
 
 	if (key.n <= from || memcmp(key.at, SCOPE, from) != 0)
-		return NULL;
-	for (size_t i = from + 1; i + 1 < key.n; i++) {
-		struct str name = { key.at + i + 1, key.n - i - 1 };
-		const struct conf_row *r =
-			key.at[i] == '.' ? conf_find(c->rows, c->n_rows, name) : NULL;
+		return false;
+	for (size_t i = from + split->scope.n + 1; i + 1 < key.n && i < SCOPE_END_MAX; i++)
+		if (key.at[i] == '.') {
+			split->scope = (struct str){ key.at + from, i - from };
+			split->name = (struct str){ key.at + i + 1, key.n - i - 1 };
+			return true;
+		}
+	return false;
+}
+
+/* The shortest scope after which an option's name stands. */
+static const struct conf_row *find_scoped(const struct conf_store *c, struct str key,
+					  struct str *scope)
+{
+	struct conf_scope split = { 0 };
+
+	while (conf_split_scope(key, &split)) {
+		const struct conf_row *r = conf_find(c->rows, c->n_rows, split.name);
 
 		if (!r || !r->is_scoped)
 			continue;
-		*scope = (struct str){ key.at + from, i - from };
+		*scope = split.scope;
 		return r;
 	}
 	return NULL;
+}
+
+const struct conf_row *conf_get_scoped(const struct conf_store *c, int32_t i, struct str *scope)
+{
+	if (i >= c->n_scoped)
+		return NULL;
+	*scope = c->scoped[i].scope;
+	return c->scoped[i].row;
 }
 
 static char *copy(struct str s)

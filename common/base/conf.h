@@ -31,7 +31,8 @@ struct conf_row {
 	/* Of a CONF_STR: is it one that its user can read?  Otherwise `why` gets a sentence. */
 	enum err (*check)(struct str value, struct text *why);
 	const char *zero;        /* a number: why it may not be 0; or NULL */
-	bool is_idle;            /* accepted, without effect yet */
+	bool is_idle;            /* without effect: in a file, any but the default is a warning */
+	bool is_capped;          /* in a file, a number above max counts as max, with a warning */
 	bool is_secret;          /* shown to nobody */
 	bool is_scoped;          /* a listener may have its own: listener.name.NAME.option */
 };
@@ -58,7 +59,7 @@ typedef enum conf_verdict conf_judge(const void *options, struct str key, struct
 void conf_ask(struct conf_store *, conf_judge *);
 
 /* On failure `why` holds one clear sentence: what, where, why, and the way out.  ERR_NOT_FOUND: an
- * unknown key. */
+ * unknown key.  The words of an enum count in any letter case. */
 must_check enum err conf_set(struct conf_store *, struct str key, struct str value,
 			     const char *where, char *why, size_t why_cap);
 /* Back to the default, as if nobody had said anything. */
@@ -78,6 +79,14 @@ const char *conf_nearest(const struct conf_row *rows, int n_rows, struct str key
 /* What was said for one listener alone, into a copy of the options.  The scope is its name in any
  * letter case, or NAME.MECHANISM; text lives in the store. */
 void conf_scoped(const struct conf_store *, struct str scope, void *options);
+/* A key listener.name.SCOPE.NAME, split at one of its dots: both parts may have dots. */
+struct conf_scope {
+	struct str scope, name;
+};
+/* Moves a zeroed or earlier split on to the next dot.  False: there is none, or no such key. */
+bool conf_split_scope(struct str key, struct conf_scope *);
+/* Gives the row and scope of the i-th option that was set for one listener.  NULL: past the end. */
+const struct conf_row *conf_get_scoped(const struct conf_store *, int32_t i, struct str *scope);
 /* As it was given, until it is set again; null when absent. */
 struct str conf_value(const struct conf_store *, const struct conf_row *);
 struct str conf_shown(const struct conf_store *, const struct conf_row *); /* secrets are hidden */

@@ -1,5 +1,9 @@
 /* conf_value.c - a value: is it one that its option can have, and into the field with it. */
 #include "common/base/conf_priv.h"
+
+#include <stdio.h>
+
+#include "common/base/log.h"
 #include "common/base/text.h"
 
 static enum err check_number(const struct conf_row *, struct str value, union conf_parsed *,
@@ -123,19 +127,56 @@ static bool has_placeholder(struct str s)
 	return s.n >= 14 && memmem(s.at, s.n, "your.host.name", 14);
 }
 
+#define QUOTES "has quotes, which would be part of the value: leave them out"
+#define COMMENT                                                                                    \
+	"has a comment behind it, which would be part of the value: give it a line of its own"
+
+static bool has_comment(struct str s)
+{
+	for (size_t i = 1; i < s.n; i++)
+		if (s.at[i] == '#' && (s.at[i - 1] == ' ' || s.at[i - 1] == '\t'))
+			return true;
+	return false;
+}
+
 const char *conf_slip(struct str s)
 {
 	if (has_placeholder(s))
 		return "has a placeholder that nobody filled in: this file is read as it is, "
 		       "without a shell";
 	if (s.n && (strchr("\"'`", s.at[0]) || strchr("\"'`", s.at[s.n - 1])))
-		return "has quotes, which would be part of the value: leave them out";
-	for (size_t i = 1; i < s.n; i++)
-		if (s.at[i] == '#' && (s.at[i - 1] == ' ' || s.at[i - 1] == '\t'))
-			return "has a comment behind it, which would be part of the value: give it "
-			       "a "
-			       "line of its own";
-	return NULL;
+		return QUOTES;
+	return has_comment(s) ? COMMENT : NULL;
+}
+
+/* Free text may have quotes and # on purpose, so they are kept; but mostly they are a mistake.  A
+ * secret's value may be a whole JAAS line or key, with comments of its own. */
+static void warn_of_stray_text(const struct conf_row *r, struct str s, const char *where)
+{
+	bool is_quoted = s.n > 1 && strchr("\"'`", s.at[0]) && s.at[s.n - 1] == s.at[0];
+
+	if (is_quoted || (!r->is_secret && has_comment(s)))
+		log_warn("conf", "value is used as it is written", F_Z("where", where),
+			 F_Z("option", r->name), F_Z("why", is_quoted ? QUOTES : COMMENT));
+}
+
+struct str conf_adjust_value(const struct conf_row *r, struct str value, const char *where,
+			     char digits[static 24])
+{
+	struct str rest = str_of(r->values), word;
+	int64_t n;
+
+	if (r->type == CONF_STR && !r->check)
+		warn_of_stray_text(r, value, where);
+	while (r->type == CONF_ENUM && str_cut(&rest, ',', &word))
+		if (str_same(word, value))
+			return word;
+	if (!r->is_capped || parse_i64(value, &n) || n <= r->max)
+		return value;
+	(void)snprintf(digits, 24, "%lld", (long long)r->max);
+	log_warn("conf", "value is above the limit, which is used instead", F_Z("where", where),
+		 F_Z("option", r->name), F_I64("value", n), F_I64("limit", r->max));
+	return str_of(digits);
 }
 
 static const char *path_slip(struct str path)

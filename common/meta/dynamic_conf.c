@@ -3,6 +3,7 @@
 
 #include "common/base/log_level.h"
 #include "common/base/text.h"
+#include "common/meta/ip_overrides.h"
 #include "common/meta/kafka_options.h"
 
 #define NONE "9223372036854775807"
@@ -58,19 +59,53 @@ const struct conf_row dynamic_conf_rows[] = {
 	{ "log.level", NULL, CONF_STR, AT(log_level), 0, 0, "info", NULL, true,
 	  .doc = "what is logged: error, warn, info or debug; of single areas, too: info,net=debug",
 	  .check = log_levels_check },
-	I64("max.connections", connections_max, 0, INT32_MAX, "2147483647",
-	    "connections of the broker; one more is closed, unless on an inter-broker listener of "
-	    "its own"),
+	I64("max.connection.creation.rate", connections.rate_max, 0, INT32_MAX, "2147483647",
+	    "new connections a second, of the broker or, behind listener.name.NAME., of a "
+	    "listener; "
+	    "further ones wait",
+	    .is_scoped = true),
+	I64("max.connections", connections.count_max, 0, INT32_MAX, "2147483647",
+	    "connections of the broker or, behind listener.name.NAME., of a listener; one more is "
+	    "closed",
+	    .is_scoped = true),
 	I64("max.connections.per.ip", connections_per_ip_max, 0, INT32_MAX, "2147483647",
 	    "connections from one address; one more is closed"),
+	{ "max.connections.per.ip.overrides", NULL, CONF_STR, AT(ip_overrides), 0, 0, "", NULL,
+	  true,
+	  .doc = "addresses that have another limit than max.connections.per.ip: "
+		 "10.0.0.7:200,[fd00::7]:0" },
 };
 const int dynamic_conf_n_rows = (int)ARRAY_LEN(dynamic_conf_rows);
 
-static void take(struct dynamic_conf *, const struct image_config *, int32_t n);
+static void take(struct dynamic_conf *, const struct image_config *, int32_t n,
+		 struct str listener);
 
-const struct conf_row *dynamic_conf_row(struct str name)
+/* *listener stays null for a key of the whole broker. */
+static const struct conf_row *find_row(struct str key, struct str *listener)
 {
-	return conf_find(dynamic_conf_rows, dynamic_conf_n_rows, name);
+	struct conf_scope split = { 0 };
+
+	while (conf_split_scope(key, &split)) {
+		const struct conf_row *row =
+			conf_find(dynamic_conf_rows, dynamic_conf_n_rows, split.name);
+
+		if (row != NULL && row->is_scoped) {
+			*listener = split.scope;
+			return row;
+		}
+	}
+	return conf_find(dynamic_conf_rows, dynamic_conf_n_rows, key);
+}
+
+const struct conf_row *dynamic_conf_row(struct str key)
+{
+	return find_row(key, &(struct str){ 0 });
+}
+
+enum err dynamic_conf_check(const struct conf_row *row, struct str value, char *why, size_t cap)
+{
+	return row->at == AT(ip_overrides) ? ip_overrides_check(value, why, cap)
+					   : conf_check(row, value, why, cap);
 }
 
 bool dynamic_conf_is_unlimited(const struct conf_row *row, struct str value)
@@ -94,19 +129,35 @@ static bool is_secret(struct str name)
 	return false;
 }
 
-/* As in Kafka: what it knows to be fixed is refused, what it does not know may be a plug-in's. */
+/* As in Kafka, a name that is known to be fixed is refused, unless it is a listener's, and an
+ * unknown name may be a plug-in's. */
 bool dynamic_conf_is_kept(struct str name, const char **excuse)
 {
-	const struct kafka_option *o = kafka_option(name);
+	const struct kafka_option *o = kafka_option_find(name);
+	bool is_kept = !o || o->is_dynamic || conf_split_scope(name, &(struct conf_scope){ 0 });
 
-	if (is_secret(name))
-		return false;
-	*excuse = "this server has no such option";
-	if (o)
-		*excuse = o->says ? o->says : "it is not needed here";
-	if (o && o->role == KAFKA_BROKER)
+	is_kept = is_kept && !is_secret(name) && !(o && o->status == KAFKA_REFUSED);
+	if (o && o->why)
+		*excuse = o->why;
+	else if (o && o->status == KAFKA_CONTROLLER)
+		*excuse = KAFKA_CONTROLLERS_DECIDE;
+	else if (!is_kept)
+		*excuse = "set it in each broker's file and restart";
+	else if (o)
 		*excuse = "it is read at a start: set it in the broker's file, too, and restart";
-	return !o || o->dynamic;
+	else
+		*excuse = "this server has no such option";
+	return is_kept;
+}
+
+struct str dynamic_conf_mask(struct str name, struct str value)
+{
+	return !str_null(value) && kafka_option_is_hidden(name) ? STR("(hidden)") : value;
+}
+
+struct str dynamic_conf_mask_record(const Weir__ConfigRecord *c, struct str value)
+{
+	return c->resource_type == IMAGE_BROKER ? dynamic_conf_mask(str_of(c->name), value) : value;
 }
 
 int dynamic_conf_broker_rows(struct conf_row *out, size_t at)
@@ -119,28 +170,47 @@ int dynamic_conf_broker_rows(struct conf_row *out, size_t at)
 }
 
 /* From the weakest level to the strongest. */
-void dynamic_conf_of(const struct dynamic_conf *file, const struct image *im, int32_t self,
-		     struct dynamic_conf *out)
+static void take_levels(struct dynamic_conf *c, const struct image *im, int32_t self,
+			struct str listener)
 {
 	const struct image_broker *me = image_broker(im, self);
 
-	*out = *file;
-	take(out, im->broker_configs, im->n_broker_configs);
+	take(c, im->broker_configs, im->n_broker_configs, listener);
 	if (me != NULL)
-		take(out, me->configs, me->n_configs);
+		take(c, me->configs, me->n_configs, listener);
+}
+
+void dynamic_conf_of(const struct dynamic_conf *file, const struct image *im, int32_t self,
+		     struct dynamic_conf *out)
+{
+	*out = *file;
+	take_levels(out, im, self, (struct str){ 0 });
+}
+
+struct connection_limits dynamic_conf_of_listener(struct connection_limits file,
+						  const struct image *im, int32_t self,
+						  struct str listener)
+{
+	struct dynamic_conf c = { .connections = file };
+
+	take_levels(&c, im, self, listener);
+	return c.connections;
 }
 
 /* Checked when it was stored; what this version cannot read leaves the field alone. */
-static void take(struct dynamic_conf *c, const struct image_config *v, int32_t n)
+static void take(struct dynamic_conf *c, const struct image_config *v, int32_t n,
+		 struct str listener)
 {
 	char why[256];
 
 	for (int32_t i = 0; i < n; i++) {
-		const struct conf_row *row = dynamic_conf_row(v[i].name);
+		struct str scope = { 0 };
+		const struct conf_row *row = find_row(v[i].name, &scope);
 		int64_t value;
 		double number;
 
-		if (row == NULL || conf_check(row, v[i].value, why, sizeof(why)) != ERR_OK)
+		if (row == NULL || !str_same(scope, listener) ||
+		    conf_check(row, v[i].value, why, sizeof(why)) != ERR_OK)
 			continue;
 		if (row->type == CONF_STR)
 			memcpy((char *)c + row->at, &v[i].value, sizeof(v[i].value));

@@ -8,12 +8,20 @@
 #include "common/base/conf.h"
 #include "common/meta/image.h"
 
+/* Limits that the broker has as a whole, and each listener for itself. */
+struct connection_limits {
+	int64_t count_max, rate_max;
+};
+#define CONNECTION_LIMITS_NONE ((struct connection_limits){ INT32_MAX, INT32_MAX })
+
 struct dynamic_conf {
 	int64_t leader_throttle, follower_throttle, dirs_throttle; /* bytes/s; INT64_MAX: none */
 	int64_t producer_expiration_ms;
 	int64_t free_bytes_min; /* of a log directory; below it nothing more is produced */
 	struct str log_level; /* as log_level.h reads it; the text is the image's, or the file's */
-	int64_t connections_max, connections_per_ip_max;
+	struct connection_limits connections;
+	int64_t connections_per_ip_max;
+	struct str ip_overrides; /* the text is the image's, or the file's */
 	/* log.cleaner.*: compaction */
 	int64_t cleaner_threads, cleaner_map_bytes, cleaner_buffer_bytes, cleaner_backoff_ms;
 	double cleaner_load, cleaner_rate;
@@ -24,14 +32,26 @@ struct dynamic_conf {
 extern const struct conf_row dynamic_conf_rows[];
 extern const int dynamic_conf_n_rows;
 
-const struct conf_row *dynamic_conf_row(struct str name); /* NULL: it cannot change */
+/* Finds the row of a key, also of a listener's limit.  NULL: it cannot change. */
+const struct conf_row *dynamic_conf_row(struct str key);
+/* Checks a value that is about to be stored for the row. */
+must_check enum err dynamic_conf_check(const struct conf_row *, struct str value, char *why,
+				       size_t cap);
 /* A limit that nobody has set: no value to be shown, for Kafka's tools take any for a throttle. */
 bool dynamic_conf_is_unlimited(const struct conf_row *, struct str value);
-/* Of a name that neither these rows nor the topics' have: may a value be kept?  Then *excuse, a
- * constant, says why it has no effect. */
+/* Of a name that neither these rows nor the topics' have: may a value be kept?  *excuse, a
+ * constant, says why it has no effect, or why it is refused. */
 bool dynamic_conf_is_kept(struct str name, const char **excuse);
+/* Gives a broker config's value as logs and listings may show it. */
+struct str dynamic_conf_mask(struct str name, struct str value);
+/* The same for a value, new or old, of the config that a record of any resource names. */
+struct str dynamic_conf_mask_record(const Weir__ConfigRecord *, struct str value);
 /* The rows for a broker's file, for a struct dynamic_conf at that offset of the options. */
 int dynamic_conf_broker_rows(struct conf_row *out, size_t at);
 /* The values in force on broker self; file: what its options file says. */
 void dynamic_conf_of(const struct dynamic_conf *file, const struct image *, int32_t self,
 		     struct dynamic_conf *out);
+/* The same for the limits of one of its listeners. */
+struct connection_limits dynamic_conf_of_listener(struct connection_limits file,
+						  const struct image *, int32_t self,
+						  struct str listener);

@@ -2,6 +2,7 @@
 #include "common/meta/event.h"
 #include "common/base/text.h"
 #include "common/meta/census.h"
+#include "common/meta/dynamic_conf.h"
 #include "common/meta/quotas.h"
 
 #include <inttypes.h>
@@ -259,7 +260,8 @@ static struct str old_config(const struct image *im, const Weir__ConfigRecord *c
 
 static bool tell_config(struct telling *t, const Weir__ConfigRecord *c)
 {
-	struct str was = old_config(t->before, c);
+	struct str was = dynamic_conf_mask_record(c, old_config(t->before, c));
+	const char *value = dynamic_conf_mask_record(c, str_of(c->value)).at;
 
 	if (c->is_default && str_null(was)) /* the cluster's doing, and told there */
 		return false;
@@ -267,9 +269,8 @@ static bool tell_config(struct telling *t, const Weir__ConfigRecord *c)
 	if (c->resource_type == IMAGE_TOPIC)
 		t->out->topic = arena_str(t->mem, str_of(c->resource));
 	t->out->subject = SAY(t, "%s/%s", census_config_kind(c->resource_type), c->resource);
-	t->out->change =
-		SAY(t, "%s %.*s -> %s", c->name, str_null(was) ? 9 : (int)was.n,
-		    str_null(was) ? "(default)" : was.at, c->value ? c->value : "(default)");
+	t->out->change = SAY(t, "%s %.*s -> %s", c->name, str_null(was) ? 9 : (int)was.n,
+			     str_null(was) ? "(default)" : was.at, value ? value : "(default)");
 	return true;
 }
 

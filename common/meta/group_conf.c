@@ -1,6 +1,7 @@
 #include "common/meta/group_conf.h"
 
 #include "common/base/text.h"
+#include "common/meta/kafka_options.h"
 
 #define AT(field) offsetof(struct group_conf, field)
 
@@ -30,11 +31,16 @@ enum err group_conf_check(struct str name, struct str value, char *why, size_t c
 {
 	const struct conf_row *row = group_conf_row(name);
 	const char *near = conf_nearest(group_conf_rows, group_conf_n_rows, name);
+	const struct kafka_option *refused = kafka_option_find_group(name);
 	struct text t;
 
 	if (row)
 		return conf_check(row, value, why, cap);
 	text_init(&t, why, cap);
+	if (refused) {
+		text_printf(&t, "%s cannot be set: %s", refused->name, refused->why);
+		return ERR_UNSUPPORTED;
+	}
 	text_printf(&t, "Unknown group config name: %.*s", (int)name.n, name.at);
 	if (near)
 		text_printf(&t, "; did you mean %s?", near);

@@ -1,28 +1,43 @@
-/* kafka_options.h - Kafka's options beside the rows of ours: whose they are here, which of them
- * Kafka lets change at run time, and what their user should hear where they have no effect.
+/* kafka_options.h - the status of each option of Kafka 4.4, and of Weir's own: applied, without
+ * effect, or refused.
  *
- * Names, defaults and what may change at run time are those of Kafka 4.3. */
+ * Each kind of node parses the options that it applies with its own rows.  This table answers for
+ * all other names: in a node's file, in a change of dynamic configs, and in a description. */
 #pragma once
 #include "common/base/conf.h"
 
 #define KAFKA_CONTROLLERS_DECIDE "the controllers decide this: set it in their files"
 
-enum kafka_role { KAFKA_NOBODY, KAFKA_BROKER, KAFKA_CONTROLLER };
-
-struct kafka_option {
-	const char *name;     /* ending in '*': of every option that begins so */
-	enum kafka_role role; /* whose it is here */
-	bool dynamic;         /* Kafka lets it change while brokers run */
-	const char *usual;    /* at this value, or an empty one, there is nothing to say */
-	const char *says;     /* what happens without it; NULL: nothing that anybody would miss */
-	bool is_refused;      /* to go on without it would be wrong */
-	bool is_whole;        /* its options are rows of ours, or here: another name is a mistake */
+enum kafka_status {
+	KAFKA_BROKER,     /* brokers apply it, and controllers may */
+	KAFKA_CONTROLLER, /* only controllers apply it */
+	KAFKA_PROVIDER,   /* it configures a config provider, before the rows parse the file */
+	KAFKA_IGNORED,    /* it has no effect: a value other than the default draws a warning */
+	KAFKA_REFUSED,    /* to ignore a value other than the default would be unsafe */
 };
 
-/* All of them, for the page about options. */
-const struct kafka_option *kafka_options(int *n);
-/* The longest name that fits; NULL: none of Kafka's. */
-const struct kafka_option *kafka_option(struct str name);
-/* For conf_ask.  is_shared: the file is the controller's and a broker's at once. */
-enum conf_verdict kafka_option_judge(enum kafka_role reader, bool is_shared, struct str name,
+struct kafka_option {
+	const char *name; /* ending in '*': every option with this prefix */
+	enum kafka_status status;
+	const char *usual; /* Kafka's default */
+	const char *also;  /* another value that ordinary files have and that needs no warning */
+	const char *why;   /* the reason, if it is ignored or refused */
+	bool is_dynamic;   /* it can be set while brokers run */
+	bool is_secret;
+};
+extern const struct kafka_option kafka_broker_options[], kafka_group_options[];
+extern const int kafka_n_broker_options, kafka_n_group_options;
+
+/* Finds an option of brokers or controllers, also behind listener.name.NAME.  NULL: unknown. */
+const struct kafka_option *kafka_option_find(struct str key);
+/* Finds a group config of Kafka that Weir refuses.  NULL: there is none of this name. */
+const struct kafka_option *kafka_option_find_group(struct str name);
+/* Whether this value asks for nothing that the option's absence would not give. */
+bool kafka_option_is_default(const struct kafka_option *, struct str value);
+/* Whether the value of a broker config must not be shown.  An unknown one may be a password. */
+bool kafka_option_is_hidden(struct str key);
+
+/* For conf_ask.  reader: KAFKA_BROKER or KAFKA_CONTROLLER.  is_shared: the other kind of node may
+ * read the same file. */
+enum conf_verdict kafka_option_judge(enum kafka_status reader, bool is_shared, struct str key,
 				     struct str value, char *why, size_t cap);

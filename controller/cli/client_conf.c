@@ -1,6 +1,7 @@
 /* client_conf.c - read once a run, looked up by key. */
 #include "controller/cli/client_conf.h"
 #include "common/env/address.h"
+#include "controller/cli/client_keys.h"
 #include "controller/cli/client_login.h"
 #include "controller/cli/client_tls.h"
 #include "controller/cli/files.h"
@@ -17,6 +18,7 @@ static bool use(struct cli *cli, const char *named_by, const char *path)
 		return false;
 	}
 	cli->conf_path = path;
+	client_keys_warn(path, cli->conf);
 	return client_tls_load(cli) && client_login_load(cli);
 }
 

@@ -1,8 +1,8 @@
 /* client_conf.h - how a command logs in and encrypts: a client's properties, as Kafka's tools take
  * them.
  *
- * The file is named by --command-config, else by WEIR_COMMAND_CONFIG.  What nobody here asks for is
- * ignored: people have one file for all their tools. */
+ * The file is named by --command-config, else by WEIR_COMMAND_CONFIG.  Options that weir does not
+ * read are ignored, as people have one file for all their tools; client_keys.h warns of typos. */
 #pragma once
 #include "controller/cli/cli.h"
 

@@ -1,6 +1,7 @@
 /* cmd_brokers.c - weir brokers describe, logdirs, api-versions, unregister: one broker at a time,
  * and what only it can say of itself. */
 #include "common/base/text.h"
+#include "common/meta/dynamic_conf.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/ask.h"
 #include "controller/cli/broker_dirs.h"
@@ -243,7 +244,8 @@ static void describe_text(struct cli *cli, const struct view *v, const struct im
 		puts("  directory    the broker does not answer");
 	for (int32_t i = 0; i < b->n_configs; i++)
 		printf("  config       %.*s=%s\n", (int)b->configs[i].name.n, b->configs[i].name.at,
-		       text_of_user_str(cli, b->configs[i].value));
+		       text_of_user_str(
+			       cli, dynamic_conf_mask(b->configs[i].name, b->configs[i].value)));
 	if (b->is_held)
 		printf("  next: an operator fenced it; to let it in: weir brokers unfence %d\n",
 		       b->id);

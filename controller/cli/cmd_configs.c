@@ -3,6 +3,7 @@
  * Values are asked of a broker, because only it knows what its file says (DescribeConfigs); where
  * no broker answers, what the metadata says is shown.  Changes go to the controller. */
 #include "common/base/text.h"
+#include "common/meta/dynamic_conf.h"
 #include "common/meta/topic_conf.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
@@ -74,13 +75,16 @@ static int print_described(struct cli *cli, const struct config_resource *r,
 }
 
 static void print_recorded(struct cli *cli, const struct image_config *configs, int32_t n,
-			   struct out *o)
+			   bool of_brokers, struct out *o)
 {
 	const char *only = cli->n_args > 1 ? cli->args[1] : NULL;
 
 	for (int32_t i = 0; i < n; i++)
 		if (!only || str_eq(configs[i].name, str_of(only)))
-			config_row(o, configs[i].name, configs[i].value, "metadata", false);
+			config_row(o, configs[i].name,
+				   of_brokers ? dynamic_conf_mask(configs[i].name, configs[i].value)
+					      : configs[i].value,
+				   "metadata", false);
 }
 
 static int get(struct cli *cli, const struct view *v, const struct config_resource *r,
@@ -94,7 +98,7 @@ static int get(struct cli *cli, const struct view *v, const struct config_resour
 	if (code)
 		return code;
 	if (r->type == RESOURCE_BROKER && !*r->name) {
-		print_recorded(cli, v->image->broker_configs, v->image->n_broker_configs, o);
+		print_recorded(cli, v->image->broker_configs, v->image->n_broker_configs, true, o);
 		return CLI_OK;
 	}
 	if (!configs_ask(cli, v, r, &described))
@@ -103,7 +107,7 @@ static int get(struct cli *cli, const struct view *v, const struct config_resour
 		return cli_fail(cli, CLI_UNREACHABLE, "configs of %s: the broker gives no answer",
 				cli->args[0]);
 	fprintf(stderr, "no broker answers: showing what the metadata says\n");
-	print_recorded(cli, t->configs, t->n_configs, o);
+	print_recorded(cli, t->configs, t->n_configs, false, o);
 	return CLI_OK;
 }
 
@@ -241,6 +245,8 @@ static void print_changes(struct cli *cli, const struct view *v, const struct co
 		struct str old = recorded(v, r, c->name);
 		const char *value = c->op == WEIR__CONFIG_OP__CONFIG_SET ? c->value : NULL;
 
+		if (r->type == RESOURCE_BROKER)
+			old = dynamic_conf_mask(str_of(c->name), old);
 		change_row(&o, c->name, old, value);
 		if (is_json)
 			out_cell(&o, "-", config_loss_json(cli, loss));

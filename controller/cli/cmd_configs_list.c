@@ -1,5 +1,6 @@
 /* cmd_configs_list.c - weir configs list and describe: what is set and where, and all there is to
  * know of a key. */
+#include "common/meta/dynamic_conf.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/configs.h"
 #include "controller/cli/json.h"
@@ -14,7 +15,7 @@ static void setting_row(struct out *o, const char *resource, struct str key, str
 {
 	out_z(o, resource);
 	out_str(o, key);
-	out_str(o, value);
+	out_str(o, strncmp(resource, "brokers/", 8) == 0 ? dynamic_conf_mask(key, value) : value);
 	out_z(o, source);
 }
 

@@ -77,7 +77,7 @@ static enum err check_config(const Weir__ConfigRecord *c, char *why, size_t cap)
 	if (c->resource_type == IMAGE_GROUP)
 		return group_conf_check(name, value, why, cap);
 	if (dynamic_conf_row(name))
-		return conf_check(dynamic_conf_row(name), value, why, cap);
+		return dynamic_conf_check(dynamic_conf_row(name), value, why, cap);
 	for (int i = 0; i < topic_conf_n_rows; i++)
 		if (str_eq(str_of(topic_conf_rows[i].alias), name) &&
 		    !(c->resource[0] && topic_conf_is_shared(&topic_conf_rows[i])))

@@ -4,6 +4,7 @@
  * show the same.  The leaves are sorted once; diff walks two sorted lists side by side. */
 #include "controller/cli/tree.h"
 #include "common/base/text.h"
+#include "common/meta/dynamic_conf.h"
 #include "controller/cli/out.h"
 
 #include <inttypes.h>
@@ -68,6 +69,17 @@ static void configs(struct tree *t, const char *path, const struct image_config 
 		       c[i].value);
 }
 
+static void broker_configs(struct tree *t, const char *path, const struct image_config *c,
+			   int32_t n)
+{
+	for (int32_t i = 0; i < n; i++) {
+		struct image_config shown = c[i];
+
+		shown.value = dynamic_conf_mask(shown.name, shown.value);
+		configs(t, path, &shown, 1);
+	}
+}
+
 static void uuid(struct tree *t, const char *path, const char *key, struct uuid id)
 {
 	char text[UUID_TEXT];
@@ -84,7 +96,7 @@ void tree_of(struct tree *t, struct cli *cli, const struct image *im)
 		add_broker(t, im->brokers[i]);
 	for (int32_t i = 0; i < im->n_topics; i++)
 		add_topic(t, im->topics[i]);
-	configs(t, "/configs/brokers", im->broker_configs, im->n_broker_configs);
+	broker_configs(t, "/configs/brokers", im->broker_configs, im->n_broker_configs);
 	for (int32_t i = 0; i < im->n_groups; i++)
 		configs(t,
 			arena_printf(&cli->mem, "/configs/groups/%.*s", (int)im->groups[i]->name.n,
@@ -124,7 +136,7 @@ static void add_broker(struct tree *t, const struct image_broker *b)
 	}
 	for (int32_t i = 0; i < b->n_log_dirs; i++)
 		uuid(t, path, arena_printf(&t->cli->mem, "log_dir.%d", i).at, b->log_dirs[i]);
-	configs(t, path, b->configs, b->n_configs);
+	broker_configs(t, path, b->configs, b->n_configs);
 }
 
 static void add_partition(struct tree *t, const char *topic, const struct image_partition *p,

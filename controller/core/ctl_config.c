@@ -8,6 +8,7 @@
 #include "common/base/text.h"
 #include "common/meta/dynamic_conf.h"
 #include "common/meta/group_conf.h"
+#include "common/meta/kafka_options.h"
 #include "controller/core/ctl_internal.h"
 #include "controller/core/decide.h"
 
@@ -335,7 +336,7 @@ static enum err check_value(const struct edit *e, const struct conf_row *row,
 	bool is_own = e->topic == NULL && row == dynamic_conf_row(o->name);
 
 	if (is_own)
-		return conf_check(row, o->value, why, cap);
+		return dynamic_conf_check(row, o->value, why, cap);
 	if (row != NULL && topic_conf_is_shared(row) && e->topic == NULL && e->m->name[0] != 0) {
 		snprintf(why, cap,
 			 "%s must be the same on every broker: set it for a topic, or as the "
@@ -423,11 +424,14 @@ static struct kerr_why check_touched(struct edit *e)
 		if (row == NULL && e->topic == NULL) {
 			if (!dynamic_conf_is_kept(e->v[i].name, &excuse))
 				return WHY(KERR_INVALID_REQUEST,
-					   "%.*s cannot change while brokers run: set it in each "
-					   "broker's file and restart",
-					   (int)e->v[i].name.n, e->v[i].name.at);
+					   "%.*s cannot change while brokers run: %s",
+					   (int)e->v[i].name.n, e->v[i].name.at, excuse);
 			idle = e->v[i].name;
 			continue;
+		}
+		if (e->topic == NULL && row->is_idle) {
+			idle = e->v[i].name;
+			excuse = kafka_option_find(idle)->why;
 		}
 		if (check_value(e, row, &e->v[i], text, sizeof(text)) != ERR_OK)
 			return WHY(KERR_INVALID_CONFIG, "%s", text);

@@ -308,6 +308,9 @@ static void push_answer(struct link *l)
 		return;
 	clocks_tell_time(l->node, &time);
 	out.time = &time;
+	out.has_default_partitions = out.has_default_replication_factor = true;
+	out.default_partitions = l->node->ctl.options->default_partitions;
+	out.default_replication_factor = l->node->ctl.options->default_replication_factor;
 	out.is_fenced = b == NULL || b->is_fenced;
 	if (l->want_shutdown && b != NULL)
 		out.should_shut_down =

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/meta/dynamic_conf.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/topic_conf.h"
 #include "controller/server/node.h"
@@ -42,7 +43,9 @@ void node_log_record(const struct image *before, const Weir__MetadataRecord *m, 
 		log_info("controller", m->config->value != NULL ? "config set" : "config removed",
 			 F_I64("resource_type", m->config->resource_type),
 			 F_Z("resource", m->config->resource), F_Z("name", m->config->name),
-			 F_Z("value", m->config->value), asked_by(by));
+			 F_STR("value",
+			       dynamic_conf_mask_record(m->config, str_of(m->config->value))),
+			 asked_by(by));
 		break;
 	default: break;
 	}

@@ -2,7 +2,7 @@
  *
  * Two kinds of row: `own` has an effect here; the topic configs under their broker names are the
  * defaults of new topics.  What else Kafka has is in common/meta/kafka_options.c: brokers' options
- * are accepted in silence, because operators keep one server.properties for everything. */
+ * draw a warning only if process.roles says that no broker reads the file. */
 #include "controller/server/options.h"
 
 #include <stdio.h>
@@ -42,6 +42,8 @@
 static const struct conf_row own[] = {
 	NUMBER("node.id", "controller.id", CONF_I32, node_id, 0, INT32_MAX, NULL,
 	       "This node's number; required."),
+	LIST("process.roles", NULL, process_roles, "",
+	     "With controller alone, options that only brokers read draw a warning."),
 	LIST("listeners", NULL, listeners, "",
 	     "Where to listen: NAME://host:port, of several the one that "
 	     "controller.listener.names says."),
@@ -150,12 +152,13 @@ void options_init(struct options *o)
 	conf_ask(o->store, judge);
 }
 
-/* Whether the file is a broker's, too, makes no difference to a controller. */
 static enum conf_verdict judge(const void *options, struct str key, struct str value, char *why,
 			       size_t cap)
 {
-	(void)options;
-	return kafka_option_judge(KAFKA_CONTROLLER, true, key, value, why, cap);
+	struct str roles = ((const struct options *)options)->process_roles;
+	bool is_shared = roles.n == 0 || address_names(roles, STR("broker"));
+
+	return kafka_option_judge(KAFKA_CONTROLLER, is_shared, key, value, why, cap);
 }
 
 void options_fini(struct options *o)

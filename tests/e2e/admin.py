@@ -324,7 +324,7 @@ def configs_that_kafka_lets_change_are_kept_and_said_to_have_no_effect():
         for name in (b"num.io.threads", b"background.threads", b"listeners", b"of.a.plugin"):
             error, why = increment(c, 4, b"1", (name, 0, b"7"))
             expect(error == 0 and b"has no effect" in why, f"{name}: {error} {why}")
-            expect_eq(described(c, 4, b"1", 1)[name][0], (name, b"7", OF_BROKER), name.decode())
+            expect_eq(described(c, 4, b"1", 1)[name][0], (name, None if b"plugin" in name else b"7", OF_BROKER), name.decode())
         shown = c.weir("configs", "get", "brokers/1", "num.io.threads")
         expect("restart" in shown.stderr, f"weir configs get: {shown.stderr}")
 

@@ -9,7 +9,8 @@ void api_rig_begin(struct api_rig *r)
 	r->conf.n_listeners = 1;
 	r->conf.listener[0].bind.port = 9092;
 	r->conf.queued_bytes_max = r->conf.conn_bytes_max = r->conf.request_bytes_max = 1 << 20;
-	r->shard.dynamic.connections_max = r->shard.dynamic.connections_per_ip_max = INT32_MAX;
+	r->conf.dynamic.connections = r->conf.listener[0].connections = CONNECTION_LIMITS_NONE;
+	r->conf.dynamic.connections_per_ip_max = INT32_MAX;
 	r->broker.conf = &r->conf;
 	r->broker.limits = client_limits_new(&r->conf, 1);
 	r->broker.buckets = buckets_new(1);

@@ -130,18 +130,31 @@ static void group_rows(struct text *t)
 		put_conf(t, &group_conf_rows[i], group_conf_rows[i].alias);
 }
 
+static bool has_reason(const struct kafka_option *o, const char *why)
+{
+	return o->why && strcmp(o->why, why) == 0;
+}
+
+/* One line for each reason, at the place of the first option that has it. */
 static void other_rows(struct text *t)
 {
-	int n;
-	const struct kafka_option *o = kafka_options(&n);
+	const struct kafka_option *v = kafka_broker_options;
 
-	text_printf(t, "| Kafka's option | unless it is | |\n|---|---|---|\n");
-	for (int i = 0; i < n; i++)
-		if (o[i].says)
-			text_printf(t, "| `%s` | %s%s%s | %s%s |\n", o[i].name,
-				    o[i].usual ? "`" : "", o[i].usual ? o[i].usual : "",
-				    o[i].usual ? "`" : "", o[i].is_refused ? "**refused**: " : "",
-				    o[i].says);
+	text_printf(t, "| reason | options |\n|---|---|\n");
+	for (int i = 0; i < kafka_n_broker_options; i++) {
+		int first = 0;
+
+		while (v[i].why && !has_reason(&v[first], v[i].why))
+			first++;
+		if (!v[i].why || first < i)
+			continue;
+		text_printf(t, "| %s%s |", v[i].status == KAFKA_REFUSED ? "**refused**: " : "",
+			    v[i].why);
+		for (int k = i; k < kafka_n_broker_options; k++)
+			if (has_reason(&v[k], v[i].why))
+				text_printf(t, " `%s`", v[k].name);
+		text_printf(t, " |\n");
+	}
 }
 
 static void api_table(struct text *t)

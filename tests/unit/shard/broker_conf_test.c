@@ -7,6 +7,8 @@
 #include "tests/lib/heard.h"
 #include "tests/lib/test.h"
 
+#define ASSIGNORS "org.apache.kafka.coordinator.group.assignor."
+
 /* The file that comes with Kafka 4, as people run it. */
 static const char kafkas[] =
 	"process.roles=broker,controller\nnode.id=1\ncontroller.quorum.bootstrap.servers=localhost:"
@@ -165,7 +167,8 @@ TEST(a_mistake_in_what_keeps_others_out_is_named)
 	EXPECT(strstr(heard(), "did you mean listener.name.out.ssl.client.auth?"));
 	EXPECT(strstr(heard(), "did you mean ssl.client.auth?"));
 	EXPECT(strstr(heard(), "did you mean sasl.jaas.config?"));
-	EXPECT(!strstr(heard(), "SunJSSE") && !strstr(heard(), "secret"));
+	EXPECT(strstr(heard(), "ssl.provider=SunJSSE: has no effect") &&
+	       !strstr(heard(), "secret"));
 }
 
 TEST(logins_that_nobody_could_pass_are_refused)
@@ -205,8 +208,8 @@ TEST(what_has_no_effect_is_said_and_not_shown)
 	EXPECT(strstr(heard(),
 		      "f:6: delete.topic.enable=false: has no effect here: the controllers"));
 	EXPECT(strstr(heard(), "log.cleaner.enable=false") &&
-	       strstr(heard(), "zookeeper.connect=z:1"));
-	EXPECT(!strstr(heard(), "fetchers") && !strstr(heard(), "rebalance"));
+	       strstr(heard(), "zookeeper.connect: has no effect"));
+	EXPECT(strstr(heard(), "fetchers") && !strstr(heard(), "rebalance"));
 	EXPECT_STR(value("unclean.leader.election.enable"), "false");
 	EXPECT(!conf.topic.unclean_election);
 	EXPECT(strstr(heard(), "log.local.retention.ms") && conf.topic.local_retention_ms == -2);
@@ -291,4 +294,104 @@ TEST(a_strange_rack_is_taken_and_said)
 	EXPECT_OK(load(least, "broker.rack=${ZONE}"));
 	EXPECT_STR(conf.rack, "${ZONE}");
 	EXPECT(strstr(heard(), "strange rack") && strstr(heard(), "placeholder"));
+}
+
+TEST(words_count_in_any_letter_case)
+{
+	EXPECT_OK(load(least,
+		       "listeners=SSL://:1\nssl.keystore.location=a\nssl.client.auth=REQUESTED\n"
+		       "listener.name.ssl.ssl.client.auth=Required\n"
+		       "group.consumer.migration.policy=DISABLED\ncompression.type=ZSTD\n"
+		       "auto.create.topics.enable=FALSE\nprocess.roles=BROKER\n"
+		       "controlled.shutdown.enable=TRUE\n"));
+	EXPECT_Z(heard(), "");
+	EXPECT_EQ(conf.tls.client_auth, TLS_AUTH_REQUESTED);
+	EXPECT_EQ(conf.listener[0].tls.client_auth, TLS_AUTH_REQUIRED);
+	EXPECT_EQ(conf.topic.compression, TOPIC_ZSTD);
+	EXPECT_STR(value("group.consumer.migration.policy"), "disabled");
+	EXPECT(!conf.auto_create_topics);
+}
+
+TEST(numbers_that_kafka_allows_are_lowered_to_the_limit)
+{
+	EXPECT_OK(load(least, "num.network.threads=128\nnum.io.threads=512\n"
+			      "connections.max.idle.ms=9223372036854775807\n"));
+	EXPECT_EQ(conf.shards, BROKER_SHARDS_MAX);
+	EXPECT_STR(value("num.io.threads"), "256");
+	EXPECT_EQ(heard_lines(), 3);
+	EXPECT(strstr(heard(), "option=num.network.threads value=128 limit=64"));
+	EXPECT(refused_for("num.network.threads=-1", "must be between"));
+}
+
+TEST(quotes_and_comments_in_free_text_draw_a_warning)
+{
+	EXPECT_OK(load(least, "super.users=\"User:a;User:b\"\nssl.key.password='hunter2'\n"
+			      "cluster.secret.file=/s # of the cluster\n"));
+	EXPECT_EQ(heard_lines(), 3);
+	EXPECT(strstr(heard(), "option=super.users why=\"has quotes"));
+	EXPECT(strstr(heard(), "option=cluster.secret.file why=\"has a comment"));
+	EXPECT(!strstr(heard(), "hunter2"));
+	EXPECT_OK(load(least, "super.users=User:CN=a,O=\"b, c\"\nssl.key.password=a #b\n"));
+	EXPECT_Z(heard(), "");
+}
+
+TEST(assignors_are_named_by_class_or_short_name)
+{
+	static const struct {
+		const char *given, *applied;
+		int n_warnings;
+	} cases[] = {
+		{ ASSIGNORS "RangeAssignor, " ASSIGNORS "UniformAssignor", "range,uniform", 0 },
+		{ ASSIGNORS "UniformAssignor", "uniform", 0 },
+		{ "uniform,RANGE,", "uniform,range", 0 },
+		{ "org.example.Mine,range", "range", 1 },
+		{ "org.example.Mine", "uniform,range", 1 },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		char text[512];
+
+		snprintf(text, sizeof(text), "group.consumer.assignors=%s", cases[i].given);
+		EXPECT_OK(load(least, text));
+		EXPECT(str_eq(conf.consumer_assignors, str_of(cases[i].applied)));
+		EXPECT_EQ(heard_lines(), cases[i].n_warnings);
+	}
+}
+
+TEST(only_the_consumer_protocol_can_be_switched_off)
+{
+	EXPECT_OK(load(least, "group.coordinator.rebalance.protocols=CLASSIC"));
+	EXPECT(conf.is_consumer_protocol_off && heard_lines() == 0);
+	EXPECT_OK(load(least, "group.coordinator.rebalance.protocols=classic,consumer,streams"));
+	EXPECT(!conf.is_consumer_protocol_off && heard_lines() == 0);
+	EXPECT_OK(load(least, "group.coordinator.rebalance.protocols=consumer,share"));
+	EXPECT(!conf.is_consumer_protocol_off);
+	EXPECT(strstr(heard(), "lacks classic") && strstr(heard(), "'share' is left out"));
+}
+
+TEST(an_option_of_one_listener_is_applied_or_draws_a_warning)
+{
+	static const char *const ignored[] = {
+		"listener.name.plaintxt.max.connections=1",
+		"listener.name.controller.max.connections=1",
+		"listener.name.plaintxt.ssl.client.auth=required",
+		"listener.name.plaintext.num.network.threads=9",
+		"listener.name.plaintext.max.connections.per.ip=1",
+		"listener.name.plaintext.plain.sasl.server.callback.handler.class=a.B",
+		"max.connections.per.ip.overrides=10.0.0.1:5,localhost:9",
+	};
+
+	EXPECT_OK(load(least,
+		       "max.connections=9\nlistener.name.plaintext.max.connection.creation.rate=5\n"
+		       "listener.name.controller.plain.sasl.jaas.config=a.B required;\n"));
+	EXPECT_Z(heard(), "");
+	EXPECT_EQ(conf.listener[0].connections.count_max, INT32_MAX);
+	EXPECT_EQ(conf.listener[0].connections.rate_max, 5);
+	EXPECT_EQ(conf.dynamic.connections.rate_max, INT32_MAX);
+	for (size_t i = 0; i < ARRAY_LEN(ignored); i++) {
+		EXPECT_OK(load(least, ignored[i]));
+		if (heard_lines() != 1 || strstr(heard(), "no such option"))
+			FAIL("%s: %s", ignored[i], heard());
+	}
+	EXPECT(refused_for("listener.name.plaintext.principal.builder.class=a.B", "ACLs"));
 }
