@@ -45,4 +45,7 @@ struct tls_ops {
 	/* Who the certificate of the other side says it is, by ssl.principal.mapping.rules; null:
 	 * it has shown none.  From up on, for as long as the conn is there. */
 	struct str (*peer_name)(const struct conn *);
+	/* In a listener's accept callback: lets the handshake succeed without a client certificate.
+	 * True: the listener requires one, and the caller must now enforce that with peer_name. */
+	bool (*make_certificate_optional)(struct conn *);
 };

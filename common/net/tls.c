@@ -255,6 +255,15 @@ struct str conn_peer_name(const struct conn *c)
 	return str_of(c->tls ? c->tls->name : NULL);
 }
 
+/* Sessions are never resumed, so this one cannot be carried to a listener that requires more. */
+bool conn_make_certificate_optional(struct conn *c)
+{
+	int mode = SSL_get_verify_mode(c->tls->ssl);
+
+	SSL_set_verify(c->tls->ssl, mode & ~SSL_VERIFY_FAIL_IF_NO_PEER_CERT, verify);
+	return mode & SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+}
+
 /* A closed or reset connection is no refusal: it may be a port check.  Newer versions of OpenSSL
  * also put a failed send's errno on the error queue. */
 const char *tls_refusal(struct tls *t)

@@ -86,6 +86,7 @@ void conn_flush_soon(struct conn *); /* at the end of the turn */
 bool conn_has_output(const struct conn *);
 void conn_accept_tls(struct conn *, struct tls_context *);
 struct str conn_peer_name(const struct conn *); /* tls.c */
+bool conn_make_certificate_optional(struct conn *);
 void dial_tls(struct conn *, struct tls_context *);
 void listener_tls(struct listener *, struct tls_context *);
 void stranger_tell_plain(const struct conn *); /* its head is no TLS: one line says why */

@@ -419,4 +419,5 @@ const struct tls_ops net_tls = {
 	.listen = listener_tls,
 	.dial = dial_tls,
 	.peer_name = conn_peer_name,
+	.make_certificate_optional = conn_make_certificate_optional,
 };

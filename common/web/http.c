@@ -31,6 +31,7 @@ struct http {
 	void *arg;
 	int n_actors;
 	bool is_local; /* it listens on a loopback address */
+	bool has_tls;
 	const char *host;
 	struct asks {
 		struct list all;
@@ -102,6 +103,7 @@ enum err http_open(struct env *env, int n_actors, const struct peer_addr *at, co
 
 void http_secure(struct http *h, struct tls_context *tls)
 {
+	h->has_tls = true;
 	h->env->peers->tls->listen(h->listener, tls);
 }
 
@@ -158,6 +160,7 @@ static void on_accept(void *arg, struct env *env, struct conn *conn)
 	a->http = h;
 	a->env = env;
 	a->conn = conn;
+	a->needs_certificate = h->has_tls && env->peers->tls->make_certificate_optional(conn);
 	arena_init(&a->mem, ARENA_BYTES_MAX);
 	list_push_back(&of->all, &a->node);
 	of->n++;
@@ -177,18 +180,19 @@ static void on_bytes(void *arg, struct conn *conn, struct buf *b)
 {
 	struct http_ask *a = arg;
 	size_t n = size_min(b->len, sizeof(a->head) - a->n);
+	bool is_whole;
 
-	if (a->state != HTTP_READING) { /* he has asked, and goes on talking */
-		buf_put(b);
-		a->env->peers->pause(conn, true);
-		return;
-	}
 	memcpy(a->head + a->n, b->at, n);
 	buf_put(b);
 	a->n += n;
-	if (http_is_whole((struct str){ a->head, a->n }, a->n - n))
+	is_whole = http_is_whole((struct str){ a->head, a->n }, a->n - n);
+	if (!is_whole && a->n < sizeof(a->head))
+		return;
+	/* Reading on would take a client that closes its sending side for gone (RFC 9112, 9.6). */
+	a->env->peers->pause(conn, true);
+	if (is_whole)
 		answer(a);
-	else if (a->n == sizeof(a->head))
+	else
 		http_say(a, 431, "the request is longer than %d bytes", HTTP_HEAD_BYTES_MAX);
 }
 
@@ -236,6 +240,13 @@ static void drop(struct http_ask *a)
 	mem_free(a);
 }
 
+/* Probes, such as those of Kubernetes, cannot present a certificate. */
+static bool lacks_certificate(const struct http_ask *a)
+{
+	return a->needs_certificate && str_null(a->env->peers->tls->peer_name(a->conn)) &&
+	       !str_eq(a->request.path, STR("/livez")) && !str_eq(a->request.path, STR("/readyz"));
+}
+
 static void answer(struct http_ask *a)
 {
 	const char *why;
@@ -248,6 +259,8 @@ static void answer(struct http_ask *a)
 	timer_after_ms(a->env, &a->patience, ANSWER_MS);
 	if (code)
 		http_say(a, code, "%s", why);
+	else if (lacks_certificate(a))
+		http_say(a, 403, "a client certificate is required, except for /livez and /readyz");
 	else if (a->http->is_local && !http_host_is_plain(a->request.host))
 		http_say(a, 403,
 			 "this port is for its own machine: call it localhost or %s in the header "

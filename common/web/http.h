@@ -21,6 +21,7 @@ struct http_ask {
 	void (*release)(struct http_ask *);
 	/* the port's */
 	enum { HTTP_READING, HTTP_WORKING, HTTP_IN_LINE, HTTP_SENDING } state;
+	bool needs_certificate;
 	struct http *http;
 	struct list node;
 	struct timer patience, more;
@@ -38,7 +39,9 @@ struct http_ask {
 must_check enum err http_open(struct env *, int n_actors, const struct peer_addr *,
 			      const char *option, void (*asked)(void *arg, struct http_ask *),
 			      void *arg, struct http **, char *why, size_t cap);
-void http_secure(struct http *, struct tls_context *); /* right after http_open */
+/* Right after http_open.  Where the context requires a client certificate, a request without one
+ * reaches asked() only for /livez and /readyz. */
+void http_secure(struct http *, struct tls_context *);
 void http_close(struct http *); /* where it was opened: takes no more callers; NULL is fine */
 void http_free(struct http *);  /* when the loops have ended; NULL is fine */
 

@@ -2,6 +2,7 @@
 """web.py - what the console asks of a broker: messages and actions, and who may have them."""
 import base64
 import os
+import socket
 import ssl
 import subprocess
 import sys
@@ -11,7 +12,7 @@ from lib.clients import producer, send_ok
 from lib.cluster import Cluster, Skipped, expect, expect_eq, main, test, wait_for
 from lib.secure import Secure
 from lib.tls import TlsCluster
-from lib.web import CONF, CONTROLLER_CONF, get, get_json
+from lib.web import CONF, CONTROLLER_CONF, get, get_json, port
 
 AFAR = "192.0.2.1"    # in a network namespace of the test's own
 ACT = {"method": "POST", "headers": {"X-Weir-Action": "1"}}
@@ -132,6 +133,33 @@ def a_certificate_is_a_login():
         tls.load_cert_chain(c.ca.path("carol.pem"))
         expect_eq(get_json(c, 1, "/v1/cluster", tls=tls)["principal"], "User:CN=carol", "with one")
         wait_for(lambda: get(c, 1, "/metrics/detail", tls=tls)[2].count("kafka_log_log_size{") == 100, 20, "an answer in pieces")
+
+
+def half_close(c, path, tls=None):
+    """The status of a request whose client closes its sending side in the same segment."""
+    with socket.create_connection(("127.0.0.1", port(c, 1)), 30) as raw:
+        line = tls.wrap_socket(raw, server_hostname="localhost") if tls else raw
+        line.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
+        line.sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+        socket.socket.shutdown(line, socket.SHUT_WR)
+        with line, line.makefile("rb") as response:
+            return response.readline()[9:12].decode()
+
+
+@test
+def probes_need_no_certificate_and_may_half_close():
+    paths = ("/livez", "/readyz", "/metrics", "/v1/cluster", "/console.js")
+    with TlsCluster("required", brokers=1, conf={**CONF, "num.network.threads": 2, "http.metrics.public": "true"}) as c:
+        wait_for(lambda: get(c, 1, "/readyz")[0] == 200, 30, "a ready broker")
+        expect_eq([half_close(c, path) for path in paths[:3] * 3], ["200"] * 9, "without TLS")
+        with_options(c, 1, "http.tls.listener.name=outside")
+        tls = ssl.create_default_context(cafile=c.ca.pem)
+        tls.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        wait_for(lambda: get(c, 1, "/readyz", tls=tls)[0] == 200, 30, "a ready broker")
+        expect_eq([half_close(c, path, tls) for path in paths], ["200", "200", "403", "403", "403"], "without a certificate")
+        c.ca.issue(c.ca.path("carol.pem"), "/CN=carol")
+        tls.load_cert_chain(c.ca.path("carol.pem"))
+        expect_eq([half_close(c, path, tls) for path in paths], ["200"] * 5, "with a certificate")
 
 
 def from_afar():
