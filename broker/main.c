@@ -1,7 +1,5 @@
 /* weir-broker: options, then one loop per shard until SIGTERM.
  *
- *   weir-broker CONFIG [--override KEY=VALUE]... [--check-config | --print-config] [--version]
- *
  * Exit codes: 0 stopped as asked, 1 could not start or failed, 2 wrong options. */
 #include <errno.h>
 #include <fcntl.h>
@@ -11,10 +9,11 @@
 #include <unistd.h>
 
 #include "broker/boot.h"
+#include "broker/boot_sizes.h"
 #include "broker/shard/shard_image.h"
 #include "common/base/log_level.h"
+#include "common/base/redact.h"
 #include "common/base/text.h"
-#include "common/base/version.h"
 #include "common/env/files_posix.h"
 #include "common/env/options_file.h"
 #include "common/net/loop.h"
@@ -23,24 +22,23 @@
 /* A broker that waits for its controllers, or catches up, may do so for hours. */
 #define READY_WITHIN_MS 30000
 
-enum mode { RUN, CHECK, PRINT };
-struct arguments {
-	const char *config;
-	enum mode mode;
-	const char **overrides; /* as many as there are arguments */
-	int n_overrides;
-};
+static const char usage[] =
+	"usage: weir-broker CONFIG " SERVER_USAGE_FLAGS "\n"
+	"       weir-broker --version | --help\n"
+	"Runs a broker: it keeps replicas of partitions and serves clients.  CONFIG is a\n"
+	"server.properties with at least node.id, listeners, log.dirs and\n"
+	"controller.quorum.bootstrap.servers; --print-config has every option.\n" SERVER_USAGE_ENV;
+
 struct process {
 	struct boot boot;
+	struct loops_options loops_options;
 	struct loops *loops;
 	struct service service;
 	int n_signals;
 	bool has_failed;
 };
 
-static int usage(FILE *);
-static int parse_arguments(int argc, char **argv, struct arguments *);
-static int load_config(struct process *, const struct arguments *);
+static int load_config(struct process *, const struct server_arguments *);
 static int print_config(const struct boot *);
 static int check_files(struct process *, const char *config);
 static int run(struct process *);
@@ -52,18 +50,18 @@ static void on_stopped(void *arg);
 int main(int argc, char **argv)
 {
 	static struct process process;
-	static struct arguments a;
+	static struct server_arguments a;
 	int status;
 
 	files_open_standard();
-	status = parse_arguments(argc, argv, &a);
+	status = server_arguments_parse(argc, argv, "weir-broker", usage, &a);
 	if (status >= 0)
 		return status;
 	boot_init(&process.boot);
-	if ((status = load_config(&process, &a)) == 0 && a.mode == PRINT)
+	if ((status = load_config(&process, &a)) == 0 && a.mode == SERVER_PRINT_CONFIG)
 		status = print_config(&process.boot);
-	else if (status == 0 && a.mode == CHECK)
-		status = check_files(&process, a.config);
+	else if (status == 0 && a.mode == SERVER_CHECK_CONFIG)
+		status = check_files(&process, a.path ? a.path : "environment");
 	else if (status == 0)
 		status = run(&process);
 	/* Requests may be half way between shards, and nobody is left to bring them to an end:
@@ -76,64 +74,19 @@ int main(int argc, char **argv)
 	return status;
 }
 
-static int usage(FILE *to)
-{
-	fprintf(to,
-		"usage: weir-broker CONFIG [--override KEY=VALUE]... [--check-config | "
-		"--print-config]\n"
-		"       weir-broker --version | --help\n"
-		"Runs a broker: it keeps replicas of partitions and serves clients.  CONFIG is a\n"
-		"server.properties with at least node.id, listeners, log.dirs and\n"
-		"controller.quorum.bootstrap.servers; --print-config has every option.\n");
-	return to == stdout ? 0 : 2;
-}
-
-/* Negative: go on. */
-static int parse_arguments(int argc, char **argv, struct arguments *a)
-{
-	a->overrides = mem_alloc((size_t)argc * sizeof(*a->overrides));
-	for (int i = 1; i < argc; i++) {
-		if (strcmp(argv[i], "--version") == 0) {
-			printf("weir-broker %s\n", WEIR_VERSION);
-			return 0;
-		}
-		if (strcmp(argv[i], "--help") == 0)
-			return usage(stdout);
-		if (strcmp(argv[i], "--check-config") == 0)
-			a->mode = CHECK;
-		else if (strcmp(argv[i], "--print-config") == 0)
-			a->mode = PRINT;
-		else if (strcmp(argv[i], "--override") == 0 && i + 1 < argc)
-			a->overrides[a->n_overrides++] = argv[++i];
-		else if (strncmp(argv[i], "--override=", 11) == 0)
-			a->overrides[a->n_overrides++] = argv[i] + 11;
-		else if (argv[i][0] != '-' && !a->config)
-			a->config = argv[i];
-		else {
-			fprintf(stderr, "error: weir-broker does not know '%s'\n", argv[i]);
-			return usage(stderr);
-		}
-	}
-	if (!a->config) {
-		fprintf(stderr, "error: weir-broker needs the path of its configuration file\n");
-		return usage(stderr);
-	}
-	return -1;
-}
-
-static int load_config(struct process *p, const struct arguments *a)
+static int load_config(struct process *p, const struct server_arguments *a)
 {
 	char why[1024] = "";
-	enum err e = options_file_read(p->boot.store, a->config, why, sizeof(why));
+	enum err e = options_file_load(p->boot.store, a, why, sizeof(why));
 
-	for (int i = 0; !e && i < a->n_overrides; i++)
-		e = boot_override(&p->boot, a->overrides[i], why, sizeof(why));
+	if (!e)
+		boot_choose_sizes(&p->boot, resources_get(), &p->loops_options);
 	if (gethostname(p->boot.conf.host_name, sizeof(p->boot.conf.host_name) - 1))
 		p->boot.conf.host_name[0] = '\0';
 	if (!e)
 		e = boot_conf_finish(&p->boot, why, sizeof(why));
 	if (e)
-		fprintf(stderr, "error: %s\n", why);
+		server_print_error("error", why);
 	return e ? 1 : 0;
 }
 
@@ -142,7 +95,8 @@ static int print_config(const struct boot *p)
 	const struct conf_row *rows = p->rows;
 
 	for (int i = 0; i < p->n_rows; i++) {
-		struct str v = conf_shown(p->store, &rows[i]);
+		struct str v =
+			redact_option(rows[i].name, rows[i].alias, conf_shown(p->store, &rows[i]));
 		printf("# %s\n%s%s=%.*s\n", rows[i].doc, conf_is_set(p->store, &rows[i]) ? "" : "#",
 		       rows[i].name, (int)v.n, v.at ? v.at : "");
 	}
@@ -162,7 +116,7 @@ static int check_files(struct process *p, const char *config)
 			return 0;
 		}
 	}
-	fprintf(stderr, "error: %s\n", why);
+	server_print_error("error", why);
 	return 1;
 }
 
@@ -191,20 +145,16 @@ static void on_failed(void *arg)
 	loops_stop(p->loops);
 }
 
-/* One shard per online core unless num.network.threads says otherwise. */
 static int set_up(struct process *p)
 {
 	const struct broker_conf *conf = &p->boot.conf;
 	struct env *env[BROKER_SHARDS_MAX];
 	char why[512] = "";
-	struct loops_options o = { .n_io_threads = conf->io_threads,
-				   .on_signal = on_signal,
-				   .arg = p };
-	long cores = sysconf(_SC_NPROCESSORS_ONLN);
+	struct loops_options o = p->loops_options;
 
-	o.n_actors = conf->shards > 0 ? conf->shards
-		     : cores > 0      ? i32_min((int32_t)cores, BROKER_SHARDS_MAX)
-				      : 1;
+	o.n_io_threads = conf->io_threads;
+	o.on_signal = on_signal;
+	o.arg = p;
 	if (loops_new(&o, &p->loops)) {
 		fprintf(stderr, "error: the event loops cannot be set up\n");
 		return 1;
@@ -215,7 +165,7 @@ static int set_up(struct process *p)
 	p->boot.broker.failed = on_failed;
 	p->boot.broker.failed_arg = p;
 	if (boot_start(&p->boot, env, o.n_actors, why, sizeof(why))) {
-		fprintf(stderr, "error: %s\n", why);
+		server_print_error("error", why);
 		return 1;
 	}
 	p->service = (struct service){ .is_ready = is_ready,

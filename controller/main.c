@@ -6,14 +6,14 @@
 #include <unistd.h>
 
 #include "common/base/log_level.h"
-#include "common/base/version.h"
 #include "common/env/files_posix.h"
+#include "common/env/options_file.h"
 #include "common/meta/dynamic_conf.h"
 #include "common/net/loop.h"
 #include "common/net/service.h"
 #include "controller/server/boot.h"
 
-enum { EXIT_USAGE = 2, READY_WITHIN_MS = 10000 /* or its majority is yet to be started */ };
+enum { READY_WITHIN_MS = 10000 /* or its majority is yet to be started */ };
 
 struct program {
 	struct loops *loops;
@@ -24,12 +24,11 @@ struct program {
 };
 
 static const char usage[] =
-	"usage: weir-controller CONFIG [--override NAME=VALUE]... [--check-config | "
-	"--print-config]\n"
+	"usage: weir-controller CONFIG " SERVER_USAGE_FLAGS "\n"
 	"       weir-controller --version | --help\n"
 	"Runs the controller of a cluster: CONFIG is a server.properties with at least node.id,\n"
 	"listeners=CONTROLLER://host:port and metadata.log.dir; --print-config has every\n"
-	"option.\n";
+	"option.\n" SERVER_USAGE_ENV;
 
 static int check_files(struct resolved *, const char *path);
 static int run(struct resolved *, const struct options *);
@@ -42,49 +41,28 @@ static int complain(const char *why);
 
 int main(int argc, char **argv)
 {
+	static struct server_arguments a;
 	struct options o;
 	struct resolved r;
 	char why[1024] = "";
-	bool check = false, print = false;
-	const char *path = NULL;
-	int code = 0;
-	enum err e = ERR_OK;
+	int code;
+	enum err e;
 
 	files_open_standard();
-	for (int i = 1; i < argc; i++) {
-		if (strcmp(argv[i], "--version") == 0)
-			return printf("weir-controller %s\n", WEIR_VERSION) < 0;
-		if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
-			return fputs(usage, stdout) < 0;
-		check |= strcmp(argv[i], "--check-config") == 0;
-		print |= strcmp(argv[i], "--print-config") == 0;
-		if (argv[i][0] != '-' && path == NULL)
-			path = argv[i];
-		else if (strcmp(argv[i], "--override") == 0 && i + 1 < argc)
-			i++;
-		else if (strcmp(argv[i], "--check-config") != 0 &&
-			 strcmp(argv[i], "--print-config") != 0 &&
-			 strncmp(argv[i], "--override=", 11) != 0)
-			return fputs(usage, stderr) < 0 ? 1 : EXIT_USAGE;
-	}
-	if (path == NULL)
-		return fputs(usage, stderr) < 0 ? 1 : EXIT_USAGE;
+	code = server_arguments_parse(argc, argv, "weir-controller", usage, &a);
+	if (code >= 0)
+		return code;
+	code = 0;
 	options_init(&o);
-	e = options_load(&o, path, why, sizeof(why));
-	for (int i = 1; i < argc && e == ERR_OK; i++) {
-		if (strcmp(argv[i], "--override") == 0)
-			e = options_override(&o, argv[++i], why, sizeof(why));
-		else if (strncmp(argv[i], "--override=", 11) == 0)
-			e = options_override(&o, argv[i] + 11, why, sizeof(why));
-	}
+	e = options_file_load(o.store, &a, why, sizeof(why));
 	if (e == ERR_OK)
 		e = options_resolve(&o, &r, why, sizeof(why));
 	if (e != ERR_OK)
 		code = complain(why);
-	else if (print)
+	else if (a.mode == SERVER_PRINT_CONFIG)
 		options_print(&o);
-	else if (check)
-		code = check_files(&r, path);
+	else if (a.mode == SERVER_CHECK_CONFIG)
+		code = check_files(&r, a.path ? a.path : "environment");
 	else
 		code = run(&r, &o);
 	options_fini(&o);
@@ -193,6 +171,6 @@ static void on_failed(void *arg)
 
 static int complain(const char *why)
 {
-	(void)fprintf(stderr, "weir-controller: %s\n", why);
+	server_print_error("weir-controller", why);
 	return 1;
 }

@@ -7,6 +7,7 @@
 #include "broker/api/config_values.h"
 
 #include "broker/shard/agreement.h"
+#include "common/base/redact.h"
 #include "common/base/text.h"
 
 static int dynamic_levels(struct req *, const char *name, struct config_level *v);
@@ -46,7 +47,8 @@ int config_broker_levels(struct req *q, const struct conf_row *row,
 	int n = dynamic_levels(q, row->name, v);
 
 	if (conf_is_set(store, row) && !topic_conf_is_shared(row))
-		add(v, &n, str_of(row->name), conf_value(store, row), CONFIG_OF_FILE);
+		add(v, &n, str_of(row->name),
+		    redact_option(row->name, row->alias, conf_value(store, row)), CONFIG_OF_FILE);
 	/* The controller gives each topic the default that fits its replicas; this is the usual
 	 * one. */
 	add(v, &n, str_of(row->name),

@@ -13,6 +13,7 @@
 #include "common/meta/topic_conf.h"
 
 #define BROKER_LISTENERS_MAX 8
+#define BROKER_QUEUED_BYTES (256 << 20) /* queued.max.request.bytes=-1 */
 #define BROKER_DIRS_MAX 16
 #define BROKER_SHARDS_MAX 64
 

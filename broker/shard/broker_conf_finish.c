@@ -142,7 +142,7 @@ static void finish_times(struct broker_conf *c, struct conf_store *store, const 
 	       in_ms(c->retention_hours, 3600000));
 	topic_conf_settle(&c->topic);
 	if (c->queued_bytes_max < 0)
-		c->queued_bytes_max = (int64_t)256 << 20;
+		c->queued_bytes_max = BROKER_QUEUED_BYTES;
 }
 
 /* Is this file a controller's, too? */

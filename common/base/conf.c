@@ -340,6 +340,16 @@ const struct conf_row *conf_find(const struct conf_row *rows, int n_rows, struct
 	return NULL;
 }
 
+bool conf_knows(const struct conf_store *c, struct str key)
+{
+	char unused[512];
+	struct str scope;
+
+	return conf_find(c->rows, c->n_rows, key) || find_scoped(c, key, &scope) ||
+	       (c->judge &&
+		c->judge(c->options, key, STR(""), unused, sizeof(unused)) != CONF_UNKNOWN);
+}
+
 /* A name further off than a third of its length is no help. */
 const char *conf_nearest(const struct conf_row *rows, int n_rows, struct str key)
 {

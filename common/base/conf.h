@@ -74,6 +74,7 @@ must_check enum err conf_check(const struct conf_row *, struct str value, char *
  * quotes, a comment.  NULL: nothing. */
 const char *conf_slip(struct str value);
 const struct conf_row *conf_find(const struct conf_row *rows, int n_rows, struct str key);
+bool conf_knows(const struct conf_store *, struct str key); /* a row or the judge has the option */
 const char *conf_nearest(const struct conf_row *rows, int n_rows, struct str key);     /* or NULL */
 /* What was said for one listener alone, into a copy of the options.  The scope is its name in any
  * letter case, or NAME.MECHANISM; text lives in the store. */

@@ -10,6 +10,7 @@
 
 #include "common/base/log_level.h"
 #include "common/base/log_repeat.h"
+#include "common/base/redact.h"
 #include "common/base/text.h"
 
 /* Bytes of a line on stderr, of a line in the ring (which is 60 KiB in all), of the node's name.
@@ -217,6 +218,22 @@ static bool needs_quotes(struct str s)
 	return s.n == 0;
 }
 
+static void put_text(struct text *t, struct str s)
+{
+	not_zeroed char redacted[LINE_MAX];
+	struct text r;
+
+	if (s.n > 0 && redact_is_needed()) {
+		text_init(&r, redacted, sizeof(redacted));
+		redact_text(&r, s);
+		s = (struct str){ r.at, r.n };
+	}
+	if (str_null(s) || needs_quotes(s))
+		text_json(t, s);
+	else
+		text_str(t, s);
+}
+
 static void put_field(struct text *t, const struct log_field *f)
 {
 	char uuid[UUID_TEXT];
@@ -226,12 +243,7 @@ static void put_field(struct text *t, const struct log_field *f)
 	text_printf(t, " %s=", f->key);
 	switch (f->kind) {
 	case FIELD_I64: text_printf(t, "%lld", (long long)f->i64); return;
-	case FIELD_STR:
-		if (str_null(f->str) || needs_quotes(f->str))
-			text_json(t, f->str);
-		else
-			text_str(t, f->str);
-		return;
+	case FIELD_STR: put_text(t, f->str); return;
 	case FIELD_UUID:
 		uuid_text(f->uuid, uuid);
 		text_printf(t, "%s", uuid);

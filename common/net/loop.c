@@ -63,7 +63,7 @@ enum err loops_new(const struct loops_options *options, struct loops **out)
 	g->v = mem_alloc((size_t)g->n * sizeof(g->v[0]));
 	g->threads = mem_alloc((size_t)g->n * sizeof(g->threads[0]));
 	struct loops_options *o = &g->options;
-	o->bufs_keep_bytes = o->bufs_keep_bytes ? o->bufs_keep_bytes : (size_t)32 << 20;
+	o->bufs_keep_bytes = o->bufs_keep_bytes ? o->bufs_keep_bytes : LOOPS_BUFS_KEEP_BYTES;
 	o->dial_timeout_ms = o->dial_timeout_ms ? o->dial_timeout_ms : 10000;
 	o->frame_timeout_ms = o->frame_timeout_ms ? o->frame_timeout_ms : 60000;
 	if (o->seed == 0 && getrandom(&o->seed, sizeof(o->seed), 0) != sizeof(o->seed))

@@ -12,6 +12,8 @@
 #pragma once
 #include "common/env/env.h"
 
+#define LOOPS_BUFS_KEEP_BYTES (32 << 20)
+
 struct loops;
 struct loops_options {
 	int n_actors;

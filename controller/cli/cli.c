@@ -1,5 +1,6 @@
 /* cli.c - what every command asks: its flags and arguments, and how to say that it failed. */
 #include "controller/cli/cli.h"
+#include "common/base/redact.h"
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/out.h"
@@ -140,6 +141,14 @@ int cli_fail(struct cli *cli, enum cli_exit code, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(said, (size_t)i32_max(n, 0) + 1, fmt, ap);
 	va_end(ap);
+	if (redact_is_needed()) {
+		size_t cap = strlen(said) + 4096;
+		struct text t;
+
+		text_init(&t, arena_must(&cli->mem, cap), cap);
+		redact_text(&t, str_of(said));
+		said = t.at;
+	}
 	fputs(text_of_user(cli, said), stderr);
 	fputc('\n', stderr);
 	return (int)code;

@@ -16,6 +16,8 @@ static bool use(struct cli *cli, const char *named_by, const char *path)
 		cli_fail(cli, CLI_USAGE, "%s%s cannot be read: %s", named_by, path, err_text(e));
 		return false;
 	}
+	if (!properties_resolve(cli, path, &cli->conf))
+		return false;
 	cli->conf_path = path;
 	return client_tls_load(cli) && client_login_load(cli);
 }
@@ -80,6 +82,8 @@ bool client_conf_use_node(struct cli *cli, const char *path)
 		cli_fail(cli, CLI_FAILED, "%s cannot be read: %s", path, err_text(e));
 		return false;
 	}
+	if (!properties_resolve(cli, path, &cli->conf))
+		return false;
 	cli->conf_path = path;
 	name = enter_scope(cli);
 	map = client_conf_get(cli, "listener.security.protocol.map");

@@ -90,6 +90,8 @@ static int read_candidate(struct cli *cli, struct candidate *out)
 			    "--command-config with the controller's file is needed");
 	if (file_read_all(cli, path, &conf))
 		return fail(path, "no such file");
+	if (!properties_resolve(cli, path, &conf))
+		return CLI_FAILED;
 	id = properties_get(cli, conf, "node.id");
 	if (str_null(id) || parse_i32(id, &out->id) || out->id < 0)
 		return fail(path, "node.id is not in it");

@@ -3,6 +3,7 @@
 #include "common/base/properties.h"
 #include "common/base/text.h"
 #include "common/base/utf8.h"
+#include "common/env/config_providers.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -155,4 +156,16 @@ struct str properties_get(struct cli *cli, struct str text, const char *key)
 			last = arena_str(&cli->mem, one.value);
 	properties_free(file);
 	return last;
+}
+
+bool properties_resolve(struct cli *cli, const char *path, struct str *text)
+{
+	struct config_providers providers = { .mem = &cli->mem };
+	char why[1024];
+
+	config_providers_scan(&providers, *text);
+	if (!config_providers_resolve_file(&providers, path, text, why, sizeof(why)))
+		return true;
+	cli_fail(cli, CLI_USAGE, "%s", why);
+	return false;
 }

@@ -13,3 +13,5 @@ must_check enum err file_write_new(const char *path, struct str);
 must_check enum err dirs_make(const char *path); /* and its parents */
 /* The last value of `key` in a .properties text, in cli->mem; null: not there. */
 struct str properties_get(struct cli *, struct str text, const char *key);
+/* Resolves the placeholders of config providers.  False: an error was printed. */
+must_check bool properties_resolve(struct cli *, const char *path, struct str *text);

@@ -5,6 +5,7 @@
  * result is checked against the rows of topic_conf, and only differences become records. */
 #include <stdio.h>
 
+#include "common/base/placeholder.h"
 #include "common/base/text.h"
 #include "common/meta/dynamic_conf.h"
 #include "common/meta/group_conf.h"
@@ -15,6 +16,10 @@
 #define OVERRIDES_MAX 256
 #define GROUPS_MAX 10000
 #define MIN_ISR "min.insync.replicas"
+#define NO_PLACEHOLDERS                                                                            \
+	"%.255s has a placeholder ${PROVIDER:...}, which is resolved only when a node starts: "    \
+	"give "                                                                                    \
+	"the value itself, or set the option in the node's file."
 
 struct override {
 	struct str name, value; /* value null: removed */
@@ -264,6 +269,10 @@ static bool apply_op(struct edit *e, const Weir__AlterConfig *op)
 			     TEXT_MAX);
 		return false;
 	}
+	if (op->op != WEIR__CONFIG_OP__CONFIG_SUBTRACT && placeholder_is_in(str_of(op->value))) {
+		e->why = WHY(KERR_INVALID_CONFIG, NO_PLACEHOLDERS, op->name);
+		return false;
+	}
 	if (op->op == WEIR__CONFIG_OP__CONFIG_SET) {
 		o->value = str_of(op->value);
 		return true;
@@ -493,6 +502,8 @@ struct kerr_why check_configs(struct ctl_result *r, Weir__Config *const *v, size
 			return because(r, KERR_INVALID_CONFIG,
 				       "The value of %.*s has more than %d bytes.", NAME_MAX,
 				       v[i]->name, TEXT_MAX);
+		if (placeholder_is_in(str_of(v[i]->value)))
+			return because(r, KERR_INVALID_CONFIG, NO_PLACEHOLDERS, v[i]->name);
 		if (topic_conf_check(str_of(v[i]->name), str_of(v[i]->value), text, sizeof(text)) !=
 		    ERR_OK)
 			return because(r, KERR_INVALID_CONFIG, "%s", text);

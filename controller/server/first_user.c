@@ -5,11 +5,12 @@
 #include "common/base/text.h"
 #include "common/crypto/jaas.h"
 #include "common/crypto/sasl.h"
+#include "common/env/config_providers.h"
 
 #define FILE_BYTES_MAX 65536
 #define CHANCE_BYTES 24
 #define PATH_BYTES 4096 /* the kernel takes no longer ones */
-#define ARENA_BYTES (JAAS_ARENA_BYTES + (1 << 20))
+#define ARENA_BYTES (JAAS_ARENA_BYTES + CONFIG_PROVIDERS_ARENA_BYTES)
 
 struct first {
 	struct env *env;
@@ -103,6 +104,8 @@ void first_user(struct node *n)
 {
 	struct str path = n->options->admin_file, text;
 	struct first f = { .env = n->env };
+	struct config_providers providers = { .mem = &f.mem };
+	char why[1024];
 	enum err e;
 
 	if (path.n == 0 || !str_null(users_secret(n->ctl.image->users)))
@@ -113,7 +116,11 @@ void first_user(struct node *n)
 	e = read_file(&f, f.path, FILE_BYTES_MAX, &text);
 	if (e == ERR_NOT_FOUND && !(e = write_new(&f)))
 		e = read_file(&f, f.path, FILE_BYTES_MAX, &text);
-	if (!e && find_user(&f, text))
+	if (!e)
+		config_providers_scan(&providers, text);
+	if (!e && config_providers_resolve_file(&providers, f.path, &text, why, sizeof(why)))
+		log_error("controller", "the cluster gets no first user", F_Z("why", why));
+	else if (!e && find_user(&f, text))
 		make_user(n, &f);
 	else
 		log_error("controller",

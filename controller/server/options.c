@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "common/base/log_level.h"
+#include "common/base/redact.h"
 #include "common/base/text.h"
 #include "common/env/address.h"
 #include "common/env/options_file.h"
@@ -166,7 +167,7 @@ void options_fini(struct options *o)
 
 enum err options_load(struct options *o, const char *path, char *why, size_t cap)
 {
-	return options_file_read(o->store, path, why, cap);
+	return options_file_load(o->store, &(struct server_arguments){ .path = path }, why, cap);
 }
 
 enum err options_override(struct options *o, const char *assignment, char *why, size_t cap)
@@ -184,7 +185,8 @@ enum err options_override(struct options *o, const char *assignment, char *why, 
 void options_print(const struct options *o)
 {
 	for (int i = 0; i < o->n_rows; i++) {
-		struct str v = conf_shown(o->store, &o->rows[i]);
+		struct str v = redact_option(o->rows[i].name, o->rows[i].alias,
+					     conf_shown(o->store, &o->rows[i]));
 
 		if (!str_null(v))
 			printf("# %s\n%s=%.*s\n", o->rows[i].doc, o->rows[i].name, (int)v.n, v.at);
