@@ -1,5 +1,5 @@
 # docker build -f deploy/container/Dockerfile -t weir:0.3.0 .
-# Runs weir-broker or weir-controller, whichever the command names; options are arguments of its own.
+# Without a command it is configured like Apache Kafka's image; or name weir-broker or weir-controller with its arguments.
 ARG BASE=debian:12-slim
 
 FROM $BASE AS build
@@ -11,10 +11,12 @@ FROM $BASE
 LABEL org.opencontainers.image.title=weir org.opencontainers.image.version=0.3.0
 COPY --from=build /weir/build/weir_*.deb /tmp/
 RUN useradd --system --uid 10001 --user-group --no-create-home --home-dir /var/lib/weir --shell /usr/sbin/nologin weir \
- && apt-get update && apt-get install -y --no-install-recommends /tmp/weir_*.deb \
- && rm -rf /tmp/* /var/lib/apt/lists/* && install -d -o weir -g weir /var/lib/weir
+ && apt-get update && apt-get install -y --no-install-recommends /tmp/weir_*.deb ca-certificates \
+ && rm -rf /tmp/* /var/lib/apt/lists/* && install -d -o weir -g weir /var/lib/weir /var/lib/kafka/data \
+ && mkdir -p /opt/kafka && ln -s /usr/lib/weir/kafka-compat /opt/kafka/bin
+COPY deploy/container/weir-container /usr/bin/
 USER 10001
 VOLUME /var/lib/weir
 EXPOSE 9092 9093 9404
 STOPSIGNAL SIGTERM
-CMD ["weir-broker", "--help"]
+CMD ["weir-container"]

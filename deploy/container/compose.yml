@@ -5,7 +5,7 @@ name: weir
 
 x-node: &node
   image: weir:0.3.0
-  build: {context: ../.., dockerfile: deploy/container/Dockerfile}
+  pull_policy: never
   read_only: true
   restart: unless-stopped
   stop_grace_period: 3m
@@ -19,12 +19,14 @@ x-node: &node
 services:
   controller-101:
     <<: *node
+    build: {context: ../.., dockerfile: deploy/container/Dockerfile}    # for all four: builds of one tag collide
     volumes: ["controller-101:/var/lib/weir"]
     command: >-
       weir-controller /usr/share/weir/controller.properties --override node.id=101
       --override listeners=CONTROLLER://controller-101:9093 --override controller.http.listener=:9404
   broker-1:
     <<: *node
+    depends_on: [controller-101]
     volumes: ["broker-1:/var/lib/weir"]
     ports: ["127.0.0.1:9092:9092", "127.0.0.1:9404:9404"]
     command: >-
@@ -34,6 +36,7 @@ services:
       --override advertised.listeners=PLAINTEXT://broker-1:29092,HOST://localhost:9092
   broker-2:
     <<: *node
+    depends_on: [controller-101]
     volumes: ["broker-2:/var/lib/weir"]
     ports: ["127.0.0.1:9093:9093"]
     command: >-
@@ -43,6 +46,7 @@ services:
       --override advertised.listeners=PLAINTEXT://broker-2:29092,HOST://localhost:9093
   broker-3:
     <<: *node
+    depends_on: [controller-101]
     volumes: ["broker-3:/var/lib/weir"]
     ports: ["127.0.0.1:9094:9094"]
     command: >-

@@ -35,6 +35,7 @@ Version: $version
 Architecture: $arch
 Maintainer: Weir maintainers <weir@localhost>
 Depends: $needs, passwd
+Recommends: ca-certificates
 Suggests: kcat
 Section: database
 Priority: optional

@@ -53,12 +53,11 @@ spec:
             - weir-controller
             - /usr/share/weir/controller.properties
             - --override=node.id=10$(INDEX)
-            - --override=listeners=CONTROLLER://$(NAME).weir-controller:9093
+            - --override=listeners=CONTROLLER://:9093    # DNS may not have the pod's name yet
             - --override=controller.quorum.voters=100@weir-controller-0.weir-controller:9093,101@weir-controller-1.weir-controller:9093,102@weir-controller-2.weir-controller:9093
             - --override=metadata.log.dir=/var/lib/weir/controller
             - --override=controller.http.listener=:9404
           env:
-            - {name: NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: INDEX, valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}}
           ports:
             - {name: controller, containerPort: 9093}

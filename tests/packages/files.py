@@ -32,6 +32,7 @@ def compose_nodes_would_start():
     expect_eq([name.split("-")[1] for name in services], ids(commands), "ids and names")
     taken = [p.split(":")[1] for s in services.values() for p in s.get("ports", ())]
     expect_eq(len(set(taken)), len(taken), "ports of the machine")
+    expect_eq(sum("build" in s for s in services.values()), 1, "services that build the image")
 
 
 def check_pod(s, others):
@@ -53,6 +54,7 @@ def kubernetes_pods_would_start():
     commands = [c for s in sets for c in pods(s)]
     for c in commands:
         check_command(c)
+        expect(not re.search(r"[= ]listeners=\w+://[a-z]", " ".join(c)), f"binds to a name that DNS may not have yet: {c}")
     for s in sets:
         check_pod(s, found)
     expect_eq(len(set(ids(commands))), 6, "different ids")

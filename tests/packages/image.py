@@ -133,6 +133,19 @@ def kubernetes_pods_make_a_cluster():
                   for i, command in enumerate(pods(s))}, "weir-broker-0.weir-broker", "kubernetes")
 
 
+@test
+def variables_of_kafkas_image_make_a_node():
+    require_image()
+    variables = {**compose("single-node.yml")["broker"]["environment"], "KAFKA_LOG_DIRS": "/var/lib/weir/data"}
+    command = json.loads(run(*BUILDAH, "inspect", "node"))["OCIv1"]["config"]["Cmd"]
+    expect(os.path.getsize(f"{image()[0]}/etc/ssl/certs/ca-certificates.crt"), "no CA certificates")
+    with Network({"broker": ["env", *(f"{k}={v}" for k, v in variables.items()), *command]}) as net:
+        create = net.inside("broker", "/opt/kafka/bin/kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--create", "--topic", "t")
+        wait_for(lambda: subprocess.run(create, capture_output=True).returncode == 0, 60, "a topic")
+        net.running["broker"].terminate()
+        expect_eq(net.running["broker"].wait(60), 0, "exit status")
+
+
 if __name__ == "__main__":
     if not os.environ.get("IMAGE") or os.geteuid() or not all(map(shutil.which, ("buildah", "debootstrap", "ip"))):
         main()    # reports the skips

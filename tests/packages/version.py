@@ -65,6 +65,7 @@ def image_manifests_and_release_notes_have_the_version():
     differing = {}
     for path, pattern in (("container/Dockerfile", r"(?:image\.version=|-t weir:?)(\S*)"),
                           ("container/compose.yml", r"image: weir:?(\S*)"),
+                          ("container/single-node.yml", r"image: weir:?(\S*)"),
                           ("container/README.md", r"-t weir:?(\S*)"),
                           ("kubernetes/kustomization.yaml", r"newTag: (\S*)"),
                           ("docs/releases.md", r"(?s)\A.*?\n## (\d\S*)")):

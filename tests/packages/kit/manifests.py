@@ -18,9 +18,9 @@ def parse_yaml(text):
     return list(yaml.safe_load_all(text))
 
 
-def compose():
-    """The services of compose.yml."""
-    with open(f"{TOP}/deploy/container/compose.yml", encoding="utf-8") as f:
+def compose(name="compose.yml"):
+    """The services of a compose file."""
+    with open(f"{TOP}/deploy/container/{name}", encoding="utf-8") as f:
         return parse_yaml(f.read())[0]["services"]
 
 
