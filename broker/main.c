@@ -16,6 +16,7 @@
 #include "common/base/text.h"
 #include "common/env/files_posix.h"
 #include "common/env/options_file.h"
+#include "common/net/download.h"
 #include "common/net/loop.h"
 #include "common/net/service.h"
 
@@ -58,6 +59,7 @@ int main(int argc, char **argv)
 	if (status >= 0)
 		return status;
 	boot_init(&process.boot);
+	process.boot.download = &net_download;
 	if ((status = load_config(&process, &a)) == 0 && a.mode == SERVER_PRINT_CONFIG)
 		status = print_config(&process.boot);
 	else if (status == 0 && a.mode == SERVER_CHECK_CONFIG)
@@ -83,6 +85,9 @@ static int load_config(struct process *p, const struct server_arguments *a)
 		boot_choose_sizes(&p->boot, resources_get(), &p->loops_options);
 	if (gethostname(p->boot.conf.host_name, sizeof(p->boot.conf.host_name) - 1))
 		p->boot.conf.host_name[0] = '\0';
+	if (!e)
+		e = jaas_file_read(p->boot.conf.sasl.jaas_path, &p->boot.conf.sasl.jaas_file, why,
+				   sizeof(why));
 	if (!e)
 		e = boot_conf_finish(&p->boot, why, sizeof(why));
 	if (e)
