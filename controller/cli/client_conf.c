@@ -17,6 +17,8 @@ static bool use(struct cli *cli, const char *named_by, const char *path)
 		cli_fail(cli, CLI_USAGE, "%s%s cannot be read: %s", named_by, path, err_text(e));
 		return false;
 	}
+	if (!properties_resolve(cli, path, &cli->conf))
+		return false;
 	cli->conf_path = path;
 	client_keys_warn(path, cli->conf);
 	return client_tls_load(cli) && client_login_load(cli);
@@ -82,6 +84,8 @@ bool client_conf_use_node(struct cli *cli, const char *path)
 		cli_fail(cli, CLI_FAILED, "%s cannot be read: %s", path, err_text(e));
 		return false;
 	}
+	if (!properties_resolve(cli, path, &cli->conf))
+		return false;
 	cli->conf_path = path;
 	name = enter_scope(cli);
 	map = client_conf_get(cli, "listener.security.protocol.map");

@@ -20,7 +20,7 @@ LAST_RELEASED_PACKAGE = "0.1.0+git99991231.235959"    # the latest possible date
 C_LIBRARY = re.compile(r"lib(c|m|pthread|gcc_s|[a-z]*san)|ld")    # and the compiler's runtimes
 LIBRARY_NAMES = {"libevent_core": "libevent", "libprotobuf": "protobuf-c", "libz": "zlib",
                  "liblz4": "lz4", "libzstd": "zstd", "libsnappy": "snappy", "libpcre2": "PCRE2",
-                 "libssl": "OpenSSL", "libcrypto": "OpenSSL"}
+                 "libssl": "OpenSSL", "libcrypto": "OpenSSL", "libjansson": "Jansson"}
 
 
 def run(*command):
@@ -65,6 +65,7 @@ def image_manifests_and_release_notes_have_the_version():
     differing = {}
     for path, pattern in (("container/Dockerfile", r"(?:image\.version=|-t weir:?)(\S*)"),
                           ("container/compose.yml", r"image: weir:?(\S*)"),
+                          ("container/single-node.yml", r"image: weir:?(\S*)"),
                           ("container/README.md", r"-t weir:?(\S*)"),
                           ("kubernetes/kustomization.yaml", r"newTag: (\S*)"),
                           ("docs/releases.md", r"(?s)\A.*?\n## (\d\S*)")):
