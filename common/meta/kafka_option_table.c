@@ -20,7 +20,6 @@
 #define BUFFERS "the kernel sizes socket buffers"
 #define CHECKPOINTS "replica.high.watermark.checkpoint.interval.ms times all checkpoints"
 #define CLEANER "topics with cleanup.policy=compact are compacted; log.cleaner.threads=0 stops it"
-#define CONTROLLER_SASL "nodes authenticate to controllers with cluster.secret.file"
 #define COORDINATOR "coordinators choose their own buffers, batching and timeouts"
 #define CORDON "new replicas may be placed in any of log.dirs"
 #define DIR_FAILURE "a broker with a failed log directory goes on with its other ones"
@@ -366,7 +365,7 @@ const struct kafka_option kafka_broker_options[] = {
 	IGNORED("sasl.login.refresh.window.jitter", "0.05", PEER_LOGIN, DYNAMIC),
 	IGNORED("sasl.login.retry.backoff.max.ms", "10000", PEER_LOGIN),
 	IGNORED("sasl.login.retry.backoff.ms", "100", PEER_LOGIN),
-	IGNORED("sasl.mechanism.controller.protocol", "GSSAPI", CONTROLLER_SASL),
+	BROKER("sasl.mechanism.controller.protocol", "GSSAPI"),
 	BROKER("sasl.mechanism.inter.broker.protocol", "GSSAPI", DYNAMIC),
 	BROKER("sasl.oauthbearer.allow.unverified.audience", "false"),
 	BROKER("sasl.oauthbearer.allow.unverified.issuer", "false"),
@@ -487,6 +486,7 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("http.messages.enable", ""),
 	BROKER("http.metrics.public", ""),
 	BROKER("http.tls.listener.name", ""),
+	BROKER("java.security.auth.login.config", ""),
 	BROKER("log.dir.free.bytes.min", "", DYNAMIC),
 	BROKER("log.flush.ack", "", DYNAMIC),
 	BROKER("log.level", "", DYNAMIC),
