@@ -7,10 +7,11 @@ import os
 import subprocess
 from pathlib import Path
 
-from apps.fetch import APPS
-from apps.jvm import JAVA
+from apps.fetch import APPS, java
 from apps.story import expect_eq, main, test
 
+VERSION = "4.4.0"
+JAVA = java(f"kafka-server-{VERSION}", f"org.apache.kafka:kafka_2.13:{VERSION}")
 LIST = Path("tests/unit/meta/kafka_options.txt")
 
 
