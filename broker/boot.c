@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "broker/api/api.h"
+#include "broker/api/client_watch.h"
 #include "broker/boot_login.h"
 #include "broker/boot_tls.h"
 #include "broker/client/client.h"
@@ -125,6 +126,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	trash_start(b->trash);
 	outlook_start(b->outlook);
 	compacting_start(b->compacting);
+	p->client_watch = client_watch_start(b);
 	boot_login_start(p);
 	ctllink_start(p->link);
 	log_info("broker", "started", F_I64("node_id", p->conf.node_id),
@@ -182,6 +184,7 @@ static void stop_shards(void *arg)
 	for (int32_t i = 0; i < p->conf.n_listeners; i++)
 		b->shards[0]->env->peers->unlisten(p->listeners[i]);
 	site_stop(p->site);
+	client_watch_stop(p->client_watch);
 	boot_login_stop(p);
 	ctllink_stop(p->link);
 	p->n_stopping = b->n_shards;
@@ -230,8 +233,10 @@ static void shard_stopped(struct call *c)
 void boot_free(struct boot *p, bool is_clean)
 {
 	site_free(p->site);
+	client_watch_stop(p->client_watch);
 	if (p->checkpoints)
 		close_shards(p, is_clean);
+	client_watch_free(p->client_watch);
 	client_limits_free(p->broker.limits);
 	buckets_free(p->broker.buckets);
 	boot_tls_close(p);

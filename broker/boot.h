@@ -12,6 +12,7 @@
 #include "broker/shard/shard.h"
 
 struct checkpoints;
+struct client_watch;
 struct coords;
 struct site;
 struct ctllink;
@@ -31,6 +32,7 @@ struct boot {
 	struct checkpoints *checkpoints;
 	struct site *site; /* NULL: no http.listener */
 	struct space *space;
+	struct client_watch *client_watch;
 	struct coords *coords[BROKER_SHARDS_MAX]; /* by shard */
 	struct call stops[BROKER_SHARDS_MAX];
 	bool is_stopping; /* the shards have been told to let go */

@@ -2,6 +2,7 @@
 #include "broker/api/control_rights.h"
 
 #include "broker/api/forward.h"
+#include "broker/client/visibility.h"
 #include "common/base/uuid_pb.h"
 
 static bool may_change_topics(struct req *, const Weir__Request *, struct refusal *);
@@ -228,13 +229,17 @@ static int32_t hide(struct req *q, Weir__MetadataRecord *r)
 }
 
 /* Directories, and which partition has what trouble, are for those who may look at the cluster. */
-static int32_t hide_conditions(const struct req *q, Weir__ControllerState *m)
+static int32_t hide_conditions(struct req *q, Weir__ControllerState *m)
 {
 	int32_t parts = 0;
 
+	visibility_redact_findings(q, m);
+	if (!visibility_is_complete(q, ACL_TRANSACTIONAL_ID))
+		m->transactions_hidden_from = forward_z(q, q->caller->who.principal);
 	if (may_see(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
 		return 0;
 	m->clocks = NULL;
+	m->findings = NULL;
 	for (size_t i = 0; i < m->n_brokers; i++) {
 		if (m->brokers[i]->condition)
 			parts = WEIR__HIDDEN_PART__HIDDEN_CLUSTER;

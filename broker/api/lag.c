@@ -12,6 +12,7 @@
 #include "broker/client/client.h"
 #include "broker/client/rights.h"
 #include "broker/coord/lag.h"
+#include "broker/coord/txns.h"
 #include "kafka/weir_control.h"
 
 #define SLICE_ROWS 64
@@ -27,6 +28,7 @@ struct work {
 	struct timer more;
 	struct lag_rules rules;
 	struct job job;
+	bool is_filtered; /* rows were dropped for lack of rights */
 };
 
 static void gather(void *work);
@@ -57,6 +59,8 @@ static void prepare_names(struct group_ask *g)
 {
 	g->ask.work = coord_lag_names;
 	g->partition = g->i;
+	if (g->q->shard->clients->is_stopping)
+		g->n = g->i + 1;
 }
 
 static void named(struct group_ask *g)
@@ -91,7 +95,8 @@ static void prepare_group(struct group_ask *g)
 	g->ask.group = str_null(name->group) ? STR("") : name->group;
 	g->partition = coord_partition_of(g->ask.group, w->n_coords);
 	w->list.names = name->next;
-	if (!name->next || w->list.n_rows - w->rows_before >= SLICE_ROWS)
+	if (!name->next || w->list.n_rows - w->rows_before >= SLICE_ROWS ||
+	    g->q->shard->clients->is_stopping)
 		g->n = g->i + 1;
 }
 
@@ -154,15 +159,16 @@ static void drop_hidden(const struct req *q, struct lag_list *l)
 static void ask_leaders(struct work *w)
 {
 	struct position *v = ARENA_NEW(w->q, struct position, w->list.n_rows);
-	int32_t n = 0;
+	int32_t n = 0, n_all = w->list.n_rows;
 
 	if (rights_count(w->q))
 		drop_hidden(w->q, &w->list);
+	w->is_filtered = w->list.n_rows < n_all;
 	for (struct lag_row *r = w->list.rows; r; r = r->next) {
 		r->at.topic_id.data = r->topic_id.b;
 		v[n++] = (struct position){ &r->at, r->leader };
 	}
-	positions_ask(w->q, v, n, false, tell, w);
+	positions_ask(w->q, v, w->q->shard->clients->is_stopping ? 0 : n, false, tell, w);
 }
 
 /* Any thread: it touches nothing but the request's memory. */
@@ -178,6 +184,7 @@ static void judge(struct job *job)
 		lag_judge(r, &w->rules);
 	out.groups = ARENA_NEW(q, Weir__GroupLag *, w->list.n_groups);
 	out.has_is_cut = out.is_cut = w->list.is_cut;
+	out.has_is_filtered = out.is_filtered = w->is_filtered;
 	for (struct lag_group *g = w->list.groups; g; g = g->next) {
 		Weir__GroupLag *said = group_of(q, g, &rows);
 
@@ -202,6 +209,7 @@ static void tell(struct req *q, void *arg)
 
 	w->rules = (struct lag_rules){ .now_ms = env_wall_ms(q->shard->env),
 				       .stuck_ms = q->shard->broker->conf->group_stuck_ms };
+	w->rules.has_transactions = api_topic(q, TXN_TOPIC, (struct uuid){ { 0 } }) != NULL;
 	w->job = (struct job){ .work = judge, .done = judged, .is_patient = !q->client };
 	if (w->list.n_rows >= JOB_ROWS_MIN && !q->shard->clients->is_stopping) {
 		env_submit(q->shard->env, &w->job);
@@ -226,7 +234,8 @@ static Weir__GroupLag *group_of(struct req *q, struct lag_group *g, struct lag_r
 
 static bool is_troubled(const Weir__GroupLag *g)
 {
-	return g->status == WEIR__LAG_STATUS__LAG_STUCK || g->has_expires_in_ms || g->n_awaited > 0;
+	return g->status == WEIR__LAG_STATUS__LAG_STUCK || g->has_expires_in_ms ||
+	       g->n_awaited > 0 || g->deleted_records > 0;
 }
 
 static void answer(struct req *q, Weir__Response *m)

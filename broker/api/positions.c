@@ -129,9 +129,21 @@ static void one_less(struct positions *all)
 
 /* ---- here ------------------------------------------------------------------------------------ */
 
+static bool is_aborted(const void *aborted, int64_t producer_id, int64_t offset)
+{
+	const struct aborted *all = aborted;
+	int32_t first, n = aborted_within(all, offset, offset + 1, &first);
+
+	for (int32_t i = first; i < first + n; i++)
+		if (all->v[i].producer_id == producer_id && all->v[i].first_offset <= offset)
+			return true;
+	return false;
+}
+
 static void look_at(const struct partition *p, Weir__Position *to, int64_t now_ms)
 {
-	int64_t from = i64_max(to->offset, p->replica.log_start), next_ms = -1, since;
+	int64_t from = i64_max(to->offset, p->replica.log_start), since;
+	struct readable next;
 
 	to->has_start = to->has_end = to->has_bytes = true;
 	to->start = p->replica.log_start;
@@ -141,8 +153,13 @@ static void look_at(const struct partition *p, Weir__Position *to, int64_t now_m
 	if (to->offset < 0 || from >= to->end)
 		return;
 	to->bytes = plog_bytes_between(p->log, from, to->end);
-	to->has_next_ms = plog_time_at(p->log, from, &next_ms) == ERR_OK && next_ms >= 0;
-	to->next_ms = next_ms;
+	if (plog_find_readable(p->log, from, to->end,
+			       (struct aborted_test){ is_aborted, &p->aborted }, &next) == ERR_OK) {
+		to->has_next_ms = next.timestamp_ms >= 0;
+		to->next_ms = next.timestamp_ms;
+		to->skipped = next.offset - from;
+		to->has_skipped = to->skipped > 0;
+	}
 	to->has_lately = plog_first_since(p->log, now_ms - LATELY_MS, &since) == ERR_OK;
 	to->lately = i64_max(to->end - since, 0);
 }
@@ -237,6 +254,7 @@ static void take(struct asked *a, const Weir__ReadPositions *in)
 		to->next_ms = from->next_ms;
 		to->lately = from->lately;
 		to->unstable = from->unstable;
+		to->skipped = from->skipped;
 	}
 }
 

@@ -26,7 +26,9 @@ static int64_t soon_ms(int64_t retention_ms)
 	return i64_min(SOON_MS, retention_ms / 4);
 }
 
-static void add_row(struct coord_ask *a, struct lag_group *g, const struct lag_row *row)
+/* With only_bounds the leader reads nothing from its log: it returns the start and the end. */
+static void add_row(struct coord_ask *a, struct lag_group *g, const struct lag_row *row,
+		    bool only_bounds)
 {
 	struct lag_list *out = a->out;
 	struct lag_row *r = arena_must(a->arena, sizeof(*r));
@@ -36,7 +38,7 @@ static void add_row(struct coord_ask *a, struct lag_group *g, const struct lag_r
 	weir__position__init(&r->at);
 	r->at.topic_id = (ProtobufCBinaryData){ sizeof(r->topic_id), r->topic_id.b };
 	r->at.partition = r->said.partition;
-	r->at.offset = r->said.committed;
+	r->at.offset = only_bounds ? -1 : r->said.committed;
 	if (out->last_row)
 		out->last_row->next = r;
 	else
@@ -152,7 +154,18 @@ static void fill_expiry(const struct survey *s, const struct offset_entry *e, We
 	g->expires_in_ms = left_ms;
 }
 
-/* What moved lately cannot be stuck: no leader is asked about it when only that matters. */
+/* For only_troubled: an offset that moved lately cannot be stuck, and its member may have read
+ * records that it has not committed yet.  So no leader is asked about it. */
+static void add_if_suspect(struct survey *s, const struct lag_row *r)
+{
+	int64_t idle_ms = s->now_ms - r->pace.moved_ms;
+
+	if (r->is_read && idle_ms >= s->conf->group_stuck_ms)
+		add_row(s->ask, s->group, r, false);
+	else if (s->group->said.members == 0 || (r->is_read && idle_ms >= LAG_FRESH_MS))
+		add_row(s->ask, s->group, r, true);
+}
+
 static void add_partition(struct survey *s, const struct source *t, int32_t number)
 {
 	const struct offset_entry *e = offsets_of_topic(&s->from->offsets, t->topic, number);
@@ -178,9 +191,10 @@ static void add_partition(struct survey *s, const struct source *t, int32_t numb
 		if (!t->is_read)
 			fill_expiry(s, e, &r.said);
 	}
-	if (!s->only_troubled ||
-	    (e && t->is_read && s->now_ms - e->pace.moved_ms >= s->conf->group_stuck_ms))
-		add_row(s->ask, s->group, &r);
+	if (!s->only_troubled)
+		add_row(s->ask, s->group, &r, false);
+	else if (e)
+		add_if_suspect(s, &r);
 }
 
 static void add_partitions(struct coord *c, struct coord_ask *a, struct lag_group *g,

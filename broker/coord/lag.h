@@ -47,8 +47,17 @@ struct lag_list {
 void coord_lag_names(struct coord *, struct coord_ask *);
 void coord_lag(struct coord *, struct coord_ask *);
 
+/* Also `work` of a coord_ask, for a coordinator of transactions.  out: a txn_survey, which grows. */
+struct txn_survey {
+	Weir__NodeFindings *findings;
+	int64_t n_open, oldest_ms;
+};
+void coord_survey_txns(struct coord *, struct coord_ask *);
+
+#define LAG_FRESH_MS 10000 /* clients commit every 5 s by default: what is younger is no lag */
 struct lag_rules {
 	int64_t now_ms, stuck_ms;
+	bool has_transactions; /* they were used in this cluster, so logs may hold markers */
 };
 /* Completes the row, once its position is known or not to be had, and adds it to its group. */
 void lag_judge(struct lag_row *, const struct lag_rules *);

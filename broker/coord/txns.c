@@ -361,7 +361,11 @@ void coord_txn_ended(struct coord_txn *t)
 {
 	const struct coord_ask *a = LIST_FIRST(&t->work->asks, struct coord_ask, node);
 	struct txn_answer next = txn_complete(&t->core, env_wall_ms(t->at->env));
+	struct counts *counts = &t->at->p->shard->counts;
 
+	metric_add(t->core.now.state == TXN_PREPARE_COMMIT ? &counts->txns_committed
+							   : &counts->txns_aborted,
+		   1);
 	if (!a || ((const struct txn_question *)a->in)->kind != TXN_ASK_ADD) {
 		write_next(t, &next, NULL);
 		return;
@@ -458,6 +462,7 @@ static void on_look(void *arg)
 			 F_STR("id", coord_txn_id(w->of)),
 			 F_I64("timeout_ms", w->of->core.now.timeout_ms),
 			 F_I64("producer_id", w->of->core.now.producer_id));
+		metric_add(&c->p->shard->counts.txns_timed_out, 1);
 		write_next(w->of, &d, NULL);
 	}
 	if (env_mono_ms(c->env) >= c->next_expiry_ms && discard_is_allowed(c->p, DISCARD_EXPIRED))

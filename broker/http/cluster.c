@@ -2,6 +2,7 @@
 #include "broker/http/cluster.h"
 
 #include "broker/client/rights.h"
+#include "broker/client/visibility.h"
 #include "common/web/jsonw.h"
 #include "common/web/state.h"
 
@@ -30,8 +31,10 @@ static void described(struct visit *v, const struct ctl_call *call)
 				     .has_messages = b->conf->http_messages };
 	if (v->is_known)
 		node->principal = v->q->caller->who.principal;
-	if (m && m->body_case == WEIR__RESPONSE__BODY_CONTROLLER)
+	if (m && m->body_case == WEIR__RESPONSE__BODY_CONTROLLER) {
+		visibility_redact_findings(v->q, m->controller);
 		node->controller = m->controller;
+	}
 	visit_reply(v, JSONW_TYPE, fill_cluster, v);
 }
 

@@ -209,6 +209,14 @@ static void put_stuck(struct writer *w, const char *name, const Weir__GroupLag *
 		    g->status == WEIR__LAG_STATUS__LAG_STUCK);
 }
 
+static void put_deleted(struct writer *w, const char *name, const Weir__GroupLag *g, bool is_lag)
+{
+	(void)is_lag;
+	if (g->has_deleted_records)
+		prom_sample(w, name, PROM_LABELS({ .name = "consumergroup", .text = name_of(g) }),
+			    g->deleted_records);
+}
+
 static void put_families(struct writer *w, const struct buf *packed, bool is_detailed)
 {
 	static const struct {
@@ -227,6 +235,9 @@ static void put_families(struct writer *w, const struct buf *packed, bool is_det
 		{ "weir_consumergroup_stuck",
 		  "1: records wait, members are there, and nothing was committed for long.",
 		  put_stuck, true, false },
+		{ "weir_consumergroup_deleted_records",
+		  "Records that were deleted before the group read them.", put_deleted, true,
+		  false },
 		{ "kafka_consumergroup_lag", "Records that a group has yet to read.", put_each,
 		  true, true },
 		{ "kafka_consumergroup_current_offset", "Committed offsets.", put_each, false,
@@ -275,6 +286,8 @@ static void put_group(struct jsonw *j, const Weir__GroupLag *g, int32_t coordina
 	jsonw_i64(j, "coordinator", coordinator);
 	if (g->has_records)
 		jsonw_i64(j, "lag", g->records);
+	if (g->has_deleted_records)
+		jsonw_i64(j, "deleted_records", g->deleted_records);
 	if (g->has_age_ms)
 		jsonw_i64(j, "age_ms", g->age_ms);
 	jsonw_close(j);
@@ -285,7 +298,7 @@ static void fill_groups(void *arg, struct writer *w)
 	struct visit *v = arg;
 	const struct answers *all = v->work;
 	struct jsonw j = { .w = w };
-	bool is_whole = true;
+	bool is_whole = true, is_filtered = false;
 
 	jsonw_object(&j, NULL);
 	jsonw_array(&j, "groups");
@@ -294,11 +307,13 @@ static void fill_groups(void *arg, struct writer *w)
 			unpack(&v->ask->mem, (const uint8_t *)a->packed.at, a->packed.n);
 
 		is_whole &= m && !m->is_cut;
+		is_filtered |= m && m->is_filtered;
 		for (size_t i = 0; m && i < m->n_groups; i++)
 			put_group(&j, m->groups[i], a->broker);
 	}
 	jsonw_close(&j);
 	jsonw_bool(&j, "whole", is_whole);
+	jsonw_bool(&j, "filtered", is_filtered);
 	jsonw_close(&j);
 }
 

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/shard/client_report.h"
 #include "broker/shard/dirs.h"
 #include "broker/shard/shard.h"
 #include "common/base/arena.h"
@@ -37,6 +38,8 @@ static void put_partitions(struct writer *, const struct page_of *);
 static void put_dirs(struct writer *, const struct dirs *);
 static void put_requests(struct writer *, const struct broker *);
 static void put_times(struct writer *, const struct broker *, int api);
+static void put_logins(struct writer *, const struct broker *);
+static void put_txns(struct writer *, const struct broker *);
 static void put_topics(struct writer *, const struct broker *);
 static void put_users(struct writer *, const struct broker *);
 static void add_row(void *arg, struct str name, const int64_t *v);
@@ -66,6 +69,8 @@ void page_metrics(struct writer *w, const struct page_of *s)
 	put_partitions(w, s);
 	put_dirs(w, s->broker->dirs);
 	put_requests(w, s->broker);
+	put_logins(w, s->broker);
+	put_txns(w, s->broker);
 	put_users(w, s->broker);
 	put_topics(w, s->broker);
 }
@@ -256,6 +261,47 @@ static void put_times(struct writer *w, const struct broker *b, int api)
 		prom_times_add(&t, &b->shards[i]->counts.requests[api]);
 	if (t.count > 0)
 		prom_histogram(w, "weir_request_seconds", &label, &t);
+}
+
+/* ---- authentication and transactions --------------------------------------------------------- */
+
+#define SUM_COUNTS(b, field) sum_counts(b, offsetof(struct counts, field))
+static int64_t sum_counts(const struct broker *b, size_t at)
+{
+	int64_t sum = 0;
+
+	for (int i = 0; i < b->n_shards; i++)
+		sum += metric_read((const void *)((const char *)&b->shards[i]->counts + at));
+	return sum;
+}
+
+static void put_logins(struct writer *w, const struct broker *b)
+{
+	prom_one(w, "kafka_server_socket_server_metrics_successful_authentication_total", "counter",
+		 "Successful SASL authentications.", SUM_COUNTS(b, logins));
+	prom_one(w, "kafka_server_socket_server_metrics_failed_authentication_total", "counter",
+		 "Rejected credentials: by SASL, and at this port.", SUM_COUNTS(b, logins_failed));
+}
+
+static void put_txns(struct writer *w, const struct broker *b)
+{
+	const char *ended = "weir_transactions_total", *oldest = "weir_transaction_oldest_seconds";
+
+	prom_family(w, ended, "counter", "Transactions that this broker's coordinators completed.");
+	prom_sample(w, ended, PROM_LABELS({ .name = "result", .text = STR("commit") }),
+		    SUM_COUNTS(b, txns_committed));
+	prom_sample(w, ended, PROM_LABELS({ .name = "result", .text = STR("abort") }),
+		    SUM_COUNTS(b, txns_aborted));
+	prom_one(w, "weir_transactions_timed_out_total", "counter",
+		 "Transactions aborted because their timeout had passed.",
+		 SUM_COUNTS(b, txns_timed_out));
+	if (!b->client_report)
+		return;
+	prom_one(w, "weir_transactions_open", "gauge", "Open transactions coordinated here.",
+		 atomic_load(&b->client_report->open_txns));
+	prom_family(w, oldest, "gauge", "Age of the oldest of them; 0: none is open.");
+	prom_seconds(w, oldest, (struct prom_labels){ 0 },
+		     atomic_load(&b->client_report->oldest_txn_ms) * 1000);
 }
 
 /* ---- topics ---------------------------------------------------------------------------------- */

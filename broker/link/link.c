@@ -18,6 +18,7 @@
 #include "broker/shard/agreement.h"
 #include "broker/shard/condition.h"
 #include "broker/shard/dirs.h"
+#include "broker/shard/settings.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
 #include "common/base/text.h"
@@ -73,6 +74,7 @@ struct ctllink *ctllink_new(struct shard *zero)
 	l->is_fenced = true;
 	l->down_us = env_mono_us(l->env);
 	list_init(&l->looks);
+	arena_init(&l->beat_arena, RPC_FRAME_MAX);
 	l->pulse = pulse_new(l->broker);
 	l->isolation = isolation_new(zero);
 	timer_init(&l->retry, dial, l);
@@ -92,6 +94,7 @@ void ctllink_free(struct ctllink *l)
 	isolation_free(l->isolation);
 	ctllink_meta_free(l);
 	arena_fini(&l->arena);
+	arena_fini(&l->beat_arena);
 	mem_free(l);
 }
 
@@ -269,6 +272,7 @@ static void send_register(struct ctllink *l)
 	in.has_metadata_epoch = l->image != NULL;
 	in.metadata_epoch = l->image ? l->image->controller_epoch : 0;
 	in.seen = &seen;
+	in.settings = settings_describe(l->broker, &l->arena);
 	fill_endpoints(l, &in);
 	request.body_case = WEIR__REQUEST__BODY_REGISTER_BROKER;
 	request.register_broker = &in;
@@ -466,13 +470,14 @@ static void beat(struct ctllink *l)
 	for (int i = 0; i < dirs->n; i++)
 		if (atomic_load(&dirs->v[i].offline))
 			offline[in.n_offline_log_dirs++] = uuid_bytes(&dirs->v[i].id);
-	condition_fill(&condition, l->broker);
+	condition_fill(&condition, l->broker, &l->beat_arena);
 	in.condition = &condition.message;
 	request.body_case = WEIR__REQUEST__BODY_HEARTBEAT;
 	request.heartbeat = &in;
 	if (rpc_push(l->rpc, &request.base))
 		log_warn("controller", "a heartbeat could not be sent",
 			 F_I64("broker_epoch", l->broker_epoch));
+	arena_reset(&l->beat_arena);
 }
 
 /* At once and not at the next interval: admin requests wait for it (links_applied). */

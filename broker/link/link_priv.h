@@ -36,6 +36,7 @@ struct ctllink {
 	struct timer retry, heartbeat;
 	int64_t broker_epoch; /* -1 before the first registration */
 	int64_t sent_applied;
+	struct arena beat_arena; /* of one heartbeat */
 	bool is_fenced;
 	/* metadata (meta.c) */
 	struct image *image;    /* the newest; NULL before the first */

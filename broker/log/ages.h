@@ -3,9 +3,18 @@
 #pragma once
 #include "broker/log/log.h"
 
-/* When the record at offset, or the next one there is, was made: to the second, so that few batches
- * must be read.  -1: it has no timestamp, or there is none. */
-must_check enum err plog_time_at(struct plog *, int64_t offset, int64_t *out_ms);
+/* The first offset in [from, end) with a record that a consumer of committed data receives; `end`
+ * if there is none.  It gives up after a few hundred batches.  The time is right to the second, so
+ * that few batches must be read; -1: the record has no timestamp, or there is none. */
+struct aborted_test {
+	bool (*is_aborted)(const void *arg, int64_t producer_id, int64_t offset);
+	const void *arg;
+};
+struct readable {
+	int64_t offset, timestamp_ms;
+};
+must_check enum err plog_find_readable(struct plog *, int64_t from, int64_t end,
+				       struct aborted_test, struct readable *);
 /* Where the first batch begins that has a record as young as that; the end: there is none.  Reads
  * headers only. */
 must_check enum err plog_first_since(struct plog *, int64_t timestamp_ms, int64_t *out_offset);

@@ -5,7 +5,8 @@
 #include "common/base/log.h"
 #include "common/wire/codec.h"
 
-#define SAME_TIME_MS 1000 /* for plog_time_at */
+#define SAME_TIME_MS 1000 /* for read_time */
+#define SKIPPED_BATCHES_MAX 256
 /* Bound on one batch decompressed; it is our own log, checked when it was appended. */
 #define RECORDS_BYTES_MAX ((size_t)1 << 30)
 
@@ -66,30 +67,64 @@ enum err plog_find_max_time(struct plog *l, int64_t bound, struct plog_time *out
 }
 
 /* The header tells first and last time of a batch; nearly always they are milliseconds apart. */
-enum err plog_time_at(struct plog *l, int64_t offset, int64_t *out_ms)
+static enum err read_time(struct plog *l, const struct hop *hop, int64_t offset, int64_t *out_ms)
 {
-	struct wanted wanted = { INT64_MIN, i64_max(offset, l->start) };
+	struct wanted wanted = { INT64_MIN, offset };
 	struct plog_time found = nothing;
-	enum err e = ERR_NOT_FOUND;
-	struct hop hop;
+	enum err e;
 
-	*out_ms = -1;
-	if (l->failed)
-		return ERR_IO;
-	for (int32_t i = plog_segment_of(l, wanted.from_offset); i < l->n && e == ERR_NOT_FOUND;
-	     i++)
-		if ((e = plog_use(l, i)) == ERR_OK)
-			e = segment_seek(&l->home, &l->v[i], wanted.from_offset, &hop);
-	if (e != ERR_OK)
-		return e == ERR_NOT_FOUND ? ERR_OK : plog_fail(l, e);
-	found.timestamp_ms = hop.batch.attributes & BATCH_LOG_APPEND_TIME
-				     ? hop.batch.max_timestamp_ms
-				     : hop.batch.base_timestamp_ms;
-	if (hop.batch.max_timestamp_ms - found.timestamp_ms > SAME_TIME_MS &&
-	    (e = search_batch(&hop, &wanted, &found)) != ERR_OK)
+	found.timestamp_ms = hop->batch.attributes & BATCH_LOG_APPEND_TIME
+				     ? hop->batch.max_timestamp_ms
+				     : hop->batch.base_timestamp_ms;
+	if (hop->batch.max_timestamp_ms - found.timestamp_ms > SAME_TIME_MS &&
+	    (e = search_batch(hop, &wanted, &found)) != ERR_OK)
 		return plog_fail(l, e);
 	*out_ms = found.timestamp_ms;
 	return ERR_OK;
+}
+
+/* To the batch that holds the offset, or the next one.  ERR_NOT_FOUND: there is none. */
+static enum err seek_offset(struct plog *l, int64_t offset, struct hop *hop)
+{
+	enum err e = ERR_NOT_FOUND;
+
+	for (int32_t i = plog_segment_of(l, offset); i < l->n && e == ERR_NOT_FOUND; i++)
+		if ((e = plog_use(l, i)) == ERR_OK)
+			e = segment_seek(&l->home, &l->v[i], offset, hop);
+	return e;
+}
+
+static bool is_readable(const struct batch *b, struct aborted_test test)
+{
+	if (b->n_records == 0 || b->attributes & BATCH_CONTROL)
+		return false;
+	return !(b->attributes & BATCH_TRANSACTIONAL) ||
+	       !test.is_aborted(test.arg, b->producer_id, b->base_offset);
+}
+
+enum err plog_find_readable(struct plog *l, int64_t from, int64_t end, struct aborted_test test,
+			    struct readable *out)
+{
+	struct hop hop;
+	enum err e;
+
+	*out = (struct readable){ end, -1 };
+	if (l->failed)
+		return ERR_IO;
+	from = i64_max(from, l->start);
+	e = seek_offset(l, from, &hop);
+	for (int n = 0; e == ERR_OK && hop.batch.base_offset < end; n++) {
+		if (n == SKIPPED_BATCHES_MAX || is_readable(&hop.batch, test)) {
+			out->offset = i64_max(from, hop.batch.base_offset);
+			return read_time(l, &hop, out->offset, &out->timestamp_ms);
+		}
+		from = batch_last_offset(&hop.batch) + 1;
+		if (from >= end)
+			break;
+		if (hop_next(&hop) != HOP_BATCH)
+			e = seek_offset(l, from, &hop);
+	}
+	return e == ERR_OK || e == ERR_NOT_FOUND ? ERR_OK : plog_fail(l, e);
 }
 
 enum err plog_first_since(struct plog *l, int64_t timestamp_ms, int64_t *out_offset)

@@ -46,6 +46,7 @@ struct broker {
 	struct throttle scrub_throttle;
 	struct compacting *compacting; /* shard 0's */
 	struct outlook *outlook;       /* the same */
+	struct client_report *client_report; /* condition.h; NULL in tests of less than a broker */
 	struct agreement agreement;
 	struct trash *trash;           /* the same, but for what trash.h allows; NULL: none */
 	/* Called once on shard 0, when no log directory is left to work with; NULL: nobody

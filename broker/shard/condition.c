@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "broker/shard/agreement.h"
+#include "broker/shard/client_report.h"
 #include "broker/shard/compacting.h"
 #include "broker/shard/dirs.h"
 #include "broker/shard/outlook.h"
@@ -73,12 +74,14 @@ static void fill_certificate(struct condition *c, const struct broker *b, struct
 	c->message.certificate_of = c->certificate_of;
 }
 
-void condition_fill(struct condition *c, struct broker *b)
+void condition_fill(struct condition *c, struct broker *b, struct arena *mem)
 {
 	struct env *env = b->shards[0]->env;
 	int64_t limit_ms = atomic_load(&b->limit_ms);
 
 	weir__broker_condition__init(&c->message);
+	c->message.findings = findings_new(mem);
+	c->message.client_findings = b->client_report ? b->client_report->findings : NULL;
 	c->message.dirs = c->dirs;
 	for (int i = 0; i < b->dirs->n; i++) {
 		c->dirs[c->message.n_dirs++] = &c->dir[i];

@@ -4,7 +4,7 @@
 #pragma once
 #include "broker/shard/broker.h"
 #include "broker/shard/compacting.h"
-#include "cluster/rpc.pb-c.h"
+#include "common/meta/findings.h"
 
 struct condition {
 	/* points into what follows, and to the names of directories */
@@ -13,6 +13,7 @@ struct condition {
 	char uncompacted_first[COMPACT_TROUBLE_MAX], rotten_first[COMPACT_TROUBLE_MAX];
 	char certificate_of[64];
 };
-void condition_fill(struct condition *, struct broker *);
+/* On shard 0.  message.findings is in the arena, and takes findings_add. */
+void condition_fill(struct condition *, struct broker *, struct arena *);
 /* Callers are turned away from here on; any thread. */
 void condition_note_limit(struct broker *, int64_t now_ms);

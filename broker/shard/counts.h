@@ -31,6 +31,7 @@ struct counts {
 	struct metric connections;               /* now */
 	struct metric follower_fetches;          /* requests: isolation.h */
 	struct metric logins, logins_failed;
+	struct metric txns_committed, txns_aborted, txns_timed_out; /* by coordinators */
 };
 
 /* `row`: the topic's, NULL when nobody knows it. */

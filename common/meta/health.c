@@ -183,8 +183,65 @@ static void judge_past(struct arena *mem, const struct health_facts *v, struct h
 					      .at });
 }
 
+/* ---- findings that nodes report -------------------------------------------------------------- */
+
+static const Weir__NodeFindings *collect_reported(struct arena *mem, const struct health_facts *v)
+{
+	Weir__NodeFindings *all = findings_new(mem);
+
+	findings_merge(mem, all, v->controller->findings);
+	findings_merge(mem, all, v->clients);
+	for (size_t i = 0; i < v->controller->n_brokers; i++) {
+		const Weir__BrokerState *b = v->controller->brokers[i];
+
+		if (!b->connected || !b->condition)
+			continue;
+		findings_merge(mem, all, b->condition->findings);
+		if (!v->clients)
+			findings_merge(mem, all, b->condition->client_findings);
+	}
+	return all;
+}
+
+void finding_add_reported(struct arena *mem, struct finding *f, const Weir__NodeFindings *all,
+			  enum node_check check)
+{
+	const Weir__NodeFinding *r = findings_get(all, check);
+
+	if (r == NULL)
+		return;
+	if (r->grade == GRADE_OK) {
+		f->detail = f->detail ? f->detail : r->details[0];
+		return;
+	}
+	for (int32_t i = 0; i < (int32_t)r->n_details; i++)
+		finding_tell(mem, f, r->details[i]);
+	if (f->n_told >= FINDING_TOLD_MAX)
+		f->n_told += r->count - (int32_t)r->n_details;
+	f->grade = i32_max((int32_t)f->grade, r->grade);
+	f->can_wait = f->grade != GRADE_CRITICAL;
+	f->next = node_checks[check].next;
+}
+
+static void judge_reported(struct arena *mem, const Weir__NodeFindings *all, struct health *h)
+{
+	for (enum node_check check = CHECK_SETTINGS; check < NODE_CHECKS; check++) {
+		struct finding f = { .check = node_checks[check].name,
+				     .detail = node_checks[check].ok,
+				     .can_wait = true,
+				     .is_of_brokers = check < CHECK_GROUPS,
+				     .is_of_clients = check >= CHECK_GROUPS };
+
+		finding_add_reported(mem, &f, all, check);
+		if (f.detail)
+			health_find(h, f);
+	}
+}
+
 void health_of_cluster(struct arena *mem, const struct health_facts *v, struct health *h)
 {
+	const Weir__NodeFindings *reported = collect_reported(mem, v);
+
 	*h = (struct health){ 0 };
 	count(v, h);
 	judge_controllers(mem, v, h);
@@ -193,6 +250,7 @@ void health_of_cluster(struct arena *mem, const struct health_facts *v, struct h
 	judge_conflicts(mem, h);
 	judge_restores(mem, v->image, h);
 	judge_past(mem, v, h);
-	health_of_brokers(mem, v, h);
+	health_of_brokers(mem, v, reported, h);
+	judge_reported(mem, reported, h);
 	h->is_well = h->worst == GRADE_OK;
 }

@@ -1,16 +1,12 @@
 /* health.h - how the cluster is: the one judgement of the command, the console and the metrics.
  *
  * It comes from the cluster's image, from what the controller knows of its brokers, and from what
- * each broker last said of itself.  What makes a client fail now is critical, what would after one
- * more fault a warning. */
+ * each node last reported (findings.h).  What makes a client fail now is critical, what would after
+ * one more fault a warning.  health_of_cluster is the only source of checks: no caller adds its own. */
 #pragma once
-#include "cluster/rpc.pb-c.h"
 #include "common/meta/census.h"
+#include "common/meta/findings.h"
 
-/* Nagios' plugin codes, too. */
-enum grade { GRADE_OK, GRADE_WARNING, GRADE_CRITICAL, GRADE_UNKNOWN };
-
-#define FINDING_TOLD_MAX 5
 struct finding {
 	const char *check; /* "disks"; there is one finding for each check, also when all is well */
 	const char *detail; /* who and where, with numbers, and the way out */
@@ -43,6 +39,8 @@ struct health_facts {
 	/* Of a broker that has told the controller nothing; may be NULL, and may give NULL. */
 	const Weir__BrokerCondition *(*ask)(void *arg, const struct image_broker *);
 	void *arg;
+	/* Newer findings about groups and transactions; NULL: those of the brokers' heartbeats. */
+	const Weir__NodeFindings *clients;
 };
 /* Texts are in the arena, or the facts'. */
 void health_of_cluster(struct arena *, const struct health_facts *, struct health *);
@@ -53,8 +51,12 @@ const char *grade_text(enum grade); /* "ok", "warning", "critical", "unknown" */
 void health_find(struct health *, struct finding);
 /* One more sentence of the same kind; those that have no place are counted. */
 void finding_tell(struct arena *, struct finding *, const char *sentence);
-/* health_brokers.c: disks, connections, racks. */
-void health_of_brokers(struct arena *, const struct health_facts *, struct health *);
+/* Adds what nodes reported for that check to the finding. */
+void finding_add_reported(struct arena *, struct finding *, const Weir__NodeFindings *,
+			  enum node_check);
+/* health_brokers.c: disks, connections, certificates, racks. */
+void health_of_brokers(struct arena *, const struct health_facts *, const Weir__NodeFindings *,
+		       struct health *);
 /* health_agreement.c; without a detail there is nothing to judge by. */
 struct finding health_of_clocks(struct arena *, const Weir__ControllerState *);
 struct finding health_of_defaults(struct arena *, const struct image *);

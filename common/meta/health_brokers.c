@@ -262,6 +262,9 @@ static void judge_room(struct survey *s)
 					 words_of_duration(s->mem, s->full_in_ms))
 				    .at;
 	}
+	/* `cluster health` names a silent broker already. */
+	f->is_of_brokers =
+		s->worst_percent >= DISK_FILLING_PERCENT || s->full_in_ms < DISK_FULL_SOON_MS;
 }
 
 /* ---- racks ----------------------------------------------------------------------------------- */
@@ -317,7 +320,8 @@ static void judge_racks(struct arena *mem, const struct health_facts *v, struct 
 	health_find(h, f);
 }
 
-void health_of_brokers(struct arena *mem, const struct health_facts *v, struct health *h)
+void health_of_brokers(struct arena *mem, const struct health_facts *v,
+		       const Weir__NodeFindings *reported, struct health *h)
 {
 	struct finding clocks = health_of_clocks(mem, v->controller);
 	struct finding defaults = health_of_defaults(mem, v->image);
@@ -330,6 +334,7 @@ void health_of_brokers(struct arena *mem, const struct health_facts *v, struct h
 	health_find(h, s.doors);
 	health_find(h, s.compaction);
 	health_find(h, s.rot);
+	finding_add_reported(mem, &s.certificates, reported, CHECK_CERTIFICATES);
 	if (s.certificates.detail)
 		health_find(h, s.certificates);
 	if (clocks.detail)

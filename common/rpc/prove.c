@@ -30,9 +30,9 @@ static void ask(struct rpc *, Weir__Proof *);
 static void heard(void *arg, enum err, const ProtobufCMessage *);
 static void pass(struct rpc *);
 static bool take_answer(struct rpc *, enum rpc_kind, const Weir__Response *);
-static void answer(struct rpc *, uint64_t id, const Weir__Proof *);
-static void answer_without(struct rpc *, uint64_t id, const Weir__Proof *);
-static void turn_away(struct rpc *, uint64_t id, const char *why);
+static void answer(struct rpc *, uint64_t id, const Weir__Request *);
+static void answer_without(struct rpc *, uint64_t id, const Weir__Request *);
+static void turn_away(struct rpc *, uint64_t id, const Weir__Request *, const char *why);
 static void tell(const struct rpc *, const char *what, const char *why);
 
 void rpc_prove(struct rpc *r, const struct rpc_self *self)
@@ -182,7 +182,7 @@ bool prove_take(struct rpc *r, enum rpc_kind kind, uint64_t id, const ProtobufCM
 	if (r->receives == &weir__response__descriptor)
 		return take_answer(r, kind, (const Weir__Response *)(const void *)m);
 	if (kind == RPC_CALL && id > 0 && q->body_case == WEIR__REQUEST__BODY_PROVE) {
-		(r->prove ? answer : answer_without)(r, id, q->prove);
+		(r->prove ? answer : answer_without)(r, id, q);
 		return true;
 	}
 	if (!r->prove || !r->prove->proof.secret.is_required)
@@ -190,7 +190,7 @@ bool prove_take(struct rpc *r, enum rpc_kind kind, uint64_t id, const ProtobufCM
 	tell(r, "turned away: it came without the cluster's secret",
 	     "set cluster.secret.file there to a copy of this node's file, or "
 	     "cluster.secret.required=false here until every node has it");
-	turn_away(r, kind == RPC_CALL ? id : 0,
+	turn_away(r, kind == RPC_CALL ? id : 0, q,
 		  "this controller talks to those who know the cluster's secret: set "
 		  "cluster.secret.file to a copy of its file, for a command in the one that "
 		  "--command-config names; or cluster.secret.required=false at the controllers "
@@ -224,7 +224,7 @@ static void reply(struct rpc *r, uint64_t id, Weir__Proof *out, char *refusal)
 		(void)rpc_push(r, &response.base);
 }
 
-static void answer(struct rpc *r, uint64_t id, const Weir__Proof *in)
+static void answer(struct rpc *r, uint64_t id, const Weir__Request *q)
 {
 	struct prove *p = r->prove;
 	char text[WHY_BYTES];
@@ -233,10 +233,10 @@ static void answer(struct rpc *r, uint64_t id, const Weir__Proof *in)
 	enum proof_turn turn;
 
 	text_init(&why, text, sizeof(text));
-	turn = proof_answer(&p->proof, in, &out, &why);
+	turn = proof_answer(&p->proof, q->prove, &out, &why);
 	if (turn == PROOF_FAILED) {
 		tell(r, "turned away: it does not know the cluster's secret", why.at);
-		turn_away(r, id, why.at);
+		turn_away(r, id, q, why.at);
 		return;
 	}
 	reply(r, id, &out, NULL);
@@ -247,21 +247,23 @@ static void answer(struct rpc *r, uint64_t id, const Weir__Proof *in)
 }
 
 /* Nothing to prove it with: whoever asked decides. */
-static void answer_without(struct rpc *r, uint64_t id, const Weir__Proof *in)
+static void answer_without(struct rpc *r, uint64_t id, const Weir__Request *q)
 {
 	Weir__Proof out = WEIR__PROOF__INIT;
 
-	if (in->is_required)
+	if (q->prove->is_required)
 		tell(r, "a node that demands the cluster's secret will leave: there is none here",
 		     "set cluster.secret.file here to a copy of that node's file, or "
 		     "cluster.secret.required=false there until every node has it");
 	reply(r, id, &out, NULL);
 }
 
-static void turn_away(struct rpc *r, uint64_t id, const char *why)
+static void turn_away(struct rpc *r, uint64_t id, const Weir__Request *q, const char *why)
 {
 	Weir__Proof nothing = WEIR__PROOF__INIT;
 
+	if (r->on->denied)
+		r->on->denied(r->arg, &q->base);
 	reply(r, id, &nothing, (char *)(uintptr_t)why);
 	rpc_end(r, ERR_DENIED, true);
 }

@@ -51,6 +51,8 @@ struct rpc_events {
 	/* A Kafka request, the size in front taken off; false: it cannot be answered, and the
 	 * connection ends.  NULL: as any nonsense. */
 	bool (*kafka)(void *arg, struct rpc *, struct str frame);
+	/* The sender of this request is refused for lack of the secret; may be NULL. */
+	void (*denied)(void *arg, const ProtobufCMessage *);
 };
 
 /* Never fails at once: a refusal arrives as down.  Calls made before up wait for it. */

@@ -4,8 +4,10 @@
 #include <stdio.h>
 
 #include "common/base/text.h"
+#include "common/crypto/crypto.h"
 
 #define LABEL_BYTES 1000 /* a longer text is cut; escaped it may have three times as many */
+#define DIGEST_BYTES 8
 
 static void put(struct writer *w, const char *text)
 {
@@ -27,6 +29,19 @@ static void put_number(struct writer *w, int64_t v)
 	writer_raw(w, digits + at, sizeof(digits) - at);
 }
 
+/* A label that lost bytes ends in a digest of all of them: two names must never be one series. */
+static void append_digest(struct text *quoted, struct str name)
+{
+	uint8_t hash[HASH_SIZE_MAX];
+
+	hash_of(HASH_SHA256, name, hash);
+	quoted->n--; /* the closing quote */
+	text_str(quoted, STR("~"));
+	for (int i = 0; i < DIGEST_BYTES; i++)
+		text_printf(quoted, "%02x", hash[i]);
+	text_str(quoted, STR("\""));
+}
+
 static void put_value(struct writer *w, const struct prom_label *l)
 {
 	if (str_null(l->text)) {
@@ -35,11 +50,13 @@ static void put_value(struct writer *w, const struct prom_label *l)
 		put(w, "\"");
 		return;
 	}
-	char quoted[3 * LABEL_BYTES + 8];
+	char quoted[3 * LABEL_BYTES + 2 * DIGEST_BYTES + 8];
 	struct text t;
 
 	text_init(&t, quoted, sizeof(quoted));
 	text_label(&t, (struct str){ l->text.at, size_min(l->text.n, LABEL_BYTES) });
+	if (l->text.n > LABEL_BYTES || !str_is_utf8(l->text))
+		append_digest(&t, l->text);
 	writer_raw(w, quoted, t.n);
 }
 

@@ -236,6 +236,7 @@ static void put_configs(struct jsonw *j, const struct image_topic *t)
 void state_partitions(struct writer *w, const struct image *im, const struct state_sight *sight)
 {
 	struct jsonw j = { .w = w };
+	bool is_filtered = false;
 
 	jsonw_object(&j, NULL);
 	jsonw_i64(&j, "metadata_offset", im->offset);
@@ -243,8 +244,10 @@ void state_partitions(struct writer *w, const struct image *im, const struct sta
 	for (int32_t i = 0; i < im->n_topics; i++) {
 		const struct image_topic *t = im->topics[i];
 
-		if (!may(sight, ACL_DESCRIBE, ACL_TOPIC, t->name))
+		if (!may(sight, ACL_DESCRIBE, ACL_TOPIC, t->name)) {
+			is_filtered = true;
 			continue;
+		}
 		jsonw_object(&j, NULL);
 		jsonw_str(&j, "name", t->name);
 		if (may(sight, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, t->name)) {
@@ -266,6 +269,7 @@ void state_partitions(struct writer *w, const struct image *im, const struct sta
 		jsonw_close(&j);
 	}
 	jsonw_close(&j);
+	jsonw_bool(&j, "filtered", is_filtered);
 	jsonw_close(&j);
 }
 
@@ -373,6 +377,7 @@ void state_events(struct writer *w, struct arena *mem, const struct image *now,
 {
 	struct image *nothing = image_new();
 	struct jsonw j = { .w = w };
+	bool is_filtered = false;
 	struct event e;
 
 	jsonw_object(&j, NULL);
@@ -384,12 +389,17 @@ void state_events(struct writer *w, struct arena *mem, const struct image *now,
 		Weir__MetadataRecord *r = log->entries[i]->record;
 
 		r->by = NULL; /* who asked for it is not for everybody */
-		if (!event_of(mem, nothing, now, log->entries[i], &e) || !is_shown(&e, r, sight))
+		if (!event_of(mem, nothing, now, log->entries[i], &e))
 			continue;
+		if (!is_shown(&e, r, sight)) {
+			is_filtered |= is_shown(&e, r, NULL);
+			continue;
+		}
 		e.change = change_of(mem, &e, r);
 		put_event(&j, &e, r);
 	}
 	jsonw_close(&j);
+	jsonw_bool(&j, "filtered", is_filtered);
 	jsonw_close(&j);
 	image_put(nothing);
 }

@@ -100,10 +100,12 @@ static void print_findings(struct cli *cli, const struct health *h, const char *
 			print_finding(cli, &h->v[i], mark);
 }
 
-static void print_clients(struct cli *cli, const struct health *h)
+/* These leave the cluster HEALTHY, and are printed all the same. */
+static void print_early_warnings(struct cli *cli, const struct health *h)
 {
 	for (int i = 0; i < h->n; i++)
-		if (h->v[i].is_of_clients && h->v[i].grade != GRADE_OK)
+		if ((h->v[i].is_of_clients || (h->v[i].is_of_brokers && h->v[i].can_wait)) &&
+		    h->v[i].grade != GRADE_OK)
 			print_finding(cli, &h->v[i], text_colored(cli, OUT_YELLOW, "!"));
 }
 
@@ -255,16 +257,17 @@ static void print_text(struct cli *cli, const struct view *v, const struct healt
 		printf("  unclean      %" PRId64
 		       " unclean election%s since this controller started\n",
 		       c->unclean_elections, c->unclean_elections == 1 ? "" : "s");
-	print_clients(cli, h);
+	print_early_warnings(cli, h);
 	if (!h->is_well)
 		print_warnings(cli, v, h);
 }
 
-static void print_json_findings(struct json *j, const struct health *h)
+static void print_json_checks(struct json *j, const char *key, const struct health *h,
+			      enum grade least)
 {
-	json_array(j, "findings");
+	json_array(j, key);
 	for (int i = 0; i < h->n; i++) {
-		if (h->v[i].grade == GRADE_OK)
+		if (h->v[i].grade < least)
 			continue;
 		json_object(j, NULL);
 		json_str(j, "check", str_of(h->v[i].check));
@@ -305,7 +308,8 @@ static void print_json(const struct view *v, const struct health *h)
 	json_i64(&j, "not_preferred", h->parts.not_preferred);
 	json_i64(&j, "recovering", h->parts.recovering);
 	json_i64(&j, "unclean_elections", v->controller->unclean_elections);
-	print_json_findings(&j, h);
+	print_json_checks(&j, "findings", h, GRADE_WARNING);
+	print_json_checks(&j, "checks", h, GRADE_OK);
 	json_close(&j);
 	json_end(&j);
 }

@@ -152,6 +152,16 @@ static void say_finding(struct doctor *d, struct finding f)
 		say(d, f.check, DOUBTFUL, f.told[i]);
 }
 
+static void say_reported(struct doctor *d, const struct view *v, enum node_check check)
+{
+	struct finding f = { .check = node_checks[check].name };
+	Weir__NodeFindings *all = findings_new(&d->out.cli->mem);
+
+	findings_merge_check(&d->out.cli->mem, all, v->controller->findings, check);
+	finding_add_reported(&d->out.cli->mem, &f, all, check);
+	say_finding(d, f);
+}
+
 static void check_here(struct doctor *d)
 {
 	struct rlimit files;
@@ -185,6 +195,8 @@ int cmd_doctor(struct cli *cli)
 		check_broker(&d, v.image->brokers[i]);
 	say_finding(&d, health_of_defaults(&cli->mem, v.image));
 	say_finding(&d, health_of_clocks(&cli->mem, v.controller));
+	say_reported(&d, &v, CHECK_SETTINGS);
+	say_reported(&d, &v, CHECK_REGISTRATIONS);
 	check_metadata(&d, &v);
 	check_here(&d);
 	out_end(&d.out);

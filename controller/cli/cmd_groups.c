@@ -1,5 +1,6 @@
 /* cmd_groups.c - weir groups list, describe, members, delete. */
 #include "common/wire/kerr.h"
+#include "common/meta/findings.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/confirm.h"
 #include "controller/cli/group_lag.h"
@@ -62,7 +63,7 @@ static void partition_row(struct out *o, const struct group_partition *p)
 static void print_group(struct cli *cli, const struct group_look *g)
 {
 	const char *lag = group_lag_sentence(cli, g->lag),
-		   *awaited = group_lag_awaited(cli, g->lag);
+		   *awaited = findings_format_awaited(&cli->mem, g->lag);
 
 	printf("%s   %s   %d members   coordinator %d\n", text_of_user(cli, g->id),
 	       text_of_user_str(cli, g->said->group_state), g->said->n_members, g->coordinator->id);

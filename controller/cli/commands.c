@@ -51,7 +51,8 @@ const struct cmd commands[] = {
 		  "brokers:int brokers_up:int fenced:[int] partitions:int "
 		  "offline:int under_min_isr:int at_min_isr:int "
 		  "under_replicated:int not_preferred:int recovering:int "
-		  "unclean_elections:int findings:[{check:str result:str detail:str}]}",
+		  "unclean_elections:int findings:[{check:str result:str detail:str}] "
+		  "checks:[{check:str result:str detail:str}]}",
 	  .can_watch = true, .run = cmd_cluster_health, .sight = SIGHT_ALL,
 	  .flags = { { "until-healthy", 0, "?TIME",
 		       "wait until all is well, at most so long (default: --timeout)" },

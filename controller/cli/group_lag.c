@@ -4,12 +4,11 @@
 #include "common/base/text.h"
 #include "controller/cli/ask.h"
 #include "controller/cli/out.h"
+#include "controller/cli/sight.h"
 #include "kafka/apis.h"
 #include "kafka/weir_control.h"
 
 #include <inttypes.h>
-
-#define AWAITED_BYTES 400
 
 /* ---- asking ---------------------------------------------------------------------------------- */
 
@@ -46,7 +45,11 @@ const Weir__GroupLags *group_lag_ask(struct cli *cli, const struct image_broker 
 	    out.error_code)
 		return NULL;
 	m = weir__response__unpack(&mem, out.payload.n, (const uint8_t *)out.payload.at);
-	return m && m->body_case == WEIR__RESPONSE__BODY_GROUP_LAGS ? m->group_lags : NULL;
+	if (!m || m->body_case != WEIR__RESPONSE__BODY_GROUP_LAGS)
+		return NULL;
+	if (m->group_lags->is_filtered && !ask->only_troubled)
+		sight_note_partial(cli, "you");
+	return m->group_lags;
 }
 
 /* ---- shown ----------------------------------------------------------------------------------- */
@@ -68,7 +71,7 @@ struct cells {
 	int64_t bytes, age_ms, caught_up_in_ms, expires_in_ms;
 	double rate;
 	Weir__LagStatus status;
-	int64_t stable_records;
+	int64_t stable_records, deleted_records;
 };
 
 static void rate_cell(struct out *o, double rate)
@@ -111,6 +114,7 @@ static void print(struct out *o, const struct cells *c)
 		out_z(o, status);
 	else
 		out_none(o);
+	out_known(o, c->deleted_records);
 }
 
 #define CELLS_OF(l)                                                                                \
@@ -120,7 +124,8 @@ static void print(struct out *o, const struct cells *c)
 			(l) && (l)->has_expires_in_ms ? (l)->expires_in_ms : -1,                   \
 			(l) && (l)->has_rate ? (l)->rate : -1,                                     \
 			(l) ? (l)->status : WEIR__LAG_STATUS__LAG_UNKNOWN,                         \
-			(l) && (l)->has_stable_records ? (l)->stable_records : -1 }
+			(l) && (l)->has_stable_records ? (l)->stable_records : -1,                 \
+			(l) && (l)->has_deleted_records ? (l)->deleted_records : -1 }
 
 void group_lag_cells(struct out *o, const Weir__GroupLag *l)
 {
@@ -149,7 +154,9 @@ const char *group_lag_sentence(struct cli *cli, const Weir__GroupLag *l)
 	if (l->has_stable_records && l->stable_records < l->records)
 		text_printf(&t, ", %" PRId64 " of them behind an open transaction",
 			    l->records - l->stable_records);
-	if (l->records > 0 && l->has_age_ms)
+	if (l->records > 0 && !l->has_still_ms)
+		text_printf(&t, ", all of them transaction markers or aborted");
+	else if (l->records > 0 && l->has_age_ms)
 		text_printf(&t, ", the next one is %s old", text_of_duration(cli, l->age_ms));
 	if (l->status == WEIR__LAG_STATUS__LAG_STUCK)
 		text_printf(&t, ", and nothing was committed for %s",
@@ -159,22 +166,8 @@ const char *group_lag_sentence(struct cli *cli, const Weir__GroupLag *l)
 			    text_of_duration(cli, l->caught_up_in_ms));
 	else if (l->status == WEIR__LAG_STATUS__LAG_LAGGING)
 		text_printf(&t, "; at %.0f records/s it does not catch up", l->rate);
-	return t.at;
-}
-
-const char *group_lag_awaited(struct cli *cli, const Weir__GroupLag *l)
-{
-	struct text t;
-
-	if (!l || l->n_awaited == 0)
-		return NULL;
-	text_init(&t, arena_must(&cli->mem, AWAITED_BYTES), AWAITED_BYTES);
-	for (size_t i = 0; i < l->n_awaited; i++) {
-		const Weir__AwaitedMember *m = l->awaited[i];
-		ProtobufCBinaryData who = m->has_instance ? m->instance : m->client_id;
-
-		text_printf(&t, "%s%.*s (%.*s)", i ? ", " : "", (int)who.len, (char *)who.data,
-			    (int)m->client_host.len, (char *)m->client_host.data);
-	}
+	if (l->deleted_records > 0)
+		text_printf(&t, "; %" PRId64 " records were deleted before the group read them",
+			    l->deleted_records);
 	return t.at;
 }

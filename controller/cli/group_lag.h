@@ -16,21 +16,21 @@ const Weir__GroupLags *group_lag_ask(struct cli *, const struct image_broker *,
 				     const struct group_lag_ask *);
 
 struct out;
-/* Six columns: bytes, age, rate, caught up in, status, and when offsets expire. */
+/* The columns that groups and their partitions have in common. */
 #define GROUP_LAG_COLUMNS                                                                          \
 	{ "STABLE LAG", "stable_lag", OUT_RIGHT | OUT_WIDE },                                      \
 		{ "BYTES", "bytes", OUT_RIGHT | OUT_WIDE }, { "AGE", "age_ms", OUT_RIGHT },        \
 		{ "RATE", "rate", OUT_RIGHT }, { "CAUGHT UP IN", "caught_up_in_ms", OUT_RIGHT },   \
 		{ "EXPIRES IN", "expires_in_ms", OUT_RIGHT | OUT_WIDE },                           \
+		{ "STATUS", "status", OUT_LEFT },                                                  \
 	{                                                                                          \
-		"STATUS", "status", OUT_LEFT                                                       \
+		"DELETED", "deleted_records", OUT_RIGHT | OUT_WIDE                                 \
 	}
 #define GROUP_LAG_JSON                                                                             \
 	" stable_lag:int?"                                                                         \
-	" bytes:int? age_ms:int? rate:num? caught_up_in_ms:int? expires_in_ms:int? status:str?"
+	" bytes:int? age_ms:int? rate:num? caught_up_in_ms:int? expires_in_ms:int? status:str?" \
+	" deleted_records:int?"
 void group_lag_cells(struct out *, const Weir__GroupLag *);          /* NULL: nothing is known */
 void group_lag_partition_cells(struct out *, const Weir__PartitionLag *); /* NULL likewise */
 /* "3 min ago ..." for people: lag, age, rate and end in one sentence; NULL: nothing is known. */
 const char *group_lag_sentence(struct cli *, const Weir__GroupLag *);
-/* "billing-7 (/10.0.0.3), ...": for whom its rebalance waits; NULL: for nobody. */
-const char *group_lag_awaited(struct cli *, const Weir__GroupLag *);

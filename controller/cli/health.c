@@ -3,16 +3,6 @@
 #include "controller/cli/broker_condition.h"
 #include "controller/cli/link.h"
 
-bool health_leads_any(const struct view *v, struct str topic, int32_t broker)
-{
-	const struct image_topic *t = image_topic_named(v->image, topic);
-
-	for (int32_t i = 0; t && i < t->n_partitions; i++)
-		if (t->partitions[i].leader == broker)
-			return true;
-	return false;
-}
-
 /* What is wrong with a part is wrong; whether the rest is well nobody could see. */
 static void judge_part(const struct cli *cli, struct health *h)
 {
@@ -44,13 +34,13 @@ void health_judge(struct cli *cli, const struct view *v, struct health *h)
 	struct asking asking = { cli, v };
 
 	health_of_cluster(&cli->mem,
-			  &(struct health_facts){ v->image, v->controller, ask, &asking }, h);
+			  &(struct health_facts){ v->image, v->controller, ask, &asking,
+						  health_check_clients(cli, v) },
+			  h);
 	/* The controllers' own words have the cause and the way out. */
 	for (int i = 0; i < h->n && v->controller->id < 0 && link_refusal(cli); i++)
 		if (strcmp(h->v[i].check, "controllers") == 0)
 			h->v[i].detail = cli_z(cli, str_of(link_refusal(cli)));
-	health_of_groups(cli, v, h);
-	health_of_txns(cli, v, h);
 	if (cli->only_part)
 		judge_part(cli, h);
 	h->is_well = h->worst == GRADE_OK;

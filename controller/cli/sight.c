@@ -38,13 +38,17 @@ int sight_heed(struct cli *cli, const Weir__Status *status)
 		}
 		return is_json && !(cli->sight & SIGHT_PLANS) ? CLI_OK : cli->late_code;
 	}
-	if ((cli->sight & SIGHT_LISTS || (cli->cmd->can_watch && !cli->sight)) &&
-	    !cli->is_part_told) {
-		fprintf(stderr, "note: only what %s may see is shown\n",
-			text_of_user(cli, hidden->principal));
-		cli->is_part_told = true;
-	}
+	sight_note_partial(cli, hidden->principal);
 	return CLI_OK;
+}
+
+void sight_note_partial(struct cli *cli, const char *principal)
+{
+	if (!cli->cmd || cli->is_part_told ||
+	    !(cli->sight & SIGHT_LISTS || (cli->cmd->can_watch && !cli->sight)))
+		return;
+	fprintf(stderr, "note: only what %s may see is shown\n", text_of_user(cli, principal));
+	cli->is_part_told = true;
 }
 
 int32_t sight_min_isr(const struct cli *cli, const struct image *im, const struct image_topic *t)

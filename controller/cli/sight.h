@@ -20,6 +20,8 @@ enum {
 /* An answer has come: CLI_OK, or the exit code after a sentence.  Who reads JSON gets it as ever,
  * and the exit code in the end; cli->only_part keeps the judges from a verdict on the whole. */
 must_check int sight_heed(struct cli *, const Weir__Status *);
+/* If the command prints a list: says once, on stderr, that ACLs may have shortened it. */
+void sight_note_partial(struct cli *, const char *principal);
 
 /* A topic's min.insync.replicas; 0: it may stand in configs that were left out. */
 int32_t sight_min_isr(const struct cli *, const struct image *, const struct image_topic *);

@@ -505,8 +505,8 @@ char *config_warning(struct ctl_result *r, const struct topic_conf *c, int32_t r
 {
 	if (c->min_insync_replicas > replication_factor)
 		return zprintf(r,
-			       "min.insync.replicas is %d but the topic has %d replica(s): every "
-			       "write with acks=all will be refused.",
+			       "min.insync.replicas is %d but the topic has %d replica(s): a "
+			       "write with acks=all needs only those, and all of them.",
 			       c->min_insync_replicas, replication_factor);
 	return NULL;
 }

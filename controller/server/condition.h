@@ -9,5 +9,7 @@ struct last_condition { /* zeroed: nothing was said */
 };
 /* NULL: nothing is said. */
 void condition_keep(struct last_condition *, const Weir__BrokerCondition *);
+/* The same for the settings that a broker registered with; too many are dropped. */
+void condition_keep_settings(struct last_condition *, const Weir__Settings *);
 Weir__BrokerCondition *condition_read(const struct last_condition *, struct arena *);
 void condition_free(struct last_condition *);

@@ -71,6 +71,7 @@ void links_free(struct node *n)
 		timer_clear(n->env, &l->silence);
 		timer_clear(n->env, &l->gone);
 		condition_free(&l->condition);
+		condition_free(&l->settings);
 		mem_free(l);
 	}
 	map_fini(&n->links);

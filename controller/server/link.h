@@ -26,6 +26,7 @@ struct link {
 	int64_t contact_us;
 	struct peer_clock clock;
 	struct last_condition condition;              /* as its last heartbeat said */
+	struct last_condition settings;          /* of its registration */
 	bool want_shutdown;
 	int64_t shutdown_end;                    /* its farewell's records end here; -1 none */
 	struct timer grace, silence, gone;

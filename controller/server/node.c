@@ -134,6 +134,10 @@ int32_t node_submit(struct node *n, const struct ctl_cmd *cmd, const struct aske
 	links_await(n, &p->arena, cmd, &awaiting);
 	ctl_decide(&n->ctl, &awaiting, &p->result);
 	code = p->result.status.code;
+	if (cmd->kind == CTL_REGISTER && code != KERR_NONE)
+		controller_note_refusal(n, cmd->reg.m->id, false,
+					p->result.status.message ? p->result.status.message
+								 : kerr_name(code));
 	p->waits_applied =
 		by->applied_timeout_ms > 0 && (p->result.n_records > 0 || p->result.is_again);
 	p->timeout_ms = by->applied_timeout_ms;

@@ -25,6 +25,7 @@
 #include "controller/core/ctl.h"
 #include "controller/server/clocks.h"
 #include "controller/server/behind.h"
+#include "controller/server/findings.h"
 #include "controller/server/mlog.h"
 #include "controller/server/quorum.h"
 #include "controller/server/tally.h"
@@ -68,6 +69,7 @@ struct node {
 	int64_t started_us, n_unclean;
 	struct node_tally tally;
 	struct node_clocks clocks;
+	struct refusals refusals;
 	struct nudge kick;                       /* to ourselves: something parked need not wait */
 	bool is_stopped;
 	void (*failed)(void *arg);               /* the log can take no more */

@@ -9,6 +9,7 @@
  *   quorum_peers.c  connections to the other controllers, and who is at their end
  *   quorum_admin.c  describe, add and remove voters, transfer
  *   quorum_witness.c no votes for a log that lacks records that brokers have seen
+ *   quorum_findings.c health findings, exchanged in hellos
  *   quorum_msg.c    raft's messages on the wire
  *   quorum_voters.c voters there, in records and in the file
  *
@@ -63,6 +64,8 @@ struct quorum_events {
 	void (*snapshot_end)(void *arg, void *state, int64_t offset);
 	void (*failed)(void *arg, enum err);
 	void (*heard)(void *arg, const Weir__RaftMessage *); /* for the sender's clock */
+	/* Adds this controller's health findings, which the others are told. */
+	void (*check_self)(void *arg, struct arena *, Weir__NodeFindings *);
 };
 
 struct quorum;
@@ -104,6 +107,12 @@ bool quorum_lacks_committed(const struct quorum *);
 /* Tells the other controllers why this leader decides nothing; "": it does again. */
 void quorum_announce_behind(struct quorum *, const char *why);
 const char *quorum_leader_behind(const struct quorum *); /* as the leader announced; or NULL */
+
+/* quorum_findings.c */
+/* Reports connected controllers that belong to another cluster. */
+void quorum_check_clusters(const struct quorum *, struct arena *, Weir__NodeFindings *);
+/* Adds the findings that the other controllers sent. */
+void quorum_merge_findings(const struct quorum *, struct arena *, Weir__NodeFindings *);
 
 /* quorum_admin.c */
 /* The leader hands over to the best of the others.  True: it is under way, or soon may be; the role

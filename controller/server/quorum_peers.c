@@ -165,6 +165,7 @@ static void look_after(void *arg)
 		on_down(p, p->rpc, ERR_TIMEOUT);
 		return;
 	}
+	quorum_refresh_findings(p->quorum);
 	if (silent_ms >= WATCH_MS)
 		say_hello(p->quorum, p->rpc, true);
 	timer_after_ms(env, &p->retry, WATCH_MS);
@@ -213,7 +214,8 @@ static void on_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 			return;
 		}
 		heard_hello(q, &p->hello);
-	} else if (r->body_case == WEIR__RESPONSE__BODY_RAFT) {
+	} else if (r->body_case == WEIR__RESPONSE__BODY_RAFT &&
+		   !(p->has_hello && quorum_is_foreign(q, &p->hello))) {
 		quorum_take(q, r->raft);
 	}
 }
@@ -263,7 +265,7 @@ struct visitor *quorum_hello(struct quorum *q, struct visitor *v, struct rpc *rp
 
 void quorum_message(struct quorum *q, struct visitor *v, const Weir__RaftMessage *m)
 {
-	if (v == NULL)
+	if (v == NULL || quorum_is_foreign(q, &v->hello))
 		return;
 	v->heard_us = env_mono_us(q->env);
 	quorum_take(q, m);
@@ -304,6 +306,10 @@ static bool take_hello(const Weir__Hello *m, struct hello *h)
 	h->self.addr.port = m->port;
 	if (m->behind != NULL)
 		memcpy(h->behind, m->behind, size_min(strlen(m->behind), sizeof(h->behind) - 1));
+	if (m->findings.len > 0 && m->findings.len <= sizeof(h->findings.at)) {
+		h->findings.n = m->findings.len;
+		memcpy(h->findings.at, m->findings.data, m->findings.len);
+	}
 	return quorum_read_voters(m->voters, m->n_voters, &h->voters);
 }
 
@@ -340,12 +346,14 @@ const struct hello *quorum_heard(const struct quorum *q, int32_t id)
 	int64_t at = -1;
 
 	LIST_FOR (p, &q->peers, struct peer, in_quorum)
-		if (p->has_hello && p->hello.self.who.id == id && p->heard_us > at) {
+		if (p->has_hello && p->hello.self.who.id == id && p->heard_us > at &&
+		    !quorum_is_foreign(q, &p->hello)) {
 			found = &p->hello;
 			at = p->heard_us;
 		}
 	LIST_FOR (v, &q->visitors, struct visitor, in_quorum)
-		if (v->hello.self.who.id == id && v->heard_us > at) {
+		if (v->hello.self.who.id == id && v->heard_us > at &&
+		    !quorum_is_foreign(q, &v->hello)) {
 			found = &v->hello;
 			at = v->heard_us;
 		}
@@ -398,6 +406,8 @@ static void say_hello(struct quorum *q, struct rpc *rpc, bool is_dialled)
 	m.port = q->o->self.port;
 	m.is_member = q->phase == QUORUM_RUNNING;
 	m.behind = q->behind[0] != 0 ? q->behind : NULL;
+	m.has_findings = q->findings.n > 0;
+	m.findings = (ProtobufCBinaryData){ q->findings.n, q->findings.at };
 	voters_to_tell(q, &voters);
 	quorum_write_voters(&voters, &rows);
 	m.voters = rows.list;
@@ -434,11 +444,11 @@ static int ways_to(const struct quorum *q, struct raft_voter to, struct way *v)
 
 	LIST_FOR (p, &q->peers, struct peer, in_quorum)
 		if (p->has_hello && p->hello.self.who.id == to.id && n < WAYS_MAX &&
-		    rpc_pending(p->rpc) <= OUTPUT_MAX)
+		    rpc_pending(p->rpc) <= OUTPUT_MAX && !quorum_is_foreign(q, &p->hello))
 			v[n++] = (struct way){ p->rpc, true, p->heard_us };
 	LIST_FOR (p, &q->visitors, struct visitor, in_quorum)
 		if (p->hello.self.who.id == to.id && n < WAYS_MAX &&
-		    rpc_pending(p->rpc) <= OUTPUT_MAX)
+		    rpc_pending(p->rpc) <= OUTPUT_MAX && !quorum_is_foreign(q, &p->hello))
 			v[n++] = (struct way){ p->rpc, false, p->heard_us };
 	return n;
 }

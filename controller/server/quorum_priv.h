@@ -14,12 +14,17 @@ struct quorum_voters {
 	struct quorum_voter v[RAFT_VOTERS_MAX];
 	int32_t n;
 };
+struct packed_findings {
+	uint8_t at[4608];                /* one check with all its sentences fits */
+	size_t n;
+};
 struct hello {                           /* what somebody said of himself */
 	struct quorum_voter self;
 	char cluster_id[CLUSTER_ID_MAX];
 	bool is_member;
 	char behind[QUORUM_BEHIND_BYTES];
 	struct quorum_voters voters;
+	struct packed_findings findings;
 };
 struct peer {                            /* whom this controller dials */
 	struct list in_quorum;
@@ -77,6 +82,7 @@ struct quorum {
 	struct raft_voters_at snapshot_set;
 	bool has_snapshot_set;
 	struct arena scratch;
+	struct packed_findings findings; /* ours, as in the last hello */
 	/* quorum_witness.c */
 	int64_t witnessed_end, witnessed_term;
 	int64_t led_ms;                  /* when a leader was known last; before that, the start */
@@ -114,6 +120,10 @@ void quorum_say_hello(struct quorum *);  /* to all, again */
 const struct hello *quorum_heard(const struct quorum *, int32_t id);     /* NULL: not here */
 const struct hello *quorum_at(const struct quorum *, const struct peer_addr *);  /* who is there */
 bool quorum_is_self(const struct quorum *, const struct peer_addr *);
+/* quorum_findings.c */
+/* A member of another cluster: its log is not ours, whatever its terms and offsets are. */
+bool quorum_is_foreign(const struct quorum *, const struct hello *);
+void quorum_refresh_findings(struct quorum *); /* says hello again if ours have changed */
 /* quorum_witness.c */
 void quorum_witness_start(struct quorum *);
 void quorum_witness_step(struct quorum *); /* after each step of raft */

@@ -301,6 +301,7 @@ static void on_failed(void *arg, enum err e)
 
 const struct quorum_events node_quorum_events = {
 	.heard = clocks_note_controller,
+	.check_self = controller_check_self,
 	.adopt_cluster = on_adopt_cluster,
 	.cluster_id = on_cluster_id,
 	.self = on_self,

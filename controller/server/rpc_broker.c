@@ -79,6 +79,8 @@ static void register_broker(struct session *s, uint64_t id, const Weir__Register
 	}
 	b = image_broker(n->ctl.image, m->id);
 	link_bind(n, s, m->id, b->epoch);
+	condition_keep_settings(&s->link->settings, m->settings);
+	controller_clear_refusal(n, m->id, false);
 }
 
 /* Where the broker's image goes on, if it is of this history: the record before has the epoch that

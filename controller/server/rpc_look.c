@@ -97,6 +97,7 @@ void rpc_look_controller(struct node *n, Weir__Response *out)
 	}
 	c->brokers = describe_brokers(n, &c->n_brokers);
 	c->clocks = clocks_describe(n, &n->scratch);
+	c->findings = controller_collect_findings(n, &n->scratch);
 	out->body_case = WEIR__RESPONSE__BODY_CONTROLLER;
 	out->controller = c;
 }

@@ -22,6 +22,7 @@ static take_request *taker_of(const Weir__Request *);
 static void session_drained(void *arg, struct rpc *);
 static void session_too_large(void *arg, struct rpc *, uint64_t id);
 static bool session_kafka(void *arg, struct rpc *, struct str frame);
+static void session_denied(void *arg, const ProtobufCMessage *);
 static void refuse_hello(struct session *, const Weir__Hello *);
 
 static const struct rpc_events session_events = {
@@ -31,6 +32,7 @@ static const struct rpc_events session_events = {
 	.drained = session_drained,
 	.too_large = session_too_large,
 	.kafka = session_kafka,
+	.denied = session_denied,
 };
 
 void node_accept(void *arg, struct env *env, struct conn *conn)
@@ -180,6 +182,28 @@ bool session_may_register(const struct session *s, int32_t broker, struct text *
 	return why->n == 0;
 }
 
+static void accept_hello(struct session *s, struct rpc *rpc, const Weir__Hello *m)
+{
+	controller_clear_refusal(s->node, m->id, true);
+	s->visitor = quorum_hello(s->node->quorum, s->visitor, rpc, m);
+}
+
+/* A command, whose id is -1, is no node and does not count. */
+static void session_denied(void *arg, const ProtobufCMessage *m)
+{
+	static const char why[] = "it lacks the cluster's secret; give it a copy of the "
+				  "controllers' cluster.secret.file";
+	const Weir__Request *q = (const Weir__Request *)(const void *)m;
+	struct node *n = ((struct session *)arg)->node;
+
+	if (q->body_case == WEIR__REQUEST__BODY_REGISTER_BROKER)
+		controller_note_refusal(n, q->register_broker->id, false, why);
+	else if (q->body_case == WEIR__REQUEST__BODY_HELLO)
+		controller_note_refusal(n, q->hello->id, true, why);
+	else if (q->body_case == WEIR__REQUEST__BODY_PROVE && q->prove->id >= 0)
+		controller_note_refusal(n, q->prove->id, q->prove->is_controller, why);
+}
+
 /* Heartbeats are taken as they arrive and wait for nothing, however long the log takes. */
 static void session_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 {
@@ -196,7 +220,7 @@ static void session_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 	else if (q->body_case == WEIR__REQUEST__BODY_HELLO && s->link != NULL)
 		refuse_hello(s, q->hello);
 	else if (q->body_case == WEIR__REQUEST__BODY_HELLO)
-		s->visitor = quorum_hello(n->quorum, s->visitor, rpc, q->hello);
+		accept_hello(s, rpc, q->hello);
 	else if (q->body_case == WEIR__REQUEST__BODY_RAFT)
 		quorum_message(n->quorum, s->visitor, q->raft);
 }

@@ -405,7 +405,9 @@ TEST(finds_offsets_by_time_as_a_linear_scan_does)
 /* Times of batches are seconds apart here, those of one batch a few milliseconds. */
 TEST(tells_the_time_of_an_offset_and_what_came_since)
 {
-	int64_t ms, since;
+	struct aborted_test none = { 0 }; /* no batch here is transactional */
+	struct readable at;
+	int64_t since;
 	struct kit k;
 
 	kit_init(&k, 12);
@@ -417,16 +419,18 @@ TEST(tells_the_time_of_an_offset_and_what_came_since)
 		const struct batch *v = &k.v[b].view;
 
 		for (int r = 0; r < v->n_records; r++) {
-			EXPECT_OK(plog_time_at(k.l, v->base_offset + r, &ms));
-			EXPECT(ms >= v->base_timestamp_ms && ms <= v->max_timestamp_ms);
+			EXPECT_OK(plog_find_readable(k.l, v->base_offset + r, k.end, none, &at));
+			EXPECT_EQ(at.offset, v->base_offset + r);
+			EXPECT(at.timestamp_ms >= v->base_timestamp_ms &&
+			       at.timestamp_ms <= v->max_timestamp_ms);
 		}
 		EXPECT_OK(plog_first_since(k.l, v->max_timestamp_ms, &since));
 		EXPECT_EQ(since, v->base_offset);
 		EXPECT_OK(plog_first_since(k.l, v->max_timestamp_ms + 1, &since));
 		EXPECT_EQ(since, b + 1 < k.n ? k.v[b + 1].view.base_offset : k.end);
 	}
-	EXPECT_OK(plog_time_at(k.l, k.end, &ms));
-	EXPECT_EQ(ms, -1);
+	EXPECT_OK(plog_find_readable(k.l, k.end, k.end, none, &at));
+	EXPECT_EQ(at.timestamp_ms, -1);
 	EXPECT_OK(plog_first_since(k.l, 0, &since));
 	EXPECT_EQ(since, 0);
 	kit_fini(&k);

@@ -1,0 +1,84 @@
+/* findings.c - see findings.h. */
+#include "controller/server/findings.h"
+
+#include <stdio.h>
+
+#include "common/base/arena_pb.h"
+#include "common/meta/settings.h"
+#include "controller/server/link.h"
+
+#define REFUSAL_MS 15000 /* a refused node retries within 10 s */
+
+void controller_check_self(void *node, struct arena *mem, Weir__NodeFindings *all)
+{
+	const struct node *n = node;
+
+	/* The leader reports a foreign controller for all; the others would only repeat it. */
+	if (quorum_leads(n->quorum) || quorum_leader(n->quorum) < 0)
+		quorum_check_clusters(n->quorum, mem, all);
+}
+
+static struct refused_node *find_refusal(struct node *n, int32_t id, bool is_controller)
+{
+	for (struct refused_node *r = n->refusals.v; r < n->refusals.v + REFUSALS_MAX; r++)
+		if (r->until_ms > 0 && r->id == id && r->is_controller == is_controller)
+			return r;
+	return NULL;
+}
+
+void controller_note_refusal(struct node *n, int32_t id, bool is_controller, const char *why)
+{
+	struct refused_node *r = find_refusal(n, id, is_controller);
+
+	if (r == NULL) {
+		r = n->refusals.v;
+		for (int i = 1; i < REFUSALS_MAX; i++)
+			if (n->refusals.v[i].until_ms < r->until_ms)
+				r = &n->refusals.v[i];
+	}
+	*r = (struct refused_node){ env_mono_ms(n->env) + REFUSAL_MS, id, is_controller, "" };
+	(void)snprintf(r->why, sizeof(r->why), "%s", why);
+}
+
+void controller_clear_refusal(struct node *n, int32_t id, bool is_controller)
+{
+	struct refused_node *r = find_refusal(n, id, is_controller);
+
+	if (r != NULL)
+		r->until_ms = 0;
+}
+
+static void check_refusals(const struct node *n, struct arena *mem, Weir__NodeFindings *all)
+{
+	for (const struct refused_node *r = n->refusals.v; r < n->refusals.v + REFUSALS_MAX; r++)
+		if (r->until_ms > env_mono_ms(n->env))
+			findings_add(mem, all, CHECK_REGISTRATIONS, GRADE_WARNING,
+				     "%s %d is refused: %s",
+				     r->is_controller ? "controller" : "broker", r->id, r->why);
+}
+
+static void check_settings(struct node *n, struct arena *mem, Weir__NodeFindings *all)
+{
+	const struct image *im = n->stable;
+	const Weir__Settings **of = arena_must(mem, ((size_t)im->n_brokers + 1) * sizeof(*of));
+	ProtobufCAllocator allocator = arena_pb(mem);
+
+	for (int32_t i = 0; i < im->n_brokers; i++) {
+		const struct link *l = link_of(n, im->brokers[i]->id);
+
+		if (l != NULL && l->session != NULL && l->settings.n > 0)
+			of[i] = weir__settings__unpack(&allocator, l->settings.n, l->settings.at);
+	}
+	settings_compare(mem, im, of, all);
+}
+
+Weir__NodeFindings *controller_collect_findings(struct node *n, struct arena *mem)
+{
+	Weir__NodeFindings *all = findings_new(mem);
+
+	controller_check_self(n, mem, all);
+	quorum_merge_findings(n->quorum, mem, all);
+	check_refusals(n, mem, all);
+	check_settings(n, mem, all);
+	return all;
+}
