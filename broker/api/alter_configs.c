@@ -2,6 +2,7 @@
  * become one question to the controller, which checks every value and answers per resource. */
 #include "broker/api/alter_configs.h"
 
+#include "broker/api/alter_tls.h"
 #include "broker/api/forward.h"
 #include "kafka/alter_configs.h"
 #include "kafka/incremental_alter_configs.h"
@@ -46,7 +47,7 @@ enum api_ret handle_alter_configs(struct req *q)
 			set(q, r, from->configs[j].name, WEIR__CONFIG_OP__CONFIG_SET,
 			    from->configs[j].value);
 	}
-	return m->n_resources > 0 ? forward_go(f, alter_answer) : API_DONE;
+	return m->n_resources > 0 ? alter_tls_forward(f, alter_answer) : API_DONE;
 }
 
 enum api_ret handle_incremental_alter_configs(struct req *q)
@@ -72,7 +73,7 @@ enum api_ret handle_incremental_alter_configs(struct req *q)
 			set(q, r, from->configs[j].name, from->configs[j].config_operation,
 			    from->configs[j].value);
 	}
-	return m->n_resources > 0 ? forward_go(f, incremental_answer) : API_DONE;
+	return m->n_resources > 0 ? alter_tls_forward(f, incremental_answer) : API_DONE;
 }
 
 static Weir__AlterConfigs *new_request(struct req *q, struct forward *f, int32_t n,

@@ -2,23 +2,36 @@
 #include "broker/log/small_file.h"
 #include <stdio.h>
 
-static enum err write_new(struct env *, const char *path, struct file_iov, bool is_synced);
+static enum err write_new(struct env *, const char *path, struct file_iov, bool is_synced,
+			  unsigned flags);
 static void join(char out[SMALL_PATH_MAX], const char *dir, const char *name, const char *suffix);
 
 /* A crash leaves the old file, the new one, or the old one and a .tmp that the
  * next write replaces. */
-enum err small_file_write(struct env *env, const char *dir, const char *name, const void *at,
-			  size_t n)
+static enum err replace_file(struct env *env, const char *dir, const char *name,
+			     struct file_iov bytes, unsigned flags)
 {
 	char path[SMALL_PATH_MAX], tmp[SMALL_PATH_MAX];
 	enum err e;
 
 	join(path, dir, name, "");
 	join(tmp, dir, name, ".tmp");
-	e = write_new(env, tmp, (struct file_iov){ at, n }, true);
+	e = write_new(env, tmp, bytes, true, flags);
 	if (e == ERR_OK)
 		e = env->files->rename(env, tmp, path);
 	return e == ERR_OK ? env->files->sync_dir(env, dir) : e;
+}
+
+enum err small_file_write(struct env *env, const char *dir, const char *name, const void *at,
+			  size_t n)
+{
+	return replace_file(env, dir, name, (struct file_iov){ at, n }, 0);
+}
+
+enum err small_file_write_secret(struct env *env, const char *dir, const char *name, const void *at,
+				 size_t n)
+{
+	return replace_file(env, dir, name, (struct file_iov){ at, n }, FILE_SECRET);
 }
 
 enum err small_file_put(struct env *env, const char *dir, const char *name, const void *at,
@@ -27,15 +40,16 @@ enum err small_file_put(struct env *env, const char *dir, const char *name, cons
 	char path[SMALL_PATH_MAX];
 
 	join(path, dir, name, "");
-	return write_new(env, path, (struct file_iov){ at, n }, false);
+	return write_new(env, path, (struct file_iov){ at, n }, false, 0);
 }
 
-static enum err write_new(struct env *env, const char *path, struct file_iov iov, bool is_synced)
+static enum err write_new(struct env *env, const char *path, struct file_iov iov, bool is_synced,
+			  unsigned flags)
 {
 	struct file *file;
 	enum err e;
 
-	e = env->files->open(env, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &file);
+	e = env->files->open(env, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE | flags, &file);
 	if (e != ERR_OK)
 		return e;
 	e = file->ops->writev(file, &iov, 1, 0);

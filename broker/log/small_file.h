@@ -9,6 +9,9 @@
 
 must_check enum err small_file_write(struct env *, const char *dir, const char *name,
 				     const void *at, size_t n);
+/* The same, readable by this user alone. */
+must_check enum err small_file_write_secret(struct env *, const char *dir, const char *name,
+					    const void *at, size_t n);
 /* The same in two halves, for a file that is not there yet and may wait: a kill within put leaves a
  * part of it, and it is durable (with its name) once sync has returned. */
 must_check enum err small_file_put(struct env *, const char *dir, const char *name, const void *at,

@@ -2,7 +2,6 @@
 #include "broker/shard/condition.h"
 
 #include <stdatomic.h>
-#include <stdio.h>
 
 #include "broker/shard/agreement.h"
 #include "broker/shard/client_report.h"
@@ -10,8 +9,8 @@
 #include "broker/shard/dirs.h"
 #include "broker/shard/outlook.h"
 #include "broker/shard/shard.h"
+#include "broker/shard/tls_findings.h"
 #include "common/base/log.h"
-#include "common/env/tls.h"
 
 #define LIMIT_MS 10000 /* a caller that was turned away comes again sooner */
 
@@ -52,28 +51,6 @@ static void note_room(struct broker *b, int64_t used, int64_t used_max)
 			 F_I64("used_max", used_max));
 }
 
-/* What it shows to controllers comes from the same options as one of its listeners'. */
-static void fill_certificate(struct condition *c, const struct broker *b, struct env *env)
-{
-	int64_t first_ms = INT64_MAX;
-
-	for (int i = 0; i < b->conf->n_listeners; i++) {
-		struct str name = b->conf->listener[i].name;
-		int64_t ends_ms = b->tls[i] ? env->peers->tls->ends_ms(b->tls[i]) : INT64_MAX;
-
-		if (ends_ms >= first_ms)
-			continue;
-		first_ms = ends_ms;
-		snprintf(c->certificate_of, sizeof(c->certificate_of), "%.*s", (int)name.n,
-			 name.at);
-	}
-	if (first_ms == INT64_MAX)
-		return;
-	c->message.has_certificate_left_ms = true;
-	c->message.certificate_left_ms = first_ms - env_wall_ms(env);
-	c->message.certificate_of = c->certificate_of;
-}
-
 void condition_fill(struct condition *c, struct broker *b, struct arena *mem)
 {
 	struct env *env = b->shards[0]->env;
@@ -103,7 +80,7 @@ void condition_fill(struct condition *c, struct broker *b, struct arena *mem)
 					   &c->message.mended);
 	if (c->message.rotten > 0)
 		c->message.rotten_first = c->rotten_first;
-	fill_certificate(c, b, env);
+	tls_findings_fill(&c->message, b, mem);
 	c->message.has_is_clock_unconfirmed = true;
 	c->message.is_clock_unconfirmed = !agreement_confirms_clock(b, 0);
 	c->message.has_is_at_limit = true;

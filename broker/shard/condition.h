@@ -11,7 +11,6 @@ struct condition {
 	Weir__BrokerCondition message;
 	Weir__LogDirCondition dir[BROKER_DIRS_MAX], *dirs[BROKER_DIRS_MAX];
 	char uncompacted_first[COMPACT_TROUBLE_MAX], rotten_first[COMPACT_TROUBLE_MAX];
-	char certificate_of[64];
 };
 /* On shard 0.  message.findings is in the arena, and takes findings_add. */
 void condition_fill(struct condition *, struct broker *, struct arena *);

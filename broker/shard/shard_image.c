@@ -17,6 +17,7 @@
 #include "broker/shard/partition.h"
 #include "broker/shard/removal.h"
 #include "broker/shard/tenant.h"
+#include "broker/shard/tls_overrides.h"
 
 static void drop_topic(struct shard *, const struct image_topic *, unsigned evidence);
 static void adopt_topic(struct shard *, const struct image_topic *was, const struct image_topic *,
@@ -263,6 +264,7 @@ static void take_dynamic(struct shard *s)
 	dynamic_conf_of(&b->conf->dynamic, s->image, b->conf->node_id, &s->dynamic);
 	if (s->id != 0)
 		return;
+	tls_overrides_apply(b);
 	atomic_store(&b->free_bytes_min, s->dynamic.free_bytes_min);
 	if (b->log_level)
 		b->log_level(s->dynamic.log_level);

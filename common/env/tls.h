@@ -1,9 +1,10 @@
-/* tls.h - TLS as options say it: Kafka's ssl.* options, and what a connection does with them.
+/* tls.h - Kafka's ssl.* options, and the operations on a TLS context.
  *
- * One context serves both ends: a listener that takes callers, and who dials.  It reads its files
- * again when they change; connections go on with what they began with, and a new file that makes no
- * sense leaves the old one in force. */
+ * One context serves both ends: a listener, and the connections that a node opens.  It reloads its
+ * files when they change.  A new file that cannot work is refused and tried again later.
+ * Established connections continue, unless the peer's certificate has been revoked. */
 #pragma once
+#include "common/base/arena.h"
 #include "common/base/conf.h"
 
 struct env;
@@ -15,28 +16,65 @@ enum tls_client_auth { TLS_AUTH_NONE, TLS_AUTH_REQUESTED, TLS_AUTH_REQUIRED };
 
 struct tls_conf {
 	struct str keystore_type, keystore, keystore_password, key, chain, key_password;
-	struct str truststore_type, truststore, truststore_password, trusted;
+	struct str truststore_type, truststore, truststore_password, trusted, crl;
 	struct str protocols, ciphers, identification, principal_rules;
 	int32_t client_auth; /* enum tls_client_auth */
 	bool allow_dn_changes, allow_san_changes;
 	bool in_kernel;
+	/* Not options: the roles in which a new certificate must work. */
+	bool is_client_only, connects_to_nodes;
+	struct str host; /* by which other nodes connect to this one; empty: unknown */
 };
 
+#define TLS_NAME_MAX 200
+#define TLS_WHY_MAX 768
+
+struct tls_expiry {
+	int64_t at_ms; /* wall clock; 0: there is none */
+	bool is_ca;
+	char subject[TLS_NAME_MAX];
+};
+struct tls_status {
+	struct tls_expiry own;     /* the first to expire of our chain, up to its root */
+	struct tls_expiry peer_ca; /* the first of the other CAs by which peers are verified */
+	struct tls_expiry crl;     /* the first revocation list to be due, and its issuer */
+	char refusal[TLS_WHY_MAX]; /* why the current files are not in use; empty: they are */
+};
+#define TLS_WARN_MS (INT64_C(30) * 86400000) /* before a certificate expires */
+
+struct tls_problem {
+	bool is_critical;
+	struct str text; /* one sentence with the remedy */
+};
+#define TLS_PROBLEMS_MAX 4
+#define TLS_NO_PROBLEM "none ends within 30 days"
+/* What health reports of a context, which `of` names: "its listener SSL".  Returns how many. */
+int tls_status_problems(struct arena *, const struct tls_status *, const char *of, int64_t now_ms,
+			struct tls_problem out[TLS_PROBLEMS_MAX]);
+
 /* The rows of a struct tls_conf at `at` in the options; returns how many. */
-#define TLS_CONF_ROWS 18
+#define TLS_CONF_ROWS 19
 int tls_conf_rows(struct conf_row out[TLS_CONF_ROWS], size_t at);
 /* What a listener with TLS lacks, as the end of a sentence about it; NULL: nothing. */
 const char *tls_conf_lack(const struct tls_conf *);
+/* Sets a text option over a weaker level: a file replaces inline PEM, and the reverse.  The value
+ * is not copied.  On failure `why` is one sentence. */
+must_check enum err tls_conf_override(struct tls_conf *, struct str option, struct str value,
+				      char *why, size_t cap);
+struct tls_conf tls_conf_copy(struct arena *, const struct tls_conf *);
 
 struct tls_ops {
-	/* On the actor that will look at the files from then on.  `name` is for sentences: whose
-	 * options these are; text of the conf must outlive the context.  ERR_INVALID: `why` says
-	 * which file, what is wrong and the way out. */
+	/* On the actor that will poll the files from then on.  `name` says in messages whose
+	 * options these are.  ERR_INVALID: `why` says which file, what is wrong and the way out. */
 	enum err (*open)(struct env *, const char *name, const struct tls_conf *,
 			 struct tls_context **out, char *why, size_t cap);
 	void (*close)(struct tls_context *); /* NULL is fine; connections go on */
-	/* When the certificate ends, by the clock of env_wall_ms; 0: there is none.  Any thread. */
-	int64_t (*ends_ms)(struct tls_context *);
+	/* Loads the stores that the options name and switches to them; `check` only tells whether
+	 * that would work, also with nodes that have not switched yet.  Both block: in a job. */
+	enum err (*reload)(struct tls_context *, const struct tls_conf *, char *why, size_t cap);
+	enum err (*check)(struct tls_context *, const struct tls_conf *, char *why, size_t cap);
+	void (*status)(struct tls_context *, struct tls_status *); /* any thread */
+	void (*draw_random)(void *to, size_t n); /* good enough for keys, unlike env.prng */
 	/* Every caller from now on; right after peers->listen. */
 	void (*listen)(struct listener *, struct tls_context *);
 	/* Right after peers->dial: up comes when the other side has proved to be whom we dialled.

@@ -28,17 +28,17 @@ static const struct conf_row rows[] = {
 	  .at = AT(keystore_type),
 	  .def = "JKS",
 	  .check = check_type,
-	  .doc = "PEM, PKCS12 or JKS, as in Kafka; what the file is, it says itself" },
+	  .doc = "PEM, PKCS12 or JKS, as in Kafka; the format is detected from the file" },
 	{ .name = "ssl.keystore.location",
 	  .type = CONF_STR,
 	  .at = AT(keystore),
-	  .doc = "file with the private key and its certificates, PEM or PKCS12; read again when "
-		 "it changes" },
+	  .doc = "file with the private key and its certificates: PEM, PKCS12 or JKS; reloaded "
+		 "when it changes" },
 	{ .name = "ssl.keystore.password",
 	  .type = CONF_STR,
 	  .at = AT(keystore_password),
 	  .is_secret = true,
-	  .doc = "of a PKCS12 file" },
+	  .doc = "of a PKCS12 or JKS file" },
 	{ .name = "ssl.keystore.key",
 	  .type = CONF_STR,
 	  .at = AT(key),
@@ -58,21 +58,25 @@ static const struct conf_row rows[] = {
 	  .at = AT(truststore_type),
 	  .def = "JKS",
 	  .check = check_type,
-	  .doc = "PEM, PKCS12 or JKS, as in Kafka; what the file is, it says itself" },
+	  .doc = "PEM, PKCS12 or JKS, as in Kafka; the format is detected from the file" },
 	{ .name = "ssl.truststore.location",
 	  .type = CONF_STR,
 	  .at = AT(truststore),
-	  .doc = "file with the authorities whose certificates are believed; without one, those "
-		 "of the system" },
+	  .doc = "file with the trusted CAs: PEM, PKCS12 or JKS; without one, those of the "
+		 "system" },
 	{ .name = "ssl.truststore.password",
 	  .type = CONF_STR,
 	  .at = AT(truststore_password),
 	  .is_secret = true,
-	  .doc = "of a PKCS12 file" },
+	  .doc = "of a PKCS12 or JKS file" },
 	{ .name = "ssl.truststore.certificates",
 	  .type = CONF_STR,
 	  .at = AT(trusted),
-	  .doc = "the authorities themselves, PEM, instead of a file" },
+	  .doc = "the trusted CAs themselves, PEM, instead of a file" },
+	{ .name = "ssl.crl.location",
+	  .type = CONF_STR,
+	  .at = AT(crl),
+	  .doc = "file with certificate revocation lists, PEM or DER; reloaded when it changes" },
 	{ .name = "ssl.enabled.protocols",
 	  .type = CONF_LIST,
 	  .at = AT(protocols),
@@ -119,6 +123,7 @@ static const struct conf_row rows[] = {
 	  .doc = "the kernel encrypts what is sent, where it can (kTLS), and fetches use "
 		 "sendfile" },
 };
+_Static_assert(ARRAY_LEN(rows) == TLS_CONF_ROWS, "callers size their arrays by it");
 
 int tls_conf_rows(struct conf_row out[TLS_CONF_ROWS], size_t at)
 {
@@ -134,5 +139,45 @@ const char *tls_conf_lack(const struct tls_conf *c)
 {
 	return c->keystore.n + c->key.n > 0 ? NULL
 					    : "speaks TLS and has no certificate: set "
-					      "ssl.keystore.location to a PEM or PKCS12 file";
+					      "ssl.keystore.location to a PEM, PKCS12 or JKS file";
+}
+
+static struct str *find_field(struct tls_conf *c, const struct conf_row *row)
+{
+	return (struct str *)(void *)((char *)c + row->at);
+}
+
+enum err tls_conf_override(struct tls_conf *c, struct str option, struct str value, char *why,
+			   size_t cap)
+{
+	const struct conf_row *row = conf_find(rows, (int)ARRAY_LEN(rows), option);
+	struct str *field;
+
+	ASSERT(row && row->type == CONF_STR);
+	if (row->check && conf_check(row, value, why, cap))
+		return ERR_INVALID;
+	field = find_field(c, row);
+	*field = value;
+	if (value.n == 0)
+		return ERR_OK;
+	if (field == &c->keystore)
+		c->key = c->chain = (struct str){ 0 };
+	else if (field == &c->key || field == &c->chain)
+		c->keystore = (struct str){ 0 };
+	else if (field == &c->truststore)
+		c->trusted = (struct str){ 0 };
+	else if (field == &c->trusted)
+		c->truststore = (struct str){ 0 };
+	return ERR_OK;
+}
+
+struct tls_conf tls_conf_copy(struct arena *mem, const struct tls_conf *from)
+{
+	struct tls_conf c = *from;
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+		if (rows[i].type == CONF_STR || rows[i].type == CONF_LIST)
+			*find_field(&c, &rows[i]) = arena_str(mem, *find_field(&c, &rows[i]));
+	c.host = arena_str(mem, c.host);
+	return c;
 }

@@ -161,6 +161,7 @@ static void look_at_rot(struct survey *s, int32_t broker, const Weir__BrokerCond
 	}
 }
 
+/* For brokers of older versions, which report no findings. */
 static void look_at_certificate(struct survey *s, int32_t broker, const Weir__BrokerCondition *c)
 {
 	struct finding *f = &s->certificates;
@@ -168,7 +169,7 @@ static void look_at_certificate(struct survey *s, int32_t broker, const Weir__Br
 	int64_t left_ms = c->certificate_left_ms;
 	const char *when;
 
-	if (!c->has_certificate_left_ms)
+	if (!c->has_certificate_left_ms || findings_get(c->findings, CHECK_CERTIFICATES))
 		return;
 	if (left_ms >= CERTIFICATE_SOON_MS) {
 		f->detail = f->detail ? f->detail : "none ends within 30 days";

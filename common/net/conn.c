@@ -508,6 +508,7 @@ static void arrive(struct mail *m)
 	c->fd = -1;
 	conn_attach(c, fd);
 	list_push_back(&c->loop->all, &c->in_all);
+	tls_close_if_revoked(c); /* it was on no actor's list while it moved */
 	if (!c->failure)
 		conn_read_again(c);
 	if (c->out_n > 0 || c->failure)

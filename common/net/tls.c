@@ -34,11 +34,13 @@ struct tls {
 	bool in_kernel, owes_bye;
 	struct buf *out; /* sealed, from `out_at` on */
 	uint32_t out_at;
+	uint32_t crl_version; /* of the lists against which the connection was checked last */
 };
 
 static BIO_METHOD *out_method; /* where records go; made once */
 
 static int verify(int is_good, X509_STORE_CTX *);
+static int note_client_auth(SSL *, void *context);
 static void expect_host(struct tls *);
 static enum err look_first(struct conn *);
 static enum err settle(struct conn *);
@@ -59,6 +61,7 @@ struct tls *tls_new(struct tls_context *context, const char *host)
 		t->host = mem_alloc(strlen(host) + 1);
 		memcpy(t->host, host, strlen(host));
 		SSL_set_connect_state(t->ssl);
+		SSL_set_cert_cb(t->ssl, note_client_auth, context);
 		expect_host(t);
 	} else {
 		SSL_set_accept_state(t->ssl);
@@ -89,6 +92,14 @@ void tls_free(struct tls *t)
 	mem_free(t);
 }
 
+/* OpenSSL calls this on a client only when the server requests a certificate. */
+static int note_client_auth(SSL *ssl, void *context)
+{
+	(void)ssl;
+	tls_context_note_client_auth(context);
+	return 1;
+}
+
 /* An address must be among the certificate's addresses; a name is told to the other side, which may
  * have several certificates. */
 static void expect_host(struct tls *t)
@@ -113,13 +124,40 @@ static int verify(int is_good, X509_STORE_CTX *at)
 	SSL *ssl = X509_STORE_CTX_get_ex_data(at, SSL_get_ex_data_X509_STORE_CTX_idx());
 	struct tls *t = SSL_get_app_data(ssl);
 	struct text words;
+	X509 *revoked;
 
+	if (is_good && X509_STORE_CTX_get_error_depth(at) == 0 &&
+	    (revoked = tls_context_find_revoked(t->context, X509_STORE_CTX_get0_chain(at)))) {
+		X509_STORE_CTX_set_current_cert(at, revoked);
+		X509_STORE_CTX_set_error(at, X509_V_ERR_CERT_REVOKED);
+		is_good = 0;
+	}
 	if (is_good || t->refusal)
 		return is_good;
 	t->refusal = mem_alloc(REFUSAL_BYTES);
 	text_init(&words, t->refusal, REFUSAL_BYTES);
 	tls_verdict(at, t->host, &words);
 	return 0;
+}
+
+void tls_close_if_revoked(struct conn *c)
+{
+	STACK_OF(X509) *chain = c->tls ? SSL_get0_verified_chain(c->tls->ssl) : NULL;
+	char subject[TLS_NAME_MAX], peer[80];
+	struct text text;
+	X509 *revoked;
+
+	if (!chain || c->tls->crl_version == tls_context_crl_version(c->tls->context))
+		return;
+	c->tls->crl_version = tls_context_crl_version(c->tls->context);
+	if (c->failure || !(revoked = tls_context_find_revoked(c->tls->context, chain)))
+		return;
+	text_init(&text, subject, sizeof(subject));
+	tls_subject(revoked, &text);
+	net_peers.name(c, peer, sizeof(peer));
+	log_warn("net", "a peer's certificate has been revoked, connection closed",
+		 F_Z("peer", peer), F_Z("subject", subject));
+	conn_fail_later(c, ERR_DENIED);
 }
 
 /* ---- the handshake --------------------------------------------------------------------------- */

@@ -1,9 +1,12 @@
 /* tls.h - TLS below the connections, for the files of common/net; common/env/tls.h is what others
  * see.
  *
- *   tls_context.c   a context: options and files become an SSL_CTX, again whenever they change
- *   tls_store.c     keys and certificates out of PEM and PKCS12
- *   tls_renewal.c   whether a new certificate may replace the old one
+ *   tls_context.c   a context: the current SSL_CTX, replaced when files or options change
+ *   tls_build.c     options and keys become an SSL_CTX
+ *   tls_store.c     keys and certificates from files: tls_pem.c, tls_pkcs12.c, tls_jks.c
+ *   tls_renewal.c   whether new stores may replace the old ones, proved by handshakes
+ *   tls_expiry.c    which certificates and revocation lists expire first
+ *   tls_revoke.c    revocation lists, in handshakes and for established connections
  *   tls_says.c      what OpenSSL knows, as sentences and names
  *   tls.c           one connection: handshake, reading, sealing
  *   tls_fd.c        a socket without an event loop */
@@ -26,6 +29,10 @@ SSL *tls_context_ssl(struct tls_context *);
 const struct tls_look *tls_context_look(const struct tls_context *);
 struct tls_context *tls_context_get(struct tls_context *);
 void tls_context_put(struct tls_context *);
+void tls_context_note_client_auth(struct tls_context *); /* a server requested our certificate */
+/* By the current revocation lists; any thread.  The version counts their changes; 0: none yet. */
+X509 *tls_context_find_revoked(struct tls_context *, STACK_OF(X509) *chain);
+uint32_t tls_context_crl_version(const struct tls_context *);
 
 /* ---- keys and certificates ------------------------------------------------------------------ */
 
@@ -34,19 +41,54 @@ struct tls_keys {
 	X509 *own;
 	STACK_OF(X509) *chain;   /* behind `own` */
 	STACK_OF(X509) *trusted; /* NULL: those of the system */
+	STACK_OF(X509_CRL) *crls; /* NULL: none */
 };
 must_check enum err tls_keys_load(const struct tls_conf *, struct tls_keys *, char *why,
 				  size_t cap);
 void tls_keys_fini(struct tls_keys *);
 
-/* From one context to the next, made of the same options and of files that have changed.
- * ERR_INVALID: `why`, which was empty, says what others would miss. */
-must_check enum err tls_renewal(const struct tls_conf *, SSL_CTX *was, SSL_CTX *is,
-				struct text *why);
+bool tls_names_issuer(const X509 *, const X509 *issuer); /* by name alone */
+
+/* One version of a context's options and stores; immutable. */
+struct tls_version {
+	struct arena mem; /* the text of conf */
+	struct tls_conf conf;
+	struct tls_keys keys;
+	SSL_CTX *ctx;
+};
+/* NULL: `why` says what is wrong. */
+struct tls_version *tls_version_load(const struct tls_conf *, char *why, size_t cap);
+void tls_version_free(struct tls_version *); /* NULL is fine */
+
+enum tls_change {
+	TLS_FILES_CHANGED,
+	TLS_OPTIONS_CHANGED,  /* by an administrator, who may mean to change the CA */
+	TLS_OPTIONS_PROPOSED, /* the same, not stored yet: other nodes must be ready for it */
+};
+struct tls_renewal {
+	const struct tls_version *old, *new;
+	enum tls_change change;
+	bool is_client; /* our certificate is presented to servers, too */
+};
+/* ERR_INVALID: `why`, which was empty, says what would stop working. */
+must_check enum err tls_check_renewal(const struct tls_renewal *, struct text *why);
+
+/* Fills all but the refusal. */
+void tls_find_expiries(const struct tls_version *, bool is_client, int64_t now_ms,
+		       struct tls_status *);
+/* False: there was nothing to warn of. */
+bool tls_log_expiries(const char *name, const struct tls_status *, int64_t now_ms);
+
+/* The first certificate of a verified chain that a list revokes, or NULL. */
+X509 *tls_find_revoked(STACK_OF(X509_CRL) *, STACK_OF(X509) *chain);
+/* Has every actor of the process call tls_close_if_revoked for its connections. */
+void tls_close_revoked(struct env *);
+void tls_close_if_revoked(struct conn *); /* tls.c */
 
 /* ---- words ---------------------------------------------------------------------------------- */
 
 /* As Java writes it, which is what Kafka's rules and ACLs are made for. */
+void tls_name(const X509_NAME *, struct text *);
 void tls_subject(X509 *, struct text *);
 void tls_hosts(X509 *, struct text *); /* whom it is for: DNS names and addresses */
 /* What is wrong with the certificate that was just looked at; host: whom we dialled, or NULL. */

@@ -81,9 +81,8 @@ static void entry_text(const X509_NAME_ENTRY *e, struct text *out)
 }
 
 /* The last part comes first; parts that belong together (a+b) keep their order. */
-void tls_subject(X509 *x, struct text *out)
+void tls_name(const X509_NAME *name, struct text *out)
 {
-	const X509_NAME *name = X509_get_subject_name(x);
 	int n = X509_NAME_entry_count(name);
 
 	for (int end = n; end > 0;) {
@@ -99,6 +98,11 @@ void tls_subject(X509 *x, struct text *out)
 		}
 		end = first;
 	}
+}
+
+void tls_subject(X509 *x, struct text *out)
+{
+	tls_name(X509_get_subject_name(x), out);
 }
 
 static void one_host(const GENERAL_NAME *g, struct text *out)
@@ -166,6 +170,11 @@ void tls_verdict(X509_STORE_CTX *at, const char *host, struct text *out)
 		else
 			text_str(out, STR("an authority of its certificate has expired"));
 		return;
+	case X509_V_ERR_CERT_REVOKED:
+		text_str(out, STR("the certificate of "));
+		tls_subject(X509_STORE_CTX_get_current_cert(at), out);
+		text_str(out, STR(" has been revoked"));
+		return;
 	case X509_V_ERR_CERT_NOT_YET_VALID:
 		text_str(out, STR("its certificate is not valid yet: compare the clocks"));
 		return;
@@ -199,9 +208,10 @@ static const char *known_reason(int reason, bool has_dialled)
 		       "authority";
 	case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
 		return "it says that our certificate has expired";
+	case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
+		return "it says that our certificate has been revoked";
 	case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
 	case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
-	case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
 	case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
 		return "it refuses our certificate: its own log says why; most often it does not "
 		       "know the authority, or the name that it dialled is not in there";

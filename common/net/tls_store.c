@@ -1,39 +1,403 @@
-/* tls_store.c - keys and certificates: PEM or PKCS12, told by their first bytes, because files that
- * come from Java are often called what they are not.
- *
- * A keystore and a truststore are read alike: a private key, if there is one, and certificates. */
-#include "common/net/tls.h"
+/* tls_store.c - loads the key store, the trust store and the revocation lists that options name. */
+#include "common/net/tls_store.h"
 
-#include "common/base/text.h"
+#include "common/net/tls.h"
 
 #include <errno.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
-#include <openssl/pkcs12.h>
 #include <openssl/provider.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
-#define FILE_MAX ((size_t)4 << 20) /* the authorities of a system are 200 KiB */
-#define PEM_BEGIN "-----BEGIN "
+#define FILE_MAX_MIB 32 /* a revocation list of half a million entries */
 
-struct store {
-	const char *option; /* for sentences: which one, and its file */
-	struct str file, bytes, password, key_password;
-	EVP_PKEY *key;
-	STACK_OF(X509) * certs;
-};
+/* ---- messages -------------------------------------------------------------------------------- */
 
-static enum err load_keystore(const struct tls_conf *, struct tls_keys *, struct text *why);
-static enum err load_truststore(const struct tls_conf *, struct tls_keys *, struct text *why);
-static enum err read_file(struct store *, struct text *why);
-static enum err parse(struct store *, struct text *why);
-static enum err parse_key(struct store *, struct str pem, struct text *why);
-static enum err parse_certs(struct store *, struct str pem, struct text *why);
-static enum err parse_pkcs12(struct store *, struct text *why);
-static enum err pick_own(struct store *, struct tls_keys *, struct text *why);
-static void store_fini(struct store *);
-static void say(const struct store *, struct text *why, const char *wrong);
+enum err store_refuse(const struct store *s, const char *cause)
+{
+	text_str(s->why, str_of(s->option));
+	if (s->file.n > 0)
+		text_printf(s->why, "=%.*s", (int)s->file.n, s->file.at);
+	text_printf(s->why, " %s", cause);
+	return ERR_INVALID;
+}
+
+enum err store_refuse_password(const struct store *s)
+{
+	store_refuse(s, "does not open with its password: ");
+	text_printf(s->why, "ssl.%s.password is %s", s->wants_keys ? "keystore" : "truststore",
+		    s->password.n ? "wrong, or the file is damaged" : "not set");
+	return ERR_INVALID;
+}
+
+enum err store_refuse_key_password(const struct store *s)
+{
+	return store_refuse(s, s->key_password.n
+				       ? "has a private key that ssl.key.password does not open"
+				       : "has an encrypted private key: set ssl.key.password");
+}
+
+/* ---- for the readers ------------------------------------------------------------------------- */
+
+static OSSL_PROVIDER *volatile legacy_provider; /* stays loaded, and visible to leak checkers */
+
+/* The first call activates the default provider, whose digests the legacy one needs. */
+static void load_legacy_provider(void)
+{
+	OSSL_PROVIDER_available(NULL, "default");
+	legacy_provider = OSSL_PROVIDER_try_load(NULL, "legacy", 1);
+	ERR_clear_error();
+}
+
+void store_load_legacy_ciphers(void)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	pthread_once(&once, load_legacy_provider);
+}
+
+bool store_lacks_cipher(const struct store *s)
+{
+	bool is_unsupported = false;
+
+	for (unsigned long e; (e = ERR_get_error());)
+		is_unsupported |= ERR_GET_LIB(e) == ERR_LIB_EVP &&
+				  (ERR_GET_REASON(e) == ERR_R_UNSUPPORTED ||
+				   ERR_GET_REASON(e) == EVP_R_UNKNOWN_PBE_ALGORITHM ||
+				   ERR_GET_REASON(e) == EVP_R_UNKNOWN_CIPHER ||
+				   ERR_GET_REASON(e) == EVP_R_UNSUPPORTED_CIPHER);
+	if (is_unsupported)
+		store_refuse(s, "is encrypted with a cipher that this OpenSSL lacks: install its "
+				"legacy provider, or encrypt the file with AES");
+	return is_unsupported;
+}
+
+enum err store_add_key(struct store *s, EVP_PKEY *key)
+{
+	if (s->n_keys == STORE_KEYS_MAX) {
+		EVP_PKEY_free(key);
+		return store_refuse(s, "has more than 16 private keys: keep this node's only");
+	}
+	s->keys[s->n_keys++] = key;
+	return ERR_OK;
+}
+
+void store_add_cert(struct store *s, X509 *x)
+{
+	s->certs = s->certs ? s->certs : sk_X509_new_null();
+	ASSERT(sk_X509_push(s->certs, x) > 0);
+}
+
+/* OpenSSL would sort the entries at the first lookup, in the middle of a handshake. */
+void store_add_crl(struct store *s, X509_CRL *crl)
+{
+	sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(crl));
+	s->crls = s->crls ? s->crls : sk_X509_CRL_new_null();
+	ASSERT(sk_X509_CRL_push(s->crls, crl) > 0);
+}
+
+void store_add_pkcs7(struct store *s, PKCS7 *p)
+{
+	PKCS7_SIGNED *bundle = PKCS7_type_is_signed(p) ? p->d.sign : NULL;
+
+	while (bundle && sk_X509_num(bundle->cert) > 0)
+		store_add_cert(s, sk_X509_shift(bundle->cert));
+	while (bundle && sk_X509_CRL_num(bundle->crl) > 0)
+		store_add_crl(s, sk_X509_CRL_shift(bundle->crl));
+	PKCS7_free(p);
+}
+
+void store_fini(struct store *s)
+{
+	for (int i = 0; i < s->n_keys; i++)
+		EVP_PKEY_free(s->keys[i]);
+	sk_X509_pop_free(s->certs, X509_free);
+	sk_X509_CRL_pop_free(s->crls, X509_CRL_free);
+}
+
+/* ---- one file -------------------------------------------------------------------------------- */
+
+static enum err refuse_der(const struct store *s, const char *kind, const char *command)
+{
+	store_refuse(s, "is a ");
+	text_printf(s->why,
+		    "%s in the format DER. Make PEM of it: openssl %s -inform DER -in %.*s -out "
+		    "new.pem",
+		    kind, command, (int)s->file.n, s->file.at);
+	return ERR_INVALID;
+}
+
+static void *decode_der(const uint8_t **at, const uint8_t *end, const ASN1_ITEM *type)
+{
+	const uint8_t *next = *at;
+	void *value = ASN1_item_d2i(NULL, &next, end - next, type);
+
+	*at = value ? next : *at;
+	return value;
+}
+
+static bool is_der_key(const uint8_t *at, const uint8_t *end)
+{
+	X509_SIG *encrypted = decode_der(&at, end, ASN1_ITEM_rptr(X509_SIG));
+	EVP_PKEY *key = encrypted ? NULL : d2i_AutoPrivateKey(NULL, &at, end - at);
+	bool is_key = encrypted || key;
+
+	X509_SIG_free(encrypted);
+	EVP_PKEY_free(key);
+	return is_key;
+}
+
+/* Certificates and lists, one after the other; a DER file cannot hold a key and its certificate. */
+static enum err parse_der(struct store *s, struct str bytes)
+{
+	const uint8_t *at = (const uint8_t *)bytes.at, *end = at + bytes.n;
+	void *value;
+
+	while (at < end && *at == 0x30) {
+		if ((value = decode_der(&at, end, ASN1_ITEM_rptr(X509))))
+			store_add_cert(s, value);
+		else if ((value = decode_der(&at, end, ASN1_ITEM_rptr(X509_CRL))))
+			store_add_crl(s, value);
+		else if ((value = decode_der(&at, end, ASN1_ITEM_rptr(PKCS7))))
+			store_add_pkcs7(s, value);
+		else if (is_der_key(at, end))
+			return refuse_der(s, "private key", "pkey");
+		else
+			break;
+	}
+	if (str_trim((struct str){ (const char *)at, (size_t)(end - at) }).n > 0)
+		return store_refuse(s, "is neither PEM, PKCS12 nor JKS, or it is damaged");
+	return s->wants_keys && s->certs ? refuse_der(s, "certificate", "x509") : ERR_OK;
+}
+
+static bool has_prefix(struct str s, struct str prefix)
+{
+	return s.n >= prefix.n && memcmp(s.at, prefix.at, prefix.n) == 0;
+}
+
+enum err store_parse(struct store *s, struct str bytes)
+{
+	enum err e;
+
+	ERR_clear_error();
+	if (has_prefix(bytes, STR("\xfe\xed\xfe\xed")))
+		return store_parse_jks(s, bytes);
+	if (has_prefix(bytes, STR("\xce\xce\xce\xce"))) {
+		store_refuse(s, "is a JCEKS file. Make a PKCS12 file of it: ");
+		text_printf(s->why,
+			    "keytool -importkeystore -srckeystore %.*s -destkeystore new.p12 "
+			    "-deststoretype PKCS12",
+			    (int)s->file.n, s->file.at);
+		return ERR_INVALID;
+	}
+	/* A text may begin with "0", too, but no ASCII follows it in DER of 128 bytes or more. */
+	if (bytes.n < 2 || bytes.at[0] != 0x30 ||
+	    ((uint8_t)bytes.at[1] < 0x80 && memmem(bytes.at, bytes.n, "-----", 5)))
+		return store_parse_pem(s, bytes);
+	e = store_parse_pkcs12(s, bytes);
+	return e == ERR_UNSUPPORTED ? parse_der(s, bytes) : e;
+}
+
+static enum err refuse_unreadable(const struct store *s, const char *cause)
+{
+	store_refuse(s, "cannot be read: ");
+	text_str(s->why, str_of(cause));
+	return ERR_INVALID;
+}
+
+static enum err load_file(struct store *s)
+{
+	char path[4096], *bytes;
+	struct stat st;
+	enum err e;
+	size_t n;
+	FILE *f;
+
+	snprintf(path, sizeof(path), "%.*s", (int)s->file.n, s->file.at);
+	if (stat(path, &st) != 0)
+		return refuse_unreadable(s, strerror(errno));
+	if (!S_ISREG(st.st_mode)) /* opening a pipe would block */
+		return store_refuse(s, "is no file");
+	if (st.st_size > FILE_MAX_MIB << 20)
+		return refuse_unreadable(s, "it is too long for keys and certificates");
+	if (!(f = fopen(path, "re")))
+		return refuse_unreadable(s, strerror(errno));
+	bytes = mem_alloc((size_t)st.st_size + 1);
+	n = fread(bytes, 1, (size_t)st.st_size, f);
+	e = ferror(f) ? refuse_unreadable(s, strerror(errno))
+		      : store_parse(s, (struct str){ bytes, n });
+	(void)fclose(f);
+	OPENSSL_cleanse(bytes, n);
+	mem_free(bytes);
+	return e;
+}
+
+/* ---- the key store --------------------------------------------------------------------------- */
+
+bool tls_names_issuer(const X509 *x, const X509 *issuer)
+{
+	return X509_NAME_cmp(X509_get_issuer_name(x), X509_get_subject_name(issuer)) == 0;
+}
+
+static bool is_valid_now(const X509 *x)
+{
+	return X509_cmp_current_time(X509_get0_notBefore(x)) < 0 &&
+	       X509_cmp_current_time(X509_get0_notAfter(x)) > 0;
+}
+
+/* The first certificate that has its key and is valid now, else the first that has its key. */
+static bool choose_own(struct store *s, struct tls_keys *k)
+{
+	for (int i = 0; i < sk_X509_num(s->certs); i++) {
+		X509 *x = sk_X509_value(s->certs, i);
+
+		if (k->own && (is_valid_now(k->own) || !is_valid_now(x)))
+			continue;
+		for (int j = 0; j < s->n_keys; j++)
+			if (X509_check_private_key(x, s->keys[j])) {
+				k->own = x;
+				k->key = s->keys[j];
+			}
+	}
+	return k->own && X509_up_ref(k->own) && EVP_PKEY_up_ref(k->key);
+}
+
+/* Each issuer follows the certificate that it signed, as Java's clients require.  Other
+ * certificates of the file, such as the trusted entries of a Java store, are not sent. */
+static void build_chain(const struct store *s, struct tls_keys *k)
+{
+	k->chain = sk_X509_new_null();
+	for (int at = -1; at < sk_X509_num(k->chain); at++) {
+		X509 *x = at < 0 ? k->own : sk_X509_value(k->chain, at);
+
+		for (int i = 0; !tls_names_issuer(x, x) && i < sk_X509_num(s->certs); i++) {
+			X509 *issuer = sk_X509_value(s->certs, i);
+
+			if (tls_names_issuer(x, issuer) && X509_cmp(issuer, k->own) != 0)
+				X509_add_cert(k->chain, issuer,
+					      X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP);
+		}
+	}
+}
+
+/* Either option may hold both the key and the certificates. */
+static enum err parse_inline_keys(struct store *s, const struct tls_conf *c)
+{
+	enum err e;
+
+	s->option = "ssl.keystore.key";
+	if (c->keystore.n > 0) {
+		text_str(s->why, STR("ssl.keystore.location and ssl.keystore.key are both set: "
+				     "keep one of them"));
+		return ERR_INVALID;
+	}
+	if (c->key.n > 0 && (e = store_parse_pem(s, c->key)))
+		return e;
+	if (s->n_keys > 0)
+		s->option = "ssl.keystore.certificate.chain";
+	return s->n_keys > 0 && c->chain.n > 0 ? store_parse_pem(s, c->chain) : ERR_OK;
+}
+
+static enum err load_keystore(const struct tls_conf *c, struct tls_keys *k, struct text *why)
+{
+	bool is_inline = c->key.n > 0 || c->chain.n > 0;
+	struct store s = { .option = "ssl.keystore.location",
+			   .file = c->keystore,
+			   .password = c->keystore_password,
+			   .key_password = c->key_password,
+			   .wants_keys = true,
+			   .why = why };
+	enum err e;
+
+	if (!is_inline && c->keystore.n == 0)
+		return ERR_OK;
+	e = is_inline ? parse_inline_keys(&s, c) : load_file(&s);
+	if (!e && s.n_keys == 0)
+		e = store_refuse(&s, "has no private key");
+	if (!e && !s.certs)
+		e = store_refuse(&s, "has no certificate");
+	if (!e && !choose_own(&s, k))
+		e = store_refuse(&s, "has a private key that belongs to none of its certificates");
+	if (!e)
+		build_chain(&s, k);
+	store_fini(&s);
+	return e;
+}
+
+/* ---- the trust store and the revocation lists ------------------------------------------------ */
+
+/* A list of a CA outside the trust store, such as an intermediate one, is verified when used. */
+static enum err verify_crl(const struct store *s, X509_CRL *crl, STACK_OF(X509) * trusted)
+{
+	X509 *issuer = NULL;
+
+	for (int i = 0; i < sk_X509_num(trusted); i++) {
+		X509 *x = sk_X509_value(trusted, i);
+
+		if (X509_NAME_cmp(X509_CRL_get_issuer(crl), X509_get_subject_name(x)) != 0)
+			continue;
+		if (X509_CRL_verify(crl, X509_get0_pubkey(x)) == 1)
+			return ERR_OK;
+		issuer = x;
+	}
+	if (!issuer)
+		return ERR_OK;
+	store_refuse(s, "has a revocation list whose signature is not that of the trusted CA ");
+	tls_subject(issuer, s->why);
+	return ERR_INVALID;
+}
+
+static enum err take_crls(struct store *s, struct tls_keys *k)
+{
+	for (int i = 0; i < sk_X509_CRL_num(s->crls); i++)
+		if (verify_crl(s, sk_X509_CRL_value(s->crls, i), k->trusted))
+			return ERR_INVALID;
+	while (sk_X509_CRL_num(s->crls) > 0) {
+		k->crls = k->crls ? k->crls : sk_X509_CRL_new_null();
+		ASSERT(sk_X509_CRL_push(k->crls, sk_X509_CRL_shift(s->crls)) > 0);
+	}
+	return ERR_OK;
+}
+
+static enum err load_truststore(const struct tls_conf *c, struct tls_keys *k, struct text *why)
+{
+	struct store s = { .option = "ssl.truststore.certificates", .why = why };
+	enum err e;
+
+	if (c->trusted.n > 0) {
+		e = store_parse_pem(&s, c->trusted);
+	} else if (c->truststore.n > 0) {
+		s.option = "ssl.truststore.location";
+		s.file = c->truststore;
+		s.password = c->truststore_password;
+		e = load_file(&s);
+	} else {
+		return ERR_OK;
+	}
+	if (!e && !s.certs)
+		e = store_refuse(&s, "has no certificate");
+	k->trusted = s.certs;
+	s.certs = NULL;
+	e = e ? e : take_crls(&s, k);
+	store_fini(&s);
+	return e;
+}
+
+static enum err load_crl_file(const struct tls_conf *c, struct tls_keys *k, struct text *why)
+{
+	struct store s = { .option = "ssl.crl.location", .file = c->crl, .why = why };
+	enum err e;
+
+	if (c->crl.n == 0)
+		return ERR_OK;
+	e = load_file(&s);
+	if (!e && !s.crls)
+		e = store_refuse(&s, "has no revocation list");
+	e = e ? e : take_crls(&s, k);
+	store_fini(&s);
+	return e;
+}
 
 enum err tls_keys_load(const struct tls_conf *c, struct tls_keys *k, char *why, size_t cap)
 {
@@ -42,8 +406,8 @@ enum err tls_keys_load(const struct tls_conf *c, struct tls_keys *k, char *why, 
 
 	*k = (struct tls_keys){ 0 };
 	text_init(&t, why, cap);
-	ERR_clear_error();
-	if ((e = load_keystore(c, k, &t)) || (e = load_truststore(c, k, &t)))
+	if ((e = load_keystore(c, k, &t)) || (e = load_truststore(c, k, &t)) ||
+	    (e = load_crl_file(c, k, &t)))
 		tls_keys_fini(k);
 	ERR_clear_error();
 	return e;
@@ -55,309 +419,6 @@ void tls_keys_fini(struct tls_keys *k)
 	X509_free(k->own);
 	sk_X509_pop_free(k->chain, X509_free);
 	sk_X509_pop_free(k->trusted, X509_free);
+	sk_X509_CRL_pop_free(k->crls, X509_CRL_free);
 	*k = (struct tls_keys){ 0 };
-}
-
-/* ---- the two stores -------------------------------------------------------------------------- */
-
-static enum err load_keystore(const struct tls_conf *c, struct tls_keys *k, struct text *why)
-{
-	struct store s = { .option = "ssl.keystore.location",
-			   .file = c->keystore,
-			   .password = c->keystore_password,
-			   .key_password = c->key_password };
-	bool is_inline = c->key.n > 0 || c->chain.n > 0;
-	enum err e = ERR_OK;
-
-	if (!is_inline && c->keystore.n == 0)
-		return ERR_OK;
-	s.certs = sk_X509_new_null();
-	if (is_inline && c->keystore.n > 0) {
-		text_printf(why, "ssl.keystore.location and ssl.keystore.key are both set: keep "
-				 "one of them");
-		e = ERR_INVALID;
-	} else if (is_inline) {
-		s.option = "ssl.keystore.key";
-		if (!(e = parse_key(&s, c->key, why))) {
-			s.option = "ssl.keystore.certificate.chain";
-			e = parse_certs(&s, c->chain, why);
-		}
-	} else if (!(e = read_file(&s, why))) {
-		e = parse(&s, why);
-	}
-	if (!e)
-		e = pick_own(&s, k, why);
-	store_fini(&s);
-	return e;
-}
-
-static enum err load_truststore(const struct tls_conf *c, struct tls_keys *k, struct text *why)
-{
-	struct store s = { .option = "ssl.truststore.location",
-			   .file = c->truststore,
-			   .password = c->truststore_password };
-	enum err e;
-
-	if (c->truststore.n == 0 && c->trusted.n == 0)
-		return ERR_OK;
-	s.certs = sk_X509_new_null();
-	if (c->trusted.n > 0) {
-		s.option = "ssl.truststore.certificates";
-		e = parse_certs(&s, c->trusted, why);
-	} else if (!(e = read_file(&s, why))) {
-		e = parse(&s, why);
-	}
-	if (!e && sk_X509_num(s.certs) == 0) {
-		say(&s, why, "has no certificate");
-		e = ERR_INVALID;
-	}
-	if (!e) {
-		k->trusted = s.certs;
-		s.certs = NULL;
-	}
-	store_fini(&s);
-	return e;
-}
-
-/* The chain is sent in the order of the file, behind the one that belongs to the key. */
-static enum err pick_own(struct store *s, struct tls_keys *k, struct text *why)
-{
-	const char *wrong = NULL;
-
-	if (!s->key)
-		wrong = "has no private key";
-	else if (sk_X509_num(s->certs) == 0)
-		wrong = "has no certificate";
-	for (int i = 0; !wrong && !k->own && i < sk_X509_num(s->certs); i++)
-		if (X509_check_private_key(sk_X509_value(s->certs, i), s->key))
-			k->own = sk_X509_delete(s->certs, i);
-	if (!wrong && !k->own)
-		wrong = "has a private key that belongs to none of its certificates";
-	if (wrong) {
-		say(s, why, wrong);
-		return ERR_INVALID;
-	}
-	k->key = s->key;
-	k->chain = s->certs;
-	s->key = NULL;
-	s->certs = NULL;
-	return ERR_OK;
-}
-
-/* ---- a file ---------------------------------------------------------------------------------- */
-
-static void say(const struct store *s, struct text *why, const char *wrong)
-{
-	text_str(why, str_of(s->option));
-	if (s->bytes.at)
-		text_printf(why, "=%.*s", (int)s->file.n, s->file.at);
-	text_printf(why, " %s", wrong);
-}
-
-/* It may hold a private key: gone from memory with the store. */
-static enum err read_file(struct store *s, struct text *why)
-{
-	char path[4096];
-	char *bytes = NULL;
-	struct stat st;
-	size_t n = 0;
-	FILE *f = NULL;
-
-	snprintf(path, sizeof(path), "%.*s", (int)s->file.n, s->file.at);
-	if (!stat(path, &st) && !S_ISREG(st.st_mode)) { /* a pipe would keep everybody waiting */
-		text_printf(why, "%s=%s is no file", s->option, path);
-		return ERR_INVALID;
-	}
-	f = fopen(path, "re");
-	if (f) {
-		bytes = mem_alloc(FILE_MAX + 1);
-		n = fread(bytes, 1, FILE_MAX + 1, f);
-	}
-	if (!f || ferror(f) || n > FILE_MAX)
-		text_printf(why, "%s=%s cannot be read: %s", s->option, path,
-			    n > FILE_MAX ? "it is too long for keys and certificates"
-					 : strerror(errno));
-	if (f)
-		(void)fclose(f);
-	s->bytes = (struct str){ bytes, n };
-	return why->n > 0 ? ERR_INVALID : ERR_OK;
-}
-
-static void store_fini(struct store *s)
-{
-	if (s->bytes.at) {
-		char *bytes = (char *)(uintptr_t)s->bytes.at;
-
-		OPENSSL_cleanse(bytes, s->bytes.n);
-		mem_free(bytes);
-	}
-	EVP_PKEY_free(s->key);
-	sk_X509_pop_free(s->certs, X509_free);
-}
-
-static bool begins(struct str s, const char *with, size_t n)
-{
-	return s.n >= n && memcmp(s.at, with, n) == 0;
-}
-
-static enum err parse(struct store *s, struct text *why)
-{
-	enum err e;
-
-	if (begins(s->bytes, "\xfe\xed\xfe\xed", 4) || begins(s->bytes, "\xce\xce\xce\xce", 4)) {
-		say(s, why, "");
-		text_printf(
-			why,
-			"is a JKS file, which only Java reads. Make a PKCS12 file of it: keytool "
-			"-importkeystore -srckeystore %.*s -destkeystore new.p12 "
-			"-deststoretype PKCS12",
-			(int)s->file.n, s->file.at);
-		return ERR_INVALID;
-	}
-	if (begins(s->bytes, "\x30", 1))
-		return parse_pkcs12(s, why);
-	if (!memmem(s->bytes.at, s->bytes.n, PEM_BEGIN, sizeof(PEM_BEGIN) - 1)) {
-		say(s, why, "is neither PEM nor PKCS12");
-		return ERR_INVALID;
-	}
-	if (memmem(s->bytes.at, s->bytes.n, "PRIVATE KEY-----", 16) &&
-	    (e = parse_key(s, s->bytes, why)))
-		return e;
-	return parse_certs(s, s->bytes, why);
-}
-
-/* ---- PEM ------------------------------------------------------------------------------------- */
-
-/* Without this OpenSSL would ask on the terminal. */
-static int give_password(char *to, int cap, int is_writing, void *arg)
-{
-	const struct store *s = arg;
-	int n = s->key_password.n < (size_t)cap ? (int)s->key_password.n : cap;
-
-	(void)is_writing;
-	if (n == 0)
-		return -1;
-	memcpy(to, s->key_password.at, (size_t)n);
-	return n;
-}
-
-static enum err parse_key(struct store *s, struct str pem, struct text *why)
-{
-	BIO *in = BIO_new_mem_buf(pem.n ? pem.at : "", (int)pem.n);
-	bool is_encrypted = pem.n && memmem(pem.at, pem.n, "ENCRYPTED", 9);
-
-	s->key = PEM_read_bio_PrivateKey(in, NULL, give_password, s);
-	BIO_free(in);
-	if (s->key)
-		return ERR_OK;
-	if (!is_encrypted)
-		say(s, why, "has no private key that can be read: ");
-	else if (s->key_password.n == 0)
-		say(s, why, "has an encrypted private key: set ssl.key.password");
-	else
-		say(s, why, "has a private key that ssl.key.password does not open: ");
-	if (!is_encrypted || s->key_password.n > 0)
-		tls_openssl_why(why);
-	return ERR_INVALID;
-}
-
-static enum err parse_certs(struct store *s, struct str pem, struct text *why)
-{
-	BIO *in = BIO_new_mem_buf(pem.n ? pem.at : "", (int)pem.n);
-	unsigned long last;
-	X509 *one;
-
-	ERR_clear_error();
-	while ((one = PEM_read_bio_X509(in, NULL, give_password, s)))
-		sk_X509_push(s->certs, one);
-	BIO_free(in);
-	last = ERR_peek_last_error(); /* the end of the text is one, too */
-	if (ERR_GET_LIB(last) == ERR_LIB_PEM && ERR_GET_REASON(last) == PEM_R_NO_START_LINE)
-		return ERR_OK;
-	say(s, why, "has a certificate that cannot be read: ");
-	tls_openssl_why(why);
-	return ERR_INVALID;
-}
-
-/* ---- PKCS12 ---------------------------------------------------------------------------------- */
-
-/* Files of Java before 17 are sealed with ciphers that OpenSSL 3 keeps in its legacy provider. */
-static bool open_pkcs12(PKCS12 *p, const char *password, struct store *s)
-{
-	X509 *own = NULL;
-	bool is_open = PKCS12_parse(p, password, &s->key, &own, &s->certs) == 1;
-
-	if (!is_open && ERR_GET_REASON(ERR_peek_error()) == ERR_R_UNSUPPORTED &&
-	    OSSL_PROVIDER_try_load(NULL, "legacy", 1)) {
-		ERR_clear_error();
-		is_open = PKCS12_parse(p, password, &s->key, &own, &s->certs) == 1;
-	}
-	if (own)
-		sk_X509_unshift(s->certs, own);
-	return is_open;
-}
-
-/* The bytes that PEM writes as text: the word for what they are, and for openssl; or NULL. */
-static const char *der_kind(struct str bytes, const char **command)
-{
-	const uint8_t *at = (const uint8_t *)bytes.at;
-	X509 *x = d2i_X509(NULL, &at, (long)bytes.n);
-	EVP_PKEY *key = NULL;
-	X509_SIG *sealed = NULL;
-
-	*command = "x509";
-	at = (const uint8_t *)bytes.at;
-	if (!x && !(key = d2i_AutoPrivateKey(NULL, &at, (long)bytes.n))) {
-		at = (const uint8_t *)bytes.at;
-		sealed = d2i_X509_SIG(NULL, &at, (long)bytes.n);
-	}
-	X509_free(x);
-	EVP_PKEY_free(key);
-	X509_SIG_free(sealed);
-	ERR_clear_error();
-	if (x)
-		return "certificate";
-	*command = "pkey";
-	return key || sealed ? "private key" : NULL;
-}
-
-static enum err refuse_der(const struct store *s, struct text *why)
-{
-	const char *command, *kind = der_kind(s->bytes, &command);
-
-	say(s, why, kind ? "is a " : "is neither PEM nor PKCS12, or it is damaged");
-	if (kind)
-		text_printf(why,
-			    "%s in the format DER. Make PEM of it: openssl %s -inform DER -in %.*s "
-			    "-out new.pem",
-			    kind, command, (int)s->file.n, s->file.at);
-	return ERR_INVALID;
-}
-
-static enum err parse_pkcs12(struct store *s, struct text *why)
-{
-	const uint8_t *at = (const uint8_t *)s->bytes.at;
-	PKCS12 *p = d2i_PKCS12(NULL, &at, (long)s->bytes.n);
-	char password[1024];
-	bool is_open;
-
-	if (!p)
-		return refuse_der(s, why);
-	snprintf(password, sizeof(password), "%.*s", (int)s->password.n,
-		 s->password.n ? s->password.at : "");
-	if (PKCS12_verify_mac(p, password, -1) != 1 && PKCS12_mac_present(p)) {
-		say(s, why, "does not open with its password: ");
-		text_printf(why, "%.*spassword", (int)(strrchr(s->option, '.') + 1 - s->option),
-			    s->option);
-		text_printf(why, s->password.n ? " is another one" : " is not set");
-		is_open = false;
-	} else if (!(is_open = open_pkcs12(p, password, s))) {
-		say(s, why, "cannot be read: ");
-		tls_openssl_why(why);
-		text_printf(why, ". Write it anew: openssl pkcs12 -legacy -in %.*s -out new.pem",
-			    (int)s->file.n, s->file.at);
-	}
-	OPENSSL_cleanse(password, sizeof(password));
-	PKCS12_free(p);
-	return is_open ? ERR_OK : ERR_INVALID;
 }

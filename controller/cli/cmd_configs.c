@@ -9,6 +9,7 @@
 #include "controller/cli/config_loss.h"
 #include "controller/cli/config_units.h"
 #include "controller/cli/configs.h"
+#include "controller/cli/configs_route.h"
 #include "controller/cli/confirm.h"
 #include "controller/cli/link.h"
 #include "controller/cli/out.h"
@@ -275,7 +276,7 @@ static int send_changes(struct cli *cli, Weir__AlterConfigsResource *changes, bo
 	alter_configs.timeout_ms = cli_wait_ms(cli);
 	request.body_case = WEIR__REQUEST__BODY_ALTER_CONFIGS;
 	request.alter_configs = &alter_configs;
-	if ((code = link_call(cli, &request, "change configs", &response)))
+	if ((code = configs_send_change(cli, &request, &response)))
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_CONFIGS ||
 	    response->configs->n_resources != 1)

@@ -5,6 +5,7 @@
 #include "common/wire/kerr.h"
 #include "controller/cli/compat.h"
 #include "controller/cli/configs.h"
+#include "controller/cli/configs_route.h"
 #include "controller/cli/files.h"
 #include "controller/cli/link.h"
 #include "controller/cli/view.h"
@@ -331,7 +332,7 @@ static int alter(struct cli *cli, const struct entity *e)
 	alter_configs.n_resources = 1;
 	request.body_case = WEIR__REQUEST__BODY_ALTER_CONFIGS;
 	request.alter_configs = &alter_configs;
-	if (link_call(cli, &request, "change configs", &response))
+	if (configs_send_change(cli, &request, &response))
 		return CLI_FAILED;
 	result = response->body_case == WEIR__RESPONSE__BODY_CONFIGS &&
 				 response->configs->n_resources == 1

@@ -8,6 +8,7 @@
 #include "common/base/text.h"
 #include "common/meta/dynamic_conf.h"
 #include "common/meta/group_conf.h"
+#include "common/meta/tls_options.h"
 #include "controller/core/ctl_internal.h"
 #include "controller/core/decide.h"
 
@@ -420,6 +421,15 @@ static struct kerr_why check_touched(struct edit *e)
 
 		if (!e->v[i].is_touched || str_null(e->v[i].value))
 			continue;
+		if (e->topic == NULL && tls_option_is_named(e->v[i].name)) {
+			const char *wrong =
+				tls_option_refuse(e->v[i].name, e->v[i].value, !is_of_cluster(e));
+
+			if (wrong != NULL)
+				return WHY(KERR_INVALID_REQUEST, "%.*s %s", (int)e->v[i].name.n,
+					   e->v[i].name.at, wrong);
+			continue;
+		}
 		if (row == NULL && e->topic == NULL) {
 			if (!dynamic_conf_is_kept(e->v[i].name, &excuse))
 				return WHY(KERR_INVALID_REQUEST,

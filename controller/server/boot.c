@@ -76,6 +76,7 @@ static enum err open_tls(struct controller_boot *p, char *why, size_t cap)
 
 	if (!p->resolved->has_tls)
 		return ERR_OK;
+	p->resolved->tls.connects_to_nodes = true;
 	e = env->peers->tls->open(env, "the controller's listener", &p->resolved->tls, &p->tls, why,
 				  cap);
 	env->to_controllers = p->tls;

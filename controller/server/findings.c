@@ -4,15 +4,35 @@
 #include <stdio.h>
 
 #include "common/base/arena_pb.h"
+#include "common/env/tls.h"
 #include "common/meta/settings.h"
 #include "controller/server/link.h"
 
 #define REFUSAL_MS 15000 /* a refused node retries within 10 s */
 
+static void check_certificates(const struct node *n, struct arena *mem, Weir__NodeFindings *all)
+{
+	struct tls_problem problems[TLS_PROBLEMS_MAX];
+	struct tls_status status;
+	int n_problems;
+
+	if (n->env->to_controllers == NULL)
+		return;
+	n->env->peers->tls->status(n->env->to_controllers, &status);
+	n_problems =
+		tls_status_problems(mem, &status, "its listener", env_wall_ms(n->env), problems);
+	findings_add(mem, all, CHECK_CERTIFICATES, GRADE_OK, TLS_NO_PROBLEM);
+	for (int i = 0; i < n_problems; i++)
+		findings_add(mem, all, CHECK_CERTIFICATES,
+			     problems[i].is_critical ? GRADE_CRITICAL : GRADE_WARNING,
+			     "controller %d: %s", n->options->id, problems[i].text.at);
+}
+
 void controller_check_self(void *node, struct arena *mem, Weir__NodeFindings *all)
 {
 	const struct node *n = node;
 
+	check_certificates(n, mem, all);
 	/* The leader reports a foreign controller for all; the others would only repeat it. */
 	if (quorum_leads(n->quorum) || quorum_leader(n->quorum) < 0)
 		quorum_check_clusters(n->quorum, mem, all);

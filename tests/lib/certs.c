@@ -85,3 +85,46 @@ void cert_write(const char *path, const char *const *parts, int n)
 		fputs(parts[i], f);
 	EXPECT(f && fclose(f) == 0 && rename(fresh, path) == 0);
 }
+
+static void sign_again(struct cert *c, const struct cert *by)
+{
+	BIO *out = BIO_new(BIO_s_mem());
+
+	X509_sign(c->x, by->pkey, EVP_sha256());
+	PEM_write_bio_X509(out, c->x);
+	to_text(out, c->text, sizeof(c->text));
+}
+
+void cert_extend(struct cert *c, const char *name, const char *value, const struct cert *by)
+{
+	extend(c->x, OBJ_sn2nid(name), value);
+	sign_again(c, by);
+}
+
+void cert_begin_at(struct cert *c, int hours, const struct cert *by)
+{
+	X509_gmtime_adj(X509_getm_notBefore(c->x), 3600L * hours);
+	sign_again(c, by);
+}
+
+void cert_revoke(const struct cert *c, const struct cert *by, int hours, char *out, size_t cap)
+{
+	ASN1_TIME *due = X509_gmtime_adj(NULL, 3600L * hours);
+	ASN1_TIME *issued = X509_gmtime_adj(NULL, -3600 * 24 * 365L);
+	X509_REVOKED *entry = X509_REVOKED_new();
+	X509_CRL *crl = X509_CRL_new();
+	BIO *text = BIO_new(BIO_s_mem());
+
+	X509_REVOKED_set_serialNumber(entry, X509_get_serialNumber(c->x));
+	X509_REVOKED_set_revocationDate(entry, issued);
+	X509_CRL_add0_revoked(crl, entry);
+	X509_CRL_set_issuer_name(crl, X509_get_subject_name(by->x));
+	X509_CRL_set1_lastUpdate(crl, issued);
+	X509_CRL_set1_nextUpdate(crl, due);
+	X509_CRL_sign(crl, by->pkey, EVP_sha256());
+	PEM_write_bio_X509_CRL(text, crl);
+	to_text(text, out, cap);
+	X509_CRL_free(crl);
+	ASN1_TIME_free(issued);
+	ASN1_TIME_free(due);
+}

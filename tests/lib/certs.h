@@ -12,3 +12,9 @@ void cert_make(struct cert *, const char *subject, const char *hosts, int hours,
 void cert_free(struct cert *);
 /* A file of all parts, in this order; replaced as a whole when it is there. */
 void cert_write(const char *path, const char *const *parts, int n);
+/* Each changes the certificate and has `by` sign it again: an extension as in OpenSSL's
+ * configuration files; the beginning of its validity, in hours from now. */
+void cert_extend(struct cert *, const char *name, const char *value, const struct cert *by);
+void cert_begin_at(struct cert *, int hours, const struct cert *by);
+/* A revocation list of `by` that names one certificate and is due in `hours`, as PEM. */
+void cert_revoke(const struct cert *, const struct cert *by, int hours, char *out, size_t cap);

@@ -18,6 +18,11 @@ subjectKeyIdentifier=hash
 basicConstraints=CA:FALSE
 authorityKeyIdentifier=keyid:always
 subjectAltName=IP:127.0.0.1,DNS:localhost
+[server_only]
+basicConstraints=CA:FALSE
+authorityKeyIdentifier=keyid:always
+subjectAltName=IP:127.0.0.1,DNS:localhost
+extendedKeyUsage=serverAuth
 [signing]
 database=index
 serial=serial
@@ -39,19 +44,19 @@ def format_date(days_from_now):
 
 
 class Authority:
-    def __init__(self, directory, name="ca"):
+    def __init__(self, directory, name="ca", days=365):
         self.dir, self.serial = os.path.abspath(directory), 0
         self.conf = self.path("openssl.cnf")
         with open(self.conf, "w") as f:
             f.write(CONF)
         self.key, self.pem = self.path(f"{name}.key"), self.path(f"{name}.pem")
         openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-config", self.conf,
-                "-extensions", "ca", "-subj", f"/CN={name}", "-days", "30", "-keyout", self.key, "-out", self.pem)
+                "-extensions", "ca", "-subj", f"/CN={name}", "-days", str(days), "-keyout", self.key, "-out", self.pem)
 
     def path(self, name):
         return os.path.join(self.dir, name)
 
-    def issue(self, to, subject="/O=Acme/CN=broker", days=90):
+    def issue(self, to, subject="/O=Acme/CN=broker", days=90, extensions="leaf", starts_in_s=0):
         """A new key and its certificate in one PEM file, which replaces the old one at once; its serial
         number, as Python's ssl writes it."""
         self.serial += 1
@@ -62,8 +67,8 @@ class Authority:
         with tempfile.TemporaryDirectory() as d:
             Path(d, "index").touch()
             Path(d, "serial").write_text(f"{self.serial:08X}\n")
-            openssl("ca", "-batch", "-notext", "-preserveDN", "-config", self.conf, "-name", "signing", "-extensions", "leaf",
-                    "-cert", self.pem, "-keyfile", self.key, "-startdate", format_date(min(days - 1, 0)),
+            openssl("ca", "-batch", "-notext", "-preserveDN", "-config", self.conf, "-name", "signing", "-extensions", extensions,
+                    "-cert", self.pem, "-keyfile", self.key, "-startdate", format_date(min(days - 1, starts_in_s / 86400)),
                     "-enddate", format_date(days), "-in", request, "-out", cert, cwd=d)
         with open(to + ".new", "wb") as out:
             for part in (key, cert):
@@ -74,3 +79,12 @@ class Authority:
 
     def pkcs12(self, pem, to, password):
         openssl("pkcs12", "-export", "-in", pem, "-out", to, "-passout", f"pass:{password}")
+
+    def revoke(self, pem, to):
+        """Writes a revocation list that names the certificate in `pem`."""
+        with tempfile.TemporaryDirectory() as d:
+            Path(d, "index").touch()
+            signing = ("ca", "-config", self.conf, "-name", "signing", "-cert", self.pem, "-keyfile", self.key)
+            openssl(*signing, "-revoke", pem, cwd=d)
+            openssl(*signing, "-gencrl", "-crldays", "7", "-out", to + ".new", cwd=d)
+        os.replace(to + ".new", to)

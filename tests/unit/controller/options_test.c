@@ -153,7 +153,7 @@ TEST(each_mistake_has_a_sentence)
 		  "listeners: 'C://:x' does not end in a port: write host:port" },
 		{ "node.id=1\nmetadata.log.dir=/m\nlisteners=SSL://:1\n",
 		  "listeners: 'SSL://:1' speaks TLS and has no certificate: set "
-		  "ssl.keystore.location to a PEM or PKCS12 file" },
+		  "ssl.keystore.location to a PEM, PKCS12 or JKS file" },
 		{ "node.id=1\nmetadata.log.dir=/m\nlisteners=PLAINTEXT://:1,X://:2\n",
 		  "no listener for the controller: set listeners=CONTROLLER://host:port" },
 	};

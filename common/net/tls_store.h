@@ -1,0 +1,45 @@
+/* tls_store.h - the contents of one key store, trust store or revocation list, and the readers of
+ * their formats.  A reader adds what it finds to the store; after an error `why` has a sentence. */
+#pragma once
+#include "common/base/text.h"
+
+#include <openssl/x509.h>
+
+#define STORE_KEYS_MAX 16
+
+struct store {
+	const char *option;    /* for messages */
+	struct str file;       /* null: the option holds the PEM text itself */
+	struct str password, key_password;
+	bool wants_keys; /* false: private keys are skipped, so they need no password */
+	EVP_PKEY *keys[STORE_KEYS_MAX];
+	int n_keys;
+	STACK_OF(X509) *certs;
+	STACK_OF(X509_CRL) *crls;
+	struct text *why;
+};
+
+/* Recognizes the format by its first bytes: files from Java are often named for another one. */
+must_check enum err store_parse(struct store *, struct str bytes);
+void store_fini(struct store *);
+
+must_check enum err store_parse_pem(struct store *, struct str bytes);
+must_check enum err store_parse_jks(struct store *, struct str bytes);
+/* ERR_UNSUPPORTED, without a message: the bytes are not PKCS12. */
+must_check enum err store_parse_pkcs12(struct store *, struct str bytes);
+
+/* These take over the reference. */
+must_check enum err store_add_key(struct store *, EVP_PKEY *);
+void store_add_cert(struct store *, X509 *);
+void store_add_crl(struct store *, X509_CRL *);
+void store_add_pkcs7(struct store *, PKCS7 *);
+
+/* Each writes the option, the file and the cause to `why`, and returns ERR_INVALID. */
+enum err store_refuse(const struct store *, const char *cause);
+enum err store_refuse_password(const struct store *);
+enum err store_refuse_key_password(const struct store *);
+
+/* Makes the ciphers of older Java and OpenSSL available for decrypting files. */
+void store_load_legacy_ciphers(void);
+/* After a failed decryption: true, with a message, if OpenSSL lacks the cipher. */
+bool store_lacks_cipher(const struct store *);
