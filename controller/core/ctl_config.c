@@ -5,9 +5,11 @@
  * result is checked against the rows of topic_conf, and only differences become records. */
 #include <stdio.h>
 
+#include "common/base/placeholder.h"
 #include "common/base/text.h"
 #include "common/meta/dynamic_conf.h"
 #include "common/meta/group_conf.h"
+#include "common/meta/kafka_options.h"
 #include "common/meta/tls_options.h"
 #include "controller/core/ctl_internal.h"
 #include "controller/core/decide.h"
@@ -16,6 +18,10 @@
 #define OVERRIDES_MAX 256
 #define GROUPS_MAX 10000
 #define MIN_ISR "min.insync.replicas"
+#define NO_PLACEHOLDERS                                                                            \
+	"%.255s has a placeholder ${PROVIDER:...}, which is resolved only when a node starts: "    \
+	"give "                                                                                    \
+	"the value itself, or set the option in the node's file."
 
 struct override {
 	struct str name, value; /* value null: removed */
@@ -265,6 +271,10 @@ static bool apply_op(struct edit *e, const Weir__AlterConfig *op)
 			     TEXT_MAX);
 		return false;
 	}
+	if (op->op != WEIR__CONFIG_OP__CONFIG_SUBTRACT && placeholder_is_in(str_of(op->value))) {
+		e->why = WHY(KERR_INVALID_CONFIG, NO_PLACEHOLDERS, op->name);
+		return false;
+	}
 	if (op->op == WEIR__CONFIG_OP__CONFIG_SET) {
 		o->value = str_of(op->value);
 		return true;
@@ -336,7 +346,7 @@ static enum err check_value(const struct edit *e, const struct conf_row *row,
 	bool is_own = e->topic == NULL && row == dynamic_conf_row(o->name);
 
 	if (is_own)
-		return conf_check(row, o->value, why, cap);
+		return dynamic_conf_check(row, o->value, why, cap);
 	if (row != NULL && topic_conf_is_shared(row) && e->topic == NULL && e->m->name[0] != 0) {
 		snprintf(why, cap,
 			 "%s must be the same on every broker: set it for a topic, or as the "
@@ -433,11 +443,14 @@ static struct kerr_why check_touched(struct edit *e)
 		if (row == NULL && e->topic == NULL) {
 			if (!dynamic_conf_is_kept(e->v[i].name, &excuse))
 				return WHY(KERR_INVALID_REQUEST,
-					   "%.*s cannot change while brokers run: set it in each "
-					   "broker's file and restart",
-					   (int)e->v[i].name.n, e->v[i].name.at);
+					   "%.*s cannot change while brokers run: %s",
+					   (int)e->v[i].name.n, e->v[i].name.at, excuse);
 			idle = e->v[i].name;
 			continue;
+		}
+		if (e->topic == NULL && row->is_idle) {
+			idle = e->v[i].name;
+			excuse = kafka_option_find(idle)->why;
 		}
 		if (check_value(e, row, &e->v[i], text, sizeof(text)) != ERR_OK)
 			return WHY(KERR_INVALID_CONFIG, "%s", text);
@@ -503,6 +516,8 @@ struct kerr_why check_configs(struct ctl_result *r, Weir__Config *const *v, size
 			return because(r, KERR_INVALID_CONFIG,
 				       "The value of %.*s has more than %d bytes.", NAME_MAX,
 				       v[i]->name, TEXT_MAX);
+		if (placeholder_is_in(str_of(v[i]->value)))
+			return because(r, KERR_INVALID_CONFIG, NO_PLACEHOLDERS, v[i]->name);
 		if (topic_conf_check(str_of(v[i]->name), str_of(v[i]->value), text, sizeof(text)) !=
 		    ERR_OK)
 			return because(r, KERR_INVALID_CONFIG, "%s", text);
@@ -518,6 +533,16 @@ char *config_warning(struct ctl_result *r, const struct topic_conf *c, int32_t r
 			       "min.insync.replicas is %d but the topic has %d replica(s): a "
 			       "write with acks=all needs only those, and all of them.",
 			       c->min_insync_replicas, replication_factor);
+	for (int i = 0; i < topic_conf_n_rows; i++) {
+		const struct conf_row *row = &topic_conf_rows[i];
+		const char *excuse;
+		char tmp[32];
+
+		if (row->is_idle &&
+		    (excuse = topic_conf_explain_idle(str_of(row->name),
+						      topic_conf_text(c, row, tmp, sizeof(tmp)))))
+			return zprintf(r, "%s is kept, but has no effect: %s", row->name, excuse);
+	}
 	return NULL;
 }
 

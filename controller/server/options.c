@@ -2,16 +2,19 @@
  *
  * Two kinds of row: `own` has an effect here; the topic configs under their broker names are the
  * defaults of new topics.  What else Kafka has is in common/meta/kafka_options.c: brokers' options
- * are accepted in silence, because operators keep one server.properties for everything. */
+ * draw a warning only if process.roles says that no broker reads the file. */
 #include "controller/server/options.h"
 
 #include <stdio.h>
 
 #include "common/base/log_level.h"
+#include "common/base/redact.h"
 #include "common/base/text.h"
 #include "common/env/address.h"
 #include "common/env/options_file.h"
 #include "common/meta/kafka_options.h"
+#include "common/rpc/node_login.h"
+#include "controller/server/listener_sasl.h"
 
 #define AT(f) offsetof(struct options, f)
 #define HEARTBEATS 8 /* of the active controller, within the time after which it counts as gone */
@@ -42,6 +45,8 @@
 static const struct conf_row own[] = {
 	NUMBER("node.id", "controller.id", CONF_I32, node_id, 0, INT32_MAX, NULL,
 	       "This node's number; required."),
+	LIST("process.roles", NULL, process_roles, "",
+	     "With controller alone, options that only brokers read draw a warning."),
 	LIST("listeners", NULL, listeners, "",
 	     "Where to listen: NAME://host:port, of several the one that "
 	     "controller.listener.names says."),
@@ -77,6 +82,16 @@ static const struct conf_row own[] = {
 	FLAG("cluster.secret.required", secret_required, "true",
 	     "Whether nodes without the secret are turned away; false while it is brought into a "
 	     "running cluster."),
+	STRING("sasl.mechanism.controller.protocol", NULL, sasl.mechanism, "SCRAM-SHA-256",
+	       NODE_LOGIN_MECHANISM_DOC),
+	STRING("sasl.jaas.config", NULL, sasl.jaas, "",
+	       "With SASL on the listener: the username and password of the nodes.",
+	       .is_scoped = true, .is_secret = true),
+	STRING(JAAS_FILE_OPTION, NULL, sasl.jaas_path, "", JAAS_FILE_DOC),
+	STRING("authorizer.class.name", NULL, sasl.authorizer, "",
+	       "With SASL on the listener: if set, further PLAIN users must be in super.users."),
+	STRING("super.users", NULL, sasl.super_users, "",
+	       "With SASL on the listener: the PLAIN users that may act as nodes."),
 	STRING("cluster.admin.file", NULL, admin_file, "",
 	       "A client's properties with the first user of a cluster that has none. The active "
 	       "controller writes it, with a password of chance, where it is missing."),
@@ -150,12 +165,13 @@ void options_init(struct options *o)
 	conf_ask(o->store, judge);
 }
 
-/* Whether the file is a broker's, too, makes no difference to a controller. */
 static enum conf_verdict judge(const void *options, struct str key, struct str value, char *why,
 			       size_t cap)
 {
-	(void)options;
-	return kafka_option_judge(KAFKA_CONTROLLER, true, key, value, why, cap);
+	struct str roles = ((const struct options *)options)->process_roles;
+	bool is_shared = roles.n == 0 || address_names(roles, STR("broker"));
+
+	return kafka_option_judge(KAFKA_CONTROLLER, is_shared, key, value, why, cap);
 }
 
 void options_fini(struct options *o)
@@ -166,7 +182,7 @@ void options_fini(struct options *o)
 
 enum err options_load(struct options *o, const char *path, char *why, size_t cap)
 {
-	return options_file_read(o->store, path, why, cap);
+	return options_file_load(o->store, &(struct server_arguments){ .path = path }, why, cap);
 }
 
 enum err options_override(struct options *o, const char *assignment, char *why, size_t cap)
@@ -184,7 +200,8 @@ enum err options_override(struct options *o, const char *assignment, char *why, 
 void options_print(const struct options *o)
 {
 	for (int i = 0; i < o->n_rows; i++) {
-		struct str v = conf_shown(o->store, &o->rows[i]);
+		struct str v = redact_option(o->rows[i].name, o->rows[i].alias,
+					     conf_shown(o->store, &o->rows[i]));
 
 		if (!str_null(v))
 			printf("# %s\n%s=%.*s\n", o->rows[i].doc, o->rows[i].name, (int)v.n, v.at);
@@ -237,7 +254,8 @@ enum err options_resolve(struct options *o, struct resolved *out, char *why, siz
 			    .election_ms = o->election_ms,
 			    .heartbeat_ms = i64_max(1, o->election_ms / HEARTBEATS) },
 	};
-	if (find_listener(o, out, why, cap) != ERR_OK || find_http(o, out, why, cap) != ERR_OK)
+	if (find_listener(o, out, why, cap) != ERR_OK || find_http(o, out, why, cap) != ERR_OK ||
+	    listener_sasl_resolve(o, out, why, cap) != ERR_OK)
 		return ERR_INVALID;
 	return find_servers(o, out, why, cap);
 }
@@ -366,9 +384,6 @@ static const char *refuse_protocol(const struct options *o, struct str name)
 	bool is_said =
 		protocol.at != name.at || address_names(STR("SSL,SASL_PLAINTEXT,SASL_SSL"), name);
 
-	if (address_has_login(protocol))
-		return "has SASL, which controllers do not speak: their protocol may be SSL or "
-		       "PLAINTEXT";
 	return is_said ? address_refuse_protocol(protocol) : NULL;
 }
 
@@ -389,9 +404,13 @@ static const char *take_tls(const struct options *o, struct str name, struct res
 {
 	struct options of_listener = *o;
 
+	out->listener_name = name;
 	out->has_tls = address_has_tls(address_protocol(o->security_map, name));
 	if (!out->has_tls)
 		return NULL;
+	/* As in Kafka, only the listener's own ssl.client.auth counts for SASL_SSL. */
+	if (address_has_login(address_protocol(o->security_map, name)))
+		of_listener.tls.client_auth = TLS_AUTH_NONE;
 	conf_scoped(o->store, name, &of_listener);
 	out->tls = of_listener.tls;
 	return tls_conf_lack(&out->tls);

@@ -6,6 +6,7 @@
 #include "controller/server/node.h"
 
 struct options {
+	struct str process_roles;
 	int32_t node_id;
 	struct str listeners, security_map, controller_names, quorum_voters, quorum_servers;
 	struct str metadata_dir, log_dirs, cluster_id, log_level, secret_file, admin_file;
@@ -16,6 +17,9 @@ struct options {
 	int32_t num_partitions, replication_factor, min_insync;
 	struct topic_conf topic;
 	struct tls_conf tls; /* of listeners that say nothing of their own */
+	struct {
+		struct str mechanism, jaas, jaas_path, super_users, authorizer;
+	} sasl; /* listener_sasl.h */
 	/* private */
 	struct conf_row *rows;
 	int n_rows;
@@ -33,6 +37,7 @@ struct resolved {
 	struct peer_addr listen, http; /* http.port -1: none */
 	struct tls_conf tls;
 	bool has_tls;
+	struct str listener_name;
 	char dir[2048];
 	struct node_options node;
 };
