@@ -29,6 +29,7 @@ struct broker {
 	struct token_keys *token_keys[BROKER_LISTENERS_MAX]; /* the same; NULL: no OAUTHBEARER */
 	/* By listener, NULL where it is in the clear; the last is for controllers. */
 	struct tls_context *tls[BROKER_LISTENERS_MAX + 1];
+	struct tls_overrides *tls_overrides; /* shard 0's; NULL: the env has no TLS */
 	struct uuid incarnation; /* random per start */
 	struct history_position seen_at_start; /* of the metadata, as the log directories say */
 	_Atomic bool is_isolated; /* cut off from the cluster: isolation.h */
@@ -46,6 +47,7 @@ struct broker {
 	struct throttle scrub_throttle;
 	struct compacting *compacting; /* shard 0's */
 	struct outlook *outlook;       /* the same */
+	struct client_report *client_report; /* condition.h; NULL in tests of less than a broker */
 	struct agreement agreement;
 	struct trash *trash;           /* the same, but for what trash.h allows; NULL: none */
 	/* Called once on shard 0, when no log directory is left to work with; NULL: nobody

@@ -10,6 +10,7 @@
 #include "common/meta/dynamic_conf.h"
 #include "common/meta/group_conf.h"
 #include "common/meta/kafka_options.h"
+#include "common/meta/tls_options.h"
 #include "controller/core/ctl_internal.h"
 #include "controller/core/decide.h"
 
@@ -430,6 +431,15 @@ static struct kerr_why check_touched(struct edit *e)
 
 		if (!e->v[i].is_touched || str_null(e->v[i].value))
 			continue;
+		if (e->topic == NULL && tls_option_is_named(e->v[i].name)) {
+			const char *wrong =
+				tls_option_refuse(e->v[i].name, e->v[i].value, !is_of_cluster(e));
+
+			if (wrong != NULL)
+				return WHY(KERR_INVALID_REQUEST, "%.*s %s", (int)e->v[i].name.n,
+					   e->v[i].name.at, wrong);
+			continue;
+		}
 		if (row == NULL && e->topic == NULL) {
 			if (!dynamic_conf_is_kept(e->v[i].name, &excuse))
 				return WHY(KERR_INVALID_REQUEST,
@@ -520,8 +530,8 @@ char *config_warning(struct ctl_result *r, const struct topic_conf *c, int32_t r
 {
 	if (c->min_insync_replicas > replication_factor)
 		return zprintf(r,
-			       "min.insync.replicas is %d but the topic has %d replica(s): every "
-			       "write with acks=all will be refused.",
+			       "min.insync.replicas is %d but the topic has %d replica(s): a "
+			       "write with acks=all needs only those, and all of them.",
 			       c->min_insync_replicas, replication_factor);
 	for (int i = 0; i < topic_conf_n_rows; i++) {
 		const struct conf_row *row = &topic_conf_rows[i];
