@@ -189,7 +189,7 @@ bool prove_take(struct rpc *r, enum rpc_kind kind, uint64_t id, const ProtobufCM
 		return false;
 	if (r->prove->proof.secret.is_sasl) {
 		tell(r, "turned away: it did not authenticate", PROOF_SASL_NEEDS);
-		turn_away(r, kind == RPC_CALL ? id : 0, PROOF_SASL_NEEDS);
+		turn_away(r, kind == RPC_CALL ? id : 0, q, PROOF_SASL_NEEDS);
 		return true;
 	}
 	tell(r, "turned away: it came without the cluster's secret",
