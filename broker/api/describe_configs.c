@@ -7,6 +7,7 @@
 #include "broker/api/topic_names.h"
 #include "common/base/text.h"
 #include "common/meta/kafka_options.h"
+#include "common/meta/tls_options.h"
 #include "kafka/describe_configs.h"
 #include "kafka/list_config_resources.h"
 
@@ -217,7 +218,9 @@ static void document(struct req *q, const struct conf_row *row, int8_t source,
 		return;
 	}
 	if (!row)
-		row = dynamic_conf_row(c->name); /* a listener's limit */
+		row = dynamic_conf_row(c->name);  /* a listener's limit */
+	if (tls_option_is_named(c->name) && !row) /* a listener's store */
+		return;
 	if (row && row->dynamic) {
 		c->documentation = in->include_documentation ? str_of(row->doc) : c->documentation;
 		return;

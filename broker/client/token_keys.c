@@ -181,7 +181,9 @@ static void begin(void *arg)
  * be able to speak for the provider. */
 static enum err open_tls(struct token_keys *k, struct str jaas, char *why, size_t cap)
 {
-	struct tls_conf c = { .identification = STR("https"), .principal_rules = STR("DEFAULT") };
+	struct tls_conf c = { .identification = STR("https"),
+			      .principal_rules = STR("DEFAULT"),
+			      .is_client_only = true };
 	struct jaas j;
 
 	if (jaas.n > 0 && !jaas_read(&k->mem, jaas, &j)) {
@@ -238,6 +240,11 @@ void token_keys_start(struct token_keys *k)
 {
 	if (k)
 		begin(k);
+}
+
+struct tls_context *token_keys_get_trust(const struct token_keys *k)
+{
+	return k ? k->trust : NULL;
 }
 
 void token_keys_stop(struct token_keys *k)

@@ -15,6 +15,7 @@ must_check enum err token_keys_open(struct env *, const struct download_ops *,
 				    size_t cap);
 /* NULL is fine for these three. */
 void token_keys_start(struct token_keys *);
+struct tls_context *token_keys_get_trust(const struct token_keys *); /* NULL: there is no URL */
 void token_keys_stop(struct token_keys *); /* wakes who waits */
 void token_keys_free(struct token_keys *); /* when the loops have ended */
 

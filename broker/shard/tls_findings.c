@@ -8,6 +8,15 @@
 
 #define CONTEXTS (TLS_TO_CONTROLLERS + 1)
 
+struct report {
+	struct arena *mem;
+	Weir__NodeFindings *findings;
+	int32_t broker_id;
+	int64_t now_ms;
+	struct tls_status *statuses; /* n have been reported; the next is filled by the caller */
+	int n;
+};
+
 static void drop_if_same(struct tls_expiry *x, const struct tls_expiry *reported)
 {
 	if (x->at_ms == reported->at_ms && strcmp(x->subject, reported->subject) == 0)
@@ -36,18 +45,32 @@ static void fill_old_fields(Weir__BrokerCondition *m, const struct tls_expiry *o
 	m->certificate_of = (char *)(uintptr_t)listener.at;
 }
 
+static void add_problems(struct report *r, const char *of)
+{
+	struct tls_problem problems[TLS_PROBLEMS_MAX];
+	struct tls_status *s = &r->statuses[r->n];
+	int n;
+
+	for (int i = 0; i < r->n; i++)
+		drop_repeats(s, &r->statuses[i]);
+	r->n++;
+	findings_add(r->mem, r->findings, CHECK_CERTIFICATES, GRADE_OK, TLS_NO_PROBLEM);
+	n = tls_status_problems(r->mem, s, of, r->now_ms, problems);
+	for (int i = 0; i < n; i++)
+		findings_add(r->mem, r->findings, CHECK_CERTIFICATES,
+			     problems[i].is_critical ? GRADE_CRITICAL : GRADE_WARNING,
+			     "broker %d: %s", r->broker_id, problems[i].text.at);
+}
+
 void tls_findings_fill(Weir__BrokerCondition *m, const struct broker *b, struct arena *mem)
 {
 	struct env *env = b->shards[0]->env;
-	int64_t now_ms = env_wall_ms(env);
-	struct tls_status all[CONTEXTS];
-	int n_reported = 0;
+	struct tls_status statuses[CONTEXTS + BROKER_LISTENERS_MAX];
+	struct report r = { mem, m->findings, b->conf->node_id, env_wall_ms(env), statuses, 0 };
 
 	for (int i = 0; i < CONTEXTS; i++) {
-		struct tls_problem problems[TLS_PROBLEMS_MAX];
-		struct tls_status *s = &all[n_reported];
+		struct tls_status *s = &statuses[r.n];
 		struct str name;
-		int n;
 
 		if (!b->tls[i])
 			continue;
@@ -55,17 +78,13 @@ void tls_findings_fill(Weir__BrokerCondition *m, const struct broker *b, struct 
 		env->peers->tls->status(b->tls[i], s);
 		if (tls_overrides_refusal(b, i)[0])
 			snprintf(s->refusal, sizeof(s->refusal), "%s", tls_overrides_refusal(b, i));
-		fill_old_fields(m, &s->own, now_ms, name);
-		for (int k = 0; k < n_reported; k++)
-			drop_repeats(s, &all[k]);
-		if (n_reported++ == 0)
-			findings_add(mem, m->findings, CHECK_CERTIFICATES, GRADE_OK,
-				     TLS_NO_PROBLEM);
-		n = tls_status_problems(mem, s, arena_printf(mem, "its listener %s", name.at).at,
-					now_ms, problems);
-		for (int k = 0; k < n; k++)
-			findings_add(mem, m->findings, CHECK_CERTIFICATES,
-				     problems[k].is_critical ? GRADE_CRITICAL : GRADE_WARNING,
-				     "broker %d: %s", b->conf->node_id, problems[k].text.at);
+		fill_old_fields(m, &s->own, r.now_ms, name);
+		add_problems(&r, arena_printf(mem, "its listener %s", name.at).at);
+	}
+	for (int i = 0; i < BROKER_LISTENERS_MAX; i++) {
+		if (!b->token_trust[i])
+			continue;
+		env->peers->tls->status(b->token_trust[i], &statuses[r.n]);
+		add_problems(&r, "its identity provider");
 	}
 }

@@ -10,6 +10,7 @@
 #include "broker/shard/dirs.h"
 #include "broker/shard/shard.h"
 #include "common/base/log.h"
+#include "common/base/placeholder.h"
 #include "common/crypto/cipher.h"
 #include "common/crypto/crypto.h"
 #include "common/env/address.h"
@@ -303,6 +304,11 @@ static void take_change(struct tls_overrides *o, struct tls_task *t, Weir__Alter
 	if (is_set && i < 0 && has_any_tls(o->broker))
 		snprintf(t->why, sizeof(t->why), "%s: this broker has no listener %.*s with TLS",
 			 c->name, (int)listener.n, listener.at);
+	else if (is_set && placeholder_is_in(value)) /* the controller cannot see it in a secret */
+		snprintf(t->why, sizeof(t->why),
+			 "%s has a placeholder ${PROVIDER:...}, which is resolved only in the "
+			 "broker's file: give the value itself",
+			 c->name);
 	else if (is_set && tls_option_is_secret(option) && value.n > VALUE_MAX)
 		snprintf(t->why, sizeof(t->why), "%s has more than %d bytes: use a file", c->name,
 			 VALUE_MAX);

@@ -494,6 +494,7 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("log.scrub.interval.ms", "", DYNAMIC),
 	BROKER("log.trash.retention.ms", "", DYNAMIC),
 	BROKER("replica.fetch.sparse.partitions", ""),
+	BROKER("ssl.crl.location", "", DYNAMIC),
 	BROKER("ssl.kernel.enable", ""),
 	BROKER("super.users", ""),
 	/* Earlier versions of Kafka, and options that it reads without defining them */

@@ -79,7 +79,8 @@ static void find_in_chain(const struct tls_keys *k, struct tls_status *out)
 static void find_in_trusted(const struct tls_version *v, bool shows_own, int64_t now_ms,
 			    struct tls_status *out)
 {
-	bool verifies_peers = v->conf.connects_to_nodes || v->conf.client_auth != TLS_AUTH_NONE;
+	bool verifies_peers = v->conf.connects_to_nodes || v->conf.is_client_only ||
+			      v->conf.client_auth != TLS_AUTH_NONE;
 
 	for (int i = 0; i < sk_X509_num(v->keys.trusted); i++) {
 		X509 *x = sk_X509_value(v->keys.trusted, i);

@@ -196,10 +196,10 @@ static enum err read_blocks(struct store *s, const char *at, const char *end)
 			break;
 		label = begin + strlen(DASHES "BEGIN ");
 		dashes = find_text(label, end, DASHES);
-		at = dashes ? dashes + strlen(DASHES) : end;
-		tail = find_text(at, end, DASHES "END ");
+		tail = dashes ? find_text(dashes + strlen(DASHES), end, DASHES "END ") : NULL;
 		if (!tail || dashes - label > LABEL_MAX || find_text(dashes, tail, DASHES "BEGIN "))
 			return store_refuse(s, "has a PEM block that is damaged or truncated");
+		at = dashes + strlen(DASHES);
 		e = read_block(s, (struct block){ { label, (size_t)(dashes - label) },
 						  { at, (size_t)(tail - at) } });
 		at = tail + strlen(DASHES "END ");

@@ -176,7 +176,8 @@ static bool has_prefix(struct str s, struct str prefix)
 	return s.n >= prefix.n && memcmp(s.at, prefix.at, prefix.n) == 0;
 }
 
-enum err store_parse(struct store *s, struct str bytes)
+/* Recognizes the format by its first bytes: files from Java are often named for another one. */
+static enum err parse_file(struct store *s, struct str bytes)
 {
 	enum err e;
 
@@ -226,7 +227,7 @@ static enum err load_file(struct store *s)
 	bytes = mem_alloc((size_t)st.st_size + 1);
 	n = fread(bytes, 1, (size_t)st.st_size, f);
 	e = ferror(f) ? refuse_unreadable(s, strerror(errno))
-		      : store_parse(s, (struct str){ bytes, n });
+		      : parse_file(s, (struct str){ bytes, n });
 	(void)fclose(f);
 	OPENSSL_cleanse(bytes, n);
 	mem_free(bytes);

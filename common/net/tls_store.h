@@ -19,8 +19,6 @@ struct store {
 	struct text *why;
 };
 
-/* Recognizes the format by its first bytes: files from Java are often named for another one. */
-must_check enum err store_parse(struct store *, struct str bytes);
 void store_fini(struct store *);
 
 must_check enum err store_parse_pem(struct store *, struct str bytes);

@@ -69,6 +69,7 @@ def altering_a_listeners_configs_rotates_its_certificate() -> None:
         expect_refusal(c, "No such file", "brokers/1", f"{location}.typo")
         expect_refusal(c, "ssl.keystore.password is not set", "brokers/1", location)
         expect_refusal(c, "must be PEM, PKCS12 or JKS", "brokers/1", f"{OUTSIDE}keystore.type=P12")
+        expect_refusal(c, "placeholder", "brokers/1", OUTSIDE + "keystore.password=${env:PASSWORD}")
         expect_refusal(c, "no listener outsde", "brokers/1", location.replace("outside", "outsde"))
         expect_refusal(c, "only for one listener", "brokers/1", f"ssl.keystore.location={p12}")
         expect_refusal(c, "only for one broker", "brokers/", location)

@@ -130,7 +130,7 @@ def keys_come_and_go_without_a_restart():
 @test
 def keys_come_from_a_web_server_that_is_trusted():
     with Tokens() as c:
-        ca = Authority(c.dir)
+        ca = Authority(c.dir, days=20)
         ca.issue(ca.path("site.pem"))
         with Site(c.provider, ca.path("site.pem")) as site:
             c.restart_with(f"sasl.oauthbearer.jwks.endpoint.url={site.url}", f"ssl.truststore.location={ca.pem}")
@@ -144,6 +144,8 @@ def keys_come_from_a_web_server_that_is_trusted():
                 c.says("does not match")
             c.restart_with(f"sasl.oauthbearer.jwks.endpoint.url={site.url}", trusting(ca.pem))
             expect_eq(verdict(c.offer("first")), "in", "with its authority")
+            wait_for(lambda: "CN=ca of its identity provider ends" in c.weir("cluster", "check", check=False).stdout,
+                     20, "a warning about the provider's CA")
             c.provider.add("second")
             expect_eq(verdict(c.offer("second")), "in", "the first token of a new key")
             asked = site.asked

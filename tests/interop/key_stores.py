@@ -35,8 +35,8 @@ def kafka_configs_rotates_to_a_jks_store() -> None:
         stores = [f"keystore.location={jks}", f"keystore.password={STORE_PASSWORD}", f"truststore.location={jks}",
                   f"key.password={KEY_PASSWORD}"]
         Path(client).write_text("security.protocol=SSL\n" + "".join(f"ssl.{line}\n" for line in stores))
-        configs = (*JAVA, "kafka.admin.ConfigCommand", "--bootstrap-server", c.outside(), "--command-config", client,
-                   "--entity-type", "brokers", "--entity-name", "1")
+        configs = (*JAVA, "org.apache.kafka.tools.ConfigCommand", "--bootstrap-server", c.outside(),
+                   "--command-config", client, "--entity-type", "brokers", "--entity-name", "1")
 
         done = run(*configs, "--alter", "--add-config", ",".join(OUTSIDE + line for line in stores[:-1]))
         expect(done.returncode != 0 and "set ssl.key.password" in done.stderr, done.stdout + done.stderr)
