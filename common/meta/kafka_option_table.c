@@ -464,7 +464,7 @@ const struct kafka_option kafka_broker_options[] = {
 	CONTROLLER("unclean.leader.election.interval.ms", "300000"),
 	IGNORED("unstable.api.versions.enable", "false", UNSTABLE),
 	IGNORED("unstable.feature.versions.enable", "false", UNSTABLE),
-	/* Weir's own */
+	/* Weir's own, and the two that Kafka's authorizer defines */
 	BROKER("admin.listeners", ""),
 	BROKER("allow.everyone.if.no.acl.found", ""),
 	BROKER("authorizer.report.only", ""),
