@@ -14,7 +14,6 @@
 #define IN_LINE_MS 50    /* an id that stands still for longer holds no others up */
 #define AGAIN_MS 100     /* a record that could not be written */
 #define LOOK_MS 1000     /* for transactions that are open for too long */
-#define EXPIRY_LOOK_MS 600000
 #define EXPIRED_MAX 1000 /* at a look: their records go out in one batch */
 
 static struct txn_work *work_of(struct coord_txn *);
@@ -361,7 +360,11 @@ void coord_txn_ended(struct coord_txn *t)
 {
 	const struct coord_ask *a = LIST_FIRST(&t->work->asks, struct coord_ask, node);
 	struct txn_answer next = txn_complete(&t->core, env_wall_ms(t->at->env));
+	struct counts *counts = &t->at->p->shard->counts;
 
+	metric_add(t->core.now.state == TXN_PREPARE_COMMIT ? &counts->txns_committed
+							   : &counts->txns_aborted,
+		   1);
 	if (!a || ((const struct txn_question *)a->in)->kind != TXN_ASK_ADD) {
 		write_next(t, &next, NULL);
 		return;
@@ -458,6 +461,7 @@ static void on_look(void *arg)
 			 F_STR("id", coord_txn_id(w->of)),
 			 F_I64("timeout_ms", w->of->core.now.timeout_ms),
 			 F_I64("producer_id", w->of->core.now.producer_id));
+		metric_add(&c->p->shard->counts.txns_timed_out, 1);
 		write_next(w->of, &d, NULL);
 	}
 	if (env_mono_ms(c->env) >= c->next_expiry_ms && discard_is_allowed(c->p, DISCARD_EXPIRED))
@@ -470,7 +474,7 @@ static void look_for_expired(struct coord *c)
 	int64_t before_ms = env_wall_ms(c->env) - c->p->shard->retention.v[RETENTION_TXN_ID_MS];
 	int n = 0;
 
-	c->next_expiry_ms = env_mono_ms(c->env) + EXPIRY_LOOK_MS;
+	c->next_expiry_ms = env_mono_ms(c->env) + c->p->shard->broker->conf->txn_id_check_ms;
 	STRMAP_FOR (slot, &c->txns) {
 		struct coord_txn *t = slot->value;
 		if (t->work || t->core.now.updated_ms > before_ms)

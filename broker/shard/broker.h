@@ -29,6 +29,8 @@ struct broker {
 	struct token_keys *token_keys[BROKER_LISTENERS_MAX]; /* the same; NULL: no OAUTHBEARER */
 	/* By listener, NULL where it is in the clear; the last is for controllers. */
 	struct tls_context *tls[BROKER_LISTENERS_MAX + 1];
+	struct tls_context *token_trust[BROKER_LISTENERS_MAX]; /* of token_keys; NULL: none */
+	struct tls_overrides *tls_overrides; /* shard 0's; NULL: the env has no TLS */
 	struct uuid incarnation; /* random per start */
 	struct history_position seen_at_start; /* of the metadata, as the log directories say */
 	_Atomic bool is_isolated; /* cut off from the cluster: isolation.h */
@@ -46,6 +48,7 @@ struct broker {
 	struct throttle scrub_throttle;
 	struct compacting *compacting; /* shard 0's */
 	struct outlook *outlook;       /* the same */
+	struct client_report *client_report; /* condition.h; NULL in tests of less than a broker */
 	struct agreement agreement;
 	struct trash *trash;           /* the same, but for what trash.h allows; NULL: none */
 	/* Called once on shard 0, when no log directory is left to work with; NULL: nobody
@@ -62,6 +65,8 @@ struct broker {
 	_Atomic int64_t dropped_ms; /* when a partition was dropped last; 0: never */
 	/* The offset checkpoints on disk are of then, or later; 0: of an earlier process. */
 	_Atomic int64_t checkpointed_ms;
+	/* The active controller's defaults for new topics; 0: it has not sent them. */
+	_Atomic int32_t default_partitions, default_replication_factor;
 	_Atomic int64_t n_changes; /* of partitions that came, went or got another role */
 	struct checkpoints *checkpoints; /* shard 0's; NULL in tests of less than a broker */
 };

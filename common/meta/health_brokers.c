@@ -161,6 +161,7 @@ static void look_at_rot(struct survey *s, int32_t broker, const Weir__BrokerCond
 	}
 }
 
+/* For brokers of older versions, which report no findings. */
 static void look_at_certificate(struct survey *s, int32_t broker, const Weir__BrokerCondition *c)
 {
 	struct finding *f = &s->certificates;
@@ -168,7 +169,7 @@ static void look_at_certificate(struct survey *s, int32_t broker, const Weir__Br
 	int64_t left_ms = c->certificate_left_ms;
 	const char *when;
 
-	if (!c->has_certificate_left_ms)
+	if (!c->has_certificate_left_ms || findings_get(c->findings, CHECK_CERTIFICATES))
 		return;
 	if (left_ms >= CERTIFICATE_SOON_MS) {
 		f->detail = f->detail ? f->detail : "none ends within 30 days";
@@ -262,6 +263,9 @@ static void judge_room(struct survey *s)
 					 words_of_duration(s->mem, s->full_in_ms))
 				    .at;
 	}
+	/* `cluster health` names a silent broker already. */
+	f->is_of_brokers =
+		s->worst_percent >= DISK_FILLING_PERCENT || s->full_in_ms < DISK_FULL_SOON_MS;
 }
 
 /* ---- racks ----------------------------------------------------------------------------------- */
@@ -317,7 +321,8 @@ static void judge_racks(struct arena *mem, const struct health_facts *v, struct 
 	health_find(h, f);
 }
 
-void health_of_brokers(struct arena *mem, const struct health_facts *v, struct health *h)
+void health_of_brokers(struct arena *mem, const struct health_facts *v,
+		       const Weir__NodeFindings *reported, struct health *h)
 {
 	struct finding clocks = health_of_clocks(mem, v->controller);
 	struct finding defaults = health_of_defaults(mem, v->image);
@@ -330,6 +335,7 @@ void health_of_brokers(struct arena *mem, const struct health_facts *v, struct h
 	health_find(h, s.doors);
 	health_find(h, s.compaction);
 	health_find(h, s.rot);
+	finding_add_reported(mem, &s.certificates, reported, CHECK_CERTIFICATES);
 	if (s.certificates.detail)
 		health_find(h, s.certificates);
 	if (clocks.detail)

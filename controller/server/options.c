@@ -2,12 +2,13 @@
  *
  * Two kinds of row: `own` has an effect here; the topic configs under their broker names are the
  * defaults of new topics.  What else Kafka has is in common/meta/kafka_options.c: brokers' options
- * are accepted in silence, because operators keep one server.properties for everything. */
+ * draw a warning only if process.roles says that no broker reads the file. */
 #include "controller/server/options.h"
 
 #include <stdio.h>
 
 #include "common/base/log_level.h"
+#include "common/base/redact.h"
 #include "common/base/text.h"
 #include "common/env/address.h"
 #include "common/env/options_file.h"
@@ -44,6 +45,8 @@
 static const struct conf_row own[] = {
 	NUMBER("node.id", "controller.id", CONF_I32, node_id, 0, INT32_MAX, NULL,
 	       "This node's number; required."),
+	LIST("process.roles", NULL, process_roles, "",
+	     "With controller alone, options that only brokers read draw a warning."),
 	LIST("listeners", NULL, listeners, "",
 	     "Where to listen: NAME://host:port, of several the one that "
 	     "controller.listener.names says."),
@@ -162,12 +165,13 @@ void options_init(struct options *o)
 	conf_ask(o->store, judge);
 }
 
-/* Whether the file is a broker's, too, makes no difference to a controller. */
 static enum conf_verdict judge(const void *options, struct str key, struct str value, char *why,
 			       size_t cap)
 {
-	(void)options;
-	return kafka_option_judge(KAFKA_CONTROLLER, true, key, value, why, cap);
+	struct str roles = ((const struct options *)options)->process_roles;
+	bool is_shared = roles.n == 0 || address_names(roles, STR("broker"));
+
+	return kafka_option_judge(KAFKA_CONTROLLER, is_shared, key, value, why, cap);
 }
 
 void options_fini(struct options *o)
@@ -178,7 +182,7 @@ void options_fini(struct options *o)
 
 enum err options_load(struct options *o, const char *path, char *why, size_t cap)
 {
-	return options_file_read(o->store, path, why, cap);
+	return options_file_load(o->store, &(struct server_arguments){ .path = path }, why, cap);
 }
 
 enum err options_override(struct options *o, const char *assignment, char *why, size_t cap)
@@ -196,7 +200,8 @@ enum err options_override(struct options *o, const char *assignment, char *why, 
 void options_print(const struct options *o)
 {
 	for (int i = 0; i < o->n_rows; i++) {
-		struct str v = conf_shown(o->store, &o->rows[i]);
+		struct str v = redact_option(o->rows[i].name, o->rows[i].alias,
+					     conf_shown(o->store, &o->rows[i]));
 
 		if (!str_null(v))
 			printf("# %s\n%s=%.*s\n", o->rows[i].doc, o->rows[i].name, (int)v.n, v.at);
