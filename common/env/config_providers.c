@@ -12,7 +12,7 @@
 #include "common/base/properties.h"
 #include "common/base/redact.h"
 #include "common/base/text.h"
-#include "common/base/utf8.h"
+#include "common/base/utf8_text.h"
 #include "common/env/address.h"
 #include "common/env/whole_file.h"
 
@@ -220,7 +220,7 @@ static bool read_property(struct lookup *l)
 static bool read_directory_entry(struct lookup *l)
 {
 	struct str dir = l->ref.path, name = l->ref.key, text;
-	size_t n, kept = 0;
+	size_t n;
 	char *utf8;
 
 	if (memchr(name.at, '/', name.n)) {
@@ -232,16 +232,12 @@ static bool read_directory_entry(struct lookup *l)
 	name = arena_printf(l->scratch, "%.*s/%.*s", (int)dir.n, dir.at, (int)name.n, name.at);
 	if (!read_content(l, name.at, &text))
 		return false;
-	utf8 = arena_must(l->scratch, UTF8_BYTES_MAX(text.n));
-	n = utf8_of_file(text, utf8);
-	for (size_t i = starts_with((struct str){ utf8, n }, STR("\xef\xbb\xbf")) ? 3 : 0; i < n;
-	     i++)
-		if (utf8[i] != UTF8_GUESSED)
-			utf8[kept++] = utf8[i];
-	while (kept > 0 && (utf8[kept - 1] == '\n' || utf8[kept - 1] == '\r'))
-		kept--;
-	l->value = (struct str){ utf8, kept };
-	if (!memchr(utf8, 0, kept))
+	utf8 = utf8_text_decode(text, &n);
+	while (n > 0 && (utf8[n - 1] == '\n' || utf8[n - 1] == '\r'))
+		n--;
+	l->value = arena_str(l->scratch, (struct str){ utf8, n });
+	mem_free(utf8);
+	if (!memchr(l->value.at, 0, n))
 		return true;
 	text_printf(l->why, "the file has a zero byte: it must be text");
 	return false;

@@ -89,7 +89,8 @@ def placeholders_are_resolved_or_refused_in_every_source():
                 ("num.partitions=${env:N}\n", [], {}), ("", ["--override", "num.partitions=${env:N}"], {}),
                 ("", ["--from-env"], {"KAFKA_NUM_PARTITIONS": "${env:N}"})):
             code, said = print_config(program, lines + PROVIDER, *flags, N="4711", **variables)
-            expect(code == 0 and "\nnum.partitions=${env:N}\n" in said and "=4711" not in said, f"{program} {flags}: {said[:300]}")
+            expect(code == 0 and "\nnum.partitions=${env:N}\n" in said and "=4711" not in said and "WARN" not in said,
+                   f"{program} {flags}: {said[:300]}")
             code, said = print_config(program, lines + PROVIDER, *flags, **variables)
             expect(code == 1 and "cannot resolve ${env:N}: the environment variable is not set" in said, said)
         code, said = print_config(program, "no.such.option=${env:PATH}\n")
@@ -181,7 +182,7 @@ def a_resolved_password_authenticates_and_is_never_shown():
             code, said = run("weir", "topics", "list", *at)
             expect(code == 2 and "cannot resolve ${env:TYPED}" in said, said)
             said = run("weir", "configs", "describe", "brokers/1", *at, TYPED="s3cret-1")[1]
-            expect("${env:USERS}" in said and "s3cret" not in said, said)
+            expect("${env:USERS}" in said and "s3cret" not in said and "warning:" not in said, said)
             said = run("weir", "configs", "set", "brokers/1", "ssl.keystore.password=${env:PASSWORD}", *at, TYPED="s3cret-1")[1]
             expect("has a placeholder" in said, said)
             expect("s3cret" not in node.stop(), "a resolved value is in the log")
