@@ -2,7 +2,7 @@
 #include "broker/api/control_rights.h"
 
 #include "broker/api/forward.h"
-#include "broker/client/visibility.h"
+#include "broker/api/visibility.h"
 #include "common/base/uuid_pb.h"
 
 static bool may_change_topics(struct req *, const Weir__Request *, struct refusal *);

@@ -47,7 +47,7 @@ struct lag_list {
 void coord_lag_names(struct coord *, struct coord_ask *);
 void coord_lag(struct coord *, struct coord_ask *);
 
-/* Also `work` of a coord_ask, for a coordinator of transactions.  out: a txn_survey, which grows. */
+/* The same for a coordinator of transactions.  out: a txn_survey, which grows. */
 struct txn_survey {
 	Weir__NodeFindings *findings;
 	int64_t n_open, oldest_ms;

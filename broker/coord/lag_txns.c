@@ -17,7 +17,7 @@ void coord_survey_txns(struct coord *c, struct coord_ask *a)
 		out->n_open++;
 		out->oldest_ms = i64_max(out->oldest_ms, open_ms);
 		findings_check_txn(a->arena, out->findings,
-				   &(struct open_txn){ .id = coord_txn_id(w->of),
+				   &(struct txn_summary){ .id = coord_txn_id(w->of),
 						       .topic = t->v[0].topic,
 						       .partition = t->v[0].number,
 						       .n_partitions = t->n,

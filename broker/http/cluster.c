@@ -2,7 +2,7 @@
 #include "broker/http/cluster.h"
 
 #include "broker/client/rights.h"
-#include "broker/client/visibility.h"
+#include "broker/api/visibility.h"
 #include "common/web/jsonw.h"
 #include "common/web/state.h"
 

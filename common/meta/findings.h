@@ -46,11 +46,11 @@ Weir__NodeFinding *findings_get(const Weir__NodeFindings *, enum node_check);
 /* findings_clients.c: the rules for groups and transactions, shared by brokers and `weir`. */
 void findings_check_group(struct arena *, Weir__NodeFindings *, const Weir__GroupLag *);
 #define FINDINGS_TXN_MIN_MS 5000 /* a younger transaction is never reported */
-struct open_txn {
+struct txn_summary {
 	struct str id, topic; /* the topic and number of its first partition */
 	int32_t partition, n_partitions;
 	int64_t open_ms, timeout_ms;
 };
-void findings_check_txn(struct arena *, Weir__NodeFindings *, const struct open_txn *);
+void findings_check_txn(struct arena *, Weir__NodeFindings *, const struct txn_summary *);
 /* "billing-7 (/10.0.0.3), ...": the members that its rebalance waits for; NULL: none. */
 const char *findings_format_awaited(struct arena *, const Weir__GroupLag *);

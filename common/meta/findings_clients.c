@@ -58,14 +58,15 @@ void findings_check_group(struct arena *mem, Weir__NodeFindings *all, const Weir
 			     id, words_of_duration(mem, g->expires_in_ms));
 	if (g->deleted_records > 0)
 		findings_add(mem, all, CHECK_UNREAD_RECORDS, GRADE_WARNING,
-			     "%" PRId64 " record%s deleted before group %s read them: raise the "
+			     "%" PRId64 " record%s deleted before group %s read %s: raise the "
 			     "retention, and reset its offsets or delete the group",
-			     g->deleted_records, g->deleted_records == 1 ? " was" : "s were", id);
+			     g->deleted_records, g->deleted_records == 1 ? " was" : "s were", id,
+			     g->deleted_records == 1 ? "it" : "them");
 }
 
 /* Most transactions last for milliseconds, but some programs keep theirs open for minutes.  So
  * "long" is half of the timeout that the client asked for, and five minutes at most. */
-void findings_check_txn(struct arena *mem, Weir__NodeFindings *all, const struct open_txn *t)
+void findings_check_txn(struct arena *mem, Weir__NodeFindings *all, const struct txn_summary *t)
 {
 	int32_t more = t->n_partitions - 1;
 	const char *id, *others = "";

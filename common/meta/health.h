@@ -2,7 +2,7 @@
  *
  * It comes from the cluster's image, from what the controller knows of its brokers, and from what
  * each node last reported (findings.h).  What makes a client fail now is critical, what would after
- * one more fault a warning.  health_of_cluster is the only source of checks: no caller adds its own. */
+ * one more fault a warning.  All checks come from health_of_cluster, so all views have the same. */
 #pragma once
 #include "common/meta/census.h"
 #include "common/meta/findings.h"

@@ -95,6 +95,7 @@ async function readBack(from, before, more = () => true) {
 	while (before > Math.max(from, log.start) && pages.length < PAGES_MAX && more(pages)) {
 		const page = await get("events", { from, before });
 		log.start = page.start;
+		log.isFiltered ||= page.filtered;
 		if (page.from >= before) break;
 		pages.unshift(page.events);
 		before = page.from;
@@ -218,6 +219,7 @@ function troubleOf(p) {
 
 async function loadPartitions() {
 	const answer = await get("partitions");
+	state.isFiltered = answer.filtered;
 	state.rows = answer.topics.flatMap((topic) => topic.partitions.map((p, number) =>
 		({ ...p, topic, number, name: `${topic.name}-${number}`, isOurs: topic.name.startsWith("__") })));
 	if (!state.moment) drawPartitions();
@@ -230,7 +232,8 @@ function drawPartitions() {
 	state.all.sort((a, b) => a.rank - b.rank || a.isOurs - b.isOurs);    // stable: topics stay in their order
 	state.shown = state.all.filter((r) => r.name.includes(state.filter));
 	const bad = state.shown.filter((r) => r.rank < 3).length;
-	$("counted").textContent = `${bad ? `${count(bad)} in trouble of ` : ""}${count(state.shown.length)}`;
+	$("counted").textContent = `${bad ? `${count(bad)} in trouble of ` : ""}${count(state.shown.length)}` +
+		(state.isFiltered ? "; ACLs hide some topics" : "");
 	$("columns").replaceChildren(el("span", "", "Partition"), ...state.cluster.brokers.map((b) => el("span", "", b.id)));
 	$("space").style.height = `${state.shown.length * ROW}px`;
 	drawRows();
@@ -296,6 +299,7 @@ function drawEvents() {
 	const all = folded(log.events.filter((e) => e.offset <= last && isNews(e) && e.subject.includes(state.filter))).reverse();
 	swap($("events"), all.slice(0, state.eventsMax).map(eventItem));
 	if (!all.length) $("events").append(el("li", "empty", "Nothing in this part of the log."));
+	if (log.isFiltered) $("events").append(el("li", "empty", "ACLs hide some events."));
 	$("older").hidden = log.from <= log.start && all.length <= state.eventsMax;
 }
 
@@ -408,18 +412,20 @@ function groupRow(g) {
 	const row = el("tr");
 	row.append(el("td", "", g.group), el("td", "", g.state), el("td", "n", count(g.members)),
 		el("td", "n", g.lag === undefined ? "" : count(g.lag)),
-		el("td", "n", g.lag && g.age_ms !== undefined ? span(g.age_ms) : ""), el("td", g.status, g.status));
+		el("td", "n", g.lag && g.age_ms !== undefined ? span(g.age_ms) : ""),
+		g.deleted_records ? el("td", "stuck", `${g.status}; ${count(g.deleted_records)} deleted unread`) : el("td", g.status, g.status));
 	return row;
 }
 
 async function loadGroups() {
 	if (state.cluster?.node.role !== "broker") return ASK_MS;
-	const began = performance.now(), { groups, whole } = await get("groups");
+	const began = performance.now(), { groups, whole, filtered } = await get("groups");
 	const late = groups.filter((g) => g.lag > 0).length;
 	groups.sort((a, b) => (b.lag || 0) - (a.lag || 0) || a.group.localeCompare(b.group));
 	$("groups").hidden = false;
 	$("behind").textContent = `${count(groups.length)}${late ? `, ${count(late)} behind` : ""}` +
-		(groups.length > GROUPS_MAX ? `; the ${GROUPS_MAX} that are furthest behind` : "") + (whole ? "" : "; some may be missing");
+		(groups.length > GROUPS_MAX ? `; the ${GROUPS_MAX} that are furthest behind` : "") + (whole ? "" : "; some may be missing") +
+		(filtered ? "; the lag leaves out topics that ACLs hide" : "");
 	$("groups").querySelector("tbody").replaceChildren(...groups.slice(0, GROUPS_MAX).map(groupRow));
 	return GROUPS_MS + Math.min(50 * (performance.now() - began), 9 * GROUPS_MS);
 }

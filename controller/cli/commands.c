@@ -384,7 +384,9 @@ const struct cmd commands[] = {
 	  "(records wait, and its members have left) or stuck: it has members "
 	  "and\nhas committed nothing for the brokers' group.stuck.ms, or one partition for five "
 	  "times as long.\nA group that never has members is stopped once its commits are that "
-	  "old.\nSTABLE LAG leaves out what lies behind an open transaction.",
+	  "old.\nSTABLE LAG leaves out what lies behind an open transaction.\n"
+	  "LAG counts transaction markers and aborted records, as Kafka does; STATUS does not.\n"
+	  "DELETED counts records that were deleted before the group read them.",
 	  "weir groups lag -w",
 	  .json = "GroupLagList[group:str state:str members:int partitions:int unread:int "
 		  "lag:int?" GROUP_LAG_JSON "]",

@@ -41,7 +41,7 @@ static bool check_txns(struct cli *cli, const struct image_broker *b, Weir__Node
 		if (v[i].n_topics > 0 && v[i].topics[0].n_partitions > 0)
 			findings_check_txn(
 				&cli->mem, all,
-				&(struct open_txn){ .id = v[i].transactional_id,
+				&(struct txn_summary){ .id = v[i].transactional_id,
 						    .topic = v[i].topics[0].topic,
 						    .partition = v[i].topics[0].partitions[0],
 						    .n_partitions = txn_partitions(&v[i]),

@@ -42,6 +42,20 @@ groups:
         annotations:
           summary: "A replica that may lack records was made a leader"
           next: weir events --type leader
+      - alert: WeirRecordsDeletedUnread
+        expr: weir_consumergroup_deleted_records > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} records were deleted before {{ $labels.consumergroup }} read them"
+          next: weir groups describe {{ $labels.consumergroup }}
+      - alert: WeirAuthenticationFails
+        expr: sum by (cluster, instance) (rate(kafka_server_socket_server_metrics_failed_authentication_total{job="weir"}[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps rejecting credentials; its log names the users and addresses"
+          next: weir users list
 
       # ---- one more failure, and they will ----
       - alert: WeirNodeDown
@@ -80,7 +94,7 @@ groups:
           summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} is nearly full, or will be in four hours"
           next: weir storage usage
       - alert: WeirCheckFails    # those that have no alert of their own
-        expr: max by (cluster, check) (weir_health_check{check=~"certificates|rot|compaction|racks|recovery|connections|clocks|defaults|conflicts|restores"}) > 0
+        expr: max by (cluster, check) (weir_health_check{check!~"controllers|brokers|leaders|min.insync.replicas|margin|replication|unclean elections|disks|groups|unread records|transactions"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -95,6 +109,19 @@ groups:
           next: weir cluster check
 
       # ---- clients wait ----
+      - alert: WeirTransactionHangs
+        expr: max by (cluster) (weir_health_check{check="transactions"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A transaction has been open for long, and readers of committed data wait behind it"
+          next: weir txn list
+      - alert: WeirTransactionsTimeOut
+        expr: sum by (cluster) (increase(weir_transactions_timed_out_total[15m])) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "Transactions keep being aborted after their timeout"
+          next: weir txn list
       - alert: WeirProduceSlow
         expr: >-
           histogram_quantile(0.99, sum by (cluster, instance, le) (rate(weir_request_seconds_bucket{api="Produce"}[5m]))) > 0.25

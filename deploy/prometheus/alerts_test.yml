@@ -7,6 +7,7 @@ tests:
     input_series:
       - {series: 'weir_health_check{cluster="a", check="certificates"}', values: "1x20"}
       - {series: 'weir_health_check{cluster="a", check="rot"}', values: "0x20"}
+      - {series: 'weir_health_check{cluster="a", check="brokers"}', values: "1x20"}
     alert_rule_test:
       - eval_time: 6m
         alertname: WeirCheckFails
@@ -189,3 +190,44 @@ tests:
             exp_annotations:
               summary: "b1 has 90% of the files and connections that it may have"
               next: weir cluster check
+
+  - name: transactions, credentials and unread records
+    interval: 30s
+    input_series:
+      - {series: 'weir_health_check{cluster="a", check="transactions"}', values: "1x40"}
+      - {series: 'weir_health_check{cluster="b", check="transactions"}', values: "0x40"}
+      - {series: 'weir_transactions_timed_out_total{cluster="a", instance="b1"}', values: "0+1x40"}
+      - {series: 'weir_transactions_timed_out_total{cluster="b", instance="b2"}', values: "0x20 1x19"}
+      - {series: 'kafka_server_socket_server_metrics_failed_authentication_total{job="weir", cluster="a", instance="b1"}', values: "0+10x40"}
+      - {series: 'kafka_server_socket_server_metrics_failed_authentication_total{job="weir", cluster="a", instance="b2"}', values: "0x30 3x9"}
+      - {series: 'weir_consumergroup_deleted_records{consumergroup="billing"}', values: "600x40"}
+      - {series: 'weir_consumergroup_deleted_records{consumergroup="audit"}', values: "0x40"}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: WeirTransactionHangs
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: a}
+            exp_annotations:
+              summary: "A transaction has been open for long, and readers of committed data wait behind it"
+              next: weir txn list
+      - eval_time: 20m
+        alertname: WeirTransactionsTimeOut
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: a}
+            exp_annotations:
+              summary: "Transactions keep being aborted after their timeout"
+              next: weir txn list
+      - eval_time: 20m
+        alertname: WeirAuthenticationFails
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: a, instance: b1}
+            exp_annotations:
+              summary: "b1 keeps rejecting credentials; its log names the users and addresses"
+              next: weir users list
+      - eval_time: 20m
+        alertname: WeirRecordsDeletedUnread
+        exp_alerts:
+          - exp_labels: {severity: warning, consumergroup: billing}
+            exp_annotations:
+              summary: "600 records were deleted before billing read them"
+              next: weir groups describe billing

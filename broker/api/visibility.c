@@ -1,5 +1,5 @@
 /* visibility.c - see visibility.h. */
-#include "broker/client/visibility.h"
+#include "broker/api/visibility.h"
 
 #include "broker/client/rights.h"
 #include "common/meta/findings.h"
