@@ -1,4 +1,5 @@
 /* kraft_settle.c - from Kafka's last state to our first one: a copy, record by record. */
+#include "common/base/text.h"
 #include "common/meta/dynamic_conf.h"
 #include "common/meta/group_conf.h"
 #include "common/meta/topic_conf.h"

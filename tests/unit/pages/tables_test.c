@@ -130,6 +130,31 @@ static void group_rows(struct text *t)
 		put_conf(t, &group_conf_rows[i], group_conf_rows[i].alias);
 }
 
+static void put_other_default(struct text *t, const struct conf_row *row, enum kafka_status reader)
+{
+	const struct kafka_option *o = kafka_option_find(str_of(row->name));
+
+	if (!o || o->status != reader || !o->usual || !*o->usual || !row->def ||
+	    kafka_option_is_default(o, str_of(row->def)))
+		return;
+	text_printf(t, "| `%s` | `%s` | `%s` |\n", row->name, row->def, o->usual);
+}
+
+static void default_rows(struct text *t)
+{
+	struct conf_row rows[BROKER_ROWS_MAX];
+	int n = broker_conf_rows(rows);
+	struct options o;
+
+	text_printf(t, "| option | Weir | Kafka |\n|---|---|---|\n");
+	for (int i = 0; i < n; i++)
+		put_other_default(t, &rows[i], KAFKA_BROKER);
+	options_init(&o);
+	for (int i = 0; i < o.n_rows; i++)
+		put_other_default(t, &o.rows[i], KAFKA_CONTROLLER);
+	options_fini(&o);
+}
+
 static bool has_reason(const struct kafka_option *o, const char *why)
 {
 	return o->why && strcmp(o->why, why) == 0;
@@ -242,6 +267,11 @@ TEST(options_are_those_of_the_rows)
 	check_table(path, "topic", topic_rows);
 	check_table(path, "group", group_rows);
 	check_table(path, "other", other_rows);
+}
+
+TEST(defaults_that_differ_from_kafka_are_listed)
+{
+	check_table("deploy/docs/differences.md", "defaults", default_rows);
 }
 
 TEST(apis_are_those_that_are_served)
