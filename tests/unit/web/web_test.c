@@ -31,7 +31,8 @@ TEST(labels_are_escaped)
 		    PROM_LABELS({ .name = "group", .text = STR("a\"b\\c\nd\xff") },
 				{ .name = "partition", .number = 7 }),
 		    -1);
-	expect_written(&w, "m{group=\"a\\\"b\\\\c\\nd\xef\xbf\xbd~44252e593d633a2b\",partition=\"7\"} -1\n");
+	expect_written(&w, "m{group=\"a\\\"b\\\\c\\nd\xef\xbf\xbd"
+			   "~44252e593d633a2b\",partition=\"7\"} -1\n");
 }
 
 TEST(a_name_of_any_length_leaves_a_whole_line)
