@@ -18,11 +18,11 @@ void coord_survey_txns(struct coord *c, struct coord_ask *a)
 		out->oldest_ms = i64_max(out->oldest_ms, open_ms);
 		findings_check_txn(a->arena, out->findings,
 				   &(struct txn_summary){ .id = coord_txn_id(w->of),
-						       .topic = t->v[0].topic,
-						       .partition = t->v[0].number,
-						       .n_partitions = t->n,
-						       .open_ms = open_ms,
-						       .timeout_ms = t->now.timeout_ms });
+							  .topic = t->v[0].topic,
+							  .partition = t->v[0].number,
+							  .n_partitions = t->n,
+							  .open_ms = open_ms,
+							  .timeout_ms = t->now.timeout_ms });
 	}
 	coord_answer(a, KERR_NONE);
 }

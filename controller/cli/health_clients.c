@@ -42,11 +42,11 @@ static bool check_txns(struct cli *cli, const struct image_broker *b, Weir__Node
 			findings_check_txn(
 				&cli->mem, all,
 				&(struct txn_summary){ .id = v[i].transactional_id,
-						    .topic = v[i].topics[0].topic,
-						    .partition = v[i].topics[0].partitions[0],
-						    .n_partitions = txn_partitions(&v[i]),
-						    .open_ms = txn_open_ms(&v[i]),
-						    .timeout_ms = v[i].transaction_timeout_ms });
+						       .topic = v[i].topics[0].topic,
+						       .partition = v[i].topics[0].partitions[0],
+						       .n_partitions = txn_partitions(&v[i]),
+						       .open_ms = txn_open_ms(&v[i]),
+						       .timeout_ms = v[i].transaction_timeout_ms });
 	return true;
 }
 

@@ -31,7 +31,7 @@ static void set_config(struct image *im, const char *broker, const char *value)
 
 	r.resource_type = IMAGE_BROKER;
 	r.resource = (char *)(uintptr_t)broker;
-	r.name = (char *)(uintptr_t) "message.max.bytes";
+	r.name = (char *)(uintptr_t)"message.max.bytes";
 	r.value = (char *)(uintptr_t)value;
 	m.body_case = WEIR__METADATA_RECORD__BODY_CONFIG;
 	m.config = &r;
@@ -53,7 +53,7 @@ static bool comparison_says(const struct image *im, const char *const values[BRO
 
 	for (int i = 0; i < BROKERS; i++) {
 		weir__setting__init(items[i] = &one[i]);
-		one[i].name = (char *)(uintptr_t) "message.max.bytes";
+		one[i].name = (char *)(uintptr_t)"message.max.bytes";
 		one[i].value = (char *)(uintptr_t)values[i];
 		one[i].is_digest = is_digest;
 		weir__settings__init(&settings[i]);
