@@ -66,7 +66,8 @@ endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
 LACKS := $(strip $(shell for t in $(firstword $(CC)) pkg-config protoc protoc-c; do \
 		command -v $$t >/dev/null || echo $$t; done; \
-	for p in $(PKGS); do pkg-config --exists $$p 2>/dev/null || echo $$p; done; \
+	for p in $(PKGS) re2; do pkg-config --exists $$p 2>/dev/null || echo $$p; done; \
+	echo '\#include <cstddef>' | $(CC) -x c++ -E - >/dev/null 2>&1 || echo g++; \
 	echo '\#include <snappy-c.h>' | $(CC) -E - >/dev/null 2>&1 || echo snappy))
 ifneq ($(LACKS),)
 $(error missing here: $(LACKS). On Debian `deploy/setup.sh build` installs them)
@@ -75,6 +76,12 @@ endif
 endif
 PKG_CFLAGS := $(shell pkg-config --cflags $(PKGS) 2>/dev/null)
 PKG_LIBS   := $(shell pkg-config --libs $(PKGS) 2>/dev/null) -lsnappy -lpthread -lm
+# RE2 is linked statically, and with it Abseil where it needs that: their shared libraries have other
+# names in each Debian release, and one package serves them all.  Only programs that call it get it.
+RE2_CFLAGS := $(patsubst -I%,-isystem %,$(shell pkg-config --cflags re2 2>/dev/null))
+RE2_LIBS   := $(shell pkg-config --libs re2 2>/dev/null)
+PKG_LIBS   += -Wl,--start-group $(patsubst -lre2,-l:libre2.a,$(patsubst -labsl_%,-l:libabsl_%.a,$(RE2_LIBS))) \
+	-Wl,--end-group -lstdc++ -lm
 RDKAFKA    := $(shell pkg-config --exists rdkafka 2>/dev/null && echo yes)
 
 CPPFLAGS += -D_GNU_SOURCE -I. -I$(GEN) $(PKG_CFLAGS)
@@ -177,6 +184,13 @@ $(B)/obj/%.o: %.c | $(GEN_H)
 	$(call say,CC)
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) $(WARN) -MMD -MP -c -o $@ $<
 
+# The C compiler's driver compiles the one C++ file, so CC alone chooses the toolchain.
+$(B)/obj/%.o: %.cc
+	@mkdir -p $(@D)
+	$(call say,CXX)
+	$(Q)$(CC) -I. $(RE2_CFLAGS) $(filter-out -std=%,$(CFLAGS)) -std=gnu++17 -fno-exceptions -fno-rtti \
+		$(if $(is_clang),-fno-sanitize=function) -Wall -Wextra -Werror -MMD -MP -c -o $@ $<
+
 # Under the sanitizers a test program takes longer to optimize than to run.
 ifeq ($(BUILD),asanubsan)
 $(B)/obj/tests/%_test.o: CFLAGS += -Og
@@ -194,7 +208,7 @@ LIBSIM  := $(B)/libsim.a
 LIBS_ALL := $(LIBTEST) $(LIBBROKER) $(LIBCLI) $(LIBCONTROLLER) $(LIBCOMMON)
 
 $(LIBCOMMON): $(call obj,$(COMMON_C) $(GEN_C))
-$(LIBBROKER): $(call obj,$(BROKER_C))
+$(LIBBROKER): $(call obj,$(BROKER_C)) $(B)/obj/broker/core/re2_binding.o
 $(LIBCONTROLLER): $(call obj,$(CONTROLLER_C))
 $(LIBCLI): $(call obj,$(CLI_C))
 $(LIBTEST): $(call obj,$(TESTLIB_C))

@@ -7,7 +7,7 @@
 # Optional packages that cannot be installed are no error: the tests that need them are skipped.
 set -eu
 
-build="gcc libc6-dev make pkg-config libevent-dev libprotobuf-c-dev protobuf-c-compiler
+build="gcc g++ libre2-dev libc6-dev make pkg-config libevent-dev libprotobuf-c-dev protobuf-c-compiler
 	protobuf-compiler zlib1g-dev liblz4-dev libzstd-dev libsnappy-dev libpcre2-dev libssl-dev"
 demo="kcat librdkafka-dev"
 test="kcat python3 python3-confluent-kafka librdkafka-dev openssl clang procps libclang-rt-dev"
@@ -24,7 +24,7 @@ clients_optional="default-jdk-headless:javac maven:mvn golang-go:go npm:npm
 
 deb="dpkg-dev"
 kafka="maven default-jre-headless"
-arm64="gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user"
+arm64="gcc-aarch64-linux-gnu g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user"
 
 wanted=
 optional=

@@ -2,6 +2,7 @@
 #include "broker/api/group_ask.h"
 
 #include "broker/client/client.h"
+#include "broker/client/rights.h"
 #include "kafka/apis.h"
 
 #define REPLY_BYTES_MAX ((size_t)64 << 20) /* of memory; a list of groups may repeat one */
@@ -22,13 +23,15 @@ struct group_ask *group_ask_new(struct req *q, int32_t n, void (*prepare)(struct
 	*g = (struct group_ask){
 		.q = q, .home = COORD_TOPIC, .n = n, .prepare = prepare, .refused = refused
 	};
-	g->ask = (struct coord_ask){ .version = q->head.api_version,
-				     .arena = &q->arena,
-				     .client_id = str_null(q->head.client_id) ? STR("")
-									      : q->head.client_id,
-				     .client_host = host_of(q),
-				     .done = answered,
-				     .arg = g };
+	g->ask = (struct coord_ask){
+		.version = q->head.api_version,
+		.arena = &q->arena,
+		.client_id = str_null(q->head.client_id) ? STR("") : q->head.client_id,
+		.client_host = host_of(q),
+		.principal = rights_count(q) ? q->caller->who.principal : STR(""),
+		.done = answered,
+		.arg = g
+	};
 	return g;
 }
 

@@ -59,7 +59,7 @@ static const struct api rows[] = {
 	{ API_ADD_OFFSETS_TO_TXN, 0, 4, API_PLAIN, handle_add_offsets_to_txn },
 	{ API_END_TXN, 0, 5, API_PLAIN, handle_end_txn },
 	{ API_WRITE_TXN_MARKERS, 1, 2, API_PLAIN, handle_write_txn_markers },
-	{ API_TXN_OFFSET_COMMIT, 0, 5, API_PLAIN, handle_txn_offset_commit },
+	{ API_TXN_OFFSET_COMMIT, 0, 6, API_PLAIN, handle_txn_offset_commit },
 	{ API_DESCRIBE_ACLS, 0, 3, API_PLAIN, handle_describe_acls },
 	{ API_CREATE_ACLS, 0, 3, API_PLAIN, handle_create_acls },
 	{ API_DELETE_ACLS, 0, 3, API_PLAIN, handle_delete_acls },

@@ -267,6 +267,7 @@ static void commit_refused(struct group_ask *g, enum kerr e)
 		const struct txn_offset_commit_request_topic *t = &in->topics[i];
 		struct txn_offset_commit_response_topic *to = &out->topics[i];
 		to->name = t->name;
+		to->topic_id = t->topic_id;
 		to->n_partitions = t->n_partitions;
 		to->partitions = schema_new(&txn_offset_commit_response_partition_schema,
 					    &g->q->arena, t->n_partitions);

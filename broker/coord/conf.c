@@ -20,6 +20,9 @@ struct cgroup_conf coord_conf_of(const struct coord *c, struct str group)
 				     .assignment_ms = own.assignment_ms >= 0
 							      ? own.assignment_ms
 							      : conf->consumer_assignment_ms,
+				     .enforces_acls =
+					     conf->authorizer.n > 0 && !conf->rights_report_only,
+				     .authz = { conf->super_users, conf->allow_everyone },
 				     .size_max = conf->consumer_size_max,
 				     .policy = conf->consumer_policy,
 				     .assignors = conf->consumer_assignors };
@@ -37,12 +40,25 @@ uint64_t coord_topics_hash(struct coord *c)
 	return all->topics.hash;
 }
 
+static uint64_t count_acl_changes(struct coords *all, const struct image *im)
+{
+	if (all->acls != im->acls) {
+		meta_rows_put(all->acls);
+		all->acls = meta_rows_get(im->acls);
+		all->n_acl_changes++;
+	}
+	return all->n_acl_changes;
+}
+
 struct cgroup_now coord_now(struct coord *c, const struct cgroup_conf *conf)
 {
+	uint64_t n_acl_changes = count_acl_changes(c->home, c->p->shard->image);
+
 	return (struct cgroup_now){ .ms = env_mono_ms(c->env),
 				    .wall_ms = env_wall_ms(c->env),
 				    .image = c->p->shard->image,
-				    .topics = coord_topics_hash(c),
+				    .topics = coord_topics_hash(c) +
+					      2 * n_acl_changes, /* odd, so never 0 */
 				    .conf = conf };
 }
 

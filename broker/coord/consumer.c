@@ -14,6 +14,7 @@
 #define BEAT_MS_MIN 1000
 #define TOGETHER_MS 20 /* held answers leave at multiples of it */
 #define SLACK_MS 100   /* a held answer is back so long before the next heartbeat is due */
+#define RETURN_MS 10   /* the interval for a member that waits for partitions */
 #define GRACE_MS 2000  /* beyond its interval, for a member whose connection is gone */
 
 static struct cgroup *begin(struct coord *, struct coord_ask *, const struct coord_group *,
@@ -42,6 +43,7 @@ void coord_beat(struct coord *c, struct coord_ask *a)
 				 .version = a->version,
 				 .client_id = a->client_id,
 				 .client_host = a->client_host,
+				 .principal = a->principal,
 				 .new_id = coord_new_id(c, a, (struct str){ 0 }),
 				 .interval_ms = interval_ms(c, &conf) };
 	const char *why;
@@ -128,10 +130,29 @@ static int32_t interval_ms(const struct coord *c, const struct cgroup_conf *conf
 	return i32_min(conf->heartbeat_ms, i32_max(BEAT_MS_MIN, c->home->n_beating / BEATS_PER_MS));
 }
 
+/* A response with a new epoch is not held, and librdkafka would then sleep for a whole interval.  A
+ * member that waits for partitions is called back early, and that heartbeat is held. */
+static void shorten_interval(struct coord_ask *a)
+{
+	const struct consumer_group_heartbeat_request *in = a->in;
+	struct consumer_group_heartbeat_response *out = a->out;
+	const struct coord_group *g = coord_group(a->at, a->group);
+	struct cgroup_conf conf;
+
+	if (out->error_code || out->member_epoch == in->member_epoch || !g || !g->next ||
+	    !cgroup_awaits_partitions(g->next, out->member_id))
+		return;
+	conf = coord_conf_of(a->at, a->group);
+	if (!conf.is_heartbeat_set && conf.assignment_ms == 0)
+		out->heartbeat_interval_ms = i32_min(out->heartbeat_interval_ms, RETURN_MS);
+}
+
 static void answer(struct coord_ask *a, enum kerr e)
 {
 	if (e == KERR_NONE && hold(a))
 		return;
+	if (e == KERR_NONE)
+		shorten_interval(a);
 	if (e != KERR_NONE) {
 		schema_init(&consumer_group_heartbeat_response_schema, a->out);
 		(void)refuse(a, e, kerr_text(e));

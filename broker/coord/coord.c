@@ -60,6 +60,7 @@ void coords_free(struct coords *all)
 	lines_free(all->lines);
 	mailbags_free(all->bags);
 	keeper_free(all->keeper);
+	meta_rows_put(all->acls);
 	LIST_FOR (c, &all->gone, struct coord, node)
 		coord_free(c);
 	mem_free(all);
@@ -231,6 +232,21 @@ void coord_wait(struct coord *c, struct coord_ask *a)
 	list_push_back(&c->waiting, &a->node);
 	timer_init(&a->patience, out_of_patience, a);
 	timer_after_ms(c->env, &a->patience, PATIENCE_MS);
+}
+
+static void retry_work(void *arg)
+{
+	struct coord_ask *a = arg;
+
+	list_remove(&a->node);
+	a->work(a->at, a);
+}
+
+void coord_wait_briefly(struct coord *c, struct coord_ask *a, int64_t ms)
+{
+	list_push_back(&c->waiting, &a->node);
+	timer_init(&a->patience, retry_work, a);
+	timer_after_ms(c->env, &a->patience, ms);
 }
 
 void coord_answer(struct coord_ask *a, enum kerr e)

@@ -39,6 +39,8 @@ struct coords {
 		int64_t offset;
 		uint64_t hash, n_deleted;
 	} topics;
+	struct meta_rows *acls; /* a reference to the last ones seen, to notice a change */
+	uint64_t n_acl_changes;
 	struct list there, gone; /* struct coord; gone: until their last mail has arrived */
 };
 
@@ -90,6 +92,8 @@ struct coord {
 void coord_free(struct coord *);
 /* The question waits, PATIENCE_MS at most, until coord_release has it worked on again. */
 void coord_wait(struct coord *, struct coord_ask *);
+/* The same for a short while; when that is over, it is worked on again, too. */
+void coord_wait_briefly(struct coord *, struct coord_ask *, int64_t ms);
 void coord_release(struct coord *, enum kerr); /* KERR_NONE; else they are told why not */
 
 struct coord_group {

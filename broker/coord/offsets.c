@@ -10,6 +10,10 @@
 #include "kafka/offset_delete.h"
 #include "kafka/offset_fetch.h"
 
+/* How long an OffsetFetch waits for a transaction's marker, which mostly follows in milliseconds.
+ * That saves the client its retry backoff. */
+#define STABLE_WAIT_MS 100
+
 static enum kerr may_commit(struct coord *, const struct coord_ask *);
 static enum kerr may_commit_next(const struct coord *, const struct coord_ask *,
 				 const struct cgroup *);
@@ -18,8 +22,9 @@ static void take_topic(struct coord *, struct coord_ask *, struct coord_change *
 static enum kerr refuse(const struct coord *, const struct image_topic *, int version,
 			const struct offset_commit_request_partition *);
 static void answer_commit(struct coord_ask *, enum kerr);
-static bool is_undecided(const struct coord *, const struct coord_ask *,
-			 const struct coord_group *);
+static bool delay_until_stable(struct coord *, struct coord_ask *, const struct coord_group *);
+static void refuse_unstable(const struct coord_ask *, const struct coord_group *, struct str topic,
+			    struct offset_fetch_response_group_topic *);
 static void fetch_all(const struct coord *, struct coord_ask *, const struct coord_group *);
 static void fetch_topic(const struct coord *, struct coord_ask *, const struct coord_group *,
 			const struct offset_fetch_request_group_topic *,
@@ -201,10 +206,8 @@ void coord_fetch_offsets(struct coord *c, struct coord_ask *a)
 	}
 	if (coord_rekey_delays(c, a, ACCESS_READ))
 		return;
-	if (a->wants_stable && g && is_undecided(c, a, g)) {
-		coord_wait(c, a); /* until the marker is here, mostly for milliseconds */
+	if (a->wants_stable && g && delay_until_stable(c, a, g))
 		return;
-	}
 	out->error_code = (int16_t)may_fetch(g, in);
 	if (out->error_code != KERR_NONE) {
 		/* nothing is told */
@@ -249,6 +252,37 @@ static bool is_undecided(const struct coord *c, const struct coord_ask *a,
 	return false;
 }
 
+static bool delay_until_stable(struct coord *c, struct coord_ask *a, const struct coord_group *g)
+{
+	int64_t now_ms = env_mono_ms(c->env);
+
+	if (!is_undecided(c, a, g))
+		return false;
+	if (a->stable_until_ms == 0) /* once for a request, however many groups it names */
+		a->stable_until_ms = now_ms + STABLE_WAIT_MS;
+	if (now_ms >= a->stable_until_ms)
+		return false;
+	coord_wait_briefly(c, a, a->stable_until_ms - now_ms);
+	return true;
+}
+
+static void refuse_unstable(const struct coord_ask *a, const struct coord_group *g,
+			    struct str topic, struct offset_fetch_response_group_topic *out)
+{
+	for (int32_t i = 0; a->wants_stable && g && i < out->n_partitions; i++) {
+		int32_t p = out->partitions[i].partition_index;
+
+		if (coord_change_is_held(g, topic, p))
+			out->partitions[i] = (struct offset_fetch_response_group_partition){
+				.partition_index = p,
+				.committed_offset = -1,
+				.committed_leader_epoch = -1,
+				.metadata = STR(""),
+				.error_code = KERR_UNSTABLE_OFFSET_COMMIT,
+			};
+	}
+}
+
 static void fetch_all(const struct coord *c, struct coord_ask *a, const struct coord_group *g)
 {
 	struct offset_fetch_response_group *out = a->out;
@@ -271,6 +305,7 @@ static void fetch_all(const struct coord *c, struct coord_ask *a, const struct c
 		OFFSETS_FOR (e, t)
 			if (uuid_eq(e->topic_id, known->id))
 				to->partitions[to->n_partitions++] = found(a, e->partition, e);
+		refuse_unstable(a, g, t->name, to);
 		out->n_topics += to->n_partitions > 0;
 	}
 }
@@ -295,6 +330,8 @@ static void fetch_topic(const struct coord *c, struct coord_ask *a, const struct
 		if (!known && a->version >= 10)
 			out->partitions[i].error_code = KERR_UNKNOWN_TOPIC_ID;
 	}
+	if (known)
+		refuse_unstable(a, g, known->name, out);
 }
 
 static struct offset_fetch_response_group_partition found(struct coord_ask *a, int32_t partition,
@@ -347,11 +384,14 @@ void coord_delete_offsets(struct coord *c, struct coord_ask *a)
 		for (int32_t j = 0; j < t->n_partitions; j++) {
 			int32_t p = t->partitions[j].partition_index;
 			out->topics[i].partitions[j].partition_index = p;
-			if (is_read)
+			if (!known || p < 0 || p >= known->n_partitions)
+				out->topics[i].partitions[j].error_code =
+					KERR_UNKNOWN_TOPIC_OR_PARTITION;
+			else if (is_read)
 				out->topics[i].partitions[j].error_code =
 					KERR_GROUP_SUBSCRIBED_TO_TOPIC;
 			else if (offsets_of_topic(&g->offsets, known, p) ||
-				 (known && coord_change_is_held(g, t->name, p)))
+				 coord_change_is_held(g, t->name, p))
 				coord_change_remove(change, name, p);
 		}
 	}

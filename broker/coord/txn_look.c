@@ -91,7 +91,6 @@ static bool is_wanted(const struct txn_search *search, const struct coord_txn *t
 {
 	const struct list_transactions_request *in = search->filters;
 	const struct txn_status *s = &t->core.now;
-	bool is_named = true;
 	bool by_state = in->n_state_filters <= 0, by_id = in->n_producer_id_filters <= 0;
 
 	for (int32_t i = 0; i < in->n_state_filters; i++)
@@ -101,8 +100,6 @@ static bool is_wanted(const struct txn_search *search, const struct coord_txn *t
 	if (in->duration_filter >= 0 &&
 	    (s->started_ms < 0 || now_ms - s->started_ms <= in->duration_filter))
 		return false;
-	if (by_state && by_id && search->pattern &&
-	    topic_pattern_match(search->pattern, coord_txn_id(t), &is_named))
-		return false; /* it takes too many steps to tell */
-	return by_state && by_id && is_named;
+	return by_state && by_id &&
+	       (!search->pattern || topic_pattern_matches(search->pattern, coord_txn_id(t)));
 }

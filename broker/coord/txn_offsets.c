@@ -13,6 +13,7 @@
 #define KNOWS_ABORTABLE 4 /* version */
 #define ADDS_PARTITIONS 5
 #define KNOWS_EPOCHS 6
+#define HAS_TOPIC_IDS 6
 
 struct asked {
 	struct gate_waiter waiter;
@@ -21,7 +22,7 @@ struct asked {
 
 static void passed(struct gate_waiter *, enum kerr);
 static void commit(struct coord *, struct coord_ask *);
-static enum kerr refuse(const struct coord *, const struct image_topic *,
+static enum kerr refuse(const struct coord *, const struct image_topic *, int version,
 			const struct txn_offset_commit_request_partition *);
 static void answer(struct coord_ask *, enum kerr);
 
@@ -72,6 +73,13 @@ static void passed(struct gate_waiter *w, enum kerr e)
 		answer(a, e);
 }
 
+static const struct image_topic *find_topic(const struct coord *c, const struct coord_ask *a,
+					    const struct txn_offset_commit_request_topic *t)
+{
+	return a->version >= HAS_TOPIC_IDS ? image_topic_by_id(c->p->shard->image, t->topic_id)
+					   : image_topic_named(c->p->shard->image, t->name);
+}
+
 /* Of a group of the new protocol; below version 6 clients know its errors by their old names. */
 static enum kerr may_commit_next(const struct coord *c, const struct coord_ask *a,
 				 const struct cgroup *next)
@@ -86,12 +94,10 @@ static enum kerr may_commit_next(const struct coord *c, const struct coord_ask *
 	v = arena_must(a->arena, sizeof(*v) * (size_t)(n + 1));
 	n = 0;
 	for (int32_t i = 0; i < in->n_topics; i++) {
-		const struct image_topic *t =
-			image_topic_named(c->p->shard->image, in->topics[i].name);
-		for (int32_t k = 0; k < in->topics[i].n_partitions; k++)
+		const struct image_topic *t = find_topic(c, a, &in->topics[i]);
+		for (int32_t k = 0; t && k < in->topics[i].n_partitions; k++)
 			v[n++] = (struct cgroup_place){
-				t ? t->id : (struct uuid){ { 0 } },
-				in->topics[i].partitions[k].partition_index
+				t->id, in->topics[i].partitions[k].partition_index
 			};
 	}
 	e = cgroup_may_commit_to(next, in->member_id, in->generation_id, v, n);
@@ -103,7 +109,7 @@ static enum kerr may_commit(struct coord *c, const struct coord_ask *a)
 {
 	const struct txn_offset_commit_request *in = a->in;
 	struct coord_group *g = coord_group_visible(c, a->group);
-	struct group_event ev = { .kind = GROUP_EV_COMMIT,
+	struct group_event ev = { .kind = GROUP_EV_TXN_COMMIT,
 				  .member = { in->member_id, in->group_instance_id,
 					      in->generation_id } };
 
@@ -111,7 +117,9 @@ static enum kerr may_commit(struct coord *c, const struct coord_ask *a)
 		return may_commit_next(c, a, g->next);
 	if (g && (in->generation_id >= 0 || in->member_id.n > 0))
 		return coord_group_step(g, &ev);
-	return in->generation_id < 0 ? KERR_NONE : KERR_ILLEGAL_GENERATION;
+	if (in->generation_id < 0)
+		return KERR_NONE;
+	return a->version >= KNOWS_EPOCHS ? KERR_GROUP_ID_NOT_FOUND : KERR_ILLEGAL_GENERATION;
 }
 
 static void fill(struct coord_ask *a, int32_t *n, size_t *texts)
@@ -125,10 +133,10 @@ static void fill(struct coord_ask *a, int32_t *n, size_t *texts)
 		const struct txn_offset_commit_request_topic *t = &in->topics[i];
 		struct txn_offset_commit_response_topic *to = &out->topics[i];
 		to->name = t->name;
+		to->topic_id = t->topic_id;
 		to->n_partitions = t->n_partitions;
 		to->partitions = schema_new(&txn_offset_commit_response_partition_schema, a->arena,
 					    t->n_partitions);
-		*texts += t->name.n;
 		*n += t->n_partitions;
 		for (int32_t j = 0; j < t->n_partitions; j++) {
 			to->partitions[j].partition_index = t->partitions[j].partition_index;
@@ -155,15 +163,21 @@ static void commit(struct coord *c, struct coord_ask *a)
 		answer(a, e);
 		return;
 	}
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		const struct image_topic *known = find_topic(c, a, &in->topics[i]);
+
+		texts += known ? known->name.n : 0;
+	}
 	change = coord_change_new(coord_group_make(c, a->group), n, texts);
 	coord_batch_begin(c, &aside);
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		const struct txn_offset_commit_request_topic *t = &in->topics[i];
-		const struct image_topic *known = image_topic_named(c->p->shard->image, t->name);
-		struct str name = coord_change_text(change, t->name);
+		const struct image_topic *known = find_topic(c, a, t);
+		struct str name =
+			known ? coord_change_text(change, known->name) : (struct str){ 0 };
 		for (int32_t j = 0; j < t->n_partitions; j++) {
 			const struct txn_offset_commit_request_partition *p = &t->partitions[j];
-			e = refuse(c, known, p);
+			e = refuse(c, known, a->version, p);
 			out->topics[i].partitions[j].error_code = (int16_t)e;
 			if (e != KERR_NONE)
 				continue;
@@ -182,9 +196,11 @@ static void commit(struct coord *c, struct coord_ask *a)
 	coord_change_hold(change, &aside, in->producer_id, in->producer_epoch, a, answer);
 }
 
-static enum kerr refuse(const struct coord *c, const struct image_topic *t,
+static enum kerr refuse(const struct coord *c, const struct image_topic *t, int version,
 			const struct txn_offset_commit_request_partition *p)
 {
+	if (!t && version >= HAS_TOPIC_IDS)
+		return KERR_UNKNOWN_TOPIC_ID;
 	if (!t || p->partition_index < 0 || p->partition_index >= t->n_partitions)
 		return KERR_UNKNOWN_TOPIC_OR_PARTITION;
 	if (p->committed_metadata.n > (size_t)c->p->shard->broker->conf->offset_metadata_max)

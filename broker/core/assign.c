@@ -13,6 +13,7 @@ struct table {
 	int32_t *load;           /* partitions of each member */
 	int32_t *readers, *from; /* members by topic; of topic t those at [from[t], from[t + 1]) */
 	int32_t n;               /* partitions that somebody reads */
+	bool is_homogeneous;     /* all members read the same topics; there are no `readers` */
 };
 struct by_name {
 	const struct assign_member *m;
@@ -22,6 +23,7 @@ struct by_name {
 static void uniform(struct assign *);
 static void range(struct assign *);
 static void lay(struct table *, struct assign *);
+static void list_readers(struct table *);
 static void keep(struct table *);
 static bool all_read_the_same(const struct assign *);
 static void even(struct table *);
@@ -43,9 +45,9 @@ assignor *assignor_named(struct str name)
 
 static void lay(struct table *t, struct assign *a)
 {
-	int32_t n = 0, n_readers = 0;
+	int32_t n = 0;
 
-	*t = (struct table){ .a = a };
+	*t = (struct table){ .a = a, .is_homogeneous = a->n_members > 0 && all_read_the_same(a) };
 	t->first = arena_must(a->arena, sizeof(n) * (size_t)(a->n_topics + 1));
 	t->from = arena_must(a->arena, sizeof(n) * (size_t)(a->n_topics + 2));
 	t->load = arena_must(a->arena, sizeof(n) * (size_t)(a->n_members + 1));
@@ -57,17 +59,32 @@ static void lay(struct table *t, struct assign *a)
 	t->owner = arena_must(a->arena, sizeof(n) * (size_t)(n + 1));
 	for (int32_t i = 0; i < n; i++)
 		t->owner[i] = NOBODY;
+	if (t->is_homogeneous) {
+		for (int32_t i = 0; i < a->members[0].n_topics; i++)
+			t->from[a->members[0].topics[i] + 1] = a->n_members;
+		for (int32_t i = 0; i < a->n_topics; i++)
+			t->from[i + 1] += t->from[i];
+	} else {
+		list_readers(t);
+	}
+	for (int32_t i = 0; i < a->n_topics; i++)
+		t->n += t->from[i + 1] > t->from[i] ? a->topics[i] : 0;
+}
+
+static void list_readers(struct table *t)
+{
+	const struct assign *a = t->a;
+	int32_t n_readers = 0;
+
 	for (int32_t m = 0; m < a->n_members; m++)
 		for (int32_t i = 0; i < a->members[m].n_topics; i++, n_readers++)
 			t->from[a->members[m].topics[i] + 2]++;
 	for (int32_t i = 0; i < a->n_topics; i++)
 		t->from[i + 2] += t->from[i + 1];
-	t->readers = arena_must(a->arena, sizeof(n) * (size_t)(n_readers + 1));
+	t->readers = arena_must(a->arena, sizeof(*t->readers) * (size_t)(n_readers + 1));
 	for (int32_t m = 0; m < a->n_members; m++)
 		for (int32_t i = 0; i < a->members[m].n_topics; i++)
 			t->readers[t->from[a->members[m].topics[i] + 1]++] = m;
-	for (int32_t i = 0; i < a->n_topics; i++)
-		t->n += t->from[i + 1] > t->from[i] ? a->topics[i] : 0;
 }
 
 static bool reads(const struct assign_member *m, int32_t topic)
@@ -120,7 +137,7 @@ static void uniform(struct assign *a)
 		return;
 	lay(&t, a);
 	keep(&t);
-	if (all_read_the_same(a)) {
+	if (t.is_homogeneous) {
 		even(&t);
 	} else {
 		share_out(&t);
@@ -139,8 +156,9 @@ static bool all_read_the_same(const struct assign *a)
 
 	for (int32_t m = 1; m < a->n_members; m++)
 		if (a->members[m].n_topics != first->n_topics ||
-		    memcmp(a->members[m].topics, first->topics,
-			   sizeof(first->topics[0]) * (size_t)first->n_topics) != 0)
+		    (a->members[m].topics != first->topics &&
+		     memcmp(a->members[m].topics, first->topics,
+			    sizeof(first->topics[0]) * (size_t)first->n_topics) != 0))
 			return false;
 	return true;
 }
@@ -274,7 +292,7 @@ static int by_names(const void *a, const void *b)
 static void range(struct assign *a)
 {
 	struct by_name *v = arena_must(a->arena, sizeof(*v) * (size_t)(a->n_members + 1));
-	int32_t *taken;
+	int32_t *taken, most = 0;
 	struct table t;
 
 	lay(&t, a);
@@ -283,7 +301,10 @@ static void range(struct assign *a)
 		v[m] = (struct by_name){ &a->members[m], m };
 	if (a->n_members > 1)
 		qsort(v, (size_t)a->n_members, sizeof(*v), by_names);
-	for (int32_t k = 0; k < a->n_members; k++) {
+	for (int32_t i = 0; i < a->n_topics; i++)
+		most = i32_max(most, a->topics[i]);
+	/* Where all read the same, members beyond the largest topic get nothing. */
+	for (int32_t k = 0; k < a->n_members && (k < most || !t.is_homogeneous); k++) {
 		const struct assign_member *m = v[k].m;
 		for (int32_t i = 0; i < m->n_topics; i++) {
 			int32_t topic = m->topics[i], rank = taken[topic]++;

@@ -135,8 +135,8 @@ void cgroup_remove(struct cgroup *g, struct cgroup_member *m)
 
 static void free_member(struct cgroup_member *m)
 {
-	struct str *texts[] = { &m->id,          &m->instance, &m->rack,    &m->client_id,
-				&m->client_host, &m->pattern,  &m->assignor };
+	struct str *texts[] = { &m->id,          &m->instance, &m->rack,     &m->client_id,
+				&m->client_host, &m->pattern,  &m->assignor, &m->principal };
 
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
 		cgroup_set_text(texts[i], (struct str){ 0 });

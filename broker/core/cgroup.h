@@ -13,6 +13,7 @@
  *
  * Owned by the shard of the group's coordinator.  Source: KIP-848, 1082, 1251. */
 #pragma once
+#include "broker/core/authz.h"
 #include "broker/core/parts.h"
 #include "common/base/arena.h"
 #include "common/base/list.h"
@@ -33,12 +34,14 @@ struct cgroup_conf { /* of the broker, with what this group has of its own */
 	int32_t size_max;
 	int32_t policy;       /* enum cgroup_policy */
 	struct str assignors; /* "uniform,range": the first serves who names none */
+	bool enforces_acls;   /* a pattern then covers only topics that its member may describe */
+	struct authz_rules authz;
 };
 /* The moment of an event: the clocks, and the topics as they are. */
 struct cgroup_now {
 	int64_t ms, wall_ms;
 	const struct image *image;
-	uint64_t topics; /* another number when a topic came, went or grew */
+	uint64_t topics; /* another number when a topic came, went or grew, or an ACL changed */
 	const struct cgroup_conf *conf;
 };
 
@@ -51,6 +54,9 @@ struct cgroup_classic;
 struct cgroup_member {
 	struct list node, changed; /* of the group, in the order of joining; see cgroup_save */
 	struct str id, instance, rack, client_id, client_host;
+	/* Of its last heartbeat.  It is not stored, so it is null until a new coordinator hears
+	 * from the member.  Empty: ACLs do not apply to it. */
+	struct str principal;
 	struct str *names; /* topics, in order; with the pattern's it reads all of them */
 	int32_t n_names;
 	struct str pattern, assignor; /* null: none */
@@ -109,7 +115,7 @@ struct cgroup_beat {
 	struct consumer_group_heartbeat_response *out; /* texts and arrays in the arena */
 	struct arena *arena;
 	int version;
-	struct str client_id, client_host;
+	struct str client_id, client_host, principal;
 	struct str new_id; /* for a member that has none */
 	int32_t interval_ms; /* until the next heartbeat */
 };
@@ -123,6 +129,8 @@ void cgroup_refresh(struct cgroup *, const struct cgroup_now *);
 /* Would a heartbeat tell this member of partitions to give back or to take?  Also when it is no
  * member any more. */
 bool cgroup_has_news(const struct cgroup *, struct str member);
+/* Whether the member is due partitions that others have not released yet. */
+bool cgroup_awaits_partitions(const struct cgroup *, struct str member);
 /* Its connection is gone: a dynamic member has grace_ms to come back on another one. */
 void cgroup_lost(struct cgroup *, struct str member, int64_t now_ms, int32_t grace_ms);
 

@@ -24,6 +24,8 @@ static struct cgroup_member *take(struct cgroup *, const struct cgroup_beat *,
 				  struct cgroup_member *);
 static void subscribe(struct cgroup *, struct cgroup_member *, const struct cgroup_beat *,
 		      bool is_new);
+static void note_principal(struct cgroup *, struct cgroup_member *, const struct cgroup_beat *,
+			   const struct cgroup_now *);
 static void leave(struct cgroup *, struct cgroup_member *, int32_t epoch, int64_t now_ms);
 static void answer(const struct cgroup *, const struct cgroup_member *, struct cgroup_beat *,
 		   bool tell);
@@ -101,6 +103,7 @@ void cgroup_beat(struct cgroup *g, const struct cgroup_now *now, struct cgroup_b
 	is_full = in->rebalance_timeout_ms >= 0 && in->n_topic_partitions >= 0 &&
 		  (in->n_subscribed_topic_names >= 0 || !str_null(in->subscribed_topic_regex));
 	m = in->member_epoch == 0 ? take(g, b, m) : m;
+	note_principal(g, m, b, now);
 	subscribe(g, m, b, is_new);
 	/* Who asks for Kafka's pace gets its order, too: named topics before a new pattern's. */
 	if (is_new && now->conf->assignment_ms > 0 && m->n_names > 0 && !str_null(m->pattern))
@@ -133,13 +136,12 @@ static enum kerr find(struct cgroup *g, const struct cgroup_now *now, struct cgr
 	}
 	if (e != KERR_NONE)
 		return refuse(b, e, kerr_text(e));
-	e = cgroup_pattern_try(g, now, in->subscribed_topic_regex, why, sizeof(why));
-	if (e == KERR_NONE)
+	if (cgroup_pattern_is_valid(in->subscribed_topic_regex, why, sizeof(why)))
 		return KERR_NONE;
-	b->out->error_code = (int16_t)e;
+	b->out->error_code = KERR_INVALID_REGULAR_EXPRESSION;
 	b->out->error_message =
-		arena_printf(b->arena, "The regular expression cannot be used: %s.", why);
-	return e;
+		arena_printf(b->arena, "The regular expression cannot be used as RE2: %s.", why);
+	return KERR_INVALID_REGULAR_EXPRESSION;
 }
 
 static enum kerr refuse(struct cgroup_beat *b, enum kerr e, const char *why)
@@ -269,19 +271,20 @@ static bool reads_others(const struct cgroup_member *m,
 	return is_other;
 }
 
-static bool set_pattern(struct cgroup *g, struct cgroup_member *m, struct str text)
+/* With ACLs, patterns are resolved again when a subscriber is new or has another identity. */
+static void note_principal(struct cgroup *g, struct cgroup_member *m, const struct cgroup_beat *b,
+			   const struct cgroup_now *now)
 {
-	struct str was = m->pattern;
+	struct str pattern = b->in->subscribed_topic_regex;
+	bool is_other = !str_eq(m->principal, b->principal);
 
-	if (str_null(text) || str_eq(was, text) || (str_null(was) && text.n == 0))
-		return false;
-	if (text.n > 0)
-		cgroup_pattern_make(g, text)->n_members++;
-	if (!str_null(was))
-		cgroup_pattern_unused(g, was);
-	cgroup_set_text(&m->pattern, text.n > 0 ? text : (struct str){ 0 });
-	g->topics_seen = 0; /* to find out what it means */
-	return true;
+	if (!now->conf->enforces_acls)
+		return;
+	if (is_other)
+		cgroup_set_text(&m->principal, b->principal);
+	if ((pattern.n > 0 && !str_eq(pattern, m->pattern)) ||
+	    (!str_null(m->pattern) && (is_other || !str_eq(m->client_host, b->client_host))))
+		g->topics_seen = 0;
 }
 
 /* Null: as it was. */
@@ -294,7 +297,7 @@ static void subscribe(struct cgroup *g, struct cgroup_member *m, const struct cg
 	if (is_other)
 		cgroup_set_names(&m->names, &m->n_names, in->subscribed_topic_names,
 				 in->n_subscribed_topic_names);
-	is_other |= set_pattern(g, m, in->subscribed_topic_regex);
+	is_other |= cgroup_pattern_set(g, m, in->subscribed_topic_regex);
 	is_other |= set_if_other(&m->assignor, in->server_assignor);
 	is_changed = is_other | set_if_other(&m->rack, in->rack_id);
 	if (in->rebalance_timeout_ms >= 0 && in->rebalance_timeout_ms != m->rebalance_ms) {

@@ -35,7 +35,7 @@ void cgroup_join(struct cgroup *g, const struct cgroup_now *now, struct group_jo
 	struct cgroup_said said = { .is_told = true };
 	struct cgroup_member *m = NULL;
 	struct arena a;
-	bool is_new;
+	bool is_new, had_pattern;
 
 	*out = NULL;
 	arena_init(&a, WORK_MAX);
@@ -45,7 +45,10 @@ void cgroup_join(struct cgroup *g, const struct cgroup_now *now, struct group_jo
 	if (j->error == KERR_NONE) {
 		is_new = !m;
 		m = take(g, j, m);
-		if (set_topics(m, &s) || is_new)
+		/* A static member may have used the consumer protocol until now. */
+		had_pattern = cgroup_pattern_set(g, m, STR(""));
+		cgroup_set_text(&m->assignor, (struct str){ 0 });
+		if (set_topics(m, &s) || is_new || had_pattern)
 			cgroup_next_epoch(
 				g, is_new ? "a member joined" : "a member has other topics", m);
 		cgroup_changed(g, m, CHANGED_MEMBER);
@@ -71,8 +74,6 @@ static enum kerr refuse(const struct cgroup *g, const struct cgroup_now *now,
 		*m = strmap_find(&g->by_instance, j->instance);
 		if (*m && j->member_id.n > 0 && !str_eq((*m)->id, j->member_id))
 			e = KERR_FENCED_INSTANCE_ID;
-		else if (*m && j->member_id.n == 0 && !(*m)->classic && (*m)->epoch >= 0)
-			e = KERR_UNRELEASED_INSTANCE_ID; /* it lives, and speaks the new one */
 		else if (!*m && j->member_id.n > 0)
 			e = KERR_UNKNOWN_MEMBER_ID;
 	}

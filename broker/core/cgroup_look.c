@@ -92,6 +92,8 @@ void cgroup_describe(const struct cgroup *g, struct arena *a,
 static void describe_member(const struct cgroup *g, const struct cgroup_member *m, struct arena *a,
 			    struct consumer_group_describe_response_member *out)
 {
+	struct parts owned = parts_copy(&m->assigned); /* and those that it is still revoking */
+
 	out->member_id = arena_str(a, m->id);
 	out->instance_id = arena_str(a, m->instance);
 	out->rack_id = arena_str(a, m->rack);
@@ -104,7 +106,11 @@ static void describe_member(const struct cgroup *g, const struct cgroup_member *
 	for (; out->n_subscribed_topic_names < m->n_names; out->n_subscribed_topic_names++)
 		out->subscribed_topic_names[out->n_subscribed_topic_names] =
 			arena_str(a, m->names[out->n_subscribed_topic_names]);
-	describe_parts(g, &m->assigned, a, &out->assignment);
+	for (int32_t i = 0; i < m->revoking.n; i++)
+		parts_add(&owned, m->revoking.v[i]);
+	parts_sort(&owned);
+	describe_parts(g, &owned, a, &out->assignment);
+	parts_free(&owned);
 	describe_parts(g, &m->target, a, &out->target_assignment);
 }
 

@@ -7,7 +7,6 @@
  *   cgroup_look.c     what others ask */
 #pragma once
 #include "broker/core/cgroup.h"
-#include "broker/core/topic_pattern.h"
 
 enum { /* changes of a group */
 	CHANGED_EPOCH = 1,
@@ -23,8 +22,7 @@ enum { /* of a member */
 struct cgroup_pattern { /* that members subscribe with */
 	struct list node;
 	struct str text;
-	struct topic_pattern *compiled; /* NULL: not readable here */
-	struct str *names;              /* that it matches, in order */
+	struct str *names; /* in order: the matching topics that some subscriber may describe */
 	int32_t n_names, n_members;
 	int64_t version, wall_ms;
 	bool is_changed;
@@ -76,11 +74,19 @@ void cgroup_disown(struct cgroup *, struct cgroup_member *, const struct parts *
 struct cgroup_pattern *cgroup_pattern(const struct cgroup *, struct str text); /* NULL */
 struct cgroup_pattern *cgroup_pattern_make(struct cgroup *, struct str text);
 void cgroup_pattern_unused(struct cgroup *, struct str text); /* by one member more */
-/* Would it be one that matches in time?  Else `why` says what is wrong with it. */
-enum kerr cgroup_pattern_try(struct cgroup *, const struct cgroup_now *, struct str text, char *why,
-			     size_t cap);
-/* Which topics are there now?  On an error those of before are kept. */
-enum err cgroup_pattern_resolve(struct cgroup_pattern *, const struct cgroup_now *);
+/* Sets the member's pattern; an empty one removes it.  Returns whether it changed. */
+bool cgroup_pattern_set(struct cgroup *, struct cgroup_member *, struct str text);
+/* Returns whether the text is a valid pattern or empty; otherwise `why` has the reason. */
+bool cgroup_pattern_is_valid(struct str text, char *why, size_t cap);
+/* Brings the pattern's names up to date with the topics and ACLs. */
+void cgroup_pattern_resolve(const struct cgroup *, struct cgroup_pattern *,
+			    const struct cgroup_now *);
+bool cgroup_may_describe(const struct cgroup_member *, const struct cgroup_now *, struct str topic);
+/* Whether some ACL on topics names a host. */
+bool cgroup_hosts_matter(const struct cgroup_now *);
+/* Whether both members certainly get the same topics from their patterns. */
+bool cgroup_patterns_agree(const struct cgroup_member *, const struct cgroup_member *,
+			   const struct cgroup_now *, bool hosts_matter);
 
 /* ---- cgroup_target.c */
 /* Topics may have changed: the patterns and the epoch follow. */

@@ -110,6 +110,13 @@ bool cgroup_has_news(const struct cgroup *g, struct str member)
 	return false;
 }
 
+bool cgroup_awaits_partitions(const struct cgroup *g, struct str member)
+{
+	const struct cgroup_member *m = strmap_find(&g->by_id, member);
+
+	return m && m->state == CGROUP_UNRELEASED;
+}
+
 /* Would its next heartbeat bring it further? */
 bool cgroup_can_go_on(const struct cgroup *g, const struct cgroup_member *m)
 {

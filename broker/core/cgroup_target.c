@@ -10,17 +10,29 @@
 #define WORK_MAX ((size_t)512 << 20) /* its memory */
 #define PER_MS 1000 /* members and partitions that are worth a pause of a millisecond */
 
+#define SHARED_MAX 16 /* different subscriptions whose topic lists are reused */
+
+struct subscription { /* resolved for one member, and reused for others with an equal one */
+	const struct cgroup_member *member;
+	const int32_t *topics;
+	int32_t n_topics;
+	uint64_t denied; /* hash of its pattern's topics that only other members may describe */
+};
 struct work {
 	struct arena arena;
 	struct assign assign;
+	struct subscription shared[SHARED_MAX];
+	int32_t n_shared;
+	bool hosts_matter;
 	uint64_t hash;
 	int64_t n_reads, n_parts;
 };
 
 static bool count(struct cgroup *, const struct cgroup_now *, struct work *);
 static int32_t read_one(struct cgroup *, const struct image_topic *, struct work *);
-static void read_all(struct cgroup *, const struct cgroup_now *, const struct cgroup_member *,
-		     struct work *, struct assign_member *);
+static struct subscription find_subscription(struct cgroup *, const struct cgroup_now *,
+					     const struct cgroup_member *, struct work *);
+static uint64_t hash_topic(const struct image_topic *);
 static void free_topics(struct cgroup *);
 static struct str chosen(const struct cgroup *, const struct cgroup_conf *);
 
@@ -34,7 +46,7 @@ void cgroup_look_at_topics(struct cgroup *g, const struct cgroup_now *now)
 		return;
 	g->topics_seen = now->topics;
 	LIST_FOR (p, &g->patterns, struct cgroup_pattern, node)
-		(void)cgroup_pattern_resolve(p, now);
+		cgroup_pattern_resolve(g, p, now);
 	if (g->epoch != g->target_epoch)
 		return; /* it is looked at when they are shared out */
 	if (count(g, now, &w) && w.hash != g->hash)
@@ -47,7 +59,7 @@ static bool count(struct cgroup *g, const struct cgroup_now *now, struct work *w
 {
 	int32_t i = 0;
 
-	*w = (struct work){ .hash = 0 };
+	*w = (struct work){ .hosts_matter = !list_empty(&g->patterns) && cgroup_hosts_matter(now) };
 	arena_init(&w->arena, WORK_MAX);
 	for (int32_t k = 0; k < g->n_topics; k++)
 		g->topics[k]->n = 0;
@@ -55,10 +67,18 @@ static bool count(struct cgroup *g, const struct cgroup_now *now, struct work *w
 		arena_must(&w->arena, sizeof(struct assign_member) * (size_t)(g->by_id.n + 1));
 	LIST_FOR (m, &g->members, struct cgroup_member, node) {
 		const struct cgroup_pattern *p = cgroup_pattern(g, m->pattern);
+		struct subscription s;
+
 		w->n_reads += m->n_names + (p ? p->n_names : 0);
 		if (w->n_reads > READS_MAX)
 			return false;
-		read_all(g, now, m, w, &w->assign.members[i++]);
+		s = find_subscription(g, now, m, w);
+		w->hash += s.denied * (uint64_t)(2 * i + 1);
+		w->assign.members[i++] = (struct assign_member){ .id = m->id,
+								 .instance = m->instance,
+								 .topics = s.topics,
+								 .n_topics = s.n_topics,
+								 .had = &m->target };
 	}
 	w->assign.n_members = i;
 	return true;
@@ -71,27 +91,53 @@ static int by_number(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
-static void read_all(struct cgroup *g, const struct cgroup_now *now, const struct cgroup_member *m,
-		     struct work *w, struct assign_member *out)
+static struct subscription resolve_subscription(struct cgroup *g, const struct cgroup_now *now,
+						const struct cgroup_member *m, struct work *w)
 {
 	const struct cgroup_pattern *p = cgroup_pattern(g, m->pattern);
-	int32_t n = m->n_names + (p ? p->n_names : 0), kept = 0;
+	int32_t n = m->n_names + (p ? p->n_names : 0), found = 0;
 	int32_t *v = arena_must(&w->arena, sizeof(*v) * (size_t)(n + 1));
+	struct subscription s = { .member = m, .topics = v };
 
-	*out = (struct assign_member){ .id = m->id, .instance = m->instance, .had = &m->target };
 	for (int32_t i = 0; i < n; i++) {
 		struct str name = i < m->n_names ? m->names[i] : p->names[i - m->n_names];
 		const struct image_topic *t = image_topic_named(now->image, name);
-		if (t)
-			v[out->n_topics++] = read_one(g, t, w);
+
+		if (t && (i < m->n_names || cgroup_may_describe(m, now, name)))
+			v[found++] = read_one(g, t, w);
+		else if (t)
+			s.denied += hash_topic(t);
 	}
-	if (out->n_topics > 1)
-		qsort(v, (size_t)out->n_topics, sizeof(*v), by_number);
-	for (int32_t i = 0; i < out->n_topics; i++)
-		if (kept == 0 || v[kept - 1] != v[i])
-			v[kept++] = v[i];
-	out->topics = v;
-	out->n_topics = kept;
+	if (found > 1)
+		qsort(v, (size_t)found, sizeof(*v), by_number);
+	for (int32_t i = 0; i < found; i++)
+		if (s.n_topics == 0 || v[s.n_topics - 1] != v[i])
+			v[s.n_topics++] = v[i];
+	return s;
+}
+
+static bool have_equal_names(const struct cgroup_member *a, const struct cgroup_member *b)
+{
+	for (int32_t i = 0; i < a->n_names && a->n_names == b->n_names; i++)
+		if (!str_eq(a->names[i], b->names[i]))
+			return false;
+	return a->n_names == b->n_names;
+}
+
+/* Most members of a group subscribe alike, so a join need not cost members times topics. */
+static struct subscription find_subscription(struct cgroup *g, const struct cgroup_now *now,
+					     const struct cgroup_member *m, struct work *w)
+{
+	struct subscription s;
+
+	for (int32_t i = 0; i < w->n_shared; i++)
+		if (cgroup_patterns_agree(m, w->shared[i].member, now, w->hosts_matter) &&
+		    have_equal_names(m, w->shared[i].member))
+			return w->shared[i];
+	s = resolve_subscription(g, now, m, w);
+	if (w->n_shared < SHARED_MAX)
+		w->shared[w->n_shared++] = s;
+	return s;
 }
 
 /* Each topic counts once, in any order. */
@@ -99,18 +145,24 @@ static int32_t read_one(struct cgroup *g, const struct image_topic *from, struct
 {
 	int32_t at = cgroup_topic_number(g, from->id);
 	struct cgroup_topic *t = g->topics[at];
-	uint64_t h = (uint64_t)from->n_partitions + 1;
 
 	if (t->n > 0)
 		return at;
 	t->n = from->n_partitions;
 	if (!str_eq(t->name, from->name)) /* an undeleted topic may have a new name */
 		cgroup_set_text(&t->name, from->name);
-	for (size_t i = 0; i < sizeof(from->id.b); i++)
-		h = (h ^ from->id.b[i]) * 0x100000001b3u;
-	w->hash += h ^ (h >> 29);
+	w->hash += hash_topic(from);
 	w->n_parts += t->n;
 	return at;
+}
+
+static uint64_t hash_topic(const struct image_topic *t)
+{
+	uint64_t h = (uint64_t)t->n_partitions + 1;
+
+	for (size_t i = 0; i < sizeof(t->id.b); i++)
+		h = (h ^ t->id.b[i]) * 0x100000001b3u;
+	return h ^ (h >> 29);
 }
 
 /* ---- sharing out ----------------------------------------------------------------------------- */

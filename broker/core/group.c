@@ -50,7 +50,8 @@ void group_step(struct group *g, const struct group_event *ev, struct group_effe
 	case GROUP_EV_SYNC: group_sync_step(g, ev->sync, &now); break;
 	case GROUP_EV_HEARTBEAT: fx->error = heartbeat(g, ev, &now); break;
 	case GROUP_EV_LEAVE: fx->error = leave(g, ev, &now); break;
-	case GROUP_EV_COMMIT: fx->error = may_commit(g, ev); break;
+	case GROUP_EV_COMMIT:
+	case GROUP_EV_TXN_COMMIT: fx->error = may_commit(g, ev); break;
 	case GROUP_EV_TICK: tick(g, &now); break;
 	case GROUP_EV_REBALANCE:
 		group_rebalance(g, &now, "no member of the consumer protocol is left",
@@ -128,7 +129,7 @@ static enum kerr may_commit(struct group *g, const struct group_event *ev)
 		return e;
 	if (ev->member.generation != g->generation)
 		return KERR_ILLEGAL_GENERATION;
-	if (g->state == GROUP_COMPLETING)
+	if (g->state == GROUP_COMPLETING && ev->kind == GROUP_EV_COMMIT)
 		return KERR_REBALANCE_IN_PROGRESS;
 	group_touch(g, m, ev->now_ms);
 	return KERR_NONE;

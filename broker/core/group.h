@@ -100,6 +100,7 @@ struct group_sync {
 enum group_event_kind {
 	GROUP_EV_JOIN, GROUP_EV_SYNC, GROUP_EV_HEARTBEAT, GROUP_EV_LEAVE,
 	GROUP_EV_COMMIT, /* may this member commit offsets? */
+	GROUP_EV_TXN_COMMIT, /* the same in a transaction, which need not wait for the assignment */
 	GROUP_EV_TICK,
 	GROUP_EV_REBALANCE, /* it was of the other protocol until now (cgroup_classic.h) */
 	GROUP_EV_STORED, /* the outcome of effects.store */

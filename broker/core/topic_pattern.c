@@ -1,135 +1,114 @@
 #include "broker/core/topic_pattern.h"
 
-#define PCRE2_CODE_UNIT_WIDTH 8
-#include <pcre2.h>
 #include <stdio.h>
 
-#define STEPS_MAX 20000 /* of one match: below a millisecond */
-#define DEPTH_MAX 1000
-#define HEAP_KIB_MAX 512
+#include "broker/core/re2_binding.h"
+
+/* Also bounds the work for each character of a name, which is at most the program's size. */
+#define MEMORY_MAX ((size_t)512 << 10)
 
 struct topic_pattern {
-	pcre2_general_context *memory;
-	pcre2_match_context *limits;
-	pcre2_code *code;
-	pcre2_match_data *found;
+	struct re2_regex *regex;
 };
 
-static const char *stranger(struct str);
-static bool group_is_known(struct str after);
-static void *get(size_t n, void *arg);
-static void put(void *at, void *arg);
+static size_t rewrite_named_groups(struct str, char *out);
+static bool is_ascii(struct str);
 
 struct topic_pattern *topic_pattern_new(struct str s, char *why, size_t cap)
 {
+	char text[TOPIC_PATTERN_MAX + TOPIC_PATTERN_MAX / 3];
 	struct topic_pattern *p;
-	const char *strange = s.n > TOPIC_PATTERN_MAX ? "it is too long" : stranger(s);
-	PCRE2_SIZE at = 0;
-	int e = 0;
+	struct re2_regex *regex;
+	size_t n;
 
-	if (strange) {
-		snprintf(why, cap, "%s", strange);
+	if (s.n > TOPIC_PATTERN_MAX) {
+		snprintf(why, cap, "it is longer than %d bytes", TOPIC_PATTERN_MAX);
+		return NULL;
+	}
+	n = rewrite_named_groups(s, text);
+	regex = re2_compile(text, n, (struct re2_options){ MEMORY_MAX, false });
+	/* \p{L}{1,249} is huge in UTF-8 and small in Latin-1, which agrees on ASCII names. */
+	if (re2_is_too_large(regex) && is_ascii(s)) {
+		re2_free(regex);
+		regex = re2_compile(text, n, (struct re2_options){ MEMORY_MAX, true });
+	}
+	if (re2_get_error(regex)) {
+		snprintf(why, cap, "%s", re2_get_error(regex));
+		re2_free(regex);
 		return NULL;
 	}
 	p = mem_alloc(sizeof(*p));
-	p->memory = pcre2_general_context_create(get, put, NULL);
-	p->code = pcre2_compile((PCRE2_SPTR)s.at, s.n,
-				PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_DOLLAR_ENDONLY |
-					PCRE2_NO_AUTO_CAPTURE | PCRE2_NEVER_BACKSLASH_C |
-					PCRE2_NEVER_UCP | PCRE2_NEVER_UTF,
-				&e, &at, NULL);
-	if (!p->code) {
-		char text[200];
-		pcre2_get_error_message(e, (PCRE2_UCHAR *)text, sizeof(text));
-		snprintf(why, cap, "%s, at character %zu", text, (size_t)at + 1);
-		topic_pattern_free(p);
-		return NULL;
-	}
-	p->found = pcre2_match_data_create(1, p->memory);
-	p->limits = pcre2_match_context_create(p->memory);
-	pcre2_set_match_limit(p->limits, STEPS_MAX);
-	pcre2_set_depth_limit(p->limits, DEPTH_MAX);
-	pcre2_set_heap_limit(p->limits, HEAP_KIB_MAX);
+	p->regex = regex;
 	return p;
 }
 
 void topic_pattern_free(struct topic_pattern *p)
 {
-	if (!p)
-		return;
-	pcre2_match_data_free(p->found);
-	pcre2_match_context_free(p->limits);
-	pcre2_code_free(p->code);
-	pcre2_general_context_free(p->memory);
+	if (p)
+		re2_free(p->regex);
 	mem_free(p);
 }
 
-enum err topic_pattern_match(const struct topic_pattern *p, struct str name, bool *is)
+bool topic_pattern_matches(const struct topic_pattern *p, struct str name)
 {
-	int r = pcre2_match(p->code, (PCRE2_SPTR)name.at, name.n, 0, 0, p->found, p->limits);
-
-	*is = r >= 0;
-	return r >= 0 || r == PCRE2_ERROR_NOMATCH ? ERR_OK : ERR_LIMIT;
+	return re2_matches_whole(p->regex, name.at, name.n);
 }
 
-static void *get(size_t n, void *arg)
+static bool is_ascii(struct str s)
 {
-	(void)arg;
-	return mem_alloc(n);
+	for (size_t i = 0; i < s.n; i++)
+		if (s.at[i] & 0x80)
+			return false;
+	return true;
 }
 
-static void put(void *at, void *arg)
+static bool has_at(struct str s, size_t i, const char *word)
 {
-	(void)arg;
-	mem_free(at);
+	return i + strlen(word) <= s.n && memcmp(s.at + i, word, strlen(word)) == 0;
 }
 
-/* ---- what RE2 does not know ------------------------------------------------------------------ */
-
-static const char *stranger(struct str s)
+/* Returns the index behind the first `word` at or after i, or `otherwise`. */
+static size_t skip_past(struct str s, size_t i, const char *word, size_t otherwise)
 {
-	bool is_class = false;
+	const char *at = memmem(s.at + i, s.n - i, word, strlen(word));
 
-	for (size_t i = 0; i < s.n; i++) {
-		char c = s.at[i], next = i + 1 < s.n ? s.at[i + 1] : 0;
+	return at ? (size_t)(at - s.at) + strlen(word) : otherwise;
+}
 
-		if (c == '\\' && next == 'Q') {
-			while (i + 1 < s.n && !(s.at[i] == '\\' && s.at[i + 1] == 'E'))
-				i++;
-			i++;
-		} else if (c == '\\') {
-			if (next && strchr("123456789gkKGRXZhHNoE", next))
-				return "references back and Perl's other escapes are not known";
-			i++;
-		} else if (is_class) {
-			is_class = c != ']';
-		} else if (c == '[') {
-			is_class = true;
-			i += next == '^';
-			i += i + 1 < s.n && s.at[i + 1] == ']';
-		} else if (c == '(' && next == '*') {
-			return "a group cannot begin with a star";
-		} else if (c == '(' && next == '?' &&
-			   !group_is_known((struct str){ s.at + i + 2, s.n - i - 2 })) {
-			return "looking around, conditions and the like are not known: of (?...) "
-			       "there are groups, named groups and the flags i, m, s, U";
-		} else if (strchr("*+?}", c) && next == '+') {
-			return "possessive repetition is not known";
-		}
+/* Returns the index behind the character class that opens at i. */
+static size_t skip_class(struct str s, size_t i)
+{
+	i += has_at(s, i, "[^") ? 2 : 1;
+	i += has_at(s, i, "]");
+	while (i < s.n && s.at[i] != ']') {
+		if (has_at(s, i, "[:"))
+			i = skip_past(s, i + 2, ":]", i + 1);
+		else
+			i += s.at[i] == '\\' ? 2 : 1;
 	}
-	return NULL;
+	return size_min(i + 1, s.n);
 }
 
-/* (?:re) (?P<name>re) (?<name>re) (?i) (?i-s:re) */
-static bool group_is_known(struct str s)
+/* Copies the expression with (?<name>re) spelled (?P<name>re).  Kafka accepts both forms, and RE2
+ * before 2023 only the second. */
+static size_t rewrite_named_groups(struct str s, char *out)
 {
-	size_t i = 0;
+	size_t n = 0, end;
 
-	if (s.n > 1 && s.at[0] == 'P')
-		return s.at[1] == '<';
-	if (s.n > 1 && s.at[0] == '<')
-		return s.at[1] != '=' && s.at[1] != '!';
-	while (i < s.n && strchr("imsU-", s.at[i]))
-		i++;
-	return i < s.n && (s.at[i] == ':' || (s.at[i] == ')' && i > 0));
+	for (size_t i = 0; i < s.n; i = end) {
+		bool is_named =
+			has_at(s, i, "(?<") && !has_at(s, i + 3, "=") && !has_at(s, i + 3, "!");
+
+		if (has_at(s, i, "\\Q"))
+			end = skip_past(s, i + 2, "\\E", s.n);
+		else if (s.at[i] == '[')
+			end = skip_class(s, i);
+		else
+			end = size_min(i + (is_named || s.at[i] == '\\' ? 2 : 1), s.n);
+		memcpy(out + n, s.at + i, end - i);
+		n += end - i;
+		if (is_named)
+			out[n++] = 'P';
+	}
+	return n;
 }

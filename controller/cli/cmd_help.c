@@ -152,7 +152,8 @@ static void print_deps(void)
 		{ "zstd", "1.5", "BSD-3-Clause", "zstd" },
 		{ "snappy", "1.1", "BSD-3-Clause", "snappy" },
 		{ "OpenSSL", "3.0", "Apache-2.0", "TLS, hashes, passwords, tokens" },
-		{ "PCRE2", "10.42", "BSD-3-Clause", "regular expressions" },
+		{ "PCRE2", "10.42", "BSD-3-Clause", "principal mapping rules" },
+		{ "RE2", "2022", "BSD-3-Clause", "subscription patterns; linked statically" },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(deps); i++)

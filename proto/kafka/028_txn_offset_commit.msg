@@ -1,6 +1,6 @@
 # Offsets within a transaction. v2 leader epochs; v3 the member's identity; v5 adds the group by
-# itself.
-api 28 TxnOffsetCommit versions 0-5 flexible 3+
+# itself; v6 topic ids, and the new group protocol's errors.
+api 28 TxnOffsetCommit versions 0-6 flexible 3+
 request {
 	transactional_id str
 	group_id str
@@ -10,7 +10,8 @@ request {
 	member_id str 3+
 	group_instance_id str? 3+ = null
 	topics [] {
-		name str
+		name str 0-5
+		topic_id uuid 6+
 		partitions [] {
 			partition_index i32
 			committed_offset i64
@@ -22,7 +23,8 @@ request {
 response {
 	throttle_time_ms i32
 	topics [] {
-		name str
+		name str 0-5
+		topic_id uuid 6+
 		partitions [] {
 			partition_index i32
 			error_code i16

@@ -8,7 +8,7 @@ sysroot=$PWD/$out/sysroot
 jobs=${JOBS:-$(nproc)}
 
 sh deploy/setup.sh build arm64 || exit 1
-tests/arm64/sysroot.sh "$sysroot" libevent-dev libprotobuf-c-dev zlib1g-dev liblz4-dev \
+tests/arm64/sysroot.sh "$sysroot" libevent-dev libprotobuf-c-dev libre2-dev zlib1g-dev liblz4-dev \
 	libzstd-dev libsnappy-dev libpcre2-dev libssl-dev || exit 1
 
 tests=$(find tests/unit -name '*_test.c' | grep -F -- "${T:-}" | sed "s,^,$out/,; s,\\.c\$,," | sort)

@@ -117,7 +117,7 @@ def a_pattern_finds_topics_that_come_later():
         bad = call_at(coordinator(c, "g"), "ConsumerGroupHeartbeat", 1, group_id="g", member_id="m", member_epoch=0,
                       rebalance_timeout_ms=1000, subscribed_topic_regex="(a", topic_partitions=[])
         expect_eq(bad["error_code"], 128, "INVALID_REGULAR_EXPRESSION")
-        expect("parenthesis" in bad["error_message"], bad["error_message"])
+        expect("missing )" in bad["error_message"], bad["error_message"])
 
 
 def commit_in_transaction(c, m, epoch):

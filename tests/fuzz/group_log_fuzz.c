@@ -18,10 +18,9 @@ static void any_pattern(const uint8_t *at, size_t n)
 {
 	char why[200];
 	struct topic_pattern *p = topic_pattern_new((struct str){ (const char *)at, n }, why, 200);
-	bool is;
 
 	if (p)
-		(void)!topic_pattern_match(p, STR("orders-eu.v1"), &is);
+		(void)topic_pattern_matches(p, STR("orders-eu.v1"));
 	topic_pattern_free(p);
 }
 

@@ -17,7 +17,7 @@ from lib.cluster import BUILD, Cluster, expect, expect_eq, main, test
 VERSION = re.search(r'WEIR_VERSION "(.*)"', (TOP / "common/base/version.h").read_text())[1]
 PROGRAMS = ("weir", "weir-broker", "weir-controller", "weir-sim")
 LAST_RELEASED_PACKAGE = "0.1.0+git99991231.235959"    # the latest possible date of 0.1.0 and 0.2.0
-C_LIBRARY = re.compile(r"lib(c|m|pthread|gcc_s|[a-z]*san)|ld")    # and the compiler's runtimes
+C_LIBRARY = re.compile(r"lib(c|m|pthread|gcc_s|stdc|[a-z]*san)|ld")    # and the compiler's runtimes
 LIBRARY_NAMES = {"libevent_core": "libevent", "libprotobuf": "protobuf-c", "libz": "zlib",
                  "liblz4": "lz4", "libzstd": "zstd", "libsnappy": "snappy", "libpcre2": "PCRE2",
                  "libssl": "OpenSSL", "libcrypto": "OpenSSL"}
@@ -79,6 +79,8 @@ def deps_lists_every_linked_library():
     needed = {name for program in PROGRAMS for name in re.findall(
         r"\(NEEDED\).*\[(\w+)", run("readelf", "--dynamic", f"{BUILD}/{program}"))}
     linked = {LIBRARY_NAMES.get(name, name) for name in needed if not C_LIBRARY.fullmatch(name)}
+    if "re2::RE2::" in run("nm", "--demangle", "--defined-only", f"{BUILD}/weir-broker"):
+        linked.add("RE2")
     lines = run(f"{BUILD}/weir", "version", "--deps").splitlines()[1:]
     expect_eq(sorted(line.split()[0] for line in lines), sorted(linked), "libraries")
 

@@ -223,6 +223,7 @@ bool txn_client_is_refused(struct txn_client *w, enum err e, int16_t code, const
 		break;
 	case KERR_COORDINATOR_LOAD_IN_PROGRESS:
 	case KERR_CONCURRENT_TRANSACTIONS:
+	case KERR_UNKNOWN_TOPIC_ID:
 	case KERR_UNKNOWN_TOPIC_OR_PARTITION: txn_client_later(w, RETRY_MS); break;
 	case KERR_PRODUCER_FENCED:
 	case KERR_INVALID_PRODUCER_EPOCH:

@@ -314,6 +314,7 @@ static void commit_offset(struct txn_client *w)
 	schema_init(&txn_offset_commit_request_partition_schema, &partition);
 	partition.committed_offset = w->id->v[w->txn].to;
 	topic.name = str_of(w->client.cluster->topic[0].name);
+	topic.topic_id = w->client.cluster->topic[0].id;
 	topic.partitions = &partition;
 	topic.n_partitions = 1;
 	q.transactional_id = q.group_id = str_of(w->id->name);
@@ -321,7 +322,8 @@ static void commit_offset(struct txn_client *w)
 	q.producer_epoch = w->epoch;
 	q.topics = &topic;
 	q.n_topics = 1;
-	ask(w, API_TXN_OFFSET_COMMIT, w->generation == 1 ? version(w, 0, 4) : 5, &q,
+	ask(w, API_TXN_OFFSET_COMMIT,
+	    w->generation == 1 ? version(w, 0, 4) : (int16_t)(5 + w->txn % 2), &q,
 	    on_offset_committed);
 }
 

@@ -249,7 +249,7 @@ TEST(a_pattern_that_cannot_be_used_is_named_and_makes_no_member)
 	gworld_topic(&w, 0, 1);
 	gworld_beat(&w, &a, true);
 	EXPECT_EQ(a.error, KERR_INVALID_REGULAR_EXPRESSION);
-	EXPECT(strstr(a.why, "looking around") != NULL);
+	EXPECT(strstr(a.why, "invalid perl operator") != NULL);
 	EXPECT_EQ(w.group->by_id.n, 0);
 	gworld_tear_down(&w);
 }

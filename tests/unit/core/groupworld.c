@@ -201,7 +201,8 @@ void gworld_beat(struct group_world *w, struct client *c, bool answered)
 				 .arena = &w->arena,
 				 .version = 1,
 				 .client_id = STR("c"),
-				 .client_host = STR("/h"),
+				 .client_host = c->host ? str_of(c->host) : STR("/h"),
+				 .principal = text(c->principal),
 				 .interval_ms = w->conf.heartbeat_ms };
 
 	schema_init(&consumer_group_heartbeat_response_schema, &out);

@@ -12,6 +12,7 @@ enum { TOPICS = 4, PARTITIONS = 12, LOG = 65536 };
 
 struct client {
 	const char *id, *instance, *pattern, *assignor;
+	const char *principal, *host; /* host NULL: "/h" */
 	const char *topics[TOPICS];
 	int32_t epoch;
 	bool is_alive;
