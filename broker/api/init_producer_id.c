@@ -3,6 +3,7 @@
 #include "broker/api/init_producer_id.h"
 
 #include "broker/client/client.h"
+#include "broker/api/stalled_producers.h"
 #include "broker/api/txn_ask.h"
 #include "kafka/init_producer_id.h"
 
@@ -43,6 +44,8 @@ static enum api_ret ask_coordinator(struct req *q)
 			       .done = answered,
 			       .question = {
 				       .kind = TXN_ASK_INIT,
+				       .group_epochs = stalled_producers_sum_epochs(q->image),
+				       .swaps_epochs = in->producer_id < 0, /* a new producer */
 				       .init = { .producer_id = in->producer_id,
 						 .epoch = in->producer_epoch,
 						 .timeout_ms = in->transaction_timeout_ms } } };

@@ -4,6 +4,7 @@
 
 #include "broker/api/group_ask.h"
 #include "broker/api/topic_names.h"
+#include "broker/api/stalled_producers.h"
 #include "broker/api/txn_ask.h"
 #include "broker/coord/offsets.h"
 #include "kafka/add_offsets_to_txn.h"
@@ -180,6 +181,8 @@ static void offsets_done(struct txn_ask *a)
 {
 	struct add_offsets_to_txn_response *out = a->q->out;
 
+	if (a->question.error == KERR_NONE)
+		stalled_producers_watch(a->q, a->question.group_epochs);
 	out->error_code = txn_error(a->question.error, a->q->head.api_version >= 2);
 	req_done(a->q);
 }
@@ -196,6 +199,8 @@ enum api_ret handle_add_offsets_to_txn(struct req *q)
 			       .done = offsets_done,
 			       .question = { .kind = TXN_ASK_ADD,
 					     .who = { in->producer_id, in->producer_epoch, 0 },
+					     .group_epochs = stalled_producers_sum_epochs(q->image),
+					     .swaps_epochs = true,
 					     .v = v,
 					     .n = 1 } };
 	if (!t || in->transactional_id.n == 0) {
@@ -235,6 +240,7 @@ enum api_ret handle_end_txn(struct req *q)
 					     .who = { in->producer_id, in->producer_epoch,
 						      q->head.api_version >= 5 ? 2 : 0 },
 					     .commits = in->committed } };
+	stalled_producers_unwatch(q);
 	if (in->transactional_id.n == 0) {
 		a->question.error = KERR_INVALID_REQUEST;
 		end_done(a);

@@ -4,6 +4,7 @@
  * a newer client finds out what to speak (KIP-511). */
 #include "broker/api/versions.h"
 
+#include "broker/api/stalled_producers.h"
 #include "common/meta/as_kafka.h"
 #include "kafka/apis.h"
 
@@ -19,6 +20,7 @@ enum api_ret handle_api_versions(struct req *q)
 	const struct api_versions_request *in = q->in;
 	struct api_versions_response *out = q->out;
 
+	stalled_producers_note_software(q, in->client_software_name);
 	if (q->head.api_version >= 3 &&
 	    (!is_software(in->client_software_name) || !is_software(in->client_software_version)))
 		out->error_code = KERR_INVALID_REQUEST;

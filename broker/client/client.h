@@ -18,6 +18,8 @@ struct clients {
 	const struct api_table *table;
 	struct list all;
 	struct timer idle_timer;
+	struct timer stall_timer; /* api/stalled_producers.h */
+	uint32_t stall_epochs;    /* at its last sweep */
 	struct list paused; /* clients that wait for request bytes of the shard */
 	struct list logins; /* under way, oldest first: login.h */
 	int32_t n_logins;
@@ -64,6 +66,11 @@ struct client {
 	struct shard *move_to; /* while MOVING */
 	int32_t fetch_session_id;             /* the last that it used; 0: none */
 	struct fetch_session *moving_session; /* that session, between two shards */
+	struct { /* api/stalled_producers.h */
+		int64_t since_ms;
+		uint32_t epochs;
+		bool is_librdkafka, is_watched;
+	} stall;
 	/* Called once, when the connection is gone, whoever ended it; frees its argument. */
 	void (*farewell)(struct client *, void *arg);
 	void *farewell_arg;

@@ -17,6 +17,7 @@ void client_idle_start(struct clients *a)
 void client_idle_stop(struct clients *a)
 {
 	timer_clear(a->shard->env, &a->idle_timer);
+	timer_clear(a->shard->env, &a->stall_timer);
 }
 
 /* One that waits for an answer is not idle, however long that takes. */

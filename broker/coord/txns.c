@@ -142,6 +142,13 @@ static bool step(struct coord_txn *t, struct coord_ask *a, struct list *answered
 		refuse(t, &d, a);
 		return false;
 	}
+	if (q->swaps_epochs) {
+		uint32_t before = t->group_epochs;
+
+		t->group_epochs = q->group_epochs;
+		q->group_epochs = before;
+		q->swaps_epochs = false;
+	}
 	if (d.verdict == TXN_WRITE) {
 		if (q->kind == TXN_ASK_ADD)
 			add_with_those_behind(t, q);

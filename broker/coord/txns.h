@@ -30,6 +30,10 @@ struct txn_question { /* `in` of a coord_ask, whose `group` is the transactional
 	bool commits;                     /* END */
 	int64_t fresh_id;                 /* END: -1 at first */
 	bool is_in_line; /* another broker's: its questions about other ids wait behind this one */
+	/* With swaps_epochs it is exchanged, on success, for the one that the transactional id
+	 * had: broker/api/stalled_producers.h. */
+	uint32_t group_epochs;
+	bool swaps_epochs;
 	/* the answer */
 	enum kerr error;
 	bool needs_id; /* nothing was done: ask again with a fresh producer id */
