@@ -78,7 +78,7 @@ PKG_CFLAGS := $(shell pkg-config --cflags $(PKGS) 2>/dev/null)
 PKG_LIBS   := $(shell pkg-config --libs $(PKGS) 2>/dev/null) -lsnappy -lpthread -lm
 # RE2 is linked statically, and with it Abseil where it needs that: their shared libraries have other
 # names in each Debian release, and one package serves them all.  Only programs that call it get it.
-RE2_CFLAGS := $(patsubst -I%,-isystem %,$(shell pkg-config --cflags re2 2>/dev/null))
+RE2_CFLAGS := $(shell pkg-config --cflags re2 2>/dev/null)
 RE2_LIBS   := $(shell pkg-config --libs re2 2>/dev/null)
 PKG_LIBS   += -Wl,--start-group $(patsubst -lre2,-l:libre2.a,$(patsubst -labsl_%,-l:libabsl_%.a,$(RE2_LIBS))) \
 	-Wl,--end-group -lstdc++ -lm

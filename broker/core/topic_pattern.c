@@ -16,7 +16,7 @@ static bool is_ascii(struct str);
 
 struct topic_pattern *topic_pattern_new(struct str s, char *why, size_t cap)
 {
-	char text[TOPIC_PATTERN_MAX + TOPIC_PATTERN_MAX / 3];
+	char text[TOPIC_PATTERN_MAX + TOPIC_PATTERN_MAX / 3] = "";
 	struct topic_pattern *p;
 	struct re2_regex *regex;
 	size_t n;

@@ -51,12 +51,16 @@ class Application:
 
 def add_offsets(c, software):
     """Returns a connection that stays silent after AddOffsetsToTxn."""
-    line, name = Line(c.brokers[1]["address"]), find_key(c, TRANSACTION, 1, software)
+    line = Line(c.brokers[1]["address"])
     line.ask("ApiVersions", 3, client_software_name=software, client_software_version="1")
-    got = line.ask("InitProducerId", 4, transactional_id=name, transaction_timeout_ms=600000)
-    got = line.ask("AddOffsetsToTxn", 0, transactional_id=name, producer_id=got["producer_id"],
-                   producer_epoch=got["producer_epoch"], group_id="g")
-    expect_eq(got["error_code"], 0, "AddOffsetsToTxn")
+
+    def attempt():
+        name = find_key(c, TRANSACTION, 1, software)
+        got = line.ask("InitProducerId", 4, transactional_id=name, transaction_timeout_ms=600000)
+        return got["error_code"] == 0 and line.ask(
+            "AddOffsetsToTxn", 0, transactional_id=name, producer_id=got["producer_id"],
+            producer_epoch=got["producer_epoch"], group_id="g")["error_code"] == 0
+    wait_for(attempt, 30, "AddOffsetsToTxn to succeed")
     return line
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""stalled_producers.py - the e2e test of that name with a recent librdkafka: Debian 12's does not hang there."""
+"""app_stalled_producers.py - e2e/stalled_producers.py with a recent librdkafka: Debian 12's does not hang there."""
 import subprocess
 
 from apps.fetch import python
