@@ -155,7 +155,8 @@ static void print_deps(void)
 		{ "libjose", "11", "Apache-2.0", "signatures of tokens" },
 		{ "Jansson", "2.14", "MIT", "JSON of tokens and their keys" },
 		{ "OpenSSL", "3.0", "Apache-2.0", "TLS, hashes, passwords, tokens" },
-		{ "PCRE2", "10.42", "BSD-3-Clause", "regular expressions" },
+		{ "PCRE2", "10.42", "BSD-3-Clause", "principal mapping rules" },
+		{ "RE2", "2022", "BSD-3-Clause", "subscription patterns; linked statically" },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(deps); i++)
