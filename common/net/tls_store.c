@@ -108,14 +108,6 @@ void store_add_pkcs7(struct store *s, PKCS7 *p)
 	PKCS7_free(p);
 }
 
-void store_fini(struct store *s)
-{
-	for (int i = 0; i < s->n_keys; i++)
-		EVP_PKEY_free(s->keys[i]);
-	sk_X509_pop_free(s->certs, X509_free);
-	sk_X509_CRL_pop_free(s->crls, X509_CRL_free);
-}
-
 /* ---- one file -------------------------------------------------------------------------------- */
 
 static enum err refuse_der(const struct store *s, const char *kind, const char *command)

@@ -19,7 +19,13 @@ struct store {
 	struct text *why;
 };
 
-void store_fini(struct store *);
+static inline void store_fini(struct store *s)
+{
+	for (int i = 0; i < s->n_keys; i++)
+		EVP_PKEY_free(s->keys[i]);
+	sk_X509_pop_free(s->certs, X509_free);
+	sk_X509_CRL_pop_free(s->crls, X509_CRL_free);
+}
 
 must_check enum err store_parse_pem(struct store *, struct str bytes);
 must_check enum err store_parse_jks(struct store *, struct str bytes);

@@ -18,6 +18,11 @@ arch=$(dpkg --print-architecture)
 
 # ---- what Debian has elsewhere; small images have no /usr/share/doc ----
 mkdir -p "$tree/usr/share/weir" "$tree/etc/weir" "$tree/etc/needrestart/conf.d" "$tree/DEBIAN"
+# RE2, and Abseil where RE2 needs it, are linked statically: their licences go with the programs.
+for library in re2 absl; do
+	notice=/usr/share/doc/lib$library-dev/copyright
+	[ ! -e $notice ] || install -m 644 $notice "$tree/usr/share/doc/weir/copyright.$library"
+done
 mv "$tree"/usr/share/doc/weir/*.properties "$tree/usr/share/weir"
 mv "$tree/usr/share/zsh/site-functions" "$tree/usr/share/zsh/vendor-completions"
 gzip -9n "$tree"/usr/share/man/man*/*
