@@ -211,7 +211,7 @@ LIBSIM  := $(B)/libsim.a
 LIBS_ALL := $(LIBTEST) $(LIBBROKER) $(LIBCLI) $(LIBCONTROLLER) $(LIBCOMMON)
 
 $(LIBCOMMON): $(call obj,$(COMMON_C) $(GEN_C))
-$(LIBBROKER): $(call obj,$(BROKER_C)) $(B)/obj/broker/core/re2_binding.o
+$(LIBBROKER): $(call obj,$(BROKER_C)) $(B)/obj/broker/core/group/re2_binding.o
 $(LIBCONTROLLER): $(call obj,$(CONTROLLER_C))
 $(LIBCLI): $(call obj,$(CLI_C))
 $(LIBTEST): $(call obj,$(TESTLIB_C))
@@ -307,9 +307,9 @@ sim-schedules: $(B)/weir-sim ## faults that found a bug once: tests/sim/schedule
 sim-twice: $(B)/weir-sim ## the same, each seed two times: both runs must be equal
 	@$< $(or $(SEED),1) --seeds $(or $(N),50) --jobs $(JOBS) --brief --twice
 sim-chance: $(B)/weir-sim ## sources of chance put into a copy of the tree: lint, hash or valgrind catches each
-	@tests/sim/nondeterminism.sh
+	@tests/sim/mutants/nondeterminism.sh
 mutants: ## known bugs put back, one at a time: the simulator must find each; BUG= picks some
-	@tests/sim/mutants.sh $(BUG)
+	@tests/sim/mutants/mutants.sh $(BUG)
 fuzz fuzz-save: ## libFuzzer, F=name of a target, S=seconds for each; fuzz-save adds to the seeds
 	@$(MAKE) BUILD=fuzz CC=clang fuzzers
 	@tests/lib/run_fuzz.sh build/fuzz/tests/fuzz "$(F)" "$(or $(S),30)" $(findstring save,$@)

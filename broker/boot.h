@@ -8,8 +8,8 @@
  *
  * boot_free is right after a failure at any place.  Everything here belongs to actor 0. */
 #pragma once
-#include "broker/shard/broker_conf.h"
-#include "broker/shard/shard.h"
+#include "broker/config/broker_conf.h"
+#include "broker/shard/base/shard.h"
 
 struct checkpoints;
 struct client_watch;

@@ -1,6 +1,6 @@
 #include "broker/boot_tls.h"
 
-#include "broker/shard/tls_overrides.h"
+#include "broker/shard/tls/tls_overrides.h"
 
 enum err boot_tls_open(struct boot *p, char *why, size_t cap)
 {

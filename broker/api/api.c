@@ -1,13 +1,13 @@
 /* api.c - what the handlers of one shard keep between requests; its clients get the table. */
 #include "broker/api/api.h"
 
-#include "broker/api/fetch.h"
-#include "broker/api/producer_ids.h"
-#include "broker/api/relay.h"
-#include "broker/api/rules.h"
+#include "broker/api/data/fetch.h"
+#include "broker/api/txn/producer_ids.h"
+#include "broker/api/data/relay.h"
+#include "broker/api/authz_rules.h"
 #include "broker/api/versions.h"
 #include "broker/client/client.h"
-#include "broker/core/fetch_session.h"
+#include "broker/core/partition/fetch_session.h"
 
 static const struct api_table table = { .row = api_row,
 					.greet_unsupported = versions_unsupported,

@@ -2,8 +2,8 @@
 
 #include "broker/api/api.h"
 #include "broker/api/forward.h"
-#include "broker/api/rules.h"
-#include "broker/client/rights.h"
+#include "broker/api/authz_rules.h"
+#include "broker/client/authz.h"
 #include "common/base/log.h"
 #include "common/meta/envelope_apis.h"
 #include "common/rpc/rpc.h"

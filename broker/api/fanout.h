@@ -5,7 +5,7 @@
  * `done` runs for each op when its answer is in, and fills the reply at the op's slot. */
 #pragma once
 #include "broker/api/api.h"
-#include "broker/shard/ask.h"
+#include "broker/shard/serve/query.h"
 
 struct fanout;
 struct fanout *fanout_new(struct req *);

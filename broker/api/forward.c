@@ -1,7 +1,7 @@
 /* forward.c - from a client's request to the controller's answer, over shard 0's link. */
 #include "broker/api/forward.h"
 
-#include "broker/api/guard.h"
+#include "broker/api/security/lockout_guard.h"
 
 /* However patient a client is, the controller waits no longer for slow brokers. */
 #define WAIT_MS_MAX 60000

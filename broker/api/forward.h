@@ -8,7 +8,7 @@
  * request's arena. */
 #pragma once
 #include "broker/api/api.h"
-#include "broker/shard/ctl.h"
+#include "broker/shard/base/ctl.h"
 
 struct forward {
 	struct ctl_call call;

@@ -4,7 +4,7 @@
  * a newer client finds out what to speak (KIP-511). */
 #include "broker/api/versions.h"
 
-#include "broker/api/stalled_producers.h"
+#include "broker/api/admin/stalled_producers.h"
 #include "common/meta/as_kafka.h"
 #include "kafka/apis.h"
 

@@ -15,10 +15,10 @@
 
 #include <stdatomic.h>
 
-#include "broker/client/charge.h"
+#include "broker/client/quota/charge.h"
 #include "broker/client/client_limits.h"
-#include "broker/client/login.h"
-#include "broker/client/rights.h"
+#include "broker/authn/authn.h"
+#include "broker/client/authz.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/env/tls.h"
@@ -173,7 +173,7 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 	pump(c);
 }
 
-/* An isolated broker (shard/isolation.h) still serves the probes of other brokers, and `weir`,
+/* An isolated broker (replication/isolation.h) still serves the probes of other brokers, and `weir`,
  * which must be able to inspect the last broker of a cluster.  It closes the connection, because
  * after an error code clients would request metadata from it again. */
 static bool is_turned_away(const struct req *q)

@@ -18,10 +18,10 @@ struct clients {
 	const struct api_table *table;
 	struct list all;
 	struct timer idle_timer;
-	struct timer stall_timer; /* api/stalled_producers.h */
+	struct timer stall_timer; /* stalled_producers.h */
 	uint32_t stall_epochs;    /* at its last sweep */
 	struct list paused; /* clients that wait for request bytes of the shard */
-	struct list logins; /* under way, oldest first: login.h */
+	struct list logins; /* under way, oldest first: authn.h */
 	int32_t n_logins;
 	struct list own;    /* requests of nobody: req_own */
 	struct list free_reqs;
@@ -68,7 +68,7 @@ struct client {
 	struct shard *move_to; /* while MOVING */
 	int32_t fetch_session_id;             /* the last that it used; 0: none */
 	struct fetch_session *moving_session; /* that session, between two shards */
-	struct { /* api/stalled_producers.h */
+	struct { /* stalled_producers.h */
 		int64_t since_ms;
 		uint32_t epochs;
 		bool is_librdkafka, is_watched;

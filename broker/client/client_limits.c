@@ -1,8 +1,8 @@
 /* client_limits.c - counts for the broker, each listener, and each address that has connections. */
 #include "broker/client/client_limits.h"
 
-#include "broker/core/quota.h"
-#include "broker/shard/condition.h"
+#include "broker/core/quota/quota.h"
+#include "broker/shard/tasks/condition.h"
 #include "common/base/log.h"
 #include "common/base/map.h"
 #include "common/base/spin.h"

@@ -3,8 +3,8 @@
  *   client_note_owner   each produce, fetch, heartbeat or commit that one shard alone answers
  *   MOVE_AFTER in a row -> MOVING: pump starts nothing until all is answered
  *   client_move -> peers->move -> moved, on the other shard's thread */
-#include "broker/client/charge.h"
-#include "broker/client/login.h"
+#include "broker/client/quota/charge.h"
+#include "broker/authn/authn.h"
 
 /* Enough to know a habit; a client of many partitions never has such a row. */
 #define MOVE_AFTER 8 /* requests in a row */

@@ -16,7 +16,7 @@ void client_tell_refused(const struct req *q, enum err why)
 	const struct kafka_api *wire = api_find(q->head.api_key);
 	char peer[80], api[48];
 
-	if (why == ERR_DENIED) /* login.c has said it */
+	if (why == ERR_DENIED) /* authn.c has said it */
 		return;
 	q->shard->env->peers->name(q->client->conn, peer, sizeof(peer));
 	snprintf(api, sizeof(api), "%s", wire ? wire->name : "unknown");

@@ -1,7 +1,7 @@
 /* client_wire.c - a frame becomes a request, and a reply bytes and ranges of files. */
 #include "broker/client/client.h"
-#include "broker/client/login.h"
-#include "broker/client/rights.h"
+#include "broker/authn/authn.h"
+#include "broker/client/authz.h"
 #include "common/base/log.h"
 #include "kafka/apis.h"
 

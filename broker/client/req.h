@@ -7,7 +7,7 @@
  * Protocol errors are data in the reply.  All memory is the request's arena. */
 #pragma once
 #include "broker/client/caller.h"
-#include "broker/shard/shard.h"
+#include "broker/shard/base/shard.h"
 #include "common/base/arena.h"
 #include "common/wire/header.h"
 #include "common/wire/kerr.h"
@@ -35,7 +35,7 @@ struct api {
 enum req_state { REQ_QUEUED, REQ_RUNNING, REQ_DONE };
 enum req_answer {
 	ANSWER_WITH_REPLY,
-	ANSWER_BARE,    /* it came without headers, and so leaves its reply: login.h */
+	ANSWER_BARE,    /* it came without headers, and so leaves its reply: authn.h */
 	ANSWER_NOTHING, /* acks=0 */
 	ANSWER_BY_CLOSING,
 };
@@ -59,7 +59,7 @@ struct req {
 	struct image *image; /* as it was when the handler began; the reply may point into it */
 	void *in, *out;      /* the decoded request; the reply, at its defaults */
 	void *work;          /* the handler's own */
-	struct withheld *withheld; /* what he may not do of it: api/rules.h; NULL: nothing */
+	struct withheld *withheld; /* what he may not do of it: authz_rules.h; NULL: nothing */
 	/* Stop waiting: another request waits behind, or nobody any more; called once, may be
 	 * NULL. */
 	void (*hurry)(struct req *);

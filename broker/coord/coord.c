@@ -3,13 +3,13 @@
  *
  *   lead -> coord_load -> coord_loaded -> waiting questions are worked on
  *   leave -> everybody who waits is told NOT_COORDINATOR, and finds the next one */
-#include "broker/coord/keeper.h"
-#include "broker/coord/mailbag.h"
-#include "broker/coord/txns.h"
+#include "broker/coord/txn/verifier.h"
+#include "broker/coord/txn/marker_channel.h"
+#include "broker/coord/txn/txns.h"
 #include "broker/coord/write.h"
 
-#include "broker/shard/partition.h"
-#include "broker/shard/shard.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
 #include "common/base/log.h"
 
 #define LOAD_AGAIN_MS 1000

@@ -10,7 +10,7 @@
  * A question that comes while the coordinator reads waits for it.  Thread: the
  * partition's shard. */
 #pragma once
-#include "broker/shard/call.h"
+#include "broker/shard/base/call.h"
 #include "common/base/arena.h"
 #include "common/wire/kerr.h"
 

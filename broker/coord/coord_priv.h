@@ -2,15 +2,15 @@
  *
  *   coord.c  who is asked, and when it may answer     group.c  what is known of each group
  *   load.c   the partition read back                  write.c, commits.c  on the way into it
- *   members.c, offsets.c, look.c, lag.c   what is asked
- *   expire.c, rekey.c, tidy.c, widen.c, held.c     now and then */
+ *   classic_requests.c, offsets.c, describe.c, lag.c   what is asked
+ *   offset_expiry.c, rekey.c, log_rewrite.c, replication_factor.c, stalled_rebalance.c     now and then */
 #pragma once
 #include "broker/coord/coord.h"
-#include "broker/core/cgroup.h"
-#include "broker/core/group.h"
-#include "broker/core/offsets.h"
-#include "broker/shard/replay.h"
-#include "broker/shard/tenant.h"
+#include "broker/core/group/consumer_group.h"
+#include "broker/core/group/classic_group.h"
+#include "broker/core/group/offsets.h"
+#include "broker/shard/serve/replay.h"
+#include "broker/shard/partition/listener.h"
 #include "common/env/nudge.h"
 #include "common/wire/batch.h"
 #include "common/wire/schema.h"
@@ -76,7 +76,7 @@ struct coord {
 	struct list gathered, leaving, writes; /* struct coord_write, in the log's order */
 	struct nudge flush;
 	struct timer overdue;
-	struct timer expiry, widen; /* expire.c, widen.c */
+	struct timer expiry, widen; /* offset_expiry.c, replication_factor.c */
 	struct {
 		struct timer timer;
 		enum { TIDY_IDLE, TIDY_REWRITE, TIDY_CUT } stage;
@@ -99,15 +99,16 @@ void coord_release(struct coord *, enum kerr); /* KERR_NONE; else they are told 
 struct coord_group {
 	struct coord *at;
 	struct group core;    /* of the classic protocol; blank where there is `next` */
-	struct cgroup *next;  /* NULL, or the group is one of the new protocol: consumer.c */
+	/* NULL, or the group is one of the new protocol: consumer_requests.c */
+	struct cgroup *next;
 	struct list beats;    /* struct coord_ask: heartbeats that wait for news */
 	bool is_waking;
 	int32_t n_saves, n_beating; /* writes of it that are under way; see coords */
 	struct offsets offsets;
-	struct timer wake, held; /* held.c */
+	struct timer wake, held; /* stalled_rebalance.c */
 	struct str loaded;      /* the last record read back, until all are there */
 	bool is_stored;         /* its record is in the log */
-	bool is_held;           /* its next commits wait: tidy.c */
+	bool is_held;           /* its next commits wait: log_rewrite.c */
 	bool is_gone;           /* deleted; stays for the writes that name it */
 	int32_t n_writes;
 	/* Of these, changes of offsets outside transactions; of those, the ones of no request. */
@@ -115,7 +116,7 @@ struct coord_group {
 	uint64_t keyed_for; /* the hash of topics for which its keys are right (rekey.c); 0: none */
 	bool is_rekeying, has_returning; /* keys are wrong; some, of a topic that exists */
 	int64_t rebalance_ms;   /* when this one began; 0: none */
-	uint32_t tidied;        /* the last round of tidy.c that wrote it */
+	uint32_t tidied;        /* the last round of log_rewrite.c that wrote it */
 	struct str id;
 	char text[];
 };
@@ -147,16 +148,16 @@ void coord_loaded(struct coord *, enum err); /* in coord.c */
 enum coord_record { /* the i16 that a record's key begins with */
 	RECORD_OFFSET_OLD = 0,
 	RECORD_OFFSET = 1,
-	RECORD_GROUP = 2, /* those of the new protocol: core/cgroup_record.h */
+	RECORD_GROUP = 2, /* those of the new protocol: consumer_record.h */
 };
 
-/* ---- members.c */
+/* ---- classic_requests.c */
 /* Who waits in `core` is to be told e, by coord_answer_all; it is closed. */
 void coord_group_dismiss(struct coord_group *, enum kerr e, struct list *asks);
 /* Feeds one event to the group and carries out what follows.  The group may be gone afterwards. */
 enum kerr coord_group_step(struct coord_group *, struct group_event *);
 
-/* ---- expire.c */
+/* ---- offset_expiry.c */
 void coord_expire_start(struct coord *);
 /* When an offset goes that no member reads on from, by the wall clock; INT64_MAX: never. */
 int64_t coord_expires_ms(const struct coord_group *, const struct offset_entry *,
@@ -180,11 +181,11 @@ enum coord_access {
 /* True: the request waits, and its `work` is called again. */
 bool coord_rekey_delays(struct coord *, struct coord_ask *, enum coord_access);
 
-/* ---- tidy.c */
+/* ---- log_rewrite.c */
 void coord_tidy_start(struct coord *);
 void coord_tidy_stop(struct coord *);
 /* A write failed, perhaps one of the rewriting: nothing may be cut. */
 void coord_tidy_spoilt(struct coord *);
-/* ---- widen.c */
+/* ---- replication_factor.c */
 void coord_widen_start(struct coord *);
 void coord_widen_stop(struct coord *);

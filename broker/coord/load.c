@@ -2,11 +2,11 @@
  *
  * A group's last record is kept as bytes and taken apart once, when all are there: a long log has
  * thousands of them.  Records of kinds that this version does not know are passed over. */
-#include "broker/coord/next.h"
+#include "broker/coord/group/consumer_state.h"
 
-#include "broker/core/cgroup_record.h"
-#include "broker/shard/partition.h"
-#include "broker/shard/shard.h"
+#include "broker/core/group/consumer_record.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
 #include "common/base/endian.h"
 #include "common/base/log.h"
 #include "kafka/cgroup_epoch_record.h"
@@ -24,7 +24,7 @@ static bool take_group(struct coord *, struct reader *key, const struct record *
 static bool is_of_consumer(int16_t type);
 static bool take_consumer(struct coord *, int16_t type, struct reader *key, const struct record *);
 
-#define TURN_BYTES ((int64_t)256 << 10) /* of groups and their records; see shard/replay.c */
+#define TURN_BYTES ((int64_t)256 << 10) /* of groups and their records; see serve/replay.c */
 
 struct restoring {
 	struct timer more;

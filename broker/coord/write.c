@@ -5,9 +5,9 @@
  *   done */
 #include "broker/coord/write.h"
 
-#include "broker/shard/own.h"
-#include "broker/shard/partition.h"
-#include "broker/shard/shard.h"
+#include "broker/shard/serve/internal_append.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
 #include "kafka/offset_record.h"
 
 #define BATCH_BYTES_FIRST ((size_t)4 << 10)

@@ -1,8 +1,8 @@
 /* cluster.c - see cluster.h.  What fills an answer may run in a job. */
 #include "broker/http/cluster.h"
 
-#include "broker/client/rights.h"
-#include "broker/api/visibility.h"
+#include "broker/client/authz.h"
+#include "broker/api/security/visibility.h"
 #include "common/web/jsonw.h"
 #include "common/web/state.h"
 

@@ -1,6 +1,6 @@
 /* cluster.h - the cluster as JSON (common/web/state.h), as far as the visitor may see it. */
 #pragma once
-#include "broker/http/visit.h"
+#include "broker/http/request.h"
 
 void cluster_answer(struct visit *);
 void cluster_answer_partitions(struct visit *);

@@ -4,7 +4,7 @@
  *   /v1/groups   groups_answer -> every broker -> answered ... -> fill_groups */
 #include "broker/http/groups.h"
 
-#include "broker/api/lag.h"
+#include "broker/api/weir/lag.h"
 #include "common/web/jsonw.h"
 #include "common/web/prom.h"
 #include "kafka/apis.h"

@@ -3,7 +3,7 @@
  * Leaders on other brokers have to be asked for that, so no scrape waits for it: while somebody
  * scrapes, this broker's own groups are looked at every few seconds, and the last look is shown. */
 #pragma once
-#include "broker/http/visit.h"
+#include "broker/http/request.h"
 
 struct groups;
 

@@ -7,18 +7,18 @@
  * pause: after an election every millisecond counts, and a standby knows.
  *
  * While it is down the broker goes on with the image it has: leaders serve, followers fetch; only
- * what needs a decision waits, unless the other brokers are lost too (shard/isolation.h).
- * Questions and ISR changes are ask.c, metadata is meta.c. */
+ * what needs a decision waits, unless the other brokers are lost too (replication/isolation.h).
+ * Questions and ISR changes are requests.c, metadata is metadata_stream.c. */
 #include "broker/link/link.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
 
 #include "broker/link/link_priv.h"
-#include "broker/shard/agreement.h"
-#include "broker/shard/condition.h"
-#include "broker/shard/dirs.h"
-#include "broker/shard/settings.h"
+#include "broker/shard/base/agreement.h"
+#include "broker/shard/tasks/condition.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/tasks/settings.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
 #include "common/base/text.h"

@@ -8,8 +8,8 @@
  * Rule: an image reaches the shards only when it holds this incarnation's registration.  So after
  * a restart nothing is led on the word of an earlier life. */
 #pragma once
-#include "broker/shard/ctl.h"
-#include "broker/shard/shard.h"
+#include "broker/shard/base/ctl.h"
+#include "broker/shard/base/shard.h"
 
 struct ctllink;
 struct ctllink *ctllink_new(struct shard *zero); /* the broker's `ctl` from then on */

@@ -2,9 +2,9 @@
 #pragma once
 #include "broker/link/link.h"
 #include "broker/link/pulse.h"
-#include "broker/link/seen.h"
-#include "broker/shard/isolation.h"
-#include "broker/shard/isr.h"
+#include "broker/link/seen_position.h"
+#include "broker/shard/replication/isolation.h"
+#include "broker/shard/replication/isr.h"
 #include "common/rpc/rpc.h"
 
 enum ctl_state { CTL_RESTING, CTL_DIALLING, CTL_REGISTERING, CTL_REGISTERED };
@@ -30,7 +30,7 @@ struct ctllink {
 	struct rpc *probe;     /* while it is silent: asks another one who is active */
 	int probed;            /* which */
 	int n_deaf;            /* how often ours answered there in a row, and not here */
-	struct list looks;     /* at other brokers, for the controller (look.c) */
+	struct list looks;     /* at other brokers, for the controller (peer_check.c) */
 	struct pulse *pulse;   /* NULL: one shard */
 	struct isolation *isolation;
 	struct timer retry, heartbeat;
@@ -38,14 +38,14 @@ struct ctllink {
 	int64_t sent_applied;
 	struct arena beat_arena; /* of one heartbeat */
 	bool is_fenced;
-	/* metadata (meta.c) */
+	/* metadata (metadata_stream.c) */
 	struct image *image;    /* the newest; NULL before the first */
 	struct image *snapshot; /* one being received */
 	bool is_published;
 	struct seen seen;
 	int64_t break_offset;     /* of the last image that came without proof; 0: dealt with */
 	int64_t behind_logged_us; /* that the controllers lack metadata; 0: not since registering */
-	/* questions and ISR proposals (ask.c) */
+	/* questions and ISR proposals (requests.c) */
 	struct list asks;  /* waiting for the link */
 	struct list asked; /* on their way */
 	int64_t n_asked;   /* by this process: the number of the newest */
@@ -61,10 +61,10 @@ struct ctllink {
 	void *shutdown_arg;
 };
 
-/* probe.c */
+/* controller_probe.c */
 void ctllink_watch(struct ctllink *); /* at every heartbeat */
 void ctllink_probe_end(struct ctllink *);
-/* look.c */
+/* peer_check.c */
 void ctllink_look(struct ctllink *, const Weir__LookAt *);
 void ctllink_look_end(struct ctllink *);
 void ctllink_restart(struct ctllink *); /* closes the connection and dials again */

@@ -7,7 +7,7 @@
  *
  * Made, told and freed by shard 0's link; everything else happens on the last shard. */
 #pragma once
-#include "broker/shard/shard.h"
+#include "broker/shard/base/shard.h"
 
 struct pulse;
 struct pulse *pulse_new(struct broker *); /* NULL: there is one shard */

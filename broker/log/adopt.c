@@ -5,8 +5,8 @@
 #include "broker/log/adopt.h"
 
 #include "broker/log/holes.h"
-#include "broker/log/position_file.h"
-#include "broker/log/small_file.h"
+#include "broker/log/format/position_file.h"
+#include "broker/log/format/small_file.h"
 #include "broker/log/state.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* ages.h - how old records are, about: for those who ask how far behind a reader is, or what
- * retention will take away (retain.c). */
+ * retention will take away (retention.c). */
 #pragma once
 #include "broker/log/log.h"
 

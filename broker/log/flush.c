@@ -5,7 +5,7 @@
  * the recovery point on after a crash, which a finished segment below it never is. */
 #include <stdio.h>
 
-#include "broker/log/partition_meta.h"
+#include "broker/log/format/partition_meta.h"
 #include "broker/log/state.h"
 #include "common/base/log.h"
 

@@ -10,8 +10,8 @@
  * offset up to which that was. */
 #include "broker/log/holes.h"
 
-#include "broker/log/names.h"
-#include "broker/log/small_file.h"
+#include "broker/log/dir_listing.h"
+#include "broker/log/format/small_file.h"
 #include "broker/log/state.h"
 
 #include <stdio.h>

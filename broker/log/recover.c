@@ -17,7 +17,7 @@
  *   .corrupt          kept for a person to look at; while the log ends below it, it is
  * incomplete */
 #include "broker/log/claim.h"
-#include "broker/log/names.h"
+#include "broker/log/dir_listing.h"
 #include "broker/log/state.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"

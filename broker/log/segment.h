@@ -9,7 +9,7 @@
  * A segment_writer is what only the growing segment has: index tails and counters; it is attached
  * while a segment is appended to or its indexes are rebuilt. */
 #pragma once
-#include "broker/log/hop.h"
+#include "broker/log/batch_walk.h"
 #include "broker/log/index.h"
 
 #define TIME_NONE INT64_C(-1)  /* no record carries a timestamp */
@@ -20,7 +20,7 @@ struct segment_home {
 	struct env *env;
 	const char *dir;
 	const char *more; /* behind every name: ".cleaned" of one that is being made; or NULL */
-	/* the segment at swap_base has .swap behind its names for now (exchange.h) */
+	/* the segment at swap_base has .swap behind its names for now (segment_swap.h) */
 	bool has_swap;
 	int64_t swap_base;
 	int32_t *n_open; /* descriptors of this log, counted here; NULL: nobody does */

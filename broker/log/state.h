@@ -2,12 +2,12 @@
  *
  *   log.c      open, sleep, close                   append.c   append and roll
  *   recover.c  what is in the directory, its end    scan.c, salvage.c  what may not be whole
- *   cut.c      truncate, restart, start offset      retain.c   deleting old segments
- *   flush.c    making it durable                    syncing.c  was a sync cut short?
+ *   truncate.c      truncate, restart, start offset      retention.c   deleting old segments
+ *   flush.c    making it durable                    sync_marker.c  was a sync cut short?
  *   read.c     where bytes lie                      time.c     offsets by timestamp
- *   replay.c   batches for those who keep state     lowered.c  the recovery point after a cut
- *   holes.c    was it ever compacted?               exchange.c  compacted segments come in
- *   room.c     blocks before they are needed
+ *   replay.c   batches for those who keep state     recovery_point.c  the recovery point after a cut
+ *   holes.c    was it ever compacted?               segment_swap.c  compacted segments come in
+ *   prealloc.c     blocks before they are needed
  *
  * v[0..n) are the segments in offset order, v[n - 1] the active one; n >= 1 once opened.  Only the
  * active segment has a writer.  Any segment's files may be closed: plog_use opens them.  One with
@@ -15,7 +15,7 @@
 #pragma once
 #include "broker/log/log.h"
 #include "broker/log/log_files.h"
-#include "broker/log/room.h"
+#include "broker/log/prealloc.h"
 #include "broker/log/segment.h"
 #include <stdatomic.h>
 
@@ -37,7 +37,7 @@ struct plog_flush {
 	struct env *env;
 	const char *dir; /* the log's */
 	bool names_changed, is_unnamed; /* the latter: its own name is not known to be durable */
-	bool is_marked, keeps_mark; /* the file of syncing.c is there; it stays for the next */
+	bool is_marked, keeps_mark; /* the file of sync_marker.c is there; it stays for the next */
 	struct file *files[(INDEX_KINDS + 1) * FLUSH_SEGMENTS_MAX];
 	int n_files;
 	int64_t upto;        /* durable when the work is done */
@@ -85,12 +85,12 @@ struct plog {
 	bool has_unsynced_cut; /* segments went; nothing may be appended before that is durable */
 	bool has_torn_tail; /* a full disk kept bytes behind the active segment's end */
 	bool owes_rewrite;  /* a full disk kept the start from writing again what it scanned */
-	bool is_marked;  /* the file of syncing.c was left for the next flush */
+	bool is_marked;  /* the file of sync_marker.c was left for the next flush */
 	bool is_blank;   /* nothing was ever written to it */
 	bool is_unnamed; /* its directory's own name was not synced since it was opened */
 	int64_t dirty_since_ms; /* now_ms of the oldest append not flushed; 0: none */
 	uint32_t generation;    /* grows when offsets are taken back */
-	bool is_lowered;        /* the file of lowered.c is there, since lowered_ms */
+	bool is_lowered;        /* the file of recovery_point.c is there, since lowered_ms */
 	bool has_holes;         /* between batches, as compaction leaves them (holes.c) */
 	int64_t exchange_base, exchange_end; /* under way for these offsets; end 0: none */
 	int64_t now_ms, lowered_ms; /* now_ms: of the last append */
@@ -135,15 +135,16 @@ void plog_forget_positions(struct plog *);
 must_check enum err plog_load(struct plog *, const struct plog_options *, struct plog_recovery *);
 must_check enum err plog_scan(struct plog *, const struct plog_options *, int64_t from,
 			      struct plog_recovery *);
-/* lowered.c: before a truncation to `to`; at a start; once the checkpoint has followed, or `now` */
+/* recovery_point.c: before a truncation to `to`; at a start; once the checkpoint has followed, or
+ * `now` */
 must_check enum err plog_lower_point(struct plog *, int64_t to);
 must_check enum err plog_cap_point(struct plog *, int64_t *recovery_point);
 must_check enum err plog_forget_lowered(struct plog *, bool now);
-/* exchange.c: before offsets that it covers are taken back; blocks */
+/* segment_swap.c: before offsets that it covers are taken back; blocks */
 must_check enum err plog_exchange_undo(struct plog *);
 bool plog_holes_is_name(const char *name); /* holes.c */
 bool plog_lowered_is_name(const char *name);
-/* syncing.c: around every sync of what a log holds */
+/* sync_marker.c: around every sync of what a log holds */
 must_check enum err plog_sync_begins(struct env *, const char *dir);
 must_check enum err plog_sync_ended(struct env *, const char *dir); /* well */
 must_check enum err plog_sync_mark(struct plog_flush *); /* begins, unless it is marked */

@@ -1,8 +1,8 @@
 /* trash_files.c - see trash_files.h. */
 #include "broker/log/trash_files.h"
 
-#include "broker/log/epoch_file.h"
-#include "broker/log/names.h"
+#include "broker/log/format/epoch_file.h"
+#include "broker/log/dir_listing.h"
 #include "broker/log/state.h"
 
 #define COPY_BYTES (256 << 10)

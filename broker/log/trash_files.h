@@ -1,4 +1,4 @@
-/* trash_files.h - segments on their way into an entry of the trash (broker/shard/trash.h), and out
+/* trash_files.h - segments on their way into an entry of the trash (trash/trash.h), and out
  * of it.  Only .log files go: a log rebuilds the rest when it is opened.  Everything blocks. */
 #pragma once
 #include "broker/log/log.h"

@@ -1,12 +1,12 @@
 /* partition_adopt.c - what metadata says of a partition: its role, its peers, its settings. */
 #include <stdatomic.h>
 
-#include "broker/shard/flushing.h"
-#include "broker/shard/follow.h"
-#include "broker/shard/move.h"
+#include "broker/shard/partition/flushing.h"
+#include "broker/shard/replication/follow.h"
+#include "broker/shard/tasks/move.h"
 #include "broker/shard/partition_open.h"
-#include "broker/shard/shard.h"
-#include "broker/shard/succession.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/replication/succession.h"
 
 static void adopt(struct partition *, const struct image_topic *);
 static void follow(struct partition *);

@@ -1,8 +1,8 @@
 /* partition_open_priv.h - a log that is being opened: partition_open.c takes the steps, on the
  * shard; partition_load.c does the work, on a thread of the pool. */
 #pragma once
-#include "broker/shard/dirs.h"
-#include "broker/shard/partition.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/partition.h"
 
 enum open_state {
 	OPEN_WAITS, /* an older directory of this name is on its way out */

@@ -4,21 +4,21 @@
  *   hw_timer     some ms after a high watermark moved: parked followers hear of it
  *   throttle_timer  when followers that catch up may be given more
  *   lag_timer    every replica.lag.time.max.ms / 2: who has fallen out of sync?
- *   care_timer   every second (care.c) */
-#include "broker/shard/shard.h"
+ *   care_timer   every second (maintenance.c) */
+#include "broker/shard/base/shard.h"
 
 #include <stdatomic.h>
 
 #include "broker/log/log_files.h"
-#include "broker/shard/care.h"
-#include "broker/shard/compacting.h"
-#include "broker/shard/ctl.h"
-#include "broker/shard/move.h"
-#include "broker/shard/partition.h"
-#include "broker/shard/pass.h"
-#include "broker/shard/read.h"
-#include "broker/shard/removal.h"
-#include "broker/shard/scrubbing.h"
+#include "broker/shard/tasks/maintenance.h"
+#include "broker/shard/tasks/compacting.h"
+#include "broker/shard/base/ctl.h"
+#include "broker/shard/tasks/move.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/tasks/pass.h"
+#include "broker/shard/serve/read.h"
+#include "broker/shard/dirs/removal.h"
+#include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/shard_image.h"
 #include "common/wire/validate.h"
 

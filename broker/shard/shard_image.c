@@ -4,20 +4,20 @@
  * is a merge that compares pointers: its price is that of the topics that changed.
  *
  * A replica that the new image lacks was removed by a record, unless a break lies between the two
- * images (broker/link/meta.c).  Only then does the gate get evidence. */
+ * images (metadata_stream.c).  Only then does the gate get evidence. */
 #include "broker/shard/shard_image.h"
 
 #include <stdatomic.h>
 
-#include "broker/log/logdir.h"
-#include "broker/shard/agreement.h"
-#include "broker/shard/dirs.h"
-#include "broker/shard/discard.h"
-#include "broker/shard/follow.h"
-#include "broker/shard/partition.h"
-#include "broker/shard/removal.h"
-#include "broker/shard/tenant.h"
-#include "broker/shard/tls_overrides.h"
+#include "broker/log/format/logdir.h"
+#include "broker/shard/base/agreement.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/discard.h"
+#include "broker/shard/replication/follow.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/dirs/removal.h"
+#include "broker/shard/partition/listener.h"
+#include "broker/shard/tls/tls_overrides.h"
 
 static void drop_topic(struct shard *, const struct image_topic *, unsigned evidence);
 static void adopt_topic(struct shard *, const struct image_topic *was, const struct image_topic *,

@@ -1,7 +1,7 @@
 /* acls.h - who may do what on what: the ACLs of an image, as Kafka has them.
  *
  * They are sorted by type, resource, pattern, principal and the rest, which is what
- * broker/core/authz.c searches by.  Codes are Kafka's. */
+ * authorizer.c searches by.  Codes are Kafka's. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/base/ip.h"

@@ -1,6 +1,6 @@
 /* findings.h - the health checks whose results nodes report, and how a node reports one.
  *
- * A broker sends its findings with each heartbeat (broker/shard/condition.c), a controller with its
+ * A broker sends its findings with each heartbeat (tasks/condition.c), a controller with its
  * hello (controller/server/findings.c).  health_of_cluster merges them, so a finding reaches the
  * commands, the console and the metrics alike.  A warning leaves the cluster HEALTHY; a critical
  * finding does not. */

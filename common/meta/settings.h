@@ -1,6 +1,6 @@
 /* settings.h - finds options in which brokers differ although they should agree.
  *
- * Each broker sends these options when it registers (broker/shard/settings.c).  Only the active
+ * Each broker sends these options when it registers (tasks/settings.c).  Only the active
  * controller sees the values; it reports the differences as findings. */
 #pragma once
 #include "common/meta/findings.h"

@@ -222,7 +222,7 @@ static bool gather_one(struct conn *c, const struct conn_out *o, struct gather *
 	return true;
 }
 
-/* Cold spans were warmed by the io pool before the reply was sent (broker/api/fetch.c), so this
+/* Cold spans were warmed by the io pool before the reply was sent (fetch.c), so this
  * reads the page cache. */
 static enum err stage_read(struct conn *c, const struct conn_out *o, size_t n, uint8_t *to)
 {

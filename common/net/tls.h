@@ -7,7 +7,7 @@
  *   tls_renewal.c   whether new stores may replace the old ones, proved by handshakes
  *   tls_expiry.c    which certificates and revocation lists expire first
  *   tls_revoke.c    revocation lists, in handshakes and for established connections
- *   tls_says.c      what OpenSSL knows, as sentences and names
+ *   tls_messages.c      what OpenSSL knows, as sentences and names
  *   tls.c           one connection: handshake, reading, sealing
  *   tls_fd.c        a socket without an event loop */
 #pragma once
@@ -123,7 +123,7 @@ void tls_bye(struct conn *); /* the last word of a connection: once, behind all 
 /* Sealed at a time: with what records add it fills a buf of 256 KiB. */
 enum { SEAL_BYTES = 240 << 10 };
 
-/* conn.c, conn_write.c, dial.c, listener.c, stranger.c */
+/* conn.c, conn_write.c, dial.c, listener.c, wrong_protocol.c */
 void conn_flush_soon(struct conn *); /* at the end of the turn */
 bool conn_has_output(const struct conn *);
 void conn_accept_tls(struct conn *, struct tls_context *);

@@ -6,7 +6,7 @@
  * Who may know what is the answerer's to say. */
 #pragma once
 #include "common/env/env.h"
-#include "common/web/paper.h"
+#include "common/web/cached_page.h"
 #include "common/web/request.h"
 
 struct http;

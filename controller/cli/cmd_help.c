@@ -2,7 +2,7 @@
 #include "common/base/text.h"
 #include "common/base/version.h"
 #include "controller/cli/commands.h"
-#include "controller/cli/out.h"
+#include "controller/cli/base/out.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* command_shapes.h - flags and JSON shapes that several rows of commands.c share; for it alone. */
 #pragma once
-#include "controller/cli/cli.h"
+#include "controller/cli/base/cli.h"
 
 #define SOME CLI_ARGS_MAX
 /* Versions of clang-format disagree about braces in macros. */

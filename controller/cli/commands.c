@@ -7,8 +7,8 @@
 #include "controller/cli/commands_backup.h"
 #include "controller/cli/commands_rights.h"
 #include "controller/cli/commands_trash.h"
-#include "controller/cli/group_lag.h"
-#include "controller/cli/sight.h"
+#include "controller/cli/model/group_lag.h"
+#include "controller/cli/client/visibility.h"
 
 const struct flag global_flags[] = {
 	{ "bootstrap", 'b', "HOST:PORT,...",

@@ -1,6 +1,6 @@
 /* commands.h - the table of all commands, which parsing, help and completion read. */
 #pragma once
-#include "controller/cli/cli.h"
+#include "controller/cli/base/cli.h"
 
 extern const struct cmd commands[];
 extern const int n_commands;

@@ -1,6 +1,6 @@
 /* commands_backup.h - the rows of commands.c for weir backup. */
 #pragma once
-#include "controller/cli/cli.h"
+#include "controller/cli/base/cli.h"
 
 int cmd_backup_list(struct cli *);
 int cmd_backup_create(struct cli *);

@@ -1,6 +1,6 @@
 /* commands_trash.h - the rows of commands.c that list, restore and purge the brokers' trash. */
 #pragma once
-#include "controller/cli/cli.h"
+#include "controller/cli/base/cli.h"
 
 int cmd_trash_list(struct cli *);
 int cmd_trash_restore(struct cli *);

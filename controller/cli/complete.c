@@ -5,9 +5,9 @@
  * wrong. */
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
-#include "controller/cli/groups.h"
-#include "controller/cli/local.h"
-#include "controller/cli/view.h"
+#include "controller/cli/model/groups.h"
+#include "controller/cli/local/local.h"
+#include "controller/cli/client/view.h"
 
 #include <signal.h>
 #include <stdio.h>

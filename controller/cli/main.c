@@ -1,6 +1,6 @@
 /* main.c - the `weir` command. */
 #include "common/env/files_posix.h"
-#include "controller/cli/cli.h"
+#include "controller/cli/base/cli.h"
 
 #include <signal.h>
 

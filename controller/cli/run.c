@@ -3,11 +3,11 @@
  * stdout has data only, stderr everything else, so that output can be piped.  All memory comes from
  * one arena that ends with the process: a command line has no steady state. */
 #include "controller/cli/args.h"
-#include "controller/cli/cli.h"
-#include "controller/cli/client_conf.h"
-#include "controller/cli/client_tls.h"
-#include "controller/cli/compat.h"
-#include "controller/cli/link.h"
+#include "controller/cli/base/cli.h"
+#include "controller/cli/client/client_conf.h"
+#include "controller/cli/client/client_tls.h"
+#include "controller/cli/compat/compat.h"
+#include "controller/cli/client/link.h"
 #include "controller/cli/watch.h"
 
 #include <errno.h>

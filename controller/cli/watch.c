@@ -5,8 +5,8 @@
  * answer for a while is no reason to stop. */
 #include "controller/cli/watch.h"
 #include "common/base/text.h"
-#include "controller/cli/link.h"
-#include "controller/cli/out.h"
+#include "controller/cli/client/link.h"
+#include "controller/cli/base/out.h"
 
 #include <stdio.h>
 #include <stdlib.h>

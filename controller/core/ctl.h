@@ -15,7 +15,7 @@
  *
  * Families: ctl_broker.c (registration, fencing, shutdown), ctl_partition.c (AlterPartition,
  * replicas that lost records), ctl_topic.c and its kin; election.c and common/meta/placer.c are the
- * two algorithms; ctl_again.c knows what was decided before. */
+ * two algorithms; ctl_dedup.c knows what was decided before. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/base/arena.h"

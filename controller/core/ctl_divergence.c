@@ -1,4 +1,4 @@
-/* ctl_divergence.c - a replica has records that its leader lacks (broker/core/divergence.h).
+/* ctl_divergence.c - a replica has records that its leader lacks (divergence.h).
  *
  *   the leader committed nothing behind the divergence   the replica is elected
  *   it did                                               both logs have acknowledged records, and

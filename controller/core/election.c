@@ -245,7 +245,7 @@ static bool can_lead(const struct election *e, const struct image_partition *to,
 	       !image_ids_has(&to->offline, broker);
 }
 
-/* What the leader asks before it commits: replica_min_isr of broker/core/replica.c. */
+/* What the leader asks before it commits: replica_min_isr of replica.c. */
 static bool is_enough(const struct election *e, const struct image_partition *p)
 {
 	return p->isr.n >= i32_min(e->min_isr, p->replicas.n);

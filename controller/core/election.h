@@ -5,7 +5,7 @@
  * leader replicas (KIP-966):
  *
  *   ISR    may lead; the leader counts them.  While it is smaller than min.insync.replicas nothing
- *          more is committed (broker/core/replica.c)
+ *          more is committed (replica.c)
  *   ELR    left the ISR while it was that small: they have all that is committed and may lead when
  *          the ISR is empty.  Empty while the ISR is large enough; who loses records leaves it
  *   last known leader      of a partition without one (last_known_elr): it may lead when nobody is

@@ -8,7 +8,7 @@
 #include "common/base/log.h"
 #include "common/env/secret.h"
 #include "common/env/tls.h"
-#include "controller/server/site.h"
+#include "controller/server/http.h"
 
 static enum err open_tls(struct controller_boot *, char *why, size_t cap);
 static enum err adopt_cluster(void *boot, struct str cluster_id);

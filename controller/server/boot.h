@@ -1,7 +1,7 @@
 /* boot.h - a controller from its resolved options to its last word, on an env that somebody else
  * made: what weir-controller and the simulator have in common. */
 #pragma once
-#include "controller/server/meta_dir.h"
+#include "controller/server/mlog/meta_dir.h"
 #include "controller/server/options.h"
 
 struct controller_boot {

@@ -8,7 +8,7 @@
 #include "cluster/rpc.pb-c.h"
 #include "common/base/arena.h"
 #include "common/meta/clocks.h"
-#include "controller/core/raft_msg.h"
+#include "controller/core/raft/raft_msg.h"
 
 struct node;
 

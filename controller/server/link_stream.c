@@ -5,7 +5,7 @@
  * Its place in the stream is `sent`.  One that is behind the log's first record in memory gets the
  * state as a snapshot, in pieces, and goes on from there. */
 #include "controller/server/link.h"
-#include "controller/server/raw.h"
+#include "controller/server/mlog/raw.h"
 
 #define PENDING_MAX (8 << 20) /* output a slow broker may have waiting before it is sent more */
 #define PUSH_BYTES (1 << 20)  /* of one push: a large snapshot is not one frame */

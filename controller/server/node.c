@@ -13,7 +13,7 @@
 #include "common/base/log.h"
 #include "common/wire/kerr.h"
 #include "controller/server/link.h"
-#include "controller/server/mlog_disk.h"
+#include "controller/server/mlog/mlog_disk.h"
 
 /* One command's records and reply; a request of the largest allowed size stays far below it. */
 #define REPLY_ARENA_MAX ((size_t)256 << 20)

@@ -8,7 +8,7 @@
  * this controller is elected.
  *
  *   rpc_*.c   one family of requests each: message -> command, and what only looks
- *   consent.c unclean elections of those who cannot say what may be lost
+ *   unclean_consent.c unclean elections of those who cannot say what may be lost
  *   link.c    what is known of a broker but in no record: its connection, how far it has applied
  *   node.c    submit, commit, park
  *   session.c connections, and who may do what on them
@@ -24,11 +24,11 @@
 #include "common/wire/header.h"
 #include "controller/core/ctl.h"
 #include "controller/server/clocks.h"
-#include "controller/server/behind.h"
+#include "controller/server/stale_log.h"
 #include "controller/server/findings.h"
-#include "controller/server/mlog.h"
-#include "controller/server/quorum.h"
-#include "controller/server/tally.h"
+#include "controller/server/mlog/mlog.h"
+#include "controller/server/quorum/quorum.h"
+#include "controller/server/counters.h"
 #include "controller/server/session.h"
 
 struct node_options {

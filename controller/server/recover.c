@@ -12,8 +12,8 @@
 
 #include "common/base/log.h"
 #include "common/base/uuid_pb.h"
-#include "controller/server/mlog_disk.h"
-#include "controller/server/quorum_state.h"
+#include "controller/server/mlog/mlog_disk.h"
+#include "controller/server/mlog/quorum_state.h"
 
 /* How far the lost controllers can have been ahead, and more. */
 #define OFFSETS_AHEAD 1000000

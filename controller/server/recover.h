@@ -9,7 +9,7 @@
  * records where the new history begins, so that brokers accept it (common/meta/history.h). */
 #pragma once
 #include "common/meta/image.h"
-#include "controller/server/meta_dir.h"
+#include "controller/server/mlog/meta_dir.h"
 
 struct recover {
 	struct env *env;

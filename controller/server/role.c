@@ -14,7 +14,7 @@
 #include "common/wire/kerr.h"
 #include "controller/server/first_user.h"
 #include "controller/server/link.h"
-#include "controller/server/mlog_disk.h"
+#include "controller/server/mlog/mlog_disk.h"
 #include "controller/server/node.h"
 
 #define VOTERS_ARENA_MAX (64 << 10)

@@ -32,7 +32,7 @@ void session_end(struct session *, enum session_end);
 /* One connection, one role; false: why not, as a sentence. */
 bool session_may_register(const struct session *, int32_t broker, struct text *why);
 
-/* consent.c: the state was read here; and would this election lose records that nobody, as far as
+/* unclean_consent.c: the state was read here; and would this election lose records that nobody, as far as
  * can be told, agreed to lose? */
 void consent_looked(struct session *);
 bool consent_is_missing(struct session *, const Weir__ElectLeaders *);

@@ -1,7 +1,7 @@
 /* suspects.c - the failure detector at work (controller/core/suspect.h): it judges every broker in
  * service, asks others to look at those that are silent, and has the lost ones fenced.
  *
- *   on_tick -> suspect_judge -> ask_others -> LookAt: broker/link/look.c -> Looked
+ *   on_tick -> suspect_judge -> ask_others -> LookAt: peer_check.c -> Looked
  *                            -> give_up -> link_give_up
  *
  * The connection of one that was given up stays open for the rest of its session: should it go on,

@@ -3,9 +3,9 @@
 # hints; v17 directory id; v18 the follower's high watermark. Versions 0-3 carried older batch
 # formats and are gone.
 # The fields with tags from 100 on are Weir's own, between its brokers; others skip them.  100: see
-# broker/shard/producer_sync.h.  101: the log was compacted, offsets may be missing between batches.
-# 102: the follower's disk is full; it shall store these records all the same (broker/shard/space.h).
-# 103: below this offset tombstones may have been removed (broker/core/divergence.h).
+# broker/shard/replication/producer_sync.h.  101: the log was compacted, offsets may be missing between batches.
+# 102: the follower's disk is full; it shall store these records all the same (broker/shard/dirs/space.h).
+# 103: below this offset tombstones may have been removed (broker/core/partition/divergence.h).
 api 1 Fetch versions 4-18 flexible 12+
 request {
 	cluster_id str? 12+ = null tag 0

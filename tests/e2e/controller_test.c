@@ -1,7 +1,7 @@
 /* The real weir-controller with fake brokers: what a connection's end leads to and how fast, what
  * is answered when, and that kill -9 takes nothing that was acknowledged. */
 #include "common/wire/kerr.h"
-#include "controller/server/mlog_disk.h"
+#include "controller/server/mlog/mlog_disk.h"
 #include "tests/lib/fakebroker.h"
 #include "tests/lib/ports.h"
 #include "tests/lib/test.h"

@@ -3,7 +3,7 @@
 #include "common/base/arena_pb.h"
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
-#include "controller/cli/backup_manifest.h"
+#include "controller/cli/backup/backup_manifest.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
 

@@ -1,6 +1,6 @@
 /* config_units_fuzz.c - arbitrary text as a config value: an accepted one starts with a digit and
  * is never negative. */
-#include "controller/cli/config_units.h"
+#include "controller/cli/base/config_units.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
 

@@ -1,8 +1,8 @@
 /* Records of consumer groups as any log may have them: whatever was read back, the group goes on.
  *
  * Each is a byte for the type, two for the lengths of the member's name and of the value. */
-#include "broker/core/cgroup_record.h"
-#include "broker/core/topic_pattern.h"
+#include "broker/core/group/consumer_record.h"
+#include "broker/core/group/topic_pattern.h"
 
 static const int16_t types[] = { RECORD_CGROUP_EPOCH,        RECORD_CGROUP_MEMBER,
 				 RECORD_CGROUP_TARGET_EPOCH, RECORD_CGROUP_TARGET,

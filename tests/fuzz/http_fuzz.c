@@ -1,8 +1,8 @@
 /* http_fuzz.c - arbitrary bytes as the head of an HTTP request, and as batches that the console is
  * to show: never out of bounds, whole wherever it is cut, and what is written is JSON. */
-#include "broker/http/excerpt.h"
+#include "broker/http/records_json.h"
 #include "common/base/json_read.h"
-#include "common/web/paper.h"
+#include "common/web/cached_page.h"
 #include "common/web/request.h"
 #include "common/web/state.h"
 

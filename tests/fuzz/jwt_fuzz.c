@@ -1,5 +1,5 @@
 /* jwt_fuzz.c - any bytes as a set of keys and as a token: nobody gets in whom no key has signed. */
-#include "broker/core/bearer.h"
+#include "broker/authn/core/oauth_claims.h"
 #include "common/base/text.h"
 #include "common/crypto/jwt.h"
 

@@ -1,7 +1,7 @@
 /* Records of Kafka's metadata log: whatever is taken, a controller can begin with.
  *
  * Each is a byte for its length, one for kind and version, and the message. */
-#include "controller/cli/kraft.h"
+#include "controller/cli/offline/kraft.h"
 
 #define RECORDS_MAX 32
 #define KIND_VOTERS 31

@@ -1,6 +1,6 @@
 /* login_fuzz.c - any bytes as a client's tokens: nobody gets in who does not know the password, and
  * whoever is refused is refused for a reason. */
-#include "broker/core/sign_in.h"
+#include "broker/authn/core/sasl_server.h"
 #include "common/base/text.h"
 #include "common/crypto/jaas.h"
 #include "common/env/address.h"

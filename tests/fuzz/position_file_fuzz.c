@@ -1,6 +1,6 @@
 /* position_file_fuzz.c - arbitrary bytes as a saved metadata position: they are refused, or encode
  * to themselves; and any numbers survive encoding. */
-#include "broker/log/position_file.h"
+#include "broker/log/format/position_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
 

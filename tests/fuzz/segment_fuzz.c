@@ -4,11 +4,11 @@
  * mended first (magic, offset and CRC where a length looks possible), so that what lies behind the
  * checks is reached.  Whatever is there: opening must end in a log that reads from start to end,
  * takes an append, and opens again, cleanly, as the same log. */
-#include "broker/log/checkpoint.h"
-#include "broker/log/epoch_file.h"
+#include "broker/log/format/checkpoint.h"
+#include "broker/log/format/epoch_file.h"
 #include "broker/log/log.h"
-#include "broker/log/meta_properties.h"
-#include "broker/log/producer_file.h"
+#include "broker/log/format/meta_properties.h"
+#include "broker/log/format/producer_file.h"
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
 #include "common/base/log.h"

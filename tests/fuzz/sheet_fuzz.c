@@ -1,5 +1,5 @@
 /* sheet_fuzz.c - arbitrary bytes as a table: rows end, and cells lie within the text. */
-#include "controller/cli/sheet.h"
+#include "controller/cli/base/sheet.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
 

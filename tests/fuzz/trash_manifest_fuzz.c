@@ -1,9 +1,9 @@
 /* trash_manifest_fuzz.c - arbitrary bytes as the manifest of a trash entry, with a wrong and with
  * the right checksum: what is accepted can be written again, listed and planned. */
-#include "broker/shard/trash_manifest.h"
+#include "broker/shard/trash/trash_manifest.h"
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
-#include "controller/cli/trash_plan.h"
+#include "controller/cli/model/trash_plan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
 

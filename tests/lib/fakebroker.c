@@ -2,7 +2,7 @@
 #include "tests/lib/fakebroker.h"
 
 #include "common/base/endian.h"
-#include "controller/core/raft_msg.h"
+#include "controller/core/raft/raft_msg.h"
 #include "tests/lib/test.h"
 
 #include <arpa/inet.h>

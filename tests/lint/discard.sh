@@ -8,7 +8,7 @@ cd "$1" || exit 1
 $1 == "R" { listed[$2] = 1; for (i = 3; i <= NF; i++) allowed[$2 " " $i] = 1; next }
 $1 == "T" { defined[$2] = 1 }
 $1 == "U" && $2 in listed && !(($2 " " $3) in allowed) {
-	print "discard " $3 " " $2 ": removes data past the gate; call broker/shard/discard.h"
+	print "discard " $3 " " $2 ": removes data past the gate; call broker/shard/partition/discard.h"
 }
 END {
 	for (name in listed)

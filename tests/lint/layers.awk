@@ -26,10 +26,10 @@ nth == 1 {
 		complain("include \"" part[2] "\" by its path from the root")
 		next
 	}
-	target = folder_of(part[2])
+	target = rule_of(folder_of(part[2]))
 	if (!(rule in allowed))
 		complain("no rule in layers.txt for " rule)
-	else if (target != folder_of(FILENAME) && target != rule && allowed[rule] !~ / \* / &&
+	else if (target != rule && allowed[rule] !~ / \* / &&
 		 index(allowed[rule], " " target " ") == 0)
 		complain(rule " must not include " target " (" part[2] ")")
 }

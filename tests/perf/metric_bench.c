@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "broker/shard/counts.h"
+#include "broker/shard/base/counts.h"
 
 #define TURNS 2000000
 #define TOPICS 100

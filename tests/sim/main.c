@@ -7,7 +7,7 @@
 #include "common/base/version.h"
 #include "tests/sim/settings.h"
 #include "tests/sim/run.h"
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 #include "tests/sim/shrink.h"
 
 #define SETTINGS_MAX 64

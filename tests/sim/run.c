@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/mark.h"
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 #define RUN_SECONDS 300
 #define JOBS_MAX 64

@@ -5,7 +5,7 @@
 
 #include "common/base/prng.h"
 #include "common/base/text.h"
-#include "tests/sim/retention.h"
+#include "tests/sim/faults/retention.h"
 #include "tests/sim/settings.h"
 
 #define DOWN_US_MAX 3000000

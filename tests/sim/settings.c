@@ -4,8 +4,8 @@
 
 #include "common/base/text.h"
 #include "tests/sim/fuzz.h"
-#include "tests/sim/member.h"
-#include "tests/sim/table.h"
+#include "tests/sim/workload/member.h"
+#include "tests/sim/workload/table.h"
 
 #define HOUR_US 3600000000
 #define NEVER_US INT64_MAX

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "common/base/log.h"
-#include "tests/sim/cluster.h"
+#include "tests/sim/world/cluster.h"
 
 #define LINES 120
 #define LINE_BYTES 360

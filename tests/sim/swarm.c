@@ -2,14 +2,14 @@
 
 #include <stdio.h>
 
-#include "tests/sim/committer.h"
-#include "tests/sim/full_disks.h"
+#include "tests/sim/workload/committer.h"
+#include "tests/sim/faults/full_disks.h"
 #include "tests/sim/fuzz.h"
-#include "tests/sim/member.h"
-#include "tests/sim/retention.h"
-#include "tests/sim/table.h"
-#include "tests/sim/voters.h"
-#include "tests/sim/txn_client.h"
+#include "tests/sim/workload/member.h"
+#include "tests/sim/faults/retention.h"
+#include "tests/sim/workload/table.h"
+#include "tests/sim/workload/voters.h"
+#include "tests/sim/workload/txn_client.h"
 
 #define SECOND 1000000
 #define HOUR_MS 3600000

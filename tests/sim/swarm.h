@@ -4,8 +4,8 @@
  * schedule of faults follows from all of it.  Rates are mean pauses in virtual microseconds; 0:
  * never. */
 #pragma once
-#include "tests/sim/client.h"
-#include "tests/sim/old.h"
+#include "tests/sim/workload/client.h"
+#include "tests/sim/workload/old.h"
 #include "tests/sim/schedule.h"
 
 #define SWARM_FAULTS_FROM_US 2000000 /* on the world's clock */

@@ -6,7 +6,7 @@
 #include "common/wire/kerr.h"
 #include "tests/lib/tale.h"
 #include "tests/lib/test.h"
-#include "tests/sim/disk.h"
+#include "tests/sim/world/disk.h"
 #include "tests/story/folworld.h"
 
 #define SETTLE_MS 2

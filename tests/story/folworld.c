@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "broker/shard/partition.h"
+#include "broker/shard/partition/partition.h"
 #include "common/base/log.h"
 #include "common/wire/header.h"
 #include "common/wire/kerr.h"
@@ -11,7 +11,7 @@
 #include "kafka/fetch.h"
 #include "kafka/list_offsets.h"
 #include "tests/lib/test.h"
-#include "tests/sim/disk.h"
+#include "tests/sim/world/disk.h"
 
 #define SESSION 5
 #define BATCH_BYTES 4096

@@ -7,7 +7,7 @@
 #pragma once
 #include "common/base/text.h"
 #include "common/rpc/rpc.h"
-#include "tests/sim/node.h"
+#include "tests/sim/world/node.h"
 
 #define FOL_LEADERS 4 /* by id; 0 and 1 are unused */
 #define FOL_PARTITIONS 2

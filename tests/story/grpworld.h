@@ -1,7 +1,7 @@
-/* grpworld.h - a classic group in text: the automaton of broker/core/group.h, up to six members A
+/* grpworld.h - a classic group in text: the automaton of classic_group.h, up to six members A
  * to F, one topic whose partitions have records 1, 2, 3, ..., and what was committed of them. */
 #pragma once
-#include "broker/core/group.h"
+#include "broker/core/group/classic_group.h"
 #include "common/base/text.h"
 
 #define GRP_MEMBERS 6

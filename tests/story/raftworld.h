@@ -11,7 +11,7 @@
  * led which term, who voted for whom, and what was committed.  A violation is told once. */
 #pragma once
 #include "common/base/text.h"
-#include "controller/core/raft.h"
+#include "controller/core/raft/raft.h"
 #include "tests/story/raftworld_log.h"
 
 enum {

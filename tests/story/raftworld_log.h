@@ -1,6 +1,6 @@
 /* raftworld_log.h - the logs of raftworld.h: lists of batches, which are rows of one table. */
 #pragma once
-#include "controller/core/raft_msg.h"
+#include "controller/core/raft/raft_msg.h"
 
 enum { RW_BATCHES = 3000 };              /* in all logs together, ever */
 

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "broker/core/txn.h"
-#include "broker/shard/partition.h"
+#include "broker/core/txn/txn.h"
+#include "broker/shard/partition/partition.h"
 #include "common/wire/header.h"
 #include "common/wire/kerr.h"
 #include "common/wire/marker.h"
@@ -15,8 +15,8 @@
 #include "kafka/produce.h"
 #include "kafka/txn_record.h"
 #include "tests/lib/test.h"
-#include "tests/sim/disk.h"
-#include "tests/sim/net.h"
+#include "tests/sim/world/disk.h"
+#include "tests/sim/world/net.h"
 
 #define ID STR("payments")
 #define TIMEOUT_MS 60000

@@ -3,7 +3,7 @@
  * transaction goes into the tale, with what is new in the logs after each step. */
 #pragma once
 #include "common/base/text.h"
-#include "tests/sim/client.h"
+#include "tests/sim/workload/client.h"
 
 #define TXN_ASKED_MAX 64
 #define TXN_LOGS 3 /* t-0, t-1, __transaction_state-0 */

@@ -4,8 +4,8 @@
  * Nothing happens by itself: every delivery is a call, so a story decides the order and a random
  * walk may choose any.  A log is the leader epoch of each record.  Brokers are 1 .. n. */
 #pragma once
-#include "broker/core/epoch_cache.h"
-#include "broker/core/replica.h"
+#include "broker/core/partition/epoch_cache.h"
+#include "broker/core/partition/replica.h"
 #include "common/base/text.h"
 
 #define WORLD_BROKERS 5

@@ -1,9 +1,9 @@
 /* clocks.c - wrong clocks, and brokers whose files differ in retention. */
-#include "broker/shard/partition.h"
-#include "tests/sim/scene_group.h"
-#include "tests/sim/scene_table.h"
-#include "tests/sim/scene_txn.h"
-#include "tests/sim/stage.h"
+#include "broker/shard/partition/partition.h"
+#include "tests/sim/scenes/lib/scene_group.h"
+#include "tests/sim/scenes/lib/scene_table.h"
+#include "tests/sim/scenes/lib/scene_txn.h"
+#include "tests/sim/scenes/lib/stage.h"
 
 #define HOUR_MS INT64_C(3600000)
 #define YEAR_MS (365 * 24 * HOUR_MS)

@@ -1,9 +1,9 @@
 /* compaction.c - tables in logs.  Whatever is killed while segments are exchanged, each key's last
  * value is there afterwards, on every replica. */
-#include "broker/shard/partition.h"
-#include "tests/sim/scene_move.h"
-#include "tests/sim/scene_table.h"
-#include "tests/sim/stage.h"
+#include "broker/shard/partition/partition.h"
+#include "tests/sim/scenes/lib/scene_move.h"
+#include "tests/sim/scenes/lib/scene_table.h"
+#include "tests/sim/scenes/lib/stage.h"
 
 #define PUTS 60
 #define SPELL 6 /* puts between two faults */

@@ -1,5 +1,5 @@
 /* election.c - who may lead when the last replica in sync is gone. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 /* Z fell out of the ISR with M1; X alone has M2.  By default the partition waits for X. */
 static void the_last_in_sync_is_waited_for(struct stage *s)

@@ -1,6 +1,6 @@
 /* eligible.c - eligible leader replicas (KIP-966): who left the ISR while nothing more could be
  * committed still has everything that was. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 /* X is the last in sync, and loses its power, and with it what was not on its device.  Without
  * eligible replicas it would be waited for, and would make the others give up what it lost

@@ -1,5 +1,5 @@
 /* epoch.c - leader epochs: whose word counts, and what a leader of no records leaves behind. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 /* Z told X in its first epoch that it has everything below 2.  That word arrives when X leads
  * again, in its second epoch, and another record has offset 1: it must not count

@@ -1,10 +1,10 @@
 /* full_disks.c - disks that are down to the reserve, or to the last byte. */
-#include "broker/shard/partition.h"
-#include "tests/sim/disk.h"
-#include "tests/sim/scene_admin.h"
-#include "tests/sim/scene_group.h"
-#include "tests/sim/scene_txn.h"
-#include "tests/sim/stage.h"
+#include "broker/shard/partition/partition.h"
+#include "tests/sim/world/disk.h"
+#include "tests/sim/scenes/lib/scene_admin.h"
+#include "tests/sim/scenes/lib/scene_group.h"
+#include "tests/sim/scenes/lib/scene_txn.h"
+#include "tests/sim/scenes/lib/stage.h"
 
 #define NOTICED_MS 2500 /* by the broker, and by the leaders that it follows */
 #define TRIES_MAX 20

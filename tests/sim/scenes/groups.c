@@ -1,7 +1,7 @@
 /* groups.c - consumer groups: what their members notice of a coordinator's end, and the others of
  * theirs.  A0, A1, A2 read the topic; what they commit and who owns what is checked all the time
  * (group.h). */
-#include "tests/sim/scene_group.h"
+#include "tests/sim/scenes/lib/scene_group.h"
 
 /* Coordinators tidy their log long before compaction would, if there is none. */
 static const struct staging two_must_have_it = { .min_isr = 2,

@@ -1,8 +1,8 @@
 /* history.c - controllers that are restored from a backup. */
-#include "tests/sim/disk.h"
-#include "tests/sim/names.h"
-#include "tests/sim/rollback.h"
-#include "tests/sim/stage.h"
+#include "tests/sim/world/disk.h"
+#include "tests/sim/world/names.h"
+#include "tests/sim/faults/rollback.h"
+#include "tests/sim/scenes/lib/stage.h"
 
 #define SESSIONS_MS 4000 /* long enough for a controller to fence every broker */
 

@@ -1,6 +1,6 @@
 /* isolation.c - when a broker disconnects its clients, and when it must not
- * (broker/shard/isolation.h). */
-#include "tests/sim/scene.h"
+ * (replication/isolation.h). */
+#include "tests/sim/scenes/lib/scene.h"
 
 #define DETECTION_MS 2600 /* the bound from the cut to the disconnection */
 

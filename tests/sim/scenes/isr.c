@@ -1,6 +1,6 @@
 /* isr.c - who is in sync: the leader proposes, the controller disposes, and between the two the
  * leader counts whoever may be. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 /* Y leads with a high watermark behind the truth: it never heard that M2 is committed.  Z has as
  * much as that high watermark says, but not M2, so it may not join (KAFKA-7128). */

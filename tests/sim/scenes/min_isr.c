@@ -1,6 +1,6 @@
 /* min_isr.c - min.insync.replicas: while enough replicas are in sync acks=all is acknowledged,
  * below that it is refused before anything is written; acks=1 asks the leader alone. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 static void two_replicas_one_must_be_in_sync(struct stage *s)
 {

@@ -1,7 +1,7 @@
 /* moves.c - a replica moves between the log directories of its broker (KIP-113), and what befalls
  * it on the way.  Every record has a segment of its own, so that a slow copy takes them one by
  * one. */
-#include "tests/sim/scene_move.h"
+#include "tests/sim/scenes/lib/scene_move.h"
 
 #define OTHER(s, broker) (1 - dir_of(s, broker))
 #define SLOW "10" /* bytes a second: some seconds for each record */

@@ -1,6 +1,6 @@
 /* offsets.c - committed offsets belong to a topic id, the later record wins, and retention counts
  * from when the group became empty.  Offsets are kept for a minute here. */
-#include "tests/sim/scene_offsets.h"
+#include "tests/sim/scenes/lib/scene_offsets.h"
 
 enum { FIRST = 1, SECOND_ID, OTHER }; /* topic ids */
 

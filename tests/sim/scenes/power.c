@@ -1,5 +1,5 @@
 /* power.c - flush.ack=fsync: what was acknowledged with acks=all is on disks. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 static void all_of_them(struct stage *s, void (*do_it)(struct stage *, int who))
 {

@@ -1,6 +1,6 @@
 /* producers.c - what a leader knows of idempotent producers, however it came to its log, and how
  * long it keeps them waiting.  M1 to M4 are one producer's. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 /* W begins where X's log begins, behind M1 and M2. */
 static void a_new_replica_knows_who_wrote_what_is_deleted(struct stage *s)

@@ -1,6 +1,6 @@
 /* quorum.c - several controllers: one decides, a majority must agree, the data path minds
  * neither. */
-#include "tests/sim/scene_admin.h"
+#include "tests/sim/scenes/lib/scene_admin.h"
 
 static const struct staging three = { .controllers = 3, .min_isr = 2 };
 

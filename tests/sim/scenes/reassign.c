@@ -1,5 +1,5 @@
 /* reassign.c - replicas that move from X to W while records come in. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 static void a_replica_moves(struct stage *s)
 {

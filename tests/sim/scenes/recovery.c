@@ -1,5 +1,5 @@
 /* recovery.c - M1 to M4 on X, Y and Z: what survives a leader's end, and what must not. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 /* X alone has M3 when its power fails (the kernel of a killed process would still deliver what it
  * had been given, so Y or Z might get it after all).  M3 was acknowledged by X alone, so losing it

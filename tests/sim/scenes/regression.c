@@ -1,5 +1,5 @@
 /* regression.c - bugs that seeds found, told as short as they can be. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 /* Y learns of a leader epoch with the first record of it, and dies before its checkpoint is
  * written.  The scan of its log teaches the epoch again; that must be written down, for a clean

@@ -1,7 +1,7 @@
 /* restore.c - a broker comes back from a backup, and the others have more than it. */
-#include "broker/shard/partition.h"
-#include "tests/sim/restore.h"
-#include "tests/sim/stage.h"
+#include "broker/shard/partition/partition.h"
+#include "tests/sim/faults/restore.h"
+#include "tests/sim/scenes/lib/stage.h"
 
 static const struct image_partition *decided(struct stage *s)
 {

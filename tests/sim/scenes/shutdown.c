@@ -1,5 +1,5 @@
 /* shutdown.c - a controlled shutdown: leaders move away, clients lose neither records nor time. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 /* The client has not heard yet that X gave its leadership away; X takes its records there. */
 static void a_leader_that_stops_passes_produces_on(struct stage *s)

@@ -1,5 +1,5 @@
 /* silent.c - nodes and connections that say nothing and do not end. */
-#include "tests/sim/scene_silent.h"
+#include "tests/sim/scenes/lib/scene_silent.h"
 
 /* Nothing tells either side: what is sent is not acknowledged, and a kernel sends it again for a
  * quarter of an hour. */

@@ -1,10 +1,10 @@
 /* storage.c - what disks and clocks do to replication. */
 #include <stdio.h>
 
-#include "broker/shard/partition.h"
-#include "tests/sim/names.h"
-#include "tests/sim/scene_move.h"
-#include "tests/sim/stage.h"
+#include "broker/shard/partition/partition.h"
+#include "tests/sim/world/names.h"
+#include "tests/sim/scenes/lib/scene_move.h"
+#include "tests/sim/scenes/lib/stage.h"
 
 /* M2 to M5 are above the high watermark and older than retention.ms.  They must not be deleted
  * while they are not committed: the log would begin above the high watermark (KAFKA-5634). */

@@ -1,6 +1,6 @@
 /* transactions.c - all of a transaction or nothing, whoever ends in the middle.  W0 writes to three
  * partitions, which X leads; who coordinates is for the controller to choose. */
-#include "tests/sim/scene_txn.h"
+#include "tests/sim/scenes/lib/scene_txn.h"
 
 #define STEP_US 150 /* a transaction takes some milliseconds */
 #define STEPS 12

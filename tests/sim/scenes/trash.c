@@ -1,5 +1,5 @@
 /* trash.c - a topic is deleted and undeleted: every acknowledged record is there again. */
-#include "tests/sim/scene_trash.h"
+#include "tests/sim/scenes/lib/scene_trash.h"
 
 static void open_with_two_records(struct stage *s)
 {

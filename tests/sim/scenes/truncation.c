@@ -1,5 +1,5 @@
 /* truncation.c - a replica that has what its leader does not have gives up exactly that. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 /* Y has M2, but has not heard that it is committed, when it dies.  A follower that cut its log to
  * its own high watermark would lose M2, and could lead without it (KIP-101). */

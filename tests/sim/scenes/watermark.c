@@ -1,5 +1,5 @@
 /* watermark.c - the high watermark: what moves it, what must not, and who may read up to it. */
-#include "tests/sim/scene.h"
+#include "tests/sim/scenes/lib/scene.h"
 
 /* M2 waits for Y, which is paused.  When Y has left the ISR nothing else happens, no produce and
  * no fetch: the end of the wait alone must acknowledge M2 (KAFKA-13091). */

@@ -1,7 +1,7 @@
 /* api_rig.h - one shard's api on a fake world, and one client's connection to it. */
 #pragma once
 #include "broker/api/api.h"
-#include "broker/client/buckets.h"
+#include "broker/client/quota/buckets.h"
 #include "broker/client/client.h"
 #include "broker/client/client_limits.h"
 #include "tests/unit/shard/fake_env.h"

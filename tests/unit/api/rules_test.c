@@ -1,6 +1,6 @@
 /* Every API in every version, asked by somebody who lacks one right after the other, and by
  * somebody who has only that one.  The table below is Kafka's, in words. */
-#include "broker/api/rules.h"
+#include "broker/api/authz_rules.h"
 
 #include "common/base/log.h"
 #include "common/base/text.h"

@@ -1,5 +1,5 @@
 /* What a broker knows of a topic, against an older state. */
-#include "controller/cli/ahead.h"
+#include "controller/cli/offline/ahead.h"
 
 #include "tests/lib/test.h"
 

@@ -1,4 +1,4 @@
-#include "controller/cli/backup_manifest.h"
+#include "controller/cli/backup/backup_manifest.h"
 #include "tests/lib/test.h"
 
 struct sample {

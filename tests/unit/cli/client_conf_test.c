@@ -1,5 +1,5 @@
-#include "controller/cli/client_conf.h"
-#include "controller/cli/files.h"
+#include "controller/cli/client/client_conf.h"
+#include "controller/cli/base/files.h"
 #include "tests/lib/test.h"
 
 #include <stdlib.h>

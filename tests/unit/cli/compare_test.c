@@ -1,5 +1,5 @@
 /* compare_test.c - replicas are the same exactly when every byte below the bound is. */
-#include "controller/cli/compare.h"
+#include "controller/cli/offline/compare.h"
 #include "common/wire/batch.h"
 #include "tests/lib/test.h"
 

@@ -1,4 +1,4 @@
-#include "controller/cli/config_units.h"
+#include "controller/cli/base/config_units.h"
 #include "tests/lib/test.h"
 
 TEST(a_value_takes_the_units_of_its_key_only)

@@ -1,5 +1,5 @@
 /* files_test.c - what is read has an end, what is written replaces nothing that it should not. */
-#include "controller/cli/files.h"
+#include "controller/cli/base/files.h"
 #include "tests/lib/test.h"
 
 #include <stdio.h>

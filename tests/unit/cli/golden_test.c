@@ -1,6 +1,6 @@
 /* golden_test.c - what weir prints about a cluster made of records, byte for byte: transcripts in
  * tests/unit/cli/golden, one per family.  GOLDEN=update writes them anew. */
-#include "controller/cli/cli.h"
+#include "controller/cli/base/cli.h"
 #include "tests/lib/test.h"
 #include "tests/unit/cli/goldenworld.h"
 

@@ -1,6 +1,6 @@
 /* Offsets in files as people save them: the same numbers, or a sentence that names the line. */
-#include "controller/cli/offset_file.h"
-#include "controller/cli/files.h"
+#include "controller/cli/model/offset_file.h"
+#include "controller/cli/base/files.h"
 #include "tests/lib/test.h"
 
 #include <stdio.h>

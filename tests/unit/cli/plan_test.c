@@ -1,5 +1,5 @@
 /* plan_test.c - plans move what must move and nothing else, onto the least loaded, rack by rack. */
-#include "controller/cli/plan.h"
+#include "controller/cli/model/plan.h"
 #include "common/base/text.h"
 #include "tests/lib/test.h"
 

@@ -1,5 +1,5 @@
-#include "controller/cli/out.h"
-#include "controller/cli/times.h"
+#include "controller/cli/base/out.h"
+#include "controller/cli/base/times.h"
 #include "tests/lib/test.h"
 
 TEST(a_time_that_is_printed_can_be_given_back)

@@ -1,7 +1,7 @@
 /* Only replicas with every committed record become holders; parts of a log join without a gap. */
-#include "controller/cli/trash_plan.h"
+#include "controller/cli/model/trash_plan.h"
 
-#include "broker/shard/trash_manifest.h"
+#include "broker/shard/trash/trash_manifest.h"
 #include "common/base/prng.h"
 #include "common/base/uuid_pb.h"
 #include "tests/lib/test.h"

@@ -1,7 +1,7 @@
 /* The metadata log on a disk in memory: rounds, crashes at every byte, rot, snapshots. */
-#include "controller/server/mlog.h"
+#include "controller/server/mlog/mlog.h"
 
-#include "controller/server/mlog_disk.h"
+#include "controller/server/mlog/mlog_disk.h"
 #include "tests/lib/test.h"
 #include "tests/unit/controller/mlogkit.h"
 

@@ -1,7 +1,7 @@
 /* mlogkit.h - a metadata log on a disk in memory, whose jobs run when the test says so.
  * A record's level is its offset. */
 #pragma once
-#include "controller/server/mlog.h"
+#include "controller/server/mlog/mlog.h"
 #include "tests/lib/fakefiles.h"
 
 #define DIR "/meta"

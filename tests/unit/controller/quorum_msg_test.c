@@ -1,5 +1,5 @@
 /* raft's messages over the wire: as they went in, and nonsense told from sense. */
-#include "controller/server/quorum_msg.h"
+#include "controller/server/quorum/quorum_msg.h"
 
 #include "tests/lib/test.h"
 

@@ -1,4 +1,4 @@
-#include "controller/core/raft_log.h"
+#include "controller/core/raft/raft_log.h"
 #include "tests/lib/test.h"
 
 /* Records 0-2 of term 1, 3-4 of term 2, 5-9 of term 5. */

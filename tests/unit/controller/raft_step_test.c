@@ -1,4 +1,4 @@
-#include "controller/core/raft.h"
+#include "controller/core/raft/raft.h"
 #include "tests/lib/test.h"
 
 static struct raft r;

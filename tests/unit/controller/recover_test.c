@@ -2,8 +2,8 @@
 #include "controller/server/recover.h"
 
 #include "common/base/uuid_pb.h"
-#include "controller/server/mlog_disk.h"
-#include "controller/server/quorum_state.h"
+#include "controller/server/mlog/mlog_disk.h"
+#include "controller/server/mlog/quorum_state.h"
 #include "tests/lib/fakefiles.h"
 #include "tests/lib/test.h"
 

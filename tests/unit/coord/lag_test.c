@@ -1,5 +1,5 @@
 /* What a group's offsets mean: current, lagging, stopped, stuck; when it will have caught up. */
-#include "broker/coord/lag.h"
+#include "broker/coord/group/lag.h"
 
 #include "tests/lib/test.h"
 

@@ -1,5 +1,5 @@
 /* Stories of one producer: what was written, what else is known, and what becomes of a batch. */
-#include "broker/core/batch_order.h"
+#include "broker/core/partition/batch_order.h"
 #include "common/wire/kerr.h"
 #include "tests/lib/test.h"
 

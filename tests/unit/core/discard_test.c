@@ -1,6 +1,6 @@
 /* discard_test.c - the evidence that each removal requires, and that of a truncation. */
-#include "broker/core/discard_rule.h"
-#include "broker/core/divergence.h"
+#include "broker/core/partition/discard_rule.h"
+#include "broker/core/partition/divergence.h"
 #include "tests/lib/test.h"
 
 #define ALL_EVIDENCE (2 * EVIDENCE_AGREED_CONFIG - 1)

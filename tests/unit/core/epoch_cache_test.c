@@ -1,4 +1,4 @@
-#include "broker/core/epoch_cache.h"
+#include "broker/core/partition/epoch_cache.h"
 #include "common/base/prng.h"
 #include "tests/lib/test.h"
 

@@ -1,4 +1,4 @@
-#include "broker/core/fetch_session.h"
+#include "broker/core/partition/fetch_session.h"
 #include "tests/lib/test.h"
 
 static struct fetch_ask ask(int32_t partition, int64_t offset)

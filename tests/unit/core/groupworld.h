@@ -3,8 +3,8 @@
  *
  * What the group writes is kept as bytes, and read back by whoever takes over. */
 #pragma once
-#include "broker/core/cgroup.h"
-#include "broker/core/cgroup_record.h"
+#include "broker/core/group/consumer_group.h"
+#include "broker/core/group/consumer_record.h"
 #include "common/base/prng.h"
 #include "common/base/text.h"
 

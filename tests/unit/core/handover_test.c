@@ -1,4 +1,4 @@
-#include "broker/core/handover.h"
+#include "broker/core/partition/handover.h"
 #include "tests/lib/test.h"
 
 static void led(struct handover *h, int32_t id, int64_t until_ms)

@@ -1,5 +1,5 @@
 /* isr_cause_test.c - what a leader says of why its ISR should change. */
-#include "broker/core/isr_cause.h"
+#include "broker/core/partition/isr_cause.h"
 #include "tests/lib/test.h"
 
 #define LAG 30000

@@ -1,5 +1,5 @@
 /* Which changes of users and rights would leave nobody who may administer the cluster. */
-#include "broker/core/lockout.h"
+#include "broker/core/authz/lockout.h"
 
 #include "tests/lib/test.h"
 

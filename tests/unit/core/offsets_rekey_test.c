@@ -1,5 +1,5 @@
 /* Topic ids come and go under a few names while a group commits; each id keeps its own offsets. */
-#include "broker/core/offsets_rekey.h"
+#include "broker/core/group/offsets_rekey.h"
 
 #include "common/base/prng.h"
 #include "common/base/uuid_pb.h"

@@ -1,5 +1,5 @@
 /* What a group has committed, beside a plain table of the same. */
-#include "broker/core/offsets.h"
+#include "broker/core/group/offsets.h"
 
 #include "common/base/prng.h"
 #include "tests/lib/test.h"

@@ -1,4 +1,4 @@
-#include "broker/core/producer.h"
+#include "broker/core/partition/producer.h"
 #include "common/base/prng.h"
 #include "tests/lib/test.h"
 

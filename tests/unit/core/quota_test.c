@@ -1,5 +1,5 @@
 /* Quotas: whose limit counts, and that the average over time is the limit whatever is used. */
-#include "broker/core/quota.h"
+#include "broker/core/quota/quota.h"
 
 #include "common/base/prng.h"
 #include "tests/lib/test.h"

@@ -1,4 +1,4 @@
-#include "broker/core/replica.h"
+#include "broker/core/partition/replica.h"
 #include "tests/lib/test.h"
 
 #define LAG 30000

@@ -1,5 +1,5 @@
 /* A shared rate: the average is kept, whoever takes and however large the pieces are. */
-#include "broker/core/throttle.h"
+#include "broker/core/quota/throttle.h"
 
 #include "tests/lib/test.h"
 

@@ -1,5 +1,5 @@
 /* Stories of one transactional id: who may write with it, and how its transactions end. */
-#include "broker/core/txn.h"
+#include "broker/core/txn/txn.h"
 #include "tests/lib/test.h"
 
 #define TIMEOUT_MS 60000

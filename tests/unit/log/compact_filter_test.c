@@ -1,6 +1,6 @@
 /* One batch at a time: transactions, producers, and a map that is full. */
-#include "broker/log/txn_index.h"
-#include "broker/log/compact_filter.h"
+#include "broker/log/format/txn_index.h"
+#include "broker/log/compact/compact_filter.h"
 
 #include "common/base/endian.h"
 #include "tests/lib/test.h"

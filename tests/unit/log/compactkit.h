@@ -1,7 +1,7 @@
 /* compactkit.h - a log of keys and tombstones on a disk in memory, beside every record ever written
  * to it: what compaction may have taken away follows from those alone. */
 #pragma once
-#include "broker/log/compact.h"
+#include "broker/log/compact/compact.h"
 #include "tests/unit/log/logkit.h"
 
 #define CK_KEYS 40

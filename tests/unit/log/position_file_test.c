@@ -1,4 +1,4 @@
-#include "broker/log/position_file.h"
+#include "broker/log/format/position_file.h"
 
 #include "tests/lib/test.h"
 

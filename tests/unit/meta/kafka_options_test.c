@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-#include "broker/shard/broker_conf.h"
+#include "broker/config/broker_conf.h"
 #include "common/base/text.h"
 #include "common/meta/group_conf.h"
 #include "common/wire/kerr.h"

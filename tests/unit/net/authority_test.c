@@ -1,5 +1,5 @@
 /* Certificates of an authority of one's own, as strict readers see them. */
-#include "common/net/authority.h"
+#include "common/net/cert_authority.h"
 #include "tests/lib/test.h"
 
 #include <openssl/pem.h>

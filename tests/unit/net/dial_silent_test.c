@@ -2,7 +2,7 @@
  * connections and by the command's.  The names are this file's own: getaddrinfo is replaced. */
 #include "common/base/text.h"
 #include "common/net/loop.h"
-#include "controller/cli/sock.h"
+#include "controller/cli/client/sock.h"
 #include "tests/lib/test.h"
 #include <arpa/inet.h>
 #include <netdb.h>

@@ -4,7 +4,7 @@
  * A table stands between `<!-- rows: NAME -->` and `<!-- end -->`; what is around it is written by
  * hand. */
 #include "broker/api/api.h"
-#include "broker/shard/broker_conf.h"
+#include "broker/config/broker_conf.h"
 #include "common/base/text.h"
 #include "common/meta/group_conf.h"
 #include "common/meta/kafka_options.h"

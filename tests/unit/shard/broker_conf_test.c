@@ -1,4 +1,4 @@
-#include "broker/shard/broker_conf.h"
+#include "broker/config/broker_conf.h"
 
 #include <stdio.h>
 

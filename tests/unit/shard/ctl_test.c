@@ -1,7 +1,7 @@
 /* A shard's questions reach whatever controller the broker was given, here the test's own. */
-#include "broker/shard/ctl.h"
+#include "broker/shard/base/ctl.h"
 
-#include "broker/shard/shard.h"
+#include "broker/shard/base/shard.h"
 #include "common/wire/kerr.h"
 #include "tests/lib/test.h"
 #include "tests/unit/shard/fake_env.h"

@@ -1,7 +1,7 @@
-#include "broker/shard/wait.h"
+#include "broker/shard/serve/delayed_produce.h"
 
-#include "broker/shard/partition.h"
-#include "broker/shard/shard.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
 #include "tests/lib/test.h"
 #include "tests/unit/shard/fake_env.h"
 

@@ -1,0 +1,484 @@
+/* Fetch(1).  Phase 1 finds out what is asked (fetch_plan.c: the request and its session) and sends
+ * each shard the partitions it owns (serve/read.c).  Phase 2 ends when enough came back, at the
+ * deadline, or when another request waits behind this one: what is still out is called back, reads
+ * beyond max_bytes are shortened (read_limit.c), cold files are read ahead by a job, and the
+ * reply is spliced out of the segments. */
+#include "broker/api/data/fetch.h"
+
+#include "broker/api/data/fetch_plan.h"
+#include "broker/api/data/leader_hints.h"
+#include "broker/client/quota/charge.h"
+#include "broker/shard/serve/read.h"
+#include "common/wire/marker.h"
+#include "kafka/fetch.h"
+
+#define READ_COMMITTED 1 /* isolation_level */
+
+struct fetch_work {
+	struct req *q;
+	struct fetch_plan plan;
+	struct read_call *calls; /* by shard */
+	int32_t n_out;           /* calls and cancels under way, and one for phase 1 */
+	int32_t n_calls;
+	bool is_finishing, is_late, is_granted;
+	int64_t min_bytes, max_bytes;
+	struct timer deadline;
+	struct job warm;
+};
+
+static void route(struct req *, struct fetch_work *);
+static void send_call(struct req *, struct read_call *);
+static void call_done(struct call *);
+static void cancelled(struct read_call *);
+static void look(struct req *);
+static void finish(struct req *);
+static void on_deadline(void *arg);
+static void on_release(struct req *);
+static bool start_shortening(struct req *);
+static void on_shortened(struct call *);
+static bool start_warming(struct req *);
+static void warm_work(struct job *);
+static void warm_done(struct job *);
+static void fill(struct req *);
+static void fill_partition(struct req *, const struct fetch_slot *,
+			   struct fetch_response_partition *);
+static void fill_aborted(struct req *, const struct read_op *, struct fetch_response_partition *);
+
+/* The deadline is set before the calls go out: one to our own shard may end the request at once. */
+enum api_ret handle_fetch(struct req *q)
+{
+	const struct fetch_request *in = q->in;
+	struct fetch_response *out = q->out;
+	struct fetch_work *w = q->work = ARENA_NEW(q, struct fetch_work, 1);
+
+	out->error_code = (int16_t)fetch_plan_open(&w->plan, q);
+	w->q = q;
+	metric_add(&q->shard->counts.follower_fetches, w->plan.replica >= 0);
+	if (q->client && w->plan.session)
+		q->client->fetch_session_id = w->plan.session->id;
+	if (out->error_code != KERR_NONE)
+		return API_DONE;
+	q->hurry = finish;
+	q->release = on_release;
+	timer_init(&w->deadline, on_deadline, q);
+	w->n_out = 1;
+	w->max_bytes = i64_min(in->max_bytes, q->shard->broker->conf->fetch_bytes_max);
+	if (!charge_fetch(q, &w->max_bytes))
+		fetch_plan_skip(&w->plan);
+	w->min_bytes = i64_min(in->min_bytes, i64_max(w->max_bytes, 1));
+	out->session_id = w->plan.session_id;
+	route(q, w);
+	if (in->max_wait_ms > 0 && w->n_calls > 0)
+		timer_after_ms(q->shard->env, &w->deadline, w->plan.wait_ms);
+	for (int i = 0; i < q->shard->broker->n_shards; i++) {
+		struct read_call *c = &w->calls[i];
+		c->may_wait = c->may_wait && !w->is_finishing;
+		if (c->n > 0 && w->n_calls == 1)
+			client_note_owner(q, c->call.to);
+		if (c->n > 0)
+			send_call(q, c);
+	}
+	w->n_out--;
+	look(q);
+	return q->state == REQ_DONE ? API_DONE : API_WAIT;
+}
+
+void fetch_pack_session(struct client *c)
+{
+	c->moving_session =
+		fetch_session_detach(c->home->shard->api->sessions, c->fetch_session_id);
+}
+
+void fetch_unpack_session(struct client *c)
+{
+	struct shard *s = c->home->shard;
+
+	if (c->moving_session)
+		fetch_session_attach(s->api->sessions, c->moving_session, env_mono_ms(s->env));
+	c->moving_session = NULL;
+}
+
+/* ---- phase 1 --------------------------------------------------------------------------------- */
+
+static void add_op(struct req *q, struct read_call *c, struct fetch_slot *s)
+{
+	const struct fetch_work *w = q->work;
+
+	s->op = ARENA_NEW(q, struct read_op, 1);
+	*s->op = (struct read_op){ .topic_id = s->topic_id,
+				   .partition = s->ask.partition,
+				   .leader_epoch = s->ask.current_leader_epoch,
+				   .last_fetched_epoch = s->ask.last_fetched_epoch,
+				   .max_bytes = s->ask.max_bytes,
+				   .offset = s->ask.fetch_offset,
+				   .log_start_of_follower = s->ask.log_start,
+				   .producers_from = s->ask.producers_from,
+				   .is_full = s->ask.is_full,
+				   .wants_news = s->member && w->plan.replica >= 0,
+				   .told_high_watermark =
+					   s->member ? s->member->sent_high_watermark : -1,
+				   .told_log_start = s->member ? s->member->sent_log_start : -1 };
+	CALL_ADD(c, s->op);
+}
+
+static bool gather(struct read_call *c)
+{
+	struct req *q = c->arg;
+	struct fetch_work *w = q->work;
+	int32_t from = w->plan.n;
+	bool may_wait = fetch_plan_gather(&w->plan, q);
+
+	for (int32_t i = from; i < w->plan.n; i++) {
+		struct fetch_slot *s = &w->plan.slots[i];
+		if (s->error != KERR_NONE) {
+			may_wait = false;
+			continue;
+		}
+		add_op(q, c, s);
+		s->op->woken = READ_MOVED;
+	}
+	return may_wait;
+}
+
+static void route(struct req *q, struct fetch_work *w)
+{
+	const struct fetch_request *in = q->in;
+	struct broker *b = q->shard->broker;
+	bool is_consumer = w->plan.replica < 0;
+
+	w->calls = ARENA_NEW(q, struct read_call, b->n_shards);
+	for (int32_t i = 0; i < w->plan.n; i++) {
+		struct fetch_slot *s = &w->plan.slots[i];
+		if (s->error != KERR_NONE) {
+			w->is_late = true; /* an error is answered at once */
+			continue;
+		}
+		struct shard *owner = broker_shard(b, s->topic_id, s->ask.partition);
+		add_op(q, &w->calls[owner->id], s);
+		if (owner != q->shard) { /* what stirs there is not heard here */
+			fetch_plan_owes(&w->plan);
+			w->is_late |= w->plan.is_sparse;
+		}
+	}
+	for (int i = 0; i < b->n_shards; i++)
+		w->n_calls += w->calls[i].n > 0;
+	for (int i = 0; i < b->n_shards; i++) {
+		struct read_call *c = &w->calls[i];
+		c->call = (struct call){ .from = q->shard, .to = b->shards[i], .done = call_done };
+		c->cancelled = cancelled;
+		c->gather = w->plan.is_sparse && c->call.to == q->shard ? gather : NULL;
+		c->seen = &w->plan.seen;
+		c->arg = q;
+		c->replica = w->plan.replica;
+		c->replica_epoch = w->plan.replica_epoch;
+		c->unseen_ms = w->plan.unseen_ms;
+		c->any_replica = is_consumer && q->head.api_version >= 11;
+		c->committed_only = is_consumer && in->isolation_level == READ_COMMITTED;
+		c->may_wait = in->max_wait_ms > 0 && !w->is_late;
+		c->is_only = w->n_calls == 1;
+		c->bytes_max = w->max_bytes;
+		/* With several shards nobody but us sees the sum: each comes back with its first
+		 * bytes. */
+		c->threshold = w->n_calls > 1 ? i64_min(1, w->min_bytes) : w->min_bytes;
+	}
+}
+
+static void send_call(struct req *q, struct read_call *c)
+{
+	struct fetch_work *w = q->work;
+
+	w->n_out++;
+	read_call_send(c);
+}
+
+/* ---- phase 2 --------------------------------------------------------------------------------- */
+
+static void call_done(struct call *call)
+{
+	struct read_call *c = CONTAINER_OF(call, struct read_call, call);
+	struct req *q = c->arg;
+	struct fetch_work *w = q->work;
+
+	read_call_home(c);
+	w->n_out--;
+	look(q);
+}
+
+static void cancelled(struct read_call *c)
+{
+	struct req *q = c->arg;
+	struct fetch_work *w = q->work;
+
+	w->n_out--;
+	look(q);
+}
+
+/* Is it enough?  Otherwise calls that came back with too little go out again and wait for more. */
+static void look(struct req *q)
+{
+	struct fetch_work *w = q->work;
+	int64_t bytes = 0;
+	bool urgent = w->is_late || w->n_calls == 0;
+
+	for (int i = 0; i < q->shard->broker->n_shards; i++) {
+		struct read_call *c = &w->calls[i];
+		bytes += c->bytes_home; /* also of a call that is out again */
+		if (c->n > 0 && c->trip == READ_HOME)
+			urgent |= c->found == READ_URGENT || !c->may_wait;
+	}
+	if (w->is_finishing || urgent || bytes >= w->min_bytes) {
+		finish(q);
+		return;
+	}
+	for (int i = 0; i < q->shard->broker->n_shards; i++) {
+		struct read_call *c = &w->calls[i];
+		if (c->n == 0 || c->trip != READ_HOME || c->bytes < c->threshold)
+			continue;
+		c->threshold = c->bytes + 1;
+		send_call(q, c);
+		return; /* its answer looks again */
+	}
+}
+
+/* Calls in what is out, the own shard's last: that one may end the request before it returns. */
+static void finish(struct req *q)
+{
+	struct fetch_work *w = q->work;
+	struct read_call *own = NULL;
+
+	w->is_finishing = true;
+	for (int i = 0; i < q->shard->broker->n_shards; i++) {
+		struct read_call *c = &w->calls[i];
+		if (c->n == 0 || c->trip != READ_OUT)
+			continue;
+		w->n_out++;
+		if (c->call.to == q->shard)
+			own = c;
+		else
+			read_call_cancel(c);
+	}
+	if (own) {
+		read_call_cancel(own);
+		return;
+	}
+	if (w->n_out > 0 || start_shortening(q) || start_warming(q))
+		return;
+	fill(q);
+	req_done(q);
+}
+
+static void on_deadline(void *arg)
+{
+	finish(arg);
+}
+
+/* Runs when the reply has left, or the client has: drops the files and the pin of the session. */
+static void on_release(struct req *q)
+{
+	struct fetch_work *w = q->work;
+
+	timer_clear(q->shard->env, &w->deadline);
+	for (int i = 0; i < q->shard->broker->n_shards; i++)
+		for (struct read_op *op = w->calls[i].ops; op; op = op->next)
+			read_op_release(op);
+	fetch_plan_close(&w->plan);
+}
+
+/* ---- max_bytes ------------------------------------------------------------------------------- */
+
+static bool has_excess(const struct read_call *c)
+{
+	for (const struct read_op *op = c->ops; op; op = op->next)
+		if (op->granted < op->data.n)
+			return true;
+	return false;
+}
+
+/* Each shard has read as if it had all of max_bytes.  True: some are shortening their reads. */
+static bool start_shortening(struct req *q)
+{
+	struct fetch_work *w = q->work;
+	struct read_budget budget = { .left = w->max_bytes };
+	bool fits = true;
+
+	if (w->is_granted)
+		return false;
+	w->is_granted = true;
+	for (int32_t i = 0; i < w->plan.n; i++) {
+		struct read_op *op = w->plan.slots[i].op;
+		if (!op || !op->has_more)
+			continue;
+		op->granted = read_budget_take(&budget, op);
+		fits &= op->granted == op->data.n;
+	}
+	if (fits)
+		return false;
+	w->n_out++; /* our own shard returns inside the call */
+	for (int i = 0; i < q->shard->broker->n_shards; i++)
+		if (has_excess(&w->calls[i])) {
+			w->n_out++;
+			read_call_shorten(&w->calls[i], on_shortened);
+		}
+	return --w->n_out > 0;
+}
+
+static void on_shortened(struct call *call)
+{
+	struct req *q = CONTAINER_OF(call, struct read_call, call)->arg;
+	struct fetch_work *w = q->work;
+
+	if (--w->n_out == 0)
+		finish(q);
+}
+
+/* ---- cold files ------------------------------------------------------------------------------ */
+
+/* A reply spliced from cold pages would block this thread in sendfile; a job reads them first. */
+static bool start_warming(struct req *q)
+{
+	struct fetch_work *w = q->work;
+	bool cold = false;
+
+	for (int32_t i = 0; i < w->plan.n; i++)
+		cold |= w->plan.slots[i].op && w->plan.slots[i].op->data.cold;
+	if (!cold || !q->client)
+		return false;
+	w->n_out++;
+	w->warm = (struct job){ .work = warm_work, .done = warm_done };
+	env_submit(q->shard->env, &w->warm);
+	return true;
+}
+
+static void warm_work(struct job *job)
+{
+	struct fetch_work *w = CONTAINER_OF(job, struct fetch_work, warm);
+
+	for (int32_t i = 0; i < w->plan.n; i++) {
+		const struct read_op *op = w->plan.slots[i].op;
+		if (op && op->data.cold)
+			op->data.file->ops->warm(op->data.file, op->data.at, op->data.n);
+	}
+}
+
+static void warm_done(struct job *job)
+{
+	struct fetch_work *w = CONTAINER_OF(job, struct fetch_work, warm);
+	struct req *q = w->q;
+
+	w->n_out--;
+	for (int32_t i = 0; i < w->plan.n; i++)
+		if (w->plan.slots[i].op)
+			w->plan.slots[i].op->data.cold = false;
+	finish(q);
+}
+
+/* ---- the reply ------------------------------------------------------------------------------- */
+
+/* In an incremental answer only what changed is told. */
+static bool is_due(const struct fetch_plan *plan, const struct fetch_slot *s)
+{
+	const struct read_op *op = s->op;
+	struct fetch_news news = { .is_error = s->error != KERR_NONE };
+
+	if (op)
+		/* A follower told to truncate looks at nothing else: its marks come again. */
+		news = (struct fetch_news){ .has_records = op->data.n > 0,
+					    .must_tell = op->producers != NULL,
+					    .is_error = op->error != KERR_NONE ||
+							op->diverging.epoch != EPOCH_NONE,
+					    .high_watermark = op->high_watermark,
+					    .log_start = op->log_start };
+	news.must_tell |= news.is_error;
+	if (!s->member)
+		return true;
+	if (plan->is_incremental && !fetch_partition_due(s->member, &news))
+		return false;
+	fetch_partition_sent(plan->session, s->member, &news);
+	return true;
+}
+
+/* Neighbours of one topic share an entry, as clients expect from a full fetch. */
+static void fill(struct req *q)
+{
+	struct fetch_work *w = q->work;
+	struct fetch_response *out = q->out;
+	struct fetch_response_topic *t = NULL;
+	struct fetch_response_partition *next;
+	const struct fetch_slot *before = NULL;
+
+	if (!q->client)
+		return;
+	q->n_fetched = 0;
+	out->responses = schema_new(&fetch_response_topic_schema, &q->arena, w->plan.n);
+	next = schema_new(&fetch_response_partition_schema, &q->arena, w->plan.n);
+	for (int32_t i = 0; i < w->plan.n; i++) {
+		const struct fetch_slot *s = &w->plan.slots[i];
+		if (s->op && s->op->has_more && s->op->data.n == 0)
+			fetch_plan_owes(&w->plan);
+		if (!is_due(&w->plan, s))
+			continue;
+		if (!before || !uuid_eq(before->ask.topic_id, s->ask.topic_id) ||
+		    !str_eq(before->ask.topic, s->ask.topic)) {
+			t = &out->responses[out->n_responses++];
+			t->topic = s->ask.topic;
+			t->topic_id = s->ask.topic_id;
+			t->partitions = next;
+		}
+		before = s;
+		t->n_partitions++;
+		fill_partition(q, s, next++);
+	}
+}
+
+/* Errors older clients do not know are given as ones they do. */
+static void fill_partition(struct req *q, const struct fetch_slot *s,
+			   struct fetch_response_partition *out)
+{
+	const struct fetch_request *in = q->in;
+	const struct read_op *op = s->op;
+	enum kerr e = op ? op->error : s->error;
+
+	out->partition_index = s->ask.partition;
+	out->high_watermark = -1;
+	out->n_aborted_transactions = in->isolation_level == READ_COMMITTED ? 0 : -1;
+	out->error_code = (int16_t)(e == KERR_KAFKA_STORAGE_ERROR && q->head.api_version <= 5
+					    ? KERR_NOT_LEADER_OR_FOLLOWER
+					    : e);
+	if (!op)
+		return;
+	out->high_watermark = op->high_watermark;
+	out->last_stable_offset = op->last_stable;
+	out->log_start_offset = op->log_start;
+	out->diverging_epoch.epoch = op->diverging.epoch;
+	out->diverging_epoch.end_offset = op->diverging.start_offset;
+	out->producers = op->producers;
+	out->has_holes = op->has_holes && op->data.n > 0;
+	if (out->has_holes && op->tombstones_removed_to > op->offset)
+		out->tombstones_removed_to = op->tombstones_removed_to;
+	out->uses_reserve = op->is_full && op->data.n > 0;
+	if (op->n_aborted > 0)
+		fill_aborted(q, op, out);
+	if (op->leader >= 0 &&
+	    (e == KERR_NOT_LEADER_OR_FOLLOWER || e == KERR_FENCED_LEADER_EPOCH)) {
+		out->current_leader.leader_id = op->leader;
+		out->current_leader.leader_epoch = op->leader_epoch_now;
+		fetch_hint(q, q->out, op->leader);
+	}
+	q->n_fetched += op->data.n;
+	if (op->data.n > 0)
+		out->records = (struct records){ .n = (int32_t)op->data.n,
+						 .file = op->data.file,
+						 .file_at = op->data.at };
+}
+
+static void fill_aborted(struct req *q, const struct read_op *op,
+			 struct fetch_response_partition *out)
+{
+	out->n_aborted_transactions = op->n_aborted;
+	out->aborted_transactions =
+		schema_new(&fetch_response_aborted_transaction_schema, &q->arena, op->n_aborted);
+	for (int32_t i = 0; i < op->n_aborted; i++) {
+		out->aborted_transactions[i].producer_id = op->aborted[i].producer_id;
+		out->aborted_transactions[i].first_offset = op->aborted[i].first_offset;
+	}
+}

@@ -1,0 +1,221 @@
+/* groups.c - JoinGroup(11), Heartbeat(12), LeaveGroup(13), SyncGroup(14), DescribeGroups(15),
+ * ListGroups(16), DeleteGroups(42), ConsumerGroupHeartbeat(68),
+ * ConsumerGroupDescribe(69): to the coordinator and back. */
+#include "broker/api/group/groups.h"
+
+#include "broker/api/group/group_request.h"
+#include "broker/api/group/member_connection.h"
+#include "broker/client/authz.h"
+#include "broker/coord/group/consumer_requests.h"
+#include "broker/coord/group/describe.h"
+#include "broker/coord/group/classic_requests.h"
+#include "kafka/consumer_group_describe.h"
+#include "kafka/consumer_group_heartbeat.h"
+#include "kafka/delete_groups.h"
+#include "kafka/describe_groups.h"
+#include "kafka/heartbeat.h"
+#include "kafka/join_group.h"
+#include "kafka/leave_group.h"
+#include "kafka/list_groups.h"
+#include "kafka/sync_group.h"
+
+/* The members' requests: a group's name, a work, an error_code. */
+#define MEMBER_API(api, work_fn, waits)                                                            \
+	static void api##_prepare(struct group_ask *g)                                             \
+	{                                                                                          \
+		const struct api##_request *in = g->ask.in = g->q->in;                             \
+		g->ask.out = g->q->out;                                                            \
+		g->ask.group = in->group_id;                                                       \
+		g->ask.work = work_fn;                                                             \
+		g->ask.may_wait = waits;                                                           \
+		if (waits)                                                                         \
+			member_line_note(g->q);                                                    \
+	}                                                                                          \
+	static void api##_refused(struct group_ask *g, enum kerr e)                                \
+	{                                                                                          \
+		((struct api##_response *)g->q->out)->error_code = (int16_t)e;                     \
+	}                                                                                          \
+	enum api_ret handle_##api(struct req *q)                                                   \
+	{                                                                                          \
+		struct group_ask *g = group_ask_new(q, 1, api##_prepare, api##_refused);           \
+		if (((const struct api##_request *)q->in)->group_id.n > 0)                         \
+			return group_ask_go(g, NULL);                                              \
+		api##_refused(g, KERR_INVALID_GROUP_ID);                                           \
+		return API_DONE;                                                                   \
+	}
+
+MEMBER_API(join_group, coord_join, false)
+MEMBER_API(sync_group, coord_sync, false)
+MEMBER_API(heartbeat, coord_heartbeat, false)
+MEMBER_API(leave_group, coord_leave, false)
+MEMBER_API(consumer_group_heartbeat, coord_beat, true)
+
+/* ---- DescribeGroups -------------------------------------------------------------------------- */
+
+static void describe_prepare(struct group_ask *g)
+{
+	const struct describe_groups_request *in = g->q->in;
+	struct describe_groups_response *out = g->q->out;
+
+	out->groups[g->i].group_id = g->ask.group = in->groups[g->i];
+	g->ask.out = &out->groups[g->i];
+	g->ask.work = coord_describe;
+}
+
+static void describe_refused(struct group_ask *g, enum kerr e)
+{
+	((struct describe_groups_response_group *)g->ask.out)->error_code = (int16_t)e;
+}
+
+static void describe_finish(struct req *q)
+{
+	const struct describe_groups_request *in = q->in;
+	struct describe_groups_response *out = q->out;
+
+	for (int32_t i = 0; in->include_authorized_operations && i < out->n_groups; i++)
+		if (out->groups[i].error_code == KERR_NONE)
+			out->groups[i].authorized_operations =
+				rights_operations(q, ACL_GROUP, out->groups[i].group_id);
+}
+
+enum api_ret handle_describe_groups(struct req *q)
+{
+	const struct describe_groups_request *in = q->in;
+	struct describe_groups_response *out = q->out;
+
+	out->n_groups = in->n_groups;
+	out->groups = schema_new(&describe_groups_response_group_schema, &q->arena, in->n_groups);
+	return group_ask_go(group_ask_new(q, in->n_groups, describe_prepare, describe_refused),
+			    describe_finish);
+}
+
+/* ---- ConsumerGroupDescribe ------------------------------------------------------------------- */
+
+static void describe_consumer_prepare(struct group_ask *g)
+{
+	const struct consumer_group_describe_request *in = g->q->in;
+	struct consumer_group_describe_response *out = g->q->out;
+
+	out->groups[g->i].group_id = g->ask.group = in->group_ids[g->i];
+	g->ask.out = &out->groups[g->i];
+	g->ask.work = coord_describe_consumer;
+}
+
+static void describe_consumer_refused(struct group_ask *g, enum kerr e)
+{
+	((struct consumer_group_describe_response_group *)g->ask.out)->error_code = (int16_t)e;
+}
+
+static bool shows_hidden(const struct req *q,
+			 const struct consumer_group_describe_response_assignment *a)
+{
+	for (int32_t i = 0; i < a->n_topic_partitions; i++)
+		if (!may_see(q, ACL_DESCRIBE, ACL_TOPIC, a->topic_partitions[i].topic_name))
+			return true;
+	return false;
+}
+
+/* A group whose members read what he may not see is not described at all: half of an assignment
+ * would be a wrong one. */
+static void describe_consumer_finish(struct req *q)
+{
+	const struct consumer_group_describe_request *in = q->in;
+	struct consumer_group_describe_response *out = q->out;
+
+	for (int32_t i = 0; i < out->n_groups; i++) {
+		struct consumer_group_describe_response_group *g = &out->groups[i];
+		struct str id = g->group_id;
+		bool is_hidden = false;
+
+		for (int32_t j = 0; rights_count(q) && j < g->n_members; j++)
+			is_hidden |= shows_hidden(q, &g->members[j].assignment) ||
+				     shows_hidden(q, &g->members[j].target_assignment);
+		if (is_hidden) {
+			schema_init(&consumer_group_describe_response_group_schema, g);
+			g->group_id = id;
+			g->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
+			g->error_message =
+				STR("Its members read topics that you may not describe.");
+		} else if (in->include_authorized_operations && g->error_code == KERR_NONE) {
+			g->authorized_operations = rights_operations(q, ACL_GROUP, id);
+		}
+	}
+}
+
+enum api_ret handle_consumer_group_describe(struct req *q)
+{
+	const struct consumer_group_describe_request *in = q->in;
+	struct consumer_group_describe_response *out = q->out;
+
+	out->n_groups = in->n_group_ids;
+	out->groups = schema_new(&consumer_group_describe_response_group_schema, &q->arena,
+				 in->n_group_ids);
+	return group_ask_go(group_ask_new(q, in->n_group_ids, describe_consumer_prepare,
+					  describe_consumer_refused),
+			    describe_consumer_finish);
+}
+
+/* ---- DeleteGroups ---------------------------------------------------------------------------- */
+
+static void delete_prepare(struct group_ask *g)
+{
+	const struct delete_groups_request *in = g->q->in;
+	struct delete_groups_response *out = g->q->out;
+
+	out->results[g->i].group_id = g->ask.group = in->groups_names[g->i];
+	g->ask.out = &out->results[g->i];
+	g->ask.work = coord_delete_group;
+}
+
+static void delete_refused(struct group_ask *g, enum kerr e)
+{
+	((struct delete_groups_response_result *)g->ask.out)->error_code = (int16_t)e;
+}
+
+static void delete_finish(struct req *q)
+{
+	struct delete_groups_response *out = q->out;
+
+	for (int32_t i = 0; i < out->n_results; i++)
+		if (out->results[i].error_code != KERR_NONE)
+			out->results[i].error_message =
+				str_of(kerr_text(out->results[i].error_code));
+}
+
+enum api_ret handle_delete_groups(struct req *q)
+{
+	const struct delete_groups_request *in = q->in;
+	struct delete_groups_response *out = q->out;
+
+	out->n_results = in->n_groups_names;
+	out->results =
+		schema_new(&delete_groups_response_result_schema, &q->arena, in->n_groups_names);
+	return group_ask_go(group_ask_new(q, in->n_groups_names, delete_prepare, delete_refused),
+			    delete_finish);
+}
+
+/* ---- ListGroups ------------------------------------------------------------------------------ */
+
+/* Every coordinator of this broker is asked; its partition is named, not hashed to. */
+static void list_prepare(struct group_ask *g)
+{
+	g->ask.in = g->q->in;
+	g->ask.out = g->q->out;
+	g->ask.work = coord_list;
+	g->partition = g->i;
+}
+
+/* Partitions that others lead have their groups listed there. */
+static void list_refused(struct group_ask *g, enum kerr e)
+{
+	if (e != KERR_NOT_COORDINATOR)
+		((struct list_groups_response *)g->q->out)->error_code = (int16_t)e;
+}
+
+enum api_ret handle_list_groups(struct req *q)
+{
+	const struct image_topic *t = api_topic(q, COORD_TOPIC, (struct uuid){ { 0 } });
+
+	return group_ask_go(group_ask_new(q, t ? t->n_partitions : 0, list_prepare, list_refused),
+			    NULL);
+}

@@ -1,0 +1,106 @@
+/* describe_transactions.c - DescribeTransactions(65) and ListTransactions(66): the coordinators on
+ * this broker tell; the rest is asked from others. */
+#include "broker/api/group/group_request.h"
+#include "broker/api/txn/transactions.h"
+#include "broker/coord/txn/txns.h"
+#include "broker/core/group/topic_pattern.h"
+#include "kafka/describe_transactions.h"
+#include "kafka/list_transactions.h"
+
+static void describe_prepare(struct group_ask *g)
+{
+	const struct describe_transactions_request *in = g->q->in;
+	struct describe_transactions_response *out = g->q->out;
+	struct describe_transactions_response_transaction_state *to =
+		&out->transaction_states[g->i];
+
+	to->transactional_id = g->ask.group = in->transactional_ids[g->i];
+	g->ask.out = to;
+	g->ask.work = coord_txn_describe;
+}
+
+static void describe_refused(struct group_ask *g, enum kerr e)
+{
+	struct describe_transactions_response *out = g->q->out;
+
+	out->transaction_states[g->i].error_code = (int16_t)e;
+}
+
+enum api_ret handle_describe_transactions(struct req *q)
+{
+	const struct describe_transactions_request *in = q->in;
+	struct describe_transactions_response *out = q->out;
+	struct group_ask *g =
+		group_ask_new(q, in->n_transactional_ids, describe_prepare, describe_refused);
+
+	g->home = TXN_TOPIC;
+	out->n_transaction_states = in->n_transactional_ids;
+	out->transaction_states =
+		schema_new(&describe_transactions_response_transaction_state_schema, &q->arena,
+			   in->n_transactional_ids);
+	return group_ask_go(g, NULL);
+}
+
+/* Every coordinator of this broker is asked; its partition is named, not hashed to. */
+static void list_prepare(struct group_ask *g)
+{
+	g->ask.in = g->arg;
+	g->ask.out = g->q->out;
+	g->ask.work = coord_txn_list;
+	g->partition = g->i;
+}
+
+static void list_refused(struct group_ask *g, enum kerr e)
+{
+	if (e != KERR_NOT_COORDINATOR)
+		((struct list_transactions_response *)g->q->out)->error_code = (int16_t)e;
+}
+
+/* States that nobody has are told, and are no error. */
+static void tell_unknown(struct req *q)
+{
+	const struct list_transactions_request *in = q->in;
+	struct list_transactions_response *out = q->out;
+
+	out->unknown_state_filters = ARENA_NEW(q, struct str, in->n_state_filters);
+	for (int32_t i = 0; i < in->n_state_filters; i++) {
+		bool is_known = false;
+		for (int s = TXN_EMPTY; s <= TXN_COMPLETE_ABORT; s++)
+			is_known |= str_eq(in->state_filters[i],
+					   str_of(txn_state_name((enum txn_state)s)));
+		if (!is_known)
+			out->unknown_state_filters[out->n_unknown_state_filters++] =
+				in->state_filters[i];
+	}
+}
+
+static void search_over(struct req *q)
+{
+	const struct group_ask *g = q->work;
+	const struct txn_search *search = g->arg;
+
+	topic_pattern_free((struct topic_pattern *)(uintptr_t)search->pattern);
+}
+
+enum api_ret handle_list_transactions(struct req *q)
+{
+	const struct list_transactions_request *in = q->in;
+	const struct image_topic *t = api_topic(q, TXN_TOPIC, (struct uuid){ { 0 } });
+	struct txn_search *search = ARENA_NEW(q, struct txn_search, 1);
+	struct group_ask *g = group_ask_new(q, t ? t->n_partitions : 0, list_prepare, list_refused);
+	char why[200];
+
+	g->home = TXN_TOPIC;
+	g->arg = search;
+	search->filters = in;
+	tell_unknown(q);
+	if (in->transactional_id_pattern.n > 0) {
+		search->pattern = topic_pattern_new(in->transactional_id_pattern, why, sizeof(why));
+		if (!search->pattern) {
+			((struct list_transactions_response *)q->out)->error_code =
+				KERR_INVALID_REGULAR_EXPRESSION;
+			return API_DONE;
+		}
+	}
+	return group_ask_go(g, search_over);
+}

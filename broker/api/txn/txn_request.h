@@ -1,0 +1,19 @@
+/* txn_request.h - a request's question to the coordinator of a transactional id on this broker
+ * (txn/txns.h), with a fresh producer id when it needs one. */
+#pragma once
+#include "broker/api/api.h"
+#include "broker/api/txn/producer_ids.h"
+#include "broker/coord/txn/txns.h"
+
+struct txn_ask {
+	struct txn_question question; /* asked and answered; `error` is the coordinator's, too */
+	struct str id;
+	void (*done)(struct txn_ask *); /* ends with req_done, or asks the next */
+	struct req *q;
+	/* its own */
+	struct coord_ask ask;
+	struct producer_id_wait wait;
+};
+void txn_ask(struct txn_ask *);
+/* PRODUCER_FENCED came late: older clients are told INVALID_PRODUCER_EPOCH. */
+int16_t txn_error(enum kerr, bool knows_fenced);

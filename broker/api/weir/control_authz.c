@@ -1,0 +1,293 @@
+/* control_authz.c - see control_authz.h. */
+#include "broker/api/weir/control_authz.h"
+
+#include "broker/api/forward.h"
+#include "broker/api/security/visibility.h"
+#include "common/base/uuid_pb.h"
+
+static bool may_change_topics(struct req *, const Weir__Request *, struct refusal *);
+static bool may_change_configs(struct req *, const Weir__AlterConfigs *, struct refusal *);
+
+/* ---- questions ------------------------------------------------------------------------------- */
+
+static bool needs(struct req *q, enum acl_op op, enum acl_type type, struct str name,
+		  struct refusal *why)
+{
+	if (may(q, op, type, name))
+		return true;
+	*why = rights_refusal(q, op, type, name);
+	return false;
+}
+
+static bool needs_cluster(struct req *q, enum acl_op op, struct refusal *why)
+{
+	return needs(q, op, ACL_CLUSTER, ACL_THE_CLUSTER, why);
+}
+
+static bool may_look_at_groups(struct req *q, const Weir__DescribeLag *m, struct refusal *why)
+{
+	if (m->n_groups == 0)
+		return needs_cluster(q, ACL_DESCRIBE, why);
+	for (size_t i = 0; i < m->n_groups; i++) {
+		struct str name = { (const char *)m->groups[i].data, m->groups[i].len };
+
+		if (!needs(q, ACL_DESCRIBE, ACL_GROUP, name.at ? name : STR(""), why))
+			return false;
+	}
+	return true;
+}
+
+/* Everybody may ask about himself. */
+static bool may_judge(struct req *q, const Weir__JudgeRights *m, struct refusal *why)
+{
+	return str_eq(str_of(m->principal), q->caller->who.principal) ||
+	       needs_cluster(q, ACL_DESCRIBE, why);
+}
+
+/* Restoring needs the cluster's right: under another name the records get other readers. */
+static bool may_use_trash(struct req *q, const Weir__TrashRequest *m, struct refusal *why)
+{
+	enum acl_op on_cluster = m->purge || m->n_stage > 0 ? ACL_ALTER : ACL_DESCRIBE;
+
+	if (!m->topic || m->n_stage > 0 || may_see(q, on_cluster, ACL_CLUSTER, ACL_THE_CLUSTER))
+		return needs_cluster(q, on_cluster, why);
+	if (may_see(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER))
+		return true;
+	return needs(q, m->purge ? ACL_DELETE : ACL_DESCRIBE, ACL_TOPIC, str_of(m->topic), why);
+}
+
+bool control_admit(struct req *q, const Weir__Request *m, struct refusal *why)
+{
+	if (!rights_count(q))
+		return true;
+	switch ((int)m->body_case) {
+	/* Their answers lose what he may not see. */
+	case WEIR__REQUEST__BODY_READ_LOG:
+	case WEIR__REQUEST__BODY_READ_SNAPSHOT:
+	case WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER: return true;
+	case WEIR__REQUEST__BODY_DESCRIBE_LAG: return may_look_at_groups(q, m->describe_lag, why);
+	case WEIR__REQUEST__BODY_JUDGE_RIGHTS: return may_judge(q, m->judge_rights, why);
+	case WEIR__REQUEST__BODY_TRASH: return may_use_trash(q, m->trash, why);
+	case WEIR__REQUEST__BODY_ALTER_QUOTAS: return needs_cluster(q, ACL_ALTER_CONFIGS, why);
+	case WEIR__REQUEST__BODY_DESCRIBE_USAGE: return needs_cluster(q, ACL_DESCRIBE_CONFIGS, why);
+	case WEIR__REQUEST__BODY_READ_POSITIONS: return needs_cluster(q, ACL_CLUSTER_ACTION, why);
+	case WEIR__REQUEST__BODY_DESCRIBE_QUORUM:
+	case WEIR__REQUEST__BODY_CHECK_REASSIGNMENT: return needs_cluster(q, ACL_DESCRIBE, why);
+	case WEIR__REQUEST__BODY_CREATE_TOPICS:
+	case WEIR__REQUEST__BODY_DELETE_TOPICS:
+	case WEIR__REQUEST__BODY_CREATE_PARTITIONS: return may_change_topics(q, m, why);
+	case WEIR__REQUEST__BODY_ALTER_CONFIGS: return may_change_configs(q, m->alter_configs, why);
+	default: return needs_cluster(q, ACL_ALTER, why);
+	}
+}
+
+static bool may_delete(struct req *q, const Weir__DeleteTopic *m, struct refusal *why)
+{
+	struct str name = str_of(m->name);
+	const struct image_topic *t;
+	struct uuid id;
+
+	if (str_null(name) && m->has_id && uuid_of(&m->id, &id)) {
+		t = q->image ? image_topic_by_id(q->image, id) : NULL;
+		name = t ? t->name : STR("");
+	}
+	return needs(q, ACL_DELETE, ACL_TOPIC, str_null(name) ? STR("") : name, why);
+}
+
+/* A right on the cluster does for all topics. */
+static bool may_change_topics(struct req *q, const Weir__Request *m, struct refusal *why)
+{
+	bool ok = true;
+
+	if (m->body_case == WEIR__REQUEST__BODY_CREATE_TOPICS &&
+	    !may_see(q, ACL_CREATE, ACL_CLUSTER, ACL_THE_CLUSTER))
+		for (size_t i = 0; ok && i < m->create_topics->n_topics; i++)
+			ok = needs(q, ACL_CREATE, ACL_TOPIC,
+				   str_of(m->create_topics->topics[i]->name), why);
+	if (m->body_case == WEIR__REQUEST__BODY_CREATE_TOPICS)
+		for (size_t i = 0; ok && i < m->create_topics->n_topics; i++)
+			ok = !m->create_topics->topics[i]->restored ||
+			     needs_cluster(q, ACL_ALTER, why);
+	if (m->body_case == WEIR__REQUEST__BODY_DELETE_TOPICS &&
+	    !may_see(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER))
+		for (size_t i = 0; ok && i < m->delete_topics->n_topics; i++)
+			ok = may_delete(q, m->delete_topics->topics[i], why);
+	if (m->body_case == WEIR__REQUEST__BODY_CREATE_PARTITIONS)
+		for (size_t i = 0; ok && i < m->create_partitions->n_topics; i++)
+			ok = needs(q, ACL_ALTER, ACL_TOPIC,
+				   str_of(m->create_partitions->topics[i]->name), why);
+	return ok;
+}
+
+static struct authz_ask config_of(int32_t type, const char *name, enum acl_op op)
+{
+	struct authz_ask a = { .op = op, .type = ACL_CLUSTER, .name = ACL_THE_CLUSTER };
+
+	if (type == IMAGE_TOPIC || type == IMAGE_GROUP) {
+		a.type = type == IMAGE_TOPIC ? ACL_TOPIC : ACL_GROUP;
+		a.name = str_of(name);
+	}
+	return a;
+}
+
+static bool may_change_configs(struct req *q, const Weir__AlterConfigs *m, struct refusal *why)
+{
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < m->n_resources; i++) {
+		struct authz_ask a =
+			config_of(m->resources[i]->type, m->resources[i]->name, ACL_ALTER_CONFIGS);
+
+		ok = needs(q, a.op, a.type, a.name, why);
+	}
+	return ok;
+}
+
+/* ---- answers --------------------------------------------------------------------------------- */
+
+static bool may_see_topic(const struct req *q, const ProtobufCBinaryData *topic_id)
+{
+	const struct image_topic *t = NULL;
+	struct uuid id;
+
+	if (q->image && uuid_of(topic_id, &id))
+		t = image_topic_by_id(q->image, id);
+	return t && may_see(q, ACL_DESCRIBE, ACL_TOPIC, t->name);
+}
+
+static bool may_see_config(const struct req *q, const Weir__ConfigRecord *r)
+{
+	struct authz_ask a = config_of(r->resource_type, r->resource, ACL_DESCRIBE_CONFIGS);
+
+	return may_see(q, a.op, a.type, a.name);
+}
+
+static bool may_see_record(const struct req *q, const Weir__MetadataRecord *r)
+{
+	switch ((int)r->body_case) {
+	case WEIR__METADATA_RECORD__BODY_TOPIC:
+		return may_see(q, ACL_DESCRIBE, ACL_TOPIC, str_of(r->topic->name));
+	case WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE:
+		return may_see_topic(q, &r->topic_remove->id);
+	case WEIR__METADATA_RECORD__BODY_PARTITION:
+		return may_see_topic(q, &r->partition->topic_id);
+	case WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE:
+		return may_see_topic(q, &r->partition_change->topic_id);
+	case WEIR__METADATA_RECORD__BODY_CONFIG: return may_see_config(q, r->config);
+	/* Every client learns who the brokers are. */
+	case WEIR__METADATA_RECORD__BODY_BROKER:
+	case WEIR__METADATA_RECORD__BODY_BROKER_CHANGE:
+	case WEIR__METADATA_RECORD__BODY_BROKER_REMOVE:
+	case WEIR__METADATA_RECORD__BODY_FEATURE:
+	case WEIR__METADATA_RECORD__BODY_LEADER:
+	case WEIR__METADATA_RECORD__BODY_NOOP: return true;
+	default: return may_see(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER);
+	}
+}
+
+/* Which part of the cluster it tells of. */
+static int32_t part_of(const struct req *q, const Weir__MetadataRecord *r)
+{
+	switch ((int)r->body_case) {
+	case WEIR__METADATA_RECORD__BODY_TOPIC: return WEIR__HIDDEN_PART__HIDDEN_TOPICS;
+	/* Nobody sees those of a topic that is gone, or that this broker has yet to hear of: who
+	 * may see every topic misses nothing. */
+	case WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE:
+	case WEIR__METADATA_RECORD__BODY_PARTITION:
+	case WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE:
+		return may_see(q, ACL_DESCRIBE, ACL_TOPIC, STR(""))
+			       ? 0
+			       : WEIR__HIDDEN_PART__HIDDEN_TOPICS;
+	case WEIR__METADATA_RECORD__BODY_CONFIG:
+		return r->config->resource_type == IMAGE_GROUP
+			       ? WEIR__HIDDEN_PART__HIDDEN_GROUP_CONFIGS
+			       : WEIR__HIDDEN_PART__HIDDEN_CONFIGS;
+	default: return WEIR__HIDDEN_PART__HIDDEN_CLUSTER;
+	}
+}
+
+/* Its place stays, for readers count records; what it was is nothing.  The parts that it took. */
+static int32_t hide(struct req *q, Weir__MetadataRecord *r)
+{
+	static Weir__NoOpRecord nothing = WEIR__NO_OP_RECORD__INIT;
+	int32_t parts = 0;
+
+	if ((r->by || r->by_host) && !may_see(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER)) {
+		r->by = r->by_host = NULL;
+		parts = WEIR__HIDDEN_PART__HIDDEN_CLUSTER;
+	}
+	if (r->body_case == WEIR__METADATA_RECORD__BODY_BROKER &&
+	    !may_see(q, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_THE_CLUSTER))
+		r->broker->retention = NULL;
+	if (may_see_record(q, r))
+		return parts;
+	parts |= part_of(q, r);
+	*r = (Weir__MetadataRecord)WEIR__METADATA_RECORD__INIT;
+	r->body_case = WEIR__METADATA_RECORD__BODY_NOOP;
+	r->noop = &nothing;
+	return parts;
+}
+
+/* Directories, and which partition has what trouble, are for those who may look at the cluster. */
+static int32_t hide_conditions(struct req *q, Weir__ControllerState *m)
+{
+	int32_t parts = 0;
+
+	visibility_redact_findings(q, m);
+	if (!visibility_is_complete(q, ACL_TRANSACTIONAL_ID))
+		m->transactions_hidden_from = forward_z(q, q->caller->who.principal);
+	if (may_see(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
+		return 0;
+	m->clocks = NULL;
+	m->findings = NULL;
+	for (size_t i = 0; i < m->n_brokers; i++) {
+		if (m->brokers[i]->condition)
+			parts = WEIR__HIDDEN_PART__HIDDEN_CLUSTER;
+		m->brokers[i]->condition = NULL;
+	}
+	return parts;
+}
+
+/* The command is told, lest it takes a part for the whole. */
+static void tell_hidden(struct req *q, Weir__Response *m, int32_t parts)
+{
+	Weir__Hidden *hidden = ARENA_NEW(q, Weir__Hidden, 1);
+
+	weir__hidden__init(hidden);
+	hidden->parts = parts;
+	hidden->principal = forward_z(q, q->caller->who.principal);
+	m->status->hidden = parts ? hidden : NULL;
+}
+
+static bool sees_all(const struct req *q)
+{
+	struct authz_ask ask = { q->caller->who.principal, q->caller->who.host, ACL_ALL,
+				 ACL_CLUSTER, ACL_THE_CLUSTER };
+
+	return !rights_count(q) || q->shard->broker->conf->rights_report_only ||
+	       rights_judge(q, &ask).why == AUTHZ_SUPER;
+}
+
+struct str control_show(struct req *q, Weir__Response *m, struct str packed)
+{
+	int32_t parts = 0;
+	uint8_t *at;
+
+	if (sees_all(q))
+		return packed;
+	if (!m) /* what cannot be read cannot be judged */
+		return STR("");
+	if (m->body_case == WEIR__RESPONSE__BODY_SNAPSHOT)
+		for (size_t i = 0; i < m->snapshot->n_records; i++)
+			parts |= hide(q, m->snapshot->records[i]);
+	else if (m->body_case == WEIR__RESPONSE__BODY_LOG)
+		for (size_t i = 0; i < m->log->n_entries; i++)
+			parts |= hide(q, m->log->entries[i]->record);
+	else if (m->body_case == WEIR__RESPONSE__BODY_CONTROLLER)
+		parts = hide_conditions(q, m->controller);
+	else
+		return packed;
+	tell_hidden(q, m, parts);
+	at = ARENA_NEW(q, uint8_t, (int64_t)weir__response__get_packed_size(m));
+	return (struct str){ (char *)at, weir__response__pack(m, at) };
+}

@@ -1,0 +1,34 @@
+/* weir_trash.c - see weir_trash.h. */
+#include "broker/api/weir/weir_trash.h"
+
+#include "broker/shard/trash/trash.h"
+#include "kafka/weir_control.h"
+
+struct trash_work {
+	struct trash_call call;
+	struct req *q;
+};
+
+static void send_response(struct call *call)
+{
+	struct trash_work *w = CONTAINER_OF(call, struct trash_work, call.call);
+	struct weir_control_response *out = w->q->out;
+
+	out->error_code = (int16_t)w->call.error;
+	out->payload = w->call.error ? STR("") : w->call.text;
+	if (w->call.error)
+		out->error_message = w->call.text;
+	req_done(w->q);
+}
+
+enum api_ret weir_trash_serve(struct req *q, const Weir__TrashRequest *m)
+{
+	struct trash_work *w = ARENA_NEW(q, struct trash_work, 1);
+
+	w->q = q;
+	w->call = (struct trash_call){ .call = { .from = q->shard, .done = send_response },
+				       .request = m,
+				       .arena = &q->arena };
+	trash_send(&w->call);
+	return API_WAIT;
+}

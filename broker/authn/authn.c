@@ -1,0 +1,558 @@
+/* authn.c - see authn.h.  What tokens prove is sasl_server.h's to say. */
+#include "broker/authn/authn.h"
+
+#include "broker/authn/oauth_check.h"
+#include "broker/authn/core/sasl_server.h"
+#include "common/base/log.h"
+#include "kafka/apis.h"
+#include "kafka/sasl_authenticate.h"
+#include "kafka/sasl_handshake.h"
+
+#define LOGIN_MS_MAX 30000 /* from the connection to the end of the login */
+#define LOGINS_MAX 4096    /* under way on a shard: of more the oldest go */
+#define AGAIN_MS_MIN 1000  /* between two logins of a connection */
+
+enum login_state { LOGIN_ASKED, LOGIN_CHOSEN, LOGIN_DONE, LOGIN_FAILED };
+struct login {
+	struct client *client;
+	const struct sasl_conf *conf;
+	enum login_state state;
+	bool is_bare, is_again, is_peer, is_stored;
+	bool has_failed; /* the reason is in the log; a rejected token's final message may be due */
+	struct arena arena; /* of the tokens; empty when it is done */
+	struct sign_in in;
+	struct list node; /* clients->logins, while it is not done */
+	struct timer deadline;
+	int64_t begun_ms, ends_ms;  /* of the session; 0: it has no end */
+	int64_t token_ms;           /* that a token has left; 0: there is none */
+	char delegation[UUID_TEXT]; /* of a caller who is_delegated: the id of his token */
+	int64_t delegation_ends_ms; /* as it was at the login, by the wall clock */
+};
+
+static void on_deadline(void *arg);
+
+/* ---- a connection ---------------------------------------------------------------------------- */
+
+/* Whoever holds connections open without a login must not keep others out. */
+static void make_room(struct clients *a)
+{
+	struct login *oldest = LIST_FIRST(&a->logins, struct login, node);
+
+	if (a->n_logins < LOGINS_MAX || !oldest)
+		return;
+	log_warn("client", "too many connections that do not log in, closing the oldest",
+		 F_I64("connections", a->n_logins),
+		 F_STR("address", oldest->client->caller->who.host));
+	client_close(oldest->client);
+}
+
+struct login *login_new(struct client *c)
+{
+	const struct sasl_conf *conf = &c->home->shard->broker->conf->listener[c->listener].sasl;
+	struct login *l;
+
+	if (!conf->is_on)
+		return NULL;
+	make_room(c->home);
+	l = mem_alloc(sizeof(*l));
+	l->client = c;
+	l->conf = conf;
+	arena_init(&l->arena, SIGN_IN_ARENA_BYTES);
+	list_push_back(&c->home->logins, &l->node);
+	c->home->n_logins++;
+	timer_init(&l->deadline, on_deadline, l);
+	timer_after_ms(c->home->shard->env, &l->deadline, LOGIN_MS_MAX);
+	return l;
+}
+
+/* It is no stranger any more, or gone. */
+static void settle(struct login *l)
+{
+	if (list_empty(&l->node))
+		return;
+	list_remove(&l->node);
+	l->client->home->n_logins--;
+	timer_clear(l->client->home->shard->env, &l->deadline);
+}
+
+void login_free(struct login *l)
+{
+	if (!l)
+		return;
+	settle(l);
+	arena_fini(&l->arena);
+	mem_free(l);
+}
+
+static void on_deadline(void *arg)
+{
+	struct login *l = arg;
+
+	if (!l->has_failed)
+		log_warn("client", "a client did not log in, connection closed",
+			 F_STR("address", l->client->caller->who.host),
+			 F_I64("after_ms", LOGIN_MS_MAX));
+	client_close(l->client);
+}
+
+uint32_t login_frame_max(const struct client *c)
+{
+	const struct login *l = c->login;
+
+	return (uint32_t)(l && l->state != LOGIN_DONE
+				  ? l->conf->by[0].frame_bytes
+				  : c->home->shard->broker->conf->request_bytes_max);
+}
+
+bool login_is_peer(const struct login *l)
+{
+	return l->state == LOGIN_DONE && l->is_peer;
+}
+
+/* ---- users who are removed ------------------------------------------------------------------- */
+
+#define USER_TYPE "User:"
+
+/* While it moves between shards nobody looks, so it is looked at when it arrives, too. */
+bool login_is_over(const struct client *c)
+{
+	const struct image *im = c->home->shard->image;
+	const struct login *l = c->login;
+	const Weir__DelegationRecord *d;
+
+	if (!im || !l || l->state != LOGIN_DONE)
+		return false;
+	if (!c->caller->is_delegated)
+		return l->is_stored && !users_has(im->users, caller_user(c->caller));
+	d = delegation_find(im->delegations, str_of(l->delegation));
+	return !d || d->expires_ms < l->delegation_ends_ms;
+}
+
+void login_review(struct shard *s)
+{
+	LIST_FOR (c, &s->clients->all, struct client, node) {
+		if (!login_is_over(c))
+			continue;
+		log_info("client",
+			 c->caller->is_delegated
+				 ? "a delegation token was cut short, connection closed"
+				 : "a user was removed, connection closed",
+			 F_STR("principal", c->caller->who.principal),
+			 F_STR("address", c->caller->who.host));
+		client_end(c); /* it may be he who asked for that */
+	}
+}
+
+/* ---- what may be asked ----------------------------------------------------------------------- */
+
+static const char *out_of_turn(const struct login *l, int16_t key, int64_t now_ms)
+{
+	if (key == API_SASL_HANDSHAKE)
+		return NULL;
+	if (l->state == LOGIN_DONE)
+		return l->ends_ms == 0 || now_ms < l->ends_ms
+			       ? NULL
+			       : "a session is over and the client did not log in again, "
+				 "connection "
+				 "closed: its library may be too old for connections.max.reauth.ms";
+	return key == API_API_VERSIONS || key == API_SASL_AUTHENTICATE
+		       ? NULL
+		       : "a client does not log in, connection closed: it needs "
+			 "security.protocol=SASL_PLAINTEXT or SASL_SSL, as the listener has it";
+}
+
+bool login_admits(struct req *q)
+{
+	const struct client *c = q->client;
+	const struct kafka_api *wire = api_find(q->head.api_key);
+	const char *why =
+		c->login ? out_of_turn(c->login, q->head.api_key, env_mono_ms(q->shard->env))
+			 : NULL;
+
+	if (why && !c->login->has_failed)
+		log_warn("client", why, F_STR("client_id", q->head.client_id),
+			 F_STR("address", q->caller->who.host),
+			 F_STR("principal", q->caller->who.principal),
+			 F_Z("api", wire ? wire->name : "unknown"));
+	return !why;
+}
+
+/* ---- tokens without headers ------------------------------------------------------------------ */
+
+bool login_is_bare(const struct login *l)
+{
+	return l && l->state == LOGIN_CHOSEN && l->is_bare;
+}
+
+enum err login_read_bare(struct req *q)
+{
+	struct sasl_authenticate_request *in;
+
+	q->answer = ANSWER_BARE;
+	q->head = (struct request_header){ .api_key = API_SASL_AUTHENTICATE };
+	q->api = q->client->home->table->row(API_SASL_AUTHENTICATE);
+	q->wire = api_find(API_SASL_AUTHENTICATE);
+	in = q->in = schema_new(q->wire->request, &q->arena, 1);
+	q->out = schema_new(q->wire->response, &q->arena, 1);
+	in->auth_bytes = (struct str){ (const char *)q->frame->at, q->frame->len };
+	return ERR_OK;
+}
+
+void login_reply_bare(struct req *q)
+{
+	const struct sasl_authenticate_response *out = q->out;
+	struct env *env = q->shard->env;
+	struct buf *b = buf_new(env->bufs, out->auth_bytes.n);
+
+	if (out->auth_bytes.n > 0)
+		memcpy(b->at, out->auth_bytes.at, out->auth_bytes.n);
+	b->len = (uint32_t)out->auth_bytes.n;
+	env->peers->send(q->client->conn, &(struct span){ .buf = b, .n = b->len }, 1);
+}
+
+/* ---- refusals -------------------------------------------------------------------------------- */
+
+struct refusal {
+	struct timer timer;
+	struct req *q;
+};
+
+static void answer_late(void *arg)
+{
+	struct refusal *r = arg;
+
+	req_done(r->q);
+}
+
+/* Of a client that is gone nobody waits for an answer. */
+static void hurry_refusal(struct req *q)
+{
+	struct refusal *r = q->work;
+
+	if (q->client) {
+		q->hurry = hurry_refusal;
+		return;
+	}
+	timer_clear(q->shard->env, &r->timer);
+	req_done(q);
+}
+
+/* Logs and counts a failed authentication, once. */
+static void record_failure(struct req *q, const char *why)
+{
+	struct login *l = q->client->login;
+
+	if (l->has_failed)
+		return;
+	l->has_failed = true;
+	log_warn("client", "a login failed", F_STR("user", l->in.user),
+		 F_STR("address", q->caller->who.host),
+		 F_STR("mechanism", sasl_name(l->in.mechanism)), F_Z("why", why),
+		 F_STR("client_id", q->head.client_id));
+	metric_add(&q->shard->counts.logins_failed, 1);
+}
+
+/* The client is told nothing that it did not know; the log has who, from where, why. */
+static enum api_ret refuse(struct req *q, const char *why)
+{
+	struct sasl_authenticate_response *out = q->out;
+	struct login *l = q->client->login;
+	struct refusal *r = q->work = ARENA_NEW(q, struct refusal, 1);
+	struct str mechanism = sasl_name(l->in.mechanism);
+
+	record_failure(q, why);
+	out->error_code = KERR_SASL_AUTHENTICATION_FAILED;
+	out->error_message = arena_printf(&q->arena,
+					  "Authentication failed: invalid credentials with SASL "
+					  "mechanism %.*s",
+					  (int)mechanism.n, mechanism.at);
+	if (q->answer == ANSWER_BARE)
+		q->answer = ANSWER_BY_CLOSING;
+	l->state = LOGIN_FAILED;
+	if (q->client->state < CLIENT_ENDING)
+		client_turn(q->client, CLIENT_ENDING);
+	r->q = q;
+	q->hurry = hurry_refusal;
+	timer_init(&r->timer, answer_late, r);
+	timer_after_ms(q->shard->env, &r->timer, l->conf->by[l->in.mechanism].refusal_ms);
+	return API_WAIT;
+}
+
+/* ---- the handshake --------------------------------------------------------------------------- */
+
+static void list_mechanisms(struct req *q, const struct login *l,
+			    struct sasl_handshake_response *out)
+{
+	out->mechanisms = ARENA_NEW(q, struct str, SASL_MECHANISMS);
+	for (int m = 0; l && m < SASL_MECHANISMS; m++)
+		if (l->conf->has[m])
+			out->mechanisms[out->n_mechanisms++] = sasl_name((enum sasl_mechanism)m);
+}
+
+/* Only where brokers come does their user count. */
+static const struct sasl_peer *peer_of(const struct client *c)
+{
+	const struct shard *s = c->home->shard;
+
+	return c->listener == s->broker->conf->inter_broker ? s->env->as_peer : NULL;
+}
+
+static bool may_begin(const struct login *l, int64_t now_ms)
+{
+	return l && (l->state == LOGIN_ASKED || (l->state == LOGIN_DONE && l->ends_ms > 0 &&
+						 now_ms - l->begun_ms >= AGAIN_MS_MIN));
+}
+
+enum api_ret handle_sasl_handshake(struct req *q)
+{
+	const struct sasl_handshake_request *in = q->in;
+	struct sasl_handshake_response *out = q->out;
+	struct login *l = q->client->login;
+	int64_t now_ms = env_mono_ms(q->shard->env);
+	enum sasl_mechanism m;
+
+	list_mechanisms(q, l, out);
+	if (!may_begin(l, now_ms)) {
+		out->error_code = KERR_ILLEGAL_SASL_STATE;
+		return API_DONE;
+	}
+	if (!sasl_find(in->mechanism, &m) || !l->conf->has[m]) {
+		log_warn("client", "a client wants to log in with a mechanism that is not enabled",
+			 F_STR("mechanism", in->mechanism), F_STR("address", q->caller->who.host),
+			 F_STR("client_id", q->head.client_id),
+			 F_STR("sasl.enabled.mechanisms", l->conf->by[0].mechanisms));
+		out->error_code = KERR_UNSUPPORTED_SASL_MECHANISM;
+		client_turn(q->client, CLIENT_ENDING);
+		return API_DONE;
+	}
+	l->is_again = l->state == LOGIN_DONE;
+	l->is_bare = q->head.api_version == 0;
+	l->begun_ms = now_ms;
+	l->token_ms = 0;
+	l->state = LOGIN_CHOSEN;
+	l->in = (struct sign_in){ .mechanism = m,
+				  .jaas = l->conf->by[m].jaas,
+				  .peer = peer_of(q->client),
+				  .delegation_secret = q->shard->broker->conf->delegation_secret,
+				  .arena = &l->arena };
+	return API_DONE;
+}
+
+/* ---- tokens ---------------------------------------------------------------------------------- */
+
+/* Who came with a token must have a new one when it ends. */
+static int64_t session_of(const struct login *l)
+{
+	int64_t ms = l->conf->by[l->in.mechanism].session_ms;
+
+	if (l->token_ms == 0 || (ms > 0 && ms < l->token_ms))
+		return ms;
+	return l->token_ms;
+}
+
+static enum api_ret let_in(struct req *q)
+{
+	struct sasl_authenticate_response *out = q->out;
+	struct client *c = q->client;
+	struct login *l = c->login;
+	/* Another broker would only say the same again. */
+	bool is_peer = l->in.peer && str_eq(l->in.user, l->in.peer->user);
+	int64_t session_ms = is_peer ? 0 : session_of(l);
+	struct who who = { arena_printf(&q->arena, USER_TYPE "%.*s", (int)l->in.user.n,
+					l->in.user.at),
+			   c->caller->who.host };
+	struct caller *was = c->caller;
+
+	if (l->is_again && !str_eq(who.principal, was->who.principal))
+		return refuse(q, "a connection cannot become another user's");
+	if (l->in.is_stored && !users_has(q->shard->image->users, l->in.user))
+		return refuse(q, "the user was removed just now");
+	c->caller = caller_new(who);
+	c->caller->is_broker = is_peer;
+	c->caller->is_delegated = l->in.scram.is_delegated;
+	caller_put(was);
+	out->session_lifetime_ms = session_ms;
+	l->ends_ms = session_ms > 0 ? env_mono_ms(q->shard->env) + session_ms : 0;
+	l->state = LOGIN_DONE;
+	l->is_peer = is_peer;
+	l->is_stored = l->in.is_stored && !is_peer;
+	l->in = (struct sign_in){ .mechanism = l->in.mechanism };
+	arena_reset(&l->arena);
+	settle(l);
+	client_bind(c);
+	metric_add(&q->shard->counts.logins, 1);
+	return API_DONE;
+}
+
+/* No token makes anybody a broker, whoever owns it. */
+static enum api_ret let_delegate_in(struct req *q)
+{
+	struct login *l = q->client->login;
+	const Weir__DelegationRecord *d = delegation_find(q->shard->image->delegations, l->in.user);
+	int64_t now_ms = env_wall_ms(q->shard->env);
+
+	if (!d || d->expires_ms <= now_ms)
+		return refuse(q, "the delegation token has expired, or was removed");
+	memcpy(l->delegation, d->id, UUID_TEXT);
+	l->delegation_ends_ms = d->expires_ms;
+	l->token_ms = d->expires_ms - now_ms;
+	l->in.user = arena_str(&l->arena, str_of(d->owner));
+	l->in.peer = NULL;
+	return let_in(q);
+}
+
+/* The request outlives the connection, so what the job reads is the request's. */
+struct check {
+	struct job job;
+	struct req *q;
+	struct str password;
+	struct scram_keys keys;
+	bool is_right;
+};
+
+static void check(struct job *j)
+{
+	struct check *c = CONTAINER_OF(j, struct check, job);
+
+	c->is_right = sign_in_check(c->password, &c->keys);
+}
+
+static void checked(struct job *j)
+{
+	struct check *c = CONTAINER_OF(j, struct check, job);
+	struct req *q = c->q;
+	const char *why = q->client ? q->client->login->in.why : NULL;
+
+	if (!q->client ||
+	    (c->is_right ? let_in(q) : refuse(q, why ? why : SCRAM_WRONG)) == API_DONE)
+		req_done(q);
+}
+
+static void make_keys(struct job *j)
+{
+	struct check *c = CONTAINER_OF(j, struct check, job);
+
+	scram_keys_of(&c->keys, c->password);
+}
+
+static void keys_made(struct job *j)
+{
+	struct check *c = CONTAINER_OF(j, struct check, job);
+
+	if (c->q->client) {
+		struct sign_in *in = &c->q->client->login->in;
+
+		c->keys.salt = in->keys.salt;
+		in->scram.keys = c->keys;
+	}
+	req_done(c->q);
+}
+
+static enum api_ret slowly(struct req *q, void (*work)(struct job *), void (*done)(struct job *))
+{
+	const struct sign_in *in = &q->client->login->in;
+	struct check *c = ARENA_NEW(q, struct check, 1);
+
+	c->job = (struct job){ .work = work, .done = done };
+	c->q = q;
+	c->password = arena_str(&q->arena, in->password);
+	c->keys = in->keys;
+	c->keys.salt = arena_str(&q->arena, in->keys.salt);
+	env_submit(q->shard->env, &c->job);
+	return API_WAIT;
+}
+
+/* ---- tokens of others ------------------------------------------------------------------------ */
+
+/* Reports the rejected token as a JSON error challenge.  The client should then send one final
+ * message (RFC 7628, 3.2.3), but many just disconnect: the reason is logged now. */
+static void refuse_token(struct req *q, const char *why)
+{
+	struct sasl_authenticate_response *out = q->out;
+	struct login *l = q->client->login;
+
+	out->auth_bytes = STR("{\"status\":\"invalid_token\"}");
+	l->in.is_challenged = true;
+	l->in.why = why;
+	record_failure(q, why);
+}
+
+struct token_login {
+	struct token_check check;
+	struct str authzid;
+	struct req *q;
+};
+
+/* No provider of tokens can name one who is another broker. */
+static void token_checked(struct token_check *t)
+{
+	struct token_login *of = CONTAINER_OF(t, struct token_login, check);
+	struct req *q = of->q;
+	enum api_ret done = API_DONE;
+
+	if (t->is_unsure) { /* clients give up after a refusal, and try again after this */
+		q->answer = ANSWER_BY_CLOSING;
+	} else if (q->client && t->why) {
+		refuse_token(q, t->why);
+	} else if (q->client) {
+		struct login *l = q->client->login;
+
+		l->in.user = arena_str(&l->arena, t->is.user);
+		l->in.peer = NULL;
+		l->token_ms = i64_max(t->is.ends_ms - t->now_ms, 1);
+		done = sasl_authzid_fits(of->authzid, l->in.user)
+			       ? let_in(q)
+			       : refuse(q, "the authorization id differs from the token's subject");
+	}
+	token_check_end(t);
+	if (done == API_DONE)
+		req_done(q);
+}
+
+static enum api_ret take_token(struct req *q, struct str message)
+{
+	struct login *l = q->client->login;
+	struct token_login *of;
+	const char *why;
+
+	if (l->in.is_challenged)
+		return refuse(q, l->in.why);
+	of = ARENA_NEW(q, struct token_login, 1);
+	of->q = q;
+	of->check.conf = &l->conf->by[SASL_BEARER].bearer;
+	of->check.done = token_checked;
+	if ((why = sasl_read_bearer(message, &of->authzid, &of->check.token))) {
+		refuse_token(q, why);
+		return API_DONE;
+	}
+	token_check_begin(&of->check, q);
+	return API_WAIT;
+}
+
+enum api_ret handle_sasl_authenticate(struct req *q)
+{
+	const struct sasl_authenticate_request *in = q->in;
+	struct sasl_authenticate_response *out = q->out;
+	struct login *l = q->client->login;
+	enum sign_in_next next;
+
+	if (!l || l->state != LOGIN_CHOSEN) {
+		out->error_code = KERR_ILLEGAL_SASL_STATE;
+		if (l && l->state != LOGIN_DONE && q->client->state < CLIENT_ENDING)
+			client_turn(q->client, CLIENT_ENDING);
+		return API_DONE;
+	}
+	if (l->in.mechanism == SASL_BEARER)
+		return take_token(q, in->auth_bytes);
+	next = sign_in_take(&l->in, q->image->users, in->auth_bytes,
+			    sasl_nonce(&q->arena, &q->shard->env->prng));
+	out->auth_bytes = arena_str(&q->arena, l->in.out);
+	switch (next) {
+	case SIGN_IN_MORE: return API_DONE;
+	case SIGN_IN_DONE: return l->in.scram.is_delegated ? let_delegate_in(q) : let_in(q);
+	case SIGN_IN_REFUSED: return refuse(q, l->in.why);
+	case SIGN_IN_SLOW: return slowly(q, check, checked);
+	case SIGN_IN_KEYS: return slowly(q, make_keys, keys_made);
+	}
+	UNREACHABLE();
+}

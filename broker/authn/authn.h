@@ -1,0 +1,36 @@
+/* authn.h - who a connection is, on a listener that wants to know (SASL_PLAINTEXT, SASL_SSL).
+ *
+ *   ASKED    ApiVersions and SaslHandshake
+ *   CHOSEN   tokens, in SaslAuthenticate (handshake v1) or without any header (v0)
+ *   DONE     everything, until the session ends; logging in again begins with a handshake
+ *   FAILED   nothing: the answer is held back for a moment, then the connection is closed
+ *
+ * After the login client->caller is who it proved to be; nobody else here knows how.  What comes
+ * out of turn closes the connection, with a line in the log that says what to do.
+ * Source: KIP-43, KIP-152, KIP-368. */
+#pragma once
+#include "broker/client/client.h"
+
+struct login;
+struct login *login_new(struct client *); /* NULL: the listener asks nobody */
+void login_free(struct login *);          /* NULL is fine */
+/* The largest frame that this client may send now. */
+uint32_t login_frame_max(const struct client *);
+/* May this be asked now?  False: a line was logged, and the connection must be closed. */
+must_check bool login_admits(struct req *);
+
+/* Its user was removed since, or its delegation token cut short: the connection must be closed. */
+must_check bool login_is_over(const struct client *);
+/* Users or tokens have changed: closes the connections whose login is over. */
+void login_review(struct shard *);
+
+/* Another broker, which may speak for its clients. */
+bool login_is_peer(const struct login *);
+
+/* What comes now has no header: it is read as a SaslAuthenticate. */
+bool login_is_bare(const struct login *);
+must_check enum err login_read_bare(struct req *);
+void login_reply_bare(struct req *);
+
+enum api_ret handle_sasl_handshake(struct req *);
+enum api_ret handle_sasl_authenticate(struct req *);

@@ -1,0 +1,25 @@
+/* oauth_claims.h - whom does a signed token let in, and for how long?  The rules of OAUTHBEARER.
+ *
+ * As Kafka's validator: a token has an end and a beginning, is meant for this cluster (audience)
+ * and comes from its identity provider (issuer).  Pure; that it is signed was checked before. */
+#pragma once
+#include "common/base/base.h"
+
+struct json_t;
+
+struct bearer_conf {
+	struct str keys;      /* the URL of a JWKS */
+	int64_t refresh_ms;   /* of those from a web server */
+	struct str audiences; /* one of them must be the token's; empty: any */
+	struct str issuer;    /* empty: any */
+	bool any_audience, any_issuer; /* somebody has said that he wants that */
+	struct str user_claim;
+	int32_t skew_s; /* by which clocks may differ */
+};
+struct bearer {
+	struct str user;
+	int64_t ends_ms; /* by the wall clock */
+};
+/* NULL: it is good; else why not, for the log.  Texts stay the token's. */
+const char *bearer_judge(const struct bearer_conf *, const struct json_t *claims, int64_t now_ms,
+			 struct bearer *out);

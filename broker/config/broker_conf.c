@@ -1,0 +1,264 @@
+/* broker_conf.c - the rows of a broker's options; what follows from several: broker_conf_finish.c.
+ *
+ * Names and defaults are Kafka's unless the text says otherwise.  Its options that no row has are
+ * in common/meta/kafka_options.c.  Defaults of topics (log.*, message.*) are the rows of
+ * common/meta/topic_conf.c under their broker names. */
+#include "broker/config/broker_conf.h"
+
+#include "common/base/text.h"
+
+#define AT(field) offsetof(struct broker_conf, field)
+/* Versions of clang-format disagree about braces in macros. */
+/* clang-format off */
+#define I32(name, field, lo, hi, def, ...)                                                         \
+	{                                                                                          \
+		name, NULL, CONF_I32, AT(field), lo, hi, def, NULL, false, .doc = __VA_ARGS__      \
+	}
+#define I64(name, field, lo, hi, def, ...)                                                         \
+	{                                                                                          \
+		name, NULL, CONF_I64, AT(field), lo, hi, def, NULL, false, .doc = __VA_ARGS__      \
+	}
+#define TEXT(name, alias, field, def, ...)                                                         \
+	{                                                                                          \
+		name, alias, CONF_STR, AT(field), 0, 0, def, NULL, false, .doc = __VA_ARGS__       \
+	}
+#define LIST(name, alias, field, def, ...)                                                         \
+	{                                                                                          \
+		name, alias, CONF_LIST, AT(field), 0, 0, def, NULL, false, .doc = __VA_ARGS__      \
+	}
+#define BOOL(name, field, def, ...)                                                                \
+	{                                                                                          \
+		name, NULL, CONF_BOOL, AT(field), 0, 0, def, NULL, false, .doc = __VA_ARGS__       \
+	}
+/* clang-format on */
+
+/* Another class would have rules that nobody here knows. */
+static enum err check_authorizer(struct str value, struct text *why)
+{
+	if (value.n == 0 || str_eq(value, STR("weir")) ||
+	    str_eq(value, STR("org.apache.kafka.metadata.authorizer.StandardAuthorizer")))
+		return ERR_OK;
+	text_printf(why,
+		    "is an authorizer that is not here: write weir, or "
+		    "org.apache.kafka.metadata.authorizer.StandardAuthorizer, whose rules are the "
+		    "same");
+	return ERR_INVALID;
+}
+
+static const struct conf_row rows[] = {
+	{ "node.id", "broker.id", CONF_I32, AT(node_id), 0, INT32_MAX, NULL, NULL, false,
+	  .doc = "this broker's number, unique in the cluster" },
+	LIST("process.roles", NULL, process_roles, "broker",
+	     "a file shared with a controller may say broker,controller"),
+	TEXT("cluster.id", NULL, cluster_id, "",
+	     "refuse any other cluster; empty takes the controller's"),
+	LIST("listeners", NULL, listeners, "PLAINTEXT://:9092",
+	     "NAME://host:port to listen on, separated by commas"),
+	LIST("advertised.listeners", NULL, advertised_listeners, "",
+	     "what clients are told to connect to; empty follows listeners"),
+	TEXT("listener.security.protocol.map", NULL, security_map, "",
+	     "NAME:PROTOCOL pairs for listeners not named after their protocol"),
+	TEXT("inter.broker.listener.name", NULL, inter_broker_listener, "",
+	     "the listener that brokers use among themselves; empty takes the one called "
+	     "PLAINTEXT, "
+	     "else the first"),
+	TEXT("security.inter.broker.protocol", NULL, inter_broker_protocol, "",
+	     "the same for listeners that are called after their protocol, where "
+	     "inter.broker.listener.name is not set"),
+	TEXT("http.listener", "admin.listeners", http_listener, "",
+	     "host:port for people and monitors: /console, /metrics, /livez, /readyz and /v1/...; "
+	     ":port is every address, empty is none"),
+	TEXT("http.tls.listener.name", NULL, http_tls_listener, "",
+	     "the listener whose certificate and ssl.* options make http.listener speak HTTPS; "
+	     "empty is none"),
+	BOOL("http.actions.enable", http_actions, "false",
+	     "the console may elect leaders, let brokers in and set configs of topics"),
+	BOOL("http.messages.enable", http_messages, "true",
+	     "the console shows records to who may read their topic"),
+	BOOL("http.metrics.public", http_public_metrics, "false",
+	     "/metrics needs neither a login nor a right; it has names of topics, groups and "
+	     "users"),
+	LIST("controller.listener.names", NULL, controller_listeners, "CONTROLLER",
+	     "listeners of a shared file that belong to the controller"),
+	LIST("controller.quorum.bootstrap.servers", NULL, controller_servers, "",
+	     "host:port of the controllers"),
+	LIST("controller.quorum.voters", NULL, controller_voters, "",
+	     "id@host:port of each controller, where "
+	     "controller.quorum.bootstrap.servers is not set"),
+	{ "log.dirs", "log.dir", CONF_PATHS, AT(log_dirs), 0, 0, NULL, NULL, false,
+	  .doc = "directories for partitions, separated by commas" },
+	TEXT("broker.rack", NULL, rack, NULL, "the failure zone this broker stands in"),
+	I32("num.network.threads", shards, 0, BROKER_SHARDS_MAX, "0",
+	    "shards, each one thread; 0 is one per CPU that affinity and cgroup quota allow",
+	    .is_capped = true),
+	I32("num.io.threads", io_threads, 1, 256, "8",
+	    "threads for work that blocks: flushes, recovery, deletes", .is_capped = true),
+	/* topics and records */
+	I32("num.partitions", num_partitions, -1, 100000, "-1",
+	    "partitions of a topic that auto.create.topics.enable makes; -1 leaves it to the "
+	    "controllers, whose num.partitions counts for all others"),
+	I32("default.replication.factor", default_replication_factor, -1, 16, "-1",
+	    "replicas of a topic that auto.create.topics.enable makes; -1 leaves it to the "
+	    "controllers, whose "
+	    "default.replication.factor counts for all others"),
+	BOOL("auto.create.topics.enable", auto_create_topics, "true",
+	     "make a topic when a client that wants it made asks for its metadata"),
+	I64("log.roll.hours", roll_hours, 1, INT32_MAX, "168",
+	    "log.roll.ms in hours, where that is not set"),
+	I64("log.roll.jitter.hours", roll_jitter_hours, 0, INT32_MAX, "0",
+	    "log.roll.jitter.ms in hours, where that is not set"),
+	I64("log.flush.scheduler.interval.ms", flush_scheduler_ms, 1, INT64_MAX,
+	    "9223372036854775807", "the same as log.flush.interval.ms, where that is not set"),
+	I64("log.retention.hours", retention_hours, -1, INT32_MAX, "168",
+	    "log.retention.ms in hours, where neither that nor log.retention.minutes is set",
+	    .zero = TOPIC_CONF_KEEPS_NOTHING),
+	I64("log.retention.minutes", retention_minutes, -1, INT32_MAX, NULL,
+	    "log.retention.ms in minutes, where that is not set", .zero = TOPIC_CONF_KEEPS_NOTHING),
+	I64("log.retention.check.interval.ms", retention_check_ms, 1, INT64_MAX, "300000",
+	    "how often old segments are looked for", "50..5000"),
+	I64("producer.id.expiration.check.interval.ms", producer_check_ms, 1, INT32_MAX, "600000",
+	    "how often producers are looked for that have been idle too long"),
+	/* replication */
+	I64("replica.lag.time.max.ms", lag_max_ms, 1, INT64_MAX / 4, "10000",
+	    "a follower that lags longer leaves the ISR", .is_capped = true),
+	I32("replica.fetch.max.bytes", fetch_bytes, 1, INT32_MAX, "1048576",
+	    "bytes a follower asks for per partition", "128..1048576"),
+	I32("replica.fetch.response.max.bytes", fetch_response_bytes, 1, INT32_MAX, "10485760",
+	    "bytes a follower asks for per fetch", "256..10485760"),
+	I32("replica.fetch.wait.max.ms", fetch_wait_ms, 1, 60000, "500",
+	    "how long a leader may hold a follower's fetch; at most half of "
+	    "replica.lag.time.max.ms counts",
+	    "1..500"),
+	I32("replica.fetch.min.bytes", fetch_min_bytes, 0, INT32_MAX, "1",
+	    "bytes that a follower's fetch waits for", "0|1|64"),
+	I32("replica.fetch.backoff.ms", fetch_backoff_ms, 1, 60000, "1000",
+	    "pause of a partition whose fetch was refused", "1..5000"),
+	I64("replica.high.watermark.checkpoint.interval.ms", hw_checkpoint_ms, 1, INT64_MAX / 4,
+	    "5000", "how often offsets are checkpointed", "50..30000", .is_capped = true),
+	/* requests */
+	I32("socket.request.max.bytes", request_bytes_max, 1024, INT32_MAX, "104857600",
+	    "largest request; a bigger one closes its connection"),
+	I32("fetch.max.bytes", fetch_bytes_max, 1024, INT32_MAX, "57671680", "largest fetch answer",
+	    "1024..57671680"),
+	I64("connections.max.idle.ms", idle_ms_max, -1, INT64_MAX / 4, "600000",
+	    "a connection that asks nothing for this long is closed; -1 is never", "-1|1000|600000",
+	    .is_capped = true),
+	I64("queued.max.request.bytes", queued_bytes_max, -1, INT64_MAX, "-1",
+	    "request bytes in flight per shard before it stops reading; -1 is 256 MiB, or less "
+	    "under a cgroup memory limit",
+	    "-1|65536"),
+	I64("connection.max.request.bytes", conn_bytes_max, 1024, INT64_MAX, "67108864",
+	    "request bytes in flight per connection before it stops reading", "16384..67108864"),
+	I32("max.incremental.fetch.session.cache.slots", session_slots, 0, 1000000, "1000",
+	    "fetch sessions remembered per shard", "0|1|2|1000"),
+	I32("replica.fetch.sparse.partitions", sparse_partitions, 1, INT32_MAX, "32",
+	    "partitions in a follower's fetch session from which on idle ones are passed over"),
+	I32("max.request.partition.size.limit", partitions_per_reply_max, 1, 100000, "2000",
+	    "partitions in one answer of DescribeTopicPartitions"),
+	/* groups */
+	I32("group.min.session.timeout.ms", group_session_min_ms, 1, INT32_MAX, "6000",
+	    "the shortest session timeout that a member may ask for"),
+	I32("group.max.session.timeout.ms", group_session_max_ms, 1, INT32_MAX, "1800000",
+	    "the longest session timeout that a member may ask for"),
+	I32("group.max.size", group_size_max, 1, INT32_MAX, "2147483647",
+	    "how many members a group may have"),
+	I32("group.initial.rebalance.delay.ms", group_initial_delay_ms, 0, INT32_MAX, "200",
+	    "how long a new group waits for further members, again with each that comes",
+	    "0|200|3000"),
+	I64("group.stuck.ms", group_stuck_ms, 1, INT64_MAX / 4, "120000",
+	    "a group that has records to read and commits nothing for so long is called stuck; "
+	    "more "
+	    "than its clients wait between two commits"),
+	I32("group.consumer.session.timeout.ms", consumer_session_ms, 1000, 1800000, "45000",
+	    "with group.protocol=consumer: a member that is silent for so long is out"),
+	I32("group.consumer.heartbeat.interval.ms", consumer_heartbeat_ms, 50, 60000, "5000",
+	    "with group.protocol=consumer: the longest time between two heartbeats of a member",
+	    "200|5000"),
+	I32("group.consumer.assignment.interval.ms", consumer_assignment_ms, 0, 15000, "0",
+	    "with group.protocol=consumer: the least time between two assignments of a group",
+	    "0|1000"),
+	I32("group.consumer.max.size", consumer_size_max, 1, INT32_MAX, "2147483647",
+	    "members of a group with group.protocol=consumer"),
+	LIST("group.consumer.assignors", NULL, consumer_assignors, "uniform,range",
+	     "uniform and range, or Kafka's classes of them; the first one is the default"),
+	LIST("group.coordinator.rebalance.protocols", NULL, group_protocols, "classic,consumer",
+	     "without consumer, members with group.protocol=consumer are refused"),
+	{ "group.consumer.migration.policy", NULL, CONF_ENUM, AT(consumer_policy), 0, 0,
+	  "bidirectional", "bidirectional,upgrade,downgrade,disabled", false,
+	  .doc = "whether a group in use may change to the consumer protocol, and back" },
+	I32("offset.metadata.max.bytes", offset_metadata_max, 0, INT32_MAX, "4096",
+	    "the longest text that a client may store with an offset"),
+	I64("offsets.retention.minutes", offsets_retention_minutes, 1, INT32_MAX, "10080",
+	    "how long the offsets of a group without members are kept"),
+	I64("offsets.retention.check.interval.ms", offsets_check_ms, 1, INT64_MAX / 4, "600000",
+	    "how often expired offsets are looked for", .is_capped = true),
+	I32("offsets.topic.num.partitions", offsets_partitions, 1, 10000, "50",
+	    "partitions of __consumer_offsets when it is made"),
+	I32("offsets.topic.replication.factor", offsets_replicas, 1, 16, "3",
+	    "replicas of __consumer_offsets when it is made; fewer where there are fewer brokers"),
+	I32("offsets.topic.segment.bytes", offsets_segment_bytes, 1048576, INT32_MAX, "16777216",
+	    "segment.bytes of __consumer_offsets when it is made"),
+	I64("transactional.id.expiration.ms", txn_id_expiration_ms, 1, INT64_MAX / 4, "604800000",
+	    "a transactional id that was not used for so long is forgotten"),
+	I64("transaction.remove.expired.transaction.cleanup.interval.ms", txn_id_check_ms, 1,
+	    INT32_MAX, "600000",
+	    "how often expired transactional ids are removed, at most once a second"),
+	I32("transaction.max.timeout.ms", txn_timeout_max_ms, 1, INT32_MAX, "900000",
+	    "the longest transaction.timeout.ms that a producer may ask for"),
+	I32("transaction.state.log.num.partitions", txn_partitions, 1, 10000, "50",
+	    "partitions of __transaction_state when it is made"),
+	I32("transaction.state.log.replication.factor", txn_replicas, 1, 16, "3",
+	    "replicas of __transaction_state when it is made; fewer where there are fewer brokers"),
+	I32("transaction.state.log.min.isr", txn_min_isr, 1, 16, "2",
+	    "min.insync.replicas of __transaction_state, if it has more replicas than that"),
+	I32("transaction.state.log.segment.bytes", txn_segment_bytes, 1, INT32_MAX, "16777216",
+	    "segment.bytes of __transaction_state when it is made"),
+	/* rights */
+	{ "authorizer.class.name", NULL, CONF_STR, AT(authorizer), 0, 0, "", NULL, false,
+	  .doc = "weir, or Kafka's StandardAuthorizer: clients may do what ACLs and super.users "
+		 "say; "
+		 "empty lets everybody do everything",
+	  .check = check_authorizer },
+	TEXT("super.users", NULL, super_users, "",
+	     "principals that may do everything, separated by semicolons: User:admin;User:ops"),
+	BOOL("allow.everyone.if.no.acl.found", allow_everyone, "false",
+	     "everybody may do everything with what no ACL speaks of"),
+	BOOL("authorizer.report.only", rights_report_only, "false",
+	     "log what would be refused, and refuse nothing"),
+	{ "delegation.token.secret.key", NULL, CONF_STR, AT(delegation_secret), 0, 0, "", NULL,
+	  false, .is_secret = true,
+	  .doc = "switches delegation tokens on: long, random, and the same on every broker" },
+	I64("delegation.token.max.lifetime.ms", delegation_life_ms, 1, INT64_MAX / 4, "604800000",
+	    "no delegation token is renewed beyond this age"),
+	I64("delegation.token.expiry.time.ms", delegation_renew_ms, 1, INT64_MAX / 4, "86400000",
+	    "how long a delegation token lasts unless it is renewed"),
+	/* controller link */
+	TEXT("cluster.secret.file", NULL, secret_file, "",
+	     "a file with the secret by which brokers and controllers know each other, the same in "
+	     "every node's"),
+	BOOL("cluster.secret.required", secret_required, "true",
+	     "turn away nodes without the secret; false while it is brought into a running "
+	     "cluster"),
+	I32("broker.heartbeat.interval.ms", heartbeat_ms, 10, 60000, "200",
+	    "how often the broker reports to the controller"),
+	I32("broker.session.timeout.ms", session_timeout_ms, 100, 3600000, "9000",
+	    "the controllers' file decides: a broker that is silent for so long is fenced"),
+	BOOL("broker.isolation.enable", isolation_enable, "true",
+	     "close client connections while cut off from the controllers and all other brokers"),
+	I32("controlled.shutdown.timeout.ms", shutdown_timeout_ms, 0, 3600000, "20000",
+	    "longest wait for leaders to move away before stopping", "0|100|20000"),
+};
+
+/* Own rows first, then those that may change, then the topics'. */
+int broker_conf_rows(struct conf_row out[BROKER_ROWS_MAX])
+{
+	int n = (int)ARRAY_LEN(rows);
+
+	memcpy(out, rows, sizeof(rows));
+	n += dynamic_conf_broker_rows(out + n, AT(dynamic));
+	n += topic_conf_broker_rows(out + n, AT(topic));
+	n += tls_conf_rows(out + n, AT(tls));
+	n += sasl_conf_rows(out + n, AT(sasl));
+	ASSERT(n <= BROKER_ROWS_MAX);
+	return n;
+}

@@ -1,0 +1,347 @@
+/* commits.c - changes of committed offsets, between the request and the high watermark.
+ *
+ * One piece of memory for each: the rows, and behind them their texts. */
+#include "broker/coord/group/consumer_state.h"
+
+#include "broker/coord/group/conf.h"
+#include "broker/shard/partition/partition.h"
+#include "kafka/group_record.h"
+#include "kafka/offset_record.h"
+
+#define OFFSET_RECORD_VERSION 3     /* what every reader of the topic knows, Burrow among them */
+#define OFFSET_RECORD_WITH_EXPIRY 1 /* the one that can say when */
+
+struct row {
+	struct str topic;
+	int32_t partition;
+	bool is_removal;
+	bool is_cancelled; /* of an open transaction: a later record removed its key */
+	struct offset_entry entry;
+};
+struct coord_change {
+	struct coord_write write;
+	struct coord_group *group;
+	struct coord_ask *ask;
+	void (*answer)(struct coord_ask *, enum kerr);
+	char *texts;
+	int32_t n, n_max;
+	bool ends_group, has_group;
+	bool is_in_flight, is_own; /* counted in the group's n_changes; and n_own_changes */
+	uint64_t topics;           /* coord_topics_hash when it was made; 0: it was read back */
+	int64_t producer_id;       /* of its transaction; -1 */
+	struct list held;
+	struct row rows[];
+};
+
+static struct row *add(struct coord_change *, struct str topic, int32_t partition);
+static void record(struct coord_change *, const struct row *);
+static void committed(struct coord_write *, enum kerr);
+static void finish(struct coord_change *, enum kerr);
+static void stored(struct coord_write *, enum kerr);
+static void late(struct coord_write *);
+static void note_in_flight(struct coord_change *, bool is_own);
+static void apply(struct coord_group *, const struct row *, int64_t log_end);
+
+struct coord_change *coord_change_new(struct coord_group *g, int32_t n, size_t texts)
+{
+	struct coord_change *c =
+		mem_alloc(sizeof(*c) + sizeof(c->rows[0]) * (size_t)i32_max(n, 1) + texts);
+
+	c->write = (struct coord_write){ .done = committed, .late = late };
+	c->producer_id = -1;
+	list_init(&c->held);
+	c->group = g;
+	c->n_max = n;
+	c->topics = coord_topics_hash(g->at);
+	c->texts = (char *)&c->rows[i32_max(n, 1)];
+	g->n_writes++;
+	return c;
+}
+
+struct str coord_change_text(struct coord_change *c, struct str s)
+{
+	struct str copy = { c->texts, s.n };
+
+	if (s.n > 0)
+		memcpy(c->texts, s.at, s.n);
+	c->texts += s.n;
+	return copy;
+}
+
+void coord_change_put(struct coord_change *c, struct str topic, int32_t partition,
+		      const struct offset_entry *e)
+{
+	struct row *r = add(c, topic, partition);
+
+	r->entry = *e;
+	r->entry.is_id_assumed = false;
+	r->entry.metadata = coord_change_text(c, e->metadata);
+	record(c, r);
+}
+
+void coord_change_remove(struct coord_change *c, struct str topic, int32_t partition)
+{
+	struct row *r = add(c, topic, partition);
+
+	r->is_removal = true;
+	record(c, r);
+}
+
+static struct row *add(struct coord_change *c, struct str topic, int32_t partition)
+{
+	struct row *r = &c->rows[c->n++];
+
+	ASSERT(c->n <= c->n_max);
+	*r = (struct row){ .topic = topic, .partition = partition };
+	return r;
+}
+
+static void record(struct coord_change *c, const struct row *r)
+{
+	const struct offset_entry *e = &r->entry;
+	struct offset_record_key key = { c->group->id, r->topic, r->partition };
+	struct offset_record_value value = { .offset = e->offset,
+					     .leader_epoch = e->leader_epoch,
+					     .metadata = e->metadata,
+					     .commit_timestamp = e->committed_ms,
+					     .expire_timestamp = e->expires_ms,
+					     .topic_id = e->topic_id };
+
+	coord_add_offset(c->group->at, &key,
+			 e->expires_ms < 0 ? OFFSET_RECORD_VERSION : OFFSET_RECORD_WITH_EXPIRY,
+			 r->is_removal ? NULL : &value);
+}
+
+void coord_change_group(struct coord_change *c)
+{
+	c->has_group = true;
+	if (c->group->next)
+		coord_next_record(c->group);
+	else
+		coord_group_record(c->group);
+}
+
+void coord_change_end_group(struct coord_change *c)
+{
+	c->ends_group = true;
+	if (c->group->next)
+		coord_next_bury(c->group);
+	coord_add(c->group->at, RECORD_GROUP, &group_record_key_schema,
+		  &(struct group_record_key){ c->group->id }, 0, NULL, NULL);
+}
+
+void coord_change_go(struct coord_change *c, struct coord_ask *ask,
+		     void (*fn)(struct coord_ask *, enum kerr))
+{
+	c->ask = ask;
+	c->answer = fn;
+	note_in_flight(c, !ask);
+	if (c->n > 0 || c->ends_group || c->has_group)
+		coord_write(c->group->at, &c->write);
+	else
+		committed(&c->write, KERR_NONE);
+}
+
+static void note_in_flight(struct coord_change *c, bool is_own)
+{
+	c->is_in_flight = true;
+	c->is_own = is_own;
+	c->group->n_changes++;
+	c->group->n_own_changes += is_own;
+}
+
+void coord_change_take(struct coord *c, struct str group, struct str topic, int32_t partition,
+		       const struct offset_entry *e, int64_t at)
+{
+	struct coord_group *g = coord_group_make(c, group);
+	struct row r = { .topic = topic, .partition = partition, .is_removal = !e };
+	struct coord_change *change;
+
+	if (e)
+		r.entry = *e;
+	if (at < c->load_hw && c->load_txn < 0) {
+		apply(g, &r, at + 1);
+		return;
+	}
+	change = coord_change_new(g, 1, topic.n + r.entry.metadata.n);
+	r.topic = coord_change_text(change, topic);
+	r.entry.metadata = coord_change_text(change, r.entry.metadata);
+	change->rows[change->n++] = r;
+	change->producer_id = c->load_txn;
+	change->topics = 0;
+	change->write.end = at + 1;
+	if (c->load_txn >= 0) {
+		list_push_back(&c->held, &change->held);
+		return;
+	}
+	note_in_flight(change, false);
+	coord_write_resume(c, &change->write, at + 1);
+}
+
+/* ---- in a transaction ------------------------------------------------------------------------ */
+
+void coord_change_hold(struct coord_change *c, struct coord_batch *aside, int64_t producer_id,
+		       int16_t producer_epoch, struct coord_ask *ask,
+		       void (*fn)(struct coord_ask *, enum kerr))
+{
+	struct coord *at = c->group->at;
+	enum kerr e = KERR_NONE;
+	int64_t end;
+
+	c->ask = ask;
+	c->answer = fn;
+	c->producer_id = producer_id;
+	if (c->n > 0)
+		e = coord_batch_append(at, aside, producer_id, producer_epoch, &end);
+	else
+		coord_batch_cancel(at, aside);
+	if (e != KERR_NONE || c->n == 0) {
+		finish(c, e);
+		return;
+	}
+	list_push_back(&at->held, &c->held);
+	c->write.done = stored;
+	coord_write_resume(at, &c->write, end);
+	coord_committed(at);
+}
+
+/* In the log: the client may end its transaction. */
+static void stored(struct coord_write *w, enum kerr e)
+{
+	struct coord_change *c = CONTAINER_OF(w, struct coord_change, write);
+	struct coord_ask *ask = c->ask;
+
+	c->ask = NULL;
+	if (ask)
+		c->answer(ask, e);
+}
+
+/* One that is decided was written before its marker, so nobody waits for it any more. */
+void coord_change_decide(struct coord *at, int64_t producer_id, bool commits)
+{
+	LIST_FOR (c, &at->held, struct coord_change, held) {
+		if (c->producer_id != producer_id)
+			continue;
+		list_remove(&c->held);
+		for (int32_t i = 0; i < c->n && commits && !c->group->is_gone; i++)
+			apply(c->group, &c->rows[i], c->write.end);
+		finish(c, KERR_NONE);
+	}
+}
+
+void coord_change_drop_held(struct coord *at)
+{
+	LIST_FOR (c, &at->held, struct coord_change, held) {
+		list_remove(&c->held);
+		finish(c, KERR_NOT_COORDINATOR);
+	}
+}
+
+bool coord_change_is_held(const struct coord_group *g, struct str topic, int32_t partition)
+{
+	LIST_FOR (c, &g->at->held, struct coord_change, held)
+		for (int32_t i = 0; i < c->n && c->group == g; i++)
+			if (str_null(topic) ||
+			    (c->rows[i].partition == partition && str_eq(c->rows[i].topic, topic)))
+				return true;
+	return false;
+}
+
+struct decision {
+	struct coord_write write;
+	struct coord *at;
+	int64_t producer_id;
+	bool commits;
+};
+
+static void decided(struct coord_write *w, enum kerr e)
+{
+	struct decision *d = CONTAINER_OF(w, struct decision, write);
+
+	if (e == KERR_NONE) {
+		coord_change_decide(d->at, d->producer_id, d->commits);
+		coord_release(d->at, KERR_NONE); /* who asked for what was undecided */
+	}
+	mem_free(d);
+}
+
+void coord_marked(struct partition *p, int64_t producer_id, bool commits, int64_t end)
+{
+	struct decision *d = mem_alloc(sizeof(*d));
+
+	*d = (struct decision){ .write = { .done = decided },
+				.at = p->tenant,
+				.producer_id = producer_id,
+				.commits = commits };
+	coord_write_resume(p->tenant, &d->write, end);
+	coord_committed(p->tenant); /* a partition without followers has moved on already */
+}
+
+/* ---- outcome --------------------------------------------------------------------------------- */
+
+static void committed(struct coord_write *w, enum kerr e)
+{
+	struct coord_change *c = CONTAINER_OF(w, struct coord_change, write);
+	struct coord_group *g = c->group;
+
+	if (c->has_group && e != KERR_NONE && !g->is_gone)
+		coord_next_not_recorded(g);
+	for (int32_t i = 0; i < c->n && e == KERR_NONE && !g->is_gone; i++)
+		apply(g, &c->rows[i], w->end);
+	if (c->ends_group && e == KERR_NONE && !g->is_gone && g->n_writes == 1 &&
+	    coord_group_is_empty(g)) /* no newer commit is in flight */
+		coord_group_clear(g);
+	finish(c, e);
+}
+
+static void finish(struct coord_change *c, enum kerr e)
+{
+	struct coord_group *g = c->group;
+	struct coord_ask *ask = c->ask;
+	void (*fn)(struct coord_ask *, enum kerr) = c->answer;
+
+	g->n_changes -= c->is_in_flight;
+	g->n_own_changes -= c->is_own;
+	coord_rekey_after_change(g, c->topics, e);
+	mem_free(c);
+	coord_group_unpin(g);
+	if (ask)
+		fn(ask, e);
+}
+
+static void late(struct coord_write *w)
+{
+	struct coord_change *c = CONTAINER_OF(w, struct coord_change, write);
+	struct coord_ask *ask = c->ask;
+
+	c->ask = NULL;
+	if (ask)
+		c->answer(ask, KERR_COORDINATOR_NOT_AVAILABLE);
+}
+
+/* A removal leaves no entry to compare with, so earlier rows of open transactions are marked. */
+static void cancel_held(const struct coord_group *g, const struct row *removal, int64_t log_end)
+{
+	LIST_FOR (c, &g->at->held, struct coord_change, held)
+		for (int32_t i = 0; c->group == g && c->write.end < log_end && i < c->n; i++)
+			c->rows[i].is_cancelled |= c->rows[i].partition == removal->partition &&
+						   str_eq(c->rows[i].topic, removal->topic);
+}
+
+/* The record that is later in the log wins, as in compaction.  A transaction's row counts at its
+ * own place in the log, not at that of its marker. */
+static void apply(struct coord_group *g, const struct row *r, int64_t log_end)
+{
+	const struct offset_entry *have = offsets_find(&g->offsets, r->topic, r->partition);
+	struct offset_entry e = r->entry;
+
+	if (r->is_removal)
+		cancel_held(g, r, log_end);
+	if (r->is_cancelled || (have && have->log_end > log_end))
+		return;
+	e.log_end = log_end;
+	if (r->is_removal)
+		offsets_remove(&g->offsets, r->topic, r->partition);
+	else
+		offsets_put(&g->offsets, r->topic, r->partition, &e);
+}

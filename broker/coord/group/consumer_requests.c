@@ -1,0 +1,303 @@
+/* consumer_requests.c - ConsumerGroupHeartbeat and ConsumerGroupDescribe: to the group
+ * (consumer_group.h) and back.  What it writes: consumer_state.c. */
+#include "broker/coord/group/consumer_requests.h"
+
+#include "broker/coord/group/conf.h"
+#include "broker/coord/group/consumer_state.h"
+#include "broker/core/group/consumer_classic.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/base/shard.h"
+#include "common/base/log.h"
+#include "kafka/consumer_group_describe.h"
+#include "kafka/consumer_group_heartbeat.h"
+
+#define BEATS_PER_MS 1 /* of all members of a shard: more of them are heard less often */
+#define BEAT_MS_MIN 1000
+#define TOGETHER_MS 20 /* held answers leave at multiples of it */
+#define SLACK_MS 100   /* a held answer is back so long before the next heartbeat is due */
+#define RETURN_MS 10   /* the interval for a member that waits for partitions */
+#define GRACE_MS 2000  /* beyond its interval, for a member whose connection is gone */
+
+static struct cgroup *begin(struct coord *, struct coord_ask *, const struct coord_group *,
+			    const struct cgroup_now *);
+static void adopt(struct coord *, struct coord_ask *, struct cgroup *);
+static enum kerr refuse(struct coord_ask *, enum kerr, const char *why);
+static int32_t interval_ms(const struct coord *, const struct cgroup_conf *);
+static void answer(struct coord_ask *, enum kerr);
+static bool hold(struct coord_ask *);
+static void again(struct coord_ask *);
+static void out_of_patience(void *arg);
+
+/* ---- heartbeats ------------------------------------------------------------------------------ */
+
+void coord_beat(struct coord *c, struct coord_ask *a)
+{
+	const struct consumer_group_heartbeat_request *in = a->in;
+	struct consumer_group_heartbeat_response *out = a->out;
+	struct cgroup_conf conf = coord_conf_of(c, a->group);
+	struct cgroup_now now = coord_now(c, &conf);
+	struct coord_group *g = coord_group(c, a->group);
+	struct cgroup *next = g ? g->next : NULL;
+	struct cgroup_beat b = { .in = in,
+				 .out = out,
+				 .arena = a->arena,
+				 .version = a->version,
+				 .client_id = a->client_id,
+				 .client_host = a->client_host,
+				 .principal = a->principal,
+				 .new_id = coord_new_id(c, a, (struct str){ 0 }),
+				 .interval_ms = interval_ms(c, &conf) };
+	const char *why;
+	enum kerr e = cgroup_refuse(in, a->version, conf.assignors, &why);
+
+	a->may_wait &= conf.assignment_ms == 0; /* else Kafka's pace is wanted */
+	if (image_feature(now.image, STR("group.version")) < 1) {
+		e = KERR_UNSUPPORTED_VERSION;
+		why = "This cluster has group.version 0: upgrade that feature to 1, or set "
+		      "group.protocol=classic.";
+	}
+	if (c->p->shard->broker->conf->is_consumer_protocol_off) {
+		e = KERR_UNSUPPORTED_VERSION;
+		why = "The broker's group.coordinator.rebalance.protocols lacks consumer: add it, "
+		      "or set "
+		      "group.protocol=classic.";
+	}
+	if (e == KERR_NONE && !next && in->member_epoch != 0)
+		why = kerr_text(e = KERR_GROUP_ID_NOT_FOUND);
+	if (e != KERR_NONE && in->member_epoch == 0) /* not every client shows the sentence */
+		log_warn("group", "a member cannot join", F_STR("group", a->group),
+			 F_STR("client_id", a->client_id), F_Z("why", why));
+	if (e != KERR_NONE)
+		(void)refuse(a, e, why);
+	else if (!next)
+		next = begin(c, a, g, &now);
+	if (out->error_code == KERR_NONE)
+		cgroup_beat(next, &now, &b);
+	if (g && next && g->next == next) {
+		coord_next_save(g, a, answer);
+	} else if (out->error_code == KERR_NONE) {
+		adopt(c, a, next);
+	} else {
+		if (next)
+			cgroup_free(next);
+		coord_answer(a, KERR_NONE);
+	}
+}
+
+/* Who joins makes the group, or brings one of the classic protocol along, with its members.  It is
+ * the group's from `adopt` on: until then it can still be refused.  NULL: it was. */
+static struct cgroup *begin(struct coord *c, struct coord_ask *a, const struct coord_group *g,
+			    const struct cgroup_now *now)
+{
+	struct cgroup *next = cgroup_new(a->group, c->groups.seed);
+	struct consumer_group_heartbeat_response *out = a->out;
+	const char *why = NULL;
+
+	if (g && group_size(&g->core) > 0)
+		why = cgroup_take_over(next, &g->core, now);
+	if (!why)
+		return next;
+	cgroup_free(next);
+	out->error_code = KERR_GROUP_ID_NOT_FOUND;
+	out->error_message = arena_printf(a->arena,
+					  "Members of the classic protocol are in this group, and "
+					  "it cannot change to the consumer protocol: %s.",
+					  why);
+	return NULL;
+}
+
+static void adopt(struct coord *c, struct coord_ask *a, struct cgroup *next)
+{
+	struct coord_group *g = coord_group_make(c, a->group);
+	struct list asks;
+
+	list_init(&asks);
+	next->id = g->id;
+	g->next = next;
+	coord_group_reset_core(g, &asks);
+	coord_next_save(g, a, answer);
+	coord_answer_all(&asks);
+}
+
+static enum kerr refuse(struct coord_ask *a, enum kerr e, const char *why)
+{
+	struct consumer_group_heartbeat_response *out = a->out;
+
+	out->error_code = (int16_t)e;
+	out->error_message = str_of(why);
+	return e;
+}
+
+/* Of all members the shard hears as many heartbeats as it has time for; what an operator set for
+ * the group holds as it is, and so does Kafka's pace. */
+static int32_t interval_ms(const struct coord *c, const struct cgroup_conf *conf)
+{
+	if (conf->is_heartbeat_set || conf->assignment_ms > 0)
+		return conf->heartbeat_ms;
+	return i32_min(conf->heartbeat_ms, i32_max(BEAT_MS_MIN, c->home->n_beating / BEATS_PER_MS));
+}
+
+/* A response with a new epoch is not held, and librdkafka would then sleep for a whole interval.  A
+ * member that waits for partitions is called back early, and that heartbeat is held. */
+static void shorten_interval(struct coord_ask *a)
+{
+	const struct consumer_group_heartbeat_request *in = a->in;
+	struct consumer_group_heartbeat_response *out = a->out;
+	const struct coord_group *g = coord_group(a->at, a->group);
+	struct cgroup_conf conf;
+
+	if (out->error_code || out->member_epoch == in->member_epoch || !g || !g->next ||
+	    !cgroup_awaits_partitions(g->next, out->member_id))
+		return;
+	conf = coord_conf_of(a->at, a->group);
+	if (!conf.is_heartbeat_set && conf.assignment_ms == 0)
+		out->heartbeat_interval_ms = i32_min(out->heartbeat_interval_ms, RETURN_MS);
+}
+
+static void answer(struct coord_ask *a, enum kerr e)
+{
+	if (e == KERR_NONE && hold(a))
+		return;
+	if (e == KERR_NONE)
+		shorten_interval(a);
+	if (e != KERR_NONE) {
+		schema_init(&consumer_group_heartbeat_response_schema, a->out);
+		(void)refuse(a, e, kerr_text(e));
+	}
+	coord_answer(a, KERR_NONE);
+}
+
+/* ---- answers that wait for news --------------------------------------------------------------
+ *
+ * A member would hear of a change with its next heartbeat.  So the answer to the last one waits for
+ * it, a little shorter than the interval: clients see nothing but a slow answer, and a change is
+ * known everywhere at once.  Whatever the client sends meanwhile ends the wait. */
+
+/* Until a round time before so long: thousands of answers leave in a few turns, not in one each. */
+static void wait_with_others(struct coord_ask *a, int64_t ms)
+{
+	struct env *env = a->at->env;
+	int64_t at_us = env_mono_us(env) + ms * 1000;
+
+	env->ops->timer_set(env, &a->patience,
+			    ms > TOGETHER_MS ? at_us - at_us % (TOGETHER_MS * 1000) : at_us);
+}
+
+static bool hold(struct coord_ask *a)
+{
+	const struct consumer_group_heartbeat_request *in = a->in;
+	const struct consumer_group_heartbeat_response *out = a->out;
+	struct coord_group *g = coord_group(a->at, a->group);
+	int32_t slack = i32_max(SLACK_MS, out->heartbeat_interval_ms / 10);
+
+	if (!a->may_wait || !g || !g->next || in->member_epoch <= 0 || out->error_code ||
+	    out->assignment || out->member_epoch != in->member_epoch ||
+	    out->heartbeat_interval_ms <= slack)
+		return false;
+	if (cgroup_has_news(g->next, in->member_id)) {
+		again(a);
+		return true;
+	}
+	a->is_held = true;
+	list_push_back(&g->beats, &a->node);
+	timer_init(&a->patience, out_of_patience, a);
+	wait_with_others(a, out->heartbeat_interval_ms - slack);
+	return true;
+}
+
+static void let_go(struct coord_ask *a)
+{
+	a->is_held = false;
+	list_remove(&a->node);
+	timer_clear(a->at->env, &a->patience);
+}
+
+static void out_of_patience(void *arg)
+{
+	struct coord_ask *a = arg;
+
+	let_go(a);
+	coord_answer(a, KERR_NONE);
+}
+
+void coord_hurry(struct coord_ask *a)
+{
+	a->may_wait = false;
+	if (a->is_held)
+		out_of_patience(a);
+}
+
+static void again(struct coord_ask *a)
+{
+	schema_init(&consumer_group_heartbeat_response_schema, a->out);
+	coord_beat(a->at, a);
+}
+
+/* Each heartbeat that is gone through again may free something for another member. */
+void coord_next_wake(struct coord_group *g)
+{
+	bool is_moving = !g->is_waking;
+
+	if (!is_moving)
+		return;
+	g->is_waking = true;
+	while (is_moving) {
+		is_moving = false;
+		LIST_FOR (a, &g->beats, struct coord_ask, node) {
+			const struct consumer_group_heartbeat_request *in = a->in;
+
+			if (!g->next || !cgroup_has_news(g->next, in->member_id))
+				continue;
+			let_go(a);
+			again(a);
+			is_moving = true;
+		}
+	}
+	g->is_waking = false;
+	coord_group_look(g);
+}
+
+void coord_next_dismiss(struct coord_group *g, enum kerr e, struct list *asks)
+{
+	struct coord_ask *a;
+
+	while ((a = LIST_FIRST(&g->beats, struct coord_ask, node))) {
+		let_go(a);
+		schema_init(&consumer_group_heartbeat_response_schema, a->out);
+		(void)refuse(a, e, kerr_text(e));
+		list_push_back(asks, &a->node);
+	}
+}
+
+void coord_member_lost(struct coord *c, struct coord_ask *a)
+{
+	struct coord_group *g = coord_group(c, a->group);
+	struct cgroup_conf conf = coord_conf_of(c, a->group);
+
+	if (g && g->next) {
+		cgroup_lost(g->next, *(const struct str *)a->in, env_mono_ms(c->env),
+			    interval_ms(c, &conf) + GRACE_MS);
+		coord_group_set_clock(g);
+	}
+	coord_answer(a, KERR_NONE);
+}
+
+/* ---- ConsumerGroupDescribe ------------------------------------------------------------------- */
+
+void coord_describe_consumer(struct coord *c, struct coord_ask *a)
+{
+	struct consumer_group_describe_response_group *out = a->out;
+	const struct coord_group *g = coord_group_visible(c, a->group);
+
+	if (g && g->next) {
+		cgroup_describe(g->next, a->arena, out);
+	} else {
+		out->error_code = KERR_GROUP_ID_NOT_FOUND;
+		out->error_message = arena_printf(a->arena,
+						  g ? "Group %.*s is not a consumer group."
+						    : "Group %.*s not found.",
+						  (int)size_min(a->group.n, 249), a->group.at);
+	}
+	coord_answer(a, KERR_NONE);
+}

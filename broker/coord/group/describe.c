@@ -1,0 +1,178 @@
+/* describe.c - DescribeGroups, ListGroups, DeleteGroups. */
+#include "broker/coord/group/describe.h"
+
+#include <strings.h>
+
+#include "broker/coord/write.h"
+#include "kafka/consumer_protocol.h"
+#include "kafka/delete_groups.h"
+#include "kafka/describe_groups.h"
+#include "kafka/list_groups.h"
+
+#define SUBSCRIPTION_BYTES_MAX ((size_t)64 << 20) /* of one member, taken apart */
+
+static bool is_wanted(const struct str *filter, int32_t n, const char *value);
+static bool member_reads(const struct group *, const struct group_member *, struct str topic);
+static void answer_delete(struct coord_ask *, enum kerr);
+
+/* Between two generations there are no assignments, and metadata says nothing yet. */
+void coord_describe(struct coord *c, struct coord_ask *a)
+{
+	struct describe_groups_response_group *out = a->out;
+	const struct coord_group *g = coord_group_visible(c, a->group);
+	const struct group *core = g && !g->next ? &g->core : NULL;
+
+	out->group_state = STR("Dead");
+	if (!core && a->version >= 6) {
+		out->error_code = KERR_GROUP_ID_NOT_FOUND;
+		out->error_message = arena_printf(a->arena,
+						  g ? "Group %.*s is not a classic group."
+						    : "Group %.*s not found.",
+						  (int)size_min(a->group.n, 249), a->group.at);
+	}
+	if (core) {
+		out->group_state = str_of(group_state_name(core));
+		out->protocol_type = arena_str(a->arena, core->protocol_type);
+		if (core->state == GROUP_STABLE)
+			out->protocol_data = arena_str(a->arena, core->protocol);
+		out->members = schema_new(&describe_groups_response_member_schema, a->arena,
+					  group_size(core));
+		LIST_FOR (m, &core->members, struct group_member, node) {
+			struct describe_groups_response_member *to =
+				&out->members[out->n_members++];
+			to->member_id = arena_str(a->arena, m->id);
+			to->group_instance_id = arena_str(a->arena, m->instance);
+			to->client_id = arena_str(a->arena, m->client_id);
+			to->client_host = arena_str(a->arena, m->client_host);
+			if (core->state != GROUP_STABLE)
+				continue;
+			to->member_metadata = arena_str(a->arena, group_metadata(core, m));
+			to->member_assignment = arena_str(a->arena, m->assignment);
+		}
+	}
+	coord_answer(a, KERR_NONE);
+}
+
+/* Room for one more; all coordinators of the broker add to the same answer. */
+static struct list_groups_response_group *next(struct coord_ask *a,
+					       struct list_groups_response *out)
+{
+	int32_t n = out->n_groups;
+
+	if ((n & (n - 1)) == 0) { /* full at every power of two */
+		struct list_groups_response_group *v =
+			schema_new(&list_groups_response_group_schema, a->arena, i32_max(2 * n, 1));
+		if (n > 0)
+			memcpy(v, out->groups, sizeof(*v) * (size_t)n);
+		out->groups = v;
+	}
+	return &out->groups[out->n_groups++];
+}
+
+void coord_list(struct coord *c, struct coord_ask *a)
+{
+	const struct list_groups_request *in = a->in;
+	struct list_groups_response *out = a->out;
+
+	STRMAP_FOR (slot, &c->groups) {
+		const struct coord_group *g = slot->value;
+		const char *type = g->next ? "consumer" : "classic";
+		const char *state =
+			g->next ? cgroup_state_name(g->next) : group_state_name(&g->core);
+
+		if (coord_group_is_hidden(g) ||
+		    !is_wanted(in->states_filter, in->n_states_filter, state) ||
+		    !is_wanted(in->types_filter, in->n_types_filter, type))
+			continue;
+		*next(a, out) = (struct list_groups_response_group){
+			.group_id = arena_str(a->arena, g->id),
+			.protocol_type = g->next ? STR("consumer")
+						 : arena_str(a->arena, g->core.protocol_type),
+			.group_state = str_of(state),
+			.group_type = str_of(type),
+		};
+	}
+	coord_answer(a, KERR_NONE);
+}
+
+static bool is_wanted(const struct str *filter, int32_t n, const char *value)
+{
+	size_t length = strlen(value);
+
+	for (int32_t i = 0; i < n; i++)
+		if (filter[i].n == length && strncasecmp(filter[i].at, value, length) == 0)
+			return true;
+	return n <= 0;
+}
+
+/* ---- deleting -------------------------------------------------------------------------------- */
+
+void coord_delete_group(struct coord *c, struct coord_ask *a)
+{
+	struct delete_groups_response_result *out = a->out;
+	struct coord_group *g = coord_group_visible(c, a->group);
+	struct coord_change *change;
+	size_t texts = 0;
+
+	if (coord_rekey_delays(c, a, ACCESS_WRITE))
+		return;
+	if (!g || !coord_group_is_empty(g)) {
+		out->error_code = (int16_t)(g ? KERR_NON_EMPTY_GROUP : KERR_GROUP_ID_NOT_FOUND);
+		coord_answer(a, KERR_NONE);
+		return;
+	}
+	STRMAP_FOR (slot, &g->offsets.topics)
+		texts += slot->key.n;
+	change = coord_change_new(g, g->offsets.n, texts);
+	STRMAP_FOR (slot, &g->offsets.topics) {
+		const struct offsets_topic *t = slot->value;
+		struct str name = coord_change_text(change, t->name);
+		OFFSETS_FOR (e, t)
+			coord_change_remove(change, name, e->partition);
+	}
+	coord_change_end_group(change);
+	coord_change_go(change, a, answer_delete);
+}
+
+static void answer_delete(struct coord_ask *a, enum kerr e)
+{
+	((struct delete_groups_response_result *)a->out)->error_code = (int16_t)e;
+	coord_answer(a, KERR_NONE);
+}
+
+/* ---- subscriptions --------------------------------------------------------------------------- */
+
+bool coord_group_reads(const struct coord_group *g, struct str topic)
+{
+	if (g->next)
+		return cgroup_reads(g->next, topic);
+	if (!str_eq(g->core.protocol_type, STR("consumer")))
+		return false;
+	LIST_FOR (m, &g->core.members, struct group_member, node)
+		if (member_reads(&g->core, m, topic))
+			return true;
+	return false;
+}
+
+/* A later version of the subscription begins with the fields that we know. */
+static bool member_reads(const struct group *g, const struct group_member *m, struct str topic)
+{
+	struct str said = group_metadata(g, m);
+	struct consumer_protocol_subscription s;
+	struct reader r;
+	struct arena a;
+	bool is_read = false;
+	int16_t version;
+
+	if (str_null(said) && m->n_protocols > 0)
+		said = m->protocols[0].metadata;
+	arena_init(&a, SUBSCRIPTION_BYTES_MAX);
+	reader_init(&r, said.at, said.n);
+	version = reader_i16(&r);
+	if (!r.bad && version >= 0 &&
+	    !schema_decode(&consumer_protocol_subscription_schema, i32_min(version, 3), &r, &a, &s))
+		for (int32_t i = 0; i < s.n_topics && !is_read; i++)
+			is_read = str_eq(s.topics[i], topic);
+	arena_fini(&a);
+	return is_read;
+}

@@ -1,0 +1,297 @@
+/* lag.c - what a coordinator knows of its groups: offsets, who reads, who is waited for. */
+#include "broker/coord/group/lag.h"
+
+#include "broker/coord/group/stalled_rebalance.h"
+#include "broker/coord/group/describe.h"
+#include "broker/core/group/offsets_rekey.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
+#include "kafka/consumer_protocol.h"
+
+#define SOON_MS ((int64_t)24 * 3600 * 1000)
+#define AWAITED_MAX 10
+#define LIST_BYTES_MAX ((size_t)256 << 20)
+#define ASSIGNMENT_BYTES_MAX ((size_t)64 << 20) /* of one member, taken apart */
+
+static ProtobufCBinaryData bytes_of(struct coord_ask *a, struct str s)
+{
+	struct str copy = arena_str(a->arena, s);
+
+	return (ProtobufCBinaryData){ copy.n, (uint8_t *)(uintptr_t)copy.at };
+}
+
+/* A day ahead; where offsets live shorter than four, in their last quarter. */
+static int64_t soon_ms(int64_t retention_ms)
+{
+	return i64_min(SOON_MS, retention_ms / 4);
+}
+
+/* With only_bounds the leader reads nothing from its log: it returns the start and the end. */
+static void add_row(struct coord_ask *a, struct lag_group *g, const struct lag_row *row,
+		    bool only_bounds)
+{
+	struct lag_list *out = a->out;
+	struct lag_row *r = arena_must(a->arena, sizeof(*r));
+
+	*r = *row;
+	r->group = g;
+	weir__position__init(&r->at);
+	r->at.topic_id = (ProtobufCBinaryData){ sizeof(r->topic_id), r->topic_id.b };
+	r->at.partition = r->said.partition;
+	r->at.offset = only_bounds ? -1 : r->said.committed;
+	if (out->last_row)
+		out->last_row->next = r;
+	else
+		out->rows = r;
+	out->last_row = r;
+	out->n_rows++;
+}
+
+/* What a group has to do with one topic. */
+struct source {
+	struct source *next;
+	const struct image_topic *topic;
+	char *name;
+	bool *assigned; /* by partition */
+	bool is_read;
+};
+struct survey {
+	struct coord_ask *ask;
+	struct lag_group *group;
+	const struct coord_group *from;
+	const struct image *image;
+	const struct broker_conf *conf;
+	struct source *sources;
+	int64_t now_ms;
+	bool only_troubled;
+};
+
+/* NULL: there is no such topic. */
+static struct source *source_of(struct survey *s, struct str topic)
+{
+	struct arena *mem = s->ask->arena;
+	struct source *new;
+
+	for (struct source *have = s->sources; have; have = have->next)
+		if (str_eq(have->topic->name, topic))
+			return have;
+	new = arena_must(mem, sizeof(*new));
+	if (!(new->topic = image_topic_named(s->image, topic)))
+		return NULL;
+	new->name = (char *)(uintptr_t)arena_printf(mem, "%.*s", (int)topic.n, topic.at).at;
+	new->assigned = arena_must(mem, (size_t)new->topic->n_partitions + 1);
+	new->is_read = coord_group_reads(s->from, topic);
+	new->next = s->sources;
+	return s->sources = new;
+}
+
+/* Of groups that are no consumers only their members know what they share. */
+static void note_assignment(struct survey *s, const struct group_member *m)
+{
+	struct consumer_protocol_assignment v;
+	struct reader r;
+	struct arena a;
+	int16_t version;
+
+	arena_init(&a, ASSIGNMENT_BYTES_MAX);
+	reader_init(&r, m->assignment.at, m->assignment.n);
+	version = reader_i16(&r);
+	if (r.bad || version < 0 ||
+	    schema_decode(&consumer_protocol_assignment_schema, i32_min(version, 3), &r, &a, &v))
+		v.n_assigned_partitions = 0;
+	for (int32_t i = 0; i < v.n_assigned_partitions; i++) {
+		struct source *t = source_of(s, v.assigned_partitions[i].topic);
+
+		for (int32_t k = 0; t && k < v.assigned_partitions[i].n_partitions; k++) {
+			int32_t p = v.assigned_partitions[i].partitions[k];
+			if (p >= 0 && p < t->topic->n_partitions)
+				t->assigned[p] = true;
+		}
+	}
+	arena_fini(&a);
+}
+
+static void note_parts(struct survey *s, const struct cgroup_member *m)
+{
+	for (int32_t i = 0; i < m->assigned.n; i++) {
+		const struct cgroup_topic *from = s->from->next->topics[m->assigned.v[i].topic];
+		struct source *t = source_of(s, from->name);
+
+		if (t && m->assigned.v[i].number < t->topic->n_partitions)
+			t->assigned[m->assigned.v[i].number] = true;
+	}
+}
+
+static void note_assignments(struct survey *s)
+{
+	const struct coord_group *from = s->from;
+
+	if (from->next)
+		LIST_FOR (m, &from->next->members, struct cgroup_member, node)
+			note_parts(s, m);
+	else if (from->core.state == GROUP_STABLE &&
+		 str_eq(from->core.protocol_type, STR("consumer")))
+		LIST_FOR (m, &from->core.members, struct group_member, node)
+			note_assignment(s, m);
+}
+
+static void fill_expiry(const struct survey *s, const struct offset_entry *e, Weir__PartitionLag *p)
+{
+	int64_t retention_ms =
+		s->from->at->p->shard->retention.v[RETENTION_OFFSETS_MINUTES] * 60000;
+	int64_t at_ms = coord_expires_ms(s->from, e, retention_ms);
+	int64_t left_ms = i64_max(at_ms - s->now_ms, 0);
+	Weir__GroupLag *g = &s->group->said;
+
+	if (at_ms == INT64_MAX)
+		return;
+	p->has_expires_in_ms = true;
+	p->expires_in_ms = left_ms;
+	if (left_ms > soon_ms(retention_ms) ||
+	    (g->has_expires_in_ms && g->expires_in_ms <= left_ms))
+		return;
+	g->has_expires_in_ms = true;
+	g->expires_in_ms = left_ms;
+}
+
+/* For only_troubled: an offset that moved lately cannot be stuck, and its member may have read
+ * records that it has not committed yet.  So no leader is asked about it. */
+static void add_if_suspect(struct survey *s, const struct lag_row *r)
+{
+	int64_t idle_ms = s->now_ms - r->pace.moved_ms;
+
+	if (r->is_read && idle_ms >= s->conf->group_stuck_ms)
+		add_row(s->ask, s->group, r, false);
+	else if (s->group->said.members == 0 || (r->is_read && idle_ms >= LAG_FRESH_MS))
+		add_row(s->ask, s->group, r, true);
+}
+
+static void add_partition(struct survey *s, const struct source *t, int32_t number)
+{
+	const struct offset_entry *e = offsets_of_topic(&s->from->offsets, t->topic, number);
+	struct lag_row r = {
+		.topic_id = t->topic->id,
+		.leader = t->topic->partitions[number].leader,
+		.is_read = t->is_read,
+		.is_left = coord_group_is_empty(s->from) &&
+			   (s->from->next || !str_null(s->from->core.protocol_type)),
+	};
+
+	if (!e && !t->assigned[number])
+		return;
+	weir__partition_lag__init(&r.said);
+	r.said.topic = t->name;
+	r.said.partition = number;
+	r.said.committed = e ? e->offset : -1;
+	r.said.has_is_assigned = true;
+	r.said.is_assigned = t->assigned[number];
+	if (e) {
+		r.pace = e->pace;
+		s->group->moved_ms = i64_max(s->group->moved_ms, e->pace.moved_ms);
+		if (!t->is_read)
+			fill_expiry(s, e, &r.said);
+	}
+	if (!s->only_troubled)
+		add_row(s->ask, s->group, &r, false);
+	else if (e)
+		add_if_suspect(s, &r);
+}
+
+static void add_partitions(struct coord *c, struct coord_ask *a, struct lag_group *g,
+			   const struct coord_group *from)
+{
+	struct survey s = {
+		.ask = a,
+		.group = g,
+		.from = from,
+		.image = c->p->shard->image,
+		.conf = c->p->shard->broker->conf,
+		.now_ms = env_wall_ms(c->env),
+		.only_troubled = ((const Weir__DescribeLag *)a->in)->only_troubled,
+	};
+
+	STRMAP_FOR (slot, &from->offsets.topics)
+		(void)source_of(&s, slot->key);
+	if (!s.only_troubled)
+		note_assignments(&s);
+	for (const struct source *t = s.sources; t; t = t->next)
+		for (int32_t p = 0; p < t->topic->n_partitions; p++)
+			add_partition(&s, t, p);
+}
+
+static void add_awaited(struct coord_ask *a, struct lag_group *g, const struct coord_group *from)
+{
+	struct awaited v[AWAITED_MAX];
+	int32_t n = i32_min(coord_awaited(from, v, AWAITED_MAX), AWAITED_MAX);
+
+	g->said.awaited = arena_must(a->arena, AWAITED_MAX * sizeof(*g->said.awaited));
+	for (int32_t i = 0; i < n; i++) {
+		Weir__AwaitedMember *to = arena_must(a->arena, sizeof(*to));
+
+		weir__awaited_member__init(to);
+		to->id = bytes_of(a, v[i].id);
+		to->has_instance = !str_null(v[i].instance);
+		to->instance = bytes_of(a, v[i].instance);
+		to->client_id = bytes_of(a, v[i].client_id);
+		to->client_host = bytes_of(a, v[i].client_host);
+		g->said.awaited[g->said.n_awaited++] = to;
+	}
+}
+
+static void add_group(struct coord *c, struct coord_ask *a, const struct coord_group *from)
+{
+	struct lag_list *out = a->out;
+	struct lag_group *g;
+
+	out->is_cut |= a->arena->used_bytes > LIST_BYTES_MAX;
+	if (out->is_cut)
+		return;
+	g = arena_must(a->arena, sizeof(*g));
+	weir__group_lag__init(&g->said);
+	g->said.group = bytes_of(a, from->id);
+	g->said.state = (char *)(uintptr_t)(from->next ? cgroup_state_name(from->next)
+						       : group_state_name(&from->core));
+	g->said.members = from->next ? (int32_t)from->next->by_id.n : group_size(&from->core);
+	if (from->rebalance_ms > 0) {
+		g->said.has_rebalancing_ms = true;
+		g->said.rebalancing_ms = env_mono_ms(c->env) - from->rebalance_ms;
+		add_awaited(a, g, from);
+	}
+	if (out->last_group)
+		out->last_group->next = g;
+	else
+		out->groups = g;
+	out->last_group = g;
+	out->n_groups++;
+	add_partitions(c, a, g, from);
+}
+
+void coord_lag_names(struct coord *c, struct coord_ask *a)
+{
+	struct lag_list *out = a->out;
+
+	STRMAP_FOR (slot, &c->groups) {
+		struct lag_name *name;
+
+		out->is_cut |= a->arena->used_bytes > LIST_BYTES_MAX;
+		if (out->is_cut)
+			break;
+		if (coord_group_is_hidden(slot->value))
+			continue;
+		name = arena_must(a->arena, sizeof(*name));
+		*name = (struct lag_name){ out->names, arena_str(a->arena, slot->key) };
+		out->names = name;
+	}
+	coord_answer(a, KERR_NONE);
+}
+
+void coord_lag(struct coord *c, struct coord_ask *a)
+{
+	const struct coord_group *one = coord_group_visible(c, a->group);
+
+	if (coord_rekey_delays(c, a, ACCESS_READ))
+		return;
+	if (one)
+		add_group(c, a, one);
+	coord_answer(a, KERR_NONE);
+}

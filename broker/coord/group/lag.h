@@ -1,0 +1,63 @@
+/* lag.h - how far behind the groups of a coordinator are, and what is wrong with them.
+ *
+ *   coord_lag_names  which groups there are
+ *   coord_lag        committed offsets of one, as its coordinator knows them
+ *   (weir/lag.c asks the partitions' leaders where those offsets stand)
+ *   lag_judge        what that means: current, lagging, stopped, stuck
+ *
+ * Nothing is kept, and nothing runs, for it: who commits leaves a pace behind (commit_rate.h), and
+ * the rest is looked up when somebody asks. */
+#pragma once
+#include "broker/coord/coord.h"
+#include "broker/core/group/commit_rate.h"
+#include "cluster/rpc.pb-c.h"
+
+/* A partition of a group on its way to a Weir__PartitionLag; in the request's arena. */
+struct lag_row {
+	struct lag_row *next;
+	struct lag_group *group;
+	Weir__PartitionLag said;
+	Weir__Position at; /* the question to the leader, and its answer */
+	struct uuid topic_id;
+	int32_t leader;
+	struct pace pace;
+	bool is_read; /* a member is subscribed to the topic */
+	bool is_left; /* all members of the group have gone */
+};
+struct lag_group {
+	struct lag_group *next;
+	Weir__GroupLag said;
+	int64_t moved_ms; /* when it last committed something new, of whatever partition */
+	bool is_never;    /* one of its partitions will not have caught up */
+};
+struct lag_name {
+	struct lag_name *next;
+	struct str group;
+};
+struct lag_list {
+	struct lag_name *names; /* groups that are yet to be looked at */
+	struct lag_group *groups, *last_group;
+	struct lag_row *rows, *last_row; /* of all groups, one group after the other */
+	int32_t n_groups, n_rows;
+	bool is_cut; /* they take too much memory: not all are here */
+};
+
+/* `work` of a coord_ask.  in: a Weir__DescribeLag; out: a lag_list, which grows by the names of all
+ * groups that are here, or by the group that is asked for. */
+void coord_lag_names(struct coord *, struct coord_ask *);
+void coord_lag(struct coord *, struct coord_ask *);
+
+/* The same for a coordinator of transactions.  out: a txn_survey, which grows. */
+struct txn_survey {
+	Weir__NodeFindings *findings;
+	int64_t n_open, oldest_ms;
+};
+void coord_survey_txns(struct coord *, struct coord_ask *);
+
+#define LAG_FRESH_MS 10000 /* clients commit every 5 s by default: what is younger is no lag */
+struct lag_rules {
+	int64_t now_ms, stuck_ms;
+	bool has_transactions; /* they were used in this cluster, so logs may hold markers */
+};
+/* Completes the row, once its position is known or not to be had, and adds it to its group. */
+void lag_judge(struct lag_row *, const struct lag_rules *);

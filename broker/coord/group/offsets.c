@@ -1,0 +1,405 @@
+/* offsets.c - OffsetCommit, OffsetFetch, OffsetDelete: who may, what of it, and the answers. */
+#include "broker/coord/group/offsets.h"
+
+#include "broker/coord/write.h"
+#include "broker/coord/group/describe.h"
+#include "broker/core/group/offsets_rekey.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
+#include "kafka/offset_commit.h"
+#include "kafka/offset_delete.h"
+#include "kafka/offset_fetch.h"
+
+/* How long an OffsetFetch waits for a transaction's marker, which mostly follows in milliseconds.
+ * That saves the client its retry backoff. */
+#define STABLE_WAIT_MS 100
+
+static enum kerr may_commit(struct coord *, const struct coord_ask *);
+static enum kerr may_commit_next(const struct coord *, const struct coord_ask *,
+				 const struct cgroup *);
+static enum kerr may_fetch(const struct coord_group *, const struct offset_fetch_request_group *);
+static void take_topic(struct coord *, struct coord_ask *, struct coord_change *, int32_t i);
+static enum kerr refuse(const struct coord *, const struct image_topic *, int version,
+			const struct offset_commit_request_partition *);
+static void answer_commit(struct coord_ask *, enum kerr);
+static bool delay_until_stable(struct coord *, struct coord_ask *, const struct coord_group *);
+static void refuse_unstable(const struct coord_ask *, const struct coord_group *, struct str topic,
+			    struct offset_fetch_response_group_topic *);
+static void fetch_all(const struct coord *, struct coord_ask *, const struct coord_group *);
+static void fetch_topic(const struct coord *, struct coord_ask *, const struct coord_group *,
+			const struct offset_fetch_request_group_topic *,
+			struct offset_fetch_response_group_topic *);
+static struct offset_fetch_response_group_partition found(struct coord_ask *, int32_t partition,
+							  const struct offset_entry *);
+static void answer_delete(struct coord_ask *, enum kerr);
+
+static const struct image *image_of(const struct coord *c)
+{
+	return c->p->shard->image;
+}
+
+static const struct image_topic *topic_of(const struct coord *c, const struct coord_ask *a,
+					  const struct offset_commit_request_topic *t)
+{
+	return a->version >= 10 ? image_topic_by_id(image_of(c), t->topic_id)
+				: image_topic_named(image_of(c), t->name);
+}
+
+/* ---- OffsetCommit ---------------------------------------------------------------------------- */
+
+void coord_commit(struct coord *c, struct coord_ask *a)
+{
+	const struct offset_commit_request *in = a->in;
+	struct offset_commit_response *out = a->out;
+	const struct coord_group *g = coord_group(c, a->group);
+	struct coord_change *change;
+	size_t texts = 0;
+	int32_t n = 0;
+	enum kerr e;
+
+	if (g && g->is_held && g->n_writes > 0 && c->tidy.stage == TIDY_REWRITE) {
+		coord_wait(c, a);
+		return;
+	}
+	if (coord_rekey_delays(c, a, ACCESS_WRITE))
+		return;
+	e = may_commit(c, a);
+	out->topics = schema_new(&offset_commit_response_topic_schema, a->arena, in->n_topics);
+	out->n_topics = in->n_topics;
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		const struct offset_commit_request_topic *t = &in->topics[i];
+		const struct image_topic *known = topic_of(c, a, t);
+		out->topics[i].partitions = schema_new(&offset_commit_response_partition_schema,
+						       a->arena, t->n_partitions);
+		out->topics[i].n_partitions = t->n_partitions;
+		out->topics[i].name = t->name;
+		out->topics[i].topic_id = t->topic_id;
+		texts += known ? known->name.n : 0;
+		n += t->n_partitions;
+		for (int32_t j = 0; j < t->n_partitions; j++) {
+			out->topics[i].partitions[j].partition_index =
+				t->partitions[j].partition_index;
+			texts += t->partitions[j].committed_metadata.n;
+		}
+	}
+	if (e != KERR_NONE) {
+		answer_commit(a, e);
+		return;
+	}
+	change = coord_change_new(coord_group_make(c, a->group), n, texts);
+	for (int32_t i = 0; i < in->n_topics; i++)
+		take_topic(c, a, change, i);
+	coord_change_go(change, a, answer_commit);
+}
+
+static enum kerr may_commit_next(const struct coord *c, const struct coord_ask *a,
+				 const struct cgroup *next)
+{
+	const struct offset_commit_request *in = a->in;
+	struct cgroup_place *v;
+	int32_t n = 0;
+
+	if (cgroup_speaks_new(next, in->member_id) && a->version < 9)
+		return KERR_UNSUPPORTED_VERSION;
+	for (int32_t i = 0; i < in->n_topics; i++)
+		n += in->topics[i].n_partitions;
+	v = arena_must(a->arena, sizeof(*v) * (size_t)(n + 1));
+	n = 0;
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		const struct image_topic *t = topic_of(c, a, &in->topics[i]);
+		for (int32_t k = 0; k < in->topics[i].n_partitions; k++)
+			v[n++] = (struct cgroup_place){
+				t ? t->id : (struct uuid){ { 0 } },
+				in->topics[i].partitions[k].partition_index
+			};
+	}
+	return cgroup_may_commit_to(next, in->member_id, in->generation_id_or_member_epoch, v, n);
+}
+
+/* A group that nobody knows may be made by who is no member of it: a consumer that
+ * assigns itself. */
+static enum kerr may_commit(struct coord *c, const struct coord_ask *a)
+{
+	const struct offset_commit_request *in = a->in;
+	struct coord_group *g = coord_group_visible(c, a->group);
+	struct group_event ev = { .kind = GROUP_EV_COMMIT,
+				  .member = { in->member_id, in->group_instance_id,
+					      in->generation_id_or_member_epoch } };
+
+	if (g && g->next)
+		return may_commit_next(c, a, g->next);
+	if (g)
+		return coord_group_step(g, &ev);
+	if (in->generation_id_or_member_epoch < 0)
+		return KERR_NONE;
+	return a->version >= 9 ? KERR_GROUP_ID_NOT_FOUND : KERR_ILLEGAL_GENERATION;
+}
+
+static void take_topic(struct coord *c, struct coord_ask *a, struct coord_change *change, int32_t i)
+{
+	const struct offset_commit_request *in = a->in;
+	const struct offset_commit_request_topic *t = &in->topics[i];
+	struct offset_commit_response_topic *out =
+		&((struct offset_commit_response *)a->out)->topics[i];
+	const struct image_topic *known = topic_of(c, a, t);
+	struct str name = known ? coord_change_text(change, known->name) : (struct str){ 0 };
+	int64_t now = env_wall_ms(c->env);
+
+	for (int32_t j = 0; j < t->n_partitions; j++) {
+		const struct offset_commit_request_partition *p = &t->partitions[j];
+		enum kerr e = refuse(c, known, a->version, p);
+
+		out->partitions[j].error_code = (int16_t)e;
+		if (e != KERR_NONE)
+			continue;
+		coord_change_put(
+			change, name, p->partition_index,
+			&(struct offset_entry){
+				.offset = p->committed_offset,
+				.leader_epoch = p->committed_leader_epoch,
+				.committed_ms = p->commit_timestamp < 0 ? now : p->commit_timestamp,
+				.expires_ms = in->retention_time_ms < 0
+						      ? -1
+						      : now + i64_min(in->retention_time_ms,
+								      INT64_MAX - now),
+				.topic_id = known->id,
+				.metadata = p->committed_metadata });
+	}
+}
+
+static enum kerr refuse(const struct coord *c, const struct image_topic *t, int version,
+			const struct offset_commit_request_partition *p)
+{
+	if (!t && version >= 10)
+		return KERR_UNKNOWN_TOPIC_ID;
+	if (!t || p->partition_index < 0 || p->partition_index >= t->n_partitions)
+		return KERR_UNKNOWN_TOPIC_OR_PARTITION;
+	if (p->committed_metadata.n > (size_t)c->p->shard->broker->conf->offset_metadata_max)
+		return KERR_OFFSET_METADATA_TOO_LARGE;
+	return KERR_NONE;
+}
+
+/* One outcome for all that were written; the others have theirs. */
+static void answer_commit(struct coord_ask *a, enum kerr e)
+{
+	struct offset_commit_response *out = a->out;
+
+	for (int32_t i = 0; i < out->n_topics; i++)
+		for (int32_t j = 0; j < out->topics[i].n_partitions; j++)
+			if (out->topics[i].partitions[j].error_code == KERR_NONE)
+				out->topics[i].partitions[j].error_code = (int16_t)e;
+	coord_answer(a, KERR_NONE);
+}
+
+/* ---- OffsetFetch ----------------------------------------------------------------------------- */
+
+/* What a group did not commit, or a group that does not exist, is an answer, too: -1. */
+void coord_fetch_offsets(struct coord *c, struct coord_ask *a)
+{
+	const struct offset_fetch_request_group *in = a->in;
+	struct offset_fetch_response_group *out = a->out;
+	const struct coord_group *g = coord_group(c, a->group);
+
+	if (c->load_end >= 0 && c->p->replica.high_watermark < c->load_end) {
+		coord_wait(c, a); /* what the last coordinator answered may lie above it */
+		return;
+	}
+	if (coord_rekey_delays(c, a, ACCESS_READ))
+		return;
+	if (a->wants_stable && g && delay_until_stable(c, a, g))
+		return;
+	out->error_code = (int16_t)may_fetch(g, in);
+	if (out->error_code != KERR_NONE) {
+		/* nothing is told */
+	} else if (in->n_topics < 0) {
+		fetch_all(c, a, g);
+	} else {
+		out->topics = schema_new(&offset_fetch_response_group_topic_schema, a->arena,
+					 in->n_topics);
+		out->n_topics = in->n_topics;
+		for (int32_t i = 0; i < in->n_topics; i++)
+			fetch_topic(c, a, g, &in->topics[i], &out->topics[i]);
+	}
+	coord_answer(a, KERR_NONE);
+}
+
+/* Who says that it is a member of the new protocol must be one, at its present epoch. */
+static enum kerr may_fetch(const struct coord_group *g, const struct offset_fetch_request_group *in)
+{
+	if (!g || !g->next || str_null(in->member_id) || in->member_epoch < 0)
+		return KERR_NONE;
+	return cgroup_may_commit(g->next, in->member_id, in->member_epoch);
+}
+
+static bool is_undecided(const struct coord *c, const struct coord_ask *a,
+			 const struct coord_group *g)
+{
+	const struct offset_fetch_request_group *in = a->in;
+
+	if (list_empty(&c->held))
+		return false;
+	if (in->n_topics < 0)
+		return coord_change_is_held(g, (struct str){ 0 }, 0);
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		const struct image_topic *t =
+			a->version >= 10 ? image_topic_by_id(image_of(c), in->topics[i].topic_id)
+					 : NULL;
+		struct str name = t ? t->name : in->topics[i].name;
+		for (int32_t j = 0; j < in->topics[i].n_partition_indexes; j++)
+			if (coord_change_is_held(g, name, in->topics[i].partition_indexes[j]))
+				return true;
+	}
+	return false;
+}
+
+static bool delay_until_stable(struct coord *c, struct coord_ask *a, const struct coord_group *g)
+{
+	int64_t now_ms = env_mono_ms(c->env);
+
+	if (!is_undecided(c, a, g))
+		return false;
+	if (a->stable_until_ms == 0) /* once for a request, however many groups it names */
+		a->stable_until_ms = now_ms + STABLE_WAIT_MS;
+	if (now_ms >= a->stable_until_ms)
+		return false;
+	coord_wait_briefly(c, a, a->stable_until_ms - now_ms);
+	return true;
+}
+
+static void refuse_unstable(const struct coord_ask *a, const struct coord_group *g,
+			    struct str topic, struct offset_fetch_response_group_topic *out)
+{
+	for (int32_t i = 0; a->wants_stable && g && i < out->n_partitions; i++) {
+		int32_t p = out->partitions[i].partition_index;
+
+		if (coord_change_is_held(g, topic, p))
+			out->partitions[i] = (struct offset_fetch_response_group_partition){
+				.partition_index = p,
+				.committed_offset = -1,
+				.committed_leader_epoch = -1,
+				.metadata = STR(""),
+				.error_code = KERR_UNSTABLE_OFFSET_COMMIT,
+			};
+	}
+}
+
+static void fetch_all(const struct coord *c, struct coord_ask *a, const struct coord_group *g)
+{
+	struct offset_fetch_response_group *out = a->out;
+
+	if (!g)
+		return;
+	out->topics = schema_new(&offset_fetch_response_group_topic_schema, a->arena,
+				 (int32_t)g->offsets.topics.n);
+	STRMAP_FOR (slot, &g->offsets.topics) {
+		const struct offsets_topic *t = slot->value;
+		const struct image_topic *known = image_topic_named(image_of(c), t->name);
+		struct offset_fetch_response_group_topic *to = &out->topics[out->n_topics];
+
+		if (!known)
+			continue;
+		to->name = arena_str(a->arena, t->name);
+		to->topic_id = known->id;
+		to->partitions =
+			schema_new(&offset_fetch_response_group_partition_schema, a->arena, t->n);
+		OFFSETS_FOR (e, t)
+			if (uuid_eq(e->topic_id, known->id))
+				to->partitions[to->n_partitions++] = found(a, e->partition, e);
+		refuse_unstable(a, g, t->name, to);
+		out->n_topics += to->n_partitions > 0;
+	}
+}
+
+static void fetch_topic(const struct coord *c, struct coord_ask *a, const struct coord_group *g,
+			const struct offset_fetch_request_group_topic *in,
+			struct offset_fetch_response_group_topic *out)
+{
+	const struct image_topic *known = a->version >= 10
+						  ? image_topic_by_id(image_of(c), in->topic_id)
+						  : image_topic_named(image_of(c), in->name);
+
+	out->name = in->name;
+	out->topic_id = in->topic_id;
+	out->n_partitions = in->n_partition_indexes;
+	out->partitions = schema_new(&offset_fetch_response_group_partition_schema, a->arena,
+				     in->n_partition_indexes);
+	for (int32_t i = 0; i < in->n_partition_indexes; i++) {
+		int32_t p = in->partition_indexes[i];
+		out->partitions[i] =
+			found(a, p, g ? offsets_of_topic(&g->offsets, known, p) : NULL);
+		if (!known && a->version >= 10)
+			out->partitions[i].error_code = KERR_UNKNOWN_TOPIC_ID;
+	}
+	if (known)
+		refuse_unstable(a, g, known->name, out);
+}
+
+static struct offset_fetch_response_group_partition found(struct coord_ask *a, int32_t partition,
+							  const struct offset_entry *e)
+{
+	return (struct offset_fetch_response_group_partition){
+		.partition_index = partition,
+		.committed_offset = e ? e->offset : -1,
+		.committed_leader_epoch = e ? e->leader_epoch : -1,
+		.metadata = e ? arena_str(a->arena, e->metadata) : STR(""),
+	};
+}
+
+/* ---- OffsetDelete ---------------------------------------------------------------------------- */
+
+/* Of a group that is at work only topics that it does not read. */
+void coord_delete_offsets(struct coord *c, struct coord_ask *a)
+{
+	const struct offset_delete_request *in = a->in;
+	struct offset_delete_response *out = a->out;
+	struct coord_group *g = coord_group_visible(c, a->group);
+	struct coord_change *change;
+	size_t texts = 0;
+	int32_t n = 0;
+
+	if (coord_rekey_delays(c, a, ACCESS_WRITE))
+		return;
+	if (!g || (!g->next && group_size(&g->core) > 0 &&
+		   !str_eq(g->core.protocol_type, STR("consumer")))) {
+		out->error_code = (int16_t)(g ? KERR_NON_EMPTY_GROUP : KERR_GROUP_ID_NOT_FOUND);
+		coord_answer(a, KERR_NONE);
+		return;
+	}
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		n += in->topics[i].n_partitions;
+		texts += in->topics[i].name.n;
+	}
+	change = coord_change_new(g, n, texts);
+	out->topics = schema_new(&offset_delete_response_topic_schema, a->arena, in->n_topics);
+	out->n_topics = in->n_topics;
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		const struct offset_delete_request_topic *t = &in->topics[i];
+		const struct image_topic *known = image_topic_named(image_of(c), t->name);
+		bool is_read = coord_group_reads(g, t->name);
+		struct str name = coord_change_text(change, t->name);
+		out->topics[i].name = t->name;
+		out->topics[i].n_partitions = t->n_partitions;
+		out->topics[i].partitions = schema_new(&offset_delete_response_partition_schema,
+						       a->arena, t->n_partitions);
+		for (int32_t j = 0; j < t->n_partitions; j++) {
+			int32_t p = t->partitions[j].partition_index;
+			out->topics[i].partitions[j].partition_index = p;
+			if (!known || p < 0 || p >= known->n_partitions)
+				out->topics[i].partitions[j].error_code =
+					KERR_UNKNOWN_TOPIC_OR_PARTITION;
+			else if (is_read)
+				out->topics[i].partitions[j].error_code =
+					KERR_GROUP_SUBSCRIBED_TO_TOPIC;
+			else if (offsets_of_topic(&g->offsets, known, p) ||
+				 coord_change_is_held(g, t->name, p))
+				coord_change_remove(change, name, p);
+		}
+	}
+	coord_change_go(change, a, answer_delete);
+}
+
+static void answer_delete(struct coord_ask *a, enum kerr e)
+{
+	((struct offset_delete_response *)a->out)->error_code = (int16_t)e;
+	coord_answer(a, KERR_NONE);
+}

@@ -1,0 +1,225 @@
+/* txn_offsets.c - TxnOffsetCommit: offsets that come into force with their transaction, or never.
+ *
+ * The partition of the group takes part in the transaction like any other, so the first commit asks
+ * at the gate (txn_verify.h), and the transaction's marker decides (commits.c). */
+#include "broker/coord/group/offsets.h"
+
+#include "broker/coord/write.h"
+#include "broker/shard/serve/txn_verify.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
+#include "kafka/txn_offset_commit.h"
+
+#define KNOWS_ABORTABLE 4 /* version */
+#define ADDS_PARTITIONS 5
+#define KNOWS_EPOCHS 6
+#define HAS_TOPIC_IDS 6
+
+struct asked {
+	struct gate_waiter waiter;
+	struct coord_ask *ask;
+};
+
+static void passed(struct gate_waiter *, enum kerr);
+static void commit(struct coord *, struct coord_ask *);
+static enum kerr refuse(const struct coord *, const struct image_topic *, int version,
+			const struct txn_offset_commit_request_partition *);
+static void answer(struct coord_ask *, enum kerr);
+
+void coord_txn_commit(struct coord *c, struct coord_ask *a)
+{
+	const struct txn_offset_commit_request *in = a->in;
+	const struct producer_entry *e = producers_find(&c->p->producers, in->producer_id);
+	struct asked *asked;
+
+	if (e && e->txn_first_offset >= 0 && e->epoch == in->producer_epoch) {
+		commit(c, a);
+		return;
+	}
+	if (in->producer_id < 0 || (e && in->producer_epoch < e->epoch)) {
+		answer(a, KERR_INVALID_PRODUCER_EPOCH);
+		return;
+	}
+	asked = arena_must(a->arena, sizeof(*asked));
+	asked->ask = a;
+	asked->waiter = (struct gate_waiter){ .transactional_id = in->transactional_id,
+					      .epoch = in->producer_epoch,
+					      .adds = a->version >= ADDS_PARTITIONS,
+					      .pass = passed };
+	gate_wait(c->p, in->producer_id, &asked->waiter);
+}
+
+/* Another coordinator may be in charge by now. */
+static void passed(struct gate_waiter *w, enum kerr e)
+{
+	struct coord_ask *a = CONTAINER_OF(w, struct asked, waiter)->ask;
+	struct partition *p = partition_find(a->call.to, a->topic_id, a->partition);
+	struct coord *c = p ? p->tenant : NULL;
+
+	if (e == KERR_PRODUCER_FENCED)
+		e = KERR_INVALID_PRODUCER_EPOCH;
+	else if (e == KERR_TRANSACTION_ABORTABLE && a->version < KNOWS_ABORTABLE)
+		e = KERR_INVALID_TXN_STATE;
+	else if (e == KERR_NOT_COORDINATOR || e == KERR_CONCURRENT_TRANSACTIONS)
+		e = KERR_COORDINATOR_LOAD_IN_PROGRESS; /* that of the transaction */
+	else if (e == KERR_NOT_LEADER_OR_FOLLOWER || e == KERR_KAFKA_STORAGE_ERROR ||
+		 e == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+		e = KERR_NOT_COORDINATOR; /* the gate was closed */
+	if (e == KERR_NONE && (!c || c->state != COORD_READY))
+		e = KERR_NOT_COORDINATOR;
+	if (e == KERR_NONE)
+		commit(c, a);
+	else
+		answer(a, e);
+}
+
+static const struct image_topic *find_topic(const struct coord *c, const struct coord_ask *a,
+					    const struct txn_offset_commit_request_topic *t)
+{
+	return a->version >= HAS_TOPIC_IDS ? image_topic_by_id(c->p->shard->image, t->topic_id)
+					   : image_topic_named(c->p->shard->image, t->name);
+}
+
+/* Of a group of the new protocol; below version 6 clients know its errors by their old names. */
+static enum kerr may_commit_next(const struct coord *c, const struct coord_ask *a,
+				 const struct cgroup *next)
+{
+	const struct txn_offset_commit_request *in = a->in;
+	struct cgroup_place *v;
+	int32_t n = 0;
+	enum kerr e;
+
+	for (int32_t i = 0; i < in->n_topics; i++)
+		n += in->topics[i].n_partitions;
+	v = arena_must(a->arena, sizeof(*v) * (size_t)(n + 1));
+	n = 0;
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		const struct image_topic *t = find_topic(c, a, &in->topics[i]);
+		for (int32_t k = 0; t && k < in->topics[i].n_partitions; k++)
+			v[n++] = (struct cgroup_place){
+				t->id, in->topics[i].partitions[k].partition_index
+			};
+	}
+	e = cgroup_may_commit_to(next, in->member_id, in->generation_id, v, n);
+	return e == KERR_STALE_MEMBER_EPOCH && a->version < KNOWS_EPOCHS ? KERR_ILLEGAL_GENERATION
+									 : e;
+}
+
+static enum kerr may_commit(struct coord *c, const struct coord_ask *a)
+{
+	const struct txn_offset_commit_request *in = a->in;
+	struct coord_group *g = coord_group_visible(c, a->group);
+	struct group_event ev = { .kind = GROUP_EV_TXN_COMMIT,
+				  .member = { in->member_id, in->group_instance_id,
+					      in->generation_id } };
+
+	if (g && g->next && (in->generation_id >= 0 || in->member_id.n > 0))
+		return may_commit_next(c, a, g->next);
+	if (g && (in->generation_id >= 0 || in->member_id.n > 0))
+		return coord_group_step(g, &ev);
+	if (in->generation_id < 0)
+		return KERR_NONE;
+	return a->version >= KNOWS_EPOCHS ? KERR_GROUP_ID_NOT_FOUND : KERR_ILLEGAL_GENERATION;
+}
+
+static void fill(struct coord_ask *a, int32_t *n, size_t *texts)
+{
+	const struct txn_offset_commit_request *in = a->in;
+	struct txn_offset_commit_response *out = a->out;
+
+	out->topics = schema_new(&txn_offset_commit_response_topic_schema, a->arena, in->n_topics);
+	out->n_topics = in->n_topics;
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		const struct txn_offset_commit_request_topic *t = &in->topics[i];
+		struct txn_offset_commit_response_topic *to = &out->topics[i];
+		to->name = t->name;
+		to->topic_id = t->topic_id;
+		to->n_partitions = t->n_partitions;
+		to->partitions = schema_new(&txn_offset_commit_response_partition_schema, a->arena,
+					    t->n_partitions);
+		*n += t->n_partitions;
+		for (int32_t j = 0; j < t->n_partitions; j++) {
+			to->partitions[j].partition_index = t->partitions[j].partition_index;
+			*texts += t->partitions[j].committed_metadata.n;
+		}
+	}
+}
+
+static void commit(struct coord *c, struct coord_ask *a)
+{
+	const struct txn_offset_commit_request *in = a->in;
+	struct txn_offset_commit_response *out = a->out;
+	struct coord_change *change;
+	struct coord_batch aside;
+	size_t texts = 0;
+	int32_t n = 0;
+	enum kerr e;
+
+	if (coord_rekey_delays(c, a, ACCESS_TRANSACTION))
+		return;
+	e = may_commit(c, a);
+	fill(a, &n, &texts);
+	if (e != KERR_NONE) {
+		answer(a, e);
+		return;
+	}
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		const struct image_topic *known = find_topic(c, a, &in->topics[i]);
+
+		texts += known ? known->name.n : 0;
+	}
+	change = coord_change_new(coord_group_make(c, a->group), n, texts);
+	coord_batch_begin(c, &aside);
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		const struct txn_offset_commit_request_topic *t = &in->topics[i];
+		const struct image_topic *known = find_topic(c, a, t);
+		struct str name =
+			known ? coord_change_text(change, known->name) : (struct str){ 0 };
+		for (int32_t j = 0; j < t->n_partitions; j++) {
+			const struct txn_offset_commit_request_partition *p = &t->partitions[j];
+			e = refuse(c, known, a->version, p);
+			out->topics[i].partitions[j].error_code = (int16_t)e;
+			if (e != KERR_NONE)
+				continue;
+			coord_change_put(change, name, p->partition_index,
+					 &(struct offset_entry){
+						 .offset = p->committed_offset,
+						 .leader_epoch = p->committed_leader_epoch,
+						 .committed_ms = env_wall_ms(c->env),
+						 .expires_ms = -1,
+						 .topic_id = known->id,
+						 .metadata = str_null(p->committed_metadata)
+								     ? STR("")
+								     : p->committed_metadata });
+		}
+	}
+	coord_change_hold(change, &aside, in->producer_id, in->producer_epoch, a, answer);
+}
+
+static enum kerr refuse(const struct coord *c, const struct image_topic *t, int version,
+			const struct txn_offset_commit_request_partition *p)
+{
+	if (!t && version >= HAS_TOPIC_IDS)
+		return KERR_UNKNOWN_TOPIC_ID;
+	if (!t || p->partition_index < 0 || p->partition_index >= t->n_partitions)
+		return KERR_UNKNOWN_TOPIC_OR_PARTITION;
+	if (p->committed_metadata.n > (size_t)c->p->shard->broker->conf->offset_metadata_max)
+		return KERR_OFFSET_METADATA_TOO_LARGE;
+	return KERR_NONE;
+}
+
+/* One outcome for all that were written; the others have theirs. */
+static void answer(struct coord_ask *a, enum kerr e)
+{
+	struct txn_offset_commit_response *out = a->out;
+	size_t texts = 0;
+	int32_t n = 0;
+
+	if (out->n_topics == 0)
+		fill(a, &n, &texts);
+	for (int32_t i = 0; i < out->n_topics; i++)
+		for (int32_t j = 0; j < out->topics[i].n_partitions; j++)
+			if (out->topics[i].partitions[j].error_code == KERR_NONE)
+				out->topics[i].partitions[j].error_code = (int16_t)e;
+	coord_answer(a, KERR_NONE);
+}

@@ -1,0 +1,135 @@
+/* replication_factor.c - the coordinators' topic gets its replicas when the brokers are there.
+ *
+ * Whoever asks first makes it, perhaps while only one broker is up; it must not stay in one place.
+ * The coordinator of its first partition looks now and then, and asks for what is missing. */
+#include "broker/coord/coord_priv.h"
+
+#include "broker/shard/base/ctl.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
+#include "common/base/log.h"
+#include "common/meta/placer.h"
+
+#define LOOK_MS 5000
+#define ASK_MS 30000
+#define SEED 1 /* any; equal images make equal plans */
+
+struct asked {
+	struct ctl_call call;
+	struct arena arena;
+};
+
+static void on_timer(void *arg);
+static int32_t factor_wanted(const struct coord *);
+static struct placer_row *plan(struct arena *, const struct image *, const struct image_topic *,
+			       int32_t factor);
+static void ask(struct coord *, const struct image_topic *, int32_t factor);
+static void answered(struct ctl_call *);
+
+void coord_widen_start(struct coord *c)
+{
+	timer_init(&c->widen, on_timer, c);
+	if (c->p->number == 0)
+		timer_after_ms(c->env, &c->widen, LOOK_MS);
+}
+
+void coord_widen_stop(struct coord *c)
+{
+	timer_clear(c->env, &c->widen);
+}
+
+/* A move that is under way, whoever asked for it, is waited for. */
+static void on_timer(void *arg)
+{
+	struct coord *c = arg;
+	const struct image_topic *t = image_topic_by_id(c->p->shard->image, c->p->topic_id);
+	int32_t factor = factor_wanted(c);
+	bool is_short = false, is_moving = false;
+
+	for (int32_t i = 0; t && i < t->n_partitions; i++) {
+		is_short |= t->partitions[i].replicas.n < factor;
+		is_moving |= image_is_moving(&t->partitions[i]);
+	}
+	if (is_short && !is_moving)
+		ask(c, t, factor);
+	timer_after_ms(c->env, &c->widen, LOOK_MS);
+}
+
+static int32_t factor_wanted(const struct coord *c)
+{
+	const struct broker_conf *conf = c->p->shard->broker->conf;
+	const struct image *im = c->p->shard->image;
+	int32_t n = 0;
+
+	for (int32_t i = 0; i < im->n_brokers; i++)
+		n += !im->brokers[i]->is_fenced;
+	return i32_min(n, c->kind ? conf->txn_replicas : conf->offsets_replicas);
+}
+
+/* NULL: there are not enough brokers that take part. */
+static struct placer_row *plan(struct arena *a, const struct image *im, const struct image_topic *t,
+			       int32_t factor)
+{
+	struct placer_row *rows = arena_must(a, sizeof(*rows) * (size_t)t->n_partitions);
+
+	for (int32_t i = 0; i < t->n_partitions; i++) {
+		rows[i].replicas = t->partitions[i].replicas;
+		while (rows[i].replicas.n < factor)
+			rows[i].replicas.v[rows[i].replicas.n++] = PLACER_OPEN;
+	}
+	return placer_place(placer_new(a, im, SEED), rows, t->n_partitions, PLACER_FILL) ? rows
+											 : NULL;
+}
+
+static void ask(struct coord *c, const struct image_topic *t, int32_t factor)
+{
+	struct asked *x = mem_alloc(sizeof(*x));
+	Weir__ReassignPartitions *m;
+	struct placer_row *rows;
+
+	arena_init(&x->arena, (size_t)64 << 20);
+	if (!(rows = plan(&x->arena, c->p->shard->image, t, factor))) {
+		arena_fini(&x->arena);
+		mem_free(x);
+		return;
+	}
+	m = arena_must(&x->arena, sizeof(*m));
+	weir__reassign_partitions__init(m);
+	m->partitions = arena_must(&x->arena, sizeof(void *) * (size_t)t->n_partitions);
+	for (int32_t i = 0; i < t->n_partitions; i++) {
+		Weir__ReassignPartition *p = arena_must(&x->arena, sizeof(*p));
+		if (t->partitions[i].replicas.n >= factor)
+			continue;
+		weir__reassign_partition__init(p);
+		p->topic = (char *)(uintptr_t)arena_str(&x->arena, t->name).at;
+		p->partition = i;
+		p->replicas = arena_must(&x->arena, sizeof(*p->replicas));
+		weir__broker_ids__init(p->replicas);
+		p->replicas->n_id = (size_t)rows[i].replicas.n;
+		p->replicas->id = rows[i].replicas.v;
+		m->partitions[m->n_partitions++] = p;
+	}
+	x->call = (struct ctl_call){ .request = arena_must(&x->arena, sizeof(Weir__Request)),
+				     .timeout_ms = ASK_MS,
+				     .arena = &x->arena,
+				     .done = answered };
+	weir__request__init(x->call.request);
+	x->call.request->body_case = WEIR__REQUEST__BODY_REASSIGN_PARTITIONS;
+	x->call.request->reassign_partitions = m;
+	log_info("group", "more brokers are there: a coordinators' topic gets more replicas",
+		 F_STR("topic", t->name), F_I64("replicas", factor),
+		 F_I64("partitions", m->n_partitions));
+	ctl_ask(c->p->shard, &x->call);
+}
+
+/* What was refused is asked for again with the next look. */
+static void answered(struct ctl_call *call)
+{
+	struct asked *x = CONTAINER_OF(call, struct asked, call);
+
+	if (call->code != KERR_NONE)
+		log_warn("group", "a coordinators' topic keeps the replicas that it has for now",
+			 F_Z("error", kerr_name(call->code)), F_STR("message", call->message));
+	arena_fini(&x->arena);
+	mem_free(x);
+}

@@ -1,0 +1,105 @@
+/* txn_describe.c - DescribeTransactions, ListTransactions. */
+#include "broker/coord/txn/txns_priv.h"
+
+#include "broker/core/group/topic_pattern.h"
+#include "kafka/describe_transactions.h"
+#include "kafka/list_transactions.h"
+
+static void fill_topics(const struct txn *, struct arena *,
+			struct describe_transactions_response_transaction_state *);
+static bool is_wanted(const struct txn_search *, const struct coord_txn *, int64_t now_ms);
+
+void coord_txn_describe(struct coord *c, struct coord_ask *a)
+{
+	struct describe_transactions_response_transaction_state *out = a->out;
+	const struct coord_txn *t = strmap_find(&c->txns, a->group);
+
+	if (!t || t->core.now.producer_id < 0) {
+		out->error_code = KERR_TRANSACTIONAL_ID_NOT_FOUND;
+		coord_answer(a, KERR_NONE);
+		return;
+	}
+	out->transaction_state = str_of(txn_state_name(t->core.now.state));
+	out->transaction_timeout_ms = t->core.now.timeout_ms;
+	out->transaction_start_time_ms = t->core.now.started_ms;
+	out->producer_id = t->core.now.producer_id;
+	out->producer_epoch = t->core.now.epoch;
+	fill_topics(&t->core, a->arena, out);
+	coord_answer(a, KERR_NONE);
+}
+
+static void fill_topics(const struct txn *t, struct arena *a,
+			struct describe_transactions_response_transaction_state *out)
+{
+	struct describe_transactions_response_topic *to = NULL;
+	int32_t *numbers = arena_must(a, sizeof(*numbers) * (size_t)t->n);
+
+	out->topics = schema_new(&describe_transactions_response_topic_schema, a, t->n);
+	for (int32_t i = 0; i < t->n; i++) {
+		if (!to || !str_eq(to->topic, t->v[i].topic)) {
+			to = &out->topics[out->n_topics++];
+			to->topic = arena_str(a, t->v[i].topic);
+			to->partitions = numbers + i;
+		}
+		to->partitions[to->n_partitions++] = t->v[i].number;
+	}
+}
+
+static void list_one(struct coord_ask *a, const struct coord_txn *t, int64_t now_ms)
+{
+	struct list_transactions_response *out = a->out;
+
+	if (t->core.now.producer_id >= 0 && is_wanted(a->in, t, now_ms))
+		out->transaction_states[out->n_transaction_states++] =
+			(struct list_transactions_response_transaction_state){
+				.transactional_id = arena_str(a->arena, coord_txn_id(t)),
+				.producer_id = t->core.now.producer_id,
+				.transaction_state = str_of(txn_state_name(t->core.now.state)),
+			};
+}
+
+/* What is open is asked for again and again, and is little: the others are not looked at. */
+void coord_txn_list(struct coord *c, struct coord_ask *a)
+{
+	struct list_transactions_response *out = a->out;
+	const struct list_transactions_request *in = ((const struct txn_search *)a->in)->filters;
+	bool only_open = in->n_state_filters == 1 &&
+			 str_eq(in->state_filters[0], str_of(txn_state_name(TXN_ONGOING)));
+	int64_t now_ms = env_wall_ms(c->env);
+	int32_t n = only_open ? 0 : (int32_t)c->txns.n;
+	struct list_transactions_response_transaction_state *v;
+
+	LIST_FOR (w, &c->open_txns, struct txn_work, open)
+		n += only_open;
+	v = schema_new(&list_transactions_response_transaction_state_schema, a->arena,
+		       out->n_transaction_states + n);
+	if (out->n_transaction_states > 0)
+		memcpy(v, out->transaction_states, sizeof(*v) * (size_t)out->n_transaction_states);
+	out->transaction_states = v;
+	if (only_open) {
+		LIST_FOR (w, &c->open_txns, struct txn_work, open)
+			list_one(a, w->of, now_ms);
+	} else {
+		STRMAP_FOR (slot, &c->txns)
+			list_one(a, slot->value, now_ms);
+	}
+	coord_answer(a, KERR_NONE);
+}
+
+/* Duration: of transactions that are open for longer. */
+static bool is_wanted(const struct txn_search *search, const struct coord_txn *t, int64_t now_ms)
+{
+	const struct list_transactions_request *in = search->filters;
+	const struct txn_status *s = &t->core.now;
+	bool by_state = in->n_state_filters <= 0, by_id = in->n_producer_id_filters <= 0;
+
+	for (int32_t i = 0; i < in->n_state_filters; i++)
+		by_state |= str_eq(in->state_filters[i], str_of(txn_state_name(s->state)));
+	for (int32_t i = 0; i < in->n_producer_id_filters; i++)
+		by_id |= in->producer_id_filters[i] == s->producer_id;
+	if (in->duration_filter >= 0 &&
+	    (s->started_ms < 0 || now_ms - s->started_ms <= in->duration_filter))
+		return false;
+	return by_state && by_id &&
+	       (!search->pattern || topic_pattern_matches(search->pattern, coord_txn_id(t)));
+}

@@ -1,0 +1,496 @@
+/* txns.c - questions about transactional ids, one at a time for each id.
+ *
+ *   coord_txn_ask -> asks -> turn: decide -> write -> written -> answer, turn
+ *                                                     or, decided: markers -> ended -> write */
+#include "broker/coord/txn/txns_priv.h"
+
+#include "broker/shard/partition/discard.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
+#include "common/base/log.h"
+#include "common/base/mark.h"
+
+#define PATIENCE_MS 5000 /* of a question, while another one is worked on */
+#define IN_LINE_MS 50    /* an id that stands still for longer holds no others up */
+#define AGAIN_MS 100     /* a record that could not be written */
+#define LOOK_MS 1000     /* for transactions that are open for too long */
+#define EXPIRED_MAX 1000 /* at a look: their records go out in one batch */
+
+static struct txn_work *work_of(struct coord_txn *);
+static void rest(struct coord_txn *);
+static void turn(struct coord_txn *);
+static bool step(struct coord_txn *, struct coord_ask *, struct list *answered);
+static void refuse(struct coord_txn *, struct txn_answer *, struct coord_ask *);
+static struct txn_answer decide(const struct coord_txn *, const struct txn_question *);
+static void add_with_those_behind(struct coord_txn *, const struct txn_question *);
+static void write_next(struct coord_txn *, const struct txn_answer *, struct coord_ask *);
+static void written(struct coord_write *, enum kerr);
+static void take(struct coord_txn *, enum kerr);
+static void end(struct coord_txn *);
+static void late(struct coord_write *);
+static void go_on(void *arg);
+static void fill(struct txn_question *, const struct txn_answer *);
+static void answer_all(struct list *, enum kerr);
+static void out_of_patience(void *arg);
+static void on_look(void *arg);
+static void look_for_expired(struct coord *);
+
+/* ---- ids ------------------------------------------------------------------------------------- */
+
+struct coord_txn *coord_txn_make(struct coord *c, struct str id)
+{
+	struct coord_txn *t = strmap_find(&c->txns, id);
+
+	if (t)
+		return t;
+	t = mem_alloc(size_max(sizeof(*t), offsetof(struct coord_txn, text) + id.n));
+	memcpy(t->text, id.at, id.n);
+	t->text_n = (uint32_t)id.n;
+	t->at = c;
+	t->work = NULL;
+	txn_begin(&t->core);
+	strmap_put(&c->txns, coord_txn_id(t), t);
+	return t;
+}
+
+void coord_txn_forget(struct coord_txn *t)
+{
+	strmap_remove(&t->at->txns, coord_txn_id(t));
+	txn_fini(&t->core);
+	mem_free(t);
+}
+
+static struct txn_work *work_of(struct coord_txn *t)
+{
+	if (t->work)
+		return t->work;
+	t->work = mem_alloc(sizeof(*t->work));
+	*t->work = (struct txn_work){ .of = t };
+	list_init(&t->work->open);
+	list_init(&t->work->asks);
+	timer_init(&t->work->again, go_on, t);
+	return t->work;
+}
+
+static void rest(struct coord_txn *t)
+{
+	struct txn_work *w = t->work;
+
+	if (!w || w->is_writing || w->is_turning || w->ending || w->again.set ||
+	    !list_empty(&w->asks) || t->core.now.state == TXN_ONGOING)
+		return;
+	list_remove(&w->open);
+	mem_free(w);
+	t->work = NULL;
+	if (t->core.now.producer_id < 0)
+		coord_txn_forget(t); /* it has no record */
+}
+
+/* ---- questions ------------------------------------------------------------------------------- */
+
+void coord_txn_ask(struct coord *c, struct coord_ask *a)
+{
+	const struct txn_question *q = a->in;
+	struct coord_txn *t = coord_txn_make(c, a->group);
+	int64_t in_line_ms = work_of(t)->written_ms + IN_LINE_MS - env_mono_ms(c->env);
+
+	a->at = c;
+	timer_init(&a->patience, out_of_patience, a);
+	timer_after_ms(c->env, &a->patience, q->is_in_line ? i64_max(in_line_ms, 0) : PATIENCE_MS);
+	list_push_back(&work_of(t)->asks, &a->node);
+	turn(t);
+}
+
+/* Answers may bring the next question in here before they return: they leave at the end. */
+static void turn(struct coord_txn *t)
+{
+	struct txn_work *w = work_of(t);
+	struct list answered;
+	struct coord_ask *a;
+
+	if (w->is_turning)
+		return;
+	w->is_turning = true;
+	list_init(&answered);
+	while (!w->is_writing && !w->ending && !w->again.set &&
+	       (a = LIST_FIRST(&w->asks, struct coord_ask, node)) && step(t, a, &answered))
+		;
+	w->is_turning = false;
+	rest(t);
+	answer_all(&answered, KERR_NONE);
+}
+
+/* False: this question waits. */
+static bool step(struct coord_txn *t, struct coord_ask *a, struct list *answered)
+{
+	struct txn_question *q = a->out;
+	struct txn_answer d = decide(t, q);
+
+	if (d.verdict == TXN_LATER)
+		return false;
+	if (d.verdict == TXN_FENCE) {
+		log_info("txn", "an open transaction is aborted: its client has a successor",
+			 F_STR("id", coord_txn_id(t)),
+			 F_I64("producer_id", t->core.now.producer_id));
+		write_next(t, &d, NULL);
+		return false;
+	}
+	list_remove(&a->node);
+	timer_clear(t->at->env, &a->patience);
+	if (d.verdict == TXN_REFUSED) {
+		refuse(t, &d, a);
+		return false;
+	}
+	if (q->swaps_epochs) {
+		uint32_t before = t->group_epochs;
+
+		t->group_epochs = q->group_epochs;
+		q->group_epochs = before;
+		q->swaps_epochs = false;
+	}
+	if (d.verdict == TXN_WRITE) {
+		if (q->kind == TXN_ASK_ADD)
+			add_with_those_behind(t, q);
+		write_next(t, &d, a);
+		return false;
+	}
+	if (d.verdict == TXN_EARLY) {
+		log_info("txn", "a commit came before any record, and is to come again",
+			 F_STR("id", coord_txn_id(t)));
+		t->core.was_early = true;
+	}
+	fill(q, &d);
+	list_push_back(answered, &a->node);
+	return true;
+}
+
+/* Clients take a refusal for final.  Who was deposed and does not know it would refuse what its
+ * successor has begun: so it is told when the same state, written once more, is committed.  Of
+ * an id that it does not know that is a tombstone. */
+static void refuse(struct coord_txn *t, struct txn_answer *d, struct coord_ask *a)
+{
+	static const char *const wants[] = { [TXN_ASK_INIT] = "an epoch",
+					     [TXN_ASK_ADD] = "a partition",
+					     [TXN_ASK_VERIFY] = "to write",
+					     [TXN_ASK_END] = "an end" };
+	const struct txn_question *q = a->in;
+
+	log_info("txn", "a producer is refused", F_STR("id", coord_txn_id(t)),
+		 F_Z("wants", wants[q->kind]), F_Z("why", kerr_text(d->error)),
+		 F_I64("its_epoch", q->kind == TXN_ASK_INIT ? q->init.epoch : q->who.epoch),
+		 F_I64("epoch", t->core.now.epoch),
+		 F_Z("state", txn_state_name(t->core.now.state)));
+	t->work->buries = t->core.now.producer_id < 0;
+	d->next = t->core.now;
+	d->last_epoch = t->core.last_epoch;
+	write_next(t, d, a);
+}
+
+static bool has_all(const struct txn *t, const struct txn_question *q)
+{
+	for (int32_t i = 0; i < q->n; i++)
+		if (!txn_has(t, q->v[i].topic, q->v[i].number))
+			return false;
+	return true;
+}
+
+static struct txn_answer decide(const struct coord_txn *t, const struct txn_question *q)
+{
+	int64_t now_ms = env_wall_ms(t->at->env);
+
+	switch (q->kind) {
+	case TXN_ASK_INIT: return txn_init_producer(&t->core, &q->init, now_ms);
+	case TXN_ASK_ADD: return txn_add(&t->core, &q->who, has_all(&t->core, q), now_ms);
+	case TXN_ASK_VERIFY: return txn_verify(&t->core, &q->who, has_all(&t->core, q));
+	case TXN_ASK_END: return txn_end(&t->core, &q->who, q->commits, q->fresh_id, now_ms);
+	}
+	UNREACHABLE();
+}
+
+static void fill(struct txn_question *q, const struct txn_answer *d)
+{
+	q->needs_id = d->verdict == TXN_NEEDS_ID;
+	q->error = d->error;
+	q->producer_id = d->producer_id;
+	q->epoch = d->epoch;
+}
+
+static void answer_all(struct list *l, enum kerr e)
+{
+	struct coord_ask *a;
+
+	while ((a = LIST_FIRST(l, struct coord_ask, node))) {
+		list_remove(&a->node);
+		coord_answer(a, e);
+	}
+}
+
+/* What it waits for may take as long as a partition is without a leader. */
+static void out_of_patience(void *arg)
+{
+	struct coord_ask *a = arg;
+
+	MARK(txn_question_out_of_patience);
+	list_remove(&a->node);
+	rest(strmap_find(&a->at->txns, a->group));
+	((struct txn_question *)a->out)->error = KERR_CONCURRENT_TRANSACTIONS;
+	coord_answer(a, KERR_NONE);
+}
+
+/* ---- records --------------------------------------------------------------------------------- */
+
+/* Into the core at once, so that the record has them; nobody decides by it before the record is
+ * committed, and out again if it is not. */
+static void add(struct coord_txn *t, const struct txn_question *q)
+{
+	struct txn_work *w = t->work;
+
+	w->added = mem_grow(w->added, sizeof(w->added[0]) * (size_t)(w->n_added + q->n) + 1);
+	for (int32_t i = 0; i < q->n; i++) {
+		const struct txn_partition *p = txn_put(&t->core, q->v[i].topic, q->v[i].number);
+		if (p)
+			w->added[w->n_added++] = *p;
+	}
+}
+
+/* Each leader of a transaction's partitions asks for its own.  One record serves all that wait:
+ * they find theirs there when it is their turn. */
+static void add_with_those_behind(struct coord_txn *t, const struct txn_question *q)
+{
+	add(t, q);
+	LIST_FOR (a, &t->work->asks, struct coord_ask, node) {
+		const struct txn_question *next = a->in;
+
+		if (next->kind != TXN_ASK_ADD || next->who.producer_id != q->who.producer_id ||
+		    next->who.epoch != q->who.epoch || next->who.version != q->who.version)
+			break;
+		add(t, next);
+	}
+}
+
+static void write_next(struct coord_txn *t, const struct txn_answer *next, struct coord_ask *a)
+{
+	struct txn_work *w = work_of(t);
+
+	w->next = *next;
+	w->asking = a;
+	w->is_writing = true;
+	w->written_ms = env_mono_ms(t->at->env);
+	w->write = (struct coord_write){ .done = written, .late = late };
+	if (w->buries)
+		coord_txn_bury(t);
+	else
+		coord_txn_record(t, next);
+	coord_write(t->at, &w->write);
+}
+
+/* An error: the record is not in the log, or this coordinator is one no more. */
+static void written(struct coord_write *write, enum kerr e)
+{
+	struct txn_work *w = CONTAINER_OF(write, struct txn_work, write);
+	struct coord_txn *t = w->of;
+	struct coord_ask *a = w->asking;
+	bool is_gone = w->buries && e == KERR_NONE;
+
+	w->is_writing = w->buries = false;
+	w->asking = NULL;
+	if (a) {
+		fill(a->out, &w->next);
+		if (e != KERR_NONE)
+			((struct txn_question *)a->out)->error = e;
+	}
+	if (is_gone)
+		txn_begin(&t->core);
+	else
+		take(t, e);
+	if (t->at->state == COORD_READY && e != KERR_NONE)
+		timer_after_ms(t->at->env, &w->again, AGAIN_MS);
+	if (t->at->state == COORD_READY)
+		turn(t); /* it may be gone afterwards */
+	if (a)
+		coord_answer(a, KERR_NONE);
+}
+
+static void take(struct coord_txn *t, enum kerr e)
+{
+	struct txn_work *w = t->work;
+	bool was_ending = txn_is_ending(t->core.now.state);
+
+	for (int32_t i = 0; i < w->n_added && e != KERR_NONE; i++)
+		txn_drop(&t->core, w->added[i].topic, w->added[i].number);
+	mem_free(w->added);
+	w->added = NULL;
+	w->n_added = 0;
+	if (e == KERR_NONE)
+		txn_take(&t->core, &w->next.next, w->next.last_epoch);
+	list_remove(&w->open);
+	if (t->core.now.state == TXN_ONGOING)
+		list_push_back(&t->at->open_txns, &w->open);
+	if (t->at->state == COORD_READY && txn_is_ending(t->core.now.state) && !was_ending)
+		end(t);
+}
+
+/* It is decided: every partition is told. */
+static void end(struct coord_txn *t)
+{
+	(void)work_of(t);
+	coord_txn_end(t);
+}
+
+/* It may be committed yet; who asked hears that nobody knows, and asks again. */
+static void late(struct coord_write *write)
+{
+	struct txn_work *w = CONTAINER_OF(write, struct txn_work, write);
+	struct coord_ask *a = w->asking;
+
+	w->asking = NULL;
+	if (!a)
+		return;
+	((struct txn_question *)a->out)->error = KERR_COORDINATOR_NOT_AVAILABLE;
+	coord_answer(a, KERR_NONE);
+}
+
+/* After a record that could not be written. */
+static void go_on(void *arg)
+{
+	struct coord_txn *t = arg;
+
+	if (txn_is_ending(t->core.now.state) && !t->work->ending)
+		coord_txn_ended(t);
+	else
+		turn(t);
+}
+
+/* Where the next transaction waits, its first record goes along with the last of this one.  Should
+ * both be lost, another coordinator sends markers once more that end nothing. */
+void coord_txn_ended(struct coord_txn *t)
+{
+	const struct coord_ask *a = LIST_FIRST(&t->work->asks, struct coord_ask, node);
+	struct txn_answer next = txn_complete(&t->core, env_wall_ms(t->at->env));
+	struct counts *counts = &t->at->p->shard->counts;
+
+	metric_add(t->core.now.state == TXN_PREPARE_COMMIT ? &counts->txns_committed
+							   : &counts->txns_aborted,
+		   1);
+	if (!a || ((const struct txn_question *)a->in)->kind != TXN_ASK_ADD) {
+		write_next(t, &next, NULL);
+		return;
+	}
+	coord_txn_record(t, &next);
+	txn_take(&t->core, &next.next, next.last_epoch);
+	turn(t);
+	ASSERT(t->work->is_writing);
+}
+
+/* ---- with the leadership --------------------------------------------------------------------- */
+
+/* All that was read back is committed: what was decided is carried out. */
+static void settled(struct coord *c)
+{
+	struct coord_txn **v = mem_alloc(sizeof(*v) * (c->txns.n + 1));
+	uint32_t n = 0;
+
+	STRMAP_FOR (slot, &c->txns)
+		v[n++] = slot->value;
+	for (uint32_t i = 0; i < n; i++) {
+		if (v[i]->core.now.state == TXN_ONGOING)
+			list_push_back(&c->open_txns, &work_of(v[i])->open);
+		else if (txn_is_ending(v[i]->core.now.state))
+			end(v[i]);
+	}
+	mem_free(v);
+	timer_init(&c->expiry, on_look, c);
+	timer_after_ms(c->env, &c->expiry, LOOK_MS);
+	coord_widen_start(c);
+}
+
+/* Every write has been told by now. */
+static void stop(struct coord *c)
+{
+	struct strmap all = c->txns;
+	struct list asks;
+
+	list_init(&asks);
+	strmap_init(&c->txns, all.seed);
+	STRMAP_FOR (slot, &all) {
+		struct coord_txn *t = slot->value;
+		struct txn_work *w = t->work;
+		struct coord_ask *a;
+
+		while (w && (a = LIST_FIRST(&w->asks, struct coord_ask, node))) {
+			list_remove(&a->node);
+			timer_clear(c->env, &a->patience);
+			list_push_back(&asks, &a->node);
+		}
+		if (w) {
+			coord_txn_end_stop(t);
+			timer_clear(c->env, &w->again);
+			list_remove(&w->open);
+		}
+		mem_free(w);
+		txn_fini(&t->core);
+		mem_free(t);
+	}
+	strmap_fini(&all);
+	answer_all(&asks, KERR_NOT_COORDINATOR);
+}
+
+const struct coord_kind coord_txns = { .take = coord_txn_take, .settled = settled, .stop = stop };
+
+/* ---- now and then ---------------------------------------------------------------------------- */
+
+/* The time by which a transaction's timeout is judged.  How long this coordinator has seen it open
+ * holds by any clock: so a wrong one, here or at its start, neither aborts it early nor lets it
+ * block readers for good. */
+static int64_t time_for_timeout(struct coord *c, struct txn_work *w)
+{
+	int64_t started_ms = w->of->core.now.started_ms, at_least_ms;
+
+	if (w->seen_start_ms != started_ms) {
+		w->seen_start_ms = started_ms;
+		w->seen_ms = env_mono_ms(c->env);
+	}
+	at_least_ms = started_ms + (env_mono_ms(c->env) - w->seen_ms);
+	return discard_is_allowed(c->p, DISCARD_EXPIRED) ? i64_max(at_least_ms, env_wall_ms(c->env))
+							 : at_least_ms;
+}
+
+/* A client that died in the middle holds readers up for its timeout, and no longer. */
+static void on_look(void *arg)
+{
+	struct coord *c = arg;
+
+	LIST_FOR (w, &c->open_txns, struct txn_work, open) {
+		struct txn_answer d = txn_time_out(&w->of->core, time_for_timeout(c, w));
+		if (d.verdict != TXN_FENCE || w->is_writing)
+			continue;
+		log_warn("txn", "a transaction was open for longer than its timeout and is aborted",
+			 F_STR("id", coord_txn_id(w->of)),
+			 F_I64("timeout_ms", w->of->core.now.timeout_ms),
+			 F_I64("producer_id", w->of->core.now.producer_id));
+		metric_add(&c->p->shard->counts.txns_timed_out, 1);
+		write_next(w->of, &d, NULL);
+	}
+	if (env_mono_ms(c->env) >= c->next_expiry_ms && discard_is_allowed(c->p, DISCARD_EXPIRED))
+		look_for_expired(c);
+	timer_after_ms(c->env, &c->expiry, LOOK_MS);
+}
+
+static void look_for_expired(struct coord *c)
+{
+	int64_t before_ms = env_wall_ms(c->env) - c->p->shard->retention.v[RETENTION_TXN_ID_MS];
+	int n = 0;
+
+	c->next_expiry_ms = env_mono_ms(c->env) + c->p->shard->broker->conf->txn_id_check_ms;
+	STRMAP_FOR (slot, &c->txns) {
+		struct coord_txn *t = slot->value;
+		if (t->work || t->core.now.updated_ms > before_ms)
+			continue;
+		if (n++ == EXPIRED_MAX) {
+			c->next_expiry_ms = 0; /* the others with the next look */
+			return;
+		}
+		work_of(t)->buries = true;
+		write_next(t, &(struct txn_answer){ .next = t->core.now }, NULL);
+	}
+}

@@ -1,0 +1,206 @@
+/* verifier.c - a question finds its coordinator, here or on another broker; while there is none, or
+ * it moves, the question is asked again for PATIENCE_MS. */
+#include "broker/coord/txn/verifier.h"
+
+#include "broker/coord/txn/txns.h"
+#include "broker/shard/base/shard.h"
+#include "kafka/add_partitions_to_txn.h"
+
+#define ADD_PARTITIONS_TO_TXN 24
+#define VERSION 5
+#define PATIENCE_MS 3000
+#define AGAIN_MS 10
+#define ANSWER_BYTES_MAX ((size_t)1 << 20)
+
+struct asked { /* one question, until it is answered */
+	struct list node;
+	struct keeper *keeper;
+	struct gate_question *question;
+	struct txn_partition partition;
+	int64_t until_ms;
+	struct timer again;
+	/* on this broker */
+	struct coord_ask ask;
+	struct txn_question local;
+	/* on another */
+	struct remote_call call;
+	bool is_local;
+};
+struct keeper {
+	struct gatekeeper gate;
+	struct shard *shard;
+	struct lines *lines;
+	struct list asked;
+};
+
+static void ask(struct gatekeeper *, struct gate_question *);
+static void go(void *arg);
+static void go_local(struct asked *, const struct image_topic *, int32_t partition);
+static void local_back(struct coord_ask *);
+static void go_remote(struct asked *, int32_t broker);
+static void remote_back(struct remote_call *, enum err, struct reader *);
+static enum kerr read_answer(struct reader *);
+static void back(struct asked *, enum kerr);
+
+struct keeper *keeper_new(struct shard *s, struct lines *lines)
+{
+	struct keeper *k = mem_alloc(sizeof(*k));
+
+	*k = (struct keeper){ .gate = { .ask = ask }, .shard = s, .lines = lines };
+	list_init(&k->asked);
+	return k;
+}
+
+struct gatekeeper *keeper_gate(struct keeper *k)
+{
+	return &k->gate;
+}
+
+void keeper_free(struct keeper *k)
+{
+	struct asked *a;
+
+	while ((a = LIST_FIRST(&k->asked, struct asked, node))) {
+		a->until_ms = 0;
+		timer_clear(k->shard->env, &a->again);
+		back(a, KERR_NOT_COORDINATOR);
+	}
+	mem_free(k);
+}
+
+static void ask(struct gatekeeper *gate, struct gate_question *q)
+{
+	struct keeper *k = CONTAINER_OF(gate, struct keeper, gate);
+	struct asked *a = mem_alloc(sizeof(*a));
+
+	*a = (struct asked){ .keeper = k,
+			     .question = q,
+			     .partition = { q->topic, q->partition },
+			     .until_ms = env_mono_ms(k->shard->env) + PATIENCE_MS };
+	timer_init(&a->again, go, a);
+	list_push_back(&k->asked, &a->node);
+	go(a);
+}
+
+static void go(void *arg)
+{
+	struct asked *a = arg;
+	const struct shard *s = a->keeper->shard;
+	const struct image_topic *t = image_topic_named(s->image, TXN_TOPIC);
+	int32_t partition, leader = -1;
+
+	if (t) {
+		partition = coord_partition_of(a->question->transactional_id, t->n_partitions);
+		leader = image_partition(t, partition)->leader;
+	}
+	if (!t)
+		a->until_ms = 0; /* nobody has a transaction */
+	if (leader < 0)
+		back(a, KERR_COORDINATOR_NOT_AVAILABLE);
+	else if (leader == s->broker->conf->node_id)
+		go_local(a, t, partition);
+	else
+		go_remote(a, leader);
+}
+
+static void go_local(struct asked *a, const struct image_topic *t, int32_t partition)
+{
+	const struct gate_question *q = a->question;
+
+	a->is_local = true;
+	a->local = (struct txn_question){ .kind = q->adds ? TXN_ASK_ADD : TXN_ASK_VERIFY,
+					  .who = { .producer_id = q->producer_id,
+						   .epoch = q->producer_epoch,
+						   .version = q->adds ? 2 : 0 },
+					  .v = &a->partition,
+					  .n = 1 };
+	a->ask = (struct coord_ask){ .topic_id = t->id,
+				     .partition = partition,
+				     .work = coord_txn_ask,
+				     .group = q->transactional_id,
+				     .in = &a->local,
+				     .out = &a->local,
+				     .done = local_back };
+	coord_ask(&a->ask, a->keeper->shard,
+		  broker_shard(a->keeper->shard->broker, t->id, partition));
+}
+
+static void local_back(struct coord_ask *ask)
+{
+	struct asked *a = CONTAINER_OF(ask, struct asked, ask);
+
+	a->is_local = false;
+	back(a, ask->error != KERR_NONE ? ask->error : a->local.error);
+}
+
+static void go_remote(struct asked *a, int32_t broker)
+{
+	const struct gate_question *q = a->question;
+	struct add_partitions_to_txn_request_topic topic = { .name = q->topic,
+							     .partitions = &a->partition.number,
+							     .n_partitions = 1 };
+	struct add_partitions_to_txn_request_transaction txn = { .transactional_id =
+									 q->transactional_id,
+								 .producer_id = q->producer_id,
+								 .producer_epoch =
+									 q->producer_epoch,
+								 .verify_only = !q->adds,
+								 .topics = &topic,
+								 .n_topics = 1 };
+	struct add_partitions_to_txn_request in = { .transactions = &txn, .n_transactions = 1 };
+
+	a->call = (struct remote_call){
+		.done = remote_back,
+		.timeout_ms = i64_max(a->until_ms - env_mono_ms(a->keeper->shard->env), 1)
+	};
+	remote_ask(lines_to(a->keeper->lines, broker, LINE_OF_QUESTIONS), &a->call,
+		   ADD_PARTITIONS_TO_TXN, VERSION, &in);
+}
+
+static void remote_back(struct remote_call *call, enum err e, struct reader *r)
+{
+	back(CONTAINER_OF(call, struct asked, call), e ? KERR_NETWORK_EXCEPTION : read_answer(r));
+}
+
+static enum kerr read_answer(struct reader *r)
+{
+	struct add_partitions_to_txn_response *out;
+	enum kerr e = KERR_NETWORK_EXCEPTION;
+	struct arena a;
+
+	arena_init(&a, ANSWER_BYTES_MAX);
+	out = schema_new(&add_partitions_to_txn_response_schema, &a, 1);
+	if (schema_decode(&add_partitions_to_txn_response_schema, VERSION, r, &a, out)) {
+		/* not an answer */
+	} else if (out->error_code != KERR_NONE) {
+		e = (enum kerr)out->error_code;
+	} else if (out->n_results_by_transaction == 1 &&
+		   out->results_by_transaction->n_topic_results == 1 &&
+		   out->results_by_transaction->topic_results->n_results_by_partition == 1) {
+		e = (enum kerr)out->results_by_transaction->topic_results->results_by_partition
+			    ->partition_error_code;
+	}
+	arena_fini(&a);
+	return e;
+}
+
+/* The coordinator may be about to move, or to be there. */
+static bool may_come(enum kerr e)
+{
+	return e == KERR_COORDINATOR_NOT_AVAILABLE || e == KERR_NOT_COORDINATOR ||
+	       e == KERR_COORDINATOR_LOAD_IN_PROGRESS || e == KERR_NETWORK_EXCEPTION ||
+	       e == KERR_CONCURRENT_TRANSACTIONS;
+}
+
+static void back(struct asked *a, enum kerr e)
+{
+	struct gate_question *q = a->question;
+
+	if (may_come(e) && env_mono_ms(a->keeper->shard->env) + AGAIN_MS < a->until_ms) {
+		timer_after_ms(a->keeper->shard->env, &a->again, AGAIN_MS);
+		return;
+	}
+	list_remove(&a->node);
+	mem_free(a);
+	q->answered(q, e == KERR_NETWORK_EXCEPTION ? KERR_COORDINATOR_NOT_AVAILABLE : e);
+}

@@ -1,0 +1,109 @@
+#include "broker/core/authz/lockout.h"
+
+#include "common/base/text.h"
+
+#define PRINCIPAL_BYTES 1024
+
+/* An image's tables, or what they would be. */
+struct state {
+	struct users *users;
+	struct meta_rows *acls;
+};
+
+static bool may_alter(const struct authz_rules *rules, const struct state *s, struct str principal)
+{
+	struct authz_ask ask = { .principal = principal,
+				 .op = ACL_ALTER,
+				 .type = ACL_CLUSTER,
+				 .name = ACL_THE_CLUSTER };
+
+	return authz_judge(rules, s->acls, &ask).is_allowed;
+}
+
+static bool has_password_admin(const struct authz_rules *rules, const struct state *s)
+{
+	char principal[PRINCIPAL_BYTES];
+	struct text t;
+
+	for (int32_t i = 0; s->users && i < s->users->n; i++) {
+		text_init(&t, principal, sizeof(principal));
+		text_printf(&t, "User:");
+		text_str(&t, s->users->v[i]->name);
+		if (s->users->v[i]->name.n > 0 && may_alter(rules, s, (struct str){ t.at, t.n }))
+			return true;
+	}
+	return false;
+}
+
+static bool has_named_admin(const struct authz_rules *rules, const struct state *s)
+{
+	for (int32_t i = 0; i < meta_rows_n(s->acls); i++) {
+		const struct acl *a = acl_at(s->acls, i);
+
+		if (a->type == ACL_CLUSTER && a->permission == ACL_ALLOW &&
+		    may_alter(rules, s, a->principal))
+			return true;
+	}
+	return false;
+}
+
+static bool is_scram_user(const struct state *s, struct str principal)
+{
+	struct str type;
+
+	return str_cut(&principal, ':', &type) && !str_null(principal) &&
+	       users_has(s->users, principal);
+}
+
+/* The caller has just authenticated, perhaps with a certificate, a token or a password from the
+ * broker's file.  It can do so again unless the change removes its SCRAM credentials. */
+static bool caller_stays_admin(const struct authz_rules *rules, const struct state *now,
+			       const struct state *then, const struct who *caller)
+{
+	struct authz_ask ask = { caller->principal, caller->host, ACL_ALTER, ACL_CLUSTER,
+				 ACL_THE_CLUSTER };
+
+	if (is_scram_user(now, caller->principal) && !is_scram_user(then, caller->principal))
+		return false;
+	return authz_judge(rules, then->acls, &ask).is_allowed;
+}
+
+/* What is wrong with a change, the controller will say. */
+static void change_users(struct state *s, const Weir__AlterUsers *m)
+{
+	for (size_t i = 0; i < m->n_users; i++)
+		(void)!users_apply(&s->users, m->users[i]);
+}
+
+static void change_acls(struct state *s, const Weir__AlterAcls *m)
+{
+	for (size_t i = 0; i < m->n_remove; i++) {
+		struct acl filter = acl_filter_of(m->remove[i]);
+
+		for (int32_t k = meta_rows_n(s->acls) - 1; k >= 0; k--)
+			if (acl_matches(&filter, acl_at(s->acls, k)))
+				meta_rows_remove(&s->acls, k);
+	}
+	for (size_t i = 0; i < m->n_create; i++)
+		(void)!acls_apply(&s->acls, m->create[i]);
+}
+
+bool lockout_by(const struct authz_rules *rules, const struct image *image,
+		const struct who *caller, const Weir__Request *q)
+{
+	struct state now = { image->users, image->acls };
+	struct state then = { users_get(image->users), meta_rows_get(image->acls) };
+	bool (*has_admin)(const struct authz_rules *, const struct state *) =
+		has_password_admin(rules, &now) ? has_password_admin : has_named_admin;
+	bool locks_out;
+
+	if (q->body_case == WEIR__REQUEST__BODY_ALTER_USERS)
+		change_users(&then, q->alter_users);
+	else
+		change_acls(&then, q->alter_acls);
+	locks_out = has_admin(rules, &now) && !has_admin(rules, &then) &&
+		    !(caller && caller_stays_admin(rules, &now, &then, caller));
+	users_put(then.users);
+	meta_rows_put(then.acls);
+	return locks_out;
+}

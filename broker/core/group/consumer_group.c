@@ -1,0 +1,285 @@
+/* consumer_group.c - the members of a group of the new protocol, and the time that they have. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/core/group/consumer_priv.h"
+
+static void free_member(struct cgroup_member *);
+static void free_graves(struct list *);
+
+struct cgroup *cgroup_new(struct str id, uint64_t seed)
+{
+	struct cgroup *g = mem_alloc(sizeof(*g));
+
+	g->id = id;
+	g->epoch = 1;
+	g->wake_ms = INT64_MAX;
+	list_init(&g->members);
+	list_init(&g->patterns);
+	list_init(&g->changed);
+	list_init(&g->graves);
+	list_init(&g->buried);
+	strmap_init(&g->by_id, seed);
+	strmap_init(&g->by_instance, seed);
+	strmap_init(&g->topics_by_id, seed);
+	return g;
+}
+
+void cgroup_free(struct cgroup *g)
+{
+	LIST_FOR (m, &g->members, struct cgroup_member, node)
+		cgroup_remove(g, m);
+	free_graves(&g->graves);
+	free_graves(&g->buried);
+	for (int32_t i = 0; i < g->n_topics; i++) {
+		cgroup_set_text(&g->topics[i]->name, (struct str){ 0 });
+		mem_free(g->topics[i]->owner);
+		mem_free(g->topics[i]);
+	}
+	mem_free(g->topics);
+	strmap_fini(&g->by_id);
+	strmap_fini(&g->by_instance);
+	strmap_fini(&g->topics_by_id);
+	mem_free(g);
+}
+
+/* ---- texts ----------------------------------------------------------------------------------- */
+
+/* An empty text stays empty, and null null. */
+void cgroup_set_text(struct str *to, struct str from)
+{
+	char *at = NULL;
+
+	if (!str_null(from)) {
+		at = mem_alloc(from.n + 1);
+		memcpy(at, from.at, from.n);
+	}
+	mem_free((void *)(uintptr_t)to->at);
+	*to = (struct str){ at, from.n };
+}
+
+static int by_text(const void *a, const void *b)
+{
+	return str_cmp(*(const struct str *)a, *(const struct str *)b);
+}
+
+void cgroup_set_names(struct str **v, int32_t *n, const struct str *from, int32_t n_from)
+{
+	int32_t kept = 0;
+
+	cgroup_free_names(v, n);
+	*v = mem_alloc(sizeof(**v) * (size_t)i32_max(n_from, 1));
+	for (int32_t i = 0; i < n_from; i++)
+		cgroup_set_text(&(*v)[i], from[i]);
+	if (n_from > 1)
+		qsort(*v, (size_t)n_from, sizeof(**v), by_text);
+	for (int32_t i = 0; i < n_from; i++) {
+		if (kept > 0 && str_eq((*v)[kept - 1], (*v)[i]))
+			mem_free((void *)(uintptr_t)(*v)[i].at);
+		else
+			(*v)[kept++] = (*v)[i];
+	}
+	*n = kept;
+}
+
+bool cgroup_has_name(const struct str *v, int32_t n, struct str name)
+{
+	return n > 0 && bsearch(&name, v, (size_t)n, sizeof(*v), by_text) != NULL;
+}
+
+void cgroup_free_names(struct str **v, int32_t *n)
+{
+	for (int32_t i = 0; i < *n; i++)
+		mem_free((void *)(uintptr_t)(*v)[i].at);
+	mem_free(*v);
+	*v = NULL;
+	*n = 0;
+}
+
+/* ---- members --------------------------------------------------------------------------------- */
+
+struct cgroup_member *cgroup_add(struct cgroup *g, struct str id, struct str instance)
+{
+	struct cgroup_member *m = mem_alloc(sizeof(*m));
+
+	cgroup_set_text(&m->id, id);
+	cgroup_set_text(&m->instance, instance);
+	cgroup_set_text(&m->client_id, STR(""));
+	cgroup_set_text(&m->client_host, STR(""));
+	m->settled_epoch = -1;
+	m->revoke_ms = INT64_MAX;
+	list_init(&m->changed);
+	list_push_back(&g->members, &m->node);
+	strmap_put(&g->by_id, m->id, m);
+	if (!str_null(m->instance))
+		strmap_put(&g->by_instance, m->instance, m);
+	return m;
+}
+
+void cgroup_remove(struct cgroup *g, struct cgroup_member *m)
+{
+	cgroup_owe(g, m->id, false);
+	cgroup_disown(g, m, &m->assigned);
+	cgroup_disown(g, m, &m->revoking);
+	if (!str_null(m->pattern))
+		cgroup_pattern_unused(g, m->pattern);
+	list_remove(&m->node);
+	list_remove(&m->changed);
+	strmap_remove(&g->by_id, m->id);
+	if (!str_null(m->instance) && strmap_find(&g->by_instance, m->instance) == m)
+		strmap_remove(&g->by_instance, m->instance);
+	g->n_settled -= m->settled_epoch == g->target_epoch;
+	g->n_classic -= m->classic != NULL;
+	free_member(m);
+}
+
+static void free_member(struct cgroup_member *m)
+{
+	struct str *texts[] = { &m->id,          &m->instance, &m->rack,     &m->client_id,
+				&m->client_host, &m->pattern,  &m->assignor, &m->principal };
+
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+		cgroup_set_text(texts[i], (struct str){ 0 });
+	cgroup_free_names(&m->names, &m->n_names);
+	parts_free(&m->assigned);
+	parts_free(&m->revoking);
+	parts_free(&m->target);
+	cgroup_free_classic(m);
+	mem_free(m);
+}
+
+void cgroup_free_classic(struct cgroup_member *m)
+{
+	for (int32_t i = 0; m->classic && i < m->classic->n_protocols; i++) {
+		cgroup_set_text(&m->classic->protocols[i].name, (struct str){ 0 });
+		cgroup_set_text(&m->classic->protocols[i].metadata, (struct str){ 0 });
+	}
+	if (m->classic)
+		mem_free(m->classic->protocols);
+	mem_free(m->classic);
+	m->classic = NULL;
+}
+
+/* When the last one goes there is nothing left to share out. */
+void cgroup_fence(struct cgroup *g, struct cgroup_member *m, const char *cause)
+{
+	cgroup_next_epoch(g, cause, m);
+	cgroup_remove(g, m);
+	if (g->by_id.n > 0)
+		return;
+	g->target_epoch = g->epoch;
+	g->target_wall_ms = 0; /* until cgroup_note_empty */
+	g->changes |= CHANGED_TARGET_EPOCH;
+}
+
+/* The time is stored as that of the empty assignment.  Earlier releases left the time and the hash
+ * of the last real assignment there; such a group counts as empty from now. */
+void cgroup_note_empty(struct cgroup *g, const struct cgroup_now *now)
+{
+	if (g->by_id.n > 0 || cgroup_is_blank(g) || (g->target_wall_ms != 0 && g->hash == 0))
+		return;
+	g->target_wall_ms = now->wall_ms;
+	g->hash = 0;
+	g->changes |= CHANGED_EPOCH | CHANGED_TARGET_EPOCH;
+}
+
+/* Another process took the place of a static member. */
+void cgroup_rename(struct cgroup *g, struct cgroup_member *m, struct str id)
+{
+	if (str_eq(m->id, id))
+		return;
+	cgroup_owe(g, m->id, false);
+	strmap_remove(&g->by_id, m->id);
+	cgroup_set_text(&m->id, id);
+	strmap_put(&g->by_id, m->id, m);
+	cgroup_changed(g, m, CHANGED_ALL);
+}
+
+void cgroup_owe(struct cgroup *g, struct str id, bool is_pattern)
+{
+	struct cgroup_grave *x = mem_alloc(sizeof(*x) + id.n);
+
+	memcpy(x->text, id.at, id.n);
+	x->id = (struct str){ x->text, id.n };
+	x->is_pattern = is_pattern;
+	list_push_back(&g->graves, &x->node);
+}
+
+static void free_graves(struct list *l)
+{
+	LIST_FOR (x, l, struct cgroup_grave, node)
+		mem_free(x);
+	list_init(l);
+}
+
+void cgroup_changed(struct cgroup *g, struct cgroup_member *m, int changes)
+{
+	list_remove(&m->changed);
+	list_push_back(&g->changed, &m->changed);
+	m->changes |= (uint8_t)changes;
+}
+
+void cgroup_next_epoch(struct cgroup *g, const char *cause, const struct cgroup_member *who)
+{
+	g->epoch++;
+	g->changes |= CHANGED_EPOCH;
+	if (g->news.cause)
+		return;
+	g->news.cause = cause;
+	g->news.who[0] = 0;
+	if (who)
+		snprintf(g->news.who, sizeof(g->news.who), "%.*s at %.*s",
+			 (int)size_min(who->id.n, 80), who->id.at,
+			 (int)size_min(who->client_host.n, 40), who->client_host.at);
+}
+
+/* ---- time ------------------------------------------------------------------------------------ */
+
+void cgroup_wake_at(struct cgroup *g, int64_t ms)
+{
+	g->wake_ms = i64_min(g->wake_ms, ms);
+}
+
+void cgroup_touch(struct cgroup *g, struct cgroup_member *m, int64_t now_ms)
+{
+	m->deadline_ms = now_ms + m->session_ms;
+	m->is_lost = false;
+	cgroup_wake_at(g, m->deadline_ms);
+}
+
+/* Deadlines only move away between ticks, so the earliest is looked for here and nowhere else. */
+void cgroup_tick(struct cgroup *g, const struct cgroup_now *now)
+{
+	g->wake_ms = INT64_MAX;
+	LIST_FOR (m, &g->members, struct cgroup_member, node) {
+		if (m->deadline_ms <= now->ms)
+			cgroup_fence(g, m,
+				     m->is_lost ? "a member's connection closed, and it did not "
+						  "come back"
+						: "a member was silent for its session timeout");
+		else if (m->revoke_ms <= now->ms)
+			cgroup_fence(g, m, "a member did not let go of its partitions in time");
+		else
+			cgroup_wake_at(g, i64_min(m->deadline_ms, m->revoke_ms));
+	}
+}
+
+void cgroup_refresh(struct cgroup *g, const struct cgroup_now *now)
+{
+	cgroup_note_empty(g, now);
+	cgroup_look_at_topics(g, now);
+	cgroup_share_out(g, now);
+}
+
+/* A process that was killed says so by its connections: the kernel closes them.  Static members
+ * are expected back, and a new process needs its time. */
+void cgroup_lost(struct cgroup *g, struct str member, int64_t now_ms, int32_t grace_ms)
+{
+	struct cgroup_member *m = strmap_find(&g->by_id, member);
+
+	if (!m || m->classic || !str_null(m->instance) || m->deadline_ms <= now_ms + grace_ms)
+		return;
+	m->deadline_ms = now_ms + grace_ms;
+	m->is_lost = true;
+	cgroup_wake_at(g, m->deadline_ms);
+}

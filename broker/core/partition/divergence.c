@@ -1,0 +1,80 @@
+/* divergence.c - see divergence.h. */
+#include "broker/core/partition/divergence.h"
+
+#include "broker/core/partition/discard_rule.h"
+
+/* Such a replica has followed the leader since the last unclean election. */
+static bool is_eligible(const struct divergence_facts *f)
+{
+	return image_ids_has(&f->metadata->isr, f->replica->self) ||
+	       image_ids_has(&f->metadata->elr, f->replica->self);
+}
+
+static bool was_written_before(const struct divergence_facts *f, int64_t offset, int32_t epoch)
+{
+	return epoch > 0 && epoch_cache_at(f->epochs, offset) < epoch;
+}
+
+/* After an accepted loss the checkpoint may be that of records which were truncated since. */
+int64_t divergence_committed_end(const struct divergence_facts *f)
+{
+	int64_t before = i64_min(f->checkpointed_high_watermark, f->replica->log_end);
+
+	if (f->metadata->loss_epoch > 0 ||
+	    !was_written_before(f, before - 1, f->metadata->unverified_epoch))
+		return f->replica->high_watermark;
+	return i64_max(f->replica->high_watermark, before);
+}
+
+/* A high watermark may be stale.  After an unclean election of either kind the records above it may
+ * have been acknowledged too, so they do not count as uncommitted, and go to the trash. */
+unsigned divergence_evidence(const struct divergence_facts *f, int64_t offset)
+{
+	const struct image_partition *m = f->metadata;
+	int64_t from = i64_max(offset, f->replica->log_start);
+	int64_t committed = divergence_committed_end(f);
+
+	if (from >= f->replica->log_end)
+		return EVIDENCE_UNCOMMITTED;
+	if (from >= committed)
+		return was_written_before(f, from, i32_max(m->loss_epoch, m->unverified_epoch))
+			       ? EVIDENCE_UNCLEAN_ELECTION
+			       : EVIDENCE_UNCOMMITTED;
+	return was_written_before(f, committed - 1, m->loss_epoch) && !is_eligible(f)
+		       ? EVIDENCE_UNCLEAN_ELECTION
+		       : 0;
+}
+
+/* Logs with the same epoch at an offset are equal up to it, so nothing of the leader's is lost. */
+bool divergence_favours_follower(const struct divergence_facts *f, int64_t follower_end,
+				 int32_t follower_epoch)
+{
+	int64_t end = f->replica->log_end;
+	struct epoch_entry ours = epoch_cache_end_of(f->epochs, follower_epoch, end);
+
+	return follower_epoch < f->metadata->unverified_epoch &&
+	       follower_epoch >= f->metadata->loss_epoch && follower_end > end &&
+	       ours.epoch == follower_epoch && ours.start_offset == end;
+}
+
+/* A restored leader may not know the epoch of the follower's last records at all. */
+int32_t divergence_epoch_to_offer(const struct divergence_facts *f, int64_t offset)
+{
+	int32_t latest = epoch_cache_latest(f->epochs), shared;
+
+	if (offset <= f->replica->log_start || offset >= f->replica->log_end ||
+	    latest >= f->metadata->unverified_epoch)
+		return -1;
+	shared = epoch_cache_at(f->epochs, offset - 1);
+	return shared < latest ? shared : -1;
+}
+
+/* A follower that began with an empty log took the leader's value then, and has missed nothing
+ * until that value grows. */
+bool divergence_missed_tombstones(const struct divergence_facts *f, int64_t leaders, int64_t own)
+{
+	const struct replica *r = f->replica;
+
+	return r->log_start < r->log_end && leaders > r->log_end && leaders > own &&
+	       !is_eligible(f);
+}

@@ -1,0 +1,32 @@
+/* log_growth.h - what logs will take of a disk, if they go on as they do now.
+ *
+ * A log is told piece by piece: what it has, and for how long; what is written to it, and for how
+ * long that stays.  Logs are added up, and the sum says when it passes a bound.  Looks ahead for
+ * about five months.  Pure, plain data; zeroed is ready for use. */
+#pragma once
+#include "common/base/base.h"
+
+#define FORECAST_STEPS 48
+#define FORECAST_EVER INT64_MAX /* for ever, and as much as comes */
+
+struct forecast {
+	int64_t bytes[FORECAST_STEPS]; /* at each step's time */
+};
+
+void forecast_keep(struct forecast *, int64_t bytes, int64_t for_ms);
+void forecast_write(struct forecast *, int64_t hourly_bytes, int64_t for_ms);
+void forecast_cap(struct forecast *, int64_t bytes);
+void forecast_add(struct forecast *, const struct forecast *);
+/* When there is more than so much, in ms from now; -1: not within sight. */
+int64_t forecast_passes_ms(const struct forecast *, int64_t bytes);
+
+/* How fast something grows: the average of about the last hour, or since it is watched, but of no
+ * less than ten minutes. */
+struct growth {
+	int64_t seen_bytes, seen_ms, watched_ms; /* seen_ms 0: not yet */
+	int64_t hourly_bytes;
+};
+/* All that was ever written, which may begin at 0 again. */
+void growth_note(struct growth *, int64_t written_bytes, int64_t now_ms);
+/* What comes meanwhile does not count. */
+void growth_skip(struct growth *, int64_t written_bytes, int64_t now_ms);

@@ -1,0 +1,160 @@
+/* http_authn.c - see http_authn.h. */
+#include "broker/http/http_authn.h"
+
+#include "broker/authn/core/sasl_server.h"
+#include "common/base/log.h"
+#include "common/base/text.h"
+#include "common/env/address.h"
+
+#define CHECKING_MAX 8
+#define REFUSAL_MS 250 /* what it costs to be wrong */
+
+struct knock {
+	struct door *door;
+	struct visit *visit;
+	void (*then)(void *arg, struct visit *);
+	void *arg;
+	struct sign_in in;
+	uint8_t digest[HASH_SIZE_MAX];
+	bool is_right;
+	struct job job;
+	struct timer refusal;
+};
+
+static bool wants_to_know(const struct broker_conf *c)
+{
+	for (const struct broker_listener *l = c->listener; l < c->listener + c->n_listeners; l++)
+		if (l->sasl.is_on ||
+		    (address_has_tls(l->protocol) && l->tls.client_auth != TLS_AUTH_NONE))
+			return true;
+	return false;
+}
+
+bool door_is_open(const struct broker_conf *c)
+{
+	return !wants_to_know(c) && c->authorizer.n == 0;
+}
+
+/* Users who stand in the options: those of the first listener that has any. */
+static struct str plain_users(const struct broker_conf *c)
+{
+	for (const struct broker_listener *l = c->listener; l < c->listener + c->n_listeners; l++)
+		if (l->sasl.is_on && l->sasl.has[SASL_PLAIN] && l->sasl.by[SASL_PLAIN].jaas.n > 0)
+			return l->sasl.by[SASL_PLAIN].jaas;
+	return STR("");
+}
+
+static void challenge(struct visit *v)
+{
+	http_say(v->ask, 401, "Log in with the name and password of one of the cluster's users.");
+}
+
+static void let_in(struct knock *k)
+{
+	visit_is(k->visit, k->in.user);
+	k->then(k->arg, k->visit);
+}
+
+static void refuse_now(void *arg)
+{
+	struct knock *k = arg;
+
+	k->door->n_checking--;
+	challenge(k->visit);
+}
+
+static void forget(struct visit *v)
+{
+	timer_clear(v->ask->env, &((struct knock *)v->work)->refusal);
+}
+
+static void check(struct job *job)
+{
+	struct knock *k = CONTAINER_OF(job, struct knock, job);
+
+	k->is_right = sign_in_check(k->in.password, &k->in.keys);
+}
+
+static void checked(struct job *job)
+{
+	struct knock *k = CONTAINER_OF(job, struct knock, job);
+	struct visit *v = k->visit;
+	struct door *d = k->door;
+
+	if (k->is_right) {
+		memcpy(d->known[d->next++ % DOOR_KNOWN_MAX], k->digest, sizeof(d->known[0]));
+		d->n_checking--;
+		let_in(k);
+		return;
+	}
+	log_warn("http", "a login failed", F_STR("user", k->in.user),
+		 F_STR("address", v->q->caller->who.host),
+		 F_Z("why", k->in.why ? k->in.why : SCRAM_WRONG));
+	metric_add(&v->shard->counts.logins_failed, 1);
+	v->work = k;
+	v->end = forget;
+	timer_init(&k->refusal, refuse_now, k);
+	timer_after_ms(v->ask->env, &k->refusal, REFUSAL_MS);
+}
+
+static bool is_known(struct knock *k)
+{
+	struct str key = { (const char *)k->in.keys.stored, hash_size(k->in.keys.hash) };
+	bool is = false;
+
+	hmac_of(HASH_SHA256, key, k->in.password, k->digest);
+	for (int i = 0; i < DOOR_KNOWN_MAX; i++)
+		is |= same_secret(k->door->known[i], k->digest, sizeof(k->door->known[i]));
+	return is;
+}
+
+/* When too many are being checked, right passwords are turned away too: else that answer would
+ * let somebody guess without waiting. */
+static void take_password(struct knock *k)
+{
+	struct visit *v = k->visit;
+	struct str token = http_plain_token(&v->ask->mem, v->ask->request.authorization);
+	enum sign_in_next next;
+
+	if (k->door->n_checking >= CHECKING_MAX) {
+		http_say(v->ask, 429, "too many logins are being checked: ask again in a moment");
+		return;
+	}
+	k->in = (struct sign_in){ .mechanism = SASL_PLAIN,
+				  .jaas = plain_users(v->shard->broker->conf),
+				  .arena = &v->ask->mem };
+	next = str_null(token) ? SIGN_IN_REFUSED
+			       : sign_in_take(&k->in, v->q->image->users, token, STR(""));
+	if (next == SIGN_IN_DONE || (next == SIGN_IN_SLOW && is_known(k))) {
+		let_in(k);
+	} else if (next == SIGN_IN_SLOW) {
+		k->door->n_checking++;
+		k->job = (struct job){ .work = check, .done = checked };
+		env_submit(v->ask->env, &k->job);
+	} else {
+		challenge(v);
+	}
+}
+
+void door_enter(struct door *d, struct visit *v, void (*then)(void *arg, struct visit *), void *arg)
+{
+	const struct broker_conf *c = v->shard->broker->conf;
+	struct knock *k = VISIT_NEW(v, struct knock);
+	struct http_ask *a = v->ask;
+
+	*k = (struct knock){ .door = d, .visit = v, .then = then, .arg = arg };
+	/* As for its clients: where a listener has SASL, a certificate is no login. */
+	if (c->http_tls >= 0 && !c->listener[c->http_tls].sasl.is_on)
+		k->in.user = a->env->peers->tls->peer_name(a->conn);
+	if (!wants_to_know(c))
+		then(arg, v);
+	else if (!str_null(k->in.user))
+		let_in(k);
+	else if (c->http_tls < 0 && !a->is_local)
+		http_say(a, 403,
+			 "This needs a login, and no password is taken in the clear: set "
+			 "http.tls.listener.name, or ask at 127.0.0.1. For /metrics there is "
+			 "http.metrics.public.");
+	else
+		take_password(k);
+}

@@ -1,0 +1,248 @@
+/* messages.c - see messages.h.
+ *
+ *   begin -> ask_offset: start, end, perhaps a time -> ask_epochs or ask_records -> the answer */
+#include "broker/http/messages.h"
+
+#include "broker/http/records_json.h"
+#include "common/base/log.h"
+#include "kafka/apis.h"
+#include "kafka/list_offsets.h"
+#include "kafka/offset_for_leader_epoch.h"
+
+#define EPOCHS_MAX 100 /* the newest ones */
+#define COUNT_DEFAULT 20
+#define COUNT_MAX 200
+#define FETCH_BYTES (1 << 20)
+enum { OFFSETS_VERSION = 6, EPOCHS_VERSION = 4, FETCH_VERSION = 12 };
+enum { EARLIEST = -2, LATEST = -1, CONSUMER = -1 };
+enum { START, END, AT_TIME, OFFSETS };
+
+struct peek {
+	struct str topic;
+	int32_t number, leader, epoch;
+	bool is_of_records; /* which end where a transaction is still open */
+	int64_t times[OFFSETS], offsets[OFFSETS];
+	int n_times, n_offsets;
+	struct excerpt excerpt;
+};
+
+#define NEW(v, name, n) schema_new(&name##_schema, &(v)->ask->mem, n)
+
+static void ask_offset(struct visit *);
+
+/* code: the leader's, or KERR_NETWORK_EXCEPTION without its answer. */
+static void fail(struct visit *v, int32_t broker, int code)
+{
+	http_say(v->ask, 503, "Broker %d, its leader, cannot show it now: %s", broker,
+		 kerr_text(code));
+}
+
+static void put_range(struct jsonw *j, const struct peek *p)
+{
+	jsonw_object(j, NULL);
+	jsonw_i64(j, "start", p->offsets[START]);
+	jsonw_i64(j, "end", p->offsets[END]);
+}
+
+/* ---- epochs ---------------------------------------------------------------------------------- */
+
+/* An epoch begins where the one before it ends.  Before the log's start nothing is known. */
+static void told_epochs(struct visit *v, int32_t broker, const void *response)
+{
+	const struct offset_for_leader_epoch_response *out = response;
+	const struct peek *p = v->work;
+	struct writer w;
+	struct jsonw j = { .w = &w };
+
+	if (!out || out->n_topics != 1) {
+		fail(v, broker, KERR_NETWORK_EXCEPTION);
+		return;
+	}
+	writer_init(&w, v->ask->env->bufs, 1 << 12);
+	put_range(&j, p);
+	jsonw_array(&j, "epochs");
+	for (int32_t i = 0; i < out->topics->n_partitions; i++) {
+		const struct offset_for_leader_epoch_response_partition *e =
+			&out->topics->partitions[i];
+		bool is_first = i == p->epoch;
+
+		if (!is_first && (e->error_code != KERR_NONE || e->end_offset < 0 ||
+				  (p->offsets[START] > 0 && e->end_offset <= p->offsets[START])))
+			continue;
+		jsonw_object(&j, NULL);
+		jsonw_i64(&j, "epoch", p->epoch - i);
+		jsonw_i64(&j, "from", is_first ? 0 : e->end_offset);
+		jsonw_close(&j);
+	}
+	jsonw_close(&j);
+	jsonw_close(&j);
+	http_reply(v->ask, JSONW_TYPE, &w);
+}
+
+static void ask_epochs(struct visit *v, const struct peek *p)
+{
+	struct offset_for_leader_epoch_request *in = NEW(v, offset_for_leader_epoch_request, 1);
+	int32_t n = i32_min(p->epoch, EPOCHS_MAX - 1) + 1;
+
+	in->replica_id = CONSUMER;
+	in->n_topics = 1;
+	in->topics = NEW(v, offset_for_leader_epoch_request_topic, 1);
+	in->topics->topic = p->topic;
+	in->topics->n_partitions = n;
+	in->topics->partitions = NEW(v, offset_for_leader_epoch_request_partition, n);
+	for (int32_t i = 0; i < n; i++) {
+		in->topics->partitions[i].partition = p->number;
+		in->topics->partitions[i].leader_epoch = p->epoch - i - 1;
+	}
+	visit_ask_broker(v, &(struct visit_question){
+				    p->leader, API_OFFSET_FOR_LEADER_EPOCH, EPOCHS_VERSION, in,
+				    &offset_for_leader_epoch_response_schema, told_epochs });
+}
+
+/* ---- records --------------------------------------------------------------------------------- */
+
+static void fill_records(void *arg, struct writer *w)
+{
+	struct visit *v = arg;
+	struct peek *p = v->work;
+	struct jsonw j = { .w = w };
+
+	put_range(&j, p);
+	jsonw_i64(&j, "from", p->excerpt.from);
+	jsonw_array(&j, "messages");
+	excerpt_put(&j, &v->ask->mem, &p->excerpt);
+	jsonw_close(&j);
+	jsonw_i64(&j, "next", p->excerpt.from);
+	jsonw_close(&j);
+}
+
+static void told_records(struct visit *v, int32_t broker, const void *response)
+{
+	const struct fetch_response *out = response;
+	const struct fetch_response_partition *got =
+		out && out->n_responses == 1 && out->responses->n_partitions == 1
+			? out->responses->partitions
+			: NULL;
+	struct peek *p = v->work;
+
+	if (!got || got->error_code != KERR_NONE) {
+		fail(v, broker, got ? got->error_code : KERR_NETWORK_EXCEPTION);
+		return;
+	}
+	if (got->records.n > 0)
+		p->excerpt.batches =
+			arena_str(&v->ask->mem, (struct str){ (const char *)got->records.at,
+							      (size_t)got->records.n });
+	p->excerpt.aborted = got->aborted_transactions;
+	p->excerpt.n_aborted = got->n_aborted_transactions;
+	log_info("http", "messages are shown", F_STR("principal", v->q->caller->who.principal),
+		 F_STR("address", v->q->caller->who.host), F_STR("topic", p->topic),
+		 F_I64("partition", p->number), F_I64("offset", p->excerpt.from));
+	http_reply_long(v->ask, JSONW_TYPE, fill_records, v);
+}
+
+static void ask_records(struct visit *v, struct peek *p)
+{
+	struct fetch_request *in = NEW(v, fetch_request, 1);
+	struct str query = v->ask->request.query;
+	int64_t count = i64_min(i64_max(http_number(query, "count", COUNT_DEFAULT), 1), COUNT_MAX);
+	int64_t end = p->offsets[END], from = http_number(query, "offset", end - count);
+
+	if (p->n_offsets > AT_TIME)
+		from = p->offsets[AT_TIME] < 0 ? end : p->offsets[AT_TIME];
+	p->excerpt.from = i64_max(i64_min(from, end), p->offsets[START]);
+	p->excerpt.count = count;
+	in->isolation_level = 1;
+	in->rack_id = STR("");
+	in->n_topics = 1;
+	in->topics = NEW(v, fetch_request_topic, 1);
+	in->topics->topic = p->topic;
+	in->topics->n_partitions = 1;
+	in->topics->partitions = NEW(v, fetch_request_partition, 1);
+	in->topics->partitions->partition = p->number;
+	in->topics->partitions->fetch_offset = p->excerpt.from;
+	in->topics->partitions->partition_max_bytes = FETCH_BYTES;
+	visit_ask_broker(v, &(struct visit_question){ p->leader, API_FETCH, FETCH_VERSION, in,
+						      &fetch_response_schema, told_records });
+}
+
+/* ---- offsets --------------------------------------------------------------------------------- */
+
+static void told_offset(struct visit *v, int32_t broker, const void *response)
+{
+	const struct list_offsets_response *out = response;
+	const struct list_offsets_response_partition *got =
+		out && out->n_topics == 1 && out->topics->n_partitions == 1
+			? out->topics->partitions
+			: NULL;
+	struct peek *p = v->work;
+
+	if (!got || got->error_code != KERR_NONE) {
+		fail(v, broker, got ? got->error_code : KERR_NETWORK_EXCEPTION);
+		return;
+	}
+	p->offsets[p->n_offsets++] = got->offset;
+	if (p->n_offsets < p->n_times)
+		ask_offset(v);
+	else if (p->is_of_records)
+		ask_records(v, p);
+	else
+		ask_epochs(v, p);
+}
+
+static void ask_offset(struct visit *v)
+{
+	struct list_offsets_request *in = NEW(v, list_offsets_request, 1);
+	const struct peek *p = v->work;
+
+	in->replica_id = CONSUMER;
+	in->isolation_level = p->is_of_records;
+	in->n_topics = 1;
+	in->topics = NEW(v, list_offsets_request_topic, 1);
+	in->topics->name = p->topic;
+	in->topics->n_partitions = 1;
+	in->topics->partitions = NEW(v, list_offsets_request_partition, 1);
+	in->topics->partitions->partition_index = p->number;
+	in->topics->partitions->timestamp = p->times[p->n_offsets];
+	visit_ask_broker(v,
+			 &(struct visit_question){ p->leader, API_LIST_OFFSETS, OFFSETS_VERSION, in,
+						   &list_offsets_response_schema, told_offset });
+}
+
+static void begin(struct visit *v, bool is_of_records)
+{
+	static const char *const numbers[] = { "count", "offset", "time_ms", NULL };
+	int64_t time_ms = http_number(v->ask->request.query, "time_ms", -1);
+	struct peek *p = v->work = VISIT_NEW(v, struct peek);
+	int32_t n;
+	const struct image_topic *t =
+		visit_partition(v, is_of_records ? ACL_READ : ACL_DESCRIBE, &n);
+
+	if (!t || http_refuses_numbers(v->ask, numbers))
+		return;
+	*p = (struct peek){ .topic = t->name,
+			    .number = n,
+			    .leader = t->partitions[n].leader,
+			    .epoch = t->partitions[n].leader_epoch,
+			    .is_of_records = is_of_records,
+			    .times = { EARLIEST, LATEST, time_ms },
+			    .n_times = time_ms < 0 ? AT_TIME : OFFSETS };
+	if (p->leader < 0)
+		http_say(v->ask, 503, "The partition has no leader: weir topics find --offline");
+	else
+		ask_offset(v);
+}
+
+void peek_epochs(struct visit *v)
+{
+	begin(v, false);
+}
+
+void peek_messages(struct visit *v)
+{
+	if (v->shard->broker->conf->http_messages)
+		begin(v, true);
+	else
+		http_say(v->ask, 403,
+			 "This broker shows no messages: http.messages.enable is false.");
+}

@@ -1,0 +1,146 @@
+/* records_json.c - see records_json.h. */
+#include "broker/http/records_json.h"
+
+#include "common/crypto/crypto.h"
+#include "common/wire/batch.h"
+#include "common/wire/codec.h"
+
+#define PAGE_BYTES (1u << 20)
+#define VALUE_BYTES ((size_t)16 << 10)
+#define KEY_BYTES ((size_t)1 << 10) /* and of a header's parts */
+#define HEADERS_MAX 32
+#define PLAIN_BYTES_MAX ((size_t)32 << 20) /* of a batch, decompressed; and enough for one page */
+
+struct reading {
+	struct jsonw *j;
+	struct arena *mem;
+	struct excerpt *x;
+	struct codec_state *codecs;
+	struct codec_buf plain;
+	size_t plain_bytes;
+};
+
+static bool has_room(const struct reading *r)
+{
+	return r->x->count > 0 && writer_at(r->j->w) < PAGE_BYTES;
+}
+
+static void put_bytes(struct reading *r, const char *key, struct str s, size_t max)
+{
+	if (str_null(s)) {
+		jsonw_str(r->j, key, s);
+		return;
+	}
+	jsonw_object(r->j, key);
+	jsonw_i64(r->j, "bytes", (int64_t)s.n);
+	jsonw_str(r->j, "base64", base64_of(r->mem, (struct str){ s.at, size_min(s.n, max) }));
+	jsonw_close(r->j);
+}
+
+static void put_record(struct reading *r, const struct record *one, bool is_aborted)
+{
+	struct header_walk headers;
+	struct str key, value;
+
+	jsonw_object(r->j, NULL);
+	jsonw_i64(r->j, "offset", one->offset);
+	jsonw_i64(r->j, "time_ms", one->timestamp_ms);
+	jsonw_bool(r->j, "aborted", is_aborted);
+	put_bytes(r, "key", one->key, KEY_BYTES);
+	put_bytes(r, "value", one->value, VALUE_BYTES);
+	jsonw_array(r->j, "headers");
+	header_walk_init(&headers, one);
+	for (int i = 0; i < HEADERS_MAX && header_walk_next(&headers, &key, &value); i++) {
+		jsonw_object(r->j, NULL);
+		put_bytes(r, "key", key, KEY_BYTES);
+		put_bytes(r, "value", value, KEY_BYTES);
+		jsonw_close(r->j);
+	}
+	jsonw_close(r->j);
+	jsonw_close(r->j);
+	r->x->count--;
+}
+
+static void put_unread(struct reading *r, const struct batch *b, enum err e)
+{
+	jsonw_object(r->j, NULL);
+	jsonw_i64(r->j, "offset", i64_max(b->base_offset, r->x->from));
+	jsonw_i64(r->j, "time_ms", b->max_timestamp_ms);
+	jsonw_str(r->j, "error",
+		  e == ERR_LIMIT ? STR("this batch is too large to be shown: use a consumer")
+				 : STR("this batch cannot be read"));
+	jsonw_close(r->j);
+	r->x->count--;
+}
+
+/* As a consumer does it: from a transaction's first offset to its producer's next marker. */
+static bool is_aborted(struct excerpt *x, const struct batch *b)
+{
+	for (int32_t i = 0; (b->attributes & BATCH_TRANSACTIONAL) && i < x->n_aborted; i++) {
+		if (x->aborted[i].producer_id != b->producer_id ||
+		    x->aborted[i].first_offset > batch_last_offset(b))
+			continue;
+		if (b->attributes & BATCH_CONTROL)
+			x->aborted[i] = x->aborted[--x->n_aborted];
+		return true;
+	}
+	return false;
+}
+
+/* False: the page is full before the batch's end. */
+static bool put_batch(struct reading *r, const struct batch *b, bool aborted)
+{
+	struct str body = { (const char *)b->at + BATCH_HEADER_BYTES,
+			    (size_t)b->size - BATCH_HEADER_BYTES };
+	int codec = b->attributes & BATCH_CODEC_MASK;
+	struct record_walk walk;
+	struct record one;
+
+	if (codec != CODEC_NONE) {
+		enum err e = codec_decompress(r->codecs, codec, body, &r->plain);
+
+		r->plain_bytes += e ? PLAIN_BYTES_MAX : r->plain.n;
+		if (e || r->plain.n == 0) {
+			put_unread(r, b, e);
+			return true;
+		}
+		body = (struct str){ (const char *)r->plain.at, r->plain.n };
+	}
+	record_walk_init(&walk, b, (const uint8_t *)body.at, body.n);
+	while (record_walk_next(&walk, &one)) {
+		if (one.offset < r->x->from)
+			continue;
+		r->x->from = one.offset;
+		if (!has_room(r))
+			return false;
+		if (b->attributes & BATCH_LOG_APPEND_TIME)
+			one.timestamp_ms = b->max_timestamp_ms;
+		put_record(r, &one, aborted);
+	}
+	if (walk.bad)
+		put_unread(r, b, ERR_CORRUPT);
+	return true;
+}
+
+void excerpt_put(struct jsonw *j, struct arena *mem, struct excerpt *x)
+{
+	struct reading r = { .j = j, .mem = mem, .x = x, .codecs = codec_state_new() };
+	const uint8_t *at = (const uint8_t *)x->batches.at;
+	int64_t left = (int64_t)x->batches.n;
+	struct batch b;
+
+	codec_buf_init(&r.plain, PLAIN_BYTES_MAX);
+	while (has_room(&r) && r.plain_bytes < PLAIN_BYTES_MAX &&
+	       batch_view(&b, at, left) == BATCH_OK && b.size <= left) {
+		bool aborted = is_aborted(x, &b);
+
+		if (!(b.attributes & BATCH_CONTROL) && b.n_records > 0 &&
+		    !put_batch(&r, &b, aborted))
+			break;
+		x->from = i64_max(x->from, batch_last_offset(&b) + 1);
+		at += b.size;
+		left -= b.size;
+	}
+	codec_buf_fini(&r.plain);
+	codec_state_free(r.codecs);
+}

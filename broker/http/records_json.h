@@ -1,0 +1,16 @@
+/* records_json.h - records out of a fetch, as JSON: a look, not a copy.  Keys, values and headers are in
+ * base64, and cut where they are long.  Pure. */
+#pragma once
+#include "common/base/arena.h"
+#include "common/web/jsonw.h"
+#include "kafka/fetch.h"
+
+struct excerpt {
+	struct str batches; /* the last one may be cut */
+	struct fetch_response_aborted_transaction *aborted; /* used up */
+	int32_t n_aborted;
+	int64_t from;  /* the first offset that is wanted; afterwards the next one */
+	int64_t count; /* at most so many */
+};
+/* Items of an array, about 1 MB at most. */
+void excerpt_put(struct jsonw *, struct arena *, struct excerpt *);

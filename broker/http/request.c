@@ -1,0 +1,190 @@
+/* request.c - see request.h. */
+#include "broker/http/request.h"
+
+#include "broker/api/forward.h"
+#include "broker/client/authz.h"
+#include "broker/peer/peer_client.h"
+#include "kafka/apis.h"
+
+#define LOOK_MS 2000
+#define CHANGE_MS 20000
+#define BROKER_MS 3000
+#define AT_ONCE_MAX 10000 /* partitions */
+#define TOPIC_WEIGHT 50   /* its samples take as long as so many partitions */
+
+struct line {
+	struct list node;
+	struct visit *visit;
+	struct remote *remote;
+	struct remote_call call;
+	struct visit_question question;
+};
+
+static void release(struct http_ask *a)
+{
+	struct visit *v = a->work;
+
+	if (v->end)
+		v->end(v);
+	LIST_FOR (l, &v->lines, struct line, node)
+		remote_free(l->remote);
+	req_done(v->q);
+}
+
+struct visit *visit_new(struct http_ask *a, struct shard *s)
+{
+	static const struct kafka_api http = { .name = "HTTP" }; /* for the log */
+	struct visit *v = arena_must(&a->mem, sizeof(*v));
+
+	*v = (struct visit){ .ask = a, .shard = s, .q = req_own(s, NULL) };
+	list_init(&v->lines);
+	caller_put(v->q->caller);
+	v->q->caller = caller_from(a->env, a->conn, (struct str){ 0 });
+	v->q->wire = &http;
+	v->q->head.client_id = STR("console");
+	a->work = v;
+	a->release = release;
+	return v;
+}
+
+void visit_is(struct visit *v, struct str user)
+{
+	struct caller *was = v->q->caller;
+	struct str principal = arena_printf(&v->ask->mem, "User:%.*s", (int)user.n, user.at);
+
+	v->q->caller = caller_new((struct who){ principal, was->who.host });
+	v->is_known = true;
+	caller_put(was);
+}
+
+bool visit_may(struct visit *v, enum acl_op op, enum acl_type type, struct str name)
+{
+	struct who who = v->q->caller->who;
+	struct authz_ask ask = { who.principal, who.host, op, type, name };
+
+	if (may(v->q, op, type, name))
+		return true;
+	http_say(v->ask, 403, "%s An administrator can allow it: %s",
+		 rights_refusal(v->q, op, type, name).message.at,
+		 rights_way_out(&v->ask->mem, &ask).at);
+	return false;
+}
+
+/* His right comes first: whether there is such a topic is not for everybody to know. */
+const struct image_topic *visit_partition(struct visit *v, enum acl_op op, int32_t *number)
+{
+	struct http_ask *a = v->ask;
+	struct str name = http_text(&a->mem, a->request.query, "topic");
+	int64_t n = http_number(a->request.query, "partition", -1);
+	const struct image_topic *t;
+
+	if (name.n == 0 || n < 0) {
+		http_say(a, 400, "say which partition: ?topic=NAME&partition=NUMBER");
+		return NULL;
+	}
+	if (!visit_may(v, op, ACL_TOPIC, name))
+		return NULL;
+	t = image_topic_named(v->q->image, name);
+	if (!t || n >= t->n_partitions) {
+		http_say(a, 404, "there is no such partition: /v1/partitions has all");
+		return NULL;
+	}
+	*number = (int32_t)n;
+	return t;
+}
+
+void visit_reply(struct visit *v, const char *type, void (*fill)(void *arg, struct writer *),
+		 void *arg)
+{
+	const struct image *im = v->q->image;
+	struct writer w;
+	int64_t n = 0;
+
+	for (int32_t i = 0; im && i < im->n_topics && n <= AT_ONCE_MAX; i++)
+		n += TOPIC_WEIGHT + im->topics[i]->n_partitions;
+	if (n > AT_ONCE_MAX) {
+		http_reply_long(v->ask, type, fill, arg);
+		return;
+	}
+	writer_init(&w, v->ask->env->bufs, 1 << 16);
+	fill(arg, &w);
+	http_reply(v->ask, type, &w);
+}
+
+/* ---- the controller -------------------------------------------------------------------------- */
+
+static void on_decided(struct ctl_call *call)
+{
+	struct visit *v = call->arg;
+
+	req_new_image(v->q);
+	v->decided(v, call);
+}
+
+void visit_ask_controller(struct visit *v, const Weir__Request *request, bool is_look,
+			  void (*decided)(struct visit *, const struct ctl_call *))
+{
+	Weir__Request *m = VISIT_NEW(v, Weir__Request);
+
+	*m = *request;
+	m->caller = is_look ? NULL : forward_caller(v->q);
+	v->decided = decided;
+	v->question = (struct ctl_call){ .request = m,
+					 .timeout_ms = is_look ? LOOK_MS : CHANGE_MS,
+					 .is_look = is_look,
+					 .arena = &v->ask->mem,
+					 .done = on_decided,
+					 .arg = v };
+	ctl_ask(v->shard, &v->question);
+}
+
+/* ---- brokers --------------------------------------------------------------------------------- */
+
+static bool find(void *arg, struct peer_addr *at)
+{
+	const struct line *l = arg;
+
+	return broker_addr(l->visit->shard->broker, l->visit->q->image, l->question.broker, at);
+}
+
+static void on_answered(struct remote_call *call, enum err e, struct reader *answer)
+{
+	struct line *l = CONTAINER_OF(call, struct line, call);
+	const struct visit_question *x = &l->question;
+	struct arena *mem = &l->visit->ask->mem;
+	void *out = schema_new(x->response, mem, 1);
+
+	if (e || schema_decode(x->response, x->version, answer, mem, out))
+		out = NULL;
+	x->answered(l->visit, x->broker, out);
+}
+
+static struct line *line_to(struct visit *v, int32_t broker)
+{
+	struct remote_conf conf = { .broker = broker,
+				    .area = "http",
+				    .name = STR("console"),
+				    .patience_ms = BROKER_MS,
+				    .find = find };
+	struct line *l;
+
+	LIST_FOR (have, &v->lines, struct line, node)
+		if (have->question.broker == broker)
+			return have;
+	l = VISIT_NEW(v, struct line);
+	l->visit = v;
+	l->remote = remote_new(v->ask->env, &conf, l);
+	list_push_back(&v->lines, &l->node);
+	return l;
+}
+
+void visit_ask_broker(struct visit *v, const struct visit_question *x)
+{
+	struct line *l = line_to(v, x->broker);
+
+	l->question = *x;
+	l->call = (struct remote_call){ .done = on_answered,
+					.timeout_ms = BROKER_MS,
+					.who = v->q->caller->who };
+	remote_ask(l->remote, &l->call, x->key, x->version, x->in);
+}

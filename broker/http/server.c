@@ -1,0 +1,310 @@
+/* server.c - paths, who may ask for them, and who answers.
+ *
+ *   asked -> probes and the console's script and style: everybody's
+ *         -> door_enter -> entered: the route's conditions -> its answer
+ *
+ *   /livez            asks one shard after the other (ask_next); answered when all were there
+ *   /metrics          shard 0 has the groups' lag (find_groups), the rest is read here
+ *   /metrics/detail   the same, and every shard is asked for its partitions */
+#include "broker/http/server.h"
+
+#include "broker/client/client.h"
+#include "broker/http/actions.h"
+#include "broker/http/cluster.h"
+#include "broker/http/metrics_detail.h"
+#include "broker/http/http_authn.h"
+#include "broker/http/groups.h"
+#include "broker/http/metrics.h"
+#include "broker/http/messages.h"
+#include "common/base/text.h"
+#include "common/web/console.h"
+#include "common/web/process.h"
+#include "common/web/prom.h"
+
+struct site {
+	struct broker *broker;
+	struct http *port;
+	struct groups *groups;
+	int64_t started_ms;
+	_Atomic bool has_caught_up; /* since it was last seen out of service */
+	struct door doors[BROKER_SHARDS_MAX];
+	struct loop_watch watches[BROKER_SHARDS_MAX];
+};
+
+static void asked(void *site, struct http_ask *);
+
+enum err site_start(struct broker *b, struct site **out, char *why, size_t cap)
+{
+	struct site *s = mem_alloc(sizeof(*s));
+	struct env *env = b->shards[0]->env;
+	enum err e;
+
+	s->broker = b;
+	s->started_ms = env_wall_ms(env);
+	*out = NULL;
+	e = http_open(env, b->n_shards, &b->conf->http, "http.listener", asked, s, &s->port, why,
+		      cap);
+	if (!s->port) {
+		mem_free(s);
+		return e;
+	}
+	if (b->conf->http_tls >= 0)
+		http_secure(s->port, b->tls[b->conf->http_tls]);
+	for (int i = 0; i < b->n_shards; i++)
+		loop_watch_start(&s->watches[i], b->shards[i]->env);
+	s->groups = groups_new(b);
+	*out = s;
+	return ERR_OK;
+}
+
+void site_stop(struct site *s)
+{
+	if (!s)
+		return;
+	http_close(s->port);
+	groups_stop(s->groups);
+}
+
+void site_free(struct site *s)
+{
+	if (!s)
+		return;
+	http_free(s->port);
+	for (int i = 0; i < s->broker->n_shards; i++)
+		loop_watch_stop(&s->watches[i]);
+	groups_free(s->groups);
+	mem_free(s);
+}
+
+/* ---- probes ---------------------------------------------------------------------------------- */
+
+/* Who restarts one broker after the other goes on when this one is ready, so it must be back in
+ * sync.  A replica that falls behind later is no reason to keep clients away. */
+static void answer_ready(struct site *site, struct http_ask *a, const struct shard *s)
+{
+	struct page_of of = { s->broker, s->image };
+	const char *why = page_why_not_serving(&of);
+	int32_t behind = why || atomic_load(&site->has_caught_up) ? 0 : page_behind(&of);
+
+	atomic_store(&site->has_caught_up, !why && behind == 0);
+	if (why)
+		http_say(a, 503, "%s", why);
+	else if (behind > 0)
+		http_say(a, 503,
+			 "this broker is catching up with %d of its partitions: weir isr list "
+			 "--shrunk",
+			 behind);
+	else
+		http_say(a, 200, "ok");
+}
+
+struct round {
+	struct call call;
+	struct http_ask *ask;
+	int n_asked;
+};
+
+static void ask_next(struct call *call)
+{
+	struct round *r = CONTAINER_OF(call, struct round, call);
+	const struct broker *b = call->from->broker;
+
+	if (r->n_asked == b->n_shards) {
+		http_say(r->ask, 200, "ok");
+		return;
+	}
+	*call = (struct call){ .from = call->from,
+			       .to = b->shards[r->n_asked++],
+			       .work = call_return,
+			       .done = ask_next };
+	call_send(call);
+}
+
+static void answer_alive(struct http_ask *a, struct shard *s)
+{
+	struct round *r = arena_must(&a->mem, sizeof(*r));
+
+	r->ask = a;
+	r->call.from = s;
+	ask_next(&r->call);
+}
+
+/* ---- /metrics -------------------------------------------------------------------------------- */
+
+struct scrape {
+	struct call call;
+	struct site *site;
+	struct visit *visit;
+	bool is_detailed;
+	struct buf *groups; /* with a reference */
+	struct detail *detail;
+};
+
+static void fill_metrics(void *arg, struct writer *w)
+{
+	const struct scrape *s = arg;
+	const struct site *site = s->site;
+
+	page_metrics(w, &(struct page_of){ site->broker, s->visit->q->image });
+	process_metrics(w, s->visit->ask->env, site->started_ms);
+	loop_watch_metrics(w, site->watches, site->broker->n_shards);
+	if (s->groups)
+		writer_raw(w, s->groups->at, s->groups->len);
+}
+
+static void fill_detail(void *arg, struct writer *w)
+{
+	const struct scrape *s = arg;
+
+	detail_metrics(w, s->detail);
+	groups_detail(w, s->groups);
+}
+
+static void detailed(void *arg)
+{
+	struct scrape *s = arg;
+
+	http_reply_long(s->visit->ask, PROM_TYPE, fill_detail, s);
+}
+
+static void find_groups(struct call *call)
+{
+	struct scrape *s = CONTAINER_OF(call, struct scrape, call);
+
+	s->groups = groups_last(s->site->groups, s->is_detailed);
+	call_return(call);
+}
+
+static void found_groups(struct call *call)
+{
+	struct scrape *s = CONTAINER_OF(call, struct scrape, call);
+
+	if (s->is_detailed)
+		detail_begin(&s->visit->ask->mem, s->visit->shard, &s->detail, detailed, s);
+	else
+		visit_reply(s->visit, PROM_TYPE, fill_metrics, s);
+}
+
+static void end_scrape(struct visit *v)
+{
+	struct scrape *s = v->work;
+
+	buf_put(s->groups);
+	if (s->detail)
+		detail_end(s->detail);
+}
+
+static void answer_metrics(struct site *site, struct visit *v)
+{
+	struct scrape *s = v->work = VISIT_NEW(v, struct scrape);
+
+	v->end = end_scrape;
+	s->site = site;
+	s->visit = v;
+	s->is_detailed = !str_eq(v->ask->request.path, STR("/metrics"));
+	s->call = (struct call){ .from = v->shard,
+				 .to = site->broker->shards[0],
+				 .work = find_groups,
+				 .done = found_groups };
+	call_send(&s->call);
+}
+
+/* ---- who answers ----------------------------------------------------------------------------- */
+
+/* It holds no secret, but here a browser asks for the password, once. */
+static void answer_page(struct visit *v)
+{
+	(void)console_answer(v->ask);
+}
+
+/* The first two need DESCRIBE on the cluster; the others ask for their rights themselves. */
+enum kind { METRICS, OF_CLUSTER, PAGE, OF_PARTITION, OF_RECORDS, ACTION };
+static const struct route {
+	const char *path;
+	enum kind kind;
+	void (*answer)(struct visit *);
+} routes[] = {
+	{ "/metrics", METRICS, NULL },
+	{ "/metrics/detail", METRICS, NULL },
+	{ "/", PAGE, answer_page },
+	{ "/console", PAGE, answer_page },
+	{ "/v1/cluster", OF_CLUSTER, cluster_answer },
+	{ "/v1/partitions", OF_CLUSTER, cluster_answer_partitions },
+	{ "/v1/events", OF_CLUSTER, cluster_answer_events },
+	{ "/v1/groups", OF_CLUSTER, groups_answer },
+	{ "/v1/epochs", OF_PARTITION, peek_epochs },
+	{ "/v1/messages", OF_RECORDS, peek_messages },
+	{ "/v1/actions/elect", ACTION, action_elect },
+	{ "/v1/actions/balance", ACTION, action_balance },
+	{ "/v1/actions/unfence", ACTION, action_unfence },
+	{ "/v1/actions/configure", ACTION, action_configure },
+};
+
+static const struct route *route_of(const struct http_ask *a)
+{
+	for (size_t i = 0; i < ARRAY_LEN(routes); i++)
+		if (str_eq(a->request.path, str_of(routes[i].path)))
+			return &routes[i];
+	return NULL;
+}
+
+/* See http_host_is_plain. */
+static bool is_our_name(const struct broker_conf *c, struct str host)
+{
+	for (int32_t i = 0; i < c->n_listeners; i++)
+		if (str_same(host, str_of(c->listener[i].advertised.host)))
+			return true;
+	return http_host_is_plain(host) || str_same(host, str_of(c->http.host));
+}
+
+static void entered(void *site, struct visit *v)
+{
+	const struct broker_conf *c = v->shard->broker->conf;
+	const struct route *r = route_of(v->ask);
+	struct http_ask *a = v->ask;
+
+	if (v->shard->clients->is_stopping)
+		http_say(a, 503, "this broker is shutting down");
+	else if (r->kind >= OF_RECORDS && !v->is_known && !is_our_name(c, a->request.host))
+		http_say(a, 403,
+			 "Without a login this is answered only at the broker's address, or at a "
+			 "name of its advertised.listeners.");
+	else if (r->kind == ACTION && !c->http_actions)
+		http_say(a, 403, "This console is read-only: http.actions.enable is false.");
+	else if (r->kind == ACTION &&
+		 (a->request.method != HTTP_POST || str_null(a->request.intent)))
+		http_say(a, 400, "an action is a POST with the header X-Weir-Action: 1");
+	else if (r->kind <= OF_CLUSTER && !visit_may(v, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
+		return;
+	else if (r->kind == METRICS)
+		answer_metrics(site, v);
+	else
+		r->answer(v);
+}
+
+static void asked(void *arg, struct http_ask *a)
+{
+	struct site *site = arg;
+	struct shard *s = site->broker->shards[a->env->id];
+	const struct broker_conf *c = site->broker->conf;
+	const struct route *r = route_of(a);
+
+	if (a->request.method == HTTP_POST && (!r || r->kind != ACTION))
+		http_say(a, 405, "only actions are a POST");
+	else if (str_eq(a->request.path, STR("/livez")))
+		answer_alive(a, s);
+	else if (s->clients->is_stopping)
+		http_say(a, 503, "this broker is shutting down");
+	else if ((!r || door_is_open(c)) && console_answer(a))
+		return;
+	else if (r && r->kind == METRICS && (c->http_public_metrics || door_is_open(c)))
+		answer_metrics(site, visit_new(a, s));
+	else if (str_eq(a->request.path, STR("/readyz")) || (r && !s->image))
+		answer_ready(site, a, s);
+	else if (!r)
+		http_say(a, 404,
+			 "there are " CONSOLE_PATHS
+			 ", /metrics/detail, /v1/groups, /v1/epochs and /v1/messages");
+	else
+		door_enter(&site->doors[s->id], visit_new(a, s), entered, site);
+}

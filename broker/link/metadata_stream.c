@@ -1,0 +1,145 @@
+/* metadata_stream.c - the metadata stream: each push is folded into a new version of the image, which
+ * is handed to every shard.
+ *
+ * A snapshot comes in pieces and replaces the image when its last piece is there; a batch continues
+ * the image at exactly its offset.  Anything else ends the connection: a fresh stream mends it.
+ *
+ * A snapshot must continue the history that this broker has seen (common/meta/history.h).  One that
+ * contradicts it is refused.  One that cannot prove it counts as a break: the shards adopt it, but
+ * delete nothing because of what it lacks. */
+#include <stdatomic.h>
+
+#include "broker/link/link_priv.h"
+#include "common/base/log.h"
+
+#define RECOVERY_EPOCHS 1000 /* every version of `weir quorum recover` skips at least so many */
+
+static void fold(struct image *, const Weir__MetadataBatch *);
+static void take_snapshot(struct ctllink *, struct image *);
+static void adopt(struct ctllink *, struct image *);
+static bool is_ours(const struct ctllink *);
+
+/* The image is cloned per push, not per record: shards keep the old one as long as they need it. */
+void ctllink_meta_push(struct ctllink *l, const Weir__MetadataBatch *b)
+{
+	struct image *im;
+
+	if (b->is_snapshot) {
+		if (!l->snapshot)
+			l->snapshot = image_new();
+		fold(l->snapshot, b);
+		if (b->more)
+			return;
+		l->snapshot->offset = b->has_end_offset ? b->end_offset : b->base_offset;
+		im = l->snapshot;
+		l->snapshot = NULL;
+		take_snapshot(l, im);
+		return;
+	}
+	if (!l->image || b->base_offset != l->image->offset) {
+		/* A gap or a repetition: only a fresh stream can mend it. */
+		log_warn("controller", "the metadata stream does not continue, asking for it again",
+			 F_I64("expected", l->image ? l->image->offset : 0),
+			 F_I64("got", b->base_offset));
+		ctllink_restart(l);
+		return;
+	}
+	im = image_clone(l->image);
+	fold(im, b);
+	im->offset = b->has_end_offset ? b->end_offset : b->base_offset + (int64_t)b->n_records;
+	adopt(l, im);
+}
+
+static void fold(struct image *im, const Weir__MetadataBatch *b)
+{
+	for (size_t i = 0; i < b->n_records; i++)
+		if (image_apply(im, b->records[i]))
+			log_warn("controller",
+				 "a metadata record that makes no sense here was skipped",
+				 F_I64("offset", b->base_offset + (int64_t)i),
+				 F_I64("kind", b->records[i]->body_case));
+}
+
+/* For a snapshot without term ids.  An older controller that was refused goes on deciding, and soon
+ * passes our offset; the one that has our history would have continued the stream instead. */
+static bool is_implausible(const struct ctllink *l, const struct image *im)
+{
+	return history_epochs_go_back(l->image, im) ||
+	       (l->behind_logged_us > 0 &&
+		im->controller_epoch < l->image->controller_epoch + RECOVERY_EPOCHS);
+}
+
+/* A controller of this version has made the same check; an older one has not. */
+static void take_snapshot(struct ctllink *l, struct image *im)
+{
+	enum history_verdict verdict = history_judge(im, l->seen.position);
+
+	if (verdict == HISTORY_UNPROVEN && l->image && is_implausible(l, im))
+		verdict = HISTORY_DIVERGED;
+	if (history_is_refused(verdict)) {
+		ctllink_refuse_history(l, im->offset);
+		image_put(im);
+		return;
+	}
+	if (verdict == HISTORY_RECOVERED)
+		log_warn("controller",
+			 "the metadata was recovered: replicas that it lacks are kept as -stray",
+			 F_I64("seen", l->seen.position.offset), F_I64("offset", im->offset));
+	im->n_breaks = l->image ? l->image->n_breaks : 0;
+	if (verdict != HISTORY_CONTINUES || (!l->image && !l->seen.is_exact)) {
+		im->n_breaks++;
+		l->break_offset = im->offset;
+		l->seen.is_exact = false;
+	}
+	adopt(l, im);
+}
+
+/* A replica that is being put aside may still have its name at the next start, which must not take
+ * it for one that a record removed. */
+void ctllink_meta_applied(struct ctllink *l)
+{
+	if (l->break_offset == 0 || ctllink_applied(l) < l->break_offset)
+		return;
+	l->break_offset = 0;
+	l->seen.is_exact = !atomic_load(&l->broker->has_unexplained_replicas);
+	seen_save(&l->seen, l->broker_epoch);
+}
+
+static void adopt(struct ctllink *l, struct image *im)
+{
+	image_put(l->image);
+	l->image = im;
+	l->behind_logged_us = 0;
+	l->seen.position = history_position_of(im);
+	seen_save(&l->seen, l->broker_epoch);
+	/* Until the image holds this very process, what it says of us is about an earlier life. */
+	if (!l->is_published && !is_ours(l))
+		return;
+	l->is_published = true;
+	for (int i = 0; i < l->broker->n_shards; i++)
+		shard_publish(l->broker->shards[i], image_get(im));
+}
+
+static bool is_ours(const struct ctllink *l)
+{
+	const struct image_broker *self = image_broker(l->image, l->broker->conf->node_id);
+
+	return self && uuid_eq(self->incarnation, l->broker->incarnation);
+}
+
+/* The slowest shard counts: what a heartbeat reports as applied is so on all of them. */
+int64_t ctllink_applied(const struct ctllink *l)
+{
+	int64_t low = INT64_MAX;
+
+	for (int i = 0; i < l->broker->n_shards; i++)
+		low = i64_min(low, atomic_load(&l->broker->shards[i]->applied));
+	return low;
+}
+
+void ctllink_meta_free(struct ctllink *l)
+{
+	image_put(l->image);
+	image_put(l->snapshot);
+	seen_close(&l->seen);
+}

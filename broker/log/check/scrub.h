@@ -1,0 +1,58 @@
+/* scrub.h - one closed segment is read again: is it still what was written?  If not, a new one
+ * takes its place, in which batches from another replica stand for those that rotted.
+ *
+ *   scrub_new      shard   the first closed segment that has something at `from` or later
+ *   scrub_work     job     again and again: SCRUB_ON after each slice
+ *     SCRUB_SOUND          nothing is wrong, or nothing that could be mended: over
+ *     SCRUB_ROTTEN         it is about to be written anew: scrub_work goes on with that
+ *     SCRUB_WANTS          [from, to) of another replica: scrub_give, or scrub_give_up
+ *     SCRUB_READY          the new segment is on the device: exchange it (segment_swap.h); over
+ *     SCRUB_FAILED         `err`; ERR_INVALID: the segment is gone; over
+ *   scrub_clear    job     removes what is half written, at the end
+ *   scrub_free     any
+ *
+ * Checked are checksums, offsets, leader epochs, both indexes (common/wire/segment_check.h) and the
+ * .txnindex.  Each opens what it reads. */
+#pragma once
+#include "broker/log/format/epoch_file.h"
+#include "broker/log/segment_swap.h"
+#include "common/wire/marker.h"
+
+struct scrub_order {
+	int64_t from;
+	int64_t bound;    /* the high watermark: others have what lies below */
+	int64_t clean_to; /* compacted up to here: what others lack there was superseded */
+	struct epoch_row *epochs; /* heap, moved; of the whole log */
+	int32_t n_epochs;
+	struct aborted_txn *aborted; /* the same: all that are known of the log */
+	int32_t n_aborted;
+};
+enum scrub_state {
+	SCRUB_ON,
+	SCRUB_SOUND,
+	SCRUB_ROTTEN,
+	SCRUB_WANTS,
+	SCRUB_READY,
+	SCRUB_FAILED,
+};
+struct scrub {
+	enum scrub_state state;
+	enum err err;
+	int64_t base, end;     /* of the segment */
+	const char *what;      /* ROTTEN: the first thing that is wrong */
+	int64_t from, to;      /* ROTTEN: offsets that cannot be read; none: only its indexes
+				  are wrong.  WANTS: see there */
+	int64_t read_bytes, written_bytes;
+	int64_t n_mended, n_lost; /* places; lost: nobody had them, they stay as they are */
+};
+
+/* NULL: there is none.  The order's arrays are freed in any case. */
+struct scrub *scrub_new(struct plog *, struct env *, const struct scrub_order *);
+void scrub_work(struct scrub *, int64_t bytes);
+/* In a job, what a replica has from `from` on.  is_all: it has no more below `to`.  False: it is of
+ * no use, ask another one. */
+must_check bool scrub_give(struct scrub *, const uint8_t *records, size_t n, bool is_all);
+void scrub_give_up(struct scrub *); /* in a job: nobody has it */
+struct plog_exchange *scrub_exchange(struct scrub *);
+void scrub_clear(struct scrub *);
+void scrub_free(struct scrub *);

@@ -1,0 +1,80 @@
+/* compact.h - one round of compaction of one log: the last value of each key stays, and no offset
+ * changes.
+ *
+ * Where it may work and what stays: compact_plan.h, compact_filter.h.  The work runs in slices in
+ * jobs, each opening what it reads; on the shard only the segments are exchanged (segment_swap.h):
+ *
+ *   plog_compact_look    shard   is there anything to do?
+ *   compaction_new      shard   remembers the log's segments; not while another one is there
+ *   compaction_work     job     again and again: ..._ON after each slice
+ *     COMPACTION_READY          a new segment is on the device: compaction_exchange, then go on
+ *   compaction_clear    job     removes what is half written, at the end
+ *   compaction_free     any
+ *
+ *   count    headers only: how many records are there to be indexed?
+ *   index    dirty segments: the newest offset of each key, until the map is full
+ *   copy     every segment up to where the index got to; what would not change is not written
+ *
+ * A log that is truncated meanwhile ends the round at its next exchange. */
+#pragma once
+#include "broker/log/compact/compact_filter.h"
+#include "broker/log/compact/compact_plan.h"
+#include "broker/log/segment_swap.h"
+
+struct compact_order {
+	struct compact_bounds bounds;
+	int64_t delete_retention_ms;
+	bool may_forget; /* tombstones, once their time is over */
+	int64_t map_bytes, buffer_bytes;
+	double map_load;
+	struct compact_producer *producers; /* by id; heap, moved */
+	int32_t n_producers;
+};
+struct compact_counts {
+	int64_t bytes_before, bytes_after; /* of the segments that were exchanged */
+	int64_t read_bytes, written_bytes;
+	int64_t records_gone;
+	int64_t done, all; /* bytes to be looked at, for a progress */
+	int64_t keys;
+};
+enum compaction_state {
+	COMPACTION_ON,
+	COMPACTION_READY,
+	COMPACTION_OVER, /* compacted up to `upto`; a full map leaves the rest to the next round */
+	COMPACTION_FAILED, /* `err`; ERR_CORRUPT: a batch at `upto` cannot be read; ERR_INVALID: the
+			      log has changed */
+};
+struct compaction {
+	enum compaction_state state;
+	enum err err;
+	int64_t upto;
+	bool is_map_full;
+	struct compact_counts counts;
+};
+
+/* What was appended so far becomes old enough for compaction.  *offset: where a new segment begins,
+ * as log_appended's roll_offset; -1: the last one was empty. */
+must_check enum err plog_end_segment(struct plog *, int64_t *offset);
+/* Does a segment that has ended, and is not on the device yet with its indexes, begin before it? */
+bool plog_is_closing(const struct plog *, int64_t offset);
+/* Cheap unless min_lag_ms is set: then segments are asked for their youngest record. */
+must_check enum err plog_compact_look(struct plog *, const struct compact_bounds *,
+				     struct compact_extent *);
+/* When the oldest record that was not compacted was written; INT64_MAX: none, or unknown. */
+int64_t plog_compact_oldest(struct plog *, const struct compact_extent *);
+/* Segment i as a round sees it. */
+struct compact_segment plog_compact_segment(const struct plog *, int32_t i);
+
+/* NULL: there is nothing to do. */
+struct compaction *compaction_new(struct plog *, struct env *, const struct compact_order *);
+void compaction_clear(struct compaction *);
+void compaction_free(struct compaction *);
+/* Looks at about so many bytes. */
+void compaction_work(struct compaction *, int64_t bytes);
+/* The exchange that is ready, or the last one. */
+struct plog_exchange *compaction_exchange(struct compaction *);
+/* Of a transaction that was aborted at that offset, in its old segments: the new one has no
+ * marker. */
+bool compaction_drops_abort(const struct compaction *, int64_t marker);
+/* What became of it. */
+void compaction_exchanged(struct compaction *, enum err);

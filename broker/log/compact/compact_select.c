@@ -1,0 +1,99 @@
+/* compact_select.c - on the shard: is there anything to compact, and which segments would it be? */
+#include "broker/log/compact/compact.h"
+#include "broker/log/state.h"
+
+enum err plog_end_segment(struct plog *l, int64_t *offset)
+{
+	enum err e;
+
+	*offset = -1;
+	if (l->failed)
+		return ERR_IO;
+	if (plog_active(l)->bytes == 0)
+		return ERR_OK;
+	if ((e = plog_settle_cut(l)) == ERR_OK && (e = plog_roll(l, l->end)) == ERR_OK)
+		*offset = l->end;
+	return e;
+}
+
+static int64_t index_bytes_of(const struct segment *s)
+{
+	return i64_max(index_count(&s->index[INDEX_OFFSET]) * index_entry_bytes(INDEX_OFFSET),
+		       index_count(&s->index[INDEX_TIME]) * index_entry_bytes(INDEX_TIME));
+}
+
+/* Whose index nobody opened has told no size: one entry for each interval is the most. */
+struct compact_segment plog_compact_segment(const struct plog *l, int32_t i)
+{
+	const struct segment *s = &l->v[i];
+	int64_t entries = s->bytes / i64_max(l->config.index_interval_bytes, 1) + 1;
+
+	return (struct compact_segment){
+		.base = s->base,
+		.end = plog_segment_end(l, i),
+		.bytes = s->bytes,
+		.index_bytes = i64_max(index_bytes_of(s), entries * index_entry_bytes(INDEX_TIME)),
+		.max_time_ms = s->max_time_ms,
+	};
+}
+
+/* What is not on the device yet is the flush's. */
+static int32_t n_closed(const struct plog *l)
+{
+	int32_t n = 0;
+
+	while (n < l->n - 1 && !l->v[n].dirty)
+		n++;
+	return n;
+}
+
+bool plog_is_closing(const struct plog *l, int64_t offset)
+{
+	int32_t n = n_closed(l);
+
+	return n < l->n - 1 && l->v[n].base < offset;
+}
+
+static enum err list_segments(struct plog *l, const struct compact_bounds *b,
+			      struct compact_segment *v)
+{
+	enum err e = ERR_OK;
+
+	for (int32_t i = 0; i < l->n && !e; i++) {
+		if (b->min_lag_ms > 0 && i < l->n - 1 && plog_segment_end(l, i) > b->from)
+			e = segment_max_time(&l->home, &l->v[i]);
+		v[i] = plog_compact_segment(l, i);
+	}
+	return e;
+}
+
+enum err plog_compact_look(struct plog *l, const struct compact_bounds *bounds,
+			   struct compact_extent *out)
+{
+	struct compact_bounds b = *bounds;
+	struct compact_segment *v;
+	enum err e;
+
+	*out = (struct compact_extent){ 0 };
+	if (l->failed)
+		return ERR_IO;
+	v = mem_alloc((size_t)l->n * sizeof(*v));
+	b.most = i64_min(b.most, l->recovery_point);
+	e = list_segments(l, &b, v);
+	if (e == ERR_OK)
+		compact_measure(v, n_closed(l), &b, out);
+	mem_free(v);
+	return plog_fail(l, e);
+}
+
+int64_t plog_compact_oldest(struct plog *l, const struct compact_extent *extent)
+{
+	int32_t i = extent->first_dirty;
+	struct hop hop;
+
+	if (i >= extent->n || plog_use(l, i) != ERR_OK ||
+	    segment_seek(&l->home, &l->v[i], extent->from, &hop) != ERR_OK ||
+	    hop.batch.max_timestamp_ms < 0)
+		return INT64_MAX;
+	return hop.batch.max_timestamp_ms;
+}

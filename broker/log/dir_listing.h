@@ -1,0 +1,28 @@
+/* dir_listing.h - what lies in a partition's directory: read once for all that a start looks for there,
+ * as ten thousand directories are opened at a time. */
+#pragma once
+#include "common/env/env.h"
+
+struct found { /* <base><suffix> */
+	int64_t base;
+	int64_t bytes;
+	char suffix[24];
+	bool has_room; /* blocks behind its end (prealloc.c) */
+};
+struct plog_names {
+	struct found *v; /* ascending by base, then suffix */
+	int32_t n, cap;
+	bool was_syncing; /* the last process did not hear how its sync ended, or not well */
+	bool has_holes;
+	bool is_lowered; /* see recovery_point.c */
+	bool has_epochs;
+};
+
+/* Blocks.  After an error there are none. */
+must_check enum err plog_names_read(struct env *, const char *dir, struct plog_names *);
+void plog_names_free(struct plog_names *);
+void plog_names_remove(struct plog_names *, const struct found *);
+const struct found *plog_names_find(const struct plog_names *, int64_t base, const char *suffix);
+/* The newest one at or below `upto`, or NULL. */
+const struct found *plog_names_last(const struct plog_names *, const char *suffix, int64_t upto);
+bool found_is(const struct found *, const char *suffix);

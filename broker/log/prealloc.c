@@ -1,0 +1,116 @@
+/* prealloc.c - see prealloc.h. */
+#include "broker/log/dir_listing.h"
+#include "broker/log/state.h"
+#include "common/base/mark.h"
+
+#define STRETCH_MIN (INT64_C(1) << 20)
+#define STRETCH_MAX (INT64_C(128) << 20)
+#define PIECE_STRETCHES 2    /* of the smallest ones make a piece */
+#define PIECES_BEHIND 8      /* a device that is further behind is the kernel's to feed */
+#define PACE_MS 1000         /* for STRETCH_MIN: slower is no hurry */
+#define PART_OF_FREE 16      /* of what the disk has left no log takes more for later */
+#define PART_OF_FREE_ASKED 4 /* the same with preallocate */
+
+/* Small segments have small ones, or they would be full before the first. */
+static int64_t stretch_min(const struct plog *l)
+{
+	return i64_min(STRETCH_MIN, i64_max(l->config.segment_bytes / 8, 1));
+}
+
+static bool can_spare(const struct plog *l, int64_t n, int64_t part)
+{
+	int64_t left, total;
+
+	return l->home.env->files->space(l->home.env, l->dir, &left, &total) == ERR_OK &&
+	       n <= (left - l->config.spare_bytes) / part;
+}
+
+/* A full disk may have given a part of it.  The write will tell, if it comes to that. */
+static enum err reserve(struct plog *l, int64_t n)
+{
+	struct segment *s = plog_active(l);
+	enum err e = s->file->ops->reserve(s->file, s->bytes, n);
+
+	l->room.is_real = true;
+	return plog_fail(l, e == ERR_NOSPACE ? plog_return_room(l) : e);
+}
+
+enum err plog_make_room(struct plog *l, int64_t bytes, int64_t now_ms)
+{
+	struct segment *s = plog_active(l);
+	struct room *r = &l->room;
+	int64_t end = s->bytes + bytes, min = stretch_min(l), n = min, took_ms;
+	bool is_fast;
+
+	if (end <= r->end || !s->file->ops->reserve)
+		return ERR_OK;
+	if (l->config.preallocate && s->bytes == 0 &&
+	    can_spare(l, l->config.segment_bytes, PART_OF_FREE_ASKED)) {
+		r->end = l->config.segment_bytes;
+		return reserve(l, r->end);
+	}
+	took_ms = now_ms - r->since_ms;
+	is_fast = r->end > 0 && took_ms >= 0 && took_ms <= (end - r->from) / min * PACE_MS;
+	if (is_fast)
+		n = i64_min(i64_max(s->bytes / 2, min), STRETCH_MAX);
+	n = i64_max(bytes, i64_min(n, l->config.segment_bytes - s->bytes));
+	r->from = s->bytes;
+	r->end = s->bytes + n;
+	r->since_ms = now_ms;
+	if (!is_fast || !can_spare(l, n, PART_OF_FREE))
+		return ERR_OK;
+	MARK(blocks_ahead);
+	return reserve(l, n);
+}
+
+/* Whole pieces only: the page that the next append goes on in must not be on its way. */
+bool plog_take_piece(struct plog *l, struct room_piece *out)
+{
+	struct segment *s = plog_active(l);
+	struct room *r = &l->room;
+	int64_t piece = PIECE_STRETCHES * stretch_min(l), end = s->bytes / piece * piece;
+
+	if (!r->is_real || end <= r->sent || !s->file)
+		return false;
+	out->file = file_get(s->file);
+	out->at = i64_max(r->sent, end - PIECES_BEHIND * piece);
+	out->n = end - out->at;
+	r->sent = end;
+	return true;
+}
+
+/* A full copy-on-write file system may refuse even that: the blocks then stay until the next start.
+ */
+static enum err release_blocks(struct segment *s)
+{
+	enum err e = s->file->ops->truncate(s->file, s->bytes);
+
+	return e == ERR_NOSPACE ? ERR_OK : e;
+}
+
+enum err plog_return_room(struct plog *l)
+{
+	struct segment *s = plog_active(l);
+	bool is_real = l->room.is_real;
+
+	l->room = (struct room){ 0 };
+	return is_real && s->file ? release_blocks(s) : ERR_OK;
+}
+
+enum err plog_return_rooms(struct plog *l, const struct plog_names *names)
+{
+	enum err e = ERR_OK;
+
+	for (int32_t i = 0; i < names->n && !e; i++) {
+		struct segment s;
+
+		if (!names->v[i].has_room || !found_is(&names->v[i], ".log"))
+			continue;
+		MARK(blocks_ahead_of_a_dead_process);
+		segment_init(&s, names->v[i].base, names->v[i].bytes);
+		if ((e = segment_open(&l->home, &s)) == ERR_OK)
+			e = release_blocks(&s);
+		segment_close(&s);
+	}
+	return e;
+}

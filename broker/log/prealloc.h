@@ -1,0 +1,36 @@
+/* prealloc.h - blocks that a log has before it needs them.
+ *
+ * A write that needs new blocks waits for the file's block map, which the kernel holds while it
+ * writes back: for tens of milliseconds, and with it waits all else on the shard.  So a segment
+ * that grows fast asks for a stretch at a time, half of what it holds; one that grows slowly only
+ * has its pace measured.  The file's size is what was written, always.
+ *
+ * With preallocate it is the whole segment, before its first record.  Either is a favour: on a disk
+ * that others need for their records a log goes without.
+ *
+ * What such a log has written sets out for the device in small pieces.  Left to the kernel it goes
+ * by the gigabyte, and the next stretch waits behind that for a map of free blocks. */
+#pragma once
+#include "common/base/base.h"
+
+struct file;
+struct plog;
+struct plog_names;
+struct room {              /* of the active segment */
+	int64_t from, end; /* the stretch that is being filled; end 0: none yet */
+	int64_t since_ms;  /* when it began */
+	bool is_real;      /* blocks were asked for */
+	int64_t sent;      /* the segment's bytes up to here were pieces, or are the kernel's */
+};
+struct room_piece {
+	struct file *file; /* a reference, the caller's to put */
+	int64_t at, n;
+};
+
+must_check enum err plog_make_room(struct plog *, int64_t bytes, int64_t now_ms); /* to append */
+/* For files->write_back, in a job.  False: there is none yet. */
+bool plog_take_piece(struct plog *, struct room_piece *out);
+/* What is left of it: at a roll, a close, and when nobody has written for a while. */
+must_check enum err plog_return_room(struct plog *);
+/* At a start: what a process that died could not give back, in any segment. */
+must_check enum err plog_return_rooms(struct plog *, const struct plog_names *);

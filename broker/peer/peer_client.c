@@ -1,0 +1,427 @@
+/* peer_client.c - calls wait in `waiting` for a connection, then their numbers stand in `due` for the
+ * answers, oldest first.
+ *
+ *   RESTING <-> DIALLING -> UP       a failure of any kind leads to RESTING, or to IDLE when
+ *      \--- IDLE <---/----/          nothing waits and nobody wants the connection for itself
+ *
+ * DIALLING lasts until we are logged in, where the other side wants that (peer_authn.h).
+ *
+ * Callbacks may end the remote: whoever runs one holds it (`n_held`), and it is freed when the last
+ * has returned. */
+#include "broker/peer/peer_client.h"
+
+#include "broker/peer/peer_authn.h"
+#include "common/base/log.h"
+#include "common/crypto/sasl.h"
+#include "common/env/tls.h"
+#include "kafka/apis.h"
+
+#define ASLEEP_US 500000 /* a timer that is later than this: we stood still, not the other side */
+
+enum state { IDLE, DIALLING, UP, RESTING };
+struct due {
+	struct remote_call *call; /* NULL: nobody waits any more */
+	int16_t key, version;
+	int32_t correlation_id;
+	int64_t at_us;
+};
+struct remote {
+	struct env *env;
+	struct remote_conf conf;
+	void *arg;
+	enum state state;
+	struct conn *conn;
+	struct enter *enter; /* while we log in there */
+	struct timer rest;
+	struct timer patience; /* set while something is due, and looked at when it fires */
+	int64_t rest_ms;
+	int32_t last_id;
+	struct list waiting; /* for a connection */
+	struct list ending;  /* their connection has ended, and they are being told */
+	struct due *due;     /* oldest first */
+	int32_t n_due, cap_due;
+	int n_held;
+	bool is_over;
+};
+
+static void post(struct remote *, struct remote_call *);
+static bool dial(struct remote *);
+static void send_call(struct remote *, struct remote_call *);
+static void on_up(void *arg, struct conn *);
+static void end_enter(struct remote *);
+static void begin(struct remote *);
+static void on_frame(void *arg, struct conn *, struct buf *);
+static void hear(struct remote *, const struct buf *);
+static enum err take_answer(struct remote *, const struct buf *, struct reader *,
+			    struct remote_call **);
+static void on_down(void *arg, struct conn *, enum err why);
+static void on_rest(void *arg);
+static void on_patience(void *arg);
+static void on_timeout(void *arg);
+static void rest(struct remote *, enum err why);
+static void fail(struct remote *, enum err why, bool is_lost);
+static void end_all(struct remote *, enum err);
+static void end(struct remote_call *, enum err, struct reader *);
+static void forget(struct remote_call *);
+static void release(struct remote *);
+
+static const struct conn_events events = { .up = on_up, .frame = on_frame, .down = on_down };
+
+struct remote *remote_new(struct env *env, const struct remote_conf *conf, void *arg)
+{
+	struct remote *r = mem_alloc(sizeof(*r));
+
+	r->env = env;
+	r->conf = *conf;
+	r->arg = arg;
+	r->rest_ms = REMOTE_REST_MIN_MS;
+	list_init(&r->waiting);
+	list_init(&r->ending);
+	timer_init(&r->rest, on_rest, r);
+	timer_init(&r->patience, on_patience, r);
+	if (conf->up && !dial(r))
+		rest(r, ERR_NOT_FOUND);
+	return r;
+}
+
+void remote_free(struct remote *r)
+{
+	if (!r)
+		return;
+	if (r->conn)
+		r->env->peers->close(r->conn);
+	r->conn = NULL;
+	end_enter(r);
+	timer_clear(r->env, &r->rest);
+	timer_clear(r->env, &r->patience);
+	for (int32_t i = 0; i < r->n_due; i++)
+		forget(r->due[i].call);
+	LIST_FOR (c, &r->waiting, struct remote_call, node)
+		forget(c);
+	LIST_FOR (c, &r->ending, struct remote_call, node)
+		forget(c);
+	r->is_over = true;
+	r->n_held++;
+	release(r);
+}
+
+bool remote_is_up(const struct remote *r)
+{
+	return r->state == UP;
+}
+
+void remote_hurry(struct remote *r)
+{
+	if (r->state != RESTING)
+		return;
+	r->rest_ms = REMOTE_REST_MIN_MS;
+	timer_after_ms(r->env, &r->rest, 0);
+}
+
+void remote_restart(struct remote *r, enum err why)
+{
+	if (!r->conn)
+		return;
+	r->env->peers->close(r->conn);
+	fail(r, why, false);
+}
+
+/* ---- calls ----------------------------------------------------------------------------------- */
+
+void remote_ask(struct remote *r, struct remote_call *c, int key, int version, const void *in)
+{
+	struct request_header head = { .api_key = (int16_t)key,
+				       .api_version = (int16_t)version,
+				       .correlation_id = r->last_id,
+				       .client_id = r->conf.name,
+				       .who = c->who };
+
+	ASSERT(str_null(c->who.principal) || api_flexible(key, version));
+	r->last_id = r->last_id == INT32_MAX ? 0 : r->last_id + 1;
+	c->frame = request_frame(r->env->bufs, &head, api_find(key)->request, in);
+	c->key = head.api_key;
+	c->version = head.api_version;
+	c->correlation_id = head.correlation_id;
+	post(r, c);
+}
+
+/* What cannot be sent fails by its timeout, set to now: done never runs inside remote_ask. */
+static void post(struct remote *r, struct remote_call *c)
+{
+	ASSERT(!c->remote && !r->is_over);
+	c->remote = r;
+	c->is_due = false;
+	c->failure = c->frame ? ERR_TIMEOUT : ERR_LIMIT;
+	timer_init(&c->timeout, on_timeout, c);
+	if (c->timeout_ms > 0 || !c->frame)
+		timer_after_ms(r->env, &c->timeout, c->frame ? c->timeout_ms : 0);
+	list_push_back(&r->waiting, &c->node);
+	if (!c->frame)
+		return;
+	if (r->state == UP)
+		send_call(r, c);
+	else if (r->state == IDLE && !dial(r))
+		rest(r, ERR_NOT_FOUND);
+}
+
+static void send_call(struct remote *r, struct remote_call *c)
+{
+	struct span out = { .buf = c->frame,
+			    .at = sizeof(int32_t), /* the seam puts the size in front */
+			    .n = (int64_t)c->frame->len - (int64_t)sizeof(int32_t) };
+
+	list_remove(&c->node);
+	if (r->n_due == r->cap_due) {
+		r->cap_due = r->cap_due ? 2 * r->cap_due : 4;
+		r->due = mem_grow(r->due, sizeof(*r->due) * (size_t)r->cap_due);
+	}
+	r->due[r->n_due++] = (struct due){ .call = c,
+					   .key = c->key,
+					   .version = c->version,
+					   .correlation_id = c->correlation_id,
+					   .at_us = env_mono_us(r->env) };
+	c->is_due = true;
+	c->frame = NULL;
+	if (!r->patience.set)
+		timer_after_ms(r->env, &r->patience, r->conf.patience_ms);
+	r->env->peers->send(r->conn, &out, 1);
+}
+
+/* No done for this one; its answer will be dropped. */
+static void forget(struct remote_call *c)
+{
+	struct remote *r = c ? c->remote : NULL;
+
+	if (!r)
+		return;
+	for (int32_t i = 0; c->is_due && i < r->n_due; i++)
+		if (r->due[i].call == c)
+			r->due[i].call = NULL;
+	list_remove(&c->node);
+	timer_clear(r->env, &c->timeout);
+	buf_put(c->frame);
+	c->frame = NULL;
+	c->remote = NULL;
+}
+
+static void end(struct remote_call *c, enum err e, struct reader *answer)
+{
+	forget(c);
+	c->done(c, e, answer);
+}
+
+static void on_timeout(void *arg)
+{
+	struct remote_call *c = arg;
+	struct remote *r = c->remote;
+
+	r->n_held++;
+	end(c, c->failure, NULL);
+	release(r);
+}
+
+/* ---- the connection -------------------------------------------------------------------------- */
+
+static bool dial(struct remote *r)
+{
+	struct peer_addr at;
+
+	if (!r->conf.find(r->arg, &at))
+		return false;
+	r->state = DIALLING;
+	r->conn = r->env->peers->dial(r->env, &at, &events, r);
+	if (r->env->to_brokers)
+		r->env->peers->tls->dial(r->conn, r->env->to_brokers);
+	return true;
+}
+
+static void on_up(void *arg, struct conn *conn)
+{
+	struct remote *r = arg;
+
+	if (!r->env->as_peer) {
+		begin(r);
+		return;
+	}
+	r->enter = enter_new(r->env, conn);
+	timer_after_ms(r->env, &r->patience, r->conf.patience_ms);
+}
+
+static void end_enter(struct remote *r)
+{
+	if (!r->enter)
+		return;
+	enter_free(r->enter);
+	r->enter = NULL;
+	timer_clear(r->env, &r->patience);
+}
+
+static void log_in(struct remote *r, const struct buf *frame)
+{
+	struct str why;
+
+	switch (enter_hear(r->enter, frame, &why)) {
+	case ENTER_WAITS: return;
+	case ENTER_DONE:
+		end_enter(r);
+		begin(r);
+		return;
+	case ENTER_FAILED: break;
+	}
+	log_warn(r->conf.area, "another broker does not let us in", F_I64("broker", r->conf.broker),
+		 F_STR("user", r->env->as_peer->user), F_STR("why", why));
+	remote_restart(r, ERR_DENIED);
+}
+
+static void begin(struct remote *r)
+{
+	r->state = UP;
+	LIST_FOR (c, &r->waiting, struct remote_call, node)
+		if (c->frame)
+			send_call(r, c);
+	if (r->conf.up)
+		r->conf.up(r->arg);
+}
+
+static void on_frame(void *arg, struct conn *conn, struct buf *frame)
+{
+	struct remote *r = arg;
+
+	r->n_held++;
+	if (r->enter)
+		log_in(r, frame);
+	else
+		hear(r, frame);
+	buf_put(frame);
+	if (r->conn == conn && r->state == UP)
+		r->rest_ms = REMOTE_REST_MIN_MS;
+	release(r);
+}
+
+static void hear(struct remote *r, const struct buf *frame)
+{
+	struct remote_call *c;
+	struct reader answer;
+	enum err e = take_answer(r, frame, &answer, &c);
+
+	if (e)
+		remote_restart(r, e);
+	else if (c)
+		end(c, ERR_OK, &answer);
+}
+
+/* Answers come in the order of the requests; a correlation id out of line ends the connection. */
+static enum err take_answer(struct remote *r, const struct buf *frame, struct reader *answer,
+			    struct remote_call **c)
+{
+	const struct due *d = r->due;
+	int32_t correlation_id;
+
+	if (r->n_due == 0)
+		return ERR_CORRUPT;
+	reader_init(answer, frame->at, frame->len);
+	if (response_header_decode(answer, d->key, d->version, &correlation_id) ||
+	    correlation_id != d->correlation_id)
+		return ERR_CORRUPT;
+	*c = d->call;
+	memmove(r->due, r->due + 1, sizeof(*d) * (size_t)--r->n_due);
+	if (*c)
+		(*c)->is_due = false;
+	return ERR_OK;
+}
+
+static void on_down(void *arg, struct conn *conn, enum err why)
+{
+	struct remote *r = arg;
+
+	(void)conn;
+	fail(r, why, r->state == UP);
+}
+
+static void on_rest(void *arg)
+{
+	struct remote *r = arg;
+
+	if (!r->conf.up && list_empty(&r->waiting)) {
+		r->state = IDLE;
+		return;
+	}
+	if (dial(r))
+		return;
+	r->n_held++;
+	rest(r, ERR_NOT_FOUND);
+	end_all(r, ERR_NOT_FOUND);
+	release(r);
+}
+
+static void on_patience(void *arg)
+{
+	struct remote *r = arg;
+	int64_t now_us = env_mono_us(r->env), since_us = now_us;
+	int64_t patience_us = r->conf.patience_ms * 1000;
+
+	if (r->enter)
+		remote_restart(r, ERR_TIMEOUT);
+	if (r->state != UP || r->n_due == 0)
+		return;
+	if (now_us - r->patience.at_us < ASLEEP_US)
+		since_us = i64_max(r->due[0].at_us, r->env->peers->heard_us(r->conn));
+	if (now_us - since_us < patience_us) {
+		r->env->ops->timer_set(r->env, &r->patience, since_us + patience_us);
+		return;
+	}
+	if (r->rest_ms == REMOTE_REST_MIN_MS)
+		log_warn(r->conf.area, "the broker does not answer, connecting again",
+			 F_I64("broker", r->conf.broker), F_I64("ms", (now_us - since_us) / 1000));
+	remote_restart(r, ERR_TIMEOUT);
+}
+
+/* ---- ends ------------------------------------------------------------------------------------ */
+
+static void rest(struct remote *r, enum err why)
+{
+	log_debug(r->conf.area, "resting", F_I64("broker", r->conf.broker),
+		  F_Z("why", err_text(why)), F_I64("ms", r->rest_ms));
+	end_enter(r);
+	r->state = RESTING;
+	r->conn = NULL;
+	timer_after_ms(r->env, &r->rest, r->rest_ms);
+	r->rest_ms = i64_min(2 * r->rest_ms, REMOTE_REST_MAX_MS);
+}
+
+static void fail(struct remote *r, enum err why, bool is_lost)
+{
+	r->n_held++;
+	rest(r, why);
+	end_all(r, why);
+	if (!r->is_over && r->conf.down)
+		r->conf.down(r->arg, why, is_lost);
+	release(r);
+}
+
+/* Only those of now: who is told may ask again, and that waits for the next connection. */
+static void end_all(struct remote *r, enum err why)
+{
+	struct remote_call *c;
+
+	for (int32_t i = 0; i < r->n_due; i++)
+		if (r->due[i].call) {
+			r->due[i].call->is_due = false;
+			list_push_back(&r->ending, &r->due[i].call->node);
+		}
+	r->n_due = 0;
+	LIST_FOR (w, &r->waiting, struct remote_call, node) {
+		list_remove(&w->node);
+		list_push_back(&r->ending, &w->node);
+	}
+	while ((c = LIST_FIRST(&r->ending, struct remote_call, node)))
+		end(c, why, NULL);
+}
+
+static void release(struct remote *r)
+{
+	if (--r->n_held > 0 || !r->is_over)
+		return;
+	mem_free(r->due);
+	mem_free(r);
+}

@@ -1,0 +1,64 @@
+/* peer_client.h - Kafka requests to another broker: one connection, as many requests on their way as the
+ * asker likes, answers in their order.
+ *
+ * Every request ends once: with its answer, with its own timeout, or with the connection that it
+ * was sent on or waits for.  Whoever wants it all the same asks again; the next connection is made
+ * after a pause that doubles from REMOTE_REST_MIN_MS to REMOTE_REST_MAX_MS, until something is
+ * answered.  A connection on which nothing at all is heard for `patience_ms`, while an answer is
+ * due, is given up: it may have lost its way, and a new one finds it.  Bytes count, not answers: a
+ * large one takes its time on a narrow way.
+ *
+ * Callbacks run on the env's thread, never from inside remote_ask, and may do anything, remote_free
+ * included. */
+#pragma once
+#include "common/base/list.h"
+#include "common/env/env.h"
+#include "common/wire/header.h"
+#include "common/wire/schema.h"
+
+#define REMOTE_REST_MIN_MS 10
+#define REMOTE_REST_MAX_MS 1000
+
+struct remote;
+/* One request, in the asker's memory until `done`.  It is the asker's again when done is called. */
+struct remote_call {
+	/* The reader stands behind the header; what it gives is gone when done returns.  Without an
+	 * answer it is NULL, and the request may have been carried out or not. */
+	void (*done)(struct remote_call *, enum err, struct reader *);
+	int64_t timeout_ms; /* from remote_ask on; 0: the connection's end is the only one */
+	struct who who;     /* whose request it is, until it is asked; null: our own */
+	/* the remote's */
+	struct remote *remote; /* NULL: not under way */
+	struct list node;
+	struct timer timeout;
+	enum err failure;  /* what the timeout tells */
+	struct buf *frame; /* until it is sent */
+	int16_t key, version;
+	int32_t correlation_id;
+	bool is_due; /* sent */
+};
+
+struct remote_conf {
+	int32_t broker;  /* for the log, with its area */
+	const char *area;
+	struct str name; /* client id; lives as long as the remote */
+	int64_t patience_ms;
+	/* Where it is to be found now; false: nobody knows, and what waits fails. */
+	bool (*find)(void *arg, struct peer_addr *);
+	/* There is a connection.  NULL: one is made when something is asked; else at once, and anew
+	 * whenever it ends. */
+	void (*up)(void *arg);
+	/* After the calls' done.  is_lost: it was up, and the other side ended it.  May be NULL. */
+	void (*down)(void *arg, enum err why, bool is_lost);
+};
+
+struct remote *remote_new(struct env *, const struct remote_conf *, void *arg);
+void remote_free(struct remote *); /* calls under way are forgotten: no done.  NULL is fine */
+bool remote_is_up(const struct remote *);
+/* `in` is that version's request.  One too large for a frame ends with ERR_LIMIT.  Whose it is can
+ * only be said in a flexible version. */
+void remote_ask(struct remote *, struct remote_call *, int key, int version, const void *in);
+/* The other side talks nonsense, or cannot go on with this connection: as if it had ended. */
+void remote_restart(struct remote *, enum err why);
+/* The address may be another one now: a pause ends at once. */
+void remote_hurry(struct remote *);

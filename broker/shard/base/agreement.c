@@ -1,0 +1,87 @@
+/* agreement.c - see agreement.h. */
+#include "broker/shard/base/agreement.h"
+
+#include <stdatomic.h>
+
+#include "broker/core/partition/discard_rule.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
+#include "common/base/log.h"
+
+static int64_t clock_error_ms(struct env *env)
+{
+	return env_machine_wall_ms(env) - env_mono_ms(env) - atomic_load(&env->cluster_offset_ms);
+}
+
+static bool is_clock_far(struct env *env)
+{
+	int64_t tolerance_ms = atomic_load(&env->clock_tolerance_ms);
+
+	return tolerance_ms > 0 && !clock_is_within(clock_error_ms(env), tolerance_ms);
+}
+
+static void log_change(struct agreement *a, struct env *env)
+{
+	if (a->is_far == is_clock_far(env))
+		return;
+	a->is_far = !a->is_far;
+	if (a->is_far)
+		log_warn("clock",
+			 "this machine's clock differs from the cluster's time: nothing is deleted "
+			 "or expired by time here, and timestamps are the cluster's; see weir "
+			 "cluster health",
+			 F_I64("ahead_ms", clock_error_ms(env)));
+	else
+		log_info("clock", "this machine's clock agrees with the cluster's time again");
+}
+
+void agreement_take_time(struct broker *b, const Weir__ClusterTime *m)
+{
+	struct agreement *a = &b->agreement;
+	struct env *env = b->shards[0]->env;
+	int had = atomic_load(&a->source);
+	int source = !m ? TIME_OF_OWN_CLOCK : m->is_confirmed ? TIME_OF_MAJORITY : TIME_OF_MEDIAN;
+
+	/* The own clock was only trusted for want of a comparison. */
+	if (source >= had || had == TIME_OF_OWN_CLOCK) {
+		if (source != had) {
+			a->time = (struct clock_reading){ 0 };
+			atomic_store(&a->source, TIME_UNKNOWN); /* until all shards have the time */
+		}
+		if (m)
+			clock_reading_note(&a->time, m->wall_ms, env_mono_ms(env));
+		for (int i = 0; i < b->n_shards; i++)
+			env_set_cluster_time(b->shards[i]->env, a->time.offset_ms,
+					     m ? i64_max(m->tolerance_ms, 1) : 0);
+		atomic_store(&a->source, source);
+	}
+	log_change(a, env);
+}
+
+bool agreement_confirms_clock(const struct broker *b, int shard)
+{
+	return atomic_load(&b->agreement.source) > TIME_OF_MEDIAN &&
+	       !is_clock_far(b->shards[shard]->env);
+}
+
+struct retention_conf agreement_own_retention(const struct broker *b)
+{
+	struct retention_conf c = { .is_known = true };
+
+	retention_conf_from_topic(&c, &b->conf->topic);
+	c.v[RETENTION_OFFSETS_MINUTES] = b->conf->offsets_retention_minutes;
+	c.v[RETENTION_TXN_ID_MS] = b->conf->txn_id_expiration_ms;
+	c.v[RETENTION_PRODUCER_MS] = b->conf->dynamic.producer_expiration_ms;
+	return c;
+}
+
+/* An image with this broker's registration has the settings of all that registered before it, and
+ * the partition's configs are the most lenient of these. */
+unsigned agreement_evidence(const struct partition *p)
+{
+	const struct shard *s = p->shard;
+	bool is_registered = s->image && image_broker(s->image, s->broker->conf->node_id);
+
+	return (agreement_confirms_clock(s->broker, s->id) ? EVIDENCE_AGREED_CLOCK : 0) |
+	       (is_registered ? EVIDENCE_AGREED_CONFIG : 0);
+}

@@ -1,0 +1,22 @@
+/* agreement.h - whether the other nodes confirm this broker's clock and settings.
+ *
+ * The controller responds to each heartbeat with the cluster's time.  The broker keeps it as an
+ * offset to its monotonic clock: a jump of its wall clock shows at once, and retention goes on
+ * while no controller is up.  While the wall clock is far from that time, env_wall_ms gives the
+ * cluster's time on every shard, and nothing is removed by time.
+ *
+ * The settings are those of common/meta/retention_conf.h. */
+#pragma once
+#include "cluster/rpc.pb-c.h"
+#include "common/meta/retention_conf.h"
+
+struct broker;
+struct partition;
+
+/* On shard 0, with the response to a heartbeat; NULL: the controller compares no clocks. */
+void agreement_take_time(struct broker *, const Weir__ClusterTime *);
+bool agreement_confirms_clock(const struct broker *, int shard);
+/* What this broker's options file says. */
+struct retention_conf agreement_own_retention(const struct broker *);
+/* EVIDENCE_AGREED_CLOCK and EVIDENCE_AGREED_CONFIG (discard_rule.h), as far as they hold. */
+unsigned agreement_evidence(const struct partition *);

@@ -1,0 +1,26 @@
+/* shard.c - what a shard notes to do soon; pump.c does it. */
+#include "broker/shard/base/shard.h"
+
+/* Short against replica.fetch.wait.max.ms, long against a burst of appends. */
+#define HW_NEWS_MS 5 /* how long parked followers may not know the newest high watermark */
+
+void shard_want_ready(struct shard *s)
+{
+	nudge_send(s->env, &s->look_at_ready);
+}
+
+void shard_note_hw(struct shard *s, struct list *node)
+{
+	list_remove(node);
+	list_push_back(&s->hw_lagging, node);
+	if (!s->hw_timer.set)
+		timer_after_ms(s->env, &s->hw_timer, HW_NEWS_MS);
+}
+
+void shard_note_throttled(struct shard *s, struct list *node, int64_t wait_us)
+{
+	list_remove(node);
+	list_push_back(&s->throttled, node);
+	if (!s->throttle_timer.set)
+		timer_after_ms(s->env, &s->throttle_timer, wait_us / 1000 + 1);
+}

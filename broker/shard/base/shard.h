@@ -1,0 +1,123 @@
+/* shard.h - one actor of a broker: a thread in production, a turn of the queue in the simulator.
+ *
+ * Owns its partitions, the fetchers of those it follows, and the connections accepted on it
+ * (broker/client's, behind `clients`).  Everything here runs on the shard's own thread; other
+ * shards reach it by mail only.  The image it holds is the newest published one.  pump.c keeps
+ * it going. */
+#pragma once
+#include "broker/core/partition/refused_batches.h"
+#include "broker/core/partition/changed_partitions.h"
+#include "broker/log/open_files.h"
+#include "broker/shard/base/broker.h"
+#include "broker/shard/base/call.h"
+#include "broker/shard/base/counts.h"
+#include "broker/shard/replication/lost_peers.h"
+#include "broker/shard/partition/writeback_job.h"
+#include "broker/shard/tasks/scrub_state.h"
+#include "common/base/arena.h"
+#include "common/base/map.h"
+#include "common/env/env.h"
+#include "common/env/nudge.h"
+#include "common/env/secret.h"
+#include "common/meta/image.h"
+#include "common/meta/topic_conf.h"
+
+struct gatekeeper;
+struct partition;
+struct tenants;
+struct api_shard;
+struct clients;
+
+struct shard_topic_conf { /* the one asked for last */
+	int64_t image_offset;
+	struct uuid topic_id;
+	struct topic_conf conf;
+};
+
+/* After thousands of partitions came or went the memory that this took is given back, once. */
+struct memory_care {
+	struct job job;
+	int64_t n_seen, n_trimmed; /* broker->n_changes: at the last look; then */
+	bool is_busy;
+};
+
+struct pass { /* how far one has come (pass.h); zeroed: before the first partition */
+	uint32_t slot;
+};
+struct shard {
+	struct broker *broker;
+	struct env *env;
+	int id;
+	struct secret secret;  /* of the cluster */
+	struct image *image;   /* NULL before the first */
+	struct dynamic_conf dynamic; /* in force here */
+	struct retention_conf retention; /* effective: the most lenient of all brokers */
+	struct shard_topic_conf topic_conf;
+	struct map partitions; /* partition_key -> struct partition */
+	struct map follows;    /* follow_key -> struct follow */
+	struct lost lost;      /* leaders that were there a moment ago */
+	struct counts counts;
+	struct refused refused; /* batches; batch_order.h asks */
+	struct open_files files; /* of the partitions' logs */
+	struct piece_job write_back;
+	int64_t bytes_to_measure; /* appended until the free space is measured again (space.h) */
+	struct scrubber scrubber;
+	struct list openings;  /* partitions whose logs are being opened, oldest first */
+	struct arena open_jobs; /* their memory, while there are any */
+	int32_t n_open_jobs;
+	struct list ready;     /* woken read_calls */
+	struct stirred stirred;
+	struct list gatherers; /* parked read_calls that wake whenever a partition stirs */
+	struct nudge look_at_ready;
+	/* Partitions whose parked followers have not heard the high watermark. */
+	struct list hw_lagging;
+	struct timer hw_timer;
+	/* Partitions with parked followers that the leader's throttle holds back. */
+	struct list throttled;
+	struct timer throttle_timer;
+	struct timer lag_timer;  /* REPLICA_EV_TICK, every replica.lag.time.max.ms / 2 */
+	struct timer care_timer; /* flush.ms, retention, producer expiry */
+	struct pass lag_pass, care_pass;
+	uint32_t care_turn;
+	int64_t next_care_ms; /* of all partitions, where there are many */
+	bool care_retains, care_forgets; /* segments; producers: in this turn */
+	struct memory_care memory; /* shard 0 only */
+	int64_t next_retention_ms, next_producers_ms;
+	struct list deletions;    /* directories of deleted partitions on their way out */
+	struct list renames;      /* those of them that get another name next, all in one job */
+	struct list renaming;     /* the job's, while there is one */
+	struct job rename_job;
+	struct map leaving;       /* partition_key of those whose directory has its name still */
+	int64_t image_before;     /* offset of the image before this one */
+	bool has_no_strays;       /* directories of topics that are no more were put aside */
+	struct nudge look_at_applied; /* to shard 0: `applied` moved */
+	bool is_stopping;
+	struct validator *validator;           /* of producers' batches */
+	struct clients *clients;               /* broker/client's */
+	struct api_shard *api;                 /* broker/api's */
+	struct tenants *tenants;               /* who lives on partitions that we lead, or NULL */
+	struct gatekeeper *gatekeeper;         /* who asks transactions' coordinators, or NULL */
+	void (*image_adopted)(struct shard *); /* broker/client's, after the first image */
+	/* broker/client's, after each image with other users */
+	void (*users_changed)(struct shard *);
+	void (*close_clients)(struct shard *); /* broker/client's, when isolation begins */
+	void (*forget)(struct partition *); /* a dropped one that no job holds any more */
+	_Atomic int64_t applied; /* image offset in force here, logs open; read by shard 0 */
+};
+
+struct shard *shard_new(struct broker *, struct env *, int id);
+/* Process end, the loops have ended: first the logs, then the rest. */
+void shard_close_logs(struct shard *);
+void shard_free(struct shard *);
+void shard_start(struct shard *);
+/* Lets go of clients and leaders: whoever waits is answered, timers and fetchers end.  Twice is
+ * fine. */
+void shard_stop(struct shard *);
+/* Mail from shard 0: adopt this image (moves the reference). */
+void shard_publish(struct shard *, struct image *);
+/* Runs read_ready at the end of this turn. */
+void shard_want_ready(struct shard *);
+/* Tell parked followers within some ms. */
+void shard_note_hw(struct shard *, struct list *partition_node);
+/* The leader's throttle has room for its followers again in so many microseconds. */
+void shard_note_throttled(struct shard *, struct list *partition_node, int64_t wait_us);

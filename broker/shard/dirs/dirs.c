@@ -1,0 +1,260 @@
+/* dirs.c - the log directories while the broker runs: where replicas go, what failed, and the marks
+ * of a clean end. */
+#include "broker/shard/dirs/dirs.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "broker/log/format/clean_marker.h"
+#include "broker/log/format/meta_properties.h"
+#include "broker/log/format/run_marker.h"
+#include "common/base/crc32c.h"
+#include "common/base/log.h"
+
+void dirs_free(struct dirs *d)
+{
+	for (int i = 0; i < d->n; i++) {
+		file_put(d->v[i].lock);
+		mem_free((void *)(uintptr_t)d->v[i].path);
+	}
+	STRMAP_FOR (slot, &d->found)
+		mem_free(slot->value);
+	STRMAP_FOR (slot, &d->futures)
+		mem_free(slot->value);
+	strmap_fini(&d->found);
+	strmap_fini(&d->futures);
+	STRMAP_FOR (slot, &d->checkpointed)
+		mem_free(slot->value);
+	strmap_fini(&d->checkpointed);
+	mem_free(d);
+}
+
+enum err dirs_adopt_cluster(struct env *env, struct dirs *d, const struct broker_conf *c,
+			    const char *cluster_id)
+{
+	struct meta_properties m = { .node_id = c->node_id };
+	enum err e;
+
+	snprintf(d->cluster_id, sizeof(d->cluster_id), "%s", cluster_id);
+	snprintf(m.cluster_id, sizeof(m.cluster_id), "%s", cluster_id);
+	for (int i = 0; i < d->n; i++) {
+		if (d->v[i].is_recorded)
+			continue;
+		m.directory_id = d->v[i].id;
+		if ((e = meta_properties_write(env, d->v[i].path, &m)))
+			return e;
+		d->v[i].is_recorded = true;
+	}
+	return ERR_OK;
+}
+
+struct dirs_row *dirs_found(const struct dirs *d, struct str name, struct uuid topic_id)
+{
+	struct dirs_row *best = strmap_find(&d->found, name);
+
+	for (struct dirs_row *row = best; row; row = row->namesake) {
+		if (uuid_eq(row->topic_id, topic_id))
+			return row;
+		if (uuid_is_zero(row->topic_id))
+			best = row;
+	}
+	return best;
+}
+
+bool dirs_had(const struct dirs *d, struct str name)
+{
+	return strmap_find(&d->checkpointed, name) != NULL;
+}
+
+static _Atomic bool *name_slot(struct dirs *d, const char *name)
+{
+	return &d->names[crc32c(0, name, strlen(name)) % DIRS_NAMES];
+}
+
+bool dirs_name_take(struct dirs *d, const char *name)
+{
+	return !atomic_exchange(name_slot(d, name), true);
+}
+
+void dirs_name_give(struct dirs *d, const char *name)
+{
+	atomic_store(name_slot(d, name), false);
+}
+
+bool dirs_any_offline(const struct dirs *d)
+{
+	bool any = false;
+
+	for (int i = 0; i < d->n; i++)
+		any |= atomic_load(&d->v[i].offline);
+	return any;
+}
+
+struct placement dirs_placement(struct dirs *d)
+{
+	return (struct placement){ atomic_load(&d->broker_epoch),
+				   1 + atomic_fetch_add(&d->n_placed, 1) };
+}
+
+int dirs_place(struct dirs *d)
+{
+	int best = -1;
+
+	for (int i = 0; i < d->n; i++)
+		if (dirs_check(d, i) && (best < 0 || atomic_load(&d->v[i].n_partitions) <
+							     atomic_load(&d->v[best].n_partitions)))
+			best = i;
+	return best;
+}
+
+static bool is_there(const struct dirs *d, int dir)
+{
+	return file_is_still(d->env, d->v[dir].path, d->v[dir].found_as);
+}
+
+bool dirs_check(struct dirs *d, int dir)
+{
+	if (!atomic_load(&d->v[dir].offline) && !is_there(d, dir))
+		dirs_fail(d, dir);
+	return !atomic_load(&d->v[dir].offline);
+}
+
+void dirs_fail(struct dirs *d, int dir)
+{
+	bool is_gone = !is_there(d, dir);
+
+	if (atomic_exchange(&d->v[dir].offline, true))
+		return;
+	if (is_gone)
+		log_error("dirs",
+			  "a log directory is gone: was it unmounted, moved or removed? Offline "
+			  "until "
+			  "it is back and the broker restarted; nothing is made in its place",
+			  F_Z("path", d->v[dir].path));
+	else
+		log_error("dirs", "a log directory failed and is offline until restart",
+			  F_Z("path", d->v[dir].path));
+	/* What the kernel still shows of it need not be on the device. */
+	if (!is_gone && run_marker_remove(d->env, d->v[dir].path) == ERR_OK)
+		return;
+	log_error("dirs",
+		  "its failure cannot be noted in it: other log directories, if any, note it",
+		  F_Z("path", d->v[dir].path));
+	for (int i = 0; i < d->n; i++)
+		if (i != dir && run_marker_remove(d->env, d->v[i].path))
+			log_error("dirs", "cannot be marked", F_Z("path", d->v[i].path));
+}
+
+void dirs_fill(struct dirs *d, int dir)
+{
+	if (dirs_set_full(d, dir, true))
+		log_error("dirs", "full: produces to it are refused until there is room",
+			  F_Z("path", d->v[dir].path));
+}
+
+bool dirs_is_full(const struct dirs *d, int dir)
+{
+	return atomic_load(&d->v[dir].is_full);
+}
+
+bool dirs_set_full(struct dirs *d, int dir, bool is_full)
+{
+	if (atomic_exchange(&d->v[dir].is_full, is_full) == is_full)
+		return false;
+	atomic_fetch_add(&d->n_space_changes, 1);
+	return true;
+}
+
+void dirs_retry_markers(struct dirs *d, int dir)
+{
+	struct dir *v = &d->v[dir];
+
+	if (atomic_load(&v->has_clean_marker) && clean_marker_remove(d->env, v->path) == ERR_OK)
+		atomic_store(&v->has_clean_marker, false);
+	if (!atomic_load(&v->lacks_run_marker) || atomic_load(&v->free_bytes) == 0 ||
+	    run_marker_write(d->env, v->path, atomic_load(&d->broker_epoch)) != ERR_OK)
+		return;
+	atomic_store(&v->lacks_run_marker, false);
+	if (atomic_load(&v->offline)) /* dirs_fail came in between, and must have the last word */
+		(void)!run_marker_remove(d->env, v->path);
+}
+
+void dirs_unsettle(struct dirs *d, int dir)
+{
+	if (dir >= 0)
+		atomic_store(&d->v[dir].is_unsettled, true);
+}
+
+int64_t dirs_previous_epoch(const struct dirs *d)
+{
+	int64_t low = INT64_MAX;
+
+	for (int i = 0; i < d->n; i++)
+		low = i64_min(low, d->v[i].previous_epoch);
+	return low;
+}
+
+bool dirs_are_unsure(const struct dirs *d)
+{
+	int64_t low = dirs_previous_epoch(d);
+
+	for (int i = 0; i < d->n; i++)
+		if (d->v[i].previous_epoch != low)
+			return true;
+	return low < 0;
+}
+
+void dirs_registered(struct dirs *d, int64_t broker_epoch)
+{
+	atomic_store(&d->broker_epoch, broker_epoch);
+	for (int i = 0; i < d->n; i++) {
+		enum err e = dirs_check(d, i) ? run_marker_write(d->env, d->v[i].path, broker_epoch)
+					      : ERR_OK;
+
+		atomic_store(&d->v[i].lacks_run_marker, e == ERR_NOSPACE);
+		if (e == ERR_NOSPACE || e == ERR_NOFILES)
+			log_warn("dirs", "cannot be marked: after a kill it counts as incomplete",
+				 F_Z("path", d->v[i].path), F_Z("why", err_text(e)));
+		else if (e != ERR_OK)
+			dirs_fail(d, i);
+	}
+}
+
+/* A failure is noted by removing markers, and that may have happened meanwhile. */
+void dirs_renew_marker(struct dirs *d, int dir)
+{
+	if (dirs_any_offline(d) || run_marker_renew(d->env, d->v[dir].path) != ERR_OK)
+		return;
+	if (dirs_any_offline(d) && run_marker_remove(d->env, d->v[dir].path) != ERR_OK)
+		dirs_fail(d, dir);
+}
+
+/* After an unclean end only what was opened since has been recovered. */
+static bool is_recovered(const struct dirs *d, int dir)
+{
+	STRMAP_FOR (slot, &d->found) {
+		const struct dirs_row *row = slot->value;
+
+		if (row->dir == dir && !atomic_load(&row->taken))
+			return false;
+	}
+	return true;
+}
+
+void dirs_mark_clean(struct env *env, struct dirs *d, int64_t broker_epoch)
+{
+	for (int i = 0; i < d->n; i++) {
+		struct dir *dir = &d->v[i];
+		enum err e;
+
+		if (!dirs_check(d, i) || atomic_load(&dir->is_unsettled) ||
+		    !(dir->was_clean || is_recovered(d, i)))
+			continue;
+		e = clean_marker_write(env, dir->path,
+				       broker_epoch >= 0 ? broker_epoch : dir->previous_epoch);
+		if (e == ERR_OK)
+			run_marker_stop(env, dir->path);
+		if (e != ERR_OK && e != ERR_NOFILES && e != ERR_NOSPACE)
+			dirs_fail(d, i);
+	}
+}

@@ -1,0 +1,109 @@
+/* dirs.h - the log directories of the broker: identity, lock, checkpoints, placement.
+ *
+ * dirs_open (main, before the shards) takes each directory's lock, reads or writes
+ * meta.properties, takes away the clean-shutdown marker, sees whether all is there that ever was
+ * (run_marker.h) and reads the three offset checkpoints and
+ * the names of the partitions that are there.  From then on the struct is read-only except for the
+ * atomics, so shards look things up without a lock.  Checkpoints are written by shard 0
+ * (checkpoint.h).  A directory whose disk failed once is offline until restart. */
+#pragma once
+#include "common/base/map.h"
+#include "common/env/env.h"
+#include "broker/log/format/partition_meta.h"
+#include "broker/config/broker_conf.h"
+
+struct dirs_row {        /* a partition directory found at start */
+	struct str name; /* "topic-0" */
+	int dir;
+	/* Other topics' directories of this name, in other log directories.  Only metadata knows
+	 * which is the one of now.  `topic_id` is read for these alone; zero: it does not say. */
+	struct dirs_row *namesake;
+	struct uuid topic_id;
+	/* 0: not in the checkpoint */
+	int64_t recovery_point, high_watermark, log_start, compacted_to, tombstones_removed_to;
+	_Atomic bool taken; /* its partition is open: the partition's own offsets count now */
+	_Atomic bool was_open; /* so who comes for it now comes after a drop, like any namesake */
+	bool is_claimed; /* a partition of this process has the path; under dirs_name_take */
+	char text[];
+};
+struct dir {
+	const char *path;
+	struct uuid id;
+	struct file *lock;
+	struct uuid found_as;   /* file_id: is it still the one that was opened? */
+	bool is_recorded;       /* meta.properties holds the id */
+	bool was_clean;         /* the marker was there at start */
+	int64_t previous_epoch; /* it has all that it had under this broker epoch; -1: unknown */
+	_Atomic bool offline;
+	_Atomic bool is_unsettled;    /* the next start must scan: a log was left half way */
+	_Atomic bool is_full;         /* space.h */
+	_Atomic bool has_clean_marker; /* a full disk kept it: no log may change until it is gone */
+	_Atomic bool lacks_run_marker; /* a full disk kept it from being written */
+	_Atomic int64_t caught_up_bytes; /* while full: stored by followers outside the ISR */
+	_Atomic bool has_strays;      /* -stray directories, for DescribeLogDirs to look for */
+	_Atomic int64_t free_bytes;   /* as of the last look */
+	_Atomic int64_t total_bytes;  /* 0: not looked yet */
+	_Atomic int64_t full_at_ms;   /* wall clock; 0: not in sight (disk_forecast.h) */
+	_Atomic int32_t n_partitions; /* for placement */
+};
+#define DIRS_NAMES 4096
+struct dirs {
+	struct env *env;
+	struct dir v[BROKER_DIRS_MAX];
+	int n;
+	bool has_namesakes;  /* checkpoints have rows of logs that are not there (any more) */
+	char cluster_id[64]; /* of meta.properties; "" on new directories */
+	/* name -> struct dirs_row; its namesakes under keys that are no names */
+	struct strmap found;
+	/* The same of moves that were under way: by the partition's name, text has the future
+	 * one's */
+	struct strmap futures;
+	struct strmap checkpointed; /* the same of those that had records, and no directory now */
+	_Atomic int64_t broker_epoch, n_placed; /* of this process */
+	_Atomic uint32_t n_space_changes;       /* counts the changes of any is_full */
+	_Atomic bool names[DIRS_NAMES];         /* taken, by their hash */
+};
+
+must_check enum err dirs_open(struct env *, const struct broker_conf *, struct dirs **, char *why,
+			      size_t why_cap);
+void dirs_free(struct dirs *);
+/* Writes meta.properties where the cluster id is not recorded yet; blocks. */
+must_check enum err dirs_adopt_cluster(struct env *, struct dirs *, const struct broker_conf *,
+				       const char *cluster_id);
+/* Of several that topic's, else one that does not say whose it is, else any. */
+struct dirs_row *dirs_found(const struct dirs *, struct str name, struct uuid topic_id);
+bool dirs_had(const struct dirs *, struct str name); /* records, says a checkpoint; not found */
+/* Topics that had one name in turn belong to different shards, and their jobs run side by side.
+ * Whoever looks whose directory "topic-0" is, and then makes or renames it, takes the name for that
+ * long.  False: somebody has it, or one of the same hash; ask again in DIRS_NAME_AGAIN_MS.  Any
+ * thread. */
+#define DIRS_NAME_AGAIN_MS 2
+must_check bool dirs_name_take(struct dirs *, const char *name);
+void dirs_name_give(struct dirs *, const char *name);
+bool dirs_any_offline(const struct dirs *);
+/* A new one, for a replica that gets another directory. */
+struct placement dirs_placement(struct dirs *);
+int dirs_place(struct dirs *); /* the usable directory with the fewest partitions; -1: none */
+/* Asked before something is made in a directory, and every second: online, and where it was at the
+ * start.  One that was unmounted, moved or removed fails here.  Any thread. */
+bool dirs_check(struct dirs *, int dir);
+void dirs_fail(struct dirs *, int dir); /* any thread; logs once */
+/* Sound, but it gets no clean-shutdown marker; any thread; dir may be -1. */
+void dirs_unsettle(struct dirs *, int dir);
+/* A write met a full disk: no more is produced to it until space.h finds room; any thread. */
+void dirs_fill(struct dirs *, int dir);
+bool dirs_is_full(const struct dirs *, int dir); /* short of space (space.h); any thread */
+bool dirs_set_full(struct dirs *, int dir, bool is_full); /* true: that is a change */
+/* Retries the changes of markers that a full disk has refused; blocks. */
+void dirs_retry_markers(struct dirs *, int dir);
+/* Under which nothing was lost, in no directory; -1: something may be missing. */
+int64_t dirs_previous_epoch(const struct dirs *);
+/* Something may be missing in some directory: the marks do not say in which. */
+bool dirs_are_unsure(const struct dirs *);
+/* A new registration counts from here on; before anything is done under it. */
+void dirs_registered(struct dirs *, int64_t broker_epoch);
+/* Keeps a copy of the directory as it was until now from passing for it (run_marker.h).  Blocks. */
+void dirs_renew_marker(struct dirs *, int dir);
+/* Writes the clean-shutdown marker where every log is as a clean end leaves it; blocks; the last
+ * thing a stopping broker does.  Epoch -1: it never came to register. */
+void dirs_mark_clean(struct env *, struct dirs *, int64_t broker_epoch);

@@ -1,0 +1,351 @@
+/* dirs_open.c - the log directories at start: lock, identity, clean marker, checkpoints, what is
+ * there.
+ *
+ * The order is Kafka's and matters: the marker is taken away before anything else is trusted, so
+ * that a crash while logs are being opened cannot look like a clean stop. */
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "broker/log/format/checkpoint.h"
+#include "broker/log/format/clean_marker.h"
+#include "broker/log/format/logdir.h"
+#include "broker/log/format/meta_properties.h"
+#include "broker/log/format/run_marker.h"
+#include "broker/shard/dirs/dirs.h"
+#include "common/base/log.h"
+
+struct finding {
+	struct dirs *dirs;
+	int dir;
+	enum err err;          /* the first */
+	struct strmap deleted; /* name -> struct dirs_row: this broker has renamed it to -delete */
+};
+static enum err open_one(struct env *, const struct broker_conf *, struct dirs *, int at, char *why,
+			 size_t cap);
+static enum err take_markers(struct env *, struct dir *);
+static enum err read_identity(struct env *, const struct broker_conf *, struct dirs *, struct dir *,
+			      char *why, size_t cap);
+static enum err find_all(struct finding *);
+static enum err read_offsets(struct finding *, const char *name, size_t field);
+static void found_one(void *arg, const char *name);
+static struct dirs_row *row_new(int dir, const char *name);
+static void keep_first(struct strmap *, struct dirs_row *);
+static void found_again(struct finding *, struct dirs_row *first, const char *name);
+static enum err learn_topic_id(const struct dirs *, struct dirs_row *);
+static void settle(struct finding *, struct dirs_row *was, const char *name);
+static enum err placement_of(const struct dirs *, int dir, const char *name, struct placement *);
+static void remove_copy(struct dirs *, int dir, const char *name);
+
+/* At start one bad directory is refused; at run time it goes offline and the others serve on. */
+enum err dirs_open(struct env *env, const struct broker_conf *c, struct dirs **out, char *why,
+		   size_t cap)
+{
+	struct dirs *d = mem_alloc(sizeof(*d));
+	enum err e = ERR_OK;
+
+	d->env = env;
+	strmap_init(&d->found, prng_u64(&env->prng));
+	strmap_init(&d->futures, prng_u64(&env->prng));
+	strmap_init(&d->checkpointed, prng_u64(&env->prng));
+	*out = d;
+	if (!run_marker_works(env))
+		log_warn("dirs", "the kernel's boot id is hidden: after a kill this broker counts "
+				 "as one that "
+				 "lost its power; let it read /proc/sys/kernel/random/boot_id (in "
+				 "a systemd unit "
+				 "ProcSubset=all)");
+	for (int i = 0; !e && i < c->n_dirs; i++) {
+		char *path = mem_alloc(c->dir[i].n + 1);
+		memcpy(path, c->dir[i].at, c->dir[i].n);
+		d->v[i].path = path;
+		d->v[i].previous_epoch = -1;
+		d->n = i + 1;
+		e = open_one(env, c, d, i, why, cap);
+	}
+	return e;
+}
+
+static enum err open_one(struct env *env, const struct broker_conf *c, struct dirs *d, int at,
+			 char *why, size_t cap)
+{
+	struct dir *dir = &d->v[at];
+	struct finding finding = { .dirs = d, .dir = at };
+	enum err e;
+
+	snprintf(why, cap, "log.dirs: %s cannot be used: see the line above", dir->path);
+	if ((e = logdir_lock(env, dir->path, &dir->lock))) {
+		if (e == ERR_LOCKED)
+			snprintf(why, cap, "log.dirs: %s is in use by another broker", dir->path);
+		return e;
+	}
+	dir->found_as = file_id(env, dir->path);
+	if ((e = read_identity(env, c, d, dir, why, cap)) || (e = take_markers(env, dir)))
+		return e;
+	strmap_init(&finding.deleted, d->found.seed);
+	e = find_all(&finding);
+	STRMAP_FOR (slot, &finding.deleted)
+		mem_free(slot->value);
+	strmap_fini(&finding.deleted);
+	return e;
+}
+
+static enum err find_all(struct finding *f)
+{
+	static const struct {
+		const char *name;
+		size_t field;
+	} kept[] = {
+		{ CHECKPOINT_RECOVERY_POINT, offsetof(struct dirs_row, recovery_point) },
+		{ CHECKPOINT_HIGH_WATERMARK, offsetof(struct dirs_row, high_watermark) },
+		{ CHECKPOINT_LOG_START, offsetof(struct dirs_row, log_start) },
+		{ CHECKPOINT_COMPACTED, offsetof(struct dirs_row, compacted_to) },
+		{ CHECKPOINT_TOMBSTONES, offsetof(struct dirs_row, tombstones_removed_to) },
+	};
+	enum err e = logdir_scan(f->dirs->env, f->dirs->v[f->dir].path, found_one, f);
+
+	e = e ? e : f->err;
+	for (size_t i = 0; !e && i < ARRAY_LEN(kept); i++)
+		e = read_offsets(f, kept[i].name, kept[i].field);
+	return e;
+}
+
+/* Its files are from different moments, so the recovery points prove nothing: all is scanned. */
+static enum err distrust_copy(struct env *env, struct dir *dir)
+{
+	enum err e = small_file_remove(env, dir->path, CHECKPOINT_RECOVERY_POINT);
+
+	log_warn("dirs",
+		 "this directory has files copied from a running broker: its replicas must catch "
+		 "up before they may lead",
+		 F_Z("path", dir->path));
+	return e == ERR_NOSPACE ? ERR_OK : e;
+}
+
+/* The clean-shutdown marker's epoch is written into the run marker at once: a process that never
+ * comes to register must not look like a loss.  A copy may have been written over newer segments,
+ * so its logs are scanned even after a clean shutdown. */
+static enum err take_markers(struct env *env, struct dir *dir)
+{
+	struct run_marker run;
+	int64_t epoch;
+	enum err e = run_marker_read(env, dir->path, &run);
+
+	if (e != ERR_OK)
+		return e;
+	e = clean_marker_take(env, dir->path, &dir->was_clean, &epoch);
+	if (e == ERR_NOSPACE) {
+		atomic_store(&dir->has_clean_marker, true);
+		atomic_store(&dir->is_full, true);
+	} else if (e != ERR_OK) {
+		return e;
+	}
+	dir->previous_epoch = !dir->was_clean ? run.broker_epoch : run.was_running ? -1 : epoch;
+	if (run.was_running && (dir->was_clean || run.is_copy) && (e = distrust_copy(env, dir)))
+		return e;
+	dir->was_clean &= !run.was_running && !run.is_copy;
+	e = run_marker_write(env, dir->path, dir->previous_epoch);
+	return e == ERR_NOSPACE ? ERR_OK : e;
+}
+
+/* A directory of another node or cluster must never be written to. */
+static enum err read_identity(struct env *env, const struct broker_conf *c, struct dirs *d,
+			      struct dir *dir, char *why, size_t cap)
+{
+	struct meta_properties m;
+	enum err e = meta_properties_read(env, dir->path, &m);
+
+	if (e == ERR_NOT_FOUND) {
+		dir->id = prng_uuid(&env->prng);
+		return ERR_OK;
+	}
+	if (e) {
+		snprintf(why, cap, "log.dirs: %s/meta.properties cannot be read: %s", dir->path,
+			 err_text(e));
+		return e;
+	}
+	if (m.node_id != c->node_id) {
+		snprintf(why, cap, "log.dirs: %s belongs to node %d, not to node.id=%d", dir->path,
+			 m.node_id, c->node_id);
+		return ERR_INVALID;
+	}
+	if (d->cluster_id[0] && m.cluster_id[0] && strcmp(d->cluster_id, m.cluster_id) != 0) {
+		snprintf(why, cap, "log.dirs: %s belongs to cluster %s, another one to %s",
+			 dir->path, m.cluster_id, d->cluster_id);
+		return ERR_INVALID;
+	}
+	snprintf(d->cluster_id, sizeof(d->cluster_id), "%s", m.cluster_id);
+	dir->is_recorded = !uuid_is_zero(m.directory_id);
+	dir->id = dir->is_recorded ? m.directory_id : prng_uuid(&env->prng);
+	return ERR_OK;
+}
+
+static void found_one(void *arg, const char *name)
+{
+	struct finding *f = arg;
+	struct strmap *to = &f->dirs->found;
+	struct dirs_row *was, *row;
+
+	if (logdir_is_stray(name)) {
+		atomic_store(&f->dirs->v[f->dir].has_strays, true);
+		return;
+	}
+	row = row_new(f->dir, name);
+	if (logdir_deleted_parse(str_of(row->text), &row->name)) {
+		keep_first(&f->deleted, row);
+		return;
+	}
+	if (logdir_future_parse(str_of(row->text), &row->name))
+		to = &f->dirs->futures;
+	was = strmap_find(to, row->name);
+	keep_first(to, row);
+	if (was && to == &f->dirs->futures) /* what was on its way has no worth of its own */
+		remove_copy(f->dirs, f->dir, name);
+	else if (was)
+		found_again(f, was, name);
+}
+
+static void keep_first(struct strmap *to, struct dirs_row *row)
+{
+	if (strmap_find(to, row->name))
+		mem_free(row);
+	else
+		strmap_put(to, row->name, row);
+}
+
+/* Another copy of one that is known, or the directory of another topic that had this name. */
+static void found_again(struct finding *f, struct dirs_row *first, const char *name)
+{
+	struct dirs *d = f->dirs;
+	char key[LOGDIR_NAME_MAX + 16];
+	struct dirs_row *row, *same = first;
+	enum err e;
+
+	snprintf(key, sizeof(key), "%s/%d", name, f->dir);
+	row = row_new(f->dir, key);
+	row->name.n = strlen(name);
+	if ((e = learn_topic_id(d, first)) || (e = learn_topic_id(d, row))) {
+		f->err = f->err ? f->err : e;
+		mem_free(row);
+		return;
+	}
+	while (same && (uuid_is_zero(row->topic_id) || !uuid_eq(same->topic_id, row->topic_id)))
+		same = same->namesake;
+	if (same) {
+		settle(f, same, name);
+		mem_free(row);
+		return;
+	}
+	row->namesake = first->namesake;
+	first->namesake = row;
+	strmap_put(&d->found, str_of(row->text), row);
+}
+
+static enum err learn_topic_id(const struct dirs *d, struct dirs_row *row)
+{
+	char path[SMALL_PATH_MAX];
+	struct uuid id;
+	enum err e;
+
+	snprintf(path, sizeof(path), "%s/%.*s", d->v[row->dir].path, (int)row->name.n,
+		 row->name.at);
+	if (!(e = partition_meta_read(d->env, path, &id)))
+		row->topic_id = id;
+	return e == ERR_NOT_FOUND || e == ERR_CORRUPT ? ERR_OK : e;
+}
+
+/* A move that a crash cut short leaves two equal copies, a failed directory one of long ago: the
+ * replica was dropped, or went elsewhere, while nothing could be removed there.  Which one goes is
+ * never guessed from a file that cannot be read. */
+static void settle(struct finding *f, struct dirs_row *was, const char *name)
+{
+	struct dirs *d = f->dirs;
+	struct placement old, new;
+	enum err e = placement_of(d, was->dir, name, &old);
+
+	if (!e)
+		e = placement_of(d, f->dir, name, &new);
+	if (e) {
+		f->err = f->err ? f->err : e;
+		return;
+	}
+	if (placement_is_later(old, new)) {
+		remove_copy(d, f->dir, name);
+	} else if (placement_is_later(new, old)) {
+		remove_copy(d, was->dir, name);
+		was->dir = f->dir;
+		was->recovery_point = was->high_watermark = was->log_start = was->compacted_to = 0;
+		was->tombstones_removed_to = 0;
+	} else {
+		log_error("dirs", "a partition lies in two log directories, this one is left alone",
+			  F_Z("path", d->v[f->dir].path), F_Z("partition", name));
+	}
+}
+
+static enum err placement_of(const struct dirs *d, int dir, const char *name, struct placement *out)
+{
+	char path[SMALL_PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/%s", d->v[dir].path, name);
+	return partition_meta_placement(d->env, path, out);
+}
+
+/* Its rows of the checkpoints must not be taken for those of one that comes here again. */
+static void remove_copy(struct dirs *d, int dir, const char *name)
+{
+	char retired[LOGDIR_NAME_MAX];
+	enum err e = logdir_retire(d->env, d->v[dir].path, name, prng_uuid(&d->env->prng),
+				   LOGDIR_DELETE, retired);
+
+	if (!e)
+		e = logdir_remove(d->env, d->v[dir].path, retired);
+	d->has_namesakes = true;
+	log_warn("dirs", "a copy that the replica has left is removed", F_Z("path", d->v[dir].path),
+		 F_Z("partition", name), F_Z("how", err_text(e)));
+}
+
+static struct dirs_row *row_new(int dir, const char *name)
+{
+	size_t n = strlen(name);
+	struct dirs_row *row = mem_alloc(sizeof(*row) + n + 1);
+
+	memcpy(row->text, name, n);
+	row->name = (struct str){ row->text, n };
+	row->dir = dir;
+	atomic_init(&row->taken, false);
+	return row;
+}
+
+/* It had records and is gone.  But after a kill the checkpoints may be older than a deletion, and
+ * the name another topic's by now. */
+static void note_missing(struct finding *f, const char *name)
+{
+	if (f->dirs->v[f->dir].was_clean || !strmap_find(&f->deleted, str_of(name)))
+		keep_first(&f->dirs->checkpointed, row_new(f->dir, name));
+}
+
+/* An unreadable checkpoint counts as empty: more to scan, a high watermark to learn again. */
+static enum err read_offsets(struct finding *f, const char *name, size_t field)
+{
+	struct dirs *d = f->dirs;
+	struct checkpoint cp;
+	enum err e = checkpoint_read(d->env, d->v[f->dir].path, name, &cp);
+	char dir_name[LOGDIR_NAME_MAX];
+
+	if (e && e != ERR_CORRUPT)
+		return e;
+	for (int32_t i = 0; i < cp.n; i++) {
+		snprintf(dir_name, sizeof(dir_name), "%.*s-%d", (int)cp.v[i].topic.n,
+			 cp.v[i].topic.at, cp.v[i].partition);
+		struct dirs_row *row = strmap_find(&d->found, str_of(dir_name));
+		d->has_namesakes |= !row;
+		if (!row && field == offsetof(struct dirs_row, high_watermark) &&
+		    cp.v[i].offset > 0)
+			note_missing(f, dir_name);
+		while (row && row->dir != f->dir)
+			row = row->namesake;
+		if (row)
+			*(int64_t *)(void *)((char *)row + field) = i64_max(0, cp.v[i].offset);
+	}
+	checkpoint_fini(&cp);
+	return ERR_OK;
+}

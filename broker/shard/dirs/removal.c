@@ -1,0 +1,336 @@
+/* removal.c - see removal.h.
+ *
+ *   queue_rename -> rename_work (job) -> file.delete.delay.ms -> remove_work (job)
+ *                                     -> the trash, if it has a manifest */
+#include "broker/shard/dirs/removal.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "broker/log/format/logdir.h"
+#include "broker/log/format/meta_properties.h"
+#include "broker/log/format/partition_meta.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/trash/trash.h"
+#include "broker/shard/trash/trash_put.h"
+#include "common/base/log.h"
+
+#define SHORT_AGAIN_MS 1000
+struct removal {
+	struct list node;   /* on shard->deletions */
+	struct list queued; /* on shard->renames or ->renaming */
+	struct timer timer;
+	struct job job;
+	struct shard *shard;
+	const char *root;
+	int dir;              /* the same */
+	struct uuid topic_id; /* zero: whatever topic the directory belongs to */
+	struct uuid unique;
+	uint64_t key; /* in shard->leaving; 0: not there */
+	struct dirs_row *found;
+	char name[LOGDIR_NAME_MAX + 32], retired[LOGDIR_NAME_MAX];
+	enum logdir_fate fate;
+	struct trash_draft *draft; /* NULL: it does not go to the trash */
+	bool has_manifest;
+	bool is_delayed; /* the timer runs for file.delete.delay.ms */
+	bool is_retired; /* it has a name of its own */
+	bool is_renamed; /* or that was tried */
+	bool is_put_off; /* no descriptor or no space: the same again after a pause */
+	bool lacks_name; /* dirs_name_take: the same, after a shorter one */
+	int64_t delay_ms;
+};
+static struct removal *removal_new(struct shard *, int dir, struct uuid topic_id);
+static void removal_free(struct removal *);
+static void take_draft(struct removal *, struct trash_draft *);
+static void start_delay(struct removal *);
+static void queue_rename(struct removal *);
+static void start_renames(struct shard *);
+static void rename_work(struct job *);
+static void rename_done(struct job *);
+static void rename_one(struct env *, struct removal *);
+static enum err sync_renamed(const struct shard *, int dir);
+static void renamed(struct removal *);
+static void remove_work(struct job *);
+static void remove_done(struct job *);
+static void delay_over(void *arg);
+
+/* The name is free for a new topic only when the rename is done; see claim in partition_load.c.
+ * So is this partition when it is reassigned to us again: shard->leaving. */
+void removal_of_dropped(struct partition *p)
+{
+	struct removal *r = removal_new(p->shard, p->dir, p->topic_id);
+
+	r->key = p->is_leaving ? partition_key(p->topic_id, p->number) : 0;
+	r->fate = p->verdict == DISCARD_REFUSE ? LOGDIR_STRAY : LOGDIR_DELETE;
+	r->delay_ms = p->conf.file_delete_delay_ms;
+	snprintf(r->name, sizeof(r->name), "%s", p->dir_name);
+	take_draft(r, p->trash);
+	p->trash = NULL;
+	queue_rename(r);
+}
+
+void removal_of_future(struct shard *s, int dir, const char *name)
+{
+	struct removal *r = removal_new(s, dir, (struct uuid){ { 0 } });
+
+	snprintf(r->name, sizeof(r->name), "%s", name);
+	queue_rename(r);
+}
+
+void removal_of_retired(struct partition *p, int dir, const char *retired)
+{
+	struct removal *r = removal_new(p->shard, dir, p->topic_id);
+
+	snprintf(r->retired, sizeof(r->retired), "%s", retired);
+	r->is_retired = true;
+	r->delay_ms = p->conf.file_delete_delay_ms;
+	start_delay(r);
+}
+
+void removal_of_found(struct shard *s, struct dirs_row *row, struct uuid topic_id,
+		      int32_t partition, struct trash_draft *draft)
+{
+	struct removal *r = removal_new(s, row->dir, topic_id);
+
+	r->found = row;
+	r->key = partition_key(topic_id, partition);
+	r->delay_ms = s->broker->conf->topic.file_delete_delay_ms;
+	snprintf(r->name, sizeof(r->name), "%.*s", (int)row->name.n, row->name.at);
+	map_put(&s->leaving, r->key, r);
+	take_draft(r, draft);
+	queue_rename(r);
+}
+
+void removal_put_aside(struct shard *s, struct dirs_row *row)
+{
+	struct removal *r;
+
+	if (atomic_exchange(&row->taken, true))
+		return;
+	r = removal_new(s, row->dir, (struct uuid){ { 0 } });
+	r->fate = LOGDIR_STRAY;
+	r->found = row;
+	snprintf(r->name, sizeof(r->name), "%.*s", (int)row->name.n, row->name.at);
+	queue_rename(r);
+}
+
+static struct removal *removal_new(struct shard *s, int dir, struct uuid topic_id)
+{
+	struct removal *r = mem_alloc(sizeof(*r));
+
+	r->shard = s;
+	r->root = s->broker->dirs->v[dir].path;
+	r->dir = dir;
+	r->topic_id = topic_id;
+	r->unique = prng_uuid(&s->env->prng);
+	list_push_back(&s->deletions, &r->node);
+	list_init(&r->queued);
+	timer_init(&r->timer, delay_over, r);
+	/* Thousands come at once, and take seconds: flushes must not wait behind them. */
+	r->job = (struct job){ .work = remove_work, .done = remove_done, .is_patient = true };
+	return r;
+}
+
+static void removal_free(struct removal *r)
+{
+	list_remove(&r->node);
+	trash_put_free(r->draft);
+	mem_free(r);
+}
+
+static void take_draft(struct removal *r, struct trash_draft *draft)
+{
+	r->draft = draft;
+	if (draft)
+		r->unique = draft->unique;
+}
+
+static void start_delay(struct removal *r)
+{
+	r->is_delayed = true;
+	timer_after_ms(r->shard->env, &r->timer,
+		       trash_is_urgent(r->shard->broker, r->dir) ? 0 : r->delay_ms);
+}
+
+void removal_hurry(struct shard *s)
+{
+	LIST_FOR (r, &s->deletions, struct removal, node)
+		if (r->is_delayed && trash_is_urgent(s->broker, r->dir)) {
+			timer_clear(s->env, &r->timer);
+			start_delay(r);
+		}
+}
+
+static void queue_rename(struct removal *r)
+{
+	list_push_back(&r->shard->renames, &r->queued);
+	if (list_empty(&r->shard->renaming))
+		start_renames(r->shard);
+}
+
+/* Together, and their directory synced once: a topic may have thousands. */
+static void start_renames(struct shard *s)
+{
+	LIST_FOR (r, &s->renames, struct removal, queued) {
+		list_remove(&r->queued);
+		list_push_back(&s->renaming, &r->queued);
+	}
+	s->rename_job = (struct job){ .work = rename_work, .done = rename_done };
+	env_submit(s->env, &s->rename_job);
+}
+
+static void rename_work(struct job *job)
+{
+	struct shard *s = CONTAINER_OF(job, struct shard, rename_job);
+	struct dirs *dirs = s->broker->dirs;
+
+	LIST_FOR (r, &s->renaming, struct removal, queued) {
+		if ((r->lacks_name = !dirs_name_take(dirs, r->name)))
+			continue;
+		rename_one(job->home, r);
+		dirs_name_give(dirs, r->name);
+	}
+	for (int i = 0; i < dirs->n; i++)
+		/* Who makes a replica anew elsewhere must know that this one is still there. */
+		if (sync_renamed(s, i) == ERR_IO)
+			dirs_fail(dirs, i);
+}
+
+/* Without a descriptor the names are what they should be all the same, until the power goes. */
+static enum err sync_renamed(const struct shard *s, int dir)
+{
+	LIST_FOR (r, &s->renaming, struct removal, queued)
+		if (r->dir == dir && r->is_retired)
+			return s->env->files->sync_dir(s->env, r->root);
+	return ERR_OK;
+}
+
+/* A node's own directory may lie here and be named like a partition, as "controller-101" is. */
+static bool is_a_nodes(struct env *env, const char *path)
+{
+	struct meta_properties whose;
+
+	return meta_properties_read(env, path, &whose) != ERR_NOT_FOUND;
+}
+
+static void rename_one(struct env *env, struct removal *r)
+{
+	char path[PARTITION_PATH_MAX];
+	struct uuid id;
+	enum err e = ERR_OK;
+
+	r->is_put_off = false;
+	snprintf(path, sizeof(path), "%s/%s", r->root, r->name);
+	if (r->fate == LOGDIR_STRAY && r->found && (r->found->is_claimed || is_a_nodes(env, path)))
+		return;
+	if (!uuid_is_zero(r->topic_id)) {
+		e = partition_meta_read(env, path, &id);
+		/* Never a directory that a later topic of this name has made since. */
+		if (!e && !uuid_eq(id, r->topic_id))
+			return;
+	}
+	if (!e && r->draft) {
+		enum err written = trash_put_write(env, r->draft, path);
+
+		r->has_manifest = written == ERR_OK;
+		e = written == ERR_NOFILES ? written : ERR_OK;
+	}
+	if (!e)
+		e = logdir_rename(env, r->root, r->name, r->unique, r->fate, r->retired);
+	r->is_retired = e == ERR_OK;
+	r->is_put_off |= e == ERR_NOSPACE;
+	r->is_put_off = e == ERR_NOFILES || e == ERR_NOSPACE;
+	if (r->fate != LOGDIR_STRAY && (e == ERR_IO || !dirs_check(r->shard->broker->dirs, r->dir)))
+		dirs_fail(r->shard->broker->dirs, r->dir);
+}
+
+static void rename_done(struct job *job)
+{
+	struct shard *s = CONTAINER_OF(job, struct shard, rename_job);
+
+	LIST_FOR (r, &s->renaming, struct removal, queued) {
+		list_remove(&r->queued);
+		renamed(r);
+	}
+	if (!list_empty(&s->renames))
+		start_renames(s);
+}
+
+static void renamed(struct removal *r)
+{
+	struct shard *s = r->shard;
+
+	if (r->lacks_name) {
+		timer_after_ms(s->env, &r->timer, DIRS_NAME_AGAIN_MS);
+		return;
+	}
+	if (r->is_put_off) {
+		timer_after_ms(s->env, &r->timer, SHORT_AGAIN_MS);
+		return;
+	}
+	if (r->key)
+		map_remove(&s->leaving, r->key);
+	if (r->fate == LOGDIR_STRAY) {
+		atomic_store(&s->broker->dirs->v[r->dir].has_strays, true);
+		if (r->is_retired)
+			log_warn("partition", "no topic of now: put aside, yours to remove",
+				 F_Z("partition", r->name), F_Z("as", r->retired));
+		removal_free(r);
+		return;
+	}
+	if (r->found && r->is_retired)
+		atomic_store(&r->found->taken, true); /* nothing is left there to be recovered */
+	if (r->has_manifest && r->is_retired) {
+		removal_free(r);
+		return;
+	}
+	trash_put_free(r->draft);
+	r->draft = NULL;
+	r->is_renamed = true;
+	start_delay(r);
+}
+
+static void delay_over(void *arg)
+{
+	struct removal *r = arg;
+
+	r->is_delayed = false;
+	if (r->is_renamed || r->is_retired)
+		env_submit(r->shard->env, &r->job);
+	else
+		queue_rename(r);
+}
+
+static void remove_work(struct job *job)
+{
+	struct removal *r = CONTAINER_OF(job, struct removal, job);
+
+	enum err e = r->is_retired ? logdir_remove(job->home, r->root, r->retired) : ERR_OK;
+
+	r->is_put_off = plog_is_shortage(e);
+	if (e && !r->is_put_off)
+		log_warn("retention", "a deleted partition's directory stays", F_Z("dir", r->root),
+			 F_Z("name", r->retired));
+}
+
+static void remove_done(struct job *job)
+{
+	struct removal *r = CONTAINER_OF(job, struct removal, job);
+
+	if (r->is_put_off) {
+		timer_after_ms(r->shard->env, &r->timer, SHORT_AGAIN_MS);
+		return;
+	}
+	removal_free(r);
+}
+
+/* Renamed directories are left to the next start. */
+void removal_forget(struct shard *s)
+{
+	while (!list_empty(&s->deletions)) {
+		struct removal *r = CONTAINER_OF(s->deletions.next, struct removal, node);
+		timer_clear(s->env, &r->timer);
+		removal_free(r);
+	}
+}

@@ -1,0 +1,27 @@
+/* aborts.h - what a partition knows of aborted transactions (aborted_txns.h), and their files.
+ *
+ * Rows are found in the markers as these are appended or replayed.  The files are written together
+ * with the producers' snapshots, so whatever lies below the newest snapshot is in them. */
+#pragma once
+#include "broker/core/partition/producer.h"
+#include "broker/log/format/txn_index.h"
+
+struct partition;
+struct plog;
+
+/* Before the producers take note of a batch. */
+void aborts_note(struct partition *, const struct producer_append *);
+/* The log ends, or begins, elsewhere. */
+must_check enum err aborts_cut(struct partition *, int64_t end);
+void aborts_raise_start(struct partition *, int64_t start);
+
+/* Those below `upto` that are not saved yet, with all of their segments; heap.  *n may be 0. */
+struct txn_index_row *aborts_unsaved(const struct partition *, int64_t upto, int32_t *n);
+/* By the segments of `copy`, which need not be those of its own log. */
+struct txn_index_row *aborts_all(const struct partition *, const struct plog *copy, int32_t *n);
+void aborts_saved(struct partition *, int64_t upto);
+/* The files tell of every one below. */
+int64_t aborts_told_to(const struct partition *);
+/* From a job: what is known below the snapshot at `upto`. */
+must_check enum err aborts_load(struct env *, struct partition *, const char *dir,
+				const struct plog_names *, int64_t upto);

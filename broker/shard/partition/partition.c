@@ -1,0 +1,151 @@
+/* partition.c - what all parts of a partition ask and use; it calls none of them. */
+#include "broker/shard/partition/partition.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "broker/log/log_files.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/listener.h"
+
+/* The key is a hash, so number and id are compared. */
+struct partition *partition_find(const struct shard *s, struct uuid topic_id, int32_t number)
+{
+	struct partition *p = map_find(&s->partitions, partition_key(topic_id, number));
+
+	return p && p->number == number && uuid_eq(p->topic_id, topic_id) ? p : NULL;
+}
+
+static bool is_in_sync(const struct partition *p, int32_t id)
+{
+	return (p->replica.isr & replica_mask_of(&p->replica, &id, 1)) != 0;
+}
+
+/* One in sync is never slowed down: produces wait for it. */
+bool partition_throttles(const struct partition *p, int32_t follower)
+{
+	bool is_named =
+		follower == p->replica.self
+			? p->is_slow
+			: (p->slow && (p->slow & replica_mask_of(&p->replica, &follower, 1)));
+
+	return is_named && !is_in_sync(p, follower);
+}
+
+void partition_resolve_conf(struct partition *p, const struct image_topic *t)
+{
+	const struct broker_conf *c = p->shard->broker->conf;
+	struct shard_topic_conf *last = &p->shard->topic_conf;
+
+	/* Thousands of partitions of one topic ask one after the other. */
+	if (last->image_offset != p->shard->image->offset || !uuid_eq(last->topic_id, t->id)) {
+		topic_conf_of(&c->topic, p->shard->image, c->node_id, t, &last->conf);
+		last->image_offset = p->shard->image->offset;
+		last->topic_id = t->id;
+	}
+	p->conf = last->conf;
+}
+
+struct plog_config partition_log_config(const struct partition *p)
+{
+	const struct topic_conf *c = &p->conf;
+
+	return (struct plog_config){
+		.segment_bytes = c->segment_bytes,
+		/* The last segment is not compacted: it must not last longer than a record may
+		 * wait. */
+		.segment_ms = c->is_compacted ? i64_min(c->segment_ms, c->max_compaction_lag_ms)
+					      : c->segment_ms,
+		.segment_jitter_ms = c->segment_jitter_ms,
+		.segment_index_bytes = c->segment_index_bytes,
+		.index_interval_bytes = c->index_interval_bytes,
+		.flush_messages = c->flush_messages,
+		.flush_ms = c->flush_ms,
+		/* Without `delete` only what lies below the log's start goes. */
+		.retention_ms = c->is_deleted ? c->retention_ms : -1,
+		.retention_bytes = c->is_deleted ? c->retention_bytes : -1,
+		.file_delete_delay_ms = c->file_delete_delay_ms,
+		.spare_bytes = 2 * p->shard->dynamic.free_bytes_min, /* "room again", space.h */
+		.preallocate = c->preallocate,
+		.flushes_always = c->flush_ack == TOPIC_ACK_SYNCED,
+		.compacted = c->is_compacted,
+	};
+}
+
+/* Out of descriptors or space half way, or its files were taken away: that says nothing about
+ * the device. */
+bool partition_failed_alone(struct partition *p, enum err e)
+{
+	return plog_is_shortage(e) || (p->log && plog_ran_out(p->log)) ||
+	       (p->log && !plog_is_there(p->log) && p->dir >= 0 &&
+		dirs_check(p->shard->broker->dirs, p->dir));
+}
+
+bool partition_note_full(struct partition *p, enum err e)
+{
+	if (e == ERR_NOFILES)
+		return true;
+	if (e != ERR_NOSPACE)
+		return false;
+	dirs_fill(p->shard->broker->dirs, p->dir);
+	return true;
+}
+
+bool partition_is_leader(const struct partition *p)
+{
+	return p->state == PARTITION_OPEN && p->replica.role == REPLICA_LEADER;
+}
+
+enum kerr partition_refusal(const struct partition *p)
+{
+	if (p->state == PARTITION_OFFLINE)
+		return KERR_KAFKA_STORAGE_ERROR;
+	return partition_is_leader(p) ? KERR_NONE : KERR_NOT_LEADER_OR_FOLLOWER;
+}
+
+int64_t partition_last_stable(const struct partition *p)
+{
+	int64_t hw = p->replica.high_watermark;
+	int64_t first = unstable_first(&p->producers.unstable, hw);
+
+	/* Its first records may have been deleted meanwhile. */
+	return first < 0 ? hw : i64_min(i64_max(first, p->replica.log_start), hw);
+}
+
+void partition_path(const struct partition *p, char out[PARTITION_PATH_MAX])
+{
+	snprintf(out, PARTITION_PATH_MAX, "%s/%s", p->shard->broker->dirs->v[p->dir].path,
+		 p->dir_name);
+}
+
+/* The last job that comes back lets a dropped partition go. */
+void partition_job_back(struct partition *p)
+{
+	struct shard *s = p->shard;
+
+	ASSERT(p->n_jobs > 0);
+	if (--p->n_jobs > 0 || !p->is_dropped)
+		return;
+	s->forget(p);
+	shard_note_applied(s); /* it may have been the one that was waited for */
+}
+
+void partition_evict_tenant(struct partition *p)
+{
+	if (p->tenant)
+		p->shard->tenants->leave(p);
+	ASSERT(!p->tenant);
+}
+
+/* What is applied excludes every image that a log still being opened belongs to. */
+void shard_note_applied(struct shard *s)
+{
+	struct partition *p = LIST_FIRST(&s->openings, struct partition, opening);
+	int64_t now = p ? p->opening_before : s->image->offset;
+
+	if (now == atomic_load(&s->applied))
+		return;
+	atomic_store(&s->applied, now);
+	nudge_send(s->broker->shards[0]->env, &s->look_at_applied);
+}

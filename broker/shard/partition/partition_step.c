@@ -1,0 +1,170 @@
+/* partition_step.c - events in, effects out.
+ *
+ *   metadata   partition_adopt.c -> partition_step(ASSIGNED) -> follow_start or _stop
+ *   append     append.c, follow_apply.c -> partition_step(APPENDED)
+ *   fetch      read.c -> partition_step(FETCHED_BY)      moves the high watermark
+ *   answer     isr.c -> partition_step(ISR_ANSWER)
+ *
+ *   became_leader        become_leader: the epoch cache gets our epoch
+ *   lost_leadership      leave_leadership: parked requests are told NOT_LEADER_OR_FOLLOWER
+ *   hw_moved             high_watermark_moved: wait_wake (acks=all), read_wake (fetches)
+ *   isr_changed          isr_changed: below min.insync.replicas parked produces end
+ *   propose_isr          isr_propose: AlterPartition */
+#include <stdatomic.h>
+
+#include "broker/shard/serve/delete_records.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/discard.h"
+#include "broker/shard/replication/follow.h"
+#include "broker/shard/serve/txn_verify.h"
+#include "broker/shard/tasks/move.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/persist.h"
+#include "broker/shard/serve/read.h"
+#include "broker/shard/replication/replica_report.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/listener.h"
+#include "broker/shard/serve/delayed_produce.h"
+#include "common/base/log.h"
+#include "common/base/mark.h"
+#include "common/base/text.h"
+
+static void isr_changed(struct partition *);
+static void start_raised(struct partition *);
+static void become_leader(struct partition *);
+static void leave_leadership(struct partition *);
+static void high_watermark_moved(struct partition *);
+
+/* Effects in this order: roles first, so that nobody is woken into the old one. */
+void partition_step(struct partition *p, const struct replica_event *ev)
+{
+	struct replica_effects fx = { 0 };
+
+	ASSERT(p->state == PARTITION_OPEN);
+	replica_step(&p->replica, ev, &fx);
+	if (fx.became_leader)
+		become_leader(p);
+	if (fx.became_follower || fx.lost_leadership)
+		leave_leadership(p);
+	if (fx.isr_changed)
+		isr_changed(p);
+	if (fx.log_start_moved)
+		start_raised(p);
+	if (fx.hw_moved)
+		high_watermark_moved(p);
+	if (fx.propose_isr)
+		isr_propose(p, fx.isr, fx.proposal);
+	if (!list_empty(&p->deletes))
+		deletes_look(p);
+}
+
+static void isr_text(const struct partition *p, char *out, size_t cap)
+{
+	struct text t;
+
+	text_init(&t, out, cap);
+	for (int32_t i = 0; i < p->replica.n_peers; i++)
+		if (p->replica.isr & (1u << i))
+			text_printf(&t, "%s%d", t.n ? "," : "", replica_peers(&p->replica)[i].id);
+}
+
+static void isr_changed(struct partition *p)
+{
+	char isr[REPLICAS_MAX * 12];
+
+	if (!partition_is_leader(p))
+		return;
+	isr_text(p, isr, sizeof(isr));
+	log_info("partition", "isr", F_Z("partition", p->dir_name), F_Z("isr", isr),
+		 F_I64("partition_epoch", p->replica.partition_epoch));
+	/* What waits here can no longer be promised to min.insync.replicas (KIP-966: the high
+	 * watermark stands still); better told now than after its timeout. */
+	if (!replica_has_enough(&p->replica))
+		wait_fail(p, KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
+}
+
+/* A follower's log starts where its leader's does; epochs that ended below are forgotten. */
+static void start_raised(struct partition *p)
+{
+	if (discard_log_start(
+		    p, p->replica.log_start,
+		    (struct discard){ DISCARD_LEADER_LOG_START, EVIDENCE_LEADER_LOG_START })) {
+		partition_fail(p, ERR_IO);
+		return;
+	}
+	epoch_cache_truncate_start(&p->epochs, p->replica.log_start);
+	persist_epochs(p);
+}
+
+/* From here on appends carry our epoch; parked fetches look again, as followers' questions may now
+ * be answered differently. */
+static void become_leader(struct partition *p)
+{
+	follow_stop(p);
+	epoch_cache_assign(&p->epochs, p->replica.leader_epoch, p->replica.log_end);
+	persist_epochs(p);
+	read_wake(p, READ_LOST);
+	log_info("partition", "leader", F_Z("partition", p->dir_name),
+		 F_I64("leader_epoch", p->replica.leader_epoch),
+		 F_I64("log_end", p->replica.log_end),
+		 F_I64("high_watermark", p->replica.high_watermark));
+	if (p->shard->tenants)
+		p->shard->tenants->lead(p->shard->tenants, p);
+}
+
+static void leave_leadership(struct partition *p)
+{
+	partition_evict_tenant(p);
+	wait_fail(p, KERR_NOT_LEADER_OR_FOLLOWER);
+	gate_close(p, KERR_NOT_LEADER_OR_FOLLOWER);
+	deletes_fail(p, KERR_NOT_LEADER_OR_FOLLOWER);
+	read_wake(p, READ_LOST);
+	log_info("partition", "follower", F_Z("partition", p->dir_name),
+		 F_I64("leader", p->replica.leader), F_I64("leader_epoch", p->replica.leader_epoch),
+		 F_I64("log_end", p->replica.log_end),
+		 F_I64("high_watermark", p->replica.high_watermark));
+}
+
+/* Parked followers need not hear of every step: they are told together within HW_NEWS_MS. */
+static void high_watermark_moved(struct partition *p)
+{
+	unstable_committed(&p->producers.unstable, p->replica.high_watermark);
+	wait_wake(p);
+	if (p->tenant)
+		p->shard->tenants->committed(p);
+	read_wake(p, READ_MOVED);
+	if (partition_is_leader(p) && !list_empty(&p->watches))
+		shard_note_hw(p->shard, &p->hw_lagging);
+}
+
+/* The whole directory goes offline with it, if it can be its device's fault: one that failed once
+ * is not trusted again (KIP-112). */
+void partition_fail(struct partition *p, enum err e)
+{
+	if (p->state == PARTITION_OFFLINE)
+		return;
+	MARK(log_failed_at_work);
+	log_error("partition", "offline: its log cannot be used", F_Z("partition", p->dir_name),
+		  F_Z("error", err_text(e)));
+	p->state = PARTITION_OFFLINE;
+	if (partition_failed_alone(p, e))
+		dirs_unsettle(p->shard->broker->dirs, p->dir);
+	else if (p->dir >= 0)
+		dirs_fail(p->shard->broker->dirs, p->dir);
+	move_end(p);
+	follow_stop(p);
+	report_lost(p, REPORT_OFFLINE);
+	partition_evict_tenant(p);
+	wait_fail(p, KERR_KAFKA_STORAGE_ERROR);
+	deletes_fail(p, KERR_KAFKA_STORAGE_ERROR);
+	read_wake(p, READ_LOST);
+}
+
+/* Asked before each use: who notices the failure is on any thread, and holds no partitions. */
+bool partition_fail_if_lost(struct partition *p)
+{
+	if (p->state == PARTITION_OPEN && p->dir >= 0 &&
+	    atomic_load(&p->shard->broker->dirs->v[p->dir].offline))
+		partition_fail(p, ERR_IO);
+	return p->state == PARTITION_OFFLINE;
+}

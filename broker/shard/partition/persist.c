@@ -1,0 +1,166 @@
+/* persist.c - written by jobs from copies, so the shard goes on; a job that is back writes again if
+ * the state has moved meanwhile.  A partition cannot be freed while one is under way (n_jobs). */
+#include "broker/shard/partition/persist.h"
+
+#include "broker/log/format/epoch_file.h"
+#include "broker/shard/partition/aborts.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/persist_now.h"
+#include "broker/shard/base/shard.h"
+
+struct epochs_job {
+	struct job job;
+	struct partition *p;
+	uint32_t version;
+	enum err err;
+	int32_t n;
+	char dir[PARTITION_PATH_MAX];
+	struct epoch_row rows[];
+};
+struct producers_job {
+	struct job job;
+	struct list node; /* of the partition's saves; the first is under way */
+	struct partition *p;
+	struct producers_copy *copy;
+	enum err err;
+};
+
+static void epochs_work(struct job *);
+static void epochs_done(struct job *);
+static void producers_work(struct job *);
+static void producers_done(struct job *);
+
+/* ---- leader epochs: one write at a time, the newest state each time -------------------------- */
+
+/* Skipped while a write is under way: epochs_done looks again. */
+void persist_epochs(struct partition *p)
+{
+	struct epochs_job *j;
+
+	if (persist_is_saved(p) || p->is_saving_epochs)
+		return;
+	j = mem_alloc(sizeof(*j) + sizeof(j->rows[0]) * (size_t)p->epochs.n);
+	j->job = (struct job){ .work = epochs_work, .done = epochs_done };
+	j->p = p;
+	j->version = p->epochs.version;
+	j->n = p->epochs.n;
+	for (int32_t i = 0; i < j->n; i++)
+		j->rows[i] =
+			(struct epoch_row){ p->epochs.v[i].epoch, p->epochs.v[i].start_offset };
+	partition_path(p, j->dir);
+	p->is_saving_epochs = true;
+	p->epochs_saving_from = p->epochs.changed_from;
+	p->epochs.changed_from = INT64_MAX;
+	p->n_jobs++;
+	env_submit(p->shard->env, &j->job);
+}
+
+static void epochs_work(struct job *job)
+{
+	struct epochs_job *j = CONTAINER_OF(job, struct epochs_job, job);
+
+	j->err = epoch_file_write(job->home, j->dir, j->rows, j->n);
+}
+
+static void epochs_done(struct job *job)
+{
+	struct epochs_job *j = CONTAINER_OF(job, struct epochs_job, job);
+	struct partition *p = j->p;
+
+	p->is_saving_epochs = false;
+	if (j->err)
+		p->epochs.changed_from = i64_min(p->epochs.changed_from, p->epochs_saving_from);
+	if (j->err && !p->is_dropped) {
+		/* Written with the next change; until then a start finds them in the batches. */
+		if (!partition_note_full(p, j->err))
+			partition_fail(p, j->err);
+	} else if (!p->is_dropped) {
+		p->epochs_saved = j->version;
+		persist_epochs(p);
+	}
+	partition_job_back(p);
+	mem_free(j);
+}
+
+int64_t persist_recovery_point(const struct partition *p)
+{
+	int64_t from = p->epochs.changed_from;
+
+	if (p->is_saving_epochs)
+		from = i64_min(from, p->epochs_saving_from);
+	return i64_min(from, p->log ? plog_recovery_point(p->log) : p->recovery_point);
+}
+
+/* ---- producers ------------------------------------------------------------------------------- */
+
+static void begin_save(struct partition *p)
+{
+	struct producers_job *j = LIST_FIRST(&p->saves, struct producers_job, node);
+
+	if (!j)
+		return;
+	j->copy->aborts = aborts_unsaved(p, j->copy->offset, &j->copy->n_aborts);
+	env_submit(p->shard->env, &j->job);
+}
+
+/* One after the other: two may write the same .txnindex, and the later one has more rows. */
+void persist_producers(struct partition *p, int64_t offset)
+{
+	struct producers_job *j = mem_alloc(sizeof(*j));
+	bool is_first = !persist_is_busy(p);
+
+	j->job = (struct job){ .work = producers_work, .done = producers_done };
+	j->p = p;
+	j->copy = producers_copy(p, offset);
+	p->n_jobs++;
+	list_push_back(&p->saves, &j->node);
+	if (is_first)
+		begin_save(p);
+}
+
+bool persist_is_busy(const struct partition *p)
+{
+	return !list_empty(&p->saves);
+}
+
+int64_t persist_busy_at(const struct partition *p)
+{
+	return LIST_FIRST(&p->saves, struct producers_job, node)->copy->offset;
+}
+
+static void producers_work(struct job *job)
+{
+	struct producers_job *j = CONTAINER_OF(job, struct producers_job, job);
+
+	j->err = producers_copy_write(job->home, j->copy);
+}
+
+static void end_save(struct producers_job *j)
+{
+	struct partition *p = j->p;
+
+	list_remove(&j->node);
+	producers_copy_free(j->copy);
+	mem_free(j);
+	partition_job_back(p);
+}
+
+/* Those behind it are given up when the log or the process is at its end. */
+static void producers_done(struct job *job)
+{
+	struct producers_job *j = CONTAINER_OF(job, struct producers_job, job);
+	struct partition *p = j->p;
+
+	/* Without this snapshot a start has more of the log to read; see retention.c. */
+	p->lacks_producers |= j->err != ERR_OK;
+	if (!j->err)
+		aborts_saved(p, j->copy->offset);
+	if (j->err && !p->is_dropped && !partition_note_full(p, j->err))
+		partition_fail(p, j->err);
+	list_remove(&j->node);
+	if (p->is_dropped || p->state != PARTITION_OPEN || p->shard->is_stopping)
+		LIST_FOR (later, &p->saves, struct producers_job, node)
+			end_save(later);
+	begin_save(p);
+	end_save(j);
+}

@@ -1,0 +1,121 @@
+/* persist_now.c - see persist_now.h. */
+#include "broker/shard/partition/persist_now.h"
+
+#include <stdio.h>
+
+#include "broker/log/format/epoch_file.h"
+#include "broker/shard/partition/aborts.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/partition/producer_rows.h"
+#include "broker/shard/base/shard.h"
+
+/* A log that has nothing yet need not say whose nothing it is, and its directory is not durable
+ * anyway; a thousand new partitions would be two thousand syncs. */
+bool persist_is_saved(const struct partition *p)
+{
+	bool is_blank = p->epochs_saved == 0 && p->log && plog_end(p->log) == 0;
+
+	return p->epochs.version == p->epochs_saved || is_blank;
+}
+
+enum err persist_epochs_now(struct partition *p)
+{
+	struct epoch_row *rows;
+	char dir[PARTITION_PATH_MAX];
+	enum err e;
+
+	if (persist_is_saved(p))
+		return ERR_OK;
+	rows = mem_alloc(sizeof(*rows) * (size_t)(p->epochs.n + 1));
+	for (int32_t i = 0; i < p->epochs.n; i++)
+		rows[i] = (struct epoch_row){ p->epochs.v[i].epoch, p->epochs.v[i].start_offset };
+	partition_path(p, dir);
+	e = epoch_file_write(p->shard->env, dir, rows, p->epochs.n);
+	mem_free(rows);
+	return e;
+}
+
+enum err persist_producers_now(struct partition *p)
+{
+	char dir[PARTITION_PATH_MAX];
+	enum err e;
+
+	partition_path(p, dir);
+	e = persist_producers_beside(p, p->log, dir);
+	p->lacks_producers &= e != ERR_OK;
+	return e;
+}
+
+enum err persist_producers_beside(struct partition *p, const struct plog *copy, const char *dir)
+{
+	struct producers_copy *c;
+	enum err e = partition_know_producers(p);
+
+	if (e)
+		return e;
+	c = producers_copy(p, plog_end(p->log));
+	c->aborts = aborts_all(p, copy, &c->n_aborts);
+	snprintf(c->dir, sizeof(c->dir), "%s", dir);
+	e = producers_copy_write(p->shard->env, c);
+	producers_copy_free(c);
+	return e;
+}
+
+struct producers_copy *producers_copy(const struct partition *p, int64_t offset)
+{
+	int32_t n = producers_count(&p->producers);
+	const struct producer_entry **rows = mem_alloc(sizeof(*rows) * (size_t)(n + 1));
+	size_t room = (size_t)n * PRODUCER_ROWS_MAX + (size_t)p->producers.unstable.n;
+	struct producers_copy *c;
+
+	n = producers_rows(&p->producers, 0, rows, n);
+	c = mem_alloc(sizeof(*c) + sizeof(c->rows[0]) * room);
+	c->offset = offset;
+	c->n = producer_rows_of_ended(&p->producers, p->replica.high_watermark, c->rows);
+	c->n += producer_rows_of(rows, n, c->rows + c->n);
+	mem_free(rows);
+	partition_path(p, c->dir);
+	return c;
+}
+
+void producers_copy_free(struct producers_copy *c)
+{
+	mem_free(c->aborts);
+	mem_free(c);
+}
+
+/* The aborts first: below a snapshot nobody looks for their markers. */
+enum err producers_copy_write(struct env *env, const struct producers_copy *c)
+{
+	enum err e = txn_index_write(env, c->dir, c->aborts, c->n_aborts);
+
+	return e ? e : producer_file_write(env, c->dir, c->offset, c->rows, c->n);
+}
+
+enum err persist_load_epochs(struct env *env, struct partition *p, const char *dir)
+{
+	struct epoch_row *v = NULL;
+	int32_t n = 0;
+	enum err e = epoch_file_read(env, dir, &v, &n);
+
+	for (int32_t i = 0; i < n; i++)
+		epoch_cache_assign(&p->epochs, v[i].epoch, v[i].start_offset);
+	p->epochs.changed_from = INT64_MAX;
+	mem_free(v);
+	return e == ERR_CORRUPT ? ERR_OK : e;
+}
+
+enum err persist_load_producers(struct env *env, struct partition *p, const char *dir,
+				struct plog_names *names, int64_t upto, int64_t *at)
+{
+	struct producer_row *v = NULL;
+	int32_t n = 0;
+	enum err e = producer_file_newest(env, dir, names, upto, &v, &n, at);
+
+	producers_clear(&p->producers);
+	if (!e)
+		producer_rows_load(&p->producers, v, n);
+	mem_free(v);
+	return e;
+}

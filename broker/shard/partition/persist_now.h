@@ -1,0 +1,32 @@
+/* persist_now.h - what a partition keeps beside its log, written and read by whoever waits for it:
+ * all of this blocks.  persist.h has the same in jobs. */
+#pragma once
+#include "broker/log/format/producer_file.h"
+#include "broker/log/format/txn_index.h"
+#include "broker/shard/partition/partition.h"
+
+/* Of producers and aborted transactions just before `offset`, for a snapshot of them. */
+struct producers_copy {
+	int64_t offset;
+	struct txn_index_row *aborts; /* heap */
+	int32_t n_aborts;
+	int32_t n;
+	char dir[PARTITION_PATH_MAX];
+	struct producer_row rows[];
+};
+struct producers_copy *producers_copy(const struct partition *, int64_t offset);
+must_check enum err producers_copy_write(struct env *, const struct producers_copy *);
+void producers_copy_free(struct producers_copy *);
+
+bool persist_is_saved(const struct partition *); /* its epochs are */
+must_check enum err persist_epochs_now(struct partition *);
+must_check enum err persist_producers_now(struct partition *); /* at the log's end */
+/* Likewise, beside a copy of the log in that directory. */
+must_check enum err persist_producers_beside(struct partition *, const struct plog *copy,
+					     const char *dir);
+
+/* A corrupt epoch file counts as empty. */
+must_check enum err persist_load_epochs(struct env *, struct partition *, const char *dir);
+/* Producers become the newest snapshot at or below `upto`; *at is its offset, -1: none. */
+must_check enum err persist_load_producers(struct env *, struct partition *, const char *dir,
+					   struct plog_names *, int64_t upto, int64_t *at);

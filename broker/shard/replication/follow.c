@@ -1,0 +1,333 @@
+/* follow.c - the fetcher: its session, its requests, its partitions; states are in follow.h.
+ *
+ *   follow_start -> follow_note_change -> follow_ask_more -> send_fetch
+ *   on_answer -> fetch_answer -> follow_apply -> take_verdict:
+ *     GO_ON      the next request asks from the new log end
+ *     REST       out of the session until its backoff is over
+ *     WAIT       the same, until the throttle has room (KIP-73)
+ *     ASK_RANGE  send_range: ListOffsets for the leader's end and start -> follow_fit_range
+ *     GIVE_UP    fenced: until the metadata gives another epoch
+ *
+ * How a truncation comes about: fill_fetch tells the epoch of our last record, the leader answers
+ * with a diverging epoch, follow_apply cuts.  When the leader's connection closes: on_down, which
+ * also tells the other shards (lost_peers.h); peer_client.c connects again, with a backoff, until the metadata
+ * names another leader. */
+#include "broker/shard/replication/follow.h"
+
+#include "broker/shard/replication/follow_apply.h"
+#include "broker/shard/replication/follow_priv.h"
+#include "broker/shard/base/shard.h"
+#include "kafka/fetch.h"
+#include "kafka/list_offsets.h"
+
+#define PARTITION_REST_MIN_MS 2 /* doubled before the first rest */
+#define THROTTLED_MS_MAX 500
+#define ANSWER_BYTES_MAX ((size_t)256 << 20)
+/* Nothing of an answer for so long, beyond what a fetch may wait: the connection may have lost its
+ * way, and a new one finds it.  Soon enough to be back before the leader drops us from the ISR. */
+#define ANSWER_MS 5000
+
+static struct follow *follow_of(struct shard *, int32_t broker, bool is_synced);
+static bool find(void *arg, struct peer_addr *);
+static void on_up(void *arg);
+static void on_down(void *arg, enum err why, bool is_lost);
+static void on_answer(struct remote_call *, enum err, struct reader *);
+static void on_timer(void *arg);
+static enum err fetch_answer(struct follow *, uint64_t number, struct reader *);
+static enum err range_answer(struct follow *, bool is_start, struct reader *);
+static int64_t throttled_ms(const struct partition *);
+static void take_verdict(struct follow *, struct partition *, enum follow_verdict);
+static void set_timer(struct follow *);
+
+/* Idempotent for the same leader and epoch. `since` is the first request that can tell the new
+ * epoch: answers to earlier ones say nothing about it. */
+void follow_start(struct partition *p, int32_t leader)
+{
+	struct following *me = &p->follow;
+	struct follow *f = me->at;
+	bool is_synced = p->conf.flush_ack == TOPIC_ACK_SYNCED;
+
+	if (f && f->broker == leader && f->is_synced == is_synced &&
+	    me->epoch == p->replica.leader_epoch)
+		return;
+	follow_stop(p); /* the last partition to leave takes the fetcher along */
+	f = follow_of(p->shard, leader, is_synced);
+	me->epoch = p->replica.leader_epoch;
+	me->at = f;
+	list_push_back(&f->members, &me->node);
+	f->n_members++;
+	me->state = FOLLOW_FETCHING;
+	me->needs_range = false;
+	me->rest_ms = PARTITION_REST_MIN_MS;
+	me->since = f->n_asked + 1;
+	me->is_urgent = true;
+	follow_note_change(p);
+	follow_ask_more(f);
+}
+
+void follow_flushed(struct partition *p)
+{
+	if (p->follow.at && p->follow.at->is_synced)
+		follow_ask_more(p->follow.at);
+}
+
+/* A broker that came back at another address; one that is gone is left to its connection. */
+void follow_refresh_brokers(struct shard *s)
+{
+	MAP_FOR (slot, &s->follows)
+		remote_hurry(((struct follow *)slot->value)->remote);
+}
+
+void follow_drop_responses(struct partition *p)
+{
+	if (p->follow.at)
+		p->follow.since = p->follow.at->n_asked + 1;
+}
+
+void follow_report_space(struct shard *s)
+{
+	MAP_FOR (slot, &s->follows)
+		follow_ask_more(slot->value);
+}
+
+static struct follow *follow_of(struct shard *s, int32_t broker, bool is_synced)
+{
+	struct remote_conf conf = { .broker = broker,
+				    .area = "follow",
+				    .name = STR("follower"),
+				    .patience_ms = s->broker->conf->fetch_wait_ms + ANSWER_MS,
+				    .find = find,
+				    .up = on_up,
+				    .down = on_down };
+	struct follow *f = map_find(&s->follows, follow_key(broker, is_synced));
+
+	if (f)
+		return f;
+	f = mem_alloc(sizeof(*f));
+	f->shard = s;
+	f->broker = broker;
+	f->is_synced = is_synced;
+	for (int i = 0; i < ASKED_KINDS; i++) {
+		f->asked[i].follow = f;
+		f->asked[i].call.done = on_answer;
+	}
+	list_init(&f->members);
+	list_init(&f->changes);
+	timer_init(&f->timer, on_timer, f);
+	arena_init(&f->arena, ANSWER_BYTES_MAX);
+	map_put(&s->follows, follow_key(broker, is_synced), f);
+	f->remote = remote_new(s->env, &conf, f);
+	return f;
+}
+
+/* ---- the connection -------------------------------------------------------------------------- */
+
+static bool find(void *arg, struct peer_addr *at)
+{
+	const struct follow *f = arg;
+
+	return broker_addr(f->shard->broker, f->shard->image, f->broker, at);
+}
+
+static void on_up(void *arg)
+{
+	struct follow *f = arg;
+
+	lost_found(f->shard, f->broker);
+	follow_ask_more(f);
+	set_timer(f);
+}
+
+static void on_down(void *arg, enum err why, bool is_lost)
+{
+	struct follow *f = arg;
+
+	(void)why;
+	if (is_lost)
+		lost_tell(f->shard, f->broker);
+	timer_clear(f->shard->env, &f->timer);
+	f->is_ranging = false;
+	follow_end_session(f);
+}
+
+/* Without an answer: on_down says the rest. */
+static void on_answer(struct remote_call *call, enum err e, struct reader *r)
+{
+	struct follow_ask *a = CONTAINER_OF(call, struct follow_ask, call);
+	struct follow *f = a->follow;
+
+	if (e)
+		return;
+	f->is_working = true;
+	e = a < &f->asked[ASKED_END] ? fetch_answer(f, a->number, r)
+				     : range_answer(f, a == &f->asked[ASKED_START], r);
+	f->is_working = false;
+	if (f->is_over) {
+		follow_free(f);
+		return;
+	}
+	arena_reset(&f->arena);
+	if (e) {
+		remote_restart(f->remote, e);
+		return;
+	}
+	follow_ask_more(f);
+	set_timer(f);
+}
+
+static void on_timer(void *arg)
+{
+	struct follow *f = arg;
+	int64_t now_ms = env_mono_ms(f->shard->env);
+
+	LIST_FOR (p, &f->members, struct partition, follow.node)
+		if (p->follow.state == FOLLOW_BACKOFF && p->follow.retry_ms <= now_ms) {
+			if ((p->follow.retry_ms = now_ms + throttled_ms(p)) > now_ms)
+				continue;
+			p->follow.state = FOLLOW_FETCHING;
+			p->follow.is_urgent = true;
+			follow_note_change(p);
+		}
+	follow_ask_more(f);
+	set_timer(f);
+}
+
+/* How long the throttle holds this replica back; looked at again and again, as its rate may change.
+ */
+static int64_t throttled_ms(const struct partition *p)
+{
+	const struct shard *s = p->shard;
+	int64_t wait_us =
+		partition_throttles(p, p->replica.self)
+			? throttle_wait_us(&s->broker->follower_throttle,
+					   s->dynamic.follower_throttle, env_mono_us(s->env))
+			: 0;
+
+	return i64_min((wait_us + 999) / 1000, THROTTLED_MS_MAX);
+}
+
+/* Wakes for the earliest backoff. */
+static void set_timer(struct follow *f)
+{
+	int64_t at_ms = INT64_MAX;
+
+	if (!remote_is_up(f->remote) || !f->has_resting)
+		return;
+	LIST_FOR (p, &f->members, struct partition, follow.node)
+		if (p->follow.state == FOLLOW_BACKOFF)
+			at_ms = i64_min(at_ms, p->follow.retry_ms);
+	f->has_resting = at_ms != INT64_MAX;
+	if (!f->has_resting)
+		timer_clear(f->shard->env, &f->timer);
+	else
+		timer_after_ms(f->shard->env, &f->timer,
+			       i64_max(0, at_ms - env_mono_ms(f->shard->env)));
+}
+
+/* ---- asking ---------------------------------------------------------------------------------- */
+
+/* ---- answers --------------------------------------------------------------------------------- */
+
+/* A session that the leader has forgotten is begun anew; any other top-level error ends the
+ * connection. */
+static enum err fetch_answer(struct follow *f, uint64_t number, struct reader *r)
+{
+	struct fetch_response out;
+	struct shard *s = f->shard;
+	enum err e = schema_decode(&fetch_response_schema, FETCH_VERSION, r, &f->arena, &out);
+
+	if (e)
+		return e;
+	if (out.error_code != KERR_NONE) {
+		follow_end_session(f);
+		return out.error_code == KERR_FETCH_SESSION_ID_NOT_FOUND ||
+				       out.error_code == KERR_INVALID_FETCH_SESSION_EPOCH
+			       ? ERR_OK
+			       : ERR_INVALID;
+	}
+	if (f->session_id == 0 && out.session_id != 0) {
+		f->session_id = out.session_id;
+		f->session_epoch = 1;
+	}
+	for (int32_t i = 0; i < out.n_responses; i++)
+		for (int32_t j = 0; j < out.responses[i].n_partitions; j++) {
+			const struct fetch_response_partition *one =
+				&out.responses[i].partitions[j];
+			struct partition *p =
+				partition_find(s, out.responses[i].topic_id, one->partition_index);
+			/* Not ours any more, or asked in an earlier epoch: whatever it says is void
+			 * (KAFKA-13207, KAFKA-18723). */
+			if (!p || p->follow.at != f || p->follow.state != FOLLOW_FETCHING ||
+			    number < p->follow.since)
+				continue;
+			if (one->records.n > 0)
+				follow_move_last(p);
+			take_verdict(f, p, follow_apply(p, one));
+			if (f->is_over)
+				return ERR_OK;
+		}
+	return ERR_OK;
+}
+
+/* GO_ON keeps the partition in the session; everything else takes it out until it may ask again. */
+static void take_verdict(struct follow *f, struct partition *p, enum follow_verdict v)
+{
+	const struct broker_conf *c = p->shard->broker->conf;
+
+	switch (v) {
+	case FOLLOW_GO_ON: follow_note_change(p); return;
+	case FOLLOW_REST:
+		/* Often the leader has only not heard yet that it is the leader. */
+		p->follow.rest_ms = i64_min(2 * p->follow.rest_ms, c->fetch_backoff_ms);
+		p->follow.retry_ms = env_mono_ms(f->shard->env) + p->follow.rest_ms;
+		p->follow.state = FOLLOW_BACKOFF;
+		break;
+	case FOLLOW_ASK_RANGE:
+		p->follow.needs_range = true;
+		f->has_ranging = true;
+		p->follow.retry_ms = INT64_MAX;
+		p->follow.state = FOLLOW_BACKOFF;
+		break;
+	case FOLLOW_WAIT:
+		p->follow.retry_ms = env_mono_ms(f->shard->env) + i64_max(1, throttled_ms(p));
+		p->follow.state = FOLLOW_BACKOFF;
+		break;
+	case FOLLOW_GIVE_UP: p->follow.state = FOLLOW_FAILED; break;
+	case FOLLOW_DEAD: return; /* partition_fail has stopped it */
+	}
+	f->has_resting |= p->follow.state == FOLLOW_BACKOFF;
+	follow_leave_session(f, p);
+}
+
+/* ---- out of range: where does the leader's log end, where does it begin ---------------------- */
+
+static enum err range_answer(struct follow *f, bool is_start, struct reader *r)
+{
+	struct list_offsets_response out;
+	struct partition *p = partition_find(f->shard, f->ranged.topic_id, f->ranged.partition);
+	enum err e =
+		schema_decode(&list_offsets_response_schema, OFFSETS_VERSION, r, &f->arena, &out);
+	const struct list_offsets_response_partition *one;
+
+	if (e)
+		return e;
+	if (out.n_topics != 1 || out.topics[0].n_partitions != 1)
+		return ERR_CORRUPT;
+	one = out.topics[0].partitions;
+	if (!is_start) {
+		f->range_end = one->error_code == KERR_NONE ? one->offset : -1;
+		return ERR_OK;
+	}
+	f->is_ranging = false;
+	if (!p || p->follow.at != f || !p->follow.needs_range)
+		return ERR_OK;
+	p->follow.needs_range = false;
+	if (one->error_code != KERR_NONE || f->range_end < 0) {
+		take_verdict(f, p, FOLLOW_REST);
+		return ERR_OK;
+	}
+	p->follow.state = FOLLOW_FETCHING;
+	p->follow.is_urgent = true; /* it left the session while it asked */
+	take_verdict(f, p, follow_fit_range(p, one->offset, f->range_end));
+	return ERR_OK;
+}

@@ -1,0 +1,309 @@
+/* Appends what the leader sent byte for byte, or cuts the log where the leader says it diverges.
+ *
+ * Order matters (KAFKA-14704): a diverging answer is worked before anything of it is believed, its
+ * high watermark least of all.  Only batches of an epoch at or below the one we fetched in are
+ * taken (KAFKA-18723): the caller drops answers to requests of an earlier epoch. */
+#include "broker/shard/replication/follow_apply.h"
+
+#include "broker/log/holes.h"
+#include "broker/shard/partition/discard.h"
+#include "broker/shard/replication/follow.h"
+#include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/partition/persist.h"
+#include "broker/shard/partition/flushing.h"
+#include "broker/shard/replication/reconcile.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/dirs/space.h"
+#include "common/base/log.h"
+#include "common/base/mark.h"
+
+#define BATCHES_PER_APPEND 64
+
+struct piece { /* batches to be written by one writev */
+	struct plog_batch v[BATCHES_PER_APPEND];
+	int n;
+	int64_t next; /* offset after the last of them */
+};
+
+static bool is_throttled(const struct partition *, int64_t bytes);
+static enum follow_verdict refused(struct partition *, int16_t code);
+static enum follow_verdict truncate_log(struct partition *,
+					const struct fetch_response_partition *);
+static enum follow_verdict fetch_anew(struct partition *, const struct fetch_response_partition *);
+static enum err append_all(struct partition *, const struct fetch_response_partition *,
+			   bool *is_refused);
+static bool accept_holes(struct partition *, const struct fetch_response_partition *);
+static bool take_batch(struct partition *, struct piece *, const struct batch *);
+static enum err write_piece(struct partition *, struct piece *);
+
+static const struct discard behind_leader = { DISCARD_BEHIND_LEADER, EVIDENCE_LEADER_LOG_START };
+
+/* Errors first, then divergence, then records; the leader's marks are believed only at the end. */
+enum follow_verdict follow_apply(struct partition *p, const struct fetch_response_partition *r)
+{
+	bool is_refused = false;
+	enum err e = ERR_OK;
+
+	if (partition_fail_if_lost(p))
+		return FOLLOW_DEAD;
+	if (r->error_code != KERR_NONE)
+		return refused(p, r->error_code);
+	if (r->diverging_epoch.end_offset >= 0 || r->diverging_epoch.epoch >= 0)
+		return truncate_log(p, r);
+	p->reconcile.checkpointed_high_watermark = 0;
+	if (r->tombstones_removed_to > p->reconcile.tombstones_removed_to) {
+		if (reconcile_missed_tombstones(p, r->tombstones_removed_to))
+			return fetch_anew(p, r);
+		p->reconcile.tombstones_removed_to = r->tombstones_removed_to;
+	}
+	/* Without its records the response still tells the log start, which frees space.  A leader
+	 * that has not heard of the full disk yet is told at once. */
+	if (r->records.n > 0 && !space_admits_fetched(p, r->uses_reserve))
+		is_refused = p->follow.told_full;
+	else if (r->records.n > 0)
+		e = append_all(p, r, &is_refused);
+	if (partition_note_full(p, e)) {
+		is_refused = true; /* what came before the end of the disk counts */
+	} else if (e) {
+		partition_fail(p, e);
+		return FOLLOW_DEAD;
+	}
+	producer_sync_take(p, r->producers);
+	partition_step(p,
+		       &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
+						.now_ms = env_mono_ms(p->shard->env),
+						.appended = { plog_end(p->log), r->high_watermark,
+							      r->log_start_offset } });
+	if (p->state != PARTITION_OPEN)
+		return FOLLOW_DEAD;
+	if (is_refused)
+		return FOLLOW_REST;
+	return is_throttled(p, r->records.n) ? FOLLOW_WAIT : FOLLOW_GO_ON;
+}
+
+/* Counted when it has come; the next piece waits. */
+static bool is_throttled(const struct partition *p, int64_t bytes)
+{
+	struct throttle *t = &p->shard->broker->follower_throttle;
+	int64_t rate = p->shard->dynamic.follower_throttle, now_us;
+
+	if (rate == THROTTLE_NONE || !partition_throttles(p, p->replica.self))
+		return false;
+	now_us = env_mono_us(p->shard->env);
+	throttle_take(t, rate, now_us, bytes);
+	return throttle_wait_us(t, rate, now_us) > 0;
+}
+
+static enum follow_verdict refused(struct partition *p, int16_t code)
+{
+	if (code == KERR_OFFSET_OUT_OF_RANGE)
+		return FOLLOW_ASK_RANGE;
+	if (code == KERR_FENCED_LEADER_EPOCH) {
+		MARK(follower_fenced);
+		log_info("follow", "fenced by the leader, waiting for metadata",
+			 F_Z("partition", p->dir_name),
+			 F_I64("leader_epoch", p->replica.leader_epoch),
+			 F_I64("leader", p->replica.leader));
+		return FOLLOW_GIVE_UP;
+	}
+	return FOLLOW_REST;
+}
+
+/* What follows from an attempt to truncate or empty the log, which ended at `end` before.  A second
+ * fetch may be in flight for the old end; a compacted log would append that behind a gap. */
+static enum follow_verdict judge_discard(struct partition *p, enum err e, int64_t end)
+{
+	follow_drop_responses(p);
+	reconcile_end_offer(p);
+	if (!e)
+		return FOLLOW_GO_ON;
+	if (plog_end(p->log) == end && !plog_failed(p->log) && partition_note_full(p, e))
+		return FOLLOW_REST; /* nothing was changed */
+	partition_fail(p, e);
+	return FOLLOW_DEAD;
+}
+
+static enum follow_verdict truncate_at(struct partition *p, int64_t to,
+				       int64_t leader_high_watermark)
+{
+	int64_t end = plog_end(p->log), committed = p->replica.high_watermark;
+	enum err e;
+
+	if (persist_is_busy(p))
+		return FOLLOW_REST;
+	e = discard_log_end(p, to, reconcile_truncation(p, to));
+	if (e == ERR_DENIED) {
+		reconcile_report_refusal(p, to, leader_high_watermark);
+		return FOLLOW_REST;
+	}
+	MARK(follower_truncates);
+	if (!e && to < committed)
+		log_warn("follow", "truncating below the high watermark",
+			 F_Z("partition", p->dir_name), F_I64("high_watermark", committed),
+			 F_I64("to", to));
+	if (!e)
+		log_info("follow", "truncate", F_Z("partition", p->dir_name), F_I64("from", end),
+			 F_I64("to", to), F_I64("leader", p->replica.leader),
+			 F_I64("leader_epoch", p->replica.leader_epoch));
+	return judge_discard(p, e, end);
+}
+
+static enum follow_verdict truncate_log(struct partition *p,
+					const struct fetch_response_partition *r)
+{
+	struct epoch_entry leader_end = { r->diverging_epoch.epoch, r->diverging_epoch.end_offset };
+	int64_t end = plog_end(p->log);
+	int64_t to = epoch_cache_truncation_point(&p->epochs, leader_end, p->replica.high_watermark,
+						  end);
+
+	if (to == leader_end.start_offset && reconcile_offer_log(p, to)) {
+		follow_drop_responses(p);
+		return FOLLOW_GO_ON;
+	}
+	reconcile_end_offer(p);
+	if (to >= end && epoch_cache_latest(&p->epochs) <= leader_end.epoch)
+		return FOLLOW_REST; /* nothing to truncate: the next fetch will match */
+	return truncate_at(p, to, r->high_watermark);
+}
+
+/* Otherwise this replica would keep deleted keys, or transactions without an end, for ever. */
+static enum follow_verdict fetch_anew(struct partition *p, const struct fetch_response_partition *r)
+{
+	struct discard why = { DISCARD_MISSED_TOMBSTONES, EVIDENCE_COMMITTED_COPY };
+	int64_t end = plog_end(p->log);
+
+	if (persist_is_busy(p))
+		return FOLLOW_REST;
+	MARK(follower_missed_tombstones);
+	return judge_discard(p, discard_whole_log(p, r->log_start_offset, why), end);
+}
+
+/* A partial batch at the end is cut off by the leader's byte limit: it comes again. */
+static enum err append_all(struct partition *p, const struct fetch_response_partition *r,
+			   bool *is_refused)
+{
+	not_zeroed struct piece piece;
+	const uint8_t *at = r->records.at, *end = at + r->records.n;
+	enum err e;
+
+	piece.n = 0;
+	piece.next = plog_end(p->log);
+	while (at < end) {
+		struct batch b;
+		if (batch_view(&b, at, end - at) != BATCH_OK || b.size > end - at)
+			break;
+		at += b.size;
+		if (batch_last_offset(&b) < piece.next && plog_start(p->log) < plog_end(p->log))
+			continue; /* an answer that overlaps an earlier one */
+		if (b.base_offset > piece.next && accept_holes(p, r))
+			piece.next = b.base_offset;
+		if (!take_batch(p, &piece, &b)) {
+			*is_refused = true;
+			break;
+		}
+		if (piece.n == BATCHES_PER_APPEND && (e = write_piece(p, &piece)))
+			return e;
+	}
+	return write_piece(p, &piece);
+}
+
+/* False: there should be none.  What the leader compacted has them, and they are ours from now on.
+ * Of a producer it may have been all there was. */
+static bool accept_holes(struct partition *p, const struct fetch_response_partition *r)
+{
+	if (!r->has_holes && !p->conf.is_compacted)
+		return false;
+	if (plog_was_compacted(p->log))
+		return true;
+	MARK(holes_from_the_leader);
+	producer_sync_again(p);
+	return plog_expect_holes(p->log) == ERR_OK;
+}
+
+/* Everything is checked as if the leader were a stranger: epoch, CRC, continuity. */
+static bool take_batch(struct partition *p, struct piece *piece, const struct batch *b)
+{
+	if (b->leader_epoch > p->replica.leader_epoch || !batch_crc_ok(b)) {
+		log_warn("follow", "a batch from the leader is not acceptable",
+			 F_Z("partition", p->dir_name), F_I64("base_offset", b->base_offset),
+			 F_I64("batch_epoch", b->leader_epoch),
+			 F_I64("leader_epoch", p->replica.leader_epoch));
+		return false;
+	}
+	if (b->base_offset != piece->next) {
+		/* An empty log whose start lies inside the leader's first batch begins at that
+		 * batch. */
+		bool straddles = piece->n == 0 && plog_start(p->log) == plog_end(p->log) &&
+				 b->base_offset < piece->next &&
+				 batch_last_offset(b) >= piece->next;
+		if (!straddles || persist_is_busy(p) ||
+		    discard_whole_log(p, b->base_offset, behind_leader)) {
+			MARK(gap_in_what_the_leader_sent);
+			log_warn("follow", "a batch from the leader does not continue the log",
+				 F_Z("partition", p->dir_name),
+				 F_I64("base_offset", b->base_offset),
+				 F_I64("log_end", piece->next));
+			return false;
+		}
+	}
+	piece->v[piece->n++] = (struct plog_batch){ b->at, b->at + BATCH_HEADER_BYTES, *b };
+	piece->next = batch_last_offset(b) + 1;
+	return true;
+}
+
+/* The order is that of the leader's append: log, epochs, producers; marks follow when all is
+ * written. */
+static enum err write_piece(struct partition *p, struct piece *piece)
+{
+	int64_t end = plog_end(p->log);
+	struct plog_appended done;
+	enum err e;
+
+	if (piece->n == 0)
+		return ERR_OK;
+	if ((e = partition_know_producers(p)))
+		return e;
+	e = plog_append(p->log, piece->v, piece->n, env_wall_ms(p->shard->env), &done);
+	if (e)
+		return e;
+	if (done.rolled)
+		persist_producers(p, done.roll_offset);
+	/* Where an epoch began may be deleted, and a hole follow: who has an older epoch there must
+	 * not be told to keep it. */
+	if (p->epochs.n == 0 && end > 0)
+		epoch_cache_assign(&p->epochs, piece->v[0].view.leader_epoch,
+				   i64_min(end, done.first_offset));
+	for (int i = 0; i < piece->n; i++) {
+		const struct batch *b = &piece->v[i].view;
+
+		epoch_cache_assign(&p->epochs, b->leader_epoch, b->base_offset);
+		partition_note(p, b, env_wall_ms(p->shard->env));
+		counts_add(&p->shard->counts, p->counts, COUNT_COPIED_IN, b->size);
+		space_note_append(p, b->size);
+	}
+	persist_epochs(p);
+	flushing_due(p);
+	piece->n = 0;
+	return ERR_OK;
+}
+
+/* Ahead of the leader: truncate to its end; all that it has counts as committed, as this response
+ * does not say.  Behind its start: nothing we hold is of use any more.  Otherwise the leader's log
+ * moved between the two requests: fetch again. */
+enum follow_verdict follow_fit_range(struct partition *p, int64_t leader_start, int64_t leader_end)
+{
+	int64_t end = plog_end(p->log);
+
+	if (leader_end < end)
+		return truncate_at(p, leader_end, leader_start < leader_end ? leader_end + 1 : 0);
+	if (persist_is_busy(p))
+		return FOLLOW_REST;
+	if (leader_start <= end)
+		return FOLLOW_GO_ON;
+	/* A new replica of a partition whose oldest records are deleted always begins so. */
+	log_warn_if(end > 0, "follow", "behind the leader's log start: begin again there",
+		    F_Z("partition", p->dir_name), F_I64("log_end", end),
+		    F_I64("leader_start", leader_start));
+	MARK(follower_begins_at_the_leaders_start);
+	return judge_discard(p, discard_whole_log(p, leader_start, behind_leader), end);
+}

@@ -1,0 +1,26 @@
+/* isolation.h - detects that this broker is cut off from its cluster.
+ *
+ * The controller replaces such a leader but cannot tell it, so clients that still reach it would
+ * wait for their timeouts and get its stale metadata.  An isolated broker closes their connections
+ * instead (broker/client/client.c), and they recover as they do from a crash.
+ *
+ * The loss of the controller alone is not isolation.  While no controller is heard, any of these
+ * keeps the broker serving:
+ *
+ *   - a follower fetches from it;
+ *   - another broker responds to DescribeCluster and reveals no fencing that this one missed;
+ *   - all probed brokers refuse or close the connection: the network works, and they are down;
+ *   - its metadata has no other unfenced broker, so it can have no successor.
+ *
+ * Safety does not depend on the verdict: acks=all needs the followers in any case.
+ * Everything here runs on shard 0. */
+#pragma once
+#include "broker/shard/base/shard.h"
+
+struct isolation;
+struct isolation *isolation_new(struct shard *zero);
+void isolation_free(struct isolation *);
+/* No controller is heard: starts the checks, unless they are running. */
+void isolation_start_checks(struct isolation *);
+/* A controller was heard, or the broker stops: ends the checks and the isolation. */
+void isolation_stop_checks(struct isolation *);

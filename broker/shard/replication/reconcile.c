@@ -1,0 +1,228 @@
+/* reconcile.c - see reconcile.h. */
+#include "broker/shard/replication/reconcile.h"
+
+#include "broker/core/partition/divergence.h"
+#include "broker/shard/base/ctl.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
+#include "common/base/log.h"
+#include "common/base/mark.h"
+#include "common/base/uuid_pb.h"
+
+#define CALL_TIMEOUT_MS 5000
+#define CALL_ARENA_MAX ((size_t)64 << 10)
+#define RETRY_MS 100
+
+struct reconcile_call {
+	struct partition *p;
+	struct ctl_call call;
+	struct timer retry;
+	bool is_resting; /* until the retry */
+	struct arena arena;
+	Weir__Request request;
+	Weir__ReportDivergence body;
+};
+
+static void send_report(void *call);
+
+static const struct image_topic *topic_of(const struct partition *p)
+{
+	return image_topic_by_id(p->shard->image, p->topic_id);
+}
+
+static struct divergence_facts gather_facts(const struct partition *p)
+{
+	return (struct divergence_facts){ &p->replica, &p->epochs,
+					  image_partition(topic_of(p), p->number),
+					  p->reconcile.checkpointed_high_watermark };
+}
+
+static bool has_resigned(const struct partition *p)
+{
+	return p->reconcile.resigned_epoch == p->replica.leader_epoch &&
+	       p->reconcile.resigned_epoch > 0;
+}
+
+static bool is_unsupported(const struct partition *p)
+{
+	return p->reconcile.unsupported_epoch == p->replica.leader_epoch &&
+	       p->reconcile.unsupported_epoch > 0;
+}
+
+static void end_call(struct reconcile_call *c)
+{
+	struct partition *p = c->p;
+
+	p->reconcile.call = NULL;
+	arena_fini(&c->arena);
+	mem_free(c);
+	partition_job_back(p);
+}
+
+/* A call that is in flight belongs to the link. */
+void reconcile_free(struct partition *p)
+{
+	struct reconcile_call *c = p->reconcile.call;
+
+	if (!c || !c->is_resting)
+		return;
+	timer_clear(p->shard->env, &c->retry);
+	arena_fini(&c->arena);
+	mem_free(c);
+}
+
+/* A follower reports again after its next fetch, with fresh offsets.  A leader that has resigned
+ * retries: only a new epoch proves that its report can no longer take effect. */
+static void on_response(struct ctl_call *call)
+{
+	struct reconcile_call *c = CONTAINER_OF(call, struct reconcile_call, call);
+	struct partition *p = c->p;
+	bool is_current = !p->is_dropped && !p->shard->is_stopping && p->state == PARTITION_OPEN &&
+			  p->replica.leader_epoch == c->body.leader_epoch;
+
+	if (is_current && call->code == KERR_UNSUPPORTED_VERSION) {
+		p->reconcile.unsupported_epoch = c->body.leader_epoch;
+		p->reconcile.resigned_epoch = 0;
+		partition_assign(p->shard, topic_of(p), p->number);
+	} else if (is_current && call->code != KERR_NONE && has_resigned(p)) {
+		c->is_resting = true;
+		timer_after_ms(p->shard->env, &c->retry, RETRY_MS);
+		return;
+	}
+	end_call(c);
+}
+
+static void send_report(void *call)
+{
+	struct reconcile_call *c = call;
+	struct shard *s = c->p->shard;
+	const struct image_broker *self = image_broker(s->image, c->body.broker);
+
+	c->is_resting = false;
+	if (s->is_stopping) {
+		end_call(c);
+		return;
+	}
+	c->body.broker_epoch = self ? self->epoch : -1;
+	if (c->body.replica == c->body.broker)
+		c->body.replica_epoch = c->body.broker_epoch;
+	arena_reset(&c->arena);
+	c->call = (struct ctl_call){ .request = &c->request,
+				     .timeout_ms = CALL_TIMEOUT_MS,
+				     .arena = &c->arena,
+				     .done = on_response };
+	ctl_ask(s, &c->call);
+}
+
+static struct reconcile_call *begin_call(struct partition *p, int32_t replica, int64_t offset)
+{
+	struct reconcile_call *c = p->reconcile.call = mem_alloc(sizeof(*c));
+
+	c->p = p;
+	p->n_jobs++;
+	arena_init(&c->arena, CALL_ARENA_MAX);
+	timer_init(&c->retry, send_report, c);
+	weir__request__init(&c->request);
+	weir__report_divergence__init(&c->body);
+	c->request.body_case = WEIR__REQUEST__BODY_REPORT_DIVERGENCE;
+	c->request.report_divergence = &c->body;
+	c->body.broker = p->replica.self;
+	c->body.topic_id = uuid_bytes(&p->topic_id);
+	c->body.partition = p->number;
+	c->body.leader_epoch = p->replica.leader_epoch;
+	c->body.replica = replica;
+	c->body.offset = offset;
+	return c;
+}
+
+/* A controller of an earlier release neither keeps unclean elections in its snapshots nor can
+ * resolve a divergence.  The follower then truncates as that release did, but into the trash. */
+struct discard reconcile_truncation(const struct partition *p, int64_t offset)
+{
+	struct divergence_facts f = gather_facts(p);
+	unsigned evidence = divergence_evidence(&f, offset);
+
+	if (evidence == 0 && is_unsupported(p))
+		evidence = EVIDENCE_UNCLEAN_ELECTION;
+	return (struct discard){ DISCARD_DIVERGED, evidence };
+}
+
+bool reconcile_offer_log(struct partition *p, int64_t offset)
+{
+	struct divergence_facts f = gather_facts(p);
+	int32_t epoch = divergence_epoch_to_offer(&f, offset);
+
+	if (epoch < 0 || p->reconcile.offered_in_epoch == p->replica.leader_epoch)
+		return false;
+	p->reconcile.offered_in_epoch = p->replica.leader_epoch;
+	p->reconcile.offered_epoch = epoch;
+	return true;
+}
+
+void reconcile_end_offer(struct partition *p)
+{
+	p->reconcile.offered_epoch = -1;
+}
+
+int32_t reconcile_fetch_epoch(const struct partition *p)
+{
+	bool is_offering = p->reconcile.offered_in_epoch == p->replica.leader_epoch &&
+			   p->reconcile.offered_in_epoch > 0 && p->reconcile.offered_epoch >= 0;
+
+	return is_offering ? p->reconcile.offered_epoch : epoch_cache_latest(&p->epochs);
+}
+
+void reconcile_report_refusal(struct partition *p, int64_t offset, int64_t leader_high_watermark)
+{
+	struct divergence_facts f = gather_facts(p);
+	int64_t committed = divergence_committed_end(&f);
+	struct reconcile_call *c;
+
+	MARK(follower_keeps_committed_records);
+	if (p->reconcile.logged_epoch != p->replica.leader_epoch)
+		log_error("follow",
+			  "the leader lacks committed records: keeping them and reporting to the "
+			  "controller; was the leader restored from a backup?",
+			  F_Z("partition", p->dir_name), F_I64("leader", p->replica.leader),
+			  F_I64("from", offset), F_I64("to", committed));
+	p->reconcile.logged_epoch = p->replica.leader_epoch;
+	if (p->reconcile.call || f.metadata->has_conflict)
+		return;
+	c = begin_call(p, p->replica.self, offset);
+	c->body.replica_end = committed;
+	c->body.leader_high_watermark = leader_high_watermark;
+	send_report(c);
+}
+
+bool reconcile_missed_tombstones(const struct partition *p, int64_t leaders)
+{
+	struct divergence_facts f = gather_facts(p);
+
+	return divergence_missed_tombstones(&f, leaders, p->reconcile.tombstones_removed_to);
+}
+
+/* The leader resigns before it reports, or it could acknowledge a record that the follower lacks.
+ * A follower that is still fenced retries its fetch. */
+bool reconcile_favour_follower(struct partition *p, int32_t follower, int64_t broker_epoch,
+			       int64_t follower_end, int32_t follower_epoch)
+{
+	struct divergence_facts f = gather_facts(p);
+	struct reconcile_call *c;
+
+	if (is_unsupported(p) || !divergence_favours_follower(&f, follower_end, follower_epoch))
+		return false;
+	if (p->reconcile.call || !replica_peer_of(&p->replica, follower)->eligible)
+		return true;
+	MARK(leader_resigns_to_a_longer_log);
+	log_warn("partition", "a follower has records that this leader may have lost: resigning",
+		 F_Z("partition", p->dir_name), F_I64("follower", follower),
+		 F_I64("from", p->replica.log_end), F_I64("to", follower_end));
+	c = begin_call(p, follower, p->replica.log_end);
+	c->body.replica_epoch = broker_epoch;
+	c->body.replica_end = follower_end;
+	c->body.leader_high_watermark = p->replica.high_watermark;
+	p->reconcile.resigned_epoch = p->replica.leader_epoch;
+	partition_assign(p->shard, topic_of(p), p->number);
+	send_report(c);
+	return true;
+}

@@ -1,0 +1,24 @@
+/* reconcile.h - carries out what divergence.h decides, and tells the controller.
+ *
+ *   follower keeps committed records   reports; the controller elects it, or records a conflict if
+ *                                      the leader has committed other records at those offsets
+ *   leader has an unverified log       resigns and reports; the controller elects the follower */
+#pragma once
+#include "broker/shard/partition/discard.h"
+
+/* Follower: the reason and evidence for truncating at `offset`. */
+struct discard reconcile_truncation(const struct partition *, int64_t offset);
+/* Follower, before it truncates at `offset`, where an epoch of the leader ends.  True, once in each
+ * leader epoch: it first fetches with reconcile_fetch_epoch, and the leader may resign to it. */
+bool reconcile_offer_log(struct partition *, int64_t offset);
+void reconcile_end_offer(struct partition *);
+int32_t reconcile_fetch_epoch(const struct partition *); /* last_fetched_epoch of its next fetch */
+/* Follower: the gate refused that truncation. */
+void reconcile_report_refusal(struct partition *, int64_t offset, int64_t leader_high_watermark);
+/* Follower: must it fetch its log anew?  The argument is the leader's tombstones_removed_to. */
+bool reconcile_missed_tombstones(const struct partition *, int64_t leaders);
+/* Process end. */
+void reconcile_free(struct partition *);
+/* Leader, for a follower's fetch that diverges.  True: the follower must not truncate. */
+bool reconcile_favour_follower(struct partition *, int32_t follower, int64_t broker_epoch,
+			       int64_t follower_end, int32_t follower_epoch);

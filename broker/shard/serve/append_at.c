@@ -1,0 +1,210 @@
+/* append_at.c - see append_at.h. */
+#include "broker/shard/serve/append_at.h"
+
+#include <stdio.h>
+
+#include "broker/log/holes.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/flushing.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/partition/persist.h"
+#include "broker/shard/serve/read.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/dirs/space.h"
+#include "common/meta/restoring.h"
+
+#define GROUP_BATCHES 64
+#define GROUP_BYTES (1 << 20)
+#define BATCH_BYTES_MAX ((int64_t)64 << 20) /* what fits a follower's frame */
+
+struct write_group { /* consecutive batches for one writev */
+	struct plog_batch v[GROUP_BATCHES];
+	uint8_t headers[GROUP_BATCHES][BATCH_HEADER_BYTES];
+	int n;
+};
+
+static enum kerr check_leader(struct partition *);
+static enum kerr read_last_crc(struct append_at_call *, struct partition *);
+static enum kerr check_batches(struct append_at_call *, struct partition *);
+static enum kerr write_batches(struct append_at_call *, struct partition *);
+static enum err write_group(struct partition *, const struct write_group *);
+static void on_committed(struct wait *, enum kerr);
+
+void append_at_work(struct call *call)
+{
+	struct append_at_call *c = CONTAINER_OF(call, struct append_at_call, call);
+	struct partition *p = partition_find(call->to, c->topic_id, c->partition);
+
+	c->log_end = c->last_crc = -1;
+	c->error = check_leader(p);
+	if (!c->error && c->records.n == 0)
+		c->error = read_last_crc(c, p);
+	else if (!c->error && !(c->error = check_batches(c, p)))
+		c->error = write_batches(c, p);
+	if (!c->error)
+		c->log_end = p->replica.log_end;
+	if (c->error || p->replica.high_watermark >= c->log_end) {
+		call_return(call);
+		return;
+	}
+	c->wait.done = on_committed;
+	wait_park(&c->wait, p, c->log_end, c->timeout_ms);
+}
+
+static void on_committed(struct wait *w, enum kerr e)
+{
+	struct append_at_call *c = CONTAINER_OF(w, struct append_at_call, wait);
+
+	c->error = e;
+	call_return(&c->call);
+}
+
+static enum kerr check_leader(struct partition *p)
+{
+	if (!p || p->state == PARTITION_OPENING)
+		return KERR_NOT_LEADER_OR_FOLLOWER;
+	(void)partition_fail_if_lost(p); /* partition_refusal reports it */
+	if (partition_refusal(p) != KERR_NONE)
+		return partition_refusal(p);
+	if (partition_know_producers(p))
+		return KERR_KAFKA_STORAGE_ERROR;
+	return replica_has_enough(&p->replica) ? KERR_NONE : KERR_NOT_ENOUGH_REPLICAS;
+}
+
+static enum kerr read_last_crc(struct append_at_call *c, struct partition *p)
+{
+	int64_t end = plog_end(p->log);
+	uint8_t header[BATCH_HEADER_BYTES];
+	struct plog_read span;
+	struct batch last;
+	size_t got = 0;
+	enum err e;
+
+	if (plog_start(p->log) == end)
+		return KERR_NONE;
+	if (plog_read(p->log, end - 1, end, 1, true, &span) || span.n == 0)
+		return KERR_KAFKA_STORAGE_ERROR;
+	e = span.file->ops->read(span.file, header, sizeof(header), span.at, &got);
+	file_put(span.file);
+	if (e || batch_view(&last, header, (int64_t)got) != BATCH_OK)
+		return KERR_KAFKA_STORAGE_ERROR;
+	c->last_crc = last.crc;
+	return KERR_NONE;
+}
+
+/* NULL: the batch at the start of `rest` may follow offset `next`. */
+static const char *find_fault(struct validator *v, struct str rest, int64_t next, struct batch *b)
+{
+	if (batch_view(b, (const uint8_t *)rest.at, (int64_t)rest.n) != BATCH_OK ||
+	    b->size > (int64_t)rest.n)
+		return "it is not a whole record batch of version 2";
+	if (b->size > BATCH_BYTES_MAX)
+		return "it is larger than 64 MiB";
+	if (b->base_offset < next)
+		return "its offsets are below the end of the log or of the previous batch";
+	if (b->producer_id != -1 && !producer_id_is_restored(b->producer_id))
+		return "its producer id is one that this cluster may hand out";
+	return validate_copied(v, b);
+}
+
+static enum kerr check_batches(struct append_at_call *c, struct partition *p)
+{
+	const struct dir *dir = &p->shard->broker->dirs->v[p->dir];
+	int64_t next = p->replica.log_end;
+	struct str rest = c->records;
+	struct batch b;
+
+	if (c->expected_end != next) {
+		snprintf(c->text, sizeof(c->text), "the log ends at %lld, not at %lld",
+			 (long long)next, (long long)c->expected_end);
+		return KERR_OFFSET_OUT_OF_RANGE;
+	}
+	if (dirs_is_full(p->shard->broker->dirs, p->dir)) {
+		snprintf(c->text, sizeof(c->text), "%.150s is full: delete topics or add space",
+			 dir->path);
+		return KERR_KAFKA_STORAGE_ERROR;
+	}
+	if (replica_needs_full(&p->replica)) {
+		snprintf(c->text, sizeof(c->text),
+			 "a follower's disk is full: delete topics or add space");
+		return KERR_KAFKA_STORAGE_ERROR;
+	}
+	for (; rest.n > 0; next = batch_last_offset(&b) + 1) {
+		const char *fault = find_fault(p->shard->validator, rest, next, &b);
+
+		if (fault) {
+			snprintf(c->text, sizeof(c->text), "the batch at byte %zu is refused: %s",
+				 c->records.n - rest.n, fault);
+			return KERR_INVALID_RECORD;
+		}
+		rest = (struct str){ rest.at + b.size, rest.n - (size_t)b.size };
+	}
+	return KERR_NONE;
+}
+
+/* Takes batches from `rest`, with this leader's epoch.  A group has no gap and no huge offset
+ * range, so it always fits one segment. */
+static void take_group(const struct partition *p, struct str *rest, struct write_group *g)
+{
+	int64_t bytes = 0, next = -1;
+	struct batch b;
+
+	for (g->n = 0; g->n < GROUP_BATCHES && rest->n > 0 && bytes < GROUP_BYTES; g->n++) {
+		(void)batch_view(&b, (const uint8_t *)rest->at, (int64_t)rest->n);
+		if (g->n > 0 && (b.base_offset != next ||
+				 batch_last_offset(&b) - g->v[0].view.base_offset > HOLE_WIDE))
+			return;
+		b.leader_epoch = p->replica.leader_epoch;
+		batch_stamp(g->headers[g->n], b.at, b.base_offset, b.leader_epoch);
+		g->v[g->n] = (struct plog_batch){ g->headers[g->n], b.at + BATCH_HEADER_BYTES, b };
+		next = batch_last_offset(&b) + 1;
+		bytes += b.size;
+		*rest = (struct str){ rest->at + b.size, rest->n - (size_t)b.size };
+	}
+}
+
+/* After a storage error the groups before it stay; the caller resumes at the log end. */
+static enum kerr write_batches(struct append_at_call *c, struct partition *p)
+{
+	not_zeroed struct write_group g;
+	struct str rest = c->records;
+	enum err e = ERR_OK;
+
+	while (!e && rest.n > 0 && p->state == PARTITION_OPEN) {
+		take_group(p, &rest, &g);
+		e = write_group(p, &g);
+	}
+	if (e && !partition_note_full(p, e))
+		partition_fail(p, e);
+	return e || p->state != PARTITION_OPEN ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
+}
+
+static enum err write_group(struct partition *p, const struct write_group *g)
+{
+	int64_t now_ms = env_wall_ms(p->shard->env);
+	struct plog_appended done;
+	enum err e;
+
+	if (!space_admits_append(p))
+		return ERR_NOSPACE;
+	if (g->v[0].view.base_offset > plog_end(p->log) && (e = plog_expect_holes(p->log)))
+		return e;
+	if ((e = plog_append(p->log, g->v, g->n, now_ms, &done)))
+		return e;
+	if (done.rolled)
+		persist_producers(p, done.roll_offset);
+	for (int i = 0; i < g->n; i++) {
+		counts_add(&p->shard->counts, p->counts, COUNT_BYTES_IN, g->v[i].view.size);
+		counts_add(&p->shard->counts, p->counts, COUNT_RECORDS_IN, g->v[i].view.n_records);
+		partition_note(p, &g->v[i].view, now_ms);
+		space_note_append(p, g->v[i].view.size);
+	}
+	partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
+						   .now_ms = env_mono_ms(p->shard->env),
+						   .appended = { plog_end(p->log), -1, -1 } });
+	read_wake(p, READ_MOVED);
+	persist_epochs(p);
+	flushing_due(p);
+	return ERR_OK;
+}

@@ -1,0 +1,45 @@
+/* internal_append.c - one batch of the broker's own: stamped, appended, replicated like any other. */
+#include "broker/shard/serve/internal_append.h"
+
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/partition/persist.h"
+#include "broker/shard/serve/read.h"
+#include "broker/shard/partition/flushing.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/dirs/space.h"
+
+/* It fits a follower's frame; one above segment.bytes has a segment of its own. */
+#define OWN_BYTES_MAX ((int64_t)64 << 20)
+
+enum err partition_append_own(struct partition *p, uint8_t *at, size_t n, int64_t *end)
+{
+	struct plog_batch b = { .header = at, .body = at + BATCH_HEADER_BYTES };
+	struct plog_appended done;
+	enum err e;
+
+	ASSERT(partition_is_leader(p) && n > BATCH_HEADER_BYTES);
+	batch_stamp(at, at, p->replica.log_end, p->replica.leader_epoch);
+	if (batch_view(&b.view, at, (int64_t)n) != BATCH_OK || (int64_t)n > OWN_BYTES_MAX)
+		return ERR_LIMIT;
+	if (!space_admits_append(p))
+		return ERR_NOSPACE;
+	if ((e = plog_append(p->log, &b, 1, env_wall_ms(p->shard->env), &done))) {
+		if (!partition_note_full(p, e))
+			partition_fail(p, e);
+		return e;
+	}
+	*end = done.last_offset + 1;
+	counts_add(&p->shard->counts, p->counts, COUNT_BYTES_IN, b.view.size);
+	counts_add(&p->shard->counts, p->counts, COUNT_RECORDS_IN, b.view.n_records);
+	if (done.rolled)
+		persist_producers(p, done.roll_offset);
+	partition_note(p, &b.view, env_wall_ms(p->shard->env));
+	partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
+						   .now_ms = env_mono_ms(p->shard->env),
+						   .appended = { plog_end(p->log), -1, -1 } });
+	read_wake(p, READ_MOVED);
+	persist_epochs(p);
+	flushing_due(p);
+	return ERR_OK;
+}

@@ -1,0 +1,14 @@
+/* internal_append.h - appending what the broker itself wrote: the records of coordinators, markers.
+ *
+ * Apart from the checks of clients' batches (append.h): no validation, no producers, no refusal by
+ * a disk that is merely filling up, because such records are few and free more than they take. */
+#pragma once
+#include "common/base/base.h"
+
+struct partition;
+/* One finished batch (batch_builder_finish); its base offset and leader epoch are written here.
+ * *end becomes the offset behind it: committed when the high watermark is there.  Only where we
+ * lead.  ERR_NOSPACE, ERR_NOFILES: nothing was written, later it may work.  ERR_LIMIT: above 64
+ * MiB, more than a follower takes.  Any other error: the partition is offline. */
+must_check enum err partition_append_own(struct partition *, uint8_t *batch, size_t n,
+					 int64_t *end);

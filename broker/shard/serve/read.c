@@ -1,0 +1,383 @@
+/* read.c - reading for fetches, and who waits for what.
+ *
+ *   read_call_send -> work -> read_all -> one op after the other: fencing, divergence, plog_read
+ *     enough or an error    call_return
+ *     else, if it may wait  each op watches its partition (p->watches)
+ *   read_wake (append, high watermark, role) -> shard->ready -> read_ready at the end of the turn
+ *
+ * A follower's fetch is also an event of the replica: FETCHED_BY moves the high watermark and the
+ * ISR. */
+#include "broker/shard/serve/read.h"
+
+#include "broker/log/holes.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/replication/reconcile.h"
+#include "broker/shard/tasks/scrubbing.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/dirs/space.h"
+#include "common/base/mark.h"
+
+#define PRODUCERS_MAX 10000 /* about 1 MB, at most 3 */
+
+static void work(struct call *);
+static void go_back(struct read_call *);
+static void read_all(struct read_call *, bool only_woken);
+static void read_one(struct read_call *, struct read_op *, bool min_one, int64_t budget);
+static enum kerr know_transactions(struct partition *);
+static void tell_aborted(struct read_op *, const struct partition *);
+static bool lacks_producers(const struct read_op *, const struct partition *);
+static bool is_throttled(const struct read_call *, struct partition *, int64_t *max);
+static enum kerr check(const struct read_call *, struct read_op *, const struct partition *);
+static enum kerr check_follower(const struct read_call *, const struct partition *);
+static bool diverges(struct read_op *, const struct partition *);
+static void cancel_arrives(struct mail *);
+static void cancel_returns(struct mail *);
+
+void read_call_send(struct read_call *c)
+{
+	ASSERT(c->trip == READ_HOME);
+	c->trip = READ_OUT;
+	c->call.work = work;
+	call_send(&c->call);
+}
+
+void read_call_home(struct read_call *c)
+{
+	ASSERT(c->trip == READ_OUT || c->trip == READ_RECALLED);
+	c->trip = c->trip == READ_OUT ? READ_HOME : READ_RECALL_OUT;
+	c->bytes_home = c->bytes;
+}
+
+static void work(struct call *call)
+{
+	struct read_call *c = CONTAINER_OF(call, struct read_call, call);
+
+	read_all(c, false);
+	c->stage = READ_AGAIN;
+	if (c->found != READ_LITTLE || !c->may_wait)
+		go_back(c);
+	else
+		read_park(c);
+}
+
+/* Counters never go back: bytes that were counted and then did not fit their response are taken off
+ * the partition's next reads. */
+static void count_bytes(const struct read_call *c, struct read_op *op)
+{
+	int64_t n = op->data.n - op->n_counted, ahead = i64_min(n, *op->overcounted);
+
+	*op->overcounted -= ahead;
+	op->n_counted = op->data.n;
+	counts_add(&c->call.to->counts, op->counts,
+		   c->replica >= 0 ? COUNT_COPIED_OUT : COUNT_BYTES_OUT, n - ahead);
+}
+
+/* A call that is sent again to wait for min_bytes counts once. */
+static void go_back(struct read_call *c)
+{
+	struct counts *counts = &c->call.to->counts;
+
+	for (struct read_op *op = c->ops; op; op = op->next) {
+		if (!c->is_counted)
+			counts_add(counts, op->counts, COUNT_ASKED_OUT, 1);
+		if (op->error != KERR_NONE)
+			counts_add(counts, op->counts, COUNT_REFUSED_OUT, 1);
+		else if (op->data.n > op->n_counted)
+			count_bytes(c, op);
+	}
+	c->is_counted = true;
+	call_return(&c->call);
+}
+
+void read_op_release(struct read_op *op)
+{
+	file_put(op->data.file);
+	op->data = (struct plog_read){ 0 };
+	mem_free(op->aborted);
+	op->aborted = NULL;
+	op->n_aborted = 0;
+	producer_sync_release(op);
+}
+
+/* Reads in the order of the request, within the limits of read_limit.c.  When a limit holds records
+ * back, waiting for min_bytes would not bring them: the response is due. */
+static void read_all(struct read_call *c, bool only_woken)
+{
+	struct read_budget budget = { .left = c->bytes_max };
+	int64_t bytes = 0;
+	bool is_urgent = false;
+
+	c->producers_room = PRODUCERS_MAX;
+	for (struct read_op *op = c->ops; op; op = op->next) {
+		if (!only_woken || op->woken) {
+			read_op_release(op);
+			read_one(c, op, !budget.has_records, budget.is_full ? 0 : budget.left);
+			is_urgent |= op->woken == READ_NEWS;
+		}
+		op->woken = READ_ASLEEP;
+		is_urgent |= op->error != KERR_NONE || op->diverging.epoch != EPOCH_NONE ||
+			     op->producers;
+		if (!op->has_more)
+			continue;
+		int64_t n = read_budget_take(&budget, op);
+		bool is_oversized = n > 0 && n > op->max_bytes;
+		if (is_oversized && !c->is_only)
+			budget.left += n; /* it is not sent if another shard has the first batch */
+		is_urgent |= budget.is_full || is_oversized || (n == 0 && budget.has_records);
+		bytes += n;
+	}
+	c->bytes = bytes;
+	c->found = is_urgent ? READ_URGENT : bytes >= c->threshold ? READ_ENOUGH : READ_LITTLE;
+}
+
+static void tell_offsets(struct read_op *op, const struct partition *p)
+{
+	op->high_watermark = p->replica.high_watermark;
+	op->last_stable = partition_last_stable(p);
+	op->log_start = p->replica.log_start;
+}
+
+static void tell_divergence(const struct read_call *c, struct read_op *op, struct partition *p)
+{
+	if (c->replica < 0 || !reconcile_favour_follower(p, c->replica, c->replica_epoch,
+							 op->offset, op->last_fetched_epoch)) {
+		tell_offsets(op, p);
+		return;
+	}
+	op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
+	op->error = KERR_LEADER_NOT_AVAILABLE;
+}
+
+/* A fetch at N proves that the follower holds everything below N: count it before reading, and
+ * never a fetch that was told to diverge (KAFKA-13141) or that does not know our epoch. */
+static void count_fetch(const struct read_call *c, const struct read_op *op, struct partition *p)
+{
+	partition_step(p, &(struct replica_event){
+				  .kind = REPLICA_EV_FETCHED_BY,
+				  .now_ms = env_mono_ms(c->call.to->env),
+				  .fetched = { c->replica, c->replica_epoch, op->offset,
+					       op->log_start_of_follower, lacks_producers(op, p),
+					       c->unseen_ms, op->is_full,
+					       op->is_full && space_opens_reserve(p) } });
+}
+
+static void read_one(struct read_call *c, struct read_op *op, bool min_one, int64_t budget)
+{
+	struct partition *p = partition_find(c->call.to, op->topic_id, op->partition);
+	struct replica *r;
+
+	op->high_watermark = op->last_stable = op->log_start = -1;
+	op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
+	op->leader = op->leader_epoch_now = -1;
+	op->has_more = op->has_rest = false;
+	op->counts = p ? p->counts : NULL;
+	op->overcounted = p ? &p->overcounted[c->replica >= 0] : NULL;
+	if (p)
+		(void)partition_fail_if_lost(p); /* check says so */
+	if ((op->error = check(c, op, p)) != KERR_NONE)
+		return;
+	r = &p->replica;
+	if (op->last_fetched_epoch >= 0 && diverges(op, p)) {
+		tell_divergence(c, op, p);
+		return;
+	}
+	if (op->error == KERR_NONE && (op->offset < r->log_start || op->offset > r->log_end))
+		op->error = KERR_OFFSET_OUT_OF_RANGE;
+	if (op->error != KERR_NONE)
+		return;
+	if (c->stage == READ_FIRST && c->replica >= 0 && op->leader_epoch == r->leader_epoch)
+		count_fetch(c, op, p);
+	if (c->replica >= 0 && lacks_producers(op, p))
+		producer_sync_give(p, op, &c->producers_room);
+	if (c->committed_only && (op->error = know_transactions(p)) != KERR_NONE)
+		return;
+	int64_t bound = read_bound(c, p);
+	tell_offsets(op, p);
+	int64_t max = i64_min(op->max_bytes, budget);
+	op->has_more = op->has_rest = op->offset < bound;
+	if (op->is_full && replica_withholds(r, c->replica))
+		return;
+	if (!op->has_more || (max <= 0 && !min_one) || is_throttled(c, p, &max))
+		return;
+	if ((op->error = scrubbing_admits(p, op->offset, &bound)) != KERR_NONE)
+		return;
+	enum err e = (c->replica >= 0 ? plog_read : plog_read_records)(p->log, op->offset, bound,
+								       max, min_one, &op->data);
+	op->has_rest = op->data.n == 0 || op->data.next_offset < bound;
+	op->has_holes = c->replica >= 0 && plog_has_holes(p->log);
+	op->tombstones_removed_to = i64_min(p->reconcile.tombstones_removed_to, r->high_watermark);
+	if (e == ERR_NOT_FOUND)
+		op->error = KERR_OFFSET_OUT_OF_RANGE;
+	else if (e)
+		op->error = KERR_KAFKA_STORAGE_ERROR;
+	else if (c->committed_only)
+		tell_aborted(op, p);
+	if (e == ERR_CORRUPT && scrubbing_suspect(p, op->offset))
+		return; /* the reader retries until the batch is repaired */
+	if (op->error == KERR_KAFKA_STORAGE_ERROR && e != ERR_NOFILES)
+		partition_fail(p, e);
+	else if (c->replica >= 0 && partition_throttles(p, c->replica))
+		throttle_take(&p->shard->broker->leader_throttle, p->shard->dynamic.leader_throttle,
+			      env_mono_us(p->shard->env), op->data.n);
+}
+
+/* After a truncation they may have to be read back first. */
+static enum kerr know_transactions(struct partition *p)
+{
+	enum err e = partition_know_producers(p);
+
+	if (e && !partition_note_full(p, e))
+		partition_fail(p, e);
+	return e ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
+}
+
+static void tell_aborted(struct read_op *op, const struct partition *p)
+{
+	int32_t first, n = aborted_within(&p->aborted, op->offset, op->data.next_offset, &first);
+
+	if (op->data.n == 0 || n == 0)
+		return;
+	op->aborted = mem_alloc((size_t)n * sizeof(op->aborted[0]));
+	for (int32_t i = first; i < first + n; i++)
+		if (p->aborted.v[i].first_offset < op->data.next_offset)
+			op->aborted[op->n_aborted++] = p->aborted.v[i];
+}
+
+/* While we have to read them back ourselves, nobody waits for them. */
+static bool lacks_producers(const struct read_op *op, const struct partition *p)
+{
+	return op->producers_from != PRODUCERS_KNOWN && !p->doubts_producers;
+}
+
+/* A follower that catches up waits for its turn (KIP-73), and is given small pieces. */
+static bool is_throttled(const struct read_call *c, struct partition *p, int64_t *max)
+{
+	struct shard *s = p->shard;
+	int64_t rate = s->dynamic.leader_throttle, wait_us;
+
+	if (c->replica < 0 || rate == THROTTLE_NONE || !partition_throttles(p, c->replica))
+		return false;
+	*max = throttle_piece(rate, (int32_t)i64_min(*max, INT32_MAX));
+	wait_us = throttle_wait_us(&s->broker->leader_throttle, rate, env_mono_us(s->env));
+	if (wait_us > 0)
+		shard_note_throttled(s, &p->throttled, wait_us);
+	return wait_us > 0;
+}
+
+/* Whether we may serve this reader at all. */
+static enum kerr check(const struct read_call *c, struct read_op *op, const struct partition *p)
+{
+	enum kerr e;
+
+	if (!p || p->state == PARTITION_OPENING)
+		return KERR_NOT_LEADER_OR_FOLLOWER;
+	op->leader = p->replica.leader;
+	op->leader_epoch_now = p->replica.leader_epoch;
+	if (p->state == PARTITION_OFFLINE)
+		return KERR_KAFKA_STORAGE_ERROR;
+	if (op->leader_epoch >= 0 && op->leader_epoch < p->replica.leader_epoch)
+		return KERR_FENCED_LEADER_EPOCH;
+	if (op->leader_epoch >= 0 && op->leader_epoch > p->replica.leader_epoch)
+		return KERR_UNKNOWN_LEADER_EPOCH;
+	if (!partition_is_leader(p) && !(c->any_replica && p->replica.role == REPLICA_FOLLOWER))
+		return KERR_NOT_LEADER_OR_FOLLOWER;
+	if (c->replica >= 0 && (e = check_follower(c, p)) != KERR_NONE)
+		return e;
+	return KERR_NONE;
+}
+
+static enum kerr check_follower(const struct read_call *c, const struct partition *p)
+{
+	switch (replica_admits(&p->replica, c->replica, c->replica_epoch)) {
+	case REPLICA_UNASSIGNED: return KERR_UNKNOWN_LEADER_EPOCH;
+	case REPLICA_STALE:
+		return KERR_NOT_LEADER_OR_FOLLOWER; /* an earlier life of that broker (KIP-903) */
+	case REPLICA_ADMIT: break;
+	}
+	return KERR_NONE;
+}
+
+/* True: the answer is a diverging epoch, or an error, and carries no records (KIP-595). */
+static bool diverges(struct read_op *op, const struct partition *p)
+{
+	struct epoch_entry end =
+		epoch_cache_end_of(&p->epochs, op->last_fetched_epoch, p->replica.log_end);
+
+	if (end.epoch == EPOCH_NONE || op->offset < p->replica.log_start) {
+		op->error = KERR_OFFSET_OUT_OF_RANGE;
+		return false;
+	}
+	if (end.epoch < op->last_fetched_epoch || end.start_offset < op->offset) {
+		MARK(follower_told_to_diverge);
+		op->diverging = end;
+		return true;
+	}
+	return false;
+}
+
+/* ---- the long poll ------------------------------------------------------------------------- */
+
+void read_ready(struct shard *s)
+{
+	struct list now;
+	struct read_call *c;
+
+	/* What is woken by the answers we give below is looked at in the next round. */
+	list_init(&now);
+	while (!list_empty(&s->ready)) {
+		struct list *n = s->ready.next;
+		list_remove(n);
+		list_push_back(&now, n);
+	}
+	while ((c = LIST_FIRST(&now, struct read_call, ready))) {
+		read_unpark(c);
+		bool is_blind = c->gather && !c->gather(c);
+		read_all(c, true);
+		if (is_blind)
+			c->found = READ_URGENT;
+		if (c->found != READ_LITTLE)
+			go_back(c);
+		else
+			read_park(c);
+	}
+}
+
+/* ---- calling it back ------------------------------------------------------------------------- */
+
+void read_call_cancel(struct read_call *c)
+{
+	ASSERT(c->trip == READ_OUT);
+	c->trip = READ_RECALLED;
+	c->cancel.fn = cancel_arrives;
+	if (c->call.to == c->call.from)
+		cancel_arrives(&c->cancel);
+	else
+		env_post(c->call.to->env, &c->cancel);
+}
+
+/* The call may have left already; its own way back and ours keep their order. */
+static void cancel_arrives(struct mail *m)
+{
+	struct read_call *c = CONTAINER_OF(m, struct read_call, cancel);
+
+	if (c->stage == READ_PARKED) {
+		read_unpark(c);
+		read_all(c, true); /* who was not woken has nothing new: there may be thousands */
+		go_back(c);
+	}
+	c->cancel.fn = cancel_returns;
+	if (c->call.to == c->call.from)
+		cancel_returns(&c->cancel);
+	else
+		env_post(c->call.from->env, &c->cancel);
+}
+
+static void cancel_returns(struct mail *m)
+{
+	struct read_call *c = CONTAINER_OF(m, struct read_call, cancel);
+
+	ASSERT(c->trip == READ_RECALL_OUT);
+	c->trip = READ_HOME;
+	c->cancelled(c);
+}

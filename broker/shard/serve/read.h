@@ -1,0 +1,119 @@
+/* read.h - reading partitions for fetches, and the watches of a long poll.
+ *
+ * A read_call carries the partitions of one fetch that one shard owns; its memory is the
+ * request's.  With `threshold` bytes (or an error, or a diverging epoch) in hand it returns at
+ * once.  Otherwise, if it may wait, it stays: each op watches its partition and the call comes
+ * back when the partitions that moved have been read again and that is enough, or when the asker
+ * sends read_call_cancel.  Watches are one-shot and looked at once per turn of the loop
+ * (shard_ready), so a burst of appends makes one answer.
+ * Fencing by leader epoch: KIP-320; diverging epochs: KIP-595. */
+#pragma once
+#include "broker/core/partition/epoch_cache.h"
+#include "broker/log/log.h"
+#include "broker/shard/base/call.h"
+#include "common/wire/kerr.h"
+
+struct partition;
+struct read_call;
+enum read_wake {
+	READ_ASLEEP,
+	READ_MOVED, /* the log end or the high watermark */
+	READ_NEWS,  /* a follower shall hear of the high watermark */
+	READ_LOST,  /* leadership, epoch, the partition itself */
+};
+struct read_op {
+	struct read_op *next; /* of the call */
+	/* what is asked */
+	struct uuid topic_id;
+	int32_t partition, index; /* index: place in the fetch, for the asker */
+	int32_t leader_epoch, last_fetched_epoch, max_bytes;
+	int64_t offset, log_start_of_follower;
+	int64_t producers_from; /* producer_sync.h */
+	bool is_full;           /* the follower's disk is (space.h) */
+	bool wants_news; /* a follower with a session: it shall know high watermark and log start */
+	int64_t told_high_watermark, told_log_start; /* what it was told last; -1: nothing yet */
+	/* the answer */
+	enum kerr error;
+	int64_t high_watermark, last_stable, log_start;
+	struct aborted_txn *aborted; /* heap, released with the file; of committed_only */
+	int32_t n_aborted;
+	struct epoch_entry diverging; /* epoch EPOCH_NONE: none */
+	int32_t leader, leader_epoch_now;
+	struct plog_read data; /* a reference to the file, the asker's to put */
+	struct fetch_response_producers *producers; /* heap, likewise; NULL: none */
+	int64_t tombstones_removed_to; /* with has_holes: see reconcile.h */
+	bool has_holes; /* for a follower: offsets may be missing between batches */
+	bool has_more;  /* there are records behind `offset`, whether or not it was given any */
+	bool has_rest;  /* there are records behind `data` */
+	int64_t granted; /* bytes of `data` that the response has room for */
+	struct metric *counts; /* the topic's; NULL: it is not here */
+	int64_t *overcounted;  /* the partition's, likewise */
+	int64_t n_counted;     /* bytes that earlier returns of the call have counted */
+	/* while parked */
+	struct list watch;
+	struct partition *at; /* NULL: not watching */
+	enum read_wake woken;
+	struct read_call *call;
+};
+enum read_found {
+	READ_LITTLE,
+	READ_ENOUGH, /* threshold bytes */
+	READ_URGENT, /* an error, a diverging epoch or news: answer now */
+};
+/* On the owner.  A follower's progress is taken from the first reading alone. */
+enum read_stage { READ_FIRST, READ_AGAIN, READ_PARKED };
+/* What of a call is under way, as its asker sees it; read_call_cancel is a mail of its own. */
+enum read_trip { READ_HOME, READ_OUT, READ_RECALLED, READ_RECALL_OUT };
+struct read_call {
+	struct call call;
+	struct mail cancel;         /* read_call_cancel: there and back */
+	struct read_op *ops, *last; /* in the order asked */
+	int32_t n;
+	int32_t replica; /* -1 consumer, >= 0 follower */
+	int64_t replica_epoch;
+	int32_t unseen_ms;       /* for so long its next fetches may leave out what stands still */
+	bool committed_only;     /* up to the last stable offset, with what was aborted */
+	bool any_replica;        /* a consumer that may read from a follower (KIP-392) */
+	bool may_wait;
+	bool is_only;    /* no other shard reads for this fetch */
+	bool is_counted; /* it has returned before */
+	int64_t bytes_max, threshold, bytes;
+	int64_t bytes_home; /* `bytes` at its last return; the requesting shard's field */
+	int32_t producers_room; /* how many one answer may still tell of */
+	enum read_found found;
+	enum read_stage stage;
+	enum read_trip trip;
+	struct list ready;
+	void (*cancelled)(struct read_call *); /* on the asker: the cancel mail is back */
+	/* Of an asker on this very shard who left out partitions that stood still; else NULL.  It
+	 * adds ops, as woken, for what stirred since *seen.  False: it cannot, answer now. */
+	bool (*gather)(struct read_call *);
+	const uint64_t *seen;
+	void *arg;
+};
+
+void read_call_send(struct read_call *);
+void read_call_home(struct read_call *); /* first of all in its `done` */
+/* The asker wants the call back now; it comes back as usual, and
+ * `cancelled` runs after that. */
+void read_call_cancel(struct read_call *);
+void read_op_release(struct read_op *); /* drops the file and the producers */
+
+/* read_limit.c: the room that is left in a response. */
+struct read_budget {
+	int64_t left;
+	bool has_records, is_full;
+};
+/* Charges the next partition of the response; returns how many of its bytes there is room for. */
+int64_t read_budget_take(struct read_budget *, const struct read_op *);
+/* Sends a call that is home to its shard again, which shortens each read to `granted`. */
+void read_call_shorten(struct read_call *, void (*done)(struct call *));
+
+/* On the owner: something moved; wakes the watches it concerns. */
+void read_wake(struct partition *, enum read_wake why);
+void read_ready(struct shard *); /* end of turn: woken calls are read again */
+
+/* Of read.c: a call waits, and does no more. */
+void read_park(struct read_call *);
+void read_unpark(struct read_call *);
+int64_t read_bound(const struct read_call *, const struct partition *); /* it may read up to here */

@@ -1,0 +1,82 @@
+/* read_limit.c - the byte limits of a Fetch response (KIP-74), the same for any number of shards.
+ *
+ * Partitions are served in the order of the request, with whole batches only.  The first batch of
+ * the response is sent however large it is.  The response is full with the first partition that
+ * has more records than the rest of max_bytes takes; later partitions get nothing.
+ *
+ * Each shard applies this rule to its own partitions, so it reads at least what the response will
+ * carry.  The requesting shard then applies it to all partitions, and a shard that has read too
+ * much shortens its reads in a second call. */
+#include "broker/log/holes.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/serve/read.h"
+#include "broker/shard/base/shard.h"
+#include "common/base/mark.h"
+
+int64_t read_budget_take(struct read_budget *b, const struct read_op *op)
+{
+	bool is_tight = b->left < op->max_bytes;
+	int64_t n = op->data.n;
+
+	if (b->is_full)
+		return 0;
+	if (b->has_records && n > op->max_bytes)
+		n = 0; /* one oversized batch, which was the first on its shard only */
+	else if (b->has_records)
+		n = i64_min(n, i64_max(b->left, 0));
+	b->left -= n;
+	b->has_records |= n > 0;
+	b->is_full = b->has_records && is_tight && (op->has_rest || n < op->data.n);
+	return n;
+}
+
+/* The batches at the start of op->data that fit op->granted.  None if the replica has changed since
+ * the first read, or fails now: the next fetch reports that. */
+static struct plog_read read_granted(const struct read_call *c, const struct read_op *op,
+				     struct partition *p)
+{
+	int64_t from = i64_max(op->offset, op->data.first_offset);
+	struct plog_read data;
+
+	if (op->granted == 0 || !p || p->state != PARTITION_OPEN ||
+	    p->replica.leader_epoch != op->leader_epoch_now ||
+	    (c->replica >= 0 ? plog_read : plog_read_records)(p->log, from, op->data.next_offset,
+							      op->granted, false, &data))
+		return (struct plog_read){ 0 };
+	return data;
+}
+
+static void shorten_read(const struct read_call *c, struct read_op *op)
+{
+	struct partition *p = partition_find(c->call.to, op->topic_id, op->partition);
+	struct plog_read data = read_granted(c, op, p);
+	int32_t n_kept = 0;
+
+	MARK(fetch_read_shortened);
+	if (p)
+		p->overcounted[c->replica >= 0] += op->data.n - data.n;
+	file_put(op->data.file);
+	op->data = data;
+	for (int32_t i = 0; i < op->n_aborted; i++)
+		if (data.n > 0 && op->aborted[i].first_offset < data.next_offset)
+			op->aborted[n_kept++] = op->aborted[i];
+	op->n_aborted = n_kept;
+}
+
+static void shorten_reads(struct call *call)
+{
+	struct read_call *c = CONTAINER_OF(call, struct read_call, call);
+
+	for (struct read_op *op = c->ops; op; op = op->next)
+		if (op->granted < op->data.n)
+			shorten_read(c, op);
+	call_return(call);
+}
+
+void read_call_shorten(struct read_call *c, void (*done)(struct call *))
+{
+	ASSERT(c->trip == READ_HOME);
+	c->call.work = shorten_reads;
+	c->call.done = done;
+	call_send(&c->call);
+}

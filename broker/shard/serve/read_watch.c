@@ -1,0 +1,99 @@
+/* read_watch.c - who waits in a long poll for which partition, and what wakes them. */
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/serve/read.h"
+#include "broker/shard/base/shard.h"
+#include "common/base/mark.h"
+
+int64_t read_bound(const struct read_call *c, const struct partition *p)
+{
+	if (c->replica >= 0)
+		return p->replica.log_end;
+	return c->committed_only ? partition_last_stable(p) : p->replica.high_watermark;
+}
+
+/* A follower that becomes the leader should know what is committed, so it is told within some
+ * milliseconds even when there is nothing else to tell.  DeleteRecords waits until it knows the
+ * log's start. */
+static bool lacks_news(const struct read_op *op)
+{
+	const struct replica *r = &op->at->replica;
+
+	return op->wants_news &&
+	       (op->told_high_watermark != r->high_watermark || op->told_log_start != r->log_start);
+}
+
+static void make_ready(struct read_call *c)
+{
+	list_remove(&c->ready);
+	list_push_back(&c->call.to->ready, &c->ready);
+	shard_want_ready(c->call.to);
+}
+
+/* A follower's fetch commits records while it is read, and who waited for them may append at once:
+ * to a partition that this call has looked at already, and did not watch yet. */
+static bool has_missed(const struct read_op *op)
+{
+	return !op->has_more && op->offset < read_bound(op->call, op->at);
+}
+
+void read_park(struct read_call *c)
+{
+	bool has_news = c->gather && *c->seen != c->call.to->stirred.n;
+
+	ASSERT(c->stage == READ_AGAIN);
+	c->stage = READ_PARKED;
+	list_init(&c->ready);
+	for (struct read_op *op = c->ops; op; op = op->next) {
+		op->at = partition_find(c->call.to, op->topic_id, op->partition);
+		op->call = c;
+		ASSERT(op->at);
+		list_push_back(&op->at->watches, &op->watch);
+		if (lacks_news(op))
+			shard_note_hw(op->at->shard, &op->at->hw_lagging);
+		if (has_missed(op)) {
+			MARK(appended_while_its_fetch_was_read);
+			op->woken = READ_MOVED;
+			has_news = true;
+		}
+	}
+	if (has_news)
+		make_ready(c);
+	else if (c->gather)
+		list_push_back(&c->call.to->gatherers, &c->ready);
+}
+
+void read_unpark(struct read_call *c)
+{
+	ASSERT(c->stage == READ_PARKED);
+	c->stage = READ_AGAIN;
+	list_remove(&c->ready);
+	for (struct read_op *op = c->ops; op; op = op->next) {
+		list_remove(&op->watch);
+		op->at = NULL;
+	}
+}
+
+static void stir(const struct partition *p)
+{
+	struct read_call *c;
+
+	stirred_note(&p->shard->stirred, p->topic_id, p->number);
+	while ((c = LIST_FIRST(&p->shard->gatherers, struct read_call, ready)))
+		make_ready(c);
+}
+
+/* Only watches that the news concerns: a consumer does not wake for a log end it may not read. */
+void read_wake(struct partition *p, enum read_wake why)
+{
+	if (why == READ_LOST || (why == READ_MOVED && p->replica.role == REPLICA_LEADER))
+		stir(p);
+	LIST_FOR (op, &p->watches, struct read_op, watch) {
+		int64_t bound = read_bound(op->call, p);
+		if ((why == READ_MOVED && bound <= op->offset) ||
+		    (why == READ_NEWS && !lacks_news(op)))
+			continue;
+		if (op->woken < why)
+			op->woken = why;
+		make_ready(op->call);
+	}
+}

@@ -1,0 +1,105 @@
+/* txn_marker.c - may this coordinator end this transaction here?  Then the marker is appended like any
+ * other batch of the broker's own. */
+#include "broker/shard/serve/txn_marker.h"
+
+#include "broker/shard/serve/txn_verify.h"
+#include "broker/shard/serve/internal_append.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/listener.h"
+#include "common/base/mark.h"
+
+static enum kerr refusal(const struct marker_call *, struct partition *);
+static enum kerr check_epochs(const struct marker_call *, const struct producer_entry *);
+static bool is_written(const struct marker_call *, const struct producer_entry *);
+static enum kerr append(struct marker_call *, struct partition *);
+static void committed(struct wait *, enum kerr);
+static void answer(struct marker_call *, enum kerr);
+
+void marker_work(struct call *call)
+{
+	struct marker_call *c = CONTAINER_OF(call, struct marker_call, call);
+	struct partition *p = partition_find(call->to, c->topic_id, c->partition);
+	enum kerr e = refusal(c, p);
+
+	if (e == KERR_NONE)
+		gate_recheck(p, c->producer_id);
+	if (e == KERR_NONE && !is_written(c, producers_find(&p->producers, c->producer_id)))
+		e = append(c, p);
+	if (e != KERR_NONE) {
+		answer(c, e);
+	} else if (p->replica.high_watermark >= p->replica.log_end) {
+		answer(c, KERR_NONE);
+	} else {
+		c->wait.done = committed;
+		wait_park(&c->wait, p, p->replica.log_end, c->timeout_ms);
+	}
+}
+
+static enum kerr refusal(const struct marker_call *c, struct partition *p)
+{
+	const struct producer_entry *e;
+	enum kerr why;
+
+	if (!p || p->state == PARTITION_OPENING)
+		return KERR_NOT_LEADER_OR_FOLLOWER;
+	(void)partition_fail_if_lost(p); /* its refusal says so */
+	if ((why = partition_refusal(p)) != KERR_NONE)
+		return why;
+	if (partition_know_producers(p))
+		return KERR_NOT_ENOUGH_REPLICAS; /* repeated by every coordinator */
+	if (p->tenant && !p->shard->tenants->admits(p))
+		return KERR_COORDINATOR_LOAD_IN_PROGRESS;
+	e = producers_find(&p->producers, c->producer_id);
+	if (e && (why = check_epochs(c, e)) != KERR_NONE)
+		return why;
+	return replica_has_enough(&p->replica) ? KERR_NONE : KERR_NOT_ENOUGH_REPLICAS;
+}
+
+/* In the second generation each transaction has its own epoch, and the marker the one behind it. */
+static enum kerr check_epochs(const struct marker_call *c, const struct producer_entry *e)
+{
+	bool is_again = e->txn_first_offset < 0 || c->producer_epoch == INT16_MAX;
+
+	if (c->producer_epoch < e->epoch ||
+	    (c->version >= 2 && c->producer_epoch == e->epoch && !is_again)) {
+		MARK(marker_of_an_old_epoch);
+		return KERR_INVALID_PRODUCER_EPOCH;
+	}
+	return c->marker.coordinator_epoch < e->coordinator_epoch
+		       ? KERR_TRANSACTION_COORDINATOR_FENCED
+		       : KERR_NONE;
+}
+
+/* Nothing is open that it could end, and nobody is to be kept out by its epoch. */
+static bool is_written(const struct marker_call *c, const struct producer_entry *e)
+{
+	return e && e->txn_first_offset < 0 && e->epoch == c->producer_epoch &&
+	       e->coordinator_epoch == c->marker.coordinator_epoch;
+}
+
+static enum kerr append(struct marker_call *c, struct partition *p)
+{
+	uint8_t at[MARKER_BYTES_MAX];
+	size_t n = marker_write(at, &c->marker, c->producer_id, c->producer_epoch,
+				env_wall_ms(p->shard->env));
+	int64_t end;
+
+	if (partition_append_own(p, at, n, &end))
+		return KERR_NOT_ENOUGH_REPLICAS;
+	if (p->tenant)
+		p->shard->tenants->marked(p, c->producer_id, c->marker.is_commit, end);
+	return KERR_NONE;
+}
+
+static void committed(struct wait *w, enum kerr e)
+{
+	answer(CONTAINER_OF(w, struct marker_call, wait), e);
+}
+
+static void answer(struct marker_call *c, enum kerr e)
+{
+	c->error = e;
+	call_return(&c->call);
+}

@@ -1,0 +1,23 @@
+/* txn_marker.h - the end of a transaction in one partition: its leader writes the marker, and answers
+ * when it is committed.
+ *
+ * A marker that is there already is not written again.  The memory is the asker's, until done. */
+#pragma once
+#include "broker/shard/base/call.h"
+#include "broker/shard/serve/delayed_produce.h"
+#include "common/wire/marker.h"
+
+struct marker_call {
+	struct call call; /* from, to and done are the asker's to set; work is marker_work */
+	struct uuid topic_id;
+	int32_t partition;
+	int64_t producer_id;
+	int16_t producer_epoch;
+	int16_t version; /* of the transaction's protocol; 2: each epoch ends once */
+	struct marker marker;
+	int32_t timeout_ms;
+	enum kerr error;
+	void *arg; /* the asker's */
+	struct wait wait;
+};
+void marker_work(struct call *);

@@ -1,0 +1,165 @@
+/* txn_verify.c - one line of waiting batches for each producer that begins a transaction. */
+#include "broker/shard/serve/txn_verify.h"
+
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
+#include "common/base/mark.h"
+
+struct gate { /* freed with the answer to its question */
+	struct gate_question question;
+	struct list node;    /* of the partition */
+	struct partition *p; /* NULL: closed */
+	struct list line;    /* struct gate_waiter, in the order in which they came */
+	bool is_stale;       /* the producer's transaction was ended meanwhile */
+	bool is_open;        /* the line passes */
+	size_t id_n, id_cap;
+	char *id; /* the transactional id */
+	char topic[256];
+};
+
+static bool needs_no_question(const struct partition *, const struct producer_append *);
+static struct gate *find(const struct partition *, int64_t producer_id);
+static struct gate *make(struct partition *, int64_t producer_id);
+static void ask(struct gate *);
+static void answered(struct gate_question *, enum kerr);
+static void pass_line(struct gate *, enum kerr);
+static void gone(struct gate *);
+
+bool gate_holds(const struct partition *p, const struct producer_append *by)
+{
+	const struct gate *g = find(p, by->id);
+
+	return p->shard->gatekeeper && !(g ? g->is_open : needs_no_question(p, by));
+}
+
+void gate_wait(struct partition *p, int64_t producer_id, struct gate_waiter *w)
+{
+	struct gate *g = find(p, producer_id);
+
+	if (g) {
+		list_push_back(&g->line, &w->node);
+		return;
+	}
+	g = make(p, producer_id);
+	list_push_back(&g->line, &w->node);
+	ask(g);
+}
+
+/* Verified with an earlier batch; or it will not be appended whatever the answer is. */
+static bool needs_no_question(const struct partition *p, const struct producer_append *by)
+{
+	const struct producer_entry *e = producers_find(&p->producers, by->id);
+	struct producer_batch was;
+
+	if (!e)
+		return false;
+	return (e->txn_first_offset >= 0 && e->epoch == by->epoch) || by->epoch < e->epoch ||
+	       producers_check(&p->producers, by, &was) == PRODUCER_DUPLICATE;
+}
+
+static struct gate *find(const struct partition *p, int64_t producer_id)
+{
+	LIST_FOR (g, &p->gates, struct gate, node)
+		if (g->question.producer_id == producer_id)
+			return g;
+	return NULL;
+}
+
+static struct gate *make(struct partition *p, int64_t producer_id)
+{
+	struct gate *g = mem_alloc(sizeof(*g));
+
+	*g = (struct gate){ .p = p };
+	g->question.producer_id = producer_id;
+	list_init(&g->line);
+	list_push_back(&p->gates, &g->node);
+	memcpy(g->topic, p->topic.at, size_min(p->topic.n, sizeof(g->topic)));
+	return g;
+}
+
+/* The request that the id came with may be answered before this question is. */
+static void ask(struct gate *g)
+{
+	const struct gate_waiter *w = LIST_FIRST(&g->line, struct gate_waiter, node);
+	struct str id = w->transactional_id;
+	struct gatekeeper *keeper = g->p->shard->gatekeeper;
+
+	if (id.n > g->id_cap) {
+		g->id = mem_grow(g->id, id.n);
+		g->id_cap = id.n;
+	}
+	if (id.n > 0)
+		memcpy(g->id, id.at, id.n);
+	g->id_n = id.n;
+	g->is_stale = false;
+	g->question = (struct gate_question){ .transactional_id = { g->id ? g->id : "", g->id_n },
+					      .topic = { g->topic, g->p->topic.n },
+					      .partition = g->p->number,
+					      .producer_id = g->question.producer_id,
+					      .producer_epoch = w->epoch,
+					      .adds = w->adds,
+					      .answered = answered };
+	keeper->ask(keeper, &g->question);
+}
+
+static void answered(struct gate_question *q, enum kerr e)
+{
+	struct gate *g = CONTAINER_OF(q, struct gate, question);
+
+	if (g->p && g->is_stale && e == KERR_NONE) {
+		MARK(transaction_ended_at_the_gate);
+		ask(g);
+		return;
+	}
+	if (g->p)
+		pass_line(g, e);
+	if (g->p && !list_empty(&g->line))
+		ask(g); /* of another epoch */
+	else
+		gone(g);
+}
+
+/* An append may fail, and with it the partition be let go: then gate_close has emptied the line. */
+static void pass_line(struct gate *g, enum kerr e)
+{
+	int16_t epoch = g->question.producer_epoch;
+	struct gate_waiter *w;
+
+	g->is_open = true;
+	while ((w = LIST_FIRST(&g->line, struct gate_waiter, node)) && w->epoch == epoch) {
+		list_remove(&w->node);
+		w->pass(w, e);
+	}
+	g->is_open = false;
+}
+
+static void gone(struct gate *g)
+{
+	list_remove(&g->node);
+	mem_free(g->id);
+	mem_free(g);
+}
+
+void gate_recheck(struct partition *p, int64_t producer_id)
+{
+	struct gate *g = find(p, producer_id);
+
+	if (g)
+		g->is_stale = true;
+}
+
+/* The questions are on their way still, and free what is left. */
+void gate_close(struct partition *p, enum kerr e)
+{
+	struct gate *g;
+
+	while ((g = LIST_FIRST(&p->gates, struct gate, node))) {
+		struct gate_waiter *w;
+		list_remove(&g->node);
+		g->p = NULL;
+		while ((w = LIST_FIRST(&g->line, struct gate_waiter, node))) {
+			list_remove(&w->node);
+			w->pass(w, e);
+		}
+	}
+}

@@ -1,0 +1,40 @@
+/* txn_verify.h - the first batch of a transaction waits until the coordinator says that the transaction
+ * is there, and that this partition belongs to it (KIP-890).
+ *
+ * Without the question a batch that comes after its transaction was ended would open one that
+ * nobody ends, and readers of committed data would stand still.  What the producer sends behind it
+ * waits in the same line, so the order of its batches stays.  When a marker for the producer is
+ * written while the question is on its way, the question is asked again.
+ *
+ * Belongs to the partition's shard; who asks the coordinator is the owner of struct gatekeeper. */
+#pragma once
+#include "broker/core/partition/producer.h"
+#include "common/base/list.h"
+#include "common/wire/kerr.h"
+
+struct partition;
+struct shard;
+
+struct gate_question { /* the gate's until `answered` */
+	struct str transactional_id, topic; /* good until then */
+	int32_t partition;
+	int64_t producer_id;
+	int16_t producer_epoch;
+	bool adds; /* the partition is added if it is not there: clients of the second generation */
+	void (*answered)(struct gate_question *, enum kerr); /* perhaps from inside ask */
+};
+struct gatekeeper {
+	void (*ask)(struct gatekeeper *, struct gate_question *);
+};
+
+struct gate_waiter { /* a batch, or offsets of a group; the gate's until `pass` */
+	struct list node;
+	struct str transactional_id;
+	int16_t epoch;
+	bool adds; /* see gate_question */
+	void (*pass)(struct gate_waiter *, enum kerr); /* perhaps from inside gate_wait */
+};
+bool gate_holds(const struct partition *, const struct producer_append *); /* must it wait? */
+void gate_wait(struct partition *, int64_t producer_id, struct gate_waiter *);
+void gate_recheck(struct partition *, int64_t producer_id);
+void gate_close(struct partition *, enum kerr); /* whoever waits is told e */

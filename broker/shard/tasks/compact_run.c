@@ -1,0 +1,371 @@
+/* compact_run.c - one round of compaction: slices in jobs, exchanges between them on the shard.
+ *
+ *   compact_run_start -> slice_work (job) -> slice_done -> ... -> end
+ *                          ^  waits for log.cleaner.io.max.bytes.per.second
+ *                          |  a segment is ready: exchange -> names_work (job) -> switch_over
+ *                          +------------------------------<- names_done <- names_work (job)
+ *
+ * The partition stays as long as a round is under way (n_jobs); who wants it otherwise ends the
+ * round after the slice that is being worked on. */
+#include <stdatomic.h>
+
+#include "broker/log/holes.h"
+#include "broker/shard/partition/aborts.h"
+#include "broker/shard/tasks/compacting.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
+#include "common/base/log.h"
+
+#define SLICE_BYTES (8 << 20)
+#define AGAIN_MS 60000 /* after a failure; doubles up to: */
+#define AGAIN_MS_MAX 3600000
+#define CHANGED_AGAIN_MS 1000
+#define WAIT_MS 1000 /* at most: the partition may be wanted otherwise meanwhile */
+
+struct compact_run {
+	struct job job;
+	struct timer timer;
+	struct partition *p;
+	struct compaction *round;
+	struct call *back;
+	bool must_end;
+	bool must_clear;                    /* the old segments of the last exchange */
+	int64_t slice_bytes, counted_bytes; /* counted: by the throttle */
+};
+
+static struct compact_producer *producers_of(const struct partition *, int32_t *n);
+static void submit(struct compact_run *, void (*work)(struct job *), void (*done)(struct job *));
+static void begin_slice(struct compact_run *);
+static void slice_work(struct job *);
+static void slice_done(struct job *);
+static void go_on(void *run);
+static void exchange(struct compact_run *);
+static void names_work(struct job *);
+static void switch_over(struct job *);
+static void names_done(struct job *);
+static void end(struct compact_run *);
+static void free_work(struct job *);
+static void free_done(struct job *);
+static void note_result(struct partition *, const struct compaction *);
+
+/* A replica that is behind may have a value whose tombstone it has yet to fetch: it would keep that
+ * value for ever, were the tombstone gone by then. */
+static bool are_all_in_sync(const struct partition *p)
+{
+	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
+	const struct image_partition *ip = t ? image_partition(t, p->number) : NULL;
+
+	return ip && ip->isr.n == ip->replicas.n;
+}
+
+bool compact_run_start(struct partition *p, struct call *back)
+{
+	const struct dynamic_conf *c = &p->shard->dynamic;
+	int64_t threads = i64_max(c->cleaner_threads, 1);
+	struct compact_note *note = compacting_note(p);
+	struct compact_order o = {
+		.bounds = { .from = p->compacted_to,
+			    .most = i64_min(partition_last_stable(p), aborts_told_to(p)),
+			    .min_lag_ms = p->conf.min_compaction_lag_ms,
+			    .now_ms = env_wall_ms(p->shard->env) },
+		.delete_retention_ms = p->conf.delete_retention_ms,
+		.may_forget = are_all_in_sync(p),
+		.map_bytes = c->cleaner_map_bytes / threads,
+		.buffer_bytes = i64_max(c->cleaner_buffer_bytes / threads, 1024),
+		.map_load =
+			c->cleaner_load >= 0.1 && c->cleaner_load <= 0.95 ? c->cleaner_load : 0.9,
+	};
+	struct compact_run *r;
+	struct compaction *round;
+	enum err e;
+
+	ASSERT(!note->run);
+	if ((e = plog_expect_holes(p->log)) != ERR_OK) { /* before the first one */
+		note_result(p, &(struct compaction){ .state = COMPACTION_FAILED, .err = e });
+		return false;
+	}
+	if (o.may_forget)
+		p->reconcile.tombstones_removed_to = i64_max(
+			p->reconcile.tombstones_removed_to,
+			i64_min(o.bounds.most, plog_segment_base(p->log, plog_end(p->log))));
+	o.producers = producers_of(p, &o.n_producers);
+	if (!(round = compaction_new(p->log, p->shard->env, &o))) {
+		mem_free(o.producers);
+		note->next_ms = env_mono_ms(p->shard->env) + CHANGED_AGAIN_MS;
+		return false;
+	}
+	r = mem_alloc(sizeof(*r));
+	r->p = p;
+	r->round = round;
+	r->back = back;
+	timer_init(&r->timer, go_on, r);
+	note->run = r;
+	note->counts = round->counts;
+	p->n_jobs++;
+	begin_slice(r);
+	return true;
+}
+
+/* Whoever goes on writing must find its last sequence in the log. */
+static struct compact_producer *producers_of(const struct partition *p, int32_t *n)
+{
+	const struct producer_entry **rows;
+	struct compact_producer *v;
+
+	*n = producers_count(&p->producers);
+	rows = mem_alloc(sizeof(*rows) * (size_t)(*n + 1));
+	v = mem_alloc(sizeof(*v) * (size_t)(*n + 1));
+	*n = producers_rows(&p->producers, 0, rows, *n);
+	for (int32_t i = 0; i < *n; i++)
+		v[i] = (struct compact_producer){
+			.id = rows[i]->id,
+			.epoch = rows[i]->epoch,
+			.last_offset =
+				rows[i]->n > 0 ? rows[i]->batches[rows[i]->n - 1].last_offset : -1,
+		};
+	mem_free(rows);
+	return v;
+}
+
+static void submit(struct compact_run *r, void (*work)(struct job *), void (*done)(struct job *))
+{
+	r->job = (struct job){ .is_patient = true, .work = work, .done = done };
+	env_submit(r->p->shard->env, &r->job);
+}
+
+static int64_t rate_of(const struct shard *s)
+{
+	double rate = s->dynamic.cleaner_rate;
+
+	return rate <= 0 || rate >= 1e18 ? THROTTLE_NONE : i64_max((int64_t)rate, 1);
+}
+
+static void begin_slice(struct compact_run *r)
+{
+	r->slice_bytes = throttle_piece(rate_of(r->p->shard), SLICE_BYTES);
+	submit(r, slice_work, slice_done);
+}
+
+static void slice_work(struct job *job)
+{
+	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
+
+	if (r->must_clear)
+		plog_exchange_clear(compaction_exchange(r->round));
+	r->must_clear = false;
+	compaction_work(r->round, r->slice_bytes);
+}
+
+/* The log may be gone, failed, or on its way to another directory. */
+static bool is_over(const struct compact_run *r)
+{
+	const struct partition *p = r->p;
+
+	return r->must_end || p->is_dropped || p->shard->is_stopping || p->move ||
+	       p->state != PARTITION_OPEN ||
+	       atomic_load(&p->shard->broker->dirs->v[p->dir].offline);
+}
+
+static void slice_done(struct job *job)
+{
+	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
+	const struct compact_counts *c = &r->round->counts;
+	struct shard *s = r->p->shard;
+	int64_t bytes = c->read_bytes + c->written_bytes, now_us = env_mono_us(s->env);
+	struct throttle *t = &s->broker->cleaner_throttle;
+
+	r->p->compact->counts = *c;
+	throttle_take(t, rate_of(s), now_us, bytes - r->counted_bytes);
+	r->counted_bytes = bytes;
+	if (is_over(r) || r->round->state == COMPACTION_OVER ||
+	    r->round->state == COMPACTION_FAILED)
+		end(r);
+	else if (r->round->state == COMPACTION_READY)
+		exchange(r);
+	else
+		go_on(r);
+}
+
+static void go_on(void *run)
+{
+	struct compact_run *r = run;
+	struct shard *s = r->p->shard;
+	int64_t wait_us =
+		throttle_wait_us(&s->broker->cleaner_throttle, rate_of(s), env_mono_us(s->env));
+
+	if (is_over(r))
+		end(r);
+	else if (wait_us > 0)
+		timer_after_ms(s->env, &r->timer, i64_min(wait_us / 1000 + 1, WAIT_MS));
+	else
+		begin_slice(r);
+}
+
+/* ---- the exchange ---------------------------------------------------------------------------- */
+
+static void exchange(struct compact_run *r)
+{
+	enum err e = plog_exchange_begin(r->p->log, compaction_exchange(r->round));
+
+	if (e == ERR_OK) {
+		submit(r, names_work, switch_over);
+		return;
+	}
+	compaction_exchanged(r->round, e);
+	end(r);
+}
+
+static void names_work(struct job *job)
+{
+	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
+
+	plog_exchange_work(compaction_exchange(r->round));
+}
+
+static bool is_dropped(const void *round, int64_t marker)
+{
+	return compaction_drops_abort(round, marker);
+}
+
+/* Brought to its end whatever else is wanted: half an exchange is no state to leave a log in. */
+static void switch_over(struct job *job)
+{
+	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
+	struct plog_exchange *x = compaction_exchange(r->round);
+	enum err e = plog_exchange_switch(r->p->log, x);
+
+	if (e != ERR_OK) {
+		compaction_exchanged(r->round, e);
+		end(r);
+		return;
+	}
+	aborted_forget(&r->p->aborted, x->base, x->end, is_dropped, r->round);
+	submit(r, names_work, names_done);
+}
+
+static void names_done(struct job *job)
+{
+	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
+	enum err e = plog_exchange_end(r->p->log, compaction_exchange(r->round));
+
+	r->must_clear = e == ERR_OK;
+	compaction_exchanged(r->round, e);
+	if (e != ERR_OK)
+		end(r);
+	else
+		go_on(r);
+}
+
+/* ---- the end --------------------------------------------------------------------------------- */
+
+/* The map is large, and files may have to go: not on this thread. */
+static void end(struct compact_run *r)
+{
+	struct partition *p = r->p;
+
+	if (!p->is_dropped && p->state == PARTITION_OPEN && !p->shard->is_stopping)
+		note_result(p, r->round);
+	submit(r, free_work, free_done);
+}
+
+static void free_work(struct job *job)
+{
+	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
+
+	if (r->must_clear)
+		plog_exchange_clear(compaction_exchange(r->round));
+	compaction_clear(r->round);
+	compaction_free(r->round);
+	r->round = NULL;
+}
+
+static void free_done(struct job *job)
+{
+	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
+	struct partition *p = r->p;
+	struct call *back = r->back;
+
+	p->compact->run = NULL;
+	mem_free(r);
+	partition_job_back(p);
+	call_return(back);
+}
+
+static void note_failure(struct partition *p, const struct compaction *c)
+{
+	struct compact_note *n = p->compact;
+	int64_t rest_ms = AGAIN_MS << i32_min(n->n_failures, 6);
+	char why[160];
+
+	n->err = c->err;
+	n->bad_offset = c->err == ERR_CORRUPT ? c->upto : -1;
+	n->is_wanted = false;
+	n->next_ms = env_mono_ms(p->shard->env) + i64_min(rest_ms, AGAIN_MS_MAX);
+	n->n_failures++;
+	if (compacting_trouble(p, why, sizeof(why)))
+		log_error("compact", "cannot be compacted: it stays as it is and is tried again",
+			  F_Z("partition", p->dir_name), F_Z("why", why),
+			  F_I64("again_ms", i64_min(rest_ms, AGAIN_MS_MAX)));
+}
+
+static void note_success(struct partition *p, const struct compaction *c)
+{
+	struct compact_note *n = p->compact;
+
+	p->compacted_to = i64_min(c->upto, plog_end(p->log));
+	n->err = ERR_OK;
+	n->n_failures = 0;
+	n->records_gone += c->counts.records_gone;
+	n->ended_ms = env_wall_ms(p->shard->env);
+	log_info("compact", c->is_map_full ? "compacted in part: the key map is full" : "compacted",
+		 F_Z("partition", p->dir_name), F_I64("upto", c->upto),
+		 F_I64("keys", c->counts.keys), F_I64("records_gone", c->counts.records_gone),
+		 F_I64("bytes_before", c->counts.bytes_before),
+		 F_I64("bytes_after", c->counts.bytes_after));
+}
+
+/* A round that somebody else ended, or whose log has changed meanwhile, was no failure. */
+static void note_result(struct partition *p, const struct compaction *c)
+{
+	if (plog_failed(p->log)) {
+		partition_fail(p, ERR_IO);
+		return;
+	}
+	if (c->state == COMPACTION_OVER)
+		note_success(p, c);
+	else if (c->state == COMPACTION_FAILED && c->err == ERR_IO)
+		partition_fail(p, ERR_IO);
+	else if (c->state == COMPACTION_FAILED && c->err != ERR_INVALID)
+		note_failure(p, c);
+	else
+		p->compact->next_ms = env_mono_ms(p->shard->env) + CHANGED_AGAIN_MS;
+}
+
+void compact_run_stop(struct partition *p)
+{
+	struct compact_run *r = p->compact ? p->compact->run : NULL;
+
+	if (!r)
+		return;
+	r->must_end = true;
+	if (r->timer.set) {
+		timer_clear(p->shard->env, &r->timer);
+		end(r);
+	}
+}
+
+/* Process end: nothing runs any more. */
+void compact_run_free(struct partition *p)
+{
+	struct compact_run *r = p->compact ? p->compact->run : NULL;
+
+	if (r) {
+		timer_clear(p->shard->env, &r->timer);
+		if (r->round)
+			compaction_free(r->round);
+	}
+	mem_free(r);
+	mem_free(p->compact);
+	p->compact = NULL;
+}

@@ -1,0 +1,378 @@
+/* compacting.c - see compacting.h.
+ *
+ *   on_timer -> begin: each idle worker asks shard 0, 1, ... (look_work) -> looked
+ *            -> the dirtiest: run_work on its shard -> ran -> looks again at once */
+#include "broker/shard/partition/aborts.h"
+#include "broker/shard/tasks/compacting.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/discard.h"
+#include "broker/shard/partition/flushing.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/tasks/pass.h"
+#include "broker/shard/partition/persist.h"
+#include "broker/shard/tasks/scrubbing.h"
+#include "broker/shard/base/shard.h"
+#include "common/base/log.h"
+
+#define WORKERS_MAX 64
+#define WANTED_AGAIN_MS 20 /* its last segment is on the way to the device */
+
+struct candidate {
+	double ratio; /* of dirty bytes; 2: wanted; -1: none */
+	struct uuid topic_id;
+	int32_t number;
+	bool is_waiting; /* a wanted one cannot begin yet */
+};
+struct troubles {
+	int32_t n;
+	char first[COMPACT_TROUBLE_MAX];
+};
+struct worker {
+	struct call call;
+	struct compacting *c;
+	bool is_busy;
+	int at; /* shard being asked */
+	struct candidate found, best;
+	struct troubles troubles; /* of the shards asked so far */
+};
+struct compacting {
+	struct broker *broker;
+	struct env *env; /* shard 0's */
+	struct timer timer;
+	_Atomic int64_t look_us; /* when idle workers look next */
+	bool is_stopping;
+	struct troubles troubles;
+	struct worker worker[WORKERS_MAX];
+};
+struct kick {
+	struct mail mail;
+	struct compacting *c;
+};
+
+static void on_timer(void *arg);
+static void begin(struct compacting *);
+static void kicked(struct mail *);
+static void ask(struct worker *, int shard);
+static void look_work(struct call *);
+static void looked(struct call *);
+static void run_work(struct call *);
+static void ran(struct call *);
+static void look_at(struct partition *, struct candidate *best);
+static bool is_idle(const struct partition *, int64_t now_ms);
+static bool is_overdue(struct partition *, const struct compact_extent *);
+static bool has_room(const struct partition *, const struct compact_extent *);
+
+struct compacting *compacting_new(struct broker *b)
+{
+	struct compacting *c = mem_alloc(sizeof(*c));
+
+	c->broker = b;
+	c->env = b->shards[0]->env;
+	timer_init(&c->timer, on_timer, c);
+	for (int i = 0; i < WORKERS_MAX; i++)
+		c->worker[i].c = c;
+	return c;
+}
+
+void compacting_free(struct compacting *c)
+{
+	mem_free(c);
+}
+
+static void rest(struct compacting *c, int64_t ms)
+{
+	timer_after_ms(c->env, &c->timer, ms);
+	atomic_store(&c->look_us, c->timer.at_us);
+}
+
+void compacting_start(struct compacting *c)
+{
+	rest(c, c->broker->shards[0]->dynamic.cleaner_backoff_ms);
+}
+
+void compacting_stop(struct compacting *c)
+{
+	c->is_stopping = true;
+	timer_clear(c->env, &c->timer);
+}
+
+/* ---- shard 0: who works, and on what --------------------------------------------------------- */
+
+static void on_timer(void *arg)
+{
+	struct compacting *c = arg;
+
+	rest(c, i64_max(c->broker->shards[0]->dynamic.cleaner_backoff_ms, WANTED_AGAIN_MS));
+	begin(c);
+}
+
+static void begin(struct compacting *c)
+{
+	int64_t threads = c->broker->shards[0]->dynamic.cleaner_threads;
+
+	for (int i = 0; i < WORKERS_MAX && i < threads && !c->is_stopping; i++) {
+		struct worker *w = &c->worker[i];
+
+		if (w->is_busy)
+			continue;
+		w->is_busy = true;
+		w->best = (struct candidate){ .ratio = -1 };
+		w->troubles.n = 0;
+		ask(w, 0);
+	}
+}
+
+static void ask(struct worker *w, int shard)
+{
+	struct broker *b = w->c->broker;
+
+	w->at = shard;
+	w->call = (struct call){
+		.from = b->shards[0], .to = b->shards[shard], .work = look_work, .done = looked
+	};
+	call_send(&w->call);
+}
+
+static void looked(struct call *call)
+{
+	struct worker *w = CONTAINER_OF(call, struct worker, call);
+	struct compacting *c = w->c;
+	bool is_waiting = w->best.is_waiting || w->found.is_waiting;
+
+	if (w->found.ratio > w->best.ratio)
+		w->best = w->found;
+	w->best.is_waiting = is_waiting;
+	if (w->at + 1 < c->broker->n_shards && !c->is_stopping) {
+		ask(w, w->at + 1);
+		return;
+	}
+	c->troubles = w->troubles;
+	if (w->best.ratio < 0 || c->is_stopping) {
+		w->is_busy = false;
+		if (is_waiting && !c->is_stopping)
+			rest(c, WANTED_AGAIN_MS);
+	} else {
+		w->call.to = broker_shard(c->broker, w->best.topic_id, w->best.number);
+		w->call.work = run_work;
+		w->call.done = ran;
+		call_send(&w->call);
+	}
+}
+
+static void ran(struct call *call)
+{
+	struct worker *w = CONTAINER_OF(call, struct worker, call);
+
+	w->is_busy = false;
+	begin(w->c);
+}
+
+static void kick(struct broker *b)
+{
+	struct kick *k = mem_alloc(sizeof(*k));
+
+	k->mail.fn = kicked;
+	k->c = b->compacting;
+	env_post(b->shards[0]->env, &k->mail);
+}
+
+static void kicked(struct mail *mail)
+{
+	struct kick *k = CONTAINER_OF(mail, struct kick, mail);
+
+	begin(k->c);
+	mem_free(k);
+}
+
+int32_t compacting_troubles(const struct compacting *c, char *first, size_t cap)
+{
+	snprintf(first, cap, "%s", c && c->troubles.n > 0 ? c->troubles.first : "");
+	return c ? c->troubles.n : 0;
+}
+
+/* ---- on each shard --------------------------------------------------------------------------- */
+
+static void note_trouble(const struct partition *p, struct troubles *t)
+{
+	char why[160];
+
+	if (p->conf.is_compacted && compacting_trouble(p, why, sizeof(why)) && t->n++ == 0)
+		snprintf(t->first, sizeof(t->first), "%s: %s", p->dir_name, why);
+}
+
+static void look_for_worker(struct partition *p, void *arg)
+{
+	struct worker *w = arg;
+
+	note_trouble(p, &w->troubles);
+	look_at(p, &w->found);
+}
+
+static void look_work(struct call *call)
+{
+	struct worker *w = CONTAINER_OF(call, struct worker, call);
+
+	w->found = (struct candidate){ .ratio = -1 };
+	if (!call->to->is_stopping)
+		pass_all(call->to, look_for_worker, w);
+	call_return(call);
+}
+
+static void run_work(struct call *call)
+{
+	struct worker *w = CONTAINER_OF(call, struct worker, call);
+	struct partition *p = partition_find(call->to, w->best.topic_id, w->best.number);
+
+	if (!p || call->to->is_stopping || !is_idle(p, env_mono_ms(call->to->env)) ||
+	    !compact_run_start(p, call))
+		call_return(call);
+}
+
+/* A round depends on the clock three times: for min.compaction.lag.ms, for the tombstones that it
+ * drops, and for the delete horizon that it writes into the others. */
+static bool may_compact(const struct partition *p)
+{
+	return discard_is_allowed(p, DISCARD_COMPACTED) && discard_is_allowed(p, DISCARD_EXPIRED);
+}
+
+static bool is_idle(const struct partition *p, int64_t now_ms)
+{
+	return p->state == PARTITION_OPEN && p->conf.is_compacted && !p->move &&
+	       !scrubbing_mends(p) &&
+	       (!p->compact || (!p->compact->run && p->compact->next_ms <= now_ms)) &&
+	       may_compact(p);
+}
+
+static bool is_dirty_enough(struct partition *p, const struct compact_extent *extent)
+{
+	return extent->dirty_bytes > 0 &&
+	       (compact_ratio(extent) > p->conf.min_cleanable_dirty_ratio || is_overdue(p, extent));
+}
+
+/* A round without the segment that was closed for it would be followed by another over all.  The
+ * recovery point does not tell: its records may have been on the device before its indexes. */
+static bool is_half_closed(const struct partition *p)
+{
+	return plog_is_closing(p->log, p->compact->end_then);
+}
+
+static void look_at(struct partition *p, struct candidate *best)
+{
+	bool is_wanted = p->compact && p->compact->is_wanted;
+	struct compact_extent extent;
+	double ratio;
+
+	if (!is_idle(p, env_mono_ms(p->shard->env)) || compacting_extent(p, &extent))
+		return;
+	if (extent.dirty_bytes == 0 || (is_wanted && is_half_closed(p))) {
+		if (is_wanted)
+			p->compact->is_wanted = is_half_closed(p);
+		best->is_waiting |= is_wanted && p->compact->is_wanted;
+		return;
+	}
+	if (!is_wanted && !is_dirty_enough(p, &extent))
+		return;
+	ratio = is_wanted ? 2 : compact_ratio(&extent);
+	if (ratio > best->ratio && has_room(p, &extent))
+		*best = (struct candidate){ ratio, p->topic_id, p->number, best->is_waiting };
+}
+
+enum err compacting_extent(struct partition *p, struct compact_extent *out)
+{
+	struct compact_bounds b = { .from = p->compacted_to,
+				    .most = i64_min(partition_last_stable(p), aborts_told_to(p)),
+				    .min_lag_ms = p->conf.min_compaction_lag_ms,
+				    .now_ms = env_wall_ms(p->shard->env) };
+
+	return plog_compact_look(p->log, &b, out);
+}
+
+static bool is_overdue(struct partition *p, const struct compact_extent *extent)
+{
+	int64_t lag_ms = p->conf.max_compaction_lag_ms, oldest_ms;
+
+	if (lag_ms == INT64_MAX)
+		return false;
+	oldest_ms = plog_compact_oldest(p->log, extent);
+	return oldest_ms != INT64_MAX && env_wall_ms(p->shard->env) - oldest_ms > lag_ms;
+}
+
+/* The new segment lies beside the old ones for a while: that may not be what fills the disk. */
+static bool has_room(const struct partition *p, const struct compact_extent *extent)
+{
+	const struct dir *d = &p->shard->broker->dirs->v[p->dir];
+	int64_t most = i64_min(extent->clean_bytes + extent->dirty_bytes, p->conf.segment_bytes);
+
+	return atomic_load(&d->total_bytes) <= 0 ||
+	       atomic_load(&d->free_bytes) - most > atomic_load(&p->shard->broker->free_bytes_min);
+}
+
+int64_t compacting_next_ms(struct partition *p, const struct compact_extent *extent)
+{
+	struct env *env = p->shard->env;
+	const struct compact_note *n = p->compact;
+	int64_t look_us = atomic_load(&p->shard->broker->compacting->look_us),
+		now_ms = env_mono_ms(env);
+
+	if (n && (n->run || n->is_wanted))
+		return 0;
+	if (!is_dirty_enough(p, extent))
+		return -1;
+	return i64_max(i64_max(look_us / 1000, n ? n->next_ms : 0) - now_ms, 0);
+}
+
+struct compact_note *compacting_note(struct partition *p)
+{
+	if (!p->compact) {
+		p->compact = mem_alloc(sizeof(*p->compact));
+		p->compact->bytes_then = -1;
+	}
+	return p->compact;
+}
+
+/* What nobody writes to any more would never be closed by itself. */
+enum err compacting_want(struct partition *p)
+{
+	struct compact_note *n = compacting_note(p);
+	int64_t offset;
+	enum err e = plog_end_segment(p->log, &offset);
+
+	if (partition_note_full(p, e))
+		return e;
+	if (e) {
+		partition_fail(p, e);
+		return e;
+	}
+	if (offset >= 0)
+		persist_producers(p, offset);
+	flushing_due(p);
+	n->is_wanted = true;
+	n->next_ms = 0;
+	n->err = ERR_OK;
+	n->bytes_then = plog_bytes(p->log);
+	n->end_then = plog_end(p->log);
+	n->records_gone = 0;
+	kick(p->shard->broker);
+	return ERR_OK;
+}
+
+bool compacting_trouble(const struct partition *p, char *why, size_t cap)
+{
+	const struct compact_note *n = p->compact;
+
+	if (n && n->is_wanted && !n->run && !discard_is_allowed(p, DISCARD_EXPIRED)) {
+		snprintf(why, cap, "%s", discard_missing_text(DISCARD_EXPIRED, 0));
+		return true;
+	}
+	if (!n || n->err == ERR_OK)
+		return false;
+	if (n->err == ERR_CORRUPT)
+		snprintf(why, cap, "the batch at offset %lld is damaged", (long long)n->bad_offset);
+	else
+		snprintf(why, cap, "%s", err_text(n->err));
+	return true;
+}

@@ -1,0 +1,57 @@
+/* compacting.h - which partition is compacted next, by how many threads, how fast, and what became
+ * of it.
+ *
+ * Shard 0 asks every shard for its dirtiest partition and has the dirtiest of all compacted by its
+ * own shard, in jobs: log.cleaner.threads of them at a time, each with its part of the memory.
+ * When none is dirty enough it looks again after log.cleaner.backoff.ms.  A partition that cannot
+ * be compacted is named, passed over, and tried again later.  Every broker compacts its own
+ * replicas. */
+#pragma once
+#include "broker/log/compact/compact.h"
+#include "broker/shard/base/call.h"
+
+struct broker;
+struct compact_run;
+struct partition;
+
+/* What a partition knows of its compaction; NULL there as long as nothing was compacted. */
+struct compact_note {
+	struct compact_run *run; /* NULL: not at work */
+	bool is_wanted;          /* somebody asked: dirty enough or not */
+	int64_t bytes_then, end_then; /* of the log; bytes -1: this process was never asked */
+	int64_t records_gone;    /* since then */
+	int64_t ended_ms;        /* of the last round, wall clock; 0: none */
+	int64_t next_ms;         /* monotonic: not before, after a failure */
+	int32_t n_failures;      /* since the last one that went well */
+	enum err err;            /* why the last round ended; ERR_OK: well */
+	int64_t bad_offset;      /* ERR_CORRUPT: of the batch that cannot be read */
+	struct compact_counts counts; /* of the round under way, or of the last one */
+};
+
+#define COMPACT_TROUBLE_MAX 480
+
+struct compacting;
+struct compacting *compacting_new(struct broker *);
+void compacting_free(struct compacting *);
+void compacting_start(struct compacting *);
+void compacting_stop(struct compacting *);
+/* At once, whatever is dirty; its last segment is closed for it.  On the partition's shard. */
+must_check enum err compacting_want(struct partition *);
+
+/* On shard 0: how many partitions cannot be compacted, and one of them with the reason. */
+int32_t compacting_troubles(const struct compacting *, char *first, size_t cap);
+
+/* What plog_compact_look says of a partition, by its settings and in its present state. */
+must_check enum err compacting_extent(struct partition *, struct compact_extent *);
+/* When its next round may begin, in ms from now; -1: it is not dirty enough. */
+int64_t compacting_next_ms(struct partition *, const struct compact_extent *);
+struct compact_note *compacting_note(struct partition *);
+/* Is it one that cannot be compacted?  Then in a few words why. */
+bool compacting_trouble(const struct partition *, char *why, size_t cap);
+
+/* ---- one round, on the partition's shard (compact_run.c) ------------------------------------- */
+
+/* False: it cannot begin and is passed over for a while; no call comes back. */
+bool compact_run_start(struct partition *, struct call *back);
+void compact_run_stop(struct partition *); /* the process ends; or the log is wanted otherwise */
+void compact_run_free(struct partition *);

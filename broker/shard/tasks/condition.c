@@ -1,0 +1,93 @@
+/* condition.c - see condition.h. */
+#include "broker/shard/tasks/condition.h"
+
+#include <stdatomic.h>
+
+#include "broker/shard/base/agreement.h"
+#include "broker/shard/base/client_report.h"
+#include "broker/shard/tasks/compacting.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/tasks/disk_forecast.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/tls/tls_findings.h"
+#include "common/base/log.h"
+
+#define LIMIT_MS 10000 /* a caller that was turned away comes again sooner */
+
+static void fill_dir(Weir__LogDirCondition *to, const struct dir *from, int64_t free_bytes_min,
+		     int64_t now_ms)
+{
+	int64_t full_at_ms = atomic_load(&from->full_at_ms);
+
+	weir__log_dir_condition__init(to);
+	to->path = (char *)(uintptr_t)from->path;
+	to->has_is_offline = to->has_is_full = true;
+	to->is_offline = atomic_load(&from->offline);
+	to->is_full = atomic_load(&from->is_full);
+	to->total_bytes = atomic_load(&from->total_bytes);
+	to->has_free_bytes = to->has_total_bytes = to->total_bytes > 0;
+	to->free_bytes = atomic_load(&from->free_bytes);
+	to->has_free_bytes_min = true;
+	to->free_bytes_min = free_bytes_min;
+	to->has_full_in_ms = full_at_ms > 0;
+	to->full_in_ms = i64_max(full_at_ms - now_ms, 0);
+}
+
+/* Once, before callers are turned away, and once when it is over. */
+static void note_room(struct broker *b, int64_t used, int64_t used_max)
+{
+	bool is_near = used_max - used <= used_max / (b->is_near_limit ? 5 : 10);
+
+	if (is_near == b->is_near_limit)
+		return;
+	b->is_near_limit = is_near;
+	if (is_near)
+		log_warn("broker",
+			 "few file descriptors are left: raise LimitNOFILE (ulimit -n), or callers "
+			 "will be turned away",
+			 F_I64("used", used), F_I64("used_max", used_max));
+	else
+		log_info("broker", "there are file descriptors again", F_I64("used", used),
+			 F_I64("used_max", used_max));
+}
+
+void condition_fill(struct condition *c, struct broker *b, struct arena *mem)
+{
+	struct env *env = b->shards[0]->env;
+	int64_t limit_ms = atomic_load(&b->limit_ms);
+
+	weir__broker_condition__init(&c->message);
+	c->message.findings = findings_new(mem);
+	c->message.client_findings = b->client_report ? b->client_report->findings : NULL;
+	c->message.dirs = c->dirs;
+	for (int i = 0; i < b->dirs->n; i++) {
+		c->dirs[c->message.n_dirs++] = &c->dir[i];
+		fill_dir(&c->dir[i], &b->dirs->v[i], atomic_load(&b->free_bytes_min),
+			 env_wall_ms(env));
+	}
+	if (env->peers->room) {
+		c->message.has_files = c->message.has_files_max = true;
+		env->peers->room(env, &c->message.files, &c->message.files_max);
+		note_room(b, c->message.files, c->message.files_max);
+	}
+	c->message.has_uncompacted = true;
+	c->message.uncompacted = compacting_troubles(b->compacting, c->uncompacted_first,
+						     sizeof(c->uncompacted_first));
+	if (c->message.uncompacted > 0)
+		c->message.uncompacted_first = c->uncompacted_first;
+	c->message.has_rotten = c->message.has_mended = true;
+	c->message.rotten = outlook_rotten(b->outlook, c->rotten_first, sizeof(c->rotten_first),
+					   &c->message.mended);
+	if (c->message.rotten > 0)
+		c->message.rotten_first = c->rotten_first;
+	tls_findings_fill(&c->message, b, mem);
+	c->message.has_is_clock_unconfirmed = true;
+	c->message.is_clock_unconfirmed = !agreement_confirms_clock(b, 0);
+	c->message.has_is_at_limit = true;
+	c->message.is_at_limit = limit_ms > 0 && env_mono_ms(env) - limit_ms < LIMIT_MS;
+}
+
+void condition_note_limit(struct broker *b, int64_t now_ms)
+{
+	atomic_store(&b->limit_ms, now_ms);
+}

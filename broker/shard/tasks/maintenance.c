@@ -1,0 +1,209 @@
+/* maintenance.c - see maintenance.h.  Retention looks after the first half minute and then every
+ * log.retention.check.interval.ms. */
+#include "broker/shard/tasks/maintenance.h"
+
+#include <stdatomic.h>
+
+#include "broker/log/log_files.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/discard.h"
+#include "broker/shard/partition/flushing.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/tasks/pass.h"
+#include "broker/shard/dirs/removal.h"
+#include "broker/shard/tasks/retention.h"
+#include "broker/shard/tasks/scrubbing.h"
+#include "broker/shard/base/shard.h"
+#include "common/base/log.h"
+
+#define CARE_MS 1000
+#define CHANGES_MIN 1000
+#define LOOK_TURNS 5  /* seconds */
+#define LOOKS_MAX 100 /* at idle partitions, a turn */
+#define FEW 256       /* partitions */
+#define ASLEEP_MS 10000
+#define RETENTION_FIRST_MS 30000
+#define FILES_SHARD_MAX (1 << 20)
+
+static void on_care_timer(void *arg);
+static void look_after(struct partition *, bool retain);
+static bool look_for_files(struct partition *);
+static void care_for_memory(struct shard *);
+static void trim_work(struct job *);
+static void trim_done(struct job *);
+static void give_up(struct broker *);
+
+/* Half of the descriptors that there are for files and callers together. */
+static int32_t files_max(const struct shard *s)
+{
+	int64_t used, max = 0;
+
+	if (s->env->peers->room)
+		s->env->peers->room(s->env, &used, &max);
+	return (int32_t)i64_min(max / 2 / i32_max(1, s->broker->n_shards), FILES_SHARD_MAX);
+}
+
+void care_init(struct shard *s)
+{
+	plog_files_init(&s->files, files_max(s), flushing_before_close);
+	timer_init(&s->care_timer, on_care_timer, s);
+}
+
+void care_start(struct shard *s)
+{
+	const struct broker_conf *c = s->broker->conf;
+	int64_t now_ms = env_mono_ms(s->env);
+
+	timer_after_ms(s->env, &s->care_timer, CARE_MS);
+	s->next_retention_ms = now_ms + i64_min(RETENTION_FIRST_MS, c->retention_check_ms);
+	s->next_producers_ms = now_ms + c->producer_check_ms;
+}
+
+/* Is it due?  Then the next one is, an interval later. */
+static bool take_turn(int64_t *at_ms, int64_t now_ms, int64_t interval_ms)
+{
+	if (now_ms < *at_ms)
+		return false;
+	*at_ms = now_ms + interval_ms;
+	return true;
+}
+
+static void care(struct partition *p, void *arg)
+{
+	const struct shard *s = p->shard;
+
+	(void)arg;
+	if (p->state != PARTITION_OPEN)
+		return;
+	if (s->care_forgets && discard_is_allowed(p, DISCARD_EXPIRED))
+		producers_expire(&p->producers, env_wall_ms(s->env),
+				 s->retention.v[RETENTION_PRODUCER_MS]);
+	look_after(p, s->care_retains);
+	if (p->state == PARTITION_OPEN)
+		scrubbing_care(p);
+}
+
+/* False: they are too many for one go.  Listed first, as a flush changes who has files. */
+static bool care_for_awake(struct shard *s)
+{
+	struct partition *v[FEW];
+	int n = 0;
+
+	LIST_FOR (u, &s->files.users, struct files_user, node) {
+		if (n == FEW)
+			return false;
+		v[n++] = plog_owner(u);
+	}
+	for (int i = 0; i < n; i++)
+		if (!v[i]->is_dropped)
+			care(v[i], NULL);
+	return true;
+}
+
+/* True: it is for all.  A mere look at thousands that sleep would be half of an idle broker's work,
+ * and what has no file open has nothing to be flushed. */
+static bool begin_turn(struct shard *s)
+{
+	const struct broker_conf *conf = s->broker->conf;
+	int64_t now_ms = env_mono_ms(s->env);
+
+	s->care_retains = take_turn(&s->next_retention_ms, now_ms, conf->retention_check_ms);
+	s->care_forgets = take_turn(&s->next_producers_ms, now_ms, conf->producer_check_ms);
+	open_files_tick(&s->files, files_max(s));
+	if (s->partitions.n > FEW && !s->care_retains && !s->care_forgets &&
+	    !dirs_any_offline(s->broker->dirs) && !take_turn(&s->next_care_ms, now_ms, ASLEEP_MS) &&
+	    care_for_awake(s))
+		return false;
+	s->care_turn++;
+	return true;
+}
+
+static void on_care_timer(void *arg)
+{
+	struct shard *s = arg;
+
+	if ((s->care_pass.slot > 0 || begin_turn(s)) && pass_some(&s->care_pass, s, care, NULL)) {
+		timer_after_ms(s->env, &s->care_timer, 1);
+		return;
+	}
+	scrubbing_begin(s);
+	removal_hurry(s);
+	timer_after_ms(s->env, &s->care_timer, CARE_MS);
+	if (s->id != 0)
+		return;
+	care_for_memory(s);
+	if (dirs_place(s->broker->dirs) < 0)
+		give_up(s->broker);
+}
+
+static void care_for_memory(struct shard *s)
+{
+	struct memory_care *m = &s->memory;
+	int64_t n = atomic_load(&s->broker->n_changes), was = m->n_seen;
+
+	m->n_seen = n;
+	if (n != was || n - m->n_trimmed < CHANGES_MIN || m->is_busy)
+		return;
+	m->n_trimmed = n;
+	m->is_busy = true;
+	m->job = (struct job){ .work = trim_work, .done = trim_done };
+	env_submit(s->env, &m->job);
+}
+
+static void trim_work(struct job *job)
+{
+	(void)job;
+	mem_trim();
+}
+
+static void trim_done(struct job *job)
+{
+	CONTAINER_OF(job, struct memory_care, job)->is_busy = false;
+}
+
+/* A broker without a directory is nothing: whoever started it must see that. */
+static void give_up(struct broker *b)
+{
+	void (*failed)(void *) = b->failed;
+
+	b->failed = NULL;
+	if (!failed)
+		return;
+	log_error("broker", "every log directory has failed: this broker ends");
+	failed(b->failed_arg);
+}
+
+/* False: they are gone, and it is offline.  Appends to a file that was removed succeed: so what was
+ * written to is looked for every second, the rest in turns. */
+static bool look_for_files(struct partition *p)
+{
+	const struct shard *s = p->shard;
+	uint32_t turns = s->partitions.n / LOOKS_MAX;
+
+	turns = turns > LOOK_TURNS ? turns : LOOK_TURNS;
+	if (p->seen_end == plog_end(p->log) && (s->care_turn + (uint32_t)p->number) % turns != 0)
+		return true;
+	p->seen_end = plog_end(p->log);
+	if (plog_is_there(p->log))
+		return true;
+	log_error(
+		"partition",
+		"its files are gone: were they moved or removed? It is offline until the broker is "
+		"restarted, and then fetched again from the others",
+		F_Z("partition", p->dir_name));
+	partition_fail(p, ERR_IO);
+	return false;
+}
+
+static void look_after(struct partition *p, bool retain)
+{
+	if (atomic_load(&p->shard->broker->dirs->v[p->dir].offline)) {
+		partition_fail(p, ERR_IO); /* a neighbour in its directory met the failure */
+		return;
+	}
+	if (!look_for_files(p))
+		return;
+	if (!plog_sleeps(p->log))
+		flushing_due(p);
+	retention_look(p, retain);
+}

@@ -1,0 +1,490 @@
+/* scrub_run.c - the closed segments of one partition, one after the other.
+ *
+ *   scrub_run_start -> next_segment -> slice_work (job) -> slice_done -> ...
+ *     sound                      the next segment
+ *     rotten                     told, and written anew (repair.c):
+ *       wants                    second_copy_ask -> on_copy -> give_work (job) -> slice_done
+ *       ready                    names_work (job) -> switch_over -> names_work -> names_done
+ *
+ * The partition stays as long as this goes on (n_jobs); who wants it otherwise ends it after the
+ * slice that is being worked on. */
+#include <inttypes.h>
+#include <stdatomic.h>
+
+#include "broker/log/check/scrub.h"
+#include "broker/shard/partition/aborts.h"
+#include "broker/shard/tasks/compacting.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/tasks/scrubbing.h"
+#include "broker/shard/tasks/repair_fetch.h"
+#include "broker/shard/base/shard.h"
+#include "common/base/log.h"
+
+#define SLICE_BYTES (1 << 20)
+#define AGAIN_MS 600000 /* what nobody has, or no room */
+#define SOON_MS 1000    /* something else has the log now */
+#define WAIT_MS 1000    /* at most: the partition may be wanted otherwise meanwhile */
+#define COMPACT_MS 100  /* until compaction has let go of the log */
+
+struct scrub_run {
+	struct job job;
+	struct timer timer;
+	struct partition *p;
+	struct scrub *s;
+	struct second_copy *others;
+	struct scrub_place lost[SCRUB_PLACES_MAX]; /* of this segment */
+	int n_lost;
+	int64_t counted_bytes, slice_bytes;
+	int64_t again_ms; /* 0: the next segment follows; else an end, and this one again */
+	bool is_urgent;   /* one segment, and somebody waits */
+	bool is_busy, must_end, is_useful, is_exchanged;
+};
+
+static bool next_segment(struct scrub_run *);
+static void submit(struct scrub_run *, void (*work)(struct job *));
+static void slice_work(struct job *);
+static void slice_done(struct job *);
+static void go_on(void *run);
+static void found_rotten(struct scrub_run *);
+static void ask(struct scrub_run *);
+static void ask_next(struct scrub_run *);
+static void on_copy(void *run);
+static void give_work(struct job *);
+static void give_up_work(struct job *);
+static void exchange(struct scrub_run *);
+static void names_work(struct job *);
+static void switch_over(struct job *);
+static void names_done(struct job *);
+static void segment_over(struct scrub_run *, bool is_well);
+static void end(struct scrub_run *, int64_t again_ms);
+
+bool scrub_run_start(struct partition *p)
+{
+	struct scrub_run *r = mem_alloc(sizeof(*r));
+
+	r->p = p;
+	r->is_urgent = p->scrubbed.is_urgent;
+	timer_init(&r->timer, go_on, r);
+	if (!next_segment(r)) {
+		mem_free(r);
+		return false;
+	}
+	p->shard->scrubber.run = r;
+	p->shard->scrubber.at = p;
+	p->n_jobs++;
+	submit(r, slice_work);
+	return true;
+}
+
+/* What others have, and whose aborted transactions are written down. */
+static struct scrub_order order_for(const struct scrub_run *r)
+{
+	const struct partition *p = r->p;
+	int64_t from = r->is_urgent ? p->scrubbed.suspect : p->scrubbed.next;
+	struct scrub_order o = { .from = i64_max(from, plog_start(p->log)),
+				 .bound = i64_min(p->replica.high_watermark, aborts_told_to(p)),
+				 .clean_to = p->compacted_to,
+				 .n_epochs = p->epochs.n,
+				 .n_aborted = p->aborted.n };
+
+	o.epochs = mem_alloc(sizeof(*o.epochs) * (size_t)(o.n_epochs + 1));
+	for (int32_t i = 0; i < o.n_epochs; i++)
+		o.epochs[i] =
+			(struct epoch_row){ p->epochs.v[i].epoch, p->epochs.v[i].start_offset };
+	o.aborted = mem_alloc(sizeof(*o.aborted) * (size_t)(o.n_aborted + 1));
+	if (o.n_aborted > 0)
+		memcpy(o.aborted, p->aborted.v, sizeof(*o.aborted) * (size_t)o.n_aborted);
+	return o;
+}
+
+static bool next_segment(struct scrub_run *r)
+{
+	struct scrub_order o = order_for(r);
+
+	r->s = scrub_new(r->p->log, r->p->shard->env, &o);
+	r->n_lost = 0;
+	r->counted_bytes = r->again_ms = 0;
+	r->is_exchanged = false;
+	return r->s != NULL;
+}
+
+static void submit(struct scrub_run *r, void (*work)(struct job *))
+{
+	r->job = (struct job){ .is_patient = true, .work = work, .done = slice_done };
+	r->is_busy = true;
+	env_submit(r->p->shard->env, &r->job);
+}
+
+/* The option may have been switched off meanwhile. */
+static int64_t rate_of(const struct scrub_run *r)
+{
+	return i64_max(r->p->shard->dynamic.scrub_rate, 1);
+}
+
+static void slice_work(struct job *job)
+{
+	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
+
+	scrub_work(r->s, r->slice_bytes > 0 ? r->slice_bytes : SLICE_BYTES / 16);
+}
+
+/* Of a reader that waits, or of what is damaged. */
+static bool is_urgent(const struct scrub_run *r)
+{
+	return r->is_urgent || scrubbing_mends(r->p);
+}
+
+static bool is_overtaken(const struct scrub_run *r)
+{
+	const struct partition *next =
+		LIST_FIRST(&r->p->shard->scrubber.due, struct partition, scrubbed.node);
+
+	return next && next->scrubbed.is_urgent && !is_urgent(r);
+}
+
+/* The log may be gone, failed, or on its way to another directory. */
+static bool is_over(const struct scrub_run *r)
+{
+	const struct partition *p = r->p;
+
+	return r->must_end || p->is_dropped || p->shard->is_stopping || p->move ||
+	       p->state != PARTITION_OPEN || p->shard->dynamic.scrub_rate == 0 ||
+	       atomic_load(&p->shard->broker->dirs->v[p->dir].offline);
+}
+
+/* What looks wrong may be the work of a compaction or truncation since the reading began. */
+static bool is_outdated(const struct scrub_run *r)
+{
+	return r->s->what && !plog_exchange_fits(r->p->log, scrub_exchange(r->s));
+}
+
+static void slice_done(struct job *job)
+{
+	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
+	struct shard *s = r->p->shard;
+	int64_t bytes = r->s->read_bytes + r->s->written_bytes;
+
+	r->is_busy = false;
+	throttle_take(&s->broker->scrub_throttle, rate_of(r), env_mono_us(s->env),
+		      (bytes - r->counted_bytes) / (is_urgent(r) ? SCRUB_URGENT : 1));
+	r->counted_bytes = bytes;
+	if (is_over(r) || is_outdated(r)) {
+		end(r, SOON_MS);
+		return;
+	}
+	switch (r->s->state) {
+	case SCRUB_ON: go_on(r); break;
+	case SCRUB_SOUND: segment_over(r, true); break;
+	case SCRUB_ROTTEN: found_rotten(r); break;
+	case SCRUB_WANTS: ask(r); break;
+	case SCRUB_READY: exchange(r); break;
+	case SCRUB_FAILED: segment_over(r, false); break;
+	}
+}
+
+/* Nobody is to notice the reading. */
+static void go_on(void *run)
+{
+	struct scrub_run *r = run;
+	struct partition *p = r->p;
+	struct shard *s = p->shard;
+	int64_t wait_us =
+		throttle_wait_us(&s->broker->scrub_throttle, rate_of(r), env_mono_us(s->env));
+
+	r->slice_bytes = throttle_piece(rate_of(r), SLICE_BYTES);
+	if (is_over(r) || is_overtaken(r))
+		end(r, SOON_MS);
+	else if (scrubbing_mends(p) && p->compact && p->compact->run)
+		timer_after_ms(s->env, &r->timer, COMPACT_MS);
+	else if (wait_us > 0)
+		timer_after_ms(s->env, &r->timer, i64_min(wait_us / 1000 + 1, WAIT_MS));
+	else
+		submit(r, slice_work);
+}
+
+/* ---- something is wrong ---------------------------------------------------------------------- */
+
+/* Readers are told to come again; of what is known to be lost they know. */
+static void note_place(struct scrub_run *r)
+{
+	struct scrub_place place = { r->s->from, r->s->to, false,
+				     env_mono_ms(r->p->shard->env) + SOON_MS };
+
+	if (!scrubbing_is_lost(r->p, place.from, place.to))
+		scrubbing_note(r->p, place.from, place.to, &place, place.from < place.to);
+}
+
+/* Compaction works with files of the same names, and puts a damaged segment off anyway. */
+static void found_rotten(struct scrub_run *r)
+{
+	struct partition *p = r->p;
+
+	if (!scrubbing_is_lost(p, r->s->from, r->s->to))
+		log_error("scrub", "a closed segment is not what was written: it is mended",
+			  F_Z("partition", p->dir_name), F_I64("segment", r->s->base),
+			  F_Z("what", r->s->what), F_I64("from", r->s->from),
+			  F_I64("to", r->s->to));
+	note_place(r);
+	if (!p->scrubbed.note)
+		p->scrubbed.note = mem_alloc(sizeof(*p->scrubbed.note));
+	p->scrubbed.note->is_mending = true;
+	compact_run_stop(p);
+	go_on(r);
+}
+
+static void ask(struct scrub_run *r)
+{
+	if (!r->others) {
+		note_place(r);
+		r->others = second_copy_new(r->p, on_copy, r);
+		ask_next(r);
+	} else if (r->is_useful) {
+		second_copy_ask(r->others, r->s->from);
+	} else {
+		ask_next(r);
+	}
+}
+
+static void lose(struct scrub_run *r)
+{
+	struct scrub_place place = { r->s->from, r->s->to, true,
+				     env_mono_ms(r->p->shard->env) + AGAIN_MS };
+
+	if (r->n_lost < SCRUB_PLACES_MAX)
+		r->lost[r->n_lost++] = place;
+	else
+		r->lost[r->n_lost - 1].to = place.to;
+	if (!scrubbing_is_lost(r->p, place.from, place.to))
+		log_error("scrub",
+			  "no replica has what is damaged here: it stays, and readers are told",
+			  F_Z("partition", r->p->dir_name), F_I64("from", place.from),
+			  F_I64("to", place.to));
+}
+
+static void ask_next(struct scrub_run *r)
+{
+	if (second_copy_next(r->others)) {
+		second_copy_ask(r->others, r->s->from);
+		return;
+	}
+	lose(r);
+	second_copy_free(r->others);
+	r->others = NULL;
+	submit(r, give_up_work);
+}
+
+static void on_copy(void *run)
+{
+	struct scrub_run *r = run;
+	const struct second_copy_answer *a = second_copy_answer(r->others);
+
+	if (is_over(r))
+		end(r, SOON_MS);
+	else if (a->error != KERR_NONE)
+		ask_next(r);
+	else
+		submit(r, give_work);
+}
+
+static void give_work(struct job *job)
+{
+	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
+	const struct second_copy_answer *a = second_copy_answer(r->others);
+
+	r->is_useful = scrub_give(r->s, (const uint8_t *)a->records.at, a->records.n,
+				  a->records.n == 0 && a->end >= r->s->to);
+}
+
+static void give_up_work(struct job *job)
+{
+	scrub_give_up(CONTAINER_OF(job, struct scrub_run, job)->s);
+}
+
+/* ---- the new segment ------------------------------------------------------------------------- */
+
+static void exchange(struct scrub_run *r)
+{
+	if (plog_exchange_begin(r->p->log, scrub_exchange(r->s))) {
+		segment_over(r, false);
+		return;
+	}
+	submit(r, names_work);
+	r->job.done = switch_over;
+}
+
+static void names_work(struct job *job)
+{
+	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
+
+	plog_exchange_work(scrub_exchange(r->s));
+}
+
+/* Brought to its end whatever else is wanted: half an exchange is no state to leave a log in. */
+static void switch_over(struct job *job)
+{
+	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
+
+	r->is_busy = false;
+	if (plog_exchange_switch(r->p->log, scrub_exchange(r->s))) {
+		segment_over(r, false);
+		return;
+	}
+	submit(r, names_work);
+	r->job.done = names_done;
+}
+
+static void names_done(struct job *job)
+{
+	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
+	struct partition *p = r->p;
+	enum err e = plog_exchange_end(p->log, scrub_exchange(r->s));
+
+	r->is_busy = false;
+	r->is_exchanged = e == ERR_OK;
+	if (e == ERR_OK) {
+		p->shard->scrubber.n_mended++;
+		log_warn("scrub", "mended: look at the disk that this came from",
+			 F_Z("partition", p->dir_name), F_I64("segment", r->s->base),
+			 F_I64("places", r->s->n_mended), F_I64("lost", r->s->n_lost));
+	}
+	segment_over(r, e == ERR_OK);
+}
+
+/* ---- the end --------------------------------------------------------------------------------- */
+
+static void clear_work(struct job *job)
+{
+	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
+
+	if (r->is_exchanged)
+		plog_exchange_clear(scrub_exchange(r->s));
+	else
+		scrub_clear(r->s);
+}
+
+/* Only now may compaction use the names. */
+static void let_go(struct scrub_run *r)
+{
+	if (r->p->scrubbed.note)
+		r->p->scrubbed.note->is_mending = false;
+}
+
+static void clear_done(struct job *job)
+{
+	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
+
+	r->is_busy = false;
+	let_go(r);
+	scrub_free(r->s);
+	r->s = NULL;
+	if (is_over(r) || r->again_ms > 0)
+		end(r, i64_max(r->again_ms, SOON_MS));
+	else if (!r->is_urgent && next_segment(r))
+		go_on(r);
+	else
+		end(r, 0);
+}
+
+/* One that was changed meanwhile, or has no room to be written anew, has its turn again. */
+static void put_off(struct scrub_run *r)
+{
+	enum err e = r->s->err;
+
+	if (e == ERR_IO || e == ERR_CORRUPT) {
+		log_error("scrub", "a closed segment cannot be mended",
+			  F_Z("partition", r->p->dir_name), F_I64("segment", r->s->base),
+			  F_Z("why", err_text(e)));
+		scrubbing_lose(r->p, r->s->base, r->s->end,
+			       env_mono_ms(r->p->shard->env) + AGAIN_MS);
+		return;
+	}
+	r->again_ms = e == ERR_NOSPACE ? AGAIN_MS : SOON_MS;
+}
+
+static void segment_over(struct scrub_run *r, bool is_well)
+{
+	struct partition *p = r->p;
+
+	second_copy_free(r->others);
+	r->others = NULL;
+	if (plog_failed(p->log)) {
+		partition_fail(p, ERR_IO);
+		end(r, SOON_MS);
+		return;
+	}
+	if (is_well)
+		scrubbing_note(p, r->s->base, r->s->end, r->lost, r->n_lost);
+	else
+		put_off(r);
+	if (!r->is_urgent)
+		p->scrubbed.next = r->again_ms > 0 ? r->s->base : r->s->end;
+	r->job = (struct job){ .is_patient = true, .work = clear_work, .done = clear_done };
+	r->is_busy = true;
+	env_submit(p->shard->env, &r->job);
+}
+
+static void free_work(struct job *job)
+{
+	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
+
+	if (r->s)
+		scrub_clear(r->s);
+}
+
+static void free_done(struct job *job)
+{
+	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
+	struct partition *p = r->p;
+	struct shard *shard = p->shard;
+
+	let_go(r);
+	if (r->s)
+		scrub_free(r->s);
+	shard->scrubber.run = NULL;
+	shard->scrubber.at = NULL;
+	mem_free(r);
+	partition_job_back(p);
+	scrubbing_begin(shard);
+}
+
+static void end(struct scrub_run *r, int64_t again_ms)
+{
+	struct partition *p = r->p;
+
+	second_copy_free(r->others);
+	r->others = NULL;
+	if (!r->is_urgent)
+		scrubbing_over(p, again_ms);
+	r->job = (struct job){ .is_patient = true, .work = free_work, .done = free_done };
+	r->is_busy = true;
+	env_submit(p->shard->env, &r->job);
+}
+
+void scrub_run_stop(struct shard *shard)
+{
+	struct scrub_run *r = shard->scrubber.run;
+
+	if (!r || r->must_end)
+		return;
+	r->must_end = true;
+	if (r->is_busy)
+		return;
+	timer_clear(shard->env, &r->timer);
+	end(r, SOON_MS);
+}
+
+/* Process end: nothing runs any more. */
+void scrub_run_free(struct shard *shard)
+{
+	struct scrub_run *r = shard->scrubber.run;
+
+	if (!r)
+		return;
+	timer_clear(shard->env, &r->timer);
+	second_copy_free(r->others);
+	if (r->s)
+		scrub_free(r->s);
+	mem_free(r);
+	shard->scrubber.run = NULL;
+}

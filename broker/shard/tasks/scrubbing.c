@@ -1,0 +1,208 @@
+/* scrubbing.c - whose turn it is, and what is known to be bad. */
+#include "broker/shard/tasks/scrubbing.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "broker/log/ages.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/base/shard.h"
+
+#define AGAIN_MS 600000 /* until what nobody has is looked for again */
+#define SOON_MS 1000
+
+static bool is_on(const struct shard *s)
+{
+	return s->dynamic.scrub_rate > 0;
+}
+
+/* After a start anywhere within the interval, and another time after each: so a broker that is
+ * restarted often gets round to every log, too. */
+static int64_t first_due_ms(const struct partition *p)
+{
+	uint64_t chance;
+
+	memcpy(&chance, p->shard->broker->incarnation.b, sizeof(chance));
+	chance = (chance ^ partition_key(p->topic_id, p->number)) * UINT64_C(0x9e3779b97f4a7c15);
+	return (int64_t)((chance >> 1) % (uint64_t)i64_max(p->shard->dynamic.scrub_interval_ms, 1));
+}
+
+/* Before all else that is due. */
+static void look_at_once(struct partition *p, int64_t offset)
+{
+	struct scrubbed *s = &p->scrubbed;
+
+	s->is_urgent = true;
+	s->suspect = offset;
+	list_remove(&s->node);
+	list_push_front(&p->shard->scrubber.due, &s->node);
+}
+
+/* Who had the records may be back; or the last look came to no end. */
+static void look_again(struct partition *p, int64_t now_ms)
+{
+	struct scrub_note *n = p->scrubbed.note;
+
+	for (int i = 0; i < n->n; i++) {
+		struct scrub_place *v = &n->v[i];
+
+		if (v->to <= plog_start(p->log)) {
+			scrubbing_note(p, v->from, v->to, NULL, 0);
+			return;
+		}
+		if (v->again_ms <= now_ms) {
+			v->again_ms = now_ms + AGAIN_MS;
+			look_at_once(p, v->from);
+			return;
+		}
+	}
+}
+
+void scrubbing_care(struct partition *p)
+{
+	struct scrubbed *s = &p->scrubbed;
+	int64_t now_ms = env_mono_ms(p->shard->env);
+
+	if (!is_on(p->shard) || !list_empty(&s->node) || p->shard->scrubber.at == p)
+		return;
+	if (s->due_ms == 0)
+		s->due_ms = now_ms + first_due_ms(p) + 1;
+	/* The interval may be shorter by now. */
+	s->due_ms = i64_min(s->due_ms, now_ms + p->shard->dynamic.scrub_interval_ms + 1);
+	if (s->due_ms <= now_ms && plog_segments(p->log) > 1)
+		list_push_back(&p->shard->scrubber.due, &s->node);
+	else if (s->note)
+		look_again(p, now_ms);
+}
+
+void scrubbing_begin(struct shard *s)
+{
+	struct partition *p;
+
+	while (!s->scrubber.run && !s->is_stopping &&
+	       (p = LIST_FIRST(&s->scrubber.due, struct partition, scrubbed.node))) {
+		list_remove(&p->scrubbed.node);
+		if (p->state != PARTITION_OPEN || p->is_dropped || p->move)
+			scrubbing_over(p, SOON_MS);
+		else if (!scrub_run_start(p) && !p->scrubbed.is_urgent)
+			scrubbing_over(p, 0);
+		p->scrubbed.is_urgent = false;
+	}
+}
+
+void scrubbing_over(struct partition *p, int64_t again_ms)
+{
+	struct scrubbed *s = &p->scrubbed;
+
+	if (again_ms == 0) {
+		s->next = 0;
+		again_ms = p->shard->dynamic.scrub_interval_ms;
+	}
+	s->due_ms = env_mono_ms(p->shard->env) + again_ms + 1;
+}
+
+bool scrubbing_suspect(struct partition *p, int64_t offset)
+{
+	int64_t base = plog_segment_base(p->log, offset);
+
+	if (!is_on(p->shard) || base == plog_segment_base(p->log, plog_end(p->log)))
+		return false;
+	if (!scrubbing_mends(p))
+		look_at_once(p, base);
+	scrubbing_begin(p->shard);
+	return true;
+}
+
+/* ---- what is known --------------------------------------------------------------------------- */
+
+enum kerr scrubbing_admits(const struct partition *p, int64_t offset, int64_t *bound)
+{
+	const struct scrub_note *n = is_on(p->shard) ? p->scrubbed.note : NULL;
+
+	for (int i = 0; n && i < n->n; i++) {
+		if (n->v[i].to <= offset)
+			continue;
+		if (n->v[i].from <= offset)
+			return n->v[i].is_lost ? KERR_CORRUPT_MESSAGE : KERR_KAFKA_STORAGE_ERROR;
+		*bound = i64_min(*bound, n->v[i].from);
+		break;
+	}
+	return KERR_NONE;
+}
+
+bool scrubbing_mends(const struct partition *p)
+{
+	return p->scrubbed.note && p->scrubbed.note->is_mending;
+}
+
+bool scrubbing_trouble(const struct partition *p, char *why, size_t cap)
+{
+	const struct scrub_note *n = p->scrubbed.note;
+
+	for (int i = 0; n && i < n->n; i++)
+		if (n->v[i].is_lost && n->v[i].to > p->replica.log_start) {
+			snprintf(why, cap, "%s: no replica has offsets %" PRId64 " to %" PRId64,
+				 p->dir_name, n->v[i].from, n->v[i].to - 1);
+			return true;
+		}
+	return false;
+}
+
+bool scrubbing_is_lost(const struct partition *p, int64_t from, int64_t to)
+{
+	const struct scrub_note *n = p->scrubbed.note;
+
+	for (int i = 0; n && i < n->n; i++)
+		if (n->v[i].is_lost && n->v[i].from <= from && to <= n->v[i].to)
+			return true;
+	return false;
+}
+
+void scrubbing_lose(struct partition *p, int64_t from, int64_t to, int64_t again_ms)
+{
+	struct scrub_note *n = p->scrubbed.note;
+
+	for (int i = 0; n && i < n->n; i++)
+		if (n->v[i].from >= from && n->v[i].to <= to) {
+			n->v[i].is_lost = true;
+			n->v[i].again_ms = again_ms;
+		}
+}
+
+/* More than fit become one that covers them. */
+static void put(struct scrub_note *n, const struct scrub_place *place)
+{
+	if (n->n < SCRUB_PLACES_MAX) {
+		n->v[n->n++] = *place;
+		return;
+	}
+	n->v[n->n - 1].to = place->to;
+	n->v[n->n - 1].is_lost |= place->is_lost;
+}
+
+void scrubbing_note(struct partition *p, int64_t from, int64_t to, const struct scrub_place *v,
+		    int n)
+{
+	struct scrub_note *was = p->scrubbed.note, now = { .is_mending = was && was->is_mending };
+	int i = 0;
+
+	if (!was && n == 0)
+		return;
+	if (!was)
+		was = p->scrubbed.note = mem_alloc(sizeof(*was));
+	for (; i < was->n && was->v[i].from < from; i++)
+		put(&now, &was->v[i]);
+	for (int k = 0; k < n; k++)
+		put(&now, &v[k]);
+	for (; i < was->n; i++)
+		if (was->v[i].from >= to)
+			put(&now, &was->v[i]);
+	*was = now;
+}
+
+void scrubbing_free(struct partition *p)
+{
+	list_remove(&p->scrubbed.node);
+	mem_free(p->scrubbed.note);
+	p->scrubbed.note = NULL;
+}

@@ -1,0 +1,42 @@
+/* scrubbing.h - closed segments are read again at a low rate, so that bytes which change by
+ * themselves are found while other replicas still have them (scrub.h).
+ *
+ * Each shard reads one partition at a time, each log about once in log.scrub.interval.ms, all of
+ * them together no more than log.scrub.bytes.per.second; SCRUB_URGENT times as many where
+ * something is damaged.  A reader who meets a damaged batch calls for a look at once.  Until a
+ * place is mended nobody is given it: readers are told to come again, or, where no replica has it,
+ * that it is corrupt. */
+#pragma once
+#include "broker/shard/tasks/scrub_state.h"
+#include "common/wire/kerr.h"
+
+struct partition;
+struct shard;
+
+#define SCRUB_URGENT 16
+
+void scrubbing_care(struct partition *); /* every second */
+void scrubbing_begin(struct shard *);    /* with the next that is due, unless one is under way */
+/* Something is wrong about there: a look at once.  False: it is not a closed segment's, or nobody
+ * looks. */
+must_check bool scrubbing_suspect(struct partition *, int64_t offset);
+/* May a reader have the offset?  If so, *bound comes down to the next place that he may not. */
+enum kerr scrubbing_admits(const struct partition *, int64_t offset, int64_t *bound);
+/* False: nothing is lost.  Else in a few words what. */
+bool scrubbing_trouble(const struct partition *, char *why, size_t cap);
+bool scrubbing_mends(const struct partition *); /* a segment of it is written anew */
+void scrubbing_free(struct partition *);
+
+/* ---- scrub_run.c: one segment after the other ------------------------------------------------ */
+
+/* False: there is nothing to read. */
+bool scrub_run_start(struct partition *);
+void scrub_run_stop(struct shard *); /* the process ends */
+void scrub_run_free(struct shard *);
+/* The places that are known to be bad in [from, to) are these now. */
+void scrubbing_note(struct partition *, int64_t from, int64_t to, const struct scrub_place *,
+		    int n);
+bool scrubbing_is_lost(const struct partition *, int64_t from, int64_t to); /* as is known */
+/* Those in [from, to) cannot be mended. */
+void scrubbing_lose(struct partition *, int64_t from, int64_t to, int64_t again_ms);
+void scrubbing_over(struct partition *, int64_t again_ms); /* until the next look; 0: all is read */

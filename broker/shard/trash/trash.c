@@ -1,0 +1,418 @@
+/* trash.c - see trash.h.
+ *
+ *   timer or request -> start_job -> work (job): scan, expire, serve the request -> finish_job
+ *
+ * One job at a time, so nothing is purged while it is being staged. */
+#include "broker/shard/trash/trash.h"
+
+#include <stdatomic.h>
+
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/trash/trash_index.h"
+#include "broker/shard/trash/trash_manifest.h"
+#include "broker/shard/trash/trash_stage.h"
+#include "cluster/rpc.pb-c.h"
+#include "common/base/log.h"
+#include "common/base/uuid_pb.h"
+
+#define TICK_MS 1000
+#define CHANGE_POLL_MS 10
+#define CHANGE_WAIT_MS 5000
+#define URGENT_MS 12000 /* an idle partition among thousands is looked at every 10 s */
+#define MARGIN_BYTES_MAX (INT64_C(4) << 30)
+#define ENTRIES_MAX 50000 /* in one log directory; then the oldest go */
+
+struct trash {
+	struct broker *broker;
+	struct env *env; /* shard 0's */
+	struct timer timer;
+	struct job job;
+	bool is_busy, is_stopped;
+	struct list calls;
+	_Atomic int32_t n_changing;
+	_Atomic bool has_changed;
+	_Atomic bool has_staged[BROKER_DIRS_MAX];
+	_Atomic int64_t urgent_until_ms;
+	/* The job's, while there is one. */
+	struct trash_call *call; /* NULL: it only expires */
+	struct prng prng;
+	struct trash_index index[BROKER_DIRS_MAX];
+	int64_t expires_ms[BROKER_DIRS_MAX]; /* of the next entry */
+};
+
+static void start_job(void *trash);
+static void work(struct job *);
+static void finish_job(struct job *);
+
+struct trash *trash_new(struct broker *b)
+{
+	struct trash *t = mem_alloc(sizeof(*t));
+	uint64_t seed;
+
+	memcpy(&seed, b->incarnation.b, sizeof(seed));
+	prng_seed(&t->prng, seed);
+	t->broker = b;
+	t->env = b->shards[0]->env;
+	t->job = (struct job){ .work = work, .done = finish_job };
+	timer_init(&t->timer, start_job, t);
+	list_init(&t->calls);
+	for (int i = 0; i < b->dirs->n; i++) {
+		struct trash_index *x = &t->index[i];
+
+		*x = (struct trash_index){ .env = t->env, .root = b->dirs->v[i].path };
+		strmap_init(&x->rows, seed);
+		if (trash_index_scan(x, TRASH_SCAN_START))
+			t->has_changed = x->has_staged = true; /* unknown */
+		t->has_staged[i] = x->has_staged;
+		t->expires_ms[i] = x->rows.n > 0 ? 0 : TRASH_NEVER;
+	}
+	return t;
+}
+
+void trash_start(struct trash *t)
+{
+	timer_after_ms(t->env, &t->timer, TICK_MS);
+}
+
+void trash_stop(struct trash *t)
+{
+	t->is_stopped = true;
+	timer_clear(t->env, &t->timer);
+}
+
+void trash_free(struct trash *t)
+{
+	for (int i = 0; i < t->broker->dirs->n; i++)
+		trash_index_fini(&t->index[i]);
+	mem_free(t);
+}
+
+/* ---- for any thread -------------------------------------------------------------------------- */
+
+static int64_t wanted_free_bytes(const struct broker *b, int64_t total_bytes)
+{
+	return 3 * atomic_load(&b->free_bytes_min) + i64_min(total_bytes / 20, MARGIN_BYTES_MAX);
+}
+
+bool trash_is_short(const struct broker *b, int dir, int64_t more_bytes)
+{
+	const struct dir *d = &b->dirs->v[dir];
+	int64_t total = atomic_load(&d->total_bytes);
+
+	return atomic_load(&d->is_full) || (total > 0 && atomic_load(&d->free_bytes) - more_bytes <
+								 wanted_free_bytes(b, total));
+}
+
+bool trash_is_urgent(const struct broker *b, int dir)
+{
+	return trash_is_short(b, dir, 0) ||
+	       (b->trash && env_mono_ms(b->trash->env) < atomic_load(&b->trash->urgent_until_ms));
+}
+
+void trash_begin_change(struct trash *t)
+{
+	atomic_fetch_add(&t->n_changing, 1);
+}
+
+void trash_end_change(struct trash *t)
+{
+	atomic_store(&t->has_changed, true);
+	atomic_fetch_sub(&t->n_changing, 1);
+}
+
+int trash_find_staged(const struct shard *s, struct uuid topic_id, int32_t partition)
+{
+	const struct broker *b = s->broker;
+	int unreadable = -1;
+
+	for (int i = 0; b->trash && i < b->dirs->n; i++) {
+		Weir__TrashEntry *entry = NULL;
+		enum err e = ERR_NOT_FOUND;
+
+		if (atomic_load(&b->trash->has_staged[i]))
+			e = trash_stage_read(s->env, b->dirs->v[i].path, topic_id, partition,
+					     &entry);
+		trash_manifest_free(entry);
+		if (!e)
+			return i;
+		unreadable = e == ERR_NOT_FOUND ? unreadable : i;
+	}
+	return unreadable;
+}
+
+/* ---- on shard 0 ------------------------------------------------------------------------------ */
+
+static void queue_call(struct call *call)
+{
+	struct trash_call *c = CONTAINER_OF(call, struct trash_call, call);
+	struct trash *t = call->to->broker->trash;
+
+	c->since_ms = env_mono_ms(t->env);
+	list_push_back(&t->calls, &c->node);
+	start_job(t);
+}
+
+void trash_send(struct trash_call *c)
+{
+	c->call.to = c->call.from->broker->shards[0];
+	c->call.work = queue_call;
+	call_send(&c->call);
+}
+
+static bool has_work(const struct trash *t)
+{
+	for (int i = 0; i < t->broker->dirs->n; i++)
+		if (t->expires_ms[i] != TRASH_NEVER &&
+		    (t->expires_ms[i] <= env_mono_ms(t->env) || trash_is_short(t->broker, i, 0)))
+			return true;
+	return atomic_load(&t->has_changed);
+}
+
+static void start_job(void *trash)
+{
+	struct trash *t = trash;
+	struct trash_call *c = LIST_FIRST(&t->calls, struct trash_call, node);
+
+	if (t->is_busy || t->is_stopped)
+		return;
+	timer_clear(t->env, &t->timer);
+	if (c && atomic_load(&t->n_changing) > 0 &&
+	    env_mono_ms(t->env) - c->since_ms < CHANGE_WAIT_MS) {
+		timer_after_ms(t->env, &t->timer, CHANGE_POLL_MS);
+		return;
+	}
+	if (!c && !has_work(t)) {
+		timer_after_ms(t->env, &t->timer, TICK_MS);
+		return;
+	}
+	if (c)
+		list_remove(&c->node);
+	t->call = c;
+	t->is_busy = true;
+	env_submit(t->env, &t->job);
+}
+
+static void finish_job(struct job *job)
+{
+	struct trash *t = CONTAINER_OF(job, struct trash, job);
+	struct trash_call *c = t->call;
+
+	t->is_busy = false;
+	if (!t->is_stopped)
+		timer_after_ms(t->env, &t->timer, list_empty(&t->calls) ? TICK_MS : 0);
+	if (c)
+		call_return(&c->call);
+}
+
+/* ---- in the job ------------------------------------------------------------------------------ */
+
+static enum err scan_dir(struct trash *t, int dir, enum trash_scan how)
+{
+	enum err e = trash_index_scan(&t->index[dir], how);
+
+	if (e == ERR_NOFILES)
+		atomic_store(&t->has_changed, true);
+	if (!e || t->index[dir].has_staged)
+		atomic_store(&t->has_staged[dir], t->index[dir].has_staged);
+	return e;
+}
+
+static enum err remove_row(struct trash *t, int dir, struct trash_row *row, const char *why)
+{
+	log_info("trash", "entry removed", F_Z("topic", row->entry->topic),
+		 F_I64("partition", row->entry->partition), F_I64("from", row->entry->start),
+		 F_I64("to", row->entry->end), F_Z("why", why));
+	return trash_index_remove(&t->index[dir], row);
+}
+
+/* Asks the disk itself: what space.h knows is a second old. */
+static bool lacks_space(struct trash *t, int dir)
+{
+	int64_t left, total;
+
+	return !t->env->files->space(t->env, t->index[dir].root, &left, &total) &&
+	       left < wanted_free_bytes(t->broker, total);
+}
+
+static void expire_dir(struct trash *t, int dir)
+{
+	struct trash_index *x = &t->index[dir];
+	struct trash_row **rows = trash_index_sort(x);
+	int64_t now_ms = env_mono_ms(t->env);
+	/* A file system may refuse writes and still report free bytes. */
+	bool is_full = atomic_load(&t->broker->dirs->v[dir].is_full), is_short = true;
+
+	for (uint32_t i = 0, n = x->rows.n; i < n; i++) {
+		int64_t expires_ms = rows[i]->expires_ms;
+		const char *why = NULL;
+
+		if (expires_ms == TRASH_NEVER)
+			continue;
+		if (expires_ms <= now_ms)
+			why = "its time is over";
+		else if (is_full || (is_short = is_short && lacks_space(t, dir)))
+			why = "the disk is short of space";
+		else if (x->rows.n > ENTRIES_MAX)
+			why = "too many entries";
+		if (!why || remove_row(t, dir, rows[i], why))
+			t->expires_ms[dir] = i64_min(t->expires_ms[dir], expires_ms);
+	}
+	mem_free(rows);
+}
+
+static void refuse(struct trash_call *c, enum kerr error, struct str message)
+{
+	c->error = error;
+	c->text = message;
+}
+
+static void stage_replica(struct trash *t, const Weir__TrashStage *m, struct strmap *staged)
+{
+	struct trash_source *v = mem_alloc(sizeof(*v) * (m->n_directories + 1));
+	struct trash_call *c = t->call;
+	struct trash_row *row = NULL;
+	char name[LOGDIR_NAME_MAX];
+	int dir = 0;
+	struct uuid id;
+	enum err e = uuid_of(&m->topic_id, &id) && m->n_directories > 0 ? ERR_OK : ERR_INVALID;
+	int64_t bytes = 0;
+
+	for (size_t i = 0; !e && i < m->n_directories; i++) {
+		for (dir = 0; dir < t->broker->dirs->n; dir++)
+			if ((row = strmap_find(&t->index[dir].rows, str_of(m->directories[i]))))
+				break;
+		if (!row || !dirs_check(t->broker->dirs, dir)) {
+			e = ERR_NOT_FOUND;
+			break;
+		}
+		v[i] = (struct trash_source){ t->index[dir].root, row->entry };
+		bytes += trash_stage_copies(row->entry) ? row->entry->bytes : 0;
+	}
+	if (!e && bytes > 0 && trash_is_short(t->broker, dir, bytes))
+		e = ERR_NOSPACE;
+	if (!e) {
+		atomic_store(&t->has_staged[dir], true);
+		e = trash_stage(t->env, v, m->n_directories, id, prng_uuid(&t->prng), name);
+		if (!e && strcmp(name, row->name) == 0)
+			trash_index_forget(&t->index[dir], row);
+	}
+	if (e)
+		refuse(c, KERR_KAFKA_STORAGE_ERROR,
+		       arena_printf(c->arena, "%.255s cannot be prepared: %s",
+				    m->n_directories > 0 ? m->directories[0] : "", err_text(e)));
+	else
+		strmap_put(staged, arena_str(c->arena, str_of(name)), t);
+	mem_free(v);
+}
+
+static bool is_selected(const Weir__TrashRequest *m, const struct strmap *names,
+			const struct trash_row *row)
+{
+	return (!m->topic || strcmp(m->topic, row->entry->topic) == 0) &&
+	       (names->n == 0 || strmap_find(names, str_of(row->name)));
+}
+
+static void pack_selected(struct trash *t, const struct strmap *names)
+{
+	Weir__TrashEntries list = WEIR__TRASH_ENTRIES__INIT;
+	Weir__Response response = WEIR__RESPONSE__INIT;
+	Weir__Status ok = WEIR__STATUS__INIT;
+	uint8_t *at;
+
+	for (int i = 0; i < t->broker->dirs->n; i++) {
+		list.entries =
+			mem_grow(list.entries,
+				 sizeof(*list.entries) * (list.n_entries + t->index[i].rows.n + 1));
+		STRMAP_FOR (slot, &t->index[i].rows) {
+			struct trash_row *row = slot->value;
+			Weir__TrashEntry *e = row->entry;
+
+			e->has_staged = e->staged = trash_stage_is_name(row->name);
+			e->has_expires_in_ms = row->expires_ms != TRASH_NEVER;
+			e->expires_in_ms = i64_max(row->expires_ms - env_mono_ms(t->env), 0);
+			if (is_selected(t->call->request, names, row))
+				list.entries[list.n_entries++] = e;
+		}
+	}
+	response.status = &ok;
+	response.body_case = WEIR__RESPONSE__BODY_TRASH;
+	response.trash = &list;
+	if ((at = arena_alloc(t->call->arena, weir__response__get_packed_size(&response))))
+		t->call->text = (struct str){ (char *)at, weir__response__pack(&response, at) };
+	else
+		refuse(t->call, KERR_MESSAGE_TOO_LARGE,
+		       STR("The trash has too many entries for one response: name a topic."));
+	mem_free(list.entries);
+}
+
+static void purge_selected(struct trash *t, int dir, const struct strmap *names)
+{
+	struct trash_row **rows = trash_index_sort(&t->index[dir]);
+	enum err e;
+
+	for (uint32_t i = 0, n = t->index[dir].rows.n; i < n; i++)
+		if (is_selected(t->call->request, names, rows[i]) &&
+		    (e = remove_row(t, dir, rows[i], "purged")) && !t->call->error)
+			refuse(t->call, KERR_KAFKA_STORAGE_ERROR,
+			       arena_printf(t->call->arena, "an entry in %s cannot be removed: %s",
+					    t->index[dir].root, err_text(e)));
+	mem_free(rows);
+	atomic_store(&t->urgent_until_ms, env_mono_ms(t->env) + URGENT_MS);
+}
+
+/* A list that lacks entries would be taken for the truth by `weir topics undelete`. */
+static void scan_for_call(struct trash *t)
+{
+	enum err e;
+
+	for (int i = 0; i < t->broker->dirs->n; i++)
+		if (dirs_check(t->broker->dirs, i) && (e = scan_dir(t, i, TRASH_SCAN_STRAYS)))
+			refuse(t->call, KERR_KAFKA_STORAGE_ERROR,
+			       arena_printf(t->call->arena, "the trash in %s cannot be read: %s",
+					    t->index[i].root, err_text(e)));
+}
+
+static void serve_call(struct trash *t)
+{
+	struct trash_call *c = t->call;
+	const Weir__TrashRequest *m = c->request;
+	struct strmap names;
+
+	strmap_init(&names, prng_u64(&t->prng));
+	scan_for_call(t);
+	for (size_t i = 0; i < m->n_stage && !c->error; i++)
+		stage_replica(t, m->stage[i], &names);
+	if (m->n_stage > 0)
+		scan_for_call(t);
+	for (size_t i = 0; i < m->n_directories; i++)
+		strmap_put(&names, str_of(m->directories[i]), t);
+	if (!c->error)
+		pack_selected(t, &names);
+	for (int i = 0; m->purge && m->n_stage == 0 && i < t->broker->dirs->n; i++)
+		if (dirs_check(t->broker->dirs, i))
+			purge_selected(t, i, &names);
+	strmap_fini(&names);
+}
+
+static void work(struct job *job)
+{
+	struct trash *t = CONTAINER_OF(job, struct trash, job);
+	bool has_changed = atomic_exchange(&t->has_changed, false);
+
+	if (t->call)
+		serve_call(t);
+	for (int i = 0; i < t->broker->dirs->n; i++) {
+		t->expires_ms[i] = TRASH_NEVER;
+		if (!dirs_check(t->broker->dirs, i)) {
+			uint64_t seed = t->index[i].rows.seed;
+
+			trash_index_fini(&t->index[i]);
+			strmap_init(&t->index[i].rows, seed);
+			continue;
+		}
+		if (has_changed && !t->call)
+			(void)scan_dir(t, i, TRASH_SCAN_NEW);
+		expire_dir(t, i);
+	}
+}

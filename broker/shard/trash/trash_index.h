@@ -1,0 +1,32 @@
+/* trash_index.h - the entries of the trash in one log directory, as last read from the disk.
+ * Everything blocks; one job at a time uses an index (trash.c). */
+#pragma once
+#include "broker/log/format/logdir.h"
+#include "cluster/trash.pb-c.h"
+#include "common/base/map.h"
+
+#define TRASH_NEVER INT64_MAX
+
+struct trash_row {
+	Weir__TrashEntry *entry;
+	int64_t expires_ms; /* monotonic */
+	char name[];
+};
+struct trash_index {
+	struct env *env;
+	const char *root;
+	struct strmap rows; /* by directory name */
+	bool has_staged;
+};
+
+enum trash_scan {
+	TRASH_SCAN_START,  /* also removes -delete directories without a valid manifest */
+	TRASH_SCAN_NEW,    /* also syncs the manifests of new entries */
+	TRASH_SCAN_STRAYS, /* the same, and reads new -stray directories */
+};
+must_check enum err trash_index_scan(struct trash_index *, enum trash_scan);
+/* From the index, and from the disk.  ERR_NOFILES, ERR_NOSPACE: the row stays, for a retry. */
+must_check enum err trash_index_remove(struct trash_index *, struct trash_row *);
+void trash_index_forget(struct trash_index *, struct trash_row *); /* the next scan reads it */
+struct trash_row **trash_index_sort(const struct trash_index *);   /* oldest first; for mem_free */
+void trash_index_fini(struct trash_index *);

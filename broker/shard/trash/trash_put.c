@@ -1,0 +1,230 @@
+/* trash_put.c - see trash_put.h. */
+#include "broker/shard/trash/trash_put.h"
+
+#include <stdio.h>
+
+#include "broker/log/holes.h"
+#include "broker/log/trash_files.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/persist.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/trash/trash.h"
+#include "broker/shard/trash/trash_manifest.h"
+#include "broker/shard/trash/trash_stage.h"
+#include "common/base/log.h"
+#include "common/base/uuid_pb.h"
+
+#define DELAY_OF_TOPIC STR("file.delete.delay.ms")
+#define DELAY_OF_BROKER STR("log.segment.delete.delay.ms")
+
+static bool has_delay(const struct image_config *v, int32_t n)
+{
+	for (int32_t i = 0; i < n; i++)
+		if (str_eq(v[i].name, DELAY_OF_BROKER))
+			return true;
+	return false;
+}
+
+/* An operator who has set the delete delay has said when deleted data must be gone. */
+static bool is_delay_explicit(const struct shard *s, const struct image_topic *t)
+{
+	const struct broker *b = s->broker;
+	const struct image_broker *self = image_broker(s->image, b->conf->node_id);
+
+	return (t && !str_null(image_topic_config(t, DELAY_OF_TOPIC))) ||
+	       (self && has_delay(self->configs, self->n_configs)) ||
+	       has_delay(s->image->broker_configs, s->image->n_broker_configs) ||
+	       conf_is_set(b->store, conf_find(b->rows, b->n_rows, DELAY_OF_BROKER));
+}
+
+/* 0: no entry is made. */
+static int64_t keep_ms_of(const struct shard *s, int dir, const struct image_topic *t)
+{
+	const struct broker *b = s->broker;
+	struct topic_conf conf;
+
+	if (!b->trash || dir < 0 || s->dynamic.trash_retention_ms == 0 || trash_is_short(b, dir, 0))
+		return 0;
+	if (!is_delay_explicit(s, t))
+		return s->dynamic.trash_retention_ms;
+	topic_conf_of(&b->conf->topic, s->image, b->conf->node_id, t, &conf);
+	return i64_min(conf.file_delete_delay_ms, INT64_MAX / 4);
+}
+
+static char *copy_text(struct arena *mem, struct str text)
+{
+	return (char *)(uintptr_t)arena_printf(mem, "%.*s", (int)text.n, text.at).at;
+}
+
+static void add_ids(int32_t *to, size_t *n, const struct image_ids *ids)
+{
+	for (int32_t i = 0; i < ids->n; i++)
+		to[(*n)++] = ids->v[i];
+}
+
+static void describe_topic(struct arena *mem, Weir__TrashEntry *e, const struct image_topic *t)
+{
+	const struct image_partition *ip = image_partition(t, e->partition);
+	struct image_ids targets;
+
+	if (!ip)
+		return;
+	targets = image_targets(ip);
+	e->partitions = t->n_partitions;
+	e->epoch = i32_max(e->epoch, i32_max(ip->leader_epoch, ip->partition_epoch));
+	e->replicas = arena_must(mem, sizeof(ip->replicas.v));
+	e->complete = arena_must(mem, sizeof(ip->isr.v) + sizeof(ip->elr.v));
+	add_ids(e->replicas, &e->n_replicas, &targets);
+	add_ids(e->complete, &e->n_complete, &ip->isr);
+	add_ids(e->complete, &e->n_complete, &ip->elr);
+	e->configs = arena_must(mem, sizeof(*e->configs) * (size_t)(t->n_configs + 1));
+	for (int32_t i = 0; i < t->n_configs; i++) {
+		Weir__TrashConfig *c = e->configs[e->n_configs++] = arena_must(mem, sizeof(*c));
+
+		weir__trash_config__init(c);
+		c->name = copy_text(mem, t->configs[i].name);
+		c->value = copy_text(mem, t->configs[i].value);
+	}
+}
+
+/* `e` has reason, topic id, offsets and epoch; `name` is that of the replica's directory. */
+static struct trash_draft *make_draft(struct shard *s, int dir, struct str name,
+				      const struct image_topic *t, Weir__TrashEntry e)
+{
+	char directory[LOGDIR_NAME_MAX];
+	struct trash_draft *d;
+	struct arena mem;
+	struct str topic;
+
+	if ((e.keep_ms = keep_ms_of(s, dir, t)) == 0 || !logdir_parse(name, &topic, &e.partition))
+		return NULL;
+	d = mem_alloc(sizeof(*d));
+	d->trash = s->broker->trash;
+	d->unique = prng_uuid(&s->env->prng);
+	arena_init(&mem, SIZE_MAX);
+	if (e.reason != WEIR__TRASH_REASON__TRASH_TOPIC_DELETED)
+		name = arena_printf(&mem, TRASH_SEGMENTS_TOPIC "-%d", e.partition);
+	logdir_retired_name(copy_text(&mem, name), d->unique, LOGDIR_DELETE, directory);
+	e.directory = directory;
+	e.topic = copy_text(&mem, topic);
+	e.time_ms = env_wall_ms(s->env);
+	if (t)
+		describe_topic(&mem, &e, t);
+	d->entry = trash_manifest_clone(&e);
+	ASSERT(d->entry);
+	arena_fini(&mem);
+	trash_begin_change(d->trash);
+	return d;
+}
+
+static Weir__TrashEntry describe_replica(const struct partition *p, Weir__TrashReason reason)
+{
+	Weir__TrashEntry e = WEIR__TRASH_ENTRY__INIT;
+
+	e.reason = reason;
+	e.topic_id = uuid_bytes(&p->topic_id);
+	e.epoch = i32_max(0, i32_max(p->replica.leader_epoch, p->replica.partition_epoch));
+	e.has_compacted = true;
+	e.compacted = p->conf.is_compacted;
+	if (p->state != PARTITION_OPEN)
+		return e;
+	e.start = plog_start(p->log);
+	e.end = plog_end(p->log);
+	e.high_watermark = p->replica.high_watermark;
+	e.recovery_point = persist_recovery_point(p);
+	e.compacted = plog_has_holes(p->log);
+	e.has_open_from = reason == WEIR__TRASH_REASON__TRASH_TOPIC_DELETED;
+	e.open_from = unstable_first(&p->producers.unstable, e.end);
+	return e;
+}
+
+struct trash_draft *trash_put_draft(struct partition *p, const struct image_topic *t)
+{
+	struct trash_draft *d =
+		make_draft(p->shard, p->dir, str_of(p->dir_name), t,
+			   describe_replica(p, WEIR__TRASH_REASON__TRASH_TOPIC_DELETED));
+
+	if (d)
+		d->is_measured = p->state == PARTITION_OPEN;
+	return d;
+}
+
+struct trash_draft *trash_put_draft_found(struct shard *s, const struct dirs_row *row,
+					  struct uuid topic_id)
+{
+	Weir__TrashEntry e = WEIR__TRASH_ENTRY__INIT;
+
+	e.reason = WEIR__TRASH_REASON__TRASH_TOPIC_DELETED;
+	e.topic_id = uuid_bytes(&topic_id);
+	e.start = e.end = row->log_start;
+	return make_draft(s, row->dir, row->name, NULL, e);
+}
+
+enum err trash_put_write(struct env *env, struct trash_draft *d, const char *dir)
+{
+	struct trash_extent extent;
+	enum err e;
+
+	if (!d->is_measured) {
+		if ((e = trash_files_measure(env, dir, &extent)))
+			return e;
+		d->entry->start = i64_min(i64_max(d->entry->start, extent.start), extent.end);
+		d->entry->end = extent.end;
+		d->entry->epoch = i32_max(d->entry->epoch, extent.leader_epoch);
+	}
+	return trash_manifest_write(env, dir, d->entry, false);
+}
+
+void trash_put_free(struct trash_draft *d)
+{
+	if (!d)
+		return;
+	trash_end_change(d->trash);
+	trash_manifest_free(d->entry);
+	mem_free(d);
+}
+
+static enum err fill_entry(struct partition *p, const Weir__TrashEntry *entry, const char *path)
+{
+	struct env *env = p->shard->env;
+	enum err e;
+
+	if (entry->reason != WEIR__TRASH_REASON__TRASH_TRUNCATED)
+		e = trash_files_link(p->log, entry->start, entry->end, path);
+	else if (trash_is_short(p->shard->broker, p->dir,
+				i64_min(entry->bytes, p->conf.segment_bytes)))
+		e = ERR_NOSPACE;
+	else
+		e = trash_files_keep_tail(p->log, entry->start, path);
+	return e ? e : trash_manifest_write(env, path, entry, false);
+}
+
+void trash_put_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)
+{
+	struct shard *s = p->shard;
+	const char *root = s->broker->dirs->v[p->dir].path;
+	Weir__TrashEntry entry = describe_replica(p, reason);
+	char path[SMALL_PATH_MAX];
+	struct trash_draft *d;
+	enum err e;
+
+	entry.start = i64_max(from, entry.start);
+	entry.end = i64_min(to, entry.end);
+	entry.has_bytes = true; /* not its files' sizes: many entries may share one segment */
+	entry.bytes = plog_bytes_between(p->log, entry.start, entry.end);
+	if (entry.start >= entry.end || !dirs_check(s->broker->dirs, p->dir) ||
+	    !(d = make_draft(s, p->dir, str_of(p->dir_name),
+			     image_topic_by_id(s->image, p->topic_id), entry)))
+		return;
+	snprintf(path, sizeof(path), "%s/%s", root, d->entry->directory);
+	if (!(e = s->env->files->mkdir(s->env, path)) && (e = fill_entry(p, d->entry, path)) &&
+	    logdir_remove(s->env, root, d->entry->directory))
+		log_warn("trash", "an incomplete entry stays until the next start",
+			 F_Z("path", path));
+	if (e)
+		log_warn("trash", "records are removed without an entry in the trash",
+			 F_Z("partition", p->dir_name), F_I64("from", entry.start),
+			 F_I64("to", entry.end), F_Z("error", err_text(e)));
+	trash_put_free(d);
+}

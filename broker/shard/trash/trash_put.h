@@ -1,0 +1,29 @@
+/* trash_put.h - how the gate (discard.h) adds entries to the trash (trash.h).
+ *
+ * The trash never stands in the way of a removal: when it is switched off, when the disk is short
+ * of space or when an entry cannot be made, the data goes without one. */
+#pragma once
+#include "broker/log/format/logdir.h"
+#include "cluster/trash.pb-c.h"
+
+struct dirs_row;
+struct image_topic;
+struct partition;
+struct shard;
+
+/* Before the records [from, to) leave the start of the log, or with TRASH_TRUNCATED its end. */
+void trash_put_records(struct partition *, Weir__TrashReason, int64_t from, int64_t to);
+
+/* The manifest of a deleted topic's replica, until its directory is renamed (removal.h). */
+struct trash_draft {
+	struct trash *trash;
+	struct uuid unique; /* of the new name */
+	Weir__TrashEntry *entry;
+	bool is_measured; /* the log was open: the entry has its offsets */
+};
+/* Both return NULL when it does not go to the trash.  The topic may be NULL. */
+struct trash_draft *trash_put_draft(struct partition *, const struct image_topic *);
+struct trash_draft *trash_put_draft_found(struct shard *, const struct dirs_row *,
+					  struct uuid topic_id);
+must_check enum err trash_put_write(struct env *, struct trash_draft *, const char *dir);
+void trash_put_free(struct trash_draft *); /* NULL is fine */

@@ -1,0 +1,18 @@
+/* cert_authority.h - an authority of one's own, and the certificates that it signs: for clusters that
+ * are a world to themselves, as `weir local up --secure` makes them.
+ *
+ * All text is PEM; private keys are PKCS#8, which Java reads, too. */
+#pragma once
+#include "common/base/arena.h"
+
+struct authority;
+/* `name` is its CN, as `name` of authority_sign is that of who gets the certificate. */
+struct authority *authority_new(const char *name, int32_t days);
+/* One that was made before, out of its PEM texts; NULL: they are no such thing. */
+struct authority *authority_open(struct str cert, struct str key);
+void authority_free(struct authority *);
+struct str authority_cert(const struct authority *, struct arena *);
+struct str authority_key(const struct authority *, struct arena *);
+/* A new private key and its certificate, for this machine's loopback addresses; valid as long as
+ * the authority's own. */
+struct str authority_sign(const struct authority *, struct arena *, const char *name);

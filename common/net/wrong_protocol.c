@@ -1,0 +1,77 @@
+/* wrong_protocol.c - who came to a port that speaks in frames, and does not.
+ *
+ * Other protocols are known by their first four bytes, which as a frame's size are a number that no
+ * port takes.  Without a line here such a connection ends in silence, and whoever set up the client
+ * looks for the fault in the network. */
+#include "common/net/tls.h"
+#include "common/base/endian.h"
+#include "common/base/log.h"
+#include <stdio.h>
+
+static bool is_http(const uint8_t head[SIZE_BYTES])
+{
+	static const char words[][SIZE_BYTES + 1] = { "GET ", "HEAD", "POST", "PUT ",
+						      "DELE", "OPTI", "PATC", "CONN",
+						      "TRAC", "PRI ", "HTTP" };
+	for (size_t i = 0; i < ARRAY_LEN(words); i++)
+		if (memcmp(head, words[i], SIZE_BYTES) == 0)
+			return true;
+	return false;
+}
+
+/* A record of type handshake or alert, version 3.x (RFC 8446, 5.1). */
+static bool is_tls(const uint8_t head[SIZE_BYTES])
+{
+	return (head[0] == 0x16 || head[0] == 0x15) && head[1] == 3 && head[2] <= 4;
+}
+
+void stranger_tell(const struct conn *c)
+{
+	char peer[80], port[300];
+	struct peer_addr here;
+	uint32_t size = load_be32(c->head);
+	net_peers.name(c, peer, sizeof(peer));
+	net_peers.local_addr(c, &here);
+	snprintf(port, sizeof(port), "%s:%d", here.host, here.port);
+	if (is_tls(c->head))
+		log_warn("net",
+			 "TLS came to a port that speaks in the clear, connection closed: set the "
+			 "client to PLAINTEXT (security.protocol)",
+			 F_Z("peer", peer), F_Z("port", port));
+	else if (is_http(c->head))
+		log_warn(
+			"net",
+			"HTTP came to a port that does not speak it, connection closed: a browser, "
+			"a probe or a proxy has the wrong port",
+			F_Z("peer", peer), F_Z("port", port));
+	else if (size > INT32_MAX)
+		log_warn("net", "what came is no request, connection closed", F_Z("peer", peer),
+			 F_Z("port", port), F_I64("first_bytes", size));
+	else
+		log_warn(
+			"net",
+			"a request above the limit, connection closed: let the client send less at "
+			"once, or raise socket.request.max.bytes",
+			F_Z("peer", peer), F_Z("port", port), F_I64("bytes", size),
+			F_I64("limit", c->frame_max));
+}
+
+void stranger_tell_plain(const struct conn *c)
+{
+	char peer[80], port[300];
+	struct peer_addr here;
+
+	net_peers.name(c, peer, sizeof(peer));
+	net_peers.local_addr(c, &here);
+	snprintf(port, sizeof(port), "%s:%d", here.host, here.port);
+	if (is_http(c->head))
+		log_warn("net",
+			 "HTTP came to a port that speaks TLS, connection closed: a browser, a "
+			 "probe or a proxy has the wrong port",
+			 F_Z("peer", peer), F_Z("port", port));
+	else
+		log_warn("net",
+			 "what came to a port with TLS is in the clear, connection closed: set the "
+			 "client to SSL or SASL_SSL (security.protocol)",
+			 F_Z("peer", peer), F_Z("port", port));
+}

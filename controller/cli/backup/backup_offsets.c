@@ -1,0 +1,331 @@
+/* backup_offsets.c - see backup_offsets.h. */
+#include "controller/cli/backup/backup_offsets.h"
+
+#include "common/wire/kerr.h"
+#include "controller/cli/base/out.h"
+#include "kafka/apis.h"
+#include "kafka/find_coordinator.h"
+#include "kafka/list_groups.h"
+#include "kafka/offset_commit.h"
+#include "kafka/offset_fetch.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { LIST_VERSION = 4, FETCH_VERSION = 8, FIND_VERSION = 4, COMMIT_VERSION = 8 };
+#define RETRY (-1)     /* in place of an exit code */
+#define IS_ACTIVE (-2) /* likewise: the group has members */
+
+static int judge_error(struct backup_cluster *c, struct str group, int error)
+{
+	if (error == KERR_NONE)
+		return CLI_OK;
+	if (!kerr_retriable(error))
+		return cli_fail_code(c->cli, error, str_of(kerr_text(error)), "offsets of group %s",
+				     text_of_user_str(c->cli, group));
+	backup_note_problem(c, "group %.*s: %s", (int)group.n, group.at, kerr_name(error));
+	return RETRY;
+}
+
+/* All offsets of one group, in cli->mem. */
+static int fetch_offsets(struct backup_cluster *c, int32_t broker, struct str group,
+			 const struct offset_fetch_response_group **said)
+{
+	struct offset_fetch_response out;
+	struct offset_fetch_request in;
+
+	schema_init(&offset_fetch_request_schema, &in);
+	in.groups = schema_new(&offset_fetch_request_group_schema, &c->cli->mem, in.n_groups = 1);
+	in.groups->group_id = group;
+	in.groups->n_topics = -1;
+	if (!backup_exchange(c, broker,
+			     &(struct kafka_call){ API_OFFSET_FETCH, FETCH_VERSION,
+						   &offset_fetch_request_schema,
+						   &offset_fetch_response_schema, &in, &out }) ||
+	    out.n_groups != 1)
+		return RETRY;
+	*said = out.groups;
+	return judge_error(c, group, out.groups->error_code);
+}
+
+/* ---- backup ---------------------------------------------------------------------------------- */
+
+static ProtobufCBinaryData copy_bytes(struct arena *mem, struct str s)
+{
+	return (ProtobufCBinaryData){ s.n, (uint8_t *)(uintptr_t)arena_str(mem, s).at };
+}
+
+static int read_group(struct backup_cluster *c, int32_t broker, struct str group,
+		      Weir__BackupManifest *m)
+{
+	const struct offset_fetch_response_group *said = NULL;
+	int code = fetch_offsets(c, broker, group, &said);
+	ProtobufCBinaryData name = copy_bytes(&c->mem, group);
+
+	for (int32_t i = 0; !code && i < said->n_topics; i++) {
+		Weir__BackupTopic *t = backup_topic_named(m, cli_z(c->cli, said->topics[i].name));
+
+		for (int32_t k = 0; t && !code && k < said->topics[i].n_partitions; k++) {
+			const struct offset_fetch_response_group_partition *p =
+				&said->topics[i].partitions[k];
+			Weir__BackupCommit *commit;
+
+			if ((code = judge_error(c, group, p->error_code)) ||
+			    p->committed_offset < 0 ||
+			    (size_t)p->partition_index >= t->n_partitions)
+				continue;
+			weir__backup_commit__init(commit = arena_must(&c->mem, sizeof(*commit)));
+			commit->group = name;
+			commit->partition = p->partition_index;
+			commit->offset = p->committed_offset;
+			if ((commit->has_metadata = p->metadata.n > 0))
+				commit->metadata = copy_bytes(&c->mem, p->metadata);
+			BACKUP_PUSH(&c->mem, t->commits, t->n_commits, commit);
+		}
+	}
+	return code;
+}
+
+static int read_broker(struct backup_cluster *c, int32_t broker, Weir__BackupManifest *m)
+{
+	struct list_groups_response out;
+	struct list_groups_request in;
+	int code;
+
+	schema_init(&list_groups_request_schema, &in);
+	if (!backup_exchange(c, broker,
+			     &(struct kafka_call){ API_LIST_GROUPS, LIST_VERSION,
+						   &list_groups_request_schema,
+						   &list_groups_response_schema, &in, &out }))
+		return RETRY;
+	code = judge_error(c, STR("*"), out.error_code);
+	for (int32_t i = 0; !code && i < out.n_groups; i++) {
+		struct arena_mark mark = arena_mark(&c->cli->mem);
+
+		code = read_group(c, broker, out.groups[i].group_id, m);
+		arena_release(&c->cli->mem, mark);
+	}
+	return code;
+}
+
+static int read_all_brokers(struct backup_cluster *c, Weir__BackupManifest *m)
+{
+	const struct image *image = c->view.image;
+	int64_t epochs = backup_epoch_sum(c, "__consumer_offsets");
+	int code = CLI_OK;
+
+	for (size_t i = 0; i < m->n_topics; i++)
+		m->topics[i]->n_commits = 0;
+	for (int32_t i = 0; !code && epochs >= 0 && i < image->n_brokers; i++)
+		if (!image->brokers[i]->is_fenced)
+			code = read_broker(c, image->brokers[i]->id, m);
+	if (code || (code = backup_cluster_reload(c)))
+		return code;
+	if (epochs >= 0 && epochs == backup_epoch_sum(c, "__consumer_offsets"))
+		return CLI_OK;
+	backup_note_problem(c, "a partition of __consumer_offsets has no stable leader");
+	return RETRY;
+}
+
+int backup_offsets_read(struct backup_cluster *c, Weir__BackupManifest *m)
+{
+	int code;
+
+	c->stalled_ms = 0;
+	while ((code = read_all_brokers(c, m)) == RETRY)
+		if ((code = backup_cluster_retry(c, "read committed offsets")))
+			break;
+	return code;
+}
+
+/* ---- restore --------------------------------------------------------------------------------- */
+
+static int compare_commits(const void *a, const void *b)
+{
+	const struct restored_commit *x = a, *y = b;
+	int order = str_cmp(x->group, y->group);
+
+	order = order ? order : str_cmp(x->topic, y->topic);
+	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+static int find_coordinator(struct backup_cluster *c, struct str group, int32_t *broker)
+{
+	const struct image *image = c->view.image;
+	struct find_coordinator_response out;
+	struct find_coordinator_request in;
+	const struct kafka_call call = { API_FIND_COORDINATOR,
+					 FIND_VERSION,
+					 &find_coordinator_request_schema,
+					 &find_coordinator_response_schema,
+					 &in,
+					 &out };
+
+	schema_init(&find_coordinator_request_schema, &in);
+	in.coordinator_keys = &group;
+	in.n_coordinator_keys = 1;
+	for (int32_t i = 0; i < image->n_brokers; i++)
+		if (!image->brokers[i]->is_fenced &&
+		    backup_exchange(c, image->brokers[i]->id, &call) && out.n_coordinators == 1) {
+			*broker = out.coordinators->node_id;
+			return judge_error(c, group, out.coordinators->error_code);
+		}
+	return RETRY;
+}
+
+/* Marks the commits for which the group has an offset of its own, with offset -1. */
+static void drop_existing(const struct offset_fetch_response_group *said, struct restored_commit *v,
+			  size_t n)
+{
+	for (int32_t i = 0; i < said->n_topics; i++)
+		for (int32_t k = 0; k < said->topics[i].n_partitions; k++) {
+			const struct offset_fetch_response_group_partition *p =
+				&said->topics[i].partitions[k];
+			struct restored_commit *found, key = { .group = v->group,
+							       .topic = said->topics[i].name,
+							       .partition = p->partition_index };
+
+			if (p->committed_offset >= 0 &&
+			    (found = bsearch(&key, v, n, sizeof(*v), compare_commits)))
+				found->offset = -1;
+		}
+}
+
+/* Without the leader epochs of the old cluster, which mean nothing here. */
+static void build_commit(struct arena *mem, const struct restored_commit *v, size_t n,
+			 struct offset_commit_request *in)
+{
+	struct offset_commit_request_partition *p =
+		schema_new(&offset_commit_request_partition_schema, mem, (int32_t)n);
+	struct offset_commit_request_topic *t = NULL;
+
+	schema_init(&offset_commit_request_schema, in);
+	in->group_id = v->group;
+	in->member_id = STR("");
+	in->topics = schema_new(&offset_commit_request_topic_schema, mem, (int32_t)n);
+	for (size_t i = 0; i < n; i++) {
+		if (v[i].offset < 0)
+			continue;
+		if (!t || !str_eq(t->name, v[i].topic)) {
+			t = &in->topics[in->n_topics++];
+			t->name = v[i].topic;
+			t->partitions = p;
+		}
+		t->n_partitions++;
+		p->partition_index = v[i].partition;
+		p->committed_offset = v[i].offset;
+		p++->committed_metadata = v[i].metadata;
+	}
+}
+
+static int commit_group(struct backup_cluster *c, struct restored_commit *v, size_t n,
+			bool overwrites)
+{
+	const struct offset_fetch_response_group *said = NULL;
+	struct offset_commit_response out;
+	struct offset_commit_request in;
+	int32_t broker = -1;
+	int code;
+
+	if ((code = find_coordinator(c, v->group, &broker)) ||
+	    (code = fetch_offsets(c, broker, v->group, &said)))
+		return code;
+	if (!overwrites)
+		drop_existing(said, v, n);
+	build_commit(&c->cli->mem, v, n, &in);
+	if (in.n_topics == 0)
+		return CLI_OK;
+	if (!backup_exchange(c, broker,
+			     &(struct kafka_call){ API_OFFSET_COMMIT, COMMIT_VERSION,
+						   &offset_commit_request_schema,
+						   &offset_commit_response_schema, &in, &out }))
+		return RETRY;
+	for (int32_t i = 0; i < out.n_topics; i++)
+		for (int32_t k = 0; !code && k < out.topics[i].n_partitions; k++) {
+			int error = out.topics[i].partitions[k].error_code;
+
+			code = error == KERR_UNKNOWN_MEMBER_ID ||
+					       error == KERR_REBALANCE_IN_PROGRESS
+				       ? IS_ACTIVE
+				       : judge_error(c, v->group, error);
+		}
+	return code;
+}
+
+static int commit_groups(struct backup_cluster *c, struct restored_commit *v, size_t n,
+			 bool overwrites, int *n_active_groups)
+{
+	int code = CLI_OK;
+
+	qsort(v, n, sizeof(*v), compare_commits);
+	for (size_t first = 0, end = 0; !code && first < n; first = end) {
+		struct arena_mark mark = arena_mark(&c->cli->mem);
+
+		while (end < n && str_eq(v[end].group, v[first].group))
+			end++;
+		c->stalled_ms = 0;
+		while ((code = commit_group(c, v + first, end - first, overwrites)) == RETRY)
+			if ((code = backup_cluster_retry(c, "commit offsets")))
+				break;
+		if (code == IS_ACTIVE) {
+			fprintf(stderr,
+				"note: group %s has members, so its offsets were not changed\n",
+				text_of_user_str(c->cli, v[first].group));
+			++*n_active_groups;
+			code = CLI_OK;
+		}
+		arena_release(&c->cli->mem, mark);
+	}
+	return code;
+}
+
+int backup_offsets_restore(struct backup_cluster *c, struct restored_commit *v, size_t n,
+			   int *n_active_groups)
+{
+	return commit_groups(c, v, n, false, n_active_groups);
+}
+
+static struct str str_of_bytes(ProtobufCBinaryData bytes)
+{
+	return bytes.len ? (struct str){ (const char *)bytes.data, bytes.len } : STR("");
+}
+
+struct restored_commit backup_offsets_limit(const Weir__BackupCommit *saved, const char *topic,
+					    int64_t end)
+{
+	return (struct restored_commit){ .group = str_of_bytes(saved->group),
+					 .topic = str_of(topic),
+					 .metadata = str_of_bytes(saved->metadata),
+					 .partition = saved->partition,
+					 .offset = i64_min(saved->offset, end) };
+}
+
+int backup_offsets_lower(struct backup_cluster *c, const char *topic, const int64_t *ends,
+			 int32_t n_partitions, int *n_active_groups)
+{
+	Weir__BackupTopic t = WEIR__BACKUP_TOPIC__INIT, *topics[] = { &t };
+	Weir__BackupManifest m = WEIR__BACKUP_MANIFEST__INIT;
+	struct restored_commit *v;
+	size_t n = 0;
+	int code;
+
+	t.name = (char *)(uintptr_t)topic;
+	t.n_partitions = (size_t)n_partitions;
+	m.topics = topics;
+	m.n_topics = 1;
+	if ((code = backup_offsets_read(c, &m)))
+		return code;
+	v = arena_must(&c->mem, (t.n_commits + 1) * sizeof(*v));
+	for (size_t i = 0; i < t.n_commits; i++) {
+		const Weir__BackupCommit *saved = t.commits[i];
+
+		if (saved->offset <= ends[saved->partition])
+			continue;
+		v[n] = backup_offsets_limit(saved, topic, ends[saved->partition]);
+		fprintf(stderr, "group %s had read %s-%d up to %lld; it goes on at %lld\n",
+			text_of_user_str(c->cli, v[n].group), topic, saved->partition,
+			(long long)saved->offset, (long long)v[n].offset);
+		n++;
+	}
+	return commit_groups(c, v, n, true, n_active_groups);
+}

@@ -1,0 +1,25 @@
+/* backup_offsets.h - the committed offsets of consumer groups, into a backup and out of it.
+ * An int result is an exit code. */
+#pragma once
+#include "controller/cli/backup/backup_cluster.h"
+#include "controller/cli/backup/backup_manifest.h"
+
+/* Replaces the commits of all the manifest's topics.  It fails rather than miss a group. */
+must_check int backup_offsets_read(struct backup_cluster *, Weir__BackupManifest *);
+
+struct restored_commit {
+	struct str group, topic, metadata;
+	int32_t partition;
+	int64_t offset;
+};
+/* A saved commit for `topic`, at most at `end`. */
+struct restored_commit backup_offsets_limit(const Weir__BackupCommit *, const char *topic,
+					    int64_t end);
+/* Commits those that their group lacks; sorts the array.  A group with members is left alone,
+ * named on stderr and counted. */
+must_check int backup_offsets_restore(struct backup_cluster *, struct restored_commit *, size_t n,
+				      int *n_active_groups);
+/* For a topic that came back shorter than it was: offsets beyond a partition's end are set to the
+ * end, or the group would skip the next records.  Groups with members are counted likewise. */
+must_check int backup_offsets_lower(struct backup_cluster *, const char *topic, const int64_t *ends,
+				    int32_t n_partitions, int *n_active_groups);

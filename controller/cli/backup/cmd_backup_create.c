@@ -1,0 +1,309 @@
+/* cmd_backup_create.c - weir backup create: one more generation in a backup directory. */
+#include "common/base/uuid_pb.h"
+#include "common/meta/restoring.h"
+#include "controller/cli/backup/backup_copy.h"
+#include "controller/cli/backup/backup_offsets.h"
+#include "controller/cli/backup/backup_settings.h"
+#include "controller/cli/commands_backup.h"
+#include "controller/cli/compat/compat.h"
+#include "controller/cli/base/out.h"
+#include "controller/cli/base/times.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define KEEP_DEFAULT 7
+#define PASSES_EXACT 3 /* then partitions follow their compaction, each to its own end */
+#define PASSES_MAX 8
+
+struct create_run {
+	struct cli *cli;
+	struct backup_dir dir;
+	struct backup_cluster cluster;
+	struct backup_copy copy;
+	Weir__BackupManifest *previous; /* NULL: this is the first run */
+	Weir__BackupManifest next;
+	struct config_list defaults;
+	int n_left_out; /* topics that are being restored */
+};
+
+static bool is_chosen(const struct cli *cli, struct str topic)
+{
+	for (int i = 1; i < cli->n_args; i++)
+		if (str_eq(topic, str_of(cli->args[i])))
+			return true;
+	return cli->n_args == 1;
+}
+
+/* Throttles name brokers of this cluster, and the restore mark is not a setting. */
+static bool is_portable(struct str config)
+{
+	return !str_eq(config, STR(RESTORE_CONFIG)) &&
+	       !str_eq(config, STR("leader.replication.throttled.replicas")) &&
+	       !str_eq(config, STR("follower.replication.throttled.replicas"));
+}
+
+static Weir__BackupTopic *describe_topic(struct create_run *r, const struct image_topic *from)
+{
+	struct arena *mem = &r->cluster.mem;
+	Weir__BackupTopic *t = arena_must(mem, sizeof(*t));
+	struct uuid *id = arena_must(mem, sizeof(*id));
+	struct config_list own = { 0 };
+
+	weir__backup_topic__init(t);
+	t->name = (char *)(uintptr_t)cli_z(r->cli, from->name);
+	*id = from->id;
+	t->id = uuid_bytes(id);
+	t->replication_factor = image_factor(from);
+	for (int32_t i = 0; i < from->n_configs; i++)
+		if (is_portable(from->configs[i].name))
+			backup_config_set(mem, &own, from->configs[i].name, from->configs[i].value);
+	t->configs = own.v;
+	t->n_configs = own.n;
+	for (size_t i = 0; i < r->defaults.n; i++)
+		if (!backup_config_value(own.v, own.n, r->defaults.v[i]->name))
+			BACKUP_PUSH(mem, t->inherited, t->n_inherited, r->defaults.v[i]);
+	return t;
+}
+
+static void add_topic(struct create_run *r, const struct image_topic *from)
+{
+	Weir__BackupTopic *t = describe_topic(r, from);
+	const Weir__BackupTopic *before = backup_topic_named(r->previous, t->name);
+	const char *policy = backup_config_value(t->configs, t->n_configs, "cleanup.policy");
+	bool is_recreated = before && !uuid_is(&before->id, from->id);
+
+	if (!policy)
+		policy = backup_config_value(t->inherited, t->n_inherited, "cleanup.policy");
+	if (is_recreated || cli_switch(r->cli, "full"))
+		before = NULL;
+	for (int32_t i = 0; i < from->n_partitions; i++) {
+		bool is_known = before && (size_t)i < before->n_partitions;
+		struct copy_task *task =
+			backup_copy_add(&r->copy, t, i, is_known ? before->partitions[i] : NULL,
+					policy && strstr(policy, "compact"));
+
+		if (is_recreated)
+			task->note = "copied again: the topic was recreated";
+		BACKUP_PUSH(&r->cluster.mem, t->partitions, t->n_partitions, task->saved);
+	}
+	BACKUP_PUSH(&r->cluster.mem, r->next.topics, r->next.n_topics, t);
+}
+
+static int check_source(struct create_run *r)
+{
+	const struct view *v = &r->cluster.view;
+	struct cli *cli = r->cli;
+
+	if (cli->is_orphan_told)
+		return cli_fail(cli, CLI_UNREACHABLE,
+				"a backup needs a controller: brokers do not tell ACLs and quotas");
+	if (cli->unseen & WEIR__HIDDEN_PART__HIDDEN_GROUP_CONFIGS)
+		return cli_fail(
+			cli, CLI_DENIED,
+			"a backup needs describe-configs for \"groups/*\"; see: weir acls allow");
+	if (r->previous && strcmp(r->previous->cluster_id, v->controller->cluster_id) != 0)
+		return cli_fail(
+			cli, CLI_UNSAFE,
+			"%s is a backup of cluster %s, and this is cluster %s; name another "
+			"directory",
+			r->dir.path, r->previous->cluster_id, v->controller->cluster_id);
+	if (r->dir.n_earlier > 0 && r->dir.earlier[r->dir.n_earlier - 1] > r->previous->generation)
+		return cli_fail(
+			cli, CLI_UNSAFE,
+			"%s/manifest is older than manifest.%lld; put the newest in its place",
+			r->dir.path, (long long)r->dir.earlier[r->dir.n_earlier - 1]);
+	for (int i = 1; i < cli->n_args; i++)
+		if (compat_is_internal(str_of(cli->args[i])))
+			return cli_fail(
+				cli, CLI_USAGE,
+				"%s is internal; committed offsets are saved with their topics",
+				cli->args[i]);
+	return view_has_topics(cli, v, cli->args + 1, cli->n_args - 1);
+}
+
+static int plan_generation(struct create_run *r)
+{
+	const struct view *v = &r->cluster.view;
+	int code = check_source(r);
+
+	if (!code && v->image->n_topics > 0)
+		code = backup_read_defaults(&r->cluster, cli_z(r->cli, v->image->topics[0]->name),
+					    &r->defaults);
+	if (code || (code = check_source(r))) /* the view may be a new one */
+		return code;
+	r->next.cluster_id = (char *)(uintptr_t)cli_z(r->cli, str_of(v->controller->cluster_id));
+	r->next.generation = r->previous ? r->previous->generation + 1 : 1;
+	r->copy = (struct backup_copy){ .cluster = &r->cluster,
+					.dir = &r->dir,
+					.generation = r->next.generation };
+	backup_settings_save(&r->cluster, &r->next);
+	for (int32_t i = 0; i < v->image->n_topics; i++) {
+		const struct image_topic *t = v->image->topics[i];
+
+		if (compat_is_internal(t->name) || !is_chosen(r->cli, t->name))
+			continue;
+		if (!restore_is_running(image_topic_config(t, STR(RESTORE_CONFIG)))) {
+			add_topic(r, t);
+			continue;
+		}
+		fprintf(stderr, "%s is left out: its restore has not finished\n",
+			cli_z(r->cli, t->name));
+		r->n_left_out++;
+	}
+	return CLI_OK;
+}
+
+/* Offsets are read before the high watermarks, so a group is never ahead of the records. */
+static int copy_records(struct create_run *r)
+{
+	int code = CLI_OK;
+
+	backup_progress_begin(&r->copy.progress, r->cli, "copied");
+	r->copy.needs_pass = true;
+	for (int pass = 0; !code && r->copy.needs_pass && pass < PASSES_MAX; pass++) {
+		r->copy.follows_compaction = pass >= PASSES_EXACT;
+		code = backup_offsets_read(&r->cluster, &r->next);
+		r->next.time_ms = time_now_ms();
+		code = code ? code : backup_copy_pass(&r->copy);
+	}
+	backup_progress_end(&r->copy.progress);
+	if (code || !r->copy.needs_pass)
+		return code;
+	return cli_fail(r->cli, CLI_FAILED,
+			"records are deleted faster than they can be copied; raise the topics' "
+			"retention, or name only the topics to back up");
+}
+
+static const struct out_column columns[] = {
+	{ "TOPIC", "topic", OUT_LEFT },
+	{ "PARTITIONS", "partitions", OUT_RIGHT },
+	{ "SIZE", "bytes", OUT_RIGHT },
+	{ "COPIED", "copied_bytes", OUT_RIGHT },
+	{ "GENERATION", "generation", OUT_RIGHT | OUT_WIDE },
+	{ "ATOMIC", "atomic", OUT_LEFT | OUT_WIDE },
+	{ "NOTE", "note", OUT_LEFT },
+};
+
+/* Completes a topic and adds its row.  False: it was deleted during the run. */
+static bool finish_topic(struct create_run *r, Weir__BackupTopic *t, struct backup_task **tasks,
+			 struct out *o)
+{
+	const char *note = NULL;
+	int64_t copied = 0;
+
+	for (size_t i = 0; i < t->n_partitions; i++) {
+		const struct copy_task *task = CONTAINER_OF(tasks[i], struct copy_task, task);
+
+		if (tasks[i]->is_deleted)
+			return false;
+		if (!task->saved->has_full_copy_bytes)
+			task->saved->full_copy_bytes = backup_partition_bytes(task->saved);
+		task->saved->has_full_copy_bytes = true;
+		copied += task->copied_bytes;
+		note = note ? note : task->note;
+	}
+	for (size_t i = 0; i < t->n_commits; i++)
+		t->commits[i]->offset = i64_min(
+			t->commits[i]->offset, t->partitions[t->commits[i]->partition]->end_offset);
+	t->is_atomic = r->copy.is_atomic;
+	out_z(o, t->name);
+	out_i64(o, (int64_t)t->n_partitions);
+	out_bytes(o, backup_topic_bytes(t));
+	out_bytes(o, copied);
+	out_i64(o, r->next.generation);
+	out_bool(o, t->is_atomic);
+	if (note)
+		out_z(o, note);
+	else
+		out_none(o);
+	return true;
+}
+
+static int compare_topics(const void *a, const void *b)
+{
+	return strcmp((*(Weir__BackupTopic *const *)a)->name,
+		      (*(Weir__BackupTopic *const *)b)->name);
+}
+
+/* Topics that this run did not name stay as the previous generation has them. */
+static void finish_manifest(struct create_run *r, struct out *o)
+{
+	const Weir__BackupManifest planned = r->next;
+	struct backup_task **tasks = r->cluster.tasks;
+	struct arena *mem = &r->cluster.mem;
+
+	r->next.n_topics = 0;
+	for (size_t i = 0; i < planned.n_topics; tasks += planned.topics[i++]->n_partitions)
+		if (finish_topic(r, planned.topics[i], tasks, o))
+			BACKUP_PUSH(mem, r->next.topics, r->next.n_topics, planned.topics[i]);
+		else
+			fprintf(stderr, "note: %s was deleted during the backup\n",
+				planned.topics[i]->name);
+	for (size_t i = 0; r->previous && i < r->previous->n_topics; i++) {
+		Weir__BackupTopic *t = r->previous->topics[i];
+
+		if (!is_chosen(r->cli, str_of(t->name)))
+			BACKUP_PUSH(mem, r->next.topics, r->next.n_topics, t);
+		else if (!backup_topic_named(&planned, t->name))
+			fprintf(stderr,
+				"note: %s is gone; generation %lld is the last that has it\n",
+				t->name, (long long)r->previous->generation);
+	}
+	if (r->next.n_topics > 0)
+		qsort(r->next.topics, r->next.n_topics, sizeof(Weir__BackupTopic *),
+		      compare_topics);
+}
+
+static int write_generation(struct create_run *r)
+{
+	struct out o;
+	int code = copy_records(r);
+
+	if (code)
+		return code;
+	out_begin(&o, r->cli, "BackupTopicList", columns, ARRAY_LEN(columns));
+	finish_manifest(r, &o);
+	if ((code = backup_dir_commit(&r->dir, r->previous, &r->next))) {
+		out_drop(&o);
+		return code;
+	}
+	out_end(&o);
+	if (!r->copy.is_atomic)
+		fputs("note: transactions were committing all the time; one that committed during "
+		      "this run may be restored in only some of its partitions\n",
+		      stderr);
+	if (out_is_for_people(r->cli))
+		printf("generation %lld is complete in %s; %s copied\n",
+		       (long long)r->next.generation, text_of_user(r->cli, r->dir.path),
+		       text_of_bytes(r->cli, r->copy.progress.bytes));
+	return r->n_left_out > 0 ? CLI_PARTLY : CLI_OK;
+}
+
+int cmd_backup_create(struct cli *cli)
+{
+	struct create_run r = { .cli = cli, .next = WEIR__BACKUP_MANIFEST__INIT };
+	int64_t keep;
+	int code;
+
+	if (!cli_number(cli, "keep", KEEP_DEFAULT, &keep))
+		return CLI_USAGE;
+	if (keep < 1)
+		return cli_fail(cli, CLI_USAGE, "--keep 0: at least one generation must stay");
+	if ((code = backup_cluster_open(&r.cluster, cli))) {
+		backup_cluster_close(&r.cluster);
+		return code;
+	}
+	code = backup_dir_open(&r.dir, cli, cli->args[0], true);
+	if (!code && !backup_dir_is_new(&r.dir))
+		code = backup_dir_load(&r.dir, 0, &r.previous);
+	if (!code && !(code = plan_generation(&r))) {
+		/* Before: a lower --keep frees a full disk.  After a failure: its files go. */
+		backup_dir_prune(&r.dir, keep);
+		code = write_generation(&r);
+		backup_dir_prune(&r.dir, keep);
+	}
+	backup_dir_close(&r.dir);
+	backup_cluster_close(&r.cluster);
+	return code;
+}

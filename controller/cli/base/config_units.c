@@ -1,0 +1,87 @@
+/* config_units.c - see config_units.h. */
+#include "controller/cli/base/config_units.h"
+
+#include "common/base/text.h"
+#include "controller/cli/base/out.h"
+#include "controller/cli/base/times.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <strings.h>
+
+#define DIGITS "0123456789"
+
+static bool ends_with(struct str s, const char *suffix)
+{
+	size_t n = strlen(suffix);
+
+	return s.n >= n && memcmp(s.at + s.n - n, suffix, n) == 0;
+}
+
+enum config_unit config_unit_of(struct str key)
+{
+	if (ends_with(key, ".ms"))
+		return CONFIG_DURATION;
+	if (ends_with(key, ".throttled.rate") || ends_with(key, ".bytes.per.second"))
+		return CONFIG_RATE;
+	if (ends_with(key, ".bytes") || ends_with(key, ".bytes.min") ||
+	    ends_with(key, ".buffer.size"))
+		return CONFIG_SIZE;
+	return CONFIG_NO_UNIT;
+}
+
+/* "10G" is refused: tools disagree on whether that is GB or GiB. */
+static bool parse_size(const char *text, int64_t *out)
+{
+	static const struct {
+		const char *name;
+		int64_t bytes;
+	} units[] = { { "B", 1 },
+		      { "kB", 1000 },
+		      { "MB", 1000000 },
+		      { "GB", 1000000000 },
+		      { "TB", INT64_C(1000000000000) },
+		      { "KiB", 1 << 10 },
+		      { "MiB", 1 << 20 },
+		      { "GiB", 1 << 30 },
+		      { "TiB", INT64_C(1) << 40 } };
+	size_t digits = strspn(text, DIGITS);
+
+	for (size_t i = 0; i < ARRAY_LEN(units); i++)
+		if (strcasecmp(text + digits, units[i].name) == 0)
+			return !parse_i64((struct str){ text, digits }, out) &&
+			       !__builtin_mul_overflow(*out, units[i].bytes, out);
+	return false;
+}
+
+bool config_unit_parse(enum config_unit unit, const char *text, int64_t *out)
+{
+	switch (unit) {
+	case CONFIG_DURATION: return time_read_amount(text, out);
+	case CONFIG_SIZE: return parse_size(text, out);
+	case CONFIG_RATE: return parse_size(text, out) || cli_rate(text, out);
+	case CONFIG_NO_UNIT: break;
+	}
+	return false;
+}
+
+const char *config_plain_value(struct cli *cli, struct str key, const char *value)
+{
+	static const char *const known[] = {
+		[CONFIG_DURATION] = "ms, s, min, h, d or w, as in 7d",
+		[CONFIG_SIZE] = "B, kB, MB, GB, TB, KiB, MiB, GiB or TiB, as in 10GB",
+		[CONFIG_RATE] = "B/s, kB/s, MB/s or GB/s, as in 50MB/s",
+	};
+	enum config_unit unit = config_unit_of(key);
+	size_t digits = strspn(value, DIGITS);
+	int64_t n;
+	double number;
+
+	if (unit == CONFIG_NO_UNIT || digits == 0 || !parse_f64(str_trim(str_of(value)), &number))
+		return value;
+	if (config_unit_parse(unit, value, &n))
+		return arena_printf(&cli->mem, "%" PRId64, n).at;
+	fprintf(stderr, "note: %s takes a whole number, which may end in %s\n",
+		text_of_user_str(cli, key), known[unit]);
+	return value;
+}

@@ -1,0 +1,141 @@
+/* times.c - see times.h. */
+#include "controller/cli/base/times.h"
+#include "common/base/text.h"
+
+#include <time.h>
+
+bool time_read_amount(const char *text, int64_t *out_ms)
+{
+	static const struct {
+		const char *name;
+		int64_t ms;
+	} units[] = { { "ms", 1 },      { "s", 1000 },     { "m", 60000 },    { "min", 60000 },
+		      { "h", 3600000 }, { "d", 86400000 }, { "w", 604800000 } };
+	size_t digits = strspn(text, "0123456789");
+	int64_t n;
+
+	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
+		if (strcmp(text + digits, units[i].name) != 0 ||
+		    parse_i64((struct str){ text, digits }, &n))
+			continue;
+		*out_ms = i64_min(n, INT64_MAX / units[i].ms) * units[i].ms;
+		return true;
+	}
+	return false;
+}
+
+bool cli_age(struct cli *cli, const char *name, int64_t fallback_ms, int64_t *out_ms)
+{
+	const char *text = cli_flag(cli, name);
+
+	*out_ms = fallback_ms;
+	if (!text || !*text || time_read_amount(text, out_ms))
+		return true;
+	if (!text[strspn(text, "0123456789")] &&
+	    time_read_amount(arena_printf(&cli->mem, "%ss", text).at, out_ms))
+		return true;
+	cli_fail(cli, CLI_USAGE, "--%s %s: write 30s, 500ms, 2m, 3h, 1d or a number of seconds",
+		 name, text);
+	return false;
+}
+
+static bool read_ago(const char *text, int64_t *out_ms)
+{
+	int64_t ms, now_ms = time_now_ms();
+
+	if (!time_read_amount(text, &ms) || ms > now_ms)
+		return false;
+	*out_ms = now_ms - ms;
+	return true;
+}
+
+/* One part, "30M"; its letter must come after `after` in the order of the units. */
+static const char *span_part(const char *at, const char *units, const int64_t *unit_ms, int *after,
+			     int64_t *sum_ms)
+{
+	size_t digits = strspn(at, "0123456789."), point = strcspn(at, ".");
+	const char *unit = digits && at[digits] ? strchr(units, at[digits]) : NULL;
+	int which = unit ? (int)(unit - units) : -1;
+	double n;
+
+	if (which <= *after || (point < digits && *unit != 'S') ||
+	    parse_f64((struct str){ at, digits }, &n) || n > 1e9)
+		return NULL;
+	*after = which;
+	*sum_ms += (int64_t)(n * (double)unit_ms[which]);
+	return at + digits + 1;
+}
+
+bool time_read_span(const char *text, int64_t *out_ms)
+{
+	static const int64_t days[] = { 7 * 86400000ll, 86400000 },
+			     times[] = { 3600000, 60000, 1000 };
+	int after = -1;
+
+	*out_ms = 0;
+	if (*text++ != 'P' || !*text)
+		return false;
+	while (text && *text && *text != 'T')
+		text = span_part(text, "WD", days, &after, out_ms);
+	if (!text || !*text)
+		return text != NULL;
+	after = -1;
+	for (text++; text && *text;)
+		text = span_part(text, "HMS", times, &after, out_ms);
+	return text != NULL && after >= 0;
+}
+
+/* What may follow a second: ".123", "Z", ".123456Z", nothing. */
+static bool read_fraction(const char *text, int64_t *ms)
+{
+	int64_t unit = 100;
+
+	*ms = 0;
+	if (*text == '.') {
+		if (!text[1] || !strchr("0123456789", text[1]))
+			return false;
+		for (text++; *text >= '0' && *text <= '9'; text++, unit /= 10)
+			*ms += (*text - '0') * unit;
+	}
+	return !*text || strcmp(text, "Z") == 0;
+}
+
+static bool read_any(const char *text, int64_t *out_ms)
+{
+	static const char *const forms[] = { "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M:%S",
+					     "%Y-%m-%dT%H:%M", "%Y-%m-%d" };
+	int64_t ms;
+
+	for (size_t i = 0; i < ARRAY_LEN(forms); i++) {
+		struct tm tm = { 0 };
+		const char *end = strptime(text, forms[i], &tm);
+		int day = tm.tm_mday;
+
+		if (!end || !read_fraction(end, &ms))
+			continue;
+		*out_ms = (int64_t)timegm(&tm) * 1000 + ms;
+		return tm.tm_mday == day; /* timegm makes March of the 31st of February */
+	}
+	if (time_read_span(text, &ms)) {
+		*out_ms = time_now_ms() - ms;
+		return true;
+	}
+	return read_ago(text, out_ms);
+}
+
+/* In Kafka's protocol times below zero are words: -1 is "latest". */
+bool time_read(const char *text, int64_t *out_ms)
+{
+	if (!read_any(text, out_ms))
+		return false;
+	*out_ms = i64_max(*out_ms, 0);
+	return true;
+}
+
+int64_t time_now_ms(void)
+{
+	struct timespec ts;
+
+	ASSERT(clock_gettime(CLOCK_REALTIME, &ts) == 0);
+	return ts.tv_sec * 1000 + ts.tv_nsec / 1000000;
+}

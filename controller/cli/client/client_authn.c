@@ -1,0 +1,145 @@
+#include "controller/cli/client/client_authn.h"
+
+#include "common/crypto/jaas.h"
+#include "common/crypto/sasl.h"
+#include "common/env/address.h"
+#include "common/rpc/node_login.h"
+#include "common/wire/kerr.h"
+#include "controller/cli/client/client_conf.h"
+#include "kafka/apis.h"
+#include "kafka/sasl_authenticate.h"
+#include "kafka/sasl_handshake.h"
+
+#include <sys/random.h>
+
+struct cli_login {
+	enum sasl_mechanism mechanism;
+	struct str user, password;
+	bool is_delegated; /* they are id and HMAC of a delegation token */
+	struct prng prng;
+};
+
+/* ---- the file -------------------------------------------------------------------------------- */
+
+static bool refuse(struct cli *cli, const char *what)
+{
+	cli_fail(cli, CLI_USAGE, "%s: %s", client_conf_path(cli), what);
+	return false;
+}
+
+static bool read_user(struct cli *cli, struct cli_login *l)
+{
+	struct str text = client_conf_get(cli, "sasl.jaas.config");
+	const char *wrong;
+	struct jaas j;
+
+	l->user = client_conf_get(cli, "sasl.username");
+	l->password = client_conf_get(cli, "sasl.password");
+	if (text.n > 0) {
+		if ((wrong = jaas_read(&cli->mem, text, &j)))
+			return refuse(cli,
+				      arena_printf(&cli->mem, "sasl.jaas.config %s", wrong).at);
+		l->user = jaas_get(&j, STR("username"));
+		l->password = jaas_get(&j, STR("password"));
+		l->is_delegated = str_same(jaas_get(&j, STR("tokenauth")), STR("true"));
+	}
+	return (l->user.n > 0 && l->password.n > 0) ||
+	       refuse(cli, "sasl.jaas.config must have a username and a password");
+}
+
+bool client_login_load(struct cli *cli)
+{
+	struct str name = client_conf_get(cli, "sasl.mechanism");
+	struct cli_login *l;
+
+	if (!address_has_login(client_conf_get(cli, "security.protocol")))
+		return true;
+	l = arena_must(&cli->mem, sizeof(*l));
+	if (!sasl_find(name.n ? name : STR("SCRAM-SHA-256"), &l->mechanism) ||
+	    l->mechanism == SASL_BEARER)
+		return refuse(cli, "sasl.mechanism must be SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN");
+	if (getrandom(&l->prng, sizeof(l->prng), 0) != sizeof(l->prng))
+		return refuse(cli, "this machine has no randomness to log in with");
+	cli->login = l;
+	return read_user(cli, l);
+}
+
+void client_login_derive_secret(const struct cli *cli, struct secret *out)
+{
+	if (cli->login)
+		node_login_derive(cli->login->user, cli->login->password, out);
+}
+
+/* ---- a connection ---------------------------------------------------------------------------- */
+
+static enum err deny(struct kafka *k, struct str why)
+{
+	k->refusal =
+		arena_printf(&k->cli->mem, "%s:%d does not let %.*s in: %.*s; see %s", k->to.host,
+			     k->to.port, (int)k->cli->login->user.n, k->cli->login->user.at,
+			     (int)why.n, why.at, client_conf_path(k->cli))
+			.at;
+	return ERR_DENIED;
+}
+
+static enum err choose(struct kafka *k, int64_t deadline_ms)
+{
+	struct sasl_handshake_request in = { .mechanism = sasl_name(k->cli->login->mechanism) };
+	struct sasl_handshake_response out;
+	struct kafka_call call = { API_SASL_HANDSHAKE,
+				   1,
+				   &sasl_handshake_request_schema,
+				   &sasl_handshake_response_schema,
+				   &in,
+				   &out };
+	enum err e = kafka_exchange(k, &call, deadline_ms);
+
+	if (e || !out.error_code)
+		return e;
+	return deny(k, out.error_code == KERR_UNSUPPORTED_SASL_MECHANISM
+			       ? STR("sasl.mechanism is not enabled there")
+			       : STR("this port wants no login: see security.protocol"));
+}
+
+static enum err send_token(struct kafka *k, struct str token, int64_t deadline_ms,
+			   struct str *heard)
+{
+	struct sasl_authenticate_request in = { .auth_bytes = token };
+	struct sasl_authenticate_response out;
+	struct kafka_call call = { API_SASL_AUTHENTICATE,
+				   2,
+				   &sasl_authenticate_request_schema,
+				   &sasl_authenticate_response_schema,
+				   &in,
+				   &out };
+	enum err e = kafka_exchange(k, &call, deadline_ms);
+
+	if (e)
+		return e;
+	*heard = out.auth_bytes;
+	return out.error_code ? deny(k, out.error_message) : ERR_OK;
+}
+
+enum err client_login(struct kafka *k, int64_t deadline_ms)
+{
+	struct cli_login *l = k->cli->login;
+	struct sasl_client c = { .mechanism = l->mechanism,
+				 .user = l->user,
+				 .password = l->password,
+				 .scram.is_delegated = l->is_delegated,
+				 .scram.arena = &k->cli->mem };
+	struct str heard = { 0 }, token;
+	enum err e = choose(k, deadline_ms);
+
+	while (!e) {
+		const char *wrong =
+			sasl_step(&c, sasl_nonce(&k->cli->mem, &l->prng), heard, &token);
+
+		if (wrong)
+			return deny(k, str_of(wrong));
+		if (str_null(token))
+			return ERR_OK;
+		e = send_token(k, token, deadline_ms, &heard);
+	}
+	return e;
+}

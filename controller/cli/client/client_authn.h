@@ -1,0 +1,15 @@
+/* client_authn.h - sasl.* of a client's properties: who we are to brokers that ask.
+ *
+ * Users and passwords stand in sasl.jaas.config, as Kafka's tools have them, or in sasl.username
+ * and sasl.password, as librdkafka's do. */
+#pragma once
+#include "common/env/secret.h"
+#include "controller/cli/client/kafka_client.h"
+
+/* Part of client_conf_load: cli->login, if security.protocol wants it.  False: a sentence was
+ * printed. */
+must_check bool client_login_load(struct cli *);
+/* Derives the secret for a controller listener with SASL; does nothing without a login. */
+void client_login_derive_secret(const struct cli *, struct secret *);
+/* On a new connection, before anything else; ERR_DENIED: k->refusal says why. */
+must_check enum err client_login(struct kafka *, int64_t deadline_ms);

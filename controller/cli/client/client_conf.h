@@ -1,0 +1,18 @@
+/* client_conf.h - how a command logs in and encrypts: a client's properties, as Kafka's tools take
+ * them.
+ *
+ * The file is named by --command-config, else by WEIR_COMMAND_CONFIG.  Options that weir does not
+ * read are ignored, as people have one file for all their tools; client_keys.h warns of typos. */
+#pragma once
+#include "controller/cli/base/cli.h"
+
+/* Before the first connection.  False: there is no such file, and a sentence was printed. */
+must_check bool client_conf_load(struct cli *);
+/* Another file from now on; NULL: none. */
+must_check bool client_conf_use(struct cli *, const char *path);
+/* A controller's own file: we enter its listener as the other controllers do. */
+must_check bool client_conf_use_node(struct cli *, const char *path);
+/* The last value of "security.protocol" and its like, in cli->mem; null: the file has none, or
+ * there is no file. */
+struct str client_conf_get(struct cli *, const char *key);
+const char *client_conf_path(const struct cli *); /* for sentences; NULL: there is no file */

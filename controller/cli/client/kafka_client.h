@@ -1,0 +1,42 @@
+/* kafka_client.h - one blocking Kafka connection: a request, its response, in versions we name.
+ *
+ * Versions are chosen by the caller from what every broker since 4.0 speaks, so there is no
+ * ApiVersions round.  Responses are views into cli->mem.
+ *
+ * kafka_exchange is one question and its answer; several may also be sent first and received then,
+ * in the same order, which costs one round trip in all. */
+#pragma once
+#include "common/wire/schema.h"
+#include "common/meta/image.h"
+#include "controller/cli/base/cli.h"
+#include "controller/cli/client/sock.h"
+
+struct kafka {
+	struct cli *cli;
+	int fd;
+	struct tls *tls; /* NULL: in the clear */
+	struct addr to;
+	int32_t correlation_id, answered_id; /* of the last one sent, and received */
+	const char *refusal; /* why it did not let us in, in cli->mem */
+};
+
+struct kafka_call {
+	int key, version;
+	const struct schema *in_schema, *out_schema;
+	const void *in;
+	void *out;
+};
+
+/* Logged in, if the client's properties say as whom. */
+must_check enum err kafka_open(struct kafka *, struct cli *, struct addr, int64_t deadline_ms);
+must_check enum err kafka_dial(struct kafka *, struct cli *, struct addr, int64_t deadline_ms);
+must_check enum err kafka_send(struct kafka *, const struct kafka_call *, int64_t deadline_ms);
+must_check enum err kafka_receive(struct kafka *, const struct kafka_call *, int64_t deadline_ms);
+must_check enum err kafka_exchange(struct kafka *, const struct kafka_call *, int64_t deadline_ms);
+void kafka_close(struct kafka *);
+/* A sentence about who was dialled, if TLS or the login has failed; else NULL. */
+const char *kafka_refusal(const struct kafka *);
+/* Where a client with our security.protocol reaches this broker, which has an endpoint. */
+struct addr kafka_addr(struct cli *, const struct image_broker *);
+/* Something small that a broker answers on its own: is one there? */
+must_check enum err kafka_knock(struct cli *, struct addr, int64_t deadline_ms);

@@ -1,0 +1,750 @@
+/* link.c - finding the controller and asking it.
+ *
+ * Straight to a controller: frames of common/rpc.
+ * Through a broker: Kafka's framing, api WeirControl, the protobuf as its payload.
+ *
+ * A broker is the usual way: it is what people have an address of, and it passes the question
+ * on. */
+#include "controller/cli/client/link.h"
+#include "common/base/arena_pb.h"
+#include "common/base/text.h"
+#include "common/rpc/frame.h"
+#include "common/rpc/proof.h"
+#include "common/wire/kerr.h"
+#include "controller/cli/client/apache_kafka.h"
+#include "controller/cli/client/broker_snapshot.h"
+#include "controller/cli/client/kafka_client.h"
+#include "controller/cli/client/link_targets.h"
+#include "controller/cli/base/out.h"
+#include "controller/cli/client/saved.h"
+#include "controller/cli/client/secret.h"
+#include "controller/cli/client/visibility.h"
+#include "kafka/apis.h"
+#include "kafka/weir_control.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+/* How long each address may take to answer; what the way adds to a request's own timeout. */
+#define PROBE_MS 2000
+#define ASK_AGAIN_MS 50
+#define AGAIN_MS 300
+#define ALIVE_MS 1000
+#define ANSWER_SPARE_MS 2000 /* beyond the request's own timeout */
+#define PAUSE_SHARE 10       /* of the time waited so far: what the next try waits for */
+#define WHY_BYTES 400
+#define NOT_SERVING "too many clients, or a broker that no controller has accepted (see its log)"
+
+/* What it says of itself lies in its own memory: it outlives the question that it was made for. */
+struct cli_link {
+	struct arena mem;
+	struct kafka conn; /* a controller's connection uses its fd only */
+	struct target target;
+	uint64_t next_id;
+	bool has_heard;         /* it answers, whatever it says */
+	bool is_read;           /* the snapshot has been asked for; its answer is on the way */
+	Weir__Response *probed; /* what it said when it was found; until the first question */
+	bool is_orphan;         /* a broker that reaches no controller: it says what it knows */
+	bool is_kafka;          /* an orphan that is no Weir: apache_kafka.h */
+	const char *why_orphan; /* the sentence for what it cannot do */
+	const char *refusal;    /* of the last controller it reached, in its words; or NULL */
+	Weir__Snapshot *snapshot;
+	Weir__ControllerState *controller;
+};
+
+static int connect_any(struct cli *, const char *what);
+static int search(struct cli *, struct cli_link *, const char *what);
+static void wait_for_active(struct cli *, const Weir__Status *, const char *what, bool *was_told);
+static void drop_link(struct cli *);
+static int64_t patience_ms_of(const struct cli *);
+static int fail_silent(struct cli *, const Weir__Request *, const char *what, enum err);
+static struct target active_of(struct cli *, const Weir__Status *);
+static int call(struct cli *, const Weir__Request *, const char *what, Weir__Response **);
+static int check_status(struct cli *, const Weir__Response *, const char *what);
+static bool is_look(const Weir__Request *);
+static enum err ask_link(struct cli *, const Weir__Request *, int64_t deadline_ms,
+			 Weir__Response **);
+static enum err copy(struct cli *, const Weir__Response *, Weir__Response **out);
+static int ask_orphan(struct cli *, const Weir__Request *, const char *what, Weir__Response **);
+static enum err open_link(struct cli *, struct cli_link *, int64_t deadline_ms);
+static enum err prove(struct cli *, struct cli_link *, int64_t deadline_ms);
+static enum err exchange(struct cli *, struct cli_link *, const Weir__Request *,
+			 int64_t deadline_ms, Weir__Response **);
+static enum err exchange_one(struct cli *, struct cli_link *, const Weir__Request *,
+			     int64_t deadline_ms, Weir__Response **);
+static enum err read_rest(struct cli *, struct cli_link *, int64_t deadline_ms, Weir__Response *);
+static enum err send_request(struct cli *, struct cli_link *, const Weir__Request *,
+			     int64_t deadline_ms);
+static enum err receive(struct cli *, struct cli_link *, int64_t deadline_ms, Weir__Response **);
+static enum err ask_controller(struct cli *, struct cli_link *, struct str packed,
+			       int64_t deadline_ms, struct str *reply);
+static enum err broker_answers(struct cli *, struct cli_link *, int64_t deadline_ms,
+			       struct str *reply);
+static struct kafka_call call_of(struct weir_control_request *, struct weir_control_response *);
+static enum err ask_broker(struct cli *, struct cli_link *, struct str packed, int64_t deadline_ms,
+			   struct str *reply);
+
+/* A try reads all that a broker knows: the longer none helped, the rarer they become. */
+static int64_t pause_ms(int64_t began_ms)
+{
+	return i64_max(ASK_AGAIN_MS, (cli_now_ms() - began_ms) / PAUSE_SHARE);
+}
+
+int link_call(struct cli *cli, const Weir__Request *request, const char *what, Weir__Response **out)
+{
+	int code = call(cli, request, what, out);
+
+	return code ? code : check_status(cli, *out, what);
+}
+
+/* An older controller says the one, an older broker on the way to it the other. */
+int link_try(struct cli *cli, const Weir__Request *request, const char *what, bool *is_known,
+	     Weir__Response **out)
+{
+	int code = call(cli, request, what, out);
+
+	*is_known = code || !(*out)->status ||
+		    ((*out)->status->code != KERR_UNSUPPORTED_VERSION &&
+		     (*out)->status->code != KERR_INVALID_REQUEST);
+	return code || !*is_known ? code : check_status(cli, *out, what);
+}
+
+static int check_status(struct cli *cli, const Weir__Response *response, const char *what)
+{
+	const Weir__Status *status = response->status;
+	int code;
+
+	if (!status) /* files of metadata have none */
+		return CLI_OK;
+	if (status->code == KERR_NONE) {
+		if ((code = sight_heed(cli, status)))
+			drop_link(cli); /* the next answer may be on its way already */
+		return code;
+	}
+	return cli_fail_code(cli, status->code,
+			     str_of(status->message ? status->message : kerr_text(status->code)),
+			     "%s", what);
+}
+
+/* CLI_OK: there is an answer, which may be a refusal. */
+static int call(struct cli *cli, const Weir__Request *request, const char *what,
+		Weir__Response **out)
+{
+	int64_t began_ms = cli_now_ms();
+	int64_t wait_ms = is_look(request) ? 0 : cli_wait_ms(cli);
+	int64_t deadline_ms = began_ms + i64_max(cli->timeout_ms, wait_ms) + ANSWER_SPARE_MS;
+	const Weir__Status *status;
+	enum err e;
+	int code;
+
+	if (cli_flag(cli, "saved"))
+		return saved_call(cli, request, what, out);
+	for (bool was_told = false;; cli_sleep_ms(pause_ms(began_ms))) {
+		if (!cli->link && (code = connect_any(cli, what)))
+			return code;
+		if (cli->link->is_orphan) {
+			if (is_look(request) || cli->link->is_kafka ||
+			    cli_now_ms() >= began_ms + patience_ms_of(cli))
+				return ask_orphan(cli, request, what, out);
+			drop_link(cli); /* a controller may be on its way */
+			continue;
+		}
+		e = ask_link(cli, request, deadline_ms, out);
+		if (e == ERR_CLOSED && is_look(request) &&
+		    cli_now_ms() < began_ms + cli->timeout_ms) {
+			drop_link(cli); /* killed: another one may know as much */
+			continue;
+		}
+		if (e)
+			return fail_silent(cli, request, what, e);
+		status = (*out)->status;
+		if (status->code != KERR_NOT_CONTROLLER ||
+		    cli_now_ms() + ASK_AGAIN_MS >= began_ms + cli->timeout_ms)
+			break;
+		wait_for_active(cli, status, what, &was_told);
+	}
+	return CLI_OK;
+}
+
+/* Whoever says how long means it; others hear soon that no controller is there. */
+static int64_t patience_ms_of(const struct cli *cli)
+{
+	return cli_flag(cli, "timeout") ? cli->timeout_ms : PROBE_MS;
+}
+
+static int fail_silent(struct cli *cli, const Weir__Request *request, const char *what, enum err e)
+{
+	const struct addr *to = &cli->link->target.addr;
+
+	return cli_fail(cli, CLI_UNREACHABLE, "%s: %s:%d gave no answer: %s%s", what, to->host,
+			to->port, err_text(e),
+			is_look(request) ? "" : "; it may have taken effect, or still do so");
+}
+
+/* What the search for it has asked already is not asked again. */
+static enum err ask_link(struct cli *cli, const Weir__Request *request, int64_t deadline_ms,
+			 Weir__Response **out)
+{
+	Weir__Response *probed = cli->link->probed;
+
+	cli->link->probed = NULL;
+	if (probed && request->body_case == WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER)
+		return copy(cli, probed, out);
+	if (cli->link->is_read) { /* view_load asks for nothing else in between */
+		ASSERT(request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT);
+		cli->link->is_read = false;
+		return receive(cli, cli->link, deadline_ms, out);
+	}
+	return exchange(cli, cli->link, request, deadline_ms, out);
+}
+
+/* Another controller is asked the next time, the one that was named if any. */
+static void wait_for_active(struct cli *cli, const Weir__Status *status, const char *what,
+			    bool *was_told)
+{
+	if (!status->has_active_controller && !*was_told) {
+		fprintf(stderr, "%s: waiting (--timeout, now %s): %s\n", what,
+			text_of_duration(cli, cli->timeout_ms),
+			status->message ? status->message : kerr_text(status->code));
+		*was_told = true;
+	}
+	drop_link(cli);
+}
+
+static void drop_link(struct cli *cli)
+{
+	link_close(cli->link);
+	cli->link = NULL;
+}
+
+void link_refresh(struct cli *cli)
+{
+	if (cli->link && cli->link->is_orphan)
+		drop_link(cli);
+}
+
+enum err link_ask(struct cli *cli, struct addr controller, const Weir__Request *request,
+		  int64_t deadline_ms, Weir__Response **out)
+{
+	struct cli_link link = { .target = { controller, true } };
+	enum err e = open_link(cli, &link, deadline_ms);
+
+	if (!e)
+		e = exchange(cli, &link, request, deadline_ms, out);
+	kafka_close(&link.conn);
+	if (!e && (*out)->status->code != KERR_NONE)
+		e = ERR_REFUSED;
+	return e;
+}
+
+const char *link_refusal(const struct cli *cli)
+{
+	return cli->link ? cli->link->refusal : NULL;
+}
+
+void link_close(struct cli_link *link)
+{
+	if (!link)
+		return;
+	kafka_close(&link->conn);
+	arena_fini(&link->mem);
+	mem_free(link);
+}
+
+/* ---- choosing whom to ask ------------------------------------------------------------------ */
+
+/* The snapshot behind the small question: both are on the way before the first answer is read. */
+static enum err ask_both(struct cli *cli, struct cli_link *link, const Weir__Request *probe,
+			 int64_t deadline_ms, Weir__Response **out)
+{
+	Weir__ReadSnapshot read = WEIR__READ_SNAPSHOT__INIT;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	enum err e;
+
+	request.body_case = WEIR__REQUEST__BODY_READ_SNAPSHOT;
+	request.read_snapshot = &read;
+	if ((e = send_request(cli, link, probe, deadline_ms)) ||
+	    (e = send_request(cli, link, &request, deadline_ms)))
+		return e;
+	return receive(cli, link, deadline_ms, out);
+}
+
+/* A controller that knows of no active one says why, and its broker passes it on as it came.
+ * Whatever else is refused says no more than that no controller was reached. */
+static const char *refusal_in(const Weir__Status *s)
+{
+	bool is_denied = s->code == PROOF_REFUSED;
+
+	return is_denied || (s->has_answered_by && !s->has_active_controller) ? s->message : NULL;
+}
+
+/* A node may take the connection and never answer (paused), or not know the api: a small question
+ * first, so that the next one is tried in time. */
+static enum err try_target(struct cli *cli, struct cli_link *link, struct target to,
+			   int64_t patience_ms, struct target *active)
+{
+	Weir__DescribeController describe = WEIR__DESCRIBE_CONTROLLER__INIT;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	int64_t deadline_ms = cli_now_ms() + patience_ms;
+	Weir__Response *response;
+	enum err e;
+
+	request.body_case = WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER;
+	request.describe_controller = &describe;
+	link->target = to;
+	link->probed = NULL;
+	link->is_read = cli->reads_state && !to.is_controller;
+	e = open_link(cli, link, deadline_ms);
+	if (!e)
+		e = link->is_read ? ask_both(cli, link, &request, deadline_ms, &response)
+				  : exchange(cli, link, &request, deadline_ms, &response);
+	link->has_heard = !e;
+	if (!e && response->status->code != KERR_NONE) {
+		e = ERR_REFUSED;
+		link->refusal = refusal_in(response->status);
+	}
+	if (!e) {
+		link->probed = response;
+		*active = active_of(cli, response->status);
+	}
+	if (e) {
+		const char *why = kafka_refusal(&link->conn);
+
+		link->refusal = why ? why : link->refusal;
+		kafka_close(&link->conn);
+	}
+	return e;
+}
+
+/* Port 0: the one that answered, or nobody. */
+static struct target active_of(struct cli *cli, const Weir__Status *s)
+{
+	struct target t = { .is_controller = true };
+
+	if (s->has_active_controller && s->active_controller != s->answered_by && s->active_host)
+		t.addr = (struct addr){ cli_z(cli, str_of(s->active_host)), s->active_port };
+	return t;
+}
+
+/* A standby is left for the active controller, if that can be reached from here. */
+static void go_to_active(struct cli *cli, struct cli_link *link, struct target standby,
+			 struct target active, int64_t patience_ms)
+{
+	struct target next;
+
+	if (!standby.is_controller || active.addr.port == 0)
+		return;
+	kafka_close(&link->conn);
+	if (try_target(cli, link, active, patience_ms, &next) &&
+	    try_target(cli, link, standby, patience_ms, &next))
+		link->target = standby; /* gone meanwhile: the question will say so */
+}
+
+/* No controller answers, but this broker does: it becomes the link, for looking only. */
+static bool adopt_orphan(struct cli *cli, struct cli_link *link, struct target broker,
+			 const char *tried)
+{
+	struct addr at = broker.addr;
+
+	if (brokers_say_snapshot(cli, at, &link->snapshot, &link->controller))
+		return false;
+	link->target = broker;
+	link->is_orphan = true;
+	if (link->refusal) {
+		link->why_orphan =
+			arena_printf(&cli->mem,
+				     "broker %s:%d answers, and the controllers that it reaches do "
+				     "not decide: %s. Start those that are down; of a local "
+				     "cluster: weir local up",
+				     at.host, at.port, link->refusal)
+				.at;
+		return true;
+	}
+	link->why_orphan =
+		arena_printf(&cli->mem,
+			     "broker %s:%d answers, the controller does not: it is down, paused or "
+			     "cut off (tried %s). Start it again; a local one: weir local status, "
+			     "then weir local resume 101 or weir local restart 101",
+			     at.host, at.port, tried)
+			.at;
+	return true;
+}
+
+static int adopt_kafka(struct cli *cli, struct cli_link *link, struct target node)
+{
+	link->is_kafka = true;
+	if (!apache_kafka_supports(cli))
+		return apache_kafka_fail(cli, node.addr);
+	if (!adopt_orphan(cli, link, node, ""))
+		return cli_fail(
+			cli, CLI_UNREACHABLE,
+			"%s:%d is Apache Kafka, not Weir, and did not describe its cluster: "
+			"that needs a broker of Kafka 4.0 or later that responds in time",
+			node.addr.host, node.addr.port);
+	if (!cli->is_orphan_told)
+		fprintf(stderr, "note: %s:%d is Apache Kafka, not Weir; using Kafka's protocol\n",
+			node.addr.host, node.addr.port);
+	return CLI_OK;
+}
+
+static bool is_state(const Weir__Request *request)
+{
+	return request->body_case == WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER ||
+	       request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT;
+}
+
+/* Changes nothing: not worth waiting for a controller that may come. */
+static bool is_look(const Weir__Request *request)
+{
+	return is_state(request) || request->body_case == WEIR__REQUEST__BODY_READ_LOG ||
+	       request->body_case == WEIR__REQUEST__BODY_DESCRIBE_QUORUM;
+}
+
+static int ask_orphan(struct cli *cli, const Weir__Request *request, const char *what,
+		      Weir__Response **out)
+{
+	static Weir__Status fine = WEIR__STATUS__INIT;
+	Weir__Response *r = arena_must(&cli->mem, sizeof(*r));
+	struct cli_link *link = cli->link;
+
+	/* Brokers do not tell users and ACLs: none would be a lie. */
+	if (!is_state(request) || cli->sight == SIGHT_CLUSTER)
+		return link->is_kafka
+			       ? apache_kafka_fail(cli, link->target.addr)
+			       : cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what, link->why_orphan);
+	weir__response__init(r);
+	r->status = &fine;
+	*out = r;
+	if (request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT) {
+		r->body_case = WEIR__RESPONSE__BODY_SNAPSHOT;
+		r->snapshot = link->snapshot;
+		return CLI_OK;
+	}
+	if (!cli->is_orphan_told && !link->is_kafka)
+		fprintf(stderr, "note: no controller %s; this is what broker %s:%d knows\n",
+			link->refusal ? "decides" : "answers", link->target.addr.host,
+			link->target.addr.port);
+	cli->is_orphan_told = true;
+	r->body_case = WEIR__RESPONSE__BODY_CONTROLLER;
+	r->controller = link->controller;
+	return copy(cli, r, out) ? CLI_FAILED : CLI_OK;
+}
+
+static int connect_any(struct cli *cli, const char *what)
+{
+	struct cli_link *link = mem_alloc(sizeof(*link));
+	struct arena command = cli->mem;
+	int code;
+
+	link->conn.fd = -1;
+	arena_init(&cli->mem, command.max_bytes);
+	code = search(cli, link, what);
+	link->mem = cli->mem;
+	cli->mem = command;
+	if (code)
+		link_close(link);
+	else
+		cli->link = link;
+	return code;
+}
+
+static const char *closed_text(const struct cli *cli)
+{
+	return cli->tls ? "closed: no broker, a port without TLS, " NOT_SERVING
+			: "closed: no broker, a port with TLS or a login (--command-config with "
+			  "security.protocol), " NOT_SERVING;
+}
+
+/* The first one that does not answer has cost its time; those after it get less. */
+static int search(struct cli *cli, struct cli_link *link, const char *what)
+{
+	int64_t patience_ms = i64_min(cli->timeout_ms, PROBE_MS);
+	const struct target *alive = NULL, *kafka = NULL;
+	struct target active;
+	struct target to[TARGETS_MAX];
+	char tried[1024];
+	struct text t;
+	int n;
+
+	if (!link_find_targets(cli, to, &n))
+		return CLI_USAGE;
+	text_init(&t, tried, sizeof(tried));
+	for (int i = 0; i < n; i++) {
+		enum err e = try_target(cli, link, to[i], patience_ms, &active);
+
+		/* A controller does not know what a broker is asked, and hangs up. */
+		if (e == ERR_CLOSED && !to[i].is_controller) {
+			struct target same = { to[i].addr, true };
+
+			if (!try_target(cli, link, same, patience_ms, &active)) {
+				to[i] = same;
+				e = ERR_OK;
+			}
+		}
+		if (!e) {
+			go_to_active(cli, link, to[i], active, patience_ms);
+			return CLI_OK;
+		}
+		if (e == ERR_CLOSED && !kafka &&
+		    apache_kafka_detect(cli, to[i].addr, cli_now_ms() + cli->timeout_ms))
+			kafka = &to[i];
+		if (kafka)
+			continue;
+		text_printf(&t, "%s%s:%d (%s)", i ? ", " : "", to[i].addr.host, to[i].addr.port,
+			    link->has_heard   ? "reaches no controller"
+			    : e == ERR_CLOSED ? closed_text(cli)
+					      : err_text(e));
+		if (!alive && !to[i].is_controller &&
+		    (link->has_heard || !kafka_knock(cli, to[i].addr, cli_now_ms() + ALIVE_MS)))
+			alive = &to[i];
+		/* A busy Kafka may not have closed the connection in time. */
+		if (alive == &to[i] && !link->has_heard &&
+		    apache_kafka_detect(cli, alive->addr, cli_now_ms() + PROBE_MS))
+			kafka = alive;
+		if (alive)
+			patience_ms = i64_min(patience_ms, AGAIN_MS);
+	}
+	if (kafka)
+		return adopt_kafka(cli, link, *kafka);
+	if (alive && adopt_orphan(cli, link, *alive, tried))
+		return CLI_OK;
+	if (link->refusal)
+		return cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what, link->refusal);
+	return cli_fail(cli, CLI_UNREACHABLE,
+			"%s: no way to the controller through %s. Say where the cluster is with %s "
+			"host:port, or start one: weir local up",
+			what, tried, cli->tool ? "--bootstrap-server" : "-b");
+}
+
+/* ---- one request and its answer ------------------------------------------------------------ */
+
+static enum err open_link(struct cli *cli, struct cli_link *link, int64_t deadline_ms)
+{
+	enum err e;
+
+	if (!link->target.is_controller)
+		return kafka_open(&link->conn, cli, link->target.addr, deadline_ms);
+	e = kafka_dial(&link->conn, cli, link->target.addr, deadline_ms);
+	return e ? e : prove(cli, link, deadline_ms);
+}
+
+/* Where controllers have a secret they talk to nobody who does not know it. */
+static enum err prove(struct cli *cli, struct cli_link *link, int64_t deadline_ms)
+{
+	Weir__Request request = WEIR__REQUEST__INIT;
+	enum proof_turn turn = PROOF_SAY;
+	Weir__Response *response;
+	struct secret secret;
+	struct proof proof;
+	struct prng prng = { { 0 } };
+	struct text why;
+	Weir__Proof out;
+	enum err e = ERR_OK;
+
+	cli_secret(cli, &secret);
+	if (secret.n == 0)
+		return ERR_OK;
+	if (getrandom(&prng, sizeof(prng), 0) != sizeof(prng))
+		return ERR_IO;
+	proof_init(&proof, &secret, (struct proof_node){ .id = -1 }, true, &prng);
+	proof_begin(&proof, &out);
+	request.body_case = WEIR__REQUEST__BODY_PROVE;
+	request.prove = &out;
+	text_init(&why, arena_must(&cli->mem, WHY_BYTES), WHY_BYTES);
+	while (!e && turn == PROOF_SAY) {
+		e = exchange_one(cli, link, &request, deadline_ms, &response);
+		if (!e)
+			turn = proof_hear(&proof, response, &out, &why);
+	}
+	if (turn == PROOF_FAILED)
+		link->refusal = why.at;
+	return turn == PROOF_FAILED ? ERR_DENIED : e;
+}
+
+static struct str pack(struct cli *cli, const Weir__Request *request)
+{
+	struct str packed;
+	size_t n;
+
+	if (request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT)
+		request->read_snapshot->has_in_pieces = request->read_snapshot->in_pieces = true;
+	n = weir__request__get_packed_size(request);
+	packed = (struct str){ arena_must(&cli->mem, n + 1), n };
+	weir__request__pack(request, (uint8_t *)(uintptr_t)packed.at);
+	return packed;
+}
+
+static enum err unpack(struct cli *cli, struct str reply, Weir__Response **out)
+{
+	ProtobufCAllocator memory = arena_pb(&cli->mem);
+
+	*out = weir__response__unpack(&memory, reply.n, (const uint8_t *)reply.at);
+	return *out ? ERR_OK : ERR_CORRUPT;
+}
+
+/* Out of the link's memory into that of the question: the link may be gone before the answer. */
+static enum err copy(struct cli *cli, const Weir__Response *from, Weir__Response **out)
+{
+	size_t n = weir__response__get_packed_size(from);
+	struct str packed = { arena_must(&cli->mem, n + 1), n };
+
+	weir__response__pack(from, (uint8_t *)(uintptr_t)packed.at);
+	return unpack(cli, packed, out);
+}
+
+static enum err exchange(struct cli *cli, struct cli_link *link, const Weir__Request *request,
+			 int64_t deadline_ms, Weir__Response **out)
+{
+	enum err e = exchange_one(cli, link, request, deadline_ms, out);
+
+	return e ? e : read_rest(cli, link, deadline_ms, *out);
+}
+
+static void join(struct cli *cli, Weir__Snapshot *all, const Weir__Snapshot *piece)
+{
+	size_t n = all->n_records + piece->n_records;
+	Weir__MetadataRecord **v = arena_must(&cli->mem, n * sizeof(*v));
+
+	memcpy(v, all->records, all->n_records * sizeof(*v));
+	memcpy(v + all->n_records, piece->records, piece->n_records * sizeof(*v));
+	all->records = v;
+	all->n_records = n;
+	all->more = piece->more;
+}
+
+/* A large state comes in pieces, and whoever asked sees one.  The controller holds the state
+ * meanwhile; ERR_CLOSED: the one that did so is not there any more, and what looks begins anew. */
+static enum err read_rest(struct cli *cli, struct cli_link *link, int64_t deadline_ms,
+			  Weir__Response *first)
+{
+	Weir__ReadSnapshot read = WEIR__READ_SNAPSHOT__INIT;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	Weir__Snapshot *all = first->snapshot;
+	Weir__Response *piece;
+	enum err e = ERR_OK;
+
+	if (first->body_case != WEIR__RESPONSE__BODY_SNAPSHOT)
+		return ERR_OK;
+	request.body_case = WEIR__REQUEST__BODY_READ_SNAPSHOT;
+	request.read_snapshot = &read;
+	read.has_offset = read.has_from = true;
+	read.offset = all->offset;
+	while (!e && all->more) {
+		read.from = (int64_t)all->n_records;
+		e = exchange_one(cli, link, &request, deadline_ms, &piece);
+		if (!e && piece->body_case == WEIR__RESPONSE__BODY_SNAPSHOT &&
+		    piece->snapshot->n_records > 0)
+			join(cli, all, piece->snapshot);
+		else if (!e)
+			e = ERR_CLOSED;
+	}
+	return e;
+}
+
+static enum err exchange_one(struct cli *cli, struct cli_link *link, const Weir__Request *request,
+			     int64_t deadline_ms, Weir__Response **out)
+{
+	struct str packed = pack(cli, request), reply;
+	enum err e = link->target.is_controller
+			     ? ask_controller(cli, link, packed, deadline_ms, &reply)
+			     : ask_broker(cli, link, packed, deadline_ms, &reply);
+
+	return e ? e : unpack(cli, reply, out);
+}
+
+/* The two halves of an exchange with a broker. */
+static enum err send_request(struct cli *cli, struct cli_link *link, const Weir__Request *request,
+			     int64_t deadline_ms)
+{
+	struct weir_control_request in = { .payload = pack(cli, request) };
+	struct kafka_call call = call_of(&in, NULL);
+
+	return kafka_send(&link->conn, &call, deadline_ms);
+}
+
+static enum err receive(struct cli *cli, struct cli_link *link, int64_t deadline_ms,
+			Weir__Response **out)
+{
+	struct str reply;
+	enum err e = broker_answers(cli, link, deadline_ms, &reply);
+
+	if (!e)
+		e = unpack(cli, reply, out);
+	return e ? e : read_rest(cli, link, deadline_ms, *out);
+}
+
+/* Pushes to us (none today) are passed over until the reply with our id comes. */
+static enum err ask_controller(struct cli *cli, struct cli_link *link, struct str packed,
+			       int64_t deadline_ms, struct str *reply)
+{
+	uint64_t id = ++link->next_id;
+	uint8_t head[4 + RPC_HEAD_BYTES];
+	struct str frame;
+	enum err e;
+
+	store_be32(head, (uint32_t)(RPC_HEAD_BYTES + packed.n));
+	rpc_head_put(head + 4, RPC_CALL, id);
+	if ((e = sock_send(link->conn.fd, link->conn.tls, head, sizeof(head), deadline_ms)) ||
+	    (e = sock_send(link->conn.fd, link->conn.tls, packed.at, packed.n, deadline_ms)))
+		return e;
+	for (;;) {
+		if ((e = sock_recv_frame(link->conn.fd, link->conn.tls, &cli->mem, deadline_ms,
+					 &frame)))
+			return e;
+		if (frame.n < RPC_HEAD_BYTES)
+			return ERR_CORRUPT;
+		if (frame.at[0] == RPC_REPLY && rpc_head_id(frame.at) == id)
+			break;
+	}
+	*reply = (struct str){ frame.at + RPC_HEAD_BYTES, frame.n - RPC_HEAD_BYTES };
+	return ERR_OK;
+}
+
+static struct kafka_call call_of(struct weir_control_request *in, struct weir_control_response *out)
+{
+	return (struct kafka_call){ API_WEIR_CONTROL,
+				    0,
+				    &weir_control_request_schema,
+				    &weir_control_response_schema,
+				    in,
+				    out };
+}
+
+static enum err ask_broker(struct cli *cli, struct cli_link *link, struct str packed,
+			   int64_t deadline_ms, struct str *reply)
+{
+	struct weir_control_request in = { .payload = packed };
+	struct kafka_call call = call_of(&in, NULL);
+	enum err e = kafka_send(&link->conn, &call, deadline_ms);
+
+	return e ? e : broker_answers(cli, link, deadline_ms, reply);
+}
+
+/* A broker that cannot reach the controller says so in the envelope; we pass it on as the answer.
+ */
+static enum err broker_answers(struct cli *cli, struct cli_link *link, int64_t deadline_ms,
+			       struct str *reply)
+{
+	struct weir_control_request in = { 0 };
+	struct weir_control_response out;
+	struct kafka_call call = call_of(&in, &out);
+	enum err e = kafka_receive(&link->conn, &call, deadline_ms);
+	Weir__Response refusal = WEIR__RESPONSE__INIT;
+	Weir__Status status = WEIR__STATUS__INIT;
+	uint8_t *at;
+
+	if (e || out.error_code == KERR_NONE) {
+		*reply = e ? (struct str){ 0 } : out.payload;
+		return e;
+	}
+	status.code = out.error_code;
+	status.message = (char *)(uintptr_t)cli_z(cli, str_null(out.error_message)
+							       ? str_of(kerr_text(out.error_code))
+							       : out.error_message);
+	refusal.status = &status;
+	at = arena_must(&cli->mem, weir__response__get_packed_size(&refusal));
+	*reply = (struct str){ (char *)at, weir__response__pack(&refusal, at) };
+	return ERR_OK;
+}

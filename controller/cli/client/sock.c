@@ -1,0 +1,243 @@
+/* sock.c - poll before every blocking step, against one deadline for the whole exchange. */
+#include "controller/cli/client/sock.h"
+#include "common/base/endian.h"
+#include "common/base/text.h"
+#include "common/net/tls_fd.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define FRAME_BYTES_MAX (1 << 30)
+#define ADDRS_MAX 8    /* of one name */
+#define STAGGER_MS 250 /* RFC 8305, section 8 */
+
+bool addr_parse(struct cli *cli, struct str text, int32_t port, struct addr *out)
+{
+	struct str host = str_trim(text);
+	/* An address of IPv6 has colons of its own: the port's stands behind the bracket. */
+	const char *colon = memrchr(host.at, ':', host.n), *bracket = memrchr(host.at, ']', host.n);
+
+	out->port = port;
+	if (colon && colon > bracket) {
+		struct str number = { colon + 1, (size_t)(host.at + host.n - colon - 1) };
+
+		if (parse_i32(number, &out->port) || out->port <= 0 || out->port > 65535)
+			return false;
+		host.n = (size_t)(colon - host.at);
+	}
+	if (host.n >= 2 && host.at[0] == '[' && host.at[host.n - 1] == ']')
+		host = (struct str){ host.at + 1, host.n - 2 };
+	out->host = cli_z(cli, host);
+	return host.n > 0 && out->port > 0;
+}
+
+/* ERR_OK: the fd is ready for `events`. */
+static enum err wait_for(int fd, short events, int64_t deadline_ms)
+{
+	struct pollfd p = { .fd = fd, .events = events };
+
+	for (;;) {
+		int64_t left = i64_max(0, deadline_ms - cli_now_ms());
+		int n = poll(&p, 1, (int)i64_min(left, INT32_MAX));
+
+		if (n > 0)
+			return ERR_OK;
+		if (n == 0)
+			return ERR_TIMEOUT;
+		if (errno != EINTR)
+			return err_of_errno(errno);
+	}
+}
+
+/* Addresses under way at the same time; who has failed has the fd -1, which poll passes over. */
+struct tries {
+	struct pollfd v[ADDRS_MAX];
+	nfds_t n;
+	int n_open;
+	enum err last;
+};
+
+static enum err connect_err(int code)
+{
+	return code == ECONNREFUSED ? ERR_REFUSED : err_of_errno(code);
+}
+
+/* Without waiting, so that a host that swallows packets costs our deadline and not the kernel's two
+ * minutes. */
+static void begin(struct tries *t, const struct addrinfo *ai)
+{
+	int fd = socket(ai->ai_family, ai->ai_socktype | SOCK_NONBLOCK | SOCK_CLOEXEC,
+			ai->ai_protocol);
+
+	if (fd < 0 || (connect(fd, ai->ai_addr, ai->ai_addrlen) < 0 && errno != EINPROGRESS)) {
+		t->last = connect_err(errno);
+		if (fd >= 0)
+			close(fd);
+		return;
+	}
+	t->v[t->n++] = (struct pollfd){ .fd = fd, .events = POLLOUT };
+	t->n_open++;
+}
+
+/* The first that is connected, taken out; -1: somebody failed, or nothing happened until then.
+ * Writable also means failed; only SO_ERROR tells (connect(2), EINPROGRESS). */
+static int look(struct tries *t, int64_t until_ms)
+{
+	int64_t left = i64_max(0, until_ms - cli_now_ms());
+
+	if (poll(t->v, t->n, (int)i64_min(left, INT32_MAX)) <= 0)
+		return -1;
+	for (nfds_t i = 0; i < t->n; i++) {
+		int fd = t->v[i].fd, failed = 0;
+		socklen_t n = sizeof(failed);
+
+		if (fd < 0 || !t->v[i].revents)
+			continue;
+		t->v[i].fd = -1;
+		t->n_open--;
+		(void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &failed, &n);
+		if (!failed)
+			return fd;
+		t->last = connect_err(failed);
+		close(fd);
+	}
+	return -1;
+}
+
+/* An address that says nothing holds up the next one for a moment only (RFC 8305); one that refuses
+ * does not at all.  localhost is ::1 and 127.0.0.1, and a broker mostly listens on one of them. */
+static int race(struct tries *t, const struct addrinfo *next, int64_t deadline_ms)
+{
+	int fd = -1;
+
+	while (fd < 0 && (next || t->n_open > 0)) {
+		int64_t now_ms = cli_now_ms();
+
+		if (now_ms >= deadline_ms) {
+			t->last = ERR_TIMEOUT;
+			break;
+		}
+		if (next) {
+			begin(t, next);
+			next = t->n < ADDRS_MAX ? next->ai_next : NULL;
+		}
+		if (t->n_open > 0)
+			fd = look(t,
+				  next ? i64_min(now_ms + STAGGER_MS, deadline_ms) : deadline_ms);
+	}
+	for (nfds_t i = 0; i < t->n; i++)
+		if (t->v[i].fd >= 0)
+			close(t->v[i].fd);
+	return fd;
+}
+
+enum err sock_dial(struct addr to, int64_t deadline_ms, int *fd)
+{
+	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *all = NULL;
+	struct tries t = { .last = ERR_NOT_FOUND };
+	char port[16];
+	int one = 1;
+
+	snprintf(port, sizeof(port), "%d", to.port);
+	if (getaddrinfo(to.host, port, &hints, &all) != 0)
+		return ERR_NOT_FOUND;
+	*fd = race(&t, all, deadline_ms);
+	freeaddrinfo(all);
+	if (*fd < 0)
+		return t.last;
+	setsockopt(*fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+	return ERR_OK;
+}
+
+bool sock_is_free(int32_t loopback_port)
+{
+	struct sockaddr_in at = { .sin_family = AF_INET,
+				  .sin_port = htons((uint16_t)loopback_port),
+				  .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1;
+	bool is_free;
+
+	if (fd < 0)
+		return true; /* whoever listens will say what is wrong */
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)); /* as the daemons do */
+	is_free = bind(fd, (struct sockaddr *)&at, sizeof(at)) == 0 || errno != EADDRINUSE;
+	close(fd);
+	return is_free;
+}
+
+enum err sock_send(int fd, struct tls *tls, const void *bytes, size_t n, int64_t deadline_ms)
+{
+	const char *at = bytes;
+	short events = POLLOUT;
+
+	while (n > 0) {
+		ssize_t sent =
+			tls ? tls_fd_send(tls, at, n, &events) : send(fd, at, n, MSG_NOSIGNAL);
+		enum err e;
+
+		if (sent >= 0) {
+			at += sent;
+			n -= (size_t)sent;
+			continue;
+		}
+		if (errno == EPIPE || errno == ECONNRESET)
+			return ERR_CLOSED;
+		if (errno != EAGAIN && errno != EINTR)
+			return err_of_errno(errno);
+		if ((e = wait_for(fd, events, deadline_ms)))
+			return e;
+	}
+	return ERR_OK;
+}
+
+static enum err recv_all(int fd, struct tls *tls, void *to, size_t n, int64_t deadline_ms)
+{
+	short events = POLLIN;
+	char *at = to;
+
+	while (n > 0) {
+		ssize_t got = tls ? tls_fd_recv(tls, at, n, &events) : recv(fd, at, n, 0);
+		enum err e;
+
+		if (got > 0) {
+			at += got;
+			n -= (size_t)got;
+			continue;
+		}
+		if (got == 0 || errno == ECONNRESET)
+			return ERR_CLOSED;
+		if (errno != EAGAIN && errno != EINTR)
+			return err_of_errno(errno);
+		if ((e = wait_for(fd, events, deadline_ms)))
+			return e;
+	}
+	return ERR_OK;
+}
+
+enum err sock_recv_frame(int fd, struct tls *tls, struct arena *mem, int64_t deadline_ms,
+			 struct str *frame)
+{
+	uint8_t head[4];
+	enum err e = recv_all(fd, tls, head, sizeof(head), deadline_ms);
+	uint32_t n;
+	char *at;
+
+	if (e)
+		return e;
+	n = load_be32(head);
+	if (n > FRAME_BYTES_MAX)
+		return ERR_LIMIT;
+	/* arena_alloc, not arena_must: the size is the peer's word, and it may not even be a
+	 * broker. */
+	at = arena_alloc(mem, n + 1);
+	if (!at)
+		return ERR_LIMIT;
+	*frame = (struct str){ at, n };
+	return recv_all(fd, tls, at, n, deadline_ms);
+}

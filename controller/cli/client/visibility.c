@@ -1,0 +1,89 @@
+/* visibility.c - see visibility.h. */
+#include "controller/cli/client/visibility.h"
+#include "common/meta/census.h"
+
+#include <stdio.h>
+
+static const char *explain(struct cli *cli, const char *who)
+{
+	const char *quote = strchr(who, ' ') ? "\"" : "";
+	const char *allow =
+		arena_printf(&cli->mem, "weir acls allow %s%s%s describe", quote, who, quote).at;
+
+	if (cli->sight == SIGHT_CLUSTER)
+		return arena_printf(&cli->mem,
+				    "%s needs more than %s may see; an administrator can allow it: "
+				    "%s cluster",
+				    cli->cmd->path, who, allow)
+			.at;
+	return arena_printf(&cli->mem,
+			    "%s needs more than %s may see; an administrator can allow it: "
+			    "%s,describe-configs cluster && %s,describe-configs \"topics/*\"",
+			    cli->cmd->path, who, allow, allow)
+		.at;
+}
+
+int sight_heed(struct cli *cli, const Weir__Status *status)
+{
+	const Weir__Hidden *hidden = status->hidden;
+	bool is_json = cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL;
+
+	cli->unseen |= hidden ? hidden->parts : 0;
+	if (!hidden || !cli->cmd) /* Kafka's tools say nothing of it */
+		return CLI_OK;
+	if (hidden->parts & cli->sight) {
+		if (!cli->only_part) {
+			cli->only_part = explain(cli, hidden->principal);
+			cli->late_code = cli_fail(cli, CLI_DENIED, "%s", cli->only_part);
+		}
+		return is_json && !(cli->sight & SIGHT_PLANS) ? CLI_OK : cli->late_code;
+	}
+	sight_note_partial(cli, hidden->principal);
+	return CLI_OK;
+}
+
+void sight_note_partial(struct cli *cli, const char *principal)
+{
+	if (!cli->cmd || cli->is_part_told ||
+	    !(cli->sight & SIGHT_LISTS || (cli->cmd->can_watch && !cli->sight)))
+		return;
+	fprintf(stderr, "note: only what %s may see is shown\n", text_of_user(cli, principal));
+	cli->is_part_told = true;
+}
+
+int32_t sight_min_isr(const struct cli *cli, const struct image *im, const struct image_topic *t)
+{
+	struct str name = STR("min.insync.replicas");
+
+	if (cli->unseen & WEIR__HIDDEN_PART__HIDDEN_CONFIGS &&
+	    str_null(image_topic_config(t, name)) && str_null(image_topic_default(t, name)))
+		return 0;
+	return census_min_isr(im, t);
+}
+
+const char *sight_min_isr_text(struct cli *cli, const struct image *im, const struct image_topic *t)
+{
+	int32_t min = sight_min_isr(cli, im, t);
+
+	return min ? arena_printf(&cli->mem, "%d", min).at : "-";
+}
+
+void sight_min_isr_cell(struct out *o, const struct image *im, const struct image_topic *t)
+{
+	int32_t min = sight_min_isr(o->cli, im, t);
+
+	if (min)
+		out_i64(o, min);
+	else
+		out_none(o);
+}
+
+int sight_need_min_isr(struct cli *cli, const struct image *im, const struct image_topic *t)
+{
+	if (sight_min_isr(cli, im, t))
+		return CLI_OK;
+	return cli_fail(cli, CLI_DENIED,
+			"min.insync.replicas of topic %.*s may stand in configs that you may not "
+			"see: it needs describe-configs for cluster and for \"topics/*\"",
+			(int)t->name.n, t->name.at);
+}

@@ -1,0 +1,32 @@
+/* visibility.h - what who asks may not see, where ACLs count.
+ *
+ * A broker takes it out of its answers and says so in their status.  A command that judges the
+ * whole, or plans by it, is refused then: a part that is well is no cluster that is well.  One that
+ * lists says on stderr that there may be more. */
+#pragma once
+#include "cluster/rpc.pb-c.h"
+#include "common/meta/image.h"
+#include "controller/cli/base/out.h"
+
+/* A command's .sight: parts that it needs, and what becomes of it without them. */
+enum {
+	SIGHT_CLUSTER = WEIR__HIDDEN_PART__HIDDEN_CLUSTER,
+	SIGHT_ALL = SIGHT_CLUSTER | WEIR__HIDDEN_PART__HIDDEN_TOPICS |
+		    WEIR__HIDDEN_PART__HIDDEN_CONFIGS,
+	SIGHT_PLANS = 1 << 16, /* it changes something by what it sees: refused in any format */
+	SIGHT_LISTS = 1 << 17, /* as everything does that can be watched */
+};
+
+/* An answer has come: CLI_OK, or the exit code after a sentence.  Who reads JSON gets it as ever,
+ * and the exit code in the end; cli->only_part keeps the judges from a verdict on the whole. */
+must_check int sight_heed(struct cli *, const Weir__Status *);
+/* If the command prints a list: says once, on stderr, that ACLs may have shortened it. */
+void sight_note_partial(struct cli *, const char *principal);
+
+/* A topic's min.insync.replicas; 0: it may stand in configs that were left out. */
+int32_t sight_min_isr(const struct cli *, const struct image *, const struct image_topic *);
+/* The same for people, and as a cell: "-" and null for 0. */
+const char *sight_min_isr_text(struct cli *, const struct image *, const struct image_topic *);
+void sight_min_isr_cell(struct out *, const struct image *, const struct image_topic *);
+/* For who judges by it: CLI_OK, or the exit code after a sentence. */
+must_check int sight_need_min_isr(struct cli *, const struct image *, const struct image_topic *);

@@ -1,0 +1,88 @@
+/* cmd_check.c - weir cluster check: one line per thing that can be wrong, for people; one line in
+ * all with --nagios, for monitors that take exit codes 0, 1, 2, 3 and performance data.
+ *
+ * The judgement is health.h's.  What cannot harm yet, a disk that fills, counts here, too: whoever
+ * asks this wants to know early. */
+#include "controller/cli/commands.h"
+#include "controller/cli/model/health.h"
+#include "controller/cli/base/out.h"
+
+#include <stdio.h>
+
+static enum grade worst_of(const struct health *h)
+{
+	enum grade worst = GRADE_OK;
+
+	for (int i = 0; i < h->n; i++)
+		worst = h->v[i].grade > worst ? h->v[i].grade : worst;
+	return worst;
+}
+
+/* A bar ends the text, and a new line begins another part of it. */
+static void print_line(struct cli *cli, const char *text)
+{
+	for (text = text_of_user(cli, text); *text; text++)
+		putchar(*text == '|' ? '/' : *text);
+}
+
+static int tell_nagios(struct cli *cli, const struct health *h)
+{
+	static const char *const words[] = { "OK", "WARNING", "CRITICAL", "UNKNOWN" };
+	enum grade worst = worst_of(h);
+	bool told = false;
+
+	printf("WEIR %s - ", words[worst]);
+	for (int i = 0; i < h->n; i++) {
+		if (worst != GRADE_OK ? h->v[i].grade == GRADE_OK : i > 1)
+			continue;
+		printf("%s%s: ", told ? "; " : "", h->v[i].check);
+		print_line(cli, h->v[i].detail);
+		told = true;
+	}
+	printf(" | brokers_up=%d;%d:;1: offline=%d;;0 under_min_isr=%d;;0 at_min_isr=%d;0 "
+	       "under_replicated=%d;0 partitions=%d\n",
+	       h->active, h->brokers, h->parts.offline, h->parts.under_min, h->parts.at_min,
+	       h->parts.under_replicated, h->parts.partitions);
+	return (int)worst;
+}
+
+static int tell(struct cli *cli, const struct health *h)
+{
+	static const enum out_color colors[] = { OUT_GREEN, OUT_YELLOW, OUT_RED, OUT_RED };
+	static const struct out_column columns[] = {
+		{ "CHECK", "check", OUT_LEFT },
+		{ "RESULT", "result", OUT_LEFT },
+		{ "DETAIL", "detail", OUT_LEFT },
+	};
+	struct out o;
+
+	out_begin(&o, cli, "CheckList", columns, ARRAY_LEN(columns));
+	for (int i = 0; i < h->n; i++) {
+		out_z(&o, h->v[i].check);
+		o.color = colors[h->v[i].grade];
+		out_z(&o, grade_text(h->v[i].grade));
+		out_z(&o, h->v[i].detail);
+	}
+	out_end(&o);
+	return worst_of(h) == GRADE_OK ? CLI_OK : CLI_FAILED;
+}
+
+int cmd_cluster_check(struct cli *cli)
+{
+	bool nagios = cli_switch(cli, "nagios");
+	struct health h;
+	struct view v;
+	int code = view_load(cli, &v);
+
+	if (code) {
+		if (nagios)
+			printf("WEIR UNKNOWN - %s\n",
+			       code == CLI_DENIED ? "rights to see the cluster are missing"
+						  : "no way to the cluster");
+		return nagios ? (int)GRADE_UNKNOWN : code;
+	}
+	health_judge(cli, &v, &h);
+	code = nagios ? tell_nagios(cli, &h) : tell(cli, &h);
+	view_fini(&v);
+	return code;
+}

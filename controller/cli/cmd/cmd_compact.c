@@ -1,0 +1,397 @@
+/* cmd_compact.c - weir topics compaction: which partitions are dirty, and when it is their turn;
+ * weir topics compact: now, with its progress.
+ *
+ * Every broker compacts its own replicas, so every broker is asked for them. */
+#include "common/base/text.h"
+#include "common/meta/topic_conf.h"
+#include "common/wire/kerr.h"
+#include "controller/cli/client/broker_request.h"
+#include "controller/cli/commands.h"
+#include "controller/cli/compat/compat.h"
+#include "controller/cli/model/configs.h"
+#include "controller/cli/base/out.h"
+#include "kafka/apis.h"
+#include "kafka/weir_compaction.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define ASK_MS 10000
+#define LOOK_EVERY_MS 100
+
+enum { AT_REST, WAITING, AT_WORK }; /* weir_compaction.msg */
+
+struct replica {
+	const struct image_topic *topic;
+	int32_t broker;
+	struct weir_compaction_response_partition is;
+	int64_t share; /* of dirty bytes, in 10000 */
+};
+struct replicas {
+	struct replica *v;
+	int32_t n;
+	int32_t *silent, n_silent; /* brokers that did not answer */
+};
+
+/* The partitions of the chosen topics that have a replica there. */
+static int32_t list_for(struct cli *cli, const struct view *v, int32_t broker,
+			struct weir_compaction_request *in)
+{
+	struct view_walk w;
+	int32_t n = 0;
+
+	in->topics = arena_must(&cli->mem, ((size_t)v->image->n_topics + 1) * sizeof(*in->topics));
+	in->n_topics = 0;
+	view_walk_init(&w, v, cli->args, cli->n_args);
+	while (view_walk_topic(&w)) {
+		struct weir_compaction_request_topic *t = &in->topics[in->n_topics];
+
+		if (!view_topic_conf(v, w.topic).is_compacted)
+			continue;
+		schema_init(&weir_compaction_request_topic_schema, t);
+		t->name = w.topic->name;
+		t->partitions = arena_must(&cli->mem,
+					   (size_t)w.topic->n_partitions * sizeof(*t->partitions));
+		for (int32_t p = 0; p < w.topic->n_partitions; p++)
+			if (image_ids_has(&w.topic->partitions[p].replicas, broker))
+				t->partitions[t->n_partitions++] = p;
+		n += t->n_partitions;
+		in->n_topics += t->n_partitions > 0;
+	}
+	return n;
+}
+
+static void take(struct replicas *to, const struct view *v, int32_t broker,
+		 const struct weir_compaction_response *from)
+{
+	for (int32_t i = 0; i < from->n_topics; i++)
+		for (int32_t j = 0; j < from->topics[i].n_partitions; j++) {
+			const struct weir_compaction_response_partition *p =
+				&from->topics[i].partitions[j];
+			int64_t all = p->clean_bytes + p->dirty_bytes;
+
+			to->v[to->n++] = (struct replica){
+				.topic = image_topic_named(v->image, from->topics[i].name),
+				.broker = broker,
+				.is = *p,
+				.share = all > 0 ? p->dirty_bytes * 10000 / all : 0,
+			};
+		}
+}
+
+static bool is_internal(const struct replica *r)
+{
+	return compat_is_internal(r->topic->name);
+}
+
+static int dirtiest_first(const void *a, const void *b)
+{
+	const struct replica *x = a, *y = b;
+	int order;
+
+	if (x->share != y->share)
+		return x->share > y->share ? -1 : 1;
+	if (is_internal(x) != is_internal(y)) /* a hundred clean ones would hide the user's */
+		return is_internal(x) ? 1 : -1;
+	if ((order = str_cmp(x->topic->name, y->topic->name)) != 0)
+		return order;
+	if (x->is.partition_index != y->is.partition_index)
+		return x->is.partition_index < y->is.partition_index ? -1 : 1;
+	return x->broker < y->broker ? -1 : x->broker > y->broker;
+}
+
+static void ask_all(struct cli *cli, const struct view *v, bool begin, struct replicas *out)
+{
+	const struct image *im = v->image;
+
+	*out = (struct replicas){ .silent = arena_must(&cli->mem, ((size_t)im->n_brokers + 1) *
+									  sizeof(*out->silent)) };
+	for (int32_t i = 0; i < im->n_brokers; i++) {
+		const struct image_broker *b = im->brokers[i];
+		struct weir_compaction_request in;
+		struct weir_compaction_response answer;
+		struct replica *more;
+		int32_t n;
+
+		schema_init(&weir_compaction_request_schema, &in);
+		in.begin = begin;
+		if ((n = list_for(cli, v, b->id, &in)) == 0)
+			continue;
+		if (ask_broker(cli, b,
+			       &(struct kafka_call){
+				       API_WEIR_COMPACTION, 0, &weir_compaction_request_schema,
+				       &weir_compaction_response_schema, &in, &answer },
+			       ASK_MS)) {
+			out->silent[out->n_silent++] = b->id;
+			continue;
+		}
+		more = arena_must(&cli->mem, (size_t)(out->n + n) * sizeof(*more));
+		if (out->n > 0)
+			memcpy(more, out->v, (size_t)out->n * sizeof(*more));
+		out->v = more;
+		take(out, v, b->id, &answer);
+	}
+	if (out->n > 0)
+		qsort(out->v, (size_t)out->n, sizeof(*out->v), dirtiest_first);
+}
+
+static const char *name_of(struct cli *cli, const struct replica *r)
+{
+	return arena_printf(&cli->mem, "%.*s-%d", (int)r->topic->name.n, r->topic->name.at,
+			    r->is.partition_index)
+		.at;
+}
+
+static const char *state_of(struct cli *cli, const struct replica *r)
+{
+	if (r->is.error_code)
+		return kerr_name(r->is.error_code);
+	if (r->is.state == AT_WORK)
+		return arena_printf(&cli->mem, "at work, %" PRId64 " %%",
+				    r->is.all_bytes > 0 ? r->is.done_bytes * 100 / r->is.all_bytes
+							: 0)
+			.at;
+	if (!str_null(r->is.problem))
+		return "put off";
+	return r->is.state == WAITING ? "next" : "at rest";
+}
+
+static int say_silent(const struct replicas *all)
+{
+	if (all->n_silent == 0)
+		return CLI_OK;
+	for (int32_t i = 0; i < all->n_silent; i++)
+		fprintf(stderr, "broker %d did not answer: its replicas are left out\n",
+			all->silent[i]);
+	return all->n > 0 ? CLI_PARTLY : CLI_UNREACHABLE;
+}
+
+static int refuse_others(struct cli *cli, const struct view *v)
+{
+	struct view_walk w;
+
+	view_walk_init(&w, v, cli->args, cli->n_args);
+	while (view_walk_topic(&w))
+		if (!view_topic_conf(v, w.topic).is_compacted)
+			return cli_fail(
+				cli, CLI_USAGE,
+				"%.*s is not compacted: its cleanup.policy is %s; weir "
+				"configs set topics/%.*s cleanup.policy=compact changes that: only "
+				"the last record of a key stays, and none without a key",
+				(int)w.topic->name.n, w.topic->name.at,
+				view_topic_conf(v, w.topic).is_deleted
+					? "delete"
+					: "empty, or misspelt in a broker's file",
+				(int)w.topic->name.n, w.topic->name.at);
+	return CLI_OK;
+}
+
+/* ---- weir topics compaction ------------------------------------------------------------------ */
+
+static void state_row(struct out *o, const struct replica *r)
+{
+	const struct weir_compaction_response_partition *p = &r->is;
+	struct cli *cli = o->cli;
+
+	out_z(o, name_of(cli, r));
+	out_i64(o, r->broker);
+	out_cell(o, arena_printf(&cli->mem, "%" PRId64 " %%", r->share / 100).at,
+		 arena_printf(&cli->mem, "%.4f", (double)r->share / 10000).at);
+	out_bytes(o, p->dirty_bytes);
+	out_bytes(o, p->clean_bytes);
+	o->color = str_null(p->problem) ? OUT_PLAIN : OUT_RED;
+	out_z(o, state_of(cli, r));
+	if (p->next_in_ms >= 0)
+		out_duration(o, p->next_in_ms);
+	else
+		out_none(o);
+	if (p->ended_ms > 0)
+		out_z(o, text_of_time(cli, p->ended_ms));
+	else
+		out_none(o);
+	if (str_null(p->problem))
+		out_none(o);
+	else
+		out_str(o, p->problem);
+}
+
+int cmd_topics_compaction(struct cli *cli)
+{
+	static const struct out_column columns[] = {
+		{ "PARTITION", "partition", OUT_LEFT }, { "BROKER", "broker", OUT_RIGHT },
+		{ "DIRTY", "dirty_ratio", OUT_RIGHT },  { "BYTES", "dirty_bytes", OUT_RIGHT },
+		{ "CLEAN", "clean_bytes", OUT_RIGHT },  { "STATE", "state", OUT_LEFT },
+		{ "IN", "next_in_ms", OUT_RIGHT },      { "LAST", "last", OUT_LEFT },
+		{ "PROBLEM", "problem", OUT_LEFT },
+	};
+	struct replicas all;
+	struct view v;
+	struct out o;
+	int code = view_load(cli, &v);
+
+	if (code)
+		return code;
+	configs_learn_cleanup(cli, &v, cli->n_args > 0 ? cli->args[0] : NULL);
+	if (!(code = view_has_topics(cli, &v, cli->args, cli->n_args)) &&
+	    (cli->n_args == 0 || !(code = refuse_others(cli, &v)))) {
+		ask_all(cli, &v, false, &all);
+		out_begin(&o, cli, "CompactionList", columns, ARRAY_LEN(columns));
+		for (int32_t i = 0; i < all.n; i++)
+			state_row(&o, &all.v[i]);
+		out_end(&o);
+		code = say_silent(&all);
+	}
+	view_fini(&v);
+	return code;
+}
+
+/* ---- weir topics compact --------------------------------------------------------------------- */
+
+static bool is_busy(const struct replica *r)
+{
+	return r->is.error_code == 0 && str_null(r->is.problem) &&
+	       (r->is.state == AT_WORK || (r->is.state == WAITING && r->is.next_in_ms == 0));
+}
+
+static int32_t n_busy(const struct replicas *all, int64_t *done, int64_t *of)
+{
+	int32_t n = 0;
+
+	*done = *of = 0;
+	for (int32_t i = 0; i < all->n; i++) {
+		const struct weir_compaction_response_partition *p = &all->v[i].is;
+
+		if (!is_busy(&all->v[i]))
+			continue;
+		n++;
+		*done += p->done_bytes;
+		*of += p->state == AT_WORK ? p->all_bytes : p->clean_bytes + 2 * p->dirty_bytes;
+	}
+	return n;
+}
+
+/* One line on a terminal, drawn again and again. */
+static void wait_for_all(struct cli *cli, const struct view *v, struct replicas *all)
+{
+	int64_t until_ms = cli_now_ms() + cli->wait_ms, done, of;
+	bool is_shown = isatty(STDERR_FILENO) && out_is_for_people(cli);
+	int32_t n;
+
+	while ((n = n_busy(all, &done, &of)) > 0 && cli_now_ms() < until_ms) {
+		if (is_shown)
+			fprintf(stderr, "\r%d replicas to go, %" PRId64 " %% of %s   ", n,
+				of > 0 ? done * 100 / of : 0, text_of_bytes(cli, of));
+		cli_sleep_ms(LOOK_EVERY_MS);
+		ask_all(cli, v, false, all);
+	}
+	if (is_shown)
+		fprintf(stderr, "\r%60s\r", "");
+}
+
+static const char *result_of(const struct replica *r)
+{
+	if (is_busy(r))
+		return "goes on";
+	return r->is.open_from >= 0 ? "in part" : "compacted";
+}
+
+static int print_results(struct cli *cli, const struct replicas *all)
+{
+	static const struct out_column columns[] = {
+		{ "PARTITION", "partition", OUT_LEFT },
+		{ "BROKER", "broker", OUT_RIGHT },
+		{ "BEFORE", "bytes_before", OUT_RIGHT },
+		{ "AFTER", "bytes_after", OUT_RIGHT },
+		{ "RECORDS GONE", "records_gone", OUT_RIGHT },
+		{ "RESULT", "result", OUT_LEFT },
+		{ "PROBLEM", "problem", OUT_LEFT },
+	};
+	int32_t failed = 0;
+	struct out o;
+
+	out_begin(&o, cli, "CompactedList", columns, ARRAY_LEN(columns));
+	for (int32_t i = 0; i < all->n; i++) {
+		const struct replica *r = &all->v[i];
+		bool is_forgotten = r->is.bytes_before < 0;
+		bool is_bad = r->is.error_code || !str_null(r->is.problem) || is_forgotten;
+
+		failed += is_bad;
+		out_z(&o, name_of(cli, r));
+		out_i64(&o, r->broker);
+		out_bytes(&o, is_forgotten ? r->is.bytes_after : r->is.bytes_before);
+		out_bytes(&o, r->is.bytes_after);
+		out_i64(&o, r->is.records_gone);
+		o.color = is_bad ? OUT_RED : OUT_PLAIN;
+		out_z(&o, is_bad ? "failed" : result_of(r));
+		if (r->is.error_code)
+			out_z(&o, kerr_name(r->is.error_code));
+		else if (!str_null(r->is.problem))
+			out_str(&o, r->is.problem);
+		else if (is_forgotten)
+			out_z(&o, "its broker was restarted meanwhile: ask again");
+		else if (r->is.open_from >= 0)
+			out_str(&o, arena_printf(&cli->mem,
+						 "a transaction is open from offset %" PRId64
+						 " on: weir txn list",
+						 r->is.open_from));
+		else
+			out_none(&o);
+	}
+	out_end(&o);
+	return failed == 0 ? CLI_OK : failed < all->n ? CLI_PARTLY : CLI_FAILED;
+}
+
+static void say_lags(struct cli *cli, const struct view *v)
+{
+	struct view_walk w;
+
+	view_walk_init(&w, v, cli->args, cli->n_args);
+	while (view_walk_topic(&w)) {
+		int64_t ms = view_topic_conf(v, w.topic).min_compaction_lag_ms;
+
+		if (ms > 0)
+			fprintf(stderr,
+				"%.*s: segments with records younger than "
+				"min.compaction.lag.ms=%" PRId64 " stay as they are\n",
+				(int)w.topic->name.n, w.topic->name.at, ms);
+	}
+}
+
+static int say_busy(struct cli *cli, const struct replicas *all)
+{
+	int64_t done, of;
+	int32_t n = n_busy(all, &done, &of);
+
+	if (n == 0)
+		return CLI_OK;
+	fprintf(stderr,
+		"%d of %d replicas are not compacted yet after %s; that goes on: weir topics "
+		"compaction -w shows it, --timeout waits longer\n",
+		n, all->n, text_of_duration(cli, cli->wait_ms));
+	return CLI_UNREACHABLE;
+}
+
+int cmd_topics_compact(struct cli *cli)
+{
+	struct replicas all;
+	struct view v;
+	int code = view_load(cli, &v), silent, busy;
+
+	if (code)
+		return code;
+	configs_learn_cleanup(cli, &v, cli->n_args > 0 ? cli->args[0] : NULL);
+	if (!(code = view_has_topics(cli, &v, cli->args, cli->n_args)) &&
+	    !(code = refuse_others(cli, &v))) {
+		ask_all(cli, &v, true, &all);
+		wait_for_all(cli, &v, &all);
+		code = print_results(cli, &all);
+		say_lags(cli, &v);
+		silent = say_silent(&all);
+		busy = say_busy(cli, &all);
+		code = code ? code : silent ? silent : busy;
+	}
+	view_fini(&v);
+	return code;
+}

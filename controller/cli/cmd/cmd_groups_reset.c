@@ -1,0 +1,150 @@
+/* cmd_groups_reset.c - weir groups reset-offsets: a group without members is told where to go on.
+ *
+ * The plan is shown before anything is written, and what is shown is what is written. */
+#include "common/base/text.h"
+#include "controller/cli/commands.h"
+#include "controller/cli/base/confirm.h"
+#include "controller/cli/model/offset_file.h"
+#include "controller/cli/model/offset_plan.h"
+#include "controller/cli/base/out.h"
+#include "controller/cli/base/times.h"
+
+#include <stdio.h>
+
+static int read_where(struct cli *cli, struct offset_aim *r)
+{
+	const char *to = cli_flag(cli, "to"), *shift = cli_flag(cli, "shift"),
+		   *file = cli_flag(cli, "file");
+
+	if (!!to + !!shift + !!file != 1)
+		return cli_fail(
+			cli, CLI_USAGE,
+			"where to? Add --to earliest, latest, an OFFSET or a time, --shift N, "
+			"or --file FILE: one of them");
+	if (file)
+		return CLI_OK;
+	*r = (struct offset_aim){ .where = BY_SHIFT };
+	if (shift)
+		return parse_i64(str_of(shift), &r->n)
+			       ? cli_fail(cli, CLI_USAGE, "--shift %s is no number", shift)
+			       : CLI_OK;
+	r->where = TO_OFFSET;
+	if (strcmp(to, "earliest") == 0)
+		r->where = TO_EARLIEST;
+	else if (strcmp(to, "latest") == 0)
+		r->where = TO_LATEST;
+	else if (parse_i64(str_of(to), &r->n) || r->n < 0)
+		r->where = time_read(to, &r->n) ? TO_TIME : BY_SHIFT;
+	return r->where != BY_SHIFT
+		       ? CLI_OK
+		       : cli_fail(cli, CLI_USAGE,
+				  "--to %s: write earliest, latest, an offset, a time in UTC as "
+				  "2026-03-01T12:00:00Z, or how long ago as 90s, 15m, 2h, 1d",
+				  to);
+}
+
+/* ---- which partitions ------------------------------------------------------------------------ */
+
+/* The first `n` were named before. */
+static void add_once(struct cli *cli, const struct group_look *g, const struct image_topic *t,
+		     int32_t number, int n, struct offset_plan *out)
+{
+	for (int i = 0; i < n; i++)
+		if (out->v[i].at.topic == t && out->v[i].at.number == number)
+			return;
+	offset_plan_add(cli, g, t, number, out);
+}
+
+/* One argument: a topic, whose partitions are all meant, or one partition of it. */
+static int add_named(struct cli *cli, const struct view *v, const struct group_look *g,
+		     const char *text, struct offset_plan *out)
+{
+	const struct image_topic *t = image_topic_named(v->image, str_of(text));
+	struct topic_partition tp;
+	int had = out->n;
+
+	if (t) {
+		for (int32_t p = 0; p < t->n_partitions; p++)
+			add_once(cli, g, t, p, had, out);
+		return CLI_OK;
+	}
+	if (!strrchr(text, '-') || !cli_partition_arg(cli, text, &tp) ||
+	    !(t = image_topic_named(v->image, tp.topic)) || tp.partition >= t->n_partitions)
+		return cli_fail(cli, CLI_MISSING, "there is no topic or partition %s", text);
+	add_once(cli, g, t, tp.partition, had, out);
+	return CLI_OK;
+}
+
+static int choose(struct cli *cli, const struct view *v, const struct group_look *g,
+		  struct offset_plan *out)
+{
+	int code = CLI_OK;
+
+	for (int i = 0; cli->n_args == 1 && i < g->n; i++)
+		offset_plan_add(cli, g, g->v[i].topic, g->v[i].number, out);
+	for (int i = 1; !code && i < cli->n_args; i++)
+		code = add_named(cli, v, g, cli->args[i], out);
+	offset_plan_look(cli, v, out);
+	return code;
+}
+
+static int fill(struct cli *cli, const struct view *v, const struct offset_aim *aim,
+		const struct group_look *g, struct offset_plan *plan)
+{
+	const char *path = cli_flag(cli, "file");
+	struct offset_file file;
+	int code;
+
+	*plan = (struct offset_plan){ 0 };
+	if (path) {
+		if ((code = offset_file_read(cli, path, &file)))
+			return code;
+		return offset_plan_of_file(cli, v, g, path, &file, plan);
+	}
+	if ((code = choose(cli, v, g, plan)))
+		return code;
+	for (int i = 0; i < plan->n; i++)
+		offset_step_find(cli, v, aim, &plan->v[i]);
+	return CLI_OK;
+}
+
+static int reset(struct cli *cli, const struct view *v, const struct offset_aim *aim)
+{
+	bool is_dry = cli_switch(cli, "dry-run");
+	struct offset_plan plan;
+	struct group_look g;
+	int code = group_look(cli, v, cli->args[0], cli->n_args > 1 || cli_flag(cli, "file"), &g);
+
+	if (code || (code = fill(cli, v, aim, &g, &plan)))
+		return code;
+	if ((code = offset_plan_may(cli, &g)))
+		return code;
+	if (group_is_new(&g))
+		fprintf(stderr, "note: there is no group %s yet; this makes it\n",
+			text_of_user(cli, g.id));
+	if (is_dry)
+		return offset_plan_print(cli, &plan, "would be set");
+	if ((code = confirm(cli, "move the offsets of group", g.id, NULL)) ||
+	    (code = offset_plan_commit(cli, &g, &plan)))
+		return code;
+	return offset_plan_print(cli, &plan, "set");
+}
+
+int cmd_groups_reset_offsets(struct cli *cli)
+{
+	struct offset_aim aim = { 0 };
+	struct view v;
+	int code = read_where(cli, &aim);
+
+	if (!code && !cli->args[0][0])
+		return cli_fail(cli, CLI_USAGE,
+				"the group's name is empty; weir groups list has all");
+	if (!code && cli_flag(cli, "file") && cli->n_args > 1)
+		return cli_fail(cli, CLI_USAGE, "the file says which partitions: leave out %s",
+				cli->args[1]);
+	if (code || (code = view_load(cli, &v)))
+		return code;
+	code = reset(cli, &v, &aim);
+	view_fini(&v);
+	return code;
+}

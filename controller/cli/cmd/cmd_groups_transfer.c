@@ -1,0 +1,242 @@
+/* cmd_groups_transfer.c - weir groups export, import: committed offsets out to a file and in from one. */
+#include "common/base/text.h"
+#include "controller/cli/commands.h"
+#include "controller/cli/base/confirm.h"
+#include "controller/cli/model/groups.h"
+#include "controller/cli/model/offset_file.h"
+#include "controller/cli/model/offset_plan.h"
+#include "controller/cli/base/out.h"
+
+#include <stdio.h>
+
+/* ---- export ---------------------------------------------------------------------------------- */
+
+/* A sheet is read without the blanks around its cells and without the apostrophe that guards a
+ * formula.  It is written with escapes for control characters and for bytes that are not UTF-8. */
+static bool survives_a_sheet(struct cli *cli, struct str s)
+{
+	size_t cap = 6 * s.n + sizeof("null"), n_plain = s.n + 2;
+	struct text json;
+
+	text_init(&json, arena_must(&cli->mem, cap), cap);
+	text_json(&json, s);
+	for (size_t i = 0; i < s.n; i++)
+		n_plain += s.at[i] == '"' || s.at[i] == '\\';
+	if (s.n > 0 && json.n != n_plain)
+		return false;
+	if (s.n > 1 && s.at[0] == '\'' && strchr("=+-@", s.at[1]))
+		return false;
+	return s.n == 0 || str_trim(s).n == s.n;
+}
+
+static int export_group(struct cli *cli, const struct view *v, const char *id, bool is_named,
+			struct out *o)
+{
+	struct group_look g;
+	int code = group_look(cli, v, id, !is_named, &g);
+
+	for (int i = 0; !code && i < g.n; i++) {
+		if (g.v[i].committed < 0)
+			continue;
+		if (cli->format == FORMAT_CSV &&
+		    !(survives_a_sheet(cli, str_of(id)) && survives_a_sheet(cli, g.v[i].metadata)))
+			return cli_fail(
+				cli, CLI_FAILED,
+				"the name or metadata of group '%s' has blanks at an end, control "
+				"characters or a leading apostrophe, which CSV would change: add "
+				"-o json",
+				text_of_user_str(cli, str_of(id)));
+		out_z(o, id);
+		out_str(o, g.v[i].topic->name);
+		out_i64(o, g.v[i].number);
+		out_i64(o, g.v[i].committed);
+		out_str(o, g.v[i].metadata);
+	}
+	return code;
+}
+
+/* Clients can make others, too. */
+static bool is_a_name(struct str id)
+{
+	return id.n > 0 && !memchr(id.at, 0, id.n) && str_is_utf8(id);
+}
+
+static int export_all(struct cli *cli, const struct view *v, const struct group_listing *all,
+		      struct out *o, int *n_left_out)
+{
+	int code = CLI_OK;
+
+	for (int i = 0; !code && i < all->n; i++) {
+		struct str id = all->v[i].said.group_id;
+
+		if (is_a_name(id)) {
+			code = export_group(cli, v, cli_z(cli, id), false, o);
+			continue;
+		}
+		++*n_left_out;
+		fprintf(stderr,
+			"warning: group '%s' is left out: no file holds a name that is empty, has "
+			"a zero byte or is not UTF-8\n",
+			text_of_user_str(cli, id));
+	}
+	return code;
+}
+
+/* A file is what this is for: without another wish it is CSV, on a terminal, too. */
+int cmd_groups_export(struct cli *cli)
+{
+	static const struct out_column columns[] = {
+		{ "GROUP", "group", OUT_LEFT },         { "TOPIC", "topic", OUT_LEFT },
+		{ "PARTITION", "partition", OUT_LEFT }, { "OFFSET", "offset", OUT_RIGHT },
+		{ "METADATA", "metadata", OUT_LEFT },
+	};
+	struct group_listing all = { 0 };
+	struct view v;
+	struct out o;
+	int code, n_left_out = 0;
+
+	if (!cli_flag(cli, "output"))
+		cli->format = FORMAT_CSV;
+	if ((code = view_load(cli, &v)))
+		return code;
+	if (cli->n_args == 0)
+		group_list(cli, &v, &all);
+	if (all.n_silent > 0)
+		code = cli_fail(cli, CLI_UNREACHABLE,
+				"%d brokers do not answer: groups would be missing in the file",
+				all.n_silent);
+	out_begin(&o, cli, "GroupOffsetList", columns, ARRAY_LEN(columns));
+	for (int i = 0; !code && i < cli->n_args; i++)
+		code = export_group(cli, &v, cli->args[i], true, &o);
+	if (!code)
+		code = export_all(cli, &v, &all, &o, &n_left_out);
+	if (code)
+		out_drop(&o);
+	else
+		out_end(&o);
+	view_fini(&v);
+	return code || n_left_out == 0 ? code : CLI_PARTLY;
+}
+
+/* ---- import ---------------------------------------------------------------------------------- */
+
+struct import {
+	const struct offset_line *first; /* of its lines */
+	struct group_look group;
+	struct offset_plan plan;
+};
+struct imports {
+	struct import *v;
+	int n;
+};
+
+static bool is_known(const struct imports *all, struct str group)
+{
+	for (int i = 0; i < all->n; i++)
+		if (str_eq(str_of(all->v[i].group.id), group))
+			return true;
+	return false;
+}
+
+/* The groups that the file names; --group takes one of them, or names what the file does not. */
+static int find_groups(struct cli *cli, const struct offset_file *f, struct imports *all)
+{
+	const char *only = cli_flag(cli, "group");
+	bool is_there = false;
+
+	all->v = arena_must(&cli->mem, sizeof(*all->v) * (size_t)(f->n + 1));
+	for (int i = 0; i < f->n; i++) {
+		struct str group = f->v[i].group;
+
+		if (group.n == 0 && !only)
+			return cli_fail(
+				cli, CLI_USAGE,
+				"%s, line %d: it does not say of which group: add --group NAME",
+				cli->args[0], f->v[i].line);
+		group = group.n == 0 ? str_of(only) : group;
+		is_there |= only && str_eq(group, str_of(only));
+		if ((!only || str_eq(group, str_of(only))) && !is_known(all, group))
+			all->v[all->n++] =
+				(struct import){ &f->v[i], .group.id = cli_z(cli, group) };
+	}
+	return !only || is_there ? CLI_OK
+				 : cli_fail(cli, CLI_MISSING, "%s says nothing of group %s",
+					    cli->args[0], only);
+}
+
+/* Lines that begin with # belong to a group of that name if it exists or --group names it. */
+static bool is_commented_out(struct cli *cli, const struct import *one)
+{
+	if (!one->first->may_be_comment || cli_flag(cli, "group") || !group_is_new(&one->group))
+		return false;
+	fprintf(stderr,
+		"warning: %s, line %d: left out as a comment, as there is no group %s; quote the "
+		"name to import its offsets\n",
+		cli->args[0], one->first->line, text_of_user_str(cli, one->first->group));
+	return true;
+}
+
+static int prepare(struct cli *cli, const struct view *v, const struct offset_file *f,
+		   struct imports *all)
+{
+	int code = find_groups(cli, f, all), n = 0;
+
+	for (int i = 0; !code && i < all->n; i++) {
+		struct import *one = &all->v[n];
+
+		*one = all->v[i];
+		code = group_look(cli, v, one->group.id, true, &one->group);
+		if (code || is_commented_out(cli, one))
+			continue;
+		n++;
+		if (group_is_new(&one->group)) /* a spreadsheet may have turned 007 into 7 */
+			fprintf(stderr, "note: there is no group %s yet; this makes it\n",
+				text_of_user_str(cli, str_of(one->group.id)));
+		code = offset_plan_of_file(cli, v, &one->group, cli->args[0], f, &one->plan);
+		if (!code)
+			code = offset_plan_may(cli, &one->group);
+	}
+	all->n = n;
+	if (!code && n == 0)
+		return cli_fail(cli, CLI_USAGE, "%s: there are no offsets in it", cli->args[0]);
+	return code;
+}
+
+static int print(struct cli *cli, const struct imports *all, const char *done)
+{
+	static const struct out_column columns[] = { { "GROUP", "group", OUT_LEFT },
+						     OFFSET_STEP_COLUMNS };
+	int n = 0, failed = 0;
+	struct out o;
+
+	out_begin(&o, cli, "OffsetImportList", columns, ARRAY_LEN(columns));
+	for (int i = 0; i < all->n; i++)
+		for (int s = 0; s < all->v[i].plan.n; s++, n++) {
+			out_z(&o, all->v[i].group.id);
+			failed += !offset_step_cells(&o, &all->v[i].plan.v[s], done);
+		}
+	out_end(&o);
+	return offset_plan_code(n, failed);
+}
+
+int cmd_groups_import(struct cli *cli)
+{
+	struct imports all = { 0 };
+	struct offset_file file;
+	struct view v;
+	int code = offset_file_read(cli, cli->args[0], &file);
+
+	if (code || (code = view_load(cli, &v)))
+		return code;
+	code = prepare(cli, &v, &file, &all);
+	if (!code && cli_switch(cli, "dry-run")) {
+		code = print(cli, &all, "would be set");
+	} else if (!code && !(code = confirm(cli, "set the offsets of", all.v[0].group.id, NULL))) {
+		for (int i = 0; !code && i < all.n; i++)
+			code = offset_plan_commit(cli, &all.v[i].group, &all.v[i].plan);
+		if (!code)
+			code = print(cli, &all, "set");
+	}
+	view_fini(&v);
+	return code;
+}

@@ -1,0 +1,322 @@
+/* cmd_quotas.c - weir quotas list, set, top. */
+#include "common/base/arena_pb.h"
+#include "common/base/map.h"
+#include "controller/cli/client/broker_request.h"
+#include "controller/cli/commands.h"
+#include "controller/cli/base/out.h"
+#include "controller/cli/model/quotas.h"
+#include "controller/cli/client/view.h"
+#include "kafka/apis.h"
+#include "kafka/weir_control.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define INTERVAL_MS 2000
+#define ASK_MS 2000
+
+static const char *const part_flags[QUOTA_PARTS] = { "user", "client-id", "ip" };
+
+/* ---- list ------------------------------------------------------------------------------------ */
+
+static const struct out_column columns[] = {
+	{ "USER", "user", OUT_LEFT },    { "CLIENT-ID", "client_id", OUT_LEFT },
+	{ "ADDRESS", "ip", OUT_LEFT },   { "QUOTA", "quota", OUT_LEFT },
+	{ "LIMIT", "limit", OUT_RIGHT }, { "DRY RUN", "dry_run", OUT_LEFT },
+};
+
+static void name_cell(struct out *o, const struct quota_entity *e, enum quota_part p)
+{
+	if (!e->has[p])
+		out_none(o);
+	else
+		out_str(o, str_null(e->name[p]) ? STR("*") : e->name[p]);
+}
+
+/* limit 0: none. */
+static void quota_row(struct out *o, const struct quota_entity *e, enum quota_key key, double limit)
+{
+	for (int p = 0; p < QUOTA_PARTS; p++)
+		name_cell(o, e, (enum quota_part)p);
+	out_z(o, quota_key_name(key));
+	if (limit > 0)
+		out_cell(o, quotas_limit_text(o->cli, key, limit),
+			 arena_printf(&o->cli->mem, "%.15g", limit).at);
+	else
+		out_none(o);
+}
+
+int cmd_quotas_list(struct cli *cli)
+{
+	struct view v;
+	struct out o;
+	int code = view_load(cli, &v);
+
+	if (code)
+		return code;
+	out_begin(&o, cli, "QuotaList", columns, ARRAY_LEN(columns) - 1);
+	for (int32_t i = 0; i < meta_rows_n(v.image->quotas); i++) {
+		const struct quota *q = quota_at(v.image->quotas, i);
+
+		for (int k = 0; k < QUOTA_KEYS; k++)
+			if (q->limit[k] > 0)
+				quota_row(&o, &q->of, (enum quota_key)k, q->limit[k]);
+	}
+	out_end(&o);
+	view_fini(&v);
+	return CLI_OK;
+}
+
+/* ---- set ------------------------------------------------------------------------------------- */
+
+static int read_entity(struct cli *cli, struct quota_entity *out)
+{
+	*out = (struct quota_entity){ 0 };
+	for (int p = 0; p < QUOTA_PARTS; p++) {
+		const char *name = cli_flag(cli, part_flags[p]);
+
+		out->has[p] = name != NULL;
+		if (name && strcmp(name, "*") != 0)
+			out->name[p] = str_of(name);
+	}
+	if (out->has[QUOTA_USER] || out->has[QUOTA_CLIENT] || out->has[QUOTA_IP])
+		return CLI_OK;
+	return cli_fail(cli, CLI_USAGE,
+			"for whom? --user NAME, --client-id NAME, both, or --ip ADDRESS; '*' "
+			"stands for all that have no quota of their own");
+}
+
+/* Removes "User:", so that both spellings change the same quota.  The prefix stays if Kafka's tools
+ * have stored a quota under it. */
+static int strip_user_prefix(struct cli *cli, struct quota_entity *e)
+{
+	struct str *name = &e->name[QUOTA_USER], prefix = QUOTA_USER_PREFIX;
+	struct view v;
+	int code;
+
+	if (name->n < prefix.n || memcmp(name->at, prefix.at, prefix.n) != 0)
+		return CLI_OK;
+	if ((code = view_load(cli, &v)))
+		return code;
+	if (!quotas_find(v.image->quotas, e)) {
+		*name = (struct str){ name->at + prefix.n, name->n - prefix.n };
+		if (str_eq(*name, STR("*")))
+			*name = (struct str){ 0 };
+	}
+	view_fini(&v);
+	return CLI_OK;
+}
+
+static void tell(struct cli *cli, const struct quota_entity *e, const Weir__QuotaRecord *v)
+{
+	bool is_dry = cli_switch(cli, "dry-run");
+	struct out o;
+
+	out_begin(&o, cli, "QuotaChangeList", columns, ARRAY_LEN(columns));
+	for (int i = 0; i < cli->n_args; i++) {
+		double limit = quota_record_limit(&v[i]);
+		enum quota_key key;
+
+		ASSERT(quota_key_named(str_of(v[i].key), &key));
+		quota_row(&o, e, key, limit);
+		out_bool(&o, is_dry);
+		if (out_is_for_people(cli))
+			printf("%s: %s %s%s\n", quota_whose(&cli->mem, e), v[i].key,
+			       limit > 0 ? quotas_limit_text(cli, key, limit) : "without a limit",
+			       is_dry ? " (dry run: nothing was changed)" : "");
+	}
+	if (out_is_for_people(cli))
+		out_drop(&o);
+	else
+		out_end(&o);
+}
+
+int cmd_quotas_set(struct cli *cli)
+{
+	Weir__QuotaRecord v[CLI_ARGS_MAX], *list[CLI_ARGS_MAX];
+	struct quota_entity e;
+	int code = read_entity(cli, &e);
+
+	for (int i = 0; !code && i < cli->n_args; i++) {
+		list[i] = &v[i];
+		code = quotas_read(cli, cli->args[i], list[i]);
+	}
+	if (code || (code = strip_user_prefix(cli, &e)) ||
+	    (code = quotas_change(cli, &e, list, (size_t)cli->n_args)))
+		return code;
+	tell(cli, &e, v);
+	return CLI_OK;
+}
+
+/* ---- top ------------------------------------------------------------------------------------- */
+
+enum { IN, OUT, BUSY_US, HELD_MS, NUMBERS };
+struct use {
+	const char *principal, *client;
+	int64_t v[NUMBERS]; /* used between the two looks, on all brokers */
+};
+struct top {
+	struct cli *cli;
+	struct strmap users;
+	int code, silent; /* brokers without an answer */
+};
+
+static struct str packed_question(struct cli *cli)
+{
+	Weir__DescribeUsage body = WEIR__DESCRIBE_USAGE__INIT;
+	Weir__Request m = WEIR__REQUEST__INIT;
+	uint8_t *at;
+
+	m.body_case = WEIR__REQUEST__BODY_DESCRIBE_USAGE;
+	m.describe_usage = &body;
+	at = arena_must(&cli->mem, weir__request__get_packed_size(&m) + 1);
+	return (struct str){ (const char *)at, weir__request__pack(&m, at) };
+}
+
+/* NULL: none; a refusal has been told. */
+static const Weir__Usage *ask(struct top *t, const struct image_broker *b)
+{
+	struct cli *cli = t->cli;
+	struct weir_control_request in = { .payload = packed_question(cli) };
+	ProtobufCAllocator mem = arena_pb(&cli->mem);
+	struct weir_control_response out;
+	const Weir__Response *said;
+
+	if (b->is_fenced || t->code)
+		return NULL;
+	if (ask_broker(cli, b,
+		       &(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
+					     &weir_control_response_schema, &in, &out },
+		       ASK_MS)) {
+		t->silent++;
+		return NULL;
+	}
+	if (out.error_code) {
+		t->code = cli_fail_code(cli, out.error_code, out.error_message, "broker %d", b->id);
+		return NULL;
+	}
+	said = weir__response__unpack(&mem, out.payload.n, (const uint8_t *)out.payload.at);
+	return said && said->body_case == WEIR__RESPONSE__BODY_USAGE ? said->usage : NULL;
+}
+
+static struct str name_of(struct cli *cli, const Weir__UsageRow *r)
+{
+	return arena_printf(&cli->mem, "%s\n%s", r->principal, r->client_id);
+}
+
+static struct use *use_of(struct top *t, const Weir__UsageRow *r)
+{
+	struct str name = name_of(t->cli, r);
+	struct use *u = strmap_find(&t->users, name);
+
+	if (u)
+		return u;
+	u = arena_must(&t->cli->mem, sizeof(*u));
+	*u = (struct use){ .principal = r->principal, .client = r->client_id };
+	strmap_put(&t->users, name, u);
+	return u;
+}
+
+/* Who has come anew, or again, began at 0. */
+static void add(struct top *t, const Weir__UsageRow *is, const Weir__UsageRow *was)
+{
+	static const Weir__UsageRow none = WEIR__USAGE_ROW__INIT;
+	struct use *u = use_of(t, is);
+
+	if (!was || was->busy_us > is->busy_us || was->bytes_in > is->bytes_in ||
+	    was->bytes_out > is->bytes_out)
+		was = &none;
+	u->v[IN] += is->bytes_in - was->bytes_in;
+	u->v[OUT] += is->bytes_out - was->bytes_out;
+	u->v[BUSY_US] += is->busy_us - was->busy_us;
+	u->v[HELD_MS] += is->throttled_ms - was->throttled_ms;
+}
+
+static void compare(struct top *t, const Weir__Usage *was, const Weir__Usage *is)
+{
+	struct strmap before;
+
+	strmap_init(&before, 1);
+	for (size_t i = 0; was && i < was->n_rows; i++)
+		strmap_put(&before, name_of(t->cli, was->rows[i]), was->rows[i]);
+	for (size_t i = 0; was && is && i < is->n_rows; i++)
+		add(t, is->rows[i], strmap_find(&before, name_of(t->cli, is->rows[i])));
+	strmap_fini(&before);
+}
+
+static int busier(const void *a, const void *b)
+{
+	const struct use *x = *(struct use *const *)a, *y = *(struct use *const *)b;
+	int64_t x_bytes = x->v[IN] + x->v[OUT], y_bytes = y->v[IN] + y->v[OUT];
+	int order = strcmp(x->principal, y->principal);
+
+	if (x_bytes != y_bytes)
+		return x_bytes > y_bytes ? -1 : 1;
+	return order ? order : strcmp(x->client, y->client);
+}
+
+static void print(struct top *t, int64_t ms)
+{
+	static const struct out_column of_use[] = {
+		{ "USER", "user", OUT_LEFT },
+		{ "CLIENT-ID", "client_id", OUT_LEFT },
+		{ "IN/S", "bytes_in_per_s", OUT_RIGHT },
+		{ "OUT/S", "bytes_out_per_s", OUT_RIGHT },
+		{ "THREAD", "request_percentage", OUT_RIGHT },
+		{ "HELD BACK", "held_back_percentage", OUT_RIGHT },
+	};
+	struct cli *cli = t->cli;
+	struct use **v = arena_must(&cli->mem, (t->users.n + 1) * sizeof(*v));
+	struct out o;
+	int n = 0;
+
+	STRMAP_FOR (slot, &t->users)
+		v[n++] = slot->value;
+	qsort(v, (size_t)n, sizeof(struct use *), busier);
+	out_begin(&o, cli, "UsageList", of_use, ARRAY_LEN(of_use));
+	for (int i = 0; i < n; i++) {
+		double busy = (double)v[i]->v[BUSY_US] / 10 / (double)ms;
+		double held = (double)v[i]->v[HELD_MS] * 100 / (double)ms;
+
+		out_z(&o, v[i]->principal);
+		out_z(&o, v[i]->client);
+		out_bytes(&o, v[i]->v[IN] * 1000 / ms);
+		out_bytes(&o, v[i]->v[OUT] * 1000 / ms);
+		out_cell(&o, arena_printf(&cli->mem, "%.1f%%", busy).at,
+			 arena_printf(&cli->mem, "%.2f", busy).at);
+		o.color = held > 0 ? OUT_YELLOW : OUT_PLAIN;
+		out_cell(&o, arena_printf(&cli->mem, "%.0f%%", held).at,
+			 arena_printf(&cli->mem, "%.2f", held).at);
+	}
+	out_end(&o);
+}
+
+int cmd_quotas_top(struct cli *cli)
+{
+	struct top t = { .cli = cli };
+	const Weir__Usage **was;
+	int64_t interval_ms, from_ms;
+	struct view v;
+	int code;
+
+	if (!cli_duration(cli, "interval", INTERVAL_MS, &interval_ms))
+		return CLI_USAGE;
+	if ((code = view_load(cli, &v)))
+		return code;
+	strmap_init(&t.users, 1);
+	was = arena_must(&cli->mem, (size_t)(v.image->n_brokers + 1) * sizeof(*was));
+	for (int32_t i = 0; i < v.image->n_brokers; i++)
+		was[i] = ask(&t, v.image->brokers[i]);
+	from_ms = cli_now_ms();
+	if (!t.code)
+		cli_sleep_ms(interval_ms);
+	for (int32_t i = 0; i < v.image->n_brokers; i++)
+		compare(&t, was[i], ask(&t, v.image->brokers[i]));
+	if (!t.code)
+		print(&t, i64_max(cli_now_ms() - from_ms, 1));
+	if (!t.code && t.silent)
+		t.code = cli_fail(cli, CLI_PARTLY, "not every broker has answered");
+	strmap_fini(&t.users);
+	view_fini(&v);
+	return t.code;
+}

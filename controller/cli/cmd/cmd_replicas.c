@@ -1,0 +1,543 @@
+/* cmd_replicas.c - weir replicas reassign, status, cancel, rebalance, set-factor; brokers drain;
+ * leaders move: where replicas lie, changed by plan.
+ *
+ * A plan is shown as old -> new, asked for at once, and waited for: a move is done when its
+ * partition adds and removes nobody any more.  A throttle ends with the moves. */
+#include "common/base/text.h"
+#include "common/wire/kerr.h"
+#include "controller/cli/commands.h"
+#include "controller/cli/client/link.h"
+#include "controller/cli/model/move.h"
+#include "controller/cli/model/move_dirs.h"
+#include "controller/cli/model/offsets.h"
+#include "controller/cli/base/out.h"
+#include "controller/cli/client/visibility.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define LOOK_EVERY_MS 50
+#define WAIT_MS 3600000
+
+static int carry_out(struct cli *, const struct view *, struct plan *, bool cancel);
+
+static int nothing_to_do(struct cli *cli, const char *why)
+{
+	static const struct out_column columns[] = { { "PARTITION", "partition", OUT_LEFT } };
+	struct out o;
+
+	if (out_is_for_people(cli)) {
+		puts(why);
+		return CLI_OK;
+	}
+	out_begin(&o, cli, "ReassignmentList", columns, ARRAY_LEN(columns));
+	out_end(&o);
+	return CLI_OK;
+}
+
+/* ---- the plans ----------------------------------------------------------------------------- */
+
+static int read_brokers(struct cli *cli, const struct view *v, const char *text,
+			struct image_ids *out)
+{
+	int n;
+
+	if (!cli_ids_arg(cli, text, out->v, IMAGE_REPLICAS_MAX, &n))
+		return CLI_USAGE;
+	out->n = n;
+	for (int i = 0; i < n; i++)
+		if (!image_broker(v->image, out->v[i]))
+			return cli_fail(cli, CLI_MISSING, "no broker %d; see: weir brokers list",
+					out->v[i]);
+	return CLI_OK;
+}
+
+static int plan_topics(struct cli *cli, const struct view *v, struct plan *plan)
+{
+	const char *names[CLI_ARGS_MAX], *list = cli_flag(cli, "topics"), *to = cli_flag(cli, "to");
+	struct str rest = str_of(list), one;
+	struct image_ids brokers;
+	int n = 0, code;
+
+	if (!to)
+		return cli_fail(cli, CLI_USAGE, "--topics %s: onto which brokers? Add --to 1,2,3",
+				list);
+	while (n < CLI_ARGS_MAX && str_cut(&rest, ',', &one))
+		names[n++] = cli_z(cli, str_trim(one));
+	if ((code = view_has_topics(cli, v, names, n)) ||
+	    (code = read_brokers(cli, v, to, &brokers)))
+		return code;
+	if (plan_onto(cli, v->image, names, n, &brokers, plan))
+		return CLI_OK;
+	return cli_fail(cli, CLI_UNSAFE,
+			"a topic has more replicas than there are live brokers among %s; see: weir "
+			"replicas set-factor",
+			to);
+}
+
+static int plan_off(struct cli *cli, const struct view *v, const char *text, int32_t *id,
+		    struct plan *plan)
+{
+	struct image_ids broker;
+	int code = read_brokers(cli, v, text, &broker);
+
+	if (code)
+		return code;
+	if (broker.n != 1)
+		return cli_fail(cli, CLI_USAGE, "drain one broker at a time");
+	*id = broker.v[0];
+	if (plan_drain(cli, v->image, broker.v[0], plan))
+		return CLI_OK;
+	return cli_fail(cli, CLI_UNSAFE,
+			"broker %d holds partitions that already have a replica on every other "
+			"live broker; add a broker, or see: weir replicas set-factor",
+			broker.v[0]);
+}
+
+/* What the file says, with what is now beside it. */
+static int plan_file(struct cli *cli, const struct view *v, const char *path, struct plan *plan)
+{
+	int code = plan_read(cli, path, plan);
+
+	for (int i = 0; !code && i < plan->n; i++) {
+		struct plan_item *p = &plan->v[i];
+		const struct image_topic *t = image_topic_named(v->image, p->topic);
+		const struct image_partition *now = t ? image_partition(t, p->partition) : NULL;
+
+		if (!now || !p->has_replicas)
+			return cli_fail(cli, now ? CLI_USAGE : CLI_MISSING, "%s: %.*s-%d: %s", path,
+					(int)p->topic.n, p->topic.at, p->partition,
+					now ? "no list of replicas" : "there is no such partition");
+		plan_compare(p, now);
+	}
+	return code ? code : move_dirs_check(cli, v->image, plan);
+}
+
+/* That it is drained, or is not; unless this is a dry run.  What is drained stays so until somebody
+ * wants it back, and gets no replica meanwhile. */
+static int remember(struct cli *cli, int32_t id, bool drained)
+{
+	Weir__DrainBroker m = WEIR__DRAIN_BROKER__INIT;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	Weir__Response *response;
+	bool is_known = true;
+	int code;
+
+	if (cli_switch(cli, "dry-run"))
+		return CLI_OK;
+	m.id = id;
+	m.drained = drained;
+	request.body_case = WEIR__REQUEST__BODY_DRAIN_BROKER;
+	request.drain_broker = &m;
+	code = link_try(cli, &request, "drain the broker", &is_known, &response);
+	if (!is_known && drained)
+		fprintf(stderr,
+			"note: the controllers are older than this command; new topics may still "
+			"get replicas on broker %d\n",
+			id);
+	return code;
+}
+
+/* Planned twice: first to see that it can be done, then without the replicas that new topics got
+ * there until it was marked. */
+static int drain(struct cli *cli, const char *text)
+{
+	struct plan plan = { 0 };
+	struct view v;
+	int32_t id = 0;
+	int code;
+
+	cli->sight = SIGHT_ALL | SIGHT_PLANS; /* what nobody saw would stay there */
+	code = view_load(cli, &v);
+	if (!code)
+		code = plan_off(cli, &v, text, &id, &plan);
+	view_fini(&v);
+	if (code || (code = remember(cli, id, true)) || (code = view_load(cli, &v)))
+		return code;
+	plan = (struct plan){ 0 };
+	if (!(code = plan_off(cli, &v, text, &id, &plan)))
+		code = carry_out(cli, &v, &plan, false);
+	view_fini(&v);
+	return code;
+}
+
+int cmd_replicas_reassign(struct cli *cli)
+{
+	const char *off = cli_flag(cli, "drain"), *file = cli_flag(cli, "plan");
+	bool topics = cli_flag(cli, "topics") != NULL;
+	struct plan plan = { 0 };
+	struct view v;
+	int code;
+
+	if ((off != NULL) + (file != NULL) + topics != 1)
+		return cli_fail(cli, CLI_USAGE,
+				"what is to be moved? --topics T --to 1,2,3, or --drain ID, or "
+				"--plan FILE");
+	if (!topics && cli_flag(cli, "to"))
+		fputs("warning: --to goes with --topics, and has no effect here\n", stderr);
+	if (off)
+		return drain(cli, off);
+	if ((code = view_load(cli, &v)))
+		return code;
+	if (file)
+		code = plan_file(cli, &v, file, &plan);
+	else
+		code = plan_topics(cli, &v, &plan);
+	if (!code)
+		code = carry_out(cli, &v, &plan, false);
+	view_fini(&v);
+	return code;
+}
+
+int cmd_brokers_drain(struct cli *cli)
+{
+	return drain(cli, cli->args[0]);
+}
+
+static int check_undrain(struct cli *cli, const struct view *v, int32_t *id)
+{
+	struct image_ids broker;
+	int code = read_brokers(cli, v, cli->args[0], &broker);
+
+	if (code)
+		return code;
+	*id = broker.v[0];
+	if (broker.n != 1)
+		return cli_fail(cli, CLI_USAGE, "undrain one broker at a time");
+	if (image_broker_active(v->image, *id))
+		return CLI_OK;
+	return cli_fail(cli, CLI_UNSAFE,
+			"broker %d is not in service: start it, or let it in with weir brokers "
+			"unfence %d",
+			*id, *id);
+}
+
+/* The other way round: not what it held before, which others may need by now, but its share. */
+int cmd_brokers_undrain(struct cli *cli)
+{
+	struct plan plan = { 0 };
+	struct view v;
+	int32_t id;
+	int code = view_load(cli, &v);
+
+	if (!code && !(code = check_undrain(cli, &v, &id)) && !(code = remember(cli, id, false))) {
+		plan_fill(cli, v.image, id, &plan);
+		code = carry_out(cli, &v, &plan, false);
+	}
+	view_fini(&v);
+	return code;
+}
+
+int cmd_replicas_rebalance(struct cli *cli)
+{
+	struct plan plan = { 0 };
+	struct view v;
+	int code = view_load(cli, &v);
+
+	if (!code) {
+		plan_rebalance(cli, v.image, &plan);
+		code = carry_out(cli, &v, &plan, false);
+	}
+	view_fini(&v);
+	return code;
+}
+
+int cmd_replicas_set_factor(struct cli *cli)
+{
+	struct plan plan = { 0 };
+	int32_t factor;
+	struct view v;
+	int code;
+
+	if (parse_i32(str_of(cli->args[1]), &factor) || factor < 1 || factor > IMAGE_REPLICAS_MAX)
+		return cli_fail(cli, CLI_USAGE, "%s: a replication factor is a number from 1 to %d",
+				cli->args[1], IMAGE_REPLICAS_MAX);
+	if ((code = view_load(cli, &v)))
+		return code;
+	code = view_has_topics(cli, &v, cli->args, 1);
+	if (!code && !plan_factor(cli, v.image, image_topic_named(v.image, str_of(cli->args[0])),
+				  factor, &plan))
+		code = cli_fail(cli, CLI_UNSAFE,
+				"%d replicas need as many live brokers; see: weir brokers list",
+				factor);
+	if (!code)
+		code = carry_out(cli, &v, &plan, false);
+	view_fini(&v);
+	return code;
+}
+
+/* ---- carrying out -------------------------------------------------------------------------- */
+
+static const struct out_column columns[] = {
+	{ "PARTITION", "partition", OUT_LEFT },
+	{ "OLD", "old", OUT_LEFT },
+	{ "NEW", "new", OUT_LEFT },
+	{ "RESULT", "result", OUT_LEFT },
+	{ "ERROR", "error", OUT_LEFT },
+};
+
+static const char *name_of(struct cli *cli, const struct plan_item *p)
+{
+	return arena_printf(&cli->mem, "%.*s-%d", (int)p->topic.n, p->topic.at, p->partition).at;
+}
+
+static void item_row(struct out *o, const struct plan_item *p, const char *result, int code)
+{
+	out_z(o, name_of(o->cli, p));
+	out_ids(o, p->old.v, p->old.n);
+	out_ids(o, p->replicas.v, p->replicas.n);
+	o->color = code ? OUT_RED : OUT_PLAIN;
+	out_z(o, code ? "failed" : p->is_under_way ? "moves already" : result);
+	if (code)
+		out_z(o, kerr_name(code));
+	else
+		out_none(o);
+}
+
+/* Until nothing of the plan moves any more.  1: the time was over first. */
+static int wait_for(struct cli *cli, const struct plan *plan, int64_t deadline_ms, int *left)
+{
+	struct view v;
+	int code;
+
+	for (;;) {
+		if ((code = view_load(cli, &v)))
+			return code;
+		*left = move_count(v.image, plan);
+		view_fini(&v);
+		/* The metadata is the word: a move is over when the controller has taken the old
+		 * replicas out, not when the last record was copied. */
+		if (*left == 0 || cli_now_ms() >= deadline_ms)
+			return CLI_OK;
+		cli_sleep_ms(LOOK_EVERY_MS);
+	}
+}
+
+static int print_results(struct cli *cli, const struct plan *plan, const Weir__ReassignResults *r,
+			 const char *result)
+{
+	int failed = 0, code = CLI_OK;
+	struct out o;
+
+	out_begin(&o, cli, "ReassignmentList", columns, ARRAY_LEN(columns));
+	for (int i = 0; i < plan->n; i++)
+		item_row(&o, &plan->v[i], result, r ? r->partitions[i]->code : KERR_NONE);
+	out_end(&o);
+	for (int i = 0; r && i < plan->n; i++) {
+		const Weir__ReassignResult *one = r->partitions[i];
+
+		if (!one->code)
+			continue;
+		failed++;
+		code = cli_fail_code(cli, one->code,
+				     str_of(one->message ? one->message : kerr_text(one->code)),
+				     "%s", name_of(cli, &plan->v[i]));
+	}
+	return failed && failed < plan->n ? CLI_PARTLY : code;
+}
+
+void move_print_plan(struct cli *cli, const struct plan *plan)
+{
+	(void)print_results(cli, plan, NULL, "would move");
+}
+
+static int read_rate(struct cli *cli, int64_t *out)
+{
+	const char *text = cli_flag(cli, "throttle");
+
+	*out = 0;
+	return !text || cli_rate(text, out)
+		       ? CLI_OK
+		       : cli_fail(cli, CLI_USAGE, "--throttle %s: write 50MB/s", text);
+}
+
+/* Left behind, it would slow down each of these followers whenever it lags. */
+static int end_throttle(struct cli *cli, const struct plan *plan)
+{
+	struct view v;
+	int code;
+
+	if (!plan->is_throttle_left)
+		return CLI_OK;
+	if (!(code = view_load(cli, &v)))
+		code = move_unthrottle(cli, v.image, plan);
+	view_fini(&v);
+	return code;
+}
+
+static int finish(struct cli *cli, const struct plan *plan, int64_t began_ms)
+{
+	int64_t wait_ms;
+	int left, code;
+
+	if (cli_switch(cli, "no-wait")) {
+		if (out_is_for_people(cli))
+			printf("asked for; see: weir replicas status -w%s\n",
+			       plan->is_throttle_left ? " (the throttle stays until configs unset)"
+			       : plan->rate > 0       ? " (the throttle ends with the moves)"
+						      : "");
+		return CLI_OK;
+	}
+	if (!cli_duration(cli, "wait", WAIT_MS, &wait_ms))
+		return CLI_USAGE;
+	if ((code = wait_for(cli, plan, cli_now_ms() + wait_ms, &left)))
+		return code;
+	if (left)
+		return cli_fail(
+			cli, CLI_UNREACHABLE,
+			"%d of %d partitions still move after %s; they go on: weir replicas "
+			"status -w, weir replicas cancel",
+			left, plan->n, text_of_duration(cli, wait_ms));
+	if (out_is_for_people(cli))
+		printf("done   %d partition%s in %s\n", plan->n, plan->n == 1 ? "" : "s",
+		       text_of_duration(cli, cli_now_ms() - began_ms));
+	return end_throttle(cli, plan);
+}
+
+/* The controller looks at the plan as if it were meant: whoever tries a command first hears what
+ * the command would say. */
+static int try_out(struct cli *cli, const struct plan *plan, bool cancel)
+{
+	const Weir__ReassignResults *results;
+	int code = move_check(cli, plan, cancel, &results);
+
+	return code ? code : print_results(cli, plan, results, "would move");
+}
+
+static int carry_out(struct cli *cli, const struct view *v, struct plan *plan, bool cancel)
+{
+	const Weir__ReassignResults *results;
+	int64_t began_ms = cli_now_ms();
+	int code;
+
+	if ((code = read_rate(cli, &plan->rate)))
+		return code;
+	plan_sort(plan);
+	if (plan->n == 0)
+		return nothing_to_do(cli, "nothing to move: it is so already");
+	if (cli_switch(cli, "dry-run"))
+		return try_out(cli, plan, cancel);
+	if ((code = move_submit(cli, plan, cancel, &results)))
+		return code;
+	code = print_results(cli, plan, results, cancel ? "cancelled" : "moves");
+	if (!code && !cancel)
+		code = move_dirs_begin(cli, v->image, plan);
+	return code ? code : finish(cli, plan, began_ms);
+}
+
+/* ---- status, cancel ------------------------------------------------------------------------ */
+
+static int64_t behind(const struct image_partition *p, const struct replica_offsets *at)
+{
+	int64_t end = -1, worst = -1;
+
+	for (int32_t i = 0; i < p->replicas.n; i++)
+		if (p->replicas.v[i] == p->leader)
+			end = at->end[i];
+	for (int32_t i = 0; end >= 0 && i < p->replicas.n; i++)
+		if (image_ids_has(&p->adding, p->replicas.v[i]))
+			/* One that does not answer, or has no log yet, has everything before it. */
+			worst = i64_max(worst, end - i64_max(0, at->end[i]));
+	return worst;
+}
+
+static void status_row(struct out *o, const struct view_walk *w, const struct replica_offsets *at)
+{
+	const struct image_partition *p = w->partition;
+	struct image_ids in_sync = { .n = 0 };
+	int64_t lag = behind(p, at);
+
+	for (int32_t i = 0; i < p->adding.n; i++)
+		if (image_ids_has(&p->isr, p->adding.v[i]))
+			in_sync.v[in_sync.n++] = p->adding.v[i];
+	out_z(o, arena_printf(&o->cli->mem, "%.*s-%d", (int)w->topic->name.n, w->topic->name.at,
+			      w->number)
+			 .at);
+	out_ids(o, p->replicas.v, p->replicas.n);
+	out_ids(o, p->adding.v, p->adding.n);
+	out_ids(o, p->removing.v, p->removing.n);
+	out_ids(o, in_sync.v, in_sync.n);
+	if (lag < 0)
+		out_none(o);
+	else
+		out_i64(o, lag);
+}
+
+int cmd_replicas_status(struct cli *cli)
+{
+	static const struct out_column status[] = {
+		{ "PARTITION", "partition", OUT_LEFT },   { "REPLICAS", "replicas", OUT_LEFT },
+		{ "ADDING", "adding", OUT_LEFT },         { "REMOVING", "removing", OUT_LEFT },
+		{ "ADDED IN SYNC", "in_sync", OUT_LEFT }, { "BEHIND", "behind", OUT_RIGHT },
+	};
+	struct offsets at;
+	struct view_walk w;
+	int moving = 0;
+	struct view v;
+	struct out o;
+	int code = view_load(cli, &v);
+
+	if (code)
+		return code;
+	view_walk_init(&w, &v, NULL, 0);
+	while (view_walk_partition(&w))
+		moving += image_is_moving(w.partition);
+	if (moving == 0 && out_is_for_people(cli)) {
+		puts("nothing moves");
+		goto out;
+	}
+	if (moving)
+		offsets_load(cli, &v, NULL, 0, &at);
+	out_begin(&o, cli, "ReassignmentStatusList", status, ARRAY_LEN(status));
+	view_walk_init(&w, &v, NULL, 0);
+	while (view_walk_partition(&w))
+		if (image_is_moving(w.partition))
+			status_row(&o, &w, offsets_find(&at, w.topic, w.number));
+	out_end(&o);
+out:
+	view_fini(&v);
+	return code;
+}
+
+/* What a cancelled move goes back to: the replicas without those that were being added. */
+static void add_cancel(struct cli *cli, struct plan *plan, const struct view_walk *w)
+{
+	const struct image_partition *p = w->partition;
+	struct image_ids back = image_ids_without(&p->replicas, &p->adding);
+
+	plan_add(cli, plan, w->topic->name, w->number, p, &back);
+	plan->v[plan->n - 1].old = p->replicas;
+}
+
+static bool is_named(const struct cli *cli, const struct view_walk *w)
+{
+	char name[300];
+
+	snprintf(name, sizeof(name), "%.*s-%d", (int)w->topic->name.n, w->topic->name.at,
+		 w->number);
+	for (int i = 0; i < cli->n_args; i++)
+		if (strcmp(cli->args[i], name) == 0)
+			return true;
+	return cli->n_args == 0;
+}
+
+int cmd_replicas_cancel(struct cli *cli)
+{
+	struct plan plan = { 0 };
+	struct view_walk w;
+	struct view v;
+	int code = view_load(cli, &v);
+
+	if (code)
+		return code;
+	view_walk_init(&w, &v, NULL, 0);
+	while (view_walk_partition(&w))
+		if (image_is_moving(w.partition) && is_named(cli, &w))
+			add_cancel(cli, &plan, &w);
+	if (plan.n == 0)
+		code = nothing_to_do(cli, "nothing of that moves");
+	else
+		code = carry_out(cli, &v, &plan, true);
+	view_fini(&v);
+	return code;
+}

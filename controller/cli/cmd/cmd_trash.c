@@ -1,0 +1,262 @@
+/* cmd_trash.c - weir trash list, restore and purge; weir topics undelete. */
+#include <stdio.h>
+
+#include "controller/cli/commands_trash.h"
+#include "controller/cli/base/confirm.h"
+#include "controller/cli/base/out.h"
+#include "controller/cli/model/trash.h"
+
+static bool is_topic_back(const struct view *v, const struct trash_item *item)
+{
+	return image_topic_by_id(v->image, item->topic_id) != NULL;
+}
+
+/* Followers only know that their leader's log start moved; the leader knows why. */
+static const char *reason_text(const struct view *v, const struct trash_item *item)
+{
+	bool is_trimmed = false, is_shortened = false;
+
+	if (item->kind == TRASH_KIND_TAIL)
+		return "truncated";
+	if (item->kind == TRASH_KIND_TOPIC)
+		return item->newest->reason == WEIR__TRASH_REASON__TRASH_STRAY ||
+				       is_topic_back(v, item)
+			       ? "stray"
+			       : "deleted";
+	for (int32_t i = 0; i < item->n_copies; i++) {
+		Weir__TrashReason reason = item->copies[i].entry->reason;
+
+		is_trimmed |= reason == WEIR__TRASH_REASON__TRASH_TRIMMED;
+		is_shortened |= reason == WEIR__TRASH_REASON__TRASH_RETENTION_SHORTENED;
+	}
+	return is_trimmed ? "trimmed" : is_shortened ? "retention shortened" : "log start moved";
+}
+
+/* What a restore would bring back. */
+static void add_size_cells(struct out *o, const struct view *v, const struct trash_item *item)
+{
+	int64_t records = 0, bytes = 0;
+	int32_t partitions = 0;
+
+	for (int32_t i = 0; i < item->n_copies; i++) {
+		int32_t p = item->copies[i].entry->partition;
+		struct trash_partition_plan plan;
+
+		bytes += item->copies[i].entry->bytes;
+		if (i > 0 && item->copies[i - 1].entry->partition == p)
+			continue;
+		plan = trash_plan_partition(&o->cli->mem, item, p, v->image);
+		records += plan.n_holders > 0 ? plan.holders[0].end - plan.holders[0].start : 0;
+		partitions++;
+	}
+	out_i64(o, partitions);
+	out_i64(o, records);
+	out_bytes(o, bytes);
+}
+
+static void add_row(struct out *o, const struct view *v, const struct trash_item *item)
+{
+	int32_t *brokers = arena_must(&o->cli->mem, sizeof(*brokers) * (size_t)item->n_copies);
+	int64_t expires_in_ms = INT64_MAX;
+	char topic_id[UUID_TEXT];
+	int n = 0;
+
+	for (int32_t b = 0; b < v->image->n_brokers; b++)
+		for (const struct trash_copy *c = item->copies; c < item->copies + item->n_copies;
+		     c++) {
+			if (c->broker == v->image->brokers[b]->id &&
+			    (n == 0 || brokers[n - 1] != c->broker))
+				brokers[n++] = c->broker;
+			if (c->entry->has_expires_in_ms)
+				expires_in_ms = i64_min(expires_in_ms, c->entry->expires_in_ms);
+		}
+	out_z(o, item->id);
+	out_z(o, item->newest->topic);
+	out_z(o, reason_text(v, item));
+	add_size_cells(o, v, item);
+	out_ids(o, brokers, n);
+	if (item->newest->time_ms > 0)
+		out_z(o, text_of_time(o->cli, item->newest->time_ms));
+	else
+		out_none(o);
+	if (expires_in_ms < INT64_MAX)
+		out_duration(o, expires_in_ms);
+	else
+		out_none(o);
+	uuid_text(item->topic_id, topic_id);
+	if (uuid_is_zero(item->topic_id))
+		out_none(o);
+	else
+		out_z(o, topic_id);
+}
+
+static void print_items(struct cli *cli, const struct view *v, const struct trash_list *list)
+{
+	static const struct out_column columns[] = {
+		{ "ID", "id", OUT_LEFT },
+		{ "TOPIC", "topic", OUT_LEFT },
+		{ "REASON", "reason", OUT_LEFT },
+		{ "PARTITIONS", "partitions", OUT_RIGHT },
+		{ "RECORDS", "records", OUT_RIGHT },
+		{ "BYTES", "bytes", OUT_RIGHT },
+		{ "BROKERS", "brokers", OUT_LEFT },
+		{ "REMOVED", "removed", OUT_LEFT },
+		{ "EXPIRES IN", "expires_in_ms", OUT_RIGHT },
+		{ "TOPIC ID", "topic_id", OUT_WIDE },
+	};
+	struct out o;
+
+	out_begin(&o, cli, "TrashList", columns, ARRAY_LEN(columns));
+	for (int32_t i = 0; i < list->n_items; i++)
+		add_row(&o, v, &list->items[i]);
+	out_end(&o);
+}
+
+static bool looks_like_id(const char *text)
+{
+	return strlen(text) == 8 && strspn(text, "0123456789abcdef") == 8;
+}
+
+/* Keeps the items that the argument names. */
+static int select_items(struct cli *cli, struct trash_list *list)
+{
+	const char *name = cli->args[0];
+	int32_t n = 0;
+
+	for (int32_t i = 0; i < list->n_items; i++)
+		if (strcmp(list->items[i].id, name) == 0 ||
+		    strcmp(list->items[i].newest->topic, name) == 0)
+			list->items[n++] = list->items[i];
+	list->n_items = n;
+	if (n > 0)
+		return CLI_OK;
+	return cli_fail(
+		cli, CLI_MISSING, "%s is not in the trash%s; weir trash list shows what is", name,
+		list->n_silent + list->n_too_old > 0 ? " of the brokers that answered" : "");
+}
+
+/* Loads the cluster and the trash of one topic, or with NULL all of it. */
+static int run_with_trash(struct cli *cli, const char *topic,
+			  int (*run)(struct cli *, const struct view *, struct trash_list *))
+{
+	struct trash_list list;
+	struct view v;
+	int code = view_load(cli, &v);
+
+	if (code)
+		return code;
+	if (!(code = trash_collect(cli, &v, topic, &list)))
+		code = run(cli, &v, &list);
+	view_fini(&v);
+	return code;
+}
+
+static int list_items(struct cli *cli, const struct view *v, struct trash_list *list)
+{
+	print_items(cli, v, list);
+	return list->n_silent > 0 ? CLI_PARTLY : CLI_OK;
+}
+
+int cmd_trash_list(struct cli *cli)
+{
+	return run_with_trash(cli, cli->n_args > 0 ? cli->args[0] : NULL, list_items);
+}
+
+static int purge_items(struct cli *cli, const struct view *v, struct trash_list *list)
+{
+	int code = cli->n_args > 0 ? select_items(cli, list) : CLI_OK;
+
+	if (!code && list->n_items > 0 && !cli_switch(cli, "dry-run")) {
+		code = confirm(cli, "purge the trash of", cli->n_args > 0 ? cli->args[0] : "all",
+			       NULL);
+		for (int32_t i = 0; !code && i < list->n_items; i++)
+			code = trash_purge_item(cli, v, &list->items[i], -1);
+	}
+	return code ? code : list_items(cli, v, list);
+}
+
+int cmd_trash_purge(struct cli *cli)
+{
+	if (cli_switch(cli, "all") == (cli->n_args > 0))
+		return cli_fail(cli, CLI_USAGE,
+				"name one ID or topic of weir trash list, or say --all");
+	return run_with_trash(cli,
+			      cli->n_args > 0 && !looks_like_id(cli->args[0]) ? cli->args[0] : NULL,
+			      purge_items);
+}
+
+static int restore_named(struct cli *cli, const struct view *v, const struct trash_list *list,
+			 const struct trash_item *item)
+{
+	const char *name = cli_flag(cli, "as");
+
+	if (!name && (item->kind != TRASH_KIND_TOPIC || is_topic_back(v, item)))
+		return cli_fail(cli, CLI_USAGE,
+				"these records of %s become a topic of their own: add --as NAME",
+				item->newest->topic);
+	name = name ? name : item->newest->topic;
+	if (image_topic_named(v->image, str_of(name)))
+		return cli_fail(cli, CLI_FAILED,
+				"there is a topic %s now (TOPIC_ALREADY_EXISTS): choose another "
+				"name with --as NAME, or delete it and run weir trash restore %s",
+				name, item->id);
+	return trash_restore_item(cli, v, list, item, name);
+}
+
+static int restore_only_item(struct cli *cli, const struct view *v, struct trash_list *list)
+{
+	int code = select_items(cli, list);
+
+	if (!code && list->n_items > 1)
+		return cli_fail(
+			cli, CLI_USAGE,
+			"the trash has %d items of %s: name one by its ID, which weir trash "
+			"list %s shows",
+			list->n_items, cli->args[0], cli->args[0]);
+	return code ? code : restore_named(cli, v, list, &list->items[0]);
+}
+
+int cmd_trash_restore(struct cli *cli)
+{
+	return run_with_trash(cli, NULL, restore_only_item);
+}
+
+static bool has_records(const struct trash_item *item)
+{
+	for (int32_t i = 0; i < item->n_copies; i++)
+		if (item->copies[i].entry->end > 0)
+			return true;
+	return false;
+}
+
+/* Clients often create a deleted topic again by asking for it: one that never had a record is
+ * taken only if there is no other. */
+static int undelete_last(struct cli *cli, const struct view *v, struct trash_list *list)
+{
+	const struct trash_item *last = NULL;
+	int code = select_items(cli, list), n = 0;
+
+	for (const struct trash_item *item = list->items; item < list->items + list->n_items;
+	     item++)
+		if (item->kind == TRASH_KIND_TOPIC && !is_topic_back(v, item)) {
+			last = !last || has_records(item) || !has_records(last) ? item : last;
+			n++;
+		}
+	if (code)
+		return code;
+	if (!last)
+		return cli_fail(
+			cli, CLI_MISSING,
+			"no deleted topic %s is in the trash; weir trash list %s shows what "
+			"is",
+			cli->args[0], cli->args[0]);
+	if (n > 1)
+		fprintf(stderr, "the trash has %d deleted topics %s; this is %s\n", n, cli->args[0],
+			last->id);
+	return restore_named(cli, v, list, last);
+}
+
+int cmd_topics_undelete(struct cli *cli)
+{
+	return run_with_trash(cli, NULL, undelete_last);
+}

@@ -1,0 +1,180 @@
+/* cmd_txn.c - weir txn list, describe, abort, producers: transactional ids, and what is open. */
+#include "controller/cli/commands.h"
+#include "controller/cli/base/confirm.h"
+#include "controller/cli/client/coordinator.h"
+#include "controller/cli/base/out.h"
+#include "controller/cli/model/producers.h"
+#include "controller/cli/client/visibility.h"
+#include "controller/cli/model/txns.h"
+
+#include <stdio.h>
+
+static int list_one(struct cli *, const struct image_broker *, struct out *);
+
+/* ---- list ------------------------------------------------------------------------------------ */
+
+int cmd_txn_list(struct cli *cli)
+{
+	static const struct out_column columns[] = {
+		{ "ID", "id", OUT_LEFT },
+		{ "STATE", "state", OUT_LEFT },
+		{ "OPEN FOR", "open_ms", OUT_RIGHT },
+		{ "PARTITIONS", "partitions", OUT_RIGHT },
+		{ "PRODUCER", "producer_id", OUT_RIGHT },
+		{ "COORDINATOR", "coordinator", OUT_RIGHT },
+	};
+	int code, n_silent = 0;
+	struct view v;
+	struct out o;
+
+	if ((code = view_load(cli, &v)))
+		return code;
+	if (v.controller->transactions_hidden_from)
+		sight_note_partial(cli, v.controller->transactions_hidden_from);
+	out_begin(&o, cli, "TransactionList", columns, ARRAY_LEN(columns));
+	for (int32_t i = 0; i < v.image->n_brokers; i++)
+		if (v.image->brokers[i]->is_fenced || list_one(cli, v.image->brokers[i], &o))
+			n_silent++;
+	out_end(&o);
+	if (n_silent > 0)
+		code = cli_fail(cli, CLI_PARTLY,
+				"%d brokers do not answer: the transactions that they coordinate "
+				"are not listed",
+				n_silent);
+	view_fini(&v);
+	return code;
+}
+
+static int list_one(struct cli *cli, const struct image_broker *b, struct out *o)
+{
+	const txn_said *said;
+	int32_t n;
+
+	if (!txns_of(cli, b, -1, COORDINATOR_ASK_MS, &said, &n))
+		return CLI_UNREACHABLE;
+	for (int32_t i = 0; i < n; i++) {
+		const txn_said *t = &said[i];
+
+		out_str(o, t->transactional_id);
+		out_str(o, t->transaction_state);
+		if (txn_open_ms(t) >= 0)
+			out_duration(o, txn_open_ms(t));
+		else
+			out_none(o);
+		out_i64(o, txn_partitions(t));
+		out_i64(o, t->producer_id);
+		out_i64(o, b->id);
+	}
+	return CLI_OK;
+}
+
+/* ---- describe -------------------------------------------------------------------------------- */
+
+int cmd_txn_describe(struct cli *cli)
+{
+	static const struct out_column columns[] = { { "TOPIC", "topic", OUT_LEFT },
+						     { "P", "partition", OUT_RIGHT } };
+	const txn_said *t;
+	const struct image_broker *b;
+	struct view v;
+	struct out o;
+	int code;
+
+	if ((code = view_load(cli, &v)))
+		return code;
+	if (!(code = txn_find(cli, &v, cli->args[0], &b, &t))) {
+		if (out_is_for_people(cli)) {
+			printf("%s   %s   producer %lld epoch %d   timeout %s   coordinator %d\n",
+			       text_of_user(cli, cli->args[0]),
+			       text_of_user_str(cli, t->transaction_state),
+			       (long long)t->producer_id, t->producer_epoch,
+			       text_of_duration(cli, t->transaction_timeout_ms), b->id);
+			if (txn_open_ms(t) >= 0)
+				printf("  open for %s: readers of committed data wait behind it\n",
+				       text_of_duration(cli, txn_open_ms(t)));
+		}
+		out_begin(&o, cli, "TransactionPartitionList", columns, ARRAY_LEN(columns));
+		for (int32_t i = 0; i < t->n_topics; i++)
+			for (int32_t j = 0; j < t->topics[i].n_partitions; j++) {
+				out_str(&o, t->topics[i].topic);
+				out_i64(&o, t->topics[i].partitions[j]);
+			}
+		out_end(&o);
+	}
+	view_fini(&v);
+	return code;
+}
+
+/* ---- abort ----------------------------------------------------------------------------------- */
+
+int cmd_txn_abort(struct cli *cli)
+{
+	static const struct out_column columns[] = { { "ID", "id", OUT_LEFT },
+						     { "RESULT", "result", OUT_LEFT } };
+	const txn_said *t;
+	const struct image_broker *b;
+	struct view v;
+	struct out o;
+	int code;
+
+	if ((code = view_load(cli, &v)))
+		return code;
+	if (!(code = txn_find(cli, &v, cli->args[0], &b, &t)) && txn_open_ms(t) < 0)
+		code = cli_fail(cli, CLI_FAILED, "%s has no open transaction: it is %s",
+				cli->args[0], cli_z(cli, t->transaction_state));
+	if (!code)
+		code = confirm(cli, "abort the open transaction of", cli->args[0], NULL);
+	if (!code && !(code = txn_take_over(cli, b, cli->args[0], t))) {
+		out_begin(&o, cli, "TransactionChangeList", columns, ARRAY_LEN(columns));
+		out_z(&o, cli->args[0]);
+		out_z(&o, "aborted");
+		out_end(&o);
+	}
+	view_fini(&v);
+	return code;
+}
+
+/* ---- producers ------------------------------------------------------------------------------- */
+
+static void producer_row(struct out *o, const struct known_producer *p)
+{
+	out_str(o, p->topic);
+	out_i64(o, p->partition);
+	out_i64(o, p->said.producer_id);
+	out_i64(o, p->said.producer_epoch);
+	out_known(o, p->said.last_sequence);
+	if (p->said.last_timestamp >= 0)
+		out_z(o, text_of_time(o->cli, p->said.last_timestamp));
+	else
+		out_none(o);
+	out_known(o, p->said.current_txn_start_offset);
+}
+
+int cmd_txn_producers(struct cli *cli)
+{
+	static const struct out_column columns[] = {
+		{ "TOPIC", "topic", OUT_LEFT },
+		{ "P", "partition", OUT_RIGHT },
+		{ "PRODUCER", "producer_id", OUT_RIGHT },
+		{ "EPOCH", "producer_epoch", OUT_RIGHT },
+		{ "SEQUENCE", "last_sequence", OUT_RIGHT },
+		{ "LAST WRITE", "last_write", OUT_LEFT },
+		{ "OPEN FROM", "open_from", OUT_RIGHT },
+	};
+	struct producers_search search = { cli->args, cli->n_args, .partition = -1, .broker = -1 };
+	struct known_producers found;
+	struct view v;
+	struct out o;
+	int code;
+
+	if ((code = view_load_topics(cli, &v)))
+		return code;
+	code = producers_ask(cli, &v, &search, &found);
+	out_begin(&o, cli, "ProducerList", columns, ARRAY_LEN(columns));
+	for (int32_t i = 0; i < found.n; i++)
+		if (found.v[i].said.current_txn_start_offset >= 0 || !cli_switch(cli, "open"))
+			producer_row(&o, &found.v[i]);
+	out_end(&o);
+	view_fini(&v);
+	return code;
+}

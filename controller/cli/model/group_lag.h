@@ -1,0 +1,36 @@
+/* group_lag.h - how far behind groups are, as the brokers that coordinate them say.
+ *
+ * Brokers of other kinds, and older ones, do not know the question: then records are counted here
+ * (groups.h), and seconds, bytes and rates stay unknown. */
+#pragma once
+#include "controller/cli/client/view.h"
+
+/* Of this broker's groups: the named ones, or all.  NULL: it does not answer, or does not know. */
+struct group_lag_ask {
+	const struct str *names;
+	int n; /* 0: all */
+	bool only_troubled;
+	int64_t patience_ms;
+};
+const Weir__GroupLags *group_lag_ask(struct cli *, const struct image_broker *,
+				     const struct group_lag_ask *);
+
+struct out;
+/* The columns that groups and their partitions have in common. */
+#define GROUP_LAG_COLUMNS                                                                          \
+	{ "STABLE LAG", "stable_lag", OUT_RIGHT | OUT_WIDE },                                      \
+		{ "BYTES", "bytes", OUT_RIGHT | OUT_WIDE }, { "AGE", "age_ms", OUT_RIGHT },        \
+		{ "RATE", "rate", OUT_RIGHT }, { "CAUGHT UP IN", "caught_up_in_ms", OUT_RIGHT },   \
+		{ "EXPIRES IN", "expires_in_ms", OUT_RIGHT | OUT_WIDE },                           \
+		{ "STATUS", "status", OUT_LEFT },                                                  \
+	{                                                                                          \
+		"DELETED", "deleted_records", OUT_RIGHT | OUT_WIDE                                 \
+	}
+#define GROUP_LAG_JSON                                                                             \
+	" stable_lag:int?"                                                                         \
+	" bytes:int? age_ms:int? rate:num? caught_up_in_ms:int? expires_in_ms:int? status:str?" \
+	" deleted_records:int?"
+void group_lag_cells(struct out *, const Weir__GroupLag *);          /* NULL: nothing is known */
+void group_lag_partition_cells(struct out *, const Weir__PartitionLag *); /* NULL likewise */
+/* "3 min ago ..." for people: lag, age, rate and end in one sentence; NULL: nothing is known. */
+const char *group_lag_sentence(struct cli *, const Weir__GroupLag *);

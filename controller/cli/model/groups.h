@@ -1,0 +1,51 @@
+/* groups.h - what coordinators say of consumer groups: members, assignments, committed offsets. */
+#pragma once
+#include "controller/cli/client/view.h"
+#include "kafka/describe_groups.h"
+#include "kafka/list_groups.h"
+
+/* Every broker names the groups that it coordinates; by name. */
+struct group_listed {
+	struct list_groups_response_group said;
+	const struct image_broker *coordinator;
+};
+struct group_listing {
+	struct group_listed *v;
+	int n, n_silent; /* brokers without an answer */
+};
+void group_list(struct cli *, const struct view *, struct group_listing *);
+
+/* One partition of a group: committed, assigned, or both. */
+struct group_partition {
+	const struct image_topic *topic;
+	int32_t number;
+	int64_t committed, start, end; /* -1: unknown, or nothing committed */
+	const struct describe_groups_response_member *member; /* who reads it; NULL: nobody */
+	int32_t leader_epoch; /* of what is committed; -1: unknown */
+	struct str metadata;  /* the client's words with it */
+	const Weir__PartitionLag *lag; /* NULL: its coordinator does not tell */
+};
+struct group_look {
+	const char *id;
+	const struct image_broker *coordinator;
+	const struct describe_groups_response_group *said;
+	/* Of the consumer protocol alone, its members in the same order; NULL. */
+	const struct consumer_group_describe_response_group *next;
+	struct group_partition *v; /* by topic and number */
+	int n;
+	const Weir__GroupLag *lag; /* NULL: likewise */
+};
+
+/* An exit code.  A group that does not exist is CLI_MISSING, unless it may be a new one. */
+must_check int group_look(struct cli *, const struct view *, const char *id, bool may_be_new,
+			  struct group_look *);
+bool group_is_new(const struct group_look *); /* the cluster knows nothing of it */
+int64_t group_lag(const struct group_partition *); /* records; -1: unknown */
+/* Adds partitions while a group is looked at. */
+void group_add(struct cli *, struct group_look *, const struct group_partition *);
+/* groups_consumer.c: a group of the consumer protocol, in the words of the classic one.  False: it
+ * is none, or its coordinator does not know that protocol. */
+bool group_describe_consumer(struct cli *, const struct view *, struct group_look *);
+/* *error: Kafka's word about it. */
+must_check int group_delete(struct cli *, const struct view *, const char *id, int *error);
+#define GROUP_ASK_MS 10000

@@ -1,0 +1,75 @@
+/* health_clients.c - findings about groups and transactions, by asking their coordinators.
+ *
+ * Brokers apply the same rules every few seconds and report the result with their heartbeats.
+ * Asking is more recent and works with older brokers; where it fails, that report is used. */
+#include "controller/cli/model/group_lag.h"
+#include "controller/cli/model/health.h"
+#include "controller/cli/model/txns.h"
+
+#define ASK_MS 2000
+
+static bool leads_partition_of(const struct view *v, struct str topic, int32_t broker)
+{
+	const struct image_topic *t = image_topic_named(v->image, topic);
+
+	for (int32_t i = 0; t && i < t->n_partitions; i++)
+		if (t->partitions[i].leader == broker)
+			return true;
+	return false;
+}
+
+static bool check_groups(struct cli *cli, const struct image_broker *b, Weir__NodeFindings *all)
+{
+	const struct group_lag_ask ask = { .only_troubled = true, .patience_ms = ASK_MS };
+	const Weir__GroupLags *lags = group_lag_ask(cli, b, &ask);
+
+	if (!lags || lags->is_filtered)
+		return false;
+	for (size_t i = 0; i < lags->n_groups; i++)
+		findings_check_group(&cli->mem, all, lags->groups[i]);
+	return true;
+}
+
+static bool check_txns(struct cli *cli, const struct image_broker *b, Weir__NodeFindings *all)
+{
+	const txn_said *v;
+	int32_t n = 0;
+
+	if (!txns_of(cli, b, FINDINGS_TXN_MIN_MS, ASK_MS, &v, &n))
+		return false;
+	for (int32_t i = 0; i < n; i++)
+		if (v[i].n_topics > 0 && v[i].topics[0].n_partitions > 0)
+			findings_check_txn(
+				&cli->mem, all,
+				&(struct txn_summary){ .id = v[i].transactional_id,
+						       .topic = v[i].topics[0].topic,
+						       .partition = v[i].topics[0].partitions[0],
+						       .n_partitions = txn_partitions(&v[i]),
+						       .open_ms = txn_open_ms(&v[i]),
+						       .timeout_ms = v[i].transaction_timeout_ms });
+	return true;
+}
+
+const Weir__NodeFindings *health_check_clients(struct cli *cli, const struct view *v)
+{
+	Weir__NodeFindings *all = findings_new(&cli->mem);
+
+	for (int32_t i = 0; i < v->image->n_brokers; i++) {
+		const struct image_broker *b = v->image->brokers[i];
+		const Weir__BrokerState *s = view_broker_state(v, b->id);
+		const Weir__NodeFindings *reported =
+			s && s->connected && s->condition ? s->condition->client_findings : NULL;
+
+		if (b->is_fenced)
+			continue;
+		if (leads_partition_of(v, STR("__consumer_offsets"), b->id) &&
+		    !check_groups(cli, b, all))
+			for (enum node_check c = CHECK_GROUPS; c < CHECK_TRANSACTIONS; c++)
+				findings_merge_check(&cli->mem, all, reported, c);
+		if (leads_partition_of(v, STR("__transaction_state"), b->id) &&
+		    ((reported && v->controller->transactions_hidden_from) ||
+		     !check_txns(cli, b, all)))
+			findings_merge_check(&cli->mem, all, reported, CHECK_TRANSACTIONS);
+	}
+	return all;
+}

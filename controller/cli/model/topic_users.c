@@ -1,0 +1,193 @@
+/* topic_users.c - see topic_users.h. */
+#include "controller/cli/model/topic_users.h"
+
+#include "common/base/text.h"
+#include "controller/cli/base/out.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define JSON_ITEM_BYTES 100 /* beside its name, of which a byte may become six */
+
+struct reader_of_topic {
+	int64_t unread; /* -1: unknown */
+	int32_t n_members;
+};
+
+static void load_groups(struct cli *cli, const struct view *v, struct topic_users *u)
+{
+	struct group_listing all;
+
+	group_list(cli, v, &all);
+	u->groups = arena_must(&cli->mem, (size_t)(all.n + 1) * sizeof(*u->groups));
+	for (int i = 0; i < all.n; i++)
+		if (group_look(cli, v, cli_z(cli, all.v[i].said.group_id), true,
+			       &u->groups[u->n_groups]) == CLI_OK)
+			u->n_groups++;
+	if (all.n_silent > 0 || u->n_groups < all.n)
+		fprintf(stderr,
+			"warning: not all groups could be read: there may be more readers\n");
+}
+
+static void load_txns(struct cli *cli, const struct view *v, struct topic_users *u)
+{
+	for (int32_t i = 0; i < v->image->n_brokers; i++) {
+		const struct image_broker *b = v->image->brokers[i];
+		const txn_said *found, **all;
+		int32_t n;
+
+		if (b->is_fenced)
+			continue;
+		if (!txns_of(cli, b, 0, GROUP_ASK_MS, &found, &n)) {
+			fprintf(stderr,
+				"warning: broker %d does not list its transactions: more may be "
+				"open\n",
+				b->id);
+			continue;
+		}
+		all = arena_must(&cli->mem, (size_t)(u->n_txns + n + 1) * sizeof(*all));
+		for (int k = 0; k < u->n_txns; k++)
+			all[k] = u->txns[k];
+		for (int32_t k = 0; k < n; k++)
+			all[u->n_txns++] = &found[k];
+		u->txns = all;
+	}
+}
+
+void topic_users_load(struct cli *cli, const struct view *v, struct topic_users *u)
+{
+	*u = (struct topic_users){ 0 };
+	offsets_load(cli, v, cli->args, cli->n_args, &u->offsets);
+	load_groups(cli, v, u);
+	load_txns(cli, v, u);
+}
+
+/* Offsets from `from` to the high watermark; -1: unknown. */
+static int64_t count_from(const struct topic_users *u, const struct image_topic *t, int32_t number,
+			  int64_t from)
+{
+	const struct replica_offsets *at = offsets_find(&u->offsets, t, number);
+
+	return !at || at->hw < 0 || at->start < 0 ? -1
+						  : i64_max(at->hw - i64_max(at->start, from), 0);
+}
+
+static int64_t count_records(const struct topic_users *u, const struct image_topic *t)
+{
+	int64_t sum = 0;
+
+	for (int32_t p = 0; p < t->n_partitions; p++) {
+		int64_t n = count_from(u, t, p, 0);
+
+		if (n < 0)
+			return -1;
+		sum += n;
+	}
+	return sum;
+}
+
+/* False: the group has neither offsets nor an assignment in the topic.  A partition without a
+ * committed offset counts as unread. */
+static bool find_reader(const struct topic_users *u, const struct group_look *g,
+			const struct image_topic *t, struct reader_of_topic *out)
+{
+	bool reads = false;
+
+	*out = (struct reader_of_topic){ count_records(u, t), g->said->n_members };
+	for (int i = 0; i < g->n; i++) {
+		const struct group_partition *p = &g->v[i];
+
+		if (p->topic != t)
+			continue;
+		reads = true;
+		if (out->unread >= 0)
+			out->unread -= count_from(u, t, p->number, 0) -
+				       count_from(u, t, p->number, p->committed);
+	}
+	return reads;
+}
+
+static bool is_open_in(const txn_said *txn, const struct image_topic *t)
+{
+	for (int32_t i = 0; i < txn->n_topics; i++)
+		if (str_eq(txn->topics[i].topic, t->name))
+			return txn_open_ms(txn) >= 0;
+	return false;
+}
+
+static const char *format_count(struct cli *cli, int64_t n, const char *unknown)
+{
+	return n < 0 ? unknown : arena_printf(&cli->mem, "%" PRId64, n).at;
+}
+
+void topic_users_print(struct cli *cli, const struct topic_users *u, const struct image_topic *t)
+{
+	struct reader_of_topic r;
+
+	printf("  records, at most: %s\n", format_count(cli, count_records(u, t), "unknown"));
+	if (str_eq(t->name, STR("__consumer_offsets")))
+		puts("  every consumer group loses its committed offsets");
+	if (str_eq(t->name, STR("__transaction_state")))
+		puts("  every transactional producer loses its state; open transactions hang");
+	for (int i = 0; i < u->n_groups; i++)
+		if (find_reader(u, &u->groups[i], t, &r))
+			printf("  read by group %s: %d member%s, unread records: %s\n",
+			       text_of_user(cli, u->groups[i].id), r.n_members,
+			       r.n_members == 1 ? "" : "s", format_count(cli, r.unread, "unknown"));
+	for (int i = 0; i < u->n_txns; i++)
+		if (is_open_in(u->txns[i], t))
+			printf("  open transaction of %s, for %s\n",
+			       text_of_user_str(cli, u->txns[i]->transactional_id),
+			       text_of_duration(cli, txn_open_ms(u->txns[i])));
+}
+
+static const char *readers_json(struct cli *cli, const struct topic_users *u,
+				const struct image_topic *t)
+{
+	struct reader_of_topic r;
+	struct text json;
+	size_t cap = 3;
+
+	for (int i = 0; i < u->n_groups; i++)
+		cap += 6 * strlen(u->groups[i].id) + JSON_ITEM_BYTES;
+	text_init(&json, arena_must(&cli->mem, cap), cap);
+	text_printf(&json, "[");
+	for (int i = 0; i < u->n_groups; i++) {
+		if (!find_reader(u, &u->groups[i], t, &r))
+			continue;
+		text_printf(&json, "%s{\"group\":", json.n > 1 ? "," : "");
+		text_json(&json, str_of(u->groups[i].id));
+		text_printf(&json, ",\"members\":%d,\"unread\":%s}", r.n_members,
+			    format_count(cli, r.unread, "null"));
+	}
+	text_printf(&json, "]");
+	return json.at;
+}
+
+static const char *txns_json(struct cli *cli, const struct topic_users *u,
+			     const struct image_topic *t)
+{
+	struct text json;
+	size_t cap = 3;
+
+	for (int i = 0; i < u->n_txns; i++)
+		cap += 6 * u->txns[i]->transactional_id.n + JSON_ITEM_BYTES;
+	text_init(&json, arena_must(&cli->mem, cap), cap);
+	text_printf(&json, "[");
+	for (int i = 0; i < u->n_txns; i++) {
+		if (!is_open_in(u->txns[i], t))
+			continue;
+		text_printf(&json, "%s{\"transactional_id\":", json.n > 1 ? "," : "");
+		text_json(&json, u->txns[i]->transactional_id);
+		text_printf(&json, ",\"open_ms\":%" PRId64 "}", txn_open_ms(u->txns[i]));
+	}
+	text_printf(&json, "]");
+	return json.at;
+}
+
+void topic_users_add_cells(struct out *o, const struct topic_users *u, const struct image_topic *t)
+{
+	out_known(o, t ? count_records(u, t) : -1);
+	out_cell(o, "-", t ? readers_json(o->cli, u, t) : "null");
+	out_cell(o, "-", t ? txns_json(o->cli, u, t) : "null");
+}

@@ -1,0 +1,215 @@
+/* unclean_loss.c - the ends and newest timestamps of replicas, compared.
+ *
+ * Each live replica is asked as a debugging consumer for its end and for its newest timestamp.  The
+ * longest log seen is the measure.  What a dead replica alone holds cannot be counted, unless it is
+ * of the local cluster: then its files tell. */
+#include "controller/cli/model/unclean_loss.h"
+#include "common/base/text.h"
+#include "controller/cli/client/broker_request.h"
+#include "controller/cli/local/local.h"
+#include "controller/cli/base/out.h"
+#include "controller/cli/offline/segments.h"
+#include "kafka/apis.h"
+#include "kafka/list_offsets.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define ASK_MS 2000
+enum { VERSION = 7, TIME_LATEST = -1, TIME_NEWEST = -3, AS_DEBUGGER = -2 };
+
+struct candidate {
+	int32_t broker;
+	bool answers;
+	int64_t end, newest_ms; /* newest -1: no record, or not known */
+};
+
+struct candidates {
+	struct candidate v[IMAGE_REPLICAS_MAX];
+	int32_t n;
+	struct image_ids silent; /* replicas that do not answer */
+	int64_t best_end, best_newest_ms;
+};
+
+/* A dead replica of a local cluster can be read where it lies.  False: there are no files of it. */
+static bool read_files(struct cli *cli, const struct view *v, int32_t broker, const char *partition,
+		       struct candidates *to)
+{
+	struct partition_reader r;
+	int64_t end = 0, newest_ms = -1;
+	struct local l;
+	enum err e;
+
+	local_init(&l, cli);
+	if (cli_flag(cli, "saved") || !local_holds(&l, broker, v->controller->cluster_id) ||
+	    partition_reader_open(&r, cli, local_partition_dir(&l, broker, partition)))
+		return false;
+	while (!(e = partition_reader_next(&r))) {
+		const struct batch *b = partition_reader_batch(&r);
+
+		end = batch_last_offset(b) + 1;
+		newest_ms = i64_max(newest_ms, b->max_timestamp_ms);
+	}
+	partition_reader_close(&r);
+	to->best_end = i64_max(to->best_end, end);
+	to->best_newest_ms = i64_max(to->best_newest_ms, newest_ms);
+	return true;
+}
+
+static bool ask_offset(struct cli *cli, const struct image_broker *b, struct str topic,
+		       int32_t partition, int64_t time, int64_t *offset, int64_t *timestamp)
+{
+	struct list_offsets_request_partition p;
+	struct list_offsets_request_topic t;
+	struct list_offsets_request in;
+	struct list_offsets_response out;
+	const struct list_offsets_response_partition *answer;
+
+	schema_init(&list_offsets_request_schema, &in);
+	schema_init(&list_offsets_request_topic_schema, &t);
+	schema_init(&list_offsets_request_partition_schema, &p);
+	p.partition_index = partition;
+	p.timestamp = time;
+	t.name = topic;
+	t.partitions = &p;
+	t.n_partitions = 1;
+	in.replica_id = AS_DEBUGGER;
+	in.topics = &t;
+	in.n_topics = 1;
+	if (ask_broker(cli, b,
+		       &(struct kafka_call){ API_LIST_OFFSETS, VERSION,
+					     &list_offsets_request_schema,
+					     &list_offsets_response_schema, &in, &out },
+		       ASK_MS) ||
+	    out.n_topics != 1 || out.topics[0].n_partitions != 1)
+		return false;
+	answer = &out.topics[0].partitions[0];
+	*offset = answer->offset;
+	*timestamp = answer->timestamp;
+	return answer->error_code == 0;
+}
+
+static void ask_candidates(struct cli *cli, const struct view *v, const struct image_topic *t,
+			   int32_t partition, const char *name, struct candidates *out)
+{
+	const struct image_partition *p = &t->partitions[partition];
+	int64_t ignored;
+
+	*out = (struct candidates){ .best_end = -1, .best_newest_ms = -1 };
+	for (int32_t i = 0; i < p->replicas.n; i++) {
+		const struct image_broker *b = image_broker(v->image, p->replicas.v[i]);
+		struct candidate c = { .broker = p->replicas.v[i], .newest_ms = -1 };
+
+		c.answers = b && !b->is_fenced &&
+			    ask_offset(cli, b, t->name, partition, TIME_LATEST, &c.end, &ignored);
+		if (!c.answers && read_files(cli, v, c.broker, name, out))
+			continue;
+		if (!c.answers) {
+			out->silent.v[out->silent.n++] = c.broker;
+			continue;
+		}
+		if (!ask_offset(cli, b, t->name, partition, TIME_NEWEST, &ignored, &c.newest_ms))
+			c.newest_ms = -1;
+		out->best_end = i64_max(out->best_end, c.end);
+		out->best_newest_ms = i64_max(out->best_newest_ms, c.newest_ms);
+		out->v[out->n++] = c;
+	}
+}
+
+static void time_cell(struct out *o, int64_t ms)
+{
+	if (ms < 0)
+		out_none(o);
+	else
+		out_z(o, text_of_time(o->cli, ms));
+}
+
+/* Whoever does not answer may have more than all that can be seen: then this is the least, and to
+ * say 0 would be a promise. */
+static void loss_cells(struct out *o, const struct candidates *all, int64_t lost)
+{
+	bool is_exact = all->silent.n == 0;
+
+	o->color = lost || !is_exact ? OUT_RED : OUT_PLAIN;
+	if (is_exact)
+		out_i64(o, lost);
+	else if (lost)
+		out_cell(o, arena_printf(&o->cli->mem, "at least %" PRId64, lost).at, "null");
+	else
+		out_cell(o, "not known", "null");
+	if (lost || is_exact)
+		out_i64(o, lost);
+	else
+		out_none(o);
+}
+
+static void candidate_row(struct out *o, const char *name, const struct candidates *all,
+			  const struct candidate *c)
+{
+	int64_t lost = all->best_end - c->end;
+
+	out_z(o, name);
+	out_i64(o, c->broker);
+	out_i64(o, c->end);
+	time_cell(o, c->newest_ms);
+	loss_cells(o, all, lost);
+	time_cell(o, lost ? c->newest_ms : -1);
+	time_cell(o, lost ? all->best_newest_ms : -1);
+	out_ids(o, all->silent.v, all->silent.n);
+}
+
+/* What the table says is what will have been agreed to. */
+static void agree(const struct candidates *all, Weir__AgreedLoss *to)
+{
+	for (size_t i = 0; i < to->n_candidates; i++)
+		for (int32_t k = 0; k < all->n; k++) {
+			Weir__LossCandidate *c = to->candidates[i];
+
+			if (all->v[k].broker != c->broker)
+				continue;
+			c->records = all->best_end - all->v[k].end;
+			c->has_is_exact = true;
+			c->is_exact = all->silent.n == 0;
+			c->has_records = c->is_exact || c->records > 0;
+		}
+}
+
+static void partition_rows(struct out *o, const struct view *v, const struct image_topic *t,
+			   int32_t partition, Weir__AgreedLoss *agreed)
+{
+	const char *name =
+		arena_printf(&o->cli->mem, "%.*s-%d", (int)t->name.n, t->name.at, partition).at;
+	struct candidates all;
+
+	ask_candidates(o->cli, v, t, partition, name, &all);
+	agree(&all, agreed);
+	for (int32_t i = 0; i < all.n; i++)
+		candidate_row(o, name, &all, &all.v[i]);
+	if (all.n == 0)
+		fprintf(stderr, "%s: none of its replicas answers, nobody can be elected\n", name);
+	else if (all.silent.n)
+		fprintf(stderr,
+			"%s: broker %s does not answer: what only it holds cannot be counted\n",
+			name, text_of_ids(o->cli, all.silent.v, all.silent.n));
+}
+
+void loss_print(struct cli *cli, const struct view *v, Weir__ElectLeaders *needed)
+{
+	static const struct out_column columns[] = {
+		{ "PARTITION", "partition", OUT_LEFT }, { "CANDIDATE", "candidate", OUT_RIGHT },
+		{ "LOG END", "end", OUT_RIGHT },        { "NEWEST RECORD", "newest", OUT_LEFT },
+		{ "WOULD LOSE", "lost", OUT_RIGHT },    { "AT LEAST", "lost_at_least", OUT_WIDE },
+		{ "FROM", "lost_from", OUT_LEFT },      { "TO", "lost_to", OUT_LEFT },
+		{ "NOT SEEN", "silent", OUT_LEFT },
+	};
+	struct out o;
+
+	out_begin(&o, cli, "UncleanCandidateList", columns, ARRAY_LEN(columns));
+	for (size_t i = 0; i < needed->n_partitions; i++) {
+		Weir__ElectPartition *p = needed->partitions[i];
+
+		partition_rows(&o, v, image_topic_named(v->image, str_of(p->topic)), p->partition,
+			       p->agreed);
+	}
+	out_end(&o);
+}

@@ -1,0 +1,11 @@
+/* unclean_loss.h - what an unclean election would give up: per candidate, before anybody
+ * decides. */
+#pragma once
+#include "cluster/rpc.pb-c.h"
+#include "controller/cli/client/view.h"
+
+/* Prints, for each of these partitions without a leader (unclean_needed), its live replicas with
+ * their log ends and what they lack of the longest log that can be seen.  Replicas that do not
+ * answer may hold more: they are named, and the loss is not known.  What is shown becomes what is
+ * agreed to. */
+void loss_print(struct cli *, const struct view *, Weir__ElectLeaders *needed);

@@ -1,0 +1,19 @@
+/* users.h - passwords become credentials here: what leaves this process cannot log in. */
+#pragma once
+#include "cluster/rpc.pb-c.h"
+#include "common/meta/users.h"
+#include "controller/cli/base/cli.h"
+
+struct user_change {
+	const char *name;
+	int32_t mechanism, iterations;
+	struct str password; /* null: the credential goes */
+};
+/* The answer has a row for each change, in their order.  An exit code; a sentence was printed when
+ * it is not CLI_OK. */
+must_check int users_change(struct cli *, const struct user_change *, int n,
+			    const Weir__UserResults **);
+
+/* From the terminal, unseen and twice; else the first line of --password-file or of stdin.  Never
+ * from the command line, which everybody on the machine can read. */
+must_check int password_read(struct cli *, const char *user, struct str *);

@@ -1,0 +1,204 @@
+/* broker_metadata.c - see broker_metadata.h.  Brokers hear only what is committed, so the one with the
+ * highest offset knows all that the others do. */
+#include "controller/cli/offline/broker_metadata.h"
+
+#include "common/base/arena_pb.h"
+#include "common/wire/kerr.h"
+#include "controller/cli/client/kafka_client.h"
+#include "controller/cli/client/view.h"
+#include "kafka/apis.h"
+#include "kafka/weir_control.h"
+
+#include <stdio.h>
+
+#define ANSWER_MS 5000
+#define REQUEST_BYTES 64
+
+static enum err request_piece(struct cli *cli, const struct image_broker *b,
+			      Weir__ReadSnapshot *piece, struct weir_control_response *said)
+{
+	int64_t deadline_ms = cli_now_ms() + ANSWER_MS;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	struct weir_control_request in;
+	uint8_t packed[REQUEST_BYTES];
+	struct kafka k;
+	enum err e;
+
+	if (b->n_endpoints == 0)
+		return ERR_NOT_FOUND;
+	request.body_case = WEIR__REQUEST__BODY_READ_KNOWN;
+	request.read_known = piece;
+	in.payload = (struct str){ (char *)packed, weir__request__pack(&request, packed) };
+	if (!(e = kafka_open(&k, cli, kafka_addr(cli, b), deadline_ms)))
+		e = kafka_exchange(&k,
+				   &(struct kafka_call){ API_WEIR_CONTROL, 0,
+							 &weir_control_request_schema,
+							 &weir_control_response_schema, &in, said },
+				   deadline_ms);
+	kafka_close(&k);
+	return e;
+}
+
+/* NULL: it is silent, of an older version or of another cluster. */
+static const Weir__Snapshot *ask_head(struct cli *cli, const struct image_broker *b,
+				      const char *cluster_id, Weir__ReadSnapshot *request,
+				      bool *has_image)
+{
+	ProtobufCAllocator memory = arena_pb(&cli->mem);
+	struct weir_control_response said;
+	Weir__Response *m;
+
+	if (request_piece(cli, b, request, &said) || said.payload.n == 0)
+		return NULL;
+	m = weir__response__unpack(&memory, said.payload.n, (const uint8_t *)said.payload.at);
+	if (!m || m->body_case != WEIR__RESPONSE__BODY_SNAPSHOT || !m->snapshot->seen ||
+	    !m->snapshot->cluster_id || strcmp(m->snapshot->cluster_id, cluster_id) != 0)
+		return NULL;
+	*has_image = !said.error_code;
+	return m->snapshot;
+}
+
+enum broker_memory broker_ask_position(struct cli *cli, const struct image_broker *b,
+				       const char *cluster_id, struct history_position *out)
+{
+	Weir__ReadSnapshot first = WEIR__READ_SNAPSHOT__INIT;
+	bool has_image;
+	const Weir__Snapshot *head = ask_head(cli, b, cluster_id, &first, &has_image);
+
+	*out = head ? history_position_read(head->seen) : (struct history_position){ 0 };
+	return !head ? BROKER_SILENT : has_image ? BROKER_HAS_IMAGE : BROKER_RESTARTED;
+}
+
+int32_t broker_claim_recovery(struct cli *cli, const struct image_broker *b, const char *cluster_id,
+			      int32_t controller, bool replaces)
+{
+	Weir__ReadSnapshot claim = WEIR__READ_SNAPSHOT__INIT;
+	const Weir__Snapshot *head;
+	bool has_image;
+
+	claim.has_recovers = claim.has_replaces_recovered = true;
+	claim.recovers = controller;
+	claim.replaces_recovered = replaces;
+	head = ask_head(cli, b, cluster_id, &claim, &has_image);
+	return head && head->has_recovered ? head->recovered : controller;
+}
+
+/* *out NULL: it does not answer, has no image, or is too old to know the request. */
+static int ask_piece(struct cli *cli, const struct image_broker *b, Weir__ReadSnapshot *piece,
+		     Weir__Snapshot **out)
+{
+	ProtobufCAllocator memory = arena_pb(&cli->mem);
+	struct weir_control_response said;
+	Weir__Response *m;
+
+	*out = NULL;
+	if (request_piece(cli, b, piece, &said) || said.error_code == KERR_BROKER_NOT_AVAILABLE ||
+	    said.error_code == KERR_INVALID_REQUEST)
+		return CLI_OK;
+	if (said.error_code)
+		return cli_fail_code(cli, said.error_code, said.error_message,
+				     "read what broker %d knows", b->id);
+	m = weir__response__unpack(&memory, said.payload.n, (const uint8_t *)said.payload.at);
+	if (!m || m->body_case != WEIR__RESPONSE__BODY_SNAPSHOT || !m->snapshot->cluster_id ||
+	    (m->snapshot->more && m->snapshot->n_records == 0))
+		return cli_fail(cli, CLI_FAILED, "the answer of broker %d makes no sense", b->id);
+	if (m->status->hidden)
+		return cli_fail(
+			cli, CLI_DENIED,
+			"%s may not see all metadata, and the rest would be lost: log in as "
+			"one of super.users",
+			m->status->hidden->principal);
+	*out = m->snapshot;
+	return CLI_OK;
+}
+
+struct reading {
+	struct cli *cli;
+	const struct recover *dir;
+	struct known *best;
+	bool has_answers; /* some broker has an image of the directory's cluster */
+};
+
+/* A broker that has followed a restored controller may have a high offset, and knows no more than
+ * that controller's directory. */
+static bool is_better(struct reading *r, const Weir__Snapshot *first)
+{
+	const struct image *own = r->dir->image;
+	enum history_verdict verdict;
+
+	if (r->best->image && r->best->image->offset >= first->offset)
+		return false;
+	if (!own || own->n_brokers == 0)
+		return true;
+	if (strcmp(first->cluster_id, r->dir->home.cluster_id) != 0)
+		return false;
+	r->has_answers = true;
+	verdict = history_judge(own, history_position_read(first->seen));
+	return verdict != HISTORY_CONTINUES && verdict != HISTORY_RECOVERED;
+}
+
+static int read_broker(struct reading *r, const struct image_broker *b)
+{
+	Weir__ReadSnapshot next = WEIR__READ_SNAPSHOT__INIT;
+	Weir__Snapshot *piece;
+	struct image *im;
+	int code = ask_piece(r->cli, b, &next, &piece);
+
+	if (code || !piece || !is_better(r, piece))
+		return code;
+	image_put(r->best->image);
+	*r->best = (struct known){ im = image_new(), piece->cluster_id };
+	im->offset = piece->offset;
+	for (next.has_from = true; piece && piece->offset == im->offset;) {
+		for (size_t i = 0; i < piece->n_records; i++, next.from++)
+			if (image_apply(im, piece->records[i]))
+				return cli_fail(r->cli, CLI_FAILED,
+						"broker %d knows what this weir does not: take the "
+						"one of its version",
+						b->id);
+		if (!piece->more || (code = ask_piece(r->cli, b, &next, &piece)))
+			return code;
+	}
+	return cli_fail(r->cli, CLI_UNREACHABLE,
+			"broker %d has ended, or heard from a controller, while it was asked",
+			b->id);
+}
+
+static int read_brokers(struct reading *r, struct image *list)
+{
+	int code = CLI_OK;
+
+	image_get(list); /* it may be the best one so far, and be replaced */
+	for (int32_t i = 0; i < list->n_brokers && !code; i++)
+		code = read_broker(r, list->brokers[i]);
+	image_put(list);
+	return code;
+}
+
+/* An old directory may lack brokers or have old addresses, so its list is only the start. */
+int brokers_know(struct cli *cli, const struct recover *dir, struct known *out)
+{
+	struct reading r = { cli, dir, out, false };
+	int code = dir->image ? read_brokers(&r, dir->image) : CLI_OK;
+	struct view v;
+
+	if (!code && out->image) {
+		code = read_brokers(&r, out->image);
+	} else if (!code && !r.has_answers && !(code = view_load(cli, &v))) {
+		code = read_brokers(&r, v.image);
+		view_fini(&v);
+	}
+	if (code || out->image)
+		return code;
+	if (r.has_answers)
+		return cli_fail(cli, CLI_UNSAFE,
+				"%s is not empty, and has all the metadata that running brokers "
+				"have: start its controller, or recover without --from-brokers",
+				dir->dir);
+	return cli_fail(
+		cli, CLI_UNREACHABLE,
+		"no broker returned metadata%s: only a broker that has been running since a "
+		"controller was last up has it. If there is none, recover from a "
+		"controller's directory or with --saved FILE",
+		dir->image && dir->image->n_brokers ? " of this directory's cluster" : "");
+}

@@ -1,0 +1,31 @@
+/* counters.h - what a controller counts of the records that are committed, for /metrics.  Only the
+ * active one counts what happens to partitions, so that sums over all controllers are right. */
+#pragma once
+#include "common/meta/image.h"
+
+enum tally_cause {
+	TALLY_FAILURE,
+	TALLY_SHUTDOWN,
+	TALLY_OPERATOR,
+	TALLY_PREFERRED,
+	TALLY_REASSIGNMENT,
+	TALLY_RETURN,
+	TALLY_UNCLEAN,
+	TALLY_CAUSES
+};
+extern const char *const tally_causes[TALLY_CAUSES];
+
+struct node_tally {
+	int64_t leaders[TALLY_CAUSES]; /* partitions that got another one */
+	int64_t isr_shrinks, isr_expands;
+	int64_t leaderless_us;      /* of all partitions, added up */
+	int64_t records, commit_ms; /* from their decision on, added up */
+	int32_t n_leaderless;       /* since at_us */
+	int64_t at_us;
+	bool is_counted; /* n_leaderless is the image's */
+};
+/* Of what this one has decided itself, before the record is applied to the image. */
+void tally_record(struct node_tally *, const struct image *, const Weir__MetadataRecord *,
+		  int64_t wall_ms);
+/* When records were applied, and before leaderless_us is read. */
+void tally_settle(struct node_tally *, const struct image *, bool is_active, int64_t now_us);

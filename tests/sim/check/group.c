@@ -1,0 +1,145 @@
+#include "tests/sim/check/group.h"
+
+#include <stdio.h>
+
+#include "broker/coord/coord.h"
+#include "broker/shard/partition/partition.h"
+#include "tests/sim/check/rules.h"
+
+struct sim_group *sim_group_new(struct cluster *c, bool is_cooperative, bool is_next)
+{
+	struct sim_group *g = mem_alloc(sizeof(*g));
+
+	ASSERT(c->n_groups < SIM_GROUPS_MAX);
+	snprintf(g->name, sizeof(g->name), "g%d", c->n_groups);
+	g->cluster = c;
+	g->is_cooperative = is_cooperative;
+	g->is_next = is_next;
+	memset(&g->asked, -1, sizeof(g->asked));
+	memset(&g->committed, -1, sizeof(g->committed));
+	c->group[c->n_groups++] = g;
+	return g;
+}
+
+static const struct sim_topic *home_of_groups(const struct cluster *c)
+{
+	for (int t = 0; t < c->n_topics; t++)
+		if (strcmp(c->topic[t].name, "__consumer_offsets") == 0)
+			return &c->topic[t];
+	UNREACHABLE();
+}
+
+const struct partition *sim_coordinator_partition(const struct cluster *c, const char *group,
+						  int broker)
+{
+	const struct sim_topic *home = home_of_groups(c);
+	int32_t i = coord_partition_of(str_of(group), home->n_partitions);
+
+	return cluster_leads(c, broker, home, i) ? cluster_replica(c, broker, home, i) : NULL;
+}
+
+int32_t sim_coordinator_epoch(const struct cluster *c, const char *group, int broker)
+{
+	const struct partition *p = sim_coordinator_partition(c, group, broker);
+
+	return p ? p->replica.leader_epoch : -1;
+}
+
+int32_t sim_group_epoch(const struct sim_group *g, int broker)
+{
+	return sim_coordinator_epoch(g->cluster, g->name, broker);
+}
+
+/* ---- generations ---------------------------------------------------------------------------- */
+
+void sim_group_assigned(struct sim_group *g, int member, int32_t generation,
+			const struct part_set *p)
+{
+	g->n_generations += generation > g->generation;
+	g->generation = i32_max(g->generation, generation);
+	for (int t = 0; t < g->cluster->n_topics; t++)
+		for (int i = 0; i < SIM_PARTITIONS_MAX; i++) {
+			if (!p->has[t][i] || g->owner[t][i].generation > generation)
+				continue;
+			if (g->owner[t][i].generation == generation &&
+			    g->owner[t][i].member != member)
+				rule_broken(51, "%s: in generation %d %s-%d is m%d's and m%d's",
+					    g->name, generation, g->cluster->topic[t].name, i,
+					    g->owner[t][i].member, member);
+			g->owner[t][i].generation = generation;
+			g->owner[t][i].member = member;
+		}
+}
+
+bool sim_group_has_moved(const struct sim_group *g, int member, int32_t generation, int t, int i)
+{
+	return g->owner[t][i].member != member && g->owner[t][i].generation > generation;
+}
+
+void sim_group_accepted(const struct sim_group *g, int32_t generation, int32_t newest,
+			const char *what)
+{
+	if (!g->is_next && generation < newest)
+		rule_broken(51, "%s: %s of generation %d counts, and %d had begun", g->name, what,
+			    generation, newest);
+}
+
+/* ---- offsets -------------------------------------------------------------------------------- */
+
+/* What goes with an unclean election, or with its topic, takes its offsets along. */
+static bool is_lasting(const struct sim_topic *t)
+{
+	return !t->is_unclean && !t->may_go;
+}
+
+void sim_group_commits(struct sim_group *g, const struct offsets_said *said)
+{
+	for (int t = 0; t < SIM_TOPICS_MAX; t++)
+		for (int i = 0; i < SIM_PARTITIONS_MAX; i++)
+			g->asked.v[t][i] = i64_max(g->asked.v[t][i], said->v[t][i]);
+}
+
+void sim_group_committed(struct sim_group *g, int t, int i, int64_t offset)
+{
+	g->n_commits++;
+	g->committed.v[t][i] = i64_max(g->committed.v[t][i], offset);
+}
+
+void sim_group_fetched(struct sim_group *g, int t, int i, int64_t floor, int64_t offset)
+{
+	const struct sim_topic *topic = &g->cluster->topic[t];
+
+	if (!is_lasting(topic))
+		floor = -1;
+	if (offset < floor)
+		rule_broken(50, "%s: %s-%d is committed up to %lld, a coordinator says %lld",
+			    g->name, topic->name, i, (long long)floor, (long long)offset);
+	if (offset > g->asked.v[t][i])
+		rule_broken(59, "%s: %s-%d was read up to %lld, a coordinator says %lld", g->name,
+			    topic->name, i, (long long)g->asked.v[t][i], (long long)offset);
+	g->committed.v[t][i] = i64_max(g->committed.v[t][i], offset);
+}
+
+bool sim_group_is_done(const struct sim_group *g, char *why, size_t cap)
+{
+	for (int t = 0; t < g->cluster->n_topics; t++)
+		for (int i = 0;
+		     parts_are_read(&g->cluster->topic[t]) && i < g->cluster->topic[t].n_partitions;
+		     i++) {
+			const struct sim_topic *topic = &g->cluster->topic[t];
+
+			if (g->owner[t][i].generation != g->generation) {
+				snprintf(why, cap, "%s: nobody has %s-%d in generation %d", g->name,
+					 topic->name, i, g->generation);
+				return false;
+			}
+			if (is_lasting(topic) && topic->truth[i].n > topic->truth[i].log_start &&
+			    g->committed.v[t][i] < topic->truth[i].n) {
+				snprintf(why, cap, "%s: %s-%d is committed up to %lld of %lld",
+					 g->name, topic->name, i, (long long)g->committed.v[t][i],
+					 (long long)topic->truth[i].n);
+				return false;
+			}
+		}
+	return true;
+}

@@ -1,0 +1,28 @@
+# shellcheck shell=sh
+# mutants_restore.sh: bugs that cost records when a broker is restored; mutants_list.sh reads this file.
+by scene/a_follower_keeps_what_a_rolled_back_leader_lacks
+mutant a_follower_truncates_committed_records broker/core/partition/divergence.c \
+	's/if \(from >= committed\)/if (true)/'
+mutant a_clean_marker_covers_an_older_copy broker/shard/dirs/dirs_open.c \
+	's/run\.was_running \? -1 : epoch/epoch/'
+by scene/a_copy_over_a_killed_broker_does_not_lead
+mutant the_run_marker_is_never_renewed broker/shard/dirs/checkpoints.c \
+	's/k == HIGH_WATERMARK && !r->err/false/'
+by scene/the_last_leader_gives_way_to_a_longer_log
+mutant an_unverified_leader_never_resigns broker/core/partition/divergence.c \
+	's/return follower_epoch < f->metadata->unverified_epoch/return false/'
+by scene/two_committed_logs_are_both_kept
+mutant a_conflict_is_decided_without_the_operator controller/core/ctl_divergence.c \
+	's/m->leader_high_watermark > m->offset/false/'
+by e2e/restored_broker.py:tombstones
+mutant a_restored_replica_keeps_deleted_keys broker/core/partition/divergence.c \
+	's/leaders > own &&/false \&\&/'
+by story/follower_test
+mutant an_emptied_log_takes_an_earlier_response broker/shard/replication/follow_apply.c \
+	's/\{\n\tfollow_drop_responses\(p\);\n/{\n/'
+by schedule/an_overlay_leaves_a_newer_recovery_point
+mutant a_copy_keeps_its_recovery_points broker/shard/dirs/dirs_open.c \
+	's/small_file_remove\(env, dir->path, CHECKPOINT_RECOVERY_POINT\)/env ? ERR_OK : ERR_IO/'
+by scene/a_leader_gives_way_to_an_epoch_that_it_never_saw
+mutant a_follower_of_a_later_epoch_just_truncates broker/core/partition/divergence.c \
+	's/return shared < latest \? shared : -1/return shared < 0 ? shared : -1/'

@@ -1,0 +1,11 @@
+# shellcheck shell=sh disable=SC2016
+# mutants_trash.sh: bugs of the trash; mutants_list.sh reads this file.
+by scene/a_replica_whose_trash_was_purged_does_not_lead
+mutant an_empty_replica_leads_an_undeleted_topic controller/core/ctl_topic.c \
+	's/(bool has_holders = )holders && holders->n_id > 0;/$1false;/'
+by scene/a_deleted_topic_outlives_restarts
+mutant a_start_empties_the_trash broker/log/format/logdir.c \
+	's/!may_have_manifest\(env, dir, names\.v\[i\]\)/(may_have_manifest(env, dir, names.v[i]) || true)/'
+by e2e/cli_deletes.py:a_terminal_is_asked
+mutant a_short_retention_is_set_without_asking controller/cli/cmd/cmd_configs.c \
+	's/return confirm\(cli, "delete records of", changes->name, NULL\);/return CLI_OK;/'

@@ -1,0 +1,10 @@
+/* scene_trash.h - the brokers' trash, used as `weir trash` and `weir topics undelete` use it. */
+#pragma once
+#include "tests/sim/scenes/lib/scene.h"
+
+void delete_topic(struct stage *);
+void purge_trash(struct stage *, int broker);
+/* From the brokers that run, by the plan of trash_plan.h. */
+void undelete_topic(struct stage *);
+
+extern const struct scene trash_scenes[];
