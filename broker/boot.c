@@ -89,7 +89,7 @@ enum err boot_check(struct boot *p, struct env *const *env, int n_envs, char *wh
 	e = secret_open(env[0], p->conf.secret_file, p->conf.secret_required, &p->secret, why, cap);
 	if (e || (e = boot_tls_open(p, why, cap)))
 		return e;
-	return boot_login_open(p, why, cap);
+	return boot_authn_open(p, why, cap);
 }
 
 enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *why, size_t cap)
@@ -118,18 +118,18 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	p->checkpoints = checkpoints_new(b);
 	p->space = space_new(b);
 	b->trash = trash_new(b);
-	b->outlook = outlook_new(b);
+	b->disk_forecast = disk_forecast_new(b);
 	b->compacting = compacting_new(b);
 	/* Before there are jobs, for which nobody would wait. */
-	if ((e = listen_all(p, why, cap)) || (e = site_start(b, &p->site, why, cap)))
+	if ((e = listen_all(p, why, cap)) || (e = http_server_start(b, &p->site, why, cap)))
 		return e;
 	checkpoints_start(p->checkpoints);
 	space_start(p->space);
 	trash_start(b->trash);
-	outlook_start(b->outlook);
+	disk_forecast_start(b->disk_forecast);
 	compacting_start(b->compacting);
 	p->client_watch = client_watch_start(b);
-	boot_login_start(p);
+	boot_authn_start(p);
 	ctllink_start(p->link);
 	log_info("broker", "started", F_I64("node_id", p->conf.node_id),
 		 F_I64("shards", b->n_shards), F_Z("host", p->conf.listener[0].advertised.host),
@@ -185,9 +185,9 @@ static void stop_shards(void *arg)
 	p->is_stopping = true;
 	for (int32_t i = 0; i < p->conf.n_listeners; i++)
 		b->shards[0]->env->peers->unlisten(p->listeners[i]);
-	site_stop(p->site);
+	http_server_stop(p->site);
 	client_watch_stop(p->client_watch);
-	boot_login_stop(p);
+	boot_authn_stop(p);
 	ctllink_stop(p->link);
 	p->n_stopping = b->n_shards;
 	for (int i = b->n_shards - 1; i >= 0; i--) {
@@ -234,7 +234,7 @@ static void shard_stopped(struct call *c)
 
 void boot_free(struct boot *p, bool is_clean)
 {
-	site_free(p->site);
+	http_server_free(p->site);
 	client_watch_stop(p->client_watch);
 	if (p->checkpoints)
 		close_shards(p, is_clean);
@@ -242,7 +242,7 @@ void boot_free(struct boot *p, bool is_clean)
 	client_limits_free(p->broker.limits);
 	buckets_free(p->broker.buckets);
 	boot_tls_close(p);
-	boot_login_close(p);
+	boot_authn_close(p);
 	if (p->broker.dirs)
 		dirs_free(p->broker.dirs);
 	conf_free(p->store);
@@ -257,7 +257,7 @@ static void close_shards(struct boot *p, bool is_clean)
 	checkpoints_stop(p->checkpoints);
 	space_stop(p->space);
 	trash_stop(b->trash);
-	outlook_stop(b->outlook);
+	disk_forecast_stop(b->disk_forecast);
 	compacting_stop(b->compacting);
 	ctllink_free(p->link);
 	for (int i = 0; i < b->n_shards; i++) {
@@ -274,7 +274,7 @@ static void close_shards(struct boot *p, bool is_clean)
 	}
 	checkpoints_free(p->checkpoints);
 	space_free(p->space);
-	outlook_free(b->outlook);
+	disk_forecast_free(b->disk_forecast);
 	compacting_free(b->compacting);
 	for (int i = 0; i < b->n_shards; i++)
 		shard_free(b->shards[i]);

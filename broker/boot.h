@@ -15,7 +15,7 @@ struct checkpoints;
 struct client_watch;
 struct coords;
 struct download_ops;
-struct site;
+struct http_server;
 struct ctllink;
 
 struct boot {
@@ -32,7 +32,7 @@ struct boot {
 	struct listener *listeners[BROKER_LISTENERS_MAX];
 	struct ctllink *link;
 	struct checkpoints *checkpoints;
-	struct site *site; /* NULL: no http.listener */
+	struct http_server *site; /* NULL: no http.listener */
 	struct space *space;
 	struct client_watch *client_watch;
 	struct coords *coords[BROKER_SHARDS_MAX]; /* by shard */

@@ -62,7 +62,7 @@ static void derive_secret(struct boot *p)
 								STR("cluster.secret.required")));
 }
 
-enum err boot_login_open(struct boot *p, char *why, size_t cap)
+enum err boot_authn_open(struct boot *p, char *why, size_t cap)
 {
 	enum err e = open_peer(p, why, cap);
 
@@ -71,29 +71,29 @@ enum err boot_login_open(struct boot *p, char *why, size_t cap)
 		const struct sasl_conf *c = &p->conf.listener[i].sasl;
 
 		if (c->is_on && c->has[SASL_BEARER])
-			e = token_keys_open(p->env[0], p->download, &c->by[SASL_BEARER],
-					    &p->broker.token_keys[i], why, cap);
-		p->broker.token_trust[i] = token_keys_get_trust(p->broker.token_keys[i]);
+			e = oauth_keys_open(p->env[0], p->download, &c->by[SASL_BEARER],
+					    &p->broker.oauth_keys[i], why, cap);
+		p->broker.token_trust[i] = oauth_keys_get_trust(p->broker.oauth_keys[i]);
 	}
 	return e;
 }
 
-void boot_login_start(struct boot *p)
+void boot_authn_start(struct boot *p)
 {
-	for (size_t i = 0; i < ARRAY_LEN(p->broker.token_keys); i++)
-		token_keys_start(p->broker.token_keys[i]);
+	for (size_t i = 0; i < ARRAY_LEN(p->broker.oauth_keys); i++)
+		oauth_keys_start(p->broker.oauth_keys[i]);
 }
 
-void boot_login_stop(struct boot *p)
+void boot_authn_stop(struct boot *p)
 {
-	for (size_t i = 0; i < ARRAY_LEN(p->broker.token_keys); i++)
-		token_keys_stop(p->broker.token_keys[i]);
+	for (size_t i = 0; i < ARRAY_LEN(p->broker.oauth_keys); i++)
+		oauth_keys_stop(p->broker.oauth_keys[i]);
 }
 
-void boot_login_close(struct boot *p)
+void boot_authn_close(struct boot *p)
 {
-	for (size_t i = 0; i < ARRAY_LEN(p->broker.token_keys); i++)
-		token_keys_free(p->broker.token_keys[i]);
+	for (size_t i = 0; i < ARRAY_LEN(p->broker.oauth_keys); i++)
+		oauth_keys_free(p->broker.oauth_keys[i]);
 	arena_fini(&p->peer_mem);
 	jaas_file_free(&p->conf.sasl.jaas_file);
 }

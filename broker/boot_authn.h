@@ -2,7 +2,7 @@
 #pragma once
 #include "broker/boot.h"
 
-must_check enum err boot_login_open(struct boot *, char *why, size_t cap);
-void boot_login_start(struct boot *);
-void boot_login_stop(struct boot *);
-void boot_login_close(struct boot *);
+must_check enum err boot_authn_open(struct boot *, char *why, size_t cap);
+void boot_authn_start(struct boot *);
+void boot_authn_stop(struct boot *);
+void boot_authn_close(struct boot *);

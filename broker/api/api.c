@@ -11,8 +11,8 @@
 
 static const struct api_table table = { .row = api_row,
 					.greet_unsupported = versions_unsupported,
-					.admit = rules_admit,
-					.complete = rules_complete,
+					.admit = authz_rules_admit,
+					.complete = authz_rules_complete,
 					.leave = fetch_pack_session,
 					.arrive = fetch_unpack_session };
 

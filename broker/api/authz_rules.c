@@ -114,12 +114,12 @@ static struct rule rule_of(const struct req *q)
 	/* What is stored, and no request. */
 	case API_OFFSET_RECORD:
 	case API_GROUP_RECORD:
-	case API_CGROUP_EPOCH_RECORD:
-	case API_CGROUP_MEMBER_RECORD:
-	case API_CGROUP_TARGET_EPOCH_RECORD:
-	case API_CGROUP_TARGET_RECORD:
-	case API_CGROUP_CURRENT_RECORD:
-	case API_CGROUP_PATTERN_RECORD:
+	case API_CONSUMER_EPOCH_RECORD:
+	case API_CONSUMER_MEMBER_RECORD:
+	case API_CONSUMER_TARGET_EPOCH_RECORD:
+	case API_CONSUMER_TARGET_RECORD:
+	case API_CONSUMER_CURRENT_RECORD:
+	case API_CONSUMER_PATTERN_RECORD:
 	case API_TXN_RECORD:
 	case API_CONSUMER_PROTOCOL: break;
 	}
@@ -310,10 +310,10 @@ static struct rule rule_of_admin(const struct req *q)
 /* A producer without transactions may write with a right to any topic. */
 static bool may_anyway(const struct req *q, const struct rule *r)
 {
-	if (r->or_whole && may_see(q, r->or_whole, ACL_CLUSTER, ACL_THE_CLUSTER))
+	if (r->or_whole && authz_allows(q, r->or_whole, ACL_CLUSTER, ACL_THE_CLUSTER))
 		return true;
 	return r->whole[0].op == ACL_IDEMPOTENT_WRITE &&
-	       may_see(q, ACL_WRITE, ACL_TOPIC, (struct str){ 0 });
+	       authz_allows(q, ACL_WRITE, ACL_TOPIC, (struct str){ 0 });
 }
 
 /* A null name, as the transactional id of a plain producer, asks for nothing. */
@@ -323,9 +323,9 @@ static bool has(struct req *q, const struct need *n, struct refusal *why)
 
 	if (n->field)
 		name = schema_text(q->wire->request, q->in, n->field);
-	if (!n->op || str_null(name) || may(q, n->op, n->type, name))
+	if (!n->op || str_null(name) || authz_authorize(q, n->op, n->type, name))
 		return true;
-	*why = rights_refusal(q, n->op, n->type, name);
+	*why = authz_refusal(q, n->op, n->type, name);
 	return false;
 }
 
@@ -392,8 +392,8 @@ static struct asked asked_of(const struct req *q, const struct need *n,
 	return a;
 }
 
-struct withheld *rules_withhold(struct req *q, const struct schema *s, void *message,
-				const struct need *n)
+struct withheld *authz_rules_withhold(struct req *q, const struct schema *s, void *message,
+				      const struct need *n)
 {
 	struct withheld *w = NULL;
 	struct schema_parts p;
@@ -405,7 +405,7 @@ struct withheld *rules_withhold(struct req *q, const struct schema *s, void *mes
 		uint8_t *part = p.at + (size_t)i * p.size;
 		struct asked a = asked_of(q, n, &p, part);
 
-		if (str_null(a.name) || may(q, n->op, a.type, a.name)) {
+		if (str_null(a.name) || authz_authorize(q, n->op, a.type, a.name)) {
 			if (kept < i)
 				memcpy(p.at + (size_t)kept * p.size, part, p.size);
 			kept++;
@@ -419,14 +419,14 @@ struct withheld *rules_withhold(struct req *q, const struct schema *s, void *mes
 			w->why = ARENA_NEW(q, struct refusal, p.n - i);
 		}
 		memcpy(w->parts.at + (size_t)w->parts.n * p.size, part, p.size);
-		w->why[w->parts.n++] = rights_refusal(q, n->op, a.type, a.told);
+		w->why[w->parts.n++] = authz_refusal(q, n->op, a.type, a.told);
 	}
 	schema_parts_cut(s, message, n->field, kept);
 	return w;
 }
 
-void rules_give_back(struct req *q, const struct schema *s, void *reply, const char *field,
-		     const struct withheld *w)
+void authz_rules_give_back(struct req *q, const struct schema *s, void *reply, const char *field,
+			   const struct withheld *w)
 {
 	if (w)
 		schema_refuse_parts(s, reply, field, &w->parts, w->why, &q->arena);
@@ -442,7 +442,7 @@ static bool is_left(struct req *q, const struct rule *r)
 		p.n > 0);
 }
 
-bool rules_admit(struct req *q)
+bool authz_rules_admit(struct req *q)
 {
 	struct rule r = rule_of(q);
 	struct refusal why;
@@ -451,9 +451,9 @@ bool rules_admit(struct req *q)
 		refuse_all(q, &r, &why);
 		return false;
 	}
-	if (!r.part.op || (r.or_parts && may_see(q, r.or_parts, ACL_CLUSTER, ACL_THE_CLUSTER)))
+	if (!r.part.op || (r.or_parts && authz_allows(q, r.or_parts, ACL_CLUSTER, ACL_THE_CLUSTER)))
 		return true;
-	q->withheld = rules_withhold(q, q->wire->request, q->in, &r.part);
+	q->withheld = authz_rules_withhold(q, q->wire->request, q->in, &r.part);
 	if (q->withheld && !r.answers) {
 		(void)schema_refuse(q->wire->response, q->head.api_version, q->out,
 				    &q->withheld->why[0]);
@@ -470,24 +470,25 @@ bool rules_admit(struct req *q)
 
 /* ---- the reply ------------------------------------------------------------------------------- */
 
-bool rules_may_see(void *arg, const struct schema_parts *p, const void *part)
+bool authz_rules_may_see(void *arg, const struct schema_parts *p, const void *part)
 {
 	const struct shown *s = arg;
 	struct asked a = asked_of(s->q, &(struct need){ s->op, s->type, NULL }, p, part);
 
-	return str_null(a.name) || may_see(s->q, s->op, s->type, a.name);
+	return str_null(a.name) || authz_allows(s->q, s->op, s->type, a.name);
 }
 
-void rules_complete(struct req *q)
+void authz_rules_complete(struct req *q)
 {
 	struct rule r = rule_of(q);
 	struct shown s = { q, r.shown.op, r.shown.type };
 
-	if (r.shown.op && !(r.or_shown && may_see(q, r.or_shown, ACL_CLUSTER, ACL_THE_CLUSTER)))
+	if (r.shown.op &&
+	    !(r.or_shown && authz_allows(q, r.or_shown, ACL_CLUSTER, ACL_THE_CLUSTER)))
 		schema_hide(q->wire->response, q->head.api_version, q->out, r.shown.field,
-			    rules_may_see, &s);
+			    authz_rules_may_see, &s);
 	if (!q->withheld)
 		return;
-	rules_give_back(q, q->wire->response, q->out, r.answers, q->withheld);
+	authz_rules_give_back(q, q->wire->response, q->out, r.answers, q->withheld);
 	close_silent(q);
 }

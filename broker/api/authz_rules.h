@@ -11,9 +11,9 @@
 #include "broker/client/authz.h"
 
 /* False: it is answered, and no handler runs. */
-bool rules_admit(struct req *);
+bool authz_rules_admit(struct req *);
 /* The reply is about to leave. */
-void rules_complete(struct req *);
+void authz_rules_complete(struct req *);
 
 /* Right to do something with one named thing, or with each of an array of them. */
 struct need {
@@ -28,10 +28,10 @@ struct withheld {
 	struct refusal *why;
 };
 /* Takes those out of a message's array that he may not touch; NULL: none. */
-struct withheld *rules_withhold(struct req *, const struct schema *, void *message,
+struct withheld *authz_rules_withhold(struct req *, const struct schema *, void *message,
 				const struct need *);
 /* And gives their answers to the reply's array. */
-void rules_give_back(struct req *, const struct schema *, void *reply, const char *field,
+void authz_rules_give_back(struct req *, const struct schema *, void *reply, const char *field,
 		     const struct withheld *);
 /* For schema_hide: arg is a struct shown. */
 struct shown {
@@ -39,4 +39,4 @@ struct shown {
 	enum acl_op op;
 	enum acl_type type;
 };
-bool rules_may_see(void *arg, const struct schema_parts *, const void *part);
+bool authz_rules_may_see(void *arg, const struct schema_parts *, const void *part);

@@ -122,8 +122,8 @@ static void on_request_done(struct req *q)
 	struct buf *b;
 	uint32_t end;
 
-	if (rights_count(q))
-		rules_complete(q);
+	if (authz_applies(q))
+		authz_rules_complete(q);
 	writer_init(&w, q->shard->env->bufs, 256);
 	response_begin(&w, q->head.api_key, q->head.api_version, q->head.correlation_id);
 	schema_encode(q->wire->response, q->head.api_version, q->out, &w);
@@ -159,6 +159,6 @@ void envelope_handle(struct shard *s, const Weir__Envelope *m)
 	}
 	q->work = memcpy(ARENA_NEW(q, uint64_t, 1), &m->id, sizeof(m->id));
 	q->release = on_request_done;
-	if ((rights_count(q) && !rules_admit(q)) || q->api->handle(q) == API_DONE)
+	if ((authz_applies(q) && !authz_rules_admit(q)) || q->api->handle(q) == API_DONE)
 		req_done(q);
 }

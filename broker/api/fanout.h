@@ -9,6 +9,6 @@
 
 struct fanout;
 struct fanout *fanout_new(struct req *);
-struct ask_op *fanout_add(struct fanout *, struct uuid topic_id, int32_t partition, void *slot);
-enum api_ret fanout_go(struct fanout *, void (*answer)(struct ask_op *, struct partition *),
-		       void (*done)(struct req *, struct ask_op *));
+struct query_op *fanout_add(struct fanout *, struct uuid topic_id, int32_t partition, void *slot);
+enum api_ret fanout_go(struct fanout *, void (*answer)(struct query_op *, struct partition *),
+		       void (*done)(struct req *, struct query_op *));

@@ -30,7 +30,7 @@ enum api_ret forward_go(struct forward *f, void (*answer)(struct forward *))
 		answer(f);
 		return API_DONE;
 	}
-	if (guard_refuses(f)) {
+	if (lockout_guard_refuses(f)) {
 		answer(f);
 		return API_DONE;
 	}

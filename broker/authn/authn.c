@@ -13,14 +13,14 @@
 #define AGAIN_MS_MIN 1000  /* between two logins of a connection */
 
 enum login_state { LOGIN_ASKED, LOGIN_CHOSEN, LOGIN_DONE, LOGIN_FAILED };
-struct login {
+struct authn {
 	struct client *client;
 	const struct sasl_conf *conf;
 	enum login_state state;
 	bool is_bare, is_again, is_peer, is_stored;
 	bool has_failed; /* the reason is in the log; a rejected token's final message may be due */
 	struct arena arena; /* of the tokens; empty when it is done */
-	struct sign_in in;
+	struct sasl_server in;
 	struct list node; /* clients->logins, while it is not done */
 	struct timer deadline;
 	int64_t begun_ms, ends_ms;  /* of the session; 0: it has no end */
@@ -36,7 +36,7 @@ static void on_deadline(void *arg);
 /* Whoever holds connections open without a login must not keep others out. */
 static void make_room(struct clients *a)
 {
-	struct login *oldest = LIST_FIRST(&a->logins, struct login, node);
+	struct authn *oldest = LIST_FIRST(&a->logins, struct authn, node);
 
 	if (a->n_logins < LOGINS_MAX || !oldest)
 		return;
@@ -46,10 +46,10 @@ static void make_room(struct clients *a)
 	client_close(oldest->client);
 }
 
-struct login *login_new(struct client *c)
+struct authn *authn_new(struct client *c)
 {
 	const struct sasl_conf *conf = &c->home->shard->broker->conf->listener[c->listener].sasl;
-	struct login *l;
+	struct authn *l;
 
 	if (!conf->is_on)
 		return NULL;
@@ -57,7 +57,7 @@ struct login *login_new(struct client *c)
 	l = mem_alloc(sizeof(*l));
 	l->client = c;
 	l->conf = conf;
-	arena_init(&l->arena, SIGN_IN_ARENA_BYTES);
+	arena_init(&l->arena, SASL_SERVER_ARENA_BYTES);
 	list_push_back(&c->home->logins, &l->node);
 	c->home->n_logins++;
 	timer_init(&l->deadline, on_deadline, l);
@@ -66,7 +66,7 @@ struct login *login_new(struct client *c)
 }
 
 /* It is no stranger any more, or gone. */
-static void settle(struct login *l)
+static void settle(struct authn *l)
 {
 	if (list_empty(&l->node))
 		return;
@@ -75,7 +75,7 @@ static void settle(struct login *l)
 	timer_clear(l->client->home->shard->env, &l->deadline);
 }
 
-void login_free(struct login *l)
+void authn_free(struct authn *l)
 {
 	if (!l)
 		return;
@@ -86,7 +86,7 @@ void login_free(struct login *l)
 
 static void on_deadline(void *arg)
 {
-	struct login *l = arg;
+	struct authn *l = arg;
 
 	if (!l->has_failed)
 		log_warn("client", "a client did not log in, connection closed",
@@ -95,16 +95,16 @@ static void on_deadline(void *arg)
 	client_close(l->client);
 }
 
-uint32_t login_frame_max(const struct client *c)
+uint32_t authn_frame_max(const struct client *c)
 {
-	const struct login *l = c->login;
+	const struct authn *l = c->login;
 
 	return (uint32_t)(l && l->state != LOGIN_DONE
 				  ? l->conf->by[0].frame_bytes
 				  : c->home->shard->broker->conf->request_bytes_max);
 }
 
-bool login_is_peer(const struct login *l)
+bool authn_is_peer(const struct authn *l)
 {
 	return l->state == LOGIN_DONE && l->is_peer;
 }
@@ -114,10 +114,10 @@ bool login_is_peer(const struct login *l)
 #define USER_TYPE "User:"
 
 /* While it moves between shards nobody looks, so it is looked at when it arrives, too. */
-bool login_is_over(const struct client *c)
+bool authn_is_over(const struct client *c)
 {
 	const struct image *im = c->home->shard->image;
-	const struct login *l = c->login;
+	const struct authn *l = c->login;
 	const Weir__DelegationRecord *d;
 
 	if (!im || !l || l->state != LOGIN_DONE)
@@ -128,10 +128,10 @@ bool login_is_over(const struct client *c)
 	return !d || d->expires_ms < l->delegation_ends_ms;
 }
 
-void login_review(struct shard *s)
+void authn_review(struct shard *s)
 {
 	LIST_FOR (c, &s->clients->all, struct client, node) {
-		if (!login_is_over(c))
+		if (!authn_is_over(c))
 			continue;
 		log_info("client",
 			 c->caller->is_delegated
@@ -145,7 +145,7 @@ void login_review(struct shard *s)
 
 /* ---- what may be asked ----------------------------------------------------------------------- */
 
-static const char *out_of_turn(const struct login *l, int16_t key, int64_t now_ms)
+static const char *out_of_turn(const struct authn *l, int16_t key, int64_t now_ms)
 {
 	if (key == API_SASL_HANDSHAKE)
 		return NULL;
@@ -161,7 +161,7 @@ static const char *out_of_turn(const struct login *l, int16_t key, int64_t now_m
 			 "security.protocol=SASL_PLAINTEXT or SASL_SSL, as the listener has it";
 }
 
-bool login_admits(struct req *q)
+bool authn_admits(struct req *q)
 {
 	const struct client *c = q->client;
 	const struct kafka_api *wire = api_find(q->head.api_key);
@@ -179,12 +179,12 @@ bool login_admits(struct req *q)
 
 /* ---- tokens without headers ------------------------------------------------------------------ */
 
-bool login_is_bare(const struct login *l)
+bool authn_is_bare(const struct authn *l)
 {
 	return l && l->state == LOGIN_CHOSEN && l->is_bare;
 }
 
-enum err login_read_bare(struct req *q)
+enum err authn_read_bare(struct req *q)
 {
 	struct sasl_authenticate_request *in;
 
@@ -198,7 +198,7 @@ enum err login_read_bare(struct req *q)
 	return ERR_OK;
 }
 
-void login_reply_bare(struct req *q)
+void authn_reply_bare(struct req *q)
 {
 	const struct sasl_authenticate_response *out = q->out;
 	struct env *env = q->shard->env;
@@ -240,7 +240,7 @@ static void hurry_refusal(struct req *q)
 /* Logs and counts a failed authentication, once. */
 static void record_failure(struct req *q, const char *why)
 {
-	struct login *l = q->client->login;
+	struct authn *l = q->client->login;
 
 	if (l->has_failed)
 		return;
@@ -256,7 +256,7 @@ static void record_failure(struct req *q, const char *why)
 static enum api_ret refuse(struct req *q, const char *why)
 {
 	struct sasl_authenticate_response *out = q->out;
-	struct login *l = q->client->login;
+	struct authn *l = q->client->login;
 	struct refusal *r = q->work = ARENA_NEW(q, struct refusal, 1);
 	struct str mechanism = sasl_name(l->in.mechanism);
 
@@ -280,7 +280,7 @@ static enum api_ret refuse(struct req *q, const char *why)
 
 /* ---- the handshake --------------------------------------------------------------------------- */
 
-static void list_mechanisms(struct req *q, const struct login *l,
+static void list_mechanisms(struct req *q, const struct authn *l,
 			    struct sasl_handshake_response *out)
 {
 	out->mechanisms = ARENA_NEW(q, struct str, SASL_MECHANISMS);
@@ -297,7 +297,7 @@ static const struct sasl_peer *peer_of(const struct client *c)
 	return c->listener == s->broker->conf->inter_broker ? s->env->as_peer : NULL;
 }
 
-static bool may_begin(const struct login *l, int64_t now_ms)
+static bool may_begin(const struct authn *l, int64_t now_ms)
 {
 	return l && (l->state == LOGIN_ASKED || (l->state == LOGIN_DONE && l->ends_ms > 0 &&
 						 now_ms - l->begun_ms >= AGAIN_MS_MIN));
@@ -307,7 +307,7 @@ enum api_ret handle_sasl_handshake(struct req *q)
 {
 	const struct sasl_handshake_request *in = q->in;
 	struct sasl_handshake_response *out = q->out;
-	struct login *l = q->client->login;
+	struct authn *l = q->client->login;
 	int64_t now_ms = env_mono_ms(q->shard->env);
 	enum sasl_mechanism m;
 
@@ -330,18 +330,19 @@ enum api_ret handle_sasl_handshake(struct req *q)
 	l->begun_ms = now_ms;
 	l->token_ms = 0;
 	l->state = LOGIN_CHOSEN;
-	l->in = (struct sign_in){ .mechanism = m,
-				  .jaas = l->conf->by[m].jaas,
-				  .peer = peer_of(q->client),
-				  .delegation_secret = q->shard->broker->conf->delegation_secret,
-				  .arena = &l->arena };
+	l->in = (struct sasl_server){ .mechanism = m,
+				      .jaas = l->conf->by[m].jaas,
+				      .peer = peer_of(q->client),
+				      .delegation_secret =
+					      q->shard->broker->conf->delegation_secret,
+				      .arena = &l->arena };
 	return API_DONE;
 }
 
 /* ---- tokens ---------------------------------------------------------------------------------- */
 
 /* Who came with a token must have a new one when it ends. */
-static int64_t session_of(const struct login *l)
+static int64_t session_of(const struct authn *l)
 {
 	int64_t ms = l->conf->by[l->in.mechanism].session_ms;
 
@@ -354,7 +355,7 @@ static enum api_ret let_in(struct req *q)
 {
 	struct sasl_authenticate_response *out = q->out;
 	struct client *c = q->client;
-	struct login *l = c->login;
+	struct authn *l = c->login;
 	/* Another broker would only say the same again. */
 	bool is_peer = l->in.peer && str_eq(l->in.user, l->in.peer->user);
 	int64_t session_ms = is_peer ? 0 : session_of(l);
@@ -376,7 +377,7 @@ static enum api_ret let_in(struct req *q)
 	l->state = LOGIN_DONE;
 	l->is_peer = is_peer;
 	l->is_stored = l->in.is_stored && !is_peer;
-	l->in = (struct sign_in){ .mechanism = l->in.mechanism };
+	l->in = (struct sasl_server){ .mechanism = l->in.mechanism };
 	arena_reset(&l->arena);
 	settle(l);
 	client_bind(c);
@@ -387,7 +388,7 @@ static enum api_ret let_in(struct req *q)
 /* No token makes anybody a broker, whoever owns it. */
 static enum api_ret let_delegate_in(struct req *q)
 {
-	struct login *l = q->client->login;
+	struct authn *l = q->client->login;
 	const Weir__DelegationRecord *d = delegation_find(q->shard->image->delegations, l->in.user);
 	int64_t now_ms = env_wall_ms(q->shard->env);
 
@@ -414,7 +415,7 @@ static void check(struct job *j)
 {
 	struct check *c = CONTAINER_OF(j, struct check, job);
 
-	c->is_right = sign_in_check(c->password, &c->keys);
+	c->is_right = sasl_server_check(c->password, &c->keys);
 }
 
 static void checked(struct job *j)
@@ -440,7 +441,7 @@ static void keys_made(struct job *j)
 	struct check *c = CONTAINER_OF(j, struct check, job);
 
 	if (c->q->client) {
-		struct sign_in *in = &c->q->client->login->in;
+		struct sasl_server *in = &c->q->client->login->in;
 
 		c->keys.salt = in->keys.salt;
 		in->scram.keys = c->keys;
@@ -450,7 +451,7 @@ static void keys_made(struct job *j)
 
 static enum api_ret slowly(struct req *q, void (*work)(struct job *), void (*done)(struct job *))
 {
-	const struct sign_in *in = &q->client->login->in;
+	const struct sasl_server *in = &q->client->login->in;
 	struct check *c = ARENA_NEW(q, struct check, 1);
 
 	c->job = (struct job){ .work = work, .done = done };
@@ -469,7 +470,7 @@ static enum api_ret slowly(struct req *q, void (*work)(struct job *), void (*don
 static void refuse_token(struct req *q, const char *why)
 {
 	struct sasl_authenticate_response *out = q->out;
-	struct login *l = q->client->login;
+	struct authn *l = q->client->login;
 
 	out->auth_bytes = STR("{\"status\":\"invalid_token\"}");
 	l->in.is_challenged = true;
@@ -478,13 +479,13 @@ static void refuse_token(struct req *q, const char *why)
 }
 
 struct token_login {
-	struct token_check check;
+	struct oauth_check check;
 	struct str authzid;
 	struct req *q;
 };
 
 /* No provider of tokens can name one who is another broker. */
-static void token_checked(struct token_check *t)
+static void token_checked(struct oauth_check *t)
 {
 	struct token_login *of = CONTAINER_OF(t, struct token_login, check);
 	struct req *q = of->q;
@@ -495,7 +496,7 @@ static void token_checked(struct token_check *t)
 	} else if (q->client && t->why) {
 		refuse_token(q, t->why);
 	} else if (q->client) {
-		struct login *l = q->client->login;
+		struct authn *l = q->client->login;
 
 		l->in.user = arena_str(&l->arena, t->is.user);
 		l->in.peer = NULL;
@@ -504,14 +505,14 @@ static void token_checked(struct token_check *t)
 			       ? let_in(q)
 			       : refuse(q, "the authorization id differs from the token's subject");
 	}
-	token_check_end(t);
+	oauth_check_end(t);
 	if (done == API_DONE)
 		req_done(q);
 }
 
 static enum api_ret take_token(struct req *q, struct str message)
 {
-	struct login *l = q->client->login;
+	struct authn *l = q->client->login;
 	struct token_login *of;
 	const char *why;
 
@@ -525,7 +526,7 @@ static enum api_ret take_token(struct req *q, struct str message)
 		refuse_token(q, why);
 		return API_DONE;
 	}
-	token_check_begin(&of->check, q);
+	oauth_check_begin(&of->check, q);
 	return API_WAIT;
 }
 
@@ -533,8 +534,8 @@ enum api_ret handle_sasl_authenticate(struct req *q)
 {
 	const struct sasl_authenticate_request *in = q->in;
 	struct sasl_authenticate_response *out = q->out;
-	struct login *l = q->client->login;
-	enum sign_in_next next;
+	struct authn *l = q->client->login;
+	enum sasl_server_next next;
 
 	if (!l || l->state != LOGIN_CHOSEN) {
 		out->error_code = KERR_ILLEGAL_SASL_STATE;
@@ -544,15 +545,15 @@ enum api_ret handle_sasl_authenticate(struct req *q)
 	}
 	if (l->in.mechanism == SASL_BEARER)
 		return take_token(q, in->auth_bytes);
-	next = sign_in_take(&l->in, q->image->users, in->auth_bytes,
-			    sasl_nonce(&q->arena, &q->shard->env->prng));
+	next = sasl_server_step(&l->in, q->image->users, in->auth_bytes,
+				sasl_nonce(&q->arena, &q->shard->env->prng));
 	out->auth_bytes = arena_str(&q->arena, l->in.out);
 	switch (next) {
-	case SIGN_IN_MORE: return API_DONE;
-	case SIGN_IN_DONE: return l->in.scram.is_delegated ? let_delegate_in(q) : let_in(q);
-	case SIGN_IN_REFUSED: return refuse(q, l->in.why);
-	case SIGN_IN_SLOW: return slowly(q, check, checked);
-	case SIGN_IN_KEYS: return slowly(q, make_keys, keys_made);
+	case SASL_SERVER_MORE: return API_DONE;
+	case SASL_SERVER_DONE: return l->in.scram.is_delegated ? let_delegate_in(q) : let_in(q);
+	case SASL_SERVER_REFUSED: return refuse(q, l->in.why);
+	case SASL_SERVER_SLOW: return slowly(q, check, checked);
+	case SASL_SERVER_KEYS: return slowly(q, make_keys, keys_made);
 	}
 	UNREACHABLE();
 }

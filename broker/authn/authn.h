@@ -11,26 +11,26 @@
 #pragma once
 #include "broker/client/client.h"
 
-struct login;
-struct login *login_new(struct client *); /* NULL: the listener asks nobody */
-void login_free(struct login *);          /* NULL is fine */
+struct authn;
+struct authn *authn_new(struct client *); /* NULL: the listener asks nobody */
+void authn_free(struct authn *);          /* NULL is fine */
 /* The largest frame that this client may send now. */
-uint32_t login_frame_max(const struct client *);
+uint32_t authn_frame_max(const struct client *);
 /* May this be asked now?  False: a line was logged, and the connection must be closed. */
-must_check bool login_admits(struct req *);
+must_check bool authn_admits(struct req *);
 
 /* Its user was removed since, or its delegation token cut short: the connection must be closed. */
-must_check bool login_is_over(const struct client *);
+must_check bool authn_is_over(const struct client *);
 /* Users or tokens have changed: closes the connections whose login is over. */
-void login_review(struct shard *);
+void authn_review(struct shard *);
 
 /* Another broker, which may speak for its clients. */
-bool login_is_peer(const struct login *);
+bool authn_is_peer(const struct authn *);
 
 /* What comes now has no header: it is read as a SaslAuthenticate. */
-bool login_is_bare(const struct login *);
-must_check enum err login_read_bare(struct req *);
-void login_reply_bare(struct req *);
+bool authn_is_bare(const struct authn *);
+must_check enum err authn_read_bare(struct req *);
+void authn_reply_bare(struct req *);
 
 enum api_ret handle_sasl_handshake(struct req *);
 enum api_ret handle_sasl_authenticate(struct req *);

@@ -6,23 +6,23 @@
 #include "broker/client/client.h"
 #include "broker/authn/oauth_keys.h"
 
-struct token_check {
-	const struct bearer_conf *conf;
+struct oauth_check {
+	const struct oauth_conf *conf;
 	struct str token;
-	void (*done)(struct token_check *);
-	/* The answer; texts live until token_check_end. */
+	void (*done)(struct oauth_check *);
+	/* The answer; texts live until oauth_check_end. */
 	const char *why; /* NULL: it is good */
 	bool is_unsure;  /* it may be good, but the keys cannot be had */
-	struct bearer is;
+	struct oauth_identity is;
 	int64_t now_ms;
 	/* private */
 	struct call call;
 	struct job job;
-	struct token_wait wait;
-	struct token_keys *shelf;
+	struct oauth_wait wait;
+	struct oauth_keys *shelf;
 	struct jwks *keys;
 	bool has_waited;
 	struct jwt jwt;
 };
-void token_check_begin(struct token_check *, const struct req *);
-void token_check_end(struct token_check *);
+void oauth_check_begin(struct oauth_check *, const struct req *);
+void oauth_check_end(struct oauth_check *);

@@ -17,9 +17,9 @@
 #define WAITING_BYTES_MAX (16 << 20)
 #define WAITER_BYTES 4096 /* a request, beside its frame */
 
-struct token_keys {
+struct oauth_keys {
 	struct env *env;
-	const struct bearer_conf *conf;
+	const struct oauth_conf *conf;
 	struct arena mem; /* texts of the options */
 	const char *path; /* NULL: they come from `web` */
 	const struct download_ops *downloads;
@@ -42,21 +42,21 @@ struct token_keys {
 
 /* ---- who waits ------------------------------------------------------------------------------- */
 
-static void wake(struct token_keys *k, struct list *all, bool is_fresh)
+static void wake(struct oauth_keys *k, struct list *all, bool is_fresh)
 {
-	LIST_FOR (w, all, struct token_wait, node) {
+	LIST_FOR (w, all, struct oauth_wait, node) {
 		list_remove(&w->node);
 		k->waiting_bytes -= w->bytes + WAITER_BYTES;
 		w->wake(w, is_fresh);
 	}
 }
 
-static void read_soon(struct token_keys *k)
+static void read_soon(struct oauth_keys *k)
 {
 	timer_after_ms(k->env, &k->timer, i64_max(k->begun_ms + APART_MS - env_mono_ms(k->env), 0));
 }
 
-bool token_keys_wait(struct token_keys *k, struct token_wait *w)
+bool oauth_keys_wait(struct oauth_keys *k, struct oauth_wait *w)
 {
 	if (k->is_stopped || k->waiting_bytes > WAITING_BYTES_MAX)
 		return false;
@@ -67,14 +67,14 @@ bool token_keys_wait(struct token_keys *k, struct token_wait *w)
 	return true;
 }
 
-struct jwks *token_keys_get(struct token_keys *k)
+struct jwks *oauth_keys_get(struct oauth_keys *k)
 {
 	return k->is ? jwks_get(k->is) : NULL;
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-static void end(struct token_keys *k, const char *why)
+static void end(struct oauth_keys *k, const char *why)
 {
 	k->is_reading = false;
 	if (k->is_stopped)
@@ -93,7 +93,7 @@ static void end(struct token_keys *k, const char *why)
 	wake(k, &k->served, !why);
 }
 
-static const char *read_file(struct token_keys *k)
+static const char *read_file(struct oauth_keys *k)
 {
 	int64_t size = 0;
 	struct file *f;
@@ -112,7 +112,7 @@ static const char *read_file(struct token_keys *k)
 
 static void parse(struct job *j)
 {
-	struct token_keys *k = CONTAINER_OF(j, struct token_keys, job);
+	struct oauth_keys *k = CONTAINER_OF(j, struct oauth_keys, job);
 	uint8_t digest[HASH_SIZE_MAX];
 
 	k->next = NULL;
@@ -126,7 +126,7 @@ static void parse(struct job *j)
 
 static void parsed(struct job *j)
 {
-	struct token_keys *k = CONTAINER_OF(j, struct token_keys, job);
+	struct oauth_keys *k = CONTAINER_OF(j, struct oauth_keys, job);
 
 	mem_free(k->text);
 	k->text = NULL;
@@ -148,7 +148,7 @@ static void parsed(struct job *j)
 
 static void downloaded(void *arg, struct str body, const char *why)
 {
-	struct token_keys *k = arg;
+	struct oauth_keys *k = arg;
 
 	if (why) {
 		end(k, why);
@@ -161,11 +161,11 @@ static void downloaded(void *arg, struct str body, const char *why)
 
 static void begin(void *arg)
 {
-	struct token_keys *k = arg;
+	struct oauth_keys *k = arg;
 
 	k->is_reading = true;
 	k->begun_ms = env_mono_ms(k->env);
-	LIST_FOR (w, &k->waiting, struct token_wait, node) {
+	LIST_FOR (w, &k->waiting, struct oauth_wait, node) {
 		list_remove(&w->node);
 		list_push_back(&k->served, &w->node);
 	}
@@ -179,7 +179,7 @@ static void begin(void *arg)
 
 /* Whom to believe stands in sasl.jaas.config, as in Kafka: who signs clients' certificates must not
  * be able to speak for the provider. */
-static enum err open_tls(struct token_keys *k, struct str jaas, char *why, size_t cap)
+static enum err open_tls(struct oauth_keys *k, struct str jaas, char *why, size_t cap)
 {
 	struct tls_conf c = { .identification = STR("https"),
 			      .principal_rules = STR("DEFAULT"),
@@ -194,7 +194,7 @@ static enum err open_tls(struct token_keys *k, struct str jaas, char *why, size_
 					why, cap);
 }
 
-static enum err open_web(struct token_keys *k, struct str jaas, char *why, size_t cap)
+static enum err open_web(struct oauth_keys *k, struct str jaas, char *why, size_t cap)
 {
 	struct download_conf c = { .env = k->env,
 				   .url = arena_str(&k->mem, k->conf->keys).at,
@@ -215,11 +215,11 @@ static enum err open_web(struct token_keys *k, struct str jaas, char *why, size_
 	return e;
 }
 
-enum err token_keys_open(struct env *env, const struct download_ops *downloads,
-			 const struct sasl_options *o, struct token_keys **out, char *why,
+enum err oauth_keys_open(struct env *env, const struct download_ops *downloads,
+			 const struct sasl_options *o, struct oauth_keys **out, char *why,
 			 size_t cap)
 {
-	struct token_keys *k = *out = mem_alloc(sizeof(*k));
+	struct oauth_keys *k = *out = mem_alloc(sizeof(*k));
 	struct str path = address_file(o->bearer.keys);
 
 	k->env = env;
@@ -236,18 +236,18 @@ enum err token_keys_open(struct env *env, const struct download_ops *downloads,
 	return ERR_OK;
 }
 
-void token_keys_start(struct token_keys *k)
+void oauth_keys_start(struct oauth_keys *k)
 {
 	if (k)
 		begin(k);
 }
 
-struct tls_context *token_keys_get_trust(const struct token_keys *k)
+struct tls_context *oauth_keys_get_trust(const struct oauth_keys *k)
 {
 	return k ? k->trust : NULL;
 }
 
-void token_keys_stop(struct token_keys *k)
+void oauth_keys_stop(struct oauth_keys *k)
 {
 	if (!k)
 		return;
@@ -259,7 +259,7 @@ void token_keys_stop(struct token_keys *k)
 	wake(k, &k->waiting, false);
 }
 
-void token_keys_free(struct token_keys *k)
+void oauth_keys_free(struct oauth_keys *k)
 {
 	if (!k)
 		return;

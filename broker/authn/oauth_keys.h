@@ -8,24 +8,24 @@
 #include "common/crypto/jwt.h"
 #include "common/env/download.h"
 
-struct token_keys;
+struct oauth_keys;
 /* The options must outlive it.  On failure `why` is a sentence, and *out is to be freed. */
-must_check enum err token_keys_open(struct env *, const struct download_ops *,
-				    const struct sasl_options *, struct token_keys **out, char *why,
+must_check enum err oauth_keys_open(struct env *, const struct download_ops *,
+				    const struct sasl_options *, struct oauth_keys **out, char *why,
 				    size_t cap);
 /* NULL is fine for these three. */
-void token_keys_start(struct token_keys *);
-struct tls_context *token_keys_get_trust(const struct token_keys *); /* NULL: there is no URL */
-void token_keys_stop(struct token_keys *); /* wakes who waits */
-void token_keys_free(struct token_keys *); /* when the loops have ended */
+void oauth_keys_start(struct oauth_keys *);
+struct tls_context *oauth_keys_get_trust(const struct oauth_keys *); /* NULL: there is no URL */
+void oauth_keys_stop(struct oauth_keys *); /* wakes who waits */
+void oauth_keys_free(struct oauth_keys *); /* when the loops have ended */
 
-struct jwks *token_keys_get(struct token_keys *); /* a reference; NULL: there never were any */
+struct jwks *oauth_keys_get(struct oauth_keys *); /* a reference; NULL: there never were any */
 
-struct token_wait {
+struct oauth_wait {
 	struct list node;
 	int64_t bytes; /* that are held meanwhile */
 	/* is_fresh: the keys were read after it began to wait */
-	void (*wake)(struct token_wait *, bool is_fresh);
+	void (*wake)(struct oauth_wait *, bool is_fresh);
 };
 /* False: too many wait, or it has stopped. */
-must_check bool token_keys_wait(struct token_keys *, struct token_wait *);
+must_check bool oauth_keys_wait(struct oauth_keys *, struct oauth_wait *);

@@ -10,7 +10,7 @@ static struct authz_ask ask_of(const struct req *q, enum acl_op op, enum acl_typ
 	return (struct authz_ask){ q->caller->who.principal, q->caller->who.host, op, type, name };
 }
 
-struct authz_verdict rights_judge(const struct req *q, const struct authz_ask *ask)
+struct authz_verdict authz_decide(const struct req *q, const struct authz_ask *ask)
 {
 	const struct broker_conf *c = q->shard->broker->conf;
 	/* Before the first metadata nobody knows what no ACL speaks of. */
@@ -43,7 +43,7 @@ static void add_word(struct text *t, const char *kind, struct str name)
 	text_printf(t, quotes ? "'" : "");
 }
 
-struct str rights_way_out(struct arena *a, const struct authz_ask *ask)
+struct str authz_remedy(struct arena *a, const struct authz_ask *ask)
 {
 	size_t cap = 4 * (ask->principal.n + ask->name.n) + 128;
 	struct str name = str_null(ask->name) ? STR("*") : ask->name;
@@ -78,36 +78,36 @@ static void tell(struct req *q, const struct authz_ask *ask, const struct authz_
 		 F_Z("operation", acl_op_name((int)ask->op)),
 		 F_Z("resource", acl_type_name((int)ask->type)), F_STR("name", ask->name),
 		 F_Z("api", q->wire->name), F_STR("client_id", q->head.client_id),
-		 F_Z("why", authz_why_text(v)), F_STR("allow", rights_way_out(&q->arena, ask)));
+		 F_Z("why", authz_why_text(v)), F_STR("allow", authz_remedy(&q->arena, ask)));
 }
 
-bool may(struct req *q, enum acl_op op, enum acl_type type, struct str name)
+bool authz_authorize(struct req *q, enum acl_op op, enum acl_type type, struct str name)
 {
 	struct authz_ask ask = ask_of(q, op, type, name);
 	struct authz_verdict v;
 
-	if (!rights_count(q))
+	if (!authz_applies(q))
 		return true;
-	v = rights_judge(q, &ask);
+	v = authz_decide(q, &ask);
 	if (!v.is_allowed)
 		tell(q, &ask, &v);
 	return v.is_allowed || q->shard->broker->conf->rights_report_only;
 }
 
-bool may_cluster(struct req *q, enum acl_op op)
+bool authz_authorize_cluster(struct req *q, enum acl_op op)
 {
-	return may(q, op, ACL_CLUSTER, ACL_THE_CLUSTER);
+	return authz_authorize(q, op, ACL_CLUSTER, ACL_THE_CLUSTER);
 }
 
-bool may_see(const struct req *q, enum acl_op op, enum acl_type type, struct str name)
+bool authz_allows(const struct req *q, enum acl_op op, enum acl_type type, struct str name)
 {
 	struct authz_ask ask = ask_of(q, op, type, name);
 
-	return !rights_count(q) || q->shard->broker->conf->rights_report_only ||
-	       rights_judge(q, &ask).is_allowed;
+	return !authz_applies(q) || q->shard->broker->conf->rights_report_only ||
+	       authz_decide(q, &ask).is_allowed;
 }
 
-struct refusal rights_refusal(struct req *q, enum acl_op op, enum acl_type type, struct str name)
+struct refusal authz_refusal(struct req *q, enum acl_op op, enum acl_type type, struct str name)
 {
 	static const int16_t errors[] = {
 		[ACL_TOPIC] = KERR_TOPIC_AUTHORIZATION_FAILED,
@@ -126,14 +126,14 @@ struct refusal rights_refusal(struct req *q, enum acl_op op, enum acl_type type,
 					      acl_type_name((int)type), (int)what.n, what.at) };
 }
 
-int32_t rights_operations(const struct req *q, enum acl_type type, struct str name)
+int32_t authz_operations(const struct req *q, enum acl_type type, struct str name)
 {
 	int32_t all = acl_ops_of(type), bits = 0;
 
-	if (!rights_count(q))
+	if (!authz_applies(q))
 		return all;
 	for (int op = ACL_READ; op < ACL_OPS_END; op++)
-		if (all & 1 << op && may_see(q, (enum acl_op)op, type, name))
+		if (all & 1 << op && authz_allows(q, (enum acl_op)op, type, name))
 			bits |= 1 << op;
 	/* Who may not look at the cluster is told nothing of it, as in Kafka. */
 	return type == ACL_CLUSTER && !(bits & 1 << ACL_DESCRIBE) ? 0 : bits;

@@ -14,23 +14,23 @@ static inline bool has_authorizer(const struct req *q)
 	return q->shard->broker->conf->authorizer.n > 0;
 }
 /* Whether ACLs apply to the caller: the user that brokers authenticate as is exempt. */
-static inline bool rights_count(const struct req *q)
+static inline bool authz_applies(const struct req *q)
 {
 	return has_authorizer(q) && !q->caller->is_broker;
 }
 /* He wants to do it: what he may not is a line in the log, with the command that would allow it.
  * A null name asks for any resource of that type. */
-bool may(struct req *, enum acl_op, enum acl_type, struct str name);
-bool may_cluster(struct req *, enum acl_op);
+bool authz_authorize(struct req *, enum acl_op, enum acl_type, struct str name);
+bool authz_authorize_cluster(struct req *, enum acl_op);
 /* Is it to be shown to him?  Nobody hears of it. */
-bool may_see(const struct req *, enum acl_op, enum acl_type, struct str name);
+bool authz_allows(const struct req *, enum acl_op, enum acl_type, struct str name);
 /* What he is told who may not: Kafka's error, and what is missing.  A null name is not told. */
-struct refusal rights_refusal(struct req *, enum acl_op, enum acl_type, struct str name);
+struct refusal authz_refusal(struct req *, enum acl_op, enum acl_type, struct str name);
 
 /* A bit for each operation that he may do, by its number: authorized_operations of replies. */
-int32_t rights_operations(const struct req *, enum acl_type, struct str name);
+int32_t authz_operations(const struct req *, enum acl_type, struct str name);
 
 /* For `weir acls test`: what would be said to somebody else. */
-struct authz_verdict rights_judge(const struct req *, const struct authz_ask *);
+struct authz_verdict authz_decide(const struct req *, const struct authz_ask *);
 /* "weir acls allow User:alice read topics/orders", ready for a shell. */
-struct str rights_way_out(struct arena *, const struct authz_ask *);
+struct str authz_remedy(struct arena *, const struct authz_ask *);

@@ -120,7 +120,7 @@ void clients_accept(void *arg, struct env *env, struct conn *conn)
 	}
 	list_push_back(&s->clients->all, &c->node);
 	metric_add(&s->counts.connections, 1);
-	c->login = login_new(c);
+	c->login = authn_new(c);
 	client_bind(c);
 	if ((pause_ms = charge_connection(c)) > 0) {
 		client_turn(c, CLIENT_ENDING);
@@ -134,7 +134,7 @@ void clients_accept(void *arg, struct env *env, struct conn *conn)
 
 void client_bind(struct client *c)
 {
-	c->home->shard->env->peers->bind(c->conn, &events, c, login_frame_max(c));
+	c->home->shard->env->peers->bind(c->conn, &events, c, authn_frame_max(c));
 }
 
 void client_turn(struct client *c, enum client_state to)
@@ -231,7 +231,7 @@ static void client_free(struct client *c)
 			req_free(q);
 		}
 	}
-	login_free(c->login);
+	authn_free(c->login);
 	caller_put(c->caller);
 	mem_free(c);
 }
@@ -459,7 +459,7 @@ static void start(struct req *q)
 
 	q->state = REQ_RUNNING;
 	req_new_image(q);
-	if ((rights_count(q) && !c->home->table->admit(q)) || q->api->handle(q) == API_DONE)
+	if ((authz_applies(q) && !c->home->table->admit(q)) || q->api->handle(q) == API_DONE)
 		q->state = REQ_DONE;
 	else
 		charge_wait(q);
@@ -481,7 +481,7 @@ static void reply(struct client *c, struct req *q)
 	struct writer w;
 
 	metric_time(&s->counts.requests[q->wire - kafka_apis], now_us - q->at_us);
-	if (rights_count(q))
+	if (authz_applies(q))
 		c->home->table->complete(q);
 	if (pause_ms > 0 && c->state < CLIENT_ENDING) {
 		client_tell_throttled(q, pause_ms);
@@ -490,7 +490,7 @@ static void reply(struct client *c, struct req *q)
 	if (q->answer == ANSWER_BY_CLOSING) {
 		client_turn(c, CLIENT_MUTE);
 	} else if (q->answer == ANSWER_BARE) {
-		login_reply_bare(q);
+		authn_reply_bare(q);
 	} else if (q->answer == ANSWER_WITH_REPLY && c->state != CLIENT_MUTE) {
 		writer_init(&w, c->home->shard->env->bufs, 256);
 		response_begin(&w, q->head.api_key, q->head.api_version, q->head.correlation_id);
@@ -561,7 +561,7 @@ struct clients *clients_new(struct shard *s, const struct api_table *table)
 	timer_init(&a->drain, on_drain, a);
 	timer_init(&a->image_wait, on_image_overdue, a);
 	s->image_adopted = image_adopted;
-	s->users_changed = login_review;
+	s->users_changed = authn_review;
 	s->close_clients = close_clients;
 	client_idle_start(a);
 	charges_start(a);

@@ -50,7 +50,7 @@ struct client {
 	struct list node, paused;
 	struct client_ip *ip; /* client_limits.h; NULL: not counted */
 	struct caller *caller;
-	struct login *login; /* NULL: its listener asks nobody who he is */
+	struct authn *login; /* NULL: its listener asks nobody who he is */
 	struct clients *home;
 	struct conn *conn;
 	int32_t listener;  /* index in broker_conf.listener */

@@ -57,7 +57,7 @@ static void moved(void *arg, struct conn *conn)
 	c->home->bytes += c->bytes;
 	metric_add(&c->home->shard->counts.connections, 1);
 	list_push_back(&c->home->all, &c->node);
-	if (login_is_over(c))
+	if (authn_is_over(c))
 		client_close(c);
 	else
 		client_arrived(c);

@@ -16,13 +16,13 @@ enum err client_read(struct req *q)
 	struct reader r;
 	enum err e;
 
-	if (login_is_bare(q->client->login))
-		return login_read_bare(q);
+	if (authn_is_bare(q->client->login))
+		return authn_read_bare(q);
 	reader_init(&r, q->frame->at, q->frame->len);
 	e = request_header_decode(&r, &q->head);
 	if (e == ERR_UNSUPPORTED && q->head.api_key == API_API_VERSIONS)
 		return table->greet_unsupported(q);
-	if (e || !login_admits(q))
+	if (e || !authn_admits(q))
 		return e ? e : ERR_DENIED;
 	q->api = table->row(q->head.api_key);
 	q->wire = api_find(q->head.api_key);
@@ -51,13 +51,13 @@ static bool may_pass_on(struct req *q)
 {
 	const struct client *c = q->client;
 
-	if (c->login ? !login_is_peer(c->login)
+	if (c->login ? !authn_is_peer(c->login)
 		     : c->listener != q->shard->broker->conf->inter_broker)
 		return false;
-	if (!rights_count(q))
+	if (!authz_applies(q))
 		return true;
 	req_new_image(q);
-	return may_cluster(q, ACL_CLUSTER_ACTION);
+	return authz_authorize_cluster(q, ACL_CLUSTER_ACTION);
 }
 
 /* Header bytes and file ranges in turn; the seam puts the size in front, so ours is left out. */

@@ -60,7 +60,7 @@ struct broker_conf {
 	/* groups */
 	int32_t group_session_min_ms, group_session_max_ms, group_size_max, group_initial_delay_ms;
 	int32_t consumer_session_ms, consumer_heartbeat_ms, consumer_assignment_ms;
-	int32_t consumer_size_max, consumer_policy; /* enum cgroup_policy */
+	int32_t consumer_size_max, consumer_policy; /* enum consumer_policy */
 	struct str consumer_assignors; /* after finishing, by their short names */
 	struct str group_protocols;
 	bool is_consumer_protocol_off; /* derived from group_protocols */

@@ -116,8 +116,7 @@ static enum err read_mechanisms(struct str list, struct str listener, struct sas
 }
 
 /* As Kafka since 4.4: whoever has a token of the same provider for something else stays out. */
-static enum err check_bearer(const struct bearer_conf *c, struct str listener, char *why,
-			     size_t cap)
+static enum err check_bearer(const struct oauth_conf *c, struct str listener, char *why, size_t cap)
 {
 	const char *wrong = str_null(address_file(c->keys)) ? address_check_web(c->keys) : NULL;
 

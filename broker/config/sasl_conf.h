@@ -19,7 +19,7 @@ struct sasl_options {
 	struct str to_controllers;  /* the same at controllers */
 	struct str jaas_path;       /* the option that names the JAAS file */
 	struct jaas_file jaas_file; /* read by main; the broker's general options own it */
-	struct bearer_conf bearer;
+	struct oauth_conf bearer;
 };
 struct sasl_conf {
 	bool is_on; /* the listener's protocol is SASL_PLAINTEXT or SASL_SSL */

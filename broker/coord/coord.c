@@ -39,16 +39,16 @@ struct coords *coords_new(struct shard *s)
 					 .leave = leave,
 					 .topic_gone = topic_gone };
 	all->shard = s;
-	all->rules = (struct group_rules){ .session_min_ms = conf->group_session_min_ms,
-					   .session_max_ms = conf->group_session_max_ms,
-					   .size_max = conf->group_size_max,
-					   .initial_delay_ms = conf->group_initial_delay_ms };
+	all->rules = (struct classic_rules){ .session_min_ms = conf->group_session_min_ms,
+					     .session_max_ms = conf->group_session_max_ms,
+					     .size_max = conf->group_size_max,
+					     .initial_delay_ms = conf->group_initial_delay_ms };
 	list_init(&all->there);
 	list_init(&all->gone);
-	all->lines = lines_new(s);
-	all->bags = mailbags_new(s->env, all->lines);
-	all->keeper = keeper_new(s, all->lines);
-	s->gatekeeper = keeper_gate(all->keeper);
+	all->lines = connections_new(s);
+	all->bags = marker_channels_new(s->env, all->lines);
+	all->verifier = verifier_new(s, all->lines);
+	s->txn_verifier = verifier_ops(all->verifier);
 	s->tenants = &all->tenants;
 	return all;
 }
@@ -56,10 +56,10 @@ struct coords *coords_new(struct shard *s)
 void coords_free(struct coords *all)
 {
 	all->shard->tenants = NULL;
-	all->shard->gatekeeper = NULL;
-	lines_free(all->lines);
-	mailbags_free(all->bags);
-	keeper_free(all->keeper);
+	all->shard->txn_verifier = NULL;
+	connections_free(all->lines);
+	marker_channels_free(all->bags);
+	verifier_free(all->verifier);
 	meta_rows_put(all->acls);
 	LIST_FOR (c, &all->gone, struct coord, node)
 		coord_free(c);
@@ -204,7 +204,7 @@ static void topic_gone(struct tenants *t, const struct image_topic *topic)
 
 /* ---- questions ------------------------------------------------------------------------------- */
 
-void coord_ask(struct coord_ask *a, struct shard *from, struct shard *owner)
+void coord_ask(struct coord_request *a, struct shard *from, struct shard *owner)
 {
 	a->call = (struct call){ .from = from, .to = owner, .work = ask_work, .done = ask_done };
 	a->error = KERR_NONE;
@@ -213,13 +213,13 @@ void coord_ask(struct coord_ask *a, struct shard *from, struct shard *owner)
 
 static void ask_work(struct call *call)
 {
-	struct coord_ask *a = CONTAINER_OF(call, struct coord_ask, call);
+	struct coord_request *a = CONTAINER_OF(call, struct coord_request, call);
 	struct partition *p = partition_find(call->to, a->topic_id, a->partition);
 	struct coord *c = p ? p->tenant : NULL;
 
 	a->at = c;
 	if (!c || c->state == COORD_FAILED) {
-		coord_answer(a, KERR_NOT_COORDINATOR);
+		coord_respond(a, KERR_NOT_COORDINATOR);
 	} else if (c->state == COORD_READY && !(c->kind && c->load_end >= 0)) {
 		a->work(c, a);
 	} else {
@@ -227,7 +227,7 @@ static void ask_work(struct call *call)
 	}
 }
 
-void coord_wait(struct coord *c, struct coord_ask *a)
+void coord_wait(struct coord *c, struct coord_request *a)
 {
 	list_push_back(&c->waiting, &a->node);
 	timer_init(&a->patience, out_of_patience, a);
@@ -236,20 +236,20 @@ void coord_wait(struct coord *c, struct coord_ask *a)
 
 static void retry_work(void *arg)
 {
-	struct coord_ask *a = arg;
+	struct coord_request *a = arg;
 
 	list_remove(&a->node);
 	a->work(a->at, a);
 }
 
-void coord_wait_briefly(struct coord *c, struct coord_ask *a, int64_t ms)
+void coord_wait_briefly(struct coord *c, struct coord_request *a, int64_t ms)
 {
 	list_push_back(&c->waiting, &a->node);
 	timer_init(&a->patience, retry_work, a);
 	timer_after_ms(c->env, &a->patience, ms);
 }
 
-void coord_answer(struct coord_ask *a, enum kerr e)
+void coord_respond(struct coord_request *a, enum kerr e)
 {
 	a->error = e;
 	call_return(&a->call);
@@ -257,17 +257,17 @@ void coord_answer(struct coord_ask *a, enum kerr e)
 
 static void ask_done(struct call *call)
 {
-	struct coord_ask *a = CONTAINER_OF(call, struct coord_ask, call);
+	struct coord_request *a = CONTAINER_OF(call, struct coord_request, call);
 
 	a->done(a);
 }
 
 static void out_of_patience(void *arg)
 {
-	struct coord_ask *a = arg;
+	struct coord_request *a = arg;
 
 	list_remove(&a->node);
-	coord_answer(a, KERR_COORDINATOR_LOAD_IN_PROGRESS);
+	coord_respond(a, KERR_COORDINATOR_LOAD_IN_PROGRESS);
 }
 
 /* In the order in which they came; one that waits again is not met twice. */
@@ -275,16 +275,16 @@ void coord_release(struct coord *c, enum kerr e)
 {
 	const struct list *last = c->waiting.prev;
 	bool is_last = false;
-	struct coord_ask *a;
+	struct coord_request *a;
 
-	while (!is_last && (a = LIST_FIRST(&c->waiting, struct coord_ask, node))) {
+	while (!is_last && (a = LIST_FIRST(&c->waiting, struct coord_request, node))) {
 		is_last = &a->node == last;
 		list_remove(&a->node);
 		timer_clear(c->env, &a->patience);
 		if (e == KERR_NONE)
 			a->work(c, a);
 		else
-			coord_answer(a, e);
+			coord_respond(a, e);
 	}
 }
 

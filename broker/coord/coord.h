@@ -4,7 +4,7 @@
  * What it must not lose it writes to that partition, and answers when the high watermark has
  * passed it; taking over is reading the partition back.  So nothing else moves when a leader does.
  *
- *   coord_ask -> the owner's shard -> loaded? -> work -> coord_answer -> done, on the asker's
+ *   coord_request -> the owner's shard -> loaded? -> work -> coord_respond -> done, on the asker's
  *   shard
  *
  * A question that comes while the coordinator reads waits for it.  Thread: the
@@ -24,13 +24,13 @@ struct shard;
 struct coords *coords_new(struct shard *);
 void coords_free(struct coords *); /* after shard_stop: nobody is left */
 
-struct coord_ask {
+struct coord_request {
 	struct call call;
 	/* what is asked; in, out and all texts lie in memory of the request, the owner's until
 	 * then */
 	struct uuid topic_id;
 	int32_t partition;
-	void (*work)(struct coord *, struct coord_ask *);
+	void (*work)(struct coord *, struct coord_request *);
 	struct str group;
 	int version;
 	const void *in;
@@ -43,7 +43,7 @@ struct coord_ask {
 	bool may_wait; /* the answer may wait for news; coord_hurry ends that */
 	/* The coordinator's word: not KERR_NONE when `work` has not seen it. */
 	enum kerr error;
-	void (*done)(struct coord_ask *); /* on the asker's shard */
+	void (*done)(struct coord_request *); /* on the asker's shard */
 	void *arg;
 	/* while it waits */
 	struct list node;
@@ -51,11 +51,11 @@ struct coord_ask {
 	struct coord *at;
 	bool is_held;
 };
-void coord_ask(struct coord_ask *, struct shard *from, struct shard *owner);
-void coord_answer(struct coord_ask *, enum kerr);
+void coord_ask(struct coord_request *, struct shard *from, struct shard *owner);
+void coord_respond(struct coord_request *, enum kerr);
 /* On the owner's shard, at any time until the asker's memory is gone: an answer that waits for news
  * leaves now. */
-void coord_hurry(struct coord_ask *);
+void coord_hurry(struct coord_request *);
 
 /* Where a group, or a transaction, is coordinated: Java's hash of the name, as every client
  * expects. */

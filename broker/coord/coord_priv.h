@@ -30,10 +30,10 @@ extern const struct coord_kind coord_txns;
 struct coords {
 	struct tenants tenants;
 	struct shard *shard;
-	struct lines *lines; /* to other brokers */
-	struct mailbags *bags;
-	struct keeper *keeper;
-	struct group_rules rules;
+	struct connections *lines; /* to other brokers */
+	struct marker_channels *bags;
+	struct verifier *verifier;
+	struct classic_rules rules;
 	int32_t n_beating; /* members of the new protocol: they share the shard's time */
 	struct {           /* see coord_topics_hash */
 		int64_t offset;
@@ -62,7 +62,7 @@ struct coord {
 	struct list open_txns;
 	int64_t next_expiry_ms;
 	struct list held; /* struct coord_change: offsets whose transaction is open */
-	struct list waiting;  /* struct coord_ask, while it loads */
+	struct list waiting;  /* struct coord_request, while it loads */
 	struct replay *replay;
 	struct restoring *restoring; /* load.c; NULL */
 	int64_t load_from_us, n_loaded;
@@ -91,17 +91,17 @@ struct coord {
 
 void coord_free(struct coord *);
 /* The question waits, PATIENCE_MS at most, until coord_release has it worked on again. */
-void coord_wait(struct coord *, struct coord_ask *);
+void coord_wait(struct coord *, struct coord_request *);
 /* The same for a short while; when that is over, it is worked on again, too. */
-void coord_wait_briefly(struct coord *, struct coord_ask *, int64_t ms);
+void coord_wait_briefly(struct coord *, struct coord_request *, int64_t ms);
 void coord_release(struct coord *, enum kerr); /* KERR_NONE; else they are told why not */
 
 struct coord_group {
 	struct coord *at;
-	struct group core;    /* of the classic protocol; blank where there is `next` */
+	struct classic_group core;    /* of the classic protocol; blank where there is `next` */
 	/* NULL, or the group is one of the new protocol: consumer_requests.c */
-	struct cgroup *next;
-	struct list beats;    /* struct coord_ask: heartbeats that wait for news */
+	struct consumer_group *next;
+	struct list beats;    /* struct coord_request: heartbeats that wait for news */
 	bool is_waking;
 	int32_t n_saves, n_beating; /* writes of it that are under way; see coords */
 	struct offsets offsets;
@@ -155,7 +155,7 @@ enum coord_record { /* the i16 that a record's key begins with */
 /* Who waits in `core` is to be told e, by coord_answer_all; it is closed. */
 void coord_group_dismiss(struct coord_group *, enum kerr e, struct list *asks);
 /* Feeds one event to the group and carries out what follows.  The group may be gone afterwards. */
-enum kerr coord_group_step(struct coord_group *, struct group_event *);
+enum kerr coord_group_step(struct coord_group *, struct classic_event *);
 
 /* ---- offset_expiry.c */
 void coord_expire_start(struct coord *);
@@ -179,7 +179,7 @@ enum coord_access {
 	ACCESS_TRANSACTION,
 };
 /* True: the request waits, and its `work` is called again. */
-bool coord_rekey_delays(struct coord *, struct coord_ask *, enum coord_access);
+bool coord_rekey_delays(struct coord *, struct coord_request *, enum coord_access);
 
 /* ---- log_rewrite.c */
 void coord_tidy_start(struct coord *);

@@ -9,8 +9,8 @@
 #include "broker/shard/base/shard.h"
 #include "common/base/endian.h"
 #include "common/base/log.h"
-#include "kafka/cgroup_epoch_record.h"
-#include "kafka/cgroup_member_record.h"
+#include "kafka/consumer_epoch_record.h"
+#include "kafka/consumer_member_record.h"
 #include "common/wire/marker.h"
 #include "kafka/group_record.h"
 #include "kafka/offset_record.h"
@@ -165,22 +165,22 @@ static bool take_group(struct coord *c, struct reader *key, const struct record 
 
 static bool is_of_consumer(int16_t type)
 {
-	return (type >= RECORD_CGROUP_EPOCH && type <= RECORD_CGROUP_CURRENT) ||
-	       type == RECORD_CGROUP_PATTERN;
+	return (type >= RECORD_CONSUMER_EPOCH && type <= RECORD_CONSUMER_CURRENT) ||
+	       type == RECORD_CONSUMER_PATTERN;
 }
 
 /* Their keys are a group, and behind it a member or a pattern, or nothing. */
 static bool take_consumer(struct coord *c, int16_t type, struct reader *key, const struct record *r)
 {
-	struct cgroup_member_record_key k = { { 0 }, { 0 } };
-	bool has_second = type != RECORD_CGROUP_EPOCH && type != RECORD_CGROUP_TARGET_EPOCH &&
-			  type != RECORD_CGROUP_PARTITIONS;
+	struct consumer_member_record_key k = { { 0 }, { 0 } };
+	bool has_second = type != RECORD_CONSUMER_EPOCH && type != RECORD_CONSUMER_TARGET_EPOCH &&
+			  type != RECORD_CONSUMER_PARTITIONS;
 
-	if (schema_decode(has_second ? &cgroup_member_record_key_schema
-				     : &cgroup_epoch_record_key_schema,
+	if (schema_decode(has_second ? &consumer_member_record_key_schema
+				     : &consumer_epoch_record_key_schema,
 			  0, key, NULL, &k))
 		return false;
-	if (type != RECORD_CGROUP_PARTITIONS)
+	if (type != RECORD_CONSUMER_PARTITIONS)
 		coord_next_load(coord_group_make(c, k.group), type, k.member, r->value, r->offset);
 	return true;
 }

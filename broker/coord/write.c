@@ -212,7 +212,7 @@ static enum kerr append(struct coord *c, int64_t *end)
 
 	c->builder.n = 0;
 	if (replica_has_enough(&c->p->replica))
-		e = partition_append_own(c->p, c->batch, n, end);
+		e = partition_append_internal(c->p, c->batch, n, end);
 	if (c->batch_cap > BATCH_BYTES_KEPT && c->builder.n == 0)
 		free_batch(c); /* one large group is no habit */
 	if (e == ERR_LIMIT)

@@ -61,13 +61,13 @@ void coord_change_group(struct coord_change *); /* its record as it is now, alon
 /* Its record goes, too; the group is forgotten if it is still empty then. */
 void coord_change_end_group(struct coord_change *);
 /* ask NULL: nobody waits. */
-void coord_change_go(struct coord_change *, struct coord_ask *,
-		     void (*answer)(struct coord_ask *, enum kerr));
+void coord_change_go(struct coord_change *, struct coord_request *,
+		     void (*answer)(struct coord_request *, enum kerr));
 /* What was put belongs to a transaction (coord_batch_begin before the first put): answered when it
  * is committed to the log, in force when the transaction is. */
 void coord_change_hold(struct coord_change *, struct coord_batch *, int64_t producer_id,
-		       int16_t producer_epoch, struct coord_ask *,
-		       void (*answer)(struct coord_ask *, enum kerr));
+		       int16_t producer_epoch, struct coord_request *,
+		       void (*answer)(struct coord_request *, enum kerr));
 void coord_change_decide(struct coord *, int64_t producer_id, bool commits);
 void coord_change_drop_held(struct coord *); /* it is a coordinator no more */
 /* Is one under way in an open transaction?  topic null: any of the group. */

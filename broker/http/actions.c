@@ -5,12 +5,12 @@
 
 #define APPLIED_MS 10000 /* for all brokers to know of it */
 
-static void refuse(struct visit *v, int32_t code, const char *message)
+static void refuse(struct web_request *v, int32_t code, const char *message)
 {
 	http_say(v->ask, 409, "%s", message && message[0] ? message : kerr_text(code));
 }
 
-static void tell_elections(struct visit *v, const Weir__ElectResults *m)
+static void tell_elections(struct web_request *v, const Weir__ElectResults *m)
 {
 	const Weir__ElectResult *failed = NULL;
 	int moved = 0, stayed = 0;
@@ -32,7 +32,7 @@ static void tell_elections(struct visit *v, const Weir__ElectResults *m)
 		http_say(v->ask, 200, "Leaders moved: %d.", moved);
 }
 
-static void decided(struct visit *v, const struct ctl_call *call)
+static void decided(struct web_request *v, const struct ctl_call *call)
 {
 	const Weir__Response *m = call->response;
 
@@ -50,43 +50,43 @@ static void decided(struct visit *v, const struct ctl_call *call)
 }
 
 /* NULL: all. */
-static void elect(struct visit *v, Weir__ElectPartition *one)
+static void elect(struct web_request *v, Weir__ElectPartition *one)
 {
-	Weir__ElectLeaders *e = VISIT_NEW(v, Weir__ElectLeaders);
+	Weir__ElectLeaders *e = WEB_REQUEST_NEW(v, Weir__ElectLeaders);
 	Weir__Request m = WEIR__REQUEST__INIT;
 
-	if (!visit_may(v, ACL_ALTER, ACL_CLUSTER, ACL_THE_CLUSTER))
+	if (!web_request_may(v, ACL_ALTER, ACL_CLUSTER, ACL_THE_CLUSTER))
 		return;
 	weir__elect_leaders__init(e);
 	e->has_all = e->all = !one;
 	e->n_partitions = one != NULL;
-	e->partitions = VISIT_NEW(v, Weir__ElectPartition *);
+	e->partitions = WEB_REQUEST_NEW(v, Weir__ElectPartition *);
 	e->partitions[0] = one;
 	e->has_timeout_ms = true;
 	e->timeout_ms = APPLIED_MS;
 	m.body_case = WEIR__REQUEST__BODY_ELECT_LEADERS;
 	m.elect_leaders = e;
-	visit_ask_controller(v, &m, false, decided);
+	web_query_controller(v, &m, false, decided);
 }
 
-void action_elect(struct visit *v)
+void action_elect(struct web_request *v)
 {
-	Weir__ElectPartition *one = VISIT_NEW(v, Weir__ElectPartition);
+	Weir__ElectPartition *one = WEB_REQUEST_NEW(v, Weir__ElectPartition);
 	const struct image_topic *t;
 
 	weir__elect_partition__init(one);
-	if (!(t = visit_partition(v, ACL_DESCRIBE, &one->partition)))
+	if (!(t = web_request_partition(v, ACL_DESCRIBE, &one->partition)))
 		return;
 	one->topic = forward_z(v->q, t->name);
 	elect(v, one);
 }
 
-void action_balance(struct visit *v)
+void action_balance(struct web_request *v)
 {
 	elect(v, NULL);
 }
 
-void action_unfence(struct visit *v)
+void action_unfence(struct web_request *v)
 {
 	int64_t id = http_number(v->ask->request.query, "broker", -1);
 	Weir__Request m = WEIR__REQUEST__INIT;
@@ -95,27 +95,27 @@ void action_unfence(struct visit *v)
 		http_say(v->ask, 400, "say which one: ?broker=ID");
 		return;
 	}
-	if (!visit_may(v, ACL_ALTER, ACL_CLUSTER, ACL_THE_CLUSTER))
+	if (!web_request_may(v, ACL_ALTER, ACL_CLUSTER, ACL_THE_CLUSTER))
 		return;
 	m.body_case = WEIR__REQUEST__BODY_HOLD_BROKER;
-	m.hold_broker = VISIT_NEW(v, Weir__HoldBroker);
+	m.hold_broker = WEB_REQUEST_NEW(v, Weir__HoldBroker);
 	weir__hold_broker__init(m.hold_broker);
 	m.hold_broker->id = (int32_t)id;
-	visit_ask_controller(v, &m, false, decided);
+	web_query_controller(v, &m, false, decided);
 }
 
-static char *said(struct visit *v, const char *name)
+static char *said(struct web_request *v, const char *name)
 {
 	return forward_z(v->q, http_text(&v->ask->mem, v->ask->request.query, name));
 }
 
-void action_configure(struct visit *v)
+void action_configure(struct web_request *v)
 {
 	struct setting {
 		Weir__AlterConfigs all;
 		Weir__AlterConfigsResource topic, *topics;
 		Weir__AlterConfig one, *ones;
-	} *s = VISIT_NEW(v, struct setting);
+	} *s = WEB_REQUEST_NEW(v, struct setting);
 	Weir__Request m = WEIR__REQUEST__INIT;
 
 	*s = (struct setting){ WEIR__ALTER_CONFIGS__INIT, WEIR__ALTER_CONFIGS_RESOURCE__INIT,
@@ -127,7 +127,7 @@ void action_configure(struct visit *v)
 		http_say(v->ask, 400, "say what to set: ?topic=NAME&name=KEY&value=VALUE");
 		return;
 	}
-	if (!visit_may(v, ACL_ALTER_CONFIGS, ACL_TOPIC, str_of(s->topic.name)))
+	if (!web_request_may(v, ACL_ALTER_CONFIGS, ACL_TOPIC, str_of(s->topic.name)))
 		return;
 	s->one.op = WEIR__CONFIG_OP__CONFIG_SET;
 	s->topic.type = IMAGE_TOPIC;
@@ -138,5 +138,5 @@ void action_configure(struct visit *v)
 	s->all.timeout_ms = APPLIED_MS;
 	m.body_case = WEIR__REQUEST__BODY_ALTER_CONFIGS;
 	m.alter_configs = &s->all;
-	visit_ask_controller(v, &m, false, decided);
+	web_query_controller(v, &m, false, decided);
 }

@@ -3,7 +3,7 @@
 #pragma once
 #include "broker/http/request.h"
 
-void action_elect(struct visit *);     /* weir leaders elect TOPIC-PARTITION */
-void action_balance(struct visit *);   /* weir leaders balance */
-void action_unfence(struct visit *);   /* weir brokers unfence ID */
-void action_configure(struct visit *); /* weir configs set topics/NAME KEY=VALUE */
+void action_elect(struct web_request *);     /* weir leaders elect TOPIC-PARTITION */
+void action_balance(struct web_request *);   /* weir leaders balance */
+void action_unfence(struct web_request *);   /* weir brokers unfence ID */
+void action_configure(struct web_request *); /* weir configs set topics/NAME KEY=VALUE */

@@ -8,19 +8,19 @@
 
 static bool may_know(const void *q, enum acl_op op, enum acl_type type, struct str name)
 {
-	return may_see(q, op, type, name);
+	return authz_allows(q, op, type, name);
 }
 
 static void fill_cluster(void *arg, struct writer *w)
 {
-	struct visit *v = arg;
+	struct web_request *v = arg;
 
 	state_cluster(w, &v->ask->mem, v->q->image, v->work);
 }
 
-static void described(struct visit *v, const struct ctl_call *call)
+static void described(struct web_request *v, const struct ctl_call *call)
 {
-	struct state_node *node = v->work = VISIT_NEW(v, struct state_node);
+	struct state_node *node = v->work = WEB_REQUEST_NEW(v, struct state_node);
 	const struct broker *b = v->shard->broker;
 	const Weir__Response *m = call->response;
 
@@ -35,41 +35,41 @@ static void described(struct visit *v, const struct ctl_call *call)
 		visibility_redact_findings(v->q, m->controller);
 		node->controller = m->controller;
 	}
-	visit_reply(v, JSONW_TYPE, fill_cluster, v);
+	web_request_reply(v, JSONW_TYPE, fill_cluster, v);
 }
 
-void cluster_answer(struct visit *v)
+void cluster_answer(struct web_request *v)
 {
 	Weir__Request m = WEIR__REQUEST__INIT;
 
 	m.body_case = WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER;
-	m.describe_controller = VISIT_NEW(v, Weir__DescribeController);
+	m.describe_controller = WEB_REQUEST_NEW(v, Weir__DescribeController);
 	weir__describe_controller__init(m.describe_controller);
-	visit_ask_controller(v, &m, true, described);
+	web_query_controller(v, &m, true, described);
 }
 
 static void fill_partitions(void *arg, struct writer *w)
 {
-	struct visit *v = arg;
+	struct web_request *v = arg;
 
 	state_partitions(w, v->q->image, &(struct state_sight){ may_know, v->q });
 }
 
-void cluster_answer_partitions(struct visit *v)
+void cluster_answer_partitions(struct web_request *v)
 {
 	http_reply_long(v->ask, JSONW_TYPE, fill_partitions, v);
 }
 
 static void fill_events(void *arg, struct writer *w)
 {
-	struct visit *v = arg;
+	struct web_request *v = arg;
 	const Weir__ReadLog *range = v->work;
 
 	state_events(w, &v->ask->mem, v->q->image, v->question.response->log,
 		     range->from + range->count, &(struct state_sight){ may_know, v->q });
 }
 
-static void read_log(struct visit *v, const struct ctl_call *call)
+static void read_log(struct web_request *v, const struct ctl_call *call)
 {
 	if (call->response && call->response->body_case == WEIR__RESPONSE__BODY_LOG)
 		http_reply_long(v->ask, JSONW_TYPE, fill_events, v);
@@ -78,14 +78,14 @@ static void read_log(struct visit *v, const struct ctl_call *call)
 			 "no controller answers, and only they know what has happened");
 }
 
-void cluster_answer_events(struct visit *v)
+void cluster_answer_events(struct web_request *v)
 {
 	Weir__Request m = WEIR__REQUEST__INIT;
 
 	if (http_refuses_numbers(v->ask, STATE_RANGE_NAMES))
 		return;
 	m.body_case = WEIR__REQUEST__BODY_READ_LOG;
-	m.read_log = v->work = VISIT_NEW(v, Weir__ReadLog);
+	m.read_log = v->work = WEB_REQUEST_NEW(v, Weir__ReadLog);
 	*m.read_log = state_range(v->ask->request.query, v->q->image->offset);
-	visit_ask_controller(v, &m, true, read_log);
+	web_query_controller(v, &m, true, read_log);
 }

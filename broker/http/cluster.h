@@ -2,6 +2,6 @@
 #pragma once
 #include "broker/http/request.h"
 
-void cluster_answer(struct visit *);
-void cluster_answer_partitions(struct visit *);
-void cluster_answer_events(struct visit *);
+void cluster_answer(struct web_request *);
+void cluster_answer_partitions(struct web_request *);
+void cluster_answer_events(struct web_request *);

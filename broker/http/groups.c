@@ -24,7 +24,7 @@ struct groups {
 	struct timer timer;
 	struct buf *packed, *samples; /* of the last look */
 	struct job job;
-	struct paper paper;
+	struct job_text paper;
 	int64_t wanted_ms;
 	bool is_asking, is_stopping;
 };
@@ -42,7 +42,7 @@ static void write_samples(struct job *job)
 {
 	struct groups *g = CONTAINER_OF(job, struct groups, job);
 
-	paper_write(&g->paper, fill_samples, g->packed);
+	job_text_write(&g->paper, fill_samples, g->packed);
 }
 
 static void written(struct job *job)
@@ -51,8 +51,8 @@ static void written(struct job *job)
 	const struct buf *text = g->paper.text;
 
 	buf_put(g->samples);
-	g->samples = text ? paper_copy(g->env->bufs, text->at, text->len) : NULL;
-	paper_fini(&g->paper);
+	g->samples = text ? job_text_copy(g->env->bufs, text->at, text->len) : NULL;
+	job_text_fini(&g->paper);
 	g->is_asking = false;
 	if (!g->is_stopping)
 		timer_after_ms(g->env, &g->timer,
@@ -68,7 +68,7 @@ static void keep(struct req *q)
 	if (g->is_stopping)
 		return;
 	buf_put(g->packed);
-	g->packed = paper_copy(g->env->bufs, out->payload.at, out->payload.n);
+	g->packed = job_text_copy(g->env->bufs, out->payload.at, out->payload.n);
 	g->job = (struct job){ .work = write_samples, .done = written, .is_patient = true };
 	env_submit(g->env, &g->job);
 }
@@ -295,7 +295,7 @@ static void put_group(struct jsonw *j, const Weir__GroupLag *g, int32_t coordina
 
 static void fill_groups(void *arg, struct writer *w)
 {
-	struct visit *v = arg;
+	struct web_request *v = arg;
 	const struct answers *all = v->work;
 	struct jsonw j = { .w = w };
 	bool is_whole = true, is_filtered = false;
@@ -317,7 +317,7 @@ static void fill_groups(void *arg, struct writer *w)
 	jsonw_close(&j);
 }
 
-static void answered(struct visit *v, int32_t broker, const void *response)
+static void answered(struct web_request *v, int32_t broker, const void *response)
 {
 	const struct weir_control_response *out = response;
 	struct answers *all = v->work;
@@ -328,9 +328,9 @@ static void answered(struct visit *v, int32_t broker, const void *response)
 		http_reply_long(v->ask, JSONW_TYPE, fill_groups, v);
 }
 
-void groups_answer(struct visit *v)
+void groups_answer(struct web_request *v)
 {
-	struct answers *all = v->work = VISIT_NEW(v, struct answers);
+	struct answers *all = v->work = WEB_REQUEST_NEW(v, struct answers);
 	Weir__DescribeLag what = WEIR__DESCRIBE_LAG__INIT;
 	Weir__Request m = WEIR__REQUEST__INIT;
 	const struct image *im = v->q->image;
@@ -348,9 +348,9 @@ void groups_answer(struct visit *v)
 		if (!image_broker_active(im, im->brokers[i]->id))
 			continue;
 		all->n_asked++;
-		visit_ask_broker(v, &(struct visit_question){ im->brokers[i]->id, API_WEIR_CONTROL,
-							      0, &in, &weir_control_response_schema,
-							      answered });
+		web_query_broker(v,
+				 &(struct web_query){ im->brokers[i]->id, API_WEIR_CONTROL, 0, &in,
+						      &weir_control_response_schema, answered });
 	}
 	if (all->n_asked == 0)
 		http_say(v->ask, 503, "no broker is in service: weir brokers list");

@@ -16,4 +16,4 @@ struct buf *groups_last(struct groups *, bool is_detailed);
 void groups_detail(struct writer *, const struct buf *last); /* by partitions; any thread */
 
 /* All groups of the cluster as JSON, by asking every broker now. */
-void groups_answer(struct visit *);
+void groups_answer(struct web_request *);

@@ -10,11 +10,11 @@
 #define REFUSAL_MS 250 /* what it costs to be wrong */
 
 struct knock {
-	struct door *door;
-	struct visit *visit;
-	void (*then)(void *arg, struct visit *);
+	struct http_authn *door;
+	struct web_request *visit;
+	void (*then)(void *arg, struct web_request *);
 	void *arg;
-	struct sign_in in;
+	struct sasl_server in;
 	uint8_t digest[HASH_SIZE_MAX];
 	bool is_right;
 	struct job job;
@@ -30,7 +30,7 @@ static bool wants_to_know(const struct broker_conf *c)
 	return false;
 }
 
-bool door_is_open(const struct broker_conf *c)
+bool http_authn_is_open(const struct broker_conf *c)
 {
 	return !wants_to_know(c) && c->authorizer.n == 0;
 }
@@ -44,14 +44,14 @@ static struct str plain_users(const struct broker_conf *c)
 	return STR("");
 }
 
-static void challenge(struct visit *v)
+static void challenge(struct web_request *v)
 {
 	http_say(v->ask, 401, "Log in with the name and password of one of the cluster's users.");
 }
 
 static void let_in(struct knock *k)
 {
-	visit_is(k->visit, k->in.user);
+	web_request_is(k->visit, k->in.user);
 	k->then(k->arg, k->visit);
 }
 
@@ -63,7 +63,7 @@ static void refuse_now(void *arg)
 	challenge(k->visit);
 }
 
-static void forget(struct visit *v)
+static void forget(struct web_request *v)
 {
 	timer_clear(v->ask->env, &((struct knock *)v->work)->refusal);
 }
@@ -72,17 +72,17 @@ static void check(struct job *job)
 {
 	struct knock *k = CONTAINER_OF(job, struct knock, job);
 
-	k->is_right = sign_in_check(k->in.password, &k->in.keys);
+	k->is_right = sasl_server_check(k->in.password, &k->in.keys);
 }
 
 static void checked(struct job *job)
 {
 	struct knock *k = CONTAINER_OF(job, struct knock, job);
-	struct visit *v = k->visit;
-	struct door *d = k->door;
+	struct web_request *v = k->visit;
+	struct http_authn *d = k->door;
 
 	if (k->is_right) {
-		memcpy(d->known[d->next++ % DOOR_KNOWN_MAX], k->digest, sizeof(d->known[0]));
+		memcpy(d->known[d->next++ % HTTP_AUTHN_KNOWN_MAX], k->digest, sizeof(d->known[0]));
 		d->n_checking--;
 		let_in(k);
 		return;
@@ -103,7 +103,7 @@ static bool is_known(struct knock *k)
 	bool is = false;
 
 	hmac_of(HASH_SHA256, key, k->in.password, k->digest);
-	for (int i = 0; i < DOOR_KNOWN_MAX; i++)
+	for (int i = 0; i < HTTP_AUTHN_KNOWN_MAX; i++)
 		is |= same_secret(k->door->known[i], k->digest, sizeof(k->door->known[i]));
 	return is;
 }
@@ -112,22 +112,22 @@ static bool is_known(struct knock *k)
  * let somebody guess without waiting. */
 static void take_password(struct knock *k)
 {
-	struct visit *v = k->visit;
+	struct web_request *v = k->visit;
 	struct str token = http_plain_token(&v->ask->mem, v->ask->request.authorization);
-	enum sign_in_next next;
+	enum sasl_server_next next;
 
 	if (k->door->n_checking >= CHECKING_MAX) {
 		http_say(v->ask, 429, "too many logins are being checked: ask again in a moment");
 		return;
 	}
-	k->in = (struct sign_in){ .mechanism = SASL_PLAIN,
-				  .jaas = plain_users(v->shard->broker->conf),
-				  .arena = &v->ask->mem };
-	next = str_null(token) ? SIGN_IN_REFUSED
-			       : sign_in_take(&k->in, v->q->image->users, token, STR(""));
-	if (next == SIGN_IN_DONE || (next == SIGN_IN_SLOW && is_known(k))) {
+	k->in = (struct sasl_server){ .mechanism = SASL_PLAIN,
+				      .jaas = plain_users(v->shard->broker->conf),
+				      .arena = &v->ask->mem };
+	next = str_null(token) ? SASL_SERVER_REFUSED
+			       : sasl_server_step(&k->in, v->q->image->users, token, STR(""));
+	if (next == SASL_SERVER_DONE || (next == SASL_SERVER_SLOW && is_known(k))) {
 		let_in(k);
-	} else if (next == SIGN_IN_SLOW) {
+	} else if (next == SASL_SERVER_SLOW) {
 		k->door->n_checking++;
 		k->job = (struct job){ .work = check, .done = checked };
 		env_submit(v->ask->env, &k->job);
@@ -136,10 +136,11 @@ static void take_password(struct knock *k)
 	}
 }
 
-void door_enter(struct door *d, struct visit *v, void (*then)(void *arg, struct visit *), void *arg)
+void http_authn_check(struct http_authn *d, struct web_request *v,
+		      void (*then)(void *arg, struct web_request *), void *arg)
 {
 	const struct broker_conf *c = v->shard->broker->conf;
-	struct knock *k = VISIT_NEW(v, struct knock);
+	struct knock *k = WEB_REQUEST_NEW(v, struct knock);
 	struct http_ask *a = v->ask;
 
 	*k = (struct knock){ .door = d, .visit = v, .then = then, .arg = arg };

@@ -5,14 +5,15 @@
 #pragma once
 #include "broker/http/request.h"
 
-#define DOOR_KNOWN_MAX 16
-struct door {
+#define HTTP_AUTHN_KNOWN_MAX 16
+struct http_authn {
 	int n_checking; /* those who were wrong, and wait to hear it, too */
 	/* Passwords that were right, each hashed with its user's keys: a page asks all the time,
 	 * and a user who has changed or gone has other keys. */
-	uint8_t known[DOOR_KNOWN_MAX][32];
+	uint8_t known[HTTP_AUTHN_KNOWN_MAX][32];
 	unsigned next;
 };
-bool door_is_open(const struct broker_conf *); /* there are neither logins nor rights */
+bool http_authn_is_open(const struct broker_conf *); /* there are neither logins nor rights */
 /* then(), at once or later, or he is answered.  The visit has an image. */
-void door_enter(struct door *, struct visit *, void (*then)(void *arg, struct visit *), void *arg);
+void http_authn_check(struct http_authn *, struct web_request *,
+		      void (*then)(void *arg, struct web_request *), void *arg);

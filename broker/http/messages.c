@@ -23,15 +23,15 @@ struct peek {
 	bool is_of_records; /* which end where a transaction is still open */
 	int64_t times[OFFSETS], offsets[OFFSETS];
 	int n_times, n_offsets;
-	struct excerpt excerpt;
+	struct records_json excerpt;
 };
 
 #define NEW(v, name, n) schema_new(&name##_schema, &(v)->ask->mem, n)
 
-static void ask_offset(struct visit *);
+static void ask_offset(struct web_request *);
 
 /* code: the leader's, or KERR_NETWORK_EXCEPTION without its answer. */
-static void fail(struct visit *v, int32_t broker, int code)
+static void fail(struct web_request *v, int32_t broker, int code)
 {
 	http_say(v->ask, 503, "Broker %d, its leader, cannot show it now: %s", broker,
 		 kerr_text(code));
@@ -47,7 +47,7 @@ static void put_range(struct jsonw *j, const struct peek *p)
 /* ---- epochs ---------------------------------------------------------------------------------- */
 
 /* An epoch begins where the one before it ends.  Before the log's start nothing is known. */
-static void told_epochs(struct visit *v, int32_t broker, const void *response)
+static void told_epochs(struct web_request *v, int32_t broker, const void *response)
 {
 	const struct offset_for_leader_epoch_response *out = response;
 	const struct peek *p = v->work;
@@ -79,7 +79,7 @@ static void told_epochs(struct visit *v, int32_t broker, const void *response)
 	http_reply(v->ask, JSONW_TYPE, &w);
 }
 
-static void ask_epochs(struct visit *v, const struct peek *p)
+static void ask_epochs(struct web_request *v, const struct peek *p)
 {
 	struct offset_for_leader_epoch_request *in = NEW(v, offset_for_leader_epoch_request, 1);
 	int32_t n = i32_min(p->epoch, EPOCHS_MAX - 1) + 1;
@@ -94,29 +94,29 @@ static void ask_epochs(struct visit *v, const struct peek *p)
 		in->topics->partitions[i].partition = p->number;
 		in->topics->partitions[i].leader_epoch = p->epoch - i - 1;
 	}
-	visit_ask_broker(v, &(struct visit_question){
-				    p->leader, API_OFFSET_FOR_LEADER_EPOCH, EPOCHS_VERSION, in,
-				    &offset_for_leader_epoch_response_schema, told_epochs });
+	web_query_broker(
+		v, &(struct web_query){ p->leader, API_OFFSET_FOR_LEADER_EPOCH, EPOCHS_VERSION, in,
+					&offset_for_leader_epoch_response_schema, told_epochs });
 }
 
 /* ---- records --------------------------------------------------------------------------------- */
 
 static void fill_records(void *arg, struct writer *w)
 {
-	struct visit *v = arg;
+	struct web_request *v = arg;
 	struct peek *p = v->work;
 	struct jsonw j = { .w = w };
 
 	put_range(&j, p);
 	jsonw_i64(&j, "from", p->excerpt.from);
 	jsonw_array(&j, "messages");
-	excerpt_put(&j, &v->ask->mem, &p->excerpt);
+	records_json_put(&j, &v->ask->mem, &p->excerpt);
 	jsonw_close(&j);
 	jsonw_i64(&j, "next", p->excerpt.from);
 	jsonw_close(&j);
 }
 
-static void told_records(struct visit *v, int32_t broker, const void *response)
+static void told_records(struct web_request *v, int32_t broker, const void *response)
 {
 	const struct fetch_response *out = response;
 	const struct fetch_response_partition *got =
@@ -141,7 +141,7 @@ static void told_records(struct visit *v, int32_t broker, const void *response)
 	http_reply_long(v->ask, JSONW_TYPE, fill_records, v);
 }
 
-static void ask_records(struct visit *v, struct peek *p)
+static void ask_records(struct web_request *v, struct peek *p)
 {
 	struct fetch_request *in = NEW(v, fetch_request, 1);
 	struct str query = v->ask->request.query;
@@ -162,13 +162,13 @@ static void ask_records(struct visit *v, struct peek *p)
 	in->topics->partitions->partition = p->number;
 	in->topics->partitions->fetch_offset = p->excerpt.from;
 	in->topics->partitions->partition_max_bytes = FETCH_BYTES;
-	visit_ask_broker(v, &(struct visit_question){ p->leader, API_FETCH, FETCH_VERSION, in,
-						      &fetch_response_schema, told_records });
+	web_query_broker(v, &(struct web_query){ p->leader, API_FETCH, FETCH_VERSION, in,
+						 &fetch_response_schema, told_records });
 }
 
 /* ---- offsets --------------------------------------------------------------------------------- */
 
-static void told_offset(struct visit *v, int32_t broker, const void *response)
+static void told_offset(struct web_request *v, int32_t broker, const void *response)
 {
 	const struct list_offsets_response *out = response;
 	const struct list_offsets_response_partition *got =
@@ -190,7 +190,7 @@ static void told_offset(struct visit *v, int32_t broker, const void *response)
 		ask_epochs(v, p);
 }
 
-static void ask_offset(struct visit *v)
+static void ask_offset(struct web_request *v)
 {
 	struct list_offsets_request *in = NEW(v, list_offsets_request, 1);
 	const struct peek *p = v->work;
@@ -204,19 +204,18 @@ static void ask_offset(struct visit *v)
 	in->topics->partitions = NEW(v, list_offsets_request_partition, 1);
 	in->topics->partitions->partition_index = p->number;
 	in->topics->partitions->timestamp = p->times[p->n_offsets];
-	visit_ask_broker(v,
-			 &(struct visit_question){ p->leader, API_LIST_OFFSETS, OFFSETS_VERSION, in,
-						   &list_offsets_response_schema, told_offset });
+	web_query_broker(v, &(struct web_query){ p->leader, API_LIST_OFFSETS, OFFSETS_VERSION, in,
+						 &list_offsets_response_schema, told_offset });
 }
 
-static void begin(struct visit *v, bool is_of_records)
+static void begin(struct web_request *v, bool is_of_records)
 {
 	static const char *const numbers[] = { "count", "offset", "time_ms", NULL };
 	int64_t time_ms = http_number(v->ask->request.query, "time_ms", -1);
-	struct peek *p = v->work = VISIT_NEW(v, struct peek);
+	struct peek *p = v->work = WEB_REQUEST_NEW(v, struct peek);
 	int32_t n;
 	const struct image_topic *t =
-		visit_partition(v, is_of_records ? ACL_READ : ACL_DESCRIBE, &n);
+		web_request_partition(v, is_of_records ? ACL_READ : ACL_DESCRIBE, &n);
 
 	if (!t || http_refuses_numbers(v->ask, numbers))
 		return;
@@ -233,12 +232,12 @@ static void begin(struct visit *v, bool is_of_records)
 		ask_offset(v);
 }
 
-void peek_epochs(struct visit *v)
+void messages_get_epochs(struct web_request *v)
 {
 	begin(v, false);
 }
 
-void peek_messages(struct visit *v)
+void messages_get(struct web_request *v)
 {
 	if (v->shard->broker->conf->http_messages)
 		begin(v, true);

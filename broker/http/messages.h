@@ -2,5 +2,7 @@
 #pragma once
 #include "broker/http/request.h"
 
-void peek_epochs(struct visit *);   /* where it begins and ends, and where each leader began */
-void peek_messages(struct visit *); /* records: from offset=, from time_ms=, or the last ones */
+/* where it begins and ends, and where each leader began */
+void messages_get_epochs(struct web_request *);
+/* records: from offset=, from time_ms=, or the last ones */
+void messages_get(struct web_request *);

@@ -32,9 +32,9 @@ struct rows { /* of all shards, added up */
 	int n_columns;
 };
 
-static void put_broker(struct writer *, const struct page_of *);
-static void put_cluster(struct writer *, const struct page_of *);
-static void put_partitions(struct writer *, const struct page_of *);
+static void put_broker(struct writer *, const struct metrics_source *);
+static void put_cluster(struct writer *, const struct metrics_source *);
+static void put_partitions(struct writer *, const struct metrics_source *);
 static void put_dirs(struct writer *, const struct dirs *);
 static void put_requests(struct writer *, const struct broker *);
 static void put_times(struct writer *, const struct broker *, int api);
@@ -62,7 +62,7 @@ static const struct {
 	[COUNT_REFUSED_OUT] = { TOPIC_METRIC("failedfetchrequests"), "Those that were refused." },
 };
 
-void page_metrics(struct writer *w, const struct page_of *s)
+void metrics_write(struct writer *w, const struct metrics_source *s)
 {
 	put_broker(w, s);
 	put_cluster(w, s);
@@ -75,7 +75,7 @@ void page_metrics(struct writer *w, const struct page_of *s)
 	put_topics(w, s->broker);
 }
 
-const char *page_why_not_serving(const struct page_of *s)
+const char *metrics_why_not_serving(const struct metrics_source *s)
 {
 	const struct image_broker *b =
 		s->image ? image_broker(s->image, s->broker->conf->node_id) : NULL;
@@ -94,7 +94,7 @@ const char *page_why_not_serving(const struct page_of *s)
 }
 
 /* What is being moved here, has no leader or lies on a failed disk does not come by waiting. */
-int32_t page_behind(const struct page_of *s)
+int32_t metrics_behind(const struct metrics_source *s)
 {
 	int32_t self = s->broker->conf->node_id, n = 0;
 
@@ -111,7 +111,7 @@ int32_t page_behind(const struct page_of *s)
 
 /* ---- the broker, and the cluster ------------------------------------------------------------- */
 
-static void put_broker(struct writer *w, const struct page_of *s)
+static void put_broker(struct writer *w, const struct metrics_source *s)
 {
 	const struct broker *b = s->broker;
 	const struct peer_addr *at = &b->conf->listener[0].advertised;
@@ -133,12 +133,12 @@ static void put_broker(struct writer *w, const struct page_of *s)
 				{ .name = "version", .text = STR(WEIR_VERSION) }),
 		    1);
 	prom_one(w, "weir_ready", "gauge", "1 while the cluster lets this broker serve.",
-		 page_why_not_serving(s) == NULL);
+		 metrics_why_not_serving(s) == NULL);
 	prom_one(w, "kafka_server_socket_server_metrics_connection_count", "gauge",
 		 "Connections of clients and brokers.", connections);
 }
 
-static bool speaks_for_all(const struct page_of *s)
+static bool speaks_for_all(const struct metrics_source *s)
 {
 	const struct image *im = s->image;
 
@@ -148,7 +148,7 @@ static bool speaks_for_all(const struct page_of *s)
 	return false;
 }
 
-static void put_cluster(struct writer *w, const struct page_of *s)
+static void put_cluster(struct writer *w, const struct metrics_source *s)
 {
 	const struct image *im = s->image;
 	int32_t n = 0;
@@ -164,7 +164,7 @@ static void put_cluster(struct writer *w, const struct page_of *s)
 			    im->topics[i]->n_partitions);
 }
 
-static void put_partitions(struct writer *w, const struct page_of *s)
+static void put_partitions(struct writer *w, const struct metrics_source *s)
 {
 	int32_t self = s->broker->conf->node_id, here = 0, lost = 0, leaderless = 0;
 	const struct image *im = s->image;

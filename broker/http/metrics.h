@@ -3,10 +3,11 @@
 #pragma once
 #include "common/wire/writer.h"
 
-struct page_of {
+struct metrics_source {
 	const struct broker *broker;
 	const struct image *image; /* NULL: none has come yet */
 };
-void page_metrics(struct writer *, const struct page_of *);
-const char *page_why_not_serving(const struct page_of *); /* NULL: it does */
-int32_t page_behind(const struct page_of *); /* of one that serves: replicas yet to catch up */
+void metrics_write(struct writer *, const struct metrics_source *);
+const char *metrics_why_not_serving(const struct metrics_source *); /* NULL: it does */
+/* of one that serves: replicas yet to catch up */
+int32_t metrics_behind(const struct metrics_source *);

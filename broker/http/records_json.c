@@ -14,7 +14,7 @@
 struct reading {
 	struct jsonw *j;
 	struct arena *mem;
-	struct excerpt *x;
+	struct records_json *x;
 	struct codec_state *codecs;
 	struct codec_buf plain;
 	size_t plain_bytes;
@@ -74,7 +74,7 @@ static void put_unread(struct reading *r, const struct batch *b, enum err e)
 }
 
 /* As a consumer does it: from a transaction's first offset to its producer's next marker. */
-static bool is_aborted(struct excerpt *x, const struct batch *b)
+static bool is_aborted(struct records_json *x, const struct batch *b)
 {
 	for (int32_t i = 0; (b->attributes & BATCH_TRANSACTIONAL) && i < x->n_aborted; i++) {
 		if (x->aborted[i].producer_id != b->producer_id ||
@@ -122,7 +122,7 @@ static bool put_batch(struct reading *r, const struct batch *b, bool aborted)
 	return true;
 }
 
-void excerpt_put(struct jsonw *j, struct arena *mem, struct excerpt *x)
+void records_json_put(struct jsonw *j, struct arena *mem, struct records_json *x)
 {
 	struct reading r = { .j = j, .mem = mem, .x = x, .codecs = codec_state_new() };
 	const uint8_t *at = (const uint8_t *)x->batches.at;

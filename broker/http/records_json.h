@@ -5,7 +5,7 @@
 #include "common/web/jsonw.h"
 #include "kafka/fetch.h"
 
-struct excerpt {
+struct records_json {
 	struct str batches; /* the last one may be cut */
 	struct fetch_response_aborted_transaction *aborted; /* used up */
 	int32_t n_aborted;
@@ -13,4 +13,4 @@ struct excerpt {
 	int64_t count; /* at most so many */
 };
 /* Items of an array, about 1 MB at most. */
-void excerpt_put(struct jsonw *, struct arena *, struct excerpt *);
+void records_json_put(struct jsonw *, struct arena *, struct records_json *);

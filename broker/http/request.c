@@ -14,29 +14,29 @@
 
 struct line {
 	struct list node;
-	struct visit *visit;
-	struct remote *remote;
-	struct remote_call call;
-	struct visit_question question;
+	struct web_request *visit;
+	struct peer_client *remote;
+	struct peer_call call;
+	struct web_query question;
 };
 
 static void release(struct http_ask *a)
 {
-	struct visit *v = a->work;
+	struct web_request *v = a->work;
 
 	if (v->end)
 		v->end(v);
 	LIST_FOR (l, &v->lines, struct line, node)
-		remote_free(l->remote);
+		peer_client_free(l->remote);
 	req_done(v->q);
 }
 
-struct visit *visit_new(struct http_ask *a, struct shard *s)
+struct web_request *web_request_new(struct http_ask *a, struct shard *s)
 {
 	static const struct kafka_api http = { .name = "HTTP" }; /* for the log */
-	struct visit *v = arena_must(&a->mem, sizeof(*v));
+	struct web_request *v = arena_must(&a->mem, sizeof(*v));
 
-	*v = (struct visit){ .ask = a, .shard = s, .q = req_own(s, NULL) };
+	*v = (struct web_request){ .ask = a, .shard = s, .q = req_own(s, NULL) };
 	list_init(&v->lines);
 	caller_put(v->q->caller);
 	v->q->caller = caller_from(a->env, a->conn, (struct str){ 0 });
@@ -47,7 +47,7 @@ struct visit *visit_new(struct http_ask *a, struct shard *s)
 	return v;
 }
 
-void visit_is(struct visit *v, struct str user)
+void web_request_is(struct web_request *v, struct str user)
 {
 	struct caller *was = v->q->caller;
 	struct str principal = arena_printf(&v->ask->mem, "User:%.*s", (int)user.n, user.at);
@@ -57,21 +57,22 @@ void visit_is(struct visit *v, struct str user)
 	caller_put(was);
 }
 
-bool visit_may(struct visit *v, enum acl_op op, enum acl_type type, struct str name)
+bool web_request_may(struct web_request *v, enum acl_op op, enum acl_type type, struct str name)
 {
 	struct who who = v->q->caller->who;
 	struct authz_ask ask = { who.principal, who.host, op, type, name };
 
-	if (may(v->q, op, type, name))
+	if (authz_authorize(v->q, op, type, name))
 		return true;
 	http_say(v->ask, 403, "%s An administrator can allow it: %s",
-		 rights_refusal(v->q, op, type, name).message.at,
-		 rights_way_out(&v->ask->mem, &ask).at);
+		 authz_refusal(v->q, op, type, name).message.at,
+		 authz_remedy(&v->ask->mem, &ask).at);
 	return false;
 }
 
 /* His right comes first: whether there is such a topic is not for everybody to know. */
-const struct image_topic *visit_partition(struct visit *v, enum acl_op op, int32_t *number)
+const struct image_topic *web_request_partition(struct web_request *v, enum acl_op op,
+						int32_t *number)
 {
 	struct http_ask *a = v->ask;
 	struct str name = http_text(&a->mem, a->request.query, "topic");
@@ -82,7 +83,7 @@ const struct image_topic *visit_partition(struct visit *v, enum acl_op op, int32
 		http_say(a, 400, "say which partition: ?topic=NAME&partition=NUMBER");
 		return NULL;
 	}
-	if (!visit_may(v, op, ACL_TOPIC, name))
+	if (!web_request_may(v, op, ACL_TOPIC, name))
 		return NULL;
 	t = image_topic_named(v->q->image, name);
 	if (!t || n >= t->n_partitions) {
@@ -93,8 +94,8 @@ const struct image_topic *visit_partition(struct visit *v, enum acl_op op, int32
 	return t;
 }
 
-void visit_reply(struct visit *v, const char *type, void (*fill)(void *arg, struct writer *),
-		 void *arg)
+void web_request_reply(struct web_request *v, const char *type,
+		       void (*fill)(void *arg, struct writer *), void *arg)
 {
 	const struct image *im = v->q->image;
 	struct writer w;
@@ -115,16 +116,16 @@ void visit_reply(struct visit *v, const char *type, void (*fill)(void *arg, stru
 
 static void on_decided(struct ctl_call *call)
 {
-	struct visit *v = call->arg;
+	struct web_request *v = call->arg;
 
 	req_new_image(v->q);
 	v->decided(v, call);
 }
 
-void visit_ask_controller(struct visit *v, const Weir__Request *request, bool is_look,
-			  void (*decided)(struct visit *, const struct ctl_call *))
+void web_query_controller(struct web_request *v, const Weir__Request *request, bool is_look,
+			  void (*decided)(struct web_request *, const struct ctl_call *))
 {
-	Weir__Request *m = VISIT_NEW(v, Weir__Request);
+	Weir__Request *m = WEB_REQUEST_NEW(v, Weir__Request);
 
 	*m = *request;
 	m->caller = is_look ? NULL : forward_caller(v->q);
@@ -147,10 +148,10 @@ static bool find(void *arg, struct peer_addr *at)
 	return broker_addr(l->visit->shard->broker, l->visit->q->image, l->question.broker, at);
 }
 
-static void on_answered(struct remote_call *call, enum err e, struct reader *answer)
+static void on_answered(struct peer_call *call, enum err e, struct reader *answer)
 {
 	struct line *l = CONTAINER_OF(call, struct line, call);
-	const struct visit_question *x = &l->question;
+	const struct web_query *x = &l->question;
 	struct arena *mem = &l->visit->ask->mem;
 	void *out = schema_new(x->response, mem, 1);
 
@@ -159,32 +160,32 @@ static void on_answered(struct remote_call *call, enum err e, struct reader *ans
 	x->answered(l->visit, x->broker, out);
 }
 
-static struct line *line_to(struct visit *v, int32_t broker)
+static struct line *line_to(struct web_request *v, int32_t broker)
 {
-	struct remote_conf conf = { .broker = broker,
-				    .area = "http",
-				    .name = STR("console"),
-				    .patience_ms = BROKER_MS,
-				    .find = find };
+	struct peer_conf conf = { .broker = broker,
+				  .area = "http",
+				  .name = STR("console"),
+				  .patience_ms = BROKER_MS,
+				  .find = find };
 	struct line *l;
 
 	LIST_FOR (have, &v->lines, struct line, node)
 		if (have->question.broker == broker)
 			return have;
-	l = VISIT_NEW(v, struct line);
+	l = WEB_REQUEST_NEW(v, struct line);
 	l->visit = v;
-	l->remote = remote_new(v->ask->env, &conf, l);
+	l->remote = peer_client_new(v->ask->env, &conf, l);
 	list_push_back(&v->lines, &l->node);
 	return l;
 }
 
-void visit_ask_broker(struct visit *v, const struct visit_question *x)
+void web_query_broker(struct web_request *v, const struct web_query *x)
 {
 	struct line *l = line_to(v, x->broker);
 
 	l->question = *x;
-	l->call = (struct remote_call){ .done = on_answered,
-					.timeout_ms = BROKER_MS,
-					.who = v->q->caller->who };
-	remote_ask(l->remote, &l->call, x->key, x->version, x->in);
+	l->call = (struct peer_call){ .done = on_answered,
+				      .timeout_ms = BROKER_MS,
+				      .who = v->q->caller->who };
+	peer_send(l->remote, &l->call, x->key, x->version, x->in);
 }

@@ -5,43 +5,44 @@
 #include "broker/shard/base/ctl.h"
 #include "common/web/http.h"
 
-struct visit {
+struct web_request {
 	struct http_ask *ask;
 	struct shard *shard;
 	struct req *q; /* his caller and the image of the moment, as authz.h wants them */
 	bool is_known; /* by a password or a certificate */
 	void *work;    /* the answerer's; end() lets go of what it holds, and may be NULL */
-	void (*end)(struct visit *);
+	void (*end)(struct web_request *);
 	struct list lines; /* to brokers */
 	struct ctl_call question;
-	void (*decided)(struct visit *, const struct ctl_call *);
+	void (*decided)(struct web_request *, const struct ctl_call *);
 };
-#define VISIT_NEW(v, type) ((type *)arena_must(&(v)->ask->mem, sizeof(type)))
+#define WEB_REQUEST_NEW(v, type) ((type *)arena_must(&(v)->ask->mem, sizeof(type)))
 
-struct visit *visit_new(struct http_ask *, struct shard *); /* User:ANONYMOUS, so far */
-void visit_is(struct visit *, struct str user);
+struct web_request *web_request_new(struct http_ask *, struct shard *); /* User:ANONYMOUS, so far */
+void web_request_is(struct web_request *, struct str user);
 
 /* False, or NULL: he was answered why not, and the visit is gone. */
-must_check bool visit_may(struct visit *, enum acl_op, enum acl_type, struct str name);
+must_check bool web_request_may(struct web_request *, enum acl_op, enum acl_type, struct str name);
 /* The query's topic= and partition=, with which he wants to do that. */
-const struct image_topic *visit_partition(struct visit *, enum acl_op, int32_t *number);
+const struct image_topic *web_request_partition(struct web_request *, enum acl_op, int32_t *number);
 
 /* An answer that looks at every partition: by a job where they are many.  Else at once, for jobs
  * wait when a disk hangs, and then a monitor is needed most. */
-void visit_reply(struct visit *, const char *type, void (*fill)(void *arg, struct writer *),
+void web_request_reply(struct web_request *, const char *type,
+		       void (*fill)(void *arg, struct writer *),
 		 void *arg);
 
 /* The request is copied, but not what it points to.  A change is asked for in his name. */
-void visit_ask_controller(struct visit *, const Weir__Request *, bool is_look,
-			  void (*decided)(struct visit *, const struct ctl_call *));
+void web_query_controller(struct web_request *, const Weir__Request *, bool is_look,
+			  void (*decided)(struct web_request *, const struct ctl_call *));
 
 /* Of any broker, this one too; one at a time of each.  In his name. */
-struct visit_question {
+struct web_query {
 	int32_t broker;
 	int key, version;
 	const void *in;
 	const struct schema *response;
 	/* What the response points to is gone when it returns; NULL: none came. */
-	void (*answered)(struct visit *, int32_t broker, const void *response);
+	void (*answered)(struct web_request *, int32_t broker, const void *response);
 };
-void visit_ask_broker(struct visit *, const struct visit_question *);
+void web_query_broker(struct web_request *, const struct web_query *);

@@ -1,7 +1,7 @@
 /* server.c - paths, who may ask for them, and who answers.
  *
  *   asked -> probes and the console's script and style: everybody's
- *         -> door_enter -> entered: the route's conditions -> its answer
+ *         -> http_authn_check -> entered: the route's conditions -> its answer
  *
  *   /livez            asks one shard after the other (ask_next); answered when all were there
  *   /metrics          shard 0 has the groups' lag (find_groups), the rest is read here
@@ -21,21 +21,21 @@
 #include "common/web/process.h"
 #include "common/web/prom.h"
 
-struct site {
+struct http_server {
 	struct broker *broker;
 	struct http *port;
 	struct groups *groups;
 	int64_t started_ms;
 	_Atomic bool has_caught_up; /* since it was last seen out of service */
-	struct door doors[BROKER_SHARDS_MAX];
+	struct http_authn doors[BROKER_SHARDS_MAX];
 	struct loop_watch watches[BROKER_SHARDS_MAX];
 };
 
 static void asked(void *site, struct http_ask *);
 
-enum err site_start(struct broker *b, struct site **out, char *why, size_t cap)
+enum err http_server_start(struct broker *b, struct http_server **out, char *why, size_t cap)
 {
-	struct site *s = mem_alloc(sizeof(*s));
+	struct http_server *s = mem_alloc(sizeof(*s));
 	struct env *env = b->shards[0]->env;
 	enum err e;
 
@@ -57,7 +57,7 @@ enum err site_start(struct broker *b, struct site **out, char *why, size_t cap)
 	return ERR_OK;
 }
 
-void site_stop(struct site *s)
+void http_server_stop(struct http_server *s)
 {
 	if (!s)
 		return;
@@ -65,7 +65,7 @@ void site_stop(struct site *s)
 	groups_stop(s->groups);
 }
 
-void site_free(struct site *s)
+void http_server_free(struct http_server *s)
 {
 	if (!s)
 		return;
@@ -80,11 +80,11 @@ void site_free(struct site *s)
 
 /* Who restarts one broker after the other goes on when this one is ready, so it must be back in
  * sync.  A replica that falls behind later is no reason to keep clients away. */
-static void answer_ready(struct site *site, struct http_ask *a, const struct shard *s)
+static void answer_ready(struct http_server *site, struct http_ask *a, const struct shard *s)
 {
-	struct page_of of = { s->broker, s->image };
-	const char *why = page_why_not_serving(&of);
-	int32_t behind = why || atomic_load(&site->has_caught_up) ? 0 : page_behind(&of);
+	struct metrics_source of = { s->broker, s->image };
+	const char *why = metrics_why_not_serving(&of);
+	int32_t behind = why || atomic_load(&site->has_caught_up) ? 0 : metrics_behind(&of);
 
 	atomic_store(&site->has_caught_up, !why && behind == 0);
 	if (why)
@@ -133,8 +133,8 @@ static void answer_alive(struct http_ask *a, struct shard *s)
 
 struct scrape {
 	struct call call;
-	struct site *site;
-	struct visit *visit;
+	struct http_server *site;
+	struct web_request *visit;
 	bool is_detailed;
 	struct buf *groups; /* with a reference */
 	struct detail *detail;
@@ -143,9 +143,9 @@ struct scrape {
 static void fill_metrics(void *arg, struct writer *w)
 {
 	const struct scrape *s = arg;
-	const struct site *site = s->site;
+	const struct http_server *site = s->site;
 
-	page_metrics(w, &(struct page_of){ site->broker, s->visit->q->image });
+	metrics_write(w, &(struct metrics_source){ site->broker, s->visit->q->image });
 	process_metrics(w, s->visit->ask->env, site->started_ms);
 	loop_watch_metrics(w, site->watches, site->broker->n_shards);
 	if (s->groups)
@@ -182,10 +182,10 @@ static void found_groups(struct call *call)
 	if (s->is_detailed)
 		detail_begin(&s->visit->ask->mem, s->visit->shard, &s->detail, detailed, s);
 	else
-		visit_reply(s->visit, PROM_TYPE, fill_metrics, s);
+		web_request_reply(s->visit, PROM_TYPE, fill_metrics, s);
 }
 
-static void end_scrape(struct visit *v)
+static void end_scrape(struct web_request *v)
 {
 	struct scrape *s = v->work;
 
@@ -194,9 +194,9 @@ static void end_scrape(struct visit *v)
 		detail_end(s->detail);
 }
 
-static void answer_metrics(struct site *site, struct visit *v)
+static void answer_metrics(struct http_server *site, struct web_request *v)
 {
-	struct scrape *s = v->work = VISIT_NEW(v, struct scrape);
+	struct scrape *s = v->work = WEB_REQUEST_NEW(v, struct scrape);
 
 	v->end = end_scrape;
 	s->site = site;
@@ -212,7 +212,7 @@ static void answer_metrics(struct site *site, struct visit *v)
 /* ---- who answers ----------------------------------------------------------------------------- */
 
 /* It holds no secret, but here a browser asks for the password, once. */
-static void answer_page(struct visit *v)
+static void answer_page(struct web_request *v)
 {
 	(void)console_answer(v->ask);
 }
@@ -222,7 +222,7 @@ enum kind { METRICS, OF_CLUSTER, PAGE, OF_PARTITION, OF_RECORDS, ACTION };
 static const struct route {
 	const char *path;
 	enum kind kind;
-	void (*answer)(struct visit *);
+	void (*answer)(struct web_request *);
 } routes[] = {
 	{ "/metrics", METRICS, NULL },
 	{ "/metrics/detail", METRICS, NULL },
@@ -232,8 +232,8 @@ static const struct route {
 	{ "/v1/partitions", OF_CLUSTER, cluster_answer_partitions },
 	{ "/v1/events", OF_CLUSTER, cluster_answer_events },
 	{ "/v1/groups", OF_CLUSTER, groups_answer },
-	{ "/v1/epochs", OF_PARTITION, peek_epochs },
-	{ "/v1/messages", OF_RECORDS, peek_messages },
+	{ "/v1/epochs", OF_PARTITION, messages_get_epochs },
+	{ "/v1/messages", OF_RECORDS, messages_get },
 	{ "/v1/actions/elect", ACTION, action_elect },
 	{ "/v1/actions/balance", ACTION, action_balance },
 	{ "/v1/actions/unfence", ACTION, action_unfence },
@@ -257,7 +257,7 @@ static bool is_our_name(const struct broker_conf *c, struct str host)
 	return http_host_is_plain(host) || str_same(host, str_of(c->http.host));
 }
 
-static void entered(void *site, struct visit *v)
+static void entered(void *site, struct web_request *v)
 {
 	const struct broker_conf *c = v->shard->broker->conf;
 	const struct route *r = route_of(v->ask);
@@ -274,7 +274,8 @@ static void entered(void *site, struct visit *v)
 	else if (r->kind == ACTION &&
 		 (a->request.method != HTTP_POST || str_null(a->request.intent)))
 		http_say(a, 400, "an action is a POST with the header X-Weir-Action: 1");
-	else if (r->kind <= OF_CLUSTER && !visit_may(v, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
+	else if (r->kind <= OF_CLUSTER &&
+		 !web_request_may(v, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
 		return;
 	else if (r->kind == METRICS)
 		answer_metrics(site, v);
@@ -284,7 +285,7 @@ static void entered(void *site, struct visit *v)
 
 static void asked(void *arg, struct http_ask *a)
 {
-	struct site *site = arg;
+	struct http_server *site = arg;
 	struct shard *s = site->broker->shards[a->env->id];
 	const struct broker_conf *c = site->broker->conf;
 	const struct route *r = route_of(a);
@@ -295,10 +296,10 @@ static void asked(void *arg, struct http_ask *a)
 		answer_alive(a, s);
 	else if (s->clients->is_stopping)
 		http_say(a, 503, "this broker is shutting down");
-	else if ((!r || door_is_open(c)) && console_answer(a))
+	else if ((!r || http_authn_is_open(c)) && console_answer(a))
 		return;
-	else if (r && r->kind == METRICS && (c->http_public_metrics || door_is_open(c)))
-		answer_metrics(site, visit_new(a, s));
+	else if (r && r->kind == METRICS && (c->http_public_metrics || http_authn_is_open(c)))
+		answer_metrics(site, web_request_new(a, s));
 	else if (str_eq(a->request.path, STR("/readyz")) || (r && !s->image))
 		answer_ready(site, a, s);
 	else if (!r)
@@ -306,5 +307,5 @@ static void asked(void *arg, struct http_ask *a)
 			 "there are " CONSOLE_PATHS
 			 ", /metrics/detail, /v1/groups, /v1/epochs and /v1/messages");
 	else
-		door_enter(&site->doors[s->id], visit_new(a, s), entered, site);
+		http_authn_check(&site->doors[s->id], web_request_new(a, s), entered, site);
 }

@@ -54,7 +54,7 @@ enum err plog_append(struct plog *l, const struct plog_batch *b, int n, int64_t 
 		out->rolled = true;
 	}
 	l->is_blank = false;
-	if ((e = plog_make_room(l, in.bytes, now_ms)) != ERR_OK ||
+	if ((e = plog_preallocate(l, in.bytes, now_ms)) != ERR_OK ||
 	    (e = write_batches(l, b, n)) != ERR_OK)
 		return e;
 	if (plog_active(l)->bytes == 0) {
@@ -86,7 +86,7 @@ enum err plog_roll(struct plog *l, int64_t base)
 	if ((e = segment_create(&l->home, &fresh)) != ERR_OK)
 		return plog_fail(l, e);
 	if ((e = segment_finish(&l->home, old, &l->writer)) != ERR_OK ||
-	    (e = plog_return_room(l)) != ERR_OK) {
+	    (e = plog_release_prealloc(l)) != ERR_OK) {
 		segment_close(&fresh);
 		return plog_fail(l, e);
 	}
@@ -135,7 +135,7 @@ enum err plog_activate(struct plog *l)
 	if (s->bytes > 0 && (e = segment_open(&l->home, s)) != ERR_OK)
 		return plog_fail(l, e);
 	l->active_id = active_id(l);
-	l->room = (struct room){ 0 };
+	l->room = (struct prealloc){ 0 };
 	segment_attach(s, &l->writer, l->config.index_interval_bytes);
 	l->n_recent = l->recent_head = 0;
 	for (int kind = 0; kind < INDEX_KINDS && s->bytes > 0; kind++)
@@ -223,11 +223,12 @@ static int64_t waited_ms(struct plog *l, const struct incoming *in, int64_t now_
 	struct segment *s = plog_active(l);
 
 	if (l->first_time_ms == TIME_UNKNOWN) {
-		struct hop hop;
+		struct log_walk hop;
 
-		hop_init(&hop, s->file, 0, s->bytes, s->base);
-		l->first_time_ms =
-			hop_next(&hop) == HOP_BATCH ? hop.batch.max_timestamp_ms : TIME_NONE;
+		log_walk_init(&hop, s->file, 0, s->bytes, s->base);
+		l->first_time_ms = log_walk_next(&hop) == LOG_WALK_BATCH
+					   ? hop.batch.max_timestamp_ms
+					   : TIME_NONE;
 	}
 	if (l->first_time_ms >= 0)
 		return in->max_time_ms - l->first_time_ms;
@@ -263,7 +264,7 @@ static enum err write_batches(struct plog *l, const struct plog_batch *b, int n)
 	if (e == ERR_OK)
 		return ERR_OK;
 	/* A full disk must leave no half batch behind: the next append goes to the same place. */
-	l->room = (struct room){ 0 };
+	l->room = (struct prealloc){ 0 };
 	if (e == ERR_NOSPACE && plog_cut_tail(l) != ERR_IO)
 		return ERR_NOSPACE;
 	return plog_fail(l, ERR_IO);

@@ -1,9 +1,9 @@
 /* batch_walk.c - one chunk of the file at a time; the headers within it are parsed in place. */
 #include "broker/log/batch_walk.h"
 
-static enum err load(struct hop *);
+static enum err load(struct log_walk *);
 
-void hop_init(struct hop *h, struct file *file, int64_t at, int64_t end, int64_t base)
+void log_walk_init(struct log_walk *h, struct file *file, int64_t at, int64_t end, int64_t base)
 {
 	h->file = file;
 	h->at = h->next = at;
@@ -16,30 +16,30 @@ void hop_init(struct hop *h, struct file *file, int64_t at, int64_t end, int64_t
 }
 
 /* A header that lies about its size or offsets is BAD, never followed. */
-enum hop_state hop_next(struct hop *h)
+enum log_walk_state log_walk_next(struct log_walk *h)
 {
 	h->at = h->next;
 	if (h->at >= h->end)
-		return HOP_END;
+		return LOG_WALK_END;
 	if (h->end - h->at < BATCH_HEADER_BYTES)
-		return HOP_BAD;
+		return LOG_WALK_BAD;
 	if ((h->err = load(h)) != ERR_OK)
-		return HOP_FAILED;
+		return LOG_WALK_FAILED;
 	if (h->chunk_at + (int64_t)h->chunk_n - h->at < BATCH_HEADER_BYTES)
-		return HOP_BAD; /* the file is shorter than it should be */
+		return LOG_WALK_BAD; /* the file is shorter than it should be */
 	if (batch_view(&h->batch, h->chunk + (h->at - h->chunk_at), BATCH_HEADER_BYTES) ==
 	    BATCH_BAD)
-		return HOP_BAD;
+		return LOG_WALK_BAD;
 	if (h->batch.size > h->end - h->at || h->batch.base_offset < h->next_offset ||
 	    batch_last_offset(&h->batch) > h->last_offset)
-		return HOP_BAD;
+		return LOG_WALK_BAD;
 	h->next = h->at + h->batch.size;
 	h->next_offset = batch_last_offset(&h->batch) + 1;
-	return HOP_BATCH;
+	return LOG_WALK_BATCH;
 }
 
 /* Makes the header at h->at part of the chunk. */
-static enum err load(struct hop *h)
+static enum err load(struct log_walk *h)
 {
 	int64_t loaded_to = h->chunk_at + (int64_t)h->chunk_n;
 
@@ -47,6 +47,6 @@ static enum err load(struct hop *h)
 		return ERR_OK;
 	h->chunk_at = h->at;
 	return h->file->ops->read(h->file, h->chunk,
-				  (size_t)i64_min(HOP_CHUNK_BYTES, h->end - h->at), h->at,
+				  (size_t)i64_min(LOG_WALK_CHUNK_BYTES, h->end - h->at), h->at,
 				  &h->chunk_n);
 }

@@ -6,16 +6,16 @@
 #include "common/env/env.h"
 #include "common/wire/batch.h"
 
-#define HOP_CHUNK_BYTES 4096
+#define LOG_WALK_CHUNK_BYTES 4096
 
-enum hop_state {
-	HOP_BATCH,  /* batch and at are valid */
-	HOP_END,    /* the last batch ended exactly at the end */
-	HOP_BAD,    /* what lies at `at` is no whole batch that may follow */
-	HOP_FAILED, /* err says why */
+enum log_walk_state {
+	LOG_WALK_BATCH,  /* batch and at are valid */
+	LOG_WALK_END,    /* the last batch ended exactly at the end */
+	LOG_WALK_BAD,    /* what lies at `at` is no whole batch that may follow */
+	LOG_WALK_FAILED, /* err says why */
 };
 
-struct hop {
+struct log_walk {
 	struct file *file;   /* the caller's reference */
 	int64_t at, next;    /* where the batch in view begins and ends */
 	int64_t end;         /* bytes of the file that count */
@@ -25,9 +25,9 @@ struct hop {
 	enum err err;
 	int64_t chunk_at;
 	size_t chunk_n;
-	uint8_t chunk[HOP_CHUNK_BYTES];
+	uint8_t chunk[LOG_WALK_CHUNK_BYTES];
 };
 
 /* Offsets lie in [base, base + 2^31). */
-void hop_init(struct hop *, struct file *, int64_t at, int64_t end, int64_t base);
-enum hop_state hop_next(struct hop *);
+void log_walk_init(struct log_walk *, struct file *, int64_t at, int64_t end, int64_t base);
+enum log_walk_state log_walk_next(struct log_walk *);

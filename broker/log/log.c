@@ -57,7 +57,7 @@ bool plog_sleep(struct plog *l)
 	bool is_clean = !active->dirty || l->failed;
 
 	if (is_clean && !l->failed)
-		(void)plog_fail(l, plog_return_room(l));
+		(void)plog_fail(l, plog_release_prealloc(l));
 	if (is_clean)
 		(void)plog_fail(l, plog_sync_rests(l));
 	if (is_clean && segment_spill(&l->home, active, &l->writer) == ERR_OK) {
@@ -134,7 +134,7 @@ enum err plog_close(struct plog *l)
 		e = segment_finish(&l->home, plog_active(l), &l->writer);
 		plog_active(l)->dirty = l->names_changed = true;
 		if (!e)
-			e = plog_return_room(l);
+			e = plog_release_prealloc(l);
 	}
 	if (!e)
 		e = segment_drop_broken(&l->home, plog_active(l));

@@ -32,13 +32,13 @@ static enum err reserve(struct plog *l, int64_t n)
 	enum err e = s->file->ops->reserve(s->file, s->bytes, n);
 
 	l->room.is_real = true;
-	return plog_fail(l, e == ERR_NOSPACE ? plog_return_room(l) : e);
+	return plog_fail(l, e == ERR_NOSPACE ? plog_release_prealloc(l) : e);
 }
 
-enum err plog_make_room(struct plog *l, int64_t bytes, int64_t now_ms)
+enum err plog_preallocate(struct plog *l, int64_t bytes, int64_t now_ms)
 {
 	struct segment *s = plog_active(l);
-	struct room *r = &l->room;
+	struct prealloc *r = &l->room;
 	int64_t end = s->bytes + bytes, min = stretch_min(l), n = min, took_ms;
 	bool is_fast;
 
@@ -64,10 +64,10 @@ enum err plog_make_room(struct plog *l, int64_t bytes, int64_t now_ms)
 }
 
 /* Whole pieces only: the page that the next append goes on in must not be on its way. */
-bool plog_take_piece(struct plog *l, struct room_piece *out)
+bool plog_take_chunk(struct plog *l, struct writeback_chunk *out)
 {
 	struct segment *s = plog_active(l);
-	struct room *r = &l->room;
+	struct prealloc *r = &l->room;
 	int64_t piece = PIECE_STRETCHES * stretch_min(l), end = s->bytes / piece * piece;
 
 	if (!r->is_real || end <= r->sent || !s->file)
@@ -88,16 +88,16 @@ static enum err release_blocks(struct segment *s)
 	return e == ERR_NOSPACE ? ERR_OK : e;
 }
 
-enum err plog_return_room(struct plog *l)
+enum err plog_release_prealloc(struct plog *l)
 {
 	struct segment *s = plog_active(l);
 	bool is_real = l->room.is_real;
 
-	l->room = (struct room){ 0 };
+	l->room = (struct prealloc){ 0 };
 	return is_real && s->file ? release_blocks(s) : ERR_OK;
 }
 
-enum err plog_return_rooms(struct plog *l, const struct plog_names *names)
+enum err plog_release_preallocs(struct plog *l, const struct plog_names *names)
 {
 	enum err e = ERR_OK;
 

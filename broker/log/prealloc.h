@@ -16,21 +16,21 @@
 struct file;
 struct plog;
 struct plog_names;
-struct room {              /* of the active segment */
+struct prealloc {              /* of the active segment */
 	int64_t from, end; /* the stretch that is being filled; end 0: none yet */
 	int64_t since_ms;  /* when it began */
 	bool is_real;      /* blocks were asked for */
 	int64_t sent;      /* the segment's bytes up to here were pieces, or are the kernel's */
 };
-struct room_piece {
+struct writeback_chunk {
 	struct file *file; /* a reference, the caller's to put */
 	int64_t at, n;
 };
 
-must_check enum err plog_make_room(struct plog *, int64_t bytes, int64_t now_ms); /* to append */
+must_check enum err plog_preallocate(struct plog *, int64_t bytes, int64_t now_ms); /* to append */
 /* For files->write_back, in a job.  False: there is none yet. */
-bool plog_take_piece(struct plog *, struct room_piece *out);
+bool plog_take_chunk(struct plog *, struct writeback_chunk *out);
 /* What is left of it: at a roll, a close, and when nobody has written for a while. */
-must_check enum err plog_return_room(struct plog *);
+must_check enum err plog_release_prealloc(struct plog *);
 /* At a start: what a process that died could not give back, in any segment. */
-must_check enum err plog_return_rooms(struct plog *, const struct plog_names *);
+must_check enum err plog_release_preallocs(struct plog *, const struct plog_names *);

@@ -129,7 +129,7 @@ static enum err find_spot(struct plog *l, int64_t offset, struct spot *spot)
 	if (recent_spot(l, offset, spot) || cursor_spot(l, offset, spot))
 		return ERR_OK;
 	for (int32_t i = plog_segment_of(l, offset); i < l->n; i++) {
-		struct hop hop;
+		struct log_walk hop;
 		enum err e = plog_use(l, i);
 
 		if (e == ERR_OK)
@@ -163,7 +163,7 @@ static bool cursor_spot(struct plog *l, int64_t offset, struct spot *spot)
 {
 	for (int i = 0; i < CURSORS_MAX; i++) {
 		const struct read_cursor *c = &l->cursors[i];
-		struct hop hop;
+		struct log_walk hop;
 		int32_t k;
 
 		if (c->offset != offset)
@@ -171,8 +171,8 @@ static bool cursor_spot(struct plog *l, int64_t offset, struct spot *spot)
 		k = plog_segment_of(l, offset);
 		if (l->v[k].base != c->segment_base || plog_use(l, k) != ERR_OK)
 			return false;
-		hop_init(&hop, l->v[k].file, c->at, l->v[k].bytes, l->v[k].base);
-		if (hop_next(&hop) != HOP_BATCH)
+		log_walk_init(&hop, l->v[k].file, c->at, l->v[k].bytes, l->v[k].base);
+		if (log_walk_next(&hop) != LOG_WALK_BATCH)
 			return false;
 		*spot = (struct spot){ k, hop.at, hop.batch.size, hop.batch.base_offset,
 				       hop.next_offset };
@@ -236,15 +236,15 @@ static enum err hop_from(struct plog *l, const struct spot *spot, const struct l
 			 struct boundary *end)
 {
 	struct segment *s = &l->v[spot->segment];
-	struct hop hop;
+	struct log_walk hop;
 	int64_t from;
 	enum err e;
 
 	*end = (struct boundary){ spot->at + spot->size, spot->next_offset };
 	if ((e = indexed_start(l, spot, limits, &from)) != ERR_OK)
 		return e;
-	hop_init(&hop, s->file, i64_max(from, end->at), s->bytes, s->base);
-	while (hop_next(&hop) == HOP_BATCH) {
+	log_walk_init(&hop, s->file, i64_max(from, end->at), s->bytes, s->base);
+	while (log_walk_next(&hop) == LOG_WALK_BATCH) {
 		*end = (struct boundary){ hop.at, i64_min(hop.batch.base_offset, limits->bound) };
 		if (hop.next > limits->at_most || hop.next_offset > limits->bound)
 			break;

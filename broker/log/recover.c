@@ -61,7 +61,7 @@ enum err plog_load(struct plog *l, const struct plog_options *o, struct plog_rec
 	e = tidy(l, o->names, &names);
 	l->has_holes = names.has_holes;
 	if (e == ERR_OK)
-		e = plog_return_rooms(l, &names);
+		e = plog_release_preallocs(l, &names);
 	if (e == ERR_OK)
 		e = build_segments(l, &names, rec);
 	if (e == ERR_OK)
@@ -252,7 +252,7 @@ static enum err finish_swap(struct plog *l, const struct plog_names *names,
 	char from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX], swapped[32];
 	struct env *env = l->home.env;
 	struct segment s;
-	struct hop hop;
+	struct log_walk hop;
 	enum err e;
 
 	MARK(exchange_finished_by_a_start);
@@ -260,8 +260,8 @@ static enum err finish_swap(struct plog *l, const struct plog_names *names,
 	segment_path(from, &l->home, swap->base, ".log.swap");
 	if ((e = env->files->open(env, from, FILE_READ, &s.file)) != ERR_OK)
 		return e;
-	hop_init(&hop, s.file, 0, swap->bytes, swap->base);
-	while (hop_next(&hop) == HOP_BATCH)
+	log_walk_init(&hop, s.file, 0, swap->bytes, swap->base);
+	while (log_walk_next(&hop) == LOG_WALK_BATCH)
 		;
 	segment_close(&s);
 	for (int32_t i = 0; i < names->n && !e; i++) {
@@ -411,8 +411,8 @@ enum err plog_find_end(struct plog *l, int64_t *whole)
 	struct segment *s = plog_active(l);
 	struct index *ix = &s->index[INDEX_OFFSET];
 	struct index_entry last = { s->base, 0 };
-	enum hop_state state;
-	struct hop hop;
+	enum log_walk_state state;
+	struct log_walk hop;
 	enum err e;
 
 	*whole = 0;
@@ -426,8 +426,9 @@ enum err plog_find_end(struct plog *l, int64_t *whole)
 		return e;
 	if (!s->dirty)
 		index_close(ix);
-	hop_init(&hop, s->file, segment_entry_ok(s, &last) ? last.value : 0, s->bytes, s->base);
-	while ((state = hop_next(&hop)) == HOP_BATCH) {
+	log_walk_init(&hop, s->file, segment_entry_ok(s, &last) ? last.value : 0, s->bytes,
+		      s->base);
+	while ((state = log_walk_next(&hop)) == LOG_WALK_BATCH) {
 		if (batch_newest_ms(&hop.batch) <= s->max_time_ms)
 			continue;
 		s->max_time_ms = hop.batch.max_timestamp_ms;
@@ -435,7 +436,7 @@ enum err plog_find_end(struct plog *l, int64_t *whole)
 	}
 	*whole = hop.at;
 	l->end = hop.next_offset;
-	return state == HOP_FAILED ? hop.err : ERR_OK;
+	return state == LOG_WALK_FAILED ? hop.err : ERR_OK;
 }
 
 static enum err begin_empty(struct plog *l, int64_t offset)

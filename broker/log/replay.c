@@ -3,7 +3,7 @@
  * marker is in their one record. */
 #include "broker/log/state.h"
 
-static enum err read_whole(const struct hop *, uint8_t **body, int64_t *cap, struct batch *);
+static enum err read_whole(const struct log_walk *, uint8_t **body, int64_t *cap, struct batch *);
 
 /* Hops over headers from the first batch that reaches `from`. */
 enum err plog_replay(struct plog *l, int64_t from, void (*fn)(void *, const struct batch *),
@@ -14,13 +14,13 @@ enum err plog_replay(struct plog *l, int64_t from, void (*fn)(void *, const stru
 	enum err e = ERR_OK;
 
 	for (int32_t i = plog_segment_of(l, from); i < l->n && !e; i++) {
-		enum hop_state state = HOP_BATCH;
-		struct hop hop;
+		enum log_walk_state state = LOG_WALK_BATCH;
+		struct log_walk hop;
 
 		e = plog_use(l, i);
 		if (e == ERR_OK)
 			e = segment_seek(&l->home, &l->v[i], from, &hop);
-		for (; e == ERR_OK && state == HOP_BATCH; state = hop_next(&hop)) {
+		for (; e == ERR_OK && state == LOG_WALK_BATCH; state = log_walk_next(&hop)) {
 			struct batch b = hop.batch;
 
 			if (b.attributes & BATCH_CONTROL)
@@ -30,7 +30,7 @@ enum err plog_replay(struct plog *l, int64_t from, void (*fn)(void *, const stru
 		}
 		if (e == ERR_NOT_FOUND)
 			e = ERR_OK;
-		if (state == HOP_FAILED)
+		if (state == LOG_WALK_FAILED)
 			e = hop.err;
 	}
 	mem_free(body);
@@ -39,7 +39,8 @@ enum err plog_replay(struct plog *l, int64_t from, void (*fn)(void *, const stru
 }
 
 /* Only control batches are looked into, so only they are read whole. */
-static enum err read_whole(const struct hop *hop, uint8_t **body, int64_t *cap, struct batch *b)
+static enum err read_whole(const struct log_walk *hop, uint8_t **body, int64_t *cap,
+			   struct batch *b)
 {
 	size_t got;
 

@@ -91,7 +91,7 @@ static enum err scan_from(struct scan *sc, int32_t first)
 /* The position of the first batch that reaches the recovery point.  Header hops only. */
 static enum err find_start(struct scan *sc, struct segment *s, int64_t *at)
 {
-	struct hop hop;
+	struct log_walk hop;
 	enum err e;
 
 	*at = 0;
@@ -159,15 +159,15 @@ static enum err trust_index(struct scan *sc, struct segment *s, int64_t at)
 static enum err note_times(struct segment *s, int64_t at)
 {
 	struct index_entry from = { s->base, 0 };
-	struct hop hop;
+	struct log_walk hop;
 	int32_t i;
 	enum err e = index_floor(&s->index[INDEX_OFFSET], INDEX_BY_OFFSET, s->max_time_offset,
 				 &from, &i);
 
 	if (e != ERR_OK)
 		return e;
-	hop_init(&hop, s->file, i < 0 ? 0 : from.value, at, s->base);
-	while (hop_next(&hop) == HOP_BATCH) {
+	log_walk_init(&hop, s->file, i < 0 ? 0 : from.value, at, s->base);
+	while (log_walk_next(&hop) == LOG_WALK_BATCH) {
 		if (batch_newest_ms(&hop.batch) <= s->max_time_ms)
 			continue;
 		s->max_time_ms = hop.batch.max_timestamp_ms;

@@ -277,8 +277,8 @@ enum err segment_finish(const struct segment_home *home, struct segment *s,
 enum err segment_reindex(const struct segment_home *home, struct segment *s, int64_t until,
 			 struct segment_writer *w, int64_t *end, int64_t *end_offset)
 {
-	enum hop_state state;
-	struct hop hop;
+	enum log_walk_state state;
+	struct log_walk hop;
 	enum err e;
 
 	for (int kind = 0; kind < INDEX_KINDS; kind++) {
@@ -296,44 +296,45 @@ enum err segment_reindex(const struct segment_home *home, struct segment *s, int
 	s->max_time_offset = -1;
 	w->since_entry_bytes = 0;
 	w->last_time_ms = TIME_NONE;
-	hop_init(&hop, s->file, 0, until, s->base);
-	while ((state = hop_next(&hop)) == HOP_BATCH)
+	log_walk_init(&hop, s->file, 0, until, s->base);
+	while ((state = log_walk_next(&hop)) == LOG_WALK_BATCH)
 		segment_note(home, s, w, &hop.batch, hop.at);
 	*end = hop.at;
 	*end_offset = hop.next_offset;
-	return state == HOP_FAILED ? hop.err : ERR_OK;
+	return state == LOG_WALK_FAILED ? hop.err : ERR_OK;
 }
 
 /* From the index to the header, then from header to header: at most
  * index.interval.bytes of them. */
 enum err segment_seek(const struct segment_home *home, struct segment *s, int64_t offset,
-		      struct hop *hop)
+		      struct log_walk *hop)
 {
 	struct index_entry from = { s->base, 0 };
-	enum hop_state state;
+	enum log_walk_state state;
 	enum err e;
 
 	if ((e = segment_open(home, s)) != ERR_OK ||
 	    (e = start_of(home, s, offset, &from)) != ERR_OK)
 		return e;
-	hop_init(hop, s->file, from.value, s->bytes, s->base);
-	while ((state = hop_next(hop)) == HOP_BATCH)
+	log_walk_init(hop, s->file, from.value, s->bytes, s->base);
+	while ((state = log_walk_next(hop)) == LOG_WALK_BATCH)
 		if (batch_last_offset(&hop->batch) >= offset)
 			return ERR_OK;
-	if (state == HOP_FAILED)
+	if (state == LOG_WALK_FAILED)
 		return hop->err;
-	return state == HOP_END ? ERR_NOT_FOUND : ERR_CORRUPT;
+	return state == LOG_WALK_END ? ERR_NOT_FOUND : ERR_CORRUPT;
 }
 
 /* Cheap insurance against an index that lies: one read of 61 bytes. */
 bool segment_entry_ok(const struct segment *s, const struct index_entry *entry)
 {
-	struct hop hop;
+	struct log_walk hop;
 
 	if (entry->value < 0 || entry->value >= s->bytes)
 		return false;
-	hop_init(&hop, s->file, entry->value, s->bytes, s->base);
-	return hop_next(&hop) == HOP_BATCH && batch_last_offset(&hop.batch) == entry->offset;
+	log_walk_init(&hop, s->file, entry->value, s->bytes, s->base);
+	return log_walk_next(&hop) == LOG_WALK_BATCH &&
+	       batch_last_offset(&hop.batch) == entry->offset;
 }
 
 /* The last time entry; a closed segment's was written by segment_finish. */

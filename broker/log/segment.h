@@ -85,7 +85,7 @@ must_check enum err segment_reindex(const struct segment_home *, struct segment 
 				    struct segment_writer *, int64_t *end, int64_t *end_offset);
 /* Hops to the first batch whose last offset is >= offset; ERR_NOT_FOUND past the last. */
 must_check enum err segment_seek(const struct segment_home *, struct segment *, int64_t offset,
-				 struct hop *);
+				 struct log_walk *);
 /* Does an entry of the offset index name the last offset of the batch at its position? */
 bool segment_entry_ok(const struct segment *, const struct index_entry *);
 /* Makes max_time_ms known. */

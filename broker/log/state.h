@@ -65,7 +65,7 @@ struct plog {
 	enum plog_failure failed;
 
 	struct segment_writer writer;
-	struct room room;
+	struct prealloc room;
 	struct uuid active_id; /* file_id of the active segment's .log */
 	int64_t first_time_ms; /* max timestamp of the active segment's first batch; TIME_UNKNOWN */
 	int64_t created_ms;    /* wall clock of its first append; 0: none yet */

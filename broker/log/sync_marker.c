@@ -68,7 +68,7 @@ enum err plog_sync_ended(struct env *env, const char *dir)
 
 static enum err rewrite_segment(struct plog *l, struct segment *s, uint8_t *chunk)
 {
-	struct hop hop = { .at = 0 };
+	struct log_walk hop = { .at = 0 };
 	size_t got = 1;
 	enum err e = segment_open(&l->home, s);
 

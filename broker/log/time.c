@@ -18,9 +18,10 @@ struct wanted {
 
 static enum err search_segment(struct plog *, struct segment *, const struct wanted *,
 			       struct plog_time *);
-static enum err seek_time(struct plog *, struct segment *, const struct wanted *, struct hop *);
-static enum err search_batch(const struct hop *, const struct wanted *, struct plog_time *);
-static enum err load_records(const struct hop *, uint8_t *raw, struct codec_buf *,
+static enum err seek_time(struct plog *, struct segment *, const struct wanted *,
+			  struct log_walk *);
+static enum err search_batch(const struct log_walk *, const struct wanted *, struct plog_time *);
+static enum err load_records(const struct log_walk *, uint8_t *raw, struct codec_buf *,
 			     struct str *records);
 static enum err largest(struct plog *, int64_t *max_time_ms);
 
@@ -67,7 +68,8 @@ enum err plog_find_max_time(struct plog *l, int64_t bound, struct plog_time *out
 }
 
 /* The header tells first and last time of a batch; nearly always they are milliseconds apart. */
-static enum err read_time(struct plog *l, const struct hop *hop, int64_t offset, int64_t *out_ms)
+static enum err read_time(struct plog *l, const struct log_walk *hop, int64_t offset,
+			  int64_t *out_ms)
 {
 	struct wanted wanted = { INT64_MIN, offset };
 	struct plog_time found = nothing;
@@ -84,7 +86,7 @@ static enum err read_time(struct plog *l, const struct hop *hop, int64_t offset,
 }
 
 /* To the batch that holds the offset, or the next one.  ERR_NOT_FOUND: there is none. */
-static enum err seek_offset(struct plog *l, int64_t offset, struct hop *hop)
+static enum err seek_offset(struct plog *l, int64_t offset, struct log_walk *hop)
 {
 	enum err e = ERR_NOT_FOUND;
 
@@ -105,7 +107,7 @@ static bool is_readable(const struct batch *b, struct aborted_test test)
 enum err plog_find_readable(struct plog *l, int64_t from, int64_t end, struct aborted_test test,
 			    struct readable *out)
 {
-	struct hop hop;
+	struct log_walk hop;
 	enum err e;
 
 	*out = (struct readable){ end, -1 };
@@ -121,7 +123,7 @@ enum err plog_find_readable(struct plog *l, int64_t from, int64_t end, struct ab
 		from = batch_last_offset(&hop.batch) + 1;
 		if (from >= end)
 			break;
-		if (hop_next(&hop) != HOP_BATCH)
+		if (log_walk_next(&hop) != LOG_WALK_BATCH)
 			e = seek_offset(l, from, &hop);
 	}
 	return e == ERR_OK || e == ERR_NOT_FOUND ? ERR_OK : plog_fail(l, e);
@@ -131,7 +133,7 @@ enum err plog_first_since(struct plog *l, int64_t timestamp_ms, int64_t *out_off
 {
 	struct wanted wanted = { timestamp_ms, l->start };
 	enum err e = ERR_NOT_FOUND;
-	struct hop hop;
+	struct log_walk hop;
 
 	*out_offset = l->end;
 	if (l->failed)
@@ -143,7 +145,7 @@ enum err plog_first_since(struct plog *l, int64_t timestamp_ms, int64_t *out_off
 		if (e == ERR_OK && (e = plog_use(l, i)) == ERR_OK)
 			e = seek_time(l, &l->v[i], &wanted, &hop);
 		while (e == ERR_OK && hop.batch.max_timestamp_ms < timestamp_ms)
-			if (hop_next(&hop) != HOP_BATCH)
+			if (log_walk_next(&hop) != LOG_WALK_BATCH)
 				e = hop.err ? hop.err : ERR_NOT_FOUND;
 	}
 	if (e == ERR_OK)
@@ -167,11 +169,11 @@ static enum err largest(struct plog *l, int64_t *max_time_ms)
 static enum err search_segment(struct plog *l, struct segment *s, const struct wanted *wanted,
 			       struct plog_time *out)
 {
-	struct hop hop;
+	struct log_walk hop;
 	enum err e = seek_time(l, s, wanted, &hop);
 
 	for (; e == ERR_OK && out->offset < 0;
-	     e = hop_next(&hop) == HOP_BATCH ? ERR_OK : ERR_NOT_FOUND)
+	     e = log_walk_next(&hop) == LOG_WALK_BATCH ? ERR_OK : ERR_NOT_FOUND)
 		if (hop.batch.max_timestamp_ms >= wanted->timestamp_ms &&
 		    batch_last_offset(&hop.batch) >= wanted->from_offset)
 			if ((e = search_batch(&hop, wanted, out)) != ERR_OK)
@@ -183,7 +185,7 @@ static enum err search_segment(struct plog *l, struct segment *s, const struct w
 
 /* To the first batch that may hold it: nothing up to the time entry's offset is younger. */
 static enum err seek_time(struct plog *l, struct segment *s, const struct wanted *wanted,
-			  struct hop *hop)
+			  struct log_walk *hop)
 {
 	struct index_entry entry = { s->base, TIME_NONE };
 	int32_t at;
@@ -198,7 +200,7 @@ static enum err seek_time(struct plog *l, struct segment *s, const struct wanted
 }
 
 /* Header timestamps say only that some record of the batch qualifies; the records say which. */
-static enum err search_batch(const struct hop *hop, const struct wanted *wanted,
+static enum err search_batch(const struct log_walk *hop, const struct wanted *wanted,
 			     struct plog_time *out)
 {
 	uint8_t *raw = mem_alloc((size_t)hop->batch.size);
@@ -227,7 +229,7 @@ static enum err search_batch(const struct hop *hop, const struct wanted *wanted,
 	return e;
 }
 
-static enum err load_records(const struct hop *hop, uint8_t *raw, struct codec_buf *plain,
+static enum err load_records(const struct log_walk *hop, uint8_t *raw, struct codec_buf *plain,
 			     struct str *records)
 {
 	struct codec_state *codecs;

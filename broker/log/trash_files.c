@@ -61,15 +61,15 @@ static enum err copy_segment(const struct segment_home *from, int64_t base, int6
 			     const char *to_dir, int64_t *next, int64_t end)
 {
 	int64_t first = -1, last = 0, new_base = *next;
-	enum hop_state state;
+	enum log_walk_state state;
 	struct file *file;
-	struct hop hop;
+	struct log_walk hop;
 	enum err e = open_segment(from, base, FILE_READ, &file);
 
 	if (e)
 		return e;
-	hop_init(&hop, file, 0, bytes, base);
-	while ((state = hop_next(&hop)) == HOP_BATCH && hop.batch.base_offset < end) {
+	log_walk_init(&hop, file, 0, bytes, base);
+	while ((state = log_walk_next(&hop)) == LOG_WALK_BATCH && hop.batch.base_offset < end) {
 		if (batch_last_offset(&hop.batch) < *next)
 			continue;
 		first = first < 0 ? hop.at : first;
@@ -77,7 +77,7 @@ static enum err copy_segment(const struct segment_home *from, int64_t base, int6
 		new_base = i64_min(new_base, hop.batch.base_offset);
 		*next = batch_last_offset(&hop.batch) + 1;
 	}
-	if (state == HOP_FAILED)
+	if (state == LOG_WALK_FAILED)
 		e = hop.err;
 	else if (first >= 0)
 		e = copy_bytes(file, first, last,
@@ -112,19 +112,19 @@ enum err trash_files_copy(struct env *env, const char *from_dir, const char *to_
 static enum err measure_end(const struct segment_home *home, const struct found *segment,
 			    struct trash_extent *out)
 {
-	enum hop_state state;
+	enum log_walk_state state;
 	struct file *file;
-	struct hop hop;
+	struct log_walk hop;
 	enum err e = open_segment(home, segment->base, FILE_READ, &file);
 
 	if (e)
 		return e;
-	hop_init(&hop, file, 0, segment->bytes, segment->base);
-	while ((state = hop_next(&hop)) == HOP_BATCH)
+	log_walk_init(&hop, file, 0, segment->bytes, segment->base);
+	while ((state = log_walk_next(&hop)) == LOG_WALK_BATCH)
 		out->leader_epoch = i32_max(out->leader_epoch, hop.batch.leader_epoch);
 	out->end = hop.next_offset;
 	file_put(file);
-	return state == HOP_FAILED ? hop.err : ERR_OK;
+	return state == LOG_WALK_FAILED ? hop.err : ERR_OK;
 }
 
 enum err trash_files_measure(struct env *env, const char *dir, struct trash_extent *out)

@@ -105,7 +105,7 @@ static enum err sync_beginning(struct plog *l)
 static enum err boundary_at(struct plog *l, int64_t offset, int64_t *end)
 {
 	int32_t i = plog_segment_of(l, offset);
-	struct hop hop;
+	struct log_walk hop;
 	enum err e = plog_use(l, i);
 
 	*end = offset;
@@ -180,7 +180,7 @@ static enum err cut_active(struct plog *l, int64_t offset)
 {
 	struct segment *s = plog_active(l);
 	int64_t end = offset, whole;
-	struct hop hop;
+	struct log_walk hop;
 	enum err e;
 
 	e = segment_seek(&l->home, s, offset, &hop);

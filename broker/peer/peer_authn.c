@@ -11,7 +11,7 @@
 /* Of these versions every broker with listeners that ask for a login has both. */
 enum { HANDSHAKE_VERSION = 1, TOKEN_VERSION = 2 };
 
-struct enter {
+struct peer_authn {
 	struct env *env;
 	struct conn *conn;
 	struct arena mem;
@@ -20,7 +20,7 @@ struct enter {
 	bool has_chosen; /* the handshake is answered */
 };
 
-static void ask(struct enter *e, int key, int version, const void *in)
+static void ask(struct peer_authn *e, int key, int version, const void *in)
 {
 	struct request_header head = { .api_key = (int16_t)key,
 				       .api_version = (int16_t)version,
@@ -34,11 +34,11 @@ static void ask(struct enter *e, int key, int version, const void *in)
 	e->env->peers->send(e->conn, &out, 1);
 }
 
-struct enter *enter_new(struct env *env, struct conn *conn)
+struct peer_authn *peer_authn_new(struct env *env, struct conn *conn)
 {
 	const struct sasl_peer *as = env->as_peer;
 	struct sasl_handshake_request in = { .mechanism = sasl_name(as->mechanism) };
-	struct enter *e = mem_alloc(sizeof(*e));
+	struct peer_authn *e = mem_alloc(sizeof(*e));
 
 	e->env = env;
 	e->conn = conn;
@@ -51,7 +51,7 @@ struct enter *enter_new(struct env *env, struct conn *conn)
 	return e;
 }
 
-void enter_free(struct enter *e)
+void peer_authn_free(struct peer_authn *e)
 {
 	if (!e)
 		return;
@@ -59,7 +59,8 @@ void enter_free(struct enter *e)
 	mem_free(e);
 }
 
-static bool read_answer(struct enter *e, const struct buf *frame, int key, int version, void *out)
+static bool read_answer(struct peer_authn *e, const struct buf *frame, int key, int version,
+			void *out)
 {
 	struct reader r;
 	int32_t id;
@@ -70,7 +71,7 @@ static bool read_answer(struct enter *e, const struct buf *frame, int key, int v
 }
 
 /* Its next token; none is left when both sides are content. */
-static enum enter_turn speak(struct enter *e, struct str heard, struct str *why)
+static enum peer_authn_turn speak(struct peer_authn *e, struct str heard, struct str *why)
 {
 	struct sasl_authenticate_request in = { 0 };
 	const char *wrong =
@@ -78,14 +79,14 @@ static enum enter_turn speak(struct enter *e, struct str heard, struct str *why)
 
 	*why = str_of(wrong ? wrong : "");
 	if (wrong)
-		return ENTER_FAILED;
+		return PEER_AUTHN_FAILED;
 	if (str_null(in.auth_bytes))
-		return ENTER_DONE;
+		return PEER_AUTHN_DONE;
 	ask(e, API_SASL_AUTHENTICATE, TOKEN_VERSION, &in);
-	return ENTER_WAITS;
+	return PEER_AUTHN_WAITS;
 }
 
-enum enter_turn enter_hear(struct enter *e, const struct buf *frame, struct str *why)
+enum peer_authn_turn peer_authn_step(struct peer_authn *e, const struct buf *frame, struct str *why)
 {
 	struct sasl_handshake_response chosen;
 	struct sasl_authenticate_response out;
@@ -93,13 +94,13 @@ enum enter_turn enter_hear(struct enter *e, const struct buf *frame, struct str 
 	*why = STR("the answer makes no sense");
 	if (!e->has_chosen) {
 		if (!read_answer(e, frame, API_SASL_HANDSHAKE, HANDSHAKE_VERSION, &chosen))
-			return ENTER_FAILED;
+			return PEER_AUTHN_FAILED;
 		*why = STR("sasl.mechanism.inter.broker.protocol is not enabled there");
 		e->has_chosen = true;
-		return chosen.error_code ? ENTER_FAILED : speak(e, (struct str){ 0 }, why);
+		return chosen.error_code ? PEER_AUTHN_FAILED : speak(e, (struct str){ 0 }, why);
 	}
 	if (!read_answer(e, frame, API_SASL_AUTHENTICATE, TOKEN_VERSION, &out))
-		return ENTER_FAILED;
+		return PEER_AUTHN_FAILED;
 	*why = str_null(out.error_message) ? str_of(kerr_text(out.error_code)) : out.error_message;
-	return out.error_code ? ENTER_FAILED : speak(e, out.auth_bytes, why);
+	return out.error_code ? PEER_AUTHN_FAILED : speak(e, out.auth_bytes, why);
 }

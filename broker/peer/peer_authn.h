@@ -6,10 +6,10 @@
 #pragma once
 #include "common/env/env.h"
 
-struct enter;
-enum enter_turn { ENTER_WAITS, ENTER_DONE, ENTER_FAILED };
+struct peer_authn;
+enum peer_authn_turn { PEER_AUTHN_WAITS, PEER_AUTHN_DONE, PEER_AUTHN_FAILED };
 
-struct enter *enter_new(struct env *, struct conn *); /* asks the first question */
-void enter_free(struct enter *);                      /* NULL is fine */
+struct peer_authn *peer_authn_new(struct env *, struct conn *); /* asks the first question */
+void peer_authn_free(struct peer_authn *);                      /* NULL is fine */
 /* What it answered; failed: `why` is the end of a sentence. */
-enum enter_turn enter_hear(struct enter *, const struct buf *, struct str *why);
+enum peer_authn_turn peer_authn_step(struct peer_authn *, const struct buf *, struct str *why);

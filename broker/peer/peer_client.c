@@ -20,18 +20,18 @@
 
 enum state { IDLE, DIALLING, UP, RESTING };
 struct due {
-	struct remote_call *call; /* NULL: nobody waits any more */
+	struct peer_call *call; /* NULL: nobody waits any more */
 	int16_t key, version;
 	int32_t correlation_id;
 	int64_t at_us;
 };
-struct remote {
+struct peer_client {
 	struct env *env;
-	struct remote_conf conf;
+	struct peer_conf conf;
 	void *arg;
 	enum state state;
 	struct conn *conn;
-	struct enter *enter; /* while we log in there */
+	struct peer_authn *enter; /* while we log in there */
 	struct timer rest;
 	struct timer patience; /* set while something is due, and looked at when it fires */
 	int64_t rest_ms;
@@ -44,37 +44,37 @@ struct remote {
 	bool is_over;
 };
 
-static void post(struct remote *, struct remote_call *);
-static bool dial(struct remote *);
-static void send_call(struct remote *, struct remote_call *);
+static void post(struct peer_client *, struct peer_call *);
+static bool dial(struct peer_client *);
+static void send_call(struct peer_client *, struct peer_call *);
 static void on_up(void *arg, struct conn *);
-static void end_enter(struct remote *);
-static void begin(struct remote *);
+static void end_enter(struct peer_client *);
+static void begin(struct peer_client *);
 static void on_frame(void *arg, struct conn *, struct buf *);
-static void hear(struct remote *, const struct buf *);
-static enum err take_answer(struct remote *, const struct buf *, struct reader *,
-			    struct remote_call **);
+static void hear(struct peer_client *, const struct buf *);
+static enum err take_answer(struct peer_client *, const struct buf *, struct reader *,
+			    struct peer_call **);
 static void on_down(void *arg, struct conn *, enum err why);
 static void on_rest(void *arg);
 static void on_patience(void *arg);
 static void on_timeout(void *arg);
-static void rest(struct remote *, enum err why);
-static void fail(struct remote *, enum err why, bool is_lost);
-static void end_all(struct remote *, enum err);
-static void end(struct remote_call *, enum err, struct reader *);
-static void forget(struct remote_call *);
-static void release(struct remote *);
+static void rest(struct peer_client *, enum err why);
+static void fail(struct peer_client *, enum err why, bool is_lost);
+static void end_all(struct peer_client *, enum err);
+static void end(struct peer_call *, enum err, struct reader *);
+static void forget(struct peer_call *);
+static void release(struct peer_client *);
 
 static const struct conn_events events = { .up = on_up, .frame = on_frame, .down = on_down };
 
-struct remote *remote_new(struct env *env, const struct remote_conf *conf, void *arg)
+struct peer_client *peer_client_new(struct env *env, const struct peer_conf *conf, void *arg)
 {
-	struct remote *r = mem_alloc(sizeof(*r));
+	struct peer_client *r = mem_alloc(sizeof(*r));
 
 	r->env = env;
 	r->conf = *conf;
 	r->arg = arg;
-	r->rest_ms = REMOTE_REST_MIN_MS;
+	r->rest_ms = PEER_REST_MIN_MS;
 	list_init(&r->waiting);
 	list_init(&r->ending);
 	timer_init(&r->rest, on_rest, r);
@@ -84,7 +84,7 @@ struct remote *remote_new(struct env *env, const struct remote_conf *conf, void 
 	return r;
 }
 
-void remote_free(struct remote *r)
+void peer_client_free(struct peer_client *r)
 {
 	if (!r)
 		return;
@@ -96,29 +96,29 @@ void remote_free(struct remote *r)
 	timer_clear(r->env, &r->patience);
 	for (int32_t i = 0; i < r->n_due; i++)
 		forget(r->due[i].call);
-	LIST_FOR (c, &r->waiting, struct remote_call, node)
+	LIST_FOR (c, &r->waiting, struct peer_call, node)
 		forget(c);
-	LIST_FOR (c, &r->ending, struct remote_call, node)
+	LIST_FOR (c, &r->ending, struct peer_call, node)
 		forget(c);
 	r->is_over = true;
 	r->n_held++;
 	release(r);
 }
 
-bool remote_is_up(const struct remote *r)
+bool peer_is_up(const struct peer_client *r)
 {
 	return r->state == UP;
 }
 
-void remote_hurry(struct remote *r)
+void peer_retry_now(struct peer_client *r)
 {
 	if (r->state != RESTING)
 		return;
-	r->rest_ms = REMOTE_REST_MIN_MS;
+	r->rest_ms = PEER_REST_MIN_MS;
 	timer_after_ms(r->env, &r->rest, 0);
 }
 
-void remote_restart(struct remote *r, enum err why)
+void peer_restart(struct peer_client *r, enum err why)
 {
 	if (!r->conn)
 		return;
@@ -128,7 +128,7 @@ void remote_restart(struct remote *r, enum err why)
 
 /* ---- calls ----------------------------------------------------------------------------------- */
 
-void remote_ask(struct remote *r, struct remote_call *c, int key, int version, const void *in)
+void peer_send(struct peer_client *r, struct peer_call *c, int key, int version, const void *in)
 {
 	struct request_header head = { .api_key = (int16_t)key,
 				       .api_version = (int16_t)version,
@@ -145,8 +145,8 @@ void remote_ask(struct remote *r, struct remote_call *c, int key, int version, c
 	post(r, c);
 }
 
-/* What cannot be sent fails by its timeout, set to now: done never runs inside remote_ask. */
-static void post(struct remote *r, struct remote_call *c)
+/* What cannot be sent fails by its timeout, set to now: done never runs inside peer_send. */
+static void post(struct peer_client *r, struct peer_call *c)
 {
 	ASSERT(!c->remote && !r->is_over);
 	c->remote = r;
@@ -164,7 +164,7 @@ static void post(struct remote *r, struct remote_call *c)
 		rest(r, ERR_NOT_FOUND);
 }
 
-static void send_call(struct remote *r, struct remote_call *c)
+static void send_call(struct peer_client *r, struct peer_call *c)
 {
 	struct span out = { .buf = c->frame,
 			    .at = sizeof(int32_t), /* the seam puts the size in front */
@@ -188,9 +188,9 @@ static void send_call(struct remote *r, struct remote_call *c)
 }
 
 /* No done for this one; its answer will be dropped. */
-static void forget(struct remote_call *c)
+static void forget(struct peer_call *c)
 {
-	struct remote *r = c ? c->remote : NULL;
+	struct peer_client *r = c ? c->remote : NULL;
 
 	if (!r)
 		return;
@@ -204,7 +204,7 @@ static void forget(struct remote_call *c)
 	c->remote = NULL;
 }
 
-static void end(struct remote_call *c, enum err e, struct reader *answer)
+static void end(struct peer_call *c, enum err e, struct reader *answer)
 {
 	forget(c);
 	c->done(c, e, answer);
@@ -212,8 +212,8 @@ static void end(struct remote_call *c, enum err e, struct reader *answer)
 
 static void on_timeout(void *arg)
 {
-	struct remote_call *c = arg;
-	struct remote *r = c->remote;
+	struct peer_call *c = arg;
+	struct peer_client *r = c->remote;
 
 	r->n_held++;
 	end(c, c->failure, NULL);
@@ -222,7 +222,7 @@ static void on_timeout(void *arg)
 
 /* ---- the connection -------------------------------------------------------------------------- */
 
-static bool dial(struct remote *r)
+static bool dial(struct peer_client *r)
 {
 	struct peer_addr at;
 
@@ -237,46 +237,46 @@ static bool dial(struct remote *r)
 
 static void on_up(void *arg, struct conn *conn)
 {
-	struct remote *r = arg;
+	struct peer_client *r = arg;
 
 	if (!r->env->as_peer) {
 		begin(r);
 		return;
 	}
-	r->enter = enter_new(r->env, conn);
+	r->enter = peer_authn_new(r->env, conn);
 	timer_after_ms(r->env, &r->patience, r->conf.patience_ms);
 }
 
-static void end_enter(struct remote *r)
+static void end_enter(struct peer_client *r)
 {
 	if (!r->enter)
 		return;
-	enter_free(r->enter);
+	peer_authn_free(r->enter);
 	r->enter = NULL;
 	timer_clear(r->env, &r->patience);
 }
 
-static void log_in(struct remote *r, const struct buf *frame)
+static void log_in(struct peer_client *r, const struct buf *frame)
 {
 	struct str why;
 
-	switch (enter_hear(r->enter, frame, &why)) {
-	case ENTER_WAITS: return;
-	case ENTER_DONE:
+	switch (peer_authn_step(r->enter, frame, &why)) {
+	case PEER_AUTHN_WAITS: return;
+	case PEER_AUTHN_DONE:
 		end_enter(r);
 		begin(r);
 		return;
-	case ENTER_FAILED: break;
+	case PEER_AUTHN_FAILED: break;
 	}
 	log_warn(r->conf.area, "another broker does not let us in", F_I64("broker", r->conf.broker),
 		 F_STR("user", r->env->as_peer->user), F_STR("why", why));
-	remote_restart(r, ERR_DENIED);
+	peer_restart(r, ERR_DENIED);
 }
 
-static void begin(struct remote *r)
+static void begin(struct peer_client *r)
 {
 	r->state = UP;
-	LIST_FOR (c, &r->waiting, struct remote_call, node)
+	LIST_FOR (c, &r->waiting, struct peer_call, node)
 		if (c->frame)
 			send_call(r, c);
 	if (r->conf.up)
@@ -285,7 +285,7 @@ static void begin(struct remote *r)
 
 static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 {
-	struct remote *r = arg;
+	struct peer_client *r = arg;
 
 	r->n_held++;
 	if (r->enter)
@@ -294,25 +294,25 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 		hear(r, frame);
 	buf_put(frame);
 	if (r->conn == conn && r->state == UP)
-		r->rest_ms = REMOTE_REST_MIN_MS;
+		r->rest_ms = PEER_REST_MIN_MS;
 	release(r);
 }
 
-static void hear(struct remote *r, const struct buf *frame)
+static void hear(struct peer_client *r, const struct buf *frame)
 {
-	struct remote_call *c;
+	struct peer_call *c;
 	struct reader answer;
 	enum err e = take_answer(r, frame, &answer, &c);
 
 	if (e)
-		remote_restart(r, e);
+		peer_restart(r, e);
 	else if (c)
 		end(c, ERR_OK, &answer);
 }
 
 /* Answers come in the order of the requests; a correlation id out of line ends the connection. */
-static enum err take_answer(struct remote *r, const struct buf *frame, struct reader *answer,
-			    struct remote_call **c)
+static enum err take_answer(struct peer_client *r, const struct buf *frame, struct reader *answer,
+			    struct peer_call **c)
 {
 	const struct due *d = r->due;
 	int32_t correlation_id;
@@ -332,7 +332,7 @@ static enum err take_answer(struct remote *r, const struct buf *frame, struct re
 
 static void on_down(void *arg, struct conn *conn, enum err why)
 {
-	struct remote *r = arg;
+	struct peer_client *r = arg;
 
 	(void)conn;
 	fail(r, why, r->state == UP);
@@ -340,7 +340,7 @@ static void on_down(void *arg, struct conn *conn, enum err why)
 
 static void on_rest(void *arg)
 {
-	struct remote *r = arg;
+	struct peer_client *r = arg;
 
 	if (!r->conf.up && list_empty(&r->waiting)) {
 		r->state = IDLE;
@@ -356,12 +356,12 @@ static void on_rest(void *arg)
 
 static void on_patience(void *arg)
 {
-	struct remote *r = arg;
+	struct peer_client *r = arg;
 	int64_t now_us = env_mono_us(r->env), since_us = now_us;
 	int64_t patience_us = r->conf.patience_ms * 1000;
 
 	if (r->enter)
-		remote_restart(r, ERR_TIMEOUT);
+		peer_restart(r, ERR_TIMEOUT);
 	if (r->state != UP || r->n_due == 0)
 		return;
 	if (now_us - r->patience.at_us < ASLEEP_US)
@@ -370,15 +370,15 @@ static void on_patience(void *arg)
 		r->env->ops->timer_set(r->env, &r->patience, since_us + patience_us);
 		return;
 	}
-	if (r->rest_ms == REMOTE_REST_MIN_MS)
+	if (r->rest_ms == PEER_REST_MIN_MS)
 		log_warn(r->conf.area, "the broker does not answer, connecting again",
 			 F_I64("broker", r->conf.broker), F_I64("ms", (now_us - since_us) / 1000));
-	remote_restart(r, ERR_TIMEOUT);
+	peer_restart(r, ERR_TIMEOUT);
 }
 
 /* ---- ends ------------------------------------------------------------------------------------ */
 
-static void rest(struct remote *r, enum err why)
+static void rest(struct peer_client *r, enum err why)
 {
 	log_debug(r->conf.area, "resting", F_I64("broker", r->conf.broker),
 		  F_Z("why", err_text(why)), F_I64("ms", r->rest_ms));
@@ -386,10 +386,10 @@ static void rest(struct remote *r, enum err why)
 	r->state = RESTING;
 	r->conn = NULL;
 	timer_after_ms(r->env, &r->rest, r->rest_ms);
-	r->rest_ms = i64_min(2 * r->rest_ms, REMOTE_REST_MAX_MS);
+	r->rest_ms = i64_min(2 * r->rest_ms, PEER_REST_MAX_MS);
 }
 
-static void fail(struct remote *r, enum err why, bool is_lost)
+static void fail(struct peer_client *r, enum err why, bool is_lost)
 {
 	r->n_held++;
 	rest(r, why);
@@ -400,9 +400,9 @@ static void fail(struct remote *r, enum err why, bool is_lost)
 }
 
 /* Only those of now: who is told may ask again, and that waits for the next connection. */
-static void end_all(struct remote *r, enum err why)
+static void end_all(struct peer_client *r, enum err why)
 {
-	struct remote_call *c;
+	struct peer_call *c;
 
 	for (int32_t i = 0; i < r->n_due; i++)
 		if (r->due[i].call) {
@@ -410,15 +410,15 @@ static void end_all(struct remote *r, enum err why)
 			list_push_back(&r->ending, &r->due[i].call->node);
 		}
 	r->n_due = 0;
-	LIST_FOR (w, &r->waiting, struct remote_call, node) {
+	LIST_FOR (w, &r->waiting, struct peer_call, node) {
 		list_remove(&w->node);
 		list_push_back(&r->ending, &w->node);
 	}
-	while ((c = LIST_FIRST(&r->ending, struct remote_call, node)))
+	while ((c = LIST_FIRST(&r->ending, struct peer_call, node)))
 		end(c, why, NULL);
 }
 
-static void release(struct remote *r)
+static void release(struct peer_client *r)
 {
 	if (--r->n_held > 0 || !r->is_over)
 		return;

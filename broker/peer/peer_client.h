@@ -3,12 +3,12 @@
  *
  * Every request ends once: with its answer, with its own timeout, or with the connection that it
  * was sent on or waits for.  Whoever wants it all the same asks again; the next connection is made
- * after a pause that doubles from REMOTE_REST_MIN_MS to REMOTE_REST_MAX_MS, until something is
+ * after a pause that doubles from PEER_REST_MIN_MS to PEER_REST_MAX_MS, until something is
  * answered.  A connection on which nothing at all is heard for `patience_ms`, while an answer is
  * due, is given up: it may have lost its way, and a new one finds it.  Bytes count, not answers: a
  * large one takes its time on a narrow way.
  *
- * Callbacks run on the env's thread, never from inside remote_ask, and may do anything, remote_free
+ * Callbacks run on the env's thread, never from inside peer_send, and may do anything, peer_client_free
  * included. */
 #pragma once
 #include "common/base/list.h"
@@ -16,19 +16,19 @@
 #include "common/wire/header.h"
 #include "common/wire/schema.h"
 
-#define REMOTE_REST_MIN_MS 10
-#define REMOTE_REST_MAX_MS 1000
+#define PEER_REST_MIN_MS 10
+#define PEER_REST_MAX_MS 1000
 
-struct remote;
+struct peer_client;
 /* One request, in the asker's memory until `done`.  It is the asker's again when done is called. */
-struct remote_call {
+struct peer_call {
 	/* The reader stands behind the header; what it gives is gone when done returns.  Without an
 	 * answer it is NULL, and the request may have been carried out or not. */
-	void (*done)(struct remote_call *, enum err, struct reader *);
-	int64_t timeout_ms; /* from remote_ask on; 0: the connection's end is the only one */
+	void (*done)(struct peer_call *, enum err, struct reader *);
+	int64_t timeout_ms; /* from peer_send on; 0: the connection's end is the only one */
 	struct who who;     /* whose request it is, until it is asked; null: our own */
 	/* the remote's */
-	struct remote *remote; /* NULL: not under way */
+	struct peer_client *remote; /* NULL: not under way */
 	struct list node;
 	struct timer timeout;
 	enum err failure;  /* what the timeout tells */
@@ -38,7 +38,7 @@ struct remote_call {
 	bool is_due; /* sent */
 };
 
-struct remote_conf {
+struct peer_conf {
 	int32_t broker;  /* for the log, with its area */
 	const char *area;
 	struct str name; /* client id; lives as long as the remote */
@@ -52,13 +52,14 @@ struct remote_conf {
 	void (*down)(void *arg, enum err why, bool is_lost);
 };
 
-struct remote *remote_new(struct env *, const struct remote_conf *, void *arg);
-void remote_free(struct remote *); /* calls under way are forgotten: no done.  NULL is fine */
-bool remote_is_up(const struct remote *);
+struct peer_client *peer_client_new(struct env *, const struct peer_conf *, void *arg);
+/* calls under way are forgotten: no done.  NULL is fine */
+void peer_client_free(struct peer_client *);
+bool peer_is_up(const struct peer_client *);
 /* `in` is that version's request.  One too large for a frame ends with ERR_LIMIT.  Whose it is can
  * only be said in a flexible version. */
-void remote_ask(struct remote *, struct remote_call *, int key, int version, const void *in);
+void peer_send(struct peer_client *, struct peer_call *, int key, int version, const void *in);
 /* The other side talks nonsense, or cannot go on with this connection: as if it had ended. */
-void remote_restart(struct remote *, enum err why);
+void peer_restart(struct peer_client *, enum err why);
 /* The address may be another one now: a pause ends at once. */
-void remote_hurry(struct remote *);
+void peer_retry_now(struct peer_client *);

@@ -31,7 +31,7 @@ void partition_free(struct partition *p)
 	list_remove(&p->hw_lagging);
 	list_remove(&p->throttled);
 	list_remove(&p->opening);
-	report_free(p);
+	replica_report_free(p);
 	reconcile_free(p);
 	trash_put_free(p->trash);
 	mem_free(p->isr); /* the process ends before its answer */
@@ -119,9 +119,9 @@ void partition_let_go(struct partition *p, enum kerr e)
 {
 	partition_evict_tenant(p);
 	follow_stop(p);
-	wait_fail(p, e);
-	gate_close(p, e);
-	deletes_fail(p, e);
+	delayed_produce_fail(p, e);
+	txn_verify_close(p, e);
+	delete_records_fail(p, e);
 	read_wake(p, READ_LOST);
 	read_ready(p->shard);
 	list_remove(&p->hw_lagging);

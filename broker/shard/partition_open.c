@@ -45,7 +45,7 @@ static bool was_dropped_lately(struct shard *);
 static bool must_wait(struct open_job *);
 static void opened(struct open_job *);
 static bool is_damage_unexpected(const struct open_job *);
-static bool is_unvouched(const struct open_job *, enum report_of *);
+static bool is_unvouched(const struct open_job *, enum replica_report_of *);
 static bool had_records(const struct partition *);
 static bool lacks_dirs(const struct shard *);
 
@@ -68,7 +68,7 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 		log_error("partition", "no log directory is usable for it",
 			  F_Z("partition", p->dir_name));
 		p->state = PARTITION_OFFLINE;
-		report_lost(p, REPORT_OFFLINE);
+		replica_report_lost(p, REPLICA_REPORT_OFFLINE);
 		return;
 	}
 	atomic_fetch_add(&dirs->v[p->dir].n_partitions, 1);
@@ -245,7 +245,7 @@ static void open_done(struct job *job)
 		look_again(j, OPEN_LACKS, ROOM_AGAIN_MS);
 		/* Known damage is reported now: the broker is unfenced before there is space. */
 		if (is_damage_unexpected(j))
-			report_lost(p, REPORT_SHORT);
+			replica_report_lost(p, REPLICA_REPORT_SHORT);
 		else
 			list_remove(&p->opening);
 		shard_note_applied(p->shard);
@@ -259,7 +259,7 @@ static void open_end(struct open_job *j)
 {
 	struct partition *p = j->p;
 	struct shard *s = p->shard;
-	enum report_of of;
+	enum replica_report_of of;
 
 	p->log = j->log;
 	if (j->found)
@@ -278,7 +278,7 @@ static void open_end(struct open_job *j)
 			  F_Z("error", err_text(j->err)));
 	}
 	if (is_unvouched(j, &of) && !p->is_dropped && !s->is_stopping)
-		report_lost(p, of);
+		replica_report_lost(p, of);
 	else
 		list_remove(&p->opening);
 	open_job_free(p);
@@ -315,21 +315,21 @@ static bool is_damage_unexpected(const struct open_job *j)
 
 /* In a directory that is whole nothing may be missing.  Damage that an earlier start quarantined
  * is reported again, in case that report was lost. */
-static bool is_unvouched(const struct open_job *j, enum report_of *of)
+static bool is_unvouched(const struct open_job *j, enum replica_report_of *of)
 {
 	const struct dir *dir = &j->p->shard->broker->dirs->v[j->p->dir];
 	const struct plog_recovery *r = &j->recovery;
 	bool is_whole = dir->previous_epoch >= 0;
 
-	*of = REPORT_OFFLINE;
+	*of = REPLICA_REPORT_OFFLINE;
 	if (j->p->state != PARTITION_OPEN)
 		return j->err != ERR_EXISTS;
-	*of = r->bytes_quarantined > 0 ? REPORT_DAMAGED : REPORT_SHORT;
+	*of = r->bytes_quarantined > 0 ? REPLICA_REPORT_DAMAGED : REPLICA_REPORT_SHORT;
 	if (r->corrupt_offset >= 0)
 		return is_damage_unexpected(j);
 	/* Its directory was taken away, or the disk.  One that was never made had nothing. */
 	if (!j->found || j->left == LEFT_TAKEN) {
-		*of = REPORT_DAMAGED;
+		*of = REPLICA_REPORT_DAMAGED;
 		return j->is_of_before &&
 		       (lacks_dirs(j->p->shard) ||
 			(is_whole && (j->left == LEFT_TAKEN || had_records(j->p))));

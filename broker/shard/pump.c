@@ -67,7 +67,7 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	timer_init(&s->hw_timer, on_hw_timer, s);
 	timer_init(&s->throttle_timer, on_throttle_timer, s);
 	timer_init(&s->lag_timer, on_lag_timer, s);
-	care_init(s);
+	maintenance_init(s);
 	s->dynamic = b->conf->dynamic;
 	if (id == 0)
 		atomic_store(&b->free_bytes_min, s->dynamic.free_bytes_min);
@@ -82,7 +82,7 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 void shard_start(struct shard *s)
 {
 	timer_after_ms(s->env, &s->lag_timer, s->broker->conf->lag_max_ms / 2 + 1);
-	care_start(s);
+	maintenance_start(s);
 }
 
 void shard_stop(struct shard *s)
@@ -132,7 +132,7 @@ void shard_free(struct shard *s)
 	map_fini(&s->follows);
 	map_fini(&s->leaving);
 	refused_fini(&s->refused);
-	stirred_fini(&s->stirred);
+	changed_fini(&s->changed);
 	metric_table_fini(&s->counts.topics);
 	image_put(s->image);
 	validator_free(s->validator);

@@ -10,7 +10,7 @@
 #define SLACK_S 3600 /* clocks differ */
 #define DAY_S 86400L
 
-struct authority {
+struct cert_authority {
 	EVP_PKEY *key;
 	X509 *cert;
 	int32_t days;
@@ -44,9 +44,9 @@ static X509 *cert_new(const char *name, EVP_PKEY *key, int32_t days)
 	return x;
 }
 
-struct authority *authority_new(const char *name, int32_t days)
+struct cert_authority *cert_authority_new(const char *name, int32_t days)
 {
-	struct authority *a = mem_alloc(sizeof(*a));
+	struct cert_authority *a = mem_alloc(sizeof(*a));
 	X509 *x;
 
 	a->days = days;
@@ -60,11 +60,11 @@ struct authority *authority_new(const char *name, int32_t days)
 	return a;
 }
 
-struct authority *authority_open(struct str cert, struct str key)
+struct cert_authority *cert_authority_open(struct str cert, struct str key)
 {
 	BIO *certs = BIO_new_mem_buf(cert.at, (int)cert.n);
 	BIO *keys = BIO_new_mem_buf(key.at, (int)key.n);
-	struct authority *a = mem_alloc(sizeof(*a));
+	struct cert_authority *a = mem_alloc(sizeof(*a));
 	int days = 0, seconds = 0;
 
 	a->cert = PEM_read_bio_X509(certs, NULL, NULL, NULL);
@@ -77,11 +77,11 @@ struct authority *authority_open(struct str cert, struct str key)
 		return a;
 	}
 	ERR_clear_error();
-	authority_free(a);
+	cert_authority_free(a);
 	return NULL;
 }
 
-void authority_free(struct authority *a)
+void cert_authority_free(struct cert_authority *a)
 {
 	EVP_PKEY_free(a->key);
 	X509_free(a->cert);
@@ -105,17 +105,17 @@ static struct str pem_of(struct arena *mem, EVP_PKEY *key, X509 *cert)
 	return text;
 }
 
-struct str authority_cert(const struct authority *a, struct arena *mem)
+struct str cert_authority_cert(const struct cert_authority *a, struct arena *mem)
 {
 	return pem_of(mem, NULL, a->cert);
 }
 
-struct str authority_key(const struct authority *a, struct arena *mem)
+struct str cert_authority_key(const struct cert_authority *a, struct arena *mem)
 {
 	return pem_of(mem, a->key, NULL);
 }
 
-struct str authority_sign(const struct authority *a, struct arena *mem, const char *name)
+struct str cert_authority_sign(const struct cert_authority *a, struct arena *mem, const char *name)
 {
 	EVP_PKEY *key = EVP_EC_gen("P-256");
 	X509 *x = cert_new(name, key, a->days);

@@ -5,14 +5,14 @@
 #pragma once
 #include "common/base/arena.h"
 
-struct authority;
-/* `name` is its CN, as `name` of authority_sign is that of who gets the certificate. */
-struct authority *authority_new(const char *name, int32_t days);
+struct cert_authority;
+/* `name` is its CN, as `name` of cert_authority_sign is that of who gets the certificate. */
+struct cert_authority *cert_authority_new(const char *name, int32_t days);
 /* One that was made before, out of its PEM texts; NULL: they are no such thing. */
-struct authority *authority_open(struct str cert, struct str key);
-void authority_free(struct authority *);
-struct str authority_cert(const struct authority *, struct arena *);
-struct str authority_key(const struct authority *, struct arena *);
+struct cert_authority *cert_authority_open(struct str cert, struct str key);
+void cert_authority_free(struct cert_authority *);
+struct str cert_authority_cert(const struct cert_authority *, struct arena *);
+struct str cert_authority_key(const struct cert_authority *, struct arena *);
 /* A new private key and its certificate, for this machine's loopback addresses; valid as long as
  * the authority's own. */
-struct str authority_sign(const struct authority *, struct arena *, const char *name);
+struct str cert_authority_sign(const struct cert_authority *, struct arena *, const char *name);

@@ -235,7 +235,7 @@ static void drop(struct http_ask *a)
 	of->n--;
 	of->n_in_line -= a->state == HTTP_IN_LINE;
 	of->bytes -= a->state == HTTP_SENDING ? a->body.text->len : 0;
-	paper_fini(&a->body);
+	job_text_fini(&a->body);
 	arena_fini(&a->mem);
 	mem_free(a);
 }
@@ -292,7 +292,7 @@ static const char *reason(int code)
 
 static void send_copy(struct http_ask *a, const void *at, size_t n)
 {
-	struct buf *b = paper_copy(a->env->bufs, at, n);
+	struct buf *b = job_text_copy(a->env->bufs, at, n);
 
 	a->env->peers->send(a->conn, &(struct span){ .buf = b, .n = b->len }, 1);
 }
@@ -368,8 +368,8 @@ void http_say(struct http_ask *a, int code, const char *fmt, ...)
 	va_end(args);
 	n = strlen(line);
 	line[n] = '\n';
-	paper_fini(&a->body);
-	a->body.text = paper_copy(a->env->bufs, line, n + 1);
+	job_text_fini(&a->body);
+	a->body.text = job_text_copy(a->env->bufs, line, n + 1);
 	a->type = "text/plain; charset=utf-8";
 	begin(a, code);
 }
@@ -405,7 +405,7 @@ static void write_long(struct job *job)
 {
 	struct http_ask *a = CONTAINER_OF(job, struct http_ask, job);
 
-	paper_write(&a->body, a->fill, a->fill_arg);
+	job_text_write(&a->body, a->fill, a->fill_arg);
 }
 
 static void written(struct job *job)

@@ -6,7 +6,7 @@
  * Who may know what is the answerer's to say. */
 #pragma once
 #include "common/env/env.h"
-#include "common/web/cached_page.h"
+#include "common/web/job_text.h"
 #include "common/web/request.h"
 
 struct http;
@@ -29,7 +29,7 @@ struct http_ask {
 	void (*fill)(void *arg, struct writer *);
 	void *fill_arg;
 	const char *type;
-	struct paper body;
+	struct job_text body;
 	size_t n, n_sent;
 	char head[HTTP_HEAD_BYTES_MAX];
 };

@@ -53,7 +53,7 @@ const struct cmd commands[] = {
 		  "under_replicated:int not_preferred:int recovering:int "
 		  "unclean_elections:int findings:[{check:str result:str detail:str}] "
 		  "checks:[{check:str result:str detail:str}]}",
-	  .can_watch = true, .run = cmd_cluster_health, .sight = SIGHT_ALL,
+	  .can_watch = true, .run = cmd_cluster_health, .sight = VISIBILITY_ALL,
 	  .flags = { { "until-healthy", 0, "?TIME",
 		       "wait until all is well, at most so long (default: --timeout)" },
 		     { "wait", 0, "?TIME", "the same" } } },
@@ -66,7 +66,7 @@ const struct cmd commands[] = {
 	  "exit codes of Nagios' plugins: 0 ok, 1 warning, 2 critical, 3 unknown.",
 	  "weir cluster check\nweir cluster check --nagios",
 	  .json = "CheckList[check:str result:str detail:str]", .can_watch = true,
-	  .run = cmd_cluster_check, .sight = SIGHT_ALL,
+	  .run = cmd_cluster_check, .sight = VISIBILITY_ALL,
 	  .flags = { { "nagios", 0, NULL, "one line and exit codes for Nagios and its kin" } } },
 
 	{ "cluster can-restart", "NODE", 1, 1, "would anything stop working while a node is down",
@@ -77,7 +77,7 @@ const struct cmd commands[] = {
 		  "partitions:[{topic:str partition:int harm:str isr:[int] "
 		  "min_insync_replicas:int}]}",
 	  .complete = COMPLETE_BROKERS, .can_watch = true, .run = cmd_cluster_can_restart,
-	  .sight = SIGHT_ALL,
+	  .sight = VISIBILITY_ALL,
 	  .flags = { { "all", 0, NULL, "name every partition" },
 		     { "ignore-single", 0, NULL,
 		       "partitions with one replica may be without a leader meanwhile" } } },
@@ -98,7 +98,7 @@ const struct cmd commands[] = {
 		  "replicas:int out_of_sync:int records_per_s:int bytes_per_s:int bytes:int}] "
 		  "partitions:[{topic:str partition:int leader:int records_per_s:int leo:int "
 		  "behind:int}]}",
-	  .can_watch = true, .run = cmd_cluster_top, .sight = SIGHT_ALL,
+	  .can_watch = true, .run = cmd_cluster_top, .sight = VISIBILITY_ALL,
 	  .flags = { { "interval", 0, "TIME", "how long to measure (default: 1s)" },
 		     { "partitions", 0, "N", "how many partitions to show (default: 10)" } } },
 	{ "cluster describe-errors", "[NAME|CODE]", 0, 1, "Kafka's error codes and what they mean",
@@ -153,14 +153,16 @@ const struct cmd commands[] = {
 	  "Replicas move from the brokers that have most, until it has as many as they, and new "
 	  "topics\nuse it again.",
 	  "weir brokers undrain 3 --dry-run", .json = REASSIGNMENTS, .complete = COMPLETE_BROKERS,
-	  .run = cmd_brokers_undrain, .sight = SIGHT_ALL | SIGHT_PLANS, .flags = { MOVES } },
+	  .run = cmd_brokers_undrain, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
+	  .flags = { MOVES } },
 	{ "brokers fence", "ID", 1, 1, "take a broker out of service while it runs",
 	  "It leads nothing and is in no ISR, goes on fetching, and stays so even when it "
 	  "restarts, "
 	  "until\nweir brokers unfence. Refused where a partition would lose its last replica in "
 	  "sync or\nmin.insync.replicas.",
 	  "weir brokers fence 3 --dry-run\nweir brokers fence 3", .json = BROKER_STATES,
-	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_fence, .sight = SIGHT_ALL | SIGHT_PLANS,
+	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_fence,
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
 	  .flags = { { "dry-run", 0, NULL, "check, change nothing" },
 		     { "allow-unavailable", 0, NULL,
 		       "even where partitions become unavailable" } } },
@@ -172,7 +174,7 @@ const struct cmd commands[] = {
 	  "Refused while it is up, and while it holds replicas unless --keep-replicas says so.",
 	  "weir brokers unregister 3 --yes", .json = "BrokerChange{id:int result:str}",
 	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_unregister,
-	  .sight = SIGHT_ALL | SIGHT_PLANS,
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
 	  .flags = { YES,
 		     DRY_RUN,
 		     { "keep-replicas", 0, NULL, "even though replicas are assigned to it" } } },
@@ -353,12 +355,12 @@ const struct cmd commands[] = {
 
 	{ "leaders balance", "", 0, 0, "give every preferred replica in sync its leadership back",
 	  NULL, "weir leaders balance --dry-run", .json = ELECTIONS, .run = cmd_leaders_balance,
-	  .sight = SIGHT_ALL | SIGHT_PLANS,
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
 	  .flags = { { "dry-run", 0, NULL, "show what would change" } } },
 	{ "leaders move", "", 0, 0, "move leadership off a broker and keep it off",
 	  "Another replica in sync becomes the first of the list, and leader. No data moves.",
 	  "weir leaders move --from 3", .json = ELECTIONS " | " REASSIGNMENTS,
-	  .run = cmd_leaders_move, .sight = SIGHT_ALL | SIGHT_PLANS,
+	  .run = cmd_leaders_move, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
 	  .flags = { { "from", 0, "ID", "the broker that shall lead nothing" },
 		     { "dry-run", 0, NULL, "show the new order of replicas" } } },
 
@@ -416,7 +418,7 @@ const struct cmd commands[] = {
 	  "the same as JSON.",
 	  "weir groups export billing > offsets.csv\nweir groups export -o json > all.json",
 	  .json = "GroupOffsetList[group:str topic:str partition:int offset:int metadata:str]",
-	  .complete = COMPLETE_GROUPS, .run = cmd_groups_export, .sight = SIGHT_LISTS },
+	  .complete = COMPLETE_GROUPS, .run = cmd_groups_export, .sight = VISIBILITY_LISTS },
 	{ "groups import", "FILE", 1, 1, "set committed offsets as a file says",
 	  "Reads what weir groups export and kafka-consumer-groups --export write, also "
 	  "after a spreadsheet has\nsaved it; - is standard input. The groups must have "
@@ -494,7 +496,7 @@ const struct cmd commands[] = {
 	{ "isr watch", "[TOPIC...]", 0, SOME, "changes of ISRs and leaders as they happen",
 	  "Runs until it is interrupted; -o json prints an object per line.",
 	  "weir isr watch\nweir isr watch orders -o jsonl", .complete = COMPLETE_TOPICS,
-	  .run = cmd_isr_watch, .sight = SIGHT_LISTS,
+	  .run = cmd_isr_watch, .sight = VISIBILITY_LISTS,
 	  .flags = { { "count", 0, "N", "end after so many changes" } } },
 
 	{ "replicas status", "", 0, 0, "partitions that are being moved, and how far they are",
@@ -520,7 +522,7 @@ const struct cmd commands[] = {
 	{ "replicas rebalance", "", 0, 0, "spread replicas and leaders evenly over the brokers",
 	  "Counts replicas, not bytes. Look first with --dry-run.",
 	  "weir replicas rebalance --dry-run", .json = REASSIGNMENTS, .run = cmd_replicas_rebalance,
-	  .sight = SIGHT_ALL | SIGHT_PLANS, .flags = { MOVES } },
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS, .flags = { MOVES } },
 	{ "replicas set-factor", "TOPIC N", 2, 2, "change how many replicas a topic has",
 	  "Those out of sync go first, new ones come to the least loaded brokers.",
 	  "weir replicas set-factor orders 3", .json = REASSIGNMENTS, .complete = COMPLETE_TOPICS,
@@ -596,12 +598,12 @@ const struct cmd commands[] = {
 
 	{ "metadata log dump", "", 0, 0, "the records that the cluster's state is made of", NULL,
 	  "weir metadata log dump --offset 100..200\nweir metadata log dump -o jsonl",
-	  .json = "MetadataLog" RECORDS, .run = cmd_metadata_log_dump, .sight = SIGHT_LISTS,
+	  .json = "MetadataLog" RECORDS, .run = cmd_metadata_log_dump, .sight = VISIBILITY_LISTS,
 	  .flags = { { "follow", 'f', NULL, "go on with records as they are written" },
 		     { "offset", 0, "N..M", "from N up to before M; either may be left out" } } },
 	{ "metadata snapshot show", "", 0, 0, "the whole state as records", NULL,
 	  "weir metadata snapshot show -o jsonl", .json = "MetadataSnapshot" RECORDS,
-	  .run = cmd_metadata_snapshot_show, .sight = SIGHT_LISTS },
+	  .run = cmd_metadata_snapshot_show, .sight = VISIBILITY_LISTS },
 
 	{ "metadata snapshot list", "[DIR...]", 0, 16,
 	  "snapshots and log files of the controllers; no server needed",
@@ -616,22 +618,22 @@ const struct cmd commands[] = {
 	  "weir metadata snapshot save incident.weir\nweir partitions list --saved incident.weir",
 	  .json = "SavedMetadata{file:str offset:int log_entries:int bytes:int}",
 	  .complete = COMPLETE_FILES, .run = cmd_metadata_snapshot_save,
-	  .sight = SIGHT_ALL | SIGHT_PLANS },
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS },
 
 	{ "metadata ls", "[PATH]", 0, 1, "names below a path of the metadata", NULL,
 	  "weir metadata ls /topics", .json = "MetadataNames[name:str]", .complete = COMPLETE_PATHS,
-	  .run = cmd_metadata_ls, .sight = SIGHT_LISTS, .flags = { AT } },
+	  .run = cmd_metadata_ls, .sight = VISIBILITY_LISTS, .flags = { AT } },
 	{ "metadata cat", "[PATH]", 0, 1, "values at and below a path of the metadata",
 	  "With --at the state as it was after the record with that offset.",
 	  "weir metadata cat /topics/orders/2\nweir metadata cat /topics/orders --at 15",
 	  .json = "MetadataTree[path:str key:str value:any]", .complete = COMPLETE_PATHS,
-	  .run = cmd_metadata_cat, .sight = SIGHT_LISTS, .flags = { AT } },
+	  .run = cmd_metadata_cat, .sight = VISIBILITY_LISTS, .flags = { AT } },
 	{ "metadata diff", "A [B]", 1, 2, "what is different between two states",
 	  "A and B are offsets (the state after that record), files of weir metadata snapshot "
 	  "save, or\n`now` (B's default). Exit code 1 when they differ.",
 	  "weir metadata diff 5 15\nweir metadata diff before.weir",
 	  .json = "MetadataDiff[change:str path:str key:str old:any new:any]",
-	  .complete = COMPLETE_FILES, .run = cmd_metadata_diff, .sight = SIGHT_ALL },
+	  .complete = COMPLETE_FILES, .run = cmd_metadata_diff, .sight = VISIBILITY_ALL },
 
 	{ "log dump", "SEGMENT|DIR|TOPIC-PARTITION", 1, 1,
 	  "batches of a segment, or of a partition, checked; no server needed", NULL,

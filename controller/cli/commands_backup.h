@@ -24,7 +24,7 @@ int cmd_backup_restore(struct cli *);
 	  "weir backup create /backup/weir\nweir backup create /backup/weir orders --keep 30",     \
 	  .json = "BackupTopicList[topic:str partitions:int bytes:int copied_bytes:int "           \
 		  "generation:int atomic:bool note:str?]",                                         \
-	  .complete = COMPLETE_FILES, .sight = SIGHT_ALL | SIGHT_PLANS, .run = cmd_backup_create,  \
+	  .complete = COMPLETE_FILES, .sight = VISIBILITY_ALL | VISIBILITY_PLANS, .run = cmd_backup_create,  \
 	  .flags = { { "keep", 0, "N", "how many generations stay in DIR (default: 7)" },          \
 		     { "full", 0, NULL, "copy all records again" } } },                            \
 	{ "backup verify", "DIR", 1, 1, "check every file of a backup, without a cluster",         \
@@ -41,7 +41,7 @@ int cmd_backup_restore(struct cli *);
 	  .json = "RestoredTopicList[topic:str source:str result:str partitions:int "              \
 		  "replication_factor:int records:int bytes:int open_transactions:int "            \
 		  "note:str?]",                                                                    \
-	  .complete = COMPLETE_FILES, .sight = SIGHT_ALL | SIGHT_PLANS,                            \
+	  .complete = COMPLETE_FILES, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,                            \
 	  .run = cmd_backup_restore,                                                               \
 	  .flags = { { "as", 0, "NAME", "a new name for the one topic" },                          \
 		     { "until", 0, "TIME", "stop each partition at its first later record" },      \

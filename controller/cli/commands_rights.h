@@ -19,7 +19,7 @@
 	  "A resource is topics/NAME, groups/NAME, transactions/ID or cluster: every ACL that "    \
 	  "applies to it\nis shown.",                                                              \
 	  "weir acls list\nweir acls list alice\nweir acls list topics/orders", .json = ACLS,      \
-	  .can_watch = true, .run = cmd_acls_list, .sight = SIGHT_CLUSTER,                         \
+	  .can_watch = true, .run = cmd_acls_list, .sight = VISIBILITY_CLUSTER,                         \
 	  .flags = { ACL_LITERAL_NAME } },                                                         \
 	{ "acls allow", "PRINCIPAL OPERATION[,OPERATION...] RESOURCE", 3, 3,                       \
 	  "let somebody do something",                                                             \
@@ -52,7 +52,7 @@
 #define COMMANDS_OF_USERS                                                                          \
 	{ "users list", "", 0, 0, "who may log in with a password", NULL, "weir users list",       \
 	  .json = "UserList[user:str mechanism:str iterations:int]", .can_watch = true,            \
-	  .run = cmd_users_list, .sight = SIGHT_CLUSTER },                                         \
+	  .run = cmd_users_list, .sight = VISIBILITY_CLUSTER },                                         \
 	{ "users add", "USER", 1, 1, "let somebody log in on SASL listeners",                      \
 	  "Asks for the password on a terminal; elsewhere it is the first line of stdin.",         \
 	  "weir users add alice\nweir users add alice --password-file alice.secret",               \
@@ -72,7 +72,7 @@
 	{ "quotas list", "", 0, 0, "what clients may use of each broker",                          \
 	  "A * stands for all that have no quota of their own.", "weir quotas list",               \
 	  .json = "QuotaList[user:str? client_id:str? ip:str? quota:str limit:num]",               \
-	  .can_watch = true, .run = cmd_quotas_list, .sight = SIGHT_CLUSTER },                     \
+	  .can_watch = true, .run = cmd_quotas_list, .sight = VISIBILITY_CLUSTER },                     \
 	{ "quotas set", "QUOTA=LIMIT...", 1, SOME, "limit what somebody may use of each broker",   \
 	  "Quotas are produce and fetch (bytes a second), requests (percent of a thread), "        \
 	  "partitions\n(made or removed a second) and connections (a second, of an address). "     \

@@ -46,7 +46,7 @@ enum err controller_start(struct controller_boot *p, struct env *env, struct res
 		env->peers->tls->listen(p->listener, p->tls);
 	if (env->peers->listen_for_peers)
 		env->peers->listen_for_peers(p->listener);
-	if ((e = control_site_start(p->node, &r->http, &p->site, why, cap)) != ERR_OK)
+	if ((e = controller_http_start(p->node, &r->http, &p->site, why, cap)) != ERR_OK)
 		return e;
 	node_start(p->node); /* only now: an append on its way could not be called back */
 	log_info("controller", "ready", F_I64("port", port), F_Z("cluster_id", p->dir.cluster_id),
@@ -104,13 +104,13 @@ static enum err adopt_cluster(void *boot, struct str cluster_id)
 void controller_stop(struct controller_boot *p)
 {
 	p->env->peers->unlisten(p->listener);
-	control_site_stop(p->site);
+	controller_http_stop(p->site);
 	node_stop(p->node);
 }
 
 void controller_free(struct controller_boot *p)
 {
-	control_site_free(p->site);
+	controller_http_free(p->site);
 	node_free(p->node);
 	if (p->tls)
 		p->env->peers->tls->close(p->tls);

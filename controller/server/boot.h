@@ -11,7 +11,7 @@ struct controller_boot {
 	struct node *node;
 	struct meta_dir dir;
 	struct listener *listener;
-	struct control_site *site;               /* NULL: no controller.http.listener */
+	struct controller_http *site;               /* NULL: no controller.http.listener */
 	struct tls_context *tls;         /* NULL: in the clear */
 };
 

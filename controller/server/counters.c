@@ -3,30 +3,32 @@
 
 #include "common/base/uuid_pb.h"
 
-const char *const tally_causes[TALLY_CAUSES] = { "failure",   "shutdown",     "operator",
-						 "preferred", "reassignment", "return",
-						 "unclean" };
+const char *const tally_causes[COUNTERS_CAUSES] = { "failure",   "shutdown",     "operator",
+						    "preferred", "reassignment", "return",
+						    "unclean" };
 
 /* A record has its reason only in words: those of controller/core. */
-static enum tally_cause cause_of(const struct image_partition *was,
-				 const Weir__PartitionChangeRecord *c)
+static enum counters_cause cause_of(const struct image_partition *was,
+				    const Weir__PartitionChangeRecord *c)
 {
 	static const struct {
 		const char *words;
-		enum tally_cause cause;
-	} rows[] = { { "unclean election", TALLY_UNCLEAN },
-		     { "preferred election", TALLY_PREFERRED },
-		     { "controlled shutdown", TALLY_SHUTDOWN },
-		     { "fenced by an operator", TALLY_OPERATOR },
-		     { "unregistered", TALLY_OPERATOR } };
+		enum counters_cause cause;
+	} rows[] = { { "unclean election", COUNTERS_UNCLEAN },
+		     { "preferred election", COUNTERS_PREFERRED },
+		     { "controlled shutdown", COUNTERS_SHUTDOWN },
+		     { "fenced by an operator", COUNTERS_OPERATOR },
+		     { "unregistered", COUNTERS_OPERATOR } };
 
 	for (size_t i = 0; c->reason && i < ARRAY_LEN(rows); i++)
 		if (strstr(c->reason, rows[i].words))
 			return rows[i].cause;
-	return was->leader < 0 ? TALLY_RETURN : c->replicas ? TALLY_REASSIGNMENT : TALLY_FAILURE;
+	return was->leader < 0 ? COUNTERS_RETURN
+	       : c->replicas   ? COUNTERS_REASSIGNMENT
+			       : COUNTERS_FAILURE;
 }
 
-static void tally_change(struct node_tally *t, const struct image *im,
+static void tally_change(struct node_counters *t, const struct image *im,
 			 const Weir__PartitionChangeRecord *c)
 {
 	struct uuid id;
@@ -45,8 +47,8 @@ static void tally_change(struct node_tally *t, const struct image *im,
 		t->leaders[cause_of(was, c)]++;
 }
 
-void tally_record(struct node_tally *t, const struct image *im, const Weir__MetadataRecord *r,
-		  int64_t wall_ms)
+void counters_record(struct node_counters *t, const struct image *im, const Weir__MetadataRecord *r,
+		     int64_t wall_ms)
 {
 	if (r->has_time_ms) {
 		t->records++;
@@ -59,7 +61,8 @@ void tally_record(struct node_tally *t, const struct image *im, const Weir__Meta
 		t->is_counted = false;
 }
 
-void tally_settle(struct node_tally *t, const struct image *im, bool is_active, int64_t now_us)
+void counters_settle(struct node_counters *t, const struct image *im, bool is_active,
+		     int64_t now_us)
 {
 	t->leaderless_us += t->n_leaderless * (now_us - t->at_us);
 	t->at_us = now_us;

@@ -3,20 +3,20 @@
 #pragma once
 #include "common/meta/image.h"
 
-enum tally_cause {
-	TALLY_FAILURE,
-	TALLY_SHUTDOWN,
-	TALLY_OPERATOR,
-	TALLY_PREFERRED,
-	TALLY_REASSIGNMENT,
-	TALLY_RETURN,
-	TALLY_UNCLEAN,
-	TALLY_CAUSES
+enum counters_cause {
+	COUNTERS_FAILURE,
+	COUNTERS_SHUTDOWN,
+	COUNTERS_OPERATOR,
+	COUNTERS_PREFERRED,
+	COUNTERS_REASSIGNMENT,
+	COUNTERS_RETURN,
+	COUNTERS_UNCLEAN,
+	COUNTERS_CAUSES
 };
-extern const char *const tally_causes[TALLY_CAUSES];
+extern const char *const tally_causes[COUNTERS_CAUSES];
 
-struct node_tally {
-	int64_t leaders[TALLY_CAUSES]; /* partitions that got another one */
+struct node_counters {
+	int64_t leaders[COUNTERS_CAUSES]; /* partitions that got another one */
 	int64_t isr_shrinks, isr_expands;
 	int64_t leaderless_us;      /* of all partitions, added up */
 	int64_t records, commit_ms; /* from their decision on, added up */
@@ -25,7 +25,7 @@ struct node_tally {
 	bool is_counted; /* n_leaderless is the image's */
 };
 /* Of what this one has decided itself, before the record is applied to the image. */
-void tally_record(struct node_tally *, const struct image *, const Weir__MetadataRecord *,
+void counters_record(struct node_counters *, const struct image *, const Weir__MetadataRecord *,
 		  int64_t wall_ms);
 /* When records were applied, and before leaderless_us is read. */
-void tally_settle(struct node_tally *, const struct image *, bool is_active, int64_t now_us);
+void counters_settle(struct node_counters *, const struct image *, bool is_active, int64_t now_us);

@@ -18,7 +18,7 @@
 struct sample {
 	int64_t at_ms, offset, records, commit_ms;
 };
-struct control_site {
+struct controller_http {
 	struct node *node;
 	struct http *port;
 	int64_t started_ms;
@@ -28,10 +28,10 @@ struct control_site {
 
 static void asked(void *site, struct http_ask *);
 
-enum err control_site_start(struct node *n, const struct peer_addr *at, struct control_site **out,
-			    char *why, size_t cap)
+enum err controller_http_start(struct node *n, const struct peer_addr *at,
+			       struct controller_http **out, char *why, size_t cap)
 {
-	struct control_site *s = mem_alloc(sizeof(*s));
+	struct controller_http *s = mem_alloc(sizeof(*s));
 	enum err e;
 
 	s->node = n;
@@ -49,13 +49,13 @@ enum err control_site_start(struct node *n, const struct peer_addr *at, struct c
 	return ERR_OK;
 }
 
-void control_site_stop(struct control_site *s)
+void controller_http_stop(struct controller_http *s)
 {
 	if (s)
 		http_close(s->port);
 }
 
-void control_site_free(struct control_site *s)
+void controller_http_free(struct controller_http *s)
 {
 	if (!s)
 		return;
@@ -160,7 +160,7 @@ static void put_traffic(struct writer *w, struct quorum_traffic t)
 }
 
 /* Kafka's dashboards ask for rates that the server has worked out. */
-static void put_rates(struct writer *w, struct control_site *s)
+static void put_rates(struct writer *w, struct controller_http *s)
 {
 	const struct node *n = s->node;
 	struct sample now = { env_mono_ms(n->env), n->stable->offset, n->tally.records,
@@ -185,12 +185,12 @@ static void put_rates(struct writer *w, struct control_site *s)
 
 static void put_tally(struct writer *w, struct node *n)
 {
-	struct node_tally *t = &n->tally;
+	struct node_counters *t = &n->tally;
 
-	tally_settle(t, n->stable, n->is_active, env_mono_us(n->env));
+	counters_settle(t, n->stable, n->is_active, env_mono_us(n->env));
 	prom_family(w, "weir_leader_changes_total", "counter",
 		    "Partitions that got another leader.");
-	for (int i = 0; i < TALLY_CAUSES; i++)
+	for (int i = 0; i < COUNTERS_CAUSES; i++)
 		prom_sample(w, "weir_leader_changes_total",
 			    PROM_LABELS({ .name = "cause", .text = str_of(tally_causes[i]) }),
 			    t->leaders[i]);
@@ -204,7 +204,7 @@ static void put_tally(struct writer *w, struct node *n)
 		 "Times that an ISR grew.", t->isr_expands);
 }
 
-static void answer_metrics(struct control_site *s, struct http_ask *a)
+static void answer_metrics(struct controller_http *s, struct http_ask *a)
 {
 	struct node *n = s->node;
 	struct writer w;
@@ -314,7 +314,7 @@ static bool is_guarded(const struct node *n)
 
 static void asked(void *arg, struct http_ask *a)
 {
-	struct control_site *s = arg;
+	struct controller_http *s = arg;
 	struct str path = a->request.path;
 
 	if (a->request.method == HTTP_POST)

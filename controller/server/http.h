@@ -3,10 +3,10 @@
 #pragma once
 #include "controller/server/node.h"
 
-struct control_site;
+struct controller_http;
 
 /* NULL and ERR_OK: `at` has no port.  `why` is one sentence. */
-must_check enum err control_site_start(struct node *, const struct peer_addr *at,
-				       struct control_site **, char *why, size_t cap);
-void control_site_stop(struct control_site *); /* takes no more callers; NULL is fine */
-void control_site_free(struct control_site *); /* when the loop has ended; NULL is fine */
+must_check enum err controller_http_start(struct node *, const struct peer_addr *at,
+				       struct controller_http **, char *why, size_t cap);
+void controller_http_stop(struct controller_http *); /* takes no more callers; NULL is fine */
+void controller_http_free(struct controller_http *); /* when the loop has ended; NULL is fine */

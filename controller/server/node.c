@@ -52,7 +52,7 @@ enum err node_new(struct env *env, const struct node_options *o, struct node **o
 	nudge_init(&n->kick, on_kick);
 	map_init(&n->links, prng_u64(&env->prng));
 	arena_init(&n->scratch, REPLY_ARENA_MAX);
-	behind_init(n);
+	stale_log_init(n);
 	timer_init(&n->rebalance, on_rebalance, n);
 	timer_init(&n->leaderless, on_leaderless, n);
 	timer_init(&n->leaving, node_on_leaving, n);
@@ -84,7 +84,7 @@ void node_stop(struct node *n)
 {
 	n->is_stopped = true;
 	quorum_stop(n->quorum);
-	behind_end(n);
+	stale_log_end(n);
 	timer_clear(n->env, &n->rebalance);
 	timer_clear(n->env, &n->leaderless);
 	timer_clear(n->env, &n->leaving);

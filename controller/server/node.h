@@ -58,7 +58,7 @@ struct node {
 	struct secret secret;
 	struct rpc_self self;                    /* what it proves to others */
 	bool is_active;
-	struct behind behind;
+	struct stale_log behind;
 	struct list sessions, parked, applying;  /* parked: by end of its records */
 	struct list waiting;                     /* requests, until it is known who is active */
 	struct map links;                        /* by broker id */
@@ -69,7 +69,7 @@ struct node {
 	struct timer forget_reads;
 	struct arena scratch;                    /* empty between events */
 	int64_t started_us, n_unclean;
-	struct node_tally tally;
+	struct node_counters tally;
 	struct node_clocks clocks;
 	struct refusals refusals;
 	struct nudge kick;                       /* to ourselves: something parked need not wait */

@@ -118,7 +118,7 @@ static void on_role(void *arg)
 	if (n->is_stopped)
 		return;
 	if (!quorum_leads(n->quorum))
-		behind_end(n);
+		stale_log_end(n);
 	if (n->is_active && !quorum_leads(n->quorum))
 		node_resign(n);
 	else if (!n->is_active && leader >= 0 && leader != n->options->id)
@@ -217,7 +217,7 @@ static void follow(struct node *n, int64_t end)
 		Weir__MetadataRecord *m = mlog_unpack(&n->scratch, e->at, e->n);
 
 		if (m != NULL && n->is_active && e->epoch == quorum_term(n->quorum))
-			tally_record(&n->tally, n->stable, m, env_wall_ms(n->env));
+			counters_record(&n->tally, n->stable, m, env_wall_ms(n->env));
 		if (m == NULL || image_apply(n->stable, m) != ERR_OK)
 			log_warn("controller",
 				 "a metadata record that makes no sense here was skipped",
@@ -225,7 +225,7 @@ static void follow(struct node *n, int64_t end)
 		is_new |= m != NULL && m->body_case == WEIR__METADATA_RECORD__BODY_CONFIG;
 		arena_reset(&n->scratch);
 	}
-	tally_settle(&n->tally, n->stable, n->is_active, env_mono_us(n->env));
+	counters_settle(&n->tally, n->stable, n->is_active, env_mono_us(n->env));
 	if (is_new && n->configured != NULL)
 		n->configured(n->arg, n->stable);
 	n->is_configured = true;
@@ -366,7 +366,7 @@ static void send_elsewhere(struct waiting *w)
 	struct text t;
 
 	text_init(&t, why, sizeof(why));
-	status.is_behind = behind_explain(n, &t);
+	status.is_behind = stale_log_explain(n, &t);
 	if (status.is_behind || n->behind.has_resigned)
 		leader = -1;
 	if (status.is_behind)

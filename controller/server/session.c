@@ -88,7 +88,7 @@ static void session_call(void *arg, struct rpc *rpc, uint64_t id, const Protobuf
 	take_request *take = taker_of(q);
 	bool may_look = take == rpc_look_call && quorum_is_current(n->quorum);
 	bool must_resign = q->body_case == WEIR__REQUEST__BODY_REGISTER_BROKER &&
-			   behind_note_broker(n, q->register_broker);
+			   stale_log_note_broker(n, q->register_broker);
 
 	if (s->link != NULL)
 		link_contact(s->link);
@@ -96,7 +96,7 @@ static void session_call(void *arg, struct rpc *rpc, uint64_t id, const Protobuf
 		node_reply_error(rpc, id, KERR_UNSUPPORTED_VERSION,
 				 "this controller does not know the request");
 	else if (q->body_case == WEIR__REQUEST__BODY_DESCRIBE_QUORUM ||
-		 ((n->is_active || may_look) && !must_resign && !behind_refuses(n, q)))
+		 ((n->is_active || may_look) && !must_resign && !stale_log_refuses(n, q)))
 		take(s, id, q);
 	else
 		node_refuse(n, rpc, id);

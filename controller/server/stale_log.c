@@ -10,7 +10,7 @@
 
 static void explain_lack(const struct node *n, struct text *why)
 {
-	const struct behind *b = &n->behind;
+	const struct stale_log *b = &n->behind;
 
 	text_printf(
 		why,
@@ -50,7 +50,7 @@ static bool is_empty_beside_foreign(const struct node *n)
 	       n->stable->n_topics == 0 && quorum_is_current(n->quorum);
 }
 
-bool behind_explain(struct node *n, struct text *why)
+bool stale_log_explain(struct node *n, struct text *why)
 {
 	const char *of_leader = quorum_leader_behind(n->quorum);
 
@@ -70,7 +70,7 @@ static bool is_foreign(const struct node *n, const Weir__RegisterBroker *m)
 	return m->cluster_id[0] != 0 && !str_eq(str_of(m->cluster_id), n->options->ctl.cluster_id);
 }
 
-bool behind_refuses(struct node *n, const Weir__Request *q)
+bool stale_log_refuses(struct node *n, const Weir__Request *q)
 {
 	if (n->behind.has_resigned || quorum_leader_behind(n->quorum) != NULL ||
 	    quorum_lacks_committed(n->quorum))
@@ -86,7 +86,7 @@ static void report(struct node *n)
 	struct text t;
 
 	text_init(&t, why, sizeof(why));
-	if (!behind_explain(n, &t))
+	if (!stale_log_explain(n, &t))
 		return;
 	if (n->behind.is_confirmed)
 		quorum_announce_behind(n->quorum, why);
@@ -104,13 +104,13 @@ static void on_confirm(void *arg)
 	report(n);
 }
 
-void behind_init(struct node *n)
+void stale_log_init(struct node *n)
 {
 	n->behind.logged_ms = -LOG_EVERY_MS;
 	timer_init(&n->behind.confirm, on_confirm, n);
 }
 
-void behind_end(struct node *n)
+void stale_log_end(struct node *n)
 {
 	timer_clear(n->env, &n->behind.confirm);
 	if (n->behind.is_confirmed)
@@ -127,7 +127,7 @@ static struct history_position position_of(const Weir__RegisterBroker *m)
 					  .epoch = m->metadata_epoch };
 }
 
-static void remember_broker(struct behind *b, const Weir__RegisterBroker *m, int64_t offset)
+static void remember_broker(struct stale_log *b, const Weir__RegisterBroker *m, int64_t offset)
 {
 	bool has_image = m->metadata_offset > 0;
 
@@ -139,10 +139,10 @@ static void remember_broker(struct behind *b, const Weir__RegisterBroker *m, int
 	b->has_image = has_image;
 }
 
-bool behind_note_broker(struct node *n, const Weir__RegisterBroker *m)
+bool stale_log_note_broker(struct node *n, const Weir__RegisterBroker *m)
 {
 	struct history_position seen = position_of(m);
-	struct behind *b = &n->behind;
+	struct stale_log *b = &n->behind;
 	bool must_resign = false;
 
 	if (is_foreign(n, m)) {

@@ -15,7 +15,7 @@
 
 struct node;
 
-struct behind {
+struct stale_log {
 	bool has_resigned, is_confirmed;
 	struct timer confirm;
 	/* The broker that has seen most; one that still has the metadata in memory comes first. */
@@ -26,11 +26,11 @@ struct behind {
 	int64_t logged_ms;
 };
 
-void behind_init(struct node *);
-void behind_end(struct node *); /* raft's leadership is over, or the process */
+void stale_log_init(struct node *);
+void stale_log_end(struct node *); /* raft's leadership is over, or the process */
 /* Takes note of a registration, on any controller.  True: the caller must call node_resign. */
-bool behind_note_broker(struct node *, const Weir__RegisterBroker *);
+bool stale_log_note_broker(struct node *, const Weir__RegisterBroker *);
 /* Outdated metadata is neither shown nor changed. */
-bool behind_refuses(struct node *, const Weir__Request *);
+bool stale_log_refuses(struct node *, const Weir__Request *);
 /* False: nothing is known to be missing.  Otherwise `why` gets the cause and the way out. */
-bool behind_explain(struct node *, struct text *why);
+bool stale_log_explain(struct node *, struct text *why);

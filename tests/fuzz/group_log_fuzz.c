@@ -4,9 +4,9 @@
 #include "broker/core/group/consumer_record.h"
 #include "broker/core/group/topic_pattern.h"
 
-static const int16_t types[] = { RECORD_CGROUP_EPOCH,        RECORD_CGROUP_MEMBER,
-				 RECORD_CGROUP_TARGET_EPOCH, RECORD_CGROUP_TARGET,
-				 RECORD_CGROUP_CURRENT,      RECORD_CGROUP_PATTERN };
+static const int16_t types[] = { RECORD_CONSUMER_EPOCH,        RECORD_CONSUMER_MEMBER,
+				 RECORD_CONSUMER_TARGET_EPOCH, RECORD_CONSUMER_TARGET,
+				 RECORD_CONSUMER_CURRENT,      RECORD_CONSUMER_PATTERN };
 
 static void nowhere(void *arg, int16_t type, const struct schema *key_schema, const void *key,
 		    const struct schema *value_schema, const void *value)
@@ -28,11 +28,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
 	struct image *im = image_new();
-	struct cgroup_conf conf = { .session_ms = 1000,
-				    .size_max = 100,
-				    .assignors = STR("range") };
-	struct cgroup_now now = { .ms = 1, .image = im, .topics = 1, .conf = &conf };
-	struct cgroup *g = cgroup_new(STR("g"), 1);
+	struct consumer_conf conf = { .session_ms = 1000,
+				      .size_max = 100,
+				      .assignors = STR("range") };
+	struct consumer_now now = { .ms = 1, .image = im, .topics = 1, .conf = &conf };
+	struct consumer_group *g = consumer_group_new(STR("g"), 1);
 
 	any_pattern(data, size_min(n, 100));
 	for (size_t at = 0; at + 3 <= n;) {
@@ -41,18 +41,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 
 		if (at + 3 + name + value > n)
 			break;
-		(void)!cgroup_load(g, types[data[at] % ARRAY_LEN(types)], second,
-				   value ? (struct str){ second.at + name, value }
-					 : (struct str){ NULL, 0 });
+		(void)!consumer_load(g, types[data[at] % ARRAY_LEN(types)], second,
+				     value ? (struct str){ second.at + name, value }
+					   : (struct str){ NULL, 0 });
 		at += 3 + name + value;
 	}
-	cgroup_loaded(g, &now);
-	cgroup_refresh(g, &now);
-	(void)cgroup_save(g, &(struct cgroup_writer){ nowhere, NULL });
+	consumer_loaded(g, &now);
+	consumer_refresh(g, &now);
+	(void)consumer_save(g, &(struct consumer_writer){ nowhere, NULL });
 	now.ms = 100000000;
-	cgroup_tick(g, &now);
-	cgroup_bury(g, &(struct cgroup_writer){ nowhere, NULL });
-	cgroup_free(g);
+	consumer_tick(g, &now);
+	consumer_bury(g, &(struct consumer_writer){ nowhere, NULL });
+	consumer_group_free(g);
 	image_put(im);
 	return 0;
 }

@@ -2,7 +2,7 @@
  * to show: never out of bounds, whole wherever it is cut, and what is written is JSON. */
 #include "broker/http/records_json.h"
 #include "common/base/json_read.h"
-#include "common/web/cached_page.h"
+#include "common/web/job_text.h"
 #include "common/web/request.h"
 #include "common/web/state.h"
 
@@ -50,11 +50,11 @@ static void as_request(struct str head)
 static void fill(void *batches, struct writer *w)
 {
 	struct fetch_response_aborted_transaction aborted = { 0 };
-	struct excerpt x = { *(struct str *)batches, &aborted, 1, .from = 1, .count = 5 };
+	struct records_json x = { *(struct str *)batches, &aborted, 1, .from = 1, .count = 5 };
 	struct jsonw j = { .w = w };
 
 	jsonw_array(&j, NULL);
-	excerpt_put(&j, &mem, &x);
+	records_json_put(&j, &mem, &x);
 	jsonw_close(&j);
 }
 
@@ -62,7 +62,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 {
 	struct str all = { (const char *)bytes, size_min(n, HTTP_HEAD_BYTES_MAX) };
 	struct json_value *v;
-	struct paper p;
+	struct job_text p;
 	size_t at;
 
 	arena_init(&mem, MEMORY_BYTES);
@@ -70,9 +70,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 	/* Nobody has to guess the words in front. */
 	as_request(arena_printf(&mem, "GET /\nHost:%.*s", (int)all.n, all.at));
 	as_parts(all, arena_printf(&mem, "Basic %.*s", (int)all.n, all.at), all);
-	paper_write(&p, fill, &all);
+	job_text_write(&p, fill, &all);
 	ASSERT(!json_read(&mem, (struct str){ (const char *)p.text->at, p.text->len }, &v, &at));
-	paper_fini(&p);
+	job_text_fini(&p);
 	arena_fini(&mem);
 	return 0;
 }

@@ -10,10 +10,10 @@ static const char known[] = "{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\","
 
 static void judge(const struct json_t *claims)
 {
-	struct bearer_conf c = { .user_claim = STR("sub"), .skew_s = 30 };
-	struct bearer is;
+	struct oauth_conf c = { .user_claim = STR("sub"), .skew_s = 30 };
+	struct oauth_identity is;
 
-	if (!bearer_judge(&c, claims, 1700000000000, &is))
+	if (!oauth_check_claims(&c, claims, 1700000000000, &is))
 		ASSERT(is.user.n > 0 && is.ends_ms > 0);
 }
 

@@ -26,15 +26,16 @@ static struct users *one_user(void)
 static void log_in(enum sasl_mechanism m, struct str tokens)
 {
 	struct arena a;
-	struct sign_in s = { .mechanism = m, .delegation_secret = STR("secret"), .arena = &a };
-	enum sign_in_next next = SIGN_IN_MORE;
+	struct sasl_server s = { .mechanism = m, .delegation_secret = STR("secret"), .arena = &a };
+	enum sasl_server_next next = SASL_SERVER_MORE;
 	struct str one;
 
-	arena_init(&a, SIGN_IN_ARENA_BYTES);
-	while ((next == SIGN_IN_MORE || next == SIGN_IN_KEYS) && str_cut(&tokens, '\n', &one)) {
-		next = sign_in_take(&s, one_user(), one, STR("nonce"));
-		ASSERT(next != SIGN_IN_DONE);
-		ASSERT(next != SIGN_IN_REFUSED || s.why);
+	arena_init(&a, SASL_SERVER_ARENA_BYTES);
+	while ((next == SASL_SERVER_MORE || next == SASL_SERVER_KEYS) &&
+	       str_cut(&tokens, '\n', &one)) {
+		next = sasl_server_step(&s, one_user(), one, STR("nonce"));
+		ASSERT(next != SASL_SERVER_DONE);
+		ASSERT(next != SASL_SERVER_REFUSED || s.why);
 	}
 	arena_fini(&a);
 }

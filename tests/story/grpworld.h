@@ -13,17 +13,17 @@ struct grp_member { /* a client */
 	char id[16], instance[16], topics[16];
 	int32_t generation;
 	bool is_alive, leads;
-	struct group_join join;
-	struct group_sync sync;
-	struct group_protocol protocol;
-	struct group_assignment assignments[GRP_MEMBERS];
+	struct classic_join join;
+	struct classic_sync sync;
+	struct classic_protocol protocol;
+	struct classic_assignment assignments[GRP_MEMBERS];
 	char texts[GRP_MEMBERS][GRP_PARTITIONS + 1];
 	char parts[GRP_PARTITIONS + 1]; /* what it has: digits */
 	int at[GRP_PARTITIONS];         /* records that it is through with */
 };
 struct grp_world {
 	struct text *tale;
-	struct group group;
+	struct classic_group group;
 	int64_t now_ms;
 	int n_ids, n_partitions;
 	struct grp_member members[GRP_MEMBERS];

@@ -13,8 +13,8 @@
 static void fill(struct req *, struct fanout *, const struct alter_replica_log_dirs_request_dir *,
 		 int *at);
 static enum kerr find_dir(const struct dirs *, struct str path, int *dir);
-static void answer(struct ask_op *, struct partition *);
-static void done(struct req *, struct ask_op *);
+static void answer(struct query_op *, struct partition *);
+static void done(struct req *, struct query_op *);
 
 enum api_ret handle_alter_replica_log_dirs(struct req *q)
 {
@@ -40,7 +40,7 @@ static void fill(struct req *q, struct fanout *f,
 	int dir = -1;
 	enum kerr e = find_dir(q->shard->broker->dirs, in->path, &dir);
 
-	if (!may_cluster(q, ACL_ALTER))
+	if (!authz_authorize_cluster(q, ACL_ALTER))
 		e = KERR_CLUSTER_AUTHORIZATION_FAILED;
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		struct alter_replica_log_dirs_response_result *r = &out->results[(*at)++];
@@ -77,7 +77,7 @@ static enum kerr find_dir(const struct dirs *dirs, struct str path, int *dir)
 
 /* One that has not come yet, or is being opened, can be asked for again in a moment, as Kafka's
  * tools do. */
-static void answer(struct ask_op *op, struct partition *p)
+static void answer(struct query_op *op, struct partition *p)
 {
 	if (!p || p->state == PARTITION_OPENING)
 		op->error = KERR_REPLICA_NOT_AVAILABLE;
@@ -87,7 +87,7 @@ static void answer(struct ask_op *op, struct partition *p)
 		move_request(p, (int)op->in[0]);
 }
 
-static void done(struct req *q, struct ask_op *op)
+static void done(struct req *q, struct query_op *op)
 {
 	struct alter_replica_log_dirs_response_partition *p = op->slot;
 

@@ -189,7 +189,7 @@ static void fill_configs(struct req *q, const struct create_topics_request_topic
 	const struct image_topic *t = q->image ? image_topic_named(q->image, in->name) : NULL;
 	struct config_level v[CONFIG_LEVELS_MAX];
 
-	if (!may_see(q, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, in->name)) {
+	if (!authz_allows(q, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, in->name)) {
 		slot->topic_config_error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
 		slot->num_partitions = slot->replication_factor = -1;
 		return;

@@ -38,7 +38,7 @@ enum api_ret handle_describe_cluster(struct req *q)
 	}
 	if (in->include_cluster_authorized_operations)
 		out->cluster_authorized_operations =
-			rights_operations(q, ACL_CLUSTER, ACL_THE_CLUSTER);
+			authz_operations(q, ACL_CLUSTER, ACL_THE_CLUSTER);
 	if (q->image)
 		fill_brokers(q, in, out);
 	return API_DONE;

@@ -45,8 +45,8 @@ static void fill_strays(struct describe_log_dirs_response_result *, struct stray
 static void list_items(struct req *, const struct describe_log_dirs_request *);
 static bool **mark_asked(struct req *, const struct describe_log_dirs_request *);
 static int32_t place_of(const struct image *, struct str name);
-static void answer(struct ask_op *, struct partition *);
-static void done(struct req *, struct ask_op *);
+static void answer(struct query_op *, struct partition *);
+static void done(struct req *, struct query_op *);
 static void fill(struct req *);
 static void fill_topics(struct req *, struct describe_log_dirs_response_result *, int dir,
 			int32_t n_more);
@@ -137,7 +137,7 @@ static int32_t place_of(const struct image *im, struct str name)
 	return -1;
 }
 
-static void answer(struct ask_op *op, struct partition *p)
+static void answer(struct query_op *op, struct partition *p)
 {
 	struct move_state *future = op->data;
 
@@ -150,7 +150,7 @@ static void answer(struct ask_op *op, struct partition *p)
 	op->out[OUT_LAG] = i64_max(p->replica.high_watermark - p->replica.log_end, 0);
 }
 
-static void done(struct req *q, struct ask_op *op)
+static void done(struct req *q, struct query_op *op)
 {
 	struct dirs_work *w = q->work;
 	struct item *item = op->slot;

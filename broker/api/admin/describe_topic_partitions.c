@@ -58,7 +58,7 @@ static int32_t drop_hidden(const struct req *q, struct str *names, int32_t n)
 	int32_t left = 0;
 
 	for (int32_t i = 0; i < n; i++)
-		if (may_see(q, ACL_DESCRIBE, ACL_TOPIC, names[i]))
+		if (authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, names[i]))
 			names[left++] = names[i];
 	return left;
 }
@@ -93,7 +93,7 @@ static bool fill_topic(struct page *p, struct str name, int32_t from)
 	const struct image_topic *topic = api_topic(q, name, (struct uuid){ { 0 } });
 
 	t->name = name;
-	if (!may(q, ACL_DESCRIBE, ACL_TOPIC, name)) {
+	if (!authz_authorize(q, ACL_DESCRIBE, ACL_TOPIC, name)) {
 		t->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
 		return true;
 	}
@@ -104,7 +104,7 @@ static bool fill_topic(struct page *p, struct str name, int32_t from)
 	}
 	t->topic_id = topic->id;
 	t->is_internal = topic_name_internal(name);
-	t->topic_authorized_operations = rights_operations(q, ACL_TOPIC, name);
+	t->topic_authorized_operations = authz_operations(q, ACL_TOPIC, name);
 	t->n_partitions = i32_min(i32_max(topic->n_partitions - from, 0), p->left);
 	t->partitions = schema_new(&describe_topic_partitions_response_partition_schema, &q->arena,
 				   t->n_partitions);

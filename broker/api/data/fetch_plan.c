@@ -186,26 +186,26 @@ static void choose_sparse(struct fetch_plan *plan, const struct req *q)
 	}
 	plan->unseen_ms = sparse_ms(c, s->n);
 	plan->is_sparse = now_ms < s->whole_at_ms && s->image_offset == q->image->offset &&
-			  s->pins == 1 && stirred_reaches(&q->shard->stirred, s->seen);
+			  s->pins == 1 && changed_reaches(&q->shard->changed, s->seen);
 	if (plan->is_sparse) {
 		MARK(sparse_fetch);
 		plan->seen = s->seen;
 		plan->wait_ms = i64_min(plan->wait_ms, s->whole_at_ms - now_ms);
 		return;
 	}
-	plan->seen = stirred_begin(&q->shard->stirred);
+	plan->seen = changed_begin(&q->shard->changed);
 	s->whole_at_ms = now_ms + plan->unseen_ms;
 	s->image_offset = q->image->offset;
 }
 
 bool fetch_plan_gather(struct fetch_plan *plan, struct req *q)
 {
-	const struct stirred *all = &q->shard->stirred;
-	const struct stir *one;
+	const struct changed_partitions *all = &q->shard->changed;
+	const struct changed_partition *one;
 
-	if (plan->round != plan->session->round || !stirred_reaches(all, plan->seen))
+	if (plan->round != plan->session->round || !changed_reaches(all, plan->seen))
 		return false;
-	while ((one = stirred_next(all, &plan->seen))) {
+	while ((one = changed_next(all, &plan->seen))) {
 		struct fetch_ask ask = { .topic_id = one->topic_id, .partition = one->partition };
 		struct fetch_partition *member = fetch_session_find(plan->session, &ask);
 
@@ -276,11 +276,11 @@ static bool may_read(struct fetch_plan *plan, struct req *q, const struct image_
 {
 	struct str name = t ? t->name : ask->topic;
 
-	if (!rights_count(q) || str_null(name))
+	if (!authz_applies(q) || str_null(name))
 		return true;
 	if (!str_eq(plan->judged, name)) {
 		plan->judged = name;
-		plan->may_read = may(q, ACL_READ, ACL_TOPIC, name);
+		plan->may_read = authz_authorize(q, ACL_READ, ACL_TOPIC, name);
 	}
 	return plan->may_read;
 }

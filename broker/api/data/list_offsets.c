@@ -10,8 +10,8 @@ static const uint8_t *count_asked(struct req *, const struct list_offsets_reques
 				  const struct image_topic *);
 static enum kerr check_offset(const struct req *, const struct list_offsets_request_partition *,
 			      const struct image_topic *, const uint8_t *asked);
-static void offset_done(struct req *, struct ask_op *);
-static void epoch_end_done(struct req *, struct ask_op *);
+static void offset_done(struct req *, struct query_op *);
+static void epoch_end_done(struct req *, struct query_op *);
 
 enum api_ret handle_list_offsets(struct req *q)
 {
@@ -37,15 +37,15 @@ enum api_ret handle_list_offsets(struct req *q)
 			slot->error_code = (int16_t)e;
 			if (e != KERR_NONE)
 				continue;
-			struct ask_op *op =
+			struct query_op *op =
 				fanout_add(f, topic->id, t->partitions[j].partition_index, slot);
 			op->leader_epoch = t->partitions[j].current_leader_epoch;
-			op->in[ASK_REPLICA] = in->replica_id;
-			op->in[ASK_TIMESTAMP] = t->partitions[j].timestamp;
-			op->in[ASK_COMMITTED] = in->isolation_level == 1;
+			op->in[QUERY_REPLICA] = in->replica_id;
+			op->in[QUERY_TIMESTAMP] = t->partitions[j].timestamp;
+			op->in[QUERY_COMMITTED] = in->isolation_level == 1;
 		}
 	}
-	return fanout_go(f, ask_offset, offset_done);
+	return fanout_go(f, query_offset, offset_done);
 }
 
 /* How often each partition of the topic is asked about: twice in one request is refused. */
@@ -78,7 +78,7 @@ static enum kerr check_offset(const struct req *q, const struct list_offsets_req
 }
 
 /* Clients of versions below 5 do not know OFFSET_NOT_AVAILABLE: they are told to look again. */
-static void offset_done(struct req *q, struct ask_op *op)
+static void offset_done(struct req *q, struct query_op *op)
 {
 	struct list_offsets_response_partition *slot = op->slot;
 	enum kerr e = op->error;
@@ -86,9 +86,9 @@ static void offset_done(struct req *q, struct ask_op *op)
 	if (e == KERR_OFFSET_NOT_AVAILABLE && q->head.api_version < 5)
 		e = KERR_LEADER_NOT_AVAILABLE;
 	slot->error_code = (int16_t)e;
-	slot->offset = op->out[ASK_OFFSET];
-	slot->timestamp = op->out[ASK_FOUND_MS];
-	slot->leader_epoch = (int32_t)op->out[ASK_EPOCH];
+	slot->offset = op->out[QUERY_OFFSET];
+	slot->timestamp = op->out[QUERY_FOUND_MS];
+	slot->leader_epoch = (int32_t)op->out[QUERY_EPOCH];
 	if (q->head.api_version == 0 && e == KERR_NONE && slot->offset >= 0) {
 		slot->old_style_offsets = ARENA_NEW(q, int64_t, 1);
 		slot->old_style_offsets[0] = slot->offset;
@@ -121,20 +121,20 @@ enum api_ret handle_offset_for_leader_epoch(struct req *q)
 			slot->error_code = (int16_t)e;
 			if (e != KERR_NONE)
 				continue;
-			struct ask_op *op = fanout_add(f, topic->id, slot->partition, slot);
+			struct query_op *op = fanout_add(f, topic->id, slot->partition, slot);
 			op->leader_epoch = t->partitions[j].current_leader_epoch;
 			op->in[0] = t->partitions[j].leader_epoch;
 		}
 	}
-	return fanout_go(f, ask_epoch_end, epoch_end_done);
+	return fanout_go(f, query_epoch_end, epoch_end_done);
 }
 
-static void epoch_end_done(struct req *q, struct ask_op *op)
+static void epoch_end_done(struct req *q, struct query_op *op)
 {
 	struct offset_for_leader_epoch_response_partition *slot = op->slot;
 
 	(void)q;
 	slot->error_code = (int16_t)op->error;
-	slot->leader_epoch = (int32_t)op->out[ASK_EPOCH];
-	slot->end_offset = op->out[ASK_OFFSET];
+	slot->leader_epoch = (int32_t)op->out[QUERY_EPOCH];
+	slot->end_offset = op->out[QUERY_OFFSET];
 }

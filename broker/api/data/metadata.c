@@ -50,7 +50,7 @@ static void fill(struct req *q)
 	fill_brokers(q, out);
 	if (in->include_cluster_authorized_operations)
 		out->cluster_authorized_operations =
-			rights_operations(q, ACL_CLUSTER, ACL_THE_CLUSTER);
+			authz_operations(q, ACL_CLUSTER, ACL_THE_CLUSTER);
 	if (in->n_topics < 0 || (in->n_topics == 0 && q->head.api_version == 0))
 		fill_all(q, out);
 	else
@@ -84,14 +84,14 @@ static void fill_all(struct req *q, struct metadata_response *out)
 
 	out->topics = schema_new(&metadata_response_topic_schema, &q->arena, im->n_topics);
 	for (int32_t i = 0; i < im->n_topics; i++)
-		if (may_see(q, ACL_DESCRIBE, ACL_TOPIC, im->topics[i]->name))
+		if (authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, im->topics[i]->name))
 			fill_topic(q, im->topics[i], &out->topics[out->n_topics++]);
 }
 
 static bool may_make(struct req *q, struct str name)
 {
-	return may_see(q, ACL_CREATE, ACL_CLUSTER, ACL_THE_CLUSTER) ||
-	       may(q, ACL_CREATE, ACL_TOPIC, name);
+	return authz_allows(q, ACL_CREATE, ACL_CLUSTER, ACL_THE_CLUSTER) ||
+	       authz_authorize(q, ACL_CREATE, ACL_TOPIC, name);
 }
 
 static bool makes_topics(const struct req *q)
@@ -106,9 +106,9 @@ static bool is_refused(struct req *q, const struct image_topic *topic, struct st
 {
 	struct str name = topic ? topic->name : asked;
 
-	if (!rights_count(q) || str_null(name))
+	if (!authz_applies(q) || str_null(name))
 		return false;
-	return !may(q, ACL_DESCRIBE, ACL_TOPIC, name) ||
+	return !authz_authorize(q, ACL_DESCRIBE, ACL_TOPIC, name) ||
 	       (!topic && makes_topics(q) && !may_make(q, name));
 }
 
@@ -153,7 +153,7 @@ static void fill_topic(struct req *q, const struct image_topic *topic,
 	t->name = topic->name;
 	t->topic_id = topic->id;
 	if (((const struct metadata_request *)q->in)->include_topic_authorized_operations)
-		t->topic_authorized_operations = rights_operations(q, ACL_TOPIC, topic->name);
+		t->topic_authorized_operations = authz_operations(q, ACL_TOPIC, topic->name);
 	t->is_internal = topic_name_internal(topic->name);
 	t->n_partitions = topic->n_partitions;
 	t->partitions =

@@ -23,7 +23,7 @@ bool metadata_hold(struct req *q, void (*go)(struct req *))
 
 	if (!q->image || q->image->n_brokers < 2) /* alone: nobody to lose */
 		return false;
-	if (q->client->state == CLIENT_NEW && !lost_any(q->shard))
+	if (q->client->state == CLIENT_NEW && !lost_peers_any(q->shard))
 		return false;
 	h = ARENA_NEW(q, struct hold, 1);
 	*h = (struct hold){ .q = q, .go = go };
@@ -38,7 +38,7 @@ static void on_timer(void *arg)
 {
 	struct hold *h = arg;
 
-	if (lost_any(h->q->shard))
+	if (lost_peers_any(h->q->shard))
 		timer_after_ms(h->q->shard->env, &h->timer, HOLD_MS);
 	else
 		finish(h);

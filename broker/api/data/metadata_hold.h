@@ -3,7 +3,7 @@
  * A client whose leader was killed asks at once, on a connection it has had for a while; the close
  * of our own connection to that leader may arrive a moment later.  So questions of a connection
  * that has served for something before wait HOLD_MS, and every question waits as long as a broker
- * is lost (lost_peers.h), which is at most LOST_MS.  What the client sent after it waits along. */
+ * is lost (lost_peers.h), which is at most LOST_PEERS_MS.  What the client sent after it waits along. */
 #pragma once
 #include "broker/api/api.h"
 

@@ -18,9 +18,9 @@ struct relay {
 	struct list node;
 	struct relays *all;
 	int32_t leader;
-	struct remote *remote; /* NULL: it failed, and is not used again */
-	struct list queue;     /* struct waiting, oldest first; the head has been sent */
-	struct remote_call call;
+	struct peer_client *remote; /* NULL: it failed, and is not used again */
+	struct list queue;          /* struct waiting, oldest first; the head has been sent */
+	struct peer_call call;
 	struct timer again; /* the head is sent again */
 };
 struct relays {
@@ -35,7 +35,7 @@ struct waiting { /* in the request's arena */
 
 static struct relay *relay_to(struct relays *, int32_t leader);
 static void ask(struct relay *);
-static void on_answer(struct remote_call *, enum err, struct reader *);
+static void on_answer(struct peer_call *, enum err, struct reader *);
 static enum err read_answer(const struct req *, struct reader *, struct produce_response **);
 static bool is_refused(const struct produce_response *);
 static void answered(struct relay *, struct produce_response *);
@@ -99,13 +99,13 @@ static struct relay *relay_to(struct relays *a, int32_t leader)
 	r->call.done = on_answer;
 	timer_init(&r->again, on_again, r);
 	list_push_back(&a->relays, &r->node);
-	r->remote = remote_new(s->env,
-			       &(struct remote_conf){ .broker = leader,
-						      .area = "broker",
-						      .name = STR("relay"),
-						      .patience_ms = RELAY_MS,
-						      .find = find },
-			       r);
+	r->remote = peer_client_new(s->env,
+				    &(struct peer_conf){ .broker = leader,
+							 .area = "broker",
+							 .name = STR("relay"),
+							 .patience_ms = RELAY_MS,
+							 .find = find },
+				    r);
 	return r;
 }
 
@@ -135,10 +135,10 @@ static void ask(struct relay *r)
 		return;
 	r->call.timeout_ms = i64_max(w->until_ms - env_mono_ms(r->all->shard->env), 1);
 	r->call.who = w->q->caller->who;
-	remote_ask(r->remote, &r->call, API_PRODUCE, version_of(w->q), w->q->in);
+	peer_send(r->remote, &r->call, API_PRODUCE, version_of(w->q), w->q->in);
 }
 
-static void on_answer(struct remote_call *call, enum err e, struct reader *answer)
+static void on_answer(struct peer_call *call, enum err e, struct reader *answer)
 {
 	struct relay *r = CONTAINER_OF(call, struct relay, call);
 	const struct waiting *w = head_of(r);
@@ -204,7 +204,7 @@ static void give_back(struct relay *r)
 	struct waiting *w;
 
 	timer_clear(r->all->shard->env, &r->again);
-	remote_free(r->remote);
+	peer_client_free(r->remote);
 	r->remote = NULL;
 	while ((w = head_of(r))) {
 		list_remove(&w->node);

@@ -7,28 +7,29 @@
 
 #define REPLY_BYTES_MAX ((size_t)64 << 20) /* of memory; a list of groups may repeat one */
 
-static bool walk(struct group_ask *);
-static bool ask_one(struct group_ask *);
-static void answered(struct coord_ask *);
+static bool walk(struct group_request *);
+static bool ask_one(struct group_request *);
+static void answered(struct coord_request *);
 static struct str host_of(struct req *);
 static void on_hurry(struct req *);
 static void hurry_work(struct call *);
 static void hurry_done(struct call *);
 
-struct group_ask *group_ask_new(struct req *q, int32_t n, void (*prepare)(struct group_ask *),
-				void (*refused)(struct group_ask *, enum kerr))
+struct group_request *group_request_new(struct req *q, int32_t n,
+					void (*prepare)(struct group_request *),
+					void (*refused)(struct group_request *, enum kerr))
 {
-	struct group_ask *g = ARENA_NEW(q, struct group_ask, 1);
+	struct group_request *g = ARENA_NEW(q, struct group_request, 1);
 
-	*g = (struct group_ask){
+	*g = (struct group_request){
 		.q = q, .home = COORD_TOPIC, .n = n, .prepare = prepare, .refused = refused
 	};
-	g->ask = (struct coord_ask){
+	g->ask = (struct coord_request){
 		.version = q->head.api_version,
 		.arena = &q->arena,
 		.client_id = str_null(q->head.client_id) ? STR("") : q->head.client_id,
 		.client_host = host_of(q),
-		.principal = rights_count(q) ? q->caller->who.principal : STR(""),
+		.principal = authz_applies(q) ? q->caller->who.principal : STR(""),
 		.done = answered,
 		.arg = g
 	};
@@ -47,7 +48,7 @@ static struct str host_of(struct req *q)
 	return (struct str){ text, host.n + 1 };
 }
 
-enum api_ret group_ask_go(struct group_ask *g, void (*finish)(struct req *))
+enum api_ret group_request_send(struct group_request *g, void (*finish)(struct req *))
 {
 	g->finish = finish;
 	g->q->work = g;
@@ -55,9 +56,9 @@ enum api_ret group_ask_go(struct group_ask *g, void (*finish)(struct req *))
 	return walk(g) ? API_DONE : API_WAIT;
 }
 
-/* A coordinator on this very shard answers inside coord_ask: a loop, not a recursion.  True: all
+/* A coordinator on this very shard answers inside coord_request: a loop, not a recursion.  True: all
  * are answered, and the reply may leave. */
-static bool walk(struct group_ask *g)
+static bool walk(struct group_request *g)
 {
 	g->is_walking = true;
 	for (; g->i < g->n; g->i++) {
@@ -76,10 +77,10 @@ static bool walk(struct group_ask *g)
 	return true;
 }
 
-static bool ask_one(struct group_ask *g)
+static bool ask_one(struct group_request *g)
 {
 	const struct image_topic *t = api_topic(g->q, g->home, (struct uuid){ { 0 } });
-	struct coord_ask *a = &g->ask;
+	struct coord_request *a = &g->ask;
 	struct shard *owner;
 
 	g->partition = -1;
@@ -103,9 +104,9 @@ static bool ask_one(struct group_ask *g)
 	return true;
 }
 
-static void answered(struct coord_ask *a)
+static void answered(struct coord_request *a)
 {
-	struct group_ask *g = a->arg;
+	struct group_request *g = a->arg;
 
 	if (a->error != KERR_NONE)
 		g->refused(g, a->error);
@@ -123,7 +124,7 @@ static void answered(struct coord_ask *a)
 /* The answer may be on its way already; the request stays until both are back. */
 static void on_hurry(struct req *q)
 {
-	struct group_ask *g = q->work;
+	struct group_request *g = q->work;
 
 	if (!g->ask.may_wait || !g->ask.call.to)
 		return;
@@ -136,13 +137,13 @@ static void on_hurry(struct req *q)
 
 static void hurry_work(struct call *c)
 {
-	coord_hurry(&CONTAINER_OF(c, struct group_ask, hurry)->ask);
+	coord_hurry(&CONTAINER_OF(c, struct group_request, hurry)->ask);
 	call_return(c);
 }
 
 static void hurry_done(struct call *c)
 {
-	struct group_ask *g = CONTAINER_OF(c, struct group_ask, hurry);
+	struct group_request *g = CONTAINER_OF(c, struct group_request, hurry);
 
 	g->is_hurrying = false;
 	if (g->is_over)

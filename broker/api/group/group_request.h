@@ -1,6 +1,6 @@
 /* group_request.h - questions of one request to the coordinators of its groups.
  *
- *   g = group_ask_new(q, n, prepare, refused)  ->  return group_ask_go(g, finish)
+ *   g = group_request_new(q, n, prepare, refused)  ->  return group_request_send(g, finish)
  *
  * `prepare` names the i-th group with its question; the answer is written by the coordinator
  * (broker/coord), or `refused` says that there is none here.  One after the other: they share the
@@ -9,23 +9,26 @@
 #include "broker/api/api.h"
 #include "broker/coord/coord.h"
 
-struct group_ask {
-	struct coord_ask ask; /* prepare sets group, work, in, out; done and the rest are ours */
+struct group_request {
+	/* prepare sets group, work, in, out; done and the rest are ours */
+	struct coord_request ask;
 	struct req *q;
-	struct str home; /* the coordinators' topic: COORD_TOPIC unless set after group_ask_new */
+	/* the coordinators' topic: COORD_TOPIC unless set after group_request_new */
+	struct str home;
 	int32_t i, n;
 	/* -1: the one that the group's name hashes to; prepare may name another */
 	int32_t partition;
-	void (*prepare)(struct group_ask *);
-	void (*refused)(struct group_ask *, enum kerr);
+	void (*prepare)(struct group_request *);
+	void (*refused)(struct group_request *, enum kerr);
 	void *arg; /* the asker's */
 	void (*finish)(struct req *); /* the reply is complete; may be NULL */
 	/* Instead: all are answered, and the request goes on until it calls req_done. */
-	void (*then)(struct group_ask *);
+	void (*then)(struct group_request *);
 	bool is_walking, is_back;
 	struct call hurry; /* of an answer that may wait */
 	bool is_hurrying, is_over;
 };
-struct group_ask *group_ask_new(struct req *, int32_t n, void (*prepare)(struct group_ask *),
-				void (*refused)(struct group_ask *, enum kerr));
-enum api_ret group_ask_go(struct group_ask *, void (*finish)(struct req *));
+struct group_request *group_request_new(struct req *, int32_t n,
+					void (*prepare)(struct group_request *),
+				void (*refused)(struct group_request *, enum kerr));
+enum api_ret group_request_send(struct group_request *, void (*finish)(struct req *));

@@ -21,7 +21,7 @@
 
 /* The members' requests: a group's name, a work, an error_code. */
 #define MEMBER_API(api, work_fn, waits)                                                            \
-	static void api##_prepare(struct group_ask *g)                                             \
+	static void api##_prepare(struct group_request *g)                                         \
 	{                                                                                          \
 		const struct api##_request *in = g->ask.in = g->q->in;                             \
 		g->ask.out = g->q->out;                                                            \
@@ -29,17 +29,17 @@
 		g->ask.work = work_fn;                                                             \
 		g->ask.may_wait = waits;                                                           \
 		if (waits)                                                                         \
-			member_line_note(g->q);                                                    \
+			member_connection_note(g->q);                                              \
 	}                                                                                          \
-	static void api##_refused(struct group_ask *g, enum kerr e)                                \
+	static void api##_refused(struct group_request *g, enum kerr e)                            \
 	{                                                                                          \
 		((struct api##_response *)g->q->out)->error_code = (int16_t)e;                     \
 	}                                                                                          \
 	enum api_ret handle_##api(struct req *q)                                                   \
 	{                                                                                          \
-		struct group_ask *g = group_ask_new(q, 1, api##_prepare, api##_refused);           \
+		struct group_request *g = group_request_new(q, 1, api##_prepare, api##_refused);   \
 		if (((const struct api##_request *)q->in)->group_id.n > 0)                         \
-			return group_ask_go(g, NULL);                                              \
+			return group_request_send(g, NULL);                                        \
 		api##_refused(g, KERR_INVALID_GROUP_ID);                                           \
 		return API_DONE;                                                                   \
 	}
@@ -52,7 +52,7 @@ MEMBER_API(consumer_group_heartbeat, coord_beat, true)
 
 /* ---- DescribeGroups -------------------------------------------------------------------------- */
 
-static void describe_prepare(struct group_ask *g)
+static void describe_prepare(struct group_request *g)
 {
 	const struct describe_groups_request *in = g->q->in;
 	struct describe_groups_response *out = g->q->out;
@@ -62,7 +62,7 @@ static void describe_prepare(struct group_ask *g)
 	g->ask.work = coord_describe;
 }
 
-static void describe_refused(struct group_ask *g, enum kerr e)
+static void describe_refused(struct group_request *g, enum kerr e)
 {
 	((struct describe_groups_response_group *)g->ask.out)->error_code = (int16_t)e;
 }
@@ -75,7 +75,7 @@ static void describe_finish(struct req *q)
 	for (int32_t i = 0; in->include_authorized_operations && i < out->n_groups; i++)
 		if (out->groups[i].error_code == KERR_NONE)
 			out->groups[i].authorized_operations =
-				rights_operations(q, ACL_GROUP, out->groups[i].group_id);
+				authz_operations(q, ACL_GROUP, out->groups[i].group_id);
 }
 
 enum api_ret handle_describe_groups(struct req *q)
@@ -85,13 +85,14 @@ enum api_ret handle_describe_groups(struct req *q)
 
 	out->n_groups = in->n_groups;
 	out->groups = schema_new(&describe_groups_response_group_schema, &q->arena, in->n_groups);
-	return group_ask_go(group_ask_new(q, in->n_groups, describe_prepare, describe_refused),
-			    describe_finish);
+	return group_request_send(
+		group_request_new(q, in->n_groups, describe_prepare, describe_refused),
+		describe_finish);
 }
 
 /* ---- ConsumerGroupDescribe ------------------------------------------------------------------- */
 
-static void describe_consumer_prepare(struct group_ask *g)
+static void describe_consumer_prepare(struct group_request *g)
 {
 	const struct consumer_group_describe_request *in = g->q->in;
 	struct consumer_group_describe_response *out = g->q->out;
@@ -101,7 +102,7 @@ static void describe_consumer_prepare(struct group_ask *g)
 	g->ask.work = coord_describe_consumer;
 }
 
-static void describe_consumer_refused(struct group_ask *g, enum kerr e)
+static void describe_consumer_refused(struct group_request *g, enum kerr e)
 {
 	((struct consumer_group_describe_response_group *)g->ask.out)->error_code = (int16_t)e;
 }
@@ -110,7 +111,7 @@ static bool shows_hidden(const struct req *q,
 			 const struct consumer_group_describe_response_assignment *a)
 {
 	for (int32_t i = 0; i < a->n_topic_partitions; i++)
-		if (!may_see(q, ACL_DESCRIBE, ACL_TOPIC, a->topic_partitions[i].topic_name))
+		if (!authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, a->topic_partitions[i].topic_name))
 			return true;
 	return false;
 }
@@ -127,7 +128,7 @@ static void describe_consumer_finish(struct req *q)
 		struct str id = g->group_id;
 		bool is_hidden = false;
 
-		for (int32_t j = 0; rights_count(q) && j < g->n_members; j++)
+		for (int32_t j = 0; authz_applies(q) && j < g->n_members; j++)
 			is_hidden |= shows_hidden(q, &g->members[j].assignment) ||
 				     shows_hidden(q, &g->members[j].target_assignment);
 		if (is_hidden) {
@@ -137,7 +138,7 @@ static void describe_consumer_finish(struct req *q)
 			g->error_message =
 				STR("Its members read topics that you may not describe.");
 		} else if (in->include_authorized_operations && g->error_code == KERR_NONE) {
-			g->authorized_operations = rights_operations(q, ACL_GROUP, id);
+			g->authorized_operations = authz_operations(q, ACL_GROUP, id);
 		}
 	}
 }
@@ -150,14 +151,14 @@ enum api_ret handle_consumer_group_describe(struct req *q)
 	out->n_groups = in->n_group_ids;
 	out->groups = schema_new(&consumer_group_describe_response_group_schema, &q->arena,
 				 in->n_group_ids);
-	return group_ask_go(group_ask_new(q, in->n_group_ids, describe_consumer_prepare,
-					  describe_consumer_refused),
-			    describe_consumer_finish);
+	return group_request_send(group_request_new(q, in->n_group_ids, describe_consumer_prepare,
+						    describe_consumer_refused),
+				  describe_consumer_finish);
 }
 
 /* ---- DeleteGroups ---------------------------------------------------------------------------- */
 
-static void delete_prepare(struct group_ask *g)
+static void delete_prepare(struct group_request *g)
 {
 	const struct delete_groups_request *in = g->q->in;
 	struct delete_groups_response *out = g->q->out;
@@ -167,7 +168,7 @@ static void delete_prepare(struct group_ask *g)
 	g->ask.work = coord_delete_group;
 }
 
-static void delete_refused(struct group_ask *g, enum kerr e)
+static void delete_refused(struct group_request *g, enum kerr e)
 {
 	((struct delete_groups_response_result *)g->ask.out)->error_code = (int16_t)e;
 }
@@ -190,14 +191,15 @@ enum api_ret handle_delete_groups(struct req *q)
 	out->n_results = in->n_groups_names;
 	out->results =
 		schema_new(&delete_groups_response_result_schema, &q->arena, in->n_groups_names);
-	return group_ask_go(group_ask_new(q, in->n_groups_names, delete_prepare, delete_refused),
-			    delete_finish);
+	return group_request_send(
+		group_request_new(q, in->n_groups_names, delete_prepare, delete_refused),
+		delete_finish);
 }
 
 /* ---- ListGroups ------------------------------------------------------------------------------ */
 
 /* Every coordinator of this broker is asked; its partition is named, not hashed to. */
-static void list_prepare(struct group_ask *g)
+static void list_prepare(struct group_request *g)
 {
 	g->ask.in = g->q->in;
 	g->ask.out = g->q->out;
@@ -206,7 +208,7 @@ static void list_prepare(struct group_ask *g)
 }
 
 /* Partitions that others lead have their groups listed there. */
-static void list_refused(struct group_ask *g, enum kerr e)
+static void list_refused(struct group_request *g, enum kerr e)
 {
 	if (e != KERR_NOT_COORDINATOR)
 		((struct list_groups_response *)g->q->out)->error_code = (int16_t)e;
@@ -216,6 +218,6 @@ enum api_ret handle_list_groups(struct req *q)
 {
 	const struct image_topic *t = api_topic(q, COORD_TOPIC, (struct uuid){ { 0 } });
 
-	return group_ask_go(group_ask_new(q, t ? t->n_partitions : 0, list_prepare, list_refused),
-			    NULL);
+	return group_request_send(
+		group_request_new(q, t ? t->n_partitions : 0, list_prepare, list_refused), NULL);
 }

@@ -5,15 +5,15 @@
 #include "kafka/consumer_group_heartbeat.h"
 
 struct member_line {
-	struct coord_ask ask;
+	struct coord_request ask;
 	struct str group, member; /* in `texts` */
 	char texts[];
 };
 
 static void gone(struct client *, void *arg);
-static void told(struct coord_ask *);
+static void told(struct coord_request *);
 
-void member_line_note(struct req *q)
+void member_connection_note(struct req *q)
 {
 	const struct consumer_group_heartbeat_request *in = q->in;
 	struct client *c = q->client;
@@ -43,16 +43,16 @@ static void gone(struct client *c, void *arg)
 		mem_free(m);
 		return;
 	}
-	m->ask = (struct coord_ask){ .topic_id = t->id,
-				     .partition = coord_partition_of(m->group, t->n_partitions),
-				     .work = coord_member_lost,
-				     .group = m->group,
-				     .in = &m->member,
-				     .done = told };
+	m->ask = (struct coord_request){ .topic_id = t->id,
+					 .partition = coord_partition_of(m->group, t->n_partitions),
+					 .work = coord_member_lost,
+					 .group = m->group,
+					 .in = &m->member,
+					 .done = told };
 	coord_ask(&m->ask, s, broker_shard(s->broker, t->id, m->ask.partition));
 }
 
-static void told(struct coord_ask *a)
+static void told(struct coord_request *a)
 {
 	mem_free(CONTAINER_OF(a, struct member_line, ask));
 }

@@ -3,4 +3,4 @@
 #pragma once
 #include "broker/api/api.h"
 
-void member_line_note(struct req *); /* a ConsumerGroupHeartbeat */
+void member_connection_note(struct req *); /* a ConsumerGroupHeartbeat */

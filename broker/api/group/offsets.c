@@ -12,7 +12,7 @@
 
 /* ---- OffsetCommit ---------------------------------------------------------------------------- */
 
-static void commit_prepare(struct group_ask *g)
+static void commit_prepare(struct group_request *g)
 {
 	const struct offset_commit_request *in = g->ask.in = g->q->in;
 
@@ -21,7 +21,7 @@ static void commit_prepare(struct group_ask *g)
 	g->ask.work = coord_commit;
 }
 
-static void commit_refused(struct group_ask *g, enum kerr e)
+static void commit_refused(struct group_request *g, enum kerr e)
 {
 	const struct offset_commit_request *in = g->q->in;
 	struct offset_commit_response *out = g->q->out;
@@ -46,7 +46,7 @@ static void commit_refused(struct group_ask *g, enum kerr e)
 
 enum api_ret handle_offset_commit(struct req *q)
 {
-	return group_ask_go(group_ask_new(q, 1, commit_prepare, commit_refused), NULL);
+	return group_request_send(group_request_new(q, 1, commit_prepare, commit_refused), NULL);
 }
 
 /* ---- OffsetFetch ----------------------------------------------------------------------------- */
@@ -68,7 +68,7 @@ static void refuse_topic(struct req *q, const struct offset_fetch_request_group_
 		};
 }
 
-static void fetch_prepare(struct group_ask *g)
+static void fetch_prepare(struct group_request *g)
 {
 	const struct offset_fetch_request *in = g->q->in;
 	struct offset_fetch_response *out = g->q->out;
@@ -81,7 +81,7 @@ static void fetch_prepare(struct group_ask *g)
 }
 
 /* Version 1 knows no error of the whole: each partition has it. */
-static void fetch_refused(struct group_ask *g, enum kerr e)
+static void fetch_refused(struct group_request *g, enum kerr e)
 {
 	const struct offset_fetch_request_group *in = g->ask.in;
 	struct offset_fetch_response_group *to = g->ask.out;
@@ -149,23 +149,23 @@ static struct withheld **withhold_topics(struct req *q, struct offset_fetch_requ
 	struct withheld **v = ARENA_NEW(q, struct withheld *, in->n_groups);
 
 	for (int32_t i = 0; i < in->n_groups; i++)
-		v[i] = rules_withhold(q, &offset_fetch_request_group_schema, &in->groups[i],
-				      &of_topics);
+		v[i] = authz_rules_withhold(q, &offset_fetch_request_group_schema, &in->groups[i],
+					    &of_topics);
 	return v;
 }
 
 /* Who asked for all topics is told of those that he may see. */
 static void answer_withheld(struct req *q)
 {
-	struct withheld **v = ((const struct group_ask *)q->work)->arg;
+	struct withheld **v = ((const struct group_request *)q->work)->arg;
 	struct shown shown = { q, of_topics.op, of_topics.type };
 	struct offset_fetch_response *out = q->out;
 
 	for (int32_t i = 0; i < out->n_groups; i++) {
 		schema_hide(&offset_fetch_response_group_schema, q->head.api_version,
-			    &out->groups[i], "topics", rules_may_see, &shown);
-		rules_give_back(q, &offset_fetch_response_group_schema, &out->groups[i], "topics",
-				v[i]);
+			    &out->groups[i], "topics", authz_rules_may_see, &shown);
+		authz_rules_give_back(q, &offset_fetch_response_group_schema, &out->groups[i],
+				      "topics", v[i]);
 	}
 }
 
@@ -174,22 +174,22 @@ enum api_ret handle_offset_fetch(struct req *q)
 	struct offset_fetch_request *in = q->in;
 	struct offset_fetch_response *out = q->out;
 	bool is_one = q->head.api_version < 8;
-	struct group_ask *g;
+	struct group_request *g;
 
 	if (is_one)
 		as_one_of_several(q, in);
 	out->n_groups = in->n_groups;
 	out->groups = schema_new(&offset_fetch_response_group_schema, &q->arena, in->n_groups);
-	g = group_ask_new(q, in->n_groups, fetch_prepare, fetch_refused);
-	if (is_one || !rights_count(q))
-		return group_ask_go(g, is_one ? answer_the_one : NULL);
+	g = group_request_new(q, in->n_groups, fetch_prepare, fetch_refused);
+	if (is_one || !authz_applies(q))
+		return group_request_send(g, is_one ? answer_the_one : NULL);
 	g->arg = withhold_topics(q, in);
-	return group_ask_go(g, answer_withheld);
+	return group_request_send(g, answer_withheld);
 }
 
 /* ---- OffsetDelete ---------------------------------------------------------------------------- */
 
-static void delete_prepare(struct group_ask *g)
+static void delete_prepare(struct group_request *g)
 {
 	const struct offset_delete_request *in = g->ask.in = g->q->in;
 
@@ -198,12 +198,12 @@ static void delete_prepare(struct group_ask *g)
 	g->ask.work = coord_delete_offsets;
 }
 
-static void delete_refused(struct group_ask *g, enum kerr e)
+static void delete_refused(struct group_request *g, enum kerr e)
 {
 	((struct offset_delete_response *)g->q->out)->error_code = (int16_t)e;
 }
 
 enum api_ret handle_offset_delete(struct req *q)
 {
-	return group_ask_go(group_ask_new(q, 1, delete_prepare, delete_refused), NULL);
+	return group_request_send(group_request_new(q, 1, delete_prepare, delete_refused), NULL);
 }

@@ -133,7 +133,7 @@ enum api_ret handle_create_delegation(struct req *q)
 		return refuse(q, KERR_INVALID_PRINCIPAL_TYPE,
 			      STR("owners and renewers are written User:NAME"));
 	if (!str_eq(str_of(d->owner), caller_user(q->caller)) &&
-	    !may(q, ACL_CREATE_TOKENS, ACL_USER, owner_of(q, d))) {
+	    !authz_authorize(q, ACL_CREATE_TOKENS, ACL_USER, owner_of(q, d))) {
 		out->error_code = KERR_DELEGATION_TOKEN_AUTHORIZATION_FAILED;
 		return API_DONE;
 	}
@@ -214,8 +214,8 @@ static bool is_shown(struct req *q, const Weir__DelegationRecord *d)
 	struct str user = caller_user(q->caller);
 
 	return delegation_may_renew(d, user) || str_eq(str_of(d->requester), user) ||
-	       may_see(q, ACL_DESCRIBE, ACL_TOKEN, str_of(d->id)) ||
-	       may_see(q, ACL_DESCRIBE_TOKENS, ACL_USER, owner_of(q, d));
+	       authz_allows(q, ACL_DESCRIBE, ACL_TOKEN, str_of(d->id)) ||
+	       authz_allows(q, ACL_DESCRIBE_TOKENS, ACL_USER, owner_of(q, d));
 }
 
 static void describe(struct req *q, const Weir__DelegationRecord *d,

@@ -12,13 +12,13 @@ static bool may_lock_out(const Weir__Request *m)
 	       !m->alter_acls->validate_only;
 }
 
-bool guard_refuses(struct forward *f)
+bool lockout_guard_refuses(struct forward *f)
 {
 	const struct broker_conf *c = f->q->shard->broker->conf;
 	struct authz_rules rules = { c->super_users, c->allow_everyone };
 	const struct caller *caller = f->q->caller;
 
-	if (!rights_count(f->q) || c->rights_report_only || !may_lock_out(f->request))
+	if (!authz_applies(f->q) || c->rights_report_only || !may_lock_out(f->request))
 		return false;
 	req_new_image(f->q);
 	/* A delegation token expires, and cannot be used to create another one. */

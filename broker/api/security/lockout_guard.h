@@ -5,4 +5,4 @@
 #include "broker/api/forward.h"
 
 /* True: the call has its error code and message. */
-bool guard_refuses(struct forward *);
+bool lockout_guard_refuses(struct forward *);

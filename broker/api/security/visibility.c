@@ -10,13 +10,13 @@ bool visibility_is_complete(const struct req *q, enum acl_type type)
 	const struct meta_rows *acls = q->image ? q->image->acls : NULL;
 	bool by_default = q->shard->broker->conf->allow_everyone; /* then any ACL can */
 
-	if (!may_see(q, ACL_DESCRIBE, type, STR("")))
+	if (!authz_allows(q, ACL_DESCRIBE, type, STR("")))
 		return false;
-	for (int32_t i = 0; rights_count(q) && acls && i < acls->n; i++) {
+	for (int32_t i = 0; authz_applies(q) && acls && i < acls->n; i++) {
 		const struct acl *a = acl_at(acls, i);
 
 		if (a->type == type && (by_default || a->permission == ACL_DENY) &&
-		    !may_see(q, ACL_DESCRIBE, type, a->resource))
+		    !authz_allows(q, ACL_DESCRIBE, type, a->resource))
 			return false;
 	}
 	return true;
@@ -38,7 +38,7 @@ static void redact_finding(struct req *q, Weir__NodeFinding *f, const char *summ
 
 void visibility_redact_findings(struct req *q, Weir__ControllerState *m)
 {
-	if (!may_see(q, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_THE_CLUSTER))
+	if (!authz_allows(q, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_THE_CLUSTER))
 		redact_finding(q, findings_get(m->findings, CHECK_SETTINGS),
 			       "the brokers differ in an option");
 	if (visibility_is_complete(q, ACL_TRANSACTIONAL_ID) && visibility_is_complete(q, ACL_TOPIC))

@@ -14,9 +14,9 @@
 enum { IN_ROWS_MAX = 0 }; /* in[] */
 enum { OUT_N = 0 };       /* out[]: rows in data */
 
-static void answer(struct ask_op *, struct partition *);
+static void answer(struct query_op *, struct partition *);
 static struct describe_producers_response_active_producer row_of(const struct producer_entry *);
-static void done(struct req *, struct ask_op *);
+static void done(struct req *, struct query_op *);
 static void refuse(struct describe_producers_response_partition *, enum kerr);
 
 enum api_ret handle_describe_producers(struct req *q)
@@ -57,7 +57,7 @@ enum api_ret handle_describe_producers(struct req *q)
 	return fanout_go(f, answer, done);
 }
 
-static void answer(struct ask_op *op, struct partition *p)
+static void answer(struct query_op *op, struct partition *p)
 {
 	struct describe_producers_response_active_producer *rows;
 	const struct producer_entry **v;
@@ -95,7 +95,7 @@ static struct describe_producers_response_active_producer row_of(const struct pr
 	};
 }
 
-static void done(struct req *q, struct ask_op *op)
+static void done(struct req *q, struct query_op *op)
 {
 	struct describe_producers_response_partition *slot = op->slot;
 	int32_t n = (int32_t)op->out[OUT_N];

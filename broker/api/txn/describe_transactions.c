@@ -7,7 +7,7 @@
 #include "kafka/describe_transactions.h"
 #include "kafka/list_transactions.h"
 
-static void describe_prepare(struct group_ask *g)
+static void describe_prepare(struct group_request *g)
 {
 	const struct describe_transactions_request *in = g->q->in;
 	struct describe_transactions_response *out = g->q->out;
@@ -19,7 +19,7 @@ static void describe_prepare(struct group_ask *g)
 	g->ask.work = coord_txn_describe;
 }
 
-static void describe_refused(struct group_ask *g, enum kerr e)
+static void describe_refused(struct group_request *g, enum kerr e)
 {
 	struct describe_transactions_response *out = g->q->out;
 
@@ -30,19 +30,19 @@ enum api_ret handle_describe_transactions(struct req *q)
 {
 	const struct describe_transactions_request *in = q->in;
 	struct describe_transactions_response *out = q->out;
-	struct group_ask *g =
-		group_ask_new(q, in->n_transactional_ids, describe_prepare, describe_refused);
+	struct group_request *g =
+		group_request_new(q, in->n_transactional_ids, describe_prepare, describe_refused);
 
 	g->home = TXN_TOPIC;
 	out->n_transaction_states = in->n_transactional_ids;
 	out->transaction_states =
 		schema_new(&describe_transactions_response_transaction_state_schema, &q->arena,
 			   in->n_transactional_ids);
-	return group_ask_go(g, NULL);
+	return group_request_send(g, NULL);
 }
 
 /* Every coordinator of this broker is asked; its partition is named, not hashed to. */
-static void list_prepare(struct group_ask *g)
+static void list_prepare(struct group_request *g)
 {
 	g->ask.in = g->arg;
 	g->ask.out = g->q->out;
@@ -50,7 +50,7 @@ static void list_prepare(struct group_ask *g)
 	g->partition = g->i;
 }
 
-static void list_refused(struct group_ask *g, enum kerr e)
+static void list_refused(struct group_request *g, enum kerr e)
 {
 	if (e != KERR_NOT_COORDINATOR)
 		((struct list_transactions_response *)g->q->out)->error_code = (int16_t)e;
@@ -76,7 +76,7 @@ static void tell_unknown(struct req *q)
 
 static void search_over(struct req *q)
 {
-	const struct group_ask *g = q->work;
+	const struct group_request *g = q->work;
 	const struct txn_search *search = g->arg;
 
 	topic_pattern_free((struct topic_pattern *)(uintptr_t)search->pattern);
@@ -87,7 +87,8 @@ enum api_ret handle_list_transactions(struct req *q)
 	const struct list_transactions_request *in = q->in;
 	const struct image_topic *t = api_topic(q, TXN_TOPIC, (struct uuid){ { 0 } });
 	struct txn_search *search = ARENA_NEW(q, struct txn_search, 1);
-	struct group_ask *g = group_ask_new(q, t ? t->n_partitions : 0, list_prepare, list_refused);
+	struct group_request *g =
+		group_request_new(q, t ? t->n_partitions : 0, list_prepare, list_refused);
 	char why[200];
 
 	g->home = TXN_TOPIC;
@@ -102,5 +103,5 @@ enum api_ret handle_list_transactions(struct req *q)
 			return API_DONE;
 		}
 	}
-	return group_ask_go(g, search_over);
+	return group_request_send(g, search_over);
 }

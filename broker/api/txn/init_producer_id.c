@@ -13,7 +13,7 @@ struct init_work {
 };
 
 static enum api_ret ask_coordinator(struct req *);
-static void answered(struct txn_ask *);
+static void answered(struct txn_request *);
 static void id_came(struct producer_id_wait *, int64_t id);
 static void fill(struct req *, int64_t id);
 
@@ -36,19 +36,19 @@ enum api_ret handle_init_producer_id(struct req *q)
 static enum api_ret ask_coordinator(struct req *q)
 {
 	const struct init_producer_id_request *in = q->in;
-	struct txn_ask *a = ARENA_NEW(q, struct txn_ask, 1);
+	struct txn_request *a = ARENA_NEW(q, struct txn_request, 1);
 	int64_t timeout_max = q->shard->broker->conf->txn_timeout_max_ms;
 
-	*a = (struct txn_ask){ .q = q,
-			       .id = in->transactional_id,
-			       .done = answered,
-			       .question = {
-				       .kind = TXN_ASK_INIT,
-				       .group_epochs = stalled_producers_sum_epochs(q->image),
-				       .swaps_epochs = in->producer_id < 0, /* a new producer */
-				       .init = { .producer_id = in->producer_id,
-						 .epoch = in->producer_epoch,
-						 .timeout_ms = in->transaction_timeout_ms } } };
+	*a = (struct txn_request){ .q = q,
+				   .id = in->transactional_id,
+				   .done = answered,
+				   .question = {
+					   .kind = TXN_ASK_INIT,
+					   .group_epochs = stalled_producers_sum_epochs(q->image),
+					   .swaps_epochs = in->producer_id < 0, /* a new producer */
+					   .init = { .producer_id = in->producer_id,
+						     .epoch = in->producer_epoch,
+						     .timeout_ms = in->transaction_timeout_ms } } };
 	if (in->transactional_id.n == 0 || (in->producer_id < 0) != (in->producer_epoch < 0))
 		a->question.error = KERR_INVALID_REQUEST;
 	else if (in->transaction_timeout_ms <= 0 || in->transaction_timeout_ms > timeout_max)
@@ -56,11 +56,11 @@ static enum api_ret ask_coordinator(struct req *q)
 	if (a->question.error != KERR_NONE)
 		answered(a);
 	else
-		txn_ask(a);
+		txn_request_send(a);
 	return API_WAIT;
 }
 
-static void answered(struct txn_ask *a)
+static void answered(struct txn_request *a)
 {
 	struct init_producer_id_response *out = a->q->out;
 

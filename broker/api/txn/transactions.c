@@ -17,15 +17,15 @@
 /* ---- AddPartitionsToTxn ---------------------------------------------------------------------- */
 
 struct add_work {
-	struct txn_ask ask;
+	struct txn_request ask;
 	int32_t i; /* transaction that is asked about */
 	bool is_asking, is_back;
 };
 
 static void add_next(struct add_work *);
 static void add_one(struct add_work *, const struct add_partitions_to_txn_request_transaction *);
-static void add_done(struct txn_ask *);
-static void add_one_done(struct txn_ask *);
+static void add_done(struct txn_request *);
+static void add_one_done(struct txn_request *);
 static bool take_partitions(struct req *, const struct add_partitions_to_txn_request_topic *,
 			    int32_t n, struct txn_question *);
 static struct add_partitions_to_txn_response_topic_result *
@@ -37,7 +37,7 @@ enum api_ret handle_add_partitions_to_txn(struct req *q)
 	struct add_partitions_to_txn_response *out = q->out;
 	struct add_work *w = ARENA_NEW(q, struct add_work, 1);
 
-	w->ask = (struct txn_ask){ .q = q, .done = add_done };
+	w->ask = (struct txn_request){ .q = q, .done = add_done };
 	if (q->head.api_version >= ADD_OF_LEADERS) {
 		out->results_by_transaction =
 			schema_new(&add_partitions_to_txn_response_results_by_transaction_schema,
@@ -58,7 +58,7 @@ enum api_ret handle_add_partitions_to_txn(struct req *q)
 	if (w->ask.question.error != KERR_NONE)
 		add_one_done(&w->ask);
 	else
-		txn_ask(&w->ask);
+		txn_request_send(&w->ask);
 	return API_WAIT;
 }
 
@@ -85,7 +85,7 @@ static bool take_partitions(struct req *q, const struct add_partitions_to_txn_re
 }
 
 /* Nothing was added when one is not known: that one says so, the others that nobody tried. */
-static void add_one_done(struct txn_ask *a)
+static void add_one_done(struct txn_request *a)
 {
 	struct req *q = a->q;
 	const struct add_partitions_to_txn_request *in = q->in;
@@ -153,10 +153,10 @@ static void add_one(struct add_work *w, const struct add_partitions_to_txn_reque
 						t->verify_only ? 0 : 2 },
 				       .is_in_line = true };
 	(void)take_partitions(q, t->topics, t->n_topics, &w->ask.question);
-	txn_ask(&w->ask);
+	txn_request_send(&w->ask);
 }
 
-static void add_done(struct txn_ask *a)
+static void add_done(struct txn_request *a)
 {
 	struct add_work *w = CONTAINER_OF(a, struct add_work, ask);
 	struct req *q = a->q;
@@ -177,7 +177,7 @@ static void add_done(struct txn_ask *a)
 
 /* ---- AddOffsetsToTxn ------------------------------------------------------------------------- */
 
-static void offsets_done(struct txn_ask *a)
+static void offsets_done(struct txn_request *a)
 {
 	struct add_offsets_to_txn_response *out = a->q->out;
 
@@ -191,18 +191,19 @@ enum api_ret handle_add_offsets_to_txn(struct req *q)
 {
 	const struct add_offsets_to_txn_request *in = q->in;
 	const struct image_topic *t = api_topic(q, COORD_TOPIC, (struct uuid){ { 0 } });
-	struct txn_ask *a = ARENA_NEW(q, struct txn_ask, 1);
+	struct txn_request *a = ARENA_NEW(q, struct txn_request, 1);
 	struct txn_partition *v = ARENA_NEW(q, struct txn_partition, 1);
 
-	*a = (struct txn_ask){ .q = q,
-			       .id = in->transactional_id,
-			       .done = offsets_done,
-			       .question = { .kind = TXN_ASK_ADD,
-					     .who = { in->producer_id, in->producer_epoch, 0 },
-					     .group_epochs = stalled_producers_sum_epochs(q->image),
-					     .swaps_epochs = true,
-					     .v = v,
-					     .n = 1 } };
+	*a = (struct txn_request){ .q = q,
+				   .id = in->transactional_id,
+				   .done = offsets_done,
+				   .question = { .kind = TXN_ASK_ADD,
+						 .who = { in->producer_id, in->producer_epoch, 0 },
+						 .group_epochs =
+							 stalled_producers_sum_epochs(q->image),
+						 .swaps_epochs = true,
+						 .v = v,
+						 .n = 1 } };
 	if (!t || in->transactional_id.n == 0) {
 		a->question.error = t ? KERR_INVALID_REQUEST : KERR_COORDINATOR_NOT_AVAILABLE;
 		offsets_done(a);
@@ -210,13 +211,13 @@ enum api_ret handle_add_offsets_to_txn(struct req *q)
 	}
 	*v = (struct txn_partition){ COORD_TOPIC,
 				     coord_partition_of(in->group_id, t->n_partitions) };
-	txn_ask(a);
+	txn_request_send(a);
 	return API_WAIT;
 }
 
 /* ---- EndTxn ---------------------------------------------------------------------------------- */
 
-static void end_done(struct txn_ask *a)
+static void end_done(struct txn_request *a)
 {
 	struct end_txn_response *out = a->q->out;
 
@@ -231,28 +232,28 @@ static void end_done(struct txn_ask *a)
 enum api_ret handle_end_txn(struct req *q)
 {
 	const struct end_txn_request *in = q->in;
-	struct txn_ask *a = ARENA_NEW(q, struct txn_ask, 1);
+	struct txn_request *a = ARENA_NEW(q, struct txn_request, 1);
 
-	*a = (struct txn_ask){ .q = q,
-			       .id = in->transactional_id,
-			       .done = end_done,
-			       .question = { .kind = TXN_ASK_END,
-					     .who = { in->producer_id, in->producer_epoch,
-						      q->head.api_version >= 5 ? 2 : 0 },
-					     .commits = in->committed } };
+	*a = (struct txn_request){ .q = q,
+				   .id = in->transactional_id,
+				   .done = end_done,
+				   .question = { .kind = TXN_ASK_END,
+						 .who = { in->producer_id, in->producer_epoch,
+							  q->head.api_version >= 5 ? 2 : 0 },
+						 .commits = in->committed } };
 	stalled_producers_unwatch(q);
 	if (in->transactional_id.n == 0) {
 		a->question.error = KERR_INVALID_REQUEST;
 		end_done(a);
 	} else {
-		txn_ask(a);
+		txn_request_send(a);
 	}
 	return API_WAIT;
 }
 
 /* ---- TxnOffsetCommit ------------------------------------------------------------------------- */
 
-static void commit_prepare(struct group_ask *g)
+static void commit_prepare(struct group_request *g)
 {
 	const struct txn_offset_commit_request *in = g->ask.in = g->q->in;
 
@@ -261,7 +262,7 @@ static void commit_prepare(struct group_ask *g)
 	g->ask.work = coord_txn_commit;
 }
 
-static void commit_refused(struct group_ask *g, enum kerr e)
+static void commit_refused(struct group_request *g, enum kerr e)
 {
 	const struct txn_offset_commit_request *in = g->q->in;
 	struct txn_offset_commit_response *out = g->q->out;
@@ -286,5 +287,5 @@ static void commit_refused(struct group_ask *g, enum kerr e)
 
 enum api_ret handle_txn_offset_commit(struct req *q)
 {
-	return group_ask_go(group_ask_new(q, 1, commit_prepare, commit_refused), NULL);
+	return group_request_send(group_request_new(q, 1, commit_prepare, commit_refused), NULL);
 }

@@ -1,17 +1,17 @@
 /* txn_request.c - from a transactional id to the shard that coordinates it, and back. */
 #include "broker/api/txn/txn_request.h"
 
-static void ask(struct txn_ask *);
-static void answered(struct coord_ask *);
+static void ask(struct txn_request *);
+static void answered(struct coord_request *);
 static void id_came(struct producer_id_wait *, int64_t id);
 
-void txn_ask(struct txn_ask *t)
+void txn_request_send(struct txn_request *t)
 {
 	t->question.fresh_id = t->question.init.fresh_id = -1;
 	ask(t);
 }
 
-static void ask(struct txn_ask *t)
+static void ask(struct txn_request *t)
 {
 	const struct image_topic *topic = api_topic(t->q, TXN_TOPIC, (struct uuid){ { 0 } });
 
@@ -20,23 +20,24 @@ static void ask(struct txn_ask *t)
 		t->done(t);
 		return;
 	}
-	t->ask = (struct coord_ask){ .topic_id = topic->id,
-				     .partition = coord_partition_of(t->id, topic->n_partitions),
-				     .work = coord_txn_ask,
-				     .group = t->id,
-				     .version = t->q->head.api_version,
-				     .in = &t->question,
-				     .out = &t->question,
-				     .arena = &t->q->arena,
-				     .done = answered,
-				     .arg = t };
+	t->ask =
+		(struct coord_request){ .topic_id = topic->id,
+					.partition = coord_partition_of(t->id, topic->n_partitions),
+					.work = coord_txn_ask,
+					.group = t->id,
+					.version = t->q->head.api_version,
+					.in = &t->question,
+					.out = &t->question,
+					.arena = &t->q->arena,
+					.done = answered,
+					.arg = t };
 	coord_ask(&t->ask, t->q->shard,
 		  broker_shard(t->q->shard->broker, topic->id, t->ask.partition));
 }
 
-static void answered(struct coord_ask *a)
+static void answered(struct coord_request *a)
 {
-	struct txn_ask *t = a->arg;
+	struct txn_request *t = a->arg;
 	int64_t id;
 
 	if (a->error != KERR_NONE) {
@@ -52,7 +53,7 @@ static void answered(struct coord_ask *a)
 
 static void id_came(struct producer_id_wait *w, int64_t id)
 {
-	struct txn_ask *t = CONTAINER_OF(w, struct txn_ask, wait);
+	struct txn_request *t = CONTAINER_OF(w, struct txn_request, wait);
 
 	t->question.fresh_id = t->question.init.fresh_id = id;
 	if (id >= 0) {

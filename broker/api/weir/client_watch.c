@@ -57,7 +57,7 @@ static void finish_check(struct req *q)
 	schedule_check(w, env_mono_ms(w->shard->env) - w->started_ms);
 }
 
-static void check_groups(struct group_ask *g)
+static void check_groups(struct group_request *g)
 {
 	Weir__DescribeLag *troubled = ARENA_NEW(g->q, Weir__DescribeLag, 1);
 
@@ -67,7 +67,7 @@ static void check_groups(struct group_ask *g)
 		req_done(g->q);
 }
 
-static void prepare_txn_survey(struct group_ask *g)
+static void prepare_txn_survey(struct group_request *g)
 {
 	g->ask.work = coord_survey_txns;
 	g->partition = g->i;
@@ -76,7 +76,7 @@ static void prepare_txn_survey(struct group_ask *g)
 }
 
 /* Another broker coordinates that partition, and reports it. */
-static void ignore_refusal(struct group_ask *g, enum kerr e)
+static void ignore_refusal(struct group_request *g, enum kerr e)
 {
 	(void)g;
 	(void)e;
@@ -87,7 +87,7 @@ static void start_check(void *arg)
 	struct client_watch *w = arg;
 	const struct image *im = w->shard->image;
 	const struct image_topic *txns = im ? image_topic_named(im, TXN_TOPIC) : NULL;
-	struct group_ask *g;
+	struct group_request *g;
 	struct req *q;
 
 	if (!txns && !(im && image_topic_named(im, COORD_TOPIC))) {
@@ -100,11 +100,11 @@ static void start_check(void *arg)
 	q->out = ARENA_NEW(q, struct weir_control_response, 1);
 	w->started_ms = env_mono_ms(w->shard->env);
 	w->txns = (struct txn_survey){ .findings = findings_new(&q->arena) };
-	g = group_ask_new(q, txns ? txns->n_partitions : 0, prepare_txn_survey, ignore_refusal);
+	g = group_request_new(q, txns ? txns->n_partitions : 0, prepare_txn_survey, ignore_refusal);
 	g->home = TXN_TOPIC;
 	g->ask.out = &w->txns;
 	g->then = check_groups;
-	(void)group_ask_go(g, NULL);
+	(void)group_request_send(g, NULL);
 }
 
 struct client_watch *client_watch_start(struct broker *b)

@@ -13,9 +13,9 @@ static bool may_change_configs(struct req *, const Weir__AlterConfigs *, struct 
 static bool needs(struct req *q, enum acl_op op, enum acl_type type, struct str name,
 		  struct refusal *why)
 {
-	if (may(q, op, type, name))
+	if (authz_authorize(q, op, type, name))
 		return true;
-	*why = rights_refusal(q, op, type, name);
+	*why = authz_refusal(q, op, type, name);
 	return false;
 }
 
@@ -49,16 +49,17 @@ static bool may_use_trash(struct req *q, const Weir__TrashRequest *m, struct ref
 {
 	enum acl_op on_cluster = m->purge || m->n_stage > 0 ? ACL_ALTER : ACL_DESCRIBE;
 
-	if (!m->topic || m->n_stage > 0 || may_see(q, on_cluster, ACL_CLUSTER, ACL_THE_CLUSTER))
+	if (!m->topic || m->n_stage > 0 ||
+	    authz_allows(q, on_cluster, ACL_CLUSTER, ACL_THE_CLUSTER))
 		return needs_cluster(q, on_cluster, why);
-	if (may_see(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER))
+	if (authz_allows(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER))
 		return true;
 	return needs(q, m->purge ? ACL_DELETE : ACL_DESCRIBE, ACL_TOPIC, str_of(m->topic), why);
 }
 
 bool control_admit(struct req *q, const Weir__Request *m, struct refusal *why)
 {
-	if (!rights_count(q))
+	if (!authz_applies(q))
 		return true;
 	switch ((int)m->body_case) {
 	/* Their answers lose what he may not see. */
@@ -100,7 +101,7 @@ static bool may_change_topics(struct req *q, const Weir__Request *m, struct refu
 	bool ok = true;
 
 	if (m->body_case == WEIR__REQUEST__BODY_CREATE_TOPICS &&
-	    !may_see(q, ACL_CREATE, ACL_CLUSTER, ACL_THE_CLUSTER))
+	    !authz_allows(q, ACL_CREATE, ACL_CLUSTER, ACL_THE_CLUSTER))
 		for (size_t i = 0; ok && i < m->create_topics->n_topics; i++)
 			ok = needs(q, ACL_CREATE, ACL_TOPIC,
 				   str_of(m->create_topics->topics[i]->name), why);
@@ -109,7 +110,7 @@ static bool may_change_topics(struct req *q, const Weir__Request *m, struct refu
 			ok = !m->create_topics->topics[i]->restored ||
 			     needs_cluster(q, ACL_ALTER, why);
 	if (m->body_case == WEIR__REQUEST__BODY_DELETE_TOPICS &&
-	    !may_see(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER))
+	    !authz_allows(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER))
 		for (size_t i = 0; ok && i < m->delete_topics->n_topics; i++)
 			ok = may_delete(q, m->delete_topics->topics[i], why);
 	if (m->body_case == WEIR__REQUEST__BODY_CREATE_PARTITIONS)
@@ -152,21 +153,21 @@ static bool may_see_topic(const struct req *q, const ProtobufCBinaryData *topic_
 
 	if (q->image && uuid_of(topic_id, &id))
 		t = image_topic_by_id(q->image, id);
-	return t && may_see(q, ACL_DESCRIBE, ACL_TOPIC, t->name);
+	return t && authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, t->name);
 }
 
 static bool may_see_config(const struct req *q, const Weir__ConfigRecord *r)
 {
 	struct authz_ask a = config_of(r->resource_type, r->resource, ACL_DESCRIBE_CONFIGS);
 
-	return may_see(q, a.op, a.type, a.name);
+	return authz_allows(q, a.op, a.type, a.name);
 }
 
 static bool may_see_record(const struct req *q, const Weir__MetadataRecord *r)
 {
 	switch ((int)r->body_case) {
 	case WEIR__METADATA_RECORD__BODY_TOPIC:
-		return may_see(q, ACL_DESCRIBE, ACL_TOPIC, str_of(r->topic->name));
+		return authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, str_of(r->topic->name));
 	case WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE:
 		return may_see_topic(q, &r->topic_remove->id);
 	case WEIR__METADATA_RECORD__BODY_PARTITION:
@@ -181,7 +182,7 @@ static bool may_see_record(const struct req *q, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_FEATURE:
 	case WEIR__METADATA_RECORD__BODY_LEADER:
 	case WEIR__METADATA_RECORD__BODY_NOOP: return true;
-	default: return may_see(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER);
+	default: return authz_allows(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER);
 	}
 }
 
@@ -195,7 +196,7 @@ static int32_t part_of(const struct req *q, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE:
 	case WEIR__METADATA_RECORD__BODY_PARTITION:
 	case WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE:
-		return may_see(q, ACL_DESCRIBE, ACL_TOPIC, STR(""))
+		return authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, STR(""))
 			       ? 0
 			       : WEIR__HIDDEN_PART__HIDDEN_TOPICS;
 	case WEIR__METADATA_RECORD__BODY_CONFIG:
@@ -212,12 +213,12 @@ static int32_t hide(struct req *q, Weir__MetadataRecord *r)
 	static Weir__NoOpRecord nothing = WEIR__NO_OP_RECORD__INIT;
 	int32_t parts = 0;
 
-	if ((r->by || r->by_host) && !may_see(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER)) {
+	if ((r->by || r->by_host) && !authz_allows(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER)) {
 		r->by = r->by_host = NULL;
 		parts = WEIR__HIDDEN_PART__HIDDEN_CLUSTER;
 	}
 	if (r->body_case == WEIR__METADATA_RECORD__BODY_BROKER &&
-	    !may_see(q, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_THE_CLUSTER))
+	    !authz_allows(q, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_THE_CLUSTER))
 		r->broker->retention = NULL;
 	if (may_see_record(q, r))
 		return parts;
@@ -236,7 +237,7 @@ static int32_t hide_conditions(struct req *q, Weir__ControllerState *m)
 	visibility_redact_findings(q, m);
 	if (!visibility_is_complete(q, ACL_TRANSACTIONAL_ID))
 		m->transactions_hidden_from = forward_z(q, q->caller->who.principal);
-	if (may_see(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
+	if (authz_allows(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
 		return 0;
 	m->clocks = NULL;
 	m->findings = NULL;
@@ -264,8 +265,8 @@ static bool sees_all(const struct req *q)
 	struct authz_ask ask = { q->caller->who.principal, q->caller->who.host, ACL_ALL,
 				 ACL_CLUSTER, ACL_THE_CLUSTER };
 
-	return !rights_count(q) || q->shard->broker->conf->rights_report_only ||
-	       rights_judge(q, &ask).why == AUTHZ_SUPER;
+	return !authz_applies(q) || q->shard->broker->conf->rights_report_only ||
+	       authz_decide(q, &ask).why == AUTHZ_SUPER;
 }
 
 struct str control_show(struct req *q, Weir__Response *m, struct str packed)

@@ -49,7 +49,7 @@ static int32_t claim_recovery(struct broker *b, const Weir__ReadSnapshot *m, int
 	return (int32_t)(uint32_t)was;
 }
 
-struct str known_piece(struct req *q, const Weir__ReadSnapshot *m)
+struct str known_metadata_chunk(struct req *q, const Weir__ReadSnapshot *m)
 {
 	struct piece p = { .q = q, .to = WEIR__SNAPSHOT__INIT, .from = m->from };
 	Weir__Response answer = WEIR__RESPONSE__INIT;

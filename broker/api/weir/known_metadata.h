@@ -4,4 +4,4 @@
 
 /* One piece, as a packed Response in the request's arena; there must be an image.  Like a
  * controller's it has no keys of users, and nothing that the caller may not see. */
-struct str known_piece(struct req *, const Weir__ReadSnapshot *);
+struct str known_metadata_chunk(struct req *, const Weir__ReadSnapshot *);

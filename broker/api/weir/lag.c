@@ -32,30 +32,30 @@ struct work {
 };
 
 static void gather(void *work);
-static void refused(struct group_ask *, enum kerr);
+static void refused(struct group_request *, enum kerr);
 static void ask_leaders(struct work *);
 static void tell(struct req *, void *arg);
 static Weir__GroupLag *group_of(struct req *, struct lag_group *, struct lag_row **);
 static bool is_troubled(const Weir__GroupLag *);
 static void answer(struct req *, Weir__Response *);
 
-static struct work *work_of(const struct group_ask *g)
+static struct work *work_of(const struct group_request *g)
 {
 	return CONTAINER_OF(g->ask.out, struct work, list);
 }
 
-static void ask_coords(struct work *w, int32_t n, void (*prepare)(struct group_ask *),
-		       void (*then)(struct group_ask *))
+static void ask_coords(struct work *w, int32_t n, void (*prepare)(struct group_request *),
+		       void (*then)(struct group_request *))
 {
-	struct group_ask *g = group_ask_new(w->q, n, prepare, refused);
+	struct group_request *g = group_request_new(w->q, n, prepare, refused);
 
 	g->ask.in = w->in;
 	g->ask.out = &w->list;
 	g->then = then;
-	(void)group_ask_go(g, NULL);
+	(void)group_request_send(g, NULL);
 }
 
-static void prepare_names(struct group_ask *g)
+static void prepare_names(struct group_request *g)
 {
 	g->ask.work = coord_lag_names;
 	g->partition = g->i;
@@ -63,7 +63,7 @@ static void prepare_names(struct group_ask *g)
 		g->n = g->i + 1;
 }
 
-static void named(struct group_ask *g)
+static void named(struct group_request *g)
 {
 	gather(work_of(g));
 }
@@ -86,7 +86,7 @@ enum api_ret lag_describe(struct req *q, const Weir__DescribeLag *in)
 	return API_WAIT;
 }
 
-static void prepare_group(struct group_ask *g)
+static void prepare_group(struct group_request *g)
 {
 	struct work *w = work_of(g);
 	const struct lag_name *name = w->list.names;
@@ -113,7 +113,7 @@ static bool is_gathered(const struct work *w)
 	return !w->list.names || w->list.is_cut || w->q->shard->clients->is_stopping;
 }
 
-static void rest(struct group_ask *g)
+static void rest(struct group_request *g)
 {
 	struct work *w = work_of(g);
 
@@ -135,7 +135,7 @@ static void gather(void *work)
 }
 
 /* Groups that others coordinate are missing in the answer. */
-static void refused(struct group_ask *g, enum kerr e)
+static void refused(struct group_request *g, enum kerr e)
 {
 	(void)g;
 	(void)e;
@@ -147,7 +147,7 @@ static void drop_hidden(const struct req *q, struct lag_list *l)
 	struct lag_row **at = &l->rows;
 
 	while (*at) {
-		if (may_see(q, ACL_DESCRIBE, ACL_TOPIC, str_of((*at)->said.topic))) {
+		if (authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, str_of((*at)->said.topic))) {
 			at = &(*at)->next;
 			continue;
 		}
@@ -161,7 +161,7 @@ static void ask_leaders(struct work *w)
 	struct position *v = ARENA_NEW(w->q, struct position, w->list.n_rows);
 	int32_t n = 0, n_all = w->list.n_rows;
 
-	if (rights_count(w->q))
+	if (authz_applies(w->q))
 		drop_hidden(w->q, &w->list);
 	w->is_filtered = w->list.n_rows < n_all;
 	for (struct lag_row *r = w->list.rows; r; r = r->next) {

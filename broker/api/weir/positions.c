@@ -1,7 +1,7 @@
 /* positions.c - a call for each shard with such partitions, a WeirControl for each other broker.
  *
  *   positions_ask -> shards: look (in slices: each may read a batch header)  -> \
- *                 -> brokers: remote_ask, answered                           -> one_less -> done */
+ *                 -> brokers: peer_send, answered                           -> one_less -> done */
 #include "broker/api/weir/positions.h"
 
 #include "broker/log/ages.h"
@@ -33,8 +33,8 @@ struct local { /* questions to one shard */
 struct asked { /* another broker */
 	struct list node;
 	struct positions *all;
-	struct remote *remote;
-	struct remote_call call;
+	struct peer_client *remote;
+	struct peer_call call;
 	Weir__Position **v;
 	int32_t id, n;
 };
@@ -43,7 +43,7 @@ static void look(struct call *);
 static void look_on(void *arg);
 static void looked(struct call *);
 static void ask_broker(struct positions *, struct asked *);
-static void answered(struct remote_call *, enum err, struct reader *);
+static void answered(struct peer_call *, enum err, struct reader *);
 static void end(struct asked *);
 static void hurry(struct req *);
 static void one_less(struct positions *);
@@ -222,16 +222,16 @@ static void ask_broker(struct positions *all, struct asked *a)
 	packed = ARENA_NEW(all->q, uint8_t, weir__request__get_packed_size(&m));
 	schema_init(&weir_control_request_schema, &in);
 	in.payload = (struct str){ (const char *)packed, weir__request__pack(&m, packed) };
-	a->remote = remote_new(all->q->shard->env,
-			       &(struct remote_conf){ .broker = a->id,
-						      .area = "group",
-						      .name = STR("broker"),
-						      .patience_ms = PATIENCE_MS,
-						      .find = find },
-			       a);
-	a->call = (struct remote_call){ .done = answered, .timeout_ms = PATIENCE_MS };
+	a->remote = peer_client_new(all->q->shard->env,
+				    &(struct peer_conf){ .broker = a->id,
+							 .area = "group",
+							 .name = STR("broker"),
+							 .patience_ms = PATIENCE_MS,
+							 .find = find },
+				    a);
+	a->call = (struct peer_call){ .done = answered, .timeout_ms = PATIENCE_MS };
 	all->n_out++;
-	remote_ask(a->remote, &a->call, API_WEIR_CONTROL, 0, &in);
+	peer_send(a->remote, &a->call, API_WEIR_CONTROL, 0, &in);
 }
 
 /* The answers are in the order of the questions. */
@@ -258,7 +258,7 @@ static void take(struct asked *a, const Weir__ReadPositions *in)
 	}
 }
 
-static void answered(struct remote_call *call, enum err e, struct reader *answer)
+static void answered(struct peer_call *call, enum err e, struct reader *answer)
 {
 	struct asked *a = CONTAINER_OF(call, struct asked, call);
 	struct arena *mem = &a->all->q->arena;
@@ -289,7 +289,7 @@ static void hurry(struct req *q)
 
 static void end(struct asked *a)
 {
-	remote_free(a->remote);
+	peer_client_free(a->remote);
 	list_remove(&a->node);
 	one_less(a->all);
 }

@@ -16,9 +16,9 @@ struct facts {
 	char problem[160];
 };
 
-static void answer(struct ask_op *, struct partition *);
+static void answer(struct query_op *, struct partition *);
 static void fill(struct facts *, struct partition *);
-static void done(struct req *, struct ask_op *);
+static void done(struct req *, struct query_op *);
 
 enum api_ret handle_weir_compaction(struct req *q)
 {
@@ -53,7 +53,7 @@ enum api_ret handle_weir_compaction(struct req *q)
 	return fanout_go(f, answer, done);
 }
 
-static void answer(struct ask_op *op, struct partition *p)
+static void answer(struct query_op *op, struct partition *p)
 {
 	struct facts *facts;
 
@@ -100,7 +100,7 @@ static void fill(struct facts *f, struct partition *p)
 				 "log.cleaner.threads=1 lets it begin");
 }
 
-static void done(struct req *q, struct ask_op *op)
+static void done(struct req *q, struct query_op *op)
 {
 	struct weir_compaction_response_partition *slot = op->slot;
 	struct facts *f = op->data;

@@ -162,7 +162,7 @@ static enum api_ret judge_rights(struct req *q, const Weir__JudgeRights *m)
 	    ask.type > ACL_USER)
 		return refuse(q, KERR_INVALID_REQUEST,
 			      STR("There is no such operation, or no such type of resource."));
-	v = rights_judge(q, &ask);
+	v = authz_decide(q, &ask);
 	said.allowed = v.is_allowed;
 	said.enforced = has_authorizer(q) && !q->shard->broker->conf->rights_report_only;
 	said.why = forward_z(q, str_of(authz_why_text(&v)));
@@ -171,7 +171,7 @@ static enum api_ret judge_rights(struct req *q, const Weir__JudgeRights *m)
 		said.acl = &acl;
 	}
 	if (!v.is_allowed && v.why != AUTHZ_ACL)
-		said.way_out = forward_z(q, rights_way_out(&q->arena, &ask));
+		said.way_out = forward_z(q, authz_remedy(&q->arena, &ask));
 	answer.status = &ok;
 	answer.body_case = WEIR__RESPONSE__BODY_JUDGED_RIGHTS;
 	answer.judged_rights = &said;
@@ -187,7 +187,7 @@ static enum api_ret read_known(struct req *q, const Weir__ReadSnapshot *m)
 	if (!q->image) /* the payload then has only the position in its log directories */
 		(void)refuse(q, KERR_BROKER_NOT_AVAILABLE,
 			     STR("This broker has not heard from a controller since it started."));
-	out->payload = known_piece(q, m);
+	out->payload = known_metadata_chunk(q, m);
 	return API_DONE;
 }
 

@@ -13,8 +13,8 @@ enum { OUT_DIR = 0 };       /* out[] */
 
 static void fill_dirs(struct req *);
 static int32_t add_topic(struct req *, struct fanout *, const struct image_topic *);
-static void answer(struct ask_op *, struct partition *);
-static void done(struct req *, struct ask_op *);
+static void answer(struct query_op *, struct partition *);
+static void done(struct req *, struct query_op *);
 
 enum api_ret handle_weir_storage(struct req *q)
 {
@@ -89,9 +89,9 @@ static int32_t add_topic(struct req *q, struct fanout *f, const struct image_top
 	return n;
 }
 
-static void answer(struct ask_op *op, struct partition *p)
+static void answer(struct query_op *op, struct partition *p)
 {
-	struct outlook_log *found;
+	struct disk_forecast_log *found;
 
 	op->error = !p                           ? KERR_NOT_LEADER_OR_FOLLOWER
 		    : p->state != PARTITION_OPEN ? partition_refusal(p)
@@ -99,15 +99,15 @@ static void answer(struct ask_op *op, struct partition *p)
 	if (op->error != KERR_NONE)
 		return;
 	found = mem_alloc(sizeof(*found));
-	outlook_of(p, op->in[IN_OLDER_THAN], found);
+	disk_forecast_of(p, op->in[IN_OLDER_THAN], found);
 	op->out[OUT_DIR] = p->dir;
 	op->data = found;
 }
 
-static void done(struct req *q, struct ask_op *op)
+static void done(struct req *q, struct query_op *op)
 {
 	struct weir_storage_response_partition *slot = op->slot;
-	struct outlook_log *found = op->data;
+	struct disk_forecast_log *found = op->data;
 
 	(void)q;
 	slot->error_code = (int16_t)op->error;

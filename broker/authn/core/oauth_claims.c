@@ -40,7 +40,7 @@ static bool is_for(struct str audiences, const json_t *aud)
 	return false;
 }
 
-static const char *judge_times(const struct bearer_conf *c, const json_t *claims, double now_s,
+static const char *judge_times(const struct oauth_conf *c, const json_t *claims, double now_s,
 			       double *ends_s)
 {
 	double begins_s;
@@ -59,8 +59,8 @@ static const char *judge_times(const struct bearer_conf *c, const json_t *claims
 	return NULL;
 }
 
-const char *bearer_judge(const struct bearer_conf *c, const json_t *claims, int64_t now_ms,
-			 struct bearer *out)
+const char *oauth_check_claims(const struct oauth_conf *c, const json_t *claims, int64_t now_ms,
+			       struct oauth_identity *out)
 {
 	struct str issuer = str_of(json_string_value(json_object_get(claims, "iss")));
 	struct str user = str_of(
@@ -78,6 +78,6 @@ const char *bearer_judge(const struct bearer_conf *c, const json_t *claims, int6
 		return "the token names nobody: see sasl.oauthbearer.sub.claim.name";
 	if (user.n > USER_BYTES_MAX)
 		return "the token's user has too long a name";
-	*out = (struct bearer){ user, (int64_t)(ends_s * 1000) };
+	*out = (struct oauth_identity){ user, (int64_t)(ends_s * 1000) };
 	return NULL;
 }

@@ -7,7 +7,7 @@
 
 struct json_t;
 
-struct bearer_conf {
+struct oauth_conf {
 	struct str keys;      /* the URL of a JWKS */
 	int64_t refresh_ms;   /* of those from a web server */
 	struct str audiences; /* one of them must be the token's; empty: any */
@@ -16,10 +16,11 @@ struct bearer_conf {
 	struct str user_claim;
 	int32_t skew_s; /* by which clocks may differ */
 };
-struct bearer {
+struct oauth_identity {
 	struct str user;
 	int64_t ends_ms; /* by the wall clock */
 };
 /* NULL: it is good; else why not, for the log.  Texts stay the token's. */
-const char *bearer_judge(const struct bearer_conf *, const struct json_t *claims, int64_t now_ms,
-			 struct bearer *out);
+const char *oauth_check_claims(const struct oauth_conf *, const struct json_t *claims,
+			       int64_t now_ms,
+			 struct oauth_identity *out);

@@ -10,7 +10,7 @@
 
 /* Keys that no password fits, with the salt and the iterations that such a user might have; always
  * the same for one name, as a user's are. */
-static void pretend(struct sign_in *s, const struct users *t, int32_t mechanism)
+static void pretend(struct sasl_server *s, const struct users *t, int32_t mechanism)
 {
 	uint8_t chance[HASH_SIZE_MAX];
 	const struct user *like = NULL;
@@ -26,7 +26,7 @@ static void pretend(struct sign_in *s, const struct users *t, int32_t mechanism)
 	s->keys.salt = arena_str(s->arena, (struct str){ (char *)chance, s->keys.salt.n });
 }
 
-static void find_keys(struct sign_in *s, const struct users *t, int32_t mechanism)
+static void find_keys(struct sasl_server *s, const struct users *t, int32_t mechanism)
 {
 	const struct user *u = users_find(t, s->user, mechanism);
 
@@ -51,14 +51,14 @@ static void find_keys(struct sign_in *s, const struct users *t, int32_t mechanis
 
 /* ---- mechanisms ------------------------------------------------------------------------------ */
 
-static enum sign_in_next refuse(struct sign_in *s, const char *why)
+static enum sasl_server_next refuse(struct sasl_server *s, const char *why)
 {
 	s->why = why;
-	return SIGN_IN_REFUSED;
+	return SASL_SERVER_REFUSED;
 }
 
 /* The password of a token is its HMAC, and nobody keeps keys of that. */
-static enum sign_in_next meet_delegate(struct sign_in *s, struct str nonce)
+static enum sasl_server_next meet_delegate(struct sasl_server *s, struct str nonce)
 {
 	uint8_t hmac[DELEGATION_HMAC_BYTES];
 
@@ -73,11 +73,11 @@ static enum sign_in_next meet_delegate(struct sign_in *s, struct str nonce)
 				       .salt = s->user };
 	s->why = "the HMAC is wrong, or another delegation.token.secret.key has made it";
 	s->out = scram_challenge(&s->scram, &s->keys, nonce);
-	return SIGN_IN_KEYS;
+	return SASL_SERVER_KEYS;
 }
 
-static enum sign_in_next take_scram(struct sign_in *s, const struct users *t, struct str token,
-				    struct str nonce)
+static enum sasl_server_next take_scram(struct sasl_server *s, const struct users *t,
+					struct str token, struct str nonce)
 {
 	const char *why;
 
@@ -91,11 +91,11 @@ static enum sign_in_next take_scram(struct sign_in *s, const struct users *t, st
 			return meet_delegate(s, nonce);
 		find_keys(s, t, s->mechanism == SASL_SCRAM_512 ? USER_SCRAM_512 : USER_SCRAM_256);
 		s->out = scram_challenge(&s->scram, &s->keys, nonce);
-		return SIGN_IN_MORE;
+		return SASL_SERVER_MORE;
 	}
 	if ((why = scram_prove(&s->scram, token, &s->out)))
 		return refuse(s, s->why && why == SCRAM_WRONG ? s->why : why);
-	return SIGN_IN_DONE;
+	return SASL_SERVER_DONE;
 }
 
 /* Passwords of any length, compared in a time that says nothing. */
@@ -109,7 +109,7 @@ static bool is_same(struct str a, struct str b)
 }
 
 /* False: the options have nobody of this name. */
-static bool ask_jaas(const struct sign_in *s, bool *is_right)
+static bool ask_jaas(const struct sasl_server *s, bool *is_right)
 {
 	struct str name = arena_printf(s->arena, "user_%.*s", (int)s->user.n, s->user.at), known;
 	struct arena a;
@@ -126,7 +126,8 @@ static bool ask_jaas(const struct sign_in *s, bool *is_right)
 
 /* Users of the log have no password here, but keys that it can be checked with.  Whoever is wrong
  * waits for that, too: how long it takes must not tell who is in the options. */
-static enum sign_in_next take_plain(struct sign_in *s, const struct users *t, struct str token)
+static enum sasl_server_next take_plain(struct sasl_server *s, const struct users *t,
+					struct str token)
 {
 	const char *why = token.n > SCRAM_TEXT_MAX ? "the token is too long"
 						   : sasl_read_plain(arena_str(s->arena, token),
@@ -140,17 +141,17 @@ static enum sign_in_next take_plain(struct sign_in *s, const struct users *t, st
 		s->keys = (struct scram_keys){ .hash = HASH_SHA256 };
 		s->why = SCRAM_WRONG;
 		pretend(s, t, USER_SCRAM_256);
-		return is_right ? SIGN_IN_DONE : SIGN_IN_SLOW;
+		return is_right ? SASL_SERVER_DONE : SASL_SERVER_SLOW;
 	}
 	find_keys(s, t,
 		  users_find(t, s->user, USER_SCRAM_512) && !users_find(t, s->user, USER_SCRAM_256)
 			  ? USER_SCRAM_512
 			  : USER_SCRAM_256);
-	return SIGN_IN_SLOW;
+	return SASL_SERVER_SLOW;
 }
 
-enum sign_in_next sign_in_take(struct sign_in *s, const struct users *t, struct str token,
-			       struct str nonce)
+enum sasl_server_next sasl_server_step(struct sasl_server *s, const struct users *t,
+				       struct str token, struct str nonce)
 {
 	s->out = (struct str){ 0 };
 	switch (s->mechanism) {
@@ -163,7 +164,7 @@ enum sign_in_next sign_in_take(struct sign_in *s, const struct users *t, struct 
 	return refuse(s, "there is no such mechanism");
 }
 
-bool sign_in_check(struct str password, const struct scram_keys *k)
+bool sasl_server_check(struct str password, const struct scram_keys *k)
 {
 	struct scram_keys found = { .hash = k->hash, .iterations = k->iterations, .salt = k->salt };
 

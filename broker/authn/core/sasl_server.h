@@ -8,14 +8,14 @@
 #include "common/crypto/sasl.h"
 #include "common/meta/users.h"
 
-enum sign_in_next {
-	SIGN_IN_MORE, /* `out` is for the client, which answers */
-	SIGN_IN_DONE, /* it is `user`; `out` is for the client */
-	SIGN_IN_REFUSED,
-	SIGN_IN_SLOW, /* it is `user` if sign_in_check says so */
-	SIGN_IN_KEYS, /* as MORE, once scram_keys_of has made scram.keys of `password` */
+enum sasl_server_next {
+	SASL_SERVER_MORE, /* `out` is for the client, which answers */
+	SASL_SERVER_DONE, /* it is `user`; `out` is for the client */
+	SASL_SERVER_REFUSED,
+	SASL_SERVER_SLOW, /* it is `user` if sasl_server_check says so */
+	SASL_SERVER_KEYS, /* as MORE, once scram_keys_of has made scram.keys of `password` */
 };
-struct sign_in {
+struct sasl_server {
 	enum sasl_mechanism mechanism;
 	struct str jaas; /* of PLAIN: users who are in no log */
 	const struct sasl_peer *peer; /* another broker's user, which no log need have; or NULL */
@@ -30,10 +30,10 @@ struct sign_in {
 	struct str password;
 	struct scram_keys keys;
 };
-#define SIGN_IN_ARENA_BYTES SCRAM_ARENA_BYTES
+#define SASL_SERVER_ARENA_BYTES SCRAM_ARENA_BYTES
 
 /* The nonce is printable and never the same twice. */
-enum sign_in_next sign_in_take(struct sign_in *, const struct users *, struct str token,
+enum sasl_server_next sasl_server_step(struct sasl_server *, const struct users *, struct str token,
 			       struct str nonce);
 /* Takes milliseconds, and reads nothing but its arguments. */
-bool sign_in_check(struct str password, const struct scram_keys *);
+bool sasl_server_check(struct str password, const struct scram_keys *);

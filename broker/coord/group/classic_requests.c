@@ -15,13 +15,13 @@
 #include "kafka/sync_group.h"
 
 struct join_work {
-	struct group_join join;
-	struct coord_ask *ask;
-	const struct group *group;
+	struct classic_join join;
+	struct coord_request *ask;
+	const struct classic_group *group;
 };
 struct sync_work {
-	struct group_sync sync;
-	struct coord_ask *ask;
+	struct classic_sync sync;
+	struct coord_request *ask;
 };
 struct store { /* of a group's record */
 	struct coord_write write;
@@ -29,34 +29,36 @@ struct store { /* of a group's record */
 	uint32_t number;
 };
 
-static void settle(struct coord_group *, struct group_effects *);
-static void fill(struct coord_group *, struct group_effects *, struct list *asks);
+static void settle(struct coord_group *, struct classic_effects *);
+static void fill(struct coord_group *, struct classic_effects *, struct list *asks);
 static void fill_join(const struct join_work *);
-static void fill_members(struct coord_ask *, const struct group *, struct join_group_response *);
-static void fill_sync(const struct sync_work *, const struct group *);
-static enum kerr leave_one(struct coord *, struct coord_ask *, struct str id, struct str instance);
+static void fill_members(struct coord_request *, const struct classic_group *,
+			 struct join_group_response *);
+static void fill_sync(const struct sync_work *, const struct classic_group *);
+static enum kerr leave_one(struct coord *, struct coord_request *, struct str id,
+			   struct str instance);
 static void store(struct coord_group *, uint32_t number);
 static void stored(struct coord_write *, enum kerr);
 static void late(struct coord_write *);
-static void log_rebalance(struct coord_group *, const struct group_effects *);
+static void log_rebalance(struct coord_group *, const struct classic_effects *);
 
 /* ---- steps ----------------------------------------------------------------------------------- */
 
-enum kerr coord_group_step(struct coord_group *g, struct group_event *ev)
+enum kerr coord_group_step(struct coord_group *g, struct classic_event *ev)
 {
-	struct group_effects fx;
+	struct classic_effects fx;
 
-	group_effects_init(&fx);
+	classic_effects_init(&fx);
 	ev->now_ms = env_mono_ms(g->at->env);
 	ev->wall_ms = env_wall_ms(g->at->env);
-	group_step(&g->core, ev, &fx);
+	classic_step(&g->core, ev, &fx);
 	settle(g, &fx);
 	return fx.error;
 }
 
 /* An answer may bring the client's next request in here before it returns: so they leave when the
  * group is done with. */
-static void settle(struct coord_group *g, struct group_effects *fx)
+static void settle(struct coord_group *g, struct classic_effects *fx)
 {
 	struct list asks;
 
@@ -72,21 +74,21 @@ static void settle(struct coord_group *g, struct group_effects *fx)
 
 void coord_group_dismiss(struct coord_group *g, enum kerr e, struct list *asks)
 {
-	struct group_effects fx;
+	struct classic_effects fx;
 
-	group_effects_init(&fx);
-	group_close(&g->core, e, &fx);
+	classic_effects_init(&fx);
+	classic_close(&g->core, e, &fx);
 	fill(g, &fx, asks);
 }
 
-static void fill(struct coord_group *g, struct group_effects *fx, struct list *asks)
+static void fill(struct coord_group *g, struct classic_effects *fx, struct list *asks)
 {
-	LIST_FOR (j, &fx->joined, struct group_join, node) {
+	LIST_FOR (j, &fx->joined, struct classic_join, node) {
 		struct join_work *w = CONTAINER_OF(j, struct join_work, join);
 		fill_join(w);
 		list_push_back(asks, &w->ask->node);
 	}
-	LIST_FOR (s, &fx->synced, struct group_sync, node) {
+	LIST_FOR (s, &fx->synced, struct classic_sync, node) {
 		struct sync_work *w = CONTAINER_OF(s, struct sync_work, sync);
 		fill_sync(w, &g->core);
 		list_push_back(asks, &w->ask->node);
@@ -95,16 +97,16 @@ static void fill(struct coord_group *g, struct group_effects *fx, struct list *a
 
 void coord_answer_all(struct list *asks)
 {
-	struct coord_ask *a;
+	struct coord_request *a;
 
-	while ((a = LIST_FIRST(asks, struct coord_ask, node))) {
+	while ((a = LIST_FIRST(asks, struct coord_request, node))) {
 		list_remove(&a->node);
-		coord_answer(a, KERR_NONE);
+		coord_respond(a, KERR_NONE);
 	}
 }
 
 /* Who began a rebalance, and how long it took, is what people look for first. */
-static void log_rebalance(struct coord_group *g, const struct group_effects *fx)
+static void log_rebalance(struct coord_group *g, const struct classic_effects *fx)
 {
 	int64_t now = env_mono_ms(g->at->env);
 
@@ -114,18 +116,18 @@ static void log_rebalance(struct coord_group *g, const struct group_effects *fx)
 		log_info("group", "rebalance", F_STR("group", g->id), F_Z("cause", fx->cause),
 			 F_Z("member", fx->who), F_I64("generation", g->core.generation));
 	}
-	if (g->rebalance_ms == 0 || g->core.state == GROUP_PREPARING ||
-	    g->core.state == GROUP_COMPLETING)
+	if (g->rebalance_ms == 0 || g->core.state == CLASSIC_PREPARING ||
+	    g->core.state == CLASSIC_COMPLETING)
 		return;
-	log_info("group", g->core.state == GROUP_STABLE ? "stable" : "empty", F_STR("group", g->id),
-		 F_I64("generation", g->core.generation), F_I64("members", group_size(&g->core)),
-		 F_I64("took_ms", now - g->rebalance_ms));
+	log_info("group", g->core.state == CLASSIC_STABLE ? "stable" : "empty",
+		 F_STR("group", g->id), F_I64("generation", g->core.generation),
+		 F_I64("members", classic_size(&g->core)), F_I64("took_ms", now - g->rebalance_ms));
 	g->rebalance_ms = 0;
 }
 
 /* ---- JoinGroup ------------------------------------------------------------------------------- */
 
-struct str coord_new_id(struct coord *c, struct coord_ask *a, struct str whose)
+struct str coord_new_id(struct coord *c, struct coord_request *a, struct str whose)
 {
 	char id[UUID_TEXT];
 
@@ -137,21 +139,22 @@ struct str coord_new_id(struct coord *c, struct coord_ask *a, struct str whose)
 }
 
 /* Below version 1 there is no rebalance timeout: the session's serves for both. */
-void coord_join(struct coord *c, struct coord_ask *a)
+void coord_join(struct coord *c, struct coord_request *a)
 {
 	const struct join_group_request *in = a->in;
 	struct join_work *w = arena_must(a->arena, sizeof(*w));
-	struct group_protocol *p =
+	struct classic_protocol *p =
 		arena_must(a->arena, sizeof(*p) * (size_t)i32_max(in->n_protocols, 1));
 	struct coord_group *g = coord_group_make(c, a->group);
 
 	for (int32_t i = 0; i < in->n_protocols; i++)
-		p[i] = (struct group_protocol){ in->protocols[i].name, in->protocols[i].metadata };
+		p[i] = (struct classic_protocol){ in->protocols[i].name,
+						  in->protocols[i].metadata };
 	if (g->next && coord_group_is_empty(g))
 		coord_next_end(g);
 	w->ask = a;
 	w->group = &g->core;
-	w->join = (struct group_join){
+	w->join = (struct classic_join){
 		.member_id = in->member_id,
 		.instance = in->group_instance_id,
 		.protocol_type = in->protocol_type,
@@ -171,15 +174,15 @@ void coord_join(struct coord *c, struct coord_ask *a)
 		coord_next_join(g, a, &w->join);
 	else
 		(void)coord_group_step(
-			g, &(struct group_event){ .kind = GROUP_EV_JOIN, .join = &w->join });
+			g, &(struct classic_event){ .kind = CLASSIC_EV_JOIN, .join = &w->join });
 }
 
 /* Copies: the reply leaves on another thread, and later. */
 static void fill_join(const struct join_work *w)
 {
-	const struct group_join *j = &w->join;
-	const struct group *g = w->group;
-	struct coord_ask *a = w->ask;
+	const struct classic_join *j = &w->join;
+	const struct classic_group *g = w->group;
+	struct coord_request *a = w->ask;
 	struct join_group_response *out = a->out;
 
 	out->error_code = (int16_t)j->error;
@@ -200,55 +203,55 @@ static void fill_join(const struct join_work *w)
 		fill_members(a, g, out);
 }
 
-static void fill_members(struct coord_ask *a, const struct group *g,
+static void fill_members(struct coord_request *a, const struct classic_group *g,
 			 struct join_group_response *out)
 {
-	out->members = schema_new(&join_group_response_member_schema, a->arena, group_size(g));
-	LIST_FOR (m, &g->members, struct group_member, node)
+	out->members = schema_new(&join_group_response_member_schema, a->arena, classic_size(g));
+	LIST_FOR (m, &g->members, struct classic_member, node)
 		out->members[out->n_members++] = (struct join_group_response_member){
 			.member_id = arena_str(a->arena, m->id),
 			.group_instance_id = arena_str(a->arena, m->instance),
-			.metadata = arena_str(a->arena, group_metadata(g, m)),
+			.metadata = arena_str(a->arena, classic_metadata(g, m)),
 		};
 }
 
 /* ---- SyncGroup ------------------------------------------------------------------------------- */
 
-void coord_sync(struct coord *c, struct coord_ask *a)
+void coord_sync(struct coord *c, struct coord_request *a)
 {
 	const struct sync_group_request *in = a->in;
 	struct sync_group_response *out = a->out;
 	struct coord_group *g = coord_group(c, a->group);
 	struct sync_work *w = arena_must(a->arena, sizeof(*w));
-	struct group_assignment *v =
+	struct classic_assignment *v =
 		arena_must(a->arena, sizeof(*v) * (size_t)i32_max(in->n_assignments, 1));
 
 	if (!g) {
 		out->error_code = KERR_UNKNOWN_MEMBER_ID;
-		coord_answer(a, KERR_NONE);
+		coord_respond(a, KERR_NONE);
 		return;
 	}
 	for (int32_t i = 0; i < in->n_assignments; i++)
-		v[i] = (struct group_assignment){ in->assignments[i].member_id,
-						  in->assignments[i].assignment };
+		v[i] = (struct classic_assignment){ in->assignments[i].member_id,
+						    in->assignments[i].assignment };
 	w->ask = a;
-	w->sync = (struct group_sync){ .member_id = in->member_id,
-				       .instance = in->group_instance_id,
-				       .protocol_type = in->protocol_type,
-				       .protocol = in->protocol_name,
-				       .generation = in->generation_id,
-				       .assignments = v,
-				       .n_assignments = in->n_assignments };
+	w->sync = (struct classic_sync){ .member_id = in->member_id,
+					 .instance = in->group_instance_id,
+					 .protocol_type = in->protocol_type,
+					 .protocol = in->protocol_name,
+					 .generation = in->generation_id,
+					 .assignments = v,
+					 .n_assignments = in->n_assignments };
 	if (g->next)
 		coord_next_sync(g, a, &w->sync);
 	else
 		(void)coord_group_step(
-			g, &(struct group_event){ .kind = GROUP_EV_SYNC, .sync = &w->sync });
+			g, &(struct classic_event){ .kind = CLASSIC_EV_SYNC, .sync = &w->sync });
 }
 
-static void fill_sync(const struct sync_work *w, const struct group *g)
+static void fill_sync(const struct sync_work *w, const struct classic_group *g)
 {
-	struct coord_ask *a = w->ask;
+	struct coord_request *a = w->ask;
 	struct sync_group_response *out = a->out;
 
 	out->error_code = (int16_t)w->sync.error;
@@ -261,13 +264,13 @@ static void fill_sync(const struct sync_work *w, const struct group *g)
 
 /* ---- Heartbeat, LeaveGroup ------------------------------------------------------------------- */
 
-void coord_heartbeat(struct coord *c, struct coord_ask *a)
+void coord_heartbeat(struct coord *c, struct coord_request *a)
 {
 	const struct heartbeat_request *in = a->in;
 	struct heartbeat_response *out = a->out;
 	struct coord_group *g = coord_group(c, a->group);
-	struct group_event ev = {
-		.kind = GROUP_EV_HEARTBEAT,
+	struct classic_event ev = {
+		.kind = CLASSIC_EV_HEARTBEAT,
 		.member = { in->member_id, in->group_instance_id, in->generation_id },
 	};
 
@@ -276,11 +279,11 @@ void coord_heartbeat(struct coord *c, struct coord_ask *a)
 		return;
 	}
 	out->error_code = (int16_t)(g ? coord_group_step(g, &ev) : KERR_UNKNOWN_MEMBER_ID);
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
 /* From version 3 several at once, each with an answer of its own. */
-void coord_leave(struct coord *c, struct coord_ask *a)
+void coord_leave(struct coord *c, struct coord_request *a)
 {
 	const struct leave_group_request *in = a->in;
 	struct leave_group_response *out = a->out;
@@ -292,7 +295,7 @@ void coord_leave(struct coord *c, struct coord_ask *a)
 	}
 	if (a->version < 3) {
 		out->error_code = (int16_t)leave_one(c, a, in->member_id, (struct str){ 0 });
-		coord_answer(a, KERR_NONE);
+		coord_respond(a, KERR_NONE);
 		return;
 	}
 	out->members = schema_new(&leave_group_response_member_schema, a->arena, in->n_members);
@@ -304,13 +307,14 @@ void coord_leave(struct coord *c, struct coord_ask *a)
 		out->members[i].error_code =
 			(int16_t)leave_one(c, a, m->member_id, m->group_instance_id);
 	}
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
-static enum kerr leave_one(struct coord *c, struct coord_ask *a, struct str id, struct str instance)
+static enum kerr leave_one(struct coord *c, struct coord_request *a, struct str id,
+			   struct str instance)
 {
 	struct coord_group *g = coord_group(c, a->group);
-	struct group_event ev = { .kind = GROUP_EV_LEAVE, .member = { id, instance, -1 } };
+	struct classic_event ev = { .kind = CLASSIC_EV_LEAVE, .member = { id, instance, -1 } };
 
 	return g ? coord_group_step(g, &ev) : KERR_UNKNOWN_MEMBER_ID;
 }
@@ -335,7 +339,7 @@ static void stored(struct coord_write *w, enum kerr e)
 {
 	struct store *s = CONTAINER_OF(w, struct store, write);
 	struct coord_group *g = s->group;
-	struct group_event ev = { .kind = GROUP_EV_STORED, .stored = { s->number, e } };
+	struct classic_event ev = { .kind = CLASSIC_EV_STORED, .stored = { s->number, e } };
 
 	mem_free(s);
 	if (!g->is_gone && g->at->state != COORD_GONE)
@@ -350,7 +354,7 @@ static void late(struct coord_write *w)
 	if (!s->group->is_gone)
 		(void)coord_group_step(
 			s->group,
-			&(struct group_event){
-				.kind = GROUP_EV_STORED,
+			&(struct classic_event){
+				.kind = CLASSIC_EV_STORED,
 				.stored = { s->number, KERR_COORDINATOR_NOT_AVAILABLE } });
 }

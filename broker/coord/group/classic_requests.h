@@ -1,9 +1,9 @@
-/* classic_requests.h - what the members of classic groups ask their coordinator: `work` of a coord_ask
+/* classic_requests.h - what the members of classic groups ask their coordinator: `work` of a coord_request
  * whose in and out are the request and response of that API. */
 #pragma once
 #include "broker/coord/coord.h"
 
-void coord_join(struct coord *, struct coord_ask *);
-void coord_sync(struct coord *, struct coord_ask *);
-void coord_heartbeat(struct coord *, struct coord_ask *);
-void coord_leave(struct coord *, struct coord_ask *);
+void coord_join(struct coord *, struct coord_request *);
+void coord_sync(struct coord *, struct coord_request *);
+void coord_heartbeat(struct coord *, struct coord_request *);
+void coord_leave(struct coord *, struct coord_request *);

@@ -21,8 +21,8 @@ struct row {
 struct coord_change {
 	struct coord_write write;
 	struct coord_group *group;
-	struct coord_ask *ask;
-	void (*answer)(struct coord_ask *, enum kerr);
+	struct coord_request *ask;
+	void (*answer)(struct coord_request *, enum kerr);
 	char *texts;
 	int32_t n, n_max;
 	bool ends_group, has_group;
@@ -130,8 +130,8 @@ void coord_change_end_group(struct coord_change *c)
 		  &(struct group_record_key){ c->group->id }, 0, NULL, NULL);
 }
 
-void coord_change_go(struct coord_change *c, struct coord_ask *ask,
-		     void (*fn)(struct coord_ask *, enum kerr))
+void coord_change_go(struct coord_change *c, struct coord_request *ask,
+		     void (*fn)(struct coord_request *, enum kerr))
 {
 	c->ask = ask;
 	c->answer = fn;
@@ -181,8 +181,8 @@ void coord_change_take(struct coord *c, struct str group, struct str topic, int3
 /* ---- in a transaction ------------------------------------------------------------------------ */
 
 void coord_change_hold(struct coord_change *c, struct coord_batch *aside, int64_t producer_id,
-		       int16_t producer_epoch, struct coord_ask *ask,
-		       void (*fn)(struct coord_ask *, enum kerr))
+		       int16_t producer_epoch, struct coord_request *ask,
+		       void (*fn)(struct coord_request *, enum kerr))
 {
 	struct coord *at = c->group->at;
 	enum kerr e = KERR_NONE;
@@ -209,7 +209,7 @@ void coord_change_hold(struct coord_change *c, struct coord_batch *aside, int64_
 static void stored(struct coord_write *w, enum kerr e)
 {
 	struct coord_change *c = CONTAINER_OF(w, struct coord_change, write);
-	struct coord_ask *ask = c->ask;
+	struct coord_request *ask = c->ask;
 
 	c->ask = NULL;
 	if (ask)
@@ -297,8 +297,8 @@ static void committed(struct coord_write *w, enum kerr e)
 static void finish(struct coord_change *c, enum kerr e)
 {
 	struct coord_group *g = c->group;
-	struct coord_ask *ask = c->ask;
-	void (*fn)(struct coord_ask *, enum kerr) = c->answer;
+	struct coord_request *ask = c->ask;
+	void (*fn)(struct coord_request *, enum kerr) = c->answer;
 
 	g->n_changes -= c->is_in_flight;
 	g->n_own_changes -= c->is_own;
@@ -312,7 +312,7 @@ static void finish(struct coord_change *c, enum kerr e)
 static void late(struct coord_write *w)
 {
 	struct coord_change *c = CONTAINER_OF(w, struct coord_change, write);
-	struct coord_ask *ask = c->ask;
+	struct coord_request *ask = c->ask;
 
 	c->ask = NULL;
 	if (ask)

@@ -6,26 +6,26 @@
 
 static uint64_t hash_topics(const struct image *, uint64_t n_deleted);
 
-struct cgroup_conf coord_conf_of(const struct coord *c, struct str group)
+struct consumer_conf coord_conf_of(const struct coord *c, struct str group)
 {
 	const struct broker_conf *conf = c->p->shard->broker->conf;
 	struct group_conf own = group_conf_of(c->p->shard->image, group);
 	int32_t session_ms = own.session_ms ? own.session_ms : conf->consumer_session_ms;
 	int32_t heartbeat_ms = own.heartbeat_ms ? own.heartbeat_ms : conf->consumer_heartbeat_ms;
 
-	return (struct cgroup_conf){ .session_ms = session_ms,
-				     /* a group may have one of the two as its own */
-				     .heartbeat_ms = i32_min(heartbeat_ms, session_ms / 2),
-				     .is_heartbeat_set = own.heartbeat_ms > 0,
-				     .assignment_ms = own.assignment_ms >= 0
-							      ? own.assignment_ms
-							      : conf->consumer_assignment_ms,
-				     .enforces_acls =
-					     conf->authorizer.n > 0 && !conf->rights_report_only,
-				     .authz = { conf->super_users, conf->allow_everyone },
-				     .size_max = conf->consumer_size_max,
-				     .policy = conf->consumer_policy,
-				     .assignors = conf->consumer_assignors };
+	return (struct consumer_conf){ .session_ms = session_ms,
+				       /* a group may have one of the two as its own */
+				       .heartbeat_ms = i32_min(heartbeat_ms, session_ms / 2),
+				       .is_heartbeat_set = own.heartbeat_ms > 0,
+				       .assignment_ms = own.assignment_ms >= 0
+								? own.assignment_ms
+								: conf->consumer_assignment_ms,
+				       .enforces_acls =
+					       conf->authorizer.n > 0 && !conf->rights_report_only,
+				       .authz = { conf->super_users, conf->allow_everyone },
+				       .size_max = conf->consumer_size_max,
+				       .policy = conf->consumer_policy,
+				       .assignors = conf->consumer_assignors };
 }
 
 uint64_t coord_topics_hash(struct coord *c)
@@ -50,16 +50,16 @@ static uint64_t count_acl_changes(struct coords *all, const struct image *im)
 	return all->n_acl_changes;
 }
 
-struct cgroup_now coord_now(struct coord *c, const struct cgroup_conf *conf)
+struct consumer_now coord_now(struct coord *c, const struct consumer_conf *conf)
 {
 	uint64_t n_acl_changes = count_acl_changes(c->home, c->p->shard->image);
 
-	return (struct cgroup_now){ .ms = env_mono_ms(c->env),
-				    .wall_ms = env_wall_ms(c->env),
-				    .image = c->p->shard->image,
-				    .topics = coord_topics_hash(c) +
-					      2 * n_acl_changes, /* odd, so never 0 */
-				    .conf = conf };
+	return (struct consumer_now){ .ms = env_mono_ms(c->env),
+				      .wall_ms = env_wall_ms(c->env),
+				      .image = c->p->shard->image,
+				      .topics = coord_topics_hash(c) +
+						2 * n_acl_changes, /* odd, so never 0 */
+				      .conf = conf };
 }
 
 /* Which topics there are, and how many partitions they have.  Deletions count, too: an id can come

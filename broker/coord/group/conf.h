@@ -3,7 +3,7 @@
 #pragma once
 #include "broker/coord/coord_priv.h"
 
-struct cgroup_conf coord_conf_of(const struct coord *, struct str group);
+struct consumer_conf coord_conf_of(const struct coord *, struct str group);
 /* Changes whenever a topic is created, deleted or grown; never 0. */
 uint64_t coord_topics_hash(struct coord *);
-struct cgroup_now coord_now(struct coord *, const struct cgroup_conf *);
+struct consumer_now coord_now(struct coord *, const struct consumer_conf *);

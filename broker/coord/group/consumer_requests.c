@@ -19,37 +19,37 @@
 #define RETURN_MS 10   /* the interval for a member that waits for partitions */
 #define GRACE_MS 2000  /* beyond its interval, for a member whose connection is gone */
 
-static struct cgroup *begin(struct coord *, struct coord_ask *, const struct coord_group *,
-			    const struct cgroup_now *);
-static void adopt(struct coord *, struct coord_ask *, struct cgroup *);
-static enum kerr refuse(struct coord_ask *, enum kerr, const char *why);
-static int32_t interval_ms(const struct coord *, const struct cgroup_conf *);
-static void answer(struct coord_ask *, enum kerr);
-static bool hold(struct coord_ask *);
-static void again(struct coord_ask *);
+static struct consumer_group *begin(struct coord *, struct coord_request *,
+				    const struct coord_group *, const struct consumer_now *);
+static void adopt(struct coord *, struct coord_request *, struct consumer_group *);
+static enum kerr refuse(struct coord_request *, enum kerr, const char *why);
+static int32_t interval_ms(const struct coord *, const struct consumer_conf *);
+static void answer(struct coord_request *, enum kerr);
+static bool hold(struct coord_request *);
+static void again(struct coord_request *);
 static void out_of_patience(void *arg);
 
 /* ---- heartbeats ------------------------------------------------------------------------------ */
 
-void coord_beat(struct coord *c, struct coord_ask *a)
+void coord_beat(struct coord *c, struct coord_request *a)
 {
 	const struct consumer_group_heartbeat_request *in = a->in;
 	struct consumer_group_heartbeat_response *out = a->out;
-	struct cgroup_conf conf = coord_conf_of(c, a->group);
-	struct cgroup_now now = coord_now(c, &conf);
+	struct consumer_conf conf = coord_conf_of(c, a->group);
+	struct consumer_now now = coord_now(c, &conf);
 	struct coord_group *g = coord_group(c, a->group);
-	struct cgroup *next = g ? g->next : NULL;
-	struct cgroup_beat b = { .in = in,
-				 .out = out,
-				 .arena = a->arena,
-				 .version = a->version,
-				 .client_id = a->client_id,
-				 .client_host = a->client_host,
-				 .principal = a->principal,
-				 .new_id = coord_new_id(c, a, (struct str){ 0 }),
-				 .interval_ms = interval_ms(c, &conf) };
+	struct consumer_group *next = g ? g->next : NULL;
+	struct consumer_beat b = { .in = in,
+				   .out = out,
+				   .arena = a->arena,
+				   .version = a->version,
+				   .client_id = a->client_id,
+				   .client_host = a->client_host,
+				   .principal = a->principal,
+				   .new_id = coord_new_id(c, a, (struct str){ 0 }),
+				   .interval_ms = interval_ms(c, &conf) };
 	const char *why;
-	enum kerr e = cgroup_refuse(in, a->version, conf.assignors, &why);
+	enum kerr e = consumer_refuse(in, a->version, conf.assignors, &why);
 
 	a->may_wait &= conf.assignment_ms == 0; /* else Kafka's pace is wanted */
 	if (image_feature(now.image, STR("group.version")) < 1) {
@@ -73,32 +73,32 @@ void coord_beat(struct coord *c, struct coord_ask *a)
 	else if (!next)
 		next = begin(c, a, g, &now);
 	if (out->error_code == KERR_NONE)
-		cgroup_beat(next, &now, &b);
+		consumer_beat(next, &now, &b);
 	if (g && next && g->next == next) {
 		coord_next_save(g, a, answer);
 	} else if (out->error_code == KERR_NONE) {
 		adopt(c, a, next);
 	} else {
 		if (next)
-			cgroup_free(next);
-		coord_answer(a, KERR_NONE);
+			consumer_group_free(next);
+		coord_respond(a, KERR_NONE);
 	}
 }
 
 /* Who joins makes the group, or brings one of the classic protocol along, with its members.  It is
  * the group's from `adopt` on: until then it can still be refused.  NULL: it was. */
-static struct cgroup *begin(struct coord *c, struct coord_ask *a, const struct coord_group *g,
-			    const struct cgroup_now *now)
+static struct consumer_group *begin(struct coord *c, struct coord_request *a,
+				    const struct coord_group *g, const struct consumer_now *now)
 {
-	struct cgroup *next = cgroup_new(a->group, c->groups.seed);
+	struct consumer_group *next = consumer_group_new(a->group, c->groups.seed);
 	struct consumer_group_heartbeat_response *out = a->out;
 	const char *why = NULL;
 
-	if (g && group_size(&g->core) > 0)
-		why = cgroup_take_over(next, &g->core, now);
+	if (g && classic_size(&g->core) > 0)
+		why = consumer_take_over(next, &g->core, now);
 	if (!why)
 		return next;
-	cgroup_free(next);
+	consumer_group_free(next);
 	out->error_code = KERR_GROUP_ID_NOT_FOUND;
 	out->error_message = arena_printf(a->arena,
 					  "Members of the classic protocol are in this group, and "
@@ -107,7 +107,7 @@ static struct cgroup *begin(struct coord *c, struct coord_ask *a, const struct c
 	return NULL;
 }
 
-static void adopt(struct coord *c, struct coord_ask *a, struct cgroup *next)
+static void adopt(struct coord *c, struct coord_request *a, struct consumer_group *next)
 {
 	struct coord_group *g = coord_group_make(c, a->group);
 	struct list asks;
@@ -120,7 +120,7 @@ static void adopt(struct coord *c, struct coord_ask *a, struct cgroup *next)
 	coord_answer_all(&asks);
 }
 
-static enum kerr refuse(struct coord_ask *a, enum kerr e, const char *why)
+static enum kerr refuse(struct coord_request *a, enum kerr e, const char *why)
 {
 	struct consumer_group_heartbeat_response *out = a->out;
 
@@ -131,7 +131,7 @@ static enum kerr refuse(struct coord_ask *a, enum kerr e, const char *why)
 
 /* Of all members the shard hears as many heartbeats as it has time for; what an operator set for
  * the group holds as it is, and so does Kafka's pace. */
-static int32_t interval_ms(const struct coord *c, const struct cgroup_conf *conf)
+static int32_t interval_ms(const struct coord *c, const struct consumer_conf *conf)
 {
 	if (conf->is_heartbeat_set || conf->assignment_ms > 0)
 		return conf->heartbeat_ms;
@@ -140,22 +140,22 @@ static int32_t interval_ms(const struct coord *c, const struct cgroup_conf *conf
 
 /* A response with a new epoch is not held, and librdkafka would then sleep for a whole interval.  A
  * member that waits for partitions is called back early, and that heartbeat is held. */
-static void shorten_interval(struct coord_ask *a)
+static void shorten_interval(struct coord_request *a)
 {
 	const struct consumer_group_heartbeat_request *in = a->in;
 	struct consumer_group_heartbeat_response *out = a->out;
 	const struct coord_group *g = coord_group(a->at, a->group);
-	struct cgroup_conf conf;
+	struct consumer_conf conf;
 
 	if (out->error_code || out->member_epoch == in->member_epoch || !g || !g->next ||
-	    !cgroup_awaits_partitions(g->next, out->member_id))
+	    !consumer_awaits_partitions(g->next, out->member_id))
 		return;
 	conf = coord_conf_of(a->at, a->group);
 	if (!conf.is_heartbeat_set && conf.assignment_ms == 0)
 		out->heartbeat_interval_ms = i32_min(out->heartbeat_interval_ms, RETURN_MS);
 }
 
-static void answer(struct coord_ask *a, enum kerr e)
+static void answer(struct coord_request *a, enum kerr e)
 {
 	if (e == KERR_NONE && hold(a))
 		return;
@@ -165,7 +165,7 @@ static void answer(struct coord_ask *a, enum kerr e)
 		schema_init(&consumer_group_heartbeat_response_schema, a->out);
 		(void)refuse(a, e, kerr_text(e));
 	}
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
 /* ---- answers that wait for news --------------------------------------------------------------
@@ -175,7 +175,7 @@ static void answer(struct coord_ask *a, enum kerr e)
  * known everywhere at once.  Whatever the client sends meanwhile ends the wait. */
 
 /* Until a round time before so long: thousands of answers leave in a few turns, not in one each. */
-static void wait_with_others(struct coord_ask *a, int64_t ms)
+static void wait_with_others(struct coord_request *a, int64_t ms)
 {
 	struct env *env = a->at->env;
 	int64_t at_us = env_mono_us(env) + ms * 1000;
@@ -184,7 +184,7 @@ static void wait_with_others(struct coord_ask *a, int64_t ms)
 			    ms > TOGETHER_MS ? at_us - at_us % (TOGETHER_MS * 1000) : at_us);
 }
 
-static bool hold(struct coord_ask *a)
+static bool hold(struct coord_request *a)
 {
 	const struct consumer_group_heartbeat_request *in = a->in;
 	const struct consumer_group_heartbeat_response *out = a->out;
@@ -195,7 +195,7 @@ static bool hold(struct coord_ask *a)
 	    out->assignment || out->member_epoch != in->member_epoch ||
 	    out->heartbeat_interval_ms <= slack)
 		return false;
-	if (cgroup_has_news(g->next, in->member_id)) {
+	if (consumer_has_news(g->next, in->member_id)) {
 		again(a);
 		return true;
 	}
@@ -206,7 +206,7 @@ static bool hold(struct coord_ask *a)
 	return true;
 }
 
-static void let_go(struct coord_ask *a)
+static void let_go(struct coord_request *a)
 {
 	a->is_held = false;
 	list_remove(&a->node);
@@ -215,20 +215,20 @@ static void let_go(struct coord_ask *a)
 
 static void out_of_patience(void *arg)
 {
-	struct coord_ask *a = arg;
+	struct coord_request *a = arg;
 
 	let_go(a);
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
-void coord_hurry(struct coord_ask *a)
+void coord_hurry(struct coord_request *a)
 {
 	a->may_wait = false;
 	if (a->is_held)
 		out_of_patience(a);
 }
 
-static void again(struct coord_ask *a)
+static void again(struct coord_request *a)
 {
 	schema_init(&consumer_group_heartbeat_response_schema, a->out);
 	coord_beat(a->at, a);
@@ -244,10 +244,10 @@ void coord_next_wake(struct coord_group *g)
 	g->is_waking = true;
 	while (is_moving) {
 		is_moving = false;
-		LIST_FOR (a, &g->beats, struct coord_ask, node) {
+		LIST_FOR (a, &g->beats, struct coord_request, node) {
 			const struct consumer_group_heartbeat_request *in = a->in;
 
-			if (!g->next || !cgroup_has_news(g->next, in->member_id))
+			if (!g->next || !consumer_has_news(g->next, in->member_id))
 				continue;
 			let_go(a);
 			again(a);
@@ -260,9 +260,9 @@ void coord_next_wake(struct coord_group *g)
 
 void coord_next_dismiss(struct coord_group *g, enum kerr e, struct list *asks)
 {
-	struct coord_ask *a;
+	struct coord_request *a;
 
-	while ((a = LIST_FIRST(&g->beats, struct coord_ask, node))) {
+	while ((a = LIST_FIRST(&g->beats, struct coord_request, node))) {
 		let_go(a);
 		schema_init(&consumer_group_heartbeat_response_schema, a->out);
 		(void)refuse(a, e, kerr_text(e));
@@ -270,28 +270,28 @@ void coord_next_dismiss(struct coord_group *g, enum kerr e, struct list *asks)
 	}
 }
 
-void coord_member_lost(struct coord *c, struct coord_ask *a)
+void coord_member_lost(struct coord *c, struct coord_request *a)
 {
 	struct coord_group *g = coord_group(c, a->group);
-	struct cgroup_conf conf = coord_conf_of(c, a->group);
+	struct consumer_conf conf = coord_conf_of(c, a->group);
 
 	if (g && g->next) {
-		cgroup_lost(g->next, *(const struct str *)a->in, env_mono_ms(c->env),
-			    interval_ms(c, &conf) + GRACE_MS);
+		consumer_lost(g->next, *(const struct str *)a->in, env_mono_ms(c->env),
+			      interval_ms(c, &conf) + GRACE_MS);
 		coord_group_set_clock(g);
 	}
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
 /* ---- ConsumerGroupDescribe ------------------------------------------------------------------- */
 
-void coord_describe_consumer(struct coord *c, struct coord_ask *a)
+void coord_describe_consumer(struct coord *c, struct coord_request *a)
 {
 	struct consumer_group_describe_response_group *out = a->out;
 	const struct coord_group *g = coord_group_visible(c, a->group);
 
 	if (g && g->next) {
-		cgroup_describe(g->next, a->arena, out);
+		consumer_describe(g->next, a->arena, out);
 	} else {
 		out->error_code = KERR_GROUP_ID_NOT_FOUND;
 		out->error_message = arena_printf(a->arena,
@@ -299,5 +299,5 @@ void coord_describe_consumer(struct coord *c, struct coord_ask *a)
 						    : "Group %.*s not found.",
 						  (int)size_min(a->group.n, 249), a->group.at);
 	}
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }

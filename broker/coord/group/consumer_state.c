@@ -18,7 +18,7 @@
 struct saving {
 	struct coord_write write;
 	struct coord_group *group;
-	struct coord_ask *ask;
+	struct coord_request *ask;
 	coord_next_answer *answer;
 	bool is_news;       /* it has records of the group */
 	bool has_tombstone; /* and one for the classic group that it was */
@@ -33,26 +33,26 @@ static void late(struct coord_write *);
 static void log_news(struct coord_group *);
 static void count(struct coord_group *);
 static void hand_back(struct coord_group *, struct saving *);
-static struct saving *saving_new(struct coord_group *, struct coord_ask *, coord_next_answer *,
+static struct saving *saving_new(struct coord_group *, struct coord_request *, coord_next_answer *,
 				 bool is_news);
 static void put(void *arg, int16_t type, const struct schema *key_schema, const void *key,
 		const struct schema *value_schema, const void *value);
 
-void coord_next_save(struct coord_group *g, struct coord_ask *ask, coord_next_answer *fn)
+void coord_next_save(struct coord_group *g, struct coord_request *ask, coord_next_answer *fn)
 {
 	struct out out = { .group = g };
-	const struct cgroup_writer to = { put, &out };
-	struct cgroup_conf conf = coord_conf_of(g->at, g->id);
-	struct cgroup_now now = coord_now(g->at, &conf);
+	const struct consumer_writer to = { put, &out };
+	struct consumer_conf conf = coord_conf_of(g->at, g->id);
+	struct consumer_now now = coord_now(g->at, &conf);
 	struct saving *s;
 	bool is_news;
 
-	if (cgroup_is_outdated(g->next, &conf, g->at->home->rules.size_max)) {
+	if (consumer_is_outdated(g->next, &conf, g->at->home->rules.size_max)) {
 		hand_back(g, saving_new(g, ask, fn, true));
 		return;
 	}
-	cgroup_refresh(g->next, &now);
-	is_news = cgroup_save(g->next, &to);
+	consumer_refresh(g->next, &now);
+	is_news = consumer_save(g->next, &to);
 	count(g);
 	log_news(g);
 	coord_group_set_clock(g);
@@ -71,7 +71,7 @@ void coord_next_save(struct coord_group *g, struct coord_ask *ask, coord_next_an
 		fn(ask, KERR_NONE);
 }
 
-static struct saving *saving_new(struct coord_group *g, struct coord_ask *ask,
+static struct saving *saving_new(struct coord_group *g, struct coord_request *ask,
 				 coord_next_answer *fn, bool is_news)
 {
 	struct saving *s = mem_alloc(sizeof(*s));
@@ -105,15 +105,15 @@ static void hand_back(struct coord_group *g, struct saving *s)
 	list_init(&asks);
 	coord_next_dismiss(g, KERR_UNKNOWN_MEMBER_ID, &asks);
 	arena_init(&a, RECORD_BYTES_MAX);
-	cgroup_hand_back(g->next, &a, &v);
-	group_load(&g->core, &v, env_mono_ms(g->at->env));
+	consumer_hand_back(g->next, &a, &v);
+	classic_load(&g->core, &v, env_mono_ms(g->at->env));
 	arena_fini(&a);
 	coord_next_bury(g);
 	coord_next_forget(g);
 	coord_group_record(g);
 	g->is_stored = true;
 	coord_write(g->at, &s->write);
-	(void)coord_group_step(g, &(struct group_event){ .kind = GROUP_EV_REBALANCE });
+	(void)coord_group_step(g, &(struct classic_event){ .kind = CLASSIC_EV_REBALANCE });
 	coord_answer_all(&asks);
 }
 
@@ -138,16 +138,16 @@ static void saved(struct coord_write *w, enum kerr e)
 {
 	struct saving *s = CONTAINER_OF(w, struct saving, write);
 	struct coord_group *g = s->group;
-	struct coord_ask *ask = s->ask;
+	struct coord_request *ask = s->ask;
 	coord_next_answer *fn = s->answer;
 
 	g->n_saves -= s->is_news;
 	if (e != KERR_NONE && g->next) {
 		g->is_stored |= s->has_tombstone;
 		if (s->is_news)
-			cgroup_not_saved(g->next);
+			consumer_not_saved(g->next);
 	} else if (g->next && g->n_saves == 0) {
-		cgroup_saved(g->next);
+		consumer_saved(g->next);
 	}
 	mem_free(s);
 	coord_group_unpin(g);
@@ -158,7 +158,7 @@ static void saved(struct coord_write *w, enum kerr e)
 static void late(struct coord_write *w)
 {
 	struct saving *s = CONTAINER_OF(w, struct saving, write);
-	struct coord_ask *ask = s->ask;
+	struct coord_request *ask = s->ask;
 
 	s->ask = NULL;
 	if (ask)
@@ -167,7 +167,7 @@ static void late(struct coord_write *w)
 
 static void log_news(struct coord_group *g)
 {
-	struct cgroup *next = g->next;
+	struct consumer_group *next = g->next;
 	int64_t now = env_mono_ms(g->at->env);
 
 	if (next->news.cause) {
@@ -180,7 +180,7 @@ static void log_news(struct coord_group *g)
 		}
 		next->news.cause = NULL;
 	}
-	if (g->rebalance_ms == 0 || !cgroup_is_settled(next))
+	if (g->rebalance_ms == 0 || !consumer_is_settled(next))
 		return;
 	log_info("group", next->by_id.n > 0 ? "stable" : "empty", F_STR("group", g->id),
 		 F_I64("epoch", next->epoch), F_I64("members", next->by_id.n),
@@ -190,10 +190,10 @@ static void log_news(struct coord_group *g)
 
 void coord_next_tick(struct coord_group *g)
 {
-	struct cgroup_conf conf = coord_conf_of(g->at, g->id);
-	struct cgroup_now now = coord_now(g->at, &conf);
+	struct consumer_conf conf = coord_conf_of(g->at, g->id);
+	struct consumer_now now = coord_now(g->at, &conf);
 
-	cgroup_tick(g->next, &now);
+	consumer_tick(g->next, &now);
 	coord_next_save(g, NULL, NULL);
 }
 
@@ -204,47 +204,47 @@ void coord_next_load(struct coord_group *g, int16_t type, struct str second, str
 	if (!g->next && str_null(value))
 		return;
 	if (!g->next)
-		g->next = cgroup_new(g->id, g->at->groups.seed);
-	if (cgroup_load(g->next, type, second, value))
+		g->next = consumer_group_new(g->id, g->at->groups.seed);
+	if (consumer_load(g->next, type, second, value))
 		log_warn("group", "a record cannot be read and is left out", F_STR("group", g->id),
 			 F_I64("offset", offset), F_I64("type", type));
 }
 
 void coord_next_restore(struct coord_group *g)
 {
-	struct cgroup_conf conf = coord_conf_of(g->at, g->id);
-	struct cgroup_now now = coord_now(g->at, &conf);
+	struct consumer_conf conf = coord_conf_of(g->at, g->id);
+	struct consumer_now now = coord_now(g->at, &conf);
 
 	if (g->next->epoch == 0 || !str_null(g->loaded)) {
-		cgroup_free(g->next);
+		consumer_group_free(g->next);
 		g->next = NULL;
 		return;
 	}
-	cgroup_loaded(g->next, &now);
+	consumer_loaded(g->next, &now);
 	count(g);
 }
 
 void coord_next_record(struct coord_group *g)
 {
 	struct out out = { .group = g };
-	const struct cgroup_writer to = { put, &out };
+	const struct consumer_writer to = { put, &out };
 
-	cgroup_change_all(g->next);
-	(void)cgroup_save(g->next, &to);
+	consumer_change_all(g->next);
+	(void)consumer_save(g->next, &to);
 }
 
 void coord_next_not_recorded(struct coord_group *g)
 {
 	if (g->next)
-		cgroup_not_saved(g->next);
+		consumer_not_saved(g->next);
 }
 
 void coord_next_bury(struct coord_group *g)
 {
 	struct out out = { .group = g };
-	const struct cgroup_writer to = { put, &out };
+	const struct consumer_writer to = { put, &out };
 
-	cgroup_bury(g->next, &to);
+	consumer_bury(g->next, &to);
 }
 
 void coord_next_end(struct coord_group *g)
@@ -262,7 +262,7 @@ void coord_next_end(struct coord_group *g)
 void coord_next_forget(struct coord_group *g)
 {
 	if (g->next)
-		cgroup_free(g->next);
+		consumer_group_free(g->next);
 	g->next = NULL;
 	count(g);
 }

@@ -4,13 +4,13 @@
 #pragma once
 #include "broker/coord/write.h"
 
-typedef void coord_next_answer(struct coord_ask *, enum kerr);
+typedef void coord_next_answer(struct coord_request *, enum kerr);
 /* After a step of g->next: writes what it changed, sets its clock, then answers.  The group may be
  * gone afterwards, or one of the classic protocol.  ask NULL: nobody waits. */
-void coord_next_save(struct coord_group *, struct coord_ask *, coord_next_answer *);
+void coord_next_save(struct coord_group *, struct coord_request *, coord_next_answer *);
 
 /* A name for a member that has none, that of its client or instance in front; null: an id alone. */
-struct str coord_new_id(struct coord *, struct coord_ask *, struct str whose);
+struct str coord_new_id(struct coord *, struct coord_request *, struct str whose);
 
 /* It is one of the new protocol now; who waited in `core` is to be told so, by coord_answer_all
  * when the group is done with. */
@@ -33,8 +33,8 @@ void coord_next_tick(struct coord_group *);
 void coord_next_wake(struct coord_group *);
 
 /* The requests of members of the classic protocol, when g->next is there. */
-struct group_join;
-void coord_next_join(struct coord_group *, struct coord_ask *, struct group_join *);
-void coord_next_sync(struct coord_group *, struct coord_ask *, const struct group_sync *);
-void coord_next_heartbeat(struct coord_group *, struct coord_ask *);
-void coord_next_leave(struct coord_group *, struct coord_ask *);
+struct classic_join;
+void coord_next_join(struct coord_group *, struct coord_request *, struct classic_join *);
+void coord_next_sync(struct coord_group *, struct coord_request *, const struct classic_sync *);
+void coord_next_heartbeat(struct coord_group *, struct coord_request *);
+void coord_next_leave(struct coord_group *, struct coord_request *);

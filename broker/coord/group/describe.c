@@ -12,15 +12,16 @@
 #define SUBSCRIPTION_BYTES_MAX ((size_t)64 << 20) /* of one member, taken apart */
 
 static bool is_wanted(const struct str *filter, int32_t n, const char *value);
-static bool member_reads(const struct group *, const struct group_member *, struct str topic);
-static void answer_delete(struct coord_ask *, enum kerr);
+static bool member_reads(const struct classic_group *, const struct classic_member *,
+			 struct str topic);
+static void answer_delete(struct coord_request *, enum kerr);
 
 /* Between two generations there are no assignments, and metadata says nothing yet. */
-void coord_describe(struct coord *c, struct coord_ask *a)
+void coord_describe(struct coord *c, struct coord_request *a)
 {
 	struct describe_groups_response_group *out = a->out;
 	const struct coord_group *g = coord_group_visible(c, a->group);
-	const struct group *core = g && !g->next ? &g->core : NULL;
+	const struct classic_group *core = g && !g->next ? &g->core : NULL;
 
 	out->group_state = STR("Dead");
 	if (!core && a->version >= 6) {
@@ -31,30 +32,30 @@ void coord_describe(struct coord *c, struct coord_ask *a)
 						  (int)size_min(a->group.n, 249), a->group.at);
 	}
 	if (core) {
-		out->group_state = str_of(group_state_name(core));
+		out->group_state = str_of(classic_state_name(core));
 		out->protocol_type = arena_str(a->arena, core->protocol_type);
-		if (core->state == GROUP_STABLE)
+		if (core->state == CLASSIC_STABLE)
 			out->protocol_data = arena_str(a->arena, core->protocol);
 		out->members = schema_new(&describe_groups_response_member_schema, a->arena,
-					  group_size(core));
-		LIST_FOR (m, &core->members, struct group_member, node) {
+					  classic_size(core));
+		LIST_FOR (m, &core->members, struct classic_member, node) {
 			struct describe_groups_response_member *to =
 				&out->members[out->n_members++];
 			to->member_id = arena_str(a->arena, m->id);
 			to->group_instance_id = arena_str(a->arena, m->instance);
 			to->client_id = arena_str(a->arena, m->client_id);
 			to->client_host = arena_str(a->arena, m->client_host);
-			if (core->state != GROUP_STABLE)
+			if (core->state != CLASSIC_STABLE)
 				continue;
-			to->member_metadata = arena_str(a->arena, group_metadata(core, m));
+			to->member_metadata = arena_str(a->arena, classic_metadata(core, m));
 			to->member_assignment = arena_str(a->arena, m->assignment);
 		}
 	}
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
 /* Room for one more; all coordinators of the broker add to the same answer. */
-static struct list_groups_response_group *next(struct coord_ask *a,
+static struct list_groups_response_group *next(struct coord_request *a,
 					       struct list_groups_response *out)
 {
 	int32_t n = out->n_groups;
@@ -69,7 +70,7 @@ static struct list_groups_response_group *next(struct coord_ask *a,
 	return &out->groups[out->n_groups++];
 }
 
-void coord_list(struct coord *c, struct coord_ask *a)
+void coord_list(struct coord *c, struct coord_request *a)
 {
 	const struct list_groups_request *in = a->in;
 	struct list_groups_response *out = a->out;
@@ -78,7 +79,7 @@ void coord_list(struct coord *c, struct coord_ask *a)
 		const struct coord_group *g = slot->value;
 		const char *type = g->next ? "consumer" : "classic";
 		const char *state =
-			g->next ? cgroup_state_name(g->next) : group_state_name(&g->core);
+			g->next ? consumer_state_name(g->next) : classic_state_name(&g->core);
 
 		if (coord_group_is_hidden(g) ||
 		    !is_wanted(in->states_filter, in->n_states_filter, state) ||
@@ -92,7 +93,7 @@ void coord_list(struct coord *c, struct coord_ask *a)
 			.group_type = str_of(type),
 		};
 	}
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
 static bool is_wanted(const struct str *filter, int32_t n, const char *value)
@@ -107,7 +108,7 @@ static bool is_wanted(const struct str *filter, int32_t n, const char *value)
 
 /* ---- deleting -------------------------------------------------------------------------------- */
 
-void coord_delete_group(struct coord *c, struct coord_ask *a)
+void coord_delete_group(struct coord *c, struct coord_request *a)
 {
 	struct delete_groups_response_result *out = a->out;
 	struct coord_group *g = coord_group_visible(c, a->group);
@@ -118,7 +119,7 @@ void coord_delete_group(struct coord *c, struct coord_ask *a)
 		return;
 	if (!g || !coord_group_is_empty(g)) {
 		out->error_code = (int16_t)(g ? KERR_NON_EMPTY_GROUP : KERR_GROUP_ID_NOT_FOUND);
-		coord_answer(a, KERR_NONE);
+		coord_respond(a, KERR_NONE);
 		return;
 	}
 	STRMAP_FOR (slot, &g->offsets.topics)
@@ -134,10 +135,10 @@ void coord_delete_group(struct coord *c, struct coord_ask *a)
 	coord_change_go(change, a, answer_delete);
 }
 
-static void answer_delete(struct coord_ask *a, enum kerr e)
+static void answer_delete(struct coord_request *a, enum kerr e)
 {
 	((struct delete_groups_response_result *)a->out)->error_code = (int16_t)e;
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
 /* ---- subscriptions --------------------------------------------------------------------------- */
@@ -145,19 +146,20 @@ static void answer_delete(struct coord_ask *a, enum kerr e)
 bool coord_group_reads(const struct coord_group *g, struct str topic)
 {
 	if (g->next)
-		return cgroup_reads(g->next, topic);
+		return consumer_reads(g->next, topic);
 	if (!str_eq(g->core.protocol_type, STR("consumer")))
 		return false;
-	LIST_FOR (m, &g->core.members, struct group_member, node)
+	LIST_FOR (m, &g->core.members, struct classic_member, node)
 		if (member_reads(&g->core, m, topic))
 			return true;
 	return false;
 }
 
 /* A later version of the subscription begins with the fields that we know. */
-static bool member_reads(const struct group *g, const struct group_member *m, struct str topic)
+static bool member_reads(const struct classic_group *g, const struct classic_member *m,
+			 struct str topic)
 {
-	struct str said = group_metadata(g, m);
+	struct str said = classic_metadata(g, m);
 	struct consumer_protocol_subscription s;
 	struct reader r;
 	struct arena a;

@@ -1,12 +1,13 @@
-/* describe.h - what operators and tools ask about groups: `work` of a coord_ask. */
+/* describe.h - what operators and tools ask about groups: `work` of a coord_request. */
 #pragma once
 #include "broker/coord/coord.h"
 
-void coord_describe(struct coord *, struct coord_ask *); /* out: describe_groups_response_group */
+/* out: describe_groups_response_group */
+void coord_describe(struct coord *, struct coord_request *);
 /* in, out: list_groups_request, _response; adds the groups of this coordinator. */
-void coord_list(struct coord *, struct coord_ask *);
+void coord_list(struct coord *, struct coord_request *);
 /* out: delete_groups_response_result */
-void coord_delete_group(struct coord *, struct coord_ask *);
+void coord_delete_group(struct coord *, struct coord_request *);
 
 /* Does a member of this group read the topic?  Of groups that are no consumers nobody knows. */
 struct coord_group;

@@ -32,7 +32,7 @@ struct coord_group *coord_group_make(struct coord *c, struct str id)
 	g->id = (struct str){ g->text, id.n };
 	g->at = c;
 	g->keyed_for = c->state == COORD_READY ? coord_topics_hash(c) : 0;
-	group_init(&g->core, g->id, &c->home->rules, c->groups.seed);
+	classic_init(&g->core, g->id, &c->home->rules, c->groups.seed);
 	offsets_init(&g->offsets, c->groups.seed);
 	timer_init(&g->wake, on_wake, g);
 	timer_init(&g->held, coord_held_look, g);
@@ -44,7 +44,8 @@ struct coord_group *coord_group_make(struct coord *c, struct str id)
 /* Nothing but offsets is known of it. */
 static bool is_blank(const struct coord_group *g)
 {
-	return !g->is_stored && group_is_blank(&g->core) && (!g->next || cgroup_is_blank(g->next));
+	return !g->is_stored && classic_is_blank(&g->core) &&
+	       (!g->next || consumer_is_blank(g->next));
 }
 
 bool coord_group_is_hidden(const struct coord_group *g)
@@ -69,13 +70,13 @@ void coord_group_look(struct coord_group *g)
 
 bool coord_group_is_empty(const struct coord_group *g)
 {
-	return g->core.state == GROUP_EMPTY && (!g->next || g->next->by_id.n == 0);
+	return g->core.state == CLASSIC_EMPTY && (!g->next || g->next->by_id.n == 0);
 }
 
 void coord_group_reset_core(struct coord_group *g, struct list *asks)
 {
 	coord_group_dismiss(g, KERR_REBALANCE_IN_PROGRESS, asks);
-	group_init(&g->core, g->id, &g->at->home->rules, g->at->groups.seed);
+	classic_init(&g->core, g->id, &g->at->home->rules, g->at->groups.seed);
 }
 
 void coord_group_clear(struct coord_group *g)
@@ -142,7 +143,7 @@ void coord_group_restore(struct coord_group *g)
 		log_warn("group", "its last rebalance cannot be read: its members join again",
 			 F_STR("group", g->id));
 	} else {
-		group_load(&g->core, &v, env_mono_ms(g->at->env));
+		classic_load(&g->core, &v, env_mono_ms(g->at->env));
 		g->is_stored = true;
 	}
 	arena_fini(&a);
@@ -168,7 +169,7 @@ static void on_wake(void *arg)
 	if (g->next)
 		coord_next_tick(g);
 	else
-		(void)coord_group_step(g, &(struct group_event){ .kind = GROUP_EV_TICK });
+		(void)coord_group_step(g, &(struct classic_event){ .kind = CLASSIC_EV_TICK });
 }
 
 void coord_group_record(struct coord_group *g)
@@ -177,7 +178,7 @@ void coord_group_record(struct coord_group *g)
 	struct arena a;
 
 	arena_init(&a, RECORD_BYTES_MAX);
-	group_save(&g->core, &a, &v);
+	classic_save(&g->core, &a, &v);
 	coord_add(g->at, RECORD_GROUP, &group_record_key_schema,
 		  &(struct group_record_key){ .group = g->id }, GROUP_RECORD_VERSION,
 		  &group_record_value_schema, &v);

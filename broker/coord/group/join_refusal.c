@@ -8,7 +8,7 @@
 
 #define WHY_BYTES 512
 
-static void list_assignors(struct text *t, const struct group_protocol *v, int32_t n)
+static void list_assignors(struct text *t, const struct classic_protocol *v, int32_t n)
 {
 	for (int32_t i = 0; i < n; i++)
 		text_printf(t, "%s%.*s", i ? ", " : "", (int)size_min(v[i].name.n, 60),
@@ -16,9 +16,10 @@ static void list_assignors(struct text *t, const struct group_protocol *v, int32
 }
 
 /* Another kind of client, or no assignor that all members know. */
-static void explain_protocol(struct text *t, const struct group *g, const struct group_join *j)
+static void explain_protocol(struct text *t, const struct classic_group *g,
+			     const struct classic_join *j)
 {
-	const struct group_member *m = LIST_FIRST(&g->members, struct group_member, node);
+	const struct classic_member *m = LIST_FIRST(&g->members, struct classic_member, node);
 
 	if (!str_eq(j->protocol_type, g->protocol_type)) {
 		text_printf(t,
@@ -39,8 +40,8 @@ static void explain_protocol(struct text *t, const struct group *g, const struct
 
 /* The limits are the same for both protocols; n_max: members that it may have.  False: no limit was
  * in the way. */
-static bool explain_limit(struct text *t, const struct group_rules *rules,
-			  const struct group_join *j, int32_t n_max, const char *option)
+static bool explain_limit(struct text *t, const struct classic_rules *rules,
+			  const struct classic_join *j, int32_t n_max, const char *option)
 {
 	if (j->error == KERR_INVALID_SESSION_TIMEOUT)
 		text_printf(t,
@@ -54,13 +55,13 @@ static bool explain_limit(struct text *t, const struct group_rules *rules,
 	return t->n > 0;
 }
 
-static void tell(const struct text *t, struct str group, const struct group_join *j)
+static void tell(const struct text *t, struct str group, const struct classic_join *j)
 {
 	log_warn("group", "a client may not join", F_STR("group", group),
 		 F_STR("client", j->client_id), F_STR("host", j->client_host), F_Z("why", t->at));
 }
 
-void coord_tell_refused(const struct group *g, const struct group_join *j)
+void coord_tell_refused(const struct classic_group *g, const struct classic_join *j)
 {
 	char why[WHY_BYTES];
 	struct text t;
@@ -73,12 +74,12 @@ void coord_tell_refused(const struct group *g, const struct group_join *j)
 	tell(&t, g->id, j);
 }
 
-static const char *why_not_next(const struct cgroup_conf *conf, const struct group_join *j)
+static const char *why_not_next(const struct consumer_conf *conf, const struct classic_join *j)
 {
 	if (!str_eq(j->protocol_type, STR("consumer")))
 		return "the group is at work for consumers, and this client is none: give it a "
 		       "group.id of its own";
-	if (conf->policy == CGROUP_DISABLED)
+	if (conf->policy == CONSUMER_DISABLED)
 		return "the group's members use group.protocol=consumer, and "
 		       "group.consumer.migration.policy=disabled lets no others in: set "
 		       "group.protocol=consumer in this client, too";
@@ -87,8 +88,8 @@ static const char *why_not_next(const struct cgroup_conf *conf, const struct gro
 	       "group.protocol=consumer";
 }
 
-void coord_tell_refused_next(const struct group *g, const struct cgroup_conf *conf,
-			     const struct group_join *j)
+void coord_tell_refused_next(const struct classic_group *g, const struct consumer_conf *conf,
+			     const struct classic_join *j)
 {
 	char why[WHY_BYTES];
 	struct text t;

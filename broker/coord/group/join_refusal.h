@@ -2,10 +2,10 @@
  * and clients show the name of an error. */
 #pragma once
 
-struct cgroup_conf;
-struct group;
-struct group_join;
-void coord_tell_refused(const struct group *, const struct group_join *);
+struct consumer_conf;
+struct classic_group;
+struct classic_join;
+void coord_tell_refused(const struct classic_group *, const struct classic_join *);
 /* The same in a group of the consumer protocol, whose `core` is blank. */
-void coord_tell_refused_next(const struct group *, const struct cgroup_conf *,
-			     const struct group_join *);
+void coord_tell_refused_next(const struct classic_group *, const struct consumer_conf *,
+			     const struct classic_join *);

@@ -13,7 +13,7 @@
 #define LIST_BYTES_MAX ((size_t)256 << 20)
 #define ASSIGNMENT_BYTES_MAX ((size_t)64 << 20) /* of one member, taken apart */
 
-static ProtobufCBinaryData bytes_of(struct coord_ask *a, struct str s)
+static ProtobufCBinaryData bytes_of(struct coord_request *a, struct str s)
 {
 	struct str copy = arena_str(a->arena, s);
 
@@ -27,7 +27,7 @@ static int64_t soon_ms(int64_t retention_ms)
 }
 
 /* With only_bounds the leader reads nothing from its log: it returns the start and the end. */
-static void add_row(struct coord_ask *a, struct lag_group *g, const struct lag_row *row,
+static void add_row(struct coord_request *a, struct lag_group *g, const struct lag_row *row,
 		    bool only_bounds)
 {
 	struct lag_list *out = a->out;
@@ -56,7 +56,7 @@ struct source {
 	bool is_read;
 };
 struct survey {
-	struct coord_ask *ask;
+	struct coord_request *ask;
 	struct lag_group *group;
 	const struct coord_group *from;
 	const struct image *image;
@@ -86,7 +86,7 @@ static struct source *source_of(struct survey *s, struct str topic)
 }
 
 /* Of groups that are no consumers only their members know what they share. */
-static void note_assignment(struct survey *s, const struct group_member *m)
+static void note_assignment(struct survey *s, const struct classic_member *m)
 {
 	struct consumer_protocol_assignment v;
 	struct reader r;
@@ -111,10 +111,10 @@ static void note_assignment(struct survey *s, const struct group_member *m)
 	arena_fini(&a);
 }
 
-static void note_parts(struct survey *s, const struct cgroup_member *m)
+static void note_parts(struct survey *s, const struct consumer_member *m)
 {
 	for (int32_t i = 0; i < m->assigned.n; i++) {
-		const struct cgroup_topic *from = s->from->next->topics[m->assigned.v[i].topic];
+		const struct consumer_topic *from = s->from->next->topics[m->assigned.v[i].topic];
 		struct source *t = source_of(s, from->name);
 
 		if (t && m->assigned.v[i].number < t->topic->n_partitions)
@@ -127,11 +127,11 @@ static void note_assignments(struct survey *s)
 	const struct coord_group *from = s->from;
 
 	if (from->next)
-		LIST_FOR (m, &from->next->members, struct cgroup_member, node)
+		LIST_FOR (m, &from->next->members, struct consumer_member, node)
 			note_parts(s, m);
-	else if (from->core.state == GROUP_STABLE &&
+	else if (from->core.state == CLASSIC_STABLE &&
 		 str_eq(from->core.protocol_type, STR("consumer")))
-		LIST_FOR (m, &from->core.members, struct group_member, node)
+		LIST_FOR (m, &from->core.members, struct classic_member, node)
 			note_assignment(s, m);
 }
 
@@ -197,7 +197,7 @@ static void add_partition(struct survey *s, const struct source *t, int32_t numb
 		add_if_suspect(s, &r);
 }
 
-static void add_partitions(struct coord *c, struct coord_ask *a, struct lag_group *g,
+static void add_partitions(struct coord *c, struct coord_request *a, struct lag_group *g,
 			   const struct coord_group *from)
 {
 	struct survey s = {
@@ -219,7 +219,8 @@ static void add_partitions(struct coord *c, struct coord_ask *a, struct lag_grou
 			add_partition(&s, t, p);
 }
 
-static void add_awaited(struct coord_ask *a, struct lag_group *g, const struct coord_group *from)
+static void add_awaited(struct coord_request *a, struct lag_group *g,
+			const struct coord_group *from)
 {
 	struct awaited v[AWAITED_MAX];
 	int32_t n = i32_min(coord_awaited(from, v, AWAITED_MAX), AWAITED_MAX);
@@ -238,7 +239,7 @@ static void add_awaited(struct coord_ask *a, struct lag_group *g, const struct c
 	}
 }
 
-static void add_group(struct coord *c, struct coord_ask *a, const struct coord_group *from)
+static void add_group(struct coord *c, struct coord_request *a, const struct coord_group *from)
 {
 	struct lag_list *out = a->out;
 	struct lag_group *g;
@@ -249,9 +250,9 @@ static void add_group(struct coord *c, struct coord_ask *a, const struct coord_g
 	g = arena_must(a->arena, sizeof(*g));
 	weir__group_lag__init(&g->said);
 	g->said.group = bytes_of(a, from->id);
-	g->said.state = (char *)(uintptr_t)(from->next ? cgroup_state_name(from->next)
-						       : group_state_name(&from->core));
-	g->said.members = from->next ? (int32_t)from->next->by_id.n : group_size(&from->core);
+	g->said.state = (char *)(uintptr_t)(from->next ? consumer_state_name(from->next)
+						       : classic_state_name(&from->core));
+	g->said.members = from->next ? (int32_t)from->next->by_id.n : classic_size(&from->core);
 	if (from->rebalance_ms > 0) {
 		g->said.has_rebalancing_ms = true;
 		g->said.rebalancing_ms = env_mono_ms(c->env) - from->rebalance_ms;
@@ -266,7 +267,7 @@ static void add_group(struct coord *c, struct coord_ask *a, const struct coord_g
 	add_partitions(c, a, g, from);
 }
 
-void coord_lag_names(struct coord *c, struct coord_ask *a)
+void coord_lag_names(struct coord *c, struct coord_request *a)
 {
 	struct lag_list *out = a->out;
 
@@ -282,10 +283,10 @@ void coord_lag_names(struct coord *c, struct coord_ask *a)
 		*name = (struct lag_name){ out->names, arena_str(a->arena, slot->key) };
 		out->names = name;
 	}
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
-void coord_lag(struct coord *c, struct coord_ask *a)
+void coord_lag(struct coord *c, struct coord_request *a)
 {
 	const struct coord_group *one = coord_group_visible(c, a->group);
 
@@ -293,5 +294,5 @@ void coord_lag(struct coord *c, struct coord_ask *a)
 		return;
 	if (one)
 		add_group(c, a, one);
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }

@@ -20,7 +20,7 @@ struct lag_row {
 	Weir__Position at; /* the question to the leader, and its answer */
 	struct uuid topic_id;
 	int32_t leader;
-	struct pace pace;
+	struct commit_rate pace;
 	bool is_read; /* a member is subscribed to the topic */
 	bool is_left; /* all members of the group have gone */
 };
@@ -42,17 +42,17 @@ struct lag_list {
 	bool is_cut; /* they take too much memory: not all are here */
 };
 
-/* `work` of a coord_ask.  in: a Weir__DescribeLag; out: a lag_list, which grows by the names of all
+/* `work` of a coord_request.  in: a Weir__DescribeLag; out: a lag_list, which grows by the names of all
  * groups that are here, or by the group that is asked for. */
-void coord_lag_names(struct coord *, struct coord_ask *);
-void coord_lag(struct coord *, struct coord_ask *);
+void coord_lag_names(struct coord *, struct coord_request *);
+void coord_lag(struct coord *, struct coord_request *);
 
 /* The same for a coordinator of transactions.  out: a txn_survey, which grows. */
 struct txn_survey {
 	Weir__NodeFindings *findings;
 	int64_t n_open, oldest_ms;
 };
-void coord_survey_txns(struct coord *, struct coord_ask *);
+void coord_survey_txns(struct coord *, struct coord_request *);
 
 #define LAG_FRESH_MS 10000 /* clients commit every 5 s by default: what is younger is no lag */
 struct lag_rules {

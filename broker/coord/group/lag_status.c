@@ -63,7 +63,7 @@ static void measure(struct lag_row *r, const struct lag_rules *rules)
 	int64_t from_ms = r->pace.moved_ms;
 
 	p->has_rate = true;
-	p->rate = pace_rate(&r->pace, rules->now_ms);
+	p->rate = commit_rate_get(&r->pace, rules->now_ms);
 	if (!at->has_end)
 		return;
 	p->has_start = p->has_end = p->has_records = p->has_bytes = true;

@@ -94,7 +94,7 @@ static void look(struct coord *c)
 static bool is_at_rest(const struct coord_group *g)
 {
 	return g->n_writes == 0 &&
-	       (g->next || g->core.state == GROUP_STABLE || g->core.state == GROUP_EMPTY);
+	       (g->next || g->core.state == CLASSIC_STABLE || g->core.state == CLASSIC_EMPTY);
 }
 
 static void rewrite(struct coord *c)

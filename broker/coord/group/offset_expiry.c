@@ -117,13 +117,13 @@ static int64_t add_retention(const struct offset_entry *e, int64_t since_ms, int
 int64_t coord_expires_ms(const struct coord_group *g, const struct offset_entry *e,
 			 int64_t retention_ms)
 {
-	const struct group *core = &g->core;
+	const struct classic_group *core = &g->core;
 
 	if (coord_group_is_empty(g))
 		return add_retention(e, g->next ? g->next->target_wall_ms : core->since_ms,
 				     retention_ms);
 	if (g->next || e->expires_ms >= 0 ||
-	    (core->state == GROUP_STABLE && str_eq(core->protocol_type, STR("consumer"))))
+	    (core->state == CLASSIC_STABLE && str_eq(core->protocol_type, STR("consumer"))))
 		return add_retention(e, 0, retention_ms);
 	return INT64_MAX;
 }

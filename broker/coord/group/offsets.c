@@ -14,31 +14,31 @@
  * That saves the client its retry backoff. */
 #define STABLE_WAIT_MS 100
 
-static enum kerr may_commit(struct coord *, const struct coord_ask *);
-static enum kerr may_commit_next(const struct coord *, const struct coord_ask *,
-				 const struct cgroup *);
+static enum kerr may_commit(struct coord *, const struct coord_request *);
+static enum kerr may_commit_next(const struct coord *, const struct coord_request *,
+				 const struct consumer_group *);
 static enum kerr may_fetch(const struct coord_group *, const struct offset_fetch_request_group *);
-static void take_topic(struct coord *, struct coord_ask *, struct coord_change *, int32_t i);
+static void take_topic(struct coord *, struct coord_request *, struct coord_change *, int32_t i);
 static enum kerr refuse(const struct coord *, const struct image_topic *, int version,
 			const struct offset_commit_request_partition *);
-static void answer_commit(struct coord_ask *, enum kerr);
-static bool delay_until_stable(struct coord *, struct coord_ask *, const struct coord_group *);
-static void refuse_unstable(const struct coord_ask *, const struct coord_group *, struct str topic,
-			    struct offset_fetch_response_group_topic *);
-static void fetch_all(const struct coord *, struct coord_ask *, const struct coord_group *);
-static void fetch_topic(const struct coord *, struct coord_ask *, const struct coord_group *,
+static void answer_commit(struct coord_request *, enum kerr);
+static bool delay_until_stable(struct coord *, struct coord_request *, const struct coord_group *);
+static void refuse_unstable(const struct coord_request *, const struct coord_group *,
+			    struct str topic, struct offset_fetch_response_group_topic *);
+static void fetch_all(const struct coord *, struct coord_request *, const struct coord_group *);
+static void fetch_topic(const struct coord *, struct coord_request *, const struct coord_group *,
 			const struct offset_fetch_request_group_topic *,
 			struct offset_fetch_response_group_topic *);
-static struct offset_fetch_response_group_partition found(struct coord_ask *, int32_t partition,
+static struct offset_fetch_response_group_partition found(struct coord_request *, int32_t partition,
 							  const struct offset_entry *);
-static void answer_delete(struct coord_ask *, enum kerr);
+static void answer_delete(struct coord_request *, enum kerr);
 
 static const struct image *image_of(const struct coord *c)
 {
 	return c->p->shard->image;
 }
 
-static const struct image_topic *topic_of(const struct coord *c, const struct coord_ask *a,
+static const struct image_topic *topic_of(const struct coord *c, const struct coord_request *a,
 					  const struct offset_commit_request_topic *t)
 {
 	return a->version >= 10 ? image_topic_by_id(image_of(c), t->topic_id)
@@ -47,7 +47,7 @@ static const struct image_topic *topic_of(const struct coord *c, const struct co
 
 /* ---- OffsetCommit ---------------------------------------------------------------------------- */
 
-void coord_commit(struct coord *c, struct coord_ask *a)
+void coord_commit(struct coord *c, struct coord_request *a)
 {
 	const struct offset_commit_request *in = a->in;
 	struct offset_commit_response *out = a->out;
@@ -92,14 +92,14 @@ void coord_commit(struct coord *c, struct coord_ask *a)
 	coord_change_go(change, a, answer_commit);
 }
 
-static enum kerr may_commit_next(const struct coord *c, const struct coord_ask *a,
-				 const struct cgroup *next)
+static enum kerr may_commit_next(const struct coord *c, const struct coord_request *a,
+				 const struct consumer_group *next)
 {
 	const struct offset_commit_request *in = a->in;
-	struct cgroup_place *v;
+	struct consumer_place *v;
 	int32_t n = 0;
 
-	if (cgroup_speaks_new(next, in->member_id) && a->version < 9)
+	if (consumer_speaks_new(next, in->member_id) && a->version < 9)
 		return KERR_UNSUPPORTED_VERSION;
 	for (int32_t i = 0; i < in->n_topics; i++)
 		n += in->topics[i].n_partitions;
@@ -108,23 +108,23 @@ static enum kerr may_commit_next(const struct coord *c, const struct coord_ask *
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		const struct image_topic *t = topic_of(c, a, &in->topics[i]);
 		for (int32_t k = 0; k < in->topics[i].n_partitions; k++)
-			v[n++] = (struct cgroup_place){
+			v[n++] = (struct consumer_place){
 				t ? t->id : (struct uuid){ { 0 } },
 				in->topics[i].partitions[k].partition_index
 			};
 	}
-	return cgroup_may_commit_to(next, in->member_id, in->generation_id_or_member_epoch, v, n);
+	return consumer_may_commit_to(next, in->member_id, in->generation_id_or_member_epoch, v, n);
 }
 
 /* A group that nobody knows may be made by who is no member of it: a consumer that
  * assigns itself. */
-static enum kerr may_commit(struct coord *c, const struct coord_ask *a)
+static enum kerr may_commit(struct coord *c, const struct coord_request *a)
 {
 	const struct offset_commit_request *in = a->in;
 	struct coord_group *g = coord_group_visible(c, a->group);
-	struct group_event ev = { .kind = GROUP_EV_COMMIT,
-				  .member = { in->member_id, in->group_instance_id,
-					      in->generation_id_or_member_epoch } };
+	struct classic_event ev = { .kind = CLASSIC_EV_COMMIT,
+				    .member = { in->member_id, in->group_instance_id,
+						in->generation_id_or_member_epoch } };
 
 	if (g && g->next)
 		return may_commit_next(c, a, g->next);
@@ -135,7 +135,8 @@ static enum kerr may_commit(struct coord *c, const struct coord_ask *a)
 	return a->version >= 9 ? KERR_GROUP_ID_NOT_FOUND : KERR_ILLEGAL_GENERATION;
 }
 
-static void take_topic(struct coord *c, struct coord_ask *a, struct coord_change *change, int32_t i)
+static void take_topic(struct coord *c, struct coord_request *a, struct coord_change *change,
+		       int32_t i)
 {
 	const struct offset_commit_request *in = a->in;
 	const struct offset_commit_request_topic *t = &in->topics[i];
@@ -180,7 +181,7 @@ static enum kerr refuse(const struct coord *c, const struct image_topic *t, int 
 }
 
 /* One outcome for all that were written; the others have theirs. */
-static void answer_commit(struct coord_ask *a, enum kerr e)
+static void answer_commit(struct coord_request *a, enum kerr e)
 {
 	struct offset_commit_response *out = a->out;
 
@@ -188,13 +189,13 @@ static void answer_commit(struct coord_ask *a, enum kerr e)
 		for (int32_t j = 0; j < out->topics[i].n_partitions; j++)
 			if (out->topics[i].partitions[j].error_code == KERR_NONE)
 				out->topics[i].partitions[j].error_code = (int16_t)e;
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
 /* ---- OffsetFetch ----------------------------------------------------------------------------- */
 
 /* What a group did not commit, or a group that does not exist, is an answer, too: -1. */
-void coord_fetch_offsets(struct coord *c, struct coord_ask *a)
+void coord_fetch_offsets(struct coord *c, struct coord_request *a)
 {
 	const struct offset_fetch_request_group *in = a->in;
 	struct offset_fetch_response_group *out = a->out;
@@ -220,7 +221,7 @@ void coord_fetch_offsets(struct coord *c, struct coord_ask *a)
 		for (int32_t i = 0; i < in->n_topics; i++)
 			fetch_topic(c, a, g, &in->topics[i], &out->topics[i]);
 	}
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
 /* Who says that it is a member of the new protocol must be one, at its present epoch. */
@@ -228,10 +229,10 @@ static enum kerr may_fetch(const struct coord_group *g, const struct offset_fetc
 {
 	if (!g || !g->next || str_null(in->member_id) || in->member_epoch < 0)
 		return KERR_NONE;
-	return cgroup_may_commit(g->next, in->member_id, in->member_epoch);
+	return consumer_may_commit(g->next, in->member_id, in->member_epoch);
 }
 
-static bool is_undecided(const struct coord *c, const struct coord_ask *a,
+static bool is_undecided(const struct coord *c, const struct coord_request *a,
 			 const struct coord_group *g)
 {
 	const struct offset_fetch_request_group *in = a->in;
@@ -252,7 +253,8 @@ static bool is_undecided(const struct coord *c, const struct coord_ask *a,
 	return false;
 }
 
-static bool delay_until_stable(struct coord *c, struct coord_ask *a, const struct coord_group *g)
+static bool delay_until_stable(struct coord *c, struct coord_request *a,
+			       const struct coord_group *g)
 {
 	int64_t now_ms = env_mono_ms(c->env);
 
@@ -266,7 +268,7 @@ static bool delay_until_stable(struct coord *c, struct coord_ask *a, const struc
 	return true;
 }
 
-static void refuse_unstable(const struct coord_ask *a, const struct coord_group *g,
+static void refuse_unstable(const struct coord_request *a, const struct coord_group *g,
 			    struct str topic, struct offset_fetch_response_group_topic *out)
 {
 	for (int32_t i = 0; a->wants_stable && g && i < out->n_partitions; i++) {
@@ -283,7 +285,7 @@ static void refuse_unstable(const struct coord_ask *a, const struct coord_group 
 	}
 }
 
-static void fetch_all(const struct coord *c, struct coord_ask *a, const struct coord_group *g)
+static void fetch_all(const struct coord *c, struct coord_request *a, const struct coord_group *g)
 {
 	struct offset_fetch_response_group *out = a->out;
 
@@ -310,7 +312,7 @@ static void fetch_all(const struct coord *c, struct coord_ask *a, const struct c
 	}
 }
 
-static void fetch_topic(const struct coord *c, struct coord_ask *a, const struct coord_group *g,
+static void fetch_topic(const struct coord *c, struct coord_request *a, const struct coord_group *g,
 			const struct offset_fetch_request_group_topic *in,
 			struct offset_fetch_response_group_topic *out)
 {
@@ -334,8 +336,8 @@ static void fetch_topic(const struct coord *c, struct coord_ask *a, const struct
 		refuse_unstable(a, g, known->name, out);
 }
 
-static struct offset_fetch_response_group_partition found(struct coord_ask *a, int32_t partition,
-							  const struct offset_entry *e)
+static struct offset_fetch_response_group_partition
+found(struct coord_request *a, int32_t partition, const struct offset_entry *e)
 {
 	return (struct offset_fetch_response_group_partition){
 		.partition_index = partition,
@@ -348,7 +350,7 @@ static struct offset_fetch_response_group_partition found(struct coord_ask *a, i
 /* ---- OffsetDelete ---------------------------------------------------------------------------- */
 
 /* Of a group that is at work only topics that it does not read. */
-void coord_delete_offsets(struct coord *c, struct coord_ask *a)
+void coord_delete_offsets(struct coord *c, struct coord_request *a)
 {
 	const struct offset_delete_request *in = a->in;
 	struct offset_delete_response *out = a->out;
@@ -359,10 +361,10 @@ void coord_delete_offsets(struct coord *c, struct coord_ask *a)
 
 	if (coord_rekey_delays(c, a, ACCESS_WRITE))
 		return;
-	if (!g || (!g->next && group_size(&g->core) > 0 &&
+	if (!g || (!g->next && classic_size(&g->core) > 0 &&
 		   !str_eq(g->core.protocol_type, STR("consumer")))) {
 		out->error_code = (int16_t)(g ? KERR_NON_EMPTY_GROUP : KERR_GROUP_ID_NOT_FOUND);
-		coord_answer(a, KERR_NONE);
+		coord_respond(a, KERR_NONE);
 		return;
 	}
 	for (int32_t i = 0; i < in->n_topics; i++) {
@@ -398,8 +400,8 @@ void coord_delete_offsets(struct coord *c, struct coord_ask *a)
 	coord_change_go(change, a, answer_delete);
 }
 
-static void answer_delete(struct coord_ask *a, enum kerr e)
+static void answer_delete(struct coord_request *a, enum kerr e)
 {
 	((struct offset_delete_response *)a->out)->error_code = (int16_t)e;
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }

@@ -76,7 +76,7 @@ bool coord_rekey_group(struct coord_group *g)
 	return false;
 }
 
-bool coord_rekey_delays(struct coord *c, struct coord_ask *a, enum coord_access access)
+bool coord_rekey_delays(struct coord *c, struct coord_request *a, enum coord_access access)
 {
 	struct coord_group *g = coord_group(c, a->group);
 

@@ -22,17 +22,17 @@ static void add(struct awaited *v, int32_t cap, int32_t *n, const struct awaited
 
 int32_t coord_awaited(const struct coord_group *g, struct awaited *v, int32_t cap)
 {
-	const struct group *core = &g->core;
+	const struct classic_group *core = &g->core;
 	int32_t n = 0;
 
-	LIST_FOR (m, &core->members, struct group_member, node)
-		if (core->state == GROUP_PREPARING ? !m->join
-						   : core->state == GROUP_COMPLETING &&
-							     m == core->leader && !m->has_synced)
+	LIST_FOR (m, &core->members, struct classic_member, node)
+		if (core->state == CLASSIC_PREPARING ? !m->join
+						     : core->state == CLASSIC_COMPLETING &&
+							       m == core->leader && !m->has_synced)
 			add(v, cap, &n,
 			    &(struct awaited){ m->id, m->instance, m->client_id, m->client_host });
 	if (g->next)
-		LIST_FOR (m, &g->next->members, struct cgroup_member, node)
+		LIST_FOR (m, &g->next->members, struct consumer_member, node)
 			if (m->revoke_ms != INT64_MAX)
 				add(v, cap, &n,
 				    &(struct awaited){ m->id, m->instance, m->client_id,
@@ -61,8 +61,9 @@ static const char *what(const struct coord_group *g)
 {
 	if (g->next)
 		return "the rebalance waits for members to let go of partitions";
-	return g->core.state == GROUP_COMPLETING ? "the rebalance waits for the member that assigns"
-						 : "the rebalance waits for members to join again";
+	return g->core.state == CLASSIC_COMPLETING
+		       ? "the rebalance waits for the member that assigns"
+		       : "the rebalance waits for members to join again";
 }
 
 void coord_held_look(void *arg)

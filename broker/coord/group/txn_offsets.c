@@ -16,17 +16,17 @@
 #define HAS_TOPIC_IDS 6
 
 struct asked {
-	struct gate_waiter waiter;
-	struct coord_ask *ask;
+	struct txn_verify_waiter waiter;
+	struct coord_request *ask;
 };
 
-static void passed(struct gate_waiter *, enum kerr);
-static void commit(struct coord *, struct coord_ask *);
+static void passed(struct txn_verify_waiter *, enum kerr);
+static void commit(struct coord *, struct coord_request *);
 static enum kerr refuse(const struct coord *, const struct image_topic *, int version,
 			const struct txn_offset_commit_request_partition *);
-static void answer(struct coord_ask *, enum kerr);
+static void answer(struct coord_request *, enum kerr);
 
-void coord_txn_commit(struct coord *c, struct coord_ask *a)
+void coord_txn_commit(struct coord *c, struct coord_request *a)
 {
 	const struct txn_offset_commit_request *in = a->in;
 	const struct producer_entry *e = producers_find(&c->p->producers, in->producer_id);
@@ -42,17 +42,17 @@ void coord_txn_commit(struct coord *c, struct coord_ask *a)
 	}
 	asked = arena_must(a->arena, sizeof(*asked));
 	asked->ask = a;
-	asked->waiter = (struct gate_waiter){ .transactional_id = in->transactional_id,
-					      .epoch = in->producer_epoch,
-					      .adds = a->version >= ADDS_PARTITIONS,
-					      .pass = passed };
-	gate_wait(c->p, in->producer_id, &asked->waiter);
+	asked->waiter = (struct txn_verify_waiter){ .transactional_id = in->transactional_id,
+						    .epoch = in->producer_epoch,
+						    .adds = a->version >= ADDS_PARTITIONS,
+						    .pass = passed };
+	txn_verify_wait(c->p, in->producer_id, &asked->waiter);
 }
 
 /* Another coordinator may be in charge by now. */
-static void passed(struct gate_waiter *w, enum kerr e)
+static void passed(struct txn_verify_waiter *w, enum kerr e)
 {
-	struct coord_ask *a = CONTAINER_OF(w, struct asked, waiter)->ask;
+	struct coord_request *a = CONTAINER_OF(w, struct asked, waiter)->ask;
 	struct partition *p = partition_find(a->call.to, a->topic_id, a->partition);
 	struct coord *c = p ? p->tenant : NULL;
 
@@ -73,7 +73,7 @@ static void passed(struct gate_waiter *w, enum kerr e)
 		answer(a, e);
 }
 
-static const struct image_topic *find_topic(const struct coord *c, const struct coord_ask *a,
+static const struct image_topic *find_topic(const struct coord *c, const struct coord_request *a,
 					    const struct txn_offset_commit_request_topic *t)
 {
 	return a->version >= HAS_TOPIC_IDS ? image_topic_by_id(c->p->shard->image, t->topic_id)
@@ -81,11 +81,11 @@ static const struct image_topic *find_topic(const struct coord *c, const struct 
 }
 
 /* Of a group of the new protocol; below version 6 clients know its errors by their old names. */
-static enum kerr may_commit_next(const struct coord *c, const struct coord_ask *a,
-				 const struct cgroup *next)
+static enum kerr may_commit_next(const struct coord *c, const struct coord_request *a,
+				 const struct consumer_group *next)
 {
 	const struct txn_offset_commit_request *in = a->in;
-	struct cgroup_place *v;
+	struct consumer_place *v;
 	int32_t n = 0;
 	enum kerr e;
 
@@ -96,22 +96,22 @@ static enum kerr may_commit_next(const struct coord *c, const struct coord_ask *
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		const struct image_topic *t = find_topic(c, a, &in->topics[i]);
 		for (int32_t k = 0; t && k < in->topics[i].n_partitions; k++)
-			v[n++] = (struct cgroup_place){
+			v[n++] = (struct consumer_place){
 				t->id, in->topics[i].partitions[k].partition_index
 			};
 	}
-	e = cgroup_may_commit_to(next, in->member_id, in->generation_id, v, n);
+	e = consumer_may_commit_to(next, in->member_id, in->generation_id, v, n);
 	return e == KERR_STALE_MEMBER_EPOCH && a->version < KNOWS_EPOCHS ? KERR_ILLEGAL_GENERATION
 									 : e;
 }
 
-static enum kerr may_commit(struct coord *c, const struct coord_ask *a)
+static enum kerr may_commit(struct coord *c, const struct coord_request *a)
 {
 	const struct txn_offset_commit_request *in = a->in;
 	struct coord_group *g = coord_group_visible(c, a->group);
-	struct group_event ev = { .kind = GROUP_EV_TXN_COMMIT,
-				  .member = { in->member_id, in->group_instance_id,
-					      in->generation_id } };
+	struct classic_event ev = { .kind = CLASSIC_EV_TXN_COMMIT,
+				    .member = { in->member_id, in->group_instance_id,
+						in->generation_id } };
 
 	if (g && g->next && (in->generation_id >= 0 || in->member_id.n > 0))
 		return may_commit_next(c, a, g->next);
@@ -122,7 +122,7 @@ static enum kerr may_commit(struct coord *c, const struct coord_ask *a)
 	return a->version >= KNOWS_EPOCHS ? KERR_GROUP_ID_NOT_FOUND : KERR_ILLEGAL_GENERATION;
 }
 
-static void fill(struct coord_ask *a, int32_t *n, size_t *texts)
+static void fill(struct coord_request *a, int32_t *n, size_t *texts)
 {
 	const struct txn_offset_commit_request *in = a->in;
 	struct txn_offset_commit_response *out = a->out;
@@ -145,7 +145,7 @@ static void fill(struct coord_ask *a, int32_t *n, size_t *texts)
 	}
 }
 
-static void commit(struct coord *c, struct coord_ask *a)
+static void commit(struct coord *c, struct coord_request *a)
 {
 	const struct txn_offset_commit_request *in = a->in;
 	struct txn_offset_commit_response *out = a->out;
@@ -209,7 +209,7 @@ static enum kerr refuse(const struct coord *c, const struct image_topic *t, int 
 }
 
 /* One outcome for all that were written; the others have theirs. */
-static void answer(struct coord_ask *a, enum kerr e)
+static void answer(struct coord_request *a, enum kerr e)
 {
 	struct txn_offset_commit_response *out = a->out;
 	size_t texts = 0;
@@ -221,5 +221,5 @@ static void answer(struct coord_ask *a, enum kerr e)
 		for (int32_t j = 0; j < out->topics[i].n_partitions; j++)
 			if (out->topics[i].partitions[j].error_code == KERR_NONE)
 				out->topics[i].partitions[j].error_code = (int16_t)e;
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }

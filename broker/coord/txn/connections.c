@@ -8,11 +8,11 @@
 struct line {
 	struct list node;
 	struct shard *shard;
-	struct remote *remote;
+	struct peer_client *remote;
 	int32_t broker;
-	enum line_kind kind;
+	enum connection_kind kind;
 };
-struct lines {
+struct connections {
 	struct shard *shard;
 	struct list all;
 };
@@ -24,25 +24,26 @@ static bool find(void *arg, struct peer_addr *to)
 	return broker_addr(l->shard->broker, l->shard->image, l->broker, to);
 }
 
-struct lines *lines_new(struct shard *s)
+struct connections *connections_new(struct shard *s)
 {
-	struct lines *all = mem_alloc(sizeof(*all));
+	struct connections *all = mem_alloc(sizeof(*all));
 
 	all->shard = s;
 	list_init(&all->all);
 	return all;
 }
 
-void lines_free(struct lines *all)
+void connections_free(struct connections *all)
 {
 	LIST_FOR (l, &all->all, struct line, node) {
-		remote_free(l->remote);
+		peer_client_free(l->remote);
 		mem_free(l);
 	}
 	mem_free(all);
 }
 
-struct remote *lines_to(struct lines *all, int32_t broker, enum line_kind kind)
+struct peer_client *connections_get(struct connections *all, int32_t broker,
+				    enum connection_kind kind)
 {
 	struct line *l;
 
@@ -51,13 +52,13 @@ struct remote *lines_to(struct lines *all, int32_t broker, enum line_kind kind)
 			return have->remote;
 	l = mem_alloc(sizeof(*l));
 	*l = (struct line){ .shard = all->shard, .broker = broker, .kind = kind };
-	l->remote = remote_new(all->shard->env,
-			       &(struct remote_conf){ .broker = broker,
-						      .area = "txn",
-						      .name = STR("coordinator"),
-						      .patience_ms = PATIENCE_MS,
-						      .find = find },
-			       l);
+	l->remote = peer_client_new(all->shard->env,
+				    &(struct peer_conf){ .broker = broker,
+							 .area = "txn",
+							 .name = STR("coordinator"),
+							 .patience_ms = PATIENCE_MS,
+							 .find = find },
+				    l);
 	list_push_back(&all->all, &l->node);
 	return l->remote;
 }

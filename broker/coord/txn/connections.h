@@ -6,9 +6,9 @@
 #include "broker/coord/coord.h"
 #include "broker/peer/peer_client.h"
 
-enum line_kind { LINE_OF_QUESTIONS, LINE_OF_MARKERS };
+enum connection_kind { LINE_OF_QUESTIONS, LINE_OF_MARKERS };
 
-struct lines;
-struct lines *lines_new(struct shard *);
-void lines_free(struct lines *); /* what is asked is forgotten */
-struct remote *lines_to(struct lines *, int32_t broker, enum line_kind);
+struct connections;
+struct connections *connections_new(struct shard *);
+void connections_free(struct connections *); /* what is asked is forgotten */
+struct peer_client *connections_get(struct connections *, int32_t broker, enum connection_kind);

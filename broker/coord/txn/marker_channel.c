@@ -14,41 +14,41 @@ enum bag_state {
 	BAG_GATHERS, /* until the end of the turn: more may come */
 	BAG_IS_OUT,  /* its request is on its way */
 };
-struct mailbag {
+struct marker_channel {
 	struct list node;
-	struct mailbags *all;
+	struct marker_channels *all;
 	int32_t broker;
-	struct list waiting, out; /* struct mailbag_item */
-	struct remote_call call;
+	struct list waiting, out; /* struct queued_marker */
+	struct peer_call call;
 	enum bag_state state;
 	struct mail posted;
 };
-struct mailbags {
+struct marker_channels {
 	struct env *env;
-	struct lines *lines;
+	struct connections *lines;
 	struct list bags;
 };
 
 static void leave(struct mail *);
-static void send(struct mailbag *);
-static void fill(struct arena *, const struct mailbag_item *,
+static void send(struct marker_channel *);
+static void fill(struct arena *, const struct queued_marker *,
 		 struct write_txn_markers_request_marker *to);
-static void answered(struct remote_call *, enum err, struct reader *);
-static void take(struct mailbag *, const struct write_txn_markers_response *);
+static void answered(struct peer_call *, enum err, struct reader *);
+static void take(struct marker_channel *, const struct write_txn_markers_response *);
 static void tell(struct list *, enum kerr);
 
-struct mailbags *mailbags_new(struct env *env, struct lines *lines)
+struct marker_channels *marker_channels_new(struct env *env, struct connections *lines)
 {
-	struct mailbags *all = mem_alloc(sizeof(*all));
+	struct marker_channels *all = mem_alloc(sizeof(*all));
 
-	*all = (struct mailbags){ .env = env, .lines = lines };
+	*all = (struct marker_channels){ .env = env, .lines = lines };
 	list_init(&all->bags);
 	return all;
 }
 
-void mailbags_free(struct mailbags *all)
+void marker_channels_free(struct marker_channels *all)
 {
-	LIST_FOR (b, &all->bags, struct mailbag, node) {
+	LIST_FOR (b, &all->bags, struct marker_channel, node) {
 		tell(&b->out, KERR_NOT_COORDINATOR);
 		tell(&b->waiting, KERR_NOT_COORDINATOR);
 		mem_free(b);
@@ -56,16 +56,18 @@ void mailbags_free(struct mailbags *all)
 	mem_free(all);
 }
 
-void mailbag_put(struct mailbags *all, int32_t broker, struct mailbag_item *item)
+void marker_channel_put(struct marker_channels *all, int32_t broker, struct queued_marker *item)
 {
-	struct mailbag *b = NULL;
+	struct marker_channel *b = NULL;
 
-	LIST_FOR (have, &all->bags, struct mailbag, node)
+	LIST_FOR (have, &all->bags, struct marker_channel, node)
 		if (have->broker == broker)
 			b = have;
 	if (!b) {
 		b = mem_alloc(sizeof(*b));
-		*b = (struct mailbag){ .all = all, .broker = broker, .posted = { .fn = leave } };
+		*b = (struct marker_channel){ .all = all,
+					      .broker = broker,
+					      .posted = { .fn = leave } };
 		list_init(&b->waiting);
 		list_init(&b->out);
 		list_push_back(&all->bags, &b->node);
@@ -79,7 +81,7 @@ void mailbag_put(struct mailbags *all, int32_t broker, struct mailbag_item *item
 
 static void leave(struct mail *m)
 {
-	struct mailbag *b = CONTAINER_OF(m, struct mailbag, posted);
+	struct marker_channel *b = CONTAINER_OF(m, struct marker_channel, posted);
 
 	b->state = BAG_RESTS;
 	if (!list_empty(&b->waiting))
@@ -87,31 +89,31 @@ static void leave(struct mail *m)
 }
 
 /* One entry for each partition: the answers come in the same order. */
-static void send(struct mailbag *b)
+static void send(struct marker_channel *b)
 {
 	struct write_txn_markers_request in = { 0 };
-	struct mailbag_item *item;
+	struct queued_marker *item;
 	struct arena a;
 	int32_t n = 0;
 
 	arena_init(&a, ARENA_BYTES_MAX);
-	LIST_FOR (each, &b->waiting, struct mailbag_item, node)
+	LIST_FOR (each, &b->waiting, struct queued_marker, node)
 		if (++n == ITEMS_MAX)
 			break;
 	in.markers = schema_new(&write_txn_markers_request_marker_schema, &a, n);
-	while (in.n_markers < n && (item = LIST_FIRST(&b->waiting, struct mailbag_item, node))) {
+	while (in.n_markers < n && (item = LIST_FIRST(&b->waiting, struct queued_marker, node))) {
 		fill(&a, item, &in.markers[in.n_markers++]);
 		list_remove(&item->node);
 		list_push_back(&b->out, &item->node);
 	}
 	b->state = BAG_IS_OUT;
-	b->call = (struct remote_call){ .done = answered, .timeout_ms = TIMEOUT_MS };
-	remote_ask(lines_to(b->all->lines, b->broker, LINE_OF_MARKERS), &b->call, WRITE_TXN_MARKERS,
-		   VERSION, &in);
+	b->call = (struct peer_call){ .done = answered, .timeout_ms = TIMEOUT_MS };
+	peer_send(connections_get(b->all->lines, b->broker, LINE_OF_MARKERS), &b->call,
+		  WRITE_TXN_MARKERS, VERSION, &in);
 	arena_fini(&a);
 }
 
-static void fill(struct arena *a, const struct mailbag_item *item,
+static void fill(struct arena *a, const struct queued_marker *item,
 		 struct write_txn_markers_request_marker *to)
 {
 	to->producer_id = item->producer_id;
@@ -127,9 +129,9 @@ static void fill(struct arena *a, const struct mailbag_item *item,
 	to->topics->n_partition_indexes = 1;
 }
 
-static void answered(struct remote_call *call, enum err e, struct reader *r)
+static void answered(struct peer_call *call, enum err e, struct reader *r)
 {
-	struct mailbag *b = CONTAINER_OF(call, struct mailbag, call);
+	struct marker_channel *b = CONTAINER_OF(call, struct marker_channel, call);
 	struct write_txn_markers_response *out;
 	struct arena a;
 
@@ -145,15 +147,15 @@ static void answered(struct remote_call *call, enum err e, struct reader *r)
 }
 
 /* Who is told may put the next one into this bag: that one waits for its own request. */
-static void take(struct mailbag *b, const struct write_txn_markers_response *out)
+static void take(struct marker_channel *b, const struct write_txn_markers_response *out)
 {
-	struct mailbag_item *item;
+	struct queued_marker *item;
 
 	for (int32_t i = 0; i < out->n_markers; i++) {
 		const struct write_txn_markers_response_marker *m = &out->markers[i];
 
 		if (m->n_topics != 1 || m->topics->n_partitions != 1 ||
-		    !(item = LIST_FIRST(&b->out, struct mailbag_item, node)))
+		    !(item = LIST_FIRST(&b->out, struct queued_marker, node)))
 			return;
 		list_remove(&item->node);
 		item->done(item, (enum kerr)m->topics->partitions->error_code);
@@ -162,9 +164,9 @@ static void take(struct mailbag *b, const struct write_txn_markers_response *out
 
 static void tell(struct list *l, enum kerr e)
 {
-	struct mailbag_item *item;
+	struct queued_marker *item;
 
-	while ((item = LIST_FIRST(l, struct mailbag_item, node))) {
+	while ((item = LIST_FIRST(l, struct queued_marker, node))) {
 		list_remove(&item->node);
 		item->done(item, e);
 	}

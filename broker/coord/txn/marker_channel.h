@@ -4,19 +4,19 @@
 #include "broker/coord/txn/connections.h"
 #include "common/wire/marker.h"
 
-struct mailbag_item { /* the asker's, until done */
+struct queued_marker { /* the asker's, until done */
 	struct str topic;
 	int32_t partition;
 	int64_t producer_id;
 	int16_t producer_epoch, version;
 	struct marker marker;
 	/* KERR_NETWORK_EXCEPTION: it may be written or not. */
-	void (*done)(struct mailbag_item *, enum kerr);
+	void (*done)(struct queued_marker *, enum kerr);
 	/* the bag's */
 	struct list node;
 };
-struct mailbags;
-struct mailbags *mailbags_new(struct env *, struct lines *);
+struct marker_channels;
+struct marker_channels *marker_channels_new(struct env *, struct connections *);
 /* After the lines: what is in them is told NOT_COORDINATOR. */
-void mailbags_free(struct mailbags *);
-void mailbag_put(struct mailbags *, int32_t broker, struct mailbag_item *);
+void marker_channels_free(struct marker_channels *);
+void marker_channel_put(struct marker_channels *, int32_t broker, struct queued_marker *);

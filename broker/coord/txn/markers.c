@@ -20,7 +20,7 @@
 struct due {
 	struct ending *of;
 	struct txn_partition at;
-	struct mailbag_item item;
+	struct queued_marker item;
 	struct marker_call call;
 	struct timer again;
 	bool is_out; /* its memory is in others' hands */
@@ -28,7 +28,7 @@ struct due {
 struct ending { /* with its texts; freed when it is over, or stopped, and nothing of it is out */
 	struct coord_txn *txn; /* NULL: stopped */
 	struct shard *shard;
-	struct mailbags *bags;
+	struct marker_channels *bags;
 	int32_t n, n_left, n_out;
 	struct marker marker;
 	int64_t producer_id;
@@ -39,7 +39,7 @@ struct ending { /* with its texts; freed when it is over, or stopped, and nothin
 static void go(struct due *);
 static void go_local(struct due *, const struct image_topic *);
 static void local_back(struct call *);
-static void remote_back(struct mailbag_item *, enum kerr);
+static void remote_back(struct queued_marker *, enum kerr);
 static void back(struct due *, enum kerr);
 static void again(void *arg);
 static void hold(struct ending *);
@@ -103,14 +103,14 @@ static void go(struct due *d)
 		go_local(d, t);
 		return;
 	}
-	d->item = (struct mailbag_item){ .topic = d->at.topic,
-					 .partition = d->at.number,
-					 .producer_id = e->producer_id,
-					 .producer_epoch = e->producer_epoch,
-					 .version = e->version,
-					 .marker = e->marker,
-					 .done = remote_back };
-	mailbag_put(e->bags, leader, &d->item);
+	d->item = (struct queued_marker){ .topic = d->at.topic,
+					  .partition = d->at.number,
+					  .producer_id = e->producer_id,
+					  .producer_epoch = e->producer_epoch,
+					  .version = e->version,
+					  .marker = e->marker,
+					  .done = remote_back };
+	marker_channel_put(e->bags, leader, &d->item);
 }
 
 static void go_local(struct due *d, const struct image_topic *t)
@@ -140,7 +140,7 @@ static void local_back(struct call *call)
 	back(CONTAINER_OF(c, struct due, call), c->error);
 }
 
-static void remote_back(struct mailbag_item *item, enum kerr e)
+static void remote_back(struct queued_marker *item, enum kerr e)
 {
 	back(CONTAINER_OF(item, struct due, item), e);
 }

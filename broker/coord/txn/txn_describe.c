@@ -9,14 +9,14 @@ static void fill_topics(const struct txn *, struct arena *,
 			struct describe_transactions_response_transaction_state *);
 static bool is_wanted(const struct txn_search *, const struct coord_txn *, int64_t now_ms);
 
-void coord_txn_describe(struct coord *c, struct coord_ask *a)
+void coord_txn_describe(struct coord *c, struct coord_request *a)
 {
 	struct describe_transactions_response_transaction_state *out = a->out;
 	const struct coord_txn *t = strmap_find(&c->txns, a->group);
 
 	if (!t || t->core.now.producer_id < 0) {
 		out->error_code = KERR_TRANSACTIONAL_ID_NOT_FOUND;
-		coord_answer(a, KERR_NONE);
+		coord_respond(a, KERR_NONE);
 		return;
 	}
 	out->transaction_state = str_of(txn_state_name(t->core.now.state));
@@ -25,7 +25,7 @@ void coord_txn_describe(struct coord *c, struct coord_ask *a)
 	out->producer_id = t->core.now.producer_id;
 	out->producer_epoch = t->core.now.epoch;
 	fill_topics(&t->core, a->arena, out);
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
 static void fill_topics(const struct txn *t, struct arena *a,
@@ -45,7 +45,7 @@ static void fill_topics(const struct txn *t, struct arena *a,
 	}
 }
 
-static void list_one(struct coord_ask *a, const struct coord_txn *t, int64_t now_ms)
+static void list_one(struct coord_request *a, const struct coord_txn *t, int64_t now_ms)
 {
 	struct list_transactions_response *out = a->out;
 
@@ -59,7 +59,7 @@ static void list_one(struct coord_ask *a, const struct coord_txn *t, int64_t now
 }
 
 /* What is open is asked for again and again, and is little: the others are not looked at. */
-void coord_txn_list(struct coord *c, struct coord_ask *a)
+void coord_txn_list(struct coord *c, struct coord_request *a)
 {
 	struct list_transactions_response *out = a->out;
 	const struct list_transactions_request *in = ((const struct txn_search *)a->in)->filters;
@@ -83,7 +83,7 @@ void coord_txn_list(struct coord *c, struct coord_ask *a)
 		STRMAP_FOR (slot, &c->txns)
 			list_one(a, slot->value, now_ms);
 	}
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
 /* Duration: of transactions that are open for longer. */

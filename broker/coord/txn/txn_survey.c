@@ -3,7 +3,7 @@
 #include "broker/coord/txn/txns_priv.h"
 #include "common/meta/findings.h"
 
-void coord_survey_txns(struct coord *c, struct coord_ask *a)
+void coord_survey_txns(struct coord *c, struct coord_request *a)
 {
 	struct txn_survey *out = a->out;
 	int64_t now_ms = env_wall_ms(c->env);
@@ -24,5 +24,5 @@ void coord_survey_txns(struct coord *c, struct coord_ask *a)
 							  .open_ms = open_ms,
 							  .timeout_ms = t->now.timeout_ms });
 	}
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }

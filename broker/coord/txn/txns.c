@@ -19,11 +19,11 @@
 static struct txn_work *work_of(struct coord_txn *);
 static void rest(struct coord_txn *);
 static void turn(struct coord_txn *);
-static bool step(struct coord_txn *, struct coord_ask *, struct list *answered);
-static void refuse(struct coord_txn *, struct txn_answer *, struct coord_ask *);
+static bool step(struct coord_txn *, struct coord_request *, struct list *answered);
+static void refuse(struct coord_txn *, struct txn_answer *, struct coord_request *);
 static struct txn_answer decide(const struct coord_txn *, const struct txn_question *);
 static void add_with_those_behind(struct coord_txn *, const struct txn_question *);
-static void write_next(struct coord_txn *, const struct txn_answer *, struct coord_ask *);
+static void write_next(struct coord_txn *, const struct txn_answer *, struct coord_request *);
 static void written(struct coord_write *, enum kerr);
 static void take(struct coord_txn *, enum kerr);
 static void end(struct coord_txn *);
@@ -88,7 +88,7 @@ static void rest(struct coord_txn *t)
 
 /* ---- questions ------------------------------------------------------------------------------- */
 
-void coord_txn_ask(struct coord *c, struct coord_ask *a)
+void coord_txn_ask(struct coord *c, struct coord_request *a)
 {
 	const struct txn_question *q = a->in;
 	struct coord_txn *t = coord_txn_make(c, a->group);
@@ -106,14 +106,14 @@ static void turn(struct coord_txn *t)
 {
 	struct txn_work *w = work_of(t);
 	struct list answered;
-	struct coord_ask *a;
+	struct coord_request *a;
 
 	if (w->is_turning)
 		return;
 	w->is_turning = true;
 	list_init(&answered);
 	while (!w->is_writing && !w->ending && !w->again.set &&
-	       (a = LIST_FIRST(&w->asks, struct coord_ask, node)) && step(t, a, &answered))
+	       (a = LIST_FIRST(&w->asks, struct coord_request, node)) && step(t, a, &answered))
 		;
 	w->is_turning = false;
 	rest(t);
@@ -121,7 +121,7 @@ static void turn(struct coord_txn *t)
 }
 
 /* False: this question waits. */
-static bool step(struct coord_txn *t, struct coord_ask *a, struct list *answered)
+static bool step(struct coord_txn *t, struct coord_request *a, struct list *answered)
 {
 	struct txn_question *q = a->out;
 	struct txn_answer d = decide(t, q);
@@ -167,7 +167,7 @@ static bool step(struct coord_txn *t, struct coord_ask *a, struct list *answered
 /* Clients take a refusal for final.  Who was deposed and does not know it would refuse what its
  * successor has begun: so it is told when the same state, written once more, is committed.  Of
  * an id that it does not know that is a tombstone. */
-static void refuse(struct coord_txn *t, struct txn_answer *d, struct coord_ask *a)
+static void refuse(struct coord_txn *t, struct txn_answer *d, struct coord_request *a)
 {
 	static const char *const wants[] = { [TXN_ASK_INIT] = "an epoch",
 					     [TXN_ASK_ADD] = "a partition",
@@ -217,24 +217,24 @@ static void fill(struct txn_question *q, const struct txn_answer *d)
 
 static void answer_all(struct list *l, enum kerr e)
 {
-	struct coord_ask *a;
+	struct coord_request *a;
 
-	while ((a = LIST_FIRST(l, struct coord_ask, node))) {
+	while ((a = LIST_FIRST(l, struct coord_request, node))) {
 		list_remove(&a->node);
-		coord_answer(a, e);
+		coord_respond(a, e);
 	}
 }
 
 /* What it waits for may take as long as a partition is without a leader. */
 static void out_of_patience(void *arg)
 {
-	struct coord_ask *a = arg;
+	struct coord_request *a = arg;
 
 	MARK(txn_question_out_of_patience);
 	list_remove(&a->node);
 	rest(strmap_find(&a->at->txns, a->group));
 	((struct txn_question *)a->out)->error = KERR_CONCURRENT_TRANSACTIONS;
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
 /* ---- records --------------------------------------------------------------------------------- */
@@ -258,7 +258,7 @@ static void add(struct coord_txn *t, const struct txn_question *q)
 static void add_with_those_behind(struct coord_txn *t, const struct txn_question *q)
 {
 	add(t, q);
-	LIST_FOR (a, &t->work->asks, struct coord_ask, node) {
+	LIST_FOR (a, &t->work->asks, struct coord_request, node) {
 		const struct txn_question *next = a->in;
 
 		if (next->kind != TXN_ASK_ADD || next->who.producer_id != q->who.producer_id ||
@@ -268,7 +268,7 @@ static void add_with_those_behind(struct coord_txn *t, const struct txn_question
 	}
 }
 
-static void write_next(struct coord_txn *t, const struct txn_answer *next, struct coord_ask *a)
+static void write_next(struct coord_txn *t, const struct txn_answer *next, struct coord_request *a)
 {
 	struct txn_work *w = work_of(t);
 
@@ -289,7 +289,7 @@ static void written(struct coord_write *write, enum kerr e)
 {
 	struct txn_work *w = CONTAINER_OF(write, struct txn_work, write);
 	struct coord_txn *t = w->of;
-	struct coord_ask *a = w->asking;
+	struct coord_request *a = w->asking;
 	bool is_gone = w->buries && e == KERR_NONE;
 
 	w->is_writing = w->buries = false;
@@ -308,7 +308,7 @@ static void written(struct coord_write *write, enum kerr e)
 	if (t->at->state == COORD_READY)
 		turn(t); /* it may be gone afterwards */
 	if (a)
-		coord_answer(a, KERR_NONE);
+		coord_respond(a, KERR_NONE);
 }
 
 static void take(struct coord_txn *t, enum kerr e)
@@ -341,13 +341,13 @@ static void end(struct coord_txn *t)
 static void late(struct coord_write *write)
 {
 	struct txn_work *w = CONTAINER_OF(write, struct txn_work, write);
-	struct coord_ask *a = w->asking;
+	struct coord_request *a = w->asking;
 
 	w->asking = NULL;
 	if (!a)
 		return;
 	((struct txn_question *)a->out)->error = KERR_COORDINATOR_NOT_AVAILABLE;
-	coord_answer(a, KERR_NONE);
+	coord_respond(a, KERR_NONE);
 }
 
 /* After a record that could not be written. */
@@ -365,7 +365,7 @@ static void go_on(void *arg)
  * both be lost, another coordinator sends markers once more that end nothing. */
 void coord_txn_ended(struct coord_txn *t)
 {
-	const struct coord_ask *a = LIST_FIRST(&t->work->asks, struct coord_ask, node);
+	const struct coord_request *a = LIST_FIRST(&t->work->asks, struct coord_request, node);
 	struct txn_answer next = txn_complete(&t->core, env_wall_ms(t->at->env));
 	struct counts *counts = &t->at->p->shard->counts;
 
@@ -415,9 +415,9 @@ static void stop(struct coord *c)
 	STRMAP_FOR (slot, &all) {
 		struct coord_txn *t = slot->value;
 		struct txn_work *w = t->work;
-		struct coord_ask *a;
+		struct coord_request *a;
 
-		while (w && (a = LIST_FIRST(&w->asks, struct coord_ask, node))) {
+		while (w && (a = LIST_FIRST(&w->asks, struct coord_request, node))) {
 			list_remove(&a->node);
 			timer_clear(c->env, &a->patience);
 			list_push_back(&asks, &a->node);

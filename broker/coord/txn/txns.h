@@ -21,7 +21,7 @@ enum txn_kind {
 	TXN_ASK_VERIFY,
 	TXN_ASK_END,
 };
-struct txn_question { /* `in` of a coord_ask, whose `group` is the transactional id */
+struct txn_question { /* `in` of a coord_request, whose `group` is the transactional id */
 	enum txn_kind kind;
 	struct txn_who who;
 	struct txn_init init;             /* INIT */
@@ -40,10 +40,11 @@ struct txn_question { /* `in` of a coord_ask, whose `group` is the transactional
 	int64_t producer_id;
 	int16_t epoch;
 };
-void coord_txn_ask(struct coord *, struct coord_ask *);
-void coord_txn_describe(struct coord *, struct coord_ask *); /* out: of DescribeTransactions, one */
+void coord_txn_ask(struct coord *, struct coord_request *);
+/* out: of DescribeTransactions, one */
+void coord_txn_describe(struct coord *, struct coord_request *);
 struct txn_search { /* `in`; out: of ListTransactions, where those of this coordinator are added */
 	const struct list_transactions_request *filters;
 	const struct topic_pattern *pattern; /* of the id; NULL: any */
 };
-void coord_txn_list(struct coord *, struct coord_ask *);
+void coord_txn_list(struct coord *, struct coord_request *);

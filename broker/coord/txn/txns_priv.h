@@ -10,8 +10,8 @@ struct ending;
 struct txn_work { /* of an id that is at work; one at rest has none */
 	struct coord_txn *of;
 	struct list open;         /* of the coordinator, while its transaction is open */
-	struct list asks;         /* struct coord_ask, in the order in which they came */
-	struct coord_ask *asking; /* its answer waits for the record; NULL: nobody waits */
+	struct list asks;         /* struct coord_request, in the order in which they came */
+	struct coord_request *asking; /* its answer waits for the record; NULL: nobody waits */
 	struct coord_write write;
 	struct timer again;           /* after a record that could not be written */
 	int64_t written_ms;           /* when its last record was begun; monotonic */

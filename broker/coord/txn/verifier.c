@@ -14,49 +14,49 @@
 
 struct asked { /* one question, until it is answered */
 	struct list node;
-	struct keeper *keeper;
-	struct gate_question *question;
+	struct verifier *verifier;
+	struct txn_verify_request *question;
 	struct txn_partition partition;
 	int64_t until_ms;
 	struct timer again;
 	/* on this broker */
-	struct coord_ask ask;
+	struct coord_request ask;
 	struct txn_question local;
 	/* on another */
-	struct remote_call call;
+	struct peer_call call;
 	bool is_local;
 };
-struct keeper {
-	struct gatekeeper gate;
+struct verifier {
+	struct txn_verifier gate;
 	struct shard *shard;
-	struct lines *lines;
+	struct connections *lines;
 	struct list asked;
 };
 
-static void ask(struct gatekeeper *, struct gate_question *);
+static void ask(struct txn_verifier *, struct txn_verify_request *);
 static void go(void *arg);
 static void go_local(struct asked *, const struct image_topic *, int32_t partition);
-static void local_back(struct coord_ask *);
+static void local_back(struct coord_request *);
 static void go_remote(struct asked *, int32_t broker);
-static void remote_back(struct remote_call *, enum err, struct reader *);
+static void remote_back(struct peer_call *, enum err, struct reader *);
 static enum kerr read_answer(struct reader *);
 static void back(struct asked *, enum kerr);
 
-struct keeper *keeper_new(struct shard *s, struct lines *lines)
+struct verifier *verifier_new(struct shard *s, struct connections *lines)
 {
-	struct keeper *k = mem_alloc(sizeof(*k));
+	struct verifier *k = mem_alloc(sizeof(*k));
 
-	*k = (struct keeper){ .gate = { .ask = ask }, .shard = s, .lines = lines };
+	*k = (struct verifier){ .gate = { .ask = ask }, .shard = s, .lines = lines };
 	list_init(&k->asked);
 	return k;
 }
 
-struct gatekeeper *keeper_gate(struct keeper *k)
+struct txn_verifier *verifier_ops(struct verifier *k)
 {
 	return &k->gate;
 }
 
-void keeper_free(struct keeper *k)
+void verifier_free(struct verifier *k)
 {
 	struct asked *a;
 
@@ -68,12 +68,12 @@ void keeper_free(struct keeper *k)
 	mem_free(k);
 }
 
-static void ask(struct gatekeeper *gate, struct gate_question *q)
+static void ask(struct txn_verifier *gate, struct txn_verify_request *q)
 {
-	struct keeper *k = CONTAINER_OF(gate, struct keeper, gate);
+	struct verifier *k = CONTAINER_OF(gate, struct verifier, gate);
 	struct asked *a = mem_alloc(sizeof(*a));
 
-	*a = (struct asked){ .keeper = k,
+	*a = (struct asked){ .verifier = k,
 			     .question = q,
 			     .partition = { q->topic, q->partition },
 			     .until_ms = env_mono_ms(k->shard->env) + PATIENCE_MS };
@@ -85,7 +85,7 @@ static void ask(struct gatekeeper *gate, struct gate_question *q)
 static void go(void *arg)
 {
 	struct asked *a = arg;
-	const struct shard *s = a->keeper->shard;
+	const struct shard *s = a->verifier->shard;
 	const struct image_topic *t = image_topic_named(s->image, TXN_TOPIC);
 	int32_t partition, leader = -1;
 
@@ -105,7 +105,7 @@ static void go(void *arg)
 
 static void go_local(struct asked *a, const struct image_topic *t, int32_t partition)
 {
-	const struct gate_question *q = a->question;
+	const struct txn_verify_request *q = a->question;
 
 	a->is_local = true;
 	a->local = (struct txn_question){ .kind = q->adds ? TXN_ASK_ADD : TXN_ASK_VERIFY,
@@ -114,18 +114,18 @@ static void go_local(struct asked *a, const struct image_topic *t, int32_t parti
 						   .version = q->adds ? 2 : 0 },
 					  .v = &a->partition,
 					  .n = 1 };
-	a->ask = (struct coord_ask){ .topic_id = t->id,
-				     .partition = partition,
-				     .work = coord_txn_ask,
-				     .group = q->transactional_id,
-				     .in = &a->local,
-				     .out = &a->local,
-				     .done = local_back };
-	coord_ask(&a->ask, a->keeper->shard,
-		  broker_shard(a->keeper->shard->broker, t->id, partition));
+	a->ask = (struct coord_request){ .topic_id = t->id,
+					 .partition = partition,
+					 .work = coord_txn_ask,
+					 .group = q->transactional_id,
+					 .in = &a->local,
+					 .out = &a->local,
+					 .done = local_back };
+	coord_ask(&a->ask, a->verifier->shard,
+		  broker_shard(a->verifier->shard->broker, t->id, partition));
 }
 
-static void local_back(struct coord_ask *ask)
+static void local_back(struct coord_request *ask)
 {
 	struct asked *a = CONTAINER_OF(ask, struct asked, ask);
 
@@ -135,7 +135,7 @@ static void local_back(struct coord_ask *ask)
 
 static void go_remote(struct asked *a, int32_t broker)
 {
-	const struct gate_question *q = a->question;
+	const struct txn_verify_request *q = a->question;
 	struct add_partitions_to_txn_request_topic topic = { .name = q->topic,
 							     .partitions = &a->partition.number,
 							     .n_partitions = 1 };
@@ -149,15 +149,15 @@ static void go_remote(struct asked *a, int32_t broker)
 								 .n_topics = 1 };
 	struct add_partitions_to_txn_request in = { .transactions = &txn, .n_transactions = 1 };
 
-	a->call = (struct remote_call){
+	a->call = (struct peer_call){
 		.done = remote_back,
-		.timeout_ms = i64_max(a->until_ms - env_mono_ms(a->keeper->shard->env), 1)
+		.timeout_ms = i64_max(a->until_ms - env_mono_ms(a->verifier->shard->env), 1)
 	};
-	remote_ask(lines_to(a->keeper->lines, broker, LINE_OF_QUESTIONS), &a->call,
-		   ADD_PARTITIONS_TO_TXN, VERSION, &in);
+	peer_send(connections_get(a->verifier->lines, broker, LINE_OF_QUESTIONS), &a->call,
+		  ADD_PARTITIONS_TO_TXN, VERSION, &in);
 }
 
-static void remote_back(struct remote_call *call, enum err e, struct reader *r)
+static void remote_back(struct peer_call *call, enum err e, struct reader *r)
 {
 	back(CONTAINER_OF(call, struct asked, call), e ? KERR_NETWORK_EXCEPTION : read_answer(r));
 }
@@ -194,10 +194,10 @@ static bool may_come(enum kerr e)
 
 static void back(struct asked *a, enum kerr e)
 {
-	struct gate_question *q = a->question;
+	struct txn_verify_request *q = a->question;
 
-	if (may_come(e) && env_mono_ms(a->keeper->shard->env) + AGAIN_MS < a->until_ms) {
-		timer_after_ms(a->keeper->shard->env, &a->again, AGAIN_MS);
+	if (may_come(e) && env_mono_ms(a->verifier->shard->env) + AGAIN_MS < a->until_ms) {
+		timer_after_ms(a->verifier->shard->env, &a->again, AGAIN_MS);
 		return;
 	}
 	list_remove(&a->node);

@@ -4,8 +4,8 @@
 #include "broker/coord/txn/connections.h"
 #include "broker/shard/serve/txn_verify.h"
 
-struct keeper;
-struct keeper *keeper_new(struct shard *, struct lines *);
-struct gatekeeper *keeper_gate(struct keeper *);
+struct verifier;
+struct verifier *verifier_new(struct shard *, struct connections *);
+struct txn_verifier *verifier_ops(struct verifier *);
 /* After the lines: open questions are answered NOT_COORDINATOR. */
-void keeper_free(struct keeper *);
+void verifier_free(struct verifier *);

@@ -122,8 +122,8 @@ static void hand_out(struct table *t)
 	for (int32_t i = 0; i < t->a->n_topics; i++)
 		for (int32_t p = 0; p < t->a->topics[i]; p++)
 			if (t->owner[t->first[i] + p] != NOBODY)
-				parts_add(&t->a->members[t->owner[t->first[i] + p]].gets,
-					  (struct part){ i, p, 0 });
+				partition_set_add(&t->a->members[t->owner[t->first[i] + p]].gets,
+						  (struct part){ i, p, 0 });
 }
 
 /* ---- uniform --------------------------------------------------------------------------------- */

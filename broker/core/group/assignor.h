@@ -14,8 +14,8 @@ struct assign_member {
 	struct str id, instance; /* null: a dynamic member */
 	const int32_t *topics;   /* that it reads, ascending */
 	int32_t n_topics;
-	const struct parts *had;
-	struct parts gets; /* the answer; the caller's */
+	const struct partition_set *had;
+	struct partition_set gets; /* the answer; the caller's */
 };
 struct assign {
 	struct assign_member *members;

@@ -11,16 +11,18 @@ struct claim { /* what one member had when it joined */
 	struct consumer_protocol_subscription said;
 	struct strmap
 		topics; /* rows of said.owned_partitions; a part's topic is the row's number */
-	struct parts had, given; /* given: to anybody, of these topics */
+	struct partition_set had, given; /* given: to anybody, of these topics */
 };
 
-static void note(struct claim *c, struct parts *to, struct str topic, const int32_t *v, int32_t n)
+static void note(struct claim *c, struct partition_set *to, struct str topic, const int32_t *v,
+		 int32_t n)
 {
 	const struct consumer_protocol_subscription_owned_partition *row =
 		strmap_find(&c->topics, topic);
 
 	for (int32_t i = 0; row && i < n; i++)
-		parts_add(to, (struct part){ (int32_t)(row - c->said.owned_partitions), v[i], 0 });
+		partition_set_add(
+			to, (struct part){ (int32_t)(row - c->said.owned_partitions), v[i], 0 });
 }
 
 static void note_had(struct claim *c)
@@ -33,12 +35,12 @@ static void note_had(struct claim *c)
 			strmap_put(&c->topics, t->topic, t);
 		note(c, &c->had, t->topic, t->partitions, t->n_partitions);
 	}
-	parts_sort(&c->had);
+	partition_set_sort(&c->had);
 }
 
-static void note_given(struct claim *c, const struct group *g, struct arena *a)
+static void note_given(struct claim *c, const struct classic_group *g, struct arena *a)
 {
-	LIST_FOR (m, &g->members, struct group_member, node) {
+	LIST_FOR (m, &g->members, struct classic_member, node) {
 		struct consumer_protocol_assignment its;
 
 		if (assignment_read(m->assignment, a, &its))
@@ -48,26 +50,26 @@ static void note_given(struct claim *c, const struct group *g, struct arena *a)
 			     its.assigned_partitions[i].partitions,
 			     its.assigned_partitions[i].n_partitions);
 	}
-	parts_sort(&c->given);
+	partition_set_sort(&c->given);
 }
 
-bool group_has_orphans_of(const struct group *g, const struct group_member *m)
+bool classic_has_orphans_of(const struct classic_group *g, const struct classic_member *m)
 {
 	struct claim c = { 0 };
 	bool has_any = false;
 	struct arena a;
 
-	arena_init(&a, GROUP_BYTES_MAX);
+	arena_init(&a, CLASSIC_BYTES_MAX);
 	strmap_init(&c.topics, g->by_id.seed);
 	if (str_eq(g->protocol_type, STR("consumer")) &&
-	    !subscription_read(group_metadata(g, m), &a, &c.said))
+	    !subscription_read(classic_metadata(g, m), &a, &c.said))
 		note_had(&c);
 	if (c.had.n > 0)
 		note_given(&c, g, &a);
 	for (int32_t i = 0; i < c.had.n && !has_any; i++)
-		has_any = !parts_have(&c.given, c.had.v[i]);
-	parts_free(&c.had);
-	parts_free(&c.given);
+		has_any = !partition_set_have(&c.given, c.had.v[i]);
+	partition_set_free(&c.had);
+	partition_set_free(&c.given);
 	strmap_fini(&c.topics);
 	arena_fini(&a);
 	return has_any;

@@ -4,7 +4,7 @@
 #define MINUTE_MS 60000
 
 /* Clocks are others' and may go back: what comes late counts for the minute we are in. */
-static void turn(struct pace *p, int64_t at_ms)
+static void turn(struct commit_rate *p, int64_t at_ms)
 {
 	uint32_t minute = (uint32_t)(i64_max(at_ms, 0) / MINUTE_MS);
 
@@ -15,15 +15,15 @@ static void turn(struct pace *p, int64_t at_ms)
 	p->minute = minute;
 }
 
-void pace_begin(struct pace *p, int64_t at_ms)
+void commit_rate_begin(struct commit_rate *p, int64_t at_ms)
 {
 	at_ms = i64_max(at_ms, 0);
-	*p = (struct pace){ .moved_ms = at_ms,
-			    .since_s = (uint32_t)(at_ms / 1000),
-			    .minute = (uint32_t)(at_ms / MINUTE_MS) };
+	*p = (struct commit_rate){ .moved_ms = at_ms,
+				   .since_s = (uint32_t)(at_ms / 1000),
+				   .minute = (uint32_t)(at_ms / MINUTE_MS) };
 }
 
-void pace_move(struct pace *p, int64_t records, int64_t at_ms)
+void commit_rate_move(struct commit_rate *p, int64_t records, int64_t at_ms)
 {
 	turn(p, at_ms);
 	p->now += (uint32_t)i64_min(i64_max(records, 0), UINT32_MAX - p->now);
@@ -31,7 +31,7 @@ void pace_move(struct pace *p, int64_t records, int64_t at_ms)
 }
 
 /* How much of the minute before lies in the one that ends now; counting may have begun in it. */
-static double share_of_last(const struct pace *p, int64_t into_ms)
+static double share_of_last(const struct commit_rate *p, int64_t into_ms)
 {
 	int64_t began = (int64_t)p->since_s * 1000 - ((int64_t)p->minute - 1) * MINUTE_MS;
 
@@ -39,9 +39,9 @@ static double share_of_last(const struct pace *p, int64_t into_ms)
 	return (double)(MINUTE_MS - i64_max(into_ms, began)) / (double)(MINUTE_MS - began);
 }
 
-double pace_rate(const struct pace *p, int64_t now_ms)
+double commit_rate_get(const struct commit_rate *p, int64_t now_ms)
 {
-	struct pace at = *p;
+	struct commit_rate at = *p;
 	double records;
 	int64_t ms;
 

@@ -5,7 +5,7 @@
 #pragma once
 #include "common/base/base.h"
 
-struct pace {
+struct commit_rate {
 	int64_t moved_ms;  /* wall clock, when it last was somewhere new; 0: never */
 	uint32_t since_s;  /* counting began */
 	uint32_t minute;   /* of `now` */
@@ -13,6 +13,6 @@ struct pace {
 };
 
 /* The first offset, or one that goes back, begins anew: nobody read what lies between. */
-void pace_begin(struct pace *, int64_t at_ms);
-void pace_move(struct pace *, int64_t records, int64_t at_ms);
-double pace_rate(const struct pace *, int64_t now_ms); /* records a second */
+void commit_rate_begin(struct commit_rate *, int64_t at_ms);
+void commit_rate_move(struct commit_rate *, int64_t records, int64_t at_ms);
+double commit_rate_get(const struct commit_rate *, int64_t now_ms); /* records a second */

@@ -6,34 +6,35 @@
 
 #define WORK_MAX ((size_t)64 << 20) /* of one member's words, taken apart */
 
-static enum kerr find(const struct cgroup *, struct str id, struct str instance,
-		      struct cgroup_member **);
-static enum kerr refuse(const struct cgroup *, const struct cgroup_now *, const struct group_join *,
-			struct cgroup_member **);
-static bool has_common_protocol(const struct cgroup *, const struct cgroup_member *but,
-				const struct group_protocol *, int32_t n);
-static bool all_know(const struct cgroup *, const struct cgroup_member *but, struct str name);
-static struct cgroup_member *take(struct cgroup *, const struct group_join *,
-				  struct cgroup_member *);
-static void set_classic(struct cgroup *, struct cgroup_member *, const struct group_protocol *,
-			int32_t n, int32_t session_ms);
-static bool set_topics(struct cgroup_member *, const struct consumer_protocol_subscription *);
-static struct parts parts_of(struct cgroup *, const struct image *,
-			     const struct consumer_protocol_subscription_owned_partition *,
-			     int32_t n);
-static const char *take_member(struct cgroup *, const struct group *, const struct group_member *,
-			       const struct cgroup_now *);
-static struct str assignment_of(const struct cgroup *, const struct cgroup_member *,
-				const struct parts *, struct arena *);
+static enum kerr find(const struct consumer_group *, struct str id, struct str instance,
+		      struct consumer_member **);
+static enum kerr refuse(const struct consumer_group *, const struct consumer_now *,
+			const struct classic_join *, struct consumer_member **);
+static bool has_common_protocol(const struct consumer_group *, const struct consumer_member *but,
+				const struct classic_protocol *, int32_t n);
+static bool all_know(const struct consumer_group *, const struct consumer_member *but,
+		     struct str name);
+static struct consumer_member *take(struct consumer_group *, const struct classic_join *,
+				    struct consumer_member *);
+static void set_classic(struct consumer_group *, struct consumer_member *,
+			const struct classic_protocol *, int32_t n, int32_t session_ms);
+static bool set_topics(struct consumer_member *, const struct consumer_protocol_subscription *);
+static struct partition_set parts_of(struct consumer_group *, const struct image *,
+				     const struct consumer_protocol_subscription_owned_partition *,
+				     int32_t n);
+static const char *take_member(struct consumer_group *, const struct classic_group *,
+			       const struct classic_member *, const struct consumer_now *);
+static struct str assignment_of(const struct consumer_group *, const struct consumer_member *,
+				const struct partition_set *, struct arena *);
 
 /* ---- JoinGroup ------------------------------------------------------------------------------- */
 
-void cgroup_join(struct cgroup *g, const struct cgroup_now *now, struct group_join *j,
-		 const struct cgroup_member **out)
+void consumer_join(struct consumer_group *g, const struct consumer_now *now, struct classic_join *j,
+		   const struct consumer_member **out)
 {
 	struct consumer_protocol_subscription s;
-	struct cgroup_said said = { .is_told = true };
-	struct cgroup_member *m = NULL;
+	struct consumer_said said = { .is_told = true };
+	struct consumer_member *m = NULL;
 	struct arena a;
 	bool is_new, had_pattern;
 
@@ -46,26 +47,26 @@ void cgroup_join(struct cgroup *g, const struct cgroup_now *now, struct group_jo
 		is_new = !m;
 		m = take(g, j, m);
 		/* A static member may have used the consumer protocol until now. */
-		had_pattern = cgroup_pattern_set(g, m, STR(""));
-		cgroup_set_text(&m->assignor, (struct str){ 0 });
+		had_pattern = consumer_pattern_set(g, m, STR(""));
+		consumer_set_text(&m->assignor, (struct str){ 0 });
 		if (set_topics(m, &s) || is_new || had_pattern)
-			cgroup_next_epoch(
+			consumer_next_epoch(
 				g, is_new ? "a member joined" : "a member has other topics", m);
-		cgroup_changed(g, m, CHANGED_MEMBER);
-		cgroup_refresh(g, now);
+		consumer_changed(g, m, CHANGED_MEMBER);
+		consumer_refresh(g, now);
 		said.parts = parts_of(g, now->image, s.owned_partitions, s.n_owned_partitions);
-		(void)cgroup_settle(g, m, &said, now);
-		parts_free(&said.parts);
+		(void)consumer_settle(g, m, &said, now);
+		partition_set_free(&said.parts);
 		m->revoke_ms = now->ms + i32_max(m->rebalance_ms, 1000); /* for its SyncGroup */
-		cgroup_wake_at(g, m->revoke_ms);
-		cgroup_touch(g, m, now->ms);
+		consumer_wake_at(g, m->revoke_ms);
+		consumer_touch(g, m, now->ms);
 		*out = m;
 	}
 	arena_fini(&a);
 }
 
-static enum kerr refuse(const struct cgroup *g, const struct cgroup_now *now,
-			const struct group_join *j, struct cgroup_member **m)
+static enum kerr refuse(const struct consumer_group *g, const struct consumer_now *now,
+			const struct classic_join *j, struct consumer_member **m)
 {
 	enum kerr e = KERR_NONE;
 
@@ -79,8 +80,8 @@ static enum kerr refuse(const struct cgroup *g, const struct cgroup_now *now,
 	}
 	if (e != KERR_NONE)
 		return e;
-	if (now->conf->policy == CGROUP_DISABLED || j->n_protocols <= 0 ||
-	    j->n_protocols > GROUP_PROTOCOLS_MAX || !str_eq(j->protocol_type, STR("consumer")) ||
+	if (now->conf->policy == CONSUMER_DISABLED || j->n_protocols <= 0 ||
+	    j->n_protocols > CLASSIC_PROTOCOLS_MAX || !str_eq(j->protocol_type, STR("consumer")) ||
 	    !has_common_protocol(g, *m, j->protocols, j->n_protocols))
 		return KERR_INCONSISTENT_GROUP_PROTOCOL;
 	if (!*m && (int32_t)g->by_id.n >= now->conf->size_max)
@@ -89,8 +90,8 @@ static enum kerr refuse(const struct cgroup *g, const struct cgroup_now *now,
 									  : KERR_NONE;
 }
 
-static bool has_common_protocol(const struct cgroup *g, const struct cgroup_member *but,
-				const struct group_protocol *p, int32_t n)
+static bool has_common_protocol(const struct consumer_group *g, const struct consumer_member *but,
+				const struct classic_protocol *p, int32_t n)
 {
 	for (int32_t i = 0; i < n; i++)
 		if (all_know(g, but, p[i].name))
@@ -98,11 +99,12 @@ static bool has_common_protocol(const struct cgroup *g, const struct cgroup_memb
 	return false;
 }
 
-static bool all_know(const struct cgroup *g, const struct cgroup_member *but, struct str name)
+static bool all_know(const struct consumer_group *g, const struct consumer_member *but,
+		     struct str name)
 {
 	if (g->n_classic == 0)
 		return true;
-	LIST_FOR (m, &g->members, struct cgroup_member, node) {
+	LIST_FOR (m, &g->members, struct consumer_member, node) {
 		bool knows = !m->classic || m == but;
 		for (int32_t i = 0; !knows && i < m->classic->n_protocols; i++)
 			knows = str_eq(m->classic->protocols[i].name, name);
@@ -113,46 +115,46 @@ static bool all_know(const struct cgroup *g, const struct cgroup_member *but, st
 }
 
 /* The process of a static member began anew, or it is the same one. */
-static struct cgroup_member *take(struct cgroup *g, const struct group_join *j,
-				  struct cgroup_member *m)
+static struct consumer_member *take(struct consumer_group *g, const struct classic_join *j,
+				    struct consumer_member *m)
 {
 	struct str id = j->member_id.n > 0 ? j->member_id : j->new_id;
 
 	if (!m) {
-		m = cgroup_add(g, id, j->instance);
-		cgroup_changed(g, m, CHANGED_ALL);
+		m = consumer_add(g, id, j->instance);
+		consumer_changed(g, m, CHANGED_ALL);
 	} else if (!str_eq(m->id, id) || m->epoch < 0) {
-		cgroup_rename(g, m, id);
+		consumer_rename(g, m, id);
 		g->n_settled -= m->settled_epoch == g->target_epoch;
 		m->settled_epoch = -1;
 		m->epoch = m->previous_epoch = 0;
-		cgroup_changed(g, m, CHANGED_ALL);
+		consumer_changed(g, m, CHANGED_ALL);
 	}
-	cgroup_set_text(&m->client_id, j->client_id);
-	cgroup_set_text(&m->client_host, j->client_host);
+	consumer_set_text(&m->client_id, j->client_id);
+	consumer_set_text(&m->client_host, j->client_host);
 	m->rebalance_ms = j->rebalance_ms;
 	set_classic(g, m, j->protocols, j->n_protocols, j->session_ms);
 	return m;
 }
 
-static void set_classic(struct cgroup *g, struct cgroup_member *m, const struct group_protocol *p,
-			int32_t n, int32_t session_ms)
+static void set_classic(struct consumer_group *g, struct consumer_member *m,
+			const struct classic_protocol *p, int32_t n, int32_t session_ms)
 {
 	g->n_classic += !m->classic;
-	cgroup_free_classic(m);
+	consumer_free_classic(m);
 	m->classic = mem_alloc(sizeof(*m->classic));
 	m->classic->protocols = mem_alloc(sizeof(*m->classic->protocols) * (size_t)(n + 1));
 	m->classic->session_ms = session_ms;
 	m->session_ms = session_ms;
 	for (int32_t i = 0; i < n; i++) {
-		struct cgroup_protocol *to = &m->classic->protocols[m->classic->n_protocols++];
-		cgroup_set_text(&to->name, p[i].name);
-		cgroup_set_text(&to->metadata, p[i].metadata);
+		struct consumer_protocol *to = &m->classic->protocols[m->classic->n_protocols++];
+		consumer_set_text(&to->name, p[i].name);
+		consumer_set_text(&to->metadata, p[i].metadata);
 	}
 }
 
 /* True: others than before. */
-static bool set_topics(struct cgroup_member *m, const struct consumer_protocol_subscription *s)
+static bool set_topics(struct consumer_member *m, const struct consumer_protocol_subscription *s)
 {
 	struct str *was = m->names;
 	int32_t n = m->n_names;
@@ -160,42 +162,42 @@ static bool set_topics(struct cgroup_member *m, const struct consumer_protocol_s
 
 	m->names = NULL;
 	m->n_names = 0;
-	cgroup_set_names(&m->names, &m->n_names, s->topics, s->n_topics);
+	consumer_set_names(&m->names, &m->n_names, s->topics, s->n_topics);
 	is_other = n != m->n_names;
 	for (int32_t i = 0; i < n && !is_other; i++)
 		is_other = !str_eq(was[i], m->names[i]);
-	cgroup_free_names(&was, &n);
+	consumer_free_names(&was, &n);
 	return is_other;
 }
 
-static struct parts parts_of(struct cgroup *g, const struct image *im,
-			     const struct consumer_protocol_subscription_owned_partition *v,
-			     int32_t n)
+static struct partition_set parts_of(struct consumer_group *g, const struct image *im,
+				     const struct consumer_protocol_subscription_owned_partition *v,
+				     int32_t n)
 {
-	struct parts out = { NULL, 0 };
+	struct partition_set out = { NULL, 0 };
 
 	for (int32_t i = 0; i < n; i++) {
 		const struct image_topic *t = image_topic_named(im, v[i].topic);
-		int32_t at = t ? cgroup_topic_number(g, t->id) : -1;
+		int32_t at = t ? consumer_topic_number(g, t->id) : -1;
 		for (int32_t k = 0; t && k < v[i].n_partitions; k++)
 			if (v[i].partitions[k] >= 0 && v[i].partitions[k] < t->n_partitions)
-				parts_add(&out, (struct part){ at, v[i].partitions[k], 0 });
+				partition_set_add(&out, (struct part){ at, v[i].partitions[k], 0 });
 	}
-	parts_sort(&out);
+	partition_set_sort(&out);
 	return out;
 }
 
-struct str cgroup_protocol_name(const struct cgroup_member *m)
+struct str consumer_protocol_name(const struct consumer_member *m)
 {
 	return m->classic && m->classic->n_protocols > 0 ? m->classic->protocols[0].name : STR("");
 }
 
 /* ---- SyncGroup, Heartbeat, LeaveGroup -------------------------------------------------------- */
 
-static enum kerr find(const struct cgroup *g, struct str id, struct str instance,
-		      struct cgroup_member **out)
+static enum kerr find(const struct consumer_group *g, struct str id, struct str instance,
+		      struct consumer_member **out)
 {
-	struct cgroup_member *m = *out = strmap_find(&g->by_id, id), *known;
+	struct consumer_member *m = *out = strmap_find(&g->by_id, id), *known;
 
 	if (str_null(instance))
 		return m ? KERR_NONE : KERR_UNKNOWN_MEMBER_ID;
@@ -205,8 +207,8 @@ static enum kerr find(const struct cgroup *g, struct str id, struct str instance
 	return known == m ? KERR_NONE : KERR_FENCED_INSTANCE_ID;
 }
 
-static enum kerr find_classic(const struct cgroup *g, struct str id, struct str instance,
-			      int32_t generation, struct cgroup_member **out)
+static enum kerr find_classic(const struct consumer_group *g, struct str id, struct str instance,
+			      int32_t generation, struct consumer_member **out)
 {
 	enum kerr e = find(g, id, instance, out);
 
@@ -215,48 +217,48 @@ static enum kerr find_classic(const struct cgroup *g, struct str id, struct str 
 	return generation == (*out)->epoch ? KERR_NONE : KERR_ILLEGAL_GENERATION;
 }
 
-enum kerr cgroup_sync(struct cgroup *g, const struct cgroup_now *now, const struct group_sync *s,
-		      struct arena *a, struct str *assignment)
+enum kerr consumer_sync(struct consumer_group *g, const struct consumer_now *now,
+			const struct classic_sync *s, struct arena *a, struct str *assignment)
 {
-	struct cgroup_member *m;
+	struct consumer_member *m;
 	enum kerr e = find_classic(g, s->member_id, s->instance, s->generation, &m);
 
 	if (e != KERR_NONE)
 		return e;
 	if ((!str_null(s->protocol_type) && !str_eq(s->protocol_type, STR("consumer"))) ||
-	    (!str_null(s->protocol) && !str_eq(s->protocol, cgroup_protocol_name(m))))
+	    (!str_null(s->protocol) && !str_eq(s->protocol, consumer_protocol_name(m))))
 		return KERR_INCONSISTENT_GROUP_PROTOCOL;
-	if (m->epoch < g->target_epoch && m->state != CGROUP_UNREVOKED)
+	if (m->epoch < g->target_epoch && m->state != CONSUMER_UNREVOKED)
 		return KERR_REBALANCE_IN_PROGRESS;
-	if (m->state != CGROUP_UNREVOKED)
+	if (m->state != CONSUMER_UNREVOKED)
 		m->revoke_ms = INT64_MAX;
-	cgroup_touch(g, m, now->ms);
+	consumer_touch(g, m, now->ms);
 	*assignment = assignment_of(g, m, &m->assigned, a);
 	return KERR_NONE;
 }
 
 /* Once it was told that there is news it has its rebalance timeout to join again. */
-enum kerr cgroup_heartbeat(struct cgroup *g, const struct cgroup_now *now, struct str id,
-			   struct str instance, int32_t generation)
+enum kerr consumer_heartbeat(struct consumer_group *g, const struct consumer_now *now,
+			     struct str id, struct str instance, int32_t generation)
 {
-	struct cgroup_member *m;
+	struct consumer_member *m;
 	enum kerr e = find_classic(g, id, instance, generation, &m);
 
 	if (e != KERR_NONE)
 		return e;
-	cgroup_touch(g, m, now->ms);
-	cgroup_refresh(g, now);
-	if (!cgroup_can_go_on(g, m))
+	consumer_touch(g, m, now->ms);
+	consumer_refresh(g, now);
+	if (!consumer_can_go_on(g, m))
 		return KERR_NONE;
 	m->revoke_ms = i64_min(m->revoke_ms, now->ms + i32_max(m->rebalance_ms, 1000));
-	cgroup_wake_at(g, m->revoke_ms);
+	consumer_wake_at(g, m->revoke_ms);
 	return KERR_REBALANCE_IN_PROGRESS;
 }
 
 /* Without an id, but with an instance: an operator removes a static member. */
-enum kerr cgroup_leave(struct cgroup *g, struct str id, struct str instance)
+enum kerr consumer_leave(struct consumer_group *g, struct str id, struct str instance)
 {
-	struct cgroup_member *m = NULL;
+	struct consumer_member *m = NULL;
 	enum kerr e = KERR_NONE;
 
 	if (id.n == 0 && !str_null(instance))
@@ -265,36 +267,36 @@ enum kerr cgroup_leave(struct cgroup *g, struct str id, struct str instance)
 		e = find(g, id, instance, &m);
 	if (e != KERR_NONE || !m)
 		return e != KERR_NONE ? e : KERR_UNKNOWN_MEMBER_ID;
-	cgroup_fence(g, m, "a member left");
+	consumer_fence(g, m, "a member left");
 	return KERR_NONE;
 }
 
 /* ---- from one protocol to the other ---------------------------------------------------------- */
 
-const char *cgroup_take_over(struct cgroup *g, const struct group *from,
-			     const struct cgroup_now *now)
+const char *consumer_take_over(struct consumer_group *g, const struct classic_group *from,
+			       const struct consumer_now *now)
 {
 	const char *why = NULL;
 
-	if (now->conf->policy != CGROUP_BIDIRECTIONAL && now->conf->policy != CGROUP_UPGRADE)
+	if (now->conf->policy != CONSUMER_BIDIRECTIONAL && now->conf->policy != CONSUMER_UPGRADE)
 		return "group.consumer.migration.policy does not let it change";
 	if (!str_eq(from->protocol_type, STR("consumer")))
 		return "its members are no consumers";
-	if (group_size(from) >= now->conf->size_max)
+	if (classic_size(from) >= now->conf->size_max)
 		return "it has too many members";
 	g->epoch = g->target_epoch = from->generation;
-	LIST_FOR (m, &from->members, struct group_member, node)
+	LIST_FOR (m, &from->members, struct classic_member, node)
 		why = why ? why : take_member(g, from, m, now);
 	return why;
 }
 
 /* An assignor of its own, which puts its own data into assignments, cannot be replaced. */
-static const char *take_member(struct cgroup *g, const struct group *from,
-			       const struct group_member *old, const struct cgroup_now *now)
+static const char *take_member(struct consumer_group *g, const struct classic_group *from,
+			       const struct classic_member *old, const struct consumer_now *now)
 {
 	struct consumer_protocol_subscription s;
 	struct consumer_protocol_assignment got = { NULL, 0, { 0 } };
-	struct cgroup_member *m;
+	struct consumer_member *m;
 	const char *why = NULL;
 	struct arena a;
 
@@ -305,9 +307,9 @@ static const char *take_member(struct cgroup *g, const struct group *from,
 	else if (got.user_data.n > 0)
 		why = "its assignor is one of its own";
 	if (!why) {
-		m = cgroup_add(g, old->id, old->instance);
-		cgroup_set_text(&m->client_id, old->client_id);
-		cgroup_set_text(&m->client_host, old->client_host);
+		m = consumer_add(g, old->id, old->instance);
+		consumer_set_text(&m->client_id, old->client_id);
+		consumer_set_text(&m->client_host, old->client_host);
 		m->rebalance_ms = old->rebalance_ms;
 		m->epoch = m->previous_epoch = from->generation;
 		set_classic(g, m, old->protocols, old->n_protocols, old->session_ms);
@@ -317,26 +319,27 @@ static const char *take_member(struct cgroup *g, const struct group *from,
 					      *)(const void *)got.assigned_partitions,
 				     got.n_assigned_partitions);
 		for (int32_t i = 0; i < m->target.n; i++)
-			if (!cgroup_owner(g, m->target.v[i]))
-				parts_add(&m->assigned, m->target.v[i]);
-		cgroup_own(g, m, &m->assigned);
+			if (!consumer_owner(g, m->target.v[i]))
+				partition_set_add(&m->assigned, m->target.v[i]);
+		consumer_own(g, m, &m->assigned);
 		m->settled_epoch = g->target_epoch;
 		g->n_settled++;
-		cgroup_touch(g, m, now->ms);
-		cgroup_changed(g, m, CHANGED_ALL);
+		consumer_touch(g, m, now->ms);
+		consumer_changed(g, m, CHANGED_ALL);
 	}
 	arena_fini(&a);
 	return why;
 }
 
-bool cgroup_is_outdated(const struct cgroup *g, const struct cgroup_conf *conf, int32_t size_max)
+bool consumer_is_outdated(const struct consumer_group *g, const struct consumer_conf *conf,
+			  int32_t size_max)
 {
 	return g->n_classic > 0 && g->n_classic == (int32_t)g->by_id.n &&
 	       g->n_classic <= size_max &&
-	       (conf->policy == CGROUP_BIDIRECTIONAL || conf->policy == CGROUP_DOWNGRADE);
+	       (conf->policy == CONSUMER_BIDIRECTIONAL || conf->policy == CONSUMER_DOWNGRADE);
 }
 
-static struct str metadata_of(const struct cgroup_member *m, struct str name)
+static struct str metadata_of(const struct consumer_member *m, struct str name)
 {
 	for (int32_t i = 0; i < m->classic->n_protocols; i++)
 		if (str_eq(m->classic->protocols[i].name, name))
@@ -345,10 +348,11 @@ static struct str metadata_of(const struct cgroup_member *m, struct str name)
 }
 
 /* Its generation is the epoch that its members know. */
-void cgroup_hand_back(const struct cgroup *g, struct arena *a, struct group_record_value *out)
+void consumer_hand_back(const struct consumer_group *g, struct arena *a,
+			struct group_record_value *out)
 {
-	const struct cgroup_member *first = LIST_FIRST(&g->members, struct cgroup_member, node);
-	struct str protocol = cgroup_protocol_name(first);
+	const struct consumer_member *first = LIST_FIRST(&g->members, struct consumer_member, node);
+	struct str protocol = consumer_protocol_name(first);
 
 	for (int32_t i = first->classic->n_protocols - 1; i >= 0; i--)
 		if (all_know(g, first, first->classic->protocols[i].name))
@@ -359,7 +363,7 @@ void cgroup_hand_back(const struct cgroup *g, struct arena *a, struct group_reco
 	out->generation = g->target_epoch;
 	out->leader = first->id;
 	out->members = schema_new(&group_record_value_member_schema, a, (int32_t)g->by_id.n);
-	LIST_FOR (m, &g->members, struct cgroup_member, node)
+	LIST_FOR (m, &g->members, struct consumer_member, node)
 		out->members[out->n_members++] = (struct group_record_value_member){
 			.member_id = m->id,
 			.group_instance_id = m->instance,
@@ -372,8 +376,8 @@ void cgroup_hand_back(const struct cgroup *g, struct arena *a, struct group_reco
 		};
 }
 
-static struct str assignment_of(const struct cgroup *g, const struct cgroup_member *m,
-				const struct parts *s, struct arena *a)
+static struct str assignment_of(const struct consumer_group *g, const struct consumer_member *m,
+				const struct partition_set *s, struct arena *a)
 {
 	struct consumer_protocol_assignment v = { NULL, 0, { 0 } };
 	struct consumer_protocol_assignment_assigned_partition *t = NULL;

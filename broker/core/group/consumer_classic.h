@@ -9,21 +9,26 @@
 #include "broker/core/group/classic_group.h"
 
 /* The answer is j->error; *out the member, NULL with an error. */
-void cgroup_join(struct cgroup *, const struct cgroup_now *, struct group_join *j,
-		 const struct cgroup_member **out);
+void consumer_join(struct consumer_group *, const struct consumer_now *, struct classic_join *j,
+		 const struct consumer_member **out);
 /* KERR_NONE: *assignment is what SyncGroup answers. */
-enum kerr cgroup_sync(struct cgroup *, const struct cgroup_now *, const struct group_sync *,
+enum kerr consumer_sync(struct consumer_group *, const struct consumer_now *,
+			const struct classic_sync *,
 		      struct arena *, struct str *assignment);
-enum kerr cgroup_heartbeat(struct cgroup *, const struct cgroup_now *, struct str id,
+enum kerr consumer_heartbeat(struct consumer_group *, const struct consumer_now *, struct str id,
 			   struct str instance, int32_t generation);
-enum kerr cgroup_leave(struct cgroup *, struct str id, struct str instance);
-struct str cgroup_protocol_name(const struct cgroup_member *); /* of the assignor it likes best */
+enum kerr consumer_leave(struct consumer_group *, struct str id, struct str instance);
+/* of the assignor it likes best */
+struct str consumer_protocol_name(const struct consumer_member *);
 
 /* From a classic group to a new one, which has no members yet: all go on where they are.  NULL, or
  * why that cannot be, in half a sentence. */
-const char *cgroup_take_over(struct cgroup *, const struct group *, const struct cgroup_now *);
+const char *consumer_take_over(struct consumer_group *, const struct classic_group *,
+			       const struct consumer_now *);
 /* Only members of the classic protocol are left, and they may have their own kind of group. */
-bool cgroup_is_outdated(const struct cgroup *, const struct cgroup_conf *, int32_t size_max);
-/* What group_load makes that group of. */
+bool consumer_is_outdated(const struct consumer_group *, const struct consumer_conf *,
+			  int32_t size_max);
+/* What classic_load makes that group of. */
 struct group_record_value;
-void cgroup_hand_back(const struct cgroup *, struct arena *, struct group_record_value *out);
+void consumer_hand_back(const struct consumer_group *, struct arena *,
+			struct group_record_value *out);

@@ -3,33 +3,33 @@
 #include "common/wire/schema.h"
 #include "kafka/consumer_group_describe.h"
 
-static void describe_member(const struct cgroup *, const struct cgroup_member *, struct arena *,
-			    struct consumer_group_describe_response_member *);
-static void describe_parts(const struct cgroup *, const struct parts *, struct arena *,
-			   struct consumer_group_describe_response_assignment *);
+static void describe_member(const struct consumer_group *, const struct consumer_member *,
+			    struct arena *, struct consumer_group_describe_response_member *);
+static void describe_parts(const struct consumer_group *, const struct partition_set *,
+			   struct arena *, struct consumer_group_describe_response_assignment *);
 
-bool cgroup_is_blank(const struct cgroup *g)
+bool consumer_is_blank(const struct consumer_group *g)
 {
 	return g->epoch <= 1 && g->by_id.n == 0;
 }
 
-bool cgroup_is_settled(const struct cgroup *g)
+bool consumer_is_settled(const struct consumer_group *g)
 {
 	return g->epoch == g->target_epoch && g->n_settled == (int32_t)g->by_id.n;
 }
 
-const char *cgroup_state_name(const struct cgroup *g)
+const char *consumer_state_name(const struct consumer_group *g)
 {
 	if (g->by_id.n == 0)
 		return "Empty";
 	if (g->epoch > g->target_epoch)
 		return "Assigning";
-	return cgroup_is_settled(g) ? "Stable" : "Reconciling";
+	return consumer_is_settled(g) ? "Stable" : "Reconciling";
 }
 
-enum kerr cgroup_may_commit(const struct cgroup *g, struct str member, int32_t epoch)
+enum kerr consumer_may_commit(const struct consumer_group *g, struct str member, int32_t epoch)
 {
-	const struct cgroup_member *m = strmap_find(&g->by_id, member);
+	const struct consumer_member *m = strmap_find(&g->by_id, member);
 
 	if (epoch < 0 && g->by_id.n == 0)
 		return KERR_NONE;
@@ -40,59 +40,60 @@ enum kerr cgroup_may_commit(const struct cgroup *g, struct str member, int32_t e
 	return m->classic ? KERR_ILLEGAL_GENERATION : KERR_STALE_MEMBER_EPOCH;
 }
 
-enum kerr cgroup_may_commit_to(const struct cgroup *g, struct str member, int32_t epoch,
-			       const struct cgroup_place *v, int32_t n)
+enum kerr consumer_may_commit_to(const struct consumer_group *g, struct str member, int32_t epoch,
+				 const struct consumer_place *v, int32_t n)
 {
-	enum kerr e = cgroup_may_commit(g, member, epoch);
+	enum kerr e = consumer_may_commit(g, member, epoch);
 
 	if (e != KERR_STALE_MEMBER_EPOCH && e != KERR_ILLEGAL_GENERATION)
 		return e;
 	for (int32_t i = 0; i < n; i++)
-		if (!cgroup_has_since(g, member, v[i].topic, v[i].partition, epoch))
+		if (!consumer_has_since(g, member, v[i].topic, v[i].partition, epoch))
 			return e;
 	return KERR_NONE;
 }
 
-bool cgroup_speaks_new(const struct cgroup *g, struct str member)
+bool consumer_speaks_new(const struct consumer_group *g, struct str member)
 {
-	const struct cgroup_member *m = strmap_find(&g->by_id, member);
+	const struct consumer_member *m = strmap_find(&g->by_id, member);
 
 	return m && !m->classic;
 }
 
 /* KIP-1251: the epoch may have moved on while the commit was under way; what counts is that nobody
  * else had the partition since. */
-bool cgroup_has_since(const struct cgroup *g, struct str member, struct uuid topic,
-		      int32_t partition, int32_t epoch)
+bool consumer_has_since(const struct consumer_group *g, struct str member, struct uuid topic,
+			int32_t partition, int32_t epoch)
 {
-	const struct cgroup_member *m = strmap_find(&g->by_id, member);
-	const struct part p = { .topic = cgroup_find_topic(g, topic), .number = partition };
-	const struct parts *sets[] = { m ? &m->assigned : NULL, m ? &m->revoking : NULL };
+	const struct consumer_member *m = strmap_find(&g->by_id, member);
+	const struct part p = { .topic = consumer_find_topic(g, topic), .number = partition };
+	const struct partition_set *sets[] = { m ? &m->assigned : NULL, m ? &m->revoking : NULL };
 
 	for (size_t k = 0; m && epoch < m->epoch && k < ARRAY_LEN(sets); k++)
 		for (int32_t i = 0; i < sets[k]->n; i++)
-			if (parts_order(&sets[k]->v[i], &p) == 0)
+			if (partition_set_order(&sets[k]->v[i], &p) == 0)
 				return epoch >= sets[k]->v[i].epoch;
 	return false;
 }
 
-void cgroup_describe(const struct cgroup *g, struct arena *a,
-		     struct consumer_group_describe_response_group *out)
+void consumer_describe(const struct consumer_group *g, struct arena *a,
+		       struct consumer_group_describe_response_group *out)
 {
-	out->group_state = str_of(cgroup_state_name(g));
+	out->group_state = str_of(consumer_state_name(g));
 	out->group_epoch = g->epoch;
 	out->assignment_epoch = g->target_epoch;
 	out->assignor_name = str_null(g->assignor) ? STR("uniform") : g->assignor;
 	out->members =
 		schema_new(&consumer_group_describe_response_member_schema, a, (int32_t)g->by_id.n);
-	LIST_FOR (m, &g->members, struct cgroup_member, node)
+	LIST_FOR (m, &g->members, struct consumer_member, node)
 		describe_member(g, m, a, &out->members[out->n_members++]);
 }
 
-static void describe_member(const struct cgroup *g, const struct cgroup_member *m, struct arena *a,
-			    struct consumer_group_describe_response_member *out)
+static void describe_member(const struct consumer_group *g, const struct consumer_member *m,
+			    struct arena *a, struct consumer_group_describe_response_member *out)
 {
-	struct parts owned = parts_copy(&m->assigned); /* and those that it is still revoking */
+	struct partition_set owned =
+		partition_set_copy(&m->assigned); /* and those that it is still revoking */
 
 	out->member_id = arena_str(a, m->id);
 	out->instance_id = arena_str(a, m->instance);
@@ -107,16 +108,16 @@ static void describe_member(const struct cgroup *g, const struct cgroup_member *
 		out->subscribed_topic_names[out->n_subscribed_topic_names] =
 			arena_str(a, m->names[out->n_subscribed_topic_names]);
 	for (int32_t i = 0; i < m->revoking.n; i++)
-		parts_add(&owned, m->revoking.v[i]);
-	parts_sort(&owned);
+		partition_set_add(&owned, m->revoking.v[i]);
+	partition_set_sort(&owned);
 	describe_parts(g, &owned, a, &out->assignment);
-	parts_free(&owned);
+	partition_set_free(&owned);
 	describe_parts(g, &m->target, a, &out->target_assignment);
 }
 
 /* A topic that is deleted has no name; nobody has anything of it for long. */
-static void describe_parts(const struct cgroup *g, const struct parts *s, struct arena *a,
-			   struct consumer_group_describe_response_assignment *out)
+static void describe_parts(const struct consumer_group *g, const struct partition_set *s,
+			   struct arena *a, struct consumer_group_describe_response_assignment *out)
 {
 	struct consumer_group_describe_response_topic_partition *t = NULL;
 	int32_t n = 0, *numbers = arena_must(a, sizeof(n) * (size_t)(s->n + 1));
@@ -126,7 +127,7 @@ static void describe_parts(const struct cgroup *g, const struct parts *s, struct
 	out->topic_partitions =
 		schema_new(&consumer_group_describe_response_topic_partition_schema, a, n);
 	for (int32_t i = 0; i < s->n; i++) {
-		const struct cgroup_topic *from = g->topics[s->v[i].topic];
+		const struct consumer_topic *from = g->topics[s->v[i].topic];
 		if (i == 0 || s->v[i].topic != s->v[i - 1].topic) {
 			t = &out->topic_partitions[out->n_topic_partitions++];
 			t->topic_id = from->id;
@@ -137,13 +138,13 @@ static void describe_parts(const struct cgroup *g, const struct parts *s, struct
 	}
 }
 
-bool cgroup_reads(const struct cgroup *g, struct str topic)
+bool consumer_reads(const struct consumer_group *g, struct str topic)
 {
-	LIST_FOR (m, &g->members, struct cgroup_member, node)
-		if (cgroup_has_name(m->names, m->n_names, topic))
+	LIST_FOR (m, &g->members, struct consumer_member, node)
+		if (consumer_has_name(m->names, m->n_names, topic))
 			return true;
-	LIST_FOR (p, &g->patterns, struct cgroup_pattern, node)
-		if (cgroup_has_name(p->names, p->n_names, topic))
+	LIST_FOR (p, &g->patterns, struct consumer_pattern, node)
+		if (consumer_has_name(p->names, p->n_names, topic))
 			return true;
 	return false;
 }

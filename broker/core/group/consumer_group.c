@@ -4,12 +4,12 @@
 
 #include "broker/core/group/consumer_priv.h"
 
-static void free_member(struct cgroup_member *);
+static void free_member(struct consumer_member *);
 static void free_graves(struct list *);
 
-struct cgroup *cgroup_new(struct str id, uint64_t seed)
+struct consumer_group *consumer_group_new(struct str id, uint64_t seed)
 {
-	struct cgroup *g = mem_alloc(sizeof(*g));
+	struct consumer_group *g = mem_alloc(sizeof(*g));
 
 	g->id = id;
 	g->epoch = 1;
@@ -25,14 +25,14 @@ struct cgroup *cgroup_new(struct str id, uint64_t seed)
 	return g;
 }
 
-void cgroup_free(struct cgroup *g)
+void consumer_group_free(struct consumer_group *g)
 {
-	LIST_FOR (m, &g->members, struct cgroup_member, node)
-		cgroup_remove(g, m);
+	LIST_FOR (m, &g->members, struct consumer_member, node)
+		consumer_remove(g, m);
 	free_graves(&g->graves);
 	free_graves(&g->buried);
 	for (int32_t i = 0; i < g->n_topics; i++) {
-		cgroup_set_text(&g->topics[i]->name, (struct str){ 0 });
+		consumer_set_text(&g->topics[i]->name, (struct str){ 0 });
 		mem_free(g->topics[i]->owner);
 		mem_free(g->topics[i]);
 	}
@@ -46,7 +46,7 @@ void cgroup_free(struct cgroup *g)
 /* ---- texts ----------------------------------------------------------------------------------- */
 
 /* An empty text stays empty, and null null. */
-void cgroup_set_text(struct str *to, struct str from)
+void consumer_set_text(struct str *to, struct str from)
 {
 	char *at = NULL;
 
@@ -63,14 +63,14 @@ static int by_text(const void *a, const void *b)
 	return str_cmp(*(const struct str *)a, *(const struct str *)b);
 }
 
-void cgroup_set_names(struct str **v, int32_t *n, const struct str *from, int32_t n_from)
+void consumer_set_names(struct str **v, int32_t *n, const struct str *from, int32_t n_from)
 {
 	int32_t kept = 0;
 
-	cgroup_free_names(v, n);
+	consumer_free_names(v, n);
 	*v = mem_alloc(sizeof(**v) * (size_t)i32_max(n_from, 1));
 	for (int32_t i = 0; i < n_from; i++)
-		cgroup_set_text(&(*v)[i], from[i]);
+		consumer_set_text(&(*v)[i], from[i]);
 	if (n_from > 1)
 		qsort(*v, (size_t)n_from, sizeof(**v), by_text);
 	for (int32_t i = 0; i < n_from; i++) {
@@ -82,12 +82,12 @@ void cgroup_set_names(struct str **v, int32_t *n, const struct str *from, int32_
 	*n = kept;
 }
 
-bool cgroup_has_name(const struct str *v, int32_t n, struct str name)
+bool consumer_has_name(const struct str *v, int32_t n, struct str name)
 {
 	return n > 0 && bsearch(&name, v, (size_t)n, sizeof(*v), by_text) != NULL;
 }
 
-void cgroup_free_names(struct str **v, int32_t *n)
+void consumer_free_names(struct str **v, int32_t *n)
 {
 	for (int32_t i = 0; i < *n; i++)
 		mem_free((void *)(uintptr_t)(*v)[i].at);
@@ -98,14 +98,14 @@ void cgroup_free_names(struct str **v, int32_t *n)
 
 /* ---- members --------------------------------------------------------------------------------- */
 
-struct cgroup_member *cgroup_add(struct cgroup *g, struct str id, struct str instance)
+struct consumer_member *consumer_add(struct consumer_group *g, struct str id, struct str instance)
 {
-	struct cgroup_member *m = mem_alloc(sizeof(*m));
+	struct consumer_member *m = mem_alloc(sizeof(*m));
 
-	cgroup_set_text(&m->id, id);
-	cgroup_set_text(&m->instance, instance);
-	cgroup_set_text(&m->client_id, STR(""));
-	cgroup_set_text(&m->client_host, STR(""));
+	consumer_set_text(&m->id, id);
+	consumer_set_text(&m->instance, instance);
+	consumer_set_text(&m->client_id, STR(""));
+	consumer_set_text(&m->client_host, STR(""));
 	m->settled_epoch = -1;
 	m->revoke_ms = INT64_MAX;
 	list_init(&m->changed);
@@ -116,13 +116,13 @@ struct cgroup_member *cgroup_add(struct cgroup *g, struct str id, struct str ins
 	return m;
 }
 
-void cgroup_remove(struct cgroup *g, struct cgroup_member *m)
+void consumer_remove(struct consumer_group *g, struct consumer_member *m)
 {
-	cgroup_owe(g, m->id, false);
-	cgroup_disown(g, m, &m->assigned);
-	cgroup_disown(g, m, &m->revoking);
+	consumer_owe(g, m->id, false);
+	consumer_disown(g, m, &m->assigned);
+	consumer_disown(g, m, &m->revoking);
 	if (!str_null(m->pattern))
-		cgroup_pattern_unused(g, m->pattern);
+		consumer_pattern_unused(g, m->pattern);
 	list_remove(&m->node);
 	list_remove(&m->changed);
 	strmap_remove(&g->by_id, m->id);
@@ -133,26 +133,26 @@ void cgroup_remove(struct cgroup *g, struct cgroup_member *m)
 	free_member(m);
 }
 
-static void free_member(struct cgroup_member *m)
+static void free_member(struct consumer_member *m)
 {
 	struct str *texts[] = { &m->id,          &m->instance, &m->rack,     &m->client_id,
 				&m->client_host, &m->pattern,  &m->assignor, &m->principal };
 
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-		cgroup_set_text(texts[i], (struct str){ 0 });
-	cgroup_free_names(&m->names, &m->n_names);
-	parts_free(&m->assigned);
-	parts_free(&m->revoking);
-	parts_free(&m->target);
-	cgroup_free_classic(m);
+		consumer_set_text(texts[i], (struct str){ 0 });
+	consumer_free_names(&m->names, &m->n_names);
+	partition_set_free(&m->assigned);
+	partition_set_free(&m->revoking);
+	partition_set_free(&m->target);
+	consumer_free_classic(m);
 	mem_free(m);
 }
 
-void cgroup_free_classic(struct cgroup_member *m)
+void consumer_free_classic(struct consumer_member *m)
 {
 	for (int32_t i = 0; m->classic && i < m->classic->n_protocols; i++) {
-		cgroup_set_text(&m->classic->protocols[i].name, (struct str){ 0 });
-		cgroup_set_text(&m->classic->protocols[i].metadata, (struct str){ 0 });
+		consumer_set_text(&m->classic->protocols[i].name, (struct str){ 0 });
+		consumer_set_text(&m->classic->protocols[i].metadata, (struct str){ 0 });
 	}
 	if (m->classic)
 		mem_free(m->classic->protocols);
@@ -161,22 +161,22 @@ void cgroup_free_classic(struct cgroup_member *m)
 }
 
 /* When the last one goes there is nothing left to share out. */
-void cgroup_fence(struct cgroup *g, struct cgroup_member *m, const char *cause)
+void consumer_fence(struct consumer_group *g, struct consumer_member *m, const char *cause)
 {
-	cgroup_next_epoch(g, cause, m);
-	cgroup_remove(g, m);
+	consumer_next_epoch(g, cause, m);
+	consumer_remove(g, m);
 	if (g->by_id.n > 0)
 		return;
 	g->target_epoch = g->epoch;
-	g->target_wall_ms = 0; /* until cgroup_note_empty */
+	g->target_wall_ms = 0; /* until consumer_note_empty */
 	g->changes |= CHANGED_TARGET_EPOCH;
 }
 
 /* The time is stored as that of the empty assignment.  Earlier releases left the time and the hash
  * of the last real assignment there; such a group counts as empty from now. */
-void cgroup_note_empty(struct cgroup *g, const struct cgroup_now *now)
+void consumer_note_empty(struct consumer_group *g, const struct consumer_now *now)
 {
-	if (g->by_id.n > 0 || cgroup_is_blank(g) || (g->target_wall_ms != 0 && g->hash == 0))
+	if (g->by_id.n > 0 || consumer_is_blank(g) || (g->target_wall_ms != 0 && g->hash == 0))
 		return;
 	g->target_wall_ms = now->wall_ms;
 	g->hash = 0;
@@ -184,20 +184,20 @@ void cgroup_note_empty(struct cgroup *g, const struct cgroup_now *now)
 }
 
 /* Another process took the place of a static member. */
-void cgroup_rename(struct cgroup *g, struct cgroup_member *m, struct str id)
+void consumer_rename(struct consumer_group *g, struct consumer_member *m, struct str id)
 {
 	if (str_eq(m->id, id))
 		return;
-	cgroup_owe(g, m->id, false);
+	consumer_owe(g, m->id, false);
 	strmap_remove(&g->by_id, m->id);
-	cgroup_set_text(&m->id, id);
+	consumer_set_text(&m->id, id);
 	strmap_put(&g->by_id, m->id, m);
-	cgroup_changed(g, m, CHANGED_ALL);
+	consumer_changed(g, m, CHANGED_ALL);
 }
 
-void cgroup_owe(struct cgroup *g, struct str id, bool is_pattern)
+void consumer_owe(struct consumer_group *g, struct str id, bool is_pattern)
 {
-	struct cgroup_grave *x = mem_alloc(sizeof(*x) + id.n);
+	struct consumer_grave *x = mem_alloc(sizeof(*x) + id.n);
 
 	memcpy(x->text, id.at, id.n);
 	x->id = (struct str){ x->text, id.n };
@@ -207,19 +207,20 @@ void cgroup_owe(struct cgroup *g, struct str id, bool is_pattern)
 
 static void free_graves(struct list *l)
 {
-	LIST_FOR (x, l, struct cgroup_grave, node)
+	LIST_FOR (x, l, struct consumer_grave, node)
 		mem_free(x);
 	list_init(l);
 }
 
-void cgroup_changed(struct cgroup *g, struct cgroup_member *m, int changes)
+void consumer_changed(struct consumer_group *g, struct consumer_member *m, int changes)
 {
 	list_remove(&m->changed);
 	list_push_back(&g->changed, &m->changed);
 	m->changes |= (uint8_t)changes;
 }
 
-void cgroup_next_epoch(struct cgroup *g, const char *cause, const struct cgroup_member *who)
+void consumer_next_epoch(struct consumer_group *g, const char *cause,
+			 const struct consumer_member *who)
 {
 	g->epoch++;
 	g->changes |= CHANGED_EPOCH;
@@ -235,51 +236,51 @@ void cgroup_next_epoch(struct cgroup *g, const char *cause, const struct cgroup_
 
 /* ---- time ------------------------------------------------------------------------------------ */
 
-void cgroup_wake_at(struct cgroup *g, int64_t ms)
+void consumer_wake_at(struct consumer_group *g, int64_t ms)
 {
 	g->wake_ms = i64_min(g->wake_ms, ms);
 }
 
-void cgroup_touch(struct cgroup *g, struct cgroup_member *m, int64_t now_ms)
+void consumer_touch(struct consumer_group *g, struct consumer_member *m, int64_t now_ms)
 {
 	m->deadline_ms = now_ms + m->session_ms;
 	m->is_lost = false;
-	cgroup_wake_at(g, m->deadline_ms);
+	consumer_wake_at(g, m->deadline_ms);
 }
 
 /* Deadlines only move away between ticks, so the earliest is looked for here and nowhere else. */
-void cgroup_tick(struct cgroup *g, const struct cgroup_now *now)
+void consumer_tick(struct consumer_group *g, const struct consumer_now *now)
 {
 	g->wake_ms = INT64_MAX;
-	LIST_FOR (m, &g->members, struct cgroup_member, node) {
+	LIST_FOR (m, &g->members, struct consumer_member, node) {
 		if (m->deadline_ms <= now->ms)
-			cgroup_fence(g, m,
-				     m->is_lost ? "a member's connection closed, and it did not "
-						  "come back"
-						: "a member was silent for its session timeout");
+			consumer_fence(g, m,
+				       m->is_lost ? "a member's connection closed, and it did not "
+						    "come back"
+						  : "a member was silent for its session timeout");
 		else if (m->revoke_ms <= now->ms)
-			cgroup_fence(g, m, "a member did not let go of its partitions in time");
+			consumer_fence(g, m, "a member did not let go of its partitions in time");
 		else
-			cgroup_wake_at(g, i64_min(m->deadline_ms, m->revoke_ms));
+			consumer_wake_at(g, i64_min(m->deadline_ms, m->revoke_ms));
 	}
 }
 
-void cgroup_refresh(struct cgroup *g, const struct cgroup_now *now)
+void consumer_refresh(struct consumer_group *g, const struct consumer_now *now)
 {
-	cgroup_note_empty(g, now);
-	cgroup_look_at_topics(g, now);
-	cgroup_share_out(g, now);
+	consumer_note_empty(g, now);
+	consumer_look_at_topics(g, now);
+	consumer_share_out(g, now);
 }
 
 /* A process that was killed says so by its connections: the kernel closes them.  Static members
  * are expected back, and a new process needs its time. */
-void cgroup_lost(struct cgroup *g, struct str member, int64_t now_ms, int32_t grace_ms)
+void consumer_lost(struct consumer_group *g, struct str member, int64_t now_ms, int32_t grace_ms)
 {
-	struct cgroup_member *m = strmap_find(&g->by_id, member);
+	struct consumer_member *m = strmap_find(&g->by_id, member);
 
 	if (!m || m->classic || !str_null(m->instance) || m->deadline_ms <= now_ms + grace_ms)
 		return;
 	m->deadline_ms = now_ms + grace_ms;
 	m->is_lost = true;
-	cgroup_wake_at(g, m->deadline_ms);
+	consumer_wake_at(g, m->deadline_ms);
 }

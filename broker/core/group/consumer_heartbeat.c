@@ -9,26 +9,27 @@
 #define LEAVES (-1)
 #define WILL_BE_BACK (-2) /* a static member whose process begins anew */
 
-static enum kerr find(struct cgroup *, const struct cgroup_now *, struct cgroup_beat *,
-		      struct cgroup_member **);
-static enum kerr find_joining(const struct cgroup *, const struct cgroup_now *,
-			      const struct cgroup_beat *, struct cgroup_member **);
-static enum kerr find_known(const struct cgroup *, const struct consumer_group_heartbeat_request *,
-			    struct cgroup_member **);
-static enum kerr check_epoch(const struct cgroup_member *, int32_t epoch,
-			     const struct cgroup_said *);
-static enum kerr refuse(struct cgroup_beat *, enum kerr, const char *why);
-static struct cgroup_said said_of(const struct cgroup *,
-				  const struct consumer_group_heartbeat_request *);
-static struct cgroup_member *take(struct cgroup *, const struct cgroup_beat *,
-				  struct cgroup_member *);
-static void subscribe(struct cgroup *, struct cgroup_member *, const struct cgroup_beat *,
-		      bool is_new);
-static void note_principal(struct cgroup *, struct cgroup_member *, const struct cgroup_beat *,
-			   const struct cgroup_now *);
-static void leave(struct cgroup *, struct cgroup_member *, int32_t epoch, int64_t now_ms);
-static void answer(const struct cgroup *, const struct cgroup_member *, struct cgroup_beat *,
-		   bool tell);
+static enum kerr find(struct consumer_group *, const struct consumer_now *, struct consumer_beat *,
+		      struct consumer_member **);
+static enum kerr find_joining(const struct consumer_group *, const struct consumer_now *,
+			      const struct consumer_beat *, struct consumer_member **);
+static enum kerr find_known(const struct consumer_group *,
+			    const struct consumer_group_heartbeat_request *,
+			    struct consumer_member **);
+static enum kerr check_epoch(const struct consumer_member *, int32_t epoch,
+			     const struct consumer_said *);
+static enum kerr refuse(struct consumer_beat *, enum kerr, const char *why);
+static struct consumer_said said_of(const struct consumer_group *,
+				    const struct consumer_group_heartbeat_request *);
+static struct consumer_member *take(struct consumer_group *, const struct consumer_beat *,
+				    struct consumer_member *);
+static void subscribe(struct consumer_group *, struct consumer_member *,
+		      const struct consumer_beat *, bool is_new);
+static void note_principal(struct consumer_group *, struct consumer_member *,
+			   const struct consumer_beat *, const struct consumer_now *);
+static void leave(struct consumer_group *, struct consumer_member *, int32_t epoch, int64_t now_ms);
+static void answer(const struct consumer_group *, const struct consumer_member *,
+		   struct consumer_beat *, bool tell);
 
 /* ---- the request alone ----------------------------------------------------------------------- */
 
@@ -50,8 +51,8 @@ static const char *joins_badly(const struct consumer_group_heartbeat_request *in
 	return NULL;
 }
 
-enum kerr cgroup_refuse(const struct consumer_group_heartbeat_request *in, int version,
-			struct str assignors, const char **why)
+enum kerr consumer_refuse(const struct consumer_group_heartbeat_request *in, int version,
+			  struct str assignors, const char **why)
 {
 	bool joins = in->member_epoch == 0, is_known = str_null(in->server_assignor);
 	struct str one;
@@ -84,11 +85,12 @@ enum kerr cgroup_refuse(const struct consumer_group_heartbeat_request *in, int v
 
 /* ---- a heartbeat ----------------------------------------------------------------------------- */
 
-void cgroup_beat(struct cgroup *g, const struct cgroup_now *now, struct cgroup_beat *b)
+void consumer_beat(struct consumer_group *g, const struct consumer_now *now,
+		   struct consumer_beat *b)
 {
 	const struct consumer_group_heartbeat_request *in = b->in;
-	struct cgroup_member *m;
-	struct cgroup_said said;
+	struct consumer_member *m;
+	struct consumer_said said;
 	bool is_new, is_full, has_moved;
 
 	if (find(g, now, b, &m) != KERR_NONE)
@@ -107,20 +109,20 @@ void cgroup_beat(struct cgroup *g, const struct cgroup_now *now, struct cgroup_b
 	subscribe(g, m, b, is_new);
 	/* Who asks for Kafka's pace gets its order, too: named topics before a new pattern's. */
 	if (is_new && now->conf->assignment_ms > 0 && m->n_names > 0 && !str_null(m->pattern))
-		cgroup_share_out(g, now);
-	cgroup_refresh(g, now);
+		consumer_share_out(g, now);
+	consumer_refresh(g, now);
 	said = said_of(g, in);
-	has_moved = cgroup_settle(g, m, &said, now);
-	parts_free(&said.parts);
+	has_moved = consumer_settle(g, m, &said, now);
+	partition_set_free(&said.parts);
 	m->session_ms = now->conf->session_ms;
-	cgroup_touch(g, m, now->ms);
+	consumer_touch(g, m, now->ms);
 	answer(g, m, b, has_moved || is_full || m->is_unheard || in->member_epoch != m->epoch);
 	m->is_unheard = false;
 }
 
 /* KERR_NONE: *m, or NULL for one that is new. */
-static enum kerr find(struct cgroup *g, const struct cgroup_now *now, struct cgroup_beat *b,
-		      struct cgroup_member **m)
+static enum kerr find(struct consumer_group *g, const struct consumer_now *now,
+		      struct consumer_beat *b, struct consumer_member **m)
 {
 	const struct consumer_group_heartbeat_request *in = b->in;
 	char why[300];
@@ -130,13 +132,13 @@ static enum kerr find(struct cgroup *g, const struct cgroup_now *now, struct cgr
 	if (in->member_epoch == 0) {
 		e = find_joining(g, now, b, m);
 	} else if ((e = find_known(g, in, m)) == KERR_NONE && in->member_epoch > 0) {
-		struct cgroup_said said = said_of(g, in);
+		struct consumer_said said = said_of(g, in);
 		e = check_epoch(*m, in->member_epoch, &said);
-		parts_free(&said.parts);
+		partition_set_free(&said.parts);
 	}
 	if (e != KERR_NONE)
 		return refuse(b, e, kerr_text(e));
-	if (cgroup_pattern_is_valid(in->subscribed_topic_regex, why, sizeof(why)))
+	if (consumer_pattern_is_valid(in->subscribed_topic_regex, why, sizeof(why)))
 		return KERR_NONE;
 	b->out->error_code = KERR_INVALID_REGULAR_EXPRESSION;
 	b->out->error_message =
@@ -144,7 +146,7 @@ static enum kerr find(struct cgroup *g, const struct cgroup_now *now, struct cgr
 	return KERR_INVALID_REGULAR_EXPRESSION;
 }
 
-static enum kerr refuse(struct cgroup_beat *b, enum kerr e, const char *why)
+static enum kerr refuse(struct consumer_beat *b, enum kerr e, const char *why)
 {
 	b->out->error_code = (int16_t)e;
 	b->out->error_message = str_of(why);
@@ -154,11 +156,11 @@ static enum kerr refuse(struct cgroup_beat *b, enum kerr e, const char *why)
 /* A static member that went away without a word is waited for, so that two processes with one name
  * do not take turns; unless it is the same process that asks again, or one of the classic
  * protocol, which never says that it goes. */
-static enum kerr find_joining(const struct cgroup *g, const struct cgroup_now *now,
-			      const struct cgroup_beat *b, struct cgroup_member **m)
+static enum kerr find_joining(const struct consumer_group *g, const struct consumer_now *now,
+			      const struct consumer_beat *b, struct consumer_member **m)
 {
 	const struct consumer_group_heartbeat_request *in = b->in;
-	struct cgroup_member *same = strmap_find(&g->by_id, in->member_id);
+	struct consumer_member *same = strmap_find(&g->by_id, in->member_id);
 
 	if (str_null(in->instance_id)) {
 		*m = same;
@@ -174,9 +176,9 @@ static enum kerr find_joining(const struct cgroup *g, const struct cgroup_now *n
 								 : KERR_NONE;
 }
 
-static enum kerr find_known(const struct cgroup *g,
+static enum kerr find_known(const struct consumer_group *g,
 			    const struct consumer_group_heartbeat_request *in,
-			    struct cgroup_member **m)
+			    struct consumer_member **m)
 {
 	if (str_null(in->instance_id)) {
 		*m = strmap_find(&g->by_id, in->member_id);
@@ -189,57 +191,58 @@ static enum kerr find_known(const struct cgroup *g,
 }
 
 /* One epoch behind: the last answer was lost, if it has nothing that it should not have. */
-static enum kerr check_epoch(const struct cgroup_member *m, int32_t epoch,
-			     const struct cgroup_said *said)
+static enum kerr check_epoch(const struct consumer_member *m, int32_t epoch,
+			     const struct consumer_said *said)
 {
 	if (epoch == m->epoch)
 		return KERR_NONE;
 	if (epoch > m->epoch || epoch != m->previous_epoch || !said->is_told)
 		return KERR_FENCED_MEMBER_EPOCH;
 	for (int32_t i = 0; i < said->parts.n; i++)
-		if (!parts_have(&m->assigned, said->parts.v[i]))
+		if (!partition_set_have(&m->assigned, said->parts.v[i]))
 			return KERR_FENCED_MEMBER_EPOCH;
 	return KERR_NONE;
 }
 
 /* Topics that the group does not know are not its to take back. */
-static struct cgroup_said said_of(const struct cgroup *g,
-				  const struct consumer_group_heartbeat_request *in)
+static struct consumer_said said_of(const struct consumer_group *g,
+				    const struct consumer_group_heartbeat_request *in)
 {
-	struct cgroup_said said = { .is_told = in->n_topic_partitions >= 0 };
+	struct consumer_said said = { .is_told = in->n_topic_partitions >= 0 };
 
 	for (int32_t i = 0; i < in->n_topic_partitions; i++) {
-		int32_t topic = cgroup_find_topic(g, in->topic_partitions[i].topic_id);
+		int32_t topic = consumer_find_topic(g, in->topic_partitions[i].topic_id);
 		for (int32_t k = 0; topic >= 0 && k < in->topic_partitions[i].n_partitions; k++)
-			parts_add(&said.parts,
-				  (struct part){ topic, in->topic_partitions[i].partitions[k], 0 });
+			partition_set_add(
+				&said.parts,
+				(struct part){ topic, in->topic_partitions[i].partitions[k], 0 });
 	}
-	parts_sort(&said.parts);
+	partition_set_sort(&said.parts);
 	return said;
 }
 
 /* ---- what it changes ------------------------------------------------------------------------- */
 
-static struct cgroup_member *take(struct cgroup *g, const struct cgroup_beat *b,
-				  struct cgroup_member *m)
+static struct consumer_member *take(struct consumer_group *g, const struct consumer_beat *b,
+				    struct consumer_member *m)
 {
 	struct str id = b->in->member_id.n > 0 ? b->in->member_id : b->new_id;
 
 	if (!m) {
-		m = cgroup_add(g, id, b->in->instance_id);
-		cgroup_changed(g, m, CHANGED_ALL);
+		m = consumer_add(g, id, b->in->instance_id);
+		consumer_changed(g, m, CHANGED_ALL);
 		return m;
 	}
-	cgroup_rename(g, m, id);
+	consumer_rename(g, m, id);
 	if (m->epoch == WILL_BE_BACK || m->classic) {
 		g->n_settled -= m->settled_epoch == g->target_epoch;
 		m->settled_epoch = -1;
 		m->epoch = m->previous_epoch = 0;
-		cgroup_changed(g, m, CHANGED_ALL);
+		consumer_changed(g, m, CHANGED_ALL);
 	}
 	if (m->classic) {
 		g->n_classic--;
-		cgroup_free_classic(m);
+		consumer_free_classic(m);
 	}
 	return m;
 }
@@ -250,11 +253,11 @@ static bool set_if_other(struct str *to, struct str from)
 
 	if (str_null(from) || str_eq(*to, want))
 		return false;
-	cgroup_set_text(to, want);
+	consumer_set_text(to, want);
 	return true;
 }
 
-static bool reads_others(const struct cgroup_member *m,
+static bool reads_others(const struct consumer_member *m,
 			 const struct consumer_group_heartbeat_request *in)
 {
 	struct str *v = NULL;
@@ -263,17 +266,17 @@ static bool reads_others(const struct cgroup_member *m,
 
 	if (in->n_subscribed_topic_names < 0)
 		return false;
-	cgroup_set_names(&v, &n, in->subscribed_topic_names, in->n_subscribed_topic_names);
+	consumer_set_names(&v, &n, in->subscribed_topic_names, in->n_subscribed_topic_names);
 	is_other = n != m->n_names;
 	for (int32_t i = 0; i < n && !is_other; i++)
 		is_other = !str_eq(v[i], m->names[i]);
-	cgroup_free_names(&v, &n);
+	consumer_free_names(&v, &n);
 	return is_other;
 }
 
 /* With ACLs, patterns are resolved again when a subscriber is new or has another identity. */
-static void note_principal(struct cgroup *g, struct cgroup_member *m, const struct cgroup_beat *b,
-			   const struct cgroup_now *now)
+static void note_principal(struct consumer_group *g, struct consumer_member *m,
+			   const struct consumer_beat *b, const struct consumer_now *now)
 {
 	struct str pattern = b->in->subscribed_topic_regex;
 	bool is_other = !str_eq(m->principal, b->principal);
@@ -281,23 +284,23 @@ static void note_principal(struct cgroup *g, struct cgroup_member *m, const stru
 	if (!now->conf->enforces_acls)
 		return;
 	if (is_other)
-		cgroup_set_text(&m->principal, b->principal);
+		consumer_set_text(&m->principal, b->principal);
 	if ((pattern.n > 0 && !str_eq(pattern, m->pattern)) ||
 	    (!str_null(m->pattern) && (is_other || !str_eq(m->client_host, b->client_host))))
 		g->topics_seen = 0;
 }
 
 /* Null: as it was. */
-static void subscribe(struct cgroup *g, struct cgroup_member *m, const struct cgroup_beat *b,
-		      bool is_new)
+static void subscribe(struct consumer_group *g, struct consumer_member *m,
+		      const struct consumer_beat *b, bool is_new)
 {
 	const struct consumer_group_heartbeat_request *in = b->in;
 	bool is_other = reads_others(m, in), is_changed;
 
 	if (is_other)
-		cgroup_set_names(&m->names, &m->n_names, in->subscribed_topic_names,
-				 in->n_subscribed_topic_names);
-	is_other |= cgroup_pattern_set(g, m, in->subscribed_topic_regex);
+		consumer_set_names(&m->names, &m->n_names, in->subscribed_topic_names,
+				   in->n_subscribed_topic_names);
+	is_other |= consumer_pattern_set(g, m, in->subscribed_topic_regex);
 	is_other |= set_if_other(&m->assignor, in->server_assignor);
 	is_changed = is_other | set_if_other(&m->rack, in->rack_id);
 	if (in->rebalance_timeout_ms >= 0 && in->rebalance_timeout_ms != m->rebalance_ms) {
@@ -305,39 +308,40 @@ static void subscribe(struct cgroup *g, struct cgroup_member *m, const struct cg
 		is_changed = true;
 	}
 	if (!str_eq(m->client_id, b->client_id) || !str_eq(m->client_host, b->client_host)) {
-		cgroup_set_text(&m->client_id, b->client_id);
-		cgroup_set_text(&m->client_host, b->client_host);
+		consumer_set_text(&m->client_id, b->client_id);
+		consumer_set_text(&m->client_host, b->client_host);
 		is_changed = true;
 	}
 	if (is_changed)
-		cgroup_changed(g, m, CHANGED_MEMBER);
+		consumer_changed(g, m, CHANGED_MEMBER);
 	if (is_new || is_other)
-		cgroup_next_epoch(g, is_new ? "a member joined" : "a member has other topics", m);
+		consumer_next_epoch(g, is_new ? "a member joined" : "a member has other topics", m);
 }
 
 /* A static member that will be back keeps its partitions until its session is over. */
-static void leave(struct cgroup *g, struct cgroup_member *m, int32_t epoch, int64_t now_ms)
+static void leave(struct consumer_group *g, struct consumer_member *m, int32_t epoch,
+		  int64_t now_ms)
 {
 	if (epoch == LEAVES) {
-		cgroup_fence(g, m, "a member left");
+		consumer_fence(g, m, "a member left");
 		return;
 	}
-	cgroup_disown(g, m, &m->revoking);
-	parts_free(&m->revoking);
+	consumer_disown(g, m, &m->revoking);
+	partition_set_free(&m->revoking);
 	for (int32_t i = 0; i < m->assigned.n; i++)
 		m->assigned.v[i].epoch = 0;
-	m->state = CGROUP_STABLE;
+	m->state = CONSUMER_STABLE;
 	m->revoke_ms = INT64_MAX;
 	m->previous_epoch = m->epoch;
 	m->epoch = WILL_BE_BACK;
-	cgroup_changed(g, m, CHANGED_CURRENT);
-	cgroup_touch(g, m, now_ms);
+	consumer_changed(g, m, CHANGED_CURRENT);
+	consumer_touch(g, m, now_ms);
 }
 
 /* ---- what it is told ------------------------------------------------------------------------- */
 
-static void tell_parts(const struct cgroup *g, const struct parts *s, struct arena *a,
-		       struct consumer_group_heartbeat_response_assignment *out)
+static void tell_parts(const struct consumer_group *g, const struct partition_set *s,
+		       struct arena *a, struct consumer_group_heartbeat_response_assignment *out)
 {
 	struct consumer_group_heartbeat_response_topic_partition *t = NULL;
 	int32_t n = 0, *numbers = arena_must(a, sizeof(n) * (size_t)(s->n + 1));
@@ -356,8 +360,8 @@ static void tell_parts(const struct cgroup *g, const struct parts *s, struct are
 	}
 }
 
-static void answer(const struct cgroup *g, const struct cgroup_member *m, struct cgroup_beat *b,
-		   bool tell)
+static void answer(const struct consumer_group *g, const struct consumer_member *m,
+		   struct consumer_beat *b, bool tell)
 {
 	struct consumer_group_heartbeat_response *out = b->out;
 

@@ -5,57 +5,57 @@
 #include "broker/core/group/consumer_priv.h"
 #include "broker/core/group/topic_pattern.h"
 
-static bool is_meant(const struct cgroup_pattern *, struct str topic);
+static bool is_meant(const struct consumer_pattern *, struct str topic);
 
-struct cgroup_pattern *cgroup_pattern(const struct cgroup *g, struct str text)
+struct consumer_pattern *consumer_pattern(const struct consumer_group *g, struct str text)
 {
-	LIST_FOR (p, &g->patterns, struct cgroup_pattern, node)
+	LIST_FOR (p, &g->patterns, struct consumer_pattern, node)
 		if (str_eq(p->text, text))
 			return p;
 	return NULL;
 }
 
-struct cgroup_pattern *cgroup_pattern_make(struct cgroup *g, struct str text)
+struct consumer_pattern *consumer_pattern_make(struct consumer_group *g, struct str text)
 {
-	struct cgroup_pattern *p = cgroup_pattern(g, text);
+	struct consumer_pattern *p = consumer_pattern(g, text);
 
 	if (p)
 		return p;
 	p = mem_alloc(sizeof(*p));
-	cgroup_set_text(&p->text, text);
+	consumer_set_text(&p->text, text);
 	p->version = -1;
 	list_push_back(&g->patterns, &p->node);
 	return p;
 }
 
-void cgroup_pattern_unused(struct cgroup *g, struct str text)
+void consumer_pattern_unused(struct consumer_group *g, struct str text)
 {
-	struct cgroup_pattern *p = cgroup_pattern(g, text);
+	struct consumer_pattern *p = consumer_pattern(g, text);
 
 	if (!p || --p->n_members > 0)
 		return;
-	cgroup_owe(g, p->text, true);
+	consumer_owe(g, p->text, true);
 	list_remove(&p->node);
-	cgroup_free_names(&p->names, &p->n_names);
-	cgroup_set_text(&p->text, (struct str){ 0 });
+	consumer_free_names(&p->names, &p->n_names);
+	consumer_set_text(&p->text, (struct str){ 0 });
 	mem_free(p);
 }
 
-bool cgroup_pattern_set(struct cgroup *g, struct cgroup_member *m, struct str text)
+bool consumer_pattern_set(struct consumer_group *g, struct consumer_member *m, struct str text)
 {
 	struct str was = m->pattern;
 
 	if (str_null(text) || str_eq(was, text) || (str_null(was) && text.n == 0))
 		return false;
-	if (text.n > 0 && ++cgroup_pattern_make(g, text)->n_members == 1)
+	if (text.n > 0 && ++consumer_pattern_make(g, text)->n_members == 1)
 		g->topics_seen = 0; /* to resolve it */
 	if (!str_null(was))
-		cgroup_pattern_unused(g, was);
-	cgroup_set_text(&m->pattern, text.n > 0 ? text : (struct str){ 0 });
+		consumer_pattern_unused(g, was);
+	consumer_set_text(&m->pattern, text.n > 0 ? text : (struct str){ 0 });
 	return true;
 }
 
-bool cgroup_pattern_is_valid(struct str text, char *why, size_t cap)
+bool consumer_pattern_is_valid(struct str text, char *why, size_t cap)
 {
 	struct topic_pattern *compiled = text.n > 0 ? topic_pattern_new(text, why, cap) : NULL;
 	bool is_valid = compiled || text.n == 0;
@@ -67,8 +67,8 @@ bool cgroup_pattern_is_valid(struct str text, char *why, size_t cap)
 /* ---- authorization --------------------------------------------------------------------------- */
 
 /* A member whose principal is not known yet is checked with its next heartbeat. */
-bool cgroup_may_describe(const struct cgroup_member *m, const struct cgroup_now *now,
-			 struct str topic)
+bool consumer_may_describe(const struct consumer_member *m, const struct consumer_now *now,
+			   struct str topic)
 {
 	struct authz_ask ask = { m->principal, m->client_host, ACL_DESCRIBE, ACL_TOPIC, topic };
 
@@ -79,7 +79,7 @@ bool cgroup_may_describe(const struct cgroup_member *m, const struct cgroup_now 
 	return authz_judge(&now->conf->authz, now->image->acls, &ask).is_allowed;
 }
 
-bool cgroup_hosts_matter(const struct cgroup_now *now)
+bool consumer_hosts_matter(const struct consumer_now *now)
 {
 	const struct meta_rows *acls = now->conf->enforces_acls ? now->image->acls : NULL;
 
@@ -89,8 +89,8 @@ bool cgroup_hosts_matter(const struct cgroup_now *now)
 	return false;
 }
 
-bool cgroup_patterns_agree(const struct cgroup_member *a, const struct cgroup_member *b,
-			   const struct cgroup_now *now, bool hosts_matter)
+bool consumer_patterns_agree(const struct consumer_member *a, const struct consumer_member *b,
+			     const struct consumer_now *now, bool hosts_matter)
 {
 	if (!str_eq(a->pattern, b->pattern))
 		return false;
@@ -103,18 +103,19 @@ bool cgroup_patterns_agree(const struct cgroup_member *a, const struct cgroup_me
 /* ---- resolving ------------------------------------------------------------------------------- */
 
 struct subscribers { /* of a pattern: one member for each principal, and host if that matters */
-	const struct cgroup_member **v;
+	const struct consumer_member **v;
 	int32_t n;
 	bool has_unknown; /* some member's principal is not known yet */
 };
 
-static struct subscribers list_subscribers(const struct cgroup *g, const struct cgroup_pattern *p,
-					   const struct cgroup_now *now)
+static struct subscribers list_subscribers(const struct consumer_group *g,
+					   const struct consumer_pattern *p,
+					   const struct consumer_now *now)
 {
 	struct subscribers s = { .v = mem_alloc(sizeof(s.v[0]) * (size_t)(p->n_members + 1)) };
-	bool hosts_matter = cgroup_hosts_matter(now);
+	bool hosts_matter = consumer_hosts_matter(now);
 
-	LIST_FOR (m, &g->members, struct cgroup_member, node) {
+	LIST_FOR (m, &g->members, struct consumer_member, node) {
 		int32_t i = 0;
 
 		if (!str_eq(m->pattern, p->text))
@@ -123,7 +124,7 @@ static struct subscribers list_subscribers(const struct cgroup *g, const struct 
 			s.has_unknown = true;
 			continue;
 		}
-		while (i < s.n && !cgroup_patterns_agree(m, s.v[i], now, hosts_matter))
+		while (i < s.n && !consumer_patterns_agree(m, s.v[i], now, hosts_matter))
 			i++;
 		if (i == s.n)
 			s.v[s.n++] = m;
@@ -132,19 +133,19 @@ static struct subscribers list_subscribers(const struct cgroup *g, const struct 
 }
 
 /* Unknown principals keep the stored topics, so that a new coordinator causes no rebalance. */
-static bool is_visible(const struct subscribers *s, const struct cgroup_pattern *p,
-		       const struct cgroup_now *now, struct str topic)
+static bool is_visible(const struct subscribers *s, const struct consumer_pattern *p,
+		       const struct consumer_now *now, struct str topic)
 {
 	for (int32_t i = 0; i < s->n; i++)
-		if (cgroup_may_describe(s->v[i], now, topic))
+		if (consumer_may_describe(s->v[i], now, topic))
 			return true;
-	return s->has_unknown && cgroup_has_name(p->names, p->n_names, topic);
+	return s->has_unknown && consumer_has_name(p->names, p->n_names, topic);
 }
 
 /* A stored pattern that does not compile keeps its topics; a member that sends it again is
  * refused.  The image's topics are in order. */
-void cgroup_pattern_resolve(const struct cgroup *g, struct cgroup_pattern *p,
-			    const struct cgroup_now *now)
+void consumer_pattern_resolve(const struct consumer_group *g, struct consumer_pattern *p,
+			      const struct consumer_now *now)
 {
 	const struct image *im = now->image;
 	char why[8];
@@ -168,7 +169,7 @@ void cgroup_pattern_resolve(const struct cgroup *g, struct cgroup_pattern *p,
 	for (int32_t i = 0; i < n && !p->is_changed; i++)
 		p->is_changed = !str_eq(v[i], p->names[i]);
 	if (p->is_changed) {
-		cgroup_set_names(&p->names, &p->n_names, v, n);
+		consumer_set_names(&p->names, &p->n_names, v, n);
 		p->version = im->offset;
 		p->wall_ms = now->wall_ms;
 	}
@@ -179,7 +180,7 @@ void cgroup_pattern_resolve(const struct cgroup *g, struct cgroup_pattern *p,
 
 /* Who wants all topics does not want the coordinators' own.  Who names them may do so in the
  * middle: clients put patterns together. */
-static bool is_meant(const struct cgroup_pattern *p, struct str topic)
+static bool is_meant(const struct consumer_pattern *p, struct str topic)
 {
 	return topic.n < 2 || memcmp(topic.at, "__", 2) != 0 ||
 	       memmem(p->text.at, p->text.n, "__", 2);

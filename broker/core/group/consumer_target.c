@@ -1,4 +1,4 @@
-/* consumer_target.c - what a group reads, and who of it is to have what: cgroup_member.target. */
+/* consumer_target.c - what a group reads, and who of it is to have what: consumer_member.target. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -13,7 +13,7 @@
 #define SHARED_MAX 16 /* different subscriptions whose topic lists are reused */
 
 struct subscription { /* resolved for one member, and reused for others with an equal one */
-	const struct cgroup_member *member;
+	const struct consumer_member *member;
 	const int32_t *topics;
 	int32_t n_topics;
 	uint64_t denied; /* hash of its pattern's topics that only other members may describe */
@@ -28,45 +28,46 @@ struct work {
 	int64_t n_reads, n_parts;
 };
 
-static bool count(struct cgroup *, const struct cgroup_now *, struct work *);
-static int32_t read_one(struct cgroup *, const struct image_topic *, struct work *);
-static struct subscription find_subscription(struct cgroup *, const struct cgroup_now *,
-					     const struct cgroup_member *, struct work *);
+static bool count(struct consumer_group *, const struct consumer_now *, struct work *);
+static int32_t read_one(struct consumer_group *, const struct image_topic *, struct work *);
+static struct subscription find_subscription(struct consumer_group *, const struct consumer_now *,
+					     const struct consumer_member *, struct work *);
 static uint64_t hash_topic(const struct image_topic *);
-static void free_topics(struct cgroup *);
-static struct str chosen(const struct cgroup *, const struct cgroup_conf *);
+static void free_topics(struct consumer_group *);
+static struct str chosen(const struct consumer_group *, const struct consumer_conf *);
 
 /* ---- topics ---------------------------------------------------------------------------------- */
 
-void cgroup_look_at_topics(struct cgroup *g, const struct cgroup_now *now)
+void consumer_look_at_topics(struct consumer_group *g, const struct consumer_now *now)
 {
 	struct work w;
 
 	if (g->topics_seen == now->topics)
 		return;
 	g->topics_seen = now->topics;
-	LIST_FOR (p, &g->patterns, struct cgroup_pattern, node)
-		cgroup_pattern_resolve(g, p, now);
+	LIST_FOR (p, &g->patterns, struct consumer_pattern, node)
+		consumer_pattern_resolve(g, p, now);
 	if (g->epoch != g->target_epoch)
 		return; /* it is looked at when they are shared out */
 	if (count(g, now, &w) && w.hash != g->hash)
-		cgroup_next_epoch(g, "its topics have changed", NULL);
+		consumer_next_epoch(g, "its topics have changed", NULL);
 	arena_fini(&w.arena);
 }
 
 /* What every member reads, by the topics' numbers.  False: it is too much. */
-static bool count(struct cgroup *g, const struct cgroup_now *now, struct work *w)
+static bool count(struct consumer_group *g, const struct consumer_now *now, struct work *w)
 {
 	int32_t i = 0;
 
-	*w = (struct work){ .hosts_matter = !list_empty(&g->patterns) && cgroup_hosts_matter(now) };
+	*w = (struct work){ .hosts_matter =
+				    !list_empty(&g->patterns) && consumer_hosts_matter(now) };
 	arena_init(&w->arena, WORK_MAX);
 	for (int32_t k = 0; k < g->n_topics; k++)
 		g->topics[k]->n = 0;
 	w->assign.members =
 		arena_must(&w->arena, sizeof(struct assign_member) * (size_t)(g->by_id.n + 1));
-	LIST_FOR (m, &g->members, struct cgroup_member, node) {
-		const struct cgroup_pattern *p = cgroup_pattern(g, m->pattern);
+	LIST_FOR (m, &g->members, struct consumer_member, node) {
+		const struct consumer_pattern *p = consumer_pattern(g, m->pattern);
 		struct subscription s;
 
 		w->n_reads += m->n_names + (p ? p->n_names : 0);
@@ -91,10 +92,11 @@ static int by_number(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
-static struct subscription resolve_subscription(struct cgroup *g, const struct cgroup_now *now,
-						const struct cgroup_member *m, struct work *w)
+static struct subscription resolve_subscription(struct consumer_group *g,
+						const struct consumer_now *now,
+						const struct consumer_member *m, struct work *w)
 {
-	const struct cgroup_pattern *p = cgroup_pattern(g, m->pattern);
+	const struct consumer_pattern *p = consumer_pattern(g, m->pattern);
 	int32_t n = m->n_names + (p ? p->n_names : 0), found = 0;
 	int32_t *v = arena_must(&w->arena, sizeof(*v) * (size_t)(n + 1));
 	struct subscription s = { .member = m, .topics = v };
@@ -103,7 +105,7 @@ static struct subscription resolve_subscription(struct cgroup *g, const struct c
 		struct str name = i < m->n_names ? m->names[i] : p->names[i - m->n_names];
 		const struct image_topic *t = image_topic_named(now->image, name);
 
-		if (t && (i < m->n_names || cgroup_may_describe(m, now, name)))
+		if (t && (i < m->n_names || consumer_may_describe(m, now, name)))
 			v[found++] = read_one(g, t, w);
 		else if (t)
 			s.denied += hash_topic(t);
@@ -116,7 +118,7 @@ static struct subscription resolve_subscription(struct cgroup *g, const struct c
 	return s;
 }
 
-static bool have_equal_names(const struct cgroup_member *a, const struct cgroup_member *b)
+static bool have_equal_names(const struct consumer_member *a, const struct consumer_member *b)
 {
 	for (int32_t i = 0; i < a->n_names && a->n_names == b->n_names; i++)
 		if (!str_eq(a->names[i], b->names[i]))
@@ -125,13 +127,14 @@ static bool have_equal_names(const struct cgroup_member *a, const struct cgroup_
 }
 
 /* Most members of a group subscribe alike, so a join need not cost members times topics. */
-static struct subscription find_subscription(struct cgroup *g, const struct cgroup_now *now,
-					     const struct cgroup_member *m, struct work *w)
+static struct subscription find_subscription(struct consumer_group *g,
+					     const struct consumer_now *now,
+					     const struct consumer_member *m, struct work *w)
 {
 	struct subscription s;
 
 	for (int32_t i = 0; i < w->n_shared; i++)
-		if (cgroup_patterns_agree(m, w->shared[i].member, now, w->hosts_matter) &&
+		if (consumer_patterns_agree(m, w->shared[i].member, now, w->hosts_matter) &&
 		    have_equal_names(m, w->shared[i].member))
 			return w->shared[i];
 	s = resolve_subscription(g, now, m, w);
@@ -141,16 +144,16 @@ static struct subscription find_subscription(struct cgroup *g, const struct cgro
 }
 
 /* Each topic counts once, in any order. */
-static int32_t read_one(struct cgroup *g, const struct image_topic *from, struct work *w)
+static int32_t read_one(struct consumer_group *g, const struct image_topic *from, struct work *w)
 {
-	int32_t at = cgroup_topic_number(g, from->id);
-	struct cgroup_topic *t = g->topics[at];
+	int32_t at = consumer_topic_number(g, from->id);
+	struct consumer_topic *t = g->topics[at];
 
 	if (t->n > 0)
 		return at;
 	t->n = from->n_partitions;
 	if (!str_eq(t->name, from->name)) /* an undeleted topic may have a new name */
-		cgroup_set_text(&t->name, from->name);
+		consumer_set_text(&t->name, from->name);
 	w->hash += hash_topic(from);
 	w->n_parts += t->n;
 	return at;
@@ -169,7 +172,7 @@ static uint64_t hash_topic(const struct image_topic *t)
 
 /* At once; only what is large pauses in proportion to its size, so that many members that come one
  * after the other do not keep the coordinator busy. */
-void cgroup_share_out(struct cgroup *g, const struct cgroup_now *now)
+void consumer_share_out(struct consumer_group *g, const struct consumer_now *now)
 {
 	int64_t pause = i64_max(now->conf->assignment_ms, (int64_t)g->by_id.n / PER_MS);
 	int32_t i = 0, *topics;
@@ -178,7 +181,7 @@ void cgroup_share_out(struct cgroup *g, const struct cgroup_now *now)
 	if (g->epoch == g->target_epoch || g->by_id.n == 0)
 		return;
 	if (g->target_ms > 0 && now->ms < g->target_ms + pause) {
-		cgroup_wake_at(g, g->target_ms + pause);
+		consumer_wake_at(g, g->target_ms + pause);
 		return;
 	}
 	if (count(g, now, &w)) {
@@ -190,11 +193,11 @@ void cgroup_share_out(struct cgroup *g, const struct cgroup_now *now)
 		w.assign.n_topics = g->n_topics;
 		w.assign.arena = &w.arena;
 		assignor_named(g->assignor)(&w.assign);
-		LIST_FOR (m, &g->members, struct cgroup_member, node) {
-			struct parts *gets = &w.assign.members[i++].gets;
-			if (!parts_equal(&m->target, gets))
-				cgroup_changed(g, m, CHANGED_TARGET);
-			parts_move(&m->target, gets);
+		LIST_FOR (m, &g->members, struct consumer_member, node) {
+			struct partition_set *gets = &w.assign.members[i++].gets;
+			if (!partition_set_equal(&m->target, gets))
+				consumer_changed(g, m, CHANGED_TARGET);
+			partition_set_move(&m->target, gets);
 		}
 		g->hash = w.hash;
 		g->target_epoch = g->epoch;
@@ -208,22 +211,22 @@ void cgroup_share_out(struct cgroup *g, const struct cgroup_now *now)
 }
 
 /* Numbers that no set holds any more are given to other topics. */
-static void free_topics(struct cgroup *g)
+static void free_topics(struct consumer_group *g)
 {
 	for (int32_t i = 0; i < g->n_topics; i++) {
-		struct cgroup_topic *t = g->topics[i];
+		struct consumer_topic *t = g->topics[i];
 		if (t->n > 0 || t->n_owned > 0 || t->is_free)
 			continue;
 		strmap_remove(&g->topics_by_id,
 			      (struct str){ (const char *)t->id.b, sizeof(t->id.b) });
-		cgroup_set_text(&t->name, (struct str){ 0 });
+		consumer_set_text(&t->name, (struct str){ 0 });
 		t->is_free = true;
 		g->n_free++;
 	}
 }
 
 /* The one that most members ask for; else the first of the broker's list. */
-static struct str chosen(const struct cgroup *g, const struct cgroup_conf *conf)
+static struct str chosen(const struct consumer_group *g, const struct consumer_conf *conf)
 {
 	static const struct str known[] = { { "uniform", 7 }, { "range", 5 } };
 	int32_t votes[ARRAY_LEN(known)] = { 0 };
@@ -232,7 +235,7 @@ static struct str chosen(const struct cgroup *g, const struct cgroup_conf *conf)
 
 	if (list.n > 0 && str_cut(&list, ',', &first) && str_eq(str_trim(first), known[1]))
 		best = 1;
-	LIST_FOR (m, &g->members, struct cgroup_member, node)
+	LIST_FOR (m, &g->members, struct consumer_member, node)
 		for (size_t i = 0; i < ARRAY_LEN(known); i++)
 			votes[i] += str_eq(m->assignor, known[i]);
 	for (size_t i = 0; i < ARRAY_LEN(known); i++)

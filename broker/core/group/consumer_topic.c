@@ -6,12 +6,12 @@ static struct str key_of(const struct uuid *id)
 	return (struct str){ (const char *)id->b, sizeof(id->b) };
 }
 
-int32_t cgroup_find_topic(const struct cgroup *g, struct uuid id)
+int32_t consumer_find_topic(const struct consumer_group *g, struct uuid id)
 {
 	return (int32_t)(uintptr_t)strmap_find(&g->topics_by_id, key_of(&id)) - 1;
 }
 
-static int32_t free_number(struct cgroup *g)
+static int32_t free_number(struct consumer_group *g)
 {
 	int32_t n = g->n_topics;
 
@@ -28,10 +28,10 @@ static int32_t free_number(struct cgroup *g)
 	return n;
 }
 
-int32_t cgroup_topic_number(struct cgroup *g, struct uuid id)
+int32_t consumer_topic_number(struct consumer_group *g, struct uuid id)
 {
-	int32_t at = cgroup_find_topic(g, id);
-	struct cgroup_topic *t;
+	int32_t at = consumer_find_topic(g, id);
+	struct consumer_topic *t;
 
 	if (at >= 0)
 		return at;
@@ -42,17 +42,18 @@ int32_t cgroup_topic_number(struct cgroup *g, struct uuid id)
 	return at;
 }
 
-struct cgroup_member *cgroup_owner(const struct cgroup *g, struct part p)
+struct consumer_member *consumer_owner(const struct consumer_group *g, struct part p)
 {
-	const struct cgroup_topic *t = g->topics[p.topic];
+	const struct consumer_topic *t = g->topics[p.topic];
 
 	return p.number < t->n_owner ? t->owner[p.number] : NULL;
 }
 
-void cgroup_own(struct cgroup *g, struct cgroup_member *m, const struct parts *s)
+void consumer_own(struct consumer_group *g, struct consumer_member *m,
+		  const struct partition_set *s)
 {
 	for (int32_t i = 0; i < s->n; i++) {
-		struct cgroup_topic *t = g->topics[s->v[i].topic];
+		struct consumer_topic *t = g->topics[s->v[i].topic];
 		int32_t p = s->v[i].number, n = i32_max(t->n, p + 1);
 
 		if (p >= t->n_owner) {
@@ -67,10 +68,11 @@ void cgroup_own(struct cgroup *g, struct cgroup_member *m, const struct parts *s
 	}
 }
 
-void cgroup_disown(struct cgroup *g, struct cgroup_member *m, const struct parts *s)
+void consumer_disown(struct consumer_group *g, struct consumer_member *m,
+		     const struct partition_set *s)
 {
 	for (int32_t i = 0; i < s->n && !g->is_loading; i++) {
-		struct cgroup_topic *t = g->topics[s->v[i].topic];
+		struct consumer_topic *t = g->topics[s->v[i].topic];
 
 		ASSERT(t->owner[s->v[i].number] == m);
 		t->owner[s->v[i].number] = NULL;

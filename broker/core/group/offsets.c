@@ -50,9 +50,9 @@ void offsets_put(struct offsets *o, struct str name, int32_t partition,
 	bool is_new = str_null(to->metadata);
 
 	if (is_new || e->offset < to->offset || !uuid_eq(e->topic_id, to->topic_id))
-		pace_begin(&to->pace, e->committed_ms);
+		commit_rate_begin(&to->pace, e->committed_ms);
 	else if (e->offset > to->offset)
-		pace_move(&to->pace, e->offset - i64_max(to->offset, 0), e->committed_ms);
+		commit_rate_move(&to->pace, e->offset - i64_max(to->offset, 0), e->committed_ms);
 	to->offset = e->offset;
 	to->leader_epoch = e->leader_epoch;
 	to->partition = partition;

@@ -17,7 +17,7 @@ struct offset_entry {
 	struct uuid topic_id;  /* zero: unknown */
 	bool is_id_assumed;    /* its record has no id: this one is of the topic with that name */
 	struct str metadata;   /* never null; owned */
-	struct pace pace;      /* kept by offsets_put */
+	struct commit_rate pace;      /* kept by offsets_put */
 };
 struct offsets_topic {
 	struct str name;  /* owned */

@@ -1,32 +1,32 @@
 /* changed_partitions.c - see changed_partitions.h. */
 #include "broker/core/partition/changed_partitions.h"
 
-void stirred_fini(struct stirred *s)
+void changed_fini(struct changed_partitions *s)
 {
 	mem_free(s->ring);
-	*s = (struct stirred){ 0 };
+	*s = (struct changed_partitions){ 0 };
 }
 
-void stirred_note(struct stirred *s, struct uuid topic_id, int32_t partition)
+void changed_note(struct changed_partitions *s, struct uuid topic_id, int32_t partition)
 {
 	if (s->ring)
-		s->ring[s->n++ % STIRRED_MAX] = (struct stir){ topic_id, partition };
+		s->ring[s->n++ % CHANGED_MAX] = (struct changed_partition){ topic_id, partition };
 }
 
-uint64_t stirred_begin(struct stirred *s)
+uint64_t changed_begin(struct changed_partitions *s)
 {
 	if (!s->ring)
-		s->ring = mem_alloc(STIRRED_MAX * sizeof(*s->ring));
+		s->ring = mem_alloc(CHANGED_MAX * sizeof(*s->ring));
 	return s->n;
 }
 
-bool stirred_reaches(const struct stirred *s, uint64_t seen)
+bool changed_reaches(const struct changed_partitions *s, uint64_t seen)
 {
-	return s->n - seen <= STIRRED_MAX;
+	return s->n - seen <= CHANGED_MAX;
 }
 
-const struct stir *stirred_next(const struct stirred *s, uint64_t *seen)
+const struct changed_partition *changed_next(const struct changed_partitions *s, uint64_t *seen)
 {
-	ASSERT(stirred_reaches(s, *seen));
-	return *seen < s->n ? &s->ring[(*seen)++ % STIRRED_MAX] : NULL;
+	ASSERT(changed_reaches(s, *seen));
+	return *seen < s->n ? &s->ring[(*seen)++ % CHANGED_MAX] : NULL;
 }

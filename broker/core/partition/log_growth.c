@@ -23,40 +23,40 @@ static int64_t written_in(int64_t hourly_bytes, int64_t ms)
 	return bytes < (double)(INT64_MAX / 2) ? (int64_t)bytes : INT64_MAX / 2;
 }
 
-void forecast_keep(struct forecast *f, int64_t bytes, int64_t for_ms)
+void log_growth_keep(struct log_growth *f, int64_t bytes, int64_t for_ms)
 {
 	int64_t ms = FIRST_MS;
 
-	for (int i = 0; i < FORECAST_STEPS && ms < for_ms; i++, ms = next_step(ms))
+	for (int i = 0; i < LOG_GROWTH_STEPS && ms < for_ms; i++, ms = next_step(ms))
 		f->bytes[i] = sum(f->bytes[i], bytes);
 }
 
-void forecast_write(struct forecast *f, int64_t hourly_bytes, int64_t for_ms)
+void log_growth_write(struct log_growth *f, int64_t hourly_bytes, int64_t for_ms)
 {
 	int64_t ms = FIRST_MS;
 
-	for (int i = 0; i < FORECAST_STEPS && hourly_bytes > 0; i++, ms = next_step(ms))
+	for (int i = 0; i < LOG_GROWTH_STEPS && hourly_bytes > 0; i++, ms = next_step(ms))
 		f->bytes[i] = sum(f->bytes[i], written_in(hourly_bytes, i64_min(ms, for_ms)));
 }
 
-void forecast_cap(struct forecast *f, int64_t bytes)
+void log_growth_cap(struct log_growth *f, int64_t bytes)
 {
-	for (int i = 0; i < FORECAST_STEPS; i++)
+	for (int i = 0; i < LOG_GROWTH_STEPS; i++)
 		f->bytes[i] = i64_min(f->bytes[i], bytes);
 }
 
-void forecast_add(struct forecast *f, const struct forecast *more)
+void log_growth_add(struct log_growth *f, const struct log_growth *more)
 {
-	for (int i = 0; i < FORECAST_STEPS; i++)
+	for (int i = 0; i < LOG_GROWTH_STEPS; i++)
 		f->bytes[i] = sum(f->bytes[i], more->bytes[i]);
 }
 
 /* Between two steps it is taken to grow evenly. */
-int64_t forecast_passes_ms(const struct forecast *f, int64_t bytes)
+int64_t log_growth_passes_ms(const struct log_growth *f, int64_t bytes)
 {
 	int64_t ms = FIRST_MS, before_ms = 0, before = i64_min(f->bytes[0], bytes);
 
-	for (int i = 0; i < FORECAST_STEPS; i++) {
+	for (int i = 0; i < LOG_GROWTH_STEPS; i++) {
 		if (f->bytes[i] > bytes)
 			return before_ms +
 			       (int64_t)((double)(ms - before_ms) * (double)(bytes - before) /

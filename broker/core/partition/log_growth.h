@@ -6,19 +6,19 @@
 #pragma once
 #include "common/base/base.h"
 
-#define FORECAST_STEPS 48
-#define FORECAST_EVER INT64_MAX /* for ever, and as much as comes */
+#define LOG_GROWTH_STEPS 48
+#define LOG_GROWTH_EVER INT64_MAX /* for ever, and as much as comes */
 
-struct forecast {
-	int64_t bytes[FORECAST_STEPS]; /* at each step's time */
+struct log_growth {
+	int64_t bytes[LOG_GROWTH_STEPS]; /* at each step's time */
 };
 
-void forecast_keep(struct forecast *, int64_t bytes, int64_t for_ms);
-void forecast_write(struct forecast *, int64_t hourly_bytes, int64_t for_ms);
-void forecast_cap(struct forecast *, int64_t bytes);
-void forecast_add(struct forecast *, const struct forecast *);
+void log_growth_keep(struct log_growth *, int64_t bytes, int64_t for_ms);
+void log_growth_write(struct log_growth *, int64_t hourly_bytes, int64_t for_ms);
+void log_growth_cap(struct log_growth *, int64_t bytes);
+void log_growth_add(struct log_growth *, const struct log_growth *);
 /* When there is more than so much, in ms from now; -1: not within sight. */
-int64_t forecast_passes_ms(const struct forecast *, int64_t bytes);
+int64_t log_growth_passes_ms(const struct log_growth *, int64_t bytes);
 
 /* How fast something grows: the average of about the last hour, or since it is watched, but of no
  * less than ten minutes. */

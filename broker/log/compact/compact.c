@@ -176,7 +176,7 @@ static void load_txns(struct round *r)
 static void count(struct round *r)
 {
 	const struct compact_segment *s = &r->v[r->i];
-	struct hop hop;
+	struct log_walk hop;
 	enum err e;
 
 	if (r->i == r->extent.n) {
@@ -187,8 +187,8 @@ static void count(struct round *r)
 		fail(r, e);
 		return;
 	}
-	hop_init(&hop, r->in.file, 0, s->bytes, s->base);
-	while (hop_next(&hop) == HOP_BATCH)
+	log_walk_init(&hop, r->in.file, 0, s->bytes, s->base);
+	while (log_walk_next(&hop) == LOG_WALK_BATCH)
 		r->n_records += hop.batch.n_records;
 	r->i++;
 }

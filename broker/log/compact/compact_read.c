@@ -2,7 +2,7 @@
 
 void compact_read_init(struct compact_reader *r, size_t window_bytes)
 {
-	*r = (struct compact_reader){ .cap = size_max(window_bytes, HOP_CHUNK_BYTES) };
+	*r = (struct compact_reader){ .cap = size_max(window_bytes, LOG_WALK_CHUNK_BYTES) };
 	r->window = mem_alloc(r->cap);
 }
 

@@ -89,7 +89,7 @@ enum err plog_compact_look(struct plog *l, const struct compact_bounds *bounds,
 int64_t plog_compact_oldest(struct plog *l, const struct compact_extent *extent)
 {
 	int32_t i = extent->first_dirty;
-	struct hop hop;
+	struct log_walk hop;
 
 	if (i >= extent->n || plog_use(l, i) != ERR_OK ||
 	    segment_seek(&l->home, &l->v[i], extent->from, &hop) != ERR_OK ||

@@ -26,10 +26,10 @@ struct broker {
 	struct dirs *dirs;
 	struct client_limits *limits; /* broker/client's */
 	struct buckets *buckets;      /* the same */
-	struct token_keys *token_keys[BROKER_LISTENERS_MAX]; /* the same; NULL: no OAUTHBEARER */
+	struct oauth_keys *oauth_keys[BROKER_LISTENERS_MAX]; /* the same; NULL: no OAUTHBEARER */
 	/* By listener, NULL where it is in the clear; the last is for controllers. */
 	struct tls_context *tls[BROKER_LISTENERS_MAX + 1];
-	struct tls_context *token_trust[BROKER_LISTENERS_MAX]; /* of token_keys; NULL: none */
+	struct tls_context *token_trust[BROKER_LISTENERS_MAX]; /* of oauth_keys; NULL: none */
 	struct tls_overrides *tls_overrides; /* shard 0's; NULL: the env has no TLS */
 	struct uuid incarnation; /* random per start */
 	struct history_position seen_at_start; /* of the metadata, as the log directories say */
@@ -47,7 +47,7 @@ struct broker {
 	struct throttle leader_throttle, follower_throttle, dirs_throttle, cleaner_throttle;
 	struct throttle scrub_throttle;
 	struct compacting *compacting; /* shard 0's */
-	struct outlook *outlook;       /* the same */
+	struct disk_forecast *disk_forecast;       /* the same */
 	struct client_report *client_report; /* condition.h; NULL in tests of less than a broker */
 	struct agreement agreement;
 	struct trash *trash;           /* the same, but for what trash.h allows; NULL: none */

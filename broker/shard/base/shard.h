@@ -22,7 +22,7 @@
 #include "common/meta/image.h"
 #include "common/meta/topic_conf.h"
 
-struct gatekeeper;
+struct txn_verifier;
 struct partition;
 struct tenants;
 struct api_shard;
@@ -55,18 +55,18 @@ struct shard {
 	struct shard_topic_conf topic_conf;
 	struct map partitions; /* partition_key -> struct partition */
 	struct map follows;    /* follow_key -> struct follow */
-	struct lost lost;      /* leaders that were there a moment ago */
+	struct lost_peers lost;      /* leaders that were there a moment ago */
 	struct counts counts;
 	struct refused refused; /* batches; batch_order.h asks */
 	struct open_files files; /* of the partitions' logs */
-	struct piece_job write_back;
+	struct writeback_job write_back;
 	int64_t bytes_to_measure; /* appended until the free space is measured again (space.h) */
 	struct scrubber scrubber;
 	struct list openings;  /* partitions whose logs are being opened, oldest first */
 	struct arena open_jobs; /* their memory, while there are any */
 	int32_t n_open_jobs;
 	struct list ready;     /* woken read_calls */
-	struct stirred stirred;
+	struct changed_partitions changed;
 	struct list gatherers; /* parked read_calls that wake whenever a partition stirs */
 	struct nudge look_at_ready;
 	/* Partitions whose parked followers have not heard the high watermark. */
@@ -96,7 +96,7 @@ struct shard {
 	struct clients *clients;               /* broker/client's */
 	struct api_shard *api;                 /* broker/api's */
 	struct tenants *tenants;               /* who lives on partitions that we lead, or NULL */
-	struct gatekeeper *gatekeeper;         /* who asks transactions' coordinators, or NULL */
+	struct txn_verifier *txn_verifier; /* who asks transactions' coordinators, or NULL */
 	void (*image_adopted)(struct shard *); /* broker/client's, after the first image */
 	/* broker/client's, after each image with other users */
 	void (*users_changed)(struct shard *);

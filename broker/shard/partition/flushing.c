@@ -103,9 +103,9 @@ static void flush_done(struct job *job)
 /* The job waits when the device's queue is full: more of them would take every thread. */
 static void start_piece(struct partition *p)
 {
-	struct piece_job *j = &p->shard->write_back;
+	struct writeback_job *j = &p->shard->write_back;
 
-	if (j->p || !plog_take_piece(p->log, &j->piece))
+	if (j->p || !plog_take_chunk(p->log, &j->piece))
 		return;
 	j->job = (struct job){ .work = piece_work, .done = piece_done };
 	j->p = p;
@@ -115,7 +115,7 @@ static void start_piece(struct partition *p)
 
 static void piece_work(struct job *job)
 {
-	struct room_piece *piece = &CONTAINER_OF(job, struct piece_job, job)->piece;
+	struct writeback_chunk *piece = &CONTAINER_OF(job, struct writeback_job, job)->piece;
 
 	if (piece->file->ops->write_back)
 		piece->file->ops->write_back(piece->file, piece->at, piece->n);
@@ -124,7 +124,7 @@ static void piece_work(struct job *job)
 
 static void piece_done(struct job *job)
 {
-	struct piece_job *j = CONTAINER_OF(job, struct piece_job, job);
+	struct writeback_job *j = CONTAINER_OF(job, struct writeback_job, job);
 
 	partition_job_back(j->p);
 	j->p = NULL;

@@ -7,7 +7,7 @@
  *
  *   became_leader        become_leader: the epoch cache gets our epoch
  *   lost_leadership      leave_leadership: parked requests are told NOT_LEADER_OR_FOLLOWER
- *   hw_moved             high_watermark_moved: wait_wake (acks=all), read_wake (fetches)
+ *   hw_moved             high_watermark_moved: delayed_produce_wake (acks=all), read_wake (fetches)
  *   isr_changed          isr_changed: below min.insync.replicas parked produces end
  *   propose_isr          isr_propose: AlterPartition */
 #include <stdatomic.h>
@@ -55,7 +55,7 @@ void partition_step(struct partition *p, const struct replica_event *ev)
 	if (fx.propose_isr)
 		isr_propose(p, fx.isr, fx.proposal);
 	if (!list_empty(&p->deletes))
-		deletes_look(p);
+		delete_records_check(p);
 }
 
 static void isr_text(const struct partition *p, char *out, size_t cap)
@@ -80,7 +80,7 @@ static void isr_changed(struct partition *p)
 	/* What waits here can no longer be promised to min.insync.replicas (KIP-966: the high
 	 * watermark stands still); better told now than after its timeout. */
 	if (!replica_has_enough(&p->replica))
-		wait_fail(p, KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
+		delayed_produce_fail(p, KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
 }
 
 /* A follower's log starts where its leader's does; epochs that ended below are forgotten. */
@@ -115,9 +115,9 @@ static void become_leader(struct partition *p)
 static void leave_leadership(struct partition *p)
 {
 	partition_evict_tenant(p);
-	wait_fail(p, KERR_NOT_LEADER_OR_FOLLOWER);
-	gate_close(p, KERR_NOT_LEADER_OR_FOLLOWER);
-	deletes_fail(p, KERR_NOT_LEADER_OR_FOLLOWER);
+	delayed_produce_fail(p, KERR_NOT_LEADER_OR_FOLLOWER);
+	txn_verify_close(p, KERR_NOT_LEADER_OR_FOLLOWER);
+	delete_records_fail(p, KERR_NOT_LEADER_OR_FOLLOWER);
 	read_wake(p, READ_LOST);
 	log_info("partition", "follower", F_Z("partition", p->dir_name),
 		 F_I64("leader", p->replica.leader), F_I64("leader_epoch", p->replica.leader_epoch),
@@ -129,7 +129,7 @@ static void leave_leadership(struct partition *p)
 static void high_watermark_moved(struct partition *p)
 {
 	unstable_committed(&p->producers.unstable, p->replica.high_watermark);
-	wait_wake(p);
+	delayed_produce_wake(p);
 	if (p->tenant)
 		p->shard->tenants->committed(p);
 	read_wake(p, READ_MOVED);
@@ -153,10 +153,10 @@ void partition_fail(struct partition *p, enum err e)
 		dirs_fail(p->shard->broker->dirs, p->dir);
 	move_end(p);
 	follow_stop(p);
-	report_lost(p, REPORT_OFFLINE);
+	replica_report_lost(p, REPLICA_REPORT_OFFLINE);
 	partition_evict_tenant(p);
-	wait_fail(p, KERR_KAFKA_STORAGE_ERROR);
-	deletes_fail(p, KERR_KAFKA_STORAGE_ERROR);
+	delayed_produce_fail(p, KERR_KAFKA_STORAGE_ERROR);
+	delete_records_fail(p, KERR_KAFKA_STORAGE_ERROR);
 	read_wake(p, READ_LOST);
 }
 

@@ -5,8 +5,8 @@
 #include "common/env/env.h"
 
 struct partition;
-struct piece_job {
+struct writeback_job {
 	struct job job;
 	struct partition *p; /* NULL: not under way */
-	struct room_piece piece;
+	struct writeback_chunk piece;
 };

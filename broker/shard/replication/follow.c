@@ -31,7 +31,7 @@ static struct follow *follow_of(struct shard *, int32_t broker, bool is_synced);
 static bool find(void *arg, struct peer_addr *);
 static void on_up(void *arg);
 static void on_down(void *arg, enum err why, bool is_lost);
-static void on_answer(struct remote_call *, enum err, struct reader *);
+static void on_answer(struct peer_call *, enum err, struct reader *);
 static void on_timer(void *arg);
 static enum err fetch_answer(struct follow *, uint64_t number, struct reader *);
 static enum err range_answer(struct follow *, bool is_start, struct reader *);
@@ -75,7 +75,7 @@ void follow_flushed(struct partition *p)
 void follow_refresh_brokers(struct shard *s)
 {
 	MAP_FOR (slot, &s->follows)
-		remote_hurry(((struct follow *)slot->value)->remote);
+		peer_retry_now(((struct follow *)slot->value)->remote);
 }
 
 void follow_drop_responses(struct partition *p)
@@ -92,13 +92,13 @@ void follow_report_space(struct shard *s)
 
 static struct follow *follow_of(struct shard *s, int32_t broker, bool is_synced)
 {
-	struct remote_conf conf = { .broker = broker,
-				    .area = "follow",
-				    .name = STR("follower"),
-				    .patience_ms = s->broker->conf->fetch_wait_ms + ANSWER_MS,
-				    .find = find,
-				    .up = on_up,
-				    .down = on_down };
+	struct peer_conf conf = { .broker = broker,
+				  .area = "follow",
+				  .name = STR("follower"),
+				  .patience_ms = s->broker->conf->fetch_wait_ms + ANSWER_MS,
+				  .find = find,
+				  .up = on_up,
+				  .down = on_down };
 	struct follow *f = map_find(&s->follows, follow_key(broker, is_synced));
 
 	if (f)
@@ -116,7 +116,7 @@ static struct follow *follow_of(struct shard *s, int32_t broker, bool is_synced)
 	timer_init(&f->timer, on_timer, f);
 	arena_init(&f->arena, ANSWER_BYTES_MAX);
 	map_put(&s->follows, follow_key(broker, is_synced), f);
-	f->remote = remote_new(s->env, &conf, f);
+	f->remote = peer_client_new(s->env, &conf, f);
 	return f;
 }
 
@@ -133,7 +133,7 @@ static void on_up(void *arg)
 {
 	struct follow *f = arg;
 
-	lost_found(f->shard, f->broker);
+	lost_peers_remove(f->shard, f->broker);
 	follow_ask_more(f);
 	set_timer(f);
 }
@@ -144,14 +144,14 @@ static void on_down(void *arg, enum err why, bool is_lost)
 
 	(void)why;
 	if (is_lost)
-		lost_tell(f->shard, f->broker);
+		lost_peers_add(f->shard, f->broker);
 	timer_clear(f->shard->env, &f->timer);
 	f->is_ranging = false;
 	follow_end_session(f);
 }
 
 /* Without an answer: on_down says the rest. */
-static void on_answer(struct remote_call *call, enum err e, struct reader *r)
+static void on_answer(struct peer_call *call, enum err e, struct reader *r)
 {
 	struct follow_ask *a = CONTAINER_OF(call, struct follow_ask, call);
 	struct follow *f = a->follow;
@@ -168,7 +168,7 @@ static void on_answer(struct remote_call *call, enum err e, struct reader *r)
 	}
 	arena_reset(&f->arena);
 	if (e) {
-		remote_restart(f->remote, e);
+		peer_restart(f->remote, e);
 		return;
 	}
 	follow_ask_more(f);
@@ -211,7 +211,7 @@ static void set_timer(struct follow *f)
 {
 	int64_t at_ms = INT64_MAX;
 
-	if (!remote_is_up(f->remote) || !f->has_resting)
+	if (!peer_is_up(f->remote) || !f->has_resting)
 		return;
 	LIST_FOR (p, &f->members, struct partition, follow.node)
 		if (p->follow.state == FOLLOW_BACKOFF)

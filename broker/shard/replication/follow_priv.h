@@ -12,7 +12,7 @@
 
 enum asked_kind { ASKED_FETCH, ASKED_SECOND_FETCH, ASKED_END, ASKED_START, ASKED_KINDS };
 struct follow_ask { /* one request of its kind at a time */
-	struct remote_call call;
+	struct peer_call call;
 	struct follow *follow;
 	uint64_t number;
 };
@@ -24,7 +24,7 @@ struct follow {
 	struct shard *shard;
 	int32_t broker;
 	bool is_synced; /* of partitions with flush.ack=fsync */
-	struct remote *remote;
+	struct peer_client *remote;
 	struct timer timer; /* partitions whose backoff is over */
 	int32_t session_id, session_epoch;
 	uint64_t n_asked; /* numbers requests */

@@ -101,7 +101,7 @@ void follow_ask_more(struct follow *f)
 {
 	bool is_first_out = is_out(f, ASKED_FETCH), is_second_out = is_out(f, ASKED_SECOND_FETCH);
 
-	if (!remote_is_up(f->remote))
+	if (!peer_is_up(f->remote))
 		return;
 	if (f->has_ranging && !f->is_ranging)
 		ask_ranges(f);
@@ -209,8 +209,8 @@ static void send_request(struct follow *f, enum asked_kind kind, const void *in)
 	bool is_fetch = kind < ASKED_END;
 
 	f->asked[kind].number = ++f->n_asked;
-	remote_ask(f->remote, &f->asked[kind].call, is_fetch ? API_FETCH : API_LIST_OFFSETS,
-		   is_fetch ? FETCH_VERSION : OFFSETS_VERSION, in);
+	peer_send(f->remote, &f->asked[kind].call, is_fetch ? API_FETCH : API_LIST_OFFSETS,
+		  is_fetch ? FETCH_VERSION : OFFSETS_VERSION, in);
 }
 
 static void send_range(struct follow *f, struct partition *p)

@@ -28,7 +28,7 @@ void follow_free(struct follow *f)
 	if (!f->is_over) {
 		map_remove(&f->shard->follows, follow_key(f->broker, f->is_synced));
 		timer_clear(f->shard->env, &f->timer);
-		remote_free(f->remote);
+		peer_client_free(f->remote);
 		f->is_over = true;
 	}
 	if (f->is_working)

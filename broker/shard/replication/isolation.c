@@ -21,8 +21,8 @@
 struct peer_probe {
 	struct isolation *owner;
 	int32_t broker;
-	struct remote *remote;
-	struct remote_call call;
+	struct peer_client *remote;
+	struct peer_call call;
 };
 struct isolation {
 	struct shard *zero;
@@ -43,7 +43,7 @@ static void note_contact(struct isolation *);
 static void start_probes(struct isolation *);
 static void end_probes(struct isolation *);
 static bool find_peer(void *arg, struct peer_addr *);
-static void on_probe_response(struct remote_call *, enum err, struct reader *);
+static void on_probe_response(struct peer_call *, enum err, struct reader *);
 static bool lists_as_fenced(struct reader *, int32_t broker);
 static void isolate_broker(struct broker *);
 static void on_isolation_mail(struct mail *);
@@ -123,18 +123,18 @@ static void start_probes(struct isolation *iso)
 		iso->next_peer = (iso->next_peer + 1) % im->n_brokers;
 		const struct image_broker *peer = im->brokers[iso->next_peer];
 		struct peer_probe *p = &iso->probes[iso->n_probes];
-		struct remote_conf conf = { .broker = peer->id,
-					    .area = "broker",
-					    .name = STR("broker"),
-					    .patience_ms = 2 * ROUND_TICKS * TICK_MS,
-					    .find = find_peer };
+		struct peer_conf conf = { .broker = peer->id,
+					  .area = "broker",
+					  .name = STR("broker"),
+					  .patience_ms = 2 * ROUND_TICKS * TICK_MS,
+					  .find = find_peer };
 
 		if (peer->is_fenced || peer->id == s->broker->conf->node_id)
 			continue;
 		iso->n_probes++;
 		*p = (struct peer_probe){ iso, peer->id, .call.done = on_probe_response };
-		p->remote = remote_new(s->env, &conf, p);
-		remote_ask(p->remote, &p->call, API_DESCRIBE_CLUSTER, DESCRIBE_VERSION, &request);
+		p->remote = peer_client_new(s->env, &conf, p);
+		peer_send(p->remote, &p->call, API_DESCRIBE_CLUSTER, DESCRIBE_VERSION, &request);
 	}
 	if (iso->n_probes == 0)
 		note_contact(iso);
@@ -143,7 +143,7 @@ static void start_probes(struct isolation *iso)
 static void end_probes(struct isolation *iso)
 {
 	while (iso->n_probes > 0)
-		remote_free(iso->probes[--iso->n_probes].remote);
+		peer_client_free(iso->probes[--iso->n_probes].remote);
 	iso->n_down = 0;
 }
 
@@ -156,7 +156,7 @@ static bool find_peer(void *arg, struct peer_addr *at)
 }
 
 /* A cut network shows as a timeout, a missing route, or a name that does not resolve. */
-static void on_probe_response(struct remote_call *call, enum err e, struct reader *response)
+static void on_probe_response(struct peer_call *call, enum err e, struct reader *response)
 {
 	struct isolation *iso = CONTAINER_OF(call, struct peer_probe, call)->owner;
 	int32_t id = iso->zero->broker->conf->node_id;

@@ -7,33 +7,34 @@
 struct lost_mail {
 	struct mail mail;
 	struct shard *to;
-	struct lost_broker lost;
+	struct lost_peers_broker lost;
 };
 
-static void tell(struct shard *, struct lost_broker);
+static void tell(struct shard *, struct lost_peers_broker);
 static void arrives(struct mail *);
-static void put(struct shard *, struct lost_broker);
+static void put(struct shard *, struct lost_peers_broker);
 
-void lost_tell(struct shard *s, int32_t broker)
+void lost_peers_add(struct shard *s, int32_t broker)
 {
 	const struct image_broker *b = image_broker(s->image, broker);
 
 	if (b && !b->is_fenced)
-		tell(s, (struct lost_broker){ broker, b->epoch, env_mono_ms(s->env) + LOST_MS });
+		tell(s, (struct lost_peers_broker){ broker, b->epoch,
+						    env_mono_ms(s->env) + LOST_PEERS_MS });
 }
 
-void lost_found(struct shard *s, int32_t broker)
+void lost_peers_remove(struct shard *s, int32_t broker)
 {
-	for (int i = 0; i < LOST_MAX; i++)
+	for (int i = 0; i < LOST_PEERS_MAX; i++)
 		if (s->lost.v[i].until_ms && s->lost.v[i].broker == broker)
-			tell(s, (struct lost_broker){ .broker = broker });
+			tell(s, (struct lost_peers_broker){ .broker = broker });
 }
 
 /* Over when the image has it fenced or registered anew, or the time is up. */
-bool lost_any(const struct shard *s)
+bool lost_peers_any(const struct shard *s)
 {
-	for (int i = 0; i < LOST_MAX; i++) {
-		const struct lost_broker *l = &s->lost.v[i];
+	for (int i = 0; i < LOST_PEERS_MAX; i++) {
+		const struct lost_peers_broker *l = &s->lost.v[i];
 		const struct image_broker *b;
 
 		if (l->until_ms == 0 || l->until_ms <= env_mono_ms(s->env))
@@ -45,7 +46,7 @@ bool lost_any(const struct shard *s)
 	return false;
 }
 
-static void tell(struct shard *s, struct lost_broker lost)
+static void tell(struct shard *s, struct lost_peers_broker lost)
 {
 	put(s, lost);
 	for (int i = 0; i < s->broker->n_shards; i++) {
@@ -69,11 +70,11 @@ static void arrives(struct mail *mail)
 }
 
 /* Into its own place, else into the oldest one. */
-static void put(struct shard *s, struct lost_broker lost)
+static void put(struct shard *s, struct lost_peers_broker lost)
 {
-	struct lost_broker *place = &s->lost.v[0];
+	struct lost_peers_broker *place = &s->lost.v[0];
 
-	for (int i = 0; i < LOST_MAX; i++) {
+	for (int i = 0; i < LOST_PEERS_MAX; i++) {
 		if (s->lost.v[i].until_ms && s->lost.v[i].broker == lost.broker) {
 			place = &s->lost.v[i];
 			break;

@@ -11,18 +11,18 @@
 #pragma once
 #include "common/base/base.h"
 
-#define LOST_MAX 8
-#define LOST_MS 500 /* the controller's grace and a slow fsync; less than the second of above */
+#define LOST_PEERS_MAX 8
+#define LOST_PEERS_MS 500 /* the controller's grace and a slow fsync; less than the second of above */
 
 struct shard;
-struct lost {
-	struct lost_broker {
+struct lost_peers {
+	struct lost_peers_broker {
 		int32_t broker;
 		int64_t epoch;    /* of the broker that was lost */
 		int64_t until_ms; /* monotonic; past: the place is free */
-	} v[LOST_MAX];
+	} v[LOST_PEERS_MAX];
 };
 
-void lost_tell(struct shard *, int32_t broker);  /* its connection closed */
-void lost_found(struct shard *, int32_t broker); /* it took a connection again */
-bool lost_any(const struct shard *);             /* somebody is lost at this moment */
+void lost_peers_add(struct shard *, int32_t broker);  /* its connection closed */
+void lost_peers_remove(struct shard *, int32_t broker); /* it took a connection again */
+bool lost_peers_any(const struct shard *);             /* somebody is lost at this moment */

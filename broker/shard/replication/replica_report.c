@@ -14,7 +14,7 @@
 
 struct report {
 	struct partition *p;
-	enum report_of of, asked;
+	enum replica_report_of of, asked;
 	bool is_asking;
 	struct timer again;
 	struct ctl_call call;
@@ -27,7 +27,7 @@ struct report {
 static void ask(void *arg);
 static void answered(struct ctl_call *);
 
-void report_lost(struct partition *p, enum report_of of)
+void replica_report_lost(struct partition *p, enum replica_report_of of)
 {
 	struct report *r = p->report;
 
@@ -44,7 +44,7 @@ void report_lost(struct partition *p, enum report_of of)
 		ask(r);
 }
 
-void report_free(struct partition *p)
+void replica_report_free(struct partition *p)
 {
 	if (!p->report || p->report->is_asking) /* asking: the process ends, the link has it */
 		return;
@@ -78,8 +78,8 @@ static void ask(void *arg)
 	r->replicas[0] = &r->replica;
 	r->replica.topic_id = uuid_bytes(&p->topic_id);
 	r->replica.partition = p->number;
-	r->replica.is_offline = r->of == REPORT_OFFLINE;
-	r->replica.is_damaged = r->of == REPORT_DAMAGED;
+	r->replica.is_offline = r->of == REPLICA_REPORT_OFFLINE;
+	r->replica.is_damaged = r->of == REPLICA_REPORT_DAMAGED;
 	arena_reset(&r->arena);
 	r->call = (struct ctl_call){ .request = &r->request,
 				     .timeout_ms = ASK_TIMEOUT_MS,
@@ -109,8 +109,8 @@ static void answered(struct ctl_call *c)
 	} else {
 		log_warn("partition", "this replica is not counted on",
 			 F_Z("partition", p->dir_name),
-			 F_Z("why", r->of == REPORT_OFFLINE ? "its directory failed"
-							    : "records may be missing"));
+			 F_Z("why", r->of == REPLICA_REPORT_OFFLINE ? "its directory failed"
+								    : "records may be missing"));
 		list_remove(&p->opening);
 		shard_note_applied(s);
 	}

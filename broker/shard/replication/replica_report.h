@@ -9,10 +9,10 @@
 #pragma once
 #include "broker/shard/partition/partition.h"
 
-enum report_of {
-	REPORT_SHORT,   /* it may lack records, and must fetch before it leads */
-	REPORT_DAMAGED, /* synced records are gone: no restart brings them back */
-	REPORT_OFFLINE, /* its directory failed */
+enum replica_report_of {
+	REPLICA_REPORT_SHORT,   /* it may lack records, and must fetch before it leads */
+	REPLICA_REPORT_DAMAGED, /* synced records are gone: no restart brings them back */
+	REPLICA_REPORT_OFFLINE, /* its directory failed */
 };
-void report_lost(struct partition *, enum report_of);
-void report_free(struct partition *); /* with the partition */
+void replica_report_lost(struct partition *, enum replica_report_of);
+void replica_report_free(struct partition *); /* with the partition */

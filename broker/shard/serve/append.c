@@ -37,7 +37,7 @@
 static void append_one(struct append_call *, struct append_op *);
 static void refuse(struct append_op *);
 static bool waits_at_gate(struct append_op *, struct partition *);
-static void passed(struct gate_waiter *, enum kerr);
+static void passed(struct txn_verify_waiter *, enum kerr);
 static enum kerr admit(struct append_op *, struct partition *);
 static enum kerr ask_order(const struct append_call *, struct append_op *, struct partition *,
 			   struct order_answer *);
@@ -57,7 +57,7 @@ static enum err write_batch(struct partition *, struct validate_result *,
 			    const struct producer_append *);
 static void park_or_finish(struct append_call *, struct append_op *, struct partition *,
 			   int64_t required);
-static void woken(struct wait *, enum kerr);
+static void woken(struct delayed_produce *, enum kerr);
 static void op_done(struct append_call *);
 
 /* n_left counts one more than there are ops: the call cannot return while this loop still runs. */
@@ -125,19 +125,19 @@ static bool waits_at_gate(struct append_op *op, struct partition *p)
 	    !(b.attributes & BATCH_TRANSACTIONAL) || b.producer_id < 0)
 		return false;
 	by = producer_append_of(&b, p->replica.log_end, 0);
-	if (!gate_holds(p, &by))
+	if (!txn_verify_holds(p, &by))
 		return false;
-	op->gate = (struct gate_waiter){ .transactional_id = op->call->transactional_id,
-					 .epoch = by.epoch,
-					 .adds = op->call->version >= PRODUCE_ADDS_PARTITIONS,
-					 .pass = passed };
-	gate_wait(p, by.id, &op->gate);
+	op->gate = (struct txn_verify_waiter){ .transactional_id = op->call->transactional_id,
+					       .epoch = by.epoch,
+					       .adds = op->call->version >= PRODUCE_ADDS_PARTITIONS,
+					       .pass = passed };
+	txn_verify_wait(p, by.id, &op->gate);
 	return true;
 }
 
 /* Older clients know fewer errors of a transaction, and repeat a request after none of those that
  * speak of a coordinator. */
-static void passed(struct gate_waiter *w, enum kerr e)
+static void passed(struct txn_verify_waiter *w, enum kerr e)
 {
 	struct append_op *op = CONTAINER_OF(w, struct append_op, gate);
 	int version = op->call->version;
@@ -395,11 +395,11 @@ static void park_or_finish(struct append_call *c, struct append_op *op, struct p
 		return;
 	}
 	op->wait.done = woken;
-	wait_park(&op->wait, p, required, c->timeout_ms);
+	delayed_produce_park(&op->wait, p, required, c->timeout_ms);
 }
 
 /* The wait is off its list; error NONE means that the high watermark has passed `required`. */
-static void woken(struct wait *w, enum kerr e)
+static void woken(struct delayed_produce *w, enum kerr e)
 {
 	struct append_op *op = CONTAINER_OF(w, struct append_op, wait);
 

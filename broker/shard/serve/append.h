@@ -34,8 +34,8 @@ struct append_op {
 	/* With NOT_LEADER_OR_FOLLOWER: who leads, as far as we know. */
 	int32_t leader, leader_epoch;
 	/* while parked */
-	struct gate_waiter gate;
-	struct wait wait;
+	struct txn_verify_waiter gate;
+	struct delayed_produce wait;
 	struct append_call *call;
 };
 struct append_call {

@@ -29,7 +29,7 @@ static enum kerr read_last_crc(struct append_at_call *, struct partition *);
 static enum kerr check_batches(struct append_at_call *, struct partition *);
 static enum kerr write_batches(struct append_at_call *, struct partition *);
 static enum err write_group(struct partition *, const struct write_group *);
-static void on_committed(struct wait *, enum kerr);
+static void on_committed(struct delayed_produce *, enum kerr);
 
 void append_at_work(struct call *call)
 {
@@ -49,10 +49,10 @@ void append_at_work(struct call *call)
 		return;
 	}
 	c->wait.done = on_committed;
-	wait_park(&c->wait, p, c->log_end, c->timeout_ms);
+	delayed_produce_park(&c->wait, p, c->log_end, c->timeout_ms);
 }
 
-static void on_committed(struct wait *w, enum kerr e)
+static void on_committed(struct delayed_produce *w, enum kerr e)
 {
 	struct append_at_call *c = CONTAINER_OF(w, struct append_at_call, wait);
 

@@ -21,7 +21,7 @@ struct append_at_call {
 	char text[VALIDATE_TEXT_MAX]; /* the cause; may be empty */
 	int64_t log_end;
 	int64_t last_crc; /* of the last batch, without records only; -1: none */
-	struct wait wait;
+	struct delayed_produce wait;
 };
 
 void append_at_work(struct call *); /* the work of append_at_call.call */

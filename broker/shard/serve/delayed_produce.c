@@ -1,8 +1,8 @@
 /* delayed_produce.c - the purgatory of acks=all produces: one list per partition, in the order of the offsets.
  *
- *   wait_park   append.c, below the high watermark
- *   wait_wake   partition_step.c, the high watermark moved: everything up to it is done
- *   wait_fail   leadership, log or enough of the ISR lost
+ *   delayed_produce_park   append.c, below the high watermark
+ *   delayed_produce_wake   partition_step.c, the high watermark moved: everything up to it is done
+ *   delayed_produce_fail   leadership, log or enough of the ISR lost
  *   expired     the request's timeout.ms: the batch stays in the log, the client is told so */
 #include "broker/shard/serve/delayed_produce.h"
 
@@ -11,16 +11,17 @@
 #include "common/base/mark.h"
 
 static void expired(void *arg);
-static void finish(struct wait *, enum kerr);
+static void finish(struct delayed_produce *, enum kerr);
 
 /* A timeout of 0 or less fires with the next turn. */
-void wait_park(struct wait *w, struct partition *p, int64_t required, int64_t timeout_ms)
+void delayed_produce_park(struct delayed_produce *w, struct partition *p, int64_t required,
+			  int64_t timeout_ms)
 {
 	struct list *pos = &p->waits;
 
 	/* New appends come last; only a duplicate, which waits for its first copy, goes before. */
 	while (pos->prev != &p->waits &&
-	       CONTAINER_OF(pos->prev, struct wait, node)->required > required)
+	       CONTAINER_OF(pos->prev, struct delayed_produce, node)->required > required)
 		pos = pos->prev;
 	w->partition = p;
 	w->required = required;
@@ -31,21 +32,21 @@ void wait_park(struct wait *w, struct partition *p, int64_t required, int64_t ti
 }
 
 /* The list is in the order of the offsets required: the first that is not done ends the walk. */
-void wait_wake(struct partition *p)
+void delayed_produce_wake(struct partition *p)
 {
-	struct wait *w;
+	struct delayed_produce *w;
 
-	while ((w = LIST_FIRST(&p->waits, struct wait, node)) &&
+	while ((w = LIST_FIRST(&p->waits, struct delayed_produce, node)) &&
 	       w->required <= p->replica.high_watermark)
 		finish(w, replica_kept_enough(&p->replica) ? KERR_NONE
 							   : KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
 }
 
-void wait_fail(struct partition *p, enum kerr e)
+void delayed_produce_fail(struct partition *p, enum kerr e)
 {
-	struct wait *w;
+	struct delayed_produce *w;
 
-	while ((w = LIST_FIRST(&p->waits, struct wait, node))) {
+	while ((w = LIST_FIRST(&p->waits, struct delayed_produce, node))) {
 		MARK(waiting_produce_failed);
 		finish(w, e);
 	}
@@ -58,7 +59,7 @@ static void expired(void *arg)
 }
 
 /* Off the list before done runs: it may free the request. */
-static void finish(struct wait *w, enum kerr e)
+static void finish(struct delayed_produce *w, enum kerr e)
 {
 	struct shard *s = w->partition->shard;
 

@@ -1,6 +1,6 @@
 /* delayed_produce.h - where an acks=all produce waits: on its partition, in the order of the offsets needed.
  *
- * What wakes it: the high watermark reaching `required` (wait_wake from partition_step, fed by a
+ * What wakes it: the high watermark reaching `required` (delayed_produce_wake from partition_step, fed by a
  * follower's fetch or an ISR change), the ISR falling below min.insync.replicas, the leadership
  * or the log lost, its own deadline.  Belongs to the partition's shard. */
 #pragma once
@@ -8,15 +8,16 @@
 #include "common/wire/kerr.h"
 
 struct partition;
-struct wait {
+struct delayed_produce {
 	struct list node;
 	struct timer deadline;
 	struct partition *partition;
 	int64_t required;                       /* high watermark that makes it done */
 	int64_t since_us;
-	void (*done)(struct wait *, enum kerr); /* once; off the list by then */
+	void (*done)(struct delayed_produce *, enum kerr); /* once; off the list by then */
 };
 
-void wait_park(struct wait *, struct partition *, int64_t required, int64_t timeout_ms);
-void wait_wake(struct partition *);            /* all up to the high watermark */
-void wait_fail(struct partition *, enum kerr); /* all */
+void delayed_produce_park(struct delayed_produce *, struct partition *, int64_t required,
+			  int64_t timeout_ms);
+void delayed_produce_wake(struct partition *);            /* all up to the high watermark */
+void delayed_produce_fail(struct partition *, enum kerr); /* all */

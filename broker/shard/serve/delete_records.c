@@ -1,7 +1,7 @@
 /* delete_records.c - DeleteRecords (KIP-107) on the leader.
  *
  *   begin: check, raise our own log start -> wait on p->deletes for the others
- *   deletes_look: a follower's fetch told its log start (partition_step) -> low_watermark
+ *   delete_records_check: a follower's fetch told its log start (partition_step) -> low_watermark
  *
  * Followers learn the new start from the answers to their fetches. */
 #include "broker/shard/serve/delete_records.h"
@@ -71,7 +71,7 @@ static int64_t low_watermark(const struct partition *p)
 	return low;
 }
 
-void deletes_look(struct partition *p)
+void delete_records_check(struct partition *p)
 {
 	int64_t low = low_watermark(p);
 
@@ -82,7 +82,7 @@ void deletes_look(struct partition *p)
 		}
 }
 
-void deletes_fail(struct partition *p, enum kerr e)
+void delete_records_fail(struct partition *p, enum kerr e)
 {
 	struct delete_op *op;
 

@@ -28,5 +28,5 @@ struct delete_call {
 };
 
 void delete_call_work(struct call *);
-void deletes_look(struct partition *); /* a replica's log start moved */
-void deletes_fail(struct partition *, enum kerr);
+void delete_records_check(struct partition *); /* a replica's log start moved */
+void delete_records_fail(struct partition *, enum kerr);

@@ -12,7 +12,7 @@
 /* It fits a follower's frame; one above segment.bytes has a segment of its own. */
 #define OWN_BYTES_MAX ((int64_t)64 << 20)
 
-enum err partition_append_own(struct partition *p, uint8_t *at, size_t n, int64_t *end)
+enum err partition_append_internal(struct partition *p, uint8_t *at, size_t n, int64_t *end)
 {
 	struct plog_batch b = { .header = at, .body = at + BATCH_HEADER_BYTES };
 	struct plog_appended done;

@@ -10,5 +10,5 @@ struct partition;
  * *end becomes the offset behind it: committed when the high watermark is there.  Only where we
  * lead.  ERR_NOSPACE, ERR_NOFILES: nothing was written, later it may work.  ERR_LIMIT: above 64
  * MiB, more than a follower takes.  Any other error: the partition is offline. */
-must_check enum err partition_append_own(struct partition *, uint8_t *batch, size_t n,
+must_check enum err partition_append_internal(struct partition *, uint8_t *batch, size_t n,
 					 int64_t *end);

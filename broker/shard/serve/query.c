@@ -16,14 +16,14 @@ enum {
 };
 #define REPLICA_DEBUGGER (-2) /* Kafka's word: any replica answers, for what it holds itself */
 
-static void at_latest(struct ask_op *, const struct partition *, int64_t bound);
-static void by_time(struct ask_op *, struct partition *, int64_t bound);
+static void at_latest(struct query_op *, const struct partition *, int64_t bound);
+static void by_time(struct query_op *, struct partition *, int64_t bound);
 
-void ask_call_work(struct call *call)
+void query_call_work(struct call *call)
 {
-	struct ask_call *c = CONTAINER_OF(call, struct ask_call, call);
+	struct query_call *c = CONTAINER_OF(call, struct query_call, call);
 
-	for (struct ask_op *op = c->ops; op; op = op->next) {
+	for (struct query_op *op = c->ops; op; op = op->next) {
 		struct partition *p = partition_find(call->to, op->topic_id, op->partition);
 		c->answer(op, p && p->state != PARTITION_OPENING ? p : NULL);
 	}
@@ -32,7 +32,7 @@ void ask_call_work(struct call *call)
 
 /* KIP-320: an older epoch is FENCED, a newer one UNKNOWN; only then does it matter
  * whether we lead. */
-static enum kerr ask_leader(const struct ask_op *op, const struct partition *p)
+static enum kerr ask_leader(const struct query_op *op, const struct partition *p)
 {
 	if (!p)
 		return KERR_NOT_LEADER_OR_FOLLOWER;
@@ -44,25 +44,25 @@ static enum kerr ask_leader(const struct ask_op *op, const struct partition *p)
 }
 
 /* Kafka's special timestamps; the ones of tiered storage find nothing here. */
-void ask_offset(struct ask_op *op, struct partition *p)
+void query_offset(struct query_op *op, struct partition *p)
 {
 	bool any_replica =
-		op->in[ASK_REPLICA] == REPLICA_DEBUGGER && p && p->state == PARTITION_OPEN;
+		op->in[QUERY_REPLICA] == REPLICA_DEBUGGER && p && p->state == PARTITION_OPEN;
 	int64_t bound;
 
-	op->out[ASK_OFFSET] = op->out[ASK_FOUND_MS] = op->out[ASK_EPOCH] = -1;
+	op->out[QUERY_OFFSET] = op->out[QUERY_FOUND_MS] = op->out[QUERY_EPOCH] = -1;
 	op->error = any_replica ? KERR_NONE : ask_leader(op, p);
 	if (op->error != KERR_NONE)
 		return;
-	bound = any_replica || op->in[ASK_REPLICA] >= 0 ? p->replica.log_end
-		: op->in[ASK_COMMITTED]                 ? partition_last_stable(p)
-							: p->replica.high_watermark;
-	switch (op->in[ASK_TIMESTAMP]) {
+	bound = any_replica || op->in[QUERY_REPLICA] >= 0 ? p->replica.log_end
+		: op->in[QUERY_COMMITTED]                 ? partition_last_stable(p)
+							  : p->replica.high_watermark;
+	switch (op->in[QUERY_TIMESTAMP]) {
 	case AT_LATEST: at_latest(op, p, bound); break;
 	case AT_EARLIEST:
 	case AT_EARLIEST_LOCAL:
-		op->out[ASK_OFFSET] = p->replica.log_start;
-		op->out[ASK_EPOCH] = epoch_cache_at(&p->epochs, p->replica.log_start);
+		op->out[QUERY_OFFSET] = p->replica.log_start;
+		op->out[QUERY_EPOCH] = epoch_cache_at(&p->epochs, p->replica.log_start);
 		break;
 	case AT_TIERED:
 	case AT_PENDING: break;
@@ -72,50 +72,50 @@ void ask_offset(struct ask_op *op, struct partition *p)
 
 /* A new leader's high watermark may lie behind what its predecessor showed; until it has caught up
  * with the start of its own epoch nobody shall see it go back (KIP-207). */
-static void at_latest(struct ask_op *op, const struct partition *p, int64_t bound)
+static void at_latest(struct query_op *op, const struct partition *p, int64_t bound)
 {
-	if (op->in[ASK_REPLICA] == -1 && p->replica.high_watermark < p->replica.epoch_start) {
+	if (op->in[QUERY_REPLICA] == -1 && p->replica.high_watermark < p->replica.epoch_start) {
 		op->error = KERR_OFFSET_NOT_AVAILABLE;
 		return;
 	}
-	op->out[ASK_OFFSET] = bound;
-	op->out[ASK_EPOCH] = p->replica.leader_epoch;
+	op->out[QUERY_OFFSET] = bound;
+	op->out[QUERY_EPOCH] = p->replica.leader_epoch;
 }
 
 /* Nothing found is an answer (-1), except on a new leader that may not know the truth yet. */
-static void by_time(struct ask_op *op, struct partition *p, int64_t bound)
+static void by_time(struct query_op *op, struct partition *p, int64_t bound)
 {
 	struct plog_time found;
 	enum err e;
 
-	if (op->in[ASK_TIMESTAMP] == AT_MAX_TIME)
+	if (op->in[QUERY_TIMESTAMP] == AT_MAX_TIME)
 		e = plog_find_max_time(p->log, bound, &found);
 	else
-		e = plog_find_time(p->log, op->in[ASK_TIMESTAMP], bound, &found);
+		e = plog_find_time(p->log, op->in[QUERY_TIMESTAMP], bound, &found);
 	if (e) {
 		op->error = KERR_KAFKA_STORAGE_ERROR;
 		return;
 	}
 	if (found.offset < 0 || found.offset >= bound) {
-		if (op->in[ASK_REPLICA] < 0 && p->replica.high_watermark < p->replica.epoch_start)
+		if (op->in[QUERY_REPLICA] < 0 && p->replica.high_watermark < p->replica.epoch_start)
 			op->error = KERR_OFFSET_NOT_AVAILABLE;
 		return;
 	}
-	op->out[ASK_OFFSET] = found.offset;
-	op->out[ASK_FOUND_MS] = found.timestamp_ms;
-	op->out[ASK_EPOCH] = found.leader_epoch;
+	op->out[QUERY_OFFSET] = found.offset;
+	op->out[QUERY_FOUND_MS] = found.timestamp_ms;
+	op->out[QUERY_EPOCH] = found.leader_epoch;
 }
 
 /* OffsetForLeaderEpoch: what a follower of an older version, or a consumer, checks
  * its log against. */
-void ask_epoch_end(struct ask_op *op, struct partition *p)
+void query_epoch_end(struct query_op *op, struct partition *p)
 {
 	struct epoch_entry end;
 
-	op->out[ASK_OFFSET] = op->out[ASK_EPOCH] = -1;
+	op->out[QUERY_OFFSET] = op->out[QUERY_EPOCH] = -1;
 	if ((op->error = ask_leader(op, p)) != KERR_NONE)
 		return;
 	end = epoch_cache_end_of(&p->epochs, (int32_t)op->in[0], p->replica.log_end);
-	op->out[ASK_EPOCH] = end.epoch;
-	op->out[ASK_OFFSET] = end.start_offset;
+	op->out[QUERY_EPOCH] = end.epoch;
+	op->out[QUERY_OFFSET] = end.start_offset;
 }

@@ -1,14 +1,14 @@
 /* query.h - small questions to partitions, answered at once by the shard that owns each: ListOffsets,
  * OffsetForLeaderEpoch, DescribeProducers, DescribeLogDirs.
  *
- * An ask_call carries the questions of one request to one shard.  `answer` runs there for each
+ * An query_call carries the questions of one request to one shard.  `answer` runs there for each
  * op; the partition is NULL when this shard does not host it. */
 #pragma once
 #include "broker/shard/base/call.h"
 #include "broker/shard/partition/partition.h"
 
-struct ask_op {
-	struct ask_op *next; /* of the call */
+struct query_op {
+	struct query_op *next; /* of the call */
 	struct uuid topic_id;
 	int32_t partition;
 	int32_t leader_epoch; /* the asker's; -1: not checked */
@@ -18,19 +18,19 @@ struct ask_op {
 	void *data; /* further answers: memory given by the asker */
 	void *slot; /* the asker's */
 };
-struct ask_call {
+struct query_call {
 	struct call call;
-	void (*answer)(struct ask_op *, struct partition *);
-	struct ask_op *ops, *last; /* in the order asked */
+	void (*answer)(struct query_op *, struct partition *);
+	struct query_op *ops, *last; /* in the order asked */
 	int32_t n;
 	void *arg;
 };
 
-void ask_call_work(struct call *);
+void query_call_work(struct call *);
 
-enum { ASK_REPLICA = 0, ASK_TIMESTAMP = 1, ASK_COMMITTED = 2 }; /* in[] of ask_offset */
-/* Where ask_offset and ask_epoch_end leave their answers in out[]. */
-enum { ASK_OFFSET = 0, ASK_FOUND_MS = 1, ASK_EPOCH = 2 };
-void ask_offset(struct ask_op *, struct partition *); /* ListOffsets */
+enum { QUERY_REPLICA = 0, QUERY_TIMESTAMP = 1, QUERY_COMMITTED = 2 }; /* in[] of query_offset */
+/* Where query_offset and query_epoch_end leave their answers in out[]. */
+enum { QUERY_OFFSET = 0, QUERY_FOUND_MS = 1, QUERY_EPOCH = 2 };
+void query_offset(struct query_op *, struct partition *); /* ListOffsets */
 /* OffsetForLeaderEpoch; in[0] is the epoch. */
-void ask_epoch_end(struct ask_op *, struct partition *);
+void query_epoch_end(struct query_op *, struct partition *);

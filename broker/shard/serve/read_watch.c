@@ -38,7 +38,7 @@ static bool has_missed(const struct read_op *op)
 
 void read_park(struct read_call *c)
 {
-	bool has_news = c->gather && *c->seen != c->call.to->stirred.n;
+	bool has_news = c->gather && *c->seen != c->call.to->changed.n;
 
 	ASSERT(c->stage == READ_AGAIN);
 	c->stage = READ_PARKED;
@@ -77,7 +77,7 @@ static void stir(const struct partition *p)
 {
 	struct read_call *c;
 
-	stirred_note(&p->shard->stirred, p->topic_id, p->number);
+	changed_note(&p->shard->changed, p->topic_id, p->number);
 	while ((c = LIST_FIRST(&p->shard->gatherers, struct read_call, ready)))
 		make_ready(c);
 }

@@ -14,7 +14,7 @@ static enum kerr refusal(const struct marker_call *, struct partition *);
 static enum kerr check_epochs(const struct marker_call *, const struct producer_entry *);
 static bool is_written(const struct marker_call *, const struct producer_entry *);
 static enum kerr append(struct marker_call *, struct partition *);
-static void committed(struct wait *, enum kerr);
+static void committed(struct delayed_produce *, enum kerr);
 static void answer(struct marker_call *, enum kerr);
 
 void marker_work(struct call *call)
@@ -24,7 +24,7 @@ void marker_work(struct call *call)
 	enum kerr e = refusal(c, p);
 
 	if (e == KERR_NONE)
-		gate_recheck(p, c->producer_id);
+		txn_verify_recheck(p, c->producer_id);
 	if (e == KERR_NONE && !is_written(c, producers_find(&p->producers, c->producer_id)))
 		e = append(c, p);
 	if (e != KERR_NONE) {
@@ -33,7 +33,7 @@ void marker_work(struct call *call)
 		answer(c, KERR_NONE);
 	} else {
 		c->wait.done = committed;
-		wait_park(&c->wait, p, p->replica.log_end, c->timeout_ms);
+		delayed_produce_park(&c->wait, p, p->replica.log_end, c->timeout_ms);
 	}
 }
 
@@ -86,14 +86,14 @@ static enum kerr append(struct marker_call *c, struct partition *p)
 				env_wall_ms(p->shard->env));
 	int64_t end;
 
-	if (partition_append_own(p, at, n, &end))
+	if (partition_append_internal(p, at, n, &end))
 		return KERR_NOT_ENOUGH_REPLICAS;
 	if (p->tenant)
 		p->shard->tenants->marked(p, c->producer_id, c->marker.is_commit, end);
 	return KERR_NONE;
 }
 
-static void committed(struct wait *w, enum kerr e)
+static void committed(struct delayed_produce *w, enum kerr e)
 {
 	answer(CONTAINER_OF(w, struct marker_call, wait), e);
 }

@@ -18,6 +18,6 @@ struct marker_call {
 	int32_t timeout_ms;
 	enum kerr error;
 	void *arg; /* the asker's */
-	struct wait wait;
+	struct delayed_produce wait;
 };
 void marker_work(struct call *);

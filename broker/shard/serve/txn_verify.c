@@ -6,10 +6,10 @@
 #include "common/base/mark.h"
 
 struct gate { /* freed with the answer to its question */
-	struct gate_question question;
+	struct txn_verify_request question;
 	struct list node;    /* of the partition */
 	struct partition *p; /* NULL: closed */
-	struct list line;    /* struct gate_waiter, in the order in which they came */
+	struct list line;    /* struct txn_verify_waiter, in the order in which they came */
 	bool is_stale;       /* the producer's transaction was ended meanwhile */
 	bool is_open;        /* the line passes */
 	size_t id_n, id_cap;
@@ -21,18 +21,18 @@ static bool needs_no_question(const struct partition *, const struct producer_ap
 static struct gate *find(const struct partition *, int64_t producer_id);
 static struct gate *make(struct partition *, int64_t producer_id);
 static void ask(struct gate *);
-static void answered(struct gate_question *, enum kerr);
+static void answered(struct txn_verify_request *, enum kerr);
 static void pass_line(struct gate *, enum kerr);
 static void gone(struct gate *);
 
-bool gate_holds(const struct partition *p, const struct producer_append *by)
+bool txn_verify_holds(const struct partition *p, const struct producer_append *by)
 {
 	const struct gate *g = find(p, by->id);
 
-	return p->shard->gatekeeper && !(g ? g->is_open : needs_no_question(p, by));
+	return p->shard->txn_verifier && !(g ? g->is_open : needs_no_question(p, by));
 }
 
-void gate_wait(struct partition *p, int64_t producer_id, struct gate_waiter *w)
+void txn_verify_wait(struct partition *p, int64_t producer_id, struct txn_verify_waiter *w)
 {
 	struct gate *g = find(p, producer_id);
 
@@ -80,9 +80,9 @@ static struct gate *make(struct partition *p, int64_t producer_id)
 /* The request that the id came with may be answered before this question is. */
 static void ask(struct gate *g)
 {
-	const struct gate_waiter *w = LIST_FIRST(&g->line, struct gate_waiter, node);
+	const struct txn_verify_waiter *w = LIST_FIRST(&g->line, struct txn_verify_waiter, node);
 	struct str id = w->transactional_id;
-	struct gatekeeper *keeper = g->p->shard->gatekeeper;
+	struct txn_verifier *keeper = g->p->shard->txn_verifier;
 
 	if (id.n > g->id_cap) {
 		g->id = mem_grow(g->id, id.n);
@@ -92,17 +92,18 @@ static void ask(struct gate *g)
 		memcpy(g->id, id.at, id.n);
 	g->id_n = id.n;
 	g->is_stale = false;
-	g->question = (struct gate_question){ .transactional_id = { g->id ? g->id : "", g->id_n },
-					      .topic = { g->topic, g->p->topic.n },
-					      .partition = g->p->number,
-					      .producer_id = g->question.producer_id,
-					      .producer_epoch = w->epoch,
-					      .adds = w->adds,
-					      .answered = answered };
+	g->question =
+		(struct txn_verify_request){ .transactional_id = { g->id ? g->id : "", g->id_n },
+					     .topic = { g->topic, g->p->topic.n },
+					     .partition = g->p->number,
+					     .producer_id = g->question.producer_id,
+					     .producer_epoch = w->epoch,
+					     .adds = w->adds,
+					     .answered = answered };
 	keeper->ask(keeper, &g->question);
 }
 
-static void answered(struct gate_question *q, enum kerr e)
+static void answered(struct txn_verify_request *q, enum kerr e)
 {
 	struct gate *g = CONTAINER_OF(q, struct gate, question);
 
@@ -119,14 +120,14 @@ static void answered(struct gate_question *q, enum kerr e)
 		gone(g);
 }
 
-/* An append may fail, and with it the partition be let go: then gate_close has emptied the line. */
+/* An append may fail, and with it the partition be let go: then txn_verify_close has emptied the line. */
 static void pass_line(struct gate *g, enum kerr e)
 {
 	int16_t epoch = g->question.producer_epoch;
-	struct gate_waiter *w;
+	struct txn_verify_waiter *w;
 
 	g->is_open = true;
-	while ((w = LIST_FIRST(&g->line, struct gate_waiter, node)) && w->epoch == epoch) {
+	while ((w = LIST_FIRST(&g->line, struct txn_verify_waiter, node)) && w->epoch == epoch) {
 		list_remove(&w->node);
 		w->pass(w, e);
 	}
@@ -140,7 +141,7 @@ static void gone(struct gate *g)
 	mem_free(g);
 }
 
-void gate_recheck(struct partition *p, int64_t producer_id)
+void txn_verify_recheck(struct partition *p, int64_t producer_id)
 {
 	struct gate *g = find(p, producer_id);
 
@@ -149,15 +150,15 @@ void gate_recheck(struct partition *p, int64_t producer_id)
 }
 
 /* The questions are on their way still, and free what is left. */
-void gate_close(struct partition *p, enum kerr e)
+void txn_verify_close(struct partition *p, enum kerr e)
 {
 	struct gate *g;
 
 	while ((g = LIST_FIRST(&p->gates, struct gate, node))) {
-		struct gate_waiter *w;
+		struct txn_verify_waiter *w;
 		list_remove(&g->node);
 		g->p = NULL;
-		while ((w = LIST_FIRST(&g->line, struct gate_waiter, node))) {
+		while ((w = LIST_FIRST(&g->line, struct txn_verify_waiter, node))) {
 			list_remove(&w->node);
 			w->pass(w, e);
 		}

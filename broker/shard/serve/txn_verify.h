@@ -15,26 +15,27 @@
 struct partition;
 struct shard;
 
-struct gate_question { /* the gate's until `answered` */
+struct txn_verify_request { /* the gate's until `answered` */
 	struct str transactional_id, topic; /* good until then */
 	int32_t partition;
 	int64_t producer_id;
 	int16_t producer_epoch;
 	bool adds; /* the partition is added if it is not there: clients of the second generation */
-	void (*answered)(struct gate_question *, enum kerr); /* perhaps from inside ask */
+	void (*answered)(struct txn_verify_request *, enum kerr); /* perhaps from inside ask */
 };
-struct gatekeeper {
-	void (*ask)(struct gatekeeper *, struct gate_question *);
+struct txn_verifier {
+	void (*ask)(struct txn_verifier *, struct txn_verify_request *);
 };
 
-struct gate_waiter { /* a batch, or offsets of a group; the gate's until `pass` */
+struct txn_verify_waiter { /* a batch, or offsets of a group; the gate's until `pass` */
 	struct list node;
 	struct str transactional_id;
 	int16_t epoch;
-	bool adds; /* see gate_question */
-	void (*pass)(struct gate_waiter *, enum kerr); /* perhaps from inside gate_wait */
+	bool adds; /* see txn_verify_request */
+	/* perhaps from inside txn_verify_wait */
+	void (*pass)(struct txn_verify_waiter *, enum kerr);
 };
-bool gate_holds(const struct partition *, const struct producer_append *); /* must it wait? */
-void gate_wait(struct partition *, int64_t producer_id, struct gate_waiter *);
-void gate_recheck(struct partition *, int64_t producer_id);
-void gate_close(struct partition *, enum kerr); /* whoever waits is told e */
+bool txn_verify_holds(const struct partition *, const struct producer_append *); /* must it wait? */
+void txn_verify_wait(struct partition *, int64_t producer_id, struct txn_verify_waiter *);
+void txn_verify_recheck(struct partition *, int64_t producer_id);
+void txn_verify_close(struct partition *, enum kerr); /* whoever waits is told e */

@@ -76,8 +76,8 @@ void condition_fill(struct condition *c, struct broker *b, struct arena *mem)
 	if (c->message.uncompacted > 0)
 		c->message.uncompacted_first = c->uncompacted_first;
 	c->message.has_rotten = c->message.has_mended = true;
-	c->message.rotten = outlook_rotten(b->outlook, c->rotten_first, sizeof(c->rotten_first),
-					   &c->message.mended);
+	c->message.rotten = disk_forecast_corrupt(b->disk_forecast, c->rotten_first,
+						  sizeof(c->rotten_first), &c->message.mended);
 	if (c->message.rotten > 0)
 		c->message.rotten_first = c->rotten_first;
 	tls_findings_fill(&c->message, b, mem);

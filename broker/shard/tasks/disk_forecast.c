@@ -22,7 +22,7 @@ struct rot {
 	char first[TROUBLE_MAX];
 	int64_t n_mended;
 };
-struct outlook {
+struct disk_forecast {
 	struct broker *broker;
 	struct env *env; /* shard 0's */
 	struct timer timer;
@@ -31,21 +31,21 @@ struct outlook {
 	struct pass pass; /* of its partitions */
 	int64_t n_seen;   /* of all shards */
 	bool is_more, is_stopping;
-	struct forecast dirs[BROKER_DIRS_MAX];
+	struct log_growth dirs[BROKER_DIRS_MAX];
 	int64_t bytes[BROKER_DIRS_MAX]; /* of the logs now */
 	struct rot rot, told;           /* of this look, and of the last whole one */
 };
 
 static void on_timer(void *arg);
-static void ask(struct outlook *, int shard);
+static void ask(struct disk_forecast *, int shard);
 static void look_work(struct call *);
 static void looked(struct call *);
-static void conclude(const struct outlook *);
-static void look_at(struct partition *, void *outlook);
+static void conclude(const struct disk_forecast *);
+static void look_at(struct partition *, void *disk_forecast);
 
-struct outlook *outlook_new(struct broker *b)
+struct disk_forecast *disk_forecast_new(struct broker *b)
 {
-	struct outlook *o = mem_alloc(sizeof(*o));
+	struct disk_forecast *o = mem_alloc(sizeof(*o));
 
 	o->broker = b;
 	o->env = b->shards[0]->env;
@@ -53,17 +53,17 @@ struct outlook *outlook_new(struct broker *b)
 	return o;
 }
 
-void outlook_free(struct outlook *o)
+void disk_forecast_free(struct disk_forecast *o)
 {
 	mem_free(o);
 }
 
-void outlook_start(struct outlook *o)
+void disk_forecast_start(struct disk_forecast *o)
 {
 	timer_after_ms(o->env, &o->timer, LOOK_MS);
 }
 
-void outlook_stop(struct outlook *o)
+void disk_forecast_stop(struct disk_forecast *o)
 {
 	o->is_stopping = true;
 	timer_clear(o->env, &o->timer);
@@ -71,7 +71,7 @@ void outlook_stop(struct outlook *o)
 
 static void on_timer(void *arg)
 {
-	struct outlook *o = arg;
+	struct disk_forecast *o = arg;
 
 	if (o->is_more) {
 		ask(o, o->at);
@@ -84,7 +84,7 @@ static void on_timer(void *arg)
 	ask(o, 0);
 }
 
-static void ask(struct outlook *o, int shard)
+static void ask(struct disk_forecast *o, int shard)
 {
 	o->at = shard;
 	o->call = (struct call){ .from = o->broker->shards[0],
@@ -96,7 +96,7 @@ static void ask(struct outlook *o, int shard)
 
 static void look_work(struct call *call)
 {
-	struct outlook *o = CONTAINER_OF(call, struct outlook, call);
+	struct disk_forecast *o = CONTAINER_OF(call, struct disk_forecast, call);
 
 	o->is_more = !call->to->is_stopping && pass_some(&o->pass, call->to, look_at, o);
 	if (!o->is_more) {
@@ -108,7 +108,7 @@ static void look_work(struct call *call)
 
 static void looked(struct call *call)
 {
-	struct outlook *o = CONTAINER_OF(call, struct outlook, call);
+	struct disk_forecast *o = CONTAINER_OF(call, struct disk_forecast, call);
 
 	if (o->is_stopping)
 		return;
@@ -126,7 +126,7 @@ static void looked(struct call *call)
 }
 
 /* Full is when produces are refused (space.h). */
-static void conclude(const struct outlook *o)
+static void conclude(const struct disk_forecast *o)
 {
 	int64_t kept_free = atomic_load(&o->broker->free_bytes_min);
 
@@ -135,12 +135,13 @@ static void conclude(const struct outlook *o)
 		int64_t room = i64_max(atomic_load(&d->free_bytes) - kept_free, 0), ms = -1;
 
 		if (atomic_load(&d->total_bytes) > 0)
-			ms = forecast_passes_ms(&o->dirs[i], o->bytes[i] + room);
+			ms = log_growth_passes_ms(&o->dirs[i], o->bytes[i] + room);
 		atomic_store(&d->full_at_ms, ms < 0 ? 0 : env_wall_ms(o->env) + ms);
 	}
 }
 
-int32_t outlook_rotten(const struct outlook *o, char *first, size_t cap, int64_t *n_mended)
+int32_t disk_forecast_corrupt(const struct disk_forecast *o, char *first, size_t cap,
+			      int64_t *n_mended)
 {
 	snprintf(first, cap, "%s", o->told.first);
 	*n_mended = o->told.n_mended;
@@ -161,7 +162,7 @@ static int64_t kept_ms(const struct partition *p)
 {
 	const struct topic_conf *c = &p->conf;
 
-	return c->is_deleted && c->retention_ms >= 0 ? c->retention_ms : FORECAST_EVER;
+	return c->is_deleted && c->retention_ms >= 0 ? c->retention_ms : LOG_GROWTH_EVER;
 }
 
 /* Retention takes whole segments: the last one must be full, or old, before it can go. */
@@ -171,7 +172,7 @@ static int64_t written_for_ms(const struct partition *p)
 				     (double)i64_max(p->growth.hourly_bytes, 1));
 	int64_t ms = kept_ms(p);
 
-	return ms == FORECAST_EVER ? ms : ms + i64_min(fills_ms, p->conf.segment_ms);
+	return ms == LOG_GROWTH_EVER ? ms : ms + i64_min(fills_ms, p->conf.segment_ms);
 }
 
 /* Compaction begins when so much of a log is dirty. */
@@ -184,7 +185,7 @@ static int64_t most_bytes(struct partition *p)
 		return c->retention_bytes + c->segment_bytes;
 	if (!c->is_compacted || p->compacted_to <= plog_start(p->log) ||
 	    c->min_cleanable_dirty_ratio >= 1)
-		return FORECAST_EVER;
+		return LOG_GROWTH_EVER;
 	clean = plog_bytes_between(p->log, plog_start(p->log), p->compacted_to);
 	return c->segment_bytes + (int64_t)((double)clean / (1 - c->min_cleanable_dirty_ratio));
 }
@@ -199,14 +200,14 @@ static int64_t goes_in_ms(struct partition *p, int32_t segment, int64_t *bytes, 
 		*age_ms = 0;
 	if (plog_segment_is_trimmed(p->log, segment))
 		return 0;
-	return ms == FORECAST_EVER ? ms : i64_max(ms - *age_ms, 0);
+	return ms == LOG_GROWTH_EVER ? ms : i64_max(ms - *age_ms, 0);
 }
 
-static void look_at(struct partition *p, void *outlook)
+static void look_at(struct partition *p, void *disk_forecast)
 {
-	struct outlook *o = outlook;
+	struct disk_forecast *o = disk_forecast;
 	int64_t now_ms = env_mono_ms(p->shard->env), bytes, age_ms;
-	struct forecast f = { 0 };
+	struct log_growth f = { 0 };
 
 	if (p->state != PARTITION_OPEN)
 		return;
@@ -217,30 +218,30 @@ static void look_at(struct partition *p, void *outlook)
 	else
 		growth_skip(&p->growth, plog_written(p->log), now_ms);
 	o->bytes[p->dir] += plog_bytes(p->log);
-	if (kept_ms(p) == FORECAST_EVER)
-		forecast_keep(&f, plog_bytes(p->log), FORECAST_EVER);
+	if (kept_ms(p) == LOG_GROWTH_EVER)
+		log_growth_keep(&f, plog_bytes(p->log), LOG_GROWTH_EVER);
 	else
 		for (int32_t i = 0; i < plog_segments(p->log); i++) {
 			int64_t ms = goes_in_ms(p, i, &bytes, &age_ms);
 
-			forecast_keep(&f, bytes, ms);
+			log_growth_keep(&f, bytes, ms);
 		}
-	forecast_write(&f, p->growth.hourly_bytes, written_for_ms(p));
-	forecast_cap(&f, i64_max(most_bytes(p), plog_bytes(p->log)));
-	forecast_add(&o->dirs[p->dir], &f);
+	log_growth_write(&f, p->growth.hourly_bytes, written_for_ms(p));
+	log_growth_cap(&f, i64_max(most_bytes(p), plog_bytes(p->log)));
+	log_growth_add(&o->dirs[p->dir], &f);
 }
 
 /* The last segment goes, too, once nothing is written to it any more, or all of it is too old. */
-void outlook_of(struct partition *p, int64_t older_than_ms, struct outlook_log *out)
+void disk_forecast_of(struct partition *p, int64_t older_than_ms, struct disk_forecast_log *out)
 {
 	int64_t excess = p->conf.is_deleted && p->conf.retention_bytes >= 0
 				 ? plog_bytes(p->log) - p->conf.retention_bytes
 				 : 0;
 	int32_t n = plog_segments(p->log);
 
-	*out = (struct outlook_log){ .bytes = plog_bytes(p->log),
-				     .hourly_bytes = p->growth.hourly_bytes,
-				     .next_ms = -1 };
+	*out = (struct disk_forecast_log){ .bytes = plog_bytes(p->log),
+					   .hourly_bytes = p->growth.hourly_bytes,
+					   .next_ms = -1 };
 	for (int32_t i = 0; i < n; i++) {
 		int64_t bytes, age_ms, ms = goes_in_ms(p, i, &bytes, &age_ms);
 
@@ -250,7 +251,7 @@ void outlook_of(struct partition *p, int64_t older_than_ms, struct outlook_log *
 		out->older_bytes += p->conf.is_deleted && age_ms > older_than_ms ? bytes : 0;
 		if (bytes == 0 || (i == n - 1 && p->growth.hourly_bytes > 0 && ms > 0))
 			continue;
-		if (ms != FORECAST_EVER && (out->next_ms < 0 || ms < out->next_ms))
+		if (ms != LOG_GROWTH_EVER && (out->next_ms < 0 || ms < out->next_ms))
 			out->next_ms = ms;
 		out->day_bytes += ms < DAY_MS ? bytes : 0;
 	}

@@ -9,23 +9,24 @@
 #include "common/base/base.h"
 
 struct broker;
-struct outlook;
+struct disk_forecast;
 struct partition;
 
-struct outlook *outlook_new(struct broker *);
-void outlook_free(struct outlook *);
-void outlook_start(struct outlook *);
-void outlook_stop(struct outlook *);
+struct disk_forecast *disk_forecast_new(struct broker *);
+void disk_forecast_free(struct disk_forecast *);
+void disk_forecast_start(struct disk_forecast *);
+void disk_forecast_stop(struct disk_forecast *);
 
 /* On shard 0: how many partitions have records that no replica has whole (scrubbing.h), one of them
  * in words, and how many segments were mended since the start. */
-int32_t outlook_rotten(const struct outlook *, char *first, size_t cap, int64_t *n_mended);
+int32_t disk_forecast_corrupt(const struct disk_forecast *, char *first, size_t cap,
+			      int64_t *n_mended);
 
-struct outlook_log {
+struct disk_forecast_log {
 	int64_t bytes, hourly_bytes;
 	int64_t next_ms;     /* until retention takes a segment away; -1: it will not */
 	int64_t day_bytes;   /* what it takes away within a day */
 	int64_t older_bytes; /* in segments that are all older than was asked for */
 };
 /* On the partition's shard; its log is open. */
-void outlook_of(struct partition *, int64_t older_than_ms, struct outlook_log *);
+void disk_forecast_of(struct partition *, int64_t older_than_ms, struct disk_forecast_log *);

@@ -43,13 +43,13 @@ static int32_t files_max(const struct shard *s)
 	return (int32_t)i64_min(max / 2 / i32_max(1, s->broker->n_shards), FILES_SHARD_MAX);
 }
 
-void care_init(struct shard *s)
+void maintenance_init(struct shard *s)
 {
 	plog_files_init(&s->files, files_max(s), flushing_before_close);
 	timer_init(&s->care_timer, on_care_timer, s);
 }
 
-void care_start(struct shard *s)
+void maintenance_start(struct shard *s)
 {
 	const struct broker_conf *c = s->broker->conf;
 	int64_t now_ms = env_mono_ms(s->env);

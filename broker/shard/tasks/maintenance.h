@@ -3,5 +3,5 @@
 #pragma once
 
 struct shard;
-void care_init(struct shard *);
-void care_start(struct shard *);
+void maintenance_init(struct shard *);
+void maintenance_start(struct shard *);

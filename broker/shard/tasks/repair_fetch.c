@@ -11,30 +11,30 @@
 #define TIMEOUT_MS 10000
 #define ARENA_BYTES_MAX ((size_t)256 << 20)
 
-struct second_copy {
+struct repair_fetch {
 	struct partition *p;
 	void (*done)(void *arg);
 	void *arg;
 	struct image_ids brokers; /* in the order to be asked */
 	int32_t at;               /* -1: none yet */
-	struct remote *remote;
-	struct remote_call call;
+	struct peer_client *remote;
+	struct peer_call call;
 	struct arena arena; /* of the last answer */
-	struct second_copy_answer answer;
+	struct repair_fetch_response answer;
 };
 
-static void add(struct second_copy *c, int32_t broker)
+static void add(struct repair_fetch *c, int32_t broker)
 {
 	if (broker >= 0 && broker != c->p->shard->broker->conf->node_id &&
 	    c->brokers.n < IMAGE_REPLICAS_MAX && !image_ids_has(&c->brokers, broker))
 		c->brokers.v[c->brokers.n++] = broker;
 }
 
-struct second_copy *second_copy_new(struct partition *p, void (*done)(void *arg), void *arg)
+struct repair_fetch *repair_fetch_new(struct partition *p, void (*done)(void *arg), void *arg)
 {
 	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
 	const struct image_partition *ip = t ? image_partition(t, p->number) : NULL;
-	struct second_copy *c = mem_alloc(sizeof(*c));
+	struct repair_fetch *c = mem_alloc(sizeof(*c));
 
 	c->p = p;
 	c->done = done;
@@ -51,39 +51,39 @@ struct second_copy *second_copy_new(struct partition *p, void (*done)(void *arg)
 	return c;
 }
 
-void second_copy_free(struct second_copy *c)
+void repair_fetch_free(struct repair_fetch *c)
 {
 	if (!c)
 		return;
-	remote_free(c->remote);
+	peer_client_free(c->remote);
 	arena_fini(&c->arena);
 	mem_free(c);
 }
 
 static bool find(void *arg, struct peer_addr *at)
 {
-	const struct second_copy *c = arg;
+	const struct repair_fetch *c = arg;
 	const struct shard *s = c->p->shard;
 
 	return broker_addr(s->broker, s->image, c->brokers.v[c->at], at);
 }
 
-bool second_copy_next(struct second_copy *c)
+bool repair_fetch_next(struct repair_fetch *c)
 {
-	struct remote_conf conf = {
+	struct peer_conf conf = {
 		.area = "scrub", .name = STR("scrub"), .patience_ms = TIMEOUT_MS, .find = find
 	};
 
-	remote_free(c->remote);
+	peer_client_free(c->remote);
 	c->remote = NULL;
 	if (c->at + 1 >= c->brokers.n)
 		return false;
 	conf.broker = c->brokers.v[++c->at];
-	c->remote = remote_new(c->p->shard->env, &conf, c);
+	c->remote = peer_client_new(c->p->shard->env, &conf, c);
 	return true;
 }
 
-static void take(struct second_copy *c, struct reader *r)
+static void take(struct repair_fetch *c, struct reader *r)
 {
 	struct fetch_response *out = arena_must(&c->arena, sizeof(*out));
 	const struct records *records;
@@ -102,16 +102,16 @@ static void take(struct second_copy *c, struct reader *r)
 			&c->arena, (struct str){ (const char *)records->at, (size_t)records->n });
 }
 
-static void answered(struct remote_call *call, enum err e, struct reader *r)
+static void answered(struct peer_call *call, enum err e, struct reader *r)
 {
-	struct second_copy *c = CONTAINER_OF(call, struct second_copy, call);
+	struct repair_fetch *c = CONTAINER_OF(call, struct repair_fetch, call);
 
 	if (!e)
 		take(c, r);
 	c->done(c->arg);
 }
 
-void second_copy_ask(struct second_copy *c, int64_t offset)
+void repair_fetch_send(struct repair_fetch *c, int64_t offset)
 {
 	struct fetch_request in;
 	struct fetch_request_topic t;
@@ -133,13 +133,13 @@ void second_copy_ask(struct second_copy *c, int64_t offset)
 	one.fetch_offset = offset;
 	one.partition_max_bytes = PIECE_BYTES;
 	arena_reset(&c->arena);
-	c->answer = (struct second_copy_answer){ .error = KERR_NETWORK_EXCEPTION,
-						 .broker = c->brokers.v[c->at] };
-	c->call = (struct remote_call){ .done = answered, .timeout_ms = TIMEOUT_MS };
-	remote_ask(c->remote, &c->call, API_FETCH, FETCH_VERSION, &in);
+	c->answer = (struct repair_fetch_response){ .error = KERR_NETWORK_EXCEPTION,
+						    .broker = c->brokers.v[c->at] };
+	c->call = (struct peer_call){ .done = answered, .timeout_ms = TIMEOUT_MS };
+	peer_send(c->remote, &c->call, API_FETCH, FETCH_VERSION, &in);
 }
 
-const struct second_copy_answer *second_copy_answer(const struct second_copy *c)
+const struct repair_fetch_response *repair_fetch_response(const struct repair_fetch *c)
 {
 	return &c->answer;
 }

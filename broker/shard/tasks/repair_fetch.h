@@ -4,18 +4,18 @@
 #pragma once
 #include "broker/shard/partition/partition.h"
 
-struct second_copy;
-struct second_copy *second_copy_new(struct partition *, void (*done)(void *arg), void *arg);
-void second_copy_free(struct second_copy *); /* NULL is fine; no done comes any more */
+struct repair_fetch;
+struct repair_fetch *repair_fetch_new(struct partition *, void (*done)(void *arg), void *arg);
+void repair_fetch_free(struct repair_fetch *); /* NULL is fine; no done comes any more */
 /* On to the next broker; false: nobody is left.  Begins before the first. */
-must_check bool second_copy_next(struct second_copy *);
+must_check bool repair_fetch_next(struct repair_fetch *);
 /* What it has from `offset` on: done follows. */
-void second_copy_ask(struct second_copy *, int64_t offset);
+void repair_fetch_send(struct repair_fetch *, int64_t offset);
 
-struct second_copy_answer {
+struct repair_fetch_response {
 	enum kerr error;
 	struct str records; /* until the next question */
 	int64_t end;        /* its high watermark */
 	int32_t broker;
 };
-const struct second_copy_answer *second_copy_answer(const struct second_copy *);
+const struct repair_fetch_response *repair_fetch_response(const struct repair_fetch *);

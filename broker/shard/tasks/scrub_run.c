@@ -3,7 +3,7 @@
  *   scrub_run_start -> next_segment -> slice_work (job) -> slice_done -> ...
  *     sound                      the next segment
  *     rotten                     told, and written anew (repair.c):
- *       wants                    second_copy_ask -> on_copy -> give_work (job) -> slice_done
+ *       wants                    repair_fetch_send -> on_copy -> give_work (job) -> slice_done
  *       ready                    names_work (job) -> switch_over -> names_work -> names_done
  *
  * The partition stays as long as this goes on (n_jobs); who wants it otherwise ends it after the
@@ -32,7 +32,7 @@ struct scrub_run {
 	struct timer timer;
 	struct partition *p;
 	struct scrub *s;
-	struct second_copy *others;
+	struct repair_fetch *others;
 	struct scrub_place lost[SCRUB_PLACES_MAX]; /* of this segment */
 	int n_lost;
 	int64_t counted_bytes, slice_bytes;
@@ -237,10 +237,10 @@ static void ask(struct scrub_run *r)
 {
 	if (!r->others) {
 		note_place(r);
-		r->others = second_copy_new(r->p, on_copy, r);
+		r->others = repair_fetch_new(r->p, on_copy, r);
 		ask_next(r);
 	} else if (r->is_useful) {
-		second_copy_ask(r->others, r->s->from);
+		repair_fetch_send(r->others, r->s->from);
 	} else {
 		ask_next(r);
 	}
@@ -264,12 +264,12 @@ static void lose(struct scrub_run *r)
 
 static void ask_next(struct scrub_run *r)
 {
-	if (second_copy_next(r->others)) {
-		second_copy_ask(r->others, r->s->from);
+	if (repair_fetch_next(r->others)) {
+		repair_fetch_send(r->others, r->s->from);
 		return;
 	}
 	lose(r);
-	second_copy_free(r->others);
+	repair_fetch_free(r->others);
 	r->others = NULL;
 	submit(r, give_up_work);
 }
@@ -277,7 +277,7 @@ static void ask_next(struct scrub_run *r)
 static void on_copy(void *run)
 {
 	struct scrub_run *r = run;
-	const struct second_copy_answer *a = second_copy_answer(r->others);
+	const struct repair_fetch_response *a = repair_fetch_response(r->others);
 
 	if (is_over(r))
 		end(r, SOON_MS);
@@ -290,7 +290,7 @@ static void on_copy(void *run)
 static void give_work(struct job *job)
 {
 	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
-	const struct second_copy_answer *a = second_copy_answer(r->others);
+	const struct repair_fetch_response *a = repair_fetch_response(r->others);
 
 	r->is_useful = scrub_give(r->s, (const uint8_t *)a->records.at, a->records.n,
 				  a->records.n == 0 && a->end >= r->s->to);
@@ -406,7 +406,7 @@ static void segment_over(struct scrub_run *r, bool is_well)
 {
 	struct partition *p = r->p;
 
-	second_copy_free(r->others);
+	repair_fetch_free(r->others);
 	r->others = NULL;
 	if (plog_failed(p->log)) {
 		partition_fail(p, ERR_IO);
@@ -452,7 +452,7 @@ static void end(struct scrub_run *r, int64_t again_ms)
 {
 	struct partition *p = r->p;
 
-	second_copy_free(r->others);
+	repair_fetch_free(r->others);
 	r->others = NULL;
 	if (!r->is_urgent)
 		scrubbing_over(p, again_ms);
@@ -482,7 +482,7 @@ void scrub_run_free(struct shard *shard)
 	if (!r)
 		return;
 	timer_clear(shard->env, &r->timer);
-	second_copy_free(r->others);
+	repair_fetch_free(r->others);
 	if (r->s)
 		scrub_free(r->s);
 	mem_free(r);

@@ -58,7 +58,7 @@ static Weir__MetadataRecord *add(struct saying *s, Weir__MetadataRecord__BodyCas
 	return r;
 }
 
-enum err brokers_say_snapshot(struct cli *cli, struct addr broker, Weir__Snapshot **snapshot,
+enum err broker_snapshot_load(struct cli *cli, struct addr broker, Weir__Snapshot **snapshot,
 			      Weir__ControllerState **controller)
 {
 	struct saying s = { .cli = cli, .deadline_ms = cli_now_ms() + ANSWER_MS };

@@ -7,5 +7,5 @@
 
 /* The state that broker knows as records: brokers, topics, partitions, topic configs.  What only
  * the metadata log has (broker and partition epochs, racks' history) is not in it. */
-must_check enum err brokers_say_snapshot(struct cli *, struct addr broker, Weir__Snapshot **,
+must_check enum err broker_snapshot_load(struct cli *, struct addr broker, Weir__Snapshot **,
 					 Weir__ControllerState **);

@@ -47,7 +47,7 @@ static bool read_user(struct cli *cli, struct cli_login *l)
 	       refuse(cli, "sasl.jaas.config must have a username and a password");
 }
 
-bool client_login_load(struct cli *cli)
+bool client_authn_load(struct cli *cli)
 {
 	struct str name = client_conf_get(cli, "sasl.mechanism");
 	struct cli_login *l;
@@ -64,7 +64,7 @@ bool client_login_load(struct cli *cli)
 	return read_user(cli, l);
 }
 
-void client_login_derive_secret(const struct cli *cli, struct secret *out)
+void client_authn_derive_secret(const struct cli *cli, struct secret *out)
 {
 	if (cli->login)
 		node_login_derive(cli->login->user, cli->login->password, out);
@@ -120,7 +120,7 @@ static enum err send_token(struct kafka *k, struct str token, int64_t deadline_m
 	return out.error_code ? deny(k, out.error_message) : ERR_OK;
 }
 
-enum err client_login(struct kafka *k, int64_t deadline_ms)
+enum err client_authn(struct kafka *k, int64_t deadline_ms)
 {
 	struct cli_login *l = k->cli->login;
 	struct sasl_client c = { .mechanism = l->mechanism,

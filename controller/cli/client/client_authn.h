@@ -8,8 +8,8 @@
 
 /* Part of client_conf_load: cli->login, if security.protocol wants it.  False: a sentence was
  * printed. */
-must_check bool client_login_load(struct cli *);
+must_check bool client_authn_load(struct cli *);
 /* Derives the secret for a controller listener with SASL; does nothing without a login. */
-void client_login_derive_secret(const struct cli *, struct secret *);
+void client_authn_derive_secret(const struct cli *, struct secret *);
 /* On a new connection, before anything else; ERR_DENIED: k->refusal says why. */
-must_check enum err client_login(struct kafka *, int64_t deadline_ms);
+must_check enum err client_authn(struct kafka *, int64_t deadline_ms);

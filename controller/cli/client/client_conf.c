@@ -21,7 +21,7 @@ static bool use(struct cli *cli, const char *named_by, const char *path)
 		return false;
 	cli->conf_path = path;
 	client_keys_warn(path, cli->conf);
-	return client_tls_load(cli) && client_login_load(cli);
+	return client_tls_load(cli) && client_authn_load(cli);
 }
 
 /* They ask controllers, as one of them (client_conf_use_node); what the shell names is for clients,

@@ -119,7 +119,7 @@ static int check_status(struct cli *cli, const Weir__Response *response, const c
 	if (!status) /* files of metadata have none */
 		return CLI_OK;
 	if (status->code == KERR_NONE) {
-		if ((code = sight_heed(cli, status)))
+		if ((code = visibility_check(cli, status)))
 			drop_link(cli); /* the next answer may be on its way already */
 		return code;
 	}
@@ -348,7 +348,7 @@ static bool adopt_orphan(struct cli *cli, struct cli_link *link, struct target b
 {
 	struct addr at = broker.addr;
 
-	if (brokers_say_snapshot(cli, at, &link->snapshot, &link->controller))
+	if (broker_snapshot_load(cli, at, &link->snapshot, &link->controller))
 		return false;
 	link->target = broker;
 	link->is_orphan = true;
@@ -410,7 +410,7 @@ static int ask_orphan(struct cli *cli, const Weir__Request *request, const char 
 	struct cli_link *link = cli->link;
 
 	/* Brokers do not tell users and ACLs: none would be a lie. */
-	if (!is_state(request) || cli->sight == SIGHT_CLUSTER)
+	if (!is_state(request) || cli->sight == VISIBILITY_CLUSTER)
 		return link->is_kafka
 			       ? apache_kafka_fail(cli, link->target.addr)
 			       : cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what, link->why_orphan);

@@ -40,5 +40,5 @@ void cli_secret(struct cli *cli, struct secret *s)
 	if (wrong)
 		fprintf(stderr, "warning: %s\n", wrong);
 	if (s->n == 0)
-		client_login_derive_secret(cli, s);
+		client_authn_derive_secret(cli, s);
 }

@@ -10,7 +10,7 @@ static const char *explain(struct cli *cli, const char *who)
 	const char *allow =
 		arena_printf(&cli->mem, "weir acls allow %s%s%s describe", quote, who, quote).at;
 
-	if (cli->sight == SIGHT_CLUSTER)
+	if (cli->sight == VISIBILITY_CLUSTER)
 		return arena_printf(&cli->mem,
 				    "%s needs more than %s may see; an administrator can allow it: "
 				    "%s cluster",
@@ -23,7 +23,7 @@ static const char *explain(struct cli *cli, const char *who)
 		.at;
 }
 
-int sight_heed(struct cli *cli, const Weir__Status *status)
+int visibility_check(struct cli *cli, const Weir__Status *status)
 {
 	const Weir__Hidden *hidden = status->hidden;
 	bool is_json = cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL;
@@ -36,22 +36,23 @@ int sight_heed(struct cli *cli, const Weir__Status *status)
 			cli->only_part = explain(cli, hidden->principal);
 			cli->late_code = cli_fail(cli, CLI_DENIED, "%s", cli->only_part);
 		}
-		return is_json && !(cli->sight & SIGHT_PLANS) ? CLI_OK : cli->late_code;
+		return is_json && !(cli->sight & VISIBILITY_PLANS) ? CLI_OK : cli->late_code;
 	}
-	sight_note_partial(cli, hidden->principal);
+	visibility_note_partial(cli, hidden->principal);
 	return CLI_OK;
 }
 
-void sight_note_partial(struct cli *cli, const char *principal)
+void visibility_note_partial(struct cli *cli, const char *principal)
 {
 	if (!cli->cmd || cli->is_part_told ||
-	    !(cli->sight & SIGHT_LISTS || (cli->cmd->can_watch && !cli->sight)))
+	    !(cli->sight & VISIBILITY_LISTS || (cli->cmd->can_watch && !cli->sight)))
 		return;
 	fprintf(stderr, "note: only what %s may see is shown\n", text_of_user(cli, principal));
 	cli->is_part_told = true;
 }
 
-int32_t sight_min_isr(const struct cli *cli, const struct image *im, const struct image_topic *t)
+int32_t visibility_min_isr(const struct cli *cli, const struct image *im,
+			   const struct image_topic *t)
 {
 	struct str name = STR("min.insync.replicas");
 
@@ -61,16 +62,17 @@ int32_t sight_min_isr(const struct cli *cli, const struct image *im, const struc
 	return census_min_isr(im, t);
 }
 
-const char *sight_min_isr_text(struct cli *cli, const struct image *im, const struct image_topic *t)
+const char *visibility_min_isr_text(struct cli *cli, const struct image *im,
+				    const struct image_topic *t)
 {
-	int32_t min = sight_min_isr(cli, im, t);
+	int32_t min = visibility_min_isr(cli, im, t);
 
 	return min ? arena_printf(&cli->mem, "%d", min).at : "-";
 }
 
-void sight_min_isr_cell(struct out *o, const struct image *im, const struct image_topic *t)
+void visibility_min_isr_cell(struct out *o, const struct image *im, const struct image_topic *t)
 {
-	int32_t min = sight_min_isr(o->cli, im, t);
+	int32_t min = visibility_min_isr(o->cli, im, t);
 
 	if (min)
 		out_i64(o, min);
@@ -78,9 +80,9 @@ void sight_min_isr_cell(struct out *o, const struct image *im, const struct imag
 		out_none(o);
 }
 
-int sight_need_min_isr(struct cli *cli, const struct image *im, const struct image_topic *t)
+int visibility_need_min_isr(struct cli *cli, const struct image *im, const struct image_topic *t)
 {
-	if (sight_min_isr(cli, im, t))
+	if (visibility_min_isr(cli, im, t))
 		return CLI_OK;
 	return cli_fail(cli, CLI_DENIED,
 			"min.insync.replicas of topic %.*s may stand in configs that you may not "

@@ -10,23 +10,25 @@
 
 /* A command's .sight: parts that it needs, and what becomes of it without them. */
 enum {
-	SIGHT_CLUSTER = WEIR__HIDDEN_PART__HIDDEN_CLUSTER,
-	SIGHT_ALL = SIGHT_CLUSTER | WEIR__HIDDEN_PART__HIDDEN_TOPICS |
+	VISIBILITY_CLUSTER = WEIR__HIDDEN_PART__HIDDEN_CLUSTER,
+	VISIBILITY_ALL = VISIBILITY_CLUSTER | WEIR__HIDDEN_PART__HIDDEN_TOPICS |
 		    WEIR__HIDDEN_PART__HIDDEN_CONFIGS,
-	SIGHT_PLANS = 1 << 16, /* it changes something by what it sees: refused in any format */
-	SIGHT_LISTS = 1 << 17, /* as everything does that can be watched */
+	/* it changes something by what it sees: refused in any format */
+	VISIBILITY_PLANS = 1 << 16,
+	VISIBILITY_LISTS = 1 << 17, /* as everything does that can be watched */
 };
 
 /* An answer has come: CLI_OK, or the exit code after a sentence.  Who reads JSON gets it as ever,
  * and the exit code in the end; cli->only_part keeps the judges from a verdict on the whole. */
-must_check int sight_heed(struct cli *, const Weir__Status *);
+must_check int visibility_check(struct cli *, const Weir__Status *);
 /* If the command prints a list: says once, on stderr, that ACLs may have shortened it. */
-void sight_note_partial(struct cli *, const char *principal);
+void visibility_note_partial(struct cli *, const char *principal);
 
 /* A topic's min.insync.replicas; 0: it may stand in configs that were left out. */
-int32_t sight_min_isr(const struct cli *, const struct image *, const struct image_topic *);
+int32_t visibility_min_isr(const struct cli *, const struct image *, const struct image_topic *);
 /* The same for people, and as a cell: "-" and null for 0. */
-const char *sight_min_isr_text(struct cli *, const struct image *, const struct image_topic *);
-void sight_min_isr_cell(struct out *, const struct image *, const struct image_topic *);
+const char *visibility_min_isr_text(struct cli *, const struct image *, const struct image_topic *);
+void visibility_min_isr_cell(struct out *, const struct image *, const struct image_topic *);
 /* For who judges by it: CLI_OK, or the exit code after a sentence. */
-must_check int sight_need_min_isr(struct cli *, const struct image *, const struct image_topic *);
+must_check int visibility_need_min_isr(struct cli *, const struct image *,
+				       const struct image_topic *);

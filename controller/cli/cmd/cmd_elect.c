@@ -60,7 +60,7 @@ static int tell_loss(struct cli *cli, const struct view *v, Weir__ElectLeaders *
 	bool allowed = cli_switch(cli, "allow-data-loss");
 
 	if (!allowed || out_is_for_people(cli))
-		loss_print(cli, v, needed);
+		unclean_loss_print(cli, v, needed);
 	if (allowed)
 		return CLI_OK;
 	return cli_fail(cli, CLI_UNSAFE,
@@ -183,7 +183,7 @@ static int tell_intent(struct cli *cli, const struct view *v, const Weir__ElectL
 	if (asked->type == TYPE_UNCLEAN) {
 		unclean_needed(cli, v, asked, &would);
 		if (!out_is_for_people(cli) || would.n_partitions)
-			loss_print(cli, v, &would);
+			unclean_loss_print(cli, v, &would);
 		else
 			tell_leaders(v, asked);
 		return CLI_OK;

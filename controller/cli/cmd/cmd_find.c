@@ -96,7 +96,7 @@ static void finding_row(struct out *o, const struct view_walk *w, const char *wh
 	out_i64(o, w->partition->leader);
 	out_ids(o, w->partition->replicas.v, w->partition->replicas.n);
 	out_ids(o, w->partition->isr.v, w->partition->isr.n);
-	sight_min_isr_cell(o, w->view->image, w->topic);
+	visibility_min_isr_cell(o, w->view->image, w->topic);
 	o->color = offline(w) || under_min_isr(w) ? OUT_RED : OUT_YELLOW;
 	out_cell(o, what, json);
 }
@@ -111,7 +111,7 @@ static int check_sight(struct cli *cli, struct view *v)
 		return CLI_OK;
 	view_walk_init(&w, v, cli->args, cli->n_args);
 	while (!code && view_walk_partition(&w))
-		code = sight_need_min_isr(cli, v->image, w.topic);
+		code = visibility_need_min_isr(cli, v->image, w.topic);
 	return code;
 }
 

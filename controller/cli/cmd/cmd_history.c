@@ -33,10 +33,10 @@ static void ids_or_none(struct out *o, const struct image_ids *ids, bool known)
 
 /* ---- epochs -------------------------------------------------------------------------------- */
 
-static void epoch_row(struct out *o, const struct story *s, int i, int64_t start,
+static void epoch_row(struct out *o, const struct partition_history *s, int i, int64_t start,
 		      int64_t leaderless_ms)
 {
-	const struct story_event *e = &s->events[i];
+	const struct partition_event *e = &s->events[i];
 
 	out_i64(o, e->leader_epoch);
 	o->color = e->leader < 0 ? OUT_RED : OUT_PLAIN;
@@ -56,7 +56,7 @@ static void epoch_row(struct out *o, const struct story *s, int i, int64_t start
 	out_i64(o, e->offset);
 }
 
-static void print_epochs(struct cli *cli, const struct view *v, const struct story *s)
+static void print_epochs(struct cli *cli, const struct view *v, const struct partition_history *s)
 {
 	static const struct out_column columns[] = {
 		{ "EPOCH", "leader_epoch", OUT_RIGHT },
@@ -75,7 +75,7 @@ static void print_epochs(struct cli *cli, const struct view *v, const struct sto
 	epoch_offsets_open(&at, cli, v, s->topic, s->partition);
 	out_begin(&o, cli, "EpochList", columns, ARRAY_LEN(columns));
 	for (int i = 0; i < s->n; i++) {
-		const struct story_event *e = &s->events[i];
+		const struct partition_event *e = &s->events[i];
 
 		if (!e->sets_leader)
 			continue;
@@ -90,11 +90,11 @@ static void print_epochs(struct cli *cli, const struct view *v, const struct sto
 int cmd_partitions_epochs(struct cli *cli)
 {
 	struct view v = { 0 };
-	struct story s;
-	int code = story_load(cli, &v, &s);
+	struct partition_history s;
+	int code = partition_history_load(cli, &v, &s);
 
 	if (!code) {
-		story_note_beginning(&s);
+		partition_history_note_beginning(&s);
 		print_epochs(cli, &v, &s);
 	}
 	view_fini(&v);
@@ -111,7 +111,8 @@ static void difference(const struct image_ids *a, const struct image_ids *b, str
 			out->v[out->n++] = a->v[i];
 }
 
-static void isr_row(struct out *o, const struct story_event *was, const struct story_event *e)
+static void isr_row(struct out *o, const struct partition_event *was,
+		    const struct partition_event *e)
 {
 	bool known = was && was->knows_isr;
 	struct image_ids joined, left;
@@ -144,12 +145,12 @@ int cmd_isr_history(struct cli *cli)
 		{ "RECORD", "metadata_offset", OUT_RIGHT | OUT_WIDE },
 	};
 	struct view v = { 0 };
-	struct story s;
+	struct partition_history s;
 	struct out o;
-	int code = story_load(cli, &v, &s);
+	int code = partition_history_load(cli, &v, &s);
 
 	if (!code) {
-		story_note_beginning(&s);
+		partition_history_note_beginning(&s);
 		out_begin(&o, cli, "IsrHistory", columns, ARRAY_LEN(columns));
 		for (int i = 0; i < s.n; i++)
 			if (s.events[i].sets_isr)

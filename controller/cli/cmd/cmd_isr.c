@@ -6,13 +6,13 @@
 #include "controller/cli/model/partition_history.h"
 
 /* The last event that took the replica in or out; NULL: before the log's beginning. */
-static const struct story_event *last_change(const struct story *s, int32_t id)
+static const struct partition_event *last_change(const struct partition_history *s, int32_t id)
 {
-	const struct story_event *last = NULL;
+	const struct partition_event *last = NULL;
 	bool was = false;
 
 	for (int i = 0; i < s->n; i++) {
-		const struct story_event *e = &s->events[i];
+		const struct partition_event *e = &s->events[i];
 		bool is = image_ids_has(&e->isr, id);
 
 		if (!e->knows_isr)
@@ -24,10 +24,11 @@ static const struct story_event *last_change(const struct story *s, int32_t id)
 	return last;
 }
 
-static void replica_row(struct out *o, const struct image_partition *p, const struct story *s,
-			const struct replica_offsets *at, int32_t i)
+static void replica_row(struct out *o, const struct image_partition *p,
+			const struct partition_history *s, const struct replica_offsets *at,
+			int32_t i)
 {
-	const struct story_event *e = last_change(s, p->replicas.v[i]);
+	const struct partition_event *e = last_change(s, p->replicas.v[i]);
 	bool in = image_ids_has(&p->isr, p->replicas.v[i]);
 
 	out_i64(o, p->replicas.v[i]);
@@ -48,14 +49,14 @@ int cmd_isr_describe(struct cli *cli)
 	const struct image_partition *p;
 	struct view v = { 0 };
 	struct offsets at;
-	struct story s;
+	struct partition_history s;
 	const char *name;
 	struct out o;
-	int code = story_load(cli, &v, &s);
+	int code = partition_history_load(cli, &v, &s);
 
 	if (code)
 		goto out;
-	story_note_beginning(&s);
+	partition_history_note_beginning(&s);
 	name = cli_z(cli, s.topic->name);
 	p = &s.topic->partitions[s.partition];
 	offsets_load(cli, &v, &name, 1, &at);

@@ -37,7 +37,7 @@ static void partition_row(struct out *o, const struct view_walk *w)
 	out_ids(o, p->elr.v, p->elr.n);
 	out_i64(o, p->partition_epoch);
 	out_bool(o, census_is_preferred(p));
-	sight_min_isr_cell(o, w->view->image, w->topic);
+	visibility_min_isr_cell(o, w->view->image, w->topic);
 }
 
 static int list_partitions(struct cli *cli, const char *kind, bool only_shrunk)
@@ -138,7 +138,7 @@ static void describe(struct cli *cli, const struct view *v, const struct image_t
 		       name, number,
 		       p->leader < 0 ? "none" : arena_printf(&cli->mem, "%d", p->leader).at,
 		       p->leader_epoch, p->partition_epoch, text_of_ids(cli, p->isr.v, p->isr.n),
-		       sight_min_isr_text(cli, v->image, t));
+		       visibility_min_isr_text(cli, v->image, t));
 		print_eligible(cli, name, number, p);
 		if (at->hw >= 0)
 			printf("start %" PRId64 "   high watermark %" PRId64 "\n", at->start,

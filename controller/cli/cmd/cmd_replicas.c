@@ -147,7 +147,7 @@ static int drain(struct cli *cli, const char *text)
 	int32_t id = 0;
 	int code;
 
-	cli->sight = SIGHT_ALL | SIGHT_PLANS; /* what nobody saw would stay there */
+	cli->sight = VISIBILITY_ALL | VISIBILITY_PLANS; /* what nobody saw would stay there */
 	code = view_load(cli, &v);
 	if (!code)
 		code = plan_off(cli, &v, text, &id, &plan);

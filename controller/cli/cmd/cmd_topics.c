@@ -25,12 +25,12 @@ static void topic_row(struct out *o, const struct view *v, const struct image_to
 	out_str(o, t->name);
 	out_i64(o, t->n_partitions);
 	out_i64(o, image_factor(t));
-	sight_min_isr_cell(o, v->image, t);
+	visibility_min_isr_cell(o, v->image, t);
 	o->color = shrunk ? OUT_YELLOW : OUT_PLAIN;
 	out_i64(o, shrunk);
 	o->color = offline ? OUT_RED : OUT_PLAIN;
 	out_i64(o, offline);
-	if (t->n_configs > 0 || sight_min_isr(o->cli, v->image, t))
+	if (t->n_configs > 0 || visibility_min_isr(o->cli, v->image, t))
 		out_i64(o, t->n_configs);
 	else
 		out_none(o);
@@ -177,7 +177,7 @@ static void print_topic(const struct described *d, const struct image_topic *t, 
 		putchar('\n');
 	printf("%.*s   id %s   %d partition%s   RF %d   min.insync.replicas %s", (int)t->name.n,
 	       t->name.at, id, t->n_partitions, t->n_partitions == 1 ? "" : "s", image_factor(t),
-	       sight_min_isr_text(d->cli, d->view->image, t));
+	       visibility_min_isr_text(d->cli, d->view->image, t));
 	for (int32_t i = 0; i < t->n_configs; i++)
 		if (!str_eq(t->configs[i].name, STR("min.insync.replicas")))
 			printf("   %.*s=%.*s", (int)t->configs[i].name.n, t->configs[i].name.at,
@@ -235,7 +235,7 @@ static void json_topic(struct json *j, const struct described *d, const struct i
 	json_str(j, "topic", t->name);
 	json_str(j, "id", str_of(id));
 	json_i64(j, "replication_factor", image_factor(t));
-	if (sight_min_isr(d->cli, d->view->image, t))
+	if (visibility_min_isr(d->cli, d->view->image, t))
 		json_i64(j, "min_insync_replicas", census_min_isr(d->view->image, t));
 	else
 		json_str(j, "min_insync_replicas", (struct str){ 0 });

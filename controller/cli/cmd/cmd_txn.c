@@ -30,7 +30,7 @@ int cmd_txn_list(struct cli *cli)
 	if ((code = view_load(cli, &v)))
 		return code;
 	if (v.controller->transactions_hidden_from)
-		sight_note_partial(cli, v.controller->transactions_hidden_from);
+		visibility_note_partial(cli, v.controller->transactions_hidden_from);
 	out_begin(&o, cli, "TransactionList", columns, ARRAY_LEN(columns));
 	for (int32_t i = 0; i < v.image->n_brokers; i++)
 		if (v.image->brokers[i]->is_fenced || list_one(cli, v.image->brokers[i], &o))

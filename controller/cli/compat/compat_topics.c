@@ -164,7 +164,7 @@ static int describe(struct cli *cli)
 		code = missing(cli);
 	for (int32_t i = 0; !code && judges && i < v.image->n_topics; i++)
 		if (is_meant(cli, v.image->topics[i]))
-			code = sight_need_min_isr(cli, v.image, v.image->topics[i]);
+			code = visibility_need_min_isr(cli, v.image, v.image->topics[i]);
 	for (int32_t i = 0; !code && i < v.image->n_topics; i++)
 		if (is_meant(cli, v.image->topics[i]))
 			describe_topic(cli, &v, v.image->topics[i]);

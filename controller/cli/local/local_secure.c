@@ -47,7 +47,7 @@ static const char *draw(struct cli *cli)
 }
 
 /* Of the nodes from `first` on. */
-static enum err sign(struct local *l, const struct authority *ca, int first)
+static enum err sign(struct local *l, const struct cert_authority *ca, int first)
 {
 	enum err e = ERR_OK;
 
@@ -55,7 +55,7 @@ static enum err sign(struct local *l, const struct authority *ca, int first)
 		const char *name = name_of(l, &l->nodes[i]);
 
 		e = file_write_all(path_of(l, name, ".pem"),
-				   authority_sign(ca, &l->cli->mem, name));
+				   cert_authority_sign(ca, &l->cli->mem, name));
 	}
 	return e;
 }
@@ -63,18 +63,18 @@ static enum err sign(struct local *l, const struct authority *ca, int first)
 static enum err write_certificates(struct local *l)
 {
 	struct arena *mem = &l->cli->mem;
-	struct authority *ca =
-		authority_new(arena_printf(mem, "weir local %s", l->name).at, CERTIFICATE_DAYS);
-	enum err e = file_write_all(path_of(l, "ca", ".pem"), authority_cert(ca, mem));
+	struct cert_authority *ca = cert_authority_new(
+		arena_printf(mem, "weir local %s", l->name).at, CERTIFICATE_DAYS);
+	enum err e = file_write_all(path_of(l, "ca", ".pem"), cert_authority_cert(ca, mem));
 
 	if (!e)
-		e = file_write_all(path_of(l, "ca-key", ".pem"), authority_key(ca, mem));
+		e = file_write_all(path_of(l, "ca-key", ".pem"), cert_authority_key(ca, mem));
 	if (!e)
 		e = file_write_all(path_of(l, LOCAL_ADMIN, ".pem"),
-				   authority_sign(ca, mem, LOCAL_ADMIN));
+				   cert_authority_sign(ca, mem, LOCAL_ADMIN));
 	if (!e)
 		e = sign(l, ca, 0);
-	authority_free(ca);
+	cert_authority_free(ca);
 	return e;
 }
 
@@ -127,19 +127,19 @@ enum err local_secure_make(struct local *l)
 enum err local_secure_grow(struct local *l, int first)
 {
 	struct str cert, key;
-	struct authority *ca;
+	struct cert_authority *ca;
 	mode_t was;
 	enum err e;
 
 	if ((e = file_read_all(l->cli, path_of(l, "ca", ".pem"), &cert)) ||
 	    (e = file_read_all(l->cli, path_of(l, "ca-key", ".pem"), &key)))
 		return e;
-	if (!(ca = authority_open(cert, key)))
+	if (!(ca = cert_authority_open(cert, key)))
 		return ERR_INVALID;
 	was = umask(S_IRWXG | S_IRWXO);
 	e = sign(l, ca, first);
 	umask(was);
-	authority_free(ca);
+	cert_authority_free(ca);
 	return e;
 }
 

@@ -48,7 +48,7 @@ const Weir__GroupLags *group_lag_ask(struct cli *cli, const struct image_broker 
 	if (!m || m->body_case != WEIR__RESPONSE__BODY_GROUP_LAGS)
 		return NULL;
 	if (m->group_lags->is_filtered && !ask->only_troubled)
-		sight_note_partial(cli, "you");
+		visibility_note_partial(cli, "you");
 	return m->group_lags;
 }
 

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static void count_back(struct story *);
+static void count_back(struct partition_history *);
 
 static void set_ids(struct image_ids *to, const int32_t *from, size_t n)
 {
@@ -15,13 +15,15 @@ static void set_ids(struct image_ids *to, const int32_t *from, size_t n)
 		to->v[to->n++] = from[i];
 }
 
-static bool is_of(const struct story *s, const ProtobufCBinaryData *id, int32_t partition)
+static bool is_of(const struct partition_history *s, const ProtobufCBinaryData *id,
+		  int32_t partition)
 {
 	return partition == s->partition && uuid_is(id, s->topic->id);
 }
 
 /* What the record says of the partition, on top of what was; false: it is about something else. */
-static bool take(const struct story *s, const Weir__MetadataRecord *r, struct story_event *e)
+static bool take(const struct partition_history *s, const Weir__MetadataRecord *r,
+		 struct partition_event *e)
 {
 	const Weir__PartitionChangeRecord *c = r->partition_change;
 	const Weir__PartitionRecord *p = r->partition;
@@ -53,9 +55,9 @@ static bool take(const struct story *s, const Weir__MetadataRecord *r, struct st
 	return true;
 }
 
-int story_load(struct cli *cli, struct view *v, struct story *s)
+int partition_history_load(struct cli *cli, struct view *v, struct partition_history *s)
 {
-	struct story_event now = { .leader = -1, .leader_epoch = -1 };
+	struct partition_event now = { .leader = -1, .leader_epoch = -1 };
 	struct topic_partition tp;
 	Weir__LogEntries *log;
 	const char *name;
@@ -68,8 +70,8 @@ int story_load(struct cli *cli, struct view *v, struct story *s)
 	name = cli_z(cli, tp.topic);
 	if ((code = view_has_topics(cli, v, &name, 1)))
 		return code;
-	*s = (struct story){ .topic = image_topic_named(v->image, tp.topic),
-			     .partition = tp.partition };
+	*s = (struct partition_history){ .topic = image_topic_named(v->image, tp.topic),
+					 .partition = tp.partition };
 	if (tp.partition >= s->topic->n_partitions)
 		return cli_fail(
 			cli, CLI_MISSING,
@@ -94,7 +96,7 @@ int story_load(struct cli *cli, struct view *v, struct story *s)
 }
 
 /* Epochs of a story without a beginning: today's is known, and each election raised it by one. */
-static void count_back(struct story *s)
+static void count_back(struct partition_history *s)
 {
 	const struct image_partition *today = &s->topic->partitions[s->partition];
 	int32_t off = s->n ? today->leader_epoch - s->events[s->n - 1].leader_epoch : 0;
@@ -103,7 +105,7 @@ static void count_back(struct story *s)
 		s->events[i].leader_epoch += off;
 }
 
-void story_note_beginning(const struct story *s)
+void partition_history_note_beginning(const struct partition_history *s)
 {
 	if (!s->is_whole)
 		fprintf(stderr,

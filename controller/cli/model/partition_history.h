@@ -7,7 +7,7 @@
 #include "controller/cli/client/view.h"
 
 /* The partition after one record about it. */
-struct story_event {
+struct partition_event {
 	int64_t offset, time_ms; /* time -1: not recorded */
 	const char *reason;
 	bool is_creation, sets_leader, sets_isr, knows_isr;
@@ -15,10 +15,10 @@ struct story_event {
 	struct image_ids isr;
 };
 
-struct story {
+struct partition_history {
 	const struct image_topic *topic;
 	int32_t partition;
-	struct story_event *events;
+	struct partition_event *events;
 	int n;
 	int64_t log_start;
 	bool is_whole; /* from its creation */
@@ -26,6 +26,6 @@ struct story {
 
 /* The story of the partition that cli->args[0] names, and the cluster as it is; an exit code.  The
  * view is the caller's to end, whatever came of it. */
-must_check int story_load(struct cli *, struct view *, struct story *);
+must_check int partition_history_load(struct cli *, struct view *, struct partition_history *);
 /* On stderr, when the story has no beginning. */
-void story_note_beginning(const struct story *);
+void partition_history_note_beginning(const struct partition_history *);

@@ -193,7 +193,7 @@ static void partition_rows(struct out *o, const struct view *v, const struct ima
 			name, text_of_ids(o->cli, all.silent.v, all.silent.n));
 }
 
-void loss_print(struct cli *cli, const struct view *v, Weir__ElectLeaders *needed)
+void unclean_loss_print(struct cli *cli, const struct view *v, Weir__ElectLeaders *needed)
 {
 	static const struct out_column columns[] = {
 		{ "PARTITION", "partition", OUT_LEFT }, { "CANDIDATE", "candidate", OUT_RIGHT },

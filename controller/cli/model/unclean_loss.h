@@ -8,4 +8,4 @@
  * their log ends and what they lack of the longest log that can be seen.  Replicas that do not
  * answer may hold more: they are named, and the loss is not known.  What is shown becomes what is
  * agreed to. */
-void loss_print(struct cli *, const struct view *, Weir__ElectLeaders *needed);
+void unclean_loss_print(struct cli *, const struct view *, Weir__ElectLeaders *needed);

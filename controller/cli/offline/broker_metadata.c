@@ -115,7 +115,7 @@ static int ask_piece(struct cli *cli, const struct image_broker *b, Weir__ReadSn
 struct reading {
 	struct cli *cli;
 	const struct recover *dir;
-	struct known *best;
+	struct broker_metadata *best;
 	bool has_answers; /* some broker has an image of the directory's cluster */
 };
 
@@ -147,7 +147,7 @@ static int read_broker(struct reading *r, const struct image_broker *b)
 	if (code || !piece || !is_better(r, piece))
 		return code;
 	image_put(r->best->image);
-	*r->best = (struct known){ im = image_new(), piece->cluster_id };
+	*r->best = (struct broker_metadata){ im = image_new(), piece->cluster_id };
 	im->offset = piece->offset;
 	for (next.has_from = true; piece && piece->offset == im->offset;) {
 		for (size_t i = 0; i < piece->n_records; i++, next.from++)
@@ -176,7 +176,7 @@ static int read_brokers(struct reading *r, struct image *list)
 }
 
 /* An old directory may lack brokers or have old addresses, so its list is only the start. */
-int brokers_know(struct cli *cli, const struct recover *dir, struct known *out)
+int broker_metadata_load(struct cli *cli, const struct recover *dir, struct broker_metadata *out)
 {
 	struct reading r = { cli, dir, out, false };
 	int code = dir->image ? read_brokers(&r, dir->image) : CLI_OK;

@@ -4,13 +4,14 @@
 #include "controller/cli/base/cli.h"
 #include "controller/server/recover.h"
 
-struct known {
+struct broker_metadata {
 	struct image *image; /* the caller's, also after a failure */
 	const char *cluster_id;
 };
 /* Reads the image of the broker that knows most.  If `dir` has an image, brokers that provably
  * know no more than that do not count.  An exit code. */
-must_check int brokers_know(struct cli *, const struct recover *dir, struct known *);
+must_check int broker_metadata_load(struct cli *, const struct recover *dir,
+				    struct broker_metadata *);
 
 enum broker_memory {
 	BROKER_SILENT,    /* or of an older version, or of another cluster */

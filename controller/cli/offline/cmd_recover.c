@@ -121,7 +121,7 @@ static bool ask_broker(struct cli *cli, const struct image_broker *b, const stru
 
 	*names = "";
 	if (b->n_endpoints == 0 ||
-	    brokers_say_snapshot(cli, kafka_addr(cli, b), &snapshot, &controller) != ERR_OK ||
+	    broker_snapshot_load(cli, kafka_addr(cli, b), &snapshot, &controller) != ERR_OK ||
 	    !(theirs = view_fold(snapshot)))
 		return false;
 	for (int32_t i = 0; i < theirs->n_topics && n < NAMED_MAX; i++)
@@ -312,7 +312,8 @@ static int open_disk(struct cli *cli, struct recover *r)
 }
 
 /* In the place of what somebody may not see he gets a record of nothing. */
-static int open_saved(struct cli *cli, const char *path, struct recover *r, struct known *out)
+static int open_saved(struct cli *cli, const char *path, struct recover *r,
+		      struct broker_metadata *out)
 {
 	const Weir__Saved *saved;
 	int code = saved_load(cli, path, &saved);
@@ -320,7 +321,8 @@ static int open_saved(struct cli *cli, const char *path, struct recover *r, stru
 
 	if (code)
 		return code;
-	*out = (struct known){ view_fold(saved->snapshot), saved->controller->cluster_id };
+	*out = (struct broker_metadata){ view_fold(saved->snapshot),
+					 saved->controller->cluster_id };
 	r->last_ms = saved->time_ms;
 	r->is_old = true;
 	is_whole = out->image && out->image->n_voters > 0;
@@ -369,13 +371,14 @@ static int open_used(struct cli *cli, struct recover *r)
 static int open_elsewhere(struct cli *cli, struct recover *r, struct survey *s)
 {
 	const char *saved = cli_flag(cli, "saved"), *dir;
-	struct known source = { 0 };
+	struct broker_metadata source = { 0 };
 	int code = is_used_dir(cli, &dir) && !is_brokers_dir(cli, dir)
 			   ? open_used(cli, r)
 			   : new_quorum_place(cli, cli->args[0], r);
 
 	if (!code)
-		code = saved ? open_saved(cli, saved, r, &source) : brokers_know(cli, r, &source);
+		code = saved ? open_saved(cli, saved, r, &source)
+			     : broker_metadata_load(cli, r, &source);
 	if (code) {
 		image_put(source.image);
 		return code;

@@ -151,7 +151,7 @@ mutant commits_are_answered_before_they_are_committed broker/coord/write.c \
 	's/w->end <= c->p->replica\.high_watermark/w->end <= c->p->replica.log_end/'
 by scene/a_long_rebalance_keeps_the_offsets
 mutant offsets_expire_in_a_rebalance_KAFKA_13636 broker/coord/group/offset_expiry.c \
-	's/!is_hidden && coord_group_reads/!is_hidden \&\& g->core.state == GROUP_STABLE \&\& coord_group_reads/; s/\treturn INT64_MAX;\n\}/\treturn add_retention(e, 0, retention_ms);\n}/'
+	's/!is_hidden && coord_group_reads/!is_hidden \&\& g->core.state == CLASSIC_STABLE \&\& coord_group_reads/; s/\treturn INT64_MAX;\n\}/\treturn add_retention(e, 0, retention_ms);\n}/'
 by story/group_test
 mutant commits_of_any_generation_count broker/core/group/classic_group.c \
 	's/(may_commit\(struct group \*g, const.*?)ev->member\.generation != g->generation/$1false/s'
@@ -163,13 +163,13 @@ mutant who_is_silent_stays_KAFKA_9752 broker/core/group/classic_group.c \
 	's/if \(m->deadline_ms > now->ms\) \{/if (true) {/'
 by scene/a_new_coordinator_costs_no_rebalance
 mutant loaded_members_have_no_session broker/core/group/classic_sync.c \
-	's/group_touch\(g, m, now_ms\);\n/group_wake_at(g, m->deadline_ms);\n/'
+	's/classic_touch\(g, m, now_ms\);\n/classic_wake_at(g, m->deadline_ms);\n/'
 by scene/members_with_names_are_restarted
 mutant a_name_does_not_help broker/core/group/classic_join.c \
 	's/if \(is_settled && str_eq\(choose_protocol/if (false \&\& str_eq(choose_protocol/'
 by story/group_test
 mutant nobody_ends_the_syncing_KAFKA_12890 broker/core/group/classic_group.c \
-	's/if \(g->phase_ms <= now->ms\)/if (g->phase_ms <= now->ms \&\& g->state == GROUP_PREPARING)/'
+	's/if \(g->phase_ms <= now->ms\)/if (g->phase_ms <= now->ms \&\& g->state == CLASSIC_PREPARING)/'
 mutant coordinators_answer_while_they_load broker/coord/coord.c \
 	's/\} else if \(c->state == COORD_READY[^{]*\{/} else if (true) {/'
 # ---- what is on the device

@@ -1,6 +1,6 @@
 # mutants_txn.sh: known bugs of transactions; mutants_list.sh reads this file.
 mutant late_batches_open_transactions_KAFKA_14402 broker/shard/serve/txn_verify.c \
-	's/return p->shard->gatekeeper && /return false && /'
+	's/return p->shard->txn_verifier && /return false && /'
 by unit/core/txn_test
 mutant any_epoch_may_commit_KAFKA_9600 broker/core/txn/txn.c \
 	's/return who->epoch == t->now\.epoch \? KERR_NONE/return who->epoch <= t->now.epoch ? KERR_NONE/'

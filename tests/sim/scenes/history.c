@@ -45,7 +45,7 @@ static void expect_advice(struct stage *s, int who, const char *flag)
 
 	text_init(&t, why, sizeof(why));
 	expect(s,
-	       behind_explain(s->cluster->controllers[who - C]->controller->node, &t) &&
+	       stale_log_explain(s->cluster->controllers[who - C]->controller->node, &t) &&
 		       strstr(why, "weir quorum recover") && strstr(why, flag),
 	       "the controller to name the recovery command");
 }

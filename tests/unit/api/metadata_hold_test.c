@@ -64,7 +64,7 @@ TEST(while_a_broker_is_lost_the_answer_waits_for_the_controllers_word)
 	begin(&r);
 	ask(&r);
 	ask(&r);
-	lost_tell(&r.shard, 2); /* the close is seen after the client's question */
+	lost_peers_add(&r.shard, 2); /* the close is seen after the client's question */
 	fake_env_pass(&r.fake, 30);
 	EXPECT_EQ(r.conn.n_sent, 1);
 	image_put(r.shard.image);
@@ -79,11 +79,11 @@ TEST(without_a_word_of_the_controller_the_answer_comes_all_the_same)
 	struct api_rig r;
 
 	begin(&r);
-	lost_tell(&r.shard, 2);
+	lost_peers_add(&r.shard, 2);
 	ask(&r);
-	fake_env_pass(&r.fake, LOST_MS / 2);
+	fake_env_pass(&r.fake, LOST_PEERS_MS / 2);
 	EXPECT_EQ(r.conn.n_sent, 0);
-	fake_env_pass(&r.fake, LOST_MS);
+	fake_env_pass(&r.fake, LOST_PEERS_MS);
 	EXPECT_EQ(r.conn.n_sent, 1);
 	api_rig_end(&r);
 }
@@ -93,12 +93,12 @@ TEST(a_broker_that_takes_a_connection_again_is_not_lost)
 	struct api_rig r;
 
 	begin(&r);
-	lost_tell(&r.shard, 2);
-	EXPECT(lost_any(&r.shard));
-	lost_found(&r.shard, 2);
-	EXPECT(!lost_any(&r.shard));
-	lost_tell(&r.shard, 7); /* nobody knows it */
-	EXPECT(!lost_any(&r.shard));
+	lost_peers_add(&r.shard, 2);
+	EXPECT(lost_peers_any(&r.shard));
+	lost_peers_remove(&r.shard, 2);
+	EXPECT(!lost_peers_any(&r.shard));
+	lost_peers_add(&r.shard, 7); /* nobody knows it */
+	EXPECT(!lost_peers_any(&r.shard));
 	api_rig_end(&r);
 }
 

@@ -187,8 +187,8 @@ static bool is_admitted(struct api_rig *r, const struct kafka_api *wire, int ver
 	if (wire->key == API_FETCH)
 		((struct fetch_request *)q.in)->replica_id =
 			((struct fetch_request *)q.in)->replica_state.replica_id = 3;
-	ok = rules_admit(&q) && !q.withheld;
-	rules_complete(&q);
+	ok = authz_rules_admit(&q) && !q.withheld;
+	authz_rules_complete(&q);
 	writer_init(&w, r->fake.env.bufs, 256);
 	schema_encode(wire->response, version, q.out, &w);
 	EXPECT(!w.bad);

@@ -12,7 +12,7 @@ static int32_t create(struct ctlworld *w, int32_t n_topics, int32_t partitions, 
 	Weir__CreateTopic *t = mem_alloc((size_t)n_topics * sizeof(*t));
 	Weir__CreateTopic **v = mem_alloc((size_t)n_topics * sizeof(void *));
 	Weir__Config c = WEIR__CONFIG__INIT, *configs[] = { &c };
-	char(*names)[16] = mem_alloc((size_t)n_topics * sizeof(*names));
+	char(*names)[24] = mem_alloc((size_t)n_topics * sizeof(*names));
 	const Weir__Response *r;
 	int32_t code;
 

@@ -25,7 +25,7 @@ static void set_up(struct fixture *f, int64_t committed, int64_t next_age_ms, in
 	f->row.at.has_end = f->row.at.has_next_ms = true;
 	f->row.at.end = 1000;
 	f->row.at.next_ms = NOW - next_age_ms;
-	pace_begin(&f->row.pace, NOW - moved_ago_ms);
+	commit_rate_begin(&f->row.pace, NOW - moved_ago_ms);
 	f->group.moved_ms = NOW - moved_ago_ms;
 }
 
@@ -115,12 +115,12 @@ TEST(the_end_is_foreseen_from_both_rates)
 	struct fixture f;
 
 	set_up(&f, 400, 20000, 10000);
-	pace_move(&f.row.pace, 200, NOW); /* 20 a second */
-	f.row.at.lately = 100;            /* and 10 come in */
+	commit_rate_move(&f.row.pace, 200, NOW); /* 20 a second */
+	f.row.at.lately = 100;                   /* and 10 come in */
 	EXPECT_EQ(judged(&f), WEIR__LAG_STATUS__LAG_LAGGING);
 	EXPECT_EQ(f.row.said.caught_up_in_ms, 60000);
 	set_up(&f, 400, 20000, 10000);
-	pace_move(&f.row.pace, 200, NOW);
+	commit_rate_move(&f.row.pace, 200, NOW);
 	f.row.at.lately = 200;
 	lag_judge(&f.row, &rules);
 	EXPECT(!f.row.said.has_caught_up_in_ms);

@@ -12,7 +12,7 @@ struct stage {
 	struct assign a;
 	struct arena arena;
 	struct assign_member members[MEMBERS];
-	struct parts had[MEMBERS];
+	struct partition_set had[MEMBERS];
 	int32_t topics[TOPICS], reads[MEMBERS][TOPICS];
 	char ids[MEMBERS][4];
 };
@@ -43,20 +43,20 @@ static int share_out(struct stage *s, const char *name)
 	for (int32_t m = 0; m < s->a.n_members; m++)
 		for (int32_t k = 0; k < s->a.n_members; k++)
 			for (int32_t i = 0; k != m && i < s->members[m].gets.n; i++)
-				moved += parts_have(&s->had[k], s->members[m].gets.v[i]);
+				moved += partition_set_have(&s->had[k], s->members[m].gets.v[i]);
 	for (int32_t m = 0; m < s->a.n_members; m++)
-		parts_move(&s->had[m], &s->members[m].gets);
+		partition_set_move(&s->had[m], &s->members[m].gets);
 	return moved;
 }
 
 static void tear_down(struct stage *s)
 {
 	for (int32_t m = 0; m < MEMBERS; m++)
-		parts_free(&s->had[m]);
+		partition_set_free(&s->had[m]);
 	arena_fini(&s->arena);
 }
 
-static const char *text(const struct parts *p)
+static const char *text(const struct partition_set *p)
 {
 	static char out[4][100];
 	static int at;
@@ -84,7 +84,7 @@ static bool is_whole(const struct stage *s)
 	for (int32_t m = 0; m < s->a.n_members; m++) {
 		n += s->had[m].n;
 		for (int32_t k = 0; k < m; k++)
-			if (parts_meet(&s->had[m], &s->had[k]))
+			if (partition_set_meet(&s->had[m], &s->had[k]))
 				return false;
 		for (int32_t i = 0; i < s->had[m].n; i++) {
 			bool is_read = false;

@@ -4,18 +4,18 @@
 
 TEST(a_reader_misses_nothing_or_knows_that_it_did)
 {
-	struct stirred s = { 0 };
+	struct changed_partitions s = { 0 };
 	struct uuid topic = { { 1 } };
-	uint64_t late = stirred_begin(&s), seen;
+	uint64_t late = changed_begin(&s), seen;
 
-	stirred_note(&s, topic, -1);
-	seen = stirred_begin(&s);
-	for (int32_t i = 0; i < STIRRED_MAX; i++)
-		stirred_note(&s, topic, i);
-	EXPECT(!stirred_reaches(&s, late));
-	EXPECT(stirred_reaches(&s, seen));
-	for (int32_t i = 0; i < STIRRED_MAX; i++)
-		EXPECT_EQ(stirred_next(&s, &seen)->partition, i);
-	EXPECT(!stirred_next(&s, &seen));
-	stirred_fini(&s);
+	changed_note(&s, topic, -1);
+	seen = changed_begin(&s);
+	for (int32_t i = 0; i < CHANGED_MAX; i++)
+		changed_note(&s, topic, i);
+	EXPECT(!changed_reaches(&s, late));
+	EXPECT(changed_reaches(&s, seen));
+	for (int32_t i = 0; i < CHANGED_MAX; i++)
+		EXPECT_EQ(changed_next(&s, &seen)->partition, i);
+	EXPECT(!changed_next(&s, &seen));
+	changed_fini(&s);
 }

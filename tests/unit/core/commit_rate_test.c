@@ -7,13 +7,13 @@
 #define MINUTE 60000
 
 /* What `commits` in a row, a step apart, leave behind. */
-static struct pace walk(int64_t from_ms, int64_t step_ms, int commits, int64_t records)
+static struct commit_rate walk(int64_t from_ms, int64_t step_ms, int commits, int64_t records)
 {
-	struct pace p;
+	struct commit_rate p;
 
-	pace_begin(&p, from_ms);
+	commit_rate_begin(&p, from_ms);
 	for (int i = 1; i <= commits; i++)
-		pace_move(&p, records, from_ms + i * step_ms);
+		commit_rate_move(&p, records, from_ms + i * step_ms);
 	return p;
 }
 
@@ -31,8 +31,8 @@ TEST(a_steady_reader_has_its_rate_at_any_moment_of_a_minute)
 		int64_t from = (int64_t)prng_below(&prng, 100 * MINUTE) + MINUTE;
 		int64_t step = 100 + (int64_t)prng_below(&prng, 4900);
 		int commits = (int)(20000 / step) + (int)prng_below(&prng, 2000);
-		struct pace p = walk(from, step, commits, 50);
-		double rate = pace_rate(&p, from + commits * step);
+		struct commit_rate p = walk(from, step, commits, 50);
+		double rate = commit_rate_get(&p, from + commits * step);
 
 		if (!is_near(rate, 50000.0 / (double)step, 0.15))
 			FAIL("from %d, every %d ms, %d times: %.2f/s", (int)from, (int)step,
@@ -42,27 +42,27 @@ TEST(a_steady_reader_has_its_rate_at_any_moment_of_a_minute)
 
 TEST(who_stands_still_is_at_zero_two_minutes_later)
 {
-	struct pace p = walk(MINUTE, 1000, 30, 100);
+	struct commit_rate p = walk(MINUTE, 1000, 30, 100);
 	int64_t last = MINUTE + 30000;
 
-	EXPECT(pace_rate(&p, last + MINUTE / 2) > 0);
-	EXPECT(pace_rate(&p, last + MINUTE / 2) < pace_rate(&p, last));
-	EXPECT(pace_rate(&p, last + 2 * MINUTE) == 0);
+	EXPECT(commit_rate_get(&p, last + MINUTE / 2) > 0);
+	EXPECT(commit_rate_get(&p, last + MINUTE / 2) < commit_rate_get(&p, last));
+	EXPECT(commit_rate_get(&p, last + 2 * MINUTE) == 0);
 	EXPECT_EQ(p.moved_ms, last);
 }
 
 TEST(a_clock_that_goes_back_counts_for_now)
 {
-	struct pace p = walk(10 * MINUTE, 1000, 10, 100);
+	struct commit_rate p = walk(10 * MINUTE, 1000, 10, 100);
 
-	pace_move(&p, 100, 5 * MINUTE);
+	commit_rate_move(&p, 100, 5 * MINUTE);
 	EXPECT_EQ(p.moved_ms, 10 * MINUTE + 10000);
-	EXPECT(is_near(pace_rate(&p, 5 * MINUTE), 110, 0.01));
+	EXPECT(is_near(commit_rate_get(&p, 5 * MINUTE), 110, 0.01));
 }
 
 TEST(more_records_than_fit_are_many)
 {
-	struct pace p = walk(0, 1, 3, INT64_MAX / 2);
+	struct commit_rate p = walk(0, 1, 3, INT64_MAX / 2);
 
-	EXPECT(pace_rate(&p, 1000) > 1e9);
+	EXPECT(commit_rate_get(&p, 1000) > 1e9);
 }

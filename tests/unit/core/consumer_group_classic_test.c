@@ -7,7 +7,7 @@
 #include "tests/unit/core/groupworld.h"
 
 static struct group_world w;
-static const struct group_rules rules = { 6000, 1800000, 100, 0 };
+static const struct classic_rules rules = { 6000, 1800000, 100, 0 };
 
 /* Version 1, topic t0, owns these of it. */
 static struct str words(const int32_t *owned, int n)
@@ -30,34 +30,34 @@ static struct str words(const int32_t *owned, int n)
 	return (struct str){ to, (size_t)(p - to) };
 }
 
-static enum kerr join(struct group_join *j, const char *id, struct str said)
+static enum kerr join(struct classic_join *j, const char *id, struct str said)
 {
-	static struct group_protocol p;
-	const struct cgroup_member *m;
-	struct cgroup_now now = gworld_now(&w);
+	static struct classic_protocol p;
+	const struct consumer_member *m;
+	struct consumer_now now = gworld_now(&w);
 
-	p = (struct group_protocol){ STR("cooperative-sticky"), said };
-	*j = (struct group_join){ .member_id = str_of(id),
-				  .protocol_type = STR("consumer"),
-				  .client_id = STR("c"),
-				  .client_host = STR("/h"),
-				  .protocols = &p,
-				  .n_protocols = 1,
-				  .session_ms = 10000,
-				  .rebalance_ms = 20000 };
-	cgroup_join(w.group, &now, j, &m);
+	p = (struct classic_protocol){ STR("cooperative-sticky"), said };
+	*j = (struct classic_join){ .member_id = str_of(id),
+				    .protocol_type = STR("consumer"),
+				    .client_id = STR("c"),
+				    .client_host = STR("/h"),
+				    .protocols = &p,
+				    .n_protocols = 1,
+				    .session_ms = 10000,
+				    .rebalance_ms = 20000 };
+	consumer_join(w.group, &now, j, &m);
 	gworld_save(&w);
 	return j->error;
 }
 
 static int sync(const char *id, int32_t generation, enum kerr want)
 {
-	struct cgroup_now now = gworld_now(&w);
+	struct consumer_now now = gworld_now(&w);
 	struct consumer_protocol_assignment a = { NULL, 0, { 0 } };
-	struct group_sync s = { .member_id = str_of(id), .generation = generation };
+	struct classic_sync s = { .member_id = str_of(id), .generation = generation };
 	struct str bytes = { NULL, 0 };
 
-	EXPECT_EQ(cgroup_sync(w.group, &now, &s, &w.arena, &bytes), want);
+	EXPECT_EQ(consumer_sync(w.group, &now, &s, &w.arena, &bytes), want);
 	if (want != KERR_NONE || !EXPECT_OK(assignment_read(bytes, &w.arena, &a)))
 		return -1;
 	return a.n_assigned_partitions ? a.assigned_partitions[0].n_partitions : 0;
@@ -65,15 +65,15 @@ static int sync(const char *id, int32_t generation, enum kerr want)
 
 static enum kerr beat(const char *id, int32_t generation)
 {
-	struct cgroup_now now = gworld_now(&w);
+	struct consumer_now now = gworld_now(&w);
 
-	return cgroup_heartbeat(w.group, &now, str_of(id), (struct str){ 0 }, generation);
+	return consumer_heartbeat(w.group, &now, str_of(id), (struct str){ 0 }, generation);
 }
 
 TEST(a_classic_member_joins_again_when_there_is_news)
 {
 	struct client new = { .id = "n", .topics = { "t0" } };
-	struct group_join j;
+	struct classic_join j;
 
 	gworld_set_up(&w);
 	gworld_topic(&w, 0, 4);
@@ -91,14 +91,14 @@ TEST(a_classic_member_joins_again_when_there_is_news)
 	EXPECT_EQ(beat("old", w.group->epoch), KERR_NONE);
 	gworld_take_over(&w);
 	EXPECT_EQ(beat("old", w.group->epoch), KERR_NONE);
-	EXPECT(!cgroup_speaks_new(w.group, STR("old")));
+	EXPECT(!consumer_speaks_new(w.group, STR("old")));
 	gworld_tear_down(&w);
 }
 
 TEST(a_classic_member_gives_back_before_others_get)
 {
 	struct client new = { .id = "n", .topics = { "t0" } };
-	struct group_join j;
+	struct classic_join j;
 	int32_t epoch;
 
 	gworld_set_up(&w);
@@ -142,48 +142,48 @@ TEST(a_group_changes_its_protocol_and_nobody_loses_a_partition)
 	const struct str assigned = { "\0\1\0\0\0\1\0\2t0\0\0\0\1\0\0\0\1\xff\xff\xff\xff", 22 };
 	struct group_record_value v = a_classic_group(assigned), back;
 	struct client new = { .id = "n", .topics = { "t0" } };
-	struct group classic;
-	struct group_effects fx;
-	struct cgroup_now now;
+	struct classic_group classic;
+	struct classic_effects fx;
+	struct consumer_now now;
 
 	gworld_set_up(&w);
 	gworld_topic(&w, 0, 2);
 	now = gworld_now(&w);
-	group_init(&classic, STR("g"), &rules, 1);
-	group_load(&classic, &v, w.now);
-	EXPECT(cgroup_take_over(w.group, &classic, &now) == NULL);
+	classic_init(&classic, STR("g"), &rules, 1);
+	classic_load(&classic, &v, w.now);
+	EXPECT(consumer_take_over(w.group, &classic, &now) == NULL);
 	gworld_beat(&w, &new, true);
 	EXPECT_EQ(client_owns(&new), 1); /* the one that nobody had */
 	EXPECT_EQ(beat("old", 7), KERR_REBALANCE_IN_PROGRESS);
-	EXPECT(!cgroup_is_outdated(w.group, &w.conf, 100));
+	EXPECT(!consumer_is_outdated(w.group, &w.conf, 100));
 	gworld_leave(&w, &new, -1);
-	EXPECT(cgroup_is_outdated(w.group, &w.conf, 100));
-	w.conf.policy = CGROUP_UPGRADE;
-	EXPECT(!cgroup_is_outdated(w.group, &w.conf, 100));
-	cgroup_hand_back(w.group, &w.arena, &back);
+	EXPECT(consumer_is_outdated(w.group, &w.conf, 100));
+	w.conf.policy = CONSUMER_UPGRADE;
+	EXPECT(!consumer_is_outdated(w.group, &w.conf, 100));
+	consumer_hand_back(w.group, &w.arena, &back);
 	EXPECT_EQ(back.n_members, 1);
 	EXPECT_STR(back.members[0].member_id, "old");
 	EXPECT_STR_EQ(back.members[0].assignment, assigned);
-	group_effects_init(&fx);
-	group_close(&classic, KERR_NONE, &fx);
+	classic_effects_init(&fx);
+	classic_close(&classic, KERR_NONE, &fx);
 	gworld_tear_down(&w);
 }
 
 TEST(a_group_with_an_assignor_of_its_own_stays_classic)
 {
 	struct group_record_value v = a_classic_group((struct str){ "\0\1\0\0\0\0\0\0\0\1x", 11 });
-	struct group classic;
-	struct group_effects fx;
-	struct cgroup_now now;
+	struct classic_group classic;
+	struct classic_effects fx;
+	struct consumer_now now;
 	const char *why;
 
 	gworld_set_up(&w);
 	now = gworld_now(&w);
-	group_init(&classic, STR("g"), &rules, 1);
-	group_load(&classic, &v, w.now);
-	why = cgroup_take_over(w.group, &classic, &now);
+	classic_init(&classic, STR("g"), &rules, 1);
+	classic_load(&classic, &v, w.now);
+	why = consumer_take_over(w.group, &classic, &now);
 	EXPECT(why && strstr(why, "assignor"));
-	group_effects_init(&fx);
-	group_close(&classic, KERR_NONE, &fx);
+	classic_effects_init(&fx);
+	classic_close(&classic, KERR_NONE, &fx);
 	gworld_tear_down(&w);
 }

@@ -28,7 +28,7 @@ TEST(the_first_member_has_everything_with_its_first_heartbeat)
 	EXPECT_Z(parts(&a), "t0:0,1,2");
 	EXPECT_EQ(a.epoch, 2);
 	EXPECT_EQ(a.interval_ms, w.conf.heartbeat_ms);
-	EXPECT_Z(cgroup_state_name(w.group), "Stable");
+	EXPECT_Z(consumer_state_name(w.group), "Stable");
 	gworld_tear_down(&w);
 }
 
@@ -42,18 +42,18 @@ TEST(a_partition_changes_hands_when_its_owner_has_let_go_of_it)
 	gworld_beat(&w, &c[0], true);
 	gworld_beat(&w, &c[1], true);
 	EXPECT_Z(parts(&c[1]), "");
-	EXPECT_Z(cgroup_state_name(w.group), "Reconciling");
-	EXPECT(cgroup_has_news(w.group, STR("a")));
-	EXPECT(!cgroup_has_news(w.group, STR("b")));
+	EXPECT_Z(consumer_state_name(w.group), "Reconciling");
+	EXPECT(consumer_has_news(w.group, STR("a")));
+	EXPECT(!consumer_has_news(w.group, STR("b")));
 	gworld_beat(&w, &c[0], true); /* hears that it is to give two back, and does */
 	EXPECT_Z(parts(&c[0]), "t0:0,1");
 	gworld_beat(&w, &c[1], true);
 	EXPECT_Z(parts(&c[1]), ""); /* nobody said so yet */
 	gworld_beat(&w, &c[0], true);
-	EXPECT(cgroup_has_news(w.group, STR("b")));
+	EXPECT(consumer_has_news(w.group, STR("b")));
 	gworld_beat(&w, &c[1], true);
 	EXPECT_Z(parts(&c[1]), "t0:2,3");
-	EXPECT_Z(cgroup_state_name(w.group), "Stable");
+	EXPECT_Z(consumer_state_name(w.group), "Stable");
 	gworld_tear_down(&w);
 }
 
@@ -71,7 +71,7 @@ TEST(who_leaves_makes_room_at_once)
 	gworld_beat(&w, &c[0], true);
 	EXPECT_Z(parts(&c[0]), "t0:0,1,2,3");
 	gworld_leave(&w, &c[0], -1);
-	EXPECT_Z(cgroup_state_name(w.group), "Empty");
+	EXPECT_Z(consumer_state_name(w.group), "Empty");
 	gworld_tear_down(&w);
 }
 
@@ -148,13 +148,13 @@ TEST(who_lost_its_connection_is_out_soon_unless_it_comes_back)
 		gworld_beat(&w, &c[i], true);
 	EXPECT(gworld_settle(&w, c, 3) >= 0);
 	for (int i = 0; i < 3; i++)
-		cgroup_lost(w.group, str_of(c[i].id), w.now, 3000);
+		consumer_lost(w.group, str_of(c[i].id), w.now, 3000);
 	gworld_pass(&w, 2000);
 	gworld_beat(&w, &c[0], true);
 	gworld_pass(&w, 2000);
-	EXPECT(cgroup_speaks_new(w.group, STR("a")));
-	EXPECT(!cgroup_speaks_new(w.group, STR("b")));
-	EXPECT(cgroup_speaks_new(w.group, STR("c"))); /* its name is expected back */
+	EXPECT(consumer_speaks_new(w.group, STR("a")));
+	EXPECT(!consumer_speaks_new(w.group, STR("b")));
+	EXPECT(consumer_speaks_new(w.group, STR("c"))); /* its name is expected back */
 	gworld_tear_down(&w);
 }
 
@@ -217,8 +217,8 @@ TEST(a_new_topic_is_read_when_a_pattern_means_it)
 	gworld_topic(&w, 1, 2);
 	gworld_beat(&w, &a, true);
 	EXPECT_Z(parts(&a), "t0:0 t1:0,1");
-	EXPECT(cgroup_reads(w.group, STR("t1")));
-	EXPECT(!cgroup_reads(w.group, STR("t3")));
+	EXPECT(consumer_reads(w.group, STR("t1")));
+	EXPECT(!consumer_reads(w.group, STR("t3")));
 	gworld_drop_topic(&w, 0);
 	gworld_beat(&w, &a, true);
 	EXPECT_Z(parts(&a), "t1:0,1");
@@ -281,17 +281,17 @@ TEST(a_commit_holds_while_nobody_else_had_the_partition)
 
 	gworld_set_up(&w);
 	gworld_topic(&w, 0, 2);
-	EXPECT_EQ(cgroup_may_commit(w.group, STR(""), -1), KERR_NONE);
+	EXPECT_EQ(consumer_may_commit(w.group, STR(""), -1), KERR_NONE);
 	gworld_beat(&w, &c[0], true);
-	EXPECT_EQ(cgroup_may_commit(w.group, STR(""), -1), KERR_UNKNOWN_MEMBER_ID);
-	EXPECT_EQ(cgroup_may_commit(w.group, STR("a"), c[0].epoch), KERR_NONE);
+	EXPECT_EQ(consumer_may_commit(w.group, STR(""), -1), KERR_UNKNOWN_MEMBER_ID);
+	EXPECT_EQ(consumer_may_commit(w.group, STR("a"), c[0].epoch), KERR_NONE);
 	before = c[0].epoch;
 	gworld_beat(&w, &c[1], true);
 	EXPECT(gworld_settle(&w, c, 2) >= 0);
-	EXPECT_EQ(cgroup_may_commit(w.group, STR("a"), before), KERR_STALE_MEMBER_EPOCH);
-	EXPECT(cgroup_has_since(w.group, STR("a"), t0, 0, before));
-	EXPECT(!cgroup_has_since(w.group, STR("a"), t0, 1, before));
-	EXPECT(!cgroup_has_since(w.group, STR("b"), t0, 1, before));
+	EXPECT_EQ(consumer_may_commit(w.group, STR("a"), before), KERR_STALE_MEMBER_EPOCH);
+	EXPECT(consumer_has_since(w.group, STR("a"), t0, 0, before));
+	EXPECT(!consumer_has_since(w.group, STR("a"), t0, 1, before));
+	EXPECT(!consumer_has_since(w.group, STR("b"), t0, 1, before));
 	gworld_tear_down(&w);
 }
 
@@ -338,6 +338,6 @@ TEST(who_takes_over_goes_on_where_it_was)
 	for (int i = 0; i < 3; i++)
 		gworld_leave(&w, &c[i], -1);
 	gworld_take_over(&w);
-	EXPECT_Z(cgroup_state_name(w.group), "Empty");
+	EXPECT_Z(consumer_state_name(w.group), "Empty");
 	gworld_tear_down(&w);
 }

@@ -13,22 +13,22 @@ static struct uuid topic_id(int number)
 void gworld_set_up(struct group_world *w)
 {
 	memset(w, 0, sizeof(*w));
-	w->conf = (struct cgroup_conf){ .session_ms = 45000,
-					.heartbeat_ms = 5000,
-					.size_max = 100,
-					.assignors = STR("uniform,range") };
+	w->conf = (struct consumer_conf){ .session_ms = 45000,
+					  .heartbeat_ms = 5000,
+					  .size_max = 100,
+					  .assignors = STR("uniform,range") };
 	w->image = image_new();
 	w->pool = bufpool_new(1 << 20);
 	arena_init(&w->arena, (size_t)64 << 20);
 	arena_init(&w->log_memory, (size_t)1 << 30);
-	w->group = cgroup_new(STR("g"), 1);
+	w->group = consumer_group_new(STR("g"), 1);
 	w->now = 1000;
 	w->topics = 1;
 }
 
 void gworld_tear_down(struct group_world *w)
 {
-	cgroup_free(w->group);
+	consumer_group_free(w->group);
 	image_put(w->image);
 	arena_fini(&w->arena);
 	arena_fini(&w->log_memory);
@@ -78,13 +78,13 @@ void gworld_drop_topic(struct group_world *w, int number)
 
 /* ---- the log --------------------------------------------------------------------------------- */
 
-struct cgroup_now gworld_now(struct group_world *w)
+struct consumer_now gworld_now(struct group_world *w)
 {
-	return (struct cgroup_now){ .ms = w->now,
-				    .wall_ms = 1600000000000 + w->now,
-				    .image = w->image,
-				    .topics = w->topics,
-				    .conf = &w->conf };
+	return (struct consumer_now){ .ms = w->now,
+				      .wall_ms = 1600000000000 + w->now,
+				      .image = w->image,
+				      .topics = w->topics,
+				      .conf = &w->conf };
 }
 
 static void put(void *arg, int16_t type, const struct schema *key_schema, const void *key,
@@ -113,20 +113,21 @@ static void put(void *arg, int16_t type, const struct schema *key_schema, const 
 
 void gworld_save(struct group_world *w)
 {
-	if (cgroup_save(w->group, &(struct cgroup_writer){ put, w }))
-		cgroup_saved(w->group);
+	if (consumer_save(w->group, &(struct consumer_writer){ put, w }))
+		consumer_saved(w->group);
 }
 
 void gworld_take_over(struct group_world *w)
 {
-	struct cgroup_now now = gworld_now(w);
+	struct consumer_now now = gworld_now(w);
 
-	cgroup_free(w->group);
-	w->group = cgroup_new(STR("g"), 2);
+	consumer_group_free(w->group);
+	w->group = consumer_group_new(STR("g"), 2);
 	for (int i = 0; i < w->n_log; i++)
-		EXPECT_OK(cgroup_load(w->group, w->log[i].type, w->log[i].second, w->log[i].value));
+		EXPECT_OK(
+			consumer_load(w->group, w->log[i].type, w->log[i].second, w->log[i].value));
 	if (w->n_log > 0)
-		cgroup_loaded(w->group, &now);
+		consumer_loaded(w->group, &now);
 }
 
 /* ---- clients --------------------------------------------------------------------------------- */
@@ -195,19 +196,19 @@ void gworld_beat(struct group_world *w, struct client *c, bool answered)
 {
 	struct consumer_group_heartbeat_request in;
 	struct consumer_group_heartbeat_response out;
-	struct cgroup_now now = gworld_now(w);
-	struct cgroup_beat b = { .in = &in,
-				 .out = &out,
-				 .arena = &w->arena,
-				 .version = 1,
-				 .client_id = STR("c"),
-				 .client_host = c->host ? str_of(c->host) : STR("/h"),
-				 .principal = text(c->principal),
-				 .interval_ms = w->conf.heartbeat_ms };
+	struct consumer_now now = gworld_now(w);
+	struct consumer_beat b = { .in = &in,
+				   .out = &out,
+				   .arena = &w->arena,
+				   .version = 1,
+				   .client_id = STR("c"),
+				   .client_host = c->host ? str_of(c->host) : STR("/h"),
+				   .principal = text(c->principal),
+				   .interval_ms = w->conf.heartbeat_ms };
 
 	schema_init(&consumer_group_heartbeat_response_schema, &out);
 	fill(w, c, &in);
-	cgroup_beat(w->group, &now, &b);
+	consumer_beat(w->group, &now, &b);
 	gworld_save(w);
 	c->is_alive = true;
 	if (!answered) {
@@ -242,19 +243,19 @@ void gworld_leave(struct group_world *w, struct client *c, int32_t epoch)
 
 void gworld_pass(struct group_world *w, int64_t ms)
 {
-	struct cgroup_now now;
+	struct consumer_now now;
 
 	w->now += ms;
 	now = gworld_now(w);
 	if (w->group->wake_ms <= w->now)
-		cgroup_tick(w->group, &now);
+		consumer_tick(w->group, &now);
 	gworld_save(w);
 }
 
 int gworld_settle(struct group_world *w, struct client *c, int n)
 {
 	for (int round = 0; round < 30; round++) {
-		bool is_calm = cgroup_is_settled(w->group);
+		bool is_calm = consumer_is_settled(w->group);
 		for (int i = 0; i < n; i++) {
 			is_calm &= !c[i].is_alive || (!c[i].has_news && !c[i].is_unsure &&
 						      c[i].epoch == w->group->epoch);

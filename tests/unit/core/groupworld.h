@@ -29,8 +29,8 @@ struct written {
 	struct str second, value; /* value null: a tombstone */
 };
 struct group_world {
-	struct cgroup *group;
-	struct cgroup_conf conf;
+	struct consumer_group *group;
+	struct consumer_conf conf;
 	struct image *image;
 	struct bufpool *pool;
 	struct arena arena, log_memory;
@@ -44,7 +44,7 @@ void gworld_set_up(struct group_world *);
 void gworld_tear_down(struct group_world *);
 void gworld_topic(struct group_world *, int number, int32_t partitions); /* "t0" ...; it may grow */
 void gworld_drop_topic(struct group_world *, int number);
-struct cgroup_now gworld_now(struct group_world *);
+struct consumer_now gworld_now(struct group_world *);
 void gworld_save(struct group_world *);
 
 /* One heartbeat; without `answered` its answer is lost on the way. */

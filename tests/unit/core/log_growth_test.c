@@ -14,49 +14,49 @@ static bool is_about(int64_t got, int64_t want)
 
 TEST(a_disk_fills_at_the_rate_of_its_logs)
 {
-	struct forecast all = { 0 }, one = { 0 };
+	struct log_growth all = { 0 }, one = { 0 };
 
-	forecast_keep(&one, 10 * GB, FORECAST_EVER);
-	forecast_write(&one, GB, FORECAST_EVER);
-	EXPECT(is_about(forecast_passes_ms(&one, 20 * GB), 10 * HOUR));
-	forecast_add(&all, &one);
-	forecast_add(&all, &one);
-	EXPECT(is_about(forecast_passes_ms(&all, 40 * GB), 10 * HOUR));
-	EXPECT(is_about(forecast_passes_ms(&all, 30 * GB), 5 * HOUR));
+	log_growth_keep(&one, 10 * GB, LOG_GROWTH_EVER);
+	log_growth_write(&one, GB, LOG_GROWTH_EVER);
+	EXPECT(is_about(log_growth_passes_ms(&one, 20 * GB), 10 * HOUR));
+	log_growth_add(&all, &one);
+	log_growth_add(&all, &one);
+	EXPECT(is_about(log_growth_passes_ms(&all, 40 * GB), 10 * HOUR));
+	EXPECT(is_about(log_growth_passes_ms(&all, 30 * GB), 5 * HOUR));
 }
 
 TEST(what_retention_takes_away_is_taken_off)
 {
-	struct forecast f = { 0 };
+	struct log_growth f = { 0 };
 
 	/* A day's records are kept: 24 GB, and so it stays. */
 	for (int i = 0; i < 24; i++)
-		forecast_keep(&f, GB, (i + 1) * HOUR);
-	forecast_write(&f, GB, DAY);
-	EXPECT_EQ(forecast_passes_ms(&f, 26 * GB), -1);
-	EXPECT(forecast_passes_ms(&f, 20 * GB) >= 0);
+		log_growth_keep(&f, GB, (i + 1) * HOUR);
+	log_growth_write(&f, GB, DAY);
+	EXPECT_EQ(log_growth_passes_ms(&f, 26 * GB), -1);
+	EXPECT(log_growth_passes_ms(&f, 20 * GB) >= 0);
 }
 
 TEST(a_log_with_a_largest_size_never_passes_it)
 {
-	struct forecast f = { 0 };
+	struct log_growth f = { 0 };
 
-	forecast_keep(&f, 2 * GB, FORECAST_EVER);
-	forecast_write(&f, GB, FORECAST_EVER);
-	forecast_cap(&f, 5 * GB);
-	EXPECT_EQ(forecast_passes_ms(&f, 5 * GB), -1);
-	EXPECT(is_about(forecast_passes_ms(&f, 4 * GB), 2 * HOUR));
+	log_growth_keep(&f, 2 * GB, LOG_GROWTH_EVER);
+	log_growth_write(&f, GB, LOG_GROWTH_EVER);
+	log_growth_cap(&f, 5 * GB);
+	EXPECT_EQ(log_growth_passes_ms(&f, 5 * GB), -1);
+	EXPECT(is_about(log_growth_passes_ms(&f, 4 * GB), 2 * HOUR));
 }
 
 TEST(nothing_overflows)
 {
-	struct forecast f = { 0 };
+	struct log_growth f = { 0 };
 
 	for (int i = 0; i < 10; i++) {
-		forecast_keep(&f, INT64_MAX / 3, FORECAST_EVER);
-		forecast_write(&f, INT64_MAX / 3, FORECAST_EVER);
+		log_growth_keep(&f, INT64_MAX / 3, LOG_GROWTH_EVER);
+		log_growth_write(&f, INT64_MAX / 3, LOG_GROWTH_EVER);
 	}
-	EXPECT(forecast_passes_ms(&f, INT64_MAX / 4) >= 0);
+	EXPECT(log_growth_passes_ms(&f, INT64_MAX / 4) >= 0);
 }
 
 TEST(growth_is_the_last_hours_average)

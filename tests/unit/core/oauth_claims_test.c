@@ -7,19 +7,19 @@
 
 #define NOW_MS 1700000000000
 
-static const struct bearer_conf conf = { .audiences = { "kafka, weir", 11 },
-					 .issuer = { "https://login.example.org", 25 },
-					 .user_claim = { "sub", 3 },
-					 .skew_s = 30 };
+static const struct oauth_conf conf = { .audiences = { "kafka, weir", 11 },
+					.issuer = { "https://login.example.org", 25 },
+					.user_claim = { "sub", 3 },
+					.skew_s = 30 };
 
-static const char *judge(const struct bearer_conf *c, const char *claims, struct bearer *out)
+static const char *judge(const struct oauth_conf *c, const char *claims, struct oauth_identity *out)
 {
 	static json_t *v; /* owns the texts of the result */
 
 	json_decref(v);
 	v = json_loads(claims, 0, NULL);
 	EXPECT(v != NULL);
-	return bearer_judge(c, v, NOW_MS, out);
+	return oauth_check_claims(c, v, NOW_MS, out);
 }
 
 #define GOOD "\"iss\":\"https://login.example.org\",\"aud\":\"weir\",\"sub\":\"alice\""
@@ -27,7 +27,7 @@ static const char *judge(const struct bearer_conf *c, const char *claims, struct
 
 TEST(a_good_token_names_a_user_and_an_end)
 {
-	struct bearer is;
+	struct oauth_identity is;
 
 	if (!EXPECT(!judge(&conf, "{" GOOD "," TIMES "}", &is)))
 		return;
@@ -37,7 +37,7 @@ TEST(a_good_token_names_a_user_and_an_end)
 
 TEST(audiences_may_be_a_list_and_times_may_have_fractions)
 {
-	struct bearer is;
+	struct oauth_identity is;
 
 	EXPECT(!judge(&conf,
 		      "{\"iss\":\"https://login.example.org\",\"aud\":[\"x\",\"kafka\"],\"sub\":"
@@ -68,7 +68,7 @@ TEST(what_is_missing_or_wrong_is_said)
 		  "}",
 		  "nobody" },
 	};
-	struct bearer is;
+	struct oauth_identity is;
 
 	for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
 		const char *why = judge(&conf, bad[i].claims, &is);
@@ -82,7 +82,7 @@ TEST(what_is_missing_or_wrong_is_said)
 /* 29 s after its end a token lets in still: clocks differ. */
 TEST(clocks_may_differ_a_little)
 {
-	struct bearer is;
+	struct oauth_identity is;
 
 	EXPECT(!judge(&conf, "{" GOOD ",\"iat\":1699999000,\"exp\":1699999971}", &is));
 	EXPECT(!judge(&conf, "{" GOOD "," TIMES ",\"nbf\":1700000030}", &is));

@@ -26,76 +26,77 @@ static void add(const char *name, int32_t mechanism, const char *password)
 	EXPECT_OK(users_apply(&users, &r));
 }
 
-static struct sign_in fresh(enum sasl_mechanism m)
+static struct sasl_server fresh(enum sasl_mechanism m)
 {
 	arena_fini(&mem);
-	arena_init(&mem, 2 * SIGN_IN_ARENA_BYTES);
+	arena_init(&mem, 2 * SASL_SERVER_ARENA_BYTES);
 	users_put(users);
 	users = NULL;
 	add("alice", USER_SCRAM_256, "pw");
 	add("bob", USER_SCRAM_512, "pw");
-	return (struct sign_in){ .mechanism = m, .arena = &mem };
+	return (struct sasl_server){ .mechanism = m, .arena = &mem };
 }
 
 /* How a client with this password ends. */
-static enum sign_in_next log_in(struct sign_in *s, const char *user, const char *password)
+static enum sasl_server_next log_in(struct sasl_server *s, const char *user, const char *password)
 {
 	struct sasl_client c = { .mechanism = s->mechanism,
 				 .user = str_of(user),
 				 .password = str_of(password),
 				 .scram.arena = &mem };
 	struct str in = { 0 }, out;
-	enum sign_in_next next = SIGN_IN_MORE;
+	enum sasl_server_next next = SASL_SERVER_MORE;
 
-	while (next == SIGN_IN_MORE && !sasl_step(&c, STR("client"), in, &out) && !str_null(out)) {
-		next = sign_in_take(s, users, out, NONCE);
+	while (next == SASL_SERVER_MORE && !sasl_step(&c, STR("client"), in, &out) &&
+	       !str_null(out)) {
+		next = sasl_server_step(s, users, out, NONCE);
 		in = s->out;
 	}
-	if (next == SIGN_IN_DONE)
+	if (next == SASL_SERVER_DONE)
 		EXPECT(!sasl_step(&c, STR("client"), in, &out) && str_null(out));
 	return next;
 }
 
 TEST(scram_lets_in_who_knows_the_password)
 {
-	struct sign_in s = fresh(SASL_SCRAM_256);
+	struct sasl_server s = fresh(SASL_SCRAM_256);
 
-	EXPECT_EQ(log_in(&s, "alice", "pw"), SIGN_IN_DONE);
+	EXPECT_EQ(log_in(&s, "alice", "pw"), SASL_SERVER_DONE);
 	EXPECT_STR(s.user, "alice");
 	s = fresh(SASL_SCRAM_512);
-	EXPECT_EQ(log_in(&s, "bob", "pw"), SIGN_IN_DONE);
+	EXPECT_EQ(log_in(&s, "bob", "pw"), SASL_SERVER_DONE);
 }
 
 TEST(the_log_has_the_reason)
 {
-	struct sign_in s = fresh(SASL_SCRAM_256);
+	struct sasl_server s = fresh(SASL_SCRAM_256);
 
-	EXPECT_EQ(log_in(&s, "alice", "px"), SIGN_IN_REFUSED);
+	EXPECT_EQ(log_in(&s, "alice", "px"), SASL_SERVER_REFUSED);
 	EXPECT_Z(s.why, SCRAM_WRONG);
 	s = fresh(SASL_SCRAM_256);
-	EXPECT_EQ(log_in(&s, "bob", "pw"), SIGN_IN_REFUSED);
+	EXPECT_EQ(log_in(&s, "bob", "pw"), SASL_SERVER_REFUSED);
 	EXPECT_Z(s.why, "the user has a password for SCRAM-SHA-512 only");
 	s = fresh(SASL_SCRAM_256);
-	EXPECT_EQ(log_in(&s, "carol", "pw"), SIGN_IN_REFUSED);
+	EXPECT_EQ(log_in(&s, "carol", "pw"), SASL_SERVER_REFUSED);
 	EXPECT_Z(s.why, "there is no such user");
 }
 
 /* The salt and the iterations of who is not there: like a user's, and the same each time. */
 TEST(a_challenge_does_not_tell_who_is_there)
 {
-	struct sign_in s = fresh(SASL_SCRAM_256);
+	struct sasl_server s = fresh(SASL_SCRAM_256);
 	struct str known, one, again, other;
 
-	EXPECT_EQ(sign_in_take(&s, users, STR("n,,n=alice,r=c"), NONCE), SIGN_IN_MORE);
+	EXPECT_EQ(sasl_server_step(&s, users, STR("n,,n=alice,r=c"), NONCE), SASL_SERVER_MORE);
 	known = s.out;
 	s.is_challenged = false;
-	EXPECT_EQ(sign_in_take(&s, users, STR("n,,n=carol,r=c"), NONCE), SIGN_IN_MORE);
+	EXPECT_EQ(sasl_server_step(&s, users, STR("n,,n=carol,r=c"), NONCE), SASL_SERVER_MORE);
 	one = s.out;
 	s.is_challenged = false;
-	EXPECT_EQ(sign_in_take(&s, users, STR("n,,n=carol,r=c"), NONCE), SIGN_IN_MORE);
+	EXPECT_EQ(sasl_server_step(&s, users, STR("n,,n=carol,r=c"), NONCE), SASL_SERVER_MORE);
 	again = s.out;
 	s.is_challenged = false;
-	EXPECT_EQ(sign_in_take(&s, users, STR("n,,n=dave,r=c"), NONCE), SIGN_IN_MORE);
+	EXPECT_EQ(sasl_server_step(&s, users, STR("n,,n=dave,r=c"), NONCE), SASL_SERVER_MORE);
 	other = s.out;
 	EXPECT_STR_EQ(one, again);
 	EXPECT(!str_eq(one, other) && !str_eq(one, known));
@@ -105,18 +106,18 @@ TEST(a_challenge_does_not_tell_who_is_there)
 
 TEST(plain_asks_the_options_first_and_then_the_log)
 {
-	struct sign_in s = fresh(SASL_PLAIN);
+	struct sasl_server s = fresh(SASL_PLAIN);
 
 	s.jaas = STR("a.B required user_eve=\"jaas\" user_alice=\"jaas\";");
-	EXPECT_EQ(log_in(&s, "eve", "jaas"), SIGN_IN_DONE);
-	EXPECT_EQ(log_in(&s, "eve", "jaas2"), SIGN_IN_SLOW);
-	EXPECT(!sign_in_check(s.password, &s.keys));
-	EXPECT_EQ(log_in(&s, "alice", "pw"), SIGN_IN_SLOW);
-	EXPECT(!sign_in_check(s.password, &s.keys));
+	EXPECT_EQ(log_in(&s, "eve", "jaas"), SASL_SERVER_DONE);
+	EXPECT_EQ(log_in(&s, "eve", "jaas2"), SASL_SERVER_SLOW);
+	EXPECT(!sasl_server_check(s.password, &s.keys));
+	EXPECT_EQ(log_in(&s, "alice", "pw"), SASL_SERVER_SLOW);
+	EXPECT(!sasl_server_check(s.password, &s.keys));
 	EXPECT_Z(s.why, SCRAM_WRONG);
-	EXPECT_EQ(log_in(&s, "bob", "pw"), SIGN_IN_SLOW);
-	EXPECT(sign_in_check(s.password, &s.keys));
-	EXPECT(!sign_in_check(STR("p"), &s.keys));
-	EXPECT_EQ(log_in(&s, "carol", "pw"), SIGN_IN_SLOW);
-	EXPECT(!sign_in_check(s.password, &s.keys));
+	EXPECT_EQ(log_in(&s, "bob", "pw"), SASL_SERVER_SLOW);
+	EXPECT(sasl_server_check(s.password, &s.keys));
+	EXPECT(!sasl_server_check(STR("p"), &s.keys));
+	EXPECT_EQ(log_in(&s, "carol", "pw"), SASL_SERVER_SLOW);
+	EXPECT(!sasl_server_check(s.password, &s.keys));
 }

@@ -51,19 +51,19 @@ TEST(a_log_that_grows_fast_has_room_for_half_of_what_it_holds)
 TEST(what_a_fast_log_has_written_is_sent_once_in_whole_pieces)
 {
 	const int64_t piece_bytes = 200000 / 8 * 2;
-	struct room_piece piece;
+	struct writeback_chunk piece;
 	int64_t sent = 0;
 	struct kit k;
 
 	open_fast(&k);
 	while (sent < 3 * piece_bytes && !test_failed()) {
-		if (plog_take_piece(k.l, &piece)) {
+		if (plog_take_chunk(k.l, &piece)) {
 			EXPECT_EQ(piece.at, sent);
 			sent += piece.n;
 			file_put(piece.file);
 		}
 		EXPECT_EQ(sent, plog_bytes(k.l) / piece_bytes * piece_bytes);
-		EXPECT(!plog_take_piece(k.l, &piece));
+		EXPECT(!plog_take_chunk(k.l, &piece));
 		EXPECT_OK(append_fast(&k));
 	}
 	kit_fini(&k);
@@ -85,7 +85,7 @@ TEST(slow_and_small_logs_ask_for_nothing)
 	for (int i = 0; i < 200; i++)
 		EXPECT_OK(append_fast(&k));
 	EXPECT_EQ(k.fs.reserves, 0);
-	EXPECT(!plog_take_piece(k.l, &(struct room_piece){ 0 }));
+	EXPECT(!plog_take_chunk(k.l, &(struct writeback_chunk){ 0 }));
 	kit_fini(&k);
 }
 

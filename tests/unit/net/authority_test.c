@@ -34,7 +34,8 @@ static bool is_good(X509 *x, X509 *authority, const char *address)
 
 TEST(what_it_signs_is_good_for_this_machine_and_with_it_alone)
 {
-	struct authority *ours = authority_new("ours", DAYS), *other = authority_new("ours", DAYS);
+	struct cert_authority *ours = cert_authority_new("ours", DAYS),
+			      *other = cert_authority_new("ours", DAYS);
 	X509 *ca, *other_ca, *x;
 	struct arena mem;
 	struct str pem;
@@ -42,9 +43,9 @@ TEST(what_it_signs_is_good_for_this_machine_and_with_it_alone)
 	BIO *in;
 
 	arena_init(&mem, ARENA_BYTES);
-	ca = cert_of(authority_cert(ours, &mem));
-	other_ca = cert_of(authority_cert(other, &mem));
-	pem = authority_sign(ours, &mem, "alice");
+	ca = cert_of(cert_authority_cert(ours, &mem));
+	other_ca = cert_of(cert_authority_cert(other, &mem));
+	pem = cert_authority_sign(ours, &mem, "alice");
 	x = cert_of(pem);
 	EXPECT(is_good(x, ca, "127.0.0.1"));
 	EXPECT(is_good(x, ca, "::1"));
@@ -62,33 +63,33 @@ TEST(what_it_signs_is_good_for_this_machine_and_with_it_alone)
 	X509_free(ca);
 	X509_free(other_ca);
 	arena_fini(&mem);
-	authority_free(ours);
-	authority_free(other);
+	cert_authority_free(ours);
+	cert_authority_free(other);
 }
 
 TEST(it_goes_on_where_its_files_are)
 {
-	struct authority *ours = authority_new("ours", DAYS), *again, *other;
+	struct cert_authority *ours = cert_authority_new("ours", DAYS), *again, *other;
 	struct str cert, key, pem;
 	struct arena mem;
 	X509 *ca, *x;
 
 	arena_init(&mem, ARENA_BYTES);
-	cert = authority_cert(ours, &mem);
-	key = authority_key(ours, &mem);
-	again = authority_open(cert, key);
+	cert = cert_authority_cert(ours, &mem);
+	key = cert_authority_key(ours, &mem);
+	again = cert_authority_open(cert, key);
 	EXPECT(again != NULL);
-	pem = authority_sign(again, &mem, "bob");
+	pem = cert_authority_sign(again, &mem, "bob");
 	ca = cert_of(cert);
 	x = cert_of(pem);
 	EXPECT(is_good(x, ca, "127.0.0.1"));
-	other = authority_new("ours", DAYS);
-	EXPECT(authority_open(cert, authority_key(other, &mem)) == NULL);
-	EXPECT(authority_open(key, cert) == NULL);
+	other = cert_authority_new("ours", DAYS);
+	EXPECT(cert_authority_open(cert, cert_authority_key(other, &mem)) == NULL);
+	EXPECT(cert_authority_open(key, cert) == NULL);
 	X509_free(x);
 	X509_free(ca);
-	authority_free(ours);
-	authority_free(again);
-	authority_free(other);
+	cert_authority_free(ours);
+	cert_authority_free(again);
+	cert_authority_free(other);
 	arena_fini(&mem);
 }

@@ -12,9 +12,9 @@
 
 struct rig {
 	struct fake_env fake;
-	struct remote *remote;
+	struct peer_client *remote;
 	struct call {
-		struct remote_call call;
+		struct peer_call call;
 		struct rig *rig;
 		int n_done;
 		enum err err;
@@ -51,10 +51,10 @@ static void ask(struct rig *r, int i)
 	struct list_offsets_request in;
 
 	schema_init(&list_offsets_request_schema, &in);
-	remote_ask(r->remote, &r->v[i].call, API_LIST_OFFSETS, VERSION, &in);
+	peer_send(r->remote, &r->v[i].call, API_LIST_OFFSETS, VERSION, &in);
 }
 
-static void done(struct remote_call *call, enum err e, struct reader *answer)
+static void done(struct peer_call *call, enum err e, struct reader *answer)
 {
 	struct call *c = CONTAINER_OF(call, struct call, call);
 	struct rig *r = c->rig;
@@ -64,7 +64,7 @@ static void done(struct remote_call *call, enum err e, struct reader *answer)
 	if (answer)
 		c->throttle_ms = reader_i32(answer);
 	if (r->ends) {
-		remote_free(r->remote);
+		peer_client_free(r->remote);
 		r->remote = NULL;
 	} else if (r->asks_again) {
 		ask(r, (int)(c - r->v));
@@ -79,20 +79,20 @@ static void begin(struct rig *r, bool is_kept)
 		r->v[i].rig = r;
 		r->v[i].call.done = done;
 	}
-	r->remote = remote_new(&r->fake.env,
-			       &(struct remote_conf){ .broker = 2,
-						      .area = "broker",
-						      .name = STR("test"),
-						      .patience_ms = PATIENCE_MS,
-						      .find = find,
-						      .up = is_kept ? up : NULL,
-						      .down = is_kept ? down : NULL },
-			       r);
+	r->remote = peer_client_new(&r->fake.env,
+				    &(struct peer_conf){ .broker = 2,
+							 .area = "broker",
+							 .name = STR("test"),
+							 .patience_ms = PATIENCE_MS,
+							 .find = find,
+							 .up = is_kept ? up : NULL,
+							 .down = is_kept ? down : NULL },
+				    r);
 }
 
 static void end(struct rig *r)
 {
-	remote_free(r->remote);
+	peer_client_free(r->remote);
 	fake_env_fini(&r->fake);
 }
 
@@ -157,7 +157,7 @@ TEST(a_silent_broker_is_given_up_and_asked_on_another_connection)
 	EXPECT(c->is_closed);
 	EXPECT(r.n_down == 1 && !r.is_lost);
 	ask(&r, 0);
-	fake_env_pass(&r.fake, REMOTE_REST_MIN_MS);
+	fake_env_pass(&r.fake, PEER_REST_MIN_MS);
 	EXPECT_EQ(r.fake.n_dialled, 2);
 	c = connected(&r);
 	answer(&r, c, 0, 7);
@@ -198,14 +198,14 @@ TEST(nobody_waits_longer_than_the_connection_lives)
 	EXPECT(r.v[0].err == ERR_CLOSED && r.v[1].err == ERR_CLOSED);
 	EXPECT(r.n_down == 1 && r.is_lost);
 	ask(&r, 2);
-	fake_env_pass(&r.fake, REMOTE_REST_MIN_MS);
+	fake_env_pass(&r.fake, PEER_REST_MIN_MS);
 	c = fake_env_dialled(&r.fake);
 	c->events->down(c->arg, c, ERR_REFUSED);
 	EXPECT_EQ(r.v[2].err, ERR_REFUSED);
 	EXPECT(!r.is_lost);
 	r.is_nowhere = true;
 	ask(&r, 3);
-	fake_env_pass(&r.fake, 2 * REMOTE_REST_MIN_MS);
+	fake_env_pass(&r.fake, 2 * PEER_REST_MIN_MS);
 	EXPECT_EQ(r.v[3].err, ERR_NOT_FOUND);
 	end(&r);
 }
@@ -240,7 +240,7 @@ TEST(who_is_told_may_end_it_or_ask_again)
 	c->events->down(c->arg, c, ERR_CLOSED);
 	EXPECT_EQ(r.v[0].n_done, 2);
 	EXPECT_EQ(r.v[1].n_done, 1);
-	fake_env_pass(&r.fake, REMOTE_REST_MIN_MS);
+	fake_env_pass(&r.fake, PEER_REST_MIN_MS);
 	c = connected(&r);
 	EXPECT_EQ(c->n_sent, 2);
 	r.ends = true;
@@ -275,11 +275,11 @@ static void walk(uint64_t seed)
 			break;
 		case 2: fake_env_pass(&r.fake, (int64_t)(prng_u64(&p) % 300)); break;
 		case 3:
-			if (c && !c->is_closed && !c->is_finished && !remote_is_up(r.remote))
+			if (c && !c->is_closed && !c->is_finished && !peer_is_up(r.remote))
 				c->events->up(c->arg, c);
 			break;
 		case 4:
-			if (c && !c->is_closed && remote_is_up(r.remote) && c->pending < c->n_sent)
+			if (c && !c->is_closed && peer_is_up(r.remote) && c->pending < c->n_sent)
 				answer(&r, c, (int)c->pending++, 0);
 			break;
 		case 5:
@@ -295,7 +295,7 @@ static void walk(uint64_t seed)
 	struct conn *c = r.fake.n_dialled ? fake_env_dialled(&r.fake) : NULL;
 	if (c && !c->is_closed)
 		c->events->down(c->arg, c, ERR_TIMEOUT);
-	fake_env_pass(&r.fake, 3 * REMOTE_REST_MAX_MS);
+	fake_env_pass(&r.fake, 3 * PEER_REST_MAX_MS);
 	for (int i = 0; i < CALLS; i++)
 		n_done += r.v[i].n_done;
 	EXPECT_EQ(n_done, n_asked);

@@ -6,7 +6,7 @@
 #include "tests/unit/shard/fake_env.h"
 
 struct parked {
-	struct wait wait;
+	struct delayed_produce wait;
 	int n_done;
 	enum kerr error;
 };
@@ -17,7 +17,7 @@ struct rig {
 	struct parked v[3];
 };
 
-static void done(struct wait *w, enum kerr e)
+static void done(struct delayed_produce *w, enum kerr e)
 {
 	struct parked *k = CONTAINER_OF(w, struct parked, wait);
 
@@ -39,13 +39,13 @@ static void begin(struct rig *r)
 	r->p.replica.min_isr = 2;
 	for (int i = 0; i < 3; i++) {
 		r->v[i].wait.done = done;
-		wait_park(&r->v[i].wait, &r->p, 10 * (i + 1), 100 * (i + 1));
+		delayed_produce_park(&r->v[i].wait, &r->p, 10 * (i + 1), 100 * (i + 1));
 	}
 }
 
 static void end(struct rig *r)
 {
-	wait_fail(&r->p, KERR_NONE);
+	delayed_produce_fail(&r->p, KERR_NONE);
 	fake_env_fini(&r->fake);
 }
 
@@ -55,10 +55,10 @@ TEST(the_high_watermark_wakes_all_that_it_covers)
 
 	begin(&r);
 	r.p.replica.high_watermark = 9;
-	wait_wake(&r.p);
+	delayed_produce_wake(&r.p);
 	EXPECT_EQ(r.v[0].n_done, 0);
 	r.p.replica.high_watermark = 20;
-	wait_wake(&r.p);
+	delayed_produce_wake(&r.p);
 	EXPECT_EQ(r.v[0].n_done, 1);
 	EXPECT_EQ(r.v[1].n_done, 1);
 	EXPECT_EQ(r.v[1].error, KERR_NONE);
@@ -73,9 +73,9 @@ TEST(a_duplicate_does_not_wait_for_what_came_after_its_first_copy)
 	struct rig r;
 
 	begin(&r);
-	wait_park(&late.wait, &r.p, 10, 100);
+	delayed_produce_park(&late.wait, &r.p, 10, 100);
 	r.p.replica.high_watermark = 10;
-	wait_wake(&r.p);
+	delayed_produce_wake(&r.p);
 	EXPECT_EQ(late.n_done, 1);
 	EXPECT_EQ(late.error, KERR_NONE);
 	EXPECT_EQ(r.v[1].n_done, 0);
@@ -89,7 +89,7 @@ TEST(an_isr_below_the_minimum_is_told_although_the_offset_was_reached)
 	begin(&r);
 	r.p.replica.isr = 1;
 	r.p.replica.high_watermark = 10;
-	wait_wake(&r.p);
+	delayed_produce_wake(&r.p);
 	EXPECT_EQ(r.v[0].error, KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
 	end(&r);
 }
@@ -104,7 +104,7 @@ TEST(time_runs_out_for_each_on_its_own)
 	EXPECT_EQ(r.v[0].error, KERR_REQUEST_TIMED_OUT);
 	EXPECT_EQ(r.v[1].n_done, 0);
 	r.p.replica.high_watermark = 30;
-	wait_wake(&r.p);
+	delayed_produce_wake(&r.p);
 	fake_env_pass(&r.fake, 1000);
 	EXPECT_EQ(r.v[0].n_done, 1);
 	EXPECT_EQ(r.v[2].n_done, 1);
@@ -117,7 +117,7 @@ TEST(lost_leadership_answers_everybody_once)
 	struct rig r;
 
 	begin(&r);
-	wait_fail(&r.p, KERR_NOT_LEADER_OR_FOLLOWER);
+	delayed_produce_fail(&r.p, KERR_NOT_LEADER_OR_FOLLOWER);
 	fake_env_pass(&r.fake, 1000);
 	for (int i = 0; i < 3; i++) {
 		EXPECT_EQ(r.v[i].n_done, 1);

@@ -52,7 +52,7 @@ TEST(a_pattern_follows_grants_and_revocations)
 	set_access("User:alice", "*", "t0", true);
 	settle_group(&c, 1);
 	EXPECT_Z(describe_owned(&c), "t0:0,1");
-	EXPECT(!cgroup_reads(w.group, STR("t1")));
+	EXPECT(!consumer_reads(w.group, STR("t1")));
 	set_access("User:alice", "*", "t1", true);
 	settle_group(&c, 1);
 	EXPECT_Z(describe_owned(&c), "t0:0,1 t1:0,1");
@@ -103,7 +103,7 @@ TEST(a_new_coordinator_neither_rebalances_nor_adds_denied_topics)
 {
 	struct client c[] = { { .id = "a", .pattern = "t.*", .principal = "User:alice" },
 			      { .id = "b", .pattern = "t.*", .principal = "User:alice" } };
-	struct cgroup_now now;
+	struct consumer_now now;
 	int32_t epoch;
 
 	set_up_world();
@@ -112,7 +112,7 @@ TEST(a_new_coordinator_neither_rebalances_nor_adds_denied_topics)
 	epoch = w.group->epoch;
 	gworld_take_over(&w);
 	now = gworld_now(&w);
-	cgroup_refresh(w.group, &now); /* before it has heard from any member */
+	consumer_refresh(w.group, &now); /* before it has heard from any member */
 	settle_group(c, 2);
 	EXPECT_EQ(w.group->epoch, epoch);
 	EXPECT_EQ(client_owns(&c[0]) + client_owns(&c[1]), 2);

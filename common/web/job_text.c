@@ -1,7 +1,7 @@
-/* cached_page.c - see cached_page.h. */
-#include "common/web/cached_page.h"
+/* job_text.c - see job_text.h. */
+#include "common/web/job_text.h"
 
-void paper_write(struct paper *p, void (*fill)(void *arg, struct writer *), void *arg)
+void job_text_write(struct job_text *p, void (*fill)(void *arg, struct writer *), void *arg)
 {
 	struct writer w;
 
@@ -12,15 +12,15 @@ void paper_write(struct paper *p, void (*fill)(void *arg, struct writer *), void
 	writer_fini(&w);
 }
 
-void paper_fini(struct paper *p)
+void job_text_fini(struct job_text *p)
 {
 	buf_put(p->text);
 	if (p->pool)
 		bufpool_free(p->pool);
-	*p = (struct paper){ 0 };
+	*p = (struct job_text){ 0 };
 }
 
-struct buf *paper_copy(struct bufpool *pool, const void *at, size_t n)
+struct buf *job_text_copy(struct bufpool *pool, const void *at, size_t n)
 {
 	struct buf *b = buf_new(pool, n + 1);
 

@@ -1,5 +1,5 @@
 # __consumer_offsets, type 3: a group of the new protocol (KIP-848), and what its members are.
-api 20003 CgroupEpochRecord versions 0 flexible 0+ advertise none stored key value
+api 20003 ConsumerEpochRecord versions 0 flexible 0+ advertise none stored key value
 key {
 	group str
 }

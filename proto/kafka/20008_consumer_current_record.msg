@@ -1,5 +1,5 @@
 # __consumer_offsets, type 8: what a member has, and what it is to give back first.
-api 20008 CgroupCurrentRecord versions 0 flexible 0+ advertise none stored key value
+api 20008 ConsumerCurrentRecord versions 0 flexible 0+ advertise none stored key value
 key {
 	group str
 	member str

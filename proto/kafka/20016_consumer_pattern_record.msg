@@ -1,5 +1,5 @@
 # __consumer_offsets, type 16: which topics a regular expression of a group's members means.
-api 20016 CgroupPatternRecord versions 0 flexible 0+ advertise none stored key value
+api 20016 ConsumerPatternRecord versions 0 flexible 0+ advertise none stored key value
 key {
 	group str
 	pattern str

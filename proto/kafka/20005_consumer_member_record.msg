@@ -1,6 +1,6 @@
 # __consumer_offsets, type 5: a member of such a group. One that speaks the classic protocol has the
 # last part.
-api 20005 CgroupMemberRecord versions 0 flexible 0+ advertise none stored key value
+api 20005 ConsumerMemberRecord versions 0 flexible 0+ advertise none stored key value
 key {
 	group str
 	member str

@@ -1,5 +1,5 @@
 # __consumer_offsets, type 7: what a member is to have.
-api 20007 CgroupTargetRecord versions 0 flexible 0+ advertise none stored key value
+api 20007 ConsumerTargetRecord versions 0 flexible 0+ advertise none stored key value
 key {
 	group str
 	member str
