@@ -139,7 +139,7 @@ mutant metadata_is_not_synced controller/server/mlog/mlog.c \
 	's/(\t\te = )r->file->ops->sync\(r->file\);/$1ERR_OK;/'
 # ---- the coordinators of groups
 mutant deposed_coordinators_go_on_KAFKA_16118 broker/shard/partition/partition_step.c \
-	's/\tpartition_evict_tenant\(p\);\n(\twait_fail\(p, KERR_NOT_LEADER)/$1/'
+	's/\tpartition_evict_tenant\(p\);\n(\tdelayed_produce_fail\(p, KERR_NOT_LEADER)/$1/'
 by scene/an_offset_is_told_when_it_is_certain
 mutant commits_of_before_are_not_shown_KAFKA_5600 broker/coord/group/offsets.c \
 	's/c->load_end >= 0 && c->p->replica\.high_watermark < c->load_end/false/'
@@ -154,7 +154,7 @@ mutant offsets_expire_in_a_rebalance_KAFKA_13636 broker/coord/group/offset_expir
 	's/!is_hidden && coord_group_reads/!is_hidden \&\& g->core.state == CLASSIC_STABLE \&\& coord_group_reads/; s/\treturn INT64_MAX;\n\}/\treturn add_retention(e, 0, retention_ms);\n}/'
 by story/group_test
 mutant commits_of_any_generation_count broker/core/group/classic_group.c \
-	's/(may_commit\(struct group \*g, const.*?)ev->member\.generation != g->generation/$1false/s'
+	's/(may_commit\(struct classic_group \*g, const.*?)ev->member\.generation != g->generation/$1false/s'
 by unit/core/classic_group_test
 mutant assignments_are_told_before_they_are_stored broker/core/group/classic_sync.c \
 	's/(g->assigned_by = now->fx->store;\n)/$1\tassigned(g, KERR_NONE, now);\n/'
