@@ -154,7 +154,7 @@ static int set_up(struct process *p)
 {
 	const struct broker_conf *conf = &p->boot.conf;
 	struct env *env[BROKER_SHARDS_MAX];
-	char why[512] = "";
+	char why[1024] = "";
 	struct loops_options o = p->loops_options;
 
 	o.n_io_threads = conf->io_threads;

@@ -31,6 +31,8 @@ static void drop_repeats(struct tls_status *s, const struct tls_status *reported
 	drop_if_same(&s->crl, &reported->crl);
 	if (strcmp(s->refusal, reported->refusal) == 0)
 		s->refusal[0] = '\0';
+	if (strcmp(s->flaw, reported->flaw) == 0)
+		s->flaw[0] = '\0';
 }
 
 /* Controllers and commands of older versions read these fields only. */

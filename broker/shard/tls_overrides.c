@@ -19,6 +19,9 @@
 #define FILE_NAME ".weir_tls_overrides"
 #define FILE_MAX ((size_t)8 << 20)
 #define CONTEXTS (BROKER_LISTENERS_MAX + 1)
+#define WAY_OUT                                                                                    \
+	"delete " FILE_NAME " in every log directory to start with the stores of the broker's "    \
+	"file, which may admit more peers"
 #define RETRY_MS 3000
 #define VALUE_MAX 24000 /* encrypted, it still fits a config's value */
 
@@ -46,7 +49,7 @@ struct tls_overrides {
 	struct values applied[CONTEXTS]; /* text in `kept` */
 	struct refusals refusals;
 	uint8_t key[CIPHER_KEY_BYTES];
-	bool has_key, is_key_saved, needs_saving;
+	bool has_key, is_key_saved, needs_saving, has_corrupt_file;
 };
 
 /* ---- from configs to the options of a context ------------------------------------------------ */
@@ -108,6 +111,16 @@ static bool are_same_values(const struct values *a, const struct values *b)
 		if (!str_eq(a->of[i], b->of[i]))
 			return false;
 	return true;
+}
+
+/* The key store's values of `keys`, with those of `trust` that decide which peers are admitted. */
+static struct values combine_values(const struct values *keys, const struct values *trust)
+{
+	struct values v = *keys;
+
+	for (int i = TLS_TRUSTSTORE_TYPE; i < TLS_OPTIONS; i++)
+		v.of[i] = trust->of[i];
+	return v;
 }
 
 static char *encrypt_value(struct tls_overrides *o, struct arena *mem, struct str value)
@@ -225,9 +238,9 @@ static void read_file(struct tls_overrides *o)
 			continue;
 		o->has_key = o->is_key_saved = parse_file(o, (struct str){ text, n });
 		o->needs_saving = o->is_key_saved; /* a directory may be new */
+		o->has_corrupt_file |= !o->is_key_saved;
 		if (!o->is_key_saved)
-			log_error("broker", "the file " FILE_NAME " is corrupt and is ignored",
-				  F_Z("dir", dir));
+			log_error("broker", "the file " FILE_NAME " is corrupt", F_Z("dir", dir));
 		mem_free(text);
 	}
 	keep_applied(o);
@@ -345,6 +358,21 @@ static void check_change(struct tls_overrides *o, struct tls_task *t)
 		snprintf(t->why, sizeof(t->why), "No log directory can store " FILE_NAME ".");
 }
 
+/* A key store that does not work must not keep a trust store or revocation list out of use. */
+static void apply_trust(struct tls_overrides *o, int i, const struct values *wanted)
+{
+	struct values v = combine_values(&o->applied[i], wanted);
+	char why[TLS_WHY_MAX];
+	struct tls_conf conf;
+
+	if (are_same_values(&v, &o->applied[i]) || are_same_values(&v, wanted) ||
+	    build_conf(o, i, &v, &conf, why) ||
+	    o->tls->reload(o->broker->tls[i], &conf, why, sizeof(why)))
+		return;
+	o->applied[i] = v;
+	o->needs_saving = true;
+}
+
 /* A context that the task names is reloaded even if its values are the same: its files are new. */
 static void apply_image(struct tls_overrides *o, struct tls_task *t)
 {
@@ -370,6 +398,8 @@ static void apply_image(struct tls_overrides *o, struct tls_task *t)
 			why[0] = '\0';
 		} else if (is_named) {
 			refuse_task(o, t, i, "The change is stored, but is not in use yet on", why);
+		} else {
+			apply_trust(o, i, &all[i]);
 		}
 		if (is_new)
 			memcpy(o->refusals.of[i], why, sizeof(why));
@@ -471,25 +501,48 @@ const char *tls_overrides_refusal(const struct broker *b, int context)
 
 /* ---- start and stop -------------------------------------------------------------------------- */
 
-/* If the saved overrides do not work, the broker starts with its file's stores and tries again
- * when it has metadata: there they can be corrected. */
-static enum err open_context(struct tls_overrides *o, int i, char *why, size_t cap)
+static enum err open_with(struct tls_overrides *o, int i, char why[TLS_WHY_MAX])
 {
 	struct str listener = tls_overrides_listener(o->broker->conf, i);
-	char name[128], cause[TLS_WHY_MAX];
+	char name[128];
 	struct tls_conf conf;
+	enum err e = build_conf(o, i, &o->applied[i], &conf, why);
 
 	snprintf(name, sizeof(name), "listener %.*s", (int)listener.n, listener.at);
-	if (!are_same_values(&o->applied[i], &(struct values){ 0 })) {
-		if (!build_conf(o, i, &o->applied[i], &conf, cause) &&
-		    !o->tls->open(o->env, name, &conf, &o->broker->tls[i], cause, sizeof(cause)))
-			return ERR_OK;
-		log_error("broker", "the saved dynamic TLS configs do not work, trying the file's",
-			  F_STR("listener", listener), F_Z("why", cause));
-		o->applied[i] = (struct values){ 0 };
+	return e ? e : o->tls->open(o->env, name, &conf, &o->broker->tls[i], why, TLS_WHY_MAX);
+}
+
+/* If a saved key store does not work, the broker starts with its file's and tries again when it has
+ * metadata: there it can be corrected.  A saved trust store or revocation list has no such
+ * fallback, because the file's may admit peers that the operator has shut out. */
+static enum err open_context(struct tls_overrides *o, int i, char *why, size_t cap)
+{
+	const struct values none = { 0 }, trust = combine_values(&none, &o->applied[i]);
+	char cause[TLS_WHY_MAX];
+	enum err e;
+
+	if (o->has_corrupt_file && !o->is_key_saved) {
+		snprintf(why, cap,
+			 "the saved dynamic TLS configs are corrupt: " WAY_OUT
+			 " until the broker has the cluster's metadata");
+		return ERR_INVALID;
 	}
-	conf = get_file_conf(o->broker->conf, i);
-	return o->tls->open(o->env, name, &conf, &o->broker->tls[i], why, cap);
+	e = open_with(o, i, cause);
+	if (e && !are_same_values(&o->applied[i], &trust)) {
+		log_error("broker",
+			  "the saved dynamic TLS configs do not work, trying the file's key store",
+			  F_STR("listener", tls_overrides_listener(o->broker->conf, i)),
+			  F_Z("why", cause));
+		o->applied[i] = trust;
+		e = open_with(o, i, cause);
+	}
+	if (e)
+		snprintf(why, cap, "%s%s", cause,
+			 are_same_values(&trust, &none)
+				 ? ""
+				 : ". Its trust store or revocation list is a dynamic config: "
+				   "repair the named file, or " WAY_OUT);
+	return e;
 }
 
 enum err tls_overrides_open(struct broker *b, struct env *env, char *why, size_t cap)

@@ -39,6 +39,7 @@ struct tls_status {
 	struct tls_expiry peer_ca; /* the first of the other CAs by which peers are verified */
 	struct tls_expiry crl;     /* the first revocation list to be due, and its issuer */
 	char refusal[TLS_WHY_MAX]; /* why the current files are not in use; empty: they are */
+	char flaw[TLS_WHY_MAX];    /* why peers will reject the certificate in use; or empty */
 };
 #define TLS_WARN_MS (INT64_C(30) * 86400000) /* before a certificate expires */
 
@@ -46,7 +47,7 @@ struct tls_problem {
 	bool is_critical;
 	struct str text; /* one sentence with the remedy */
 };
-#define TLS_PROBLEMS_MAX 4
+#define TLS_PROBLEMS_MAX 5
 #define TLS_NO_PROBLEM "none ends within 30 days"
 /* What health reports of a context, which `of` names: "its listener SSL".  Returns how many. */
 int tls_status_problems(struct arena *, const struct tls_status *, const char *of, int64_t now_ms,

@@ -41,6 +41,9 @@ int tls_status_problems(struct arena *mem, const struct tls_status *s, const cha
 					     "later revocations are not enforced: replace it",
 					     words_shown(mem, s->crl.subject), of,
 					     words_of_duration(mem, now_ms - s->crl.at_ms));
+	if (s->flaw[0])
+		out[n++].text = arena_printf(mem, "peers may reject the certificate of %s: %s", of,
+					     words_shown(mem, s->flaw));
 	if (s->refusal[0])
 		out[n++].text = arena_printf(mem, "new stores for %s are refused: %s", of,
 					     words_shown(mem, s->refusal));

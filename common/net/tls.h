@@ -72,8 +72,11 @@ struct tls_renewal {
 };
 /* ERR_INVALID: `why`, which was empty, says what would stop working. */
 must_check enum err tls_check_renewal(const struct tls_renewal *, struct text *why);
+/* Writes to `why` what is certainly wrong with our certificate, if anything, except its expiry.
+ * True: that will pass with time. */
+bool tls_find_flaw(const struct tls_version *, bool is_client, struct text *why);
 
-/* Fills all but the refusal. */
+/* Fills all but the refusal and the flaw. */
 void tls_find_expiries(const struct tls_version *, bool is_client, int64_t now_ms,
 		       struct tls_status *);
 /* False: there was nothing to warn of. */

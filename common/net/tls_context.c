@@ -44,6 +44,8 @@ struct tls_context {
 	/* under `reloading` */
 	struct stamps loaded, seen; /* accepted or refused; at the last poll */
 	int n_polls_refused;
+	char flaw[TLS_WHY_MAX]; /* of `current` */
+	bool is_flaw_temporary, was_checked_as_client;
 	int64_t warned_ms; /* wall clock */
 	/* the actor's */
 	struct timer timer;
@@ -179,12 +181,30 @@ static void set_crls(struct tls_context *c, STACK_OF(X509_CRL) * crls)
 	sk_X509_CRL_pop_free(old, X509_CRL_free);
 }
 
+/* A command has no env, and learns of a flaw from its one handshake. */
+static void check_certificate(struct tls_context *c)
+{
+	char flaw[TLS_WHY_MAX];
+	struct text text;
+
+	if (!c->env)
+		return;
+	text_init(&text, flaw, sizeof(flaw));
+	c->was_checked_as_client = is_client(c);
+	c->is_flaw_temporary = tls_find_flaw(c->current, c->was_checked_as_client, &text);
+	if (text.n > 0 && strcmp(flaw, c->flaw) != 0)
+		log_warn("net", "peers may reject this node's certificate", F_Z("of", c->name),
+			 F_STR("file", c->current->conf.keystore), F_Z("why", flaw));
+	memcpy(c->flaw, flaw, text.n + 1);
+}
+
 static void update_status(struct tls_context *c, const char *refusal)
 {
 	struct tls_status status;
 
 	tls_find_expiries(c->current, is_client(c), read_clock_ms(), &status);
 	snprintf(status.refusal, sizeof(status.refusal), "%s", refusal);
+	memcpy(status.flaw, c->flaw, sizeof(status.flaw));
 	pthread_mutex_lock(&c->lock);
 	c->status = status;
 	pthread_mutex_unlock(&c->lock);
@@ -201,6 +221,7 @@ static void switch_to(struct tls_context *c, struct tls_version *v, const struct
 	c->current = v;
 	pthread_mutex_unlock(&c->lock);
 	c->loaded = *stamps;
+	check_certificate(c);
 	update_status(c, "");
 	if (!old)
 		return;
@@ -209,9 +230,14 @@ static void switch_to(struct tls_context *c, struct tls_version *v, const struct
 		tls_subject(v->keys.own, &text);
 	if (v->keys.own && old->keys.own && X509_cmp(v->keys.own, old->keys.own) != 0)
 		c->warned_ms = 0;
-	log_info("net", "keys and certificates were read again", F_Z("of", c->name),
-		 F_Z("subject", subject),
-		 F_I64("days_left", i64_max(c->status.own.at_ms - read_clock_ms(), 0) / DAY_MS));
+	if (c->status.own.at_ms == 0) /* no peer asks for our certificate */
+		log_info("net", "keys and certificates were read again", F_Z("of", c->name),
+			 F_Z("subject", subject));
+	else
+		log_info("net", "keys and certificates were read again", F_Z("of", c->name),
+			 F_Z("subject", subject),
+			 F_I64("days_left",
+			       i64_max(c->status.own.at_ms - read_clock_ms(), 0) / DAY_MS));
 	tls_version_free(old);
 }
 
@@ -289,6 +315,8 @@ static void poll_files(struct job *j)
 
 	pthread_mutex_lock(&c->reloading);
 	reload_files(c);
+	if (c->is_flaw_temporary || c->was_checked_as_client != is_client(c))
+		check_certificate(c);
 	update_status(c, c->status.refusal);
 	if (now_ms - c->warned_ms >= DAY_MS && tls_log_expiries(c->name, &c->status, now_ms))
 		c->warned_ms = now_ms;

@@ -190,8 +190,8 @@ static enum err read_blocks(struct store *s, const char *at, const char *end)
 		if (has_stray_marker(at, begin ? begin : end))
 			return store_refuse(s, "has a PEM block whose BEGIN line is damaged");
 		if (!begin && n_blocks == 0)
-			return store_refuse(s, s->file.n ? "is neither PEM, PKCS12 nor JKS"
-							 : "is not PEM: it has no BEGIN line");
+			return s->file.n ? store_refuse_format(s)
+					 : store_refuse(s, "is not PEM: it has no BEGIN line");
 		if (!begin)
 			break;
 		label = begin + strlen(DASHES "BEGIN ");

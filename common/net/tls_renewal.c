@@ -19,6 +19,8 @@ struct fault {
 	int code;          /* X509_V_ERR_... */
 	bool is_of_client; /* found by the server */
 	bool is_of_leaf;
+	bool is_in_truststore; /* else in the key store */
+	char subject[TLS_NAME_MAX];
 };
 struct trial {
 	const struct tls_version *server, *client;
@@ -55,10 +57,18 @@ static int record_faults(int is_good, X509_STORE_CTX *at)
 {
 	SSL *ssl = X509_STORE_CTX_get_ex_data(at, SSL_get_ex_data_X509_STORE_CTX_idx());
 	struct trial *t = SSL_get_app_data(ssl);
-	struct fault f = { X509_STORE_CTX_get_error(at), SSL_is_server(ssl),
-			   X509_STORE_CTX_get_error_depth(at) == 0 };
+	int depth = X509_STORE_CTX_get_error_depth(at);
+	struct fault f = { .code = X509_STORE_CTX_get_error(at),
+			   .is_of_client = SSL_is_server(ssl),
+			   .is_of_leaf = depth == 0,
+			   .is_in_truststore =
+				   depth > 0 && depth >= X509_STORE_CTX_get_num_untrusted(at) };
 	const struct tls_version *verifier = f.is_of_client ? t->server : t->client;
+	struct text subject;
 
+	text_init(&subject, f.subject, sizeof(f.subject));
+	if (X509_STORE_CTX_get_current_cert(at))
+		tls_subject(X509_STORE_CTX_get_current_cert(at), &subject);
 	if (!is_good)
 		add_fault(t, f);
 	if (!is_good || !f.is_of_leaf)
@@ -173,12 +183,8 @@ static const char *explain_fault(struct fault f)
 		return "it is signed by nobody whom our own ssl.truststore trusts, and the old one "
 		       "is: add its intermediate certificates to the key store, or its CA to the "
 		       "trust store first";
-	case X509_V_ERR_CERT_NOT_YET_VALID:
-		return f.is_of_leaf ? "the certificate is not valid yet: compare the clocks"
-				    : "a CA of the certificate is not valid yet";
-	case X509_V_ERR_CERT_HAS_EXPIRED:
-		return f.is_of_leaf ? "the certificate has expired"
-				    : "a CA of the certificate has expired";
+	case X509_V_ERR_CERT_NOT_YET_VALID: return "is not valid yet: compare the clocks";
+	case X509_V_ERR_CERT_HAS_EXPIRED: return "has expired";
 	case X509_V_ERR_CERT_REVOKED: return "the certificate or its CA has been revoked";
 	case X509_V_ERR_INVALID_PURPOSE:
 		return f.is_of_client
@@ -191,6 +197,49 @@ static const char *explain_fault(struct fault f)
 		return "it lacks the advertised host, which other brokers connect to";
 	default: return X509_verify_cert_error_string(f.code);
 	}
+}
+
+static void describe_fault(const struct tls_conf *conf, struct fault f, struct text *why)
+{
+	struct str file = f.is_in_truststore ? conf->truststore : conf->keystore;
+
+	if (f.is_in_truststore && conf->trusted.n > 0)
+		file = STR("ssl.truststore.certificates");
+	if (file.n == 0)
+		file = f.is_in_truststore ? STR("the system's trust store")
+					  : STR("ssl.keystore.certificate.chain");
+	if (f.code == X509_V_ERR_CERT_NOT_YET_VALID || f.code == X509_V_ERR_CERT_HAS_EXPIRED)
+		text_printf(why, "the %scertificate %s in %.*s ", f.is_of_leaf ? "" : "CA ",
+			    f.subject, (int)file.n, file.at);
+	text_str(why, str_of(explain_fault(f)));
+}
+
+/* Without an old version to compare with, only faults count that no setting of a peer explains. */
+bool tls_find_flaw(const struct tls_version *v, bool is_client, struct text *why)
+{
+	struct trial t = { .server = v, .client = v };
+
+	if (v->keys.own && (is_client || !v->conf.is_client_only))
+		run_trial(&t, is_client);
+	ERR_clear_error();
+	for (int i = 0; i < t.n_faults && why->n == 0; i++) {
+		struct fault f = t.faults[i];
+
+		if (!f.is_of_client && v->conf.is_client_only)
+			continue;
+		if (f.code == UNTRUSTED && v->conf.connects_to_nodes)
+			text_str(why, STR("this node's own trust store does not verify it: add its "
+					  "intermediate certificates to the key store, or its CA "
+					  "to the trust store"));
+		else if (f.code == X509_V_ERR_INVALID_PURPOSE ||
+			 f.code == X509_V_ERR_CERT_REVOKED ||
+			 f.code == X509_V_ERR_KEYUSAGE_NO_DIGITAL_SIGNATURE ||
+			 f.code == X509_V_ERR_CERT_NOT_YET_VALID)
+			describe_fault(&v->conf, f, why);
+		if (f.code == X509_V_ERR_CERT_NOT_YET_VALID)
+			return true;
+	}
+	return false;
 }
 
 static void check_handshakes(const struct tls_renewal *r, struct text *why)
@@ -211,12 +260,15 @@ static void check_handshakes(const struct tls_renewal *r, struct text *why)
 
 			if ((i > 0 && f.code != UNTRUSTED) || !is_new_fault(r, &old, t, f))
 				continue;
-			text_printf(
-				why, "%s",
-				i == 0 ? explain_fault(f)
-				       : "nodes that still have the old stores could not connect: "
-					 "add the new CA to every node's trust store first, and "
-					 "remove the old CA last");
+			if (i == 0)
+				describe_fault(&r->new->conf, f, why);
+			else
+				text_str(
+					why,
+					STR("nodes that still have the old stores could not "
+					    "connect: "
+					    "add the new CA to every node's trust store first, and "
+					    "remove the old CA last"));
 		}
 		if (why->n == 0 && t->failure[0] && !old.failure[0])
 			text_printf(why, "a TLS handshake with it fails: %s", t->failure);

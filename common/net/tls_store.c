@@ -23,6 +23,13 @@ enum err store_refuse(const struct store *s, const char *cause)
 	return ERR_INVALID;
 }
 
+enum err store_refuse_format(const struct store *s)
+{
+	return store_refuse(s, s->is_crl_file
+				       ? "is no revocation list in PEM or DER, or it is damaged"
+				       : "is neither PEM, PKCS12 nor JKS, or it is damaged");
+}
+
 enum err store_refuse_password(const struct store *s)
 {
 	store_refuse(s, "does not open with its password: ");
@@ -159,7 +166,7 @@ static enum err parse_der(struct store *s, struct str bytes)
 			break;
 	}
 	if (str_trim((struct str){ (const char *)at, (size_t)(end - at) }).n > 0)
-		return store_refuse(s, "is neither PEM, PKCS12 nor JKS, or it is damaged");
+		return store_refuse_format(s);
 	return s->wants_keys && s->certs ? refuse_der(s, "certificate", "x509") : ERR_OK;
 }
 
@@ -379,7 +386,9 @@ static enum err load_truststore(const struct tls_conf *c, struct tls_keys *k, st
 
 static enum err load_crl_file(const struct tls_conf *c, struct tls_keys *k, struct text *why)
 {
-	struct store s = { .option = "ssl.crl.location", .file = c->crl, .why = why };
+	struct store s = {
+		.option = "ssl.crl.location", .file = c->crl, .is_crl_file = true, .why = why
+	};
 	enum err e;
 
 	if (c->crl.n == 0)

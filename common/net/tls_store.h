@@ -12,6 +12,7 @@ struct store {
 	struct str file;       /* null: the option holds the PEM text itself */
 	struct str password, key_password;
 	bool wants_keys; /* false: private keys are skipped, so they need no password */
+	bool is_crl_file;
 	EVP_PKEY *keys[STORE_KEYS_MAX];
 	int n_keys;
 	STACK_OF(X509) *certs;
@@ -40,6 +41,7 @@ void store_add_pkcs7(struct store *, PKCS7 *);
 
 /* Each writes the option, the file and the cause to `why`, and returns ERR_INVALID. */
 enum err store_refuse(const struct store *, const char *cause);
+enum err store_refuse_format(const struct store *);
 enum err store_refuse_password(const struct store *);
 enum err store_refuse_key_password(const struct store *);
 

@@ -207,6 +207,53 @@ def a_revoked_client_loses_its_connections_and_gets_no_new_one() -> None:
         wait_for_finding(c, "ok")
 
 
+def run_broker(c: Cluster, *flags: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([f"{WEIR}-broker", Path(c.brokers[1]["dir"], "broker.properties"), *flags],
+                          capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
+
+
+@test
+def a_restart_never_falls_back_to_stores_that_admit_more() -> None:
+    with TlsCluster(brokers=1) as c:
+        crl, trust, p12 = (Path(c.dir, name) for name in ("crl.pem", "trust.pem", "next.p12"))
+        c.ca.revoke(c.client("bob")["ssl.key.location"], str(crl))
+        c.ca.pkcs12(c.keys(1), str(p12), PASSWORD)
+        trust.write_text(Path(c.ca.pem).read_text())
+        c.weir("configs", "set", "brokers/1", f"{OUTSIDE}crl.location={crl}", f"{OUTSIDE}truststore.location={trust}",
+               f"{OUTSIDE}keystore.location={p12}", f"{OUTSIDE}keystore.password={PASSWORD}")
+        c.kill(1)
+        saved = next(Path(c.brokers[1]["dir"]).glob("*/.weir_tls_overrides"))
+        for path, words in ((crl, "no revocation list in PEM or DER"), (trust, str(trust)), (saved, "are corrupt")):
+            good = path.read_bytes()
+            path.write_text("garbage\n")
+            done = run_broker(c)
+            expect(done.returncode == 1 and words in done.stderr and "delete .weir_tls_overrides" in done.stderr, done.stderr)
+            path.write_bytes(good)
+
+        # The file's key store stands in for one that is damaged, or whose password is lost; the list stays in force.
+        p12.write_text("garbage\n")
+        c.restart(1)
+        expect(not is_admitted(c, "bob") and is_admitted(c, "alice"), "the list is not enforced with the file's key store")
+        c.kill(1)
+        saved.unlink()
+        c.restart(1)
+        wait_for_finding(c, "warning", "set it again")
+        expect(not is_admitted(c, "bob") and is_admitted(c, "alice"), "the list is not enforced without the saved file")
+
+
+@test
+def a_node_starts_with_a_flawed_certificate_and_warns() -> None:
+    with TlsCluster(brokers=1) as c:
+        c.ca.issue(c.keys(1), starts_in_s=86400)
+        done = run_broker(c, "--check-config")
+        expect(done.returncode == 0 and f"{c.keys(1)} is not valid yet" in done.stderr, done.stderr)
+        c.restart(1)
+        wait_for_finding(c, "warning", "broker 1", "is not valid yet")
+        expect_eq(c.log_text(1).count("peers may reject"), 1, "warnings in the log")
+        c.ca.issue(c.keys(1))
+        wait_for(lambda: check_certificates(c).startswith("ok "), 30, "the warning to end")
+
+
 @test
 def files_with_legacy_ciphers_are_read_whatever_the_other_store_is() -> None:
     """Each check is a new process, in which OpenSSL has loaded no provider yet."""

@@ -280,6 +280,58 @@ TEST(a_list_revokes_what_it_names_even_when_it_is_outdated)
 	tear_down();
 }
 
+/* words: in the flaw; NULL: there is none. */
+static void expect_flaw(struct tls_conf conf, const char *words)
+{
+	struct tls_version *v = load(conf);
+	char why[TLS_WHY_MAX];
+	struct text t;
+
+	text_init(&t, why, sizeof(why));
+	tls_find_flaw(v, conf.client_auth != TLS_AUTH_NONE, &t);
+	if (words ? !strstr(why, words) : t.n > 0)
+		FAIL("expected '%s', got '%s'", words ? words : "", why);
+	tls_version_free(v);
+}
+
+TEST(a_first_certificate_is_checked_for_its_role)
+{
+	struct cert *client, *server, *lower;
+
+	set_up();
+	client = make_node("extendedKeyUsage", "clientAuth");
+	server = make_node("extendedKeyUsage", "serverAuth");
+	lower = make("/CN=a", HOSTS, YEAR, middle);
+	expect_flaw(with_stores(for_brokers, node, "", ca->text), NULL);
+	expect_flaw(with_stores(for_clients, client, "", ca->text), "not for a TLS server");
+	expect_flaw(with_stores(for_clients, client, "", other_ca->text), "not for a TLS server");
+	expect_flaw(with_stores(for_controllers, client, "", other_ca->text), NULL);
+	expect_flaw(with_stores(for_clients, server, "", ca->text), NULL);
+	expect_flaw(with_stores(for_brokers, server, "", ca->text), "not for a TLS client");
+	expect_flaw(with_stores(for_brokers, lower, "", ca->text), "does not verify it");
+	expect_flaw(with_stores(for_brokers, lower, middle->text, ca->text), NULL);
+	expect_flaw(with_stores(for_clients, node, "", other_ca->text), NULL);
+	tear_down();
+}
+
+TEST(an_expired_ca_is_named_with_its_store)
+{
+	struct cert *ended, *lower;
+	struct tls_conf old;
+
+	set_up();
+	ended = make_ca("/CN=ended", -5, ca);
+	lower = make("/CN=a", HOSTS, YEAR, ended);
+	old = with_stores(for_brokers, node, "", ca->text);
+	EXPECT_CHANGE(TLS_FILES_CHANGED, old,
+		      with_stores(for_brokers, lower, ended->text, ca->text),
+		      "the CA certificate CN=ended in ssl.keystore.certificate.chain has expired");
+	EXPECT_CHANGE(TLS_FILES_CHANGED, old,
+		      with_stores(for_brokers, lower, "", join(ca->text, ended->text)),
+		      "the CA certificate CN=ended in ssl.truststore.certificates has expired");
+	tear_down();
+}
+
 /* words: in the one problem that is reported; NULL: there is none. */
 static void expect_problem(struct tls_conf conf, bool is_critical, const char *words)
 {
