@@ -303,6 +303,14 @@ static enum err take(struct parse *p, const struct property *one)
 	return conf_set(p->c, one->key, one->value, where, p->why, p->cap);
 }
 
+/* A password that was wrapped onto its own line is read as a key, up to any separator in it. */
+static bool may_be_secret(const struct conf_store *c, const struct property *one)
+{
+	return one->value.n == 0 || str_eq(one->value, STR("=")) ||
+	       (!memchr(one->key.at, '.', one->key.n) &&
+		!conf_nearest(c->rows, c->n_rows, one->key));
+}
+
 static enum err take_others(struct parse *p)
 {
 	char where[256];
@@ -313,6 +321,15 @@ static enum err take_others(struct parse *p)
 
 		say_where(p, one, where, sizeof(where));
 		e = conf_set(p->c, one->key, one->value, where, p->why, p->cap);
+		if (e == ERR_NOT_FOUND && may_be_secret(p->c, one)) {
+			struct text t;
+
+			text_init(&t, p->why, p->cap);
+			text_printf(&t,
+				    "%s: no such option; the line is not shown, because it may be "
+				    "part of a password",
+				    where);
+		}
 		if (e == ERR_NOT_FOUND)
 			log_warn("conf", "option ignored", F_Z("why", p->why));
 		else if (e)

@@ -160,6 +160,11 @@ def the_image_takes_a_mounted_file_and_secrets():
         said = run(ENTRY_POINT, "--print-config", **variables)[1]
         for line in ("listeners=SSL://:9094", f"log.dirs={root}/var/lib/weir/data", "log.level=WARN"):
             expect(f"\n{line}\n" in said, f"no {line}")
+        for theirs, ours in (("OFF", "error"), ("ALL", "debug")):
+            said = run(ENTRY_POINT, "--print-config", **{**variables, "KAFKA_LOG4J_ROOT_LOGLEVEL": theirs})[1]
+            expect(f"\nlog.level={ours}\n" in said, said[:300])
+        code, said = run(ENTRY_POINT, "--check-config", **{**variables, "KAFKA_SSL_KEYSTORE_CREDENTIALS": "s3cret"})
+        expect(code == 1 and "names no readable file" in said and "s3cret" not in said, said)
         (config / "server.properties").write_text("process.roles = controller\r\nnode.id=2\r\nlisteners=CONTROLLER://:9093\r\n")
         expect("\nmetadata.log.dir=" in run(ENTRY_POINT, "--print-config", WEIR_ROOT=root)[1], "no controller was run")
 

@@ -137,6 +137,22 @@ TEST(a_bad_value_gets_one_sentence_with_its_line)
 	conf_free(c);
 }
 
+TEST(a_line_that_may_be_a_wrapped_password_is_not_shown)
+{
+	static const char *const lines[] = { "KeySECRET2", "my.SECRET", "a.SECRET==", "SECRET:x y",
+					     "SECRET=x" };
+
+	for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
+		struct conf_store *c = fresh();
+
+		heard_begin();
+		EXPECT_OK(parse(c, lines[i]));
+		heard_end();
+		EXPECT(strstr(heard(), "server.properties:1") && !strstr(heard(), "SECRET"));
+		conf_free(c);
+	}
+}
+
 TEST(an_unknown_key_names_the_nearest_one)
 {
 	struct conf_store *c = fresh();
