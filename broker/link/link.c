@@ -504,6 +504,27 @@ static void applied(struct ctl_line *ctl)
 		beat(l);
 }
 
+static void warn_of_default(const char *option, int32_t own, int32_t of_controller)
+{
+	if (own > 0 && own != of_controller)
+		log_warn("conf",
+			 "this broker's value applies only to auto-created topics: for all others, "
+			 "set the option in the controllers' files",
+			 F_Z("option", option), F_I64("broker", own),
+			 F_I64("controller", of_controller));
+}
+
+/* As in Kafka (KIP-1211), CreateTopics takes the controller's defaults, which surprises people.
+ * The controller's replication factor -1 means three, if there are that many brokers. */
+static void take_topic_defaults(struct broker *b, int32_t partitions, int32_t replicas)
+{
+	if (atomic_exchange(&b->default_partitions, partitions) != partitions)
+		warn_of_default("num.partitions", b->conf->num_partitions, partitions);
+	if (atomic_exchange(&b->default_replication_factor, replicas) != replicas)
+		warn_of_default("default.replication.factor", b->conf->default_replication_factor,
+				replicas < 0 ? 3 : replicas);
+}
+
 /* A controller that does not know our epoch has forgotten or replaced us: register again. */
 static void heartbeat_answer(struct ctllink *l, const Weir__HeartbeatAnswer *a)
 {
@@ -518,10 +539,9 @@ static void heartbeat_answer(struct ctllink *l, const Weir__HeartbeatAnswer *a)
 	}
 	if (!a->has_code)
 		agreement_take_time(l->broker, a->time);
-	if (a->has_default_partitions) {
-		atomic_store(&l->broker->default_partitions, a->default_partitions);
-		atomic_store(&l->broker->default_replication_factor, a->default_replication_factor);
-	}
+	if (a->has_default_partitions)
+		take_topic_defaults(l->broker, a->default_partitions,
+				    a->default_replication_factor);
 	if (a->is_fenced != l->is_fenced)
 		log_info("controller", a->is_fenced ? "fenced" : "unfenced",
 			 F_I64("broker_epoch", l->broker_epoch));

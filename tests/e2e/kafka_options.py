@@ -84,6 +84,15 @@ def options_of_the_coordinators_are_applied() -> None:
 
 
 @test
+def a_brokers_topic_defaults_that_differ_from_the_controllers_draw_a_warning() -> None:
+    with Cluster(brokers=1, conf={"num.partitions": 6, "default.replication.factor": 1},
+                 controller_conf={"default.replication.factor": 1}) as c:
+        wait_for(lambda: "option=num.partitions broker=6 controller=1" in c.log_text(1), 30, "the warning")
+        c.weir("topics", "create", "t")
+        expect_eq(c.log_text(1).count("only to auto-created topics"), 1, "warnings")
+
+
+@test
 def a_broker_reports_real_numbers_and_hides_unknown_values() -> None:
     with Cluster(brokers=2, controller_conf={"num.partitions": 6}) as c:
         configs = describe(c, "1")
