@@ -165,9 +165,34 @@ static enum err take_jaas_file(struct sasl_options *o, struct str listener, enum
 	struct text t;
 
 	text_init(&t, why, cap);
-	return jaas_find_module(f->path, (struct str){ f->text, f->n }, listener, m, &o->jaas, &t)
-		       ? ERR_OK
-		       : ERR_INVALID;
+	if (!jaas_find_module(f->path, (struct str){ f->text, f->n }, listener, m, &o->jaas, &t))
+		return ERR_INVALID;
+	if (t.n > 0 && m == SASL_PLAIN)
+		log_warn("conf", "the JAAS file gives this listener no PLAIN users",
+			 F_STR("listener", listener), F_Z("why", why));
+	why[0] = '\0';
+	return ERR_OK;
+}
+
+static enum err refuse_peer(const struct sasl_options *o, struct str listener,
+			    enum sasl_mechanism m, char *why, size_t cap)
+{
+	const struct jaas_file *f = &o->jaas_file;
+	struct str module;
+	struct text t;
+
+	text_init(&t, why, cap);
+	text_printf(&t,
+		    "listener %.*s is for other brokers, too, and they log in there: "
+		    "sasl.jaas.config or the JAAS file needs a username and a password, the "
+		    "same for every broker",
+		    (int)listener.n, listener.at);
+	if (o->jaas.n == 0 && f->path) {
+		text_str(&t, STR("; "));
+		ASSERT(jaas_find_module(f->path, (struct str){ f->text, f->n }, listener, m,
+					&module, &t));
+	}
+	return ERR_INVALID;
 }
 
 enum err sasl_conf_peer(struct arena *a, const struct sasl_conf *c, struct str listener,
@@ -194,14 +219,10 @@ enum err sasl_conf_peer(struct arena *a, const struct sasl_conf *c, struct str l
 	name = c->by[out->mechanism].jaas;
 	if (name.n == 0 || jaas_read(a, name, &j) ||
 	    (out->user = jaas_get(&j, STR("username"))).n == 0 ||
-	    (out->password = jaas_get(&j, STR("password"))).n == 0) {
-		snprintf(why, cap,
-			 "listener %.*s is for other brokers, too, and they log in there: "
-			 "sasl.jaas.config or the JAAS file needs a username and a password, the "
-			 "same for every broker",
-			 (int)listener.n, listener.at);
-		return ERR_INVALID;
-	}
+	    (out->password = jaas_get(&j, STR("password"))).n == 0)
+		return refuse_peer(&c->by[out->mechanism], listener, out->mechanism, why, cap);
+	if (out->mechanism == SASL_PLAIN)
+		jaas_check_own_entry(&j, listener);
 	return ERR_OK;
 }
 

@@ -1,7 +1,10 @@
 #include "common/crypto/jaas.h"
 
+#include "common/base/log.h"
+
 struct jaas_scan {
 	char *at, *end;
+	char *open_quote; /* the first that does not end on its line */
 };
 
 static bool is_blank(char c)
@@ -62,10 +65,12 @@ static char escaped(char c)
 /* What is escaped gets shorter, so it stays in its place. */
 static const char *quoted(struct jaas_scan *s, struct str *out)
 {
-	char quote = *s->at++, *to = s->at;
+	char quote = *s->at++, *to = s->at, *first = s->at;
 
 	out->at = to;
 	for (; s->at < s->end && *s->at != quote; s->at++) {
+		if (*s->at == '\n' && !s->open_quote)
+			s->open_quote = first;
 		if (*s->at == '\\' && s->at + 1 < s->end)
 			*to++ = escaped(*++s->at);
 		else
@@ -106,7 +111,7 @@ static struct jaas_scan scan_copy(struct arena *a, struct str text)
 {
 	char *at = (char *)(uintptr_t)arena_str(a, text).at;
 
-	return (struct jaas_scan){ at, at + text.n };
+	return (struct jaas_scan){ .at = at, .end = at + text.n };
 }
 
 /* Every option has an equals sign, and one more may be begun. */
@@ -157,6 +162,23 @@ struct str jaas_get(const struct jaas *j, struct str name)
 		if (str_eq(j->options[i].name, name))
 			return j->options[i].value;
 	return (struct str){ 0 };
+}
+
+void jaas_check_own_entry(const struct jaas *j, struct str listener)
+{
+	struct str user = jaas_get(j, STR("username")), entry;
+	char name[512];
+	struct text t;
+
+	text_init(&t, name, sizeof(name));
+	text_str(&t, STR("user_"));
+	text_str(&t, user);
+	entry = jaas_get(j, (struct str){ name, t.n });
+	if (!str_null(entry) && !str_eq(entry, jaas_get(j, STR("password"))))
+		log_warn("conf",
+			 "the JAAS password of this node differs from the entry for its username: "
+			 "make them equal",
+			 F_STR("listener", listener), F_Z("entry", name));
 }
 
 /* ---- files ----------------------------------------------------------------------------------- */
@@ -266,6 +288,17 @@ static const char *read_section(struct jaas_search *f, const char **subject)
 	return take_char(s, ';') ? NULL : shape;
 }
 
+static void describe_absence(const struct jaas_search *f, const char *path, struct text *why)
+{
+	text_printf(why, "%s has no ", path);
+	if (f->own.exists || f->general.exists)
+		text_printf(why, "%.*s in its ", (int)f->class_name.n, f->class_name.at);
+	text_str(why, STR("section "));
+	if (f->own.exists)
+		text_printf(why, "%.*s.", (int)f->listener.n, f->listener.at);
+	text_str(why, STR("KafkaServer"));
+}
+
 bool jaas_find_module(const char *path, struct str text, struct str listener,
 		      enum sasl_mechanism mechanism, struct str *out, struct text *why)
 {
@@ -274,7 +307,7 @@ bool jaas_find_module(const char *path, struct str text, struct str listener,
 	struct arena a;
 
 	*out = (struct str){ 0 };
-	if (text.n == 0)
+	if (!path)
 		return true;
 	if (text.n > JAAS_TEXT_MAX) {
 		text_printf(why, "%s is too long for a JAAS file", path);
@@ -289,11 +322,17 @@ bool jaas_find_module(const char *path, struct str text, struct str listener,
 	for (skip_blanks(&f.scan); !wrong && f.scan.at < f.scan.end;)
 		if (!(wrong = read_section(&f, &subject)))
 			skip_blanks(&f.scan);
+	if (wrong && f.scan.open_quote) {
+		f.scan.at = f.scan.open_quote;
+		wrong = "has a quote that does not end on its line";
+	}
 	text.n = (size_t)(original_at(&f) - text.at);
 	if (wrong)
 		text_printf(why, "%s:%d: %s %s", path, count(text, '\n') + 1, subject, wrong);
 	else
 		*out = f.own.exists ? f.own.module : f.general.module;
+	if (!wrong && str_null(*out))
+		describe_absence(&f, path, why);
 	arena_fini(&a);
 	return !wrong;
 }

@@ -26,9 +26,12 @@ struct jaas {
  * Texts live in the arena. */
 const char *jaas_read(struct arena *, struct str text, struct jaas *out);
 struct str jaas_get(const struct jaas *, struct str name); /* the last one; null: it has none */
+/* For PLAIN: logs a warning if the password differs from the user_NAME entry of the username. */
+void jaas_check_own_entry(const struct jaas *, struct str listener);
 
 /* Finds a mechanism's module in a JAAS file, as Kafka does: in the section LISTENER.KafkaServer if
  * there is one, else in KafkaServer.  *out is a part of `text` for jaas_read, or null if there is
- * none.  False: `why` got the file, the line and the mistake, without any secret. */
+ * none; `why` then gets the missing section or module, unless there is no file (path is NULL).
+ * False: `why` got the file, the line and the mistake, without any secret. */
 must_check bool jaas_find_module(const char *path, struct str text, struct str listener,
 				 enum sasl_mechanism, struct str *out, struct text *why);

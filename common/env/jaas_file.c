@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/base/utf8_text.h"
+#include "common/env/whole_file.h"
 
 #define FILE_BYTES_MAX ((size_t)1 << 20)
 #define BLANKS " \t\r\n"
@@ -47,24 +48,16 @@ static char *copy_path(struct str path)
 /* Returns NULL, or the cause of the failure. */
 static const char *read_text(struct jaas_file *file)
 {
-	FILE *f = fopen(file->path, "re");
-	const char *cause = NULL;
-	char *bytes;
-	size_t n;
+	struct arena mem;
+	struct str bytes;
+	int error;
 
-	if (!f)
-		return strerror(errno);
-	bytes = mem_alloc(FILE_BYTES_MAX + 1);
-	n = fread(bytes, 1, FILE_BYTES_MAX + 1, f);
-	if (ferror(f))
-		cause = strerror(errno);
-	else if (n > FILE_BYTES_MAX)
-		cause = "it is longer than 1 MiB";
-	else
-		file->text = utf8_text_decode((struct str){ bytes, n }, &file->n);
-	mem_free(bytes);
-	(void)fclose(f);
-	return cause;
+	arena_init(&mem, SIZE_MAX);
+	error = whole_file_read(&mem, file->path, FILE_BYTES_MAX, &bytes);
+	if (!error)
+		file->text = utf8_text_decode(bytes, &file->n);
+	arena_fini(&mem);
+	return error == EFBIG ? "it is longer than 1 MiB" : error ? strerror(error) : NULL;
 }
 
 enum err jaas_file_read(struct str option, struct jaas_file *out, char *why, size_t cap)

@@ -47,6 +47,8 @@ static bool read_module(struct arena *a, const struct node_login *l, enum sasl_m
 	    !jaas_find_module(l->file->path, (struct str){ l->file->text, l->file->n }, l->listener,
 			      *mechanism, &text, why))
 		return false;
+	if (text.n == 0 && l->file->path)
+		text_str(why, STR(": "));
 	*out = (struct jaas){ 0 };
 	wrong = text.n > 0 ? jaas_read(a, text, out) : NULL;
 	if (wrong) {
@@ -118,6 +120,8 @@ static enum err make_secret(const struct node_login *l, bool is_controller, stru
 	arena_init(&a, JAAS_ARENA_BYTES);
 	text_init(&t, why, cap);
 	ok = read_module(&a, l, &mechanism, &j, &t);
+	if (ok && mechanism == SASL_PLAIN)
+		jaas_check_own_entry(&j, l->listener);
 	if (ok) {
 		node_login_derive(jaas_get(&j, STR("username")), jaas_get(&j, STR("password")),
 				  out);

@@ -63,11 +63,11 @@ class Nodes:
         with (self.dir / f"{node}.log").open("w") as log:
             self.processes[node] = subprocess.Popen(self.write_file(node, options), stderr=log, env=self.env)
 
-    def check_file(self, node: int, options: str) -> str:
-        """Returns the error of a file that must be refused."""
+    def check_file(self, node: int, options: str, code: int = 1) -> str:
+        """Returns the error of a file that must be refused, or with code 0 its warnings."""
         done = subprocess.run([*self.write_file(node, options), "--check-config"], env=self.env, text=True,
                               capture_output=True, timeout=60, check=False)
-        expect_eq(done.returncode, 1, f"exit code with {options}")
+        expect_eq(done.returncode, code, f"exit code with {options}")
         return done.stderr
 
     def read_log(self, node: int) -> str:
@@ -175,6 +175,19 @@ def a_controller_that_would_be_open_does_not_start() -> None:
                 (1, f"java.security.auth.login.config={nodes.dir}/broken.conf", "broken.conf:9: a login module")):
             error = nodes.check_file(node, options)
             expect(words in error and "-pw" not in error, f"{options}: {error}")
+
+
+@test
+def a_typo_in_a_jaas_file_is_named() -> None:
+    with run_nodes(controllers=1) as nodes:
+        path = nodes.dir / "jaas.conf"
+        for right, wrong, code, words in (("KafkaServer", "KafkaSever", 1, f"{path} has no section KafkaServer"),
+                                          ("PlainLogin", "PlainLogn", 1, f"{path} has no PlainLoginModule in its section"),
+                                          (' password="', ' password="other', 0, "differs from the entry for its username")):
+            path.write_text(JAAS.replace(right, wrong), encoding="utf-8")
+            for node in (1, 101):
+                said = nodes.check_file(node, f"java.security.auth.login.config={path}", code)
+                expect(words in said.splitlines()[-1] and "-pw" not in said, f"node {node}, {wrong}: {said}")
 
 
 if __name__ == "__main__":

@@ -61,6 +61,8 @@ TEST(a_mistake_is_named_with_its_line_and_without_secrets)
 		{ "KafkaServer { PlainLoginModule required a=\"s3cret\";", "f:1: a section must" },
 		{ "PlainLoginModule required a=\"s3cret\";", "f:1: a section must" },
 		{ "KafkaServer { PlainLoginModule required a=\"s3cret; };", "quote" },
+		{ "KafkaServer {\nPlainLoginModule required a=\"s3cret\nb=\"s3cret\";\n};",
+		  "f:2: a login module has a quote that does not end" },
 		{ "KafkaServer { PlainLoginModule required a=\"${s3cret}\"; };", "placeholder" },
 		{ "KafkaServer { };\nKafkaServer { };", "f:2: a section is there twice" },
 		{ "KafkaServer { PlainLoginModule required; PlainLoginModule required; };",
