@@ -74,6 +74,7 @@ enum err boot_login_open(struct boot *p, char *why, size_t cap)
 			e = token_keys_open(p->env[0], p->download, &c->by[SASL_BEARER],
 					    &p->broker.token_keys[i], why, cap);
 		p->broker.token_trust[i] = token_keys_get_trust(p->broker.token_keys[i]);
+		p->broker.token_status[i] = token_keys_get_status(p->broker.token_keys[i]);
 	}
 	return e;
 }

@@ -473,7 +473,7 @@ static void refuse_token(struct req *q, const char *why)
 
 	out->auth_bytes = STR("{\"status\":\"invalid_token\"}");
 	l->in.is_challenged = true;
-	l->in.why = why;
+	l->in.why = arena_str(&l->arena, str_of(why)).at; /* it may be in the request's memory */
 	record_failure(q, why);
 }
 

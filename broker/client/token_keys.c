@@ -26,6 +26,7 @@ struct token_keys {
 	struct download *web;
 	struct tls_context *trust;
 	struct jwks *is;
+	struct token_keys_status status;
 	struct list waiting, served; /* for the next read; for the one under way */
 	int64_t waiting_bytes;
 	struct timer timer;
@@ -79,6 +80,11 @@ static void end(struct token_keys *k, const char *why)
 	k->is_reading = false;
 	if (k->is_stopped)
 		return;
+	k->status.has_keys = k->is && jwks_count(k->is) > 0;
+	snprintf(k->status.failure, sizeof(k->status.failure), "%s",
+		 why                  ? why
+		 : k->status.has_keys ? ""
+				      : "the key set has no usable key");
 	if (why)
 		log_warn("client",
 			 k->is ? "the keys of tokens cannot be read, the last good ones stay"
@@ -245,6 +251,11 @@ void token_keys_start(struct token_keys *k)
 struct tls_context *token_keys_get_trust(const struct token_keys *k)
 {
 	return k ? k->trust : NULL;
+}
+
+const struct token_keys_status *token_keys_get_status(const struct token_keys *k)
+{
+	return k ? &k->status : NULL;
 }
 
 void token_keys_stop(struct token_keys *k)

@@ -13,9 +13,10 @@ struct token_keys;
 must_check enum err token_keys_open(struct env *, const struct download_ops *,
 				    const struct sasl_options *, struct token_keys **out, char *why,
 				    size_t cap);
-/* NULL is fine for these three. */
+/* NULL is fine for these. */
 void token_keys_start(struct token_keys *);
 struct tls_context *token_keys_get_trust(const struct token_keys *); /* NULL: there is no URL */
+const struct token_keys_status *token_keys_get_status(const struct token_keys *);
 void token_keys_stop(struct token_keys *); /* wakes who waits */
 void token_keys_free(struct token_keys *); /* when the loops have ended */
 

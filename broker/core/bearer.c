@@ -59,6 +59,26 @@ static const char *judge_times(const struct bearer_conf *c, const json_t *claims
 	return NULL;
 }
 
+static int append_json(const char *at, size_t n, void *text)
+{
+	text_str(text, (struct str){ at, n });
+	return 0;
+}
+
+static const char *quote_claim(const char *reason, const json_t *claims, const char *name,
+			       struct bearer *out)
+{
+	const json_t *value = json_object_get(claims, name);
+	struct text t;
+
+	text_init(&t, out->why, sizeof(out->why));
+	text_printf(&t, "%s: its %s is %s", reason, name, value ? "" : "missing");
+	if (value)
+		(void)json_dump_callback(value, append_json, &t,
+					 JSON_ENCODE_ANY | JSON_COMPACT | JSON_ENSURE_ASCII);
+	return out->why;
+}
+
 const char *bearer_judge(const struct bearer_conf *c, const json_t *claims, int64_t now_ms,
 			 struct bearer *out)
 {
@@ -71,13 +91,15 @@ const char *bearer_judge(const struct bearer_conf *c, const json_t *claims, int6
 	if ((why = judge_times(c, claims, (double)now_ms / 1000, &ends_s)))
 		return why;
 	if (c->issuer.n > 0 && !str_eq(issuer, c->issuer))
-		return "the token is not from sasl.oauthbearer.expected.issuer";
+		return quote_claim("the token is not from sasl.oauthbearer.expected.issuer", claims,
+				   "iss", out);
 	if (c->audiences.n > 0 && !is_for(c->audiences, json_object_get(claims, "aud")))
-		return "the token is not for sasl.oauthbearer.expected.audience";
+		return quote_claim("the token is not for sasl.oauthbearer.expected.audience",
+				   claims, "aud", out);
 	if (str_trim(user).n == 0)
 		return "the token names nobody: see sasl.oauthbearer.sub.claim.name";
 	if (user.n > USER_BYTES_MAX)
 		return "the token's user has too long a name";
-	*out = (struct bearer){ user, (int64_t)(ends_s * 1000) };
+	*out = (struct bearer){ .user = user, .ends_ms = (int64_t)(ends_s * 1000) };
 	return NULL;
 }

@@ -19,6 +19,7 @@ struct bearer_conf {
 struct bearer {
 	struct str user;
 	int64_t ends_ms; /* by the wall clock */
+	char why[320]; /* holds a reason that quotes a claim */
 };
 /* NULL: it is good; else why not, for the log.  Texts stay the token's. */
 const char *bearer_judge(const struct bearer_conf *, const struct json_t *claims, int64_t now_ms,

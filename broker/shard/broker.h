@@ -30,6 +30,7 @@ struct broker {
 	/* By listener, NULL where it is in the clear; the last is for controllers. */
 	struct tls_context *tls[BROKER_LISTENERS_MAX + 1];
 	struct tls_context *token_trust[BROKER_LISTENERS_MAX]; /* of token_keys; NULL: none */
+	const struct token_keys_status *token_status[BROKER_LISTENERS_MAX]; /* the same */
 	struct tls_overrides *tls_overrides; /* shard 0's; NULL: the env has no TLS */
 	struct uuid incarnation; /* random per start */
 	struct history_position seen_at_start; /* of the metadata, as the log directories say */

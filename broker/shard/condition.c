@@ -11,6 +11,7 @@
 #include "broker/shard/shard.h"
 #include "broker/shard/tls_findings.h"
 #include "common/base/log.h"
+#include "common/base/words.h"
 
 #define LIMIT_MS 10000 /* a caller that was turned away comes again sooner */
 
@@ -51,6 +52,30 @@ static void note_room(struct broker *b, int64_t used, int64_t used_max)
 			 F_I64("used_max", used_max));
 }
 
+/* Critical without keys: that also stops a rolling restart before the next broker loses its own. */
+static void check_token_keys(const struct broker *b, struct arena *mem, Weir__NodeFindings *all)
+{
+	for (int i = 0; i < b->conf->n_listeners; i++) {
+		const struct token_keys_status *s = b->token_status[i];
+		struct str name = b->conf->listener[i].name;
+
+		if (s && s->has_keys && !s->failure[0])
+			findings_add(mem, all, CHECK_TOKEN_KEYS, GRADE_OK,
+				     "every OAUTHBEARER listener has its keys");
+		else if (s)
+			findings_add(mem, all, CHECK_TOKEN_KEYS,
+				     s->has_keys ? GRADE_WARNING : GRADE_CRITICAL,
+				     "broker %d: its listener %.*s %s (%s): check "
+				     "sasl.oauthbearer.jwks.endpoint.url",
+				     b->conf->node_id, (int)name.n, name.at,
+				     s->has_keys ? "cannot refresh its OAuth keys, and a restart "
+						   "would lose them"
+						 : "has no OAuth keys, so no token is accepted",
+				     s->failure[0] ? words_shown(mem, s->failure)
+						   : "they have not been read yet");
+	}
+}
+
 void condition_fill(struct condition *c, struct broker *b, struct arena *mem)
 {
 	struct env *env = b->shards[0]->env;
@@ -81,6 +106,7 @@ void condition_fill(struct condition *c, struct broker *b, struct arena *mem)
 	if (c->message.rotten > 0)
 		c->message.rotten_first = c->rotten_first;
 	tls_findings_fill(&c->message, b, mem);
+	check_token_keys(b, mem, c->message.findings);
 	c->message.has_is_clock_unconfirmed = true;
 	c->message.is_clock_unconfirmed = !agreement_confirms_clock(b, 0);
 	c->message.has_is_at_limit = true;

@@ -26,6 +26,11 @@ struct sasl_conf {
 	bool has[SASL_MECHANISMS];
 	struct sasl_options by[SASL_MECHANISMS];
 };
+/* The state of a listener's OAUTHBEARER keys, for health; shard 0's. */
+struct token_keys_status {
+	bool has_keys;
+	char failure[256]; /* of the last read; empty: none */
+};
 
 /* As whom brokers log in at each other, on that listener; texts live in the arena. */
 must_check enum err sasl_conf_peer(struct arena *, const struct sasl_conf *, struct str listener,

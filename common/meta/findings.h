@@ -17,6 +17,7 @@ enum node_check {
 	CHECK_CERTIFICATES,
 	CHECK_SETTINGS,
 	CHECK_REGISTRATIONS,
+	CHECK_TOKEN_KEYS,
 	CHECK_GROUPS, /* from here on: BrokerCondition.client_findings */
 	CHECK_OFFSETS,
 	CHECK_UNREAD_RECORDS,

@@ -98,7 +98,7 @@ def a_signed_token_lets_in_and_no_other():
         head, _, rest = forged.partition(".")
         other = text(json.dumps({"iss": ISSUER, "aud": "weir", "sub": "admin", "iat": 1, "exp": ends}).encode())
         c.refused_for("signature is wrong", (f"{head}.{other}.{rest.partition('.')[2]}", ends))
-        c.refused_for("expected.audience", token("first", aud="another"))
+        c.refused_for("expected.audience: its aud is", token("first", aud="another"))
         c.refused_for("expected.issuer", token("first", iss="https://elsewhere.example.org"))
         none = text(b'{"alg":"none"}')
         c.refused_for("is not signed as", (f"{none}.{other}.", ends))
@@ -157,6 +157,22 @@ def keys_come_from_a_web_server_that_is_trusted():
             begun = time.monotonic()
             expect_eq({verdict(line) for line in [c.offer("third") for _ in range(20)]}, {"refused"}, "an unknown key")
             expect(site.asked - asked <= time.monotonic() - begun + 1, f"strangers made it ask {site.asked - asked} times")
+
+
+@test
+def health_tells_of_keys_that_cannot_be_read():
+    def wait_for_result(result, words):
+        wait_for(lambda: any((f["check"], f["result"]) == ("token keys", result) and words in f["detail"]
+                             for f in c.json("cluster", "check", check=False)["items"]), 30, f"{result}: {words}")
+    down = b"HTTP/1.1 503 Down\r\nContent-Length: 0\r\n\r\n"
+    with Tokens() as c, Site(c.provider) as site:
+        site.instead = down
+        c.restart_with(f"sasl.oauthbearer.jwks.endpoint.url={site.url}", "sasl.oauthbearer.jwks.endpoint.refresh.ms=1000")
+        wait_for_result("critical", "broker 1: its listener CLIENTS has no OAuth keys")
+        site.instead = None
+        wait_for_result("ok", "has its keys")
+        site.instead = down
+        wait_for_result("warning", "status 503")
 
 
 @test

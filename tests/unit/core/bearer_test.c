@@ -57,9 +57,10 @@ TEST(what_is_missing_or_wrong_is_said)
 		{ "{" GOOD ",\"iat\":1700000601,\"exp\":1700000600}", "before it was made" },
 		{ "{" GOOD "," TIMES ",\"nbf\":1700000031}", "does not hold yet" },
 		{ "{" GOOD ",\"iat\":\"1\",\"exp\":1700000600}", "iat" },
-		{ "{\"iss\":\"x\",\"aud\":\"weir\",\"sub\":\"alice\"," TIMES "}", "issuer" },
+		{ "{\"iss\":\"x\",\"aud\":\"weir\",\"sub\":\"alice\"," TIMES "}",
+		  "issuer: its iss is \"x\"" },
 		{ "{\"iss\":\"https://login.example.org\",\"sub\":\"alice\"," TIMES "}",
-		  "audience" },
+		  "audience: its aud is missing" },
 		{ "{\"iss\":\"https://login.example.org\",\"aud\":\"kafka, "
 		  "weir\",\"sub\":\"a\"," TIMES "}",
 		  "audience" },
