@@ -110,7 +110,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 		b->shards[i] = shard_new(b, env[i], i);
 		b->shards[i]->secret = p->secret;
 		api_shard_start(b->shards[i]);
-		p->coords[i] = coords_new(b->shards[i]);
+		p->coords[i] = coords_new(b->shards[i], coord_kinds);
 		shard_start(b->shards[i]);
 	}
 	p->link = ctllink_new(b->shards[0]);

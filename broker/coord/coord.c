@@ -1,54 +1,59 @@
-/* coord.c - a coordinator comes and goes with the leadership of its partition; in between it is
- * asked.
+/* coord.c - opens and closes a coordinator with the leadership of its partition, replays the
+ * partition, and passes requests to the coordinator.
  *
- *   lead -> coord_load -> coord_loaded -> waiting questions are worked on
- *   leave -> everybody who waits is told NOT_COORDINATOR, and finds the next one */
-#include "broker/coord/txn/verifier.h"
-#include "broker/coord/txn/marker_channel.h"
-#include "broker/coord/txn/txns.h"
+ *   lead -> load -> coord_loaded -> start -> waiting requests are served
+ *   leave -> waiting requests fail with NOT_COORDINATOR, and clients find the next leader */
 #include "broker/coord/write.h"
 
+#include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
+#include "common/base/endian.h"
 #include "common/base/log.h"
+#include "common/wire/marker.h"
 
 #define LOAD_AGAIN_MS 1000
-#define PATIENCE_MS 5000 /* of a question, while the coordinator reads its log */
+#define PATIENCE_MS 5000 /* of a request, while the coordinator reads its log */
+
+struct coords {
+	struct tenants tenants;
+	struct shard *shard;
+	struct list gone; /* struct coord, until the end of the turn */
+	const struct coord_kind *const *kinds;
+	void *shared[]; /* of each kind */
+};
 
 static void lead(struct tenants *, struct partition *);
 static void leave(struct partition *);
 static void committed(struct partition *);
 static bool admits(const struct partition *);
-static void settle(struct coord *);
+static void marked(struct partition *, int64_t producer_id, bool commits, int64_t end);
 static void topic_gone(struct tenants *, const struct image_topic *);
 static void ask_work(struct call *);
 static void ask_done(struct call *);
 static void out_of_patience(void *arg);
-static void load_again(void *arg);
+static void load(void *arg);
 static uint32_t next_char(struct str *);
 
-struct coords *coords_new(struct shard *s)
+struct coords *coords_new(struct shard *s, const struct coord_kind *const *kinds)
 {
-	const struct broker_conf *conf = s->broker->conf;
-	struct coords *all = mem_alloc(sizeof(*all));
+	struct coords *all;
+	size_t n = 0;
 
+	while (kinds[n])
+		n++;
+	all = mem_alloc(sizeof(*all) + n * sizeof(all->shared[0]));
 	all->tenants = (struct tenants){ .lead = lead,
 					 .committed = committed,
 					 .admits = admits,
-					 .marked = coord_marked,
+					 .marked = marked,
 					 .leave = leave,
 					 .topic_gone = topic_gone };
 	all->shard = s;
-	all->rules = (struct classic_rules){ .session_min_ms = conf->group_session_min_ms,
-					     .session_max_ms = conf->group_session_max_ms,
-					     .size_max = conf->group_size_max,
-					     .initial_delay_ms = conf->group_initial_delay_ms };
-	list_init(&all->there);
+	all->kinds = kinds;
 	list_init(&all->gone);
-	all->lines = connections_new(s);
-	all->bags = marker_channels_new(s->env, all->lines);
-	all->verifier = verifier_new(s, all->lines);
-	s->txn_verifier = verifier_ops(all->verifier);
+	for (size_t i = 0; i < n; i++)
+		all->shared[i] = kinds[i]->open_shard(s);
 	s->tenants = &all->tenants;
 	return all;
 }
@@ -56,11 +61,8 @@ struct coords *coords_new(struct shard *s)
 void coords_free(struct coords *all)
 {
 	all->shard->tenants = NULL;
-	all->shard->txn_verifier = NULL;
-	connections_free(all->lines);
-	marker_channels_free(all->bags);
-	verifier_free(all->verifier);
-	meta_rows_put(all->acls);
+	for (size_t i = 0; all->kinds[i]; i++)
+		all->kinds[i]->close_shard(all->shared[i]);
 	LIST_FOR (c, &all->gone, struct coord, node)
 		coord_free(c);
 	mem_free(all);
@@ -72,74 +74,108 @@ static void lead(struct tenants *t, struct partition *p)
 {
 	struct coords *all = CONTAINER_OF(t, struct coords, tenants);
 	struct coord *c;
+	size_t i = 0;
 
-	bool is_txns = str_eq(p->topic, TXN_TOPIC);
-
-	if (p->tenant || !(is_txns || str_eq(p->topic, COORD_TOPIC)))
+	while (all->kinds[i] && !str_eq(p->topic, str_of(all->kinds[i]->topic)))
+		i++;
+	if (p->tenant || !all->kinds[i])
 		return; /* elected again: nothing was written by others meanwhile */
 	c = p->tenant = mem_alloc(sizeof(*c));
 	c->home = all;
 	c->p = p;
 	c->env = p->shard->env;
-	c->kind = is_txns ? &coord_txns : NULL;
-	strmap_init(&c->groups, prng_u64(&c->env->prng));
-	strmap_init(&c->txns, c->groups.seed);
-	list_init(&c->open_txns);
-	list_init(&c->held);
+	c->kind = all->kinds[i];
+	c->shared = all->shared[i];
+	c->data = mem_alloc(c->kind->data_bytes);
+	c->kind->open(c);
 	list_init(&c->waiting);
-	list_push_back(&all->there, &c->node);
+	timer_init(&c->reload, load, c);
 	coord_write_init(c);
-	coord_load(c);
+	load(c);
 }
 
-/* Descriptors come back; another leader may have better files. */
-void coord_loaded(struct coord *c, enum err e)
+/* A marker's outcome is final even above the high watermark: a lost one would be sent again. */
+static void replay_record(void *arg, const struct batch *b, const struct record *r)
 {
-	if (e == ERR_NOFILES) {
-		timer_init(&c->expiry, load_again, c);
-		timer_after_ms(c->env, &c->expiry, LOAD_AGAIN_MS);
-		return;
+	struct coord *c = arg;
+
+	if (b->attributes & BATCH_CONTROL) {
+		if (c->kind->replay_marker && b->producer_id >= 0 && r->key.n >= 4)
+			c->kind->replay_marker(c, b->producer_id,
+					       load_be16((const uint8_t *)r->key.at + 2) ==
+						       MARKER_COMMIT);
+	} else if (!str_null(r->key)) {
+		c->n_loaded++;
+		c->kind->replay(c, b, r);
 	}
-	c->state = e ? COORD_FAILED : COORD_READY;
-	if (e)
+}
+
+/* File descriptors become free again; after other errors another leader may have better files. */
+static void end_replay(void *arg, enum err e)
+{
+	struct coord *c = arg;
+
+	c->replay = NULL;
+	if (e == ERR_NOFILES) {
+		timer_after_ms(c->env, &c->reload, LOAD_AGAIN_MS);
+	} else if (e) {
+		c->state = COORD_FAILED;
 		log_error("group",
 			  "the partition's records cannot be read; its groups wait for another "
 			  "leader",
 			  F_Z("partition", c->p->dir_name), F_Z("error", err_text(e)));
-	else if (c->n_loaded > 0)
-		log_info("group", "coordinator ready", F_Z("partition", c->p->dir_name),
-			 F_I64("groups", c->groups.n), F_I64("records", c->n_loaded),
-			 F_I64("took_us", env_mono_us(c->env) - c->load_from_us));
-	if (!e && c->kind) {
-		settle(c);
-	} else if (!e) {
-		coord_rekey_start(c);
-		coord_committed(c); /* the high watermark may have passed while we read */
-		coord_expire_start(c);
-		if (!c->is_strange) /* its log is all there is of them */
-			coord_tidy_start(c);
-		coord_widen_start(c);
+		coord_release(c, KERR_NOT_COORDINATOR);
+	} else if (c->kind->restore) {
+		c->kind->restore(c);
+	} else {
+		coord_loaded(c, 0);
 	}
-	if (e || !c->kind)
-		coord_release(c, e ? KERR_NOT_COORDINATOR : KERR_NONE);
 }
 
-/* What was read back is committed: nobody is answered before, for the next coordinator may not know
- * it. */
+static void load(void *arg)
+{
+	static const struct replay_ops ops = { replay_record, end_replay };
+	struct coord *c = arg;
+
+	c->state = COORD_LOADING;
+	c->load_from_us = env_mono_us(c->env);
+	c->load_end = c->p->replica.log_end;
+	c->load_hw = c->p->replica.high_watermark;
+	c->replay = replay_start(c->p, c->p->replica.log_start, c->load_end, &ops, c);
+}
+
+static void start(struct coord *c)
+{
+	c->kind->start(c);
+	coord_watch_replication(c);
+	coord_release(c, KERR_NONE);
+}
+
+/* Releases the requests that wait until the replayed records are committed: before that, the next
+ * coordinator may not have them. */
 static void settle(struct coord *c)
 {
 	if (c->state != COORD_READY || c->load_end < 0 ||
 	    c->p->replica.high_watermark < c->load_end)
 		return;
 	c->load_end = -1;
-	if (c->kind)
-		c->kind->settled(c);
-	coord_release(c, KERR_NONE);
+	if (c->kind->waits_for_commit)
+		start(c);
+	else
+		coord_release(c, KERR_NONE);
 }
 
-static void load_again(void *arg)
+void coord_loaded(struct coord *c, uint32_t n_restored)
 {
-	coord_load(arg);
+	c->state = COORD_READY;
+	if (c->n_loaded > 0)
+		log_info("group", "coordinator ready", F_Z("partition", c->p->dir_name),
+			 F_I64("groups", n_restored), F_I64("records", c->n_loaded),
+			 F_I64("took_us", env_mono_us(c->env) - c->load_from_us));
+	if (c->kind->waits_for_commit)
+		settle(c);
+	else
+		start(c);
 }
 
 /* Nobody waits here when this returns.  Its memory stays for the turn: it may be evicted by an
@@ -147,25 +183,17 @@ static void load_again(void *arg)
 static void leave(struct partition *p)
 {
 	struct coord *c = p->tenant;
-	struct strmap all = c->groups;
 
 	p->tenant = NULL;
-	coord_load_stop(c);
+	if (c->replay)
+		replay_cancel(c->replay);
+	c->replay = NULL;
 	c->state = COORD_GONE;
-	timer_clear(c->env, &c->expiry);
-	timer_clear(c->env, &c->rekey.timer);
-	coord_tidy_stop(c);
-	coord_widen_stop(c);
+	timer_clear(c->env, &c->reload);
+	timer_clear(c->env, &c->replication);
 	coord_release(c, KERR_NOT_COORDINATOR);
 	coord_write_stop(c);
-	if (c->kind)
-		c->kind->stop(c);
-	coord_change_drop_held(c);
-	strmap_init(&c->groups, all.seed);
-	STRMAP_FOR (slot, &all)
-		coord_group_drop(slot->value);
-	strmap_fini(&all);
-	list_remove(&c->node);
+	c->kind->close(c);
 	list_push_back(&c->home->gone, &c->node);
 	nudge_send(c->env, &c->flush);
 }
@@ -173,6 +201,7 @@ static void leave(struct partition *p)
 void coord_free(struct coord *c)
 {
 	list_remove(&c->node);
+	mem_free(c->data);
 	mem_free(c);
 }
 
@@ -191,18 +220,25 @@ static bool admits(const struct partition *p)
 	return c->state == COORD_READY;
 }
 
+static void marked(struct partition *p, int64_t producer_id, bool commits, int64_t end)
+{
+	struct coord *c = p->tenant;
+
+	if (c->kind->marker)
+		c->kind->marker(c, producer_id, commits, end);
+}
+
 static void topic_gone(struct tenants *t, const struct image_topic *topic)
 {
 	struct coords *all = CONTAINER_OF(t, struct coords, tenants);
 
 	(void)topic;
-	all->topics.n_deleted++;
-	all->topics.offset = -1;
-	LIST_FOR (c, &all->there, struct coord, node)
-		coord_rekey_soon(c);
+	for (size_t i = 0; all->kinds[i]; i++)
+		if (all->kinds[i]->topic_deleted)
+			all->kinds[i]->topic_deleted(all->shared[i]);
 }
 
-/* ---- questions ------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 void coord_ask(struct coord_request *a, struct shard *from, struct shard *owner)
 {
@@ -211,16 +247,22 @@ void coord_ask(struct coord_request *a, struct shard *from, struct shard *owner)
 	call_send(&a->call);
 }
 
+struct coord *coord_find(const struct coord_request *a)
+{
+	struct partition *p = partition_find(a->call.to, a->topic_id, a->partition);
+
+	return p ? p->tenant : NULL;
+}
+
 static void ask_work(struct call *call)
 {
 	struct coord_request *a = CONTAINER_OF(call, struct coord_request, call);
-	struct partition *p = partition_find(call->to, a->topic_id, a->partition);
-	struct coord *c = p ? p->tenant : NULL;
+	struct coord *c = coord_find(a);
 
 	a->at = c;
 	if (!c || c->state == COORD_FAILED) {
 		coord_respond(a, KERR_NOT_COORDINATOR);
-	} else if (c->state == COORD_READY && !(c->kind && c->load_end >= 0)) {
+	} else if (c->state == COORD_READY && !(c->kind->waits_for_commit && c->load_end >= 0)) {
 		a->work(c, a);
 	} else {
 		coord_wait(c, a);
@@ -253,6 +295,44 @@ void coord_respond(struct coord_request *a, enum kerr e)
 {
 	a->error = e;
 	call_return(&a->call);
+}
+
+void coord_respond_all(struct list *requests, enum kerr e)
+{
+	struct coord_request *a;
+
+	while ((a = LIST_FIRST(requests, struct coord_request, node))) {
+		list_remove(&a->node);
+		coord_respond(a, e);
+	}
+}
+
+static void send_parked(void *arg)
+{
+	coord_unpark(arg);
+	coord_respond(arg, KERR_NONE);
+}
+
+void coord_park(struct coord_request *a, struct list *l, int64_t at_us)
+{
+	a->is_parked = true;
+	list_push_back(l, &a->node);
+	timer_init(&a->patience, send_parked, a);
+	a->at->env->ops->timer_set(a->at->env, &a->patience, at_us);
+}
+
+void coord_unpark(struct coord_request *a)
+{
+	a->is_parked = false;
+	list_remove(&a->node);
+	timer_clear(a->at->env, &a->patience);
+}
+
+void coord_hurry(struct coord_request *a)
+{
+	a->may_wait = false;
+	if (a->is_parked)
+		send_parked(a);
 }
 
 static void ask_done(struct call *call)

@@ -1,27 +1,21 @@
-/* coord.h - coordinators: one lives on each partition of __consumer_offsets that this broker
- * leads, and keeps the groups whose names hash to it.
+/* coord.h - runs a coordinator on each partition of an internal topic (kinds.h) that this broker
+ * leads.  The coordinator keeps the state of the keys that hash to its partition.
  *
- * What it must not lose it writes to that partition, and answers when the high watermark has
- * passed it; taking over is reading the partition back.  So nothing else moves when a leader does.
+ * It writes that state to the partition and responds when the high watermark has passed it.  The
+ * next leader takes over by replaying the partition, and requests wait while it does.
  *
- *   coord_request -> the owner's shard -> loaded? -> work -> coord_respond -> done, on the asker's
- *   shard
- *
- * A question that comes while the coordinator reads waits for it.  Thread: the
- * partition's shard. */
+ *   coord_ask -> the partition's shard -> work -> coord_respond -> done, on the caller's shard */
 #pragma once
+#include "broker/coord/kinds.h"
 #include "broker/shard/base/call.h"
 #include "common/base/arena.h"
 #include "common/wire/kerr.h"
 
-#define COORD_TOPIC STR("__consumer_offsets")
-
 struct coord;
-struct coord_rules;
 struct shard;
 
-/* The coordinators of a shard, one after the other as partitions are led. */
-struct coords *coords_new(struct shard *);
+/* The coordinators of a shard; `kinds` ends with NULL. */
+struct coords *coords_new(struct shard *, const struct coord_kind *const *kinds);
 void coords_free(struct coords *); /* after shard_stop: nobody is left */
 
 struct coord_request {
@@ -49,7 +43,7 @@ struct coord_request {
 	struct list node;
 	struct timer patience;
 	struct coord *at;
-	bool is_held;
+	bool is_parked; /* see coord_park */
 };
 void coord_ask(struct coord_request *, struct shard *from, struct shard *owner);
 void coord_respond(struct coord_request *, enum kerr);

@@ -1,7 +1,7 @@
-/* replication_factor.c - the coordinators' topic gets its replicas when the brokers are there.
+/* replication_factor.c - raises the replication factor of a coordinator's topic as brokers join.
  *
- * Whoever asks first makes it, perhaps while only one broker is up; it must not stay in one place.
- * The coordinator of its first partition looks now and then, and asks for what is missing. */
+ * The first request creates the topic, perhaps while only one broker is up.  The coordinator of
+ * partition 0 checks periodically and asks the controller for the missing replicas. */
 #include "broker/coord/coord_priv.h"
 
 #include "broker/shard/base/ctl.h"
@@ -26,16 +26,11 @@ static struct placer_row *plan(struct arena *, const struct image *, const struc
 static void ask(struct coord *, const struct image_topic *, int32_t factor);
 static void answered(struct ctl_call *);
 
-void coord_widen_start(struct coord *c)
+void coord_watch_replication(struct coord *c)
 {
-	timer_init(&c->widen, on_timer, c);
+	timer_init(&c->replication, on_timer, c);
 	if (c->p->number == 0)
-		timer_after_ms(c->env, &c->widen, LOOK_MS);
-}
-
-void coord_widen_stop(struct coord *c)
-{
-	timer_clear(c->env, &c->widen);
+		timer_after_ms(c->env, &c->replication, LOOK_MS);
 }
 
 /* A move that is under way, whoever asked for it, is waited for. */
@@ -52,18 +47,17 @@ static void on_timer(void *arg)
 	}
 	if (is_short && !is_moving)
 		ask(c, t, factor);
-	timer_after_ms(c->env, &c->widen, LOOK_MS);
+	timer_after_ms(c->env, &c->replication, LOOK_MS);
 }
 
 static int32_t factor_wanted(const struct coord *c)
 {
-	const struct broker_conf *conf = c->p->shard->broker->conf;
 	const struct image *im = c->p->shard->image;
 	int32_t n = 0;
 
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		n += !im->brokers[i]->is_fenced;
-	return i32_min(n, c->kind ? conf->txn_replicas : conf->offsets_replicas);
+	return i32_min(n, c->kind->replicas(c->p->shard->broker->conf));
 }
 
 /* NULL: there are not enough brokers that take part. */

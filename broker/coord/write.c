@@ -1,21 +1,17 @@
-/* write.c - records of a coordinator on their way: gathered for a turn of the loop, one batch for
- * all, told when the high watermark has passed them.
+/* write.c - gathers the records of one turn of the loop into one batch, appends it, and completes
+ * each write when the high watermark has passed it.
  *
- *   coord_add ..., coord_write -> gathered -> flush, end of turn -> writes -> coord_committed ->
- *   done */
+ *   coord_add, coord_write -> gathered -> flush -> writes -> coord_committed -> done */
 #include "broker/coord/write.h"
 
 #include "broker/shard/serve/internal_append.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
-#include "kafka/offset_record.h"
 
 #define BATCH_BYTES_FIRST ((size_t)4 << 10)
 #define BATCH_BYTES_KEPT ((size_t)1 << 20) /* of the memory that batches are made in */
 #define COMMIT_TIMEOUT_MS 5000             /* offsets.commit.timeout.ms */
 
-static void add_record(struct coord *, struct record *, int16_t type, const struct schema *,
-		       const void *key, int16_t version, const struct schema *, const void *value);
 static struct str encode(struct coord *, struct buf **, int16_t prefix, const struct schema *,
 			 int version, const void *);
 static void make_room(struct coord *, size_t more);
@@ -40,31 +36,13 @@ void coord_write_init(struct coord *c)
 void coord_add(struct coord *c, int16_t type, const struct schema *key_schema, const void *key,
 	       int16_t version, const struct schema *value_schema, const void *value)
 {
-	add_record(c, &(struct record){ 0 }, type, key_schema, key, version, value_schema, value);
+	coord_add_record(c, &(struct record){ 0 }, type, key_schema, key, version, value_schema,
+			 value);
 }
 
-/* A header is its key and its value, each behind its length as a zigzag varint. */
-void coord_add_offset(struct coord *c, const struct offset_record_key *key, int16_t version,
-		      const struct offset_record_value *value)
-{
-	enum { KEY = sizeof(TOPIC_ID_HEADER) - 1, ID = sizeof(struct uuid) };
-	uint8_t header[1 + KEY + 1 + ID] = { [0] = 2 * KEY, [1 + KEY] = 2 * ID };
-	struct record r = { 0 };
-
-	if (value && !uuid_is_zero(value->topic_id)) {
-		memcpy(header + 1, TOPIC_ID_HEADER, KEY);
-		memcpy(header + 1 + KEY + 1, value->topic_id.b, ID);
-		r.n_headers = 1;
-		r.headers = header;
-		r.headers_end = header + sizeof(header);
-	}
-	add_record(c, &r, RECORD_OFFSET, &offset_record_key_schema, key, version,
-		   &offset_record_value_schema, value);
-}
-
-static void add_record(struct coord *c, struct record *r, int16_t type,
-		       const struct schema *key_schema, const void *key, int16_t version,
-		       const struct schema *value_schema, const void *value)
+void coord_add_record(struct coord *c, struct record *r, int16_t type,
+		      const struct schema *key_schema, const void *key, int16_t version,
+		      const struct schema *value_schema, const void *value)
 {
 	struct buf *kept[2] = { NULL, NULL };
 
@@ -184,7 +162,8 @@ static void flush(struct coord *c)
 		list_push_back(&c->leaving, &w->node);
 	}
 	if ((e = append(c, &end)) != KERR_NONE) {
-		coord_tidy_spoilt(c);
+		if (c->kind->append_failed)
+			c->kind->append_failed(c);
 		fail_all(&c->leaving, e);
 		return;
 	}

@@ -1,11 +1,11 @@
-/* classic_requests.c - JoinGroup, SyncGroup, Heartbeat, LeaveGroup: requests become events of the group
- * (classic_group.h), its effects become replies, records and timers. */
+/* classic_requests.c - JoinGroup, SyncGroup, Heartbeat and LeaveGroup.  Each goes to its group's
+ * type.  In a classic group it becomes an event (classic_group.h), whose effects become responses,
+ * records and timers. */
 #include "broker/coord/group/classic_requests.h"
 
 #include "broker/coord/group/stalled_rebalance.h"
 #include "broker/coord/group/join_refusal.h"
-#include "broker/coord/write.h"
-#include "broker/coord/group/consumer_state.h"
+#include "broker/coord/group/classic_type.h"
 #include "broker/shard/partition/partition.h"
 #include "common/base/log.h"
 #include "kafka/group_record.h"
@@ -35,8 +35,6 @@ static void fill_join(const struct join_work *);
 static void fill_members(struct coord_request *, const struct classic_group *,
 			 struct join_group_response *);
 static void fill_sync(const struct sync_work *, const struct classic_group *);
-static enum kerr leave_one(struct coord *, struct coord_request *, struct str id,
-			   struct str instance);
 static void store(struct coord_group *, uint32_t number);
 static void stored(struct coord_write *, enum kerr);
 static void late(struct coord_write *);
@@ -44,14 +42,14 @@ static void log_rebalance(struct coord_group *, const struct classic_effects *);
 
 /* ---- steps ----------------------------------------------------------------------------------- */
 
-enum kerr coord_group_step(struct coord_group *g, struct classic_event *ev)
+enum kerr coord_classic_step(struct coord_group *g, struct classic_event *ev)
 {
 	struct classic_effects fx;
 
 	classic_effects_init(&fx);
 	ev->now_ms = env_mono_ms(g->at->env);
 	ev->wall_ms = env_wall_ms(g->at->env);
-	classic_step(&g->core, ev, &fx);
+	classic_step(&g->classic, ev, &fx);
 	settle(g, &fx);
 	return fx.error;
 }
@@ -68,17 +66,19 @@ static void settle(struct coord_group *g, struct classic_effects *fx)
 	if (fx->store)
 		store(g, fx->store);
 	coord_group_set_clock(g);
-	coord_group_look(g);
-	coord_answer_all(&asks);
+	coord_group_drop_if_unused(g);
+	coord_respond_all(&asks, KERR_NONE);
 }
 
-void coord_group_dismiss(struct coord_group *g, enum kerr e, struct list *asks)
+void coord_classic_reset(struct coord_group *g, enum kerr e, struct list *asks)
 {
 	struct classic_effects fx;
 
 	classic_effects_init(&fx);
-	classic_close(&g->core, e, &fx);
+	classic_close(&g->classic, e, &fx);
 	fill(g, &fx, asks);
+	classic_init(&g->classic, g->id, &group_shard_of(g->at)->rules,
+		     groups_of(g->at)->by_id.seed);
 }
 
 static void fill(struct coord_group *g, struct classic_effects *fx, struct list *asks)
@@ -90,18 +90,8 @@ static void fill(struct coord_group *g, struct classic_effects *fx, struct list 
 	}
 	LIST_FOR (s, &fx->synced, struct classic_sync, node) {
 		struct sync_work *w = CONTAINER_OF(s, struct sync_work, sync);
-		fill_sync(w, &g->core);
+		fill_sync(w, &g->classic);
 		list_push_back(asks, &w->ask->node);
-	}
-}
-
-void coord_answer_all(struct list *asks)
-{
-	struct coord_request *a;
-
-	while ((a = LIST_FIRST(asks, struct coord_request, node))) {
-		list_remove(&a->node);
-		coord_respond(a, KERR_NONE);
 	}
 }
 
@@ -112,16 +102,17 @@ static void log_rebalance(struct coord_group *g, const struct classic_effects *f
 
 	if (fx->cause) {
 		g->rebalance_ms = now;
-		coord_held_watch(g);
+		coord_stall_watch(g);
 		log_info("group", "rebalance", F_STR("group", g->id), F_Z("cause", fx->cause),
-			 F_Z("member", fx->who), F_I64("generation", g->core.generation));
+			 F_Z("member", fx->who), F_I64("generation", g->classic.generation));
 	}
-	if (g->rebalance_ms == 0 || g->core.state == CLASSIC_PREPARING ||
-	    g->core.state == CLASSIC_COMPLETING)
+	if (g->rebalance_ms == 0 || g->classic.state == CLASSIC_PREPARING ||
+	    g->classic.state == CLASSIC_COMPLETING)
 		return;
-	log_info("group", g->core.state == CLASSIC_STABLE ? "stable" : "empty",
-		 F_STR("group", g->id), F_I64("generation", g->core.generation),
-		 F_I64("members", classic_size(&g->core)), F_I64("took_ms", now - g->rebalance_ms));
+	log_info("group", g->classic.state == CLASSIC_STABLE ? "stable" : "empty",
+		 F_STR("group", g->id), F_I64("generation", g->classic.generation),
+		 F_I64("members", classic_size(&g->classic)),
+		 F_I64("took_ms", now - g->rebalance_ms));
 	g->rebalance_ms = 0;
 }
 
@@ -150,10 +141,8 @@ void coord_join(struct coord *c, struct coord_request *a)
 	for (int32_t i = 0; i < in->n_protocols; i++)
 		p[i] = (struct classic_protocol){ in->protocols[i].name,
 						  in->protocols[i].metadata };
-	if (g->next && coord_group_is_empty(g))
-		coord_next_end(g);
 	w->ask = a;
-	w->group = &g->core;
+	w->group = &g->classic;
 	w->join = (struct classic_join){
 		.member_id = in->member_id,
 		.instance = in->group_instance_id,
@@ -170,11 +159,7 @@ void coord_join(struct coord *c, struct coord_request *a)
 				       str_null(in->group_instance_id) ? a->client_id
 								       : in->group_instance_id),
 	};
-	if (g->next)
-		coord_next_join(g, a, &w->join);
-	else
-		(void)coord_group_step(
-			g, &(struct classic_event){ .kind = CLASSIC_EV_JOIN, .join = &w->join });
+	g->type->join(g, a, &w->join);
 }
 
 /* Copies: the reply leaves on another thread, and later. */
@@ -190,7 +175,7 @@ static void fill_join(const struct join_work *w)
 	if (j->error == KERR_MEMBER_ID_REQUIRED)
 		out->member_id = j->new_id;
 	else if (j->error != KERR_NONE)
-		coord_tell_refused(g, j);
+		coord_log_classic_refusal(g, j);
 	if (!j->member)
 		return;
 	out->generation_id = g->generation;
@@ -242,11 +227,7 @@ void coord_sync(struct coord *c, struct coord_request *a)
 					 .generation = in->generation_id,
 					 .assignments = v,
 					 .n_assignments = in->n_assignments };
-	if (g->next)
-		coord_next_sync(g, a, &w->sync);
-	else
-		(void)coord_group_step(
-			g, &(struct classic_event){ .kind = CLASSIC_EV_SYNC, .sync = &w->sync });
+	g->type->sync(g, a, &w->sync);
 }
 
 static void fill_sync(const struct sync_work *w, const struct classic_group *g)
@@ -266,36 +247,24 @@ static void fill_sync(const struct sync_work *w, const struct classic_group *g)
 
 void coord_heartbeat(struct coord *c, struct coord_request *a)
 {
-	const struct heartbeat_request *in = a->in;
-	struct heartbeat_response *out = a->out;
 	struct coord_group *g = coord_group(c, a->group);
-	struct classic_event ev = {
-		.kind = CLASSIC_EV_HEARTBEAT,
-		.member = { in->member_id, in->group_instance_id, in->generation_id },
-	};
 
-	if (g && g->next) {
-		coord_next_heartbeat(g, a);
+	if (g) {
+		g->type->heartbeat(g, a);
 		return;
 	}
-	out->error_code = (int16_t)(g ? coord_group_step(g, &ev) : KERR_UNKNOWN_MEMBER_ID);
+	((struct heartbeat_response *)a->out)->error_code = KERR_UNKNOWN_MEMBER_ID;
 	coord_respond(a, KERR_NONE);
 }
 
-/* From version 3 several at once, each with an answer of its own. */
-void coord_leave(struct coord *c, struct coord_request *a)
+/* From version 3 on a request names several members, each with a result of its own. */
+void coord_remove_members(struct coord_request *a, coord_remove_fn *remove_member)
 {
 	const struct leave_group_request *in = a->in;
 	struct leave_group_response *out = a->out;
-	struct coord_group *g = coord_group(c, a->group);
 
-	if (g && g->next) {
-		coord_next_leave(g, a);
-		return;
-	}
 	if (a->version < 3) {
-		out->error_code = (int16_t)leave_one(c, a, in->member_id, (struct str){ 0 });
-		coord_respond(a, KERR_NONE);
+		out->error_code = (int16_t)remove_member(a, in->member_id, (struct str){ 0 });
 		return;
 	}
 	out->members = schema_new(&leave_group_response_member_schema, a->arena, in->n_members);
@@ -305,18 +274,15 @@ void coord_leave(struct coord *c, struct coord_request *a)
 		out->members[i].member_id = m->member_id;
 		out->members[i].group_instance_id = m->group_instance_id;
 		out->members[i].error_code =
-			(int16_t)leave_one(c, a, m->member_id, m->group_instance_id);
+			(int16_t)remove_member(a, m->member_id, m->group_instance_id);
 	}
-	coord_respond(a, KERR_NONE);
 }
 
-static enum kerr leave_one(struct coord *c, struct coord_request *a, struct str id,
-			   struct str instance)
+void coord_leave(struct coord *c, struct coord_request *a)
 {
 	struct coord_group *g = coord_group(c, a->group);
-	struct classic_event ev = { .kind = CLASSIC_EV_LEAVE, .member = { id, instance, -1 } };
 
-	return g ? coord_group_step(g, &ev) : KERR_UNKNOWN_MEMBER_ID;
+	(g ? g->type : &classic_group_type)->leave(g, a);
 }
 
 /* ---- what is written ------------------------------------------------------------------------- */
@@ -328,7 +294,7 @@ static void store(struct coord_group *g, uint32_t number)
 	*s = (struct store){ .write = { .done = stored, .late = late },
 			     .group = g,
 			     .number = number };
-	coord_group_record(g);
+	classic_group_type.write_records(g);
 	g->is_stored = true;
 	g->n_writes++;
 	coord_write(g->at, &s->write);
@@ -343,7 +309,7 @@ static void stored(struct coord_write *w, enum kerr e)
 
 	mem_free(s);
 	if (!g->is_gone && g->at->state != COORD_GONE)
-		(void)coord_group_step(g, &ev); /* it stays: this write still counts */
+		(void)coord_classic_step(g, &ev); /* it stays: this write still counts */
 	coord_group_unpin(g);
 }
 
@@ -352,7 +318,7 @@ static void late(struct coord_write *w)
 	struct store *s = CONTAINER_OF(w, struct store, write);
 
 	if (!s->group->is_gone)
-		(void)coord_group_step(
+		(void)coord_classic_step(
 			s->group,
 			&(struct classic_event){
 				.kind = CLASSIC_EV_STORED,

@@ -1,5 +1,5 @@
-/* classic_requests.h - what the members of classic groups ask their coordinator: `work` of a coord_request
- * whose in and out are the request and response of that API. */
+/* classic_requests.h - the requests of the classic protocol: `work` of a coord_request whose `in`
+ * and `out` are the request and response of that API. */
 #pragma once
 #include "broker/coord/coord.h"
 

@@ -1,11 +1,10 @@
 /* commits.c - changes of committed offsets, between the request and the high watermark.
  *
  * One piece of memory for each: the rows, and behind them their texts. */
-#include "broker/coord/group/consumer_state.h"
+#include "broker/coord/group/commits.h"
 
 #include "broker/coord/group/conf.h"
 #include "broker/shard/partition/partition.h"
-#include "kafka/group_record.h"
 #include "kafka/offset_record.h"
 
 #define OFFSET_RECORD_VERSION 3     /* what every reader of the topic knows, Burrow among them */
@@ -29,7 +28,7 @@ struct coord_change {
 	bool is_in_flight, is_own; /* counted in the group's n_changes; and n_own_changes */
 	uint64_t topics;           /* coord_topics_hash when it was made; 0: it was read back */
 	int64_t producer_id;       /* of its transaction; -1 */
-	struct list held;
+	struct list node;          /* in group_coord.pending */
 	struct row rows[];
 };
 
@@ -49,7 +48,7 @@ struct coord_change *coord_change_new(struct coord_group *g, int32_t n, size_t t
 
 	c->write = (struct coord_write){ .done = committed, .late = late };
 	c->producer_id = -1;
-	list_init(&c->held);
+	list_init(&c->node);
 	c->group = g;
 	c->n_max = n;
 	c->topics = coord_topics_hash(g->at);
@@ -96,6 +95,25 @@ static struct row *add(struct coord_change *c, struct str topic, int32_t partiti
 	return r;
 }
 
+/* A header is its key and its value, each behind its length as a zigzag varint. */
+void coord_add_offset(struct coord *c, const struct offset_record_key *key, int16_t version,
+		      const struct offset_record_value *value)
+{
+	enum { KEY = sizeof(TOPIC_ID_HEADER) - 1, ID = sizeof(struct uuid) };
+	uint8_t header[1 + KEY + 1 + ID] = { [0] = 2 * KEY, [1 + KEY] = 2 * ID };
+	struct record r = { 0 };
+
+	if (value && !uuid_is_zero(value->topic_id)) {
+		memcpy(header + 1, TOPIC_ID_HEADER, KEY);
+		memcpy(header + 1 + KEY + 1, value->topic_id.b, ID);
+		r.n_headers = 1;
+		r.headers = header;
+		r.headers_end = header + sizeof(header);
+	}
+	coord_add_record(c, &r, RECORD_OFFSET, &offset_record_key_schema, key, version,
+			 &offset_record_value_schema, value);
+}
+
 static void record(struct coord_change *c, const struct row *r)
 {
 	const struct offset_entry *e = &r->entry;
@@ -115,19 +133,13 @@ static void record(struct coord_change *c, const struct row *r)
 void coord_change_group(struct coord_change *c)
 {
 	c->has_group = true;
-	if (c->group->next)
-		coord_next_record(c->group);
-	else
-		coord_group_record(c->group);
+	c->group->type->write_records(c->group);
 }
 
 void coord_change_end_group(struct coord_change *c)
 {
 	c->ends_group = true;
-	if (c->group->next)
-		coord_next_bury(c->group);
-	coord_add(c->group->at, RECORD_GROUP, &group_record_key_schema,
-		  &(struct group_record_key){ c->group->id }, 0, NULL, NULL);
+	c->group->type->write_tombstones(c->group);
 }
 
 void coord_change_go(struct coord_change *c, struct coord_request *ask,
@@ -151,7 +163,7 @@ static void note_in_flight(struct coord_change *c, bool is_own)
 }
 
 void coord_change_take(struct coord *c, struct str group, struct str topic, int32_t partition,
-		       const struct offset_entry *e, int64_t at)
+		       const struct offset_entry *e, int64_t at, int64_t producer_id)
 {
 	struct coord_group *g = coord_group_make(c, group);
 	struct row r = { .topic = topic, .partition = partition, .is_removal = !e };
@@ -159,7 +171,7 @@ void coord_change_take(struct coord *c, struct str group, struct str topic, int3
 
 	if (e)
 		r.entry = *e;
-	if (at < c->load_hw && c->load_txn < 0) {
+	if (at < c->load_hw && producer_id < 0) {
 		apply(g, &r, at + 1);
 		return;
 	}
@@ -167,11 +179,11 @@ void coord_change_take(struct coord *c, struct str group, struct str topic, int3
 	r.topic = coord_change_text(change, topic);
 	r.entry.metadata = coord_change_text(change, r.entry.metadata);
 	change->rows[change->n++] = r;
-	change->producer_id = c->load_txn;
+	change->producer_id = producer_id;
 	change->topics = 0;
 	change->write.end = at + 1;
-	if (c->load_txn >= 0) {
-		list_push_back(&c->held, &change->held);
+	if (producer_id >= 0) {
+		list_push_back(&groups_of(c)->pending, &change->node);
 		return;
 	}
 	note_in_flight(change, false);
@@ -180,9 +192,9 @@ void coord_change_take(struct coord *c, struct str group, struct str topic, int3
 
 /* ---- in a transaction ------------------------------------------------------------------------ */
 
-void coord_change_hold(struct coord_change *c, struct coord_batch *aside, int64_t producer_id,
-		       int16_t producer_epoch, struct coord_request *ask,
-		       void (*fn)(struct coord_request *, enum kerr))
+void coord_change_go_in_txn(struct coord_change *c, struct coord_batch *aside, int64_t producer_id,
+			    int16_t producer_epoch, struct coord_request *ask,
+			    void (*fn)(struct coord_request *, enum kerr))
 {
 	struct coord *at = c->group->at;
 	enum kerr e = KERR_NONE;
@@ -199,7 +211,7 @@ void coord_change_hold(struct coord_change *c, struct coord_batch *aside, int64_
 		finish(c, e);
 		return;
 	}
-	list_push_back(&at->held, &c->held);
+	list_push_back(&groups_of(at)->pending, &c->node);
 	c->write.done = stored;
 	coord_write_resume(at, &c->write, end);
 	coord_committed(at);
@@ -219,27 +231,27 @@ static void stored(struct coord_write *w, enum kerr e)
 /* One that is decided was written before its marker, so nobody waits for it any more. */
 void coord_change_decide(struct coord *at, int64_t producer_id, bool commits)
 {
-	LIST_FOR (c, &at->held, struct coord_change, held) {
+	LIST_FOR (c, &groups_of(at)->pending, struct coord_change, node) {
 		if (c->producer_id != producer_id)
 			continue;
-		list_remove(&c->held);
+		list_remove(&c->node);
 		for (int32_t i = 0; i < c->n && commits && !c->group->is_gone; i++)
 			apply(c->group, &c->rows[i], c->write.end);
 		finish(c, KERR_NONE);
 	}
 }
 
-void coord_change_drop_held(struct coord *at)
+void coord_change_drop_pending(struct coord *at)
 {
-	LIST_FOR (c, &at->held, struct coord_change, held) {
-		list_remove(&c->held);
+	LIST_FOR (c, &groups_of(at)->pending, struct coord_change, node) {
+		list_remove(&c->node);
 		finish(c, KERR_NOT_COORDINATOR);
 	}
 }
 
-bool coord_change_is_held(const struct coord_group *g, struct str topic, int32_t partition)
+bool coord_change_is_pending(const struct coord_group *g, struct str topic, int32_t partition)
 {
-	LIST_FOR (c, &g->at->held, struct coord_change, held)
+	LIST_FOR (c, &groups_of(g->at)->pending, struct coord_change, node)
 		for (int32_t i = 0; i < c->n && c->group == g; i++)
 			if (str_null(topic) ||
 			    (c->rows[i].partition == partition && str_eq(c->rows[i].topic, topic)))
@@ -265,16 +277,16 @@ static void decided(struct coord_write *w, enum kerr e)
 	mem_free(d);
 }
 
-void coord_marked(struct partition *p, int64_t producer_id, bool commits, int64_t end)
+void coord_change_on_marker(struct coord *at, int64_t producer_id, bool commits, int64_t end)
 {
 	struct decision *d = mem_alloc(sizeof(*d));
 
 	*d = (struct decision){ .write = { .done = decided },
-				.at = p->tenant,
+				.at = at,
 				.producer_id = producer_id,
 				.commits = commits };
-	coord_write_resume(p->tenant, &d->write, end);
-	coord_committed(p->tenant); /* a partition without followers has moved on already */
+	coord_write_resume(at, &d->write, end);
+	coord_committed(at); /* a partition without followers has moved on already */
 }
 
 /* ---- outcome --------------------------------------------------------------------------------- */
@@ -284,12 +296,12 @@ static void committed(struct coord_write *w, enum kerr e)
 	struct coord_change *c = CONTAINER_OF(w, struct coord_change, write);
 	struct coord_group *g = c->group;
 
-	if (c->has_group && e != KERR_NONE && !g->is_gone)
-		coord_next_not_recorded(g);
+	if (c->has_group && e != KERR_NONE && !g->is_gone && g->type->write_failed)
+		g->type->write_failed(g);
 	for (int32_t i = 0; i < c->n && e == KERR_NONE && !g->is_gone; i++)
 		apply(g, &c->rows[i], w->end);
 	if (c->ends_group && e == KERR_NONE && !g->is_gone && g->n_writes == 1 &&
-	    coord_group_is_empty(g)) /* no newer commit is in flight */
+	    g->type->is_empty(g)) /* no newer commit is in flight */
 		coord_group_clear(g);
 	finish(c, e);
 }
@@ -320,9 +332,9 @@ static void late(struct coord_write *w)
 }
 
 /* A removal leaves no entry to compare with, so earlier rows of open transactions are marked. */
-static void cancel_held(const struct coord_group *g, const struct row *removal, int64_t log_end)
+static void cancel_pending(const struct coord_group *g, const struct row *removal, int64_t log_end)
 {
-	LIST_FOR (c, &g->at->held, struct coord_change, held)
+	LIST_FOR (c, &groups_of(g->at)->pending, struct coord_change, node)
 		for (int32_t i = 0; c->group == g && c->write.end < log_end && i < c->n; i++)
 			c->rows[i].is_cancelled |= c->rows[i].partition == removal->partition &&
 						   str_eq(c->rows[i].topic, removal->topic);
@@ -336,7 +348,7 @@ static void apply(struct coord_group *g, const struct row *r, int64_t log_end)
 	struct offset_entry e = r->entry;
 
 	if (r->is_removal)
-		cancel_held(g, r, log_end);
+		cancel_pending(g, r, log_end);
 	if (r->is_cancelled || (have && have->log_end > log_end))
 		return;
 	e.log_end = log_end;

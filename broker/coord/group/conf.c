@@ -31,7 +31,7 @@ struct consumer_conf coord_conf_of(const struct coord *c, struct str group)
 uint64_t coord_topics_hash(struct coord *c)
 {
 	const struct image *im = c->p->shard->image;
-	struct coords *all = c->home;
+	struct group_shard *all = c->shared;
 
 	if (im->offset != all->topics.offset) {
 		all->topics.offset = im->offset;
@@ -40,7 +40,7 @@ uint64_t coord_topics_hash(struct coord *c)
 	return all->topics.hash;
 }
 
-static uint64_t count_acl_changes(struct coords *all, const struct image *im)
+static uint64_t count_acl_changes(struct group_shard *all, const struct image *im)
 {
 	if (all->acls != im->acls) {
 		meta_rows_put(all->acls);
@@ -52,7 +52,7 @@ static uint64_t count_acl_changes(struct coords *all, const struct image *im)
 
 struct consumer_now coord_now(struct coord *c, const struct consumer_conf *conf)
 {
-	uint64_t n_acl_changes = count_acl_changes(c->home, c->p->shard->image);
+	uint64_t n_acl_changes = count_acl_changes(c->shared, c->p->shard->image);
 
 	return (struct consumer_now){ .ms = env_mono_ms(c->env),
 				      .wall_ms = env_wall_ms(c->env),

@@ -1,7 +1,7 @@
-/* conf.h - what holds for a group of the new protocol now: options of the broker, configs of the
- * group, the topics. */
+/* conf.h - the effective configuration of a consumer group, and the metadata that it sees. */
 #pragma once
-#include "broker/coord/coord_priv.h"
+#include "broker/coord/group/group.h"
+#include "broker/core/group/consumer_group.h"
 
 struct consumer_conf coord_conf_of(const struct coord *, struct str group);
 /* Changes whenever a topic is created, deleted or grown; never 0. */

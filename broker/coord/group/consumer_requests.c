@@ -1,12 +1,10 @@
-/* consumer_requests.c - ConsumerGroupHeartbeat and ConsumerGroupDescribe: to the group
- * (consumer_group.h) and back.  What it writes: consumer_state.c. */
+/* consumer_requests.c - ConsumerGroupHeartbeat and ConsumerGroupDescribe. */
 #include "broker/coord/group/consumer_requests.h"
 
 #include "broker/coord/group/conf.h"
-#include "broker/coord/group/consumer_state.h"
+#include "broker/coord/group/consumer_type.h"
 #include "broker/core/group/consumer_classic.h"
 #include "broker/shard/partition/partition.h"
-#include "broker/shard/base/shard.h"
 #include "broker/shard/base/shard.h"
 #include "common/base/log.h"
 #include "kafka/consumer_group_describe.h"
@@ -14,8 +12,8 @@
 
 #define BEATS_PER_MS 1 /* of all members of a shard: more of them are heard less often */
 #define BEAT_MS_MIN 1000
-#define TOGETHER_MS 20 /* held answers leave at multiples of it */
-#define SLACK_MS 100   /* a held answer is back so long before the next heartbeat is due */
+#define TOGETHER_MS 20 /* parked answers leave at multiples of it */
+#define SLACK_MS 100   /* a parked answer is back so long before the next heartbeat is due */
 #define RETURN_MS 10   /* the interval for a member that waits for partitions */
 #define GRACE_MS 2000  /* beyond its interval, for a member whose connection is gone */
 
@@ -25,9 +23,8 @@ static void adopt(struct coord *, struct coord_request *, struct consumer_group 
 static enum kerr refuse(struct coord_request *, enum kerr, const char *why);
 static int32_t interval_ms(const struct coord *, const struct consumer_conf *);
 static void answer(struct coord_request *, enum kerr);
-static bool hold(struct coord_request *);
+static bool park(struct coord_request *);
 static void again(struct coord_request *);
-static void out_of_patience(void *arg);
 
 /* ---- heartbeats ------------------------------------------------------------------------------ */
 
@@ -38,7 +35,7 @@ void coord_beat(struct coord *c, struct coord_request *a)
 	struct consumer_conf conf = coord_conf_of(c, a->group);
 	struct consumer_now now = coord_now(c, &conf);
 	struct coord_group *g = coord_group(c, a->group);
-	struct consumer_group *next = g ? g->next : NULL;
+	struct consumer_group *group = consumer_of(g);
 	struct consumer_beat b = { .in = in,
 				   .out = out,
 				   .arena = a->arena,
@@ -63,24 +60,24 @@ void coord_beat(struct coord *c, struct coord_request *a)
 		      "or set "
 		      "group.protocol=classic.";
 	}
-	if (e == KERR_NONE && !next && in->member_epoch != 0)
+	if (e == KERR_NONE && !group && in->member_epoch != 0)
 		why = kerr_text(e = KERR_GROUP_ID_NOT_FOUND);
 	if (e != KERR_NONE && in->member_epoch == 0) /* not every client shows the sentence */
 		log_warn("group", "a member cannot join", F_STR("group", a->group),
 			 F_STR("client_id", a->client_id), F_Z("why", why));
 	if (e != KERR_NONE)
 		(void)refuse(a, e, why);
-	else if (!next)
-		next = begin(c, a, g, &now);
+	else if (!group)
+		group = begin(c, a, g, &now);
 	if (out->error_code == KERR_NONE)
-		consumer_beat(next, &now, &b);
-	if (g && next && g->next == next) {
-		coord_next_save(g, a, answer);
+		consumer_beat(group, &now, &b);
+	if (group && consumer_of(g) == group) {
+		coord_consumer_save(g, a, answer);
 	} else if (out->error_code == KERR_NONE) {
-		adopt(c, a, next);
+		adopt(c, a, group);
 	} else {
-		if (next)
-			consumer_group_free(next);
+		if (group)
+			consumer_group_free(group);
 		coord_respond(a, KERR_NONE);
 	}
 }
@@ -90,15 +87,15 @@ void coord_beat(struct coord *c, struct coord_request *a)
 static struct consumer_group *begin(struct coord *c, struct coord_request *a,
 				    const struct coord_group *g, const struct consumer_now *now)
 {
-	struct consumer_group *next = consumer_group_new(a->group, c->groups.seed);
+	struct consumer_group *group = consumer_group_new(a->group, groups_of(c)->by_id.seed);
 	struct consumer_group_heartbeat_response *out = a->out;
 	const char *why = NULL;
 
-	if (g && classic_size(&g->core) > 0)
-		why = consumer_take_over(next, &g->core, now);
+	if (g && classic_size(&g->classic) > 0)
+		why = consumer_take_over(group, &g->classic, now);
 	if (!why)
-		return next;
-	consumer_group_free(next);
+		return group;
+	consumer_group_free(group);
 	out->error_code = KERR_GROUP_ID_NOT_FOUND;
 	out->error_message = arena_printf(a->arena,
 					  "Members of the classic protocol are in this group, and "
@@ -107,17 +104,18 @@ static struct consumer_group *begin(struct coord *c, struct coord_request *a,
 	return NULL;
 }
 
-static void adopt(struct coord *c, struct coord_request *a, struct consumer_group *next)
+static void adopt(struct coord *c, struct coord_request *a, struct consumer_group *group)
 {
 	struct coord_group *g = coord_group_make(c, a->group);
 	struct list asks;
 
 	list_init(&asks);
-	next->id = g->id;
-	g->next = next;
-	coord_group_reset_core(g, &asks);
-	coord_next_save(g, a, answer);
-	coord_answer_all(&asks);
+	group->id = g->id;
+	g->type = &consumer_group_type;
+	g->state = group;
+	coord_classic_reset(g, KERR_REBALANCE_IN_PROGRESS, &asks);
+	coord_consumer_save(g, a, answer);
+	coord_respond_all(&asks, KERR_NONE);
 }
 
 static enum kerr refuse(struct coord_request *a, enum kerr e, const char *why)
@@ -135,11 +133,12 @@ static int32_t interval_ms(const struct coord *c, const struct consumer_conf *co
 {
 	if (conf->is_heartbeat_set || conf->assignment_ms > 0)
 		return conf->heartbeat_ms;
-	return i32_min(conf->heartbeat_ms, i32_max(BEAT_MS_MIN, c->home->n_beating / BEATS_PER_MS));
+	return i32_min(conf->heartbeat_ms,
+		       i32_max(BEAT_MS_MIN, group_shard_of(c)->n_beating / BEATS_PER_MS));
 }
 
-/* A response with a new epoch is not held, and librdkafka would then sleep for a whole interval.  A
- * member that waits for partitions is called back early, and that heartbeat is held. */
+/* A response with a new epoch is not parked, and librdkafka would then sleep for a whole interval.  A
+ * member that waits for partitions is called back early, and that heartbeat is parked. */
 static void shorten_interval(struct coord_request *a)
 {
 	const struct consumer_group_heartbeat_request *in = a->in;
@@ -147,8 +146,8 @@ static void shorten_interval(struct coord_request *a)
 	const struct coord_group *g = coord_group(a->at, a->group);
 	struct consumer_conf conf;
 
-	if (out->error_code || out->member_epoch == in->member_epoch || !g || !g->next ||
-	    !consumer_awaits_partitions(g->next, out->member_id))
+	if (out->error_code || out->member_epoch == in->member_epoch || !consumer_of(g) ||
+	    !consumer_awaits_partitions(g->state, out->member_id))
 		return;
 	conf = coord_conf_of(a->at, a->group);
 	if (!conf.is_heartbeat_set && conf.assignment_ms == 0)
@@ -157,7 +156,7 @@ static void shorten_interval(struct coord_request *a)
 
 static void answer(struct coord_request *a, enum kerr e)
 {
-	if (e == KERR_NONE && hold(a))
+	if (e == KERR_NONE && park(a))
 		return;
 	if (e == KERR_NONE)
 		shorten_interval(a);
@@ -174,58 +173,28 @@ static void answer(struct coord_request *a, enum kerr e)
  * it, a little shorter than the interval: clients see nothing but a slow answer, and a change is
  * known everywhere at once.  Whatever the client sends meanwhile ends the wait. */
 
-/* Until a round time before so long: thousands of answers leave in a few turns, not in one each. */
-static void wait_with_others(struct coord_request *a, int64_t ms)
-{
-	struct env *env = a->at->env;
-	int64_t at_us = env_mono_us(env) + ms * 1000;
-
-	env->ops->timer_set(env, &a->patience,
-			    ms > TOGETHER_MS ? at_us - at_us % (TOGETHER_MS * 1000) : at_us);
-}
-
-static bool hold(struct coord_request *a)
+static bool park(struct coord_request *a)
 {
 	const struct consumer_group_heartbeat_request *in = a->in;
 	const struct consumer_group_heartbeat_response *out = a->out;
 	struct coord_group *g = coord_group(a->at, a->group);
 	int32_t slack = i32_max(SLACK_MS, out->heartbeat_interval_ms / 10);
+	int64_t wait_ms, at_us;
 
-	if (!a->may_wait || !g || !g->next || in->member_epoch <= 0 || out->error_code ||
+	if (!a->may_wait || !consumer_of(g) || in->member_epoch <= 0 || out->error_code ||
 	    out->assignment || out->member_epoch != in->member_epoch ||
 	    out->heartbeat_interval_ms <= slack)
 		return false;
-	if (consumer_has_news(g->next, in->member_id)) {
+	if (consumer_has_news(g->state, in->member_id)) {
 		again(a);
 		return true;
 	}
-	a->is_held = true;
-	list_push_back(&g->beats, &a->node);
-	timer_init(&a->patience, out_of_patience, a);
-	wait_with_others(a, out->heartbeat_interval_ms - slack);
+	/* Thousands of responses leave in a few turns, not in one each. */
+	wait_ms = out->heartbeat_interval_ms - slack;
+	at_us = env_mono_us(a->at->env) + wait_ms * 1000;
+	coord_park(a, &g->parked,
+		   wait_ms > TOGETHER_MS ? at_us - at_us % (TOGETHER_MS * 1000) : at_us);
 	return true;
-}
-
-static void let_go(struct coord_request *a)
-{
-	a->is_held = false;
-	list_remove(&a->node);
-	timer_clear(a->at->env, &a->patience);
-}
-
-static void out_of_patience(void *arg)
-{
-	struct coord_request *a = arg;
-
-	let_go(a);
-	coord_respond(a, KERR_NONE);
-}
-
-void coord_hurry(struct coord_request *a)
-{
-	a->may_wait = false;
-	if (a->is_held)
-		out_of_patience(a);
 }
 
 static void again(struct coord_request *a)
@@ -235,7 +204,7 @@ static void again(struct coord_request *a)
 }
 
 /* Each heartbeat that is gone through again may free something for another member. */
-void coord_next_wake(struct coord_group *g)
+void coord_consumer_wake(struct coord_group *g)
 {
 	bool is_moving = !g->is_waking;
 
@@ -244,26 +213,26 @@ void coord_next_wake(struct coord_group *g)
 	g->is_waking = true;
 	while (is_moving) {
 		is_moving = false;
-		LIST_FOR (a, &g->beats, struct coord_request, node) {
+		LIST_FOR (a, &g->parked, struct coord_request, node) {
 			const struct consumer_group_heartbeat_request *in = a->in;
 
-			if (!g->next || !consumer_has_news(g->next, in->member_id))
+			if (!consumer_of(g) || !consumer_has_news(g->state, in->member_id))
 				continue;
-			let_go(a);
+			coord_unpark(a);
 			again(a);
 			is_moving = true;
 		}
 	}
 	g->is_waking = false;
-	coord_group_look(g);
+	coord_group_drop_if_unused(g);
 }
 
-void coord_next_dismiss(struct coord_group *g, enum kerr e, struct list *asks)
+void coord_consumer_dismiss(struct coord_group *g, enum kerr e, struct list *asks)
 {
 	struct coord_request *a;
 
-	while ((a = LIST_FIRST(&g->beats, struct coord_request, node))) {
-		let_go(a);
+	while ((a = LIST_FIRST(&g->parked, struct coord_request, node))) {
+		coord_unpark(a);
 		schema_init(&consumer_group_heartbeat_response_schema, a->out);
 		(void)refuse(a, e, kerr_text(e));
 		list_push_back(asks, &a->node);
@@ -275,8 +244,8 @@ void coord_member_lost(struct coord *c, struct coord_request *a)
 	struct coord_group *g = coord_group(c, a->group);
 	struct consumer_conf conf = coord_conf_of(c, a->group);
 
-	if (g && g->next) {
-		consumer_lost(g->next, *(const struct str *)a->in, env_mono_ms(c->env),
+	if (consumer_of(g)) {
+		consumer_lost(g->state, *(const struct str *)a->in, env_mono_ms(c->env),
 			      interval_ms(c, &conf) + GRACE_MS);
 		coord_group_set_clock(g);
 	}
@@ -290,8 +259,8 @@ void coord_describe_consumer(struct coord *c, struct coord_request *a)
 	struct consumer_group_describe_response_group *out = a->out;
 	const struct coord_group *g = coord_group_visible(c, a->group);
 
-	if (g && g->next) {
-		consumer_describe(g->next, a->arena, out);
+	if (consumer_of(g)) {
+		consumer_describe(g->state, a->arena, out);
 	} else {
 		out->error_code = KERR_GROUP_ID_NOT_FOUND;
 		out->error_message = arena_printf(a->arena,

@@ -1,4 +1,4 @@
-/* consumer_requests.h - groups of the new protocol (KIP-848): `work` of a coord_request. */
+/* consumer_requests.h - the requests of consumer groups (KIP-848): `work` of a coord_request. */
 #pragma once
 #include "broker/coord/coord.h"
 

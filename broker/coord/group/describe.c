@@ -3,17 +3,13 @@
 
 #include <strings.h>
 
-#include "broker/coord/write.h"
-#include "kafka/consumer_protocol.h"
+#include "broker/coord/group/classic_type.h"
+#include "broker/coord/group/commits.h"
 #include "kafka/delete_groups.h"
 #include "kafka/describe_groups.h"
 #include "kafka/list_groups.h"
 
-#define SUBSCRIPTION_BYTES_MAX ((size_t)64 << 20) /* of one member, taken apart */
-
 static bool is_wanted(const struct str *filter, int32_t n, const char *value);
-static bool member_reads(const struct classic_group *, const struct classic_member *,
-			 struct str topic);
 static void answer_delete(struct coord_request *, enum kerr);
 
 /* Between two generations there are no assignments, and metadata says nothing yet. */
@@ -21,7 +17,7 @@ void coord_describe(struct coord *c, struct coord_request *a)
 {
 	struct describe_groups_response_group *out = a->out;
 	const struct coord_group *g = coord_group_visible(c, a->group);
-	const struct classic_group *core = g && !g->next ? &g->core : NULL;
+	const struct classic_group *core = g && g->type == &classic_group_type ? &g->classic : NULL;
 
 	out->group_state = STR("Dead");
 	if (!core && a->version >= 6) {
@@ -55,8 +51,8 @@ void coord_describe(struct coord *c, struct coord_request *a)
 }
 
 /* Room for one more; all coordinators of the broker add to the same answer. */
-static struct list_groups_response_group *next(struct coord_request *a,
-					       struct list_groups_response *out)
+static struct list_groups_response_group *append_group(struct coord_request *a,
+						       struct list_groups_response *out)
 {
 	int32_t n = out->n_groups;
 
@@ -75,22 +71,19 @@ void coord_list(struct coord *c, struct coord_request *a)
 	const struct list_groups_request *in = a->in;
 	struct list_groups_response *out = a->out;
 
-	STRMAP_FOR (slot, &c->groups) {
+	STRMAP_FOR (slot, &groups_of(c)->by_id) {
 		const struct coord_group *g = slot->value;
-		const char *type = g->next ? "consumer" : "classic";
-		const char *state =
-			g->next ? consumer_state_name(g->next) : classic_state_name(&g->core);
+		struct group_status status = g->type->describe(g);
 
 		if (coord_group_is_hidden(g) ||
-		    !is_wanted(in->states_filter, in->n_states_filter, state) ||
-		    !is_wanted(in->types_filter, in->n_types_filter, type))
+		    !is_wanted(in->states_filter, in->n_states_filter, status.state) ||
+		    !is_wanted(in->types_filter, in->n_types_filter, g->type->name))
 			continue;
-		*next(a, out) = (struct list_groups_response_group){
+		*append_group(a, out) = (struct list_groups_response_group){
 			.group_id = arena_str(a->arena, g->id),
-			.protocol_type = g->next ? STR("consumer")
-						 : arena_str(a->arena, g->core.protocol_type),
-			.group_state = str_of(state),
-			.group_type = str_of(type),
+			.protocol_type = arena_str(a->arena, status.protocol_type),
+			.group_state = str_of(status.state),
+			.group_type = str_of(g->type->name),
 		};
 	}
 	coord_respond(a, KERR_NONE);
@@ -117,7 +110,7 @@ void coord_delete_group(struct coord *c, struct coord_request *a)
 
 	if (coord_rekey_delays(c, a, ACCESS_WRITE))
 		return;
-	if (!g || !coord_group_is_empty(g)) {
+	if (!g || !g->type->is_empty(g)) {
 		out->error_code = (int16_t)(g ? KERR_NON_EMPTY_GROUP : KERR_GROUP_ID_NOT_FOUND);
 		coord_respond(a, KERR_NONE);
 		return;
@@ -139,42 +132,4 @@ static void answer_delete(struct coord_request *a, enum kerr e)
 {
 	((struct delete_groups_response_result *)a->out)->error_code = (int16_t)e;
 	coord_respond(a, KERR_NONE);
-}
-
-/* ---- subscriptions --------------------------------------------------------------------------- */
-
-bool coord_group_reads(const struct coord_group *g, struct str topic)
-{
-	if (g->next)
-		return consumer_reads(g->next, topic);
-	if (!str_eq(g->core.protocol_type, STR("consumer")))
-		return false;
-	LIST_FOR (m, &g->core.members, struct classic_member, node)
-		if (member_reads(&g->core, m, topic))
-			return true;
-	return false;
-}
-
-/* A later version of the subscription begins with the fields that we know. */
-static bool member_reads(const struct classic_group *g, const struct classic_member *m,
-			 struct str topic)
-{
-	struct str said = classic_metadata(g, m);
-	struct consumer_protocol_subscription s;
-	struct reader r;
-	struct arena a;
-	bool is_read = false;
-	int16_t version;
-
-	if (str_null(said) && m->n_protocols > 0)
-		said = m->protocols[0].metadata;
-	arena_init(&a, SUBSCRIPTION_BYTES_MAX);
-	reader_init(&r, said.at, said.n);
-	version = reader_i16(&r);
-	if (!r.bad && version >= 0 &&
-	    !schema_decode(&consumer_protocol_subscription_schema, i32_min(version, 3), &r, &a, &s))
-		for (int32_t i = 0; i < s.n_topics && !is_read; i++)
-			is_read = str_eq(s.topics[i], topic);
-	arena_fini(&a);
-	return is_read;
 }

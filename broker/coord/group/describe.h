@@ -8,7 +8,3 @@ void coord_describe(struct coord *, struct coord_request *);
 void coord_list(struct coord *, struct coord_request *);
 /* out: delete_groups_response_result */
 void coord_delete_group(struct coord *, struct coord_request *);
-
-/* Does a member of this group read the topic?  Of groups that are no consumers nobody knows. */
-struct coord_group;
-bool coord_group_reads(const struct coord_group *, struct str topic);

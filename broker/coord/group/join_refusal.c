@@ -61,7 +61,7 @@ static void tell(const struct text *t, struct str group, const struct classic_jo
 		 F_STR("client", j->client_id), F_STR("host", j->client_host), F_Z("why", t->at));
 }
 
-void coord_tell_refused(const struct classic_group *g, const struct classic_join *j)
+void coord_log_classic_refusal(const struct classic_group *g, const struct classic_join *j)
 {
 	char why[WHY_BYTES];
 	struct text t;
@@ -74,7 +74,8 @@ void coord_tell_refused(const struct classic_group *g, const struct classic_join
 	tell(&t, g->id, j);
 }
 
-static const char *why_not_next(const struct consumer_conf *conf, const struct classic_join *j)
+static const char *explain_consumer_protocol(const struct consumer_conf *conf,
+					     const struct classic_join *j)
 {
 	if (!str_eq(j->protocol_type, STR("consumer")))
 		return "the group is at work for consumers, and this client is none: give it a "
@@ -88,15 +89,15 @@ static const char *why_not_next(const struct consumer_conf *conf, const struct c
 	       "group.protocol=consumer";
 }
 
-void coord_tell_refused_next(const struct classic_group *g, const struct consumer_conf *conf,
-			     const struct classic_join *j)
+void coord_log_consumer_refusal(const struct classic_group *g, const struct consumer_conf *conf,
+				const struct classic_join *j)
 {
 	char why[WHY_BYTES];
 	struct text t;
 
 	text_init(&t, why, sizeof(why));
 	if (j->error == KERR_INCONSISTENT_GROUP_PROTOCOL)
-		text_printf(&t, "%s", why_not_next(conf, j));
+		text_printf(&t, "%s", explain_consumer_protocol(conf, j));
 	else if (!explain_limit(&t, g->rules, j, conf->size_max, "group.consumer.max.size"))
 		return;
 	tell(&t, g->id, j);

@@ -1,17 +1,14 @@
 /* lag.c - what a coordinator knows of its groups: offsets, who reads, who is waited for. */
 #include "broker/coord/group/lag.h"
 
-#include "broker/coord/group/stalled_rebalance.h"
-#include "broker/coord/group/describe.h"
+#include "broker/coord/group/group.h"
 #include "broker/core/group/offsets_rekey.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
-#include "kafka/consumer_protocol.h"
 
 #define SOON_MS ((int64_t)24 * 3600 * 1000)
 #define AWAITED_MAX 10
 #define LIST_BYTES_MAX ((size_t)256 << 20)
-#define ASSIGNMENT_BYTES_MAX ((size_t)64 << 20) /* of one member, taken apart */
 
 static ProtobufCBinaryData bytes_of(struct coord_request *a, struct str s)
 {
@@ -63,7 +60,7 @@ struct survey {
 	const struct broker_conf *conf;
 	struct source *sources;
 	int64_t now_ms;
-	bool only_troubled;
+	bool only_troubled, is_left;
 };
 
 /* NULL: there is no such topic. */
@@ -80,59 +77,18 @@ static struct source *source_of(struct survey *s, struct str topic)
 		return NULL;
 	new->name = (char *)(uintptr_t)arena_printf(mem, "%.*s", (int)topic.n, topic.at).at;
 	new->assigned = arena_must(mem, (size_t)new->topic->n_partitions + 1);
-	new->is_read = coord_group_reads(s->from, topic);
+	new->is_read = s->from->type->reads(s->from, topic);
 	new->next = s->sources;
 	return s->sources = new;
 }
 
-/* Of groups that are no consumers only their members know what they share. */
-static void note_assignment(struct survey *s, const struct classic_member *m)
+static void note_assigned(void *survey, struct str topic, const int32_t *partitions, int32_t n)
 {
-	struct consumer_protocol_assignment v;
-	struct reader r;
-	struct arena a;
-	int16_t version;
+	struct source *t = source_of(survey, topic);
 
-	arena_init(&a, ASSIGNMENT_BYTES_MAX);
-	reader_init(&r, m->assignment.at, m->assignment.n);
-	version = reader_i16(&r);
-	if (r.bad || version < 0 ||
-	    schema_decode(&consumer_protocol_assignment_schema, i32_min(version, 3), &r, &a, &v))
-		v.n_assigned_partitions = 0;
-	for (int32_t i = 0; i < v.n_assigned_partitions; i++) {
-		struct source *t = source_of(s, v.assigned_partitions[i].topic);
-
-		for (int32_t k = 0; t && k < v.assigned_partitions[i].n_partitions; k++) {
-			int32_t p = v.assigned_partitions[i].partitions[k];
-			if (p >= 0 && p < t->topic->n_partitions)
-				t->assigned[p] = true;
-		}
-	}
-	arena_fini(&a);
-}
-
-static void note_parts(struct survey *s, const struct consumer_member *m)
-{
-	for (int32_t i = 0; i < m->assigned.n; i++) {
-		const struct consumer_topic *from = s->from->next->topics[m->assigned.v[i].topic];
-		struct source *t = source_of(s, from->name);
-
-		if (t && m->assigned.v[i].number < t->topic->n_partitions)
-			t->assigned[m->assigned.v[i].number] = true;
-	}
-}
-
-static void note_assignments(struct survey *s)
-{
-	const struct coord_group *from = s->from;
-
-	if (from->next)
-		LIST_FOR (m, &from->next->members, struct consumer_member, node)
-			note_parts(s, m);
-	else if (from->core.state == CLASSIC_STABLE &&
-		 str_eq(from->core.protocol_type, STR("consumer")))
-		LIST_FOR (m, &from->core.members, struct classic_member, node)
-			note_assignment(s, m);
+	for (int32_t i = 0; t && i < n; i++)
+		if (partitions[i] >= 0 && partitions[i] < t->topic->n_partitions)
+			t->assigned[partitions[i]] = true;
 }
 
 static void fill_expiry(const struct survey *s, const struct offset_entry *e, Weir__PartitionLag *p)
@@ -173,8 +129,7 @@ static void add_partition(struct survey *s, const struct source *t, int32_t numb
 		.topic_id = t->topic->id,
 		.leader = t->topic->partitions[number].leader,
 		.is_read = t->is_read,
-		.is_left = coord_group_is_empty(s->from) &&
-			   (s->from->next || !str_null(s->from->core.protocol_type)),
+		.is_left = s->is_left,
 	};
 
 	if (!e && !t->assigned[number])
@@ -207,13 +162,15 @@ static void add_partitions(struct coord *c, struct coord_request *a, struct lag_
 		.image = c->p->shard->image,
 		.conf = c->p->shard->broker->conf,
 		.now_ms = env_wall_ms(c->env),
+		.is_left = from->type->is_empty(from) &&
+			   !str_null(from->type->describe(from).protocol_type),
 		.only_troubled = ((const Weir__DescribeLag *)a->in)->only_troubled,
 	};
 
 	STRMAP_FOR (slot, &from->offsets.topics)
 		(void)source_of(&s, slot->key);
 	if (!s.only_troubled)
-		note_assignments(&s);
+		from->type->list_assigned(from, note_assigned, &s);
 	for (const struct source *t = s.sources; t; t = t->next)
 		for (int32_t p = 0; p < t->topic->n_partitions; p++)
 			add_partition(&s, t, p);
@@ -222,8 +179,8 @@ static void add_partitions(struct coord *c, struct coord_request *a, struct lag_
 static void add_awaited(struct coord_request *a, struct lag_group *g,
 			const struct coord_group *from)
 {
-	struct awaited v[AWAITED_MAX];
-	int32_t n = i32_min(coord_awaited(from, v, AWAITED_MAX), AWAITED_MAX);
+	struct group_awaited v[AWAITED_MAX];
+	int32_t n = i32_min(from->type->list_awaited(from, v, AWAITED_MAX), AWAITED_MAX);
 
 	g->said.awaited = arena_must(a->arena, AWAITED_MAX * sizeof(*g->said.awaited));
 	for (int32_t i = 0; i < n; i++) {
@@ -242,6 +199,7 @@ static void add_awaited(struct coord_request *a, struct lag_group *g,
 static void add_group(struct coord *c, struct coord_request *a, const struct coord_group *from)
 {
 	struct lag_list *out = a->out;
+	struct group_status status = from->type->describe(from);
 	struct lag_group *g;
 
 	out->is_cut |= a->arena->used_bytes > LIST_BYTES_MAX;
@@ -250,9 +208,8 @@ static void add_group(struct coord *c, struct coord_request *a, const struct coo
 	g = arena_must(a->arena, sizeof(*g));
 	weir__group_lag__init(&g->said);
 	g->said.group = bytes_of(a, from->id);
-	g->said.state = (char *)(uintptr_t)(from->next ? consumer_state_name(from->next)
-						       : classic_state_name(&from->core));
-	g->said.members = from->next ? (int32_t)from->next->by_id.n : classic_size(&from->core);
+	g->said.state = (char *)(uintptr_t)status.state;
+	g->said.members = status.n_members;
 	if (from->rebalance_ms > 0) {
 		g->said.has_rebalancing_ms = true;
 		g->said.rebalancing_ms = env_mono_ms(c->env) - from->rebalance_ms;
@@ -271,7 +228,7 @@ void coord_lag_names(struct coord *c, struct coord_request *a)
 {
 	struct lag_list *out = a->out;
 
-	STRMAP_FOR (slot, &c->groups) {
+	STRMAP_FOR (slot, &groups_of(c)->by_id) {
 		struct lag_name *name;
 
 		out->is_cut |= a->arena->used_bytes > LIST_BYTES_MAX;

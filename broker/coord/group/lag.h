@@ -47,13 +47,6 @@ struct lag_list {
 void coord_lag_names(struct coord *, struct coord_request *);
 void coord_lag(struct coord *, struct coord_request *);
 
-/* The same for a coordinator of transactions.  out: a txn_survey, which grows. */
-struct txn_survey {
-	Weir__NodeFindings *findings;
-	int64_t n_open, oldest_ms;
-};
-void coord_survey_txns(struct coord *, struct coord_request *);
-
 #define LAG_FRESH_MS 10000 /* clients commit every 5 s by default: what is younger is no lag */
 struct lag_rules {
 	int64_t now_ms, stuck_ms;

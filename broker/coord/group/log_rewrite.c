@@ -1,14 +1,14 @@
-/* log_rewrite.c - a coordinator's log is kept short: what it says is written again at its end, and
- * everything before that is deleted.  So taking over takes as long as there is state, not history.
+/* log_rewrite.c - keeps a group coordinator's log short: it appends the current state again and
+ * deletes everything before it.  A load then takes time for the state, not for its history.
  *
- *   start    the log is much longer than what it says; `from` is its end now
- *   rewrite  group by group, some hundred records at a time, each group when nothing of it is
- *            under way: else an old offset would stand behind a newer one.  The next commits of a
- *            busy group wait for that moment
- *   cut      when all that is committed, the log begins at `from`
+ *   idle      until the log is much longer than the state; `from` is its end at that moment
+ *   copy      group by group, some hundred records at a time, each group when it has no write in
+ *             flight: an old offset would otherwise follow a newer one.  The commits of a busy
+ *             group are paused until then
+ *   truncate  when the copy is committed, the log starts at `from`
  *
- * A leader that goes in between leaves records that say the same twice. */
-#include "broker/coord/write.h"
+ * A change of leader in between only leaves duplicate records. */
+#include "broker/coord/group/commits.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -37,31 +37,26 @@ static int64_t live_bytes(const struct coord *c)
 {
 	int64_t n = 0;
 
-	STRMAP_FOR (slot, &c->groups)
+	STRMAP_FOR (slot, &groups_of(c)->by_id)
 		n += ((const struct coord_group *)slot->value)->offsets.n + 1;
 	return plog_bytes_between(c->p->log, 0, INT64_MAX) / i64_max(c->n_loaded, 1) *
 	       i64_min(n, c->n_loaded);
 }
 
-void coord_tidy_start(struct coord *c)
+void coord_rewrite_start(struct coord *c)
 {
-	c->tidy.limit = i64_max(short_bytes(c), 2 * live_bytes(c));
-	timer_init(&c->tidy.timer, on_timer, c);
-	timer_after_ms(c->env, &c->tidy.timer, LOOK_MS);
-}
-
-void coord_tidy_stop(struct coord *c)
-{
-	timer_clear(c->env, &c->tidy.timer);
+	groups_of(c)->rewrite.limit = i64_max(short_bytes(c), 2 * live_bytes(c));
+	timer_init(&groups_of(c)->rewrite.timer, on_timer, c);
+	timer_after_ms(c->env, &groups_of(c)->rewrite.timer, LOOK_MS);
 }
 
 /* Tried again when the log has doubled. */
-void coord_tidy_spoilt(struct coord *c)
+void coord_rewrite_abort(struct coord *c)
 {
-	if (c->state != COORD_READY || c->tidy.stage != TIDY_REWRITE)
+	if (c->state != COORD_READY || groups_of(c)->rewrite.stage != REWRITE_COPY)
 		return;
-	c->tidy.stage = TIDY_IDLE;
-	c->tidy.limit =
+	groups_of(c)->rewrite.stage = REWRITE_IDLE;
+	groups_of(c)->rewrite.limit =
 		2 * plog_bytes_between(c->p->log, c->p->replica.log_start, c->p->replica.log_end);
 }
 
@@ -69,12 +64,13 @@ static void on_timer(void *arg)
 {
 	struct coord *c = arg;
 
-	switch (c->tidy.stage) {
-	case TIDY_IDLE: look(c); break;
-	case TIDY_REWRITE: rewrite(c); break;
-	case TIDY_CUT: cut(c); break;
+	switch (groups_of(c)->rewrite.stage) {
+	case REWRITE_IDLE: look(c); break;
+	case REWRITE_COPY: rewrite(c); break;
+	case REWRITE_TRUNCATE: cut(c); break;
 	}
-	timer_after_ms(c->env, &c->tidy.timer, c->tidy.stage == TIDY_IDLE ? LOOK_MS : SLICE_MS);
+	timer_after_ms(c->env, &groups_of(c)->rewrite.timer,
+		       groups_of(c)->rewrite.stage == REWRITE_IDLE ? LOOK_MS : SLICE_MS);
 }
 
 /* What lies before `from` must be in force, or it would be lost with the cut. */
@@ -82,19 +78,18 @@ static void look(struct coord *c)
 {
 	const struct replica *r = &c->p->replica;
 
-	if (plog_bytes_between(c->p->log, r->log_start, r->log_end) <= c->tidy.limit ||
+	if (plog_bytes_between(c->p->log, r->log_start, r->log_end) <=
+		    groups_of(c)->rewrite.limit ||
 	    r->high_watermark < r->log_end || !list_empty(&c->gathered) || !replica_has_enough(r))
 		return;
-	c->tidy.stage = TIDY_REWRITE;
-	c->tidy.from = r->log_end;
-	c->tidy.round++;
+	groups_of(c)->rewrite.stage = REWRITE_COPY;
+	groups_of(c)->rewrite.from = r->log_end;
+	groups_of(c)->rewrite.round++;
 }
 
-/* Between two generations its record is still that of the last one. */
 static bool is_at_rest(const struct coord_group *g)
 {
-	return g->n_writes == 0 &&
-	       (g->next || g->core.state == CLASSIC_STABLE || g->core.state == CLASSIC_EMPTY);
+	return g->n_writes == 0 && g->type->describe(g).can_rewrite;
 }
 
 static void rewrite(struct coord *c)
@@ -102,28 +97,28 @@ static void rewrite(struct coord *c)
 	int32_t left = SLICE_RECORDS;
 	bool is_over = true, is_free = false;
 
-	STRMAP_FOR (slot, &c->groups) {
+	STRMAP_FOR (slot, &groups_of(c)->by_id) {
 		struct coord_group *g = slot->value;
 
-		if (g->tidied == c->tidy.round)
+		if (g->rewrite_round == groups_of(c)->rewrite.round)
 			continue;
 		is_over = false;
 		if (!is_at_rest(g) || left <= 0) {
-			g->is_held = !is_at_rest(g);
+			g->has_paused_commits = !is_at_rest(g);
 			continue;
 		}
-		is_free |= g->is_held;
-		g->is_held = false;
+		is_free |= g->has_paused_commits;
+		g->has_paused_commits = false;
 		left -= g->offsets.n + 1;
-		g->tidied = c->tidy.round;
+		g->rewrite_round = groups_of(c)->rewrite.round;
 		rewrite_group(g);
 	}
 	if (is_free)
 		coord_release(c, KERR_NONE);
-	if (!is_over || !list_empty(&c->gathered) || c->tidy.stage != TIDY_REWRITE)
+	if (!is_over || !list_empty(&c->gathered) || groups_of(c)->rewrite.stage != REWRITE_COPY)
 		return;
-	c->tidy.stage = TIDY_CUT;
-	c->tidy.end = c->p->replica.log_end;
+	groups_of(c)->rewrite.stage = REWRITE_TRUNCATE;
+	groups_of(c)->rewrite.end = c->p->replica.log_end;
 }
 
 static void rewrite_group(struct coord_group *g)
@@ -138,7 +133,7 @@ static void rewrite_group(struct coord_group *g)
 			texts += e->metadata.n;
 	}
 	change = coord_change_new(g, g->offsets.n, texts);
-	if (g->is_stored || g->next)
+	if (g->type->describe(g).has_records)
 		coord_change_group(change);
 	STRMAP_FOR (slot, &g->offsets.topics) {
 		const struct offsets_topic *t = slot->value;
@@ -155,16 +150,17 @@ static void cut(struct coord *c)
 	int64_t was = plog_bytes_between(p->log, p->replica.log_start, p->replica.log_end);
 	enum err e;
 
-	if (p->replica.high_watermark < c->tidy.end)
+	if (p->replica.high_watermark < groups_of(c)->rewrite.end)
 		return;
-	c->tidy.stage = TIDY_IDLE;
-	e = discard_log_start(p, c->tidy.from,
+	groups_of(c)->rewrite.stage = REWRITE_IDLE;
+	e = discard_log_start(p, groups_of(c)->rewrite.from,
 			      (struct discard){ DISCARD_REWRITTEN, EVIDENCE_COMMITTED_COPY });
 	if (e)
 		log_warn("group", "the log of offsets could not be cut; it is tried again",
 			 F_Z("partition", p->dir_name), F_Z("error", err_text(e)));
-	c->tidy.limit = i64_max(short_bytes(c), 2 * plog_bytes_between(p->log, p->replica.log_start,
-								       p->replica.log_end));
+	groups_of(c)->rewrite.limit =
+		i64_max(short_bytes(c),
+			2 * plog_bytes_between(p->log, p->replica.log_start, p->replica.log_end));
 	log_info("group", "log of offsets rewritten", F_Z("partition", p->dir_name),
-		 F_I64("from", c->tidy.from), F_I64("bytes_before", was));
+		 F_I64("from", groups_of(c)->rewrite.from), F_I64("bytes_before", was));
 }

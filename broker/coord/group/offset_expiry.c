@@ -3,10 +3,8 @@
  * Retention counts from when the last member left, or from the commit if that was later or the
  * group never had members.  Offsets of topics that a live group reads never expire.  The hidden
  * offsets of a deleted topic expire by their own time, and do not keep their group. */
-#include "broker/coord/group/describe.h"
-#include "broker/coord/group/consumer_state.h"
+#include "broker/coord/group/commits.h"
 #include "broker/core/group/offsets_rekey.h"
-#include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -24,8 +22,8 @@ static int64_t add_retention(const struct offset_entry *, int64_t since_ms, int6
 
 void coord_expire_start(struct coord *c)
 {
-	timer_init(&c->expiry, on_expiry, c);
-	timer_after_ms(c->env, &c->expiry, c->p->shard->broker->conf->offsets_check_ms);
+	timer_init(&groups_of(c)->expiry, on_expiry, c);
+	timer_after_ms(c->env, &groups_of(c)->expiry, c->p->shard->broker->conf->offsets_check_ms);
 }
 
 /* Removals take effect when they are committed, so no map changes during the walk. */
@@ -38,7 +36,7 @@ static void on_expiry(void *arg)
 	};
 
 	if (discard_is_allowed(c->p, DISCARD_EXPIRED))
-		STRMAP_FOR (slot, &c->groups)
+		STRMAP_FOR (slot, &groups_of(c)->by_id)
 			sweep_group(slot->value, &s);
 	coord_expire_start(c);
 }
@@ -46,14 +44,15 @@ static void on_expiry(void *arg)
 /* Counts first: most groups have nothing to lose. */
 static void sweep_group(struct coord_group *g, const struct sweep *s)
 {
+	struct group_status status = g->type->describe(g);
 	struct coord_change *change;
 	int32_t n = 0, n_kept = 0;
 	size_t texts = 0;
 	bool is_over;
 
-	if (!coord_rekey_group(g) || g->n_writes > 0 || g->core.pending_by_id.n > 0)
+	if (!coord_rekey_group(g) || g->n_writes > 0 || status.has_pending_members)
 		return; /* a commit or a member may be arriving: the next round */
-	if (g->next && coord_group_is_empty(g) && g->next->changes) {
+	if (g->type->is_empty(g) && status.has_unsaved_changes) {
 		/* When it became empty is not in the log yet. */
 		change = coord_change_new(g, 0, 0);
 		coord_change_group(change);
@@ -68,7 +67,7 @@ static void sweep_group(struct coord_group *g, const struct sweep *s)
 		n_kept += offsets_key_is_hidden(t->name) ? 0 : t->n - n_expired;
 		texts += t->name.n;
 	}
-	is_over = n_kept == 0 && coord_group_is_empty(g) && !coord_group_is_hidden(g);
+	is_over = n_kept == 0 && g->type->is_empty(g) && !coord_group_is_hidden(g);
 	if (n == 0 && !is_over)
 		return;
 	change = coord_change_new(g, n, texts);
@@ -89,7 +88,7 @@ static int32_t expire_topic(const struct coord_group *g, const struct offsets_to
 	struct str name = { 0 };
 	int32_t n = 0;
 
-	if (!is_hidden && coord_group_reads(g, t->name))
+	if (!is_hidden && g->type->reads(g, t->name))
 		return 0;
 	OFFSETS_FOR (e, t) {
 		if (s->now_ms < (is_hidden ? add_retention(e, 0, s->retention_ms)
@@ -113,17 +112,8 @@ static int64_t add_retention(const struct offset_entry *e, int64_t since_ms, int
 	return from > INT64_MAX - retention_ms ? INT64_MAX : from + retention_ms;
 }
 
-/* Groups of other protocols, such as Connect's, keep their offsets while they have a member. */
 int64_t coord_expires_ms(const struct coord_group *g, const struct offset_entry *e,
 			 int64_t retention_ms)
 {
-	const struct classic_group *core = &g->core;
-
-	if (coord_group_is_empty(g))
-		return add_retention(e, g->next ? g->next->target_wall_ms : core->since_ms,
-				     retention_ms);
-	if (g->next || e->expires_ms >= 0 ||
-	    (core->state == CLASSIC_STABLE && str_eq(core->protocol_type, STR("consumer"))))
-		return add_retention(e, 0, retention_ms);
-	return INT64_MAX;
+	return add_retention(e, g->type->get_retention_start_ms(g), retention_ms);
 }

@@ -1,8 +1,8 @@
-/* offsets.c - OffsetCommit, OffsetFetch, OffsetDelete: who may, what of it, and the answers. */
+/* offsets.c - OffsetCommit, OffsetFetch and OffsetDelete. */
 #include "broker/coord/group/offsets.h"
 
-#include "broker/coord/write.h"
-#include "broker/coord/group/describe.h"
+#include "broker/coord/group/commits.h"
+#include "broker/core/group/consumer_group.h"
 #include "broker/core/group/offsets_rekey.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -15,8 +15,6 @@
 #define STABLE_WAIT_MS 100
 
 static enum kerr may_commit(struct coord *, const struct coord_request *);
-static enum kerr may_commit_next(const struct coord *, const struct coord_request *,
-				 const struct consumer_group *);
 static enum kerr may_fetch(const struct coord_group *, const struct offset_fetch_request_group *);
 static void take_topic(struct coord *, struct coord_request *, struct coord_change *, int32_t i);
 static enum kerr refuse(const struct coord *, const struct image_topic *, int version,
@@ -57,7 +55,8 @@ void coord_commit(struct coord *c, struct coord_request *a)
 	int32_t n = 0;
 	enum kerr e;
 
-	if (g && g->is_held && g->n_writes > 0 && c->tidy.stage == TIDY_REWRITE) {
+	if (g && g->has_paused_commits && g->n_writes > 0 &&
+	    groups_of(c)->rewrite.stage == REWRITE_COPY) {
 		coord_wait(c, a);
 		return;
 	}
@@ -92,28 +91,25 @@ void coord_commit(struct coord *c, struct coord_request *a)
 	coord_change_go(change, a, answer_commit);
 }
 
-static enum kerr may_commit_next(const struct coord *c, const struct coord_request *a,
-				 const struct consumer_group *next)
+static struct consumer_place *list_partitions(const struct coord_request *a, int32_t *n)
 {
 	const struct offset_commit_request *in = a->in;
 	struct consumer_place *v;
-	int32_t n = 0;
+	size_t cap = 1;
 
-	if (consumer_speaks_new(next, in->member_id) && a->version < 9)
-		return KERR_UNSUPPORTED_VERSION;
 	for (int32_t i = 0; i < in->n_topics; i++)
-		n += in->topics[i].n_partitions;
-	v = arena_must(a->arena, sizeof(*v) * (size_t)(n + 1));
-	n = 0;
+		cap += (size_t)in->topics[i].n_partitions;
+	v = arena_must(a->arena, sizeof(*v) * cap);
+	*n = 0;
 	for (int32_t i = 0; i < in->n_topics; i++) {
-		const struct image_topic *t = topic_of(c, a, &in->topics[i]);
+		const struct image_topic *t = topic_of(a->at, a, &in->topics[i]);
 		for (int32_t k = 0; k < in->topics[i].n_partitions; k++)
-			v[n++] = (struct consumer_place){
+			v[(*n)++] = (struct consumer_place){
 				t ? t->id : (struct uuid){ { 0 } },
 				in->topics[i].partitions[k].partition_index
 			};
 	}
-	return consumer_may_commit_to(next, in->member_id, in->generation_id_or_member_epoch, v, n);
+	return v;
 }
 
 /* A group that nobody knows may be made by who is no member of it: a consumer that
@@ -122,14 +118,14 @@ static enum kerr may_commit(struct coord *c, const struct coord_request *a)
 {
 	const struct offset_commit_request *in = a->in;
 	struct coord_group *g = coord_group_visible(c, a->group);
-	struct classic_event ev = { .kind = CLASSIC_EV_COMMIT,
-				    .member = { in->member_id, in->group_instance_id,
-						in->generation_id_or_member_epoch } };
+	struct group_commit commit = { .request = a,
+				       .member_id = in->member_id,
+				       .instance = in->group_instance_id,
+				       .generation = in->generation_id_or_member_epoch,
+				       .list_partitions = list_partitions };
 
-	if (g && g->next)
-		return may_commit_next(c, a, g->next);
 	if (g)
-		return coord_group_step(g, &ev);
+		return g->type->may_commit(g, &commit);
 	if (in->generation_id_or_member_epoch < 0)
 		return KERR_NONE;
 	return a->version >= 9 ? KERR_GROUP_ID_NOT_FOUND : KERR_ILLEGAL_GENERATION;
@@ -224,12 +220,12 @@ void coord_fetch_offsets(struct coord *c, struct coord_request *a)
 	coord_respond(a, KERR_NONE);
 }
 
-/* Who says that it is a member of the new protocol must be one, at its present epoch. */
+/* A request that names a member must have that member's current epoch. */
 static enum kerr may_fetch(const struct coord_group *g, const struct offset_fetch_request_group *in)
 {
-	if (!g || !g->next || str_null(in->member_id) || in->member_epoch < 0)
+	if (!g || !g->type->may_fetch || str_null(in->member_id) || in->member_epoch < 0)
 		return KERR_NONE;
-	return consumer_may_commit(g->next, in->member_id, in->member_epoch);
+	return g->type->may_fetch(g, in->member_id, in->member_epoch);
 }
 
 static bool is_undecided(const struct coord *c, const struct coord_request *a,
@@ -237,17 +233,17 @@ static bool is_undecided(const struct coord *c, const struct coord_request *a,
 {
 	const struct offset_fetch_request_group *in = a->in;
 
-	if (list_empty(&c->held))
+	if (list_empty(&groups_of(c)->pending))
 		return false;
 	if (in->n_topics < 0)
-		return coord_change_is_held(g, (struct str){ 0 }, 0);
+		return coord_change_is_pending(g, (struct str){ 0 }, 0);
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		const struct image_topic *t =
 			a->version >= 10 ? image_topic_by_id(image_of(c), in->topics[i].topic_id)
 					 : NULL;
 		struct str name = t ? t->name : in->topics[i].name;
 		for (int32_t j = 0; j < in->topics[i].n_partition_indexes; j++)
-			if (coord_change_is_held(g, name, in->topics[i].partition_indexes[j]))
+			if (coord_change_is_pending(g, name, in->topics[i].partition_indexes[j]))
 				return true;
 	}
 	return false;
@@ -274,7 +270,7 @@ static void refuse_unstable(const struct coord_request *a, const struct coord_gr
 	for (int32_t i = 0; a->wants_stable && g && i < out->n_partitions; i++) {
 		int32_t p = out->partitions[i].partition_index;
 
-		if (coord_change_is_held(g, topic, p))
+		if (coord_change_is_pending(g, topic, p))
 			out->partitions[i] = (struct offset_fetch_response_group_partition){
 				.partition_index = p,
 				.committed_offset = -1,
@@ -349,7 +345,15 @@ found(struct coord_request *a, int32_t partition, const struct offset_entry *e)
 
 /* ---- OffsetDelete ---------------------------------------------------------------------------- */
 
-/* Of a group that is at work only topics that it does not read. */
+/* Only consumers tell the coordinator which topics they read. */
+static bool has_opaque_members(const struct coord_group *g)
+{
+	struct group_status status = g->type->describe(g);
+
+	return status.n_members > 0 && !str_eq(status.protocol_type, STR("consumer"));
+}
+
+/* The offsets of topics that a member reads cannot be deleted. */
 void coord_delete_offsets(struct coord *c, struct coord_request *a)
 {
 	const struct offset_delete_request *in = a->in;
@@ -361,8 +365,7 @@ void coord_delete_offsets(struct coord *c, struct coord_request *a)
 
 	if (coord_rekey_delays(c, a, ACCESS_WRITE))
 		return;
-	if (!g || (!g->next && classic_size(&g->core) > 0 &&
-		   !str_eq(g->core.protocol_type, STR("consumer")))) {
+	if (!g || has_opaque_members(g)) {
 		out->error_code = (int16_t)(g ? KERR_NON_EMPTY_GROUP : KERR_GROUP_ID_NOT_FOUND);
 		coord_respond(a, KERR_NONE);
 		return;
@@ -377,7 +380,7 @@ void coord_delete_offsets(struct coord *c, struct coord_request *a)
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		const struct offset_delete_request_topic *t = &in->topics[i];
 		const struct image_topic *known = image_topic_named(image_of(c), t->name);
-		bool is_read = coord_group_reads(g, t->name);
+		bool is_read = g->type->reads(g, t->name);
 		struct str name = coord_change_text(change, t->name);
 		out->topics[i].name = t->name;
 		out->topics[i].n_partitions = t->n_partitions;
@@ -393,7 +396,7 @@ void coord_delete_offsets(struct coord *c, struct coord_request *a)
 				out->topics[i].partitions[j].error_code =
 					KERR_GROUP_SUBSCRIBED_TO_TOPIC;
 			else if (offsets_of_topic(&g->offsets, known, p) ||
-				 coord_change_is_held(g, t->name, p))
+				 coord_change_is_pending(g, t->name, p))
 				coord_change_remove(change, name, p);
 		}
 	}

@@ -6,7 +6,7 @@
  * memory, so it starts only when no change of the group is in flight: its records would otherwise
  * replace a newer commit. */
 #include "broker/coord/group/conf.h"
-#include "broker/coord/write.h"
+#include "broker/coord/group/commits.h"
 #include "broker/core/group/offsets_rekey.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -24,7 +24,7 @@ struct rekeying {
 
 static bool is_pending(void *arg, struct str key, int32_t partition)
 {
-	return coord_change_is_held(((struct rekeying *)arg)->group, key, partition);
+	return coord_change_is_pending(((struct rekeying *)arg)->group, key, partition);
 }
 
 static void write_record(void *arg, struct str key, int32_t partition, const struct offset_entry *e)
@@ -65,8 +65,8 @@ bool coord_rekey_group(struct coord_group *g)
 			 F_STR("group", g->id));
 	g->is_rekeying = true;
 	g->keyed_for = 0;
-	if (!c->rekey.timer.set)
-		timer_after_ms(c->env, &c->rekey.timer, RETRY_MS);
+	if (!groups_of(c)->rekey.timer.set)
+		timer_after_ms(c->env, &groups_of(c)->rekey.timer, RETRY_MS);
 	if (g->n_changes > 0)
 		return false;
 	r.change = coord_change_new(g, round.n_records, round.text_bytes);
@@ -85,7 +85,7 @@ bool coord_rekey_delays(struct coord *c, struct coord_request *a, enum coord_acc
 	if ((coord_rekey_group(g) || (access == ACCESS_READ && !g->has_returning)) &&
 	    (access != ACCESS_TRANSACTION || g->n_own_changes == 0))
 		return false;
-	c->rekey.has_waiters = true;
+	groups_of(c)->rekey.has_waiters = true;
 	coord_wait(c, a);
 	return true;
 }
@@ -97,35 +97,35 @@ static void check_groups(void *arg)
 	uint64_t topics = coord_topics_hash(c);
 	int32_t left = SLICE_OFFSETS;
 
-	STRMAP_FOR (slot, &c->groups) {
+	STRMAP_FOR (slot, &groups_of(c)->by_id) {
 		struct coord_group *g = slot->value;
 		bool was_busy = g->n_changes > 0;
 
 		if (g->keyed_for == topics)
 			continue;
 		if (left <= 0) {
-			timer_after_ms(c->env, &c->rekey.timer, SLICE_MS);
+			timer_after_ms(c->env, &groups_of(c)->rekey.timer, SLICE_MS);
 			break;
 		}
 		if (coord_rekey_group(g) || !was_busy)
 			left -= g->offsets.n + 1;
 	}
-	if (!c->rekey.has_progress)
+	if (!groups_of(c)->rekey.has_progress)
 		return;
-	c->rekey.has_progress = c->rekey.has_waiters = false;
+	groups_of(c)->rekey.has_progress = groups_of(c)->rekey.has_waiters = false;
 	coord_release(c, KERR_NONE);
 }
 
 void coord_rekey_start(struct coord *c)
 {
-	timer_init(&c->rekey.timer, check_groups, c);
+	timer_init(&groups_of(c)->rekey.timer, check_groups, c);
 	coord_rekey_soon(c);
 }
 
 void coord_rekey_soon(struct coord *c)
 {
-	if (c->state == COORD_READY && !c->kind)
-		timer_after_ms(c->env, &c->rekey.timer, 0);
+	if (c->state == COORD_READY)
+		timer_after_ms(c->env, &groups_of(c)->rekey.timer, 0);
 }
 
 void coord_rekey_after_change(struct coord_group *g, uint64_t topics, enum kerr e)
@@ -134,12 +134,12 @@ void coord_rekey_after_change(struct coord_group *g, uint64_t topics, enum kerr 
 
 	if (e != KERR_NONE) {
 		if (g->is_rekeying && c->state == COORD_READY)
-			timer_after_ms(c->env, &c->rekey.timer, RETRY_MS);
+			timer_after_ms(c->env, &groups_of(c)->rekey.timer, RETRY_MS);
 		return;
 	}
 	if (topics != coord_topics_hash(c))
 		g->keyed_for = 0;
-	c->rekey.has_progress |= c->rekey.has_waiters;
-	if (g->keyed_for == 0 || g->is_rekeying || c->rekey.has_waiters)
+	groups_of(c)->rekey.has_progress |= groups_of(c)->rekey.has_waiters;
+	if (g->keyed_for == 0 || g->is_rekeying || groups_of(c)->rekey.has_waiters)
 		coord_rekey_soon(c);
 }

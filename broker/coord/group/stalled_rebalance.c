@@ -13,38 +13,11 @@
 #define NAMED_MAX 8
 #define NAMED_BYTES 400
 
-static void add(struct awaited *v, int32_t cap, int32_t *n, const struct awaited *one)
-{
-	if (*n < cap)
-		v[*n] = *one;
-	++*n;
-}
-
-int32_t coord_awaited(const struct coord_group *g, struct awaited *v, int32_t cap)
-{
-	const struct classic_group *core = &g->core;
-	int32_t n = 0;
-
-	LIST_FOR (m, &core->members, struct classic_member, node)
-		if (core->state == CLASSIC_PREPARING ? !m->join
-						     : core->state == CLASSIC_COMPLETING &&
-							       m == core->leader && !m->has_synced)
-			add(v, cap, &n,
-			    &(struct awaited){ m->id, m->instance, m->client_id, m->client_host });
-	if (g->next)
-		LIST_FOR (m, &g->next->members, struct consumer_member, node)
-			if (m->revoke_ms != INT64_MAX)
-				add(v, cap, &n,
-				    &(struct awaited){ m->id, m->instance, m->client_id,
-						       m->client_host });
-	return n;
-}
-
 /* "billing-7 (/10.0.0.3)" */
 static int32_t name_all(const struct coord_group *g, char *out, size_t cap)
 {
-	struct awaited v[NAMED_MAX];
-	int32_t n = coord_awaited(g, v, NAMED_MAX);
+	struct group_awaited v[NAMED_MAX];
+	int32_t n = g->type->list_awaited(g, v, NAMED_MAX);
 	size_t at = 0;
 
 	for (int32_t i = 0; i < i32_min(n, NAMED_MAX) && at < cap; i++) {
@@ -57,16 +30,7 @@ static int32_t name_all(const struct coord_group *g, char *out, size_t cap)
 	return n;
 }
 
-static const char *what(const struct coord_group *g)
-{
-	if (g->next)
-		return "the rebalance waits for members to let go of partitions";
-	return g->core.state == CLASSIC_COMPLETING
-		       ? "the rebalance waits for the member that assigns"
-		       : "the rebalance waits for members to join again";
-}
-
-void coord_held_look(void *arg)
+void coord_stall_check(void *arg)
 {
 	struct coord_group *g = arg;
 	int64_t since_ms = env_mono_ms(g->at->env) - g->rebalance_ms;
@@ -77,13 +41,13 @@ void coord_held_look(void *arg)
 		return;
 	n = name_all(g, who, sizeof(who));
 	if (n > 0)
-		LOG_LINE(since_ms < AGAIN_MS ? LOG_INFO : LOG_WARN, "group", what(g),
-			 F_STR("group", g->id), F_Z("members", who), F_I64("missing", n),
-			 F_I64("for_ms", since_ms), F_END);
-	timer_after_ms(g->at->env, &g->held, AGAIN_MS);
+		LOG_LINE(since_ms < AGAIN_MS ? LOG_INFO : LOG_WARN, "group",
+			 g->type->describe(g).waits_for, F_STR("group", g->id), F_Z("members", who),
+			 F_I64("missing", n), F_I64("for_ms", since_ms), F_END);
+	timer_after_ms(g->at->env, &g->stall, AGAIN_MS);
 }
 
-void coord_held_watch(struct coord_group *g)
+void coord_stall_watch(struct coord_group *g)
 {
-	timer_after_ms(g->at->env, &g->held, FIRST_MS);
+	timer_after_ms(g->at->env, &g->stall, FIRST_MS);
 }

@@ -1,13 +1,7 @@
-/* stalled_rebalance.h - for whom a rebalance waits: members that were asked to join again and have not, the one
- * that is to assign, or, in the new protocol, those that have not let go of partitions. */
+/* stalled_rebalance.h - logs the members that a rebalance waits for: those that have not rejoined,
+ * the leader that has not sent the assignment, or those that have not revoked partitions. */
 #pragma once
-#include "broker/coord/coord_priv.h"
+#include "broker/coord/group/group.h"
 
-struct awaited { /* the group's texts; instance is null for a dynamic member */
-	struct str id, instance, client_id, client_host;
-};
-/* How many they are; at most `cap` of them are told. */
-int32_t coord_awaited(const struct coord_group *, struct awaited *, int32_t cap);
-/* A rebalance began: who still holds it up a moment later is named in the log. */
-void coord_held_watch(struct coord_group *);
-void coord_held_look(void *group); /* what its timer `held` runs */
+void coord_stall_watch(struct coord_group *); /* a rebalance has begun */
+void coord_stall_check(void *group);          /* the function of its timer `stall` */

@@ -1,10 +1,11 @@
-/* txn_offsets.c - TxnOffsetCommit: offsets that come into force with their transaction, or never.
+/* txn_offsets.c - TxnOffsetCommit: offsets that take effect only if their transaction commits.
  *
- * The partition of the group takes part in the transaction like any other, so the first commit asks
- * at the gate (txn_verify.h), and the transaction's marker decides (commits.c). */
+ * The group's partition takes part in the transaction like any other: the first commit is verified
+ * (txn_verify.h), and the transaction's marker decides (commits.c). */
 #include "broker/coord/group/offsets.h"
 
-#include "broker/coord/write.h"
+#include "broker/coord/group/commits.h"
+#include "broker/core/group/consumer_group.h"
 #include "broker/shard/serve/txn_verify.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -53,8 +54,7 @@ void coord_txn_commit(struct coord *c, struct coord_request *a)
 static void passed(struct txn_verify_waiter *w, enum kerr e)
 {
 	struct coord_request *a = CONTAINER_OF(w, struct asked, waiter)->ask;
-	struct partition *p = partition_find(a->call.to, a->topic_id, a->partition);
-	struct coord *c = p ? p->tenant : NULL;
+	struct coord *c = a->at = coord_find(a);
 
 	if (e == KERR_PRODUCER_FENCED)
 		e = KERR_INVALID_PRODUCER_EPOCH;
@@ -80,43 +80,44 @@ static const struct image_topic *find_topic(const struct coord *c, const struct 
 					   : image_topic_named(c->p->shard->image, t->name);
 }
 
-/* Of a group of the new protocol; below version 6 clients know its errors by their old names. */
-static enum kerr may_commit_next(const struct coord *c, const struct coord_request *a,
-				 const struct consumer_group *next)
+static struct consumer_place *list_partitions(const struct coord_request *a, int32_t *n)
 {
 	const struct txn_offset_commit_request *in = a->in;
 	struct consumer_place *v;
-	int32_t n = 0;
-	enum kerr e;
+	size_t cap = 1;
 
 	for (int32_t i = 0; i < in->n_topics; i++)
-		n += in->topics[i].n_partitions;
-	v = arena_must(a->arena, sizeof(*v) * (size_t)(n + 1));
-	n = 0;
+		cap += (size_t)in->topics[i].n_partitions;
+	v = arena_must(a->arena, sizeof(*v) * cap);
+	*n = 0;
 	for (int32_t i = 0; i < in->n_topics; i++) {
-		const struct image_topic *t = find_topic(c, a, &in->topics[i]);
+		const struct image_topic *t = find_topic(a->at, a, &in->topics[i]);
 		for (int32_t k = 0; t && k < in->topics[i].n_partitions; k++)
-			v[n++] = (struct consumer_place){
+			v[(*n)++] = (struct consumer_place){
 				t->id, in->topics[i].partitions[k].partition_index
 			};
 	}
-	e = consumer_may_commit_to(next, in->member_id, in->generation_id, v, n);
-	return e == KERR_STALE_MEMBER_EPOCH && a->version < KNOWS_EPOCHS ? KERR_ILLEGAL_GENERATION
-									 : e;
+	return v;
 }
 
 static enum kerr may_commit(struct coord *c, const struct coord_request *a)
 {
 	const struct txn_offset_commit_request *in = a->in;
 	struct coord_group *g = coord_group_visible(c, a->group);
-	struct classic_event ev = { .kind = CLASSIC_EV_TXN_COMMIT,
-				    .member = { in->member_id, in->group_instance_id,
-						in->generation_id } };
+	struct group_commit offsets = { .request = a,
+					.member_id = in->member_id,
+					.instance = in->group_instance_id,
+					.generation = in->generation_id,
+					.is_transactional = true,
+					.list_partitions = list_partitions };
 
-	if (g && g->next && (in->generation_id >= 0 || in->member_id.n > 0))
-		return may_commit_next(c, a, g->next);
-	if (g && (in->generation_id >= 0 || in->member_id.n > 0))
-		return coord_group_step(g, &ev);
+	if (g && (in->generation_id >= 0 || in->member_id.n > 0)) {
+		enum kerr e = g->type->may_commit(g, &offsets);
+
+		return e == KERR_STALE_MEMBER_EPOCH && a->version < KNOWS_EPOCHS
+			       ? KERR_ILLEGAL_GENERATION
+			       : e;
+	}
 	if (in->generation_id < 0)
 		return KERR_NONE;
 	return a->version >= KNOWS_EPOCHS ? KERR_GROUP_ID_NOT_FOUND : KERR_ILLEGAL_GENERATION;
@@ -193,7 +194,7 @@ static void commit(struct coord *c, struct coord_request *a)
 								     : p->committed_metadata });
 		}
 	}
-	coord_change_hold(change, &aside, in->producer_id, in->producer_epoch, a, answer);
+	coord_change_go_in_txn(change, &aside, in->producer_id, in->producer_epoch, a, answer);
 }
 
 static enum kerr refuse(const struct coord *c, const struct image_topic *t, int version,

@@ -59,7 +59,7 @@ void coord_txn_end(struct coord_txn *t)
 	texts = (char *)&e->v[core->n];
 	*e = (struct ending){ .txn = t,
 			      .shard = t->at->p->shard,
-			      .bags = t->at->home->bags,
+			      .bags = ((struct txn_shard *)t->at->shared)->channels,
 			      .n = core->n,
 			      .n_left = core->n,
 			      .marker = { .is_commit = core->now.state == TXN_PREPARE_COMMIT,

@@ -12,7 +12,7 @@ static bool is_wanted(const struct txn_search *, const struct coord_txn *, int64
 void coord_txn_describe(struct coord *c, struct coord_request *a)
 {
 	struct describe_transactions_response_transaction_state *out = a->out;
-	const struct coord_txn *t = strmap_find(&c->txns, a->group);
+	const struct coord_txn *t = strmap_find(&txns_of(c)->by_id, a->group);
 
 	if (!t || t->core.now.producer_id < 0) {
 		out->error_code = KERR_TRANSACTIONAL_ID_NOT_FOUND;
@@ -66,10 +66,10 @@ void coord_txn_list(struct coord *c, struct coord_request *a)
 	bool only_open = in->n_state_filters == 1 &&
 			 str_eq(in->state_filters[0], str_of(txn_state_name(TXN_ONGOING)));
 	int64_t now_ms = env_wall_ms(c->env);
-	int32_t n = only_open ? 0 : (int32_t)c->txns.n;
+	int32_t n = only_open ? 0 : (int32_t)txns_of(c)->by_id.n;
 	struct list_transactions_response_transaction_state *v;
 
-	LIST_FOR (w, &c->open_txns, struct txn_work, open)
+	LIST_FOR (w, &txns_of(c)->open, struct txn_work, open)
 		n += only_open;
 	v = schema_new(&list_transactions_response_transaction_state_schema, a->arena,
 		       out->n_transaction_states + n);
@@ -77,10 +77,10 @@ void coord_txn_list(struct coord *c, struct coord_request *a)
 		memcpy(v, out->transaction_states, sizeof(*v) * (size_t)out->n_transaction_states);
 	out->transaction_states = v;
 	if (only_open) {
-		LIST_FOR (w, &c->open_txns, struct txn_work, open)
+		LIST_FOR (w, &txns_of(c)->open, struct txn_work, open)
 			list_one(a, w->of, now_ms);
 	} else {
-		STRMAP_FOR (slot, &c->txns)
+		STRMAP_FOR (slot, &txns_of(c)->by_id)
 			list_one(a, slot->value, now_ms);
 	}
 	coord_respond(a, KERR_NONE);

@@ -64,7 +64,7 @@ void coord_txn_bury(struct coord_txn *t)
 }
 
 /* The last record of an id is all there is to know. */
-void coord_txn_take(struct coord *c, const struct record *r)
+void coord_txn_replay(struct coord *c, const struct batch *b, const struct record *r)
 {
 	struct txn_record_key k;
 	struct txn_record_value v;
@@ -73,15 +73,14 @@ void coord_txn_take(struct coord *c, const struct record *r)
 	bool is_ok;
 	int16_t version;
 
+	(void)b;
 	reader_init(&key, r->key.at, r->key.n);
 	if (reader_i16(&key) != RECORD_TXN ||
-	    schema_decode(&txn_record_key_schema, 0, &key, NULL, &k)) {
-		c->is_strange = true;
+	    schema_decode(&txn_record_key_schema, 0, &key, NULL, &k))
 		return;
-	}
 	if (str_null(r->value)) {
-		if (strmap_find(&c->txns, k.transactional_id))
-			coord_txn_forget(strmap_find(&c->txns, k.transactional_id));
+		if (strmap_find(&txns_of(c)->by_id, k.transactional_id))
+			coord_txn_forget(strmap_find(&txns_of(c)->by_id, k.transactional_id));
 		return;
 	}
 	arena_init(&a, RECORD_BYTES_MAX);
@@ -91,7 +90,6 @@ void coord_txn_take(struct coord *c, const struct record *r)
 		!schema_decode(&txn_record_value_schema, version, &value, &a, &v) &&
 		load(c, &k, &v);
 	arena_fini(&a);
-	c->is_strange |= !is_ok;
 	if (!is_ok)
 		log_warn("txn", "a record cannot be read and is left out",
 			 F_I64("offset", r->offset), F_STR("id", k.transactional_id));

@@ -1,5 +1,4 @@
 /* txn_survey.c - the open transactions of a coordinator, for health checks and metrics. */
-#include "broker/coord/group/lag.h"
 #include "broker/coord/txn/txns_priv.h"
 #include "common/meta/findings.h"
 
@@ -8,7 +7,7 @@ void coord_survey_txns(struct coord *c, struct coord_request *a)
 	struct txn_survey *out = a->out;
 	int64_t now_ms = env_wall_ms(c->env);
 
-	LIST_FOR (w, &c->open_txns, struct txn_work, open) {
+	LIST_FOR (w, &txns_of(c)->open, struct txn_work, open) {
 		const struct txn *t = &w->of->core;
 		int64_t open_ms = i64_max(now_ms - t->now.started_ms, 0);
 

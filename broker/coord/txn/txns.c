@@ -4,6 +4,8 @@
  *                                                     or, decided: markers -> ended -> write */
 #include "broker/coord/txn/txns_priv.h"
 
+#include "broker/coord/txn/marker_channel.h"
+#include "broker/coord/txn/verifier.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -30,7 +32,6 @@ static void end(struct coord_txn *);
 static void late(struct coord_write *);
 static void go_on(void *arg);
 static void fill(struct txn_question *, const struct txn_answer *);
-static void answer_all(struct list *, enum kerr);
 static void out_of_patience(void *arg);
 static void on_look(void *arg);
 static void look_for_expired(struct coord *);
@@ -39,7 +40,7 @@ static void look_for_expired(struct coord *);
 
 struct coord_txn *coord_txn_make(struct coord *c, struct str id)
 {
-	struct coord_txn *t = strmap_find(&c->txns, id);
+	struct coord_txn *t = strmap_find(&txns_of(c)->by_id, id);
 
 	if (t)
 		return t;
@@ -49,13 +50,13 @@ struct coord_txn *coord_txn_make(struct coord *c, struct str id)
 	t->at = c;
 	t->work = NULL;
 	txn_begin(&t->core);
-	strmap_put(&c->txns, coord_txn_id(t), t);
+	strmap_put(&txns_of(c)->by_id, coord_txn_id(t), t);
 	return t;
 }
 
 void coord_txn_forget(struct coord_txn *t)
 {
-	strmap_remove(&t->at->txns, coord_txn_id(t));
+	strmap_remove(&txns_of(t->at)->by_id, coord_txn_id(t));
 	txn_fini(&t->core);
 	mem_free(t);
 }
@@ -117,7 +118,7 @@ static void turn(struct coord_txn *t)
 		;
 	w->is_turning = false;
 	rest(t);
-	answer_all(&answered, KERR_NONE);
+	coord_respond_all(&answered, KERR_NONE);
 }
 
 /* False: this question waits. */
@@ -215,16 +216,6 @@ static void fill(struct txn_question *q, const struct txn_answer *d)
 	q->epoch = d->epoch;
 }
 
-static void answer_all(struct list *l, enum kerr e)
-{
-	struct coord_request *a;
-
-	while ((a = LIST_FIRST(l, struct coord_request, node))) {
-		list_remove(&a->node);
-		coord_respond(a, e);
-	}
-}
-
 /* What it waits for may take as long as a partition is without a leader. */
 static void out_of_patience(void *arg)
 {
@@ -232,7 +223,7 @@ static void out_of_patience(void *arg)
 
 	MARK(txn_question_out_of_patience);
 	list_remove(&a->node);
-	rest(strmap_find(&a->at->txns, a->group));
+	rest(strmap_find(&txns_of(a->at)->by_id, a->group));
 	((struct txn_question *)a->out)->error = KERR_CONCURRENT_TRANSACTIONS;
 	coord_respond(a, KERR_NONE);
 }
@@ -325,7 +316,7 @@ static void take(struct coord_txn *t, enum kerr e)
 		txn_take(&t->core, &w->next.next, w->next.last_epoch);
 	list_remove(&w->open);
 	if (t->core.now.state == TXN_ONGOING)
-		list_push_back(&t->at->open_txns, &w->open);
+		list_push_back(&txns_of(t->at)->open, &w->open);
 	if (t->at->state == COORD_READY && txn_is_ending(t->core.now.state) && !was_ending)
 		end(t);
 }
@@ -385,33 +376,33 @@ void coord_txn_ended(struct coord_txn *t)
 /* ---- with the leadership --------------------------------------------------------------------- */
 
 /* All that was read back is committed: what was decided is carried out. */
-static void settled(struct coord *c)
+static void start(struct coord *c)
 {
-	struct coord_txn **v = mem_alloc(sizeof(*v) * (c->txns.n + 1));
+	struct coord_txn **v = mem_alloc(sizeof(*v) * (txns_of(c)->by_id.n + 1));
 	uint32_t n = 0;
 
-	STRMAP_FOR (slot, &c->txns)
+	STRMAP_FOR (slot, &txns_of(c)->by_id)
 		v[n++] = slot->value;
 	for (uint32_t i = 0; i < n; i++) {
 		if (v[i]->core.now.state == TXN_ONGOING)
-			list_push_back(&c->open_txns, &work_of(v[i])->open);
+			list_push_back(&txns_of(c)->open, &work_of(v[i])->open);
 		else if (txn_is_ending(v[i]->core.now.state))
 			end(v[i]);
 	}
 	mem_free(v);
-	timer_init(&c->expiry, on_look, c);
-	timer_after_ms(c->env, &c->expiry, LOOK_MS);
-	coord_widen_start(c);
+	timer_init(&txns_of(c)->check, on_look, c);
+	timer_after_ms(c->env, &txns_of(c)->check, LOOK_MS);
 }
 
 /* Every write has been told by now. */
-static void stop(struct coord *c)
+static void close_coord(struct coord *c)
 {
-	struct strmap all = c->txns;
+	struct strmap all = txns_of(c)->by_id;
 	struct list asks;
 
+	timer_clear(c->env, &txns_of(c)->check);
 	list_init(&asks);
-	strmap_init(&c->txns, all.seed);
+	strmap_init(&txns_of(c)->by_id, all.seed);
 	STRMAP_FOR (slot, &all) {
 		struct coord_txn *t = slot->value;
 		struct txn_work *w = t->work;
@@ -432,10 +423,55 @@ static void stop(struct coord *c)
 		mem_free(t);
 	}
 	strmap_fini(&all);
-	answer_all(&asks, KERR_NOT_COORDINATOR);
+	coord_respond_all(&asks, KERR_NOT_COORDINATOR);
 }
 
-const struct coord_kind coord_txns = { .take = coord_txn_take, .settled = settled, .stop = stop };
+static void open_coord(struct coord *c)
+{
+	strmap_init(&txns_of(c)->by_id, prng_u64(&c->env->prng));
+	list_init(&txns_of(c)->open);
+}
+
+static void *open_shard(struct shard *s)
+{
+	struct txn_shard *all = mem_alloc(sizeof(*all));
+
+	all->shard = s;
+	all->connections = connections_new(s);
+	all->channels = marker_channels_new(s->env, all->connections);
+	all->verifier = verifier_new(s, all->connections);
+	s->txn_verifier = verifier_ops(all->verifier);
+	return all;
+}
+
+static void close_shard(void *shared)
+{
+	struct txn_shard *all = shared;
+
+	all->shard->txn_verifier = NULL;
+	connections_free(all->connections);
+	marker_channels_free(all->channels);
+	verifier_free(all->verifier);
+	mem_free(all);
+}
+
+static int32_t get_replicas(const struct broker_conf *conf)
+{
+	return conf->txn_replicas;
+}
+
+const struct coord_kind txn_coord_kind = {
+	.topic = TXN_TOPIC_NAME,
+	.data_bytes = sizeof(struct txn_coord),
+	.waits_for_commit = true,
+	.replicas = get_replicas,
+	.open_shard = open_shard,
+	.close_shard = close_shard,
+	.open = open_coord,
+	.replay = coord_txn_replay,
+	.start = start,
+	.close = close_coord,
+};
 
 /* ---- now and then ---------------------------------------------------------------------------- */
 
@@ -460,7 +496,7 @@ static void on_look(void *arg)
 {
 	struct coord *c = arg;
 
-	LIST_FOR (w, &c->open_txns, struct txn_work, open) {
+	LIST_FOR (w, &txns_of(c)->open, struct txn_work, open) {
 		struct txn_answer d = txn_time_out(&w->of->core, time_for_timeout(c, w));
 		if (d.verdict != TXN_FENCE || w->is_writing)
 			continue;
@@ -471,9 +507,10 @@ static void on_look(void *arg)
 		metric_add(&c->p->shard->counts.txns_timed_out, 1);
 		write_next(w->of, &d, NULL);
 	}
-	if (env_mono_ms(c->env) >= c->next_expiry_ms && discard_is_allowed(c->p, DISCARD_EXPIRED))
+	if (env_mono_ms(c->env) >= txns_of(c)->next_expiry_ms &&
+	    discard_is_allowed(c->p, DISCARD_EXPIRED))
 		look_for_expired(c);
-	timer_after_ms(c->env, &c->expiry, LOOK_MS);
+	timer_after_ms(c->env, &txns_of(c)->check, LOOK_MS);
 }
 
 static void look_for_expired(struct coord *c)
@@ -481,13 +518,14 @@ static void look_for_expired(struct coord *c)
 	int64_t before_ms = env_wall_ms(c->env) - c->p->shard->retention.v[RETENTION_TXN_ID_MS];
 	int n = 0;
 
-	c->next_expiry_ms = env_mono_ms(c->env) + c->p->shard->broker->conf->txn_id_check_ms;
-	STRMAP_FOR (slot, &c->txns) {
+	txns_of(c)->next_expiry_ms =
+		env_mono_ms(c->env) + c->p->shard->broker->conf->txn_id_check_ms;
+	STRMAP_FOR (slot, &txns_of(c)->by_id) {
 		struct coord_txn *t = slot->value;
 		if (t->work || t->core.now.updated_ms > before_ms)
 			continue;
 		if (n++ == EXPIRED_MAX) {
-			c->next_expiry_ms = 0; /* the others with the next look */
+			txns_of(c)->next_expiry_ms = 0; /* the others with the next look */
 			return;
 		}
 		work_of(t)->buries = true;

@@ -10,8 +10,6 @@
 #include "broker/coord/coord.h"
 #include "broker/core/txn/txn.h"
 
-#define TXN_TOPIC STR("__transaction_state")
-
 struct list_transactions_request;
 struct topic_pattern;
 
@@ -48,3 +46,9 @@ struct txn_search { /* `in`; out: of ListTransactions, where those of this coord
 	const struct topic_pattern *pattern; /* of the id; NULL: any */
 };
 void coord_txn_list(struct coord *, struct coord_request *);
+/* Adds the open transactions to `out`, for health checks and metrics. */
+struct txn_survey {
+	struct Weir__NodeFindings *findings;
+	int64_t n_open, oldest_ms;
+};
+void coord_survey_txns(struct coord *, struct coord_request *);

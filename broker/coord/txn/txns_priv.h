@@ -5,8 +5,25 @@
 #pragma once
 #include "broker/coord/txn/txns.h"
 #include "broker/coord/write.h"
+#include "common/base/map.h"
 
-struct ending;
+struct txn_shard { /* coord.shared */
+	struct shard *shard;
+	struct connections *connections;
+	struct marker_channels *channels;
+	struct verifier *verifier;
+};
+struct txn_coord { /* coord.data */
+	struct strmap by_id; /* struct coord_txn */
+	struct list open;    /* struct txn_work */
+	struct timer check;  /* for timeouts and expired ids */
+	int64_t next_expiry_ms;
+};
+static inline struct txn_coord *txns_of(const struct coord *c)
+{
+	return c->data;
+}
+
 struct txn_work { /* of an id that is at work; one at rest has none */
 	struct coord_txn *of;
 	struct list open;         /* of the coordinator, while its transaction is open */
@@ -42,7 +59,7 @@ void coord_txn_forget(struct coord_txn *); /* idle, and its record is gone */
 /* for a coord_write to come */
 void coord_txn_record(struct coord_txn *, const struct txn_answer *);
 void coord_txn_bury(struct coord_txn *);                              /* likewise, a tombstone */
-void coord_txn_take(struct coord *, const struct record *);
+void coord_txn_replay(struct coord *, const struct batch *, const struct record *);
 
 /* markers.c: every partition of a transaction that is decided gets its marker; then `ended`. */
 void coord_txn_end(struct coord_txn *);

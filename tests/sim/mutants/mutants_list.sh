@@ -151,7 +151,8 @@ mutant commits_are_answered_before_they_are_committed broker/coord/write.c \
 	's/w->end <= c->p->replica\.high_watermark/w->end <= c->p->replica.log_end/'
 by scene/a_long_rebalance_keeps_the_offsets
 mutant offsets_expire_in_a_rebalance_KAFKA_13636 broker/coord/group/offset_expiry.c \
-	's/!is_hidden && coord_group_reads/!is_hidden \&\& g->core.state == CLASSIC_STABLE \&\& coord_group_reads/; s/\treturn INT64_MAX;\n\}/\treturn add_retention(e, 0, retention_ms);\n}/'
+	's/!is_hidden && g->type->reads/!is_hidden \&\& g->classic.state == CLASSIC_STABLE \&\& g->type->reads/' \
+	broker/coord/group/classic_type.c 's/\? 0 : INT64_MAX;/? 0 : 0;/'
 by story/group_test
 mutant commits_of_any_generation_count broker/core/group/classic_group.c \
 	's/(may_commit\(struct classic_group \*g, const.*?)ev->member\.generation != g->generation/$1false/s'

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "broker/coord/coord_priv.h"
+#include "broker/coord/group/group.h"
 #include "broker/shard/partition/partition.h"
 #include "common/wire/schema.h"
 #include "kafka/offset_fetch.h"
@@ -247,7 +247,7 @@ void wait_offsets_end(struct stage *s, int64_t above)
 
 bool is_tidying(struct stage *s)
 {
-	return coord(s) && coord(s)->tidy.stage != TIDY_IDLE;
+	return coord(s) && groups_of(coord(s))->rewrite.stage != REWRITE_IDLE;
 }
 
 /* ---- what others are told of the group ------------------------------------------------------- */

@@ -1,6 +1,6 @@
 #include "tests/sim/scenes/lib/scene_offsets.h"
 
-#include "broker/coord/write.h"
+#include "broker/coord/group/commits.h"
 #include "broker/shard/partition/partition.h"
 #include "common/base/uuid_pb.h"
 #include "controller/server/node.h"
