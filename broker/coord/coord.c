@@ -121,8 +121,8 @@ static void end_replay(void *arg, enum err e)
 	} else if (e) {
 		c->state = COORD_FAILED;
 		log_error("group",
-			  "the partition's records cannot be read; its groups wait for another "
-			  "leader",
+			  "the coordinator cannot read its partition and is unavailable until "
+			  "another broker leads it",
 			  F_Z("partition", c->p->dir_name), F_Z("error", err_text(e)));
 		coord_release(c, KERR_NOT_COORDINATOR);
 	} else if (c->kind->restore) {

@@ -110,7 +110,9 @@ static void ask(struct coord *c, const struct image_topic *t, int32_t factor)
 	weir__request__init(x->call.request);
 	x->call.request->body_case = WEIR__REQUEST__BODY_REASSIGN_PARTITIONS;
 	x->call.request->reassign_partitions = m;
-	log_info("group", "more brokers are there: a coordinators' topic gets more replicas",
+	log_info("group",
+		 "raising the replication factor of an internal topic, because more brokers are "
+		 "available",
 		 F_STR("topic", t->name), F_I64("replicas", factor),
 		 F_I64("partitions", m->n_partitions));
 	ctl_ask(c->p->shard, &x->call);
@@ -122,7 +124,9 @@ static void answered(struct ctl_call *call)
 	struct asked *x = CONTAINER_OF(call, struct asked, call);
 
 	if (call->code != KERR_NONE)
-		log_warn("group", "a coordinators' topic keeps the replicas that it has for now",
+		log_warn("group",
+			 "the replication factor of an internal topic could not be raised; the "
+			 "broker retries",
 			 F_Z("error", kerr_name(call->code)), F_STR("message", call->message));
 	arena_fini(&x->arena);
 	mem_free(x);

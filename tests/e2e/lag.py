@@ -150,7 +150,7 @@ def members_of_the_new_protocol_are_awaited_by_name():
         expect_eq([(g["state"], g["members"], g["unread"]) for g in rows(c, "lag")], [("Stable", 1, 0)], "one member")
         beat("late", 0, **joins)
         beat("holder", epoch, **says_nothing)   # and lets go of nothing
-        wait_for(lambda: "waits for members to let go" in c.log_text(1), 20, "a line in the log")
+        wait_for(lambda: "waits for members to revoke" in c.log_text(1), 20, "a line in the log")
         said = c.weir("groups", "describe", "g").stdout
         expect("for holder (/127.0.0.1)" in said, said)
 

@@ -48,7 +48,8 @@ static void restore(struct coord_group *g)
 	version = reader_i16(&r);
 	if (version < 0 || version > 4 ||
 	    schema_decode(&group_record_value_schema, version, &r, &a, &v)) {
-		log_warn("group", "its last rebalance cannot be read: its members join again",
+		log_warn("group",
+			 "the group's metadata record cannot be read, so its members must rejoin",
 			 F_STR("group", g->id));
 	} else {
 		classic_load(&g->classic, &v, env_mono_ms(g->at->env));
@@ -100,7 +101,7 @@ static struct group_status describe(const struct coord_group *g)
 	return (struct group_status){
 		.state = classic_state_name(&g->classic),
 		.waits_for = state == CLASSIC_COMPLETING
-				     ? "the rebalance waits for the member that assigns"
+				     ? "the rebalance waits for the group leader's assignment"
 				     : "the rebalance waits for members to join again",
 		.protocol_type = g->classic.protocol_type,
 		.n_members = classic_size(&g->classic),

@@ -137,8 +137,8 @@ static int32_t interval_ms(const struct coord *c, const struct consumer_conf *co
 		       i32_max(BEAT_MS_MIN, group_shard_of(c)->n_beating / BEATS_PER_MS));
 }
 
-/* A response with a new epoch is not parked, and librdkafka would then sleep for a whole interval.  A
- * member that waits for partitions is called back early, and that heartbeat is parked. */
+/* A response with a new epoch is not parked, and librdkafka would then sleep for a whole interval.
+ * A member that waits for partitions is called back early, and that heartbeat is parked. */
 static void shorten_interval(struct coord_request *a)
 {
 	const struct consumer_group_heartbeat_request *in = a->in;

@@ -305,7 +305,7 @@ static struct group_status describe(const struct coord_group *g)
 
 	return (struct group_status){
 		.state = consumer_state_name(group),
-		.waits_for = "the rebalance waits for members to let go of partitions",
+		.waits_for = "the rebalance waits for members to revoke partitions",
 		.protocol_type = STR("consumer"),
 		.n_members = (int32_t)group->by_id.n,
 		.has_records = true,

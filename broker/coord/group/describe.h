@@ -1,4 +1,4 @@
-/* describe.h - what operators and tools ask about groups: `work` of a coord_request. */
+/* describe.h - DescribeGroups, ListGroups and DeleteGroups: `work` of a coord_request. */
 #pragma once
 #include "broker/coord/coord.h"
 

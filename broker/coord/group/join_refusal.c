@@ -23,9 +23,8 @@ static void explain_protocol(struct text *t, const struct classic_group *g,
 
 	if (!str_eq(j->protocol_type, g->protocol_type)) {
 		text_printf(t,
-			    "the group is at work for clients of the kind %.*s, this one is of the "
-			    "kind "
-			    "%.*s: give it a group.id of its own",
+			    "the group has protocol type %.*s, but this client has %.*s: give it a "
+			    "group.id of its own",
 			    (int)size_min(g->protocol_type.n, 60), g->protocol_type.at,
 			    (int)size_min(j->protocol_type.n, 60), j->protocol_type.at);
 		return;
@@ -78,11 +77,11 @@ static const char *explain_consumer_protocol(const struct consumer_conf *conf,
 					     const struct classic_join *j)
 {
 	if (!str_eq(j->protocol_type, STR("consumer")))
-		return "the group is at work for consumers, and this client is none: give it a "
-		       "group.id of its own";
+		return "the group is a consumer group, but this client is not a consumer: give it "
+		       "a group.id of its own";
 	if (conf->policy == CONSUMER_DISABLED)
 		return "the group's members use group.protocol=consumer, and "
-		       "group.consumer.migration.policy=disabled lets no others in: set "
+		       "group.consumer.migration.policy=disabled rejects classic members: set "
 		       "group.protocol=consumer in this client, too";
 	return "its partition.assignment.strategy has nothing in common with that of the group's "
 	       "other classic members: name one that all of them have, or set "

@@ -1,4 +1,4 @@
-/* lag.c - what a coordinator knows of its groups: offsets, who reads, who is waited for. */
+/* lag.c - collects a group's offsets, assignments and the members that it waits for. */
 #include "broker/coord/group/lag.h"
 
 #include "broker/coord/group/group.h"

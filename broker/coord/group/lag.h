@@ -1,4 +1,4 @@
-/* lag.h - how far behind the groups of a coordinator are, and what is wrong with them.
+/* lag.h - the lag of a coordinator's groups, and its causes.
  *
  *   coord_lag_names  which groups there are
  *   coord_lag        committed offsets of one, as its coordinator knows them
@@ -42,8 +42,8 @@ struct lag_list {
 	bool is_cut; /* they take too much memory: not all are here */
 };
 
-/* `work` of a coord_request.  in: a Weir__DescribeLag; out: a lag_list, which grows by the names of all
- * groups that are here, or by the group that is asked for. */
+/* `work` of a coord_request.  in: a Weir__DescribeLag; out: a lag_list, which grows by the
+ * names of all groups of the coordinator, or by the requested group. */
 void coord_lag_names(struct coord *, struct coord_request *);
 void coord_lag(struct coord *, struct coord_request *);
 

@@ -1,4 +1,4 @@
-/* lag_status.c - what a group's offsets mean, beside where its partitions end. */
+/* lag_status.c - derives a group's lag and status from its offsets and the log ends. */
 #include "broker/coord/group/lag.h"
 
 #define LATELY_S 10 /* of Weir__Position.lately */

@@ -156,11 +156,13 @@ static void cut(struct coord *c)
 	e = discard_log_start(p, groups_of(c)->rewrite.from,
 			      (struct discard){ DISCARD_REWRITTEN, EVIDENCE_COMMITTED_COPY });
 	if (e)
-		log_warn("group", "the log of offsets could not be cut; it is tried again",
+		log_warn("group",
+			 "the old records of the offsets log could not be deleted; the next "
+			 "rewrite retries",
 			 F_Z("partition", p->dir_name), F_Z("error", err_text(e)));
 	groups_of(c)->rewrite.limit =
 		i64_max(short_bytes(c),
 			2 * plog_bytes_between(p->log, p->replica.log_start, p->replica.log_end));
-	log_info("group", "log of offsets rewritten", F_Z("partition", p->dir_name),
+	log_info("group", "offsets log rewritten", F_Z("partition", p->dir_name),
 		 F_I64("from", groups_of(c)->rewrite.from), F_I64("bytes_before", was));
 }

@@ -1,4 +1,4 @@
-/* offsets.h - what is asked about committed offsets: `work` of a coord_request.
+/* offsets.h - the requests about committed offsets: `work` of a coord_request.
  *
  * A commit is in force, and answered, when it is committed to the log; a fetch sees what is in
  * force. */

@@ -1,4 +1,4 @@
-/* connections.c - made with the first question, kept as long as the shard runs. */
+/* connections.c - opens a connection on first use and keeps it while the shard runs. */
 #include "broker/coord/txn/connections.h"
 
 #include "broker/shard/base/shard.h"

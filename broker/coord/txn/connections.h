@@ -1,7 +1,7 @@
-/* connections.h - the coordinators' connections to other brokers, two for each and shard.
+/* connections.h - a shard's two connections to each other broker, for verification and markers.
  *
- * Answers come in the order of their questions, and a leader's question may wait for markers.  Were
- * those to travel behind it, two brokers would wait for each other. */
+ * Responses come in the order of the requests, and a verification may wait for markers.  If those
+ * were queued behind it, two brokers would wait for each other. */
 #pragma once
 #include "broker/coord/coord.h"
 #include "broker/peer/peer_client.h"

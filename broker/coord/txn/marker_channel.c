@@ -1,4 +1,4 @@
-/* marker_channel.c - one request at a time to each broker, with all that has gathered. */
+/* marker_channel.c - one request at a time to each broker, with all queued markers. */
 #include "broker/coord/txn/marker_channel.h"
 
 #include "kafka/write_txn_markers.h"

@@ -1,5 +1,5 @@
-/* marker_channel.h - markers on their way to other brokers: those for one broker wait while a request to
- * it is under way, and travel together in the next (WriteTxnMarkers). */
+/* marker_channel.h - sends transaction markers to other brokers.  The markers for one broker
+ * wait while a WriteTxnMarkers request to it is in flight, and go together in the next. */
 #pragma once
 #include "broker/coord/txn/connections.h"
 #include "common/wire/marker.h"

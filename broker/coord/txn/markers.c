@@ -1,9 +1,8 @@
-/* markers.c - a transaction that is decided: every partition of it gets its marker, however long its
- * leader takes to be there.
+/* markers.c - writes the markers of a decided transaction to all its partitions, with retries.
  *
  *   coord_txn_end -> one `due` for each partition -> go: its leader is
  *     this broker      marker_call to the owner's shard
- *     another one      its mailbag; all markers that wait for one broker travel in one request
+ *     another one      its marker channel, which batches the markers for one broker
  *     nobody           again after a pause
  *   the last one is back -> coord_txn_ended */
 #include "broker/coord/txn/marker_channel.h"
@@ -153,7 +152,9 @@ static void back(struct due *d, enum kerr e)
 	end->n_out--;
 	if (e == KERR_INVALID_PRODUCER_EPOCH) {
 		/* A later transaction was written there, so this one was ended before. */
-		log_warn("txn", "a marker came late and was not needed",
+		log_warn("txn",
+			 "a transaction marker was skipped, because the partition has a later "
+			 "producer epoch",
 			 F_I64("producer_id", end->producer_id), F_STR("topic", d->at.topic),
 			 F_I64("partition", d->at.number));
 		e = KERR_NONE;

@@ -1,4 +1,4 @@
-/* txns.c - questions about transactional ids, one at a time for each id.
+/* txns.c - the transaction coordinator: handles one request at a time for each id.
  *
  *   coord_txn_ask -> asks -> turn: decide -> write -> written -> answer, turn
  *                                                     or, decided: markers -> ended -> write */
@@ -130,7 +130,9 @@ static bool step(struct coord_txn *t, struct coord_request *a, struct list *answ
 	if (d.verdict == TXN_LATER)
 		return false;
 	if (d.verdict == TXN_FENCE) {
-		log_info("txn", "an open transaction is aborted: its client has a successor",
+		log_info("txn",
+			 "aborting an open transaction, because a new producer uses its "
+			 "transactional id",
 			 F_STR("id", coord_txn_id(t)),
 			 F_I64("producer_id", t->core.now.producer_id));
 		write_next(t, &d, NULL);
@@ -156,7 +158,9 @@ static bool step(struct coord_txn *t, struct coord_request *a, struct list *answ
 		return false;
 	}
 	if (d.verdict == TXN_EARLY) {
-		log_info("txn", "a commit came before any record, and is to come again",
+		log_info("txn",
+			 "a commit arrived before any record of its transaction; the producer must "
+			 "retry",
 			 F_STR("id", coord_txn_id(t)));
 		t->core.was_early = true;
 	}
@@ -170,10 +174,10 @@ static bool step(struct coord_txn *t, struct coord_request *a, struct list *answ
  * an id that it does not know that is a tombstone. */
 static void refuse(struct coord_txn *t, struct txn_answer *d, struct coord_request *a)
 {
-	static const char *const wants[] = { [TXN_ASK_INIT] = "an epoch",
-					     [TXN_ASK_ADD] = "a partition",
-					     [TXN_ASK_VERIFY] = "to write",
-					     [TXN_ASK_END] = "an end" };
+	static const char *const wants[] = { [TXN_ASK_INIT] = "InitProducerId",
+					     [TXN_ASK_ADD] = "AddPartitionsToTxn",
+					     [TXN_ASK_VERIFY] = "Produce",
+					     [TXN_ASK_END] = "EndTxn" };
 	const struct txn_question *q = a->in;
 
 	log_info("txn", "a producer is refused", F_STR("id", coord_txn_id(t)),

@@ -2,7 +2,7 @@
  * that this broker leads.
  *
  *   question -> txn.h decides -> record -> committed -> answer
- *                                               ending: markers to every partition (ending.h)
+ *                                               decided: markers to every partition (markers.c)
  *
  * Questions about one id are worked on one after the other: who comes while a record is on its way,
  * or while the last transaction is being finished, waits instead of being sent away. */

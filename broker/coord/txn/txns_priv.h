@@ -1,4 +1,4 @@
-/* txns_priv.h - a coordinator of transactions from within.
+/* txns_priv.h - what the files of the transaction coordinator share.
  *
  *   txns.c        questions and records          markers.c   markers
  *   txn_record.c  to and from the log            txn_describe.c what operators ask */

@@ -1,5 +1,5 @@
-/* verifier.c - a question finds its coordinator, here or on another broker; while there is none, or
- * it moves, the question is asked again for PATIENCE_MS. */
+/* verifier.c - routes a request to its coordinator, on this broker or another, and retries for
+ * PATIENCE_MS while the coordinator is missing or moving. */
 #include "broker/coord/txn/verifier.h"
 
 #include "broker/coord/txn/txns.h"

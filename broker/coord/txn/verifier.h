@@ -1,5 +1,5 @@
-/* verifier.h - who asks the coordinators of transactions for the gates of a shard (txn_verify.h), and
- * for the coordinators of groups whose offsets belong to one. */
+/* verifier.h - sends verification requests (KIP-890) to transaction coordinators, for this
+ * shard's partitions (txn_verify.h) and for offsets that are committed in a transaction. */
 #pragma once
 #include "broker/coord/txn/connections.h"
 #include "broker/shard/serve/txn_verify.h"

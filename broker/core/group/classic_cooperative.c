@@ -1,4 +1,4 @@
-/* classic_cooperative.c - is a cooperative rebalance half done?
+/* classic_cooperative.c - detects a cooperative rebalance that is half done.
  *
  * It takes two rounds (KIP-429): in the first a partition is taken from its member and given to
  * nobody, and that member asks for the second.  A static member's next process knows nothing of

@@ -1,5 +1,5 @@
-/* classic_group.c - the members of a classic group, their sessions, and what they ask
- * between rebalances. */
+/* classic_group.c - the members of a classic group, their sessions, and their requests between
+ * rebalances. */
 #include "broker/core/group/classic_priv.h"
 
 #include <stdio.h>

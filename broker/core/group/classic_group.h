@@ -1,5 +1,5 @@
-/* classic_group.h - one classic group (JoinGroup, SyncGroup, Heartbeat, LeaveGroup): who is in it, in
- * which generation, and who was assigned what.
+/* classic_group.h - a classic group (JoinGroup, SyncGroup, Heartbeat, LeaveGroup): its members,
+ * generation and assignments.
  *
  *   EMPTY -> PREPARING    somebody joined: all others are asked to join again
  *   PREPARING -> COMPLETING    all are here, or time is up: a new generation, its leader assigns

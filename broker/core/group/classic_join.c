@@ -1,5 +1,5 @@
-/* classic_join.c - JoinGroup, and the first half of a rebalance: who is there, who leads, which
- * assignor.
+/* classic_join.c - JoinGroup, the first half of a rebalance: collects the members, and chooses
+ * the leader and the assignor.
  *
  * Everybody known has to join again before the new generation begins; who does not come within the
  * longest rebalance timeout is left out.  A static member stays: its process is
@@ -174,7 +174,7 @@ static void replace(struct classic_group *g, struct classic_join *j, struct clas
 		j->skip_assignment = was_leader && j->knows_skip;
 		j->hides_leadership = was_leader && !j->knows_skip;
 	} else {
-		classic_rebalance(g, now, "a static member began anew", m);
+		classic_rebalance(g, now, "a static member restarted", m);
 		classic_look(g, now);
 	}
 }

@@ -1,5 +1,5 @@
-/* classic_priv.h - what the files of the classic group share: classic_group.c has the members and the small
- * requests, classic_join.c the first half of a rebalance, classic_sync.c the second. */
+/* classic_priv.h - what the files of the classic group share: classic_group.c has the members,
+ * classic_join.c the first half of a rebalance, classic_sync.c the second. */
 #pragma once
 #include "broker/core/group/classic_group.h"
 

@@ -1,4 +1,4 @@
-/* commit_rate.h - how fast an offset moves on, told by those who move it.
+/* commit_rate.h - the rate at which a committed offset advances, updated by each commit.
  *
  * Counts records in minutes of the wall clock, the current one and the last: a rate follows within
  * a minute, and is 0 two minutes after the last move.  Nothing has to run for it.  Pure. */

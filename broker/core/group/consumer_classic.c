@@ -279,9 +279,9 @@ const char *consumer_take_over(struct consumer_group *g, const struct classic_gr
 	const char *why = NULL;
 
 	if (now->conf->policy != CONSUMER_BIDIRECTIONAL && now->conf->policy != CONSUMER_UPGRADE)
-		return "group.consumer.migration.policy does not let it change";
+		return "group.consumer.migration.policy does not allow the upgrade";
 	if (!str_eq(from->protocol_type, STR("consumer")))
-		return "its members are no consumers";
+		return "its members are not consumers";
 	if (classic_size(from) >= now->conf->size_max)
 		return "it has too many members";
 	g->epoch = g->target_epoch = from->generation;
@@ -303,9 +303,9 @@ static const char *take_member(struct consumer_group *g, const struct classic_gr
 	arena_init(&a, WORK_MAX);
 	if (old->n_protocols == 0 || subscription_read(old->protocols[0].metadata, &a, &s) ||
 	    (old->assignment.n > 0 && assignment_read(old->assignment, &a, &got)))
-		why = "what a member said cannot be read";
+		why = "a member's subscription or assignment cannot be parsed";
 	else if (got.user_data.n > 0)
-		why = "its assignor is one of its own";
+		why = "it uses a custom assignor that stores user data in assignments";
 	if (!why) {
 		m = consumer_add(g, old->id, old->instance);
 		consumer_set_text(&m->client_id, old->client_id);

@@ -1,5 +1,5 @@
-/* consumer_classic.h - members of the classic protocol in a group of the new one, and how a group
- * passes from one to the other while its members live (group.consumer.migration.policy).
+/* consumer_classic.h - members of the classic protocol in a consumer group, and the conversion
+ * of a live group between the two types (group.consumer.migration.policy).
  *
  * For such a member JoinGroup is a heartbeat that says what it reads and has, SyncGroup tells what
  * it is to have, and Heartbeat asks it to join again when that has changed.  Its generation is its

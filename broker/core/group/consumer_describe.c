@@ -1,4 +1,4 @@
-/* consumer_describe.c - what others ask a group: whether a member may commit, and how it stands. */
+/* consumer_describe.c - a consumer group's state, description and checks of commits. */
 #include "broker/core/group/consumer_priv.h"
 #include "common/wire/schema.h"
 #include "kafka/consumer_group_describe.h"

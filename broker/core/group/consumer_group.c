@@ -1,4 +1,4 @@
-/* consumer_group.c - the members of a group of the new protocol, and the time that they have. */
+/* consumer_group.c - the members of a consumer group and their timeouts. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -259,7 +259,7 @@ void consumer_tick(struct consumer_group *g, const struct consumer_now *now)
 						    "come back"
 						  : "a member was silent for its session timeout");
 		else if (m->revoke_ms <= now->ms)
-			consumer_fence(g, m, "a member did not let go of its partitions in time");
+			consumer_fence(g, m, "a member did not revoke its partitions in time");
 		else
 			consumer_wake_at(g, i64_min(m->deadline_ms, m->revoke_ms));
 	}

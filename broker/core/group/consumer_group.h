@@ -1,5 +1,5 @@
-/* consumer_group.h - one consumer group of the new protocol (KIP-848): members say in heartbeats what they
- * read and what they have; the group shares the partitions out and brings each member there.
+/* consumer_group.h - a consumer group (KIP-848).  Members report their subscriptions and
+ * partitions in heartbeats; the group computes a target assignment and reconciles each member.
  *
  *   epoch         counts changes: who is there, what they read, how many partitions that has
  *   target_epoch  the one that the partitions were shared out for
@@ -67,7 +67,7 @@ struct consumer_member {
 	int32_t settled_epoch; /* the last target_epoch that it had all of */
 	int64_t session_ms, deadline_ms; /* when it must have been heard; monotonic */
 	int64_t revoke_ms;  /* when it must have let go, or joined again; INT64_MAX */
-	struct consumer_classic *classic; /* NULL: it speaks the new protocol */
+	struct consumer_classic *classic; /* NULL: it uses the consumer protocol */
 	uint8_t changes;
 	/* The coordinator of before asked for partitions back, and may not have been heard. */
 	bool is_unheard;

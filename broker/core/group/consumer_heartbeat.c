@@ -1,4 +1,4 @@
-/* consumer_heartbeat.c - ConsumerGroupHeartbeat: who it is, what is new about it, and what it is told.
+/* consumer_heartbeat.c - validates and applies a ConsumerGroupHeartbeat.
  *
  * Nothing changes before everything was checked. */
 #include "broker/core/group/assignor.h"
@@ -78,8 +78,8 @@ enum kerr consumer_refuse(const struct consumer_group_heartbeat_request *in, int
 		is_known = str_eq(str_trim(one), in->server_assignor);
 	if (is_known)
 		return KERR_NONE;
-	*why = "group.remote.assignor is none of the brokers' group.consumer.assignors: name one "
-	       "of those, or none.";
+	*why = "group.remote.assignor is not in the brokers' group.consumer.assignors: name one of "
+	       "those, or leave it unset.";
 	return KERR_UNSUPPORTED_ASSIGNOR;
 }
 

@@ -1,4 +1,4 @@
-/* consumer_pattern.c - the regular expressions by which members say what they read.
+/* consumer_pattern.c - subscriptions by regular expression.
  *
  * A pattern is resolved once for its group; each member then reads those of the topics that it may
  * describe. */

@@ -1,10 +1,4 @@
-/* consumer_priv.h - what the files of the new group protocol share.
- *
- *   consumer_group.c          members and their time     consumer_heartbeat.c     a heartbeat, step by step
- *   consumer_pattern.c  topics by their names      consumer_topic.c    and who has their partitions
- *   consumer_target.c   who is to have what        consumer_reconcile.c   each member on its way there
- *   consumer_record.c   to the log and back        consumer_classic.c  members of the old protocol
- *   consumer_describe.c     what others ask */
+/* consumer_priv.h - what the files of the consumer group share. */
 #pragma once
 #include "broker/core/group/consumer_group.h"
 

@@ -1,4 +1,4 @@
-/* consumer_reconcile.c - one member on its way from what it has to what it is to have.
+/* consumer_reconcile.c - moves one member towards its target assignment.
  *
  *   what others are to have it gives back first, and says so: UNREVOKED, at its old epoch
  *   then it is at the group's epoch, with all that nobody else still has: UNRELEASED

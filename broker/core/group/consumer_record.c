@@ -1,5 +1,4 @@
-/* consumer_record.c - the records of a group, written when something changed and read back when
- * somebody takes over.
+/* consumer_record.c - writes a consumer group's records after a change, and replays them.
  *
  * A tombstone comes before the record that may follow it with the same key, and whatever names a
  * member behind the member. */

@@ -1,4 +1,4 @@
-/* consumer_record.h - a group of the new protocol to and from the records of __consumer_offsets, in
+/* consumer_record.h - writes and replays a consumer group's records in __consumer_offsets, in
  * Kafka's format: types 3 to 8 and 16. */
 #pragma once
 #include "broker/core/group/consumer_group.h"
@@ -29,7 +29,7 @@ void consumer_change_all(struct consumer_group *); /* the next consumer_save wri
 /* tombstones for all there is */
 void consumer_bury(struct consumer_group *, const struct consumer_writer *);
 
-/* Replay: records in their order, then consumer_loaded.  `key` stands behind the type and the group.
+/* Replay: records in their order, then consumer_loaded.  `key` follows the type and the group.
  * ERR_CORRUPT: it cannot be read, and nothing was changed. */
 must_check enum err consumer_load(struct consumer_group *, int16_t type, struct str key,
 				  struct str value);

@@ -1,4 +1,4 @@
-/* consumer_target.c - what a group reads, and who of it is to have what: consumer_member.target. */
+/* consumer_target.c - computes a group's subscribed topics and target assignment. */
 #include <stdio.h>
 #include <stdlib.h>
 

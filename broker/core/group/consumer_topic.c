@@ -1,4 +1,4 @@
-/* consumer_topic.c - the topics of a group, by numbers, and who has each of their partitions. */
+/* consumer_topic.c - numbers a group's topics, and tracks the owner of each partition. */
 #include "broker/core/group/consumer_priv.h"
 
 static struct str key_of(const struct uuid *id)

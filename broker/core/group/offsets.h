@@ -1,4 +1,4 @@
-/* offsets.h - what one group has committed: an offset for each partition, with the client's words.
+/* offsets.h - the committed offsets of one group, with their metadata.
  *
  * Owned by the shard of the group's coordinator.  Pure. */
 #pragma once

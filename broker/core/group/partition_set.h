@@ -1,7 +1,6 @@
-/* partition_set.h - sets of partitions, as a consumer group gives them out: in order, without repeats.
+/* partition_set.h - sorted sets of partitions, for the assignments of a consumer group.
  *
- * A topic is a number that the group gave it (consumer_group.h).  The heap's memory; whoever holds the set
- * owns it, and partition_set_free empties it. */
+ * A topic is the number that its group gave it (consumer_group.h).  A set owns its heap memory. */
 #pragma once
 #include "common/base/base.h"
 
