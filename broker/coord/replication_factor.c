@@ -19,18 +19,16 @@ struct asked {
 	struct arena arena;
 };
 
-static void on_timer(void *arg);
-static int32_t factor_wanted(const struct coord *);
-static struct placer_row *plan(struct arena *, const struct image *, const struct image_topic *,
-			       int32_t factor);
 static void ask(struct coord *, const struct image_topic *, int32_t factor);
-static void answered(struct ctl_call *);
 
-void coord_watch_replication(struct coord *c)
+static int32_t factor_wanted(const struct coord *c)
 {
-	timer_init(&c->replication, on_timer, c);
-	if (c->p->number == 0)
-		timer_after_ms(c->env, &c->replication, LOOK_MS);
+	const struct image *im = c->p->shard->image;
+	int32_t n = 0;
+
+	for (int32_t i = 0; i < im->n_brokers; i++)
+		n += !im->brokers[i]->is_fenced;
+	return i32_min(n, c->kind->replicas(c->p->shard->broker->conf));
 }
 
 /* A move that is under way, whoever asked for it, is waited for. */
@@ -50,14 +48,11 @@ static void on_timer(void *arg)
 	timer_after_ms(c->env, &c->replication, LOOK_MS);
 }
 
-static int32_t factor_wanted(const struct coord *c)
+void coord_watch_replication(struct coord *c)
 {
-	const struct image *im = c->p->shard->image;
-	int32_t n = 0;
-
-	for (int32_t i = 0; i < im->n_brokers; i++)
-		n += !im->brokers[i]->is_fenced;
-	return i32_min(n, c->kind->replicas(c->p->shard->broker->conf));
+	timer_init(&c->replication, on_timer, c);
+	if (c->p->number == 0)
+		timer_after_ms(c->env, &c->replication, LOOK_MS);
 }
 
 /* NULL: there are not enough brokers that take part. */
@@ -73,6 +68,20 @@ static struct placer_row *plan(struct arena *a, const struct image *im, const st
 	}
 	return placer_place(placer_new(a, im, SEED), rows, t->n_partitions, PLACER_FILL) ? rows
 											 : NULL;
+}
+
+/* What was refused is asked for again with the next look. */
+static void answered(struct ctl_call *call)
+{
+	struct asked *x = CONTAINER_OF(call, struct asked, call);
+
+	if (call->code != KERR_NONE)
+		log_warn("group",
+			 "the replication factor of an internal topic could not be raised; the "
+			 "broker retries",
+			 F_Z("error", kerr_name(call->code)), F_STR("message", call->message));
+	arena_fini(&x->arena);
+	mem_free(x);
 }
 
 static void ask(struct coord *c, const struct image_topic *t, int32_t factor)
@@ -116,18 +125,4 @@ static void ask(struct coord *c, const struct image_topic *t, int32_t factor)
 		 F_STR("topic", t->name), F_I64("replicas", factor),
 		 F_I64("partitions", m->n_partitions));
 	ctl_ask(c->p->shard, &x->call);
-}
-
-/* What was refused is asked for again with the next look. */
-static void answered(struct ctl_call *call)
-{
-	struct asked *x = CONTAINER_OF(call, struct asked, call);
-
-	if (call->code != KERR_NONE)
-		log_warn("group",
-			 "the replication factor of an internal topic could not be raised; the "
-			 "broker retries",
-			 F_Z("error", kerr_name(call->code)), F_STR("message", call->message));
-	arena_fini(&x->arena);
-	mem_free(x);
 }

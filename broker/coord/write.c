@@ -12,15 +12,10 @@
 #define BATCH_BYTES_KEPT ((size_t)1 << 20) /* of the memory that batches are made in */
 #define COMMIT_TIMEOUT_MS 5000             /* offsets.commit.timeout.ms */
 
-static struct str encode(struct coord *, struct buf **, int16_t prefix, const struct schema *,
-			 int version, const void *);
-static void make_room(struct coord *, size_t more);
 static void flush_gathered(struct nudge *);
-static void flush(struct coord *);
 static enum kerr append(struct coord *, int64_t *end);
 static void free_batch(struct coord *);
 static void overdue(void *arg);
-static void fail_all(struct list *, enum kerr);
 
 void coord_write_init(struct coord *c)
 {
@@ -38,23 +33,6 @@ void coord_add(struct coord *c, int16_t type, const struct schema *key_schema, c
 {
 	coord_add_record(c, &(struct record){ 0 }, type, key_schema, key, version, value_schema,
 			 value);
-}
-
-void coord_add_record(struct coord *c, struct record *r, int16_t type,
-		      const struct schema *key_schema, const void *key, int16_t version,
-		      const struct schema *value_schema, const void *value)
-{
-	struct buf *kept[2] = { NULL, NULL };
-
-	r->timestamp_ms = env_wall_ms(c->env);
-	r->key = encode(c, &kept[0], type, key_schema, 0, key);
-	if (value)
-		r->value = encode(c, &kept[1], version, value_schema, version, value);
-	make_room(c, record_size_max(r));
-	if (!batch_builder_add(&c->builder, r))
-		UNREACHABLE();
-	buf_put(kept[0]);
-	buf_put(kept[1]);
 }
 
 static struct str encode(struct coord *c, struct buf **kept, int16_t prefix, const struct schema *s,
@@ -87,6 +65,23 @@ static void make_room(struct coord *c, size_t more)
 	c->batch = mem_grow(c->batch, c->batch_cap);
 	c->builder.at = c->batch;
 	c->builder.cap = c->batch_cap;
+}
+
+void coord_add_record(struct coord *c, struct record *r, int16_t type,
+		      const struct schema *key_schema, const void *key, int16_t version,
+		      const struct schema *value_schema, const void *value)
+{
+	struct buf *kept[2] = { NULL, NULL };
+
+	r->timestamp_ms = env_wall_ms(c->env);
+	r->key = encode(c, &kept[0], type, key_schema, 0, key);
+	if (value)
+		r->value = encode(c, &kept[1], version, value_schema, version, value);
+	make_room(c, record_size_max(r));
+	if (!batch_builder_add(&c->builder, r))
+		UNREACHABLE();
+	buf_put(kept[0]);
+	buf_put(kept[1]);
 }
 
 void coord_write(struct coord *c, struct coord_write *w)
@@ -140,14 +135,14 @@ void coord_batch_cancel(struct coord *c, struct coord_batch *aside)
 
 /* ---- the log --------------------------------------------------------------------------------- */
 
-static void flush_gathered(struct nudge *n)
+static void fail_all(struct list *l, enum kerr e)
 {
-	struct coord *c = CONTAINER_OF(n, struct coord, flush);
+	struct coord_write *w;
 
-	if (c->state == COORD_GONE)
-		coord_free(c);
-	else if (!list_empty(&c->gathered))
-		flush(c);
+	while ((w = LIST_FIRST(l, struct coord_write, node))) {
+		list_remove(&w->node);
+		w->done(w, e);
+	}
 }
 
 /* What is told of a failure may write again, and the failure may evict this coordinator: then
@@ -172,6 +167,16 @@ static void flush(struct coord *c)
 		coord_write_resume(c, w, end);
 	}
 	coord_committed(c); /* a partition without followers has moved on already */
+}
+
+static void flush_gathered(struct nudge *n)
+{
+	struct coord *c = CONTAINER_OF(n, struct coord, flush);
+
+	if (c->state == COORD_GONE)
+		coord_free(c);
+	else if (!list_empty(&c->gathered))
+		flush(c);
 }
 
 void coord_write_resume(struct coord *c, struct coord_write *w, int64_t end)
@@ -243,14 +248,4 @@ static void free_batch(struct coord *c)
 	mem_free(c->batch);
 	c->batch = NULL;
 	c->batch_cap = c->builder.n = 0;
-}
-
-static void fail_all(struct list *l, enum kerr e)
-{
-	struct coord_write *w;
-
-	while ((w = LIST_FIRST(l, struct coord_write, node))) {
-		list_remove(&w->node);
-		w->done(w, e);
-	}
 }

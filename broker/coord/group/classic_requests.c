@@ -29,57 +29,11 @@ struct store { /* of a group's record */
 	uint32_t number;
 };
 
-static void settle(struct coord_group *, struct classic_effects *);
-static void fill(struct coord_group *, struct classic_effects *, struct list *asks);
 static void fill_join(const struct join_work *);
-static void fill_members(struct coord_request *, const struct classic_group *,
-			 struct join_group_response *);
 static void fill_sync(const struct sync_work *, const struct classic_group *);
 static void store(struct coord_group *, uint32_t number);
-static void stored(struct coord_write *, enum kerr);
-static void late(struct coord_write *);
-static void log_rebalance(struct coord_group *, const struct classic_effects *);
 
 /* ---- steps ----------------------------------------------------------------------------------- */
-
-enum kerr coord_classic_step(struct coord_group *g, struct classic_event *ev)
-{
-	struct classic_effects fx;
-
-	classic_effects_init(&fx);
-	ev->now_ms = env_mono_ms(g->at->env);
-	ev->wall_ms = env_wall_ms(g->at->env);
-	classic_step(&g->classic, ev, &fx);
-	settle(g, &fx);
-	return fx.error;
-}
-
-/* An answer may bring the client's next request in here before it returns: so they leave when the
- * group is done with. */
-static void settle(struct coord_group *g, struct classic_effects *fx)
-{
-	struct list asks;
-
-	list_init(&asks);
-	log_rebalance(g, fx);
-	fill(g, fx, &asks);
-	if (fx->store)
-		store(g, fx->store);
-	coord_group_set_clock(g);
-	coord_group_drop_if_unused(g);
-	coord_respond_all(&asks, KERR_NONE);
-}
-
-void coord_classic_reset(struct coord_group *g, enum kerr e, struct list *asks)
-{
-	struct classic_effects fx;
-
-	classic_effects_init(&fx);
-	classic_close(&g->classic, e, &fx);
-	fill(g, &fx, asks);
-	classic_init(&g->classic, g->id, &group_shard_of(g->at)->rules,
-		     groups_of(g->at)->by_id.seed);
-}
 
 static void fill(struct coord_group *g, struct classic_effects *fx, struct list *asks)
 {
@@ -114,6 +68,45 @@ static void log_rebalance(struct coord_group *g, const struct classic_effects *f
 		 F_I64("members", classic_size(&g->classic)),
 		 F_I64("took_ms", now - g->rebalance_ms));
 	g->rebalance_ms = 0;
+}
+
+/* An answer may bring the client's next request in here before it returns: so they leave when the
+ * group is done with. */
+static void settle(struct coord_group *g, struct classic_effects *fx)
+{
+	struct list asks;
+
+	list_init(&asks);
+	log_rebalance(g, fx);
+	fill(g, fx, &asks);
+	if (fx->store)
+		store(g, fx->store);
+	coord_group_set_clock(g);
+	coord_group_drop_if_unused(g);
+	coord_respond_all(&asks, KERR_NONE);
+}
+
+enum kerr coord_classic_step(struct coord_group *g, struct classic_event *ev)
+{
+	struct classic_effects fx;
+
+	classic_effects_init(&fx);
+	ev->now_ms = env_mono_ms(g->at->env);
+	ev->wall_ms = env_wall_ms(g->at->env);
+	classic_step(&g->classic, ev, &fx);
+	settle(g, &fx);
+	return fx.error;
+}
+
+void coord_classic_reset(struct coord_group *g, enum kerr e, struct list *asks)
+{
+	struct classic_effects fx;
+
+	classic_effects_init(&fx);
+	classic_close(&g->classic, e, &fx);
+	fill(g, &fx, asks);
+	classic_init(&g->classic, g->id, &group_shard_of(g->at)->rules,
+		     groups_of(g->at)->by_id.seed);
 }
 
 /* ---- JoinGroup ------------------------------------------------------------------------------- */
@@ -162,6 +155,18 @@ void coord_join(struct coord *c, struct coord_request *a)
 	g->type->join(g, a, &w->join);
 }
 
+static void fill_members(struct coord_request *a, const struct classic_group *g,
+			 struct join_group_response *out)
+{
+	out->members = schema_new(&join_group_response_member_schema, a->arena, classic_size(g));
+	LIST_FOR (m, &g->members, struct classic_member, node)
+		out->members[out->n_members++] = (struct join_group_response_member){
+			.member_id = arena_str(a->arena, m->id),
+			.group_instance_id = arena_str(a->arena, m->instance),
+			.metadata = arena_str(a->arena, classic_metadata(g, m)),
+		};
+}
+
 /* Copies: the reply leaves on another thread, and later. */
 static void fill_join(const struct join_work *w)
 {
@@ -186,18 +191,6 @@ static void fill_join(const struct join_work *w)
 	out->skip_assignment = j->skip_assignment;
 	if (j->member == g->leader && !j->hides_leadership)
 		fill_members(a, g, out);
-}
-
-static void fill_members(struct coord_request *a, const struct classic_group *g,
-			 struct join_group_response *out)
-{
-	out->members = schema_new(&join_group_response_member_schema, a->arena, classic_size(g));
-	LIST_FOR (m, &g->members, struct classic_member, node)
-		out->members[out->n_members++] = (struct join_group_response_member){
-			.member_id = arena_str(a->arena, m->id),
-			.group_instance_id = arena_str(a->arena, m->instance),
-			.metadata = arena_str(a->arena, classic_metadata(g, m)),
-		};
 }
 
 /* ---- SyncGroup ------------------------------------------------------------------------------- */
@@ -287,19 +280,6 @@ void coord_leave(struct coord *c, struct coord_request *a)
 
 /* ---- what is written ------------------------------------------------------------------------- */
 
-static void store(struct coord_group *g, uint32_t number)
-{
-	struct store *s = mem_alloc(sizeof(*s));
-
-	*s = (struct store){ .write = { .done = stored, .late = late },
-			     .group = g,
-			     .number = number };
-	classic_group_type.write_records(g);
-	g->is_stored = true;
-	g->n_writes++;
-	coord_write(g->at, &s->write);
-}
-
 /* What comes after `late` finds the group in another state, and is ignored there. */
 static void stored(struct coord_write *w, enum kerr e)
 {
@@ -323,4 +303,17 @@ static void late(struct coord_write *w)
 			&(struct classic_event){
 				.kind = CLASSIC_EV_STORED,
 				.stored = { s->number, KERR_COORDINATOR_NOT_AVAILABLE } });
+}
+
+static void store(struct coord_group *g, uint32_t number)
+{
+	struct store *s = mem_alloc(sizeof(*s));
+
+	*s = (struct store){ .write = { .done = stored, .late = late },
+			     .group = g,
+			     .number = number };
+	classic_group_type.write_records(g);
+	g->is_stored = true;
+	g->n_writes++;
+	coord_write(g->at, &s->write);
 }

@@ -1,6 +1,7 @@
 /* classic_type.c - the operations of a classic group (classic_group.h). */
 #include "broker/coord/group/classic_type.h"
 
+#include "broker/core/group/subscription.h"
 #include "common/base/log.h"
 #include "kafka/consumer_protocol.h"
 #include "kafka/group_record.h"
@@ -127,17 +128,6 @@ static bool has_consumers(const struct coord_group *g)
 	return str_eq(g->classic.protocol_type, STR("consumer"));
 }
 
-/* A later version of a subscription or an assignment begins with the fields of version 3. */
-static bool decode(const struct schema *schema, struct str bytes, struct arena *a, void *out)
-{
-	struct reader r;
-	int16_t version;
-
-	reader_init(&r, bytes.at, bytes.n);
-	version = reader_i16(&r);
-	return !r.bad && version >= 0 && !schema_decode(schema, i32_min(version, 3), &r, a, out);
-}
-
 static bool reads(const struct coord_group *g, struct str topic)
 {
 	bool is_read = false;
@@ -152,7 +142,7 @@ static bool reads(const struct coord_group *g, struct str topic)
 		if (str_null(metadata) && m->n_protocols > 0)
 			metadata = m->protocols[0].metadata;
 		arena_init(&a, MEMBER_BYTES_MAX);
-		if (decode(&consumer_protocol_subscription_schema, metadata, &a, &s))
+		if (!subscription_read(metadata, &a, &s))
 			for (int32_t i = 0; i < s.n_topics && !is_read; i++)
 				is_read = str_eq(s.topics[i], topic);
 		arena_fini(&a);
@@ -169,7 +159,7 @@ static void list_assigned(const struct coord_group *g, group_assigned_fn *fn, vo
 		struct arena a;
 
 		arena_init(&a, MEMBER_BYTES_MAX);
-		if (decode(&consumer_protocol_assignment_schema, m->assignment, &a, &v))
+		if (!assignment_read(m->assignment, &a, &v))
 			for (int32_t i = 0; i < v.n_assigned_partitions; i++)
 				fn(arg, v.assigned_partitions[i].topic,
 				   v.assigned_partitions[i].partitions,

@@ -32,13 +32,9 @@ struct coord_change {
 	struct row rows[];
 };
 
-static struct row *add(struct coord_change *, struct str topic, int32_t partition);
-static void record(struct coord_change *, const struct row *);
 static void committed(struct coord_write *, enum kerr);
 static void finish(struct coord_change *, enum kerr);
-static void stored(struct coord_write *, enum kerr);
 static void late(struct coord_write *);
-static void note_in_flight(struct coord_change *, bool is_own);
 static void apply(struct coord_group *, const struct row *, int64_t log_end);
 
 struct coord_change *coord_change_new(struct coord_group *g, int32_t n, size_t texts)
@@ -67,6 +63,31 @@ struct str coord_change_text(struct coord_change *c, struct str s)
 	return copy;
 }
 
+static struct row *add(struct coord_change *c, struct str topic, int32_t partition)
+{
+	struct row *r = &c->rows[c->n++];
+
+	ASSERT(c->n <= c->n_max);
+	*r = (struct row){ .topic = topic, .partition = partition };
+	return r;
+}
+
+static void record(struct coord_change *c, const struct row *r)
+{
+	const struct offset_entry *e = &r->entry;
+	struct offset_record_key key = { c->group->id, r->topic, r->partition };
+	struct offset_record_value value = { .offset = e->offset,
+					     .leader_epoch = e->leader_epoch,
+					     .metadata = e->metadata,
+					     .commit_timestamp = e->committed_ms,
+					     .expire_timestamp = e->expires_ms,
+					     .topic_id = e->topic_id };
+
+	coord_add_offset(c->group->at, &key,
+			 e->expires_ms < 0 ? OFFSET_RECORD_VERSION : OFFSET_RECORD_WITH_EXPIRY,
+			 r->is_removal ? NULL : &value);
+}
+
 void coord_change_put(struct coord_change *c, struct str topic, int32_t partition,
 		      const struct offset_entry *e)
 {
@@ -84,15 +105,6 @@ void coord_change_remove(struct coord_change *c, struct str topic, int32_t parti
 
 	r->is_removal = true;
 	record(c, r);
-}
-
-static struct row *add(struct coord_change *c, struct str topic, int32_t partition)
-{
-	struct row *r = &c->rows[c->n++];
-
-	ASSERT(c->n <= c->n_max);
-	*r = (struct row){ .topic = topic, .partition = partition };
-	return r;
 }
 
 /* A header is its key and its value, each behind its length as a zigzag varint. */
@@ -114,22 +126,6 @@ void coord_add_offset(struct coord *c, const struct offset_record_key *key, int1
 			 &offset_record_value_schema, value);
 }
 
-static void record(struct coord_change *c, const struct row *r)
-{
-	const struct offset_entry *e = &r->entry;
-	struct offset_record_key key = { c->group->id, r->topic, r->partition };
-	struct offset_record_value value = { .offset = e->offset,
-					     .leader_epoch = e->leader_epoch,
-					     .metadata = e->metadata,
-					     .commit_timestamp = e->committed_ms,
-					     .expire_timestamp = e->expires_ms,
-					     .topic_id = e->topic_id };
-
-	coord_add_offset(c->group->at, &key,
-			 e->expires_ms < 0 ? OFFSET_RECORD_VERSION : OFFSET_RECORD_WITH_EXPIRY,
-			 r->is_removal ? NULL : &value);
-}
-
 void coord_change_group(struct coord_change *c)
 {
 	c->has_group = true;
@@ -142,6 +138,14 @@ void coord_change_end_group(struct coord_change *c)
 	c->group->type->write_tombstones(c->group);
 }
 
+static void note_in_flight(struct coord_change *c, bool is_own)
+{
+	c->is_in_flight = true;
+	c->is_own = is_own;
+	c->group->n_changes++;
+	c->group->n_own_changes += is_own;
+}
+
 void coord_change_go(struct coord_change *c, struct coord_request *ask,
 		     void (*fn)(struct coord_request *, enum kerr))
 {
@@ -152,14 +156,6 @@ void coord_change_go(struct coord_change *c, struct coord_request *ask,
 		coord_write(c->group->at, &c->write);
 	else
 		committed(&c->write, KERR_NONE);
-}
-
-static void note_in_flight(struct coord_change *c, bool is_own)
-{
-	c->is_in_flight = true;
-	c->is_own = is_own;
-	c->group->n_changes++;
-	c->group->n_own_changes += is_own;
 }
 
 void coord_change_take(struct coord *c, struct str group, struct str topic, int32_t partition,
@@ -192,6 +188,17 @@ void coord_change_take(struct coord *c, struct str group, struct str topic, int3
 
 /* ---- in a transaction ------------------------------------------------------------------------ */
 
+/* In the log: the client may end its transaction. */
+static void stored(struct coord_write *w, enum kerr e)
+{
+	struct coord_change *c = CONTAINER_OF(w, struct coord_change, write);
+	struct coord_request *ask = c->ask;
+
+	c->ask = NULL;
+	if (ask)
+		c->answer(ask, e);
+}
+
 void coord_change_go_in_txn(struct coord_change *c, struct coord_batch *aside, int64_t producer_id,
 			    int16_t producer_epoch, struct coord_request *ask,
 			    void (*fn)(struct coord_request *, enum kerr))
@@ -215,17 +222,6 @@ void coord_change_go_in_txn(struct coord_change *c, struct coord_batch *aside, i
 	c->write.done = stored;
 	coord_write_resume(at, &c->write, end);
 	coord_committed(at);
-}
-
-/* In the log: the client may end its transaction. */
-static void stored(struct coord_write *w, enum kerr e)
-{
-	struct coord_change *c = CONTAINER_OF(w, struct coord_change, write);
-	struct coord_request *ask = c->ask;
-
-	c->ask = NULL;
-	if (ask)
-		c->answer(ask, e);
 }
 
 /* One that is decided was written before its marker, so nobody waits for it any more. */

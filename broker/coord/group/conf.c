@@ -4,8 +4,6 @@
 #include "broker/shard/base/shard.h"
 #include "common/meta/group_conf.h"
 
-static uint64_t hash_topics(const struct image *, uint64_t n_deleted);
-
 struct consumer_conf coord_conf_of(const struct coord *c, struct str group)
 {
 	const struct broker_conf *conf = c->p->shard->broker->conf;
@@ -26,6 +24,21 @@ struct consumer_conf coord_conf_of(const struct coord *c, struct str group)
 				       .size_max = conf->consumer_size_max,
 				       .policy = conf->consumer_policy,
 				       .assignors = conf->consumer_assignors };
+}
+
+/* Which topics there are, and how many partitions they have.  Deletions count, too: an id can come
+ * back, also under another name. */
+static uint64_t hash_topics(const struct image *im, uint64_t n_deleted)
+{
+	uint64_t h = 0xcbf29ce484222325u + 2 * n_deleted, id;
+
+	for (int32_t i = 0; i < im->n_topics; i++) {
+		const struct image_topic *t = im->topics[i];
+		memcpy(&id, t->id.b, sizeof(id));
+		h = (h ^ id ^ (uint64_t)t->n_partitions) * 0x100000001b3u;
+		h ^= h >> 32;
+	}
+	return h | 1;
 }
 
 uint64_t coord_topics_hash(struct coord *c)
@@ -60,19 +73,4 @@ struct consumer_now coord_now(struct coord *c, const struct consumer_conf *conf)
 				      .topics = coord_topics_hash(c) +
 						2 * n_acl_changes, /* odd, so never 0 */
 				      .conf = conf };
-}
-
-/* Which topics there are, and how many partitions they have.  Deletions count, too: an id can come
- * back, also under another name. */
-static uint64_t hash_topics(const struct image *im, uint64_t n_deleted)
-{
-	uint64_t h = 0xcbf29ce484222325u + 2 * n_deleted, id;
-
-	for (int32_t i = 0; i < im->n_topics; i++) {
-		const struct image_topic *t = im->topics[i];
-		memcpy(&id, t->id.b, sizeof(id));
-		h = (h ^ id ^ (uint64_t)t->n_partitions) * 0x100000001b3u;
-		h ^= h >> 32;
-	}
-	return h | 1;
 }

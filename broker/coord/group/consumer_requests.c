@@ -17,70 +17,10 @@
 #define RETURN_MS 10   /* the interval for a member that waits for partitions */
 #define GRACE_MS 2000  /* beyond its interval, for a member whose connection is gone */
 
-static struct consumer_group *begin(struct coord *, struct coord_request *,
-				    const struct coord_group *, const struct consumer_now *);
-static void adopt(struct coord *, struct coord_request *, struct consumer_group *);
-static enum kerr refuse(struct coord_request *, enum kerr, const char *why);
-static int32_t interval_ms(const struct coord *, const struct consumer_conf *);
 static void answer(struct coord_request *, enum kerr);
 static bool park(struct coord_request *);
-static void again(struct coord_request *);
 
 /* ---- heartbeats ------------------------------------------------------------------------------ */
-
-void coord_beat(struct coord *c, struct coord_request *a)
-{
-	const struct consumer_group_heartbeat_request *in = a->in;
-	struct consumer_group_heartbeat_response *out = a->out;
-	struct consumer_conf conf = coord_conf_of(c, a->group);
-	struct consumer_now now = coord_now(c, &conf);
-	struct coord_group *g = coord_group(c, a->group);
-	struct consumer_group *group = consumer_of(g);
-	struct consumer_beat b = { .in = in,
-				   .out = out,
-				   .arena = a->arena,
-				   .version = a->version,
-				   .client_id = a->client_id,
-				   .client_host = a->client_host,
-				   .principal = a->principal,
-				   .new_id = coord_new_id(c, a, (struct str){ 0 }),
-				   .interval_ms = interval_ms(c, &conf) };
-	const char *why;
-	enum kerr e = consumer_refuse(in, a->version, conf.assignors, &why);
-
-	a->may_wait &= conf.assignment_ms == 0; /* else Kafka's pace is wanted */
-	if (image_feature(now.image, STR("group.version")) < 1) {
-		e = KERR_UNSUPPORTED_VERSION;
-		why = "This cluster has group.version 0: upgrade that feature to 1, or set "
-		      "group.protocol=classic.";
-	}
-	if (c->p->shard->broker->conf->is_consumer_protocol_off) {
-		e = KERR_UNSUPPORTED_VERSION;
-		why = "The broker's group.coordinator.rebalance.protocols lacks consumer: add it, "
-		      "or set "
-		      "group.protocol=classic.";
-	}
-	if (e == KERR_NONE && !group && in->member_epoch != 0)
-		why = kerr_text(e = KERR_GROUP_ID_NOT_FOUND);
-	if (e != KERR_NONE && in->member_epoch == 0) /* not every client shows the sentence */
-		log_warn("group", "a member cannot join", F_STR("group", a->group),
-			 F_STR("client_id", a->client_id), F_Z("why", why));
-	if (e != KERR_NONE)
-		(void)refuse(a, e, why);
-	else if (!group)
-		group = begin(c, a, g, &now);
-	if (out->error_code == KERR_NONE)
-		consumer_beat(group, &now, &b);
-	if (group && consumer_of(g) == group) {
-		coord_consumer_save(g, a, answer);
-	} else if (out->error_code == KERR_NONE) {
-		adopt(c, a, group);
-	} else {
-		if (group)
-			consumer_group_free(group);
-		coord_respond(a, KERR_NONE);
-	}
-}
 
 /* Who joins makes the group, or brings one of the classic protocol along, with its members.  It is
  * the group's from `adopt` on: until then it can still be refused.  NULL: it was. */
@@ -137,6 +77,60 @@ static int32_t interval_ms(const struct coord *c, const struct consumer_conf *co
 		       i32_max(BEAT_MS_MIN, group_shard_of(c)->n_beating / BEATS_PER_MS));
 }
 
+void coord_beat(struct coord *c, struct coord_request *a)
+{
+	const struct consumer_group_heartbeat_request *in = a->in;
+	struct consumer_group_heartbeat_response *out = a->out;
+	struct consumer_conf conf = coord_conf_of(c, a->group);
+	struct consumer_now now = coord_now(c, &conf);
+	struct coord_group *g = coord_group(c, a->group);
+	struct consumer_group *group = consumer_of(g);
+	struct consumer_beat b = { .in = in,
+				   .out = out,
+				   .arena = a->arena,
+				   .version = a->version,
+				   .client_id = a->client_id,
+				   .client_host = a->client_host,
+				   .principal = a->principal,
+				   .new_id = coord_new_id(c, a, (struct str){ 0 }),
+				   .interval_ms = interval_ms(c, &conf) };
+	const char *why;
+	enum kerr e = consumer_refuse(in, a->version, conf.assignors, &why);
+
+	a->may_wait &= conf.assignment_ms == 0; /* else Kafka's pace is wanted */
+	if (image_feature(now.image, STR("group.version")) < 1) {
+		e = KERR_UNSUPPORTED_VERSION;
+		why = "This cluster has group.version 0: upgrade that feature to 1, or set "
+		      "group.protocol=classic.";
+	}
+	if (c->p->shard->broker->conf->is_consumer_protocol_off) {
+		e = KERR_UNSUPPORTED_VERSION;
+		why = "The broker's group.coordinator.rebalance.protocols lacks consumer: add it, "
+		      "or set "
+		      "group.protocol=classic.";
+	}
+	if (e == KERR_NONE && !group && in->member_epoch != 0)
+		why = kerr_text(e = KERR_GROUP_ID_NOT_FOUND);
+	if (e != KERR_NONE && in->member_epoch == 0) /* not every client shows the sentence */
+		log_warn("group", "a member cannot join", F_STR("group", a->group),
+			 F_STR("client_id", a->client_id), F_Z("why", why));
+	if (e != KERR_NONE)
+		(void)refuse(a, e, why);
+	else if (!group)
+		group = begin(c, a, g, &now);
+	if (out->error_code == KERR_NONE)
+		consumer_beat(group, &now, &b);
+	if (group && consumer_of(g) == group) {
+		coord_consumer_save(g, a, answer);
+	} else if (out->error_code == KERR_NONE) {
+		adopt(c, a, group);
+	} else {
+		if (group)
+			consumer_group_free(group);
+		coord_respond(a, KERR_NONE);
+	}
+}
+
 /* A response with a new epoch is not parked, and librdkafka would then sleep for a whole interval.
  * A member that waits for partitions is called back early, and that heartbeat is parked. */
 static void shorten_interval(struct coord_request *a)
@@ -173,6 +167,12 @@ static void answer(struct coord_request *a, enum kerr e)
  * it, a little shorter than the interval: clients see nothing but a slow answer, and a change is
  * known everywhere at once.  Whatever the client sends meanwhile ends the wait. */
 
+static void again(struct coord_request *a)
+{
+	schema_init(&consumer_group_heartbeat_response_schema, a->out);
+	coord_beat(a->at, a);
+}
+
 static bool park(struct coord_request *a)
 {
 	const struct consumer_group_heartbeat_request *in = a->in;
@@ -195,12 +195,6 @@ static bool park(struct coord_request *a)
 	coord_park(a, &g->parked,
 		   wait_ms > TOGETHER_MS ? at_us - at_us % (TOGETHER_MS * 1000) : at_us);
 	return true;
-}
-
-static void again(struct coord_request *a)
-{
-	schema_init(&consumer_group_heartbeat_response_schema, a->out);
-	coord_beat(a->at, a);
 }
 
 /* Each heartbeat that is gone through again may free something for another member. */

@@ -27,10 +27,6 @@ struct out {
 	bool has_tombstone;
 };
 
-static void saved(struct coord_write *, enum kerr);
-static void late(struct coord_write *);
-static void log_news(struct coord_group *);
-static void hand_back(struct coord_group *, struct saving *);
 static struct saving *saving_new(struct coord_group *, struct coord_request *,
 				 coord_consumer_answer *, bool is_news);
 
@@ -76,6 +72,51 @@ static void become_classic(struct coord_group *g)
 	count(g);
 }
 
+static void log_news(struct coord_group *g)
+{
+	struct consumer_group *group = g->state;
+	int64_t now = env_mono_ms(g->at->env);
+
+	if (group->news.cause) {
+		log_info("group", "rebalance", F_STR("group", g->id),
+			 F_Z("cause", group->news.cause), F_Z("member", group->news.who),
+			 F_I64("epoch", group->epoch));
+		if (g->rebalance_ms == 0) {
+			g->rebalance_ms = now;
+			coord_stall_watch(g);
+		}
+		group->news.cause = NULL;
+	}
+	if (g->rebalance_ms == 0 || !consumer_is_settled(group))
+		return;
+	log_info("group", group->by_id.n > 0 ? "stable" : "empty", F_STR("group", g->id),
+		 F_I64("epoch", group->epoch), F_I64("members", group->by_id.n),
+		 F_I64("took_ms", now - g->rebalance_ms));
+	g->rebalance_ms = 0;
+}
+
+/* Only members of the classic protocol are left, so the group becomes a classic group again. */
+static void hand_back(struct coord_group *g, struct saving *s)
+{
+	struct group_record_value v;
+	struct arena a;
+	struct list asks;
+
+	list_init(&asks);
+	coord_consumer_dismiss(g, KERR_UNKNOWN_MEMBER_ID, &asks);
+	arena_init(&a, CLASSIC_RECORD_BYTES_MAX);
+	consumer_hand_back(g->state, &a, &v);
+	classic_load(&g->classic, &v, env_mono_ms(g->at->env));
+	arena_fini(&a);
+	bury(g);
+	become_classic(g);
+	classic_group_type.write_records(g);
+	g->is_stored = true;
+	coord_write(g->at, &s->write);
+	(void)coord_classic_step(g, &(struct classic_event){ .kind = CLASSIC_EV_REBALANCE });
+	coord_respond_all(&asks, KERR_NONE);
+}
+
 void coord_consumer_save(struct coord_group *g, struct coord_request *ask,
 			 coord_consumer_answer *fn)
 {
@@ -110,43 +151,6 @@ void coord_consumer_save(struct coord_group *g, struct coord_request *ask,
 		fn(ask, KERR_NONE);
 }
 
-static struct saving *saving_new(struct coord_group *g, struct coord_request *ask,
-				 coord_consumer_answer *fn, bool is_news)
-{
-	struct saving *s = mem_alloc(sizeof(*s));
-
-	*s = (struct saving){ .write = { .done = saved, .late = late },
-			      .group = g,
-			      .ask = ask,
-			      .answer = fn,
-			      .is_news = is_news };
-	g->n_writes++;
-	g->n_saves += is_news;
-	return s;
-}
-
-/* Only members of the classic protocol are left, so the group becomes a classic group again. */
-static void hand_back(struct coord_group *g, struct saving *s)
-{
-	struct group_record_value v;
-	struct arena a;
-	struct list asks;
-
-	list_init(&asks);
-	coord_consumer_dismiss(g, KERR_UNKNOWN_MEMBER_ID, &asks);
-	arena_init(&a, CLASSIC_RECORD_BYTES_MAX);
-	consumer_hand_back(g->state, &a, &v);
-	classic_load(&g->classic, &v, env_mono_ms(g->at->env));
-	arena_fini(&a);
-	bury(g);
-	become_classic(g);
-	classic_group_type.write_records(g);
-	g->is_stored = true;
-	coord_write(g->at, &s->write);
-	(void)coord_classic_step(g, &(struct classic_event){ .kind = CLASSIC_EV_REBALANCE });
-	coord_respond_all(&asks, KERR_NONE);
-}
-
 /* What could not be written is written with the next change: members are where they are. */
 static void saved(struct coord_write *w, enum kerr e)
 {
@@ -179,27 +183,19 @@ static void late(struct coord_write *w)
 		s->answer(ask, KERR_COORDINATOR_NOT_AVAILABLE);
 }
 
-static void log_news(struct coord_group *g)
+static struct saving *saving_new(struct coord_group *g, struct coord_request *ask,
+				 coord_consumer_answer *fn, bool is_news)
 {
-	struct consumer_group *group = g->state;
-	int64_t now = env_mono_ms(g->at->env);
+	struct saving *s = mem_alloc(sizeof(*s));
 
-	if (group->news.cause) {
-		log_info("group", "rebalance", F_STR("group", g->id),
-			 F_Z("cause", group->news.cause), F_Z("member", group->news.who),
-			 F_I64("epoch", group->epoch));
-		if (g->rebalance_ms == 0) {
-			g->rebalance_ms = now;
-			coord_stall_watch(g);
-		}
-		group->news.cause = NULL;
-	}
-	if (g->rebalance_ms == 0 || !consumer_is_settled(group))
-		return;
-	log_info("group", group->by_id.n > 0 ? "stable" : "empty", F_STR("group", g->id),
-		 F_I64("epoch", group->epoch), F_I64("members", group->by_id.n),
-		 F_I64("took_ms", now - g->rebalance_ms));
-	g->rebalance_ms = 0;
+	*s = (struct saving){ .write = { .done = saved, .late = late },
+			      .group = g,
+			      .ask = ask,
+			      .answer = fn,
+			      .is_news = is_news };
+	g->n_writes++;
+	g->n_saves += is_news;
+	return s;
 }
 
 void coord_consumer_end(struct coord_group *g)

@@ -9,9 +9,6 @@
 #include "kafka/describe_groups.h"
 #include "kafka/list_groups.h"
 
-static bool is_wanted(const struct str *filter, int32_t n, const char *value);
-static void answer_delete(struct coord_request *, enum kerr);
-
 /* Between two generations there are no assignments, and metadata says nothing yet. */
 void coord_describe(struct coord *c, struct coord_request *a)
 {
@@ -66,6 +63,16 @@ static struct list_groups_response_group *append_group(struct coord_request *a,
 	return &out->groups[out->n_groups++];
 }
 
+static bool is_wanted(const struct str *filter, int32_t n, const char *value)
+{
+	size_t length = strlen(value);
+
+	for (int32_t i = 0; i < n; i++)
+		if (filter[i].n == length && strncasecmp(filter[i].at, value, length) == 0)
+			return true;
+	return n <= 0;
+}
+
 void coord_list(struct coord *c, struct coord_request *a)
 {
 	const struct list_groups_request *in = a->in;
@@ -89,17 +96,13 @@ void coord_list(struct coord *c, struct coord_request *a)
 	coord_respond(a, KERR_NONE);
 }
 
-static bool is_wanted(const struct str *filter, int32_t n, const char *value)
-{
-	size_t length = strlen(value);
-
-	for (int32_t i = 0; i < n; i++)
-		if (filter[i].n == length && strncasecmp(filter[i].at, value, length) == 0)
-			return true;
-	return n <= 0;
-}
-
 /* ---- deleting -------------------------------------------------------------------------------- */
+
+static void answer_delete(struct coord_request *a, enum kerr e)
+{
+	((struct delete_groups_response_result *)a->out)->error_code = (int16_t)e;
+	coord_respond(a, KERR_NONE);
+}
 
 void coord_delete_group(struct coord *c, struct coord_request *a)
 {
@@ -126,10 +129,4 @@ void coord_delete_group(struct coord *c, struct coord_request *a)
 	}
 	coord_change_end_group(change);
 	coord_change_go(change, a, answer_delete);
-}
-
-static void answer_delete(struct coord_request *a, enum kerr e)
-{
-	((struct delete_groups_response_result *)a->out)->error_code = (int16_t)e;
-	coord_respond(a, KERR_NONE);
 }

@@ -19,12 +19,7 @@
 #define SLICE_RECORDS 500
 #define SHORT_PARTS 4 /* of a segment: a log of one such part is not worth it */
 
-static void on_timer(void *arg);
-static void look(struct coord *);
-static bool is_at_rest(const struct coord_group *);
 static void rewrite(struct coord *);
-static void rewrite_group(struct coord_group *);
-static void cut(struct coord *);
 
 static int64_t short_bytes(const struct coord *c)
 {
@@ -41,6 +36,56 @@ static int64_t live_bytes(const struct coord *c)
 		n += ((const struct coord_group *)slot->value)->offsets.n + 1;
 	return plog_bytes_between(c->p->log, 0, INT64_MAX) / i64_max(c->n_loaded, 1) *
 	       i64_min(n, c->n_loaded);
+}
+
+/* What lies before `from` must be in force, or it would be lost with the cut. */
+static void look(struct coord *c)
+{
+	const struct replica *r = &c->p->replica;
+
+	if (plog_bytes_between(c->p->log, r->log_start, r->log_end) <=
+		    groups_of(c)->rewrite.limit ||
+	    r->high_watermark < r->log_end || !list_empty(&c->gathered) || !replica_has_enough(r))
+		return;
+	groups_of(c)->rewrite.stage = REWRITE_COPY;
+	groups_of(c)->rewrite.from = r->log_end;
+	groups_of(c)->rewrite.round++;
+}
+
+static void cut(struct coord *c)
+{
+	struct partition *p = c->p;
+	int64_t was = plog_bytes_between(p->log, p->replica.log_start, p->replica.log_end);
+	enum err e;
+
+	if (p->replica.high_watermark < groups_of(c)->rewrite.end)
+		return;
+	groups_of(c)->rewrite.stage = REWRITE_IDLE;
+	e = discard_log_start(p, groups_of(c)->rewrite.from,
+			      (struct discard){ DISCARD_REWRITTEN, EVIDENCE_COMMITTED_COPY });
+	if (e)
+		log_warn("group",
+			 "the old records of the offsets log could not be deleted; the next "
+			 "rewrite retries",
+			 F_Z("partition", p->dir_name), F_Z("error", err_text(e)));
+	groups_of(c)->rewrite.limit =
+		i64_max(short_bytes(c),
+			2 * plog_bytes_between(p->log, p->replica.log_start, p->replica.log_end));
+	log_info("group", "offsets log rewritten", F_Z("partition", p->dir_name),
+		 F_I64("from", groups_of(c)->rewrite.from), F_I64("bytes_before", was));
+}
+
+static void on_timer(void *arg)
+{
+	struct coord *c = arg;
+
+	switch (groups_of(c)->rewrite.stage) {
+	case REWRITE_IDLE: look(c); break;
+	case REWRITE_COPY: rewrite(c); break;
+	case REWRITE_TRUNCATE: cut(c); break;
+	}
+	timer_after_ms(c->env, &groups_of(c)->rewrite.timer,
+		       groups_of(c)->rewrite.stage == REWRITE_IDLE ? LOOK_MS : SLICE_MS);
 }
 
 void coord_rewrite_start(struct coord *c)
@@ -60,36 +105,32 @@ void coord_rewrite_abort(struct coord *c)
 		2 * plog_bytes_between(c->p->log, c->p->replica.log_start, c->p->replica.log_end);
 }
 
-static void on_timer(void *arg)
-{
-	struct coord *c = arg;
-
-	switch (groups_of(c)->rewrite.stage) {
-	case REWRITE_IDLE: look(c); break;
-	case REWRITE_COPY: rewrite(c); break;
-	case REWRITE_TRUNCATE: cut(c); break;
-	}
-	timer_after_ms(c->env, &groups_of(c)->rewrite.timer,
-		       groups_of(c)->rewrite.stage == REWRITE_IDLE ? LOOK_MS : SLICE_MS);
-}
-
-/* What lies before `from` must be in force, or it would be lost with the cut. */
-static void look(struct coord *c)
-{
-	const struct replica *r = &c->p->replica;
-
-	if (plog_bytes_between(c->p->log, r->log_start, r->log_end) <=
-		    groups_of(c)->rewrite.limit ||
-	    r->high_watermark < r->log_end || !list_empty(&c->gathered) || !replica_has_enough(r))
-		return;
-	groups_of(c)->rewrite.stage = REWRITE_COPY;
-	groups_of(c)->rewrite.from = r->log_end;
-	groups_of(c)->rewrite.round++;
-}
-
 static bool is_at_rest(const struct coord_group *g)
 {
 	return g->n_writes == 0 && g->type->describe(g).can_rewrite;
+}
+
+static void rewrite_group(struct coord_group *g)
+{
+	struct coord_change *change;
+	size_t texts = 0;
+
+	STRMAP_FOR (slot, &g->offsets.topics) {
+		const struct offsets_topic *t = slot->value;
+		texts += t->name.n;
+		OFFSETS_FOR (e, t)
+			texts += e->metadata.n;
+	}
+	change = coord_change_new(g, g->offsets.n, texts);
+	if (g->type->describe(g).has_records)
+		coord_change_group(change);
+	STRMAP_FOR (slot, &g->offsets.topics) {
+		const struct offsets_topic *t = slot->value;
+		struct str name = coord_change_text(change, t->name);
+		OFFSETS_FOR (e, t)
+			coord_change_put(change, name, e->partition, e);
+	}
+	coord_change_go(change, NULL, NULL);
 }
 
 static void rewrite(struct coord *c)
@@ -119,50 +160,4 @@ static void rewrite(struct coord *c)
 		return;
 	groups_of(c)->rewrite.stage = REWRITE_TRUNCATE;
 	groups_of(c)->rewrite.end = c->p->replica.log_end;
-}
-
-static void rewrite_group(struct coord_group *g)
-{
-	struct coord_change *change;
-	size_t texts = 0;
-
-	STRMAP_FOR (slot, &g->offsets.topics) {
-		const struct offsets_topic *t = slot->value;
-		texts += t->name.n;
-		OFFSETS_FOR (e, t)
-			texts += e->metadata.n;
-	}
-	change = coord_change_new(g, g->offsets.n, texts);
-	if (g->type->describe(g).has_records)
-		coord_change_group(change);
-	STRMAP_FOR (slot, &g->offsets.topics) {
-		const struct offsets_topic *t = slot->value;
-		struct str name = coord_change_text(change, t->name);
-		OFFSETS_FOR (e, t)
-			coord_change_put(change, name, e->partition, e);
-	}
-	coord_change_go(change, NULL, NULL);
-}
-
-static void cut(struct coord *c)
-{
-	struct partition *p = c->p;
-	int64_t was = plog_bytes_between(p->log, p->replica.log_start, p->replica.log_end);
-	enum err e;
-
-	if (p->replica.high_watermark < groups_of(c)->rewrite.end)
-		return;
-	groups_of(c)->rewrite.stage = REWRITE_IDLE;
-	e = discard_log_start(p, groups_of(c)->rewrite.from,
-			      (struct discard){ DISCARD_REWRITTEN, EVIDENCE_COMMITTED_COPY });
-	if (e)
-		log_warn("group",
-			 "the old records of the offsets log could not be deleted; the next "
-			 "rewrite retries",
-			 F_Z("partition", p->dir_name), F_Z("error", err_text(e)));
-	groups_of(c)->rewrite.limit =
-		i64_max(short_bytes(c),
-			2 * plog_bytes_between(p->log, p->replica.log_start, p->replica.log_end));
-	log_info("group", "offsets log rewritten", F_Z("partition", p->dir_name),
-		 F_I64("from", groups_of(c)->rewrite.from), F_I64("bytes_before", was));
 }

@@ -14,31 +14,36 @@ struct sweep {
 	int64_t now_ms, retention_ms;
 };
 
-static void on_expiry(void *arg);
-static void sweep_group(struct coord_group *, const struct sweep *);
-static int32_t expire_topic(const struct coord_group *, const struct offsets_topic *,
-			    const struct sweep *, struct coord_change *);
-static int64_t add_retention(const struct offset_entry *, int64_t since_ms, int64_t retention_ms);
-
-void coord_expire_start(struct coord *c)
+static int64_t add_retention(const struct offset_entry *e, int64_t since_ms, int64_t retention_ms)
 {
-	timer_init(&groups_of(c)->expiry, on_expiry, c);
-	timer_after_ms(c->env, &groups_of(c)->expiry, c->p->shard->broker->conf->offsets_check_ms);
+	int64_t from = i64_max(e->committed_ms, since_ms);
+
+	if (e->expires_ms >= 0)
+		return e->expires_ms;
+	return from > INT64_MAX - retention_ms ? INT64_MAX : from + retention_ms;
 }
 
-/* Removals take effect when they are committed, so no map changes during the walk. */
-static void on_expiry(void *arg)
+/* Returns how many of the topic's offsets have expired; with a change it removes them. */
+static int32_t expire_topic(const struct coord_group *g, const struct offsets_topic *t,
+			    const struct sweep *s, struct coord_change *change)
 {
-	struct coord *c = arg;
-	const struct sweep s = {
-		.now_ms = env_wall_ms(c->env),
-		.retention_ms = c->p->shard->retention.v[RETENTION_OFFSETS_MINUTES] * 60000,
-	};
+	bool is_hidden = offsets_key_is_hidden(t->name);
+	struct str name = { 0 };
+	int32_t n = 0;
 
-	if (discard_is_allowed(c->p, DISCARD_EXPIRED))
-		STRMAP_FOR (slot, &groups_of(c)->by_id)
-			sweep_group(slot->value, &s);
-	coord_expire_start(c);
+	if (!is_hidden && g->type->reads(g, t->name))
+		return 0;
+	OFFSETS_FOR (e, t) {
+		if (s->now_ms < (is_hidden ? add_retention(e, 0, s->retention_ms)
+					   : coord_expires_ms(g, e, s->retention_ms)))
+			continue;
+		if (change && n == 0)
+			name = coord_change_text(change, t->name);
+		if (change)
+			coord_change_remove(change, name, e->partition);
+		n++;
+	}
+	return n;
 }
 
 /* Counts first: most groups have nothing to lose. */
@@ -80,36 +85,25 @@ static void sweep_group(struct coord_group *g, const struct sweep *s)
 	coord_change_go(change, NULL, NULL);
 }
 
-/* Returns how many of the topic's offsets have expired; with a change it removes them. */
-static int32_t expire_topic(const struct coord_group *g, const struct offsets_topic *t,
-			    const struct sweep *s, struct coord_change *change)
+/* Removals take effect when they are committed, so no map changes during the walk. */
+static void on_expiry(void *arg)
 {
-	bool is_hidden = offsets_key_is_hidden(t->name);
-	struct str name = { 0 };
-	int32_t n = 0;
+	struct coord *c = arg;
+	const struct sweep s = {
+		.now_ms = env_wall_ms(c->env),
+		.retention_ms = c->p->shard->retention.v[RETENTION_OFFSETS_MINUTES] * 60000,
+	};
 
-	if (!is_hidden && g->type->reads(g, t->name))
-		return 0;
-	OFFSETS_FOR (e, t) {
-		if (s->now_ms < (is_hidden ? add_retention(e, 0, s->retention_ms)
-					   : coord_expires_ms(g, e, s->retention_ms)))
-			continue;
-		if (change && n == 0)
-			name = coord_change_text(change, t->name);
-		if (change)
-			coord_change_remove(change, name, e->partition);
-		n++;
-	}
-	return n;
+	if (discard_is_allowed(c->p, DISCARD_EXPIRED))
+		STRMAP_FOR (slot, &groups_of(c)->by_id)
+			sweep_group(slot->value, &s);
+	coord_expire_start(c);
 }
 
-static int64_t add_retention(const struct offset_entry *e, int64_t since_ms, int64_t retention_ms)
+void coord_expire_start(struct coord *c)
 {
-	int64_t from = i64_max(e->committed_ms, since_ms);
-
-	if (e->expires_ms >= 0)
-		return e->expires_ms;
-	return from > INT64_MAX - retention_ms ? INT64_MAX : from + retention_ms;
+	timer_init(&groups_of(c)->expiry, on_expiry, c);
+	timer_after_ms(c->env, &groups_of(c)->expiry, c->p->shard->broker->conf->offsets_check_ms);
 }
 
 int64_t coord_expires_ms(const struct coord_group *g, const struct offset_entry *e,

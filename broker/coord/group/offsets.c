@@ -15,21 +15,11 @@
 #define STABLE_WAIT_MS 100
 
 static enum kerr may_commit(struct coord *, const struct coord_request *);
-static enum kerr may_fetch(const struct coord_group *, const struct offset_fetch_request_group *);
-static void take_topic(struct coord *, struct coord_request *, struct coord_change *, int32_t i);
-static enum kerr refuse(const struct coord *, const struct image_topic *, int version,
-			const struct offset_commit_request_partition *);
-static void answer_commit(struct coord_request *, enum kerr);
 static bool delay_until_stable(struct coord *, struct coord_request *, const struct coord_group *);
-static void refuse_unstable(const struct coord_request *, const struct coord_group *,
-			    struct str topic, struct offset_fetch_response_group_topic *);
 static void fetch_all(const struct coord *, struct coord_request *, const struct coord_group *);
 static void fetch_topic(const struct coord *, struct coord_request *, const struct coord_group *,
 			const struct offset_fetch_request_group_topic *,
 			struct offset_fetch_response_group_topic *);
-static struct offset_fetch_response_group_partition found(struct coord_request *, int32_t partition,
-							  const struct offset_entry *);
-static void answer_delete(struct coord_request *, enum kerr);
 
 static const struct image *image_of(const struct coord *c)
 {
@@ -44,6 +34,52 @@ static const struct image_topic *topic_of(const struct coord *c, const struct co
 }
 
 /* ---- OffsetCommit ---------------------------------------------------------------------------- */
+
+static void take_topic(struct coord *c, struct coord_request *a, struct coord_change *change,
+		       int32_t i)
+{
+	const struct offset_commit_request *in = a->in;
+	const struct offset_commit_request_topic *t = &in->topics[i];
+	struct offset_commit_response_topic *out =
+		&((struct offset_commit_response *)a->out)->topics[i];
+	const struct image_topic *known = topic_of(c, a, t);
+	struct str name = known ? coord_change_text(change, known->name) : (struct str){ 0 };
+	int64_t now = env_wall_ms(c->env);
+
+	for (int32_t j = 0; j < t->n_partitions; j++) {
+		const struct offset_commit_request_partition *p = &t->partitions[j];
+		enum kerr e = coord_check_offset(c, known, a->version >= 10, p->partition_index,
+						 p->committed_metadata);
+
+		out->partitions[j].error_code = (int16_t)e;
+		if (e != KERR_NONE)
+			continue;
+		coord_change_put(
+			change, name, p->partition_index,
+			&(struct offset_entry){
+				.offset = p->committed_offset,
+				.leader_epoch = p->committed_leader_epoch,
+				.committed_ms = p->commit_timestamp < 0 ? now : p->commit_timestamp,
+				.expires_ms = in->retention_time_ms < 0
+						      ? -1
+						      : now + i64_min(in->retention_time_ms,
+								      INT64_MAX - now),
+				.topic_id = known->id,
+				.metadata = p->committed_metadata });
+	}
+}
+
+/* One outcome for all that were written; the others have theirs. */
+static void answer_commit(struct coord_request *a, enum kerr e)
+{
+	struct offset_commit_response *out = a->out;
+
+	for (int32_t i = 0; i < out->n_topics; i++)
+		for (int32_t j = 0; j < out->topics[i].n_partitions; j++)
+			if (out->topics[i].partitions[j].error_code == KERR_NONE)
+				out->topics[i].partitions[j].error_code = (int16_t)e;
+	coord_respond(a, KERR_NONE);
+}
 
 void coord_commit(struct coord *c, struct coord_request *a)
 {
@@ -131,64 +167,27 @@ static enum kerr may_commit(struct coord *c, const struct coord_request *a)
 	return a->version >= 9 ? KERR_GROUP_ID_NOT_FOUND : KERR_ILLEGAL_GENERATION;
 }
 
-static void take_topic(struct coord *c, struct coord_request *a, struct coord_change *change,
-		       int32_t i)
+enum kerr coord_check_offset(const struct coord *c, const struct image_topic *t, bool is_by_id,
+			     int32_t partition, struct str metadata)
 {
-	const struct offset_commit_request *in = a->in;
-	const struct offset_commit_request_topic *t = &in->topics[i];
-	struct offset_commit_response_topic *out =
-		&((struct offset_commit_response *)a->out)->topics[i];
-	const struct image_topic *known = topic_of(c, a, t);
-	struct str name = known ? coord_change_text(change, known->name) : (struct str){ 0 };
-	int64_t now = env_wall_ms(c->env);
-
-	for (int32_t j = 0; j < t->n_partitions; j++) {
-		const struct offset_commit_request_partition *p = &t->partitions[j];
-		enum kerr e = refuse(c, known, a->version, p);
-
-		out->partitions[j].error_code = (int16_t)e;
-		if (e != KERR_NONE)
-			continue;
-		coord_change_put(
-			change, name, p->partition_index,
-			&(struct offset_entry){
-				.offset = p->committed_offset,
-				.leader_epoch = p->committed_leader_epoch,
-				.committed_ms = p->commit_timestamp < 0 ? now : p->commit_timestamp,
-				.expires_ms = in->retention_time_ms < 0
-						      ? -1
-						      : now + i64_min(in->retention_time_ms,
-								      INT64_MAX - now),
-				.topic_id = known->id,
-				.metadata = p->committed_metadata });
-	}
-}
-
-static enum kerr refuse(const struct coord *c, const struct image_topic *t, int version,
-			const struct offset_commit_request_partition *p)
-{
-	if (!t && version >= 10)
+	if (!t && is_by_id)
 		return KERR_UNKNOWN_TOPIC_ID;
-	if (!t || p->partition_index < 0 || p->partition_index >= t->n_partitions)
+	if (!t || partition < 0 || partition >= t->n_partitions)
 		return KERR_UNKNOWN_TOPIC_OR_PARTITION;
-	if (p->committed_metadata.n > (size_t)c->p->shard->broker->conf->offset_metadata_max)
+	if (metadata.n > (size_t)c->p->shard->broker->conf->offset_metadata_max)
 		return KERR_OFFSET_METADATA_TOO_LARGE;
 	return KERR_NONE;
 }
 
-/* One outcome for all that were written; the others have theirs. */
-static void answer_commit(struct coord_request *a, enum kerr e)
-{
-	struct offset_commit_response *out = a->out;
-
-	for (int32_t i = 0; i < out->n_topics; i++)
-		for (int32_t j = 0; j < out->topics[i].n_partitions; j++)
-			if (out->topics[i].partitions[j].error_code == KERR_NONE)
-				out->topics[i].partitions[j].error_code = (int16_t)e;
-	coord_respond(a, KERR_NONE);
-}
-
 /* ---- OffsetFetch ----------------------------------------------------------------------------- */
+
+/* A request that names a member must have that member's current epoch. */
+static enum kerr may_fetch(const struct coord_group *g, const struct offset_fetch_request_group *in)
+{
+	if (!g || !g->type->may_fetch || str_null(in->member_id) || in->member_epoch < 0)
+		return KERR_NONE;
+	return g->type->may_fetch(g, in->member_id, in->member_epoch);
+}
 
 /* What a group did not commit, or a group that does not exist, is an answer, too: -1. */
 void coord_fetch_offsets(struct coord *c, struct coord_request *a)
@@ -218,14 +217,6 @@ void coord_fetch_offsets(struct coord *c, struct coord_request *a)
 			fetch_topic(c, a, g, &in->topics[i], &out->topics[i]);
 	}
 	coord_respond(a, KERR_NONE);
-}
-
-/* A request that names a member must have that member's current epoch. */
-static enum kerr may_fetch(const struct coord_group *g, const struct offset_fetch_request_group *in)
-{
-	if (!g || !g->type->may_fetch || str_null(in->member_id) || in->member_epoch < 0)
-		return KERR_NONE;
-	return g->type->may_fetch(g, in->member_id, in->member_epoch);
 }
 
 static bool is_undecided(const struct coord *c, const struct coord_request *a,
@@ -281,6 +272,17 @@ static void refuse_unstable(const struct coord_request *a, const struct coord_gr
 	}
 }
 
+static struct offset_fetch_response_group_partition
+found(struct coord_request *a, int32_t partition, const struct offset_entry *e)
+{
+	return (struct offset_fetch_response_group_partition){
+		.partition_index = partition,
+		.committed_offset = e ? e->offset : -1,
+		.committed_leader_epoch = e ? e->leader_epoch : -1,
+		.metadata = e ? arena_str(a->arena, e->metadata) : STR(""),
+	};
+}
+
 static void fetch_all(const struct coord *c, struct coord_request *a, const struct coord_group *g)
 {
 	struct offset_fetch_response_group *out = a->out;
@@ -332,17 +334,6 @@ static void fetch_topic(const struct coord *c, struct coord_request *a, const st
 		refuse_unstable(a, g, known->name, out);
 }
 
-static struct offset_fetch_response_group_partition
-found(struct coord_request *a, int32_t partition, const struct offset_entry *e)
-{
-	return (struct offset_fetch_response_group_partition){
-		.partition_index = partition,
-		.committed_offset = e ? e->offset : -1,
-		.committed_leader_epoch = e ? e->leader_epoch : -1,
-		.metadata = e ? arena_str(a->arena, e->metadata) : STR(""),
-	};
-}
-
 /* ---- OffsetDelete ---------------------------------------------------------------------------- */
 
 /* Only consumers tell the coordinator which topics they read. */
@@ -351,6 +342,12 @@ static bool has_opaque_members(const struct coord_group *g)
 	struct group_status status = g->type->describe(g);
 
 	return status.n_members > 0 && !str_eq(status.protocol_type, STR("consumer"));
+}
+
+static void answer_delete(struct coord_request *a, enum kerr e)
+{
+	((struct offset_delete_response *)a->out)->error_code = (int16_t)e;
+	coord_respond(a, KERR_NONE);
 }
 
 /* The offsets of topics that a member reads cannot be deleted. */
@@ -401,10 +398,4 @@ void coord_delete_offsets(struct coord *c, struct coord_request *a)
 		}
 	}
 	coord_change_go(change, a, answer_delete);
-}
-
-static void answer_delete(struct coord_request *a, enum kerr e)
-{
-	((struct offset_delete_response *)a->out)->error_code = (int16_t)e;
-	coord_respond(a, KERR_NONE);
 }

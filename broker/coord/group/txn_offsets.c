@@ -21,34 +21,8 @@ struct asked {
 	struct coord_request *ask;
 };
 
-static void passed(struct txn_verify_waiter *, enum kerr);
 static void commit(struct coord *, struct coord_request *);
-static enum kerr refuse(const struct coord *, const struct image_topic *, int version,
-			const struct txn_offset_commit_request_partition *);
 static void answer(struct coord_request *, enum kerr);
-
-void coord_txn_commit(struct coord *c, struct coord_request *a)
-{
-	const struct txn_offset_commit_request *in = a->in;
-	const struct producer_entry *e = producers_find(&c->p->producers, in->producer_id);
-	struct asked *asked;
-
-	if (e && e->txn_first_offset >= 0 && e->epoch == in->producer_epoch) {
-		commit(c, a);
-		return;
-	}
-	if (in->producer_id < 0 || (e && in->producer_epoch < e->epoch)) {
-		answer(a, KERR_INVALID_PRODUCER_EPOCH);
-		return;
-	}
-	asked = arena_must(a->arena, sizeof(*asked));
-	asked->ask = a;
-	asked->waiter = (struct txn_verify_waiter){ .transactional_id = in->transactional_id,
-						    .epoch = in->producer_epoch,
-						    .adds = a->version >= ADDS_PARTITIONS,
-						    .pass = passed };
-	txn_verify_wait(c->p, in->producer_id, &asked->waiter);
-}
 
 /* Another coordinator may be in charge by now. */
 static void passed(struct txn_verify_waiter *w, enum kerr e)
@@ -71,6 +45,29 @@ static void passed(struct txn_verify_waiter *w, enum kerr e)
 		commit(c, a);
 	else
 		answer(a, e);
+}
+
+void coord_txn_commit(struct coord *c, struct coord_request *a)
+{
+	const struct txn_offset_commit_request *in = a->in;
+	const struct producer_entry *e = producers_find(&c->p->producers, in->producer_id);
+	struct asked *asked;
+
+	if (e && e->txn_first_offset >= 0 && e->epoch == in->producer_epoch) {
+		commit(c, a);
+		return;
+	}
+	if (in->producer_id < 0 || (e && in->producer_epoch < e->epoch)) {
+		answer(a, KERR_INVALID_PRODUCER_EPOCH);
+		return;
+	}
+	asked = arena_must(a->arena, sizeof(*asked));
+	asked->ask = a;
+	asked->waiter = (struct txn_verify_waiter){ .transactional_id = in->transactional_id,
+						    .epoch = in->producer_epoch,
+						    .adds = a->version >= ADDS_PARTITIONS,
+						    .pass = passed };
+	txn_verify_wait(c->p, in->producer_id, &asked->waiter);
 }
 
 static const struct image_topic *find_topic(const struct coord *c, const struct coord_request *a,
@@ -178,7 +175,8 @@ static void commit(struct coord *c, struct coord_request *a)
 			known ? coord_change_text(change, known->name) : (struct str){ 0 };
 		for (int32_t j = 0; j < t->n_partitions; j++) {
 			const struct txn_offset_commit_request_partition *p = &t->partitions[j];
-			e = refuse(c, known, a->version, p);
+			e = coord_check_offset(c, known, a->version >= HAS_TOPIC_IDS,
+					       p->partition_index, p->committed_metadata);
 			out->topics[i].partitions[j].error_code = (int16_t)e;
 			if (e != KERR_NONE)
 				continue;
@@ -195,18 +193,6 @@ static void commit(struct coord *c, struct coord_request *a)
 		}
 	}
 	coord_change_go_in_txn(change, &aside, in->producer_id, in->producer_epoch, a, answer);
-}
-
-static enum kerr refuse(const struct coord *c, const struct image_topic *t, int version,
-			const struct txn_offset_commit_request_partition *p)
-{
-	if (!t && version >= HAS_TOPIC_IDS)
-		return KERR_UNKNOWN_TOPIC_ID;
-	if (!t || p->partition_index < 0 || p->partition_index >= t->n_partitions)
-		return KERR_UNKNOWN_TOPIC_OR_PARTITION;
-	if (p->committed_metadata.n > (size_t)c->p->shard->broker->conf->offset_metadata_max)
-		return KERR_OFFSET_METADATA_TOO_LARGE;
-	return KERR_NONE;
 }
 
 /* One outcome for all that were written; the others have theirs. */

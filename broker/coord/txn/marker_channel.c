@@ -29,13 +29,7 @@ struct marker_channels {
 	struct list bags;
 };
 
-static void leave(struct mail *);
-static void send(struct marker_channel *);
-static void fill(struct arena *, const struct queued_marker *,
-		 struct write_txn_markers_request_marker *to);
 static void answered(struct peer_call *, enum err, struct reader *);
-static void take(struct marker_channel *, const struct write_txn_markers_response *);
-static void tell(struct list *, enum kerr);
 
 struct marker_channels *marker_channels_new(struct env *env, struct connections *lines)
 {
@@ -44,6 +38,16 @@ struct marker_channels *marker_channels_new(struct env *env, struct connections 
 	*all = (struct marker_channels){ .env = env, .lines = lines };
 	list_init(&all->bags);
 	return all;
+}
+
+static void tell(struct list *l, enum kerr e)
+{
+	struct queued_marker *item;
+
+	while ((item = LIST_FIRST(l, struct queued_marker, node))) {
+		list_remove(&item->node);
+		item->done(item, e);
+	}
 }
 
 void marker_channels_free(struct marker_channels *all)
@@ -56,36 +60,20 @@ void marker_channels_free(struct marker_channels *all)
 	mem_free(all);
 }
 
-void marker_channel_put(struct marker_channels *all, int32_t broker, struct queued_marker *item)
+static void fill(struct arena *a, const struct queued_marker *item,
+		 struct write_txn_markers_request_marker *to)
 {
-	struct marker_channel *b = NULL;
-
-	LIST_FOR (have, &all->bags, struct marker_channel, node)
-		if (have->broker == broker)
-			b = have;
-	if (!b) {
-		b = mem_alloc(sizeof(*b));
-		*b = (struct marker_channel){ .all = all,
-					      .broker = broker,
-					      .posted = { .fn = leave } };
-		list_init(&b->waiting);
-		list_init(&b->out);
-		list_push_back(&all->bags, &b->node);
-	}
-	list_push_back(&b->waiting, &item->node);
-	if (b->state != BAG_RESTS)
-		return;
-	b->state = BAG_GATHERS;
-	env_post(all->env, &b->posted);
-}
-
-static void leave(struct mail *m)
-{
-	struct marker_channel *b = CONTAINER_OF(m, struct marker_channel, posted);
-
-	b->state = BAG_RESTS;
-	if (!list_empty(&b->waiting))
-		send(b);
+	to->producer_id = item->producer_id;
+	to->producer_epoch = item->producer_epoch;
+	to->transaction_result = item->marker.is_commit;
+	to->coordinator_epoch = item->marker.coordinator_epoch;
+	to->transaction_version = (int8_t)item->version;
+	to->topics = schema_new(&write_txn_markers_request_topic_schema, a, 1);
+	to->n_topics = 1;
+	to->topics->name = item->topic;
+	to->topics->partition_indexes = arena_must(a, sizeof(int32_t));
+	to->topics->partition_indexes[0] = item->partition;
+	to->topics->n_partition_indexes = 1;
 }
 
 /* One entry for each partition: the answers come in the same order. */
@@ -113,37 +101,36 @@ static void send(struct marker_channel *b)
 	arena_fini(&a);
 }
 
-static void fill(struct arena *a, const struct queued_marker *item,
-		 struct write_txn_markers_request_marker *to)
+static void leave(struct mail *m)
 {
-	to->producer_id = item->producer_id;
-	to->producer_epoch = item->producer_epoch;
-	to->transaction_result = item->marker.is_commit;
-	to->coordinator_epoch = item->marker.coordinator_epoch;
-	to->transaction_version = (int8_t)item->version;
-	to->topics = schema_new(&write_txn_markers_request_topic_schema, a, 1);
-	to->n_topics = 1;
-	to->topics->name = item->topic;
-	to->topics->partition_indexes = arena_must(a, sizeof(int32_t));
-	to->topics->partition_indexes[0] = item->partition;
-	to->topics->n_partition_indexes = 1;
+	struct marker_channel *b = CONTAINER_OF(m, struct marker_channel, posted);
+
+	b->state = BAG_RESTS;
+	if (!list_empty(&b->waiting))
+		send(b);
 }
 
-static void answered(struct peer_call *call, enum err e, struct reader *r)
+void marker_channel_put(struct marker_channels *all, int32_t broker, struct queued_marker *item)
 {
-	struct marker_channel *b = CONTAINER_OF(call, struct marker_channel, call);
-	struct write_txn_markers_response *out;
-	struct arena a;
+	struct marker_channel *b = NULL;
 
-	arena_init(&a, ARENA_BYTES_MAX);
-	out = schema_new(&write_txn_markers_response_schema, &a, 1);
-	b->state = BAG_RESTS;
-	if (!e && !schema_decode(&write_txn_markers_response_schema, VERSION, r, &a, out))
-		take(b, out);
-	arena_fini(&a);
-	tell(&b->out, KERR_NETWORK_EXCEPTION);
-	if (b->state == BAG_RESTS && !list_empty(&b->waiting))
-		send(b);
+	LIST_FOR (have, &all->bags, struct marker_channel, node)
+		if (have->broker == broker)
+			b = have;
+	if (!b) {
+		b = mem_alloc(sizeof(*b));
+		*b = (struct marker_channel){ .all = all,
+					      .broker = broker,
+					      .posted = { .fn = leave } };
+		list_init(&b->waiting);
+		list_init(&b->out);
+		list_push_back(&all->bags, &b->node);
+	}
+	list_push_back(&b->waiting, &item->node);
+	if (b->state != BAG_RESTS)
+		return;
+	b->state = BAG_GATHERS;
+	env_post(all->env, &b->posted);
 }
 
 /* Who is told may put the next one into this bag: that one waits for its own request. */
@@ -162,12 +149,19 @@ static void take(struct marker_channel *b, const struct write_txn_markers_respon
 	}
 }
 
-static void tell(struct list *l, enum kerr e)
+static void answered(struct peer_call *call, enum err e, struct reader *r)
 {
-	struct queued_marker *item;
+	struct marker_channel *b = CONTAINER_OF(call, struct marker_channel, call);
+	struct write_txn_markers_response *out;
+	struct arena a;
 
-	while ((item = LIST_FIRST(l, struct queued_marker, node))) {
-		list_remove(&item->node);
-		item->done(item, e);
-	}
+	arena_init(&a, ARENA_BYTES_MAX);
+	out = schema_new(&write_txn_markers_response_schema, &a, 1);
+	b->state = BAG_RESTS;
+	if (!e && !schema_decode(&write_txn_markers_response_schema, VERSION, r, &a, out))
+		take(b, out);
+	arena_fini(&a);
+	tell(&b->out, KERR_NETWORK_EXCEPTION);
+	if (b->state == BAG_RESTS && !list_empty(&b->waiting))
+		send(b);
 }

@@ -35,48 +35,73 @@ struct ending { /* with its texts; freed when it is over, or stopped, and nothin
 	struct due v[];
 };
 
-static void go(struct due *);
-static void go_local(struct due *, const struct image_topic *);
-static void local_back(struct call *);
-static void remote_back(struct queued_marker *, enum kerr);
-static void back(struct due *, enum kerr);
 static void again(void *arg);
-static void hold(struct ending *);
-static void let_go(struct ending *);
-static void release(struct ending *);
 
-void coord_txn_end(struct coord_txn *t)
+static void release(struct ending *e)
 {
-	const struct txn *core = &t->core;
-	size_t n_texts = 0;
-	struct ending *e;
-	char *texts;
+	struct coord_txn *t = e->txn;
 
-	for (int32_t i = 0; i < core->n; i++)
-		n_texts += core->v[i].topic.n;
-	e = mem_alloc(sizeof(*e) + sizeof(e->v[0]) * (size_t)core->n + n_texts);
-	texts = (char *)&e->v[core->n];
-	*e = (struct ending){ .txn = t,
-			      .shard = t->at->p->shard,
-			      .bags = ((struct txn_shard *)t->at->shared)->channels,
-			      .n = core->n,
-			      .n_left = core->n,
-			      .marker = { .is_commit = core->now.state == TXN_PREPARE_COMMIT,
-					  .coordinator_epoch = t->at->p->replica.leader_epoch },
-			      .producer_id = core->now.producer_id,
-			      .producer_epoch = core->now.epoch,
-			      .version = core->now.version };
-	t->work->ending = e;
-	hold(e);
-	for (int32_t i = 0; i < e->n; i++) {
-		struct str topic = core->v[i].topic;
-		memcpy(texts, topic.at, topic.n);
-		e->v[i] = (struct due){ .of = e, .at = { { texts, topic.n }, core->v[i].number } };
-		texts += topic.n;
-		timer_init(&e->v[i].again, again, &e->v[i]);
-		go(&e->v[i]);
+	if (t ? e->n_left > 0 : e->n_out > 0)
+		return;
+	mem_free(e);
+	if (!t)
+		return;
+	t->work->ending = NULL;
+	coord_txn_ended(t);
+}
+
+static void back(struct due *d, enum kerr e)
+{
+	struct ending *end = d->of;
+
+	d->is_out = false;
+	end->n_out--;
+	if (e == KERR_INVALID_PRODUCER_EPOCH) {
+		/* A later transaction was written there, so this one was ended before. */
+		log_warn("txn",
+			 "a transaction marker was skipped, because the partition has a later "
+			 "producer epoch",
+			 F_I64("producer_id", end->producer_id), F_STR("topic", d->at.topic),
+			 F_I64("partition", d->at.number));
+		e = KERR_NONE;
 	}
-	let_go(e);
+	if (e == KERR_NONE)
+		end->n_left--;
+	else if (end->txn)
+		timer_after_ms(end->shard->env, &d->again, AGAIN_MS);
+	release(end);
+}
+
+static void local_back(struct call *call)
+{
+	struct marker_call *c = CONTAINER_OF(call, struct marker_call, call);
+
+	back(CONTAINER_OF(c, struct due, call), c->error);
+}
+
+static void go_local(struct due *d, const struct image_topic *t)
+{
+	struct ending *e = d->of;
+
+	d->call = (struct marker_call){
+		.call = { .from = e->shard,
+			  .to = broker_shard(e->shard->broker, t->id, d->at.number),
+			  .work = marker_work,
+			  .done = local_back },
+		.topic_id = t->id,
+		.partition = d->at.number,
+		.producer_id = e->producer_id,
+		.producer_epoch = e->producer_epoch,
+		.version = e->version,
+		.marker = e->marker,
+		.timeout_ms = MARKER_MS,
+	};
+	call_send(&d->call.call);
+}
+
+static void remote_back(struct queued_marker *item, enum kerr e)
+{
+	back(CONTAINER_OF(item, struct due, item), e);
 }
 
 /* The topic may have been deleted meanwhile: then there is nothing to end. */
@@ -112,70 +137,6 @@ static void go(struct due *d)
 	marker_channel_put(e->bags, leader, &d->item);
 }
 
-static void go_local(struct due *d, const struct image_topic *t)
-{
-	struct ending *e = d->of;
-
-	d->call = (struct marker_call){
-		.call = { .from = e->shard,
-			  .to = broker_shard(e->shard->broker, t->id, d->at.number),
-			  .work = marker_work,
-			  .done = local_back },
-		.topic_id = t->id,
-		.partition = d->at.number,
-		.producer_id = e->producer_id,
-		.producer_epoch = e->producer_epoch,
-		.version = e->version,
-		.marker = e->marker,
-		.timeout_ms = MARKER_MS,
-	};
-	call_send(&d->call.call);
-}
-
-static void local_back(struct call *call)
-{
-	struct marker_call *c = CONTAINER_OF(call, struct marker_call, call);
-
-	back(CONTAINER_OF(c, struct due, call), c->error);
-}
-
-static void remote_back(struct queued_marker *item, enum kerr e)
-{
-	back(CONTAINER_OF(item, struct due, item), e);
-}
-
-static void back(struct due *d, enum kerr e)
-{
-	struct ending *end = d->of;
-
-	d->is_out = false;
-	end->n_out--;
-	if (e == KERR_INVALID_PRODUCER_EPOCH) {
-		/* A later transaction was written there, so this one was ended before. */
-		log_warn("txn",
-			 "a transaction marker was skipped, because the partition has a later "
-			 "producer epoch",
-			 F_I64("producer_id", end->producer_id), F_STR("topic", d->at.topic),
-			 F_I64("partition", d->at.number));
-		e = KERR_NONE;
-	}
-	if (e == KERR_NONE)
-		end->n_left--;
-	else if (end->txn)
-		timer_after_ms(end->shard->env, &d->again, AGAIN_MS);
-	release(end);
-}
-
-static void again(void *arg)
-{
-	struct due *d = arg;
-	struct ending *e = d->of;
-
-	hold(e);
-	go(d);
-	let_go(e);
-}
-
 /* While markers are sent: a leader on this shard answers at once, and the last answer frees it. */
 static void hold(struct ending *e)
 {
@@ -190,17 +151,48 @@ static void let_go(struct ending *e)
 	release(e);
 }
 
-static void release(struct ending *e)
+void coord_txn_end(struct coord_txn *t)
 {
-	struct coord_txn *t = e->txn;
+	const struct txn *core = &t->core;
+	size_t n_texts = 0;
+	struct ending *e;
+	char *texts;
 
-	if (t ? e->n_left > 0 : e->n_out > 0)
-		return;
-	mem_free(e);
-	if (!t)
-		return;
-	t->work->ending = NULL;
-	coord_txn_ended(t);
+	for (int32_t i = 0; i < core->n; i++)
+		n_texts += core->v[i].topic.n;
+	e = mem_alloc(sizeof(*e) + sizeof(e->v[0]) * (size_t)core->n + n_texts);
+	texts = (char *)&e->v[core->n];
+	*e = (struct ending){ .txn = t,
+			      .shard = t->at->p->shard,
+			      .bags = ((struct txn_shard *)t->at->shared)->channels,
+			      .n = core->n,
+			      .n_left = core->n,
+			      .marker = { .is_commit = core->now.state == TXN_PREPARE_COMMIT,
+					  .coordinator_epoch = t->at->p->replica.leader_epoch },
+			      .producer_id = core->now.producer_id,
+			      .producer_epoch = core->now.epoch,
+			      .version = core->now.version };
+	t->work->ending = e;
+	hold(e);
+	for (int32_t i = 0; i < e->n; i++) {
+		struct str topic = core->v[i].topic;
+		memcpy(texts, topic.at, topic.n);
+		e->v[i] = (struct due){ .of = e, .at = { { texts, topic.n }, core->v[i].number } };
+		texts += topic.n;
+		timer_init(&e->v[i].again, again, &e->v[i]);
+		go(&e->v[i]);
+	}
+	let_go(e);
+}
+
+static void again(void *arg)
+{
+	struct due *d = arg;
+	struct ending *e = d->of;
+
+	hold(e);
+	go(d);
+	let_go(e);
 }
 
 /* The next coordinator finds the same decision, and ends it. */

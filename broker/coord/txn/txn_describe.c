@@ -5,9 +5,22 @@
 #include "kafka/describe_transactions.h"
 #include "kafka/list_transactions.h"
 
-static void fill_topics(const struct txn *, struct arena *,
-			struct describe_transactions_response_transaction_state *);
-static bool is_wanted(const struct txn_search *, const struct coord_txn *, int64_t now_ms);
+static void fill_topics(const struct txn *t, struct arena *a,
+			struct describe_transactions_response_transaction_state *out)
+{
+	struct describe_transactions_response_topic *to = NULL;
+	int32_t *numbers = arena_must(a, sizeof(*numbers) * (size_t)t->n);
+
+	out->topics = schema_new(&describe_transactions_response_topic_schema, a, t->n);
+	for (int32_t i = 0; i < t->n; i++) {
+		if (!to || !str_eq(to->topic, t->v[i].topic)) {
+			to = &out->topics[out->n_topics++];
+			to->topic = arena_str(a, t->v[i].topic);
+			to->partitions = numbers + i;
+		}
+		to->partitions[to->n_partitions++] = t->v[i].number;
+	}
+}
 
 void coord_txn_describe(struct coord *c, struct coord_request *a)
 {
@@ -28,21 +41,22 @@ void coord_txn_describe(struct coord *c, struct coord_request *a)
 	coord_respond(a, KERR_NONE);
 }
 
-static void fill_topics(const struct txn *t, struct arena *a,
-			struct describe_transactions_response_transaction_state *out)
+/* Duration: of transactions that are open for longer. */
+static bool is_wanted(const struct txn_search *search, const struct coord_txn *t, int64_t now_ms)
 {
-	struct describe_transactions_response_topic *to = NULL;
-	int32_t *numbers = arena_must(a, sizeof(*numbers) * (size_t)t->n);
+	const struct list_transactions_request *in = search->filters;
+	const struct txn_status *s = &t->core.now;
+	bool by_state = in->n_state_filters <= 0, by_id = in->n_producer_id_filters <= 0;
 
-	out->topics = schema_new(&describe_transactions_response_topic_schema, a, t->n);
-	for (int32_t i = 0; i < t->n; i++) {
-		if (!to || !str_eq(to->topic, t->v[i].topic)) {
-			to = &out->topics[out->n_topics++];
-			to->topic = arena_str(a, t->v[i].topic);
-			to->partitions = numbers + i;
-		}
-		to->partitions[to->n_partitions++] = t->v[i].number;
-	}
+	for (int32_t i = 0; i < in->n_state_filters; i++)
+		by_state |= str_eq(in->state_filters[i], str_of(txn_state_name(s->state)));
+	for (int32_t i = 0; i < in->n_producer_id_filters; i++)
+		by_id |= in->producer_id_filters[i] == s->producer_id;
+	if (in->duration_filter >= 0 &&
+	    (s->started_ms < 0 || now_ms - s->started_ms <= in->duration_filter))
+		return false;
+	return by_state && by_id &&
+	       (!search->pattern || topic_pattern_matches(search->pattern, coord_txn_id(t)));
 }
 
 static void list_one(struct coord_request *a, const struct coord_txn *t, int64_t now_ms)
@@ -84,22 +98,4 @@ void coord_txn_list(struct coord *c, struct coord_request *a)
 			list_one(a, slot->value, now_ms);
 	}
 	coord_respond(a, KERR_NONE);
-}
-
-/* Duration: of transactions that are open for longer. */
-static bool is_wanted(const struct txn_search *search, const struct coord_txn *t, int64_t now_ms)
-{
-	const struct list_transactions_request *in = search->filters;
-	const struct txn_status *s = &t->core.now;
-	bool by_state = in->n_state_filters <= 0, by_id = in->n_producer_id_filters <= 0;
-
-	for (int32_t i = 0; i < in->n_state_filters; i++)
-		by_state |= str_eq(in->state_filters[i], str_of(txn_state_name(s->state)));
-	for (int32_t i = 0; i < in->n_producer_id_filters; i++)
-		by_id |= in->producer_id_filters[i] == s->producer_id;
-	if (in->duration_filter >= 0 &&
-	    (s->started_ms < 0 || now_ms - s->started_ms <= in->duration_filter))
-		return false;
-	return by_state && by_id &&
-	       (!search->pattern || topic_pattern_matches(search->pattern, coord_txn_id(t)));
 }

@@ -8,8 +8,6 @@
 #define RECORD_VERSION 1                    /* the one that knows both generations */
 #define RECORD_BYTES_MAX ((size_t)64 << 20) /* taken apart */
 
-static bool load(struct coord *, const struct txn_record_key *, const struct txn_record_value *);
-
 /* Partitions are in order: those of one topic stand together. */
 static void fill_partitions(const struct txn *t, struct arena *a, struct txn_record_value *v)
 {
@@ -63,6 +61,31 @@ void coord_txn_bury(struct coord_txn *t)
 	coord_add(t->at, RECORD_TXN, &txn_record_key_schema, &key, RECORD_VERSION, NULL, NULL);
 }
 
+static bool load(struct coord *c, const struct txn_record_key *k, const struct txn_record_value *v)
+{
+	struct coord_txn *t;
+	struct txn_status s = { .producer_id = v->producer_id,
+				.previous_id = v->previous_producer_id,
+				.next_id = v->next_producer_id,
+				.epoch = v->producer_epoch,
+				.version = v->client_transaction_version,
+				.state = (enum txn_state)v->transaction_status,
+				.timeout_ms = v->transaction_timeout_ms,
+				.updated_ms = v->transaction_last_update_timestamp_ms,
+				.started_ms = v->transaction_start_timestamp_ms };
+
+	if (v->transaction_status < TXN_EMPTY || v->transaction_status > TXN_COMPLETE_ABORT)
+		return false;
+	t = coord_txn_make(c, k->transactional_id);
+	txn_fini(&t->core);
+	txn_take(&t->core, &s, v->last_producer_epoch);
+	for (int32_t i = 0; i < v->n_transaction_partitions; i++)
+		for (int32_t j = 0; j < v->transaction_partitions[i].n_partition_ids; j++)
+			txn_put(&t->core, v->transaction_partitions[i].topic,
+				v->transaction_partitions[i].partition_ids[j]);
+	return true;
+}
+
 /* The last record of an id is all there is to know. */
 void coord_txn_replay(struct coord *c, const struct batch *b, const struct record *r)
 {
@@ -93,29 +116,4 @@ void coord_txn_replay(struct coord *c, const struct batch *b, const struct recor
 	if (!is_ok)
 		log_warn("txn", "a record cannot be read and is left out",
 			 F_I64("offset", r->offset), F_STR("id", k.transactional_id));
-}
-
-static bool load(struct coord *c, const struct txn_record_key *k, const struct txn_record_value *v)
-{
-	struct coord_txn *t;
-	struct txn_status s = { .producer_id = v->producer_id,
-				.previous_id = v->previous_producer_id,
-				.next_id = v->next_producer_id,
-				.epoch = v->producer_epoch,
-				.version = v->client_transaction_version,
-				.state = (enum txn_state)v->transaction_status,
-				.timeout_ms = v->transaction_timeout_ms,
-				.updated_ms = v->transaction_last_update_timestamp_ms,
-				.started_ms = v->transaction_start_timestamp_ms };
-
-	if (v->transaction_status < TXN_EMPTY || v->transaction_status > TXN_COMPLETE_ABORT)
-		return false;
-	t = coord_txn_make(c, k->transactional_id);
-	txn_fini(&t->core);
-	txn_take(&t->core, &s, v->last_producer_epoch);
-	for (int32_t i = 0; i < v->n_transaction_partitions; i++)
-		for (int32_t j = 0; j < v->transaction_partitions[i].n_partition_ids; j++)
-			txn_put(&t->core, v->transaction_partitions[i].topic,
-				v->transaction_partitions[i].partition_ids[j]);
-	return true;
 }

@@ -18,23 +18,11 @@
 #define LOOK_MS 1000     /* for transactions that are open for too long */
 #define EXPIRED_MAX 1000 /* at a look: their records go out in one batch */
 
-static struct txn_work *work_of(struct coord_txn *);
-static void rest(struct coord_txn *);
-static void turn(struct coord_txn *);
-static bool step(struct coord_txn *, struct coord_request *, struct list *answered);
-static void refuse(struct coord_txn *, struct txn_answer *, struct coord_request *);
 static struct txn_answer decide(const struct coord_txn *, const struct txn_question *);
 static void add_with_those_behind(struct coord_txn *, const struct txn_question *);
 static void write_next(struct coord_txn *, const struct txn_answer *, struct coord_request *);
-static void written(struct coord_write *, enum kerr);
-static void take(struct coord_txn *, enum kerr);
-static void end(struct coord_txn *);
-static void late(struct coord_write *);
 static void go_on(void *arg);
-static void fill(struct txn_question *, const struct txn_answer *);
-static void out_of_patience(void *arg);
 static void on_look(void *arg);
-static void look_for_expired(struct coord *);
 
 /* ---- ids ------------------------------------------------------------------------------------- */
 
@@ -89,36 +77,34 @@ static void rest(struct coord_txn *t)
 
 /* ---- questions ------------------------------------------------------------------------------- */
 
-void coord_txn_ask(struct coord *c, struct coord_request *a)
+/* Clients take a refusal for final.  Who was deposed and does not know it would refuse what its
+ * successor has begun: so it is told when the same state, written once more, is committed.  Of
+ * an id that it does not know that is a tombstone. */
+static void refuse(struct coord_txn *t, struct txn_answer *d, struct coord_request *a)
 {
+	static const char *const wants[] = { [TXN_ASK_INIT] = "InitProducerId",
+					     [TXN_ASK_ADD] = "AddPartitionsToTxn",
+					     [TXN_ASK_VERIFY] = "Produce",
+					     [TXN_ASK_END] = "EndTxn" };
 	const struct txn_question *q = a->in;
-	struct coord_txn *t = coord_txn_make(c, a->group);
-	int64_t in_line_ms = work_of(t)->written_ms + IN_LINE_MS - env_mono_ms(c->env);
 
-	a->at = c;
-	timer_init(&a->patience, out_of_patience, a);
-	timer_after_ms(c->env, &a->patience, q->is_in_line ? i64_max(in_line_ms, 0) : PATIENCE_MS);
-	list_push_back(&work_of(t)->asks, &a->node);
-	turn(t);
+	log_info("txn", "a producer is refused", F_STR("id", coord_txn_id(t)),
+		 F_Z("wants", wants[q->kind]), F_Z("why", kerr_text(d->error)),
+		 F_I64("its_epoch", q->kind == TXN_ASK_INIT ? q->init.epoch : q->who.epoch),
+		 F_I64("epoch", t->core.now.epoch),
+		 F_Z("state", txn_state_name(t->core.now.state)));
+	t->work->buries = t->core.now.producer_id < 0;
+	d->next = t->core.now;
+	d->last_epoch = t->core.last_epoch;
+	write_next(t, d, a);
 }
 
-/* Answers may bring the next question in here before they return: they leave at the end. */
-static void turn(struct coord_txn *t)
+static void fill(struct txn_question *q, const struct txn_answer *d)
 {
-	struct txn_work *w = work_of(t);
-	struct list answered;
-	struct coord_request *a;
-
-	if (w->is_turning)
-		return;
-	w->is_turning = true;
-	list_init(&answered);
-	while (!w->is_writing && !w->ending && !w->again.set &&
-	       (a = LIST_FIRST(&w->asks, struct coord_request, node)) && step(t, a, &answered))
-		;
-	w->is_turning = false;
-	rest(t);
-	coord_respond_all(&answered, KERR_NONE);
+	q->needs_id = d->verdict == TXN_NEEDS_ID;
+	q->error = d->error;
+	q->producer_id = d->producer_id;
+	q->epoch = d->epoch;
 }
 
 /* False: this question waits. */
@@ -169,26 +155,48 @@ static bool step(struct coord_txn *t, struct coord_request *a, struct list *answ
 	return true;
 }
 
-/* Clients take a refusal for final.  Who was deposed and does not know it would refuse what its
- * successor has begun: so it is told when the same state, written once more, is committed.  Of
- * an id that it does not know that is a tombstone. */
-static void refuse(struct coord_txn *t, struct txn_answer *d, struct coord_request *a)
+/* Answers may bring the next question in here before they return: they leave at the end. */
+static void turn(struct coord_txn *t)
 {
-	static const char *const wants[] = { [TXN_ASK_INIT] = "InitProducerId",
-					     [TXN_ASK_ADD] = "AddPartitionsToTxn",
-					     [TXN_ASK_VERIFY] = "Produce",
-					     [TXN_ASK_END] = "EndTxn" };
-	const struct txn_question *q = a->in;
+	struct txn_work *w = work_of(t);
+	struct list answered;
+	struct coord_request *a;
 
-	log_info("txn", "a producer is refused", F_STR("id", coord_txn_id(t)),
-		 F_Z("wants", wants[q->kind]), F_Z("why", kerr_text(d->error)),
-		 F_I64("its_epoch", q->kind == TXN_ASK_INIT ? q->init.epoch : q->who.epoch),
-		 F_I64("epoch", t->core.now.epoch),
-		 F_Z("state", txn_state_name(t->core.now.state)));
-	t->work->buries = t->core.now.producer_id < 0;
-	d->next = t->core.now;
-	d->last_epoch = t->core.last_epoch;
-	write_next(t, d, a);
+	if (w->is_turning)
+		return;
+	w->is_turning = true;
+	list_init(&answered);
+	while (!w->is_writing && !w->ending && !w->again.set &&
+	       (a = LIST_FIRST(&w->asks, struct coord_request, node)) && step(t, a, &answered))
+		;
+	w->is_turning = false;
+	rest(t);
+	coord_respond_all(&answered, KERR_NONE);
+}
+
+/* What it waits for may take as long as a partition is without a leader. */
+static void out_of_patience(void *arg)
+{
+	struct coord_request *a = arg;
+
+	MARK(txn_question_out_of_patience);
+	list_remove(&a->node);
+	rest(strmap_find(&txns_of(a->at)->by_id, a->group));
+	((struct txn_question *)a->out)->error = KERR_CONCURRENT_TRANSACTIONS;
+	coord_respond(a, KERR_NONE);
+}
+
+void coord_txn_ask(struct coord *c, struct coord_request *a)
+{
+	const struct txn_question *q = a->in;
+	struct coord_txn *t = coord_txn_make(c, a->group);
+	int64_t in_line_ms = work_of(t)->written_ms + IN_LINE_MS - env_mono_ms(c->env);
+
+	a->at = c;
+	timer_init(&a->patience, out_of_patience, a);
+	timer_after_ms(c->env, &a->patience, q->is_in_line ? i64_max(in_line_ms, 0) : PATIENCE_MS);
+	list_push_back(&work_of(t)->asks, &a->node);
+	turn(t);
 }
 
 static bool has_all(const struct txn *t, const struct txn_question *q)
@@ -210,26 +218,6 @@ static struct txn_answer decide(const struct coord_txn *t, const struct txn_ques
 	case TXN_ASK_END: return txn_end(&t->core, &q->who, q->commits, q->fresh_id, now_ms);
 	}
 	UNREACHABLE();
-}
-
-static void fill(struct txn_question *q, const struct txn_answer *d)
-{
-	q->needs_id = d->verdict == TXN_NEEDS_ID;
-	q->error = d->error;
-	q->producer_id = d->producer_id;
-	q->epoch = d->epoch;
-}
-
-/* What it waits for may take as long as a partition is without a leader. */
-static void out_of_patience(void *arg)
-{
-	struct coord_request *a = arg;
-
-	MARK(txn_question_out_of_patience);
-	list_remove(&a->node);
-	rest(strmap_find(&txns_of(a->at)->by_id, a->group));
-	((struct txn_question *)a->out)->error = KERR_CONCURRENT_TRANSACTIONS;
-	coord_respond(a, KERR_NONE);
 }
 
 /* ---- records --------------------------------------------------------------------------------- */
@@ -263,20 +251,30 @@ static void add_with_those_behind(struct coord_txn *t, const struct txn_question
 	}
 }
 
-static void write_next(struct coord_txn *t, const struct txn_answer *next, struct coord_request *a)
+/* It is decided: every partition is told. */
+static void end(struct coord_txn *t)
 {
-	struct txn_work *w = work_of(t);
+	(void)work_of(t);
+	coord_txn_end(t);
+}
 
-	w->next = *next;
-	w->asking = a;
-	w->is_writing = true;
-	w->written_ms = env_mono_ms(t->at->env);
-	w->write = (struct coord_write){ .done = written, .late = late };
-	if (w->buries)
-		coord_txn_bury(t);
-	else
-		coord_txn_record(t, next);
-	coord_write(t->at, &w->write);
+static void take(struct coord_txn *t, enum kerr e)
+{
+	struct txn_work *w = t->work;
+	bool was_ending = txn_is_ending(t->core.now.state);
+
+	for (int32_t i = 0; i < w->n_added && e != KERR_NONE; i++)
+		txn_drop(&t->core, w->added[i].topic, w->added[i].number);
+	mem_free(w->added);
+	w->added = NULL;
+	w->n_added = 0;
+	if (e == KERR_NONE)
+		txn_take(&t->core, &w->next.next, w->next.last_epoch);
+	list_remove(&w->open);
+	if (t->core.now.state == TXN_ONGOING)
+		list_push_back(&txns_of(t->at)->open, &w->open);
+	if (t->at->state == COORD_READY && txn_is_ending(t->core.now.state) && !was_ending)
+		end(t);
 }
 
 /* An error: the record is not in the log, or this coordinator is one no more. */
@@ -306,32 +304,6 @@ static void written(struct coord_write *write, enum kerr e)
 		coord_respond(a, KERR_NONE);
 }
 
-static void take(struct coord_txn *t, enum kerr e)
-{
-	struct txn_work *w = t->work;
-	bool was_ending = txn_is_ending(t->core.now.state);
-
-	for (int32_t i = 0; i < w->n_added && e != KERR_NONE; i++)
-		txn_drop(&t->core, w->added[i].topic, w->added[i].number);
-	mem_free(w->added);
-	w->added = NULL;
-	w->n_added = 0;
-	if (e == KERR_NONE)
-		txn_take(&t->core, &w->next.next, w->next.last_epoch);
-	list_remove(&w->open);
-	if (t->core.now.state == TXN_ONGOING)
-		list_push_back(&txns_of(t->at)->open, &w->open);
-	if (t->at->state == COORD_READY && txn_is_ending(t->core.now.state) && !was_ending)
-		end(t);
-}
-
-/* It is decided: every partition is told. */
-static void end(struct coord_txn *t)
-{
-	(void)work_of(t);
-	coord_txn_end(t);
-}
-
 /* It may be committed yet; who asked hears that nobody knows, and asks again. */
 static void late(struct coord_write *write)
 {
@@ -343,6 +315,22 @@ static void late(struct coord_write *write)
 		return;
 	((struct txn_question *)a->out)->error = KERR_COORDINATOR_NOT_AVAILABLE;
 	coord_respond(a, KERR_NONE);
+}
+
+static void write_next(struct coord_txn *t, const struct txn_answer *next, struct coord_request *a)
+{
+	struct txn_work *w = work_of(t);
+
+	w->next = *next;
+	w->asking = a;
+	w->is_writing = true;
+	w->written_ms = env_mono_ms(t->at->env);
+	w->write = (struct coord_write){ .done = written, .late = late };
+	if (w->buries)
+		coord_txn_bury(t);
+	else
+		coord_txn_record(t, next);
+	coord_write(t->at, &w->write);
 }
 
 /* After a record that could not be written. */
@@ -495,6 +483,26 @@ static int64_t time_for_timeout(struct coord *c, struct txn_work *w)
 							 : at_least_ms;
 }
 
+static void look_for_expired(struct coord *c)
+{
+	int64_t before_ms = env_wall_ms(c->env) - c->p->shard->retention.v[RETENTION_TXN_ID_MS];
+	int n = 0;
+
+	txns_of(c)->next_expiry_ms =
+		env_mono_ms(c->env) + c->p->shard->broker->conf->txn_id_check_ms;
+	STRMAP_FOR (slot, &txns_of(c)->by_id) {
+		struct coord_txn *t = slot->value;
+		if (t->work || t->core.now.updated_ms > before_ms)
+			continue;
+		if (n++ == EXPIRED_MAX) {
+			txns_of(c)->next_expiry_ms = 0; /* the others with the next look */
+			return;
+		}
+		work_of(t)->buries = true;
+		write_next(t, &(struct txn_answer){ .next = t->core.now }, NULL);
+	}
+}
+
 /* A client that died in the middle holds readers up for its timeout, and no longer. */
 static void on_look(void *arg)
 {
@@ -515,24 +523,4 @@ static void on_look(void *arg)
 	    discard_is_allowed(c->p, DISCARD_EXPIRED))
 		look_for_expired(c);
 	timer_after_ms(c->env, &txns_of(c)->check, LOOK_MS);
-}
-
-static void look_for_expired(struct coord *c)
-{
-	int64_t before_ms = env_wall_ms(c->env) - c->p->shard->retention.v[RETENTION_TXN_ID_MS];
-	int n = 0;
-
-	txns_of(c)->next_expiry_ms =
-		env_mono_ms(c->env) + c->p->shard->broker->conf->txn_id_check_ms;
-	STRMAP_FOR (slot, &txns_of(c)->by_id) {
-		struct coord_txn *t = slot->value;
-		if (t->work || t->core.now.updated_ms > before_ms)
-			continue;
-		if (n++ == EXPIRED_MAX) {
-			txns_of(c)->next_expiry_ms = 0; /* the others with the next look */
-			return;
-		}
-		work_of(t)->buries = true;
-		write_next(t, &(struct txn_answer){ .next = t->core.now }, NULL);
-	}
 }

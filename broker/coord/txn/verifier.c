@@ -34,12 +34,6 @@ struct verifier {
 };
 
 static void ask(struct txn_verifier *, struct txn_verify_request *);
-static void go(void *arg);
-static void go_local(struct asked *, const struct image_topic *, int32_t partition);
-static void local_back(struct coord_request *);
-static void go_remote(struct asked *, int32_t broker);
-static void remote_back(struct peer_call *, enum err, struct reader *);
-static enum kerr read_answer(struct reader *);
 static void back(struct asked *, enum kerr);
 
 struct verifier *verifier_new(struct shard *s, struct connections *lines)
@@ -68,39 +62,12 @@ void verifier_free(struct verifier *k)
 	mem_free(k);
 }
 
-static void ask(struct txn_verifier *gate, struct txn_verify_request *q)
+static void local_back(struct coord_request *ask)
 {
-	struct verifier *k = CONTAINER_OF(gate, struct verifier, gate);
-	struct asked *a = mem_alloc(sizeof(*a));
+	struct asked *a = CONTAINER_OF(ask, struct asked, ask);
 
-	*a = (struct asked){ .verifier = k,
-			     .question = q,
-			     .partition = { q->topic, q->partition },
-			     .until_ms = env_mono_ms(k->shard->env) + PATIENCE_MS };
-	timer_init(&a->again, go, a);
-	list_push_back(&k->asked, &a->node);
-	go(a);
-}
-
-static void go(void *arg)
-{
-	struct asked *a = arg;
-	const struct shard *s = a->verifier->shard;
-	const struct image_topic *t = image_topic_named(s->image, TXN_TOPIC);
-	int32_t partition, leader = -1;
-
-	if (t) {
-		partition = coord_partition_of(a->question->transactional_id, t->n_partitions);
-		leader = image_partition(t, partition)->leader;
-	}
-	if (!t)
-		a->until_ms = 0; /* nobody has a transaction */
-	if (leader < 0)
-		back(a, KERR_COORDINATOR_NOT_AVAILABLE);
-	else if (leader == s->broker->conf->node_id)
-		go_local(a, t, partition);
-	else
-		go_remote(a, leader);
+	a->is_local = false;
+	back(a, ask->error != KERR_NONE ? ask->error : a->local.error);
 }
 
 static void go_local(struct asked *a, const struct image_topic *t, int32_t partition)
@@ -125,12 +92,31 @@ static void go_local(struct asked *a, const struct image_topic *t, int32_t parti
 		  broker_shard(a->verifier->shard->broker, t->id, partition));
 }
 
-static void local_back(struct coord_request *ask)
+static enum kerr read_answer(struct reader *r)
 {
-	struct asked *a = CONTAINER_OF(ask, struct asked, ask);
+	struct add_partitions_to_txn_response *out;
+	enum kerr e = KERR_NETWORK_EXCEPTION;
+	struct arena a;
 
-	a->is_local = false;
-	back(a, ask->error != KERR_NONE ? ask->error : a->local.error);
+	arena_init(&a, ANSWER_BYTES_MAX);
+	out = schema_new(&add_partitions_to_txn_response_schema, &a, 1);
+	if (schema_decode(&add_partitions_to_txn_response_schema, VERSION, r, &a, out)) {
+		/* not an answer */
+	} else if (out->error_code != KERR_NONE) {
+		e = (enum kerr)out->error_code;
+	} else if (out->n_results_by_transaction == 1 &&
+		   out->results_by_transaction->n_topic_results == 1 &&
+		   out->results_by_transaction->topic_results->n_results_by_partition == 1) {
+		e = (enum kerr)out->results_by_transaction->topic_results->results_by_partition
+			    ->partition_error_code;
+	}
+	arena_fini(&a);
+	return e;
+}
+
+static void remote_back(struct peer_call *call, enum err e, struct reader *r)
+{
+	back(CONTAINER_OF(call, struct asked, call), e ? KERR_NETWORK_EXCEPTION : read_answer(r));
 }
 
 static void go_remote(struct asked *a, int32_t broker)
@@ -157,31 +143,39 @@ static void go_remote(struct asked *a, int32_t broker)
 		  ADD_PARTITIONS_TO_TXN, VERSION, &in);
 }
 
-static void remote_back(struct peer_call *call, enum err e, struct reader *r)
+static void go(void *arg)
 {
-	back(CONTAINER_OF(call, struct asked, call), e ? KERR_NETWORK_EXCEPTION : read_answer(r));
+	struct asked *a = arg;
+	const struct shard *s = a->verifier->shard;
+	const struct image_topic *t = image_topic_named(s->image, TXN_TOPIC);
+	int32_t partition, leader = -1;
+
+	if (t) {
+		partition = coord_partition_of(a->question->transactional_id, t->n_partitions);
+		leader = image_partition(t, partition)->leader;
+	}
+	if (!t)
+		a->until_ms = 0; /* nobody has a transaction */
+	if (leader < 0)
+		back(a, KERR_COORDINATOR_NOT_AVAILABLE);
+	else if (leader == s->broker->conf->node_id)
+		go_local(a, t, partition);
+	else
+		go_remote(a, leader);
 }
 
-static enum kerr read_answer(struct reader *r)
+static void ask(struct txn_verifier *gate, struct txn_verify_request *q)
 {
-	struct add_partitions_to_txn_response *out;
-	enum kerr e = KERR_NETWORK_EXCEPTION;
-	struct arena a;
+	struct verifier *k = CONTAINER_OF(gate, struct verifier, gate);
+	struct asked *a = mem_alloc(sizeof(*a));
 
-	arena_init(&a, ANSWER_BYTES_MAX);
-	out = schema_new(&add_partitions_to_txn_response_schema, &a, 1);
-	if (schema_decode(&add_partitions_to_txn_response_schema, VERSION, r, &a, out)) {
-		/* not an answer */
-	} else if (out->error_code != KERR_NONE) {
-		e = (enum kerr)out->error_code;
-	} else if (out->n_results_by_transaction == 1 &&
-		   out->results_by_transaction->n_topic_results == 1 &&
-		   out->results_by_transaction->topic_results->n_results_by_partition == 1) {
-		e = (enum kerr)out->results_by_transaction->topic_results->results_by_partition
-			    ->partition_error_code;
-	}
-	arena_fini(&a);
-	return e;
+	*a = (struct asked){ .verifier = k,
+			     .question = q,
+			     .partition = { q->topic, q->partition },
+			     .until_ms = env_mono_ms(k->shard->env) + PATIENCE_MS };
+	timer_init(&a->again, go, a);
+	list_push_back(&k->asked, &a->node);
+	go(a);
 }
 
 /* The coordinator may be about to move, or to be there. */

@@ -22,17 +22,9 @@ struct by_name {
 
 static void uniform(struct assign *);
 static void range(struct assign *);
-static void lay(struct table *, struct assign *);
-static void list_readers(struct table *);
-static void keep(struct table *);
 static bool all_read_the_same(const struct assign *);
-static void even(struct table *);
-static void share_out(struct table *);
 static bool even_topic(struct table *, int32_t topic);
-static int32_t least_loaded(const struct table *, int32_t topic);
 static int32_t *topics_by_choice(const struct table *);
-static int by_names(const void *, const void *);
-static void hand_out(struct table *);
 
 assignor *assignor_named(struct str name)
 {
@@ -42,6 +34,22 @@ assignor *assignor_named(struct str name)
 }
 
 /* ---- the table ------------------------------------------------------------------------------- */
+
+static void list_readers(struct table *t)
+{
+	const struct assign *a = t->a;
+	int32_t n_readers = 0;
+
+	for (int32_t m = 0; m < a->n_members; m++)
+		for (int32_t i = 0; i < a->members[m].n_topics; i++, n_readers++)
+			t->from[a->members[m].topics[i] + 2]++;
+	for (int32_t i = 0; i < a->n_topics; i++)
+		t->from[i + 2] += t->from[i + 1];
+	t->readers = arena_must(a->arena, sizeof(*t->readers) * (size_t)(n_readers + 1));
+	for (int32_t m = 0; m < a->n_members; m++)
+		for (int32_t i = 0; i < a->members[m].n_topics; i++)
+			t->readers[t->from[a->members[m].topics[i] + 1]++] = m;
+}
 
 static void lay(struct table *t, struct assign *a)
 {
@@ -69,22 +77,6 @@ static void lay(struct table *t, struct assign *a)
 	}
 	for (int32_t i = 0; i < a->n_topics; i++)
 		t->n += t->from[i + 1] > t->from[i] ? a->topics[i] : 0;
-}
-
-static void list_readers(struct table *t)
-{
-	const struct assign *a = t->a;
-	int32_t n_readers = 0;
-
-	for (int32_t m = 0; m < a->n_members; m++)
-		for (int32_t i = 0; i < a->members[m].n_topics; i++, n_readers++)
-			t->from[a->members[m].topics[i] + 2]++;
-	for (int32_t i = 0; i < a->n_topics; i++)
-		t->from[i + 2] += t->from[i + 1];
-	t->readers = arena_must(a->arena, sizeof(*t->readers) * (size_t)(n_readers + 1));
-	for (int32_t m = 0; m < a->n_members; m++)
-		for (int32_t i = 0; i < a->members[m].n_topics; i++)
-			t->readers[t->from[a->members[m].topics[i] + 1]++] = m;
 }
 
 static bool reads(const struct assign_member *m, int32_t topic)
@@ -128,41 +120,6 @@ static void hand_out(struct table *t)
 
 /* ---- uniform --------------------------------------------------------------------------------- */
 
-static void uniform(struct assign *a)
-{
-	struct table t;
-	bool is_moving = true;
-
-	if (a->n_members == 0)
-		return;
-	lay(&t, a);
-	keep(&t);
-	if (t.is_homogeneous) {
-		even(&t);
-	} else {
-		share_out(&t);
-		for (int32_t i = 0; i < ROUNDS_MAX && is_moving; i++) {
-			is_moving = false;
-			for (int32_t k = 0; k < a->n_topics; k++)
-				is_moving |= even_topic(&t, k);
-		}
-	}
-	hand_out(&t);
-}
-
-static bool all_read_the_same(const struct assign *a)
-{
-	const struct assign_member *first = &a->members[0];
-
-	for (int32_t m = 1; m < a->n_members; m++)
-		if (a->members[m].n_topics != first->n_topics ||
-		    (a->members[m].topics != first->topics &&
-		     memcmp(a->members[m].topics, first->topics,
-			    sizeof(first->topics[0]) * (size_t)first->n_topics) != 0))
-			return false;
-	return true;
-}
-
 /* Everybody gets n / members; the rest goes one by one to those who have more already, then to the
  * first. */
 static void even(struct table *t)
@@ -197,6 +154,16 @@ static void even(struct table *t)
 		}
 }
 
+static int32_t least_loaded(const struct table *t, int32_t topic)
+{
+	int32_t best = NOBODY;
+
+	for (int32_t i = t->from[topic]; i < t->from[topic + 1]; i++)
+		if (best == NOBODY || t->load[t->readers[i]] < t->load[best])
+			best = t->readers[i];
+	return best;
+}
+
 /* Where members read different topics: first the topics that leave the least choice. */
 static void share_out(struct table *t)
 {
@@ -212,14 +179,39 @@ static void share_out(struct table *t)
 		}
 }
 
-static int32_t least_loaded(const struct table *t, int32_t topic)
+static void uniform(struct assign *a)
 {
-	int32_t best = NOBODY;
+	struct table t;
+	bool is_moving = true;
 
-	for (int32_t i = t->from[topic]; i < t->from[topic + 1]; i++)
-		if (best == NOBODY || t->load[t->readers[i]] < t->load[best])
-			best = t->readers[i];
-	return best;
+	if (a->n_members == 0)
+		return;
+	lay(&t, a);
+	keep(&t);
+	if (t.is_homogeneous) {
+		even(&t);
+	} else {
+		share_out(&t);
+		for (int32_t i = 0; i < ROUNDS_MAX && is_moving; i++) {
+			is_moving = false;
+			for (int32_t k = 0; k < a->n_topics; k++)
+				is_moving |= even_topic(&t, k);
+		}
+	}
+	hand_out(&t);
+}
+
+static bool all_read_the_same(const struct assign *a)
+{
+	const struct assign_member *first = &a->members[0];
+
+	for (int32_t m = 1; m < a->n_members; m++)
+		if (a->members[m].n_topics != first->n_topics ||
+		    (a->members[m].topics != first->topics &&
+		     memcmp(a->members[m].topics, first->topics,
+			    sizeof(first->topics[0]) * (size_t)first->n_topics) != 0))
+			return false;
+	return true;
 }
 
 struct choice {

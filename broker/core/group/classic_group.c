@@ -19,10 +19,6 @@ static enum kerr leave(struct classic_group *, const struct classic_event *,
 		       const struct classic_now *);
 static enum kerr may_commit(struct classic_group *, const struct classic_event *);
 static void tick(struct classic_group *, const struct classic_now *);
-static void expire_pending(struct classic_group *, const struct classic_now *);
-static void expire_sessions(struct classic_group *, const struct classic_now *);
-static void end_phase(struct classic_group *, const struct classic_now *);
-static void free_protocols(struct classic_member *);
 
 void classic_effects_init(struct classic_effects *fx)
 {
@@ -156,18 +152,6 @@ enum kerr classic_find(const struct classic_group *g, struct str id, struct str 
 
 /* ---- time ------------------------------------------------------------------------------------ */
 
-/* Deadlines only move away between ticks, so the earliest is looked for here and nowhere else. */
-static void tick(struct classic_group *g, const struct classic_now *now)
-{
-	g->wake_ms = INT64_MAX;
-	expire_pending(g, now);
-	expire_sessions(g, now);
-	if (g->phase_ms <= now->ms)
-		end_phase(g, now);
-	classic_wake_at(g, g->phase_ms);
-	classic_look(g, now);
-}
-
 static void expire_pending(struct classic_group *g, const struct classic_now *now)
 {
 	LIST_FOR (p, &g->pending, struct pending, node) {
@@ -210,6 +194,18 @@ static void end_phase(struct classic_group *g, const struct classic_now *now)
 	}
 }
 
+/* Deadlines only move away between ticks, so the earliest is looked for here and nowhere else. */
+static void tick(struct classic_group *g, const struct classic_now *now)
+{
+	g->wake_ms = INT64_MAX;
+	expire_pending(g, now);
+	expire_sessions(g, now);
+	if (g->phase_ms <= now->ms)
+		end_phase(g, now);
+	classic_wake_at(g, g->phase_ms);
+	classic_look(g, now);
+}
+
 void classic_wake_at(struct classic_group *g, int64_t ms)
 {
 	g->wake_ms = i64_min(g->wake_ms, ms);
@@ -244,6 +240,17 @@ struct classic_member *classic_add(struct classic_group *g, const struct classic
 	return m;
 }
 
+static void free_protocols(struct classic_member *m)
+{
+	for (int32_t i = 0; i < m->n_protocols; i++) {
+		classic_set_text(&m->protocols[i].name, (struct str){ 0 });
+		classic_set_text(&m->protocols[i].metadata, (struct str){ 0 });
+	}
+	mem_free(m->protocols);
+	m->protocols = NULL;
+	m->n_protocols = 0;
+}
+
 void classic_remove(struct classic_group *g, struct classic_member *m, enum kerr e,
 		    struct classic_effects *fx)
 {
@@ -273,17 +280,6 @@ void classic_set_protocols(struct classic_member *m, const struct classic_protoc
 		classic_set_text(&m->protocols[i].name, p[i].name);
 		classic_set_text(&m->protocols[i].metadata, p[i].metadata);
 	}
-}
-
-static void free_protocols(struct classic_member *m)
-{
-	for (int32_t i = 0; i < m->n_protocols; i++) {
-		classic_set_text(&m->protocols[i].name, (struct str){ 0 });
-		classic_set_text(&m->protocols[i].metadata, (struct str){ 0 });
-	}
-	mem_free(m->protocols);
-	m->protocols = NULL;
-	m->n_protocols = 0;
 }
 
 /* An empty text stays empty, and null null. */

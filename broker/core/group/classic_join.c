@@ -10,49 +10,23 @@
 
 #define NEW_MEMBER_MS 300000 /* a client that waits longer for its first answer is gone */
 
-static enum kerr refuse(const struct classic_group *, const struct classic_join *);
-static bool is_compatible(const struct classic_group *, const struct classic_join *);
-static bool knows(const struct classic_protocol *, int32_t n, struct str name);
 static bool all_know(const struct classic_group *, struct str name);
-static void join_new(struct classic_group *, struct classic_join *, const struct classic_now *);
-static void join_again(struct classic_group *, struct classic_join *, struct classic_member *,
-		       const struct classic_now *);
-static void replace(struct classic_group *, struct classic_join *, struct classic_member *,
-		    const struct classic_now *);
-static void wait(struct classic_join *, struct classic_member *, const struct classic_now *);
-static void answer_now(struct classic_group *, struct classic_join *, struct classic_member *,
-		       const struct classic_now *);
-static void answer(struct classic_join *, enum kerr, const struct classic_now *);
-static bool says_the_same(const struct classic_member *, const struct classic_join *);
-static int32_t longest_rebalance(const struct classic_group *);
-static bool leave_out(struct classic_group *, const struct classic_now *);
 static struct str choose_protocol(const struct classic_group *);
 
-void classic_join_step(struct classic_group *g, struct classic_join *j,
-		       const struct classic_now *now)
+/* An empty group takes any kind of member; others those that share an assignor with all. */
+static bool is_compatible(const struct classic_group *g, const struct classic_join *j)
 {
-	struct classic_member *m = NULL;
-	enum kerr e = refuse(g, j);
-
-	j->stored_by = 0;
-	j->skip_assignment = j->hides_leadership = false;
-	if (e != KERR_NONE) {
-		answer(j, e, now);
-	} else if (j->member_id.n == 0) {
-		m = str_null(j->instance) ? NULL : strmap_find(&g->by_instance, j->instance);
-		if (m)
-			replace(g, j, m, now);
-		else
-			join_new(g, j, now);
-	} else if (classic_forget_pending(g, j->member_id)) {
-		j->new_id = j->member_id;
-		j->returns = false;
-		join_new(g, j, now);
-	} else if ((e = classic_find(g, j->member_id, j->instance, &m)) != KERR_NONE) {
-		answer(j, e, now);
-	} else {
-		join_again(g, j, m, now);
-	}
+	if (j->protocol_type.n == 0 || j->n_protocols <= 0 ||
+	    j->n_protocols > CLASSIC_PROTOCOLS_MAX)
+		return false;
+	if (classic_size(g) == 0)
+		return true;
+	if (!str_eq(g->protocol_type, j->protocol_type))
+		return false;
+	for (int32_t i = 0; i < j->n_protocols; i++)
+		if (all_know(g, j->protocols[i].name))
+			return true;
+	return false;
 }
 
 static enum kerr refuse(const struct classic_group *g, const struct classic_join *j)
@@ -72,36 +46,18 @@ static enum kerr refuse(const struct classic_group *g, const struct classic_join
 							    : KERR_NONE;
 }
 
-/* An empty group takes any kind of member; others those that share an assignor with all. */
-static bool is_compatible(const struct classic_group *g, const struct classic_join *j)
+/* A client that asks twice has given the first request up. */
+static void wait(struct classic_join *j, struct classic_member *m, const struct classic_now *now)
 {
-	if (j->protocol_type.n == 0 || j->n_protocols <= 0 ||
-	    j->n_protocols > CLASSIC_PROTOCOLS_MAX)
-		return false;
-	if (classic_size(g) == 0)
-		return true;
-	if (!str_eq(g->protocol_type, j->protocol_type))
-		return false;
-	for (int32_t i = 0; i < j->n_protocols; i++)
-		if (all_know(g, j->protocols[i].name))
-			return true;
-	return false;
+	classic_answer_join(m, KERR_REBALANCE_IN_PROGRESS, now->fx);
+	m->join = j;
 }
 
-static bool knows(const struct classic_protocol *p, int32_t n, struct str name)
+static void answer(struct classic_join *j, enum kerr e, const struct classic_now *now)
 {
-	for (int32_t i = 0; i < n; i++)
-		if (str_eq(p[i].name, name))
-			return true;
-	return false;
-}
-
-static bool all_know(const struct classic_group *g, struct str name)
-{
-	LIST_FOR (m, &g->members, struct classic_member, node)
-		if (!knows(m->protocols, m->n_protocols, name))
-			return false;
-	return true;
+	j->error = e;
+	j->member = NULL;
+	list_push_back(&now->fx->joined, &j->node);
 }
 
 /* KIP-394: a client that gives up before its first answer would leave a member behind that nobody
@@ -127,6 +83,25 @@ static void join_new(struct classic_group *g, struct classic_join *j, const stru
 	wait(j, m, now);
 	classic_rebalance(g, now, "a member joined", m);
 	classic_look(g, now);
+}
+
+static void answer_now(struct classic_group *g, struct classic_join *j, struct classic_member *m,
+		       const struct classic_now *now)
+{
+	wait(j, m, now);
+	classic_touch(g, m, now->ms);
+	classic_answer_join(m, KERR_NONE, now->fx);
+}
+
+static bool says_the_same(const struct classic_member *m, const struct classic_join *j)
+{
+	if (m->n_protocols != j->n_protocols)
+		return false;
+	for (int32_t i = 0; i < j->n_protocols; i++)
+		if (!str_eq(m->protocols[i].name, j->protocols[i].name) ||
+		    !str_eq(m->protocols[i].metadata, j->protocols[i].metadata))
+			return false;
+	return true;
 }
 
 /* Only news need a rebalance: who merely lost its answer is told it again.  A leader that joins
@@ -179,40 +154,59 @@ static void replace(struct classic_group *g, struct classic_join *j, struct clas
 	}
 }
 
-/* A client that asks twice has given the first request up. */
-static void wait(struct classic_join *j, struct classic_member *m, const struct classic_now *now)
-{
-	classic_answer_join(m, KERR_REBALANCE_IN_PROGRESS, now->fx);
-	m->join = j;
-}
-
-static void answer_now(struct classic_group *g, struct classic_join *j, struct classic_member *m,
+void classic_join_step(struct classic_group *g, struct classic_join *j,
 		       const struct classic_now *now)
 {
-	wait(j, m, now);
-	classic_touch(g, m, now->ms);
-	classic_answer_join(m, KERR_NONE, now->fx);
+	struct classic_member *m = NULL;
+	enum kerr e = refuse(g, j);
+
+	j->stored_by = 0;
+	j->skip_assignment = j->hides_leadership = false;
+	if (e != KERR_NONE) {
+		answer(j, e, now);
+	} else if (j->member_id.n == 0) {
+		m = str_null(j->instance) ? NULL : strmap_find(&g->by_instance, j->instance);
+		if (m)
+			replace(g, j, m, now);
+		else
+			join_new(g, j, now);
+	} else if (classic_forget_pending(g, j->member_id)) {
+		j->new_id = j->member_id;
+		j->returns = false;
+		join_new(g, j, now);
+	} else if ((e = classic_find(g, j->member_id, j->instance, &m)) != KERR_NONE) {
+		answer(j, e, now);
+	} else {
+		join_again(g, j, m, now);
+	}
 }
 
-static void answer(struct classic_join *j, enum kerr e, const struct classic_now *now)
+static bool knows(const struct classic_protocol *p, int32_t n, struct str name)
 {
-	j->error = e;
-	j->member = NULL;
-	list_push_back(&now->fx->joined, &j->node);
+	for (int32_t i = 0; i < n; i++)
+		if (str_eq(p[i].name, name))
+			return true;
+	return false;
 }
 
-static bool says_the_same(const struct classic_member *m, const struct classic_join *j)
+static bool all_know(const struct classic_group *g, struct str name)
 {
-	if (m->n_protocols != j->n_protocols)
-		return false;
-	for (int32_t i = 0; i < j->n_protocols; i++)
-		if (!str_eq(m->protocols[i].name, j->protocols[i].name) ||
-		    !str_eq(m->protocols[i].metadata, j->protocols[i].metadata))
+	LIST_FOR (m, &g->members, struct classic_member, node)
+		if (!knows(m->protocols, m->n_protocols, name))
 			return false;
 	return true;
 }
 
 /* ---- a rebalance ----------------------------------------------------------------------------- */
+
+static int32_t longest_rebalance(const struct classic_group *g)
+{
+	int32_t ms = 1000; /* however little its members ask for */
+
+	LIST_FOR (m, &g->members, struct classic_member, node)
+		ms = i32_max(ms, m->rebalance_ms);
+	return ms;
+}
 
 /* The first members of a group mostly start together: they are waited for, so that they do not
  * make a generation each. */
@@ -240,15 +234,6 @@ void classic_rebalance(struct classic_group *g, const struct classic_now *now, c
 		 who->id.at, (int)size_min(who->client_host.n, 40), who->client_host.at);
 }
 
-static int32_t longest_rebalance(const struct classic_group *g)
-{
-	int32_t ms = 1000; /* however little its members ask for */
-
-	LIST_FOR (m, &g->members, struct classic_member, node)
-		ms = i32_max(ms, m->rebalance_ms);
-	return ms;
-}
-
 void classic_look(struct classic_group *g, const struct classic_now *now)
 {
 	if (g->state != CLASSIC_PREPARING || (g->is_first && classic_size(g) > 0) ||
@@ -258,6 +243,22 @@ void classic_look(struct classic_group *g, const struct classic_now *now)
 		if (!m->join)
 			return;
 	classic_end_joining(g, now);
+}
+
+/* False: there are members, but nobody who could lead them. */
+static bool leave_out(struct classic_group *g, const struct classic_now *now)
+{
+	struct classic_member *first = NULL;
+
+	LIST_FOR (m, &g->members, struct classic_member, node) {
+		if (!m->join && str_null(m->instance))
+			classic_remove(g, m, KERR_UNKNOWN_MEMBER_ID, now->fx);
+		else if (m->join && !first)
+			first = m;
+	}
+	if (g->leader && !g->leader->join && first)
+		g->leader = first;
+	return first || classic_size(g) == 0;
 }
 
 /* Static members whose processes are all away keep the group waiting. */
@@ -287,22 +288,6 @@ void classic_end_joining(struct classic_group *g, const struct classic_now *now)
 		classic_touch(g, m, now->ms);
 		classic_answer_join(m, KERR_NONE, now->fx);
 	}
-}
-
-/* False: there are members, but nobody who could lead them. */
-static bool leave_out(struct classic_group *g, const struct classic_now *now)
-{
-	struct classic_member *first = NULL;
-
-	LIST_FOR (m, &g->members, struct classic_member, node) {
-		if (!m->join && str_null(m->instance))
-			classic_remove(g, m, KERR_UNKNOWN_MEMBER_ID, now->fx);
-		else if (m->join && !first)
-			first = m;
-	}
-	if (g->leader && !g->leader->join && first)
-		g->leader = first;
-	return first || classic_size(g) == 0;
 }
 
 /* Each member votes for the first it lists of those that all know; on a draw the oldest member's

@@ -4,35 +4,6 @@
 #include "common/base/arena.h"
 #include "kafka/group_record.h"
 
-static enum kerr refuse(const struct classic_group *, const struct classic_sync *,
-			struct classic_member **);
-static void assign(struct classic_group *, const struct classic_sync *, const struct classic_now *);
-static void assigned(struct classic_group *, enum kerr, const struct classic_now *);
-static struct classic_member *load_member(struct classic_group *, const struct group_record_value *,
-					  const struct group_record_value_member *);
-
-void classic_sync_step(struct classic_group *g, struct classic_sync *s,
-		       const struct classic_now *now)
-{
-	struct classic_member *m;
-	enum kerr e = refuse(g, s, &m);
-
-	if (e != KERR_NONE) {
-		s->error = e;
-		s->member = NULL;
-		list_push_back(&now->fx->synced, &s->node);
-		return;
-	}
-	classic_answer_sync(m, KERR_REBALANCE_IN_PROGRESS, now->fx); /* an earlier one, given up */
-	m->sync = s;
-	m->has_synced = true;
-	classic_touch(g, m, now->ms);
-	if (g->state == CLASSIC_STABLE)
-		classic_answer_sync(m, KERR_NONE, now->fx);
-	else if (m == g->leader && g->assigned_by == 0)
-		assign(g, s, now);
-}
-
 static enum kerr refuse(const struct classic_group *g, const struct classic_sync *s,
 			struct classic_member **m)
 {
@@ -48,6 +19,21 @@ static enum kerr refuse(const struct classic_group *g, const struct classic_sync
 	    (!str_null(s->protocol) && !str_eq(s->protocol, g->protocol)))
 		return KERR_INCONSISTENT_GROUP_PROTOCOL;
 	return KERR_NONE;
+}
+
+/* What could not be stored was never assigned: all begin again. */
+static void assigned(struct classic_group *g, enum kerr e, const struct classic_now *now)
+{
+	g->assigned_by = 0;
+	if (e == KERR_NONE)
+		classic_set_state(g, CLASSIC_STABLE, now);
+	LIST_FOR (m, &g->members, struct classic_member, node) {
+		if (e != KERR_NONE)
+			classic_set_text(&m->assignment, (struct str){ 0 });
+		classic_answer_sync(m, e, now->fx);
+	}
+	if (e != KERR_NONE)
+		classic_rebalance(g, now, "the assignments could not be stored", g->leader);
 }
 
 /* Whom the leader forgot gets nothing to do, and is told so. */
@@ -73,6 +59,28 @@ static void assign(struct classic_group *g, const struct classic_sync *s,
 	g->assigned_by = now->fx->store;
 }
 
+void classic_sync_step(struct classic_group *g, struct classic_sync *s,
+		       const struct classic_now *now)
+{
+	struct classic_member *m;
+	enum kerr e = refuse(g, s, &m);
+
+	if (e != KERR_NONE) {
+		s->error = e;
+		s->member = NULL;
+		list_push_back(&now->fx->synced, &s->node);
+		return;
+	}
+	classic_answer_sync(m, KERR_REBALANCE_IN_PROGRESS, now->fx); /* an earlier one, given up */
+	m->sync = s;
+	m->has_synced = true;
+	classic_touch(g, m, now->ms);
+	if (g->state == CLASSIC_STABLE)
+		classic_answer_sync(m, KERR_NONE, now->fx);
+	else if (m == g->leader && g->assigned_by == 0)
+		assign(g, s, now);
+}
+
 /* Stores come back in the order in which they were asked for. */
 void classic_stored_step(struct classic_group *g, uint32_t number, enum kerr e,
 			 const struct classic_now *now)
@@ -83,21 +91,6 @@ void classic_stored_step(struct classic_group *g, uint32_t number, enum kerr e,
 		if (g->state != CLASSIC_PREPARING && m->join && m->join->stored_by > 0 &&
 		    m->join->stored_by <= number)
 			classic_answer_join(m, e, now->fx);
-}
-
-/* What could not be stored was never assigned: all begin again. */
-static void assigned(struct classic_group *g, enum kerr e, const struct classic_now *now)
-{
-	g->assigned_by = 0;
-	if (e == KERR_NONE)
-		classic_set_state(g, CLASSIC_STABLE, now);
-	LIST_FOR (m, &g->members, struct classic_member, node) {
-		if (e != KERR_NONE)
-			classic_set_text(&m->assignment, (struct str){ 0 });
-		classic_answer_sync(m, e, now->fx);
-	}
-	if (e != KERR_NONE)
-		classic_rebalance(g, now, "the assignments could not be stored", g->leader);
 }
 
 /* ---- the record ------------------------------------------------------------------------------ */
@@ -122,27 +115,6 @@ void classic_save(const struct classic_group *g, struct arena *a, struct group_r
 			.subscription = classic_metadata(g, m),
 			.assignment = str_null(m->assignment) ? STR("") : m->assignment,
 		};
-}
-
-/* Of each member's assignors only the chosen one was stored: enough until it joins again. */
-void classic_load(struct classic_group *g, const struct group_record_value *r, int64_t now_ms)
-{
-	ASSERT(classic_size(g) == 0 && g->state == CLASSIC_EMPTY);
-	classic_set_text(&g->protocol_type, r->protocol_type);
-	classic_set_text(&g->protocol, r->protocol);
-	g->generation = r->generation;
-	g->since_ms = r->current_state_timestamp;
-	for (int32_t i = 0; i < r->n_members; i++) {
-		struct classic_member *m = load_member(g, r, &r->members[i]);
-		if (!m)
-			continue;
-		if (str_eq(m->id, r->leader))
-			g->leader = m;
-		m->has_synced = true;
-		classic_touch(g, m, now_ms);
-	}
-	if (classic_size(g) > 0)
-		g->state = CLASSIC_STABLE;
 }
 
 /* NULL: it is there twice, which no writer does. */
@@ -170,4 +142,25 @@ static struct classic_member *load_member(struct classic_group *g,
 	m = classic_add(g, &as_asked, from->member_id);
 	classic_set_text(&m->assignment, from->assignment);
 	return m;
+}
+
+/* Of each member's assignors only the chosen one was stored: enough until it joins again. */
+void classic_load(struct classic_group *g, const struct group_record_value *r, int64_t now_ms)
+{
+	ASSERT(classic_size(g) == 0 && g->state == CLASSIC_EMPTY);
+	classic_set_text(&g->protocol_type, r->protocol_type);
+	classic_set_text(&g->protocol, r->protocol);
+	g->generation = r->generation;
+	g->since_ms = r->current_state_timestamp;
+	for (int32_t i = 0; i < r->n_members; i++) {
+		struct classic_member *m = load_member(g, r, &r->members[i]);
+		if (!m)
+			continue;
+		if (str_eq(m->id, r->leader))
+			g->leader = m;
+		m->has_synced = true;
+		classic_touch(g, m, now_ms);
+	}
+	if (classic_size(g) > 0)
+		g->state = CLASSIC_STABLE;
 }

@@ -6,28 +6,132 @@
 
 #define WORK_MAX ((size_t)64 << 20) /* of one member's words, taken apart */
 
-static enum kerr find(const struct consumer_group *, struct str id, struct str instance,
-		      struct consumer_member **);
-static enum kerr refuse(const struct consumer_group *, const struct consumer_now *,
-			const struct classic_join *, struct consumer_member **);
-static bool has_common_protocol(const struct consumer_group *, const struct consumer_member *but,
-				const struct classic_protocol *, int32_t n);
-static bool all_know(const struct consumer_group *, const struct consumer_member *but,
-		     struct str name);
-static struct consumer_member *take(struct consumer_group *, const struct classic_join *,
-				    struct consumer_member *);
-static void set_classic(struct consumer_group *, struct consumer_member *,
-			const struct classic_protocol *, int32_t n, int32_t session_ms);
-static bool set_topics(struct consumer_member *, const struct consumer_protocol_subscription *);
-static struct partition_set parts_of(struct consumer_group *, const struct image *,
-				     const struct consumer_protocol_subscription_owned_partition *,
-				     int32_t n);
-static const char *take_member(struct consumer_group *, const struct classic_group *,
-			       const struct classic_member *, const struct consumer_now *);
 static struct str assignment_of(const struct consumer_group *, const struct consumer_member *,
 				const struct partition_set *, struct arena *);
 
 /* ---- JoinGroup ------------------------------------------------------------------------------- */
+
+static bool all_know(const struct consumer_group *g, const struct consumer_member *but,
+		     struct str name)
+{
+	if (g->n_classic == 0)
+		return true;
+	LIST_FOR (m, &g->members, struct consumer_member, node) {
+		bool knows = !m->classic || m == but;
+		for (int32_t i = 0; !knows && i < m->classic->n_protocols; i++)
+			knows = str_eq(m->classic->protocols[i].name, name);
+		if (!knows)
+			return false;
+	}
+	return true;
+}
+
+static bool has_common_protocol(const struct consumer_group *g, const struct consumer_member *but,
+				const struct classic_protocol *p, int32_t n)
+{
+	for (int32_t i = 0; i < n; i++)
+		if (all_know(g, but, p[i].name))
+			return true;
+	return false;
+}
+
+static enum kerr refuse(const struct consumer_group *g, const struct consumer_now *now,
+			const struct classic_join *j, struct consumer_member **m)
+{
+	enum kerr e = KERR_NONE;
+
+	*m = strmap_find(&g->by_id, j->member_id);
+	if (!str_null(j->instance)) {
+		*m = strmap_find(&g->by_instance, j->instance);
+		if (*m && j->member_id.n > 0 && !str_eq((*m)->id, j->member_id))
+			e = KERR_FENCED_INSTANCE_ID;
+		else if (!*m && j->member_id.n > 0)
+			e = KERR_UNKNOWN_MEMBER_ID;
+	}
+	if (e != KERR_NONE)
+		return e;
+	if (now->conf->policy == CONSUMER_DISABLED || j->n_protocols <= 0 ||
+	    j->n_protocols > CLASSIC_PROTOCOLS_MAX || !str_eq(j->protocol_type, STR("consumer")) ||
+	    !has_common_protocol(g, *m, j->protocols, j->n_protocols))
+		return KERR_INCONSISTENT_GROUP_PROTOCOL;
+	if (!*m && (int32_t)g->by_id.n >= now->conf->size_max)
+		return KERR_GROUP_MAX_SIZE_REACHED;
+	return j->member_id.n == 0 && j->returns && str_null(j->instance) ? KERR_MEMBER_ID_REQUIRED
+									  : KERR_NONE;
+}
+
+static void set_classic(struct consumer_group *g, struct consumer_member *m,
+			const struct classic_protocol *p, int32_t n, int32_t session_ms)
+{
+	g->n_classic += !m->classic;
+	consumer_free_classic(m);
+	m->classic = mem_alloc(sizeof(*m->classic));
+	m->classic->protocols = mem_alloc(sizeof(*m->classic->protocols) * (size_t)(n + 1));
+	m->classic->session_ms = session_ms;
+	m->session_ms = session_ms;
+	for (int32_t i = 0; i < n; i++) {
+		struct consumer_protocol *to = &m->classic->protocols[m->classic->n_protocols++];
+		consumer_set_text(&to->name, p[i].name);
+		consumer_set_text(&to->metadata, p[i].metadata);
+	}
+}
+
+/* The process of a static member began anew, or it is the same one. */
+static struct consumer_member *take(struct consumer_group *g, const struct classic_join *j,
+				    struct consumer_member *m)
+{
+	struct str id = j->member_id.n > 0 ? j->member_id : j->new_id;
+
+	if (!m) {
+		m = consumer_add(g, id, j->instance);
+		consumer_changed(g, m, CHANGED_ALL);
+	} else if (!str_eq(m->id, id) || m->epoch < 0) {
+		consumer_rename(g, m, id);
+		g->n_settled -= m->settled_epoch == g->target_epoch;
+		m->settled_epoch = -1;
+		m->epoch = m->previous_epoch = 0;
+		consumer_changed(g, m, CHANGED_ALL);
+	}
+	consumer_set_text(&m->client_id, j->client_id);
+	consumer_set_text(&m->client_host, j->client_host);
+	m->rebalance_ms = j->rebalance_ms;
+	set_classic(g, m, j->protocols, j->n_protocols, j->session_ms);
+	return m;
+}
+
+/* True: others than before. */
+static bool set_topics(struct consumer_member *m, const struct consumer_protocol_subscription *s)
+{
+	struct str *was = m->names;
+	int32_t n = m->n_names;
+	bool is_other;
+
+	m->names = NULL;
+	m->n_names = 0;
+	consumer_set_names(&m->names, &m->n_names, s->topics, s->n_topics);
+	is_other = n != m->n_names;
+	for (int32_t i = 0; i < n && !is_other; i++)
+		is_other = !str_eq(was[i], m->names[i]);
+	consumer_free_names(&was, &n);
+	return is_other;
+}
+
+static struct partition_set parts_of(struct consumer_group *g, const struct image *im,
+				     const struct consumer_protocol_subscription_owned_partition *v,
+				     int32_t n)
+{
+	struct partition_set out = { NULL, 0 };
+
+	for (int32_t i = 0; i < n; i++) {
+		const struct image_topic *t = image_topic_named(im, v[i].topic);
+		int32_t at = t ? consumer_topic_number(g, t->id) : -1;
+		for (int32_t k = 0; t && k < v[i].n_partitions; k++)
+			if (v[i].partitions[k] >= 0 && v[i].partitions[k] < t->n_partitions)
+				partition_set_add(&out, (struct part){ at, v[i].partitions[k], 0 });
+	}
+	partition_set_sort(&out);
+	return out;
+}
 
 void consumer_join(struct consumer_group *g, const struct consumer_now *now, struct classic_join *j,
 		   const struct consumer_member **out)
@@ -63,128 +167,6 @@ void consumer_join(struct consumer_group *g, const struct consumer_now *now, str
 		*out = m;
 	}
 	arena_fini(&a);
-}
-
-static enum kerr refuse(const struct consumer_group *g, const struct consumer_now *now,
-			const struct classic_join *j, struct consumer_member **m)
-{
-	enum kerr e = KERR_NONE;
-
-	*m = strmap_find(&g->by_id, j->member_id);
-	if (!str_null(j->instance)) {
-		*m = strmap_find(&g->by_instance, j->instance);
-		if (*m && j->member_id.n > 0 && !str_eq((*m)->id, j->member_id))
-			e = KERR_FENCED_INSTANCE_ID;
-		else if (!*m && j->member_id.n > 0)
-			e = KERR_UNKNOWN_MEMBER_ID;
-	}
-	if (e != KERR_NONE)
-		return e;
-	if (now->conf->policy == CONSUMER_DISABLED || j->n_protocols <= 0 ||
-	    j->n_protocols > CLASSIC_PROTOCOLS_MAX || !str_eq(j->protocol_type, STR("consumer")) ||
-	    !has_common_protocol(g, *m, j->protocols, j->n_protocols))
-		return KERR_INCONSISTENT_GROUP_PROTOCOL;
-	if (!*m && (int32_t)g->by_id.n >= now->conf->size_max)
-		return KERR_GROUP_MAX_SIZE_REACHED;
-	return j->member_id.n == 0 && j->returns && str_null(j->instance) ? KERR_MEMBER_ID_REQUIRED
-									  : KERR_NONE;
-}
-
-static bool has_common_protocol(const struct consumer_group *g, const struct consumer_member *but,
-				const struct classic_protocol *p, int32_t n)
-{
-	for (int32_t i = 0; i < n; i++)
-		if (all_know(g, but, p[i].name))
-			return true;
-	return false;
-}
-
-static bool all_know(const struct consumer_group *g, const struct consumer_member *but,
-		     struct str name)
-{
-	if (g->n_classic == 0)
-		return true;
-	LIST_FOR (m, &g->members, struct consumer_member, node) {
-		bool knows = !m->classic || m == but;
-		for (int32_t i = 0; !knows && i < m->classic->n_protocols; i++)
-			knows = str_eq(m->classic->protocols[i].name, name);
-		if (!knows)
-			return false;
-	}
-	return true;
-}
-
-/* The process of a static member began anew, or it is the same one. */
-static struct consumer_member *take(struct consumer_group *g, const struct classic_join *j,
-				    struct consumer_member *m)
-{
-	struct str id = j->member_id.n > 0 ? j->member_id : j->new_id;
-
-	if (!m) {
-		m = consumer_add(g, id, j->instance);
-		consumer_changed(g, m, CHANGED_ALL);
-	} else if (!str_eq(m->id, id) || m->epoch < 0) {
-		consumer_rename(g, m, id);
-		g->n_settled -= m->settled_epoch == g->target_epoch;
-		m->settled_epoch = -1;
-		m->epoch = m->previous_epoch = 0;
-		consumer_changed(g, m, CHANGED_ALL);
-	}
-	consumer_set_text(&m->client_id, j->client_id);
-	consumer_set_text(&m->client_host, j->client_host);
-	m->rebalance_ms = j->rebalance_ms;
-	set_classic(g, m, j->protocols, j->n_protocols, j->session_ms);
-	return m;
-}
-
-static void set_classic(struct consumer_group *g, struct consumer_member *m,
-			const struct classic_protocol *p, int32_t n, int32_t session_ms)
-{
-	g->n_classic += !m->classic;
-	consumer_free_classic(m);
-	m->classic = mem_alloc(sizeof(*m->classic));
-	m->classic->protocols = mem_alloc(sizeof(*m->classic->protocols) * (size_t)(n + 1));
-	m->classic->session_ms = session_ms;
-	m->session_ms = session_ms;
-	for (int32_t i = 0; i < n; i++) {
-		struct consumer_protocol *to = &m->classic->protocols[m->classic->n_protocols++];
-		consumer_set_text(&to->name, p[i].name);
-		consumer_set_text(&to->metadata, p[i].metadata);
-	}
-}
-
-/* True: others than before. */
-static bool set_topics(struct consumer_member *m, const struct consumer_protocol_subscription *s)
-{
-	struct str *was = m->names;
-	int32_t n = m->n_names;
-	bool is_other;
-
-	m->names = NULL;
-	m->n_names = 0;
-	consumer_set_names(&m->names, &m->n_names, s->topics, s->n_topics);
-	is_other = n != m->n_names;
-	for (int32_t i = 0; i < n && !is_other; i++)
-		is_other = !str_eq(was[i], m->names[i]);
-	consumer_free_names(&was, &n);
-	return is_other;
-}
-
-static struct partition_set parts_of(struct consumer_group *g, const struct image *im,
-				     const struct consumer_protocol_subscription_owned_partition *v,
-				     int32_t n)
-{
-	struct partition_set out = { NULL, 0 };
-
-	for (int32_t i = 0; i < n; i++) {
-		const struct image_topic *t = image_topic_named(im, v[i].topic);
-		int32_t at = t ? consumer_topic_number(g, t->id) : -1;
-		for (int32_t k = 0; t && k < v[i].n_partitions; k++)
-			if (v[i].partitions[k] >= 0 && v[i].partitions[k] < t->n_partitions)
-				partition_set_add(&out, (struct part){ at, v[i].partitions[k], 0 });
-	}
-	partition_set_sort(&out);
-	return out;
 }
 
 struct str consumer_protocol_name(const struct consumer_member *m)
@@ -273,23 +255,6 @@ enum kerr consumer_leave(struct consumer_group *g, struct str id, struct str ins
 
 /* ---- from one protocol to the other ---------------------------------------------------------- */
 
-const char *consumer_take_over(struct consumer_group *g, const struct classic_group *from,
-			       const struct consumer_now *now)
-{
-	const char *why = NULL;
-
-	if (now->conf->policy != CONSUMER_BIDIRECTIONAL && now->conf->policy != CONSUMER_UPGRADE)
-		return "group.consumer.migration.policy does not allow the upgrade";
-	if (!str_eq(from->protocol_type, STR("consumer")))
-		return "its members are not consumers";
-	if (classic_size(from) >= now->conf->size_max)
-		return "it has too many members";
-	g->epoch = g->target_epoch = from->generation;
-	LIST_FOR (m, &from->members, struct classic_member, node)
-		why = why ? why : take_member(g, from, m, now);
-	return why;
-}
-
 /* An assignor of its own, which puts its own data into assignments, cannot be replaced. */
 static const char *take_member(struct consumer_group *g, const struct classic_group *from,
 			       const struct classic_member *old, const struct consumer_now *now)
@@ -328,6 +293,23 @@ static const char *take_member(struct consumer_group *g, const struct classic_gr
 		consumer_changed(g, m, CHANGED_ALL);
 	}
 	arena_fini(&a);
+	return why;
+}
+
+const char *consumer_take_over(struct consumer_group *g, const struct classic_group *from,
+			       const struct consumer_now *now)
+{
+	const char *why = NULL;
+
+	if (now->conf->policy != CONSUMER_BIDIRECTIONAL && now->conf->policy != CONSUMER_UPGRADE)
+		return "group.consumer.migration.policy does not allow the upgrade";
+	if (!str_eq(from->protocol_type, STR("consumer")))
+		return "its members are not consumers";
+	if (classic_size(from) >= now->conf->size_max)
+		return "it has too many members";
+	g->epoch = g->target_epoch = from->generation;
+	LIST_FOR (m, &from->members, struct classic_member, node)
+		why = why ? why : take_member(g, from, m, now);
 	return why;
 }
 

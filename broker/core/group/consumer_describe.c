@@ -3,11 +3,6 @@
 #include "common/wire/schema.h"
 #include "kafka/consumer_group_describe.h"
 
-static void describe_member(const struct consumer_group *, const struct consumer_member *,
-			    struct arena *, struct consumer_group_describe_response_member *);
-static void describe_parts(const struct consumer_group *, const struct partition_set *,
-			   struct arena *, struct consumer_group_describe_response_assignment *);
-
 bool consumer_is_blank(const struct consumer_group *g)
 {
 	return g->epoch <= 1 && g->by_id.n == 0;
@@ -76,17 +71,27 @@ bool consumer_has_since(const struct consumer_group *g, struct str member, struc
 	return false;
 }
 
-void consumer_describe(const struct consumer_group *g, struct arena *a,
-		       struct consumer_group_describe_response_group *out)
+/* A topic that is deleted has no name; nobody has anything of it for long. */
+static void describe_parts(const struct consumer_group *g, const struct partition_set *s,
+			   struct arena *a, struct consumer_group_describe_response_assignment *out)
 {
-	out->group_state = str_of(consumer_state_name(g));
-	out->group_epoch = g->epoch;
-	out->assignment_epoch = g->target_epoch;
-	out->assignor_name = str_null(g->assignor) ? STR("uniform") : g->assignor;
-	out->members =
-		schema_new(&consumer_group_describe_response_member_schema, a, (int32_t)g->by_id.n);
-	LIST_FOR (m, &g->members, struct consumer_member, node)
-		describe_member(g, m, a, &out->members[out->n_members++]);
+	struct consumer_group_describe_response_topic_partition *t = NULL;
+	int32_t n = 0, *numbers = arena_must(a, sizeof(n) * (size_t)(s->n + 1));
+
+	for (int32_t i = 0; i < s->n; i++)
+		n += i == 0 || s->v[i].topic != s->v[i - 1].topic;
+	out->topic_partitions =
+		schema_new(&consumer_group_describe_response_topic_partition_schema, a, n);
+	for (int32_t i = 0; i < s->n; i++) {
+		const struct consumer_topic *from = g->topics[s->v[i].topic];
+		if (i == 0 || s->v[i].topic != s->v[i - 1].topic) {
+			t = &out->topic_partitions[out->n_topic_partitions++];
+			t->topic_id = from->id;
+			t->topic_name = str_null(from->name) ? STR("") : arena_str(a, from->name);
+			t->partitions = numbers + i;
+		}
+		t->partitions[t->n_partitions++] = s->v[i].number;
+	}
 }
 
 static void describe_member(const struct consumer_group *g, const struct consumer_member *m,
@@ -115,27 +120,17 @@ static void describe_member(const struct consumer_group *g, const struct consume
 	describe_parts(g, &m->target, a, &out->target_assignment);
 }
 
-/* A topic that is deleted has no name; nobody has anything of it for long. */
-static void describe_parts(const struct consumer_group *g, const struct partition_set *s,
-			   struct arena *a, struct consumer_group_describe_response_assignment *out)
+void consumer_describe(const struct consumer_group *g, struct arena *a,
+		       struct consumer_group_describe_response_group *out)
 {
-	struct consumer_group_describe_response_topic_partition *t = NULL;
-	int32_t n = 0, *numbers = arena_must(a, sizeof(n) * (size_t)(s->n + 1));
-
-	for (int32_t i = 0; i < s->n; i++)
-		n += i == 0 || s->v[i].topic != s->v[i - 1].topic;
-	out->topic_partitions =
-		schema_new(&consumer_group_describe_response_topic_partition_schema, a, n);
-	for (int32_t i = 0; i < s->n; i++) {
-		const struct consumer_topic *from = g->topics[s->v[i].topic];
-		if (i == 0 || s->v[i].topic != s->v[i - 1].topic) {
-			t = &out->topic_partitions[out->n_topic_partitions++];
-			t->topic_id = from->id;
-			t->topic_name = str_null(from->name) ? STR("") : arena_str(a, from->name);
-			t->partitions = numbers + i;
-		}
-		t->partitions[t->n_partitions++] = s->v[i].number;
-	}
+	out->group_state = str_of(consumer_state_name(g));
+	out->group_epoch = g->epoch;
+	out->assignment_epoch = g->target_epoch;
+	out->assignor_name = str_null(g->assignor) ? STR("uniform") : g->assignor;
+	out->members =
+		schema_new(&consumer_group_describe_response_member_schema, a, (int32_t)g->by_id.n);
+	LIST_FOR (m, &g->members, struct consumer_member, node)
+		describe_member(g, m, a, &out->members[out->n_members++]);
 }
 
 bool consumer_reads(const struct consumer_group *g, struct str topic)

@@ -4,7 +4,6 @@
 
 #include "broker/core/group/consumer_priv.h"
 
-static void free_member(struct consumer_member *);
 static void free_graves(struct list *);
 
 struct consumer_group *consumer_group_new(struct str id, uint64_t seed)
@@ -116,6 +115,21 @@ struct consumer_member *consumer_add(struct consumer_group *g, struct str id, st
 	return m;
 }
 
+static void free_member(struct consumer_member *m)
+{
+	struct str *texts[] = { &m->id,          &m->instance, &m->rack,     &m->client_id,
+				&m->client_host, &m->pattern,  &m->assignor, &m->principal };
+
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+		consumer_set_text(texts[i], (struct str){ 0 });
+	consumer_free_names(&m->names, &m->n_names);
+	partition_set_free(&m->assigned);
+	partition_set_free(&m->revoking);
+	partition_set_free(&m->target);
+	consumer_free_classic(m);
+	mem_free(m);
+}
+
 void consumer_remove(struct consumer_group *g, struct consumer_member *m)
 {
 	consumer_owe(g, m->id, false);
@@ -131,21 +145,6 @@ void consumer_remove(struct consumer_group *g, struct consumer_member *m)
 	g->n_settled -= m->settled_epoch == g->target_epoch;
 	g->n_classic -= m->classic != NULL;
 	free_member(m);
-}
-
-static void free_member(struct consumer_member *m)
-{
-	struct str *texts[] = { &m->id,          &m->instance, &m->rack,     &m->client_id,
-				&m->client_host, &m->pattern,  &m->assignor, &m->principal };
-
-	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-		consumer_set_text(texts[i], (struct str){ 0 });
-	consumer_free_names(&m->names, &m->n_names);
-	partition_set_free(&m->assigned);
-	partition_set_free(&m->revoking);
-	partition_set_free(&m->target);
-	consumer_free_classic(m);
-	mem_free(m);
 }
 
 void consumer_free_classic(struct consumer_member *m)

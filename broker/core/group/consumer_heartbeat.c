@@ -9,18 +9,6 @@
 #define LEAVES (-1)
 #define WILL_BE_BACK (-2) /* a static member whose process begins anew */
 
-static enum kerr find(struct consumer_group *, const struct consumer_now *, struct consumer_beat *,
-		      struct consumer_member **);
-static enum kerr find_joining(const struct consumer_group *, const struct consumer_now *,
-			      const struct consumer_beat *, struct consumer_member **);
-static enum kerr find_known(const struct consumer_group *,
-			    const struct consumer_group_heartbeat_request *,
-			    struct consumer_member **);
-static enum kerr check_epoch(const struct consumer_member *, int32_t epoch,
-			     const struct consumer_said *);
-static enum kerr refuse(struct consumer_beat *, enum kerr, const char *why);
-static struct consumer_said said_of(const struct consumer_group *,
-				    const struct consumer_group_heartbeat_request *);
 static struct consumer_member *take(struct consumer_group *, const struct consumer_beat *,
 				    struct consumer_member *);
 static void subscribe(struct consumer_group *, struct consumer_member *,
@@ -85,74 +73,6 @@ enum kerr consumer_refuse(const struct consumer_group_heartbeat_request *in, int
 
 /* ---- a heartbeat ----------------------------------------------------------------------------- */
 
-void consumer_beat(struct consumer_group *g, const struct consumer_now *now,
-		   struct consumer_beat *b)
-{
-	const struct consumer_group_heartbeat_request *in = b->in;
-	struct consumer_member *m;
-	struct consumer_said said;
-	bool is_new, is_full, has_moved;
-
-	if (find(g, now, b, &m) != KERR_NONE)
-		return;
-	if (in->member_epoch < 0) {
-		leave(g, m, in->member_epoch, now->ms);
-		b->out->member_id = in->member_id;
-		b->out->member_epoch = in->member_epoch;
-		return;
-	}
-	is_new = !m;
-	is_full = in->rebalance_timeout_ms >= 0 && in->n_topic_partitions >= 0 &&
-		  (in->n_subscribed_topic_names >= 0 || !str_null(in->subscribed_topic_regex));
-	m = in->member_epoch == 0 ? take(g, b, m) : m;
-	note_principal(g, m, b, now);
-	subscribe(g, m, b, is_new);
-	/* Who asks for Kafka's pace gets its order, too: named topics before a new pattern's. */
-	if (is_new && now->conf->assignment_ms > 0 && m->n_names > 0 && !str_null(m->pattern))
-		consumer_share_out(g, now);
-	consumer_refresh(g, now);
-	said = said_of(g, in);
-	has_moved = consumer_settle(g, m, &said, now);
-	partition_set_free(&said.parts);
-	m->session_ms = now->conf->session_ms;
-	consumer_touch(g, m, now->ms);
-	answer(g, m, b, has_moved || is_full || m->is_unheard || in->member_epoch != m->epoch);
-	m->is_unheard = false;
-}
-
-/* KERR_NONE: *m, or NULL for one that is new. */
-static enum kerr find(struct consumer_group *g, const struct consumer_now *now,
-		      struct consumer_beat *b, struct consumer_member **m)
-{
-	const struct consumer_group_heartbeat_request *in = b->in;
-	char why[300];
-	enum kerr e;
-
-	*m = NULL;
-	if (in->member_epoch == 0) {
-		e = find_joining(g, now, b, m);
-	} else if ((e = find_known(g, in, m)) == KERR_NONE && in->member_epoch > 0) {
-		struct consumer_said said = said_of(g, in);
-		e = check_epoch(*m, in->member_epoch, &said);
-		partition_set_free(&said.parts);
-	}
-	if (e != KERR_NONE)
-		return refuse(b, e, kerr_text(e));
-	if (consumer_pattern_is_valid(in->subscribed_topic_regex, why, sizeof(why)))
-		return KERR_NONE;
-	b->out->error_code = KERR_INVALID_REGULAR_EXPRESSION;
-	b->out->error_message =
-		arena_printf(b->arena, "The regular expression cannot be used as RE2: %s.", why);
-	return KERR_INVALID_REGULAR_EXPRESSION;
-}
-
-static enum kerr refuse(struct consumer_beat *b, enum kerr e, const char *why)
-{
-	b->out->error_code = (int16_t)e;
-	b->out->error_message = str_of(why);
-	return e;
-}
-
 /* A static member that went away without a word is waited for, so that two processes with one name
  * do not take turns; unless it is the same process that asks again, or one of the classic
  * protocol, which never says that it goes. */
@@ -204,6 +124,13 @@ static enum kerr check_epoch(const struct consumer_member *m, int32_t epoch,
 	return KERR_NONE;
 }
 
+static enum kerr refuse(struct consumer_beat *b, enum kerr e, const char *why)
+{
+	b->out->error_code = (int16_t)e;
+	b->out->error_message = str_of(why);
+	return e;
+}
+
 /* Topics that the group does not know are not its to take back. */
 static struct consumer_said said_of(const struct consumer_group *g,
 				    const struct consumer_group_heartbeat_request *in)
@@ -219,6 +146,67 @@ static struct consumer_said said_of(const struct consumer_group *g,
 	}
 	partition_set_sort(&said.parts);
 	return said;
+}
+
+/* KERR_NONE: *m, or NULL for one that is new. */
+static enum kerr find(struct consumer_group *g, const struct consumer_now *now,
+		      struct consumer_beat *b, struct consumer_member **m)
+{
+	const struct consumer_group_heartbeat_request *in = b->in;
+	char why[300];
+	enum kerr e;
+
+	*m = NULL;
+	if (in->member_epoch == 0) {
+		e = find_joining(g, now, b, m);
+	} else if ((e = find_known(g, in, m)) == KERR_NONE && in->member_epoch > 0) {
+		struct consumer_said said = said_of(g, in);
+		e = check_epoch(*m, in->member_epoch, &said);
+		partition_set_free(&said.parts);
+	}
+	if (e != KERR_NONE)
+		return refuse(b, e, kerr_text(e));
+	if (consumer_pattern_is_valid(in->subscribed_topic_regex, why, sizeof(why)))
+		return KERR_NONE;
+	b->out->error_code = KERR_INVALID_REGULAR_EXPRESSION;
+	b->out->error_message =
+		arena_printf(b->arena, "The regular expression cannot be used as RE2: %s.", why);
+	return KERR_INVALID_REGULAR_EXPRESSION;
+}
+
+void consumer_beat(struct consumer_group *g, const struct consumer_now *now,
+		   struct consumer_beat *b)
+{
+	const struct consumer_group_heartbeat_request *in = b->in;
+	struct consumer_member *m;
+	struct consumer_said said;
+	bool is_new, is_full, has_moved;
+
+	if (find(g, now, b, &m) != KERR_NONE)
+		return;
+	if (in->member_epoch < 0) {
+		leave(g, m, in->member_epoch, now->ms);
+		b->out->member_id = in->member_id;
+		b->out->member_epoch = in->member_epoch;
+		return;
+	}
+	is_new = !m;
+	is_full = in->rebalance_timeout_ms >= 0 && in->n_topic_partitions >= 0 &&
+		  (in->n_subscribed_topic_names >= 0 || !str_null(in->subscribed_topic_regex));
+	m = in->member_epoch == 0 ? take(g, b, m) : m;
+	note_principal(g, m, b, now);
+	subscribe(g, m, b, is_new);
+	/* Who asks for Kafka's pace gets its order, too: named topics before a new pattern's. */
+	if (is_new && now->conf->assignment_ms > 0 && m->n_names > 0 && !str_null(m->pattern))
+		consumer_share_out(g, now);
+	consumer_refresh(g, now);
+	said = said_of(g, in);
+	has_moved = consumer_settle(g, m, &said, now);
+	partition_set_free(&said.parts);
+	m->session_ms = now->conf->session_ms;
+	consumer_touch(g, m, now->ms);
+	answer(g, m, b, has_moved || is_full || m->is_unheard || in->member_epoch != m->epoch);
+	m->is_unheard = false;
 }
 
 /* ---- what it changes ------------------------------------------------------------------------- */

@@ -5,8 +5,6 @@
 #include "broker/core/group/consumer_priv.h"
 #include "broker/core/group/topic_pattern.h"
 
-static bool is_meant(const struct consumer_pattern *, struct str topic);
-
 struct consumer_pattern *consumer_pattern(const struct consumer_group *g, struct str text)
 {
 	LIST_FOR (p, &g->patterns, struct consumer_pattern, node)
@@ -142,6 +140,14 @@ static bool is_visible(const struct subscribers *s, const struct consumer_patter
 	return s->has_unknown && consumer_has_name(p->names, p->n_names, topic);
 }
 
+/* Who wants all topics does not want the coordinators' own.  Who names them may do so in the
+ * middle: clients put patterns together. */
+static bool is_meant(const struct consumer_pattern *p, struct str topic)
+{
+	return topic.n < 2 || memcmp(topic.at, "__", 2) != 0 ||
+	       memmem(p->text.at, p->text.n, "__", 2);
+}
+
 /* A stored pattern that does not compile keeps its topics; a member that sends it again is
  * refused.  The image's topics are in order. */
 void consumer_pattern_resolve(const struct consumer_group *g, struct consumer_pattern *p,
@@ -176,12 +182,4 @@ void consumer_pattern_resolve(const struct consumer_group *g, struct consumer_pa
 	mem_free(v);
 	mem_free((void *)subscribers.v);
 	topic_pattern_free(compiled);
-}
-
-/* Who wants all topics does not want the coordinators' own.  Who names them may do so in the
- * middle: clients put patterns together. */
-static bool is_meant(const struct consumer_pattern *p, struct str topic)
-{
-	return topic.n < 2 || memcmp(topic.at, "__", 2) != 0 ||
-	       memmem(p->text.at, p->text.n, "__", 2);
 }

@@ -5,35 +5,6 @@
  *   and when it has everything: STABLE */
 #include "broker/core/group/consumer_priv.h"
 
-static bool has_let_go(const struct partition_set *, const struct consumer_said *);
-static void ask_back(struct consumer_group *, struct consumer_member *, struct partition_set *keep,
-		     struct partition_set *back, const struct consumer_now *);
-static void advance(struct consumer_group *, struct consumer_member *, struct partition_set *keep);
-
-bool consumer_settle(struct consumer_group *g, struct consumer_member *m,
-		     const struct consumer_said *said, const struct consumer_now *now)
-{
-	struct partition_set keep, back, had;
-	bool is_other;
-
-	if (m->settled_epoch == g->target_epoch)
-		return false;
-	if (m->state == CONSUMER_UNREVOKED && !has_let_go(&m->revoking, said))
-		return false;
-	had = partition_set_copy(&m->assigned);
-	keep = partition_set_select(&m->assigned, &m->target, true);
-	back = partition_set_select(&m->assigned, &m->target, false);
-	if (back.n > 0 && !has_let_go(&back, said))
-		ask_back(g, m, &keep, &back, now);
-	else
-		advance(g, m, &keep);
-	is_other = !partition_set_equal(&had, &m->assigned);
-	partition_set_free(&had);
-	partition_set_free(&keep);
-	partition_set_free(&back);
-	return is_other;
-}
-
 /* Only its own word counts. */
 static bool has_let_go(const struct partition_set *s, const struct consumer_said *said)
 {
@@ -91,6 +62,30 @@ static void advance(struct consumer_group *g, struct consumer_member *m, struct 
 	m->state = n_missing > 0 ? CONSUMER_UNRELEASED : CONSUMER_STABLE;
 	if (is_new || n_missing == 0)
 		consumer_changed(g, m, CHANGED_CURRENT);
+}
+
+bool consumer_settle(struct consumer_group *g, struct consumer_member *m,
+		     const struct consumer_said *said, const struct consumer_now *now)
+{
+	struct partition_set keep, back, had;
+	bool is_other;
+
+	if (m->settled_epoch == g->target_epoch)
+		return false;
+	if (m->state == CONSUMER_UNREVOKED && !has_let_go(&m->revoking, said))
+		return false;
+	had = partition_set_copy(&m->assigned);
+	keep = partition_set_select(&m->assigned, &m->target, true);
+	back = partition_set_select(&m->assigned, &m->target, false);
+	if (back.n > 0 && !has_let_go(&back, said))
+		ask_back(g, m, &keep, &back, now);
+	else
+		advance(g, m, &keep);
+	is_other = !partition_set_equal(&had, &m->assigned);
+	partition_set_free(&had);
+	partition_set_free(&keep);
+	partition_set_free(&back);
+	return is_other;
 }
 
 /* Who is merely at an older epoch hears of it with its next heartbeat. */

@@ -28,31 +28,10 @@ struct work {
 	int64_t n_reads, n_parts;
 };
 
-static bool count(struct consumer_group *, const struct consumer_now *, struct work *);
-static int32_t read_one(struct consumer_group *, const struct image_topic *, struct work *);
 static struct subscription find_subscription(struct consumer_group *, const struct consumer_now *,
 					     const struct consumer_member *, struct work *);
-static uint64_t hash_topic(const struct image_topic *);
-static void free_topics(struct consumer_group *);
-static struct str chosen(const struct consumer_group *, const struct consumer_conf *);
 
 /* ---- topics ---------------------------------------------------------------------------------- */
-
-void consumer_look_at_topics(struct consumer_group *g, const struct consumer_now *now)
-{
-	struct work w;
-
-	if (g->topics_seen == now->topics)
-		return;
-	g->topics_seen = now->topics;
-	LIST_FOR (p, &g->patterns, struct consumer_pattern, node)
-		consumer_pattern_resolve(g, p, now);
-	if (g->epoch != g->target_epoch)
-		return; /* it is looked at when they are shared out */
-	if (count(g, now, &w) && w.hash != g->hash)
-		consumer_next_epoch(g, "its topics have changed", NULL);
-	arena_fini(&w.arena);
-}
 
 /* What every member reads, by the topics' numbers.  False: it is too much. */
 static bool count(struct consumer_group *g, const struct consumer_now *now, struct work *w)
@@ -85,11 +64,52 @@ static bool count(struct consumer_group *g, const struct consumer_now *now, stru
 	return true;
 }
 
+void consumer_look_at_topics(struct consumer_group *g, const struct consumer_now *now)
+{
+	struct work w;
+
+	if (g->topics_seen == now->topics)
+		return;
+	g->topics_seen = now->topics;
+	LIST_FOR (p, &g->patterns, struct consumer_pattern, node)
+		consumer_pattern_resolve(g, p, now);
+	if (g->epoch != g->target_epoch)
+		return; /* it is looked at when they are shared out */
+	if (count(g, now, &w) && w.hash != g->hash)
+		consumer_next_epoch(g, "its topics have changed", NULL);
+	arena_fini(&w.arena);
+}
+
 static int by_number(const void *a, const void *b)
 {
 	int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
 
 	return (x > y) - (x < y);
+}
+
+static uint64_t hash_topic(const struct image_topic *t)
+{
+	uint64_t h = (uint64_t)t->n_partitions + 1;
+
+	for (size_t i = 0; i < sizeof(t->id.b); i++)
+		h = (h ^ t->id.b[i]) * 0x100000001b3u;
+	return h ^ (h >> 29);
+}
+
+/* Each topic counts once, in any order. */
+static int32_t read_one(struct consumer_group *g, const struct image_topic *from, struct work *w)
+{
+	int32_t at = consumer_topic_number(g, from->id);
+	struct consumer_topic *t = g->topics[at];
+
+	if (t->n > 0)
+		return at;
+	t->n = from->n_partitions;
+	if (!str_eq(t->name, from->name)) /* an undeleted topic may have a new name */
+		consumer_set_text(&t->name, from->name);
+	w->hash += hash_topic(from);
+	w->n_parts += t->n;
+	return at;
 }
 
 static struct subscription resolve_subscription(struct consumer_group *g,
@@ -143,32 +163,41 @@ static struct subscription find_subscription(struct consumer_group *g,
 	return s;
 }
 
-/* Each topic counts once, in any order. */
-static int32_t read_one(struct consumer_group *g, const struct image_topic *from, struct work *w)
-{
-	int32_t at = consumer_topic_number(g, from->id);
-	struct consumer_topic *t = g->topics[at];
-
-	if (t->n > 0)
-		return at;
-	t->n = from->n_partitions;
-	if (!str_eq(t->name, from->name)) /* an undeleted topic may have a new name */
-		consumer_set_text(&t->name, from->name);
-	w->hash += hash_topic(from);
-	w->n_parts += t->n;
-	return at;
-}
-
-static uint64_t hash_topic(const struct image_topic *t)
-{
-	uint64_t h = (uint64_t)t->n_partitions + 1;
-
-	for (size_t i = 0; i < sizeof(t->id.b); i++)
-		h = (h ^ t->id.b[i]) * 0x100000001b3u;
-	return h ^ (h >> 29);
-}
-
 /* ---- sharing out ----------------------------------------------------------------------------- */
+
+/* Numbers that no set holds any more are given to other topics. */
+static void free_topics(struct consumer_group *g)
+{
+	for (int32_t i = 0; i < g->n_topics; i++) {
+		struct consumer_topic *t = g->topics[i];
+		if (t->n > 0 || t->n_owned > 0 || t->is_free)
+			continue;
+		strmap_remove(&g->topics_by_id,
+			      (struct str){ (const char *)t->id.b, sizeof(t->id.b) });
+		consumer_set_text(&t->name, (struct str){ 0 });
+		t->is_free = true;
+		g->n_free++;
+	}
+}
+
+/* The one that most members ask for; else the first of the broker's list. */
+static struct str chosen(const struct consumer_group *g, const struct consumer_conf *conf)
+{
+	static const struct str known[] = { { "uniform", 7 }, { "range", 5 } };
+	int32_t votes[ARRAY_LEN(known)] = { 0 };
+	struct str list = conf->assignors, first = { 0 };
+	size_t best = 0;
+
+	if (list.n > 0 && str_cut(&list, ',', &first) && str_eq(str_trim(first), known[1]))
+		best = 1;
+	LIST_FOR (m, &g->members, struct consumer_member, node)
+		for (size_t i = 0; i < ARRAY_LEN(known); i++)
+			votes[i] += str_eq(m->assignor, known[i]);
+	for (size_t i = 0; i < ARRAY_LEN(known); i++)
+		if (votes[i] > votes[best])
+			best = i;
+	return known[best];
+}
 
 /* At once; only what is large pauses in proportion to its size, so that many members that come one
  * after the other do not keep the coordinator busy. */
@@ -208,38 +237,4 @@ void consumer_share_out(struct consumer_group *g, const struct consumer_now *now
 		free_topics(g);
 	}
 	arena_fini(&w.arena);
-}
-
-/* Numbers that no set holds any more are given to other topics. */
-static void free_topics(struct consumer_group *g)
-{
-	for (int32_t i = 0; i < g->n_topics; i++) {
-		struct consumer_topic *t = g->topics[i];
-		if (t->n > 0 || t->n_owned > 0 || t->is_free)
-			continue;
-		strmap_remove(&g->topics_by_id,
-			      (struct str){ (const char *)t->id.b, sizeof(t->id.b) });
-		consumer_set_text(&t->name, (struct str){ 0 });
-		t->is_free = true;
-		g->n_free++;
-	}
-}
-
-/* The one that most members ask for; else the first of the broker's list. */
-static struct str chosen(const struct consumer_group *g, const struct consumer_conf *conf)
-{
-	static const struct str known[] = { { "uniform", 7 }, { "range", 5 } };
-	int32_t votes[ARRAY_LEN(known)] = { 0 };
-	struct str list = conf->assignors, first = { 0 };
-	size_t best = 0;
-
-	if (list.n > 0 && str_cut(&list, ',', &first) && str_eq(str_trim(first), known[1]))
-		best = 1;
-	LIST_FOR (m, &g->members, struct consumer_member, node)
-		for (size_t i = 0; i < ARRAY_LEN(known); i++)
-			votes[i] += str_eq(m->assignor, known[i]);
-	for (size_t i = 0; i < ARRAY_LEN(known); i++)
-		if (votes[i] > votes[best])
-			best = i;
-	return known[best];
 }

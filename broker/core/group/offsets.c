@@ -13,13 +13,8 @@ struct page {
 	struct offset_entry v[PAGE]; /* metadata null: none */
 };
 
-static struct offsets_topic *topic(struct offsets *, struct str name);
 static struct page *page(struct offsets_topic *, int32_t partition);
-static void set_metadata(struct offset_entry *, struct str);
-static void drop_metadata(struct offset_entry *);
 static void free_page(struct page *);
-static uint64_t key_of(int32_t partition);
-static uint32_t place(int32_t partition);
 
 void offsets_init(struct offsets *o, uint64_t seed)
 {
@@ -39,6 +34,55 @@ void offsets_fini(struct offsets *o)
 	strmap_fini(&o->topics);
 	o->last = NULL;
 	o->n = 0;
+}
+
+static struct offsets_topic *topic(struct offsets *o, struct str name)
+{
+	struct offsets_topic *t = o->last;
+	char *text;
+
+	if (t && str_eq(t->name, name))
+		return t;
+	if ((t = o->last = strmap_find(&o->topics, name)))
+		return t;
+	t = mem_alloc(sizeof(*t) + name.n);
+	text = (char *)(t + 1);
+	memcpy(text, name.at, name.n);
+	t->name = (struct str){ text, name.n };
+	list_init(&t->all);
+	map_init(&t->pages, o->seed);
+	strmap_put(&o->topics, t->name, t);
+	return o->last = t;
+}
+
+static void drop_metadata(struct offset_entry *e)
+{
+	if (e->metadata.n > 0)
+		mem_free((char *)(uintptr_t)e->metadata.at);
+}
+
+/* Most clients have nothing to say. */
+static void set_metadata(struct offset_entry *e, struct str s)
+{
+	char *text;
+
+	if (s.n == e->metadata.n && s.n > 0) {
+		memcpy((char *)(uintptr_t)e->metadata.at, s.at, s.n);
+		return;
+	}
+	drop_metadata(e);
+	e->metadata = STR("");
+	if (s.n == 0)
+		return;
+	text = mem_alloc(s.n);
+	memcpy(text, s.at, s.n);
+	e->metadata = (struct str){ text, s.n };
+}
+
+/* Clients may ask for any number. */
+static uint32_t place(int32_t partition)
+{
+	return (uint32_t)partition % PAGE;
 }
 
 void offsets_put(struct offsets *o, struct str name, int32_t partition,
@@ -67,23 +111,9 @@ void offsets_put(struct offsets *o, struct str name, int32_t partition,
 	o->n += is_new;
 }
 
-static struct offsets_topic *topic(struct offsets *o, struct str name)
+static uint64_t key_of(int32_t partition)
 {
-	struct offsets_topic *t = o->last;
-	char *text;
-
-	if (t && str_eq(t->name, name))
-		return t;
-	if ((t = o->last = strmap_find(&o->topics, name)))
-		return t;
-	t = mem_alloc(sizeof(*t) + name.n);
-	text = (char *)(t + 1);
-	memcpy(text, name.at, name.n);
-	t->name = (struct str){ text, name.n };
-	list_init(&t->all);
-	map_init(&t->pages, o->seed);
-	strmap_put(&o->topics, t->name, t);
-	return o->last = t;
+	return (uint64_t)(uint32_t)partition / PAGE + 1;
 }
 
 static struct page *page(struct offsets_topic *t, int32_t partition)
@@ -96,30 +126,6 @@ static struct page *page(struct offsets_topic *t, int32_t partition)
 	list_push_back(&t->all, &p->node);
 	map_put(&t->pages, key_of(partition), p);
 	return p;
-}
-
-/* Most clients have nothing to say. */
-static void set_metadata(struct offset_entry *e, struct str s)
-{
-	char *text;
-
-	if (s.n == e->metadata.n && s.n > 0) {
-		memcpy((char *)(uintptr_t)e->metadata.at, s.at, s.n);
-		return;
-	}
-	drop_metadata(e);
-	e->metadata = STR("");
-	if (s.n == 0)
-		return;
-	text = mem_alloc(s.n);
-	memcpy(text, s.at, s.n);
-	e->metadata = (struct str){ text, s.n };
-}
-
-static void drop_metadata(struct offset_entry *e)
-{
-	if (e->metadata.n > 0)
-		mem_free((char *)(uintptr_t)e->metadata.at);
 }
 
 static void free_page(struct page *p)
@@ -186,15 +192,4 @@ const struct offset_entry *offsets_next(const struct offsets_topic *t, const str
 				return &p->v[i];
 	}
 	return NULL;
-}
-
-static uint64_t key_of(int32_t partition)
-{
-	return (uint64_t)(uint32_t)partition / PAGE + 1;
-}
-
-/* Clients may ask for any number. */
-static uint32_t place(int32_t partition)
-{
-	return (uint32_t)partition % PAGE;
 }

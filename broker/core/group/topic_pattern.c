@@ -12,7 +12,14 @@ struct topic_pattern {
 };
 
 static size_t rewrite_named_groups(struct str, char *out);
-static bool is_ascii(struct str);
+
+static bool is_ascii(struct str s)
+{
+	for (size_t i = 0; i < s.n; i++)
+		if (s.at[i] & 0x80)
+			return false;
+	return true;
+}
 
 struct topic_pattern *topic_pattern_new(struct str s, char *why, size_t cap)
 {
@@ -52,14 +59,6 @@ void topic_pattern_free(struct topic_pattern *p)
 bool topic_pattern_matches(const struct topic_pattern *p, struct str name)
 {
 	return re2_matches_whole(p->regex, name.at, name.n);
-}
-
-static bool is_ascii(struct str s)
-{
-	for (size_t i = 0; i < s.n; i++)
-		if (s.at[i] & 0x80)
-			return false;
-	return true;
 }
 
 static bool has_at(struct str s, size_t i, const char *word)

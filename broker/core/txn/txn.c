@@ -5,14 +5,8 @@
 
 static struct txn_answer refuse(enum kerr);
 static struct txn_answer later(void);
-static struct txn_answer prepare(const struct txn *, bool commits, int64_t now_ms);
 static struct txn_answer fence(const struct txn *, int64_t now_ms);
-static struct txn_answer with_id(const struct txn *, const struct txn_init *, int64_t now_ms);
 static struct txn_answer write_next(const struct txn *, struct txn_status next, int64_t now_ms);
-static struct txn_answer end_again(const struct txn *, bool commits);
-static struct txn_answer end_none(const struct txn *, const struct txn_who *, bool commits);
-static int32_t place_of(const struct txn *, struct str topic, int32_t number);
-static int compare(const struct txn_partition *, struct str topic, int32_t number);
 
 void txn_begin(struct txn *t)
 {
@@ -40,26 +34,6 @@ void txn_fini(struct txn *t)
 }
 
 /* ---- who writes ------------------------------------------------------------------------------ */
-
-/* A new instance of the client takes over: whatever the old one left open is aborted first.  One
- * that names its producer id and epoch wants a new epoch for itself (KIP-360); if that epoch is of
- * the past, what is open is another's.  Kafka aborts it all the same. */
-struct txn_answer txn_init_producer(const struct txn *t, const struct txn_init *in, int64_t now_ms)
-{
-	const struct txn_status *s = &t->now;
-	bool is_same = in->producer_id == s->producer_id ||
-		       (in->producer_id == s->previous_id && in->epoch >= TXN_EPOCH_LAST);
-
-	if (in->producer_id >= 0 && s->epoch >= 0 && !is_same)
-		return refuse(KERR_PRODUCER_FENCED);
-	if (txn_is_ending(s->state))
-		return later();
-	if (s->state == TXN_ONGOING && (in->epoch < 0 || in->epoch == s->epoch)) {
-		MARK(txn_taken_over);
-		return fence(t, now_ms);
-	}
-	return with_id(t, in, now_ms);
-}
 
 static struct txn_answer with_id(const struct txn *t, const struct txn_init *in, int64_t now_ms)
 {
@@ -90,6 +64,26 @@ static struct txn_answer with_id(const struct txn *t, const struct txn_init *in,
 	a = write_next(t, next, now_ms);
 	a.last_epoch = in->epoch < 0 ? -1 : s->epoch;
 	return a;
+}
+
+/* A new instance of the client takes over: whatever the old one left open is aborted first.  One
+ * that names its producer id and epoch wants a new epoch for itself (KIP-360); if that epoch is of
+ * the past, what is open is another's.  Kafka aborts it all the same. */
+struct txn_answer txn_init_producer(const struct txn *t, const struct txn_init *in, int64_t now_ms)
+{
+	const struct txn_status *s = &t->now;
+	bool is_same = in->producer_id == s->producer_id ||
+		       (in->producer_id == s->previous_id && in->epoch >= TXN_EPOCH_LAST);
+
+	if (in->producer_id >= 0 && s->epoch >= 0 && !is_same)
+		return refuse(KERR_PRODUCER_FENCED);
+	if (txn_is_ending(s->state))
+		return later();
+	if (s->state == TXN_ONGOING && (in->epoch < 0 || in->epoch == s->epoch)) {
+		MARK(txn_taken_over);
+		return fence(t, now_ms);
+	}
+	return with_id(t, in, now_ms);
 }
 
 static enum kerr check(const struct txn *t, const struct txn_who *who)
@@ -145,6 +139,41 @@ static bool is_repeated(const struct txn_status *s, const struct txn_who *who)
 		s->epoch == 0);
 }
 
+static struct txn_answer prepare(const struct txn *t, bool commits, int64_t now_ms)
+{
+	struct txn_status next = t->now;
+
+	next.state = commits ? TXN_PREPARE_COMMIT : TXN_PREPARE_ABORT;
+	return write_next(t, next, now_ms);
+}
+
+static struct txn_answer end_again(const struct txn *t, bool commits)
+{
+	const struct txn_status *s = &t->now;
+	bool was_commit = s->state == TXN_PREPARE_COMMIT || s->state == TXN_COMPLETE_COMMIT;
+
+	if (s->state == TXN_EMPTY || s->state == TXN_ONGOING)
+		return refuse(KERR_PRODUCER_FENCED);
+	if (was_commit != commits)
+		return refuse(KERR_INVALID_TXN_STATE);
+	if (txn_is_ending(s->state))
+		return later();
+	return (struct txn_answer){ .verdict = TXN_DONE,
+				    .producer_id = s->producer_id,
+				    .epoch = s->epoch };
+}
+
+/* Nothing was added.  To abort that is no error, whatever the last transaction came to: the first
+ * record may never have left the client. */
+static struct txn_answer end_none(const struct txn *t, const struct txn_who *who, bool commits)
+{
+	if (commits && t->now.state != TXN_COMPLETE_COMMIT)
+		return refuse(KERR_INVALID_TXN_STATE);
+	return (struct txn_answer){ .verdict = TXN_DONE,
+				    .producer_id = who->producer_id,
+				    .epoch = who->epoch };
+}
+
 struct txn_answer txn_end(const struct txn *t, const struct txn_who *who, bool commits,
 			  int64_t fresh_id, int64_t now_ms)
 {
@@ -181,41 +210,6 @@ struct txn_answer txn_end(const struct txn *t, const struct txn_who *who, bool c
 		a.epoch = runs_out ? 0 : a.next.epoch;
 	}
 	return a;
-}
-
-/* Nothing was added.  To abort that is no error, whatever the last transaction came to: the first
- * record may never have left the client. */
-static struct txn_answer end_none(const struct txn *t, const struct txn_who *who, bool commits)
-{
-	if (commits && t->now.state != TXN_COMPLETE_COMMIT)
-		return refuse(KERR_INVALID_TXN_STATE);
-	return (struct txn_answer){ .verdict = TXN_DONE,
-				    .producer_id = who->producer_id,
-				    .epoch = who->epoch };
-}
-
-static struct txn_answer end_again(const struct txn *t, bool commits)
-{
-	const struct txn_status *s = &t->now;
-	bool was_commit = s->state == TXN_PREPARE_COMMIT || s->state == TXN_COMPLETE_COMMIT;
-
-	if (s->state == TXN_EMPTY || s->state == TXN_ONGOING)
-		return refuse(KERR_PRODUCER_FENCED);
-	if (was_commit != commits)
-		return refuse(KERR_INVALID_TXN_STATE);
-	if (txn_is_ending(s->state))
-		return later();
-	return (struct txn_answer){ .verdict = TXN_DONE,
-				    .producer_id = s->producer_id,
-				    .epoch = s->epoch };
-}
-
-static struct txn_answer prepare(const struct txn *t, bool commits, int64_t now_ms)
-{
-	struct txn_status next = t->now;
-
-	next.state = commits ? TXN_PREPARE_COMMIT : TXN_PREPARE_ABORT;
-	return write_next(t, next, now_ms);
 }
 
 /* Its client can write no more, and leaders refuse what is still on its way. */
@@ -282,6 +276,33 @@ void txn_take(struct txn *t, const struct txn_status *next, int16_t last_epoch)
 		forget_partitions(t);
 }
 
+static int compare(const struct txn_partition *p, struct str topic, int32_t number)
+{
+	size_t n = p->topic.n < topic.n ? p->topic.n : topic.n;
+	int by_text = memcmp(p->topic.at, topic.at, n);
+
+	if (by_text != 0)
+		return by_text;
+	if (p->topic.n != topic.n)
+		return p->topic.n < topic.n ? -1 : 1;
+	return (p->number > number) - (p->number < number);
+}
+
+static int32_t place_of(const struct txn *t, struct str topic, int32_t number)
+{
+	int32_t low = 0, high = t->n;
+
+	while (low < high) {
+		int32_t mid = low + (high - low) / 2;
+
+		if (compare(&t->v[mid], topic, number) < 0)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	return low;
+}
+
 const struct txn_partition *txn_put(struct txn *t, struct str topic, int32_t number)
 {
 	int32_t at = place_of(t, topic, number);
@@ -317,33 +338,6 @@ bool txn_has(const struct txn *t, struct str topic, int32_t number)
 	int32_t at = place_of(t, topic, number);
 
 	return at < t->n && compare(&t->v[at], topic, number) == 0;
-}
-
-static int32_t place_of(const struct txn *t, struct str topic, int32_t number)
-{
-	int32_t low = 0, high = t->n;
-
-	while (low < high) {
-		int32_t mid = low + (high - low) / 2;
-
-		if (compare(&t->v[mid], topic, number) < 0)
-			low = mid + 1;
-		else
-			high = mid;
-	}
-	return low;
-}
-
-static int compare(const struct txn_partition *p, struct str topic, int32_t number)
-{
-	size_t n = p->topic.n < topic.n ? p->topic.n : topic.n;
-	int by_text = memcmp(p->topic.at, topic.at, n);
-
-	if (by_text != 0)
-		return by_text;
-	if (p->topic.n != topic.n)
-		return p->topic.n < topic.n ? -1 : 1;
-	return (p->number > number) - (p->number < number);
 }
 
 const char *txn_state_name(enum txn_state s)
