@@ -1,7 +1,7 @@
-/* replication_factor.c - the coordinators' topic gets its replicas when the brokers are there.
+/* replication_factor.c - raises the replication factor of a coordinator's topic as brokers join.
  *
- * Whoever asks first makes it, perhaps while only one broker is up; it must not stay in one place.
- * The coordinator of its first partition looks now and then, and asks for what is missing. */
+ * The first request creates the topic, perhaps while only one broker is up.  The coordinator of
+ * partition 0 checks periodically and asks the controller for the missing replicas. */
 #include "broker/coord/coord_priv.h"
 
 #include "broker/shard/base/ctl.h"
@@ -19,23 +19,16 @@ struct asked {
 	struct arena arena;
 };
 
-static void on_timer(void *arg);
-static int32_t factor_wanted(const struct coord *);
-static struct placer_row *plan(struct arena *, const struct image *, const struct image_topic *,
-			       int32_t factor);
 static void ask(struct coord *, const struct image_topic *, int32_t factor);
-static void answered(struct ctl_call *);
 
-void coord_widen_start(struct coord *c)
+static int32_t factor_wanted(const struct coord *c)
 {
-	timer_init(&c->widen, on_timer, c);
-	if (c->p->number == 0)
-		timer_after_ms(c->env, &c->widen, LOOK_MS);
-}
+	const struct image *im = c->p->shard->image;
+	int32_t n = 0;
 
-void coord_widen_stop(struct coord *c)
-{
-	timer_clear(c->env, &c->widen);
+	for (int32_t i = 0; i < im->n_brokers; i++)
+		n += !im->brokers[i]->is_fenced;
+	return i32_min(n, c->kind->replicas(c->p->shard->broker->conf));
 }
 
 /* A move that is under way, whoever asked for it, is waited for. */
@@ -52,18 +45,14 @@ static void on_timer(void *arg)
 	}
 	if (is_short && !is_moving)
 		ask(c, t, factor);
-	timer_after_ms(c->env, &c->widen, LOOK_MS);
+	timer_after_ms(c->env, &c->replication, LOOK_MS);
 }
 
-static int32_t factor_wanted(const struct coord *c)
+void coord_watch_replication(struct coord *c)
 {
-	const struct broker_conf *conf = c->p->shard->broker->conf;
-	const struct image *im = c->p->shard->image;
-	int32_t n = 0;
-
-	for (int32_t i = 0; i < im->n_brokers; i++)
-		n += !im->brokers[i]->is_fenced;
-	return i32_min(n, c->kind ? conf->txn_replicas : conf->offsets_replicas);
+	timer_init(&c->replication, on_timer, c);
+	if (c->p->number == 0)
+		timer_after_ms(c->env, &c->replication, LOOK_MS);
 }
 
 /* NULL: there are not enough brokers that take part. */
@@ -79,6 +68,20 @@ static struct placer_row *plan(struct arena *a, const struct image *im, const st
 	}
 	return placer_place(placer_new(a, im, SEED), rows, t->n_partitions, PLACER_FILL) ? rows
 											 : NULL;
+}
+
+/* What was refused is asked for again with the next look. */
+static void answered(struct ctl_call *call)
+{
+	struct asked *x = CONTAINER_OF(call, struct asked, call);
+
+	if (call->code != KERR_NONE)
+		log_warn("group",
+			 "the replication factor of an internal topic could not be raised; the "
+			 "broker retries",
+			 F_Z("error", kerr_name(call->code)), F_STR("message", call->message));
+	arena_fini(&x->arena);
+	mem_free(x);
 }
 
 static void ask(struct coord *c, const struct image_topic *t, int32_t factor)
@@ -116,20 +119,10 @@ static void ask(struct coord *c, const struct image_topic *t, int32_t factor)
 	weir__request__init(x->call.request);
 	x->call.request->body_case = WEIR__REQUEST__BODY_REASSIGN_PARTITIONS;
 	x->call.request->reassign_partitions = m;
-	log_info("group", "more brokers are there: a coordinators' topic gets more replicas",
+	log_info("group",
+		 "raising the replication factor of an internal topic, because more brokers are "
+		 "available",
 		 F_STR("topic", t->name), F_I64("replicas", factor),
 		 F_I64("partitions", m->n_partitions));
 	ctl_ask(c->p->shard, &x->call);
-}
-
-/* What was refused is asked for again with the next look. */
-static void answered(struct ctl_call *call)
-{
-	struct asked *x = CONTAINER_OF(call, struct asked, call);
-
-	if (call->code != KERR_NONE)
-		log_warn("group", "a coordinators' topic keeps the replicas that it has for now",
-			 F_Z("error", kerr_name(call->code)), F_STR("message", call->message));
-	arena_fini(&x->arena);
-	mem_free(x);
 }

@@ -1,30 +1,21 @@
-/* write.c - records of a coordinator on their way: gathered for a turn of the loop, one batch for
- * all, told when the high watermark has passed them.
+/* write.c - gathers the records of one turn of the loop into one batch, appends it, and completes
+ * each write when the high watermark has passed it.
  *
- *   coord_add ..., coord_write -> gathered -> flush, end of turn -> writes -> coord_committed ->
- *   done */
+ *   coord_add, coord_write -> gathered -> flush -> writes -> coord_committed -> done */
 #include "broker/coord/write.h"
 
 #include "broker/shard/serve/internal_append.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
-#include "kafka/offset_record.h"
 
 #define BATCH_BYTES_FIRST ((size_t)4 << 10)
 #define BATCH_BYTES_KEPT ((size_t)1 << 20) /* of the memory that batches are made in */
 #define COMMIT_TIMEOUT_MS 5000             /* offsets.commit.timeout.ms */
 
-static void add_record(struct coord *, struct record *, int16_t type, const struct schema *,
-		       const void *key, int16_t version, const struct schema *, const void *value);
-static struct str encode(struct coord *, struct buf **, int16_t prefix, const struct schema *,
-			 int version, const void *);
-static void make_room(struct coord *, size_t more);
 static void flush_gathered(struct nudge *);
-static void flush(struct coord *);
 static enum kerr append(struct coord *, int64_t *end);
 static void free_batch(struct coord *);
 static void overdue(void *arg);
-static void fail_all(struct list *, enum kerr);
 
 void coord_write_init(struct coord *c)
 {
@@ -40,43 +31,8 @@ void coord_write_init(struct coord *c)
 void coord_add(struct coord *c, int16_t type, const struct schema *key_schema, const void *key,
 	       int16_t version, const struct schema *value_schema, const void *value)
 {
-	add_record(c, &(struct record){ 0 }, type, key_schema, key, version, value_schema, value);
-}
-
-/* A header is its key and its value, each behind its length as a zigzag varint. */
-void coord_add_offset(struct coord *c, const struct offset_record_key *key, int16_t version,
-		      const struct offset_record_value *value)
-{
-	enum { KEY = sizeof(TOPIC_ID_HEADER) - 1, ID = sizeof(struct uuid) };
-	uint8_t header[1 + KEY + 1 + ID] = { [0] = 2 * KEY, [1 + KEY] = 2 * ID };
-	struct record r = { 0 };
-
-	if (value && !uuid_is_zero(value->topic_id)) {
-		memcpy(header + 1, TOPIC_ID_HEADER, KEY);
-		memcpy(header + 1 + KEY + 1, value->topic_id.b, ID);
-		r.n_headers = 1;
-		r.headers = header;
-		r.headers_end = header + sizeof(header);
-	}
-	add_record(c, &r, RECORD_OFFSET, &offset_record_key_schema, key, version,
-		   &offset_record_value_schema, value);
-}
-
-static void add_record(struct coord *c, struct record *r, int16_t type,
-		       const struct schema *key_schema, const void *key, int16_t version,
-		       const struct schema *value_schema, const void *value)
-{
-	struct buf *kept[2] = { NULL, NULL };
-
-	r->timestamp_ms = env_wall_ms(c->env);
-	r->key = encode(c, &kept[0], type, key_schema, 0, key);
-	if (value)
-		r->value = encode(c, &kept[1], version, value_schema, version, value);
-	make_room(c, record_size_max(r));
-	if (!batch_builder_add(&c->builder, r))
-		UNREACHABLE();
-	buf_put(kept[0]);
-	buf_put(kept[1]);
+	coord_add_record(c, &(struct record){ 0 }, type, key_schema, key, version, value_schema,
+			 value);
 }
 
 static struct str encode(struct coord *c, struct buf **kept, int16_t prefix, const struct schema *s,
@@ -109,6 +65,23 @@ static void make_room(struct coord *c, size_t more)
 	c->batch = mem_grow(c->batch, c->batch_cap);
 	c->builder.at = c->batch;
 	c->builder.cap = c->batch_cap;
+}
+
+void coord_add_record(struct coord *c, struct record *r, int16_t type,
+		      const struct schema *key_schema, const void *key, int16_t version,
+		      const struct schema *value_schema, const void *value)
+{
+	struct buf *kept[2] = { NULL, NULL };
+
+	r->timestamp_ms = env_wall_ms(c->env);
+	r->key = encode(c, &kept[0], type, key_schema, 0, key);
+	if (value)
+		r->value = encode(c, &kept[1], version, value_schema, version, value);
+	make_room(c, record_size_max(r));
+	if (!batch_builder_add(&c->builder, r))
+		UNREACHABLE();
+	buf_put(kept[0]);
+	buf_put(kept[1]);
 }
 
 void coord_write(struct coord *c, struct coord_write *w)
@@ -162,14 +135,14 @@ void coord_batch_cancel(struct coord *c, struct coord_batch *aside)
 
 /* ---- the log --------------------------------------------------------------------------------- */
 
-static void flush_gathered(struct nudge *n)
+static void fail_all(struct list *l, enum kerr e)
 {
-	struct coord *c = CONTAINER_OF(n, struct coord, flush);
+	struct coord_write *w;
 
-	if (c->state == COORD_GONE)
-		coord_free(c);
-	else if (!list_empty(&c->gathered))
-		flush(c);
+	while ((w = LIST_FIRST(l, struct coord_write, node))) {
+		list_remove(&w->node);
+		w->done(w, e);
+	}
 }
 
 /* What is told of a failure may write again, and the failure may evict this coordinator: then
@@ -184,7 +157,8 @@ static void flush(struct coord *c)
 		list_push_back(&c->leaving, &w->node);
 	}
 	if ((e = append(c, &end)) != KERR_NONE) {
-		coord_tidy_spoilt(c);
+		if (c->kind->append_failed)
+			c->kind->append_failed(c);
 		fail_all(&c->leaving, e);
 		return;
 	}
@@ -193,6 +167,16 @@ static void flush(struct coord *c)
 		coord_write_resume(c, w, end);
 	}
 	coord_committed(c); /* a partition without followers has moved on already */
+}
+
+static void flush_gathered(struct nudge *n)
+{
+	struct coord *c = CONTAINER_OF(n, struct coord, flush);
+
+	if (c->state == COORD_GONE)
+		coord_free(c);
+	else if (!list_empty(&c->gathered))
+		flush(c);
 }
 
 void coord_write_resume(struct coord *c, struct coord_write *w, int64_t end)
@@ -264,14 +248,4 @@ static void free_batch(struct coord *c)
 	mem_free(c->batch);
 	c->batch = NULL;
 	c->batch_cap = c->builder.n = 0;
-}
-
-static void fail_all(struct list *l, enum kerr e)
-{
-	struct coord_write *w;
-
-	while ((w = LIST_FIRST(l, struct coord_write, node))) {
-		list_remove(&w->node);
-		w->done(w, e);
-	}
 }

@@ -4,8 +4,6 @@
 #include "broker/shard/base/shard.h"
 #include "common/meta/group_conf.h"
 
-static uint64_t hash_topics(const struct image *, uint64_t n_deleted);
-
 struct consumer_conf coord_conf_of(const struct coord *c, struct str group)
 {
 	const struct broker_conf *conf = c->p->shard->broker->conf;
@@ -28,40 +26,6 @@ struct consumer_conf coord_conf_of(const struct coord *c, struct str group)
 				       .assignors = conf->consumer_assignors };
 }
 
-uint64_t coord_topics_hash(struct coord *c)
-{
-	const struct image *im = c->p->shard->image;
-	struct coords *all = c->home;
-
-	if (im->offset != all->topics.offset) {
-		all->topics.offset = im->offset;
-		all->topics.hash = hash_topics(im, all->topics.n_deleted);
-	}
-	return all->topics.hash;
-}
-
-static uint64_t count_acl_changes(struct coords *all, const struct image *im)
-{
-	if (all->acls != im->acls) {
-		meta_rows_put(all->acls);
-		all->acls = meta_rows_get(im->acls);
-		all->n_acl_changes++;
-	}
-	return all->n_acl_changes;
-}
-
-struct consumer_now coord_now(struct coord *c, const struct consumer_conf *conf)
-{
-	uint64_t n_acl_changes = count_acl_changes(c->home, c->p->shard->image);
-
-	return (struct consumer_now){ .ms = env_mono_ms(c->env),
-				      .wall_ms = env_wall_ms(c->env),
-				      .image = c->p->shard->image,
-				      .topics = coord_topics_hash(c) +
-						2 * n_acl_changes, /* odd, so never 0 */
-				      .conf = conf };
-}
-
 /* Which topics there are, and how many partitions they have.  Deletions count, too: an id can come
  * back, also under another name. */
 static uint64_t hash_topics(const struct image *im, uint64_t n_deleted)
@@ -75,4 +39,38 @@ static uint64_t hash_topics(const struct image *im, uint64_t n_deleted)
 		h ^= h >> 32;
 	}
 	return h | 1;
+}
+
+uint64_t coord_topics_hash(struct coord *c)
+{
+	const struct image *im = c->p->shard->image;
+	struct group_shard *all = c->shared;
+
+	if (im->offset != all->topics.offset) {
+		all->topics.offset = im->offset;
+		all->topics.hash = hash_topics(im, all->topics.n_deleted);
+	}
+	return all->topics.hash;
+}
+
+static uint64_t count_acl_changes(struct group_shard *all, const struct image *im)
+{
+	if (all->acls != im->acls) {
+		meta_rows_put(all->acls);
+		all->acls = meta_rows_get(im->acls);
+		all->n_acl_changes++;
+	}
+	return all->n_acl_changes;
+}
+
+struct consumer_now coord_now(struct coord *c, const struct consumer_conf *conf)
+{
+	uint64_t n_acl_changes = count_acl_changes(c->shared, c->p->shard->image);
+
+	return (struct consumer_now){ .ms = env_mono_ms(c->env),
+				      .wall_ms = env_wall_ms(c->env),
+				      .image = c->p->shard->image,
+				      .topics = coord_topics_hash(c) +
+						2 * n_acl_changes, /* odd, so never 0 */
+				      .conf = conf };
 }

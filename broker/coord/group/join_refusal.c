@@ -23,9 +23,8 @@ static void explain_protocol(struct text *t, const struct classic_group *g,
 
 	if (!str_eq(j->protocol_type, g->protocol_type)) {
 		text_printf(t,
-			    "the group is at work for clients of the kind %.*s, this one is of the "
-			    "kind "
-			    "%.*s: give it a group.id of its own",
+			    "the group has protocol type %.*s, but this client has %.*s: give it a "
+			    "group.id of its own",
 			    (int)size_min(g->protocol_type.n, 60), g->protocol_type.at,
 			    (int)size_min(j->protocol_type.n, 60), j->protocol_type.at);
 		return;
@@ -61,7 +60,7 @@ static void tell(const struct text *t, struct str group, const struct classic_jo
 		 F_STR("client", j->client_id), F_STR("host", j->client_host), F_Z("why", t->at));
 }
 
-void coord_tell_refused(const struct classic_group *g, const struct classic_join *j)
+void coord_log_classic_refusal(const struct classic_group *g, const struct classic_join *j)
 {
 	char why[WHY_BYTES];
 	struct text t;
@@ -74,29 +73,30 @@ void coord_tell_refused(const struct classic_group *g, const struct classic_join
 	tell(&t, g->id, j);
 }
 
-static const char *why_not_next(const struct consumer_conf *conf, const struct classic_join *j)
+static const char *explain_consumer_protocol(const struct consumer_conf *conf,
+					     const struct classic_join *j)
 {
 	if (!str_eq(j->protocol_type, STR("consumer")))
-		return "the group is at work for consumers, and this client is none: give it a "
-		       "group.id of its own";
+		return "the group is a consumer group, but this client is not a consumer: give it "
+		       "a group.id of its own";
 	if (conf->policy == CONSUMER_DISABLED)
 		return "the group's members use group.protocol=consumer, and "
-		       "group.consumer.migration.policy=disabled lets no others in: set "
+		       "group.consumer.migration.policy=disabled rejects classic members: set "
 		       "group.protocol=consumer in this client, too";
 	return "its partition.assignment.strategy has nothing in common with that of the group's "
 	       "other classic members: name one that all of them have, or set "
 	       "group.protocol=consumer";
 }
 
-void coord_tell_refused_next(const struct classic_group *g, const struct consumer_conf *conf,
-			     const struct classic_join *j)
+void coord_log_consumer_refusal(const struct classic_group *g, const struct consumer_conf *conf,
+				const struct classic_join *j)
 {
 	char why[WHY_BYTES];
 	struct text t;
 
 	text_init(&t, why, sizeof(why));
 	if (j->error == KERR_INCONSISTENT_GROUP_PROTOCOL)
-		text_printf(&t, "%s", why_not_next(conf, j));
+		text_printf(&t, "%s", explain_consumer_protocol(conf, j));
 	else if (!explain_limit(&t, g->rules, j, conf->size_max, "group.consumer.max.size"))
 		return;
 	tell(&t, g->id, j);

@@ -1,8 +1,8 @@
-/* offsets.c - OffsetCommit, OffsetFetch, OffsetDelete: who may, what of it, and the answers. */
+/* offsets.c - OffsetCommit, OffsetFetch and OffsetDelete. */
 #include "broker/coord/group/offsets.h"
 
-#include "broker/coord/write.h"
-#include "broker/coord/group/describe.h"
+#include "broker/coord/group/commits.h"
+#include "broker/core/group/consumer_group.h"
 #include "broker/core/group/offsets_rekey.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -15,23 +15,11 @@
 #define STABLE_WAIT_MS 100
 
 static enum kerr may_commit(struct coord *, const struct coord_request *);
-static enum kerr may_commit_next(const struct coord *, const struct coord_request *,
-				 const struct consumer_group *);
-static enum kerr may_fetch(const struct coord_group *, const struct offset_fetch_request_group *);
-static void take_topic(struct coord *, struct coord_request *, struct coord_change *, int32_t i);
-static enum kerr refuse(const struct coord *, const struct image_topic *, int version,
-			const struct offset_commit_request_partition *);
-static void answer_commit(struct coord_request *, enum kerr);
 static bool delay_until_stable(struct coord *, struct coord_request *, const struct coord_group *);
-static void refuse_unstable(const struct coord_request *, const struct coord_group *,
-			    struct str topic, struct offset_fetch_response_group_topic *);
 static void fetch_all(const struct coord *, struct coord_request *, const struct coord_group *);
 static void fetch_topic(const struct coord *, struct coord_request *, const struct coord_group *,
 			const struct offset_fetch_request_group_topic *,
 			struct offset_fetch_response_group_topic *);
-static struct offset_fetch_response_group_partition found(struct coord_request *, int32_t partition,
-							  const struct offset_entry *);
-static void answer_delete(struct coord_request *, enum kerr);
 
 static const struct image *image_of(const struct coord *c)
 {
@@ -47,6 +35,52 @@ static const struct image_topic *topic_of(const struct coord *c, const struct co
 
 /* ---- OffsetCommit ---------------------------------------------------------------------------- */
 
+static void take_topic(struct coord *c, struct coord_request *a, struct coord_change *change,
+		       int32_t i)
+{
+	const struct offset_commit_request *in = a->in;
+	const struct offset_commit_request_topic *t = &in->topics[i];
+	struct offset_commit_response_topic *out =
+		&((struct offset_commit_response *)a->out)->topics[i];
+	const struct image_topic *known = topic_of(c, a, t);
+	struct str name = known ? coord_change_text(change, known->name) : (struct str){ 0 };
+	int64_t now = env_wall_ms(c->env);
+
+	for (int32_t j = 0; j < t->n_partitions; j++) {
+		const struct offset_commit_request_partition *p = &t->partitions[j];
+		enum kerr e = coord_check_offset(c, known, a->version >= 10, p->partition_index,
+						 p->committed_metadata);
+
+		out->partitions[j].error_code = (int16_t)e;
+		if (e != KERR_NONE)
+			continue;
+		coord_change_put(
+			change, name, p->partition_index,
+			&(struct offset_entry){
+				.offset = p->committed_offset,
+				.leader_epoch = p->committed_leader_epoch,
+				.committed_ms = p->commit_timestamp < 0 ? now : p->commit_timestamp,
+				.expires_ms = in->retention_time_ms < 0
+						      ? -1
+						      : now + i64_min(in->retention_time_ms,
+								      INT64_MAX - now),
+				.topic_id = known->id,
+				.metadata = p->committed_metadata });
+	}
+}
+
+/* One outcome for all that were written; the others have theirs. */
+static void answer_commit(struct coord_request *a, enum kerr e)
+{
+	struct offset_commit_response *out = a->out;
+
+	for (int32_t i = 0; i < out->n_topics; i++)
+		for (int32_t j = 0; j < out->topics[i].n_partitions; j++)
+			if (out->topics[i].partitions[j].error_code == KERR_NONE)
+				out->topics[i].partitions[j].error_code = (int16_t)e;
+	coord_respond(a, KERR_NONE);
+}
+
 void coord_commit(struct coord *c, struct coord_request *a)
 {
 	const struct offset_commit_request *in = a->in;
@@ -57,7 +91,8 @@ void coord_commit(struct coord *c, struct coord_request *a)
 	int32_t n = 0;
 	enum kerr e;
 
-	if (g && g->is_held && g->n_writes > 0 && c->tidy.stage == TIDY_REWRITE) {
+	if (g && g->has_paused_commits && g->n_writes > 0 &&
+	    groups_of(c)->rewrite.stage == REWRITE_COPY) {
 		coord_wait(c, a);
 		return;
 	}
@@ -92,28 +127,25 @@ void coord_commit(struct coord *c, struct coord_request *a)
 	coord_change_go(change, a, answer_commit);
 }
 
-static enum kerr may_commit_next(const struct coord *c, const struct coord_request *a,
-				 const struct consumer_group *next)
+static struct consumer_place *list_partitions(const struct coord_request *a, int32_t *n)
 {
 	const struct offset_commit_request *in = a->in;
 	struct consumer_place *v;
-	int32_t n = 0;
+	size_t cap = 1;
 
-	if (consumer_speaks_new(next, in->member_id) && a->version < 9)
-		return KERR_UNSUPPORTED_VERSION;
 	for (int32_t i = 0; i < in->n_topics; i++)
-		n += in->topics[i].n_partitions;
-	v = arena_must(a->arena, sizeof(*v) * (size_t)(n + 1));
-	n = 0;
+		cap += (size_t)in->topics[i].n_partitions;
+	v = arena_must(a->arena, sizeof(*v) * cap);
+	*n = 0;
 	for (int32_t i = 0; i < in->n_topics; i++) {
-		const struct image_topic *t = topic_of(c, a, &in->topics[i]);
+		const struct image_topic *t = topic_of(a->at, a, &in->topics[i]);
 		for (int32_t k = 0; k < in->topics[i].n_partitions; k++)
-			v[n++] = (struct consumer_place){
+			v[(*n)++] = (struct consumer_place){
 				t ? t->id : (struct uuid){ { 0 } },
 				in->topics[i].partitions[k].partition_index
 			};
 	}
-	return consumer_may_commit_to(next, in->member_id, in->generation_id_or_member_epoch, v, n);
+	return v;
 }
 
 /* A group that nobody knows may be made by who is no member of it: a consumer that
@@ -122,77 +154,40 @@ static enum kerr may_commit(struct coord *c, const struct coord_request *a)
 {
 	const struct offset_commit_request *in = a->in;
 	struct coord_group *g = coord_group_visible(c, a->group);
-	struct classic_event ev = { .kind = CLASSIC_EV_COMMIT,
-				    .member = { in->member_id, in->group_instance_id,
-						in->generation_id_or_member_epoch } };
+	struct group_commit commit = { .request = a,
+				       .member_id = in->member_id,
+				       .instance = in->group_instance_id,
+				       .generation = in->generation_id_or_member_epoch,
+				       .list_partitions = list_partitions };
 
-	if (g && g->next)
-		return may_commit_next(c, a, g->next);
 	if (g)
-		return coord_group_step(g, &ev);
+		return g->type->may_commit(g, &commit);
 	if (in->generation_id_or_member_epoch < 0)
 		return KERR_NONE;
 	return a->version >= 9 ? KERR_GROUP_ID_NOT_FOUND : KERR_ILLEGAL_GENERATION;
 }
 
-static void take_topic(struct coord *c, struct coord_request *a, struct coord_change *change,
-		       int32_t i)
+enum kerr coord_check_offset(const struct coord *c, const struct image_topic *t, bool is_by_id,
+			     int32_t partition, struct str metadata)
 {
-	const struct offset_commit_request *in = a->in;
-	const struct offset_commit_request_topic *t = &in->topics[i];
-	struct offset_commit_response_topic *out =
-		&((struct offset_commit_response *)a->out)->topics[i];
-	const struct image_topic *known = topic_of(c, a, t);
-	struct str name = known ? coord_change_text(change, known->name) : (struct str){ 0 };
-	int64_t now = env_wall_ms(c->env);
-
-	for (int32_t j = 0; j < t->n_partitions; j++) {
-		const struct offset_commit_request_partition *p = &t->partitions[j];
-		enum kerr e = refuse(c, known, a->version, p);
-
-		out->partitions[j].error_code = (int16_t)e;
-		if (e != KERR_NONE)
-			continue;
-		coord_change_put(
-			change, name, p->partition_index,
-			&(struct offset_entry){
-				.offset = p->committed_offset,
-				.leader_epoch = p->committed_leader_epoch,
-				.committed_ms = p->commit_timestamp < 0 ? now : p->commit_timestamp,
-				.expires_ms = in->retention_time_ms < 0
-						      ? -1
-						      : now + i64_min(in->retention_time_ms,
-								      INT64_MAX - now),
-				.topic_id = known->id,
-				.metadata = p->committed_metadata });
-	}
-}
-
-static enum kerr refuse(const struct coord *c, const struct image_topic *t, int version,
-			const struct offset_commit_request_partition *p)
-{
-	if (!t && version >= 10)
+	if (!t && is_by_id)
 		return KERR_UNKNOWN_TOPIC_ID;
-	if (!t || p->partition_index < 0 || p->partition_index >= t->n_partitions)
+	if (!t || partition < 0 || partition >= t->n_partitions)
 		return KERR_UNKNOWN_TOPIC_OR_PARTITION;
-	if (p->committed_metadata.n > (size_t)c->p->shard->broker->conf->offset_metadata_max)
+	if (metadata.n > (size_t)c->p->shard->broker->conf->offset_metadata_max)
 		return KERR_OFFSET_METADATA_TOO_LARGE;
 	return KERR_NONE;
 }
 
-/* One outcome for all that were written; the others have theirs. */
-static void answer_commit(struct coord_request *a, enum kerr e)
-{
-	struct offset_commit_response *out = a->out;
-
-	for (int32_t i = 0; i < out->n_topics; i++)
-		for (int32_t j = 0; j < out->topics[i].n_partitions; j++)
-			if (out->topics[i].partitions[j].error_code == KERR_NONE)
-				out->topics[i].partitions[j].error_code = (int16_t)e;
-	coord_respond(a, KERR_NONE);
-}
-
 /* ---- OffsetFetch ----------------------------------------------------------------------------- */
+
+/* A request that names a member must have that member's current epoch. */
+static enum kerr may_fetch(const struct coord_group *g, const struct offset_fetch_request_group *in)
+{
+	if (!g || !g->type->may_fetch || str_null(in->member_id) || in->member_epoch < 0)
+		return KERR_NONE;
+	return g->type->may_fetch(g, in->member_id, in->member_epoch);
+}
 
 /* What a group did not commit, or a group that does not exist, is an answer, too: -1. */
 void coord_fetch_offsets(struct coord *c, struct coord_request *a)
@@ -224,30 +219,22 @@ void coord_fetch_offsets(struct coord *c, struct coord_request *a)
 	coord_respond(a, KERR_NONE);
 }
 
-/* Who says that it is a member of the new protocol must be one, at its present epoch. */
-static enum kerr may_fetch(const struct coord_group *g, const struct offset_fetch_request_group *in)
-{
-	if (!g || !g->next || str_null(in->member_id) || in->member_epoch < 0)
-		return KERR_NONE;
-	return consumer_may_commit(g->next, in->member_id, in->member_epoch);
-}
-
 static bool is_undecided(const struct coord *c, const struct coord_request *a,
 			 const struct coord_group *g)
 {
 	const struct offset_fetch_request_group *in = a->in;
 
-	if (list_empty(&c->held))
+	if (list_empty(&groups_of(c)->pending))
 		return false;
 	if (in->n_topics < 0)
-		return coord_change_is_held(g, (struct str){ 0 }, 0);
+		return coord_change_is_pending(g, (struct str){ 0 }, 0);
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		const struct image_topic *t =
 			a->version >= 10 ? image_topic_by_id(image_of(c), in->topics[i].topic_id)
 					 : NULL;
 		struct str name = t ? t->name : in->topics[i].name;
 		for (int32_t j = 0; j < in->topics[i].n_partition_indexes; j++)
-			if (coord_change_is_held(g, name, in->topics[i].partition_indexes[j]))
+			if (coord_change_is_pending(g, name, in->topics[i].partition_indexes[j]))
 				return true;
 	}
 	return false;
@@ -274,7 +261,7 @@ static void refuse_unstable(const struct coord_request *a, const struct coord_gr
 	for (int32_t i = 0; a->wants_stable && g && i < out->n_partitions; i++) {
 		int32_t p = out->partitions[i].partition_index;
 
-		if (coord_change_is_held(g, topic, p))
+		if (coord_change_is_pending(g, topic, p))
 			out->partitions[i] = (struct offset_fetch_response_group_partition){
 				.partition_index = p,
 				.committed_offset = -1,
@@ -283,6 +270,17 @@ static void refuse_unstable(const struct coord_request *a, const struct coord_gr
 				.error_code = KERR_UNSTABLE_OFFSET_COMMIT,
 			};
 	}
+}
+
+static struct offset_fetch_response_group_partition
+found(struct coord_request *a, int32_t partition, const struct offset_entry *e)
+{
+	return (struct offset_fetch_response_group_partition){
+		.partition_index = partition,
+		.committed_offset = e ? e->offset : -1,
+		.committed_leader_epoch = e ? e->leader_epoch : -1,
+		.metadata = e ? arena_str(a->arena, e->metadata) : STR(""),
+	};
 }
 
 static void fetch_all(const struct coord *c, struct coord_request *a, const struct coord_group *g)
@@ -336,20 +334,23 @@ static void fetch_topic(const struct coord *c, struct coord_request *a, const st
 		refuse_unstable(a, g, known->name, out);
 }
 
-static struct offset_fetch_response_group_partition
-found(struct coord_request *a, int32_t partition, const struct offset_entry *e)
-{
-	return (struct offset_fetch_response_group_partition){
-		.partition_index = partition,
-		.committed_offset = e ? e->offset : -1,
-		.committed_leader_epoch = e ? e->leader_epoch : -1,
-		.metadata = e ? arena_str(a->arena, e->metadata) : STR(""),
-	};
-}
-
 /* ---- OffsetDelete ---------------------------------------------------------------------------- */
 
-/* Of a group that is at work only topics that it does not read. */
+/* Only consumers tell the coordinator which topics they read. */
+static bool has_opaque_members(const struct coord_group *g)
+{
+	struct group_status status = g->type->describe(g);
+
+	return status.n_members > 0 && !str_eq(status.protocol_type, STR("consumer"));
+}
+
+static void answer_delete(struct coord_request *a, enum kerr e)
+{
+	((struct offset_delete_response *)a->out)->error_code = (int16_t)e;
+	coord_respond(a, KERR_NONE);
+}
+
+/* The offsets of topics that a member reads cannot be deleted. */
 void coord_delete_offsets(struct coord *c, struct coord_request *a)
 {
 	const struct offset_delete_request *in = a->in;
@@ -361,8 +362,7 @@ void coord_delete_offsets(struct coord *c, struct coord_request *a)
 
 	if (coord_rekey_delays(c, a, ACCESS_WRITE))
 		return;
-	if (!g || (!g->next && classic_size(&g->core) > 0 &&
-		   !str_eq(g->core.protocol_type, STR("consumer")))) {
+	if (!g || has_opaque_members(g)) {
 		out->error_code = (int16_t)(g ? KERR_NON_EMPTY_GROUP : KERR_GROUP_ID_NOT_FOUND);
 		coord_respond(a, KERR_NONE);
 		return;
@@ -377,7 +377,7 @@ void coord_delete_offsets(struct coord *c, struct coord_request *a)
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		const struct offset_delete_request_topic *t = &in->topics[i];
 		const struct image_topic *known = image_topic_named(image_of(c), t->name);
-		bool is_read = coord_group_reads(g, t->name);
+		bool is_read = g->type->reads(g, t->name);
 		struct str name = coord_change_text(change, t->name);
 		out->topics[i].name = t->name;
 		out->topics[i].n_partitions = t->n_partitions;
@@ -393,15 +393,9 @@ void coord_delete_offsets(struct coord *c, struct coord_request *a)
 				out->topics[i].partitions[j].error_code =
 					KERR_GROUP_SUBSCRIBED_TO_TOPIC;
 			else if (offsets_of_topic(&g->offsets, known, p) ||
-				 coord_change_is_held(g, t->name, p))
+				 coord_change_is_pending(g, t->name, p))
 				coord_change_remove(change, name, p);
 		}
 	}
 	coord_change_go(change, a, answer_delete);
-}
-
-static void answer_delete(struct coord_request *a, enum kerr e)
-{
-	((struct offset_delete_response *)a->out)->error_code = (int16_t)e;
-	coord_respond(a, KERR_NONE);
 }

@@ -5,29 +5,6 @@
 #include "kafka/describe_transactions.h"
 #include "kafka/list_transactions.h"
 
-static void fill_topics(const struct txn *, struct arena *,
-			struct describe_transactions_response_transaction_state *);
-static bool is_wanted(const struct txn_search *, const struct coord_txn *, int64_t now_ms);
-
-void coord_txn_describe(struct coord *c, struct coord_request *a)
-{
-	struct describe_transactions_response_transaction_state *out = a->out;
-	const struct coord_txn *t = strmap_find(&c->txns, a->group);
-
-	if (!t || t->core.now.producer_id < 0) {
-		out->error_code = KERR_TRANSACTIONAL_ID_NOT_FOUND;
-		coord_respond(a, KERR_NONE);
-		return;
-	}
-	out->transaction_state = str_of(txn_state_name(t->core.now.state));
-	out->transaction_timeout_ms = t->core.now.timeout_ms;
-	out->transaction_start_time_ms = t->core.now.started_ms;
-	out->producer_id = t->core.now.producer_id;
-	out->producer_epoch = t->core.now.epoch;
-	fill_topics(&t->core, a->arena, out);
-	coord_respond(a, KERR_NONE);
-}
-
 static void fill_topics(const struct txn *t, struct arena *a,
 			struct describe_transactions_response_transaction_state *out)
 {
@@ -43,6 +20,43 @@ static void fill_topics(const struct txn *t, struct arena *a,
 		}
 		to->partitions[to->n_partitions++] = t->v[i].number;
 	}
+}
+
+void coord_txn_describe(struct coord *c, struct coord_request *a)
+{
+	struct describe_transactions_response_transaction_state *out = a->out;
+	const struct coord_txn *t = strmap_find(&txns_of(c)->by_id, a->group);
+
+	if (!t || t->core.now.producer_id < 0) {
+		out->error_code = KERR_TRANSACTIONAL_ID_NOT_FOUND;
+		coord_respond(a, KERR_NONE);
+		return;
+	}
+	out->transaction_state = str_of(txn_state_name(t->core.now.state));
+	out->transaction_timeout_ms = t->core.now.timeout_ms;
+	out->transaction_start_time_ms = t->core.now.started_ms;
+	out->producer_id = t->core.now.producer_id;
+	out->producer_epoch = t->core.now.epoch;
+	fill_topics(&t->core, a->arena, out);
+	coord_respond(a, KERR_NONE);
+}
+
+/* Duration: of transactions that are open for longer. */
+static bool is_wanted(const struct txn_search *search, const struct coord_txn *t, int64_t now_ms)
+{
+	const struct list_transactions_request *in = search->filters;
+	const struct txn_status *s = &t->core.now;
+	bool by_state = in->n_state_filters <= 0, by_id = in->n_producer_id_filters <= 0;
+
+	for (int32_t i = 0; i < in->n_state_filters; i++)
+		by_state |= str_eq(in->state_filters[i], str_of(txn_state_name(s->state)));
+	for (int32_t i = 0; i < in->n_producer_id_filters; i++)
+		by_id |= in->producer_id_filters[i] == s->producer_id;
+	if (in->duration_filter >= 0 &&
+	    (s->started_ms < 0 || now_ms - s->started_ms <= in->duration_filter))
+		return false;
+	return by_state && by_id &&
+	       (!search->pattern || topic_pattern_matches(search->pattern, coord_txn_id(t)));
 }
 
 static void list_one(struct coord_request *a, const struct coord_txn *t, int64_t now_ms)
@@ -66,10 +80,10 @@ void coord_txn_list(struct coord *c, struct coord_request *a)
 	bool only_open = in->n_state_filters == 1 &&
 			 str_eq(in->state_filters[0], str_of(txn_state_name(TXN_ONGOING)));
 	int64_t now_ms = env_wall_ms(c->env);
-	int32_t n = only_open ? 0 : (int32_t)c->txns.n;
+	int32_t n = only_open ? 0 : (int32_t)txns_of(c)->by_id.n;
 	struct list_transactions_response_transaction_state *v;
 
-	LIST_FOR (w, &c->open_txns, struct txn_work, open)
+	LIST_FOR (w, &txns_of(c)->open, struct txn_work, open)
 		n += only_open;
 	v = schema_new(&list_transactions_response_transaction_state_schema, a->arena,
 		       out->n_transaction_states + n);
@@ -77,29 +91,11 @@ void coord_txn_list(struct coord *c, struct coord_request *a)
 		memcpy(v, out->transaction_states, sizeof(*v) * (size_t)out->n_transaction_states);
 	out->transaction_states = v;
 	if (only_open) {
-		LIST_FOR (w, &c->open_txns, struct txn_work, open)
+		LIST_FOR (w, &txns_of(c)->open, struct txn_work, open)
 			list_one(a, w->of, now_ms);
 	} else {
-		STRMAP_FOR (slot, &c->txns)
+		STRMAP_FOR (slot, &txns_of(c)->by_id)
 			list_one(a, slot->value, now_ms);
 	}
 	coord_respond(a, KERR_NONE);
-}
-
-/* Duration: of transactions that are open for longer. */
-static bool is_wanted(const struct txn_search *search, const struct coord_txn *t, int64_t now_ms)
-{
-	const struct list_transactions_request *in = search->filters;
-	const struct txn_status *s = &t->core.now;
-	bool by_state = in->n_state_filters <= 0, by_id = in->n_producer_id_filters <= 0;
-
-	for (int32_t i = 0; i < in->n_state_filters; i++)
-		by_state |= str_eq(in->state_filters[i], str_of(txn_state_name(s->state)));
-	for (int32_t i = 0; i < in->n_producer_id_filters; i++)
-		by_id |= in->producer_id_filters[i] == s->producer_id;
-	if (in->duration_filter >= 0 &&
-	    (s->started_ms < 0 || now_ms - s->started_ms <= in->duration_filter))
-		return false;
-	return by_state && by_id &&
-	       (!search->pattern || topic_pattern_matches(search->pattern, coord_txn_id(t)));
 }

@@ -8,8 +8,6 @@
 #define RECORD_VERSION 1                    /* the one that knows both generations */
 #define RECORD_BYTES_MAX ((size_t)64 << 20) /* taken apart */
 
-static bool load(struct coord *, const struct txn_record_key *, const struct txn_record_value *);
-
 /* Partitions are in order: those of one topic stand together. */
 static void fill_partitions(const struct txn *t, struct arena *a, struct txn_record_value *v)
 {
@@ -63,40 +61,6 @@ void coord_txn_bury(struct coord_txn *t)
 	coord_add(t->at, RECORD_TXN, &txn_record_key_schema, &key, RECORD_VERSION, NULL, NULL);
 }
 
-/* The last record of an id is all there is to know. */
-void coord_txn_take(struct coord *c, const struct record *r)
-{
-	struct txn_record_key k;
-	struct txn_record_value v;
-	struct reader key, value;
-	struct arena a;
-	bool is_ok;
-	int16_t version;
-
-	reader_init(&key, r->key.at, r->key.n);
-	if (reader_i16(&key) != RECORD_TXN ||
-	    schema_decode(&txn_record_key_schema, 0, &key, NULL, &k)) {
-		c->is_strange = true;
-		return;
-	}
-	if (str_null(r->value)) {
-		if (strmap_find(&c->txns, k.transactional_id))
-			coord_txn_forget(strmap_find(&c->txns, k.transactional_id));
-		return;
-	}
-	arena_init(&a, RECORD_BYTES_MAX);
-	reader_init(&value, r->value.at, r->value.n);
-	version = reader_i16(&value);
-	is_ok = version >= 0 && version <= RECORD_VERSION &&
-		!schema_decode(&txn_record_value_schema, version, &value, &a, &v) &&
-		load(c, &k, &v);
-	arena_fini(&a);
-	c->is_strange |= !is_ok;
-	if (!is_ok)
-		log_warn("txn", "a record cannot be read and is left out",
-			 F_I64("offset", r->offset), F_STR("id", k.transactional_id));
-}
-
 static bool load(struct coord *c, const struct txn_record_key *k, const struct txn_record_value *v)
 {
 	struct coord_txn *t;
@@ -120,4 +84,36 @@ static bool load(struct coord *c, const struct txn_record_key *k, const struct t
 			txn_put(&t->core, v->transaction_partitions[i].topic,
 				v->transaction_partitions[i].partition_ids[j]);
 	return true;
+}
+
+/* The last record of an id is all there is to know. */
+void coord_txn_replay(struct coord *c, const struct batch *b, const struct record *r)
+{
+	struct txn_record_key k;
+	struct txn_record_value v;
+	struct reader key, value;
+	struct arena a;
+	bool is_ok;
+	int16_t version;
+
+	(void)b;
+	reader_init(&key, r->key.at, r->key.n);
+	if (reader_i16(&key) != RECORD_TXN ||
+	    schema_decode(&txn_record_key_schema, 0, &key, NULL, &k))
+		return;
+	if (str_null(r->value)) {
+		if (strmap_find(&txns_of(c)->by_id, k.transactional_id))
+			coord_txn_forget(strmap_find(&txns_of(c)->by_id, k.transactional_id));
+		return;
+	}
+	arena_init(&a, RECORD_BYTES_MAX);
+	reader_init(&value, r->value.at, r->value.n);
+	version = reader_i16(&value);
+	is_ok = version >= 0 && version <= RECORD_VERSION &&
+		!schema_decode(&txn_record_value_schema, version, &value, &a, &v) &&
+		load(c, &k, &v);
+	arena_fini(&a);
+	if (!is_ok)
+		log_warn("txn", "a record cannot be read and is left out",
+			 F_I64("offset", r->offset), F_STR("id", k.transactional_id));
 }

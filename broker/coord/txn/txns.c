@@ -1,9 +1,11 @@
-/* txns.c - questions about transactional ids, one at a time for each id.
+/* txns.c - the transaction coordinator: handles one request at a time for each id.
  *
  *   coord_txn_ask -> asks -> turn: decide -> write -> written -> answer, turn
  *                                                     or, decided: markers -> ended -> write */
 #include "broker/coord/txn/txns_priv.h"
 
+#include "broker/coord/txn/marker_channel.h"
+#include "broker/coord/txn/verifier.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -16,30 +18,17 @@
 #define LOOK_MS 1000     /* for transactions that are open for too long */
 #define EXPIRED_MAX 1000 /* at a look: their records go out in one batch */
 
-static struct txn_work *work_of(struct coord_txn *);
-static void rest(struct coord_txn *);
-static void turn(struct coord_txn *);
-static bool step(struct coord_txn *, struct coord_request *, struct list *answered);
-static void refuse(struct coord_txn *, struct txn_answer *, struct coord_request *);
 static struct txn_answer decide(const struct coord_txn *, const struct txn_question *);
 static void add_with_those_behind(struct coord_txn *, const struct txn_question *);
 static void write_next(struct coord_txn *, const struct txn_answer *, struct coord_request *);
-static void written(struct coord_write *, enum kerr);
-static void take(struct coord_txn *, enum kerr);
-static void end(struct coord_txn *);
-static void late(struct coord_write *);
 static void go_on(void *arg);
-static void fill(struct txn_question *, const struct txn_answer *);
-static void answer_all(struct list *, enum kerr);
-static void out_of_patience(void *arg);
 static void on_look(void *arg);
-static void look_for_expired(struct coord *);
 
 /* ---- ids ------------------------------------------------------------------------------------- */
 
 struct coord_txn *coord_txn_make(struct coord *c, struct str id)
 {
-	struct coord_txn *t = strmap_find(&c->txns, id);
+	struct coord_txn *t = strmap_find(&txns_of(c)->by_id, id);
 
 	if (t)
 		return t;
@@ -49,13 +38,13 @@ struct coord_txn *coord_txn_make(struct coord *c, struct str id)
 	t->at = c;
 	t->work = NULL;
 	txn_begin(&t->core);
-	strmap_put(&c->txns, coord_txn_id(t), t);
+	strmap_put(&txns_of(c)->by_id, coord_txn_id(t), t);
 	return t;
 }
 
 void coord_txn_forget(struct coord_txn *t)
 {
-	strmap_remove(&t->at->txns, coord_txn_id(t));
+	strmap_remove(&txns_of(t->at)->by_id, coord_txn_id(t));
 	txn_fini(&t->core);
 	mem_free(t);
 }
@@ -88,36 +77,34 @@ static void rest(struct coord_txn *t)
 
 /* ---- questions ------------------------------------------------------------------------------- */
 
-void coord_txn_ask(struct coord *c, struct coord_request *a)
+/* Clients take a refusal for final.  Who was deposed and does not know it would refuse what its
+ * successor has begun: so it is told when the same state, written once more, is committed.  Of
+ * an id that it does not know that is a tombstone. */
+static void refuse(struct coord_txn *t, struct txn_answer *d, struct coord_request *a)
 {
+	static const char *const wants[] = { [TXN_ASK_INIT] = "InitProducerId",
+					     [TXN_ASK_ADD] = "AddPartitionsToTxn",
+					     [TXN_ASK_VERIFY] = "Produce",
+					     [TXN_ASK_END] = "EndTxn" };
 	const struct txn_question *q = a->in;
-	struct coord_txn *t = coord_txn_make(c, a->group);
-	int64_t in_line_ms = work_of(t)->written_ms + IN_LINE_MS - env_mono_ms(c->env);
 
-	a->at = c;
-	timer_init(&a->patience, out_of_patience, a);
-	timer_after_ms(c->env, &a->patience, q->is_in_line ? i64_max(in_line_ms, 0) : PATIENCE_MS);
-	list_push_back(&work_of(t)->asks, &a->node);
-	turn(t);
+	log_info("txn", "a producer is refused", F_STR("id", coord_txn_id(t)),
+		 F_Z("wants", wants[q->kind]), F_Z("why", kerr_text(d->error)),
+		 F_I64("its_epoch", q->kind == TXN_ASK_INIT ? q->init.epoch : q->who.epoch),
+		 F_I64("epoch", t->core.now.epoch),
+		 F_Z("state", txn_state_name(t->core.now.state)));
+	t->work->buries = t->core.now.producer_id < 0;
+	d->next = t->core.now;
+	d->last_epoch = t->core.last_epoch;
+	write_next(t, d, a);
 }
 
-/* Answers may bring the next question in here before they return: they leave at the end. */
-static void turn(struct coord_txn *t)
+static void fill(struct txn_question *q, const struct txn_answer *d)
 {
-	struct txn_work *w = work_of(t);
-	struct list answered;
-	struct coord_request *a;
-
-	if (w->is_turning)
-		return;
-	w->is_turning = true;
-	list_init(&answered);
-	while (!w->is_writing && !w->ending && !w->again.set &&
-	       (a = LIST_FIRST(&w->asks, struct coord_request, node)) && step(t, a, &answered))
-		;
-	w->is_turning = false;
-	rest(t);
-	answer_all(&answered, KERR_NONE);
+	q->needs_id = d->verdict == TXN_NEEDS_ID;
+	q->error = d->error;
+	q->producer_id = d->producer_id;
+	q->epoch = d->epoch;
 }
 
 /* False: this question waits. */
@@ -129,7 +116,9 @@ static bool step(struct coord_txn *t, struct coord_request *a, struct list *answ
 	if (d.verdict == TXN_LATER)
 		return false;
 	if (d.verdict == TXN_FENCE) {
-		log_info("txn", "an open transaction is aborted: its client has a successor",
+		log_info("txn",
+			 "aborting an open transaction, because a new producer uses its "
+			 "transactional id",
 			 F_STR("id", coord_txn_id(t)),
 			 F_I64("producer_id", t->core.now.producer_id));
 		write_next(t, &d, NULL);
@@ -155,7 +144,9 @@ static bool step(struct coord_txn *t, struct coord_request *a, struct list *answ
 		return false;
 	}
 	if (d.verdict == TXN_EARLY) {
-		log_info("txn", "a commit came before any record, and is to come again",
+		log_info("txn",
+			 "a commit arrived before any record of its transaction; the producer must "
+			 "retry",
 			 F_STR("id", coord_txn_id(t)));
 		t->core.was_early = true;
 	}
@@ -164,26 +155,48 @@ static bool step(struct coord_txn *t, struct coord_request *a, struct list *answ
 	return true;
 }
 
-/* Clients take a refusal for final.  Who was deposed and does not know it would refuse what its
- * successor has begun: so it is told when the same state, written once more, is committed.  Of
- * an id that it does not know that is a tombstone. */
-static void refuse(struct coord_txn *t, struct txn_answer *d, struct coord_request *a)
+/* Answers may bring the next question in here before they return: they leave at the end. */
+static void turn(struct coord_txn *t)
 {
-	static const char *const wants[] = { [TXN_ASK_INIT] = "an epoch",
-					     [TXN_ASK_ADD] = "a partition",
-					     [TXN_ASK_VERIFY] = "to write",
-					     [TXN_ASK_END] = "an end" };
-	const struct txn_question *q = a->in;
+	struct txn_work *w = work_of(t);
+	struct list answered;
+	struct coord_request *a;
 
-	log_info("txn", "a producer is refused", F_STR("id", coord_txn_id(t)),
-		 F_Z("wants", wants[q->kind]), F_Z("why", kerr_text(d->error)),
-		 F_I64("its_epoch", q->kind == TXN_ASK_INIT ? q->init.epoch : q->who.epoch),
-		 F_I64("epoch", t->core.now.epoch),
-		 F_Z("state", txn_state_name(t->core.now.state)));
-	t->work->buries = t->core.now.producer_id < 0;
-	d->next = t->core.now;
-	d->last_epoch = t->core.last_epoch;
-	write_next(t, d, a);
+	if (w->is_turning)
+		return;
+	w->is_turning = true;
+	list_init(&answered);
+	while (!w->is_writing && !w->ending && !w->again.set &&
+	       (a = LIST_FIRST(&w->asks, struct coord_request, node)) && step(t, a, &answered))
+		;
+	w->is_turning = false;
+	rest(t);
+	coord_respond_all(&answered, KERR_NONE);
+}
+
+/* What it waits for may take as long as a partition is without a leader. */
+static void out_of_patience(void *arg)
+{
+	struct coord_request *a = arg;
+
+	MARK(txn_question_out_of_patience);
+	list_remove(&a->node);
+	rest(strmap_find(&txns_of(a->at)->by_id, a->group));
+	((struct txn_question *)a->out)->error = KERR_CONCURRENT_TRANSACTIONS;
+	coord_respond(a, KERR_NONE);
+}
+
+void coord_txn_ask(struct coord *c, struct coord_request *a)
+{
+	const struct txn_question *q = a->in;
+	struct coord_txn *t = coord_txn_make(c, a->group);
+	int64_t in_line_ms = work_of(t)->written_ms + IN_LINE_MS - env_mono_ms(c->env);
+
+	a->at = c;
+	timer_init(&a->patience, out_of_patience, a);
+	timer_after_ms(c->env, &a->patience, q->is_in_line ? i64_max(in_line_ms, 0) : PATIENCE_MS);
+	list_push_back(&work_of(t)->asks, &a->node);
+	turn(t);
 }
 
 static bool has_all(const struct txn *t, const struct txn_question *q)
@@ -205,36 +218,6 @@ static struct txn_answer decide(const struct coord_txn *t, const struct txn_ques
 	case TXN_ASK_END: return txn_end(&t->core, &q->who, q->commits, q->fresh_id, now_ms);
 	}
 	UNREACHABLE();
-}
-
-static void fill(struct txn_question *q, const struct txn_answer *d)
-{
-	q->needs_id = d->verdict == TXN_NEEDS_ID;
-	q->error = d->error;
-	q->producer_id = d->producer_id;
-	q->epoch = d->epoch;
-}
-
-static void answer_all(struct list *l, enum kerr e)
-{
-	struct coord_request *a;
-
-	while ((a = LIST_FIRST(l, struct coord_request, node))) {
-		list_remove(&a->node);
-		coord_respond(a, e);
-	}
-}
-
-/* What it waits for may take as long as a partition is without a leader. */
-static void out_of_patience(void *arg)
-{
-	struct coord_request *a = arg;
-
-	MARK(txn_question_out_of_patience);
-	list_remove(&a->node);
-	rest(strmap_find(&a->at->txns, a->group));
-	((struct txn_question *)a->out)->error = KERR_CONCURRENT_TRANSACTIONS;
-	coord_respond(a, KERR_NONE);
 }
 
 /* ---- records --------------------------------------------------------------------------------- */
@@ -268,20 +251,30 @@ static void add_with_those_behind(struct coord_txn *t, const struct txn_question
 	}
 }
 
-static void write_next(struct coord_txn *t, const struct txn_answer *next, struct coord_request *a)
+/* It is decided: every partition is told. */
+static void end(struct coord_txn *t)
 {
-	struct txn_work *w = work_of(t);
+	(void)work_of(t);
+	coord_txn_end(t);
+}
 
-	w->next = *next;
-	w->asking = a;
-	w->is_writing = true;
-	w->written_ms = env_mono_ms(t->at->env);
-	w->write = (struct coord_write){ .done = written, .late = late };
-	if (w->buries)
-		coord_txn_bury(t);
-	else
-		coord_txn_record(t, next);
-	coord_write(t->at, &w->write);
+static void take(struct coord_txn *t, enum kerr e)
+{
+	struct txn_work *w = t->work;
+	bool was_ending = txn_is_ending(t->core.now.state);
+
+	for (int32_t i = 0; i < w->n_added && e != KERR_NONE; i++)
+		txn_drop(&t->core, w->added[i].topic, w->added[i].number);
+	mem_free(w->added);
+	w->added = NULL;
+	w->n_added = 0;
+	if (e == KERR_NONE)
+		txn_take(&t->core, &w->next.next, w->next.last_epoch);
+	list_remove(&w->open);
+	if (t->core.now.state == TXN_ONGOING)
+		list_push_back(&txns_of(t->at)->open, &w->open);
+	if (t->at->state == COORD_READY && txn_is_ending(t->core.now.state) && !was_ending)
+		end(t);
 }
 
 /* An error: the record is not in the log, or this coordinator is one no more. */
@@ -311,32 +304,6 @@ static void written(struct coord_write *write, enum kerr e)
 		coord_respond(a, KERR_NONE);
 }
 
-static void take(struct coord_txn *t, enum kerr e)
-{
-	struct txn_work *w = t->work;
-	bool was_ending = txn_is_ending(t->core.now.state);
-
-	for (int32_t i = 0; i < w->n_added && e != KERR_NONE; i++)
-		txn_drop(&t->core, w->added[i].topic, w->added[i].number);
-	mem_free(w->added);
-	w->added = NULL;
-	w->n_added = 0;
-	if (e == KERR_NONE)
-		txn_take(&t->core, &w->next.next, w->next.last_epoch);
-	list_remove(&w->open);
-	if (t->core.now.state == TXN_ONGOING)
-		list_push_back(&t->at->open_txns, &w->open);
-	if (t->at->state == COORD_READY && txn_is_ending(t->core.now.state) && !was_ending)
-		end(t);
-}
-
-/* It is decided: every partition is told. */
-static void end(struct coord_txn *t)
-{
-	(void)work_of(t);
-	coord_txn_end(t);
-}
-
 /* It may be committed yet; who asked hears that nobody knows, and asks again. */
 static void late(struct coord_write *write)
 {
@@ -348,6 +315,22 @@ static void late(struct coord_write *write)
 		return;
 	((struct txn_question *)a->out)->error = KERR_COORDINATOR_NOT_AVAILABLE;
 	coord_respond(a, KERR_NONE);
+}
+
+static void write_next(struct coord_txn *t, const struct txn_answer *next, struct coord_request *a)
+{
+	struct txn_work *w = work_of(t);
+
+	w->next = *next;
+	w->asking = a;
+	w->is_writing = true;
+	w->written_ms = env_mono_ms(t->at->env);
+	w->write = (struct coord_write){ .done = written, .late = late };
+	if (w->buries)
+		coord_txn_bury(t);
+	else
+		coord_txn_record(t, next);
+	coord_write(t->at, &w->write);
 }
 
 /* After a record that could not be written. */
@@ -385,33 +368,33 @@ void coord_txn_ended(struct coord_txn *t)
 /* ---- with the leadership --------------------------------------------------------------------- */
 
 /* All that was read back is committed: what was decided is carried out. */
-static void settled(struct coord *c)
+static void start(struct coord *c)
 {
-	struct coord_txn **v = mem_alloc(sizeof(*v) * (c->txns.n + 1));
+	struct coord_txn **v = mem_alloc(sizeof(*v) * (txns_of(c)->by_id.n + 1));
 	uint32_t n = 0;
 
-	STRMAP_FOR (slot, &c->txns)
+	STRMAP_FOR (slot, &txns_of(c)->by_id)
 		v[n++] = slot->value;
 	for (uint32_t i = 0; i < n; i++) {
 		if (v[i]->core.now.state == TXN_ONGOING)
-			list_push_back(&c->open_txns, &work_of(v[i])->open);
+			list_push_back(&txns_of(c)->open, &work_of(v[i])->open);
 		else if (txn_is_ending(v[i]->core.now.state))
 			end(v[i]);
 	}
 	mem_free(v);
-	timer_init(&c->expiry, on_look, c);
-	timer_after_ms(c->env, &c->expiry, LOOK_MS);
-	coord_widen_start(c);
+	timer_init(&txns_of(c)->check, on_look, c);
+	timer_after_ms(c->env, &txns_of(c)->check, LOOK_MS);
 }
 
 /* Every write has been told by now. */
-static void stop(struct coord *c)
+static void close_coord(struct coord *c)
 {
-	struct strmap all = c->txns;
+	struct strmap all = txns_of(c)->by_id;
 	struct list asks;
 
+	timer_clear(c->env, &txns_of(c)->check);
 	list_init(&asks);
-	strmap_init(&c->txns, all.seed);
+	strmap_init(&txns_of(c)->by_id, all.seed);
 	STRMAP_FOR (slot, &all) {
 		struct coord_txn *t = slot->value;
 		struct txn_work *w = t->work;
@@ -432,10 +415,55 @@ static void stop(struct coord *c)
 		mem_free(t);
 	}
 	strmap_fini(&all);
-	answer_all(&asks, KERR_NOT_COORDINATOR);
+	coord_respond_all(&asks, KERR_NOT_COORDINATOR);
 }
 
-const struct coord_kind coord_txns = { .take = coord_txn_take, .settled = settled, .stop = stop };
+static void open_coord(struct coord *c)
+{
+	strmap_init(&txns_of(c)->by_id, prng_u64(&c->env->prng));
+	list_init(&txns_of(c)->open);
+}
+
+static void *open_shard(struct shard *s)
+{
+	struct txn_shard *all = mem_alloc(sizeof(*all));
+
+	all->shard = s;
+	all->connections = connections_new(s);
+	all->channels = marker_channels_new(s->env, all->connections);
+	all->verifier = verifier_new(s, all->connections);
+	s->txn_verifier = verifier_ops(all->verifier);
+	return all;
+}
+
+static void close_shard(void *shared)
+{
+	struct txn_shard *all = shared;
+
+	all->shard->txn_verifier = NULL;
+	connections_free(all->connections);
+	marker_channels_free(all->channels);
+	verifier_free(all->verifier);
+	mem_free(all);
+}
+
+static int32_t get_replicas(const struct broker_conf *conf)
+{
+	return conf->txn_replicas;
+}
+
+const struct coord_kind txn_coord_kind = {
+	.topic = TXN_TOPIC_NAME,
+	.data_bytes = sizeof(struct txn_coord),
+	.waits_for_commit = true,
+	.replicas = get_replicas,
+	.open_shard = open_shard,
+	.close_shard = close_shard,
+	.open = open_coord,
+	.replay = coord_txn_replay,
+	.start = start,
+	.close = close_coord,
+};
 
 /* ---- now and then ---------------------------------------------------------------------------- */
 
@@ -455,12 +483,32 @@ static int64_t time_for_timeout(struct coord *c, struct txn_work *w)
 							 : at_least_ms;
 }
 
+static void look_for_expired(struct coord *c)
+{
+	int64_t before_ms = env_wall_ms(c->env) - c->p->shard->retention.v[RETENTION_TXN_ID_MS];
+	int n = 0;
+
+	txns_of(c)->next_expiry_ms =
+		env_mono_ms(c->env) + c->p->shard->broker->conf->txn_id_check_ms;
+	STRMAP_FOR (slot, &txns_of(c)->by_id) {
+		struct coord_txn *t = slot->value;
+		if (t->work || t->core.now.updated_ms > before_ms)
+			continue;
+		if (n++ == EXPIRED_MAX) {
+			txns_of(c)->next_expiry_ms = 0; /* the others with the next look */
+			return;
+		}
+		work_of(t)->buries = true;
+		write_next(t, &(struct txn_answer){ .next = t->core.now }, NULL);
+	}
+}
+
 /* A client that died in the middle holds readers up for its timeout, and no longer. */
 static void on_look(void *arg)
 {
 	struct coord *c = arg;
 
-	LIST_FOR (w, &c->open_txns, struct txn_work, open) {
+	LIST_FOR (w, &txns_of(c)->open, struct txn_work, open) {
 		struct txn_answer d = txn_time_out(&w->of->core, time_for_timeout(c, w));
 		if (d.verdict != TXN_FENCE || w->is_writing)
 			continue;
@@ -471,26 +519,8 @@ static void on_look(void *arg)
 		metric_add(&c->p->shard->counts.txns_timed_out, 1);
 		write_next(w->of, &d, NULL);
 	}
-	if (env_mono_ms(c->env) >= c->next_expiry_ms && discard_is_allowed(c->p, DISCARD_EXPIRED))
+	if (env_mono_ms(c->env) >= txns_of(c)->next_expiry_ms &&
+	    discard_is_allowed(c->p, DISCARD_EXPIRED))
 		look_for_expired(c);
-	timer_after_ms(c->env, &c->expiry, LOOK_MS);
-}
-
-static void look_for_expired(struct coord *c)
-{
-	int64_t before_ms = env_wall_ms(c->env) - c->p->shard->retention.v[RETENTION_TXN_ID_MS];
-	int n = 0;
-
-	c->next_expiry_ms = env_mono_ms(c->env) + c->p->shard->broker->conf->txn_id_check_ms;
-	STRMAP_FOR (slot, &c->txns) {
-		struct coord_txn *t = slot->value;
-		if (t->work || t->core.now.updated_ms > before_ms)
-			continue;
-		if (n++ == EXPIRED_MAX) {
-			c->next_expiry_ms = 0; /* the others with the next look */
-			return;
-		}
-		work_of(t)->buries = true;
-		write_next(t, &(struct txn_answer){ .next = t->core.now }, NULL);
-	}
+	timer_after_ms(c->env, &txns_of(c)->check, LOOK_MS);
 }
