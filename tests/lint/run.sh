@@ -49,8 +49,6 @@ done
 
 awk -f "$lint/layers.awk" "$lint/layers.txt" $c_files $h_files >"$tmp/out" 2>&1
 verdict layers
-awk -f "$lint/circles.awk" 8 $c_files $h_files >"$tmp/out" 2>&1
-verdict circles
 awk -f "$lint/names.awk" $(echo "$h_files" | grep -v '^tests/\|^proto/') >"$tmp/out" 2>&1
 verdict names
 awk -f "$lint/tidy.awk" $c_files $h_files >"$tmp/out" 2>&1
@@ -79,7 +77,10 @@ if [ -x /usr/bin/python3 ]; then
 	verdict pages
 	"$lint/draw_order.py" $c_files $h_files >"$tmp/out" 2>&1
 	verdict draw-order
+	"$lint/cycles.py" "$B/obj" "$lint/cycles.txt" >"$tmp/out" 2>&1
+	verdict cycles
 else
+	skip cycles "python3 is not installed"
 	skip draw-order "python3 is not installed"
 	skip pages "python3 is not installed"
 fi

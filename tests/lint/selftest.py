@@ -88,12 +88,39 @@ def check_unordered_draws_are_found(tree):
     assert found == [f"f{i}:" for i in range(len(UNORDERED))], out
 
 
+def find_cycles_in_ring(tree, n_files, level, tables=""):
+    """Each file calls the next one through an inline function, and the last calls the first."""
+    for i in range(n_files):
+        callee = f"f{(i + 1) % n_files}"
+        write_file(tree, f"broker/f{i}.c",
+                   f"int {callee}(int);\nstatic inline int next(int x) {{ return {callee}(x); }}\n"
+                   f"int f{i}(int x) {{ return x ? next(x - 1) : 0; }}\n")
+        subprocess.check_call(["cc", level, "-c", f"f{i}.c"], cwd=tree / "broker")
+    write_file(tree, "tables.txt", tables)
+    return run_script(tree, "cycles.py", ".", "tables.txt")
+
+
+def check_large_cycles_are_found(tree):
+    if not shutil.which("cc"):
+        raise new_files.Unavailable("cc is not installed")
+    for level in ("-O0", "-O2"):
+        code, out = find_cycles_in_ring(tree, 8, level)
+        assert (code, out) == (0, ""), out
+        code, out = find_cycles_in_ring(tree, 9, level)
+        assert code == 1 and out.startswith("cycles broker/f0.c 9: "), out
+    code, out = find_cycles_in_ring(tree, 9, "-O0", "broker/f3.c: a table\n")
+    assert (code, out) == (0, ""), out
+    code, out = find_cycles_in_ring(tree, 2, "-O0", "broker/f1.c:\nbroker/gone.c: a table\n")
+    assert code == 1 and out.count("must exist and have a reason") == 2, out
+
+
 def main():
     tests = {f"{linter}_checks_only_new_files": partial(check_only_new_files_are_linted, linter)
              for linter in CASES}
     tests["exempt_list_cannot_grow"] = check_exempt_list_cannot_grow
     tests["moved_file_stays_exempt"] = check_moved_file_stays_exempt
     tests["unordered_draws_are_found"] = check_unordered_draws_are_found
+    tests["large_cycles_are_found"] = check_large_cycles_are_found
     n_failed = 0
     for name, test in tests.items():
         with tempfile.TemporaryDirectory(prefix="weir-lint-") as tree:
