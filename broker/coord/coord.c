@@ -15,12 +15,12 @@
 #define LOAD_AGAIN_MS 1000
 #define PATIENCE_MS 5000 /* of a question, while the coordinator reads its log */
 
-static void lead(struct tenants *, struct partition *);
+static void lead(struct coord_hooks *, struct partition *);
 static void leave(struct partition *);
 static void committed(struct partition *);
 static bool admits(const struct partition *);
 static void settle(struct coord *);
-static void topic_gone(struct tenants *, const struct image_topic *);
+static void topic_gone(struct coord_hooks *, const struct image_topic *);
 static void ask_work(struct call *);
 static void ask_done(struct call *);
 static void out_of_patience(void *arg);
@@ -32,7 +32,7 @@ struct coords *coords_new(struct shard *s)
 	const struct broker_conf *conf = s->broker->conf;
 	struct coords *all = mem_alloc(sizeof(*all));
 
-	all->tenants = (struct tenants){ .lead = lead,
+	all->hooks = (struct coord_hooks){ .lead = lead,
 					 .committed = committed,
 					 .admits = admits,
 					 .marked = coord_marked,
@@ -49,13 +49,13 @@ struct coords *coords_new(struct shard *s)
 	all->bags = marker_channels_new(s->env, all->lines);
 	all->verifier = verifier_new(s, all->lines);
 	s->txn_verifier = verifier_ops(all->verifier);
-	s->tenants = &all->tenants;
+	s->coord_hooks = &all->hooks;
 	return all;
 }
 
 void coords_free(struct coords *all)
 {
-	all->shard->tenants = NULL;
+	all->shard->coord_hooks = NULL;
 	all->shard->txn_verifier = NULL;
 	connections_free(all->lines);
 	marker_channels_free(all->bags);
@@ -68,16 +68,16 @@ void coords_free(struct coords *all)
 
 /* ---- with the leadership --------------------------------------------------------------------- */
 
-static void lead(struct tenants *t, struct partition *p)
+static void lead(struct coord_hooks *t, struct partition *p)
 {
-	struct coords *all = CONTAINER_OF(t, struct coords, tenants);
+	struct coords *all = CONTAINER_OF(t, struct coords, hooks);
 	struct coord *c;
 
 	bool is_txns = str_eq(p->topic, TXN_TOPIC);
 
-	if (p->tenant || !(is_txns || str_eq(p->topic, COORD_TOPIC)))
+	if (p->coord || !(is_txns || str_eq(p->topic, COORD_TOPIC)))
 		return; /* elected again: nothing was written by others meanwhile */
-	c = p->tenant = mem_alloc(sizeof(*c));
+	c = p->coord = mem_alloc(sizeof(*c));
 	c->home = all;
 	c->p = p;
 	c->env = p->shard->env;
@@ -146,10 +146,10 @@ static void load_again(void *arg)
  * append of its own that failed. */
 static void leave(struct partition *p)
 {
-	struct coord *c = p->tenant;
+	struct coord *c = p->coord;
 	struct strmap all = c->groups;
 
-	p->tenant = NULL;
+	p->coord = NULL;
 	coord_load_stop(c);
 	c->state = COORD_GONE;
 	timer_clear(c->env, &c->expiry);
@@ -178,7 +178,7 @@ void coord_free(struct coord *c)
 
 static void committed(struct partition *p)
 {
-	struct coord *c = p->tenant;
+	struct coord *c = p->coord;
 
 	coord_committed(c);
 	settle(c);
@@ -186,14 +186,14 @@ static void committed(struct partition *p)
 
 static bool admits(const struct partition *p)
 {
-	const struct coord *c = p->tenant;
+	const struct coord *c = p->coord;
 
 	return c->state == COORD_READY;
 }
 
-static void topic_gone(struct tenants *t, const struct image_topic *topic)
+static void topic_gone(struct coord_hooks *t, const struct image_topic *topic)
 {
-	struct coords *all = CONTAINER_OF(t, struct coords, tenants);
+	struct coords *all = CONTAINER_OF(t, struct coords, hooks);
 
 	(void)topic;
 	all->topics.n_deleted++;
@@ -215,7 +215,7 @@ static void ask_work(struct call *call)
 {
 	struct coord_request *a = CONTAINER_OF(call, struct coord_request, call);
 	struct partition *p = partition_find(call->to, a->topic_id, a->partition);
-	struct coord *c = p ? p->tenant : NULL;
+	struct coord *c = p ? p->coord : NULL;
 
 	a->at = c;
 	if (!c || c->state == COORD_FAILED) {

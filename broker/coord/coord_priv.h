@@ -28,7 +28,7 @@ struct coord_kind {
 extern const struct coord_kind coord_txns;
 
 struct coords {
-	struct tenants tenants;
+	struct coord_hooks hooks;
 	struct shard *shard;
 	struct connections *lines; /* to other brokers */
 	struct marker_channels *bags;

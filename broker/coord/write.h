@@ -72,7 +72,7 @@ void coord_change_decide(struct coord *, int64_t producer_id, bool commits);
 void coord_change_drop_held(struct coord *); /* it is a coordinator no more */
 /* Is one under way in an open transaction?  topic null: any of the group. */
 bool coord_change_is_held(const struct coord_group *, struct str topic, int32_t partition);
-/* The tenant's hook. */
+/* For coord_hooks.marked. */
 void coord_marked(struct partition *, int64_t producer_id, bool commits, int64_t end);
 /* What was read back: a put, or without an entry a removal. */
 void coord_change_take(struct coord *, struct str group, struct str topic, int32_t partition,

@@ -10,6 +10,7 @@
  *   later call answers ERR_IO, and the partition goes offline (fsync is never retried).  An append
  *   to a full disk answers ERR_NOSPACE and leaves no trace; any call may answer ERR_NOFILES. */
 #pragma once
+#include "broker/log/open_files.h"
 #include "common/env/env.h"
 #include "common/wire/batch.h"
 
@@ -157,3 +158,56 @@ bool plog_flush_due(const struct plog *, int64_t now_ms);  /* by flush.messages,
 struct plog_flush *plog_flush_begin(struct plog *);  /* NULL: nothing dirty or one under way */
 void plog_flush_work(struct plog_flush *);
 enum err plog_flush_end(struct plog *, struct plog_flush *);
+
+/* ---- the shard's budget of open files (open_files.h) ----------------------------------------- */
+
+/* Closes what needs no flush first, and forgets what an idle log need not know; the next call
+ * opens what it needs.  False: a flush must come before the rest. */
+bool plog_sleep(struct plog *);
+bool plog_sleeps(const struct plog *); /* no file is open, so there is nothing to flush either */
+/* The budget of a shard for the files of its logs, see open_files.h.  flush: a log_flush of
+ * plog_owner shall begin soon, because its files are to be closed. */
+void plog_files_init(struct open_files *, int32_t n_max, void (*flush)(struct files_user *));
+void plog_share_files(struct plog *, struct open_files *, void *owner); /* until it is closed */
+void *plog_owner(const struct files_user *);
+/* Now and then: indexes are opened again when needed. */
+void plog_rest(struct plog *);
+bool plog_flushes(const struct plog *); /* a flush is under way */
+must_check enum err plog_flush_now(struct plog *); /* all of one, here; blocks */
+bool plog_has_doomed(struct plog *); /* is there, or may there be, anything to purge? */
+
+/* ---- the age of records, for consumer lag and retention forecasts ---------------------------- */
+
+/* The first offset in [from, end) with a record that a consumer of committed data receives; `end`
+ * if there is none.  It gives up after a few hundred batches.  The time is right to the second, so
+ * that few batches must be read; -1: the record has no timestamp, or there is none. */
+struct aborted_test {
+	bool (*is_aborted)(const void *arg, int64_t producer_id, int64_t offset);
+	const void *arg;
+};
+struct readable {
+	int64_t offset, timestamp_ms;
+};
+must_check enum err plog_find_readable(struct plog *, int64_t from, int64_t end,
+				       struct aborted_test, struct readable *);
+/* Where the first batch begins that has a record as young as that; the end: there is none.  Reads
+ * headers only. */
+must_check enum err plog_first_since(struct plog *, int64_t timestamp_ms, int64_t *out_offset);
+
+int32_t plog_segments(const struct plog *);
+bool plog_segment_is_trimmed(const struct plog *, int32_t i); /* all of it lies below the start */
+/* Segment i's size, and the age of its youngest record; that of one whose index cannot be asked now
+ * is 0. */
+must_check enum err plog_segment_age(struct plog *, int32_t i, int64_t now_ms, int64_t *bytes,
+				     int64_t *age_ms);
+/* Appended since it was opened, or last begun anew. */
+int64_t plog_written(const struct plog *);
+
+/* ---- a partition's directory before its log is opened; these block --------------------------- */
+
+/* The checkpoints may still speak of an earlier log of this name: they say nothing about the one
+ * that begins here, until a minute has passed (recovery_point.c). */
+must_check enum err plog_void_point(struct env *, const char *dir);
+must_check enum err plog_point_is_void(struct env *, const char *dir, bool *is_void);
+/* Any byte of a batch (recover.c). */
+must_check enum err plog_has_records(struct env *, const char *dir, bool *has_some);

@@ -16,7 +16,6 @@
  *   .log, no index    the index is rebuilt
  *   .corrupt          kept for a person to look at; while the log ends below it, it is
  * incomplete */
-#include "broker/log/claim.h"
 #include "broker/log/dir_listing.h"
 #include "broker/log/state.h"
 #include "common/base/log.h"

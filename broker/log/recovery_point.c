@@ -8,7 +8,6 @@
  * one had a moment ago (a topic created anew, a replica moved away and back).  A flush removes it
  * once the checkpoint must have followed (a minute of appends later), a clean close at once.  Kafka
  * ignores the file. */
-#include "broker/log/claim.h"
 #include "broker/log/format/small_file.h"
 #include "broker/log/state.h"
 #include "common/base/mark.h"

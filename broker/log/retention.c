@@ -5,7 +5,6 @@
  *
  * Fetches under way hold references of the files, so even an unlink hurts nobody. doomed_taken
  * keeps the two from meeting; whoever comes second does nothing and is called again. */
-#include "broker/log/ages.h"
 #include "broker/log/state.h"
 
 #include "common/base/mark.h"

@@ -1,20 +1,11 @@
 /* state.h - the inside of struct plog, shared by the files that implement log.h and by nobody else.
- *
- *   log.c      open, sleep, close                   append.c   append and roll
- *   recover.c  what is in the directory, its end    scan.c, salvage.c  what may not be whole
- *   truncate.c      truncate, restart, start offset      retention.c   deleting old segments
- *   flush.c    making it durable                    sync_marker.c  was a sync cut short?
- *   read.c     where bytes lie                      time.c     offsets by timestamp
- *   replay.c   batches for those who keep state     recovery_point.c  the recovery point after a cut
- *   holes.c    was it ever compacted?               segment_swap.c  compacted segments come in
- *   prealloc.c     blocks before they are needed
+ * README.md lists those files.
  *
  * v[0..n) are the segments in offset order, v[n - 1] the active one; n >= 1 once opened.  Only the
  * active segment has a writer.  Any segment's files may be closed: plog_use opens them.  One with
  * bytes that are not flushed keeps them (open_files.h). */
 #pragma once
 #include "broker/log/log.h"
-#include "broker/log/log_files.h"
 #include "broker/log/prealloc.h"
 #include "broker/log/segment.h"
 #include <stdatomic.h>

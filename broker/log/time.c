@@ -1,6 +1,5 @@
 /* time.c - offsets by timestamp (ListOffsets): the time index leads to the batch, the batch's
  * records to the record.  Off the hot path: allocates and decompresses. */
-#include "broker/log/ages.h"
 #include "broker/log/state.h"
 #include "common/base/log.h"
 #include "common/wire/codec.h"

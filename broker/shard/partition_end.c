@@ -4,38 +4,24 @@
  *                  one that is assigned again before its directory is renamed waits for that */
 #include <stdatomic.h>
 
-#include "broker/shard/tasks/compacting.h"
-#include "broker/shard/serve/delete_records.h"
+#include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/dirs.h"
-#include "broker/shard/replication/follow.h"
-#include "broker/shard/serve/txn_verify.h"
-#include "broker/shard/tasks/move.h"
-#include "broker/shard/partition_open.h"
 #include "broker/shard/partition/persist_now.h"
-#include "broker/shard/serve/read.h"
-#include "broker/shard/replication/reconcile.h"
 #include "broker/shard/dirs/removal.h"
-#include "broker/shard/replication/replica_report.h"
-#include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/trash/trash_put.h"
-#include "broker/shard/serve/delayed_produce.h"
+#include "broker/shard/partition/listener.h"
 #include "common/base/log.h"
 
 void partition_free(struct partition *p)
 {
 	ASSERT(list_empty(&p->waits) && list_empty(&p->watches) && list_empty(&p->deletes) &&
 	       !p->follow.at);
-	move_close(p);
-	compact_run_free(p);
-	scrubbing_free(p);
+	PARTITION_NOTIFY(freed, p);
 	list_remove(&p->hw_lagging);
 	list_remove(&p->throttled);
 	list_remove(&p->opening);
-	replica_report_free(p);
-	reconcile_free(p);
 	trash_put_free(p->trash);
 	mem_free(p->isr); /* the process ends before its answer */
-	partition_open_free(p);
 	if (p->log)
 		plog_drop(p->log);
 	producers_fini(&p->producers);
@@ -62,7 +48,7 @@ void partition_drop(struct partition *p, enum kerr e)
 	if (p->is_leaving)
 		map_put(&s->leaving, key, p);
 	partition_let_go(p, e);
-	move_end(p);
+	PARTITION_NOTIFY(dropped, p);
 	if (p->n_jobs == 0)
 		partition_forget(p);
 }
@@ -85,7 +71,6 @@ void partition_close(struct partition *p)
 	enum err e, closed;
 	int64_t end;
 
-	move_close(p);
 	if (p->state != PARTITION_OPEN)
 		return;
 	if (partition_failed_alone(p, ERR_OK)) {
@@ -117,13 +102,7 @@ void partition_close(struct partition *p)
 /* Nobody may wait here any longer: parked reads are answered before this returns. */
 void partition_let_go(struct partition *p, enum kerr e)
 {
-	partition_evict_tenant(p);
-	follow_stop(p);
-	delayed_produce_fail(p, e);
-	txn_verify_close(p, e);
-	delete_records_fail(p, e);
-	read_wake(p, READ_LOST);
-	read_ready(p->shard);
+	PARTITION_NOTIFY(closed, p, e);
 	list_remove(&p->hw_lagging);
 	list_remove(&p->throttled);
 }

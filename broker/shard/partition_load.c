@@ -2,8 +2,7 @@
  * back. */
 #include <stdatomic.h>
 
-#include "broker/log/claim.h"
-#include "broker/log/log_files.h"
+#include "broker/log/log.h"
 #include "broker/log/format/logdir.h"
 #include "broker/log/format/partition_meta.h"
 #include "broker/shard/partition/aborts.h"

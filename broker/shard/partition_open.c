@@ -12,7 +12,7 @@
 #include <stdio.h>
 
 #include "broker/log/holes.h"
-#include "broker/log/log_files.h"
+#include "broker/log/log.h"
 #include "broker/log/format/logdir.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/dirs/checkpoints.h"

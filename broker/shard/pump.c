@@ -9,7 +9,6 @@
 
 #include <stdatomic.h>
 
-#include "broker/log/log_files.h"
 #include "broker/shard/tasks/maintenance.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/base/ctl.h"
@@ -119,7 +118,10 @@ void shard_close_logs(struct shard *s)
 
 static void close_work(struct job *job)
 {
-	partition_close(CONTAINER_OF(job, struct closing, job)->p);
+	struct partition *p = CONTAINER_OF(job, struct closing, job)->p;
+
+	move_close(p);
+	partition_close(p);
 }
 
 void shard_free(struct shard *s)

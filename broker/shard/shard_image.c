@@ -103,8 +103,8 @@ static void drop_topic(struct shard *s, const struct image_topic *t, unsigned ev
 					KERR_UNKNOWN_TOPIC_OR_PARTITION);
 	}
 	metric_row_give(&s->counts.topics, t->name);
-	if (s->tenants)
-		s->tenants->topic_gone(s->tenants, t);
+	if (s->coord_hooks)
+		s->coord_hooks->topic_gone(s->coord_hooks, t);
 }
 
 static bool same_configs(const struct image_config *a, int32_t n_a, const struct image_config *b,

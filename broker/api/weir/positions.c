@@ -4,7 +4,6 @@
  *                 -> brokers: peer_send, answered                           -> one_less -> done */
 #include "broker/api/weir/positions.h"
 
-#include "broker/log/ages.h"
 #include "broker/peer/peer_client.h"
 #include "broker/shard/base/ctl.h"
 #include "broker/shard/partition/partition.h"

@@ -270,11 +270,11 @@ void coord_marked(struct partition *p, int64_t producer_id, bool commits, int64_
 	struct decision *d = mem_alloc(sizeof(*d));
 
 	*d = (struct decision){ .write = { .done = decided },
-				.at = p->tenant,
+				.at = p->coord,
 				.producer_id = producer_id,
 				.commits = commits };
-	coord_write_resume(p->tenant, &d->write, end);
-	coord_committed(p->tenant); /* a partition without followers has moved on already */
+	coord_write_resume(p->coord, &d->write, end);
+	coord_committed(p->coord); /* a partition without followers has moved on already */
 }
 
 /* ---- outcome --------------------------------------------------------------------------------- */

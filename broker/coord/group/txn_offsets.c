@@ -54,7 +54,7 @@ static void passed(struct txn_verify_waiter *w, enum kerr e)
 {
 	struct coord_request *a = CONTAINER_OF(w, struct asked, waiter)->ask;
 	struct partition *p = partition_find(a->call.to, a->topic_id, a->partition);
-	struct coord *c = p ? p->tenant : NULL;
+	struct coord *c = p ? p->coord : NULL;
 
 	if (e == KERR_PRODUCER_FENCED)
 		e = KERR_INVALID_PRODUCER_EPOCH;

@@ -8,10 +8,23 @@
  * The settings are those of common/meta/retention_conf.h. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
+#include "common/meta/clocks.h"
 #include "common/meta/retention_conf.h"
 
 struct broker;
 struct partition;
+
+enum time_source { /* a weaker source never replaces a stronger one */
+	TIME_UNKNOWN,
+	TIME_OF_MEDIAN,    /* of too few nodes: good for timestamps, but no evidence */
+	TIME_OF_OWN_CLOCK, /* the controller is of an older release and compares no clocks */
+	TIME_OF_MAJORITY,
+};
+struct agreement { /* shard 0 writes it */
+	struct clock_reading time;
+	_Atomic int source; /* enum time_source */
+	bool is_far;        /* as the log said last */
+};
 
 /* On shard 0, with the response to a heartbeat; NULL: the controller compares no clocks. */
 void agreement_take_time(struct broker *, const Weir__ClusterTime *);

@@ -5,7 +5,7 @@
  * names, for the life of the process; nobody else touches it. */
 #pragma once
 #include "broker/core/quota/throttle.h"
-#include "broker/shard/base/agreement_state.h"
+#include "broker/shard/base/agreement.h"
 #include "broker/config/broker_conf.h"
 #include "common/env/env.h"
 #include "common/meta/history.h"

@@ -8,12 +8,12 @@
 #include "broker/core/partition/refused_batches.h"
 #include "broker/core/partition/changed_partitions.h"
 #include "broker/log/open_files.h"
+#include "broker/log/prealloc.h"
 #include "broker/shard/base/broker.h"
 #include "broker/shard/base/call.h"
 #include "broker/shard/base/counts.h"
 #include "broker/shard/replication/lost_peers.h"
-#include "broker/shard/partition/writeback_job.h"
-#include "broker/shard/tasks/scrub_state.h"
+#include "broker/shard/tasks/scrubbing.h"
 #include "common/base/arena.h"
 #include "common/base/map.h"
 #include "common/env/env.h"
@@ -24,7 +24,7 @@
 
 struct txn_verifier;
 struct partition;
-struct tenants;
+struct coord_hooks;
 struct api_shard;
 struct clients;
 
@@ -39,6 +39,13 @@ struct memory_care {
 	struct job job;
 	int64_t n_seen, n_trimmed; /* broker->n_changes: at the last look; then */
 	bool is_busy;
+};
+
+/* The one chunk of a log that the shard is writing back to the device (flushing.c). */
+struct writeback_job {
+	struct job job;
+	struct partition *p; /* NULL: not under way */
+	struct writeback_chunk piece;
 };
 
 struct pass { /* how far one has come (pass.h); zeroed: before the first partition */
@@ -95,7 +102,7 @@ struct shard {
 	struct validator *validator;           /* of producers' batches */
 	struct clients *clients;               /* broker/client's */
 	struct api_shard *api;                 /* broker/api's */
-	struct tenants *tenants;               /* who lives on partitions that we lead, or NULL */
+	struct coord_hooks *coord_hooks;       /* broker/coord's, or NULL */
 	struct txn_verifier *txn_verifier; /* who asks transactions' coordinators, or NULL */
 	void (*image_adopted)(struct shard *); /* broker/client's, after the first image */
 	/* broker/client's, after each image with other users */

@@ -1,7 +1,6 @@
 /* discard.c - see discard.h. */
 #include "broker/shard/partition/discard.h"
 
-#include "broker/log/ages.h"
 #include "broker/shard/base/agreement.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"

@@ -1,8 +1,8 @@
 /* flushing.c - see flushing.h. */
 #include "broker/shard/partition/flushing.h"
 
-#include "broker/log/log_files.h"
-#include "broker/shard/replication/follow.h"
+#include "broker/log/log.h"
+#include "broker/shard/partition/listener.h"
 #include "broker/shard/tasks/move.h"
 #include "broker/shard/base/shard.h"
 
@@ -81,7 +81,7 @@ static void go_on(struct partition *p)
 {
 	flushing_due(p);
 	flushing_tell(p);
-	follow_flushed(p);
+	PARTITION_NOTIFY(flushed, p);
 }
 
 static void flush_done(struct job *job)

@@ -1,28 +1,48 @@
-/* listener.h - who lives on partitions: state that a leader makes of their records, as coordinators
- * do.
+/* listener.h - how the modules that keep state on a partition learn of its events.
  *
- * The shard calls these on its own thread, for every partition that it leads, in this order:
- *
- *   lead       we lead it in this epoch; whoever moves in sets partition->tenant
- *   committed  the high watermark moved; only where there is a tenant
- *   admits     may a marker be written now?  It is asked for again.  Only where there is a tenant
- *   marked     a transaction of this producer ended here; committed at `end`.  Likewise
- *   leave      we do not lead it any more, or its log is gone: the tenant must let go before this
- *              returns, and partition->tenant is NULL afterwards
- *   topic_gone some topic was deleted, whoever leads its partitions
- *
- * A leader that is elected again hears `lead` again, with its tenant in place.  What a tenant
- * reads and writes: replay.h, internal_append.h. */
+ * Each such module has a row in partition_listeners.c.  The partition calls the rows in their
+ * order, on its shard's thread.  Appends and moves of the high watermark are too frequent for a
+ * table: partition_step wakes their waiters directly. */
 #pragma once
 #include "common/base/base.h"
+#include "common/wire/kerr.h"
 
 struct image_topic;
 struct partition;
-struct tenants {
-	void (*lead)(struct tenants *, struct partition *);
-	void (*committed)(struct partition *);
+
+/* Any member may be NULL.  The enum kerr is the error for requests that wait on the partition. */
+struct partition_listener {
+	void (*becoming_leader)(struct partition *); /* before the log gets the new epoch */
+	void (*became_leader)(struct partition *);   /* also after a re-election */
+	void (*lost_leadership)(struct partition *, enum kerr); /* or it follows in a new epoch */
+	/* The records from `offset` on are gone; the replica does not know it yet. */
+	void (*truncated)(struct partition *, int64_t offset);
+	void (*range_changed)(struct partition *); /* after a truncation, or a new log start */
+	void (*flushed)(struct partition *);
+	void (*failed)(struct partition *, enum kerr); /* it is offline until a restart */
+	void (*closed)(struct partition *, enum kerr); /* it is dropped, or its shard stops */
+	void (*dropped)(struct partition *);           /* after `closed`; jobs may still hold it */
+	void (*freed)(struct partition *);             /* its log, if any, is still there */
+};
+extern const struct partition_listener partition_listeners[];
+extern const size_t partition_n_listeners;
+
+#define PARTITION_NOTIFY(event, ...)                                         \
+	do {                                                                 \
+		for (size_t row = 0; row < partition_n_listeners; row++)     \
+			if (partition_listeners[row].event)                  \
+				partition_listeners[row].event(__VA_ARGS__); \
+	} while (0)
+
+/* broker/coord lies above the shard, so its row calls it through shard->coord_hooks.  Hooks that
+ * take no coord_hooks are called only while partition->coord is set. */
+struct coord_hooks {
+	void (*lead)(struct coord_hooks *, struct partition *); /* may set partition->coord */
+	void (*committed)(struct partition *);                  /* the high watermark moved */
+	/* May a transaction marker be appended now?  If not, its sender retries. */
 	bool (*admits)(const struct partition *);
+	/* A marker was appended; it is committed when the high watermark reaches `end`. */
 	void (*marked)(struct partition *, int64_t producer_id, bool is_commit, int64_t end);
-	void (*leave)(struct partition *);
-	void (*topic_gone)(struct tenants *, const struct image_topic *);
+	void (*leave)(struct partition *); /* must clear partition->coord */
+	void (*topic_gone)(struct coord_hooks *, const struct image_topic *); /* any topic */
 };

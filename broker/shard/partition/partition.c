@@ -1,13 +1,14 @@
-/* partition.c - what all parts of a partition ask and use; it calls none of them. */
+/* partition.c - lookups, settings and failure handling that all parts of a partition use. */
 #include "broker/shard/partition/partition.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
 
-#include "broker/log/log_files.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/listener.h"
+#include "common/base/log.h"
+#include "common/base/mark.h"
 
 /* The key is a hash, so number and id are compared. */
 struct partition *partition_find(const struct shard *s, struct uuid topic_id, int32_t number)
@@ -131,11 +132,30 @@ void partition_job_back(struct partition *p)
 	shard_note_applied(s); /* it may have been the one that was waited for */
 }
 
-void partition_evict_tenant(struct partition *p)
+/* The whole directory goes offline with it, if it can be its device's fault: one that failed once
+ * is not trusted again (KIP-112). */
+void partition_fail(struct partition *p, enum err e)
 {
-	if (p->tenant)
-		p->shard->tenants->leave(p);
-	ASSERT(!p->tenant);
+	if (p->state == PARTITION_OFFLINE)
+		return;
+	MARK(log_failed_at_work);
+	log_error("partition", "offline: its log cannot be used", F_Z("partition", p->dir_name),
+		  F_Z("error", err_text(e)));
+	p->state = PARTITION_OFFLINE;
+	if (partition_failed_alone(p, e))
+		dirs_unsettle(p->shard->broker->dirs, p->dir);
+	else if (p->dir >= 0)
+		dirs_fail(p->shard->broker->dirs, p->dir);
+	PARTITION_NOTIFY(failed, p, KERR_KAFKA_STORAGE_ERROR);
+}
+
+/* Asked before each use: who notices the failure is on any thread, and holds no partitions. */
+bool partition_fail_if_lost(struct partition *p)
+{
+	if (p->state == PARTITION_OPEN && p->dir >= 0 &&
+	    atomic_load(&p->shard->broker->dirs->v[p->dir].offline))
+		partition_fail(p, ERR_IO);
+	return p->state == PARTITION_OFFLINE;
 }
 
 /* What is applied excludes every image that a log still being opened belongs to. */

@@ -18,8 +18,7 @@
 #include "broker/shard/tasks/former_retention.h"
 #include "broker/shard/replication/isr.h"
 #include "broker/shard/replication/producer_sync.h"
-#include "broker/shard/replication/reconcile_state.h"
-#include "broker/shard/tasks/scrub_state.h"
+#include "broker/shard/tasks/scrubbing.h"
 #include "common/meta/topic_conf.h"
 #include "common/wire/kerr.h"
 
@@ -47,6 +46,18 @@ struct following {         /* the follower's side; owned by follow.c */
 	int32_t epoch;      /* leader epoch that we follow in */
 	uint64_t since;     /* number of the first request that told our leader epoch */
 	int64_t retry_ms, rest_ms; /* rest_ms doubles with every refusal */
+};
+
+struct reconcile { /* owned by reconcile.c; zeroed at first */
+	int64_t checkpointed_high_watermark; /* divergence.h; 0 once a leader agreed with it */
+	/* Every replica once had the log up to here, so compaction may have removed the tombstones
+	 * and markers below it. */
+	int64_t tombstones_removed_to;
+	int32_t resigned_epoch;      /* we do not lead in it, whatever metadata says; 0: none */
+	int32_t unsupported_epoch;   /* in it, the controller was too old for a report; 0: none */
+	int32_t logged_epoch;        /* the refusal to truncate was logged in it */
+	int32_t offered_in_epoch, offered_epoch; /* reconcile_offer_log */
+	struct reconcile_call *call; /* in flight, or NULL */
 };
 
 struct partition {
@@ -103,7 +114,7 @@ struct partition {
 	struct compact_note *compact; /* or NULL (compacting.h) */
 	struct scrubbed scrubbed;
 	struct growth growth;   /* disk_forecast.h */
-	void *tenant; /* state that its leader makes of its records, or NULL (listener.h) */
+	void *coord; /* the coordinator that its leader hosts, or NULL (listener.h) */
 	char *dir_name; /* owned: "topic-0" */
 };
 
@@ -144,7 +155,6 @@ must_check enum err partition_restart(struct partition *, int64_t offset);
 void partition_let_go(struct partition *, enum kerr);
 void partition_start_moved(struct partition *); /* the log's start is a new one */
 void partition_forget(struct partition *); /* no job holds it: its directory goes */
-void partition_evict_tenant(struct partition *); /* its leader is another one */
 void partition_job_back(struct partition *); /* which held it; it may be gone after this */
 /* One finished opening, or was dropped: shard->applied may move. */
 void shard_note_applied(struct shard *);

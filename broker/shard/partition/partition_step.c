@@ -1,4 +1,4 @@
-/* partition_step.c - events in, effects out.
+/* partition_step.c - feeds events to the replica's state machine and carries out its effects.
  *
  *   metadata   partition_adopt.c -> partition_step(ASSIGNED) -> follow_start or _stop
  *   append     append.c, follow_apply.c -> partition_step(APPENDED)
@@ -10,23 +10,15 @@
  *   hw_moved             high_watermark_moved: delayed_produce_wake (acks=all), read_wake (fetches)
  *   isr_changed          isr_changed: below min.insync.replicas parked produces end
  *   propose_isr          isr_propose: AlterPartition */
-#include <stdatomic.h>
-
 #include "broker/shard/serve/delete_records.h"
-#include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/discard.h"
-#include "broker/shard/replication/follow.h"
-#include "broker/shard/serve/txn_verify.h"
-#include "broker/shard/tasks/move.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/persist.h"
 #include "broker/shard/serve/read.h"
-#include "broker/shard/replication/replica_report.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/serve/delayed_produce.h"
 #include "common/base/log.h"
-#include "common/base/mark.h"
 #include "common/base/text.h"
 
 static void isr_changed(struct partition *);
@@ -100,7 +92,7 @@ static void start_raised(struct partition *p)
  * be answered differently. */
 static void become_leader(struct partition *p)
 {
-	follow_stop(p);
+	PARTITION_NOTIFY(becoming_leader, p);
 	epoch_cache_assign(&p->epochs, p->replica.leader_epoch, p->replica.log_end);
 	persist_epochs(p);
 	read_wake(p, READ_LOST);
@@ -108,17 +100,12 @@ static void become_leader(struct partition *p)
 		 F_I64("leader_epoch", p->replica.leader_epoch),
 		 F_I64("log_end", p->replica.log_end),
 		 F_I64("high_watermark", p->replica.high_watermark));
-	if (p->shard->tenants)
-		p->shard->tenants->lead(p->shard->tenants, p);
+	PARTITION_NOTIFY(became_leader, p);
 }
 
 static void leave_leadership(struct partition *p)
 {
-	partition_evict_tenant(p);
-	delayed_produce_fail(p, KERR_NOT_LEADER_OR_FOLLOWER);
-	txn_verify_close(p, KERR_NOT_LEADER_OR_FOLLOWER);
-	delete_records_fail(p, KERR_NOT_LEADER_OR_FOLLOWER);
-	read_wake(p, READ_LOST);
+	PARTITION_NOTIFY(lost_leadership, p, KERR_NOT_LEADER_OR_FOLLOWER);
 	log_info("partition", "follower", F_Z("partition", p->dir_name),
 		 F_I64("leader", p->replica.leader), F_I64("leader_epoch", p->replica.leader_epoch),
 		 F_I64("log_end", p->replica.log_end),
@@ -130,41 +117,9 @@ static void high_watermark_moved(struct partition *p)
 {
 	unstable_committed(&p->producers.unstable, p->replica.high_watermark);
 	delayed_produce_wake(p);
-	if (p->tenant)
-		p->shard->tenants->committed(p);
+	if (p->coord)
+		p->shard->coord_hooks->committed(p);
 	read_wake(p, READ_MOVED);
 	if (partition_is_leader(p) && !list_empty(&p->watches))
 		shard_note_hw(p->shard, &p->hw_lagging);
-}
-
-/* The whole directory goes offline with it, if it can be its device's fault: one that failed once
- * is not trusted again (KIP-112). */
-void partition_fail(struct partition *p, enum err e)
-{
-	if (p->state == PARTITION_OFFLINE)
-		return;
-	MARK(log_failed_at_work);
-	log_error("partition", "offline: its log cannot be used", F_Z("partition", p->dir_name),
-		  F_Z("error", err_text(e)));
-	p->state = PARTITION_OFFLINE;
-	if (partition_failed_alone(p, e))
-		dirs_unsettle(p->shard->broker->dirs, p->dir);
-	else if (p->dir >= 0)
-		dirs_fail(p->shard->broker->dirs, p->dir);
-	move_end(p);
-	follow_stop(p);
-	replica_report_lost(p, REPLICA_REPORT_OFFLINE);
-	partition_evict_tenant(p);
-	delayed_produce_fail(p, KERR_KAFKA_STORAGE_ERROR);
-	delete_records_fail(p, KERR_KAFKA_STORAGE_ERROR);
-	read_wake(p, READ_LOST);
-}
-
-/* Asked before each use: who notices the failure is on any thread, and holds no partitions. */
-bool partition_fail_if_lost(struct partition *p)
-{
-	if (p->state == PARTITION_OPEN && p->dir >= 0 &&
-	    atomic_load(&p->shard->broker->dirs->v[p->dir].offline))
-		partition_fail(p, ERR_IO);
-	return p->state == PARTITION_OFFLINE;
 }

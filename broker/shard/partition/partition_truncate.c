@@ -1,12 +1,11 @@
-/* partition_truncate.c - a log's ends move otherwise than by appending, and what follows from that. */
+/* partition_truncate.c - truncates a log, or moves its start, and updates what depends on it. */
 #include "broker/log/format/producer_file.h"
 #include "broker/shard/partition/aborts.h"
-#include "broker/shard/tasks/move.h"
+#include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/persist.h"
 #include "broker/shard/serve/read.h"
-#include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/base/shard.h"
 
 /* The replica must hear of every change of the log's ends before anything else asks it. */
@@ -17,7 +16,7 @@ static void ends_moved(struct partition *p)
 				  .now_ms = env_mono_ms(p->shard->env),
 				  .truncated = { plog_start(p->log), plog_end(p->log) } });
 	p->compacted_to = i64_min(p->compacted_to, plog_end(p->log));
-	scrubbing_note(p, plog_end(p->log), INT64_MAX, NULL, 0);
+	PARTITION_NOTIFY(range_changed, p);
 	persist_epochs(p);
 }
 
@@ -29,7 +28,7 @@ enum err partition_truncate(struct partition *p, int64_t offset)
 	if (e)
 		return e;
 	epoch_cache_truncate_end(&p->epochs, plog_end(p->log));
-	move_truncated(p, plog_end(p->log));
+	PARTITION_NOTIFY(truncated, p, plog_end(p->log));
 	ends_moved(p);
 	if ((e = aborts_cut(p, plog_end(p->log))))
 		return e;
@@ -56,7 +55,7 @@ enum err partition_restart(struct partition *p, int64_t offset)
 	p->aborts_saved = 0;
 	producer_sync_again(p);
 	p->doubts_producers = false;
-	move_truncated(p, 0);
+	PARTITION_NOTIFY(truncated, p, 0);
 	ends_moved(p);
 	return ERR_OK;
 }

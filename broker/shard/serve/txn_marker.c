@@ -49,7 +49,7 @@ static enum kerr refusal(const struct marker_call *c, struct partition *p)
 		return why;
 	if (partition_know_producers(p))
 		return KERR_NOT_ENOUGH_REPLICAS; /* repeated by every coordinator */
-	if (p->tenant && !p->shard->tenants->admits(p))
+	if (p->coord && !p->shard->coord_hooks->admits(p))
 		return KERR_COORDINATOR_LOAD_IN_PROGRESS;
 	e = producers_find(&p->producers, c->producer_id);
 	if (e && (why = check_epochs(c, e)) != KERR_NONE)
@@ -88,8 +88,8 @@ static enum kerr append(struct marker_call *c, struct partition *p)
 
 	if (partition_append_internal(p, at, n, &end))
 		return KERR_NOT_ENOUGH_REPLICAS;
-	if (p->tenant)
-		p->shard->tenants->marked(p, c->producer_id, c->marker.is_commit, end);
+	if (p->coord)
+		p->shard->coord_hooks->marked(p, c->producer_id, c->marker.is_commit, end);
 	return KERR_NONE;
 }
 

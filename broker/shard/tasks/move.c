@@ -10,7 +10,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
-#include "broker/log/log_files.h"
+#include "broker/log/log.h"
 #include "broker/log/format/partition_meta.h"
 #include "broker/log/format/producer_file.h"
 #include "broker/log/format/txn_index.h"

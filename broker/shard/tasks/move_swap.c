@@ -8,12 +8,12 @@
 
 #include "broker/log/format/epoch_file.h"
 #include "broker/log/holes.h"
-#include "broker/log/log_files.h"
+#include "broker/log/log.h"
 #include "broker/log/format/partition_meta.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/flushing.h"
-#include "broker/shard/replication/follow.h"
+#include "broker/shard/partition/listener.h"
 #include "broker/shard/tasks/move_priv.h"
 #include "broker/shard/partition/persist_now.h"
 #include "broker/shard/dirs/removal.h"
@@ -59,7 +59,7 @@ enum err move_swap(struct move *m)
 	if (retired[0])
 		removal_of_retired(p, from, retired);
 	flushing_tell(p);
-	follow_flushed(p); /* whatever waited for the old one's flush */
+	PARTITION_NOTIFY(flushed, p); /* whatever waited for the old one's flush */
 	return ERR_OK;
 }
 

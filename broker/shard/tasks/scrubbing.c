@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "broker/log/ages.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "broker/log/claim.h"
+#include "broker/log/log.h"
 #include "broker/log/holes.h"
 #include "broker/log/format/partition_meta.h"
 #include "broker/log/trash_files.h"

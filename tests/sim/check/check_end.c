@@ -74,7 +74,7 @@ static void check_places(struct spot *s)
 /* A member's question, or what a coordinator has written for one. */
 static bool coordinator_waits(const struct partition *p)
 {
-	const struct coord *c = p->tenant;
+	const struct coord *c = p->coord;
 
 	return c &&
 	       (!list_empty(&c->waiting) || !list_empty(&c->gathered) || !list_empty(&c->writes));

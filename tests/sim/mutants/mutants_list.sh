@@ -138,8 +138,8 @@ mutant leader_epoch_stays_KAFKA_18106 controller/core/election.c \
 mutant metadata_is_not_synced controller/server/mlog/mlog.c \
 	's/(\t\te = )r->file->ops->sync\(r->file\);/$1ERR_OK;/'
 # ---- the coordinators of groups
-mutant deposed_coordinators_go_on_KAFKA_16118 broker/shard/partition/partition_step.c \
-	's/\tpartition_evict_tenant\(p\);\n(\tdelayed_produce_fail\(p, KERR_NOT_LEADER)/$1/'
+mutant deposed_coordinators_go_on_KAFKA_16118 broker/shard/partition_listeners.c \
+	's/\.lost_leadership = stop_coordinator,//'
 by scene/an_offset_is_told_when_it_is_certain
 mutant commits_of_before_are_not_shown_KAFKA_5600 broker/coord/group/offsets.c \
 	's/c->load_end >= 0 && c->p->replica\.high_watermark < c->load_end/false/'
@@ -286,8 +286,8 @@ mutant copy_has_no_epochs broker/shard/tasks/move_swap.c \
 by scene/epochs_move_with_the_log
 mutant copy_lacks_the_last_epoch broker/shard/tasks/move_swap.c 's/(epoch_file_write\(.*?, v, )c->n\)/$1c->n - 1)/'
 by scene/leaders_change_during_a_move
-mutant leader_change_ends_the_copy_KAFKA_9654 broker/shard/partition/partition_step.c \
-	's/(static void leave_leadership\(struct partition \*p\)\n\{\n)/$1\tmove_end(p);\n/'
+mutant leader_change_ends_the_copy_KAFKA_9654 broker/shard/partition_listeners.c \
+	's/\.failed = end_move,/$& .lost_leadership = end_move,/'
 by scene/a_move_goes_on_after_a_kill
 mutant move_is_forgotten_by_a_start broker/shard/partition_adopt.c 's/\tmove_resume\(p\);\n//'
 by scene/a_kill_before_the_copy_is_cut

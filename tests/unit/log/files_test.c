@@ -1,6 +1,5 @@
 /* The small files beside the segments, byte for byte. */
 #include "broker/log/format/checkpoint.h"
-#include "broker/log/claim.h"
 #include "broker/log/format/clean_marker.h"
 #include "broker/log/format/epoch_file.h"
 #include "broker/log/log.h"

@@ -1,5 +1,5 @@
 /* One flush after the other, as with flush.ack=fsync. */
-#include "broker/log/log_files.h"
+#include "broker/log/log.h"
 #include "tests/lib/test.h"
 #include "tests/unit/log/logkit.h"
 

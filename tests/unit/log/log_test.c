@@ -1,7 +1,6 @@
 /* Appends, reads, rolls and truncations against a list of batches. */
-#include "broker/log/log_files.h"
 #include "tests/lib/test.h"
-#include "broker/log/ages.h"
+#include "broker/log/log.h"
 #include "tests/unit/log/logkit.h"
 
 /* What limits the partitions of a broker that may open 1024 files. */

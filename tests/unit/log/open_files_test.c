@@ -1,5 +1,5 @@
 /* Many logs, few descriptors: who closes, who is flushed first, and that nothing is lost by it. */
-#include "broker/log/log_files.h"
+#include "broker/log/log.h"
 #include "common/base/prng.h"
 #include "tests/lib/test.h"
 #include "tests/unit/log/logkit.h"

@@ -1,5 +1,5 @@
 /* Blocks ahead of the records: who asks for them, and that what is not used goes back. */
-#include "broker/log/log_files.h"
+#include "broker/log/log.h"
 #include "broker/log/prealloc.h"
 #include "tests/lib/test.h"
 #include "tests/unit/log/logkit.h"

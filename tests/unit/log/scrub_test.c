@@ -1,6 +1,6 @@
 /* A closed segment in which any one bit has flipped: it is found, and what rotted is taken from
  * another replica, or stays and is named. */
-#include "broker/log/ages.h"
+#include "broker/log/log.h"
 #include "broker/log/check/scrub.h"
 #include "tests/lib/test.h"
 #include "tests/unit/log/logkit.h"

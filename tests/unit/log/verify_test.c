@@ -1,6 +1,6 @@
 /* A stopped broker's files are judged without a change to them: sound ones have no fault, and each
  * damage one row that names the file. */
-#include "broker/log/ages.h"
+#include "broker/log/log.h"
 #include "broker/log/format/checkpoint.h"
 #include "broker/log/check/verify.h"
 #include "tests/lib/test.h"

@@ -173,7 +173,7 @@ static const struct coord *coord(const struct stage *s)
 {
 	const struct partition *p = home(s);
 
-	return p ? p->tenant : NULL;
+	return p ? p->coord : NULL;
 }
 
 static bool is_coordinated(const struct stage *s, const char *unused)

@@ -299,7 +299,7 @@ static struct coord *find_coord(struct stage *s)
 {
 	const struct sim_topic *t = &s->cluster->topic[s->cluster->n_topics - 1];
 
-	return cluster_replica(s->cluster, coordinator(s), t, 0)->tenant;
+	return cluster_replica(s->cluster, coordinator(s), t, 0)->coord;
 }
 
 struct old_record {

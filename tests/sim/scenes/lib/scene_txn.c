@@ -140,7 +140,7 @@ static bool is_coordinated(const struct stage *s, const char *unused)
 	if (!d || d->leader < 1 || !cluster_leads(s->cluster, d->leader - 1, t, 0))
 		return false;
 	p = cluster_replica(s->cluster, d->leader - 1, t, 0);
-	return p->tenant && ((const struct coord *)p->tenant)->state == COORD_READY;
+	return p->coord && ((const struct coord *)p->coord)->state == COORD_READY;
 }
 
 int txn_coordinator(struct stage *s)

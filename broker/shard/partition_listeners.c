@@ -1,0 +1,90 @@
+/* partition_listeners.c - the table of the modules that listen to partitions (listener.h). */
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/listener.h"
+#include "broker/shard/partition_open.h"
+#include "broker/shard/replication/follow.h"
+#include "broker/shard/replication/reconcile.h"
+#include "broker/shard/replication/replica_report.h"
+#include "broker/shard/serve/delayed_produce.h"
+#include "broker/shard/serve/delete_records.h"
+#include "broker/shard/serve/read.h"
+#include "broker/shard/serve/txn_verify.h"
+#include "broker/shard/tasks/compacting.h"
+#include "broker/shard/tasks/move.h"
+
+static void end_move(struct partition *p, enum kerr e)
+{
+	(void)e;
+	move_end(p);
+}
+
+static void forget_damage_past_end(struct partition *p)
+{
+	scrubbing_note(p, plog_end(p->log), INT64_MAX, NULL, 0);
+}
+
+static void stop_following(struct partition *p, enum kerr e)
+{
+	(void)e;
+	follow_stop(p);
+}
+
+static void report_offline(struct partition *p, enum kerr e)
+{
+	(void)e;
+	replica_report_lost(p, REPLICA_REPORT_OFFLINE);
+}
+
+static void start_coordinator(struct partition *p)
+{
+	if (p->shard->coord_hooks)
+		p->shard->coord_hooks->lead(p->shard->coord_hooks, p);
+}
+
+static void stop_coordinator(struct partition *p, enum kerr e)
+{
+	(void)e;
+	if (p->coord)
+		p->shard->coord_hooks->leave(p);
+	ASSERT(!p->coord);
+}
+
+/* A woken fetch finds its error itself. */
+static void wake_fetches(struct partition *p, enum kerr e)
+{
+	(void)e;
+	read_wake(p, READ_LOST);
+}
+
+static void complete_fetches(struct partition *p, enum kerr e)
+{
+	wake_fetches(p, e);
+	read_ready(p->shard);
+}
+
+/* The coordinator stops before the produces fail, because its own writes are among them. */
+const struct partition_listener partition_listeners[] = {
+	{ .truncated = move_truncated, .failed = end_move, .dropped = move_end, .freed = move_close },
+	{ .freed = compact_run_free },
+	{ .range_changed = forget_damage_past_end, .freed = scrubbing_free },
+	{ .becoming_leader = follow_stop,
+	  .flushed = follow_flushed,
+	  .failed = stop_following,
+	  .closed = stop_following },
+	{ .failed = report_offline, .freed = replica_report_free },
+	{ .freed = reconcile_free },
+	{ .freed = partition_open_free },
+	{ .became_leader = start_coordinator,
+	  .lost_leadership = stop_coordinator,
+	  .failed = stop_coordinator,
+	  .closed = stop_coordinator },
+	{ .lost_leadership = delayed_produce_fail,
+	  .failed = delayed_produce_fail,
+	  .closed = delayed_produce_fail },
+	{ .lost_leadership = txn_verify_close, .closed = txn_verify_close },
+	{ .lost_leadership = delete_records_fail,
+	  .failed = delete_records_fail,
+	  .closed = delete_records_fail },
+	{ .lost_leadership = wake_fetches, .failed = wake_fetches, .closed = complete_fetches },
+};
+const size_t partition_n_listeners = sizeof(partition_listeners) / sizeof(*partition_listeners);
