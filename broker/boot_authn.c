@@ -74,6 +74,7 @@ enum err boot_authn_open(struct boot *p, char *why, size_t cap)
 			e = oauth_keys_open(p->env[0], p->download, &c->by[SASL_BEARER],
 					    &p->broker.oauth_keys[i], why, cap);
 		p->broker.token_trust[i] = oauth_keys_get_trust(p->broker.oauth_keys[i]);
+		p->broker.token_status[i] = oauth_keys_get_status(p->broker.oauth_keys[i]);
 	}
 	return e;
 }

@@ -13,9 +13,10 @@ struct oauth_keys;
 must_check enum err oauth_keys_open(struct env *, const struct download_ops *,
 				    const struct sasl_options *, struct oauth_keys **out, char *why,
 				    size_t cap);
-/* NULL is fine for these three. */
+/* NULL is fine for these. */
 void oauth_keys_start(struct oauth_keys *);
 struct tls_context *oauth_keys_get_trust(const struct oauth_keys *); /* NULL: there is no URL */
+const struct oauth_keys_status *oauth_keys_get_status(const struct oauth_keys *);
 void oauth_keys_stop(struct oauth_keys *); /* wakes who waits */
 void oauth_keys_free(struct oauth_keys *); /* when the loops have ended */
 
