@@ -33,11 +33,11 @@ struct coords *coords_new(struct shard *s)
 	struct coords *all = mem_alloc(sizeof(*all));
 
 	all->hooks = (struct coord_hooks){ .lead = lead,
-					 .committed = committed,
-					 .admits = admits,
-					 .marked = coord_marked,
-					 .leave = leave,
-					 .topic_gone = topic_gone };
+					   .committed = committed,
+					   .admits = admits,
+					   .marked = coord_marked,
+					   .leave = leave,
+					   .topic_gone = topic_gone };
 	all->shard = s;
 	all->rules = (struct classic_rules){ .session_min_ms = conf->group_session_min_ms,
 					     .session_max_ms = conf->group_session_max_ms,

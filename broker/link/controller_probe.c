@@ -1,4 +1,5 @@
-/* controller_probe.c - a controller that answers no heartbeats: is another one active by now?
+/* controller_probe.c - when the controller does not respond to heartbeats, checks whether another
+ * one has become active.
  *
  * It may have been stopped, cut off or replaced, or only be slow: as long as nobody else is active
  * its connection is kept, because a broker that leaves is a broker that is fenced.  So all of them
@@ -88,7 +89,9 @@ static void go_there(struct ctllink *l, const Weir__Response *r)
 	struct peer_addr there = { .port = 0 };
 
 	if (is_ours(l, r) && is_silent(l) && ++l->n_deaf >= DEAF_MAX) {
-		log_warn("controller", "it answers, but not on our connection: connecting again",
+		log_warn("controller",
+			 "the controller responds, but not on this broker's connection: "
+			 "reconnecting",
 			 F_Z("controller", l->addr.host), F_I64("port", l->addr.port));
 		there = l->addr;
 		l->n_deaf = 0;
@@ -103,7 +106,7 @@ static void go_there(struct ctllink *l, const Weir__Response *r)
 		return;
 	memcpy(there.host, s->active_host, strlen(s->active_host));
 	there.port = s->active_port;
-	log_warn("controller", "it does not answer, and another one is active",
+	log_warn("controller", "the controller does not respond, and another one is active",
 		 F_Z("controller", l->addr.host), F_I64("port", l->addr.port),
 		 F_I64("active", r->quorum->leader), F_I64("epoch", r->quorum->epoch));
 	ctllink_restart(l);

@@ -38,7 +38,6 @@
 #define REFUSALS_OF_DEPOSED 4 /* by then a deposed leader has stepped down */
 
 static void dial(void *arg);
-static void rest(struct ctllink *);
 static void complain(struct ctllink *);
 static int next_controller(const struct ctllink *);
 static int64_t pause_ms(struct ctllink *);
@@ -531,7 +530,7 @@ static void heartbeat_answer(struct ctllink *l, const Weir__HeartbeatAnswer *a)
 	if (a->has_code &&
 	    (a->code == KERR_STALE_BROKER_EPOCH || a->code == KERR_BROKER_ID_NOT_REGISTERED)) {
 		MARK(broker_epoch_stale);
-		log_warn("controller", "our broker epoch is an old one: registering again",
+		log_warn("controller", "the broker epoch is stale: registering again",
 			 F_I64("broker_epoch", l->broker_epoch));
 		if (l->state == CTL_REGISTERED)
 			send_register(l);

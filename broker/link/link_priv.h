@@ -1,4 +1,4 @@
-/* ctllink_priv.h - the link's inside, shared by *.c. */
+/* link_priv.h - the state of the link, shared by the files of this folder. */
 #pragma once
 #include "broker/link/link.h"
 #include "broker/link/pulse.h"

@@ -1,5 +1,5 @@
-/* metadata_stream.c - the metadata stream: each push is folded into a new version of the image, which
- * is handed to every shard.
+/* metadata_stream.c - the metadata stream: each push is folded into a new version of the image,
+ * which is handed to every shard.
  *
  * A snapshot comes in pieces and replaces the image when its last piece is there; a batch continues
  * the image at exactly its offset.  Anything else ends the connection: a fresh stream mends it.
@@ -38,7 +38,7 @@ void ctllink_meta_push(struct ctllink *l, const Weir__MetadataBatch *b)
 	}
 	if (!l->image || b->base_offset != l->image->offset) {
 		/* A gap or a repetition: only a fresh stream can mend it. */
-		log_warn("controller", "the metadata stream does not continue, asking for it again",
+		log_warn("controller", "the metadata stream does not continue: requesting it again",
 			 F_I64("expected", l->image ? l->image->offset : 0),
 			 F_I64("got", b->base_offset));
 		ctllink_restart(l);
@@ -55,7 +55,7 @@ static void fold(struct image *im, const Weir__MetadataBatch *b)
 	for (size_t i = 0; i < b->n_records; i++)
 		if (image_apply(im, b->records[i]))
 			log_warn("controller",
-				 "a metadata record that makes no sense here was skipped",
+				 "a metadata record that cannot be applied was skipped",
 				 F_I64("offset", b->base_offset + (int64_t)i),
 				 F_I64("kind", b->records[i]->body_case));
 }

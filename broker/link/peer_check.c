@@ -1,4 +1,5 @@
-/* peer_check.c - the controller has not heard of another broker: is it there for us?
+/* peer_check.c - checks whether this broker can reach another broker that the controller has not
+ * heard from.
  *
  * Asked on a connection of its own, so that no lost one counts, and for what only its process can
  * answer: the kernel of one that is stopped takes connections and acknowledges bytes.

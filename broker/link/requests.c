@@ -1,5 +1,4 @@
-/* requests.c - what goes to the controller besides registration: questions of any shard, and ISR
- * proposals.
+/* requests.c - sends the shards' requests and ISR proposals to the controller.
  *
  * A question waits in `asks` while the link is down and in `asked` for its answer; the answer is
  * packed again and unpacked in the asker's arena, on the asker's thread. */
@@ -157,8 +156,8 @@ static void ask_answered(void *arg, enum err e, const ProtobufCMessage *m)
 	if (note_broken(c, e)) {
 		c->code = KERR_POLICY_VIOLATION;
 		(void)snprintf(c->why, sizeof(c->why),
-			       "the request is too large for the controller: ask for less at once, "
-			       "in several requests");
+			       "the request is too large for the controller: split it into several "
+			       "requests");
 		call_return(&c->call);
 		return;
 	}

@@ -1,4 +1,5 @@
-/* seen_position.h - how far this broker has seen the metadata log, kept across restarts; lives on shard 0.
+/* seen_position.h - how far this broker has seen the metadata log, kept across restarts; lives on
+ * shard 0.
  *
  * The position goes into every log directory before an image reaches the shards: one small write
  * to the page cache for each metadata push, synced in the background.  So after a stop or a kill it

@@ -1,4 +1,4 @@
-/* append.c - batches come in, and the segment that takes them.
+/* append.c - appends batches, and rolls segments.
  *
  *   plog_append -> weigh -> must_roll? plog_roll -> write_batches (one writev) -> note_batches
  *

@@ -1,5 +1,5 @@
-/* dir_listing.h - what lies in a partition's directory: read once for all that a start looks for there,
- * as ten thousand directories are opened at a time. */
+/* dir_listing.h - lists a partition's directory, once for everything that a start needs from it,
+ * because ten thousand directories may be opened at a time. */
 #pragma once
 #include "common/env/env.h"
 

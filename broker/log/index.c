@@ -17,16 +17,6 @@ struct window {
 	int32_t found; /* its number plus one; 0: not yet */
 };
 
-static void load_entry(const struct index *, const uint8_t *, struct index_entry *);
-static void store_entry(const struct index *, uint8_t *, const struct index_entry *);
-static int64_t field_of(const struct index_entry *, enum index_field);
-static int32_t tail_count(const struct index *);
-static enum err read_entries(const struct index *, int32_t first, int32_t n, uint8_t *to);
-static int32_t floor_of_tail(const struct index *, enum index_field, int64_t key,
-			     struct index_entry *);
-static enum err look_at_block(const struct index *, enum index_field, int64_t key, struct window *,
-			      struct index_entry *);
-
 void index_init(struct index *ix, enum index_kind kind, int64_t base)
 {
 	*ix = (struct index){ .kind = kind, .base = base };
@@ -68,6 +58,11 @@ void index_close(struct index *ix)
 	ix->file = NULL;
 }
 
+static int32_t tail_count(const struct index *ix)
+{
+	return ix->tail ? (int32_t)ix->tail->n : 0;
+}
+
 int32_t index_count(const struct index *ix)
 {
 	return ix->n_file + tail_count(ix);
@@ -76,6 +71,20 @@ int32_t index_count(const struct index *ix)
 bool index_tail_full(const struct index *ix)
 {
 	return (tail_count(ix) + 1) * index_entry_bytes(ix->kind) > INDEX_TAIL_BYTES;
+}
+
+static void store_entry(const struct index *ix, uint8_t *raw, const struct index_entry *entry)
+{
+	uint32_t relative = (uint32_t)(entry->offset - ix->base);
+
+	if (ix->kind == INDEX_OFFSET) {
+		ASSERT(entry->value >= 0 && entry->value <= INT32_MAX);
+		store_be32(raw, relative);
+		store_be32(raw + 4, (uint32_t)entry->value);
+	} else {
+		store_be64(raw, (uint64_t)entry->value);
+		store_be32(raw + 8, relative);
+	}
 }
 
 /* In memory only; index_write_tail follows when the tail is full or the segment is finished. */
@@ -105,6 +114,29 @@ enum err index_write_tail(struct index *ix)
 	return ERR_OK;
 }
 
+static void load_entry(const struct index *ix, const uint8_t *raw, struct index_entry *out)
+{
+	if (ix->kind == INDEX_OFFSET) {
+		out->offset = ix->base + (int32_t)load_be32(raw);
+		out->value = (int32_t)load_be32(raw + 4);
+	} else {
+		out->value = (int64_t)load_be64(raw);
+		out->offset = ix->base + (int32_t)load_be32(raw + 8);
+	}
+}
+
+static enum err read_entries(const struct index *ix, int32_t first, int32_t n, uint8_t *to)
+{
+	size_t each = (size_t)index_entry_bytes(ix->kind), want = (size_t)n * each, got;
+	enum err e;
+
+	ASSERT(ix->file);
+	e = ix->file->ops->read(ix->file, to, want, first * (int64_t)each, &got);
+	if (e == ERR_OK && got < want)
+		e = ERR_CORRUPT; /* the file shrank behind our back */
+	return e;
+}
+
 enum err index_get(const struct index *ix, int32_t i, struct index_entry *out)
 {
 	uint8_t raw[ENTRY_BYTES_MAX];
@@ -120,24 +152,9 @@ enum err index_get(const struct index *ix, int32_t i, struct index_entry *out)
 	return e;
 }
 
-/* Files are searched by guessing: entries lie nearly evenly, so a block near the last hit, and one
- * where its slope points, mostly find it; bisection ends what guessing does not. */
-enum err index_floor(struct index *ix, enum index_field by, int64_t key, struct index_entry *out,
-		     int32_t *at)
+static int64_t field_of(const struct index_entry *entry, enum index_field by)
 {
-	struct window w = { .lo = 0, .hi = ix->n_file, .guess = ix->hint };
-	enum err e = ERR_OK;
-
-	*at = floor_of_tail(ix, by, key, out);
-	for (int tries = 0; *at < 0 && e == ERR_OK && w.lo < w.hi; tries++) {
-		if (tries >= GUESSES_MAX)
-			w.guess = w.lo + (w.hi - w.lo) / 2;
-		e = look_at_block(ix, by, key, &w, out);
-		*at = w.found - 1;
-	}
-	if (*at >= 0 && *at < ix->n_file)
-		ix->hint = *at;
-	return e;
+	return by == INDEX_BY_OFFSET ? entry->offset : entry->value;
 }
 
 static int32_t floor_of_tail(const struct index *ix, enum index_field by, int64_t key,
@@ -189,6 +206,26 @@ static enum err look_at_block(const struct index *ix, enum index_field by, int64
 	return ERR_OK;
 }
 
+/* Files are searched by guessing: entries lie nearly evenly, so a block near the last hit, and one
+ * where its slope points, mostly find it; bisection ends what guessing does not. */
+enum err index_floor(struct index *ix, enum index_field by, int64_t key, struct index_entry *out,
+		     int32_t *at)
+{
+	struct window w = { .lo = 0, .hi = ix->n_file, .guess = ix->hint };
+	enum err e = ERR_OK;
+
+	*at = floor_of_tail(ix, by, key, out);
+	for (int tries = 0; *at < 0 && e == ERR_OK && w.lo < w.hi; tries++) {
+		if (tries >= GUESSES_MAX)
+			w.guess = w.lo + (w.hi - w.lo) / 2;
+		e = look_at_block(ix, by, key, &w, out);
+		*at = w.found - 1;
+	}
+	if (*at >= 0 && *at < ix->n_file)
+		ix->hint = *at;
+	return e;
+}
+
 /* Truncating the file, so that what is forgotten cannot come back after a crash. */
 enum err index_keep(struct index *ix, int32_t n)
 {
@@ -231,51 +268,4 @@ enum err index_sane(const struct index *ix, int64_t value_end, bool *sane)
 	if (last.value >= value_end)
 		*sane = false;
 	return ERR_OK;
-}
-
-static enum err read_entries(const struct index *ix, int32_t first, int32_t n, uint8_t *to)
-{
-	size_t each = (size_t)index_entry_bytes(ix->kind), want = (size_t)n * each, got;
-	enum err e;
-
-	ASSERT(ix->file);
-	e = ix->file->ops->read(ix->file, to, want, first * (int64_t)each, &got);
-	if (e == ERR_OK && got < want)
-		e = ERR_CORRUPT; /* the file shrank behind our back */
-	return e;
-}
-
-static void load_entry(const struct index *ix, const uint8_t *raw, struct index_entry *out)
-{
-	if (ix->kind == INDEX_OFFSET) {
-		out->offset = ix->base + (int32_t)load_be32(raw);
-		out->value = (int32_t)load_be32(raw + 4);
-	} else {
-		out->value = (int64_t)load_be64(raw);
-		out->offset = ix->base + (int32_t)load_be32(raw + 8);
-	}
-}
-
-static void store_entry(const struct index *ix, uint8_t *raw, const struct index_entry *entry)
-{
-	uint32_t relative = (uint32_t)(entry->offset - ix->base);
-
-	if (ix->kind == INDEX_OFFSET) {
-		ASSERT(entry->value >= 0 && entry->value <= INT32_MAX);
-		store_be32(raw, relative);
-		store_be32(raw + 4, (uint32_t)entry->value);
-	} else {
-		store_be64(raw, (uint64_t)entry->value);
-		store_be32(raw + 8, relative);
-	}
-}
-
-static int64_t field_of(const struct index_entry *entry, enum index_field by)
-{
-	return by == INDEX_BY_OFFSET ? entry->offset : entry->value;
-}
-
-static int32_t tail_count(const struct index *ix)
-{
-	return ix->tail ? (int32_t)ix->tail->n : 0;
 }

@@ -1,4 +1,5 @@
-/* open_files.h - the descriptors of one shard's logs: who has some, and who gives his up.
+/* open_files.h - the budget of file descriptors for one shard's logs: decides which log closes its
+ * files.
  *
  * Each log counts its own (files_user.n).  Whoever used files last is last in the list, so the
  * first ones give theirs up when there are more than n_max, and when nobody used them for a while:

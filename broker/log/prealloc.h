@@ -1,4 +1,4 @@
-/* prealloc.h - blocks that a log has before it needs them.
+/* prealloc.h - preallocates disk blocks for a growing log.
  *
  * A write that needs new blocks waits for the file's block map, which the kernel holds while it
  * writes back: for tens of milliseconds, and with it waits all else on the shard.  So a segment

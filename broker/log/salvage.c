@@ -1,4 +1,4 @@
-/* salvage.c - where a scan met bytes that are no batch.
+/* salvage.c - handles invalid bytes that a recovery scan found: truncates them or sets them aside.
  *
  * Kafka cuts the log at the first bad batch and deletes what follows, whatever it is.  Here a bad
  * batch is one of two things:
@@ -12,73 +12,6 @@
 #include "broker/log/scan.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
-
-static enum err is_damaged(struct scan *, const struct segment *, int64_t at, bool *damaged);
-static enum err valid_after(struct scan *, struct segment *, int64_t at, bool *found);
-static enum err quarantine_rest(struct scan *, struct segment *, int64_t at);
-static enum err copy_out(struct scan *, const struct segment *, int64_t at, struct file *to);
-static enum err remove_later(struct scan *, int32_t keep, bool quarantine);
-
-/* The log ends at byte `at` of segment i. */
-enum err salvage_tail(struct scan *sc, int32_t i, int64_t at)
-{
-	struct plog *l = sc->l;
-	struct segment *s = &l->v[i];
-	bool corrupt = sc->next_offset < sc->from;
-	enum err e = ERR_OK;
-
-	for (int32_t k = i + 1; k < l->n; k++)
-		corrupt = corrupt || l->v[k].bytes > 0;
-	if (!corrupt && sc->is_vouched)
-		e = is_damaged(sc, s, at, &corrupt);
-	if (!corrupt && e == ERR_OK)
-		e = valid_after(sc, s, at, &corrupt);
-	if (e == ERR_OK && corrupt) {
-		log_error("log",
-			  "corruption: valid batches lie behind bytes that fail their check, or "
-			  "synced ones fail",
-			  F_Z("dir", l->dir), F_I64("segment", s->base), F_I64("position", at),
-			  F_I64("offset", sc->next_offset), F_I64("recovery_point", sc->from));
-		MARK(damage_in_the_middle);
-		sc->rec->corrupt_offset = sc->next_offset;
-		e = quarantine_rest(sc, s, at);
-	} else if (e == ERR_OK) {
-		log_warn("log", "torn tail cut", F_Z("dir", l->dir), F_I64("segment", s->base),
-			 F_I64("position", at), F_I64("bytes", s->bytes - at),
-			 F_I64("end", sc->next_offset));
-		MARK(torn_tail_cut);
-		sc->rec->bytes_cut += s->bytes - at;
-	}
-	if (e == ERR_OK)
-		e = remove_later(sc, i + 1, corrupt);
-	s->bytes = at;
-	if (e == ERR_OK && (e = plog_cut_tail(l)) == ERR_NOSPACE && !corrupt)
-		e = ERR_OK; /* it is served up to there, and truncated before the next append */
-	l->end = sc->next_offset;
-	return e;
-}
-
-/* Segment i begins below the end of its predecessor (a truncation whose unlink was lost with the
- * power) or above it (the predecessor's tail was). */
-enum err salvage_misplaced(struct scan *sc, int32_t i)
-{
-	struct plog *l = sc->l;
-	bool full = false;
-	enum err e;
-
-	for (int32_t k = i; k < l->n; k++)
-		full = full || l->v[k].bytes > 0;
-	if (full && l->v[i].base > sc->next_offset)
-		sc->rec->corrupt_offset = sc->next_offset;
-	log_error("log", "a segment does not begin where its predecessor ends", F_Z("dir", l->dir),
-		  F_I64("segment", l->v[i].base), F_I64("end", sc->next_offset),
-		  F_I64("recovery_point", sc->from));
-	MARK(segment_misplaced);
-	if ((e = remove_later(sc, i, true)) != ERR_OK || (e = plog_activate(l)) != ERR_OK)
-		return e;
-	l->end = sc->next_offset;
-	return ERR_OK;
-}
 
 /* The kill of a process cuts its last write short and does nothing else: a batch that is there to
  * its end and fails its check was good once. */
@@ -118,6 +51,27 @@ static enum err valid_after(struct scan *sc, struct segment *s, int64_t at, bool
 	return e;
 }
 
+static enum err copy_out(struct scan *sc, const struct segment *s, int64_t at, struct file *to)
+{
+	for (int64_t done = 0; at < s->bytes;) {
+		struct file_iov iov;
+		const uint8_t *bytes;
+		int64_t got;
+		enum err e = scan_look(sc, s, at, i64_min(SCAN_WINDOW_BYTES, s->bytes - at), &bytes,
+				       &got);
+
+		if (e != ERR_OK || got == 0)
+			return e;
+		iov = (struct file_iov){ bytes, (size_t)got };
+		if ((e = to->ops->writev(to, &iov, 1, done)) != ERR_OK)
+			return e;
+		at += got;
+		done += got;
+		sc->rec->bytes_quarantined += got;
+	}
+	return ERR_OK;
+}
+
 /* Copied and synced before anything is truncated. */
 static enum err quarantine_rest(struct scan *sc, struct segment *s, int64_t at)
 {
@@ -138,27 +92,6 @@ static enum err quarantine_rest(struct scan *sc, struct segment *s, int64_t at)
 	if (e == ERR_OK)
 		e = home->env->files->sync_dir(home->env, home->dir);
 	return e;
-}
-
-static enum err copy_out(struct scan *sc, const struct segment *s, int64_t at, struct file *to)
-{
-	for (int64_t done = 0; at < s->bytes;) {
-		struct file_iov iov;
-		const uint8_t *bytes;
-		int64_t got;
-		enum err e = scan_look(sc, s, at, i64_min(SCAN_WINDOW_BYTES, s->bytes - at), &bytes,
-				       &got);
-
-		if (e != ERR_OK || got == 0)
-			return e;
-		iov = (struct file_iov){ bytes, (size_t)got };
-		if ((e = to->ops->writev(to, &iov, 1, done)) != ERR_OK)
-			return e;
-		at += got;
-		done += got;
-		sc->rec->bytes_quarantined += got;
-	}
-	return ERR_OK;
 }
 
 /* Newest first, so that a crash half way leaves no hole. */
@@ -182,4 +115,65 @@ static enum err remove_later(struct scan *sc, int32_t keep, bool quarantine)
 			e = segment_unlink(&l->home, s);
 	}
 	return e;
+}
+
+/* The log ends at byte `at` of segment i. */
+enum err salvage_tail(struct scan *sc, int32_t i, int64_t at)
+{
+	struct plog *l = sc->l;
+	struct segment *s = &l->v[i];
+	bool corrupt = sc->next_offset < sc->from;
+	enum err e = ERR_OK;
+
+	for (int32_t k = i + 1; k < l->n; k++)
+		corrupt = corrupt || l->v[k].bytes > 0;
+	if (!corrupt && sc->is_vouched)
+		e = is_damaged(sc, s, at, &corrupt);
+	if (!corrupt && e == ERR_OK)
+		e = valid_after(sc, s, at, &corrupt);
+	if (e == ERR_OK && corrupt) {
+		log_error("log",
+			  "corruption: an invalid batch is followed by valid ones, or lies below "
+			  "the recovery point",
+			  F_Z("dir", l->dir), F_I64("segment", s->base), F_I64("position", at),
+			  F_I64("offset", sc->next_offset), F_I64("recovery_point", sc->from));
+		MARK(damage_in_the_middle);
+		sc->rec->corrupt_offset = sc->next_offset;
+		e = quarantine_rest(sc, s, at);
+	} else if (e == ERR_OK) {
+		log_warn("log", "truncated an incomplete write at the end of the log",
+			 F_Z("dir", l->dir), F_I64("segment", s->base), F_I64("position", at),
+			 F_I64("bytes", s->bytes - at), F_I64("end", sc->next_offset));
+		MARK(torn_tail_cut);
+		sc->rec->bytes_cut += s->bytes - at;
+	}
+	if (e == ERR_OK)
+		e = remove_later(sc, i + 1, corrupt);
+	s->bytes = at;
+	if (e == ERR_OK && (e = plog_cut_tail(l)) == ERR_NOSPACE && !corrupt)
+		e = ERR_OK; /* it is served up to there, and truncated before the next append */
+	l->end = sc->next_offset;
+	return e;
+}
+
+/* Segment i begins below the end of its predecessor (a truncation whose unlink was lost with the
+ * power) or above it (the predecessor's tail was). */
+enum err salvage_misplaced(struct scan *sc, int32_t i)
+{
+	struct plog *l = sc->l;
+	bool full = false;
+	enum err e;
+
+	for (int32_t k = i; k < l->n; k++)
+		full = full || l->v[k].bytes > 0;
+	if (full && l->v[i].base > sc->next_offset)
+		sc->rec->corrupt_offset = sc->next_offset;
+	log_error("log", "a segment does not begin where its predecessor ends", F_Z("dir", l->dir),
+		  F_I64("segment", l->v[i].base), F_I64("end", sc->next_offset),
+		  F_I64("recovery_point", sc->from));
+	MARK(segment_misplaced);
+	if ((e = remove_later(sc, i, true)) != ERR_OK || (e = plog_activate(l)) != ERR_OK)
+		return e;
+	l->end = sc->next_offset;
+	return ERR_OK;
 }

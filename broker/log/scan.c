@@ -15,32 +15,178 @@
 
 #define CRC_FROM 21
 
-static enum err scan_from(struct scan *, int32_t first);
-static enum err find_start(struct scan *, struct segment *, int64_t *at);
-static enum err trust_index(struct scan *, struct segment *, int64_t at);
-static enum err note_times(struct segment *, int64_t at);
-static enum err resume_writer(struct scan *, struct segment *, int64_t at);
-static enum err scan_segment(struct scan *, struct segment *, int64_t *at);
-static enum err write_again(struct scan *, struct segment *, int64_t at, int64_t end);
-static enum err defer_if_full(struct scan *, enum err);
-static enum err finish_segment(struct scan *, struct segment *);
-static enum err reindex_before(struct scan *, int32_t i, bool *whole);
-static enum err check_crc(struct scan *, struct segment *, int64_t at, const struct batch *,
-			  bool *good);
-
-enum err plog_scan(struct plog *l, const struct plog_options *o, int64_t from,
-		   struct plog_recovery *rec)
+/* See plog_rewrite. */
+static enum err defer_if_full(struct scan *sc, enum err e)
 {
-	struct scan sc = { .l = l, .rec = rec, .from = from, .epoch = -1 };
+	sc->l->owes_rewrite |= e == ERR_NOSPACE;
+	return e == ERR_NOSPACE ? ERR_OK : e;
+}
+
+/* What was checked is synced at once, so that the recovery point may pass it. */
+static enum err finish_segment(struct scan *sc, struct segment *s)
+{
+	enum err e = segment_finish(&sc->l->home, s, &sc->l->writer);
+
+	if (e == ERR_OK)
+		e = defer_if_full(sc, segment_drop_broken(&sc->l->home, s));
+	if (e == ERR_OK)
+		e = defer_if_full(sc, plog_sync_segment(s));
+	segment_detach(s);
+	segment_close(s);
+	s->dirty = false;
+	return e;
+}
+
+/* A segment that ends at the recovery point is on the device, but maybe not its indexes; if it does
+ * not end there, bytes were lost or names have come back, and it must be scanned, too. */
+static enum err reindex_before(struct scan *sc, int32_t i, bool *whole)
+{
+	struct plog *l = sc->l;
+	struct segment *s = &l->v[i];
+	int64_t end, end_offset;
 	enum err e;
 
-	sc.is_unsure = o->is_unsure;
-	sc.is_vouched = o->is_vouched;
-	sc.window = mem_alloc((size_t)SCAN_WINDOW_BYTES);
-	e = scan_from(&sc, plog_segment_of(l, from));
-	l->first_time_ms = TIME_UNKNOWN;
-	mem_free(sc.window);
+	segment_attach(s, &l->writer, l->config.index_interval_bytes);
+	e = segment_reindex(&l->home, s, s->bytes, &l->writer, &end, &end_offset);
+	sc->rec->indexes_rebuilt++;
+	if (e == ERR_OK)
+		e = plog_may_follow(l, end_offset, l->v[i + 1].base, whole);
+	if (e == ERR_OK) {
+		sc->next_offset = end_offset;
+		*whole = *whole && end == s->bytes;
+		return finish_segment(sc, s);
+	}
+	segment_detach(s);
 	return e;
+}
+
+/* The position of the first batch that reaches the recovery point.  Header hops only. */
+static enum err find_start(struct scan *sc, struct segment *s, int64_t *at)
+{
+	struct log_walk hop;
+	enum err e;
+
+	*at = 0;
+	if (s->base >= sc->from || s->bytes == 0)
+		return ERR_OK;
+	e = segment_seek(&sc->l->home, s, sc->from, &hop);
+	*at = hop.at;
+	if (e == ERR_OK)
+		sc->next_offset = i64_max(s->base, hop.batch.base_offset);
+	else if (e == ERR_NOT_FOUND || e == ERR_CORRUPT)
+		sc->next_offset = hop.next_offset;
+	else
+		return e;
+	return ERR_OK;
+}
+
+/* Up to `at`, from the last time entry on: entries wait in memory, and a crash may have left the
+ * file of one index further behind than the other's. */
+static enum err note_times(struct segment *s, int64_t at)
+{
+	struct index_entry from = { s->base, 0 };
+	struct log_walk hop;
+	int32_t i;
+	enum err e = index_floor(&s->index[INDEX_OFFSET], INDEX_BY_OFFSET, s->max_time_offset,
+				 &from, &i);
+
+	if (e != ERR_OK)
+		return e;
+	log_walk_init(&hop, s->file, i < 0 ? 0 : from.value, at, s->base);
+	while (log_walk_next(&hop) == LOG_WALK_BATCH) {
+		if (batch_newest_ms(&hop.batch) <= s->max_time_ms)
+			continue;
+		s->max_time_ms = hop.batch.max_timestamp_ms;
+		s->max_time_offset = batch_last_offset(&hop.batch);
+	}
+	return hop.err;
+}
+
+/* ERR_CORRUPT: missing, not ascending (pages lost with the power), or pointing nowhere. */
+static enum err trust_index(struct scan *sc, struct segment *s, int64_t at)
+{
+	struct index_entry last[INDEX_KINDS] = { { s->base, 0 }, { -1, TIME_NONE } };
+	const int64_t value_end[INDEX_KINDS] = { s->bytes, INT64_MAX };
+	const int64_t below[INDEX_KINDS] = { at, sc->next_offset };
+
+	for (int kind = 0; kind < INDEX_KINDS; kind++) {
+		enum index_field by = kind == INDEX_OFFSET ? INDEX_BY_VALUE : INDEX_BY_OFFSET;
+		struct index *ix = &s->index[kind];
+		bool sane = false;
+		int32_t i = -1;
+		enum err e = segment_open_index(&sc->l->home, s, (enum index_kind)kind);
+
+		if (e == ERR_OK && ix->file)
+			e = index_sane(ix, value_end[kind], &sane);
+		if (e == ERR_OK && sane)
+			e = index_floor(ix, by, below[kind] - 1, &last[kind], &i);
+		if (e == ERR_OK && sane)
+			e = index_keep(ix, i + 1);
+		if (e != ERR_OK || !sane)
+			return e != ERR_OK ? e : ERR_CORRUPT;
+		if (kind == INDEX_OFFSET && i >= 0 && !segment_entry_ok(s, &last[kind]))
+			return ERR_CORRUPT;
+	}
+	sc->l->writer.since_entry_bytes = at - last[INDEX_OFFSET].value;
+	sc->l->writer.last_time_ms = s->max_time_ms = last[INDEX_TIME].value;
+	s->max_time_offset = last[INDEX_TIME].offset;
+	return note_times(s, at);
+}
+
+/* Goes on with the indexes as they were at `at`, or makes them anew. */
+static enum err resume_writer(struct scan *sc, struct segment *s, int64_t at)
+{
+	struct plog *l = sc->l;
+	int64_t end, end_offset;
+	enum err e = at > 0 && !sc->is_unsure ? trust_index(sc, s, at) : ERR_CORRUPT;
+
+	if (e != ERR_CORRUPT && e != ERR_NOSPACE)
+		return e;
+	if (at > 0)
+		MARK(index_rebuilt_after_a_crash);
+	sc->rec->indexes_rebuilt++;
+	return segment_reindex(&l->home, s, at, &l->writer, &end, &end_offset);
+}
+
+/* From *at to the first bad batch or the end. */
+static enum err scan_segment(struct scan *sc, struct segment *s, int64_t *at)
+{
+	while (*at < s->bytes) {
+		struct batch b;
+		bool good;
+		enum err e = scan_check_batch(sc, s, *at, &b, &good);
+
+		if (e != ERR_OK || !good ||
+		    (b.base_offset > sc->next_offset && !plog_has_holes(sc->l)))
+			return e;
+		segment_note(&sc->l->home, s, &sc->l->writer, &b, *at);
+		sc->next_offset = batch_last_offset(&b) + 1;
+		sc->epoch = b.leader_epoch;
+		sc->rec->bytes_scanned += b.size;
+		*at += b.size;
+	}
+	return ERR_OK;
+}
+
+/* The same bytes to the same place: only what was written since a failed sync is synced again. */
+static enum err write_again(struct scan *sc, struct segment *s, int64_t at, int64_t end)
+{
+	enum err e = ERR_OK;
+
+	MARK(written_again_after_a_failed_sync);
+	while (at < end && e == ERR_OK && !sc->l->owes_rewrite) {
+		const uint8_t *bytes;
+		int64_t got;
+
+		e = scan_look(sc, s, at, i64_min(end - at, SCAN_WINDOW_BYTES), &bytes, &got);
+		if (e == ERR_OK && got == 0)
+			return ERR_CORRUPT;
+		if (e == ERR_OK)
+			e = s->file->ops->writev(s->file, &(struct file_iov){ bytes, (size_t)got },
+						 1, at);
+		at += got;
+	}
+	return defer_if_full(sc, e);
 }
 
 /* Segments are scanned in order; the last one is left attached and active. */
@@ -88,178 +234,40 @@ static enum err scan_from(struct scan *sc, int32_t first)
 	return e;
 }
 
-/* The position of the first batch that reaches the recovery point.  Header hops only. */
-static enum err find_start(struct scan *sc, struct segment *s, int64_t *at)
+enum err plog_scan(struct plog *l, const struct plog_options *o, int64_t from,
+		   struct plog_recovery *rec)
 {
-	struct log_walk hop;
+	struct scan sc = { .l = l, .rec = rec, .from = from, .epoch = -1 };
 	enum err e;
 
-	*at = 0;
-	if (s->base >= sc->from || s->bytes == 0)
-		return ERR_OK;
-	e = segment_seek(&sc->l->home, s, sc->from, &hop);
-	*at = hop.at;
-	if (e == ERR_OK)
-		sc->next_offset = i64_max(s->base, hop.batch.base_offset);
-	else if (e == ERR_NOT_FOUND || e == ERR_CORRUPT)
-		sc->next_offset = hop.next_offset;
-	else
-		return e;
-	return ERR_OK;
+	sc.is_unsure = o->is_unsure;
+	sc.is_vouched = o->is_vouched;
+	sc.window = mem_alloc((size_t)SCAN_WINDOW_BYTES);
+	e = scan_from(&sc, plog_segment_of(l, from));
+	l->first_time_ms = TIME_UNKNOWN;
+	mem_free(sc.window);
+	return e;
 }
 
-/* Goes on with the indexes as they were at `at`, or makes them anew. */
-static enum err resume_writer(struct scan *sc, struct segment *s, int64_t at)
+static enum err check_crc(struct scan *sc, struct segment *s, int64_t at, const struct batch *b,
+			  bool *good)
 {
-	struct plog *l = sc->l;
-	int64_t end, end_offset;
-	enum err e = at > 0 && !sc->is_unsure ? trust_index(sc, s, at) : ERR_CORRUPT;
+	int64_t end = at + b->size;
+	uint32_t crc = 0, want = b->crc;
 
-	if (e != ERR_CORRUPT && e != ERR_NOSPACE)
-		return e;
-	if (at > 0)
-		MARK(index_rebuilt_after_a_crash);
-	sc->rec->indexes_rebuilt++;
-	return segment_reindex(&l->home, s, at, &l->writer, &end, &end_offset);
-}
-
-/* ERR_CORRUPT: missing, not ascending (pages lost with the power), or pointing nowhere. */
-static enum err trust_index(struct scan *sc, struct segment *s, int64_t at)
-{
-	struct index_entry last[INDEX_KINDS] = { { s->base, 0 }, { -1, TIME_NONE } };
-	const int64_t value_end[INDEX_KINDS] = { s->bytes, INT64_MAX };
-	const int64_t below[INDEX_KINDS] = { at, sc->next_offset };
-
-	for (int kind = 0; kind < INDEX_KINDS; kind++) {
-		enum index_field by = kind == INDEX_OFFSET ? INDEX_BY_VALUE : INDEX_BY_OFFSET;
-		struct index *ix = &s->index[kind];
-		bool sane = false;
-		int32_t i = -1;
-		enum err e = segment_open_index(&sc->l->home, s, (enum index_kind)kind);
-
-		if (e == ERR_OK && ix->file)
-			e = index_sane(ix, value_end[kind], &sane);
-		if (e == ERR_OK && sane)
-			e = index_floor(ix, by, below[kind] - 1, &last[kind], &i);
-		if (e == ERR_OK && sane)
-			e = index_keep(ix, i + 1);
-		if (e != ERR_OK || !sane)
-			return e != ERR_OK ? e : ERR_CORRUPT;
-		if (kind == INDEX_OFFSET && i >= 0 && !segment_entry_ok(s, &last[kind]))
-			return ERR_CORRUPT;
-	}
-	sc->l->writer.since_entry_bytes = at - last[INDEX_OFFSET].value;
-	sc->l->writer.last_time_ms = s->max_time_ms = last[INDEX_TIME].value;
-	s->max_time_offset = last[INDEX_TIME].offset;
-	return note_times(s, at);
-}
-
-/* Up to `at`, from the last time entry on: entries wait in memory, and a crash may have left the
- * file of one index further behind than the other's. */
-static enum err note_times(struct segment *s, int64_t at)
-{
-	struct index_entry from = { s->base, 0 };
-	struct log_walk hop;
-	int32_t i;
-	enum err e = index_floor(&s->index[INDEX_OFFSET], INDEX_BY_OFFSET, s->max_time_offset,
-				 &from, &i);
-
-	if (e != ERR_OK)
-		return e;
-	log_walk_init(&hop, s->file, i < 0 ? 0 : from.value, at, s->base);
-	while (log_walk_next(&hop) == LOG_WALK_BATCH) {
-		if (batch_newest_ms(&hop.batch) <= s->max_time_ms)
-			continue;
-		s->max_time_ms = hop.batch.max_timestamp_ms;
-		s->max_time_offset = batch_last_offset(&hop.batch);
-	}
-	return hop.err;
-}
-
-/* From *at to the first bad batch or the end. */
-static enum err scan_segment(struct scan *sc, struct segment *s, int64_t *at)
-{
-	while (*at < s->bytes) {
-		struct batch b;
-		bool good;
-		enum err e = scan_check_batch(sc, s, *at, &b, &good);
-
-		if (e != ERR_OK || !good ||
-		    (b.base_offset > sc->next_offset && !plog_has_holes(sc->l)))
-			return e;
-		segment_note(&sc->l->home, s, &sc->l->writer, &b, *at);
-		sc->next_offset = batch_last_offset(&b) + 1;
-		sc->epoch = b.leader_epoch;
-		sc->rec->bytes_scanned += b.size;
-		*at += b.size;
-	}
-	return ERR_OK;
-}
-
-/* The same bytes to the same place: only what was written since a failed sync is synced again. */
-static enum err write_again(struct scan *sc, struct segment *s, int64_t at, int64_t end)
-{
-	enum err e = ERR_OK;
-
-	MARK(written_again_after_a_failed_sync);
-	while (at < end && e == ERR_OK && !sc->l->owes_rewrite) {
+	for (at += CRC_FROM; at < end;) {
 		const uint8_t *bytes;
 		int64_t got;
+		enum err e =
+			scan_look(sc, s, at, i64_min(end - at, SCAN_WINDOW_BYTES), &bytes, &got);
 
-		e = scan_look(sc, s, at, i64_min(end - at, SCAN_WINDOW_BYTES), &bytes, &got);
-		if (e == ERR_OK && got == 0)
-			return ERR_CORRUPT;
-		if (e == ERR_OK)
-			e = s->file->ops->writev(s->file, &(struct file_iov){ bytes, (size_t)got },
-						 1, at);
+		if (e != ERR_OK || got == 0)
+			return e;
+		crc = crc32c(crc, bytes, (size_t)got);
 		at += got;
 	}
-	return defer_if_full(sc, e);
-}
-
-/* See plog_rewrite. */
-static enum err defer_if_full(struct scan *sc, enum err e)
-{
-	sc->l->owes_rewrite |= e == ERR_NOSPACE;
-	return e == ERR_NOSPACE ? ERR_OK : e;
-}
-
-/* What was checked is synced at once, so that the recovery point may pass it. */
-static enum err finish_segment(struct scan *sc, struct segment *s)
-{
-	enum err e = segment_finish(&sc->l->home, s, &sc->l->writer);
-
-	if (e == ERR_OK)
-		e = defer_if_full(sc, segment_drop_broken(&sc->l->home, s));
-	if (e == ERR_OK)
-		e = defer_if_full(sc, plog_sync_segment(s));
-	segment_detach(s);
-	segment_close(s);
-	s->dirty = false;
-	return e;
-}
-
-/* A segment that ends at the recovery point is on the device, but maybe not its indexes; if it does
- * not end there, bytes were lost or names have come back, and it must be scanned, too. */
-static enum err reindex_before(struct scan *sc, int32_t i, bool *whole)
-{
-	struct plog *l = sc->l;
-	struct segment *s = &l->v[i];
-	int64_t end, end_offset;
-	enum err e;
-
-	segment_attach(s, &l->writer, l->config.index_interval_bytes);
-	e = segment_reindex(&l->home, s, s->bytes, &l->writer, &end, &end_offset);
-	sc->rec->indexes_rebuilt++;
-	if (e == ERR_OK)
-		e = plog_may_follow(l, end_offset, l->v[i + 1].base, whole);
-	if (e == ERR_OK) {
-		sc->next_offset = end_offset;
-		*whole = *whole && end == s->bytes;
-		return finish_segment(sc, s);
-	}
-	segment_detach(s);
-	return e;
+	*good = crc == want;
+	return ERR_OK;
 }
 
 /* The CRC last: everything else is read from the header. */
@@ -282,27 +290,6 @@ enum err scan_check_batch(struct scan *sc, struct segment *s, int64_t at, struct
 	if (b->leader_epoch < sc->epoch && b->leader_epoch >= 0)
 		return ERR_OK;
 	return check_crc(sc, s, at, b, good);
-}
-
-static enum err check_crc(struct scan *sc, struct segment *s, int64_t at, const struct batch *b,
-			  bool *good)
-{
-	int64_t end = at + b->size;
-	uint32_t crc = 0, want = b->crc;
-
-	for (at += CRC_FROM; at < end;) {
-		const uint8_t *bytes;
-		int64_t got;
-		enum err e =
-			scan_look(sc, s, at, i64_min(end - at, SCAN_WINDOW_BYTES), &bytes, &got);
-
-		if (e != ERR_OK || got == 0)
-			return e;
-		crc = crc32c(crc, bytes, (size_t)got);
-		at += got;
-	}
-	*good = crc == want;
-	return ERR_OK;
 }
 
 /* Up to n bytes of the segment at `at`, valid until the next look. */

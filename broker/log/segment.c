@@ -13,7 +13,6 @@
 static enum err open_index(const struct segment_home *, struct segment *, enum index_kind,
 			   bool create);
 static void take_tails(struct segment *, struct segment_writer *);
-static void show_indexes(const struct segment_home *, struct segment *);
 static bool add_entry(const struct segment_home *, struct segment *, struct segment_writer *,
 		      enum index_kind, const struct index_entry *);
 static void add_time(const struct segment_home *, struct segment *, struct segment_writer *);
@@ -456,7 +455,7 @@ static enum err start_of(const struct segment_home *home, struct segment *s, int
 		*from = entry;
 		return ERR_OK;
 	}
-	log_warn("log", "an index entry points nowhere: reading from the start of the segment",
+	log_warn("log", "an index entry is invalid: reading from the start of the segment",
 		 F_Z("dir", home->dir), F_I64("segment", s->base), F_I64("offset", entry.offset));
 	return ERR_OK;
 }

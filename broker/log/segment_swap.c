@@ -8,7 +8,6 @@
 /* The .log last: with it the new segment is whole. */
 static const char *const suffixes[] = { ".index", ".timeindex", ".txnindex", ".log" };
 
-static enum err rename_one(struct plog *, int64_t base, const char *from, const char *to);
 static enum err rename_all(struct plog *, int64_t base, const char *from, const char *to);
 static int32_t first_of(const struct plog *, const struct plog_exchange *);
 static enum err retire_old(struct plog *, int32_t first, int32_t n);

@@ -1,5 +1,5 @@
-/* segment_swap.h - a new segment takes the place of several old ones: old or new after a crash at any
- * instruction, and readers never see anything between.
+/* segment_swap.h - a new segment takes the place of several old ones: old or new after a crash at
+ * any instruction, and readers never see anything between.
  *
  *   files                          the log                         who
  *   <base>.log.cleaned, synced     old                             the caller, in jobs

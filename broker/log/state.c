@@ -50,7 +50,7 @@ enum err plog_fail(struct plog *l, enum err e)
 	if (e != ERR_IO)
 		return e;
 	if (!l->failed) {
-		log_error("log", "the log is failed: the first error of its device is final",
+		log_error("log", "the log has failed after an I/O error, which is never retried",
 			  F_Z("dir", l->dir), F_I64("end", l->end));
 		l->failed = PLOG_FAILED;
 	}

@@ -1,5 +1,4 @@
-/* state.h - the inside of struct plog, shared by the files that implement log.h and by nobody else.
- * README.md lists those files.
+/* state.h - the inside of struct plog, for the files that implement log.h.
  *
  * v[0..n) are the segments in offset order, v[n - 1] the active one; n >= 1 once opened.  Only the
  * active segment has a writer.  Any segment's files may be closed: plog_use opens them.  One with

@@ -1,5 +1,5 @@
-/* sync_marker.c - a file beside the log, "sync-under-way", from before its files are synced until the
- * device said yes.
+/* sync_marker.c - the marker file "sync-under-way", which exists beside a log while its files are
+ * being synced.
  *
  * A sync that fails leaves pages that the kernel calls clean though the device never got them
  * (fsyncgate).  A failed log stops its directory, which then vouches for nothing; but who is killed

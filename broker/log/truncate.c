@@ -1,4 +1,4 @@
-/* truncate.c - taking offsets back: truncation, starting over, moving the start.
+/* truncate.c - truncates a log, restarts it at another offset, or raises its start offset.
  *
  * Files are removed from the newest to the oldest, so that a crash half way leaves a log that ends
  * earlier, not one with a hole. */

@@ -91,11 +91,11 @@ enum peer_authn_turn peer_authn_step(struct peer_authn *e, const struct buf *fra
 	struct sasl_handshake_response chosen;
 	struct sasl_authenticate_response out;
 
-	*why = STR("the answer makes no sense");
+	*why = STR("the response is malformed");
 	if (!e->has_chosen) {
 		if (!read_answer(e, frame, API_SASL_HANDSHAKE, HANDSHAKE_VERSION, &chosen))
 			return PEER_AUTHN_FAILED;
-		*why = STR("sasl.mechanism.inter.broker.protocol is not enabled there");
+		*why = STR("sasl.mechanism.inter.broker.protocol is not enabled on that broker");
 		e->has_chosen = true;
 		return chosen.error_code ? PEER_AUTHN_FAILED : speak(e, (struct str){ 0 }, why);
 	}

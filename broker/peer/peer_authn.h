@@ -1,4 +1,4 @@
-/* peer_authn.h - logging in at another broker, before anything else is asked there.
+/* peer_authn.h - authenticates a connection to another broker with SASL, before its first request.
  *
  *   SaslHandshake -> SaslAuthenticate ... -> done
  *

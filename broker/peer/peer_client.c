@@ -1,5 +1,5 @@
-/* peer_client.c - calls wait in `waiting` for a connection, then their numbers stand in `due` for the
- * answers, oldest first.
+/* peer_client.c - calls wait in `waiting` for a connection, then their numbers stand in `due` for
+ * the answers, oldest first.
  *
  *   RESTING <-> DIALLING -> UP       a failure of any kind leads to RESTING, or to IDLE when
  *      \--- IDLE <---/----/          nothing waits and nobody wants the connection for itself
@@ -61,7 +61,6 @@ static void on_timeout(void *arg);
 static void rest(struct peer_client *, enum err why);
 static void fail(struct peer_client *, enum err why, bool is_lost);
 static void end_all(struct peer_client *, enum err);
-static void end(struct peer_call *, enum err, struct reader *);
 static void forget(struct peer_call *);
 static void release(struct peer_client *);
 
@@ -268,8 +267,9 @@ static void log_in(struct peer_client *r, const struct buf *frame)
 		return;
 	case PEER_AUTHN_FAILED: break;
 	}
-	log_warn(r->conf.area, "another broker does not let us in", F_I64("broker", r->conf.broker),
-		 F_STR("user", r->env->as_peer->user), F_STR("why", why));
+	log_warn(r->conf.area, "authentication to another broker failed",
+		 F_I64("broker", r->conf.broker), F_STR("user", r->env->as_peer->user),
+		 F_STR("why", why));
 	peer_restart(r, ERR_DENIED);
 }
 

@@ -1,5 +1,5 @@
-/* peer_client.h - Kafka requests to another broker: one connection, as many requests on their way as the
- * asker likes, answers in their order.
+/* peer_client.h - sends Kafka requests to another broker: one connection, any number of requests in
+ * flight, responses in order.
  *
  * Every request ends once: with its answer, with its own timeout, or with the connection that it
  * was sent on or waits for.  Whoever wants it all the same asks again; the next connection is made
@@ -8,8 +8,8 @@
  * due, is given up: it may have lost its way, and a new one finds it.  Bytes count, not answers: a
  * large one takes its time on a narrow way.
  *
- * Callbacks run on the env's thread, never from inside peer_send, and may do anything, peer_client_free
- * included. */
+ * Callbacks run on the env's thread, never from inside peer_send, and may do anything,
+ * peer_client_free included. */
 #pragma once
 #include "common/base/list.h"
 #include "common/env/env.h"

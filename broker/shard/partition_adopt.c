@@ -1,4 +1,4 @@
-/* partition_adopt.c - what metadata says of a partition: its role, its peers, its settings. */
+/* partition_adopt.c - applies the metadata to a partition: its role, its peers and its settings. */
 #include <stdatomic.h>
 
 #include "broker/shard/partition/flushing.h"

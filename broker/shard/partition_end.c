@@ -89,8 +89,8 @@ void partition_close(struct partition *p)
 		p->recovery_point = end;
 	if (!closed && !e)
 		return;
-	log_error("partition", "its log did not close well", F_Z("partition", p->dir_name),
-		  F_Z("error", err_text(closed ? closed : e)));
+	log_error("partition", "the partition's log was not closed cleanly",
+		  F_Z("partition", p->dir_name), F_Z("error", err_text(closed ? closed : e)));
 	if ((!closed || plog_is_shortage(closed)) && (!e || plog_is_shortage(e))) {
 		dirs_unsettle(p->shard->broker->dirs, p->dir); /* it keeps its checkpoint rows */
 	} else {

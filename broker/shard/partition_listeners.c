@@ -64,7 +64,10 @@ static void complete_fetches(struct partition *p, enum kerr e)
 
 /* The coordinator stops before the produces fail, because its own writes are among them. */
 const struct partition_listener partition_listeners[] = {
-	{ .truncated = move_truncated, .failed = end_move, .dropped = move_end, .freed = move_close },
+	{ .truncated = move_truncated,
+	  .failed = end_move,
+	  .dropped = move_end,
+	  .freed = move_close },
 	{ .freed = compact_run_free },
 	{ .range_changed = forget_damage_past_end, .freed = scrubbing_free },
 	{ .becoming_leader = follow_stop,

@@ -159,11 +159,13 @@ static enum err claim(struct open_job *j)
 		if (e)
 			return e;
 		atomic_store(&dirs->v[j->p->dir].has_strays, true);
-		log_warn("partition", "a directory of another topic of this name was put aside",
+		log_warn("partition",
+			 "the directory of an earlier topic with the same name was put aside",
 			 F_Z("partition", j->p->dir_name), F_Z("as", aside));
 	} else if (e == ERR_CORRUPT) {
 		log_warn("partition",
-			 "partition.metadata is unreadable: written anew, the log scanned",
+			 "partition.metadata is unreadable: the broker rewrites it and scans the "
+			 "log",
 			 F_Z("partition", j->p->dir_name));
 	} else if (e != ERR_NOT_FOUND) {
 		return e;

@@ -41,8 +41,6 @@ static void open_end(struct open_job *);
 static void look_again(struct open_job *, enum open_state, int64_t after_ms);
 static struct dirs_row *found_for(const struct partition *);
 static struct open_job *open_job_new(struct partition *, struct dirs_row *found);
-static bool was_dropped_lately(struct shard *);
-static bool must_wait(struct open_job *);
 static void opened(struct open_job *);
 static bool is_damage_unexpected(const struct open_job *);
 static bool is_unvouched(const struct open_job *, enum replica_report_of *);
@@ -65,7 +63,7 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 	list_push_back(&s->openings, &p->opening);
 	p->dir = found ? found->dir : staged_dir >= 0 ? staged_dir : dirs_place(dirs);
 	if (p->dir < 0 || atomic_load(&dirs->v[p->dir].offline)) {
-		log_error("partition", "no log directory is usable for it",
+		log_error("partition", "no log directory is usable for the partition",
 			  F_Z("partition", p->dir_name));
 		p->state = PARTITION_OFFLINE;
 		replica_report_lost(p, REPLICA_REPORT_OFFLINE);
@@ -274,8 +272,8 @@ static void open_end(struct open_job *j)
 			dirs_unsettle(s->broker->dirs, p->dir);
 		else
 			dirs_fail(s->broker->dirs, p->dir);
-		log_error("partition", "its log cannot be opened", F_Z("partition", p->dir_name),
-			  F_Z("error", err_text(j->err)));
+		log_error("partition", "the partition's log cannot be opened",
+			  F_Z("partition", p->dir_name), F_Z("error", err_text(j->err)));
 	}
 	if (is_unvouched(j, &of) && !p->is_dropped && !s->is_stopping)
 		replica_report_lost(p, of);
@@ -410,7 +408,8 @@ static void opened(struct open_job *j)
 			 F_I64("bytes_cut", j->recovery.bytes_cut),
 			 F_I64("log_end", plog_end(p->log)));
 	if (j->recovery.corrupt_offset >= 0)
-		log_error("partition", "damaged in the middle: it ends before the damage",
+		log_error("partition",
+			  "the log is damaged in the middle and was truncated before the damage",
 			  F_Z("partition", p->dir_name),
 			  F_I64("offset", j->recovery.corrupt_offset),
 			  F_I64("bytes_quarantined", j->recovery.bytes_quarantined));

@@ -1,5 +1,5 @@
-/* partition_open.h - the birth of a partition: find or make its directory, open its log in a job,
- * rebuild its epochs and producers, then partition_opened. */
+/* partition_open.h - opens a partition: finds or creates its directory, opens its log in a job,
+ * rebuilds its epochs and producers, then calls partition_opened. */
 #pragma once
 #include "broker/shard/partition/partition.h"
 

@@ -1,5 +1,5 @@
-/* pump.c - what keeps a shard going: its timers, the end-of-turn work, and mail with images.  What
- * an image changes is in shard_image.c.
+/* pump.c - starts, drives and stops a shard: its timers, the work at the end of a turn, and the
+ * arrival of images.  shard_image.c applies an image.
  *
  *   hw_timer     some ms after a high watermark moved: parked followers hear of it
  *   throttle_timer  when followers that catch up may be given more

@@ -314,7 +314,7 @@ def a_segment_that_a_table_lacks_is_found_and_fetched_again():
         expect("does not end where the next one begins" in said, said)
         c.weir("local", "up")
         c.refresh()
-        wait_for(lambda: "mended: look at the disk" in c.log_text(3), 20, "the scrub to mend it")
+        wait_for(lambda: "segment was repaired" in c.log_text(3), 20, "the scrub to mend it")
         c.wait_isr("t", [1, 2, 3])
         for b, _, got in read_each_replica(c, "t"):
             expect_eq(got, table, f"the table of broker {b}")

@@ -143,7 +143,7 @@ def brokers_log_in_at_each_other():
             c.create("t")
             send_ok(producer(c, **c.login("alice", "pw", mechanism)), "t", b"to three")
             c.wait_isr("t", [1, 2, 3])
-            expect("does not let us in" not in c.log_text(1), "a broker was turned away")
+            expect("authentication to another broker failed" not in c.log_text(1), "a broker was turned away")
 
 
 @test

@@ -100,7 +100,7 @@ def few_descriptors_are_told_before_anything_fails():
             s.close()
         wait_for(lambda: not door(), 10, "health to be content again")
         expect_eq(c.log_text(1).count("few file descriptors are left"), 1, "warnings")
-        expect("there are file descriptors again" in c.log_text(1), "the log does not say that it is over")
+        expect("file descriptors are free again" in c.log_text(1), "the log does not say that it is over")
 
 
 @test

@@ -178,7 +178,7 @@ def bits_that_flip_anywhere_are_found_and_mended():
             flip(path, at, bit)
             wait_for(lambda: content(before) == before, 20, f"{path}: bit {bit} of byte {at} to be mended")
             expect(all(len(v) == 600 for v in values(c, "t")), "a consumer got something else")
-        expect(sum("it is mended" in line for b in c.brokers for line in c.log_text(b).splitlines()) >= 15,
+        expect(sum("repairing it" in line for b in c.brokers for line in c.log_text(b).splitlines()) >= 15,
                "each is told in the log")
         equal_replicas(c, "t")
         wait_for(lambda: "had rotted since it started" in c.weir("cluster", "check", check=False).stdout, 20,

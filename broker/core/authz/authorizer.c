@@ -134,7 +134,7 @@ static struct authz_verdict verdict_of(const struct authz_rules *r, const struct
 const char *authz_why_text(const struct authz_verdict *v)
 {
 	switch (v->why) {
-	case AUTHZ_SUPER: return "he is a super user";
+	case AUTHZ_SUPER: return "the principal is a super user";
 	case AUTHZ_NO_ACLS: return "no ACL applies, and allow.everyone.if.no.acl.found is true";
 	case AUTHZ_ACL: return v->is_allowed ? "an ACL allows it" : "an ACL denies it";
 	case AUTHZ_NOTHING: break;

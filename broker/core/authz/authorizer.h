@@ -1,4 +1,5 @@
-/* authorizer.h - may he?  The rules of Kafka's StandardAuthorizer over the ACLs of an image.
+/* authorizer.h - authorizes an operation by the rules of Kafka's StandardAuthorizer, over the ACLs
+ * of an image.
  *
  *   1. a super user may
  *   2. one ACL that denies is enough: he may not
@@ -28,7 +29,7 @@ struct authz_verdict {
 	enum authz_why why;
 	const struct acl *acl; /* AUTHZ_ACL: the one that decided */
 };
-/* "he is a super user", "no ACL allows it" */
+/* "the principal is a super user", "no ACL allows it" */
 const char *authz_why_text(const struct authz_verdict *);
 struct authz_verdict authz_judge(const struct authz_rules *, const struct meta_rows *,
 				 const struct authz_ask *);

@@ -1,5 +1,5 @@
-/* aborted_txns.h - the aborted transactions of one partition, for readers of committed data: they skip
- * the records of each from its first offset to its marker.
+/* aborted_txns.h - the aborted transactions of one partition, for readers of committed data: they
+ * skip the records of each from its first offset to its marker.
  *
  * 32 bytes each in memory, as long as their markers are there.  Pure. */
 #pragma once

@@ -95,7 +95,7 @@ static struct order_answer place(const struct order_facts *f, const struct produ
 
 	if (error) {
 		MARK(batch_behind_a_refused_one);
-		return refuse(error, "a batch before it was refused, and has not come again; "
+		return refuse(error, "an earlier batch was refused and has not been retried; "
 				     "nothing was written");
 	}
 	if (!e && a->first_seq <= 0)
@@ -103,8 +103,8 @@ static struct order_answer place(const struct order_facts *f, const struct produ
 	if (f->may_come || (!e && may_be_new(f, a))) {
 		MARK(batch_overtook_its_leader);
 		return refuse(KERR_LEADER_NOT_AVAILABLE,
-			      "the batches before it may still come from the leader of before; "
-			      "nothing was written");
+			      "earlier batches may still arrive from the previous leader; nothing "
+			      "was written");
 	}
 	if (e && !is_lost(e, a, f->lost_from))
 		return refuse(KERR_OUT_OF_ORDER_SEQUENCE_NUMBER, NULL);

@@ -1,5 +1,5 @@
-/* batch_order.h - the order of a producer's batches: one question before an append, one answer, and
- * one word afterwards about what became of it.
+/* batch_order.h - keeps a producer's batches in order: gives a verdict before each append, and is
+ * told the outcome afterwards.
  *
  *   is there already           the answer of then is given again, also while nothing new is taken
  *   next in its sequence       appended

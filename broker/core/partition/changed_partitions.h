@@ -1,4 +1,5 @@
-/* changed_partitions.h - the partitions of a shard in which something happened lately, in that order.
+/* changed_partitions.h - the partitions of a shard that changed recently, in the order of their
+ * changes.
  *
  * A reader keeps a count of its own, and learns what it has not seen without a look at the
  * partitions that stood still.  One that fell more than CHANGED_MAX behind must look at all.

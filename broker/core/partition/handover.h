@@ -1,4 +1,5 @@
-/* handover.h - the leaders of before, and whether a batch may still be on its way through them.
+/* handover.h - a partition's previous leaders, and whether a batch may still be in flight through
+ * them.
  *
  * A client may have sent a batch to a leader that does not answer, hear of the next one, and go on
  * there with the batch behind it, as the Java client does.  Taken, that would shut the first one

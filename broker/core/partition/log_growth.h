@@ -1,4 +1,5 @@
-/* log_growth.h - what logs will take of a disk, if they go on as they do now.
+/* log_growth.h - estimates how much disk space logs will take if they keep growing at their current
+ * rate.
  *
  * A log is told piece by piece: what it has, and for how long; what is written to it, and for how
  * long that stays.  Logs are added up, and the sum says when it passes a bound.  Looks ahead for

@@ -1,4 +1,4 @@
-/* producer_merge.c - two accounts of the producers of one log become one.
+/* producer_merge.c - merges two versions of the producer state of one log.
  *
  * Each was true of the log up to some offset, and noted what came behind it; they differ in what
  * was deleted from the front before it could be noted.  So nothing contradicts: a higher epoch is

@@ -1,6 +1,6 @@
-/* refused_batches.c - two maps by age: the older one is dropped as a whole when its time is over or the
- * younger is full.  The key mixes producer and partition; an entry that loses its place to another
- * is merely forgotten. */
+/* refused_batches.c - two maps by age: the older one is dropped as a whole when its time is over or
+ * the younger is full.  The key mixes producer and partition; an entry that loses its place to
+ * another is merely forgotten. */
 #include "broker/core/partition/refused_batches.h"
 
 #include "broker/core/partition/producer.h"

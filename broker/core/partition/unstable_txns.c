@@ -1,5 +1,5 @@
-/* unstable_txns.c - in the order in which they began; nearly always the last one is added and the first
- * one goes. */
+/* unstable_txns.c - in the order in which they began; nearly always the last one is added and the
+ * first one goes. */
 #include "broker/core/partition/unstable_txns.h"
 
 static int32_t place_of(const struct unstable *, int64_t first);

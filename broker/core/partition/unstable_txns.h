@@ -1,5 +1,5 @@
-/* unstable_txns.h - transactions of one partition whose outcome readers may not rely on yet: they are
- * open, or their marker is not committed to the log.  The first of them bounds the last stable
+/* unstable_txns.h - transactions of one partition whose outcome readers may not rely on yet: they
+ * are open, or their marker is not committed to the log.  The first of them bounds the last stable
  * offset.
  *
  * Part of struct producers, which knows when they begin and end.  Pure. */

@@ -1,4 +1,5 @@
-/* quota.h - whose limit counts for a client, and how long he has to pause for what he used.
+/* quota.h - client quotas: finds the quota that applies to a client, and computes its throttle
+ * time.
  *
  * What is used is booked forward in time (throttle.h): a limit of 10 a second makes 5 of them half
  * a second.  QUOTA_BURST_US of it are free, as Kafka's eleven windows of a second come to; beyond

@@ -1,5 +1,5 @@
-/* repair.c - a segment in which something rotted is written anew: good batches are copied, and for
- * the gaps between them others are asked.
+/* repair.c - rewrites a corrupt segment: intact batches are copied, and the others come from
+ * another replica.
  *
  *   good batch              copied, piece by piece
  *   anything else           a gap: up to the next good batch, or the segment's end -> SCRUB_WANTS
@@ -19,7 +19,6 @@
 #define CRC_FROM 21
 
 static void next_place(struct scrub_round *);
-static enum err good_at(struct scrub_round *, int64_t at, struct batch *, bool *is_good);
 static enum err gap_from(struct scrub_round *, int64_t at);
 static enum err heal(struct scrub_round *, bool *is_good);
 static void gap_closed(struct scrub_round *);

@@ -156,7 +156,7 @@ static enum err begin_check(struct scrub_round *r)
 			e = r->file[i]->ops->size(r->file[i], &r->source.size[i]);
 	}
 	if (e == ERR_OK && r->source.size[SEGMENT_LOG] != r->bytes)
-		take_problem(r, SEGMENT_LOG, 0, "its file has another size");
+		take_problem(r, SEGMENT_LOG, 0, "its file has the wrong size");
 	r->source.size[SEGMENT_LOG] = i64_min(r->source.size[SEGMENT_LOG], r->bytes);
 	segment_check_begin(&r->check, &r->source, &r->facts);
 	return e;

@@ -1,5 +1,5 @@
-/* scrub.h - one closed segment is read again: is it still what was written?  If not, a new one
- * takes its place, in which batches from another replica stand for those that rotted.
+/* scrub.h - reads a closed segment again to detect corruption.  A corrupt segment is replaced by a
+ * new one, with batches from another replica in place of the corrupt ones.
  *
  *   scrub_new      shard   the first closed segment that has something at `from` or later
  *   scrub_work     job     again and again: SCRUB_ON after each slice

@@ -146,7 +146,9 @@ static void check_missing(struct whole *w, const char *name, int64_t offset)
 	snprintf(what, sizeof(what),
 		 "the directory is missing, and its log had reached offset %lld%s",
 		 (long long)offset,
-		 w->was_closed ? "" : "; no fault if it was deleted in the broker's last seconds");
+		 w->was_closed
+			 ? ""
+			 : "; this is expected if it was deleted just before the broker stopped");
 	tell(w, name, what);
 	k = mem_alloc(sizeof(*k));
 	k->log.is_damaged = true;
@@ -189,7 +191,7 @@ static void check_checkpoints(struct whole *w)
 		e = checkpoint_read(env, w->dir, files[i], &c);
 		if (e != ERR_OK)
 			tell(w, files[i],
-			     verify_text(e, "it is no list of partitions and offsets"));
+			     verify_text(e, "it is not a list of partitions and offsets"));
 		for (int32_t k = 0; i < 2 && k < c.n; k++)
 			check_end(w, &c.v[k], i == 0);
 		checkpoint_fini(&c);
@@ -197,7 +199,7 @@ static void check_checkpoints(struct whole *w)
 	e = meta_properties_read(env, w->dir, &meta);
 	if (e != ERR_OK && e != ERR_NOT_FOUND)
 		tell(w, "meta.properties",
-		     verify_text(e, "it does not say whose directory this is"));
+		     verify_text(e, "it does not identify the node and the cluster"));
 }
 
 /* ---- names ----------------------------------------------------------------------------------- */

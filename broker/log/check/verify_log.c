@@ -121,7 +121,7 @@ static void check_txns(struct look *k, const char *name)
 	}
 	mem_free(txns);
 	if (e != ERR_OK)
-		tell(k, name, verify_text(e, "an entry is not what the format says"));
+		tell(k, name, verify_text(e, "an entry is malformed"));
 }
 
 static void check_producers(struct look *k, const char *name, int64_t offset)
@@ -143,10 +143,10 @@ static void check_small_files(struct look *k)
 	int64_t at;
 
 	if (e != ERR_OK && e != ERR_NOT_FOUND)
-		tell(k, "partition.metadata", verify_text(e, "it does not say the topic's id"));
+		tell(k, "partition.metadata", verify_text(e, "it does not contain the topic's id"));
 	e = epoch_file_read(env, k->log->dir, &k->epochs, &k->n_epochs);
 	if (e != ERR_OK) {
-		tell(k, EPOCH_FILE, verify_text(e, "it is no list of epochs that ascend"));
+		tell(k, EPOCH_FILE, verify_text(e, "it is not a list of ascending epochs"));
 		k->n_epochs = 0;
 	}
 	for (int32_t i = 0; i < k->names.n; i++)

@@ -37,7 +37,6 @@ struct round {
 	char dir[];
 };
 
-static void fail(struct round *, enum err);
 static void load_txns(struct round *);
 static void count(struct round *);
 static void begin_index(struct round *);
@@ -49,7 +48,6 @@ static void begin_writing(struct round *);
 static void copy_some(struct round *);
 static enum err copy_batch(struct round *, const struct batch *);
 static void end_group(struct round *);
-static bool next_batch(struct round *, struct batch *, bool *is_end);
 
 /* On the shard; all that follows runs in jobs. */
 struct compaction *compaction_new(struct plog *l, struct env *env, const struct compact_order *o)

@@ -26,9 +26,6 @@ struct sum {
 	const uint8_t *run, *run_end; /* the last neighbours that stay, not copied yet */
 };
 
-static bool inflate(struct compact_filter *, const struct batch *, struct str *records);
-static int next_group(struct compact_filter *, struct record_walk *, const struct compact_map *,
-		      bool is_filled);
 static bool sift(struct compact_filter *, const struct compact_rules *, const struct batch *, int i,
 		 struct sum *);
 static void end_run(struct compact_filter *, struct sum *);

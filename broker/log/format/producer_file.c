@@ -14,16 +14,21 @@
 #define NAME_MAX_N 40
 #define SUFFIX ".snapshot"
 
-static void store_row(uint8_t *, const struct producer_row *);
-static void load_row(const uint8_t *, struct producer_row *);
-
-static enum err remove_one(struct env *, const char *dir, struct plog_names *,
-			   const struct found *);
-static void name_of(char out[NAME_MAX_N], int64_t offset);
-
 size_t producer_file_size(int32_t n)
 {
 	return HEAD_BYTES + (size_t)n * ROW_BYTES;
+}
+
+static void store_row(uint8_t *at, const struct producer_row *row)
+{
+	store_be64(at, (uint64_t)row->id);
+	store_be16(at + 8, (uint16_t)row->epoch);
+	store_be32(at + 10, (uint32_t)row->last_sequence);
+	store_be64(at + 14, (uint64_t)row->last_offset);
+	store_be32(at + 22, (uint32_t)row->offset_delta);
+	store_be64(at + 26, (uint64_t)row->timestamp_ms);
+	store_be32(at + 34, (uint32_t)row->coordinator_epoch);
+	store_be64(at + 38, (uint64_t)row->txn_first_offset);
 }
 
 void producer_file_encode(const struct producer_row *v, int32_t n, uint8_t *at)
@@ -33,6 +38,11 @@ void producer_file_encode(const struct producer_row *v, int32_t n, uint8_t *at)
 	for (int32_t i = 0; i < n; i++)
 		store_row(at + HEAD_BYTES + (size_t)i * ROW_BYTES, &v[i]);
 	store_be32(at + 2, crc32c(0, at + CRC_FROM, producer_file_size(n) - CRC_FROM));
+}
+
+static void name_of(char out[NAME_MAX_N], int64_t offset)
+{
+	snprintf(out, NAME_MAX_N, "%020lld" SUFFIX, (long long)offset);
 }
 
 enum err producer_file_write(struct env *env, const char *dir, int64_t offset,
@@ -64,6 +74,18 @@ enum err producer_file_read(struct env *env, const char *dir, int64_t offset,
 		return e;
 	e = producer_file_decode((const uint8_t *)at, size, v, n);
 	mem_free(at);
+	return e;
+}
+
+static enum err remove_one(struct env *env, const char *dir, struct plog_names *names,
+			   const struct found *f)
+{
+	char name[NAME_MAX_N];
+	enum err e;
+
+	name_of(name, f->base);
+	e = small_file_remove(env, dir, name);
+	plog_names_remove(names, f);
 	return e;
 }
 
@@ -100,21 +122,16 @@ enum err producer_file_drop_above(struct env *env, const char *dir, int64_t offs
 	return e == ERR_NOT_FOUND ? ERR_OK : e;
 }
 
-static enum err remove_one(struct env *env, const char *dir, struct plog_names *names,
-			   const struct found *f)
+static void load_row(const uint8_t *at, struct producer_row *row)
 {
-	char name[NAME_MAX_N];
-	enum err e;
-
-	name_of(name, f->base);
-	e = small_file_remove(env, dir, name);
-	plog_names_remove(names, f);
-	return e;
-}
-
-static void name_of(char out[NAME_MAX_N], int64_t offset)
-{
-	snprintf(out, NAME_MAX_N, "%020lld" SUFFIX, (long long)offset);
+	row->id = (int64_t)load_be64(at);
+	row->epoch = (int16_t)load_be16(at + 8);
+	row->last_sequence = (int32_t)load_be32(at + 10);
+	row->last_offset = (int64_t)load_be64(at + 14);
+	row->offset_delta = (int32_t)load_be32(at + 22);
+	row->timestamp_ms = (int64_t)load_be64(at + 26);
+	row->coordinator_epoch = (int32_t)load_be32(at + 34);
+	row->txn_first_offset = (int64_t)load_be64(at + 38);
 }
 
 /* A row of nobody (a negative id) is in no file of ours or Kafka's. */
@@ -139,28 +156,4 @@ enum err producer_file_decode(const uint8_t *at, size_t size, struct producer_ro
 	for (uint32_t i = 0; i < rows; i++)
 		load_row(at + HEAD_BYTES + (size_t)i * ROW_BYTES, &(*v)[i]);
 	return ERR_OK;
-}
-
-static void store_row(uint8_t *at, const struct producer_row *row)
-{
-	store_be64(at, (uint64_t)row->id);
-	store_be16(at + 8, (uint16_t)row->epoch);
-	store_be32(at + 10, (uint32_t)row->last_sequence);
-	store_be64(at + 14, (uint64_t)row->last_offset);
-	store_be32(at + 22, (uint32_t)row->offset_delta);
-	store_be64(at + 26, (uint64_t)row->timestamp_ms);
-	store_be32(at + 34, (uint32_t)row->coordinator_epoch);
-	store_be64(at + 38, (uint64_t)row->txn_first_offset);
-}
-
-static void load_row(const uint8_t *at, struct producer_row *row)
-{
-	row->id = (int64_t)load_be64(at);
-	row->epoch = (int16_t)load_be16(at + 8);
-	row->last_sequence = (int32_t)load_be32(at + 10);
-	row->last_offset = (int64_t)load_be64(at + 14);
-	row->offset_delta = (int32_t)load_be32(at + 22);
-	row->timestamp_ms = (int64_t)load_be64(at + 26);
-	row->coordinator_epoch = (int32_t)load_be32(at + 34);
-	row->txn_first_offset = (int64_t)load_be64(at + 38);
 }

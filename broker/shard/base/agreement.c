@@ -27,9 +27,9 @@ static void log_change(struct agreement *a, struct env *env)
 	a->is_far = !a->is_far;
 	if (a->is_far)
 		log_warn("clock",
-			 "this machine's clock differs from the cluster's time: nothing is deleted "
-			 "or expired by time here, and timestamps are the cluster's; see weir "
-			 "cluster health",
+			 "this machine's clock differs from the cluster's time: this broker "
+			 "deletes and expires nothing by time, and uses the cluster's time for "
+			 "timestamps; see weir cluster health",
 			 F_I64("ahead_ms", clock_error_ms(env)));
 	else
 		log_info("clock", "this machine's clock agrees with the cluster's time again");

@@ -1,4 +1,4 @@
-/* call.h - a question from one shard to another, and its way back.
+/* call.h - a request from one shard to another, and its response.
  *
  * Embedded in memory of the asker (usually its request's arena), which the asked shard owns
  * between call_send and call_return.  When both are the same shard there is no mail: work and

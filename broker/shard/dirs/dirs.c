@@ -127,9 +127,9 @@ void dirs_fail(struct dirs *d, int dir)
 		return;
 	if (is_gone)
 		log_error("dirs",
-			  "a log directory is gone: was it unmounted, moved or removed? Offline "
-			  "until "
-			  "it is back and the broker restarted; nothing is made in its place",
+			  "a log directory is gone: was it unmounted, moved or removed? The broker "
+			  "does not create it again; it is offline until it is back and the broker "
+			  "is restarted",
 			  F_Z("path", d->v[dir].path));
 	else
 		log_error("dirs", "a log directory failed and is offline until restart",
@@ -138,17 +138,21 @@ void dirs_fail(struct dirs *d, int dir)
 	if (!is_gone && run_marker_remove(d->env, d->v[dir].path) == ERR_OK)
 		return;
 	log_error("dirs",
-		  "its failure cannot be noted in it: other log directories, if any, note it",
+		  "the failure cannot be recorded in the failed log directory: the broker records "
+		  "it in the other log directories, if any",
 		  F_Z("path", d->v[dir].path));
 	for (int i = 0; i < d->n; i++)
 		if (i != dir && run_marker_remove(d->env, d->v[i].path))
-			log_error("dirs", "cannot be marked", F_Z("path", d->v[i].path));
+			log_error("dirs", "the run marker of this log directory cannot be removed",
+				  F_Z("path", d->v[i].path));
 }
 
 void dirs_fill(struct dirs *d, int dir)
 {
 	if (dirs_set_full(d, dir, true))
-		log_error("dirs", "full: produces to it are refused until there is room",
+		log_error("dirs",
+			  "the log directory is full: produce requests are refused until it has "
+			  "free space",
 			  F_Z("path", d->v[dir].path));
 }
 
@@ -213,7 +217,9 @@ void dirs_registered(struct dirs *d, int64_t broker_epoch)
 
 		atomic_store(&d->v[i].lacks_run_marker, e == ERR_NOSPACE);
 		if (e == ERR_NOSPACE || e == ERR_NOFILES)
-			log_warn("dirs", "cannot be marked: after a kill it counts as incomplete",
+			log_warn("dirs",
+				 "the run marker cannot be written: after a kill, the replicas in "
+				 "this log directory count as incomplete",
 				 F_Z("path", d->v[i].path), F_Z("why", err_text(e)));
 		else if (e != ERR_OK)
 			dirs_fail(d, i);

@@ -49,11 +49,9 @@ enum err dirs_open(struct env *env, const struct broker_conf *c, struct dirs **o
 	strmap_init(&d->checkpointed, prng_u64(&env->prng));
 	*out = d;
 	if (!run_marker_works(env))
-		log_warn("dirs", "the kernel's boot id is hidden: after a kill this broker counts "
-				 "as one that "
-				 "lost its power; let it read /proc/sys/kernel/random/boot_id (in "
-				 "a systemd unit "
-				 "ProcSubset=all)");
+		log_warn("dirs", "the kernel's boot id is hidden, so this broker must treat a kill "
+				 "as a power failure; let it read /proc/sys/kernel/random/boot_id "
+				 "(in a systemd unit ProcSubset=all)");
 	for (int i = 0; !e && i < c->n_dirs; i++) {
 		char *path = mem_alloc(c->dir[i].n + 1);
 		memcpy(path, c->dir[i].at, c->dir[i].n);
@@ -276,7 +274,7 @@ static void settle(struct finding *f, struct dirs_row *was, const char *name)
 		was->recovery_point = was->high_watermark = was->log_start = was->compacted_to = 0;
 		was->tombstones_removed_to = 0;
 	} else {
-		log_error("dirs", "a partition lies in two log directories, this one is left alone",
+		log_error("dirs", "a partition is in two log directories: this copy is ignored",
 			  F_Z("path", d->v[f->dir].path), F_Z("partition", name));
 	}
 }
@@ -299,8 +297,8 @@ static void remove_copy(struct dirs *d, int dir, const char *name)
 	if (!e)
 		e = logdir_remove(d->env, d->v[dir].path, retired);
 	d->has_namesakes = true;
-	log_warn("dirs", "a copy that the replica has left is removed", F_Z("path", d->v[dir].path),
-		 F_Z("partition", name), F_Z("how", err_text(e)));
+	log_warn("dirs", "removing the old copy of a replica that moved to another log directory",
+		 F_Z("path", d->v[dir].path), F_Z("partition", name), F_Z("how", err_text(e)));
 }
 
 static struct dirs_row *row_new(int dir, const char *name)

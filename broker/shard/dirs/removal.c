@@ -41,7 +41,6 @@ struct removal {
 	int64_t delay_ms;
 };
 static struct removal *removal_new(struct shard *, int dir, struct uuid topic_id);
-static void removal_free(struct removal *);
 static void take_draft(struct removal *, struct trash_draft *);
 static void start_delay(struct removal *);
 static void queue_rename(struct removal *);
@@ -274,7 +273,9 @@ static void renamed(struct removal *r)
 	if (r->fate == LOGDIR_STRAY) {
 		atomic_store(&s->broker->dirs->v[r->dir].has_strays, true);
 		if (r->is_retired)
-			log_warn("partition", "no topic of now: put aside, yours to remove",
+			log_warn("partition",
+				 "the directory belongs to no current topic and was renamed: "
+				 "remove it if you do not need it",
 				 F_Z("partition", r->name), F_Z("as", r->retired));
 		removal_free(r);
 		return;
@@ -310,8 +311,8 @@ static void remove_work(struct job *job)
 
 	r->is_put_off = plog_is_shortage(e);
 	if (e && !r->is_put_off)
-		log_warn("retention", "a deleted partition's directory stays", F_Z("dir", r->root),
-			 F_Z("name", r->retired));
+		log_warn("retention", "a deleted partition's directory cannot be removed",
+			 F_Z("dir", r->root), F_Z("name", r->retired));
 }
 
 static void remove_done(struct job *job)

@@ -1,5 +1,5 @@
-/* removal.h - directories of partitions on their way out: renamed at once, so that their name is
- * free, and left to the trash (trash.h) or removed after file.delete.delay.ms.
+/* removal.h - removes the directories of partitions: they are renamed at once, so that their name
+ * is free, and left to the trash (trash.h) or removed after file.delete.delay.ms.
  *
  * A removal that the process does not live to see is finished by the next start (logdir_scan). */
 #pragma once

@@ -32,7 +32,6 @@ struct space {
 };
 
 static void on_timer(void *arg);
-static int64_t measure(struct broker *, struct env *, int dir);
 static void wake_fetchers(struct nudge *);
 static void look_work(struct job *);
 static void look_done(struct job *);
@@ -89,7 +88,9 @@ static int64_t measure(struct broker *b, struct env *env, int dir)
 	atomic_store(&d->free_bytes, left);
 	atomic_store(&d->total_bytes, total);
 	if (left < min && dirs_set_full(b->dirs, dir, true))
-		log_error("dirs", "nearly full: produces are refused until there is room",
+		log_error("dirs",
+			  "the log directory is nearly full: produce requests are refused until it "
+			  "has free space",
 			  F_Z("path", d->path), F_I64("free_bytes", left),
 			  F_I64("log.dir.free.bytes.min", min));
 	return left;
@@ -114,7 +115,7 @@ static void look_work(struct job *job)
 		    !dirs_set_full(dirs, i, false))
 			continue;
 		atomic_store(&d->caught_up_bytes, 0);
-		log_info("dirs", "there is room again", F_Z("path", d->path),
+		log_info("dirs", "the log directory has free space again", F_Z("path", d->path),
 			 F_I64("free_bytes", left));
 	}
 }

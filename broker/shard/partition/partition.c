@@ -139,8 +139,8 @@ void partition_fail(struct partition *p, enum err e)
 	if (p->state == PARTITION_OFFLINE)
 		return;
 	MARK(log_failed_at_work);
-	log_error("partition", "offline: its log cannot be used", F_Z("partition", p->dir_name),
-		  F_Z("error", err_text(e)));
+	log_error("partition", "the partition is offline: its log cannot be used",
+		  F_Z("partition", p->dir_name), F_Z("error", err_text(e)));
 	p->state = PARTITION_OFFLINE;
 	if (partition_failed_alone(p, e))
 		dirs_unsettle(p->shard->broker->dirs, p->dir);

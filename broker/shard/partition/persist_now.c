@@ -5,7 +5,6 @@
 
 #include "broker/log/format/epoch_file.h"
 #include "broker/shard/partition/aborts.h"
-#include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/producer_rows.h"
 #include "broker/shard/base/shard.h"

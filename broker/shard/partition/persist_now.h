@@ -1,5 +1,5 @@
-/* persist_now.h - what a partition keeps beside its log, written and read by whoever waits for it:
- * all of this blocks.  persist.h has the same in jobs. */
+/* persist_now.h - blocking reads and writes of the leader epochs and producer snapshots beside a
+ * log.  persist.h does the same in jobs. */
 #pragma once
 #include "broker/log/format/producer_file.h"
 #include "broker/log/format/txn_index.h"

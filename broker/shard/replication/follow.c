@@ -10,8 +10,8 @@
  *
  * How a truncation comes about: fill_fetch tells the epoch of our last record, the leader answers
  * with a diverging epoch, follow_apply cuts.  When the leader's connection closes: on_down, which
- * also tells the other shards (lost_peers.h); peer_client.c connects again, with a backoff, until the metadata
- * names another leader. */
+ * also tells the other shards (lost_peers.h); peer_client.c connects again, with a backoff, until
+ * the metadata names another leader. */
 #include "broker/shard/replication/follow.h"
 
 #include "broker/shard/replication/follow_apply.h"

@@ -301,7 +301,8 @@ enum follow_verdict follow_fit_range(struct partition *p, int64_t leader_start, 
 	if (leader_start <= end)
 		return FOLLOW_GO_ON;
 	/* A new replica of a partition whose oldest records are deleted always begins so. */
-	log_warn_if(end > 0, "follow", "behind the leader's log start: begin again there",
+	log_warn_if(end > 0, "follow",
+		    "the replica is behind the leader's log start: its log restarts at that offset",
 		    F_Z("partition", p->dir_name), F_I64("log_end", end),
 		    F_I64("leader_start", leader_start));
 	MARK(follower_begins_at_the_leaders_start);

@@ -1,4 +1,4 @@
-/* follow_apply.h - what one partition's part of a fetch answer does to a follower's log. */
+/* follow_apply.h - applies one partition of a Fetch response to the follower's log. */
 #pragma once
 #include "broker/shard/partition/partition.h"
 #include "kafka/fetch.h"

@@ -1,5 +1,5 @@
-/* follow_request.c - what a fetcher asks: one fetch for all of its partitions, and ranges where a log
- * is out of its leader's range. */
+/* follow_request.c - builds a fetcher's requests: one Fetch for all of its partitions, and
+ * ListOffsets for a log that is out of its leader's range. */
 #include <stdatomic.h>
 
 #include "broker/shard/dirs/dirs.h"
@@ -18,7 +18,6 @@ static void send_fetch(struct follow *, enum asked_kind);
 static void fill_fetch(struct follow *, struct fetch_request *);
 static int32_t piece(const struct partition *);
 static void fill_forgotten(struct follow *, struct fetch_request *);
-static void ask_ranges(struct follow *);
 static void send_range(struct follow *, struct partition *);
 static void send_request(struct follow *, enum asked_kind, const void *);
 

@@ -1,4 +1,4 @@
-/* isr.h - proposals of leaders to change their ISR, on their way to the controller (KIP-497).
+/* isr.h - sends the leaders' ISR changes to the controller (AlterPartition, KIP-497).
  *
  * A partition's proposal travels by mail to shard 0, which puts all that wait into one
  * AlterPartition (one in flight per broker) and mails each answer back.  There is an item while one

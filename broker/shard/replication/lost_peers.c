@@ -1,5 +1,5 @@
-/* lost_peers.c - each shard's short list of brokers that may be dead, kept equal by mail.  The rule and
- * its reason are in lost_peers.h. */
+/* lost_peers.c - each shard's short list of brokers that may be dead, kept equal by mail.  The rule
+ * and its reason are in lost_peers.h. */
 #include "broker/shard/replication/lost_peers.h"
 
 #include "broker/shard/base/shard.h"

@@ -1,4 +1,4 @@
-/* lost_peers.h - brokers whose connection to us just broke, and whose end the controller has not told
+/* lost_peers.h - tracks brokers whose connection just broke and that the controller has not fenced
  * yet.
  *
  * When a leader is killed its clients ask another broker for Metadata within a millisecond, while
@@ -12,7 +12,8 @@
 #include "common/base/base.h"
 
 #define LOST_PEERS_MAX 8
-#define LOST_PEERS_MS 500 /* the controller's grace and a slow fsync; less than the second of above */
+/* The controller's grace and a slow fsync; less than the second named above. */
+#define LOST_PEERS_MS 500
 
 struct shard;
 struct lost_peers {

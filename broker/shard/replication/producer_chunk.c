@@ -1,5 +1,5 @@
-/* producer_chunk.c - a piece of what a leader knows of producers: made there, dropped where it is
- * of no use any more. */
+/* producer_chunk.c - one chunk of the producer state that a leader sends to a follower: builds it,
+ * and drops it when it is no longer needed. */
 #include "broker/log/format/producer_file.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/producer_rows.h"

@@ -61,7 +61,7 @@ static void keep(struct partition *p, const struct fetch_response_producers *r)
 	int32_t n;
 
 	if (producer_file_decode((const uint8_t *)r->snapshot.at, r->snapshot.n, &v, &n)) {
-		log_warn("follow", "what the leader says of producers is not acceptable",
+		log_warn("follow", "the producer state from the leader is invalid",
 			 F_Z("partition", p->dir_name), F_I64("leader", p->replica.leader));
 		s->is_done = true; /* it would say so again, and we are to join */
 		return;

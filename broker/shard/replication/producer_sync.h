@@ -1,4 +1,5 @@
-/* producer_sync.h - a follower is told by its leader of the producers that its log cannot tell.
+/* producer_sync.h - a leader sends a follower the producer state that the follower cannot rebuild
+ * from its own log.
  *
  * Who wrote with which sequence follows from the whole log, deleted records included.  A replica
  * that begins behind deleted records (it is new, was far behind, or lost its snapshot) knows only

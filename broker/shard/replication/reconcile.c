@@ -23,8 +23,6 @@ struct reconcile_call {
 	Weir__ReportDivergence body;
 };
 
-static void send_report(void *call);
-
 static const struct image_topic *topic_of(const struct partition *p)
 {
 	return image_topic_by_id(p->shard->image, p->topic_id);

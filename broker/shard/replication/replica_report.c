@@ -1,5 +1,5 @@
-/* replica_report.c - one question at a time for each partition; worse news while it is on its way are asked
- * behind it. */
+/* replica_report.c - one question at a time for each partition; worse news while it is on its way
+ * are asked behind it. */
 #include "broker/shard/replication/replica_report.h"
 
 #include "broker/shard/base/ctl.h"
@@ -107,7 +107,8 @@ static void answered(struct ctl_call *c)
 	} else if (r->of != r->asked) {
 		ask(r);
 	} else {
-		log_warn("partition", "this replica is not counted on",
+		log_warn("partition",
+			 "replica reported to the controller for removal from the ISR and ELR",
 			 F_Z("partition", p->dir_name),
 			 F_Z("why", r->of == REPLICA_REPORT_OFFLINE ? "its directory failed"
 								    : "records may be missing"));

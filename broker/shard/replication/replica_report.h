@@ -1,4 +1,4 @@
-/* replica_report.h - what the controller must hear of a replica that its broker cannot vouch for.
+/* replica_report.h - reports a replica that is offline or may lack records to the controller.
  *
  * The registration speaks for whole directories (run_marker.h), before any log is open.  What is
  * found out later goes here: a log that recovery found damaged or too short, a directory that

@@ -1,4 +1,4 @@
-/* succession.h - who led a partition before us (handover.h), as the images tell it. */
+/* succession.h - tracks a partition's previous leaders (handover.h) from the metadata images. */
 #pragma once
 #include "common/base/base.h"
 

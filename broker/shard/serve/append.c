@@ -6,7 +6,7 @@
  *                  acks=all, are min.insync.replicas in sync?
  *     validate     common/wire/validate.c: framing, size, CRC, records, timestamps
  *     write_batch  stamp base offset and leader epoch, plog_append, replica_step(APPENDED)
- *     park_or_finish   acks=all below the high watermark parks in delayed_produce.c, woken by woken()
+ *     park_or_finish   acks=all below the high watermark parks in delayed_produce.c until woken()
  *
  * Nothing is written before all checks have passed, so every error but
  * NOT_ENOUGH_REPLICAS_AFTER_APPEND and a timeout means that the batch is not in the log. */
@@ -20,7 +20,6 @@
 #include "broker/shard/base/agreement.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/flushing.h"
-#include "broker/shard/serve/txn_verify.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/persist.h"
@@ -238,7 +237,7 @@ static enum kerr refuse_full(struct append_op *op, const struct partition *p)
 	const struct dir *dir = &p->shard->broker->dirs->v[p->dir];
 
 	return explain(op, KERR_KAFKA_STORAGE_ERROR,
-		       "%s has %lld bytes left: delete topics or records, or add room", dir->path,
+		       "%s has %lld bytes left: delete topics or records, or add space", dir->path,
 		       (long long)atomic_load(&dir->free_bytes));
 }
 

@@ -1,4 +1,5 @@
-/* delayed_produce.c - the purgatory of acks=all produces: one list per partition, in the order of the offsets.
+/* delayed_produce.c - the purgatory of acks=all produces: one list per partition, in the order of
+ * the offsets.
  *
  *   delayed_produce_park   append.c, below the high watermark
  *   delayed_produce_wake   partition_step.c, the high watermark moved: everything up to it is done

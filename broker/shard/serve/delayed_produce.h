@@ -1,8 +1,9 @@
-/* delayed_produce.h - where an acks=all produce waits: on its partition, in the order of the offsets needed.
+/* delayed_produce.h - acks=all produce requests wait here for the high watermark, on their
+ * partition and in offset order.
  *
- * What wakes it: the high watermark reaching `required` (delayed_produce_wake from partition_step, fed by a
- * follower's fetch or an ISR change), the ISR falling below min.insync.replicas, the leadership
- * or the log lost, its own deadline.  Belongs to the partition's shard. */
+ * What wakes it: the high watermark reaching `required` (delayed_produce_wake from partition_step,
+ * fed by a follower's fetch or an ISR change), the ISR falling below min.insync.replicas, the
+ * leadership or the log lost, its own deadline.  Belongs to the partition's shard. */
 #pragma once
 #include "common/env/env.h"
 #include "common/wire/kerr.h"

@@ -1,4 +1,5 @@
-/* internal_append.c - one batch of the broker's own: stamped, appended, replicated like any other. */
+/* internal_append.c - one batch of the broker's own: stamped, appended, replicated like any
+ * other. */
 #include "broker/shard/serve/internal_append.h"
 
 #include "broker/shard/partition/partition.h"

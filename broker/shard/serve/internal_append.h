@@ -1,4 +1,5 @@
-/* internal_append.h - appending what the broker itself wrote: the records of coordinators, markers.
+/* internal_append.h - appends batches that the broker wrote itself: coordinator records and
+ * transaction markers.
  *
  * Apart from the checks of clients' batches (append.h): no validation, no producers, no refusal by
  * a disk that is merely filling up, because such records are few and free more than they take. */

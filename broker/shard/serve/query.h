@@ -1,4 +1,4 @@
-/* query.h - small questions to partitions, answered at once by the shard that owns each: ListOffsets,
+/* query.h - small requests that the shard of each partition serves at once: ListOffsets,
  * OffsetForLeaderEpoch, DescribeProducers, DescribeLogDirs.
  *
  * An query_call carries the questions of one request to one shard.  `answer` runs there for each

@@ -1,4 +1,4 @@
-/* read_watch.c - who waits in a long poll for which partition, and what wakes them. */
+/* read_watch.c - delayed fetches: parks them on their partitions, and wakes them. */
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/serve/read.h"
 #include "broker/shard/base/shard.h"

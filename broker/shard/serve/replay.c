@@ -31,7 +31,6 @@ struct replay {
 	bool is_cancelled;
 };
 
-static void go_on(struct replay *);
 static void work(struct job *);
 static enum err check(struct replay *);
 static enum err inflate(struct replay *, const struct batch *);

@@ -1,5 +1,5 @@
-/* txn_marker.c - may this coordinator end this transaction here?  Then the marker is appended like any
- * other batch of the broker's own. */
+/* txn_marker.c - may this coordinator end this transaction here?  Then the marker is appended like
+ * any other batch of the broker's own. */
 #include "broker/shard/serve/txn_marker.h"
 
 #include "broker/shard/serve/txn_verify.h"

@@ -1,5 +1,5 @@
-/* txn_marker.h - the end of a transaction in one partition: its leader writes the marker, and answers
- * when it is committed.
+/* txn_marker.h - the leader appends a transaction's commit or abort marker, and responds when the
+ * marker is below the high watermark.
  *
  * A marker that is there already is not written again.  The memory is the asker's, until done. */
 #pragma once

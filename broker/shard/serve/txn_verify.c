@@ -120,7 +120,8 @@ static void answered(struct txn_verify_request *q, enum kerr e)
 		gone(g);
 }
 
-/* An append may fail, and with it the partition be let go: then txn_verify_close has emptied the line. */
+/* An append may fail, and with it the partition be let go: then txn_verify_close has emptied the
+ * line. */
 static void pass_line(struct gate *g, enum kerr e)
 {
 	int16_t epoch = g->question.producer_epoch;

@@ -1,5 +1,5 @@
-/* txn_verify.h - the first batch of a transaction waits until the coordinator says that the transaction
- * is there, and that this partition belongs to it (KIP-890).
+/* txn_verify.h - transaction verification (KIP-890): the first batch of a transaction waits until
+ * the coordinator confirms that the transaction is open and includes this partition.
  *
  * Without the question a batch that comes after its transaction was ended would open one that
  * nobody ends, and readers of committed data would stand still.  What the producer sends behind it

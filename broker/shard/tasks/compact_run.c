@@ -35,7 +35,6 @@ struct compact_run {
 };
 
 static struct compact_producer *producers_of(const struct partition *, int32_t *n);
-static void submit(struct compact_run *, void (*work)(struct job *), void (*done)(struct job *));
 static void begin_slice(struct compact_run *);
 static void slice_work(struct job *);
 static void slice_done(struct job *);
@@ -304,7 +303,9 @@ static void note_failure(struct partition *p, const struct compaction *c)
 	n->next_ms = env_mono_ms(p->shard->env) + i64_min(rest_ms, AGAIN_MS_MAX);
 	n->n_failures++;
 	if (compacting_trouble(p, why, sizeof(why)))
-		log_error("compact", "cannot be compacted: it stays as it is and is tried again",
+		log_error("compact",
+			  "the log cannot be compacted: it is unchanged, and compaction will be "
+			  "retried",
 			  F_Z("partition", p->dir_name), F_Z("why", why),
 			  F_I64("again_ms", i64_min(rest_ms, AGAIN_MS_MAX)));
 }
@@ -318,7 +319,9 @@ static void note_success(struct partition *p, const struct compaction *c)
 	n->n_failures = 0;
 	n->records_gone += c->counts.records_gone;
 	n->ended_ms = env_wall_ms(p->shard->env);
-	log_info("compact", c->is_map_full ? "compacted in part: the key map is full" : "compacted",
+	log_info("compact",
+		 c->is_map_full ? "the log was compacted in part: the key map is full"
+				: "compacted",
 		 F_Z("partition", p->dir_name), F_I64("upto", c->upto),
 		 F_I64("keys", c->counts.keys), F_I64("records_gone", c->counts.records_gone),
 		 F_I64("bytes_before", c->counts.bytes_before),

@@ -5,7 +5,6 @@
 
 #include "broker/shard/base/agreement.h"
 #include "broker/shard/base/client_report.h"
-#include "broker/shard/tasks/compacting.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/tasks/disk_forecast.h"
 #include "broker/shard/base/shard.h"
@@ -44,11 +43,11 @@ static void note_room(struct broker *b, int64_t used, int64_t used_max)
 	b->is_near_limit = is_near;
 	if (is_near)
 		log_warn("broker",
-			 "few file descriptors are left: raise LimitNOFILE (ulimit -n), or callers "
-			 "will be turned away",
+			 "few file descriptors are left: raise LimitNOFILE (ulimit -n), or new "
+			 "connections will be refused",
 			 F_I64("used", used), F_I64("used_max", used_max));
 	else
-		log_info("broker", "there are file descriptors again", F_I64("used", used),
+		log_info("broker", "enough file descriptors are free again", F_I64("used", used),
 			 F_I64("used_max", used_max));
 }
 

@@ -1,4 +1,5 @@
-/* disk_forecast.h - when a log directory's disk will be full, and what of each log makes it so.
+/* disk_forecast.h - forecasts when the disk of a log directory will be full, and each log's share
+ * in that.
  *
  * Shard 0 asks every shard, one after the other, every few seconds: how fast does each log grow,
  * and what will retention take away (log_growth.h)?  What comes out stands in dir->full_at_ms,

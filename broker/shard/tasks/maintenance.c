@@ -26,7 +26,6 @@
 
 static void on_care_timer(void *arg);
 static void look_after(struct partition *, bool retain);
-static bool look_for_files(struct partition *);
 static void care_for_memory(struct shard *);
 static void trim_work(struct job *);
 static void trim_done(struct job *);
@@ -187,8 +186,8 @@ static bool look_for_files(struct partition *p)
 		return true;
 	log_error(
 		"partition",
-		"its files are gone: were they moved or removed? It is offline until the broker is "
-		"restarted, and then fetched again from the others",
+		"the partition's files are gone: were they moved or removed? The replica is "
+		"offline until the broker is restarted, and is then fetched again from the leader",
 		F_Z("partition", p->dir_name));
 	partition_fail(p, ERR_IO);
 	return false;

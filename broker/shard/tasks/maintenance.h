@@ -1,5 +1,5 @@
-/* maintenance.h - what a shard looks at once a second: are its partitions' files there, is a flush due,
- * have segments or producers expired, can memory be given back? */
+/* maintenance.h - a shard's periodic work, once a second: checks that its partitions' files exist,
+ * starts due flushes, expires segments and producers, and releases memory. */
 #pragma once
 
 struct shard;

@@ -32,8 +32,6 @@
 static struct move *move_new(struct partition *, int dir, const char *name);
 static void move_free(struct move *);
 static void submit(struct move *, void (*work)(struct job *), void (*done)(struct job *));
-static bool job_back(struct move *);
-static void fail(struct move *, const char *what, enum err);
 static void put_off(struct move *);
 static void open_work(struct job *);
 static void note_last(void *arg, const struct batch *);
@@ -67,7 +65,7 @@ void move_request(struct partition *p, int dir)
 	logdir_future_name(p->dir_name, prng_uuid(&p->shard->env->prng), name);
 	m = move_new(p, dir, name);
 	m->is_new = true;
-	log_info("move", "to another log directory", F_Z("partition", p->dir_name),
+	log_info("move", "log directory move started", F_Z("partition", p->dir_name),
 		 F_Z("to", m->path));
 	submit(m, open_work, open_done);
 }
@@ -88,8 +86,8 @@ void move_resume(struct partition *p)
 	}
 	m = move_new(p, row->dir, row->text);
 	m->cut = dirs_are_unsure(dirs) ? 0 : plog_end(p->log);
-	log_info("move", "goes on after the start", F_Z("partition", p->dir_name),
-		 F_Z("to", m->path));
+	log_info("move", "log directory move resumed after a restart",
+		 F_Z("partition", p->dir_name), F_Z("to", m->path));
 	submit(m, open_work, open_done);
 }
 
@@ -106,7 +104,8 @@ void move_end(struct partition *p)
 		return; /* job_back comes here again */
 	next = m->next_dir;
 	removal_of_future(p->shard, m->dir, m->name);
-	log_info("move", "ended before its end", F_Z("partition", p->dir_name));
+	log_info("move", "log directory move aborted before completion",
+		 F_Z("partition", p->dir_name));
 	move_free(m);
 	if (next >= 0 && p->state == PARTITION_OPEN && !p->is_dropped)
 		move_request(p, next);
@@ -224,7 +223,9 @@ static void fail(struct move *m, const char *what, enum err e)
 static void put_off(struct move *m)
 {
 	if (!m->is_short)
-		log_warn("move", "waits for a free file descriptor: raise LimitNOFILE",
+		log_warn("move",
+			 "the log directory move waits for a free file descriptor: raise "
+			 "LimitNOFILE",
 			 F_Z("partition", m->p->dir_name), F_Z("to", m->path));
 	m->is_short = true;
 	if (m->log && plog_failed(m->log)) {
@@ -278,7 +279,7 @@ static void open_done(struct job *job)
 		return;
 	}
 	if (m->err) {
-		fail(m, "the directory to move to cannot be opened", m->err);
+		fail(m, "the destination directory cannot be opened", m->err);
 		return;
 	}
 	if (!is_of_now(m))
@@ -345,7 +346,7 @@ static void pump(struct move *m)
 		e = next_piece(m, &wait);
 	}
 	if (e)
-		fail(m, "cannot be copied", e);
+		fail(m, "the log cannot be copied", e);
 }
 
 /* Whatever happened to the replica's log since the last piece.  A snapshot of producers goes with
@@ -425,7 +426,7 @@ static void read_done(struct job *job)
 	}
 	e = append(m);
 	if (e)
-		fail(m, "cannot be copied", e);
+		fail(m, "the log cannot be copied", e);
 	else
 		pump(m);
 }
@@ -473,7 +474,7 @@ static void caught_up(struct move *m)
 	enum err e = m->is_flushed ? ERR_OK : move_write_beside(m);
 
 	if (e)
-		fail(m, "cannot be copied", e);
+		fail(m, "the log cannot be copied", e);
 	else if (!m->is_flushed && (m->flush = plog_flush_begin(m->log)))
 		submit(m, flush_work, flush_done);
 	else if ((m->is_next = m->p->n_jobs > 0))
@@ -481,7 +482,7 @@ static void caught_up(struct move *m)
 	else if ((e = move_swap(m)) == ERR_LOCKED)
 		timer_after_ms(m->p->shard->env, &m->timer, SHORT_AGAIN_MS);
 	else if (e)
-		fail(m, "cannot take the place of the present log", e);
+		fail(m, "the copy cannot replace the current log", e);
 	else
 		move_free(m);
 }
@@ -500,7 +501,7 @@ static void flush_done(struct job *job)
 	if (!job_back(m))
 		return;
 	if (e)
-		fail(m, "cannot be flushed", e);
+		fail(m, "the copy cannot be flushed", e);
 	else
 		pump(m);
 }

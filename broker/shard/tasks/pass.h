@@ -1,5 +1,5 @@
-/* pass.h - all partitions of a shard have their turn, a few at a time: ten thousand at once would
- * keep everybody else waiting for milliseconds. */
+/* pass.h - visits all partitions of a shard, a few at a time: ten thousand at once would delay
+ * requests for milliseconds. */
 #pragma once
 #include "common/base/base.h"
 

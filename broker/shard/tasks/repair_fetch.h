@@ -1,6 +1,5 @@
-/* repair_fetch.h - records that this replica lost, asked of those who have them, one broker after
- * the other: the leader first, then who is in sync, then the rest.  They are read as a consumer
- * would. */
+/* repair_fetch.h - fetches intact copies of corrupt records as a consumer would, from one replica
+ * after the other: the leader first, then the ISR, then the rest. */
 #pragma once
 #include "broker/shard/partition/partition.h"
 

@@ -3,7 +3,6 @@
 
 #include <stdatomic.h>
 
-
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/partition.h"

@@ -1,4 +1,5 @@
-/* retention.h - segments that retention.ms, retention.bytes or a raised start have done with. */
+/* retention.h - deletes segments that are past retention.ms or retention.bytes, or below the log
+ * start offset. */
 #pragma once
 #include "common/base/base.h"
 

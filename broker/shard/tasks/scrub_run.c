@@ -1,4 +1,4 @@
-/* scrub_run.c - the closed segments of one partition, one after the other.
+/* scrub_run.c - checks and repairs the closed segments of one partition, one after the other.
  *
  *   scrub_run_start -> next_segment -> slice_work (job) -> slice_done -> ...
  *     sound                      the next segment
@@ -221,7 +221,7 @@ static void found_rotten(struct scrub_run *r)
 	struct partition *p = r->p;
 
 	if (!scrubbing_is_lost(p, r->s->from, r->s->to))
-		log_error("scrub", "a closed segment is not what was written: it is mended",
+		log_error("scrub", "a closed segment is corrupt: repairing it",
 			  F_Z("partition", p->dir_name), F_I64("segment", r->s->base),
 			  F_Z("what", r->s->what), F_I64("from", r->s->from),
 			  F_I64("to", r->s->to));
@@ -257,7 +257,8 @@ static void lose(struct scrub_run *r)
 		r->lost[r->n_lost - 1].to = place.to;
 	if (!scrubbing_is_lost(r->p, place.from, place.to))
 		log_error("scrub",
-			  "no replica has what is damaged here: it stays, and readers are told",
+			  "no replica has an intact copy of these corrupt records: fetches of them "
+			  "get an error",
 			  F_Z("partition", r->p->dir_name), F_I64("from", place.from),
 			  F_I64("to", place.to));
 }
@@ -344,7 +345,7 @@ static void names_done(struct job *job)
 	r->is_exchanged = e == ERR_OK;
 	if (e == ERR_OK) {
 		p->shard->scrubber.n_mended++;
-		log_warn("scrub", "mended: look at the disk that this came from",
+		log_warn("scrub", "the corrupt segment was repaired: check its disk",
 			 F_Z("partition", p->dir_name), F_I64("segment", r->s->base),
 			 F_I64("places", r->s->n_mended), F_I64("lost", r->s->n_lost));
 	}
@@ -392,7 +393,7 @@ static void put_off(struct scrub_run *r)
 	enum err e = r->s->err;
 
 	if (e == ERR_IO || e == ERR_CORRUPT) {
-		log_error("scrub", "a closed segment cannot be mended",
+		log_error("scrub", "a closed segment cannot be repaired",
 			  F_Z("partition", r->p->dir_name), F_I64("segment", r->s->base),
 			  F_Z("why", err_text(e)));
 		scrubbing_lose(r->p, r->s->base, r->s->end,

@@ -450,7 +450,8 @@ static void on_task_done(struct job *j)
 		const char *why = o->refusals.of[i];
 
 		if (why[0] && strcmp(why, o->reported.of[i]) != 0)
-			log_error("broker", "dynamic TLS configs are refused, the old stores stay",
+			log_error("broker",
+				  "dynamic TLS configs are refused, the old stores stay in use",
 				  F_STR("listener", tls_overrides_listener(o->broker->conf, i)),
 				  F_Z("why", why));
 		needs_retry |= why[0] != '\0';

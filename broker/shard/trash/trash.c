@@ -250,7 +250,7 @@ static void expire_dir(struct trash *t, int dir)
 		if (expires_ms == TRASH_NEVER)
 			continue;
 		if (expires_ms <= now_ms)
-			why = "its time is over";
+			why = "its retention has expired";
 		else if (is_full || (is_short = is_short && lacks_space(t, dir)))
 			why = "the disk is short of space";
 		else if (x->rows.n > ENTRIES_MAX)
