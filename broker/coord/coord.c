@@ -16,19 +16,19 @@
 #define PATIENCE_MS 5000 /* of a request, while the coordinator reads its log */
 
 struct coords {
-	struct tenants tenants;
+	struct coord_hooks hooks;
 	struct shard *shard;
 	struct list gone; /* struct coord, until the end of the turn */
 	const struct coord_kind *const *kinds;
 	void *shared[]; /* of each kind */
 };
 
-static void lead(struct tenants *, struct partition *);
+static void lead(struct coord_hooks *, struct partition *);
 static void leave(struct partition *);
 static void committed(struct partition *);
 static bool admits(const struct partition *);
 static void marked(struct partition *, int64_t producer_id, bool commits, int64_t end);
-static void topic_gone(struct tenants *, const struct image_topic *);
+static void topic_gone(struct coord_hooks *, const struct image_topic *);
 static void ask_work(struct call *);
 static void ask_done(struct call *);
 static void out_of_patience(void *arg);
@@ -43,24 +43,24 @@ struct coords *coords_new(struct shard *s, const struct coord_kind *const *kinds
 	while (kinds[n])
 		n++;
 	all = mem_alloc(sizeof(*all) + n * sizeof(all->shared[0]));
-	all->tenants = (struct tenants){ .lead = lead,
-					 .committed = committed,
-					 .admits = admits,
-					 .marked = marked,
-					 .leave = leave,
-					 .topic_gone = topic_gone };
+	all->hooks = (struct coord_hooks){ .lead = lead,
+					   .committed = committed,
+					   .admits = admits,
+					   .marked = marked,
+					   .leave = leave,
+					   .topic_gone = topic_gone };
 	all->shard = s;
 	all->kinds = kinds;
 	list_init(&all->gone);
 	for (size_t i = 0; i < n; i++)
 		all->shared[i] = kinds[i]->open_shard(s);
-	s->tenants = &all->tenants;
+	s->coord_hooks = &all->hooks;
 	return all;
 }
 
 void coords_free(struct coords *all)
 {
-	all->shard->tenants = NULL;
+	all->shard->coord_hooks = NULL;
 	for (size_t i = 0; all->kinds[i]; i++)
 		all->kinds[i]->close_shard(all->shared[i]);
 	LIST_FOR (c, &all->gone, struct coord, node)
@@ -70,17 +70,17 @@ void coords_free(struct coords *all)
 
 /* ---- with the leadership --------------------------------------------------------------------- */
 
-static void lead(struct tenants *t, struct partition *p)
+static void lead(struct coord_hooks *t, struct partition *p)
 {
-	struct coords *all = CONTAINER_OF(t, struct coords, tenants);
+	struct coords *all = CONTAINER_OF(t, struct coords, hooks);
 	struct coord *c;
 	size_t i = 0;
 
 	while (all->kinds[i] && !str_eq(p->topic, str_of(all->kinds[i]->topic)))
 		i++;
-	if (p->tenant || !all->kinds[i])
+	if (p->coord || !all->kinds[i])
 		return; /* elected again: nothing was written by others meanwhile */
-	c = p->tenant = mem_alloc(sizeof(*c));
+	c = p->coord = mem_alloc(sizeof(*c));
 	c->home = all;
 	c->p = p;
 	c->env = p->shard->env;
@@ -182,9 +182,9 @@ void coord_loaded(struct coord *c, uint32_t n_restored)
  * append of its own that failed. */
 static void leave(struct partition *p)
 {
-	struct coord *c = p->tenant;
+	struct coord *c = p->coord;
 
-	p->tenant = NULL;
+	p->coord = NULL;
 	if (c->replay)
 		replay_cancel(c->replay);
 	c->replay = NULL;
@@ -207,7 +207,7 @@ void coord_free(struct coord *c)
 
 static void committed(struct partition *p)
 {
-	struct coord *c = p->tenant;
+	struct coord *c = p->coord;
 
 	coord_committed(c);
 	settle(c);
@@ -215,22 +215,22 @@ static void committed(struct partition *p)
 
 static bool admits(const struct partition *p)
 {
-	const struct coord *c = p->tenant;
+	const struct coord *c = p->coord;
 
 	return c->state == COORD_READY;
 }
 
 static void marked(struct partition *p, int64_t producer_id, bool commits, int64_t end)
 {
-	struct coord *c = p->tenant;
+	struct coord *c = p->coord;
 
 	if (c->kind->marker)
 		c->kind->marker(c, producer_id, commits, end);
 }
 
-static void topic_gone(struct tenants *t, const struct image_topic *topic)
+static void topic_gone(struct coord_hooks *t, const struct image_topic *topic)
 {
-	struct coords *all = CONTAINER_OF(t, struct coords, tenants);
+	struct coords *all = CONTAINER_OF(t, struct coords, hooks);
 
 	(void)topic;
 	for (size_t i = 0; all->kinds[i]; i++)
@@ -251,7 +251,7 @@ struct coord *coord_find(const struct coord_request *a)
 {
 	struct partition *p = partition_find(a->call.to, a->topic_id, a->partition);
 
-	return p ? p->tenant : NULL;
+	return p ? p->coord : NULL;
 }
 
 static void ask_work(struct call *call)

@@ -1,5 +1,5 @@
-/* pump.c - what keeps a shard going: its timers, the end-of-turn work, and mail with images.  What
- * an image changes is in shard_image.c.
+/* pump.c - starts, drives and stops a shard: its timers, the work at the end of a turn, and the
+ * arrival of images.  shard_image.c applies an image.
  *
  *   hw_timer     some ms after a high watermark moved: parked followers hear of it
  *   throttle_timer  when followers that catch up may be given more
@@ -9,7 +9,6 @@
 
 #include <stdatomic.h>
 
-#include "broker/log/log_files.h"
 #include "broker/shard/tasks/maintenance.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/base/ctl.h"
@@ -119,7 +118,10 @@ void shard_close_logs(struct shard *s)
 
 static void close_work(struct job *job)
 {
-	partition_close(CONTAINER_OF(job, struct closing, job)->p);
+	struct partition *p = CONTAINER_OF(job, struct closing, job)->p;
+
+	move_close(p);
+	partition_close(p);
 }
 
 void shard_free(struct shard *s)
