@@ -5,6 +5,7 @@
 #include "broker/api/versions.h"
 
 #include "broker/api/admin/stalled_producers.h"
+#include "broker/api/handlers.h"
 #include "common/meta/as_kafka.h"
 #include "kafka/apis.h"
 

@@ -1,7 +1,7 @@
 /* AlterConfigs(33), which replaces everything a resource has, and IncrementalAlterConfigs(44): both
  * become one question to the controller, which checks every value and answers per resource.
  * Only log levels are changed by the broker itself. */
-#include "broker/api/admin/alter_configs.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/admin/alter_tls.h"
 #include "broker/api/forward.h"

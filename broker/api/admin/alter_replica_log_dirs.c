@@ -1,6 +1,6 @@
 /* AlterReplicaLogDirs(34): replicas of this broker move between its log directories (KIP-113).
  * Answered when the move has begun; DescribeLogDirs shows how far it is. */
-#include "broker/api/admin/alter_replica_log_dirs.h"
+#include "broker/api/handlers.h"
 
 #include <stdatomic.h>
 

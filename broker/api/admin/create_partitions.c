@@ -1,5 +1,5 @@
 /* CreatePartitions(37): a topic grows; the controller places what is new. */
-#include "broker/api/admin/create_partitions.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
 #include "broker/client/quota/charge.h"

@@ -1,5 +1,5 @@
 /* CreateTopics(19): the controller decides; from version 5 the reply also tells what was made. */
-#include "broker/api/admin/create_topics.h"
+#include "broker/api/handlers.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* DeleteTopics(20): by name, from version 6 also by id.  A topic asked for by id is answered with
  * its name, too. */
-#include "broker/api/admin/delete_topics.h"
+#include "broker/api/handlers.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* DescribeCluster(60): the brokers as this connection's listener shows them, from version 2 the
  * fenced ones too.  UnregisterBroker(64): the controller forgets a broker that will not return. */
-#include "broker/api/admin/describe_cluster.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
 #include "broker/client/authz.h"

@@ -1,7 +1,7 @@
 /* DescribeConfigs(32): topics and brokers, with the source of every value and what stands behind
  * it. A broker knows the options file of itself alone; the name "" asks for what all brokers are
  * told. ListConfigResources(74): what there is to describe. */
-#include "broker/api/admin/describe_configs.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/admin/config_values.h"
 #include "broker/api/admin/loggers.h"

@@ -4,7 +4,7 @@
  *
  * What a deleted topic left (logdir.h, -stray) takes space that no topic of now explains: who asks
  * for everything is told of it, as a partition 0 of a topic that has the directory's name. */
-#include "broker/api/admin/describe_log_dirs.h"
+#include "broker/api/handlers.h"
 
 #include <stdatomic.h>
 #include <stdio.h>

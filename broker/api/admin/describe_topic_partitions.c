@@ -1,7 +1,7 @@
 /* DescribeTopicPartitions(75): topics by name, page by page.  A page ends at the client's limit or
  * at max.request.partition.size.limit; next_cursor names the first partition of the next one.
  * Topics asked for by name come sorted and once, like all of them. */
-#include "broker/api/admin/describe_topic_partitions.h"
+#include "broker/api/handlers.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* ElectLeaders(43): preferred, or unclean where the operator says so.  Asked for every partition
  * (null), only those appear in the reply that needed an election. */
-#include "broker/api/admin/elect_leaders.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
 #include "kafka/elect_leaders.h"

@@ -1,6 +1,6 @@
 /* DescribeQuorum(55), AddRaftVoter(80), RemoveRaftVoter(81), UnregisterController(94): forwarded to
  * the active controller (KIP-595, KIP-853). */
-#include "broker/api/admin/quorum.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
 #include "common/base/uuid_pb.h"

@@ -1,6 +1,6 @@
 /* AlterPartitionReassignments(45): the controller decides (controller/core/ctl_reassign.c).
  * ListPartitionReassignments(46): what the image says is under way.  KIP-455, KIP-860. */
-#include "broker/api/admin/reassignments.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
 #include "kafka/alter_partition_reassignments.h"

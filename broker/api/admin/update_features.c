@@ -1,6 +1,6 @@
 /* UpdateFeatures(57): the controller raises or lowers finalised levels (KIP-584), all or none.
  * The top-level error covers all of them; versions 0 and 1 also have a result for each. */
-#include "broker/api/admin/update_features.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
 #include "kafka/update_features.h"

@@ -1,6 +1,6 @@
 /* DeleteRecords(21): each partition's leader raises its log start and waits for the replicas
  * (serve/delete_records.c); one call per shard. */
-#include "broker/api/data/delete_records.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/topic_names.h"
 #include "broker/shard/serve/delete_records.h"

@@ -9,6 +9,7 @@
 #include "broker/api/data/leader_hints.h"
 #include "broker/client/quota/charge.h"
 #include "broker/shard/serve/read.h"
+#include "broker/api/handlers.h"
 #include "common/wire/marker.h"
 #include "kafka/fetch.h"
 

@@ -2,7 +2,6 @@
 #pragma once
 #include "broker/api/api.h"
 
-enum api_ret handle_fetch(struct req *);
 /* A connection takes its fetch session along when it moves to another shard. */
 struct client;
 void fetch_pack_session(struct client *);

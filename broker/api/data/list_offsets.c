@@ -1,6 +1,6 @@
 /* ListOffsets(2) and OffsetForLeaderEpoch(23): questions that each partition's shard answers at
  * once (query.c). */
-#include "broker/api/data/list_offsets.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/fanout.h"
 #include "kafka/list_offsets.h"

@@ -1,6 +1,6 @@
 /* Metadata(3): the cluster as this connection's listener shows it.  Answered from the shard's
  * image without leaving the shard, unless a topic has to be created first. */
-#include "broker/api/data/metadata.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
 #include "broker/client/quota/charge.h"

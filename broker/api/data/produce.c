@@ -1,7 +1,7 @@
 /* Produce(0).  Phase 1 checks what needs no log and sends each partition's batch to its shard, all
  * of one shard in one call; phase 2 begins when the last call is back.  The appends themselves are
  * in serve/append.c, the wait of acks=all in delayed_produce.c. */
-#include "broker/api/data/produce.h"
+#include "broker/api/handlers.h"
 
 #include "broker/client/client.h"
 #include "broker/api/data/leader_hints.h"

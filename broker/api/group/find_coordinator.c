@@ -5,7 +5,7 @@
  * lost its coordinator a moment ago waits for the controller's word on the next
  * (metadata_hold.h). */
 #include "broker/api/forward.h"
-#include "broker/api/group/groups.h"
+#include "broker/api/handlers.h"
 #include "broker/api/data/metadata_hold.h"
 #include "broker/coord/txn/txns.h"
 #include "common/base/log.h"

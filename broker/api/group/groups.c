@@ -1,7 +1,7 @@
 /* groups.c - JoinGroup(11), Heartbeat(12), LeaveGroup(13), SyncGroup(14), DescribeGroups(15),
  * ListGroups(16), DeleteGroups(42), ConsumerGroupHeartbeat(68),
  * ConsumerGroupDescribe(69): to the coordinator and back. */
-#include "broker/api/group/groups.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/group/group_request.h"
 #include "broker/api/group/member_connection.h"

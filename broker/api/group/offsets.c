@@ -3,7 +3,7 @@
  * Below version 8 an OffsetFetch is about one group, whose topics stand in the request itself; it
  * is asked and answered as the first of several. */
 #include "broker/api/group/group_request.h"
-#include "broker/api/group/groups.h"
+#include "broker/api/handlers.h"
 #include "broker/api/authz_rules.h"
 #include "broker/coord/group/offsets.h"
 #include "kafka/offset_commit.h"

@@ -1,6 +1,6 @@
 /* DescribeAcls(29) from this broker's image; CreateAcls(30) and DeleteAcls(31) are the controller's
  * to decide (controller/core/ctl_acl.c).  Without an authorizer all three say so, as in Kafka. */
-#include "broker/api/security/acls.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
 #include "broker/client/authz.h"

@@ -1,6 +1,6 @@
 /* delegation_tokens.c - the controller keeps tokens; their HMACs are made and checked here.  The replies
  * have no place for a sentence, so why somebody is refused is a line in the log. */
-#include "broker/api/security/delegation_tokens.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
 #include "broker/client/authz.h"

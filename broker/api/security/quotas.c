@@ -2,6 +2,7 @@
 #include "broker/api/security/quotas.h"
 
 #include "broker/api/forward.h"
+#include "broker/api/handlers.h"
 #include "common/base/map.h"
 #include "kafka/alter_client_quotas.h"
 #include "kafka/describe_client_quotas.h"

@@ -3,6 +3,4 @@
 #pragma once
 #include "broker/api/api.h"
 
-enum api_ret handle_describe_quotas(struct req *);
-enum api_ret handle_alter_quotas(struct req *);
 enum api_ret quotas_describe_usage(struct req *); /* for WeirControl */

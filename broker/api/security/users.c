@@ -1,6 +1,6 @@
 /* users.c - what is there is answered from the image; what changes goes to the controller, as keys:
  * a salted password would be enough to log in, so it ends here. */
-#include "broker/api/security/users.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
 #include "common/base/map.h"

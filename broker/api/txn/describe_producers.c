@@ -2,7 +2,7 @@
  * sequences and open transactions.  The rows cross from the partition's shard on the heap: only it
  * can count them.  One reply carries a bounded number of rows, shared by the partitions asked
  * for. */
-#include "broker/api/txn/describe_producers.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/fanout.h"
 #include "kafka/describe_producers.h"

@@ -1,7 +1,7 @@
 /* describe_transactions.c - DescribeTransactions(65) and ListTransactions(66): the coordinators on
  * this broker tell; the rest is asked from others. */
 #include "broker/api/group/group_request.h"
-#include "broker/api/txn/transactions.h"
+#include "broker/api/handlers.h"
 #include "broker/coord/txn/txns.h"
 #include "broker/core/group/topic_pattern.h"
 #include "kafka/describe_transactions.h"

@@ -1,6 +1,6 @@
 /* InitProducerId(22).  An idempotent producer gets a new id with epoch 0, whatever it had before;
  * one with a transactional id what the coordinator of that says. */
-#include "broker/api/txn/init_producer_id.h"
+#include "broker/api/handlers.h"
 
 #include "broker/client/client.h"
 #include "broker/api/admin/stalled_producers.h"

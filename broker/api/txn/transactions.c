@@ -1,6 +1,6 @@
 /* transactions.c - AddPartitionsToTxn(24), AddOffsetsToTxn(25), EndTxn(26), TxnOffsetCommit(28):
  * what clients ask, and leaders on their behalf. */
-#include "broker/api/txn/transactions.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/group/group_request.h"
 #include "broker/api/topic_names.h"

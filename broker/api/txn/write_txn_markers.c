@@ -1,6 +1,6 @@
 /* WriteTxnMarkers(27): from a transaction's coordinator, or from an operator who ends one that
  * hangs, to the leaders on this broker. */
-#include "broker/api/txn/transactions.h"
+#include "broker/api/handlers.h"
 #include "broker/shard/serve/txn_marker.h"
 #include "kafka/write_txn_markers.h"
 

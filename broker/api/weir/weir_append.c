@@ -1,6 +1,6 @@
 /* WeirAppend(10013): `weir backup restore` appends batches at their offsets (append_at.h).
  * One call per partition goes to the shard that owns it. */
-#include "broker/api/weir/weir_append.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/topic_names.h"
 #include "broker/shard/serve/append_at.h"

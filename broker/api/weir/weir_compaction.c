@@ -1,6 +1,6 @@
 /* WeirCompaction(10001): `weir topics compact` and `compaction` ask each broker for its own
  * replicas, whoever leads.  The facts cross from the partition's shard on the heap. */
-#include "broker/api/weir/weir_compaction.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/fanout.h"
 #include "broker/shard/tasks/compacting.h"

@@ -1,7 +1,7 @@
 /* WeirControl(10000): the `weir` command's way to the controller through any broker.  The payload
  * is a packed Request of proto/cluster/rpc.proto, the answer's a packed Response.  What only a
  * broker may say in its own name is not passed on; what it knows itself it answers (lag.c). */
-#include "broker/api/weir/weir_control.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/weir/control_authz.h"
 #include "broker/api/forward.h"

@@ -1,5 +1,5 @@
 /* WeirStorage(10002): `weir storage usage` asks each broker for all of its replicas. */
-#include "broker/api/weir/weir_storage.h"
+#include "broker/api/handlers.h"
 
 #include <stdatomic.h>
 
