@@ -3,7 +3,7 @@
 
 #include "broker/client/authz.h"
 #include "broker/api/security/visibility.h"
-#include "common/web/jsonw.h"
+#include "common/web/json_write.h"
 #include "common/web/state.h"
 
 static bool may_know(const void *q, enum acl_op op, enum acl_type type, struct str name)
@@ -35,7 +35,7 @@ static void described(struct web_request *v, const struct ctl_call *call)
 		visibility_redact_findings(v->q, m->controller);
 		node->controller = m->controller;
 	}
-	web_request_reply(v, JSONW_TYPE, fill_cluster, v);
+	web_request_reply(v, JSON_TYPE, fill_cluster, v);
 }
 
 void cluster_answer(struct web_request *v)
@@ -57,7 +57,7 @@ static void fill_partitions(void *arg, struct writer *w)
 
 void cluster_answer_partitions(struct web_request *v)
 {
-	http_reply_long(v->ask, JSONW_TYPE, fill_partitions, v);
+	http_reply_long(v->ask, JSON_TYPE, fill_partitions, v);
 }
 
 static void fill_events(void *arg, struct writer *w)
@@ -72,7 +72,7 @@ static void fill_events(void *arg, struct writer *w)
 static void read_log(struct web_request *v, const struct ctl_call *call)
 {
 	if (call->response && call->response->body_case == WEIR__RESPONSE__BODY_LOG)
-		http_reply_long(v->ask, JSONW_TYPE, fill_events, v);
+		http_reply_long(v->ask, JSON_TYPE, fill_events, v);
 	else
 		http_say(v->ask, 503,
 			 "no controller answers, and only they know what has happened");

@@ -5,7 +5,7 @@
 #include "broker/http/groups.h"
 
 #include "broker/api/weir/lag.h"
-#include "common/web/jsonw.h"
+#include "common/web/json_write.h"
 #include "common/web/prom.h"
 #include "kafka/apis.h"
 #include "kafka/weir_control.h"
@@ -273,35 +273,35 @@ struct answers {
 	} *v;
 };
 
-static void put_group(struct jsonw *j, const Weir__GroupLag *g, int32_t coordinator)
+static void put_group(struct json *j, const Weir__GroupLag *g, int32_t coordinator)
 {
 	static const char *const status[] = { "unknown", "current", "lagging", "stopped", "stuck" };
 
-	jsonw_object(j, NULL);
-	jsonw_str(j, "group", name_of(g));
-	jsonw_str(j, "state", str_of(g->state));
-	jsonw_i64(j, "members", g->members);
-	jsonw_str(j, "status",
-		  str_of((size_t)g->status < ARRAY_LEN(status) ? status[g->status] : status[0]));
-	jsonw_i64(j, "coordinator", coordinator);
+	json_object(j, NULL);
+	json_str(j, "group", name_of(g));
+	json_str(j, "state", str_of(g->state));
+	json_i64(j, "members", g->members);
+	json_str(j, "status",
+		 str_of((size_t)g->status < ARRAY_LEN(status) ? status[g->status] : status[0]));
+	json_i64(j, "coordinator", coordinator);
 	if (g->has_records)
-		jsonw_i64(j, "lag", g->records);
+		json_i64(j, "lag", g->records);
 	if (g->has_deleted_records)
-		jsonw_i64(j, "deleted_records", g->deleted_records);
+		json_i64(j, "deleted_records", g->deleted_records);
 	if (g->has_age_ms)
-		jsonw_i64(j, "age_ms", g->age_ms);
-	jsonw_close(j);
+		json_i64(j, "age_ms", g->age_ms);
+	json_close(j);
 }
 
 static void fill_groups(void *arg, struct writer *w)
 {
 	struct web_request *v = arg;
 	const struct answers *all = v->work;
-	struct jsonw j = { .w = w };
+	struct json j = { .w = w };
 	bool is_whole = true, is_filtered = false;
 
-	jsonw_object(&j, NULL);
-	jsonw_array(&j, "groups");
+	json_object(&j, NULL);
+	json_array(&j, "groups");
 	for (const struct answer *a = all->v; a < all->v + all->n; a++) {
 		const Weir__GroupLags *m =
 			unpack(&v->ask->mem, (const uint8_t *)a->packed.at, a->packed.n);
@@ -311,10 +311,10 @@ static void fill_groups(void *arg, struct writer *w)
 		for (size_t i = 0; m && i < m->n_groups; i++)
 			put_group(&j, m->groups[i], a->broker);
 	}
-	jsonw_close(&j);
-	jsonw_bool(&j, "whole", is_whole);
-	jsonw_bool(&j, "filtered", is_filtered);
-	jsonw_close(&j);
+	json_close(&j);
+	json_bool(&j, "whole", is_whole);
+	json_bool(&j, "filtered", is_filtered);
+	json_close(&j);
 }
 
 static void answered(struct web_request *v, int32_t broker, const void *response)
@@ -325,7 +325,7 @@ static void answered(struct web_request *v, int32_t broker, const void *response
 	all->v[all->n++] =
 		(struct answer){ broker, out ? arena_str(&v->ask->mem, out->payload) : STR("") };
 	if (all->n == all->n_asked)
-		http_reply_long(v->ask, JSONW_TYPE, fill_groups, v);
+		http_reply_long(v->ask, JSON_TYPE, fill_groups, v);
 }
 
 void groups_answer(struct web_request *v)

@@ -37,11 +37,11 @@ static void fail(struct web_request *v, int32_t broker, int code)
 		 kerr_text(code));
 }
 
-static void put_range(struct jsonw *j, const struct peek *p)
+static void put_range(struct json *j, const struct peek *p)
 {
-	jsonw_object(j, NULL);
-	jsonw_i64(j, "start", p->offsets[START]);
-	jsonw_i64(j, "end", p->offsets[END]);
+	json_object(j, NULL);
+	json_i64(j, "start", p->offsets[START]);
+	json_i64(j, "end", p->offsets[END]);
 }
 
 /* ---- epochs ---------------------------------------------------------------------------------- */
@@ -52,7 +52,7 @@ static void told_epochs(struct web_request *v, int32_t broker, const void *respo
 	const struct offset_for_leader_epoch_response *out = response;
 	const struct peek *p = v->work;
 	struct writer w;
-	struct jsonw j = { .w = &w };
+	struct json j = { .w = &w };
 
 	if (!out || out->n_topics != 1) {
 		fail(v, broker, KERR_NETWORK_EXCEPTION);
@@ -60,7 +60,7 @@ static void told_epochs(struct web_request *v, int32_t broker, const void *respo
 	}
 	writer_init(&w, v->ask->env->bufs, 1 << 12);
 	put_range(&j, p);
-	jsonw_array(&j, "epochs");
+	json_array(&j, "epochs");
 	for (int32_t i = 0; i < out->topics->n_partitions; i++) {
 		const struct offset_for_leader_epoch_response_partition *e =
 			&out->topics->partitions[i];
@@ -69,14 +69,14 @@ static void told_epochs(struct web_request *v, int32_t broker, const void *respo
 		if (!is_first && (e->error_code != KERR_NONE || e->end_offset < 0 ||
 				  (p->offsets[START] > 0 && e->end_offset <= p->offsets[START])))
 			continue;
-		jsonw_object(&j, NULL);
-		jsonw_i64(&j, "epoch", p->epoch - i);
-		jsonw_i64(&j, "from", is_first ? 0 : e->end_offset);
-		jsonw_close(&j);
+		json_object(&j, NULL);
+		json_i64(&j, "epoch", p->epoch - i);
+		json_i64(&j, "from", is_first ? 0 : e->end_offset);
+		json_close(&j);
 	}
-	jsonw_close(&j);
-	jsonw_close(&j);
-	http_reply(v->ask, JSONW_TYPE, &w);
+	json_close(&j);
+	json_close(&j);
+	http_reply(v->ask, JSON_TYPE, &w);
 }
 
 static void ask_epochs(struct web_request *v, const struct peek *p)
@@ -105,15 +105,15 @@ static void fill_records(void *arg, struct writer *w)
 {
 	struct web_request *v = arg;
 	struct peek *p = v->work;
-	struct jsonw j = { .w = w };
+	struct json j = { .w = w };
 
 	put_range(&j, p);
-	jsonw_i64(&j, "from", p->excerpt.from);
-	jsonw_array(&j, "messages");
+	json_i64(&j, "from", p->excerpt.from);
+	json_array(&j, "messages");
 	records_json_put(&j, &v->ask->mem, &p->excerpt);
-	jsonw_close(&j);
-	jsonw_i64(&j, "next", p->excerpt.from);
-	jsonw_close(&j);
+	json_close(&j);
+	json_i64(&j, "next", p->excerpt.from);
+	json_close(&j);
 }
 
 static void told_records(struct web_request *v, int32_t broker, const void *response)
@@ -138,7 +138,7 @@ static void told_records(struct web_request *v, int32_t broker, const void *resp
 	log_info("http", "messages are shown", F_STR("principal", v->q->caller->who.principal),
 		 F_STR("address", v->q->caller->who.host), F_STR("topic", p->topic),
 		 F_I64("partition", p->number), F_I64("offset", p->excerpt.from));
-	http_reply_long(v->ask, JSONW_TYPE, fill_records, v);
+	http_reply_long(v->ask, JSON_TYPE, fill_records, v);
 }
 
 static void ask_records(struct web_request *v, struct peek *p)

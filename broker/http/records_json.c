@@ -12,7 +12,7 @@
 #define PLAIN_BYTES_MAX ((size_t)32 << 20) /* of a batch, decompressed; and enough for one page */
 
 struct reading {
-	struct jsonw *j;
+	struct json *j;
 	struct arena *mem;
 	struct records_json *x;
 	struct codec_state *codecs;
@@ -28,13 +28,13 @@ static bool has_room(const struct reading *r)
 static void put_bytes(struct reading *r, const char *key, struct str s, size_t max)
 {
 	if (str_null(s)) {
-		jsonw_str(r->j, key, s);
+		json_str(r->j, key, s);
 		return;
 	}
-	jsonw_object(r->j, key);
-	jsonw_i64(r->j, "bytes", (int64_t)s.n);
-	jsonw_str(r->j, "base64", base64_of(r->mem, (struct str){ s.at, size_min(s.n, max) }));
-	jsonw_close(r->j);
+	json_object(r->j, key);
+	json_i64(r->j, "bytes", (int64_t)s.n);
+	json_str(r->j, "base64", base64_of(r->mem, (struct str){ s.at, size_min(s.n, max) }));
+	json_close(r->j);
 }
 
 static void put_record(struct reading *r, const struct record *one, bool is_aborted)
@@ -42,34 +42,34 @@ static void put_record(struct reading *r, const struct record *one, bool is_abor
 	struct header_walk headers;
 	struct str key, value;
 
-	jsonw_object(r->j, NULL);
-	jsonw_i64(r->j, "offset", one->offset);
-	jsonw_i64(r->j, "time_ms", one->timestamp_ms);
-	jsonw_bool(r->j, "aborted", is_aborted);
+	json_object(r->j, NULL);
+	json_i64(r->j, "offset", one->offset);
+	json_i64(r->j, "time_ms", one->timestamp_ms);
+	json_bool(r->j, "aborted", is_aborted);
 	put_bytes(r, "key", one->key, KEY_BYTES);
 	put_bytes(r, "value", one->value, VALUE_BYTES);
-	jsonw_array(r->j, "headers");
+	json_array(r->j, "headers");
 	header_walk_init(&headers, one);
 	for (int i = 0; i < HEADERS_MAX && header_walk_next(&headers, &key, &value); i++) {
-		jsonw_object(r->j, NULL);
+		json_object(r->j, NULL);
 		put_bytes(r, "key", key, KEY_BYTES);
 		put_bytes(r, "value", value, KEY_BYTES);
-		jsonw_close(r->j);
+		json_close(r->j);
 	}
-	jsonw_close(r->j);
-	jsonw_close(r->j);
+	json_close(r->j);
+	json_close(r->j);
 	r->x->count--;
 }
 
 static void put_unread(struct reading *r, const struct batch *b, enum err e)
 {
-	jsonw_object(r->j, NULL);
-	jsonw_i64(r->j, "offset", i64_max(b->base_offset, r->x->from));
-	jsonw_i64(r->j, "time_ms", b->max_timestamp_ms);
-	jsonw_str(r->j, "error",
-		  e == ERR_LIMIT ? STR("this batch is too large to be shown: use a consumer")
-				 : STR("this batch cannot be read"));
-	jsonw_close(r->j);
+	json_object(r->j, NULL);
+	json_i64(r->j, "offset", i64_max(b->base_offset, r->x->from));
+	json_i64(r->j, "time_ms", b->max_timestamp_ms);
+	json_str(r->j, "error",
+		 e == ERR_LIMIT ? STR("this batch is too large to be shown: use a consumer")
+				: STR("this batch cannot be read"));
+	json_close(r->j);
 	r->x->count--;
 }
 
@@ -122,7 +122,7 @@ static bool put_batch(struct reading *r, const struct batch *b, bool aborted)
 	return true;
 }
 
-void records_json_put(struct jsonw *j, struct arena *mem, struct records_json *x)
+void records_json_put(struct json *j, struct arena *mem, struct records_json *x)
 {
 	struct reading r = { .j = j, .mem = mem, .x = x, .codecs = codec_state_new() };
 	const uint8_t *at = (const uint8_t *)x->batches.at;

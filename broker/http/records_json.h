@@ -2,7 +2,7 @@
  * base64, and cut where they are long.  Pure. */
 #pragma once
 #include "common/base/arena.h"
-#include "common/web/jsonw.h"
+#include "common/web/json_write.h"
 #include "kafka/fetch.h"
 
 struct records_json {
@@ -13,4 +13,4 @@ struct records_json {
 	int64_t count; /* at most so many */
 };
 /* Items of an array, about 1 MB at most. */
-void records_json_put(struct jsonw *, struct arena *, struct records_json *);
+void records_json_put(struct json *, struct arena *, struct records_json *);

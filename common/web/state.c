@@ -5,7 +5,7 @@
 #include "common/meta/census.h"
 #include "common/meta/event.h"
 #include "common/meta/health.h"
-#include "common/web/jsonw.h"
+#include "common/web/json_write.h"
 #include "common/web/request.h"
 
 #define EVENTS_MAX 1000 /* records looked at for one answer */
@@ -136,61 +136,61 @@ static struct advice advise(const struct survey *s, struct arena *mem)
 	return a;
 }
 
-static void put_verdict(struct jsonw *j, const struct survey *s, struct arena *mem)
+static void put_verdict(struct json *j, const struct survey *s, struct arena *mem)
 {
 	const struct health *h = &s->health;
 	struct advice a = advise(s, mem);
 
-	jsonw_str(j, "verdict", str_of(health_verdict(h)));
-	jsonw_str(j, "says", str_of(a.says));
-	jsonw_str(j, "next", str_of(a.next ? SAY("weir %s", a.next) : NULL));
-	jsonw_array(j, "checks");
+	json_str(j, "verdict", str_of(health_verdict(h)));
+	json_str(j, "says", str_of(a.says));
+	json_str(j, "next", str_of(a.next ? SAY("weir %s", a.next) : NULL));
+	json_array(j, "checks");
 	for (int i = 0; i < h->n; i++) {
-		jsonw_object(j, NULL);
-		jsonw_str(j, "check", str_of(h->v[i].check));
-		jsonw_str(j, "grade", str_of(grade_text(h->v[i].grade)));
-		jsonw_str(j, "detail", str_of(h->v[i].detail));
-		jsonw_close(j);
+		json_object(j, NULL);
+		json_str(j, "check", str_of(h->v[i].check));
+		json_str(j, "grade", str_of(grade_text(h->v[i].grade)));
+		json_str(j, "detail", str_of(h->v[i].detail));
+		json_close(j);
 	}
-	jsonw_close(j);
+	json_close(j);
 }
 
-static void put_brokers(struct jsonw *j, const struct survey *s, const struct image *im)
+static void put_brokers(struct json *j, const struct survey *s, const struct image *im)
 {
-	jsonw_array(j, "brokers");
+	json_array(j, "brokers");
 	for (int32_t i = 0; i < im->n_brokers; i++) {
 		const struct image_broker *b = im->brokers[i];
 
-		jsonw_object(j, NULL);
-		jsonw_i64(j, "id", b->id);
-		jsonw_str(j, "state", str_of(census_broker_text(b)));
-		jsonw_str(j, "rack", b->rack);
-		jsonw_str(j, "host", b->n_endpoints ? b->endpoints[0].host : (struct str){ 0 });
-		jsonw_i64(j, "port", b->n_endpoints ? b->endpoints[0].port : 0);
-		jsonw_i64(j, "leaders", s->of[i].leaders);
-		jsonw_i64(j, "replicas", s->of[i].replicas);
-		jsonw_i64(j, "out_of_sync", s->of[i].out_of_sync);
-		jsonw_close(j);
+		json_object(j, NULL);
+		json_i64(j, "id", b->id);
+		json_str(j, "state", str_of(census_broker_text(b)));
+		json_str(j, "rack", b->rack);
+		json_str(j, "host", b->n_endpoints ? b->endpoints[0].host : (struct str){ 0 });
+		json_i64(j, "port", b->n_endpoints ? b->endpoints[0].port : 0);
+		json_i64(j, "leaders", s->of[i].leaders);
+		json_i64(j, "replicas", s->of[i].replicas);
+		json_i64(j, "out_of_sync", s->of[i].out_of_sync);
+		json_close(j);
 	}
-	jsonw_close(j);
+	json_close(j);
 }
 
-static void put_counts(struct jsonw *j, const struct census *c)
+static void put_counts(struct json *j, const struct census *c)
 {
-	jsonw_object(j, "partitions");
-	jsonw_i64(j, "all", c->partitions);
-	jsonw_i64(j, "without_leader", c->offline);
-	jsonw_i64(j, "under_min_isr", c->under_min);
-	jsonw_i64(j, "at_min_isr", c->at_min);
-	jsonw_i64(j, "under_replicated", c->under_replicated);
-	jsonw_i64(j, "not_preferred", c->not_preferred);
-	jsonw_close(j);
+	json_object(j, "partitions");
+	json_i64(j, "all", c->partitions);
+	json_i64(j, "without_leader", c->offline);
+	json_i64(j, "under_min_isr", c->under_min);
+	json_i64(j, "at_min_isr", c->at_min);
+	json_i64(j, "under_replicated", c->under_replicated);
+	json_i64(j, "not_preferred", c->not_preferred);
+	json_close(j);
 }
 
 void state_cluster(struct writer *w, struct arena *mem, const struct image *im,
 		   const struct state_node *node)
 {
-	struct jsonw j = { .w = w };
+	struct json j = { .w = w };
 	Weir__ControllerState nobody = WEIR__CONTROLLER_STATE__INIT;
 	struct health_facts facts = { .image = im,
 				      .controller = node->controller ? node->controller : &nobody };
@@ -199,48 +199,48 @@ void state_cluster(struct writer *w, struct arena *mem, const struct image *im,
 	nobody.id = -1;
 	survey(&s, im);
 	health_of_cluster(mem, &facts, &s.health);
-	jsonw_object(&j, NULL);
-	jsonw_str(&j, "cluster_id", node->cluster_id);
-	jsonw_object(&j, "node");
-	jsonw_str(&j, "role", str_of(node->role));
-	jsonw_i64(&j, "id", node->id);
-	jsonw_str(&j, "version", STR(WEIR_VERSION));
-	jsonw_bool(&j, "actions", node->has_actions);
-	jsonw_bool(&j, "messages", node->has_messages);
-	jsonw_close(&j);
-	jsonw_str(&j, "principal", node->principal);
-	jsonw_i64(&j, "metadata_offset", im->offset);
-	jsonw_i64(&j, "controller", im->controller);
+	json_object(&j, NULL);
+	json_str(&j, "cluster_id", node->cluster_id);
+	json_object(&j, "node");
+	json_str(&j, "role", str_of(node->role));
+	json_i64(&j, "id", node->id);
+	json_str(&j, "version", STR(WEIR_VERSION));
+	json_bool(&j, "actions", node->has_actions);
+	json_bool(&j, "messages", node->has_messages);
+	json_close(&j);
+	json_str(&j, "principal", node->principal);
+	json_i64(&j, "metadata_offset", im->offset);
+	json_i64(&j, "controller", im->controller);
 	put_verdict(&j, &s, mem);
 	put_brokers(&j, &s, im);
-	jsonw_i64(&j, "topics", im->n_topics);
+	json_i64(&j, "topics", im->n_topics);
 	put_counts(&j, &s.health.parts);
-	jsonw_close(&j);
+	json_close(&j);
 	mem_free(s.of);
 }
 
 /* ---- partitions ------------------------------------------------------------------------------ */
 
-static void put_configs(struct jsonw *j, const struct image_topic *t)
+static void put_configs(struct json *j, const struct image_topic *t)
 {
-	jsonw_array(j, "configs");
+	json_array(j, "configs");
 	for (int32_t i = 0; i < t->n_configs; i++) {
-		jsonw_object(j, NULL);
-		jsonw_str(j, "name", t->configs[i].name);
-		jsonw_str(j, "value", t->configs[i].value);
-		jsonw_close(j);
+		json_object(j, NULL);
+		json_str(j, "name", t->configs[i].name);
+		json_str(j, "value", t->configs[i].value);
+		json_close(j);
 	}
-	jsonw_close(j);
+	json_close(j);
 }
 
 void state_partitions(struct writer *w, const struct image *im, const struct state_sight *sight)
 {
-	struct jsonw j = { .w = w };
+	struct json j = { .w = w };
 	bool is_filtered = false;
 
-	jsonw_object(&j, NULL);
-	jsonw_i64(&j, "metadata_offset", im->offset);
-	jsonw_array(&j, "topics");
+	json_object(&j, NULL);
+	json_i64(&j, "metadata_offset", im->offset);
+	json_array(&j, "topics");
 	for (int32_t i = 0; i < im->n_topics; i++) {
 		const struct image_topic *t = im->topics[i];
 
@@ -248,29 +248,29 @@ void state_partitions(struct writer *w, const struct image *im, const struct sta
 			is_filtered = true;
 			continue;
 		}
-		jsonw_object(&j, NULL);
-		jsonw_str(&j, "name", t->name);
+		json_object(&j, NULL);
+		json_str(&j, "name", t->name);
 		if (may(sight, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, t->name)) {
-			jsonw_i64(&j, "min_insync_replicas", census_min_isr(im, t));
+			json_i64(&j, "min_insync_replicas", census_min_isr(im, t));
 			put_configs(&j, t);
 		}
-		jsonw_array(&j, "partitions");
+		json_array(&j, "partitions");
 		for (int32_t k = 0; k < t->n_partitions; k++) {
 			const struct image_partition *p = &t->partitions[k];
 
-			jsonw_object(&j, NULL);
-			jsonw_i64(&j, "leader", p->leader);
-			jsonw_i64(&j, "epoch", p->leader_epoch);
-			jsonw_ids(&j, "replicas", p->replicas.v, p->replicas.n);
-			jsonw_ids(&j, "isr", p->isr.v, p->isr.n);
-			jsonw_close(&j);
+			json_object(&j, NULL);
+			json_i64(&j, "leader", p->leader);
+			json_i64(&j, "epoch", p->leader_epoch);
+			json_ids(&j, "replicas", p->replicas.v, p->replicas.n);
+			json_ids(&j, "isr", p->isr.v, p->isr.n);
+			json_close(&j);
 		}
-		jsonw_close(&j);
-		jsonw_close(&j);
+		json_close(&j);
+		json_close(&j);
 	}
-	jsonw_close(&j);
-	jsonw_bool(&j, "filtered", is_filtered);
-	jsonw_close(&j);
+	json_close(&j);
+	json_bool(&j, "filtered", is_filtered);
+	json_close(&j);
 }
 
 /* ---- events ---------------------------------------------------------------------------------- */
@@ -313,51 +313,51 @@ static bool is_shown(const struct event *e, const Weir__MetadataRecord *r,
 	}
 }
 
-static void put_change(struct jsonw *j, const Weir__PartitionChangeRecord *c)
+static void put_change(struct json *j, const Weir__PartitionChangeRecord *c)
 {
 	if (c->has_leader)
-		jsonw_i64(j, "leader", c->leader);
+		json_i64(j, "leader", c->leader);
 	if (c->replicas)
-		jsonw_ids(j, "replicas", c->replicas->id, (int32_t)c->replicas->n_id);
+		json_ids(j, "replicas", c->replicas->id, (int32_t)c->replicas->n_id);
 	if (c->isr)
-		jsonw_ids(j, "isr", c->isr->id, (int32_t)c->isr->n_id);
+		json_ids(j, "isr", c->isr->id, (int32_t)c->isr->n_id);
 }
 
 /* The values that a record gives its subject: with them a reader can go back in time. */
-static void put_sets(struct jsonw *j, const Weir__MetadataRecord *r)
+static void put_sets(struct json *j, const Weir__MetadataRecord *r)
 {
-	jsonw_object(j, "sets");
+	json_object(j, "sets");
 	switch ((int)r->body_case) {
 	case WEIR__METADATA_RECORD__BODY_PARTITION:
-		jsonw_bool(j, "created", true);
-		jsonw_i64(j, "leader", r->partition->leader);
-		jsonw_ids(j, "replicas", r->partition->replicas, (int32_t)r->partition->n_replicas);
-		jsonw_ids(j, "isr", r->partition->isr, (int32_t)r->partition->n_isr);
+		json_bool(j, "created", true);
+		json_i64(j, "leader", r->partition->leader);
+		json_ids(j, "replicas", r->partition->replicas, (int32_t)r->partition->n_replicas);
+		json_ids(j, "isr", r->partition->isr, (int32_t)r->partition->n_isr);
 		break;
 	case WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE:
 		put_change(j, r->partition_change);
 		break;
-	case WEIR__METADATA_RECORD__BODY_BROKER: jsonw_bool(j, "fenced", r->broker->fenced); break;
+	case WEIR__METADATA_RECORD__BODY_BROKER: json_bool(j, "fenced", r->broker->fenced); break;
 	case WEIR__METADATA_RECORD__BODY_BROKER_CHANGE:
 		if (r->broker_change->has_fenced)
-			jsonw_bool(j, "fenced", r->broker_change->fenced);
+			json_bool(j, "fenced", r->broker_change->fenced);
 		break;
 	default: break;
 	}
-	jsonw_close(j);
+	json_close(j);
 }
 
-static void put_event(struct jsonw *j, const struct event *e, const Weir__MetadataRecord *r)
+static void put_event(struct json *j, const struct event *e, const Weir__MetadataRecord *r)
 {
-	jsonw_object(j, NULL);
-	jsonw_i64(j, "offset", e->offset);
-	jsonw_i64(j, "time_ms", e->time_ms);
-	jsonw_str(j, "type", str_of(e->type));
-	jsonw_str(j, "subject", str_of(e->subject));
-	jsonw_str(j, "change", str_of(e->change));
-	jsonw_str(j, "cause", str_of(e->cause));
+	json_object(j, NULL);
+	json_i64(j, "offset", e->offset);
+	json_i64(j, "time_ms", e->time_ms);
+	json_str(j, "type", str_of(e->type));
+	json_str(j, "subject", str_of(e->subject));
+	json_str(j, "change", str_of(e->change));
+	json_str(j, "cause", str_of(e->cause));
 	put_sets(j, r);
-	jsonw_close(j);
+	json_close(j);
 }
 
 /* What was before a record is not known here, so nothing is said of it. */
@@ -376,15 +376,15 @@ void state_events(struct writer *w, struct arena *mem, const struct image *now,
 		  const Weir__LogEntries *log, int64_t before, const struct state_sight *sight)
 {
 	struct image *nothing = image_new();
-	struct jsonw j = { .w = w };
+	struct json j = { .w = w };
 	bool is_filtered = false;
 	struct event e;
 
-	jsonw_object(&j, NULL);
-	jsonw_i64(&j, "start", log->start);
-	jsonw_i64(&j, "from", log->n_entries ? log->entries[0]->offset : before);
-	jsonw_i64(&j, "end", log->end);
-	jsonw_array(&j, "events");
+	json_object(&j, NULL);
+	json_i64(&j, "start", log->start);
+	json_i64(&j, "from", log->n_entries ? log->entries[0]->offset : before);
+	json_i64(&j, "end", log->end);
+	json_array(&j, "events");
 	for (size_t i = 0; i < log->n_entries && log->entries[i]->offset < before; i++) {
 		Weir__MetadataRecord *r = log->entries[i]->record;
 
@@ -398,8 +398,8 @@ void state_events(struct writer *w, struct arena *mem, const struct image *now,
 		e.change = change_of(mem, &e, r);
 		put_event(&j, &e, r);
 	}
-	jsonw_close(&j);
-	jsonw_bool(&j, "filtered", is_filtered);
-	jsonw_close(&j);
+	json_close(&j);
+	json_bool(&j, "filtered", is_filtered);
+	json_close(&j);
 	image_put(nothing);
 }

@@ -7,7 +7,7 @@
 #include "common/base/version.h"
 #include "common/meta/health.h"
 #include "common/web/console.h"
-#include "common/web/jsonw.h"
+#include "common/web/json_write.h"
 #include "common/web/process.h"
 #include "common/web/prom.h"
 #include "common/web/state.h"
@@ -262,7 +262,7 @@ static void answer_cluster(struct node *n, struct http_ask *a)
 	writer_init(&w, a->env->bufs, 1 << 13);
 	state_cluster(&w, &a->mem, n->stable, &self);
 	arena_reset(&n->scratch);
-	http_reply(a, JSONW_TYPE, &w);
+	http_reply(a, JSON_TYPE, &w);
 }
 
 static void answer_events(struct node *n, struct http_ask *a)
@@ -277,7 +277,7 @@ static void answer_events(struct node *n, struct http_ask *a)
 	writer_init(&w, a->env->bufs, 1 << 14);
 	state_events(&w, &a->mem, n->stable, m.log, range.from + range.count, NULL);
 	arena_reset(&n->scratch);
-	http_reply(a, JSONW_TYPE, &w);
+	http_reply(a, JSON_TYPE, &w);
 }
 
 static void fill_partitions(void *image, struct writer *w)
@@ -296,7 +296,7 @@ static void answer_partitions(struct node *n, struct http_ask *a)
 
 	im->offset = n->stable->offset;
 	a->release = release_image;
-	http_reply_long(a, JSONW_TYPE, fill_partitions, im);
+	http_reply_long(a, JSON_TYPE, fill_partitions, im);
 }
 
 /* Who may see what stands in the brokers' options, which a controller does not know: any sign that

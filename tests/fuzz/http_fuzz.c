@@ -51,11 +51,11 @@ static void fill(void *batches, struct writer *w)
 {
 	struct fetch_response_aborted_transaction aborted = { 0 };
 	struct records_json x = { *(struct str *)batches, &aborted, 1, .from = 1, .count = 5 };
-	struct jsonw j = { .w = w };
+	struct json j = { .w = w };
 
-	jsonw_array(&j, NULL);
+	json_array(&j, NULL);
 	records_json_put(&j, &mem, &x);
-	jsonw_close(&j);
+	json_close(&j);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)

@@ -1,6 +1,6 @@
 /* web_test.c - what leaves over HTTP is well formed, whatever names people chose. */
 #include "common/web/http.h"
-#include "common/web/jsonw.h"
+#include "common/web/json_write.h"
 #include "common/web/prom.h"
 #include "tests/lib/test.h"
 
@@ -55,21 +55,21 @@ TEST(a_name_of_any_length_leaves_a_whole_line)
 TEST(json_nests_and_escapes)
 {
 	static const int32_t ids[] = { 1, 2 };
-	struct jsonw j = { 0 };
+	struct json j = { 0 };
 	struct writer w;
 
 	begin(&w);
 	j.w = &w;
-	jsonw_object(&j, NULL);
-	jsonw_str(&j, "a", STR("<\"\n>"));
-	jsonw_str(&j, "b", (struct str){ 0 });
-	jsonw_ids(&j, "c", ids, 2);
-	jsonw_array(&j, "d");
-	jsonw_object(&j, NULL);
-	jsonw_close(&j);
-	jsonw_i64(&j, NULL, INT64_MIN);
-	jsonw_close(&j);
-	jsonw_close(&j);
+	json_object(&j, NULL);
+	json_str(&j, "a", STR("<\"\n>"));
+	json_str(&j, "b", (struct str){ 0 });
+	json_ids(&j, "c", ids, 2);
+	json_array(&j, "d");
+	json_object(&j, NULL);
+	json_close(&j);
+	json_i64(&j, NULL, INT64_MIN);
+	json_close(&j);
+	json_close(&j);
 	expect_written(&w, "{\"a\":\"<\\\"\\n>\",\"b\":null,\"c\":[1,2],\"d\":[{},"
 			   "-9223372036854775808]}");
 }
