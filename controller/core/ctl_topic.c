@@ -14,9 +14,9 @@
 #include "common/meta/placer.h"
 #include "controller/core/ctl_internal.h"
 #include "controller/core/decide.h"
+#include "common/meta/topic_names.h"
 
 /* 255, the longest file name, less "-12345" for the partition. */
-#define TOPIC_NAME_MAX 249
 
 struct plan { /* what a new topic, or its growth, will get */
 	struct image_ids *replicas;
@@ -210,28 +210,25 @@ static void write_safe_default(struct ctl_result *r, const Weir__CreateTopic *m,
 /* Names become directory names, so the alphabet is a file system's; Kafka's Topic.validate. */
 static struct kerr_why check_name(struct ctl_result *r, struct str name)
 {
-	if (name.n == 0)
+	enum topic_name_fault fault = topic_name_check(name);
+
+	if (fault == TOPIC_NAME_EMPTY)
 		return WHY(KERR_INVALID_TOPIC_EXCEPTION, "Topic name is invalid: it is empty");
-	if (str_eq(name, STR(".")) || str_eq(name, STR("..")))
+	if (fault == TOPIC_NAME_DOTS)
 		return WHY(KERR_INVALID_TOPIC_EXCEPTION,
 			   "Topic name is invalid: it cannot be '.' or '..'");
 	if (str_eq(name, STR("__cluster_metadata"))) /* Kafka's own log has that name */
 		return WHY(KERR_INVALID_REQUEST,
 			   "Creation of internal topic __cluster_metadata is prohibited.");
-	if (name.n > TOPIC_NAME_MAX)
+	if (fault == TOPIC_NAME_TOO_LONG)
 		return WHY(KERR_INVALID_TOPIC_EXCEPTION,
 			   "Topic name is invalid: it has %zu characters, the most is %d", name.n,
 			   TOPIC_NAME_MAX);
-	for (size_t i = 0; i < name.n; i++) {
-		char c = name.at[i];
-
-		if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-		      c == '.' || c == '_' || c == '-'))
-			return WHY(KERR_INVALID_TOPIC_EXCEPTION,
-				   "Topic name is invalid: '%.*s' has a character other than ASCII "
-				   "letters, digits, '.', '_' and '-'",
-				   (int)name.n, name.at);
-	}
+	if (fault == TOPIC_NAME_BAD_CHARACTER)
+		return WHY(KERR_INVALID_TOPIC_EXCEPTION,
+			   "Topic name is invalid: '%.*s' has a character other than ASCII "
+			   "letters, digits, '.', '_' and '-'",
+			   (int)name.n, name.at);
 	return fine;
 }
 

@@ -5,10 +5,10 @@
 
 #include "broker/api/admin/config_values.h"
 #include "broker/api/admin/loggers.h"
-#include "broker/api/topic_names.h"
 #include "common/base/text.h"
 #include "common/meta/kafka_options.h"
 #include "common/meta/tls_options.h"
+#include "common/meta/topic_names.h"
 #include "kafka/describe_configs.h"
 #include "kafka/list_config_resources.h"
 

@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 
-#include "broker/api/topic_names.h"
 #include "broker/client/authz.h"
+#include "common/meta/topic_names.h"
 #include "kafka/describe_topic_partitions.h"
 
 struct page {

@@ -2,8 +2,8 @@
  * (serve/delete_records.c); one call per shard. */
 #include "broker/api/handlers.h"
 
-#include "broker/api/topic_names.h"
 #include "broker/shard/serve/delete_records.h"
+#include "common/meta/topic_names.h"
 #include "kafka/delete_records.h"
 
 struct delete_work {

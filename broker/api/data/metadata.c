@@ -5,9 +5,9 @@
 #include "broker/api/forward.h"
 #include "broker/client/quota/charge.h"
 #include "broker/api/data/metadata_hold.h"
-#include "broker/api/topic_names.h"
 #include "broker/client/authz.h"
 #include "broker/shard/base/ctl.h"
+#include "common/meta/topic_names.h"
 #include "kafka/metadata.h"
 
 /* The same request may ask for topics that are there: a cluster without a controller must not keep

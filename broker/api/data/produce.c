@@ -6,10 +6,10 @@
 #include "broker/client/client.h"
 #include "broker/api/data/leader_hints.h"
 #include "broker/api/data/relay.h"
-#include "broker/api/topic_names.h"
 #include "broker/core/partition/batch_order.h"
 #include "broker/shard/serve/append.h"
 #include "common/base/crc32c.h"
+#include "common/meta/topic_names.h"
 #include "kafka/produce.h"
 
 #define MOVED_NOWHERE (-2)

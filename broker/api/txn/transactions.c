@@ -3,7 +3,6 @@
 #include "broker/api/handlers.h"
 
 #include "broker/api/group/group_request.h"
-#include "broker/api/topic_names.h"
 #include "broker/api/admin/stalled_producers.h"
 #include "broker/api/txn/txn_request.h"
 #include "broker/coord/group/offsets.h"

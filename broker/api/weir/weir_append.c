@@ -2,9 +2,9 @@
  * One call per partition goes to the shard that owns it. */
 #include "broker/api/handlers.h"
 
-#include "broker/api/topic_names.h"
 #include "broker/shard/serve/append_at.h"
 #include "common/meta/restoring.h"
+#include "common/meta/topic_names.h"
 #include "kafka/weir_append.h"
 
 #define PARTITIONS_MAX 10000

@@ -4,13 +4,12 @@
 #include "common/base/arena_pb.h"
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
+#include "common/meta/topic_names.h"
 
 #define MAGIC "WEIRBAK1"
 #define MAGIC_BYTES 8
 #define HEAD_BYTES 12
-#define TOPIC_NAME_MAX 249
 #define FILE_BYTES_MAX ((int64_t)1 << 32)
-#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
 struct str backup_manifest_pack(struct arena *mem, const Weir__BackupManifest *m)
 {
@@ -52,10 +51,8 @@ static bool have_values(Weir__Config *const *v, size_t n)
 
 static bool is_valid_topic(const Weir__BackupTopic *t, int64_t generation)
 {
-	size_t n = strlen(t->name);
-
-	if (n == 0 || n > TOPIC_NAME_MAX || strspn(t->name, NAME_CHARACTERS) != n ||
-	    t->id.len != sizeof(struct uuid) || t->replication_factor < 1 || t->n_partitions == 0 ||
+	if (!topic_name_ok(str_of(t->name)) || t->id.len != sizeof(struct uuid) ||
+	    t->replication_factor < 1 || t->n_partitions == 0 ||
 	    !have_values(t->configs, t->n_configs) || !have_values(t->inherited, t->n_inherited))
 		return false;
 	for (size_t i = 0; i < t->n_partitions; i++)

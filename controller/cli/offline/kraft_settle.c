@@ -4,11 +4,10 @@
 #include "common/meta/group_conf.h"
 #include "common/meta/topic_conf.h"
 #include "controller/cli/offline/kraft.h"
+#include "common/meta/topic_names.h"
 
 #include <stdio.h>
 
-#define TOPIC_NAME_MAX 249
-#define TOPIC_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 #define MIN_ISR "min.insync.replicas"
 
 struct copying {
@@ -58,8 +57,7 @@ static bool settle_partition(struct image_partition *p)
 /* Its name will be a directory's. */
 static bool settle_topic(struct image_topic *t)
 {
-	bool ok = t->n_partitions > 0 && t->name.n > 0 && t->name.n <= TOPIC_NAME_MAX &&
-		  strspn(t->name.at, TOPIC_LETTERS) == t->name.n;
+	bool ok = t->n_partitions > 0 && topic_name_ok(t->name);
 
 	for (int32_t i = 0; ok && i < t->n_partitions; i++)
 		ok = settle_partition(&t->partitions[i]);

@@ -1,20 +1,21 @@
-/* topic_names.c - Kafka's rules for topic names; the controller checks them again when it creates
- * one. */
-#include "broker/api/topic_names.h"
+/* topic_names.c - see topic_names.h. */
+#include "common/meta/topic_names.h"
 
-#define TOPIC_NAME_MAX 249
-
-bool topic_name_ok(struct str s)
+enum topic_name_fault topic_name_check(struct str s)
 {
-	if (s.n == 0 || s.n > TOPIC_NAME_MAX || str_eq(s, STR(".")) || str_eq(s, STR("..")))
-		return false;
+	if (s.n == 0)
+		return TOPIC_NAME_EMPTY;
+	if (str_eq(s, STR(".")) || str_eq(s, STR("..")))
+		return TOPIC_NAME_DOTS;
+	if (s.n > TOPIC_NAME_MAX)
+		return TOPIC_NAME_TOO_LONG;
 	for (size_t i = 0; i < s.n; i++) {
 		char c = s.at[i];
 		if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
 		      c == '.' || c == '_' || c == '-'))
-			return false;
+			return TOPIC_NAME_BAD_CHARACTER;
 	}
-	return true;
+	return TOPIC_NAME_VALID;
 }
 
 bool topic_name_internal(struct str s)
