@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "common/base/utf8.h"
+
 #define NUMBER_MAX 64   /* longest text that parse_f64 looks at */
 #define DISTANCE_MAX 64 /* longest text that text_distance compares */
 
@@ -46,32 +48,12 @@ void text_str(struct text *t, struct str s)
 	t->at[t->n] = '\0';
 }
 
-/* Bytes of the character that begins here, and which one it is; 0: no UTF-8 (RFC 3629). */
-static size_t utf8_char(const char *text, size_t n, uint32_t *code)
-{
-	static const uint32_t least[] = { 0, 0, 0x80, 0x800, 0x10000 };
-	const unsigned char *at = (const unsigned char *)text;
-	size_t want = at[0] < 0x80 ? 1 : at[0] < 0xc0 ? 0 : at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : 4;
-
-	if (want == 0 || want > n || at[0] >= 0xf8)
-		return 0;
-	*code = want == 1 ? at[0] : at[0] & (0x7fu >> want);
-	for (size_t i = 1; i < want; i++) {
-		if ((at[i] & 0xc0) != 0x80)
-			return 0;
-		*code = *code << 6 | (at[i] & 0x3f);
-	}
-	if (*code < least[want] || *code > 0x10ffff || (*code >= 0xd800 && *code < 0xe000))
-		return 0;
-	return want;
-}
-
 bool str_is_utf8(struct str s)
 {
 	uint32_t c;
 
 	for (size_t i = 0, n; i < s.n; i += n)
-		if ((n = utf8_char(s.at + i, s.n - i, &c)) == 0)
+		if ((n = utf8_decode(s.at + i, s.n - i, &c)) == 0)
 			return false;
 	return true;
 }
@@ -103,7 +85,7 @@ void text_json(struct text *t, struct str s)
 	for (size_t i = 0, n; i < s.n; i += n ? n : 1) {
 		uint32_t c = 0;
 
-		n = utf8_char(s.at + i, s.n - i, &c);
+		n = utf8_decode(s.at + i, s.n - i, &c);
 		if (n == 0)
 			text_str(t, STR("\\ufffd"));
 		else if (c == '"' || c == '\\')
@@ -123,7 +105,7 @@ void text_shown(struct text *t, struct str s)
 	for (size_t i = 0, n; i < s.n; i += n ? n : 1) {
 		uint32_t c = 0;
 
-		n = utf8_char(s.at + i, s.n - i, &c);
+		n = utf8_decode(s.at + i, s.n - i, &c);
 		if (n == 0)
 			text_printf(t, "\\x%02x", (unsigned char)s.at[i]);
 		else if (letter_of(c))
@@ -208,7 +190,7 @@ void text_label(struct text *t, struct str s)
 
 	text_str(t, STR("\""));
 	for (size_t i = 0, n; i < s.n; i += n ? n : 1) {
-		n = utf8_char(s.at + i, s.n - i, &c);
+		n = utf8_decode(s.at + i, s.n - i, &c);
 		if (n == 0)
 			text_str(t, STR("\xef\xbf\xbd"));
 		else if (c == '\n')
@@ -224,6 +206,25 @@ void text_label(struct text *t, struct str s)
 static bool is_blank(char c)
 {
 	return c == ' ' || (c >= '\t' && c <= '\r');
+}
+
+bool str_has_prefix(struct str s, struct str prefix)
+{
+	return s.n >= prefix.n && (prefix.n == 0 || memcmp(s.at, prefix.at, prefix.n) == 0);
+}
+
+bool str_has_suffix(struct str s, struct str suffix)
+{
+	return s.n >= suffix.n &&
+	       (suffix.n == 0 || memcmp(s.at + s.n - suffix.n, suffix.at, suffix.n) == 0);
+}
+
+bool str_skip_prefix(struct str *s, struct str prefix)
+{
+	if (!str_has_prefix(*s, prefix))
+		return false;
+	*s = (struct str){ s->at + prefix.n, s->n - prefix.n };
+	return true;
 }
 
 struct str str_trim(struct str s)

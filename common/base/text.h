@@ -25,6 +25,9 @@ must_check enum err parse_i32(struct str, int32_t *);
 must_check enum err parse_bool(struct str, bool *);      /* true, false; any case */
 must_check enum err parse_f64(struct str, double *);
 bool str_is_utf8(struct str);
+bool str_has_prefix(struct str, struct str prefix);
+bool str_has_suffix(struct str, struct str suffix);
+bool str_skip_prefix(struct str *, struct str prefix); /* false: absent, and nothing changes */
 struct str str_trim(struct str);
 bool str_same(struct str, struct str);                   /* but for the case of ASCII's letters */
 /* Next field; a text ending in sep has an empty last field; rest becomes null with the last one. */

@@ -58,23 +58,23 @@ char *utf8_put(char *to, uint32_t u)
 	return to;
 }
 
-/* The length of the character at s, or 0 where it is no UTF-8 (RFC 3629). */
-static size_t utf8_length(struct str s)
+size_t utf8_decode(const char *text, size_t n, uint32_t *code)
 {
-	const uint8_t *b = (const uint8_t *)s.at;
-	size_t n = b[0] < 0x80 ? 1 : b[0] >= 0xf0 ? 4 : b[0] >= 0xe0 ? 3 : 2;
+	static const uint32_t least[] = { 0, 0, 0x80, 0x800, 0x10000 };
+	const unsigned char *at = (const unsigned char *)text;
+	size_t want = at[0] < 0x80 ? 1 : at[0] < 0xc0 ? 0 : at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : 4;
 
-	if (n == 1)
-		return 1;
-	if (b[0] < 0xc2 || b[0] > 0xf4 || n > s.n)
+	if (want == 0 || want > n || at[0] >= 0xf8)
 		return 0;
-	for (size_t i = 1; i < n; i++)
-		if (b[i] >> 6 != 2)
+	*code = want == 1 ? at[0] : at[0] & (0x7fu >> want);
+	for (size_t i = 1; i < want; i++) {
+		if ((at[i] & 0xc0) != 0x80)
 			return 0;
-	if ((b[0] == 0xe0 && b[1] < 0xa0) || (b[0] == 0xed && b[1] > 0x9f) ||
-	    (b[0] == 0xf0 && b[1] < 0x90) || (b[0] == 0xf4 && b[1] > 0x8f))
+		*code = *code << 6 | (at[i] & 0x3f);
+	}
+	if (*code < least[want] || *code > 0x10ffff || (*code >= 0xd800 && *code < 0xe000))
 		return 0;
-	return n;
+	return want;
 }
 
 /* The bytes between 0x80 and 0x9f, which Windows calls Latin-1, too (its code page 1252). */
@@ -95,10 +95,11 @@ static char *from_bytes(struct str s, char *to)
 {
 	while (s.n) {
 		size_t n = 0, good = 0, step;
+		uint32_t code;
 
 		while (n < s.n && s.at[n] != '\n' && s.at[n] != '\r')
 			n++;
-		while (good < n && (step = utf8_length((struct str){ s.at + good, n - good })))
+		while (good < n && (step = utf8_decode(s.at + good, n - good, &code)))
 			good += step;
 		if (good < n)
 			*to++ = UTF8_GUESSED;

@@ -193,11 +193,6 @@ static bool proves(const struct scram *s, struct str final_bare, struct str proo
 
 /* librdkafka before 2.6.1 puts its own part in front once more.  What proves that this login is not
  * an old one is the server's part, and that is there. */
-static bool ends_with(struct str s, struct str end)
-{
-	return s.n >= end.n && memcmp(s.at + s.n - end.n, end.at, end.n) == 0;
-}
-
 const char *scram_prove(struct scram *s, struct str final, struct str *signature)
 {
 	struct str bare, rest, last, gs2, nonce, proof;
@@ -208,7 +203,7 @@ const char *scram_prove(struct scram *s, struct str final, struct str *signature
 	if (!take(&rest, 'c', &gs2) || !take(&rest, 'r', &nonce) || !take(&last, 'p', &proof) ||
 	    !base64_read(s->arena, proof, &proof) || proof.n != hash_size(s->hash))
 		return "the last message is malformed";
-	if (!str_eq(gs2, base64_of(s->arena, s->gs2)) || !ends_with(nonce, s->nonce))
+	if (!str_eq(gs2, base64_of(s->arena, s->gs2)) || !str_has_suffix(nonce, s->nonce))
 		return "the last message belongs to another login";
 	if (!proves(s, bare, proof))
 		return SCRAM_WRONG;

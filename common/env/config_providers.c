@@ -37,16 +37,6 @@ struct lookup {
 	struct text *why;
 };
 
-static bool starts_with(struct str s, struct str prefix)
-{
-	return s.n >= prefix.n && memcmp(s.at, prefix.at, prefix.n) == 0;
-}
-
-static bool ends_with(struct str s, struct str suffix)
-{
-	return s.n >= suffix.n && memcmp(s.at + s.n - suffix.n, suffix.at, suffix.n) == 0;
-}
-
 static const char *terminate(struct lookup *l, struct str s)
 {
 	return arena_printf(l->scratch, "%.*s", (int)s.n, s.at).at;
@@ -58,7 +48,7 @@ void config_providers_configure(struct config_providers *p, struct str key, stru
 {
 	struct provider_option *o;
 
-	if (!starts_with(key, STR(PREFIX)) || ++p->n_options > OPTIONS_MAX)
+	if (!str_has_prefix(key, STR(PREFIX)) || ++p->n_options > OPTIONS_MAX)
 		return;
 	o = arena_must(p->mem, sizeof(*o));
 	*o = (struct provider_option){ p->options, arena_str(p->mem, key),
@@ -100,7 +90,7 @@ static struct str get_parameter(struct lookup *l, const char *name)
 	struct str key = format_key(l, "param.", name), any = format_key(l, "param.", "");
 
 	for (const struct provider_option *o = l->providers->options; o; o = o->next)
-		if (starts_with(o->key, any) && !str_eq(o->key, key))
+		if (str_has_prefix(o->key, any) && !str_eq(o->key, key))
 			log_warn("conf",
 				 "option ignored: the config provider has no such parameter",
 				 F_STR("option", o->key), F_Z("parameter", name));
@@ -256,8 +246,8 @@ static const struct provider_class {
 
 static bool is_secret(struct str key)
 {
-	return ends_with(key, STR("password")) || ends_with(key, STR("secret")) ||
-	       ends_with(key, STR(".key")) || ends_with(key, STR("jaas.config"));
+	return str_has_suffix(key, STR("password")) || str_has_suffix(key, STR("secret")) ||
+	       str_has_suffix(key, STR(".key")) || str_has_suffix(key, STR("jaas.config"));
 }
 
 static bool look_up(struct lookup *l, struct str key)
@@ -276,7 +266,7 @@ static bool look_up(struct lookup *l, struct str key)
 			    LOOKUPS_MAX, OPTIONS_MAX);
 		return false;
 	}
-	if (starts_with(key, STR(PREFIX))) {
+	if (str_has_prefix(key, STR(PREFIX))) {
 		text_printf(l->why, "the options of config providers take no placeholders");
 		return false;
 	}

@@ -6,18 +6,11 @@
 #include <stdlib.h>
 
 #include "common/base/log.h"
+#include "common/base/text.h"
 #include "common/base/utf8_text.h"
 
 #define FILE_BYTES_MAX ((size_t)1 << 20)
 #define BLANKS " \t\r\n"
-
-static bool skip_prefix(struct str *s, struct str prefix)
-{
-	if (s->n < prefix.n || memcmp(s->at, prefix.at, prefix.n) != 0)
-		return false;
-	*s = (struct str){ s->at + prefix.n, s->n - prefix.n };
-	return true;
-}
 
 /* Kafka's scripts split the variable at blanks, and the last -D counts. */
 static struct str find_in_kafka_opts(void)
@@ -29,7 +22,7 @@ static struct str find_in_kafka_opts(void)
 		struct str word = { at, strcspn(at, BLANKS) };
 
 		at += word.n + strspn(at + word.n, BLANKS);
-		if (skip_prefix(&word, STR("-D" JAAS_FILE_OPTION "=")))
+		if (str_skip_prefix(&word, STR("-D" JAAS_FILE_OPTION "=")))
 			path = word;
 	}
 	return path;
@@ -38,9 +31,9 @@ static struct str find_in_kafka_opts(void)
 /* Java also takes "=PATH", which means this file alone, and a file: URL. */
 static char *copy_path(struct str path)
 {
-	(void)skip_prefix(&path, STR("="));
-	if (skip_prefix(&path, STR("file:")))
-		(void)skip_prefix(&path, STR("//"));
+	(void)str_skip_prefix(&path, STR("="));
+	if (str_skip_prefix(&path, STR("file:")))
+		(void)str_skip_prefix(&path, STR("//"));
 	return memcpy(mem_alloc(path.n + 1), path.at, path.n);
 }
 

@@ -1,6 +1,7 @@
 /* restoring.h - what `weir backup restore` and the brokers agree on. */
 #pragma once
 #include "common/base/base.h"
+#include "common/base/text.h"
 
 /* A topic config that names the backup.  While it begins with RESTORE_RUNNING, leaders accept
  * batches at given offsets (WeirAppend). */
@@ -22,7 +23,5 @@ static inline bool producer_id_is_restored(int64_t id)
 
 static inline bool restore_is_running(struct str config)
 {
-	struct str prefix = STR(RESTORE_RUNNING);
-
-	return config.n >= prefix.n && memcmp(config.at, prefix.at, prefix.n) == 0;
+	return str_has_prefix(config, STR(RESTORE_RUNNING));
 }

@@ -1,6 +1,8 @@
 /* tls_options.c - see tls_options.h. */
 #include "common/meta/tls_options.h"
 
+#include "common/base/text.h"
+
 static const struct {
 	const char *name;
 	bool is_secret;
@@ -18,11 +20,6 @@ static const struct {
 	[TLS_CRL_LOCATION] = { "ssl.crl.location", false },
 };
 
-static bool has_prefix(struct str s, struct str prefix)
-{
-	return s.n >= prefix.n && memcmp(s.at, prefix.at, prefix.n) == 0;
-}
-
 bool tls_option_parse(struct str name, struct str *listener, enum tls_option *out)
 {
 	size_t n_prefix = strlen(TLS_LISTENER_PREFIX);
@@ -36,7 +33,7 @@ bool tls_option_parse(struct str name, struct str *listener, enum tls_option *ou
 		*listener = STR("");
 		if (name.n == n)
 			return true;
-		if (name.n <= n_prefix + 1 + n || !has_prefix(name, STR(TLS_LISTENER_PREFIX)) ||
+		if (name.n <= n_prefix + 1 + n || !str_has_prefix(name, STR(TLS_LISTENER_PREFIX)) ||
 		    name.at[name.n - n - 1] != '.')
 			return false;
 		*listener = (struct str){ name.at + n_prefix, name.n - n_prefix - 1 - n };
@@ -91,7 +88,7 @@ const char *tls_option_refuse(struct str name, struct str value, bool is_for_one
 	for (size_t i = 0; i < listener.n; i++)
 		if (is_upper_case(listener.at[i]))
 			return "needs the listener's name in lower case";
-	if (options[option].is_secret && !has_prefix(value, STR(TLS_ENCRYPTED_PREFIX)))
+	if (options[option].is_secret && !str_has_prefix(value, STR(TLS_ENCRYPTED_PREFIX)))
 		return "is a secret that only its broker may see: send the request to that broker";
 	return NULL;
 }

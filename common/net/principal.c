@@ -94,14 +94,6 @@ static bool cut_part(struct str *rest, struct str *part)
 	return true;
 }
 
-static bool skip(struct str *s, struct str word)
-{
-	if (s->n < word.n || memcmp(s->at, word.at, word.n) != 0)
-		return false;
-	*s = (struct str){ s->at + word.n, s->n - word.n };
-	return true;
-}
-
 static const char *compile(struct str pattern, struct rule *r, char *why, size_t cap)
 {
 	PCRE2_SIZE at = 0;
@@ -134,8 +126,8 @@ static const char *read_rule(struct str *rest, struct rule *r, char *why, size_t
 	const char *wrong;
 
 	*r = (struct rule){ 0 };
-	if (!skip(rest, STR("DEFAULT"))) {
-		if (!skip(rest, STR("RULE:")) || !cut_part(rest, &pattern) ||
+	if (!str_skip_prefix(rest, STR("DEFAULT"))) {
+		if (!str_skip_prefix(rest, STR("RULE:")) || !cut_part(rest, &pattern) ||
 		    !cut_part(rest, &r->replacement))
 			return "is not made of DEFAULT and RULE:pattern/replacement/[L|U]";
 		if (rest->n > 0 && (rest->at[0] == 'L' || rest->at[0] == 'U')) {
@@ -148,7 +140,7 @@ static const char *read_rule(struct str *rest, struct rule *r, char *why, size_t
 	*rest = str_trim(*rest);
 	if (rest->n == 0)
 		return NULL;
-	if (skip(rest, STR(","))) {
+	if (str_skip_prefix(rest, STR(","))) {
 		*rest = str_trim(*rest);
 		return NULL;
 	}
@@ -173,12 +165,12 @@ static int take_reference(const struct rule *r, struct str *s)
 	int group = -1;
 
 	pcre2_pattern_info(r->code, PCRE2_INFO_CAPTURECOUNT, &n_groups);
-	if (skip(&rest, STR("${"))) {
+	if (str_skip_prefix(&rest, STR("${"))) {
 		if (!str_cut(&rest, '}', &name) || str_null(rest) || name.n >= sizeof(name_z))
 			return -1;
 		snprintf(name_z, sizeof(name_z), "%.*s", (int)name.n, name.at);
 		group = pcre2_substring_number_from_name(r->code, (PCRE2_SPTR)name_z);
-	} else if (skip(&rest, STR("$"))) {
+	} else if (str_skip_prefix(&rest, STR("$"))) {
 		while (rest.n > 0 && is_digit(rest.at[0])) {
 			int longer = i32_max(group, 0) * 10 + rest.at[0] - '0';
 

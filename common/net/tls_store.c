@@ -1,6 +1,7 @@
 /* tls_store.c - loads the key store, the trust store and the revocation lists that options name. */
 #include "common/net/tls_store.h"
 
+#include "common/base/text.h"
 #include "common/net/tls.h"
 
 #include <errno.h>
@@ -163,20 +164,15 @@ static enum err parse_der(struct store *s, struct str bytes)
 	return s->wants_keys && s->certs ? refuse_der(s, "certificate", "x509") : ERR_OK;
 }
 
-static bool has_prefix(struct str s, struct str prefix)
-{
-	return s.n >= prefix.n && memcmp(s.at, prefix.at, prefix.n) == 0;
-}
-
 /* Recognizes the format by its first bytes: files from Java are often named for another one. */
 static enum err parse_file(struct store *s, struct str bytes)
 {
 	enum err e;
 
 	ERR_clear_error();
-	if (has_prefix(bytes, STR("\xfe\xed\xfe\xed")))
+	if (str_has_prefix(bytes, STR("\xfe\xed\xfe\xed")))
 		return store_parse_jks(s, bytes);
-	if (has_prefix(bytes, STR("\xce\xce\xce\xce"))) {
+	if (str_has_prefix(bytes, STR("\xce\xce\xce\xce"))) {
 		store_refuse(s, "is a JCEKS file. Make a PKCS12 file of it: ");
 		text_printf(s->why,
 			    "keytool -importkeystore -srckeystore %.*s -destkeystore new.p12 "

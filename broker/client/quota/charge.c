@@ -154,13 +154,11 @@ static const struct meta_rows *quotas_now(const struct client *c)
 /* "alice\0app", with a mark for each part that the limit is of. */
 static struct bucket *choose(struct req *q, const struct usage *u, enum quota_key key)
 {
-	static const struct str type = { "User:", 5 };
 	struct str user = u->principal;
 	struct quota_share s;
 	struct str name;
 
-	if (user.n >= type.n && memcmp(user.at, type.at, type.n) == 0)
-		user = (struct str){ user.at + type.n, user.n - type.n };
+	(void)str_skip_prefix(&user, STR("User:"));
 	s = quota_of(u->quotas, user, u->client, key);
 	if (s.limit <= 0)
 		return NULL;
