@@ -6,7 +6,7 @@
 #include "common/base/log.h"
 #include "common/crypto/jaas.h"
 #include "common/env/address.h"
-#include "common/rpc/node_login.h"
+#include "common/rpc/node_authn.h"
 
 static enum err open_peer(struct boot *p, char *why, size_t cap)
 {
@@ -37,22 +37,22 @@ static enum err open_peer(struct boot *p, char *why, size_t cap)
 static void derive_secret(struct boot *p)
 {
 	struct broker_conf scoped = p->conf;
-	struct node_login login = { .mechanism = p->conf.sasl.to_controllers,
+	struct node_authn authn = { .mechanism = p->conf.sasl.to_controllers,
 				    .file = &p->conf.sasl.jaas_file };
 	struct str names = p->conf.controller_listeners;
 	char scope[256], why[512];
 
-	(void)str_cut(&names, ',', &login.listener);
-	login.listener = str_trim(login.listener);
+	(void)str_cut(&names, ',', &authn.listener);
+	authn.listener = str_trim(authn.listener);
 	if (p->secret.n > 0 ||
-	    !address_has_login(address_protocol(p->conf.security_map, login.listener)))
+	    !address_has_sasl(address_protocol(p->conf.security_map, authn.listener)))
 		return;
-	snprintf(scope, sizeof(scope), "%.*s.%.*s", (int)login.listener.n, login.listener.at,
-		 (int)login.mechanism.n, login.mechanism.at);
-	conf_scoped(p->store, login.listener, &scoped);
+	snprintf(scope, sizeof(scope), "%.*s.%.*s", (int)authn.listener.n, authn.listener.at,
+		 (int)authn.mechanism.n, authn.mechanism.at);
+	conf_scoped(p->store, authn.listener, &scoped);
 	conf_scoped(p->store, str_of(scope), &scoped);
-	login.jaas = scoped.sasl.jaas;
-	if (node_login_dial(&login, &p->secret, why, sizeof(why)))
+	authn.jaas = scoped.sasl.jaas;
+	if (node_authn_dial(&authn, &p->secret, why, sizeof(why)))
 		log_warn("conf", "this broker cannot authenticate to the controllers",
 			 F_Z("why", why));
 	/* Earlier releases ran such a file against a controller without SASL, so refusing one takes

@@ -34,7 +34,7 @@ static bool is_authenticated(const struct req *q, bool has_certificate)
 
 	return has_listener_for(c, has_certificate) ||
 	       (has_certificate && has_authorizer(q) && !c->allow_everyone &&
-		!c->rights_report_only);
+		!c->authz_report_only);
 }
 
 static void set_caller(struct req *q, const Weir__Envelope *m)

@@ -8,15 +8,15 @@
 #include "kafka/sasl_authenticate.h"
 #include "kafka/sasl_handshake.h"
 
-#define LOGIN_MS_MAX 30000 /* from the connection to the end of the login */
-#define LOGINS_MAX 4096    /* under way on a shard: of more the oldest go */
-#define AGAIN_MS_MIN 1000  /* between two logins of a connection */
+#define AUTHN_MS_MAX 30000     /* from the connection to the end of the login */
+#define AUTHN_PENDING_MAX 4096 /* under way on a shard: of more the oldest go */
+#define AGAIN_MS_MIN 1000      /* between two logins of a connection */
 
-enum login_state { LOGIN_ASKED, LOGIN_CHOSEN, LOGIN_DONE, LOGIN_FAILED };
+enum authn_state { AUTHN_ASKED, AUTHN_CHOSEN, AUTHN_DONE, AUTHN_FAILED };
 struct authn {
 	struct client *client;
 	const struct sasl_conf *conf;
-	enum login_state state;
+	enum authn_state state;
 	bool is_bare, is_again, is_peer, is_stored;
 	bool has_failed; /* the reason is in the log; a rejected token's final message may be due */
 	struct arena arena; /* of the tokens; empty when it is done */
@@ -36,12 +36,12 @@ static void on_deadline(void *arg);
 /* Whoever holds connections open without a login must not keep others out. */
 static void make_room(struct clients *a)
 {
-	struct authn *oldest = LIST_FIRST(&a->logins, struct authn, node);
+	struct authn *oldest = LIST_FIRST(&a->authenticating, struct authn, node);
 
-	if (a->n_logins < LOGINS_MAX || !oldest)
+	if (a->n_authenticating < AUTHN_PENDING_MAX || !oldest)
 		return;
 	log_warn("client", "too many connections that do not log in, closing the oldest",
-		 F_I64("connections", a->n_logins),
+		 F_I64("connections", a->n_authenticating),
 		 F_STR("address", oldest->client->caller->who.host));
 	client_close(oldest->client);
 }
@@ -58,10 +58,10 @@ struct authn *authn_new(struct client *c)
 	l->client = c;
 	l->conf = conf;
 	arena_init(&l->arena, SASL_SERVER_ARENA_BYTES);
-	list_push_back(&c->home->logins, &l->node);
-	c->home->n_logins++;
+	list_push_back(&c->home->authenticating, &l->node);
+	c->home->n_authenticating++;
 	timer_init(&l->deadline, on_deadline, l);
-	timer_after_ms(c->home->shard->env, &l->deadline, LOGIN_MS_MAX);
+	timer_after_ms(c->home->shard->env, &l->deadline, AUTHN_MS_MAX);
 	return l;
 }
 
@@ -71,7 +71,7 @@ static void settle(struct authn *l)
 	if (list_empty(&l->node))
 		return;
 	list_remove(&l->node);
-	l->client->home->n_logins--;
+	l->client->home->n_authenticating--;
 	timer_clear(l->client->home->shard->env, &l->deadline);
 }
 
@@ -91,22 +91,22 @@ static void on_deadline(void *arg)
 	if (!l->has_failed)
 		log_warn("client", "a client did not log in, connection closed",
 			 F_STR("address", l->client->caller->who.host),
-			 F_I64("after_ms", LOGIN_MS_MAX));
+			 F_I64("after_ms", AUTHN_MS_MAX));
 	client_close(l->client);
 }
 
 uint32_t authn_frame_max(const struct client *c)
 {
-	const struct authn *l = c->login;
+	const struct authn *l = c->authn;
 
-	return (uint32_t)(l && l->state != LOGIN_DONE
+	return (uint32_t)(l && l->state != AUTHN_DONE
 				  ? l->conf->by[0].frame_bytes
 				  : c->home->shard->broker->conf->request_bytes_max);
 }
 
 bool authn_is_peer(const struct authn *l)
 {
-	return l->state == LOGIN_DONE && l->is_peer;
+	return l->state == AUTHN_DONE && l->is_peer;
 }
 
 /* ---- users who are removed ------------------------------------------------------------------- */
@@ -117,10 +117,10 @@ bool authn_is_peer(const struct authn *l)
 bool authn_is_over(const struct client *c)
 {
 	const struct image *im = c->home->shard->image;
-	const struct authn *l = c->login;
+	const struct authn *l = c->authn;
 	const Weir__DelegationRecord *d;
 
-	if (!im || !l || l->state != LOGIN_DONE)
+	if (!im || !l || l->state != AUTHN_DONE)
 		return false;
 	if (!c->caller->is_delegated)
 		return l->is_stored && !users_has(im->users, caller_user(c->caller));
@@ -149,7 +149,7 @@ static const char *out_of_turn(const struct authn *l, int16_t key, int64_t now_m
 {
 	if (key == API_SASL_HANDSHAKE)
 		return NULL;
-	if (l->state == LOGIN_DONE)
+	if (l->state == AUTHN_DONE)
 		return l->ends_ms == 0 || now_ms < l->ends_ms
 			       ? NULL
 			       : "a session is over and the client did not log in again, "
@@ -166,10 +166,10 @@ bool authn_admits(struct req *q)
 	const struct client *c = q->client;
 	const struct kafka_api *wire = api_find(q->head.api_key);
 	const char *why =
-		c->login ? out_of_turn(c->login, q->head.api_key, env_mono_ms(q->shard->env))
+		c->authn ? out_of_turn(c->authn, q->head.api_key, env_mono_ms(q->shard->env))
 			 : NULL;
 
-	if (why && !c->login->has_failed)
+	if (why && !c->authn->has_failed)
 		log_warn("client", why, F_STR("client_id", q->head.client_id),
 			 F_STR("address", q->caller->who.host),
 			 F_STR("principal", q->caller->who.principal),
@@ -181,7 +181,7 @@ bool authn_admits(struct req *q)
 
 bool authn_is_bare(const struct authn *l)
 {
-	return l && l->state == LOGIN_CHOSEN && l->is_bare;
+	return l && l->state == AUTHN_CHOSEN && l->is_bare;
 }
 
 enum err authn_read_bare(struct req *q)
@@ -240,7 +240,7 @@ static void hurry_refusal(struct req *q)
 /* Logs and counts a failed authentication, once. */
 static void record_failure(struct req *q, const char *why)
 {
-	struct authn *l = q->client->login;
+	struct authn *l = q->client->authn;
 
 	if (l->has_failed)
 		return;
@@ -249,14 +249,14 @@ static void record_failure(struct req *q, const char *why)
 		 F_STR("address", q->caller->who.host),
 		 F_STR("mechanism", sasl_name(l->in.mechanism)), F_Z("why", why),
 		 F_STR("client_id", q->head.client_id));
-	metric_add(&q->shard->counts.logins_failed, 1);
+	metric_add(&q->shard->counts.authn_failures, 1);
 }
 
 /* The client is told nothing that it did not know; the log has who, from where, why. */
 static enum api_ret refuse(struct req *q, const char *why)
 {
 	struct sasl_authenticate_response *out = q->out;
-	struct authn *l = q->client->login;
+	struct authn *l = q->client->authn;
 	struct refusal *r = q->work = ARENA_NEW(q, struct refusal, 1);
 	struct str mechanism = sasl_name(l->in.mechanism);
 
@@ -268,7 +268,7 @@ static enum api_ret refuse(struct req *q, const char *why)
 					  (int)mechanism.n, mechanism.at);
 	if (q->answer == ANSWER_BARE)
 		q->answer = ANSWER_BY_CLOSING;
-	l->state = LOGIN_FAILED;
+	l->state = AUTHN_FAILED;
 	if (q->client->state < CLIENT_ENDING)
 		client_turn(q->client, CLIENT_ENDING);
 	r->q = q;
@@ -299,7 +299,7 @@ static const struct sasl_peer *peer_of(const struct client *c)
 
 static bool may_begin(const struct authn *l, int64_t now_ms)
 {
-	return l && (l->state == LOGIN_ASKED || (l->state == LOGIN_DONE && l->ends_ms > 0 &&
+	return l && (l->state == AUTHN_ASKED || (l->state == AUTHN_DONE && l->ends_ms > 0 &&
 						 now_ms - l->begun_ms >= AGAIN_MS_MIN));
 }
 
@@ -307,7 +307,7 @@ enum api_ret handle_sasl_handshake(struct req *q)
 {
 	const struct sasl_handshake_request *in = q->in;
 	struct sasl_handshake_response *out = q->out;
-	struct authn *l = q->client->login;
+	struct authn *l = q->client->authn;
 	int64_t now_ms = env_mono_ms(q->shard->env);
 	enum sasl_mechanism m;
 
@@ -325,11 +325,11 @@ enum api_ret handle_sasl_handshake(struct req *q)
 		client_turn(q->client, CLIENT_ENDING);
 		return API_DONE;
 	}
-	l->is_again = l->state == LOGIN_DONE;
+	l->is_again = l->state == AUTHN_DONE;
 	l->is_bare = q->head.api_version == 0;
 	l->begun_ms = now_ms;
 	l->token_ms = 0;
-	l->state = LOGIN_CHOSEN;
+	l->state = AUTHN_CHOSEN;
 	l->in = (struct sasl_server){ .mechanism = m,
 				      .jaas = l->conf->by[m].jaas,
 				      .peer = peer_of(q->client),
@@ -351,11 +351,11 @@ static int64_t session_of(const struct authn *l)
 	return l->token_ms;
 }
 
-static enum api_ret let_in(struct req *q)
+static enum api_ret accept_user(struct req *q)
 {
 	struct sasl_authenticate_response *out = q->out;
 	struct client *c = q->client;
-	struct authn *l = c->login;
+	struct authn *l = c->authn;
 	/* Another broker would only say the same again. */
 	bool is_peer = l->in.peer && str_eq(l->in.user, l->in.peer->user);
 	int64_t session_ms = is_peer ? 0 : session_of(l);
@@ -374,21 +374,21 @@ static enum api_ret let_in(struct req *q)
 	caller_put(was);
 	out->session_lifetime_ms = session_ms;
 	l->ends_ms = session_ms > 0 ? env_mono_ms(q->shard->env) + session_ms : 0;
-	l->state = LOGIN_DONE;
+	l->state = AUTHN_DONE;
 	l->is_peer = is_peer;
 	l->is_stored = l->in.is_stored && !is_peer;
 	l->in = (struct sasl_server){ .mechanism = l->in.mechanism };
 	arena_reset(&l->arena);
 	settle(l);
 	client_bind(c);
-	metric_add(&q->shard->counts.logins, 1);
+	metric_add(&q->shard->counts.authn_successes, 1);
 	return API_DONE;
 }
 
 /* No token makes anybody a broker, whoever owns it. */
-static enum api_ret let_delegate_in(struct req *q)
+static enum api_ret accept_delegate(struct req *q)
 {
-	struct authn *l = q->client->login;
+	struct authn *l = q->client->authn;
 	const Weir__DelegationRecord *d = delegation_find(q->shard->image->delegations, l->in.user);
 	int64_t now_ms = env_wall_ms(q->shard->env);
 
@@ -399,7 +399,7 @@ static enum api_ret let_delegate_in(struct req *q)
 	l->token_ms = d->expires_ms - now_ms;
 	l->in.user = arena_str(&l->arena, str_of(d->owner));
 	l->in.peer = NULL;
-	return let_in(q);
+	return accept_user(q);
 }
 
 /* The request outlives the connection, so what the job reads is the request's. */
@@ -422,10 +422,10 @@ static void checked(struct job *j)
 {
 	struct check *c = CONTAINER_OF(j, struct check, job);
 	struct req *q = c->q;
-	const char *why = q->client ? q->client->login->in.why : NULL;
+	const char *why = q->client ? q->client->authn->in.why : NULL;
 
 	if (!q->client ||
-	    (c->is_right ? let_in(q) : refuse(q, why ? why : SCRAM_WRONG)) == API_DONE)
+	    (c->is_right ? accept_user(q) : refuse(q, why ? why : SCRAM_WRONG)) == API_DONE)
 		req_done(q);
 }
 
@@ -441,7 +441,7 @@ static void keys_made(struct job *j)
 	struct check *c = CONTAINER_OF(j, struct check, job);
 
 	if (c->q->client) {
-		struct sasl_server *in = &c->q->client->login->in;
+		struct sasl_server *in = &c->q->client->authn->in;
 
 		c->keys.salt = in->keys.salt;
 		in->scram.keys = c->keys;
@@ -451,7 +451,7 @@ static void keys_made(struct job *j)
 
 static enum api_ret slowly(struct req *q, void (*work)(struct job *), void (*done)(struct job *))
 {
-	const struct sasl_server *in = &q->client->login->in;
+	const struct sasl_server *in = &q->client->authn->in;
 	struct check *c = ARENA_NEW(q, struct check, 1);
 
 	c->job = (struct job){ .work = work, .done = done };
@@ -470,7 +470,7 @@ static enum api_ret slowly(struct req *q, void (*work)(struct job *), void (*don
 static void refuse_token(struct req *q, const char *why)
 {
 	struct sasl_authenticate_response *out = q->out;
-	struct authn *l = q->client->login;
+	struct authn *l = q->client->authn;
 
 	out->auth_bytes = STR("{\"status\":\"invalid_token\"}");
 	l->in.is_challenged = true;
@@ -478,7 +478,7 @@ static void refuse_token(struct req *q, const char *why)
 	record_failure(q, why);
 }
 
-struct token_login {
+struct token_authn {
 	struct oauth_check check;
 	struct str authzid;
 	struct req *q;
@@ -487,7 +487,7 @@ struct token_login {
 /* No provider of tokens can name one who is another broker. */
 static void token_checked(struct oauth_check *t)
 {
-	struct token_login *of = CONTAINER_OF(t, struct token_login, check);
+	struct token_authn *of = CONTAINER_OF(t, struct token_authn, check);
 	struct req *q = of->q;
 	enum api_ret done = API_DONE;
 
@@ -496,13 +496,13 @@ static void token_checked(struct oauth_check *t)
 	} else if (q->client && t->why) {
 		refuse_token(q, t->why);
 	} else if (q->client) {
-		struct authn *l = q->client->login;
+		struct authn *l = q->client->authn;
 
 		l->in.user = arena_str(&l->arena, t->is.user);
 		l->in.peer = NULL;
 		l->token_ms = i64_max(t->is.ends_ms - t->now_ms, 1);
 		done = sasl_authzid_fits(of->authzid, l->in.user)
-			       ? let_in(q)
+			       ? accept_user(q)
 			       : refuse(q, "the authorization id differs from the token's subject");
 	}
 	oauth_check_end(t);
@@ -512,13 +512,13 @@ static void token_checked(struct oauth_check *t)
 
 static enum api_ret take_token(struct req *q, struct str message)
 {
-	struct authn *l = q->client->login;
-	struct token_login *of;
+	struct authn *l = q->client->authn;
+	struct token_authn *of;
 	const char *why;
 
 	if (l->in.is_challenged)
 		return refuse(q, l->in.why);
-	of = ARENA_NEW(q, struct token_login, 1);
+	of = ARENA_NEW(q, struct token_authn, 1);
 	of->q = q;
 	of->check.conf = &l->conf->by[SASL_BEARER].bearer;
 	of->check.done = token_checked;
@@ -534,12 +534,12 @@ enum api_ret handle_sasl_authenticate(struct req *q)
 {
 	const struct sasl_authenticate_request *in = q->in;
 	struct sasl_authenticate_response *out = q->out;
-	struct authn *l = q->client->login;
+	struct authn *l = q->client->authn;
 	enum sasl_server_next next;
 
-	if (!l || l->state != LOGIN_CHOSEN) {
+	if (!l || l->state != AUTHN_CHOSEN) {
 		out->error_code = KERR_ILLEGAL_SASL_STATE;
-		if (l && l->state != LOGIN_DONE && q->client->state < CLIENT_ENDING)
+		if (l && l->state != AUTHN_DONE && q->client->state < CLIENT_ENDING)
 			client_turn(q->client, CLIENT_ENDING);
 		return API_DONE;
 	}
@@ -550,7 +550,8 @@ enum api_ret handle_sasl_authenticate(struct req *q)
 	out->auth_bytes = arena_str(&q->arena, l->in.out);
 	switch (next) {
 	case SASL_SERVER_MORE: return API_DONE;
-	case SASL_SERVER_DONE: return l->in.scram.is_delegated ? let_delegate_in(q) : let_in(q);
+	case SASL_SERVER_DONE:
+		return l->in.scram.is_delegated ? accept_delegate(q) : accept_user(q);
 	case SASL_SERVER_REFUSED: return refuse(q, l->in.why);
 	case SASL_SERVER_SLOW: return slowly(q, check, checked);
 	case SASL_SERVER_KEYS: return slowly(q, make_keys, keys_made);

@@ -71,7 +71,7 @@ struct str authz_remedy(struct arena *a, const struct authz_ask *ask)
 
 static void tell(struct req *q, const struct authz_ask *ask, const struct authz_verdict *v)
 {
-	bool only_tells = q->shard->broker->conf->rights_report_only;
+	bool only_tells = q->shard->broker->conf->authz_report_only;
 
 	log_warn("rights", only_tells ? "would be refused" : "refused",
 		 F_STR("principal", ask->principal), F_STR("address", ask->host),
@@ -91,7 +91,7 @@ bool authz_authorize(struct req *q, enum acl_op op, enum acl_type type, struct s
 	v = authz_decide(q, &ask);
 	if (!v.is_allowed)
 		tell(q, &ask, &v);
-	return v.is_allowed || q->shard->broker->conf->rights_report_only;
+	return v.is_allowed || q->shard->broker->conf->authz_report_only;
 }
 
 bool authz_authorize_cluster(struct req *q, enum acl_op op)
@@ -103,7 +103,7 @@ bool authz_allows(const struct req *q, enum acl_op op, enum acl_type type, struc
 {
 	struct authz_ask ask = ask_of(q, op, type, name);
 
-	return !authz_applies(q) || q->shard->broker->conf->rights_report_only ||
+	return !authz_applies(q) || q->shard->broker->conf->authz_report_only ||
 	       authz_decide(q, &ask).is_allowed;
 }
 

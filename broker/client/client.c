@@ -120,7 +120,7 @@ void clients_accept(void *arg, struct env *env, struct conn *conn)
 	}
 	list_push_back(&s->clients->all, &c->node);
 	metric_add(&s->counts.connections, 1);
-	c->login = authn_new(c);
+	c->authn = authn_new(c);
 	client_bind(c);
 	if ((pause_ms = charge_connection(c)) > 0) {
 		client_turn(c, CLIENT_ENDING);
@@ -231,7 +231,7 @@ static void client_free(struct client *c)
 			req_free(q);
 		}
 	}
-	authn_free(c->login);
+	authn_free(c->authn);
 	caller_put(c->caller);
 	mem_free(c);
 }
@@ -557,7 +557,7 @@ struct clients *clients_new(struct shard *s, const struct api_table *table)
 	list_init(&a->paused);
 	list_init(&a->free_reqs);
 	list_init(&a->own);
-	list_init(&a->logins);
+	list_init(&a->authenticating);
 	timer_init(&a->drain, on_drain, a);
 	timer_init(&a->image_wait, on_image_overdue, a);
 	s->image_adopted = image_adopted;

@@ -16,7 +16,7 @@ enum err client_read(struct req *q)
 	struct reader r;
 	enum err e;
 
-	if (authn_is_bare(q->client->login))
+	if (authn_is_bare(q->client->authn))
 		return authn_read_bare(q);
 	reader_init(&r, q->frame->at, q->frame->len);
 	e = request_header_decode(&r, &q->head);
@@ -51,7 +51,7 @@ static bool may_pass_on(struct req *q)
 {
 	const struct client *c = q->client;
 
-	if (c->login ? !authn_is_peer(c->login)
+	if (c->authn ? !authn_is_peer(c->authn)
 		     : c->listener != q->shard->broker->conf->inter_broker)
 		return false;
 	if (!authz_applies(q))

@@ -223,7 +223,7 @@ static const struct conf_row rows[] = {
 	     "principals that may do everything, separated by semicolons: User:admin;User:ops"),
 	BOOL("allow.everyone.if.no.acl.found", allow_everyone, "false",
 	     "everybody may do everything with what no ACL speaks of"),
-	BOOL("authorizer.report.only", rights_report_only, "false",
+	BOOL("authorizer.report.only", authz_report_only, "false",
 	     "log what would be refused, and refuse nothing"),
 	{ "delegation.token.secret.key", NULL, CONF_STR, AT(delegation_secret), 0, 0, "", NULL,
 	  false, .is_secret = true,

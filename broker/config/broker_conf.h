@@ -74,7 +74,7 @@ struct broker_conf {
 	/* rights */
 	struct str authorizer; /* empty: nobody is asked */
 	struct str super_users;
-	bool allow_everyone, rights_report_only;
+	bool allow_everyone, authz_report_only;
 	struct str delegation_secret; /* empty: there are no delegation tokens */
 	int64_t delegation_life_ms, delegation_renew_ms;
 	/* controller link */

@@ -297,7 +297,7 @@ static enum err finish_sasl(struct broker_conf *c, const struct conf_store *stor
 		struct broker_listener *l = &c->listener[i];
 		enum err e;
 
-		l->sasl.is_on = address_has_login(l->protocol);
+		l->sasl.is_on = address_has_sasl(l->protocol);
 		if (!l->sasl.is_on)
 			continue;
 		if ((e = sasl_conf_of(store, c, sizeof(*c), offsetof(struct broker_conf, sasl),

@@ -10,7 +10,7 @@
 #define REFUSAL_MS 250 /* what it costs to be wrong */
 
 struct knock {
-	struct http_authn *door;
+	struct http_authn *authn;
 	struct web_request *visit;
 	void (*then)(void *arg, struct web_request *);
 	void *arg;
@@ -49,7 +49,7 @@ static void challenge(struct web_request *v)
 	http_say(v->ask, 401, "Log in with the name and password of one of the cluster's users.");
 }
 
-static void let_in(struct knock *k)
+static void accept_user(struct knock *k)
 {
 	web_request_is(k->visit, k->in.user);
 	k->then(k->arg, k->visit);
@@ -59,7 +59,7 @@ static void refuse_now(void *arg)
 {
 	struct knock *k = arg;
 
-	k->door->n_checking--;
+	k->authn->n_checking--;
 	challenge(k->visit);
 }
 
@@ -79,18 +79,18 @@ static void checked(struct job *job)
 {
 	struct knock *k = CONTAINER_OF(job, struct knock, job);
 	struct web_request *v = k->visit;
-	struct http_authn *d = k->door;
+	struct http_authn *d = k->authn;
 
 	if (k->is_right) {
 		memcpy(d->known[d->next++ % HTTP_AUTHN_KNOWN_MAX], k->digest, sizeof(d->known[0]));
 		d->n_checking--;
-		let_in(k);
+		accept_user(k);
 		return;
 	}
 	log_warn("http", "a login failed", F_STR("user", k->in.user),
 		 F_STR("address", v->q->caller->who.host),
 		 F_Z("why", k->in.why ? k->in.why : SCRAM_WRONG));
-	metric_add(&v->shard->counts.logins_failed, 1);
+	metric_add(&v->shard->counts.authn_failures, 1);
 	v->work = k;
 	v->end = forget;
 	timer_init(&k->refusal, refuse_now, k);
@@ -104,7 +104,7 @@ static bool is_known(struct knock *k)
 
 	hmac_of(HASH_SHA256, key, k->in.password, k->digest);
 	for (int i = 0; i < HTTP_AUTHN_KNOWN_MAX; i++)
-		is |= same_secret(k->door->known[i], k->digest, sizeof(k->door->known[i]));
+		is |= same_secret(k->authn->known[i], k->digest, sizeof(k->authn->known[i]));
 	return is;
 }
 
@@ -116,7 +116,7 @@ static void take_password(struct knock *k)
 	struct str token = http_plain_token(&v->ask->mem, v->ask->request.authorization);
 	enum sasl_server_next next;
 
-	if (k->door->n_checking >= CHECKING_MAX) {
+	if (k->authn->n_checking >= CHECKING_MAX) {
 		http_say(v->ask, 429, "too many logins are being checked: ask again in a moment");
 		return;
 	}
@@ -126,9 +126,9 @@ static void take_password(struct knock *k)
 	next = str_null(token) ? SASL_SERVER_REFUSED
 			       : sasl_server_step(&k->in, v->q->image->users, token, STR(""));
 	if (next == SASL_SERVER_DONE || (next == SASL_SERVER_SLOW && is_known(k))) {
-		let_in(k);
+		accept_user(k);
 	} else if (next == SASL_SERVER_SLOW) {
-		k->door->n_checking++;
+		k->authn->n_checking++;
 		k->job = (struct job){ .work = check, .done = checked };
 		env_submit(v->ask->env, &k->job);
 	} else {
@@ -143,14 +143,14 @@ void http_authn_check(struct http_authn *d, struct web_request *v,
 	struct knock *k = WEB_REQUEST_NEW(v, struct knock);
 	struct http_ask *a = v->ask;
 
-	*k = (struct knock){ .door = d, .visit = v, .then = then, .arg = arg };
+	*k = (struct knock){ .authn = d, .visit = v, .then = then, .arg = arg };
 	/* As for its clients: where a listener has SASL, a certificate is no login. */
 	if (c->http_tls >= 0 && !c->listener[c->http_tls].sasl.is_on)
 		k->in.user = a->env->peers->tls->peer_name(a->conn);
 	if (!wants_to_know(c))
 		then(arg, v);
 	else if (!str_null(k->in.user))
-		let_in(k);
+		accept_user(k);
 	else if (c->http_tls < 0 && !a->is_local)
 		http_say(a, 403,
 			 "This needs a login, and no password is taken in the clear: set "

@@ -38,7 +38,7 @@ static void put_partitions(struct writer *, const struct metrics_source *);
 static void put_dirs(struct writer *, const struct dirs *);
 static void put_requests(struct writer *, const struct broker *);
 static void put_times(struct writer *, const struct broker *, int api);
-static void put_logins(struct writer *, const struct broker *);
+static void put_authentications(struct writer *, const struct broker *);
 static void put_txns(struct writer *, const struct broker *);
 static void put_topics(struct writer *, const struct broker *);
 static void put_users(struct writer *, const struct broker *);
@@ -69,7 +69,7 @@ void metrics_write(struct writer *w, const struct metrics_source *s)
 	put_partitions(w, s);
 	put_dirs(w, s->broker->dirs);
 	put_requests(w, s->broker);
-	put_logins(w, s->broker);
+	put_authentications(w, s->broker);
 	put_txns(w, s->broker);
 	put_users(w, s->broker);
 	put_topics(w, s->broker);
@@ -275,12 +275,12 @@ static int64_t sum_counts(const struct broker *b, size_t at)
 	return sum;
 }
 
-static void put_logins(struct writer *w, const struct broker *b)
+static void put_authentications(struct writer *w, const struct broker *b)
 {
 	prom_one(w, "kafka_server_socket_server_metrics_successful_authentication_total", "counter",
-		 "Successful SASL authentications.", SUM_COUNTS(b, logins));
+		 "Successful SASL authentications.", SUM_COUNTS(b, authn_successes));
 	prom_one(w, "kafka_server_socket_server_metrics_failed_authentication_total", "counter",
-		 "Rejected credentials: by SASL, and at this port.", SUM_COUNTS(b, logins_failed));
+		 "Rejected credentials: by SASL, and at this port.", SUM_COUNTS(b, authn_failures));
 }
 
 static void put_txns(struct writer *w, const struct broker *b)

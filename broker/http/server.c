@@ -27,7 +27,7 @@ struct http_server {
 	struct groups *groups;
 	int64_t started_ms;
 	_Atomic bool has_caught_up; /* since it was last seen out of service */
-	struct http_authn doors[BROKER_SHARDS_MAX];
+	struct http_authn authn[BROKER_SHARDS_MAX];
 	struct loop_watch watches[BROKER_SHARDS_MAX];
 };
 
@@ -307,5 +307,5 @@ static void asked(void *arg, struct http_ask *a)
 			 "there are " CONSOLE_PATHS
 			 ", /metrics/detail, /v1/groups, /v1/epochs and /v1/messages");
 	else
-		http_authn_check(&site->doors[s->id], web_request_new(a, s), entered, site);
+		http_authn_check(&site->authn[s->id], web_request_new(a, s), entered, site);
 }

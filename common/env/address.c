@@ -141,7 +141,7 @@ bool address_has_tls(struct str protocol)
 	return address_names(STR("SSL,SASL_SSL"), protocol);
 }
 
-bool address_has_login(struct str protocol)
+bool address_has_sasl(struct str protocol)
 {
 	return address_names(STR("SASL_PLAINTEXT,SASL_SSL"), protocol);
 }

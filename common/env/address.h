@@ -21,4 +21,4 @@ struct str address_protocol(struct str map, struct str name);
 /* Can such a listener be offered?  NULL: yes; else the end of a sentence. */
 const char *address_refuse_protocol(struct str protocol);
 bool address_has_tls(struct str protocol);
-bool address_has_login(struct str protocol); /* SASL */
+bool address_has_sasl(struct str protocol); /* SASL */

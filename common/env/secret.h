@@ -25,7 +25,7 @@ struct secret {
 		size_t n;
 	} line[SECRET_LINES_MAX];
 	int64_t read_us;
-	/* With SASL there is no file, and the one line is a key: common/rpc/node_login.h. */
+	/* With SASL there is no file, and the one line is a key: common/rpc/node_authn.h. */
 	bool is_sasl;
 	int32_t n_users; /* if there are any, they are accepted instead of the line */
 	uint8_t user_key[SECRET_USERS_MAX][SECRET_KEY_BYTES];

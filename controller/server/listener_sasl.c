@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "common/env/address.h"
-#include "common/rpc/node_login.h"
+#include "common/rpc/node_authn.h"
 
 /* The option of the mechanism overrides that of the listener, which overrides the general one. */
 static struct str find_jaas(const struct options *o, struct str listener)
@@ -22,14 +22,14 @@ static struct str find_jaas(const struct options *o, struct str listener)
 enum err listener_sasl_resolve(const struct options *o, struct resolved *out, char *why, size_t cap)
 {
 	struct jaas_file file;
-	struct node_login login = { .listener = out->listener_name,
+	struct node_authn login = { .listener = out->listener_name,
 				    .mechanism = o->sasl.mechanism,
 				    .file = &file,
 				    .super_users = o->sasl.super_users,
 				    .authorizer = o->sasl.authorizer };
 	enum err e;
 
-	out->node.has_sasl = address_has_login(address_protocol(o->security_map, login.listener));
+	out->node.has_sasl = address_has_sasl(address_protocol(o->security_map, login.listener));
 	if (!out->node.has_sasl)
 		return ERR_OK;
 	if (!o->secret_required) {
@@ -45,7 +45,7 @@ enum err listener_sasl_resolve(const struct options *o, struct resolved *out, ch
 	login.jaas = find_jaas(o, login.listener);
 	e = jaas_file_read(o->sasl.jaas_path, &file, why, cap);
 	if (!e)
-		e = node_login_accept(&login, &out->node.sasl_secret, why, cap);
+		e = node_authn_accept(&login, &out->node.sasl_secret, why, cap);
 	jaas_file_free(&file);
 	return e;
 }

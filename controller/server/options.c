@@ -13,7 +13,7 @@
 #include "common/env/address.h"
 #include "common/env/options_file.h"
 #include "common/meta/kafka_options.h"
-#include "common/rpc/node_login.h"
+#include "common/rpc/node_authn.h"
 #include "controller/server/listener_sasl.h"
 
 #define AT(f) offsetof(struct options, f)
@@ -83,7 +83,7 @@ static const struct conf_row own[] = {
 	     "Whether nodes without the secret are turned away; false while it is brought into a "
 	     "running cluster."),
 	STRING("sasl.mechanism.controller.protocol", NULL, sasl.mechanism, "SCRAM-SHA-256",
-	       NODE_LOGIN_MECHANISM_DOC),
+	       NODE_AUTHN_MECHANISM_DOC),
 	STRING("sasl.jaas.config", NULL, sasl.jaas, "",
 	       "With SASL on the listener: the username and password of the nodes.",
 	       .is_scoped = true, .is_secret = true),
@@ -409,7 +409,7 @@ static const char *take_tls(const struct options *o, struct str name, struct res
 	if (!out->has_tls)
 		return NULL;
 	/* As in Kafka, only the listener's own ssl.client.auth counts for SASL_SSL. */
-	if (address_has_login(address_protocol(o->security_map, name)))
+	if (address_has_sasl(address_protocol(o->security_map, name)))
 		of_listener.tls.client_auth = TLS_AUTH_NONE;
 	conf_scoped(o->store, name, &of_listener);
 	out->tls = of_listener.tls;

@@ -9,7 +9,7 @@
 #include "kafka/describe_acls.h"
 
 #define WAIT_MS 10000 /* the requests carry no timeout */
-#define NO_RIGHTS                                                                                  \
+#define NO_AUTHORIZER                                                                              \
 	STR("Nobody's rights are checked here: authorizer.class.name is not set on this broker.")
 
 static Weir__AlterAcls *ask(struct forward *);
@@ -59,7 +59,7 @@ enum api_ret handle_describe_acls(struct req *q)
 
 	if (!has_authorizer(q)) {
 		out->error_code = KERR_SECURITY_DISABLED;
-		out->error_message = NO_RIGHTS;
+		out->error_message = NO_AUTHORIZER;
 		return API_DONE;
 	}
 	out->resources =
@@ -106,7 +106,7 @@ enum api_ret handle_create_acls(struct req *q)
 		r->permission = c->permission_type;
 		if (!has_authorizer(q)) {
 			out->results[i].error_code = KERR_SECURITY_DISABLED;
-			out->results[i].error_message = NO_RIGHTS;
+			out->results[i].error_message = NO_AUTHORIZER;
 		}
 	}
 	return has_authorizer(q) && m->n_create > 0 ? forward_go(f, created) : API_DONE;
@@ -155,7 +155,7 @@ enum api_ret handle_delete_acls(struct req *q)
 		r->permission = c->permission_type;
 		if (!has_authorizer(q)) {
 			out->filter_results[i].error_code = KERR_SECURITY_DISABLED;
-			out->filter_results[i].error_message = NO_RIGHTS;
+			out->filter_results[i].error_message = NO_AUTHORIZER;
 		}
 	}
 	return has_authorizer(q) && m->n_remove > 0 ? forward_go(f, deleted) : API_DONE;

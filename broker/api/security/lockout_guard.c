@@ -18,7 +18,7 @@ bool lockout_guard_refuses(struct forward *f)
 	struct authz_rules rules = { c->super_users, c->allow_everyone };
 	const struct caller *caller = f->q->caller;
 
-	if (!authz_applies(f->q) || c->rights_report_only || !may_lock_out(f->request))
+	if (!authz_applies(f->q) || c->authz_report_only || !may_lock_out(f->request))
 		return false;
 	req_new_image(f->q);
 	/* A delegation token expires, and cannot be used to create another one. */

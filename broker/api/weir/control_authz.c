@@ -38,7 +38,7 @@ static bool may_look_at_groups(struct req *q, const Weir__DescribeLag *m, struct
 }
 
 /* Everybody may ask about himself. */
-static bool may_judge(struct req *q, const Weir__JudgeRights *m, struct refusal *why)
+static bool may_judge(struct req *q, const Weir__CheckAuthz *m, struct refusal *why)
 {
 	return str_eq(str_of(m->principal), q->caller->who.principal) ||
 	       needs_cluster(q, ACL_DESCRIBE, why);
@@ -67,7 +67,7 @@ bool control_admit(struct req *q, const Weir__Request *m, struct refusal *why)
 	case WEIR__REQUEST__BODY_READ_SNAPSHOT:
 	case WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER: return true;
 	case WEIR__REQUEST__BODY_DESCRIBE_LAG: return may_look_at_groups(q, m->describe_lag, why);
-	case WEIR__REQUEST__BODY_JUDGE_RIGHTS: return may_judge(q, m->judge_rights, why);
+	case WEIR__REQUEST__BODY_CHECK_AUTHZ: return may_judge(q, m->check_authz, why);
 	case WEIR__REQUEST__BODY_TRASH: return may_use_trash(q, m->trash, why);
 	case WEIR__REQUEST__BODY_ALTER_QUOTAS: return needs_cluster(q, ACL_ALTER_CONFIGS, why);
 	case WEIR__REQUEST__BODY_DESCRIBE_USAGE: return needs_cluster(q, ACL_DESCRIBE_CONFIGS, why);
@@ -265,7 +265,7 @@ static bool sees_all(const struct req *q)
 	struct authz_ask ask = { q->caller->who.principal, q->caller->who.host, ACL_ALL,
 				 ACL_CLUSTER, ACL_THE_CLUSTER };
 
-	return !authz_applies(q) || q->shard->broker->conf->rights_report_only ||
+	return !authz_applies(q) || q->shard->broker->conf->authz_report_only ||
 	       authz_decide(q, &ask).why == AUTHZ_SUPER;
 }
 

@@ -20,7 +20,7 @@ static bool is_for_tools(const Weir__Request *);
 static bool is_look(const Weir__Request *);
 static bool is_within_quota(struct req *, const Weir__Request *);
 static enum api_ret refuse(struct req *, enum kerr, struct str why);
-static enum api_ret judge_rights(struct req *, const Weir__JudgeRights *);
+static enum api_ret check_authz(struct req *, const Weir__CheckAuthz *);
 static enum api_ret read_known(struct req *, const Weir__ReadSnapshot *);
 static void answer(struct forward *);
 
@@ -41,8 +41,8 @@ enum api_ret handle_weir_control(struct req *q)
 			      STR("This broker has no metadata: see `weir cluster health`."));
 	if (!control_admit(q, m, &why))
 		return refuse(q, (enum kerr)why.error, why.message);
-	if (m->body_case == WEIR__REQUEST__BODY_JUDGE_RIGHTS)
-		return judge_rights(q, m->judge_rights);
+	if (m->body_case == WEIR__REQUEST__BODY_CHECK_AUTHZ)
+		return check_authz(q, m->check_authz);
 	if (m->body_case == WEIR__REQUEST__BODY_READ_KNOWN)
 		return read_known(q, m->read_known);
 	if (m->body_case == WEIR__REQUEST__BODY_DESCRIBE_LAG)
@@ -146,12 +146,12 @@ static bool is_look(const Weir__Request *m)
 }
 
 /* For `weir acls test` and `explain`: as this broker would judge him. */
-static enum api_ret judge_rights(struct req *q, const Weir__JudgeRights *m)
+static enum api_ret check_authz(struct req *q, const Weir__CheckAuthz *m)
 {
 	struct weir_control_response *out = q->out;
 	struct authz_ask ask = { str_of(m->principal), str_of(m->host), (enum acl_op)m->operation,
 				 (enum acl_type)m->resource_type, str_of(m->resource) };
-	Weir__JudgedRights said = WEIR__JUDGED_RIGHTS__INIT;
+	Weir__AuthzVerdict said = WEIR__AUTHZ_VERDICT__INIT;
 	Weir__Response answer = WEIR__RESPONSE__INIT;
 	Weir__Status ok = WEIR__STATUS__INIT;
 	struct authz_verdict v;
@@ -164,7 +164,7 @@ static enum api_ret judge_rights(struct req *q, const Weir__JudgeRights *m)
 			      STR("There is no such operation, or no such type of resource."));
 	v = authz_decide(q, &ask);
 	said.allowed = v.is_allowed;
-	said.enforced = has_authorizer(q) && !q->shard->broker->conf->rights_report_only;
+	said.enforced = has_authorizer(q) && !q->shard->broker->conf->authz_report_only;
 	said.why = forward_z(q, str_of(authz_why_text(&v)));
 	if (v.acl) {
 		acl = acl_record(v.acl);
@@ -173,8 +173,8 @@ static enum api_ret judge_rights(struct req *q, const Weir__JudgeRights *m)
 	if (!v.is_allowed && v.why != AUTHZ_ACL)
 		said.way_out = forward_z(q, authz_remedy(&q->arena, &ask));
 	answer.status = &ok;
-	answer.body_case = WEIR__RESPONSE__BODY_JUDGED_RIGHTS;
-	answer.judged_rights = &said;
+	answer.body_case = WEIR__RESPONSE__BODY_AUTHZ_VERDICT;
+	answer.authz_verdict = &said;
 	at = ARENA_NEW(q, uint8_t, (int64_t)weir__response__get_packed_size(&answer));
 	out->payload = (struct str){ (char *)at, weir__response__pack(&answer, at) };
 	return API_DONE;

@@ -132,7 +132,7 @@ static bool is_of_client(const struct req *q)
 {
 	if (!q->client || q->caller->is_broker || q->caller != q->client->caller)
 		return false;
-	return !is_of_broker(q) || q->client->login ||
+	return !is_of_broker(q) || q->client->authn ||
 	       (authz_applies(q) &&
 		!authz_allows(q, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_THE_CLUSTER));
 }

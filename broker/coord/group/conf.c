@@ -21,7 +21,7 @@ struct consumer_conf coord_conf_of(const struct coord *c, struct str group)
 								? own.assignment_ms
 								: conf->consumer_assignment_ms,
 				       .enforces_acls =
-					       conf->authorizer.n > 0 && !conf->rights_report_only,
+					       conf->authorizer.n > 0 && !conf->authz_report_only,
 				       .authz = { conf->super_users, conf->allow_everyone },
 				       .size_max = conf->consumer_size_max,
 				       .policy = conf->consumer_policy,

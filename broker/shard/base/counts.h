@@ -30,7 +30,7 @@ struct counts {
 	struct metric_times commits;             /* acks=all: from the append until all have it */
 	struct metric connections;               /* now */
 	struct metric follower_fetches;          /* requests: isolation.h */
-	struct metric logins, logins_failed;
+	struct metric authn_successes, authn_failures;
 	struct metric txns_committed, txns_aborted, txns_timed_out; /* by coordinators */
 };
 

@@ -61,7 +61,7 @@ static void add_authorization(struct builder *b, const struct broker_conf *c)
 	add_setting(b, "authorizer.class.name", c->authorizer.n > 0 ? STR("set") : STR(""));
 	if (c->authorizer.n == 0)
 		return;
-	add_setting(b, "authorizer.report.only", str_of(c->rights_report_only ? "true" : "false"));
+	add_setting(b, "authorizer.report.only", str_of(c->authz_report_only ? "true" : "false"));
 	add_setting(b, "allow.everyone.if.no.acl.found",
 		    str_of(c->allow_everyone ? "true" : "false"));
 	add_digest(b, "super.users", c->super_users, ';');

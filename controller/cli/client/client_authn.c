@@ -3,7 +3,7 @@
 #include "common/crypto/jaas.h"
 #include "common/crypto/sasl.h"
 #include "common/env/address.h"
-#include "common/rpc/node_login.h"
+#include "common/rpc/node_authn.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client/client_conf.h"
 #include "kafka/apis.h"
@@ -52,7 +52,7 @@ bool client_authn_load(struct cli *cli)
 	struct str name = client_conf_get(cli, "sasl.mechanism");
 	struct cli_login *l;
 
-	if (!address_has_login(client_conf_get(cli, "security.protocol")))
+	if (!address_has_sasl(client_conf_get(cli, "security.protocol")))
 		return true;
 	l = arena_must(&cli->mem, sizeof(*l));
 	if (!sasl_find(name.n ? name : STR("SCRAM-SHA-256"), &l->mechanism) ||
@@ -67,7 +67,7 @@ bool client_authn_load(struct cli *cli)
 void client_authn_derive_secret(const struct cli *cli, struct secret *out)
 {
 	if (cli->login)
-		node_login_derive(cli->login->user, cli->login->password, out);
+		node_authn_derive(cli->login->user, cli->login->password, out);
 }
 
 /* ---- a connection ---------------------------------------------------------------------------- */

@@ -33,22 +33,22 @@ static void acl_row(struct out *o, const Weir__AclRecord *r, const char *result)
 static const Weir__Request *judge_request(struct cli *cli, const char *principal, int op,
 					  const struct acl *a)
 {
-	Weir__JudgeRights *m = arena_must(&cli->mem, sizeof(*m));
+	Weir__CheckAuthz *m = arena_must(&cli->mem, sizeof(*m));
 	Weir__Request *request = arena_must(&cli->mem, sizeof(*request));
 
-	weir__judge_rights__init(m);
+	weir__check_authz__init(m);
 	m->principal = (char *)(uintptr_t)principal;
 	m->host = (char *)(uintptr_t)cli_flag(cli, "host");
 	m->operation = op;
 	m->resource_type = a->type;
 	m->resource = (char *)(uintptr_t)a->resource.at;
 	weir__request__init(request);
-	request->body_case = WEIR__REQUEST__BODY_JUDGE_RIGHTS;
-	request->judge_rights = m;
+	request->body_case = WEIR__REQUEST__BODY_CHECK_AUTHZ;
+	request->check_authz = m;
 	return request;
 }
 
-static int judge(struct cli *cli, int op, const struct acl *a, Weir__JudgedRights **out)
+static int judge(struct cli *cli, int op, const struct acl *a, Weir__AuthzVerdict **out)
 {
 	const char *principal = acls_principal(cli, cli->args[0]);
 	Weir__Response *response;
@@ -57,14 +57,14 @@ static int judge(struct cli *cli, int op, const struct acl *a, Weir__JudgedRight
 	if ((code = link_call(cli, judge_request(cli, principal, op, a),
 			      "ask a broker about rights", &response)))
 		return code;
-	if (response->body_case != WEIR__RESPONSE__BODY_JUDGED_RIGHTS)
+	if (response->body_case != WEIR__RESPONSE__BODY_AUTHZ_VERDICT)
 		return cli_fail(cli, CLI_FAILED,
 				"ask a broker about rights: the answer is of another kind");
-	*out = response->judged_rights;
+	*out = response->authz_verdict;
 	return CLI_OK;
 }
 
-static void note_idle(const Weir__JudgedRights *j)
+static void note_idle(const Weir__AuthzVerdict *j)
 {
 	if (!j->enforced)
 		fprintf(stderr,
@@ -82,8 +82,8 @@ static void note_if_idle(struct cli *cli)
 	if (!cli_flag(cli, "saved") &&
 	    !link_try(cli, judge_request(cli, "User:*", ACL_DESCRIBE, &any), "ask about rights",
 		      &is_known, &response) &&
-	    is_known && response->body_case == WEIR__RESPONSE__BODY_JUDGED_RIGHTS)
-		note_idle(response->judged_rights);
+	    is_known && response->body_case == WEIR__RESPONSE__BODY_AUTHZ_VERDICT)
+		note_idle(response->authz_verdict);
 }
 
 /* ---- list ------------------------------------------------------------------------------------ */
@@ -269,7 +269,7 @@ int cmd_acls_remove(struct cli *cli)
 
 /* ---- test, explain --------------------------------------------------------------------------- */
 
-static void judged_row(struct out *o, int op, const Weir__JudgedRights *j)
+static void judged_row(struct out *o, int op, const Weir__AuthzVerdict *j)
 {
 	out_z(o, acls_op_text(o->cli, op));
 	o->color = j->allowed ? OUT_GREEN : OUT_RED;
@@ -295,7 +295,7 @@ static int explain(struct cli *cli, const int *ops, int n, const struct acl *a)
 		{ "ACL", "acl", OUT_LEFT },
 		{ "TO ALLOW IT", "allow", OUT_LEFT },
 	};
-	Weir__JudgedRights *j = NULL;
+	Weir__AuthzVerdict *j = NULL;
 	bool all = true;
 	struct out o;
 	int code = CLI_OK;

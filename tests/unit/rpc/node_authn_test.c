@@ -1,5 +1,5 @@
 /* SASL on the controller listener: which JAAS users pass as nodes. */
-#include "common/rpc/node_login.h"
+#include "common/rpc/node_authn.h"
 
 #include "common/rpc/proof.h"
 #include "tests/lib/test.h"
@@ -10,9 +10,9 @@
 static const struct jaas_file no_file;
 static char why[512];
 
-static struct node_login make_login(const char *mechanism, const char *jaas)
+static struct node_authn make_login(const char *mechanism, const char *jaas)
 {
-	return (struct node_login){ .listener = STR("CONTROLLER"),
+	return (struct node_authn){ .listener = STR("CONTROLLER"),
 				    .mechanism = str_of(mechanism),
 				    .jaas = str_of(jaas),
 				    .file = &no_file,
@@ -46,13 +46,13 @@ static bool run_proof(const struct secret *dialler, const struct secret *accepto
 	return turn == PROOF_DONE;
 }
 
-static bool accepts(struct node_login controller, const char *user, const char *password)
+static bool accepts(struct node_authn controller, const char *user, const char *password)
 {
 	struct secret dialler, acceptor;
 
-	EXPECT_OK(node_login_accept(&controller, &acceptor, why, sizeof(why)));
+	EXPECT_OK(node_authn_accept(&controller, &acceptor, why, sizeof(why)));
 	EXPECT(acceptor.is_required);
-	node_login_derive(str_of(user), str_of(password), &dialler);
+	node_authn_derive(str_of(user), str_of(password), &dialler);
 	return run_proof(&dialler, &acceptor);
 }
 
@@ -68,7 +68,7 @@ TEST(a_controller_accepts_its_own_user)
 
 TEST(listed_users_are_nodes_only_where_kafka_would_authorize_them)
 {
-	struct node_login login = make_login("PLAIN", USERS);
+	struct node_authn login = make_login("PLAIN", USERS);
 
 	EXPECT(accepts(login, "c", "pc"));
 	EXPECT(accepts(login, "b", "pb"));
@@ -92,23 +92,23 @@ TEST(a_controller_without_usable_credentials_does_not_start)
 	struct secret s;
 
 	for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
-		struct node_login login = make_login(bad[i][0], bad[i][1]);
+		struct node_authn login = make_login(bad[i][0], bad[i][1]);
 
-		if (!node_login_accept(&login, &s, why, sizeof(why)) || !strstr(why, bad[i][2]))
+		if (!node_authn_accept(&login, &s, why, sizeof(why)) || !strstr(why, bad[i][2]))
 			FAIL("%s, %s: %s", bad[i][0], bad[i][1], why);
 	}
 }
 
 TEST(a_controller_without_sasl_is_refused_only_on_request)
 {
-	struct node_login plain = make_login("PLAIN", USERS);
-	struct node_login scram = make_login("SCRAM-SHA-256", USERS);
+	struct node_authn plain = make_login("PLAIN", USERS);
+	struct node_authn scram = make_login("SCRAM-SHA-256", USERS);
 	struct secret broker, controller = { 0 };
 
 	EXPECT(secret_parse(STR("a secret from a file"), &controller, why, sizeof(why)));
-	EXPECT_OK(node_login_dial(&plain, &broker, why, sizeof(why)));
+	EXPECT_OK(node_authn_dial(&plain, &broker, why, sizeof(why)));
 	EXPECT(run_proof(&broker, &controller));
-	EXPECT_OK(node_login_dial(&scram, &broker, why, sizeof(why)));
+	EXPECT_OK(node_authn_dial(&scram, &broker, why, sizeof(why)));
 	EXPECT(run_proof(&broker, &controller));
 	EXPECT(strstr(why, "the controller does not") != NULL);
 	broker.is_required = true;
@@ -125,7 +125,7 @@ TEST(a_nonce_is_no_function_of_the_password)
 		struct prng prng;
 
 		prng_seed(&prng, 1);
-		node_login_derive(STR("c"), STR("pc"), &s);
+		node_authn_derive(STR("c"), STR("pc"), &s);
 		proof_init(&proofs[i], &s, (struct proof_node){ 101, true }, false, &prng);
 	}
 	EXPECT(memcmp(proofs[0].nonce, proofs[1].nonce, sizeof(proofs[0].nonce)) != 0);

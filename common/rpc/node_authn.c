@@ -1,5 +1,5 @@
-/* node_login.c - see node_login.h. */
-#include "common/rpc/node_login.h"
+/* node_authn.c - see node_authn.h. */
+#include "common/rpc/node_authn.h"
 
 #include <sys/random.h>
 
@@ -19,7 +19,7 @@ static void derive_key(struct str user, struct str password, uint8_t key[SECRET_
 	pbkdf2(HASH_SHA256, password, (struct str){ (const char *)salt, sizeof(salt) }, 4096, key);
 }
 
-void node_login_derive(struct str user, struct str password, struct secret *out)
+void node_authn_derive(struct str user, struct str password, struct secret *out)
 {
 	*out = (struct secret){ .is_sasl = true, .n = 1 };
 	out->line[0].n = SECRET_KEY_BYTES;
@@ -28,7 +28,7 @@ void node_login_derive(struct str user, struct str password, struct secret *out)
 }
 
 /* Finds the listener's module, which must have a username and a password. */
-static bool read_module(struct arena *a, const struct node_login *l, enum sasl_mechanism *mechanism,
+static bool read_module(struct arena *a, const struct node_authn *l, enum sasl_mechanism *mechanism,
 			struct jaas *out, struct text *why)
 {
 	struct str text = l->jaas;
@@ -76,7 +76,7 @@ static bool is_super_user(struct str list, struct str user)
 }
 
 /* Returns whether the module has any user_NAME entry. */
-static bool add_users(const struct node_login *l, const struct jaas *j, struct secret *s)
+static bool add_users(const struct node_authn *l, const struct jaas *j, struct secret *s)
 {
 	size_t prefix = sizeof(USER_PREFIX) - 1;
 	struct str own = jaas_get(j, STR("username"));
@@ -106,7 +106,7 @@ static bool add_users(const struct node_login *l, const struct jaas *j, struct s
 	return has_entries;
 }
 
-static enum err make_secret(const struct node_login *l, bool is_controller, struct secret *out,
+static enum err make_secret(const struct node_authn *l, bool is_controller, struct secret *out,
 			    char *why, size_t cap)
 {
 	enum sasl_mechanism mechanism;
@@ -119,7 +119,7 @@ static enum err make_secret(const struct node_login *l, bool is_controller, stru
 	text_init(&t, why, cap);
 	ok = read_module(&a, l, &mechanism, &j, &t);
 	if (ok) {
-		node_login_derive(jaas_get(&j, STR("username")), jaas_get(&j, STR("password")),
+		node_authn_derive(jaas_get(&j, STR("username")), jaas_get(&j, STR("password")),
 				  out);
 		out->is_required = is_controller;
 	}
@@ -134,12 +134,12 @@ static enum err make_secret(const struct node_login *l, bool is_controller, stru
 	return ok ? ERR_OK : ERR_INVALID;
 }
 
-enum err node_login_dial(const struct node_login *l, struct secret *out, char *why, size_t cap)
+enum err node_authn_dial(const struct node_authn *l, struct secret *out, char *why, size_t cap)
 {
 	return make_secret(l, false, out, why, cap);
 }
 
-enum err node_login_accept(const struct node_login *l, struct secret *out, char *why, size_t cap)
+enum err node_authn_accept(const struct node_authn *l, struct secret *out, char *why, size_t cap)
 {
 	return make_secret(l, true, out, why, cap);
 }
