@@ -175,7 +175,7 @@ static int set_up(struct process *p)
 	}
 	p->service = (struct service){ .is_ready = is_ready,
 				       .arg = p,
-				       .waits_for = "a controller to take it into service" };
+				       .waits_for = "a controller to unfence this broker" };
 	service_begin(&p->service, env[0], READY_WITHIN_MS);
 	return 0;
 }
@@ -194,7 +194,7 @@ static void on_signal(void *arg, int signo)
 	struct process *p = arg;
 
 	if (p->n_signals++ > 0) {
-		log_warn("broker", "stopped at once", F_I64("signal", signo));
+		log_warn("broker", "stopped without controlled shutdown", F_I64("signal", signo));
 		_exit(0);
 	}
 	log_info("broker", "stopping: moving leaders away", F_I64("signal", signo));

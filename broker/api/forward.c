@@ -72,9 +72,8 @@ const Weir__Response *forward_body(struct forward *f, Weir__Response__BodyCase b
 		return f->call.response;
 	if (f->call.code == KERR_NONE) {
 		f->call.code = KERR_UNKNOWN_SERVER_ERROR;
-		f->call.message =
-			STR("the controller gave an answer that this broker does not know; "
-			    "do both run the same version?");
+		f->call.message = STR("this broker does not recognize the controller's response; "
+				      "check that both run the same version");
 	}
 	if (str_null(f->call.message))
 		f->call.message = str_of(kerr_text(f->call.code));

@@ -40,7 +40,7 @@ static void make_room(struct clients *a)
 
 	if (a->n_authenticating < AUTHN_PENDING_MAX || !oldest)
 		return;
-	log_warn("client", "too many connections that do not log in, closing the oldest",
+	log_warn("client", "too many unauthenticated connections, closing the oldest",
 		 F_I64("connections", a->n_authenticating),
 		 F_STR("address", oldest->client->caller->who.host));
 	client_close(oldest->client);
@@ -89,7 +89,7 @@ static void on_deadline(void *arg)
 	struct authn *l = arg;
 
 	if (!l->has_failed)
-		log_warn("client", "a client did not log in, connection closed",
+		log_warn("client", "a client did not authenticate in time, connection closed",
 			 F_STR("address", l->client->caller->who.host),
 			 F_I64("after_ms", AUTHN_MS_MAX));
 	client_close(l->client);
@@ -134,9 +134,9 @@ void authn_review(struct shard *s)
 		if (!authn_is_over(c))
 			continue;
 		log_info("client",
-			 c->caller->is_delegated
-				 ? "a delegation token was cut short, connection closed"
-				 : "a user was removed, connection closed",
+			 c->caller->is_delegated ? "a delegation token was removed or its lifetime "
+						   "shortened, connection closed"
+						 : "a user was removed, connection closed",
 			 F_STR("principal", c->caller->who.principal),
 			 F_STR("address", c->caller->who.host));
 		client_end(c); /* it may be he who asked for that */
@@ -152,13 +152,14 @@ static const char *out_of_turn(const struct authn *l, int16_t key, int64_t now_m
 	if (l->state == AUTHN_DONE)
 		return l->ends_ms == 0 || now_ms < l->ends_ms
 			       ? NULL
-			       : "a session is over and the client did not log in again, "
-				 "connection "
-				 "closed: its library may be too old for connections.max.reauth.ms";
+			       : "a SASL session expired and the client did not re-authenticate, "
+				 "connection closed: its library may be too old for "
+				 "connections.max.reauth.ms";
 	return key == API_API_VERSIONS || key == API_SASL_AUTHENTICATE
 		       ? NULL
-		       : "a client does not log in, connection closed: it needs "
-			 "security.protocol=SASL_PLAINTEXT or SASL_SSL, as the listener has it";
+		       : "a client sent a request without authenticating, connection closed: it "
+			 "needs security.protocol=SASL_PLAINTEXT or SASL_SSL, to match the "
+			 "listener";
 }
 
 bool authn_admits(struct req *q)
@@ -245,7 +246,7 @@ static void record_failure(struct req *q, const char *why)
 	if (l->has_failed)
 		return;
 	l->has_failed = true;
-	log_warn("client", "a login failed", F_STR("user", l->in.user),
+	log_warn("client", "authentication failed", F_STR("user", l->in.user),
 		 F_STR("address", q->caller->who.host),
 		 F_STR("mechanism", sasl_name(l->in.mechanism)), F_Z("why", why),
 		 F_STR("client_id", q->head.client_id));
@@ -317,7 +318,7 @@ enum api_ret handle_sasl_handshake(struct req *q)
 		return API_DONE;
 	}
 	if (!sasl_find(in->mechanism, &m) || !l->conf->has[m]) {
-		log_warn("client", "a client wants to log in with a mechanism that is not enabled",
+		log_warn("client", "a client requested a SASL mechanism that is not enabled",
 			 F_STR("mechanism", in->mechanism), F_STR("address", q->caller->who.host),
 			 F_STR("client_id", q->head.client_id),
 			 F_STR("sasl.enabled.mechanisms", l->conf->by[0].mechanisms));
@@ -365,9 +366,9 @@ static enum api_ret accept_user(struct req *q)
 	struct caller *was = c->caller;
 
 	if (l->is_again && !str_eq(who.principal, was->who.principal))
-		return refuse(q, "a connection cannot become another user's");
+		return refuse(q, "re-authentication cannot change the connection's user");
 	if (l->in.is_stored && !users_has(q->shard->image->users, l->in.user))
-		return refuse(q, "the user was removed just now");
+		return refuse(q, "the user was removed during authentication");
 	c->caller = caller_new(who);
 	c->caller->is_broker = is_peer;
 	c->caller->is_delegated = l->in.scram.is_delegated;

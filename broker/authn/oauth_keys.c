@@ -81,9 +81,10 @@ static void end(struct oauth_keys *k, const char *why)
 		return;
 	if (why)
 		log_warn("client",
-			 k->is ? "the keys of tokens cannot be read, the last good ones stay"
-			       : "the keys of tokens cannot be read, and no token lets in until "
-				 "they can",
+			 k->is ? "the signing keys of tokens cannot be read, keeping the last "
+				 "valid ones"
+			       : "the signing keys of tokens cannot be read, so no token is "
+				 "accepted until they can",
 			 F_STR(OPTION, k->conf->keys), F_Z("why", why));
 	k->retry_ms = why ? i64_min(2 * k->retry_ms + APART_MS, RETRY_MS_MAX) : 0;
 	if (k->path || !list_empty(&k->waiting))
@@ -107,7 +108,7 @@ static const char *read_file(struct oauth_keys *k)
 		e = k->env->files->read(f, k->text, k->n, 0, &k->n);
 	}
 	file_put(f);
-	return e ? err_text(e) : size == 0 ? "it is empty, or no plain file" : NULL;
+	return e ? err_text(e) : size == 0 ? "the file is empty, or is not a regular file" : NULL;
 }
 
 static void parse(struct job *j)
@@ -134,7 +135,7 @@ static void parsed(struct job *j)
 		jwks_put(k->is);
 		k->is = k->next;
 		if (jwks_count(k->is) > 0)
-			log_info("client", "new keys of tokens are in force",
+			log_info("client", "loaded new token signing keys (JWKS)",
 				 F_STR(OPTION, k->conf->keys), F_I64("keys", jwks_count(k->is)));
 		else
 			log_warn("client",

@@ -90,7 +90,8 @@ bool client_limits_enter(struct client_limits *l, struct client *c, int64_t *del
 	if (limit)
 		condition_note_limit(c->home->shard->broker, now_ms);
 	if (may_warn)
-		log_warn("client", "turned a connection away: raise the limit or have fewer",
+		log_warn("client",
+			 "rejected a connection: raise the limit or open fewer connections",
 			 F_Z("limit", limit), F_STR("address", name),
 			 F_STR("listener", l->conf->listener[c->listener].name));
 	return limit == NULL;

@@ -35,13 +35,13 @@ static void tell_version(const struct req *q, const char *peer, const char *api)
 	const struct api *row = q->client->home->table->row(q->head.api_key);
 	char served[32] = "none";
 	const char *sentence =
-		!row ? "a client asked for what this broker does not do, connection closed"
+		!row ? "a client sent a request that this broker does not support, connection "
+		       "closed"
 		: q->head.api_version < row->min
 			? "a client is too old for this broker, connection closed: update its "
 			  "library to one for Kafka 0.11 or newer"
-			: "a client sent a version that it was not offered, connection closed: let "
-			  "it "
-			  "ask with ApiVersions first";
+			: "a client sent an unsupported request version, connection closed: it "
+			  "should send ApiVersions first";
 
 	if (row)
 		snprintf(served, sizeof(served), "%d to %d", row->min, row->max);

@@ -71,7 +71,7 @@ void client_send(struct req *q, struct writer *w)
 	int n = 0;
 
 	if (!b) {
-		log_warn("client", "a reply is too large to be sent, closing the connection",
+		log_warn("client", "a response is too large to be sent, closing the connection",
 			 F_STR("client_id", q->head.client_id),
 			 F_STR("principal", q->caller->who.principal),
 			 F_I64("api_key", q->head.api_key), F_I64("version", q->head.api_version));

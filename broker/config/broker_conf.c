@@ -38,24 +38,23 @@ static enum err check_authorizer(struct str value, struct text *why)
 	if (value.n == 0 || str_eq(value, STR("weir")) ||
 	    str_eq(value, STR("org.apache.kafka.metadata.authorizer.StandardAuthorizer")))
 		return ERR_OK;
-	text_printf(why,
-		    "is an authorizer that is not here: write weir, or "
-		    "org.apache.kafka.metadata.authorizer.StandardAuthorizer, whose rules are the "
-		    "same");
+	text_printf(why, "is not a supported authorizer: write weir, or "
+			 "org.apache.kafka.metadata.authorizer.StandardAuthorizer, whose rules are "
+			 "the same");
 	return ERR_INVALID;
 }
 
 static const struct conf_row rows[] = {
 	{ "node.id", "broker.id", CONF_I32, AT(node_id), 0, INT32_MAX, NULL, NULL, false,
-	  .doc = "this broker's number, unique in the cluster" },
+	  .doc = "this broker's id, unique in the cluster" },
 	LIST("process.roles", NULL, process_roles, "broker",
-	     "a file shared with a controller may say broker,controller"),
+	     "the node's roles: broker, or broker,controller in a file shared with a controller"),
 	TEXT("cluster.id", NULL, cluster_id, "",
-	     "refuse any other cluster; empty takes the controller's"),
+	     "the only cluster that this broker may join; empty accepts the controller's"),
 	LIST("listeners", NULL, listeners, "PLAINTEXT://:9092",
 	     "NAME://host:port to listen on, separated by commas"),
 	LIST("advertised.listeners", NULL, advertised_listeners, "",
-	     "what clients are told to connect to; empty follows listeners"),
+	     "the addresses that clients are told to connect to; empty uses listeners"),
 	TEXT("listener.security.protocol.map", NULL, security_map, "",
 	     "NAME:PROTOCOL pairs for listeners not named after their protocol"),
 	TEXT("inter.broker.listener.name", NULL, inter_broker_listener, "",
@@ -63,21 +62,21 @@ static const struct conf_row rows[] = {
 	     "PLAINTEXT, "
 	     "else the first"),
 	TEXT("security.inter.broker.protocol", NULL, inter_broker_protocol, "",
-	     "the same for listeners that are called after their protocol, where "
+	     "selects the inter-broker listener by its protocol, if it is named after that and "
 	     "inter.broker.listener.name is not set"),
 	TEXT("http.listener", "admin.listeners", http_listener, "",
-	     "host:port for people and monitors: /console, /metrics, /livez, /readyz and /v1/...; "
-	     ":port is every address, empty is none"),
+	     "host:port of the HTTP server: /console, /metrics, /livez, /readyz and /v1/...; :port "
+	     "listens on every address, empty disables it"),
 	TEXT("http.tls.listener.name", NULL, http_tls_listener, "",
-	     "the listener whose certificate and ssl.* options make http.listener speak HTTPS; "
-	     "empty is none"),
+	     "the listener whose certificate and ssl.* options http.listener uses for HTTPS; empty "
+	     "means plain HTTP"),
 	BOOL("http.actions.enable", http_actions, "false",
-	     "the console may elect leaders, let brokers in and set configs of topics"),
+	     "the console may elect leaders, unfence brokers and set topic configs"),
 	BOOL("http.messages.enable", http_messages, "true",
-	     "the console shows records to who may read their topic"),
+	     "the console shows records to users who may read their topic"),
 	BOOL("http.metrics.public", http_public_metrics, "false",
-	     "/metrics needs neither a login nor a right; it has names of topics, groups and "
-	     "users"),
+	     "/metrics needs neither authentication nor an ACL; it contains names of topics, "
+	     "groups and users"),
 	LIST("controller.listener.names", NULL, controller_listeners, "CONTROLLER",
 	     "listeners of a shared file that belong to the controller"),
 	LIST("controller.quorum.bootstrap.servers", NULL, controller_servers, "",
@@ -87,22 +86,23 @@ static const struct conf_row rows[] = {
 	     "controller.quorum.bootstrap.servers is not set"),
 	{ "log.dirs", "log.dir", CONF_PATHS, AT(log_dirs), 0, 0, NULL, NULL, false,
 	  .doc = "directories for partitions, separated by commas" },
-	TEXT("broker.rack", NULL, rack, NULL, "the failure zone this broker stands in"),
+	TEXT("broker.rack", NULL, rack, NULL, "the rack or availability zone of this broker"),
 	I32("num.network.threads", shards, 0, BROKER_SHARDS_MAX, "0",
-	    "shards, each one thread; 0 is one per CPU that affinity and cgroup quota allow",
+	    "the number of shards, each one thread; 0 is one per CPU that affinity and cgroup "
+	    "quota allow",
 	    .is_capped = true),
 	I32("num.io.threads", io_threads, 1, 256, "8",
 	    "threads for work that blocks: flushes, recovery, deletes", .is_capped = true),
 	/* topics and records */
 	I32("num.partitions", num_partitions, -1, 100000, "-1",
-	    "partitions of a topic that auto.create.topics.enable makes; -1 leaves it to the "
-	    "controllers, whose num.partitions counts for all others"),
+	    "partitions of an automatically created topic; -1 uses the controllers' "
+	    "num.partitions, which applies to all other topics"),
 	I32("default.replication.factor", default_replication_factor, -1, 16, "-1",
-	    "replicas of a topic that auto.create.topics.enable makes; -1 leaves it to the "
-	    "controllers, whose "
-	    "default.replication.factor counts for all others"),
+	    "replicas of an automatically created topic; -1 uses the controllers' "
+	    "default.replication.factor, which applies to all other topics"),
 	BOOL("auto.create.topics.enable", auto_create_topics, "true",
-	     "make a topic when a client that wants it made asks for its metadata"),
+	     "create a missing topic when a client requests its metadata and allows automatic "
+	     "creation"),
 	I64("log.roll.hours", roll_hours, 1, INT32_MAX, "168",
 	    "log.roll.ms in hours, where that is not set"),
 	I64("log.roll.jitter.hours", roll_jitter_hours, 0, INT32_MAX, "0",
@@ -115,34 +115,35 @@ static const struct conf_row rows[] = {
 	I64("log.retention.minutes", retention_minutes, -1, INT32_MAX, NULL,
 	    "log.retention.ms in minutes, where that is not set", .zero = TOPIC_CONF_KEEPS_NOTHING),
 	I64("log.retention.check.interval.ms", retention_check_ms, 1, INT64_MAX, "300000",
-	    "how often old segments are looked for", "50..5000"),
+	    "how often retention checks for segments to delete", "50..5000"),
 	I64("producer.id.expiration.check.interval.ms", producer_check_ms, 1, INT32_MAX, "600000",
-	    "how often producers are looked for that have been idle too long"),
+	    "how often the broker checks for expired producer ids"),
 	/* replication */
 	I64("replica.lag.time.max.ms", lag_max_ms, 1, INT64_MAX / 4, "10000",
-	    "a follower that lags longer leaves the ISR", .is_capped = true),
+	    "a follower that lags for longer than this leaves the ISR", .is_capped = true),
 	I32("replica.fetch.max.bytes", fetch_bytes, 1, INT32_MAX, "1048576",
 	    "bytes a follower asks for per partition", "128..1048576"),
 	I32("replica.fetch.response.max.bytes", fetch_response_bytes, 1, INT32_MAX, "10485760",
 	    "bytes a follower asks for per fetch", "256..10485760"),
 	I32("replica.fetch.wait.max.ms", fetch_wait_ms, 1, 60000, "500",
-	    "how long a leader may hold a follower's fetch; at most half of "
-	    "replica.lag.time.max.ms counts",
+	    "how long a leader may hold a follower's fetch; capped at half of "
+	    "replica.lag.time.max.ms",
 	    "1..500"),
 	I32("replica.fetch.min.bytes", fetch_min_bytes, 0, INT32_MAX, "1",
 	    "bytes that a follower's fetch waits for", "0|1|64"),
 	I32("replica.fetch.backoff.ms", fetch_backoff_ms, 1, 60000, "1000",
-	    "pause of a partition whose fetch was refused", "1..5000"),
+	    "how long a follower waits before it fetches a partition again after an error",
+	    "1..5000"),
 	I64("replica.high.watermark.checkpoint.interval.ms", hw_checkpoint_ms, 1, INT64_MAX / 4,
 	    "5000", "how often offsets are checkpointed", "50..30000", .is_capped = true),
 	/* requests */
 	I32("socket.request.max.bytes", request_bytes_max, 1024, INT32_MAX, "104857600",
 	    "largest request; a bigger one closes its connection"),
-	I32("fetch.max.bytes", fetch_bytes_max, 1024, INT32_MAX, "57671680", "largest fetch answer",
-	    "1024..57671680"),
+	I32("fetch.max.bytes", fetch_bytes_max, 1024, INT32_MAX, "57671680",
+	    "largest fetch response", "1024..57671680"),
 	I64("connections.max.idle.ms", idle_ms_max, -1, INT64_MAX / 4, "600000",
-	    "a connection that asks nothing for this long is closed; -1 is never", "-1|1000|600000",
-	    .is_capped = true),
+	    "a connection that sends no request for this long is closed; -1 is never",
+	    "-1|1000|600000", .is_capped = true),
 	I64("queued.max.request.bytes", queued_bytes_max, -1, INT64_MAX, "-1",
 	    "request bytes in flight per shard before it stops reading; -1 is 256 MiB, or less "
 	    "under a cgroup memory limit",
@@ -150,11 +151,12 @@ static const struct conf_row rows[] = {
 	I64("connection.max.request.bytes", conn_bytes_max, 1024, INT64_MAX, "67108864",
 	    "request bytes in flight per connection before it stops reading", "16384..67108864"),
 	I32("max.incremental.fetch.session.cache.slots", session_slots, 0, 1000000, "1000",
-	    "fetch sessions remembered per shard", "0|1|2|1000"),
+	    "fetch sessions cached per shard", "0|1|2|1000"),
 	I32("replica.fetch.sparse.partitions", sparse_partitions, 1, INT32_MAX, "32",
-	    "partitions in a follower's fetch session from which on idle ones are passed over"),
+	    "the leader skips idle partitions in a follower's fetch session that has at least this "
+	    "many partitions"),
 	I32("max.request.partition.size.limit", partitions_per_reply_max, 1, 100000, "2000",
-	    "partitions in one answer of DescribeTopicPartitions"),
+	    "the most partitions in one DescribeTopicPartitions response"),
 	/* groups */
 	I32("group.min.session.timeout.ms", group_session_min_ms, 1, INT32_MAX, "6000",
 	    "the shortest session timeout that a member may ask for"),
@@ -163,14 +165,14 @@ static const struct conf_row rows[] = {
 	I32("group.max.size", group_size_max, 1, INT32_MAX, "2147483647",
 	    "how many members a group may have"),
 	I32("group.initial.rebalance.delay.ms", group_initial_delay_ms, 0, INT32_MAX, "200",
-	    "how long a new group waits for further members, again with each that comes",
+	    "how long a new group waits for more members; the wait restarts when one joins",
 	    "0|200|3000"),
 	I64("group.stuck.ms", group_stuck_ms, 1, INT64_MAX / 4, "120000",
-	    "a group that has records to read and commits nothing for so long is called stuck; "
-	    "more "
-	    "than its clients wait between two commits"),
+	    "a group that has lag and commits nothing for this long is reported as stuck; set it "
+	    "above its clients' commit interval"),
 	I32("group.consumer.session.timeout.ms", consumer_session_ms, 1000, 1800000, "45000",
-	    "with group.protocol=consumer: a member that is silent for so long is out"),
+	    "with group.protocol=consumer: a member that sends no heartbeat for this long is "
+	    "removed"),
 	I32("group.consumer.heartbeat.interval.ms", consumer_heartbeat_ms, 50, 60000, "5000",
 	    "with group.protocol=consumer: the longest time between two heartbeats of a member",
 	    "200|5000"),
@@ -178,11 +180,13 @@ static const struct conf_row rows[] = {
 	    "with group.protocol=consumer: the least time between two assignments of a group",
 	    "0|1000"),
 	I32("group.consumer.max.size", consumer_size_max, 1, INT32_MAX, "2147483647",
-	    "members of a group with group.protocol=consumer"),
+	    "with group.protocol=consumer: how many members a group may have"),
 	LIST("group.consumer.assignors", NULL, consumer_assignors, "uniform,range",
-	     "uniform and range, or Kafka's classes of them; the first one is the default"),
+	     "the server-side assignors: uniform and range, or Kafka's class names for them; the "
+	     "first one is the default"),
 	LIST("group.coordinator.rebalance.protocols", NULL, group_protocols, "classic,consumer",
-	     "without consumer, members with group.protocol=consumer are refused"),
+	     "the enabled group protocols; without consumer, members with group.protocol=consumer "
+	     "are rejected"),
 	{ "group.consumer.migration.policy", NULL, CONF_ENUM, AT(consumer_policy), 0, 0,
 	  "bidirectional", "bidirectional,upgrade,downgrade,disabled", false,
 	  .doc = "whether a group in use may change to the consumer protocol, and back" },
@@ -191,58 +195,59 @@ static const struct conf_row rows[] = {
 	I64("offsets.retention.minutes", offsets_retention_minutes, 1, INT32_MAX, "10080",
 	    "how long the offsets of a group without members are kept"),
 	I64("offsets.retention.check.interval.ms", offsets_check_ms, 1, INT64_MAX / 4, "600000",
-	    "how often expired offsets are looked for", .is_capped = true),
+	    "how often the coordinator checks for expired offsets", .is_capped = true),
 	I32("offsets.topic.num.partitions", offsets_partitions, 1, 10000, "50",
-	    "partitions of __consumer_offsets when it is made"),
+	    "partitions of __consumer_offsets when it is created"),
 	I32("offsets.topic.replication.factor", offsets_replicas, 1, 16, "3",
-	    "replicas of __consumer_offsets when it is made; fewer where there are fewer brokers"),
+	    "replicas of __consumer_offsets when it is created, at most the number of brokers"),
 	I32("offsets.topic.segment.bytes", offsets_segment_bytes, 1048576, INT32_MAX, "16777216",
-	    "segment.bytes of __consumer_offsets when it is made"),
+	    "segment.bytes of __consumer_offsets when it is created"),
 	I64("transactional.id.expiration.ms", txn_id_expiration_ms, 1, INT64_MAX / 4, "604800000",
-	    "a transactional id that was not used for so long is forgotten"),
+	    "a transactional id expires when it has not been used for this long"),
 	I64("transaction.remove.expired.transaction.cleanup.interval.ms", txn_id_check_ms, 1,
 	    INT32_MAX, "600000",
 	    "how often expired transactional ids are removed, at most once a second"),
 	I32("transaction.max.timeout.ms", txn_timeout_max_ms, 1, INT32_MAX, "900000",
 	    "the longest transaction.timeout.ms that a producer may ask for"),
 	I32("transaction.state.log.num.partitions", txn_partitions, 1, 10000, "50",
-	    "partitions of __transaction_state when it is made"),
+	    "partitions of __transaction_state when it is created"),
 	I32("transaction.state.log.replication.factor", txn_replicas, 1, 16, "3",
-	    "replicas of __transaction_state when it is made; fewer where there are fewer brokers"),
+	    "replicas of __transaction_state when it is created, at most the number of brokers"),
 	I32("transaction.state.log.min.isr", txn_min_isr, 1, 16, "2",
 	    "min.insync.replicas of __transaction_state, if it has more replicas than that"),
 	I32("transaction.state.log.segment.bytes", txn_segment_bytes, 1, INT32_MAX, "16777216",
-	    "segment.bytes of __transaction_state when it is made"),
+	    "segment.bytes of __transaction_state when it is created"),
 	/* rights */
 	{ "authorizer.class.name", NULL, CONF_STR, AT(authorizer), 0, 0, "", NULL, false,
-	  .doc = "weir, or Kafka's StandardAuthorizer: clients may do what ACLs and super.users "
-		 "say; "
-		 "empty lets everybody do everything",
+	  .doc = "weir, or Kafka's StandardAuthorizer, enforces ACLs and super.users; empty allows "
+		 "every operation",
 	  .check = check_authorizer },
 	TEXT("super.users", NULL, super_users, "",
 	     "principals that may do everything, separated by semicolons: User:admin;User:ops"),
 	BOOL("allow.everyone.if.no.acl.found", allow_everyone, "false",
-	     "everybody may do everything with what no ACL speaks of"),
+	     "allow every operation on a resource that has no ACL"),
 	BOOL("authorizer.report.only", authz_report_only, "false",
-	     "log what would be refused, and refuse nothing"),
+	     "log the operations that ACLs would deny, but allow them"),
 	{ "delegation.token.secret.key", NULL, CONF_STR, AT(delegation_secret), 0, 0, "", NULL,
 	  false, .is_secret = true,
-	  .doc = "switches delegation tokens on: long, random, and the same on every broker" },
+	  .doc = "enables delegation tokens; the key must be long, random, and the same on every "
+		 "broker" },
 	I64("delegation.token.max.lifetime.ms", delegation_life_ms, 1, INT64_MAX / 4, "604800000",
 	    "no delegation token is renewed beyond this age"),
 	I64("delegation.token.expiry.time.ms", delegation_renew_ms, 1, INT64_MAX / 4, "86400000",
 	    "how long a delegation token lasts unless it is renewed"),
 	/* controller link */
 	TEXT("cluster.secret.file", NULL, secret_file, "",
-	     "a file with the secret by which brokers and controllers know each other, the same in "
-	     "every node's"),
+	     "a file with the secret by which brokers and controllers authenticate each other, the "
+	     "same on every node"),
 	BOOL("cluster.secret.required", secret_required, "true",
-	     "turn away nodes without the secret; false while it is brought into a running "
-	     "cluster"),
+	     "reject nodes without the secret; set it to false while you add the secret to a "
+	     "running cluster"),
 	I32("broker.heartbeat.interval.ms", heartbeat_ms, 10, 60000, "200",
-	    "how often the broker reports to the controller"),
+	    "how often the broker sends a heartbeat to the controller"),
 	I32("broker.session.timeout.ms", session_timeout_ms, 100, 3600000, "9000",
-	    "the controllers' file decides: a broker that is silent for so long is fenced"),
+	    "a broker that sends no heartbeat for this long is fenced; only the value in the "
+	    "controllers' file applies"),
 	BOOL("broker.isolation.enable", isolation_enable, "true",
 	     "close client connections while cut off from the controllers and all other brokers"),
 	I32("controlled.shutdown.timeout.ms", shutdown_timeout_ms, 0, 3600000, "20000",

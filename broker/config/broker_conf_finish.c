@@ -39,8 +39,8 @@ static enum err finish_controllers(struct broker_conf *c, char *why, size_t cap)
 	}
 	if (c->n_controllers == 0) {
 		snprintf(why, cap,
-			 "controller.quorum.bootstrap.servers is not set: say host:port of the "
-			 "weir-controller");
+			 "controller.quorum.bootstrap.servers is not set: set it to host:port of "
+			 "the weir-controller");
 		return ERR_INVALID;
 	}
 	return ERR_OK;
@@ -56,8 +56,8 @@ static enum err finish_https(struct broker_conf *c, char *why, size_t cap)
 	if (c->http_tls >= 0 || c->http_tls_listener.n == 0)
 		return ERR_OK;
 	snprintf(why, cap,
-		 "http.tls.listener.name '%.*s' is no listener with TLS: name one of listeners "
-		 "whose protocol is SSL or SASL_SSL",
+		 "http.tls.listener.name '%.*s' is not a listener with TLS: name a listener whose "
+		 "protocol is SSL or SASL_SSL",
 		 (int)c->http_tls_listener.n, c->http_tls_listener.at);
 	return ERR_INVALID;
 }
@@ -202,7 +202,7 @@ static void doubt_rack(const struct broker_conf *c)
 	const char *slip = conf_slip(c->rack);
 
 	if (slip)
-		log_warn("conf", "this is a strange rack", F_STR("broker.rack", c->rack),
+		log_warn("conf", "broker.rack looks like a mistake", F_STR("broker.rack", c->rack),
 			 F_Z("why", slip));
 }
 
@@ -218,7 +218,8 @@ static void doubt_topic_defaults(const struct conf_store *store, const struct co
 		e = topic_conf_check_default(str_of(r->name), conf_value(store, r), why,
 					     sizeof(why));
 		if (e && e != ERR_NOT_FOUND) /* that one is no default of topics */
-			log_warn("conf", "this option does not do what it seems to: correct it",
+			log_warn("conf",
+				 "this option has a value that a topic would reject: correct it",
 				 F_Z("option", r->name), F_Z("why", why));
 	}
 }
@@ -229,8 +230,8 @@ static enum err finish_groups(const struct broker_conf *c, char *why, size_t cap
 	if (c->consumer_heartbeat_ms >= c->consumer_session_ms)
 		snprintf(why, cap,
 			 "group.consumer.heartbeat.interval.ms=%d must be less than "
-			 "group.consumer.session.timeout.ms=%d: members would be put out between "
-			 "two heartbeats",
+			 "group.consumer.session.timeout.ms=%d: members would time out between two "
+			 "heartbeats",
 			 c->consumer_heartbeat_ms, c->consumer_session_ms);
 	else if (c->group_session_min_ms > c->group_session_max_ms)
 		snprintf(why, cap,
@@ -285,8 +286,8 @@ static void doubt_plain(const struct broker_listener *l)
 {
 	if (l->sasl.has[SASL_PLAIN] && !address_has_tls(l->protocol))
 		log_warn("conf",
-			 "PLAIN sends passwords as they are: use SASL_SSL, or SCRAM-SHA-256, where "
-			 "others can listen in",
+			 "PLAIN sends passwords unencrypted: use SASL_SSL or SCRAM-SHA-256 on an "
+			 "untrusted network",
 			 F_STR("listener", l->name));
 }
 
@@ -317,8 +318,8 @@ static enum err finish_super_users(const struct broker_conf *c, char *why, size_
 		one = str_trim(one);
 		if (memmem(one.at, one.n, ",User:", 6)) {
 			snprintf(why, cap,
-				 "super.users: a semicolon separates them, as names of "
-				 "certificates have commas");
+				 "super.users: separate principals with a semicolon, because "
+				 "certificate names contain commas");
 			return ERR_INVALID;
 		}
 		if (one.n == 0 || memchr(one.at, ':', one.n))
@@ -338,7 +339,7 @@ enum err broker_conf_finish(struct broker_conf *c, struct conf_store *store,
 	enum err e;
 
 	if (!is_set(store, v, n, "node.id")) {
-		snprintf(why, cap, "node.id is not set: give every broker a number of its own");
+		snprintf(why, cap, "node.id is not set: give every broker a unique id");
 		return ERR_INVALID;
 	}
 	if (!address_names(c->process_roles, STR("broker"))) {

@@ -50,7 +50,7 @@ static void warn_of_protocols(struct str list)
 	if (kafka_option_is_default(kafka_option_find(STR(PROTOCOLS)), list))
 		return;
 	if (!address_names(list, STR("classic")))
-		warn_of_entry(PROTOCOLS, list, "lacks classic, which cannot be switched off");
+		warn_of_entry(PROTOCOLS, list, "lacks classic, which cannot be disabled");
 	while (str_cut(&list, ',', &one))
 		if (str_trim(one).n > 0 && !address_names(STR("classic,consumer"), str_trim(one)))
 			warn_of_entry(PROTOCOLS, str_trim(one),
@@ -109,5 +109,5 @@ void broker_conf_warn_of_scopes(const struct broker_conf *c, const struct conf_s
 	for (int32_t i = 0; (row = conf_get_scoped(store, i, &scope)); i++)
 		if (!is_scope_read(c, row, scope))
 			warn_of_entry(row->name, scope,
-				      "behind listener.name. is none of this broker's listeners");
+				      "after listener.name. is not one of this broker's listeners");
 }

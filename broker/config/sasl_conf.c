@@ -13,14 +13,16 @@
 static const struct conf_row rows[] = {
 	{ .name = "sasl.enabled.mechanisms", .type = CONF_LIST, .at = AT(mechanisms),
 	  .def = "SCRAM-SHA-256,SCRAM-SHA-512", .is_scoped = true,
-	  .doc = "how clients may log in on SASL listeners: SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, "
-		 "OAUTHBEARER" },
+	  .doc = "the SASL mechanisms that clients may authenticate with: SCRAM-SHA-256, "
+		 "SCRAM-SHA-512, PLAIN, OAUTHBEARER" },
 	{ .name = "sasl.mechanism.inter.broker.protocol", .type = CONF_STR, .at = AT(to_brokers),
 	  .def = "SCRAM-SHA-256", .is_scoped = true,
-	  .doc = "how brokers log in at each other, as username and password of sasl.jaas.config" },
+	  .doc = "the SASL mechanism between brokers; it uses the username and password of "
+		 "sasl.jaas.config" },
 	{ .name = "sasl.jaas.config", .type = CONF_STR, .at = AT(jaas), .def = "",
 	  .is_scoped = true, .is_secret = true,
-	  .doc = "MODULE required user_NAME=\"PASSWORD\"; gives PLAIN users besides weir users'" },
+	  .doc = "MODULE required user_NAME=\"PASSWORD\"; defines PLAIN users in addition to "
+		 "those of weir users" },
 	{ .name = JAAS_FILE_OPTION, .type = CONF_STR, .at = AT(jaas_path), .def = "",
 	  .doc = JAAS_FILE_DOC },
 	{ .name = "sasl.mechanism.controller.protocol", .type = CONF_STR, .at = AT(to_controllers),
@@ -29,36 +31,37 @@ static const struct conf_row rows[] = {
 		 "password authenticate this broker there" },
 	{ .name = "connections.max.reauth.ms", .type = CONF_I64, .at = AT(session_ms), .min = 0,
 	  .max = INT64_MAX / 4, .def = "0", .is_scoped = true,
-	  .doc = "a client must log in again after this, or is cut off; 0 is never" },
+	  .doc = "a client must re-authenticate after this time, or is disconnected; 0 is never" },
 	{ .name = "connection.failed.authentication.delay.ms", .type = CONF_I32,
 	  .at = AT(refusal_ms), .min = 0, .max = 60000, .def = "100", .is_scoped = true,
-	  .doc = "how long the answer to a failed login is held back" },
+	  .doc = "how long the response to a failed authentication is delayed" },
 	{ .name = "sasl.server.max.receive.size", .type = CONF_I32, .at = AT(frame_bytes),
 	  .min = 1024, .max = INT32_MAX, .def = "524288", .is_scoped = true,
-	  .doc = "largest request before login; a bigger one closes its connection" },
+	  .doc = "largest request before authentication; a bigger one closes its connection" },
 	{ .name = "sasl.oauthbearer.jwks.endpoint.url", .type = CONF_STR, .at = AT(bearer.keys),
 	  .def = "", .is_scoped = true,
 	  .doc = "the keys that sign OAUTHBEARER tokens (a JWKS): https://, http:// or file:///" },
 	{ .name = "sasl.oauthbearer.jwks.endpoint.refresh.ms", .type = CONF_I64,
 	  .at = AT(bearer.refresh_ms), .min = 1000, .max = INT32_MAX, .def = "3600000",
 	  .is_scoped = true,
-	  .doc = "how often a web server is asked for them; sooner for a token that none fits" },
+	  .doc = "how often the JWKS is downloaded; sooner when no key matches a token" },
 	{ .name = "sasl.oauthbearer.expected.audience", .type = CONF_LIST,
 	  .at = AT(bearer.audiences), .def = "", .is_scoped = true,
-	  .doc = "tokens are for one of these (aud)" },
+	  .doc = "a token's audience (aud) must be one of these" },
 	{ .name = "sasl.oauthbearer.expected.issuer", .type = CONF_STR, .at = AT(bearer.issuer),
-	  .def = "", .is_scoped = true, .doc = "tokens are from this provider (iss)" },
+	  .def = "", .is_scoped = true, .doc = "a token's issuer (iss) must be this one" },
 	{ .name = "sasl.oauthbearer.allow.unverified.audience", .type = CONF_BOOL,
 	  .at = AT(bearer.any_audience), .def = "false", .is_scoped = true,
-	  .doc = "tokens that were made for something else let in, too" },
+	  .doc = "without an expected audience, accept tokens for any audience" },
 	{ .name = "sasl.oauthbearer.allow.unverified.issuer", .type = CONF_BOOL,
 	  .at = AT(bearer.any_issuer), .def = "false", .is_scoped = true,
-	  .doc = "whatever the keys have signed lets in" },
+	  .doc = "without an expected issuer, accept tokens of any issuer that the keys have "
+		 "signed" },
 	{ .name = "sasl.oauthbearer.sub.claim.name", .type = CONF_STR, .at = AT(bearer.user_claim),
 	  .def = "sub", .is_scoped = true, .doc = "the claim that names the user" },
 	{ .name = "sasl.oauthbearer.clock.skew.seconds", .type = CONF_I32, .at = AT(bearer.skew_s),
 	  .min = 0, .max = 3600, .def = "30", .is_scoped = true,
-	  .doc = "by how much the provider's clock may differ" },
+	  .doc = "how far the identity provider's clock may differ from the broker's" },
 };
 /* clang-format on */
 
@@ -89,8 +92,8 @@ static enum err read_mechanisms(struct str list, struct str listener, struct sas
 		}
 		if (!sasl_find(one, &m)) {
 			snprintf(why, cap,
-				 "sasl.enabled.mechanisms of listener %.*s: there is no %.*s here; "
-				 "there are PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER",
+				 "sasl.enabled.mechanisms of listener %.*s: %.*s is not supported; "
+				 "use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER",
 				 (int)listener.n, listener.at, (int)one.n, one.at);
 			return ERR_UNSUPPORTED;
 		}
@@ -98,8 +101,8 @@ static enum err read_mechanisms(struct str list, struct str listener, struct sas
 	}
 	if (has_kerberos && !has_other) {
 		snprintf(why, cap,
-			 "sasl.enabled.mechanisms of listener %.*s: there is no GSSAPI (Kerberos) "
-			 "here: add PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER",
+			 "sasl.enabled.mechanisms of listener %.*s: GSSAPI (Kerberos) is not "
+			 "supported: add PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER",
 			 (int)listener.n, listener.at);
 		return ERR_UNSUPPORTED;
 	}
@@ -110,7 +113,8 @@ static enum err read_mechanisms(struct str list, struct str listener, struct sas
 			 F_STR("listener", listener));
 	if (has_other)
 		return ERR_OK;
-	snprintf(why, cap, "sasl.enabled.mechanisms is empty: nobody could log in on listener %.*s",
+	snprintf(why, cap,
+		 "sasl.enabled.mechanisms is empty: no client could authenticate on listener %.*s",
 		 (int)listener.n, listener.at);
 	return ERR_INVALID;
 }
@@ -129,12 +133,12 @@ static enum err check_bearer(const struct oauth_conf *c, struct str listener, ch
 		return ERR_INVALID;
 	}
 	if (c->audiences.n == 0 && !c->any_audience)
-		wrong = "sasl.oauthbearer.expected.audience is needed, or tokens for anything "
-			"would "
-			"let in; sasl.oauthbearer.allow.unverified.audience=true wants that";
+		wrong = "sasl.oauthbearer.expected.audience is needed, or tokens for any audience "
+			"would be accepted; sasl.oauthbearer.allow.unverified.audience=true allows "
+			"that";
 	else if (c->issuer.n == 0 && !c->any_issuer)
 		wrong = "sasl.oauthbearer.expected.issuer is needed; "
-			"sasl.oauthbearer.allow.unverified.issuer=true does without";
+			"sasl.oauthbearer.allow.unverified.issuer=true accepts any issuer";
 	if (wrong)
 		snprintf(why, cap, "OAUTHBEARER on listener %.*s: %s", (int)listener.n, listener.at,
 			 wrong);
@@ -177,7 +181,7 @@ enum err sasl_conf_peer(struct arena *a, const struct sasl_conf *c, struct str l
 
 	if (str_eq(name, sasl_name(SASL_BEARER)) || str_same(name, STR("GSSAPI"))) {
 		snprintf(why, cap,
-			 "brokers log in at each other with a password: set "
+			 "brokers authenticate to each other with a password: set "
 			 "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256");
 		return ERR_UNSUPPORTED;
 	}
@@ -195,7 +199,7 @@ enum err sasl_conf_peer(struct arena *a, const struct sasl_conf *c, struct str l
 	    (out->user = jaas_get(&j, STR("username"))).n == 0 ||
 	    (out->password = jaas_get(&j, STR("password"))).n == 0) {
 		snprintf(why, cap,
-			 "listener %.*s is for other brokers, too, and they log in there: "
+			 "listener %.*s is the inter-broker listener and requires authentication: "
 			 "sasl.jaas.config or the JAAS file needs a username and a password, the "
 			 "same for every broker",
 			 (int)listener.n, listener.at);

@@ -37,7 +37,8 @@ static void decided(struct web_request *v, const struct ctl_call *call)
 	const Weir__Response *m = call->response;
 
 	if (!m)
-		http_say(v->ask, 503, "No controller has answered: look whether it was done.");
+		http_say(v->ask, 503,
+			 "No controller has responded: check whether the action took effect.");
 	else if (call->code != KERR_NONE)
 		refuse(v, call->code, m->status->message);
 	else if (m->body_case == WEIR__RESPONSE__BODY_ELECTIONS)
@@ -92,7 +93,7 @@ void action_unfence(struct web_request *v)
 	Weir__Request m = WEIR__REQUEST__INIT;
 
 	if (id < 0 || id > INT32_MAX) {
-		http_say(v->ask, 400, "say which one: ?broker=ID");
+		http_say(v->ask, 400, "the request must name a broker: ?broker=ID");
 		return;
 	}
 	if (!web_request_may(v, ACL_ALTER, ACL_CLUSTER, ACL_THE_CLUSTER))
@@ -124,7 +125,9 @@ void action_configure(struct web_request *v)
 	s->one.name = said(v, "name");
 	s->one.value = said(v, "value");
 	if (!s->topic.name || !s->one.name || !s->one.value) {
-		http_say(v->ask, 400, "say what to set: ?topic=NAME&name=KEY&value=VALUE");
+		http_say(v->ask, 400,
+			 "the request must name the topic and the config: "
+			 "?topic=NAME&name=KEY&value=VALUE");
 		return;
 	}
 	if (!web_request_may(v, ACL_ALTER_CONFIGS, ACL_TOPIC, str_of(s->topic.name)))

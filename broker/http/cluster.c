@@ -75,7 +75,7 @@ static void read_log(struct web_request *v, const struct ctl_call *call)
 		http_reply_long(v->ask, JSON_TYPE, fill_events, v);
 	else
 		http_say(v->ask, 503,
-			 "no controller answers, and only they know what has happened");
+			 "no controller responds, and only controllers have the event history");
 }
 
 void cluster_answer_events(struct web_request *v)

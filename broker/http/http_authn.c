@@ -46,7 +46,8 @@ static struct str plain_users(const struct broker_conf *c)
 
 static void challenge(struct web_request *v)
 {
-	http_say(v->ask, 401, "Log in with the name and password of one of the cluster's users.");
+	http_say(v->ask, 401,
+		 "Authenticate with the name and password of one of the cluster's users.");
 }
 
 static void accept_user(struct knock *k)
@@ -87,7 +88,7 @@ static void checked(struct job *job)
 		accept_user(k);
 		return;
 	}
-	log_warn("http", "a login failed", F_STR("user", k->in.user),
+	log_warn("http", "authentication failed", F_STR("user", k->in.user),
 		 F_STR("address", v->q->caller->who.host),
 		 F_Z("why", k->in.why ? k->in.why : SCRAM_WRONG));
 	metric_add(&v->shard->counts.authn_failures, 1);
@@ -117,7 +118,8 @@ static void take_password(struct knock *k)
 	enum sasl_server_next next;
 
 	if (k->authn->n_checking >= CHECKING_MAX) {
-		http_say(v->ask, 429, "too many logins are being checked: ask again in a moment");
+		http_say(v->ask, 429,
+			 "too many passwords are being checked: try again in a moment");
 		return;
 	}
 	k->in = (struct sasl_server){ .mechanism = SASL_PLAIN,
@@ -153,9 +155,9 @@ void http_authn_check(struct http_authn *d, struct web_request *v,
 		accept_user(k);
 	else if (c->http_tls < 0 && !a->is_local)
 		http_say(a, 403,
-			 "This needs a login, and no password is taken in the clear: set "
-			 "http.tls.listener.name, or ask at 127.0.0.1. For /metrics there is "
-			 "http.metrics.public.");
+			 "This path requires authentication, and passwords are not accepted "
+			 "without TLS: set http.tls.listener.name, or connect to 127.0.0.1. For "
+			 "/metrics there is http.metrics.public.");
 	else
 		take_password(k);
 }

@@ -33,8 +33,8 @@ static void ask_offset(struct web_request *);
 /* code: the leader's, or KERR_NETWORK_EXCEPTION without its answer. */
 static void fail(struct web_request *v, int32_t broker, int code)
 {
-	http_say(v->ask, 503, "Broker %d, its leader, cannot show it now: %s", broker,
-		 kerr_text(code));
+	http_say(v->ask, 503, "Broker %d, the leader, cannot return the partition's data now: %s",
+		 broker, kerr_text(code));
 }
 
 static void put_range(struct json *j, const struct peek *p)
@@ -135,7 +135,8 @@ static void told_records(struct web_request *v, int32_t broker, const void *resp
 							      (size_t)got->records.n });
 	p->excerpt.aborted = got->aborted_transactions;
 	p->excerpt.n_aborted = got->n_aborted_transactions;
-	log_info("http", "messages are shown", F_STR("principal", v->q->caller->who.principal),
+	log_info("http", "messages were read over HTTP",
+		 F_STR("principal", v->q->caller->who.principal),
 		 F_STR("address", v->q->caller->who.host), F_STR("topic", p->topic),
 		 F_I64("partition", p->number), F_I64("offset", p->excerpt.from));
 	http_reply_long(v->ask, JSON_TYPE, fill_records, v);

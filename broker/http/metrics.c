@@ -54,12 +54,14 @@ static const struct {
 	[COUNT_RECORDS_IN] = { TOPIC_METRIC("messagesin"), "Records appended by producers." },
 	[COUNT_BYTES_OUT] = { TOPIC_METRIC("bytesout"), "Bytes read by consumers." },
 	[COUNT_COPIED_IN] = { TOPIC_METRIC("replicationbytesin"), "Bytes copied from leaders." },
-	[COUNT_COPIED_OUT] = { TOPIC_METRIC("replicationbytesout"), "Bytes given to followers." },
+	[COUNT_COPIED_OUT] = { TOPIC_METRIC("replicationbytesout"), "Bytes sent to followers." },
 	[COUNT_ASKED_IN] = { TOPIC_METRIC("totalproducerequests"), "Batches that producers sent." },
-	[COUNT_REFUSED_IN] = { TOPIC_METRIC("failedproducerequests"), "Those that were refused." },
+	[COUNT_REFUSED_IN] = { TOPIC_METRIC("failedproducerequests"),
+			       "Batches that were rejected." },
 	[COUNT_ASKED_OUT] = { TOPIC_METRIC("totalfetchrequests"),
 			      "Reads of a partition, by consumers and followers." },
-	[COUNT_REFUSED_OUT] = { TOPIC_METRIC("failedfetchrequests"), "Those that were refused." },
+	[COUNT_REFUSED_OUT] = { TOPIC_METRIC("failedfetchrequests"),
+				"Partition reads that were rejected." },
 };
 
 void metrics_write(struct writer *w, const struct metrics_source *s)
@@ -121,18 +123,19 @@ static void put_broker(struct writer *w, const struct metrics_source *s)
 	for (int i = 0; i < b->n_shards; i++)
 		connections += metric_read(&b->shards[i]->counts.connections);
 	snprintf(address, sizeof(address), "%s:%d", at->host, at->port);
-	prom_family(w, "kafka_broker_info", "gauge", "Where clients find this broker.");
+	prom_family(w, "kafka_broker_info", "gauge",
+		    "The address that this broker advertises to clients.");
 	prom_sample(w, "kafka_broker_info",
 		    PROM_LABELS({ .name = "id", .number = b->conf->node_id },
 				{ .name = "address", .text = str_of(address) }),
 		    1);
-	prom_family(w, "weir_build_info", "gauge", "What runs here.");
+	prom_family(w, "weir_build_info", "gauge", "The software that this broker runs.");
 	prom_sample(w, "weir_build_info",
 		    PROM_LABELS({ .name = "role", .text = STR("broker") },
 				{ .name = "node_id", .number = b->conf->node_id },
 				{ .name = "version", .text = STR(WEIR_VERSION) }),
 		    1);
-	prom_one(w, "weir_ready", "gauge", "1 while the cluster lets this broker serve.",
+	prom_one(w, "weir_ready", "gauge", "1 while this broker is in service.",
 		 metrics_why_not_serving(s) == NULL);
 	prom_one(w, "kafka_server_socket_server_metrics_connection_count", "gauge",
 		 "Connections of clients and brokers.", connections);
@@ -186,18 +189,24 @@ static void put_partitions(struct writer *w, const struct metrics_source *s)
 		}
 	}
 #define REPLICAS(name) "kafka_server_replicamanager_" name
-	prom_one(w, REPLICAS("partitioncount"), "gauge", "Partitions with a replica here.", here);
-	prom_one(w, REPLICAS("leadercount"), "gauge", "Partitions led here.", led.partitions);
+	prom_one(w, REPLICAS("partitioncount"), "gauge",
+		 "Partitions with a replica on this broker.", here);
+	prom_one(w, REPLICAS("leadercount"), "gauge", "Partitions that this broker leads.",
+		 led.partitions);
 	prom_one(w, REPLICAS("underreplicatedpartitions"), "gauge",
-		 "Partitions led here that have a replica out of sync.", led.under_replicated);
+		 "Partitions that this broker leads and that have a replica out of sync.",
+		 led.under_replicated);
 	prom_one(w, REPLICAS("underminisrpartitioncount"), "gauge",
-		 "Partitions led here that refuse acks=all.", led.under_min);
+		 "Partitions that this broker leads and whose ISR is below min.insync.replicas.",
+		 led.under_min);
 	prom_one(w, REPLICAS("atminisrpartitioncount"), "gauge",
-		 "Partitions led here that will, once one more replica is gone.", led.at_min);
-	prom_one(w, REPLICAS("offlinereplicacount"), "gauge", "Replicas here whose disk failed.",
-		 lost);
+		 "Partitions that this broker leads and whose ISR is exactly at "
+		 "min.insync.replicas.",
+		 led.at_min);
+	prom_one(w, REPLICAS("offlinereplicacount"), "gauge",
+		 "Replicas on this broker whose disk failed.", lost);
 	prom_one(w, "weir_partitions_without_leader", "gauge",
-		 "Partitions with a replica here that nobody leads.", leaderless);
+		 "Partitions with a replica on this broker that have no leader.", leaderless);
 }
 
 /* ---- log directories ------------------------------------------------------------------------- */
@@ -222,7 +231,7 @@ static void put_dirs(struct writer *w, const struct dirs *d)
 		    "1 while produces to the directory are refused.");
 	for (int i = 0; i < d->n; i++)
 		put_dir(w, "weir_log_dir_full", &d->v[i], atomic_load(&d->v[i].is_full));
-	prom_family(w, "weir_log_dir_free_bytes", "gauge", "Room on the directory's disk.");
+	prom_family(w, "weir_log_dir_free_bytes", "gauge", "Free space on the directory's disk.");
 	for (int i = 0; i < d->n; i++)
 		if (atomic_load(&d->v[i].total_bytes) > 0)
 			put_dir(w, "weir_log_dir_free_bytes", &d->v[i],
@@ -243,10 +252,11 @@ static void put_requests(struct writer *w, const struct broker *b)
 	for (int i = 0; i < b->n_shards; i++)
 		prom_times_add(&commits, &b->shards[i]->counts.commits);
 	prom_family(w, "weir_commit_seconds", "histogram",
-		    "From an append with acks=all until every follower in sync has it.");
+		    "Time from an append with acks=all until every in-sync follower has it.");
 	prom_histogram(w, "weir_commit_seconds", NULL, &commits);
 	prom_family(w, "weir_request_seconds", "histogram",
-		    "From a request's last byte to its answer; a long poll waits on purpose.");
+		    "Time from a request's last byte to its response, including the wait of a long "
+		    "poll.");
 	for (int i = 0; i < KAFKA_APIS; i++)
 		put_times(w, b, i);
 }
@@ -297,9 +307,10 @@ static void put_txns(struct writer *w, const struct broker *b)
 		 SUM_COUNTS(b, txns_timed_out));
 	if (!b->client_report)
 		return;
-	prom_one(w, "weir_transactions_open", "gauge", "Open transactions coordinated here.",
+	prom_one(w, "weir_transactions_open", "gauge",
+		 "Open transactions that this broker coordinates.",
 		 atomic_load(&b->client_report->open_txns));
-	prom_family(w, oldest, "gauge", "Age of the oldest of them; 0: none is open.");
+	prom_family(w, oldest, "gauge", "Age of the oldest open transaction; 0 if none is open.");
 	prom_seconds(w, oldest, (struct prom_labels){ 0 },
 		     atomic_load(&b->client_report->oldest_txn_ms) * 1000);
 }
@@ -353,7 +364,7 @@ static void put_users(struct writer *w, const struct broker *b)
 
 	read_rows(&t, b, false);
 	prom_family(w, name, "counter",
-		    "Time for which a quota kept connections of a connected client waiting.");
+		    "Time for which quotas throttled the connections of a connected client.");
 	for (size_t i = 0; i < t.n; i++) {
 		struct str client = t.sorted[i]->name, principal;
 

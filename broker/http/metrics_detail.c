@@ -179,19 +179,22 @@ void detail_metrics(struct writer *w, const struct detail *d)
 		const char *name, *help;
 		enum what what;
 	} families[] = {
-		{ OF_TOPIC("current_offset"), "Where the partition ends.", END },
-		{ OF_TOPIC("oldest_offset"), "Where it begins.", START },
-		{ OF_TOPIC("leader"), "Who leads it.", LEADER },
-		{ OF_TOPIC("replicas"), "Its replicas.", REPLICAS },
-		{ OF_TOPIC("in_sync_replica"), "Those in sync.", IN_SYNC },
-		{ OF_TOPIC("leader_is_preferred"), "1: the first of its replicas leads.",
+		{ OF_TOPIC("current_offset"), "The end offset of the partition.", END },
+		{ OF_TOPIC("oldest_offset"), "The start offset of the partition.", START },
+		{ OF_TOPIC("leader"), "The id of the partition's leader.", LEADER },
+		{ OF_TOPIC("replicas"), "Replicas of the partition.", REPLICAS },
+		{ OF_TOPIC("in_sync_replica"), "In-sync replicas of the partition.", IN_SYNC },
+		{ OF_TOPIC("leader_is_preferred"), "1 if the preferred replica is the leader.",
 		  PREFERRED },
-		{ OF_TOPIC("under_replicated_partition"), "1: a replica is out of sync.", SHORT },
-		{ "kafka_cluster_partition_underminisr", "1: acks=all is refused.", UNDER_MIN },
+		{ OF_TOPIC("under_replicated_partition"), "1 if a replica is out of sync.", SHORT },
+		{ "kafka_cluster_partition_underminisr",
+		  "1 if the ISR is below min.insync.replicas, so that acks=all is refused.",
+		  UNDER_MIN },
 		{ "kafka_cluster_partition_atminisr",
-		  "1: acks=all will be refused once one more replica is gone.", AT_MIN },
-		{ "kafka_cluster_partition_replicascount", "Its replicas.", REPLICAS_KAFKA },
-		{ "kafka_log_log_size", "Bytes of the replica's log here.", BYTES },
+		  "1 if the ISR is exactly at min.insync.replicas.", AT_MIN },
+		{ "kafka_cluster_partition_replicascount", "Replicas of the partition.",
+		  REPLICAS_KAFKA },
+		{ "kafka_log_log_size", "Bytes of the replica's log on this broker.", BYTES },
 	};
 	int32_t self = d->from->broker->conf->node_id;
 

@@ -80,14 +80,14 @@ const struct image_topic *web_request_partition(struct web_request *v, enum acl_
 	const struct image_topic *t;
 
 	if (name.n == 0 || n < 0) {
-		http_say(a, 400, "say which partition: ?topic=NAME&partition=NUMBER");
+		http_say(a, 400, "the request must name a partition: ?topic=NAME&partition=NUMBER");
 		return NULL;
 	}
 	if (!web_request_may(v, op, ACL_TOPIC, name))
 		return NULL;
 	t = image_topic_named(v->q->image, name);
 	if (!t || n >= t->n_partitions) {
-		http_say(a, 404, "there is no such partition: /v1/partitions has all");
+		http_say(a, 404, "there is no such partition: /v1/partitions lists all partitions");
 		return NULL;
 	}
 	*number = (int32_t)n;

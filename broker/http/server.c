@@ -267,13 +267,13 @@ static void entered(void *site, struct web_request *v)
 		http_say(a, 503, "this broker is shutting down");
 	else if (r->kind >= OF_RECORDS && !v->is_known && !is_our_name(c, a->request.host))
 		http_say(a, 403,
-			 "Without a login this is answered only at the broker's address, or at a "
-			 "name of its advertised.listeners.");
+			 "Without authentication, this path is served only at the broker's "
+			 "address, or at a name of its advertised.listeners.");
 	else if (r->kind == ACTION && !c->http_actions)
 		http_say(a, 403, "This console is read-only: http.actions.enable is false.");
 	else if (r->kind == ACTION &&
 		 (a->request.method != HTTP_POST || str_null(a->request.intent)))
-		http_say(a, 400, "an action is a POST with the header X-Weir-Action: 1");
+		http_say(a, 400, "an action requires a POST with the header X-Weir-Action: 1");
 	else if (r->kind <= OF_CLUSTER &&
 		 !web_request_may(v, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
 		return;
@@ -291,7 +291,7 @@ static void asked(void *arg, struct http_ask *a)
 	const struct route *r = route_of(a);
 
 	if (a->request.method == HTTP_POST && (!r || r->kind != ACTION))
-		http_say(a, 405, "only actions are a POST");
+		http_say(a, 405, "POST is allowed only for actions");
 	else if (str_eq(a->request.path, STR("/livez")))
 		answer_alive(a, s);
 	else if (s->clients->is_stopping)
@@ -304,7 +304,7 @@ static void asked(void *arg, struct http_ask *a)
 		answer_ready(site, a, s);
 	else if (!r)
 		http_say(a, 404,
-			 "there are " CONSOLE_PATHS
+			 "unknown path; the paths are " CONSOLE_PATHS
 			 ", /metrics/detail, /v1/groups, /v1/epochs and /v1/messages");
 	else
 		http_authn_check(&site->authn[s->id], web_request_new(a, s), entered, site);

@@ -155,7 +155,7 @@ def who_is_wrong_is_told_nothing_and_the_log_has_why():
             for user, password, why in (("alice", "wrong", "wrong password"), ("carol", "right", "there is no such user")):
                 said = refusal(c, user, password, m)
                 expect(f"invalid credentials with SASL mechanism {m}" in said, f"{user} with {m}: {said}")
-                c.logged("a login failed", f"user={user}", f"mechanism={m}", why)
+                c.logged("authentication failed", f"user={user}", f"mechanism={m}", why)
         expect("right" not in c.log_text(1), "a password is in the log")
         expect_eq(values(c, "t"), [], "records of who did not log in")
 
@@ -210,7 +210,7 @@ def before_the_login_there_is_nothing_else():
         with connect() as s:
             expect(ask(s, API_VERSIONS, 0)[:2] == b"\0\0", "ApiVersions before the login")
             expect_eq(ask(s, METADATA, 1, struct.pack(">i", -1)), b"", "Metadata before the login")
-        c.logged("does not log in", "Metadata", "security.protocol")
+        c.logged("without authenticating", "Metadata", "security.protocol")
         with connect() as s:
             expect_eq(ask(s, HANDSHAKE, 1, handshake(b"PLAIN"))[:2], b"\0\0", "handshake")
             expect_eq(ask(s, METADATA, 1, struct.pack(">i", -1)), b"", "Metadata instead of a token")
@@ -282,7 +282,7 @@ def a_session_ends_unless_the_client_logs_in_again():
             log_in(s)
             expect(ask(s, METADATA, 1, struct.pack(">i", 0)), "the second authentication did not renew the session")
             wait_for(lambda: not ask(s, METADATA, 1, struct.pack(">i", 0)), 20, "the end of the session")
-        c.logged("a session is over", "User:alice")
+        c.logged("a SASL session expired", "User:alice")
 
 
 main()

@@ -170,7 +170,7 @@ def the_command_line_pays_for_partitions_too():
         c.weir("topics", "create", "first", "-p", "20")
         for command in ("create", "second"), ("alter", "first", "-p", "21"), ("delete", "first", "--yes"):
             done = c.weir("topics", *command, check=False)
-            expect(done.returncode and "is used up: try again in" in done.stderr, f"{command}: {done.stderr}")
+            expect(done.returncode and "is exceeded: try again in" in done.stderr, f"{command}: {done.stderr}")
         c.weir("quotas", "set", "--user", "ANONYMOUS", "partitions=none")
         c.weir("topics", "create", "second")
 

@@ -72,7 +72,7 @@ def commands_without_the_file_get_nothing():
 @test
 def the_last_administrator_is_locked_out_by_force_alone():
     with Secure(brokers=1) as c:
-        refused_as = "Nobody could administer the cluster any more"
+        refused_as = "leave the cluster without an administrator"
         done = c.weir("users", "remove", "admin", "--yes", check=False)
         expect(done.returncode == 1 and refused_as in done.stderr, f"{done}")
         with open(c.path("password"), "w") as f:

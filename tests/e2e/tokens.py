@@ -72,7 +72,7 @@ class Tokens(Cluster):
         p.produce("t", b"must not arrive")
         wait_for(lambda: p.poll(0.05) or any("uthentication" in e.str() for e in said), 15, f"a refusal for: {why}")
         p.purge()
-        wait_for(lambda: any("a login failed" in line and why in line for line in self.log_text(1).splitlines()), 10,
+        wait_for(lambda: any("authentication failed" in line and why in line for line in self.log_text(1).splitlines()), 10,
                  f"a line that says: {why}")
 
 
@@ -104,7 +104,7 @@ def a_signed_token_lets_in_and_no_other():
         c.refused_for("is not signed as", (f"{none}.{other}.", ends))
 
         expect_eq(verdict(c.offer("first", lives=-60, iat=1)), "refused", "an expired token")
-        c.says("the token is over")    # although the client sent no final message
+        c.says("the token has expired")    # although the client sent no final message
         expect_eq(verdict(c.offer("first", "a=alice")), "in", "the subject as authorization id")
         expect_eq(verdict(c.offer("first", "a=admin")), "refused", "another authorization id")
         c.says("the authorization id differs")
@@ -120,7 +120,7 @@ def keys_come_and_go_without_a_restart():
         c.refused_for("no key of the set fits", c.provider.token("first"))
         os.remove(c.provider.file)
         os.mkfifo(c.provider.file)
-        c.says("no plain file")
+        c.says("not a regular file")
         expect_eq(verdict(c.offer("second")), "in", "with a pipe in the place of the keys")
         c.provider.publish([])
         c.says("no usable key")

@@ -111,7 +111,7 @@ def nothing_is_served_to_who_may_not_see_it():
         c.weir(*get(c, 2, MESSAGES, login=alice)[2].split(": weir ")[1].split())    # the refusal names the way out
         for node in c.brokers:
             expect_eq(values(get_json(c, node, MESSAGES, login=alice)), [b"hello"], "messages")
-        expect("messages are shown principal=User:alice" in c.log_text(2), "no line in the log")
+        expect("messages were read over HTTP principal=User:alice" in c.log_text(2), "no line in the log")
         c.weir("acls", "allow", "User:alice", "alter-configs", "topics/t")
         expect_eq((codes(alice, [CONFIGURE]), codes(admin)), ({200}, {200}), "who may change")
         expect("by User:alice" in c.weir("events").stdout, "the change is not under her name")
@@ -166,7 +166,7 @@ def from_afar():
     conf = {"http.listener": f"{AFAR}:0"}
     with Secure(1, conf=conf) as c:
         code, _, text = get(c, 1, "/metrics", login="admin:" + c.client()["sasl.password"], host=AFAR)
-        expect(code == 403 and "in the clear" in text, f"a password without TLS: {text}")
+        expect(code == 403 and "without TLS" in text, f"a password without TLS: {text}")
     with Cluster(1, conf=conf) as c:
         c.create("t", [[1]])
         expect_eq([get(c, 1, path, host=AFAR, headers={"Host": name})[0] for name in (AFAR, "weir.example")

@@ -104,8 +104,9 @@ static void on_stored(struct ctl_call *call)
 		return;
 	}
 	if (!a->task.contexts && sets_tls(a->task.change, false))
-		a->results[a->own]->message = forward_z(
-			q, STR("It is stored, but has no effect: this broker does not use TLS."));
+		a->results[a->own]->message =
+			forward_z(q, STR("The config is stored, but has no effect: this broker "
+					 "does not use TLS."));
 	a->task.is_stored = true;
 	a->task.call.done = on_switched;
 	tls_overrides_run(q->shard, &a->task);

@@ -24,9 +24,9 @@ enum api_ret handle_describe_cluster(struct req *q)
 	out->endpoint_type = in->endpoint_type;
 	if (in->endpoint_type == ENDPOINT_CONTROLLER) {
 		out->error_code = KERR_MISMATCHED_ENDPOINT_TYPE;
-		out->error_message = STR("This is a broker: it tells about brokers only, and "
-					 "passes on what controllers "
-					 "have to decide.");
+		out->error_message =
+			STR("This node is a broker: it describes only broker endpoints, and "
+			    "forwards requests that controllers have to decide.");
 		return API_DONE;
 	}
 	if (in->endpoint_type != ENDPOINT_BROKER) {

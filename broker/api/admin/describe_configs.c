@@ -57,7 +57,7 @@ static void describe(struct req *q, const struct describe_configs_request_resour
 	out->error_message = STR(""); /* as Kafka: some clients take null for a failure */
 	if (q->arena.used_bytes > REPLY_BYTES_MAX)
 		refuse(out, KERR_INVALID_REQUEST,
-		       STR("This would be too large a reply: ask for fewer resources at once."));
+		       STR("The response would be too large: ask for fewer resources at once."));
 	else if (in->resource_type == IMAGE_TOPIC)
 		describe_topic(q, in, out);
 	else if (in->resource_type == IMAGE_BROKER && in->resource_name.n == 0)
@@ -114,8 +114,8 @@ static void describe_broker(struct req *q, const struct describe_configs_request
 	if (parse_i32(in->resource_name, &id) || id != b->conf->node_id) {
 		refuse(out, KERR_INVALID_REQUEST,
 		       arena_printf(&q->arena,
-				    "This is broker %d, which cannot tell the options of broker "
-				    "'%.*s'; ask that broker.",
+				    "This is broker %d, which cannot describe the options of "
+				    "broker '%.*s'; ask that broker.",
 				    b->conf->node_id, (int)in->resource_name.n,
 				    in->resource_name.at));
 		return;
@@ -144,7 +144,7 @@ static void describe_group(struct req *q, const struct describe_configs_request_
 	struct config_level v[CONFIG_LEVELS_MAX];
 
 	if (in->resource_name.n == 0) {
-		refuse(out, KERR_INVALID_REQUEST, STR("Which group? Its name is empty."));
+		refuse(out, KERR_INVALID_REQUEST, STR("The group id is empty."));
 		return;
 	}
 	out->configs =

@@ -99,7 +99,7 @@ static void created(struct forward *f)
 	int32_t code = r && r->topics->n_topics > 0 ? r->topics->topics[0]->code : f->call.code;
 
 	if (code != KERR_NONE && code != KERR_TOPIC_ALREADY_EXISTS)
-		log_warn("group", "the coordinators' topic cannot be made",
+		log_warn("group", "the coordinators' internal topic cannot be created",
 			 F_STR("topic", home_of(f->q)), F_Z("error", kerr_name(code)),
 			 F_STR("message", f->call.message));
 	fill(f->q);
@@ -153,11 +153,10 @@ static void fill_one(struct req *q, struct str key,
 		at = api_endpoint(q, image_broker(q->image, leader));
 	if (!at) {
 		to->error_code = KERR_COORDINATOR_NOT_AVAILABLE;
-		to->error_message =
-			t ? STR("Its partition of the coordinators' topic has no leader at the "
-				"moment.")
-			  : STR("The coordinators' topic could not be made; the broker's log "
-				"says why.");
+		to->error_message = t ? STR("The partition of the coordinators' internal topic for "
+					    "this key has no leader at the moment.")
+				      : STR("The coordinators' internal topic could not be "
+					    "created; the broker's log says why.");
 		return;
 	}
 	to->node_id = leader;

@@ -136,7 +136,7 @@ static void describe_consumer_finish(struct req *q)
 			g->group_id = id;
 			g->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
 			g->error_message =
-				STR("Its members read topics that you may not describe.");
+				STR("The group's members read topics that you may not describe.");
 		} else if (in->include_authorized_operations && g->error_code == KERR_NONE) {
 			g->authorized_operations = authz_operations(q, ACL_GROUP, id);
 		}

@@ -10,7 +10,7 @@
 
 #define WAIT_MS 10000 /* the requests carry no timeout */
 #define NO_AUTHORIZER                                                                              \
-	STR("Nobody's rights are checked here: authorizer.class.name is not set on this broker.")
+	STR("Authorization is disabled: authorizer.class.name is not set on this broker.")
 
 static Weir__AlterAcls *ask(struct forward *);
 static void created(struct forward *);

@@ -17,7 +17,7 @@
 
 static enum api_ret refuse(struct req *q, int32_t code, struct str why)
 {
-	log_warn("client", "a request about delegation tokens is refused",
+	log_warn("client", "a delegation token request was rejected",
 		 F_STR("principal", q->caller->who.principal),
 		 F_STR("address", q->caller->who.host), F_Z("api", q->wire->name),
 		 F_STR("why", why));
@@ -31,7 +31,8 @@ static bool may_ask(struct req *q)
 {
 	if (q->caller->is_delegated || str_eq(q->caller->who.principal, CALLER_ANONYMOUS))
 		(void)refuse(q, KERR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED,
-			     STR("it needs a certificate, or a login without a delegation token"));
+			     STR("the client must authenticate with a certificate or SASL, and not "
+				 "with a delegation token"));
 	else if (q->shard->broker->conf->delegation_secret.n == 0)
 		(void)refuse(q, KERR_DELEGATION_TOKEN_AUTH_DISABLED,
 			     STR("set delegation.token.secret.key, the same on every broker"));
@@ -168,9 +169,9 @@ static enum api_ret change(struct req *q, struct str hmac, int64_t after_ms, int
 	if (!may_ask(q))
 		return API_DONE;
 	if (!delegation_id_of(q->shard->broker->conf->delegation_secret, hmac, id))
-		return refuse(
-			q, KERR_DELEGATION_TOKEN_NOT_FOUND,
-			STR("this broker's delegation.token.secret.key has not made the HMAC"));
+		return refuse(q, KERR_DELEGATION_TOKEN_NOT_FOUND,
+			      STR("the HMAC was not created with this broker's "
+				  "delegation.token.secret.key"));
 	f = question(q);
 	m = f->request->alter_delegation;
 	m->id = id;

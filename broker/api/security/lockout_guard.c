@@ -27,9 +27,9 @@ bool lockout_guard_refuses(struct forward *f)
 		return false;
 	f->call.code = KERR_POLICY_VIOLATION;
 	f->call.undecided_by = -1;
-	f->call.message = STR(
-		"Nobody could administer the cluster any more: no user with a password would be "
-		"left who may alter it. Let another one do so first (weir acls allow NAME all "
-		"cluster), or add --force to the weir command.");
+	f->call.message =
+		STR("This change would leave the cluster without an administrator: no remaining "
+		    "user with a password could alter it. Authorize another user first (weir acls "
+		    "allow NAME all cluster), or add --force to the weir command.");
 	return true;
 }

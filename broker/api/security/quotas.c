@@ -39,21 +39,22 @@ static enum kerr read_filter(const struct describe_client_quotas_request *in, st
 
 		if (!quota_part_named(c->entity_type, &part))
 			return refuse(out, KERR_UNSUPPORTED_VERSION,
-				      "A quota holds for a user, a client-id or an ip.");
+				      "A quota applies to a user, a client-id or an ip.");
 		if (f->has[part])
 			return refuse(out, KERR_INVALID_REQUEST,
-				      "The filter names a kind of entity twice.");
+				      "The filter names an entity type twice.");
 		if (c->match_type < MATCH_NAME || c->match_type > MATCH_SET ||
 		    (c->match_type == MATCH_NAME) == str_null(c->match))
-			return refuse(out, KERR_INVALID_REQUEST,
-				      "A name belongs to an exact match, and to no other.");
+			return refuse(
+				out, KERR_INVALID_REQUEST,
+				"An exact match requires a name, and other match types take none.");
 		f->has[part] = true;
 		f->match[part] = (enum match)c->match_type;
 		f->name[part] = c->match;
 	}
 	if (f->has[QUOTA_IP] && in->n_components > 1)
 		return refuse(out, KERR_INVALID_REQUEST,
-			      "A quota of an ip is none of a user or a client-id.");
+			      "An ip entity cannot be combined with a user or a client-id.");
 	return KERR_NONE;
 }
 

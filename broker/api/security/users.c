@@ -9,8 +9,8 @@
 
 #define WAIT_MS 10000 /* the request carries no timeout */
 #define TWICE                                                                                      \
-	STR("A user may be named once in a request: it is here more than once, so nothing of it "  \
-	    "was done")
+	STR("The request names this user more than once, so none of its operations for the user "  \
+	    "were performed")
 
 /* The users of a request, each once, in the order of their first mention. */
 struct named {

@@ -45,13 +45,12 @@ void visibility_redact_findings(struct req *q, Weir__ControllerState *m)
 		return;
 	for (size_t i = 0; i < m->n_brokers; i++)
 		if (m->brokers[i]->condition)
-			redact_finding(
-				q,
-				findings_get(m->brokers[i]->condition->client_findings,
-					     CHECK_TRANSACTIONS),
-				arena_printf(&q->arena,
-					     "broker %d coordinates a transaction that holds "
-					     "readers of committed data up",
-					     m->brokers[i]->id)
-					.at);
+			redact_finding(q,
+				       findings_get(m->brokers[i]->condition->client_findings,
+						    CHECK_TRANSACTIONS),
+				       arena_printf(&q->arena,
+						    "broker %d coordinates a transaction that "
+						    "blocks read_committed consumers",
+						    m->brokers[i]->id)
+					       .at);
 }

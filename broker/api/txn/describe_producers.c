@@ -116,6 +116,6 @@ static void refuse(struct describe_producers_response_partition *slot, enum kerr
 	slot->error_code = (int16_t)e;
 	slot->error_message =
 		e == KERR_INVALID_REQUEST
-			? STR("This would be too large a reply: ask for fewer partitions at once.")
+			? STR("The response would be too large: ask for fewer partitions at once.")
 			: str_of(kerr_text(e));
 }

@@ -124,7 +124,7 @@ static bool take_block(struct producer_ids *p, const struct ctl_call *c)
 
 	if (c->code != KERR_NONE || !c->response ||
 	    c->response->body_case != WEIR__RESPONSE__BODY_ALLOCATED_PRODUCER_IDS) {
-		log_warn("producer", "no producer ids from the controller",
+		log_warn("producer", "the controller did not allocate producer ids",
 			 F_Z("error", kerr_name(c->code)), F_STR("why", c->message));
 		return false;
 	}

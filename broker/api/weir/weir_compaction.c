@@ -96,8 +96,8 @@ static void fill(struct facts *f, struct partition *p)
 	r->next_in_ms = compacting_next_ms(p, &extent);
 	r->state = n->run ? AT_WORK : r->next_in_ms >= 0 ? WAITING : AT_REST;
 	if (r->state == WAITING && p->shard->dynamic.cleaner_threads == 0)
-		r->problem = STR("log.cleaner.threads is 0; weir configs set brokers/ "
-				 "log.cleaner.threads=1 lets it begin");
+		r->problem = STR("log.cleaner.threads is 0; enable compaction with weir configs "
+				 "set brokers/ log.cleaner.threads=1");
 }
 
 static void done(struct req *q, struct query_op *op)

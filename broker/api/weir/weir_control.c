@@ -55,13 +55,13 @@ enum api_ret handle_weir_control(struct req *q)
 		return weir_trash_serve(q, m->trash);
 	if (!is_for_tools(m))
 		return refuse(q, KERR_INVALID_REQUEST,
-			      STR("This request is unknown here, or only a broker may send it to "
-				  "the controller."));
+			      STR("This broker does not know the request, or only a broker may "
+				  "send it to the controller."));
 	if (!is_within_quota(q, m))
 		return refuse(q, KERR_THROTTLING_QUOTA_EXCEEDED,
 			      arena_printf(&q->arena,
-					   "The quota of partitions a second is used up: try again "
-					   "in %lld s; `weir quotas list` shows it.",
+					   "The controller_mutation_rate quota is exceeded: try "
+					   "again in %lld s; `weir quotas list` shows the quota.",
 					   (long long)charge_partitions_ms(q) / 1000 + 1));
 	f = forward_new(q, m->body_case, WAIT_MS);
 	f->request = m;

@@ -46,16 +46,16 @@ static const char *judge_times(const struct oauth_conf *c, const json_t *claims,
 	double begins_s;
 
 	if (!read_time(claims, "exp", ends_s))
-		return "the token has no end (exp)";
+		return "the token has no expiration time (exp)";
 	if (!read_time(claims, "iat", &begins_s))
-		return "the token does not say when it was made (iat)";
+		return "the token has no issue time (iat)";
 	if (now_s - c->skew_s >= *ends_s)
-		return "the token is over: its client has to get a new one";
+		return "the token has expired: the client must get a new one";
 	if (begins_s > *ends_s)
-		return "the token ends before it was made";
+		return "the token expires before it was issued";
 	if (json_object_get(claims, "nbf") &&
 	    (!read_time(claims, "nbf", &begins_s) || begins_s > now_s + c->skew_s))
-		return "the token does not hold yet (nbf): do the clocks agree?";
+		return "the token is not valid yet (nbf): check that the clocks agree";
 	return NULL;
 }
 
@@ -75,9 +75,9 @@ const char *oauth_check_claims(const struct oauth_conf *c, const json_t *claims,
 	if (c->audiences.n > 0 && !is_for(c->audiences, json_object_get(claims, "aud")))
 		return "the token is not for sasl.oauthbearer.expected.audience";
 	if (str_trim(user).n == 0)
-		return "the token names nobody: see sasl.oauthbearer.sub.claim.name";
+		return "the token names no user: see sasl.oauthbearer.sub.claim.name";
 	if (user.n > USER_BYTES_MAX)
-		return "the token's user has too long a name";
+		return "the token's user name is too long";
 	*out = (struct oauth_identity){ user, (int64_t)(ends_s * 1000) };
 	return NULL;
 }

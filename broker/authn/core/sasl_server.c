@@ -71,7 +71,7 @@ static enum sasl_server_next meet_delegate(struct sasl_server *s, struct str non
 	s->keys = (struct scram_keys){ .hash = s->scram.hash,
 				       .iterations = SCRAM_ITERATIONS_MIN,
 				       .salt = s->user };
-	s->why = "the HMAC is wrong, or another delegation.token.secret.key has made it";
+	s->why = "the HMAC is wrong, or was created with another delegation.token.secret.key";
 	s->out = scram_challenge(&s->scram, &s->keys, nonce);
 	return SASL_SERVER_KEYS;
 }

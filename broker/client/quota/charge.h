@@ -9,7 +9,7 @@
 
 /* For a client whose partitions have to wait. */
 #define CHARGE_USED_UP                                                                             \
-	STR("The quota controller_mutation_rate is used up: try again after throttle_time_ms.")
+	STR("The controller_mutation_rate quota is exceeded: try again after throttle_time_ms.")
 
 void charges_start(struct clients *);
 void charges_stop(struct clients *); /* no client is left */

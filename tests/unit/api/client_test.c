@@ -162,8 +162,10 @@ TEST(who_is_closed_for_a_version_is_named_with_those_that_there_are)
 		const char *says[3];
 	} refused[] = {
 		{ API_FETCH, 0, { "too old", "api=Fetch", "served=\"4 to " } },
-		{ API_METADATA, 99, { "not offered", "api=Metadata", "version=99" } },
-		{ 9999, 0, { "does not do", "api_key=9999", "served=none" } },
+		{ API_METADATA,
+		  99,
+		  { "unsupported request version", "api=Metadata", "version=99" } },
+		{ 9999, 0, { "does not support", "api_key=9999", "served=none" } },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(refused); i++) {

@@ -53,9 +53,9 @@ TEST(what_is_missing_or_wrong_is_said)
 	} bad[] = {
 		{ "{" GOOD ",\"iat\":1699999000}", "exp" },
 		{ "{" GOOD ",\"exp\":1700000600}", "iat" },
-		{ "{" GOOD ",\"iat\":1699999000,\"exp\":1699999970}", "is over" },
-		{ "{" GOOD ",\"iat\":1700000601,\"exp\":1700000600}", "before it was made" },
-		{ "{" GOOD "," TIMES ",\"nbf\":1700000031}", "does not hold yet" },
+		{ "{" GOOD ",\"iat\":1699999000,\"exp\":1699999970}", "has expired" },
+		{ "{" GOOD ",\"iat\":1700000601,\"exp\":1700000600}", "before it was issued" },
+		{ "{" GOOD "," TIMES ",\"nbf\":1700000031}", "not valid yet" },
 		{ "{" GOOD ",\"iat\":\"1\",\"exp\":1700000600}", "iat" },
 		{ "{\"iss\":\"x\",\"aud\":\"weir\",\"sub\":\"alice\"," TIMES "}", "issuer" },
 		{ "{\"iss\":\"https://login.example.org\",\"sub\":\"alice\"," TIMES "}",
@@ -63,10 +63,10 @@ TEST(what_is_missing_or_wrong_is_said)
 		{ "{\"iss\":\"https://login.example.org\",\"aud\":\"kafka, "
 		  "weir\",\"sub\":\"a\"," TIMES "}",
 		  "audience" },
-		{ "{\"iss\":\"https://login.example.org\",\"aud\":\"weir\"," TIMES "}", "nobody" },
+		{ "{\"iss\":\"https://login.example.org\",\"aud\":\"weir\"," TIMES "}", "no user" },
 		{ "{\"iss\":\"https://login.example.org\",\"aud\":\"weir\",\"sub\":\" \"," TIMES
 		  "}",
-		  "nobody" },
+		  "no user" },
 	};
 	struct oauth_identity is;
 

@@ -177,7 +177,7 @@ TEST(logins_that_nobody_could_pass_are_refused)
 	char text[256];
 
 	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=GSSAPI", sasl);
-	EXPECT(refused_for(text, "there is no GSSAPI"));
+	EXPECT(refused_for(text, "GSSAPI (Kerberos) is not supported"));
 	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=GSSAPI,PLAIN,SCRAM-SHA-1", sasl);
 	EXPECT(refused_for(text, "there is no SCRAM-SHA-1"));
 	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=PLAIN,OAUTHBEARER", sasl);
@@ -188,7 +188,7 @@ TEST(logins_that_nobody_could_pass_are_refused)
 		 sasl);
 	EXPECT(refused_for(text, "sasl.oauthbearer.expected.audience"));
 	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=,", sasl);
-	EXPECT(refused_for(text, "nobody could log in"));
+	EXPECT(refused_for(text, "no client could authenticate"));
 	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=PLAIN\nsasl.jaas.config=a secret",
 		 sasl);
 	EXPECT(refused_for(text, "must"));
@@ -295,7 +295,7 @@ TEST(a_strange_rack_is_taken_and_said)
 {
 	EXPECT_OK(load(least, "broker.rack=${ZONE}"));
 	EXPECT_STR(conf.rack, "${ZONE}");
-	EXPECT(strstr(heard(), "strange rack") && strstr(heard(), "placeholder"));
+	EXPECT(strstr(heard(), "looks like a mistake") && strstr(heard(), "placeholder"));
 }
 
 TEST(words_count_in_any_letter_case)
