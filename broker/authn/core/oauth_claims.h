@@ -19,6 +19,7 @@ struct oauth_conf {
 struct oauth_identity {
 	struct str user;
 	int64_t ends_ms; /* by the wall clock */
+	char why[320]; /* holds a reason that quotes a claim */
 };
 /* NULL: it is good; else why not, for the log.  Texts stay the token's. */
 const char *oauth_check_claims(const struct oauth_conf *, const struct json_t *claims,
