@@ -1,12 +1,12 @@
-/* boot.h - a broker from its options to its last word, on envs that somebody else made.
+/* boot.h - starts and stops a broker, on envs that the caller provides.
  *
- * What weir-broker and the simulator have in common: main.c brings libevent's loops and POSIX,
- * the simulator its virtual ones.  Order of calls:
+ * weir-broker and the simulator share this code: main.c provides libevent's loops and POSIX, the
+ * simulator its virtual ones.  Order of calls:
  *
  *   boot_init -> boot_conf (text and overrides) -> boot_start -> the actors run -> boot_stop,
  *   which ends with `stopped` -> the loops end -> boot_free
  *
- * boot_free is right after a failure at any place.  Everything here belongs to actor 0. */
+ * boot_free may be called after a failure at any step.  Everything here belongs to actor 0. */
 #pragma once
 #include "broker/config/broker_conf.h"
 #include "broker/shard/base/shard.h"

@@ -1,4 +1,5 @@
-/* boot_authn.h - as whom a broker logs in at others, and the keys of its clients' tokens. */
+/* boot_authn.h - sets up the broker's own credentials and the keys that verify OAUTHBEARER
+ * tokens. */
 #pragma once
 #include "broker/boot.h"
 

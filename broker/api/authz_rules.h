@@ -1,12 +1,11 @@
-/* authz_rules.h - which rights each API needs: the table beside table.c.
+/* authz_rules.h - the ACL operations that each API requires: the table beside table.c.
  *
- * Before a handler runs, the request as a whole is judged, then its parts: topics, groups, configs.
- * Parts that he may not touch are taken out, so that the handler never sees them, and are answered
- * with their error when the reply leaves.  Of what nobody named, the reply loses what he may not
- * see.
- * Some handlers ask for themselves, with authz.h: the table says so.
+ * Before a handler runs, the request is authorized as a whole, and then its topics, groups and
+ * configs.  Denied parts are removed, so that the handler never sees them, and get their error when
+ * the response is sent.  Resources that the request did not name are dropped from the response if
+ * the caller may not describe them.  Some handlers call authz.h themselves; the table says which.
  *
- * All of it only where rights count (authorizer.class.name). */
+ * None of this runs unless authorizer.class.name is set. */
 #pragma once
 #include "broker/client/authz.h"
 
@@ -27,7 +26,7 @@ struct withheld {
 	struct schema_parts parts;
 	struct refusal *why;
 };
-/* Takes those out of a message's array that he may not touch; NULL: none. */
+/* Takes those out of a message's array that the caller may not use; NULL: none. */
 struct withheld *authz_rules_withhold(struct req *, const struct schema *, void *message,
 				const struct need *);
 /* And gives their answers to the reply's array. */

@@ -1,4 +1,4 @@
-/* authn.c - see authn.h.  What tokens prove is sasl_server.h's to say. */
+/* authn.c - see authn.h.  sasl_server.h and oauth_check.h verify the credentials. */
 #include "broker/authn/authn.h"
 
 #include "broker/authn/oauth_check.h"

@@ -1,13 +1,13 @@
-/* authn.h - who a connection is, on a listener that wants to know (SASL_PLAINTEXT, SASL_SSL).
+/* authn.h - SASL authentication of a connection on a SASL_PLAINTEXT or SASL_SSL listener.
  *
+ * The state decides which requests are accepted:
  *   ASKED    ApiVersions and SaslHandshake
  *   CHOSEN   tokens, in SaslAuthenticate (handshake v1) or without any header (v0)
- *   DONE     everything, until the session ends; logging in again begins with a handshake
- *   FAILED   nothing: the answer is held back for a moment, then the connection is closed
+ *   DONE     all, until the session ends; re-authentication begins with a handshake
+ *   FAILED   none: the response is delayed for a moment, then the connection is closed
  *
- * After the login client->caller is who it proved to be; nobody else here knows how.  What comes
- * out of turn closes the connection, with a line in the log that says what to do.
- * Source: KIP-43, KIP-152, KIP-368. */
+ * After authentication client->caller holds the principal.  A request that is out of turn closes
+ * the connection, with a log line that says what to do.  Source: KIP-43, KIP-152, KIP-368. */
 #pragma once
 #include "broker/client/client.h"
 

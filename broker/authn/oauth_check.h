@@ -1,7 +1,7 @@
-/* oauth_check.h - OAUTHBEARER: a token is checked by the keys of its identity provider.
+/* oauth_check.h - verifies an OAUTHBEARER token with the keys of its identity provider.
  *
- * A check goes to shard 0, which has the keys, and from there into a job: signatures take a while.
- * A token that no key fits waits until they are read again, for the provider may have a new one. */
+ * A check goes to shard 0, which has the keys, and from there into a job, because signatures are
+ * slow.  A token that matches no key waits until the keys are read again: one may be new. */
 #pragma once
 #include "broker/client/client.h"
 #include "broker/authn/oauth_keys.h"

@@ -1,9 +1,9 @@
-/* authz.h - may who asks do this?  Without authorizer.class.name everybody may everything, and the
- * question costs a comparison.
+/* authz.h - authorizes the caller of a request.  Without authorizer.class.name every operation is
+ * allowed, and the check costs one comparison.
  *
- * Who asks is the request's caller: whoever sent it, or the one for whom another broker passes it
- * on.  The rules are authorizer.h, over the ACLs of the request's image.  With
- * authorizer.report.only the answer is always yes, and the log has what it would have been. */
+ * The caller is the client that sent the request, or the one for which another broker forwards it.
+ * authorizer.h evaluates the ACLs of the request's image.  With authorizer.report.only every
+ * operation is allowed, and those that would be denied are logged. */
 #pragma once
 #include "broker/client/req.h"
 #include "broker/core/authz/authorizer.h"
@@ -18,16 +18,16 @@ static inline bool authz_applies(const struct req *q)
 {
 	return has_authorizer(q) && !q->caller->is_broker;
 }
-/* He wants to do it: what he may not is a line in the log, with the command that would allow it.
+/* Authorizes an operation.  A denial is logged, with the command that would allow it.
  * A null name asks for any resource of that type. */
 bool authz_authorize(struct req *, enum acl_op, enum acl_type, struct str name);
 bool authz_authorize_cluster(struct req *, enum acl_op);
-/* Is it to be shown to him?  Nobody hears of it. */
+/* The same check without a log line, for filtering responses. */
 bool authz_allows(const struct req *, enum acl_op, enum acl_type, struct str name);
-/* What he is told who may not: Kafka's error, and what is missing.  A null name is not told. */
+/* Kafka's error for a denial, and the missing permission.  A null name is not revealed. */
 struct refusal authz_refusal(struct req *, enum acl_op, enum acl_type, struct str name);
 
-/* A bit for each operation that he may do, by its number: authorized_operations of replies. */
+/* A bit for each operation that is allowed, by its number: authorized_operations of replies. */
 int32_t authz_operations(const struct req *, enum acl_type, struct str name);
 
 /* For `weir acls test`: what would be said to somebody else. */

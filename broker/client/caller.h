@@ -1,8 +1,8 @@
-/* caller.h - who asks, for as long as somebody wants to know: a connection and its requests have a
- * reference each, and a request may be answered when its connection is gone.
+/* caller.h - the principal and address behind a request.  A connection and its requests hold a
+ * reference each, because a request may outlive its connection.
  *
- * Everybody is User:ANONYMOUS, as in Kafka, but for who has shown a certificate to an SSL listener.
- * What another broker passes on is asked by whoever asked that one.  One actor's. */
+ * As in Kafka, a client is User:ANONYMOUS until it authenticates with a certificate or SASL.  A
+ * request that another broker forwards keeps its original caller.  Belongs to one actor. */
 #pragma once
 #include "common/env/env.h"
 #include "common/wire/header.h"

@@ -173,9 +173,9 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 	pump(c);
 }
 
-/* An isolated broker (replication/isolation.h) still serves the probes of other brokers, and `weir`,
- * which must be able to inspect the last broker of a cluster.  It closes the connection, because
- * after an error code clients would request metadata from it again. */
+/* An isolated broker (replication/isolation.h) still serves the probes of other brokers, and
+ * `weir`, which must be able to inspect the last broker of a cluster.  It closes the connection,
+ * because after an error code clients would request metadata from it again. */
 static bool is_turned_away(const struct req *q)
 {
 	int16_t key = q->head.api_key;

@@ -21,7 +21,7 @@ struct clients {
 	struct timer stall_timer; /* stalled_producers.h */
 	uint32_t stall_epochs;    /* at its last sweep */
 	struct list paused; /* clients that wait for request bytes of the shard */
-	struct list authenticating; /* under way, oldest first: authn.h */
+	struct list authenticating; /* struct authn, oldest first */
 	int32_t n_authenticating;
 	struct list own;    /* requests of nobody: req_own */
 	struct list free_reqs;
@@ -50,7 +50,7 @@ struct client {
 	struct list node, paused;
 	struct client_ip *ip; /* client_limits.h; NULL: not counted */
 	struct caller *caller;
-	struct authn *authn; /* NULL: its listener asks nobody who he is */
+	struct authn *authn; /* NULL: the listener does not use SASL */
 	struct clients *home;
 	struct conn *conn;
 	int32_t listener;  /* index in broker_conf.listener */

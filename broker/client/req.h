@@ -46,7 +46,7 @@ struct req {
 	const struct api *api;
 	const struct kafka_api *wire;
 	struct request_header head;
-	struct caller *caller; /* who asks: for rights, quotas, logs */
+	struct caller *caller; /* for authorization, quotas and logs */
 	int64_t at_us;         /* it arrived */
 	enum req_state state;
 	enum req_answer answer;
@@ -59,7 +59,7 @@ struct req {
 	struct image *image; /* as it was when the handler began; the reply may point into it */
 	void *in, *out;      /* the decoded request; the reply, at its defaults */
 	void *work;          /* the handler's own */
-	struct withheld *withheld; /* what he may not do of it: authz_rules.h; NULL: nothing */
+	struct withheld *withheld; /* its denied parts: authz_rules.h; NULL: none */
 	/* Stop waiting: another request waits behind, or nobody any more; called once, may be
 	 * NULL. */
 	void (*hurry)(struct req *);
@@ -86,7 +86,7 @@ struct api_table {
 	const struct api *(*row)(int key); /* NULL: not served */
 	/* ApiVersions in a version that nobody here speaks has an answer all the same. */
 	enum err (*greet_unsupported)(struct req *);
-	/* Where rights count: false, and it is answered; and when its reply is about to leave. */
+	/* With an authorizer: before the handler (false: denied), and before the reply leaves. */
 	bool (*admit)(struct req *);
 	void (*complete)(struct req *);
 	/* A connection moves: called on the shard that it leaves, then on the new one. */

@@ -186,7 +186,7 @@ static enum err refuse_peer(const struct sasl_options *o, struct str listener,
 
 	text_init(&t, why, cap);
 	text_printf(&t,
-		    "listener %.*s is for other brokers, too, and they log in there: "
+		    "listener %.*s is the inter-broker listener and requires authentication: "
 		    "sasl.jaas.config or the JAAS file needs a username and a password, the "
 		    "same for every broker",
 		    (int)listener.n, listener.at);

@@ -1,8 +1,8 @@
-/* sasl_conf.h - how callers of a listener say who they are, from the broker's options.
+/* sasl_conf.h - the SASL options of a listener.
  *
- * The general sasl.* options, over them those of the listener (listener.name.NAME.*), over them
- * those of one mechanism there (listener.name.NAME.MECHANISM.*): as in Kafka.  A mechanism
- * without any sasl.jaas.config takes its module from the JAAS file. */
+ * As in Kafka, the options of one mechanism (listener.name.NAME.MECHANISM.*) override those of the
+ * listener (listener.name.NAME.*), which override the general sasl.* options.  A mechanism without
+ * any sasl.jaas.config takes its module from the JAAS file. */
 #pragma once
 #include "broker/authn/core/oauth_claims.h"
 #include "common/base/conf.h"

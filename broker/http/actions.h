@@ -1,5 +1,5 @@
-/* actions.h - what the console may change, where http.actions.enable says so.  Each needs the right
- * that its command needs, and stands in the metadata log under the visitor's name. */
+/* actions.h - the changes that the console can make with http.actions.enable.  Each requires the
+ * same ACL as its command, and is recorded in the metadata log under the caller's name. */
 #pragma once
 #include "broker/http/request.h"
 

@@ -1,4 +1,4 @@
-/* cluster.h - the cluster as JSON (common/web/state.h), as far as the visitor may see it. */
+/* cluster.h - the cluster as JSON (common/web/state.h), as far as the caller may describe it. */
 #pragma once
 #include "broker/http/request.h"
 

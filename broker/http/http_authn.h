@@ -1,7 +1,7 @@
-/* http_authn.h - who is it that asks?  Where any listener wants to know that of its clients, so does this
- * port: by a certificate, or by a user's name and password (RFC 7617).
+/* http_authn.h - authenticates HTTP requests, by certificate or by user name and password (RFC
+ * 7617), if any listener authenticates its clients.
  *
- * A password is checked by a job, as for SASL PLAIN.  One door for each shard; zeroed is new. */
+ * A job checks the password, as for SASL PLAIN.  Each shard has one struct; zeroed is new. */
 #pragma once
 #include "broker/http/request.h"
 
@@ -13,7 +13,7 @@ struct http_authn {
 	uint8_t known[HTTP_AUTHN_KNOWN_MAX][32];
 	unsigned next;
 };
-bool http_authn_is_open(const struct broker_conf *); /* there are neither logins nor rights */
-/* then(), at once or later, or he is answered.  The visit has an image. */
+bool http_authn_is_open(const struct broker_conf *); /* no authentication and no ACLs */
+/* Calls then(), at once or later, or responds with an error.  The request has an image. */
 void http_authn_check(struct http_authn *, struct web_request *,
 		      void (*then)(void *arg, struct web_request *), void *arg);

@@ -1,4 +1,5 @@
-/* messages.h - a look into one partition's log: its leader is asked, as a consumer would ask it. */
+/* messages.h - /v1/messages and /v1/epochs: reads a partition's log from its leader, as a consumer
+ * would. */
 #pragma once
 #include "broker/http/request.h"
 

@@ -1,5 +1,5 @@
-/* metrics_detail.h - /metrics/detail: what there is a sample of for each partition.  Where logs begin and
- * end only their shards know: they are asked in turn, a few partitions at a time. */
+/* metrics_detail.h - /metrics/detail: the metrics of each partition.  Only the owning shard knows
+ * the offsets of a log, so the shards are queried in turn, a few partitions at a time. */
 #pragma once
 #include "common/base/arena.h"
 #include "common/wire/writer.h"

@@ -1,5 +1,5 @@
-/* records_json.h - records out of a fetch, as JSON: a look, not a copy.  Keys, values and headers are in
- * base64, and cut where they are long.  Pure. */
+/* records_json.h - writes a preview of fetched records as JSON.  Keys, values and headers are in
+ * base64, and truncated where they are long.  Pure. */
 #pragma once
 #include "common/base/arena.h"
 #include "common/web/json_write.h"

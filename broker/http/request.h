@@ -1,5 +1,5 @@
-/* request.h - one ask at a broker's port: who it is, what he may, and questions to other nodes for
- * him.  In the ask's memory, on its shard; gone with the answer. */
+/* request.h - one HTTP request: its caller, its authorization, and its requests to other nodes.  It
+ * lives in the HTTP request's memory, on its shard, until the response is sent. */
 #pragma once
 #include "broker/client/req.h"
 #include "broker/shard/base/ctl.h"

@@ -1,4 +1,4 @@
-/* fetch.h - Fetch(1) for consumers and followers; see fetch.c. */
+/* fetch.h - hands a fetch session over between shards.  The Fetch handler is in fetch.c. */
 #pragma once
 #include "broker/api/api.h"
 

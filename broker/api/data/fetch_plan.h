@@ -1,10 +1,11 @@
-/* fetch_plan.h - which partitions a fetch reads: those it names, or those its session remembers
- * (KIP-227), in the order in which they are read.
+/* fetch_plan.h - selects the partitions that a fetch reads, in order: those that the request names,
+ * or those of its fetch session (KIP-227).
  *
- * A follower asks thousands of times a second, and its session may have thousands of partitions.
- * So its plan is sparse: those that it names, and those that stirred (changed_partitions.h), also while
- * it waits.  To pass one over proves nothing and sends nothing, which is always safe.  All are read
- * after a change of metadata, and every unseen_ms; a replica does not count that time as lag. */
+ * A follower fetches thousands of times a second, and its session may have thousands of partitions.
+ * So its plan is sparse: it has the named partitions and those that changed (changed_partitions.h),
+ * also during the wait.  Skipping a partition proves nothing and sends nothing, which is always
+ * safe.  All are read after a metadata change, and every unseen_ms; a replica does not count that
+ * time as lag. */
 #pragma once
 #include "broker/api/api.h"
 #include "broker/core/partition/fetch_session.h"

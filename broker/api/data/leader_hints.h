@@ -1,5 +1,5 @@
-/* leader_hints.h - who leads now, told along with NOT_LEADER_OR_FOLLOWER (KIP-951), so that a
- * client goes there without asking for metadata first. */
+/* leader_hints.h - adds the current leader to a NOT_LEADER_OR_FOLLOWER response (KIP-951), so that
+ * the client needs no Metadata request to find it. */
 #pragma once
 #include "broker/api/api.h"
 

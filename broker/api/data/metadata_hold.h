@@ -1,9 +1,9 @@
-/* metadata_hold.h - a Metadata answer that waits a moment for news that is on its way.
+/* metadata_hold.h - delays a Metadata response briefly when a leader change is imminent.
  *
- * A client whose leader was killed asks at once, on a connection it has had for a while; the close
- * of our own connection to that leader may arrive a moment later.  So questions of a connection
- * that has served for something before wait HOLD_MS, and every question waits as long as a broker
- * is lost (lost_peers.h), which is at most LOST_PEERS_MS.  What the client sent after it waits along. */
+ * A client whose leader was killed requests metadata at once, on an established connection; this
+ * broker's own connection to that leader may close a moment later.  So a request on a connection
+ * that was used before waits HOLD_MS, and every request waits while a broker is lost
+ * (lost_peers.h), at most LOST_PEERS_MS.  The client's later requests wait behind it. */
 #pragma once
 #include "broker/api/api.h"
 

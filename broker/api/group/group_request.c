@@ -1,4 +1,4 @@
-/* group_request.c - from a group's name to the shard that coordinates it, and on to the next group. */
+/* group_request.c - routes each group of a request to the shard that coordinates it. */
 #include "broker/api/group/group_request.h"
 
 #include "broker/client/client.h"
@@ -56,8 +56,8 @@ enum api_ret group_request_send(struct group_request *g, void (*finish)(struct r
 	return walk(g) ? API_DONE : API_WAIT;
 }
 
-/* A coordinator on this very shard answers inside coord_request: a loop, not a recursion.  True: all
- * are answered, and the reply may leave. */
+/* A coordinator on this very shard answers inside coord_request: a loop, not a recursion.  True:
+ * all are answered, and the reply may leave. */
 static bool walk(struct group_request *g)
 {
 	g->is_walking = true;

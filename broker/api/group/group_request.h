@@ -1,10 +1,10 @@
-/* group_request.h - questions of one request to the coordinators of its groups.
+/* group_request.h - passes a request to the coordinators of its groups.
  *
  *   g = group_request_new(q, n, prepare, refused)  ->  return group_request_send(g, finish)
  *
- * `prepare` names the i-th group with its question; the answer is written by the coordinator
- * (broker/coord), or `refused` says that there is none here.  One after the other: they share the
- * request's memory, and their coordinators are on different threads. */
+ * `prepare` names the i-th group and its operation.  The coordinator (broker/coord) writes the
+ * response, or `refused` reports that this broker is not the coordinator.  Groups are served in
+ * turn: they share the request's memory, and their coordinators run on different threads. */
 #pragma once
 #include "broker/api/api.h"
 #include "broker/coord/coord.h"

@@ -1,5 +1,5 @@
-/* member_connection.h - the connection that a member of a consumer group speaks on: when it is gone the
- * group's coordinator hears of it, long before the member's session is over. */
+/* member_connection.h - tracks the connection of a consumer group member.  When it closes, the
+ * coordinator is notified long before the member's session times out. */
 #pragma once
 #include "broker/api/api.h"
 

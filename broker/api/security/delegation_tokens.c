@@ -1,5 +1,6 @@
-/* delegation_tokens.c - the controller keeps tokens; their HMACs are made and checked here.  The replies
- * have no place for a sentence, so why somebody is refused is a line in the log. */
+/* delegation_tokens.c - the delegation token APIs (38 to 41).  The controller stores tokens; their
+ * HMACs are computed and checked here.  The responses have no error message field, so the reason
+ * for a rejection is logged. */
 #include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"

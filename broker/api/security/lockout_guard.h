@@ -1,6 +1,6 @@
-/* lockout_guard.h - where ACLs are enforced, refuses changes that would lock the last administrator out,
- * before they reach the controller.  `weir --controller` does not pass here: it is the way back in
- * after a lock-out. */
+/* lockout_guard.h - where ACLs are enforced, rejects changes that would lock the last administrator
+ * out, before they reach the controller.  `weir --controller` bypasses this check: it is the way
+ * back in after a lock-out. */
 #pragma once
 #include "broker/api/forward.h"
 

@@ -1,4 +1,5 @@
-/* quotas.c - what is set is answered from the image; what changes goes to the controller. */
+/* quotas.c - DescribeClientQuotas(48) is served from the image; AlterClientQuotas(49) is forwarded
+ * to the controller. */
 #include "broker/api/security/quotas.h"
 
 #include "broker/api/forward.h"

@@ -1,5 +1,4 @@
-/* quotas.h - DescribeClientQuotas(48) and AlterClientQuotas(49), and for `weir quotas top` who uses
- * how much. */
+/* quotas.h - reports the usage of each client, for `weir quotas top`. */
 #pragma once
 #include "broker/api/api.h"
 

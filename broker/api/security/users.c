@@ -1,5 +1,6 @@
-/* users.c - what is there is answered from the image; what changes goes to the controller, as keys:
- * a salted password would be enough to log in, so it ends here. */
+/* users.c - DescribeUserScramCredentials(50) is served from the image;
+ * AlterUserScramCredentials(51) is forwarded to the controller, as derived keys: a salted password
+ * would be enough to authenticate, so it never leaves this broker. */
 #include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"

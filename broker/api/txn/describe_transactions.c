@@ -1,5 +1,5 @@
-/* describe_transactions.c - DescribeTransactions(65) and ListTransactions(66): the coordinators on
- * this broker tell; the rest is asked from others. */
+/* describe_transactions.c - DescribeTransactions(65) and ListTransactions(66), for the transactions
+ * that this broker coordinates. */
 #include "broker/api/group/group_request.h"
 #include "broker/api/handlers.h"
 #include "broker/coord/txn/txns.h"

@@ -1,5 +1,5 @@
-/* txn_request.h - a request's question to the coordinator of a transactional id on this broker
- * (txn/txns.h), with a fresh producer id when it needs one. */
+/* txn_request.h - passes a request to the coordinator of a transactional id on this broker
+ * (broker/coord/txn/txns.h), with a new producer id when it needs one. */
 #pragma once
 #include "broker/api/api.h"
 #include "broker/api/txn/producer_ids.h"

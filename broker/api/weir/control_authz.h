@@ -1,9 +1,8 @@
-/* control_authz.h - rights of the `weir` command: what its own questions need, and what their
- * answers may show.
+/* control_authz.h - authorizes the requests of the `weir` command and filters their responses.
  *
- * Whoever may not see a topic gets the cluster's metadata without it, so that the same commands
- * work for everybody; the answer's status says what is missing.  Where no rights count nothing is
- * asked or taken out. */
+ * A caller that may not describe a topic gets the cluster's metadata without it, so that the same
+ * commands work for every user; the response's status says what is missing.  Without an authorizer
+ * nothing is checked or removed. */
 #pragma once
 #include "broker/client/authz.h"
 #include "cluster/rpc.pb-c.h"

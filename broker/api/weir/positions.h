@@ -1,5 +1,5 @@
-/* positions.h - where offsets stand in the logs of their partitions: asked of whoever leads them,
- * here or on other brokers. */
+/* positions.h - locates offsets in the logs of their partitions, by querying the leaders on this
+ * broker or on others. */
 #pragma once
 #include "broker/api/api.h"
 #include "cluster/rpc.pb-c.h"

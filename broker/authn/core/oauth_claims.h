@@ -1,7 +1,7 @@
-/* oauth_claims.h - whom does a signed token let in, and for how long?  The rules of OAUTHBEARER.
+/* oauth_claims.h - validates the claims of an OAUTHBEARER token and returns its user and expiry.
  *
- * As Kafka's validator: a token has an end and a beginning, is meant for this cluster (audience)
- * and comes from its identity provider (issuer).  Pure; that it is signed was checked before. */
+ * As in Kafka, a token must have an issue time and an expiration time, this cluster's audience and
+ * its identity provider's issuer.  Pure; the caller has verified the signature. */
 #pragma once
 #include "common/base/base.h"
 

@@ -1,9 +1,9 @@
-/* sasl_server.h - whom do a client's tokens prove it to be?
+/* sasl_server.h - the server side of the SCRAM and PLAIN mechanisms.  Pure.
  *
- * One struct is one login; its texts live in the arena that it was given.  A user who is not there
- * is asked for a proof like everybody else, so that names cannot be found out.  With
- * scram.is_delegated `user` is the id of a token that this secret has made: whether it still counts
- * is for the caller to look up. */
+ * One struct is one authentication; its texts live in the arena that it was given.  An unknown user
+ * is challenged like any other, so that user names cannot be discovered.  With scram.is_delegated,
+ * `user` is the id of a delegation token made with this secret: the caller must check that the
+ * token is still valid. */
 #pragma once
 #include "common/crypto/sasl.h"
 #include "common/meta/users.h"

@@ -1,9 +1,9 @@
-/* charge.h - what clients use of this broker, charged in one place: when their replies leave.
+/* charge.h - enforces client quotas: usage is charged in one place, when a response is sent.
  *
- * All connections of a shard that have one principal and one client id share a struct usage: a row
- * of numbers, for /metrics and `weir quotas top`, and the buckets of the quotas that hold for them.
- * Brokers are not charged, and what a broker passes on was charged where it came from.
- * Without any quota in the cluster it is a few additions to memory of this thread. */
+ * All connections of a shard with the same principal and client id share a struct usage: counters
+ * for /metrics and `weir quotas top`, and the buckets of the quotas that apply to them.  Brokers
+ * are not charged, and a forwarded request was charged by the broker that received it.  Without any
+ * quota in the cluster the cost is a few additions to this thread's memory. */
 #pragma once
 #include "broker/client/client.h"
 
