@@ -179,7 +179,7 @@ TEST(logins_that_nobody_could_pass_are_refused)
 	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=GSSAPI", sasl);
 	EXPECT(refused_for(text, "GSSAPI (Kerberos) is not supported"));
 	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=GSSAPI,PLAIN,SCRAM-SHA-1", sasl);
-	EXPECT(refused_for(text, "there is no SCRAM-SHA-1"));
+	EXPECT(refused_for(text, "SCRAM-SHA-1 is not supported"));
 	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=PLAIN,OAUTHBEARER", sasl);
 	EXPECT(refused_for(text, "sasl.oauthbearer.jwks.endpoint.url"));
 	snprintf(text, sizeof(text),
