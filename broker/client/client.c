@@ -120,7 +120,7 @@ void clients_accept(void *arg, struct env *env, struct conn *conn)
 	}
 	list_push_back(&s->clients->all, &c->node);
 	metric_add(&s->counts.connections, 1);
-	c->login = authn_new(c);
+	c->authn = authn_new(c);
 	client_bind(c);
 	if ((pause_ms = charge_connection(c)) > 0) {
 		client_turn(c, CLIENT_ENDING);
@@ -173,9 +173,9 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 	pump(c);
 }
 
-/* An isolated broker (replication/isolation.h) still serves the probes of other brokers, and `weir`,
- * which must be able to inspect the last broker of a cluster.  It closes the connection, because
- * after an error code clients would request metadata from it again. */
+/* An isolated broker (replication/isolation.h) still serves the probes of other brokers, and
+ * `weir`, which must be able to inspect the last broker of a cluster.  It closes the connection,
+ * because after an error code clients would request metadata from it again. */
 static bool is_turned_away(const struct req *q)
 {
 	int16_t key = q->head.api_key;
@@ -231,7 +231,7 @@ static void client_free(struct client *c)
 			req_free(q);
 		}
 	}
-	authn_free(c->login);
+	authn_free(c->authn);
 	caller_put(c->caller);
 	mem_free(c);
 }
@@ -557,7 +557,7 @@ struct clients *clients_new(struct shard *s, const struct api_table *table)
 	list_init(&a->paused);
 	list_init(&a->free_reqs);
 	list_init(&a->own);
-	list_init(&a->logins);
+	list_init(&a->authenticating);
 	timer_init(&a->drain, on_drain, a);
 	timer_init(&a->image_wait, on_image_overdue, a);
 	s->image_adopted = image_adopted;

@@ -33,15 +33,15 @@ static void ask_offset(struct web_request *);
 /* code: the leader's, or KERR_NETWORK_EXCEPTION without its answer. */
 static void fail(struct web_request *v, int32_t broker, int code)
 {
-	http_say(v->ask, 503, "Broker %d, its leader, cannot show it now: %s", broker,
-		 kerr_text(code));
+	http_say(v->ask, 503, "Broker %d, the leader, cannot return the partition's data now: %s",
+		 broker, kerr_text(code));
 }
 
-static void put_range(struct jsonw *j, const struct peek *p)
+static void put_range(struct json *j, const struct peek *p)
 {
-	jsonw_object(j, NULL);
-	jsonw_i64(j, "start", p->offsets[START]);
-	jsonw_i64(j, "end", p->offsets[END]);
+	json_object(j, NULL);
+	json_i64(j, "start", p->offsets[START]);
+	json_i64(j, "end", p->offsets[END]);
 }
 
 /* ---- epochs ---------------------------------------------------------------------------------- */
@@ -52,7 +52,7 @@ static void told_epochs(struct web_request *v, int32_t broker, const void *respo
 	const struct offset_for_leader_epoch_response *out = response;
 	const struct peek *p = v->work;
 	struct writer w;
-	struct jsonw j = { .w = &w };
+	struct json j = { .w = &w };
 
 	if (!out || out->n_topics != 1) {
 		fail(v, broker, KERR_NETWORK_EXCEPTION);
@@ -60,7 +60,7 @@ static void told_epochs(struct web_request *v, int32_t broker, const void *respo
 	}
 	writer_init(&w, v->ask->env->bufs, 1 << 12);
 	put_range(&j, p);
-	jsonw_array(&j, "epochs");
+	json_array(&j, "epochs");
 	for (int32_t i = 0; i < out->topics->n_partitions; i++) {
 		const struct offset_for_leader_epoch_response_partition *e =
 			&out->topics->partitions[i];
@@ -69,14 +69,14 @@ static void told_epochs(struct web_request *v, int32_t broker, const void *respo
 		if (!is_first && (e->error_code != KERR_NONE || e->end_offset < 0 ||
 				  (p->offsets[START] > 0 && e->end_offset <= p->offsets[START])))
 			continue;
-		jsonw_object(&j, NULL);
-		jsonw_i64(&j, "epoch", p->epoch - i);
-		jsonw_i64(&j, "from", is_first ? 0 : e->end_offset);
-		jsonw_close(&j);
+		json_object(&j, NULL);
+		json_i64(&j, "epoch", p->epoch - i);
+		json_i64(&j, "from", is_first ? 0 : e->end_offset);
+		json_close(&j);
 	}
-	jsonw_close(&j);
-	jsonw_close(&j);
-	http_reply(v->ask, JSONW_TYPE, &w);
+	json_close(&j);
+	json_close(&j);
+	http_reply(v->ask, JSON_TYPE, &w);
 }
 
 static void ask_epochs(struct web_request *v, const struct peek *p)
@@ -105,15 +105,15 @@ static void fill_records(void *arg, struct writer *w)
 {
 	struct web_request *v = arg;
 	struct peek *p = v->work;
-	struct jsonw j = { .w = w };
+	struct json j = { .w = w };
 
 	put_range(&j, p);
-	jsonw_i64(&j, "from", p->excerpt.from);
-	jsonw_array(&j, "messages");
+	json_i64(&j, "from", p->excerpt.from);
+	json_array(&j, "messages");
 	records_json_put(&j, &v->ask->mem, &p->excerpt);
-	jsonw_close(&j);
-	jsonw_i64(&j, "next", p->excerpt.from);
-	jsonw_close(&j);
+	json_close(&j);
+	json_i64(&j, "next", p->excerpt.from);
+	json_close(&j);
 }
 
 static void told_records(struct web_request *v, int32_t broker, const void *response)
@@ -135,10 +135,11 @@ static void told_records(struct web_request *v, int32_t broker, const void *resp
 							      (size_t)got->records.n });
 	p->excerpt.aborted = got->aborted_transactions;
 	p->excerpt.n_aborted = got->n_aborted_transactions;
-	log_info("http", "messages are shown", F_STR("principal", v->q->caller->who.principal),
+	log_info("http", "messages were read over HTTP",
+		 F_STR("principal", v->q->caller->who.principal),
 		 F_STR("address", v->q->caller->who.host), F_STR("topic", p->topic),
 		 F_I64("partition", p->number), F_I64("offset", p->excerpt.from));
-	http_reply_long(v->ask, JSONW_TYPE, fill_records, v);
+	http_reply_long(v->ask, JSON_TYPE, fill_records, v);
 }
 
 static void ask_records(struct web_request *v, struct peek *p)

@@ -1,8 +1,8 @@
-/* records_json.h - records out of a fetch, as JSON: a look, not a copy.  Keys, values and headers are in
- * base64, and cut where they are long.  Pure. */
+/* records_json.h - writes a preview of fetched records as JSON.  Keys, values and headers are in
+ * base64, and truncated where they are long.  Pure. */
 #pragma once
 #include "common/base/arena.h"
-#include "common/web/jsonw.h"
+#include "common/web/json_write.h"
 #include "kafka/fetch.h"
 
 struct records_json {
@@ -13,4 +13,4 @@ struct records_json {
 	int64_t count; /* at most so many */
 };
 /* Items of an array, about 1 MB at most. */
-void records_json_put(struct jsonw *, struct arena *, struct records_json *);
+void records_json_put(struct json *, struct arena *, struct records_json *);

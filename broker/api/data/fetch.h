@@ -1,8 +1,7 @@
-/* fetch.h - Fetch(1) for consumers and followers; see fetch.c. */
+/* fetch.h - hands a fetch session over between shards.  The Fetch handler is in fetch.c. */
 #pragma once
 #include "broker/api/api.h"
 
-enum api_ret handle_fetch(struct req *);
 /* A connection takes its fetch session along when it moves to another shard. */
 struct client;
 void fetch_pack_session(struct client *);

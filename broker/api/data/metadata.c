@@ -1,13 +1,13 @@
 /* Metadata(3): the cluster as this connection's listener shows it.  Answered from the shard's
  * image without leaving the shard, unless a topic has to be created first. */
-#include "broker/api/data/metadata.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
 #include "broker/client/quota/charge.h"
 #include "broker/api/data/metadata_hold.h"
-#include "broker/api/topic_names.h"
 #include "broker/client/authz.h"
 #include "broker/shard/base/ctl.h"
+#include "common/meta/topic_names.h"
 #include "kafka/metadata.h"
 
 /* The same request may ask for topics that are there: a cluster without a controller must not keep

@@ -1,15 +1,15 @@
 /* Produce(0).  Phase 1 checks what needs no log and sends each partition's batch to its shard, all
  * of one shard in one call; phase 2 begins when the last call is back.  The appends themselves are
  * in serve/append.c, the wait of acks=all in delayed_produce.c. */
-#include "broker/api/data/produce.h"
+#include "broker/api/handlers.h"
 
 #include "broker/client/client.h"
 #include "broker/api/data/leader_hints.h"
 #include "broker/api/data/relay.h"
-#include "broker/api/topic_names.h"
 #include "broker/core/partition/batch_order.h"
 #include "broker/shard/serve/append.h"
 #include "common/base/crc32c.h"
+#include "common/meta/topic_names.h"
 #include "kafka/produce.h"
 
 #define MOVED_NOWHERE (-2)

@@ -1,7 +1,7 @@
 /* groups.c - JoinGroup(11), Heartbeat(12), LeaveGroup(13), SyncGroup(14), DescribeGroups(15),
  * ListGroups(16), DeleteGroups(42), ConsumerGroupHeartbeat(68),
  * ConsumerGroupDescribe(69): to the coordinator and back. */
-#include "broker/api/group/groups.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/group/group_request.h"
 #include "broker/api/group/member_connection.h"
@@ -136,7 +136,7 @@ static void describe_consumer_finish(struct req *q)
 			g->group_id = id;
 			g->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
 			g->error_message =
-				STR("Its members read topics that you may not describe.");
+				STR("The group's members read topics that you may not describe.");
 		} else if (in->include_authorized_operations && g->error_code == KERR_NONE) {
 			g->authorized_operations = authz_operations(q, ACL_GROUP, id);
 		}

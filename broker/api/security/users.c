@@ -1,6 +1,7 @@
-/* users.c - what is there is answered from the image; what changes goes to the controller, as keys:
- * a salted password would be enough to log in, so it ends here. */
-#include "broker/api/security/users.h"
+/* users.c - DescribeUserScramCredentials(50) is served from the image;
+ * AlterUserScramCredentials(51) is forwarded to the controller, as derived keys: a salted password
+ * would be enough to authenticate, so it never leaves this broker. */
+#include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
 #include "common/base/map.h"
@@ -9,8 +10,8 @@
 
 #define WAIT_MS 10000 /* the request carries no timeout */
 #define TWICE                                                                                      \
-	STR("A user may be named once in a request: it is here more than once, so nothing of it "  \
-	    "was done")
+	STR("The request names this user more than once, so none of its operations for the user "  \
+	    "were performed")
 
 /* The users of a request, each once, in the order of their first mention. */
 struct named {

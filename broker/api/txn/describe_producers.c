@@ -2,7 +2,7 @@
  * sequences and open transactions.  The rows cross from the partition's shard on the heap: only it
  * can count them.  One reply carries a bounded number of rows, shared by the partitions asked
  * for. */
-#include "broker/api/txn/describe_producers.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/fanout.h"
 #include "kafka/describe_producers.h"
@@ -116,6 +116,6 @@ static void refuse(struct describe_producers_response_partition *slot, enum kerr
 	slot->error_code = (int16_t)e;
 	slot->error_message =
 		e == KERR_INVALID_REQUEST
-			? STR("This would be too large a reply: ask for fewer partitions at once.")
+			? STR("The response would be too large: ask for fewer partitions at once.")
 			: str_of(kerr_text(e));
 }

@@ -1,7 +1,7 @@
 /* WeirControl(10000): the `weir` command's way to the controller through any broker.  The payload
  * is a packed Request of proto/cluster/rpc.proto, the answer's a packed Response.  What only a
  * broker may say in its own name is not passed on; what it knows itself it answers (lag.c). */
-#include "broker/api/weir/weir_control.h"
+#include "broker/api/handlers.h"
 
 #include "broker/api/weir/control_authz.h"
 #include "broker/api/forward.h"
@@ -20,7 +20,7 @@ static bool is_for_tools(const Weir__Request *);
 static bool is_look(const Weir__Request *);
 static bool is_within_quota(struct req *, const Weir__Request *);
 static enum api_ret refuse(struct req *, enum kerr, struct str why);
-static enum api_ret judge_rights(struct req *, const Weir__JudgeRights *);
+static enum api_ret check_authz(struct req *, const Weir__CheckAuthz *);
 static enum api_ret read_known(struct req *, const Weir__ReadSnapshot *);
 static void answer(struct forward *);
 
@@ -41,8 +41,8 @@ enum api_ret handle_weir_control(struct req *q)
 			      STR("This broker has no metadata: see `weir cluster health`."));
 	if (!control_admit(q, m, &why))
 		return refuse(q, (enum kerr)why.error, why.message);
-	if (m->body_case == WEIR__REQUEST__BODY_JUDGE_RIGHTS)
-		return judge_rights(q, m->judge_rights);
+	if (m->body_case == WEIR__REQUEST__BODY_CHECK_AUTHZ)
+		return check_authz(q, m->check_authz);
 	if (m->body_case == WEIR__REQUEST__BODY_READ_KNOWN)
 		return read_known(q, m->read_known);
 	if (m->body_case == WEIR__REQUEST__BODY_DESCRIBE_LAG)
@@ -55,13 +55,13 @@ enum api_ret handle_weir_control(struct req *q)
 		return weir_trash_serve(q, m->trash);
 	if (!is_for_tools(m))
 		return refuse(q, KERR_INVALID_REQUEST,
-			      STR("This request is unknown here, or only a broker may send it to "
-				  "the controller."));
+			      STR("This broker does not know the request, or only a broker may "
+				  "send it to the controller."));
 	if (!is_within_quota(q, m))
 		return refuse(q, KERR_THROTTLING_QUOTA_EXCEEDED,
 			      arena_printf(&q->arena,
-					   "The quota of partitions a second is used up: try again "
-					   "in %lld s; `weir quotas list` shows it.",
+					   "The controller_mutation_rate quota is exceeded: try "
+					   "again in %lld s; `weir quotas list` shows the quota.",
 					   (long long)charge_partitions_ms(q) / 1000 + 1));
 	f = forward_new(q, m->body_case, WAIT_MS);
 	f->request = m;
@@ -146,12 +146,12 @@ static bool is_look(const Weir__Request *m)
 }
 
 /* For `weir acls test` and `explain`: as this broker would judge him. */
-static enum api_ret judge_rights(struct req *q, const Weir__JudgeRights *m)
+static enum api_ret check_authz(struct req *q, const Weir__CheckAuthz *m)
 {
 	struct weir_control_response *out = q->out;
 	struct authz_ask ask = { str_of(m->principal), str_of(m->host), (enum acl_op)m->operation,
 				 (enum acl_type)m->resource_type, str_of(m->resource) };
-	Weir__JudgedRights said = WEIR__JUDGED_RIGHTS__INIT;
+	Weir__AuthzVerdict said = WEIR__AUTHZ_VERDICT__INIT;
 	Weir__Response answer = WEIR__RESPONSE__INIT;
 	Weir__Status ok = WEIR__STATUS__INIT;
 	struct authz_verdict v;
@@ -164,7 +164,7 @@ static enum api_ret judge_rights(struct req *q, const Weir__JudgeRights *m)
 			      STR("There is no such operation, or no such type of resource."));
 	v = authz_decide(q, &ask);
 	said.allowed = v.is_allowed;
-	said.enforced = has_authorizer(q) && !q->shard->broker->conf->rights_report_only;
+	said.enforced = has_authorizer(q) && !q->shard->broker->conf->authz_report_only;
 	said.why = forward_z(q, str_of(authz_why_text(&v)));
 	if (v.acl) {
 		acl = acl_record(v.acl);
@@ -173,8 +173,8 @@ static enum api_ret judge_rights(struct req *q, const Weir__JudgeRights *m)
 	if (!v.is_allowed && v.why != AUTHZ_ACL)
 		said.way_out = forward_z(q, authz_remedy(&q->arena, &ask));
 	answer.status = &ok;
-	answer.body_case = WEIR__RESPONSE__BODY_JUDGED_RIGHTS;
-	answer.judged_rights = &said;
+	answer.body_case = WEIR__RESPONSE__BODY_AUTHZ_VERDICT;
+	answer.authz_verdict = &said;
 	at = ARENA_NEW(q, uint8_t, (int64_t)weir__response__get_packed_size(&answer));
 	out->payload = (struct str){ (char *)at, weir__response__pack(&answer, at) };
 	return API_DONE;
