@@ -179,15 +179,12 @@ static const char *nearest_word(struct cli *cli, const char *path, const char *w
 	const char *best = NULL;
 	int best_distance = NEAR_ENOUGH;
 
-	for (int i = 0; i < n_commands; i++) {
-		const char *next = commands[i].path + n + (n > 0);
-		struct str head, rest;
+	COMMANDS_FOR (c, path) {
+		struct str head, rest = str_of(c->path + n + (n > 0));
 		int d;
 
-		if (strncmp(commands[i].path, path, n) != 0 ||
-		    (n > 0 && commands[i].path[n] != ' '))
+		if (n > 0 && c->path[n] != ' ')
 			continue;
-		rest = str_of(next);
 		if (!str_cut(&rest, ' ', &head))
 			continue;
 		d = text_distance(head, str_of(word));
@@ -204,14 +201,14 @@ static const char *only_path_with(const char *verb)
 {
 	const char *found = NULL;
 
-	for (int i = 0; i < n_commands; i++) {
-		const char *second = strchr(commands[i].path, ' ');
+	COMMANDS_FOR (c, "") {
+		const char *second = strchr(c->path, ' ');
 
 		if (!second || strcmp(second + 1, verb) != 0)
 			continue;
 		if (found)
 			return NULL;
-		found = commands[i].path;
+		found = c->path;
 	}
 	return found;
 }
@@ -263,9 +260,9 @@ static void settle(struct parse *p)
 	if (cli_switch(cli, "help")) {
 		cli->n_args = p->path[0] != '\0';
 		cli->args[0] = cli_z(cli, str_of(p->path));
-		cli->cmd = command_of_noun("help");
+		cli->cmd = command_find("help");
 	} else if (!cli->cmd) {
-		cli->cmd = command_of_noun(p->path[0] ? p->path : "help");
+		cli->cmd = command_next(NULL, p->path[0] ? p->path : "help");
 	}
 	ASSERT(cli->cmd);
 }

@@ -27,7 +27,7 @@ int command_path_of_args(struct cli *cli, char *path, size_t cap)
 	return CLI_OK;
 }
 
-int cmd_help(struct cli *cli)
+static int cmd_help(struct cli *cli)
 {
 	char path[COMMAND_PATH_BYTES];
 	int code = command_path_of_args(cli, path, sizeof(path));
@@ -35,16 +35,13 @@ int cmd_help(struct cli *cli)
 	if (code)
 		return code;
 	if (cli_switch(cli, "all")) {
-		for (int i = 0; i < n_commands; i++)
-			if (command_begins(&commands[i], path))
-				print_command(&commands[i]);
-		return CLI_OK;
-	}
-	if (!path[0]) {
+		COMMANDS_FOR (c, path)
+			print_command(c);
+	} else if (path[0]) {
+		print_group(path);
+	} else {
 		print_overview();
-		return CLI_OK;
 	}
-	print_group(path);
 	return CLI_OK;
 }
 
@@ -59,15 +56,15 @@ static void print_overview(void)
 
 	puts("weir - a replicated log that Kafka's clients speak to\n\n"
 	     "usage: weir COMMAND [ARGUMENTS] [FLAGS]\n");
-	for (int i = 0; i < n_commands; i++) {
-		struct str rest = str_of(commands[i].path), head;
+	COMMANDS_FOR (c, "") {
+		struct str rest = str_of(c->path), head;
 
-		if (command_is_hidden(&commands[i]) || !str_cut(&rest, ' ', &head))
+		if (command_is_hidden(c) || !str_cut(&rest, ' ', &head))
 			continue;
 		if (!str_null(noun) && !str_eq(head, noun))
 			putchar('\n');
 		noun = head;
-		print_line(&commands[i]);
+		print_line(c);
 	}
 	puts("\nflags of every command:");
 	for (int i = 0; i < n_global_flags; i++)
@@ -83,23 +80,18 @@ static void print_overview(void)
 
 static void print_group(const char *path)
 {
-	const struct cmd *only = NULL;
-	int n = 0;
+	const struct cmd *first = command_next(NULL, path), *exact = command_find(path);
 
-	for (int i = 0; i < n_commands; i++) {
-		if (!command_begins(&commands[i], path) || command_is_hidden(&commands[i]))
-			continue;
-		if (!only || strcmp(commands[i].path, path) == 0)
-			only = &commands[i];
-		n++;
+	if (!command_next(first, path)) {
+		print_command(first);
+		return;
 	}
-	if (n == 1 || (only && strcmp(only->path, path) == 0))
-		print_command(only);
-	for (int i = 0; n > 1 && i < n_commands; i++)
-		if (command_begins(&commands[i], path) && strcmp(commands[i].path, path) != 0)
-			print_line(&commands[i]);
-	if (n > 1)
-		printf("\nmore: weir help %s VERB\n", path);
+	if (exact)
+		print_command(exact);
+	COMMANDS_FOR (c, path)
+		if (c != exact)
+			print_line(c);
+	printf("\nmore: weir help %s VERB\n", path);
 }
 
 static void print_command(const struct cmd *c)
@@ -164,7 +156,7 @@ static void print_deps(void)
 		       deps[i].licence, deps[i].use);
 }
 
-int cmd_version(struct cli *cli)
+static int cmd_version(struct cli *cli)
 {
 	if (cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL)
 		puts("{\"kind\":\"Version\",\"version\":1,\"weir\":\"" WEIR_VERSION "\"}");
@@ -174,3 +166,27 @@ int cmd_version(struct cli *cli)
 		print_deps();
 	return CLI_OK;
 }
+
+const struct cmd help_commands[] = {
+	{ "cheat", "[SHEET]", 0, 1,
+	  "recipes: to restart, to grow, to shrink, to find what is wrong", NULL,
+	  "weir cheat restart", .run = cmd_cheat },
+	{ "version", "", 0, 0, "the version of this program", NULL,
+	  "weir version --deps\nweir --version", .json = "Version{weir:str}", .run = cmd_version,
+	  .flags = { { "deps", 0, NULL, "the libraries it is built on, with their licences" } } },
+	{ "help", "[COMMAND...]", 0, 4, "this list, or one command in full", NULL,
+	  "weir help topics create", .complete = COMPLETE_COMMANDS, .run = cmd_help,
+	  .flags = { { "all", 0, NULL, "every command in full" } } },
+	{ "completion", "bash|zsh|fish", 1, 1, "the shell's script that completes weir's words",
+	  "Words, flags and the names of live topics, partitions and brokers.",
+	  "source <(weir completion bash)\nweir completion zsh > ~/.zsh/completions/_weir\nweir "
+	  "completion fish > ~/.config/fish/completions/weir.fish",
+	  .complete = COMPLETE_SHELLS, .run = cmd_completion },
+	{ "man", "[COMMAND...]", 0, 4, "the manual page of weir or of one command, as mdoc", NULL,
+	  "weir man | man -l -\nweir man topics create | man -l -", .complete = COMPLETE_COMMANDS,
+	  .run = cmd_man },
+	{ "reference", "", 0, 0, "every command with its flags as Markdown", NULL,
+	  "weir reference > commands.md", .run = cmd_reference },
+	{ "__complete", "[WORD...]", 0, CLI_ARGS_MAX, "", NULL, NULL, .run = cmd_complete },
+	{ 0 },
+};

@@ -1,4 +1,4 @@
-/* command_find.c - looking things up in the table of commands: by path, by word, by flag. */
+/* command_find.c - finds commands by path or alias, and their flags by name. */
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 
@@ -31,7 +31,7 @@ bool command_is_hidden(const struct cmd *c)
 	return c->path[0] == '_';
 }
 
-bool command_begins(const struct cmd *c, const char *path)
+static bool has_prefix(const struct cmd *c, const char *path)
 {
 	size_t n = strlen(path);
 
@@ -39,28 +39,26 @@ bool command_begins(const struct cmd *c, const char *path)
 	       (n == 0 || c->path[n] == '\0' || c->path[n] == ' ');
 }
 
-const struct cmd *command_of_noun(const char *noun)
+const struct cmd *command_next(const struct cmd *after, const char *prefix)
 {
-	for (int i = 0; i < n_commands; i++)
-		if (command_begins(&commands[i], noun))
-			return &commands[i];
+	bool is_past = !after;
+
+	for (int i = 0; command_families[i]; i++) {
+		for (const struct cmd *c = command_families[i]; c->path; c++) {
+			if (is_past && has_prefix(c, prefix))
+				return c;
+			is_past |= c == after;
+		}
+	}
 	return NULL;
 }
 
-/* Is the path a command, or the beginning of one? */
-static bool is_beginning(const char *path, const struct cmd **exact)
+const struct cmd *command_find(const char *path)
 {
-	bool found = false;
-
-	*exact = NULL;
-	for (int i = 0; i < n_commands; i++) {
-		if (!command_begins(&commands[i], path))
-			continue;
-		if (strcmp(commands[i].path, path) == 0)
-			*exact = &commands[i];
-		found = true;
-	}
-	return found;
+	COMMANDS_FOR (c, path)
+		if (strcmp(c->path, path) == 0)
+			return c;
+	return NULL;
 }
 
 bool command_extend(char *path, size_t cap, const char *word, const struct cmd **exact)
@@ -72,7 +70,8 @@ bool command_extend(char *path, size_t cap, const char *word, const struct cmd *
 	for (size_t i = 0; i < ARRAY_LEN(words); i++) {
 		text_init(&t, path + n, cap - n);
 		text_printf(&t, "%s%s", n ? " " : "", words[i]);
-		if (!t.cut && is_beginning(path, exact))
+		*exact = command_find(path);
+		if (!t.cut && command_next(NULL, path))
 			return true;
 	}
 	path[n] = '\0';

@@ -1,151 +1,129 @@
-/* commands.h - the table of all commands, which parsing, help and completion read. */
+/* commands.h - the command tables, which parsing, help and completion read.
+ *
+ * A family is the commands that begin with one noun.  Its table stands at the end of its
+ * cmd_NOUN.c, ends with an empty row, and is listed in commands.c.  The noun alone runs the first
+ * row. */
 #pragma once
 #include "controller/cli/base/cli.h"
+#include "controller/cli/client/visibility.h"
 
-extern const struct cmd commands[];
-extern const int n_commands;
+extern const struct cmd *const command_families[]; /* ends with NULL */
 extern const struct flag global_flags[];
 extern const int n_global_flags;
 
-/* One of the words of a path may have another name: "ls" is "list", "t" is "topics". */
+/* The first command behind `after` (NULL: the first of all) whose path begins with the words of
+ * `prefix`; NULL if there is none. */
+const struct cmd *command_next(const struct cmd *after, const char *prefix);
+#define COMMANDS_FOR(c, prefix)                                                                \
+	for (const struct cmd *c = command_next(NULL, prefix); c; (c) = command_next(c, prefix))
+/* The command with exactly this path, or NULL. */
+const struct cmd *command_find(const char *path);
+/* Resolves an alias: "ls" is "list", "t" is "topics".  Any other word is returned as it is. */
 const char *command_word(const char *word);
-/* Puts the word, or what it is another name of, behind the path if commands begin so; *exact is
- * the command that the path now is, NULL when it is only the beginning of some. */
+/* Appends the word, or the word that it is an alias of, to the path if a command begins so.
+ * *exact is the command with the new path, or NULL if the path is only a prefix. */
 must_check bool command_extend(char *path, size_t cap, const char *word, const struct cmd **exact);
-/* The command that a noun alone means: its first row.  NULL: no such noun. */
-const struct cmd *command_of_noun(const char *noun);
-/* Does the path of the command begin with these words? */
-must_check bool command_begins(const struct cmd *, const char *path);
 must_check bool command_is_hidden(const struct cmd *);
-/* The words in cli->args as the path of a command, or the beginning of one.  An exit code. */
+/* Reads cli->args as the path of a command, or a prefix of one.  Returns an exit code. */
 #define COMMAND_PATH_BYTES 128
 must_check int command_path_of_args(struct cli *, char *path, size_t cap);
-/* What could stand for the flag's value: "30" for SECONDS.  Every kind in the table has one. */
+/* An example of the flag's value: "30" for SECONDS.  Every kind of value in the tables has one. */
 const char *flag_example(const struct flag *);
-/* "--name VALUE" */
+/* Writes "--name VALUE". */
 void flag_text(const struct flag *, char *out, size_t cap);
-/* A flag of the command (NULL: of every command alone) by its name or letter; NULL: none. */
+/* Finds a flag of the command (which may be NULL) or a global one, by name or letter. */
 const struct flag *command_flag(const struct cmd *, struct str name);
-/* Calls for each other name of a word of a path: ("ls", "list"). */
+/* Calls `each` for every alias of a word: ("ls", "list"). */
 void command_each_alias(void (*each)(const char *alias, const char *word));
 
-int cmd_acls_list(struct cli *);
-int cmd_acls_allow(struct cli *);
-int cmd_acls_deny(struct cli *);
-int cmd_acls_remove(struct cli *);
-int cmd_acls_test(struct cli *);
-int cmd_acls_explain(struct cli *);
-int cmd_help(struct cli *);
-int cmd_version(struct cli *);
-int cmd_profile_show(struct cli *);
-int cmd_profile_use(struct cli *);
-int cmd_cheat(struct cli *);
-int cmd_doctor(struct cli *);
-int cmd_completion(struct cli *);
-int cmd_man(struct cli *);
-int cmd_reference(struct cli *);
-int cmd_complete(struct cli *);
-int cmd_cluster_health(struct cli *);
+/* Flags and JSON shapes that several families share. */
+#define FLAG_YES { "yes", 'y', NULL, "do not ask" }
+#define FLAG_DRY_RUN { "dry-run", 0, NULL, "check, change nothing" }
+#define FLAG_PURGE { "purge", 0, NULL, "empty its trash, earlier trims too: it cannot be undone" }
+#define FLAG_LOCK_OUT { "force", 0, NULL, "even if nobody could administer the cluster any more" }
+#define FLAGS_LOCAL                                                                                \
+	{ "dir", 0, "DIR",                                                                         \
+	  "directory of the cluster (default: the state directory of this user)" },                \
+		{ "name", 0, "NAME",                                                               \
+		  "which cluster (default: WEIR_LOCAL_DIR, else the last one up)" }
+#define FLAGS_REASSIGN                                                                             \
+	{ "throttle", 0, "RATE", "at most so much between brokers, as 50MB/s" },                   \
+		{ "dry-run", 0, NULL, "show what would move, move nothing" },                      \
+		{ "wait", 0, "TIME", "wait so long for the end (default: 1h)" },                   \
+		{ "no-wait", 0, NULL, "ask for it and go" }
+#define FLAGS_RESTORE                                                                              \
+	{ "as", 0, "NAME", "the name of the restored topic" },                                     \
+		{ "accept-loss", 0, NULL, "even if records or whole partitions are missing" },     \
+		FLAG_DRY_RUN
+#define JSON_RESTORED "RestoreList[partition:str start:int end:int brokers:[int] result:str]"
+#define JSON_PARTITIONS                                                                            \
+	"[topic:str partition:int leader:int leader_epoch:int replicas:[int] isr:[int] "           \
+	"out_of_sync:[int] elr:[int] partition_epoch:int preferred:bool min_insync_replicas:int?]"
+#define JSON_COMPARISONS                                                                           \
+	"ComparisonList[partition:str replicas:int from:int to:int hw:int batches:int "            \
+	"bytes:int verdict:str]"
+#define JSON_REASSIGNMENTS                                                                         \
+	"ReassignmentList[partition:str old:[int] new:[int] result:str error:str?]"
+
+/* Commands that are implemented outside the file of their family's table. */
+int cmd_cluster_check(struct cli *);
 int cmd_cluster_can_restart(struct cli *);
 int cmd_cluster_info(struct cli *);
-int cmd_cluster_features(struct cli *);
-int cmd_cluster_check(struct cli *);
-int cmd_cluster_top(struct cli *);
 int cmd_cluster_id(struct cli *);
+int cmd_cluster_top(struct cli *);
 int cmd_cluster_describe_errors(struct cli *);
+int cmd_cluster_features(struct cli *);
 int cmd_cluster_features_upgrade(struct cli *);
 int cmd_cluster_features_downgrade(struct cli *);
-int cmd_txn_abort(struct cli *);
-int cmd_txn_producers(struct cli *);
-int cmd_txn_describe(struct cli *);
-int cmd_txn_list(struct cli *);
-int cmd_users_list(struct cli *);
-int cmd_users_add(struct cli *);
-int cmd_users_password(struct cli *);
-int cmd_users_remove(struct cli *);
-int cmd_quotas_list(struct cli *);
-int cmd_quotas_set(struct cli *);
-int cmd_quotas_top(struct cli *);
-int cmd_groups_list(struct cli *);
-int cmd_groups_describe(struct cli *);
-int cmd_groups_lag(struct cli *);
-int cmd_groups_members(struct cli *);
-int cmd_groups_reset_offsets(struct cli *);
-int cmd_groups_delete(struct cli *);
-int cmd_groups_export(struct cli *);
-int cmd_groups_import(struct cli *);
-int cmd_groups_plan(struct cli *);
 int cmd_brokers_list(struct cli *);
-int cmd_brokers_describe(struct cli *);
-int cmd_brokers_logdirs(struct cli *);
-int cmd_brokers_api_versions(struct cli *);
-int cmd_brokers_unregister(struct cli *);
 int cmd_brokers_drain(struct cli *);
 int cmd_brokers_undrain(struct cli *);
 int cmd_brokers_fence(struct cli *);
 int cmd_brokers_unfence(struct cli *);
-int cmd_topics_list(struct cli *);
-int cmd_topics_describe(struct cli *);
 int cmd_topics_create(struct cli *);
 int cmd_topics_delete(struct cli *);
+int cmd_topics_undelete(struct cli *);
 int cmd_topics_alter(struct cli *);
 int cmd_topics_clone(struct cli *);
+int cmd_topics_trim(struct cli *);
 int cmd_topics_compact(struct cli *);
 int cmd_topics_compaction(struct cli *);
-int cmd_topics_trim(struct cli *);
 int cmd_topics_find(struct cli *);
-int cmd_partitions_list(struct cli *);
-int cmd_partitions_describe(struct cli *);
 int cmd_partitions_epochs(struct cli *);
 int cmd_partitions_offsets(struct cli *);
 int cmd_partitions_verify(struct cli *);
-int cmd_leaders_list(struct cli *);
 int cmd_partitions_resolve(struct cli *);
 int cmd_leaders_elect(struct cli *);
 int cmd_leaders_balance(struct cli *);
 int cmd_leaders_move(struct cli *);
+int cmd_groups_lag(struct cli *);
+int cmd_groups_reset_offsets(struct cli *);
+int cmd_groups_export(struct cli *);
+int cmd_groups_import(struct cli *);
+int cmd_groups_plan(struct cli *);
 int cmd_isr_list(struct cli *);
 int cmd_isr_history(struct cli *);
-int cmd_isr_describe(struct cli *);
 int cmd_isr_watch(struct cli *);
-int cmd_replicas_status(struct cli *);
-int cmd_replicas_reassign(struct cli *);
-int cmd_replicas_cancel(struct cli *);
-int cmd_replicas_rebalance(struct cli *);
-int cmd_replicas_set_factor(struct cli *);
-int cmd_configs_get(struct cli *);
 int cmd_configs_list(struct cli *);
 int cmd_configs_describe(struct cli *);
-int cmd_configs_set(struct cli *);
-int cmd_configs_unset(struct cli *);
-int cmd_quorum_describe(struct cli *);
-int cmd_quorum_status(struct cli *);
-int cmd_quorum_add_voter(struct cli *);
-int cmd_quorum_remove_voter(struct cli *);
-int cmd_quorum_transfer_leader(struct cli *);
-int cmd_metadata_log_dump(struct cli *);
-int cmd_metadata_snapshot_show(struct cli *);
+int cmd_quorum_recover(struct cli *);
 int cmd_metadata_snapshot_list(struct cli *);
 int cmd_metadata_snapshot_save(struct cli *);
 int cmd_metadata_ls(struct cli *);
 int cmd_metadata_cat(struct cli *);
 int cmd_metadata_diff(struct cli *);
-int cmd_log_dump(struct cli *);
 int cmd_log_verify(struct cli *);
 int cmd_log_segments(struct cli *);
 int cmd_log_index(struct cli *);
 int cmd_log_compare(struct cli *);
-int cmd_storage_usage(struct cli *);
+int cmd_storage_adopt(struct cli *);
+int cmd_backup_create(struct cli *);
+int cmd_backup_restore(struct cli *);
 int cmd_local_up(struct cli *);
-int cmd_local_status(struct cli *);
-int cmd_local_kill(struct cli *);
-int cmd_local_pause(struct cli *);
-int cmd_local_resume(struct cli *);
 int cmd_local_restart(struct cli *);
-int cmd_local_down(struct cli *);
-int cmd_local_purge(struct cli *);
-int cmd_local_env(struct cli *);
 int cmd_local_logs(struct cli *);
-int cmd_events(struct cli *);
-int cmd_debug_bundle(struct cli *);
-int cmd_debug_trace(struct cli *);
+int cmd_cheat(struct cli *);
+int cmd_completion(struct cli *);
+int cmd_man(struct cli *);
+int cmd_reference(struct cli *);
+int cmd_complete(struct cli *);

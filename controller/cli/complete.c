@@ -119,16 +119,16 @@ static void complete_words(const struct words *w, const char *path)
 {
 	struct str last = { 0 };
 
-	for (int c = 0; c < n_commands; c++) {
+	COMMANDS_FOR (c, path) {
 		struct str rest, word;
 
-		if (!command_begins(&commands[c], path) || command_is_hidden(&commands[c]))
+		if (command_is_hidden(c))
 			continue;
-		rest = str_of(commands[c].path + strlen(path) + (path[0] != '\0'));
+		rest = str_of(c->path + strlen(path) + (path[0] != '\0'));
 		if (!str_cut(&rest, ' ', &word))
 			continue;
 		if (!str_eq(word, last))
-			offer(w, cli_z(w->cli, word), str_null(rest) ? commands[c].one_line : "");
+			offer(w, cli_z(w->cli, word), str_null(rest) ? c->one_line : "");
 		last = word;
 	}
 }

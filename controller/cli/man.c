@@ -41,11 +41,9 @@ int cmd_man(struct cli *cli)
 		print_whole();
 		return CLI_OK;
 	}
-	for (int i = 0; i < n_commands; i++) {
-		if (strcmp(commands[i].path, path) == 0) {
-			print_one(&commands[i]);
-			return CLI_OK;
-		}
+	if (command_find(path)) {
+		print_one(command_find(path));
+		return CLI_OK;
 	}
 	return cli_fail(cli, CLI_USAGE, "weir %s is several commands; name one: weir help %s", path,
 			path);
@@ -163,13 +161,13 @@ static void print_whole(void)
 	     "The flags of every command:\n.Bl -tag -width Ds");
 	print_flags(global_flags, n_global_flags);
 	puts(".El\n.Sh COMMANDS");
-	for (int i = 0; i < n_commands; i++) {
-		if (command_is_hidden(&commands[i]))
+	COMMANDS_FOR (c, "") {
+		if (command_is_hidden(c))
 			continue;
 		fputs(".Ss ", stdout);
-		quote(commands[i].path);
+		quote(c->path);
 		putchar('\n');
-		print_details(&commands[i]);
+		print_details(c);
 	}
 	puts(".Sh ENVIRONMENT\n.Bl -tag -width Ds\n"
 	     ".It Ev WEIR_BOOTSTRAP\nThe brokers to ask, as\n.Fl Fl bootstrap .\n"
@@ -335,8 +333,8 @@ int cmd_reference(struct cli *cli)
 	     "`[type]`, `{fields}` or `<type>` (an object of any keys), and `?` behind it means: "
 	     "or null. `|` stands between the shapes of a\n"
 	     "command that answers in several kinds.");
-	for (int i = 0; i < n_commands; i++)
-		if (!command_is_hidden(&commands[i]))
-			reference_command(&commands[i]);
+	COMMANDS_FOR (c, "")
+		if (!command_is_hidden(c))
+			reference_command(c);
 	return CLI_OK;
 }

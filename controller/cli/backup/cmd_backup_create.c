@@ -4,7 +4,7 @@
 #include "controller/cli/backup/backup_copy.h"
 #include "controller/cli/backup/backup_offsets.h"
 #include "controller/cli/backup/backup_settings.h"
-#include "controller/cli/commands_backup.h"
+#include "controller/cli/commands.h"
 #include "controller/cli/compat/compat.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"

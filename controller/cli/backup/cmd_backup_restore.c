@@ -11,7 +11,7 @@
 #include "controller/cli/backup/backup_append.h"
 #include "controller/cli/backup/backup_offsets.h"
 #include "controller/cli/backup/backup_settings.h"
-#include "controller/cli/commands_backup.h"
+#include "controller/cli/commands.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"

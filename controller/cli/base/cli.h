@@ -1,6 +1,6 @@
 /* cli.h - one run of the `weir` command: what was asked, how to answer, with which exit code.
  *
- * A command is a row of commands.c; its run() finds arguments and flags parsed here, prints data
+ * A command is a row (commands.h); its run() finds arguments and flags parsed here, prints data
  * to stdout through out.h or json.h and everything else to stderr, and returns an exit code.
  * One thread, one run per process: whatever is needed longer than a call comes from cli->mem and
  * is freed when the run ends. */

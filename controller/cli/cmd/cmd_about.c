@@ -132,7 +132,7 @@ int cmd_cluster_describe_errors(struct cli *cli)
 
 /* ---- profile ------------------------------------------------------------------------------- */
 
-int cmd_profile_show(struct cli *cli)
+static int cmd_profile_show(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "KEY", "key", OUT_LEFT },
@@ -175,7 +175,7 @@ static bool are_addresses(struct cli *cli, const char *list)
 	return true;
 }
 
-int cmd_profile_use(struct cli *cli)
+static int cmd_profile_use(struct cli *cli)
 {
 	const char *controller = cli->n_args > 1 ? cli->args[1] : "";
 	struct profile old;
@@ -252,3 +252,13 @@ int cmd_cheat(struct cli *cli)
 	return found ? CLI_OK
 		     : cli_fail(cli, CLI_MISSING, "no sheet %s; see: weir cheat", cli->args[0]);
 }
+
+const struct cmd profile_commands[] = {
+	{ "profile show", "", 0, 0, "which cluster is meant without -b", NULL, "weir profile show",
+	  .json = "Profile[key:str value:str]", .run = cmd_profile_show },
+	{ "profile use", "HOST:PORT,... [CONTROLLER:PORT,...]", 1, 2,
+	  "make a cluster the one that is meant without -b",
+	  "weir local up does so for the cluster that it starts.",
+	  "weir profile use broker-1.example.net:9092", .run = cmd_profile_use },
+	{ 0 },
+};

@@ -110,7 +110,7 @@ static int read_filter(struct cli *cli, struct acl *f)
 	return code;
 }
 
-int cmd_acls_list(struct cli *cli)
+static int cmd_acls_list(struct cli *cli)
 {
 	struct acl filter;
 	struct view v;
@@ -198,12 +198,12 @@ static int add(struct cli *cli, enum acl_permission permission)
 	return CLI_OK;
 }
 
-int cmd_acls_allow(struct cli *cli)
+static int cmd_acls_allow(struct cli *cli)
 {
 	return add(cli, ACL_ALLOW);
 }
 
-int cmd_acls_deny(struct cli *cli)
+static int cmd_acls_deny(struct cli *cli)
 {
 	return add(cli, ACL_DENY);
 }
@@ -242,7 +242,7 @@ static bool has_removed(const Weir__AclResults *said)
 	return false;
 }
 
-int cmd_acls_remove(struct cli *cli)
+static int cmd_acls_remove(struct cli *cli)
 {
 	Weir__AclFilter filters[ACLS_OPS_MAX], *list[ACLS_OPS_MAX];
 	Weir__AlterAcls m = WEIR__ALTER_ACLS__INIT;
@@ -317,7 +317,7 @@ static int explain(struct cli *cli, const int *ops, int n, const struct acl *a)
 	return all ? CLI_OK : CLI_DENIED;
 }
 
-int cmd_acls_test(struct cli *cli)
+static int cmd_acls_test(struct cli *cli)
 {
 	struct acl a = { 0 };
 	int ops[ACLS_OPS_MAX], n, code;
@@ -329,7 +329,7 @@ int cmd_acls_test(struct cli *cli)
 }
 
 /* Each operation that such a thing knows. */
-int cmd_acls_explain(struct cli *cli)
+static int cmd_acls_explain(struct cli *cli)
 {
 	int ops[ACLS_OPS_MAX], n = 0, code;
 	struct acl a = { 0 };
@@ -342,3 +342,47 @@ int cmd_acls_explain(struct cli *cli)
 	code = explain(cli, ops, n, &a);
 	return code == CLI_DENIED ? CLI_OK : code;
 }
+
+#define FLAG_HOST                                                                                  \
+	{ "host", 0, "ADDRESS", "from this address, or a range as 10.0.0.0/8 (default: any)" }
+#define FLAG_LITERAL { "literal", 0, NULL, "a * at the end of a name is part of it" }
+#define JSON_ACL_FIELDS "principal:str permission:str operation:str resource:str host:str"
+#define JSON_ACLS "AclList[" JSON_ACL_FIELDS "]"
+#define JSON_ACL_CHANGES "AclChangeList[" JSON_ACL_FIELDS " result:str]"
+#define JSON_RIGHTS "RightList[operation:str allowed:bool why:str acl:str? allow:str?]"
+
+const struct cmd acls_commands[] = {
+	{ "acls list", "[PRINCIPAL] [RESOURCE]", 0, 2, "who may do what",
+	  "A resource is topics/NAME, groups/NAME, transactions/ID or cluster: every ACL that "
+	  "applies to it\nis shown.",
+	  "weir acls list\nweir acls list alice\nweir acls list topics/orders", .json = JSON_ACLS,
+	  .can_watch = true, .run = cmd_acls_list, .sight = VISIBILITY_CLUSTER,
+	  .flags = { FLAG_LITERAL } },
+	{ "acls allow", "PRINCIPAL OPERATION[,OPERATION...] RESOURCE", 3, 3,
+	  "let somebody do something",
+	  "A name that ends in * means all that begin so. Who may read or write may describe, too. "
+	  "An ACL\nthat denies counts more than any that allows. ACLs can be made before brokers "
+	  "check rights.",
+	  "weir acls allow alice read,write topics/orders\nweir acls allow alice read "
+	  "\"groups/alice-*\"",
+	  .json = JSON_ACL_CHANGES, .run = cmd_acls_allow,
+	  .flags = { FLAG_HOST, FLAG_LITERAL, FLAG_DRY_RUN } },
+	{ "acls deny", "PRINCIPAL OPERATION[,OPERATION...] RESOURCE", 3, 3,
+	  "keep somebody from something, whatever else allows it", NULL,
+	  "weir acls deny bob all topics/orders", .json = JSON_ACL_CHANGES, .run = cmd_acls_deny,
+	  .flags = { FLAG_HOST, FLAG_LITERAL, FLAG_DRY_RUN, FLAG_LOCK_OUT } },
+	{ "acls remove", "PRINCIPAL [OPERATION,...|any] [RESOURCE]", 1, 3,
+	  "take ACLs away, those that allow and those that deny",
+	  "Without a resource all ACLs of the principal go.",
+	  "weir acls remove bob all topics/orders", .json = JSON_ACL_CHANGES,
+	  .run = cmd_acls_remove,
+	  .flags = { FLAG_HOST, FLAG_LITERAL, FLAG_YES, FLAG_DRY_RUN, FLAG_LOCK_OUT } },
+	{ "acls test", "PRINCIPAL OPERATION[,OPERATION...] RESOURCE", 3, 3, "may he do that",
+	  "Exit code 0 when he may, 5 when not. A broker answers, so its super.users count, too.",
+	  "weir acls test alice read topics/orders", .json = JSON_RIGHTS, .run = cmd_acls_test,
+	  .flags = { FLAG_HOST, FLAG_LITERAL } },
+	{ "acls explain", "PRINCIPAL RESOURCE", 2, 2, "what somebody may do with a thing, and why",
+	  NULL, "weir acls explain alice topics/orders", .json = JSON_RIGHTS,
+	  .run = cmd_acls_explain, .flags = { FLAG_HOST, FLAG_LITERAL } },
+	{ 0 },
+};

@@ -107,7 +107,7 @@ static bool dir_rows(struct out *o, const struct image_broker *b)
 	return true;
 }
 
-int cmd_brokers_logdirs(struct cli *cli)
+static int cmd_brokers_logdirs(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "BROKER", "broker", OUT_RIGHT },
@@ -260,7 +260,7 @@ static void describe_text(struct cli *cli, const struct view *v, const struct im
 		       b->id);
 }
 
-int cmd_brokers_describe(struct cli *cli)
+static int cmd_brokers_describe(struct cli *cli)
 {
 	struct describe_log_dirs_response dirs = { 0 };
 	const struct image_broker *b;
@@ -290,7 +290,7 @@ static const char *api_name(struct cli *cli, int key)
 	return arena_printf(&cli->mem, "api %d", key).at;
 }
 
-int cmd_brokers_api_versions(struct cli *cli)
+static int cmd_brokers_api_versions(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "KEY", "key", OUT_RIGHT },
@@ -353,7 +353,7 @@ static int check_unregister(struct cli *cli, const struct view *v, const struct 
 					  : confirm(cli, "unregister broker", cli->args[0], NULL);
 }
 
-int cmd_brokers_unregister(struct cli *cli)
+static int cmd_brokers_unregister(struct cli *cli)
 {
 	Weir__UnregisterBroker unregister = WEIR__UNREGISTER_BROKER__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
@@ -379,3 +379,64 @@ int cmd_brokers_unregister(struct cli *cli)
 	view_fini(&v);
 	return code;
 }
+
+#define JSON_BROKER_STATES "BrokerStateChangeList[id:int old:str new:str leaders:int result:str]"
+
+const struct cmd brokers_commands[] = {
+	{ "brokers list", "", 0, 0, "every broker, its state and what it carries", NULL,
+	  "weir brokers list -o wide",
+	  .json = "BrokerList[id:int state:str leaders:int replicas:int out_of_sync:int rack:str? "
+		  "address:str epoch:int last_contact_ms:int? metadata_lag:int?]",
+	  .can_watch = true, .run = cmd_brokers_list },
+	{ "brokers describe", "ID", 1, 1, "one broker: listeners, directories, shares of the load",
+	  NULL, "weir brokers describe 2",
+	  .json = "BrokerDescription{id:int state:str rack:str? drained:bool epoch:int "
+		  "incarnation:str connected:bool last_contact_ms:int leaders:int preferred:int "
+		  "replicas:int out_of_sync:int endpoints:[{name:str host:str port:int "
+		  "protocol:str}] log_dirs:[{dir:str used_bytes:int usable_bytes:int "
+		  "total_bytes:int}]}",
+	  .complete = COMPLETE_BROKERS, .can_watch = true, .run = cmd_brokers_describe },
+	{ "brokers logdirs", "[ID]", 0, 1, "directories of the brokers and what is free in them",
+	  NULL, "weir brokers logdirs 2",
+	  .json = "LogDirList[broker:int dir:str partitions:int used_bytes:int usable_bytes:int? "
+		  "total_bytes:int? error:str?]",
+	  .complete = COMPLETE_BROKERS, .can_watch = true, .run = cmd_brokers_logdirs },
+	{ "brokers api-versions", "ID", 1, 1, "Kafka APIs and versions that a broker announces",
+	  NULL, "weir brokers api-versions 1",
+	  .json = "ApiVersionList[key:int name:str min:int max:int]", .complete = COMPLETE_BROKERS,
+	  .run = cmd_brokers_api_versions },
+	{ "brokers drain", "ID", 1, 1, "move every replica off a broker, before it goes for good",
+	  "It gets no new ones either, until weir brokers undrain; weir brokers list shows it as "
+	  "drained.\nThe same as weir replicas reassign --drain ID.",
+	  "weir brokers drain 3 --dry-run", .json = JSON_REASSIGNMENTS,
+	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_drain, .flags = { FLAGS_REASSIGN } },
+	{ "brokers undrain", "ID", 1, 1, "give a broker its share of replicas and leaders again",
+	  "Replicas move from the brokers that have most, until it has as many as they, and new "
+	  "topics\nuse it again.",
+	  "weir brokers undrain 3 --dry-run", .json = JSON_REASSIGNMENTS,
+	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_undrain,
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS, .flags = { FLAGS_REASSIGN } },
+	{ "brokers fence", "ID", 1, 1, "take a broker out of service while it runs",
+	  "It leads nothing and is in no ISR, goes on fetching, and stays so even when it "
+	  "restarts, until\nweir brokers unfence. Refused where a partition would lose its last "
+	  "replica in sync or\nmin.insync.replicas.",
+	  "weir brokers fence 3 --dry-run\nweir brokers fence 3", .json = JSON_BROKER_STATES,
+	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_fence,
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
+	  .flags = { FLAG_DRY_RUN,
+		     { "allow-unavailable", 0, NULL,
+		       "even where partitions become unavailable" } } },
+	{ "brokers unfence", "ID", 1, 1, "let a broker in again that was fenced by hand",
+	  "Waits until it is in service; catching up comes after that: weir isr watch.",
+	  "weir brokers unfence 3", .json = JSON_BROKER_STATES, .complete = COMPLETE_BROKERS,
+	  .run = cmd_brokers_unfence, .flags = { { "dry-run", 0, NULL, "change nothing" } } },
+	{ "brokers unregister", "ID", 1, 1, "forget a broker that will not come back",
+	  "Refused while it is up, and while it holds replicas unless --keep-replicas says so.",
+	  "weir brokers unregister 3 --yes", .json = "BrokerChange{id:int result:str}",
+	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_unregister,
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
+	  .flags = { FLAG_YES,
+		     FLAG_DRY_RUN,
+		     { "keep-replicas", 0, NULL, "even though replicas are assigned to it" } } },
+	{ 0 },
+};

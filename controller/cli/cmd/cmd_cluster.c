@@ -29,7 +29,7 @@ static int64_t pause_ms(int64_t waited_ms)
 	return i64_min(i64_max(WAIT_STEP_MS, waited_ms / WAIT_SHARE), WAIT_STEP_MAX_MS);
 }
 
-int cmd_cluster_health(struct cli *cli)
+static int cmd_cluster_health(struct cli *cli)
 {
 	int64_t wait_ms, began_ms = cli_now_ms();
 	struct arena_mark mark;
@@ -382,3 +382,81 @@ int cmd_brokers_list(struct cli *cli)
 	view_fini(&v);
 	return CLI_OK;
 }
+
+#define JSON_FEATURE_CHANGES "FeatureChangeList[feature:str old:int new:int result:str error:str?]"
+
+const struct cmd cluster_commands[] = {
+	{ "cluster health", "", 0, 0, "is anything wrong, and what is at risk",
+	  "Exit code 0 when all is well, 1 when not: fit for scripts and monitors. What makes a "
+	  "client\nfail is in it: partitions without a leader or enough in sync, full and failed "
+	  "disks, brokers\nthat are down or turn clients away, replicas that share a rack.",
+	  "weir cluster health\nweir cluster health --until-healthy 60s",
+	  .json = "ClusterHealth{verdict:str healthy:bool cluster_id:str controller:int "
+		  "controllers:int silent_controllers:[int] replaced_controllers:[int] "
+		  "controller_epoch:int metadata_log_end:int brokers:int brokers_up:int "
+		  "fenced:[int] partitions:int offline:int under_min_isr:int at_min_isr:int "
+		  "under_replicated:int not_preferred:int recovering:int unclean_elections:int "
+		  "findings:[{check:str result:str detail:str}] checks:[{check:str result:str "
+		  "detail:str}]}",
+	  .can_watch = true, .run = cmd_cluster_health, .sight = VISIBILITY_ALL,
+	  .flags = { { "until-healthy", 0, "?TIME",
+		       "wait until all is well, at most so long (default: --timeout)" },
+		     { "wait", 0, "?TIME", "the same" } } },
+	{ "cluster check", "", 0, 0, "everything that can be wrong, each with a verdict",
+	  "The same judgement as cluster health, and early signs: a disk that fills, an unclean "
+	  "election that\nwas. Exit code 1 when a verdict is not ok. --nagios prints one line with "
+	  "performance data and has the\nexit codes of Nagios' plugins: 0 ok, 1 warning, 2 "
+	  "critical, 3 unknown.",
+	  "weir cluster check\nweir cluster check --nagios",
+	  .json = "CheckList[check:str result:str detail:str]", .can_watch = true,
+	  .run = cmd_cluster_check, .sight = VISIBILITY_ALL,
+	  .flags = { { "nagios", 0, NULL, "one line and exit codes for Nagios and its kin" } } },
+	{ "cluster can-restart", "NODE", 1, 1, "would anything stop working while a node is down",
+	  "Exit code 0 when it may be stopped, 6 with the partitions that would refuse acks=all "
+	  "writes or\nhave no leader.",
+	  "weir cluster can-restart 2",
+	  .json = "CanRestart{node:int role:str safe:bool below_min_isr:int offline:int "
+		  "partitions:[{topic:str partition:int harm:str isr:[int] "
+		  "min_insync_replicas:int}]}",
+	  .complete = COMPLETE_BROKERS, .can_watch = true, .run = cmd_cluster_can_restart,
+	  .sight = VISIBILITY_ALL,
+	  .flags = { { "all", 0, NULL, "name every partition" },
+		     { "ignore-single", 0, NULL,
+		       "partitions with one replica may be without a leader meanwhile" } } },
+	{ "cluster info", "", 0, 0, "the cluster in four lines", NULL, "weir cluster info",
+	  .json = "ClusterInfo{cluster_id:str controller:int controller_epoch:int "
+		  "metadata_log_end:int brokers:int brokers_up:int topics:int partitions:int "
+		  "replicas:int}",
+	  .can_watch = true, .run = cmd_cluster_info },
+	{ "cluster id", "", 0, 0, "the cluster's id", NULL, "weir cluster id",
+	  .json = "ClusterId{cluster_id:str}", .run = cmd_cluster_id },
+	{ "cluster top", "", 0, 0, "who does how much: brokers, and the busiest partitions",
+	  "Measured over --interval. On a terminal it goes on until it is interrupted; elsewhere, "
+	  "and with\n-o json, it answers once.",
+	  "weir cluster top\nweir cluster top --interval 5s -o json",
+	  .json = "ClusterTop{verdict:str interval_ms:int brokers:[{id:int state:str leaders:int "
+		  "replicas:int out_of_sync:int records_per_s:int bytes_per_s:int bytes:int}] "
+		  "partitions:[{topic:str partition:int leader:int records_per_s:int leo:int "
+		  "behind:int}]}",
+	  .can_watch = true, .run = cmd_cluster_top, .sight = VISIBILITY_ALL,
+	  .flags = { { "interval", 0, "TIME", "how long to measure (default: 1s)" },
+		     { "partitions", 0, "N", "how many partitions to show (default: 10)" } } },
+	{ "cluster describe-errors", "[NAME|CODE]", 0, 1, "Kafka's error codes and what they mean",
+	  NULL, "weir cluster describe-errors 19",
+	  .json = "ErrorList[code:int name:str retriable:bool meaning:str]",
+	  .run = cmd_cluster_describe_errors },
+	{ "cluster features", "", 0, 0, "finalised feature levels", NULL, "weir cluster features",
+	  .json = "FeatureList[feature:str level:int]", .run = cmd_cluster_features },
+	{ "cluster features upgrade", "FEATURE[=LEVEL]...", 1, CLI_ARGS_MAX,
+	  "let every node use what is new", "Without a level the highest that this weir knows.",
+	  "weir cluster features upgrade metadata.version --dry-run", .json = JSON_FEATURE_CHANGES,
+	  .run = cmd_cluster_features_upgrade, .flags = { FLAG_DRY_RUN } },
+	{ "cluster features downgrade", "FEATURE=LEVEL...", 1, CLI_ARGS_MAX,
+	  "back to an older level", NULL,
+	  "weir cluster features downgrade metadata.version=1 --dry-run",
+	  .json = JSON_FEATURE_CHANGES, .run = cmd_cluster_features_downgrade,
+	  .flags = { FLAG_DRY_RUN,
+		     { "unsafe", 0, NULL, "even where metadata is lost by it" },
+		     FLAG_YES } },
+	{ 0 },
+};

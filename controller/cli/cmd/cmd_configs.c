@@ -112,7 +112,7 @@ static int get(struct cli *cli, const struct view *v, const struct config_resour
 	return CLI_OK;
 }
 
-int cmd_configs_get(struct cli *cli)
+static int cmd_configs_get(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "KEY", "key", OUT_LEFT },
@@ -354,12 +354,58 @@ static int alter(struct cli *cli, Weir__ConfigOp op)
 	return code;
 }
 
-int cmd_configs_set(struct cli *cli)
+static int cmd_configs_set(struct cli *cli)
 {
 	return alter(cli, WEIR__CONFIG_OP__CONFIG_SET);
 }
 
-int cmd_configs_unset(struct cli *cli)
+static int cmd_configs_unset(struct cli *cli)
 {
 	return alter(cli, WEIR__CONFIG_OP__CONFIG_DELETE);
 }
+
+#define JSON_CONFIG_CHANGES                                                                        \
+	"ConfigChangeList[resource:str key:str old:str? new:str? dry_run:bool "                    \
+	"deletes:[{topic:str records:int bytes:int? unchecked_partitions:int}]]"
+
+const struct cmd configs_commands[] = {
+	{ "configs list", "[topics/NAME|groups/NAME|brokers/ID...]", 0, CLI_ARGS_MAX,
+	  "everything that somebody has set, and where",
+	  "Without arguments of every topic and broker.",
+	  "weir configs list\nweir configs list brokers/1 --all\nweir configs list topics/orders "
+	  "--diff",
+	  .json = "ConfigSettingList[resource:str key:str value:str? source:str default:str?]",
+	  .complete = COMPLETE_CONFIGS, .can_watch = true, .run = cmd_configs_list,
+	  .flags = { { "all", 0, NULL, "defaults too" },
+		     { "diff", 0, NULL, "only what differs from its default" } } },
+	{ "configs get", "topics/NAME|groups/NAME|brokers/ID [KEY]", 1, 2,
+	  "configuration values and where they come from", NULL,
+	  "weir configs get topics/orders\nweir configs get topics/orders "
+	  "min.insync.replicas\nweir configs get brokers/1 --all",
+	  .json = "ConfigList[key:str value:str? source:str dynamic:bool]",
+	  .complete = COMPLETE_CONFIGS, .can_watch = true, .run = cmd_configs_get,
+	  .flags = { { "all", 0, NULL, "defaults too" } } },
+	{ "configs describe", "topics/NAME|groups/NAME|brokers/ID [KEY], or KEY", 1, 2,
+	  "a config in full: type, default, meaning, what it would be otherwise", NULL,
+	  "weir configs describe topics/orders retention.ms\nweir configs describe "
+	  "min.insync.replicas",
+	  .json = "ConfigDescriptionList[resource:str key:str value:str? source:str type:str "
+		  "dynamic:bool sensitive:bool default:str? documentation:str? synonyms:[{key:str "
+		  "value:str? source:str}]]",
+	  .complete = COMPLETE_CONFIGS, .run = cmd_configs_describe },
+	{ "configs set", "topics/NAME|groups/NAME|brokers/ID KEY=VALUE...", 2, CLI_ARGS_MAX,
+	  "change configuration; takes effect at once",
+	  "brokers/ with nothing behind it means every broker. Durations and sizes may have units: "
+	  "7d, 12h, 30min; 10GB, 512MiB. A change that deletes records asks first on a terminal; "
+	  "elsewhere it warns on stderr.",
+	  "weir configs set topics/orders retention.ms=7d", .json = JSON_CONFIG_CHANGES,
+	  .complete = COMPLETE_CONFIGS, .run = cmd_configs_set,
+	  .flags = { FLAG_YES,
+		     { "dry-run", 0, NULL, "say what would be deleted, change nothing" } } },
+	{ "configs unset", "topics/NAME|groups/NAME|brokers/ID KEY...", 2, CLI_ARGS_MAX,
+	  "back to the default", NULL, "weir configs unset topics/orders retention.ms",
+	  .json = JSON_CONFIG_CHANGES, .complete = COMPLETE_CONFIGS, .run = cmd_configs_unset,
+	  .flags = { FLAG_YES,
+		     { "dry-run", 0, NULL, "say what would be deleted, change nothing" } } },
+	{ 0 },
+};

@@ -33,14 +33,6 @@ struct bundle {
 	int pieces, failed;
 };
 
-static const struct cmd *command_at(const char *path)
-{
-	for (int i = 0; i < n_commands; i++)
-		if (strcmp(commands[i].path, path) == 0)
-			return &commands[i];
-	UNREACHABLE(); /* our own table */
-}
-
 /* Runs it as if it had been typed with -o json, its answer into the file. */
 static void add(struct bundle *b, const struct piece *p)
 {
@@ -52,7 +44,7 @@ static void add(struct bundle *b, const struct piece *p)
 
 	b->pieces++;
 	if (file) {
-		cli->cmd = command_at(p->path);
+		cli->cmd = command_find(p->path);
 		cli->format = cli->cmd->json ? FORMAT_JSON : FORMAT_TABLE;
 		cli->n_args = p->arg ? 1 : 0;
 		cli->args[0] = p->arg;
@@ -159,7 +151,7 @@ static bool is_empty(const char *dir)
 	return n <= 2; /* . and .. */
 }
 
-int cmd_debug_bundle(struct cli *cli)
+static int cmd_debug_bundle(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "FILE", "file", OUT_LEFT },
@@ -280,7 +272,7 @@ static void tell(struct cli *cli, const struct sight *s, int64_t after_ms)
 	fflush(stdout);
 }
 
-int cmd_debug_trace(struct cli *cli)
+static int cmd_debug_trace(struct cli *cli)
 {
 	int64_t for_ms, every_ms, began_ms = cli_now_ms();
 	struct topic_partition tp;
@@ -308,3 +300,19 @@ int cmd_debug_trace(struct cli *cli)
 		cli_sleep_ms(i64_max(every_ms, 1));
 	}
 }
+
+const struct cmd debug_commands[] = {
+	{ "debug bundle", "[DIR]", 0, 1, "everything that somebody else needs to see what happened",
+	  "The answers of other commands as JSON, each in a file, and the metadata for --saved. "
+	  "Values of\nsensitive configs are not in it.",
+	  "weir debug bundle\nweir debug bundle /tmp/incident",
+	  .json = "BundleList[file:str command:str exit:int bytes:int]", .complete = COMPLETE_FILES,
+	  .run = cmd_debug_bundle },
+	{ "debug trace", "TOPIC-PARTITION", 1, 1,
+	  "one partition watched closely: a line for each change of leader, ISR or offsets", NULL,
+	  "weir debug trace orders-2 --for 30s", .complete = COMPLETE_PARTITIONS,
+	  .run = cmd_debug_trace,
+	  .flags = { { "for", 0, "TIME", "how long (default: 10s)" },
+		     { "every", 0, "TIME", "how often to look (default: 100ms)" } } },
+	{ 0 },
+};

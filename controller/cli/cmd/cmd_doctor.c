@@ -176,7 +176,7 @@ static void check_here(struct doctor *d)
 		    .at);
 }
 
-int cmd_doctor(struct cli *cli)
+static int cmd_doctor(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "CHECK", "check", OUT_LEFT },
@@ -203,3 +203,12 @@ int cmd_doctor(struct cli *cli)
 	view_fini(&v);
 	return d.broken ? CLI_FAILED : CLI_OK;
 }
+
+const struct cmd doctor_commands[] = {
+	{ "doctor", "", 0, 0, "can this machine use the cluster as a client would",
+	  "Resolves, dials and asks every address that brokers advertise. Exit code 1 when one is "
+	  "broken.\nTells of brokers whose defaults for retention or cleanup.policy differ.",
+	  "weir doctor -b broker-1.example.net:9092",
+	  .json = "DoctorReport[check:str result:str detail:str]", .run = cmd_doctor },
+	{ 0 },
+};

@@ -192,7 +192,7 @@ static int read_flags(struct tail *t)
 	return cli_number(t->cli, "last", since ? 0 : LAST_DEFAULT, &t->last) ? CLI_OK : CLI_USAGE;
 }
 
-int cmd_events(struct cli *cli)
+static int cmd_events(struct cli *cli)
 {
 	struct tail t = { .cli = cli };
 	struct view v;
@@ -213,3 +213,19 @@ int cmd_events(struct cli *cli)
 	view_fini(&v);
 	return code;
 }
+
+const struct cmd events_commands[] = {
+	{ "events", "[TOPIC|SUBJECT...]", 0, CLI_ARGS_MAX, "what the controller decided, and why",
+	  "Out of the metadata log: elections, ISR changes, brokers, topics, configs, the quorum.",
+	  "weir events\nweir events -f\nweir events orders --since 1h --type leader,isr",
+	  .json = "EventList[time:str? type:str subject:str change:str cause:str? "
+		  "metadata_offset:int]",
+	  .complete = COMPLETE_TOPICS, .can_watch = true, .run = cmd_events,
+	  .flags = { { "follow", 'f', NULL, "go on with events as they happen" },
+		     { "since", 0, "TIME", "90s, 15m, 2h, 1d ago, or 2026-03-01T12:00:00Z" },
+		     { "type", 0, "TYPE,...",
+		       "of leader, isr, replicas, partition, broker, topic, config, quorum, "
+		       "feature" },
+		     { "last", 'n', "N", "at most so many (default: 50; all with --since)" } } },
+	{ 0 },
+};

@@ -39,7 +39,7 @@ static void replica_row(struct out *o, const struct image_partition *p,
 	offsets_end_and_lag(o, p, at, i);
 }
 
-int cmd_isr_describe(struct cli *cli)
+static int cmd_isr_describe(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "REPLICA", "broker", OUT_RIGHT }, { "ISR", "state", OUT_LEFT },
@@ -68,3 +68,27 @@ out:
 	view_fini(&v);
 	return code;
 }
+
+const struct cmd isr_commands[] = {
+	{ "isr list", "[TOPIC...]", 0, CLI_ARGS_MAX, "who is in sync, and who is not", NULL,
+	  "weir isr list --shrunk", .json = "IsrList" JSON_PARTITIONS, .complete = COMPLETE_TOPICS,
+	  .can_watch = true, .run = cmd_isr_list,
+	  .flags = { { "shrunk", 0, NULL, "only partitions with replicas out of sync" } } },
+	{ "isr describe", "TOPIC-PARTITION", 1, 1,
+	  "each replica of a partition: in or out, since when, why, how far behind", NULL,
+	  "weir isr describe orders-2",
+	  .json = "IsrDescription[broker:int state:str since:str? reason:str? leo:int? lag:int?]",
+	  .complete = COMPLETE_PARTITIONS, .can_watch = true, .run = cmd_isr_describe },
+	{ "isr history", "TOPIC-PARTITION", 1, 1,
+	  "when a partition's ISR changed, who left or came, and why", NULL,
+	  "weir isr history orders-2",
+	  .json = "IsrHistory[time:str? from:[int]? to:[int] joined:[int] left:[int] leader:int "
+		  "leader_epoch:int reason:str? metadata_offset:int]",
+	  .complete = COMPLETE_PARTITIONS, .can_watch = true, .run = cmd_isr_history },
+	{ "isr watch", "[TOPIC...]", 0, CLI_ARGS_MAX, "changes of ISRs and leaders as they happen",
+	  "Runs until it is interrupted; -o json prints an object per line.",
+	  "weir isr watch\nweir isr watch orders -o jsonl", .complete = COMPLETE_TOPICS,
+	  .run = cmd_isr_watch, .sight = VISIBILITY_LISTS,
+	  .flags = { { "count", 0, "N", "end after so many changes" } } },
+	{ 0 },
+};

@@ -16,7 +16,7 @@ static void row(struct out *, const Weir__Quorum *, const Weir__QuorumMember *, 
 static int change(struct cli *, const Weir__Request *, const char *what, const char *done);
 static int id_of(struct cli *, int32_t *id);
 
-int cmd_quorum_describe(struct cli *cli)
+static int cmd_quorum_describe(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "ID", "id", OUT_RIGHT },
@@ -57,7 +57,7 @@ int cmd_quorum_describe(struct cli *cli)
 	return q->leader < 0 ? CLI_FAILED : CLI_OK;
 }
 
-int cmd_quorum_status(struct cli *cli)
+static int cmd_quorum_status(struct cli *cli)
 {
 	const Weir__Quorum *q;
 	struct json j = { 0 };
@@ -174,7 +174,7 @@ static bool directory_of(struct cli *cli, struct uuid *id, ProtobufCBinaryData *
 	return true;
 }
 
-int cmd_quorum_add_voter(struct cli *cli)
+static int cmd_quorum_add_voter(struct cli *cli)
 {
 	Weir__AddVoter add = WEIR__ADD_VOTER__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
@@ -193,7 +193,7 @@ int cmd_quorum_add_voter(struct cli *cli)
 	return change(cli, &request, "add the voter", "votes now");
 }
 
-int cmd_quorum_remove_voter(struct cli *cli)
+static int cmd_quorum_remove_voter(struct cli *cli)
 {
 	Weir__RemoveVoter rm = WEIR__REMOVE_VOTER__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
@@ -214,7 +214,7 @@ int cmd_quorum_remove_voter(struct cli *cli)
 	return change(cli, &request, "remove the voter", "has no vote now");
 }
 
-int cmd_quorum_transfer_leader(struct cli *cli)
+static int cmd_quorum_transfer_leader(struct cli *cli)
 {
 	Weir__TransferLeader transfer = WEIR__TRANSFER_LEADER__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
@@ -256,3 +256,57 @@ static int change(struct cli *cli, const Weir__Request *request, const char *wha
 	out_end(&o);
 	return CLI_OK;
 }
+
+#define JSON_QUORUM_MEMBERS                                                                        \
+	"QuorumMemberList[id:int role:str state:str? address:str? log_end:int? lag:int? "          \
+	"last_heard_ms:int? caught_up_ms:int? directory_id:str leader:int epoch:int "              \
+	"high_watermark:int]"
+
+const struct cmd quorum_commands[] = {
+	{ "quorum describe", "", 0, 0, "the controllers: who leads, who votes, how far they are",
+	  "Exit code 1 when nobody leads. Without any leader ask a controller: --controller "
+	  "HOST:PORT.",
+	  "weir quorum describe -o wide", .json = JSON_QUORUM_MEMBERS, .can_watch = true,
+	  .run = cmd_quorum_describe },
+	{ "quorum status", "", 0, 0, "the quorum in six lines",
+	  "Exit code 1 when a voter does not answer.", "weir quorum status",
+	  .json = "QuorumStatus{leader:int epoch:int high_watermark:int voters:int voters_up:int "
+		  "observers:int max_lag:int}",
+	  .can_watch = true, .run = cmd_quorum_status },
+	{ "quorum replication", "", 0, 0, "how far each controller is with the metadata",
+	  "The same as weir quorum describe.", "weir quorum replication -w",
+	  .json = JSON_QUORUM_MEMBERS, .can_watch = true, .run = cmd_quorum_describe },
+	{ "quorum add-voter", "ID", 1, 1, "give a controller that watches a vote",
+	  "It must have caught up; a command that comes earlier waits. A controller whose disk was "
+	  "lost\ncomes back as another one: remove the old vote first.",
+	  "weir quorum remove-voter 103 --yes\nweir quorum add-voter 103",
+	  .json = "QuorumChangeList[controller:str result:str]", .run = cmd_quorum_add_voter,
+	  .flags = { { "directory", 0, "ID", "only with this disk" }, FLAG_DRY_RUN } },
+	{ "quorum remove-voter", "ID", 1, 1, "take a controller's vote",
+	  "Asks for the id on a terminal; elsewhere --yes is needed.",
+	  "weir quorum remove-voter 103 --yes",
+	  .json = "QuorumChangeList[controller:str result:str]", .run = cmd_quorum_remove_voter,
+	  .flags = { { "directory", 0, "ID", "only with this disk" }, FLAG_DRY_RUN, FLAG_YES } },
+	{ "quorum transfer-leader", "[ID]", 0, 1, "let another controller lead", NULL,
+	  "weir quorum transfer-leader 102", .json = "QuorumChangeList[controller:str result:str]",
+	  .run = cmd_quorum_transfer_leader, .flags = { FLAG_DRY_RUN } },
+	{ "quorum recover", "DIR", 1, 1,
+	  "begin a new quorum when most controllers have lost their disks for good",
+	  "DIR is the metadata.log.dir of one that still has it, and is stopped: it leads alone "
+	  "when it is\nstarted again. Says first what is there and what may be missing, and "
+	  "asks.\nIf none has, or DIR was restored from a backup, it is filled --from-brokers; an "
+	  "empty one\nalso from --saved FILE.",
+	  "weir quorum recover /var/lib/weir/controller-101\nweir quorum recover "
+	  "/var/lib/weir/controller-101 --id 101 --from-brokers",
+	  .json = "QuorumRecovery{controller:int cluster_id:str voters_before:[int] offset:int "
+		  "epoch:int written:str? topics:int brokers:int brokers_asked:int users:int "
+		  "users_lost:int copy:str}",
+	  .complete = COMPLETE_FILES, .run = cmd_quorum_recover,
+	  .flags = { { "accept-loss", 0, NULL,
+		       "even if brokers have seen newer metadata; what this lacks is -stray" },
+		     { "from-brokers", 0, NULL, "take the metadata that running brokers have" },
+		     { "id", 0, "N", "node.id of the controller, for an empty DIR" },
+		     { "force", 0, NULL, "although another one was recovered: that is gone" },
+		     FLAG_YES } },
+	{ 0 },
+};

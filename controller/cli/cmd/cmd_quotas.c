@@ -46,7 +46,7 @@ static void quota_row(struct out *o, const struct quota_entity *e, enum quota_ke
 		out_none(o);
 }
 
-int cmd_quotas_list(struct cli *cli)
+static int cmd_quotas_list(struct cli *cli)
 {
 	struct view v;
 	struct out o;
@@ -131,7 +131,7 @@ static void tell(struct cli *cli, const struct quota_entity *e, const Weir__Quot
 		out_end(&o);
 }
 
-int cmd_quotas_set(struct cli *cli)
+static int cmd_quotas_set(struct cli *cli)
 {
 	Weir__QuotaRecord v[CLI_ARGS_MAX], *list[CLI_ARGS_MAX];
 	struct quota_entity e;
@@ -291,7 +291,7 @@ static void print(struct top *t, int64_t ms)
 	out_end(&o);
 }
 
-int cmd_quotas_top(struct cli *cli)
+static int cmd_quotas_top(struct cli *cli)
 {
 	struct top t = { .cli = cli };
 	const Weir__Usage **was;
@@ -320,3 +320,34 @@ int cmd_quotas_top(struct cli *cli)
 	view_fini(&v);
 	return t.code;
 }
+
+const struct cmd quotas_commands[] = {
+	{ "quotas list", "", 0, 0, "what clients may use of each broker",
+	  "A * stands for all that have no quota of their own.", "weir quotas list",
+	  .json = "QuotaList[user:str? client_id:str? ip:str? quota:str limit:num]",
+	  .can_watch = true, .run = cmd_quotas_list, .sight = VISIBILITY_CLUSTER },
+	{ "quotas set", "QUOTA=LIMIT...", 1, CLI_ARGS_MAX,
+	  "limit what somebody may use of each broker",
+	  "Quotas are produce and fetch (bytes a second), requests (percent of a thread), "
+	  "partitions\n(made or removed a second) and connections (a second, of an address). The "
+	  "limit none takes one\naway. The closest one counts: of a user with a client id, then of "
+	  "the user, then of the client id.",
+	  "weir quotas set --user alice produce=10MB/s fetch=20MB/s\nweir quotas set --user '*' "
+	  "--client-id batch requests=50%\nweir quotas set --user alice produce=none",
+	  .json = "QuotaChangeList[user:str? client_id:str? ip:str? quota:str limit:num? "
+		  "dry_run:bool]",
+	  .run = cmd_quotas_set,
+	  .flags = { { "user", 0, "NAME", "for all that this user does; '*': for any user" },
+		     { "client-id", 0, "NAME", "for clients that call themselves so" },
+		     { "ip", 0, "ADDRESS", "for connections from there" },
+		     FLAG_DRY_RUN } },
+	{ "quotas top", "", 0, 0, "who uses how much, and who is held back",
+	  "Of everybody who is connected, on all brokers together. HELD BACK is the part of the "
+	  "time for\nwhich a quota kept his connections waiting.",
+	  "weir quotas top\nweir quotas top --interval 10s",
+	  .json = "UsageList[user:str client_id:str bytes_in_per_s:int bytes_out_per_s:int "
+		  "request_percentage:num held_back_percentage:num]",
+	  .can_watch = true, .run = cmd_quotas_top,
+	  .flags = { { "interval", 0, "TIME", "how long to measure (default: 2s)" } } },
+	{ 0 },
+};

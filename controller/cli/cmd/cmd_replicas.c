@@ -161,7 +161,7 @@ static int drain(struct cli *cli, const char *text)
 	return code;
 }
 
-int cmd_replicas_reassign(struct cli *cli)
+static int cmd_replicas_reassign(struct cli *cli)
 {
 	const char *off = cli_flag(cli, "drain"), *file = cli_flag(cli, "plan");
 	bool topics = cli_flag(cli, "topics") != NULL;
@@ -228,7 +228,7 @@ int cmd_brokers_undrain(struct cli *cli)
 	return code;
 }
 
-int cmd_replicas_rebalance(struct cli *cli)
+static int cmd_replicas_rebalance(struct cli *cli)
 {
 	struct plan plan = { 0 };
 	struct view v;
@@ -242,7 +242,7 @@ int cmd_replicas_rebalance(struct cli *cli)
 	return code;
 }
 
-int cmd_replicas_set_factor(struct cli *cli)
+static int cmd_replicas_set_factor(struct cli *cli)
 {
 	struct plan plan = { 0 };
 	int32_t factor;
@@ -463,7 +463,7 @@ static void status_row(struct out *o, const struct view_walk *w, const struct re
 		out_i64(o, lag);
 }
 
-int cmd_replicas_status(struct cli *cli)
+static int cmd_replicas_status(struct cli *cli)
 {
 	static const struct out_column status[] = {
 		{ "PARTITION", "partition", OUT_LEFT },   { "REPLICAS", "replicas", OUT_LEFT },
@@ -521,7 +521,7 @@ static bool is_named(const struct cli *cli, const struct view_walk *w)
 	return cli->n_args == 0;
 }
 
-int cmd_replicas_cancel(struct cli *cli)
+static int cmd_replicas_cancel(struct cli *cli)
 {
 	struct plan plan = { 0 };
 	struct view_walk w;
@@ -541,3 +541,38 @@ int cmd_replicas_cancel(struct cli *cli)
 	view_fini(&v);
 	return code;
 }
+
+const struct cmd replicas_commands[] = {
+	{ "replicas status", "", 0, 0, "partitions that are being moved, and how far they are",
+	  NULL, "weir replicas status -w",
+	  .json = "ReassignmentStatusList[partition:str replicas:[int] adding:[int] removing:[int] "
+		  "in_sync:[int] behind:int?]",
+	  .can_watch = true, .run = cmd_replicas_status },
+	{ "replicas reassign", "", 0, 0, "move replicas to other brokers",
+	  "Prints old and new replicas, asks for all of it at once and waits until it is "
+	  "done.\nThe log_dirs of a plan are obeyed: see weir brokers logdirs.",
+	  "weir replicas reassign --topics orders --to 1,2,4 --throttle 50MB/s\nweir replicas "
+	  "reassign --drain 3 --dry-run\nweir replicas reassign --plan plan.json",
+	  .json = JSON_REASSIGNMENTS, .run = cmd_replicas_reassign,
+	  .flags = { { "topics", 0, "TOPIC,...", "what to move, with --to" },
+		     { "to", 0, "ID,ID,...", "the brokers that may hold them then" },
+		     { "drain", 0, "ID", "everything that this broker holds" },
+		     { "plan", 0, "FILE", "a file of kafka-reassign-partitions" },
+		     FLAGS_REASSIGN } },
+	{ "replicas cancel", "[TOPIC-PARTITION...]", 0, CLI_ARGS_MAX,
+	  "take back moves that are not done yet", "Without arguments all of them.",
+	  "weir replicas cancel\nweir replicas cancel orders-2", .json = JSON_REASSIGNMENTS,
+	  .complete = COMPLETE_PARTITIONS, .run = cmd_replicas_cancel,
+	  .flags = { FLAGS_REASSIGN } },
+	{ "replicas rebalance", "", 0, 0, "spread replicas and leaders evenly over the brokers",
+	  "Counts replicas, not bytes. Look first with --dry-run.",
+	  "weir replicas rebalance --dry-run", .json = JSON_REASSIGNMENTS,
+	  .run = cmd_replicas_rebalance, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
+	  .flags = { FLAGS_REASSIGN } },
+	{ "replicas set-factor", "TOPIC N", 2, 2, "change how many replicas a topic has",
+	  "Those out of sync go first, new ones come to the least loaded brokers.",
+	  "weir replicas set-factor orders 3", .json = JSON_REASSIGNMENTS,
+	  .complete = COMPLETE_TOPICS, .run = cmd_replicas_set_factor,
+	  .flags = { FLAGS_REASSIGN } },
+	{ 0 },
+};

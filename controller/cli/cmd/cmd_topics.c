@@ -37,7 +37,7 @@ static void topic_row(struct out *o, const struct view *v, const struct image_to
 	out_z(o, id);
 }
 
-int cmd_topics_list(struct cli *cli)
+static int cmd_topics_list(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "TOPIC", "topic", OUT_LEFT },
@@ -303,7 +303,7 @@ static int set_apart(struct cli *cli, const struct view *v, const char **bad)
 	return n_bad;
 }
 
-int cmd_topics_describe(struct cli *cli)
+static int cmd_topics_describe(struct cli *cli)
 {
 	const char *bad[CLI_ARGS_MAX];
 	struct offsets at;
@@ -322,3 +322,114 @@ int cmd_topics_describe(struct cli *cli)
 	view_fini(&v);
 	return n_bad && cli->n_args > 0 ? CLI_PARTLY : code;
 }
+
+#define JSON_TOPIC_CHANGES                                                                         \
+	"TopicChangeList[topic:str result:str partitions:int? replication_factor:int? error:str?]"
+#define JSON_TOPIC_DELETIONS                                                                       \
+	"TopicChangeList[topic:str result:str partitions:int? replication_factor:int? error:str? " \
+	"records:int? readers:[{group:str members:int unread:int?}]? "                             \
+	"open_transactions:[{transactional_id:str open_ms:int}]?]"
+
+const struct cmd topics_commands[] = {
+	{ "topics list", "[TOPIC...]", 0, CLI_ARGS_MAX, "topics with their size in partitions",
+	  NULL, "weir topics list -o name",
+	  .json = "TopicList[topic:str partitions:int replication_factor:int "
+		  "min_insync_replicas:int? under_replicated:int offline:int configs:int? id:str]",
+	  .complete = COMPLETE_TOPICS, .can_watch = true, .has_kafka = true,
+	  .run = cmd_topics_list },
+	{ "topics describe", "[TOPIC...]", 0, CLI_ARGS_MAX,
+	  "partitions, replicas, lag and offsets of topics",
+	  "Offsets come from the replicas themselves; `-` stands where a replica did not answer.",
+	  "weir topics describe orders\nweir topics describe -o kafka",
+	  .json = "TopicDescriptions[topic:str id:str replication_factor:int "
+		  "min_insync_replicas:int? configs:<str> partitions:[{partition:int leader:int "
+		  "leader_epoch:int partition_epoch:int replicas:[int] isr:[int] elr:[int] "
+		  "last_known_elr:[int] start:int hw:int leo:int ends:[{broker:int end:int}]}]]",
+	  .complete = COMPLETE_TOPICS, .can_watch = true, .has_kafka = true,
+	  .run = cmd_topics_describe },
+	{ "topics create", "TOPIC...", 1, CLI_ARGS_MAX, "create topics", NULL,
+	  "weir topics create orders -p 12 -r 3 -c min.insync.replicas=2\nweir topics create t "
+	  "--replicas 1,2,3 --replicas 2,3,1",
+	  .json = JSON_TOPIC_CHANGES, .run = cmd_topics_create,
+	  .flags = { { "partitions", 'p', "N",
+		       "number of partitions (default: the cluster's num.partitions)" },
+		     { "replication-factor", 'r', "N",
+		       "replicas of each partition (default: the cluster's)" },
+		     { "config", 'c', "KEY=VALUE", "a topic config; may be repeated" },
+		     { "replicas", 0, "ID,ID,...",
+		       "replicas of partition 0, 1, ... in this order; may be repeated" },
+		     { "if-not-exists", 0, NULL, "a topic that exists already is fine" },
+		     { "dry-run", 0, NULL, "check everything, create nothing" } } },
+	{ "topics delete", "TOPIC...", 1, CLI_ARGS_MAX, "delete topics and their records",
+	  "Asks for the topic's name on a terminal; elsewhere --yes is needed. A broker that is "
+	  "down keeps its files, as -stray directories. weir topics undelete brings a topic back "
+	  "from the trash, for an hour by default.",
+	  "weir topics delete orders --yes", .json = JSON_TOPIC_DELETIONS,
+	  .complete = COMPLETE_TOPICS, .run = cmd_topics_delete,
+	  .flags = { FLAG_YES,
+		     { "if-exists", 0, NULL, "a topic that is not there is fine" },
+		     FLAG_DRY_RUN,
+		     FLAG_PURGE } },
+	{ "topics undelete", "TOPIC", 1, 1, "bring a deleted topic back from the trash",
+	  "With its records, configs and committed offsets. Of several deleted topics with this "
+	  "name it takes\nthe last one; weir trash restore takes any.",
+	  "weir topics undelete orders\nweir topics undelete orders --as orders-old",
+	  .json = JSON_RESTORED, .run = cmd_topics_undelete, .flags = { FLAGS_RESTORE } },
+	{ "topics alter", "TOPIC", 1, 1, "add partitions to a topic",
+	  "Existing records stay where they are.", "weir topics alter orders -p 24",
+	  .json = JSON_TOPIC_CHANGES, .complete = COMPLETE_TOPICS, .run = cmd_topics_alter,
+	  .flags = { { "partitions", 'p', "N", "the new number of partitions" }, FLAG_DRY_RUN } },
+	{ "topics clone", "TOPIC NEW", 2, 2, "create a topic with the shape and configs of another",
+	  "Partitions, replication factor and configs; no records.",
+	  "weir topics clone orders test", .json = JSON_TOPIC_CHANGES, .complete = COMPLETE_TOPICS,
+	  .run = cmd_topics_clone,
+	  .flags = { { "dry-run", 0, NULL, "check everything, create nothing" } } },
+	{ "topics trim", "TOPIC|TOPIC-PARTITION", 1, 1,
+	  "delete the records before an offset or time",
+	  "Asks for the name on a terminal; elsewhere --yes is needed. Never goes above the high "
+	  "watermark. An offset behind the last record is refused; latest deletes all there is. "
+	  "The topic's cleanup.policy must have delete. Room comes back in whole segments, within "
+	  "twice log.retention.check.interval.ms.",
+	  "weir topics trim orders --before 2026-03-01T00:00:00Z --dry-run\nweir topics trim "
+	  "orders-2 --before 120000 --yes",
+	  .json = "TrimList[partition:str old_start:int start:int deleted:int result:str "
+		  "error:str?]",
+	  .complete = COMPLETE_TOPICS, .run = cmd_topics_trim,
+	  .flags = { { "before", 0, "OFFSET|TIME|latest",
+		       "the first offset, or time in UTC, to keep" },
+		     { "dry-run", 0, NULL, "count what would go" },
+		     FLAG_YES,
+		     FLAG_PURGE } },
+	{ "topics compact", "TOPIC...", 1, CLI_ARGS_MAX,
+	  "keep only the last record of each key, now",
+	  "Every replica is compacted, up to its last record; otherwise that happens by itself "
+	  "once enough\nis dirty. Topics need cleanup.policy=compact. What is younger than "
+	  "min.compaction.lag.ms stays,\nand so does everything from an open transaction on: the "
+	  "exit code is 0.\nWhat is not done within --timeout goes on, and the exit code is 3.",
+	  "weir topics compact customers",
+	  .json = "CompactedList[partition:str broker:int bytes_before:int bytes_after:int "
+		  "records_gone:int result:str problem:str?]",
+	  .complete = COMPLETE_TOPICS, .run = cmd_topics_compact },
+	{ "topics compaction", "[TOPIC...]", 0, CLI_ARGS_MAX,
+	  "compacted partitions, the dirtiest first",
+	  "Dirty is what was written since the last round, in segments that are closed. The column "
+	  "IN says\nwhen the next round may begin.",
+	  "weir topics compaction\nweir topics compaction -w",
+	  .json = "CompactionList[partition:str broker:int dirty_ratio:num dirty_bytes:int "
+		  "clean_bytes:int state:str next_in_ms:int? last:str? problem:str?]",
+	  .complete = COMPLETE_TOPICS, .can_watch = true, .run = cmd_topics_compaction },
+	{ "topics find", "[TOPIC...]", 0, CLI_ARGS_MAX, "partitions with something to worry about",
+	  "With flags only those of which one of the named things is true, else all.",
+	  "weir topics find\nweir topics find --under-min-isr --offline -o name",
+	  .json = "FindingList[partition:str leader:int replicas:[int] isr:[int] "
+		  "min_insync_replicas:int? found:[str]]",
+	  .complete = COMPLETE_TOPICS, .can_watch = true, .run = cmd_topics_find,
+	  .flags = { { "offline", 0, NULL, "without leader" },
+		     { "under-min-isr", 0, NULL, "acks=all writes are refused" },
+		     { "at-min-isr", 0, NULL, "one failure away from that" },
+		     { "under-replicated", 0, NULL, "replicas out of sync" },
+		     { "unclean", 0, NULL, "recovering from an unclean election" },
+		     { "not-preferred", 0, NULL, "led by another than the preferred replica" },
+		     { "moving", 0, NULL, "being reassigned" } } },
+	{ 0 },
+};

@@ -1,7 +1,7 @@
 /* cmd_trash.c - weir trash list, restore and purge; weir topics undelete. */
 #include <stdio.h>
 
-#include "controller/cli/commands_trash.h"
+#include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/trash.h"
@@ -157,7 +157,7 @@ static int list_items(struct cli *cli, const struct view *v, struct trash_list *
 	return list->n_silent > 0 ? CLI_PARTLY : CLI_OK;
 }
 
-int cmd_trash_list(struct cli *cli)
+static int cmd_trash_list(struct cli *cli)
 {
 	return run_with_trash(cli, cli->n_args > 0 ? cli->args[0] : NULL, list_items);
 }
@@ -175,7 +175,7 @@ static int purge_items(struct cli *cli, const struct view *v, struct trash_list 
 	return code ? code : list_items(cli, v, list);
 }
 
-int cmd_trash_purge(struct cli *cli)
+static int cmd_trash_purge(struct cli *cli)
 {
 	if (cli_switch(cli, "all") == (cli->n_args > 0))
 		return cli_fail(cli, CLI_USAGE,
@@ -216,7 +216,7 @@ static int restore_only_item(struct cli *cli, const struct view *v, struct trash
 	return code ? code : restore_named(cli, v, list, &list->items[0]);
 }
 
-int cmd_trash_restore(struct cli *cli)
+static int cmd_trash_restore(struct cli *cli)
 {
 	return run_with_trash(cli, NULL, restore_only_item);
 }
@@ -260,3 +260,27 @@ int cmd_topics_undelete(struct cli *cli)
 {
 	return run_with_trash(cli, NULL, undelete_last);
 }
+
+#define JSON_TRASH_ITEMS                                                                           \
+	"TrashList[id:str topic:str reason:str partitions:int records:int bytes:int "              \
+	"brokers:[int] removed:str? expires_in_ms:int? topic_id:str?]"
+
+const struct cmd trash_commands[] = {
+	{ "trash list", "[TOPIC]", 0, 1, "what was removed and can still be restored",
+	  "Deleted topics, trimmed records, what a shortened retention dropped, records truncated "
+	  "after an\nunclean election, and -stray directories. Bytes are those of all brokers.",
+	  "weir trash list", .json = JSON_TRASH_ITEMS, .can_watch = true, .run = cmd_trash_list },
+	{ "trash restore", "ID|TOPIC", 1, 1, "make a topic of something in the trash",
+	  "The records keep their offsets. Records of a topic that still exists become a new "
+	  "topic, --as NAME,\nwithout a retention limit.",
+	  "weir trash restore orders --as orders-trimmed", .json = JSON_RESTORED,
+	  .run = cmd_trash_restore, .flags = { FLAGS_RESTORE } },
+	{ "trash purge", "[ID|TOPIC]", 0, 1, "remove something from the trash for good",
+	  "Asks on a terminal; elsewhere --yes is needed.",
+	  "weir trash purge orders --yes\nweir trash purge --all --dry-run",
+	  .json = JSON_TRASH_ITEMS, .run = cmd_trash_purge,
+	  .flags = { { "all", 0, NULL, "everything, -stray directories too" },
+		     FLAG_DRY_RUN,
+		     FLAG_YES } },
+	{ 0 },
+};

@@ -13,7 +13,7 @@ static int list_one(struct cli *, const struct image_broker *, struct out *);
 
 /* ---- list ------------------------------------------------------------------------------------ */
 
-int cmd_txn_list(struct cli *cli)
+static int cmd_txn_list(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "ID", "id", OUT_LEFT },
@@ -70,7 +70,7 @@ static int list_one(struct cli *cli, const struct image_broker *b, struct out *o
 
 /* ---- describe -------------------------------------------------------------------------------- */
 
-int cmd_txn_describe(struct cli *cli)
+static int cmd_txn_describe(struct cli *cli)
 {
 	static const struct out_column columns[] = { { "TOPIC", "topic", OUT_LEFT },
 						     { "P", "partition", OUT_RIGHT } };
@@ -107,7 +107,7 @@ int cmd_txn_describe(struct cli *cli)
 
 /* ---- abort ----------------------------------------------------------------------------------- */
 
-int cmd_txn_abort(struct cli *cli)
+static int cmd_txn_abort(struct cli *cli)
 {
 	static const struct out_column columns[] = { { "ID", "id", OUT_LEFT },
 						     { "RESULT", "result", OUT_LEFT } };
@@ -150,7 +150,7 @@ static void producer_row(struct out *o, const struct known_producer *p)
 	out_known(o, p->said.current_txn_start_offset);
 }
 
-int cmd_txn_producers(struct cli *cli)
+static int cmd_txn_producers(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "TOPIC", "topic", OUT_LEFT },
@@ -178,3 +178,28 @@ int cmd_txn_producers(struct cli *cli)
 	view_fini(&v);
 	return code;
 }
+
+const struct cmd txn_commands[] = {
+	{ "txn list", "", 0, 0, "transactional ids, and which have an open transaction",
+	  "Readers of committed data wait behind an open transaction, until it ends or its timeout "
+	  "is over.",
+	  "weir txn list",
+	  .json = "TransactionList[id:str state:str open_ms:int? partitions:int producer_id:int "
+		  "coordinator:int]",
+	  .can_watch = true, .run = cmd_txn_list },
+	{ "txn describe", "ID", 1, 1, "one transactional id: its producer, its partitions", NULL,
+	  "weir txn describe payments", .json = "TransactionPartitionList[topic:str partition:int]",
+	  .can_watch = true, .run = cmd_txn_describe },
+	{ "txn abort", "ID", 1, 1, "abort the open transaction of a client that is gone",
+	  "The client can write no more with what it has, and has to begin anew.",
+	  "weir txn abort payments --yes", .json = "TransactionChangeList[id:str result:str]",
+	  .run = cmd_txn_abort, .flags = { FLAG_YES } },
+	{ "txn producers", "[TOPIC...]", 0, CLI_ARGS_MAX,
+	  "the producers that leaders remember, and where their open transactions begin", NULL,
+	  "weir txn producers orders\nweir txn producers --open",
+	  .json = "ProducerList[topic:str partition:int producer_id:int producer_epoch:int "
+		  "last_sequence:int? last_write:str? open_from:int?]",
+	  .complete = COMPLETE_TOPICS, .can_watch = true, .run = cmd_txn_producers,
+	  .flags = { { "open", 0, NULL, "only those with an open transaction" } } },
+	{ 0 },
+};

@@ -12,7 +12,7 @@
 
 static const int32_t mechanisms[] = { USER_SCRAM_256, USER_SCRAM_512 };
 
-int cmd_users_list(struct cli *cli)
+static int cmd_users_list(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "USER", "user", OUT_LEFT },
@@ -130,12 +130,12 @@ static int set_password(struct cli *cli, bool is_there, const char *result)
 	return tell(cli, v, ARRAY_LEN(v), said, result);
 }
 
-int cmd_users_add(struct cli *cli)
+static int cmd_users_add(struct cli *cli)
 {
 	return set_password(cli, false, "added");
 }
 
-int cmd_users_password(struct cli *cli)
+static int cmd_users_password(struct cli *cli)
 {
 	return set_password(cli, true, "has a new password");
 }
@@ -150,7 +150,7 @@ static void add_credentials(const struct users *t, const char *name, struct user
 				(struct user_change){ .name = name, .mechanism = mechanisms[i] };
 }
 
-int cmd_users_remove(struct cli *cli)
+static int cmd_users_remove(struct cli *cli)
 {
 	struct user_change v[CLI_ARGS_MAX * ARRAY_LEN(mechanisms)];
 	const Weir__UserResults *said;
@@ -173,3 +173,30 @@ int cmd_users_remove(struct cli *cli)
 		return code;
 	return tell(cli, v, n, said, "removed");
 }
+
+#define FLAGS_PASSWORD                                                                             \
+	{ "password-file", 0, "FILE", "read the password from its first line" },                   \
+		{ "iterations", 0, "N",                                                            \
+		  "how slow a guess at the password is: 4096 to 16384 (default: 4096)" }
+#define JSON_USER_CHANGES "UserChangeList[user:str result:str error:str?]"
+
+const struct cmd users_commands[] = {
+	{ "users list", "", 0, 0, "who may log in with a password", NULL, "weir users list",
+	  .json = "UserList[user:str mechanism:str iterations:int]", .can_watch = true,
+	  .run = cmd_users_list, .sight = VISIBILITY_CLUSTER },
+	{ "users add", "USER", 1, 1, "let somebody log in on SASL listeners",
+	  "Asks for the password on a terminal; elsewhere it is the first line of stdin.",
+	  "weir users add alice\nweir users add alice --password-file alice.secret",
+	  .json = JSON_USER_CHANGES, .run = cmd_users_add, .flags = { FLAGS_PASSWORD } },
+	{ "users password", "USER", 1, 1, "change a user's password",
+	  "Connections that are logged in stay so, until they must log in again "
+	  "(connections.max.reauth.ms). Who must leave at once is removed and added anew.",
+	  "weir users password alice", .json = JSON_USER_CHANGES, .run = cmd_users_password,
+	  .flags = { FLAGS_PASSWORD } },
+	{ "users remove", "USER...", 1, CLI_ARGS_MAX, "let somebody log in no more",
+	  "Closes the user's connections. Asks for the name on a terminal; elsewhere --yes is "
+	  "needed.",
+	  "weir users remove alice --yes", .json = JSON_USER_CHANGES, .run = cmd_users_remove,
+	  .flags = { FLAG_YES, FLAG_LOCK_OUT } },
+	{ 0 },
+};

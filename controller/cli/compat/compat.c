@@ -1,4 +1,4 @@
-/* compat.c - which of Kafka's tools is meant, its options read, and what they have in common. */
+/* compat.c - option parsing and the helpers that the Kafka-compatible tools share. */
 #include "controller/cli/compat/compat.h"
 #include "common/base/text.h"
 #include "common/base/version.h"
@@ -21,45 +21,6 @@ static const struct flag common_flags[] = {
 	{ "help", 'h', NULL, "these options" },
 	{ "version", 0, NULL, "the version" },
 };
-
-static const struct compat_tool *tools(int *n)
-{
-	static const struct compat_tool all[] = {
-		{ "kafka-topics", compat_topics_flags, COMPAT_TOPICS_FLAGS, compat_topics },
-		{ "kafka-configs", compat_configs_flags, COMPAT_CONFIGS_FLAGS, compat_configs },
-		{ "kafka-leader-election", compat_elect_flags, COMPAT_ELECT_FLAGS, compat_elect },
-		{ "kafka-reassign-partitions", compat_reassign_flags, COMPAT_REASSIGN_FLAGS,
-		  compat_reassign },
-		{ "kafka-metadata-quorum", compat_quorum_flags, COMPAT_QUORUM_FLAGS,
-		  compat_quorum },
-		{ "kafka-consumer-groups", compat_groups_flags, COMPAT_GROUPS_FLAGS,
-		  compat_groups },
-		{ "kafka-groups", compat_group_list_flags, COMPAT_GROUP_LIST_FLAGS,
-		  compat_group_list },
-		{ "kafka-acls", compat_acls_flags, COMPAT_ACLS_FLAGS, compat_acls },
-		{ "kafka-get-offsets", compat_offsets_flags, COMPAT_OFFSETS_FLAGS, compat_offsets },
-		{ "kafka-transactions", compat_txn_flags, COMPAT_TXN_FLAGS, compat_txn },
-	};
-
-	*n = ARRAY_LEN(all);
-	return all;
-}
-
-const struct compat_tool *compat_tool(const char *argv0)
-{
-	const char *slash = strrchr(argv0, '/'), *name = slash ? slash + 1 : argv0;
-	int n;
-	const struct compat_tool *all = tools(&n);
-
-	for (int i = 0; i < n; i++) {
-		size_t len = strlen(all[i].name);
-
-		if (strncmp(name, all[i].name, len) == 0 &&
-		    (name[len] == '\0' || strcmp(name + len, ".sh") == 0))
-			return &all[i];
-	}
-	return NULL;
-}
 
 /* ---- options ------------------------------------------------------------------------------- */
 

@@ -71,7 +71,7 @@ bool local_tell_nodes(struct local *l)
 	return all_run;
 }
 
-int cmd_local_status(struct cli *cli)
+static int cmd_local_status(struct cli *cli)
 {
 	struct local l;
 	int code;
@@ -155,7 +155,7 @@ static void print_exports(struct local *l, const char *path)
 	       local_bootstrap(l));
 }
 
-int cmd_local_env(struct cli *cli)
+static int cmd_local_env(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "VARIABLE", "variable", OUT_LEFT },
@@ -187,7 +187,7 @@ int cmd_local_env(struct cli *cli)
 
 /* ---- kill, pause, resume ------------------------------------------------------------------- */
 
-int cmd_local_kill(struct cli *cli)
+static int cmd_local_kill(struct cli *cli)
 {
 	struct local_node *n;
 	struct local l;
@@ -230,12 +230,12 @@ static int signal_one(struct cli *cli, int signal_number, const char *done)
 	return CLI_OK;
 }
 
-int cmd_local_pause(struct cli *cli)
+static int cmd_local_pause(struct cli *cli)
 {
 	return signal_one(cli, SIGSTOP, "paused");
 }
 
-int cmd_local_resume(struct cli *cli)
+static int cmd_local_resume(struct cli *cli)
 {
 	return signal_one(cli, SIGCONT, "resumed");
 }
@@ -297,7 +297,7 @@ static void tell_all(struct local *l, const char *done, const pid_t *pids, bool 
 	out_end(&o);
 }
 
-int cmd_local_down(struct cli *cli)
+static int cmd_local_down(struct cli *cli)
 {
 	int64_t began_ms = cli_now_ms(), took_ms;
 	pid_t pids[LOCAL_NODES_MAX];
@@ -319,7 +319,7 @@ int cmd_local_down(struct cli *cli)
 	return CLI_OK;
 }
 
-int cmd_local_purge(struct cli *cli)
+static int cmd_local_purge(struct cli *cli)
 {
 	int64_t began_ms = cli_now_ms();
 	pid_t pids[LOCAL_NODES_MAX];
@@ -343,3 +343,66 @@ int cmd_local_purge(struct cli *cli)
 		printf("deleted %s\n", l.dir);
 	return CLI_OK;
 }
+
+#define JSON_LOCAL_NODES                                                                           \
+	"LocalNodeList[id:int role:str state:str pid:int? rss_bytes:int? uptime_ms:int? port:int " \
+	"address:str dir:str log:str]"
+#define JSON_LOCAL_CHANGES "LocalChangeList[id:int role:str done:str pid:int? took_ms:int?]"
+
+const struct cmd local_commands[] = {
+	{ "local status", "", 0, 0, "processes of the local cluster",
+	  "Exit code 1 when one of them does not run.", "weir local status -o wide",
+	  .json = JSON_LOCAL_NODES, .can_watch = true, .run = cmd_local_status,
+	  .flags = { FLAGS_LOCAL } },
+	{ "local up", "", 0, 0, "start a cluster on this machine, or what of it is down",
+	  "No root, no containers. Data, logs and pid files lie in one directory and survive "
+	  "`down`.",
+	  "weir local up\nweir local up -n 5 --config log.retention.hours=1",
+	  .json = JSON_LOCAL_NODES, .run = cmd_local_up,
+	  .flags = { { "brokers", 'n', "N",
+		       "number of brokers (default: 3); a cluster that has fewer grows" },
+		     { "controllers", 0, "N", "number of controllers (default: 1)" },
+		     FLAGS_LOCAL,
+		     { "base-port", 0, "PORT",
+		       "of the first broker; the controller has the next (default: 19092, or 20092 "
+		       "... where that is taken)" },
+		     { "port-step", 0, "N",
+		       "from one broker's port to the next one's (default: 100)" },
+		     { "secure", 0, NULL,
+		       "nobody gets in without a login; weir local env has the administrator's" },
+		     { "config", 'c', "KEY=VALUE", "for every broker's file; may be repeated" },
+		     { "controller-config", 0, "KEY=VALUE",
+		       "for every controller's file; may be repeated" } } },
+	{ "local kill", "NODE|leader-of TOPIC-PARTITION", 1, 2, "SIGKILL a node", NULL,
+	  "weir local kill 2\nweir local kill leader-of orders-0", .json = JSON_LOCAL_CHANGES,
+	  .complete = COMPLETE_NODES, .run = cmd_local_kill, .flags = { FLAGS_LOCAL } },
+	{ "local pause", "NODE|leader-of TOPIC-PARTITION", 1, 2,
+	  "SIGSTOP a node: alive, connected and silent", NULL,
+	  "weir local pause 2\nweir local pause leader-of orders-0", .json = JSON_LOCAL_CHANGES,
+	  .complete = COMPLETE_NODES, .run = cmd_local_pause, .flags = { FLAGS_LOCAL } },
+	{ "local resume", "NODE", 1, 1, "SIGCONT a paused node", NULL, "weir local resume 2",
+	  .json = JSON_LOCAL_CHANGES, .complete = COMPLETE_NODES, .run = cmd_local_resume,
+	  .flags = { FLAGS_LOCAL } },
+	{ "local restart", "NODE", 1, 1, "stop a node if it runs, start it, wait until it is ready",
+	  NULL, "weir local restart 2\nweir local restart 2 --kill", .json = JSON_LOCAL_CHANGES,
+	  .complete = COMPLETE_NODES, .run = cmd_local_restart,
+	  .flags = { FLAGS_LOCAL, { "kill", 0, NULL, "SIGKILL instead of SIGTERM" } } },
+	{ "local down", "", 0, 0, "stop the cluster and keep its data", NULL, "weir local down",
+	  .json = JSON_LOCAL_CHANGES, .run = cmd_local_down,
+	  .flags = { FLAGS_LOCAL, { "kill", 0, NULL, "SIGKILL instead of SIGTERM" } } },
+	{ "local purge", "", 0, 0, "stop the cluster and delete its data",
+	  "Asks for the cluster's name on a terminal; elsewhere --yes is needed.",
+	  "weir local purge --yes", .json = JSON_LOCAL_CHANGES, .run = cmd_local_purge,
+	  .flags = { FLAGS_LOCAL, FLAG_YES } },
+	{ "local env", "", 0, 0, "shell lines that point clients and weir at it", NULL,
+	  "eval \"$(weir local env)\"", .json = "LocalEnvList[variable:str value:str]",
+	  .run = cmd_local_env, .flags = { FLAGS_LOCAL } },
+	{ "local logs", "[NODE|leader-of TOPIC-PARTITION]", 0, 2,
+	  "the last lines that the processes of the local cluster wrote", NULL,
+	  "weir local logs -n 100\nweir local logs 2 -f", .json = "LogLineList[id:int line:str]",
+	  .complete = COMPLETE_NODES, .run = cmd_local_logs,
+	  .flags = { { "follow", 'f', NULL, "go on with lines as they are written" },
+		     { "lines", 'n', "N", "of each node (default: 20)" },
+		     FLAGS_LOCAL } },
+	{ 0 },
+};

@@ -11,7 +11,7 @@
 #include "broker/log/format/partition_meta.h"
 #include "broker/log/check/verify.h"
 #include "common/env/files_posix.h"
-#include "controller/cli/commands_anew.h"
+#include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/offline/kraft_log.h"

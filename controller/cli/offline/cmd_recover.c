@@ -10,7 +10,7 @@
 #include "controller/cli/offline/ahead.h"
 #include "controller/cli/offline/broker_metadata.h"
 #include "controller/cli/client/broker_snapshot.h"
-#include "controller/cli/commands_anew.h"
+#include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/client/kafka_client.h"

@@ -40,10 +40,10 @@ static void parse(struct parsed *p, const char *words)
 static void each_flag(void (*look)(const char *path, const struct cmd *, const struct flag *))
 {
 	for (int i = 0; i < n_global_flags; i++)
-		look("topics list", command_of_noun("topics"), &global_flags[i]);
-	for (int c = 0; c < n_commands; c++)
-		for (int i = 0; i < CMD_FLAGS_MAX && commands[c].flags[i].name; i++)
-			look(commands[c].path, &commands[c], &commands[c].flags[i]);
+		look("topics list", command_find("topics list"), &global_flags[i]);
+	COMMANDS_FOR (c, "")
+		for (int i = 0; i < CMD_FLAGS_MAX && c->flags[i].name; i++)
+			look(c->path, c, &c->flags[i]);
 }
 
 static void says_what_is_missing(const char *path, const struct cmd *cmd, const struct flag *f)
