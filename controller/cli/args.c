@@ -1,4 +1,4 @@
-/* args.c - argv against the command table.
+/* args.c - parses argv against the command tables.
  *
  * Words that are no flags choose the command as long as they continue the path of one; the words
  * after that are its arguments.  Flags of every command may stand anywhere, flags of one command
@@ -60,11 +60,11 @@ bool args_count_ok(struct cli *cli)
 	if (cli->n_args >= cmd->args_min && cli->n_args <= cmd->args_max)
 		return true;
 	if (cmd->args_max == 0)
-		cli_fail(cli, CLI_USAGE, "weir %s takes no argument: what is %s?", cmd->path,
+		cli_fail(cli, CLI_USAGE, "weir %s takes no arguments, but got %s", cmd->path,
 			 cli->args[0]);
 	else
 		cli_fail(cli, CLI_USAGE, "weir %s takes %s%s; see: weir %s -h", cmd->path,
-			 cmd->args, cli->n_args ? "" : ", and nothing was given", cmd->path);
+			 cmd->args, cli->n_args ? "" : ", but nothing was given", cmd->path);
 	return false;
 }
 
@@ -100,7 +100,7 @@ static bool unknown_flag(struct parse *p, const char *arg, struct str name)
 	else
 		cli_fail(p->cli, CLI_USAGE, "unknown flag %s; see: weir %s%s-h%s", arg, path,
 			 *path ? " " : "",
-			 *path ? "" : " (flags of one command stand after its name)");
+			 *path ? "" : " (a command's own flags go after its name)");
 	return false;
 }
 
@@ -109,7 +109,7 @@ static bool give(struct parse *p, const char *name, const char *value)
 	struct cli *cli = p->cli;
 
 	if (cli->n_given == CLI_GIVEN_MAX) {
-		cli_fail(cli, CLI_USAGE, "more than %d flags", CLI_GIVEN_MAX);
+		cli_fail(cli, CLI_USAGE, "too many flags: the limit is %d", CLI_GIVEN_MAX);
 		return false;
 	}
 	cli->given[cli->n_given].name = name;
@@ -160,7 +160,7 @@ static bool take_flag(struct parse *p, const char *arg)
 	if (!f->value) {
 		if (!attached)
 			return give(p, f->name, "");
-		cli_fail(p->cli, CLI_USAGE, "--%s takes no value, and %s gives one", f->name, arg);
+		cli_fail(p->cli, CLI_USAGE, "--%s takes no value, but got %s", f->name, arg);
 		return false;
 	}
 	if (!attached && f->value[0] != '=' && next_is_value(p))
@@ -244,7 +244,7 @@ static bool take_word(struct parse *p, const char *arg)
 		return true;
 	}
 	if (cli->n_args == CLI_ARGS_MAX) {
-		cli_fail(cli, CLI_USAGE, "more than %d arguments", CLI_ARGS_MAX);
+		cli_fail(cli, CLI_USAGE, "too many arguments: the limit is %d", CLI_ARGS_MAX);
 		return false;
 	}
 	cli->args[cli->n_args++] = arg;

@@ -1,4 +1,4 @@
-/* cmd_help.c - help and version: the command table read back. */
+/* cmd_help.c - weir help and version, and the table of the commands about weir itself. */
 #include "common/base/text.h"
 #include "common/base/version.h"
 #include "controller/cli/commands.h"
@@ -54,7 +54,7 @@ static void print_overview(void)
 {
 	struct str noun = { 0 };
 
-	puts("weir - a replicated log that Kafka's clients speak to\n\n"
+	puts("weir - operate a cluster of Weir, a Kafka-compatible replicated log\n\n"
 	     "usage: weir COMMAND [ARGUMENTS] [FLAGS]\n");
 	COMMANDS_FOR (c, "") {
 		struct str rest = str_of(c->path), head;
@@ -66,15 +66,15 @@ static void print_overview(void)
 		noun = head;
 		print_line(c);
 	}
-	puts("\nflags of every command:");
+	puts("\nglobal flags:");
 	for (int i = 0; i < n_global_flags; i++)
 		printf("  %s%c%s --%-12s %s\n", global_flags[i].letter ? "-" : " ",
 		       global_flags[i].letter ? global_flags[i].letter : ' ',
 		       global_flags[i].letter ? "," : " ", global_flags[i].name,
 		       global_flags[i].doc);
-	puts("\nexit codes: 0 ok, 1 failed or not well, 2 usage, 3 no connection or timeout, 4 "
-	     "some items failed,\n"
-	     "            5 not authorised, 6 refused by a safety check, 7 not found\n\n"
+	puts("\nexit codes: 0 ok, 1 failed or unhealthy, 2 usage, 3 no connection or timeout,\n"
+	     "            4 some items failed, 5 access denied, 6 refused as unsafe, 7 not "
+	     "found\n\n"
 	     "start here: weir local up");
 }
 
@@ -143,9 +143,9 @@ static void print_deps(void)
 		{ "lz4", "1.9", "BSD-2-Clause", "lz4" },
 		{ "zstd", "1.5", "BSD-3-Clause", "zstd" },
 		{ "snappy", "1.1", "BSD-3-Clause", "snappy" },
-		{ "libcurl", "7.87", "curl", "fetching the keys of tokens" },
-		{ "libjose", "11", "Apache-2.0", "signatures of tokens" },
-		{ "Jansson", "2.14", "MIT", "JSON of tokens and their keys" },
+		{ "libcurl", "7.87", "curl", "fetching OAuth signing keys (JWKS)" },
+		{ "libjose", "11", "Apache-2.0", "OAuth token signatures" },
+		{ "Jansson", "2.14", "MIT", "parsing OAuth tokens and keys" },
 		{ "OpenSSL", "3.0", "Apache-2.0", "TLS, hashes, passwords, tokens" },
 		{ "PCRE2", "10.42", "BSD-3-Clause", "principal mapping rules" },
 		{ "RE2", "2022", "BSD-3-Clause", "subscription patterns; linked statically" },
@@ -168,24 +168,24 @@ static int cmd_version(struct cli *cli)
 }
 
 const struct cmd help_commands[] = {
-	{ "cheat", "[SHEET]", 0, 1,
-	  "recipes: to restart, to grow, to shrink, to find what is wrong", NULL,
-	  "weir cheat restart", .run = cmd_cheat },
-	{ "version", "", 0, 0, "the version of this program", NULL,
+	{ "cheat", "[SHEET]", 0, 1, "print recipes for restarting, resizing and troubleshooting",
+	  NULL, "weir cheat restart", .run = cmd_cheat },
+	{ "version", "", 0, 0, "print the version of weir", NULL,
 	  "weir version --deps\nweir --version", .json = "Version{weir:str}", .run = cmd_version,
-	  .flags = { { "deps", 0, NULL, "the libraries it is built on, with their licences" } } },
-	{ "help", "[COMMAND...]", 0, 4, "this list, or one command in full", NULL,
+	  .flags = { { "deps", 0, NULL,
+		       "also list the libraries that it uses, and their licences" } } },
+	{ "help", "[COMMAND...]", 0, 4, "list the commands, or describe one", NULL,
 	  "weir help topics create", .complete = COMPLETE_COMMANDS, .run = cmd_help,
-	  .flags = { { "all", 0, NULL, "every command in full" } } },
-	{ "completion", "bash|zsh|fish", 1, 1, "the shell's script that completes weir's words",
-	  "Words, flags and the names of live topics, partitions and brokers.",
+	  .flags = { { "all", 0, NULL, "describe every command" } } },
+	{ "completion", "bash|zsh|fish", 1, 1, "print the completion script for a shell",
+	  "Completes commands, flags and the names of existing topics, partitions and brokers.",
 	  "source <(weir completion bash)\nweir completion zsh > ~/.zsh/completions/_weir\nweir "
 	  "completion fish > ~/.config/fish/completions/weir.fish",
 	  .complete = COMPLETE_SHELLS, .run = cmd_completion },
-	{ "man", "[COMMAND...]", 0, 4, "the manual page of weir or of one command, as mdoc", NULL,
-	  "weir man | man -l -\nweir man topics create | man -l -", .complete = COMPLETE_COMMANDS,
-	  .run = cmd_man },
-	{ "reference", "", 0, 0, "every command with its flags as Markdown", NULL,
+	{ "man", "[COMMAND...]", 0, 4, "print the manual page of weir or of one command, as mdoc",
+	  NULL, "weir man | man -l -\nweir man topics create | man -l -",
+	  .complete = COMPLETE_COMMANDS, .run = cmd_man },
+	{ "reference", "", 0, 0, "print the reference of all commands, as Markdown", NULL,
 	  "weir reference > commands.md", .run = cmd_reference },
 	{ "__complete", "[WORD...]", 0, CLI_ARGS_MAX, "", NULL, NULL, .run = cmd_complete },
 	{ 0 },

@@ -37,23 +37,22 @@ const struct flag *command_flag(const struct cmd *, struct str name);
 void command_each_alias(void (*each)(const char *alias, const char *word));
 
 /* Flags and JSON shapes that several families share. */
-#define FLAG_YES { "yes", 'y', NULL, "do not ask" }
-#define FLAG_DRY_RUN { "dry-run", 0, NULL, "check, change nothing" }
-#define FLAG_PURGE { "purge", 0, NULL, "empty its trash, earlier trims too: it cannot be undone" }
-#define FLAG_LOCK_OUT { "force", 0, NULL, "even if nobody could administer the cluster any more" }
+#define FLAG_YES { "yes", 'y', NULL, "do not ask for confirmation" }
+#define FLAG_DRY_RUN { "dry-run", 0, NULL, "show the result, but change nothing" }
+#define FLAG_PURGE { "purge", 0, NULL, "purge from the trash, with earlier trims; irreversible" }
+#define FLAG_LOCK_OUT { "force", 0, NULL, "proceed even if no administrator would be left" }
 #define FLAGS_LOCAL                                                                                \
-	{ "dir", 0, "DIR",                                                                         \
-	  "directory of the cluster (default: the state directory of this user)" },                \
+	{ "dir", 0, "DIR", "the local cluster's directory (default: under ~/.local/state/weir)" }, \
 		{ "name", 0, "NAME",                                                               \
-		  "which cluster (default: WEIR_LOCAL_DIR, else the last one up)" }
+		  "the local cluster's name (default: WEIR_LOCAL_DIR, or the last one started)" }
 #define FLAGS_REASSIGN                                                                             \
-	{ "throttle", 0, "RATE", "at most so much between brokers, as 50MB/s" },                   \
-		{ "dry-run", 0, NULL, "show what would move, move nothing" },                      \
-		{ "wait", 0, "TIME", "wait so long for the end (default: 1h)" },                   \
-		{ "no-wait", 0, NULL, "ask for it and go" }
+	{ "throttle", 0, "RATE", "limit the replication rate, for example 50MB/s" },               \
+		{ "dry-run", 0, NULL, "only show the replicas that would move" },                  \
+		{ "wait", 0, "TIME", "how long to wait for completion (default: 1h)" },            \
+		{ "no-wait", 0, NULL, "submit the change and return at once" }
 #define FLAGS_RESTORE                                                                              \
 	{ "as", 0, "NAME", "the name of the restored topic" },                                     \
-		{ "accept-loss", 0, NULL, "even if records or whole partitions are missing" },     \
+		{ "accept-loss", 0, NULL, "restore even if records or partitions are missing" },   \
 		FLAG_DRY_RUN
 #define JSON_RESTORED "RestoreList[partition:str start:int end:int brokers:[int] result:str]"
 #define JSON_PARTITIONS                                                                            \

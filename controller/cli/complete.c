@@ -122,7 +122,7 @@ static void complete_words(const struct words *w, const char *path)
 	COMMANDS_FOR (c, path) {
 		struct str rest, word;
 
-		if (command_is_hidden(c))
+		if (command_is_hidden(c) || strcmp(c->path, path) == 0)
 			continue;
 		rest = str_of(c->path + strlen(path) + (path[0] != '\0'));
 		if (!str_cut(&rest, ' ', &word))
@@ -300,7 +300,7 @@ int cmd_completion(struct cli *cli)
 		"\tcur=${words[-1]}\n"
 		"\tCOMPREPLY=($(\"${words[0]}\" __complete -- \"${words[@]:1}\" 2>/dev/null | cut "
 		"-f1))\n"
-		"\t# Words break at : and = too: give back only what stands behind the last one.\n"
+		"\t# Words break at : and = too: return only the text after the last one.\n"
 		"\t[[ $cur == *[:=]* ]] && "
 		"COMPREPLY=(\"${COMPREPLY[@]#\"${cur%\"${cur##*[:=]}\"}\"}\")\n"
 		"}\n"
@@ -334,7 +334,6 @@ int cmd_completion(struct cli *cli)
 	else if (strcmp(shell, "fish") == 0)
 		fputs(fish, stdout);
 	else
-		return cli_fail(cli, CLI_USAGE,
-				"%s is no shell known here; there are bash, zsh and fish", shell);
+		return cli_fail(cli, CLI_USAGE, "unknown shell %s; use bash, zsh or fish", shell);
 	return CLI_OK;
 }

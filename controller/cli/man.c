@@ -1,4 +1,4 @@
-/* man.c - weir man: the command table as mdoc(7), weir(1) as a whole or a page per command; and
+/* man.c - weir man: the command tables as mdoc(7), weir(1) as a whole or a page per command; and
  * weir reference: the same as Markdown. */
 #include "common/base/text.h"
 #include "common/base/version.h"
@@ -15,14 +15,14 @@ static const struct {
 	int code;
 	const char *meaning;
 } exits[] = {
-	{ CLI_OK, "It worked; what was asked about is well." },
-	{ CLI_FAILED, "It did not work, or something is not well." },
-	{ CLI_USAGE, "The command line makes no sense." },
-	{ CLI_UNREACHABLE, "No connection, or no answer in time." },
+	{ CLI_OK, "The command succeeded, and any check passed." },
+	{ CLI_FAILED, "The command failed, or a check found a problem." },
+	{ CLI_USAGE, "The command line is invalid." },
+	{ CLI_UNREACHABLE, "The connection failed or the request timed out." },
 	{ CLI_PARTLY, "Some of several items failed." },
-	{ CLI_DENIED, "Not authorised." },
-	{ CLI_UNSAFE, "A safety check refused it." },
-	{ CLI_MISSING, "There is no such thing." },
+	{ CLI_DENIED, "Authentication or authorization failed." },
+	{ CLI_UNSAFE, "A safety check refused the operation." },
+	{ CLI_MISSING, "The named object does not exist." },
 };
 
 static void print_whole(void);
@@ -45,8 +45,8 @@ int cmd_man(struct cli *cli)
 		print_one(command_find(path));
 		return CLI_OK;
 	}
-	return cli_fail(cli, CLI_USAGE, "weir %s is several commands; name one: weir help %s", path,
-			path);
+	return cli_fail(cli, CLI_USAGE,
+			"weir %s has several commands; choose one from: weir help %s", path, path);
 }
 
 /* ---- mdoc ------------------------------------------------------------------------------------ */
@@ -155,10 +155,10 @@ static void print_whole(void)
 	     ".Sh SYNOPSIS\n.Nm\n.Ar command\n.Op Ar arguments\n.Op Ar flags\n"
 	     ".Sh DESCRIPTION\n"
 	     "Weir is a replicated log that speaks the protocol of Apache Kafka.\n"
-	     ".Nm\nlooks at a cluster and changes it through any of its brokers, or asks a\n"
-	     "controller directly, and runs clusters on this machine.\n"
+	     ".Nm\ninspects and changes a cluster through any of its brokers or directly\n"
+	     "through a controller, and runs local clusters on this machine.\n"
 	     "Data goes to standard output, everything else to standard error.\n.Pp\n"
-	     "The flags of every command:\n.Bl -tag -width Ds");
+	     "Every command accepts these flags:\n.Bl -tag -width Ds");
 	print_flags(global_flags, n_global_flags);
 	puts(".El\n.Sh COMMANDS");
 	COMMANDS_FOR (c, "") {
@@ -170,10 +170,11 @@ static void print_whole(void)
 		print_details(c);
 	}
 	puts(".Sh ENVIRONMENT\n.Bl -tag -width Ds\n"
-	     ".It Ev WEIR_BOOTSTRAP\nThe brokers to ask, as\n.Fl Fl bootstrap .\n"
-	     ".It Ev WEIR_CONTROLLER\nThe controllers to ask, as\n.Fl Fl controller .\n"
-	     ".It Ev WEIR_LOCAL_DIR\nThe local cluster that is meant, as\n.Fl Fl dir .\n"
-	     ".It Ev NO_COLOR\nNo colours when it is set and not empty.\n.El");
+	     ".It Ev WEIR_BOOTSTRAP\nThe default for\n.Fl Fl bootstrap .\n"
+	     ".It Ev WEIR_CONTROLLER\nThe default for\n.Fl Fl controller .\n"
+	     ".It Ev WEIR_COMMAND_CONFIG\nThe default for\n.Fl Fl command-config .\n"
+	     ".It Ev WEIR_LOCAL_DIR\nThe default for\n.Fl Fl dir .\n"
+	     ".It Ev NO_COLOR\nTurns colors off when it is set and not empty.\n.El");
 	print_exits();
 	puts(".Sh SEE ALSO\n.Xr kcat 1");
 }
@@ -261,7 +262,7 @@ static void print_one(const struct cmd *c)
 	if (c->json)
 		print_shape(c);
 	if (c->flags[0].name) {
-		puts(".Pp\nIts flags, besides those of every command in\n.Xr weir 1 :\n"
+		puts(".Pp\nThe command accepts these flags, and the global ones in\n.Xr weir 1 :\n"
 		     ".Bl -tag -width Ds");
 		print_flags(c->flags, CMD_FLAGS_MAX);
 		puts(".El");
@@ -315,24 +316,24 @@ int cmd_reference(struct cli *cli)
 {
 	(void)cli;
 	puts("# The commands of weir\n\n"
-	     "This is what `weir reference` prints; a test compares the two.\n\n"
-	     "Flags of every command:\n");
+	     "`weir reference` prints this page.\n\n"
+	     "Every command accepts these flags:\n");
 	reference_flags(global_flags, n_global_flags);
 	puts("\nExit codes:\n");
 	for (size_t i = 0; i < ARRAY_LEN(exits); i++)
 		printf("- %d: %s\n", exits[i].code, exits[i].meaning);
-	fputs("\nA noun alone is its first command. Other names: `weir topics ls` = `weir topics "
+	fputs("\nA noun alone runs its first command. Aliases: `weir topics ls` = `weir topics "
 	      "list`",
 	      stdout);
 	command_each_alias(print_alias);
 	puts(".\n\n"
-	     "Shapes of JSON: `Kind[...]` is `{\"kind\": Kind, \"version\": 1, \"items\": [...]}`, "
-	     "whose items have the\n"
-	     "named fields; `Kind{...}` is one object with them. `name:type`; type is `int`, "
-	     "`num`, `str`, `bool`, `any`,\n"
-	     "`[type]`, `{fields}` or `<type>` (an object of any keys), and `?` behind it means: "
-	     "or null. `|` stands between the shapes of a\n"
-	     "command that answers in several kinds.");
+	     "JSON output: `Kind[...]` stands for `{\"kind\": Kind, \"version\": 1, \"items\": "
+	     "[...]}`,\n"
+	     "where each item has the listed fields, and `Kind{...}` for one object with those\n"
+	     "fields. A field is written `name:type`. The types are `int`, `num`, `str`, `bool`,\n"
+	     "`any`, `[type]`, `{fields}` and `<type>` (an object with arbitrary keys). A "
+	     "trailing\n"
+	     "`?` means that the value may be null, and `|` separates alternative outputs.");
 	COMMANDS_FOR (c, "")
 		if (!command_is_hidden(c))
 			reference_command(c);

@@ -59,7 +59,7 @@ static int flush_answer(struct cli *cli, int code)
 	if (fflush(stdout) == 0 && !ferror(stdout))
 		return code;
 	clearerr(stdout); /* cli_fail flushes it again */
-	(void)cli_fail(cli, CLI_FAILED, "the answer cannot be written: %s",
+	(void)cli_fail(cli, CLI_FAILED, "cannot write the output: %s",
 		       errno ? strerror(errno) : "input/output error");
 	return code ? code : CLI_FAILED;
 }
@@ -99,8 +99,7 @@ static bool read_globals(struct cli *cli)
 		}
 	}
 	cli_fail(cli, CLI_USAGE,
-		 "-o %s is no output format; there are table, wide, json, jsonl, csv, name and "
-		 "kafka",
+		 "there is no output format %s; use table, wide, json, jsonl, csv, name or kafka",
 		 format);
 	return false;
 }
@@ -110,8 +109,8 @@ static bool has_format(struct cli *cli)
 	if (cli->format != FORMAT_KAFKA || cli->cmd->has_kafka)
 		return true;
 	cli_fail(cli, CLI_USAGE,
-		 "-o kafka: topics list and topics describe have it; for the others call weir by "
-		 "the name of Kafka's tool: weir cheat kafka");
+		 "only topics list and topics describe support -o kafka; for other commands, run "
+		 "weir under the name of Kafka's tool: weir cheat kafka");
 	return false;
 }
 

@@ -40,7 +40,8 @@ int watch_run(struct cli *cli)
 	int code;
 
 	if (!cli->cmd->can_watch)
-		return cli_fail(cli, CLI_USAGE, "weir %s shows nothing that could be watched",
+		return cli_fail(cli, CLI_USAGE,
+				"weir %s prints nothing that could be watched: remove --watch",
 				cli->cmd->path);
 	if (!cli_duration(cli, "watch", EVERY_MS, &every_ms))
 		return CLI_USAGE;

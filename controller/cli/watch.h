@@ -1,4 +1,4 @@
-/* watch.h - -w: a command run again and again, its answer drawn anew or its changes told. */
+/* watch.h - --watch: repeats a command, and redraws its output or prints the changes. */
 #pragma once
 #include "controller/cli/base/cli.h"
 

@@ -73,7 +73,7 @@ def an_answer_that_cannot_be_written_is_an_error():
     for to, why in ((">/dev/full", "No space left"), (">&-", "Bad file descriptor")):
         got = subprocess.run(["sh", "-c", f"{WEIR} version {to}"], stderr=subprocess.PIPE, text=True, timeout=60)
         expect_eq(got.returncode, 1, f"exit code with {to}")
-        expect(got.stderr.startswith("error: the answer cannot be written") and why in got.stderr, f"{to}: {got.stderr!r}")
+        expect(got.stderr.startswith("error: cannot write the output") and why in got.stderr, f"{to}: {got.stderr!r}")
 
 
 @test
@@ -131,6 +131,8 @@ def completion_offers_words_and_flags():
     expect("create" in offered("topics", ""), "verbs")
     expect_eq(offered("topics", "create", "--part"), ["--partitions"], "flags")
     expect("create" in offered("help", "topics", ""), "the paths that help takes")
+    expect_eq(offered("help", "brokers", "list", ""), [], "words after a complete path")
+    expect_eq(offered("help", "cluster", "features", ""), ["upgrade", "downgrade"], "longer paths")
     expect_eq(offered("topics", "list", "-o", "j"), ["json", "jsonl"], "formats")
     expect_eq(offered("completion", ""), ["bash", "zsh", "fish"], "shells")
     describe = ("topics", "describe", "--timeout", "3600", "-b")    # completion does not wait for it

@@ -32,6 +32,16 @@ def flags(section):
     return {(word, bool(rest)) for line in lines for word, rest in re.findall(r"`(--?[\w-]+)([^`]*)`", line)}
 
 
+# The same meanings in today's words.
+REWORDED = {
+    "It worked; what was asked about is well.": "The command succeeded, and any check passed.",
+    "It did not work, or something is not well.": "The command failed, or a check found a problem.",
+    "The command line makes no sense.": "The command line is invalid.",
+    "No connection, or no answer in time.": "The connection failed or the request timed out.",
+    "Not authorised.": "Authentication or authorization failed.",
+    "A safety check refused it.": "A safety check refused the operation.",
+    "There is no such thing.": "The named object does not exist.",
+}
 OLD = reference(read("deploy/docs/commands.md"))
 NOW = reference(subprocess.run([WEIR, "reference"], stdout=subprocess.PIPE, text=True, check=True).stdout)
 
@@ -43,7 +53,7 @@ def commands_flags_and_exit_codes_are_still_there():
         expect(path in NOW, f"weir {path} is gone")
         gone = flags(section) - flags(NOW[path])
         expect_eq(gone, set(), f"flags of weir {path} that are gone or changed")
-    codes = re.findall(r"^- \d: .*$", OLD[""], re.M)
+    codes = [code + REWORDED.get(text, text) for code, text in re.findall(r"^(- \d: )(.*)$", OLD[""], re.M)]
     expect_eq([c for c in codes if c not in NOW[""]], [], "exit codes that mean something else")
     names = re.findall(r"`[\w ]+` = `[\w ]+`", OLD[""])
     expect_eq([n for n in names if n not in NOW[""]], [], "other names that are gone")

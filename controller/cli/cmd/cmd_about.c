@@ -200,41 +200,41 @@ static int cmd_profile_use(struct cli *cli)
 static const struct {
 	const char *topic, *text;
 } sheets[] = {
-	{ "start", "weir local up                        # one controller, three brokers, here\n"
+	{ "start", "weir local up                        # one controller and three brokers\n"
 		   "weir topics create orders -p 6\n"
 		   "seq 1 1000 | kcat -b localhost:19092 -P -t orders -X acks=all\n"
 		   "weir topics describe orders\n"
 		   "weir local purge" },
-	{ "restart", "weir cluster can-restart 2           # exit code 0: yes, 6: not now\n"
-		     "systemctl restart weir-broker@2      # SIGTERM: leaders move away first\n"
-		     "weir cluster health --wait 60        # until all is in sync again\n"
+	{ "restart", "weir cluster can-restart 2           # exit code 0: safe, 6: not now\n"
+		     "systemctl restart weir-broker@2      # leaders move away first\n"
+		     "weir cluster health --wait 60        # wait until the ISRs recover\n"
 		     "weir leaders balance" },
-	{ "slow", "weir isr list --shrunk               # who is behind\n"
-		  "weir partitions describe orders-2 -w # how far, now\n"
-		  "weir isr history orders-2            # since when, why\n"
-		  "weir brokers logdirs                 # is a disk full" },
+	{ "slow", "weir isr list --shrunk               # which replicas lag\n"
+		  "weir partitions describe orders-2 -w # their current lag\n"
+		  "weir isr history orders-2            # since when, and why\n"
+		  "weir brokers logdirs                 # check for a full disk" },
 	{ "leaderless", "weir topics find --offline\n"
-			"weir partitions epochs orders-2      # who led last, why no longer\n"
-			"weir leaders elect orders-2 --unclean                    # the price\n"
-			"weir leaders elect orders-2 --unclean --allow-data-loss  # paying it" },
-	{ "grow", "weir brokers list                    # the new one is up\n"
-		  "weir replicas rebalance --dry-run    # what would move\n"
+			"weir partitions epochs orders-2      # the last leader, and why it left\n"
+			"weir leaders elect orders-2 --unclean                    # show the loss\n"
+			"weir leaders elect orders-2 --unclean --allow-data-loss  # accept it" },
+	{ "grow", "weir brokers list                    # check that the new broker is up\n"
+		  "weir replicas rebalance --dry-run    # preview the moves\n"
 		  "weir replicas rebalance --throttle 50MB/s\n"
 		  "weir replicas status -w              # in another terminal" },
 	{ "shrink", "weir brokers drain 3 --dry-run\n"
 		    "weir brokers drain 3 --throttle 50MB/s\n"
 		    "systemctl disable --now weir-broker@3\n"
 		    "weir brokers unregister 3 --yes" },
-	{ "incident", "weir metadata snapshot save incident.weir   # before it is gone\n"
+	{ "incident", "weir metadata snapshot save incident.weir   # keep the evidence\n"
 		      "weir metadata log dump -o jsonl > decisions.jsonl\n"
-		      "weir metadata diff 5 15                     # what ten decisions did\n"
-		      "weir topics describe --saved incident.weir  # anywhere, any time" },
+		      "weir metadata diff 5 15                     # what records 6 to 15 changed\n"
+		      "weir topics describe --saved incident.weir  # works without the cluster" },
 	{ "scripts",
 	  "weir topics list -o name | while read t; do weir configs get topics/$t; done\n"
 	  "weir partitions list -o json | jq '.items[] | select(.leader < 0)'\n"
 	  "weir brokers list --columns id,address --no-headers\n"
 	  "weir cluster health >/dev/null || page-somebody" },
-	{ "kafka", "ln -s $(command -v weir) kafka-topics.sh    # Kafka's flags, Kafka's layout\n"
+	{ "kafka", "ln -s $(command -v weir) kafka-topics.sh    # Kafka's flags and output\n"
 		   "./kafka-topics.sh --bootstrap-server localhost:19092 --describe\n"
 		   "weir topics describe -o kafka" },
 };
@@ -254,11 +254,10 @@ int cmd_cheat(struct cli *cli)
 }
 
 const struct cmd profile_commands[] = {
-	{ "profile show", "", 0, 0, "which cluster is meant without -b", NULL, "weir profile show",
-	  .json = "Profile[key:str value:str]", .run = cmd_profile_show },
-	{ "profile use", "HOST:PORT,... [CONTROLLER:PORT,...]", 1, 2,
-	  "make a cluster the one that is meant without -b",
-	  "weir local up does so for the cluster that it starts.",
+	{ "profile show", "", 0, 0, "show the default cluster, which weir uses without -b", NULL,
+	  "weir profile show", .json = "Profile[key:str value:str]", .run = cmd_profile_show },
+	{ "profile use", "HOST:PORT,... [CONTROLLER:PORT,...]", 1, 2, "set the default cluster",
+	  "weir local up also makes the cluster that it starts the default.",
 	  "weir profile use broker-1.example.net:9092", .run = cmd_profile_use },
 	{ 0 },
 };

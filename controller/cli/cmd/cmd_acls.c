@@ -343,46 +343,48 @@ static int cmd_acls_explain(struct cli *cli)
 	return code == CLI_DENIED ? CLI_OK : code;
 }
 
-#define FLAG_HOST                                                                                  \
-	{ "host", 0, "ADDRESS", "from this address, or a range as 10.0.0.0/8 (default: any)" }
-#define FLAG_LITERAL { "literal", 0, NULL, "a * at the end of a name is part of it" }
+#define FLAG_HOST { "host", 0, "ADDRESS", "client address or range, as 10.0.0.0/8 (default: any)" }
+#define FLAG_LITERAL { "literal", 0, NULL, "treat a trailing * as part of the name" }
 #define JSON_ACL_FIELDS "principal:str permission:str operation:str resource:str host:str"
 #define JSON_ACLS "AclList[" JSON_ACL_FIELDS "]"
 #define JSON_ACL_CHANGES "AclChangeList[" JSON_ACL_FIELDS " result:str]"
 #define JSON_RIGHTS "RightList[operation:str allowed:bool why:str acl:str? allow:str?]"
 
 const struct cmd acls_commands[] = {
-	{ "acls list", "[PRINCIPAL] [RESOURCE]", 0, 2, "who may do what",
-	  "A resource is topics/NAME, groups/NAME, transactions/ID or cluster: every ACL that "
-	  "applies to it\nis shown.",
+	{ "acls list", "[PRINCIPAL] [RESOURCE]", 0, 2, "list ACLs",
+	  "RESOURCE is topics/NAME, groups/NAME, transactions/ID or cluster. Every ACL that\n"
+	  "applies to the resource is shown.",
 	  "weir acls list\nweir acls list alice\nweir acls list topics/orders", .json = JSON_ACLS,
 	  .can_watch = true, .run = cmd_acls_list, .sight = VISIBILITY_CLUSTER,
 	  .flags = { FLAG_LITERAL } },
 	{ "acls allow", "PRINCIPAL OPERATION[,OPERATION...] RESOURCE", 3, 3,
-	  "let somebody do something",
-	  "A name that ends in * means all that begin so. Who may read or write may describe, too. "
-	  "An ACL\nthat denies counts more than any that allows. ACLs can be made before brokers "
-	  "check rights.",
+	  "allow a principal to perform operations on a resource",
+	  "A name that ends in * is a prefix. Allowing read or write also allows describe. A\n"
+	  "deny ACL overrides every allow ACL. You can create ACLs before the brokers enforce\n"
+	  "them.",
 	  "weir acls allow alice read,write topics/orders\nweir acls allow alice read "
 	  "\"groups/alice-*\"",
 	  .json = JSON_ACL_CHANGES, .run = cmd_acls_allow,
 	  .flags = { FLAG_HOST, FLAG_LITERAL, FLAG_DRY_RUN } },
 	{ "acls deny", "PRINCIPAL OPERATION[,OPERATION...] RESOURCE", 3, 3,
-	  "keep somebody from something, whatever else allows it", NULL,
+	  "deny a principal operations on a resource, overriding any allow", NULL,
 	  "weir acls deny bob all topics/orders", .json = JSON_ACL_CHANGES, .run = cmd_acls_deny,
 	  .flags = { FLAG_HOST, FLAG_LITERAL, FLAG_DRY_RUN, FLAG_LOCK_OUT } },
 	{ "acls remove", "PRINCIPAL [OPERATION,...|any] [RESOURCE]", 1, 3,
-	  "take ACLs away, those that allow and those that deny",
-	  "Without a resource all ACLs of the principal go.",
+	  "remove allow and deny ACLs",
+	  "Without a resource, the principal's ACLs on all resources are removed.",
 	  "weir acls remove bob all topics/orders", .json = JSON_ACL_CHANGES,
 	  .run = cmd_acls_remove,
 	  .flags = { FLAG_HOST, FLAG_LITERAL, FLAG_YES, FLAG_DRY_RUN, FLAG_LOCK_OUT } },
-	{ "acls test", "PRINCIPAL OPERATION[,OPERATION...] RESOURCE", 3, 3, "may he do that",
-	  "Exit code 0 when he may, 5 when not. A broker answers, so its super.users count, too.",
+	{ "acls test", "PRINCIPAL OPERATION[,OPERATION...] RESOURCE", 3, 3,
+	  "check whether a principal may perform operations on a resource",
+	  "Exit code 0 if all the operations are allowed, 5 if not. A broker makes the decision,\n"
+	  "so its super.users apply too.",
 	  "weir acls test alice read topics/orders", .json = JSON_RIGHTS, .run = cmd_acls_test,
 	  .flags = { FLAG_HOST, FLAG_LITERAL } },
-	{ "acls explain", "PRINCIPAL RESOURCE", 2, 2, "what somebody may do with a thing, and why",
-	  NULL, "weir acls explain alice topics/orders", .json = JSON_RIGHTS,
-	  .run = cmd_acls_explain, .flags = { FLAG_HOST, FLAG_LITERAL } },
+	{ "acls explain", "PRINCIPAL RESOURCE", 2, 2,
+	  "show which operations a principal may perform on a resource, and why", NULL,
+	  "weir acls explain alice topics/orders", .json = JSON_RIGHTS, .run = cmd_acls_explain,
+	  .flags = { FLAG_HOST, FLAG_LITERAL } },
 	{ 0 },
 };

@@ -383,12 +383,12 @@ static int cmd_brokers_unregister(struct cli *cli)
 #define JSON_BROKER_STATES "BrokerStateChangeList[id:int old:str new:str leaders:int result:str]"
 
 const struct cmd brokers_commands[] = {
-	{ "brokers list", "", 0, 0, "every broker, its state and what it carries", NULL,
+	{ "brokers list", "", 0, 0, "list the brokers with their state, leaders and replicas", NULL,
 	  "weir brokers list -o wide",
 	  .json = "BrokerList[id:int state:str leaders:int replicas:int out_of_sync:int rack:str? "
 		  "address:str epoch:int last_contact_ms:int? metadata_lag:int?]",
 	  .can_watch = true, .run = cmd_brokers_list },
-	{ "brokers describe", "ID", 1, 1, "one broker: listeners, directories, shares of the load",
+	{ "brokers describe", "ID", 1, 1, "show a broker's listeners, log directories and load",
 	  NULL, "weir brokers describe 2",
 	  .json = "BrokerDescription{id:int state:str rack:str? drained:bool epoch:int "
 		  "incarnation:str connected:bool last_contact_ms:int leaders:int preferred:int "
@@ -396,47 +396,51 @@ const struct cmd brokers_commands[] = {
 		  "protocol:str}] log_dirs:[{dir:str used_bytes:int usable_bytes:int "
 		  "total_bytes:int}]}",
 	  .complete = COMPLETE_BROKERS, .can_watch = true, .run = cmd_brokers_describe },
-	{ "brokers logdirs", "[ID]", 0, 1, "directories of the brokers and what is free in them",
+	{ "brokers logdirs", "[ID]", 0, 1, "list the brokers' log directories and their free space",
 	  NULL, "weir brokers logdirs 2",
 	  .json = "LogDirList[broker:int dir:str partitions:int used_bytes:int usable_bytes:int? "
 		  "total_bytes:int? error:str?]",
 	  .complete = COMPLETE_BROKERS, .can_watch = true, .run = cmd_brokers_logdirs },
-	{ "brokers api-versions", "ID", 1, 1, "Kafka APIs and versions that a broker announces",
-	  NULL, "weir brokers api-versions 1",
-	  .json = "ApiVersionList[key:int name:str min:int max:int]", .complete = COMPLETE_BROKERS,
-	  .run = cmd_brokers_api_versions },
-	{ "brokers drain", "ID", 1, 1, "move every replica off a broker, before it goes for good",
-	  "It gets no new ones either, until weir brokers undrain; weir brokers list shows it as "
-	  "drained.\nThe same as weir replicas reassign --drain ID.",
+	{ "brokers api-versions", "ID", 1, 1,
+	  "list the Kafka APIs and versions that a broker supports", NULL,
+	  "weir brokers api-versions 1", .json = "ApiVersionList[key:int name:str min:int max:int]",
+	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_api_versions },
+	{ "brokers drain", "ID", 1, 1, "move every replica off a broker, to decommission it",
+	  "The broker is listed as drained and gets no new replicas until weir brokers undrain.\n"
+	  "This is the same as weir replicas reassign --drain ID.",
 	  "weir brokers drain 3 --dry-run", .json = JSON_REASSIGNMENTS,
 	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_drain, .flags = { FLAGS_REASSIGN } },
-	{ "brokers undrain", "ID", 1, 1, "give a broker its share of replicas and leaders again",
-	  "Replicas move from the brokers that have most, until it has as many as they, and new "
-	  "topics\nuse it again.",
+	{ "brokers undrain", "ID", 1, 1,
+	  "give a drained broker its share of replicas and leaders again",
+	  "Moves replicas from the brokers that have the most until the counts are even. New\n"
+	  "topics use the broker again.",
 	  "weir brokers undrain 3 --dry-run", .json = JSON_REASSIGNMENTS,
 	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_undrain,
 	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS, .flags = { FLAGS_REASSIGN } },
-	{ "brokers fence", "ID", 1, 1, "take a broker out of service while it runs",
-	  "It leads nothing and is in no ISR, goes on fetching, and stays so even when it "
-	  "restarts, until\nweir brokers unfence. Refused where a partition would lose its last "
-	  "replica in sync or\nmin.insync.replicas.",
+	{ "brokers fence", "ID", 1, 1, "take a running broker out of service",
+	  "The broker gives up its leaderships and leaves every ISR, but keeps fetching. It\n"
+	  "stays fenced, even across restarts, until weir brokers unfence. The command refuses\n"
+	  "if a partition would go offline or fall below min.insync.replicas.",
 	  "weir brokers fence 3 --dry-run\nweir brokers fence 3", .json = JSON_BROKER_STATES,
 	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_fence,
 	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
 	  .flags = { FLAG_DRY_RUN,
 		     { "allow-unavailable", 0, NULL,
-		       "even where partitions become unavailable" } } },
-	{ "brokers unfence", "ID", 1, 1, "let a broker in again that was fenced by hand",
-	  "Waits until it is in service; catching up comes after that: weir isr watch.",
+		       "fence even if partitions become unavailable" } } },
+	{ "brokers unfence", "ID", 1, 1, "return a manually fenced broker to service",
+	  "Waits until the broker is unfenced. Its replicas rejoin their ISRs afterwards, which\n"
+	  "weir isr watch shows.",
 	  "weir brokers unfence 3", .json = JSON_BROKER_STATES, .complete = COMPLETE_BROKERS,
-	  .run = cmd_brokers_unfence, .flags = { { "dry-run", 0, NULL, "change nothing" } } },
-	{ "brokers unregister", "ID", 1, 1, "forget a broker that will not come back",
-	  "Refused while it is up, and while it holds replicas unless --keep-replicas says so.",
+	  .run = cmd_brokers_unfence, .flags = { FLAG_DRY_RUN } },
+	{ "brokers unregister", "ID", 1, 1,
+	  "remove the registration of a broker that will not return",
+	  "The command refuses while the broker is up or has replicas assigned to it.",
 	  "weir brokers unregister 3 --yes", .json = "BrokerChange{id:int result:str}",
 	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_unregister,
 	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
 	  .flags = { FLAG_YES,
 		     FLAG_DRY_RUN,
-		     { "keep-replicas", 0, NULL, "even though replicas are assigned to it" } } },
+		     { "keep-replicas", 0, NULL,
+		       "unregister even if replicas are assigned to the broker" } } },
 	{ 0 },
 };

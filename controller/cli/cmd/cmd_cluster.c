@@ -386,10 +386,11 @@ int cmd_brokers_list(struct cli *cli)
 #define JSON_FEATURE_CHANGES "FeatureChangeList[feature:str old:int new:int result:str error:str?]"
 
 const struct cmd cluster_commands[] = {
-	{ "cluster health", "", 0, 0, "is anything wrong, and what is at risk",
-	  "Exit code 0 when all is well, 1 when not: fit for scripts and monitors. What makes a "
-	  "client\nfail is in it: partitions without a leader or enough in sync, full and failed "
-	  "disks, brokers\nthat are down or turn clients away, replicas that share a rack.",
+	{ "cluster health", "", 0, 0, "report whether the cluster is healthy, and what is at risk",
+	  "Exit code 0 if the cluster is healthy and 1 if not, for scripts and monitors. The\n"
+	  "checks cover the faults that make clients fail: offline partitions, partitions below\n"
+	  "min.insync.replicas, full or failed disks, brokers that are down or reject clients,\n"
+	  "and replicas that share a rack.",
 	  "weir cluster health\nweir cluster health --until-healthy 60s",
 	  .json = "ClusterHealth{verdict:str healthy:bool cluster_id:str controller:int "
 		  "controllers:int silent_controllers:[int] replaced_controllers:[int] "
@@ -400,39 +401,41 @@ const struct cmd cluster_commands[] = {
 		  "detail:str}]}",
 	  .can_watch = true, .run = cmd_cluster_health, .sight = VISIBILITY_ALL,
 	  .flags = { { "until-healthy", 0, "?TIME",
-		       "wait until all is well, at most so long (default: --timeout)" },
-		     { "wait", 0, "?TIME", "the same" } } },
-	{ "cluster check", "", 0, 0, "everything that can be wrong, each with a verdict",
-	  "The same judgement as cluster health, and early signs: a disk that fills, an unclean "
-	  "election that\nwas. Exit code 1 when a verdict is not ok. --nagios prints one line with "
-	  "performance data and has the\nexit codes of Nagios' plugins: 0 ok, 1 warning, 2 "
-	  "critical, 3 unknown.",
+		       "wait up to TIME until the cluster is healthy (default: --timeout)" },
+		     { "wait", 0, "?TIME", "the same as --until-healthy" } } },
+	{ "cluster check", "", 0, 0, "run every health check and list the results",
+	  "Runs the checks of cluster health and adds early warnings, such as a disk that is\n"
+	  "filling up or a past unclean election. Exit code 1 if a result is not ok. --nagios\n"
+	  "prints one line with performance data and uses the exit codes of Nagios plugins: 0\n"
+	  "ok, 1 warning, 2 critical, 3 unknown.",
 	  "weir cluster check\nweir cluster check --nagios",
 	  .json = "CheckList[check:str result:str detail:str]", .can_watch = true,
 	  .run = cmd_cluster_check, .sight = VISIBILITY_ALL,
-	  .flags = { { "nagios", 0, NULL, "one line and exit codes for Nagios and its kin" } } },
-	{ "cluster can-restart", "NODE", 1, 1, "would anything stop working while a node is down",
-	  "Exit code 0 when it may be stopped, 6 with the partitions that would refuse acks=all "
-	  "writes or\nhave no leader.",
+	  .flags = { { "nagios", 0, NULL, "use the output and exit codes of a Nagios plugin" } } },
+	{ "cluster can-restart", "NODE", 1, 1,
+	  "check whether a broker or controller can be stopped safely",
+	  "Exit code 0 if it can. Exit code 6 if partitions would go offline or reject acks=all\n"
+	  "writes (they are listed), or if the controller quorum would lose its majority.",
 	  "weir cluster can-restart 2",
 	  .json = "CanRestart{node:int role:str safe:bool below_min_isr:int offline:int "
 		  "partitions:[{topic:str partition:int harm:str isr:[int] "
 		  "min_insync_replicas:int}]}",
 	  .complete = COMPLETE_BROKERS, .can_watch = true, .run = cmd_cluster_can_restart,
 	  .sight = VISIBILITY_ALL,
-	  .flags = { { "all", 0, NULL, "name every partition" },
+	  .flags = { { "all", 0, NULL, "list every affected partition" },
 		     { "ignore-single", 0, NULL,
-		       "partitions with one replica may be without a leader meanwhile" } } },
-	{ "cluster info", "", 0, 0, "the cluster in four lines", NULL, "weir cluster info",
+		       "allow partitions with a single replica to go offline" } } },
+	{ "cluster info", "", 0, 0, "show a short summary of the cluster", NULL,
+	  "weir cluster info",
 	  .json = "ClusterInfo{cluster_id:str controller:int controller_epoch:int "
 		  "metadata_log_end:int brokers:int brokers_up:int topics:int partitions:int "
 		  "replicas:int}",
 	  .can_watch = true, .run = cmd_cluster_info },
-	{ "cluster id", "", 0, 0, "the cluster's id", NULL, "weir cluster id",
+	{ "cluster id", "", 0, 0, "print the cluster id", NULL, "weir cluster id",
 	  .json = "ClusterId{cluster_id:str}", .run = cmd_cluster_id },
-	{ "cluster top", "", 0, 0, "who does how much: brokers, and the busiest partitions",
-	  "Measured over --interval. On a terminal it goes on until it is interrupted; elsewhere, "
-	  "and with\n-o json, it answers once.",
+	{ "cluster top", "", 0, 0, "show the throughput of the brokers and the busiest partitions",
+	  "Rates are measured over --interval. On a terminal the table refreshes until you\n"
+	  "interrupt it; in a pipe, or with -o json, it is printed once.",
 	  "weir cluster top\nweir cluster top --interval 5s -o json",
 	  .json = "ClusterTop{verdict:str interval_ms:int brokers:[{id:int state:str leaders:int "
 		  "replicas:int out_of_sync:int records_per_s:int bytes_per_s:int bytes:int}] "
@@ -441,22 +444,22 @@ const struct cmd cluster_commands[] = {
 	  .can_watch = true, .run = cmd_cluster_top, .sight = VISIBILITY_ALL,
 	  .flags = { { "interval", 0, "TIME", "how long to measure (default: 1s)" },
 		     { "partitions", 0, "N", "how many partitions to show (default: 10)" } } },
-	{ "cluster describe-errors", "[NAME|CODE]", 0, 1, "Kafka's error codes and what they mean",
-	  NULL, "weir cluster describe-errors 19",
+	{ "cluster describe-errors", "[NAME|CODE]", 0, 1,
+	  "list Kafka's error codes and their meanings", NULL, "weir cluster describe-errors 19",
 	  .json = "ErrorList[code:int name:str retriable:bool meaning:str]",
 	  .run = cmd_cluster_describe_errors },
-	{ "cluster features", "", 0, 0, "finalised feature levels", NULL, "weir cluster features",
-	  .json = "FeatureList[feature:str level:int]", .run = cmd_cluster_features },
-	{ "cluster features upgrade", "FEATURE[=LEVEL]...", 1, CLI_ARGS_MAX,
-	  "let every node use what is new", "Without a level the highest that this weir knows.",
+	{ "cluster features", "", 0, 0, "list the finalized feature levels", NULL,
+	  "weir cluster features", .json = "FeatureList[feature:str level:int]",
+	  .run = cmd_cluster_features },
+	{ "cluster features upgrade", "FEATURE[=LEVEL]...", 1, CLI_ARGS_MAX, "raise feature levels",
+	  "LEVEL defaults to the highest level that this version of weir supports.",
 	  "weir cluster features upgrade metadata.version --dry-run", .json = JSON_FEATURE_CHANGES,
 	  .run = cmd_cluster_features_upgrade, .flags = { FLAG_DRY_RUN } },
-	{ "cluster features downgrade", "FEATURE=LEVEL...", 1, CLI_ARGS_MAX,
-	  "back to an older level", NULL,
-	  "weir cluster features downgrade metadata.version=1 --dry-run",
+	{ "cluster features downgrade", "FEATURE=LEVEL...", 1, CLI_ARGS_MAX, "lower feature levels",
+	  NULL, "weir cluster features downgrade metadata.version=1 --dry-run",
 	  .json = JSON_FEATURE_CHANGES, .run = cmd_cluster_features_downgrade,
 	  .flags = { FLAG_DRY_RUN,
-		     { "unsafe", 0, NULL, "even where metadata is lost by it" },
+		     { "unsafe", 0, NULL, "downgrade even if metadata is lost" },
 		     FLAG_YES } },
 	{ 0 },
 };

@@ -370,23 +370,23 @@ static int cmd_configs_unset(struct cli *cli)
 
 const struct cmd configs_commands[] = {
 	{ "configs list", "[topics/NAME|groups/NAME|brokers/ID...]", 0, CLI_ARGS_MAX,
-	  "everything that somebody has set, and where",
-	  "Without arguments of every topic and broker.",
+	  "list the configs that are set, and their sources",
+	  "Without arguments, lists the configs of every topic and broker.",
 	  "weir configs list\nweir configs list brokers/1 --all\nweir configs list topics/orders "
 	  "--diff",
 	  .json = "ConfigSettingList[resource:str key:str value:str? source:str default:str?]",
 	  .complete = COMPLETE_CONFIGS, .can_watch = true, .run = cmd_configs_list,
-	  .flags = { { "all", 0, NULL, "defaults too" },
-		     { "diff", 0, NULL, "only what differs from its default" } } },
+	  .flags = { { "all", 0, NULL, "include defaults" },
+		     { "diff", 0, NULL, "only values that differ from the default" } } },
 	{ "configs get", "topics/NAME|groups/NAME|brokers/ID [KEY]", 1, 2,
-	  "configuration values and where they come from", NULL,
+	  "show config values and their sources", NULL,
 	  "weir configs get topics/orders\nweir configs get topics/orders "
 	  "min.insync.replicas\nweir configs get brokers/1 --all",
 	  .json = "ConfigList[key:str value:str? source:str dynamic:bool]",
 	  .complete = COMPLETE_CONFIGS, .can_watch = true, .run = cmd_configs_get,
-	  .flags = { { "all", 0, NULL, "defaults too" } } },
+	  .flags = { { "all", 0, NULL, "include defaults" } } },
 	{ "configs describe", "topics/NAME|groups/NAME|brokers/ID [KEY], or KEY", 1, 2,
-	  "a config in full: type, default, meaning, what it would be otherwise", NULL,
+	  "show a config's type, default, documentation and synonyms", NULL,
 	  "weir configs describe topics/orders retention.ms\nweir configs describe "
 	  "min.insync.replicas",
 	  .json = "ConfigDescriptionList[resource:str key:str value:str? source:str type:str "
@@ -394,18 +394,18 @@ const struct cmd configs_commands[] = {
 		  "value:str? source:str}]]",
 	  .complete = COMPLETE_CONFIGS, .run = cmd_configs_describe },
 	{ "configs set", "topics/NAME|groups/NAME|brokers/ID KEY=VALUE...", 2, CLI_ARGS_MAX,
-	  "change configuration; takes effect at once",
-	  "brokers/ with nothing behind it means every broker. Durations and sizes may have units: "
-	  "7d, 12h, 30min; 10GB, 512MiB. A change that deletes records asks first on a terminal; "
-	  "elsewhere it warns on stderr.",
+	  "change configs, with immediate effect",
+	  "brokers/ without an id means every broker. Durations and sizes may have units: 7d,\n"
+	  "12h, 30min; 10GB, 512MiB. A change that deletes records needs confirmation on a\n"
+	  "terminal; otherwise it prints a warning on stderr.",
 	  "weir configs set topics/orders retention.ms=7d", .json = JSON_CONFIG_CHANGES,
 	  .complete = COMPLETE_CONFIGS, .run = cmd_configs_set,
 	  .flags = { FLAG_YES,
-		     { "dry-run", 0, NULL, "say what would be deleted, change nothing" } } },
+		     { "dry-run", 0, NULL, "only show which records would be deleted" } } },
 	{ "configs unset", "topics/NAME|groups/NAME|brokers/ID KEY...", 2, CLI_ARGS_MAX,
-	  "back to the default", NULL, "weir configs unset topics/orders retention.ms",
+	  "reset configs to their defaults", NULL, "weir configs unset topics/orders retention.ms",
 	  .json = JSON_CONFIG_CHANGES, .complete = COMPLETE_CONFIGS, .run = cmd_configs_unset,
 	  .flags = { FLAG_YES,
-		     { "dry-run", 0, NULL, "say what would be deleted, change nothing" } } },
+		     { "dry-run", 0, NULL, "only show which records would be deleted" } } },
 	{ 0 },
 };

@@ -302,17 +302,17 @@ static int cmd_debug_trace(struct cli *cli)
 }
 
 const struct cmd debug_commands[] = {
-	{ "debug bundle", "[DIR]", 0, 1, "everything that somebody else needs to see what happened",
-	  "The answers of other commands as JSON, each in a file, and the metadata for --saved. "
-	  "Values of\nsensitive configs are not in it.",
+	{ "debug bundle", "[DIR]", 0, 1, "collect diagnostics for a bug report",
+	  "Writes the JSON output of other commands, one file each, and the metadata for\n"
+	  "--saved. The values of sensitive configs are left out.",
 	  "weir debug bundle\nweir debug bundle /tmp/incident",
 	  .json = "BundleList[file:str command:str exit:int bytes:int]", .complete = COMPLETE_FILES,
 	  .run = cmd_debug_bundle },
 	{ "debug trace", "TOPIC-PARTITION", 1, 1,
-	  "one partition watched closely: a line for each change of leader, ISR or offsets", NULL,
+	  "print each change of a partition's leader, ISR or offsets", NULL,
 	  "weir debug trace orders-2 --for 30s", .complete = COMPLETE_PARTITIONS,
 	  .run = cmd_debug_trace,
-	  .flags = { { "for", 0, "TIME", "how long (default: 10s)" },
-		     { "every", 0, "TIME", "how often to look (default: 100ms)" } } },
+	  .flags = { { "for", 0, "TIME", "how long to trace (default: 10s)" },
+		     { "every", 0, "TIME", "how often to poll (default: 100ms)" } } },
 	{ 0 },
 };

@@ -205,9 +205,10 @@ static int cmd_doctor(struct cli *cli)
 }
 
 const struct cmd doctor_commands[] = {
-	{ "doctor", "", 0, 0, "can this machine use the cluster as a client would",
-	  "Resolves, dials and asks every address that brokers advertise. Exit code 1 when one is "
-	  "broken.\nTells of brokers whose defaults for retention or cleanup.policy differ.",
+	{ "doctor", "", 0, 0, "check that a client on this machine can use the cluster",
+	  "Resolves each broker's advertised address, connects to it and sends a request. Exit\n"
+	  "code 1 if a check fails. Also reports brokers whose defaults for retention or\n"
+	  "cleanup.policy differ.",
 	  "weir doctor -b broker-1.example.net:9092",
 	  .json = "DoctorReport[check:str result:str detail:str]", .run = cmd_doctor },
 	{ 0 },

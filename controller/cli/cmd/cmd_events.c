@@ -215,17 +215,21 @@ static int cmd_events(struct cli *cli)
 }
 
 const struct cmd events_commands[] = {
-	{ "events", "[TOPIC|SUBJECT...]", 0, CLI_ARGS_MAX, "what the controller decided, and why",
-	  "Out of the metadata log: elections, ISR changes, brokers, topics, configs, the quorum.",
+	{ "events", "[TOPIC|SUBJECT...]", 0, CLI_ARGS_MAX,
+	  "list the controller's decisions and their causes",
+	  "Reads elections and changes of ISRs, brokers, topics, configs and the quorum from the\n"
+	  "metadata log.",
 	  "weir events\nweir events -f\nweir events orders --since 1h --type leader,isr",
 	  .json = "EventList[time:str? type:str subject:str change:str cause:str? "
 		  "metadata_offset:int]",
 	  .complete = COMPLETE_TOPICS, .can_watch = true, .run = cmd_events,
-	  .flags = { { "follow", 'f', NULL, "go on with events as they happen" },
-		     { "since", 0, "TIME", "90s, 15m, 2h, 1d ago, or 2026-03-01T12:00:00Z" },
+	  .flags = { { "follow", 'f', NULL, "keep printing new events" },
+		     { "since", 0, "TIME",
+		       "an age (90s, 15m, 2h, 1d) or a time (2026-03-01T12:00:00Z)" },
 		     { "type", 0, "TYPE,...",
-		       "of leader, isr, replicas, partition, broker, topic, config, quorum, "
+		       "any of leader, isr, replicas, partition, broker, topic, config, quorum, "
 		       "feature" },
-		     { "last", 'n', "N", "at most so many (default: 50; all with --since)" } } },
+		     { "last", 'n', "N",
+		       "only the last N events (default: 50; all with --since)" } } },
 	{ 0 },
 };

@@ -182,40 +182,41 @@ static int cmd_groups_delete(struct cli *cli)
 }
 
 const struct cmd groups_commands[] = {
-	{ "groups list", "", 0, 0, "consumer groups, and who coordinates each", NULL,
+	{ "groups list", "", 0, 0, "list the consumer groups and their coordinators", NULL,
 	  "weir groups list\nweir groups list -o name",
 	  .json = "GroupList[group:str state:str type:str protocol_type:str coordinator:int]",
 	  .can_watch = true, .run = cmd_groups_list },
-	{ "groups describe", "GROUP", 1, 1, "partitions of a group: committed, lag, who reads it",
-	  "While the group rebalances, the first lines name the members that it waits for. The "
-	  "rest as in\nweir groups lag.",
+	{ "groups describe", "GROUP", 1, 1,
+	  "show a group's committed offset, lag and consumer per partition",
+	  "During a rebalance, the first lines name the members that the group is waiting for.\n"
+	  "See weir help groups lag for the columns.",
 	  "weir groups describe billing",
 	  .json = "GroupPartitionList[topic:str partition:int committed:int? end:int? lag:int? "
 		  "client_id:str? host:str? member:str?" GROUP_LAG_JSON "]",
 	  .complete = COMPLETE_GROUPS, .can_watch = true, .run = cmd_groups_describe },
 	{ "groups lag", "[GROUP...]", 0, CLI_ARGS_MAX,
-	  "how far behind each group is, and for how long still",
-	  "UNREAD counts partitions that no member reads, LAG records, AGE is that of the next "
-	  "record to be\nread, RATE what was committed in the last minute. STATUS is current "
-	  "(nothing older than 10 s to\nread), lagging, stopped (records wait, and its members "
-	  "have left) or stuck: it has members and\nhas committed nothing for the brokers' "
-	  "group.stuck.ms, or one partition for five times as long.\nA group that never has "
-	  "members is stopped once its commits are that old.\nSTABLE LAG leaves out what lies "
-	  "behind an open transaction.\nLAG counts transaction markers and aborted records, as "
-	  "Kafka does; STATUS does not.\nDELETED counts records that were deleted before the group "
-	  "read them.",
+	  "show each group's lag and the time it needs to catch up",
+	  "UNREAD is the number of partitions that are assigned to no member. LAG is in records\n"
+	  "and, as in Kafka, includes transaction markers and aborted records; STATUS ignores\n"
+	  "those. STABLE LAG excludes records behind an open transaction. AGE is the age of the\n"
+	  "next record to read. RATE is the rate of committed records over the last minute.\n"
+	  "DELETED counts records that were deleted before the group read them.\n"
+	  "STATUS is current (no unread record is older than 10 s), lagging, stopped (records\n"
+	  "are waiting and the members have left) or stuck (the group has members but has not\n"
+	  "committed for the brokers' group.stuck.ms, or on one partition for five times as\n"
+	  "long). A group that never has members is stopped once its commits are that old.",
 	  "weir groups lag -w",
 	  .json = "GroupLagList[group:str state:str members:int partitions:int unread:int "
 		  "lag:int?" GROUP_LAG_JSON "]",
 	  .complete = COMPLETE_GROUPS, .can_watch = true, .run = cmd_groups_lag },
-	{ "groups members", "GROUP", 1, 1, "who is in a group, and how many partitions each has",
+	{ "groups members", "GROUP", 1, 1, "list a group's members and their partition counts",
 	  NULL, "weir groups members billing",
 	  .json = "GroupMemberList[member:str instance:str? client_id:str host:str partitions:int]",
 	  .complete = COMPLETE_GROUPS, .can_watch = true, .run = cmd_groups_members },
 	{ "groups reset-offsets", "GROUP [TOPIC|TOPIC-PARTITION...]", 1, CLI_ARGS_MAX,
-	  "let a group go on from another place",
-	  "The group must have no members. Without topics all that it has committed is meant. An "
-	  "offset\noutside of a partition becomes its nearest one.",
+	  "change a group's committed offsets",
+	  "The group must have no members. Without topics, all its committed offsets are reset.\n"
+	  "An offset that is out of range becomes the nearest valid one.",
 	  "weir groups reset-offsets billing --to earliest --dry-run\nweir groups reset-offsets "
 	  "billing orders --to 2026-03-01T12:00:00Z --yes\nweir groups reset-offsets billing "
 	  "orders-2 --shift -100 --yes",
@@ -223,47 +224,48 @@ const struct cmd groups_commands[] = {
 		  "error:str?]",
 	  .complete = COMPLETE_GROUPS, .run = cmd_groups_reset_offsets,
 	  .flags = { { "to", 0, "earliest|latest|OFFSET|TIME",
-		       "an offset, a time in UTC, or how long ago as 2h" },
-		     { "shift", 0, "N", "so many records on, or back" },
-		     { "file", 0, "FILE", "what weir groups export wrote, or Kafka's CSV" },
+		       "an offset, a UTC time, or an age such as 2h" },
+		     { "shift", 0, "N", "move by N records; a negative N moves back" },
+		     { "file", 0, "FILE", "offsets from weir groups export, or Kafka's CSV" },
 		     FLAG_DRY_RUN,
 		     FLAG_YES } },
-	{ "groups export", "[GROUP...]", 0, CLI_ARGS_MAX, "committed offsets, for a file",
-	  "CSV with the columns group, topic, partition, offset and metadata; -o json the same as "
-	  "JSON.",
+	{ "groups export", "[GROUP...]", 0, CLI_ARGS_MAX, "print committed offsets as CSV or JSON",
+	  "The CSV has the columns group, topic, partition, offset and metadata.",
 	  "weir groups export billing > offsets.csv\nweir groups export -o json > all.json",
 	  .json = "GroupOffsetList[group:str topic:str partition:int offset:int metadata:str]",
 	  .complete = COMPLETE_GROUPS, .run = cmd_groups_export, .sight = VISIBILITY_LISTS },
-	{ "groups import", "FILE", 1, 1, "set committed offsets as a file says",
-	  "Reads what weir groups export and kafka-consumer-groups --export write, also after a "
-	  "spreadsheet has\nsaved it; - is standard input. The groups must have no members. An "
-	  "offset outside of a partition becomes\nits nearest one. A line that begins with # is a "
-	  "comment, unless it holds an offset of an\nexisting group whose name begins so.",
+	{ "groups import", "FILE", 1, 1, "set committed offsets from a file",
+	  "Reads the output of weir groups export or kafka-consumer-groups --export, even after\n"
+	  "a spreadsheet has saved it. Use `-` for stdin. The groups must have no members. An\n"
+	  "offset that is out of range becomes the nearest valid one. A line that starts with #\n"
+	  "is a comment, unless it holds an offset of an existing group whose name starts so.",
 	  "weir groups import offsets.csv --dry-run\nweir groups import offsets.csv --group "
 	  "billing --yes",
 	  .json = "OffsetImportList[group:str topic:str partition:int old:int? new:int? lag:int? "
 		  "result:str error:str?]",
 	  .complete = COMPLETE_FILES, .run = cmd_groups_import,
 	  .flags = { { "group", 0, "NAME",
-		       "only this one; or whose offsets they are, where the file does not say" },
+		       "import only this group, or name the group if the file has none" },
 		     FLAG_DRY_RUN,
 		     FLAG_YES } },
 	{ "groups plan", "TOPIC...", 1, CLI_ARGS_MAX,
-	  "which partitions each of so many members would get",
-	  "As an assignor shares out the topics to members that start together and read all of "
-	  "them: range,\neach topic by itself; roundrobin and sticky, partition after partition; "
-	  "uniform, the brokers' own,\nas many as possible next to each other. MOVED counts, with "
-	  "--was, the partitions that a member has not\nread before.",
+	  "show how an assignor would distribute partitions",
+	  "Assumes that all members join together and subscribe to all the topics. range divides\n"
+	  "each topic separately; roundrobin and sticky deal out one partition at a time;\n"
+	  "uniform, the broker-side assignor, keeps adjacent partitions together. With --was,\n"
+	  "MOVED counts the partitions that are new to a member.",
 	  "weir groups plan orders -m 4\nweir groups plan orders payments -m 5 --was 4 --assignor "
 	  "range",
 	  .json = "AssignmentPlan[member:int partitions:int moved:int assignment:<[int]>]",
 	  .complete = COMPLETE_TOPICS, .run = cmd_groups_plan,
-	  .flags = { { "members", 'm', "N", "how many members (default: 1)" },
-		     { "was", 0, "N", "so many members had shared the topics before" },
+	  .flags = { { "members", 'm', "N", "number of members (default: 1)" },
+		     { "was", 0, "N", "number of members before the rebalance" },
 		     { "assignor", 0, "NAME",
-		       "range (the default, as for clients), roundrobin, sticky or uniform" } } },
-	{ "groups delete", "GROUP [GROUP...]", 1, CLI_ARGS_MAX, "forget groups, with their offsets",
-	  "They must have no members. Asks for the name on a terminal; elsewhere --yes is needed.",
+		       "range (the default, as in clients), roundrobin, sticky or uniform" } } },
+	{ "groups delete", "GROUP [GROUP...]", 1, CLI_ARGS_MAX,
+	  "delete groups and their committed offsets",
+	  "The groups must have no members. On a terminal, confirm by typing the group's name;\n"
+	  "otherwise pass --yes.",
 	  "weir groups delete billing --yes",
 	  .json = "GroupChangeList[group:str result:str error:str?]", .complete = COMPLETE_GROUPS,
 	  .run = cmd_groups_delete, .flags = { FLAG_YES } },

@@ -70,25 +70,25 @@ out:
 }
 
 const struct cmd isr_commands[] = {
-	{ "isr list", "[TOPIC...]", 0, CLI_ARGS_MAX, "who is in sync, and who is not", NULL,
+	{ "isr list", "[TOPIC...]", 0, CLI_ARGS_MAX,
+	  "list the in-sync and out-of-sync replicas of each partition", NULL,
 	  "weir isr list --shrunk", .json = "IsrList" JSON_PARTITIONS, .complete = COMPLETE_TOPICS,
 	  .can_watch = true, .run = cmd_isr_list,
-	  .flags = { { "shrunk", 0, NULL, "only partitions with replicas out of sync" } } },
+	  .flags = { { "shrunk", 0, NULL, "only under-replicated partitions" } } },
 	{ "isr describe", "TOPIC-PARTITION", 1, 1,
-	  "each replica of a partition: in or out, since when, why, how far behind", NULL,
+	  "show each replica's ISR state, its reason, and its lag", NULL,
 	  "weir isr describe orders-2",
 	  .json = "IsrDescription[broker:int state:str since:str? reason:str? leo:int? lag:int?]",
 	  .complete = COMPLETE_PARTITIONS, .can_watch = true, .run = cmd_isr_describe },
 	{ "isr history", "TOPIC-PARTITION", 1, 1,
-	  "when a partition's ISR changed, who left or came, and why", NULL,
-	  "weir isr history orders-2",
+	  "list a partition's ISR changes and their reasons", NULL, "weir isr history orders-2",
 	  .json = "IsrHistory[time:str? from:[int]? to:[int] joined:[int] left:[int] leader:int "
 		  "leader_epoch:int reason:str? metadata_offset:int]",
 	  .complete = COMPLETE_PARTITIONS, .can_watch = true, .run = cmd_isr_history },
-	{ "isr watch", "[TOPIC...]", 0, CLI_ARGS_MAX, "changes of ISRs and leaders as they happen",
-	  "Runs until it is interrupted; -o json prints an object per line.",
+	{ "isr watch", "[TOPIC...]", 0, CLI_ARGS_MAX, "print ISR and leader changes as they happen",
+	  "Runs until you interrupt it; -o json prints one object per line.",
 	  "weir isr watch\nweir isr watch orders -o jsonl", .complete = COMPLETE_TOPICS,
 	  .run = cmd_isr_watch, .sight = VISIBILITY_LISTS,
-	  .flags = { { "count", 0, "N", "end after so many changes" } } },
+	  .flags = { { "count", 0, "N", "exit after N changes" } } },
 	{ 0 },
 };

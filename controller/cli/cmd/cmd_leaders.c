@@ -166,39 +166,39 @@ static int cmd_leaders_list(struct cli *cli)
 	"old_leader_epoch:int leader:int leader_epoch:int]"
 
 const struct cmd leaders_commands[] = {
-	{ "leaders list", "", 0, 0, "how many partitions each broker leads", NULL,
+	{ "leaders list", "", 0, 0, "show how many partitions each broker leads", NULL,
 	  "weir leaders list\nweir leaders list --by rack",
 	  .json = "LeaderList[broker:int" JSON_LEADS
 		  "] | TopicLeaderList[topic:str broker:int" JSON_LEADS
 		  "] | RackLeaderList[rack:str? brokers:int" JSON_LEADS "]",
 	  .can_watch = true, .run = cmd_leaders_list,
-	  .flags = { { "by", 0, "WHAT", "broker (the default), topic or rack" } } },
+	  .flags = { { "by", 0, "WHAT", "group by broker (the default), topic or rack" } } },
 	{ "leaders elect", "[TOPIC-PARTITION...]", 0, CLI_ARGS_MAX,
-	  "move leadership to the preferred replica, or force one",
-	  "--unclean takes a replica that is out of sync when no other is left. Records that only "
-	  "the lost\nreplicas had are gone then: it says first what each candidate would lose, and "
-	  "needs\n--allow-data-loss.",
+	  "run a preferred or unclean leader election",
+	  "--unclean elects an out-of-sync replica when no in-sync replica is left. Records that\n"
+	  "only the failed replicas have are then lost, so the command first shows what each\n"
+	  "candidate would lose, and requires --allow-data-loss.",
 	  "weir leaders elect orders-2\nweir leaders elect --all\nweir leaders elect orders-2 "
 	  "--unclean --allow-data-loss",
 	  .json = JSON_ELECTIONS " | " JSON_REASSIGNMENTS, .complete = COMPLETE_PARTITIONS,
 	  .run = cmd_leaders_elect,
 	  .flags = { { "all", 0, NULL, "every partition of the cluster" },
-		     { "preferred", 0, NULL,
-		       "the first replica of the list (this is the default)" },
-		     { "to", 0, "ID", "this replica, which becomes the preferred one" },
-		     { "unclean", 0, NULL, "any live replica, where no replica in sync is left" },
-		     { "allow-data-loss", 0, NULL, "needed by --unclean" },
-		     { "dry-run", 0, NULL, "show who would be elected, or what would be lost" },
+		     { "preferred", 0, NULL, "elect the first replica in the list (the default)" },
+		     { "to", 0, "ID", "elect this replica and make it the preferred one" },
+		     { "unclean", 0, NULL, "elect a live replica if no in-sync replica is left" },
+		     { "allow-data-loss", 0, NULL, "required with --unclean" },
+		     { "dry-run", 0, NULL,
+		       "only show the new leaders, or the records that would be lost" },
 		     FLAGS_LOCAL } },
-	{ "leaders balance", "", 0, 0, "give every preferred replica in sync its leadership back",
-	  NULL, "weir leaders balance --dry-run", .json = JSON_ELECTIONS,
-	  .run = cmd_leaders_balance, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
-	  .flags = { { "dry-run", 0, NULL, "show what would change" } } },
+	{ "leaders balance", "", 0, 0, "elect the preferred replica wherever it is in sync", NULL,
+	  "weir leaders balance --dry-run", .json = JSON_ELECTIONS, .run = cmd_leaders_balance,
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
+	  .flags = { { "dry-run", 0, NULL, "only show the new leaders" } } },
 	{ "leaders move", "", 0, 0, "move leadership off a broker and keep it off",
-	  "Another replica in sync becomes the first of the list, and leader. No data moves.",
+	  "Another in-sync replica becomes the preferred replica and the leader. No data moves.",
 	  "weir leaders move --from 3", .json = JSON_ELECTIONS " | " JSON_REASSIGNMENTS,
 	  .run = cmd_leaders_move, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
-	  .flags = { { "from", 0, "ID", "the broker that shall lead nothing" },
-		     { "dry-run", 0, NULL, "show the new order of replicas" } } },
+	  .flags = { { "from", 0, "ID", "the broker that gives up its leaderships" },
+		     { "dry-run", 0, NULL, "only show the new order of replicas" } } },
 	{ 0 },
 };

@@ -171,44 +171,43 @@ static void print_entry(struct dump *d, int64_t offset, int64_t epoch,
 	d->printed++;
 }
 
-#define FLAG_AT { "at", 0, "OFFSET", "the state after the record with this offset" }
+#define FLAG_AT { "at", 0, "OFFSET", "show the state after the record at this offset" }
 #define JSON_RECORDS "[offset:int epoch:int? time:str? type:str record:any]"
 
 const struct cmd metadata_commands[] = {
-	{ "metadata log dump", "", 0, 0, "the records that the cluster's state is made of", NULL,
+	{ "metadata log dump", "", 0, 0, "print the records of the metadata log", NULL,
 	  "weir metadata log dump --offset 100..200\nweir metadata log dump -o jsonl",
 	  .json = "MetadataLog" JSON_RECORDS, .run = cmd_metadata_log_dump,
 	  .sight = VISIBILITY_LISTS,
-	  .flags = { { "follow", 'f', NULL, "go on with records as they are written" },
-		     { "offset", 0, "N..M", "from N up to before M; either may be left out" } } },
-	{ "metadata snapshot show", "", 0, 0, "the whole state as records", NULL,
+	  .flags = { { "follow", 'f', NULL, "keep printing new records" },
+		     { "offset", 0, "N..M", "from N to just before M; either may be omitted" } } },
+	{ "metadata snapshot show", "", 0, 0, "print the current metadata as records", NULL,
 	  "weir metadata snapshot show -o jsonl", .json = "MetadataSnapshot" JSON_RECORDS,
 	  .run = cmd_metadata_snapshot_show, .sight = VISIBILITY_LISTS },
 	{ "metadata snapshot list", "[DIR...]", 0, 16,
-	  "snapshots and log files of the controllers; no server needed",
-	  "DIR is a controller's metadata.log.dir; without any the local cluster's controllers are "
-	  "meant.",
+	  "list the controllers' snapshots and log files; needs no server",
+	  "DIR is a controller's metadata.log.dir. The default is the local cluster.",
 	  "weir metadata snapshot list /var/lib/weir/controller-101",
 	  .json = "MetadataFileList[dir:str file:str kind:str offset:int bytes:int written:str]",
 	  .complete = COMPLETE_FILES, .run = cmd_metadata_snapshot_list, .flags = { FLAGS_LOCAL } },
-	{ "metadata snapshot save", "FILE", 1, 1, "write the state and the log to a file",
-	  "Everything that looks at metadata takes the file with --saved FILE, on any machine. A "
-	  "file that\nis there already stays as it is.",
+	{ "metadata snapshot save", "FILE", 1, 1, "save the current metadata and its log to a file",
+	  "Every command that reads metadata accepts the file with --saved FILE, on any machine.\n"
+	  "An existing file is never overwritten.",
 	  "weir metadata snapshot save incident.weir\nweir partitions list --saved incident.weir",
 	  .json = "SavedMetadata{file:str offset:int log_entries:int bytes:int}",
 	  .complete = COMPLETE_FILES, .run = cmd_metadata_snapshot_save,
 	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS },
-	{ "metadata ls", "[PATH]", 0, 1, "names below a path of the metadata", NULL,
+	{ "metadata ls", "[PATH]", 0, 1, "list the entries under a path of the metadata tree", NULL,
 	  "weir metadata ls /topics", .json = "MetadataNames[name:str]", .complete = COMPLETE_PATHS,
 	  .run = cmd_metadata_ls, .sight = VISIBILITY_LISTS, .flags = { FLAG_AT } },
-	{ "metadata cat", "[PATH]", 0, 1, "values at and below a path of the metadata",
-	  "With --at the state as it was after the record with that offset.",
+	{ "metadata cat", "[PATH]", 0, 1,
+	  "print the values at and under a path of the metadata tree", NULL,
 	  "weir metadata cat /topics/orders/2\nweir metadata cat /topics/orders --at 15",
 	  .json = "MetadataTree[path:str key:str value:any]", .complete = COMPLETE_PATHS,
 	  .run = cmd_metadata_cat, .sight = VISIBILITY_LISTS, .flags = { FLAG_AT } },
-	{ "metadata diff", "A [B]", 1, 2, "what is different between two states",
-	  "A and B are offsets (the state after that record), files of weir metadata snapshot "
-	  "save, or\n`now` (B's default). Exit code 1 when they differ.",
+	{ "metadata diff", "A [B]", 1, 2, "compare two states of the metadata",
+	  "A and B are each an offset (the state after that record), a file from weir metadata\n"
+	  "snapshot save, or `now` (the default for B). Exit code 1 if they differ.",
 	  "weir metadata diff 5 15\nweir metadata diff before.weir",
 	  .json = "MetadataDiff[change:str path:str key:str old:any new:any]",
 	  .complete = COMPLETE_FILES, .run = cmd_metadata_diff, .sight = VISIBILITY_ALL },

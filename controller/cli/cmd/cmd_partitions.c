@@ -189,52 +189,52 @@ out:
 
 const struct cmd partitions_commands[] = {
 	{ "partitions list", "[TOPIC...]", 0, CLI_ARGS_MAX,
-	  "leader, replicas and ISR of every partition", NULL,
+	  "list the leader, replicas and ISR of every partition", NULL,
 	  "weir partitions list orders\nweir partitions list --not-well",
 	  .json = "PartitionList" JSON_PARTITIONS, .complete = COMPLETE_TOPICS, .can_watch = true,
 	  .run = cmd_partitions_list,
-	  .flags = { { "not-well", 0, NULL,
-		       "only those without leader or with replicas out of sync" } } },
+	  .flags = { { "not-well", 0, NULL, "only offline or under-replicated partitions" } } },
 	{ "partitions describe", "TOPIC-PARTITION", 1, 2,
-	  "one partition: replicas, epochs, offsets, lag", NULL,
+	  "show a partition's replicas, epochs, offsets and lag", NULL,
 	  "weir partitions describe orders-2",
 	  .json = "ReplicaList[broker:int role:str in_sync:bool broker_state:str leo:int? lag:int? "
 		  "eligible:bool]",
 	  .complete = COMPLETE_PARTITIONS, .can_watch = true, .run = cmd_partitions_describe },
 	{ "partitions epochs", "TOPIC-PARTITION", 1, 1,
-	  "who led from which offset on, since when and why",
-	  "From the metadata log, with the start offsets that the leader knows. GAP is the time "
-	  "without\nany leader before the epoch: 0 where the next one was elected in the same "
-	  "breath.",
+	  "list a partition's leader epochs and the reason for each",
+	  "The epochs come from the metadata log, and their start offsets from the leader. GAP\n"
+	  "is how long the partition had no leader before the epoch: 0 if the new leader\n"
+	  "replaced the old one directly.",
 	  "weir partitions epochs orders-2",
 	  .json = "EpochList[leader_epoch:int leader:int start_offset:int? since:str? gap_ms:int? "
 		  "reason:str? isr:[int]? metadata_offset:int]",
 	  .complete = COMPLETE_PARTITIONS, .can_watch = true, .run = cmd_partitions_epochs },
 	{ "partitions offsets", "TOPIC|TOPIC-PARTITION...", 1, CLI_ARGS_MAX,
-	  "begin, LSO, high watermark and end, replica by replica",
-	  "LSO and high watermark are the leader's to know. With --time also the offset of the "
-	  "first record\nof that time or later.",
+	  "show log start, LSO, high watermark and log end per replica",
+	  "Only the leader reports the last stable offset (LSO) and the high watermark. --time\n"
+	  "adds the offset of the first record at or after that time.",
 	  "weir partitions offsets orders\nweir partitions offsets orders-2 --time 15m",
 	  .json = "PartitionOffsetsList[" JSON_OFFSETS "] | PartitionOffsetsAtList[" JSON_OFFSETS
 		  " at_time:int?]",
 	  .complete = COMPLETE_PARTITIONS, .can_watch = true, .run = cmd_partitions_offsets,
-	  .flags = { { "time", 0, "TIME", "2026-03-01T12:00:00Z, or 90s, 15m, 2h, 1d ago" } } },
+	  .flags = { { "time", 0, "TIME",
+		       "a time (2026-03-01T12:00:00Z) or an age (90s, 15m, 2h, 1d)" } } },
 	{ "partitions verify", "[TOPIC|TOPIC-PARTITION...]", 0, CLI_ARGS_MAX,
 	  "compare the replicas' logs below the high watermark",
-	  "Reads the files of a local cluster and compares them byte by byte up to the high "
-	  "watermark that\nthe leaders report; brokers may run. Exit code 1 when a byte differs or "
-	  "a replica is missing.",
+	  "Reads the files of a local cluster and compares them byte by byte, up to the high\n"
+	  "watermark that the leaders report. The brokers may be running. Exit code 1 if a byte\n"
+	  "differs or a replica is missing.",
 	  "weir partitions verify orders", .json = JSON_COMPARISONS, .complete = COMPLETE_TOPICS,
 	  .run = cmd_partitions_verify, .flags = { FLAGS_LOCAL } },
 	{ "partitions resolve", "[TOPIC-PARTITION...]", 0, CLI_ARGS_MAX,
-	  "list the partitions whose replicas have different acknowledged records, or choose a log",
-	  "A leader that was restored from a backup may acknowledge new records before a follower "
-	  "shows\nthat it lacks older ones. Both logs are then kept. --keep chooses one; the "
-	  "records that differ\nin the other go to the trash. weir events says how many each side "
-	  "has.",
+	  "list or resolve conflicts between the replicas' acknowledged records",
+	  "A leader that was restored from a backup may acknowledge new records before a\n"
+	  "follower reveals that older ones are missing. Both logs are then kept. --keep chooses\n"
+	  "one, and the differing records of the other go to the trash. weir events shows how\n"
+	  "many records each side has.",
 	  "weir partitions resolve\nweir partitions resolve orders-0 --keep follower",
 	  .json = "ConflictList[topic:str partition:int leader:int follower:int result:str]",
 	  .complete = COMPLETE_PARTITIONS, .run = cmd_partitions_resolve,
-	  .flags = { { "keep", 0, "SIDE", "leader or follower" }, FLAG_YES } },
+	  .flags = { { "keep", 0, "SIDE", "the log to keep: leader or follower" }, FLAG_YES } },
 	{ 0 },
 };

@@ -263,39 +263,45 @@ static int change(struct cli *cli, const Weir__Request *request, const char *wha
 	"high_watermark:int]"
 
 const struct cmd quorum_commands[] = {
-	{ "quorum describe", "", 0, 0, "the controllers: who leads, who votes, how far they are",
-	  "Exit code 1 when nobody leads. Without any leader ask a controller: --controller "
-	  "HOST:PORT.",
+	{ "quorum describe", "", 0, 0, "list the controllers with their role and lag",
+	  "Exit code 1 if the quorum has no leader. In that case, connect to a controller\n"
+	  "directly with --controller HOST:PORT.",
 	  "weir quorum describe -o wide", .json = JSON_QUORUM_MEMBERS, .can_watch = true,
 	  .run = cmd_quorum_describe },
-	{ "quorum status", "", 0, 0, "the quorum in six lines",
-	  "Exit code 1 when a voter does not answer.", "weir quorum status",
+	{ "quorum status", "", 0, 0, "show a short summary of the controller quorum",
+	  "Exit code 1 if a voter does not respond.", "weir quorum status",
 	  .json = "QuorumStatus{leader:int epoch:int high_watermark:int voters:int voters_up:int "
 		  "observers:int max_lag:int}",
 	  .can_watch = true, .run = cmd_quorum_status },
-	{ "quorum replication", "", 0, 0, "how far each controller is with the metadata",
-	  "The same as weir quorum describe.", "weir quorum replication -w",
+	{ "quorum replication", "", 0, 0,
+	  "show how far each controller has replicated the metadata log",
+	  "This is the same as weir quorum describe.", "weir quorum replication -w",
 	  .json = JSON_QUORUM_MEMBERS, .can_watch = true, .run = cmd_quorum_describe },
-	{ "quorum add-voter", "ID", 1, 1, "give a controller that watches a vote",
-	  "It must have caught up; a command that comes earlier waits. A controller whose disk was "
-	  "lost\ncomes back as another one: remove the old vote first.",
+	{ "quorum add-voter", "ID", 1, 1, "promote a controller from observer to voter",
+	  "The command waits until the observer has caught up. A controller that lost its disk\n"
+	  "returns with a new directory id: remove the old voter first.",
 	  "weir quorum remove-voter 103 --yes\nweir quorum add-voter 103",
 	  .json = "QuorumChangeList[controller:str result:str]", .run = cmd_quorum_add_voter,
-	  .flags = { { "directory", 0, "ID", "only with this disk" }, FLAG_DRY_RUN } },
-	{ "quorum remove-voter", "ID", 1, 1, "take a controller's vote",
-	  "Asks for the id on a terminal; elsewhere --yes is needed.",
+	  .flags = { { "directory", 0, "ID", "only the controller with this directory id" },
+		     FLAG_DRY_RUN } },
+	{ "quorum remove-voter", "ID", 1, 1, "remove a controller from the voters",
+	  "On a terminal, confirm by typing the id; otherwise pass --yes.",
 	  "weir quorum remove-voter 103 --yes",
 	  .json = "QuorumChangeList[controller:str result:str]", .run = cmd_quorum_remove_voter,
-	  .flags = { { "directory", 0, "ID", "only with this disk" }, FLAG_DRY_RUN, FLAG_YES } },
-	{ "quorum transfer-leader", "[ID]", 0, 1, "let another controller lead", NULL,
+	  .flags = { { "directory", 0, "ID", "only the controller with this directory id" },
+		     FLAG_DRY_RUN,
+		     FLAG_YES } },
+	{ "quorum transfer-leader", "[ID]", 0, 1,
+	  "transfer the quorum's leadership to another controller", NULL,
 	  "weir quorum transfer-leader 102", .json = "QuorumChangeList[controller:str result:str]",
 	  .run = cmd_quorum_transfer_leader, .flags = { FLAG_DRY_RUN } },
 	{ "quorum recover", "DIR", 1, 1,
-	  "begin a new quorum when most controllers have lost their disks for good",
-	  "DIR is the metadata.log.dir of one that still has it, and is stopped: it leads alone "
-	  "when it is\nstarted again. Says first what is there and what may be missing, and "
-	  "asks.\nIf none has, or DIR was restored from a backup, it is filled --from-brokers; an "
-	  "empty one\nalso from --saved FILE.",
+	  "start a new quorum after most controllers have lost their disks",
+	  "DIR is the metadata.log.dir of a stopped controller that still has its data. When\n"
+	  "restarted, that controller is the only voter. The command first shows what the\n"
+	  "metadata holds and what may be missing, and asks for confirmation. If no controller\n"
+	  "has its data, or DIR was restored from a backup, use --from-brokers. An empty DIR can\n"
+	  "also be filled with --saved FILE.",
 	  "weir quorum recover /var/lib/weir/controller-101\nweir quorum recover "
 	  "/var/lib/weir/controller-101 --id 101 --from-brokers",
 	  .json = "QuorumRecovery{controller:int cluster_id:str voters_before:[int] offset:int "
@@ -303,10 +309,10 @@ const struct cmd quorum_commands[] = {
 		  "users_lost:int copy:str}",
 	  .complete = COMPLETE_FILES, .run = cmd_quorum_recover,
 	  .flags = { { "accept-loss", 0, NULL,
-		       "even if brokers have seen newer metadata; what this lacks is -stray" },
-		     { "from-brokers", 0, NULL, "take the metadata that running brokers have" },
-		     { "id", 0, "N", "node.id of the controller, for an empty DIR" },
-		     { "force", 0, NULL, "although another one was recovered: that is gone" },
+		       "ignore newer metadata on brokers; unknown replicas become -stray" },
+		     { "from-brokers", 0, NULL, "take the metadata from the running brokers" },
+		     { "id", 0, "N", "the controller's node.id, if DIR is empty" },
+		     { "force", 0, NULL, "replace an earlier recovery whose directory is lost" },
 		     FLAG_YES } },
 	{ 0 },
 };

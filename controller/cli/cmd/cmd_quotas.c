@@ -322,28 +322,29 @@ static int cmd_quotas_top(struct cli *cli)
 }
 
 const struct cmd quotas_commands[] = {
-	{ "quotas list", "", 0, 0, "what clients may use of each broker",
-	  "A * stands for all that have no quota of their own.", "weir quotas list",
+	{ "quotas list", "", 0, 0, "list the client quotas, which apply per broker",
+	  "A * marks the default for users, client ids or addresses without their own quota.",
+	  "weir quotas list",
 	  .json = "QuotaList[user:str? client_id:str? ip:str? quota:str limit:num]",
 	  .can_watch = true, .run = cmd_quotas_list, .sight = VISIBILITY_CLUSTER },
 	{ "quotas set", "QUOTA=LIMIT...", 1, CLI_ARGS_MAX,
-	  "limit what somebody may use of each broker",
-	  "Quotas are produce and fetch (bytes a second), requests (percent of a thread), "
-	  "partitions\n(made or removed a second) and connections (a second, of an address). The "
-	  "limit none takes one\naway. The closest one counts: of a user with a client id, then of "
-	  "the user, then of the client id.",
+	  "set or remove client quotas, which apply per broker",
+	  "QUOTA is produce or fetch (bytes per second), requests (percent of a thread),\n"
+	  "partitions (created or deleted per second) or connections (per second from one\n"
+	  "address). The limit none removes a quota. The most specific quota applies: user with\n"
+	  "client id, then user, then client id.",
 	  "weir quotas set --user alice produce=10MB/s fetch=20MB/s\nweir quotas set --user '*' "
 	  "--client-id batch requests=50%\nweir quotas set --user alice produce=none",
 	  .json = "QuotaChangeList[user:str? client_id:str? ip:str? quota:str limit:num? "
 		  "dry_run:bool]",
 	  .run = cmd_quotas_set,
-	  .flags = { { "user", 0, "NAME", "for all that this user does; '*': for any user" },
-		     { "client-id", 0, "NAME", "for clients that call themselves so" },
-		     { "ip", 0, "ADDRESS", "for connections from there" },
+	  .flags = { { "user", 0, "NAME", "the user to limit; '*' sets the default" },
+		     { "client-id", 0, "NAME", "the client.id to limit" },
+		     { "ip", 0, "ADDRESS", "the address whose connections to limit" },
 		     FLAG_DRY_RUN } },
-	{ "quotas top", "", 0, 0, "who uses how much, and who is held back",
-	  "Of everybody who is connected, on all brokers together. HELD BACK is the part of the "
-	  "time for\nwhich a quota kept his connections waiting.",
+	{ "quotas top", "", 0, 0, "show each client's usage and how much it is throttled",
+	  "Covers all connected clients, summed over the brokers. HELD BACK is the share of the\n"
+	  "time for which a quota throttled the client's connections.",
 	  "weir quotas top\nweir quotas top --interval 10s",
 	  .json = "UsageList[user:str client_id:str bytes_in_per_s:int bytes_out_per_s:int "
 		  "request_percentage:num held_back_percentage:num]",

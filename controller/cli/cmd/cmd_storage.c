@@ -420,11 +420,11 @@ static int cmd_storage_usage(struct cli *cli)
 
 const struct cmd storage_commands[] = {
 	{ "storage usage", "[TOPIC...]", 0, CLI_ARGS_MAX,
-	  "who fills the disks, how fast, until when, and what retention will free",
-	  "The largest first, all replicas counted. Growth is the average of the last 10 to 60 "
-	  "minutes.\nA disk is full when writes to it are refused; the forecast allows for "
-	  "retention and compaction.\nA segment that grows is not counted as freed. --older-than "
-	  "3d: what retention.ms=3d would free.",
+	  "show disk usage, its growth, and what retention will free",
+	  "Lists the largest first, counting all replicas. Growth is averaged over the last 10\n"
+	  "to 60 minutes. A disk counts as full when it rejects writes; the forecast allows for\n"
+	  "retention and compaction. A segment that is still growing is not counted as freed.\n"
+	  "--older-than 3d shows what retention.ms=3d would free.",
 	  "weir storage usage\nweir storage usage --by dir\nweir storage usage orders --older-than "
 	  "3d",
 	  .json = "TopicUsageList[topic:str" JSON_USAGE
@@ -432,22 +432,25 @@ const struct cmd storage_commands[] = {
 		  "] | DiskUsageList[broker:int dir:str?" JSON_USAGE
 		  " free_bytes:int? total_bytes:int? full_in_ms:int?]",
 	  .complete = COMPLETE_TOPICS, .can_watch = true, .run = cmd_storage_usage,
-	  .flags = { { "by", 0, "WHAT", "topic (the default), partition, broker or dir" },
+	  .flags = { { "by", 0, "WHAT", "group by topic (the default), partition, broker or dir" },
 		     { "older-than", 0, "TIME",
-		       "count what is in segments that are all older" } } },
+		       "count the segments whose records are all older than TIME" } } },
 	{ "storage adopt", "DIR...", 1, CLI_ARGS_MAX,
-	  "take over the directories of an Apache Kafka that is stopped",
-	  "DIR: its log.dirs and metadata.log.dir on this machine. Checks them, says what comes "
-	  "along and\nwhat does not, and asks. Records stay where they are.",
+	  "take over the directories of a stopped Apache Kafka cluster",
+	  "Name Kafka's log.dirs and metadata.log.dir on this machine. The command checks them,\n"
+	  "shows what is carried over and what is not, and asks for confirmation. Records stay\n"
+	  "in place.",
 	  "weir storage adopt /var/lib/kafka --dry-run\nweir storage adopt /var/lib/kafka --into "
 	  "/var/lib/weir/controller-101 --id 101",
 	  .json = "Adoption{cluster_id:str metadata:str offset:int topics:int brokers:int "
 		  "users:int acls:int quotas:int replicas:int bytes:int indexes:int risks:int "
 		  "notes:[{what:str note:str}]}",
 	  .complete = COMPLETE_FILES, .run = cmd_storage_adopt,
-	  .flags = { { "into", 0, "DIR", "also make the first controller's metadata.log.dir" },
-		     { "id", 0, "N", "node.id of that controller" },
-		     { "accept-loss", 0, NULL, "even if logs are damaged, or metadata is old" },
+	  .flags = { { "into", 0, "DIR",
+		       "also create the first controller's metadata.log.dir here" },
+		     { "id", 0, "N", "that controller's node.id" },
+		     { "accept-loss", 0, NULL,
+		       "continue even if logs are corrupt or the metadata is stale" },
 		     FLAG_DRY_RUN,
 		     FLAG_YES } },
 	{ 0 },

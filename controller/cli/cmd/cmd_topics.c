@@ -331,15 +331,16 @@ static int cmd_topics_describe(struct cli *cli)
 	"open_transactions:[{transactional_id:str open_ms:int}]?]"
 
 const struct cmd topics_commands[] = {
-	{ "topics list", "[TOPIC...]", 0, CLI_ARGS_MAX, "topics with their size in partitions",
-	  NULL, "weir topics list -o name",
+	{ "topics list", "[TOPIC...]", 0, CLI_ARGS_MAX,
+	  "list topics with their partition count and replication factor", NULL,
+	  "weir topics list -o name",
 	  .json = "TopicList[topic:str partitions:int replication_factor:int "
 		  "min_insync_replicas:int? under_replicated:int offline:int configs:int? id:str]",
 	  .complete = COMPLETE_TOPICS, .can_watch = true, .has_kafka = true,
 	  .run = cmd_topics_list },
 	{ "topics describe", "[TOPIC...]", 0, CLI_ARGS_MAX,
-	  "partitions, replicas, lag and offsets of topics",
-	  "Offsets come from the replicas themselves; `-` stands where a replica did not answer.",
+	  "show the partitions, replicas, lag and offsets of topics",
+	  "Each replica reports its own offsets; `-` marks a replica that did not respond.",
 	  "weir topics describe orders\nweir topics describe -o kafka",
 	  .json = "TopicDescriptions[topic:str id:str replication_factor:int "
 		  "min_insync_replicas:int? configs:<str> partitions:[{partition:int leader:int "
@@ -354,82 +355,82 @@ const struct cmd topics_commands[] = {
 	  .flags = { { "partitions", 'p', "N",
 		       "number of partitions (default: the cluster's num.partitions)" },
 		     { "replication-factor", 'r', "N",
-		       "replicas of each partition (default: the cluster's)" },
+		       "replicas per partition (default: default.replication.factor)" },
 		     { "config", 'c', "KEY=VALUE", "a topic config; may be repeated" },
 		     { "replicas", 0, "ID,ID,...",
-		       "replicas of partition 0, 1, ... in this order; may be repeated" },
-		     { "if-not-exists", 0, NULL, "a topic that exists already is fine" },
-		     { "dry-run", 0, NULL, "check everything, create nothing" } } },
+		       "the replicas of one partition; repeat for partition 0, 1, ..." },
+		     { "if-not-exists", 0, NULL, "do not fail if the topic exists" },
+		     FLAG_DRY_RUN } },
 	{ "topics delete", "TOPIC...", 1, CLI_ARGS_MAX, "delete topics and their records",
-	  "Asks for the topic's name on a terminal; elsewhere --yes is needed. A broker that is "
-	  "down keeps its files, as -stray directories. weir topics undelete brings a topic back "
-	  "from the trash, for an hour by default.",
+	  "On a terminal, confirm by typing the topic's name; otherwise pass --yes. A broker\n"
+	  "that is down keeps the files as -stray directories. weir topics undelete restores a\n"
+	  "topic from the trash, by default for up to an hour.",
 	  "weir topics delete orders --yes", .json = JSON_TOPIC_DELETIONS,
 	  .complete = COMPLETE_TOPICS, .run = cmd_topics_delete,
 	  .flags = { FLAG_YES,
-		     { "if-exists", 0, NULL, "a topic that is not there is fine" },
+		     { "if-exists", 0, NULL, "do not fail if the topic does not exist" },
 		     FLAG_DRY_RUN,
 		     FLAG_PURGE } },
-	{ "topics undelete", "TOPIC", 1, 1, "bring a deleted topic back from the trash",
-	  "With its records, configs and committed offsets. Of several deleted topics with this "
-	  "name it takes\nthe last one; weir trash restore takes any.",
+	{ "topics undelete", "TOPIC", 1, 1, "restore a deleted topic from the trash",
+	  "Restores its records, configs and committed offsets. If several deleted topics had\n"
+	  "this name, the latest is restored; use weir trash restore to choose another.",
 	  "weir topics undelete orders\nweir topics undelete orders --as orders-old",
 	  .json = JSON_RESTORED, .run = cmd_topics_undelete, .flags = { FLAGS_RESTORE } },
 	{ "topics alter", "TOPIC", 1, 1, "add partitions to a topic",
-	  "Existing records stay where they are.", "weir topics alter orders -p 24",
+	  "Existing records stay in their partitions.", "weir topics alter orders -p 24",
 	  .json = JSON_TOPIC_CHANGES, .complete = COMPLETE_TOPICS, .run = cmd_topics_alter,
 	  .flags = { { "partitions", 'p', "N", "the new number of partitions" }, FLAG_DRY_RUN } },
-	{ "topics clone", "TOPIC NEW", 2, 2, "create a topic with the shape and configs of another",
-	  "Partitions, replication factor and configs; no records.",
+	{ "topics clone", "TOPIC NEW", 2, 2, "create an empty topic with the settings of another",
+	  "Copies the partition count, the replication factor and the configs, but no records.",
 	  "weir topics clone orders test", .json = JSON_TOPIC_CHANGES, .complete = COMPLETE_TOPICS,
-	  .run = cmd_topics_clone,
-	  .flags = { { "dry-run", 0, NULL, "check everything, create nothing" } } },
+	  .run = cmd_topics_clone, .flags = { FLAG_DRY_RUN } },
 	{ "topics trim", "TOPIC|TOPIC-PARTITION", 1, 1,
 	  "delete the records before an offset or time",
-	  "Asks for the name on a terminal; elsewhere --yes is needed. Never goes above the high "
-	  "watermark. An offset behind the last record is refused; latest deletes all there is. "
-	  "The topic's cleanup.policy must have delete. Room comes back in whole segments, within "
-	  "twice log.retention.check.interval.ms.",
+	  "On a terminal, confirm by typing the name; otherwise pass --yes. Records above the\n"
+	  "high watermark are never deleted. An offset beyond the end of the log is refused; use\n"
+	  "latest to delete every record. The topic's cleanup.policy must include delete. Disk\n"
+	  "space is freed in whole segments, within twice log.retention.check.interval.ms.",
 	  "weir topics trim orders --before 2026-03-01T00:00:00Z --dry-run\nweir topics trim "
 	  "orders-2 --before 120000 --yes",
 	  .json = "TrimList[partition:str old_start:int start:int deleted:int result:str "
 		  "error:str?]",
 	  .complete = COMPLETE_TOPICS, .run = cmd_topics_trim,
-	  .flags = { { "before", 0, "OFFSET|TIME|latest",
-		       "the first offset, or time in UTC, to keep" },
-		     { "dry-run", 0, NULL, "count what would go" },
+	  .flags = { { "before", 0, "OFFSET|TIME|latest", "the first offset or UTC time to keep" },
+		     { "dry-run", 0, NULL, "only count the records to delete" },
 		     FLAG_YES,
 		     FLAG_PURGE } },
 	{ "topics compact", "TOPIC...", 1, CLI_ARGS_MAX,
-	  "keep only the last record of each key, now",
-	  "Every replica is compacted, up to its last record; otherwise that happens by itself "
-	  "once enough\nis dirty. Topics need cleanup.policy=compact. What is younger than "
-	  "min.compaction.lag.ms stays,\nand so does everything from an open transaction on: the "
-	  "exit code is 0.\nWhat is not done within --timeout goes on, and the exit code is 3.",
+	  "compact topics now, keeping the last record of each key",
+	  "Compacts every replica up to its last record, without waiting for the dirty ratio.\n"
+	  "The topic's cleanup.policy must include compact. Records newer than\n"
+	  "min.compaction.lag.ms, or from the start of an open transaction on, are kept; the\n"
+	  "exit code is still 0. After --timeout the exit code is 3 and compaction continues.",
 	  "weir topics compact customers",
 	  .json = "CompactedList[partition:str broker:int bytes_before:int bytes_after:int "
 		  "records_gone:int result:str problem:str?]",
 	  .complete = COMPLETE_TOPICS, .run = cmd_topics_compact },
 	{ "topics compaction", "[TOPIC...]", 0, CLI_ARGS_MAX,
-	  "compacted partitions, the dirtiest first",
-	  "Dirty is what was written since the last round, in segments that are closed. The column "
-	  "IN says\nwhen the next round may begin.",
+	  "list compacted partitions, the dirtiest first",
+	  "Dirty bytes are those in closed segments that were written since the last compaction.\n"
+	  "The column IN shows how soon the next compaction may start.",
 	  "weir topics compaction\nweir topics compaction -w",
 	  .json = "CompactionList[partition:str broker:int dirty_ratio:num dirty_bytes:int "
 		  "clean_bytes:int state:str next_in_ms:int? last:str? problem:str?]",
 	  .complete = COMPLETE_TOPICS, .can_watch = true, .run = cmd_topics_compaction },
-	{ "topics find", "[TOPIC...]", 0, CLI_ARGS_MAX, "partitions with something to worry about",
-	  "With flags only those of which one of the named things is true, else all.",
+	{ "topics find", "[TOPIC...]", 0, CLI_ARGS_MAX, "list the partitions that have a problem",
+	  "The flags select partitions that meet any of the given conditions. Without flags, all\n"
+	  "conditions apply.",
 	  "weir topics find\nweir topics find --under-min-isr --offline -o name",
 	  .json = "FindingList[partition:str leader:int replicas:[int] isr:[int] "
 		  "min_insync_replicas:int? found:[str]]",
 	  .complete = COMPLETE_TOPICS, .can_watch = true, .run = cmd_topics_find,
-	  .flags = { { "offline", 0, NULL, "without leader" },
-		     { "under-min-isr", 0, NULL, "acks=all writes are refused" },
-		     { "at-min-isr", 0, NULL, "one failure away from that" },
-		     { "under-replicated", 0, NULL, "replicas out of sync" },
-		     { "unclean", 0, NULL, "recovering from an unclean election" },
-		     { "not-preferred", 0, NULL, "led by another than the preferred replica" },
-		     { "moving", 0, NULL, "being reassigned" } } },
+	  .flags = { { "offline", 0, NULL, "the partition has no leader" },
+		     { "under-min-isr", 0, NULL,
+		       "the ISR is below min.insync.replicas: acks=all writes fail" },
+		     { "at-min-isr", 0, NULL, "the ISR is at min.insync.replicas" },
+		     { "under-replicated", 0, NULL, "a replica is out of sync" },
+		     { "unclean", 0, NULL, "the leader is recovering from an unclean election" },
+		     { "not-preferred", 0, NULL, "the leader is not the preferred replica" },
+		     { "moving", 0, NULL, "a reassignment is in progress" } } },
 	{ 0 },
 };

@@ -266,20 +266,21 @@ int cmd_topics_undelete(struct cli *cli)
 	"brokers:[int] removed:str? expires_in_ms:int? topic_id:str?]"
 
 const struct cmd trash_commands[] = {
-	{ "trash list", "[TOPIC]", 0, 1, "what was removed and can still be restored",
-	  "Deleted topics, trimmed records, what a shortened retention dropped, records truncated "
-	  "after an\nunclean election, and -stray directories. Bytes are those of all brokers.",
+	{ "trash list", "[TOPIC]", 0, 1, "list the deleted data that can still be restored",
+	  "The trash holds deleted topics, trimmed records, records dropped by a shortened\n"
+	  "retention or truncated after an unclean election, and -stray directories. Sizes are\n"
+	  "summed over all brokers.",
 	  "weir trash list", .json = JSON_TRASH_ITEMS, .can_watch = true, .run = cmd_trash_list },
-	{ "trash restore", "ID|TOPIC", 1, 1, "make a topic of something in the trash",
-	  "The records keep their offsets. Records of a topic that still exists become a new "
-	  "topic, --as NAME,\nwithout a retention limit.",
+	{ "trash restore", "ID|TOPIC", 1, 1, "restore an item of the trash as a topic",
+	  "The records keep their offsets. If their topic still exists, they become a new topic,\n"
+	  "named by --as, with unlimited retention.",
 	  "weir trash restore orders --as orders-trimmed", .json = JSON_RESTORED,
 	  .run = cmd_trash_restore, .flags = { FLAGS_RESTORE } },
-	{ "trash purge", "[ID|TOPIC]", 0, 1, "remove something from the trash for good",
-	  "Asks on a terminal; elsewhere --yes is needed.",
+	{ "trash purge", "[ID|TOPIC]", 0, 1, "permanently delete items from the trash",
+	  "Needs confirmation on a terminal; otherwise pass --yes.",
 	  "weir trash purge orders --yes\nweir trash purge --all --dry-run",
 	  .json = JSON_TRASH_ITEMS, .run = cmd_trash_purge,
-	  .flags = { { "all", 0, NULL, "everything, -stray directories too" },
+	  .flags = { { "all", 0, NULL, "every item, including -stray directories" },
 		     FLAG_DRY_RUN,
 		     FLAG_YES } },
 	{ 0 },

@@ -180,26 +180,26 @@ static int cmd_txn_producers(struct cli *cli)
 }
 
 const struct cmd txn_commands[] = {
-	{ "txn list", "", 0, 0, "transactional ids, and which have an open transaction",
-	  "Readers of committed data wait behind an open transaction, until it ends or its timeout "
-	  "is over.",
+	{ "txn list", "", 0, 0, "list the transactional ids and their open transactions",
+	  "An open transaction blocks read_committed consumers until it ends or times out.",
 	  "weir txn list",
 	  .json = "TransactionList[id:str state:str open_ms:int? partitions:int producer_id:int "
 		  "coordinator:int]",
 	  .can_watch = true, .run = cmd_txn_list },
-	{ "txn describe", "ID", 1, 1, "one transactional id: its producer, its partitions", NULL,
-	  "weir txn describe payments", .json = "TransactionPartitionList[topic:str partition:int]",
-	  .can_watch = true, .run = cmd_txn_describe },
-	{ "txn abort", "ID", 1, 1, "abort the open transaction of a client that is gone",
-	  "The client can write no more with what it has, and has to begin anew.",
+	{ "txn describe", "ID", 1, 1, "show the producer and partitions of a transactional id",
+	  NULL, "weir txn describe payments",
+	  .json = "TransactionPartitionList[topic:str partition:int]", .can_watch = true,
+	  .run = cmd_txn_describe },
+	{ "txn abort", "ID", 1, 1, "abort the open transaction of a producer that is gone",
+	  "This fences the producer: it cannot write again until it is restarted.",
 	  "weir txn abort payments --yes", .json = "TransactionChangeList[id:str result:str]",
 	  .run = cmd_txn_abort, .flags = { FLAG_YES } },
 	{ "txn producers", "[TOPIC...]", 0, CLI_ARGS_MAX,
-	  "the producers that leaders remember, and where their open transactions begin", NULL,
+	  "list each partition's producers and their open transactions", NULL,
 	  "weir txn producers orders\nweir txn producers --open",
 	  .json = "ProducerList[topic:str partition:int producer_id:int producer_epoch:int "
 		  "last_sequence:int? last_write:str? open_from:int?]",
 	  .complete = COMPLETE_TOPICS, .can_watch = true, .run = cmd_txn_producers,
-	  .flags = { { "open", 0, NULL, "only those with an open transaction" } } },
+	  .flags = { { "open", 0, NULL, "only producers with an open transaction" } } },
 	{ 0 },
 };

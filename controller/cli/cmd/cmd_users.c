@@ -175,27 +175,26 @@ static int cmd_users_remove(struct cli *cli)
 }
 
 #define FLAGS_PASSWORD                                                                             \
-	{ "password-file", 0, "FILE", "read the password from its first line" },                   \
-		{ "iterations", 0, "N",                                                            \
-		  "how slow a guess at the password is: 4096 to 16384 (default: 4096)" }
+	{ "password-file", 0, "FILE", "read the password from this file's first line" },           \
+		{ "iterations", 0, "N", "SCRAM iterations, 4096 to 16384 (default: 4096)" }
 #define JSON_USER_CHANGES "UserChangeList[user:str result:str error:str?]"
 
 const struct cmd users_commands[] = {
-	{ "users list", "", 0, 0, "who may log in with a password", NULL, "weir users list",
-	  .json = "UserList[user:str mechanism:str iterations:int]", .can_watch = true,
-	  .run = cmd_users_list, .sight = VISIBILITY_CLUSTER },
-	{ "users add", "USER", 1, 1, "let somebody log in on SASL listeners",
-	  "Asks for the password on a terminal; elsewhere it is the first line of stdin.",
+	{ "users list", "", 0, 0, "list the users that have SCRAM credentials", NULL,
+	  "weir users list", .json = "UserList[user:str mechanism:str iterations:int]",
+	  .can_watch = true, .run = cmd_users_list, .sight = VISIBILITY_CLUSTER },
+	{ "users add", "USER", 1, 1, "create a user who can authenticate on SASL listeners",
+	  "Prompts for the password on a terminal; otherwise reads the first line of stdin.",
 	  "weir users add alice\nweir users add alice --password-file alice.secret",
 	  .json = JSON_USER_CHANGES, .run = cmd_users_add, .flags = { FLAGS_PASSWORD } },
 	{ "users password", "USER", 1, 1, "change a user's password",
-	  "Connections that are logged in stay so, until they must log in again "
-	  "(connections.max.reauth.ms). Who must leave at once is removed and added anew.",
+	  "Existing connections stay open until they must re-authenticate\n"
+	  "(connections.max.reauth.ms). To disconnect a user at once, remove the user and add it\n"
+	  "again.",
 	  "weir users password alice", .json = JSON_USER_CHANGES, .run = cmd_users_password,
 	  .flags = { FLAGS_PASSWORD } },
-	{ "users remove", "USER...", 1, CLI_ARGS_MAX, "let somebody log in no more",
-	  "Closes the user's connections. Asks for the name on a terminal; elsewhere --yes is "
-	  "needed.",
+	{ "users remove", "USER...", 1, CLI_ARGS_MAX, "delete users and close their connections",
+	  "On a terminal, confirm by typing the user's name; otherwise pass --yes.",
 	  "weir users remove alice --yes", .json = JSON_USER_CHANGES, .run = cmd_users_remove,
 	  .flags = { FLAG_YES, FLAG_LOCK_OUT } },
 	{ 0 },

@@ -306,47 +306,50 @@ static int finish(struct dump *d)
 
 const struct cmd log_commands[] = {
 	{ "log dump", "SEGMENT|DIR|TOPIC-PARTITION", 1, 1,
-	  "batches of a segment, or of a partition, checked; no server needed", NULL,
+	  "print and check the batches of a segment or partition; needs no server", NULL,
 	  "weir log dump 00000000000000000000.log --records\nweir log dump orders-0 --broker 1",
 	  .json = "BatchList[offsets:[int] leader_epoch:int records:int bytes:int position:int "
 		  "codec:str producer_id:int? producer_epoch:int? base_sequence:int? max_time:str? "
 		  "flags:str? crc:str]",
 	  .complete = COMPLETE_FILES, .run = cmd_log_dump,
-	  .flags = { { "records", 0, NULL, "keys, values and headers too" },
-		     { "verify", 0, NULL, "problems only, of its indexes too; exit code 1 if any" },
-		     { "broker", 0, "ID", "of the local cluster, to name the partition alone" },
+	  .flags = { { "records", 0, NULL, "also print keys, values and headers" },
+		     { "verify", 0, NULL,
+		       "print only faults, including those of indexes; exit code 1 if any" },
+		     { "broker", 0, "ID", "the local cluster's broker that holds TOPIC-PARTITION" },
 		     FLAGS_LOCAL } },
 	{ "log verify", "DIR...", 1, CLI_ARGS_MAX,
-	  "every file of stopped brokers' log directories, checked; no server needed",
-	  "DIR is one of log.dirs, or a partition's directory in it. Nothing is changed. Each "
-	  "fault has\na row; exit code 1 if there is one. A running broker checks closed segments "
-	  "only, about every\ntwo weeks, and mends them. To mend a replica now, move its directory "
-	  "away while its broker is\nstopped and another replica is in sync: the broker then "
-	  "fetches it anew.",
+	  "check every file in a stopped broker's log directories; needs no server",
+	  "DIR is one of log.dirs, or a partition directory in it. The command changes nothing\n"
+	  "and prints one row per fault; the exit code is 1 if there is any. A running broker\n"
+	  "checks and repairs only closed segments, about every two weeks. To repair a replica\n"
+	  "now, make sure that another one is in sync, stop the broker and move the partition\n"
+	  "directory away. The broker then fetches the partition again.",
 	  "weir log verify /var/lib/weir/broker-1", .json = "FaultList[file:str at:int? fault:str]",
 	  .complete = COMPLETE_FILES, .run = cmd_log_verify },
 	{ "log segments", "DIR|TOPIC-PARTITION", 1, 1,
-	  "a partition's segments: offsets, sizes, times; no server needed", NULL,
+	  "list a partition's segments with offsets, sizes and times; needs no server", NULL,
 	  "weir log segments /var/lib/weir/broker-1/orders-0\nweir log segments orders-0 --broker "
 	  "1",
 	  .json = "SegmentList[segment:str first_offset:int? last_offset:int? records:int "
 		  "batches:int bytes:int oldest:str? newest:str? index_entries:int? "
 		  "time_entries:int? state:str]",
 	  .complete = COMPLETE_FILES, .run = cmd_log_segments,
-	  .flags = { { "broker", 0, "ID", "of the local cluster, to name the partition alone" },
+	  .flags = { { "broker", 0, "ID", "the local cluster's broker that holds TOPIC-PARTITION" },
 		     FLAGS_LOCAL } },
-	{ "log index", "FILE", 1, 1, "entries of an .index or .timeindex; no server needed", NULL,
+	{ "log index", "FILE", 1, 1,
+	  "print the entries of an .index or .timeindex file; needs no server", NULL,
 	  "weir log index 00000000000000000000.index",
 	  .json = "OffsetIndex[offset:int position:int] | TimeIndex[offset:int time:str]",
 	  .complete = COMPLETE_FILES, .run = cmd_log_index },
 	{ "log compare", "LOGDIR LOGDIR [LOGDIR...]", 2, 16,
-	  "compare replicas' files byte by byte; no server needed",
-	  "Each LOGDIR is a broker's log directory. Compared is what lies below the high "
-	  "watermark, taken\nfrom replication-offset-checkpoint, or below --below. Exit code 1 "
-	  "when a byte differs or a LOGDIR\nlacks a partition that another one has.",
+	  "compare the replicas' files byte by byte; needs no server",
+	  "Each LOGDIR is a broker's log directory. The logs are compared up to the high\n"
+	  "watermark in replication-offset-checkpoint, or up to --below. Exit code 1 if a byte\n"
+	  "differs or a LOGDIR lacks a partition that another one has.",
 	  "weir log compare b1/data b2/data b3/data --partition orders-0 --below 1200",
 	  .json = JSON_COMPARISONS, .complete = COMPLETE_FILES, .run = cmd_log_compare,
-	  .flags = { { "partition", 0, "TOPIC-PARTITION", "only this one; may be repeated" },
-		     { "below", 0, "OFFSET", "the bound, instead of the checkpoint's" } } },
+	  .flags = { { "partition", 0, "TOPIC-PARTITION", "only this partition; may be repeated" },
+		     { "below", 0, "OFFSET",
+		       "compare up to this offset instead of the high watermark" } } },
 	{ 0 },
 };
