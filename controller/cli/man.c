@@ -20,7 +20,7 @@ static const struct {
 	{ CLI_USAGE, "The command line is invalid." },
 	{ CLI_UNREACHABLE, "The connection failed or the request timed out." },
 	{ CLI_PARTLY, "Some of several items failed." },
-	{ CLI_DENIED, "Authentication or authorization failed." },
+	{ CLI_DENIED, "The operation is not authorized." },
 	{ CLI_UNSAFE, "A safety check refused the operation." },
 	{ CLI_MISSING, "The named object does not exist." },
 };

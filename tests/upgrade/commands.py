@@ -38,7 +38,7 @@ REWORDED = {
     "It did not work, or something is not well.": "The command failed, or a check found a problem.",
     "The command line makes no sense.": "The command line is invalid.",
     "No connection, or no answer in time.": "The connection failed or the request timed out.",
-    "Not authorised.": "Authentication or authorization failed.",
+    "Not authorised.": "The operation is not authorized.",
     "A safety check refused it.": "A safety check refused the operation.",
     "There is no such thing.": "The named object does not exist.",
 }
