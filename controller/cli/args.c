@@ -1,4 +1,4 @@
-/* args.c - argv against the command table.
+/* args.c - parses argv against the command tables.
  *
  * Words that are no flags choose the command as long as they continue the path of one; the words
  * after that are its arguments.  Flags of every command may stand anywhere, flags of one command
@@ -60,11 +60,11 @@ bool args_count_ok(struct cli *cli)
 	if (cli->n_args >= cmd->args_min && cli->n_args <= cmd->args_max)
 		return true;
 	if (cmd->args_max == 0)
-		cli_fail(cli, CLI_USAGE, "weir %s takes no argument: what is %s?", cmd->path,
+		cli_fail(cli, CLI_USAGE, "weir %s takes no arguments, but got %s", cmd->path,
 			 cli->args[0]);
 	else
 		cli_fail(cli, CLI_USAGE, "weir %s takes %s%s; see: weir %s -h", cmd->path,
-			 cmd->args, cli->n_args ? "" : ", and nothing was given", cmd->path);
+			 cmd->args, cli->n_args ? "" : ", but nothing was given", cmd->path);
 	return false;
 }
 
@@ -100,7 +100,7 @@ static bool unknown_flag(struct parse *p, const char *arg, struct str name)
 	else
 		cli_fail(p->cli, CLI_USAGE, "unknown flag %s; see: weir %s%s-h%s", arg, path,
 			 *path ? " " : "",
-			 *path ? "" : " (flags of one command stand after its name)");
+			 *path ? "" : " (a command's own flags go after its name)");
 	return false;
 }
 
@@ -109,7 +109,7 @@ static bool give(struct parse *p, const char *name, const char *value)
 	struct cli *cli = p->cli;
 
 	if (cli->n_given == CLI_GIVEN_MAX) {
-		cli_fail(cli, CLI_USAGE, "more than %d flags", CLI_GIVEN_MAX);
+		cli_fail(cli, CLI_USAGE, "too many flags: the limit is %d", CLI_GIVEN_MAX);
 		return false;
 	}
 	cli->given[cli->n_given].name = name;
@@ -160,7 +160,7 @@ static bool take_flag(struct parse *p, const char *arg)
 	if (!f->value) {
 		if (!attached)
 			return give(p, f->name, "");
-		cli_fail(p->cli, CLI_USAGE, "--%s takes no value, and %s gives one", f->name, arg);
+		cli_fail(p->cli, CLI_USAGE, "--%s takes no value, but got %s", f->name, arg);
 		return false;
 	}
 	if (!attached && f->value[0] != '=' && next_is_value(p))
@@ -179,15 +179,12 @@ static const char *nearest_word(struct cli *cli, const char *path, const char *w
 	const char *best = NULL;
 	int best_distance = NEAR_ENOUGH;
 
-	for (int i = 0; i < n_commands; i++) {
-		const char *next = commands[i].path + n + (n > 0);
-		struct str head, rest;
+	COMMANDS_FOR (c, path) {
+		struct str head, rest = str_of(c->path + n + (n > 0));
 		int d;
 
-		if (strncmp(commands[i].path, path, n) != 0 ||
-		    (n > 0 && commands[i].path[n] != ' '))
+		if (n > 0 && c->path[n] != ' ')
 			continue;
-		rest = str_of(next);
 		if (!str_cut(&rest, ' ', &head))
 			continue;
 		d = text_distance(head, str_of(word));
@@ -204,14 +201,14 @@ static const char *only_path_with(const char *verb)
 {
 	const char *found = NULL;
 
-	for (int i = 0; i < n_commands; i++) {
-		const char *second = strchr(commands[i].path, ' ');
+	COMMANDS_FOR (c, "") {
+		const char *second = strchr(c->path, ' ');
 
 		if (!second || strcmp(second + 1, verb) != 0)
 			continue;
 		if (found)
 			return NULL;
-		found = commands[i].path;
+		found = c->path;
 	}
 	return found;
 }
@@ -247,7 +244,7 @@ static bool take_word(struct parse *p, const char *arg)
 		return true;
 	}
 	if (cli->n_args == CLI_ARGS_MAX) {
-		cli_fail(cli, CLI_USAGE, "more than %d arguments", CLI_ARGS_MAX);
+		cli_fail(cli, CLI_USAGE, "too many arguments: the limit is %d", CLI_ARGS_MAX);
 		return false;
 	}
 	cli->args[cli->n_args++] = arg;
@@ -263,9 +260,9 @@ static void settle(struct parse *p)
 	if (cli_switch(cli, "help")) {
 		cli->n_args = p->path[0] != '\0';
 		cli->args[0] = cli_z(cli, str_of(p->path));
-		cli->cmd = command_of_noun("help");
+		cli->cmd = command_find("help");
 	} else if (!cli->cmd) {
-		cli->cmd = command_of_noun(p->path[0] ? p->path : "help");
+		cli->cmd = command_next(NULL, p->path[0] ? p->path : "help");
 	}
 	ASSERT(cli->cmd);
 }

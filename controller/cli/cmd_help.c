@@ -1,4 +1,4 @@
-/* cmd_help.c - help and version: the command table read back. */
+/* cmd_help.c - weir help and version, and the table of the commands about weir itself. */
 #include "common/base/text.h"
 #include "common/base/version.h"
 #include "controller/cli/commands.h"
@@ -27,7 +27,7 @@ int command_path_of_args(struct cli *cli, char *path, size_t cap)
 	return CLI_OK;
 }
 
-int cmd_help(struct cli *cli)
+static int cmd_help(struct cli *cli)
 {
 	char path[COMMAND_PATH_BYTES];
 	int code = command_path_of_args(cli, path, sizeof(path));
@@ -35,16 +35,13 @@ int cmd_help(struct cli *cli)
 	if (code)
 		return code;
 	if (cli_switch(cli, "all")) {
-		for (int i = 0; i < n_commands; i++)
-			if (command_begins(&commands[i], path))
-				print_command(&commands[i]);
-		return CLI_OK;
-	}
-	if (!path[0]) {
+		COMMANDS_FOR (c, path)
+			print_command(c);
+	} else if (path[0]) {
+		print_group(path);
+	} else {
 		print_overview();
-		return CLI_OK;
 	}
-	print_group(path);
 	return CLI_OK;
 }
 
@@ -57,49 +54,44 @@ static void print_overview(void)
 {
 	struct str noun = { 0 };
 
-	puts("weir - a replicated log that Kafka's clients speak to\n\n"
+	puts("weir - operate a cluster of Weir, a Kafka-compatible replicated log\n\n"
 	     "usage: weir COMMAND [ARGUMENTS] [FLAGS]\n");
-	for (int i = 0; i < n_commands; i++) {
-		struct str rest = str_of(commands[i].path), head;
+	COMMANDS_FOR (c, "") {
+		struct str rest = str_of(c->path), head;
 
-		if (command_is_hidden(&commands[i]) || !str_cut(&rest, ' ', &head))
+		if (command_is_hidden(c) || !str_cut(&rest, ' ', &head))
 			continue;
 		if (!str_null(noun) && !str_eq(head, noun))
 			putchar('\n');
 		noun = head;
-		print_line(&commands[i]);
+		print_line(c);
 	}
-	puts("\nflags of every command:");
+	puts("\nglobal flags:");
 	for (int i = 0; i < n_global_flags; i++)
 		printf("  %s%c%s --%-12s %s\n", global_flags[i].letter ? "-" : " ",
 		       global_flags[i].letter ? global_flags[i].letter : ' ',
 		       global_flags[i].letter ? "," : " ", global_flags[i].name,
 		       global_flags[i].doc);
-	puts("\nexit codes: 0 ok, 1 failed or not well, 2 usage, 3 no connection or timeout, 4 "
-	     "some items failed,\n"
-	     "            5 not authorised, 6 refused by a safety check, 7 not found\n\n"
+	puts("\nexit codes: 0 ok, 1 failed or unhealthy, 2 usage, 3 no connection or timeout,\n"
+	     "            4 some items failed, 5 access denied, 6 refused as unsafe, 7 not "
+	     "found\n\n"
 	     "start here: weir local up");
 }
 
 static void print_group(const char *path)
 {
-	const struct cmd *only = NULL;
-	int n = 0;
+	const struct cmd *first = command_next(NULL, path), *exact = command_find(path);
 
-	for (int i = 0; i < n_commands; i++) {
-		if (!command_begins(&commands[i], path) || command_is_hidden(&commands[i]))
-			continue;
-		if (!only || strcmp(commands[i].path, path) == 0)
-			only = &commands[i];
-		n++;
+	if (!command_next(first, path)) {
+		print_command(first);
+		return;
 	}
-	if (n == 1 || (only && strcmp(only->path, path) == 0))
-		print_command(only);
-	for (int i = 0; n > 1 && i < n_commands; i++)
-		if (command_begins(&commands[i], path) && strcmp(commands[i].path, path) != 0)
-			print_line(&commands[i]);
-	if (n > 1)
-		printf("\nmore: weir help %s VERB\n", path);
+	if (exact)
+		print_command(exact);
+	COMMANDS_FOR (c, path)
+		if (c != exact)
+			print_line(c);
+	printf("\nmore: weir help %s VERB\n", path);
 }
 
 static void print_command(const struct cmd *c)
@@ -151,9 +143,9 @@ static void print_deps(void)
 		{ "lz4", "1.9", "BSD-2-Clause", "lz4" },
 		{ "zstd", "1.5", "BSD-3-Clause", "zstd" },
 		{ "snappy", "1.1", "BSD-3-Clause", "snappy" },
-		{ "libcurl", "7.87", "curl", "fetching the keys of tokens" },
-		{ "libjose", "11", "Apache-2.0", "signatures of tokens" },
-		{ "Jansson", "2.14", "MIT", "JSON of tokens and their keys" },
+		{ "libcurl", "7.87", "curl", "fetching OAuth signing keys (JWKS)" },
+		{ "libjose", "11", "Apache-2.0", "OAuth token signatures" },
+		{ "Jansson", "2.14", "MIT", "parsing OAuth tokens and keys" },
 		{ "OpenSSL", "3.0", "Apache-2.0", "TLS, hashes, passwords, tokens" },
 		{ "PCRE2", "10.42", "BSD-3-Clause", "principal mapping rules" },
 		{ "RE2", "2022", "BSD-3-Clause", "subscription patterns; linked statically" },
@@ -164,7 +156,7 @@ static void print_deps(void)
 		       deps[i].licence, deps[i].use);
 }
 
-int cmd_version(struct cli *cli)
+static int cmd_version(struct cli *cli)
 {
 	if (cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL)
 		puts("{\"kind\":\"Version\",\"version\":1,\"weir\":\"" WEIR_VERSION "\"}");
@@ -174,3 +166,27 @@ int cmd_version(struct cli *cli)
 		print_deps();
 	return CLI_OK;
 }
+
+const struct cmd help_commands[] = {
+	{ "cheat", "[SHEET]", 0, 1, "print recipes for restarting, resizing and troubleshooting",
+	  NULL, "weir cheat restart", .run = cmd_cheat },
+	{ "version", "", 0, 0, "print the version of weir", NULL,
+	  "weir version --deps\nweir --version", .json = "Version{weir:str}", .run = cmd_version,
+	  .flags = { { "deps", 0, NULL,
+		       "also list the libraries that it uses, and their licences" } } },
+	{ "help", "[COMMAND...]", 0, 4, "list the commands, or describe one", NULL,
+	  "weir help topics create", .complete = COMPLETE_COMMANDS, .run = cmd_help,
+	  .flags = { { "all", 0, NULL, "describe every command" } } },
+	{ "completion", "bash|zsh|fish", 1, 1, "print the completion script for a shell",
+	  "Completes commands, flags and the names of existing topics, partitions and brokers.",
+	  "source <(weir completion bash)\nweir completion zsh > ~/.zsh/completions/_weir\nweir "
+	  "completion fish > ~/.config/fish/completions/weir.fish",
+	  .complete = COMPLETE_SHELLS, .run = cmd_completion },
+	{ "man", "[COMMAND...]", 0, 4, "print the manual page of weir or of one command, as mdoc",
+	  NULL, "weir man | man -l -\nweir man topics create | man -l -",
+	  .complete = COMPLETE_COMMANDS, .run = cmd_man },
+	{ "reference", "", 0, 0, "print the reference of all commands, as Markdown", NULL,
+	  "weir reference > commands.md", .run = cmd_reference },
+	{ "__complete", "[WORD...]", 0, CLI_ARGS_MAX, "", NULL, NULL, .run = cmd_complete },
+	{ 0 },
+};

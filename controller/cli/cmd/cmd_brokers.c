@@ -107,7 +107,7 @@ static bool dir_rows(struct out *o, const struct image_broker *b)
 	return true;
 }
 
-int cmd_brokers_logdirs(struct cli *cli)
+static int cmd_brokers_logdirs(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "BROKER", "broker", OUT_RIGHT },
@@ -260,7 +260,7 @@ static void describe_text(struct cli *cli, const struct view *v, const struct im
 		       b->id);
 }
 
-int cmd_brokers_describe(struct cli *cli)
+static int cmd_brokers_describe(struct cli *cli)
 {
 	struct describe_log_dirs_response dirs = { 0 };
 	const struct image_broker *b;
@@ -290,7 +290,7 @@ static const char *api_name(struct cli *cli, int key)
 	return arena_printf(&cli->mem, "api %d", key).at;
 }
 
-int cmd_brokers_api_versions(struct cli *cli)
+static int cmd_brokers_api_versions(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "KEY", "key", OUT_RIGHT },
@@ -353,7 +353,7 @@ static int check_unregister(struct cli *cli, const struct view *v, const struct 
 					  : confirm(cli, "unregister broker", cli->args[0], NULL);
 }
 
-int cmd_brokers_unregister(struct cli *cli)
+static int cmd_brokers_unregister(struct cli *cli)
 {
 	Weir__UnregisterBroker unregister = WEIR__UNREGISTER_BROKER__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
@@ -379,3 +379,68 @@ int cmd_brokers_unregister(struct cli *cli)
 	view_fini(&v);
 	return code;
 }
+
+#define JSON_BROKER_STATES "BrokerStateChangeList[id:int old:str new:str leaders:int result:str]"
+
+const struct cmd brokers_commands[] = {
+	{ "brokers list", "", 0, 0, "list the brokers with their state, leaders and replicas", NULL,
+	  "weir brokers list -o wide",
+	  .json = "BrokerList[id:int state:str leaders:int replicas:int out_of_sync:int rack:str? "
+		  "address:str epoch:int last_contact_ms:int? metadata_lag:int?]",
+	  .can_watch = true, .run = cmd_brokers_list },
+	{ "brokers describe", "ID", 1, 1, "show a broker's listeners, log directories and load",
+	  NULL, "weir brokers describe 2",
+	  .json = "BrokerDescription{id:int state:str rack:str? drained:bool epoch:int "
+		  "incarnation:str connected:bool last_contact_ms:int leaders:int preferred:int "
+		  "replicas:int out_of_sync:int endpoints:[{name:str host:str port:int "
+		  "protocol:str}] log_dirs:[{dir:str used_bytes:int usable_bytes:int "
+		  "total_bytes:int}]}",
+	  .complete = COMPLETE_BROKERS, .can_watch = true, .run = cmd_brokers_describe },
+	{ "brokers logdirs", "[ID]", 0, 1, "list the brokers' log directories and their free space",
+	  NULL, "weir brokers logdirs 2",
+	  .json = "LogDirList[broker:int dir:str partitions:int used_bytes:int usable_bytes:int? "
+		  "total_bytes:int? error:str?]",
+	  .complete = COMPLETE_BROKERS, .can_watch = true, .run = cmd_brokers_logdirs },
+	{ "brokers api-versions", "ID", 1, 1,
+	  "list the Kafka APIs and versions that a broker supports", NULL,
+	  "weir brokers api-versions 1", .json = "ApiVersionList[key:int name:str min:int max:int]",
+	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_api_versions },
+	{ "brokers drain", "ID", 1, 1, "move every replica off a broker, to decommission it",
+	  "The broker is listed as drained and gets no new replicas until weir brokers undrain.\n"
+	  "This is the same as weir replicas reassign --drain ID.",
+	  "weir brokers drain 3 --dry-run", .json = JSON_REASSIGNMENTS,
+	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_drain, .flags = { FLAGS_REASSIGN } },
+	{ "brokers undrain", "ID", 1, 1,
+	  "give a drained broker its share of replicas and leaders again",
+	  "Moves replicas from the brokers that have the most until the counts are even. New\n"
+	  "topics use the broker again.",
+	  "weir brokers undrain 3 --dry-run", .json = JSON_REASSIGNMENTS,
+	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_undrain,
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS, .flags = { FLAGS_REASSIGN } },
+	{ "brokers fence", "ID", 1, 1, "take a running broker out of service",
+	  "The broker gives up its leaderships and leaves every ISR, but keeps fetching. It\n"
+	  "stays fenced, even across restarts, until weir brokers unfence. The command refuses\n"
+	  "if a partition would go offline or fall below min.insync.replicas.",
+	  "weir brokers fence 3 --dry-run\nweir brokers fence 3", .json = JSON_BROKER_STATES,
+	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_fence,
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
+	  .flags = { FLAG_DRY_RUN,
+		     { "allow-unavailable", 0, NULL,
+		       "fence even if partitions become unavailable" } } },
+	{ "brokers unfence", "ID", 1, 1, "return a manually fenced broker to service",
+	  "Waits until the broker is unfenced. Its replicas rejoin their ISRs afterwards, which\n"
+	  "weir isr watch shows.",
+	  "weir brokers unfence 3", .json = JSON_BROKER_STATES, .complete = COMPLETE_BROKERS,
+	  .run = cmd_brokers_unfence, .flags = { FLAG_DRY_RUN } },
+	{ "brokers unregister", "ID", 1, 1,
+	  "remove the registration of a broker that will not return",
+	  "The command refuses while the broker is up or has replicas assigned to it.",
+	  "weir brokers unregister 3 --yes", .json = "BrokerChange{id:int result:str}",
+	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_unregister,
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
+	  .flags = { FLAG_YES,
+		     FLAG_DRY_RUN,
+		     { "keep-replicas", 0, NULL,
+		       "unregister even if replicas are assigned to the broker" } } },
+	{ 0 },
+};

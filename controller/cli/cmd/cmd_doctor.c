@@ -176,7 +176,7 @@ static void check_here(struct doctor *d)
 		    .at);
 }
 
-int cmd_doctor(struct cli *cli)
+static int cmd_doctor(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "CHECK", "check", OUT_LEFT },
@@ -203,3 +203,13 @@ int cmd_doctor(struct cli *cli)
 	view_fini(&v);
 	return d.broken ? CLI_FAILED : CLI_OK;
 }
+
+const struct cmd doctor_commands[] = {
+	{ "doctor", "", 0, 0, "check that a client on this machine can use the cluster",
+	  "Resolves each broker's advertised address, connects to it and sends a request. Exit\n"
+	  "code 1 if a check fails. Also reports brokers whose defaults for retention or\n"
+	  "cleanup.policy differ.",
+	  "weir doctor -b broker-1.example.net:9092",
+	  .json = "DoctorReport[check:str result:str detail:str]", .run = cmd_doctor },
+	{ 0 },
+};

@@ -39,7 +39,7 @@ static void replica_row(struct out *o, const struct image_partition *p,
 	offsets_end_and_lag(o, p, at, i);
 }
 
-int cmd_isr_describe(struct cli *cli)
+static int cmd_isr_describe(struct cli *cli)
 {
 	static const struct out_column columns[] = {
 		{ "REPLICA", "broker", OUT_RIGHT }, { "ISR", "state", OUT_LEFT },
@@ -68,3 +68,27 @@ out:
 	view_fini(&v);
 	return code;
 }
+
+const struct cmd isr_commands[] = {
+	{ "isr list", "[TOPIC...]", 0, CLI_ARGS_MAX,
+	  "list the in-sync and out-of-sync replicas of each partition", NULL,
+	  "weir isr list --shrunk", .json = "IsrList" JSON_PARTITIONS, .complete = COMPLETE_TOPICS,
+	  .can_watch = true, .run = cmd_isr_list,
+	  .flags = { { "shrunk", 0, NULL, "only under-replicated partitions" } } },
+	{ "isr describe", "TOPIC-PARTITION", 1, 1,
+	  "show each replica's ISR state, its reason, and its lag", NULL,
+	  "weir isr describe orders-2",
+	  .json = "IsrDescription[broker:int state:str since:str? reason:str? leo:int? lag:int?]",
+	  .complete = COMPLETE_PARTITIONS, .can_watch = true, .run = cmd_isr_describe },
+	{ "isr history", "TOPIC-PARTITION", 1, 1,
+	  "list a partition's ISR changes and their reasons", NULL, "weir isr history orders-2",
+	  .json = "IsrHistory[time:str? from:[int]? to:[int] joined:[int] left:[int] leader:int "
+		  "leader_epoch:int reason:str? metadata_offset:int]",
+	  .complete = COMPLETE_PARTITIONS, .can_watch = true, .run = cmd_isr_history },
+	{ "isr watch", "[TOPIC...]", 0, CLI_ARGS_MAX, "print ISR and leader changes as they happen",
+	  "Runs until you interrupt it; -o json prints one object per line.",
+	  "weir isr watch\nweir isr watch orders -o jsonl", .complete = COMPLETE_TOPICS,
+	  .run = cmd_isr_watch, .sight = VISIBILITY_LISTS,
+	  .flags = { { "count", 0, "N", "exit after N changes" } } },
+	{ 0 },
+};

@@ -46,7 +46,7 @@ static void quota_row(struct out *o, const struct quota_entity *e, enum quota_ke
 		out_none(o);
 }
 
-int cmd_quotas_list(struct cli *cli)
+static int cmd_quotas_list(struct cli *cli)
 {
 	struct view v;
 	struct out o;
@@ -131,7 +131,7 @@ static void tell(struct cli *cli, const struct quota_entity *e, const Weir__Quot
 		out_end(&o);
 }
 
-int cmd_quotas_set(struct cli *cli)
+static int cmd_quotas_set(struct cli *cli)
 {
 	Weir__QuotaRecord v[CLI_ARGS_MAX], *list[CLI_ARGS_MAX];
 	struct quota_entity e;
@@ -291,7 +291,7 @@ static void print(struct top *t, int64_t ms)
 	out_end(&o);
 }
 
-int cmd_quotas_top(struct cli *cli)
+static int cmd_quotas_top(struct cli *cli)
 {
 	struct top t = { .cli = cli };
 	const Weir__Usage **was;
@@ -320,3 +320,35 @@ int cmd_quotas_top(struct cli *cli)
 	view_fini(&v);
 	return t.code;
 }
+
+const struct cmd quotas_commands[] = {
+	{ "quotas list", "", 0, 0, "list the client quotas, which apply per broker",
+	  "A * marks the default for users, client ids or addresses without their own quota.",
+	  "weir quotas list",
+	  .json = "QuotaList[user:str? client_id:str? ip:str? quota:str limit:num]",
+	  .can_watch = true, .run = cmd_quotas_list, .sight = VISIBILITY_CLUSTER },
+	{ "quotas set", "QUOTA=LIMIT...", 1, CLI_ARGS_MAX,
+	  "set or remove client quotas, which apply per broker",
+	  "QUOTA is produce or fetch (bytes per second), requests (percent of a thread),\n"
+	  "partitions (created or deleted per second) or connections (per second from one\n"
+	  "address). The limit none removes a quota. The most specific quota applies: user with\n"
+	  "client id, then user, then client id.",
+	  "weir quotas set --user alice produce=10MB/s fetch=20MB/s\nweir quotas set --user '*' "
+	  "--client-id batch requests=50%\nweir quotas set --user alice produce=none",
+	  .json = "QuotaChangeList[user:str? client_id:str? ip:str? quota:str limit:num? "
+		  "dry_run:bool]",
+	  .run = cmd_quotas_set,
+	  .flags = { { "user", 0, "NAME", "the user to limit; '*' sets the default" },
+		     { "client-id", 0, "NAME", "the client.id to limit" },
+		     { "ip", 0, "ADDRESS", "the address whose connections to limit" },
+		     FLAG_DRY_RUN } },
+	{ "quotas top", "", 0, 0, "show each client's usage and how much it is throttled",
+	  "Covers all connected clients, summed over the brokers. HELD BACK is the share of the\n"
+	  "time for which a quota throttled the client's connections.",
+	  "weir quotas top\nweir quotas top --interval 10s",
+	  .json = "UsageList[user:str client_id:str bytes_in_per_s:int bytes_out_per_s:int "
+		  "request_percentage:num held_back_percentage:num]",
+	  .can_watch = true, .run = cmd_quotas_top,
+	  .flags = { { "interval", 0, "TIME", "how long to measure (default: 2s)" } } },
+	{ 0 },
+};

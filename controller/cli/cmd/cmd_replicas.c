@@ -161,7 +161,7 @@ static int drain(struct cli *cli, const char *text)
 	return code;
 }
 
-int cmd_replicas_reassign(struct cli *cli)
+static int cmd_replicas_reassign(struct cli *cli)
 {
 	const char *off = cli_flag(cli, "drain"), *file = cli_flag(cli, "plan");
 	bool topics = cli_flag(cli, "topics") != NULL;
@@ -228,7 +228,7 @@ int cmd_brokers_undrain(struct cli *cli)
 	return code;
 }
 
-int cmd_replicas_rebalance(struct cli *cli)
+static int cmd_replicas_rebalance(struct cli *cli)
 {
 	struct plan plan = { 0 };
 	struct view v;
@@ -242,7 +242,7 @@ int cmd_replicas_rebalance(struct cli *cli)
 	return code;
 }
 
-int cmd_replicas_set_factor(struct cli *cli)
+static int cmd_replicas_set_factor(struct cli *cli)
 {
 	struct plan plan = { 0 };
 	int32_t factor;
@@ -463,7 +463,7 @@ static void status_row(struct out *o, const struct view_walk *w, const struct re
 		out_i64(o, lag);
 }
 
-int cmd_replicas_status(struct cli *cli)
+static int cmd_replicas_status(struct cli *cli)
 {
 	static const struct out_column status[] = {
 		{ "PARTITION", "partition", OUT_LEFT },   { "REPLICAS", "replicas", OUT_LEFT },
@@ -521,7 +521,7 @@ static bool is_named(const struct cli *cli, const struct view_walk *w)
 	return cli->n_args == 0;
 }
 
-int cmd_replicas_cancel(struct cli *cli)
+static int cmd_replicas_cancel(struct cli *cli)
 {
 	struct plan plan = { 0 };
 	struct view_walk w;
@@ -541,3 +541,39 @@ int cmd_replicas_cancel(struct cli *cli)
 	view_fini(&v);
 	return code;
 }
+
+const struct cmd replicas_commands[] = {
+	{ "replicas status", "", 0, 0, "show the progress of partition reassignments", NULL,
+	  "weir replicas status -w",
+	  .json = "ReassignmentStatusList[partition:str replicas:[int] adding:[int] removing:[int] "
+		  "in_sync:[int] behind:int?]",
+	  .can_watch = true, .run = cmd_replicas_status },
+	{ "replicas reassign", "", 0, 0, "move replicas to other brokers",
+	  "Prints the old and new replicas, submits all reassignments at once and waits for them\n"
+	  "to finish. The log_dirs of a plan are honored: see weir brokers logdirs.",
+	  "weir replicas reassign --topics orders --to 1,2,4 --throttle 50MB/s\nweir replicas "
+	  "reassign --drain 3 --dry-run\nweir replicas reassign --plan plan.json",
+	  .json = JSON_REASSIGNMENTS, .run = cmd_replicas_reassign,
+	  .flags = { { "topics", 0, "TOPIC,...", "the topics to move; requires --to" },
+		     { "to", 0, "ID,ID,...", "the brokers that may hold their replicas" },
+		     { "drain", 0, "ID", "move every replica off this broker" },
+		     { "plan", 0, "FILE", "a JSON file as for kafka-reassign-partitions" },
+		     FLAGS_REASSIGN } },
+	{ "replicas cancel", "[TOPIC-PARTITION...]", 0, CLI_ARGS_MAX,
+	  "cancel reassignments that are in progress",
+	  "Without arguments, all reassignments are cancelled.",
+	  "weir replicas cancel\nweir replicas cancel orders-2", .json = JSON_REASSIGNMENTS,
+	  .complete = COMPLETE_PARTITIONS, .run = cmd_replicas_cancel,
+	  .flags = { FLAGS_REASSIGN } },
+	{ "replicas rebalance", "", 0, 0, "spread replicas and leaders evenly over the brokers",
+	  "Balances the number of replicas, not their size. Preview the plan with --dry-run.",
+	  "weir replicas rebalance --dry-run", .json = JSON_REASSIGNMENTS,
+	  .run = cmd_replicas_rebalance, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
+	  .flags = { FLAGS_REASSIGN } },
+	{ "replicas set-factor", "TOPIC N", 2, 2, "change a topic's replication factor",
+	  "Out-of-sync replicas are removed first. New ones go to the least loaded brokers.",
+	  "weir replicas set-factor orders 3", .json = JSON_REASSIGNMENTS,
+	  .complete = COMPLETE_TOPICS, .run = cmd_replicas_set_factor,
+	  .flags = { FLAGS_REASSIGN } },
+	{ 0 },
+};
