@@ -122,20 +122,20 @@ def what_cannot_be_trusted_is_refused():
         k = Left(c)
         k.adopt(7, "ZooKeeper", "--yes")
         whole = batches(k.t)
-        for log, words in ((whole[:70] + b"?" + whole[71:], "damaged"), (batches(k.t, first=3), "in no segment"),
+        for log, words in ((whole[:70] + b"?" + whole[71:], "damaged"), (batches(k.t, first=3), "records are missing"),
                            (batches([*k.t, record(99)]), "kind 99"), (batches([*k.t, record(2, version=1)]), "version 1"),
-                           (batches(k.t[:-1]), "no sense"), (batches(topic(b"../t", b"x" * 16)), "no sense")):
+                           (batches(k.t[:-1]), "are invalid"), (batches(topic(b"../t", b"x" * 16)), "are invalid")):
             k.write(log)
             k.adopt(1, words, "--yes", "--accept-loss")
         k.write(whole, voters=(1, 2, 3))
         k.adopt(6, "controllers (1,2,3)", "--yes")
         k.adopt(0, "RISK", "--dry-run", "--accept-loss")
         k.write(batches(topic(b"t", b"x" * 16)))
-        k.adopt(0, "t-0: stays behind", "--dry-run")
+        k.adopt(0, "t-0: not adopted", "--dry-run")
         k.write(whole)
         beside = k.into
         for k.into in (k.dir + "/controller-101", k.dir + "/t-0/a/b/"):
-            k.adopt(6, "lies in the directory of another node", "--yes")
+            k.adopt(6, "is inside the directory of another node", "--yes")
         k.into = beside
         os.rename(k.dir + "/t-0", c.dir + "/t-0")
         k.adopt(6, "the directory is missing", "--yes")

@@ -457,7 +457,7 @@ def acls_come_last_and_an_active_group_keeps_its_offsets():
             expect_eq(backup(c, "restore", d)["t"]["result"], "already restored", "the second run")
             controller = ("--controller", c.nodes[101]["address"])
             expect_eq(c.json(*controller, "acls", "list")["items"], acls, "ACLs")
-            refused(c, 5, "may see", "create", f"{d}/more")
+            refused(c, 5, "is not authorized to describe", "create", f"{d}/more")
             expect_eq(call(c, "WeirAppend", 0, topics=[])["error_code"], 31, "the error of an unauthorized append")
             c.weir(*controller, "acls", "allow", "ANONYMOUS", "all", "topics/t")
             expect_eq((values(c, "t"), committed(c, "g", "t")), ([b"secret"], 1), "records and offset")

@@ -61,11 +61,11 @@ def mistakes_get_one_sentence_and_an_exit_code():
     refused(2, "brokers", "list", "-o", "yaml", says="no output format")
     refused(2, "partitions", "describe", "orders", says="write TOPIC-NUMBER")
     refused(2, "configs", "set", "topics/a", "key", says="KEY=VALUE")
-    refused(2, "local", "up", "--dir", "/nonexistent/a,b", says="cannot hold a comma")
+    refused(2, "local", "up", "--dir", "/nonexistent/a,b", says="cannot contain a comma")
     refused(2, "configs", "get", "orders", says="topics/NAME")
     for what in ("a host:9092", "host:0", "", "x=y", "a:1,b:99999"):
-        refused(2, "profile", "use", what, says="is no address")
-    refused(2, "profile", "use", "a:1", "\\n", says="is no address")
+        refused(2, "profile", "use", what, says="is not an address")
+    refused(2, "profile", "use", "a:1", "\\n", says="is not an address")
 
 
 @test
@@ -208,7 +208,7 @@ def comparing_logs_misses_no_replica():
         expect_eq(code, 1, "exit code")
         expect(f"there is no {two}/orders-1" in err and f"there is no {one}/orders-2" in err, err)
         expect_eq(weir("log", "compare", one, two, "--below", "0", "--partition", "orders-0")[0], 0, "what both hold")
-        refused(7, "log", "compare", one, "/nonexistent", "--below", "0", says="/nonexistent is no directory")
+        refused(7, "log", "compare", one, "/nonexistent", "--below", "0", says="/nonexistent is not a readable")
         refused(7, "log", "compare", one, two, "--partition", "orders-9", says="holds orders-9")
         refused(2, "log", "compare", one + "/orders-0/", two + "/orders-0", says="the log directory above it")
 
@@ -312,7 +312,7 @@ def columns_order_and_watching():
                "PARTITIONS TOPIC\n11 b\n2 a")
         expect_eq(c.weir("topics", "list", "--columns", "rf,topic", "-o", "csv").stdout,
                   'replication_factor,topic\n1,"a"\n1,"b"\n', "csv")
-        refused(2, "topics", "list", "-b", c.bootstrap, "--columns", "lag", says="there are topic, partitions")
+        refused(2, "topics", "list", "-b", c.bootstrap, "--columns", "lag", says="columns are topic, partitions")
         refused(2, "topics", "create", "x", "-b", c.bootstrap, "-w", says="nothing that could be watched")
         watch = subprocess.Popen([WEIR, "topics", "list", "-o", "jsonl", "-w=100ms", "-b", c.bootstrap],
                                  stdout=subprocess.PIPE, text=True)
@@ -445,7 +445,7 @@ def pause_and_resume_a_node():
         expect_eq(c.weir("local", "status").returncode, 0, "all run")
         c.weir("local", "pause", "101")
         refused(3, "topics", "create", "t", "-b", c.nodes[1]["address"], "--timeout", "1",
-                says=f"broker {c.nodes[1]['address']} answers, the controller does not")
+                says=f"broker {c.nodes[1]['address']} responds, but the controller does not")
         c.weir("local", "resume", "101")
 
 
@@ -455,19 +455,19 @@ def without_a_controller_brokers_tell_what_they_know():
         c.weir("topics", "create", "t", "-p", "2", "-c", "min.insync.replicas=2", "-c", "retention.ms=1000")
         want = c.json("topics", "describe", "t")
         c.weir("local", "kill", "101")
-        wait_for(lambda: "no controller answers" in c.weir("topics", "list").stderr, 5, "brokers to notice")
+        wait_for(lambda: "no controller responds" in c.weir("topics", "list").stderr, 5, "brokers to notice")
         forever = ("--timeout", "3600")    # a command that only reads does not wait for a controller
         for cmd in (["topics", "describe", "t"], ["brokers", "list"], ["isr", "list"]):
             got = c.weir(*cmd, *forever, "-o", "json")
-            expect("no controller answers; this is what broker" in got.stderr, got.stderr)
+            expect("no controller responds; showing the metadata of broker" in got.stderr, got.stderr)
             documented(cmd, got.stdout)
         for cmd in (["quorum"], ["metadata", "log", "dump"], ["events"]):
             got = c.weir(*cmd, *forever, check=False)
-            expect(got.returncode == 3 and "reaches no controller" in got.stderr, got.stderr)
+            expect(got.returncode == 3 and "cannot reach a controller" in got.stderr, got.stderr)
         got = c.json("topics", "describe", "t", "--timeout", "1")
         expect_eq(got["items"][0], want["items"][0], "the topic")
         health = c.weir("cluster", "health", "--timeout", "1", check=False)
-        expect(health.returncode == 1 and "no controller answers" in health.stdout, health.stdout)
+        expect(health.returncode == 1 and "no controller responds" in health.stdout, health.stdout)
         c.weir("local", "restart", "101")
 
 
@@ -502,7 +502,7 @@ def saved_metadata_answers_like_the_cluster():
                     ["metadata", "cat", "/topics", "--at", str(end)]):
             live[" ".join(cmd)] = c.weir(*cmd, "-o", "json").stdout
             expect_eq(weir(*cmd, "-o", "json", "--saved", path), (0, live[" ".join(cmd)], ""), "saved and live")
-        refused(2, "topics", "delete", "orders", "--yes", "--saved", path, says="only a cluster can do that")
+        refused(2, "topics", "delete", "orders", "--yes", "--saved", path, says="needs a running cluster")
         refused(7, "topics", "list", "--saved", path + "x", says="no such file")
         refused(1, "topics", "list", "--saved", "/dev/zero", says="over a limit")
         refused(6, "metadata", "snapshot", "save", path, "--saved", path, says="exists already")
@@ -579,7 +579,7 @@ def restarting_one_node_does_not_mind_the_others():
             f.write("min.insync.replicas=none\n")
         got = c.weir("local", "restart", "2", check=False)
         expect_eq(got.returncode, 1, "exit code")
-        expect("broker 2 ended" in got.stderr and "min.insync.replicas" in got.stderr, got.stderr)
+        expect("broker 2 exited" in got.stderr and "min.insync.replicas" in got.stderr, got.stderr)
         c.weir("local", "restart", "1")
 
 
@@ -624,7 +624,7 @@ def up_with_more_brokers_makes_the_cluster_larger():
         hours = [x["value"] for x in c.json("configs", "describe", "brokers/3")["items"] if x["key"] == "log.retention.hours"]
         expect_eq(hours, ["5"], "what the first broker's file says")
         done = c.weir("local", "up", "-n", "2")
-        expect("has 3 brokers and keeps them" in done.stderr, done.stderr)
+        expect("keeps its 3 brokers" in done.stderr, done.stderr)
 
 
 @test
@@ -633,12 +633,12 @@ def a_controller_is_started_without_its_majority():
         for node in (101, 102, 103):
             c.weir("local", "kill", str(node))
         done = c.weir("local", "restart", "101")
-        expect("1 of 3 controllers run" in done.stderr, done.stderr)
+        expect("1 of 3 controllers are running" in done.stderr, done.stderr)
         done = c.weir("local", "restart", "1", check=False)
-        expect(done.returncode == 1 and "broker 1 would not come back" in done.stderr, f"{done}")
+        expect(done.returncode == 1 and "broker 1 could not rejoin" in done.stderr, f"{done}")
         c.refresh()
         expect_eq(c.nodes[1]["state"], "running", "the broker")
-        expect("controllers run" not in c.weir("local", "restart", "102").stderr, "two of three are a majority")
+        expect("controllers are running" not in c.weir("local", "restart", "102").stderr, "two of three are a majority")
         c.weir("local", "up")
         c.refresh()
 
@@ -665,13 +665,13 @@ def a_start_that_fails_says_why():
     with tempfile.TemporaryDirectory() as d:
         code, _, err = weir("local", "up", "--dir", d, "-n", "1", "--base-port", "20991", "-c", "min.insync.replicas=none")
         expect_eq(code, 1, "exit code")
-        expect("broker 1 ended" in err and "min.insync.replicas" in err, err)
+        expect("broker 1 exited" in err and "min.insync.replicas" in err, err)
         # What failed is no cluster: the next try is free to be another one.
         code, _, err = weir("local", "up", "--dir", d, "-n", "1", "--base-port", "20993", "-c", "bogus.x=1")
         expect_eq(code, 0, f"the next try ({err})")
         expect("broker 1 ignores an option" in err and "bogus.x: no such option" in err, err)
         expect_eq(weir("local", "down", "--dir", d)[0], 0, "down")
-        refused(1, "local", "restart", "1", "--dir", d, says="start all: weir local up --dir")
+        refused(1, "local", "restart", "1", "--dir", d, says="start all nodes: weir local up --dir")
         with socket.create_server(("127.0.0.1", 20993)):
             refused(1, "local", "up", "--dir", d, says="127.0.0.1:20993, for broker 1: the address is in use")
             refused(1, "local", "up", "--dir", d + "/new", "--base-port", "20993", says="choose --base-port")
@@ -691,7 +691,7 @@ def purge_deletes_what_up_has_made_and_nothing_else():
         open(d + "/broker-1/notes", "w").close()
         refused(1, *up, d + "/broker-1/notes", says="a file, where a directory is needed")
         expect_eq(weir(*up, d, "-c", f"log.dirs={d}/broker-1/disk")[0], 0, "up")
-        expect("stay there" in weir("local", "purge", "--dir", d, "--yes")[1], "purge does not say that it left something")
+        expect("were kept" in weir("local", "purge", "--dir", d, "--yes")[1], "purge does not say that it left something")
         expect_eq((os.listdir(d), sorted(os.listdir(d + "/broker-1"))), (["broker-1"], ["mine", "notes"]), "what is left")
 
 

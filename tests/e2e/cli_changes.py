@@ -34,7 +34,7 @@ def replicas_move_by_plan():
         expect_eq(replicas(c, "t"), [[1, 2, 4], [2, 4, 1]], "after the drain")
         throttled = c.weir("configs", "get", "brokers/1").stdout + c.weir("configs", "get", "topics/t").stdout
         expect("throttled" not in throttled, throttled)
-        expect_eq(c.weir("replicas", "status").stdout, "nothing moves\n", "status")
+        expect_eq(c.weir("replicas", "status").stdout, "no reassignment is in progress\n", "status")
         c.weir("brokers", "undrain", "3", timeout=60)
         expect(any(3 in r for r in replicas(c, "t")), f"after the undrain {replicas(c, 't')}")
         c.weir("replicas", "set-factor", "t", "2", timeout=60)
@@ -51,7 +51,7 @@ def replicas_move_by_plan():
         with open(plan, "w") as f:
             f.write('{"partitions":[{"topic":"t",')
         got = c.weir("replicas", "reassign", "--plan", plan, check=False)
-        expect(got.returncode == 2 and "no JSON" in got.stderr, got.stderr)
+        expect(got.returncode == 2 and "invalid JSON" in got.stderr, got.stderr)
 
 
 @test
@@ -60,9 +60,9 @@ def plans_are_checked_before_anything_moves():
     refused = [
         ([item | {"replicas": [9]}], "broker 9"),
         ([item | {"replicas": [2, 2]}], "more than once"),
-        ([item | {"replicas": [1.5]}], "partitions[0], topic t: what stands in"),
+        ([item | {"replicas": [1.5]}], "partitions[0], topic t: an entry of"),
         ([item, {"topic": "t"}], 'partitions[1], topic t: there is no "partition"'),
-        ([item, item | {"partition": 1}, item], "t-0 stands there twice, in partitions[0] and partitions[2]"),
+        ([item, item | {"partition": 1}, item], "t-0 appears twice, in partitions[0] and partitions[2]"),
         ([item | {"log_dirs": ["/none"]}], "broker 2 has no log directory /none"),
         ([item | {"log_dirs": ["any", "any"]}], "for each replica"),
     ]
@@ -110,10 +110,10 @@ def a_move_that_cannot_end_is_cancelled():
         moving = c.json("replicas", "status")["items"]
         expect_eq([(m["adding"], m["removing"]) for m in moving], [([4], [3])], "what moves")
         got = c.weir("replicas", "reassign", "--plan", plan, "--wait", "200ms", check=False)
-        expect(got.returncode == 3 and "still move" in got.stderr, got.stderr)
+        expect(got.returncode == 3 and "still moving" in got.stderr, got.stderr)
         c.weir("replicas", "cancel", "t-0")
         expect_eq(replicas(c, "t"), [[1, 2, 3]], "as before")
-        expect_eq(c.weir("replicas", "cancel").stdout, "nothing of that moves\n", "nothing left")
+        expect_eq(c.weir("replicas", "cancel").stdout, "no matching reassignment is in progress\n", "nothing left")
 
 
 @test
@@ -137,7 +137,7 @@ def leaders_are_balanced_and_moved():
         would = c.json("leaders", "balance", "--dry-run")["items"]
         expect(would and all(i["result"] == "would be elected" and i["leader"] == 2 for i in would), f"{would}")
         c.weir("leaders", "balance")
-        expect("as far as it can" in c.weir("leaders", "balance").stdout, "a second balancing has nothing to do")
+        expect("no leader needs to move" in c.weir("leaders", "balance").stdout, "a second balancing has nothing to do")
 
 
 @test
@@ -176,7 +176,7 @@ def an_unclean_election_says_first_what_it_costs():
     with Cluster() as c:
         c.weir("topics", "create", "u", "--replicas", "1,2", "-c", "min.insync.replicas=1")
         produce(c, "u", 10)
-        for more, says in (([], "u-0   leader stays 1\n"), (["--dry-run"], "u-0 has leader 1, none needed\n")):
+        for more, says in (([], "u-0   leader stays 1\n"), (["--dry-run"], "u-0 has leader 1; no election is needed\n")):
             expect_eq(c.weir("leaders", "elect", "u-0", "--unclean", *more).stdout, says, "where somebody leads")
         c.weir("local", "kill", "2")
         c.wait_isr("u", [1])

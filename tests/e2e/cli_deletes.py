@@ -41,7 +41,7 @@ def on_terminal(c, reply, *args):
         try:
             while select.select([ours], [], [], 45 * PATIENCE)[0] and (more := os.read(ours, 4096)):
                 output += more
-                if output.endswith(b"to go on: "):
+                if output.endswith(b"to confirm: "):
                     os.write(ours, reply.encode() + b"\n")
         except OSError:    # Linux reports the closed terminal as EIO
             pass
@@ -112,7 +112,7 @@ def a_terminal_is_asked_and_a_script_is_warned():
         expect_eq((overrides(c, "topics/asked"), len(values(c, "asked"))), ({}, 10), "after the refusal")
         for words, works in ("retention.ms=2d", True), ("retention.ms=7 --dry-run", True), ("retention.ms=7 no=1", False):
             code, said = on_terminal(c, "no", "configs", "set", "topics/asked", *words.split())
-            expect((code == 0) == works and "to go on" not in said, said)
+            expect((code == 0) == works and "name to confirm" not in said, said)
         expect_eq(on_terminal(c, "asked", "configs", "set", "topics/asked", "retention.ms=7")[0], 0, "confirmed")
         code, said = on_terminal(c, "no", "configs", "set", "topics/yes", "retention.ms=7", "--yes")
         expect(code == 0 and "will be deleted" in said, said)

@@ -30,7 +30,7 @@ def import_restores_every_exported_group_or_names_it() -> None:
         path.write_text("group,topic,partition,offset\n#ops,t,0,1\n#billing,t,0,1\nnew,t,0,1\n")
         notes = c.weir("groups", "import", str(path), "--yes").stderr
         expect_eq(read_offsets(c), {**dict.fromkeys(GROUPS, 4), "#ops": 1, "new": 1}, "offsets after one without quotes")
-        expect("line 3: left out as a comment" in notes and "there is no group new yet" in notes, notes)
+        expect("line 3: skipped as a comment" in notes and "there is no group new yet" in notes, notes)
 
         for group in ("'=sum", "a\u2028b"):
             c.weir("groups", "reset-offsets", group, "t", "--to", "2", "--yes")

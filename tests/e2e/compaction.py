@@ -142,7 +142,7 @@ def commands_know_the_policy_that_stands_in_brokers_files():
         expect_eq(len(read(c, "t")[0]), 1, "records of one key")
         for what in ("t", "t-0"):
             said = c.weir("topics", "trim", what, "--before", "5", "--dry-run", check=False)
-            expect("its cleanup.policy deletes nothing" in said.stderr, said.stdout + said.stderr)
+            expect("its cleanup.policy does not include delete" in said.stderr, said.stdout + said.stderr)
         expect("does not do what it seems to" not in c.log_text(1), "a warning about a sound file")
 
 

@@ -51,10 +51,10 @@ def a_command_that_waits_keeps_nothing_of_what_it_has_seen():
 def waiting_for_health_sees_the_controller_come_back():
     with Cluster() as c:
         c.weir("local", "kill", "101")
-        wait_for(lambda: "no controller answers" in c.weir("topics", "list").stderr, 5, "brokers to notice")
+        wait_for(lambda: "no controller responds" in c.weir("topics", "list").stderr, 5, "brokers to notice")
         run = subprocess.Popen([WEIR, "cluster", "health", "--until-healthy", "40s", "-b", c.bootstrap],
                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        expect("no controller answers" in run.stderr.readline(), "it does not say what it waits for")
+        expect("no controller responds" in run.stderr.readline(), "it does not say what it waits for")
         c.weir("local", "restart", "101")
         out, err = run.communicate(timeout=60)
         expect_eq((run.returncode, err), (0, ""), "exit code, and what it said more")

@@ -175,7 +175,7 @@ def a_monitor_with_few_rights_gets_the_results_but_not_the_names():
         details = wait_for(lambda: both_views_say("ACLs hide the details"), 90, "a finding without the name")
         expect("payroll" not in str(details), str(details))
         listed = c.weir("txn", "list")
-        expect("only what User:ANONYMOUS may see" in listed.stderr and "payroll" not in listed.stdout, str(listed))
+        expect("only the resources that User:ANONYMOUS" in listed.stderr and "payroll" not in listed.stdout, str(listed))
         paths = ("/v1/partitions", "/v1/groups", "/v1/events")
         expect_eq([get_json(c, 1, path)["filtered"] for path in paths], [False] * 3, "filtered, with all topics visible")
         deny("topics/private")

@@ -95,7 +95,7 @@ def is_refused_and_recovered(n_controllers):
         c.weir(*command, "--yes")
         for other in set(controllers(c)) - {node}:
             second = c.weir("quorum", "recover", data(c, other), "--from-brokers", "--yes", check=False)
-            expect(second.returncode == 6 and f"controller {node} was recovered already" in second.stderr, second.stderr)
+            expect(second.returncode == 6 and f"controller {node} has already been recovered" in second.stderr, second.stderr)
         lead_alone(c, node)
         expect_eq(topics(c), ["new", "old"], "topics")
         expect(c.partition("old")["leader_epoch"] > epoch, "a leader epoch is used again")

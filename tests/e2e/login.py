@@ -108,7 +108,7 @@ def the_command_line_logs_in():
         expect_eq(weir("pw", "topics", "list", "-o", "name").stdout.split(), sorted(MECHANISMS), "topics")
         expect_eq(weir("pw", "topics", "describe", "PLAIN").returncode, 0, "what every broker is asked")
         done = weir("wrong", "topics", "list")
-        expect("does not let alice in" in done.stderr and file in done.stderr, f"a wrong password: {done.stderr}")
+        expect("did not authenticate user alice" in done.stderr and file in done.stderr, f"a wrong password: {done.stderr}")
         done = c.weir("topics", "list", "-b", c.outside, check=False)
         expect("security.protocol" in done.stderr, f"no login: {done.stderr}")
 

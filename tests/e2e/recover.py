@@ -222,7 +222,7 @@ def when_nothing_runs_a_saved_file_is_left():
         recover = [*lose_all(c), "--saved", c.dir + "/saved", "--yes"]
         for i in c.brokers:
             c.kill(i)
-        is_refused(c, "no broker answers", *recover)
+        is_refused(c, "no broker responds", *recover)
         c.weir(*recover, "--accept-loss")
         c.weir("local", "up")
         c.refresh()

@@ -150,7 +150,7 @@ def a_part_is_not_taken_for_the_whole():
         expect("acls allow" in results["rights"]["detail"], f"no way out in {results['rights']}")
         for command in (("topics", "list"), ("configs", "list"), ("metadata", "log", "dump")):
             told = c.weir(*command).stderr
-            expect_eq(told, "note: only what User:ANONYMOUS may see is shown\n", f"stderr of {command}")
+            expect_eq(told, "note: showing only the resources that User:ANONYMOUS is authorized to describe\n", f"stderr of {command}")
 
         way_out = c.weir("cluster", "health", check=False).stderr
         for rights, resource in re.findall(r'acls allow User:ANONYMOUS (\S+) ("topics/\*"|cluster)', way_out):
@@ -223,7 +223,7 @@ def without_an_authorizer_nothing_is_asked():
         expect_eq(got["error_code"], SECURITY_DISABLED, "rights where there are none")
         for command in (("deny", "ANONYMOUS", "all", "topics/orders"), ("list",)):
             said = c.weir("acls", *command).stderr
-            expect("no broker refuses anything yet" in said, f"acls {command[0]}: {said!r}")
+            expect("no broker enforces ACLs yet" in said, f"acls {command[0]}: {said!r}")
         expect_eq(administer(c, "acls", "list").stderr, "", "what a controller says of it")
         expect_eq(create(c, "orders"), None, "an ACL without an authorizer")
 

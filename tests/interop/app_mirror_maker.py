@@ -24,7 +24,7 @@ NOT_MIRRORED = {"follower.replication.throttled.replicas", "leader.replication.t
                 "message.timestamp.type", "min.insync.replicas", "unclean.leader.election.enable"}
 SOURCE_TOPIC = 1
 # On a loaded machine Kafka may miss the short timeouts of `weir`.
-TOO_SLOW = re.compile("timed out|responds in time|no broker gives an answer")
+TOO_SLOW = re.compile("timed out|responds in time|no broker responds")
 
 
 class MirrorMaker(Program):

@@ -128,11 +128,10 @@ int backup_cluster_retry(struct backup_cluster *c, const char *what)
 	if (c->stalled_ms == 0)
 		c->stalled_ms = now_ms;
 	if (now_ms - c->stalled_ms >= c->cli->timeout_ms)
-		return cli_fail(
-			c->cli, CLI_UNREACHABLE,
-			"%s: no progress for %s (--timeout): %s. Run the command again when "
-			"weir cluster health is well",
-			what, text_of_duration(c->cli, c->cli->timeout_ms), c->problem);
+		return cli_fail(c->cli, CLI_UNREACHABLE,
+				"%s: no progress for %s (--timeout): %s. Run the command again "
+				"when weir cluster health reports no problem",
+				what, text_of_duration(c->cli, c->cli->timeout_ms), c->problem);
 	cli_sleep_ms(RETRY_MS + (now_ms - c->stalled_ms) / 10);
 	return backup_cluster_reload(c);
 }
@@ -289,7 +288,7 @@ int backup_cluster_run(struct backup_cluster *c, const struct backup_step *step,
 		struct arena_mark mark = arena_mark(&c->cli->mem);
 
 		c->has_progress = false;
-		backup_note_problem(c, "the responses have nothing new");
+		backup_note_problem(c, "the responses contain no new data");
 		c->has_error = false;
 		code = run_round(c, step, arg, &n_pending);
 		arena_release(&c->cli->mem, mark);

@@ -92,7 +92,7 @@ static int lock_dir(struct backup_dir *d, bool to_write)
 	if (errno != EWOULDBLOCK)
 		return cli_fail(d->cli, CLI_FAILED, "cannot lock %s: %s", path, strerror(errno));
 	return cli_fail(d->cli, CLI_UNSAFE,
-			"%s is in use by another weir backup; try again when that has ended",
+			"%s is in use by another weir backup; try again when it has finished",
 			d->path);
 }
 
@@ -159,7 +159,8 @@ int backup_dir_load(struct backup_dir *d, int64_t generation, Weir__BackupManife
 				manifest_path(d, 0), problem,
 				manifest_path(d, d->earlier[d->n_earlier - 1]));
 	if (backup_dir_is_new(d))
-		return cli_fail(d->cli, CLI_MISSING, "%s is missing: no finished backup is there",
+		return cli_fail(d->cli, CLI_MISSING,
+				"%s is missing: the directory has no finished backup",
 				manifest_path(d, 0));
 	return cli_fail(d->cli, CLI_FAILED, "%s: %s", manifest_path(d, generation), problem);
 }

@@ -322,7 +322,7 @@ int backup_offsets_lower(struct backup_cluster *c, const char *topic, const int6
 		if (saved->offset <= ends[saved->partition])
 			continue;
 		v[n] = backup_offsets_limit(saved, topic, ends[saved->partition]);
-		fprintf(stderr, "group %s had read %s-%d up to %lld; it goes on at %lld\n",
+		fprintf(stderr, "group %s had read %s-%d up to %lld; it resumes at %lld\n",
 			text_of_user_str(c->cli, v[n].group), topic, saved->partition,
 			(long long)saved->offset, (long long)v[n].offset);
 		n++;

@@ -143,7 +143,7 @@ static int alter_some(struct cli *cli, const struct config_change *v, size_t n)
 	if ((code = link_call(cli, &request, "set configs", &response)))
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_CONFIGS)
-		return cli_fail(cli, CLI_FAILED, "set configs: the response is of another kind");
+		return link_fail_unexpected(cli, "set configs");
 	for (size_t i = 0; i < response->configs->n_resources; i++) {
 		const Weir__ConfigResult *r = response->configs->resources[i];
 

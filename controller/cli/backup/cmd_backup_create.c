@@ -96,8 +96,9 @@ static int check_source(struct create_run *r)
 	struct cli *cli = r->cli;
 
 	if (cli->is_orphan_told)
-		return cli_fail(cli, CLI_UNREACHABLE,
-				"a backup needs a controller: brokers do not tell ACLs and quotas");
+		return cli_fail(
+			cli, CLI_UNREACHABLE,
+			"a backup needs a controller: brokers do not return ACLs and quotas");
 	if (cli->unseen & WEIR__HIDDEN_PART__HIDDEN_GROUP_CONFIGS)
 		return cli_fail(
 			cli, CLI_DENIED,

@@ -256,7 +256,7 @@ static int send_create(struct cli *cli, Weir__CreateTopics *create, bool validat
 	if ((code = link_call(cli, &request, "create topics", &response)))
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_TOPICS)
-		return cli_fail(cli, CLI_FAILED, "create topics: the response is of another kind");
+		return link_fail_unexpected(cli, "create topics");
 	for (size_t i = 0; i < response->topics->n_topics; i++) {
 		const Weir__TopicResult *t = response->topics->topics[i];
 

@@ -51,7 +51,7 @@ bool cli_number(struct cli *cli, const char *name, int64_t fallback, int64_t *ou
 		return true;
 	if (!parse_i64(str_of(text), out) && *out >= 0)
 		return true;
-	cli_fail(cli, CLI_USAGE, "--%s %s: a whole number, 0 or more, belongs there", name, text);
+	cli_fail(cli, CLI_USAGE, "--%s %s: expected a whole number, 0 or more", name, text);
 	return false;
 }
 
@@ -119,7 +119,7 @@ bool cli_partition_arg(struct cli *cli, const char *text, struct topic_partition
 		out->topic = arena_str(&cli->mem, (struct str){ text, (size_t)(dash - text) });
 		return true;
 	}
-	cli_fail(cli, CLI_USAGE, "%s is no partition: write TOPIC-NUMBER, for example orders-0",
+	cli_fail(cli, CLI_USAGE, "%s is not a partition: write TOPIC-NUMBER, for example orders-0",
 		 text);
 	return false;
 }
@@ -130,8 +130,8 @@ bool cli_ids_arg(struct cli *cli, const char *text, int32_t *out, int cap, int *
 
 	for (*n = 0; str_cut(&rest, ',', &one); ++*n) {
 		if (*n == cap || parse_i32(str_trim(one), &out[*n]) || out[*n] < 0) {
-			cli_fail(cli, CLI_USAGE, "%s is no list of ids: write 1,2,3 (at most %d)",
-				 text, cap);
+			cli_fail(cli, CLI_USAGE,
+				 "%s is not a list of ids: write 1,2,3 (at most %d)", text, cap);
 			return false;
 		}
 	}

@@ -18,8 +18,9 @@ int confirm(struct cli *cli, const char *what, const char *name, const char *und
 	if (cli_switch(cli, "yes"))
 		return CLI_OK;
 	if (!isatty(STDIN_FILENO))
-		return cli_fail(cli, CLI_UNSAFE, "%s %s: %s; say --yes to do it", what, name, end);
-	fprintf(stderr, "%s %s: %s. Type its name to go on: ", what, name, end);
+		return cli_fail(cli, CLI_UNSAFE, "%s %s: %s; add --yes to confirm", what, name,
+				end);
+	fprintf(stderr, "%s %s: %s. Type its name to confirm: ", what, name, end);
 	if (!fgets(line, sizeof(line), stdin))
 		line[0] = '\0';
 	line[strcspn(line, "\n")] = '\0';

@@ -185,7 +185,7 @@ static int find_column(const struct out *o, struct str name)
 		if (o->columns[c].key)
 			text_printf(&t, "%s%s", t.n ? ", " : "", o->columns[c].key);
 	o->cli->late_code = cli_fail(o->cli, CLI_USAGE,
-				     "no column %.*s; there are %s. The command itself has run, "
+				     "no column %.*s; the columns are %s. The command has run; "
 				     "only its table is not shown",
 				     (int)name.n, name.at, t.at);
 	return -1;

@@ -41,9 +41,9 @@ static struct str first_line(struct str text)
 static int ask_twice(struct cli *cli, const char *user, struct str *out)
 {
 	char one[PASSWORD_BYTES_MAX] = "", two[PASSWORD_BYTES_MAX] = "";
-	const char *question = arena_printf(&cli->mem, "New password of %s: ", user).at;
+	const char *question = arena_printf(&cli->mem, "New password for %s: ", user).at;
 
-	if (!ask(question, one, sizeof(one)) || !ask("Once more: ", two, sizeof(two)) ||
+	if (!ask(question, one, sizeof(one)) || !ask("Repeat the password: ", two, sizeof(two)) ||
 	    strcmp(one, two) != 0)
 		return cli_fail(cli, CLI_FAILED,
 				"the two passwords are not the same, nothing was changed");

@@ -59,7 +59,8 @@ bool client_authn_load(struct cli *cli)
 	    l->mechanism == SASL_BEARER)
 		return refuse(cli, "sasl.mechanism must be SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN");
 	if (getrandom(&l->prng, sizeof(l->prng), 0) != sizeof(l->prng))
-		return refuse(cli, "this machine has no randomness to log in with");
+		return refuse(cli,
+			      "cannot authenticate: the system's random number generator failed");
 	cli->login = l;
 	return read_user(cli, l);
 }
@@ -75,9 +76,9 @@ void client_authn_derive_secret(const struct cli *cli, struct secret *out)
 static enum err deny(struct kafka *k, struct str why)
 {
 	k->refusal =
-		arena_printf(&k->cli->mem, "%s:%d does not let %.*s in: %.*s; see %s", k->to.host,
-			     k->to.port, (int)k->cli->login->user.n, k->cli->login->user.at,
-			     (int)why.n, why.at, client_conf_path(k->cli))
+		arena_printf(&k->cli->mem, "%s:%d did not authenticate user %.*s: %.*s; see %s",
+			     k->to.host, k->to.port, (int)k->cli->login->user.n,
+			     k->cli->login->user.at, (int)why.n, why.at, client_conf_path(k->cli))
 			.at;
 	return ERR_DENIED;
 }
@@ -97,8 +98,8 @@ static enum err choose(struct kafka *k, int64_t deadline_ms)
 	if (e || !out.error_code)
 		return e;
 	return deny(k, out.error_code == KERR_UNSUPPORTED_SASL_MECHANISM
-			       ? STR("sasl.mechanism is not enabled there")
-			       : STR("this port wants no login: see security.protocol"));
+			       ? STR("the broker has not enabled this sasl.mechanism")
+			       : STR("this listener does not use SASL: check security.protocol"));
 }
 
 static enum err send_token(struct kafka *k, struct str token, int64_t deadline_ms,

@@ -15,8 +15,9 @@ int coordinator_of(struct cli *cli, const struct view *v, enum coordinator_kind 
 	struct find_coordinator_request in;
 
 	if (key.n > INT16_MAX)
-		return cli_fail(cli, CLI_USAGE, "a name of %zu bytes: no %s has more than %d",
-				key.n, what, INT16_MAX);
+		return cli_fail(cli, CLI_USAGE,
+				"the name has %zu bytes, but the limit for a %s is %d", key.n, what,
+				INT16_MAX);
 	schema_init(&find_coordinator_request_schema, &in);
 	in.key_type = (int8_t)kind;
 	in.coordinator_keys = &key;
@@ -27,8 +28,8 @@ int coordinator_of(struct cli *cli, const struct view *v, enum coordinator_kind 
 					  &find_coordinator_response_schema, &in, &out },
 		    COORDINATOR_ASK_MS) ||
 	    out.n_coordinators != 1)
-		return cli_fail(cli, CLI_UNREACHABLE, "no broker says who coordinates %s %s", what,
-				id);
+		return cli_fail(cli, CLI_UNREACHABLE, "no broker returned the coordinator of %s %s",
+				what, id);
 	if (out.coordinators[0].error_code)
 		cli_fail_code(cli, out.coordinators[0].error_code,
 			      out.coordinators[0].error_message, "%s %s has no coordinator", what,

@@ -35,7 +35,8 @@
 #define ANSWER_SPARE_MS 2000 /* beyond the request's own timeout */
 #define PAUSE_SHARE 10       /* of the time waited so far: what the next try waits for */
 #define WHY_BYTES 400
-#define NOT_SERVING "too many clients, or a broker that no controller has accepted (see its log)"
+#define NOT_SERVING                                                                                \
+	"too many connections, or a broker that no controller has accepted (see its log)"
 
 /* What it says of itself lies in its own memory: it outlives the question that it was made for. */
 struct cli_link {
@@ -178,9 +179,10 @@ static int fail_silent(struct cli *cli, const Weir__Request *request, const char
 {
 	const struct addr *to = &cli->link->target.addr;
 
-	return cli_fail(cli, CLI_UNREACHABLE, "%s: %s:%d gave no answer: %s%s", what, to->host,
+	return cli_fail(cli, CLI_UNREACHABLE, "%s: %s:%d did not respond: %s%s", what, to->host,
 			to->port, err_text(e),
-			is_look(request) ? "" : "; it may have taken effect, or still do so");
+			is_look(request) ? ""
+					 : "; the request may have taken effect, or still may");
 }
 
 /* What the search for it has asked already is not asked again. */
@@ -355,19 +357,20 @@ static bool adopt_orphan(struct cli *cli, struct cli_link *link, struct target b
 	if (link->refusal) {
 		link->why_orphan =
 			arena_printf(&cli->mem,
-				     "broker %s:%d answers, and the controllers that it reaches do "
-				     "not decide: %s. Start those that are down; of a local "
-				     "cluster: weir local up",
+				     "broker %s:%d responds, but the controllers that it reaches "
+				     "cannot commit changes: %s. Start the controllers that are "
+				     "down; for a local cluster: weir local up",
 				     at.host, at.port, link->refusal)
 				.at;
 		return true;
 	}
 	link->why_orphan =
-		arena_printf(&cli->mem,
-			     "broker %s:%d answers, the controller does not: it is down, paused or "
-			     "cut off (tried %s). Start it again; a local one: weir local status, "
-			     "then weir local resume 101 or weir local restart 101",
-			     at.host, at.port, tried)
+		arena_printf(
+			&cli->mem,
+			"broker %s:%d responds, but the controller does not: it is down, paused or "
+			"unreachable (tried %s). Start the controller; for a local cluster: weir "
+			"local status, then weir local resume 101 or weir local restart 101",
+			at.host, at.port, tried)
 			.at;
 	return true;
 }
@@ -423,8 +426,8 @@ static int ask_orphan(struct cli *cli, const Weir__Request *request, const char 
 		return CLI_OK;
 	}
 	if (!cli->is_orphan_told && !link->is_kafka)
-		fprintf(stderr, "note: no controller %s; this is what broker %s:%d knows\n",
-			link->refusal ? "decides" : "answers", link->target.addr.host,
+		fprintf(stderr, "note: no controller %s; showing the metadata of broker %s:%d\n",
+			link->refusal ? "can commit changes" : "responds", link->target.addr.host,
 			link->target.addr.port);
 	cli->is_orphan_told = true;
 	r->body_case = WEIR__RESPONSE__BODY_CONTROLLER;
@@ -452,9 +455,9 @@ static int connect_any(struct cli *cli, const char *what)
 
 static const char *closed_text(const struct cli *cli)
 {
-	return cli->tls ? "closed: no broker, a port without TLS, " NOT_SERVING
-			: "closed: no broker, a port with TLS or a login (--command-config with "
-			  "security.protocol), " NOT_SERVING;
+	return cli->tls ? "connection closed: not a broker, a port without TLS, " NOT_SERVING
+			: "connection closed: not a broker, a port that needs TLS or SASL "
+			  "(--command-config with security.protocol), " NOT_SERVING;
 }
 
 /* The first one that does not answer has cost its time; those after it get less. */
@@ -493,7 +496,7 @@ static int search(struct cli *cli, struct cli_link *link, const char *what)
 		if (kafka)
 			continue;
 		text_printf(&t, "%s%s:%d (%s)", i ? ", " : "", to[i].addr.host, to[i].addr.port,
-			    link->has_heard   ? "reaches no controller"
+			    link->has_heard   ? "the broker cannot reach a controller"
 			    : e == ERR_CLOSED ? closed_text(cli)
 					      : err_text(e));
 		if (!alive && !to[i].is_controller &&
@@ -513,8 +516,8 @@ static int search(struct cli *cli, struct cli_link *link, const char *what)
 	if (link->refusal)
 		return cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what, link->refusal);
 	return cli_fail(cli, CLI_UNREACHABLE,
-			"%s: no way to the controller through %s. Say where the cluster is with %s "
-			"host:port, or start one: weir local up",
+			"%s: cannot reach the controller through %s. Give the cluster's address "
+			"with %s host:port, or start a cluster: weir local up",
 			what, tried, cli->tool ? "--bootstrap-server" : "-b");
 }
 
@@ -747,4 +750,9 @@ static enum err broker_answers(struct cli *cli, struct cli_link *link, int64_t d
 	at = arena_must(&cli->mem, weir__response__get_packed_size(&refusal));
 	*reply = (struct str){ (char *)at, weir__response__pack(&refusal, at) };
 	return ERR_OK;
+}
+
+int link_fail_unexpected(struct cli *cli, const char *what)
+{
+	return cli_fail(cli, CLI_FAILED, "%s: unexpected response type", what);
 }

@@ -22,7 +22,10 @@ must_check int link_call(struct cli *, const Weir__Request *, const char *what, 
 must_check int link_try(struct cli *, const Weir__Request *, const char *what, bool *is_known,
 			Weir__Response **);
 
-/* The same at a given controller, silently; for those who wait until one answers. */
+/* Reports a response that does not match its request, and returns the exit code. */
+int link_fail_unexpected(struct cli *, const char *what);
+
+/* As link_call, but to one given controller and without a message: for callers that poll. */
 must_check enum err link_ask(struct cli *, struct addr controller, const Weir__Request *,
 			     int64_t deadline_ms, Weir__Response **);
 /* When no controller decides: what the last one that our broker reached said of it.  NULL: none was

@@ -19,8 +19,8 @@ static bool add_targets(struct cli *cli, struct str list, bool is_controller, st
 	while (*n < TARGETS_MAX && str_cut(&list, ',', &one)) {
 		if (!addr_parse(cli, one, is_controller ? CONTROLLER_PORT : BROKER_PORT,
 				&to[*n].addr)) {
-			cli_fail(cli, CLI_USAGE, "%.*s is no address: write host:port", (int)one.n,
-				 one.at);
+			cli_fail(cli, CLI_USAGE, "%.*s is not an address: write host:port",
+				 (int)one.n, one.at);
 			return false;
 		}
 		to[(*n)++].is_controller = is_controller;

@@ -19,8 +19,7 @@ int log_reader_page(struct cli *cli, int64_t from, int64_t count, Weir__LogEntri
 	if ((code = link_call(cli, &request, "read the metadata log", &response)))
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_LOG)
-		return cli_fail(cli, CLI_FAILED,
-				"read the metadata log: the answer is of another kind");
+		return link_fail_unexpected(cli, "read the metadata log");
 	*out = response->log;
 	return CLI_OK;
 }
@@ -69,8 +68,7 @@ int log_reader_snapshot(struct cli *cli, const Weir__Snapshot **out)
 	if ((code = link_call(cli, &request, "read the snapshot", &response)))
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_SNAPSHOT)
-		return cli_fail(cli, CLI_FAILED,
-				"read the snapshot: the answer is of another kind");
+		return link_fail_unexpected(cli, "read the snapshot");
 	*out = response->snapshot;
 	return CLI_OK;
 }

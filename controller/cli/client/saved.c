@@ -37,7 +37,8 @@ int saved_load(struct cli *cli, const char *path, const Weir__Saved **out)
 	if (*out)
 		return CLI_OK;
 	return cli_fail(cli, CLI_FAILED,
-			"%s is no saved metadata; weir metadata snapshot save FILE makes one",
+			"%s is not a saved metadata file; create one with: weir metadata snapshot "
+			"save FILE",
 			path);
 }
 
@@ -89,8 +90,7 @@ int saved_call(struct cli *cli, const Weir__Request *request, const char *what,
 		return CLI_OK;
 	default:
 		return cli_fail(cli, CLI_USAGE,
-				"%s: %s is a file, and only a cluster can do that; leave --saved "
-				"away",
+				"%s: %s is a file, and this needs a running cluster; omit --saved",
 				what, path);
 	}
 }
@@ -116,8 +116,7 @@ static int read_all(struct cli *cli, Weir__Saved *out)
 		return code;
 	out->snapshot = response->snapshot;
 	if (!out->controller || !out->snapshot)
-		return cli_fail(cli, CLI_FAILED,
-				"read the metadata: the answer is of another kind");
+		return link_fail_unexpected(cli, "read the metadata");
 	return log_reader_all(cli, out->snapshot->offset, &out->log);
 }
 

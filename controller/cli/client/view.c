@@ -45,8 +45,7 @@ static int load(struct cli *cli, struct view *v)
 	if (code)
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_CONTROLLER)
-		return cli_fail(cli, CLI_FAILED,
-				"describe the controller: the answer is of another kind");
+		return link_fail_unexpected(cli, "describe the controller");
 	v->controller = response->controller;
 	weir__request__init(&request);
 	request.body_case = WEIR__REQUEST__BODY_READ_SNAPSHOT;
@@ -59,7 +58,7 @@ static int load(struct cli *cli, struct view *v)
 			   : NULL;
 	if (!v->image)
 		return cli_fail(cli, CLI_FAILED,
-				"read the cluster's metadata: the snapshot makes no sense");
+				"read the cluster's metadata: the snapshot is invalid");
 	return CLI_OK;
 }
 
@@ -133,8 +132,8 @@ const char *view_waits_for(struct cli *cli, const char *topic, int32_t number,
 	if (p->last_known_elr.n > 0 && image_ids_has(&p->offline, p->last_known_elr.v[0]))
 		return arena_printf(
 			       &cli->mem,
-			       "its log directory on broker %d failed or is gone; bring it back, "
-			       "restart that broker; %s brokers logdirs",
+			       "its log directory on broker %d has failed or is missing; restore "
+			       "the directory and restart that broker; see: %s brokers logdirs",
 			       p->last_known_elr.v[0], cli->program)
 			.at;
 	if (p->last_known_elr.n > 0)
@@ -144,7 +143,7 @@ const char *view_waits_for(struct cli *cli, const char *topic, int32_t number,
 				    p->last_known_elr.v[0])
 			.at;
 	return arena_printf(&cli->mem,
-			    "no replica is known to be complete, and none will lead by itself; "
+			    "no replica is known to be complete, so none is elected automatically; "
 			    "%s leaders elect %s-%d --unclean --allow-data-loss",
 			    cli->program, topic, number)
 		.at;

@@ -12,13 +12,14 @@ static const char *explain(struct cli *cli, const char *who)
 
 	if (cli->sight == VISIBILITY_CLUSTER)
 		return arena_printf(&cli->mem,
-				    "%s needs more than %s may see; an administrator can allow it: "
-				    "%s cluster",
+				    "%s needs metadata that %s is not authorized to describe; an "
+				    "administrator can allow it: %s cluster",
 				    cli->cmd->path, who, allow)
 			.at;
 	return arena_printf(&cli->mem,
-			    "%s needs more than %s may see; an administrator can allow it: "
-			    "%s,describe-configs cluster && %s,describe-configs \"topics/*\"",
+			    "%s needs metadata that %s is not authorized to describe; an "
+			    "administrator can allow it: %s,describe-configs cluster && "
+			    "%s,describe-configs \"topics/*\"",
 			    cli->cmd->path, who, allow, allow)
 		.at;
 }
@@ -47,7 +48,8 @@ void visibility_note_partial(struct cli *cli, const char *principal)
 	if (!cli->cmd || cli->is_part_told ||
 	    !(cli->sight & VISIBILITY_LISTS || (cli->cmd->can_watch && !cli->sight)))
 		return;
-	fprintf(stderr, "note: only what %s may see is shown\n", text_of_user(cli, principal));
+	fprintf(stderr, "note: showing only the resources that %s is authorized to describe\n",
+		text_of_user(cli, principal));
 	cli->is_part_told = true;
 }
 
@@ -84,8 +86,9 @@ int visibility_need_min_isr(struct cli *cli, const struct image *im, const struc
 {
 	if (visibility_min_isr(cli, im, t))
 		return CLI_OK;
-	return cli_fail(cli, CLI_DENIED,
-			"min.insync.replicas of topic %.*s may stand in configs that you may not "
-			"see: it needs describe-configs for cluster and for \"topics/*\"",
-			(int)t->name.n, t->name.at);
+	return cli_fail(
+		cli, CLI_DENIED,
+		"min.insync.replicas of topic %.*s may be set in configs that you are not "
+		"authorized to read: you need describe-configs on cluster and on \"topics/*\"",
+		(int)t->name.n, t->name.at);
 }

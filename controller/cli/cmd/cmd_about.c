@@ -127,7 +127,9 @@ int cmd_cluster_describe_errors(struct cli *cli)
 		return CLI_OK;
 	}
 	out_drop(&o);
-	return cli_fail(cli, CLI_MISSING, "no error %s; all: weir cluster describe-errors", only);
+	return cli_fail(cli, CLI_MISSING,
+			"unknown error %s; list all errors with: weir cluster describe-errors",
+			only);
 }
 
 /* ---- profile ------------------------------------------------------------------------------- */
@@ -169,7 +171,8 @@ static bool are_addresses(struct cli *cli, const char *list)
 
 		if (n == one.n && addr_parse(cli, one, 1, &addr))
 			continue;
-		cli_fail(cli, CLI_USAGE, "%.*s is no address: write host:port", (int)one.n, one.at);
+		cli_fail(cli, CLI_USAGE, "%.*s is not an address: write host:port", (int)one.n,
+			 one.at);
 		return false;
 	}
 	return true;

@@ -55,11 +55,10 @@ static int judge(struct cli *cli, int op, const struct acl *a, Weir__JudgedRight
 	int code;
 
 	if ((code = link_call(cli, judge_request(cli, principal, op, a),
-			      "ask a broker about rights", &response)))
+			      "check authorization with a broker", &response)))
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_JUDGED_RIGHTS)
-		return cli_fail(cli, CLI_FAILED,
-				"ask a broker about rights: the answer is of another kind");
+		return link_fail_unexpected(cli, "check authorization with a broker");
 	*out = response->judged_rights;
 	return CLI_OK;
 }
@@ -67,9 +66,8 @@ static int judge(struct cli *cli, int op, const struct acl *a, Weir__JudgedRight
 static void note_idle(const Weir__JudgedRights *j)
 {
 	if (!j->enforced)
-		fprintf(stderr,
-			"note: no broker refuses anything yet: authorizer.class.name is not "
-			"set there, or authorizer.report.only is\n");
+		fprintf(stderr, "note: no broker enforces ACLs yet: authorizer.class.name is not "
+				"set, or authorizer.report.only is set\n");
 }
 
 /* Whoever sees or sets rights believes that they count.  Controllers do not know. */
@@ -80,7 +78,7 @@ static void note_if_idle(struct cli *cli)
 	bool is_known;
 
 	if (!cli_flag(cli, "saved") &&
-	    !link_try(cli, judge_request(cli, "User:*", ACL_DESCRIBE, &any), "ask about rights",
+	    !link_try(cli, judge_request(cli, "User:*", ACL_DESCRIBE, &any), "check authorization",
 		      &is_known, &response) &&
 	    is_known && response->body_case == WEIR__RESPONSE__BODY_JUDGED_RIGHTS)
 		note_idle(response->judged_rights);
@@ -147,7 +145,7 @@ static int read_host(struct cli *cli, const char **out)
 	*out = host ? host : "*";
 	if (strcmp(*out, "*") != 0 && !ip_range_parse(str_of(*out), &range))
 		return cli_fail(cli, CLI_USAGE,
-				"--host %s: write an address, a range of them as 10.0.0.0/8, or *",
+				"--host %s: write an address, a range such as 10.0.0.0/8, or *",
 				host);
 	return CLI_OK;
 }
@@ -191,7 +189,7 @@ static int add(struct cli *cli, enum acl_permission permission)
 	m.create = list;
 	m.n_create = (size_t)n;
 	m.has_validate_only = m.validate_only = cli_switch(cli, "dry-run");
-	if ((code = acls_change(cli, &m, "change rights", &said)))
+	if ((code = acls_change(cli, &m, "change ACLs", &said)))
 		return code;
 	tell(cli, &m, said);
 	note_if_idle(cli);
@@ -257,9 +255,9 @@ int cmd_acls_remove(struct cli *cli)
 	m.n_remove = (size_t)n;
 	m.has_validate_only = m.validate_only = cli_switch(cli, "dry-run");
 	if (!m.validate_only && cli->n_args < 3 &&
-	    (code = confirm(cli, "remove the rights of", cli->args[0], NULL)))
+	    (code = confirm(cli, "remove the ACLs of", cli->args[0], NULL)))
 		return code;
-	if ((code = acls_change(cli, &m, "remove rights", &said)))
+	if ((code = acls_change(cli, &m, "remove ACLs", &said)))
 		return code;
 	if (!has_removed(said))
 		return cli_fail(cli, CLI_MISSING, "there is no such ACL; see: weir acls list");

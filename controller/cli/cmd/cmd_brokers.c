@@ -85,7 +85,8 @@ static void tell_strays(int32_t broker, const struct describe_log_dirs_response_
 		if (broker_dirs_is_stray(&d->topics[i]))
 			fprintf(stderr,
 				"broker %d: %.*s/%.*s has %" PRId64
-				" bytes of a topic that is no more; remove it, or rename it back\n",
+				" bytes of a topic that no longer exists; remove the directory, or "
+				"rename it back\n",
 				broker, (int)d->log_dir.n, d->log_dir.at, (int)d->topics[i].name.n,
 				d->topics[i].name.at, d->topics[i].partitions[0].partition_size);
 }
@@ -241,16 +242,17 @@ static void describe_text(struct cli *cli, const struct view *v, const struct im
 		       dirs->results[i].error_code ? "   " : "",
 		       dirs->results[i].error_code ? kerr_name(dirs->results[i].error_code) : "");
 	if (dirs->n_results == 0)
-		puts("  directory    the broker does not answer");
+		puts("  directory    the broker does not respond");
 	for (int32_t i = 0; i < b->n_configs; i++)
 		printf("  config       %.*s=%s\n", (int)b->configs[i].name.n, b->configs[i].name.at,
 		       text_of_user_str(
 			       cli, dynamic_conf_mask(b->configs[i].name, b->configs[i].value)));
 	if (b->is_held)
-		printf("  next: an operator fenced it; to let it in: weir brokers unfence %d\n",
+		printf("  next: an operator fenced this broker; to undo that: weir brokers unfence "
+		       "%d\n",
 		       b->id);
 	else if (b->is_fenced)
-		puts("  next: look at its log, or start it again");
+		puts("  next: check the broker's log, or restart it");
 	else if (s.out_of_sync)
 		puts("  next: weir isr list --shrunk");
 	if (b->is_drained)
@@ -341,13 +343,14 @@ static int check_unregister(struct cli *cli, const struct view *v, const struct 
 
 	/* Held is fenced with a process that runs, which would be back with its next heartbeat. */
 	if (!b->is_fenced || (b->is_held && state && state->connected))
-		return cli_fail(cli, CLI_UNSAFE,
-				"broker %d is up: stop it first, it would register again at once",
-				b->id);
+		return cli_fail(
+			cli, CLI_UNSAFE,
+			"broker %d is up and would register again immediately: stop it first",
+			b->id);
 	if (s.replicas && !cli_switch(cli, "keep-replicas"))
 		return cli_fail(cli, CLI_UNSAFE,
 				"broker %d still holds %d replicas: move them first (weir replicas "
-				"reassign --drain %d), or say --keep-replicas",
+				"reassign --drain %d), or add --keep-replicas",
 				b->id, s.replicas, b->id);
 	return cli_switch(cli, "dry-run") ? CLI_OK
 					  : confirm(cli, "unregister broker", cli->args[0], NULL);

@@ -77,8 +77,8 @@ int cmd_cluster_check(struct cli *cli)
 	if (code) {
 		if (nagios)
 			printf("WEIR UNKNOWN - %s\n",
-			       code == CLI_DENIED ? "rights to see the cluster are missing"
-						  : "no way to the cluster");
+			       code == CLI_DENIED ? "not authorized to describe the cluster"
+						  : "cannot reach the cluster");
 		return nagios ? (int)GRADE_UNKNOWN : code;
 	}
 	health_judge(cli, &v, &h);

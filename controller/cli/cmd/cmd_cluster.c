@@ -160,17 +160,17 @@ static void print_warnings(struct cli *cli, const struct view *v, const struct h
 	const char *mark = text_colored(cli, h->is_refusing ? OUT_RED : OUT_YELLOW, "!");
 
 	if (v->controller->id < 0)
-		printf("  %s no controller %s: no elections, no changes of topics\n", mark,
-		       link_refusal(cli) ? "decides" : "answers");
+		printf("  %s no controller %s: no elections, no topic changes\n", mark,
+		       link_refusal(cli) ? "can commit changes" : "responds");
 	if (h->is_leaderless)
-		printf("  %s no controller is active: no elections, no changes of topics; existing "
-		       "leaders serve on\n",
+		printf("  %s no controller is active: no elections, no topic changes; existing "
+		       "leaders keep serving\n",
 		       mark);
 	else if (v->controller->n_silent_voters > 0 &&
 		 v->controller->n_silent_voters == (v->controller->n_voters - 1) / 2)
-		printf("  %s one controller away from deciding nothing\n", mark);
+		printf("  %s one more controller failure would lose the quorum\n", mark);
 	for (size_t i = 0; i < v->controller->n_replaced_voters; i++)
-		printf("  %s controller %d runs with another disk, without a vote\n", mark,
+		printf("  %s controller %d runs with a different disk and cannot vote\n", mark,
 		       v->controller->replaced_voters[i]);
 	if (h->brokers == 0)
 		printf("  %s no broker has registered\n", mark);
@@ -200,7 +200,7 @@ static const char *fenced_text(struct cli *cli, const struct view *v, const stru
 
 		text_printf(&t, "%s%d", i ? ", " : "", h->fenced.v[i]);
 		if (image_broker(v->image, h->fenced.v[i])->is_held)
-			text_printf(&t, " (held: fenced by hand)");
+			text_printf(&t, " (fenced by an operator)");
 		else if (b && b->has_last_contact_ms && b->last_contact_ms >= 0)
 			text_printf(&t, " (silent for %s)",
 				    text_of_duration(cli, b->last_contact_ms));
@@ -237,7 +237,7 @@ static void print_text(struct cli *cli, const struct view *v, const struct healt
 	if (c->id < 0)
 		printf("  controllers  %s\n",
 		       link_refusal(cli) ? link_refusal(cli)
-					 : "none answers: nothing is decided until one does");
+					 : "none responds: metadata cannot change until one does");
 	else
 		print_controllers(cli, c, h);
 	printf("  brokers      %d of %d up", h->active, h->brokers);

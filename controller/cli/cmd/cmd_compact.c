@@ -163,7 +163,7 @@ static int say_silent(const struct replicas *all)
 	if (all->n_silent == 0)
 		return CLI_OK;
 	for (int32_t i = 0; i < all->n_silent; i++)
-		fprintf(stderr, "broker %d did not answer: its replicas are left out\n",
+		fprintf(stderr, "broker %d did not respond: its replicas are left out\n",
 			all->silent[i]);
 	return all->n > 0 ? CLI_PARTLY : CLI_UNREACHABLE;
 }
@@ -177,9 +177,9 @@ static int refuse_others(struct cli *cli, const struct view *v)
 		if (!view_topic_conf(v, w.topic).is_compacted)
 			return cli_fail(
 				cli, CLI_USAGE,
-				"%.*s is not compacted: its cleanup.policy is %s; weir "
-				"configs set topics/%.*s cleanup.policy=compact changes that: only "
-				"the last record of a key stays, and none without a key",
+				"%.*s is not compacted: its cleanup.policy is %s; weir configs set "
+				"topics/%.*s cleanup.policy=compact changes that: compaction keeps "
+				"only the last record of each key, and no record without a key",
 				(int)w.topic->name.n, w.topic->name.at,
 				view_topic_conf(v, w.topic).is_deleted
 					? "delete"
@@ -330,7 +330,7 @@ static int print_results(struct cli *cli, const struct replicas *all)
 		else if (!str_null(r->is.problem))
 			out_str(&o, r->is.problem);
 		else if (is_forgotten)
-			out_z(&o, "its broker was restarted meanwhile: ask again");
+			out_z(&o, "its broker has restarted: run the command again");
 		else if (r->is.open_from >= 0)
 			out_str(&o, arena_printf(&cli->mem,
 						 "a transaction is open from offset %" PRId64
@@ -367,8 +367,8 @@ static int say_busy(struct cli *cli, const struct replicas *all)
 	if (n == 0)
 		return CLI_OK;
 	fprintf(stderr,
-		"%d of %d replicas are not compacted yet after %s; that goes on: weir topics "
-		"compaction -w shows it, --timeout waits longer\n",
+		"%d of %d replicas are not compacted yet after %s; compaction continues: watch it "
+		"with weir topics compaction -w, or raise --timeout\n",
 		n, all->n, text_of_duration(cli, cli->wait_ms));
 	return CLI_UNREACHABLE;
 }

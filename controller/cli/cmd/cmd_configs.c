@@ -49,7 +49,7 @@ static int print_described(struct cli *cli, const struct config_resource *r,
 	int n = 0;
 
 	if (d->n_results < 1)
-		return cli_fail(cli, CLI_FAILED, "configs of %s: the answer is empty",
+		return cli_fail(cli, CLI_FAILED, "configs of %s: the response is empty",
 				cli->args[0]);
 	if (d->results[0].error_code)
 		return cli_fail_code(cli, d->results[0].error_code,
@@ -105,9 +105,9 @@ static int get(struct cli *cli, const struct view *v, const struct config_resour
 	if (!configs_ask(cli, v, r, &described))
 		return print_described(cli, r, &described, o);
 	if (!t)
-		return cli_fail(cli, CLI_UNREACHABLE, "configs of %s: the broker gives no answer",
+		return cli_fail(cli, CLI_UNREACHABLE, "configs of %s: the broker does not respond",
 				cli->args[0]);
-	fprintf(stderr, "no broker answers: showing what the metadata says\n");
+	fprintf(stderr, "no broker responds: showing the configs in the cluster metadata\n");
 	print_recorded(cli, t->configs, t->n_configs, false, o);
 	return CLI_OK;
 }
@@ -286,7 +286,7 @@ static int send_changes(struct cli *cli, Weir__AlterConfigsResource *changes, bo
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_CONFIGS ||
 	    response->configs->n_resources != 1)
-		return cli_fail(cli, CLI_FAILED, "change configs: the answer is of another kind");
+		return link_fail_unexpected(cli, "change configs");
 	result = response->configs->resources[0];
 	*note = result->message;
 	if (!result->code)
@@ -308,7 +308,7 @@ static int confirm_loss(struct cli *cli, Weir__AlterConfigsResource *changes,
 	config_loss_warn(cli, loss, "would be");
 	if (changes->type == RESOURCE_TOPIC)
 		return confirm(cli, "delete records of", changes->name, NULL);
-	return confirm(cli, "delete records by the defaults of", cli->args[0], NULL);
+	return confirm(cli, "delete records by changing the defaults of", cli->args[0], NULL);
 }
 
 static int apply_changes(struct cli *cli, struct view *v, const struct config_resource *r,

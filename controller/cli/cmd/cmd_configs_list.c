@@ -198,7 +198,7 @@ static void text_config(struct cli *cli, const char *resource,
 	if (!str_null(c->documentation) && c->documentation.n)
 		printf("  meaning    %.*s\n", (int)c->documentation.n, c->documentation.at);
 	for (int32_t i = 0; i < c->n_synonyms; i++)
-		printf("  %s %s = %.*s   (%s)\n", i == 0 ? "in force  " : "then      ",
+		printf("  %s %s = %.*s   (%s)\n", i == 0 ? "effective " : "then      ",
 		       shown(cli, c, c->synonyms[i].value), (int)c->synonyms[i].name.n,
 		       c->synonyms[i].name.at, configs_source(c->synonyms[i].source));
 }
@@ -256,8 +256,8 @@ static int tell_key(struct cli *cli, const struct view *v, const char *key, stru
 			return CLI_OK;
 	}
 	return cli_fail(cli, CLI_MISSING,
-			"no config %s; all there are: weir configs list brokers/ID "
-			"--all, weir configs list topics/NAME --all",
+			"no config %s; list all configs with: weir configs list brokers/ID --all, "
+			"weir configs list topics/NAME --all",
 			key);
 }
 
@@ -274,7 +274,7 @@ static int describe(struct cli *cli, const struct view *v, struct json *j)
 	if ((code = configs_resource(cli, cli->args[0], &r)))
 		return code;
 	if (!*r.name)
-		return cli_fail(cli, CLI_USAGE, "%s: of which broker? Write brokers/1",
+		return cli_fail(cli, CLI_USAGE, "%s: name a broker, for example brokers/1",
 				cli->args[0]);
 	if ((code = configs_describe(cli, v, &r, &d)))
 		return code;

@@ -175,7 +175,7 @@ int cmd_debug_bundle(struct cli *cli)
 				b.dir, err_text(e));
 	if (!is_empty(b.dir))
 		return cli_fail(cli, CLI_UNSAFE,
-				"%s is not empty: a bundle wants a directory of its own", b.dir);
+				"%s is not empty: a bundle needs its own directory", b.dir);
 	out_begin(&b.out, cli, "BundleList", columns, ARRAY_LEN(columns));
 	add_all(&b);
 	out_end(&b.out);

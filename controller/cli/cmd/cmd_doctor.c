@@ -68,15 +68,16 @@ static const char *why_text(struct cli *cli, enum err e, const char *host)
 	if (e == ERR_NOT_FOUND)
 		return arena_printf(&cli->mem,
 				    "%s does not resolve here: advertised.listeners must name an "
-				    "address that clients know",
+				    "address that clients can resolve",
 				    host)
 			.at;
 	if (e == ERR_REFUSED)
-		return "nobody listens there: a wrong port in advertised.listeners, or a firewall";
+		return "nothing listens on this port: a wrong port in advertised.listeners, or a "
+		       "firewall";
 	if (e == ERR_UNREACHABLE)
-		return "no route to it: a wrong host in advertised.listeners, or a firewall";
+		return "no route to this host: a wrong host in advertised.listeners, or a firewall";
 	if (e == ERR_TIMEOUT)
-		return "no answer: a firewall, or the broker hangs";
+		return "no response: a firewall, or the broker hangs";
 	return err_text(e);
 }
 
@@ -89,15 +90,17 @@ static void check_broker(struct doctor *d, const struct image_broker *b)
 	enum err e;
 
 	if (b->is_fenced || b->n_endpoints == 0) {
-		say(d, what, BROKEN, "the controller does not hear it; see: weir brokers describe");
+		say(d, what, BROKEN,
+		    "the controller receives no heartbeats from this broker; see: weir brokers "
+		    "describe");
 		return;
 	}
 	at = kafka_addr(cli, b);
 	if (is_loopback(at.host) && asked_from_afar(cli)) {
 		say(d, what, BROKEN,
 		    arena_printf(&cli->mem,
-				 "it advertises %s, which is this machine itself for every client: "
-				 "set advertised.listeners",
+				 "the broker advertises %s, which sends every client to its own "
+				 "machine: set advertised.listeners",
 				 at.host)
 			    .at);
 		return;
@@ -109,7 +112,7 @@ static void check_broker(struct doctor *d, const struct image_broker *b)
 				 : FINE,
 	    arena_printf(&cli->mem, "%s:%d   %s", at.host, at.port,
 			 e ? why_text(cli, e, at.host)
-			   : arena_printf(&cli->mem, "answers in %" PRId64 " ms", took_ms).at)
+			   : arena_printf(&cli->mem, "responds in %" PRId64 " ms", took_ms).at)
 		    .at);
 }
 
@@ -121,10 +124,10 @@ static void check_controller(struct doctor *d, const struct view *v)
 	struct cli *cli = d->out.cli;
 
 	if (c->id < 0 || (c->has_active && c->active < 0))
-		say(d, "controller", BROKEN, "none is active: nothing is decided");
+		say(d, "controller", BROKEN, "no controller is active: metadata cannot change");
 	else
 		say(d, "controller", c->n_silent_voters ? DOUBTFUL : FINE,
-		    arena_printf(&cli->mem, "%d is active, %zu of %zu answer",
+		    arena_printf(&cli->mem, "%d is active, %zu of %zu respond",
 				 c->has_active ? c->active : c->id,
 				 size_max(c->n_voters, 1) - c->n_silent_voters,
 				 size_max(c->n_voters, 1))
@@ -170,7 +173,7 @@ static void check_here(struct doctor *d)
 		return;
 	say(d, "open files", files.rlim_cur < FILES_MIN ? DOUBTFUL : FINE,
 	    arena_printf(&d->out.cli->mem,
-			 "this shell may have %llu; a broker needs one for each client, and is "
+			 "this shell's limit is %llu; a broker needs one for each client, and is "
 			 "faster with three for each busy partition",
 			 (unsigned long long)files.rlim_cur)
 		    .at);

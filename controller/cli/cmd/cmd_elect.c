@@ -64,8 +64,8 @@ static int tell_loss(struct cli *cli, const struct view *v, Weir__ElectLeaders *
 	if (allowed)
 		return CLI_OK;
 	return cli_fail(cli, CLI_UNSAFE,
-			"an unclean election gives up records that only the lost replicas have; if "
-			"that is wanted, add --allow-data-loss");
+			"an unclean election discards records that only the lost replicas have; to "
+			"accept that, add --allow-data-loss");
 }
 
 /* Where somebody leads, nothing is asked for and nothing is lost. */
@@ -98,11 +98,11 @@ static const struct image_partition *partition_of(const struct view *v,
 static void tell_leaders(const struct view *v, const Weir__ElectLeaders *elect)
 {
 	for (size_t i = 0; i < elect->n_partitions; i++)
-		printf("%s-%d has leader %d, none needed\n", elect->partitions[i]->topic,
+		printf("%s-%d has leader %d; no election is needed\n", elect->partitions[i]->topic,
 		       elect->partitions[i]->partition,
 		       partition_of(v, elect->partitions[i])->leader);
 	if (elect->all)
-		puts("every partition has a leader, none needed");
+		puts("every partition has a leader; no election is needed");
 }
 
 /* ---- balance, move ------------------------------------------------------------------------- */
@@ -189,7 +189,7 @@ static int tell_intent(struct cli *cli, const struct view *v, const Weir__ElectL
 		return CLI_OK;
 	}
 	if (away(cli, v, asked->n_partitions ? &only : NULL, &would) == 0 && out_is_for_people(cli))
-		puts("every leader is where it should be, as far as it can");
+		puts("no leader needs to move: every available preferred replica leads");
 	else
 		print_intent(cli, v, &would);
 	return CLI_OK;
@@ -224,8 +224,7 @@ static int ask(struct cli *cli, const Weir__ElectLeaders *elect, Weir__ElectResu
 		if ((code = link_call(cli, &request, "elect leaders", &response)))
 			return code;
 		if (response->body_case != WEIR__RESPONSE__BODY_ELECTIONS)
-			return cli_fail(cli, CLI_FAILED,
-					"elect leaders: the answer is of another kind");
+			return link_fail_unexpected(cli, "elect leaders");
 		add_results(cli, response->elections, out);
 		at += piece.n_partitions;
 	} while (at < elect->n_partitions);
@@ -254,7 +253,7 @@ int cmd_leaders_balance(struct cli *cli)
 	if (code)
 		return code;
 	if (away(cli, &v, NULL, &elect) == 0 && out_is_for_people(cli))
-		puts("every leader is where it should be, as far as it can");
+		puts("no leader needs to move: every available preferred replica leads");
 	else if (elect.n_partitions == 0 || cli_switch(cli, "dry-run"))
 		print_intent(cli, &v, &elect);
 	else
@@ -286,7 +285,7 @@ static int move_leaders(struct cli *cli, struct view *v, struct plan *plan)
 	if (away(cli, &after, plan, &elect))
 		code = elect_these(cli, v, &elect);
 	else if (out_is_for_people(cli))
-		puts("every leader is where it should be");
+		puts("no leader needs to move");
 	else
 		print_intent(cli, &after, &elect);
 	view_fini(&after);
@@ -302,7 +301,8 @@ int cmd_leaders_move(struct cli *cli)
 	int code;
 
 	if (!from || parse_i32(str_of(from), &id))
-		return cli_fail(cli, CLI_USAGE, "off which broker? Say --from ID");
+		return cli_fail(cli, CLI_USAGE,
+				"name the broker to move leaders away from: add --from ID");
 	if ((code = view_load(cli, &v)))
 		return code;
 	if (!image_broker(v.image, id)) {
@@ -311,7 +311,8 @@ int cmd_leaders_move(struct cli *cli)
 	}
 	plan_demote(cli, v.image, id, &plan);
 	if (plan.n == 0 && out_is_for_people(cli))
-		printf("broker %d is preferred nowhere that another replica in sync could lead\n",
+		printf("broker %d is not the preferred leader of any partition that another "
+		       "in-sync replica could lead\n",
 		       id);
 	else if (plan.n == 0 || cli_switch(cli, "dry-run"))
 		move_print_plan(cli, &plan);
@@ -366,10 +367,9 @@ static int elect_to(struct cli *cli, const char *text)
 	int code;
 
 	if (parse_i32(str_of(text), &to) || cli->n_args == 0 || cli_switch(cli, "unclean"))
-		return cli_fail(
-			cli, CLI_USAGE,
-			"--to ID names the replica for the partitions that stand before it, "
-			"and is never unclean");
+		return cli_fail(cli, CLI_USAGE,
+				"--to ID needs a broker id and one or more partitions, and cannot "
+				"be combined with --unclean");
 	if ((code = view_load(cli, &v)))
 		return code;
 	for (int i = 0; !code && i < cli->n_args; i++)
@@ -400,10 +400,11 @@ static int build(struct cli *cli, Weir__ElectLeaders *out)
 	bool all = cli_switch(cli, "all"), unclean = cli_switch(cli, "unclean");
 
 	if (all == (cli->n_args > 0))
-		return cli_fail(cli, CLI_USAGE,
-				"name partitions (orders-0 orders-1), or say --all for every one");
+		return cli_fail(
+			cli, CLI_USAGE,
+			"name partitions (orders-0 orders-1), or add --all for every partition");
 	if (unclean && cli_switch(cli, "preferred"))
-		return cli_fail(cli, CLI_USAGE, "--preferred and --unclean exclude each other");
+		return cli_fail(cli, CLI_USAGE, "--preferred and --unclean cannot be combined");
 	out->type = unclean ? TYPE_UNCLEAN : TYPE_PREFERRED;
 	out->has_all = true;
 	out->all = all;
@@ -507,7 +508,7 @@ static int report(struct cli *cli, const struct view *before, const Weir__ElectR
 		failed++;
 	}
 	if (out_is_for_people(cli) && results->n_partitions == 0)
-		puts("every leader is where it should be");
+		puts("no leader needs to move");
 	if (out_is_for_people(cli))
 		out_drop(&o);
 	else

@@ -139,8 +139,8 @@ static int collect(struct tail *t)
 		t->n += take(t, log->entries[i], &t->v[t->n]);
 	if (log->start > 0 && (size_t)t->last > t->n)
 		fprintf(stderr,
-			"note: the metadata log begins at offset %" PRId64
-			"; what happened before is not in it\n",
+			"note: the metadata log starts at offset %" PRId64
+			"; earlier events are not available\n",
 			log->start);
 	return CLI_OK;
 }
@@ -181,8 +181,8 @@ static int read_flags(struct tail *t)
 		while (str_cut(&all, ',', &name))
 			known |= str_eq(str_trim(name), str_trim(one));
 		if (!known)
-			return cli_fail(t->cli, CLI_USAGE, "--type %.*s: there are %s", (int)one.n,
-					one.at, event_types);
+			return cli_fail(t->cli, CLI_USAGE, "--type %.*s: the types are %s",
+					(int)one.n, one.at, event_types);
 	}
 	if (since && !time_read(since, &t->since_ms))
 		return cli_fail(t->cli, CLI_USAGE,

@@ -123,7 +123,7 @@ static int update(struct cli *cli, int type)
 	if (!code)
 		code = link_call(cli, &request, "change features", &response);
 	if (!code && response->body_case != WEIR__RESPONSE__BODY_FEATURES)
-		code = cli_fail(cli, CLI_FAILED, "change features: the answer is of another kind");
+		code = link_fail_unexpected(cli, "change features");
 	if (!code)
 		code = tell(cli, &v, &in, response->features);
 	view_fini(&v);

@@ -46,8 +46,8 @@ static int check_harm(const struct change *c, const struct view *v)
 		return CLI_OK;
 	return cli_fail(c->cli, CLI_UNSAFE,
 			"fencing broker %d would leave %d partitions without a leader and %d below "
-			"min.insync.replicas; which: weir cluster can-restart %d; to do it "
-			"nevertheless: --allow-unavailable",
+			"min.insync.replicas; list them with weir cluster can-restart %d, or add "
+			"--allow-unavailable to fence it anyway",
 			c->id, h.offline, h.below, c->id);
 }
 
@@ -84,7 +84,7 @@ static int ask(const struct change *c)
 	hold.held = c->held;
 	request.body_case = WEIR__REQUEST__BODY_HOLD_BROKER;
 	request.hold_broker = &hold;
-	return link_call(c->cli, &request, c->held ? "fence the broker" : "let the broker in",
+	return link_call(c->cli, &request, c->held ? "fence the broker" : "unfence the broker",
 			 &response);
 }
 
@@ -109,8 +109,8 @@ static int wait_for_it(const struct change *c, const char **is)
 			return CLI_OK;
 		if (cli_now_ms() >= deadline_ms)
 			return cli_fail(c->cli, CLI_UNREACHABLE,
-					"broker %d may come back, but has not yet: is it running? "
-					"See: weir brokers describe %d",
+					"broker %d is allowed to rejoin, but has not yet: check "
+					"that it is running; see: weir brokers describe %d",
 					c->id, c->id);
 	}
 }

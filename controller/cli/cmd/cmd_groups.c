@@ -36,10 +36,10 @@ int cmd_groups_list(struct cli *cli)
 	}
 	out_end(&o);
 	if (l.n_silent > 0)
-		code = cli_fail(cli, CLI_PARTLY,
-				"%d brokers do not answer: the groups that they coordinate are not "
-				"listed",
-				l.n_silent);
+		code = cli_fail(
+			cli, CLI_PARTLY,
+			"%d brokers do not respond: the groups that they coordinate are not listed",
+			l.n_silent);
 	view_fini(&v);
 	return code;
 }

@@ -31,7 +31,7 @@ static int read_flags(struct cli *cli, struct group_plan *p)
 	if (!cli_number(cli, "members", 1, &p->members) || !cli_number(cli, "was", 0, &p->was))
 		return CLI_USAGE;
 	if (p->members < 1 || p->members > MEMBERS_MAX || p->was < 0 || p->was > MEMBERS_MAX)
-		return cli_fail(cli, CLI_USAGE, "a group has 1 to %d members here", MEMBERS_MAX);
+		return cli_fail(cli, CLI_USAGE, "a plan needs 1 to %d members", MEMBERS_MAX);
 	if (!assignor_named(name ? name : "range", &p->assignor))
 		return cli_fail(cli, CLI_USAGE,
 				"--assignor %s: write range, roundrobin, sticky or uniform", name);
@@ -150,7 +150,7 @@ int cmd_groups_plan(struct cli *cli)
 		for (int i = 0; i < p.n; i++)
 			n += p.now[i].n_partitions;
 		if (out_is_for_people(cli) && n < p.members)
-			printf("nothing to do for %d of them: there are only %d partitions\n",
+			printf("%d of the members would be idle: there are only %d partitions\n",
 			       (int)(p.members - n), (int)n);
 	}
 	view_fini(&v);

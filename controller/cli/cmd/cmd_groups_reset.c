@@ -17,16 +17,15 @@ static int read_where(struct cli *cli, struct offset_aim *r)
 		   *file = cli_flag(cli, "file");
 
 	if (!!to + !!shift + !!file != 1)
-		return cli_fail(
-			cli, CLI_USAGE,
-			"where to? Add --to earliest, latest, an OFFSET or a time, --shift N, "
-			"or --file FILE: one of them");
+		return cli_fail(cli, CLI_USAGE,
+				"name the new offsets with exactly one of: --to earliest, latest, "
+				"an OFFSET or a time; --shift N; --file FILE");
 	if (file)
 		return CLI_OK;
 	*r = (struct offset_aim){ .where = BY_SHIFT };
 	if (shift)
 		return parse_i64(str_of(shift), &r->n)
-			       ? cli_fail(cli, CLI_USAGE, "--shift %s is no number", shift)
+			       ? cli_fail(cli, CLI_USAGE, "--shift %s is not a number", shift)
 			       : CLI_OK;
 	r->where = TO_OFFSET;
 	if (strcmp(to, "earliest") == 0)
@@ -120,11 +119,11 @@ static int reset(struct cli *cli, const struct view *v, const struct offset_aim 
 	if ((code = offset_plan_may(cli, &g)))
 		return code;
 	if (group_is_new(&g))
-		fprintf(stderr, "note: there is no group %s yet; this makes it\n",
+		fprintf(stderr, "note: there is no group %s yet; this command creates it\n",
 			text_of_user(cli, g.id));
 	if (is_dry)
 		return offset_plan_print(cli, &plan, "would be set");
-	if ((code = confirm(cli, "move the offsets of group", g.id, NULL)) ||
+	if ((code = confirm(cli, "reset the offsets of group", g.id, NULL)) ||
 	    (code = offset_plan_commit(cli, &g, &plan)))
 		return code;
 	return offset_plan_print(cli, &plan, "set");
@@ -137,10 +136,9 @@ int cmd_groups_reset_offsets(struct cli *cli)
 	int code = read_where(cli, &aim);
 
 	if (!code && !cli->args[0][0])
-		return cli_fail(cli, CLI_USAGE,
-				"the group's name is empty; weir groups list has all");
+		return cli_fail(cli, CLI_USAGE, "the group's name is empty; see: weir groups list");
 	if (!code && cli_flag(cli, "file") && cli->n_args > 1)
-		return cli_fail(cli, CLI_USAGE, "the file says which partitions: leave out %s",
+		return cli_fail(cli, CLI_USAGE, "the file names the partitions: omit %s",
 				cli->args[1]);
 	if (code || (code = view_load(cli, &v)))
 		return code;

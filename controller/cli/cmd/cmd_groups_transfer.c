@@ -75,8 +75,8 @@ static int export_all(struct cli *cli, const struct view *v, const struct group_
 		}
 		++*n_left_out;
 		fprintf(stderr,
-			"warning: group '%s' is left out: no file holds a name that is empty, has "
-			"a zero byte or is not UTF-8\n",
+			"warning: group '%s' is left out: a file cannot hold a name that is empty, "
+			"has a zero byte or is not UTF-8\n",
 			text_of_user_str(cli, id));
 	}
 	return code;
@@ -102,9 +102,10 @@ int cmd_groups_export(struct cli *cli)
 	if (cli->n_args == 0)
 		group_list(cli, &v, &all);
 	if (all.n_silent > 0)
-		code = cli_fail(cli, CLI_UNREACHABLE,
-				"%d brokers do not answer: groups would be missing in the file",
-				all.n_silent);
+		code = cli_fail(
+			cli, CLI_UNREACHABLE,
+			"%d brokers do not respond: their groups would be missing from the file",
+			all.n_silent);
 	out_begin(&o, cli, "GroupOffsetList", columns, ARRAY_LEN(columns));
 	for (int i = 0; !code && i < cli->n_args; i++)
 		code = export_group(cli, &v, cli->args[i], true, &o);
@@ -149,10 +150,9 @@ static int find_groups(struct cli *cli, const struct offset_file *f, struct impo
 		struct str group = f->v[i].group;
 
 		if (group.n == 0 && !only)
-			return cli_fail(
-				cli, CLI_USAGE,
-				"%s, line %d: it does not say of which group: add --group NAME",
-				cli->args[0], f->v[i].line);
+			return cli_fail(cli, CLI_USAGE,
+					"%s, line %d: the line names no group: add --group NAME",
+					cli->args[0], f->v[i].line);
 		group = group.n == 0 ? str_of(only) : group;
 		is_there |= only && str_eq(group, str_of(only));
 		if ((!only || str_eq(group, str_of(only))) && !is_known(all, group))
@@ -160,7 +160,7 @@ static int find_groups(struct cli *cli, const struct offset_file *f, struct impo
 				(struct import){ &f->v[i], .group.id = cli_z(cli, group) };
 	}
 	return !only || is_there ? CLI_OK
-				 : cli_fail(cli, CLI_MISSING, "%s says nothing of group %s",
+				 : cli_fail(cli, CLI_MISSING, "%s has no offsets for group %s",
 					    cli->args[0], only);
 }
 
@@ -170,8 +170,8 @@ static bool is_commented_out(struct cli *cli, const struct import *one)
 	if (!one->first->may_be_comment || cli_flag(cli, "group") || !group_is_new(&one->group))
 		return false;
 	fprintf(stderr,
-		"warning: %s, line %d: left out as a comment, as there is no group %s; quote the "
-		"name to import its offsets\n",
+		"warning: %s, line %d: skipped as a comment, because there is no group %s; quote "
+		"the name to import its offsets\n",
 		cli->args[0], one->first->line, text_of_user_str(cli, one->first->group));
 	return true;
 }
@@ -190,7 +190,7 @@ static int prepare(struct cli *cli, const struct view *v, const struct offset_fi
 			continue;
 		n++;
 		if (group_is_new(&one->group)) /* a spreadsheet may have turned 007 into 7 */
-			fprintf(stderr, "note: there is no group %s yet; this makes it\n",
+			fprintf(stderr, "note: there is no group %s yet; this command creates it\n",
 				text_of_user_str(cli, str_of(one->group.id)));
 		code = offset_plan_of_file(cli, v, &one->group, cli->args[0], f, &one->plan);
 		if (!code)
@@ -198,7 +198,7 @@ static int prepare(struct cli *cli, const struct view *v, const struct offset_fi
 	}
 	all->n = n;
 	if (!code && n == 0)
-		return cli_fail(cli, CLI_USAGE, "%s: there are no offsets in it", cli->args[0]);
+		return cli_fail(cli, CLI_USAGE, "%s: the file has no offsets", cli->args[0]);
 	return code;
 }
 

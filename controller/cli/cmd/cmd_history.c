@@ -271,8 +271,8 @@ static int follow(struct watched *w)
 			return code;
 		if (page->start > w->image->offset)
 			return cli_fail(w->cli, CLI_FAILED,
-					"the log was cut off below offset %" PRId64
-					" before it was read; start again",
+					"the metadata log was deleted below offset %" PRId64
+					" before it was read; run the command again",
 					page->start);
 		for (size_t i = 0; i < page->n_entries && w->left != 0; i++) {
 			follow_record(w, page->entries[i]->record);

@@ -152,7 +152,7 @@ int cmd_leaders_list(struct cli *cli)
 	while (by && way < ARRAY_LEN(ways) && strcmp(by, ways[way].name) != 0)
 		way++;
 	if (way == ARRAY_LEN(ways))
-		return cli_fail(cli, CLI_USAGE, "--by %s: there are broker, topic and rack", by);
+		return cli_fail(cli, CLI_USAGE, "--by %s: must be broker, topic or rack", by);
 	if ((code = view_load(cli, &v)))
 		return code;
 	ways[way].print(cli, &v);

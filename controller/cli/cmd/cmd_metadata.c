@@ -70,8 +70,8 @@ int cmd_metadata_log_dump(struct cli *cli)
 		record_names_learn(&d.names, snapshot->records[r]);
 	if (from < page->start)
 		fprintf(stderr,
-			"the log begins at %" PRId64
-			": what came before lies in the snapshot (weir metadata snapshot show)\n",
+			"the log starts at offset %" PRId64
+			": earlier records are in the snapshot (weir metadata snapshot show)\n",
 			page->start);
 	code = print_pages(&d, page, from, to);
 	return end(&d, code);

@@ -144,7 +144,7 @@ static void describe(struct cli *cli, const struct view *v, const struct image_t
 			printf("start %" PRId64 "   high watermark %" PRId64 "\n", at->start,
 			       at->hw);
 		else
-			puts("offsets unknown: no leader answered");
+			puts("offsets unknown: no leader responded");
 	}
 	out_begin(&o, cli, "ReplicaList", columns, ARRAY_LEN(columns));
 	for (int32_t i = 0; i < p->replicas.n; i++)

@@ -69,9 +69,12 @@ int cmd_quorum_status(struct cli *cli)
 	alive = quorum_alive(q);
 	voters = quorum_voters(q);
 	if (out_is_for_people(cli)) {
-		printf("leader          %d\nepoch           %" PRId64 "\nhigh watermark  %" PRId64
-		       "\nvoters          %d of %d answer\nobservers       %d\nmax lag         "
-		       "%" PRId64 "\n",
+		printf("leader          %d\n"
+		       "epoch           %" PRId64 "\n"
+		       "high watermark  %" PRId64 "\n"
+		       "voters          %d of %d respond\n"
+		       "observers       %d\n"
+		       "max lag         %" PRId64 "\n",
 		       q->leader, q->epoch, q->high_watermark, alive, voters,
 		       (int)q->n_members - voters, quorum_lag(q));
 	} else {
@@ -155,7 +158,7 @@ static int id_of(struct cli *cli, int32_t *id)
 
 	if (parse_i32(s, id) == ERR_OK && *id >= 0)
 		return CLI_OK;
-	return cli_fail(cli, CLI_USAGE, "%s is no controller: write its id, for example 104",
+	return cli_fail(cli, CLI_USAGE, "%s is not a controller: write its id, for example 104",
 			cli->args[0]);
 }
 
@@ -201,8 +204,7 @@ int cmd_quorum_remove_voter(struct cli *cli)
 	int code = id_of(cli, &rm.id);
 
 	if (code || (!cli_switch(cli, "dry-run") &&
-		     (code = confirm(cli, "take the vote from controller", cli->args[0],
-				     "weir quorum add-voter"))))
+		     (code = confirm(cli, "remove voter", cli->args[0], "weir quorum add-voter"))))
 		return code;
 	if (!directory_of(cli, &id, &rm.directory_id))
 		return CLI_USAGE;

@@ -82,8 +82,8 @@ static int read_entity(struct cli *cli, struct quota_entity *out)
 	if (out->has[QUOTA_USER] || out->has[QUOTA_CLIENT] || out->has[QUOTA_IP])
 		return CLI_OK;
 	return cli_fail(cli, CLI_USAGE,
-			"for whom? --user NAME, --client-id NAME, both, or --ip ADDRESS; '*' "
-			"stands for all that have no quota of their own");
+			"name an entity: --user NAME, --client-id NAME, both, or --ip ADDRESS; '*' "
+			"is the default for entities without their own quota");
 }
 
 /* Removes "User:", so that both spellings change the same quota.  The prefix stays if Kafka's tools
@@ -315,7 +315,7 @@ int cmd_quotas_top(struct cli *cli)
 	if (!t.code)
 		print(&t, i64_max(cli_now_ms() - from_ms, 1));
 	if (!t.code && t.silent)
-		t.code = cli_fail(cli, CLI_PARTLY, "not every broker has answered");
+		t.code = cli_fail(cli, CLI_PARTLY, "not every broker has responded");
 	strmap_fini(&t.users);
 	view_fini(&v);
 	return t.code;

@@ -60,8 +60,8 @@ static int plan_topics(struct cli *cli, const struct view *v, struct plan *plan)
 	int n = 0, code;
 
 	if (!to)
-		return cli_fail(cli, CLI_USAGE, "--topics %s: onto which brokers? Add --to 1,2,3",
-				list);
+		return cli_fail(cli, CLI_USAGE,
+				"--topics %s needs the target brokers: add --to 1,2,3", list);
 	while (n < CLI_ARGS_MAX && str_cut(&rest, ',', &one))
 		names[n++] = cli_z(cli, str_trim(one));
 	if ((code = view_has_topics(cli, v, names, n)) ||
@@ -171,10 +171,10 @@ int cmd_replicas_reassign(struct cli *cli)
 
 	if ((off != NULL) + (file != NULL) + topics != 1)
 		return cli_fail(cli, CLI_USAGE,
-				"what is to be moved? --topics T --to 1,2,3, or --drain ID, or "
-				"--plan FILE");
+				"name the replicas to move: --topics T --to 1,2,3, or --drain ID, "
+				"or --plan FILE");
 	if (!topics && cli_flag(cli, "to"))
-		fputs("warning: --to goes with --topics, and has no effect here\n", stderr);
+		fputs("warning: --to applies only to --topics, and has no effect here\n", stderr);
 	if (off)
 		return drain(cli, off);
 	if ((code = view_load(cli, &v)))
@@ -207,8 +207,7 @@ static int check_undrain(struct cli *cli, const struct view *v, int32_t *id)
 	if (image_broker_active(v->image, *id))
 		return CLI_OK;
 	return cli_fail(cli, CLI_UNSAFE,
-			"broker %d is not in service: start it, or let it in with weir brokers "
-			"unfence %d",
+			"broker %d is not in service: start it, or run weir brokers unfence %d",
 			*id, *id);
 }
 
@@ -372,7 +371,7 @@ static int finish(struct cli *cli, const struct plan *plan, int64_t began_ms)
 
 	if (cli_switch(cli, "no-wait")) {
 		if (out_is_for_people(cli))
-			printf("asked for; see: weir replicas status -w%s\n",
+			printf("reassignment started; see: weir replicas status -w%s\n",
 			       plan->is_throttle_left ? " (the throttle stays until configs unset)"
 			       : plan->rate > 0       ? " (the throttle ends with the moves)"
 						      : "");
@@ -383,11 +382,10 @@ static int finish(struct cli *cli, const struct plan *plan, int64_t began_ms)
 	if ((code = wait_for(cli, plan, cli_now_ms() + wait_ms, &left)))
 		return code;
 	if (left)
-		return cli_fail(
-			cli, CLI_UNREACHABLE,
-			"%d of %d partitions still move after %s; they go on: weir replicas "
-			"status -w, weir replicas cancel",
-			left, plan->n, text_of_duration(cli, wait_ms));
+		return cli_fail(cli, CLI_UNREACHABLE,
+				"%d of %d partitions are still moving after %s; the reassignment "
+				"continues: weir replicas status -w, weir replicas cancel",
+				left, plan->n, text_of_duration(cli, wait_ms));
 	if (out_is_for_people(cli))
 		printf("done   %d partition%s in %s\n", plan->n, plan->n == 1 ? "" : "s",
 		       text_of_duration(cli, cli_now_ms() - began_ms));
@@ -414,7 +412,7 @@ static int carry_out(struct cli *cli, const struct view *v, struct plan *plan, b
 		return code;
 	plan_sort(plan);
 	if (plan->n == 0)
-		return nothing_to_do(cli, "nothing to move: it is so already");
+		return nothing_to_do(cli, "nothing to move: the replicas are already in place");
 	if (cli_switch(cli, "dry-run"))
 		return try_out(cli, plan, cancel);
 	if ((code = move_submit(cli, plan, cancel, &results)))
@@ -483,7 +481,7 @@ int cmd_replicas_status(struct cli *cli)
 	while (view_walk_partition(&w))
 		moving += image_is_moving(w.partition);
 	if (moving == 0 && out_is_for_people(cli)) {
-		puts("nothing moves");
+		puts("no reassignment is in progress");
 		goto out;
 	}
 	if (moving)
@@ -535,7 +533,7 @@ int cmd_replicas_cancel(struct cli *cli)
 		if (image_is_moving(w.partition) && is_named(cli, &w))
 			add_cancel(cli, &plan, &w);
 	if (plan.n == 0)
-		code = nothing_to_do(cli, "nothing of that moves");
+		code = nothing_to_do(cli, "no matching reassignment is in progress");
 	else
 		code = carry_out(cli, &v, &plan, true);
 	view_fini(&v);

@@ -167,9 +167,9 @@ static void print_controller(struct cli *cli, const struct view *v, const struct
 		       d->left, d->voters);
 		return;
 	}
-	printf("%s  without controller %d, %d of %d voters would be left, which is no majority: "
-	       "nothing is decided until it is back\n"
-	       "    (brokers go on serving; no elections, no changes of topics)\n",
+	printf("%s  without controller %d, %d of %d voters would be left, which is not a majority: "
+	       "metadata cannot change until it is back\n"
+	       "    (brokers keep serving; no elections, no topic changes)\n",
 	       text_colored(cli, OUT_RED, "NO"), d->node, d->left, d->voters);
 	remedy = missing >= 0 ? local_remedy(cli, v, missing) : NULL;
 	if (remedy)
@@ -178,7 +178,8 @@ static void print_controller(struct cli *cli, const struct view *v, const struct
 		printf("    next: start controller %d again: %s quorum describe\n", missing,
 		       cli->program);
 	else
-		printf("    next: with more voters one may be missing: %s quorum add-voter -h\n",
+		printf("    next: add voters, so that the quorum tolerates a failure: %s quorum "
+		       "add-voter -h\n",
 		       cli->program);
 }
 
@@ -245,7 +246,7 @@ int cmd_cluster_can_restart(struct cli *cli)
 	int code;
 
 	if (parse_i32(str_of(cli->args[0]), &d.node))
-		return cli_fail(cli, CLI_USAGE, "%s is no node: write its id, for example 2",
+		return cli_fail(cli, CLI_USAGE, "%s is not a node: write its id, for example 2",
 				cli->args[0]);
 	if ((code = view_load(cli, &v)))
 		return code;

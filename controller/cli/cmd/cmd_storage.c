@@ -109,9 +109,8 @@ static void tell_trash(struct cli *cli, const struct image_broker *b)
 
 	if (bytes > 0)
 		fprintf(stderr,
-			"broker %d: the trash has about %s more, which go when the disk runs "
-			"short; "
-			"weir trash list shows them\n",
+			"broker %d: the trash has about %s more, which is purged when disk space "
+			"runs low; see: weir trash list\n",
 			b->id, text_of_bytes(cli, bytes));
 }
 
@@ -125,8 +124,8 @@ static void ask(struct usage *u, const struct image_broker *b)
 		       &(struct kafka_call){ API_WEIR_STORAGE, 0, &weir_storage_request_schema,
 					     &weir_storage_response_schema, &in, r },
 		       ASK_MS)) {
-		fprintf(stderr, "broker %d does not answer%s\n", b->id,
-			b->is_fenced ? "" : ", or is too old to tell");
+		fprintf(stderr, "broker %d does not respond%s\n", b->id,
+			b->is_fenced ? "" : ", or its version is too old to report disk usage");
 		u->n_silent++;
 		return;
 	}
@@ -343,7 +342,7 @@ static void tell_disks(const struct usage *u)
 		if (d->error_code)
 			puts(text_colored(cli, OUT_RED, "failed"));
 		else if (d->total_bytes < 0)
-			puts("not looked at yet");
+			puts("not measured yet");
 		else if (d->full_in_ms == 0)
 			printf("%s of %s free, %s\n", text_of_bytes(cli, d->free_bytes),
 			       text_of_bytes(cli, d->total_bytes),
@@ -352,7 +351,7 @@ static void tell_disks(const struct usage *u)
 			printf("%s of %s free, %s\n", text_of_bytes(cli, d->free_bytes),
 			       text_of_bytes(cli, d->total_bytes),
 			       d->full_in_ms < 0
-				       ? "not full within sight"
+				       ? "not expected to fill up"
 				       : text_colored(
 						 cli, is_soon ? OUT_RED : OUT_PLAIN,
 						 arena_printf(&cli->mem, "full in %s",

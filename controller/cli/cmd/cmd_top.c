@@ -220,7 +220,7 @@ static void print_hot(struct top *t)
 	struct out o;
 
 	if (t->n_hot == 0) {
-		puts("no partition gets anything");
+		puts("no partition is receiving records");
 		return;
 	}
 	out_begin(&o, t->cli, "HotPartitionList", columns, ARRAY_LEN(columns));

@@ -150,7 +150,7 @@ static void print_eligible(struct cli *cli, const struct image_topic *t, int32_t
 		printf("%.*s-%d: %s\n", (int)t->name.n, t->name.at, number,
 		       view_waits_for(cli, cli_z(cli, t->name), number, p));
 	else if (p->elr.n > 0)
-		printf("%.*s-%d: eligible beside the ISR (ELR): %s\n", (int)t->name.n, t->name.at,
+		printf("%.*s-%d: eligible leader replicas (ELR): %s\n", (int)t->name.n, t->name.at,
 		       number, text_of_ids(cli, p->elr.v, p->elr.n));
 }
 

@@ -281,8 +281,8 @@ int cmd_topics_alter(struct cli *cli)
 		return CLI_USAGE;
 	if (count < 0)
 		return cli_fail(cli, CLI_USAGE,
-				"nothing to change: say how many partitions with -p N "
-				"(configs change with weir configs set topics/%s KEY=VALUE)",
+				"nothing to change: give the number of partitions with -p N (to "
+				"change configs: weir configs set topics/%s KEY=VALUE)",
 				cli->args[0]);
 	if ((code = count_partitions(cli, cli->args[0], &was)))
 		return code;
@@ -369,7 +369,7 @@ static int report_with_users(struct cli *cli, const char *verb, const Weir__Resp
 	struct out o;
 
 	if (response->body_case != WEIR__RESPONSE__BODY_TOPICS)
-		return cli_fail(cli, CLI_FAILED, "the answer is of another kind");
+		return link_fail_unexpected(cli, "change topics");
 	out_begin(&o, cli, "TopicChangeList", columns,
 		  (int)ARRAY_LEN(columns) - (has_cells ? 0 : USER_COLUMNS));
 	for (size_t i = 0; i < results->n_topics; i++) {

@@ -130,9 +130,9 @@ static int select_items(struct cli *cli, struct trash_list *list)
 	list->n_items = n;
 	if (n > 0)
 		return CLI_OK;
-	return cli_fail(
-		cli, CLI_MISSING, "%s is not in the trash%s; weir trash list shows what is", name,
-		list->n_silent + list->n_too_old > 0 ? " of the brokers that answered" : "");
+	return cli_fail(cli, CLI_MISSING, "%s is not in the trash%s; see: weir trash list", name,
+			list->n_silent + list->n_too_old > 0 ? " of the brokers that responded"
+							     : "");
 }
 
 /* Loads the cluster and the trash of one topic, or with NULL all of it. */
@@ -179,7 +179,7 @@ int cmd_trash_purge(struct cli *cli)
 {
 	if (cli_switch(cli, "all") == (cli->n_args > 0))
 		return cli_fail(cli, CLI_USAGE,
-				"name one ID or topic of weir trash list, or say --all");
+				"name one ID or topic from weir trash list, or add --all");
 	return run_with_trash(cli,
 			      cli->n_args > 0 && !looks_like_id(cli->args[0]) ? cli->args[0] : NULL,
 			      purge_items);
@@ -192,7 +192,7 @@ static int restore_named(struct cli *cli, const struct view *v, const struct tra
 
 	if (!name && (item->kind != TRASH_KIND_TOPIC || is_topic_back(v, item)))
 		return cli_fail(cli, CLI_USAGE,
-				"these records of %s become a topic of their own: add --as NAME",
+				"these records of %s are restored as a new topic: add --as NAME",
 				item->newest->topic);
 	name = name ? name : item->newest->topic;
 	if (image_topic_named(v->image, str_of(name)))
@@ -245,14 +245,12 @@ static int undelete_last(struct cli *cli, const struct view *v, struct trash_lis
 	if (code)
 		return code;
 	if (!last)
-		return cli_fail(
-			cli, CLI_MISSING,
-			"no deleted topic %s is in the trash; weir trash list %s shows what "
-			"is",
-			cli->args[0], cli->args[0]);
+		return cli_fail(cli, CLI_MISSING,
+				"no deleted topic %s is in the trash; see: weir trash list %s",
+				cli->args[0], cli->args[0]);
 	if (n > 1)
-		fprintf(stderr, "the trash has %d deleted topics %s; this is %s\n", n, cli->args[0],
-			last->id);
+		fprintf(stderr, "the trash has %d deleted topics named %s; using %s\n", n,
+			cli->args[0], last->id);
 	return restore_named(cli, v, list, last);
 }
 

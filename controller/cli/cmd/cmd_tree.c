@@ -22,11 +22,11 @@ static int image_at(struct cli *cli, int64_t offset, struct image **out)
 	if (code)
 		return code;
 	if (log->start > 0)
-		return cli_fail(cli, CLI_MISSING,
-				"the log begins at offset %" PRId64 ": the state at %" PRId64
-				" cannot be folded from it; keep states with weir metadata "
-				"snapshot save",
-				log->start, offset);
+		return cli_fail(
+			cli, CLI_MISSING,
+			"the log starts at offset %" PRId64 ", so the state at %" PRId64
+			" cannot be rebuilt from it; keep states with weir metadata snapshot save",
+			log->start, offset);
 	if (log->end <= offset)
 		return cli_fail(cli, CLI_MISSING,
 				"there is no record %" PRId64 " yet: the log ends at %" PRId64,
@@ -34,7 +34,7 @@ static int image_at(struct cli *cli, int64_t offset, struct image **out)
 	*out = image_new();
 	for (size_t i = 0; i < log->n_entries; i++)
 		if (image_apply(*out, log->entries[i]->record) == ERR_INVALID)
-			return cli_fail(cli, CLI_FAILED, "record %" PRId64 " makes no sense",
+			return cli_fail(cli, CLI_FAILED, "record %" PRId64 " is invalid",
 					log->entries[i]->offset);
 	return CLI_OK;
 }
@@ -231,7 +231,7 @@ static int load_side(struct cli *cli, const char *text, struct image **out)
 
 	*out = NULL;
 	if (!parse_i64(str_of(text), &offset))
-		return offset < 0 ? cli_fail(cli, CLI_USAGE, "%s is no offset", text)
+		return offset < 0 ? cli_fail(cli, CLI_USAGE, "%s is not an offset", text)
 				  : image_at(cli, offset, out);
 	if (strcmp(text, "now") != 0 && cli->n_given < CLI_GIVEN_MAX) {
 		cli->given[cli->n_given].name = "saved";

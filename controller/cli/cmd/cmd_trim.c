@@ -55,8 +55,8 @@ static int read_bound(struct cli *cli, struct trim *out)
 	out->offset = -1;
 	if (!text)
 		return cli_fail(cli, CLI_USAGE,
-				"up to where? Add --before OFFSET, or a time: --before "
-				"2026-03-01T12:00:00Z");
+				"name the records to delete: add --before OFFSET, or a time: "
+				"--before 2026-03-01T12:00:00Z");
 	if (strcmp(text, "latest") == 0) {
 		out->offset = ALL_OF_IT;
 		return CLI_OK;
@@ -100,9 +100,9 @@ static int refuse_beyond(struct cli *cli, const struct trim *t, const struct cut
 		return CLI_OK;
 	time = as_time(cli, t->offset);
 	return cli_fail(cli, CLI_USAGE,
-			"--before %" PRId64 " is no offset of %s, which ends at %" PRId64
-			": nothing was deleted; %s%s%s if all %" PRId64
-			" records are to go, write --before latest",
+			"--before %" PRId64 " is not an offset of %s, which ends at %" PRId64
+			": nothing was deleted; %s%s%s to delete all %" PRId64
+			" records, write --before latest",
 			t->offset, cli->args[0], end,
 			time ? "if it is a time, write --before " : "", time ? time : "",
 			time ? ";" : "", records);
@@ -342,12 +342,11 @@ static int print_cuts(struct cli *cli, const struct trim *t, const struct cut *c
 	}
 	out_end(&o);
 	if (kept > 0)
-		return cli_fail(
-			cli, failed < n ? CLI_PARTLY : CLI_FAILED,
-			"%s is not trimmed: its cleanup.policy deletes nothing; weir configs set "
-			"topics/%s cleanup.policy=compact,delete allows it, and lets "
-			"retention.ms delete, too",
-			name, name);
+		return cli_fail(cli, failed < n ? CLI_PARTLY : CLI_FAILED,
+				"%s is not trimmed: its cleanup.policy does not include delete; "
+				"weir configs set topics/%s cleanup.policy=compact,delete allows "
+				"trimming, and also lets retention.ms delete records",
+				name, name);
 	return failed == 0 ? CLI_OK : failed < n ? CLI_PARTLY : CLI_FAILED;
 }
 

@@ -38,7 +38,7 @@ int cmd_txn_list(struct cli *cli)
 	out_end(&o);
 	if (n_silent > 0)
 		code = cli_fail(cli, CLI_PARTLY,
-				"%d brokers do not answer: the transactions that they coordinate "
+				"%d brokers do not respond: the transactions that they coordinate "
 				"are not listed",
 				n_silent);
 	view_fini(&v);
@@ -90,7 +90,7 @@ int cmd_txn_describe(struct cli *cli)
 			       (long long)t->producer_id, t->producer_epoch,
 			       text_of_duration(cli, t->transaction_timeout_ms), b->id);
 			if (txn_open_ms(t) >= 0)
-				printf("  open for %s: readers of committed data wait behind it\n",
+				printf("  open for %s: read_committed consumers wait behind it\n",
 				       text_of_duration(cli, txn_open_ms(t)));
 		}
 		out_begin(&o, cli, "TransactionPartitionList", columns, ARRAY_LEN(columns));

@@ -98,11 +98,11 @@ static int check_there(struct cli *cli, const char *user, bool is_wanted)
 	view_fini(&v);
 	if (is_there == is_wanted)
 		return CLI_OK;
-	return is_there
-		       ? cli_fail(cli, CLI_FAILED,
-				  "there is a user %s: weir users password %s changes its password",
-				  user, user)
-		       : cli_fail(cli, CLI_MISSING, "no user %s; see: weir users list", user);
+	return is_there ? cli_fail(cli, CLI_FAILED,
+				   "user %s already exists: weir users password %s changes its "
+				   "password",
+				   user, user)
+			: cli_fail(cli, CLI_MISSING, "no user %s; see: weir users list", user);
 }
 
 static int set_password(struct cli *cli, bool is_there, const char *result)
@@ -117,7 +117,7 @@ static int set_password(struct cli *cli, bool is_there, const char *result)
 	if (!cli_number(cli, "iterations", SCRAM_ITERATIONS_MIN, &iterations))
 		return CLI_USAGE;
 	if (iterations < SCRAM_ITERATIONS_MIN || iterations > SCRAM_ITERATIONS_MAX)
-		return cli_fail(cli, CLI_USAGE, "--iterations may be %d to %d",
+		return cli_fail(cli, CLI_USAGE, "--iterations must be from %d to %d",
 				SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX);
 	if ((code = check_there(cli, cli->args[0], is_there)) ||
 	    (code = password_read(cli, cli->args[0], &password)))

@@ -13,13 +13,14 @@
 #define PATTERN_BYTES 1024
 
 static const struct flag common_flags[] = {
-	{ "bootstrap-server", 0, "HOST:PORT,...", "brokers to ask; required" },
-	{ "bootstrap-controller", 0, "HOST:PORT,...", "controllers to ask instead" },
-	{ "command-config", 0, "FILE", "how to log in and encrypt, as Kafka's clients have it" },
+	{ "bootstrap-server", 0, "HOST:PORT,...", "the brokers to connect to; required" },
+	{ "bootstrap-controller", 0, "HOST:PORT,...", "the controllers to connect to instead" },
+	{ "command-config", 0, "FILE",
+	  "a Kafka client properties file, for authentication and TLS" },
 	{ "timeout", 0, "MS", "how long to wait for the cluster" },
-	{ "saved", 0, "FILE", "look at metadata that weir metadata snapshot save has written" },
-	{ "help", 'h', NULL, "these options" },
-	{ "version", 0, NULL, "the version" },
+	{ "saved", 0, "FILE", "read metadata from a file written by weir metadata snapshot save" },
+	{ "help", 'h', NULL, "print these options" },
+	{ "version", 0, NULL, "print the version" },
 };
 
 static const struct compat_tool *tools(int *n)

@@ -17,7 +17,7 @@
 const struct flag compat_configs_flags[COMPAT_CONFIGS_FLAGS] = {
 	{ "describe", 0, NULL, "List configs of the entity." },
 	{ "alter", 0, NULL, "Alter the configuration of the entity." },
-	{ "all", 0, NULL, "With --describe: all configs, those at their defaults, too." },
+	{ "all", 0, NULL, "With --describe: all configs, including defaults." },
 	{ "entity-type", 0, "TYPE", "topics, brokers, users, clients or ips." },
 	{ "entity-name", 0, "NAME", "Name of the entity: a topic, a broker's id, a user, ..." },
 	{ "entity-default", 0, NULL, "The default of all brokers, users, clients or ips." },
@@ -31,10 +31,10 @@ const struct flag compat_configs_flags[COMPAT_CONFIGS_FLAGS] = {
 	{ "ip", 0, "ADDRESS", "Short for --entity-type ips --entity-name ADDRESS." },
 	{ "ip-defaults", 0, NULL, "Short for --entity-type ips --entity-default." },
 	{ "add-config", 0, "k=v,k=[v,v]",
-	  "Configs to set; of users SCRAM-SHA-256=[iterations=N,password=P], or SHA-512." },
+	  "Configs to set; for users SCRAM-SHA-256=[iterations=N,password=P], or SHA-512." },
 	{ "add-config-file", 0, "FILE", "Properties file of configs to set." },
 	{ "delete-config", 0, "k,k", "Configs to remove." },
-	{ "force", 0, NULL, "Nothing is asked anyway." },
+	{ "force", 0, NULL, "Ignored: this tool never asks for confirmation." },
 };
 
 enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_DEFAULT_BROKER = 3 };

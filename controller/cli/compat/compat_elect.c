@@ -13,7 +13,7 @@ const struct flag compat_elect_flags[COMPAT_ELECT_FLAGS] = {
 	{ "topic", 0, "NAME", "The topic, with --partition." },
 	{ "partition", 0, "N", "The partition, with --topic." },
 	{ "path-to-json-file", 0, "FILE", "{\"partitions\":[{\"topic\":\"t\",\"partition\":0}]}" },
-	{ "admin.config", 0, "FILE", "Nothing here needs it." },
+	{ "admin.config", 0, "FILE", "Accepted and ignored." },
 };
 
 enum { TYPE_PREFERRED, TYPE_UNCLEAN };
@@ -50,7 +50,7 @@ int compat_elect(struct cli *cli)
 	if (link_call(cli, &request, "elect leaders", &response))
 		return CLI_FAILED;
 	if (response->body_case != WEIR__RESPONSE__BODY_ELECTIONS)
-		return fail("the answer is of another kind");
+		return fail("unexpected response type");
 	return report(cli, response->elections,
 		      elect.type == TYPE_UNCLEAN ? "UNCLEAN" : "PREFERRED");
 }

@@ -115,8 +115,7 @@ static int print_topic(struct cli *cli, const struct view *v, const struct image
 		if (offsets_ask(cli, v, t, all[i].n, time_ms, &offset))
 			fprintf(stderr,
 				"Skip getting offsets for topic-partition %.*s-%d due to error: "
-				"its "
-				"leader does not answer\n",
+				"its leader does not respond\n",
 				(int)t->name.n, t->name.at, all[i].n);
 		else if (offset >= 0)
 			printf("%.*s:%d:%" PRId64 "\n", (int)t->name.n, t->name.at, all[i].n,

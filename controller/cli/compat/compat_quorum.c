@@ -12,11 +12,12 @@
 
 const struct flag compat_quorum_flags[COMPAT_QUORUM_FLAGS] = {
 	{ "status", 0, NULL, "A short summary of the quorum." },
-	{ "replication", 0, NULL, "How far each replica of the metadata is." },
-	{ "human-readable", 0, NULL, "Times as so long ago, with --replication." },
-	{ "controller-id", 'i', "ID", "With remove-controller: whose vote goes." },
-	{ "controller-directory-id", 'd', "ID", "And on which disk it is." },
-	{ "dry-run", 0, NULL, "With add-controller and remove-controller: only say what." },
+	{ "replication", 0, NULL, "The replication state of each metadata replica." },
+	{ "human-readable", 0, NULL, "With --replication: show times relative to now." },
+	{ "controller-id", 'i', "ID", "With remove-controller: the id of the voter to remove." },
+	{ "controller-directory-id", 'd', "ID",
+	  "With remove-controller: that voter's directory id." },
+	{ "dry-run", 0, NULL, "With add-controller and remove-controller: only show the change." },
 };
 
 #define ASK_MS 10000

@@ -12,20 +12,22 @@
 #include <stdio.h>
 
 const struct flag compat_reassign_flags[COMPAT_REASSIGN_FLAGS] = {
-	{ "execute", 0, NULL, "Start what --reassignment-json-file says." },
-	{ "verify", 0, NULL, "How far what the file says is; ends throttles." },
+	{ "execute", 0, NULL, "Start the reassignment in --reassignment-json-file." },
+	{ "verify", 0, NULL, "Show the progress of the file's reassignment; clears throttles." },
 	{ "generate", 0, NULL, "Propose a reassignment of topics onto brokers." },
-	{ "cancel", 0, NULL, "Cancel what is active of the file." },
+	{ "cancel", 0, NULL, "Cancel the file's active reassignments." },
 	{ "list", 0, NULL, "List all active reassignments." },
 	{ "reassignment-json-file", 0, "FILE", "{\"partitions\":[{\"topic\":...}]}" },
 	{ "topics-to-move-json-file", 0, "FILE", "{\"topics\":[{\"topic\":\"t\"}]}" },
 	{ "broker-list", 0, "1,2,3", "Brokers to move to, with --generate." },
-	{ "throttle", 0, "BYTES/S", "Limit of the movement between brokers." },
-	{ "replica-alter-log-dirs-throttle", 0, "BYTES/S", "Of moves inside a broker." },
+	{ "throttle", 0, "BYTES/S", "Rate limit for moves between brokers." },
+	{ "replica-alter-log-dirs-throttle", 0, "BYTES/S",
+	  "Rate limit for moves between a broker's log directories." },
 	{ "preserve-throttles", 0, NULL, "Leave throttles as they are." },
-	{ "additional", 0, NULL, "With --execute: besides what is active." },
-	{ "disable-rack-aware", 0, NULL, "With --generate: racks do not count." },
-	{ "disallow-replication-factor-change", 0, NULL, "Refuse another number of replicas." },
+	{ "additional", 0, NULL, "With --execute: add to the active reassignments." },
+	{ "disable-rack-aware", 0, NULL, "With --generate: ignore racks." },
+	{ "disallow-replication-factor-change", 0, NULL,
+	  "Refuse to change the replication factor." },
 };
 
 #define ASK_MS 3000

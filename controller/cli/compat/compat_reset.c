@@ -65,8 +65,7 @@ static int check(struct cli *cli, struct offset_aim *aim)
 	if (!cli_flag(cli, "topic") && !cli_switch(cli, "all-topics"))
 		return compat_usage(cli, "One of the reset scopes should be defined: --all-topics, "
 					 "--topic.");
-	return read_aim(cli, aim) ? CLI_OK
-				  : compat_usage(cli, "the place to go to has the wrong form");
+	return read_aim(cli, aim) ? CLI_OK : compat_usage(cli, "the reset target is malformed");
 }
 
 /* ---- which partitions ------------------------------------------------------------------------ */

@@ -15,7 +15,7 @@ const struct flag compat_topics_flags[COMPAT_TOPICS_FLAGS] = {
 	{ "delete", 0, NULL, "Delete a topic." },
 	{ "alter", 0, NULL, "Alter the number of partitions." },
 	{ "describe", 0, NULL, "List details for the given topics." },
-	{ "topic", 0, "NAME", "The topic; a regular expression where topics are looked at." },
+	{ "topic", 0, "NAME", "The topic; a regular expression, except with --create." },
 	{ "topic-id", 0, "ID", "The topic's id, with --describe." },
 	{ "config", 0, "NAME=VALUE", "A config of the topic being created; may be repeated." },
 	{ "partitions", 0, "N", "The number of partitions." },
@@ -25,11 +25,12 @@ const struct flag compat_topics_flags[COMPAT_TOPICS_FLAGS] = {
 	{ "unavailable-partitions", 0, NULL, "Describe only those without an available leader." },
 	{ "under-min-isr-partitions", 0, NULL, "Describe only those below min.insync.replicas." },
 	{ "at-min-isr-partitions", 0, NULL, "Describe only those at min.insync.replicas." },
-	{ "topics-with-overrides", 0, NULL, "Describe only topics with configs of their own." },
-	{ "if-exists", 0, NULL, "A topic that is not there is fine." },
-	{ "if-not-exists", 0, NULL, "A topic that is there already is fine." },
+	{ "topics-with-overrides", 0, NULL, "Describe only topics with config overrides." },
+	{ "if-exists", 0, NULL, "Do not fail if the topic does not exist." },
+	{ "if-not-exists", 0, NULL, "Do not fail if the topic already exists." },
 	{ "exclude-internal", 0, NULL, "Without Kafka's internal topics." },
-	{ "partition-size-limit-per-response", 0, "N", "Answers come whole, whatever it says." },
+	{ "partition-size-limit-per-response", 0, "N",
+	  "Ignored: responses are not split into pages." },
 };
 
 #define REPLICAS_MAX IMAGE_REPLICAS_MAX
@@ -222,7 +223,7 @@ static bool read_configs(struct cli *cli, Weir__CreateTopic *t)
 static int check(struct cli *cli, const Weir__Response *r, int forgiven)
 {
 	if (r->body_case != WEIR__RESPONSE__BODY_TOPICS)
-		return fail("the answer is of another kind");
+		return fail("unexpected response type");
 	for (size_t i = 0; i < r->topics->n_topics; i++) {
 		const Weir__TopicResult *t = r->topics->topics[i];
 

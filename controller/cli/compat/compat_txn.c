@@ -17,18 +17,19 @@
 #define COLUMNS_MAX 9
 
 const struct flag compat_txn_flags[COMPAT_TXN_FLAGS] = {
-	{ "duration-filter", 0, "MS", "list: only what has been open for longer" },
+	{ "duration-filter", 0, "MS", "list: only transactions that have been open for longer" },
 	{ "transactional-id-pattern", 0, "REGEX", "list: only these ids" },
-	{ "transactional-id", 0, "ID", "describe: which" },
-	{ "transactionalId", 0, "ID", "forceTerminateTransaction: which" },
-	{ "topic", 0, "TOPIC", "describe-producers, abort, find-hanging: where" },
-	{ "partition", 0, "N", "of that topic" },
-	{ "broker-id", 0, "ID", "ask this broker's replicas instead of the leaders" },
-	{ "start-offset", 0, "OFFSET", "abort: the transaction that begins here" },
+	{ "transactional-id", 0, "ID", "describe: the transactional id" },
+	{ "transactionalId", 0, "ID", "forceTerminateTransaction: the transactional id" },
+	{ "topic", 0, "TOPIC", "describe-producers, abort, find-hanging: the topic" },
+	{ "partition", 0, "N", "the partition of that topic" },
+	{ "broker-id", 0, "ID", "query this broker's replicas instead of the leaders" },
+	{ "start-offset", 0, "OFFSET", "abort: the transaction that starts at this offset" },
 	{ "producer-id", 0, "ID", "abort: the transaction of this producer" },
 	{ "producer-epoch", 0, "N", "with --producer-id" },
 	{ "coordinator-epoch", 0, "N", "with --producer-id" },
-	{ "max-transaction-timeout", 0, "MINUTES", "find-hanging: only what is older; 15" },
+	{ "max-transaction-timeout", 0, "MINUTES",
+	  "find-hanging: only older transactions; default 15" },
 };
 
 /* ---- tables and flags ------------------------------------------------------------------------ */
@@ -93,8 +94,7 @@ static int find_producers(struct cli *cli, const struct view *v, struct known_pr
 		return CLI_FAILED;
 	if (!topic && (s.broker < 0 || s.partition >= 0))
 		return compat_refuse(
-			cli,
-			"say where to look: --topic, with or without --partition, or --broker-id");
+			cli, "specify --topic, with or without --partition, or --broker-id");
 	if (topic && s.partition >= image_topic_named(v->image, str_of(topic))->n_partitions)
 		return compat_refuse(cli, "%s has no partition %d", topic, s.partition);
 	if (s.broker >= 0 && !image_broker(v->image, s.broker))
@@ -111,7 +111,7 @@ static int listed(struct cli *cli, const struct image_broker *b,
 {
 	*out = (struct list_transactions_response){ 0 };
 	if (!b->is_fenced && !txns_listed(cli, b, in, COORDINATOR_ASK_MS, out))
-		return compat_refuse(cli, "broker %d does not answer", b->id);
+		return compat_refuse(cli, "broker %d does not respond", b->id);
 	if (out->error_code)
 		return cli_fail_code(cli, out->error_code, (struct str){ 0 },
 				     "broker %d does not list its transactions", b->id);
@@ -252,10 +252,11 @@ static int check_coordinators(struct cli *cli, const struct view *v)
 
 	for (int32_t i = 0; t && i < t->n_partitions; i++)
 		if (image_partition(t, i)->leader < 0)
-			return compat_refuse(cli,
-					     "__transaction_state-%d has no leader, so nobody can "
-					     "tell what hangs; see weir cluster health",
-					     i);
+			return compat_refuse(
+				cli,
+				"__transaction_state-%d has no leader, so hanging transactions "
+				"cannot be identified; see weir cluster health",
+				i);
 	return CLI_OK;
 }
 
@@ -318,7 +319,7 @@ static int write_abort(struct cli *cli, const struct view *v, struct known_produ
 		    COORDINATOR_ASK_MS) ||
 	    out.n_markers != 1 || out.markers->n_topics != 1 ||
 	    out.markers->topics->n_partitions != 1)
-		return compat_refuse(cli, "the partition's leader does not answer");
+		return compat_refuse(cli, "the partition's leader does not respond");
 	if (out.markers->topics->partitions->error_code)
 		return cli_fail_code(cli, out.markers->topics->partitions->error_code,
 				     (struct str){ 0 }, "the transaction was not aborted");
@@ -339,8 +340,9 @@ static int abort_one(struct cli *cli, const struct view *v)
 	    find_producers(cli, v, &found))
 		return CLI_FAILED;
 	if (offset < 0 && (id < 0 || epoch < 0 || !cli_flag(cli, "coordinator-epoch")))
-		return compat_refuse(cli, "say which: --start-offset, or --producer-id with "
-					  "--producer-epoch and --coordinator-epoch");
+		return compat_refuse(cli,
+				     "specify the transaction: --start-offset, or --producer-id "
+				     "with --producer-epoch and --coordinator-epoch");
 	for (int32_t i = 0; i < found.n; i++) {
 		struct known_producer *p = &found.v[i];
 
@@ -353,8 +355,8 @@ static int abort_one(struct cli *cli, const struct view *v)
 		}
 		return write_abort(cli, v, p);
 	}
-	return compat_refuse(
-		cli, "no such transaction is open there; describe-producers shows those that are");
+	return compat_refuse(cli, "the partition has no such open transaction; describe-producers "
+				  "lists the open ones");
 }
 
 /* ---- the command line ------------------------------------------------------------------------ */
@@ -394,6 +396,6 @@ int compat_txn(struct cli *cli)
 	for (size_t i = 0; i < ARRAY_LEN(verbs) && cli->n_args == 1; i++)
 		if (strcmp(cli->args[0], verbs[i].name) == 0)
 			return run(cli, &verbs[i]);
-	return compat_usage(cli, "say one of list, describe, describe-producers, abort, "
+	return compat_usage(cli, "specify one of list, describe, describe-producers, abort, "
 				 "find-hanging, forceTerminateTransaction");
 }

@@ -94,7 +94,7 @@ static int read_candidate(struct cli *cli, struct candidate *out)
 		return CLI_FAILED;
 	id = properties_get(cli, conf, "node.id");
 	if (str_null(id) || parse_i32(id, &out->id) || out->id < 0)
-		return fail(path, "node.id is not in it");
+		return fail(path, "the file has no node.id");
 	if (!read_directory(cli, conf, &out->directory))
 		return fail(path, "neither metadata.log.dir nor log.dirs names a directory with a "
 				  "controller's meta.properties");

@@ -198,9 +198,9 @@ int cmd_local_kill(struct cli *cli)
 		return code;
 	pid = n->pid;
 	if (!local_signal(&l, n, SIGKILL))
-		return cli_fail(cli, CLI_FAILED, "%s %d does not run", n->role, n->id);
+		return cli_fail(cli, CLI_FAILED, "%s %d is not running", n->role, n->id);
 	if (!local_wait_end(&l, n, cli_now_ms() + KILL_WAIT_MS))
-		return cli_fail(cli, CLI_FAILED, "%s %d (pid %d) got SIGKILL and is still there",
+		return cli_fail(cli, CLI_FAILED, "%s %d (pid %d) is still running after SIGKILL",
 				n->role, n->id, (int)pid);
 	n->pid = pid;
 	local_tell(cli, "killed", n, -1);
@@ -219,7 +219,7 @@ static int signal_one(struct cli *cli, int signal_number, const char *done)
 		return code;
 	if (!local_signal(&l, n, signal_number))
 		return cli_fail(cli, CLI_FAILED,
-				"%s %d does not run; start it: weir local restart %d", n->role,
+				"%s %d is not running; start it: weir local restart %d", n->role,
 				n->id, n->id);
 	/* The signal is only sent: what comes next may count on its effect. */
 	while (cli_now_ms() < deadline_ms && n->state != wanted) {
@@ -261,7 +261,7 @@ static void stop_role(struct local *l, bool brokers, int signal_number)
 		fprintf(stderr, "%s %d did not stop in time: killing it\n", n->role, n->id);
 		local_signal(l, n, SIGKILL);
 		if (!local_wait_end(l, n, cli_now_ms() + KILL_WAIT_MS))
-			fprintf(stderr, "%s %d (pid %d) got SIGKILL and is still there\n", n->role,
+			fprintf(stderr, "%s %d (pid %d) is still running after SIGKILL\n", n->role,
 				n->id, (int)n->pid);
 	}
 }
@@ -315,7 +315,7 @@ int cmd_local_down(struct cli *cli)
 		printf("stopped %d processes in %s   data stays in %s\n", stopped,
 		       text_of_duration(cli, took_ms), l.dir);
 	else
-		puts("nothing runs");
+		puts("no node is running");
 	return CLI_OK;
 }
 
@@ -337,7 +337,7 @@ int cmd_local_purge(struct cli *cli)
 	if (!out_is_for_people(cli))
 		tell_all(&l, "deleted", pids, true, cli_now_ms() - began_ms);
 	else if (access(l.dir, F_OK) == 0)
-		printf("deleted the cluster; files that others have put into %s stay there\n",
+		printf("deleted the cluster; files in %s that weir did not create were kept\n",
 		       l.dir);
 	else
 		printf("deleted %s\n", l.dir);

@@ -111,7 +111,7 @@ static void undo(struct local *l)
 			return;
 	}
 	if (!local_remove(l, true))
-		fprintf(stderr, "nothing of it runs; the logs stay in %s\n", l->dir);
+		fprintf(stderr, "no node of the cluster is running; the logs are in %s\n", l->dir);
 }
 
 /* What a command needs to mean the same cluster again: the shell may have another one in mind. */
@@ -144,8 +144,8 @@ static int remember_brokers(struct local *l, const struct local_node *n, struct 
 
 	if (running <= l->n_controllers / 2)
 		return cli_fail(l->cli, CLI_FAILED,
-				"%d of %d controllers run: without a majority broker %d would not "
-				"come back; start all: weir local up%s",
+				"%d of %d controllers are running: without a majority, broker %d "
+				"could not rejoin; start all nodes: weir local up%s",
 				running, l->n_controllers, n->id, dir_flag(l));
 	if ((code = wait_controller(l, before, deadline_ms, &image)))
 		return code;
@@ -163,7 +163,7 @@ static int end(struct local *l, struct local_node *n, int64_t deadline_ms)
 	local_signal(l, n, SIGKILL);
 	if (local_wait_end(l, n, cli_now_ms() + KILL_WAIT_MS))
 		return CLI_OK;
-	return cli_fail(l->cli, CLI_FAILED, "%s %d (pid %d) does not end", n->role, n->id,
+	return cli_fail(l->cli, CLI_FAILED, "%s %d (pid %d) did not exit", n->role, n->id,
 			(int)n->pid);
 }
 
@@ -191,8 +191,8 @@ static int wait_one_controller(struct local *l, const struct local_node *n, stru
 	}
 	(void)close(fd);
 	fprintf(stderr,
-		"note: %d of %d controllers run, and nothing is decided before a majority does: "
-		"weir local up%s\n",
+		"note: %d of %d controllers are running; metadata cannot change without a "
+		"majority: weir local up%s\n",
 		running, l->n_controllers, dir_flag(l));
 	return CLI_OK;
 }
@@ -245,12 +245,12 @@ static int check_shape(struct local *l)
 
 	if (strpbrk(l->dir, ",\\\r\n"))
 		return cli_fail(l->cli, CLI_USAGE,
-				"%s: log.dirs cannot hold a comma, a backslash or a line end; "
+				"%s: log.dirs cannot contain a comma, a backslash or a newline; "
 				"choose another --name or --dir",
 				text_of_user(l->cli, l->dir));
 	if (l->n_controllers != 1 && l->n_controllers != 3 && l->n_controllers != 5)
 		return cli_fail(l->cli, CLI_USAGE,
-				"--controllers: 1, 3 or 5, of which a majority must be up");
+				"--controllers must be 1, 3 or 5; a majority of them must be up");
 	if (l->n_brokers < 1 || l->n_brokers + l->n_controllers > LOCAL_NODES_MAX)
 		return cli_fail(l->cli, CLI_USAGE, "-n: 1 to %d brokers",
 				LOCAL_NODES_MAX - l->n_controllers);
@@ -273,15 +273,15 @@ static int prepare(struct local *l)
 		for (size_t i = 0; i < ARRAY_LEN(shape); i++)
 			if (cli_flag(l->cli, shape[i]) && strcmp(shape[i], "brokers") != 0)
 				return cli_fail(l->cli, CLI_UNSAFE,
-						"%s exists already: --%s is for a new one (weir "
-						"local purge "
-						"deletes it; its files may be edited)",
+						"%s already exists, and --%s applies only to a new "
+						"cluster: edit its files, or delete it with weir "
+						"local purge",
 						l->dir, shape[i]);
 		code = local_open(l);
 		if (!code && cli_switch(l->cli, "secure") && !l->is_secure)
 			code = cli_fail(l->cli, CLI_UNSAFE,
-					"%s exists already, and is not secure: choose another "
-					"--name for one that is",
+					"%s already exists and is not secure: choose another "
+					"--name for a secure cluster",
 					l->dir);
 		if (!code)
 			code = grow(l);
@@ -311,7 +311,8 @@ static int grow(struct local *l)
 	if (!cli_number(l->cli, "brokers", had, &n))
 		return CLI_USAGE;
 	if (n < had)
-		fprintf(stderr, "note: the cluster has %d brokers and keeps them\n", had);
+		fprintf(stderr, "note: the cluster keeps its %d brokers; -n does not remove any\n",
+			had);
 	if (n <= had)
 		return CLI_OK;
 	l->n_brokers = (int32_t)i64_min(n, LOCAL_NODES_MAX);
@@ -382,7 +383,7 @@ static int check_ports(struct local *l, bool is_new)
 					"127.0.0.1:%d, for %s %d: the address is in use: %s", port,
 					n->role, n->id,
 					is_new ? "choose --base-port"
-					       : "stop whoever listens there");
+					       : "stop the process that listens on it");
 	}
 	return CLI_OK;
 }
@@ -429,8 +430,8 @@ static int check_alive(struct local *l, const struct before *before)
 		if (n->state != LOCAL_DOWN)
 			continue;
 		local_show_last_words(l, n);
-		return cli_fail(l->cli, CLI_FAILED, "%s %d ended instead of becoming ready",
-				n->role, n->id);
+		return cli_fail(l->cli, CLI_FAILED, "%s %d exited before it became ready", n->role,
+				n->id);
 	}
 	return CLI_OK;
 }
@@ -453,7 +454,7 @@ static int wait_controller(struct local *l, struct before *before, int64_t deadl
 			for (; n->state != LOCAL_DOWN; n++)
 				continue;
 			local_show_last_words(l, n);
-			return cli_fail(l->cli, CLI_FAILED, "controller %d does not run", n->id);
+			return cli_fail(l->cli, CLI_FAILED, "controller %d is not running", n->id);
 		}
 		if (cli_now_ms() >= deadline_ms)
 			return cli_fail(l->cli, CLI_UNREACHABLE,
@@ -514,9 +515,8 @@ static int wait_brokers(struct local *l, const struct before *before, int64_t de
 			return code;
 		if (cli_now_ms() >= deadline_ms)
 			return cli_fail(l->cli, CLI_UNREACHABLE,
-					"broker %d is not ready after %s; its log lies in %s",
-					which, text_of_duration(l->cli, l->cli->timeout_ms),
-					l->dir);
+					"broker %d is not ready after %s; its log is in %s", which,
+					text_of_duration(l->cli, l->cli->timeout_ms), l->dir);
 		/* A look at thousands of partitions takes the time of those that we wait for. */
 		cli_sleep_ms(LOOK_EVERY_MS + i64_min(2 * (cli_now_ms() - asked_ms), SETTLE_MS));
 	}

@@ -91,8 +91,8 @@ static int read_marker(struct local *l, const char *path)
 	    l->n_brokers + l->n_controllers > LOCAL_NODES_MAX)
 		return cli_fail(
 			l->cli, CLI_FAILED,
-			"%s is damaged: it needs a line each for brokers=, controllers= (%d in "
-			"all at most), base.port= and port.step=, as the nodes' files have them",
+			"%s is damaged: it needs one line each for brokers=, controllers= (at most "
+			"%d nodes in total), base.port= and port.step=, matching the nodes' files",
 			path, LOCAL_NODES_MAX);
 	l->is_secure = str_eq(properties_get(l->cli, text, "secure"), STR("true"));
 	local_layout(l);

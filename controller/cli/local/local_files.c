@@ -79,7 +79,7 @@ int local_files_make(struct local *l)
 			return CLI_USAGE;
 		if (t[i].cut)
 			return cli_fail(l->cli, CLI_USAGE,
-					"more configuration than fits into %d bytes", FILE_BYTES);
+					"the configuration is larger than %d bytes", FILE_BYTES);
 	}
 	for (int i = 0; !e && i < l->n_nodes; i++)
 		e = write_node(l, &l->nodes[i], (struct str){ t[i].at, t[i].n });

@@ -175,7 +175,7 @@ static int record_pid(struct local *l, struct local_node *n, pid_t pid)
 	enum err e;
 
 	if (!read_process(l->cli, pid, &p))
-		return cli_fail(l->cli, CLI_FAILED, "%s %d ended at once", n->role, n->id);
+		return cli_fail(l->cli, CLI_FAILED, "%s %d exited immediately", n->role, n->id);
 	e = file_write_all(n->pid_file, arena_printf(&l->cli->mem, "%d %lld\n", (int)pid,
 						     (long long)p.start_ticks));
 	if (e) {
@@ -212,7 +212,7 @@ int local_start(struct local *l, struct local_node *n)
 	/* The pipe closes by itself when the program has started. */
 	if (pid < 0 || read(why[0], &failed, sizeof(failed)) > 0)
 		code = cli_fail(l->cli, CLI_FAILED,
-				"cannot start %s: %s. It belongs next to weir or on the PATH",
+				"cannot start %s: %s. Install it next to weir or on the PATH",
 				program, strerror(pid < 0 ? errno : failed));
 	else
 		code = record_pid(l, n, pid);

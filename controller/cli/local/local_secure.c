@@ -90,9 +90,11 @@ static enum err write_clients(struct local *l)
 			"sasl.mechanism=SCRAM-SHA-512\n"
 			"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule "
 			"required username=\"" LOCAL_ADMIN "\" password=\"%s\";\n"
-			"ssl.truststore.type=PEM\nssl.truststore.location=%s\n"
-			"# For what weir asks the controllers themselves:\n"
-			"ssl.keystore.type=PEM\nssl.keystore.location=%s\n"
+			"ssl.truststore.type=PEM\n"
+			"ssl.truststore.location=%s\n"
+			"# For requests that weir sends directly to the controllers:\n"
+			"ssl.keystore.type=PEM\n"
+			"ssl.keystore.location=%s\n"
 			"cluster.secret.file=%s\n",
 			local_bootstrap(l), password, ca, path_of(l, LOCAL_ADMIN, ".pem"),
 			path_of(l, "secret", "")));

@@ -85,13 +85,14 @@ int local_choose(struct cli *cli, struct local *l, struct local_node **out)
 	if (strcmp(cli->args[0], "leader-of") == 0) {
 		if (cli->n_args < 2)
 			return cli_fail(cli, CLI_USAGE,
-					"leader-of what? Write: leader-of orders-0");
+					"leader-of needs a partition: write leader-of orders-0");
 		return find_leader(cli, l, cli->args[1], out);
 	}
 	if (cli->n_args > 1)
-		return cli_fail(cli, CLI_USAGE, "one node at a time: what is %s?", cli->args[1]);
+		return cli_fail(cli, CLI_USAGE, "name one node at a time: unexpected argument %s",
+				cli->args[1]);
 	if (parse_i32(number_of(cli->args[0]), &id))
-		return cli_fail(cli, CLI_USAGE, "%s is no node: write its id, for example 2",
+		return cli_fail(cli, CLI_USAGE, "%s is not a node: write its id, for example 2",
 				cli->args[0]);
 	*out = find(l, id);
 	if (*out)
@@ -117,7 +118,8 @@ static int find_leader(struct cli *cli, struct local *l, const char *partition,
 	image = local_image(l, cli_now_ms() + ASK_MS);
 	if (!image)
 		return cli_fail(cli, CLI_UNREACHABLE,
-				"the controller gives no answer: who leads %s?", partition);
+				"cannot find the leader of %s: the controller does not respond",
+				partition);
 	topic = image_topic_named(image, tp.topic);
 	is_there = topic && tp.partition < topic->n_partitions;
 	if (is_there)

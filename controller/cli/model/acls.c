@@ -15,7 +15,8 @@ const char *acls_principal(struct cli *cli, const char *text)
 	name = str_trim(rest);
 	type = str_same(str_trim(type), STR("User")) ? STR("User") : type;
 	if (name.n > 1 && name.at[name.n - 1] == '*')
-		fprintf(stderr, "note: the * is part of this name; '*' alone means everybody\n");
+		fprintf(stderr,
+			"note: the * is part of this name; only '*' alone matches every user\n");
 	return arena_printf(&cli->mem, "%.*s:%.*s", (int)type.n, type.at, (int)name.n, name.at).at;
 }
 
@@ -43,11 +44,10 @@ int acls_resource(struct cli *cli, const char *text, struct acl *out)
 		}
 		return CLI_OK;
 	}
-	return cli_fail(
-		cli, CLI_USAGE,
-		"%s: write topics/NAME, groups/NAME, transactions/ID or cluster; a * at the "
-		"end stands for all that begin so",
-		text);
+	return cli_fail(cli, CLI_USAGE,
+			"%s: write topics/NAME, groups/NAME, transactions/ID or cluster; a * at "
+			"the end matches every name with that prefix",
+			text);
 }
 
 static int fail_op(struct cli *cli, struct str text, int type)
@@ -112,7 +112,7 @@ int acls_change(struct cli *cli, Weir__AlterAcls *m, const char *what, Weir__Acl
 	if ((code = link_call(cli, &request, what, &response)))
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_ACLS)
-		return cli_fail(cli, CLI_FAILED, "%s: the answer is of another kind", what);
+		return link_fail_unexpected(cli, what);
 	*out = response->acls;
 	for (size_t i = 0; !code && i < (*out)->n_created; i++)
 		if ((*out)->created[i]->code != KERR_NONE)

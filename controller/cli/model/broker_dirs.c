@@ -47,8 +47,8 @@ void broker_dirs_sum_up_strays(struct cli *cli, const struct image_broker *b)
 			}
 		if (has_some)
 			fprintf(stderr,
-				"broker %d: %s/*-stray has at least %s more, of topics that the "
-				"cluster does not know; weir brokers logdirs names them\n",
+				"broker %d: %s/*-stray has at least %s more, from topics that are "
+				"not in the metadata; weir brokers logdirs lists them\n",
 				b->id, text_of_user_str(cli, d->log_dir),
 				text_of_bytes(cli, bytes));
 	}

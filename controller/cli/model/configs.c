@@ -129,11 +129,10 @@ int configs_describe(struct cli *cli, const struct view *v, const struct config_
 	if (code)
 		return code;
 	if (configs_ask(cli, v, r, out) || out->n_results < 1)
-		return cli_fail(
-			cli, CLI_UNREACHABLE,
-			"configs of %s/%s: no broker gives an answer; what the metadata has: "
-			"weir configs list",
-			kind, r->name);
+		return cli_fail(cli, CLI_UNREACHABLE,
+				"configs of %s/%s: no broker responds; for the configs in the "
+				"metadata, see: weir configs list",
+				kind, r->name);
 	if (out->results[0].error_code)
 		return cli_fail_code(cli, out->results[0].error_code,
 				     str_null(out->results[0].error_message)

@@ -102,7 +102,8 @@ int configs_send_change(struct cli *cli, const Weir__Request *request, Weir__Res
 		return CLI_OK;
 	if (only_deletes) /* the way out for a broker that cannot start */
 		return link_call(cli, request, "change configs", response);
-	return cli_fail(cli, CLI_UNREACHABLE,
-			"broker %d must check its new stores, and does not respond: %s", id,
-			e == ERR_NOT_FOUND ? "it is not in service" : err_text(e));
+	return cli_fail(
+		cli, CLI_UNREACHABLE,
+		"broker %d must validate its new key and trust stores, but does not respond: %s",
+		id, e == ERR_NOT_FOUND ? "it is not in service" : err_text(e));
 }

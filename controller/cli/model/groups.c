@@ -75,7 +75,7 @@ int group_look(struct cli *cli, const struct view *v, const char *id, bool may_b
 		read_assignments(cli, v, g);
 	merge(g);
 	if (!may_be_new && group_is_new(g))
-		return cli_fail(cli, CLI_MISSING, "there is no group %s; weir groups list has all",
+		return cli_fail(cli, CLI_MISSING, "there is no group %s; see: weir groups list",
 				id);
 	read_lag(cli, g);
 	read_ends(cli, v, g);
@@ -103,7 +103,7 @@ static int describe(struct cli *cli, struct group_look *g)
 		       GROUP_ASK_MS) ||
 	    out->n_groups != 1)
 		return cli_fail(cli, CLI_UNREACHABLE,
-				"broker %d, which coordinates group %s, does not answer",
+				"broker %d, which coordinates group %s, does not respond",
 				g->coordinator->id, g->id);
 	g->said = &out->groups[0];
 	if (g->said->error_code)
@@ -306,7 +306,7 @@ int group_delete(struct cli *cli, const struct view *v, const char *id, int *err
 					     &delete_groups_response_schema, &in, &out },
 		       GROUP_ASK_MS) ||
 	    out.n_results != 1)
-		return cli_fail(cli, CLI_UNREACHABLE, "broker %d does not answer", b->id);
+		return cli_fail(cli, CLI_UNREACHABLE, "broker %d does not respond", b->id);
 	*error = out.results[0].error_code;
 	return CLI_OK;
 }

@@ -54,8 +54,7 @@ static int take_results(struct cli *cli, const struct plan *plan, const Weir__Re
 {
 	if (response->body_case != WEIR__RESPONSE__BODY_REASSIGNMENTS ||
 	    response->reassignments->n_partitions != (size_t)plan->n)
-		return cli_fail(cli, CLI_FAILED,
-				"reassign partitions: the answer is of another kind");
+		return link_fail_unexpected(cli, "reassign partitions");
 	*out = response->reassignments;
 	return CLI_OK;
 }
@@ -202,7 +201,7 @@ static void change_topics(struct changes *c, const struct plan *plan, bool set)
 static int check(struct cli *cli, const Weir__Response *response, bool set)
 {
 	if (response->body_case != WEIR__RESPONSE__BODY_CONFIGS)
-		return cli_fail(cli, CLI_FAILED, "throttle: the answer is of another kind");
+		return link_fail_unexpected(cli, "throttle");
 	for (size_t i = 0; set && i < response->configs->n_resources; i++) {
 		const Weir__ConfigResult *r = response->configs->resources[i];
 

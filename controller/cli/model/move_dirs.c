@@ -61,8 +61,8 @@ static int check_broker(struct cli *cli, const struct image_broker *b, const str
 	if ((e = ask_broker(cli, b, &call, ASK_MS)))
 		return cli_fail(
 			cli, CLI_UNREACHABLE,
-			"the plan names directories of broker %d, which does not answer: %s", b->id,
-			err_text(e));
+			"the plan names directories of broker %d, which does not respond: %s",
+			b->id, err_text(e));
 	for (at = 0; !str_null(dir = next(plan, b->id, &at, &i));)
 		if (!has_dir(&dirs, dir))
 			return cli_fail(cli, CLI_USAGE,
@@ -140,20 +140,18 @@ static int begin_broker(struct cli *cli, const struct image_broker *b, const str
 		return CLI_OK;
 	for (;; cli_sleep_ms(AGAIN_MS)) {
 		if ((e = ask_broker(cli, b, &call, ASK_MS)))
-			return cli_fail(
-				cli, CLI_UNREACHABLE,
-				"broker %d: its replicas move, but not into the directories "
-				"of the plan: %s",
-				b->id, err_text(e));
+			return cli_fail(cli, CLI_UNREACHABLE,
+					"broker %d: its replicas are moving, but not into the "
+					"directories of the plan: %s",
+					b->id, err_text(e));
 		code = worst(&out);
 		if (code == KERR_NONE)
 			return CLI_OK;
 		if (code != KERR_REPLICA_NOT_AVAILABLE || cli_now_ms() >= deadline_ms)
-			return cli_fail_code(
-				cli, (int)code, str_of(kerr_text(code)),
-				"broker %d: its replicas move, but not all into the "
-				"directories of the plan; ask again with the same plan",
-				b->id);
+			return cli_fail_code(cli, (int)code, str_of(kerr_text(code)),
+					     "broker %d: its replicas are moving, but not all into "
+					     "the directories of the plan; run the same plan again",
+					     b->id);
 	}
 }
 

@@ -354,8 +354,8 @@ static int read_json(struct reading *r, struct str text)
 
 		if (e &&
 		    (at == 0 || json_read(&r->cli->mem, (struct str){ text.at, at }, &root, &at)))
-			return cli_fail(r->cli, CLI_USAGE, "%s: this is no JSON from here on: %.*s",
-					r->path, (int)size_min(text.n - at, 30), text.at + at);
+			return cli_fail(r->cli, CLI_USAGE, "%s: invalid JSON at: %.*s", r->path,
+					(int)size_min(text.n - at, 30), text.at + at);
 		text = (struct str){ text.at + at, text.n - at };
 		list = root->kind == JSON_LIST ? root : json_member(root, "items");
 		list = list ? list : json_member(root, "partitions");
@@ -392,8 +392,7 @@ static int find_doubles(const struct reading *r)
 		if (by_place(&v[i - 1], &v[i]) == 0)
 			return cli_fail(
 				r->cli, CLI_USAGE,
-				"%s: %s-%d stands there twice, in lines %d and %d; which is "
-				"meant?",
+				"%s: %s-%d appears twice, in lines %d and %d; remove one of them",
 				r->path, text_of_user_str(r->cli, v[i]->topic), v[i]->partition,
 				i32_min(v[i - 1]->line, v[i]->line),
 				i32_max(v[i - 1]->line, v[i]->line));
@@ -440,11 +439,11 @@ int offset_file_read(struct cli *cli, const char *path, struct offset_file *out)
 	trimmed = behind_comments(text);
 	if (memchr(text.at, 0, text.n))
 		return cli_fail(cli, CLI_USAGE,
-				"%s: there are zero bytes in it: this is no text file", path);
+				"%s: the file contains zero bytes, so it is not a text file", path);
 	code = trimmed.n > 0 && strchr("[{", trimmed.at[0]) ? read_json(&r, trimmed)
 							    : read_sheet(&r, text);
 	if (code || (code = find_missing_group(&r)))
 		return code;
 	return out->n > 0 ? find_doubles(&r)
-			  : cli_fail(cli, CLI_USAGE, "%s: there are no offsets in it", path);
+			  : cli_fail(cli, CLI_USAGE, "%s: the file has no offsets", path);
 }

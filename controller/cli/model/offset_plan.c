@@ -117,7 +117,7 @@ int offset_plan_of_file(struct cli *cli, const struct view *v, const struct grou
 		p->v[p->n - 1].metadata = l->metadata;
 	}
 	if (p->n == 0)
-		return cli_fail(cli, CLI_MISSING, "%s says nothing of group %s", path, g->id);
+		return cli_fail(cli, CLI_MISSING, "%s has no offsets for group %s", path, g->id);
 	offset_plan_look(cli, v, p);
 	for (int i = 0; i < p->n; i++)
 		offset_step_find(cli, v, &(struct offset_aim){ TO_OFFSET, to[i] }, &p->v[i]);
@@ -131,8 +131,8 @@ int offset_plan_may(struct cli *cli, const struct group_look *g)
 	if (g->said->n_members == 0)
 		return CLI_OK;
 	return cli_fail(cli, CLI_UNSAFE,
-			"group %s has members (%d), which would go on where they are: stop them "
-			"first; weir groups members %s names them",
+			"group %s has members (%d), which would keep their current positions: stop "
+			"them first; weir groups members %s lists them",
 			g->id, g->said->n_members, g->id);
 }
 
@@ -171,8 +171,8 @@ int offset_plan_commit(struct cli *cli, const struct group_look *g, struct offse
 		       GROUP_ASK_MS) ||
 	    out.n_topics != in.n_topics)
 		return cli_fail(cli, CLI_UNREACHABLE,
-				"broker %d does not answer: whether the offsets were written, weir "
-				"groups describe %s shows",
+				"broker %d does not respond, so the offsets may or may not have "
+				"been written; check with: weir groups describe %s",
 				g->coordinator->id, g->id);
 	for (int i = 0; i < plan->n; i++)
 		if (plan->v[i].to >= 0)

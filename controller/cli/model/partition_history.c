@@ -109,7 +109,7 @@ void partition_history_note_beginning(const struct partition_history *s)
 {
 	if (!s->is_whole)
 		fprintf(stderr,
-			"note: the metadata log begins at offset %" PRId64
-			"; what happened before is not in it\n",
+			"note: the metadata log starts at offset %" PRId64
+			"; earlier events are not available\n",
 			s->log_start);
 }

@@ -17,7 +17,7 @@ static int read_json(struct cli *cli, const char *path, struct json_value **out)
 		return cli_fail(cli, e == ERR_NOT_FOUND ? CLI_MISSING : CLI_FAILED, "%s: %s", path,
 				e == ERR_NOT_FOUND ? "no such file" : err_text(e));
 	if (json_read(&cli->mem, text, out, &at))
-		return cli_fail(cli, CLI_USAGE, "%s, byte %zu: this is no JSON", path, at);
+		return cli_fail(cli, CLI_USAGE, "%s, byte %zu: invalid JSON", path, at);
 	return CLI_OK;
 }
 
@@ -52,14 +52,13 @@ static int read_replicas(struct cli *cli, const char *path, const struct json_va
 			 struct plan_item *i)
 {
 	if (list->kind != JSON_LIST)
-		return bad_item(cli, path, i,
-				"\"replicas\" is to be a list of broker ids: [1,2,3]");
+		return bad_item(cli, path, i, "\"replicas\" must be a list of broker ids: [1,2,3]");
 	if (list->n > IMAGE_REPLICAS_MAX)
 		return bad_item(cli, path, i, "a partition has at most 16 replicas");
 	for (const struct json_value *v = list->first; v; v = v->next) {
 		if (!is_id(v))
 			return bad_item(cli, path, i,
-					"what stands in \"replicas\" is no broker id");
+					"an entry of \"replicas\" is not a broker id");
 		i->replicas.v[i->replicas.n++] = (int32_t)v->number;
 	}
 	return CLI_OK;
@@ -79,7 +78,7 @@ static int read_dirs(struct cli *cli, const char *path, const struct json_value 
 		if (v->kind != JSON_TEXT || (v->text.at[0] != '/' && !str_eq(v->text, STR("any"))))
 			return bad_item(
 				cli, path, i,
-				"a directory in \"log_dirs\" is an absolute path, or \"any\"");
+				"a directory in \"log_dirs\" must be an absolute path, or \"any\"");
 		i->dirs[n++] = str_eq(v->text, STR("any")) ? (struct str){ NULL, 0 } : v->text;
 	}
 	return CLI_OK;
@@ -116,8 +115,8 @@ static int find_doubles(struct cli *cli, const char *path, const struct plan *p)
 
 		if (a->partition == b->partition && str_eq(a->topic, b->topic))
 			return cli_fail(cli, CLI_USAGE,
-					"%s: %.*s-%d stands there twice, in partitions[%d] and "
-					"partitions[%d]; which is meant?",
+					"%s: %.*s-%d appears twice, in partitions[%d] and "
+					"partitions[%d]; remove one of them",
 					path, (int)a->topic.n, a->topic.at, a->partition,
 					a->at < b->at ? a->at : b->at,
 					a->at < b->at ? b->at : a->at);
@@ -166,8 +165,7 @@ int plan_read_topics(struct cli *cli, const char *path, const char ***names, int
 		(*names)[(*n)++] = cli_z(cli, name->text);
 	}
 	return *n ? CLI_OK
-		  : cli_fail(cli, CLI_USAGE, "%s: there is no list \"topics\", or nothing in it",
-			     path);
+		  : cli_fail(cli, CLI_USAGE, "%s: the list \"topics\" is missing or empty", path);
 }
 
 void plan_add(struct cli *cli, struct plan *p, struct str topic, int32_t partition,

@@ -120,8 +120,7 @@ int producers_ask(struct cli *cli, const struct view *v, const struct producers_
 	if (a.n_answered == n)
 		return CLI_OK;
 	return cli_fail(cli, a.error == KERR_TOPIC_AUTHORIZATION_FAILED ? CLI_DENIED : CLI_PARTLY,
-			"the producers of %d of %d partitions are not known: %s", n - a.n_answered,
-			n,
+			"the producers of %d of %d partitions are unknown: %s", n - a.n_answered, n,
 			a.error ? kerr_text(a.error)
-				: "no broker answers for them; see weir cluster health");
+				: "no broker responds for them; see weir cluster health");
 }

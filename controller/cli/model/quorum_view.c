@@ -16,8 +16,7 @@ int quorum_load(struct cli *cli, const Weir__Quorum **out)
 	if ((code = link_call(cli, &request, "describe the quorum", &response)))
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_QUORUM)
-		return cli_fail(cli, CLI_FAILED,
-				"describe the quorum: the answer is of another kind");
+		return link_fail_unexpected(cli, "describe the quorum");
 	*out = response->quorum;
 	return CLI_OK;
 }

@@ -118,7 +118,7 @@ int quotas_change(struct cli *cli, const struct quota_entity *e, Weir__QuotaReco
 	if ((code = link_call(cli, &request, "change quotas", &response)))
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_QUOTAS || response->quotas->n_entries != 1)
-		return cli_fail(cli, CLI_FAILED, "change quotas: the answer is of another kind");
+		return link_fail_unexpected(cli, "change quotas");
 	r = response->quotas->entries[0];
 	return r->code ? cli_fail_code(cli, r->code, str_of(r->message), "%s",
 				       quota_whose(&cli->mem, e))

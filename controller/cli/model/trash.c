@@ -44,7 +44,7 @@ static int exchange(struct cli *cli, const struct image_broker *b, const Weir__T
 	request.trash = &body;
 	at = arena_must(&cli->mem, weir__request__get_packed_size(&request));
 	in.payload = (struct str){ (char *)at, weir__request__pack(&request, at) };
-	*message = STR("it does not answer");
+	*message = STR("it does not respond");
 	if (call_broker(cli, b,
 			&(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
 					      &weir_control_response_schema, &in, &said },
@@ -55,7 +55,7 @@ static int exchange(struct cli *cli, const struct image_broker *b, const Weir__T
 	if (said.error_code)
 		return said.error_code;
 	response = weir__response__unpack(&mem, said.payload.n, (const uint8_t *)said.payload.at);
-	*message = STR("its response makes no sense");
+	*message = STR("its response is invalid");
 	if (!response || response->body_case != WEIR__RESPONSE__BODY_TRASH)
 		return KERR_UNKNOWN_SERVER_ERROR;
 	*out = response->trash;
@@ -104,7 +104,8 @@ int trash_collect(struct cli *cli, const struct view *v, const char *topic, stru
 				(struct trash_copy){ im->brokers[i]->id, lists[i]->entries[k] };
 	out->n_items = trash_plan_items(&cli->mem, copies, (int32_t)n, &out->items);
 	if (out->n_silent > 0 && out->n_silent == im->n_brokers)
-		return cli_fail(cli, CLI_UNREACHABLE, "no broker tells what is in its trash");
+		return cli_fail(cli, CLI_UNREACHABLE,
+				"no broker returned the contents of its trash");
 	return CLI_OK;
 }
 
@@ -150,8 +151,8 @@ static int purge_topic(struct cli *cli, const struct view *v, const char *name, 
 			code = trash_purge_item(cli, v, &list.items[i], partition);
 	if (!code && list.n_silent > 0)
 		return cli_fail(cli, CLI_PARTLY,
-				"%s is not purged on every broker; when all answer again: weir "
-				"trash purge %s",
+				"%s is not purged on every broker; when all brokers respond again: "
+				"weir trash purge %s",
 				name, name);
 	return code;
 }

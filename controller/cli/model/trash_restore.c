@@ -107,7 +107,7 @@ static int create_topic(const struct restore *r, bool validate_only)
 	if ((code = link_call(cli, &request, "restore the topic", &response)))
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_TOPICS || response->topics->n_topics != 1)
-		return cli_fail(cli, CLI_FAILED, "the controller's response makes no sense");
+		return cli_fail(cli, CLI_FAILED, "the controller's response is invalid");
 	result = response->topics->topics[0];
 	if (result->code)
 		return cli_fail_code(cli, result->code, str_of(result->message), "restore %s",

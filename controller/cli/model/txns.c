@@ -78,15 +78,16 @@ int txn_find(struct cli *cli, const struct view *v, const char *name, const stru
 	if (code)
 		return code;
 	if (!txns_named(cli, *b, &id, 1, COORDINATOR_ASK_MS, t, &n) || n != 1)
-		return cli_fail(cli, CLI_UNREACHABLE,
-				"broker %d, which coordinates transactional id %s, does not answer",
-				(*b)->id, name);
+		return cli_fail(
+			cli, CLI_UNREACHABLE,
+			"broker %d, which coordinates transactional id %s, does not respond",
+			(*b)->id, name);
 	if ((*t)->error_code == KERR_TRANSACTIONAL_ID_NOT_FOUND)
 		return cli_fail(cli, CLI_MISSING,
-				"there is no transactional id %s; weir txn list has all", name);
+				"there is no transactional id %s; see: weir txn list", name);
 	if ((*t)->error_code)
 		return cli_fail_code(cli, (*t)->error_code, (struct str){ 0 },
-				     "transactional id %s cannot be looked at", name);
+				     "transactional id %s cannot be described", name);
 	return CLI_OK;
 }
 
@@ -104,9 +105,10 @@ int txn_take_over(struct cli *cli, const struct image_broker *b, const char *nam
 					     &init_producer_id_request_schema,
 					     &init_producer_id_response_schema, &in, &out },
 		       COORDINATOR_ASK_MS))
-		return cli_fail(cli, CLI_UNREACHABLE,
-				"broker %d, which coordinates transactional id %s, does not answer",
-				b->id, name);
+		return cli_fail(
+			cli, CLI_UNREACHABLE,
+			"broker %d, which coordinates transactional id %s, does not respond", b->id,
+			name);
 	if (out.error_code)
 		return cli_fail_code(cli, out.error_code, (struct str){ 0 },
 				     "the transaction of %s was not aborted", name);

@@ -186,10 +186,12 @@ static void partition_rows(struct out *o, const struct view *v, const struct ima
 	for (int32_t i = 0; i < all.n; i++)
 		candidate_row(o, name, &all, &all.v[i]);
 	if (all.n == 0)
-		fprintf(stderr, "%s: none of its replicas answers, nobody can be elected\n", name);
+		fprintf(stderr, "%s: none of its replicas responds, so no leader can be elected\n",
+			name);
 	else if (all.silent.n)
 		fprintf(stderr,
-			"%s: broker %s does not answer: what only it holds cannot be counted\n",
+			"%s: broker %s does not respond: records that only it holds cannot be "
+			"counted\n",
 			name, text_of_ids(o->cli, all.silent.v, all.silent.n));
 }
 

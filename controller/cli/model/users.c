@@ -53,7 +53,7 @@ int users_change(struct cli *cli, const struct user_change *v, int n, const Weir
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_USERS ||
 	    response->users->n_users != (size_t)n)
-		return cli_fail(cli, CLI_FAILED, "change users: the answer is of another kind");
+		return link_fail_unexpected(cli, "change users");
 	*out = response->users;
 	return CLI_OK;
 }

@@ -97,17 +97,16 @@ static int ask_piece(struct cli *cli, const struct image_broker *b, Weir__ReadSn
 		return CLI_OK;
 	if (said.error_code)
 		return cli_fail_code(cli, said.error_code, said.error_message,
-				     "read what broker %d knows", b->id);
+				     "read the metadata of broker %d", b->id);
 	m = weir__response__unpack(&memory, said.payload.n, (const uint8_t *)said.payload.at);
 	if (!m || m->body_case != WEIR__RESPONSE__BODY_SNAPSHOT || !m->snapshot->cluster_id ||
 	    (m->snapshot->more && m->snapshot->n_records == 0))
-		return cli_fail(cli, CLI_FAILED, "the answer of broker %d makes no sense", b->id);
+		return cli_fail(cli, CLI_FAILED, "the response of broker %d is invalid", b->id);
 	if (m->status->hidden)
-		return cli_fail(
-			cli, CLI_DENIED,
-			"%s may not see all metadata, and the rest would be lost: log in as "
-			"one of super.users",
-			m->status->hidden->principal);
+		return cli_fail(cli, CLI_DENIED,
+				"%s is not authorized to describe all metadata, and the rest would "
+				"be lost: authenticate as one of super.users",
+				m->status->hidden->principal);
 	*out = m->snapshot;
 	return CLI_OK;
 }
@@ -153,15 +152,16 @@ static int read_broker(struct reading *r, const struct image_broker *b)
 		for (size_t i = 0; i < piece->n_records; i++, next.from++)
 			if (image_apply(im, piece->records[i]))
 				return cli_fail(r->cli, CLI_FAILED,
-						"broker %d knows what this weir does not: take the "
-						"one of its version",
+						"broker %d has metadata that this weir cannot "
+						"read: use the weir of the broker's version",
 						b->id);
 		if (!piece->more || (code = ask_piece(r->cli, b, &next, &piece)))
 			return code;
 	}
-	return cli_fail(r->cli, CLI_UNREACHABLE,
-			"broker %d has ended, or heard from a controller, while it was asked",
-			b->id);
+	return cli_fail(
+		r->cli, CLI_UNREACHABLE,
+		"broker %d stopped, or heard from a controller, while its metadata was being read",
+		b->id);
 }
 
 static int read_brokers(struct reading *r, struct image *list)
@@ -192,7 +192,7 @@ int broker_metadata_load(struct cli *cli, const struct recover *dir, struct brok
 		return code;
 	if (r.has_answers)
 		return cli_fail(cli, CLI_UNSAFE,
-				"%s is not empty, and has all the metadata that running brokers "
+				"%s is not empty and has all the metadata that the running brokers "
 				"have: start its controller, or recover without --from-brokers",
 				dir->dir);
 	return cli_fail(

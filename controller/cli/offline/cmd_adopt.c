@@ -75,7 +75,7 @@ static int read_metadata(struct adoption *a, const char *dir)
 	kraft_init(&k);
 	if ((why = kraft_log_read(&k, &a->env, dir))) {
 		code = cli_fail(a->cli, CLI_FAILED,
-				"Kafka's metadata log in %s: %s. Move it away, and name the "
+				"Kafka's metadata log in %s: %s. Move that log away, and name the "
 				"directories of other controllers",
 				dir, why);
 	} else if (k.epoch > best->epoch || (k.epoch == best->epoch && k.end > best->end)) {
@@ -109,8 +109,8 @@ static int open_dir(struct adoption *a, struct kafka_dir *d, const char *arg)
 	    meta_properties_read(&a->env, d->path, &d->whose) || !d->whose.cluster_id[0] ||
 	    verify_list(&a->verify, d->path, &d->names))
 		return cli_fail(cli, CLI_MISSING,
-				"%s has no meta.properties that can be read: Kafka's log.dirs and "
-				"metadata.log.dir are meant",
+				"%s has no readable meta.properties: name the directories of "
+				"Kafka's log.dirs and metadata.log.dir",
 				d->path);
 	if (strcmp(d->whose.cluster_id, a->dirs[0].whose.cluster_id) != 0)
 		return cli_fail(cli, CLI_FAILED, "%s belongs to cluster %s, and %s to %s", d->path,
@@ -137,8 +137,8 @@ static void check_majority(struct adoption *a)
 	if (2 * missing.n >= voters->n)
 		risk(a, a->from,
 		     arena_printf(&a->cli->mem,
-				  "there may be newer metadata: name the directories of most of "
-				  "Kafka's controllers (%s), or copies of them",
+				  "there may be newer metadata: name the directories of a majority "
+				  "of Kafka's controllers (%s), or copies of them",
 				  text_of_ids(a->cli, voters->v, voters->n)));
 }
 
@@ -148,10 +148,10 @@ static int settle(struct adoption *a)
 	const char *why;
 
 	if (!a->from)
-		return cli_fail(
-			a->cli, CLI_MISSING,
-			"no " ADOPT_METADATA " with records is there: name Kafka's "
-			"metadata.log.dir, too. A cluster on ZooKeeper moves to KRaft first");
+		return cli_fail(a->cli, CLI_MISSING,
+				"no " ADOPT_METADATA
+				" with records was found: name Kafka's metadata.log.dir, too. "
+				"Migrate a ZooKeeper cluster to KRaft first");
 	ASSERT(getrandom(secret, sizeof(secret), 0) == sizeof(secret));
 	if ((why = kraft_settle(&a->kraft, (struct str){ secret, sizeof(secret) })))
 		return cli_fail(a->cli, CLI_FAILED, "%s: %s", a->from, why);
@@ -207,14 +207,15 @@ static void look_at_partition(struct adoption *a, const struct kafka_dir *d, con
 	p = t ? image_partition(t, number) : NULL;
 	if (!p || (partition_meta_read(&a->env, path, &id) == ERR_OK && !uuid_eq(id, t->id)))
 		kraft_leave(&a->kraft, str_of(path),
-			    "stays behind: the metadata has no such topic; it will be put aside");
+			    "not adopted: the metadata has no such topic; the directory will be "
+			    "set aside");
 	else if (has_later_leader(a, path, p))
 		risk(a, path,
 		     STR("it was written after this metadata; has Weir run on it already?"));
 	else if (!image_ids_has(&p->replicas, d->whose.node_id))
-		kraft_leave(
-			&a->kraft, str_of(path),
-			"stays behind: it has moved to other brokers, and will be deleted here");
+		kraft_leave(&a->kraft, str_of(path),
+			    "not adopted: the partition has moved to other brokers, and this "
+			    "replica will be deleted");
 }
 
 static void look_at_dir(struct adoption *a, const struct kafka_dir *d)
@@ -251,15 +252,15 @@ static void tell_plan(struct adoption *a)
 	const struct image *im = a->kraft.image;
 	struct cli *cli = a->cli;
 
-	printf("cluster %s is to go on with Weir\n"
+	printf("cluster %s will be adopted by Weir\n"
 	       "metadata         %s, up to offset %" PRId64 ", written %s\n"
-	       "comes along      topics: %d, brokers: %d, users: %d, ACLs: %d, quotas: %d\n"
+	       "adopted          topics: %d, brokers: %d, users: %d, ACLs: %d, quotas: %d\n"
 	       "checked          replicas: %" PRId64
 	       ", %s; ending in an interrupted write: %" PRId64 "\n"
 	       "will change      indexes of %" PRId64
-	       " segments; compacted logs get a mark; " ADOPT_METADATA " is renamed\n"
-	       "not read         Kafka's files of options: retention and other defaults in them "
-	       "must be in Weir's, too\n",
+	       " segments; compacted logs get a marker file; " ADOPT_METADATA " is renamed\n"
+	       "not read         Kafka's properties files: copy retention and other defaults from "
+	       "them to Weir's\n",
 	       text_of_user(cli, a->dirs[0].whose.cluster_id), text_of_user(cli, a->from),
 	       im->offset - 1, text_of_time(cli, a->kraft.last_ms), im->n_topics, im->n_brokers,
 	       new_quorum_users(im), im->acls ? im->acls->n : 0, im->quotas ? im->quotas->n : 0,
@@ -306,8 +307,9 @@ static void tell_json(struct adoption *a)
 
 static int stop_at(struct adoption *a, const char *dir, enum err e)
 {
-	return cli_fail(a->cli, CLI_FAILED, "%s: %s; when that is mended, the same command goes on",
-			dir, err_text(e));
+	return cli_fail(a->cli, CLI_FAILED,
+			"%s: %s; fix that and run the same command again to resume", dir,
+			err_text(e));
 }
 
 static int carry_out(struct adoption *a)
@@ -323,9 +325,8 @@ static int carry_out(struct adoption *a)
 			return stop_at(a, a->dirs[i].path, e);
 	if (!r->dir) {
 		if (out_is_for_people(a->cli))
-			puts("done. Weir's brokers start on these once there is a controller: "
-			     "--into "
-			     "makes the first one");
+			puts("done. Weir's brokers can start on these directories once there is a "
+			     "controller: --into creates the first one");
 		return CLI_OK;
 	}
 	r->image = image_get(a->kraft.image);
@@ -350,10 +351,9 @@ static int adopt(struct adoption *a)
 		look_at_dir(a, &a->dirs[i]);
 	(out_is_for_people(cli) ? tell_plan : tell_json)(a);
 	if (a->n_risks > 0 && !cli_switch(cli, "accept-loss"))
-		return cli_fail(
-			cli, CLI_UNSAFE,
-			"what is marked RISK may cost records, and nothing was changed: mend "
-			"it, or say --accept-loss");
+		return cli_fail(cli, CLI_UNSAFE,
+				"the items marked RISK may lose records, so nothing was changed: "
+				"fix them, or add --accept-loss");
 	if (cli_switch(cli, "dry-run"))
 		return CLI_OK;
 	code = confirm(cli, "adopt cluster", a->dirs[0].whose.cluster_id,

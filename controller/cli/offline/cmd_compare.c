@@ -158,7 +158,7 @@ static int add_names_of(struct cli *cli, const char *path, struct names *names)
 	DIR *d = opendir(path);
 
 	if (!d)
-		return cli_fail(cli, CLI_MISSING, "%s is no directory that can be read", path);
+		return cli_fail(cli, CLI_MISSING, "%s is not a readable directory", path);
 	for (struct dirent *f = readdir(d); f; f = readdir(d)) {
 		if (!is_partition_dir(f->d_name))
 			continue;
@@ -202,7 +202,7 @@ static bool compare_named(struct out *o, const char *name, int64_t below)
 	const char *dirs[COMPARE_REPLICAS_MAX];
 
 	if (bound < 0) {
-		fprintf(stderr, "%s: no checkpoint knows its high watermark; say --below OFFSET\n",
+		fprintf(stderr, "%s: no checkpoint has its high watermark; add --below OFFSET\n",
 			name);
 		return false;
 	}
@@ -252,7 +252,7 @@ static bool verify_one(struct out *o, struct local *l, const struct partition_of
 	if (p->at.hw < 0) {
 		fprintf(stderr,
 			part->leader < 0 ? "%s: it has no leader, see: weir cluster health\n"
-					 : "%s: its leader does not say the high watermark\n",
+					 : "%s: its leader did not return the high watermark\n",
 			name);
 		return false;
 	}
@@ -289,8 +289,8 @@ static int check_cluster(struct cli *cli, struct local *l, const struct view *v)
 		if (local_holds(l, v->image->brokers[i]->id, v->controller->cluster_id))
 			return CLI_OK;
 	return cli_fail(cli, CLI_MISSING,
-			"%s has no files of cluster %s, which is the one that answers; say with "
-			"--dir where its files are, or with -b which cluster is meant",
+			"%s has no files of cluster %s, the cluster that responded; name that "
+			"cluster's directory with --dir, or another cluster with -b",
 			l->dir, v->controller->cluster_id);
 }
 

@@ -60,9 +60,10 @@ int cmd_log_dump(struct cli *cli)
 	int code;
 
 	if (is_side_file(path))
-		return cli_fail(
-			cli, CLI_USAGE,
-			"%s is no segment: those end in .log; weir log index shows an index", path);
+		return cli_fail(cli, CLI_USAGE,
+				"%s is not a segment: segment files end in .log; weir log index "
+				"shows an index",
+				path);
 	d.codecs = codec_state_new();
 	codec_buf_init(&d.inflated, INFLATED_MAX);
 	out_begin(&d.out, cli, "BatchList", columns, ARRAY_LEN(columns));
@@ -95,7 +96,7 @@ static int refuse(struct cli *cli, const char *path, enum err e)
 		e == ERR_NOT_FOUND && !strchr(path, '/') && !strchr(path, '.')
 			? "no such file; for a partition of the local cluster add --broker N"
 		: e == ERR_NOT_FOUND ? "no such file"
-		: e == ERR_INVALID   ? "it is named like a segment, and is no file"
+		: e == ERR_INVALID   ? "it is named like a segment, but is not a file"
 				     : err_text(e));
 }
 
@@ -118,7 +119,8 @@ static enum err dump_segment(struct dump *d, const char *path)
 	if (e != ERR_NOT_FOUND) {
 		fprintf(stderr, "%s: at byte %" PRId64 " of %" PRId64 ": %s\n", d->reader.path,
 			d->reader.at, d->reader.size,
-			e == ERR_CORRUPT ? "what follows is no whole batch" : err_text(e));
+			e == ERR_CORRUPT ? "the remaining bytes are not a complete batch"
+					 : err_text(e));
 		d->problems++;
 	}
 	if (d->quiet)
@@ -136,8 +138,8 @@ static int dump_partition(struct dump *d, const char *dir)
 
 	if (e || r.n_segments == 0)
 		return cli_fail(d->cli, CLI_MISSING,
-				"%s is neither a segment nor a partition's directory; one of a "
-				"local cluster: weir log dump orders-0 --broker 1",
+				"%s is neither a segment nor a partition's directory; for a "
+				"partition of a local cluster: weir log dump orders-0 --broker 1",
 				dir);
 	for (int i = 0; !e && i < r.n_segments; i++)
 		e = dump_segment(d, r.segments[i]);
@@ -159,9 +161,9 @@ static void check_batch(struct dump *d)
 	if (!batch_crc_ok(b))
 		problem(d, "the CRC does not match");
 	if (d->batches && b->base_offset < d->next_offset)
-		problem(d, "offsets go back");
+		problem(d, "offsets go backwards");
 	if (d->reader.batch_at == 0 && b->base_offset < segment_named_base(d->reader.path))
-		problem(d, "the file's name says that it begins later");
+		problem(d, "the batch starts before the base offset in the file's name");
 	if (b->n_records < 0 || b->last_offset_delta < 0)
 		problem(d, "a negative record count or offset delta");
 	d->next_offset = batch_last_offset(b) + 1;

@@ -32,10 +32,10 @@ static void take_fault(void *arg, const char *path, int64_t at, const char *what
 static int refuse(struct cli *cli, const char *dir, enum err e)
 {
 	if (e == ERR_LOCKED)
-		return cli_fail(
-			cli, CLI_UNSAFE,
-			"a broker is using %s, and what it writes now is no fault: stop it first",
-			dir);
+		return cli_fail(cli, CLI_UNSAFE,
+				"a broker is using %s, and its writes in progress would look like "
+				"faults: stop it first",
+				dir);
 	if (e == ERR_NOT_FOUND)
 		return cli_fail(cli, CLI_MISSING,
 				"%s is neither a broker's log directory (one of log.dirs) nor a "
@@ -49,7 +49,7 @@ static int refuse_unread(struct cli *cli, const char *dir, int why)
 {
 	if (why == ENOTDIR)
 		return cli_fail(cli, CLI_FAILED,
-				"%s is a file, and a directory is meant; a segment alone: weir log "
+				"%s is a file, not a directory; to check one segment: weir log "
 				"dump %s --verify",
 				dir, local_quoted(cli, dir));
 	return cli_fail(cli, why == ENOENT ? CLI_MISSING : CLI_FAILED, "%s: %s", dir,
@@ -73,8 +73,8 @@ static void sum_up(struct cli *cli, const struct verify *v, int64_t n_faults)
 	       n_faults, n_faults == 1 ? "" : "s", v->partitions, v->partitions == 1 ? "" : "s",
 	       v->segments, v->segments == 1 ? "" : "s", text_of_bytes(cli, v->bytes));
 	if (v->torn > 0)
-		printf("%" PRId64 " of the logs end%s in a write that was interrupted: the next "
-		       "start cuts it off\n",
+		printf("%" PRId64 " of the logs end%s in an interrupted write, which the broker "
+				  "truncates at its next start\n",
 		       v->torn, v->torn == 1 ? "s" : "");
 }
 
@@ -110,6 +110,6 @@ int cmd_log_verify(struct cli *cli)
 		sum_up(cli, &v, faults.n);
 	if (faults.n > 0 && out_is_for_people(cli))
 		puts("If another replica is in sync, move the partition's directory away: its "
-		     "broker fetches it anew.");
+		     "broker then replicates it again.");
 	return faults.n > 0 ? CLI_FAILED : code;
 }

@@ -68,7 +68,8 @@ static int find_dir(struct cli *cli, const char **dir)
 
 	if (!is_used_dir(cli, dir))
 		return cli_fail(cli, CLI_MISSING,
-				"%s is no controller's directory: its metadata.log.dir is meant",
+				"%s is not a controller's directory: name the controller's "
+				"metadata.log.dir",
 				given);
 	return new_quorum_is_ours(cli, arena_printf(&cli->mem, "%s/meta.properties", *dir).at,
 				  "controller");
@@ -99,13 +100,12 @@ static int ask_voters(struct cli *cli, const struct recover *r)
 	if (n == 0)
 		return CLI_OK;
 	if (has_source(cli))
-		return cli_fail(
-			cli, CLI_UNSAFE,
-			"controllers that answer: %s. Stop them first; if one of them has all "
-			"the metadata, recover from that",
-			text_of_ids(cli, there, n));
+		return cli_fail(cli, CLI_UNSAFE,
+				"controllers that respond: %s. Stop them first; if one of them has "
+				"all the metadata, recover from its directory",
+				text_of_ids(cli, there, n));
 	return cli_fail(cli, CLI_UNSAFE,
-			"controllers that answer: %s. Start controller %d, too: together they may "
+			"controllers that respond: %s. Start controller %d, too: together they may "
 			"still be a majority of %d. If they are not, stop them first",
 			text_of_ids(cli, there, n), r->id, im->n_voters);
 }
@@ -140,22 +140,22 @@ static int refuse_loss(struct cli *cli, const struct recover *r, int32_t broker,
 					      : r->dir;
 
 	if (*names && cli_switch(cli, "from-brokers"))
-		return cli_fail(cli, CLI_UNSAFE,
-				"the brokers followed different controllers: broker %d has other "
-				"metadata about %s. With --accept-loss the metadata of the broker "
-				"that has seen most counts, and replicas that it lacks are kept as "
-				"-stray",
-				broker, names);
+		return cli_fail(
+			cli, CLI_UNSAFE,
+			"the brokers followed different controllers: broker %d has different "
+			"metadata for %s. With --accept-loss the most recent metadata of any "
+			"broker is used, and replicas that it lacks are kept as -stray",
+			broker, names);
 	if (*names)
 		return cli_fail(cli, CLI_UNSAFE,
-				"broker %d knows newer metadata than %s, about %s. Recover "
-				"--from-brokers, which loses nothing; or say --accept-loss: "
+				"broker %d has newer metadata than %s, for %s. Recover with "
+				"--from-brokers, which loses nothing, or add --accept-loss: "
 				"replicas that the old metadata lacks are then kept as -stray",
 				broker, state, names);
 	return cli_fail(
 		cli, CLI_UNSAFE,
-		"broker %d has seen newer metadata than %s, and was restarted since. Recover "
-		"from a newer directory, or --from-brokers if one still runs; or say "
+		"broker %d has seen newer metadata than %s, and has restarted since. Recover from "
+		"a newer directory, or with --from-brokers if a broker is still running, or add "
 		"--accept-loss: replicas that the old metadata lacks are then kept as -stray",
 		broker, state);
 }
@@ -183,9 +183,9 @@ static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
 	if (r->is_old && s->n_asked == 0 && !cli_switch(cli, "accept-loss"))
 		return cli_fail(
 			cli, CLI_UNSAFE,
-			"no broker answers, so nobody knows what has changed since %s: newer "
-			"topics and replicas that have moved would be kept as -stray, and a "
-			"leader of then may lack records. Say --accept-loss",
+			"no broker responds, so the changes since %s are unknown: newer topics and "
+			"replicas that have moved would be kept as -stray, and a former leader may "
+			"lack records. Add --accept-loss to recover anyway",
 			text_of_time(cli, r->last_ms));
 	return CLI_OK;
 }
@@ -198,13 +198,12 @@ static int claim_recovery(struct cli *cli, const struct recover *r)
 						      r->id, cli_switch(cli, "force"));
 
 		if (first != r->id)
-			return cli_fail(
-				cli, CLI_UNSAFE,
-				"controller %d was recovered already, and two would split the "
-				"cluster. Start it; then start %d on an empty directory and run "
-				"weir quorum add-voter %d. If its directory is gone for good: "
-				"--force",
-				first, r->id, r->id);
+			return cli_fail(cli, CLI_UNSAFE,
+					"controller %d has already been recovered, and a second "
+					"one would split the cluster. Start it; then start %d on "
+					"an empty directory and run weir quorum add-voter %d. If "
+					"its directory is permanently lost, add --force",
+					first, r->id, r->id);
 	}
 	return CLI_OK;
 }
@@ -216,24 +215,24 @@ static void tell_plan(struct cli *cli, const struct recover *r, const int32_t *v
 {
 	const struct image *im = r->image;
 
-	printf("controller %d is to lead cluster %s alone\n"
-	       "voted until now  %s\n"
+	printf("controller %d will be the only voter of cluster %s\n"
+	       "former voters    %s\n"
 	       "last record      offset %" PRId64 ", epoch %" PRId64 ", written %s\n"
-	       "what is there    topics: %d, brokers: %d, users: %d\n"
-	       "may be missing   what was decided after that record; %d of %d brokers were asked\n",
+	       "contents         topics: %d, brokers: %d, users: %d\n"
+	       "may be missing   changes committed after that record; %d of %d brokers were "
+	       "asked\n",
 	       r->id, cluster_of(r), text_of_ids(cli, voters, im->n_voters), im->offset - 1,
 	       r->term, r->last_ms < 0 ? "-" : text_of_time(cli, r->last_ms), im->n_topics,
 	       im->n_brokers, s->n_users, s->n_asked, im->n_brokers);
 	if (!is_new(r))
-		printf("copy of today    %s\n", r->copy);
+		printf("backup copy      %s\n", r->copy);
 	if (new_quorum_users(im) > 0 && has_source(cli))
-		printf("passwords        as this directory has them, so later changes are undone; "
-		       "users "
-		       "to add anew: %d\n",
+		printf("passwords        taken from this directory, so later changes are undone; "
+		       "users to add again: %d\n",
 		       s->n_users - new_quorum_users(im));
 	else if (s->n_users > new_quorum_users(im))
-		puts("is missing       every user, as only controllers' disks have the passwords; "
-		     "the one of cluster.admin.file is made again");
+		puts("missing          all users, because only the controllers' disks have the "
+		     "credentials; the user of cluster.admin.file is created again");
 	(void)fflush(stdout);
 }
 
@@ -273,7 +272,7 @@ static int carry_out(struct cli *cli, struct recover *r, const struct survey *s)
 	for (int32_t i = 0; i < r->image->n_voters; i++)
 		voters[i] = r->image->voters[i].id;
 	(out_is_for_people(cli) ? tell_plan : tell_json)(cli, r, voters, s);
-	if ((code = confirm(cli, "begin a new quorum with controller", id,
+	if ((code = confirm(cli, "start a new quorum with controller", id,
 			    is_new(r) ? "emptying its directory, before it is started,"
 				      : "putting back the copy, before it is started,")) ||
 	    (code = claim_recovery(cli, r)))
@@ -284,8 +283,9 @@ static int carry_out(struct cli *cli, struct recover *r, const struct survey *s)
 	if (recover_write(r, why, sizeof(why)) != ERR_OK)
 		return cli_fail(cli, CLI_FAILED, "%s", why);
 	if (out_is_for_people(cli))
-		printf("done. Start controller %d: it leads alone. The others come back with "
-		       "empty disks only;\nthen weir quorum add-voter ID gives each its vote\n",
+		printf("done. Start controller %d: it is the only voter. Start the other "
+		       "controllers with empty directories only;\n"
+		       "then make each a voter with weir quorum add-voter ID\n",
 		       r->id);
 	return CLI_OK;
 }
@@ -331,11 +331,10 @@ static int open_saved(struct cli *cli, const char *path, struct recover *r,
 			saved->snapshot->records[i]->body_case != WEIR__METADATA_RECORD__BODY_NOOP;
 	if (is_whole)
 		return CLI_OK;
-	return cli_fail(
-		cli, CLI_FAILED,
-		"%s has only a part of the metadata: take a file that was saved by somebody "
-		"who may see all, or --from-brokers",
-		path);
+	return cli_fail(cli, CLI_FAILED,
+			"%s has only part of the metadata: use a file saved by a user who may "
+			"describe everything, or --from-brokers",
+			path);
 }
 
 /* It has a meta.properties, too, but no controller's files. */
@@ -362,7 +361,7 @@ static int open_used(struct cli *cli, struct recover *r)
 				r->id);
 	if (r->image->n_brokers > 0 && cli_flag(cli, "saved"))
 		return cli_fail(cli, CLI_UNSAFE,
-				"%s is not empty: set aside what is there, or name a new directory",
+				"%s is not empty: move its contents away, or name a new directory",
 				r->dir);
 	r->last_ms = -1;
 	return CLI_OK;
@@ -396,9 +395,9 @@ int cmd_quorum_recover(struct cli *cli)
 	struct survey s = { 0 };
 
 	if (n_sources > 1 || (n_sources == 0 && cli_flag(cli, "id")))
-		return cli_fail(cli, CLI_USAGE,
-				"a new directory, with --id, is made from either --saved FILE or "
-				"--from-brokers");
+		return cli_fail(
+			cli, CLI_USAGE,
+			"a new directory (--id) needs either --saved FILE or --from-brokers");
 	code = n_sources ? open_elsewhere(cli, &r, &s) : open_disk(cli, &r);
 	if (!code && n_sources == 0)
 		s.n_users = new_quorum_users(r.image);
@@ -409,8 +408,8 @@ int cmd_quorum_recover(struct cli *cli)
 	if (!code && n_sources == 0 && recover_is_alone(&r) && !s.is_behind &&
 	    !cli_switch(cli, "accept-loss"))
 		code = cli_fail(cli, CLI_UNSAFE,
-				"controller %d needs no other to lead: start it, nothing is to be "
-				"recovered",
+				"controller %d can lead without any other controller: start it; "
+				"there is nothing to recover",
 				r.id);
 	if (!code)
 		code = carry_out(cli, &r, &s);

@@ -98,8 +98,8 @@ int cmd_log_segments(struct cli *cli)
 
 	if (partition_reader_open(&r, cli, dir))
 		return cli_fail(cli, CLI_MISSING,
-				"%s is no directory of a partition; for one of a local cluster: "
-				"weir log segments orders-0 --broker 1",
+				"%s is not a partition's directory; for a partition of a local "
+				"cluster: weir log segments orders-0 --broker 1",
 				dir);
 	out_begin(&o, cli, "SegmentList", columns, ARRAY_LEN(columns));
 	for (int i = 0; i < r.n_segments; i++)

@@ -97,7 +97,7 @@ static int list_named(struct out *o)
 		int n = list_either(o, cli->args[i]);
 
 		if (n < 0)
-			return cli_fail(cli, CLI_MISSING, "%s is no directory that can be read",
+			return cli_fail(cli, CLI_MISSING, "%s is not a readable directory",
 					cli->args[i]);
 		if (n == 0)
 			return cli_fail(cli, CLI_MISSING,

@@ -219,7 +219,7 @@ static bool same_batch(struct compare *c, const struct batch *want, struct repli
 	if (have->base_offset != want->base_offset || have->size != want->size)
 		return differ(c,
 			      "batch at offset %" PRId64 " (%" PRId64
-			      " bytes) in %s stands against offset %" PRId64 " (%" PRId64
+			      " bytes) in %s differs from the batch at offset %" PRId64 " (%" PRId64
 			      " bytes) in %s",
 			      want->base_offset, want->size, c->replicas[0].dir, have->base_offset,
 			      have->size, r->dir);

@@ -369,7 +369,8 @@ static enum err take_config(struct in *in)
 	if ((e = APPLY(in, CONFIG, config, &c)) != ERR_NOT_FOUND)
 		return e;
 	kraft_leave(in->k, arena_printf(&in->k->scratch, "%s of %s", c.name, c.resource),
-		    c.value ? "stays behind: that is no topic, group or registered broker" : NULL);
+		    c.value ? "not adopted: the resource is not a topic, group or registered broker"
+			    : NULL);
 	return ERR_OK;
 }
 
@@ -467,7 +468,7 @@ static enum err take_token(struct in *in)
 	for (size_t renewers = count(in, LIST_MAX); renewers > 0; renewers--)
 		(void)text(in);
 	(void)reader_take(&in->r, 3 * sizeof(int64_t)); /* its times */
-	return leave_token(in, "stays behind: nobody logs in with it any more");
+	return leave_token(in, "not adopted: clients can no longer authenticate with it");
 }
 
 static enum err take_token_remove(struct in *in)
@@ -569,13 +570,13 @@ static const char *take(struct in *in)
 	in->version = reader_uvarint(&in->r);
 	if (frame != 1 || kind >= ARRAY_LEN(kinds) || !kinds[kind].take ||
 	    in->version > kinds[kind].newest)
-		why = "is none that Kafka 3.9 to 4.4 writes";
+		why = "is not one that Kafka 3.9 to 4.4 writes";
 	else if (kinds[kind].take(in) || in->r.bad)
 		why = in->r.bad ? "cannot be read, or names more than 16 replicas"
-				: "does not fit those before it";
+				: "is inconsistent with the records before it";
 	else
 		return NULL;
-	return arena_printf(&in->k->mem, "a record of kind %u, version %u, %s", kind, in->version,
+	return arena_printf(&in->k->mem, "a record of type %u, version %u, %s", kind, in->version,
 			    why)
 		.at;
 }
@@ -587,7 +588,7 @@ const char *kraft_batch(struct kraft *k, const struct batch *b, int64_t from)
 	struct record r;
 
 	if (b->attributes & BATCH_CODEC_MASK)
-		return "a batch is compressed, which none of Kafka's controllers does";
+		return "a batch is compressed, but Kafka's controllers never compress";
 	record_walk_init(&walk, b, b->at + BATCH_HEADER_BYTES,
 			 (size_t)b->size - BATCH_HEADER_BYTES);
 	while (!why && record_walk_next(&walk, &r)) {

@@ -85,7 +85,7 @@ static enum err check_config(const Weir__ConfigRecord *c, char *why, size_t cap)
 			return topic_conf_check_default(name, value, why, cap);
 	snprintf(why, cap, "%s",
 		 dynamic_conf_is_kept(name, &excuse) ? excuse
-						     : "it cannot be set for a broker that runs");
+						     : "it cannot be set dynamically on a broker");
 	return ERR_INVALID;
 }
 
@@ -99,13 +99,14 @@ static bool comes_along(struct copying *to, const Weir__ConfigRecord *c)
 
 	if (strcmp(c->name, "remote.storage.enable") == 0 &&
 	    str_same(str_trim(str_of(c->value)), STR("true"))) {
-		snprintf(why, sizeof(why), "and so do all records that are only in tiered storage");
+		snprintf(why, sizeof(why),
+			 "neither are the records that exist only in tiered storage");
 	} else if (check_config(c, why, sizeof(why)) == ERR_OK) {
 		to->has_min_isr |= !c->resource[0] && strcmp(c->name, MIN_ISR) == 0;
 		return true;
 	}
 	kraft_leave(to->k, arena_printf(a, "%s of %s/%s", c->name, kind, c->resource),
-		    arena_printf(a, "stays behind: %s", why).at);
+		    arena_printf(a, "not adopted: %s", why).at);
 	arena_reset(a);
 	return false;
 }
@@ -129,8 +130,8 @@ static void give_min_isr(struct kraft *k, const struct image_topic *t)
 	if (!str_null(image_topic_config(t, STR(MIN_ISR))))
 		return;
 	kraft_leave(k, STR(MIN_ISR " in the brokers' files"),
-		    "stays behind: topics without their own get 2 from three replicas on, else 1; "
-		    "weir configs set brokers/ " MIN_ISR "=N changes that");
+		    "not adopted: topics that do not set it get 2 with three or more replicas, "
+		    "otherwise 1; weir configs set brokers/ " MIN_ISR "=N changes that");
 	if (image_factor(t) < 3)
 		return;
 	c.resource_type = IMAGE_TOPIC;
@@ -165,7 +166,7 @@ const char *kraft_settle(struct kraft *k, struct str secret)
 	for (int32_t i = 0; i < c.to->n_topics; i++) {
 		if (!settle_topic(c.to->topics[i]))
 			return arena_printf(&k->mem,
-					    "the name or the partitions of topic %s make no sense",
+					    "the name or the partitions of topic %s are invalid",
 					    c.to->topics[i]->name.at)
 				.at;
 		if (!c.has_min_isr)
@@ -174,6 +175,7 @@ const char *kraft_settle(struct kraft *k, struct str secret)
 	if (c.to->users && c.to->users->n > 0)
 		give_secret(c.to, secret);
 	if (image_topic_named(c.to, STR("__share_group_state")))
-		kraft_leave(k, STR("share groups"), "stay behind: their records are kept, unread");
+		kraft_leave(k, STR("share groups"),
+			    "not adopted: their records are kept, but not read");
 	return NULL;
 }

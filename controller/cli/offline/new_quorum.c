@@ -51,22 +51,23 @@ int new_quorum_place(struct cli *cli, const char *dir, struct recover *r)
 		return CLI_USAGE;
 	if (!dir[0])
 		return cli_fail(cli, CLI_USAGE,
-				"the new controller needs a directory of its own: see --help");
+				"the new controller needs its own directory: see --help");
 	if (id < 0 || id > INT32_MAX)
 		return cli_fail(cli, CLI_USAGE,
 				"the new controller needs a directory, and its node.id: --id N");
 	r->id = (int32_t)id;
 	r->dir = dir;
 	if (why != ENAMETOOLONG && lies_in_a_nodes(cli, dir))
-		return cli_fail(cli, CLI_UNSAFE,
-				"%s lies in the directory of another node: name one beside it",
-				dir);
+		return cli_fail(
+			cli, CLI_UNSAFE,
+			"%s is inside the directory of another node: name a directory outside it",
+			dir);
 	if (why)
 		return why == ENOENT ? CLI_OK
 				     : cli_fail(cli, CLI_FAILED, "%s: %s", dir, strerror(why));
 	if (r->env->files->list(r->env, dir, note_name, &is_used) || is_used)
 		return cli_fail(cli, CLI_UNSAFE,
-				"%s is not empty: set aside what is there, or name a new directory",
+				"%s is not empty: move its contents away, or name a new directory",
 				dir);
 	return new_quorum_is_ours(cli, dir, "controller");
 }
@@ -79,9 +80,10 @@ int new_quorum_write(struct cli *cli, struct recover *r)
 	if (recover_write_new(r, why, sizeof(why)) != ERR_OK)
 		return cli_fail(cli, CLI_FAILED, "%s", why);
 	if (out_is_for_people(cli))
-		printf("done. Start a controller with node.id=%d and metadata.log.dir=%s: it leads "
-		       "alone.\nOthers come with empty disks only; then weir quorum add-voter ID "
-		       "gives each its vote\n",
+		printf("done. Start a controller with node.id=%d and metadata.log.dir=%s: it is "
+		       "the only voter.\n"
+		       "Start other controllers with empty directories only; then make each a "
+		       "voter with weir quorum add-voter ID\n",
 		       r->id, text_of_user(cli, r->dir));
 	return CLI_OK;
 }
