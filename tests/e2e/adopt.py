@@ -123,7 +123,7 @@ def what_cannot_be_trusted_is_refused():
         k.adopt(7, "ZooKeeper", "--yes")
         whole = batches(k.t)
         for log, words in ((whole[:70] + b"?" + whole[71:], "damaged"), (batches(k.t, first=3), "records are missing"),
-                           (batches([*k.t, record(99)]), "kind 99"), (batches([*k.t, record(2, version=1)]), "version 1"),
+                           (batches([*k.t, record(99)]), "type 99"), (batches([*k.t, record(2, version=1)]), "version 1"),
                            (batches(k.t[:-1]), "are invalid"), (batches(topic(b"../t", b"x" * 16)), "are invalid")):
             k.write(log)
             k.adopt(1, words, "--yes", "--accept-loss")

@@ -1,4 +1,4 @@
-/* cli.c - what every command asks: its flags and arguments, and how to say that it failed. */
+/* cli.c - access to a command's flags and arguments, and its error messages. */
 #include "controller/cli/base/cli.h"
 #include "common/base/redact.h"
 #include "common/base/text.h"

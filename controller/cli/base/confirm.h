@@ -1,4 +1,4 @@
-/* confirm.h - the question before something is destroyed. */
+/* confirm.h - asks for confirmation before a destructive operation. */
 #pragma once
 #include "controller/cli/base/cli.h"
 

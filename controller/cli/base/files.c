@@ -1,4 +1,4 @@
-/* files.c - whole files.  What replaces one goes through a temporary name, so nobody reads half. */
+/* files.c - reads and writes whole files.  A file is replaced atomically, by a rename. */
 #include "controller/cli/base/files.h"
 #include "common/base/properties.h"
 #include "common/base/text.h"

@@ -1,4 +1,4 @@
-/* out.h - a list of equal things: printed as a table, as JSON, as CSV or as names.
+/* out.h - prints a list of uniform rows as a table, as JSON, as CSV or as names.
  *
  * Give the columns once, then the cells row by row and column by column, then out_end; the
  * format was chosen by -o.  Cells are copied into cli->mem.  In a table "-" stands for nothing. */

@@ -1,7 +1,7 @@
-/* record_print.c - metadata records by reflection over their protobuf descriptors.
+/* record_print.c - prints metadata records by reflection over their protobuf descriptors.
  *
- * A record is printed as subject (the topic or partition it speaks of, by name where we have learnt
- * it) and the fields that are set, in the order of the .proto file. */
+ * A record is printed as its subject (its topic or partition, by name if that is known) and the
+ * fields that are set, in the order of the .proto file. */
 #include "controller/cli/base/record_print.h"
 #include "common/base/uuid_pb.h"
 #include "controller/cli/base/out.h"

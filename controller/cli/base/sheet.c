@@ -1,4 +1,4 @@
-/* sheet.c - see sheet.h.  RFC 4180, and what programs make of it. */
+/* sheet.c - see sheet.h.  Reads RFC 4180 and its common variants. */
 #include "controller/cli/base/sheet.h"
 #include "common/base/text.h"
 

@@ -1,4 +1,4 @@
-/* times.h - moments as people write them on a command line. */
+/* times.h - parses the times and durations of a command line. */
 #pragma once
 #include "controller/cli/base/cli.h"
 

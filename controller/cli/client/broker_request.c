@@ -1,10 +1,10 @@
 /* broker_request.c - see broker_request.h. */
 #include "controller/cli/client/broker_request.h"
 
-enum err ask_broker(struct cli *cli, const struct image_broker *b, const struct kafka_call *call,
-		    int64_t patience_ms)
+enum err broker_request(struct cli *cli, const struct image_broker *b,
+			const struct kafka_call *call, int64_t timeout_ms)
 {
-	int64_t deadline_ms = cli_now_ms() + i64_min(patience_ms, cli->timeout_ms);
+	int64_t deadline_ms = cli_now_ms() + i64_min(timeout_ms, cli->timeout_ms);
 	struct kafka k;
 	enum err e;
 
@@ -19,8 +19,8 @@ enum err ask_broker(struct cli *cli, const struct image_broker *b, const struct 
 	return e;
 }
 
-enum err ask_any(struct cli *cli, const struct image *image, int32_t id,
-		 const struct kafka_call *call, int64_t patience_ms)
+enum err broker_request_any(struct cli *cli, const struct image *image, int32_t id,
+			    const struct kafka_call *call, int64_t timeout_ms)
 {
 	enum err e = ERR_NOT_FOUND;
 
@@ -28,7 +28,7 @@ enum err ask_any(struct cli *cli, const struct image *image, int32_t id,
 		const struct image_broker *b = image->brokers[i];
 
 		if (!b->is_fenced && (id < 0 || b->id == id))
-			e = ask_broker(cli, b, call, patience_ms);
+			e = broker_request(cli, b, call, timeout_ms);
 	}
 	return e;
 }

@@ -1,8 +1,9 @@
-/* broker_snapshot.c - Metadata, DescribeCluster and DescribeConfigs of one broker, made records.
+/* broker_snapshot.c - turns one broker's Metadata, DescribeCluster and DescribeConfigs responses
+ * into metadata records.
  *
- * So that every command that looks works on one kind of state, wherever it comes from: from a
- * controller, a file, a broker without a controller, Apache Kafka's brokers.  What Kafka's protocol
- * does not tell stays at its default: epochs of brokers and partitions, ELR, log directories. */
+ * Read-only commands thus work on one kind of state, whether it comes from a controller, a file or
+ * a broker.  Fields that Kafka's protocol lacks keep their defaults: broker and partition epochs,
+ * ELR, log directories. */
 #include "controller/cli/client/broker_snapshot.h"
 #include "common/meta/image.h"
 #include "controller/cli/client/kafka_client.h"
@@ -24,10 +25,6 @@ struct saying {
 	Weir__Snapshot *to;
 	size_t cap;
 };
-
-static enum err say_brokers(struct saying *, Weir__ControllerState *);
-static enum err say_topics(struct saying *);
-static enum err say_configs(struct saying *);
 
 static void *make(struct saying *s, size_t n)
 {
@@ -56,28 +53,6 @@ static Weir__MetadataRecord *add(struct saying *s, Weir__MetadataRecord__BodyCas
 	r->body_case = kind;
 	to->records[to->n_records++] = r;
 	return r;
-}
-
-enum err broker_snapshot_load(struct cli *cli, struct addr broker, Weir__Snapshot **snapshot,
-			      Weir__ControllerState **controller)
-{
-	struct saying s = { .cli = cli, .deadline_ms = cli_now_ms() + ANSWER_MS };
-	Weir__ControllerState *c = arena_must(&cli->mem, sizeof(*c));
-	enum err e;
-
-	*snapshot = s.to = arena_must(&cli->mem, sizeof(*s.to));
-	*controller = c;
-	weir__snapshot__init(s.to);
-	weir__controller_state__init(c);
-	/* How the rest of the command knows that no controller has spoken: see health.c. */
-	c->id = -1;
-	c->epoch = -1;
-	if ((e = kafka_open(&s.conn, cli, broker, s.deadline_ms)))
-		return e;
-	if (!(e = say_brokers(&s, c)) && !(e = say_topics(&s)))
-		e = say_configs(&s);
-	kafka_close(&s.conn);
-	return e;
 }
 
 static void say_broker(struct saying *s, const struct describe_cluster_response_broker *b)
@@ -124,6 +99,14 @@ static enum err say_brokers(struct saying *s, Weir__ControllerState *c)
 	return ERR_OK;
 }
 
+static int by_index(const void *a, const void *b)
+{
+	const struct metadata_response_partition *x = a, *y = b;
+
+	return (x->partition_index > y->partition_index) -
+	       (x->partition_index < y->partition_index);
+}
+
 static int32_t *ids(struct saying *s, const int32_t *from, int32_t n, size_t *n_out)
 {
 	int32_t *to = make(s, (size_t)(n + 1) * sizeof(*to));
@@ -147,14 +130,6 @@ static void say_partition(struct saying *s, ProtobufCBinaryData id,
 	r->leader = p->leader_id;
 	r->leader_epoch = p->leader_epoch;
 	add(s, WEIR__METADATA_RECORD__BODY_PARTITION)->partition = r;
-}
-
-static int by_index(const void *a, const void *b)
-{
-	const struct metadata_response_partition *x = a, *y = b;
-
-	return (x->partition_index > y->partition_index) -
-	       (x->partition_index < y->partition_index);
 }
 
 static enum err say_topics(struct saying *s)
@@ -240,5 +215,27 @@ static enum err say_configs(struct saying *s)
 			    str_eq(out.results[i].configs[c].name, STR("min.insync.replicas")))
 				say_config(s, out.results[i].resource_name,
 					   &out.results[i].configs[c]);
+	return e;
+}
+
+enum err broker_snapshot_load(struct cli *cli, struct addr broker, Weir__Snapshot **snapshot,
+			      Weir__ControllerState **controller)
+{
+	struct saying s = { .cli = cli, .deadline_ms = cli_now_ms() + ANSWER_MS };
+	Weir__ControllerState *c = arena_must(&cli->mem, sizeof(*c));
+	enum err e;
+
+	*snapshot = s.to = arena_must(&cli->mem, sizeof(*s.to));
+	*controller = c;
+	weir__snapshot__init(s.to);
+	weir__controller_state__init(c);
+	/* How the rest of the command knows that no controller has spoken: see health.c. */
+	c->id = -1;
+	c->epoch = -1;
+	if ((e = kafka_open(&s.conn, cli, broker, s.deadline_ms)))
+		return e;
+	if (!(e = say_brokers(&s, c)) && !(e = say_topics(&s)))
+		e = say_configs(&s);
+	kafka_close(&s.conn);
 	return e;
 }

@@ -1,5 +1,5 @@
-/* broker_snapshot.h - the cluster as any broker tells it in Kafka's protocol, for the time when no
- * controller answers.  Works with Apache Kafka's brokers, too. */
+/* broker_snapshot.h - builds a metadata snapshot from any broker over Kafka's protocol, for use
+ * when no controller responds.  Works with Apache Kafka's brokers, too. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "controller/cli/base/cli.h"

@@ -1,7 +1,7 @@
-/* client_authn.h - sasl.* of a client's properties: who we are to brokers that ask.
+/* client_authn.h - SASL authentication to brokers, from the sasl.* client properties.
  *
- * Users and passwords stand in sasl.jaas.config, as Kafka's tools have them, or in sasl.username
- * and sasl.password, as librdkafka's do. */
+ * The user and password come from sasl.jaas.config, as for Kafka's tools, or from sasl.username and
+ * sasl.password, as for librdkafka. */
 #pragma once
 #include "common/env/secret.h"
 #include "controller/cli/client/kafka_client.h"

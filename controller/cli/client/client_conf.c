@@ -1,4 +1,4 @@
-/* client_conf.c - read once a run, looked up by key. */
+/* client_conf.c - reads the client properties once per run and looks them up by key. */
 #include "controller/cli/client/client_conf.h"
 #include "common/env/address.h"
 #include "controller/cli/client/client_keys.h"

@@ -1,5 +1,4 @@
-/* client_conf.h - how a command logs in and encrypts: a client's properties, as Kafka's tools take
- * them.
+/* client_conf.h - the Kafka client properties that configure authentication and TLS.
  *
  * The file is named by --command-config, else by WEIR_COMMAND_CONFIG.  Options that weir does not
  * read are ignored, as people have one file for all their tools; client_keys.h warns of typos. */

@@ -22,11 +22,11 @@ int coordinator_of(struct cli *cli, const struct view *v, enum coordinator_kind 
 	in.key_type = (int8_t)kind;
 	in.coordinator_keys = &key;
 	in.n_coordinator_keys = 1;
-	if (ask_any(cli, v->image, -1,
-		    &(struct kafka_call){ API_FIND_COORDINATOR, FIND_VERSION,
-					  &find_coordinator_request_schema,
-					  &find_coordinator_response_schema, &in, &out },
-		    COORDINATOR_ASK_MS) ||
+	if (broker_request_any(cli, v->image, -1,
+			       &(struct kafka_call){ API_FIND_COORDINATOR, FIND_VERSION,
+						     &find_coordinator_request_schema,
+						     &find_coordinator_response_schema, &in, &out },
+			       COORDINATOR_ASK_MS) ||
 	    out.n_coordinators != 1)
 		return cli_fail(cli, CLI_UNREACHABLE, "no broker returned the coordinator of %s %s",
 				what, id);

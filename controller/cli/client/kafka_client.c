@@ -1,7 +1,7 @@
-/* kafka_client.c - one request, one answer, blocking, on the wire code that the brokers use.
+/* kafka_client.c - blocking requests and responses, on the wire code that the brokers use.
  *
- * Each call names its version, one that Weir's brokers and the Kafka of today have; so nothing is
- * negotiated, which saves a round trip for each broker that is asked. */
+ * Each call names a version that both Weir and current Kafka support.  Nothing is negotiated, which
+ * saves a round trip for each broker. */
 #include "controller/cli/client/kafka_client.h"
 #include "common/base/text.h"
 #include "common/net/tls_fd.h"
@@ -15,8 +15,6 @@
 #include <unistd.h>
 
 #define METADATA_VERSION 12
-
-static void explain(struct kafka *, const struct kafka_call *, const char *arrow, size_t bytes);
 
 enum err kafka_dial(struct kafka *k, struct cli *cli, struct addr to, int64_t deadline_ms)
 {
@@ -77,6 +75,20 @@ enum err kafka_exchange(struct kafka *k, const struct kafka_call *c, int64_t dea
 	return e ? e : kafka_receive(k, c, deadline_ms);
 }
 
+/* --explain: what goes over the wire, one line each. */
+static void explain(struct kafka *k, const struct kafka_call *c, const char *arrow, size_t bytes)
+{
+	const char *name = "?";
+
+	if (!cli_switch(k->cli, "explain"))
+		return;
+	for (int i = 0; i < KAFKA_APIS; i++)
+		if (kafka_apis[i].key == c->key)
+			name = kafka_apis[i].name;
+	fprintf(stderr, "%s %s:%d   %s v%d   %zu bytes\n", arrow, k->to.host, k->to.port, name,
+		c->version, bytes);
+}
+
 enum err kafka_receive(struct kafka *k, const struct kafka_call *c, int64_t deadline_ms)
 {
 	struct str frame;
@@ -114,20 +126,6 @@ enum err kafka_send(struct kafka *k, const struct kafka_call *c, int64_t deadlin
 	e = sock_send(k->fd, k->tls, frame->at, frame->len, deadline_ms);
 	buf_put(frame);
 	return e;
-}
-
-/* --explain: what goes over the wire, one line each. */
-static void explain(struct kafka *k, const struct kafka_call *c, const char *arrow, size_t bytes)
-{
-	const char *name = "?";
-
-	if (!cli_switch(k->cli, "explain"))
-		return;
-	for (int i = 0; i < KAFKA_APIS; i++)
-		if (kafka_apis[i].key == c->key)
-			name = kafka_apis[i].name;
-	fprintf(stderr, "%s %s:%d   %s v%d   %zu bytes\n", arrow, k->to.host, k->to.port, name,
-		c->version, bytes);
 }
 
 enum err kafka_knock(struct cli *cli, struct addr at, int64_t deadline_ms)

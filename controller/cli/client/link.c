@@ -1,10 +1,7 @@
-/* link.c - finding the controller and asking it.
+/* link.c - finds the active controller and sends it requests.
  *
- * Straight to a controller: frames of common/rpc.
- * Through a broker: Kafka's framing, api WeirControl, the protobuf as its payload.
- *
- * A broker is the usual way: it is what people have an address of, and it passes the question
- * on. */
+ * A direct connection uses the frames of common/rpc.  The usual route is through a broker, which
+ * forwards the request: Kafka's framing, API WeirControl, the protobuf as its payload. */
 #include "controller/cli/client/link.h"
 #include "common/base/arena_pb.h"
 #include "common/base/text.h"

@@ -1,11 +1,11 @@
-/* link.h - the way to the control plane: through any broker, or straight to a controller.
+/* link.h - the connection to the controllers: through any broker, or direct.
  *
- * Where to: --controller, else -b, else WEIR_CONTROLLER, WEIR_BOOTSTRAP, else the local cluster
- * that `weir local up` started last, else localhost:9092.  Each address is tried in turn; the
- * connection is kept for the run.
+ * The address comes from --controller, else -b, else WEIR_CONTROLLER, WEIR_BOOTSTRAP, else the
+ * local cluster that `weir local up` started last, else localhost:9092.  Each address is tried in
+ * turn; the connection is kept for the run.
  *
- * While no controller answers, what only looks at the cluster's state is answered from what a
- * broker says (broker_snapshot.h), and a line on stderr says so.  --saved FILE: see saved.h. */
+ * While no controller responds, read-only requests are served from a broker's metadata
+ * (broker_snapshot.h), with a note on stderr.  --saved FILE: see saved.h. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "controller/cli/base/cli.h"

@@ -1,4 +1,4 @@
-/* profile.h - which local cluster the other commands talk to when nobody says otherwise.
+/* profile.h - the default cluster, used by commands that are given no address.
  *
  * A small properties file in the state directory; `weir local up` writes it, `purge` removes it. */
 #pragma once

@@ -1,4 +1,4 @@
-/* saved.h - a cluster's metadata in a file: what --saved FILE answers from instead of a cluster. */
+/* saved.h - a cluster's metadata in a file, which --saved FILE reads instead of a cluster. */
 #pragma once
 #include "cluster/saved.pb-c.h"
 #include "controller/cli/base/cli.h"

@@ -1,4 +1,4 @@
-/* secret.h - the cluster's secret, for a command that asks a controller itself. */
+/* secret.h - loads the cluster secret, for a command that connects directly to a controller. */
 #pragma once
 #include "common/env/secret.h"
 #include "controller/cli/base/cli.h"

@@ -1,5 +1,4 @@
-/* view.c - a snapshot of the metadata and the controller's own view of its
- * brokers, asked together. */
+/* view.c - loads a metadata snapshot together with the controller's state of its brokers. */
 #include "controller/cli/client/view.h"
 #include "common/base/text.h"
 #include "controller/cli/client/link.h"

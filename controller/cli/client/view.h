@@ -1,4 +1,4 @@
-/* view.h - the cluster as it is now: its image and what only the controller knows. */
+/* view.h - the cluster's current state: the metadata image and the controller's runtime state. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/meta/census.h"

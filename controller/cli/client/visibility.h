@@ -1,8 +1,8 @@
-/* visibility.h - what who asks may not see, where ACLs count.
+/* visibility.h - metadata that is hidden from the caller when ACLs are enforced.
  *
- * A broker takes it out of its answers and says so in their status.  A command that judges the
- * whole, or plans by it, is refused then: a part that is well is no cluster that is well.  One that
- * lists says on stderr that there may be more. */
+ * A broker removes such metadata from its responses and reports that in their status.  A command
+ * that judges or plans for the whole cluster is then refused, because a healthy part does not prove
+ * a healthy cluster.  A command that lists notes on stderr that there may be more. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/meta/image.h"

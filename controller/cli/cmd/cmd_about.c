@@ -1,4 +1,4 @@
-/* cmd_about.c - weir cluster info and id, profile, cheat: small answers. */
+/* cmd_about.c - weir cluster info and id, weir profile, weir cheat. */
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"

@@ -1,4 +1,4 @@
-/* cmd_acls.c - weir acls: who may do what. */
+/* cmd_acls.c - weir acls: lists, changes and tests ACLs. */
 #include "common/base/ip.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/model/acls.h"

@@ -1,5 +1,4 @@
-/* cmd_brokers.c - weir brokers describe, logdirs, api-versions, unregister: one broker at a time,
- * and what only it can say of itself. */
+/* cmd_brokers.c - weir brokers describe, logdirs, api-versions, unregister. */
 #include "common/base/text.h"
 #include "common/meta/dynamic_conf.h"
 #include "common/wire/kerr.h"
@@ -311,11 +310,11 @@ int cmd_brokers_api_versions(struct cli *cli)
 	if (code || (code = find_broker(cli, &v, &b)))
 		goto out;
 	schema_init(&api_versions_request_schema, &in);
-	e = ask_broker(cli, b,
-		       &(struct kafka_call){ API_API_VERSIONS, API_VERSIONS_VERSION,
-					     &api_versions_request_schema,
-					     &api_versions_response_schema, &in, &out },
-		       ASK_MS);
+	e = broker_request(cli, b,
+			   &(struct kafka_call){ API_API_VERSIONS, API_VERSIONS_VERSION,
+						 &api_versions_request_schema,
+						 &api_versions_response_schema, &in, &out },
+			   ASK_MS);
 	if (e) {
 		code = cli_fail(cli, CLI_UNREACHABLE, "broker %d: %s", b->id, err_text(e));
 		goto out;

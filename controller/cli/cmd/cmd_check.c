@@ -1,8 +1,7 @@
-/* cmd_check.c - weir cluster check: one line per thing that can be wrong, for people; one line in
- * all with --nagios, for monitors that take exit codes 0, 1, 2, 3 and performance data.
+/* cmd_check.c - weir cluster check: one line per health check; with --nagios one line in total, for
+ * monitors that take exit codes 0, 1, 2, 3 and performance data.
  *
- * The judgement is health.h's.  What cannot harm yet, a disk that fills, counts here, too: whoever
- * asks this wants to know early. */
+ * health.h runs the checks.  Early warnings, such as a disk that is filling, count here too. */
 #include "controller/cli/commands.h"
 #include "controller/cli/model/health.h"
 #include "controller/cli/base/out.h"

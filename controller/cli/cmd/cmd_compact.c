@@ -1,5 +1,5 @@
-/* cmd_compact.c - weir topics compaction: which partitions are dirty, and when it is their turn;
- * weir topics compact: now, with its progress.
+/* cmd_compact.c - weir topics compaction shows which partitions are dirty and when they are due;
+ * weir topics compact compacts them now and shows the progress.
  *
  * Every broker compacts its own replicas, so every broker is asked for them. */
 #include "common/base/text.h"
@@ -119,11 +119,11 @@ static void ask_all(struct cli *cli, const struct view *v, bool begin, struct re
 		in.begin = begin;
 		if ((n = list_for(cli, v, b->id, &in)) == 0)
 			continue;
-		if (ask_broker(cli, b,
-			       &(struct kafka_call){
-				       API_WEIR_COMPACTION, 0, &weir_compaction_request_schema,
-				       &weir_compaction_response_schema, &in, &answer },
-			       ASK_MS)) {
+		if (broker_request(cli, b,
+				   &(struct kafka_call){
+					   API_WEIR_COMPACTION, 0, &weir_compaction_request_schema,
+					   &weir_compaction_response_schema, &in, &answer },
+				   ASK_MS)) {
 			out->silent[out->n_silent++] = b->id;
 			continue;
 		}

@@ -1,5 +1,4 @@
-/* cmd_configs_list.c - weir configs list and describe: what is set and where, and all there is to
- * know of a key. */
+/* cmd_configs_list.c - weir configs list and describe: values, their sources and documentation. */
 #include "common/meta/dynamic_conf.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/configs.h"

@@ -1,8 +1,7 @@
-/* cmd_debug.c - weir debug bundle and trace: what somebody else needs to see what happened, and one
- * partition watched closely.
+/* cmd_debug.c - weir debug bundle collects diagnostics; weir debug trace follows one partition.
  *
- * A bundle is other commands' answers, each in a file.  Brokers do not tell what is sensitive, so
- * nothing has to be taken out. */
+ * A bundle is the output of other commands, each in a file.  Brokers never return sensitive values,
+ * so nothing has to be redacted. */
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/files.h"

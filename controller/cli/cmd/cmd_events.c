@@ -1,7 +1,7 @@
-/* cmd_events.c - weir events: what the controller decided, and why, out of the metadata log.
+/* cmd_events.c - weir events: the controller's changes and their reasons, from the metadata log.
  *
- * States are folded from the log's beginning, so that each event can say what was before.  Where
- * the log begins later, what was before is left out. */
+ * The log is replayed from its start, so that each event can show the previous state.  If the log's
+ * start has been deleted, the previous state is left out. */
 #include "common/base/text.h"
 #include "common/meta/event.h"
 #include "controller/cli/commands.h"

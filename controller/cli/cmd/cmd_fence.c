@@ -1,6 +1,6 @@
-/* cmd_fence.c - weir brokers fence and unfence: out of service, and back, while the process runs.
+/* cmd_fence.c - weir brokers fence and unfence: takes a running broker out of service and back.
  *
- * The controller holds the broker: neither its heartbeats nor a restart of it ends that. */
+ * The controller keeps the broker fenced, despite its heartbeats and restarts. */
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/client/link.h"

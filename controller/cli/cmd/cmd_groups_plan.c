@@ -1,4 +1,4 @@
-/* cmd_groups_plan.c - weir groups plan: how an assignor would share topics out. */
+/* cmd_groups_plan.c - weir groups plan: shows how an assignor would assign partitions. */
 #include "common/base/text.h"
 #include "controller/cli/model/assign.h"
 #include "controller/cli/commands.h"

@@ -1,6 +1,6 @@
-/* cmd_groups_reset.c - weir groups reset-offsets: a group without members is told where to go on.
+/* cmd_groups_reset.c - weir groups reset-offsets: sets the offsets of a group without members.
  *
- * The plan is shown before anything is written, and what is shown is what is written. */
+ * The command shows the plan first, and then commits exactly that plan. */
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"

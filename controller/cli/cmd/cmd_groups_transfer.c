@@ -1,4 +1,4 @@
-/* cmd_groups_transfer.c - weir groups export, import: committed offsets out to a file and in from one. */
+/* cmd_groups_transfer.c - weir groups export and import: committed offsets to and from a file. */
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"

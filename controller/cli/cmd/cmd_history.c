@@ -1,5 +1,5 @@
-/* cmd_history.c - weir partitions epochs, isr history, isr watch: who led and who was in sync when,
- * and why, out of the metadata log. */
+/* cmd_history.c - weir partitions epochs, isr history, isr watch: a partition's leader and ISR
+ * changes with their reasons, from the metadata log. */
 #include "common/base/text.h"
 #include "common/base/uuid_pb.h"
 #include "common/wire/kerr.h"

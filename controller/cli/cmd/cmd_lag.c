@@ -1,7 +1,7 @@
 /* cmd_lag.c - weir groups lag: one line for each group.
  *
- * Each broker is asked once for all groups that it coordinates.  Where one does not know that
- * question its groups are looked at one by one. */
+ * One request to each broker covers all groups that it coordinates.  If a broker does not support
+ * that request, its groups are described one by one. */
 #include "controller/cli/commands.h"
 #include "controller/cli/model/group_lag.h"
 #include "controller/cli/model/groups.h"

@@ -1,4 +1,4 @@
-/* cmd_leaders.c - weir leaders list: who leads how much, by broker, topic or rack. */
+/* cmd_leaders.c - weir leaders list: leader counts by broker, topic or rack. */
 #include "controller/cli/commands.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/view.h"

@@ -91,11 +91,11 @@ static void ask(struct listing *l, const struct image_broker *b, const struct wa
 	in.topics = &topic;
 	in.n_topics = 1;
 	if (topic.n_partitions == 0 || b->is_fenced ||
-	    ask_broker(cli, b,
-		       &(struct kafka_call){ API_LIST_OFFSETS, OFFSETS_VERSION,
-					     &list_offsets_request_schema,
-					     &list_offsets_response_schema, &in, &answer },
-		       ASK_MS) ||
+	    broker_request(cli, b,
+			   &(struct kafka_call){ API_LIST_OFFSETS, OFFSETS_VERSION,
+						 &list_offsets_request_schema,
+						 &list_offsets_response_schema, &in, &answer },
+			   ASK_MS) ||
 	    answer.n_topics != 1)
 		return;
 	for (int32_t i = 0; i < answer.topics[0].n_partitions; i++) {

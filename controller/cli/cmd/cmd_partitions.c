@@ -1,4 +1,4 @@
-/* cmd_partitions.c - weir partitions list and describe, isr list: who holds what. */
+/* cmd_partitions.c - weir partitions list and describe, weir isr list. */
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"

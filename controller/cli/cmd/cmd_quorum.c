@@ -14,7 +14,6 @@
 
 static void row(struct out *, const Weir__Quorum *, const Weir__QuorumMember *, int64_t now_ms);
 static int change(struct cli *, const Weir__Request *, const char *what, const char *done);
-static int id_of(struct cli *, int32_t *id);
 
 int cmd_quorum_describe(struct cli *cli)
 {

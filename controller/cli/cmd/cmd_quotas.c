@@ -184,10 +184,10 @@ static const Weir__Usage *ask(struct top *t, const struct image_broker *b)
 
 	if (b->is_fenced || t->code)
 		return NULL;
-	if (ask_broker(cli, b,
-		       &(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
-					     &weir_control_response_schema, &in, &out },
-		       ASK_MS)) {
+	if (broker_request(cli, b,
+			   &(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
+						 &weir_control_response_schema, &in, &out },
+			   ASK_MS)) {
 		t->silent++;
 		return NULL;
 	}

@@ -1,8 +1,8 @@
-/* cmd_replicas.c - weir replicas reassign, status, cancel, rebalance, set-factor; brokers drain;
- * leaders move: where replicas lie, changed by plan.
+/* cmd_replicas.c - partition reassignment: weir replicas reassign, status, cancel, rebalance,
+ * set-factor; brokers drain; leaders move.
  *
- * A plan is shown as old -> new, asked for at once, and waited for: a move is done when its
- * partition adds and removes nobody any more.  A throttle ends with the moves. */
+ * A plan is shown as old -> new, submitted in one request, and waited for: a move is done when its
+ * partition has no adding or removing replicas.  A throttle ends with the moves. */
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"

@@ -1,8 +1,8 @@
-/* cmd_storage.c - weir storage usage: who fills the disks, how fast, until when, and what retention
- * will take away.
+/* cmd_storage.c - weir storage usage: disk usage, its growth, when disks will be full, and how much
+ * retention will delete.
  *
- * Every broker is asked for its own replicas (disk_forecast.h judges there, for health,
- * too); here they are only added up. */
+ * Every broker reports on its own replicas (disk_forecast.h, which health uses too); this file only
+ * adds the figures up. */
 #include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/model/broker_dirs.h"
@@ -120,10 +120,10 @@ static void ask(struct usage *u, const struct image_broker *b)
 	struct weir_storage_request in = { .older_than_ms = u->older_than_ms };
 
 	u->n_asked++;
-	if (ask_broker(u->cli, b,
-		       &(struct kafka_call){ API_WEIR_STORAGE, 0, &weir_storage_request_schema,
-					     &weir_storage_response_schema, &in, r },
-		       ASK_MS)) {
+	if (broker_request(u->cli, b,
+			   &(struct kafka_call){ API_WEIR_STORAGE, 0, &weir_storage_request_schema,
+						 &weir_storage_response_schema, &in, r },
+			   ASK_MS)) {
 		fprintf(stderr, "broker %d does not respond%s\n", b->id,
 			b->is_fenced ? "" : ", or its version is too old to report disk usage");
 		u->n_silent++;

@@ -1,7 +1,7 @@
-/* cmd_top.c - weir cluster top: who does how much, measured over a short while.
+/* cmd_top.c - weir cluster top: the load on brokers and partitions over a short interval.
  *
- * Two pictures of all offsets and directories, --interval apart; their difference is what came in.
- * On a terminal it goes on until it is interrupted. */
+ * The command samples all offsets and directories twice, --interval apart, and shows the
+ * difference.  On a terminal it repeats until it is interrupted. */
 #include "common/base/text.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/commands.h"
@@ -58,11 +58,11 @@ static int64_t bytes_of(struct cli *cli, const struct image_broker *b, int64_t *
 	schema_init(&describe_log_dirs_request_schema, &in);
 	in.n_topics = -1;
 	if (b->is_fenced ||
-	    ask_broker(cli, b,
-		       &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
-					     &describe_log_dirs_request_schema,
-					     &describe_log_dirs_response_schema, &in, &out },
-		       ASK_MS))
+	    broker_request(cli, b,
+			   &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
+						 &describe_log_dirs_request_schema,
+						 &describe_log_dirs_response_schema, &in, &out },
+			   ASK_MS))
 		return -1;
 	*written = out.written_bytes;
 	for (int32_t d = 0; d < out.n_results; d++)

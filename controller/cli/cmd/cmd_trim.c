@@ -150,11 +150,11 @@ static enum err offset_at(struct cli *cli, const struct image_broker *leader, co
 	in.replica_id = AS_CONSUMER;
 	in.topics = &topic;
 	in.n_topics = 1;
-	e = ask_broker(cli, leader,
-		       &(struct kafka_call){ API_LIST_OFFSETS, OFFSETS_VERSION,
-					     &list_offsets_request_schema,
-					     &list_offsets_response_schema, &in, &answer },
-		       ASK_MS);
+	e = broker_request(cli, leader,
+			   &(struct kafka_call){ API_LIST_OFFSETS, OFFSETS_VERSION,
+						 &list_offsets_request_schema,
+						 &list_offsets_response_schema, &in, &answer },
+			   ASK_MS);
 	if (!e && (answer.n_topics != 1 || answer.topics[0].n_partitions != 1 ||
 		   answer.topics[0].partitions[0].error_code))
 		e = ERR_REFUSED;
@@ -185,11 +185,11 @@ static void delete_below(struct cli *cli, const struct image_broker *leader,
 	in.n_topics = 1;
 	in.timeout_ms = (int32_t)i64_min(cli->timeout_ms, INT32_MAX);
 	is_answered =
-		!ask_broker(cli, leader,
-			    &(struct kafka_call){ API_DELETE_RECORDS, DELETE_VERSION,
-						  &delete_records_request_schema,
-						  &delete_records_response_schema, &in, &out },
-			    (int64_t)in.timeout_ms + ASK_MS) &&
+		!broker_request(cli, leader,
+				&(struct kafka_call){ API_DELETE_RECORDS, DELETE_VERSION,
+						      &delete_records_request_schema,
+						      &delete_records_response_schema, &in, &out },
+				(int64_t)in.timeout_ms + ASK_MS) &&
 		out.n_topics == 1;
 	for (int i = 0; i < n; i++) {
 		cuts[i]->code = KERR_NETWORK_EXCEPTION;

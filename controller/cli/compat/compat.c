@@ -1,4 +1,4 @@
-/* compat.c - which of Kafka's tools is meant, its options read, and what they have in common. */
+/* compat.c - selects the Kafka tool to imitate, parses its options, and has shared helpers. */
 #include "controller/cli/compat/compat.h"
 #include "common/base/text.h"
 #include "common/base/version.h"

@@ -1,4 +1,4 @@
-/* compat_acls.c - kafka-acls: rights as Kafka's tool lists, adds and removes them. */
+/* compat_acls.c - kafka-acls: lists, adds and removes ACLs. */
 #include "common/base/text.h"
 #include "controller/cli/model/acls.h"
 #include "controller/cli/compat/compat.h"

@@ -1,6 +1,6 @@
-/* compat_clients.c - kafka-configs for users, clients and addresses: their quotas.
+/* compat_clients.c - kafka-configs for the quotas of users, clients and addresses.
  *
- * What users log in with is the business of compat_users.c. */
+ * SCRAM credentials are in compat_users.c. */
 #include "common/base/text.h"
 #include "controller/cli/compat/compat.h"
 #include "controller/cli/model/quotas.h"

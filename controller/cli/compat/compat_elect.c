@@ -18,41 +18,10 @@ const struct flag compat_elect_flags[COMPAT_ELECT_FLAGS] = {
 
 enum { TYPE_PREFERRED, TYPE_UNCLEAN };
 
-static int read_partitions(struct cli *, Weir__ElectLeaders *);
-static int report(struct cli *, const Weir__ElectResults *, const char *type);
-
 static int fail(const char *why)
 {
 	fprintf(stderr, "%s\n", why);
 	return CLI_FAILED;
-}
-
-int compat_elect(struct cli *cli)
-{
-	Weir__ElectLeaders elect = WEIR__ELECT_LEADERS__INIT;
-	Weir__Request request = WEIR__REQUEST__INIT;
-	const char *type = cli_flag(cli, "election-type");
-	Weir__Response *response;
-	int code;
-
-	if (!cli_flag(cli, "bootstrap") && !cli_flag(cli, "controller"))
-		return fail("Missing required option(s): bootstrap-server");
-	if (!type)
-		return fail("Missing required option(s): election-type");
-	if (strcasecmp(type, "preferred") != 0 && strcasecmp(type, "unclean") != 0)
-		return fail("Error parsing --election-type: preferred or unclean");
-	elect.type = strcasecmp(type, "unclean") == 0 ? TYPE_UNCLEAN : TYPE_PREFERRED;
-	elect.has_any_loss = elect.any_loss = true; /* in Kafka, asking is agreeing */
-	if ((code = read_partitions(cli, &elect)))
-		return code;
-	request.body_case = WEIR__REQUEST__BODY_ELECT_LEADERS;
-	request.elect_leaders = &elect;
-	if (link_call(cli, &request, "elect leaders", &response))
-		return CLI_FAILED;
-	if (response->body_case != WEIR__RESPONSE__BODY_ELECTIONS)
-		return fail("unexpected response type");
-	return report(cli, response->elections,
-		      elect.type == TYPE_UNCLEAN ? "UNCLEAN" : "PREFERRED");
 }
 
 static void add(struct cli *cli, Weir__ElectLeaders *out, struct str topic, int32_t partition)
@@ -131,4 +100,32 @@ static int report(struct cli *cli, const Weir__ElectResults *r, const char *type
 	if (failed == 0)
 		return CLI_OK;
 	return fail(arena_printf(&cli->mem, "%d replica(s) could not be elected", failed).at);
+}
+
+int compat_elect(struct cli *cli)
+{
+	Weir__ElectLeaders elect = WEIR__ELECT_LEADERS__INIT;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	const char *type = cli_flag(cli, "election-type");
+	Weir__Response *response;
+	int code;
+
+	if (!cli_flag(cli, "bootstrap") && !cli_flag(cli, "controller"))
+		return fail("Missing required option(s): bootstrap-server");
+	if (!type)
+		return fail("Missing required option(s): election-type");
+	if (strcasecmp(type, "preferred") != 0 && strcasecmp(type, "unclean") != 0)
+		return fail("Error parsing --election-type: preferred or unclean");
+	elect.type = strcasecmp(type, "unclean") == 0 ? TYPE_UNCLEAN : TYPE_PREFERRED;
+	elect.has_any_loss = elect.any_loss = true; /* in Kafka, asking is agreeing */
+	if ((code = read_partitions(cli, &elect)))
+		return code;
+	request.body_case = WEIR__REQUEST__BODY_ELECT_LEADERS;
+	request.elect_leaders = &elect;
+	if (link_call(cli, &request, "elect leaders", &response))
+		return CLI_FAILED;
+	if (response->body_case != WEIR__RESPONSE__BODY_ELECTIONS)
+		return fail("unexpected response type");
+	return report(cli, response->elections,
+		      elect.type == TYPE_UNCLEAN ? "UNCLEAN" : "PREFERRED");
 }

@@ -1,4 +1,4 @@
-/* compat_groups.c - kafka-consumer-groups: what is asked for, and the lists. */
+/* compat_groups.c - kafka-consumer-groups: option handling and the lists. */
 #include "controller/cli/compat/compat_groups.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"

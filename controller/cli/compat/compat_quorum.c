@@ -87,11 +87,11 @@ static enum err exchange(struct cli *cli, const struct view *v,
 	topic.n_partitions = 1;
 	in.topics = &topic;
 	in.n_topics = 1;
-	return ask_any(cli, v->image, -1,
-		       &(struct kafka_call){ API_DESCRIBE_QUORUM, VERSION,
-					     &describe_quorum_request_schema,
-					     &describe_quorum_response_schema, &in, out },
-		       ASK_MS);
+	return broker_request_any(
+		cli, v->image, -1,
+		&(struct kafka_call){ API_DESCRIBE_QUORUM, VERSION, &describe_quorum_request_schema,
+				      &describe_quorum_response_schema, &in, out },
+		ASK_MS);
 }
 
 /* As Kafka's tool does: in Kafka's protocol, of any broker. */

@@ -126,13 +126,13 @@ static void load_places(struct cli *cli, const struct view *v, struct places *ou
 	schema_init(&describe_log_dirs_request_schema, &in);
 	in.n_topics = -1;
 	for (size_t i = 0; i < n; i++)
-		out->answered[i] =
-			!ask_broker(cli, v->image->brokers[i],
-				    &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
-							  &describe_log_dirs_request_schema,
-							  &describe_log_dirs_response_schema, &in,
-							  &out->dirs[i] },
-				    ASK_MS);
+		out->answered[i] = !broker_request(
+			cli, v->image->brokers[i],
+			&(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
+					      &describe_log_dirs_request_schema,
+					      &describe_log_dirs_response_schema, &in,
+					      &out->dirs[i] },
+			ASK_MS);
 }
 
 static bool holds(const struct describe_log_dirs_response_result *d, struct str topic,

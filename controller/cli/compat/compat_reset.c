@@ -233,10 +233,11 @@ static enum err ask_delete(struct cli *cli, const struct group_look *g, const st
 		t[i].partitions[0].partition_index = p->v[i].at.number;
 		t[i].n_partitions = 1;
 	}
-	return ask_broker(cli, g->coordinator,
-			  &(struct kafka_call){ API_OFFSET_DELETE, 0, &offset_delete_request_schema,
-						&offset_delete_response_schema, &in, out },
-			  GROUP_ASK_MS);
+	return broker_request(cli, g->coordinator,
+			      &(struct kafka_call){ API_OFFSET_DELETE, 0,
+						    &offset_delete_request_schema,
+						    &offset_delete_response_schema, &in, out },
+			      GROUP_ASK_MS);
 }
 
 static void print_deleted(struct cli *cli, const char *group, const struct offset_plan *p,

@@ -312,11 +312,11 @@ static int write_abort(struct cli *cli, const struct view *v, struct known_produ
 	struct write_txn_markers_request in = { .markers = &marker, .n_markers = 1 };
 	struct write_txn_markers_response out;
 
-	if (ask_any(cli, v->image, leader,
-		    &(struct kafka_call){ API_WRITE_TXN_MARKERS, 1,
-					  &write_txn_markers_request_schema,
-					  &write_txn_markers_response_schema, &in, &out },
-		    COORDINATOR_ASK_MS) ||
+	if (broker_request_any(cli, v->image, leader,
+			       &(struct kafka_call){
+				       API_WRITE_TXN_MARKERS, 1, &write_txn_markers_request_schema,
+				       &write_txn_markers_response_schema, &in, &out },
+			       COORDINATOR_ASK_MS) ||
 	    out.n_markers != 1 || out.markers->n_topics != 1 ||
 	    out.markers->topics->n_partitions != 1)
 		return compat_refuse(cli, "the partition's leader does not respond");

@@ -1,4 +1,4 @@
-/* compat_users.c - kafka-configs for users: the credentials by which they log in. */
+/* compat_users.c - kafka-configs for the SCRAM credentials of users. */
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/compat/compat.h"

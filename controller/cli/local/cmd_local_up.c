@@ -1,7 +1,7 @@
-/* cmd_local_up.c - weir local up and restart: starting processes and waiting until they serve.
+/* cmd_local_up.c - weir local up and restart: starts processes and waits until they serve.
  *
- * Ready is what the controller says: the broker is registered anew and not fenced.  Nothing waits
- * longer than it must: we look again every few milliseconds until the timeout. */
+ * A broker is ready when the controller has registered it again and has unfenced it.  The command
+ * polls every few milliseconds until the timeout. */
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/local/local.h"

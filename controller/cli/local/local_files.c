@@ -1,7 +1,7 @@
 /* local_files.c - see local_files.h.
  *
- * A broker that joins gets the first one's file, whatever people have written into it since, with a
- * number, ports and directories of its own. */
+ * A new broker gets a copy of the first broker's file, including later edits, with its own id,
+ * ports and directories. */
 #include "controller/cli/local/local_files.h"
 #include "common/base/text.h"
 #include "controller/cli/base/config_units.h"

@@ -1,5 +1,5 @@
-/* local_files.h - what the nodes of a local cluster are started with, and the mark that makes its
- * directory ours. */
+/* local_files.h - writes the properties files of a local cluster's nodes, and the marker file that
+ * identifies its directory. */
 #pragma once
 #include "controller/cli/local/local.h"
 

@@ -1,8 +1,7 @@
-/* local_remove.c - a local cluster's files go.
+/* local_remove.c - deletes a local cluster's files.
  *
- * Each partition has a directory of its own, and where a file system tells its disk at once of each
- * block that is free again (discard), removing one takes milliseconds of waiting.  So several
- * processes wait at a time. */
+ * Each partition has its own directory, and on a file system mounted with discard each removal
+ * waits for milliseconds.  Several processes therefore remove directories in parallel. */
 #include "controller/cli/local/local.h"
 #include "controller/cli/local/local_secure.h"
 

@@ -1,4 +1,4 @@
-/* local_secure.h - a local cluster that nobody enters without keys: `weir local up --secure`.
+/* local_secure.h - a local cluster with TLS, SASL and ACLs: `weir local up --secure`.
  *
  *   DIR/secure/client.properties   the administrator's way in, for weir and Kafka's tools
  *   DIR/secure/kcat.conf           the same for librdkafka's: kcat -F
@@ -7,7 +7,7 @@
  *   DIR/secure/broker-1.pem ...    a private key and its certificate for each node, and admin.pem
  *   DIR/secure/secret              by which the nodes know each other
  *
- * Clients log in by SCRAM over TLS; brokers and controllers show each other certificates. */
+ * Clients authenticate with SCRAM over TLS; brokers and controllers use mutual TLS. */
 #pragma once
 #include "controller/cli/local/local.h"
 

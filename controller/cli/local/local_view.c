@@ -1,4 +1,4 @@
-/* local_view.c - what the controller of a local cluster says of it, asked directly. */
+/* local_view.c - reads a local cluster's state directly from its controller. */
 #include "controller/cli/local/local_view.h"
 #include "common/base/text.h"
 #include "controller/cli/client/client_conf.h"

@@ -1,4 +1,4 @@
-/* acls.h - rights as people write them: "alice read topics/orders". */
+/* acls.h - parses and prints ACLs in the command line's form: "alice read topics/orders". */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/meta/acls.h"

@@ -48,11 +48,11 @@ static const Weir__BrokerCondition *ask(struct cli *cli, const struct view *v,
 
 	schema_init(&describe_log_dirs_request_schema, &in);
 	in.n_topics = 0;
-	if (ask_broker(cli, b,
-		       &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
-					     &describe_log_dirs_request_schema,
-					     &describe_log_dirs_response_schema, &in, &out },
-		       ASK_MS))
+	if (broker_request(cli, b,
+			   &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
+						 &describe_log_dirs_request_schema,
+						 &describe_log_dirs_response_schema, &in, &out },
+			   ASK_MS))
 		return NULL;
 	weir__broker_condition__init(c);
 	c->dirs = arena_must(&cli->mem, (size_t)(out.n_results + 1) * sizeof(*c->dirs));

@@ -1,8 +1,7 @@
-/* broker_condition.h - what a broker says of itself: disks, descriptors, limits.
+/* broker_condition.h - a broker's report on its disks, file descriptors and limits.
  *
- * It stands in its heartbeats, so the controller knows it also of one that takes no connections
- * any more.  A broker of an older version, or one without a controller, is asked for its
- * directories. */
+ * The report is part of its heartbeats, so the controller has it even if the broker accepts no
+ * connections.  An older broker, or one without a controller, is sent DescribeLogDirs. */
 #pragma once
 #include "controller/cli/client/view.h"
 

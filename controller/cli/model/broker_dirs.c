@@ -16,11 +16,11 @@ enum err broker_dirs_ask(struct cli *cli, const struct image_broker *b,
 
 	schema_init(&describe_log_dirs_request_schema, &in);
 	in.n_topics = -1;
-	return ask_broker(cli, b,
-			  &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
-						&describe_log_dirs_request_schema,
-						&describe_log_dirs_response_schema, &in, out },
-			  ASK_MS);
+	return broker_request(cli, b,
+			      &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
+						    &describe_log_dirs_request_schema,
+						    &describe_log_dirs_response_schema, &in, out },
+			      ASK_MS);
 }
 
 bool broker_dirs_is_stray(const struct describe_log_dirs_response_topic *t)

@@ -1,5 +1,5 @@
-/* broker_dirs.h - what a broker says of its log directories (DescribeLogDirs), and of what deleted
- * topics left there (describe_log_dirs.c). */
+/* broker_dirs.h - a broker's log directories (DescribeLogDirs), including the leftovers of deleted
+ * topics (describe_log_dirs.c). */
 #pragma once
 #include "controller/cli/client/broker_request.h"
 #include "kafka/describe_log_dirs.h"

@@ -228,11 +228,11 @@ static bool load_offsets(struct survey *s, const struct image_broker *b, enum ma
 
 	fill_list_offsets(s, b->id, mark, &in);
 	if (in.n_topics == 0 ||
-	    ask_broker(s->cli, b,
-		       &(struct kafka_call){ API_LIST_OFFSETS, OFFSETS_VERSION,
-					     &list_offsets_request_schema,
-					     &list_offsets_response_schema, &in, &out },
-		       ASK_MS))
+	    broker_request(s->cli, b,
+			   &(struct kafka_call){ API_LIST_OFFSETS, OFFSETS_VERSION,
+						 &list_offsets_request_schema,
+						 &list_offsets_response_schema, &in, &out },
+			   ASK_MS))
 		return false;
 	for (int32_t i = 0; i < out.n_topics; i++)
 		for (int32_t k = 0; k < out.topics[i].n_partitions; k++) {
@@ -265,11 +265,11 @@ static void load_sizes(struct survey *s, const struct image_broker *b)
 
 	schema_init(&describe_log_dirs_request_schema, &in);
 	in.n_topics = -1; /* all */
-	if (ask_broker(s->cli, b,
-		       &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, DIRS_VERSION,
-					     &describe_log_dirs_request_schema,
-					     &describe_log_dirs_response_schema, &in, &out },
-		       ASK_MS))
+	if (broker_request(s->cli, b,
+			   &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, DIRS_VERSION,
+						 &describe_log_dirs_request_schema,
+						 &describe_log_dirs_response_schema, &in, &out },
+			   ASK_MS))
 		return;
 	for (int32_t i = 0; i < out.n_results; i++)
 		for (int32_t k = 0; k < out.results[i].n_topics; k++)

@@ -84,11 +84,11 @@ enum err configs_ask(struct cli *cli, const struct view *v, const struct config_
 	in.include_synonyms = in.include_documentation = true;
 	if (r->type == RESOURCE_BROKER && parse_i32(str_of(r->name), &id))
 		id = -1;
-	e = ask_any(cli, v->image, id,
-		    &(struct kafka_call){ API_DESCRIBE_CONFIGS, DESCRIBE_VERSION,
-					  &describe_configs_request_schema,
-					  &describe_configs_response_schema, &in, out },
-		    ASK_MS);
+	e = broker_request_any(cli, v->image, id,
+			       &(struct kafka_call){ API_DESCRIBE_CONFIGS, DESCRIBE_VERSION,
+						     &describe_configs_request_schema,
+						     &describe_configs_response_schema, &in, out },
+			       ASK_MS);
 	/* Every topic config can be changed: see topic_conf_is_extension. */
 	if (!e && r->type == RESOURCE_TOPIC && out->n_results > 0)
 		for (int32_t i = 0; i < out->results[0].n_configs; i++)

@@ -35,11 +35,12 @@ static enum err send_to_broker(struct cli *cli, const struct image *image, int32
 		one.configs[i].config_operation = (int8_t)r->configs[i]->op;
 		one.configs[i].value = str_of(r->configs[i]->value);
 	}
-	e = ask_any(cli, image, id,
-		    &(struct kafka_call){ API_INCREMENTAL_ALTER_CONFIGS, ALTER_VERSION,
-					  &incremental_alter_configs_request_schema,
-					  &incremental_alter_configs_response_schema, &in, &out },
-		    ALTER_TIMEOUT_MS);
+	e = broker_request_any(cli, image, id,
+			       &(struct kafka_call){ API_INCREMENTAL_ALTER_CONFIGS, ALTER_VERSION,
+						     &incremental_alter_configs_request_schema,
+						     &incremental_alter_configs_response_schema,
+						     &in, &out },
+			       ALTER_TIMEOUT_MS);
 	if (e || out.n_responses != 1)
 		return e ? e : ERR_CORRUPT;
 	result->code = out.responses[0].error_code;

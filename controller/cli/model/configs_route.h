@@ -1,4 +1,4 @@
-/* configs_route.h - sends a config change to the node that can judge it. */
+/* configs_route.h - sends a config change to the node that can validate it. */
 #pragma once
 #include "controller/cli/client/link.h"
 

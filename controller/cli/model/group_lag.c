@@ -38,10 +38,10 @@ const Weir__GroupLags *group_lag_ask(struct cli *cli, const struct image_broker 
 	struct weir_control_response out;
 	const Weir__Response *m;
 
-	if (ask_broker(cli, b,
-		       &(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
-					     &weir_control_response_schema, &in, &out },
-		       ask->patience_ms) ||
+	if (broker_request(cli, b,
+			   &(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
+						 &weir_control_response_schema, &in, &out },
+			   ask->patience_ms) ||
 	    out.error_code)
 		return NULL;
 	m = weir__response__unpack(&mem, out.payload.n, (const uint8_t *)out.payload.at);

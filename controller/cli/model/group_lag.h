@@ -1,6 +1,6 @@
-/* group_lag.h - how far behind groups are, as the brokers that coordinate them say.
+/* group_lag.h - consumer group lag, as reported by the group coordinators.
  *
- * Brokers of other kinds, and older ones, do not know the question: then records are counted here
+ * Apache Kafka and older Weir brokers do not support the request: records are then counted here
  * (groups.h), and seconds, bytes and rates stay unknown. */
 #pragma once
 #include "controller/cli/client/view.h"

@@ -16,14 +16,6 @@
 
 enum { LIST_VERSION = 5, DESCRIBE_VERSION = 5, FETCH_VERSION = 8, DELETE_VERSION = 2 };
 
-static int describe(struct cli *, struct group_look *);
-static int read_offsets(struct cli *, const struct view *, struct group_look *);
-static void read_assignments(struct cli *, const struct view *, struct group_look *);
-static void merge(struct group_look *);
-static void read_lag(struct cli *, struct group_look *);
-static void read_ends(struct cli *, const struct view *, struct group_look *);
-static int by_partition(const void *, const void *);
-
 static int by_id(const void *a, const void *b)
 {
 	return str_cmp(((const struct group_listed *)a)->said.group_id,
@@ -41,11 +33,11 @@ void group_list(struct cli *cli, const struct view *v, struct group_listing *l)
 
 		schema_init(&list_groups_request_schema, &in);
 		if (b->is_fenced ||
-		    ask_broker(cli, b,
-			       &(struct kafka_call){ API_LIST_GROUPS, LIST_VERSION,
-						     &list_groups_request_schema,
-						     &list_groups_response_schema, &in, out },
-			       GROUP_ASK_MS) ||
+		    broker_request(cli, b,
+				   &(struct kafka_call){ API_LIST_GROUPS, LIST_VERSION,
+							 &list_groups_request_schema,
+							 &list_groups_response_schema, &in, out },
+				   GROUP_ASK_MS) ||
 		    out->error_code) {
 			l->n_silent++;
 			continue;
@@ -61,32 +53,6 @@ void group_list(struct cli *cli, const struct view *v, struct group_listing *l)
 		qsort(l->v, (size_t)l->n, sizeof(*l->v), by_id);
 }
 
-int group_look(struct cli *cli, const struct view *v, const char *id, bool may_be_new,
-	       struct group_look *g)
-{
-	int code;
-
-	*g = (struct group_look){ .id = id };
-	if ((code = coordinator_of(cli, v, COORDINATOR_OF_GROUP, id, &g->coordinator)) ||
-	    (code = describe(cli, g)) || (code = read_offsets(cli, v, g)))
-		return code;
-	if (strcmp(cli_z(cli, g->said->group_state), "Dead") != 0 ||
-	    !group_describe_consumer(cli, v, g))
-		read_assignments(cli, v, g);
-	merge(g);
-	if (!may_be_new && group_is_new(g))
-		return cli_fail(cli, CLI_MISSING, "there is no group %s; see: weir groups list",
-				id);
-	read_lag(cli, g);
-	read_ends(cli, v, g);
-	return CLI_OK;
-}
-
-bool group_is_new(const struct group_look *g)
-{
-	return g->n == 0 && str_eq(g->said->group_state, STR("Dead"));
-}
-
 static int describe(struct cli *cli, struct group_look *g)
 {
 	struct str id = str_of(g->id);
@@ -96,11 +62,11 @@ static int describe(struct cli *cli, struct group_look *g)
 	schema_init(&describe_groups_request_schema, &in);
 	in.groups = &id;
 	in.n_groups = 1;
-	if (ask_broker(cli, g->coordinator,
-		       &(struct kafka_call){ API_DESCRIBE_GROUPS, DESCRIBE_VERSION,
-					     &describe_groups_request_schema,
-					     &describe_groups_response_schema, &in, out },
-		       GROUP_ASK_MS) ||
+	if (broker_request(cli, g->coordinator,
+			   &(struct kafka_call){ API_DESCRIBE_GROUPS, DESCRIBE_VERSION,
+						 &describe_groups_request_schema,
+						 &describe_groups_response_schema, &in, out },
+			   GROUP_ASK_MS) ||
 	    out->n_groups != 1)
 		return cli_fail(cli, CLI_UNREACHABLE,
 				"broker %d, which coordinates group %s, does not respond",
@@ -124,11 +90,11 @@ static int read_offsets(struct cli *cli, const struct view *v, struct group_look
 	one.n_topics = -1; /* all */
 	in.groups = &one;
 	in.n_groups = 1;
-	if (ask_broker(cli, g->coordinator,
-		       &(struct kafka_call){ API_OFFSET_FETCH, FETCH_VERSION,
-					     &offset_fetch_request_schema,
-					     &offset_fetch_response_schema, &in, &out },
-		       GROUP_ASK_MS) ||
+	if (broker_request(cli, g->coordinator,
+			   &(struct kafka_call){ API_OFFSET_FETCH, FETCH_VERSION,
+						 &offset_fetch_request_schema,
+						 &offset_fetch_response_schema, &in, &out },
+			   GROUP_ASK_MS) ||
 	    out.n_groups != 1)
 		return cli_fail(cli, CLI_UNREACHABLE, "the offsets of group %s cannot be read",
 				g->id);
@@ -186,17 +152,12 @@ static void read_assignments(struct cli *cli, const struct view *v, struct group
 	}
 }
 
-/* What is committed and what is assigned come one after the other; merge puts them together. */
-void group_add(struct cli *cli, struct group_look *g, const struct group_partition *p)
+static int by_partition(const void *a, const void *b)
 {
-	if ((g->n & (g->n - 1)) == 0) { /* full at every power of two */
-		struct group_partition *v =
-			arena_must(&cli->mem, sizeof(*v) * (size_t)i32_max(2 * g->n, 1));
-		if (g->n > 0)
-			memcpy(v, g->v, sizeof(*v) * (size_t)g->n);
-		g->v = v;
-	}
-	g->v[g->n++] = *p;
+	const struct group_partition *x = a, *y = b;
+	int order = str_cmp(x->topic->name, y->topic->name);
+
+	return order ? order : (x->number > y->number) - (x->number < y->number);
 }
 
 static void merge(struct group_look *g)
@@ -218,12 +179,9 @@ static void merge(struct group_look *g)
 	g->n = n;
 }
 
-static int by_partition(const void *a, const void *b)
+static bool has_end(const struct group_partition *p)
 {
-	const struct group_partition *x = a, *y = b;
-	int order = str_cmp(x->topic->name, y->topic->name);
-
-	return order ? order : (x->number > y->number) - (x->number < y->number);
+	return p->lag && p->lag->has_end;
 }
 
 /* One that has moved on between the two questions is asked about again, as one without lag. */
@@ -252,11 +210,6 @@ static void read_lag(struct cli *cli, struct group_look *g)
 	}
 }
 
-static bool has_end(const struct group_partition *p)
-{
-	return p->lag && p->lag->has_end;
-}
-
 static void read_ends(struct cli *cli, const struct view *v, struct group_look *g)
 {
 	const char **names = arena_must(&cli->mem, sizeof(*names) * (size_t)i32_max(g->n, 1));
@@ -277,6 +230,45 @@ static void read_ends(struct cli *cli, const struct view *v, struct group_look *
 		g->v[i].end = r ? r->hw : -1;
 		g->v[i].start = r ? r->start : -1;
 	}
+}
+
+int group_look(struct cli *cli, const struct view *v, const char *id, bool may_be_new,
+	       struct group_look *g)
+{
+	int code;
+
+	*g = (struct group_look){ .id = id };
+	if ((code = coordinator_of(cli, v, COORDINATOR_OF_GROUP, id, &g->coordinator)) ||
+	    (code = describe(cli, g)) || (code = read_offsets(cli, v, g)))
+		return code;
+	if (strcmp(cli_z(cli, g->said->group_state), "Dead") != 0 ||
+	    !group_describe_consumer(cli, v, g))
+		read_assignments(cli, v, g);
+	merge(g);
+	if (!may_be_new && group_is_new(g))
+		return cli_fail(cli, CLI_MISSING, "there is no group %s; see: weir groups list",
+				id);
+	read_lag(cli, g);
+	read_ends(cli, v, g);
+	return CLI_OK;
+}
+
+bool group_is_new(const struct group_look *g)
+{
+	return g->n == 0 && str_eq(g->said->group_state, STR("Dead"));
+}
+
+/* What is committed and what is assigned come one after the other; merge puts them together. */
+void group_add(struct cli *cli, struct group_look *g, const struct group_partition *p)
+{
+	if ((g->n & (g->n - 1)) == 0) { /* full at every power of two */
+		struct group_partition *v =
+			arena_must(&cli->mem, sizeof(*v) * (size_t)i32_max(2 * g->n, 1));
+		if (g->n > 0)
+			memcpy(v, g->v, sizeof(*v) * (size_t)g->n);
+		g->v = v;
+	}
+	g->v[g->n++] = *p;
 }
 
 /* Below the log's start nothing is left to be read. */
@@ -300,11 +292,11 @@ int group_delete(struct cli *cli, const struct view *v, const char *id, int *err
 	schema_init(&delete_groups_request_schema, &in);
 	in.groups_names = &name;
 	in.n_groups_names = 1;
-	if (ask_broker(cli, b,
-		       &(struct kafka_call){ API_DELETE_GROUPS, DELETE_VERSION,
-					     &delete_groups_request_schema,
-					     &delete_groups_response_schema, &in, &out },
-		       GROUP_ASK_MS) ||
+	if (broker_request(cli, b,
+			   &(struct kafka_call){ API_DELETE_GROUPS, DELETE_VERSION,
+						 &delete_groups_request_schema,
+						 &delete_groups_response_schema, &in, &out },
+			   GROUP_ASK_MS) ||
 	    out.n_results != 1)
 		return cli_fail(cli, CLI_UNREACHABLE, "broker %d does not respond", b->id);
 	*error = out.results[0].error_code;

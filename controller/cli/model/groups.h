@@ -1,4 +1,4 @@
-/* groups.h - what coordinators say of consumer groups: members, assignments, committed offsets. */
+/* groups.h - describes consumer groups: members, assignments, committed offsets. */
 #pragma once
 #include "controller/cli/client/view.h"
 #include "kafka/describe_groups.h"

@@ -38,11 +38,11 @@ static bool is_consumer_group(struct cli *cli, const struct group_look *g)
 	schema_init(&list_groups_request_schema, &in);
 	in.types_filter = &type;
 	in.n_types_filter = 1;
-	if (ask_broker(cli, g->coordinator,
-		       &(struct kafka_call){ API_LIST_GROUPS, LIST_VERSION,
-					     &list_groups_request_schema,
-					     &list_groups_response_schema, &in, &out },
-		       GROUP_ASK_MS))
+	if (broker_request(cli, g->coordinator,
+			   &(struct kafka_call){ API_LIST_GROUPS, LIST_VERSION,
+						 &list_groups_request_schema,
+						 &list_groups_response_schema, &in, &out },
+			   GROUP_ASK_MS))
 		return false;
 	for (int32_t i = 0; i < out.n_groups; i++)
 		if (str_eq(out.groups[i].group_id, str_of(g->id)))
@@ -61,11 +61,12 @@ bool group_describe_consumer(struct cli *cli, const struct view *v, struct group
 	in.group_ids = &id;
 	in.n_group_ids = 1;
 	if (!is_consumer_group(cli, g) ||
-	    ask_broker(cli, g->coordinator,
-		       &(struct kafka_call){ API_CONSUMER_GROUP_DESCRIBE, VERSION,
-					     &consumer_group_describe_request_schema,
-					     &consumer_group_describe_response_schema, &in, out },
-		       GROUP_ASK_MS) ||
+	    broker_request(cli, g->coordinator,
+			   &(struct kafka_call){ API_CONSUMER_GROUP_DESCRIBE, VERSION,
+						 &consumer_group_describe_request_schema,
+						 &consumer_group_describe_response_schema, &in,
+						 out },
+			   GROUP_ASK_MS) ||
 	    out->n_groups != 1 || out->groups[0].error_code)
 		return false;
 	said = schema_new(&describe_groups_response_group_schema, &cli->mem, 1);

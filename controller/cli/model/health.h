@@ -1,5 +1,5 @@
-/* health.h - how the cluster is, for `cluster health`, `cluster check`, `cluster top` and their
- * exit codes: the checks of common/meta/health.h. */
+/* health.h - runs the checks of common/meta/health.h for `cluster health`, `cluster check` and
+ * `cluster top`, and derives their exit codes. */
 #pragma once
 #include "common/meta/health.h"
 #include "controller/cli/client/view.h"

@@ -1,4 +1,4 @@
-/* move.h - plans carried out: asked for, throttled, waited for, taken back. */
+/* move.h - carries out reassignment plans: submits, throttles, waits for and cancels them. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "controller/cli/model/plan.h"

@@ -58,7 +58,7 @@ static int check_broker(struct cli *cli, const struct image_broker *b, const str
 	if (str_null(next(plan, b->id, &at, &i)))
 		return CLI_OK;
 	schema_init(&describe_log_dirs_request_schema, &in);
-	if ((e = ask_broker(cli, b, &call, ASK_MS)))
+	if ((e = broker_request(cli, b, &call, ASK_MS)))
 		return cli_fail(
 			cli, CLI_UNREACHABLE,
 			"the plan names directories of broker %d, which does not respond: %s",
@@ -139,7 +139,7 @@ static int begin_broker(struct cli *cli, const struct image_broker *b, const str
 	if (fill(cli, plan, b->id, &in) == 0)
 		return CLI_OK;
 	for (;; cli_sleep_ms(AGAIN_MS)) {
-		if ((e = ask_broker(cli, b, &call, ASK_MS)))
+		if ((e = broker_request(cli, b, &call, ASK_MS)))
 			return cli_fail(cli, CLI_UNREACHABLE,
 					"broker %d: its replicas are moving, but not into the "
 					"directories of the plan: %s",

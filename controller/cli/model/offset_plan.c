@@ -164,11 +164,11 @@ int offset_plan_commit(struct cli *cli, const struct group_look *g, struct offse
 	}
 	if (in.n_topics == 0)
 		return CLI_OK;
-	if (ask_broker(cli, g->coordinator,
-		       &(struct kafka_call){ API_OFFSET_COMMIT, COMMIT_VERSION,
-					     &offset_commit_request_schema,
-					     &offset_commit_response_schema, &in, &out },
-		       GROUP_ASK_MS) ||
+	if (broker_request(cli, g->coordinator,
+			   &(struct kafka_call){ API_OFFSET_COMMIT, COMMIT_VERSION,
+						 &offset_commit_request_schema,
+						 &offset_commit_response_schema, &in, &out },
+			   GROUP_ASK_MS) ||
 	    out.n_topics != in.n_topics)
 		return cli_fail(cli, CLI_UNREACHABLE,
 				"broker %d does not respond, so the offsets may or may not have "

@@ -1,5 +1,5 @@
-/* offset_plan.h - where a group's partitions are to go on: shown before it is written, and what is
- * shown is what is written. */
+/* offset_plan.h - a plan of new committed offsets for a group: printed first, then committed
+ * exactly as printed. */
 #pragma once
 #include "controller/cli/model/groups.h"
 

@@ -1,7 +1,7 @@
-/* offsets.c - one ListOffsets per question and broker; brokers that do not answer leave -1.
+/* offsets.c - sends one ListOffsets per query and broker; a missing response leaves -1.
  *
- * All questions go out to all brokers before the first answer is read: together they take as long
- * as the slowest broker, not as long as all of them. */
+ * All requests are sent before the first response is read, so together they take as long as the
+ * slowest broker. */
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/base/out.h"
@@ -251,11 +251,11 @@ enum err offsets_ask(struct cli *cli, const struct view *v, const struct image_t
 	in.topics = &topic;
 	*offset = -1;
 	if (leader)
-		e = ask_broker(cli, leader,
-			       &(struct kafka_call){ API_LIST_OFFSETS, version,
-						     &list_offsets_request_schema,
-						     &list_offsets_response_schema, &in, &out },
-			       ASK_MS);
+		e = broker_request(cli, leader,
+				   &(struct kafka_call){ API_LIST_OFFSETS, version,
+							 &list_offsets_request_schema,
+							 &list_offsets_response_schema, &in, &out },
+				   ASK_MS);
 	if (e || out.n_topics != 1 || out.topics[0].n_partitions != 1 ||
 	    out.topics[0].partitions[0].error_code)
 		return e ? e : ERR_REFUSED;

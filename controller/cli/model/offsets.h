@@ -1,4 +1,4 @@
-/* offsets.h - where replicas stand: high watermark and log end, asked of the brokers themselves.
+/* offsets.h - reads the high watermark and log end offset of replicas from their brokers.
  *
  * A leader is asked as a consumer for the high watermark and the start; every replica is asked as
  * a debugging consumer (replica id -2) for its own log end.  -1: no answer. */

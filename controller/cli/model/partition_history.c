@@ -6,8 +6,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static void count_back(struct partition_history *);
-
 static void set_ids(struct image_ids *to, const int32_t *from, size_t n)
 {
 	to->n = 0;
@@ -55,6 +53,16 @@ static bool take(const struct partition_history *s, const Weir__MetadataRecord *
 	return true;
 }
 
+/* Epochs of a story without a beginning: today's is known, and each election raised it by one. */
+static void count_back(struct partition_history *s)
+{
+	const struct image_partition *today = &s->topic->partitions[s->partition];
+	int32_t off = s->n ? today->leader_epoch - s->events[s->n - 1].leader_epoch : 0;
+
+	for (int i = 0; !s->is_whole && i < s->n; i++)
+		s->events[i].leader_epoch += off;
+}
+
 int partition_history_load(struct cli *cli, struct view *v, struct partition_history *s)
 {
 	struct partition_event now = { .leader = -1, .leader_epoch = -1 };
@@ -93,16 +101,6 @@ int partition_history_load(struct cli *cli, struct view *v, struct partition_his
 	}
 	count_back(s);
 	return CLI_OK;
-}
-
-/* Epochs of a story without a beginning: today's is known, and each election raised it by one. */
-static void count_back(struct partition_history *s)
-{
-	const struct image_partition *today = &s->topic->partitions[s->partition];
-	int32_t off = s->n ? today->leader_epoch - s->events[s->n - 1].leader_epoch : 0;
-
-	for (int i = 0; !s->is_whole && i < s->n; i++)
-		s->events[i].leader_epoch += off;
 }
 
 void partition_history_note_beginning(const struct partition_history *s)

@@ -1,8 +1,8 @@
-/* partition_history.h - what the metadata log tells of one partition: who led, who was in sync when, and why.
+/* partition_history.h - a partition's leader and ISR changes, read from the metadata log.
  *
- * Every PartitionChange carries a time and a reason; the records of one partition, in order, are
- * its story.  Where the log no longer reaches back to the partition's creation, the story begins
- * with what is known: leader epochs are counted back from today's. */
+ * Every PartitionChange carries a time and a reason.  If the log no longer reaches back to the
+ * partition's creation, the history starts at its oldest record, and leader epochs are counted back
+ * from the current one. */
 #pragma once
 #include "controller/cli/client/view.h"
 

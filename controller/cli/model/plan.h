@@ -1,5 +1,5 @@
-/* plan.h - which partition is to have which replicas: read from a file in the form of Kafka's
- * tools, or made from an image.
+/* plan.h - reassignment plans: read from a file in the format of Kafka's tools, or computed from a
+ * metadata image.
  *
  * Everything lies in cli->mem.  Making plans is deterministic: the same image, the same plan. */
 #pragma once

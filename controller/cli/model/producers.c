@@ -48,11 +48,11 @@ static bool ask_piece(struct asking *a, const struct image_broker *b)
 	struct describe_producers_response out;
 
 	a->n = 0;
-	if (ask_broker(a->cli, b,
-		       &(struct kafka_call){ API_DESCRIBE_PRODUCERS, 0,
-					     &describe_producers_request_schema,
-					     &describe_producers_response_schema, &in, &out },
-		       ASK_MS))
+	if (broker_request(a->cli, b,
+			   &(struct kafka_call){ API_DESCRIBE_PRODUCERS, 0,
+						 &describe_producers_request_schema,
+						 &describe_producers_response_schema, &in, &out },
+			   ASK_MS))
 		return false;
 	for (int32_t i = 0; i < out.n_topics; i++)
 		for (int32_t k = 0; k < out.topics[i].n_partitions; k++)

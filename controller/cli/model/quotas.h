@@ -1,4 +1,4 @@
-/* quotas.h - quotas as people write and read them, and their way to the cluster. */
+/* quotas.h - parses and prints client quotas, and sends changes to the controller. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/meta/quotas.h"

@@ -1,4 +1,4 @@
-/* restart.h - what would suffer while a broker is out of service. */
+/* restart.h - finds the partitions that are affected while a broker is out of service. */
 #pragma once
 #include "controller/cli/client/view.h"
 

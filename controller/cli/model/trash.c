@@ -21,7 +21,7 @@ static enum err call_broker(struct cli *cli, const struct image_broker *b,
 	enum err e;
 
 	if (!is_change)
-		return ask_broker(cli, b, call, ASK_MS);
+		return broker_request(cli, b, call, ASK_MS);
 	if (!(e = kafka_open(&k, cli, kafka_addr(cli, b), cli_now_ms() + cli->timeout_ms)))
 		e = kafka_exchange(&k, call, cli_now_ms() + CHANGE_MS);
 	kafka_close(&k);

@@ -12,11 +12,6 @@
 
 #define MIN_LEAVES 256
 
-static void add_controller(struct tree *, const struct image *);
-static void add_broker(struct tree *, const struct image_broker *);
-static void add_topic(struct tree *, const struct image_topic *);
-static int compare(const void *, const void *);
-
 static void leaf(struct tree *t, const char *path, const char *key, const char *text,
 		 const char *json)
 {
@@ -88,26 +83,6 @@ static void uuid(struct tree *t, const char *path, const char *key, struct uuid 
 	string(t, path, key, str_of(text));
 }
 
-void tree_of(struct tree *t, struct cli *cli, const struct image *im)
-{
-	*t = (struct tree){ .cli = cli };
-	add_controller(t, im);
-	for (int32_t i = 0; i < im->n_brokers; i++)
-		add_broker(t, im->brokers[i]);
-	for (int32_t i = 0; i < im->n_topics; i++)
-		add_topic(t, im->topics[i]);
-	broker_configs(t, "/configs/brokers", im->broker_configs, im->n_broker_configs);
-	for (int32_t i = 0; i < im->n_groups; i++)
-		configs(t,
-			arena_printf(&cli->mem, "/configs/groups/%.*s", (int)im->groups[i]->name.n,
-				     im->groups[i]->name.at)
-				.at,
-			im->groups[i]->configs, im->groups[i]->n_configs);
-	for (int32_t i = 0; i < im->n_features; i++)
-		number(t, "/features", cli_z(cli, im->features[i].name), im->features[i].level);
-	qsort(t->v, (size_t)t->n, sizeof(*t->v), compare);
-}
-
 static void add_controller(struct tree *t, const struct image *im)
 {
 	number(t, "/controller", "id", im->controller);
@@ -168,6 +143,31 @@ static void add_topic(struct tree *t, const struct image_topic *topic)
 		add_partition(t, path, &topic->partitions[i], i);
 }
 
+static int compare(const void *a, const void *b)
+{
+	return tree_order(a, b);
+}
+
+void tree_of(struct tree *t, struct cli *cli, const struct image *im)
+{
+	*t = (struct tree){ .cli = cli };
+	add_controller(t, im);
+	for (int32_t i = 0; i < im->n_brokers; i++)
+		add_broker(t, im->brokers[i]);
+	for (int32_t i = 0; i < im->n_topics; i++)
+		add_topic(t, im->topics[i]);
+	broker_configs(t, "/configs/brokers", im->broker_configs, im->n_broker_configs);
+	for (int32_t i = 0; i < im->n_groups; i++)
+		configs(t,
+			arena_printf(&cli->mem, "/configs/groups/%.*s", (int)im->groups[i]->name.n,
+				     im->groups[i]->name.at)
+				.at,
+			im->groups[i]->configs, im->groups[i]->n_configs);
+	for (int32_t i = 0; i < im->n_features; i++)
+		number(t, "/features", cli_z(cli, im->features[i].name), im->features[i].level);
+	qsort(t->v, (size_t)t->n, sizeof(*t->v), compare);
+}
+
 bool tree_is_below(const char *path, const char *top)
 {
 	size_t n = strlen(top);
@@ -183,9 +183,4 @@ int tree_order(const struct tree_leaf *a, const struct tree_leaf *b)
 	int d = strverscmp(a->path, b->path);
 
 	return d ? d : strcmp(a->key, b->key);
-}
-
-static int compare(const void *a, const void *b)
-{
-	return tree_order(a, b);
 }

@@ -17,11 +17,11 @@ bool txns_listed(struct cli *cli, const struct image_broker *b,
 {
 	int version = str_null(in->transactional_id_pattern) ? LIST_VERSION : LIST_VERSION + 1;
 
-	return !ask_broker(cli, b,
-			   &(struct kafka_call){ API_LIST_TRANSACTIONS, version,
-						 &list_transactions_request_schema,
-						 &list_transactions_response_schema, in, out },
-			   patience_ms);
+	return !broker_request(cli, b,
+			       &(struct kafka_call){ API_LIST_TRANSACTIONS, version,
+						     &list_transactions_request_schema,
+						     &list_transactions_response_schema, in, out },
+			       patience_ms);
 }
 
 static bool txns_named(struct cli *cli, const struct image_broker *b, const struct str *ids,
@@ -33,11 +33,12 @@ static bool txns_named(struct cli *cli, const struct image_broker *b, const stru
 	schema_init(&describe_transactions_request_schema, &in);
 	in.transactional_ids = (struct str *)(uintptr_t)ids;
 	in.n_transactional_ids = n_ids;
-	if (ask_broker(cli, b,
-		       &(struct kafka_call){ API_DESCRIBE_TRANSACTIONS, 0,
-					     &describe_transactions_request_schema,
-					     &describe_transactions_response_schema, &in, &out },
-		       patience_ms))
+	if (broker_request(cli, b,
+			   &(struct kafka_call){ API_DESCRIBE_TRANSACTIONS, 0,
+						 &describe_transactions_request_schema,
+						 &describe_transactions_response_schema, &in,
+						 &out },
+			   patience_ms))
 		return false;
 	*v = out.transaction_states;
 	*n = out.n_transaction_states;
@@ -100,11 +101,11 @@ int txn_take_over(struct cli *cli, const struct image_broker *b, const char *nam
 	schema_init(&init_producer_id_request_schema, &in);
 	in.transactional_id = str_of(name);
 	in.transaction_timeout_ms = t->transaction_timeout_ms;
-	if (ask_broker(cli, b,
-		       &(struct kafka_call){ API_INIT_PRODUCER_ID, INIT_VERSION,
-					     &init_producer_id_request_schema,
-					     &init_producer_id_response_schema, &in, &out },
-		       COORDINATOR_ASK_MS))
+	if (broker_request(cli, b,
+			   &(struct kafka_call){ API_INIT_PRODUCER_ID, INIT_VERSION,
+						 &init_producer_id_request_schema,
+						 &init_producer_id_response_schema, &in, &out },
+			   COORDINATOR_ASK_MS))
 		return cli_fail(
 			cli, CLI_UNREACHABLE,
 			"broker %d, which coordinates transactional id %s, does not respond", b->id,

@@ -1,4 +1,4 @@
-/* txns.h - what the brokers that coordinate transactional ids say of them. */
+/* txns.h - lists and describes transactional ids at their transaction coordinators. */
 #pragma once
 #include "common/meta/image.h"
 #include "controller/cli/client/view.h"

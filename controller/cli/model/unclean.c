@@ -1,8 +1,8 @@
 /* unclean.c - see unclean.h.
  *
- * Only what is shown without a leader is asked for.  Were the others asked for, too, one whose
- * leader dies at that moment would be elected uncleanly by a controller that knows nothing of
- * consent, and nobody has agreed to that. */
+ * Only partitions that were shown without a leader are requested.  Otherwise a partition whose
+ * leader dies at that moment could be elected uncleanly, without the operator's consent, by a
+ * controller that does not check consent. */
 #include "controller/cli/model/unclean.h"
 #include "common/wire/kerr.h"
 

@@ -1,4 +1,4 @@
-/* unclean.h - elections that lose records: which partitions need one, and what is agreed to. */
+/* unclean.h - unclean elections: the partitions that need one, and the operator's consent. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "controller/cli/client/view.h"

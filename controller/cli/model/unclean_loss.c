@@ -1,8 +1,7 @@
-/* unclean_loss.c - the ends and newest timestamps of replicas, compared.
+/* unclean_loss.c - compares the log end offsets and newest timestamps of replicas.
  *
- * Each live replica is asked as a debugging consumer for its end and for its newest timestamp.  The
- * longest log seen is the measure.  What a dead replica alone holds cannot be counted, unless it is
- * of the local cluster: then its files tell. */
+ * Each live replica is queried as a debugging consumer, and the longest log is the reference.
+ * Records that only a dead replica holds cannot be counted, except from a local cluster's files. */
 #include "controller/cli/model/unclean_loss.h"
 #include "common/base/text.h"
 #include "controller/cli/client/broker_request.h"
@@ -76,11 +75,11 @@ static bool ask_offset(struct cli *cli, const struct image_broker *b, struct str
 	in.replica_id = AS_DEBUGGER;
 	in.topics = &t;
 	in.n_topics = 1;
-	if (ask_broker(cli, b,
-		       &(struct kafka_call){ API_LIST_OFFSETS, VERSION,
-					     &list_offsets_request_schema,
-					     &list_offsets_response_schema, &in, &out },
-		       ASK_MS) ||
+	if (broker_request(cli, b,
+			   &(struct kafka_call){ API_LIST_OFFSETS, VERSION,
+						 &list_offsets_request_schema,
+						 &list_offsets_response_schema, &in, &out },
+			   ASK_MS) ||
 	    out.n_topics != 1 || out.topics[0].n_partitions != 1)
 		return false;
 	answer = &out.topics[0].partitions[0];

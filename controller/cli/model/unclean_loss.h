@@ -1,5 +1,4 @@
-/* unclean_loss.h - what an unclean election would give up: per candidate, before anybody
- * decides. */
+/* unclean_loss.h - shows how many records each candidate of an unclean election would lose. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "controller/cli/client/view.h"

@@ -1,4 +1,4 @@
-/* users.h - passwords become credentials here: what leaves this process cannot log in. */
+/* users.h - derives SCRAM credentials, so that passwords never leave this process. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/meta/users.h"

@@ -1,4 +1,4 @@
-/* ahead.h - does a broker know newer metadata than a state that is to take its place? */
+/* ahead.h - detects a broker whose metadata is newer than the state that would replace it. */
 #pragma once
 #include "common/meta/image.h"
 

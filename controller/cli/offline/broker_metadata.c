@@ -1,5 +1,5 @@
-/* broker_metadata.c - see broker_metadata.h.  Brokers hear only what is committed, so the one with the
- * highest offset knows all that the others do. */
+/* broker_metadata.c - see broker_metadata.h.  Brokers receive only committed records, so the broker
+ * with the highest offset has everything that the others have. */
 #include "controller/cli/offline/broker_metadata.h"
 
 #include "common/base/arena_pb.h"
@@ -58,8 +58,8 @@ static const Weir__Snapshot *ask_head(struct cli *cli, const struct image_broker
 	return m->snapshot;
 }
 
-enum broker_memory broker_ask_position(struct cli *cli, const struct image_broker *b,
-				       const char *cluster_id, struct history_position *out)
+enum broker_memory broker_read_position(struct cli *cli, const struct image_broker *b,
+					const char *cluster_id, struct history_position *out)
 {
 	Weir__ReadSnapshot first = WEIR__READ_SNAPSHOT__INIT;
 	bool has_image;

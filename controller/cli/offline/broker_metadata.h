@@ -1,5 +1,5 @@
-/* broker_metadata.h - the whole metadata as Weir's brokers last heard it from a controller; of users
- * only the names.  What any broker tells in Kafka's protocol is less: broker_snapshot.h. */
+/* broker_metadata.h - reads the complete metadata that Weir's brokers last received from a
+ * controller, without credentials.  Kafka's protocol offers less: see broker_snapshot.h. */
 #pragma once
 #include "controller/cli/base/cli.h"
 #include "controller/server/recover.h"
@@ -18,8 +18,8 @@ enum broker_memory {
 	BROKER_RESTARTED, /* it has only the position */
 	BROKER_HAS_IMAGE,
 };
-enum broker_memory broker_ask_position(struct cli *, const struct image_broker *,
-				       const char *cluster_id, struct history_position *);
+enum broker_memory broker_read_position(struct cli *, const struct image_broker *,
+					const char *cluster_id, struct history_position *);
 /* Tells the broker which controller is recovered.  Returns that id, or the id of one that was
  * recovered before and that the broker has not heard from since. */
 int32_t broker_claim_recovery(struct cli *, const struct image_broker *, const char *cluster_id,

@@ -1,5 +1,5 @@
-/* cmd_adopt.c - weir storage adopt: the directories of an Apache Kafka that is stopped become ours,
- * where they are.  Everything is looked at and told before anything is changed.
+/* cmd_adopt.c - weir storage adopt: converts the directories of a stopped Apache Kafka in place.
+ * Everything is checked and reported before anything is changed.
  *
  *   open_dir         whose it is; its metadata log, of which the newest one counts (kraft.h)
  *   look_at_dir      every byte of its partitions (check/verify.h), and whose they are

@@ -1,7 +1,7 @@
-/* cmd_log.c - weir log dump: segment files in words, every batch checked.
+/* cmd_log.c - weir log dump: prints segment files and checks every batch.
  *
- * The first batch that does not hold ends the reading, as it ends a log; what the indexes say is
- * checked afterwards (verify.c). --records decompresses; without it only headers are looked at. */
+ * Reading stops at the first invalid batch, as log recovery does; the indexes are checked
+ * afterwards (verify.c).  --records decompresses; without it only batch headers are read. */
 #include "common/base/text.h"
 #include "common/wire/codec.h"
 #include "controller/cli/commands.h"
@@ -27,7 +27,6 @@ struct dump {
 };
 
 static bool is_side_file(const char *path);
-static void problem(struct dump *, const char *what);
 static void check_batch(struct dump *);
 static void batch_row(struct dump *);
 static void print_records(struct dump *);

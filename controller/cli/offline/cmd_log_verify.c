@@ -74,7 +74,7 @@ static void sum_up(struct cli *cli, const struct verify *v, int64_t n_faults)
 	       v->segments, v->segments == 1 ? "" : "s", text_of_bytes(cli, v->bytes));
 	if (v->torn > 0)
 		printf("%" PRId64 " of the logs end%s in an interrupted write, which the broker "
-				  "truncates at its next start\n",
+		       "truncates at its next start\n",
 		       v->torn, v->torn == 1 ? "s" : "");
 }
 

@@ -1,5 +1,5 @@
-/* cmd_recover.c - weir quorum recover: asks everybody who may know better, tells what there is,
- * then server/recover.h does it.
+/* cmd_recover.c - weir quorum recover: checks whether any node has newer metadata, prints the plan,
+ * and then calls server/recover.h.
  *
  *   voters    one that listens may still have its disk: then the old quorum is to be had
  *   brokers   they refuse a new quorum that does not begin above all that they have seen, and
@@ -165,7 +165,7 @@ static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
 	for (int32_t i = 0; i < r->image->n_brokers; i++) {
 		const struct image_broker *b = r->image->brokers[i];
 		struct history_position seen;
-		enum broker_memory memory = broker_ask_position(cli, b, cluster_of(r), &seen);
+		enum broker_memory memory = broker_read_position(cli, b, cluster_of(r), &seen);
 		enum history_verdict verdict = history_judge(r->image, seen);
 		bool is_ahead = history_is_refused(verdict);
 		const char *names = "";

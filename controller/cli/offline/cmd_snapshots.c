@@ -1,7 +1,7 @@
-/* cmd_snapshots.c - weir metadata snapshot list: what the controllers keep on their disks.
+/* cmd_snapshots.c - weir metadata snapshot list: the snapshots on the controllers' disks.
  *
- * A controller's directory is read as it lies there (mlog_disk.h has the names), without a
- * server.  When none is named the local cluster's controllers are meant. */
+ * Reads a controller's directory without a server (mlog_disk.h has the file names).  The default is
+ * the controllers of the local cluster. */
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/local/local.h"

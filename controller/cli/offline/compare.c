@@ -29,14 +29,163 @@ struct compare {
 	struct compare_result *result;
 };
 
-static enum err step(struct compare *, struct replica *);
-static enum err align(struct compare *);
-static enum err meet(struct compare *);
-static enum err compare_ends(struct compare *);
-static bool is_compacted(const char *dir);
-static bool is_rewritten(const struct batch *, const struct batch *);
-static bool same_batch(struct compare *, const struct batch *, struct replica *);
-static bool differ(struct compare *, const char *fmt, ...) printf_like(2, 3);
+static bool is_compacted(const char *dir)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/has-holes", dir);
+	return access(path, F_OK) == 0;
+}
+
+/* To the next batch of one replica that ends below the bound. */
+static enum err step(struct compare *c, struct replica *r)
+{
+	enum err e = partition_reader_next(&r->reader);
+
+	r->at_end = e == ERR_NOT_FOUND ||
+		    (!e && batch_last_offset(partition_reader_batch(&r->reader)) >= c->bound);
+	if (!e) {
+		const struct batch *b = partition_reader_batch(&r->reader);
+
+		r->end = r->at_end ? b->base_offset : batch_last_offset(b) + 1;
+	}
+	/* Torn above the bound is a writer at work; below it, it shows as missing. */
+	if (e == ERR_CORRUPT) {
+		r->at_end = true;
+		return ERR_OK;
+	}
+	return e == ERR_NOT_FOUND ? ERR_OK : e;
+}
+
+/* An empty log has no batch to tell where it stands, but the name of its segment does. */
+static int64_t start_of(const struct replica *r)
+{
+	return r->reader.n_segments > 0 ? segment_named_base(r->reader.segments[0]) : 0;
+}
+
+/* Everybody at the first offset that all of them hold. */
+static enum err align(struct compare *c)
+{
+	int64_t from = 0;
+
+	for (int i = 0; i < c->n; i++) {
+		struct replica *r = &c->replicas[i];
+		enum err e = step(c, r);
+
+		if (e)
+			return e;
+		from = i64_max(from, r->at_end ? start_of(r)
+					       : partition_reader_batch(&r->reader)->base_offset);
+	}
+	c->result->to = i64_min(from, c->bound);
+	for (int i = 0; i < c->n; i++) {
+		struct replica *r = &c->replicas[i];
+
+		while (!r->at_end && partition_reader_batch(&r->reader)->base_offset < from) {
+			enum err e = step(c, r);
+
+			if (e)
+				return e;
+		}
+	}
+	return ERR_OK;
+}
+
+/* Everybody at the next batch that all of them hold, or at the end. */
+static enum err meet(struct compare *c)
+{
+	int64_t from = 0;
+
+	for (int i = 0, n_there = 0; n_there < c->n; i = (i + 1) % c->n) {
+		struct replica *r = &c->replicas[i];
+		int64_t at;
+
+		while (!r->at_end && partition_reader_batch(&r->reader)->base_offset < from) {
+			enum err e = step(c, r);
+
+			if (e)
+				return e;
+		}
+		if (r->at_end) {
+			c->none_in_common = true;
+			return ERR_OK;
+		}
+		at = partition_reader_batch(&r->reader)->base_offset;
+		n_there = at == from ? n_there + 1 : 1;
+		from = at;
+	}
+	return ERR_OK;
+}
+
+static bool differ(struct compare *c, const char *fmt, ...)
+{
+	va_list ap;
+
+	c->result->same = false;
+	va_start(ap, fmt);
+	vsnprintf(c->result->why, sizeof(c->result->why), fmt, ap);
+	va_end(ap);
+	return false;
+}
+
+/* Of the same batch compaction may have left more here than there, with another horizon.  One that
+ * is empty by now has the time of the record that went last. */
+static bool is_rewritten(const struct batch *a, const struct batch *b)
+{
+	return a->last_offset_delta == b->last_offset_delta && a->leader_epoch == b->leader_epoch &&
+	       (a->n_records != b->n_records || a->n_records == 0 ||
+		((a->attributes | b->attributes) & BATCH_DELETE_HORIZON));
+}
+
+static bool same_batch(struct compare *c, const struct batch *want, struct replica *r)
+{
+	const struct batch *have = partition_reader_batch(&r->reader);
+
+	if (r->at_end)
+		return differ(c, "%s ends before offset %" PRId64 ", which %s holds", r->dir,
+			      want->base_offset, c->replicas[0].dir);
+	if (c->is_compacted && is_rewritten(want, have))
+		return true;
+	if (have->base_offset != want->base_offset || have->size != want->size)
+		return differ(c,
+			      "batch at offset %" PRId64 " (%" PRId64
+			      " bytes) in %s differs from the batch at offset %" PRId64 " (%" PRId64
+			      " bytes) in %s",
+			      want->base_offset, want->size, c->replicas[0].dir, have->base_offset,
+			      have->size, r->dir);
+	if (memcmp(want->at, have->at, (size_t)want->size) == 0)
+		return true;
+	for (int64_t i = 0; i < want->size; i++)
+		if (want->at[i] != have->at[i])
+			return differ(c,
+				      "byte %" PRId64 " of the batch at offset %" PRId64
+				      " differs between %s and %s",
+				      i, want->base_offset, c->replicas[0].dir, r->dir);
+	UNREACHABLE();
+}
+
+/* Whatever compaction takes, the header of a segment's last batch stays: all reach equally far. */
+static enum err compare_ends(struct compare *c)
+{
+	const struct replica *shortest = c->replicas, *longest = c->replicas;
+
+	for (struct replica *r = c->replicas; r != c->replicas + c->n; r++) {
+		while (!r->at_end) {
+			enum err e = step(c, r);
+
+			if (e)
+				return e;
+		}
+		r->end = i64_min(i64_max(r->end, start_of(r)), c->bound);
+		shortest = r->end < shortest->end ? r : shortest;
+		longest = r->end > longest->end ? r : longest;
+	}
+	c->result->to = shortest->end;
+	if (shortest->end < longest->end)
+		differ(c, "%s ends at offset %" PRId64 ", and %s at %" PRId64, shortest->dir,
+		       shortest->end, longest->dir, longest->end);
+	return ERR_OK;
+}
 
 enum err compare_replicas(struct cli *cli, const char *const *dirs, int n_dirs, int64_t bound,
 			  struct compare_result *result)
@@ -85,162 +234,4 @@ enum err compare_replicas(struct cli *cli, const char *const *dirs, int n_dirs, 
 	for (int i = 0; i < c.n; i++)
 		partition_reader_close(&c.replicas[i].reader);
 	return e;
-}
-
-/* To the next batch of one replica that ends below the bound. */
-static enum err step(struct compare *c, struct replica *r)
-{
-	enum err e = partition_reader_next(&r->reader);
-
-	r->at_end = e == ERR_NOT_FOUND ||
-		    (!e && batch_last_offset(partition_reader_batch(&r->reader)) >= c->bound);
-	if (!e) {
-		const struct batch *b = partition_reader_batch(&r->reader);
-
-		r->end = r->at_end ? b->base_offset : batch_last_offset(b) + 1;
-	}
-	/* Torn above the bound is a writer at work; below it, it shows as missing. */
-	if (e == ERR_CORRUPT) {
-		r->at_end = true;
-		return ERR_OK;
-	}
-	return e == ERR_NOT_FOUND ? ERR_OK : e;
-}
-
-/* An empty log has no batch to tell where it stands, but the name of its segment does. */
-static int64_t start_of(const struct replica *r)
-{
-	return r->reader.n_segments > 0 ? segment_named_base(r->reader.segments[0]) : 0;
-}
-
-/* Whatever compaction takes, the header of a segment's last batch stays: all reach equally far. */
-static enum err compare_ends(struct compare *c)
-{
-	const struct replica *shortest = c->replicas, *longest = c->replicas;
-
-	for (struct replica *r = c->replicas; r != c->replicas + c->n; r++) {
-		while (!r->at_end) {
-			enum err e = step(c, r);
-
-			if (e)
-				return e;
-		}
-		r->end = i64_min(i64_max(r->end, start_of(r)), c->bound);
-		shortest = r->end < shortest->end ? r : shortest;
-		longest = r->end > longest->end ? r : longest;
-	}
-	c->result->to = shortest->end;
-	if (shortest->end < longest->end)
-		differ(c, "%s ends at offset %" PRId64 ", and %s at %" PRId64, shortest->dir,
-		       shortest->end, longest->dir, longest->end);
-	return ERR_OK;
-}
-
-static bool is_compacted(const char *dir)
-{
-	char path[PATH_MAX];
-
-	snprintf(path, sizeof(path), "%s/has-holes", dir);
-	return access(path, F_OK) == 0;
-}
-
-/* Everybody at the next batch that all of them hold, or at the end. */
-static enum err meet(struct compare *c)
-{
-	int64_t from = 0;
-
-	for (int i = 0, n_there = 0; n_there < c->n; i = (i + 1) % c->n) {
-		struct replica *r = &c->replicas[i];
-		int64_t at;
-
-		while (!r->at_end && partition_reader_batch(&r->reader)->base_offset < from) {
-			enum err e = step(c, r);
-
-			if (e)
-				return e;
-		}
-		if (r->at_end) {
-			c->none_in_common = true;
-			return ERR_OK;
-		}
-		at = partition_reader_batch(&r->reader)->base_offset;
-		n_there = at == from ? n_there + 1 : 1;
-		from = at;
-	}
-	return ERR_OK;
-}
-
-/* Of the same batch compaction may have left more here than there, with another horizon.  One that
- * is empty by now has the time of the record that went last. */
-static bool is_rewritten(const struct batch *a, const struct batch *b)
-{
-	return a->last_offset_delta == b->last_offset_delta && a->leader_epoch == b->leader_epoch &&
-	       (a->n_records != b->n_records || a->n_records == 0 ||
-		((a->attributes | b->attributes) & BATCH_DELETE_HORIZON));
-}
-
-/* Everybody at the first offset that all of them hold. */
-static enum err align(struct compare *c)
-{
-	int64_t from = 0;
-
-	for (int i = 0; i < c->n; i++) {
-		struct replica *r = &c->replicas[i];
-		enum err e = step(c, r);
-
-		if (e)
-			return e;
-		from = i64_max(from, r->at_end ? start_of(r)
-					       : partition_reader_batch(&r->reader)->base_offset);
-	}
-	c->result->to = i64_min(from, c->bound);
-	for (int i = 0; i < c->n; i++) {
-		struct replica *r = &c->replicas[i];
-
-		while (!r->at_end && partition_reader_batch(&r->reader)->base_offset < from) {
-			enum err e = step(c, r);
-
-			if (e)
-				return e;
-		}
-	}
-	return ERR_OK;
-}
-
-static bool same_batch(struct compare *c, const struct batch *want, struct replica *r)
-{
-	const struct batch *have = partition_reader_batch(&r->reader);
-
-	if (r->at_end)
-		return differ(c, "%s ends before offset %" PRId64 ", which %s holds", r->dir,
-			      want->base_offset, c->replicas[0].dir);
-	if (c->is_compacted && is_rewritten(want, have))
-		return true;
-	if (have->base_offset != want->base_offset || have->size != want->size)
-		return differ(c,
-			      "batch at offset %" PRId64 " (%" PRId64
-			      " bytes) in %s differs from the batch at offset %" PRId64 " (%" PRId64
-			      " bytes) in %s",
-			      want->base_offset, want->size, c->replicas[0].dir, have->base_offset,
-			      have->size, r->dir);
-	if (memcmp(want->at, have->at, (size_t)want->size) == 0)
-		return true;
-	for (int64_t i = 0; i < want->size; i++)
-		if (want->at[i] != have->at[i])
-			return differ(c,
-				      "byte %" PRId64 " of the batch at offset %" PRId64
-				      " differs between %s and %s",
-				      i, want->base_offset, c->replicas[0].dir, r->dir);
-	UNREACHABLE();
-}
-
-static bool differ(struct compare *c, const char *fmt, ...)
-{
-	va_list ap;
-
-	c->result->same = false;
-	va_start(ap, fmt);
-	vsnprintf(c->result->why, sizeof(c->result->why), fmt, ap);
-	va_end(ap);
-	return false;
 }

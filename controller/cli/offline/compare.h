@@ -1,5 +1,5 @@
-/* compare.h - are the replicas of a partition the same, byte by byte, below a bound?  Of a
- * compacted one: is what two of them have the same? */
+/* compare.h - compares the replicas of a partition byte by byte, below a bound.  For a compacted
+ * partition, only the records that two replicas both hold are compared. */
 #pragma once
 #include "controller/cli/base/cli.h"
 

@@ -1,4 +1,4 @@
-/* kraft_settle.c - from Kafka's last state to our first one: a copy, record by record. */
+/* kraft_settle.c - copies Kafka's last state into Weir's first one, record by record. */
 #include "common/base/text.h"
 #include "common/meta/dynamic_conf.h"
 #include "common/meta/group_conf.h"

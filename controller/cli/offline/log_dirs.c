@@ -1,4 +1,4 @@
-/* log_dirs.c - looks at names alone: what lies in the files is broker/log's. */
+/* log_dirs.c - looks at file names only; broker/log reads the contents. */
 #include "controller/cli/offline/log_dirs.h"
 #include "broker/log/format/logdir.h"
 

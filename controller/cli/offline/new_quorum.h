@@ -1,5 +1,5 @@
-/* new_quorum.h - a state that comes from elsewhere becomes the directory of controller --id.  Each
- * gives an exit code; not CLI_OK: a sentence was printed. */
+/* new_quorum.h - writes recovered or adopted metadata as the directory of controller --id. Each
+ * function returns an exit code, and has printed a message unless that is CLI_OK. */
 #pragma once
 #include "controller/cli/base/cli.h"
 #include "controller/server/recover.h"

@@ -1,5 +1,5 @@
-/* verify.c - common/wire/segment_check on files.  The .log's own problems are those that `log dump`
- * has told already; what is told here is about the indexes. */
+/* verify.c - runs common/wire/segment_check on files.  It reports only index problems, because `log
+ * dump` has already reported those of the .log file. */
 #include "controller/cli/offline/verify.h"
 #include "common/base/text.h"
 #include "common/wire/segment_check.h"
@@ -20,9 +20,35 @@ struct files {
 
 static const char *const suffixes[SEGMENT_FILES] = { ".log", ".index", ".timeindex" };
 
-static bool base_of(const char *path, int64_t *base, int *n_path);
-static bool read_file(void *arg, enum segment_file, int64_t at, void *to, size_t n);
-static void tell(void *arg, enum segment_file, int64_t at, const char *what);
+static bool read_file(void *arg, enum segment_file file, int64_t at, void *to, size_t n)
+{
+	const struct files *f = arg;
+
+	return pread(f->fd[file], to, n, at) == (ssize_t)n;
+}
+
+static void tell(void *arg, enum segment_file file, int64_t at, const char *what)
+{
+	struct files *f = arg;
+
+	if (file == SEGMENT_LOG)
+		return;
+	fprintf(stderr, "%.*s%s: at byte %" PRId64 ": the entry %s\n", f->n_path, f->path,
+		suffixes[file], at, what);
+	f->problems++;
+}
+
+static bool base_of(const char *path, int64_t *base, int *n_path)
+{
+	size_t n = strlen(path), suffix = strlen(suffixes[SEGMENT_LOG]);
+	struct str digits;
+
+	if (n < DIGITS + suffix || strcmp(path + n - suffix, suffixes[SEGMENT_LOG]) != 0)
+		return false;
+	digits = (struct str){ path + n - suffix - DIGITS, DIGITS };
+	*n_path = (int)(n - suffix);
+	return parse_i64(digits, base) == ERR_OK && *base >= 0;
+}
 
 int64_t verify_indexes(const char *path)
 {
@@ -46,34 +72,4 @@ int64_t verify_indexes(const char *path)
 		if (f.fd[i] >= 0)
 			close(f.fd[i]);
 	return f.problems;
-}
-
-static bool base_of(const char *path, int64_t *base, int *n_path)
-{
-	size_t n = strlen(path), suffix = strlen(suffixes[SEGMENT_LOG]);
-	struct str digits;
-
-	if (n < DIGITS + suffix || strcmp(path + n - suffix, suffixes[SEGMENT_LOG]) != 0)
-		return false;
-	digits = (struct str){ path + n - suffix - DIGITS, DIGITS };
-	*n_path = (int)(n - suffix);
-	return parse_i64(digits, base) == ERR_OK && *base >= 0;
-}
-
-static bool read_file(void *arg, enum segment_file file, int64_t at, void *to, size_t n)
-{
-	const struct files *f = arg;
-
-	return pread(f->fd[file], to, n, at) == (ssize_t)n;
-}
-
-static void tell(void *arg, enum segment_file file, int64_t at, const char *what)
-{
-	struct files *f = arg;
-
-	if (file == SEGMENT_LOG)
-		return;
-	fprintf(stderr, "%.*s%s: at byte %" PRId64 ": the entry %s\n", f->n_path, f->path,
-		suffixes[file], at, what);
-	f->problems++;
 }
