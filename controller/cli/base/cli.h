@@ -79,7 +79,7 @@ struct cmd {
 #define CLI_ARGS_MAX 256
 #define CLI_GIVEN_MAX 128
 struct cli_link;
-struct cli_login;
+struct cli_authn;
 struct tls_context;
 struct compat_tool;
 struct cli {
@@ -103,7 +103,7 @@ struct cli {
 	struct str conf; /* client_conf.h */
 	const char *conf_path, *conf_scope;
 	struct tls_context *tls; /* client_tls.h; NULL: in the clear */
-	struct cli_login *login; /* client_authn.h; NULL: we are nobody */
+	struct cli_authn *authn; /* client_authn.h; NULL: without SASL */
 	struct arena mem;
 	struct bufpool *bufs;
 	struct cli_link *link; /* to the control plane; NULL until link_call needs it */

@@ -87,8 +87,8 @@ static bool supports_tool(const struct cli *cli)
 	       (cli_flag(cli, "topic") || (entity && strcmp(entity, "topics") == 0));
 }
 
-/* A list of what works, because a command that reads more than broker_snapshot.h provides would show
- * an empty or false result.  Requests that only a controller serves are refused by link.c. */
+/* A list of what works, because a command that reads more than broker_snapshot.h provides would
+ * show an empty or false result.  Requests that only a controller serves are refused by link.c. */
 bool apache_kafka_supports(const struct cli *cli)
 {
 	static const char *const prefixes[] = {

@@ -12,7 +12,7 @@
 
 #include <sys/random.h>
 
-struct cli_login {
+struct cli_authn {
 	enum sasl_mechanism mechanism;
 	struct str user, password;
 	bool is_delegated; /* they are id and HMAC of a delegation token */
@@ -27,7 +27,7 @@ static bool refuse(struct cli *cli, const char *what)
 	return false;
 }
 
-static bool read_user(struct cli *cli, struct cli_login *l)
+static bool read_user(struct cli *cli, struct cli_authn *l)
 {
 	struct str text = client_conf_get(cli, "sasl.jaas.config");
 	const char *wrong;
@@ -50,7 +50,7 @@ static bool read_user(struct cli *cli, struct cli_login *l)
 bool client_authn_load(struct cli *cli)
 {
 	struct str name = client_conf_get(cli, "sasl.mechanism");
-	struct cli_login *l;
+	struct cli_authn *l;
 
 	if (!address_has_login(client_conf_get(cli, "security.protocol")))
 		return true;
@@ -61,14 +61,14 @@ bool client_authn_load(struct cli *cli)
 	if (getrandom(&l->prng, sizeof(l->prng), 0) != sizeof(l->prng))
 		return refuse(cli,
 			      "cannot authenticate: the system's random number generator failed");
-	cli->login = l;
+	cli->authn = l;
 	return read_user(cli, l);
 }
 
 void client_authn_derive_secret(const struct cli *cli, struct secret *out)
 {
-	if (cli->login)
-		node_login_derive(cli->login->user, cli->login->password, out);
+	if (cli->authn)
+		node_login_derive(cli->authn->user, cli->authn->password, out);
 }
 
 /* ---- a connection ---------------------------------------------------------------------------- */
@@ -77,15 +77,15 @@ static enum err deny(struct kafka *k, struct str why)
 {
 	k->refusal =
 		arena_printf(&k->cli->mem, "%s:%d did not authenticate user %.*s: %.*s; see %s",
-			     k->to.host, k->to.port, (int)k->cli->login->user.n,
-			     k->cli->login->user.at, (int)why.n, why.at, client_conf_path(k->cli))
+			     k->to.host, k->to.port, (int)k->cli->authn->user.n,
+			     k->cli->authn->user.at, (int)why.n, why.at, client_conf_path(k->cli))
 			.at;
 	return ERR_DENIED;
 }
 
 static enum err choose(struct kafka *k, int64_t deadline_ms)
 {
-	struct sasl_handshake_request in = { .mechanism = sasl_name(k->cli->login->mechanism) };
+	struct sasl_handshake_request in = { .mechanism = sasl_name(k->cli->authn->mechanism) };
 	struct sasl_handshake_response out;
 	struct kafka_call call = { API_SASL_HANDSHAKE,
 				   1,
@@ -123,7 +123,7 @@ static enum err send_token(struct kafka *k, struct str token, int64_t deadline_m
 
 enum err client_authn(struct kafka *k, int64_t deadline_ms)
 {
-	struct cli_login *l = k->cli->login;
+	struct cli_authn *l = k->cli->authn;
 	struct sasl_client c = { .mechanism = l->mechanism,
 				 .user = l->user,
 				 .password = l->password,

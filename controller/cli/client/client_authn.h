@@ -6,7 +6,7 @@
 #include "common/env/secret.h"
 #include "controller/cli/client/kafka_client.h"
 
-/* Part of client_conf_load: cli->login, if security.protocol wants it.  False: a sentence was
+/* Part of client_conf_load: cli->authn, if security.protocol wants it.  False: a sentence was
  * printed. */
 must_check bool client_authn_load(struct cli *);
 /* Derives the secret for a controller listener with SASL; does nothing without a login. */

@@ -46,7 +46,7 @@ static void forget(struct cli *cli)
 {
 	client_tls_free(cli);
 	cli->tls = NULL;
-	cli->login = NULL;
+	cli->authn = NULL;
 	cli->conf_path = cli->conf_scope = NULL;
 }
 

@@ -31,7 +31,7 @@ enum err kafka_open(struct kafka *k, struct cli *cli, struct addr to, int64_t de
 {
 	enum err e = kafka_dial(k, cli, to, deadline_ms);
 
-	if (!e && cli->login && (e = client_authn(k, deadline_ms)))
+	if (!e && cli->authn && (e = client_authn(k, deadline_ms)))
 		kafka_close(k);
 	return e;
 }
