@@ -12,7 +12,7 @@
 
 #include <sys/random.h>
 
-struct cli_login {
+struct cli_authn {
 	enum sasl_mechanism mechanism;
 	struct str user, password;
 	bool is_delegated; /* they are id and HMAC of a delegation token */
@@ -27,7 +27,7 @@ static bool refuse(struct cli *cli, const char *what)
 	return false;
 }
 
-static bool read_user(struct cli *cli, struct cli_login *l)
+static bool read_user(struct cli *cli, struct cli_authn *l)
 {
 	struct str text = client_conf_get(cli, "sasl.jaas.config");
 	const char *wrong;
@@ -50,7 +50,7 @@ static bool read_user(struct cli *cli, struct cli_login *l)
 bool client_authn_load(struct cli *cli)
 {
 	struct str name = client_conf_get(cli, "sasl.mechanism");
-	struct cli_login *l;
+	struct cli_authn *l;
 
 	if (!address_has_sasl(client_conf_get(cli, "security.protocol")))
 		return true;
@@ -59,15 +59,16 @@ bool client_authn_load(struct cli *cli)
 	    l->mechanism == SASL_BEARER)
 		return refuse(cli, "sasl.mechanism must be SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN");
 	if (getrandom(&l->prng, sizeof(l->prng), 0) != sizeof(l->prng))
-		return refuse(cli, "this machine has no randomness to log in with");
-	cli->login = l;
+		return refuse(cli,
+			      "cannot authenticate: the system's random number generator failed");
+	cli->authn = l;
 	return read_user(cli, l);
 }
 
 void client_authn_derive_secret(const struct cli *cli, struct secret *out)
 {
-	if (cli->login)
-		node_authn_derive(cli->login->user, cli->login->password, out);
+	if (cli->authn)
+		node_authn_derive(cli->authn->user, cli->authn->password, out);
 }
 
 /* ---- a connection ---------------------------------------------------------------------------- */
@@ -75,16 +76,16 @@ void client_authn_derive_secret(const struct cli *cli, struct secret *out)
 static enum err deny(struct kafka *k, struct str why)
 {
 	k->refusal =
-		arena_printf(&k->cli->mem, "%s:%d does not let %.*s in: %.*s; see %s", k->to.host,
-			     k->to.port, (int)k->cli->login->user.n, k->cli->login->user.at,
-			     (int)why.n, why.at, client_conf_path(k->cli))
+		arena_printf(&k->cli->mem, "%s:%d did not authenticate user %.*s: %.*s; see %s",
+			     k->to.host, k->to.port, (int)k->cli->authn->user.n,
+			     k->cli->authn->user.at, (int)why.n, why.at, client_conf_path(k->cli))
 			.at;
 	return ERR_DENIED;
 }
 
 static enum err choose(struct kafka *k, int64_t deadline_ms)
 {
-	struct sasl_handshake_request in = { .mechanism = sasl_name(k->cli->login->mechanism) };
+	struct sasl_handshake_request in = { .mechanism = sasl_name(k->cli->authn->mechanism) };
 	struct sasl_handshake_response out;
 	struct kafka_call call = { API_SASL_HANDSHAKE,
 				   1,
@@ -97,8 +98,8 @@ static enum err choose(struct kafka *k, int64_t deadline_ms)
 	if (e || !out.error_code)
 		return e;
 	return deny(k, out.error_code == KERR_UNSUPPORTED_SASL_MECHANISM
-			       ? STR("sasl.mechanism is not enabled there")
-			       : STR("this port wants no login: see security.protocol"));
+			       ? STR("the broker has not enabled this sasl.mechanism")
+			       : STR("this listener does not use SASL: check security.protocol"));
 }
 
 static enum err send_token(struct kafka *k, struct str token, int64_t deadline_ms,
@@ -122,7 +123,7 @@ static enum err send_token(struct kafka *k, struct str token, int64_t deadline_m
 
 enum err client_authn(struct kafka *k, int64_t deadline_ms)
 {
-	struct cli_login *l = k->cli->login;
+	struct cli_authn *l = k->cli->authn;
 	struct sasl_client c = { .mechanism = l->mechanism,
 				 .user = l->user,
 				 .password = l->password,

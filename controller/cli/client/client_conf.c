@@ -1,4 +1,4 @@
-/* client_conf.c - read once a run, looked up by key. */
+/* client_conf.c - reads the client properties once per run and looks them up by key. */
 #include "controller/cli/client/client_conf.h"
 #include "common/env/address.h"
 #include "controller/cli/client/client_keys.h"
@@ -46,7 +46,7 @@ static void forget(struct cli *cli)
 {
 	client_tls_free(cli);
 	cli->tls = NULL;
-	cli->login = NULL;
+	cli->authn = NULL;
 	cli->conf_path = cli->conf_scope = NULL;
 }
 

@@ -1,11 +1,11 @@
-/* link.h - the way to the control plane: through any broker, or straight to a controller.
+/* link.h - the connection to the controllers: through any broker, or direct.
  *
- * Where to: --controller, else -b, else WEIR_CONTROLLER, WEIR_BOOTSTRAP, else the local cluster
- * that `weir local up` started last, else localhost:9092.  Each address is tried in turn; the
- * connection is kept for the run.
+ * The address comes from --controller, else -b, else WEIR_CONTROLLER, WEIR_BOOTSTRAP, else the
+ * local cluster that `weir local up` started last, else localhost:9092.  Each address is tried in
+ * turn; the connection is kept for the run.
  *
- * While no controller answers, what only looks at the cluster's state is answered from what a
- * broker says (broker_snapshot.h), and a line on stderr says so.  --saved FILE: see saved.h. */
+ * While no controller responds, read-only requests are served from a broker's metadata
+ * (broker_snapshot.h), with a note on stderr.  --saved FILE: see saved.h. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "controller/cli/base/cli.h"
@@ -22,7 +22,10 @@ must_check int link_call(struct cli *, const Weir__Request *, const char *what, 
 must_check int link_try(struct cli *, const Weir__Request *, const char *what, bool *is_known,
 			Weir__Response **);
 
-/* The same at a given controller, silently; for those who wait until one answers. */
+/* Reports a response that does not match its request, and returns the exit code. */
+int link_fail_unexpected(struct cli *, const char *what);
+
+/* As link_call, but to one given controller and without a message: for callers that poll. */
 must_check enum err link_ask(struct cli *, struct addr controller, const Weir__Request *,
 			     int64_t deadline_ms, Weir__Response **);
 /* When no controller decides: what the last one that our broker reached said of it.  NULL: none was

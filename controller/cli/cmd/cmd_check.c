@@ -1,8 +1,7 @@
-/* cmd_check.c - weir cluster check: one line per thing that can be wrong, for people; one line in
- * all with --nagios, for monitors that take exit codes 0, 1, 2, 3 and performance data.
+/* cmd_check.c - weir cluster check: one line per health check; with --nagios one line in total, for
+ * monitors that take exit codes 0, 1, 2, 3 and performance data.
  *
- * The judgement is health.h's.  What cannot harm yet, a disk that fills, counts here, too: whoever
- * asks this wants to know early. */
+ * health.h runs the checks.  Early warnings, such as a disk that is filling, count here too. */
 #include "controller/cli/commands.h"
 #include "controller/cli/model/health.h"
 #include "controller/cli/base/out.h"
@@ -77,8 +76,8 @@ int cmd_cluster_check(struct cli *cli)
 	if (code) {
 		if (nagios)
 			printf("WEIR UNKNOWN - %s\n",
-			       code == CLI_DENIED ? "rights to see the cluster are missing"
-						  : "no way to the cluster");
+			       code == CLI_DENIED ? "not authorized to describe the cluster"
+						  : "cannot reach the cluster");
 		return nagios ? (int)GRADE_UNKNOWN : code;
 	}
 	health_judge(cli, &v, &h);

@@ -1,8 +1,7 @@
-/* cmd_debug.c - weir debug bundle and trace: what somebody else needs to see what happened, and one
- * partition watched closely.
+/* cmd_debug.c - weir debug bundle collects diagnostics; weir debug trace follows one partition.
  *
- * A bundle is other commands' answers, each in a file.  Brokers do not tell what is sensitive, so
- * nothing has to be taken out. */
+ * A bundle is the output of other commands, each in a file.  Brokers never return sensitive values,
+ * so nothing has to be redacted. */
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/files.h"
@@ -167,7 +166,7 @@ static int cmd_debug_bundle(struct cli *cli)
 				b.dir, err_text(e));
 	if (!is_empty(b.dir))
 		return cli_fail(cli, CLI_UNSAFE,
-				"%s is not empty: a bundle wants a directory of its own", b.dir);
+				"%s is not empty: a bundle needs its own directory", b.dir);
 	out_begin(&b.out, cli, "BundleList", columns, ARRAY_LEN(columns));
 	add_all(&b);
 	out_end(&b.out);

@@ -1,4 +1,4 @@
-/* cmd_leaders.c - weir leaders list: who leads how much, by broker, topic or rack. */
+/* cmd_leaders.c - weir leaders list: leader counts by broker, topic or rack. */
 #include "controller/cli/commands.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/view.h"
@@ -152,7 +152,7 @@ static int cmd_leaders_list(struct cli *cli)
 	while (by && way < ARRAY_LEN(ways) && strcmp(by, ways[way].name) != 0)
 		way++;
 	if (way == ARRAY_LEN(ways))
-		return cli_fail(cli, CLI_USAGE, "--by %s: there are broker, topic and rack", by);
+		return cli_fail(cli, CLI_USAGE, "--by %s: must be broker, topic or rack", by);
 	if ((code = view_load(cli, &v)))
 		return code;
 	ways[way].print(cli, &v);

@@ -1,4 +1,4 @@
-/* cmd_partitions.c - weir partitions list and describe, isr list: who holds what. */
+/* cmd_partitions.c - weir partitions list and describe, weir isr list. */
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
@@ -144,7 +144,7 @@ static void describe(struct cli *cli, const struct view *v, const struct image_t
 			printf("start %" PRId64 "   high watermark %" PRId64 "\n", at->start,
 			       at->hw);
 		else
-			puts("offsets unknown: no leader answered");
+			puts("offsets unknown: no leader responded");
 	}
 	out_begin(&o, cli, "ReplicaList", columns, ARRAY_LEN(columns));
 	for (int32_t i = 0; i < p->replicas.n; i++)

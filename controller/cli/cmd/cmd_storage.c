@@ -1,8 +1,8 @@
-/* cmd_storage.c - weir storage usage: who fills the disks, how fast, until when, and what retention
- * will take away.
+/* cmd_storage.c - weir storage usage: disk usage, its growth, when disks will be full, and how much
+ * retention will delete.
  *
- * Every broker is asked for its own replicas (disk_forecast.h judges there, for health,
- * too); here they are only added up. */
+ * Every broker reports on its own replicas (disk_forecast.h, which health uses too); this file only
+ * adds the figures up. */
 #include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/model/broker_dirs.h"
@@ -109,9 +109,8 @@ static void tell_trash(struct cli *cli, const struct image_broker *b)
 
 	if (bytes > 0)
 		fprintf(stderr,
-			"broker %d: the trash has about %s more, which go when the disk runs "
-			"short; "
-			"weir trash list shows them\n",
+			"broker %d: the trash has about %s more, which is purged when disk space "
+			"runs low; see: weir trash list\n",
 			b->id, text_of_bytes(cli, bytes));
 }
 
@@ -121,12 +120,12 @@ static void ask(struct usage *u, const struct image_broker *b)
 	struct weir_storage_request in = { .older_than_ms = u->older_than_ms };
 
 	u->n_asked++;
-	if (ask_broker(u->cli, b,
-		       &(struct kafka_call){ API_WEIR_STORAGE, 0, &weir_storage_request_schema,
-					     &weir_storage_response_schema, &in, r },
-		       ASK_MS)) {
-		fprintf(stderr, "broker %d does not answer%s\n", b->id,
-			b->is_fenced ? "" : ", or is too old to tell");
+	if (broker_request(u->cli, b,
+			   &(struct kafka_call){ API_WEIR_STORAGE, 0, &weir_storage_request_schema,
+						 &weir_storage_response_schema, &in, r },
+			   ASK_MS)) {
+		fprintf(stderr, "broker %d does not respond%s\n", b->id,
+			b->is_fenced ? "" : ", or its version is too old to report disk usage");
 		u->n_silent++;
 		return;
 	}
@@ -343,7 +342,7 @@ static void tell_disks(const struct usage *u)
 		if (d->error_code)
 			puts(text_colored(cli, OUT_RED, "failed"));
 		else if (d->total_bytes < 0)
-			puts("not looked at yet");
+			puts("not measured yet");
 		else if (d->full_in_ms == 0)
 			printf("%s of %s free, %s\n", text_of_bytes(cli, d->free_bytes),
 			       text_of_bytes(cli, d->total_bytes),
@@ -352,7 +351,7 @@ static void tell_disks(const struct usage *u)
 			printf("%s of %s free, %s\n", text_of_bytes(cli, d->free_bytes),
 			       text_of_bytes(cli, d->total_bytes),
 			       d->full_in_ms < 0
-				       ? "not full within sight"
+				       ? "not expected to fill up"
 				       : text_colored(
 						 cli, is_soon ? OUT_RED : OUT_PLAIN,
 						 arena_printf(&cli->mem, "full in %s",

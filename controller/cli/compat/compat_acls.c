@@ -1,4 +1,4 @@
-/* compat_acls.c - kafka-acls: rights as Kafka's tool lists, adds and removes them. */
+/* compat_acls.c - kafka-acls: lists, adds and removes ACLs. */
 #include "common/base/text.h"
 #include "controller/cli/model/acls.h"
 #include "controller/cli/compat/compat.h"
@@ -9,25 +9,25 @@
 const struct flag compat_acls_flags[COMPAT_ACLS_FLAGS] = {
 	{ "add", 0, NULL, "add ACLs" },
 	{ "remove", 0, NULL, "remove ACLs" },
-	{ "list", 0, NULL, "list ACLs, of all resources or of those that are named" },
-	{ "topic", 0, "NAME", "of this topic, or * for all" },
-	{ "group", 0, "NAME", "of this group" },
-	{ "transactional-id", 0, "ID", "of this transactional id" },
-	{ "delegation-token", 0, "TOKEN", "of this token" },
-	{ "user-principal", 0, "USER", "of the tokens of this user" },
-	{ "cluster", 0, NULL, "of the cluster" },
+	{ "list", 0, NULL, "list the ACLs of all resources, or of the named ones" },
+	{ "topic", 0, "NAME", "the topic, or * for all topics" },
+	{ "group", 0, "NAME", "the consumer group" },
+	{ "transactional-id", 0, "ID", "the transactional id" },
+	{ "delegation-token", 0, "TOKEN", "the delegation token" },
+	{ "user-principal", 0, "USER", "the user whose delegation tokens the ACLs cover" },
+	{ "cluster", 0, NULL, "the cluster" },
 	{ "resource-pattern-type", 0, "TYPE",
-	  "literal, prefixed; to list and remove also any, match" },
-	{ "allow-principal", 0, "PRINCIPAL", "who may: User:NAME" },
-	{ "deny-principal", 0, "PRINCIPAL", "who may not" },
-	{ "principal", 0, "PRINCIPAL", "list ACLs of these alone" },
-	{ "allow-host", 0, "HOST", "from where those may" },
-	{ "deny-host", 0, "HOST", "from where those may not" },
+	  "literal or prefixed; with --list and --remove also any or match" },
+	{ "allow-principal", 0, "PRINCIPAL", "the principal to allow: User:NAME" },
+	{ "deny-principal", 0, "PRINCIPAL", "the principal to deny" },
+	{ "principal", 0, "PRINCIPAL", "list only the ACLs of this principal" },
+	{ "allow-host", 0, "HOST", "the host from which the principals are allowed" },
+	{ "deny-host", 0, "HOST", "the host from which the principals are denied" },
 	{ "operation", 0, "OPERATION", "Read, Write, ..., All" },
-	{ "producer", 0, NULL, "what a producer needs" },
-	{ "consumer", 0, NULL, "what a consumer needs" },
-	{ "idempotent", 0, NULL, "with --producer: for the cluster, too" },
-	{ "force", 0, NULL, "do not ask" },
+	{ "producer", 0, NULL, "the ACLs that a producer needs" },
+	{ "consumer", 0, NULL, "the ACLs that a consumer needs" },
+	{ "idempotent", 0, NULL, "with --producer: also IdempotentWrite on the cluster" },
+	{ "force", 0, NULL, "do not ask for confirmation" },
 };
 
 #define ROWS_MAX 512

@@ -1,4 +1,4 @@
-/* compat_groups.c - kafka-consumer-groups: what is asked for, and the lists. */
+/* compat_groups.c - kafka-consumer-groups: option handling and the lists. */
 #include "controller/cli/compat/compat_groups.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"
@@ -14,7 +14,7 @@ const struct flag compat_groups_flags[COMPAT_GROUPS_FLAGS] = {
 	{ "list", 0, NULL, "List all consumer groups." },
 	{ "describe", 0, NULL, "Describe consumer groups, with their lag." },
 	{ "delete", 0, NULL, "Delete groups with their offsets." },
-	{ "reset-offsets", 0, NULL, "Let an inactive group go on from another place." },
+	{ "reset-offsets", 0, NULL, "Reset the offsets of an inactive group." },
 	{ "delete-offsets", 0, NULL, "Delete a group's offsets of some topics." },
 	{ "group", 0, "NAME", "The consumer group; may be repeated." },
 	{ "all-groups", 0, NULL, "Apply to all consumer groups." },
@@ -28,15 +28,15 @@ const struct flag compat_groups_flags[COMPAT_GROUPS_FLAGS] = {
 	{ "verbose", 0, NULL, "With --describe: more columns." },
 	{ "to-earliest", 0, NULL, "Reset to the first record." },
 	{ "to-latest", 0, NULL, "Reset to the end." },
-	{ "to-current", 0, NULL, "Reset to what is committed." },
+	{ "to-current", 0, NULL, "Reset to the committed offset." },
 	{ "to-offset", 0, "OFFSET", "Reset to an offset." },
 	{ "to-datetime", 0, "YYYY-MM-DDTHH:mm:SS.sss", "Reset to a time, in UTC." },
-	{ "by-duration", 0, "PnDTnHnMnS", "Reset to so long ago." },
-	{ "shift-by", 0, "N", "Reset by so many records, on or back." },
-	{ "from-file", 0, "FILE", "Reset as a CSV file says." },
+	{ "by-duration", 0, "PnDTnHnMnS", "Reset to this duration before now." },
+	{ "shift-by", 0, "N", "Shift by this many records, forward or back." },
+	{ "from-file", 0, "FILE", "Reset to the offsets in a CSV file." },
 	{ "export", 0, NULL, "Print the new offsets as CSV." },
-	{ "execute", 0, NULL, "Do it; otherwise --reset-offsets only shows it." },
-	{ "dry-run", 0, NULL, "Only show it." },
+	{ "execute", 0, NULL, "Apply the reset; otherwise --reset-offsets only shows it." },
+	{ "dry-run", 0, NULL, "Only show the new offsets." },
 	{ "validate-regex", 0, "REGEX", "Check a regular expression." },
 };
 
@@ -184,7 +184,7 @@ static int list(struct cli *cli, const struct view *v)
 
 const struct flag compat_group_list_flags[COMPAT_GROUP_LIST_FLAGS] = {
 	{ "list", 0, NULL, "List the groups." },
-	{ "consumer", 0, NULL, "Only consumer groups, simple ones among them." },
+	{ "consumer", 0, NULL, "Only consumer groups, including simple ones." },
 	{ "group-type", 0, "TYPE", "classic, consumer, share or streams." },
 	{ "protocol", 0, "PROTOCOL", "Only of this protocol type." },
 	{ "share", 0, NULL, "Only share groups." },

@@ -1,7 +1,7 @@
 /* local_files.c - see local_files.h.
  *
- * A broker that joins gets the first one's file, whatever people have written into it since, with a
- * number, ports and directories of its own. */
+ * A new broker gets a copy of the first broker's file, including later edits, with its own id,
+ * ports and directories. */
 #include "controller/cli/local/local_files.h"
 #include "common/base/text.h"
 #include "controller/cli/base/config_units.h"
@@ -79,7 +79,7 @@ int local_files_make(struct local *l)
 			return CLI_USAGE;
 		if (t[i].cut)
 			return cli_fail(l->cli, CLI_USAGE,
-					"more configuration than fits into %d bytes", FILE_BYTES);
+					"the configuration is larger than %d bytes", FILE_BYTES);
 	}
 	for (int i = 0; !e && i < l->n_nodes; i++)
 		e = write_node(l, &l->nodes[i], (struct str){ t[i].at, t[i].n });

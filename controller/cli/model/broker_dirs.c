@@ -16,11 +16,11 @@ enum err broker_dirs_ask(struct cli *cli, const struct image_broker *b,
 
 	schema_init(&describe_log_dirs_request_schema, &in);
 	in.n_topics = -1;
-	return ask_broker(cli, b,
-			  &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
-						&describe_log_dirs_request_schema,
-						&describe_log_dirs_response_schema, &in, out },
-			  ASK_MS);
+	return broker_request(cli, b,
+			      &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
+						    &describe_log_dirs_request_schema,
+						    &describe_log_dirs_response_schema, &in, out },
+			      ASK_MS);
 }
 
 bool broker_dirs_is_stray(const struct describe_log_dirs_response_topic *t)
@@ -47,8 +47,8 @@ void broker_dirs_sum_up_strays(struct cli *cli, const struct image_broker *b)
 			}
 		if (has_some)
 			fprintf(stderr,
-				"broker %d: %s/*-stray has at least %s more, of topics that the "
-				"cluster does not know; weir brokers logdirs names them\n",
+				"broker %d: %s/*-stray has at least %s more, from topics that are "
+				"not in the metadata; weir brokers logdirs lists them\n",
 				b->id, text_of_user_str(cli, d->log_dir),
 				text_of_bytes(cli, bytes));
 	}

@@ -48,11 +48,11 @@ static bool ask_piece(struct asking *a, const struct image_broker *b)
 	struct describe_producers_response out;
 
 	a->n = 0;
-	if (ask_broker(a->cli, b,
-		       &(struct kafka_call){ API_DESCRIBE_PRODUCERS, 0,
-					     &describe_producers_request_schema,
-					     &describe_producers_response_schema, &in, &out },
-		       ASK_MS))
+	if (broker_request(a->cli, b,
+			   &(struct kafka_call){ API_DESCRIBE_PRODUCERS, 0,
+						 &describe_producers_request_schema,
+						 &describe_producers_response_schema, &in, &out },
+			   ASK_MS))
 		return false;
 	for (int32_t i = 0; i < out.n_topics; i++)
 		for (int32_t k = 0; k < out.topics[i].n_partitions; k++)
@@ -120,8 +120,7 @@ int producers_ask(struct cli *cli, const struct view *v, const struct producers_
 	if (a.n_answered == n)
 		return CLI_OK;
 	return cli_fail(cli, a.error == KERR_TOPIC_AUTHORIZATION_FAILED ? CLI_DENIED : CLI_PARTLY,
-			"the producers of %d of %d partitions are not known: %s", n - a.n_answered,
-			n,
+			"the producers of %d of %d partitions are unknown: %s", n - a.n_answered, n,
 			a.error ? kerr_text(a.error)
-				: "no broker answers for them; see weir cluster health");
+				: "no broker responds for them; see weir cluster health");
 }

@@ -1,7 +1,7 @@
-/* cmd_log.c - weir log dump: segment files in words, every batch checked.
+/* cmd_log.c - weir log dump: prints segment files and checks every batch.
  *
- * The first batch that does not hold ends the reading, as it ends a log; what the indexes say is
- * checked afterwards (verify.c). --records decompresses; without it only headers are looked at. */
+ * Reading stops at the first invalid batch, as log recovery does; the indexes are checked
+ * afterwards (verify.c).  --records decompresses; without it only batch headers are read. */
 #include "common/base/text.h"
 #include "common/wire/codec.h"
 #include "controller/cli/commands.h"
@@ -27,7 +27,6 @@ struct dump {
 };
 
 static bool is_side_file(const char *path);
-static void problem(struct dump *, const char *what);
 static void check_batch(struct dump *);
 static void batch_row(struct dump *);
 static void print_records(struct dump *);
@@ -60,9 +59,10 @@ static int cmd_log_dump(struct cli *cli)
 	int code;
 
 	if (is_side_file(path))
-		return cli_fail(
-			cli, CLI_USAGE,
-			"%s is no segment: those end in .log; weir log index shows an index", path);
+		return cli_fail(cli, CLI_USAGE,
+				"%s is not a segment: segment files end in .log; weir log index "
+				"shows an index",
+				path);
 	d.codecs = codec_state_new();
 	codec_buf_init(&d.inflated, INFLATED_MAX);
 	out_begin(&d.out, cli, "BatchList", columns, ARRAY_LEN(columns));
@@ -95,7 +95,7 @@ static int refuse(struct cli *cli, const char *path, enum err e)
 		e == ERR_NOT_FOUND && !strchr(path, '/') && !strchr(path, '.')
 			? "no such file; for a partition of the local cluster add --broker N"
 		: e == ERR_NOT_FOUND ? "no such file"
-		: e == ERR_INVALID   ? "it is named like a segment, and is no file"
+		: e == ERR_INVALID   ? "it is named like a segment, but is not a file"
 				     : err_text(e));
 }
 
@@ -118,7 +118,8 @@ static enum err dump_segment(struct dump *d, const char *path)
 	if (e != ERR_NOT_FOUND) {
 		fprintf(stderr, "%s: at byte %" PRId64 " of %" PRId64 ": %s\n", d->reader.path,
 			d->reader.at, d->reader.size,
-			e == ERR_CORRUPT ? "what follows is no whole batch" : err_text(e));
+			e == ERR_CORRUPT ? "the remaining bytes are not a complete batch"
+					 : err_text(e));
 		d->problems++;
 	}
 	if (d->quiet)
@@ -136,8 +137,8 @@ static int dump_partition(struct dump *d, const char *dir)
 
 	if (e || r.n_segments == 0)
 		return cli_fail(d->cli, CLI_MISSING,
-				"%s is neither a segment nor a partition's directory; one of a "
-				"local cluster: weir log dump orders-0 --broker 1",
+				"%s is neither a segment nor a partition's directory; for a "
+				"partition of a local cluster: weir log dump orders-0 --broker 1",
 				dir);
 	for (int i = 0; !e && i < r.n_segments; i++)
 		e = dump_segment(d, r.segments[i]);
@@ -159,9 +160,9 @@ static void check_batch(struct dump *d)
 	if (!batch_crc_ok(b))
 		problem(d, "the CRC does not match");
 	if (d->batches && b->base_offset < d->next_offset)
-		problem(d, "offsets go back");
+		problem(d, "offsets go backwards");
 	if (d->reader.batch_at == 0 && b->base_offset < segment_named_base(d->reader.path))
-		problem(d, "the file's name says that it begins later");
+		problem(d, "the batch starts before the base offset in the file's name");
 	if (b->n_records < 0 || b->last_offset_delta < 0)
 		problem(d, "a negative record count or offset delta");
 	d->next_offset = batch_last_offset(b) + 1;
