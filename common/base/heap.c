@@ -5,7 +5,6 @@
  * timers of one instant fire does not depend on the heap's history. */
 #include "common/base/heap.h"
 
-static bool before(const struct heap_node *, const struct heap_node *);
 static void place(struct heap *, uint32_t at, struct heap_node *);
 static void sift_up(struct heap *, uint32_t at);
 static void sift_down(struct heap *, uint32_t at);

@@ -1,5 +1,5 @@
-/* spin.h - a lock for a few loads and stores that several threads share: whoever finds it taken
- * tries again at once.  Nothing that waits, allocates much or calls back may run under it. */
+/* spin.h - a spin lock for a few loads and stores that several threads share.  Code that holds it
+ * must not wait, allocate much or call back. */
 #pragma once
 #include <stdatomic.h>
 

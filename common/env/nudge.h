@@ -1,4 +1,4 @@
-/* nudge.h - mail that says only "look": sent again before it has arrived, it comes once.
+/* nudge.h - a wakeup message; several that are sent before it is handled arrive as one.
  *
  * Any thread may send it; what there is to see must be stored before. */
 #pragma once

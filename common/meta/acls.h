@@ -1,4 +1,4 @@
-/* acls.h - who may do what on what: the ACLs of an image, as Kafka has them.
+/* acls.h - the ACLs of an image, with Kafka's semantics.
  *
  * They are sorted by type, resource, pattern, principal and the rest, which is what
  * authorizer.c searches by.  Codes are Kafka's. */

@@ -1,4 +1,4 @@
-/* as_kafka.h - what brokers and controllers alike tell Kafka's clients. */
+/* as_kafka.h - Kafka responses that both brokers and controllers build. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/meta/image.h"

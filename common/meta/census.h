@@ -1,5 +1,4 @@
-/* census.h - how the partitions stand, in numbers: the same for the command, metrics and the
- * console. */
+/* census.h - counts partitions by state, for the command, the metrics and the console. */
 #pragma once
 #include "common/base/arena.h"
 #include "common/meta/image.h"

@@ -1,4 +1,4 @@
-/* event.h - one record of the metadata log as something that happened: to whom, what, and why. */
+/* event.h - describes a metadata record as an event, with subject, change and cause. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/base/arena.h"

@@ -1,4 +1,4 @@
-/* health.h - how the cluster is: the one judgement of the command, the console and the metrics.
+/* health.h - the cluster's health checks, shared by the command, the console and the metrics.
  *
  * It comes from the cluster's image, from what the controller knows of its brokers, and from what
  * each node last reported (findings.h).  What makes a client fail now is critical, what would after

@@ -24,8 +24,6 @@ static struct image_config *configs_copy(const struct image_config *, int32_t n)
 static void configs_free(struct image_config *, int32_t n);
 static struct image_answer *answers_copy(const struct image_answer *, int32_t n);
 static void answers_free(struct image_answer *, int32_t n);
-static struct image_broker *broker_copy(const struct image_broker *);
-static struct image_topic *topic_copy(const struct image_topic *);
 
 struct image *image_new(void)
 {

@@ -20,7 +20,6 @@ static bool fill(struct placer *);
 static bool even_replicas(struct placer *, enum pick);
 static int32_t fullest(const struct placer *, const struct placer_row *, uint32_t *left);
 static void measure(struct placer *);
-static bool is_well(const struct placer *, const struct placer_row *, const struct seat *at);
 static bool improve(struct placer *, struct placer_row *, int32_t place, enum pick);
 static struct seat *choose(struct placer *, const struct placer_row *, int32_t place);
 static bool is_better(struct placer *, const struct seat *, const struct seat *than, int32_t *ties);

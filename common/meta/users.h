@@ -1,4 +1,4 @@
-/* users.h - who may log in with a password: the SCRAM credentials of an image.
+/* users.h - the SCRAM credentials of an image.
  *
  * A user has one for each hash, at most.  A table is immutable once it is shared; a change copies
  * the pointers to its rows.  Rows are sorted by name and hash.

@@ -1,4 +1,4 @@
-/* cert_authority.c - see cert_authority.h.  Version 3 certificates of RFC 5280, with keys on P-256. */
+/* cert_authority.c - see cert_authority.h.  X.509 v3 certificates (RFC 5280) with P-256 keys. */
 #include "common/net/cert_authority.h"
 
 #include <openssl/err.h>

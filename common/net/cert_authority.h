@@ -1,5 +1,5 @@
-/* cert_authority.h - an authority of one's own, and the certificates that it signs: for clusters that
- * are a world to themselves, as `weir local up --secure` makes them.
+/* cert_authority.h - a private certificate authority (CA) and the certificates that it signs, for
+ * the self-contained clusters of `weir local up --secure`.
  *
  * All text is PEM; private keys are PKCS#8, which Java reads, too. */
 #pragma once

@@ -20,7 +20,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static void at_turn_end(struct conn *);
 static void begin_shake(struct conn *);
 static void shake(struct conn *);
 static void on_readable(evutil_socket_t, short, void *);

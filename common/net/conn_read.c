@@ -120,7 +120,7 @@ static bool take_head(struct conn *c)
 		return true;
 	int32_t size = (int32_t)load_be32(c->head);
 	if (size < 0 || (uint32_t)size > c->frame_max) {
-		stranger_tell(c);
+		wrong_protocol_log(c);
 		conn_fail_later(c, size < 0 ? ERR_INVALID : ERR_LIMIT);
 		return false;
 	}

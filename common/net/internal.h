@@ -111,7 +111,7 @@ extern const struct peers_ops net_peers;
 struct conn *conn_new(struct loop *, int fd, enum conn_state);
 void conn_want(struct conn *);
 void conn_fail(struct conn *, enum err why);       /* only where a down event may be delivered */
-void stranger_tell(const struct conn *); /* its head is the size of no frame: one line says why */
+void wrong_protocol_log(const struct conn *); /* its first bytes are no valid frame size */
 void conn_fail_later(struct conn *, enum err why); /* anywhere: at the end of the turn */
 void conn_attach(struct conn *, int fd);
 void conn_opened(struct conn *); /* connected; with TLS the handshake begins */

@@ -29,7 +29,6 @@
  * happens, and bound what a bug could do.  Four io threads are about what one disk keeps busy. */
 enum { LOCAL_ROUNDS = 64, SETTLE_ROUNDS = 10000, DEFAULT_IO_THREADS = 4 };
 
-static bool is_current(struct loop *);
 static const struct env_ops env_ops_of_loops;
 static void tune_process(void);
 static void raise_file_limit(void);

@@ -160,6 +160,33 @@ void tls_close_if_revoked(struct conn *c)
 	conn_fail_later(c, ERR_DENIED);
 }
 
+struct sweep {
+	struct mail mail;
+	struct loop *loop;
+};
+
+static void sweep_connections(struct mail *m)
+{
+	struct sweep *s = CONTAINER_OF(m, struct sweep, mail);
+
+	LIST_FOR (c, &s->loop->all, struct conn, in_all)
+		tls_close_if_revoked(c);
+	mem_free(s);
+}
+
+void tls_close_revoked(struct env *env)
+{
+	struct loops *group = loop_of(env)->group;
+
+	for (int i = 0; i < group->n; i++) {
+		struct sweep *s = mem_alloc(sizeof(*s));
+
+		s->loop = group->v[i];
+		s->mail.fn = sweep_connections;
+		env_post(&s->loop->env, &s->mail);
+	}
+}
+
 /* ---- the handshake --------------------------------------------------------------------------- */
 
 /* Reading stays OpenSSL's, whatever its version: it hands no keys over for a plain descriptor. */
@@ -238,7 +265,7 @@ static enum err look_first(struct conn *c)
 		return errno == EAGAIN || errno == EINTR ? ERR_TIMEOUT : sock_err(errno);
 	if (c->head[0] == 0x16) /* a record of type handshake */
 		return ERR_OK;
-	stranger_tell_plain(c);
+	wrong_protocol_log_not_tls(c);
 	return ERR_INVALID;
 }
 

@@ -6,7 +6,7 @@
  *   tls_store.c     keys and certificates from files: tls_pem.c, tls_pkcs12.c, tls_jks.c
  *   tls_renewal.c   whether new stores may replace the old ones, proved by handshakes
  *   tls_expiry.c    which certificates and revocation lists expire first
- *   tls_revoke.c    revocation lists, in handshakes and for established connections
+ *   tls_revoke.c    finds the certificates that a revocation list names
  *   tls_messages.c      what OpenSSL knows, as sentences and names
  *   tls.c           one connection: handshake, reading, sealing
  *   tls_fd.c        a socket without an event loop */
@@ -86,7 +86,7 @@ bool tls_log_expiries(const char *name, const struct tls_status *, int64_t now_m
 X509 *tls_find_revoked(STACK_OF(X509_CRL) *, STACK_OF(X509) *chain);
 /* Has every actor of the process call tls_close_if_revoked for its connections. */
 void tls_close_revoked(struct env *);
-void tls_close_if_revoked(struct conn *); /* tls.c */
+void tls_close_if_revoked(struct conn *);
 
 /* ---- words ---------------------------------------------------------------------------------- */
 
@@ -134,4 +134,4 @@ struct str conn_peer_name(const struct conn *); /* tls.c */
 bool conn_make_certificate_optional(struct conn *);
 void dial_tls(struct conn *, struct tls_context *);
 void listener_tls(struct listener *, struct tls_context *);
-void stranger_tell_plain(const struct conn *); /* its head is no TLS: one line says why */
+void wrong_protocol_log_not_tls(const struct conn *); /* its head is no TLS: one line says why */

@@ -33,30 +33,3 @@ X509 *tls_find_revoked(STACK_OF(X509_CRL) * crls, STACK_OF(X509) * chain)
 	}
 	return NULL;
 }
-
-struct sweep {
-	struct mail mail;
-	struct loop *loop;
-};
-
-static void sweep_connections(struct mail *m)
-{
-	struct sweep *s = CONTAINER_OF(m, struct sweep, mail);
-
-	LIST_FOR (c, &s->loop->all, struct conn, in_all)
-		tls_close_if_revoked(c);
-	mem_free(s);
-}
-
-void tls_close_revoked(struct env *env)
-{
-	struct loops *group = loop_of(env)->group;
-
-	for (int i = 0; i < group->n; i++) {
-		struct sweep *s = mem_alloc(sizeof(*s));
-
-		s->loop = group->v[i];
-		s->mail.fn = sweep_connections;
-		env_post(&s->loop->env, &s->mail);
-	}
-}

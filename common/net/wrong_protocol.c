@@ -1,8 +1,8 @@
-/* wrong_protocol.c - who came to a port that speaks in frames, and does not.
+/* wrong_protocol.c - logs connections that speak another protocol than their port.
  *
- * Other protocols are known by their first four bytes, which as a frame's size are a number that no
- * port takes.  Without a line here such a connection ends in silence, and whoever set up the client
- * looks for the fault in the network. */
+ * Other protocols are recognized by their first four bytes, which are not a valid frame size.
+ * Without a log line such a connection would close silently, and the user would look for the fault
+ * in the network. */
 #include "common/net/tls.h"
 #include "common/base/endian.h"
 #include "common/base/log.h"
@@ -25,7 +25,7 @@ static bool is_tls(const uint8_t head[SIZE_BYTES])
 	return (head[0] == 0x16 || head[0] == 0x15) && head[1] == 3 && head[2] <= 4;
 }
 
-void stranger_tell(const struct conn *c)
+void wrong_protocol_log(const struct conn *c)
 {
 	char peer[80], port[300];
 	struct peer_addr here;
@@ -56,7 +56,7 @@ void stranger_tell(const struct conn *c)
 			F_I64("limit", c->frame_max));
 }
 
-void stranger_tell_plain(const struct conn *c)
+void wrong_protocol_log_not_tls(const struct conn *c)
 {
 	char peer[80], port[300];
 	struct peer_addr here;

@@ -29,11 +29,9 @@ static void on_patience(void *arg);
 static void ask(struct rpc *, Weir__Proof *);
 static void heard(void *arg, enum err, const ProtobufCMessage *);
 static void pass(struct rpc *);
-static bool take_answer(struct rpc *, enum rpc_kind, const Weir__Response *);
 static void answer(struct rpc *, uint64_t id, const Weir__Request *);
 static void answer_without(struct rpc *, uint64_t id, const Weir__Request *);
 static void turn_away(struct rpc *, uint64_t id, const Weir__Request *, const char *why);
-static void tell(const struct rpc *, const char *what, const char *why);
 
 void rpc_prove(struct rpc *r, const struct rpc_self *self)
 {

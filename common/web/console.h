@@ -1,4 +1,4 @@
-/* console.h - the page for people, as it lies in the program: /console and what it loads. */
+/* console.h - the web console, embedded in the program: /console and its assets. */
 #pragma once
 #include "common/web/http.h"
 

@@ -1,4 +1,4 @@
-/* http.h - a port where people and machines ask: one answer for each connection, which then closes.
+/* http.h - a minimal HTTP server: one response for each connection, which then closes.
  *
  *   http_open -> asked(arg, ask) -> http_say, http_reply or http_reply_long, at once or later
  *

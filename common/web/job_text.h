@@ -1,5 +1,5 @@
-/* job_text.h - a long text that a job writes.  An actor's buffers are for its own thread alone, so the
- * text has a pool to itself, and must be copied to be sent. */
+/* job_text.h - a long text that a background job writes.  An actor's buffers belong to its thread,
+ * so the text has its own pool and must be copied to be sent. */
 #pragma once
 #include "common/wire/writer.h"
 

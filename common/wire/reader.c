@@ -7,7 +7,6 @@
 #include "common/base/endian.h"
 #include "common/base/varint.h"
 
-static int32_t length16(struct reader *, bool compact);
 static bool has(struct reader *, size_t n);
 static bool skip(struct reader *, size_t n);
 

@@ -8,7 +8,6 @@
 #include "common/base/endian.h"
 #include "common/base/varint.h"
 
-static void length16(struct writer *, int32_t n, bool compact);
 static uint8_t *room(struct writer *, size_t n);
 static bool grow(struct writer *, struct buf **, size_t n);
 

@@ -1,4 +1,4 @@
-/* ctl_acl.c - who may do what: ACLs come and go, all of a request in one batch.
+/* ctl_acl.c - creates and deletes ACLs, all of a request in one batch.
  *
  * One that is there already is a success, as in Kafka, and so is a filter that finds nothing:
  * whoever repeats a request gets what he wanted.  Each wrong one is refused for itself, and the
@@ -7,7 +7,6 @@
 
 #define GONE_MAX 10000 /* that one request may remove, as in Kafka */
 
-static Weir__AclResult *result(struct ctl_result *, struct kerr_why);
 static Weir__AclResult *remove_some(struct ctl_result *, const Weir__AclFilter *);
 static Weir__AclResult *create(struct ctl_result *, const Weir__AclRecord *);
 

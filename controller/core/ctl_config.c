@@ -45,7 +45,6 @@ static bool find_group(struct edit *);
 static struct kerr_why finish_group(struct edit *);
 static bool apply_op(struct edit *, const Weir__AlterConfig *);
 static bool edit_list(struct edit *, struct override *, const Weir__AlterConfig *);
-static bool write_all(struct edit *);
 static struct kerr_why check_touched(struct edit *);
 static struct kerr_why finish(struct edit *);
 static void write_differences(struct edit *);

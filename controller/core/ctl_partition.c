@@ -17,8 +17,6 @@
 
 static void alter_one(struct ctl_result *, const Weir__AlterPartition *,
 		      const Weir__AlterPartitionItem *, Weir__AlterPartitionResult *);
-static const char *cause_of(struct ctl_result *, const Weir__AlterPartition *,
-			    const Weir__AlterPartitionItem *);
 static enum kerr check_epochs(const Weir__AlterPartitionItem *, int32_t broker,
 			      const struct image_partition *);
 static enum kerr check_isr(const Weir__AlterPartitionItem *, const struct image_partition *);

@@ -1,5 +1,5 @@
-/* boot.h - a controller from its resolved options to its last word, on an env that somebody else
- * made: what weir-controller and the simulator have in common. */
+/* boot.h - starts and stops a controller on a given env; shared by weir-controller and the
+ * simulator. */
 #pragma once
 #include "controller/server/mlog/meta_dir.h"
 #include "controller/server/options.h"

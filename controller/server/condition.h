@@ -1,4 +1,4 @@
-/* condition.h - the last word of each broker about itself, kept packed for those who look. */
+/* condition.h - the status that each broker last reported, kept packed for describe requests. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/base/arena.h"

@@ -3,9 +3,9 @@
 
 #include "common/base/uuid_pb.h"
 
-const char *const tally_causes[COUNTERS_CAUSES] = { "failure",   "shutdown",     "operator",
-						    "preferred", "reassignment", "return",
-						    "unclean" };
+const char *const counters_cause_names[COUNTERS_CAUSES] = { "failure",   "shutdown",     "operator",
+							    "preferred", "reassignment", "return",
+							    "unclean" };
 
 /* A record has its reason only in words: those of controller/core. */
 static enum counters_cause cause_of(const struct image_partition *was,

@@ -1,4 +1,4 @@
-/* counters.h - what a controller counts of the records that are committed, for /metrics.  Only the
+/* counters.h - counts leader and ISR changes in committed records, for /metrics.  Only the
  * active one counts what happens to partitions, so that sums over all controllers are right. */
 #pragma once
 #include "common/meta/image.h"
@@ -13,7 +13,7 @@ enum counters_cause {
 	COUNTERS_UNCLEAN,
 	COUNTERS_CAUSES
 };
-extern const char *const tally_causes[COUNTERS_CAUSES];
+extern const char *const counters_cause_names[COUNTERS_CAUSES];
 
 struct node_counters {
 	int64_t leaders[COUNTERS_CAUSES]; /* partitions that got another one */

@@ -133,7 +133,7 @@ static void put_health(struct writer *w, struct node *n)
 	Weir__Response m = WEIR__RESPONSE__INIT;
 	struct health h;
 
-	rpc_look_controller(n, &m);
+	rpc_describe_controller(n, &m);
 	health_of_cluster(&n->scratch,
 			  &(struct health_facts){ .image = n->stable, .controller = m.controller },
 			  &h);
@@ -191,9 +191,10 @@ static void put_tally(struct writer *w, struct node *n)
 	prom_family(w, "weir_leader_changes_total", "counter",
 		    "Partitions that got another leader.");
 	for (int i = 0; i < COUNTERS_CAUSES; i++)
-		prom_sample(w, "weir_leader_changes_total",
-			    PROM_LABELS({ .name = "cause", .text = str_of(tally_causes[i]) }),
-			    t->leaders[i]);
+		prom_sample(
+			w, "weir_leader_changes_total",
+			PROM_LABELS({ .name = "cause", .text = str_of(counters_cause_names[i]) }),
+			t->leaders[i]);
 	prom_family(w, "weir_partition_leaderless_seconds_total", "counter",
 		    "Time for which partitions had no leader, added up.");
 	prom_seconds(w, "weir_partition_leaderless_seconds_total", (struct prom_labels){ 0 },
@@ -257,7 +258,7 @@ static void answer_cluster(struct node *n, struct http_ask *a)
 	Weir__Response m = WEIR__RESPONSE__INIT;
 	struct writer w;
 
-	rpc_look_controller(n, &m);
+	rpc_describe_controller(n, &m);
 	self.controller = m.controller;
 	writer_init(&w, a->env->bufs, 1 << 13);
 	state_cluster(&w, &a->mem, n->stable, &self);
@@ -273,7 +274,7 @@ static void answer_events(struct node *n, struct http_ask *a)
 
 	if (http_refuses_numbers(a, STATE_RANGE_NAMES))
 		return;
-	rpc_look_log(n, &range, &m);
+	rpc_describe_log(n, &range, &m);
 	writer_init(&w, a->env->bufs, 1 << 14);
 	state_events(&w, &a->mem, n->stable, m.log, range.from + range.count, NULL);
 	arena_reset(&n->scratch);

@@ -1,5 +1,5 @@
-/* http.h - what a controller answers over HTTP (controller.http.listener): the cluster as it is
- * committed here, and how this one stands in the quorum.  Paths: broker/http/README.md. */
+/* http.h - a controller's HTTP endpoint (controller.http.listener): serves the committed metadata
+ * and this controller's state in the quorum.  Paths: broker/http/README.md. */
 #pragma once
 #include "controller/server/node.h"
 

@@ -394,7 +394,7 @@ static void quorum(struct node *n, int version, const void *in, void *to)
 		out->error_message = str_of(kerr_text(KERR_NOT_LEADER_OR_FOLLOWER));
 		return;
 	}
-	rpc_look_quorum(n, &r);
+	rpc_describe_quorum(n, &r);
 	quorum_as_kafka(&(struct quorum_seen){ r.quorum, n->stable, env_wall_ms(n->env) },
 			&n->scratch, in, out);
 }

@@ -15,7 +15,6 @@
 #include "common/wire/kerr.h"
 #include "controller/server/suspects.h"
 
-static struct link *link_new(struct node *, int32_t broker);
 static void on_grace(void *arg);
 static void on_silence(void *arg);
 static void on_gone(void *arg);
@@ -25,11 +24,6 @@ static void changed(struct parked *);
 static const struct image_broker *row_of(const struct link *, const struct image *);
 static void push_answer(struct link *);
 static void send_answer(struct session *, const Weir__HeartbeatAnswer *);
-
-struct link *link_of(struct node *n, int32_t broker)
-{
-	return map_find(&n->links, (uint64_t)(uint32_t)broker);
-}
 
 static struct link *link_new(struct node *n, int32_t broker)
 {

@@ -1,4 +1,4 @@
-/* link.h - a broker as the controller meets it: connection, liveness, its place in the stream.
+/* link.h - the controller's state of a broker: connection, liveness, position in the stream.
  *
  * Soft state: none of it is in the log, all of it is rebuilt when brokers register again.
  *
@@ -33,7 +33,11 @@ struct link {
 	struct suspect suspect;                  /* suspects.c judges it */
 };
 
-struct link *link_of(struct node *, int32_t broker);     /* NULL: never seen */
+static inline struct link *link_of(struct node *n, int32_t broker) /* NULL: never seen */
+{
+	return map_find(&n->links, (uint64_t)(uint32_t)broker);
+}
+
 /* After a start: every broker that the log calls unfenced has one session timeout to report. */
 void links_expect_all(struct node *);
 void links_free(struct node *);

@@ -309,17 +309,6 @@ void node_progress(struct node *n)
 	links_check_shutdowns(n);
 }
 
-void node_reply_error(struct rpc *rpc, uint64_t id, int32_t code, const char *message)
-{
-	Weir__Response out = WEIR__RESPONSE__INIT;
-	Weir__Status status = WEIR__STATUS__INIT;
-
-	status.code = code;
-	status.message = (char *)(uintptr_t)message;
-	out.status = &status;
-	(void)rpc_reply(rpc, id, &out.base);
-}
-
 /* ---- snapshots and timers -------------------------------------------------------------------- */
 
 /* The clone shares its rows with stable, so it costs a pointer per topic; the job only reads it. */

@@ -146,7 +146,7 @@ void node_on_leaving(void *node);
 void rpc_broker_call(struct session *, uint64_t id, const Weir__Request *);
 void rpc_admin_call(struct session *, uint64_t id, const Weir__Request *);
 void rpc_service_call(struct session *, uint64_t id, const Weir__Request *);
-void rpc_look_call(struct session *, uint64_t id, const Weir__Request *);
+void rpc_describe_call(struct session *, uint64_t id, const Weir__Request *);
 void node_forget_reads(void *node);
 /* One line for each record that an operator would want to read. */
 void node_log_record(const struct image *before, const Weir__MetadataRecord *, struct who);

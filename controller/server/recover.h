@@ -1,4 +1,4 @@
-/* recover.h - a new quorum of one, out of what one controller's directory still has.
+/* recover.h - creates a new single-voter quorum from one controller's directory.
  *
  * For the time when most controllers have lost their disks for good.  The controller must not run;
  * its directory is locked from recover_open to recover_close.  On a thread that may block.

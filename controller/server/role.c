@@ -1,4 +1,4 @@
-/* role.c - active or standby: what the quorum says, carried out.
+/* role.c - switches between active and standby when the quorum says so.
  *
  *   on_lead       the state with all that is appended, committed or not, is ctl.image; the first
  *                 record of the term; every broker in service has a session's time to report

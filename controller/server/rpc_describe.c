@@ -1,4 +1,4 @@
-/* rpc_describe.c - requests that change nothing: the controller itself, its log, the state as records.
+/* rpc_describe.c - read-only requests: the controller's status, its log and its snapshot.
  *
  * All of them show what is committed, and none waits: answers are built in the node's scratch arena
  * and are gone when the reply has been packed. */
@@ -21,7 +21,7 @@ static Weir__BrokerState **describe_brokers(struct node *, size_t *n_brokers);
 static void describe_broker(struct node *, const struct image_broker *, Weir__BrokerState *);
 static const char *read_snapshot(struct node *, const Weir__ReadSnapshot *, Weir__Response *);
 
-void rpc_look_call(struct session *s, uint64_t id, const Weir__Request *q)
+void rpc_describe_call(struct session *s, uint64_t id, const Weir__Request *q)
 {
 	Weir__Response out = WEIR__RESPONSE__INIT;
 	Weir__Status status = WEIR__STATUS__INIT;
@@ -42,14 +42,14 @@ void rpc_look_call(struct session *s, uint64_t id, const Weir__Request *q)
 		status.active_port = active.port;
 	}
 	switch ((int)q->body_case) {
-	case WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER: rpc_look_controller(n, &out); break;
-	case WEIR__REQUEST__BODY_READ_LOG: rpc_look_log(n, q->read_log, &out); break;
+	case WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER: rpc_describe_controller(n, &out); break;
+	case WEIR__REQUEST__BODY_READ_LOG: rpc_describe_log(n, q->read_log, &out); break;
 	case WEIR__REQUEST__BODY_READ_SNAPSHOT:
-		consent_looked(s);
+		consent_note_read(s);
 		status.message = (char *)(uintptr_t)read_snapshot(n, q->read_snapshot, &out);
 		status.code = status.message != NULL ? KERR_POLICY_VIOLATION : KERR_NONE;
 		break;
-	case WEIR__REQUEST__BODY_DESCRIBE_QUORUM: rpc_look_quorum(n, &out); break;
+	case WEIR__REQUEST__BODY_DESCRIBE_QUORUM: rpc_describe_quorum(n, &out); break;
 	default: UNREACHABLE();
 	}
 	if (rpc_reply(s->rpc, id, &out.base) == ERR_LIMIT)
@@ -59,7 +59,7 @@ void rpc_look_call(struct session *s, uint64_t id, const Weir__Request *q)
 	arena_reset(&n->scratch);
 }
 
-void rpc_look_quorum(struct node *n, Weir__Response *out)
+void rpc_describe_quorum(struct node *n, Weir__Response *out)
 {
 	quorum_describe(n->quorum, &n->scratch, out);
 	if (n->is_active)
@@ -68,7 +68,7 @@ void rpc_look_quorum(struct node *n, Weir__Response *out)
 
 /* For `weir cluster health` and `brokers list`: the state plus what only this process knows of
  * connections. */
-void rpc_look_controller(struct node *n, Weir__Response *out)
+void rpc_describe_controller(struct node *n, Weir__Response *out)
 {
 	Weir__ControllerState *c = arena_must(&n->scratch, sizeof(*c));
 	const struct image *im = n->stable;
@@ -133,7 +133,7 @@ static void describe_broker(struct node *n, const struct image_broker *b, Weir__
 
 /* From what is in memory; older records are in the snapshot only (log->start says
  * where it begins). */
-void rpc_look_log(struct node *n, const Weir__ReadLog *m, Weir__Response *out)
+void rpc_describe_log(struct node *n, const Weir__ReadLog *m, Weir__Response *out)
 {
 	Weir__LogEntries *log = arena_must(&n->scratch, sizeof(*log));
 	/* `end` is what is committed, not the end of the log: what may still be cut is shown to

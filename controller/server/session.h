@@ -32,7 +32,7 @@ void session_end(struct session *, enum session_end);
 /* One connection, one role; false: why not, as a sentence. */
 bool session_may_register(const struct session *, int32_t broker, struct text *why);
 
-/* unclean_consent.c: the state was read here; and would this election lose records that nobody, as far as
- * can be told, agreed to lose? */
-void consent_looked(struct session *);
+/* unclean_consent.c: notes that this session has read the metadata; tells whether an election
+ * would lose records without the user's consent. */
+void consent_note_read(struct session *);
 bool consent_is_missing(struct session *, const Weir__ElectLeaders *);

@@ -1,4 +1,4 @@
-/* unclean_consent.c - unclean elections asked for by a `weir` that cannot say what was agreed to be lost.
+/* unclean_consent.c - infers whether the user of an older `weir` accepted the loss of records.
  *
  * Who may ask for an unclean election, and how the consent comes (ElectLeaders in rpc.proto):
  *
@@ -20,7 +20,7 @@
 
 #define MOMENT_US 5000000 /* from reading to asking: a large state, a slow line */
 
-void consent_looked(struct session *s)
+void consent_note_read(struct session *s)
 {
 	s->looked_end = s->node->stable->offset;
 	s->looked_us = env_mono_us(s->node->env);

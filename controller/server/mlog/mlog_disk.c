@@ -39,9 +39,7 @@ struct content {
 };
 
 static enum err read_all(struct recovery *, char *why, size_t cap);
-static void list_one(void *arg, const struct file_name *);
 static enum err list_files(struct env *, const char *dir, struct listing *);
-static enum err read_file(struct recovery *, const char *path, struct content *);
 static enum err read_snapshot(struct recovery *, const char *path, int64_t base);
 static enum err read_logs(struct recovery *, const struct listing *);
 static enum err drop_logs(struct recovery *, const struct listing *);

@@ -1,4 +1,4 @@
-/* quorum_admin.c - voters come and go, leadership moves, and somebody looks at it.
+/* quorum_admin.c - adds and removes voters, transfers leadership, describes the quorum.
  *
  * A change is tried until raft takes it or its time is up: an observer may still be catching up.
  * It is answered when the new set is committed.  A broker that lost the leader in between asks the

@@ -23,8 +23,6 @@
 #define WAYS_MAX 8            /* one dialled, one accepted, and what is left of dead ones */
 #define OUTPUT_MAX (24 << 20) /* waiting on one connection; raft says again what is dropped */
 
-static void meet(struct quorum *, int32_t id, struct uuid directory, const char *host,
-		 int32_t port);
 static void meet_address(struct quorum *, const struct peer_addr *);
 static void dial(void *arg);
 static void look_after(void *arg);

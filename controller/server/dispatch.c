@@ -1,0 +1,231 @@
+/* dispatch.c - accepts connections and passes each request to the rpc_*.c that handles it.
+ *
+ * A peer is a broker (it registers: `link`), another controller (it says hello: `visitor`) or a
+ * tool (neither).  A connection keeps its role: the state of a second role would end with the
+ * first one. */
+#include "common/base/log.h"
+#include "common/base/text.h"
+#include "common/wire/kerr.h"
+#include "controller/server/kafka_port.h"
+#include "controller/server/link.h"
+#include "controller/server/suspects.h"
+
+static void session_down(void *arg, struct rpc *, enum err);
+static void session_call(void *arg, struct rpc *, uint64_t id, const ProtobufCMessage *);
+static void session_push(void *arg, struct rpc *, const ProtobufCMessage *);
+typedef void take_request(struct session *, uint64_t id, const Weir__Request *);
+static take_request *taker_of(const Weir__Request *);
+static void session_drained(void *arg, struct rpc *);
+static void session_too_large(void *arg, struct rpc *, uint64_t id);
+static bool session_kafka(void *arg, struct rpc *, struct str frame);
+static void session_denied(void *arg, const ProtobufCMessage *);
+
+static const struct rpc_events session_events = {
+	.down = session_down,
+	.call = session_call,
+	.push = session_push,
+	.drained = session_drained,
+	.too_large = session_too_large,
+	.kafka = session_kafka,
+	.denied = session_denied,
+};
+
+void node_accept(void *arg, struct env *env, struct conn *conn)
+{
+	struct node *n = arg;
+	struct session *s = mem_alloc(sizeof(*s));
+
+	s->node = n;
+	s->conn = conn;
+	list_push_back(&n->sessions, &s->in_node);
+	s->rpc = rpc_accept(env, conn, &weir__request__descriptor, &session_events, s);
+	rpc_prove(s->rpc, &n->self);
+}
+
+/* A broker's connection ended: this is where a failover begins. */
+static void session_down(void *arg, struct rpc *rpc, enum err why)
+{
+	struct session *s = arg;
+	struct link *l = s->link;
+
+	(void)rpc;
+	(void)why;
+	session_end(s, SESSION_GONE);
+	if (l != NULL)
+		link_closed(l);
+}
+
+/* Anything a peer sends counts as a sign of life.  A standby decides nothing, but may be looked
+ * at. */
+static void session_call(void *arg, struct rpc *rpc, uint64_t id, const ProtobufCMessage *m)
+{
+	struct session *s = arg;
+	struct node *n = s->node;
+	const Weir__Request *q = (const Weir__Request *)(const void *)m;
+	take_request *take = taker_of(q);
+	bool may_look = take == rpc_describe_call && quorum_is_current(n->quorum);
+	bool must_resign = q->body_case == WEIR__REQUEST__BODY_REGISTER_BROKER &&
+			   stale_log_note_broker(n, q->register_broker);
+
+	if (s->link != NULL)
+		link_contact(s->link);
+	if (take == NULL)
+		node_reply_error(rpc, id, KERR_UNSUPPORTED_VERSION,
+				 "this controller does not know the request");
+	else if (q->body_case == WEIR__REQUEST__BODY_DESCRIBE_QUORUM ||
+		 ((n->is_active || may_look) && !must_resign && !stale_log_refuses(n, q)))
+		take(s, id, q);
+	else
+		node_refuse(n, rpc, id);
+	if (must_resign) /* last: it may end this session */
+		node_resign(n);
+}
+
+static void quorum_call(struct session *s, uint64_t id, const Weir__Request *q)
+{
+	struct ctl_cmd cmd = { 0 };
+
+	link_asks(s, q, &cmd);
+	quorum_change(s->node->quorum, s->rpc, id, q, &cmd.asker);
+}
+
+static void unregister_controller(struct session *s, uint64_t id, const Weir__Request *q)
+{
+	char why[160];
+	struct text t;
+	int32_t code;
+
+	text_init(&t, why, sizeof(why));
+	code = quorum_unregister(s->node->quorum, q->unregister_controller->id, &t);
+	node_reply_error(s->rpc, id, code, code == KERR_NONE ? NULL : why);
+}
+
+static take_request *taker_of(const Weir__Request *q)
+{
+	switch (q->body_case) {
+	case WEIR__REQUEST__BODY_REGISTER_BROKER:
+	case WEIR__REQUEST__BODY_ALTER_PARTITION:
+	case WEIR__REQUEST__BODY_REPORT_LOST:
+	case WEIR__REQUEST__BODY_REPORT_DIVERGENCE:
+	case WEIR__REQUEST__BODY_ALLOCATE_PRODUCER_IDS: return rpc_broker_call;
+	case WEIR__REQUEST__BODY_HOLD_BROKER:
+	case WEIR__REQUEST__BODY_DRAIN_BROKER:
+	case WEIR__REQUEST__BODY_UNREGISTER_BROKER: return rpc_service_call;
+	case WEIR__REQUEST__BODY_CREATE_TOPICS:
+	case WEIR__REQUEST__BODY_DELETE_TOPICS:
+	case WEIR__REQUEST__BODY_CREATE_PARTITIONS:
+	case WEIR__REQUEST__BODY_ALTER_CONFIGS:
+	case WEIR__REQUEST__BODY_ELECT_LEADERS:
+	case WEIR__REQUEST__BODY_REASSIGN_PARTITIONS:
+	case WEIR__REQUEST__BODY_CHECK_REASSIGNMENT:
+	case WEIR__REQUEST__BODY_ALTER_USERS:
+	case WEIR__REQUEST__BODY_ALTER_ACLS:
+	case WEIR__REQUEST__BODY_ALTER_DELEGATION:
+	case WEIR__REQUEST__BODY_ALTER_QUOTAS:
+	case WEIR__REQUEST__BODY_UPDATE_FEATURES: return rpc_admin_call;
+	case WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER:
+	case WEIR__REQUEST__BODY_READ_LOG:
+	case WEIR__REQUEST__BODY_READ_SNAPSHOT:
+	case WEIR__REQUEST__BODY_DESCRIBE_QUORUM: return rpc_describe_call;
+	case WEIR__REQUEST__BODY_ADD_VOTER:
+	case WEIR__REQUEST__BODY_REMOVE_VOTER:
+	case WEIR__REQUEST__BODY_TRANSFER_LEADER: return quorum_call;
+	case WEIR__REQUEST__BODY_UNREGISTER_CONTROLLER: return unregister_controller;
+	case WEIR__REQUEST__BODY_TRASH:
+	case WEIR__REQUEST__BODY_READ_KNOWN:
+	case WEIR__REQUEST__BODY_DESCRIBE_LAG:
+	case WEIR__REQUEST__BODY_DESCRIBE_USAGE:
+	case WEIR__REQUEST__BODY_READ_POSITIONS:
+	case WEIR__REQUEST__BODY_JUDGE_RIGHTS:
+	case WEIR__REQUEST__BODY_HEARTBEAT:
+	case WEIR__REQUEST__BODY_LOOKED:
+	case WEIR__REQUEST__BODY_ENVELOPE_RESPONSE:
+	case WEIR__REQUEST__BODY_PULSE:
+	case WEIR__REQUEST__BODY_HELLO:
+	case WEIR__REQUEST__BODY_RAFT:
+	case WEIR__REQUEST__BODY_PROVE:
+	case WEIR__REQUEST__BODY__NOT_SET:
+	case _WEIR__REQUEST__BODY__CASE_IS_INT_SIZE: break;
+	}
+	return NULL;
+}
+
+/* There is no answer to a push: the connection ends, and with it what the broker was there for. */
+static void refuse_hello(struct session *s, const Weir__Hello *m)
+{
+	struct link *l = s->link;
+
+	log_warn("controller",
+		 "closing a broker's connection on which a controller says hello: each needs its "
+		 "own",
+		 F_I64("broker", l->id), F_I64("controller", m->id));
+	session_end(s, SESSION_CLOSE);
+	link_closed(l);
+}
+
+static void accept_hello(struct session *s, struct rpc *rpc, const Weir__Hello *m)
+{
+	controller_clear_refusal(s->node, m->id, true);
+	s->visitor = quorum_hello(s->node->quorum, s->visitor, rpc, m);
+}
+
+/* A command, whose id is -1, is no node and does not count. */
+static void session_denied(void *arg, const ProtobufCMessage *m)
+{
+	static const char why[] = "it lacks the cluster's secret; give it a copy of the "
+				  "controllers' cluster.secret.file";
+	const Weir__Request *q = (const Weir__Request *)(const void *)m;
+	struct node *n = ((struct session *)arg)->node;
+
+	if (q->body_case == WEIR__REQUEST__BODY_REGISTER_BROKER)
+		controller_note_refusal(n, q->register_broker->id, false, why);
+	else if (q->body_case == WEIR__REQUEST__BODY_HELLO)
+		controller_note_refusal(n, q->hello->id, true, why);
+	else if (q->body_case == WEIR__REQUEST__BODY_PROVE && q->prove->id >= 0)
+		controller_note_refusal(n, q->prove->id, q->prove->is_controller, why);
+}
+
+/* Heartbeats are taken as they arrive and wait for nothing, however long the log takes. */
+static void session_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
+{
+	struct session *s = arg;
+	struct node *n = s->node;
+	const Weir__Request *q = (const Weir__Request *)(const void *)m;
+
+	if (q->body_case == WEIR__REQUEST__BODY_HEARTBEAT && n->is_active)
+		link_heartbeat(s, q->heartbeat);
+	else if (q->body_case == WEIR__REQUEST__BODY_LOOKED && n->is_active)
+		suspects_looked(s, q->looked);
+	else if (q->body_case == WEIR__REQUEST__BODY_ENVELOPE_RESPONSE)
+		kafka_port_take_response(s, q->envelope_response);
+	else if (q->body_case == WEIR__REQUEST__BODY_PULSE && n->is_active)
+		suspects_pulse(n, q->pulse);
+	else if (q->body_case == WEIR__REQUEST__BODY_HELLO && s->link != NULL)
+		refuse_hello(s, q->hello);
+	else if (q->body_case == WEIR__REQUEST__BODY_HELLO)
+		accept_hello(s, rpc, q->hello);
+	else if (q->body_case == WEIR__REQUEST__BODY_RAFT)
+		quorum_message(n->quorum, s->visitor, q->raft);
+}
+
+static void session_too_large(void *arg, struct rpc *rpc, uint64_t id)
+{
+	(void)arg;
+	node_reply_error(rpc, id, KERR_POLICY_VIOLATION,
+			 "the request is too large: ask for less at once, in several requests");
+}
+
+static void session_drained(void *arg, struct rpc *rpc)
+{
+	struct session *s = arg;
+
+	(void)rpc;
+	if (s->link != NULL)
+		link_pump(s->link);
+}
+
+static bool session_kafka(void *arg, struct rpc *rpc, struct str frame)
+{
+	(void)rpc;
+	return kafka_port_take(arg, frame);
+}
