@@ -1,8 +1,8 @@
 #!/bin/bash
-# demo.sh - first light: a million real lines through three brokers, the leader killed in the
+# demo.sh - streams a million real lines through three brokers, the leader killed in the
 # middle, and every acknowledged line read back by a consumer group, one of whose members is killed.
 #
-#   deploy/demo.sh            exit 0: nothing lost, nothing twice, replicas equal; 1: the claim broke
+#   deploy/demo.sh            exit 0: nothing lost, nothing twice, replicas equal; 1: the check failed
 #
 # Runs on a bare Debian 12 or 13: installs what it needs (apt, as root or through sudo), builds,
 # starts one controller and three brokers on loopback, and removes all of it afterwards.
@@ -77,7 +77,7 @@ trap 'exit 130' INT TERM
 prepare() {
 	deploy/setup.sh build demo || fail "the packages above are needed"
 	echo "${dim}building, which takes a minute or two the first time ...$plain"
-	make -s -j2 all "$GAP" "$READER" >"$dir/make.log" 2>&1 || { cat "$dir/make.log" >&2; fail "the build broke"; }
+	make -s -j2 all "$GAP" "$READER" >"$dir/make.log" 2>&1 || { cat "$dir/make.log" >&2; fail "the build failed"; }
 }
 
 # The package index that apt holds, empty lines left out.  A fresh container has none: fetch it.
@@ -128,9 +128,9 @@ start_cluster() {
 	say "${bold}1 controller, 3 brokers$plain up: $(sed -n 's/.*ready in/ready in/p' <<<"$out" | tail -n 1)"
 	# Placement is written out so that broker 1 leads what the gap is measured on.
 	"$WEIR" topics create lines -c min.insync.replicas=2 --replicas 1,2,3 --replicas 2,3,1 --replicas 3,1,2 \
-		--replicas 1,3,2 --replicas 2,1,3 --replicas 3,2,1 >/dev/null || fail "topic lines"
+		--replicas 1,3,2 --replicas 2,1,3 --replicas 3,2,1 >/dev/null || fail "cannot create the topic lines"
 	"$WEIR" topics create pulse -c min.insync.replicas=2 --replicas 1,2,3 --replicas 2,3,1 --replicas 3,1,2 \
-		>/dev/null || fail "topic pulse"
+		>/dev/null || fail "cannot create the topic pulse"
 	say "topic ${bold}lines$plain: $PARTITIONS partitions, RF 3, min.insync.replicas 2"
 }
 
@@ -242,7 +242,7 @@ wait_in_sync() {
 start_readers() {
 	local m
 	# From here on the brokers know the group, and how far it is behind.
-	"$WEIR" groups reset-offsets readers lines --to earliest --yes >/dev/null || fail "group readers"
+	"$WEIR" groups reset-offsets readers lines --to earliest --yes >/dev/null || fail "cannot create the group readers"
 	readers=()
 	for m in 1 2 3; do
 		"$READER" -b "$brokers" -t lines -g readers -o "$dir/read.$m" -r "$READ_RATE" -X client.id="reader-$m" \
@@ -285,7 +285,7 @@ read_back() {
 	wait_for_lag 0
 	for m in 1 3; do
 		kill "${readers[m]}"
-		wait "${readers[m]}" || { cat "$dir/err.$m" >&2; fail "reader $m"; }
+		wait "${readers[m]}" || { cat "$dir/err.$m" >&2; fail "reader $m failed"; }
 	done
 }
 
@@ -358,7 +358,7 @@ main() {
 		verdict=0
 		printf '%sOK%s\n' "$green$bold" "$plain"
 	else
-		fail "the claim does not hold"
+		fail "lines were lost, duplicated or not acknowledged, or the replicas differ"
 	fi
 }
 main

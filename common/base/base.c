@@ -40,8 +40,8 @@ const char *err_text(enum err e)
 	case ERR_INVALID: return "invalid";
 	case ERR_UNSUPPORTED: return "unsupported";
 	case ERR_LOCKED: return "in use by another process";
-	case ERR_IS_DIR: return "a directory, where a file is needed";
-	case ERR_NOT_DIR: return "a file, where a directory is needed";
+	case ERR_IS_DIR: return "is a directory, not a file";
+	case ERR_NOT_DIR: return "is a file, not a directory";
 	}
 	UNREACHABLE();
 }

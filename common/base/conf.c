@@ -266,11 +266,11 @@ static void say_lost(const struct parse *p, const struct property *lost,
 
 	text_init(&t, why, sizeof(why));
 	if (r->is_secret)
-		text_printf(&t, "%s:%d: %s: line %d has it again, which counts", p->path,
+		text_printf(&t, "%s:%d: %s: line %d sets it again and takes precedence", p->path,
 			    lost->line, r->name, counts->line);
 	else
-		text_printf(&t, "%s:%d: %.*s=%.*s: line %d says %.*s=%.*s, which counts", p->path,
-			    lost->line, (int)lost->key.n, lost->key.at, (int)lost->value.n,
+		text_printf(&t, "%s:%d: %.*s=%.*s: line %d sets %.*s=%.*s, which takes precedence",
+			    p->path, lost->line, (int)lost->key.n, lost->key.at, (int)lost->value.n,
 			    lost->value.at, counts->line, (int)counts->key.n, counts->key.at,
 			    (int)counts->value.n, counts->value.at);
 	log_warn("conf", "option ignored", F_Z("why", why));

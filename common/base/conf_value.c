@@ -129,7 +129,8 @@ static bool has_placeholder(struct str s)
 
 #define QUOTES "has quotes, which would be part of the value: leave them out"
 #define COMMENT                                                                                    \
-	"has a comment behind it, which would be part of the value: give it a line of its own"
+	"has a comment after it, which would be part of the value: move the comment to a line of " \
+	"its own"
 
 static bool has_comment(struct str s)
 {
@@ -142,8 +143,8 @@ static bool has_comment(struct str s)
 const char *conf_slip(struct str s)
 {
 	if (has_placeholder(s))
-		return "has a placeholder that nobody filled in: this file is read as it is, "
-		       "without a shell";
+		return "has a placeholder that was not replaced: shell variables are not expanded "
+		       "in this file";
 	if (s.n && (strchr("\"'`", s.at[0]) || strchr("\"'`", s.at[s.n - 1])))
 		return QUOTES;
 	return has_comment(s) ? COMMENT : NULL;
@@ -182,7 +183,7 @@ struct str conf_adjust_value(const struct conf_row *r, struct str value, const c
 static const char *path_slip(struct str path)
 {
 	if (path.n && path.at[0] == '~')
-		return "has a ~, which only a shell knows: write the whole path";
+		return "has a ~, which only a shell expands: write the full path";
 	if (path.n && memmem(path.at, path.n, ";/", 2))
 		return "has a semicolon: directories are separated by commas";
 	return NULL;

@@ -45,7 +45,7 @@ bool log_level_parse(struct str text, enum log_level *out)
 
 static enum err say_areas(struct str area, struct text *why)
 {
-	text_printf(why, "%.*s is no area of the log; there are", (int)area.n, area.at);
+	text_printf(why, "%.*s is not a log area; the areas are", (int)area.n, area.at);
 	for (size_t i = 0; i < ARRAY_LEN(areas); i++)
 		text_printf(why, "%s %s", i ? "," : "", areas[i]);
 	return ERR_INVALID;
@@ -61,8 +61,8 @@ static enum err parse_one(struct str one, struct log_levels *out, struct text *w
 		(void)str_cut(&rest, '=', &area);
 	if (!log_level_parse(str_trim(rest), &level)) {
 		text_printf(why,
-			    "'%.*s' is no level; write error, warn, info or debug, "
-			    "or AREA=LEVEL",
+			    "'%.*s' is not a log level; write error, warn, info or debug, or "
+			    "AREA=LEVEL",
 			    (int)one.n, one.at);
 		return ERR_INVALID;
 	}

@@ -46,7 +46,7 @@ enum err properties_next(struct properties *p, struct property *out, const char 
 		line = logical_line(p, &out->is_guessed);
 		if (!line.n || line.at[0] == '#' || line.at[0] == '!')
 			continue;
-		*why = "a zero byte: this is no text file; save it as UTF-8";
+		*why = "a zero byte: this is not a text file; save it as UTF-8";
 		if (memchr(line.at, 0, line.n))
 			return ERR_INVALID;
 		split(line, &out->key, &out->value);
@@ -182,7 +182,7 @@ static const char *unescape(struct str *s)
 		} else if (!(in = unescape_unit(in, end, &out))) {
 			return "\\u must be followed by four hexadecimal digits";
 		} else if (!out[-1]) {
-			return "\\u0000 is no character of a text";
+			return "\\u0000 is not allowed";
 		}
 	}
 	*s = trim((struct str){ begin, (size_t)(out - begin) });

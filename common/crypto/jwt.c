@@ -125,7 +125,7 @@ const char *jwks_read(struct str file, struct jwks **out)
 	else if (json_object_get(all, "jwks_uri"))
 		why = "is an OpenID discovery document: use the URL in its jwks_uri";
 	else
-		why = "is no JSON Web Key Set: it needs {\"keys\": [...]}";
+		why = "is not a JSON Web Key Set: it needs {\"keys\": [...]}";
 	json_decref(all);
 	mem_free(text);
 	return why;
@@ -185,7 +185,7 @@ const char *jwt_read(struct str token, struct jwt *out)
 		out->claims = decode_part(out->jws, "payload");
 	}
 	if (!json_is_object(out->header) || !json_is_object(out->claims))
-		return "the token is no JSON Web Token";
+		return "the token is not a JSON Web Token";
 	if (json_object_get(out->header, "crit"))
 		return "the token demands an unsupported extension (crit)";
 	return NULL;
@@ -219,7 +219,7 @@ static bool key_fits(const json_t *key, struct str id, const struct algorithm *a
 	       str_eq(get_string(key, "crv"), str_of(a->curve));
 }
 
-const char JWT_NO_KEY[] = "no key of the set fits the token";
+const char JWT_NO_KEY[] = "no key in the key set matches the token";
 
 const char *jwt_check(const struct jwt *t, const struct jwks *s)
 {

@@ -53,7 +53,9 @@ const char *sasl_read_plain(struct str token, struct str *user, struct str *pass
 		return "the token is malformed";
 	if (user->n == 0 || password->n == 0)
 		return "the user or the password is empty";
-	return as.n == 0 || str_eq(as, *user) ? NULL : "nobody may act as somebody else";
+	return as.n == 0 || str_eq(as, *user)
+		       ? NULL
+		       : "the authorization id differs from the authenticated user";
 }
 
 /* gs2 header, 01, then key=value 01 for each, and another 01. */

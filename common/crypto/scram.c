@@ -130,9 +130,9 @@ static const char *meet_gs2(struct scram *s, struct str *rest, struct str *as)
 
 	*as = (struct str){ 0 };
 	if (!str_cut(rest, ',', &flag) || !str_cut(rest, ',', &name) || str_null(*rest))
-		return "the first message is cut short";
+		return "the first message is truncated";
 	if (!str_eq(flag, STR("n")) && !str_eq(flag, STR("y")))
-		return "the client wants channel binding, which there is none of";
+		return "the client requires channel binding, which is not supported";
 	s->gs2 = (struct str){ all.at, (size_t)(name.at + name.n + 1 - all.at) };
 	if (name.n == 0)
 		return NULL;
@@ -140,7 +140,7 @@ static const char *meet_gs2(struct scram *s, struct str *rest, struct str *as)
 		return "the first message is malformed";
 	return unescape(s->arena, (struct str){ name.at + 2, name.n - 2 }, as)
 		       ? NULL
-		       : "the name to act as is malformed";
+		       : "the authorization id is malformed";
 }
 
 const char *scram_meet(struct scram *s, struct str first)
@@ -159,7 +159,7 @@ const char *scram_meet(struct scram *s, struct str first)
 	if (!unescape(s->arena, user, &s->user) || s->user.n == 0)
 		return "the user's name is malformed";
 	if (as.n > 0 && !str_eq(as, s->user))
-		return "nobody may act as somebody else";
+		return "the authorization id differs from the authenticated user";
 	while (str_cut(&rest, ',', &extension))
 		s->is_delegated |= str_same(extension, STR(DELEGATED));
 	s->nonce = nonce;
@@ -209,7 +209,7 @@ const char *scram_prove(struct scram *s, struct str final, struct str *signature
 	    !base64_read(s->arena, proof, &proof) || proof.n != hash_size(s->hash))
 		return "the last message is malformed";
 	if (!str_eq(gs2, base64_of(s->arena, s->gs2)) || !ends_with(nonce, s->nonce))
-		return "the last message belongs to another login";
+		return "the last message belongs to another authentication exchange";
 	if (!proves(s, bare, proof))
 		return SCRAM_WRONG;
 	hmac_of_login(s, s->keys.server, bare, s->signature);
@@ -241,7 +241,7 @@ static const char *read_challenge(struct scram *s, struct str text)
 	    s->keys.salt.n == 0 || parse_i32(iterations, &s->keys.iterations))
 		return "the server's challenge is malformed";
 	if (nonce.n <= s->nonce.n || memcmp(nonce.at, s->nonce.at, s->nonce.n) != 0)
-		return "the server's challenge belongs to another login";
+		return "the server's challenge belongs to another authentication exchange";
 	if (s->keys.iterations < SCRAM_ITERATIONS_MIN || s->keys.iterations > CLIENT_ITERATIONS_MAX)
 		return "the server asks for too few or too many iterations";
 	s->challenge = text;
@@ -283,9 +283,9 @@ const char *scram_trust(const struct scram *s, struct str text)
 	struct str value;
 
 	if (take(&text, 'e', &value))
-		return "the server refuses";
+		return "the server rejected the authentication";
 	if (!take(&text, 'v', &value) || !base64_read(s->arena, value, &value) || value.n != n ||
 	    !same_secret(value.at, s->signature, n))
-		return "the server does not know the password either: it is another one";
+		return "the server's signature is wrong: it does not have this user's credential";
 	return NULL;
 }

@@ -38,7 +38,7 @@ const char *address_parse(struct str s, struct peer_addr *out)
 	if (memchr(host.at, '/', host.n) || memchr(host.at, ',', host.n))
 		return "has a scheme or a list before its port: write one host:port";
 	if (host.n >= sizeof(out->host) || !is_host(host))
-		return "has no host's name or address before its port";
+		return "has no host name or address before its port";
 	e = parse_i32(port, &number);
 	if (e == ERR_INVALID)
 		return "does not end in a port: write host:port";
@@ -91,7 +91,7 @@ const char *address_check_web(struct str url)
 		return "does not begin with https:// or http://";
 	for (size_t i = 0; i < url.n; i++)
 		if (url.at[i] <= ' ' || url.at[i] > '~' || url.at[i] == '#')
-			return "has a character that a URL writes with %";
+			return "has a character that must be percent-encoded in a URL";
 	if (host.n == 0 || host.at[0] == ':' || host.n >= sizeof(at.host) ||
 	    memchr(host.at, '@', host.n))
 		return "needs a host, without a user";
@@ -101,7 +101,7 @@ const char *address_check_web(struct str url)
 		text_str(&t, STR(":80"));
 	if ((why = address_parse((struct str){ t.at, t.n }, &at)))
 		return why;
-	return at.host[0] && at.port > 0 ? NULL : "names nothing that could be dialled";
+	return at.host[0] && at.port > 0 ? NULL : "has no host that a client could connect to";
 }
 
 bool address_is_any(const char *host)
@@ -133,7 +133,7 @@ const char *address_refuse_protocol(struct str protocol)
 {
 	return address_names(STR("PLAINTEXT,SSL,SASL_PLAINTEXT,SASL_SSL"), protocol)
 		       ? NULL
-		       : "listener.security.protocol.map must say its protocol, as in NAME:SSL";
+		       : "listener.security.protocol.map must give its protocol, as in NAME:SSL";
 }
 
 bool address_has_tls(struct str protocol)

@@ -122,8 +122,10 @@ static bool check_allowlist(struct lookup *l)
 	code = pcre2_compile((PCRE2_SPTR)pattern.at, pattern.n, PCRE2_ANCHORED | PCRE2_ENDANCHORED,
 			     &result, &offset, NULL);
 	if (!code) {
-		text_printf(l->why, "allowlist.pattern is no regular expression (at character %zu)",
-			    offset);
+		text_printf(
+			l->why,
+			"allowlist.pattern is not a valid regular expression (at character %zu)",
+			offset);
 		return false;
 	}
 	match = pcre2_match_data_create(1, NULL);

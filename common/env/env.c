@@ -37,7 +37,7 @@ const char *listen_text(enum err e)
 	if (e == ERR_REFUSED)
 		return "the address is in use";
 	if (e == ERR_NOT_FOUND)
-		return "that is no address of this machine";
+		return "the address does not belong to this machine";
 	if (e == ERR_DENIED)
 		return "permission denied: ports below 1024 need root";
 	return err_text(e);
@@ -96,7 +96,7 @@ enum err file_begin(struct env *env, const char *path, struct file **out)
 		return ERR_OK;
 	if (e == ERR_OK)
 		log_error("files",
-			  "a new file was to begin where there is one with bytes: it stays",
+			  "cannot create a file: a non-empty file of that name exists and is kept",
 			  F_Z("path", path), F_I64("bytes", bytes));
 	file_put(*out);
 	*out = NULL;

@@ -92,7 +92,7 @@ static enum err read_file(struct load *l)
 
 	if (error == EFBIG)
 		(void)snprintf(l->why, l->cap,
-			       "%s is longer than %zu MiB: this is no file of options", path,
+			       "%s is longer than %zu MiB, too long for a configuration file", path,
 			       BYTES_MAX >> 20);
 	else if (error)
 		(void)snprintf(l->why, l->cap, "cannot read %s: %s", path, strerror(error));

@@ -35,14 +35,16 @@ bool secret_parse(struct str text, struct secret *s, char *why, size_t cap)
 		if (line.n < SECRET_BYTES_MIN)
 			snprintf(
 				why, cap,
-				"has a secret of %zu characters: %d is the least, chosen by chance",
+				"has a secret of %zu characters: use at least %d random characters",
 				line.n, SECRET_BYTES_MIN);
 		else if (line.n > SECRET_BYTES_MAX)
-			snprintf(why, cap, "has a line longer than %d characters: it is no secret",
+			snprintf(why, cap,
+				 "has a line longer than %d characters, too long for a secret",
 				 SECRET_BYTES_MAX);
 		else if (s->n == SECRET_LINES_MAX)
 			snprintf(why, cap,
-				 "has more than two lines: one secret, and one to replace it");
+				 "has more than two lines: only the current secret and its "
+				 "replacement are allowed");
 		else
 			keep(s, line);
 	}
@@ -64,8 +66,8 @@ enum err secret_open(struct env *env, struct str path, bool is_required, struct 
 	s->path = path;
 	e = read_file(env, s, &all);
 	snprintf(wrong, sizeof(wrong), "%s",
-		 e == ERR_NOT_FOUND ? "is not there: " HOW_TO_MAKE
-				    : "cannot be read; the line before says why");
+		 e == ERR_NOT_FOUND ? "does not exist: " HOW_TO_MAKE
+				    : "cannot be read; the previous log line gives the cause");
 	if (!e && !secret_parse(all, s, wrong, sizeof(wrong)))
 		e = ERR_INVALID;
 	if (e)
@@ -83,7 +85,7 @@ void secret_renew(struct env *env, struct secret *s)
 		return;
 	s->read_us = env_mono_us(env);
 	if (read_file(env, s, &all) || !secret_parse(all, &now, wrong, sizeof(wrong))) {
-		log_warn("conf", "the cluster's secret stays as it was read last",
+		log_warn("conf", "cannot reload the cluster secret; the previous one stays in use",
 			 F_STR("cluster.secret.file", s->path), F_Z("why", wrong));
 		return;
 	}
@@ -118,5 +120,6 @@ static void doubt(struct env *env, const char *path)
 {
 	if (env->files->is_open_to_all && env->files->is_open_to_all(env, path))
 		log_warn("conf", "every user of this machine can read the cluster's secret",
-			 F_Z("cluster.secret.file", path), F_Z("way_out", "chmod o= on it"));
+			 F_Z("cluster.secret.file", path),
+			 F_Z("way_out", "run chmod o= on the file"));
 }

@@ -18,7 +18,7 @@ static enum err check_identification(struct str value, struct text *why)
 {
 	if (value.n == 0 || str_same(value, STR("https")))
 		return ERR_OK;
-	text_printf(why, "must be https, or empty to trust every name");
+	text_printf(why, "must be https, or empty to disable hostname verification");
 	return ERR_INVALID;
 }
 
@@ -38,7 +38,7 @@ static const struct conf_row rows[] = {
 	  .type = CONF_STR,
 	  .at = AT(keystore_password),
 	  .is_secret = true,
-	  .doc = "of a PKCS12 or JKS file" },
+	  .doc = "password of the PKCS12 or JKS file" },
 	{ .name = "ssl.keystore.key",
 	  .type = CONF_STR,
 	  .at = AT(key),
@@ -52,7 +52,7 @@ static const struct conf_row rows[] = {
 	  .type = CONF_STR,
 	  .at = AT(key_password),
 	  .is_secret = true,
-	  .doc = "of an encrypted private key" },
+	  .doc = "password of an encrypted private key" },
 	{ .name = "ssl.truststore.type",
 	  .type = CONF_STR,
 	  .at = AT(truststore_type),
@@ -68,7 +68,7 @@ static const struct conf_row rows[] = {
 	  .type = CONF_STR,
 	  .at = AT(truststore_password),
 	  .is_secret = true,
-	  .doc = "of a PKCS12 or JKS file" },
+	  .doc = "password of the PKCS12 or JKS file" },
 	{ .name = "ssl.truststore.certificates",
 	  .type = CONF_STR,
 	  .at = AT(trusted),
@@ -86,41 +86,43 @@ static const struct conf_row rows[] = {
 	  .type = CONF_LIST,
 	  .at = AT(ciphers),
 	  .def = "",
-	  .doc = "names as Java or OpenSSL has them; empty leaves it to OpenSSL" },
+	  .doc = "cipher suites, by their Java or OpenSSL names; empty uses OpenSSL's defaults" },
 	{ .name = "ssl.client.auth",
 	  .type = CONF_ENUM,
 	  .at = AT(client_auth),
 	  .def = "none",
 	  .values = "none,requested,required",
-	  .doc = "whether callers show a certificate, whose subject is then their name" },
+	  .doc = "whether clients present a certificate, whose subject is then their principal" },
 	{ .name = "ssl.endpoint.identification.algorithm",
 	  .type = CONF_STR,
 	  .at = AT(identification),
 	  .def = "https",
 	  .check = check_identification,
-	  .doc = "https: a certificate must be for the host that was dialled; empty: any will do" },
+	  .doc = "https: the server's certificate must match the host name connected to; empty: no "
+		 "hostname verification" },
 	{ .name = "ssl.principal.mapping.rules",
 	  .type = CONF_STR,
 	  .at = AT(principal_rules),
 	  .def = "DEFAULT",
-	  .doc = "rules by which a certificate's subject becomes a name: DEFAULT takes it as it "
-		 "is, "
-		 "RULE:^CN=([^,]+).*$/$1/ the CN; L or U behind the last slash changes the case" },
+	  .doc = "rules that map a certificate's subject to a principal: DEFAULT keeps the "
+		 "subject, RULE:^CN=([^,]+).*$/$1/ takes the CN; L or U after the last slash "
+		 "changes the case" },
 	{ .name = "ssl.allow.dn.changes",
 	  .type = CONF_BOOL,
 	  .at = AT(allow_dn_changes),
 	  .def = "false",
-	  .doc = "whether a new certificate, read while the node runs, may have another subject" },
+	  .doc = "whether a reloaded certificate may have a different subject" },
 	{ .name = "ssl.allow.san.changes",
 	  .type = CONF_BOOL,
 	  .at = AT(allow_san_changes),
 	  .def = "false",
-	  .doc = "whether it may lack some of the old one's names (subjectAltName)" },
+	  .doc = "whether a reloaded certificate may lack some of the old one's names "
+		 "(subjectAltName)" },
 	{ .name = "ssl.kernel.enable",
 	  .type = CONF_BOOL,
 	  .at = AT(in_kernel),
 	  .def = "false",
-	  .doc = "the kernel encrypts what is sent, where it can (kTLS), and fetches use "
+	  .doc = "let the kernel encrypt outgoing data where it can (kTLS), so that fetches use "
 		 "sendfile" },
 };
 _Static_assert(ARRAY_LEN(rows) == TLS_CONF_ROWS, "callers size their arrays by it");
@@ -138,7 +140,7 @@ int tls_conf_rows(struct conf_row out[TLS_CONF_ROWS], size_t at)
 const char *tls_conf_lack(const struct tls_conf *c)
 {
 	return c->keystore.n + c->key.n > 0 ? NULL
-					    : "speaks TLS and has no certificate: set "
+					    : "uses TLS and has no certificate: set "
 					      "ssl.keystore.location to a PEM, PKCS12 or JKS file";
 }
 

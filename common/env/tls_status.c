@@ -15,10 +15,9 @@ static struct str describe_expiry(struct arena *mem, const struct tls_expiry *x,
 
 	return arena_printf(
 		mem,
-		"the %scertificate %s%sof %s %s %s%s: put a new one in the place of its "
-		"file, no restart is needed",
+		"the %scertificate %s%sof %s %s %s%s: replace it in its file, no restart is needed",
 		x->is_ca ? "CA " : "", x->is_ca ? words_shown(mem, x->subject) : "",
-		x->is_ca ? " " : "", of, left_ms > 0 ? "ends in" : "has ended", duration,
+		x->is_ca ? " " : "", of, left_ms > 0 ? "ends in" : "expired", duration,
 		left_ms > 0 ? "" : " ago, handshakes that rely on it fail");
 }
 

@@ -272,11 +272,11 @@ static bool is_op(int op)
 const char *acl_refuse(const struct acl *a)
 {
 	if (a->type < ACL_TOPIC || a->type > ACL_USER)
-		return "There is no such type of resource.";
+		return "The resource type is invalid.";
 	if (a->pattern != ACL_LITERAL && a->pattern != ACL_PREFIXED)
 		return "The pattern type must be LITERAL or PREFIXED.";
 	if (!is_op(a->op))
-		return "There is no such operation.";
+		return "The operation is invalid.";
 	if (a->permission != ACL_DENY && a->permission != ACL_ALLOW)
 		return "The permission must be ALLOW or DENY.";
 	if (a->resource.n == 0)
@@ -288,7 +288,7 @@ const char *acl_refuse(const struct acl *a)
 	if (a->host.n == 0)
 		return "The host is empty: write * for all.";
 	if (memchr(a->host.at, '/', a->host.n) && a->from != ACL_HOST_RANGE)
-		return "The host is no valid range of addresses: write it as 10.0.0.0/8.";
+		return "The host is not a valid address range: write it as 10.0.0.0/8.";
 	return NULL;
 }
 

@@ -22,58 +22,58 @@
 
 const struct conf_row dynamic_conf_rows[] = {
 	I64("leader.replication.throttled.rate", leader_throttle, 1, INT64_MAX, NONE,
-	    "bytes a second that this broker sends to throttled replicas that are not in sync"),
+	    "bytes per second that this broker sends to throttled replicas that are not in sync"),
 	I64("follower.replication.throttled.rate", follower_throttle, 1, INT64_MAX, NONE,
-	    "bytes a second that this broker fetches for throttled replicas that are not in sync"),
+	    "bytes per second that this broker fetches for throttled replicas that are not in "
+	    "sync"),
 	I64("replica.alter.log.dirs.io.max.bytes.per.second", dirs_throttle, 1, INT64_MAX, NONE,
-	    "bytes a second that move between this broker's log directories"),
+	    "bytes per second copied between this broker's log directories"),
 	I64("producer.id.expiration.ms", producer_expiration_ms, 1, INT64_MAX / 4, "86400000",
-	    "an idle producer is forgotten after this"),
+	    "time after which the state of an idle producer expires"),
 	I64("log.dir.free.bytes.min", free_bytes_min, 0, INT64_MAX / 4, "67108864",
-	    "free bytes of a log directory below which produces to it are refused"),
+	    "free bytes of a log directory below which produce requests to it are rejected"),
 	I64("log.trash.retention.ms", trash_retention_ms, 0, INT64_MAX / 4, "3600000",
-	    "how long deleted topics and trimmed records can be restored, while the disk has room; "
-	    "0: there is no trash",
+	    "how long deleted topics and trimmed records can be restored, while the disk has free "
+	    "space; 0 disables the trash",
 	    "0|2000|3600000"),
 	I64("log.cleaner.threads", cleaner_threads, 0, 64, "1",
-	    "partitions that are compacted at the same time; 0: none is", "0..4"),
+	    "number of partitions compacted at the same time; 0 disables compaction", "0..4"),
 	I64("log.cleaner.dedupe.buffer.size", cleaner_map_bytes, 1, INT64_MAX / 4, "134217728",
-	    "memory for keys while something is compacted, of all threads together: 16 bytes a key",
+	    "memory for the key maps of compaction, total of all threads: 16 bytes per key",
 	    "1024|65536|134217728"),
 	F64("log.cleaner.io.buffer.load.factor", cleaner_load, "0.9",
-	    "how full that memory may get; fuller is slower"),
+	    "maximum load factor of the key maps; a higher one is slower"),
 	I64("log.cleaner.io.buffer.size", cleaner_buffer_bytes, 1, INT32_MAX, "524288",
-	    "memory for reading and writing, of all threads together", "1024|524288"),
+	    "memory for compaction's I/O buffers, total of all threads", "1024|524288"),
 	F64("log.cleaner.io.max.bytes.per.second", cleaner_rate, "1.7976931348623157E308",
-	    "bytes a second that compaction reads and writes, of all threads together; 0 or less: "
+	    "bytes per second that compaction reads and writes, total of all threads; 0 or less: "
 	    "no limit"),
 	I64("log.cleaner.backoff.ms", cleaner_backoff_ms, 0, INT64_MAX / 4, "15000",
-	    "how long to wait when there was nothing to compact", "10..5000"),
+	    "how long compaction waits when there is nothing to compact", "10..5000"),
 	I64("log.scrub.bytes.per.second", scrub_rate, 0, INT64_MAX, "2097152",
-	    "bytes a second of closed segments that are read again, to find what has rotted while "
-	    "other replicas have it; 0: none",
+	    "bytes per second read from closed segments to detect corruption while other replicas "
+	    "can repair it; 0 disables scrubbing",
 	    "0|100000|2097152|1000000000"),
 	I64("log.scrub.interval.ms", scrub_interval_ms, 1, INT64_MAX / 4, "1209600000",
-	    "about how often each closed segment is read again, if that rate allows it",
+	    "approximate interval at which each closed segment is scrubbed, if the scrub rate "
+	    "allows it",
 	    "10..5000"),
 	{ "log.level", NULL, CONF_STR, AT(log_level), 0, 0, "info", NULL, true,
-	  .doc = "what is logged: error, warn, info or debug; of single areas, too: info,net=debug",
+	  .doc = "log level: error, warn, info or debug; can be set per area: info,net=debug",
 	  .check = log_levels_check },
 	I64("max.connection.creation.rate", connections.rate_max, 0, INT32_MAX, "2147483647",
-	    "new connections a second, of the broker or, behind listener.name.NAME., of a "
-	    "listener; "
-	    "further ones wait",
+	    "new connections per second, for the broker or, with the prefix listener.name.NAME., "
+	    "for a listener; further ones wait",
 	    .is_scoped = true),
 	I64("max.connections", connections.count_max, 0, INT32_MAX, "2147483647",
-	    "connections of the broker or, behind listener.name.NAME., of a listener; one more is "
-	    "closed",
+	    "maximum connections, for the broker or, with the prefix listener.name.NAME., for a "
+	    "listener; further ones are closed",
 	    .is_scoped = true),
 	I64("max.connections.per.ip", connections_per_ip_max, 0, INT32_MAX, "2147483647",
-	    "connections from one address; one more is closed"),
+	    "maximum connections from one IP address; further ones are closed"),
 	{ "max.connections.per.ip.overrides", NULL, CONF_STR, AT(ip_overrides), 0, 0, "", NULL,
 	  true,
-	  .doc = "addresses that have another limit than max.connections.per.ip: "
-		 "10.0.0.7:200,[fd00::7]:0" },
+	  .doc = "per-address overrides of max.connections.per.ip: 10.0.0.7:200,[fd00::7]:0" },
 };
 const int dynamic_conf_n_rows = (int)ARRAY_LEN(dynamic_conf_rows);
 
@@ -144,7 +144,8 @@ bool dynamic_conf_is_kept(struct str name, const char **excuse)
 	else if (!is_kept)
 		*excuse = "set it in each broker's file and restart";
 	else if (o)
-		*excuse = "it is read at a start: set it in the broker's file, too, and restart";
+		*excuse =
+			"it is read only at startup: set it in the broker's file, too, and restart";
 	else
 		*excuse = "this server has no such option";
 	return is_kept;

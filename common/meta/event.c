@@ -210,7 +210,7 @@ static bool tell_broker_change(struct telling *t, const Weir__BrokerChangeRecord
 	t->out->subject = SAY(t, "broker %d", b->id);
 	t->out->cause = b->reason;
 	if (b->has_held)
-		t->out->change = b->held ? "fenced and held" : "let in";
+		t->out->change = b->held ? "fenced and held" : "fence lifted";
 	else if (b->has_drained)
 		t->out->change =
 			b->drained ? "drained: gets no new replicas" : "gets replicas again";

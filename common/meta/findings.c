@@ -15,7 +15,7 @@ const struct node_check_info node_checks[NODE_CHECKS] = {
 	[CHECK_OFFSETS] = { "committed offsets", "none is about to expire", NULL },
 	[CHECK_UNREAD_RECORDS] = { "unread records", "none is known to have been deleted",
 				   "groups lag -o wide" },
-	[CHECK_TRANSACTIONS] = { "transactions", "none is known to hold readers up", "txn list" },
+	[CHECK_TRANSACTIONS] = { "transactions", "none is known to block consumers", "txn list" },
 };
 
 Weir__NodeFindings *findings_new(struct arena *mem)

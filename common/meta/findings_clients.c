@@ -44,8 +44,8 @@ void findings_check_group(struct arena *mem, Weir__NodeFindings *all, const Weir
 
 	if (g->status == WEIR__LAG_STATUS__LAG_STUCK)
 		findings_add(mem, all, CHECK_GROUPS, GRADE_WARNING,
-			     "group %s is stuck: records wait, and it has committed nothing for %s",
-			     id, words_of_duration(mem, g->still_ms));
+			     "group %s is stuck: it has lag and has committed nothing for %s", id,
+			     words_of_duration(mem, g->still_ms));
 	if (g->n_awaited > 0 && g->rebalancing_ms >= REBALANCE_MS)
 		findings_add(mem, all, CHECK_GROUPS, GRADE_WARNING,
 			     "the rebalance of group %s has waited %s for %s", id,
@@ -79,8 +79,8 @@ void findings_check_txn(struct arena *mem, Weir__NodeFindings *all, const struct
 		others = arena_printf(mem, " and %d more partition%s", more, more == 1 ? "" : "s")
 				 .at;
 	findings_add(mem, all, CHECK_TRANSACTIONS, GRADE_WARNING,
-		     "a transaction of %s is open for %s, readers of committed data wait behind it "
-		     "in %.*s-%d%s: weir txn abort %s",
+		     "a transaction of %s has been open for %s and blocks read_committed consumers "
+		     "of %.*s-%d%s: weir txn abort %s",
 		     id, words_of_duration(mem, t->open_ms), (int)t->topic.n, t->topic.at,
 		     t->partition, others, id);
 }

@@ -9,13 +9,13 @@
 const struct conf_row group_conf_rows[] = {
 	{ "consumer.session.timeout.ms", "group.consumer.session.timeout.ms", CONF_I32,
 	  AT(session_ms), 1000, 1800000, NULL, NULL, true,
-	  .doc = "a member that is silent for so long is out" },
+	  .doc = "a member that sends no heartbeat for this long is removed from the group" },
 	{ "consumer.heartbeat.interval.ms", "group.consumer.heartbeat.interval.ms", CONF_I32,
 	  AT(heartbeat_ms), 50, 60000, NULL, NULL, true,
-	  .doc = "the time between two heartbeats of a member while the group is at rest" },
+	  .doc = "interval between a member's heartbeats while the group is stable" },
 	{ "consumer.assignment.interval.ms", "group.consumer.assignment.interval.ms", CONF_I32,
 	  AT(assignment_ms), 0, 15000, NULL, NULL, true,
-	  .doc = "the least time between two assignments" },
+	  .doc = "minimum time between two assignments" },
 };
 const int group_conf_n_rows = (int)ARRAY_LEN(group_conf_rows);
 

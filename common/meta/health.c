@@ -72,9 +72,9 @@ static void judge_controllers(struct arena *mem, const struct health_facts *v, s
 	struct finding f = { .check = "controllers", .grade = GRADE_CRITICAL };
 
 	if (s->id < 0)
-		f.detail = "none answers: nothing is decided";
+		f.detail = "no controller responds: metadata cannot change";
 	else if (h->is_leaderless)
-		f.detail = "none is active: nothing is decided";
+		f.detail = "no controller is active: metadata cannot change";
 	else {
 		f.grade = s->n_silent_voters ? GRADE_WARNING : GRADE_OK;
 		f.detail = arena_printf(mem, "%zu of %zu up, %d leads", all - s->n_silent_voters,
@@ -112,7 +112,7 @@ static void judge_partitions(struct arena *mem, struct health *h)
 		  GRADE_WARNING },
 		{ "replication", "have replicas out of sync", h->parts.under_replicated,
 		  GRADE_WARNING },
-		{ "recovery", "recover from an unclean election", h->parts.recovering,
+		{ "recovery", "are recovering from an unclean election", h->parts.recovering,
 		  GRADE_WARNING },
 	};
 

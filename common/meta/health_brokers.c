@@ -31,21 +31,19 @@ static void tell_dir(struct survey *s, int32_t broker, const Weir__LogDirConditi
 
 	s->disks.grade = GRADE_CRITICAL;
 	if (d->is_offline)
-		finding_tell(
-			mem, &s->disks,
-			arena_printf(
-				mem,
-				"broker %d: directory %s failed, its replicas are offline: mend "
-				"the disk and restart the broker",
-				broker, d->path)
-				.at);
+		finding_tell(mem, &s->disks,
+			     arena_printf(mem,
+					  "broker %d: directory %s failed, its replicas are "
+					  "offline: repair the disk and restart the broker",
+					  broker, d->path)
+				     .at);
 	else
 		finding_tell(
 			mem, &s->disks,
 			arena_printf(
 				mem,
 				"broker %d: disk of %s is full, writes to it are refused (%s free, "
-				"%s kept free): add room, delete topics or trim whole segments, "
+				"%s kept free): add space, delete topics or trim whole segments, "
 				"purge -stray directories from the trash, or move its leaders",
 				broker, d->path, words_of_bytes(mem, d->free_bytes),
 				words_of_bytes(mem, d->free_bytes_min))
@@ -80,15 +78,13 @@ static void tell_near(struct survey *s, int32_t broker, const Weir__BrokerCondit
 
 	if (s->doors.grade == GRADE_OK)
 		s->doors.grade = GRADE_WARNING;
-	finding_tell(
-		mem, &s->doors,
-		arena_printf(
-			mem,
-			"broker %d will soon turn clients away, %" PRId64 " of %" PRId64
-			" file descriptors are in use: raise LimitNOFILE (ulimit -n) and restart "
-			"it",
-			broker, c->files, c->files_max)
-			.at);
+	finding_tell(mem, &s->doors,
+		     arena_printf(mem,
+				  "broker %d will soon reject connections, %" PRId64 " of %" PRId64
+				  " file descriptors are in use: raise LimitNOFILE (ulimit -n) and "
+				  "restart it",
+				  broker, c->files, c->files_max)
+			     .at);
 }
 
 static void look_at_doors(struct survey *s, int32_t broker, const Weir__BrokerCondition *c)
@@ -111,7 +107,7 @@ static void look_at_doors(struct survey *s, int32_t broker, const Weir__BrokerCo
 	if (is_out || s->doors.grade == GRADE_OK)
 		s->doors.grade = is_out ? GRADE_CRITICAL : GRADE_WARNING;
 	finding_tell(mem, &s->doors,
-		     arena_printf(mem, "broker %d turns clients away, %s", broker, why).at);
+		     arena_printf(mem, "broker %d rejects connections, %s", broker, why).at);
 }
 
 /* Its records are all there; but it grows. */
@@ -141,23 +137,22 @@ static void look_at_rot(struct survey *s, int32_t broker, const Weir__BrokerCond
 		s->rot.can_wait = false;
 		finding_tell(
 			mem, &s->rot,
-			arena_printf(mem,
-				     "broker %d has damaged records in %d partition%s; %s: look "
-				     "at its disk, bring back who may have them",
-				     broker, c->rotten, c->rotten == 1 ? "" : "s",
-				     c->rotten_first ? words_shown(mem, c->rotten_first) : "")
+			arena_printf(
+				mem,
+				"broker %d has damaged records in %d partition%s; %s: check its "
+				"disk, and start any broker that may have an intact replica",
+				broker, c->rotten, c->rotten == 1 ? "" : "s",
+				c->rotten_first ? words_shown(mem, c->rotten_first) : "")
 				.at);
 	} else if (c->mended > 0) {
 		s->rot.can_wait = s->rot.grade != GRADE_CRITICAL;
 		s->rot.grade = i32_max((int32_t)s->rot.grade, GRADE_WARNING);
-		finding_tell(
-			mem, &s->rot,
-			arena_printf(mem,
-				     "broker %d has mended %" PRId64
-				     " segment%s that had rotted since it started: look at its "
-				     "disk",
-				     broker, c->mended, c->mended == 1 ? "" : "s")
-				.at);
+		finding_tell(mem, &s->rot,
+			     arena_printf(mem,
+					  "broker %d has repaired %" PRId64
+					  " corrupt segment%s since it started: check its disk",
+					  broker, c->mended, c->mended == 1 ? "" : "s")
+				     .at);
 	}
 }
 
@@ -179,11 +174,11 @@ static void look_at_certificate(struct survey *s, int32_t broker, const Weir__Br
 	f->can_wait = f->grade == GRADE_WARNING;
 	when = words_of_duration(mem, left_ms > 0 ? left_ms : -left_ms);
 	when = left_ms > 0 ? arena_printf(mem, "ends in %s", when).at
-			   : arena_printf(mem, "has ended %s ago, clients refuse it", when).at;
+			   : arena_printf(mem, "expired %s ago, clients refuse it", when).at;
 	finding_tell(mem, f,
 		     arena_printf(mem,
-				  "broker %d: the certificate of its listener %s %s: put a new one "
-				  "in the place of its file, no restart is needed",
+				  "broker %d: the certificate of its listener %s %s: replace it in "
+				  "its file, no restart is needed",
 				  broker,
 				  c->certificate_of ? words_shown(mem, c->certificate_of) : "",
 				  when)
@@ -207,10 +202,10 @@ static void survey(struct arena *mem, const struct health_facts *v, struct surve
 	*s = (struct survey){ .mem = mem, .worst_percent = -1, .full_in_ms = DISK_FULL_SOON_MS };
 	s->disks = (struct finding){ .check = "disks", .is_of_brokers = true };
 	s->doors = (struct finding){ .check = "connections",
-				     .detail = "none is known to turn clients away",
+				     .detail = "no broker is known to reject connections",
 				     .is_of_brokers = true };
 	s->compaction = (struct finding){ .check = "compaction",
-					  .detail = "nothing is known to be left out",
+					  .detail = "no partition is known to be skipped",
 					  .is_of_brokers = true };
 	s->rot = (struct finding){ .check = "rot",
 				   .detail = "no damaged records are known",
@@ -246,7 +241,7 @@ static void judge_room(struct survey *s)
 									   : GRADE_OK;
 	f->detail = s->silent == s->asked ? "no broker answers"
 		    : s->worst_percent < 0
-			    ? "not looked at yet"
+			    ? "not checked yet"
 			    : arena_printf(s->mem,
 					   "fullest %d%% (broker %d), 0 failed directories, %d "
 					   "broker%s silent",
@@ -257,8 +252,8 @@ static void judge_room(struct survey *s)
 		f->grade = i32_max((int32_t)f->grade, GRADE_WARNING);
 		f->next = "storage usage";
 		f->detail = arena_printf(s->mem,
-					 "%s; broker %d: the disk of %s will be full in %s if it "
-					 "goes on like this",
+					 "%s; broker %d: the disk of %s will be full in %s at the "
+					 "current rate",
 					 f->detail, s->full_broker, s->full_path,
 					 words_of_duration(s->mem, s->full_in_ms))
 				    .at;
@@ -316,7 +311,8 @@ static void judge_racks(struct arena *mem, const struct health_facts *v, struct 
 	f.detail =
 		arena_printf(mem, "%d of %d partitions %s one rack of %d", h->one_rack,
 			     h->parts.partitions,
-			     h->one_rack ? "would be gone with" : "have all replicas in", n_racks)
+			     h->one_rack ? "would lose all replicas with" : "have all replicas in",
+			     n_racks)
 			.at;
 	health_find(h, f);
 }

@@ -58,7 +58,7 @@ static const char *explain_key(enum kafka_status reader, bool is_shared,
 	if (o->why)
 		return o->why;
 	if (o->status == reader && !matches_name(o->name, key))
-		return "it holds for the whole node, and cannot be set for one listener";
+		return "it applies to the whole node, and cannot be set for one listener";
 	if (is_shared || o->status == KAFKA_PROVIDER)
 		return NULL;
 	return reader == KAFKA_BROKER ? KAFKA_CONTROLLERS_DECIDE
@@ -83,7 +83,7 @@ enum conf_verdict kafka_option_judge(enum kafka_status reader, bool is_shared, s
 	if (!o->is_secret && value.n < cap / 4)
 		text_printf(&t, "=%.*s", (int)value.n, value.at);
 	if (o->status == KAFKA_REFUSED) {
-		text_printf(&t, ": %s; take the line out to go on without it", reason);
+		text_printf(&t, ": %s; remove the line to start without it", reason);
 		return CONF_REFUSED;
 	}
 	text_printf(&t, ": has no effect here: %s", reason);

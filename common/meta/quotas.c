@@ -60,12 +60,12 @@ const char *quota_entity_of(Weir__QuotaEntity *const *v, size_t n, struct quota_
 
 	*out = (struct quota_entity){ 0 };
 	if (n == 0)
-		return "A quota needs somebody to hold for: a user, a client-id or an ip.";
+		return "A quota needs an entity: a user, a client-id or an ip.";
 	for (size_t i = 0; i < n; i++) {
 		if (!quota_part_named(str_of(v[i]->type), &part))
-			return "A quota holds for a user, a client-id or an ip, and nothing else.";
+			return "A quota's entity type must be user, client-id or ip.";
 		if (out->has[part])
-			return "A quota names each kind of entity at most once.";
+			return "A quota may name each entity type at most once.";
 		if (v[i]->name && !v[i]->name[0])
 			return "The name of an entity is empty.";
 		if (v[i]->name && strlen(v[i]->name) > NAME_BYTES_MAX)
@@ -74,9 +74,9 @@ const char *quota_entity_of(Weir__QuotaEntity *const *v, size_t n, struct quota_
 		out->name[part] = str_of(v[i]->name);
 	}
 	if (out->has[QUOTA_IP] && n > 1)
-		return "A quota of an ip cannot be one of a user or a client-id, too.";
+		return "An ip entity cannot be combined with a user or a client-id.";
 	if (!str_null(out->name[QUOTA_IP]) && !ip_parse(out->name[QUOTA_IP], &ip))
-		return "The ip is no address.";
+		return "The ip is not a valid address.";
 	return NULL;
 }
 
@@ -85,15 +85,15 @@ const char *quota_refuse(const struct quota_entity *e, const Weir__QuotaRecord *
 	enum quota_key key;
 
 	if (!quota_key_named(str_of(r->key), &key) || keys[key].of_ip != e->has[QUOTA_IP])
-		return "This kind of entity has no such quota.";
+		return "This entity type has no such quota.";
 	if (!r->has_value)
 		return NULL;
 	if (!(r->value > 0 && r->value <= DBL_MAX))
-		return "A quota is a number above 0.";
+		return "A quota must be a number above 0.";
 	if (keys[key].is_whole && r->value > (keys[key].of_ip ? INT32_MAX : QUOTA_UNLIMITED))
 		return "This quota is too large.";
 	if (keys[key].is_whole && r->value != (double)(uint64_t)r->value)
-		return "This quota is a whole number.";
+		return "This quota must be a whole number.";
 	return NULL;
 }
 

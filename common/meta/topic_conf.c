@@ -44,18 +44,19 @@
 
 const struct conf_row topic_conf_rows[] = {
 	LIST("cleanup.policy", "log.cleanup.policy", cleanup_policy, "delete,compact", "delete",
-	     "What becomes of old records: delete whole segments, compact by key, or both."),
+	     "How old records are removed: delete whole segments, compact by key, or both."),
 	I32("compression.gzip.level", "compression.gzip.level", gzip_level, -1, 9, "-1",
 	    "Level for compression.type=gzip; -1 is the library's default."),
 	I32("compression.lz4.level", "compression.lz4.level", lz4_level, 1, 17, "9",
-	    "Level for compression.type=lz4; 9 is the fast one, others are smaller and slow."),
+	    "Level for compression.type=lz4; 9 is the fast mode, other levels compress more and "
+	    "are slow."),
 	ENUM("compression.type", "compression.type", compression,
 	     "producer,uncompressed,gzip,snappy,lz4,zstd", "producer",
 	     "Codec of stored batches; producer keeps what the producer sent."),
 	I32("compression.zstd.level", "compression.zstd.level", zstd_level, -131072, 22, "3",
 	    "Level for compression.type=zstd."),
 	I64("delete.retention.ms", "log.cleaner.delete.retention.ms", delete_retention_ms, 0, MANY,
-	    "86400000", "How long a compacted topic keeps the marker of a deleted key."),
+	    "86400000", "How long a compacted topic keeps a tombstone."),
 	BOOL("errors.deadletterqueue.group.enable", NULL, is_dead_letter_queue, "false",
 	     "Let share groups write undeliverable records to the topic. Accepted, without effect "
 	     "yet.",
@@ -64,7 +65,7 @@ const struct conf_row topic_conf_rows[] = {
 	    "60000", "How long a deleted segment's files stay on disk.", "0|100|60000"),
 	ENUM("flush.ack", "log.flush.ack", flush_ack, "none,fsync", "none",
 	     "When a replica counts for acks=all: once it has the records, or once its disk has "
-	     "them (fsync). The latter outlives a power failure of all brokers."),
+	     "them (fsync). The latter survives a power failure of all brokers."),
 	I64("flush.messages", "log.flush.interval.messages", flush_messages, 1, MANY, NEVER,
 	    "Force a partition to disk after this many records.", "1|10|9223372036854775807"),
 	I64("flush.ms", "log.flush.interval.ms", flush_ms, 0, MANY, NEVER,
@@ -89,7 +90,7 @@ const struct conf_row topic_conf_rows[] = {
 	    "effect yet.",
 	    .is_idle = true),
 	I64("max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", max_compaction_lag_ms, 1,
-	    MANY, NEVER, "A record is compacted at the latest after this time."),
+	    MANY, NEVER, "Maximum time before a record is compacted."),
 	I32("max.decompressed.message.bytes", "max.decompressed.message.bytes",
 	    max_decompressed_bytes, 1, INT32_MAX - 8, "2147483639",
 	    "The largest record that is accepted in a compressed batch, measured after "
@@ -103,20 +104,20 @@ const struct conf_row topic_conf_rows[] = {
 	    timestamp_before_max_ms, 0, MANY, NEVER,
 	    "How far behind the broker's clock a record's timestamp may be."),
 	ENUM("message.timestamp.type", "log.message.timestamp.type", timestamp_type,
-	     "CreateTime,LogAppendTime", "CreateTime", "Whose clock a record's timestamp is from.",
+	     "CreateTime,LogAppendTime", "CreateTime",
+	     "Whether a record's timestamp is set by the producer or by the broker.",
 	     "CreateTime|LogAppendTime"),
 	{ "min.cleanable.dirty.ratio", "log.cleaner.min.cleanable.ratio", CONF_F64,
 	  AT(min_cleanable_dirty_ratio), 0, 1, "0.5", NULL, true,
 	  .doc = "Share of uncompacted bytes that makes compaction worthwhile." },
 	I64("min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", min_compaction_lag_ms, 0,
-	    MANY, "0", "A record is not compacted before this time."),
+	    MANY, "0", "Minimum time before a record is compacted."),
 	I32("min.insync.replicas", "min.insync.replicas", min_insync_replicas, 1, INT32_MAX, "1",
-	    "An acks=all write is refused while fewer replicas than this are in sync. Where "
-	    "neither "
-	    "topic nor cluster says how many, two of three replicas or more, else one."),
+	    "An acks=all write is refused while fewer replicas than this are in sync. If neither "
+	    "the topic nor the cluster sets it: 2 with three or more replicas, otherwise 1."),
 	BOOL("preallocate", "log.preallocate", preallocate, "false",
-	     "Reserve the room of a whole segment before its first record, if the disk can spare "
-	     "it."),
+	     "Preallocate disk space for a whole segment when it is created, if the disk has "
+	     "enough free space."),
 	I64("remote.copy.lag.bytes", "log.remote.copy.lag.bytes", remote_copy_lag_bytes, -1, MANY,
 	    "-1",
 	    "With tiered storage: copy a segment once this many bytes follow it. Accepted, without "
@@ -145,12 +146,13 @@ const struct conf_row topic_conf_rows[] = {
 	    "10485760", "The largest index of a segment; a full one starts a new segment.",
 	    "24|48|1024|10485760"),
 	I64("segment.jitter.ms", "log.roll.jitter.ms", segment_jitter_ms, 0, MANY, "0",
-	    "Spread the starts of new segments at random by up to this time.", "0|100"),
+	    "Maximum random jitter of the time at which a new segment is started.", "0|100"),
 	I64("segment.ms", "log.roll.ms", segment_ms, 1, MANY, WEEK,
 	    "A new segment is started after this time even if the old one is small."),
 	BOOL("unclean.leader.election.enable", "unclean.leader.election.enable", unclean_election,
 	     "false",
-	     "Let a replica that was not in sync lead when no other is left: loses records."),
+	     "Let an out-of-sync replica become leader when no other is left; this can lose "
+	     "records."),
 	LIST(RESTORE_CONFIG, NULL, text, NULL, NULL,
 	     "Set by weir backup restore: the backup that fills or filled the topic."),
 	/* After segment.bytes, so that it wins. */

@@ -73,7 +73,7 @@ must_check enum err topic_conf_check(struct str name, struct str value, char *wh
 must_check enum err topic_conf_check_default(struct str broker_name, struct str value, char *why,
 					     size_t cap);
 #define TOPIC_CONF_KEEPS_NOTHING                                                                   \
-	"would delete every record of every topic; -1 keeps them for ever"
+	"would delete every record of every topic; -1 keeps them forever"
 
 void topic_conf_defaults(struct topic_conf *);
 /* The same options for a broker's file, under their broker names, for fields of a struct topic_conf

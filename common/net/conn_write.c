@@ -229,8 +229,8 @@ static enum err stage_read(struct conn *c, const struct conn_out *o, size_t n, u
 	size_t got;
 	enum err e = c->loop->env.files->read(o->span.file, to, n, o->span.at, &got);
 	if (!e && got < n) {
-		log_error("net", "a file is shorter than a span of it", F_I64("at", o->span.at),
-			  F_I64("want", n), F_I64("got", got));
+		log_error("net", "a file is shorter than the range to be sent from it",
+			  F_I64("at", o->span.at), F_I64("want", n), F_I64("got", got));
 		e = ERR_IO;
 	}
 	return e;
@@ -300,8 +300,8 @@ static enum err send_file(struct conn *c, size_t *budget)
 	if (n < 0)
 		return sock_err(errno);
 	if (n == 0) {
-		log_error("net", "a file is shorter than a span of it", F_I64("at", o->span.at),
-			  F_I64("want", want), F_I64("got", 0));
+		log_error("net", "a file is shorter than the range to be sent from it",
+			  F_I64("at", o->span.at), F_I64("want", want), F_I64("got", 0));
 		return ERR_IO;
 	}
 	sent(c, (size_t)n);

@@ -228,8 +228,8 @@ static void turn_away(struct listener *l, int fd)
 	if (!begin_warning(l))
 		return;
 	log_warn("net",
-		 "turned callers away: the last file descriptors are kept for files and peers; "
-		 "raise LimitNOFILE (ulimit -n) or have fewer clients",
+		 "connections rejected: the last file descriptors are reserved for files and "
+		 "peers; raise LimitNOFILE (ulimit -n) or have fewer clients",
 		 F_I64("descriptor", fd), F_I64("connections", l->n_turned_away));
 	l->n_turned_away = 0;
 }

@@ -182,7 +182,7 @@ static void raise_file_limit(void)
 		return;
 	r.rlim_cur = r.rlim_max;
 	if (setrlimit(RLIMIT_NOFILE, &r) != 0)
-		log_warn("net", "the limit of open files stays low", F_I64("errno", errno));
+		log_warn("net", "cannot raise the limit of open files", F_I64("errno", errno));
 }
 
 /* A signalfd instead of handlers: a signal becomes an event of actor 0 like any other. */

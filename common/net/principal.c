@@ -153,7 +153,7 @@ static const char *read_rule(struct str *rest, struct rule *r, char *why, size_t
 		return NULL;
 	}
 	pcre2_code_free(r->code);
-	return "has something behind a rule that is no comma";
+	return "has text after a rule where a comma is expected";
 }
 
 /* ---- applying -------------------------------------------------------------------------------- */
@@ -213,7 +213,7 @@ static const char *check_replacement(const struct rule *r)
 			continue;
 		}
 		if (s.n > 1 && s.at[0] == '$' && s.at[1] == '{')
-			return "has a ${name} that is no named group of its pattern: write "
+			return "has a ${name} that is not a named group of its pattern: write "
 			       "(?<name>...) there, or use $1";
 		has_mistake |=
 			s.n > 1 && (s.at[0] == '$' || (s.at[0] == '\\' && is_digit(s.at[1])));

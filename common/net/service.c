@@ -30,7 +30,7 @@ static void tell(const char *state)
 	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (fd < 0 || sendto(fd, state, strlen(state), MSG_NOSIGNAL, (struct sockaddr *)&to,
 			     (socklen_t)(offsetof(struct sockaddr_un, sun_path) + n)) < 0)
-		log_warn("net", "the service manager cannot be told", F_Z("socket", path),
+		log_warn("net", "cannot notify the service manager", F_Z("socket", path),
 			 F_Z("error", strerror(errno)));
 	if (fd >= 0)
 		close(fd);

@@ -211,11 +211,12 @@ static void tell_who_seals(const struct tls *t)
 	    atomic_exchange(&is_told[t->in_kernel], true))
 		return;
 	if (t->in_kernel)
-		log_info("net", "the kernel encrypts", F_Z("cipher", SSL_get_cipher_name(t->ssl)));
+		log_info("net", "kernel TLS is in use", F_Z("cipher", SSL_get_cipher_name(t->ssl)));
 	else
 		log_warn("net",
 			 "the kernel cannot encrypt, so OpenSSL does: ssl.kernel.enable needs the "
-			 "module tls, a cipher that it has, and an OpenSSL built with ktls",
+			 "kernel module tls, a cipher that it supports, and an OpenSSL built with "
+			 "ktls",
 			 F_Z("cipher", SSL_get_cipher_name(t->ssl)));
 }
 
@@ -249,7 +250,7 @@ enum err tls_shake(struct conn *c, bool *is_done)
 		return fail(c, code);
 	if (BIO_number_read(SSL_get_rbio(t->ssl)) <= SHAKE_BYTES_MAX)
 		return ERR_OK;
-	log_warn("net", "a TLS handshake that does not end, connection closed");
+	log_warn("net", "a TLS handshake timed out, connection closed");
 	return ERR_LIMIT;
 }
 
@@ -309,7 +310,7 @@ static enum err name_peer(struct conn *c)
 	}
 	net_peers.name(c, peer, sizeof(peer));
 	log_warn("net",
-		 "no rule of ssl.principal.mapping.rules is for this certificate, connection "
+		 "no rule of ssl.principal.mapping.rules matches this certificate, connection "
 		 "closed: add one, or DEFAULT as the last",
 		 F_Z("peer", peer), F_STR("subject", ((struct str){ subject, text.n })));
 	return ERR_DENIED;
@@ -360,8 +361,8 @@ static enum err fail(struct conn *c, int code)
 		return code == SSL_ERROR_SYSCALL && number ? sock_err(number) : ERR_CLOSED;
 	net_peers.name(c, peer, sizeof(peer));
 	log_warn("net",
-		 c->tls->host ? "the TLS handshake with whom we dialled failed"
-			      : "the TLS handshake of a caller failed",
+		 c->tls->host ? "the TLS handshake of an outgoing connection failed"
+			      : "the TLS handshake of an incoming connection failed",
 		 F_Z("peer", peer), F_Z("why", why));
 	return ERR_DENIED;
 }
@@ -381,7 +382,8 @@ static bool wants_new_keys(struct conn *c)
 	if (!c->tls->in_kernel || SSL_get_key_update_type(c->tls->ssl) == SSL_KEY_UPDATE_NONE)
 		return false;
 	net_peers.name(c, peer, sizeof(peer));
-	log_info("net", "new keys are asked for while the kernel encrypts, connection closed",
+	log_info("net",
+		 "the peer requested a key update while kernel TLS is in use, connection closed",
 		 F_Z("peer", peer));
 	return true;
 }

@@ -302,7 +302,7 @@ static void reload_files(struct tls_context *c)
 		return;
 	reload_crls(c);
 	update_status(c, why);
-	log_error("net", "new keys or certificates are refused, the old ones stay in force",
+	log_error("net", "new keys or certificates are refused, the old ones stay in use",
 		  F_Z("of", c->name), F_Z("why", why));
 }
 

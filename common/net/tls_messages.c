@@ -144,7 +144,7 @@ void tls_openssl_why(struct text *out)
 {
 	const char *reason = ERR_reason_error_string(ERR_peek_last_error());
 
-	text_str(out, str_of(reason ? reason : "OpenSSL does not say why"));
+	text_str(out, str_of(reason ? reason : "OpenSSL gives no reason"));
 	ERR_clear_error();
 }
 
@@ -153,7 +153,7 @@ static void say_end(X509 *x, struct text *out)
 	struct tm t = { 0 };
 
 	ASN1_TIME_to_tm(X509_get0_notAfter(x), &t);
-	text_printf(out, "its certificate has expired on %04d-%02d-%02d", t.tm_year + 1900,
+	text_printf(out, "its certificate expired on %04d-%02d-%02d", t.tm_year + 1900,
 		    t.tm_mon + 1, t.tm_mday);
 }
 
@@ -168,7 +168,7 @@ void tls_verdict(X509_STORE_CTX *at, const char *host, struct text *out)
 		if (X509_cmp_current_time(X509_get0_notAfter(x)) < 0)
 			say_end(x, out);
 		else
-			text_str(out, STR("an authority of its certificate has expired"));
+			text_str(out, STR("a CA of its certificate has expired"));
 		return;
 	case X509_V_ERR_CERT_REVOKED:
 		text_str(out, STR("the certificate of "));
@@ -182,16 +182,16 @@ void tls_verdict(X509_STORE_CTX *at, const char *host, struct text *out)
 	case X509_V_ERR_IP_ADDRESS_MISMATCH:
 		text_printf(out, "its certificate is not for %s but for ", host ? host : "it");
 		tls_hosts(x, out);
-		text_str(out, STR(": dial a name that it has, or give it one with this name"));
+		text_str(out, STR(": connect to a name that the certificate has, or issue one with "
+				  "this name"));
 		return;
 	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
 	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
 	case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
 	case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
 	case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-		text_str(out,
-			 STR("its certificate is signed by nobody whom we trust: "
-			     "ssl.truststore.location must have the authority that signed it"));
+		text_str(out, STR("its certificate is not signed by a trusted CA: "
+				  "ssl.truststore.location must have the CA that signed it"));
 		return;
 	default:
 		text_printf(out, "its certificate is refused: %s",
@@ -204,34 +204,35 @@ static const char *known_reason(int reason, bool has_dialled)
 {
 	switch (reason) {
 	case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-		return "it does not trust who signed our certificate: its truststore needs that "
-		       "authority";
+		return "the peer does not trust the CA of our certificate: add that CA to its "
+		       "truststore";
 	case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
-		return "it says that our certificate has expired";
+		return "the peer reports that our certificate has expired";
 	case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
-		return "it says that our certificate has been revoked";
+		return "the peer reports that our certificate has been revoked";
 	case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
 	case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
 	case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
-		return "it refuses our certificate: its own log says why; most often it does not "
-		       "know the authority, or the name that it dialled is not in there";
+		return "the peer refuses our certificate: its own log says why; most often it does "
+		       "not trust the CA, or the certificate lacks the name that it connected to";
 	case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-		return "it wants a certificate of ours: set ssl.keystore.location";
+		return "the peer requires a client certificate: set ssl.keystore.location";
 	case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-		return "it has shown no certificate, and ssl.client.auth is required";
+		return "the client presented no certificate, and ssl.client.auth is required";
 	case SSL_R_NO_SHARED_CIPHER:
 	case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
 	case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
-		return "the two have no cipher in common, or it wants a certificate of ours";
+		return "the two sides have no cipher in common, or the peer requires a client "
+		       "certificate";
 	case SSL_R_UNSUPPORTED_PROTOCOL:
 	case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
 	case SSL_R_NO_PROTOCOLS_AVAILABLE:
-		return "the two have no version of TLS in common: see ssl.enabled.protocols";
+		return "the two sides have no version of TLS in common: see ssl.enabled.protocols";
 	case SSL_R_WRONG_VERSION_NUMBER:
 	case SSL_R_HTTP_REQUEST:
-		return has_dialled ? "its port speaks in the clear: dial the one with TLS, or "
-				     "connect without (security.protocol)"
-				   : "what it speaks is no TLS";
+		return has_dialled ? "the port is plaintext: connect to the TLS port, or connect "
+				     "without TLS (security.protocol)"
+				   : "the peer does not speak TLS";
 	default: return NULL;
 	}
 }

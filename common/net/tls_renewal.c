@@ -129,7 +129,7 @@ static void run_trial(struct trial *t, bool has_client_auth)
 			tls_openssl_why(&failure);
 	}
 	if (n_done < 2 && failure.n == 0)
-		text_str(&failure, STR("it does not end"));
+		text_str(&failure, STR("it does not complete"));
 	SSL_free(ends[0]);
 	SSL_free(ends[1]);
 }
@@ -180,7 +180,7 @@ static const char *explain_fault(struct fault f)
 {
 	switch (f.code) {
 	case UNTRUSTED:
-		return "it is signed by nobody whom our own ssl.truststore trusts, and the old one "
+		return "it is not signed by a CA in this node's ssl.truststore, and the old one "
 		       "is: add its intermediate certificates to the key store, or its CA to the "
 		       "trust store first";
 	case X509_V_ERR_CERT_NOT_YET_VALID: return "is not valid yet: compare the clocks";
@@ -326,13 +326,13 @@ static void check_identity(const struct tls_renewal *r, struct text *why)
 		tls_subject(x, why);
 		text_str(why, STR(", and ACLs may name the old one, "));
 		tls_subject(old, why);
-		text_str(why, STR(": ssl.allow.dn.changes=true takes it"));
+		text_str(why, STR(": set ssl.allow.dn.changes=true to accept it"));
 	} else if (!r->new->conf.allow_san_changes && !has_names_of(x, old)) {
 		text_str(why, STR("it is only for "));
 		tls_hosts(x, why);
 		text_str(why, STR(", and the old one is for "));
 		tls_hosts(old, why);
-		text_str(why, STR(": ssl.allow.san.changes=true takes it"));
+		text_str(why, STR(": set ssl.allow.san.changes=true to accept it"));
 	} else if (lacks_intermediate(&r->old->keys, &r->new->keys)) {
 		text_str(why,
 			 STR("it has no intermediate certificate, and the old one has: add the "

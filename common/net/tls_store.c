@@ -26,7 +26,7 @@ enum err store_refuse(const struct store *s, const char *cause)
 enum err store_refuse_format(const struct store *s)
 {
 	return store_refuse(s, s->is_crl_file
-				       ? "is no revocation list in PEM or DER, or it is damaged"
+				       ? "is not a revocation list in PEM or DER, or it is damaged"
 				       : "is neither PEM, PKCS12 nor JKS, or it is damaged");
 }
 
@@ -120,10 +120,10 @@ void store_add_pkcs7(struct store *s, PKCS7 *p)
 static enum err refuse_der(const struct store *s, const char *kind, const char *command)
 {
 	store_refuse(s, "is a ");
-	text_printf(s->why,
-		    "%s in the format DER. Make PEM of it: openssl %s -inform DER -in %.*s -out "
-		    "new.pem",
-		    kind, command, (int)s->file.n, s->file.at);
+	text_printf(
+		s->why,
+		"%s in DER format. Convert it to PEM: openssl %s -inform DER -in %.*s -out new.pem",
+		kind, command, (int)s->file.n, s->file.at);
 	return ERR_INVALID;
 }
 
@@ -184,7 +184,7 @@ static enum err parse_file(struct store *s, struct str bytes)
 	if (has_prefix(bytes, STR("\xfe\xed\xfe\xed")))
 		return store_parse_jks(s, bytes);
 	if (has_prefix(bytes, STR("\xce\xce\xce\xce"))) {
-		store_refuse(s, "is a JCEKS file. Make a PKCS12 file of it: ");
+		store_refuse(s, "is a JCEKS file. Convert it to PKCS12: ");
 		text_printf(s->why,
 			    "keytool -importkeystore -srckeystore %.*s -destkeystore new.p12 "
 			    "-deststoretype PKCS12",
@@ -218,7 +218,7 @@ static enum err load_file(struct store *s)
 	if (stat(path, &st) != 0)
 		return refuse_unreadable(s, strerror(errno));
 	if (!S_ISREG(st.st_mode)) /* opening a pipe would block */
-		return store_refuse(s, "is no file");
+		return store_refuse(s, "is not a file");
 	if (st.st_size > FILE_MAX_MIB << 20)
 		return refuse_unreadable(s, "it is too long for keys and certificates");
 	if (!(f = fopen(path, "re")))

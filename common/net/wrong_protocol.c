@@ -35,25 +35,23 @@ void wrong_protocol_log(const struct conn *c)
 	snprintf(port, sizeof(port), "%s:%d", here.host, here.port);
 	if (is_tls(c->head))
 		log_warn("net",
-			 "TLS came to a port that speaks in the clear, connection closed: set the "
-			 "client to PLAINTEXT (security.protocol)",
+			 "TLS received on a plaintext port, connection closed: set the client to "
+			 "PLAINTEXT (security.protocol)",
 			 F_Z("peer", peer), F_Z("port", port));
 	else if (is_http(c->head))
-		log_warn(
-			"net",
-			"HTTP came to a port that does not speak it, connection closed: a browser, "
-			"a probe or a proxy has the wrong port",
-			F_Z("peer", peer), F_Z("port", port));
+		log_warn("net",
+			 "HTTP received on a non-HTTP port, connection closed: a browser, a probe "
+			 "or a proxy has the wrong port",
+			 F_Z("peer", peer), F_Z("port", port));
 	else if (size > INT32_MAX)
-		log_warn("net", "what came is no request, connection closed", F_Z("peer", peer),
-			 F_Z("port", port), F_I64("first_bytes", size));
+		log_warn("net", "the bytes received are not a request, connection closed",
+			 F_Z("peer", peer), F_Z("port", port), F_I64("first_bytes", size));
 	else
-		log_warn(
-			"net",
-			"a request above the limit, connection closed: let the client send less at "
-			"once, or raise socket.request.max.bytes",
-			F_Z("peer", peer), F_Z("port", port), F_I64("bytes", size),
-			F_I64("limit", c->frame_max));
+		log_warn("net",
+			 "a request exceeds the size limit, connection closed: send smaller "
+			 "requests, or raise socket.request.max.bytes",
+			 F_Z("peer", peer), F_Z("port", port), F_I64("bytes", size),
+			 F_I64("limit", c->frame_max));
 }
 
 void wrong_protocol_log_not_tls(const struct conn *c)
@@ -66,12 +64,12 @@ void wrong_protocol_log_not_tls(const struct conn *c)
 	snprintf(port, sizeof(port), "%s:%d", here.host, here.port);
 	if (is_http(c->head))
 		log_warn("net",
-			 "HTTP came to a port that speaks TLS, connection closed: a browser, a "
-			 "probe or a proxy has the wrong port",
+			 "HTTP received on a TLS port, connection closed: a browser, a probe or a "
+			 "proxy has the wrong port",
 			 F_Z("peer", peer), F_Z("port", port));
 	else
 		log_warn("net",
-			 "what came to a port with TLS is in the clear, connection closed: set the "
-			 "client to SSL or SASL_SSL (security.protocol)",
+			 "plaintext received on a TLS port, connection closed: set the client to "
+			 "SSL or SASL_SSL (security.protocol)",
 			 F_Z("peer", peer), F_Z("port", port));
 }

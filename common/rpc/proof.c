@@ -83,9 +83,9 @@ enum proof_turn proof_hear(struct proof *p, const Weir__Response *r, Weir__Proof
 	for (int i = 0; i < p->secret.n; i++)
 		if (has_mac(p, in, secret_line(&p->secret, i), ACCEPTED))
 			return PROOF_DONE;
-	return fail(p, why,
-		    "whoever answers there does not know the cluster's secret: is it a controller "
-		    "of this cluster?");
+	return fail(
+		p, why,
+		"the peer does not know the cluster's secret: is it a controller of this cluster?");
 }
 
 /* ---- who accepted ---------------------------------------------------------------------------- */

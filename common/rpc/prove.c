@@ -130,7 +130,7 @@ static void heard(void *arg, enum err e, const ProtobufCMessage *m)
 		pass(r);
 		break;
 	case PROOF_FAILED:
-		tell(r, "no connection without the cluster's secret", why.at);
+		tell(r, "cannot connect without the cluster's secret", why.at);
 		rpc_end(r, ERR_DENIED, false);
 		break;
 	}
@@ -170,7 +170,7 @@ static bool take_answer(struct rpc *r, enum rpc_kind kind, const Weir__Response 
 		return false; /* heard() */
 	if (m->body_case != WEIR__RESPONSE__BODY_PROOF || m->status->code != PROOF_REFUSED)
 		return r->prove != NULL;
-	tell(r, "turned away", m->status->message ? m->status->message : "");
+	tell(r, "connection rejected", m->status->message ? m->status->message : "");
 	rpc_end(r, ERR_DENIED, false);
 	return true;
 }
@@ -190,18 +190,17 @@ bool prove_take(struct rpc *r, enum rpc_kind kind, uint64_t id, const ProtobufCM
 	if (!r->prove || !r->prove->proof.secret.is_required)
 		return false;
 	if (r->prove->proof.secret.is_sasl) {
-		tell(r, "turned away: it did not authenticate", PROOF_SASL_NEEDS);
+		tell(r, "connection rejected: the peer did not authenticate", PROOF_SASL_NEEDS);
 		turn_away(r, kind == RPC_CALL ? id : 0, q, PROOF_SASL_NEEDS);
 		return true;
 	}
-	tell(r, "turned away: it came without the cluster's secret",
+	tell(r, "connection rejected: the peer came without the cluster's secret",
 	     "set cluster.secret.file there to a copy of this node's file, or "
 	     "cluster.secret.required=false here until every node has it");
 	turn_away(r, kind == RPC_CALL ? id : 0, q,
-		  "this controller talks to those who know the cluster's secret: set "
-		  "cluster.secret.file to a copy of its file, for a command in the one that "
-		  "--command-config names; or cluster.secret.required=false at the controllers "
-		  "until every node has it");
+		  "this controller requires the cluster's secret: set cluster.secret.file to a "
+		  "copy of its file (for a command, in the file that --command-config names); or "
+		  "cluster.secret.required=false at the controllers until every node has it");
 	return true;
 }
 
@@ -209,8 +208,9 @@ bool prove_refuse_kafka(struct rpc *r)
 {
 	if (!r->prove || !r->prove->proof.secret.is_required)
 		return false;
-	tell(r, "turned away: a Kafka client came to a controller",
-	     "only nodes that know the cluster's secret may: give it a broker's address");
+	tell(r, "connection rejected: a Kafka client connected to a controller",
+	     "only nodes that know the cluster's secret may connect: give the client a broker's "
+	     "address");
 	rpc_end(r, ERR_DENIED, false);
 	return true;
 }
@@ -242,7 +242,7 @@ static void answer(struct rpc *r, uint64_t id, const Weir__Request *q)
 	text_init(&why, text, sizeof(text));
 	turn = proof_answer(&p->proof, q->prove, &out, &why);
 	if (turn == PROOF_FAILED) {
-		tell(r, "turned away: it does not know the cluster's secret", why.at);
+		tell(r, "connection rejected: the peer does not know the cluster's secret", why.at);
 		turn_away(r, id, q, why.at);
 		return;
 	}
@@ -259,7 +259,9 @@ static void answer_without(struct rpc *r, uint64_t id, const Weir__Request *q)
 	Weir__Proof out = WEIR__PROOF__INIT;
 
 	if (q->prove->is_required)
-		tell(r, "a node that demands the cluster's secret will leave: there is none here",
+		tell(r,
+		     "a node that requires the cluster's secret will disconnect: this node has "
+		     "none",
 		     "set cluster.secret.file here to a copy of that node's file, or "
 		     "cluster.secret.required=false there until every node has it");
 	reply(r, id, &out, NULL);

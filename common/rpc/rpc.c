@@ -233,7 +233,7 @@ static enum err send_message(struct rpc *r, enum rpc_kind kind, uint64_t id,
 	ASSERT(packed == n);
 	b->len = (uint32_t)(RPC_HEAD_BYTES + n);
 	if (n > RPC_SURE_BYTES && !is_unpackable(m->descriptor, b->at + RPC_HEAD_BYTES, n)) {
-		log_error("rpc", "a message is too large for whoever gets it", F_I64("bytes", n),
+		log_error("rpc", "a message is too large for its receiver", F_I64("bytes", n),
 			  F_I64("unpacked_max", RPC_UNPACKED_MAX),
 			  F_Z("type", m->descriptor->name));
 		buf_put(b);
@@ -329,8 +329,8 @@ static void on_frame(void *arg, struct conn *conn, struct buf *b)
 	if (e && r->conn) {
 		char peer[80];
 		r->env->peers->name(conn, peer, sizeof(peer));
-		log_warn("rpc", "closing a connection that sent nonsense", F_Z("peer", peer),
-			 F_Z("error", err_text(e)));
+		log_warn("rpc", "closing a connection that sent a malformed message",
+			 F_Z("peer", peer), F_Z("error", err_text(e)));
 		r->env->peers->close(conn);
 		go_down(r, e);
 	}

@@ -173,7 +173,7 @@ function brokerCard(b) {
 		el("p", "", `leads ${count(b.leaders)} of ${count(b.replicas)}` +
 			(b.out_of_sync ? `, ${count(b.out_of_sync)} out of sync` : "")));
 	if (b.state === "held")
-		card.append(button("Let in …", () => offer(`Let broker ${b.id} in again`, ["brokers", "unfence", b.id], "unfence", { broker: b.id })));
+		card.append(button("Unfence …", () => offer(`Unfence broker ${b.id}`, ["brokers", "unfence", b.id], "unfence", { broker: b.id })));
 	return card;
 }
 
@@ -197,10 +197,10 @@ function showCluster(c) {
 	state.cluster = c;
 	showVerdict(c.verdict, c.says, c.next);
 	$("checks").hidden = false;
-	fill($("checks").firstChild, bad, () => [bad.length ? `Checks to look at: ${bad.join(", ")}` : "All checks pass"]);
+	fill($("checks").firstChild, bad, () => [bad.length ? `Failing checks: ${bad.join(", ")}` : "All checks pass"]);
 	fill($("checks").lastChild, c.checks, () => c.checks.flatMap((f) => pair(f.check, `${f.grade}: ${f.detail}`, f.grade)));
 	if (!state.moment) drawBrokers();
-	const about = `Cluster ${c.cluster_id} as ${c.node.role} ${c.node.id} sees it. Controller ${c.controller} decides. ` +
+	const about = `Cluster ${c.cluster_id} as ${c.node.role} ${c.node.id} sees it. Controller ${c.controller} is active. ` +
 		`Weir ${c.node.version}.${c.principal ? ` You are ${c.principal}.` : ""}`;
 	fill($("footer"), about, () => [about]);
 }
@@ -232,7 +232,7 @@ function drawPartitions() {
 	state.all.sort((a, b) => a.rank - b.rank || a.isOurs - b.isOurs);    // stable: topics stay in their order
 	state.shown = state.all.filter((r) => r.name.includes(state.filter));
 	const bad = state.shown.filter((r) => r.rank < 3).length;
-	$("counted").textContent = `${bad ? `${count(bad)} in trouble of ` : ""}${count(state.shown.length)}` +
+	$("counted").textContent = `${bad ? `${count(bad)} unhealthy of ` : ""}${count(state.shown.length)}` +
 		(state.isFiltered ? "; ACLs hide some topics" : "");
 	$("columns").replaceChildren(el("span", "", "Partition"), ...state.cluster.brokers.map((b) => el("span", "", b.id)));
 	$("space").style.height = `${state.shown.length * ROW}px`;
@@ -262,7 +262,7 @@ function drawRows() {
 	$("rows").style.transform = `translateY(${first * ROW}px)`;
 	swap($("rows"), state.shown.slice(first, first + n).map((p) => {
 		const row = el("div", "row"), name = el("span");
-		name.append(button("", () => openPartition(p.name), `Look into ${p.name}`));
+		name.append(button("", () => openPartition(p.name), `Details of ${p.name}`));
 		name.firstChild.append(el("span", "", p.topic.name), `-${p.number}`);    // a long name is cut, not its number
 		row.append(name, ...state.cluster.brokers.map((b) => cell(p, b.id)), el("span", "trouble", p.trouble));
 		return row;
@@ -276,7 +276,7 @@ function eventItem(e) {
 	const when = button(clock(e.time_ms), () => goTo(log.moments.find((m) => m.offset >= e.offset)), `Go back to record ${e.offset}`);
 	when.className = "when";
 	what.append(button(e.subject, () => setFilter(state.filter === e.subject ? "" : e.subject), `Only ${e.subject}`), ` ${e.change}`);
-	if (e.more) what.append(`; ${count(e.more)} more of its topic changed, too`);
+	if (e.more) what.append(`; ${count(e.more)} more partitions of its topic changed, too`);
 	if (e.cause) what.append(el("div", "cause", e.cause));
 	item.append(when, what);
 	return item;
@@ -298,7 +298,7 @@ function drawEvents() {
 	const last = state.moment?.offset ?? Infinity;
 	const all = folded(log.events.filter((e) => e.offset <= last && isNews(e) && e.subject.includes(state.filter))).reverse();
 	swap($("events"), all.slice(0, state.eventsMax).map(eventItem));
-	if (!all.length) $("events").append(el("li", "empty", "Nothing in this part of the log."));
+	if (!all.length) $("events").append(el("li", "empty", "No events in this part of the log."));
 	if (log.isFiltered) $("events").append(el("li", "empty", "ACLs hide some events."));
 	$("older").hidden = log.from <= log.start && all.length <= state.eventsMax;
 }
@@ -325,9 +325,9 @@ async function drawPartition() {
 	const p = opened();
 	if (!p) return $("partition").close();
 	$("elect").hidden = p.leader === p.replicas[0] || !p.isr.includes(p.replicas[0]);
-	$("elect").textContent = `Let broker ${p.replicas[0]} lead …`;
+	$("elect").textContent = `Elect broker ${p.replicas[0]} …`;
 	$("configs").replaceChildren(...p.topic.configs?.length ? p.topic.configs.flatMap((c) => pair(c.name, c.value))
-		: pair(p.topic.configs ? "All are the cluster's defaults." : "You may not see them."));
+		: pair(p.topic.configs ? "All are the cluster's defaults." : "You are not authorized to see the configs."));
 	const got = state.cluster.node.role === "broker" ? await get("epochs", which(p)).catch((e) => e) : {};
 	if (p !== opened()) return;
 	$("range").textContent = got.epochs ? `starts at offset ${got.start}, ends at ${got.end}` : got.message || "";
@@ -342,7 +342,7 @@ async function openPartition(name) {
 	$("range").textContent = $("leaders").textContent = $("from").value = "";
 	$("earlier").disabled = $("later").disabled = true;
 	$("seek").hidden = !messages;
-	note(messages ? "Show brings the newest ones." : role === "broker" ? "Switched off here." : "A broker's console has them.");
+	note(messages ? "Press Show to load the newest messages." : role === "broker" ? "Messages are disabled on this broker." : "Only a broker's console shows messages.");
 	$("partition").showModal();
 	drawPartition();
 	if (log.from > log.start && await readOld()) drawPartition();
@@ -391,7 +391,7 @@ async function showMessages(where) {
 		}
 		if (p.name !== state.open) return;
 		$("messages").replaceChildren(...messages.map(messageItem));
-		if (!messages.length) note(`None from offset ${from} on.`);
+		if (!messages.length) note(`No messages from offset ${from} on.`);
 		Object.assign($("earlier"), { disabled: from <= start, onclick: () => showMessages({ offset: from - MESSAGES }) });
 		Object.assign($("later"), { disabled: false, onclick: () => showMessages({ offset: page.next }) });
 	} catch (e) {
@@ -466,7 +466,7 @@ async function look() {
 // Who is refused is not asked for his password again and again.
 function lookFailed(e) {
 	if (e.code === 401 || e.code === 403) showVerdict("REFUSED", e.message, "");
-	else showVerdict("SILENT", e.code ? e.message : "This node does not answer any more; what you see is old.", "");
+	else showVerdict("SILENT", e.code ? e.message : "This node no longer responds; the data shown is stale.", "");
 	return 3 * ASK_MS;
 }
 
@@ -495,8 +495,8 @@ $("copy").onclick = () => copy($("command"));
 $("cancel").onclick = () => $("action").close();
 $("close").onclick = () => $("partition").close();
 $("partition").onclose = () => { if (!$("partition").open) state.open = null; };
-$("balance").onclick = () => offer("Let the preferred replicas lead", ["leaders", "balance"], "balance");
-$("elect").onclick = () => offer(`Let the preferred replica of ${state.open} lead`, ["leaders", "elect", state.open], "elect", which(opened()));
+$("balance").onclick = () => offer("Elect the preferred leaders", ["leaders", "balance"], "balance");
+$("elect").onclick = () => offer(`Elect the preferred leader of ${state.open}`, ["leaders", "elect", state.open], "elect", which(opened()));
 $("configure").onsubmit = (e) => {
 	const topic = opened().topic.name, [, name, value] = $("setting").value.match(/^\s*(.*?)\s*=\s*(.*)$/);
 	e.preventDefault();

@@ -263,8 +263,8 @@ static void answer(struct http_ask *a)
 		http_say(a, 403, "a client certificate is required, except for /livez and /readyz");
 	else if (a->http->is_local && !http_host_is_plain(a->request.host))
 		http_say(a, 403,
-			 "this port is for its own machine: call it localhost or %s in the header "
-			 "Host",
+			 "this port serves only its own machine: the Host header must be localhost "
+			 "or %s",
 			 a->http->host);
 	else
 		a->http->asked(a->http->arg, a);
@@ -379,7 +379,7 @@ static void reply_body(struct http_ask *a)
 	if (a->body.text)
 		begin(a, 200);
 	else
-		http_say(a, 503, "the answer would be larger than %u bytes", BUF_BYTES_MAX);
+		http_say(a, 503, "the response would be larger than %u bytes", BUF_BYTES_MAX);
 }
 
 bool http_refuses_numbers(struct http_ask *a, const char *const *names)
@@ -437,7 +437,7 @@ void http_reply_long(struct http_ask *a, const char *type, void (*fill)(void *ar
 	struct asks *of = asks_of(a);
 
 	if (!a->conn || of->n_in_line >= IN_LINE_MAX) {
-		http_say(a, 429, "too many long answers are being made: ask again in a moment");
+		http_say(a, 429, "too many large responses are in progress: retry in a moment");
 		return;
 	}
 	a->type = type;

@@ -72,18 +72,19 @@ void process_metrics(struct writer *w, struct env *env, int64_t started_ms)
 
 	if (env->peers->room)
 		env->peers->room(env, &used, &used_max);
-	prom_one(w, "process_open_fds", "gauge", "Files and connections that are open, about.",
-		 used);
-	prom_one(w, "process_max_fds", "gauge", "With so many open, callers are turned away.",
+	prom_one(w, "process_open_fds", "gauge",
+		 "Approximate number of open files and connections.", used);
+	prom_one(w, "process_max_fds", "gauge",
+		 "Number of open file descriptors at which new connections are rejected.",
 		 used_max);
-	prom_one(w, "process_start_time_seconds", "gauge", "When the process began.",
+	prom_one(w, "process_start_time_seconds", "gauge", "Start time of the process.",
 		 started_ms / 1000);
 	put_disks(w, env);
 	if (!read_stat(env, "/proc/self/stat", v))
 		return;
 	prom_one(w, "process_resident_memory_bytes", "gauge", "Memory in use.",
 		 v[RSS] * sysconf(_SC_PAGESIZE));
-	prom_family(w, "process_cpu_seconds_total", "counter", "Time of processors.");
+	prom_family(w, "process_cpu_seconds_total", "counter", "CPU time used.");
 	prom_seconds(w, "process_cpu_seconds_total", none, cpu_us(v));
 }
 
@@ -132,7 +133,7 @@ void loop_watch_stop(struct loop_watch *l)
 void loop_watch_metrics(struct writer *w, const struct loop_watch *v, int n)
 {
 	const char *help =
-		"Share of the last seconds in which the loops used no processor, 0 to 1.";
+		"Fraction of the last seconds in which the event loops were idle, 0 to 1.";
 	struct prom_times lag = { 0 };
 	double busy = 0;
 
@@ -140,8 +141,9 @@ void loop_watch_metrics(struct writer *w, const struct loop_watch *v, int n)
 		prom_times_add(&lag, &v[i].lag);
 		busy += (double)metric_read(&v[i].busy_ppm) / 1e6;
 	}
-	prom_family(w, "weir_loop_lag_seconds", "histogram",
-		    "How late a timer comes: so long a request may wait for its turn.");
+	prom_family(
+		w, "weir_loop_lag_seconds", "histogram",
+		"Delay of timers in the event loops; a request may wait this long to be handled.");
 	prom_histogram(w, "weir_loop_lag_seconds", NULL, &lag);
 	prom_gauge(w, "kafka_network_socketserver_networkprocessoravgidle_percent", help,
 		   1 - busy / n);

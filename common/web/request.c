@@ -56,13 +56,13 @@ int http_parse(struct str head, struct http_request *r, const char **why)
 	r->method = str_eq(method, STR("HEAD"))   ? HTTP_HEAD
 		    : str_eq(method, STR("POST")) ? HTTP_POST
 						  : HTTP_GET;
-	*why = "only GET, HEAD and POST are answered here";
+	*why = "only GET, HEAD and POST are supported";
 	if (r->method == HTTP_GET && !str_eq(method, STR("GET")))
 		return 405;
 	*why = "the path must begin with /";
 	if (r->path.n == 0 || r->path.at[0] != '/')
 		return 400;
-	*why = "a header is malformed, or comes twice";
+	*why = "a header is malformed or repeated";
 	while (str_cut(&head, '\n', &line) && line.n > 0 && !str_eq(line, STR("\r")))
 		if (!take_header(line, r))
 			return 400;

@@ -91,10 +91,11 @@ static struct advice advise_partitions(const struct survey *s, struct arena *mem
 		return (struct advice){ "No broker is in service: nothing can be written or read.",
 					"brokers list" };
 	if (c->offline > 0)
-		return (struct advice){ SAY("%d of %d partitions have no leader: they take no "
-					    "records and give none.",
-					    c->offline, c->partitions),
-					"topics find --offline" };
+		return (struct advice){
+			SAY("%d of %d partitions have no leader: they cannot be written or read.",
+			    c->offline, c->partitions),
+			"topics find --offline"
+		};
 	if (c->under_min > 0)
 		return (struct advice){ SAY("%d of %d partitions refuse acks=all: too few of their "
 					    "replicas are in sync.",
@@ -125,8 +126,8 @@ static struct advice advise(const struct survey *s, struct arena *mem)
 
 	if (h->is_well)
 		return (struct advice){
-			SAY("%d of %d brokers serve, and every partition is in sync.", h->active,
-			    h->brokers),
+			SAY("%d of %d brokers are in service, and every partition is in sync.",
+			    h->active, h->brokers),
 			NULL
 		};
 	for (const struct finding *f = h->v; !a.says && f < h->v + h->n; f++)

@@ -14,8 +14,7 @@ static const struct row {
 
 static const struct row *find(int code)
 {
-	static const struct row unknown = { "UNKNOWN_CODE", "an error code that is not known",
-					    false };
+	static const struct row unknown = { "UNKNOWN_CODE", "unknown error code", false };
 
 	if (code < -1 || code + 1 >= (int)ARRAY_LEN(rows) || !rows[code + 1].name)
 		return &unknown;

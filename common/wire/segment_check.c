@@ -104,7 +104,7 @@ static bool next_batch(struct segment_check *c, struct batch *b)
 		what = "offsets are missing before it";
 	else if (c->from->is_of_epoch &&
 		 !c->from->is_of_epoch(c->from->arg, b->base_offset, b->leader_epoch))
-		what = "its leader epoch is not the one of that offset";
+		what = "its leader epoch is not the one recorded for that offset";
 	else if (batch_last_offset(b) - c->from->base_offset > INT32_MAX)
 		what = "the offset is too far from the segment's base";
 	else if (!crc_holds(c, at, b))
@@ -162,7 +162,8 @@ static void match_time(struct segment_check *c, const struct batch *b)
 			problem(c, SEGMENT_TIMEINDEX, w->at,
 				"is not the batch's largest timestamp");
 		else if (w->value < c->facts->max_timestamp_ms)
-			problem(c, SEGMENT_TIMEINDEX, w->at, "an earlier batch is younger");
+			problem(c, SEGMENT_TIMEINDEX, w->at,
+				"an earlier batch has a later timestamp");
 		walk_next(c, w);
 	}
 }

@@ -169,10 +169,11 @@ static bool validate_shape(const struct validate_rules *rules, struct str record
 			      "the record set is empty: send exactly one batch");
 	if (records.n > 16 && records.at[16] != 2)
 		return refuse(out, KERR_INVALID_RECORD,
-			      "magic %d: only record batches of version 2 are taken",
+			      "magic %d: only record batches of version 2 are accepted",
 			      records.at[16]);
 	if (state == BATCH_SHORT || b->size < BATCH_HEADER_BYTES || b->size > (int64_t)records.n)
-		return refuse(out, KERR_INVALID_RECORD, "the batch says %lld bytes, %zu came",
+		return refuse(out, KERR_INVALID_RECORD,
+			      "the batch says %lld bytes, but %zu were received",
 			      (long long)b->size, records.n);
 	if (b->size < (int64_t)records.n)
 		return refuse(out, KERR_INVALID_RECORD,
@@ -228,7 +229,7 @@ static bool validate_header(struct validate_result *out)
 		return refuse(out, KERR_INVALID_RECORD,
 			      "a transactional batch needs a producer id");
 	if (b->attributes & BATCH_LOG_APPEND_TIME)
-		return refuse(out, KERR_INVALID_TIMESTAMP, "a producer must not say LogAppendTime");
+		return refuse(out, KERR_INVALID_TIMESTAMP, "a producer must not set LogAppendTime");
 	if (codec_of(b) >= CODECS)
 		return refuse(out, KERR_UNSUPPORTED_COMPRESSION_TYPE, "codec %d is unknown",
 			      codec_of(b));
@@ -323,7 +324,7 @@ static bool inflate_records(struct validator *v, struct validate_result *out,
 	e = codec_decompress(v->codecs, codec_of(b), body, &v->inflated);
 	if (e == ERR_LIMIT)
 		return refuse(out, KERR_MESSAGE_TOO_LARGE,
-			      "decompressed, the batch passes %zu bytes", v->inflated.max);
+			      "the decompressed batch exceeds %zu bytes", v->inflated.max);
 	if (e != ERR_OK)
 		return refuse(out, KERR_INVALID_RECORD, "the records are not valid %s",
 			      codec_name(codec_of(b)));
@@ -401,7 +402,7 @@ static void rebuild(struct validator *v, const struct validate_rules *rules,
 
 	if (found.offsets_wrong && !recode_records(v, b, &found)) {
 		(void)refuse(out, KERR_MESSAGE_TOO_LARGE,
-			     "with its offsets put right, the batch is too large");
+			     "with its offsets corrected, the batch is too large");
 		return;
 	}
 	e = codec_compress(v->codecs, codec, level, found.records, &v->packed);

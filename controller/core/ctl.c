@@ -113,8 +113,8 @@ static void refuse_too_large(struct ctl_result *r)
 	r->n_unclean = 0;
 	r->reply.body_case = WEIR__RESPONSE__BODY__NOT_SET;
 	refuse(r, KERR_POLICY_VIOLATION,
-	       "this request would write %lld bytes of metadata at once, the most is %d; ask for "
-	       "less in one request",
+	       "this request would write %lld bytes of metadata at once, the limit is %d; split it "
+	       "into smaller requests",
 	       (long long)bytes, CTL_WHOLE_BYTES_MAX);
 }
 

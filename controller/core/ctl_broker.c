@@ -131,8 +131,8 @@ static bool check_listeners(struct ctl_result *r, const Weir__RegisterBroker *m)
 	ok = ok && (m->rack == NULL || strlen(m->rack) <= NAME_MAX);
 	if (!ok)
 		refuse(r, KERR_INVALID_REGISTRATION,
-		       "broker %d needs between 1 and %d listeners, and no name of them or of its "
-		       "rack may have more than %d bytes",
+		       "broker %d needs between 1 and %d listeners, and listener and rack names of "
+		       "at most %d bytes",
 		       m->id, ENDPOINTS_MAX, NAME_MAX);
 	return ok;
 }
@@ -145,7 +145,7 @@ static bool check_dirs(struct ctl_result *r, const Weir__RegisterBroker *m)
 	struct uuid dir, other;
 
 	if (m->n_log_dirs == 0) {
-		refuse(r, KERR_INVALID_REGISTRATION, "broker %d has no log directory that works",
+		refuse(r, KERR_INVALID_REGISTRATION, "broker %d has no working log directory",
 		       m->id);
 		return false;
 	}
@@ -272,7 +272,7 @@ void decide_hold(struct ctl_result *r, const struct ctl_cmd *cmd)
 {
 	const struct image_broker *b = image_broker(r->ctl->image, cmd->hold->id);
 	bool held = cmd->hold->held;
-	const char *why = held ? "fenced by an operator" : "let in by an operator";
+	const char *why = held ? "fenced by an operator" : "fence lifted by an operator";
 	Weir__BrokerChangeRecord *m;
 
 	if (b == NULL) {
@@ -305,7 +305,7 @@ void decide_drain(struct ctl_result *r, const struct ctl_cmd *cmd)
 	}
 	if (b->is_drained == drained)
 		return;
-	m = emit_broker_change(r, b, drained ? "by an operator" : "an operator wants it back");
+	m = emit_broker_change(r, b, drained ? "by an operator" : "undrained by an operator");
 	m->has_drained = true;
 	m->drained = drained;
 }

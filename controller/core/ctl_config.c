@@ -215,7 +215,8 @@ static bool find_resource(struct edit *e)
 		return true;
 	if (parse_i32(name, &id) != ERR_OK) {
 		e->why = WHY(KERR_INVALID_REQUEST,
-			     "'%s' is no broker id; an empty name means every broker.", e->m->name);
+			     "'%s' is not a broker id; an empty name means every broker.",
+			     e->m->name);
 		return false;
 	}
 	b = image_broker(im, id);
@@ -238,11 +239,11 @@ static bool find_group(struct edit *e)
 	const struct image_group *g = image_group(im, str_of(e->m->name));
 
 	if (e->m->name[0] == 0)
-		e->why = WHY(KERR_INVALID_REQUEST, "Which group? Its name is empty.");
+		e->why = WHY(KERR_INVALID_REQUEST, "The group name is empty.");
 	else if (image_feature(im, STR("group.version")) < 1)
-		e->why = WHY(KERR_INVALID_REQUEST,
-			     "Groups have configs from group.version 1 on: upgrade that feature "
-			     "first.");
+		e->why = WHY(
+			KERR_INVALID_REQUEST,
+			"Group configs need group.version 1 or later: upgrade that feature first.");
 	else if (!g && im->n_groups >= GROUPS_MAX)
 		e->why = WHY(KERR_INVALID_REQUEST, "More than %d groups with configs.", GROUPS_MAX);
 	else
@@ -544,8 +545,8 @@ char *config_warning(struct ctl_result *r, const struct topic_conf *c, int32_t r
 {
 	if (c->min_insync_replicas > replication_factor)
 		return zprintf(r,
-			       "min.insync.replicas is %d but the topic has %d replica(s): a "
-			       "write with acks=all needs only those, and all of them.",
+			       "min.insync.replicas is %d but the topic has %d replica(s): a write "
+			       "with acks=all needs all of them, but no more.",
 			       c->min_insync_replicas, replication_factor);
 	for (int i = 0; i < topic_conf_n_rows; i++) {
 		const struct conf_row *row = &topic_conf_rows[i];

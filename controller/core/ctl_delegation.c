@@ -57,7 +57,7 @@ static bool has_room(struct ctl_result *r, const Weir__DelegationRecord *d, int6
 	if (all < TOKENS_MAX && his < TOKENS_OF_ONE_MAX)
 		return true;
 	refuse(r, KERR_POLICY_VIOLATION,
-	       "the cluster has %d of at most %d tokens, and this user has asked for %d of at most "
+	       "the cluster has %d of at most %d tokens, and this user has requested %d of at most "
 	       "%d; expire those that are not needed",
 	       all, TOKENS_MAX, his, TOKENS_OF_ONE_MAX);
 	return false;
@@ -92,7 +92,8 @@ static Weir__DelegationRecord *change(struct ctl_result *r, const Weir__AlterDel
 	Weir__DelegationRecord *is = NULL;
 
 	if (!was) {
-		refuse(r, KERR_DELEGATION_TOKEN_NOT_FOUND, "the token is gone; ask for a new one");
+		refuse(r, KERR_DELEGATION_TOKEN_NOT_FOUND,
+		       "the token no longer exists; create a new one");
 	} else if (!delegation_may_renew(was, str_of(m->user))) {
 		refuse(r, KERR_DELEGATION_TOKEN_OWNER_MISMATCH,
 		       "only its owner and its renewers may renew or expire a token");
@@ -100,8 +101,7 @@ static Weir__DelegationRecord *change(struct ctl_result *r, const Weir__AlterDel
 		is = emit_removal(r, was);
 		is->expires_ms = m->now_ms;
 	} else if (was->expires_ms <= m->now_ms) {
-		refuse(r, KERR_DELEGATION_TOKEN_EXPIRED,
-		       "the token has expired; ask for a new one");
+		refuse(r, KERR_DELEGATION_TOKEN_EXPIRED, "the token has expired; create a new one");
 	} else {
 		is = emit_copy(r, was);
 		is->expires_ms = i64_min(m->expires_ms, was->max_ms);

@@ -192,7 +192,7 @@ static struct verdict elect_one(struct ctl_result *r, const struct image_topic *
 	}
 	if (type == 0 && p->leader == p->replicas.v[0])
 		return (struct verdict){ KERR_ELECTION_NOT_NEEDED,
-					 "The preferred replica leads already." };
+					 "The preferred replica is already the leader." };
 	if (type == 1 && p->leader >= 0)
 		return (struct verdict){ KERR_ELECTION_NOT_NEEDED, "The partition has a leader." };
 	e = election_of(r, im, t, ask->partition);
@@ -233,16 +233,14 @@ static char *breach(struct ctl_result *r, const struct ask *ask, const struct im
 	if (a == NULL)
 		return NULL;
 	if (a->leader_epoch != p->leader_epoch)
-		return zprintf(
-			r,
-			"The partition has had another leader since it was agreed what may be "
-			"lost (epoch %d then, %d now): look at what would be lost, and ask "
-			"again.",
-			a->leader_epoch, p->leader_epoch);
+		return zprintf(r,
+			       "The partition has had another leader since the loss was confirmed "
+			       "(epoch %d then, %d now): review what would be lost, and retry.",
+			       a->leader_epoch, p->leader_epoch);
 	if (candidate_of(a, leader) == NULL)
 		return zprintf(r,
-			       "Broker %d would lead, and it was not there when it was agreed what "
-			       "may be lost: look at what would be lost, and ask again.",
+			       "Broker %d would become leader, but it was not available when the "
+			       "loss was confirmed: review what would be lost, and retry.",
 			       leader);
 	return NULL;
 }

@@ -212,7 +212,7 @@ static void lose_one(struct ctl_result *r, int32_t broker, const Weir__LostRepli
 	image_ids_drop(&e.isr, broker);
 	x = elect(&e);
 	why = zprintf(r, "broker %d: %s", broker,
-		      lost->is_offline ? "the log directory failed" : "its log lacks what it had");
+		      lost->is_offline ? "the log directory failed" : "its log lost records");
 	emit_elected(r, &e, &x, why);
 	if (x.to.leader >= 0)
 		return;

@@ -83,8 +83,8 @@ static struct kerr_why change(struct ctl_result *r, struct election *e, const We
 	x.removing = image_ids_without(&p->replicas, &targets);
 	if (targets.n + x.removing.n > IMAGE_REPLICAS_MAX)
 		return because(r, KERR_INVALID_REPLICA_ASSIGNMENT,
-			       "While they move, the partition would have %d replicas; the most is "
-			       "%d.  Move some of them first.",
+			       "During the reassignment the partition would have %d replicas; the "
+			       "limit is %d.  Move some of them first.",
 			       targets.n + x.removing.n, IMAGE_REPLICAS_MAX);
 	x.replicas = targets;
 	for (int32_t i = 0; i < x.removing.n; i++)
@@ -114,12 +114,11 @@ static struct kerr_why cancel(struct ctl_result *r, struct election *e)
 			       "require an unclean leader election.",
 			       (int)e->topic->name.n, e->topic->name.at, e->partition);
 	if (is_safe && !is_allowed && is_too_few(e, &x.replicas))
-		return because(
-			r, KERR_INVALID_REPLICA_ASSIGNMENT,
-			"Unable to revert partition assignment for %.*s:%d because fewer "
-			"replicas than min.insync.replicas=%d would be left in sync; wait for "
-			"one of those that were there before.",
-			(int)e->topic->name.n, e->topic->name.at, e->partition, e->min_isr);
+		return because(r, KERR_INVALID_REPLICA_ASSIGNMENT,
+			       "Unable to revert partition assignment for %.*s:%d because fewer "
+			       "replicas than min.insync.replicas=%d would be left in sync; wait "
+			       "for one of the original replicas to catch up.",
+			       (int)e->topic->name.n, e->topic->name.at, e->partition, e->min_isr);
 	e->kind = is_safe ? ELECT_ONLINE : ELECT_UNCLEAN;
 	e->reassign = &x;
 	settle(r, e, "reassignment cancelled");

@@ -170,9 +170,8 @@ static struct kerr_why check_restored(struct ctl_result *r, const struct plan *p
 
 	if (!uuid_of(&m->id, id) || uuid_is_zero(*id) || m->n_holders != (size_t)plan->n ||
 	    m->epoch < 0 || m->epoch > INT32_MAX / 2)
-		return WHY(KERR_INVALID_REQUEST,
-			   "A restored topic needs an id, an epoch, and the holders of each "
-			   "partition.");
+		return WHY(KERR_INVALID_REQUEST, "A restored topic needs an id, an epoch, and the "
+						 "brokers that hold each partition.");
 	if ((other = image_topic_by_id(view(r), *id)) != NULL)
 		return WHY(KERR_TOPIC_ALREADY_EXISTS, "It was restored already, as '%.*s'.",
 			   (int)other->name.n, other->name.at);
@@ -306,7 +305,7 @@ static struct kerr_why plan_placed(struct ctl_result *r, const struct image_topi
 	 * request. */
 	if (r->n_records + partitions > REQUEST_PARTITIONS_MAX)
 		return WHY(KERR_POLICY_VIOLATION,
-			   "%d partitions at once are too many: the most is %d.", partitions,
+			   "%d partitions at once are too many: the limit is %d.", partitions,
 			   REQUEST_PARTITIONS_MAX);
 	if (rf > usable || rf > IMAGE_REPLICAS_MAX)
 		return too_few_brokers(r, rf, usable);
@@ -374,7 +373,7 @@ static struct kerr_why plan_assigned(struct ctl_result *r, Weir__BrokerIds *cons
 
 	if ((size_t)r->n_records + n > REQUEST_PARTITIONS_MAX)
 		return WHY(KERR_POLICY_VIOLATION,
-			   "%zu partitions at once are too many: the most is %d.", n,
+			   "%zu partitions at once are too many: the limit is %d.", n,
 			   REQUEST_PARTITIONS_MAX);
 	plan->n = (int32_t)n;
 	plan->replicas = arena_must(r->arena, n * sizeof(*plan->replicas));

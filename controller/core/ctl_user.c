@@ -55,7 +55,7 @@ static struct kerr_why check(struct ctl_result *r, const Weir__UserRecord *u)
 			       n ? "not have more than 255 bytes" : "not be empty");
 	if (strcmp(u->name, "*") == 0 && !(u->has_removed && u->removed))
 		return because(r, KERR_UNACCEPTABLE_CREDENTIAL,
-			       "Username must not be *: in ACLs that is everybody");
+			       "Username must not be *: in ACLs that means every user");
 	if (u->has_removed && u->removed)
 		return users_find(view(r)->users, str_of(u->name), u->mechanism)
 			       ? (struct kerr_why){ 0 }

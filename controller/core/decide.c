@@ -196,7 +196,7 @@ bool refuse_too_many(struct ctl_result *r, size_t n, size_t max, const char *thi
 {
 	if (n > max)
 		refuse(r, KERR_POLICY_VIOLATION,
-		       "%zu %s in one request are too many: the most is %zu", n, things, max);
+		       "%zu %s in one request are too many: the limit is %zu", n, things, max);
 	return n > max;
 }
 

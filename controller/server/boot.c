@@ -27,7 +27,8 @@ enum err controller_start(struct controller_boot *p, struct env *env, struct res
 		return e;
 	r->node.ctl.cluster_id = str_of(p->dir.cluster_id);
 	if (uuid_parse(str_of(p->dir.directory_id), &r->node.quorum.directory) != ERR_OK) {
-		(void)snprintf(why, cap, "%s/meta.properties: directory.id is no id", r->dir);
+		(void)snprintf(why, cap, "%s/meta.properties: directory.id is not a valid id",
+			       r->dir);
 		return ERR_INVALID;
 	}
 	if ((e = node_new(env, &r->node, &p->node, why, cap)) != ERR_OK)
@@ -93,8 +94,8 @@ static enum err adopt_cluster(void *boot, struct str cluster_id)
 		e = meta_dir_adopt(p->env, r->dir, r->node.id, cluster_id, &p->dir);
 	if (e != ERR_OK)
 		log_error("controller",
-			  "the other controllers' cluster is not ours: check cluster.id and "
-			  "controller.quorum.voters, or that the directory may be written",
+			  "cannot join the other controllers' cluster: check cluster.id and "
+			  "controller.quorum.voters, and that the directory is writable",
 			  F_STR("theirs", cluster_id), F_STR("ours", str_of(p->dir.cluster_id)),
 			  F_Z("error", err_text(e)));
 	r->node.ctl.cluster_id = str_of(p->dir.cluster_id);

@@ -71,7 +71,7 @@ static void session_call(void *arg, struct rpc *rpc, uint64_t id, const Protobuf
 		link_contact(s->link);
 	if (take == NULL)
 		node_reply_error(rpc, id, KERR_UNSUPPORTED_VERSION,
-				 "this controller does not know the request");
+				 "this controller does not support the request");
 	else if (q->body_case == WEIR__REQUEST__BODY_DESCRIBE_QUORUM ||
 		 ((n->is_active || may_look) && !must_resign && !stale_log_refuses(n, q)))
 		take(s, id, q);
@@ -156,8 +156,8 @@ static void refuse_hello(struct session *s, const Weir__Hello *m)
 	struct link *l = s->link;
 
 	log_warn("controller",
-		 "closing a broker's connection on which a controller says hello: each needs its "
-		 "own",
+		 "closing a broker's connection that received a controller's hello: each node "
+		 "needs its own connection",
 		 F_I64("broker", l->id), F_I64("controller", m->id));
 	session_end(s, SESSION_CLOSE);
 	link_closed(l);
@@ -212,7 +212,7 @@ static void session_too_large(void *arg, struct rpc *rpc, uint64_t id)
 {
 	(void)arg;
 	node_reply_error(rpc, id, KERR_POLICY_VIOLATION,
-			 "the request is too large: ask for less at once, in several requests");
+			 "the request is too large: split it into several requests");
 }
 
 static void session_drained(void *arg, struct rpc *rpc)

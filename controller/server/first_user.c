@@ -96,7 +96,7 @@ static void make_user(struct node *n, struct first *f)
 	m.users = v;
 	m.n_users = ARRAY_LEN(all);
 	if (!node_submit(n, &cmd, &nobody))
-		log_info("controller", "the cluster has its first user", F_STR("user", f->user),
+		log_info("controller", "created the cluster's first user", F_STR("user", f->user),
 			 F_Z("cluster.admin.file", f->path));
 }
 
@@ -119,14 +119,14 @@ void first_user(struct node *n)
 	if (!e)
 		config_providers_scan(&providers, text);
 	if (!e && config_providers_resolve_file(&providers, f.path, &text, why, sizeof(why)))
-		log_error("controller", "the cluster gets no first user", F_Z("why", why));
+		log_error("controller", "cannot create the cluster's first user", F_Z("why", why));
 	else if (!e && find_user(&f, text))
 		make_user(n, &f);
 	else
 		log_error("controller",
-			  "the cluster gets no first user: its file must be writable, or have "
-			  "sasl.jaas.config with username and password",
+			  "cannot create the cluster's first user: its file must be writable, or "
+			  "have sasl.jaas.config with username and password",
 			  F_Z("cluster.admin.file", f.path),
-			  F_Z("error", e ? err_text(e) : "nobody is in it"));
+			  F_Z("error", e ? err_text(e) : "the file names no user"));
 	arena_fini(&f.mem);
 }

@@ -87,10 +87,9 @@ static void put_cluster(struct writer *w, const struct node *n, const struct cen
 	prom_one(w, OF_CLUSTER("offlinepartitionscount"), "gauge", "Partitions without a leader.",
 		 c->offline);
 	prom_one(w, OF_CLUSTER("preferredreplicaimbalancecount"), "gauge",
-		 "Partitions that another than the first of their replicas leads.",
-		 c->not_preferred);
+		 "Partitions whose leader is not the preferred replica.", c->not_preferred);
 	prom_one(w, "weir_controllers_silent", "gauge",
-		 "Controllers with a vote of whom the active one hears nothing.", silent);
+		 "Voters that the active controller does not hear from.", silent);
 }
 
 static void put_quorum(struct writer *w, const struct node *n)
@@ -99,18 +98,20 @@ static void put_quorum(struct writer *w, const struct node *n)
 			    : quorum_leader(n->quorum) >= 0 ? "follower"
 							    : "candidate";
 
-	prom_family(w, OF_QUORUM("current_state"), "gauge", "leader, follower or candidate.");
+	prom_family(w, OF_QUORUM("current_state"), "gauge",
+		    "Raft role of this controller: leader, follower or candidate.");
 	prom_sample(w, OF_QUORUM("current_state"),
 		    PROM_LABELS({ .name = "current_state", .text = str_of(state) }), 1);
-	prom_one(w, OF_QUORUM("current_leader"), "gauge", "Who leads the controllers; -1: nobody.",
+	prom_one(w, OF_QUORUM("current_leader"), "gauge", "Id of the quorum's leader; -1: none.",
 		 quorum_leader(n->quorum));
-	prom_one(w, OF_QUORUM("current_vote"), "gauge", "For whom this one voted; -1: nobody.",
-		 quorum_vote(n->quorum));
-	prom_one(w, OF_QUORUM("current_epoch"), "gauge", "Its term.", quorum_term(n->quorum));
-	prom_one(w, OF_QUORUM("high_watermark"), "gauge", "So far the metadata log is committed.",
+	prom_one(w, OF_QUORUM("current_vote"), "gauge",
+		 "Id of the controller that this one voted for; -1: none.", quorum_vote(n->quorum));
+	prom_one(w, OF_QUORUM("current_epoch"), "gauge",
+		 "Current epoch (Raft term) of this controller.", quorum_term(n->quorum));
+	prom_one(w, OF_QUORUM("high_watermark"), "gauge", "High watermark of the metadata log.",
 		 quorum_committed(n->quorum));
-	prom_one(w, OF_QUORUM("log_end_offset"), "gauge", "So far this controller has it.",
-		 mlog_end(n->log));
+	prom_one(w, OF_QUORUM("log_end_offset"), "gauge",
+		 "End offset of this controller's metadata log.", mlog_end(n->log));
 }
 
 static void put_clocks(struct writer *w, const Weir__ClusterClocks *all)
@@ -153,10 +154,14 @@ static void put_health(struct writer *w, struct node *n)
 static void put_traffic(struct writer *w, struct quorum_traffic t)
 {
 #define OF_CHANNEL(name) "kafka_server_raftchannelmetrics_" name "_total"
-	prom_one(w, OF_CHANNEL("request"), "counter", "Messages to other controllers.", t.n_out);
-	prom_one(w, OF_CHANNEL("response"), "counter", "Messages from them.", t.n_in);
-	prom_one(w, OF_CHANNEL("outgoing_byte"), "counter", "Bytes to them.", t.bytes_out);
-	prom_one(w, OF_CHANNEL("incoming_byte"), "counter", "Bytes from them.", t.bytes_in);
+	prom_one(w, OF_CHANNEL("request"), "counter", "Messages sent to other controllers.",
+		 t.n_out);
+	prom_one(w, OF_CHANNEL("response"), "counter", "Messages received from other controllers.",
+		 t.n_in);
+	prom_one(w, OF_CHANNEL("outgoing_byte"), "counter", "Bytes sent to other controllers.",
+		 t.bytes_out);
+	prom_one(w, OF_CHANNEL("incoming_byte"), "counter",
+		 "Bytes received from other controllers.", t.bytes_in);
 }
 
 /* Kafka's dashboards ask for rates that the server has worked out. */
@@ -174,12 +179,14 @@ static void put_rates(struct writer *w, struct controller_http *s)
 	}
 	seconds = (double)i64_max(now.at_ms - s->older.at_ms, 1) / 1000;
 	own = now.records - s->older.records;
-	prom_gauge(w, OF_QUORUM("append_records_rate"), "Records a second that this one decided.",
+	prom_gauge(w, OF_QUORUM("append_records_rate"),
+		   "Records per second that this controller appended as leader.",
 		   (double)own / seconds);
-	prom_gauge(w, OF_QUORUM("fetch_records_rate"), "Records a second that it took from others.",
+	prom_gauge(w, OF_QUORUM("fetch_records_rate"),
+		   "Records per second that this controller replicated from the leader.",
 		   (double)i64_max(now.offset - s->older.offset - own, 0) / seconds);
 	prom_gauge(w, OF_QUORUM("commit_latency_avg"),
-		   "Milliseconds from a decision to its commit.",
+		   "Milliseconds from the append of a record to its commit.",
 		   (double)(now.commit_ms - s->older.commit_ms) / (double)i64_max(own, 1));
 }
 
@@ -188,21 +195,20 @@ static void put_tally(struct writer *w, struct node *n)
 	struct node_counters *t = &n->tally;
 
 	counters_settle(t, n->stable, n->is_active, env_mono_us(n->env));
-	prom_family(w, "weir_leader_changes_total", "counter",
-		    "Partitions that got another leader.");
+	prom_family(w, "weir_leader_changes_total", "counter", "Partition leader changes.");
 	for (int i = 0; i < COUNTERS_CAUSES; i++)
 		prom_sample(
 			w, "weir_leader_changes_total",
 			PROM_LABELS({ .name = "cause", .text = str_of(counters_cause_names[i]) }),
 			t->leaders[i]);
 	prom_family(w, "weir_partition_leaderless_seconds_total", "counter",
-		    "Time for which partitions had no leader, added up.");
+		    "Total time for which partitions had no leader.");
 	prom_seconds(w, "weir_partition_leaderless_seconds_total", (struct prom_labels){ 0 },
 		     t->leaderless_us);
-	prom_one(w, "kafka_server_replicamanager_isrshrinks_total", "counter",
-		 "Times that an ISR shrank.", t->isr_shrinks);
-	prom_one(w, "kafka_server_replicamanager_isrexpands_total", "counter",
-		 "Times that an ISR grew.", t->isr_expands);
+	prom_one(w, "kafka_server_replicamanager_isrshrinks_total", "counter", "ISR shrinks.",
+		 t->isr_shrinks);
+	prom_one(w, "kafka_server_replicamanager_isrexpands_total", "counter", "ISR expansions.",
+		 t->isr_expands);
 }
 
 static void answer_metrics(struct controller_http *s, struct http_ask *a)
@@ -211,18 +217,18 @@ static void answer_metrics(struct controller_http *s, struct http_ask *a)
 	struct writer w;
 
 	writer_init(&w, a->env->bufs, 1 << 13);
-	prom_family(&w, "weir_build_info", "gauge", "What runs here.");
+	prom_family(&w, "weir_build_info", "gauge", "Role, id and version of this node.");
 	prom_sample(&w, "weir_build_info",
 		    PROM_LABELS({ .name = "role", .text = STR("controller") },
 				{ .name = "node_id", .number = n->options->id },
 				{ .name = "version", .text = STR(WEIR_VERSION) }),
 		    1);
-	prom_one(&w, "weir_ready", "gauge", "1 while the controllers have one that decides.",
+	prom_one(&w, "weir_ready", "gauge", "1 while the quorum has an active controller.",
 		 quorum_leader(n->quorum) >= 0);
-	prom_one(&w, OF_CLUSTER("activecontrollercount"), "gauge", "1: it is this one.",
-		 n->is_active);
+	prom_one(&w, OF_CLUSTER("activecontrollercount"), "gauge",
+		 "1 if this controller is the active one.", n->is_active);
 	prom_one(&w, "kafka_controller_controllerstats_uncleanleaderelections_total", "counter",
-		 "Leaders that may lack records.", n->n_unclean);
+		 "Unclean elections: the new leader may lack records.", n->n_unclean);
 	put_quorum(&w, n);
 	put_traffic(&w, quorum_traffic(n->quorum));
 	put_rates(&w, s);
@@ -319,7 +325,8 @@ static void asked(void *arg, struct http_ask *a)
 	struct str path = a->request.path;
 
 	if (a->request.method == HTTP_POST)
-		http_say(a, 405, "nothing can be changed at a controller's port: ask a broker");
+		http_say(a, 405,
+			 "a controller's HTTP port is read-only: send the request to a broker");
 	else if (str_eq(path, STR("/metrics")))
 		answer_metrics(s, a);
 	else if (str_eq(path, STR("/livez")))
@@ -330,8 +337,8 @@ static void asked(void *arg, struct http_ask *a)
 		return;
 	else if (is_guarded(s->node))
 		http_say(a, 403,
-			 "This cluster is secured, and a controller takes no logins: ask at a "
-			 "broker's http.listener.");
+			 "This cluster is secured, and a controller does not authenticate HTTP "
+			 "clients: use a broker's http.listener.");
 	else if (str_eq(path, STR("/v1/cluster")))
 		answer_cluster(s->node, a);
 	else if (str_eq(path, STR("/v1/partitions")))
@@ -339,5 +346,5 @@ static void asked(void *arg, struct http_ask *a)
 	else if (str_eq(path, STR("/v1/events")))
 		answer_events(s->node, a);
 	else
-		http_say(a, 404, "there are " CONSOLE_PATHS);
+		http_say(a, 404, "the available paths are " CONSOLE_PATHS);
 }

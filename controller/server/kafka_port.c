@@ -229,10 +229,11 @@ static enum progress handle_oldest(struct kafka_client *c)
 		send_versions(c->session, x.head);
 		return ANSWERED;
 	}
-	log_warn("controller",
-		 "closing a Kafka client that came to a controller: give it a broker's address",
-		 F_STR("client_id", x.head.client_id), F_I64("api_key", x.head.api_key),
-		 F_I64("version", x.head.api_version));
+	log_warn(
+		"controller",
+		"closing a Kafka client that connected to a controller: give it a broker's address",
+		F_STR("client_id", x.head.client_id), F_I64("api_key", x.head.api_key),
+		F_I64("version", x.head.api_version));
 	return INVALID;
 }
 
@@ -363,7 +364,7 @@ static void cluster(struct node *n, int version, const void *from, void *to)
 	out->endpoint_type = ENDPOINT_CONTROLLER;
 	if (in->endpoint_type != ENDPOINT_CONTROLLER) {
 		out->error_code = KERR_MISMATCHED_ENDPOINT_TYPE;
-		out->error_message = STR("This is a controller: ask a broker, or use "
+		out->error_message = STR("This is a controller: connect to a broker, or use "
 					 "--bootstrap-controller.");
 		return;
 	}

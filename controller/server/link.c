@@ -213,7 +213,8 @@ static void on_silence(void *arg)
 	char reason[64];
 
 	if (now_us - l->silence.at_us > session_us / 4) {
-		log_warn("controller", "this process was asleep: every broker gets a fresh session",
+		log_warn("controller",
+			 "this controller was stalled: every broker gets a new session",
 			 F_I64("late_ms", (now_us - l->silence.at_us) / 1000));
 		MAP_FOR (slot, &n->links)
 			link_contact(slot->value);

@@ -36,7 +36,7 @@ enum err listener_sasl_resolve(const struct options *o, struct resolved *out, ch
 		(void)snprintf(
 			why, cap,
 			"controller listener %.*s has SASL, but cluster.secret.required=false "
-			"would let anybody in: remove that line",
+			"would accept unauthenticated connections: remove that line",
 			(int)login.listener.n, login.listener.at);
 		return ERR_INVALID;
 	}

@@ -260,7 +260,7 @@ static void reply(struct parked *p)
 {
 	if (p->rpc != NULL && rpc_reply(p->rpc, p->id, &p->result.reply.base) == ERR_LIMIT)
 		node_reply_error(p->rpc, p->id, KERR_UNKNOWN_SERVER_ERROR,
-				 "the answer is larger than a frame may be; ask for less at once");
+				 "the response exceeds the frame size limit; request less at once");
 	parked_free(p);
 }
 

@@ -44,12 +44,12 @@
 
 static const struct conf_row own[] = {
 	NUMBER("node.id", "controller.id", CONF_I32, node_id, 0, INT32_MAX, NULL,
-	       "This node's number; required."),
+	       "Id of this node; required."),
 	LIST("process.roles", NULL, process_roles, "",
-	     "With controller alone, options that only brokers read draw a warning."),
+	     "If the only role is controller, options that only brokers read cause a warning."),
 	LIST("listeners", NULL, listeners, "",
-	     "Where to listen: NAME://host:port, of several the one that "
-	     "controller.listener.names says."),
+	     "Address to listen on, NAME://host:port; of several, the one named in "
+	     "controller.listener.names."),
 	LIST("controller.listener.names", NULL, controller_names, "CONTROLLER",
 	     "Names of the listeners that brokers and the CLI connect to."),
 	STRING("listener.security.protocol.map", NULL, security_map, "",
@@ -57,31 +57,31 @@ static const struct conf_row own[] = {
 	LIST("controller.quorum.voters", NULL, quorum_voters, "",
 	     "id@host:port of each controller: the voters of a new cluster."),
 	LIST("controller.quorum.bootstrap.servers", NULL, quorum_servers, "",
-	     "host:port of the controllers: whom a further controller asks."),
+	     "host:port of the controllers that a joining controller contacts."),
 	NUMBER("controller.quorum.fetch.timeout.ms", NULL, CONF_I64, election_ms, 10, INT32_MAX,
 	       "500",
-	       "Silence of the active controller after which another one is elected, at most twice "
-	       "as long; the end of its connection counts at once."),
+	       "Time without contact with the active controller after which another one is elected "
+	       "(at most twice this); a closed connection starts an election at once."),
 	STRING("controller.http.listener", "admin.listeners", http_listener, "",
-	       "host:port for people and monitors: /console, /metrics, /livez, /readyz and "
-	       "/v1/...; "
-	       ":port is every address, empty is none."),
+	       "host:port of the HTTP listener: /console, /metrics, /livez, /readyz and /v1/...; "
+	       ":port listens on every address, empty disables it."),
 	PATHS("metadata.log.dir", NULL, metadata_dir, "", "Directory of the metadata log."),
 	PATHS("log.dirs", "log.dir", log_dirs, "",
-	      "Without metadata.log.dir the metadata log lies in a folder weir-controller of the "
-	      "first of these."),
+	      "Without metadata.log.dir, the metadata log is kept in weir-controller under the "
+	      "first of these directories."),
 	STRING("log.level", NULL, log_level, "info",
-	       "What is logged: error, warn, info or debug; of single areas, too: "
-	       "info,quorum=debug.  The brokers' cluster-wide config counts first.",
+	       "Log level: error, warn, info or debug; can be set per area: info,quorum=debug.  "
+	       "The brokers' cluster-wide config takes precedence.",
 	       .check = log_levels_check),
 	STRING("cluster.id", NULL, cluster_id, "",
-	       "Id of the cluster; without it a new one is made at the first start."),
+	       "Id of the cluster; if not set, one is generated at the first start."),
 	STRING("cluster.secret.file", NULL, secret_file, "",
-	       "A file with the secret by which brokers and controllers know each other, the same "
-	       "in every node's.  Without it whoever connects to a controller may do anything."),
+	       "File with the secret by which brokers and controllers authenticate each other, the "
+	       "same on every node.  Without it, any client that connects to a controller may do "
+	       "anything."),
 	FLAG("cluster.secret.required", secret_required, "true",
-	     "Whether nodes without the secret are turned away; false while it is brought into a "
-	     "running cluster."),
+	     "Whether nodes without the secret are rejected; set it to false while adding the "
+	     "secret to a running cluster."),
 	STRING("sasl.mechanism.controller.protocol", NULL, sasl.mechanism, "SCRAM-SHA-256",
 	       NODE_LOGIN_MECHANISM_DOC),
 	STRING("sasl.jaas.config", NULL, sasl.jaas, "",
@@ -93,27 +93,28 @@ static const struct conf_row own[] = {
 	STRING("super.users", NULL, sasl.super_users, "",
 	       "With SASL on the listener: the PLAIN users that may act as nodes."),
 	STRING("cluster.admin.file", NULL, admin_file, "",
-	       "A client's properties with the first user of a cluster that has none. The active "
-	       "controller writes it, with a password of chance, where it is missing."),
+	       "Client properties file with the first user of a cluster that has none. If the file "
+	       "is missing, the active controller writes it with a random password."),
 	NUMBER("broker.session.timeout.ms", NULL, CONF_I64, session_timeout_ms, 1, INT32_MAX,
 	       "9000", "A broker that is silent for this long is fenced."),
 	NUMBER("broker.disconnect.grace.ms", NULL, CONF_I64, disconnect_grace_ms, 0, INT32_MAX,
 	       "30",
-	       "How long a broker whose connection closed may take to come back before it is "
+	       "How long a broker whose connection closed may take to reconnect before it is "
 	       "fenced.",
 	       "0|30|1000"),
 	NUMBER("broker.stall.max.ms", NULL, CONF_I64, stall_max_ms, 1, INT32_MAX, "1000",
-	       "How long a broker may stand still.  One that is silent for longer is fenced before "
-	       "its session is over if other brokers get no answer from it either.",
+	       "How long a broker may stall.  A broker that is silent for longer is fenced before "
+	       "its session expires if other brokers get no response from it either.",
 	       "100|1000|60000"),
 	NUMBER("cluster.clock.tolerance.ms", NULL, CONF_I64, clock_tolerance_ms, 1000,
 	       INT64_MAX / 4, "30000",
-	       "A broker whose clock is further than this from the majority of the nodes deletes "
-	       "and expires nothing by time, and uses the majority's time."),
+	       "A broker whose clock is further than this from that of the majority of the nodes "
+	       "deletes and expires nothing by time, and uses the majority's time."),
 	FLAG("auto.leader.rebalance.enable", rebalance_enable, "true",
-	     "Give leadership back to preferred replicas from time to time.", "true|false"),
+	     "Periodically move leadership back to the preferred replicas.", "true|false"),
 	NUMBER("leader.imbalance.check.interval.seconds", NULL, CONF_I64, rebalance_interval_s, 1,
-	       INT32_MAX, "300", "How often to give leadership back.", "1|5|300"),
+	       INT32_MAX, "300", "How often leadership is moved back to the preferred replicas.",
+	       "1|5|300"),
 	NUMBER("unclean.leader.election.interval.ms", NULL, CONF_I64, unclean_interval_ms, 1,
 	       INT32_MAX, "300000", "How often to try an unclean election where topics allow it.",
 	       "100..5000"),
@@ -123,13 +124,14 @@ static const struct conf_row own[] = {
 	       "512..20971520"),
 	FLAG("delete.topic.enable", delete_topic_enable, "true", "Whether topics may be deleted."),
 	NUMBER("num.partitions", NULL, CONF_I32, num_partitions, 1, 10000, "1",
-	       "Partitions of a topic that says nothing."),
+	       "Default number of partitions of a new topic."),
 	NUMBER("default.replication.factor", NULL, CONF_I32, replication_factor, -1,
 	       IMAGE_REPLICAS_MAX, "-1",
-	       "Replicas of a topic that says nothing; -1: three, or as many as there are "
-	       "brokers."),
+	       "Default replication factor of a new topic; -1: three, or the number of brokers if "
+	       "there are fewer."),
 	NUMBER("min.insync.replicas", NULL, CONF_I32, min_insync, -1, IMAGE_REPLICAS_MAX, "-1",
-	       "Set for a new topic that says nothing; -1: 2 with three replicas or more."),
+	       "Value given to a new topic that does not set it; -1: 2 with three or more "
+	       "replicas."),
 };
 
 static enum err find_listener(struct options *, struct resolved *, char *why, size_t cap);
@@ -215,9 +217,8 @@ enum err options_resolve(struct options *o, struct resolved *out, char *why, siz
 
 	*out = (struct resolved){ .dir = "" };
 	if (o->node_id < 0) {
-		(void)snprintf(
-			why, cap,
-			"node.id is not set: give every controller and broker a number of its own");
+		(void)snprintf(why, cap,
+			       "node.id is not set: give every controller and broker a unique id");
 		return ERR_INVALID;
 	}
 	if (dir.n == 0 || dir.n > sizeof(out->dir) - 32) {
@@ -303,7 +304,7 @@ static enum err find_servers(const struct options *o, struct resolved *out, char
 	q->self = out->listen;
 	while (str_cut(&rest, ',', &one)) {
 		struct quorum_server *s = &q->servers[q->n_servers];
-		const char *wrong = "is one too many";
+		const char *wrong = "exceeds the maximum number of controllers";
 
 		one = str_trim(one);
 		if (one.n == 0)

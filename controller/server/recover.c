@@ -44,7 +44,8 @@ enum err recover_open(struct env *env, const char *dir, struct recover *r, char 
 
 	if (e != ERR_OK || r->image->n_voters > 0)
 		return e;
-	(void)snprintf(why, cap, "%s has no metadata of a quorum: nothing can begin from it", dir);
+	(void)snprintf(why, cap, "%s has no metadata of a quorum: there is nothing to recover from",
+		       dir);
 	recover_close(r);
 	return ERR_NOT_FOUND;
 }
@@ -60,7 +61,7 @@ enum err recover_open_any(struct env *env, const char *dir, struct recover *r, c
 		return e;
 	r->image = image_new();
 	if ((e = uuid_parse(str_of(r->home.directory_id), &r->directory)) != ERR_OK)
-		(void)snprintf(why, cap, "%s/meta.properties: directory.id is no id", dir);
+		(void)snprintf(why, cap, "%s/meta.properties: directory.id is not a valid id", dir);
 	if (e == ERR_OK)
 		e = read_log(r, &end, why, cap);
 	if (e == ERR_OK)
@@ -90,7 +91,7 @@ static void take_record(void *arg, const struct mlog_head *h, const uint8_t *at,
 	r->term = i64_max(r->term, h->epoch);
 	if (m != NULL) {
 		if (image_apply(r->image, m) != ERR_OK)
-			log_warn("controller", "a metadata record makes no sense here",
+			log_warn("controller", "a metadata record cannot be applied",
 				 F_I64("offset", h->offset));
 		if (m->has_time_ms)
 			r->last_ms = m->time_ms;
@@ -122,8 +123,8 @@ static enum err read_state(struct recover *r, int64_t end, char *why, size_t cap
 	e = quorum_state_look(r->env, r->dir, &file, &arena, &state, why, cap);
 	if (e == ERR_OK && (state == NULL ? r->image->n_voters > 0 : end < file.log_end)) {
 		(void)snprintf(why, cap,
-			       "%s: %s: put back what is missing, or take the directory of "
-			       "another controller",
+			       "%s: %s: restore the missing files, or use the directory of another "
+			       "controller",
 			       r->dir,
 			       state == NULL ? "quorum-state is missing"
 					     : "the metadata log ends before what was on disk");

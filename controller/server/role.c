@@ -48,7 +48,7 @@ static struct image *everything(struct node *n)
 		Weir__MetadataRecord *m = mlog_unpack(&n->scratch, e->at, e->n);
 
 		if (m == NULL || image_apply(im, m) != ERR_OK)
-			log_warn("controller", "a record that makes no sense here was skipped",
+			log_warn("controller", "skipped a record that cannot be applied",
 				 F_I64("offset", im->offset));
 		arena_reset(&n->scratch);
 	}
@@ -135,7 +135,7 @@ void node_resign(struct node *n)
 {
 	bool is_planned = n->left != NULL || quorum_was_transferred(n->quorum);
 
-	log_warn_if(!is_planned, "controller", "not active any more",
+	log_warn_if(!is_planned, "controller", "no longer the active controller",
 		    F_I64("term", quorum_term(n->quorum)),
 		    F_I64("active", quorum_leader(n->quorum)));
 	n->is_active = false;
@@ -163,7 +163,7 @@ void node_leave(struct node *n, void (*left)(void *arg), void *arg)
 	n->left_arg = arg;
 	n->leave_until_us = env_mono_us(n->env) + (leads ? LEAVE_MS * 1000 : 0);
 	if (leads)
-		log_info("controller", "stopping: another controller is to be active first",
+		log_info("controller", "stopping: handing over to another controller first",
 			 F_I64("term", quorum_term(n->quorum)));
 	timer_after_ms(n->env, &n->leaving, 0);
 }
@@ -219,8 +219,7 @@ static void follow(struct node *n, int64_t end)
 		if (m != NULL && n->is_active && e->epoch == quorum_term(n->quorum))
 			counters_record(&n->tally, n->stable, m, env_wall_ms(n->env));
 		if (m == NULL || image_apply(n->stable, m) != ERR_OK)
-			log_warn("controller",
-				 "a metadata record that makes no sense here was skipped",
+			log_warn("controller", "skipped a metadata record that cannot be applied",
 				 F_I64("offset", n->stable->offset));
 		is_new |= m != NULL && m->body_case == WEIR__METADATA_RECORD__BODY_CONFIG;
 		arena_reset(&n->scratch);
@@ -236,7 +235,7 @@ static void on_replay(void *arg, int64_t offset, const Weir__MetadataRecord *m)
 	struct node *n = arg;
 
 	if (image_apply(n->stable, m) != ERR_OK)
-		log_warn("controller", "a record of the snapshot that makes no sense was skipped",
+		log_warn("controller", "skipped a snapshot record that cannot be applied",
 			 F_I64("offset", offset), F_I64("kind", m->body_case));
 }
 
@@ -293,8 +292,8 @@ static void on_failed(void *arg, enum err e)
 	struct node *n = arg;
 
 	log_error("controller",
-		  "the metadata log cannot be written; stopping, because nothing more can be "
-		  "promised",
+		  "the metadata log cannot be written; stopping, because changes can no longer be "
+		  "made durable",
 		  F_Z("dir", n->options->dir), F_Z("error", err_text(e)));
 	if (n->is_stopped)
 		return;
@@ -375,7 +374,7 @@ static void send_elsewhere(struct waiting *w)
 		text_printf(&t, "controller %d is not active: a broker has seen newer metadata",
 			    n->options->id);
 	else if (leader == n->options->id) /* it waited here while we were elected */
-		text_printf(&t, "controller %d was just elected: ask again", leader);
+		text_printf(&t, "controller %d was just elected: retry", leader);
 	else if (leader >= 0)
 		text_printf(&t, "controller %d is not active, %d is", n->options->id, leader);
 	else

@@ -64,11 +64,10 @@ void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 		break;
 	case WEIR__REQUEST__BODY_ELECT_LEADERS:
 		if (consent_is_missing(s, q->elect_leaders)) {
-			node_reply_error(
-				s->rpc, id, KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE,
-				"a partition lost its last leader while this was asked, and "
-				"nobody has agreed to lose what only that one had; look at what "
-				"would be lost, and ask again");
+			node_reply_error(s->rpc, id, KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE,
+					 "a partition lost its last leader during this request, "
+					 "and the loss of the records that only that leader had "
+					 "was not confirmed; review what would be lost, and retry");
 			return;
 		}
 		cmd.kind = CTL_ELECT_LEADERS;

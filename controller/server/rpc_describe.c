@@ -53,9 +53,9 @@ void rpc_describe_call(struct session *s, uint64_t id, const Weir__Request *q)
 	default: UNREACHABLE();
 	}
 	if (rpc_reply(s->rpc, id, &out.base) == ERR_LIMIT)
-		node_reply_error(
-			s->rpc, id, KERR_UNKNOWN_SERVER_ERROR,
-			"the answer is larger than a frame may be; read the log in pieces instead");
+		node_reply_error(s->rpc, id, KERR_UNKNOWN_SERVER_ERROR,
+				 "the response exceeds the frame size limit; read the log in "
+				 "chunks instead");
 	arena_reset(&n->scratch);
 }
 
@@ -226,11 +226,13 @@ static const char *read_snapshot(struct node *n, const Weir__ReadSnapshot *m, We
 	struct piece p = { .skip = m->from, .bytes_max = m->in_pieces ? PIECE_BYTES : WHOLE_BYTES };
 
 	if (im == NULL)
-		return "that state is not held any more: read it from the beginning";
+		return "that metadata snapshot is no longer available: read it again from the "
+		       "beginning";
 	raw_init(&p.raw, &n->scratch, 2);
 	image_dump(im, add_record, &p);
 	if (p.is_cut && !m->in_pieces)
-		return "the metadata is too large for one answer: a newer weir reads it in pieces";
+		return "the metadata is too large for one response: a newer weir reads it in "
+		       "chunks";
 	if (p.is_cut && !m->has_offset)
 		hold_for_reader(n);
 	*snap = (Weir__Snapshot)WEIR__SNAPSHOT__INIT;

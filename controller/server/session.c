@@ -23,10 +23,10 @@ void session_end(struct session *s, enum session_end how)
 bool session_may_register(const struct session *s, int32_t broker, struct text *why)
 {
 	if (s->visitor != NULL)
-		text_printf(why, "this connection is a controller's: broker %d needs its own",
+		text_printf(why, "this connection belongs to a controller: broker %d needs its own",
 			    broker);
 	else if (s->link != NULL && s->link->id != broker)
-		text_printf(why, "this connection is broker %d's: broker %d needs its own",
+		text_printf(why, "this connection belongs to broker %d: broker %d needs its own",
 			    s->link->id, broker);
 	return why->n == 0;
 }

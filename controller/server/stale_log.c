@@ -15,10 +15,9 @@ static void explain_lack(const struct node *n, struct text *why)
 	text_printf(
 		why,
 		"controller %d lacks metadata that broker %d has seen (up to offset %lld), as "
-		"after a restore from a backup, and decides nothing. If no controller with the "
+		"after a restore from a backup, and stays inactive. If no controller with the "
 		"newer metadata can be started, %s, and recover only one. Run for controller %d: "
-		"weir quorum recover "
-		"%s %s",
+		"weir quorum recover %s %s",
 		n->options->id, b->broker, (long long)b->offset,
 		b->has_image ? "keep the brokers running, stop all controllers"
 			     : "the newer changes are lost, because the broker was restarted; the "

@@ -128,7 +128,7 @@ void suspects_looked(struct session *s, const Weir__Looked *m)
 
 	if (s->link == NULL || at == NULL || at->epoch != m->broker_epoch)
 		return;
-	log_debug("controller", "a broker looked at a silent one", F_I64("broker", s->link->id),
+	log_debug("controller", "a broker probed a silent broker", F_I64("broker", s->link->id),
 		  F_I64("silent", m->id), F_I64("answered", m->has_answered));
 	if (m->has_answered)
 		suspect_heard(&at->suspect, env_mono_us(s->node->env));

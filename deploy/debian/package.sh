@@ -46,8 +46,8 @@ Section: database
 Priority: optional
 Installed-Size: $(du -sk "$tree/usr" | cut -f 1)
 Description: replicated log that speaks Apache Kafka's protocol
- Brokers store records and serve Kafka's clients, controllers decide who leads,
- and the command weir looks after them.  Nodes are started by the administrator:
+ Brokers store records and serve Kafka's clients, controllers elect leaders,
+ and the command weir administers them.  Nodes are started by the administrator:
  installing or upgrading the package starts and restarts nothing.
 END
 echo /etc/needrestart/conf.d/weir.conf >"$tree/DEBIAN/conffiles"

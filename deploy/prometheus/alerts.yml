@@ -1,4 +1,4 @@
-# What an operator of Weir must know.  `next` is the command that goes on from there.  alerts_test.yml has an example of each.
+# Alerts for a Weir cluster.  `next` is the command to run first.  alerts_test.yml has an example of each.
 groups:
   - name: weir
     rules:
@@ -8,7 +8,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions have no leader: they take no records and give none"
+          summary: "{{ $value }} partitions have no leader: they cannot be written or read"
           next: weir topics find --offline
       - alert: WeirWritesRefused
         expr: sum by (cluster) (kafka_server_replicamanager_underminisrpartitioncount) > 0
@@ -34,7 +34,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} controllers decide; without one no leader is replaced"
+          summary: "{{ $value }} controllers are active; exactly one is needed to replace failed leaders"
           next: weir quorum describe
       - alert: WeirRecordsMayBeLost
         expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0
@@ -84,7 +84,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} controllers with a vote are not heard of"
+          summary: "{{ $value }} voting controllers are unreachable"
           next: weir quorum describe
       - alert: WeirDiskFillsUp
         expr: predict_linear(weir_log_dir_free_bytes[1h], 4 * 3600) < 0 or weir_log_dir_free_bytes / weir_log_dir_size_bytes < 0.1
@@ -98,14 +98,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the check of {{ $labels.check }} fails"
+          summary: "The health check of {{ $labels.check }} fails"
           next: weir cluster check
       - alert: WeirConnectionsNearLimit
         expr: process_open_fds{job="weir"} / (process_max_fds{job="weir"} > 0) > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of the files and connections that it may have"
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file descriptor limit in use"
           next: weir cluster check
 
       # ---- clients wait ----
@@ -114,7 +114,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A transaction has been open for long, and readers of committed data wait behind it"
+          summary: "A long-running transaction blocks read_committed consumers"
           next: weir txn list
       - alert: WeirTransactionsTimeOut
         expr: sum by (cluster) (increase(weir_transactions_timed_out_total[15m])) > 3
@@ -128,14 +128,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "One produce in a hundred takes longer than {{ $value | humanizeDuration }} on {{ $labels.instance }}"
+          summary: "The 99th percentile of produce latency is {{ $value | humanizeDuration }} on {{ $labels.instance }}"
           next: weir cluster top
       - alert: WeirGroupStuck
         expr: weir_consumergroup_stuck == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.consumergroup }} has members, records wait, and nothing is committed"
+          summary: "{{ $labels.consumergroup }} has members and lag, but commits no offsets"
           next: weir groups describe {{ $labels.consumergroup }}
       - alert: WeirGroupBehind
         expr: weir_consumergroup_lag_seconds > 600

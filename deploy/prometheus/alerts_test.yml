@@ -14,7 +14,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: a, check: certificates}
             exp_annotations:
-              summary: "the check of certificates fails"
+              summary: "The health check of certificates fails"
               next: weir cluster check
   - name: partitions lose their leader
     interval: 30s
@@ -28,7 +28,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: a}
             exp_annotations:
-              summary: "4 partitions have no leader: they take no records and give none"
+              summary: "4 partitions have no leader: they cannot be written or read"
               next: weir topics find --offline
 
   - name: fewer than min.insync.replicas, on two brokers
@@ -112,7 +112,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: a}
             exp_annotations:
-              summary: "0 controllers decide; without one no leader is replaced"
+              summary: "0 controllers are active; exactly one is needed to replace failed leaders"
               next: weir quorum describe
       - eval_time: 4m
         alertname: WeirRecordsMayBeLost
@@ -141,7 +141,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: a}
             exp_annotations:
-              summary: "1 controllers with a vote are not heard of"
+              summary: "1 voting controllers are unreachable"
               next: weir quorum describe
 
   - name: clients wait
@@ -167,14 +167,14 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: b1}
             exp_annotations:
-              summary: "One produce in a hundred takes longer than 910ms on b1"
+              summary: "The 99th percentile of produce latency is 910ms on b1"
               next: weir cluster top
       - eval_time: 20m
         alertname: WeirGroupStuck
         exp_alerts:
           - exp_labels: {severity: warning, consumergroup: billing}
             exp_annotations:
-              summary: "billing has members, records wait, and nothing is committed"
+              summary: "billing has members and lag, but commits no offsets"
               next: weir groups describe billing
       - eval_time: 20m
         alertname: WeirGroupBehind
@@ -188,7 +188,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: b1, job: weir}
             exp_annotations:
-              summary: "b1 has 90% of the files and connections that it may have"
+              summary: "b1 has 90% of its file descriptor limit in use"
               next: weir cluster check
 
   - name: transactions, credentials and unread records
@@ -208,7 +208,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: a}
             exp_annotations:
-              summary: "A transaction has been open for long, and readers of committed data wait behind it"
+              summary: "A long-running transaction blocks read_committed consumers"
               next: weir txn list
       - eval_time: 20m
         alertname: WeirTransactionsTimeOut

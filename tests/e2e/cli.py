@@ -101,7 +101,7 @@ def a_closed_descriptor_is_never_reused():
     refused(7, "local", "status", "--dir", "/nonexistent/weir", says="weir local up")
     refused(7, "log", "dump", "/nonexistent/0.log", says="no such file")
     refused(2, "log", "dump", "/nonexistent/0.index", says="weir log index")
-    refused(1, "groups", "import", "/", says="a directory, where a file is needed")
+    refused(1, "groups", "import", "/", says="is a directory, not a file")
     refused(2, "groups", "reset-offsets", "", "t", "--to", "0", says="name is empty")
     refused(3, "topics", "list", "-b", "127.0.0.1:1", says="127.0.0.1:1 (refused)")
     refused(3, "topics", "list", "--controller", "127.0.0.1:1", says="127.0.0.1:1 (refused)")
@@ -479,7 +479,7 @@ def without_a_majority_of_controllers_it_says_who_is_missing():
         dead = [n for n in (101, 102, 103) if n != left]
         for n in dead:
             c.weir("local", "kill", str(n))
-        says = f"controller {left} sees 1 of 3 voters, a majority is needed; not there: {dead[0]} {dead[1]}"
+        says = f"controller {left} sees 1 of 3 voters, a majority is needed; unreachable: {dead[0]} {dead[1]}"
         # Elected between the two kills it may take one that it cannot carry out, and others do so later.
         wait_for(lambda: says in c.weir("topics", "create", "perhaps", "--timeout", "1", check=False).stderr, 20,
                  "it to be said")
@@ -689,7 +689,7 @@ def purge_deletes_what_up_has_made_and_nothing_else():
         expect_eq(weir("local", "purge", "--dir", d, "--yes")[:2], (0, f"deleted {d}\n"), "purge of its logs")
         os.makedirs(d + "/broker-1/mine")
         open(d + "/broker-1/notes", "w").close()
-        refused(1, *up, d + "/broker-1/notes", says="a file, where a directory is needed")
+        refused(1, *up, d + "/broker-1/notes", says="is a file, not a directory")
         expect_eq(weir(*up, d, "-c", f"log.dirs={d}/broker-1/disk")[0], 0, "up")
         expect("stay there" in weir("local", "purge", "--dir", d, "--yes")[1], "purge does not say that it left something")
         expect_eq((os.listdir(d), sorted(os.listdir(d + "/broker-1"))), (["broker-1"], ["mine", "notes"]), "what is left")

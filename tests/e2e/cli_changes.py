@@ -166,7 +166,7 @@ def a_fenced_broker_stays_out_until_it_is_let_in():
         c.weir("leaders", "elect", "t-0")
         expect_eq(c.partition("t")["leader"], 1, "the leader")
         causes = [e["cause"] for e in c.json("events", "broker 1", "--type", "broker")["items"]]
-        expect("fenced by an operator" in causes and "let in by an operator" in causes, f"{causes}")
+        expect("fenced by an operator" in causes and "fence lifted by an operator" in causes, f"{causes}")
         check = c.weir("cluster", "check", "--nagios")
         expect(check.stdout.startswith("WEIR OK - ") and "offline=0" in check.stdout, check.stdout)
 

@@ -87,7 +87,7 @@ def a_broker_without_descriptors_is_named_by_the_others():
         was = resource.prlimit(pid, resource.RLIMIT_NOFILE)
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (len(os.listdir(f"/proc/{pid}/fd")) + 8, was[1]))
         c.bootstrap = bootstrap
-        wait_for(lambda: judged(c, "connections", "broker 2 turns clients away"), 10, "the broker to be named")
+        wait_for(lambda: judged(c, "connections", "broker 2 rejects connections"), 10, "the broker to be named")
         resource.prlimit(pid, resource.RLIMIT_NOFILE, was)
         wait_for(lambda: c.weir("cluster", "health", check=False).returncode == 0, 10, "clients to be taken again")
 
@@ -100,7 +100,7 @@ def replicas_that_share_a_rack_are_told():
                 f.write(f"broker.rack={rack}\n")
             c.restart(broker)
         c.weir("topics", "create", "t", "--replicas", "1,2")
-        expect(judged(c, "racks", "1 of 1 partitions would be gone with one rack of 2"), c.weir("cluster", "check", check=False).stdout)
+        expect(judged(c, "racks", "1 of 1 partitions would lose all replicas with one rack of 2"), c.weir("cluster", "check", check=False).stdout)
 
 
 @test

@@ -263,7 +263,7 @@ def the_note_on_min_insync_replicas_is_true():
     with Cluster(1) as c:
         c.create("t", rf=1)
         done = c.weir("configs", "set", "topics/t", "min.insync.replicas=2")
-        expect("acks=all needs only those" in done.stdout + done.stderr, str(done))
+        expect("acks=all needs all of them" in done.stdout + done.stderr, str(done))
         send_ok(producer(c), "t", b"x")
 
 

@@ -168,7 +168,7 @@ def a_controller_that_would_be_open_does_not_start() -> None:
         (nodes.dir / "broken.conf").write_text(JAAS.replace('"app-pw";', '"app-pw"'), encoding="utf-8")
         for node, options, words in (
                 (101, "", "a username and a password"),
-                (101, f"{login}cluster.secret.required=false", "would let anybody in"),
+                (101, f"{login}cluster.secret.required=false", "would accept unauthenticated"),
                 (101, f"{login}sasl.mechanism.controller.protocol=GSSAPI", "cluster.secret.file"),
                 (101, f"java.security.auth.login.config={nodes.dir}/missing.conf", "missing.conf: No such file"),
                 (101, f"java.security.auth.login.config={nodes.dir}/broken.conf", "broken.conf:9: a login module"),

@@ -95,7 +95,7 @@ def few_descriptors_are_told_before_anything_fails():
             return next((f["detail"] for f in found if f["check"] == "connections"), "")
         expect_eq(door(), "", "what health says of connections")
         callers = [socket.create_connection(("127.0.0.1", c.brokers[1]["port"])) for _ in range(LIMIT - 22 - open_files(c))]
-        wait_for(lambda: "will soon turn clients away" in door(), 10, "health to say so")
+        wait_for(lambda: "will soon reject connections" in door(), 10, "health to say so")
         for s in callers:
             s.close()
         wait_for(lambda: not door(), 10, "health to be content again")

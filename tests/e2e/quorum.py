@@ -228,7 +228,7 @@ def what_cannot_change_the_quorum_is_said_at_once():
         lead = leader(c)
         expect_eq(c.weir("quorum", "transfer-leader", str(lead)).stdout, f"controller {lead} leads already\n", "to itself")
         got = c.weir("quorum", "add-voter", "999", "--timeout", "600", check=False)
-        expect(got.returncode == 1 and "no controller 999 is in sight" in got.stderr, got.stderr)
+        expect(got.returncode == 1 and "no controller 999 is connected" in got.stderr, got.stderr)
 
 
 @test
@@ -251,7 +251,7 @@ def a_new_quorum_names_who_is_missing_and_who_is_there_instead():
                 with open(os.path.join(folder, f"{node}.log")) as f:
                     return words in f.read()
             wait_for(lambda: told(201, "controller 203 is missing, and 204 answers"), 30, "201 to name both")
-            wait_for(lambda: told(204, "controller 203 is missing, for this one has its address"), 30, "204 to see it")
+            wait_for(lambda: told(204, "controller 203 is missing, because this one has its address"), 30, "204 to see it")
             got = subprocess.run([os.path.join(BUILD, "weir"), "--controller", f"127.0.0.1:{base}", "quorum"],
                                  stderr=subprocess.PIPE, text=True, timeout=60)
             expect(got.returncode != 0 and "203 is missing, and 204 answers" in got.stderr, got.stderr)
@@ -275,7 +275,7 @@ def an_active_controller_that_is_asked_to_stop_hands_over():
                 print(f"    topic created {(time.monotonic() - began) * 1000:.0f} ms after {old} was asked to stop")
                 wait_for(lambda pid=pid: not is_alive(pid), 5, f"controller {old} to end")
                 text = c.log_text(old)
-                expect("another controller is to be active first" in text and "not active any more" in text,
+                expect("handing over to another controller first" in text and "no longer the active controller" in text,
                        f"controller {old} ended as the active one")
                 c.restart(old)
                 caught_up(c, controllers(c))

@@ -10,7 +10,7 @@ from confluent_kafka import Consumer, KafkaException, Producer
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 
 # True warnings about a machine that is too busy to run the processes in time.
-OVERLOAD = re.compile("does not answer|not on our connection|was asleep|why=.?timed? ?out")
+OVERLOAD = re.compile("does not answer|not on our connection|was asleep|was stalled|why=.?timed? ?out")
 
 
 def write_transactions(c: Cluster, stop: threading.Event) -> None:
@@ -96,7 +96,7 @@ def planned_operations_log_no_warning() -> None:
         controllers = c.nodes.keys() - c.brokers.keys()
         wait_for(lambda: any(re.search("WARN .* broker fenced broker=1 ", c.log_text(n)) for n in controllers), 90,
                  "a crash to be logged as a warning")
-        expect("not active any more" in "".join(map(c.log_text, controllers)), "no controller has handed over")
+        expect("no longer the active controller" in "".join(map(c.log_text, controllers)), "no controller has handed over")
 
 
 main()

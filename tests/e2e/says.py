@@ -39,7 +39,7 @@ def an_address_that_cannot_be_listened_on():
         for program, path in files(d, "192.0.2.1:9093"):
             code, out = run(program, path)
             expect_eq(code, 1, f"{program}'s exit code ({out})")
-            expect("cannot listen on 192.0.2.1:9093: that is no address of this machine" in out, out)
+            expect("cannot listen on 192.0.2.1:9093: the address does not belong to this machine" in out, out)
 
 
 @test
@@ -93,10 +93,10 @@ def the_simulator_names_what_it_does_not_know():
     expect_eq(code, 2, f"exit code ({out})")
     expect("there is no scene nosuch" in out and out.count("\n") > 20, out)
     for args, says in ((("--kill-rate", "20"), "a RATE, like 20/min"),
-                       (("--set", "broker:nosuch=1"), "of an option that there is"),
+                       (("--set", "broker:nosuch=1"), "with an existing option"),
                        (("--nosuch", "3"), "there is no --nosuch"),
-                       (("--brokers", "1000"), "it wants 1 to "),
-                       (("--seeds", "none"), "what is --seeds none")):
+                       (("--brokers", "1000"), "the value must be 1 to "),
+                       (("--seeds", "none"), "invalid argument --seeds none")):
         code, out = run("weir-sim", *args)
         expect_eq(code, 2, f"{args} ({out})")
         expect(says in out, out)

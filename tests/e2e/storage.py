@@ -181,7 +181,7 @@ def bits_that_flip_anywhere_are_found_and_mended():
         expect(sum("it is mended" in line for b in c.brokers for line in c.log_text(b).splitlines()) >= 15,
                "each is told in the log")
         equal_replicas(c, "t")
-        wait_for(lambda: "had rotted since it started" in c.weir("cluster", "check", check=False).stdout, 20,
+        wait_for(lambda: "has repaired" in c.weir("cluster", "check", check=False).stdout, 20,
                  "health to tell of it")
 
 

@@ -83,11 +83,11 @@ def a_certificate_that_others_would_not_know_is_refused():
     with TlsCluster(brokers=1) as c:
         serial = c.shake(1)[1]
         stranger = Authority(c.dir, "stranger")
-        for authority, more, words in ((stranger, {}, "signed by nobody"), (c.ca, {"days": -1}, "has expired"),
+        for authority, more, words in ((stranger, {}, "not signed by a"), (c.ca, {"days": -1}, "has expired"),
                                        (c.ca, {"subject": "/O=Acme/CN=other"}, "ssl.allow.dn.changes")):
             authority.issue(c.keys(1), **more)
             line = wait_for(lambda: next((x for x in c.log_text(1).splitlines() if words in x), None), 20, f"a line with {words}")
-            expect("the old ones stay in force" in line, line)
+            expect("the old ones stay in use" in line, line)
             expect_eq(c.shake(1)[1], serial, "the certificate in force")
 
 
@@ -135,7 +135,7 @@ def clients_with_each_version_and_kind_of_file():
 @test
 def who_has_the_wrong_port_is_told_so_in_the_log():
     with TlsCluster(brokers=1) as c:
-        for bootstrap, protocol, words in ((c.outside(), "plaintext", r"in the clear.*security\.protocol"),
+        for bootstrap, protocol, words in ((c.outside(), "plaintext", r"plaintext.*security\.protocol"),
                                            (c.bootstrap, "ssl", r"TLS.*port")):
             subprocess.run(["kcat", "-b", bootstrap, "-X", f"security.protocol={protocol}", "-L", "-m", "2"],
                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=60 * PATIENCE)
@@ -199,7 +199,7 @@ def the_command_line_speaks_tls_and_says_what_is_wrong():
             return c.weir(*args, "-b", c.outside(), "--command-config", os.path.join(c.dir, name), check=False)
         expect_eq(run("c", "topics", "create", "t").returncode, 0, "exit code")
         expect("t" in run("c", "topics", "list", "-o", "name").stdout.split(), "t is not listed")
-        for name, words in (("stranger", "signed by nobody whom we trust"), ("nameless", "wants a certificate of ours")):
+        for name, words in (("stranger", "not signed by a trusted CA"), ("nameless", "requires a client certificate")):
             done = run(name, "topics", "list")
             expect(done.returncode == 3 and words in done.stderr, f"{name}: {done.returncode} {done.stderr}")
 

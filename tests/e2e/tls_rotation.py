@@ -137,7 +137,7 @@ def a_broker_reaches_its_controller_with_the_stores_that_were_set() -> None:
         for config in configs:
             expect_refusal(c, "not for a TLS client", "brokers/1", config)
         stranger = Authority(c.dir, "stranger", days=5)
-        expect_refusal(c, "signed by nobody", "brokers/1",
+        expect_refusal(c, "not signed by a", "brokers/1",
                        f"listener.name.controller.ssl.truststore.location={stranger.pem}")
         serial = c.ca.issue(pem)
         c.weir("configs", "set", "brokers/1", *configs)

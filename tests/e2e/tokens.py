@@ -117,7 +117,7 @@ def keys_come_and_go_without_a_restart():
         send_ok(producer(c, **c.login(lambda: c.provider.token("second"))), "t", b"a new key")
         c.provider.publish(["second"])
         wait_for(lambda: verdict(c.offer("first")) == "refused", 20, "the old key to go")
-        c.refused_for("no key of the set fits", c.provider.token("first"))
+        c.refused_for("no key in the key set matches", c.provider.token("first"))
         os.remove(c.provider.file)
         os.mkfifo(c.provider.file)
         c.says("no plain file")

@@ -244,12 +244,12 @@ def health_names_a_transaction_that_holds_readers_up():
         for n in range(2):
             p.produce("orders", "x", partition=n)
         p.flush(WAIT)
-        expect("hold readers up" in finding(c), "a young one is no finding")
+        expect("block consumers" in finding(c), "a young one is no finding")
         wait_for(lambda: "weir txn abort payments" in finding(c), 20, "it is named, with the way out")
         expect("and 1 more partition" in finding(c), "where readers wait")
         expect(c.weir("cluster", "health").stdout.startswith("HEALTHY"), "the cluster does its part")
         c.weir("txn", "abort", "payments", "--yes")
-        expect("hold readers up" in finding(c), "nothing is open any more")
+        expect("block consumers" in finding(c), "nothing is open any more")
 
 
 def finding(c):

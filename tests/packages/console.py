@@ -72,7 +72,7 @@ def a_partition_is_looked_into_and_changed_by_keyboard():
         send_ok(p, "orders", EVIL, key=EVIL, headers={EVIL: EVIL})
         send_ok(p, "orders", b"\0\1\xff")
         b.open(f"http://{address(c, 3)}/console")
-        tab_to("Let in …")
+        tab_to("Unfence …")
         b.keys(ENTER)
         expect_eq(text(b, "#command"), "weir brokers unfence 1", "the command")
         shot(b, "action")

@@ -50,42 +50,42 @@ static int help(void)
 {
 	(void)usage(stdout);
 	printf("\n"
-	       "Do acknowledged records survive on this cluster?  weir-sim runs the brokers and\n"
-	       "controllers themselves, on a simulated clock, network and disk: faults come at "
-	       "your\n"
-	       "rates, then they end and everything must come together.  A record that was\n"
-	       "acknowledged with acks=all must be there, at its offset, on every replica.\n"
-	       "\n"
+	       "Do acknowledged records survive on this cluster?  weir-sim runs the real brokers "
+	       "and\n"
+	       "controllers on a simulated clock, network and disk.  It injects faults at the "
+	       "given\n"
+	       "rates, then stops them, and the cluster must recover.  A record that was\n"
+	       "acknowledged with acks=all must be there, at its offset, on every replica.\n\n"
 	       "  weir-sim --brokers 5 --rf 3 --min-isr 2 --kill-rate 20/min --for 60s --seeds "
 	       "100\n"
 	       "  weir-sim --brokers 3 --rf 3 --min-isr 2 --power-rate 10/min --cut-rate 10/min\n"
-	       "  weir-sim --seeds 1000 --jobs 2       everything by chance\n"
-	       "\n"
-	       "Each SEED (1) is one run, the same every time.  What you do not say the seed "
-	       "draws;\n"
-	       "who names faults gets those and no others.\n"
+	       "  weir-sim --seeds 1000 --jobs 2       all settings at random\n\n"
+	       "Each SEED (1) is one run, the same every time.  Options that you omit are drawn "
+	       "from\n"
+	       "the seed; if you name any faults, only those are injected.\n"
 	       "A TIME is 10s, 250ms or 2m; a RATE 2/min, 1/s, the mean pause between two, or "
 	       "0.\n");
 	settings_help();
-	printf("\nRuns\n"
+	printf("\n"
+	       "Runs\n"
 	       "  --seeds N              SEED and the N - 1 after it\n"
-	       "  --jobs N               so many at a time (1)\n"
-	       "  --stop                 at the first run that fails\n"
+	       "  --jobs N               number of parallel runs (1)\n"
+	       "  --stop                 stop at the first run that fails\n"
 	       "  --twice                run each seed twice: both runs must be the same\n"
-	       "  --brief                only what failed\n"
-	       "  --loud                 tell the story as it happens\n"
-	       "  --marks                play the scenes, too; fail if no run took a rare branch\n"
-	       "\nWhat failed\n"
-	       "  --schedule FILE        the seed, options and faults of a file\n"
+	       "  --brief                print only failures\n"
+	       "  --loud                 print every event as it happens\n"
+	       "  --marks                play the scenes, too; fail if no run took a rare "
+	       "branch\n\n"
+	       "Reproducing a failure\n"
+	       "  --schedule FILE        run the seed, options and faults of a file\n"
 	       "  --dump-schedule FILE   write such a file\n"
-	       "  --schedules FOLDER     every schedule in it\n"
-	       "  --shrink               look for the smallest run that fails in the same way\n"
-	       "  --out FILE             where to write it (shrunk-SEED.jsonl)\n"
-	       "\nExit code\n"
-	       "  0    all held: nothing acknowledged was lost, every cluster was whole in the "
-	       "end\n"
+	       "  --schedules FOLDER     run every schedule in a folder\n"
+	       "  --shrink               search for the smallest run that fails in the same way\n"
+	       "  --out FILE             where to write it (shrunk-SEED.jsonl)\n\n"
+	       "Exit code\n"
+	       "  0    nothing acknowledged was lost, and every cluster recovered\n"
 	       "  1    a mark was never hit\n"
-	       "  2    the command line\n"
+	       "  2    invalid command line\n"
 	       "  %d  a process crashed\n"
 	       "  %d  nothing known to be lost, but a cluster did not recover in time\n"
 	       "  %d  an acknowledged record was lost, or a rule of replication was broken\n",
@@ -97,7 +97,7 @@ static int no_such_scene(const char *name)
 {
 	const struct scene *scene;
 
-	fprintf(stderr, "weir-sim: there is no scene %s; there are\n", name);
+	fprintf(stderr, "weir-sim: there is no scene %s; the scenes are\n", name);
 	for (int i = 0; (scene = scene_at(i)); i++)
 		fprintf(stderr, "  %s\n", scene->name);
 	return EXIT_USAGE;
@@ -165,7 +165,7 @@ static bool parse(int argc, char **argv, struct arguments *a)
 		if (parse_i64(str_of(argv[i]), &a->seed) == ERR_OK && a->seed >= 0)
 			continue;
 		if (i + 1 == argc || !parse_option(a, argv[i], argv[i + 1])) {
-			fprintf(stderr, "weir-sim: what is %s%s%s?\n", argv[i],
+			fprintf(stderr, "weir-sim: invalid argument %s%s%s\n", argv[i],
 				i + 1 < argc ? " " : "", i + 1 < argc ? argv[i + 1] : "");
 			return false;
 		}
@@ -272,7 +272,7 @@ static void tell_verdict(const struct series *s)
 	if (s->worst == 0)
 		tell_limits(s);
 	if (s->worst == 0 && s->n_unclean == s->n_done)
-		printf("HELD: %lld %s, %.0f s with %lld faults; whole again in the end\n",
+		printf("HELD: %lld %s, %.0f s with %lld faults; the cluster recovered\n",
 		       (long long)s->n_done, clusters, (double)s->virtual_us / 1e6,
 		       (long long)s->n_faults);
 	else if (s->worst == 0)
@@ -443,7 +443,7 @@ static int reduce(const struct arguments *a)
 	snprintf(path, sizeof(path), "shrunk-%llu.jsonl", (unsigned long long)r.swarm.seed);
 	shrink(&r, &shrunk);
 	if (shrunk.outcome.code == 0) {
-		printf("it does not fail: there is nothing to reduce\n");
+		printf("the run does not fail: there is nothing to reduce\n");
 		return 0;
 	}
 	if (!schedule_write(&r.faults, &r.swarm, a->out ? a->out : path)) {

@@ -402,7 +402,7 @@ bool schedule_read(struct schedule *to, struct swarm *swarm, const char *path, c
 		bool is_good = n == 0 ? parse_head(line, swarm) : parse_fault(line, &f);
 
 		if (!is_good) {
-			snprintf(why, cap, "%s: line %d is not of a schedule", path, n + 1);
+			snprintf(why, cap, "%s: line %d is not a valid schedule line", path, n + 1);
 			break;
 		}
 		if (n++ > 0)

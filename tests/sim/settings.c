@@ -34,9 +34,11 @@ static const struct field fields[] = {
 	{ "controllers", FIELD_COUNT, AT(controllers), 1, SIM_CONTROLLERS_MAX, "1, 3 or 5" },
 	{ "brokers", FIELD_COUNT, AT(brokers), 1, SIM_BROKERS_MAX, "how many" },
 	{ "shards", FIELD_COUNT, AT(shards), 1, WORLD_ACTORS_MAX, "threads of each broker" },
-	{ "log-dirs", FIELD_COUNT, AT(log_dirs), 1, SIM_LOG_DIRS_MAX, "of each broker" },
+	{ "log-dirs", FIELD_COUNT, AT(log_dirs), 1, SIM_LOG_DIRS_MAX,
+	  "log directories of each broker" },
 	{ "topics", FIELD_COUNT, AT(topics), 1, SIM_TOPICS_MAX - 3, "how many" },
-	{ "partitions", FIELD_COUNT, AT(partitions), 1, SIM_PARTITIONS_MAX, "of each topic" },
+	{ "partitions", FIELD_COUNT, AT(partitions), 1, SIM_PARTITIONS_MAX,
+	  "partitions of each topic" },
 	{ "rf", FIELD_COUNT, AT(rf), 1, SIM_BROKERS_MAX, "replicas of each partition" },
 	{ "min-isr", FIELD_COUNT, AT(min_isr), 1, SIM_BROKERS_MAX, "min.insync.replicas" },
 	{ "unclean", FIELD_FLAG, AT(is_unclean), 0, 1,
@@ -44,7 +46,7 @@ static const struct field fields[] = {
 	{ "fsync", FIELD_FLAG, AT(is_synced), 0, 1,
 	  "yes: log.flush.ack=fsync, a replica counts when its disk has the records" },
 	{ "sparse", FIELD_FLAG, AT(is_sparse), 0, 1,
-	  "yes: leaders pass idle partitions over, as if they had many" },
+	  "yes: leaders skip idle partitions, as they do when they have many" },
 	{ "secret", FIELD_FLAG, AT(has_secret), 0, 1,
 	  "yes: brokers and controllers have a cluster.secret.file" },
 	{ "heartbeat", FIELD_MS, AT(heartbeat_ms), 10, 60000, "broker.heartbeat.interval.ms" },
@@ -52,75 +54,80 @@ static const struct field fields[] = {
 	{ "patience", FIELD_MS, AT(patience_ms), 10, 60000, "controller.quorum.fetch.timeout.ms" },
 	{ "lag", FIELD_MS, AT(lag_ms), 1, INT32_MAX, "replica.lag.time.max.ms" },
 	{ "roll", FIELD_MS, AT(roll_ms), 1, INT32_MAX, "log.roll.ms" },
-	{ "retention", FIELD_MS, AT(retention_ms), -1, INT32_MAX, "retention.ms; -1: for ever" },
+	{ "retention", FIELD_MS, AT(retention_ms), -1, INT32_MAX, "retention.ms; -1: forever" },
 	{ "files-differ", FIELD_FLAG, AT(have_files_differing), 0, 1,
-	  "yes: that is in one broker's file only, and the others have a shorter one" },
+	  "yes: only one broker's file has that retention, and the others have a shorter one" },
 	{ "keys", FIELD_COUNT, AT(keys), 0, TABLE_KEYS_MAX,
-	  "of topics that are compacted; 0: they are not" },
+	  "number of keys in compacted topics; 0: topics are not compacted" },
 	{ "tombstones", FIELD_MS, AT(tombstone_ms), 0, INT32_MAX,
 	  "their delete.retention.ms; a power loss may undo one that is short-lived" },
 	{ "set", FIELD_CONF, 0, 0, 0, "any option: broker:NAME=VALUE, topic:..., controller:..." },
 	/* the past */
 	{ "first-record", FIELD_OFFSET, AT(past.record), 0, 0,
-	  "the metadata log has had so many; 0: a new cluster" },
-	{ "first-term", FIELD_OFFSET, AT(past.term), 0, 0, "of the controllers" },
-	{ "first-producer-id", FIELD_OFFSET, AT(past.producer_id), 0, 0, "that is free" },
-	{ "first-epoch", FIELD_OFFSET, AT(past.epoch), 0, 0, "of every partition's leader" },
-	{ "first-offset", FIELD_OFFSET, AT(past.offset), 0, 0, "that a partition still has" },
+	  "first offset of the metadata log; 0: a new cluster" },
+	{ "first-term", FIELD_OFFSET, AT(past.term), 0, 0, "first Raft term of the controllers" },
+	{ "first-producer-id", FIELD_OFFSET, AT(past.producer_id), 0, 0,
+	  "first unused producer id" },
+	{ "first-epoch", FIELD_OFFSET, AT(past.epoch), 0, 0,
+	  "first leader epoch of every partition" },
+	{ "first-offset", FIELD_OFFSET, AT(past.offset), 0, 0,
+	  "log start offset of every partition" },
 	{ "first-base", FIELD_OFFSET, AT(past.base), 0, 0,
-	  "of the segment before it; at most 2147483647 less" },
+	  "base offset of the segment before it; at most 2147483647 less" },
 	/* the load */
 	{ "producers", FIELD_COUNT, AT(producers), 1, SIM_PRODUCERS_MAX, "how many" },
-	{ "batches", FIELD_COUNT, AT(batches), 1, 1000000, "that each producer sends" },
+	{ "batches", FIELD_COUNT, AT(batches), 1, 1000000, "batches that each producer sends" },
 	{ "think", FIELD_US, AT(pause_us), 1, HOUR_US,
 	  "a producer's mean pause; otherwise --for over --batches" },
 	{ "move-rate", FIELD_RATE, AT(move_us), 0, 0,
-	  "partitions that are given other replicas, or called back" },
+	  "partition reassignments, and their cancellations" },
 	{ "dir-move-rate", FIELD_RATE, AT(dir_move_us), 0, 0,
 	  "replicas that are moved to another log directory" },
 	{ "change-rate", FIELD_RATE, AT(operate_us), 0, 0,
 	  "topics whose configs, partitions or first records change" },
-	{ "members", FIELD_COUNT, AT(members), 0, SIM_MEMBERS_MAX, "of consumer groups; 0: none" },
-	{ "groups", FIELD_COUNT, AT(groups), 1, SIM_GROUPS_MAX, "that they make" },
+	{ "members", FIELD_COUNT, AT(members), 0, SIM_MEMBERS_MAX,
+	  "members of consumer groups; 0: none" },
+	{ "groups", FIELD_COUNT, AT(groups), 1, SIM_GROUPS_MAX, "number of consumer groups" },
 	{ "next-groups", FIELD_COUNT, AT(next_groups), 0, SIM_GROUPS_MAX,
-	  "of them with group.protocol=consumer" },
+	  "number of groups with group.protocol=consumer" },
 	{ "offsets-partitions", FIELD_COUNT, AT(offsets_partitions), 1, SIM_PARTITIONS_MAX,
-	  "of __consumer_offsets" },
+	  "partitions of __consumer_offsets" },
 	{ "metadata-bytes", FIELD_COUNT, AT(metadata_bytes), 0, MEMBER_METADATA_MAX,
-	  "that members store with each offset" },
+	  "bytes of metadata that members commit with each offset" },
 	{ "member-session", FIELD_MS, AT(member_session_ms), 100, 1800000, "session.timeout.ms" },
 	{ "member-rebalance", FIELD_MS, AT(member_rebalance_ms), 100, 1800000,
 	  "max.poll.interval.ms" },
 	{ "writers", FIELD_COUNT, AT(writers), 0, SIM_WRITERS_MAX,
 	  "transactional producers; 0: none" },
 	{ "txn-ids", FIELD_COUNT, AT(txn_ids), 1, SIM_TXN_IDS_MAX,
-	  "that they have, or take from each other" },
+	  "transactional ids that those producers use, or take from each other" },
 	{ "txn-partitions", FIELD_COUNT, AT(txn_partitions), 1, SIM_PARTITIONS_MAX,
-	  "of __transaction_state" },
+	  "partitions of __transaction_state" },
 	{ "txn-timeout", FIELD_MS, AT(txn_timeout_ms), 100, 900000, "transaction.timeout.ms" },
 	{ "passing", FIELD_FLAG, AT(has_passing), 0, 1,
-	  "yes: a topic more, deleted and created again" },
+	  "yes: an extra topic is deleted and created again" },
 	/* the time */
 	{ "for", FIELD_US, AT(safety_us), 1, HOUR_US, "how long the faults last" },
 	{ "recover-in", FIELD_US, AT(liveness_us), 1, HOUR_US,
-	  "how long it may then take to be whole" },
+	  "how long the cluster may then take to recover" },
 	/* the faults */
 	{ "kill-rate", FIELD_RATE, RATE(FAULT_KILL), 0, 0, "kill -9" },
 	{ "stop-rate", FIELD_RATE, RATE(FAULT_STOP), 0, 0, "controlled shutdowns" },
 	{ "power-rate", FIELD_RATE, RATE(FAULT_POWER), 0, 0,
 	  "power losses: what was not synced may be gone" },
 	{ "dark-rate", FIELD_RATE, RATE(FAULT_DARK), 0, 0,
-	  "the same of all brokers at once; only with --fsync" },
+	  "power losses of all brokers at once; only with --fsync" },
 	{ "restore-rate", FIELD_RATE, RATE(FAULT_RESTORE), 0, 0,
 	  "brokers that are backed up, or restored from that copy" },
-	{ "pause-rate", FIELD_RATE, RATE(FAULT_PAUSE), 0, 0, "processes that stand still" },
+	{ "pause-rate", FIELD_RATE, RATE(FAULT_PAUSE), 0, 0, "processes that are paused" },
 	{ "slow-rate", FIELD_RATE, RATE(FAULT_SLOW), 0, 0, "slow processors" },
-	{ "cut-rate", FIELD_RATE, RATE(FAULT_CUT), 0, 0, "partitions of the network" },
+	{ "cut-rate", FIELD_RATE, RATE(FAULT_CUT), 0, 0, "network partitions" },
 	{ "clog-rate", FIELD_RATE, RATE(FAULT_CLOG), 0, 0, "connections that stall" },
 	{ "reset-rate", FIELD_RATE, RATE(FAULT_RESET), 0, 0, "connections that are reset" },
 	{ "lose-rate", FIELD_RATE, RATE(FAULT_LOSE), 0, 0,
-	  "connections that are gone while both ends believe in them" },
-	{ "sip-rate", FIELD_RATE, RATE(FAULT_SIP), 0, 0, "machines that hardly read" },
+	  "connections that are lost without either end noticing" },
+	{ "sip-rate", FIELD_RATE, RATE(FAULT_SIP), 0, 0,
+	  "machines that read very slowly from their sockets" },
 	{ "deaf-rate", FIELD_RATE, RATE(FAULT_DEAF), 0, 0, "machines that accept no connection" },
 	{ "clock-rate", FIELD_RATE, RATE(FAULT_CLOCK), 0, 0, "wall clocks that jump" },
 	{ "wrong-clock-rate", FIELD_RATE, RATE(FAULT_WRONG_CLOCK), 0, 0,
@@ -131,34 +138,33 @@ static const struct field fields[] = {
 	{ "write-rate", FIELD_RATE, RATE(FAULT_WRITE), 0, 0, "disks whose writes fail" },
 	{ "sync-rate", FIELD_RATE, RATE(FAULT_SYNC), 0, 0, "disks whose syncs fail" },
 	{ "evict-rate", FIELD_RATE, RATE(FAULT_EVICT), 0, 0,
-	  "page caches that give up what a failed sync lost" },
-	{ "rot-rate", FIELD_RATE, RATE(FAULT_ROT), 0, 0, "sectors that go bad" },
+	  "page cache evictions of data that a failed sync lost" },
+	{ "rot-rate", FIELD_RATE, RATE(FAULT_ROT), 0, 0, "sectors that become corrupt" },
 	{ "misdirect-rate", FIELD_RATE, RATE(FAULT_MISDIRECT), 0, 0,
 	  "sectors that are written to the wrong place" },
 	{ "read-rate", FIELD_RATE, RATE(FAULT_READ), 0, 0, "disks whose reads fail" },
 	{ "drag-rate", FIELD_RATE, RATE(FAULT_DRAG), 0, 0, "disks that are slow" },
-	{ "hang-rate", FIELD_RATE, RATE(FAULT_HANG), 0, 0, "disks that do not answer" },
+	{ "hang-rate", FIELD_RATE, RATE(FAULT_HANG), 0, 0, "disks that hang" },
 	{ "unregister-rate", FIELD_RATE, RATE(FAULT_UNREGISTER), 0, 0,
 	  "brokers that the operator unregisters while they run" },
 	{ "wipe-rate", FIELD_RATE, RATE(FAULT_WIPE), 0, 0, "controllers that lose their disk" },
 	{ "rollback-rate", FIELD_RATE, RATE(FAULT_ROLLBACK), 0, 0,
 	  "controllers, one or all, that are restored from an earlier copy" },
 	{ "voter-rate", FIELD_RATE, RATE(FAULT_VOTER), 0, 0,
-	  "controllers whose vote the operator takes, or gives back" },
+	  "controllers that the operator removes from the voters, or adds again" },
 	{ "dir-rate", FIELD_RATE, RATE(FAULT_DIR), 0, 0,
 	  "log directories, one of several, that fail altogether" },
 	{ "die-rate", FIELD_RATE, RATE(FAULT_DIE), 0, 0, "members that are killed" },
-	{ "stall-rate", FIELD_RATE, RATE(FAULT_STALL), 0, 0, "members that stand still" },
+	{ "stall-rate", FIELD_RATE, RATE(FAULT_STALL), 0, 0, "members that stall" },
 	{ "leave-rate", FIELD_RATE, RATE(FAULT_LEAVE), 0, 0,
 	  "members that leave their group, and come back" },
 	{ "fall-rate", FIELD_RATE, RATE(FAULT_FALL), 0, 0,
 	  "transactional producers that are killed" },
-	{ "doze-rate", FIELD_RATE, RATE(FAULT_DOZE), 0, 0,
-	  "transactional producers that stand still" },
+	{ "doze-rate", FIELD_RATE, RATE(FAULT_DOZE), 0, 0, "transactional producers that stall" },
 	/* the weather */
-	{ "latency", FIELD_US, AT(latency_us), 0, HOUR_US, "of the network" },
-	{ "jitter", FIELD_US, AT(jitter_us), 0, HOUR_US, "the same, on top by chance" },
-	{ "turn", FIELD_US, AT(turn_us), 1, HOUR_US, "how long a thread may take to notice" },
+	{ "latency", FIELD_US, AT(latency_us), 0, HOUR_US, "network latency" },
+	{ "jitter", FIELD_US, AT(jitter_us), 0, HOUR_US, "random extra network latency" },
+	{ "turn", FIELD_US, AT(turn_us), 1, HOUR_US, "how long a thread may take to wake up" },
 	{ "job", FIELD_US, AT(job_us), 1, HOUR_US, "how long a sync may wait for a thread" },
 };
 
@@ -270,10 +276,10 @@ static void say_wanted(const struct setting *v, char *why, size_t cap)
 
 	text_init(&t, why, cap);
 	if (!f) {
-		text_printf(&t, "there is no --%s: weir-sim --help has all", v->name);
+		text_printf(&t, "there is no --%s: weir-sim --help lists the options", v->name);
 		return;
 	}
-	text_printf(&t, "--%s %s: it wants ", v->name, v->value);
+	text_printf(&t, "--%s %s: the value must be ", v->name, v->value);
 	switch (f->kind) {
 	case FIELD_COUNT:
 		text_printf(&t, "%lld to %lld", (long long)f->min, (long long)f->max);
@@ -284,8 +290,8 @@ static void say_wanted(const struct setting *v, char *why, size_t cap)
 	case FIELD_MS: text_printf(&t, "a TIME in its range, like 250ms or 10s"); break;
 	case FIELD_RATE: text_printf(&t, "a RATE, like 20/min"); break;
 	case FIELD_CONF:
-		text_printf(&t, "broker:NAME=VALUE, topic:NAME=VALUE or controller:NAME=VALUE, of "
-				"an option that there is");
+		text_printf(&t, "broker:NAME=VALUE, topic:NAME=VALUE or controller:NAME=VALUE, "
+				"with an existing option");
 		break;
 	}
 }
@@ -370,8 +376,8 @@ bool settings_apply(struct swarm *s, const struct setting *v, int n, char *why, 
 		}
 	if (s->is_unclean && has(v, n, "unclean") && s->keys > 0 && has(v, n, "keys")) {
 		snprintf(why, cap,
-			 "--keys needs --unclean no: nothing can be said of a table that may lose "
-			 "records");
+			 "--keys needs --unclean no: a compacted topic that may lose records "
+			 "cannot be checked");
 		return false;
 	}
 	fit(s, v, n);
@@ -445,9 +451,9 @@ void settings_help(void)
 	static const struct {
 		const char *first, *title;
 	} titles[] = {
-		{ "controllers", "The cluster" }, { "first-record", "The past" },
+		{ "controllers", "The cluster" }, { "first-record", "The initial state" },
 		{ "producers", "The load" },      { "for", "The time" },
-		{ "kill-rate", "The faults" },    { "latency", "The weather" },
+		{ "kill-rate", "The faults" },    { "latency", "The latencies" },
 	};
 	static const char *const values[] = {
 		[FIELD_COUNT] = "N",     [FIELD_OFFSET] = "N", [FIELD_FLAG] = "yes|no",

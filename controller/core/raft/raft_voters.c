@@ -196,17 +196,17 @@ void raft_hand_over(struct raft *r, struct raft_effects *out)
 const char *raft_verdict_text(enum raft_verdict v)
 {
 	switch (v) {
-	case RAFT_OK: return "under way";
-	case RAFT_NOT_LEADER: return "this controller does not lead";
+	case RAFT_OK: return "in progress";
+	case RAFT_NOT_LEADER: return "this controller is not the leader";
 	case RAFT_TOO_EARLY: return "the leader has not committed anything in its term yet";
-	case RAFT_BUSY: return "another change of the quorum is under way";
+	case RAFT_BUSY: return "another change of the quorum is in progress";
 	case RAFT_BEHIND: return "the new voter has not caught up";
-	case RAFT_UNKNOWN: return "no controller with this id and directory is in sight";
-	case RAFT_EXISTS: return "a controller with this id votes already";
-	case RAFT_LIMIT: return "too many voters, or the last one";
+	case RAFT_UNKNOWN: return "no controller with this id and directory is connected";
+	case RAFT_EXISTS: return "a controller with this id is already a voter";
+	case RAFT_LIMIT: return "the quorum would have too many voters, or none";
 	case RAFT_TOO_FEW:
-		return "of the voters that would remain no majority is there: nothing could be "
-		       "decided any more";
+		return "no majority of the remaining voters is reachable: the quorum could not "
+		       "commit any more";
 	}
 	UNREACHABLE();
 }

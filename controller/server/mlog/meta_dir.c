@@ -38,8 +38,8 @@ enum err meta_dir_open(struct env *env, const char *dir, int32_t node_id, struct
 		else
 			(void)snprintf(
 				why, cap,
-				"%s cannot be used: %s; check that it exists and may be written to",
-				dir, err_text(e));
+				"%s cannot be used: %s; check that it exists and is writable", dir,
+				err_text(e));
 		goto out;
 	}
 	(void)snprintf(path, sizeof(path), "%s/meta.properties", dir);

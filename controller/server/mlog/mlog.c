@@ -80,13 +80,12 @@ static enum err check_promise(const struct mlog *l, char *why, size_t cap)
 
 	if (l->end >= promised)
 		return ERR_OK;
-	(void)snprintf(
-		why, cap,
-		"%s: the metadata log %s, but quorum-state says that more was on disk: .log or "
-		".snapshot files are gone. Put them back, from where they were moved to or "
-		"from a backup; or, when other controllers have the metadata, set this "
-		"directory aside and start on an empty one, as a new member",
-		l->options.dir, l->end == 0 ? "is empty" : "ends too early");
+	(void)snprintf(why, cap,
+		       "%s: the metadata log %s, but quorum-state says that more was on disk: .log "
+		       "or .snapshot files are gone. Move them back or restore them from a backup; "
+		       "or, if other controllers have the metadata, set this directory aside and "
+		       "start on an empty one, as a new member",
+		       l->options.dir, l->end == 0 ? "is empty" : "ends too early");
 	return ERR_CORRUPT;
 }
 
@@ -394,11 +393,10 @@ enum err mlog_check_home(struct mlog *l)
 {
 	if (file_is_still(l->env, l->options.dir, l->home))
 		return ERR_OK;
-	log_error(
-		"controller",
-		"the metadata log's directory is gone: was it unmounted, moved or removed? Nothing "
-		"is made in its place",
-		F_Z("dir", l->options.dir));
+	log_error("controller",
+		  "the metadata log's directory is gone: was it unmounted, moved or removed? It is "
+		  "not recreated",
+		  F_Z("dir", l->options.dir));
 	return ERR_IO;
 }
 

@@ -322,7 +322,7 @@ static enum err settle(struct recovery *r, int64_t base, const struct content *c
 	(void)snprintf(fresh, sizeof(fresh), "%s.new", path);
 	if (good < c->n)
 		log_warn("controller",
-			 "cut off the end of the metadata log that a crash left half written",
+			 "truncated the end of the metadata log that a crash left half written",
 			 F_Z("file", path), F_I64("bytes", c->n - good), F_I64("from_byte", good));
 	e = r->env->files->open(r->env, fresh, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &f);
 	if (e == ERR_OK) {
@@ -335,7 +335,7 @@ static enum err settle(struct recovery *r, int64_t base, const struct content *c
 	if (e == ERR_OK && (e = r->env->files->rename(r->env, fresh, path)) == ERR_OK)
 		e = r->env->files->sync_dir(r->env, r->dir);
 	if (e != ERR_OK)
-		text_printf(&r->why, "%s: its %zu whole bytes cannot be made durable: %s", path,
+		text_printf(&r->why, "%s: its %zu intact bytes cannot be made durable: %s", path,
 			    good, err_text(e));
 	return e;
 }

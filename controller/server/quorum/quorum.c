@@ -312,7 +312,7 @@ void quorum_take(struct quorum *q, const Weir__RaftMessage *wire)
 	if (msg.kind == RAFT_APPEND) {
 		if (mlog_check_raw(wire->payload.data, wire->payload.len, msg.append.prev,
 				   msg.append.end) != ERR_OK) {
-			log_error("quorum", "records from another controller do not check",
+			log_error("quorum", "records from another controller are corrupt",
 				  F_I64("from", wire->from), F_I64("offset", msg.append.prev));
 			return;
 		}
@@ -533,7 +533,7 @@ static void install(struct quorum *q)
 	ASSERT(q->installing == NULL);
 	/* The node's image is built beside the one that it shows, and takes its place when all is
 	 * on disk. */
-	log_info("quorum", "the state comes as a snapshot from the leader",
+	log_info("quorum", "received a metadata snapshot from the leader",
 		 F_I64("offset", in.offset), F_I64("had", mlog_end(q->log)));
 	q->install_end = in.offset;
 	q->install_term = in.epoch;

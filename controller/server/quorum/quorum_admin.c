@@ -148,9 +148,9 @@ static void finish_unseen(struct change *c)
 
 	text_init(&t, why, sizeof(why));
 	text_printf(&t,
-		    "no controller %d%s is in sight: start it first, with "
-		    "controller.quorum.bootstrap.servers naming this cluster's controllers; who is "
-		    "there: weir quorum",
+		    "no controller %d%s is connected: start it first, with "
+		    "controller.quorum.bootstrap.servers naming this cluster's controllers; to "
+		    "list the controllers: weir quorum",
 		    c->voter.id, c->any_directory ? "" : " with this directory");
 	finish(c, code_of(RAFT_UNKNOWN, c->op), why);
 }
@@ -166,11 +166,11 @@ static void try_change(void *arg)
 	 * waiting ends. */
 	if (c->end > 0) {
 		finish(c, KERR_REQUEST_TIMED_OUT,
-		       "the change is in the log, and not yet on a majority");
+		       "the change is in the log, but not yet committed by a majority");
 		return;
 	}
 	if (!quorum_leads(q)) {
-		finish(c, KERR_NOT_CONTROLLER, "this controller stopped to lead");
+		finish(c, KERR_NOT_CONTROLLER, "this controller lost the leadership");
 		return;
 	}
 	find_directory(c);
@@ -230,7 +230,8 @@ void quorum_settle_changes(struct quorum *q)
 			finish(c, KERR_NONE, NULL);
 		else if (!quorum_leads(q))
 			finish(c, KERR_NOT_CONTROLLER,
-			       "this controller stopped to lead; the change may or may not happen");
+			       "this controller lost the leadership; the change may or may not "
+			       "take effect");
 }
 
 /* Perhaps by who leads no more: its own vote was taken.  A record of this term at that place is the
@@ -400,10 +401,10 @@ void quorum_why(struct quorum *q, struct text *t)
 	text_printf(t, "no controller is active: controller %d sees %d of %d voters", q->o->id,
 		    here, set->n);
 	if (here > set->n / 2) {
-		text_printf(t, ", an election is under way");
+		text_printf(t, ", an election is in progress");
 		return;
 	}
-	text_printf(t, ", a majority is needed; not there:");
+	text_printf(t, ", a majority is needed; unreachable:");
 	for (int32_t i = 0; i < set->n; i++)
 		if (!quorum_hears_of(q, set->v[i].id))
 			tell_silent(q, set->v[i].id, t);

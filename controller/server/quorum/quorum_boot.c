@@ -138,7 +138,8 @@ void quorum_adopted(struct quorum *q)
 		votes |= raft_voter_eq(q->base.v[i].who,
 				       (struct raft_voter){ q->o->id, q->o->directory });
 	log_info("quorum",
-		 votes ? "this controller votes" : "this controller watches; it has no vote",
+		 votes ? "this controller is a voter"
+		       : "this controller is an observer; it has no vote",
 		 F_I64("voters", q->base.n), F_STR("cluster_id", q->on->cluster_id(q->arg)));
 	quorum_run(q);
 	quorum_meet_all(q, &q->base);
@@ -151,7 +152,7 @@ static void tell_whom_we_wait_for(struct quorum *q)
 		return;
 	q->was_told = true;
 	log_info("quorum",
-		 "a new controller: waiting until every configured one is there, or one that "
+		 "new controller: waiting for all configured voters, or for a controller that "
 		 "knows the cluster",
 		 F_I64("configured", q->o->n_servers));
 	timer_after_ms(q->env, &q->missing, MISSING_MS);
@@ -169,7 +170,8 @@ void quorum_on_missing(void *arg)
 		return;
 	text_init(&t, text, sizeof(text));
 	quorum_tell_missing(q, &t);
-	log_warn("quorum", "this new controller still waits for others", F_Z("why", text));
+	log_warn("quorum", "this new controller is still waiting for other voters",
+		 F_Z("why", text));
 	timer_after_ms(q->env, &q->missing, MISSING_AGAIN_MS);
 }
 
@@ -180,8 +182,8 @@ static void tell_missing(const struct quorum *q, const struct quorum_server *s, 
 
 	if (quorum_is_self(q, &s->addr))
 		text_printf(t,
-			    "; controller %d is missing, for this one has its address %s:%d and "
-			    "node.id=%d",
+			    "; controller %d is missing, because this one has its address %s:%d "
+			    "and node.id=%d",
 			    s->id, s->addr.host, s->addr.port, q->o->id);
 	else if (h != NULL)
 		text_printf(t,
@@ -189,15 +191,15 @@ static void tell_missing(const struct quorum *q, const struct quorum_server *s, 
 			    "that node.id right?",
 			    s->id, h->self.who.id, s->addr.host, s->addr.port);
 	else
-		text_printf(t, "; controller %d is missing, and nobody answers at %s:%d", s->id,
+		text_printf(t, "; controller %d is missing, and nothing answers at %s:%d", s->id,
 			    s->addr.host, s->addr.port);
 }
 
 void quorum_tell_missing(const struct quorum *q, struct text *t)
 {
 	text_printf(t,
-		    "controller %d is new and waits for all configured ones, or for one that "
-		    "knows the cluster",
+		    "controller %d is new and waits for all configured voters, or for a controller "
+		    "that knows the cluster",
 		    q->o->id);
 	for (int32_t i = 0; i < q->o->n_servers; i++) {
 		const struct quorum_server *s = &q->o->servers[i];

@@ -287,7 +287,7 @@ struct visitor *quorum_hello(struct quorum *q, struct visitor *v, struct rpc *rp
 		heard_hello(q, &h);
 	else if (!uuid_eq(h.self.who.directory, q->o->directory))
 		log_error("quorum",
-			  "another controller has this one's node.id: give each its own number",
+			  "another controller has this one's node.id: give each a unique id",
 			  F_I64("id", h.self.who.id), F_Z("host", h.self.addr.host),
 			  F_I64("port", h.self.addr.port));
 	return v;

@@ -237,10 +237,10 @@ TEST(an_option_that_is_given_twice_is_said)
 	EXPECT_STR(o.log_dirs, "/a");
 	EXPECT_EQ(o.cleanup, 0);
 	EXPECT_Z(heard(),
-		 "WARN  conf option ignored why=\"server.properties:2: log.dir=/b: line 1 says "
-		 "log.dirs=/a, which counts\"\n"
+		 "WARN  conf option ignored why=\"server.properties:2: log.dir=/b: line 1 sets "
+		 "log.dirs=/a, which takes precedence\"\n"
 		 "WARN  conf option ignored why=\"server.properties:5: log.cleanup.policy=delete: "
-		 "line 6 says log.cleanup.policy=compact, which counts\"\n");
+		 "line 6 sets log.cleanup.policy=compact, which takes precedence\"\n");
 	conf_free(c);
 }
 
@@ -298,7 +298,7 @@ TEST(a_secret_said_twice_is_not_logged)
 	EXPECT_OK(parse(c, "ssl.key.password=a\nssl.key.password=b\n"));
 	heard_end();
 	EXPECT_Z(heard(), "WARN  conf option ignored why=\"server.properties:1: ssl.key.password: "
-			  "line 2 has it again, which counts\"\n");
+			  "line 2 sets it again and takes precedence\"\n");
 	EXPECT_STR(o.password, "b");
 	conf_free(c);
 }

@@ -81,10 +81,10 @@ TEST(an_area_has_a_level_of_its_own)
 TEST(a_level_that_nobody_has_is_refused_with_those_that_there_are)
 {
 	static const char *const bad[][2] = {
-		{ "loud", "'loud' is no level; write error, warn, info or debug" },
-		{ "info,nett=debug", "nett is no area of the log; there are broker, client," },
-		{ "net=", "'net=' is no level" },
-		{ "=info", " is no area" },
+		{ "loud", "'loud' is not a log level; write error, warn, info or debug" },
+		{ "info,nett=debug", "nett is not a log area; the areas are broker, client," },
+		{ "net=", "'net=' is not a log level" },
+		{ "=info", " is not a log area" },
 	};
 	struct log_levels v;
 	char why[512];

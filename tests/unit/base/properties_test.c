@@ -47,8 +47,9 @@ TEST(the_forms_of_java)
 TEST(what_no_text_holds_is_named_with_its_line)
 {
 	READS("a=1\nb=\\u12\n", "a=1;line 2: \\u must be followed by four hexadecimal digits");
-	READS("\n\na=\\u0000x", "line 3: \\u0000 is no character of a text");
-	READS("a=1\rb=x\0y\n", "a=1;line 2: a zero byte: this is no text file; save it as UTF-8");
+	READS("\n\na=\\u0000x", "line 3: \\u0000 is not allowed");
+	READS("a=1\rb=x\0y\n",
+	      "a=1;line 2: a zero byte: this is not a text file; save it as UTF-8");
 }
 
 TEST(what_nobody_sees_does_not_count)

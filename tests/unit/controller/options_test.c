@@ -144,7 +144,7 @@ TEST(each_mistake_has_a_sentence)
 		const char *text, *why;
 	} cases[] = {
 		{ "listeners=C://:1\nmetadata.log.dir=/m\n",
-		  "node.id is not set: give every controller and broker a number of its own" },
+		  "node.id is not set: give every controller and broker a unique id" },
 		{ "node.id=1\nlisteners=C://:1\n",
 		  "metadata.log.dir is not set: name a directory for the metadata log" },
 		{ "node.id=1\nmetadata.log.dir=/m\n",
@@ -152,7 +152,7 @@ TEST(each_mistake_has_a_sentence)
 		{ "node.id=1\nmetadata.log.dir=/m\nlisteners=C://:x\n",
 		  "listeners: 'C://:x' does not end in a port: write host:port" },
 		{ "node.id=1\nmetadata.log.dir=/m\nlisteners=SSL://:1\n",
-		  "listeners: 'SSL://:1' speaks TLS and has no certificate: set "
+		  "listeners: 'SSL://:1' uses TLS and has no certificate: set "
 		  "ssl.keystore.location to a PEM, PKCS12 or JKS file" },
 		{ "node.id=1\nmetadata.log.dir=/m\nlisteners=PLAINTEXT://:1,X://:2\n",
 		  "no listener for the controller: set listeners=CONTROLLER://host:port" },

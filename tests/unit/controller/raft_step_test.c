@@ -68,7 +68,7 @@ TEST(changes_are_refused_with_a_reason)
 				  .now_ms = 1000,
 				  .change = { .op = RAFT_REMOVE, .voter.id = 2 } });
 	EXPECT_EQ(out.verdict, RAFT_NOT_LEADER);
-	EXPECT_Z(raft_verdict_text(out.verdict), "this controller does not lead");
+	EXPECT_Z(raft_verdict_text(out.verdict), "this controller is not the leader");
 	EXPECT(!out.append_voters);
 	EXPECT_EQ(raft_voters(&r)->n, 3);
 	raft_fini(&r);

@@ -59,7 +59,7 @@ TEST(the_examples_of_the_rfc_are_good)
 	EXPECT(!judge(STR(RS256), both));
 	EXPECT(!judge(STR(ES256), both));
 	EXPECT(!judge(STR(ES256), ec));
-	EXPECT_Z(judge(STR(RS256), ec), "no key of the set fits the token");
+	EXPECT_Z(judge(STR(RS256), ec), "no key in the key set matches the token");
 	jwks_put(both);
 	jwks_put(ec);
 }
@@ -222,6 +222,6 @@ TEST(a_duplicate_member_is_refused)
 	struct jwks *keys = keys_of("{\"keys\":[" RSA_KEY "]}");
 
 	EXPECT_Z(judge(STR("eyJhbGciOiJSUzI1NiIsImFsZyI6Im5vbmUifQ." CLAIMS "."), keys),
-		 "the token is no JSON Web Token");
+		 "the token is not a JSON Web Token");
 	jwks_put(keys);
 }

@@ -40,7 +40,7 @@ TEST(each_mistake_has_its_reason)
 	EXPECT_Z(wrong("localhost:99999999999"), "has a port that is not between 0 and 65535");
 	EXPECT_Z(wrong("http://a:1"),
 		 "has a scheme or a list before its port: write one host:port");
-	EXPECT_Z(wrong("a b:1"), "has no host's name or address before its port");
+	EXPECT_Z(wrong("a b:1"), "has no host name or address before its port");
 	EXPECT(strstr(wrong("${HOST}:1"), "placeholder"));
 	EXPECT(strstr(wrong("<public-ip>:1"), "placeholder"));
 	EXPECT(strstr(wrong("your.host.name:9092"), "placeholder"));

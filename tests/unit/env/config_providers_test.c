@@ -88,7 +88,8 @@ TEST(variables_are_resolved_once_and_unchanged)
 		     "does not match");
 	expect_error("k=${env:BB}\nconfig.providers.env.param.allowlist.pattern=B",
 		     "does not match");
-	expect_error("k=${env:B}\nconfig.providers.env.param.allowlist.pattern=(", "no regular");
+	expect_error("k=${env:B}\nconfig.providers.env.param.allowlist.pattern=(",
+		     "not a valid regular");
 }
 
 TEST(an_unresolved_placeholder_is_an_error)

@@ -48,7 +48,7 @@ TEST(a_secret_is_one_line_or_two_and_long_enough)
 			    sizeof(why)));
 	EXPECT_EQ(s.n, 1);
 	EXPECT_STR(secret_line(&s, 0), "0123456789abcdef");
-	EXPECT(strstr(refusal_of("0123456789abcde"), "15 characters: 16 is the least"));
+	EXPECT(strstr(refusal_of("0123456789abcde"), "15 characters: use at least 16"));
 	EXPECT(strstr(refusal_of(" \n"), "is empty"));
 	EXPECT(strstr(refusal_of("0123456789abcdef\n0123456789abcdeg\n0123456789abcdeh"),
 		      "more than two lines"));
@@ -63,7 +63,7 @@ TEST(without_a_file_there_is_none_and_a_missing_file_is_refused)
 	EXPECT_EQ(s.n, 0);
 	EXPECT_EQ(secret_open(&env, STR("/nowhere/secret"), true, &s, why, sizeof(why)),
 		  ERR_NOT_FOUND);
-	EXPECT(strstr(why, "cluster.secret.file: /nowhere/secret is not there: copy it from"));
+	EXPECT(strstr(why, "cluster.secret.file: /nowhere/secret does not exist: copy it from"));
 }
 
 TEST(a_changed_file_counts_a_second_later_and_a_broken_one_never)

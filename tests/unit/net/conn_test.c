@@ -676,8 +676,8 @@ static void call_as_a_stranger(struct net_rig *r)
 
 TEST(who_speaks_no_frames_is_called_by_its_name)
 {
-	static const char *const lines[] = { "HTTP came to", "TLS came to", "is no request",
-					     "bytes=1048577 limit=1048576" };
+	static const char *const lines[] = { "HTTP received on", "TLS received on",
+					     "are not a request", "bytes=1048577 limit=1048576" };
 	struct net_rig r;
 
 	rig_new(&r, 1);

@@ -205,7 +205,8 @@ TEST(where_nobody_can_listen_it_is_said_why)
 		a = (struct peer_addr){ .host = "127.0.0.1", .port = 1 };
 		EXPECT_EQ(d.env->peers->listen(d.env, &a, on_accept, &d, &l, &port), ERR_DENIED);
 	}
-	EXPECT_STR(str_of(listen_text(ERR_NOT_FOUND)), "that is no address of this machine");
+	EXPECT_STR(str_of(listen_text(ERR_NOT_FOUND)),
+		   "the address does not belong to this machine");
 	d.env->ops->stop(d.env);
 	dialler_run(&d);
 }

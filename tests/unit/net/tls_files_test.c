@@ -30,13 +30,13 @@ TEST(der_is_named_with_the_command_that_converts_it)
 	cert_make(&c, "/CN=a", NULL, 1000, NULL);
 	n = i2d_X509(c.x, &der);
 	refuse("cert.der", der, n,
-	       "certificate in the format DER. Make PEM of it: openssl x509 -inform DER");
+	       "certificate in DER format. Convert it to PEM: openssl x509 -inform DER");
 	refuse("cut.p12", der, n - 1, "neither PEM, PKCS12 nor JKS, or it is damaged");
 	OPENSSL_free(der);
 	der = NULL;
 	n = i2d_PrivateKey(c.pkey, &der);
 	refuse("key.der", der, n,
-	       "private key in the format DER. Make PEM of it: openssl pkey -inform DER");
+	       "private key in DER format. Convert it to PEM: openssl pkey -inform DER");
 	OPENSSL_free(der);
 	cert_free(&c);
 }

@@ -178,7 +178,7 @@ TEST(a_renewal_must_be_valid_now_whatever_the_old_one_is)
 	EXPECT_RENEWAL(for_brokers, expired, node, NULL);
 	EXPECT_RENEWAL(for_brokers, expired, expired, NULL);
 	EXPECT_RENEWAL(for_brokers, expired, make("/CN=a", HOSTS, YEAR, other_ca),
-		       "signed by nobody");
+		       "not signed by a");
 	tear_down();
 }
 
@@ -224,14 +224,14 @@ TEST(a_ca_is_changed_in_an_order_that_keeps_nodes_connected)
 	EXPECT_CHANGE(TLS_OPTIONS_PROPOSED, start, moved, "still have the old stores");
 	EXPECT_CHANGE(TLS_FILES_CHANGED, start, end, NULL);
 	EXPECT_CHANGE(TLS_FILES_CHANGED, start, with_stores(for_brokers, node, "", other_ca->text),
-		      "signed by nobody");
+		      "not signed by a");
 	/* The CAs of clients are independent of ours. */
 	outside = with_stores(for_clients, node, "", ca->text);
 	EXPECT_CHANGE(TLS_FILES_CHANGED, outside,
 		      with_stores(for_clients, node, "", other_ca->text), NULL);
 	end = with_stores(for_clients, next, other_ca->text, ca->text);
 	EXPECT_CHANGE(TLS_OPTIONS_PROPOSED, outside, end, NULL);
-	EXPECT_CHANGE(TLS_FILES_CHANGED, outside, end, "signed by nobody");
+	EXPECT_CHANGE(TLS_FILES_CHANGED, outside, end, "not signed by a");
 	EXPECT_CHANGE(TLS_OPTIONS_PROPOSED, outside, for_clients, "no key store");
 	tear_down();
 }
@@ -365,7 +365,7 @@ TEST(expiry_covers_every_certificate_that_is_relied_on)
 	expect_problem(with_stores(for_controllers, soon, "", ca->text), false, NULL);
 	expect_problem(
 		with_stores(for_clients, make("/CN=a", HOSTS, YEAR, ended), ended->text, ca->text),
-		true, "the CA certificate CN=ended of X has ended 4d");
+		true, "the CA certificate CN=ended of X expired 4d");
 	expect_problem(
 		with_stores(for_brokers, make("/CN=a", HOSTS, YEAR, ending), "", ending->text),
 		false, "the CA certificate CN=ending of X ends in");

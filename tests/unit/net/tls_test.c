@@ -295,7 +295,7 @@ TEST(who_asks_for_new_keys_gets_them_or_from_the_kernel_the_end)
 	p.rekeys = p.ours.in_kernel = true;
 	pair_run(&p);
 	EXPECT_EQ(p.n_frames == FRAMES, !p.in_kernel);
-	EXPECT_EQ(strstr(heard(), "new keys are asked for") != NULL, p.in_kernel);
+	EXPECT_EQ(strstr(heard(), "requested a key update") != NULL, p.in_kernel);
 	pair_free(&p);
 }
 
@@ -343,7 +343,7 @@ TEST(who_is_refused_reads_why)
 
 	pair_new(&p);
 	p.theirs.truststore = str_of(other_pem);
-	refused(&p, "signed by nobody whom we trust");
+	refused(&p, "not signed by a trusted CA");
 
 	pair_new(&p);
 	snprintf(p.at.host, sizeof(p.at.host), "127.0.0.2");
@@ -354,12 +354,12 @@ TEST(who_is_refused_reads_why)
 	p.ours.keystore = (struct str){ 0 };
 	p.ours.key = str_of(old.key);
 	p.ours.chain = str_of(old.text);
-	refused(&p, "has expired on 20");
+	refused(&p, "expired on 20");
 	cert_free(&old);
 
 	pair_new(&p);
 	p.ours.client_auth = TLS_AUTH_REQUIRED;
-	refused(&p, "has shown no certificate");
+	refused(&p, "presented no certificate");
 
 	pair_new(&p);
 	p.ours.client_auth = TLS_AUTH_REQUIRED;
