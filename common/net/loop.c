@@ -29,7 +29,6 @@
  * happens, and bound what a bug could do.  Four io threads are about what one disk keeps busy. */
 enum { LOCAL_ROUNDS = 64, SETTLE_ROUNDS = 10000, DEFAULT_IO_THREADS = 4 };
 
-static bool is_current(struct loop *);
 static const struct env_ops env_ops_of_loops;
 static void tune_process(void);
 static void raise_file_limit(void);
@@ -183,7 +182,7 @@ static void raise_file_limit(void)
 		return;
 	r.rlim_cur = r.rlim_max;
 	if (setrlimit(RLIMIT_NOFILE, &r) != 0)
-		log_warn("net", "the limit of open files stays low", F_I64("errno", errno));
+		log_warn("net", "cannot raise the limit of open files", F_I64("errno", errno));
 }
 
 /* A signalfd instead of handlers: a signal becomes an event of actor 0 like any other. */

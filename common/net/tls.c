@@ -160,6 +160,33 @@ void tls_close_if_revoked(struct conn *c)
 	conn_fail_later(c, ERR_DENIED);
 }
 
+struct sweep {
+	struct mail mail;
+	struct loop *loop;
+};
+
+static void sweep_connections(struct mail *m)
+{
+	struct sweep *s = CONTAINER_OF(m, struct sweep, mail);
+
+	LIST_FOR (c, &s->loop->all, struct conn, in_all)
+		tls_close_if_revoked(c);
+	mem_free(s);
+}
+
+void tls_close_revoked(struct env *env)
+{
+	struct loops *group = loop_of(env)->group;
+
+	for (int i = 0; i < group->n; i++) {
+		struct sweep *s = mem_alloc(sizeof(*s));
+
+		s->loop = group->v[i];
+		s->mail.fn = sweep_connections;
+		env_post(&s->loop->env, &s->mail);
+	}
+}
+
 /* ---- the handshake --------------------------------------------------------------------------- */
 
 /* Reading stays OpenSSL's, whatever its version: it hands no keys over for a plain descriptor. */
@@ -184,11 +211,12 @@ static void tell_who_seals(const struct tls *t)
 	    atomic_exchange(&is_told[t->in_kernel], true))
 		return;
 	if (t->in_kernel)
-		log_info("net", "the kernel encrypts", F_Z("cipher", SSL_get_cipher_name(t->ssl)));
+		log_info("net", "kernel TLS is in use", F_Z("cipher", SSL_get_cipher_name(t->ssl)));
 	else
 		log_warn("net",
 			 "the kernel cannot encrypt, so OpenSSL does: ssl.kernel.enable needs the "
-			 "module tls, a cipher that it has, and an OpenSSL built with ktls",
+			 "kernel module tls, a cipher that it supports, and an OpenSSL built with "
+			 "ktls",
 			 F_Z("cipher", SSL_get_cipher_name(t->ssl)));
 }
 
@@ -222,7 +250,7 @@ enum err tls_shake(struct conn *c, bool *is_done)
 		return fail(c, code);
 	if (BIO_number_read(SSL_get_rbio(t->ssl)) <= SHAKE_BYTES_MAX)
 		return ERR_OK;
-	log_warn("net", "a TLS handshake that does not end, connection closed");
+	log_warn("net", "a TLS handshake timed out, connection closed");
 	return ERR_LIMIT;
 }
 
@@ -238,7 +266,7 @@ static enum err look_first(struct conn *c)
 		return errno == EAGAIN || errno == EINTR ? ERR_TIMEOUT : sock_err(errno);
 	if (c->head[0] == 0x16) /* a record of type handshake */
 		return ERR_OK;
-	stranger_tell_plain(c);
+	wrong_protocol_log_not_tls(c);
 	return ERR_INVALID;
 }
 
@@ -282,7 +310,7 @@ static enum err name_peer(struct conn *c)
 	}
 	net_peers.name(c, peer, sizeof(peer));
 	log_warn("net",
-		 "no rule of ssl.principal.mapping.rules is for this certificate, connection "
+		 "no rule of ssl.principal.mapping.rules matches this certificate, connection "
 		 "closed: add one, or DEFAULT as the last",
 		 F_Z("peer", peer), F_STR("subject", ((struct str){ subject, text.n })));
 	return ERR_DENIED;
@@ -333,8 +361,8 @@ static enum err fail(struct conn *c, int code)
 		return code == SSL_ERROR_SYSCALL && number ? sock_err(number) : ERR_CLOSED;
 	net_peers.name(c, peer, sizeof(peer));
 	log_warn("net",
-		 c->tls->host ? "the TLS handshake with whom we dialled failed"
-			      : "the TLS handshake of a caller failed",
+		 c->tls->host ? "the TLS handshake of an outgoing connection failed"
+			      : "the TLS handshake of an incoming connection failed",
 		 F_Z("peer", peer), F_Z("why", why));
 	return ERR_DENIED;
 }
@@ -354,7 +382,8 @@ static bool wants_new_keys(struct conn *c)
 	if (!c->tls->in_kernel || SSL_get_key_update_type(c->tls->ssl) == SSL_KEY_UPDATE_NONE)
 		return false;
 	net_peers.name(c, peer, sizeof(peer));
-	log_info("net", "new keys are asked for while the kernel encrypts, connection closed",
+	log_info("net",
+		 "the peer requested a key update while kernel TLS is in use, connection closed",
 		 F_Z("peer", peer));
 	return true;
 }

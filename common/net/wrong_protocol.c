@@ -1,8 +1,8 @@
-/* wrong_protocol.c - who came to a port that speaks in frames, and does not.
+/* wrong_protocol.c - logs connections that speak another protocol than their port.
  *
- * Other protocols are known by their first four bytes, which as a frame's size are a number that no
- * port takes.  Without a line here such a connection ends in silence, and whoever set up the client
- * looks for the fault in the network. */
+ * Other protocols are recognized by their first four bytes, which are not a valid frame size.
+ * Without a log line such a connection would close silently, and the user would look for the fault
+ * in the network. */
 #include "common/net/tls.h"
 #include "common/base/endian.h"
 #include "common/base/log.h"
@@ -25,7 +25,7 @@ static bool is_tls(const uint8_t head[SIZE_BYTES])
 	return (head[0] == 0x16 || head[0] == 0x15) && head[1] == 3 && head[2] <= 4;
 }
 
-void stranger_tell(const struct conn *c)
+void wrong_protocol_log(const struct conn *c)
 {
 	char peer[80], port[300];
 	struct peer_addr here;
@@ -35,28 +35,26 @@ void stranger_tell(const struct conn *c)
 	snprintf(port, sizeof(port), "%s:%d", here.host, here.port);
 	if (is_tls(c->head))
 		log_warn("net",
-			 "TLS came to a port that speaks in the clear, connection closed: set the "
-			 "client to PLAINTEXT (security.protocol)",
+			 "TLS received on a plaintext port, connection closed: set the client to "
+			 "PLAINTEXT (security.protocol)",
 			 F_Z("peer", peer), F_Z("port", port));
 	else if (is_http(c->head))
-		log_warn(
-			"net",
-			"HTTP came to a port that does not speak it, connection closed: a browser, "
-			"a probe or a proxy has the wrong port",
-			F_Z("peer", peer), F_Z("port", port));
+		log_warn("net",
+			 "HTTP received on a non-HTTP port, connection closed: a browser, a probe "
+			 "or a proxy has the wrong port",
+			 F_Z("peer", peer), F_Z("port", port));
 	else if (size > INT32_MAX)
-		log_warn("net", "what came is no request, connection closed", F_Z("peer", peer),
-			 F_Z("port", port), F_I64("first_bytes", size));
+		log_warn("net", "the bytes received are not a request, connection closed",
+			 F_Z("peer", peer), F_Z("port", port), F_I64("first_bytes", size));
 	else
-		log_warn(
-			"net",
-			"a request above the limit, connection closed: let the client send less at "
-			"once, or raise socket.request.max.bytes",
-			F_Z("peer", peer), F_Z("port", port), F_I64("bytes", size),
-			F_I64("limit", c->frame_max));
+		log_warn("net",
+			 "a request exceeds the size limit, connection closed: send smaller "
+			 "requests, or raise socket.request.max.bytes",
+			 F_Z("peer", peer), F_Z("port", port), F_I64("bytes", size),
+			 F_I64("limit", c->frame_max));
 }
 
-void stranger_tell_plain(const struct conn *c)
+void wrong_protocol_log_not_tls(const struct conn *c)
 {
 	char peer[80], port[300];
 	struct peer_addr here;
@@ -66,12 +64,12 @@ void stranger_tell_plain(const struct conn *c)
 	snprintf(port, sizeof(port), "%s:%d", here.host, here.port);
 	if (is_http(c->head))
 		log_warn("net",
-			 "HTTP came to a port that speaks TLS, connection closed: a browser, a "
-			 "probe or a proxy has the wrong port",
+			 "HTTP received on a TLS port, connection closed: a browser, a probe or a "
+			 "proxy has the wrong port",
 			 F_Z("peer", peer), F_Z("port", port));
 	else
 		log_warn("net",
-			 "what came to a port with TLS is in the clear, connection closed: set the "
-			 "client to SSL or SASL_SSL (security.protocol)",
+			 "plaintext received on a TLS port, connection closed: set the client to "
+			 "SSL or SASL_SSL (security.protocol)",
 			 F_Z("peer", peer), F_Z("port", port));
 }

@@ -15,7 +15,6 @@
 #include "common/wire/kerr.h"
 #include "controller/server/suspects.h"
 
-static struct link *link_new(struct node *, int32_t broker);
 static void on_grace(void *arg);
 static void on_silence(void *arg);
 static void on_gone(void *arg);
@@ -25,11 +24,6 @@ static void changed(struct parked *);
 static const struct image_broker *row_of(const struct link *, const struct image *);
 static void push_answer(struct link *);
 static void send_answer(struct session *, const Weir__HeartbeatAnswer *);
-
-struct link *link_of(struct node *n, int32_t broker)
-{
-	return map_find(&n->links, (uint64_t)(uint32_t)broker);
-}
 
 static struct link *link_new(struct node *n, int32_t broker)
 {
@@ -219,7 +213,8 @@ static void on_silence(void *arg)
 	char reason[64];
 
 	if (now_us - l->silence.at_us > session_us / 4) {
-		log_warn("controller", "this process was asleep: every broker gets a fresh session",
+		log_warn("controller",
+			 "this controller was stalled: every broker gets a new session",
 			 F_I64("late_ms", (now_us - l->silence.at_us) / 1000));
 		MAP_FOR (slot, &n->links)
 			link_contact(slot->value);

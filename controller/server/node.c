@@ -260,7 +260,7 @@ static void reply(struct parked *p)
 {
 	if (p->rpc != NULL && rpc_reply(p->rpc, p->id, &p->result.reply.base) == ERR_LIMIT)
 		node_reply_error(p->rpc, p->id, KERR_UNKNOWN_SERVER_ERROR,
-				 "the answer is larger than a frame may be; ask for less at once");
+				 "the response exceeds the frame size limit; request less at once");
 	parked_free(p);
 }
 
@@ -307,17 +307,6 @@ void node_progress(struct node *n)
 			reply(p);
 		}
 	links_check_shutdowns(n);
-}
-
-void node_reply_error(struct rpc *rpc, uint64_t id, int32_t code, const char *message)
-{
-	Weir__Response out = WEIR__RESPONSE__INIT;
-	Weir__Status status = WEIR__STATUS__INIT;
-
-	status.code = code;
-	status.message = (char *)(uintptr_t)message;
-	out.status = &status;
-	(void)rpc_reply(rpc, id, &out.base);
 }
 
 /* ---- snapshots and timers -------------------------------------------------------------------- */

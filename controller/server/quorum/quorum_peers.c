@@ -23,8 +23,6 @@
 #define WAYS_MAX 8            /* one dialled, one accepted, and what is left of dead ones */
 #define OUTPUT_MAX (24 << 20) /* waiting on one connection; raft says again what is dropped */
 
-static void meet(struct quorum *, int32_t id, struct uuid directory, const char *host,
-		 int32_t port);
 static void meet_address(struct quorum *, const struct peer_addr *);
 static void dial(void *arg);
 static void look_after(void *arg);
@@ -289,7 +287,7 @@ struct visitor *quorum_hello(struct quorum *q, struct visitor *v, struct rpc *rp
 		heard_hello(q, &h);
 	else if (!uuid_eq(h.self.who.directory, q->o->directory))
 		log_error("quorum",
-			  "another controller has this one's node.id: give each its own number",
+			  "another controller has this one's node.id: give each a unique id",
 			  F_I64("id", h.self.who.id), F_Z("host", h.self.addr.host),
 			  F_I64("port", h.self.addr.port));
 	return v;
