@@ -129,7 +129,8 @@ static void fill_asked(struct req *q, const struct metadata_request *in,
 			t->error_code = KERR_INVALID_REQUEST;
 			continue;
 		}
-		if (is_refused(q, topic, ask->name)) {
+		/* Java sends an empty name beside an id. */
+		if ((topic || !by_id) && is_refused(q, topic, ask->name)) {
 			t->name = ask->name;
 			t->topic_id = ask->topic_id;
 			t->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
