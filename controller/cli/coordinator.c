@@ -1,5 +1,6 @@
 #include "controller/cli/coordinator.h"
 
+#include "common/wire/kerr.h"
 #include "controller/cli/ask.h"
 #include "kafka/apis.h"
 #include "kafka/find_coordinator.h"
@@ -29,6 +30,10 @@ int coordinator_of(struct cli *cli, const struct view *v, enum coordinator_kind 
 	    out.n_coordinators != 1)
 		return cli_fail(cli, CLI_UNREACHABLE, "no broker says who coordinates %s %s", what,
 				id);
+	if (out.coordinators[0].error_code == KERR_GROUP_AUTHORIZATION_FAILED ||
+	    out.coordinators[0].error_code == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+		return cli_fail(cli, CLI_DENIED, "the ACLs do not allow describing %s %s (%s)",
+				what, id, kerr_name(out.coordinators[0].error_code));
 	if (out.coordinators[0].error_code)
 		cli_fail_code(cli, out.coordinators[0].error_code,
 			      out.coordinators[0].error_message, "%s %s has no coordinator", what,

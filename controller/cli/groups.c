@@ -70,8 +70,10 @@ int group_look(struct cli *cli, const struct view *v, const char *id, bool may_b
 	if ((code = coordinator_of(cli, v, COORDINATOR_OF_GROUP, id, &g->coordinator)) ||
 	    (code = describe(cli, g)) || (code = read_offsets(cli, v, g)))
 		return code;
-	if (strcmp(cli_z(cli, g->said->group_state), "Dead") != 0 ||
-	    !group_describe_consumer(cli, v, g))
+	if (str_eq(g->said->group_state, STR("Dead")) &&
+	    (code = group_describe_consumer(cli, v, g)))
+		return code;
+	if (!g->next)
 		read_assignments(cli, v, g);
 	merge(g);
 	if (!may_be_new && group_is_new(g))

@@ -21,8 +21,8 @@ struct group_partition {
 	int32_t number;
 	int64_t committed, start, end; /* -1: unknown, or nothing committed */
 	const struct describe_groups_response_member *member; /* who reads it; NULL: nobody */
-	int32_t leader_epoch; /* of what is committed; -1: unknown */
-	struct str metadata;  /* the client's words with it */
+	int32_t leader_epoch;          /* of what is committed; -1: unknown */
+	struct str metadata;           /* the client's words with it */
 	const Weir__PartitionLag *lag; /* NULL: its coordinator does not tell */
 };
 struct group_look {
@@ -39,13 +39,13 @@ struct group_look {
 /* An exit code.  A group that does not exist is CLI_MISSING, unless it may be a new one. */
 must_check int group_look(struct cli *, const struct view *, const char *id, bool may_be_new,
 			  struct group_look *);
-bool group_is_new(const struct group_look *); /* the cluster knows nothing of it */
+bool group_is_new(const struct group_look *);      /* the cluster knows nothing of it */
 int64_t group_lag(const struct group_partition *); /* records; -1: unknown */
 /* Adds partitions while a group is looked at. */
 void group_add(struct cli *, struct group_look *, const struct group_partition *);
-/* groups_consumer.c: a group of the consumer protocol, in the words of the classic one.  False: it
- * is none, or its coordinator does not know that protocol. */
-bool group_describe_consumer(struct cli *, const struct view *, struct group_look *);
+/* groups_consumer.c: a group of the consumer protocol, in the words of the classic one.  Returns an
+ * exit code; `next` stays NULL if the group is of another type. */
+must_check int group_describe_consumer(struct cli *, const struct view *, struct group_look *);
 /* *error: Kafka's word about it. */
 must_check int group_delete(struct cli *, const struct view *, const char *id, int *error);
 #define GROUP_ASK_MS 10000

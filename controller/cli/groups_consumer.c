@@ -1,5 +1,6 @@
 /* groups_consumer.c - groups of the consumer protocol (KIP-848): ConsumerGroupDescribe told as a
  * DescribeGroups, so that every command shows both kinds. */
+#include "common/wire/kerr.h"
 #include "controller/cli/ask.h"
 #include "controller/cli/groups.h"
 #include "kafka/apis.h"
@@ -50,7 +51,7 @@ static bool is_consumer_group(struct cli *cli, const struct group_look *g)
 	return false;
 }
 
-bool group_describe_consumer(struct cli *cli, const struct view *v, struct group_look *g)
+int group_describe_consumer(struct cli *cli, const struct view *v, struct group_look *g)
 {
 	struct consumer_group_describe_response *out = arena_must(&cli->mem, sizeof(*out));
 	struct describe_groups_response_group *said;
@@ -66,8 +67,13 @@ bool group_describe_consumer(struct cli *cli, const struct view *v, struct group
 					     &consumer_group_describe_request_schema,
 					     &consumer_group_describe_response_schema, &in, out },
 		       GROUP_ASK_MS) ||
-	    out->n_groups != 1 || out->groups[0].error_code)
-		return false;
+	    out->n_groups != 1)
+		return CLI_OK;
+	if (out->groups[0].error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
+		return cli_fail_code(cli, out->groups[0].error_code, out->groups[0].error_message,
+				     "cannot describe group %s", g->id);
+	if (out->groups[0].error_code)
+		return CLI_OK;
 	said = schema_new(&describe_groups_response_group_schema, &cli->mem, 1);
 	said->group_id = out->groups[0].group_id;
 	said->group_state = out->groups[0].group_state;
@@ -88,5 +94,5 @@ bool group_describe_consumer(struct cli *cli, const struct view *v, struct group
 	}
 	g->said = said;
 	g->next = &out->groups[0];
-	return true;
+	return CLI_OK;
 }

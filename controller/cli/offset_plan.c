@@ -1,5 +1,8 @@
 /* offset_plan.c - see offset_plan.h. */
 #include "controller/cli/offset_plan.h"
+
+#include <stdio.h>
+
 #include "common/wire/kerr.h"
 #include "controller/cli/ask.h"
 #include "controller/cli/offset_file.h"
@@ -99,6 +102,7 @@ int offset_plan_of_file(struct cli *cli, const struct view *v, const struct grou
 			const char *path, const struct offset_file *f, struct offset_plan *p)
 {
 	int64_t *to = arena_must(&cli->mem, sizeof(*to) * (size_t)(f->n + 1));
+	int n_moved = 0;
 
 	for (int i = 0; i < f->n; i++) {
 		const struct offset_line *l = &f->v[i];
@@ -119,8 +123,15 @@ int offset_plan_of_file(struct cli *cli, const struct view *v, const struct grou
 	if (p->n == 0)
 		return cli_fail(cli, CLI_MISSING, "%s says nothing of group %s", path, g->id);
 	offset_plan_look(cli, v, p);
-	for (int i = 0; i < p->n; i++)
+	for (int i = 0; i < p->n; i++) {
 		offset_step_find(cli, v, &(struct offset_aim){ TO_OFFSET, to[i] }, &p->v[i]);
+		n_moved += p->v[i].to >= 0 && p->v[i].to != to[i];
+	}
+	if (n_moved > 0)
+		fprintf(stderr,
+			"warning: %d offset(s) of group %s are outside their partitions, and "
+			"become the nearest offset\n",
+			n_moved, text_of_user(cli, g->id));
 	return CLI_OK;
 }
 

@@ -174,6 +174,19 @@ def check_pattern_follows_acls(c):
     member.leave()
 
 
+def check_acls_give_true_errors(c):
+    member = Member(c, "hidden", pattern="orders-eu")
+    wait_for(lambda: len(member.partitions()) == 1, 30, "an assignment")
+    c.weir("acls", "allow", "somebody", "describe", "topics/*")
+    c.weir("acls", "allow", "somebody", "describe", "groups/private")
+    topic, = call(c, "Metadata", 12, topics=[{"name": "", "topic_id": UNKNOWN_ID}])["topics"]
+    expect_eq(topic["error_code"], 100, "the error for an unknown id beside an empty name")
+    for group in ("hidden", "private"):
+        done = c.weir("groups", "describe", group, check=False)
+        expect(done.returncode == 5 and "AUTHORIZATION_FAILED" in done.stderr, f"{group}: {done}")
+    c.weir("acls", "remove", "somebody", "describe", "topics/*")
+
+
 @test
 def group_and_offset_requests_behave_as_in_kafka():
     with Cluster(brokers=1, conf={"authorizer.class.name": "weir", "allow.everyone.if.no.acl.found": "true",
@@ -189,6 +202,7 @@ def group_and_offset_requests_behave_as_in_kafka():
         check_revocation(c)
         check_static_member_changes_protocol(c)
         check_pattern_follows_acls(c)
+        check_acls_give_true_errors(c)
         check_commits_by_topic_id(c)    # last: it denies the topic
 
 
