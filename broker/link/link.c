@@ -170,7 +170,10 @@ static void complain(struct ctllink *l)
 	if (l->tries < n || (l->tries > n && now_us < l->complained_us + COMPLAIN_EVERY_US))
 		return;
 	l->complained_us = now_us;
-	log_warn_if(l->tries > n, "controller", "no active controller, trying again",
+	log_warn_if(l->tries > n, "controller",
+		    l->n_refused > 0 && l->ended == ERR_REFUSED
+			    ? "no controller accepts this broker, trying again"
+			    : "no active controller, trying again",
 		    F_Z("controller", l->addr.host), F_I64("port", l->addr.port),
 		    F_Z("why", l->ended ? err_text(l->ended) : l->refusal));
 }
