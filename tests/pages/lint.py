@@ -12,6 +12,9 @@ from markdown import GENERATED, KINDS, TOP, blocks, pages, prose, read, referenc
 
 README_MAX = 150
 COMMANDS = "deploy/docs/commands.md"
+ARCHITECTURE = "deploy/docs/architecture.md"
+MONITORING = "deploy/docs/monitoring.md"
+ALERTS = "deploy/prometheus/alerts.yml"
 # Names with dots that are no options of ours: systemd's, Kafka's clients', files.
 OTHER_NAMES = re.compile(r".*\.(md|c|h|py|sh|txt|awk|msg|proto|properties|log|index|timeindex|corrupt|target|service|"
                          r"weir|snapshot|metadata|com|jsonl|pem|conf)$|listener\.name\.|enable\.|group\.protocol|retry\.|request\.timeout|"
@@ -108,10 +111,31 @@ def check_reference(weir):
         say(COMMANDS, "is old: build/release/weir reference > deploy/docs/commands.md")
 
 
+def check_alerts():
+    """The page has a row for every alert, and for no other."""
+    rules = set(re.findall(r"- alert: (\w+)", read(ALERTS)))
+    rows = set(re.findall(r"^\| `(Weir\w+)` \|", read(MONITORING), re.M))
+    for name in sorted(rules - rows):
+        say(MONITORING, f"the alert {name} has no row")
+    for name in sorted(rows - rules):
+        say(MONITORING, f"{ALERTS} has no alert {name}")
+
+
+def check_code_map(files):
+    """The page has a row for every folder of the product."""
+    folders = {os.path.dirname(path) for path in files
+               if path.endswith((".c", ".msg", ".proto")) and not path.startswith("tests/")}
+    rows = set(re.findall(r"^\| \[?`([\w/]+)`", read(ARCHITECTURE), re.M))
+    for folder in sorted(folders - rows):
+        say(ARCHITECTURE, f"the code map has no row for {folder}")
+
+
 def main():
     weir = os.path.join(os.environ.get("B", "build/release"), "weir")
     files, known = sources(), reference(weir)
     check_reference(weir)
+    check_alerts()
+    check_code_map(files)
     options = set(re.findall(r"`([\w.]+\*?)`", read("deploy/docs/options.md")))
     for page in pages():
         if page in GENERATED:
