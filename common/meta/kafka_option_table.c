@@ -24,7 +24,8 @@
 #define CORDON "new replicas may be placed in any of log.dirs"
 #define DIR_FAILURE "a broker with a failed log directory keeps running with its other ones"
 #define GROUP_BOUNDS "the allowed range of a group's own configs is fixed"
-#define HANDLERS "clients are authenticated by `weir users`, sasl.jaas.config and sasl.oauthbearer.*"
+#define HANDLERS "clients are authenticated by `weir users`, sasl.jaas.config and " \
+	"sasl.oauthbearer.*"
 #define JWKS_RETRY "retries of the JWKS download are fixed"
 #define KERBEROS "Kerberos is not supported"
 #define METADATA_LOG "metadata.log.max.record.bytes.between.snapshots alone bounds the metadata log"
@@ -52,7 +53,8 @@
 #define THREADS "num.network.threads and num.io.threads size the only thread pools"
 #define TIERED "there is no tiered storage: every record stays on the brokers' disks"
 #define TIMEOUTS "timeouts and retries between nodes are fixed"
-#define TIMESTAMPS "it was replaced by log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms"
+#define TIMESTAMPS "it was replaced by log.message.timestamp.before.max.ms and " \
+	"log.message.timestamp.after.max.ms"
 #define TLS_VERSIONS "ssl.enabled.protocols selects the versions of TLS"
 #define TOKEN_EXPIRY "an expired delegation token is rejected at once"
 #define TOKEN_KEY "it was replaced by delegation.token.secret.key"

@@ -17,7 +17,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 BUILD = HERE.parents[1] / "build"
 EXEMPT = Path("tests/lint/exempt.txt")
-EXEMPT_MAX = 1609  # lower it when entries go; never raise it
+EXEMPT_MAX = 1559  # lower it when entries go; never raise it
 RUFF_VERSION = "0.17.8"  # Debian 12 has no ruff, and its rules change between versions
 
 

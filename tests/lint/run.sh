@@ -44,7 +44,7 @@ count_script() {
 # An object whose source has moved away speaks for nobody.
 find "$B/obj" -name '*.o' | while read -r o; do
 	source=${o#"$B/obj/"}
-	[ -e "${source%.o}.c" ] || rm -f "$o" "${o%.o}.d"
+	[ -e "${source%.o}.c" ] || [ -e "${source%.o}.cc" ] || rm -f "$o" "${o%.o}.d"
 done
 
 awk -f "$lint/layers.awk" "$lint/layers.txt" $c_files $h_files >"$tmp/out" 2>&1

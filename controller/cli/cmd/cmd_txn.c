@@ -50,7 +50,7 @@ static int list_one(struct cli *cli, const struct image_broker *b, struct out *o
 	const txn_said *said;
 	int32_t n;
 
-	if (!txns_of(cli, b, -1, COORDINATOR_ASK_MS, &said, &n))
+	if (!txns_list_on(cli, b, -1, COORDINATOR_ASK_MS, &said, &n))
 		return CLI_UNREACHABLE;
 	for (int32_t i = 0; i < n; i++) {
 		const txn_said *t = &said[i];

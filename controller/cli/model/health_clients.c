@@ -35,7 +35,7 @@ static bool check_txns(struct cli *cli, const struct image_broker *b, Weir__Node
 	const txn_said *v;
 	int32_t n = 0;
 
-	if (!txns_of(cli, b, FINDINGS_TXN_MIN_MS, ASK_MS, &v, &n))
+	if (!txns_list_on(cli, b, FINDINGS_TXN_MIN_MS, ASK_MS, &v, &n))
 		return false;
 	for (int32_t i = 0; i < n; i++)
 		if (v[i].n_topics > 0 && v[i].topics[0].n_partitions > 0)

@@ -38,7 +38,7 @@ static void load_txns(struct cli *cli, const struct view *v, struct topic_users 
 
 		if (b->is_fenced)
 			continue;
-		if (!txns_of(cli, b, 0, GROUP_ASK_MS, &found, &n)) {
+		if (!txns_list_on(cli, b, 0, GROUP_ASK_MS, &found, &n)) {
 			fprintf(stderr,
 				"warning: broker %d does not list its transactions: more may be "
 				"open\n",

@@ -45,8 +45,8 @@ static bool txns_named(struct cli *cli, const struct image_broker *b, const stru
 	return true;
 }
 
-bool txns_of(struct cli *cli, const struct image_broker *b, int64_t open_ms, int64_t patience_ms,
-	     const txn_said **v, int32_t *n)
+bool txns_list_on(struct cli *cli, const struct image_broker *b, int64_t open_ms,
+		  int64_t patience_ms, const txn_said **v, int32_t *n)
 {
 	struct list_transactions_response out;
 	struct list_transactions_request in;

@@ -9,8 +9,8 @@ typedef struct describe_transactions_response_transaction_state txn_said;
 
 /* Of the ids that this broker coordinates: all, or those with a transaction that is open for longer
  * than open_ms.  *v is in cli->mem.  False: it does not answer. */
-must_check bool txns_of(struct cli *, const struct image_broker *, int64_t open_ms,
-			int64_t patience_ms, const txn_said **v, int32_t *n);
+must_check bool txns_list_on(struct cli *, const struct image_broker *, int64_t open_ms,
+			     int64_t patience_ms, const txn_said **v, int32_t *n);
 /* Names and states alone, by any filter. */
 must_check bool txns_listed(struct cli *, const struct image_broker *,
 			    const struct list_transactions_request *, int64_t patience_ms,

@@ -1,6 +1,6 @@
-/* offset_client.c - sends ListOffsets and OffsetForLeaderEpoch requests, as consumers do before they
- * read.  Responses of a leader that the controller also takes for the leader are checked against
- * the truth. */
+/* offset_client.c - sends ListOffsets and OffsetForLeaderEpoch requests, as consumers do before
+ * they read.  Responses of a leader that the controller also takes for the leader are checked
+ * against the truth. */
 #include <stdio.h>
 
 #include "common/wire/kerr.h"
