@@ -39,7 +39,6 @@ struct strays {
 
 static struct strays *find_strays(struct req *, int dir);
 static void take_stray(void *arg, const struct file_name *);
-static void take_bytes(void *arg, const struct file_name *);
 static void fill_strays(struct describe_log_dirs_response_result *, struct strays *,
 			const char *root);
 static void list_items(struct req *, const struct describe_log_dirs_request *);

@@ -19,8 +19,6 @@
 #define SPARSE_MS_MAX 5000
 
 static int32_t count(const struct fetch_request *);
-static struct fetch_ask ask_of(const struct req *, const struct fetch_request_topic *,
-			       const struct fetch_request_partition *);
 static void take_named(struct fetch_plan *, struct req *, bool remember);
 static void take_session(struct fetch_plan *, struct req *);
 static void choose_sparse(struct fetch_plan *, const struct req *);

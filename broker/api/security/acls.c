@@ -12,7 +12,6 @@
 #define NO_AUTHORIZER                                                                              \
 	STR("Authorization is disabled: authorizer.class.name is not set on this broker.")
 
-static Weir__AlterAcls *ask(struct forward *);
 static void created(struct forward *);
 static void deleted(struct forward *);
 

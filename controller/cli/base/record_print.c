@@ -16,8 +16,6 @@ struct value {
 	const void *at;
 };
 
-static void print_message_text(const struct record_names *, const ProtobufCMessage *,
-			       const char *gap);
 static void print_value_text(const struct record_names *, struct value);
 static void print_value_json(struct json *, const char *key, struct value);
 
