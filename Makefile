@@ -58,7 +58,7 @@ endif
 # What a goal lacks is installed, or named, before anything else is tried: the tests' packages as
 # tests/run.sh does it, the compiler's never without being asked.
 PKGS := libevent_core libprotobuf-c zlib liblz4 libzstd libpcre2-8 openssl
-PKGS += libcurl jose jansson
+PKGS += libcurl jose jansson rdkafka
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
 ifneq ($(filter e2e interop upgrade pages packages perf% fuzz fuzz-save sim-chance format,$(GOALS)),)
@@ -83,7 +83,6 @@ RE2_CFLAGS := $(shell pkg-config --cflags re2 2>/dev/null)
 RE2_LIBS   := $(shell pkg-config --libs re2 2>/dev/null)
 PKG_LIBS   += -Wl,--start-group $(patsubst -lre2,-l:libre2.a,$(patsubst -labsl_%,-l:libabsl_%.a,$(RE2_LIBS))) \
 	-Wl,--end-group -lstdc++ -lm
-RDKAFKA    := $(shell pkg-config --exists rdkafka 2>/dev/null && echo yes)
 
 CPPFLAGS += -D_GNU_SOURCE -I. -I$(GEN) $(PKG_CFLAGS)
 CFLAGS   += -std=gnu11 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)/=
@@ -115,11 +114,8 @@ HAS_TESTS    := $(wildcard tests/lib/test.c)
 TEST_C       := $(filter %_test.c,$(call find_c,tests/unit tests/wire tests/story tests/e2e))
 TESTLIB_C    := $(filter-out %_test.c,$(call find_c,tests/lib tests/unit tests/wire tests/story tests/perf/lib))
 FUZZ_C       := $(sort $(wildcard tests/fuzz/*.c))
-# A program of its own per file; what includes librdkafka has rdkafka in its name.
+# A program of its own per file.
 TOOL_C       := $(filter-out %_test.c,$(wildcard tests/perf/*.c tests/e2e/*.c))
-ifneq ($(RDKAFKA),yes)
-TOOL_C       := $(foreach f,$(TOOL_C),$(if $(findstring rdkafka,$(f)),,$(f)))
-endif
 SIM_C        := $(call find_c,tests/sim)
 
 PROGRAMS := $(if $(wildcard broker/main.c),$(B)/weir-broker) \
@@ -224,7 +220,7 @@ define link
 @mkdir -p $(@D)
 $(call say,LD)
 $(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group \
-	$(if $(findstring rdkafka,$@),-lrdkafka) $(PKG_LIBS)
+	$(PKG_LIBS)
 endef
 
 $(B)/weir-broker: $(B)/obj/broker/main.o $(LIBBROKER) $(LIBCOMMON)

@@ -59,6 +59,7 @@ struct tls_version {
 /* NULL: `why` says what is wrong. */
 struct tls_version *tls_version_load(const struct tls_conf *, char *why, size_t cap);
 void tls_version_free(struct tls_version *); /* NULL is fine */
+const struct tls_version *tls_context_get_version(const struct tls_context *); /* without an env */
 
 enum tls_change {
 	TLS_FILES_CHANGED,

@@ -90,6 +90,12 @@ const struct tls_look *tls_context_look(const struct tls_context *c)
 	return &c->look;
 }
 
+const struct tls_version *tls_context_get_version(const struct tls_context *c)
+{
+	ASSERT(!c->env);
+	return c->current;
+}
+
 void tls_context_note_client_auth(struct tls_context *c)
 {
 	atomic_store(&c->has_client_auth, true);

@@ -65,6 +65,14 @@ bool client_authn_load(struct cli *cli)
 	return read_user(cli, l);
 }
 
+struct client_login client_authn_get_login(const struct cli *cli)
+{
+	const struct cli_authn *l = cli->authn;
+
+	return (struct client_login){ sasl_name(l->mechanism), l->user, l->password,
+				      l->is_delegated };
+}
+
 void client_authn_derive_secret(const struct cli *cli, struct secret *out)
 {
 	if (cli->authn)

@@ -9,6 +9,11 @@
 /* Part of client_conf_load: cli->authn, if security.protocol wants it.  False: a sentence was
  * printed. */
 must_check bool client_authn_load(struct cli *);
+struct client_login {
+	struct str mechanism, user, password;
+	bool is_delegated; /* they are id and HMAC of a delegation token */
+};
+struct client_login client_authn_get_login(const struct cli *); /* needs cli->authn */
 /* Derives the secret for a controller listener with SASL; does nothing without a login. */
 void client_authn_derive_secret(const struct cli *, struct secret *);
 /* On a new connection, before anything else; ERR_DENIED: k->refusal says why. */

@@ -1,0 +1,307 @@
+/* rdkafka_client.c - see rdkafka_client.h. */
+#include "controller/cli/client/rdkafka_client.h"
+
+#include "common/base/text.h"
+#include "common/net/tls_export.h"
+#include "controller/cli/client/client_authn.h"
+#include "controller/cli/client/client_conf.h"
+#include "controller/cli/client/link_targets.h"
+#include "kafka/apis.h"
+#include "kafka/metadata.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#define PROBE_MS 2000            /* for each address but the last */
+#define PROBE_METADATA_VERSION 4 /* librdkafka uses it too, so every cluster supports it */
+#define ERROR_BYTES 512
+
+/* Not in the configuration's opaque pointer, which belongs to the caller. */
+static struct tls_context *verifying_context;
+
+/* ---- addresses ------------------------------------------------------------------------------- */
+
+struct brokers {
+	struct addr at[TARGETS_MAX];
+	int n;
+};
+
+static bool parse_brokers(struct cli *cli, struct str list, struct brokers *out)
+{
+	struct str one;
+
+	while (out->n < TARGETS_MAX && str_cut(&list, ',', &one))
+		if (!addr_parse(cli, one, 9092, &out->at[out->n++])) {
+			cli_fail(cli, CLI_USAGE, "%.*s is not an address: write host:port",
+				 (int)one.n, one.at);
+			return false;
+		}
+	return true;
+}
+
+/* Also loads the credentials of the local cluster, if that is the default. */
+static bool find_brokers(struct cli *cli, const char *bootstrap, struct brokers *out)
+{
+	struct target targets[TARGETS_MAX];
+	int n;
+
+	out->n = 0;
+	if (bootstrap)
+		return parse_brokers(cli, str_of(bootstrap), out);
+	if (!link_find_targets(cli, targets, &n))
+		return false;
+	for (int i = 0; i < n; i++)
+		if (!targets[i].is_controller)
+			out->at[out->n++] = targets[i].addr;
+	if (out->n == 0)
+		cli_fail(cli, CLI_USAGE,
+			 "this command needs a broker, not a controller: give -b host:port "
+			 "without --controller");
+	return out->n > 0;
+}
+
+static const char *format_brokers(struct cli *cli, const struct brokers *brokers)
+{
+	const char *list = "";
+
+	for (int i = 0; i < brokers->n; i++) {
+		struct addr at = brokers->at[i];
+		bool is_ipv6 = strchr(at.host, ':') != NULL;
+
+		list = arena_printf(&cli->mem, "%s%s%s%s%s:%d", list, i ? "," : "",
+				    is_ipv6 ? "[" : "", at.host, is_ipv6 ? "]" : "", at.port)
+			       .at;
+	}
+	return list;
+}
+
+static enum err probe_broker(struct cli *cli, struct addr at, int64_t timeout_ms,
+			     const char **refusal)
+{
+	int64_t deadline_ms = cli_now_ms() + timeout_ms;
+	struct metadata_request_topic none;
+	struct metadata_request in;
+	struct metadata_response out;
+	struct kafka_call call = { API_METADATA,
+				   PROBE_METADATA_VERSION,
+				   &metadata_request_schema,
+				   &metadata_response_schema,
+				   &in,
+				   &out };
+	struct kafka k;
+	enum err e = kafka_dial(&k, cli, at, deadline_ms);
+
+	schema_init(&metadata_request_schema, &in);
+	in.topics = &none;
+	in.n_topics = 0;
+	if (!e && cli->authn)
+		e = client_authn(&k, deadline_ms);
+	if (!e)
+		e = kafka_exchange(&k, &call, deadline_ms);
+	if (e && !*refusal)
+		*refusal = kafka_refusal(&k);
+	kafka_close(&k);
+	return e;
+}
+
+static const char *describe_failure(const struct cli *cli, enum err e)
+{
+	if (e != ERR_CLOSED)
+		return err_text(e);
+	return cli->tls ? "connection closed: not a broker, or a port without TLS"
+			: "connection closed: not a broker, or a port that needs TLS or SASL: "
+			  "--command-config with security.protocol";
+}
+
+int rdkafka_check_cluster(struct cli *cli, const char *bootstrap)
+{
+	const char *refusal = NULL;
+	struct brokers brokers;
+	char tried[1024];
+	struct text t;
+
+	if (!find_brokers(cli, bootstrap, &brokers))
+		return CLI_USAGE;
+	text_init(&t, tried, sizeof(tried));
+	for (int i = 0; i < brokers.n; i++) {
+		struct addr at = brokers.at[i];
+		int64_t timeout_ms =
+			i + 1 < brokers.n ? i64_min(cli->timeout_ms, PROBE_MS) : cli->timeout_ms;
+		enum err e = probe_broker(cli, at, timeout_ms, &refusal);
+
+		if (!e)
+			return CLI_OK;
+		text_printf(&t, "%s%s:%d (%s)", i ? ", " : "", at.host, at.port,
+			    describe_failure(cli, e));
+	}
+	if (refusal)
+		return cli_fail(cli, CLI_UNREACHABLE, "%s", refusal);
+	return cli_fail(cli, CLI_UNREACHABLE,
+			"cannot reach a broker at %s. Give the cluster's address with -b "
+			"host:port, or start a cluster: weir local up",
+			tried);
+}
+
+/* ---- credentials ----------------------------------------------------------------------------- */
+
+static int verify_certificate(rd_kafka_t *client, const char *broker, int32_t broker_id,
+			      int *verdict, int depth, const char *der, size_t n, char *why,
+			      size_t cap, void *opaque)
+{
+	(void)client, (void)broker, (void)broker_id, (void)depth, (void)opaque;
+	*verdict = tls_export_verify(verifying_context, (struct str){ der, n }, *verdict);
+	snprintf(why, cap, "X.509 error %d", *verdict);
+	return *verdict == 0;
+}
+
+/* librdkafka 2.0 reads intermediate certificates only from a file.  The file is in memory,
+ * and stays open for the clients that are made later. */
+static bool set_chain(struct cli *cli, rd_kafka_conf_t *conf, const char *pem)
+{
+	int fd = memfd_create("certificates", MFD_CLOEXEC);
+
+	if (fd < 0 || write(fd, pem, strlen(pem)) != (ssize_t)strlen(pem)) {
+		cli_fail(cli, CLI_FAILED, "cannot pass the certificate chain to librdkafka: %s",
+			 strerror(errno));
+		if (fd >= 0)
+			close(fd);
+		return false;
+	}
+	return rdkafka_set_property(cli, conf, "ssl.certificate.location",
+				    arena_printf(&cli->mem, "/proc/self/fd/%d", fd).at);
+}
+
+static bool set_tls(struct cli *cli, rd_kafka_conf_t *conf)
+{
+	struct tls_export tls = tls_export_context(cli->tls, &cli->mem);
+	const char *const properties[][2] = {
+		{ "ssl.ca.pem", tls.trusted },
+		{ "ssl.key.pem", tls.key },
+		{ "ssl.certificate.pem", tls.has_chain ? NULL : tls.certificates },
+		{ "ssl.cipher.suites", tls.ciphers },
+		{ "ssl.endpoint.identification.algorithm", tls.checks_host ? "https" : "none" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(properties); i++)
+		if (properties[i][1] &&
+		    !rdkafka_set_property(cli, conf, properties[i][0], properties[i][1]))
+			return false;
+	verifying_context = cli->tls;
+	rd_kafka_conf_set_ssl_cert_verify_cb(conf, verify_certificate);
+	return !tls.has_chain || set_chain(cli, conf, tls.certificates);
+}
+
+static bool set_sasl(struct cli *cli, rd_kafka_conf_t *conf)
+{
+	struct client_login login = client_authn_get_login(cli);
+
+	if (login.is_delegated) {
+		cli_fail(cli, CLI_USAGE,
+			 "%s: this command uses librdkafka, which cannot authenticate with a "
+			 "delegation token: use a password or a certificate",
+			 client_conf_path(cli));
+		return false;
+	}
+	return rdkafka_set_property(cli, conf, "sasl.mechanism", cli_z(cli, login.mechanism)) &&
+	       rdkafka_set_property(cli, conf, "sasl.username", cli_z(cli, login.user)) &&
+	       rdkafka_set_property(cli, conf, "sasl.password", cli_z(cli, login.password));
+}
+
+/* ---- clients --------------------------------------------------------------------------------- */
+
+static void drop_log_line(const rd_kafka_t *client, int level, const char *facility,
+			  const char *line)
+{
+	(void)client, (void)level, (void)facility, (void)line;
+}
+
+rd_kafka_conf_t *rdkafka_new_conf(struct cli *cli, const char *bootstrap)
+{
+	static const char *const protocols[2][2] = { { "PLAINTEXT", "SSL" },
+						     { "SASL_PLAINTEXT", "SASL_SSL" } };
+	struct brokers brokers;
+	rd_kafka_conf_t *conf;
+
+	if (!find_brokers(cli, bootstrap, &brokers))
+		return NULL;
+	conf = rd_kafka_conf_new();
+	if (!cli_switch(cli, "explain"))
+		rd_kafka_conf_set_log_cb(conf, drop_log_line);
+	if (rdkafka_set_property(cli, conf, "bootstrap.servers", format_brokers(cli, &brokers)) &&
+	    rdkafka_set_property(cli, conf, "client.id", "weir") &&
+	    rdkafka_set_property(cli, conf, "security.protocol",
+				 protocols[cli->authn != NULL][cli->tls != NULL]) &&
+	    (!cli_switch(cli, "explain") || rdkafka_set_property(cli, conf, "debug", "protocol")) &&
+	    (!cli->tls || set_tls(cli, conf)) && (!cli->authn || set_sasl(cli, conf)))
+		return conf;
+	rd_kafka_conf_destroy(conf);
+	return NULL;
+}
+
+bool rdkafka_set_property(struct cli *cli, rd_kafka_conf_t *conf, const char *name,
+			  const char *value)
+{
+	char why[ERROR_BYTES];
+
+	if (rd_kafka_conf_set(conf, name, value, why, sizeof(why)) == RD_KAFKA_CONF_OK)
+		return true;
+	cli_fail(cli, CLI_USAGE, "client property %s: %s", name, why);
+	return false;
+}
+
+rd_kafka_t *rdkafka_new_client(struct cli *cli, rd_kafka_type_t type, rd_kafka_conf_t *conf)
+{
+	char why[ERROR_BYTES];
+	rd_kafka_t *client = rd_kafka_new(type, conf, why, sizeof(why));
+
+	if (!client) {
+		rd_kafka_conf_destroy(conf);
+		cli_fail(cli, CLI_USAGE, "cannot create a client: %s", why);
+	}
+	return client;
+}
+
+static enum cli_exit choose_exit_code(rd_kafka_resp_err_t e)
+{
+	static const struct {
+		rd_kafka_resp_err_t error;
+		enum cli_exit code;
+	} codes[] = {
+		{ RD_KAFKA_RESP_ERR__TRANSPORT, CLI_UNREACHABLE },
+		{ RD_KAFKA_RESP_ERR__RESOLVE, CLI_UNREACHABLE },
+		{ RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN, CLI_UNREACHABLE },
+		{ RD_KAFKA_RESP_ERR__TIMED_OUT, CLI_UNREACHABLE },
+		{ RD_KAFKA_RESP_ERR__TIMED_OUT_QUEUE, CLI_UNREACHABLE },
+		{ RD_KAFKA_RESP_ERR__MSG_TIMED_OUT, CLI_UNREACHABLE },
+		{ RD_KAFKA_RESP_ERR__WAIT_COORD, CLI_UNREACHABLE },
+		{ RD_KAFKA_RESP_ERR__SSL, CLI_UNREACHABLE },
+		{ RD_KAFKA_RESP_ERR__AUTHENTICATION, CLI_UNREACHABLE },
+		{ RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC, CLI_MISSING },
+		{ RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION, CLI_MISSING },
+		{ RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, CLI_DENIED },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(codes); i++)
+		if (codes[i].error == e)
+			return codes[i].code;
+	return CLI_FAILED;
+}
+
+int rdkafka_fail(struct cli *cli, rd_kafka_resp_err_t e, const char *fmt, ...)
+{
+	enum cli_exit code = choose_exit_code(e);
+	struct str cause = str_of(rd_kafka_err2str(e));
+	char what[ERROR_BYTES];
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(what, sizeof(what), fmt, ap);
+	va_end(ap);
+	(void)(str_skip_prefix(&cause, STR("Broker: ")) || str_skip_prefix(&cause, STR("Local: ")));
+	if (e > 0 && code == CLI_FAILED) /* one of Kafka's codes */
+		return cli_fail_code(cli, e, cause, "%s", what);
+	return cli_fail(cli, code, "%s: %s", what, cause.at);
+}
