@@ -1,29 +1,62 @@
 /* history.h - what the clients of a chaos run sent and read, and which faults were injected.
  *
- * A history is a text file with one event per line.  The workload and the runner both append whole
- * lines to it.  The events of one client are in the order in which they happened. */
+ * A history is a text file: the line "weir-history 1", then one event per line, such as
+ *
+ *   send at=5210 client=1 topic=0 partition=2 offset=17 value=53 began=4100 outcome=ok
+ *
+ * The workload and the runner both append whole lines to it.  Only the events of one client are
+ * ordered: its CLIENT event comes first, and its ASSIGN and READ events are in the order in which
+ * they happened.  All other lines may come in any order.  Every event has at_us. */
 #pragma once
 #include "common/base/base.h"
 #include "common/base/text.h"
 
 enum history_kind {
-	HISTORY_INFO,   /* name, text: "plan", "seed", "cluster", "acks" */
-	HISTORY_TOPIC,  /* topic, name, partition: their number, flags.  A recreated topic is new */
-	HISTORY_DELETE, /* topic: its deletion begins, so its records need not be read any more */
-	HISTORY_CLIENT, /* client, name, flags.  A restarted client is new */
-	/* client, topic, partition, value, key, txn, began_us, outcome; offset if it is OK */
+	/* name, text: "plan", "seed", "cluster", "acks".  The name "allow" with the text "loss"
+	 * says that the settings permit the loss of acknowledged records: it is shown, and is no
+	 * failure. */
+	HISTORY_INFO,
+	/* topic, name, partition: their number, flags.  A recreated topic has a new number.
+	 * Retention must delete nothing, and delete.retention.ms must outlast the final read. */
+	HISTORY_TOPIC,
+	/* topic: its deletion begins, so its records need not be read any more.  Its consumers have
+	 * stopped.  A send without a result by then may end up in a recreated topic. */
+	HISTORY_DELETE,
+	HISTORY_CLIENT, /* client, name, flags.  A restarted client has a new number */
+	/* client, topic, partition, value, key, txn, flags, began_us, outcome, offset (-1:
+	 * unknown).  Exactly one for each record that was given to a producer, at the time of its
+	 * result; UNKNOWN if none came.  In a transaction, OK counts as acknowledged only if the
+	 * transaction commits. */
 	HISTORY_SEND,
-	HISTORY_TXN,    /* client, txn, outcome: OK is committed, FAILED is aborted */
-	HISTORY_ASSIGN, /* client, topic, partition, offset (-1: unknown): a consumer starts there */
-	HISTORY_READ,   /* client, topic, partition, offset, value, key, flags; txn if inside one */
-	HISTORY_COMMIT, /* client, name: the group, topic, partition, offset, outcome */
-	/* client, topic, partition, offset, outcome: the final read of the partition ended there */
+	/* client, txn, outcome, began_us: before the first attempt to commit or abort.  OK:
+	 * committed.  FAILED: certainly not committed.  At most one for a transaction; none means
+	 * UNKNOWN. */
+	HISTORY_TXN,
+	/* client, topic, partition, offset (-1: unknown): a consumer continues there.  Every
+	 * assignment, seek and offset reset needs one, or the next read counts as a skip or as
+	 * going back. */
+	HISTORY_ASSIGN,
+	/* client, topic, partition, offset, value, key, flags; txn if the read is the input of one.
+	 * Of the transactions that commit offsets for one group, only one may commit with a
+	 * record. */
+	HISTORY_READ,
+	/* client, name: the group, topic, partition, offset, began_us, outcome; txn if inside one.
+	 * One for every attempt to commit an offset. */
+	HISTORY_COMMIT,
+	/* client, topic, partition, offset, outcome: the final read of the partition ended there.
+	 * OK: at the high watermark, after all producers had stopped.  Each partition of a topic
+	 * that was not deleted needs one. */
 	HISTORY_READ_END,
-	HISTORY_FAULT,     /* fault, name, text: its target, outcome; FAILED: skipped, text is why */
+	/* fault, name: its type, text: its target, outcome; at_us is before the injection.  FAILED:
+	 * it was skipped, and text says why. */
+	HISTORY_FAULT,
 	HISTORY_FAULT_END, /* fault: it was undone */
 	HISTORY_REPLICAS,  /* topic, partition, text, outcome: equal, different, or not compared */
 	HISTORY_PROBLEM,   /* text: for example, a node crashed; the run fails */
-	HISTORY_END,       /* the run is complete */
+	HISTORY_END,       /* the run is complete; without this event no history passes */
+	/* client, name: the group, topic, partition, began_us, offset (-1: none): the coordinator
+	 * returned this committed offset. */
+	HISTORY_OFFSET_FETCH,
 };
 
 /* FAILED only if the operation certainly had no effect. */
@@ -31,29 +64,48 @@ enum history_outcome { HISTORY_OK, HISTORY_FAILED, HISTORY_UNKNOWN };
 
 enum history_flag {
 	HISTORY_COMPACTED = 1,      /* a topic */
-	HISTORY_IDEMPOTENT = 2,     /* a producer */
+	HISTORY_IDEMPOTENT = 2,     /* a producer; others may duplicate and reorder records */
 	HISTORY_READ_COMMITTED = 4, /* a consumer */
 	HISTORY_FINAL = 8,          /* a consumer that reads everything after the last fault */
-	HISTORY_CORRUPT = 16,       /* a record that was read, and that no producer could have made */
+	HISTORY_CORRUPT = 16, /* a record that was read, and that no producer could have made */
+	HISTORY_TOMBSTONE = 32,     /* a record that deletes its key; it too has a unique value */
 };
+
+#define HISTORY_ID_MAX 999999 /* of a client, topic, partition or fault */
 
 struct history_event {
 	enum history_kind kind;
 	enum history_outcome outcome;
-	int64_t at_us, began_us; /* history_now_us */
-	int32_t client, topic, partition, fault; /* each numbered from 0, without gaps */
+	int64_t at_us, began_us;                 /* history_now_us */
+	int32_t client, topic, partition, fault; /* each numbered from 0; gaps do no harm */
 	int64_t offset;
-	int64_t value; /* unique in the run, and increasing for each producer */
+	int64_t value; /* unique in the run, not negative, and increasing for each producer */
 	int64_t key;   /* on compacted topics; else 0 */
 	int64_t txn;   /* unique in the run; 0: none */
 	uint32_t flags;
-	struct str name, text;
+	struct str name, text; /* any bytes; the writer keeps the first 1,000 of each */
 };
 
 int64_t history_now_us(void); /* monotonic, and the same in all processes */
 
-/* A writer buffers lines, and belongs to one thread.  NULL: errno has the cause. */
+/* A writer buffers lines, and belongs to one thread.  It appends to the file, and begins an empty
+ * one with the version line.  NULL: errno has the cause. */
 struct history_writer *history_open_writer(const char *path);
 void history_append(struct history_writer *, const struct history_event *);
 must_check bool history_flush(struct history_writer *); /* false: this or an earlier write failed */
 must_check bool history_close_writer(struct history_writer *);
+
+struct history_reader {
+	/* Takes an event, whose texts last for the call.  False stops the reading; `error` says
+	 * why. */
+	bool (*on_event)(struct history_reader *, const struct history_event *);
+	void *user;
+	int64_t position; /* bytes of the complete lines so far */
+	int64_t line;     /* the number of the current line, from 1 */
+	bool is_cut;      /* the last line has no line end, and was not read */
+	struct text *error;
+};
+/* Reads the complete lines of a buffer, which it modifies.  False: a line is invalid. */
+must_check bool history_read_lines(struct history_reader *, char *at, size_t n);
+/* Reads a file from the reader's position on.  ERR_INVALID: a line is invalid. */
+must_check enum err history_read_file(struct history_reader *, const char *path);

@@ -2,9 +2,22 @@
 #pragma once
 #include "controller/cli/base/cli.h"
 
-/* Prints the verdict in cli->format, writes the HTML report unless its path is NULL, and returns
- * the exit code of the run. */
+/* The shape of -o json, for the rows of the commands that print a verdict. */
+#define VERDICT_JSON                                                                               \
+	"ChaosVerdict{result:str reason:str? sent:int acknowledged:int failed:int unknown:int "    \
+	"read:int lost:int duplicated:int reordered:int torn_transactions:int "                    \
+	"transactions_committed:int transactions_aborted:int replicas_compared:int "               \
+	"duration_ms:int longest_outage_ms:num info:<str> "                                        \
+	"anomalies:[{type:str count:int allowed:bool examples:[str]}] "                            \
+	"faults:[{type:str target:str at_ms:int duration_ms:int? outage_ms:num?}] "                \
+	"fault_types:[{type:str count:int longest_outage_ms:num?}] "                               \
+	"skipped_faults:[{type:str count:int reason:str}] report:str?}"
+
+/* Prints the verdict in cli->format, and writes the HTML report unless its path is NULL.  Returns
+ * CLI_OK if the history passes, CLI_FAILED for an anomaly, and CLI_PARTLY if it is inconclusive. */
 must_check int verdict_check_file(struct cli *, const char *history_path, const char *report_path);
+/* `weir chaos check HISTORY [--report FILE]` */
+must_check int verdict_run_check(struct cli *);
 
 /* Counts of a history that is still being written, for the progress line. */
 struct chaos_progress {
