@@ -80,8 +80,8 @@ static const struct {
 	[HISTORY_OFFSET_FETCH] = { "offset-fetch", PLACE | HAS(BEGAN) | HAS(NAME), 0 },
 };
 static const char *const outcomes[] = { "ok", "failed", "unknown" };
-static const char *const flag_names[] = { "compacted", "idempotent", "read-committed",
-					  "final",     "corrupt",    "tombstone" };
+static const char *const flag_names[] = { "compacted", "idempotent", "read-committed", "final",
+					  "corrupt",   "tombstone",  "may-repeat" };
 static const char hex_digits[] = "0123456789ABCDEF";
 
 int64_t history_now_us(void)

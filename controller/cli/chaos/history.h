@@ -69,6 +69,8 @@ enum history_flag {
 	HISTORY_FINAL = 8,          /* a consumer that reads everything after the last fault */
 	HISTORY_CORRUPT = 16, /* a record that was read, and that no producer could have made */
 	HISTORY_TOMBSTONE = 32,     /* a record that deletes its key; it too has a unique value */
+	/* A consumer whose library may deliver records again when their leader changes. */
+	HISTORY_MAY_REPEAT = 64,
 };
 
 #define HISTORY_ID_MAX 999999 /* of a client, topic, partition or fault */

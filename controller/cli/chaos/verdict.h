@@ -9,14 +9,15 @@
 	"transactions_committed:int transactions_aborted:int replicas_compared:int "               \
 	"duration_ms:int longest_outage_ms:num info:<str> "                                        \
 	"anomalies:[{type:str count:int allowed:bool examples:[str]}] "                            \
-	"faults:[{type:str target:str at_ms:int duration_ms:int? outage_ms:num?}] "                \
-	"fault_types:[{type:str count:int longest_outage_ms:num?}] "                               \
-	"skipped_faults:[{type:str count:int reason:str}] report:str?}"
+	"faults:[{type:str target:str at_ms:int duration_ms:int? outage_ms:num}] "                 \
+	"fault_types:[{type:str count:int longest_outage_ms:num}] "                                \
+	"skipped_faults:[{type:str count:int reason:str}] "                                      \
+	"other_outages:[{at_ms:int outage_ms:num}] history:str report:str?}"
 
 /* Prints the verdict in cli->format, and writes the HTML report unless its path is NULL.  Returns
  * CLI_OK if the history passes, CLI_FAILED for an anomaly, and CLI_PARTLY if it is inconclusive. */
 must_check int verdict_check_file(struct cli *, const char *history_path, const char *report_path);
-/* `weir chaos check HISTORY [--report FILE]` */
+/* `weir chaos check HISTORY [--report FILE]`; a run's directory stands for the history in it. */
 must_check int verdict_run_check(struct cli *);
 
 /* Counts of a history that is still being written, for the progress line. */
