@@ -329,6 +329,8 @@ static bool refuse_first_line(struct str line, struct text *error)
 		text_printf(error, "the file is UTF-16; convert it with iconv -f UTF-16 -t UTF-8");
 	else if (str_has_prefix(line, STR("\x1f\x8b")))
 		text_printf(error, "the file is compressed; unpack it with gunzip");
+	else if (str_has_prefix(line, STR(VERSION_LINE "\r")))
+		text_printf(error, "its lines end with a carriage return alone; use line feeds");
 	else if (str_skip_prefix(&line, STR(FORMAT_NAME)))
 		return refuse_word(error, "this weir reads version 1 of histories, not version",
 				   line);
