@@ -25,7 +25,8 @@ struct workload_conf {
 
 /* All return an exit code.  The caller has one thread. */
 struct workload;
-/* Creates the topics, and returns when every producer has had an acknowledgement. */
+/* Creates the topics, and returns when every producer has had an acknowledgement.  If it fails,
+ * nothing is left and the workload is NULL.  The texts of the configuration must stay valid. */
 must_check int workload_start(struct cli *, const struct workload_conf *, struct workload **);
 bool workload_is_running(struct workload *);
 /* The i-th topic that lasts for the whole run; NULL past the last. */
