@@ -10,6 +10,7 @@ struct testbed_conf {
 	int32_t n_brokers, n_controllers;
 	uint32_t needs;             /* enum fault_need */
 	const char *const *options; /* "name=value" for the nodes; ends with NULL */
+	bool avoids_namespaces;     /* and loop devices, even where they are permitted */
 };
 
 /* Starts the cluster on free ports, and waits until it serves.  Returns an exit code.  The caller
@@ -19,6 +20,8 @@ struct local *testbed_get_local(struct testbed *);
 const char *testbed_get_bootstrap(const struct testbed *);
 /* How faults are injected on this machine, for the report: "network: proxies; disks: ...". */
 const char *testbed_describe(const struct testbed *);
-/* Starts a node that is down; use it instead of local_start.  Returns an exit code. */
+/* Starts a node that is down, and does not wait for it.  The node is killed when the calling
+ * process ends.  Returns an exit code. */
 must_check int testbed_start_node(struct testbed *, struct local_node *);
+/* Stops all nodes, and frees the testbed, which may be NULL. */
 void testbed_stop(struct testbed *, bool keeps_data);

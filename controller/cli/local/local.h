@@ -41,6 +41,8 @@ struct local {
 	bool is_secure; /* local_secure.h */
 	struct local_node nodes[LOCAL_NODES_MAX]; /* controllers, then brokers */
 	int n_nodes;
+	/* Runs in the child just before a node's program is executed; or NULL. */
+	void (*prepare_child)(struct local *, const struct local_node *);
 };
 
 /* Which cluster --dir, --name or the profile mean; existing or not. */

@@ -153,19 +153,21 @@ static const char *program_of(struct local *l, const struct local_node *n)
 }
 
 /* Runs in the child; comes back only when the program cannot be started. */
-static void become(const char *program, const struct local_node *n, bool is_secure, int log_fd)
+static void become(const char *program, struct local *l, const struct local_node *n, int log_fd)
 {
 	int null_fd = open("/dev/null", O_RDONLY);
 	char *argv[] = { (char *)(uintptr_t)program, (char *)(uintptr_t)n->config, NULL };
 
 	setsid();
-	if (is_secure)
+	if (l->is_secure)
 		umask(S_IRWXG | S_IRWXO);
 	signal(SIGPIPE, SIG_DFL);
 	if (null_fd < 0 || dup2(null_fd, STDIN_FILENO) < 0 || dup2(log_fd, STDOUT_FILENO) < 0 ||
 	    dup2(log_fd, STDERR_FILENO) < 0)
 		return;
 	close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
+	if (l->prepare_child)
+		l->prepare_child(l, n);
 	execvp(program, argv);
 }
 
@@ -203,7 +205,7 @@ int local_start(struct local *l, struct local_node *n)
 	fflush(NULL);
 	pid = fork();
 	if (pid == 0) {
-		become(program, n, l->is_secure, log_fd);
+		become(program, l, n, log_fd);
 		failed = errno;
 		_exit(write(why[1], &failed, sizeof(failed)) == sizeof(failed) ? 127 : 126);
 	}
