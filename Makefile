@@ -110,7 +110,8 @@ endif
 COMMON_C     := $(call find_c,common)
 BROKER_C     := $(filter-out broker/main.c,$(call find_c,broker))
 CONTROLLER_C := $(call find_c,controller/core controller/server)
-CLI_C        := $(filter-out controller/cli/main.c,$(call find_c,controller/cli))
+PRELOAD_C    := controller/cli/chaos/preload/preload.c
+CLI_C        := $(filter-out controller/cli/main.c $(PRELOAD_C),$(call find_c,controller/cli))
 HAS_TESTS    := $(wildcard tests/lib/test.c)
 TEST_C       := $(filter %_test.c,$(call find_c,tests/unit tests/wire tests/story tests/e2e))
 TESTLIB_C    := $(filter-out %_test.c,$(call find_c,tests/lib tests/unit tests/wire tests/story tests/perf/lib))
@@ -202,6 +203,16 @@ endif
 # What the assembler puts into it.
 $(B)/obj/common/web/console.o: $(addprefix common/web/console.,html css js)
 
+# weir chaos preloads this library into its nodes, and carries it as an array of bytes.
+$(B)/preload/image.o: $(PRELOAD_C) controller/cli/chaos/preload_control.h
+	@mkdir -p $(@D)
+	$(call say,CC)
+	$(Q)$(CC) -std=gnu11 -D_GNU_SOURCE -I. -O2 $(WARN) -fPIC -shared -s -Wl,-z,relro,-z,now,-z,noexecstack \
+		-o $(@D)/preload.so $<
+	@{ echo 'const unsigned char preload_image[] = {'; od -An -v -tu1 $(@D)/preload.so | sed 's/[0-9]\+/&,/g'; \
+		echo '}; const __SIZE_TYPE__ preload_image_bytes = sizeof(preload_image);'; } >$(@D)/image.c
+	$(Q)$(CC) $(CFLAGS) -c -o $@ $(@D)/image.c
+
 LIBCOMMON := $(B)/libcommon.a
 LIBBROKER := $(B)/libbroker.a
 LIBCONTROLLER := $(B)/libcontroller.a
@@ -213,7 +224,7 @@ LIBS_ALL := $(LIBTEST) $(LIBBROKER) $(LIBCLI) $(LIBCONTROLLER) $(LIBCOMMON)
 $(LIBCOMMON): $(call obj,$(COMMON_C) $(GEN_C))
 $(LIBBROKER): $(call obj,$(BROKER_C)) $(B)/obj/broker/core/group/re2_binding.o
 $(LIBCONTROLLER): $(call obj,$(CONTROLLER_C))
-$(LIBCLI): $(call obj,$(CLI_C))
+$(LIBCLI): $(call obj,$(CLI_C)) $(B)/preload/image.o
 $(LIBTEST): $(call obj,$(TESTLIB_C))
 $(LIBSIM): $(call obj,$(filter-out tests/sim/main.c,$(SIM_C)))
 $(B)/lib%.a:

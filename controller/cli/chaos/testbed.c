@@ -1,14 +1,15 @@
 /* testbed.c - see testbed.h. */
-#include "controller/cli/chaos/testbed.h"
 #include "controller/cli/base/files.h"
+#include "controller/cli/chaos/testbed_child.h"
+#include "controller/cli/chaos/testbed_priv.h"
 #include "controller/cli/local/local_files.h"
 #include "controller/cli/local/local_view.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <signal.h>
 #include <stdio.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -18,16 +19,12 @@
 #define BLOCK_PORTS (PORT_STEP * LOCAL_NODES_MAX + 1)
 #define BLOCKS ((UINT16_MAX - FIRST_PORT) / BLOCK_PORTS)
 #define START_MS 60000
-#define STOP_MS 20000
+#define EXIT_MS 60000
 #define REQUEST_MS 2000
 #define POLL_MS 20
 
-struct testbed {
-	struct local local;
-	const char *bootstrap;
-	pid_t owner;
-	int port_lock;
-};
+/* By default a flipped bit would be found within two weeks. */
+#define SCRUB_OPTIONS "log.scrub.interval.ms=2000\nlog.scrub.bytes.per.second=33554432\n"
 
 static bool are_ports_free(const struct local *l)
 {
@@ -64,11 +61,15 @@ static int reserve_ports(struct testbed *bed)
 			FIRST_PORT);
 }
 
-static int append_options(struct local *l, const struct local_node *n, const char *const *options)
+static int append_options(struct local *l, const struct local_node *n,
+			  const struct testbed_conf *conf)
 {
+	const char *const *options = conf->options;
 	struct str text;
 	enum err e = file_read_all(l->cli, n->config, &text);
 
+	if (!e && n->is_broker && (conf->needs & FAULT_NEEDS_DISKS))
+		text = arena_printf(&l->cli->mem, "%.*s" SCRUB_OPTIONS, (int)text.n, text.at);
 	for (; !e && options && *options; options++)
 		text = arena_printf(&l->cli->mem, "%.*s%s\n", (int)text.n, text.at, *options);
 	if (!e)
@@ -81,10 +82,8 @@ static void prepare_child(struct local *l, const struct local_node *n)
 	struct testbed *bed = CONTAINER_OF(l, struct testbed, local);
 	sigset_t none;
 
-	(void)n;
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (getppid() != bed->owner)
-		_exit(CLI_FAILED);
+	child_tie_to_parent(bed->owner);
+	testbed_pass_preload(bed, n);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 }
@@ -137,27 +136,115 @@ static int check_conf(struct local *l)
 		return cli_fail(l->cli, CLI_USAGE,
 				"the path of a cluster cannot contain a comma, a backslash or a "
 				"newline; choose another directory");
-	if (local_exists(l) || access(local_failed_marker(l), F_OK) == 0)
-		return cli_fail(l->cli, CLI_UNSAFE,
-				"%s already holds a cluster; choose another directory", l->dir);
+	/* Faults damage and delete what is in the directory, so all of it must be the run's own. */
+	if (rmdir(l->dir) != 0 && errno != ENOENT)
+		return cli_fail(l->cli, CLI_UNSAFE, "%s: %s; choose a new directory", l->dir,
+				strerror(errno));
 	return CLI_OK;
 }
+
+/* ---- the means of injecting faults ----------------------------------------------------------- */
+
+/* Both return their method, for the description. */
+static const char *prepare_network(struct testbed *bed)
+{
+	bool drops_packets = bed->has_network_namespace && proxy_can_drop_packets();
+
+	if (!bed->control)
+		return "none";
+	bed->proxy = proxy_start(bed->control, drops_packets);
+	if (!bed->proxy)
+		return NULL;
+	return drops_packets ? "a namespace in which packets are dropped, and a proxy" : "a proxy";
+}
+
+static const char *prepare_disks(struct testbed *bed)
+{
+	const char *problem =
+		bed->avoids_namespaces ? "loop devices are not wanted" : testbed_mount_disks(bed);
+
+	if (!problem)
+		return "ext4 on loop devices";
+	if (bed->control)
+		bed->control->tracks_syncs = true;
+	return arena_printf(&bed->local.cli->mem, "a preloaded library (%s)", problem).at;
+}
+
+static void describe_method(struct testbed *bed, const char *subject, const char *method)
+{
+	bed->description = arena_printf(&bed->local.cli->mem, "%s; %s: %s", bed->description,
+					subject, method)
+				   .at;
+}
+
+/* The proxy starts first, or it would inherit the loop devices. */
+static int prepare_faults(struct testbed *bed, uint32_t needs)
+{
+	if (needs)
+		testbed_open_preload(bed);
+	if (needs & FAULT_NEEDS_NETWORK) {
+		const char *method = prepare_network(bed);
+
+		if (!method)
+			return cli_fail(bed->local.cli, CLI_FAILED,
+					"cannot start the proxy between the nodes: %s",
+					strerror(errno));
+		describe_method(bed, "network", method);
+	}
+	if (needs & FAULT_NEEDS_DISKS)
+		describe_method(bed, "disks", prepare_disks(bed));
+	if (needs & FAULT_NEEDS_CLOCK)
+		describe_method(bed, "clocks", "a preloaded library");
+	return CLI_OK;
+}
+
+/* The dynamic linker only warns about a library that it cannot load. */
+static void check_preload(struct testbed *bed)
+{
+	for (int i = 0; bed->control && i < bed->local.n_nodes; i++)
+		if (!bed->control->nodes[i].is_loaded)
+			bed->preload_problem = "the nodes did not load the library in LD_PRELOAD; use "
+					       "programs that are neither static nor setuid, and set "
+					       "vm.memfd_noexec to 0";
+}
+
+/* ---- the cluster ----------------------------------------------------------------------------- */
 
 static int start_cluster(struct testbed *bed, const struct testbed_conf *conf)
 {
 	struct local *l = &bed->local;
 	int code;
 
+	bed->has_network_namespace = (conf->needs & FAULT_NEEDS_NETWORK) &&
+				     !conf->avoids_namespaces && testbed_enter_network_namespace();
 	if ((code = reserve_ports(bed)) || (code = local_files_make(l)))
 		return code;
-	for (int i = 0; !code && i < l->n_nodes; i++)
-		code = append_options(l, &l->nodes[i], conf->options);
-	if (code || (code = local_enter(l)))
+	for (int i = 0; !code && i < l->n_nodes; i++) {
+		bed->disks[i] = (struct testbed_disk){
+			.dir = arena_printf(&l->cli->mem, "%s/data", l->nodes[i].dir).at,
+			.ballast_fd = -1
+		};
+		code = append_options(l, &l->nodes[i], conf);
+	}
+	if (code || (code = local_enter(l)) || (code = prepare_faults(bed, conf->needs)))
 		return code;
 	for (int i = 0; !code && i < l->n_nodes; i++)
 		code = testbed_start_node(bed, &l->nodes[i]);
+	if (code || (code = wait_until_serving(l)))
+		return code;
 	bed->bootstrap = local_bootstrap(l);
-	return code ? code : wait_until_serving(l);
+	check_preload(bed);
+	return CLI_OK;
+}
+
+/* The nodes, and find, must not take the path for an option. */
+static const char *make_absolute(struct cli *cli, const char *path)
+{
+	char here[PATH_MAX];
+
+	if (path[0] == '/' || !getcwd(here, sizeof(here)))
+		return path;
+	return arena_printf(&cli->mem, "%s/%s", here, path).at;
 }
 
 int testbed_start(struct cli *cli, const struct testbed_conf *conf, struct testbed **out)
@@ -167,14 +254,19 @@ int testbed_start(struct cli *cli, const struct testbed_conf *conf, struct testb
 
 	*out = NULL;
 	*bed = (struct testbed){ .local = { .cli = cli,
-					    .dir = conf->dir,
+					    .dir = make_absolute(cli, conf->dir),
 					    .name = "chaos",
 					    .n_brokers = conf->n_brokers,
 					    .n_controllers = conf->n_controllers,
 					    .port_step = PORT_STEP,
 					    .prepare_child = prepare_child },
 				 .owner = getpid(),
-				 .port_lock = -1 };
+				 .description = "processes: signals",
+				 .avoids_namespaces = conf->avoids_namespaces,
+				 .preload_problem = "the cluster was started for other faults",
+				 .port_lock = -1,
+				 .library_fd = -1,
+				 .control_fd = -1 };
 	if ((code = check_conf(&bed->local)))
 		return code;
 	if ((code = start_cluster(bed, conf)))
@@ -196,8 +288,7 @@ const char *testbed_get_bootstrap(const struct testbed *bed)
 
 const char *testbed_describe(const struct testbed *bed)
 {
-	(void)bed;
-	return "processes: signals";
+	return bed->description;
 }
 
 int testbed_start_node(struct testbed *bed, struct local_node *n)
@@ -205,22 +296,40 @@ int testbed_start_node(struct testbed *bed, struct local_node *n)
 	return local_start(&bed->local, n);
 }
 
-/* Brokers stop first, because a clean shutdown needs a controller. */
-static void stop_nodes(struct local *l)
+static bool kill_node(struct local *l, struct local_node *n)
 {
-	for (int i = l->n_nodes - 1; i >= 0; i--) {
-		struct local_node *n = &l->nodes[i];
+	local_signal(l, n, SIGKILL);
+	return local_wait_end(l, n, cli_now_ms() + EXIT_MS);
+}
 
-		local_signal(l, n, SIGKILL);
-		local_wait_end(l, n, cli_now_ms() + STOP_MS);
-	}
+bool testbed_kill_node(struct fault *f)
+{
+	if (kill_node(f->local, f->node))
+		return true;
+	text_printf(f->detail, "%s %d did not exit after SIGKILL", f->node->role, f->node->id);
+	return false;
+}
+
+enum fault_result testbed_restart_node(struct fault *f)
+{
+	if (testbed_start_node(f->bed, f->node) == CLI_OK)
+		return FAULT_DONE;
+	text_printf(f->detail, "%s %d cannot be started", f->node->role, f->node->id);
+	return FAULT_FAILED;
 }
 
 void testbed_stop(struct testbed *bed, bool keeps_data)
 {
 	if (!bed)
 		return;
-	stop_nodes(&bed->local);
+	/* All at once, or the last ones would log the failure of the first. */
+	for (int i = 0; i < bed->local.n_nodes; i++)
+		local_signal(&bed->local, &bed->local.nodes[i], SIGKILL);
+	for (int i = 0; i < bed->local.n_nodes; i++)
+		kill_node(&bed->local, &bed->local.nodes[i]);
+	proxy_stop(bed->proxy);
+	testbed_unmount_disks(bed, keeps_data);
+	testbed_close_preload(bed);
 	if (!keeps_data && local_remove(&bed->local, true))
 		fprintf(stderr, "warning: data is left in %s\n", bed->local.dir);
 	if (bed->port_lock >= 0)
