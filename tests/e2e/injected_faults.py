@@ -154,12 +154,19 @@ def check_partitions(c):
     c.write()
     c.wait_out_of_sync(node)
     c.undo()
-    for fault, seed in (("partition-roles", 0), ("partition-one-way", 0), ("partition-one-way", 1), ("isolate", 0)):
+    for fault, seed in (("partition-roles", 0), ("partition-one-way", 0), ("isolate", 0)):
         node = c.find_leader()
         c.inject(fault, node, seed)
         c.wait_leader("t", other_than=node, seconds=60)
         c.undo()
         c.write()
+    # Through the proxy, the heartbeats of a broker that hears nothing still arrive, so it may stay the leader.
+    node = c.find_leader()
+    reports = c.log_text(node).count("cut off from the cluster")
+    expect("traffic from" in c.inject("partition-one-way", node, seed=1), "the direction follows from the seed")
+    wait_for(lambda: c.log_text(node).count("cut off from the cluster") > reports or c.find_leader() != node, 60,
+             "the broker to notice the cut")
+    c.undo()
 
 
 def run_network_faults(c):

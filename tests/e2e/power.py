@@ -3,9 +3,11 @@
 
 All nodes lie on a file system of their own, which is shut down as it stands: what no sync has brought to
 its device is gone, as is the page cache."""
+import ctypes
 import fcntl
 import glob
 import os
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
@@ -14,7 +16,14 @@ from lib.disk import Small
 from lib.history import Load
 
 EXT4_IOC_SHUTDOWN, NOLOGFLUSH = 0x8004587d, 2
+CLONE_NEWNS = 0x20000
 TIMES = int(os.environ.get("TIMES", 5))
+
+
+def hide_mounts():
+    """Another test's new mount namespace would keep a copy of ours, and with it the file system that was shut down."""
+    if ctypes.CDLL(None).unshare(CLONE_NEWNS) == 0:
+        subprocess.run(["mount", "--make-rslave", "/"], check=False)
 
 
 class OnItsOwnDisk(Cluster):
@@ -68,4 +77,4 @@ def all_lose_their_power():
 
 
 if __name__ == "__main__":
-    main()
+    main(hide_mounts)
