@@ -113,6 +113,7 @@ const char *flag_example(const struct flag *f)
 		{ "N..M", "100..200" },
 		{ "NAME", "dev" },
 		{ "NAME,...", "topic,partition" },
+		{ "NAME|FILE", "default" },
 		{ "OFFSET", "100" },
 		{ "OFFSET|TIME|latest", "100" },
 		{ "PORT", "19092" },

@@ -1,0 +1,429 @@
+/* runner.c - see runner.h.
+ *
+ * One fault is active at a time, and the next one waits until the cluster has recovered.  A fault
+ * is undone in the function that injects it; an interruption only shortens the waits. */
+#include "controller/cli/chaos/runner.h"
+
+#include "common/base/prng.h"
+#include "controller/cli/base/out.h"
+#include "controller/cli/base/times.h"
+#include "controller/cli/chaos/hook.h"
+#include "controller/cli/chaos/inspection.h"
+#include "controller/cli/chaos/schedule.h"
+#include "controller/cli/chaos/testbed.h"
+#include "controller/cli/chaos/workload.h"
+#include "controller/cli/client/client_conf.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <unistd.h>
+
+#define MOVE_INTERVAL_MS 700
+#define SKIP_PAUSE_MS 200
+#define FINAL_READ_MS 120000 /* and 1 ms for every ten records */
+#define DEFAULT_REPLICATION_FACTOR 3
+
+static const char *get_path(struct chaos_run *run, const char *name)
+{
+	return arena_printf(&run->cli->mem, "%s/%s", run->dir, name).at;
+}
+
+/* ---- waiting --------------------------------------------------------------------------------- */
+
+static bool must_stop(struct chaos_run *run)
+{
+	return run->has_problem || run_get_interruption() || !workload_is_running(run->workload);
+}
+
+/* A fault may be the reason for a refusal, so only a run without any move has a problem. */
+static void reassign_if_due(struct chaos_run *run)
+{
+	struct text why;
+
+	if (!run->plan->reassigns || cli_now_ms() < run->next_move_ms)
+		return;
+	text_init(&why, run->move_error, sizeof(run->move_error));
+	run->n_moves += probe_reassign_partition(&run->probe,
+						 run->seed + (uint64_t)run->n_moves_tried++, &why);
+	run->next_move_ms = cli_now_ms() + MOVE_INTERVAL_MS;
+}
+
+static void run_load_until(struct chaos_run *run, int64_t until_ms, bool has_fault)
+{
+	while (cli_now_ms() < until_ms && !must_stop(run)) {
+		reassign_if_due(run);
+		run_tick(run, until_ms - cli_now_ms());
+		if (!has_fault)
+			inspection_restart_crashed_nodes(run);
+	}
+}
+
+/* It is no problem if the wait was cut short, or if the operator has left a cable unplugged. */
+static void require_recovery(struct chaos_run *run, const char *after)
+{
+	char reason[RUN_TEXT_BYTES];
+	struct text why;
+
+	text_init(&why, reason, sizeof(reason));
+	run->phase = "waiting for recovery";
+	if (!workload_is_running(run->workload) || run_await_recovery(run, &why))
+		return;
+	if (run_find_down_node(run))
+		inspection_restart_crashed_nodes(run);
+	else if (run_get_interruption() || (!run->bed && !run->plan->n_faults))
+		run_print(run, "the cluster has not recovered: %s", reason);
+	else
+		run_record_problem(run, "the cluster did not recover within %s after %s: %s",
+				   text_of_duration(run->cli, run->plan->recovery_timeout_ms),
+				   after, reason);
+}
+
+/* ---- one fault ------------------------------------------------------------------------------- */
+
+struct active_fault {
+	const struct schedule_step *step;
+	struct probe_target target;
+	struct injection injection;
+	struct hook_call hook;
+	struct text detail;
+	char detail_bytes[RUN_TEXT_BYTES];
+};
+
+static struct local_node *find_local_node(struct chaos_run *run, int32_t id)
+{
+	struct local *local = run->bed ? testbed_get_local(run->bed) : NULL;
+
+	for (int i = 0; local && i < local->n_nodes; i++)
+		if (local->nodes[i].id == id)
+			return &local->nodes[i];
+	return NULL;
+}
+
+static const char *const *make_hook_variables(struct chaos_run *run, const struct active_fault *f)
+{
+	const struct probe_target *t = &f->target;
+	const struct local_node *node = f->injection.fault.node;
+	struct arena *mem = &run->cli->mem;
+	const char *variables[] = {
+		arena_printf(mem, "WEIR_CHAOS_FAULT=%s", f->step->fault->name).at,
+		arena_printf(mem, "WEIR_CHAOS_NODE=%d", t->id).at,
+		arena_printf(mem, "WEIR_CHAOS_ROLE=%s", t->is_broker ? "broker" : "controller").at,
+		arena_printf(mem, "WEIR_CHAOS_HOST=%s", t->host).at,
+		arena_printf(mem, "WEIR_CHAOS_PORT=%d", t->port).at,
+		arena_printf(mem, "WEIR_CHAOS_TOPIC=%s", t->topic ? t->topic : "").at,
+		arena_printf(mem, "WEIR_CHAOS_PARTITION=%d", t->partition).at,
+		node ? arena_printf(mem, "WEIR_CHAOS_PID=%d", (int)node->pid).at
+		     : "WEIR_CHAOS_PID=",
+		NULL,
+	};
+
+	return memcpy(arena_must(mem, sizeof(variables)), variables, sizeof(variables));
+}
+
+static enum fault_result inject_fault(struct chaos_run *run, struct active_fault *f)
+{
+	const struct plan_fault *entry = f->step->fault;
+	struct fault *fault = &f->injection.fault;
+
+	if (!probe_find_target(&run->probe, f->step->target, f->step->seed, &f->target, &f->detail))
+		return FAULT_SKIPPED;
+	f->injection.run = run;
+	*fault = (struct fault){ .bed = run->bed,
+				 .local = run->bed ? testbed_get_local(run->bed) : NULL,
+				 .node = find_local_node(run, f->target.id),
+				 .topic = f->target.topic,
+				 .partition = f->target.partition,
+				 .seed = f->step->seed,
+				 .detail = &f->detail };
+	if (entry->type)
+		return fault->node ? entry->type->inject(fault) : FAULT_SKIPPED;
+	f->hook = (struct hook_call){ .hook = entry->hook,
+				      .variables = make_hook_variables(run, f),
+				      .log_path = get_path(run, "hooks.log"),
+				      .timeout_ms = run->plan->hook_timeout_ms };
+	return hook_inject(&f->hook, &f->detail) ? FAULT_DONE : FAULT_FAILED;
+}
+
+/* "broker 2, leader of weir-chaos-...-0" */
+static const char *describe_target(struct chaos_run *run, const struct active_fault *f)
+{
+	const struct local_node *node = f->injection.fault.node;
+	const struct probe_target *t = &f->target;
+	struct text line;
+
+	text_init(&line, arena_must(&run->cli->mem, RUN_TEXT_BYTES), RUN_TEXT_BYTES);
+	text_printf(&line, "%s %d", t->is_broker ? "broker" : "controller",
+		    node ? node->id : t->id);
+	if (f->step->target == TARGET_LEADER)
+		text_printf(&line, " (a leader)");
+	if (f->step->target == TARGET_CONTROLLER)
+		text_printf(&line, " (active)");
+	if (f->detail.n)
+		text_printf(&line, ": %s", f->detail.at);
+	return line.at;
+}
+
+static void undo_fault(struct chaos_run *run, struct active_fault *f)
+{
+	const struct plan_fault *entry = f->step->fault;
+
+	text_init(&f->detail, f->detail_bytes, sizeof(f->detail_bytes));
+	if (entry->hook ? hook_undo(&f->hook, &f->detail)
+			: entry->type->undo(&f->injection.fault) != FAULT_FAILED)
+		return;
+	run_record_problem(run, "%s may still be active on node %d, because its undo failed: %s",
+			   entry->name, f->target.id, f->detail.at);
+}
+
+static void run_fault(struct chaos_run *run, const struct schedule_step *step, int64_t end_ms)
+{
+	struct active_fault f = { .step = step };
+	const char *name = run->phase = step->fault->name;
+	struct history_event event = { .kind = HISTORY_FAULT,
+				       .at_us = history_now_us(),
+				       .fault = run->n_faults++,
+				       .name = str_of(name) };
+	enum fault_result result;
+	int64_t undone_ms;
+
+	text_init(&f.detail, f.detail_bytes, sizeof(f.detail_bytes));
+	result = inject_fault(run, &f);
+	event.outcome = result == FAULT_DONE ? HISTORY_OK : HISTORY_FAILED;
+	event.text = str_of(result == FAULT_DONE ? describe_target(run, &f) : f.detail.at);
+	run_record(run, event);
+	if (result == FAULT_SKIPPED) {
+		run_print(run, "%s skipped: %s", name, f.detail.at);
+		run_load_until(run, cli_now_ms() + SKIP_PAUSE_MS, false);
+		return;
+	}
+	if (result == FAULT_FAILED) {
+		run_record_problem(run, "%s failed: %s", name, f.detail.at);
+		if (step->fault->hook)
+			undo_fault(run, &f);
+		return;
+	}
+	run_print(run, "%s %s", name, event.text.at);
+	run_load_until(run, i64_min(end_ms, cli_now_ms() + step->fault_ms), true);
+	undo_fault(run, &f);
+	run_record(run, (struct history_event){ .kind = HISTORY_FAULT_END, .fault = event.fault });
+	undone_ms = cli_now_ms();
+	if (!must_stop(run))
+		require_recovery(run, name);
+	if (!must_stop(run))
+		run_print(run, "  undone; recovered in %s",
+			  text_of_duration(run->cli, cli_now_ms() - undone_ms));
+}
+
+static void run_schedule(struct chaos_run *run)
+{
+	int64_t end_ms = cli_now_ms() + run->plan->duration_ms;
+	struct schedule_step step;
+
+	if (run->plan->n_faults == 0) {
+		run->phase = "watching; Ctrl-C ends the run";
+		run_load_until(run, end_ms, false);
+		return;
+	}
+	require_recovery(run, "the start");
+	while (run->n_faults <= HISTORY_ID_MAX &&
+	       schedule_get_step(run->plan, run->seed, run->n_faults, &step)) {
+		run->phase = "no fault";
+		run_load_until(run, i64_min(end_ms, cli_now_ms() + step.quiet_ms), false);
+		if (cli_now_ms() >= end_ms || must_stop(run))
+			return;
+		run_fault(run, &step, end_ms);
+	}
+}
+
+/* ---- the start ------------------------------------------------------------------------------- */
+
+static bool enables_unclean_election(const char *const *pairs)
+{
+	for (; *pairs; pairs++)
+		if (strcasecmp(*pairs, "unclean.leader.election.enable=true") == 0)
+			return true;
+	return false;
+}
+
+static void record_settings(struct chaos_run *run)
+{
+	const struct chaos_plan *plan = run->plan;
+	struct arena *mem = &run->cli->mem;
+
+	run_record_info(run, "plan", run->plan_name);
+	run_record_info(run, "seed", arena_printf(mem, "%" PRIu64, run->seed).at);
+	run_record_info(run, "cluster",
+			run->bed ? arena_printf(mem, "local, %d brokers and %d controllers",
+						plan->n_brokers, plan->n_controllers)
+					   .at
+				 : run->address);
+	run_record_info(run, "acks", plan->acks == 1 ? "1" : "all");
+	run->allows_loss = plan->acks == 1 || enables_unclean_election(plan->topic_configs) ||
+			   enables_unclean_election(plan->node_options);
+	if (run->allows_loss)
+		run_record_info(run, "allow", "loss");
+	if (run->bed) {
+		run_record_info(run, "testbed", testbed_describe(run->bed));
+		run_record_info(run, "logs", get_path(run, "cluster"));
+	}
+}
+
+static int start_testbed(struct chaos_run *run)
+{
+	const struct chaos_plan *plan = run->plan;
+	struct testbed_conf conf = { .dir = get_path(run, "cluster"),
+				     .n_brokers = plan->n_brokers,
+				     .n_controllers = plan->n_controllers,
+				     .options = plan->node_options,
+				     .avoids_namespaces = run->avoids_namespaces };
+
+	for (int i = 0; i < plan->n_faults; i++)
+		conf.needs |= plan->faults[i].type ? plan->faults[i].type->needs : 0;
+	/* Credentials in the environment are for another cluster. */
+	if (!client_conf_use(run->cli, NULL))
+		return CLI_FAILED;
+	return testbed_start(run->cli, &conf, &run->bed);
+}
+
+static int connect_cluster(struct chaos_run *run)
+{
+	struct probe *probe = &run->probe;
+	char reason[RUN_TEXT_BYTES];
+	struct text why;
+	int code;
+
+	if (!run->address && (code = start_testbed(run)))
+		return code;
+	text_init(&why, reason, sizeof(reason));
+	*probe = (struct probe){ .cli = run->cli,
+				 .bootstrap =
+					 run->bed ? testbed_get_bootstrap(run->bed) : run->address,
+				 .replication_factor = run->plan->replication_factor,
+				 .checks_all_topics = run->bed != NULL };
+	if (!probe_start(probe, &why))
+		return cli_fail(run->cli, CLI_UNREACHABLE, "no broker responds: %s", reason);
+	if (run->bed) { /* a broker that has just started may not know of all nodes yet */
+		probe->n_brokers = run->plan->n_brokers;
+		probe->has_quorum = true;
+	}
+	if (!probe->replication_factor)
+		probe->replication_factor = i32_min(DEFAULT_REPLICATION_FACTOR, probe->n_brokers);
+	return CLI_OK;
+}
+
+/* The names do not follow from the seed: two runs with one seed may share a cluster. */
+static int start_workload(struct chaos_run *run)
+{
+	const struct chaos_plan *plan = run->plan;
+	struct probe *probe = &run->probe;
+	struct workload_conf conf = { .bootstrap = run->bed ? probe->bootstrap : NULL,
+				      .history_path = run->history_path,
+				      .kinds = plan->workloads,
+				      .seed = run->seed,
+				      .acks = plan->acks,
+				      .rate = plan->rate,
+				      .partitions = plan->partitions,
+				      .replication_factor = probe->replication_factor,
+				      .topic_configs = plan->topic_configs };
+	struct prng random;
+	int code;
+
+	prng_seed(&random, (uint64_t)time_now_ms() << 22 ^ (uint64_t)getpid());
+	conf.prefix =
+		arena_printf(&run->cli->mem, "weir-chaos-%08x", (uint32_t)prng_u64(&random)).at;
+	run_record_info(run, "prefix", conf.prefix);
+	if ((code = workload_start(run->cli, &conf, &run->workload)))
+		return code;
+	while (probe->n_topics < PROBE_TOPICS_MAX &&
+	       (probe->topics[probe->n_topics] =
+			workload_get_topic(run->workload, probe->n_topics)))
+		probe->n_topics++;
+	run_print(run, "the workload runs at %d records/s on the topics %s-*", plan->rate,
+		  conf.prefix);
+	return CLI_OK;
+}
+
+/* ---- the end --------------------------------------------------------------------------------- */
+
+static void finish_workload(struct chaos_run *run)
+{
+	const char *interruption = run_get_interruption();
+	bool had_problem = run->has_problem;
+
+	if (interruption) {
+		run_record_info(run, "interrupted", interruption);
+		run_print(run, "interrupted by %s; finishing the run (Ctrl-C again abandons it)",
+			  interruption);
+	}
+	if (!workload_is_running(run->workload))
+		run_record_problem(run, "the workload ended before the run");
+	if (run->plan->reassigns)
+		run_record_info(run, "reassignments",
+				arena_printf(&run->cli->mem, "%d", run->n_moves).at);
+	if (run->n_moves_tried && !run->n_moves)
+		run_record_problem(run, "no reassignment was accepted: %s", run->move_error);
+	inspection_restart_crashed_nodes(run);
+	if (!had_problem)
+		require_recovery(run, "the last fault");
+	run_print(run, "reading all records back");
+	if (workload_finish(run->workload, FINAL_READ_MS + run->progress.n_acknowledged / 10))
+		run_record_problem(run, "the workload did not complete its final read");
+	inspection_compare_replicas(run);
+	inspection_restart_crashed_nodes(run);
+	inspection_scan_logs(run);
+	run_record(run, (struct history_event){ .kind = HISTORY_END });
+}
+
+static int record_run(struct chaos_run *run)
+{
+	int code = connect_cluster(run);
+
+	if (code)
+		return code;
+	run->history = history_open_writer(run->history_path);
+	if (!run->history)
+		return cli_fail(run->cli, CLI_FAILED, "%s: %s", run->history_path, strerror(errno));
+	record_settings(run);
+	if (run->bed)
+		run_print(run, "started %d brokers and %d controllers; %s", run->plan->n_brokers,
+			  run->plan->n_controllers, testbed_describe(run->bed));
+	if (!(code = start_workload(run))) {
+		run_schedule(run);
+		finish_workload(run);
+	}
+	run_clear_status(run);
+	if (!history_close_writer(run->history) && !code)
+		code = cli_fail(
+			run->cli, CLI_FAILED,
+			"%s could not be written; is its disk full? Choose another with --dir",
+			run->history_path);
+	return code;
+}
+
+int runner_execute(struct chaos_run *run)
+{
+	const char *term = getenv("TERM");
+	bool keeps_data = run->keeps_data;
+	int code;
+
+	run->history_path = get_path(run, "history");
+	run->began_ms = run->shown_ms = cli_now_ms();
+	run->is_terminal = isatty(STDERR_FILENO) && term && strcmp(term, "dumb") != 0;
+	run_catch_interruptions();
+	run_print(run, "plan %s, seed %" PRIu64 ", files in %s", run->plan_name, run->seed,
+		  run->dir);
+	code = record_run(run);
+	if (!code) {
+		code = verdict_check_file(run->cli, run->history_path,
+					  get_path(run, "report.html"));
+		keeps_data |= code != CLI_OK;
+		fflush(stdout);
+	}
+	if (run->workload)
+		workload_free(run->workload, run->keeps_data || run->bed);
+	testbed_stop(run->bed, keeps_data);
+	return code;
+}
