@@ -306,6 +306,11 @@ sim-chance: $(B)/weir-sim ## sources of chance put into a copy of the tree: lint
 	@tests/sim/mutants/nondeterminism.sh
 mutants: ## known bugs put back, one at a time: the simulator must find each; BUG= picks some
 	@tests/sim/mutants/mutants.sh $(BUG)
+.PHONY: chaos chaos-mutants
+chaos: all ## every plan of weir chaos: 300 faults or more, and no anomaly; T= picks plans
+	@BUILD=$(abspath $(B)) tests/chaos/run.py $(T)
+chaos-mutants: all ## brokers that lose, duplicate and tear: weir chaos must catch each; BUG= picks some
+	@tests/chaos/mutants.sh $(BUG)
 fuzz fuzz-save: ## libFuzzer, F=name of a target, S=seconds for each; fuzz-save adds to the seeds
 	@$(MAKE) BUILD=fuzz CC=clang fuzzers
 	@tests/lib/run_fuzz.sh build/fuzz/tests/fuzz "$(F)" "$(or $(S),30)" $(findstring save,$@)

@@ -82,6 +82,7 @@ run_steps() {
 		niceness=10
 		run_part lint,quick lint $make lint
 		run_part lint,quick mutants-apply tests/sim/mutants/mutants.sh --check
+		run_part lint,quick chaos-mutants-apply tests/chaos/mutants.sh --check
 		run_part sim,quick sim-scenes $make sim-scenes
 		run_part quick sim-swarm $make sim-swarm N=50
 		run_part sim sim-schedules $make sim-schedules

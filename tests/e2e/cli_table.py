@@ -38,6 +38,7 @@ LOOKS = {
     "log dump": ["SEGMENT"], "log segments": ["LOGDIR"], "log index": ["INDEX"],
     "log compare": ["DATA1", "DATA2", "--partition", "t-0"], "log verify": ["COPY"],
     "local status": [], "local logs": [], "local env": [], "events": [], "debug bundle": ["DIR"], "doctor": [], "version": [],
+    "chaos plans": [], "chaos faults": [],
 }
 # In this order: what one leaves behind the next may need.
 CHANGES = (
@@ -92,7 +93,8 @@ CHANGES = (
 # Where there is nothing to be shown: their shape is that of other answers, or of none.  What needs
 # a quorum that is lost is in recover.py, Kafka's directories are in adopt.py, backups in backup.py.
 ELSEWHERE = {"profile show", "quorum recover", "storage adopt", "partitions resolve",
-             "backup create", "backup list", "backup verify", "backup restore"}
+             "backup create", "backup list", "backup verify", "backup restore",
+             "chaos run", "chaos check"}    # chaos_run.py
 
 
 def sections():

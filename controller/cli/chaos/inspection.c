@@ -2,6 +2,7 @@
 #include "controller/cli/chaos/inspection.h"
 
 #include "controller/cli/chaos/testbed.h"
+#include "controller/cli/chaos/workload.h"
 #include "controller/cli/local/local_view.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/offline/compare.h"
@@ -10,7 +11,7 @@
 #include <stdlib.h>
 
 #define SNAPSHOT_MS 5000
-#define COMPARE_ATTEMPTS 10
+#define COMPARE_RETRIES 10
 #define COMPARE_RETRY_MS 300
 
 void inspection_restart_crashed_nodes(struct chaos_run *run)
@@ -96,7 +97,6 @@ static enum history_outcome compare_partition(struct local *local, const char *t
 	enum history_outcome outcome = HISTORY_UNKNOWN;
 	struct offsets offsets = { 0 };
 
-	text_init(why, why->at, why->cap);
 	if (view.image)
 		offsets_load(local->cli, &view, &topic, 1, &offsets);
 	if (partition < offsets.n)
@@ -108,31 +108,36 @@ static enum history_outcome compare_partition(struct local *local, const char *t
 	return outcome;
 }
 
+/* The files of an existing cluster are on other machines, so its replicas are fetched. */
+static enum history_outcome compare_once(struct chaos_run *run, int32_t topic, int32_t partition, struct text *why)
+{
+	const char *name = run->probe.topics[topic];
+
+	if (run->bed)
+		return compare_partition(testbed_get_local(run->bed), name, partition, why);
+	return probe_compare_replicas(&run->probe, name, partition, why);
+}
+
 /* The brokers still compact and move replicas, which can spoil one attempt; a real difference
  * stays.  The retries are shared, so that a cluster that is down does not hold up the verdict. */
 void inspection_compare_replicas(struct chaos_run *run)
 {
-	struct local *local = run->bed ? testbed_get_local(run->bed) : NULL;
 	int n_retries = 0;
 
 	for (int32_t i = 0; i < run->probe.n_topics * run->plan->partitions; i++) {
-		struct history_event event = {
-			.kind = HISTORY_REPLICAS,
-			.outcome = HISTORY_UNKNOWN,
-			.topic = i / run->plan->partitions,
-			.partition = i % run->plan->partitions,
-			.text = STR("the replicas' files are not on this machine")
-		};
+		struct history_event event = { .kind = HISTORY_REPLICAS,
+					       .outcome = HISTORY_UNKNOWN,
+					       .topic = i / run->plan->partitions,
+					       .partition = i % run->plan->partitions,
+					       .text = STR("compacted replicas can be compared only as files") };
 		char reason[RUN_TEXT_BYTES];
 		struct text why;
 
-		text_init(&why, reason, sizeof(reason));
-		for (int attempt = 0; local; attempt++) {
-			event.outcome = compare_partition(local, run->probe.topics[event.topic],
-							  event.partition, &why);
+		for (int attempt = 0; run->bed || !workload_is_compacted(run->workload, event.topic); attempt++) {
+			text_init(&why, reason, sizeof(reason));
+			event.outcome = compare_once(run, event.topic, event.partition, &why);
 			event.text = str_of(reason);
-			if (event.outcome == HISTORY_OK ||
-			    (attempt > 0 && ++n_retries >= COMPARE_ATTEMPTS))
+			if (event.outcome == HISTORY_OK || (attempt > 0 && ++n_retries >= COMPARE_RETRIES))
 				break;
 			cli_sleep_ms(COMPARE_RETRY_MS);
 		}

@@ -1,19 +1,24 @@
 /* probe.c - see probe.h. */
 #include "controller/cli/chaos/probe.h"
 
+#include "common/base/crc32c.h"
 #include "common/base/prng.h"
+#include "common/wire/batch.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client/kafka_client.h"
 #include "kafka/alter_partition_reassignments.h"
 #include "kafka/apis.h"
 #include "kafka/describe_quorum.h"
+#include "kafka/fetch.h"
 #include "kafka/metadata.h"
 
 #include <stdio.h>
 
 #define RESPONSE_MS 2000
+#define FETCH_MS 30000
+#define FETCH_BYTES (1 << 20)
 #define BROKER_PORT 9092
-enum { METADATA_VERSION = 12, QUORUM_VERSION = 2, REASSIGN_VERSION = 0 };
+enum { METADATA_VERSION = 12, QUORUM_VERSION = 2, REASSIGN_VERSION = 0, FETCH_VERSION = 12 };
 
 /* One broker's view of the cluster. */
 struct cluster_state {
@@ -314,22 +319,24 @@ bool probe_find_target(struct probe *p, enum target_kind kind, uint64_t seed,
 	return is_found;
 }
 
-bool probe_describe_partition(struct probe *p, const char *topic_name, int32_t partition,
+static const struct metadata_response_partition *fetch_partition(struct probe *p, const char *name, int32_t partition, struct cluster_state *s)
+{
+	const struct metadata_response_topic *topic = fetch_from_any(p, s, NULL) ? find_topic(&s->metadata, name) : NULL;
+
+	for (int32_t i = 0; topic && i < topic->n_partitions; i++)
+		if (topic->partitions[i].partition_index == partition)
+			return &topic->partitions[i];
+	return NULL;
+}
+
+bool probe_describe_partition(struct probe *p, const char *topic, int32_t partition,
 			      struct probe_partition *out)
 {
 	struct arena_mark mark = arena_mark(&p->cli->mem);
-	const struct metadata_response_topic *topic = NULL;
 	struct cluster_state s;
-	bool is_found = false;
+	const struct metadata_response_partition *part = fetch_partition(p, topic, partition, &s);
 
-	if (fetch_from_any(p, &s, NULL))
-		topic = find_topic(&s.metadata, topic_name);
-	for (int32_t i = 0; topic && i < topic->n_partitions; i++) {
-		const struct metadata_response_partition *part = &topic->partitions[i];
-
-		if (part->partition_index != partition)
-			continue;
-		is_found = true;
+	if (part) {
 		out->leader = part->leader_id;
 		out->n_in_sync = part->n_isr_nodes;
 		out->n_replicas = i32_min(part->n_replica_nodes, (int32_t)ARRAY_LEN(out->replicas));
@@ -337,7 +344,107 @@ bool probe_describe_partition(struct probe *p, const char *topic_name, int32_t p
 			out->replicas[r] = part->replica_nodes[r];
 	}
 	arena_release(&p->cli->mem, mark);
-	return is_found;
+	return part != NULL;
+}
+
+/* ---- replicas -------------------------------------------------------------------------------- */
+
+/* The checksum of a replica's batches below `end`. */
+struct replica_digest {
+	const char *topic;
+	int32_t partition;
+	int64_t offset, end; /* end -1: the high watermark of the first response */
+	uint32_t checksum;
+};
+
+/* Since KIP-392 followers serve consumers too.  False: the fetch failed or brought nothing. */
+static bool digest_next_batches(struct kafka *k, struct replica_digest *d)
+{
+	const struct fetch_response_partition *got;
+	struct fetch_request_partition partition;
+	struct fetch_request_topic topic = { .topic = str_of(d->topic), .partitions = &partition, .n_partitions = 1 };
+	struct fetch_request in;
+	struct fetch_response out;
+	int64_t from = d->offset;
+	struct batch b;
+
+	schema_init(&fetch_request_schema, &in);
+	schema_init(&fetch_request_partition_schema, &partition);
+	in.topics = &topic;
+	in.n_topics = 1;
+	partition.partition = d->partition;
+	partition.fetch_offset = from;
+	partition.partition_max_bytes = FETCH_BYTES;
+	if (kafka_exchange(k, &(struct kafka_call){ API_FETCH, FETCH_VERSION, &fetch_request_schema, &fetch_response_schema, &in, &out }, cli_now_ms() + FETCH_MS) ||
+	    out.n_responses < 1 || out.responses->n_partitions < 1 || out.responses->partitions->error_code)
+		return false;
+	got = out.responses->partitions;
+	if (d->end < 0)
+		d->end = got->high_watermark;
+	for (int64_t at = 0; at < got->records.n && d->offset < d->end; at += b.size) {
+		if (batch_view(&b, got->records.at + at, got->records.n - at) != BATCH_OK || b.size > got->records.n - at)
+			break;
+		d->checksum = crc32c(d->checksum, b.at, (size_t)b.size);
+		d->offset = batch_last_offset(&b) + 1;
+	}
+	return d->offset > from || d->offset == d->end;
+}
+
+static bool digest_replica(struct probe *p, const struct metadata_response *m, int32_t broker, struct replica_digest *d, struct text *why)
+{
+	struct kafka k = { .fd = -1 };
+	bool is_good = false;
+
+	for (int32_t i = 0; i < m->n_brokers && !is_good; i++)
+		if (m->brokers[i].node_id == broker)
+			is_good = !kafka_open(&k, p->cli, (struct addr){ cli_z(p->cli, m->brokers[i].host), m->brokers[i].port }, cli_now_ms() + RESPONSE_MS);
+	while (is_good && (d->end < 0 || d->offset < d->end)) {
+		struct arena_mark mark = arena_mark(&p->cli->mem);
+
+		is_good = digest_next_batches(&k, d);
+		arena_release(&p->cli->mem, mark);
+	}
+	kafka_close(&k);
+	if (!is_good)
+		text_printf(why, "broker %d did not return offset %lld", broker, (long long)d->offset);
+	return is_good;
+}
+
+static enum history_outcome compare_digests(struct probe *p, const char *topic, int32_t partition, struct text *why)
+{
+	struct replica_digest leader = { topic, partition, .end = -1 };
+	struct cluster_state s;
+	const struct metadata_response_partition *part = fetch_partition(p, topic, partition, &s);
+
+	if (!part || part->leader_id < 0) {
+		text_printf(why, "the partition has no leader");
+		return HISTORY_UNKNOWN;
+	}
+	if (!digest_replica(p, &s.metadata, part->leader_id, &leader, why))
+		return HISTORY_UNKNOWN;
+	for (int32_t i = 0; i < part->n_replica_nodes; i++) {
+		struct replica_digest follower = { topic, partition, .end = leader.end };
+		int32_t broker = part->replica_nodes[i];
+
+		if (broker == part->leader_id)
+			continue;
+		if (!digest_replica(p, &s.metadata, broker, &follower, why))
+			return HISTORY_UNKNOWN;
+		if (follower.checksum != leader.checksum) {
+			text_printf(why, "%s-%d differs between brokers %d and %d below offset %lld", topic, partition, part->leader_id, broker, (long long)leader.end);
+			return HISTORY_FAILED;
+		}
+	}
+	return HISTORY_OK;
+}
+
+enum history_outcome probe_compare_replicas(struct probe *p, const char *topic, int32_t partition, struct text *why)
+{
+	struct arena_mark mark = arena_mark(&p->cli->mem);
+	enum history_outcome outcome = compare_digests(p, topic, partition, why);
+
+	arena_release(&p->cli->mem, mark);
+	return outcome;
 }
 
 /* ---- reassignment ---------------------------------------------------------------------------- */

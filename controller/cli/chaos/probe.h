@@ -4,6 +4,7 @@
  * responses are not kept in cli->mem. */
 #pragma once
 #include "controller/cli/chaos/chaos_plan.h"
+#include "controller/cli/chaos/history.h"
 
 #define PROBE_TOPICS_MAX 16
 
@@ -40,5 +41,9 @@ must_check bool probe_find_target(struct probe *, enum target_kind, uint64_t see
 				  struct probe_target *, struct text *why);
 must_check bool probe_describe_partition(struct probe *, const char *topic, int32_t partition,
 					 struct probe_partition *);
+/* Fetches the partition from each replica: OK if they are equal, UNKNOWN if one cannot be read.
+ * Replicas are compacted independently, so the topic must not be a compacted one. */
+enum history_outcome probe_compare_replicas(struct probe *, const char *topic, int32_t partition,
+					    struct text *why);
 /* Begins to move a partition of the workload to random brokers. */
 must_check bool probe_reassign_partition(struct probe *, uint64_t seed, struct text *why);
