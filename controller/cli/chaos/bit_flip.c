@@ -10,7 +10,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -27,27 +26,28 @@ struct damage {
 	uint8_t sample[SAMPLE_BYTES];
 };
 
-static int is_segment(const struct dirent *e)
-{
-	return str_has_suffix(str_of(e->d_name), STR(".log"));
-}
-
-/* Chooses a closed segment, or the active one. */
+/* Chooses any closed segment, or the active one, which has the highest base offset. */
 static bool choose_segment(const char *dir, bool is_closed, struct prng *random, struct damage *d)
 {
-	struct dirent **names;
-	int n = scandir(dir, &names, is_segment, alphasort), i = n - 1;
+	DIR *names = opendir(dir);
+	int64_t active = -1, closed = -1, base;
+	uint64_t n_closed = 0;
 
-	if (n < 0)
-		return false;
-	if (is_closed)
-		i = n > 1 ? (int)prng_below(random, (uint64_t)n - 1) : -1;
-	if (i >= 0 && snprintf(d->path, sizeof(d->path), "%s/%s", dir, names[i]->d_name) >= PATH_MAX)
-		i = -1;
-	while (n > 0)
-		free(names[--n]);
-	free(names);
-	return i >= 0;
+	for (struct dirent *e; names && (e = readdir(names));) {
+		struct str name = str_of(e->d_name);
+
+		if (!str_has_suffix(name, STR(".log")) ||
+		    parse_i64((struct str){ name.at, name.n - strlen(".log") }, &base))
+			continue;
+		if (active >= 0 && prng_below(random, ++n_closed) == 0)
+			closed = i64_min(active, base);
+		active = i64_max(active, base);
+	}
+	if (names)
+		closedir(names);
+	base = is_closed ? closed : active;
+	return base >= 0 && snprintf(d->path, sizeof(d->path), "%s/%020lld.log", dir,
+				     (long long)base) < PATH_MAX;
 }
 
 /* Chooses a place in any whole batch from an offset on. */
@@ -63,15 +63,16 @@ static bool choose_place(int64_t from_offset, struct prng *random, struct damage
 		return false;
 	if (fstat(fd, &st) != 0)
 		st.st_size = 0;
-	for (int64_t at = 0; pread(fd, header, sizeof(header), at) == sizeof(header) &&
-			     batch_view(&b, header, sizeof(header)) == BATCH_OK &&
-			     at + b.size <= st.st_size;
+	for (int64_t at = 0;
+	     pread(fd, header, sizeof(header), at) == sizeof(header) &&
+	     batch_view(&b, header, sizeof(header)) == BATCH_OK && at + b.size <= st.st_size;
 	     at += b.size) {
 		if (b.base_offset < from_offset || prng_below(random, ++n_seen) != 0)
 			continue;
 		d->base_offset = b.base_offset;
 		d->at = at + CRC_FROM +
-			(int64_t)prng_below(random, (uint64_t)(b.size - CRC_FROM - SAMPLE_BYTES + 1));
+			(int64_t)prng_below(random,
+					    (uint64_t)(b.size - CRC_FROM - SAMPLE_BYTES + 1));
 	}
 	close(fd);
 	return n_seen > 0;
@@ -96,7 +97,8 @@ static int64_t read_recovery_point(struct fault *f)
 	struct cli *cli = f->local->cli;
 	struct str prefix = arena_printf(&cli->mem, "%s %d ", f->topic, f->partition), text, line;
 	const char *path =
-		arena_printf(&cli->mem, "%s/data/recovery-point-offset-checkpoint", f->node->dir).at;
+		arena_printf(&cli->mem, "%s/data/recovery-point-offset-checkpoint", f->node->dir)
+			.at;
 	int64_t offset;
 
 	if (file_read_all(cli, path, &text))

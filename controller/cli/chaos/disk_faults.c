@@ -116,7 +116,7 @@ static enum fault_result repair_disk(struct fault *f)
 
 /* ---- a power loss ---------------------------------------------------------------------------- */
 
-/* Returns the bytes of all segments, after truncating each to its synced part if `node` is given. */
+/* Returns the size of all segments.  With a node, each is first truncated to its synced part. */
 static int64_t sweep_segments(const char *dir, struct preload_node *node)
 {
 	FTS *walk = fts_open((char *[]){ (char *)(uintptr_t)dir, NULL }, FTS_PHYSICAL | FTS_NOCHDIR,

@@ -16,7 +16,7 @@ struct fault {
 	struct testbed *bed;
 	struct local *local;
 	struct local_node *node; /* the target */
-	const char *topic;       /* a partition of the workload that the node has, if it is a broker */
+	const char *topic;       /* a partition of the workload that the node has, if a broker */
 	int32_t partition;
 	uint64_t seed;
 	struct text *detail; /* what was done, for the history; or why it was skipped or failed */

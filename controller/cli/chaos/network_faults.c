@@ -126,9 +126,9 @@ static enum fault_result delay_traffic(struct fault *f)
 {
 	int32_t ms = DELAY_MIN_MS + (int32_t)(f->seed % (DELAY_MAX_MS - DELAY_MIN_MS + 1));
 
-	return disrupt_traffic(f, (struct disruption){ .direction = BOTH_WAYS,
-						       .peers = ALL_NODES,
-						       .delay_ms = ms });
+	return disrupt_traffic(
+		f,
+		(struct disruption){ .direction = BOTH_WAYS, .peers = ALL_NODES, .delay_ms = ms });
 }
 
 /* ---- resets ---------------------------------------------------------------------------------- */

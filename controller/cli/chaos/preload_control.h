@@ -19,7 +19,7 @@ struct preload_node {
 	_Atomic int32_t clock_shift_s;
 	_Atomic int32_t disk_errno; /* 0, ENOSPC or EIO */
 	/* By inode modulo PRELOAD_FILES: the inode in the high half, and in the low half the first
-	 * position written since the file's last sync.  After a collision a file counts as synced. */
+	 * position written since the file's last sync.  A collision counts as a sync. */
 	_Atomic uint64_t unsynced[PRELOAD_FILES];
 };
 

@@ -172,9 +172,9 @@ static const char *prepare_disks(struct testbed *bed)
 
 static void describe_method(struct testbed *bed, const char *subject, const char *method)
 {
-	bed->description = arena_printf(&bed->local.cli->mem, "%s; %s: %s", bed->description,
-					subject, method)
-				   .at;
+	bed->description =
+		arena_printf(&bed->local.cli->mem, "%s; %s: %s", bed->description, subject, method)
+			.at;
 }
 
 /* The proxy starts first, or it would inherit the loop devices. */
@@ -203,9 +203,10 @@ static void check_preload(struct testbed *bed)
 {
 	for (int i = 0; bed->control && i < bed->local.n_nodes; i++)
 		if (!bed->control->nodes[i].is_loaded)
-			bed->preload_problem = "the nodes did not load the library in LD_PRELOAD; use "
-					       "programs that are neither static nor setuid, and set "
-					       "vm.memfd_noexec to 0";
+			bed->preload_problem =
+				"the nodes did not load the library in LD_PRELOAD; use "
+				"programs that are neither static nor setuid, and set "
+				"vm.memfd_noexec to 0";
 }
 
 /* ---- the cluster ----------------------------------------------------------------------------- */
@@ -237,7 +238,7 @@ static int start_cluster(struct testbed *bed, const struct testbed_conf *conf)
 	return CLI_OK;
 }
 
-/* The nodes, and find, must not take the path for an option. */
+/* An absolute path cannot be taken for an option of the programs that get it. */
 static const char *make_absolute(struct cli *cli, const char *path)
 {
 	char here[PATH_MAX];

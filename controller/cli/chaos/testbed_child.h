@@ -1,4 +1,4 @@
-/* testbed_child.h - helper processes that ignore the terminal's signals, and end with their parent. */
+/* testbed_child.h - helpers that get no signal from the terminal, and end with their parent. */
 #pragma once
 #include "common/base/base.h"
 

@@ -53,10 +53,9 @@ static bool mount_disk(const struct testbed_disk *disk)
 
 static bool format_disk(const struct testbed_disk *disk)
 {
-	return child_run((const char *[]){ MKFS, "-q", "-m0", "-N65536", "-Jsize=16",
-					   "-O^resize_inode,sparse_super2",
-					   "-Elazy_itable_init,lazy_journal_init,nodiscard",
-					   disk->device, NULL });
+	return child_run((const char *[]){
+		MKFS, "-q", "-m0", "-N65536", "-Jsize=16", "-O^resize_inode,sparse_super2",
+		"-Elazy_itable_init,lazy_journal_init,nodiscard", disk->device, NULL });
 }
 
 static const char *create_disk(struct cli *cli, struct testbed_disk *disk, int control_fd)

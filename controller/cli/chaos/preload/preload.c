@@ -130,7 +130,8 @@ ssize_t pwritev(int fd, const struct iovec *chunks, int n, off_t at)
 		return fail_with(error);
 	int64_t first = preload_get_unsynced(self, st.st_ino);
 	if (at <= UINT32_MAX && (first < 0 || at < first))
-		self->unsynced[st.st_ino % PRELOAD_FILES] = (uint64_t)st.st_ino << 32 | (uint64_t)at;
+		self->unsynced[st.st_ino % PRELOAD_FILES] =
+			(uint64_t)st.st_ino << 32 | (uint64_t)at;
 	return syscall(SYS_pwritev, fd, chunks, n, at, 0L);
 }
 
