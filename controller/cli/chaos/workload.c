@@ -218,6 +218,13 @@ const char *workload_get_topic(const struct workload *w, int i)
 	return NULL;
 }
 
+bool workload_is_compacted(const struct workload *w, int i)
+{
+	const struct workload_topic *topic = &w->run.topics[WORKLOAD_TOPIC_COMPACTED];
+
+	return topic->name[0] && topic->number == i;
+}
+
 int workload_finish(struct workload *w, int64_t timeout_ms)
 {
 	/* If the child has ended, its report or the lack of one says why. */

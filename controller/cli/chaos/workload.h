@@ -31,6 +31,7 @@ must_check int workload_start(struct cli *, const struct workload_conf *, struct
 bool workload_is_running(struct workload *);
 /* The i-th topic that lasts for the whole run; NULL past the last. */
 const char *workload_get_topic(const struct workload *, int i);
+bool workload_is_compacted(const struct workload *, int i);
 /* Stops the producers, reads all partitions from their start, and waits for the child to end. */
 must_check int workload_finish(struct workload *, int64_t timeout_ms);
 /* Kills the child if it still runs, and deletes the topics and groups unless they are to be kept. */

@@ -17,7 +17,7 @@ static void open_consumer(struct workload_client *client, struct workload_task *
 			  struct workload_topic *topic, const char *group, uint32_t flags)
 {
 	const struct workload_run *run = task->run;
-	size_t n_bytes = (size_t)run->conf.partitions * sizeof(int64_t);
+	size_t n_bytes = (size_t)run->conf.partitions * sizeof(struct workload_position);
 	const char *const properties[][2] = {
 		{ "group.id", group ? group : run->unique_prefix }, /* assigning needs one */
 		{ "enable.auto.commit", "false" },
@@ -34,13 +34,10 @@ static void open_consumer(struct workload_client *client, struct workload_task *
 	};
 	rd_kafka_conf_t *conf = workload_copy_conf(run, properties);
 
-	*client = (struct workload_client){ .task = task,
-					    .topic = topic,
-					    .group = group,
-					    .uncommitted = mem_alloc(n_bytes),
-					    .eof_offsets = mem_alloc(n_bytes) };
-	for (int32_t i = 0; i < run->conf.partitions; i++)
-		client->eof_offsets[i] = -1;
+	*client = (struct workload_client){
+		.task = task, .topic = topic, .group = group, .positions = mem_alloc(n_bytes)
+	};
+	flags |= HISTORY_MAY_REPEAT; /* librdkafka may repeat a fetch when the leader changes */
 	rd_kafka_conf_set_rebalance_cb(conf, on_rebalance);
 	workload_open_client(client, RD_KAFKA_CONSUMER, conf,
 			     flags | (topic->has_transactions ? HISTORY_READ_COMMITTED : 0));
@@ -83,6 +80,7 @@ static void record_read(struct workload_client *client, const rd_kafka_message_t
 	struct workload_run *run = client->task->run;
 	struct history_event event =
 		make_event(client, HISTORY_READ, message->partition, message->offset);
+	struct workload_position *position = &client->positions[message->partition];
 	struct workload_record record;
 
 	if (!workload_record_parse((struct str){ message->key, message->key_len },
@@ -98,7 +96,8 @@ static void record_read(struct workload_client *client, const rd_kafka_message_t
 	}
 	event.txn = txn;
 	workload_record_event(run, event);
-	client->uncommitted[message->partition] = message->offset + 1;
+	position->next = i64_max(position->next, message->offset + 1);
+	position->is_uncommitted = true;
 }
 
 int32_t workload_read_record(struct workload_client *client, int timeout_ms, int64_t txn)
@@ -113,10 +112,12 @@ int32_t workload_read_record(struct workload_client *client, int timeout_ms, int
 	is_ours =
 		message->partition >= 0 && message->partition < client->task->run->conf.partitions;
 	if (!message->err && is_ours) {
-		record_read(client, message, txn);
-		partition = message->partition;
+		bool is_new = message->offset >= client->positions[message->partition].next;
+
+		record_read(client, message, is_new ? txn : 0);
+		partition = is_new ? message->partition : -1;
 	} else if (message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF && is_ours) {
-		client->eof_offsets[message->partition] = message->offset;
+		client->positions[message->partition].eof_offset = message->offset;
 	} else if (message->err) {
 		workload_note_error(client->task, message->err, rd_kafka_message_errstr(message));
 		client->has_failed |= message->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET ||
@@ -143,10 +144,16 @@ static void assign_partitions(struct workload_client *client,
 			      const rd_kafka_topic_partition_list_t *list)
 {
 	client->has_failed |= rd_kafka_assign(client->kafka, list) != RD_KAFKA_RESP_ERR_NO_ERROR;
-	for (int i = 0; i < list->cnt; i++)
+	for (int i = 0; i < list->cnt; i++) {
+		const rd_kafka_topic_partition_t *p = &list->elems[i];
+
+		if (p->partition >= client->task->run->conf.partitions)
+			continue;
+		client->positions[p->partition] =
+			(struct workload_position){ .next = p->offset, .eof_offset = -1 };
 		workload_record_event(client->task->run,
-				      make_event(client, HISTORY_ASSIGN, list->elems[i].partition,
-						 list->elems[i].offset));
+				      make_event(client, HISTORY_ASSIGN, p->partition, p->offset));
+	}
 }
 
 static void assign_from_start(struct workload_client *client, const bool *is_excluded)
@@ -223,10 +230,10 @@ rd_kafka_topic_partition_list_t *workload_take_offsets(struct workload_client *c
 	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(n);
 
 	for (int32_t i = 0; i < n; i++) {
-		if (client->uncommitted[i] > 0)
+		if (client->positions[i].is_uncommitted)
 			rd_kafka_topic_partition_list_add(list, client->topic->name, i)->offset =
-				client->uncommitted[i];
-		client->uncommitted[i] = 0;
+				client->positions[i].next;
+		client->positions[i].is_uncommitted = false;
 	}
 	return list;
 }
@@ -250,13 +257,15 @@ void workload_record_commit(struct workload_client *client,
 
 /* ---- members of a group ---------------------------------------------------------------------- */
 
-/* A refusal may be that of a retry, so no failure is certain. */
+/* A refusal may be that of a retry, so no failure is certain.  The first attempt of a slow
+ * commit may still arrive, after a later commit. */
 static void commit_offsets(struct workload_client *client)
 {
 	rd_kafka_topic_partition_list_t *offsets = workload_take_offsets(client);
 	struct history_event event = { .client = client->id, .began_us = history_now_us() };
 
-	if (offsets->cnt > 0 && rd_kafka_commit(client->kafka, offsets, 0))
+	if (offsets->cnt > 0 && (rd_kafka_commit(client->kafka, offsets, 0) ||
+				 workload_may_have_timed_out(event.began_us)))
 		event.outcome = HISTORY_UNKNOWN;
 	workload_record_commit(client, offsets, event);
 	rd_kafka_topic_partition_list_destroy(offsets);
@@ -331,7 +340,7 @@ struct topic_read {
 static bool is_at_end(struct workload_client *client, int32_t partition, int64_t idle_ms)
 {
 	struct workload_run *run = client->task->run;
-	int64_t offset = client->eof_offsets[partition], low, high, acknowledged_end;
+	int64_t offset = client->positions[partition].eof_offset, low, high, acknowledged_end;
 
 	if (offset < 0 ||
 	    rd_kafka_get_watermark_offsets(client->kafka, client->topic->name, partition, &low,
@@ -347,9 +356,9 @@ static bool is_at_end(struct workload_client *client, int32_t partition, int64_t
 static void end_partition(struct workload_client *client, struct topic_read *read,
 			  int32_t partition, enum history_outcome outcome)
 {
-	struct history_event event =
-		make_event(client, HISTORY_READ_END, partition,
-			   i64_max(client->eof_offsets[partition], client->uncommitted[partition]));
+	struct history_event event = make_event(client, HISTORY_READ_END, partition,
+						i64_max(client->positions[partition].eof_offset,
+							client->positions[partition].next));
 
 	event.outcome = outcome;
 	if (read->is_final)

@@ -55,8 +55,7 @@ static void fill_topic(struct deleter *d)
 	workload_open_producer(&producer, task, task->topic, NULL);
 	while (cli_now_ms() < until_ms && !producer.has_failed && !workload_is_stopping(task))
 		workload_send_burst(&producer, 0);
-	if (!workload_await_results(&producer, cli_now_ms() + STEP_MS) ||
-	    producer.longest_send_us >= (WORKLOAD_REQUEST_MS - 100) * INT64_C(1000))
+	if (!workload_await_results(&producer, cli_now_ms() + STEP_MS) || producer.had_slow_send)
 		d->is_name_unsafe = true;
 	workload_close_producer(&producer);
 }

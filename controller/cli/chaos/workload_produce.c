@@ -31,8 +31,7 @@ static void finish_send(struct workload_client *client, struct workload_send *se
 	pthread_mutex_lock(&run->lock);
 	*end = i64_max(*end, offset + 1);
 	pthread_mutex_unlock(&run->lock);
-	client->longest_send_us =
-		i64_max(client->longest_send_us, history_now_us() - send->event.began_us);
+	client->had_slow_send |= workload_may_have_timed_out(send->event.began_us);
 	client->has_failed |= outcome != HISTORY_OK;
 	client->n_in_flight[send->event.partition]--;
 	*send->link = send->next;

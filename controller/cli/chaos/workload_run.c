@@ -96,6 +96,11 @@ bool workload_is_overdue(const struct workload_task *task)
 	return workload_is_stopping(task) && cli_now_ms() >= task->run->stop_by_ms;
 }
 
+bool workload_may_have_timed_out(int64_t began_us)
+{
+	return history_now_us() - began_us >= WORKLOAD_REQUEST_MS * INT64_C(1000);
+}
+
 void workload_pause(const struct workload_task *task, int64_t ms)
 {
 	int64_t until_ms = cli_now_ms() + ms;
@@ -150,8 +155,7 @@ void workload_close_client(struct workload_client *client)
 {
 	rd_kafka_destroy(client->kafka);
 	mem_free(client->n_in_flight);
-	mem_free(client->uncommitted);
-	mem_free(client->eof_offsets);
+	mem_free(client->positions);
 	if (client->has_failed)
 		workload_pause(client->task, WORKLOAD_RETRY_MS);
 }

@@ -65,6 +65,12 @@ struct workload_task {
 	_Atomic bool is_ready, is_done;
 };
 
+struct workload_position {
+	int64_t next;       /* behind the highest offset that was read since the assignment */
+	int64_t eof_offset; /* -1: the end was not reached */
+	bool is_uncommitted;
+};
+
 struct workload_send;
 struct workload_client {
 	struct workload_task *task;
@@ -76,11 +82,10 @@ struct workload_client {
 	struct workload_send *sends; /* without a result */
 	int32_t *n_in_flight;        /* for each partition */
 	int32_t next_partition;
-	int64_t longest_send_us;
+	bool had_slow_send; /* whose first attempt may still arrive */
 	/* a consumer's */
 	const char *group;
-	int64_t *uncommitted; /* for each partition, the offset to commit; 0: none */
-	int64_t *eof_offsets; /* for each partition; -1: the end was not reached */
+	struct workload_position *positions; /* for each partition */
 	bool is_leaving;      /* its group */
 	bool forgives_old_topic; /* it fails instead of reporting a record of a deleted topic */
 };
@@ -94,6 +99,7 @@ void workload_record_topic(struct workload_run *, const struct workload_topic *)
 void workload_note_error(struct workload_task *, rd_kafka_resp_err_t, const char *text);
 bool workload_is_stopping(const struct workload_task *);
 bool workload_is_overdue(const struct workload_task *); /* stop_by_ms has passed */
+bool workload_may_have_timed_out(int64_t began_us); /* a request of an operation that ends now */
 void workload_pause(const struct workload_task *, int64_t ms); /* less if the run stops */
 /* A copy of the run's configuration with more properties, up to a NULL name.  A property with a
  * NULL value is skipped. */
@@ -124,7 +130,7 @@ void workload_play_pipelining_producer(struct workload_task *);
 /* `group` NULL: it commits nothing. */
 void workload_open_consumer(struct workload_client *, struct workload_task *,
 			    struct workload_topic *, const char *group);
-/* Returns the partition of the record that it has read, or -1. */
+/* Returns the partition of the record that it has read; -1: none, or a repeated one. */
 int32_t workload_read_record(struct workload_client *, int timeout_ms, int64_t txn);
 /* Continues at the group's committed offsets.  `partitions` NULL: all.  False: it has failed. */
 bool workload_assign_committed(struct workload_client *, rd_kafka_topic_partition_list_t *);

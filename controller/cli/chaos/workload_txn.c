@@ -98,7 +98,7 @@ static bool end_transaction(struct txn_producer *p)
 		workload_record_commit(p->input, p->offsets, event);
 	/* librdkafka keeps its epoch from one transaction to the next, so a request that timed out
 	 * and arrives late would act on a later one (KAFKA-17754).  A new producer fences it. */
-	if (history_now_us() - offsets_began_us >= (WORKLOAD_REQUEST_MS - 100) * INT64_C(1000))
+	if (workload_may_have_timed_out(offsets_began_us))
 		p->client.has_failed = true;
 	task->is_ready = task->is_ready || event.outcome == HISTORY_OK;
 	return event.outcome == HISTORY_OK;
