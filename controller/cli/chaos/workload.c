@@ -49,6 +49,7 @@ static bool shorten_timeouts(struct cli *cli, rd_kafka_conf_t *conf)
 		{ "socket.connection.setup.timeout.ms", "2000" },
 		{ "api.version.request.timeout.ms", "2000" },
 		{ "socket.nagle.disable", "true" },
+		{ "enable.sparse.connections", "false" },
 		{ "reconnect.backoff.ms", "20" },
 		{ "reconnect.backoff.max.ms", "200" },
 		{ "retry.backoff.ms", "20" },

@@ -100,22 +100,19 @@ static void record_read(struct workload_client *client, const rd_kafka_message_t
 	position->is_uncommitted = true;
 }
 
-int32_t workload_read_record(struct workload_client *client, int timeout_ms, int64_t txn)
+bool workload_read_record(struct workload_client *client, int timeout_ms, int64_t txn)
 {
 	rd_kafka_message_t *message = rd_kafka_consumer_poll(client->kafka, timeout_ms);
-	int32_t partition = -1;
-	bool is_ours;
+	bool is_ours, is_new = false;
 
 	if (!message)
-		return -1;
+		return false;
 	/* An operator may have added partitions. */
 	is_ours =
 		message->partition >= 0 && message->partition < client->task->run->conf.partitions;
 	if (!message->err && is_ours) {
-		bool is_new = message->offset >= client->positions[message->partition].next;
-
+		is_new = message->offset >= client->positions[message->partition].next;
 		record_read(client, message, is_new ? txn : 0);
-		partition = is_new ? message->partition : -1;
 	} else if (message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF && is_ours) {
 		client->positions[message->partition].eof_offset = message->offset;
 	} else if (message->err) {
@@ -124,7 +121,7 @@ int32_t workload_read_record(struct workload_client *client, int timeout_ms, int
 				      message->err == RD_KAFKA_RESP_ERR__FATAL;
 	}
 	rd_kafka_message_destroy(message);
-	return partition;
+	return is_new;
 }
 
 /* Each at offset 0.  `is_excluded` may be NULL. */
@@ -373,7 +370,7 @@ static void read_until_stalled(struct workload_client *client, struct topic_read
 	int64_t progress_ms = cli_now_ms(), now_ms = progress_ms;
 
 	while (read->n_left > 0 && !client->has_failed && now_ms < progress_ms + STALL_MS) {
-		bool has_record = workload_read_record(client, WORKLOAD_TICK_MS, 0) >= 0;
+		bool has_record = workload_read_record(client, WORKLOAD_TICK_MS, 0);
 		bool is_late = (now_ms = cli_now_ms()) >= read->deadline_ms ||
 			       (!read->is_final && workload_is_overdue(client->task));
 

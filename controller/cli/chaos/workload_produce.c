@@ -56,6 +56,17 @@ static void on_delivery(rd_kafka_t *kafka, const rd_kafka_message_t *message, vo
 		    message->err ? -1 : i64_max(message->offset, -1));
 }
 
+/* Without this, the first records wait a second for librdkafka's periodic scan of its topics. */
+static void find_leaders(struct workload_client *client)
+{
+	const struct rd_kafka_metadata *metadata;
+
+	client->kafka_topic = rd_kafka_topic_new(client->kafka, client->topic->name, NULL);
+	ASSERT(client->kafka_topic);
+	if (!rd_kafka_metadata(client->kafka, 0, client->kafka_topic, &metadata, WORKLOAD_REQUEST_MS))
+		rd_kafka_metadata_destroy(metadata);
+}
+
 void workload_open_producer(struct workload_client *client, struct workload_task *task,
 			    struct workload_topic *topic, const char *transactional_id)
 {
@@ -86,6 +97,7 @@ void workload_open_producer(struct workload_client *client, struct workload_task
 	rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
 	workload_open_client(client, RD_KAFKA_PRODUCER, conf,
 			     is_idempotent ? HISTORY_IDEMPOTENT : 0);
+	find_leaders(client);
 }
 
 void workload_close_producer(struct workload_client *client)
@@ -94,6 +106,7 @@ void workload_close_producer(struct workload_client *client)
 		next = send->next;
 		finish_send(client, send, HISTORY_UNKNOWN, -1);
 	}
+	rd_kafka_topic_destroy(client->kafka_topic);
 	workload_close_client(client);
 }
 
@@ -128,7 +141,7 @@ static rd_kafka_resp_err_t enqueue_record(struct workload_client *client,
 	size_t n = workload_record_format(&record, client->task->run->nonce, bytes).n;
 	size_t n_key = (size_t)snprintf(key, sizeof(key), "%" PRId64, event->key);
 	rd_kafka_vu_t fields[] = {
-		{ RD_KAFKA_VTYPE_TOPIC, .u.cstr = client->topic->name },
+		{ RD_KAFKA_VTYPE_RKT, .u.rkt = client->kafka_topic },
 		{ RD_KAFKA_VTYPE_PARTITION, .u.i32 = event->partition },
 		{ RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY },
 		{ RD_KAFKA_VTYPE_OPAQUE, .u.ptr = send },
@@ -186,7 +199,7 @@ static void await_tick(struct workload_client *client)
 		rd_kafka_poll(client->kafka, (int)left_ms);
 }
 
-static int32_t take_next_partition(struct workload_client *client)
+int32_t workload_take_partition(struct workload_client *client)
 {
 	int32_t partition = client->next_partition;
 
@@ -199,7 +212,7 @@ void workload_send_burst(struct workload_client *client, int64_t txn)
 	int32_t n = workload_get_credit(client->task) > 0 ? client->task->run->conf.partitions : 0;
 
 	for (int32_t i = 0; i < n; i++) {
-		int32_t partition = take_next_partition(client);
+		int32_t partition = workload_take_partition(client);
 
 		if (client->n_in_flight[partition] == 0) {
 			send_due_records(client, partition, txn);
@@ -224,7 +237,7 @@ static void send_to_any_partition(struct workload_client *client)
 
 static void fill_pipeline(struct workload_client *client)
 {
-	int32_t partition = take_next_partition(client);
+	int32_t partition = workload_take_partition(client);
 	int64_t until_ms = cli_now_ms() + PIPELINE_MS;
 
 	while (cli_now_ms() < until_ms && !client->has_failed &&

@@ -79,6 +79,7 @@ struct workload_client {
 	int32_t id;      /* in the history */
 	bool has_failed; /* it must be replaced */
 	/* a producer's */
+	rd_kafka_topic_t *kafka_topic;
 	struct workload_send *sends; /* without a result */
 	int32_t *n_in_flight;        /* for each partition */
 	int32_t next_partition;
@@ -117,6 +118,7 @@ void workload_open_producer(struct workload_client *, struct workload_task *,
 			    struct workload_topic *, const char *transactional_id);
 void workload_close_producer(struct workload_client *); /* sends in flight become UNKNOWN */
 int64_t workload_get_credit(struct workload_task *);
+int32_t workload_take_partition(struct workload_client *); /* each in turn */
 void workload_send_record(struct workload_client *, int32_t partition, int64_t txn);
 /* Sends the records that are due to the next idle partition, and waits for the next tick. */
 void workload_send_burst(struct workload_client *, int64_t txn);
@@ -130,8 +132,8 @@ void workload_play_pipelining_producer(struct workload_task *);
 /* `group` NULL: it commits nothing. */
 void workload_open_consumer(struct workload_client *, struct workload_task *,
 			    struct workload_topic *, const char *group);
-/* Returns the partition of the record that it has read; -1: none, or a repeated one. */
-int32_t workload_read_record(struct workload_client *, int timeout_ms, int64_t txn);
+/* True: it has read a record, and not a repeated one. */
+bool workload_read_record(struct workload_client *, int timeout_ms, int64_t txn);
 /* Continues at the group's committed offsets.  `partitions` NULL: all.  False: it has failed. */
 bool workload_assign_committed(struct workload_client *, rd_kafka_topic_partition_list_t *);
 /* The offsets behind the records that were read since the last call; the caller frees them. */

@@ -133,17 +133,15 @@ static bool copy_records(struct txn_producer *p)
 
 	p->txn = ++task->run->n_txns;
 	while (cli_now_ms() < until_ms && !p->client.has_failed && !p->input->has_failed) {
-		int32_t partition;
-
 		if (workload_get_credit(task) < 1) {
 			rd_kafka_poll(p->client.kafka, WORKLOAD_TICK_MS);
 			continue;
 		}
-		if ((partition = workload_read_record(p->input, WORKLOAD_TICK_MS, p->txn)) < 0)
+		if (!workload_read_record(p->input, WORKLOAD_TICK_MS, p->txn))
 			continue;
 		if (!has_begun && !(has_begun = call_with_retries(p, begin_transaction)))
 			return false;
-		workload_send_record(&p->client, partition, p->txn);
+		workload_send_record(&p->client, workload_take_partition(&p->client), p->txn);
 	}
 	if (!has_begun)
 		return true;
