@@ -9,9 +9,9 @@ set -eu
 
 build="gcc g++ libre2-dev libc6-dev make pkg-config libevent-dev libprotobuf-c-dev protobuf-c-compiler
 	protobuf-compiler zlib1g-dev liblz4-dev libzstd-dev libsnappy-dev libpcre2-dev libssl-dev"
-build="$build libcurl4-openssl-dev libjose-dev libjansson-dev"
-demo="kcat librdkafka-dev"
-test="kcat python3 python3-confluent-kafka librdkafka-dev openssl clang procps libclang-rt-dev"
+build="$build libcurl4-openssl-dev libjose-dev libjansson-dev librdkafka-dev"
+demo="kcat"
+test="kcat python3 python3-confluent-kafka openssl clang procps libclang-rt-dev"
 # PACKAGE:COMMAND is not installed where the command exists: Go, Node and Java often come from elsewhere.
 # Versions of clang-format disagree, and 19 is the one that Debian 12 and 13 share.
 # Prometheus is absent because its package starts a service: tests/packages unpacks it into build/.

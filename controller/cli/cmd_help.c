@@ -146,6 +146,7 @@ static void print_deps(void)
 		{ "libcurl", "7.87", "curl", "fetching OAuth signing keys (JWKS)" },
 		{ "libjose", "11", "Apache-2.0", "OAuth token signatures" },
 		{ "Jansson", "2.14", "MIT", "parsing OAuth tokens and keys" },
+		{ "librdkafka", "2.0", "BSD-2-Clause", "weir's producers and consumers" },
 		{ "OpenSSL", "3.0", "Apache-2.0", "TLS, hashes, passwords, tokens" },
 		{ "PCRE2", "10.42", "BSD-3-Clause", "principal mapping rules" },
 		{ "RE2", "2022", "BSD-3-Clause", "subscription patterns; linked statically" },
