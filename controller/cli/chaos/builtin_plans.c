@@ -32,12 +32,14 @@ const struct builtin_plan builtin_plans[] = {
 	  "quiet.duration=200ms..1s\n" },
 	{ "network", "description=partitions, isolated nodes, delays and connection resets\n"
 		     "node.replica.lag.time.max.ms=2000\n"
-		     "faults=partition, partition-one-way, isolate@leader, isolate@controller, \\\n"
-		     "  delay, reset\n"
+		     "faults=partition, partition-roles, partition-one-way, isolate@leader, \\\n"
+		     "  isolate@controller, delay, reset\n"
 		     "targets=any, leader, controller\n"
 		     "fault.duration=500ms..3s\n"
 		     "quiet.duration=200ms..1s\n" },
 	{ "disks", "description=full disks, I/O errors, bit flips, power loss and old copies\n"
+		   "# Small segments close during the run, so that bits can flip in them.\n"
+		   "topic.internal.segment.bytes=100000\n"
 		   "faults=disk-full, disk-errors, bit-flip, power-loss, restore\n"
 		   "targets=any, leader\n"
 		   "fault.duration=500ms..2s\n"

@@ -109,7 +109,8 @@ static enum history_outcome compare_partition(struct local *local, const char *t
 }
 
 /* The files of an existing cluster are on other machines, so its replicas are fetched. */
-static enum history_outcome compare_once(struct chaos_run *run, int32_t topic, int32_t partition, struct text *why)
+static enum history_outcome compare_once(struct chaos_run *run, int32_t topic, int32_t partition,
+					 struct text *why)
 {
 	const char *name = run->probe.topics[topic];
 
@@ -125,19 +126,23 @@ void inspection_compare_replicas(struct chaos_run *run)
 	int n_retries = 0;
 
 	for (int32_t i = 0; i < run->probe.n_topics * run->plan->partitions; i++) {
-		struct history_event event = { .kind = HISTORY_REPLICAS,
-					       .outcome = HISTORY_UNKNOWN,
-					       .topic = i / run->plan->partitions,
-					       .partition = i % run->plan->partitions,
-					       .text = STR("compacted replicas can be compared only as files") };
+		struct history_event event = {
+			.kind = HISTORY_REPLICAS,
+			.outcome = HISTORY_UNKNOWN,
+			.topic = i / run->plan->partitions,
+			.partition = i % run->plan->partitions,
+			.text = STR("compacted replicas can be compared only as files")
+		};
 		char reason[RUN_TEXT_BYTES];
 		struct text why;
 
-		for (int attempt = 0; run->bed || !workload_is_compacted(run->workload, event.topic); attempt++) {
+		for (int attempt = 0;
+		     run->bed || !workload_is_compacted(run->workload, event.topic); attempt++) {
 			text_init(&why, reason, sizeof(reason));
 			event.outcome = compare_once(run, event.topic, event.partition, &why);
 			event.text = str_of(reason);
-			if (event.outcome == HISTORY_OK || (attempt > 0 && ++n_retries >= COMPARE_RETRIES))
+			if (event.outcome == HISTORY_OK ||
+			    (attempt > 0 && ++n_retries >= COMPARE_RETRIES))
 				break;
 			cli_sleep_ms(COMPARE_RETRY_MS);
 		}

@@ -319,9 +319,11 @@ bool probe_find_target(struct probe *p, enum target_kind kind, uint64_t seed,
 	return is_found;
 }
 
-static const struct metadata_response_partition *fetch_partition(struct probe *p, const char *name, int32_t partition, struct cluster_state *s)
+static const struct metadata_response_partition *
+fetch_partition(struct probe *p, const char *name, int32_t partition, struct cluster_state *s)
 {
-	const struct metadata_response_topic *topic = fetch_from_any(p, s, NULL) ? find_topic(&s->metadata, name) : NULL;
+	const struct metadata_response_topic *topic =
+		fetch_from_any(p, s, NULL) ? find_topic(&s->metadata, name) : NULL;
 
 	for (int32_t i = 0; topic && i < topic->n_partitions; i++)
 		if (topic->partitions[i].partition_index == partition)
@@ -362,7 +364,9 @@ static bool digest_next_batches(struct kafka *k, struct replica_digest *d)
 {
 	const struct fetch_response_partition *got;
 	struct fetch_request_partition partition;
-	struct fetch_request_topic topic = { .topic = str_of(d->topic), .partitions = &partition, .n_partitions = 1 };
+	struct fetch_request_topic topic = { .topic = str_of(d->topic),
+					     .partitions = &partition,
+					     .n_partitions = 1 };
 	struct fetch_request in;
 	struct fetch_response out;
 	int64_t from = d->offset;
@@ -375,14 +379,19 @@ static bool digest_next_batches(struct kafka *k, struct replica_digest *d)
 	partition.partition = d->partition;
 	partition.fetch_offset = from;
 	partition.partition_max_bytes = FETCH_BYTES;
-	if (kafka_exchange(k, &(struct kafka_call){ API_FETCH, FETCH_VERSION, &fetch_request_schema, &fetch_response_schema, &in, &out }, cli_now_ms() + FETCH_MS) ||
-	    out.n_responses < 1 || out.responses->n_partitions < 1 || out.responses->partitions->error_code)
+	if (kafka_exchange(k,
+			   &(struct kafka_call){ API_FETCH, FETCH_VERSION, &fetch_request_schema,
+						 &fetch_response_schema, &in, &out },
+			   cli_now_ms() + FETCH_MS) ||
+	    out.n_responses < 1 || out.responses->n_partitions < 1 ||
+	    out.responses->partitions->error_code)
 		return false;
 	got = out.responses->partitions;
 	if (d->end < 0)
 		d->end = got->high_watermark;
 	for (int64_t at = 0; at < got->records.n && d->offset < d->end; at += b.size) {
-		if (batch_view(&b, got->records.at + at, got->records.n - at) != BATCH_OK || b.size > got->records.n - at)
+		if (batch_view(&b, got->records.at + at, got->records.n - at) != BATCH_OK ||
+		    b.size > got->records.n - at)
 			break;
 		d->checksum = crc32c(d->checksum, b.at, (size_t)b.size);
 		d->offset = batch_last_offset(&b) + 1;
@@ -390,14 +399,18 @@ static bool digest_next_batches(struct kafka *k, struct replica_digest *d)
 	return d->offset > from || d->offset == d->end;
 }
 
-static bool digest_replica(struct probe *p, const struct metadata_response *m, int32_t broker, struct replica_digest *d, struct text *why)
+static bool digest_replica(struct probe *p, const struct metadata_response *m, int32_t broker,
+			   struct replica_digest *d, struct text *why)
 {
 	struct kafka k = { .fd = -1 };
 	bool is_good = false;
 
 	for (int32_t i = 0; i < m->n_brokers && !is_good; i++)
 		if (m->brokers[i].node_id == broker)
-			is_good = !kafka_open(&k, p->cli, (struct addr){ cli_z(p->cli, m->brokers[i].host), m->brokers[i].port }, cli_now_ms() + RESPONSE_MS);
+			is_good = !kafka_open(&k, p->cli,
+					      (struct addr){ cli_z(p->cli, m->brokers[i].host),
+							     m->brokers[i].port },
+					      cli_now_ms() + RESPONSE_MS);
 	while (is_good && (d->end < 0 || d->offset < d->end)) {
 		struct arena_mark mark = arena_mark(&p->cli->mem);
 
@@ -406,11 +419,13 @@ static bool digest_replica(struct probe *p, const struct metadata_response *m, i
 	}
 	kafka_close(&k);
 	if (!is_good)
-		text_printf(why, "broker %d did not return offset %lld", broker, (long long)d->offset);
+		text_printf(why, "broker %d did not return offset %lld", broker,
+			    (long long)d->offset);
 	return is_good;
 }
 
-static enum history_outcome compare_digests(struct probe *p, const char *topic, int32_t partition, struct text *why)
+static enum history_outcome compare_digests(struct probe *p, const char *topic, int32_t partition,
+					    struct text *why)
 {
 	struct replica_digest leader = { topic, partition, .end = -1 };
 	struct cluster_state s;
@@ -431,14 +446,17 @@ static enum history_outcome compare_digests(struct probe *p, const char *topic, 
 		if (!digest_replica(p, &s.metadata, broker, &follower, why))
 			return HISTORY_UNKNOWN;
 		if (follower.checksum != leader.checksum) {
-			text_printf(why, "%s-%d differs between brokers %d and %d below offset %lld", topic, partition, part->leader_id, broker, (long long)leader.end);
+			text_printf(
+				why, "%s-%d differs between brokers %d and %d below offset %lld",
+				topic, partition, part->leader_id, broker, (long long)leader.end);
 			return HISTORY_FAILED;
 		}
 	}
 	return HISTORY_OK;
 }
 
-enum history_outcome probe_compare_replicas(struct probe *p, const char *topic, int32_t partition, struct text *why)
+enum history_outcome probe_compare_replicas(struct probe *p, const char *topic, int32_t partition,
+					    struct text *why)
 {
 	struct arena_mark mark = arena_mark(&p->cli->mem);
 	enum history_outcome outcome = compare_digests(p, topic, partition, why);

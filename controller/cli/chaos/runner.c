@@ -274,12 +274,15 @@ static void record_settings(struct chaos_run *run)
 static int start_testbed(struct chaos_run *run)
 {
 	const struct chaos_plan *plan = run->plan;
+	/* Compaction must happen within a short run.  The plan's options come later, and win. */
+	const char *options[1 + ARRAY_LEN(plan->node_options)] = { "log.cleaner.backoff.ms=500" };
 	struct testbed_conf conf = { .dir = get_path(run, "cluster"),
 				     .n_brokers = plan->n_brokers,
 				     .n_controllers = plan->n_controllers,
-				     .options = plan->node_options,
+				     .options = options,
 				     .avoids_namespaces = run->avoids_namespaces };
 
+	memcpy(options + 1, plan->node_options, sizeof(plan->node_options));
 	for (int i = 0; i < plan->n_faults; i++)
 		conf.needs |= plan->faults[i].type ? plan->faults[i].type->needs : 0;
 	/* Credentials in the environment are for another cluster. */
@@ -422,8 +425,7 @@ int runner_execute(struct chaos_run *run)
 		keeps_data |= code != CLI_OK;
 		fflush(stdout);
 	}
-	if (run->workload)
-		workload_free(run->workload, run->keeps_data || run->bed);
+	workload_free(run->workload, run->keeps_data || run->bed);
 	testbed_stop(run->bed, keeps_data);
 	return code;
 }
