@@ -19,7 +19,7 @@ struct check_list {
 	size_t n, cap;
 };
 #define CHECK_LIST_FOR(e, list)                                                                    \
-	for (struct check_entry *e = (list)->v; e && e != (list)->v + (list)->n; e++)
+	for (struct check_entry *(e) = (list)->v; (e) && (e) != (list)->v + (list)->n; (e)++)
 
 struct check_topic {
 	struct str name; /* null: not declared */

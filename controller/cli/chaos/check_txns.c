@@ -48,7 +48,7 @@ static void report_cycle(struct checker *c, const struct check_txn *first,
 	struct text text;
 
 	text_init(&text, path, sizeof path);
-	for (int i = 0; t != first && i < CYCLE_SHOWN_MAX; i++, t = t->parent)
+	for (int i = 0; t && t != first && i < CYCLE_SHOWN_MAX; i++, t = t->parent)
 		text_printf(&text, "%" PRId64 ", ", t->id);
 	check_report(c, ANOMALY_CYCLE, false, NULL,
 		     "each of the transactions %s%s%" PRId64 " read from the one before it, "

@@ -6,7 +6,7 @@
 
 /* A chart's drawing area, in the units of its SVG. */
 #define LEFT 64.0
-#define TOP 26.0
+#define TOP 36.0
 #define WIDTH 920.0
 #define HEIGHT 190.0
 #define LABEL_CHAR_WIDTH 6.5
@@ -77,9 +77,9 @@ static void put_duration(FILE *out, double us)
 	if (us < 1e4)
 		fprintf(out, "%.2g&nbsp;ms", us / 1e3);
 	else if (us < 1e6)
-		fprintf(out, "%.0f&nbsp;ms", us / 1e3);
+		fprintf(out, "%.0f&nbsp;ms", floor(us / 1e3));
 	else
-		fprintf(out, "%.10g&nbsp;s", round(us / 1e5) / 10);
+		fprintf(out, "%.10g&nbsp;s", floor(us / 1e5) / 10);
 }
 
 /* ---- charts --------------------------------------------------------------------------------- */
@@ -148,7 +148,7 @@ static void draw_axes(const struct chart *c)
 			"<line x1=%g x2=%g y1=%.1f y2=%.1f /><text x=%g y=%.1f text-anchor=end>",
 			LEFT, LEFT + WIDTH, y, y, LEFT - 6, y + 4);
 		if (c->is_logarithmic)
-			put_duration(c->out, pow(10, value));
+			put_duration(c->out, round(pow(10, value)));
 		else
 			fprintf(c->out, "%.10g", value);
 		fputs("</text>\n", c->out);
@@ -161,7 +161,7 @@ static void draw_axes(const struct chart *c)
 static void draw_faults(const struct chart *c)
 {
 	const struct check_result *r = c->result;
-	double free_x = 0; /* a label is left out where it would cover another */
+	double free_x[2] = { 0 }; /* two rows; a label is left out if both are taken */
 
 	for (size_t i = 0; i < r->n_faults; i++) {
 		const struct checked_fault *f = &r->faults[i];
@@ -176,12 +176,14 @@ static void draw_faults(const struct chart *c)
 		fputs(": ", c->out);
 		put_text(c->out, f->target);
 		fputs("</title></rect>\n", c->out);
-		if (x < free_x || label_end_x > LEFT + WIDTH + 24)
+		int row = x < free_x[0];
+
+		if (x < free_x[row] || label_end_x > LEFT + WIDTH + 24)
 			continue;
-		fprintf(c->out, "<text x=%.1f y=%g>", x, TOP - 8);
+		fprintf(c->out, "<text x=%.1f y=%g>", x, TOP - 6 - 14 * row);
 		put_text(c->out, f->type);
 		fputs("</text>\n", c->out);
-		free_x = label_end_x + LABEL_CHAR_WIDTH;
+		free_x[row] = label_end_x + LABEL_CHAR_WIDTH;
 	}
 }
 

@@ -1,11 +1,10 @@
 /* verdict.c - runs the checker on a history file, and prints the verdict. */
 #include "controller/cli/chaos/verdict.h"
 
+#include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 
-#include "controller/cli/base/files.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/chaos/report.h"
@@ -237,19 +236,19 @@ static bool is_same_file(const char *a, const char *b)
 
 static int write_report(struct cli *cli, const struct check_result *r, const char *path)
 {
-	char *page = NULL;
-	size_t n = 0;
-	FILE *out = open_memstream(&page, &n);
+	FILE *out = fopen(path, "we");
 
-	ASSERT(out != NULL);
-	report_write_page(out, r, statuses[r->status].title, summarize(cli, r));
-	enum err e = fclose(out) ? ERR_NOSPACE : file_write_all(path, (struct str){ page, n });
+	if (out) {
+		report_write_page(out, r, statuses[r->status].title, summarize(cli, r));
+		bool has_failed = ferror(out);
 
-	free(page);
-	if (!e)
-		return CLI_OK;
+		if (!fclose(out) && !has_failed)
+			return CLI_OK;
+	}
+	const char *cause = strerror(errno);
+
 	return cli_fail(cli, CLI_FAILED, "cannot write the report %s: %s", text_of_user(cli, path),
-			e == ERR_EXISTS ? "it is not a regular file" : err_text(e));
+			cause);
 }
 
 static int present_result(struct cli *cli, const struct check_result *r, const char *history_path,

@@ -115,6 +115,16 @@ TEST(a_cut_line_is_not_read_until_it_is_complete)
 	EXPECT(progress.n_acknowledged == 1 && progress.n_read == 1);
 }
 
+TEST(reading_a_buffer_stops_behind_its_last_complete_line)
+{
+	char text[] = HEAD "end at=1\nend at=2";
+	struct history_reader r = { .on_event = count_event };
+
+	EXPECT(history_read_lines(&r, text, sizeof text - 1));
+	EXPECT(r.is_cut && r.line == 2);
+	EXPECT_Z(text + r.position, "end at=2");
+}
+
 TEST(an_invalid_line_is_named)
 {
 	const struct {
