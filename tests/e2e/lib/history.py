@@ -1,9 +1,9 @@
 """history.py - a live load and the judgement of what it saw, in the manner of Jepsen's Kafka workload.
 
 An idempotent acks=all producer writes values that are unique and numbered per partition; readers follow
-the partitions all the while.  Afterwards every acknowledged record must lie at the offset that was
-acknowledged, exactly once, in order; no reader may have seen an offset twice, skipped one or seen
-another value there than the others; and the replicas' logs must be the same bytes.
+the partitions all the while.  Afterwards `weir chaos check` judges each partition: every acknowledged record must
+lie at the offset that was acknowledged, exactly once, in order; no reader may have seen an offset twice, skipped
+one or seen another value there than the others.  The replicas' logs must be the same bytes.
 """
 import threading
 import time
@@ -11,6 +11,7 @@ import time
 from confluent_kafka import Consumer, Producer, TopicPartition
 from lib.clients import read_all
 from lib.cluster import PATIENCE, Failed, expect, expect_eq, wait_for
+from lib.verdict import FINAL_READER, LIVE_READER, History
 
 BASE = {"reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 500, "log_level": 2}
 
@@ -23,9 +24,9 @@ class Load:
         self.conf = {"bootstrap.servers": cluster.bootstrap, "acks": "all", "enable.idempotence": True,
                      "linger.ms": 1, "message.timeout.ms": int(120000 * PATIENCE), **BASE,
                      **{k.replace("_", "."): v for k, v in conf.items()}}
-        self.acked = [{} for _ in range(partitions)]    # offset -> value
-        self.implied = [[] for _ in range(partitions)]
-        self.failed, self.odd, self.seen = [], [], [{} for _ in range(partitions)]
+        self.acked = [[] for _ in range(partitions)]    # (offset, value)
+        self.seen = [[] for _ in range(partitions)]     # the same
+        self.failed, self.odd = [], []
         self.sent = self.n_acked = 0
         self.longest_gap, self.last_ack = 0.0, time.monotonic()
         self.stop, self.lock = threading.Event(), threading.Lock()
@@ -55,13 +56,8 @@ class Load:
         self.longest_gap = max(self.longest_gap, now - self.last_ack)
         self.last_ack = now
         self.n_acked += 1
-        if msg.offset() is None:
-            # librdkafka knows from a later acknowledgement that it was stored, but not where.
-            self.implied[msg.partition()].append(msg.value())
-            return
-        before = self.acked[msg.partition()].setdefault(msg.offset(), msg.value())
-        if before != msg.value():
-            self.odd.append(f"offset {msg.offset()} was acknowledged to {before!r} and {msg.value()!r}")
+        # The offset is None if librdkafka knows from a later acknowledgement that it was stored, but not where.
+        self.acked[msg.partition()].append((msg.offset(), msg.value()))
 
     def write(self):
         def on_error(e):
@@ -95,10 +91,8 @@ class Load:
                     if "fset" in str(m.error()):
                         self.odd.append(f"a reader of {n} at {at[n]}: {m.error()}")
                     continue
-                if m.offset() != at[n]:
-                    self.odd.append(f"a reader of {n} expected offset {at[n]} and got {m.offset()}")
                 at[n] = m.offset() + 1
-                self.seen[n][m.offset()] = m.value()
+                self.seen[n].append((m.offset(), m.value()))
         c.close()
 
     # ---- judging ----------------------------------------------------------------------------
@@ -121,18 +115,21 @@ class Load:
             equal_replicas(self.c, self.topic, n, replicas)
 
     def check_partition(self, n):
-        final = {m.offset(): m.value() for m in read_all(self.c, self.topic, n, seconds=60)}
-        for offset, value in self.acked[n].items():
-            expect_eq(final.get(offset), value, f"partition {n}: the record acknowledged at {offset}")
-        stored = set(final.values())
-        for value in self.implied[n]:
-            expect(value in stored, f"partition {n}: {value[:20]!r} was acknowledged and is not there")
-        for offset, value in self.seen[n].items():
-            expect_eq(final.get(offset), value, f"partition {n}: the record read at {offset}")
-        expect_eq(sorted(final), list(range(len(final))), f"partition {n}: the offsets")
-        numbers = [int(final[o].split(b".")[1]) for o in sorted(final)]
-        for a, b in zip(numbers, numbers[1:]):
-            expect(b == a + 1, f"partition {n}: record {b} follows {a}: lost, duplicated or out of order")
+        final = [(m.offset(), m.value()) for m in read_all(self.c, self.topic, n, seconds=60)]
+        sends = [(*pair, "ok") for pair in self.acked[n]]
+        sends += [(None, value, "unknown") for partition, value, _ in self.failed if partition == n]
+        numbers = {value: int(value.split(b".")[1]) for _, value, _ in sends}
+        history = History(self.topic, n)
+        for offset, value, outcome in sends:
+            history.add_send(numbers[value], offset, outcome)
+        for client, records in ((LIVE_READER, self.seen[n]), (FINAL_READER, final)):
+            history.add_reads(client, [(offset, numbers.get(value)) for offset, value in records])
+        history.expect_passed()
+        # The checker allows gaps, for markers and failed sends.  This load must leave none.
+        expect_eq([offset for offset, _ in final], list(range(len(final))), f"partition {n}: the offsets")
+        stored = [numbers[value] for _, value in final]
+        for a, b in zip(stored, stored[1:]):
+            expect(b == a + 1, f"partition {n}: record {b} follows {a}")
 
 
 def equal_replicas(c, topic, n=0, replicas=(1, 2, 3), seconds=20):

@@ -7,6 +7,9 @@ import time
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 
 from .cluster import PATIENCE, Failed
+from .verdict import FINAL_READER, History
+
+WORDS = {"never-sent": "without their offset", "duplicated": "twice", "reordered": "out of order"}
 
 
 def client(c, group, isolation):
@@ -39,17 +42,19 @@ def positions(c, group, topic, partitions):
     return [max(p.offset, 0) for p in sorted(got, key=lambda p: p.partition)]
 
 
-def anomalies_of(values, moved):
-    seen, due = set(values), set(range(moved))
-    counts = {"lost": len(due - seen), "without their offset": len(seen - due), "twice": len(values) - len(seen),
-              "out of order": sum(a > b for a, b in zip(values, values[1:]))}
-    return [f"{n} {what}" for what, n in counts.items() if n]
+def anomalies_of(sink, partition, messages, moved):
+    """The group's offset acknowledges the records before it."""
+    history = History(sink, partition)
+    for value in range(moved):
+        history.add_send(value)
+    history.add_reads(FINAL_READER, [(m.offset(), int(m.value())) for m in messages])
+    return [f"{a['count']} {WORDS.get(a['type'], a['type'])}" for a in history.check()["anomalies"]]
 
 
 def anomalies(c, group, source, sink, partitions):
     """In words; none: the history is one of exactly once."""
     got = committed(c, sink, partitions)
     found = [f"{sink}-{p}: {what}" for p, moved in enumerate(positions(c, group, source, partitions))
-             for what in anomalies_of([int(m.value()) for m in got[p]], moved)]
+             for what in anomalies_of(sink, p, got[p], moved)]
     return found + [f"{sink}-{p['partition']}: no marker for offset {p['open_from']}"
                     for p in c.json("txn", "producers", sink, "--open")["items"]]
