@@ -217,7 +217,9 @@ restart_victim() {
 finish_stream() {
 	local p failed=0 n
 	for ((p = 0; p < PARTITIONS; p++)); do
+		outcomes[p]=ok
 		wait "${producers[p]}" && continue
+		outcomes[p]=unknown
 		n=$(grep -c 'Delivery failed' "$dir/err.$p")
 		[ "$n" -gt 0 ] || { cat "$dir/err.$p" >&2; fail "kcat of partition $p ended in error"; }
 		failed=$((failed + n))
@@ -305,19 +307,54 @@ join_parts() {
 	again=$((again - read))
 }
 
-# Line by line and in order first; only when that fails, count what is missing and what is too much.
-compare_text() {
+# A record's value is its line's number.  Lines repeat in the text, so after the first difference
+# the n-th copy that was read stands for the n-th copy that was sent.
+write_partition_history() {
+	LC_ALL=C awk -v place="at=0 topic=0 partition=$1" -v base=$(($1 * lines)) -v outcome="${outcomes[$1]}" '
+	function find_value(    i) {
+		if (!differs && $0 == line[FNR]) return base + FNR
+		if (!differs++)
+			for (i = 1; i in line; i++) {
+				value[line[i], ++sent[line[i]]] = base + i
+				got[line[i]] += i < FNR
+			}
+		if (got[$0] < sent[$0]) got[$0]++
+		return sent[$0] ? value[$0, got[$0]] : "0 flags=corrupt"
+	}
+	FILENAME == ARGV[1] {
+		line[FNR] = $0 ""
+		print "send", place, "client=0 offset=-1 began=0 outcome=" outcome, "value=" base + FNR
+		next
+	}
+	{ print "read", place, "client=1 offset=" n++, "value=" find_value() }
+	END { print "read-end", place, "client=1 offset=" n + 0, "outcome=ok" }' "$dir/in.$1" "$dir/out.$1"
+}
+
+write_history() {
 	local p
-	lost=0 duplicated=0 order="in order"
+	echo "weir-history 1"
+	echo "topic at=0 topic=0 partition=$PARTITIONS name=lines"
+	echo "client at=0 client=0 flags=idempotent name=kcat"
+	echo "client at=0 client=1 flags=final name=readers"
 	for ((p = 0; p < PARTITIONS; p++)); do
-		cmp -s "$dir/in.$p" "$dir/out.$p" && continue
-		sort "$dir/in.$p" >"$dir/a"
-		sort "$dir/out.$p" >"$dir/b"
-		lost=$((lost + $(comm -23 "$dir/a" "$dir/b" | wc -l)))
-		duplicated=$((duplicated + $(comm -13 "$dir/a" "$dir/b" | wc -l)))
-		order="NOT the text that went in (partition $p)"
+		write_partition_history $p || return
+		echo "replicas at=0 topic=0 partition=$p outcome=$replicas"
 	done
-	[ "$lost$duplicated$order" = "00in order" ]
+	[ "$acknowledged" = "$lines" ] || echo "problem at=0 text=$((lines - acknowledged)) lines were not acknowledged"
+	echo "end at=0"
+}
+
+# The verdict is that of `weir chaos check`.
+check_history() {
+	replicas=ok passed=0 order="in order"
+	"$WEIR" partitions verify lines pulse --dir "$dir/cluster" >"$dir/replicas" 2>&1 || replicas=failed
+	write_history >"$dir/history" || fail "cannot write $dir/history"
+	"$WEIR" chaos check "$dir/history" >"$dir/verdict" && passed=1
+	lost=$(sed -n 's/^lost  *//p' "$dir/verdict")
+	duplicated=$(sed -n 's/^duplicated  *//p' "$dir/verdict")
+	if [ "$read" != "$lines" ] || grep -qE '^(lost|duplicated|reordered|corrupt):' "$dir/verdict"; then
+		order="NOT the text that went in"
+	fi
 }
 
 measure_gap() {
@@ -340,24 +377,23 @@ main() {
 	wait_in_sync
 	read_back
 	join_parts
-	local text=0 bytes_equal=0 out
-	compare_text && text=1
-	say "read back $(number "$read") lines, $(number "$again") of them again after the kill; per partition: $order"
 	measure_gap
+	check_history
+	say "read back $(number "$read") lines, $(number "$again") of them again after the kill; per partition: $order"
 	say "write gap of the killed leader, seen by a librdkafka producer with defaults: ${bold}$gap ms$plain"
-	if out=$("$WEIR" partitions verify lines pulse --dir "$dir/cluster" 2>&1); then
-		bytes_equal=1
-		say "replicas' logs: $(grep -c 'equal$' <<<"$out") partitions x 3 replicas, byte-equal below the high watermark"
+	if [ $replicas = ok ]; then
+		say "replicas' logs: $(grep -c 'equal$' "$dir/replicas") partitions x 3 replicas, byte-equal below the high watermark"
 	else
-		echo "$out" >&2
+		cat "$dir/replicas" >&2
 	fi
 	printf '\n%sacknowledged %s   read %s   lost %d   duplicated %d   write gap %s ms   replicas %s%s\n' "$bold" \
 		"$(number "$acknowledged")" "$(number "$read")" "$lost" "$duplicated" "$gap" \
-		"$([ $bytes_equal = 1 ] && echo equal || echo DIFFERENT)" "$plain"
-	if [ "$text$bytes_equal" = 11 ] && [ "$acknowledged" = "$lines" ] && [ "$read" = "$lines" ]; then
+		"$([ $replicas = ok ] && echo equal || echo DIFFERENT)" "$plain"
+	if [ $passed = 1 ]; then
 		verdict=0
 		printf '%sOK%s\n' "$green$bold" "$plain"
 	else
+		cat "$dir/verdict" >&2
 		fail "lines were lost, duplicated or not acknowledged, or the replicas differ"
 	fi
 }
