@@ -228,6 +228,11 @@ static int find_word(const char *const *words, size_t n, struct str word)
 	return -1;
 }
 
+static const char *find_hex_digit(char c)
+{
+	return c ? strchr(hex_digits, c) : NULL;
+}
+
 /* Decodes %XX in place. */
 static bool parse_escaped(char *at, size_t n, struct str *out)
 {
@@ -238,8 +243,8 @@ static bool parse_escaped(char *at, size_t n, struct str *out)
 			at[length++] = at[i];
 			continue;
 		}
-		const char *high = n - i > 2 ? memchr(hex_digits, at[i + 1], 16) : NULL;
-		const char *low = high ? memchr(hex_digits, at[i + 2], 16) : NULL;
+		const char *high = n - i > 2 ? find_hex_digit(at[i + 1]) : NULL;
+		const char *low = high ? find_hex_digit(at[i + 2]) : NULL;
 
 		if (!low)
 			return false;
