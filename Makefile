@@ -58,7 +58,7 @@ endif
 # What a goal lacks is installed, or named, before anything else is tried: the tests' packages as
 # tests/run.sh does it, the compiler's never without being asked.
 PKGS := libevent_core libprotobuf-c zlib liblz4 libzstd libpcre2-8 openssl
-PKGS += libcurl jose jansson
+PKGS += libcurl jose jansson rdkafka
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
 ifneq ($(filter e2e interop upgrade pages packages perf% fuzz fuzz-save sim-chance format,$(GOALS)),)
@@ -83,7 +83,6 @@ RE2_CFLAGS := $(shell pkg-config --cflags re2 2>/dev/null)
 RE2_LIBS   := $(shell pkg-config --libs re2 2>/dev/null)
 PKG_LIBS   += -Wl,--start-group $(patsubst -lre2,-l:libre2.a,$(patsubst -labsl_%,-l:libabsl_%.a,$(RE2_LIBS))) \
 	-Wl,--end-group -lstdc++ -lm
-RDKAFKA    := $(shell pkg-config --exists rdkafka 2>/dev/null && echo yes)
 
 CPPFLAGS += -D_GNU_SOURCE -I. -I$(GEN) $(PKG_CFLAGS)
 CFLAGS   += -std=gnu11 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)/=
@@ -110,16 +109,14 @@ endif
 COMMON_C     := $(call find_c,common)
 BROKER_C     := $(filter-out broker/main.c,$(call find_c,broker))
 CONTROLLER_C := $(call find_c,controller/core controller/server)
-CLI_C        := $(filter-out controller/cli/main.c,$(call find_c,controller/cli))
+PRELOAD_C    := controller/cli/chaos/preload/preload.c
+CLI_C        := $(filter-out controller/cli/main.c $(PRELOAD_C),$(call find_c,controller/cli))
 HAS_TESTS    := $(wildcard tests/lib/test.c)
 TEST_C       := $(filter %_test.c,$(call find_c,tests/unit tests/wire tests/story tests/e2e))
 TESTLIB_C    := $(filter-out %_test.c,$(call find_c,tests/lib tests/unit tests/wire tests/story tests/perf/lib))
 FUZZ_C       := $(sort $(wildcard tests/fuzz/*.c))
-# A program of its own per file; what includes librdkafka has rdkafka in its name.
+# A program of its own per file.
 TOOL_C       := $(filter-out %_test.c,$(wildcard tests/perf/*.c tests/e2e/*.c))
-ifneq ($(RDKAFKA),yes)
-TOOL_C       := $(foreach f,$(TOOL_C),$(if $(findstring rdkafka,$(f)),,$(f)))
-endif
 SIM_C        := $(call find_c,tests/sim)
 
 PROGRAMS := $(if $(wildcard broker/main.c),$(B)/weir-broker) \
@@ -202,6 +199,16 @@ endif
 # What the assembler puts into it.
 $(B)/obj/common/web/console.o: $(addprefix common/web/console.,html css js)
 
+# weir chaos preloads this library into its nodes, and carries it as an array of bytes.
+$(B)/preload/image.o: $(PRELOAD_C) controller/cli/chaos/preload_control.h
+	@mkdir -p $(@D)
+	$(call say,CC)
+	$(Q)$(CC) -std=gnu11 -D_GNU_SOURCE -I. -O2 $(WARN) -fPIC -shared -s -Wl,-z,relro,-z,now,-z,noexecstack \
+		-o $(@D)/preload.so $<
+	@{ echo 'const unsigned char preload_image[] = {'; od -An -v -tu1 $(@D)/preload.so | sed 's/[0-9]\+/&,/g'; \
+		echo '}; const __SIZE_TYPE__ preload_image_bytes = sizeof(preload_image);'; } >$(@D)/image.c
+	$(Q)$(CC) $(CFLAGS) -c -o $@ $(@D)/image.c
+
 LIBCOMMON := $(B)/libcommon.a
 LIBBROKER := $(B)/libbroker.a
 LIBCONTROLLER := $(B)/libcontroller.a
@@ -213,7 +220,7 @@ LIBS_ALL := $(LIBTEST) $(LIBBROKER) $(LIBCLI) $(LIBCONTROLLER) $(LIBCOMMON)
 $(LIBCOMMON): $(call obj,$(COMMON_C) $(GEN_C))
 $(LIBBROKER): $(call obj,$(BROKER_C)) $(B)/obj/broker/core/group/re2_binding.o
 $(LIBCONTROLLER): $(call obj,$(CONTROLLER_C))
-$(LIBCLI): $(call obj,$(CLI_C))
+$(LIBCLI): $(call obj,$(CLI_C)) $(B)/preload/image.o
 $(LIBTEST): $(call obj,$(TESTLIB_C))
 $(LIBSIM): $(call obj,$(filter-out tests/sim/main.c,$(SIM_C)))
 $(B)/lib%.a:
@@ -224,7 +231,7 @@ define link
 @mkdir -p $(@D)
 $(call say,LD)
 $(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group \
-	$(if $(findstring rdkafka,$@),-lrdkafka) $(PKG_LIBS)
+	$(PKG_LIBS)
 endef
 
 $(B)/weir-broker: $(B)/obj/broker/main.o $(LIBBROKER) $(LIBCOMMON)
@@ -310,6 +317,11 @@ sim-chance: $(B)/weir-sim ## sources of chance put into a copy of the tree: lint
 	@tests/sim/mutants/nondeterminism.sh
 mutants: ## known bugs put back, one at a time: the simulator must find each; BUG= picks some
 	@tests/sim/mutants/mutants.sh $(BUG)
+.PHONY: chaos chaos-mutants
+chaos: all ## every plan of weir chaos: 300 faults or more, and no anomaly; T= picks plans
+	@BUILD=$(abspath $(B)) tests/chaos/run.py $(T)
+chaos-mutants: all ## brokers that lose, duplicate and tear: weir chaos must catch each; BUG= picks some
+	@tests/chaos/mutants.sh $(BUG)
 fuzz fuzz-save: ## libFuzzer, F=name of a target, S=seconds for each; fuzz-save adds to the seeds
 	@$(MAKE) BUILD=fuzz CC=clang fuzzers
 	@tests/lib/run_fuzz.sh build/fuzz/tests/fuzz "$(F)" "$(or $(S),30)" $(findstring save,$@)

@@ -25,11 +25,13 @@ struct workload_conf {
 
 /* All return an exit code.  The caller has one thread. */
 struct workload;
-/* Creates the topics, and returns when every producer has had an acknowledgement. */
+/* Creates the topics, and returns when every producer has had an acknowledgement.  If it fails,
+ * nothing is left and the workload is NULL.  The texts of the configuration must stay valid. */
 must_check int workload_start(struct cli *, const struct workload_conf *, struct workload **);
 bool workload_is_running(struct workload *);
 /* The i-th topic that lasts for the whole run; NULL past the last. */
 const char *workload_get_topic(const struct workload *, int i);
+bool workload_is_compacted(const struct workload *, int i);
 /* Stops the producers, reads all partitions from their start, and waits for the child to end. */
 must_check int workload_finish(struct workload *, int64_t timeout_ms);
 /* Kills the child if it still runs, and deletes the topics and groups unless they are to be kept. */
