@@ -54,8 +54,8 @@ def inline(pem):
 @test
 def every_kind_of_store_works_and_untrusted_brokers_get_nothing():
     with IntermediateCluster(brokers=2) as c:
-        c.create("on1", assignment="1")
-        c.create("on2", assignment="2")
+        c.create("on1", assignment=[[1]])
+        c.create("on2", assignment=[[2]])
         address = "{}:{}".format(*c.at(1))
         direct, chained, store, leaf, crl = (c.ca.path(name) for name in ("direct.pem", "chained.pem", "c.p12", "leaf.pem", "crl.pem"))
         c.ca.issue(direct)

@@ -56,17 +56,6 @@ static void on_delivery(rd_kafka_t *kafka, const rd_kafka_message_t *message, vo
 		    message->err ? -1 : i64_max(message->offset, -1));
 }
 
-/* Without this, the first records wait a second for librdkafka's periodic scan of its topics. */
-static void find_leaders(struct workload_client *client)
-{
-	const struct rd_kafka_metadata *metadata;
-
-	client->kafka_topic = rd_kafka_topic_new(client->kafka, client->topic->name, NULL);
-	ASSERT(client->kafka_topic);
-	if (!rd_kafka_metadata(client->kafka, 0, client->kafka_topic, &metadata, WORKLOAD_REQUEST_MS))
-		rd_kafka_metadata_destroy(metadata);
-}
-
 void workload_open_producer(struct workload_client *client, struct workload_task *task,
 			    struct workload_topic *topic, const char *transactional_id)
 {
@@ -97,7 +86,6 @@ void workload_open_producer(struct workload_client *client, struct workload_task
 	rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
 	workload_open_client(client, RD_KAFKA_PRODUCER, conf,
 			     is_idempotent ? HISTORY_IDEMPOTENT : 0);
-	find_leaders(client);
 }
 
 void workload_close_producer(struct workload_client *client)
@@ -106,7 +94,6 @@ void workload_close_producer(struct workload_client *client)
 		next = send->next;
 		finish_send(client, send, HISTORY_UNKNOWN, -1);
 	}
-	rd_kafka_topic_destroy(client->kafka_topic);
 	workload_close_client(client);
 }
 

@@ -29,6 +29,8 @@ static const struct role {
 	  workload_play_txn_producer },
 	{ "txn-producer-2", WORKLOAD_TRANSACTIONS, WORKLOAD_TOPIC_TRANSACTIONS, 1,
 	  workload_play_txn_producer },
+	/* The copier also waits for its input, so its pauses alone would overstate an outage. */
+	{ "txn-producer-3", WORKLOAD_TRANSACTIONS, WORKLOAD_TOPIC_COPIES, 1, workload_play_txn_producer },
 	{ "copier", WORKLOAD_TRANSACTIONS, WORKLOAD_TOPIC_COPIES, 2, workload_play_copier },
 	{ "txn-consumer", WORKLOAD_TRANSACTIONS, WORKLOAD_TOPIC_COPIES, 0, workload_play_consumer },
 	{ "group-producer", WORKLOAD_GROUPS, WORKLOAD_TOPIC_GROUP, 2, workload_play_producer },
@@ -132,6 +134,17 @@ static void on_client_error(rd_kafka_t *kafka, int e, const char *text, void *us
 	workload_note_error(client->task, e, text);
 }
 
+/* Without this, a new client waits a second for librdkafka's periodic scan of its topics. */
+static void find_leaders(struct workload_client *client)
+{
+	const struct rd_kafka_metadata *metadata;
+
+	client->kafka_topic = rd_kafka_topic_new(client->kafka, client->topic->name, NULL);
+	ASSERT(client->kafka_topic);
+	if (!rd_kafka_metadata(client->kafka, 0, client->kafka_topic, &metadata, WORKLOAD_REQUEST_MS))
+		rd_kafka_metadata_destroy(metadata);
+}
+
 void workload_open_client(struct workload_client *client, rd_kafka_type_t type,
 			  rd_kafka_conf_t *conf, uint32_t flags)
 {
@@ -149,10 +162,14 @@ void workload_open_client(struct workload_client *client, rd_kafka_type_t type,
 							   .client = client->id,
 							   .name = str_of(client->task->name),
 							   .flags = flags });
+	if (client->topic)
+		find_leaders(client);
 }
 
 void workload_close_client(struct workload_client *client)
 {
+	if (client->kafka_topic)
+		rd_kafka_topic_destroy(client->kafka_topic);
 	rd_kafka_destroy(client->kafka);
 	mem_free(client->n_in_flight);
 	mem_free(client->positions);

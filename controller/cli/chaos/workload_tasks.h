@@ -76,10 +76,10 @@ struct workload_client {
 	struct workload_task *task;
 	struct workload_topic *topic;
 	rd_kafka_t *kafka;
+	rd_kafka_topic_t *kafka_topic;
 	int32_t id;      /* in the history */
 	bool has_failed; /* it must be replaced */
 	/* a producer's */
-	rd_kafka_topic_t *kafka_topic;
 	struct workload_send *sends; /* without a result */
 	int32_t *n_in_flight;        /* for each partition */
 	int32_t next_partition;
