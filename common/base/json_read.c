@@ -2,6 +2,7 @@
  * whatever somebody hands us. */
 #include "common/base/json_read.h"
 #include "common/base/text.h"
+#include "common/base/utf8.h"
 
 #include <stdlib.h>
 
@@ -12,6 +13,8 @@ struct read {
 	const char *text;
 	size_t n, at;
 	int depth;
+	size_t values_left;
+	bool allows_nul;
 };
 
 static enum err read_value(struct read *, struct json_value *);
@@ -42,18 +45,29 @@ static bool take_word(struct read *r, const char *word)
 	return true;
 }
 
-enum err json_read(struct arena *mem, struct str text, struct json_value **out, size_t *at)
+static enum err read_document(struct read r, struct json_value **out, size_t *at)
 {
-	struct read r = { mem, text.at, text.n, 0, 0 };
 	enum err e;
 
-	*out = arena_must(mem, sizeof(**out));
+	*out = arena_must(r.mem, sizeof(**out));
 	e = read_value(&r, *out);
 	skip_blanks(&r);
 	if (!e && r.at < r.n)
 		e = ERR_CORRUPT;
 	*at = r.at;
 	return e;
+}
+
+enum err json_read(struct arena *mem, struct str text, struct json_value **out, size_t *at)
+{
+	return read_document((struct read){ mem, text.at, text.n, 0, 0, SIZE_MAX, false }, out, at);
+}
+
+enum err json_read_data(struct arena *mem, struct str text, size_t values_max,
+			struct json_value **out, size_t *at)
+{
+	return read_document((struct read){ mem, text.at, text.n, 0, 0, values_max, true }, out,
+			     at);
 }
 
 const struct json_value *json_member(const struct json_value *v, const char *key)
@@ -83,19 +97,19 @@ static enum err read_hex(struct read *r, uint32_t *out)
 	return ERR_OK;
 }
 
-static char *put_utf8(char *to, uint32_t c)
+/* A character beyond the first 65,536 is two escapes.  Half of such a pair is no character. */
+static enum err read_character(struct read *r, uint32_t *code)
 {
-	if (c < 0x80) {
-		*to++ = (char)c;
-	} else if (c < 0x800) {
-		*to++ = (char)(0xc0 | c >> 6);
-		*to++ = (char)(0x80 | (c & 0x3f));
-	} else {
-		*to++ = (char)(0xe0 | c >> 12);
-		*to++ = (char)(0x80 | (c >> 6 & 0x3f));
-		*to++ = (char)(0x80 | (c & 0x3f));
-	}
-	return to;
+	uint32_t low;
+
+	if (read_hex(r, code))
+		return ERR_CORRUPT;
+	if (*code < 0xd800 || *code > 0xdfff)
+		return ERR_OK;
+	if (!take_word(r, "\\u") || read_hex(r, &low) || !utf16_is_pair(*code, low))
+		return ERR_CORRUPT;
+	*code = utf16_pair(*code, low);
+	return ERR_OK;
 }
 
 static enum err read_escape(struct read *r, char **to)
@@ -112,11 +126,12 @@ static enum err read_escape(struct read *r, char **to)
 	}
 	if (c != 'u')
 		return ERR_CORRUPT;
-	if ((e = read_hex(r, &code)))
+	if ((e = read_character(r, &code)))
 		return e;
-	if (code == 0) /* would end the text early: "orders\u0000x" is not orders */
+	/* A NUL would end the text early: "orders\u0000x" is not orders. */
+	if (code == 0 && !r->allows_nul)
 		return ERR_CORRUPT;
-	*to = put_utf8(*to, code);
+	*to = utf8_put(*to, code);
 	return ERR_OK;
 }
 
@@ -219,6 +234,9 @@ static enum err read_value(struct read *r, struct json_value *v)
 	skip_blanks(r);
 	if (r->at == r->n || r->depth == JSON_NEST_MAX)
 		return ERR_CORRUPT;
+	if (r->values_left == 0)
+		return ERR_LIMIT;
+	r->values_left--;
 	c = r->text[r->at];
 	if (c == '{' || c == '[') {
 		v->kind = c == '{' ? JSON_OBJECT : JSON_LIST;

@@ -19,5 +19,8 @@ struct json_value {
 
 /* ERR_CORRUPT: `*at` is where it stops making sense. */
 must_check enum err json_read(struct arena *, struct str text, struct json_value **out, size_t *at);
+/* The same for data: texts may contain \u0000.  ERR_LIMIT: it has more than values_max values. */
+must_check enum err json_read_data(struct arena *, struct str text, size_t values_max,
+				   struct json_value **out, size_t *at);
 /* The member of an object; NULL when there is none, or it is no object. */
 const struct json_value *json_member(const struct json_value *, const char *key);

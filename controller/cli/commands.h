@@ -84,6 +84,8 @@ int cmd_topics_delete(struct cli *);
 int cmd_topics_undelete(struct cli *);
 int cmd_topics_alter(struct cli *);
 int cmd_topics_clone(struct cli *);
+int cmd_topics_produce(struct cli *);
+int cmd_topics_consume(struct cli *);
 int cmd_topics_trim(struct cli *);
 int cmd_topics_compact(struct cli *);
 int cmd_topics_compaction(struct cli *);

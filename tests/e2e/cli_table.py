@@ -22,7 +22,7 @@ LOOKS = {
     "cluster health": [], "cluster check": [], "cluster can-restart": ["1"], "cluster info": [], "cluster id": [],
     "cluster top": ["--interval", "20ms"], "cluster describe-errors": [], "cluster features": [],
     "brokers list": [], "brokers describe": ["1"], "brokers logdirs": [], "brokers api-versions": ["1"],
-    "topics list": [], "topics describe": [], "topics find": [],
+    "topics list": [], "topics describe": [], "topics find": [], "topics consume": ["t"],
     "partitions list": [], "partitions describe": ["t-0"], "partitions epochs": ["t-0"],
     "partitions offsets": ["t"], "partitions verify": ["t"], "leaders list": ["--by", "rack"],
     "groups list": [], "groups describe": ["g"], "groups lag": [], "groups members": ["g"], "groups export": [],
@@ -43,6 +43,7 @@ LOOKS = {
 CHANGES = (
     ("topics create", ["new", "-p", "2"]),
     ("topics alter", ["new", "-p", "3"]),
+    ("topics produce", ["new", "OFFSETS"]),
     ("topics clone", ["new", "copy"]),
     ("configs set", ["topics/new", "retention.ms=1000"]),
     ("configs unset", ["topics/new", "retention.ms"]),

@@ -205,7 +205,8 @@ static const struct {
 } sheets[] = {
 	{ "start", "weir local up                        # one controller and three brokers\n"
 		   "weir topics create orders -p 6\n"
-		   "seq 1 1000 | kcat -b localhost:19092 -P -t orders -X acks=all\n"
+		   "seq 1 1000 | weir topics produce orders\n"
+		   "weir topics consume orders --from -3\n"
 		   "weir topics describe orders\n"
 		   "weir local purge" },
 	{ "restart", "weir cluster can-restart 2           # exit code 0: safe, 6: not now\n"

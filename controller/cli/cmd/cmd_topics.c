@@ -330,6 +330,8 @@ static int cmd_topics_describe(struct cli *cli)
 	"records:int? readers:[{group:str members:int unread:int?}]? "                             \
 	"open_transactions:[{transactional_id:str open_ms:int}]?]"
 
+#define FLAG_PROPERTY { "property", 'X', "KEY=VALUE", "a librdkafka property; may be repeated" }
+
 const struct cmd topics_commands[] = {
 	{ "topics list", "[TOPIC...]", 0, CLI_ARGS_MAX,
 	  "list topics with their partition count and replication factor", NULL,
@@ -384,6 +386,59 @@ const struct cmd topics_commands[] = {
 	  "Copies the partition count, the replication factor and the configs, but no records.",
 	  "weir topics clone orders test", .json = JSON_TOPIC_CHANGES, .complete = COMPLETE_TOPICS,
 	  .run = cmd_topics_clone, .flags = { FLAG_DRY_RUN } },
+	{ "topics produce", "TOPIC [FILE]", 1, 2, "write records from standard input or a file",
+	  "Each line is the value of one record. Keys choose the partition as in Java's client\n"
+	  "(murmur2). The first failure stops the command, and the error names its line.\n"
+	  "Delimiters take backslash escapes, such as those for a tab or a hexadecimal byte.",
+	  "seq 1 1000 | weir topics produce orders\n"
+	  "echo tea:3 | weir topics produce prices -K : -H source=shop\n"
+	  "weir topics consume orders -o jsonl | weir topics produce copy -i jsonl",
+	  .json = "ProducedList[partition:str records:int first_offset:int? last_offset:int?]",
+	  .complete = COMPLETE_TOPICS, .run = cmd_topics_produce,
+	  .flags = { { "input", 'i', "text|jsonl",
+		       "jsonl: records as consume -o jsonl prints them" },
+		     { "delimiter", 'd', "SEPARATOR",
+		       "ends each record (default: a line end); if empty, all is one record" },
+		     { "key-separator", 'K', "SEPARATOR",
+		       "splits each line into a key and a value" },
+		     { "key", 'k', "KEY", "the key of every record (default: null)" },
+		     { "null", 0, "MARKER",
+		       "a key or value equal to this is null, for tombstones" },
+		     { "header", 'H', "KEY=VALUE", "a header for every record; may be repeated" },
+		     { "partition", 'p', "N", "write every record to this partition" },
+		     { "repartition", 0, NULL, "ignore the partitions that JSON lines name" },
+		     { "timestamp", 0, "TIME",
+		       "now, a UTC time, an age, or milliseconds since 1970" },
+		     { "acks", 0, "all|1|0", "the acknowledgements to wait for (default: all)" },
+		     { "compression", 'z', "CODEC",
+		       "none (the default), gzip, snappy, lz4 or zstd" },
+		     FLAG_PROPERTY } },
+	{ "topics consume", "TOPIC...", 1, CLI_ARGS_MAX, "print the records of topics",
+	  "Prints each value on a line, from the first record to the current end, and exits.\n"
+	  "Offsets apply to each partition; -10 is ten before the end. A time is a UTC time, an\n"
+	  "age such as 2h, or @ and milliseconds since 1970. A group continues at its committed\n"
+	  "offsets, and commits what was printed. A format has %t topic, %p partition, %o offset,\n"
+	  "%T timestamp, %d date, %k key, %s value, %K and %S their sizes, %h headers, and\n"
+	  "backslash escapes; {hex} or {base64} may follow %k, %s and %h.",
+	  "weir topics consume orders --from -10 --follow\n"
+	  "weir topics consume orders --from 2h --until 1h -o jsonl\n"
+	  "weir topics consume orders -g billing -n 100",
+	  .json = "RecordList[topic:str partition:int offset:int timestamp:int? key:any value:any "
+		  "headers:[{key:any value:any}]]",
+	  .complete = COMPLETE_TOPICS, .run = cmd_topics_consume,
+	  .flags = { { "from", 0, "earliest|latest|OFFSET|TIME",
+		       "where to start (default: earliest)" },
+		     { "until", 0, "OFFSET|TIME|latest", "stop before this (default: latest)" },
+		     { "count", 'n', "N", "stop after this many records" },
+		     { "follow", 'f', NULL, "keep waiting for new records" },
+		     { "partition", 'p', "ID,ID,...", "read only these partitions" },
+		     { "group", 'g', "NAME", "read as a member of this consumer group" },
+		     { "isolation-level", 0, "read_committed|read_uncommitted",
+		       "read_uncommitted includes aborted and open transactions" },
+		     { "format", 'F', "PATTERN", "a format string for each record" },
+		     { "null", 0, "MARKER",
+		       "print this for a null key or value (default: nothing)" },
+		     FLAG_PROPERTY } },
 	{ "topics trim", "TOPIC|TOPIC-PARTITION", 1, 1,
 	  "delete the records before an offset or time",
 	  "On a terminal, confirm by typing the name; otherwise pass --yes. Records above the\n"

@@ -1,0 +1,79 @@
+/* consume.h - the state of `weir topics consume`, shared by its three files.
+ *
+ * cmd_consume.c reads and prints, consume_range.c chooses the offsets of each partition, and
+ * consume_group.c follows a group's assignments and commits.  Everything runs on the main thread. */
+#pragma once
+#include "controller/cli/records/record_client.h"
+#include "controller/cli/records/record_output.h"
+
+/* A value of --from or --until. */
+struct consume_bound {
+	enum { BOUND_OFFSET, BOUND_BEFORE_END, BOUND_TIME } kind;
+	int64_t value;
+};
+
+struct consume_partition {
+	const struct record_topic *topic;
+	int32_t id;
+	bool is_assigned; /* librdkafka was told to fetch it */
+	bool is_reading;  /* assigned, and the end of its range is still ahead */
+	int64_t from, until; /* the range to print; `until` is excluded */
+	int64_t position;    /* all of the range before it has reached the reader; -1: unknown */
+	int64_t committed;   /* of the group; -1: none */
+};
+
+struct consume_topic {
+	struct record_topic about;
+	struct consume_partition **partitions; /* by id; NULL: not used yet */
+	int32_t cap;
+	bool was_missing; /* at the last check */
+};
+
+struct consume {
+	struct cli *cli;
+	const char *group; /* NULL: none */
+	bool follows;
+	struct consume_bound from, until;
+	rd_kafka_t *client;
+	struct consume_topic *topics;
+	int n_topics;
+	struct record_output output;
+	int64_t n_reading;
+	bool has_assignment; /* false while the group rebalances */
+	bool is_closing;
+	int64_t idle_ms; /* spent waiting since the last progress */
+	int code;        /* the exit code; not CLI_OK: an error was printed, and the reading stops */
+};
+
+/* ---- consume_range.c ------------------------------------------------------------------------- */
+
+/* Reads --from and --until.  Returns an exit code. */
+must_check int consume_range_read_flags(struct consume *);
+/* Returns a partition's state, which lasts for the run; NULL if the topic is not one of ours. */
+struct consume_partition *consume_range_get_partition(struct consume *, const char *topic,
+						      int32_t id);
+/* Sets the range of each listed partition, and the list's offsets to those to fetch from.  A
+ * partition with a known position continues there.  Returns an exit code. */
+must_check int consume_range_start(struct consume *, rd_kafka_topic_partition_list_t *);
+/* Ends the reading of a partition, if it was being read. */
+void consume_range_stop(struct consume *, struct consume_partition *);
+void consume_range_pause(struct consume *, const struct consume_partition *);
+
+typedef rd_kafka_resp_err_t consume_lookup(rd_kafka_t *, rd_kafka_topic_partition_list_t *,
+					   int timeout_ms);
+/* Calls `lookup` on a copy of the list with `query` as every offset, and retries until --timeout.
+ * The caller destroys the result.  NULL: an error was printed, and the exit code is set. */
+rd_kafka_topic_partition_list_t *consume_range_look_up(struct consume *, consume_lookup *lookup,
+						       const rd_kafka_topic_partition_list_t *,
+						       int64_t query);
+
+/* ---- consume_group.c ------------------------------------------------------------------------- */
+
+/* librdkafka's rebalance callback; `opaque` is the struct consume. */
+void consume_group_on_rebalance(rd_kafka_t *, rd_kafka_resp_err_t,
+				rd_kafka_topic_partition_list_t *, void *opaque);
+must_check int consume_group_join(struct consume *);
+/* Commits the positions so far.  A failure that a later commit may repair is ignored. */
+void consume_group_commit(struct consume *);
+/* Commits for the last time, and leaves the group. */
+void consume_group_leave(struct consume *);

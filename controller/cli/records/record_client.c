@@ -1,0 +1,129 @@
+/* record_client.c - see record_client.h. */
+#include "controller/cli/records/record_client.h"
+
+#include "controller/cli/base/times.h"
+#include "controller/cli/records/record_format.h"
+
+#define RETRY_MS 100
+
+static bool set_user_property(struct cli *cli, rd_kafka_conf_t *conf, const char *text,
+			      const struct record_property *properties, size_t n)
+{
+	const char *equals = strchr(text, '='), *name;
+
+	if (!equals) { /* the text is not repeated, because it may be a password */
+		cli_fail(cli, CLI_USAGE,
+			 "--property needs KEY=VALUE, for example client.id=import");
+		return false;
+	}
+	name = cli_z(cli, (struct str){ text, (size_t)(equals - text) });
+	for (size_t i = 0; i < n; i++) {
+		if (properties[i].is_fixed && strcmp(properties[i].name, name) == 0) {
+			cli_fail(cli, CLI_USAGE,
+				 "--property cannot change %s; see the flags in: weir %s -h", name,
+				 cli->cmd->path);
+			return false;
+		}
+	}
+	return rdkafka_set_property(cli, conf, name, equals + 1);
+}
+
+rd_kafka_conf_t *record_client_new_conf(struct cli *cli, const struct record_property *properties,
+					size_t n)
+{
+	rd_kafka_conf_t *conf = rdkafka_new_conf(cli, NULL);
+	const char *text;
+	bool ok = conf && rdkafka_set_property(cli, conf, "allow.auto.create.topics", "false");
+
+	for (size_t i = 0; ok && i < n; i++)
+		ok = !properties[i].value ||
+		     rdkafka_set_property(cli, conf, properties[i].name, properties[i].value);
+	for (int i = 0; ok && (text = cli_flag_at(cli, "property", i)); i++)
+		ok = set_user_property(cli, conf, text, properties, n);
+	if (!ok && conf)
+		rd_kafka_conf_destroy(conf);
+	return ok ? conf : NULL;
+}
+
+bool record_client_is_transient(rd_kafka_resp_err_t e)
+{
+	static const rd_kafka_resp_err_t transient[] = {
+		RD_KAFKA_RESP_ERR__TRANSPORT,
+		RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN,
+		RD_KAFKA_RESP_ERR__TIMED_OUT,
+		RD_KAFKA_RESP_ERR__TIMED_OUT_QUEUE,
+		RD_KAFKA_RESP_ERR__WAIT_COORD,
+		RD_KAFKA_RESP_ERR_REQUEST_TIMED_OUT,
+		RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE,
+		RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION,
+		RD_KAFKA_RESP_ERR_REPLICA_NOT_AVAILABLE,
+		RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE,
+		RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR,
+		RD_KAFKA_RESP_ERR_FENCED_LEADER_EPOCH,
+		RD_KAFKA_RESP_ERR_UNKNOWN_LEADER_EPOCH,
+		RD_KAFKA_RESP_ERR_COORDINATOR_LOAD_IN_PROGRESS,
+		RD_KAFKA_RESP_ERR_COORDINATOR_NOT_AVAILABLE,
+		RD_KAFKA_RESP_ERR_NOT_COORDINATOR,
+		RD_KAFKA_RESP_ERR_UNSTABLE_OFFSET_COMMIT,
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(transient); i++)
+		if (e == transient[i])
+			return true;
+	return false;
+}
+
+rd_kafka_resp_err_t record_client_describe_topic(rd_kafka_t *client, struct record_topic *t,
+						 int64_t timeout_ms)
+{
+	const struct rd_kafka_metadata *m;
+	rd_kafka_resp_err_t e = rd_kafka_metadata(client, 0, t->handle, &m, (int)timeout_ms);
+
+	if (e)
+		return e;
+	e = m->topic_cnt == 1 ? m->topics[0].err : RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+	if (!e)
+		t->n_partitions = i32_max(t->n_partitions, m->topics[0].partition_cnt);
+	for (int i = 0; !e && i < m->topics[0].partition_cnt && t->broker < 0; i++)
+		t->broker = m->topics[0].partitions[i].leader;
+	rd_kafka_metadata_destroy(m);
+	return e;
+}
+
+int record_client_open_topic(struct cli *cli, rd_kafka_t *client, const char *name,
+			     struct record_topic *t)
+{
+	int64_t deadline_ms = cli_now_ms() + cli->timeout_ms;
+	rd_kafka_resp_err_t e;
+
+	*t = (struct record_topic){ name, *name ? rd_kafka_topic_new(client, name, NULL) : NULL, 0,
+				    -1 };
+	if (!t->handle)
+		return cli_fail(cli, CLI_USAGE, "\"%s\" is not a topic name", name);
+	while ((e = record_client_describe_topic(client, t,
+						 i64_max(deadline_ms - cli_now_ms(), 1))) &&
+	       record_client_is_transient(e) && cli_now_ms() + RETRY_MS < deadline_ms)
+		cli_sleep_ms(RETRY_MS);
+	if (e == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
+		return cli_fail(cli, CLI_MISSING,
+				"there is no topic %s; see weir topics list, or create it: weir "
+				"topics create %s",
+				name, name);
+	return e ? rdkafka_fail(cli, e, "look up topic %s", name) : CLI_OK;
+}
+
+bool record_client_read_escaped(struct cli *cli, const char *flag, struct str *out)
+{
+	const char *text = cli_flag(cli, flag), *problem;
+
+	*out = (struct str){ 0 };
+	problem = text ? record_format_unescape(&cli->mem, str_of(text), out) : NULL;
+	if (problem)
+		cli_fail(cli, CLI_USAGE, "--%s %s: %s", flag, text, problem);
+	return !problem;
+}
+
+bool record_client_parse_time(const char *text, int64_t *ms)
+{
+	return *text == '@' ? !parse_i64(str_of(text + 1), ms) && *ms >= 0 : time_read(text, ms);
+}

@@ -1,0 +1,32 @@
+/* record_client.h - what `weir topics produce` and `consume` share: the client and some flags. */
+#pragma once
+#include "controller/cli/client/rdkafka_client.h"
+
+struct record_property {
+	const char *name, *value;
+	bool is_fixed; /* the command depends on it, so --property may not change it */
+};
+
+/* Returns a configuration with these properties, then those of --property.  A property with a NULL
+ * value is not set.  NULL: an error was printed. */
+rd_kafka_conf_t *record_client_new_conf(struct cli *, const struct record_property *, size_t n);
+
+struct record_topic {
+	const char *name;
+	rd_kafka_topic_t *handle; /* the caller destroys it, also after an error */
+	int32_t n_partitions;
+	int32_t broker; /* the leader of one of its partitions; -1: none has one */
+};
+
+/* Looks up a topic, and never creates it.  Returns an exit code. */
+must_check int record_client_open_topic(struct cli *, rd_kafka_t *, const char *name,
+					struct record_topic *);
+/* Updates n_partitions of an open topic, with one request and no message. */
+rd_kafka_resp_err_t record_client_describe_topic(rd_kafka_t *, struct record_topic *,
+						 int64_t timeout_ms);
+/* Whether the same request may succeed after an election or a reconnection. */
+bool record_client_is_transient(rd_kafka_resp_err_t);
+/* Reads a flag with backslash escapes; null if it is absent.  False: an error was printed. */
+must_check bool record_client_read_escaped(struct cli *, const char *flag, struct str *);
+/* Parses a time of times.h, or "@" and milliseconds since 1970. */
+must_check bool record_client_parse_time(const char *text, int64_t *ms);

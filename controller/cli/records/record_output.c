@@ -1,0 +1,104 @@
+/* record_output.c - see record_output.h. */
+#include "controller/cli/records/record_output.h"
+
+#include "controller/cli/records/stop_signal.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define FLUSH_BYTES (64 << 10)
+#define MARKS_MAX (1 << 18) /* more than a pipe and the buffer hold, unless records are empty */
+
+struct record_output_mark {
+	int64_t end_byte;
+	int64_t *position;
+	int64_t offset;
+};
+
+void record_output_init(struct record_output *o, int fd)
+{
+	struct stat st;
+
+	*o = (struct record_output){ .fd = fd,
+				     .is_pipe = fstat(fd, &st) == 0 && S_ISFIFO(st.st_mode) };
+}
+
+void record_output_fini(struct record_output *o)
+{
+	byte_buffer_fini(&o->buffer);
+	mem_free(o->marks);
+}
+
+static void apply_marks(struct record_output *o, int64_t end_byte)
+{
+	size_t n = 0;
+
+	for (; n < o->n_marks && o->marks[n].end_byte <= end_byte; n++)
+		*o->marks[n].position = o->marks[n].offset;
+	o->n_marks -= n;
+	if (n)
+		memmove(o->marks, o->marks + n, o->n_marks * sizeof(*o->marks));
+}
+
+void record_output_mark(struct record_output *o, int64_t *position, int64_t offset)
+{
+	if (o->n_marks == MARKS_MAX)
+		record_output_settle(o);
+	if (o->error || o->n_marks == MARKS_MAX)
+		return;
+	if (o->n_marks == o->marks_cap) {
+		o->marks_cap = size_max(1024, 2 * o->marks_cap);
+		o->marks = mem_grow(o->marks, o->marks_cap * sizeof(*o->marks));
+	}
+	o->marks[o->n_marks++] =
+		(struct record_output_mark){ o->written_bytes + (int64_t)o->buffer.n, position,
+					     offset };
+}
+
+bool record_output_is_full(const struct record_output *o)
+{
+	return o->buffer.n >= FLUSH_BYTES;
+}
+
+void record_output_flush(struct record_output *o)
+{
+	int unread = 0;
+
+	for (size_t at = 0; at < o->buffer.n && !o->error;) {
+		ssize_t n = write(o->fd, o->buffer.at + at, o->buffer.n - at);
+
+		if (n >= 0) {
+			at += (size_t)n;
+			o->written_bytes += n;
+		} else if (errno == EAGAIN) {
+			poll(&(struct pollfd){ .fd = o->fd, .events = POLLOUT }, 1, -1);
+		} else if (errno != EINTR) {
+			o->error = errno;
+		}
+		if (at < o->buffer.n && !o->error && stop_signal_is_overdue())
+			o->error = EINTR;
+	}
+	o->buffer.n = 0;
+	if (o->n_marks && o->is_pipe && ioctl(o->fd, FIONREAD, &unread) != 0)
+		unread = 0;
+	apply_marks(o, o->written_bytes - unread);
+}
+
+bool record_output_is_closed(const struct record_output *o)
+{
+	struct pollfd p = { .fd = o->fd };
+
+	return o->is_pipe && poll(&p, 1, 0) > 0 && (p.revents & POLLERR);
+}
+
+void record_output_settle(struct record_output *o)
+{
+	record_output_flush(o);
+	if (record_output_is_closed(o))
+		record_output_flush(o); /* the reader may have read more before it closed */
+	else
+		apply_marks(o, o->written_bytes);
+}

@@ -1,0 +1,18 @@
+/* topic_record.h - one record as `weir topics produce` reads it and `consume` prints it. */
+#pragma once
+#include "common/base/base.h"
+
+struct topic_record_header {
+	struct str key, value; /* the value may be null */
+};
+
+/* Its bytes belong to the caller. */
+struct topic_record {
+	struct str topic;
+	int32_t partition;     /* -1: not chosen */
+	int64_t offset;        /* -1: not written yet */
+	int64_t timestamp_ms;  /* -1: none */
+	struct str key, value; /* either may be null */
+	const struct topic_record_header *headers;
+	size_t n_headers;
+};
