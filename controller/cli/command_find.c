@@ -101,6 +101,7 @@ const char *flag_example(const struct flag *f)
 {
 	static const char *const examples[][2] = {
 		{ "ADDRESS", "10.0.0.0/8" },
+		{ "CODEC", "zstd" },
 		{ "DIR", "/var/lib/weir" },
 		{ "EVERY", "5s" },
 		{ "FILE", "./file" },
@@ -108,7 +109,9 @@ const char *flag_example(const struct flag *f)
 		{ "HOST:PORT,...", "localhost:9092" },
 		{ "ID", "1" },
 		{ "ID,ID,...", "1,2,3" },
+		{ "KEY", "tea" },
 		{ "KEY=VALUE", "retention.ms=86400000" },
+		{ "MARKER", "NULL" },
 		{ "N", "3" },
 		{ "N..M", "100..200" },
 		{ "NAME", "dev" },
@@ -116,9 +119,11 @@ const char *flag_example(const struct flag *f)
 		{ "NAME|FILE", "default" },
 		{ "OFFSET", "100" },
 		{ "OFFSET|TIME|latest", "100" },
+		{ "PATTERN", "%k=%s" },
 		{ "PORT", "19092" },
 		{ "RATE", "50MB/s" },
 		{ "SECONDS", "30" },
+		{ "SEPARATOR", ":" },
 		{ "SIDE", "leader" },
 		{ "TIME", "60s" },
 		{ "TOPIC,...", "orders" },
@@ -126,7 +131,10 @@ const char *flag_example(const struct flag *f)
 		{ "TYPE,...", "leader,isr" },
 		{ "WHAT", "topic" },
 		{ "WHEN", "always" },
+		{ "all|1|0", "all" },
 		{ "earliest|latest|OFFSET|TIME", "earliest" },
+		{ "read_committed|read_uncommitted", "read_uncommitted" },
+		{ "text|jsonl", "jsonl" },
 		{ "[-]NAME", "-topic" },
 	};
 	const char *kind = f->value + (f->value[0] == '=' || f->value[0] == '?');
