@@ -29,6 +29,8 @@ struct compare {
 	struct compare_result *result;
 };
 
+static bool differ(struct compare *, const char *fmt, ...) printf_like(2, 3);
+
 static bool is_compacted(const char *dir)
 {
 	char path[PATH_MAX];
