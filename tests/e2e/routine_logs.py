@@ -10,7 +10,7 @@ from confluent_kafka import Consumer, KafkaException, Producer
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 
 # True warnings about a machine that is too busy to run the processes in time.
-OVERLOAD = re.compile("does not answer|controller does not respond|not on this broker's connection|was asleep|was stalled|"
+OVERLOAD = re.compile("does not answer|controller does not respond|not on this broker's connection|was stalled|"
                       "why=.?timed? ?out")
 
 

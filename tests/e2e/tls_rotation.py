@@ -223,7 +223,7 @@ def a_restart_never_falls_back_to_stores_that_admit_more() -> None:
                f"{OUTSIDE}keystore.location={p12}", f"{OUTSIDE}keystore.password={PASSWORD}")
         c.kill(1)
         saved = next(Path(c.brokers[1]["dir"]).glob("*/.weir_tls_overrides"))
-        for path, words in ((crl, "no revocation list in PEM or DER"), (trust, str(trust)), (saved, "are corrupt")):
+        for path, words in ((crl, "not a revocation list in PEM or DER"), (trust, str(trust)), (saved, "are corrupt")):
             good = path.read_bytes()
             path.write_text("garbage\n")
             done = run_broker(c)

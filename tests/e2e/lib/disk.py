@@ -44,11 +44,10 @@ class Small:
     def fill(self, leave=0):
         """A file takes what is left."""
         st = os.statvfs(self.path)
-        with open(os.path.join(self.path, "ballast"), "wb") as f:
+        with open(os.path.join(self.path, "ballast"), "wb", buffering=0) as f:
             try:
                 for _ in range(max((st.f_bavail * st.f_frsize - leave) // 4096, 0)):
                     f.write(b"\1" * 4096)
-                f.flush()
             except OSError:
                 pass
 
