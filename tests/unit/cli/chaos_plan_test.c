@@ -187,5 +187,5 @@ TEST(the_seed_alone_decides_the_schedule)
 	if (!parse("faults=kill,stop,pause\nrounds=2"))
 		return;
 	EXPECT(strcmp(describe_schedule(7), describe_schedule(8)) != 0);
-	EXPECT_Z(describe_schedule(7), "GOLD");
+	EXPECT_Z(describe_schedule(7), "kill 2490, stop 1465, pause 1682, stop 2762, pause 1017, kill 2585, ");
 }
