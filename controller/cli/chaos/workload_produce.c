@@ -128,7 +128,7 @@ static rd_kafka_resp_err_t enqueue_record(struct workload_client *client,
 	size_t n = workload_record_format(&record, client->task->run->nonce, bytes).n;
 	size_t n_key = (size_t)snprintf(key, sizeof(key), "%" PRId64, event->key);
 	rd_kafka_vu_t fields[] = {
-		{ RD_KAFKA_VTYPE_TOPIC, .u.cstr = client->topic->name },
+		{ RD_KAFKA_VTYPE_RKT, .u.rkt = client->kafka_topic },
 		{ RD_KAFKA_VTYPE_PARTITION, .u.i32 = event->partition },
 		{ RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY },
 		{ RD_KAFKA_VTYPE_OPAQUE, .u.ptr = send },
@@ -186,7 +186,7 @@ static void await_tick(struct workload_client *client)
 		rd_kafka_poll(client->kafka, (int)left_ms);
 }
 
-static int32_t take_next_partition(struct workload_client *client)
+int32_t workload_take_partition(struct workload_client *client)
 {
 	int32_t partition = client->next_partition;
 
@@ -199,7 +199,7 @@ void workload_send_burst(struct workload_client *client, int64_t txn)
 	int32_t n = workload_get_credit(client->task) > 0 ? client->task->run->conf.partitions : 0;
 
 	for (int32_t i = 0; i < n; i++) {
-		int32_t partition = take_next_partition(client);
+		int32_t partition = workload_take_partition(client);
 
 		if (client->n_in_flight[partition] == 0) {
 			send_due_records(client, partition, txn);
@@ -224,7 +224,7 @@ static void send_to_any_partition(struct workload_client *client)
 
 static void fill_pipeline(struct workload_client *client)
 {
-	int32_t partition = take_next_partition(client);
+	int32_t partition = workload_take_partition(client);
 	int64_t until_ms = cli_now_ms() + PIPELINE_MS;
 
 	while (cli_now_ms() < until_ms && !client->has_failed &&
