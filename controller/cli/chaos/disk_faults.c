@@ -194,20 +194,35 @@ static enum fault_result take_copy(struct fault *f)
 	return FAULT_DONE;
 }
 
+/* Or a later power loss would take files that the broker has synced long ago. */
+static bool sync_restored_files(struct fault *f)
+{
+	struct preload_control *control = f->bed->control;
+	bool is_synced;
+	int fd;
+
+	for (int i = 0; control && i < PRELOAD_FILES; i++)
+		control->nodes[testbed_get_index(f->bed, f->node)].unsynced[i] = 0;
+	if (!get_disk(f)->device)
+		return true;
+	fd = open(get_disk(f)->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	is_synced = fd >= 0 && syncfs(fd) == 0;
+	if (fd >= 0)
+		close(fd);
+	return is_synced;
+}
+
 static enum fault_result restore_copy(struct fault *f)
 {
 	const char *copy = make_path(f, "old-copy"), *dir = get_disk(f)->dir;
 	bool is_restored = testbed_kill_node(f) && empty_dir(dir) &&
-			   testbed_copy_dir(f->local->cli, copy, dir);
+			   testbed_copy_dir(f->local->cli, copy, dir) && sync_restored_files(f);
 
 	remove_copy(copy);
 	if (!is_restored) {
 		text_printf(f->detail, "cannot restore %s; free some space there", dir);
 		return FAULT_FAILED;
 	}
-	/* The new files may reuse the inodes of the old ones. */
-	for (int i = 0; f->bed->control && i < PRELOAD_FILES; i++)
-		f->bed->control->nodes[testbed_get_index(f->bed, f->node)].unsynced[i] = 0;
 	return testbed_restart_node(f);
 }
 

@@ -44,11 +44,9 @@ static bool attach_image(struct cli *cli, struct testbed_disk *disk, int control
 	return false;
 }
 
-/* Freed blocks are discarded, so that the image takes no more space than its files. */
 static bool mount_disk(const struct testbed_disk *disk)
 {
-	return mount(disk->device, disk->dir, "ext4", MS_NOSUID | MS_NODEV,
-		     "noinit_itable,discard") == 0;
+	return mount(disk->device, disk->dir, "ext4", MS_NOSUID | MS_NODEV, "noinit_itable") == 0;
 }
 
 static bool format_disk(const struct testbed_disk *disk)
