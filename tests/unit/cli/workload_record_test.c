@@ -22,20 +22,20 @@ TEST(every_change_of_a_record_is_detected)
 
 		snprintf(digits, sizeof(digits), "%" PRId64, sent.key);
 		key = str_of(sent.key ? digits : NULL);
-		CHECK(workload_record_parse(key, bytes, nonce, &read));
-		CHECK(read.value == sent.value && read.key == sent.key && read.topic == sent.topic);
-		CHECK(!workload_record_parse(key, bytes, nonce + 1, &read));
-		CHECK(!workload_record_parse(STR("7"), bytes, nonce, &read));
-		CHECK(!workload_record_parse(STR("0"), bytes, nonce, &read));
-		CHECK(!workload_record_parse(STR(""), bytes, nonce, &read));
-		CHECK(!workload_record_parse(key, str_of(NULL), nonce, &read));
+		EXPECT(workload_record_parse(key, bytes, nonce, &read));
+		EXPECT(read.value == sent.value && read.key == sent.key && read.topic == sent.topic);
+		EXPECT(!workload_record_parse(key, bytes, nonce + 1, &read));
+		EXPECT(!workload_record_parse(STR("7"), bytes, nonce, &read));
+		EXPECT(!workload_record_parse(STR("0"), bytes, nonce, &read));
+		EXPECT(!workload_record_parse(STR(""), bytes, nonce, &read));
+		EXPECT(!workload_record_parse(key, str_of(NULL), nonce, &read));
 		for (size_t bit = 0; bit < 8 * bytes.n; bit++) {
 			char intact = at[bit / 8];
 
 			at[bit / 8] = (char)(intact ^ (1 << bit % 8));
-			CHECK(!workload_record_parse(key, bytes, nonce, &read));
+			EXPECT(!workload_record_parse(key, bytes, nonce, &read));
 			at[bit / 8] = intact;
-			CHECK(!workload_record_parse(key, (struct str){ at, bit / 8 }, nonce, &read));
+			EXPECT(!workload_record_parse(key, (struct str){ at, bit / 8 }, nonce, &read));
 		}
 	}
 }
