@@ -39,7 +39,8 @@ struct anomaly {
 struct checked_fault {
 	struct str type, target;
 	int64_t at_us, end_us; /* end_us is -1 if the fault was not undone */
-	/* The longest time without an acknowledgement on one partition, until the next fault. */
+	/* Until the next fault: the longest time in which sends waited and their partition
+	 * acknowledged none, or in which a transaction waited for its end. */
 	int64_t outage_us;
 };
 
@@ -49,7 +50,7 @@ struct fault_summary {
 	int64_t count, outage_us;
 };
 
-/* A second or more in which some partition had no acknowledgement, before any injected fault. */
+/* An outage of a second or more before any injected fault. */
 struct other_outage {
 	int64_t at_us, end_us;
 };

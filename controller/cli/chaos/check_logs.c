@@ -108,6 +108,10 @@ static void check_order(struct checker *c, struct check_record *r, int64_t offse
 	if (r->outcome != HISTORY_OK || r->flags & RECORD_ORDERED || offset != r->read_offset ||
 	    !(r->flags & RECORD_READ))
 		return;
+	/* A lost record is out of order only with those that have taken its place. */
+	if (r->partition->is_read_to_end && !r->partition->topic->is_compacted &&
+	    !(r->flags & RECORD_READ_FINAL))
+		return;
 	if (before && before->partition == r->partition && before->value > r->value)
 		check_report(c, ANOMALY_REORDERED, !is_idempotent(r->producer), r->partition,
 			     "client %d sent value %" PRId64 " (line %d) before value %" PRId64

@@ -14,9 +14,15 @@ static int64_t get_period_end(const struct check_result *r, size_t fault)
 	return fault + 1 < r->n_faults ? r->faults[fault + 1].at_us : INT64_MAX;
 }
 
-/* reaches[i] is the latest end of a gap that began between faults i - 1 and i. */
-static void add_gap(struct check_result *r, int64_t *reaches, int64_t from_us, int64_t to_us)
+/* The times in which clients waited without an acknowledgement. */
+struct gaps {
+	int64_t *reaches; /* [i]: the latest end of a gap that began between faults i - 1 and i */
+	struct check_list others; /* the long ones before all faults: their ends, by their start */
+};
+
+static void add_gap(struct check_result *r, struct gaps *gaps, int64_t from_us, int64_t *end_us)
 {
+	int64_t to_us = *end_us;
 	size_t next = 0;
 
 	for (size_t end = r->n_faults; next < end;) {
@@ -28,7 +34,9 @@ static void add_gap(struct check_result *r, int64_t *reaches, int64_t from_us, i
 			end = middle;
 	}
 	r->outage_us = i64_max(r->outage_us, to_us - from_us);
-	reaches[next] = i64_max(reaches[next], to_us);
+	gaps->reaches[next] = i64_max(gaps->reaches[next], to_us);
+	if (to_us - from_us >= OTHER_OUTAGE_MIN_US && (!r->n_faults || to_us <= r->faults[0].at_us))
+		check_list_add(&gaps->others, from_us, end_us);
 	if (next > 0) {
 		struct checked_fault *f = &r->faults[next - 1];
 
@@ -37,27 +45,25 @@ static void add_gap(struct check_result *r, int64_t *reaches, int64_t from_us, i
 	}
 }
 
-static void add_gaps(struct check_result *r, int64_t *reaches, const struct check_partition *p,
-		     struct check_list *others)
+/* A gap begins only when a send waits: the pauses of the producers are no outages. */
+static void add_partition_gaps(struct check_result *r, struct gaps *gaps,
+			       const struct check_partition *p)
 {
-	int64_t from_us = -1;
+	int64_t *end_us = NULL, oldest_us = INT64_MAX; /* of the sends that end later */
 
-	CHECK_LIST_FOR (e, &p->records) {
-		const struct check_record *record = e->item;
+	for (size_t i = p->records.n; i-- > 0;) {
+		struct check_record *record = p->records.v[i].item;
 
-		if (from_us < 0)
-			from_us = record->began_us;
-		if (record->outcome != HISTORY_OK && e != &p->records.v[p->records.n - 1])
-			continue;
-		add_gap(r, reaches, from_us, record->ended_us);
-		if (record->ended_us - from_us >= OTHER_OUTAGE_MIN_US &&
-		    (!r->n_faults || record->ended_us <= r->faults[0].at_us))
-			check_list_add(others, from_us, e->item);
-		from_us = record->ended_us;
+		if (end_us && record->outcome == HISTORY_OK)
+			add_gap(r, gaps, i64_max(record->ended_us, oldest_us), end_us);
+		if (!end_us || record->outcome == HISTORY_OK)
+			end_us = &record->ended_us;
+		oldest_us = i64_min(oldest_us, record->began_us);
 	}
+	if (end_us)
+		add_gap(r, gaps, oldest_us, end_us);
 }
 
-/* `gaps` has the record that ended each gap, by the gap's start. */
 static void merge_other_outages(struct checker *c, struct check_list *gaps)
 {
 	struct check_result *r = &c->result;
@@ -65,34 +71,38 @@ static void merge_other_outages(struct checker *c, struct check_list *gaps)
 	check_list_sort(gaps);
 	r->others = arena_must(&c->mem, gaps->n * sizeof *r->others);
 	CHECK_LIST_FOR (e, gaps) {
-		const struct check_record *record = e->item;
-
 		if (!r->n_others || e->key > r->others[r->n_others - 1].end_us)
 			r->others[r->n_others++].at_us = e->key;
 		struct other_outage *o = &r->others[r->n_others - 1];
 
-		o->end_us = i64_max(o->end_us, record->ended_us);
+		o->end_us = i64_max(o->end_us, *(int64_t *)e->item);
 	}
 }
 
 static void measure_outages(struct checker *c)
 {
 	struct check_result *r = &c->result;
-	int64_t *reaches = arena_must(&c->mem, (r->n_faults + 1) * sizeof *reaches), reach_us = 0;
-	struct check_list others = { 0 };
+	struct gaps gaps = { .reaches = arena_must(&c->mem, (r->n_faults + 1) * sizeof(int64_t)) };
+	int64_t reach_us = 0;
 
 	CHECK_LIST_FOR (e, &c->partition_list) {
 		const struct check_partition *p = e->item;
 
 		if (!p->topic->is_deleted)
-			add_gaps(r, reaches, p, &others);
+			add_partition_gaps(r, &gaps, p);
 	}
-	merge_other_outages(c, &others);
-	mem_free(others.v);
+	CHECK_LIST_FOR (e, &c->txn_list) {
+		struct check_txn *t = e->item;
+
+		if (t->began_us && t->began_us < t->ended_us)
+			add_gap(r, &gaps, t->began_us, &t->ended_us);
+	}
+	merge_other_outages(c, &gaps.others);
+	mem_free(gaps.others.v);
 	for (size_t i = 0; i < r->n_faults; i++) {
 		struct checked_fault *f = &r->faults[i];
 
-		reach_us = i64_max(reach_us, reaches[i]);
+		reach_us = i64_max(reach_us, gaps.reaches[i]);
 		f->outage_us =
 			i64_max(f->outage_us, i64_min(reach_us, get_period_end(r, i)) - f->at_us);
 	}

@@ -283,8 +283,8 @@ static void put_summaries(FILE *out, const struct fault_summary *v, size_t n, co
 
 static void put_faults(FILE *out, const struct check_result *r)
 {
-	fputs("<section><h2>Faults <small>an outage is the longest time without an acknowledgement "
-	      "on one partition</small></h2>\n"
+	fputs("<section><h2>Faults <small>an outage is the longest time in which a partition or "
+	      "a commit kept clients waiting</small></h2>\n"
 	      "<table><tr><th>at<th>type<th>target<th>lasted<th>outage\n",
 	      out);
 	for (size_t i = 0; i < r->n_faults; i++) {

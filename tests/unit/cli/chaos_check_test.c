@@ -368,6 +368,14 @@ static void reuse_offset(void)
 	read_finally_again(append_record(PLAIN, 0), 0);
 }
 
+static void truncate_log(void)
+{
+	for (int i = 0; i < 6; i++) {
+		w.ends[PLAIN][1] -= i == 3 ? 3 : 0;
+		read_again(*append_record(PLAIN, 0), i < 3 ? 0 : HISTORY_FINAL);
+	}
+}
+
 static void skip_record(void)
 {
 	struct history_event e = *pick(HISTORY_READ, FINAL, TRANSACTIONAL);
@@ -510,6 +518,7 @@ static const struct {
 	DAMAGE(reorder_records, IS(REORDERED), true),
 	DAMAGE(move_record, IS(INCONSISTENT_OFFSET), true),
 	DAMAGE(reuse_offset, IS(INCONSISTENT_OFFSET), true),
+	DAMAGE(truncate_log, IS(LOST) | IS(INCONSISTENT_OFFSET), true),
 	DAMAGE(skip_record, IS(SKIPPING_READ), true),
 	DAMAGE(repeat_read, IS(NONMONOTONIC_READ), true),
 	DAMAGE(read_refused_record, IS(ABORTED_READ), false),
@@ -645,7 +654,7 @@ static void add_fault(int number, const char *type, int64_t at_ms, int64_t end_m
 
 TEST(an_outage_belongs_to_the_latest_fault)
 {
-	static const int64_t outages_ms[] = { 695, 1995, 500, 20, 20 };
+	static const int64_t outages_ms[] = { 691, 1991, 500, 19, 19 };
 
 	memset(&w, 0, sizeof w);
 	/* Partition 0 never fails, and must not hide the outages of partition 1. */
@@ -674,12 +683,24 @@ TEST(an_outage_belongs_to_the_latest_fault)
 	ASSERT(r->n_faults == 5 && r->n_injected == 3 && r->n_skipped == 1 && r->n_others == 1);
 	for (size_t i = 0; i < r->n_faults; i++)
 		EXPECT_EQ(r->faults[i].outage_us, outages_ms[i] * 1000);
-	EXPECT_EQ(r->outage_us, 2500000);
-	EXPECT(r->injected[0].count == 2 && r->injected[0].outage_us == 1995000);
+	EXPECT_EQ(r->outage_us, 2491000);
+	EXPECT(r->injected[0].count == 2 && r->injected[0].outage_us == 1991000);
 	EXPECT_STR(r->skipped[0].reason, "needs root");
-	EXPECT(r->others[0].at_us == 500000 && r->others[0].end_us == 2000000);
+	EXPECT(r->others[0].at_us == 509000 && r->others[0].end_us == 2000000);
 	EXPECT_EQ(r->timeline[1].n_ok, 20);
 	EXPECT(r->timeline[1].p50_us >= 1000 && r->timeline[1].p50_us <= 1125);
 	EXPECT(r->timeline[1].p99_us == 9000 && r->timeline[10].n_errors == 10);
+	free_checker();
+}
+
+TEST(a_pause_of_the_producer_is_no_outage_but_a_slow_commit_is)
+{
+	memset(&w, 0, sizeof w);
+	ADD(SEND, .value = 1, .txn = 1);
+	w.now_us += 5000000;
+	ADD(SEND, .value = 2, .txn = 1, .offset = 1);
+	EXPECT_EQ(check_history(false)->outage_us, 999);
+	ADD(TXN, .txn = 1)->at_us += 2000000;
+	EXPECT_EQ(check_history(false)->outage_us, 2000999);
 	free_checker();
 }
