@@ -38,7 +38,6 @@ class Testbed(Cluster):
         self.commands = socket.socket(fileno=3).makefile("rw")
         self.methods = self.commands.readline().split(" ", 1)[1].strip()
         self.refresh()
-        self.controllers = ",".join(n["address"] for n in self.nodes.values() if n["role"] == "controller")
         self.acknowledged = []
 
     def require_method(self, words):
@@ -60,9 +59,10 @@ class Testbed(Cluster):
         expect(all(n["pid"] for n in self.nodes.values()), f"a node is down: {self.nodes}")
         self.wait_isr("t", ALL, seconds=90)
 
-    def query(self, *args):
+    def query(self, *args, without=None):
         """A broker that is cut off would respond with old metadata."""
-        done = subprocess.run([self.program, *args, "--controller", self.controllers, "-o", "json"],
+        controllers = ",".join(v["address"] for n, v in self.nodes.items() if n not in self.brokers and n != without)
+        done = subprocess.run([self.program, *args, "--controller", controllers, "-o", "json"],
                               capture_output=True, text=True, timeout=60 * PATIENCE)
         return json.loads(done.stdout or "{}")
 
@@ -149,10 +149,9 @@ def check_delay(c):
 
 
 def check_partitions(c):
-    node = c.find_follower()
-    c.inject("partition", node)
-    c.write()
-    c.wait_out_of_sync(node)
+    p = producer(c, acks=1, message_timeout_ms=2000)
+    c.inject("partition", c.find_follower())
+    wait_for(lambda: send(p, "t", b"probe") and len(c.partition("t")["isr"]) < 3, 60, "the ISR to shrink")
     c.undo()
     for fault, seed in (("partition-roles", 0), ("partition-one-way", 0), ("isolate", 0)):
         node = c.find_leader()
@@ -197,15 +196,17 @@ def network_through_proxy(c):
 
 def faulty_controllers(c):
     def find_active(other_than=None):
-        leader = c.query("quorum", "status").get("leader", -1)
+        """A controller notices a broken disk only when it writes."""
+        if other_than:
+            c.query("configs", "set", "topics/t", f"segment.ms={time.monotonic_ns()}", "--timeout", "2")
+        leader = c.query("quorum", "status", without=other_than).get("leader", -1)
         return leader if leader > 0 and leader != other_than else None
 
     c.create_topic()
     for fault in ("partition", "power-loss", "disk-errors"):
         node = wait_for(find_active, 60, "an active controller")
         c.inject(fault, node)
-        wait_for(lambda node=node: c.query("topics", "create", f"t{time.monotonic_ns()}", "-p", "1", "--timeout", "2")
-                 is not None and find_active(other_than=node), 60, f"another controller after {fault}")
+        wait_for(lambda node=node: find_active(other_than=node), 60, f"another controller after {fault}")
         c.undo()
         wait_for(lambda: c.query("quorum", "status").get("voters_up") == 3, 60, "all controllers")
     c.check_records()
@@ -215,7 +216,9 @@ def check_full_disk(c):
     node = c.find_leader()
     c.inject("disk-full", node)
     p = producer(c, retries=0)
-    wait_for(lambda: "Disk error" in str(send(p, "t", b"probe").error), 60, "KAFKA_STORAGE_ERROR")
+    wait_for(lambda: "Disk error" in str(send(p, "t", b"probe").error) or c.find_leader() != node, 60,
+             "KAFKA_STORAGE_ERROR")
+    wait_for(lambda: "full: produce requests are refused" in c.log_text(node), 60, "the broker to log it")
     c.undo()
     c.write()
 
@@ -300,7 +303,7 @@ def disks_through_library(c):
 
 def wrong_clocks(c):
     def describe_clocks():
-        return " ".join(f["detail"] for f in c.json("cluster", "check", check=False).get("items", [])
+        return " ".join(f["detail"] for f in c.query("cluster", "check").get("items", [])
                         if f["check"] == "clocks" and f["result"] != "ok")
 
     c.create_topic()
@@ -369,8 +372,10 @@ class Run:
         if is_unprivileged and os.geteuid() == 0:
             require_tools("setpriv")
             self.prefix = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
-            if subprocess.run([*self.prefix, "cat", DRIVER, os.path.abspath(__file__)], capture_output=True).returncode:
-                raise Skipped("the user nobody cannot read this tree")
+            for probe in (["test", "-x", DRIVER, "-a", "-w", tempfile.gettempdir()],
+                          [sys.executable, os.path.abspath(__file__), "no such test"]):
+                if subprocess.run([*self.prefix, *probe], capture_output=True).returncode:
+                    raise Skipped("the user nobody cannot run this test from this tree")
 
     def __enter__(self):
         self.home = tempfile.mkdtemp(prefix="weir-e2e-")

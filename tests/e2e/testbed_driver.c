@@ -89,7 +89,8 @@ int main(int argc, char **argv)
 {
 	static const char *const options[] = { "replica.lag.time.max.ms=1500",
 					       "broker.session.timeout.ms=3000",
-					       "num.network.threads=1", NULL };
+					       "broker.stall.max.ms=2500", "num.network.threads=1",
+					       NULL };
 	struct cli cli = { .program = "weir", .timeout_ms = 30000 };
 	struct testbed *bed;
 	int code;
