@@ -329,7 +329,8 @@ static void send_input(struct produce *p)
 
 	while (!in->splitter.is_at_end && !p->failure.number && !stop_signal_get()) {
 		produce_input_read(in, p->queued_records ? POLL_BUSY_MS : POLL_MS);
-		if (stop_signal_get()) /* Ctrl-C also ends the writer of a pipe, maybe within a line */
+		/* Ctrl-C also ends the writer of a pipe, maybe within a line. */
+		if (stop_signal_get())
 			in->splitter.is_at_end = false;
 		while (!p->failure.number && produce_input_next(in, &r))
 			send_record(p, &r);

@@ -1,7 +1,7 @@
 /* consume.h - the state of `weir topics consume`, shared by its three files.
  *
  * cmd_consume.c reads and prints, consume_range.c chooses the offsets of each partition, and
- * consume_group.c follows a group's assignments and commits.  Everything runs on the main thread. */
+ * consume_group.c follows a group's assignments and commits.  All of it runs on one thread. */
 #pragma once
 #include "controller/cli/records/record_client.h"
 #include "controller/cli/records/record_output.h"
@@ -42,7 +42,7 @@ struct consume {
 	bool has_assignment; /* false while the group rebalances */
 	bool is_closing;
 	int64_t idle_ms; /* spent waiting since the last progress */
-	int code;        /* the exit code; not CLI_OK: an error was printed, and the reading stops */
+	int code;        /* the exit code; not CLI_OK: an error was printed, and reading stops */
 };
 
 /* ---- consume_range.c ------------------------------------------------------------------------- */

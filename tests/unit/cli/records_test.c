@@ -1,4 +1,4 @@
-/* records_test.c - format strings, JSON lines and the splitting of `weir topics produce`'s input. */
+/* records_test.c - format strings, JSON lines and input splitting for produce and consume. */
 #include "controller/cli/records/record_format.h"
 #include "controller/cli/records/record_json.h"
 #include "controller/cli/records/record_splitter.h"
