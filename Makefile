@@ -327,7 +327,7 @@ debug release: ## build the programs that way
 asan ubsan tsan: ## unit, wire and story under that sanitizer
 	@$(MAKE) BUILD=$@ unit wire story
 
-perf: all tools ## load generator against the machine's own floor
+perf: all tools ## weir bench against the machine's own floor
 	BUILD=$(abspath $(B)) tests/perf/run.py
 perf-released: all tools ## the same load by turns with the released version
 	BUILD=$(abspath $(B)) tests/perf/run.py --beside released flat one

@@ -23,6 +23,7 @@
 	X(backup_commands)                                                                         \
 	X(trash_commands)                                                                          \
 	X(local_commands)                                                                          \
+	X(bench_commands)                                                                          \
 	X(events_commands)                                                                         \
 	X(debug_commands)                                                                          \
 	X(profile_commands)                                                                        \

@@ -93,6 +93,7 @@ CHANGES = (
 # a quorum that is lost is in recover.py, Kafka's directories are in adopt.py, backups in backup.py.
 ELSEWHERE = {"profile show", "quorum recover", "storage adopt", "partitions resolve",
              "backup create", "backup list", "backup verify", "backup restore"}
+ELSEWHERE |= {"bench produce", "bench consume", "bench latency"}    # bench.py
 
 
 def sections():

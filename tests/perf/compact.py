@@ -30,7 +30,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from lib.cluster import Cluster, Failed, wait_for
 from method import Plan, Row, compare, format_header
 from peers import KAFKA_VERSION, KINDS, PROMPT_DELETION, Kafka, Weir, bind_rounds, run_peers
-from run import figures, line, middle, take_turns
+from run import line, middle, take_turns
+from weir_bench import Load
 
 KEYS, VALUE_BYTES, SEGMENT = 200000, 200, 64 << 20
 CLEANER_TUNING = {"log.cleaner.dedupe.buffer.size": 16 << 20}    # Kafka clears the whole map for each pass
@@ -171,8 +172,7 @@ def latency_turns(brokers, records, rounds, cores):
 
         def produce():
             os.sync()
-            return figures("load", "produce", "-b", c.bootstrap.split(",")[0], "-t", "load", "-r", 15000, "-B", 16384, "-c", 6,
-                           "-d", 1.5, "-W", 0.3)
+            return Load(rate=15000, batch_size=16384, seconds=1.5, warmup=0.3).run(c.bootstrap, "load")
 
         def beside_compaction():
             c.weir("configs", "set", "brokers/", "log.cleaner.threads=1")

@@ -12,7 +12,6 @@ import os
 import resource
 import socket
 import statistics
-import subprocess
 import sys
 import time
 import urllib.request
@@ -20,9 +19,10 @@ import urllib.request
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", where) for where in ("e2e", "packages")]
 from coord_load import PARTITIONS, cpu_s, fill
 from lib.clients import producer
-from lib.cluster import BUILD, wait_for
+from lib.cluster import wait_for
 from lib.msg import call
 from kit.watched import address, watched
+from weir_bench import Load, wait_for_figures
 
 TOPIC_PARTITIONS = 1000
 SCRAPES = 30
@@ -44,12 +44,11 @@ def scrape(at, path="/metrics"):
 def produce(c, seconds, how, each_second=lambda: None):
     """One record at a time."""
     before_s, began = cpu_s(c.brokers[1]["pid"]), time.monotonic()
-    load = subprocess.Popen([os.path.join(BUILD, "tests/perf/load"), "produce", "-b", c.bootstrap, "-t", "load", "-r", "500",
-                             "-d", str(seconds)], stdout=subprocess.PIPE, text=True)
+    load = Load(rate=500, seconds=seconds).start(c.bootstrap, "load")
     while load.poll() is None:
         each_second()
         time.sleep(1)
-    row = dict(pair.split("=") for pair in load.stdout.read().split())
+    row = wait_for_figures(load)
     busy = (cpu_s(c.brokers[1]["pid"]) - before_s) / (time.monotonic() - began)
     print(f"a produce waits  {row['p50_us']:>6} us in the middle, {row['p99_us']:>6} us 99 %, broker {busy:4.0%} of a core: {how}",
           flush=True)

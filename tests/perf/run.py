@@ -2,7 +2,7 @@
 """run.py - Weir against the machine it runs on: `make perf`.
 
 A cluster of one controller and three brokers on loopback, replication factor 3,
-min.insync.replicas 2, acks=all, six partitions; the load generator (tests/perf/load.c) and the
+min.insync.replicas 2, acks=all, six partitions; the load generator (`weir bench`) and the
 servers share the machine.
 
 The machine is never quiet, and a disk remembers what was written before.  So Weir and the floor
@@ -22,9 +22,11 @@ import statistics
 import subprocess
 import sys
 import time
+from dataclasses import replace
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 from lib.cluster import BUILD, Cluster, Failed, wait_for
+from weir_bench import ONE_IN_FLIGHT, Load
 
 TICK = os.sysconf("SC_CLK_TCK")
 SYNCERS = 3 * 8     # num.io.threads
@@ -54,9 +56,9 @@ def machine_cpu_s():
     return (user + nice + system + irq + softirq) / TICK
 
 
-def load(c, topic, mode, *args):
+def load(c, topic, how):
     before = server_cpu_s(c)
-    got = figures("load", mode, "-b", c.bootstrap.split(",")[0], "-t", topic, *args)
+    got = how.run(c.bootstrap, topic)
     got["server_ns"] = (server_cpu_s(c) - before) * 1e9 / max(1, got["total_bytes"])
     return got
 
@@ -117,19 +119,19 @@ def sync_turn(c, n_files):
 def begin_all(c, partitions):
     """A partition's first record makes files and syncs them: that is no cost per byte."""
     def have_begun():
-        load(c, "turn", "produce", "-A", "-s", 100, "-B", 200, "-w", 100, "-d", 0.1 + partitions / 3000, "-W", 0)
+        load(c, "turn", Load(record_size=100, batch_size=200, in_flight=100, seconds=0.1 + partitions / 3000, warmup=0))
         return count_files(c, "leader-epoch-checkpoint") == 3 * partitions
     wait_for(lambda: count_files(c, f"{0:020}.log") == 3 * partitions, 120, "every log")
     wait_for(have_begun, 120, "a record in every partition")
     os.sync()
 
 
-def weir_turn(c, *args, partitions=6, **conf):
+def weir_turn(c, how, partitions=6, begins_all=False, **conf):
     c.create("turn", partitions=partitions, min_insync_replicas=2, file_delete_delay_ms=0, **conf)
-    if "-A" in args:
+    if begins_all:
         begin_all(c, partitions)
     before = machine_cpu_s()
-    got = load(c, "turn", "produce", *args)
+    got = load(c, "turn", how)
     os.sync()
     got["machine_ns"] = (machine_cpu_s() - before) * 1e9 / max(1, got["total_bytes"])
     c.weir("topics", "delete", "turn", "--yes")
@@ -157,7 +159,7 @@ def share(runs, of, key):
 
 def flat_out(clusters, rounds):
     players = {"the floor": lambda: floor_turn(clusters["Weir"], "-w", 30, "-s", 4)}    # as load: 6 x 5
-    players |= {name: lambda c=c: weir_turn(c, "-d", 3, "-W", 1) for name, c in clusters.items()}
+    players |= {name: lambda c=c: weir_turn(c, Load(seconds=3)) for name, c in clusters.items()}
     got = take_turns(rounds, players)
     for name, runs in got.items():
         ns = "cpu_ns_per_byte" if name == "the floor" else "server_ns"
@@ -170,7 +172,7 @@ def flat_out(clusters, rounds):
 
 def one_in_flight(clusters, rounds):
     players = {"the floor": lambda: floor_turn(clusters["Weir"], "-b", 1100, "-w", 1, "-s", 2)}
-    players |= {name: lambda c=c: weir_turn(c, "-c", 1, "-w", 1, "-B", 1100, "-d", 2, "-W", 0.5)
+    players |= {name: lambda c=c: weir_turn(c, replace(ONE_IN_FLIGHT, seconds=2, warmup=0.5))
                 for name, c in clusters.items()}
     got = take_turns(rounds, players)
     for name, runs in got.items():
@@ -185,7 +187,7 @@ def on_disk(clusters, rounds):
     players = {"one fdatasync": lambda: sync_turn(c, 1), "3 x 64 files, an fdatasync each": lambda: sync_turn(c, 192)}
     for n, ack in (1, "fsync"), (64, "fsync"), (64, "none"):
         players[f"{n} x 1 KiB in flight, flush.ack={ack}"] = lambda n=n, ack=ack: weir_turn(
-            c, "-c", n, "-w", 1, "-B", 1100, "-d", 1, "-W", 0.5, partitions=n, flush_ack=ack)
+            c, Load(connections=n, in_flight=1, batch_size=1100, seconds=1, warmup=0.5), partitions=n, flush_ack=ack)
     for name, runs in take_turns(rounds, players).items():
         line(name, f"p50 {middle(runs, 'p50_us')} us")
 
@@ -200,24 +202,25 @@ def costs(rounds, players):
 
 def by_connections(clusters, rounds):
     costs(rounds, {f"64 KiB batches, connections x 5: {n:,}":
-                   lambda n=n: weir_turn(clusters["Weir"], "-c", n, "-d", 1.5, "-W", 0.5) for n in (1, 10, 100, 1000)})
+                   lambda n=n: weir_turn(clusters["Weir"], Load(connections=n, partitions=min(n, 6), seconds=1.5, warmup=0.5))
+                   for n in (1, 10, 100, 1000)})
 
 
 def by_partitions(clusters, rounds):
     costs(rounds, {f"64 KiB batches, partitions in turn: {n:,}":
-                   lambda n=n: weir_turn(clusters["Weir"], "-A", "-d", 2.5, "-W", 0.5, partitions=n)
+                   lambda n=n: weir_turn(clusters["Weir"], Load(seconds=2.5, warmup=0.5), partitions=n, begins_all=True)
                    for n in (6, 600, 6000)})
 
 
 def one_by_one(clusters, _):
     c = clusters["Weir"]
     c.create("t", partitions=6, min_insync_replicas=2)
-    rate = load(c, "t", "produce", "-r", 15000, "-B", 16384, "-c", 6)
+    rate = load(c, "t", Load(rate=15000, batch_size=16384))
     line("15,000 records/s of 1 KiB, scheduled",
          f"p50 {rate['p50_us']:.0f} p99 {rate['p99_us']:.0f} p99.9 {rate['p999_us']:.0f} us")
-    small = load(c, "t", "produce", "-s", 100)
+    small = load(c, "t", Load(record_size=100))
     line("produce 100 B in 64 KiB batches", f"{small['records_s'] / 1e6:.2f} M records/s, {small['mb_s']:.0f} MB/s")
-    fetch = load(c, "t", "fetch", "-B", 1048576)
+    fetch = load(c, "t", Load("consume", batch_size=1 << 20))
     line("fetch from page cache, 6 connections", f"{fetch['mb_s']:.0f} MB/s; servers {fetch['server_ns']:.2f} ns/B")
     line("broker RSS after load", f"{rss_mb(c):.1f} MB")
 
@@ -226,7 +229,7 @@ def first_record(c, ready_ms):
     t = time.monotonic()
     c.weir("topics", "create", "first", "-p", "1", "-r", "3")
     created = (time.monotonic() - t) * 1000
-    first = load(c, "first", "produce", "-c", 1, "-w", 1, "-B", 1100, "-d", 0.05, "-W", 0)["first_us"] / 1000
+    first = load(c, "first", replace(ONE_IN_FLIGHT, seconds=0.05, warmup=0))["first_us"] / 1000
     line("exec to first record acknowledged by three replicas",
          f"{ready_ms + created + first:.0f} ms: {ready_ms:.0f} until four processes are ready, "
          f"{created:.0f} for the topic, {first:.0f} for a new client's first record")

@@ -29,7 +29,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from lib.cluster import BUILD, Cluster, wait_for
+from lib.cluster import Cluster, wait_for
+from weir_bench import Load, wait_for_figures
 
 FILES_MAX = 4096
 TICK = os.sysconf("SC_CLK_TCK")
@@ -148,16 +149,15 @@ def live(seconds):
                                            "file.delete.delay.ms": 1000})
         c.create("table", cleanup_policy="compact", segment_bytes=1 << 20, delete_retention_ms=5000, file_delete_delay_ms=1000)
         p = Producer({"bootstrap.servers": c.bootstrap, "log_level": 0})
-        load = subprocess.Popen([os.path.join(BUILD, "tests/perf/load"), "produce", "-b", c.bootstrap.split(",")[0],
-                                 "-t", "life", "-d", str(seconds), "-r", "4000", "-c", "20", "-B", "16384"],
-                                stdout=subprocess.DEVNULL)
+        load = Load(rate=4000, connections=20, batch_size=16384, seconds=seconds).start(c.bootstrap, "life")
         rows, end = [], time.monotonic() + seconds
         print(f"{'s':>6}{'files':>8}{'RSS MB':>9}{'disk MB':>9}")
         while time.monotonic() < end:
             write_table(p, seconds / 12)
             rows.append((worst(c, n_files), worst(c, rss_kb) / 1024, disk_kb(c) / 1024))
             print(f"{seconds - end + time.monotonic():>6.0f}{rows[-1][0]:>8}{rows[-1][1]:>9.1f}{rows[-1][2]:>9.0f}", flush=True)
-        if load.wait(timeout=60) or p.flush(60):
+        wait_for_figures(load)
+        if p.flush(60):
             sys.exit("not everything was written")
         early, late = rows[2:6], rows[-4:]
         return all(max(r[i] for r in late) <= 1.2 * max(r[i] for r in early) + 8 for i in range(3))

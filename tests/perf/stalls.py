@@ -17,8 +17,9 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from lib.cluster import BUILD, Cluster, Failed
+from lib.cluster import Cluster, Failed
 from run import other_version
+from weir_bench import Load, parse_summary
 
 CALLS = ("pwritev", "fallocate", "ftruncate", "openat", "fdatasync")
 SLOWEST = 100
@@ -43,9 +44,8 @@ def shard_threads(c):
 
 def perf(*args):
     done = subprocess.run(["perf", *args], capture_output=True, text=True, timeout=600)
-    if "load: " in done.stderr:     # a stall so long that a leader changed: all the more to see
-        return re.search("load: .*", done.stderr)[0]
-    if done.returncode:
+    has_summary = done.stdout.startswith("{")    # also after a stall that outlasted the load: all the more to see
+    if done.returncode and not has_summary:
         raise Failed(f"perf {args[0]}: {done.stderr.strip()}")
     return done.stdout
 
@@ -90,13 +90,13 @@ def trace(name, c, seconds):
     said = perf("record", "-o", data, "-m", "16M", "-B", "-N", "-t", ",".join(shard_threads(c)), "--switch-events",
                 "-g", "--kernel-callchains", "-e", "context-switches/period=1/",
                 *(f"-esyscalls:sys_{end}_{call}/max-stack=1/" for call in CALLS for end in ("enter", "exit")),
-                "--", os.path.join(BUILD, "tests/perf/load"), "produce", "-b", c.bootstrap.split(",")[0],
-                "-t", "t", "-d", str(seconds), "-W", "0")
+                "--", *Load(seconds=seconds, warmup=0).build_command(c.bootstrap, "t"))
+    said = " ".join(f"{key}={value:.10g}" for key, value in parse_summary(said).items())
     c.weir("topics", "delete", "t", "--yes")
     every = sorted(calls(perf("script", "-i", data, "--show-switch-events", "-F", "tid,time,event,ip,sym")))
     if not every:
         raise Failed("perf saw no write")
-    print(f"{name}: {said.strip()}; {len(every):,} calls\n"
+    print(f"{name}: {said}; {len(every):,} calls\n"
           f"| call | waited for | of the slowest {SLOWEST} | median, ms | longest, ms |\n|---|---|---|---|---|")
     kinds = collections.defaultdict(list)
     for took, call, place in reversed(every[-SLOWEST:]):

@@ -16,20 +16,25 @@ import statistics
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 from lib.cluster import Failed
 from lib.msg import Line
 from lib.tls import TlsCluster
 from run import figures, line, server_cpu_s
+from weir_bench import ONE_IN_FLIGHT, Load
 
 ROUNDS, SECONDS, CLIENTS = 3, 3, 1000
 
 
-def load(c, is_tls, mode, *args):
-    way = ["-b", c.outside().split(",")[0], "-T", c.ca.pem] if is_tls else ["-b", c.bootstrap.split(",")[0]]
+def load(c, is_tls, how):
+    properties = os.path.join(c.dir, "client.properties")
+    with open(properties, "w") as f:
+        f.write(f"security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location={c.ca.pem}\n")
+    way = (c.outside(), "t", "--command-config", properties) if is_tls else (c.bootstrap, "t")
     before = server_cpu_s(c)
-    got = figures("load", mode, "-t", "t", "-d", SECONDS, *way, *args)
+    got = replace(how, seconds=SECONDS).run(*way)
     got["server_ns"] = (server_cpu_s(c) - before) * 1e9 / max(1, got["total_bytes"])
     return got
 
@@ -48,9 +53,9 @@ def cost():
     with TlsCluster(client_auth="none") as c:
         c.create("t", partitions=6, min_insync_replicas=2)
         flat_out = "{mb_s:.0f} MB/s; servers {server_ns:.2f} ns/B, client {client_ns_per_byte:.2f}"
-        compare(c, "produce 1 KiB in 64 KiB batches, 6 connections x 5", flat_out, "produce")
-        compare(c, "1 KiB, one in flight", "p50 {p50_us:.0f} p99 {p99_us:.0f} us", "produce", "-c", 1, "-w", 1, "-B", 1100)
-        compare(c, "fetch, 6 connections", flat_out, "fetch", "-B", 1048576)
+        compare(c, "produce 1 KiB in 64 KiB batches, 6 connections x 5", flat_out, Load())
+        compare(c, "1 KiB, one in flight", "p50 {p50_us:.0f} p99 {p99_us:.0f} us", ONE_IN_FLIGHT)
+        compare(c, "fetch, 6 connections", flat_out, Load("consume", batch_size=1 << 20))
 
 
 def survivors_cpu_us(c):

@@ -18,7 +18,6 @@ from dataclasses import dataclass, replace
 from method import Figures, Plan, Row, compare, format_header
 from peers import (
     BENCH,
-    BUILD,
     KAFKA_VERSION,
     KINDS,
     NODES,
@@ -33,8 +32,8 @@ from peers import (
     wait_for,
     wait_until_quiet,
 )
+from weir_bench import Load
 
-LOAD = os.path.join(BUILD, "tests/perf/load")
 SEGMENT_BYTES = 64 << 20
 FILL_RECORDS = 1_200_000    # of 1 KiB: three segments in each partition
 READ_RECORDS = 600_000
@@ -76,9 +75,10 @@ def transfer(peer: Peer, mode: str, topic: str, *args: object, tls: bool = False
     return add_cpu(got, got["mb_s"] * got["seconds"])
 
 
-def run_load(peer: Peer, mode: str, topic: str, *args: object) -> Figures:
-    got = peer.run_client(LOAD, mode, "-b", peer.bootstrap.split(",")[0], "-t", topic, *args)
-    return add_cpu(got, got["total_bytes"] / 1e6)
+def run_load(peer: Peer, topic: str, load: Load) -> Figures:
+    before = peer.cpu_s()
+    got = load.run(peer.bootstrap, topic)
+    return add_cpu({**got, "server_cpu_s": peer.cpu_s() - before}, got["total_bytes"] / 1e6)
 
 
 def make_rows(label: str, key: str = "mb_s") -> tuple[Row, Row]:
@@ -132,8 +132,9 @@ def compare_synced(run: Run) -> None:
     """One record in flight in each of 64 partitions, which librdkafka cannot be told to keep."""
     for peer in run.peers:
         peer.create_topic("synced", 64, {"flush.ack": "fsync"} if isinstance(peer, Weir) else {"flush.messages": 1})
-        peer.bench("produce", "synced", "-n", 64 * 64, "-p", 64)    # unlike load, it waits for leaders that are not ready
-    run.compare(lambda peer: run_load(peer, "produce", "synced", "-c", 64, "-w", 1, "-B", 1100, "-W", 0.3, "-d", 1.2 * run.scale),
+        peer.bench("produce", "synced", "-n", 64 * 64, "-p", 64)    # until every leader is ready: a round must have no errors
+    load = Load(connections=64, in_flight=1, batch_size=1100, warmup=0.3, seconds=1.2 * run.scale)
+    run.compare(lambda peer: run_load(peer, "synced", load),
                 Row("acks on disk, 64 x 1 KiB in flight, records/s", "records_s", more_is_better=True))
     run.delete_topic("synced")
 
@@ -159,7 +160,7 @@ def compare_growth_and_reads(run: Run) -> None:
             peer.bench("produce", "growing", "-n", records - written[peer])
     run.compare(consume(tls=False), *make_rows("consume 1 KiB, MB/s"))
     run.compare(consume(tls=True), *make_rows("consume 1 KiB over TLS, MB/s"))
-    run.compare(lambda peer: run_load(peer, "fetch", "growing", "-B", 1 << 20, "-W", 0.2, "-d", run.scale),
+    run.compare(lambda peer: run_load(peer, "growing", Load("consume", batch_size=1 << 20, warmup=0.2, seconds=run.scale)),
                 *make_rows("fetch without decoding, 6 connections, MB/s"))
     run.delete_topic("growing")
 

@@ -121,14 +121,19 @@ static enum err send_token(struct kafka *k, struct str token, int64_t deadline_m
 	return out.error_code ? deny(k, out.error_message) : ERR_OK;
 }
 
+struct sasl_client client_authn_begin(const struct cli *cli, struct arena *mem)
+{
+	return (struct sasl_client){ .mechanism = cli->authn->mechanism,
+				     .user = cli->authn->user,
+				     .password = cli->authn->password,
+				     .scram.is_delegated = cli->authn->is_delegated,
+				     .scram.arena = mem };
+}
+
 enum err client_authn(struct kafka *k, int64_t deadline_ms)
 {
 	struct cli_authn *l = k->cli->authn;
-	struct sasl_client c = { .mechanism = l->mechanism,
-				 .user = l->user,
-				 .password = l->password,
-				 .scram.is_delegated = l->is_delegated,
-				 .scram.arena = &k->cli->mem };
+	struct sasl_client c = client_authn_begin(k->cli, &k->cli->mem);
 	struct str heard = { 0 }, token;
 	enum err e = choose(k, deadline_ms);
 

@@ -3,6 +3,7 @@
  * The user and password come from sasl.jaas.config, as for Kafka's tools, or from sasl.username and
  * sasl.password, as for librdkafka. */
 #pragma once
+#include "common/crypto/sasl.h"
 #include "common/env/secret.h"
 #include "controller/cli/client/kafka_client.h"
 
@@ -13,3 +14,5 @@ must_check bool client_authn_load(struct cli *);
 void client_authn_derive_secret(const struct cli *, struct secret *);
 /* On a new connection, before anything else; ERR_DENIED: k->refusal says why. */
 must_check enum err client_authn(struct kafka *, int64_t deadline_ms);
+/* Starts an exchange for a caller that sends the tokens itself.  Needs cli->authn. */
+struct sasl_client client_authn_begin(const struct cli *, struct arena *);

@@ -1,0 +1,217 @@
+/* bench_report.c - see bench_report.h. */
+#include "controller/cli/bench/bench_report.h"
+
+#include "controller/cli/base/json.h"
+#include "controller/cli/base/out.h"
+
+#include <unistd.h>
+
+#define BUSY_SHARE 0.9 /* of the time running or waiting for a core: the client is the limit */
+#define REACHED_SHARE 0.99
+
+static const char *const mode_names[] = { "produce", "consume", "latency" };
+static const struct {
+	const char *key, *title;
+	double share;
+} quantiles[] = { { "p50", "p50", 0.5 },
+		  { "p90", "p90", 0.9 },
+		  { "p99", "p99", 0.99 },
+		  { "p999", "p99.9", 0.999 },
+		  { "max", "max", 1 } };
+
+static double per_second(int64_t count, int64_t us)
+{
+	return (double)count * 1e6 / (double)i64_max(us, 1);
+}
+
+static double get_share(const struct bench_result *r, int64_t us)
+{
+	return (double)us / (double)i64_max(r->elapsed_us, 1);
+}
+
+static bool is_client_limited(const struct bench_result *r)
+{
+	return get_share(r, r->cpu_us + r->cpu_wait_us) >= BUSY_SHARE;
+}
+
+void bench_report_show_progress(const struct bench_result *r, const char *phase, int64_t elapsed_us)
+{
+	if (!isatty(STDERR_FILENO))
+		return;
+	if (elapsed_us == 0)
+		fprintf(stderr, "%s, %lld errors\033[K\r", phase, (long long)r->errors);
+	else
+		fprintf(stderr,
+			"%s %.0fs: %.0f records/s, %.1f MB/s, p99 %.1f ms, %lld errors\033[K\r",
+			phase, (double)elapsed_us / 1e6, per_second(r->records, elapsed_us),
+			per_second(r->bytes, elapsed_us) / 1e6,
+			(double)bench_histogram_get_quantile(&r->latency, 0.99) / 1e3,
+			(long long)r->errors);
+}
+
+void bench_report_clear_progress(void)
+{
+	if (isatty(STDERR_FILENO))
+		fputs("\r\033[K", stderr);
+}
+
+/* ---- JSON ------------------------------------------------------------------------------------ */
+
+static void put_optional(struct json *j, const char *key, bool is_known, double value)
+{
+	if (is_known)
+		json_f64(j, key, value);
+	else
+		json_str(j, key, (struct str){ 0 });
+}
+
+static void put_latency(struct json *j, const char *key, const struct bench_histogram *h)
+{
+	if (h->count == 0) {
+		put_optional(j, key, false, 0);
+		return;
+	}
+	json_object(j, key);
+	for (size_t i = 0; i < ARRAY_LEN(quantiles); i++)
+		json_i64(j, quantiles[i].key, bench_histogram_get_quantile(h, quantiles[i].share));
+	json_close(j);
+}
+
+static void print_json(const struct bench_cluster *c, const struct bench_options *o,
+		       const struct bench_result *r)
+{
+	static const char *const ends[] = { "duration", "signal", "max-bytes", "error" };
+	bool reads = o->mode == BENCH_CONSUME;
+	struct json j = { 0 };
+
+	json_object(&j, NULL);
+	json_str(&j, "kind", STR("Benchmark"));
+	json_i64(&j, "version", 1);
+	json_str(&j, "mode", str_of(mode_names[o->mode]));
+	json_str(&j, "topic", str_of(c->topic));
+	json_i64(&j, "partitions", c->n_partitions);
+	json_i64(&j, "replication_factor", c->replication_factor);
+	json_i64(&j, "connections", r->connections);
+	json_i64(&j, "in_flight", reads ? 1 : o->in_flight);
+	put_optional(&j, "acks", !reads, o->acks);
+	put_optional(&j, "record_bytes", !reads || o->owns_topic, o->record_bytes);
+	json_i64(&j, "batch_bytes", o->batch_bytes);
+	put_optional(&j, "target_records_per_s", o->rate > 0, o->rate);
+	json_str(&j, "ended_by", str_of(ends[r->end]));
+	json_bool(&j, "warmed_up", r->has_warmed_up);
+	json_f64(&j, "seconds", (double)r->elapsed_us / 1e6);
+	json_i64(&j, "requests", r->requests);
+	json_i64(&j, "records", r->records);
+	json_i64(&j, "bytes", r->bytes);
+	json_f64(&j, "records_per_s", per_second(r->records, r->elapsed_us));
+	json_f64(&j, "bytes_per_s", per_second(r->bytes, r->elapsed_us));
+	json_str(&j, "latency_from", o->rate > 0 ? STR("schedule") : STR("send"));
+	put_latency(&j, "latency_us", &r->latency);
+	put_latency(&j, "ack_latency_us", &r->ack_latency);
+	json_i64(&j, "unsent", r->unsent);
+	json_i64(&j, "unfinished", r->unfinished);
+	json_i64(&j, "throttled", r->throttled);
+	json_i64(&j, "errors", r->errors);
+	json_object(&j, "errors_by_name");
+	for (int i = 0; i < r->n_error_kinds; i++)
+		json_i64(&j, r->error_kinds[i].name, r->error_kinds[i].count);
+	json_close(&j);
+	json_i64(&j, "leader_changes", r->leader_changes);
+	json_i64(&j, "total_bytes", r->total_bytes);
+	json_i64(&j, "first_response_us", r->first_response_us);
+	json_f64(&j, "client_cpu_s", (double)r->cpu_us / 1e6);
+	json_f64(&j, "client_cpu_share", get_share(r, r->cpu_us));
+	json_f64(&j, "client_cpu_wait_share", get_share(r, r->cpu_wait_us));
+	json_bool(&j, "client_limited", is_client_limited(r));
+	json_close(&j);
+	json_end(&j);
+}
+
+/* ---- for people ------------------------------------------------------------------------------ */
+
+static void print_latency(const char *title, const struct bench_histogram *h)
+{
+	if (h->count == 0)
+		return;
+	printf("%-13s", title);
+	for (size_t i = 0; i < ARRAY_LEN(quantiles); i++)
+		printf("%s%s %.2f ms", i ? ", " : "", quantiles[i].title,
+		       (double)bench_histogram_get_quantile(h, quantiles[i].share) / 1e3);
+	putchar('\n');
+}
+
+static void print_load(const struct bench_cluster *c, const struct bench_options *o,
+		       const struct bench_result *r)
+{
+	printf("%-13s%s: partitions %d, replication factor %d\n", "Topic",
+	       text_of_user(c->cli, c->topic), c->n_partitions, c->replication_factor);
+	if (o->rate > 0)
+		printf("%-13s%s at %.0f records/s", "Load", mode_names[o->mode], o->rate);
+	else
+		printf("%-13s%s flat out", "Load", mode_names[o->mode]);
+	printf(": connections %d, ", r->connections);
+	if (o->mode == BENCH_CONSUME)
+		printf("fetches of up to %d B\n", o->batch_bytes);
+	else
+		printf("in flight %d each, batches of %d x %d B, acks=%s\n", o->in_flight,
+		       r->batch_records, o->record_bytes,
+		       o->acks < 0 ? "all"
+		       : o->acks   ? "1"
+				   : "0");
+}
+
+static void print_notes(const struct bench_cluster *c, const struct bench_options *o,
+			const struct bench_result *r)
+{
+	puts(o->rate > 0 ? "\nLatency counts from the time at which a request was due, so stalls "
+			   "count in full."
+			 : "\nFlat out, latency counts from the send: it mostly shows the queue of "
+			   "requests in\n"
+			   "flight, and a stall delays only those. Use --rate for the latency at a "
+			   "given load.");
+	if (o->acks == 0)
+		puts("With acks=0 a batch counts as written when it is sent; it may still be "
+		     "lost.");
+	if (r->end == BENCH_END_MAX_BYTES)
+		printf("The run ended early, after writing %s; --max-bytes raises this limit.\n",
+		       text_of_bytes(c->cli, o->max_bytes));
+	if (r->end == BENCH_END_SIGNAL)
+		puts("The run was interrupted.");
+	if (!r->has_warmed_up)
+		puts("These figures are from the warm-up.");
+	if ((double)r->requests < REACHED_SHARE * (double)(r->requests + r->unsent))
+		printf("The rate was not reached: %lld requests were due and never sent. They "
+		       "count\n"
+		       "with the time that they had waited at the end.\n",
+		       (long long)r->unsent);
+	if (r->throttled)
+		printf("A quota throttled %lld responses.\n", (long long)r->throttled);
+	if (is_client_limited(r))
+		puts("The client was the limit: it was hardly ever idle, so the cluster may be "
+		     "faster.\n"
+		     "Run it on a machine with a free core, or run several at once.");
+}
+
+void bench_report_print(const struct bench_cluster *c, const struct bench_options *o,
+			const struct bench_result *r)
+{
+	if (!out_is_for_people(c->cli)) {
+		print_json(c, o, r);
+		return;
+	}
+	print_load(c, o, r);
+	printf("%-13s%.0f records/s, %.1f MB/s (%lld records in %.1f s)\n", "Throughput",
+	       per_second(r->records, r->elapsed_us), per_second(r->bytes, r->elapsed_us) / 1e6,
+	       (long long)r->records, (double)r->elapsed_us / 1e6);
+	print_latency(o->mode == BENCH_LATENCY ? "End to end" : "Latency", &r->latency);
+	print_latency("Acknowledged", &r->ack_latency);
+	printf("%-13s%lld", "Errors", (long long)r->errors);
+	for (int i = 0; i < r->n_error_kinds; i++)
+		printf("%s%s %lld", i ? ", " : ": ", r->error_kinds[i].name,
+		       (long long)r->error_kinds[i].count);
+	if (r->leader_changes)
+		printf("; leader changes: %lld", (long long)r->leader_changes);
+	printf("\n%-13s%.0f%% of one core; it waited for a core %.0f%% of the time\n", "Client CPU",
+	       100 * get_share(r, r->cpu_us), 100 * get_share(r, r->cpu_wait_us));
+	print_notes(c, o, r);
+}
