@@ -66,8 +66,11 @@ def read_ends(c, topic):
 def wait_for_records(c, topic, more):
     """In every partition."""
     before = wait_for(lambda: read_ends(c, topic), 60, "offsets")
-    wait_for(lambda: (now := read_ends(c, topic)) and all(b >= a + more for a, b in zip(before, now, strict=True)), 60,
-             f"{more} more records in each partition of {topic}")
+
+    def has_grown():
+        now = read_ends(c, topic)
+        return len(now) == len(before) and all(b >= a + more for a, b in zip(before, now, strict=True))
+    wait_for(has_grown, 60, f"{more} more records in each partition of {topic}")
 
 
 def consume_some(c, *args):
@@ -83,7 +86,7 @@ def consume_some(c, *args):
 def every_mode_reports_and_leaves_no_topic():
     documented = re.search(r"`(Benchmark\{.*\})`", subprocess.check_output([WEIR, "reference"], text=True))[1]
     small = ("--max-bytes", "300kB", *ENDLESS)
-    with Cluster(brokers=2) as c:
+    with Cluster(brokers=2, controller_conf=NEVER_FENCED) as c:
         runs = [summarize(c, "produce", *small), summarize(c, "produce", "--acks", "0", *small),
                 summarize(c, "latency", "--connections", "1", "-p", "5", *small),
                 consume_some(c, "--max-bytes", "1MB"),
@@ -131,13 +134,13 @@ def a_named_topic_needs_confirmation_and_gets_what_is_reported():
 @test
 def a_stall_shows_in_the_percentiles_at_a_fixed_rate():
     """Only one request is in flight during the pause: alone it would be less than 1% of the samples."""
-    one = ("t", "--yes", "--connections", "1", "--in-flight", "1", "-o", "json", *GENTLE)
+    one = ("--yes", "--connections", "1", "--in-flight", "1", "-o", "json", *GENTLE)
     with Cluster(brokers=1, controller_conf=NEVER_FENCED) as c:
-        c.weir("topics", "create", "t", "-p", "1")
-        with (running(c, "produce", *one) as produce, running(c, "latency", *one) as latency,
-              running(c, "produce", *one, "--timeout", "5") as given_up):
-            wait_for(lambda: all(has_started(c, p) for p in (produce, latency, given_up)), 60, "three runs")
-            wait_for_records(c, "t", 900)
+        c.weir("topics", "create", "a", "b", "c", "-p", "1")
+        with (running(c, "produce", "a", *one) as produce, running(c, "latency", "b", *one) as latency,
+              running(c, "produce", "c", *one) as given_up):
+            for topic in "abc":
+                wait_for(lambda topic=topic: sum(read_ends(c, topic)) >= 300, 60, f"300 records in {topic}")
             c.pause(1)
             try:
                 time.sleep(2)    # the stall itself
@@ -148,13 +151,6 @@ def a_stall_shows_in_the_percentiles_at_a_fixed_rate():
         for got in (*runs, unfinished):
             expect(got["latency_us"]["p99"] >= 1000000, f"the stall is missing: {got}")
         expect(unfinished["unfinished"] and unfinished["unsent"], f"a stall beyond the end: {unfinished}")
-
-
-def has_started(c, process):
-    """The event loop exists, so the topic was described and signals are handled."""
-    expect_eq(process.poll(), None, f"exit code of a run against {c.bootstrap}")
-    with open(f"/proc/{process.pid}/status") as f:
-        return int(re.search(r"SigBlk:\s*(\w+)", f.read())[1], 16) >> (signal.SIGINT - 1) & 1
 
 
 @test
