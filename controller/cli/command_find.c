@@ -125,6 +125,7 @@ const char *flag_example(const struct flag *f)
 		{ "SECONDS", "30" },
 		{ "SEPARATOR", ":" },
 		{ "SIDE", "leader" },
+		{ "SIZE", "64KiB" },
 		{ "TIME", "60s" },
 		{ "TOPIC,...", "orders" },
 		{ "TOPIC-PARTITION", "orders-0" },

@@ -24,6 +24,7 @@
 	X(trash_commands)                                                                          \
 	X(local_commands)                                                                          \
 	X(chaos_commands)                                                                          \
+	X(bench_commands)                                                                          \
 	X(events_commands)                                                                         \
 	X(debug_commands)                                                                          \
 	X(profile_commands)                                                                        \

@@ -95,7 +95,7 @@ CHANGES = (
 # a quorum that is lost is in recover.py, Kafka's directories are in adopt.py, backups in backup.py.
 ELSEWHERE = {"profile show", "quorum recover", "storage adopt", "partitions resolve",
              "backup create", "backup list", "backup verify", "backup restore",
-             "chaos run", "chaos check"}    # chaos_run.py
+             "chaos run", "chaos check", "bench produce", "bench consume", "bench latency"}    # chaos_run.py, bench.py
 
 
 def sections():
