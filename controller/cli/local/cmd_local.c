@@ -6,6 +6,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/local/local.h"
+#include "controller/cli/local/local_console.h"
 #include "controller/cli/local/local_secure.h"
 #include "controller/cli/local/local_view.h"
 #include "controller/cli/base/out.h"
@@ -25,7 +26,7 @@
 
 /* ---- status -------------------------------------------------------------------------------- */
 
-static void status_row(struct out *o, const struct local_node *n)
+static void status_row(struct out *o, const struct local_node *n, const char *console)
 {
 	static const char *const states[] = { "down", "running", "paused" };
 	static const enum out_color colors[] = { OUT_RED, OUT_PLAIN, OUT_YELLOW };
@@ -47,16 +48,21 @@ static void status_row(struct out *o, const struct local_node *n)
 	out_z(o, arena_printf(&o->cli->mem, "127.0.0.1:%d", n->port).at);
 	out_z(o, n->dir);
 	out_z(o, n->log);
+	if (console)
+		out_z(o, console);
+	else
+		out_none(o);
 }
 
 bool local_tell_nodes(struct local *l)
 {
 	static const struct out_column columns[] = {
-		{ "NODE", "id", OUT_RIGHT },       { "ROLE", "role", OUT_LEFT },
-		{ "STATE", "state", OUT_LEFT },    { "PID", "pid", OUT_RIGHT },
-		{ "RSS", "rss_bytes", OUT_RIGHT }, { "UPTIME", "uptime_ms", OUT_RIGHT },
-		{ "PORT", "port", OUT_RIGHT },     { "ADDRESS", "address", OUT_WIDE },
-		{ "DIRECTORY", "dir", OUT_WIDE },  { "LOG", "log", OUT_LEFT },
+		{ "NODE", "id", OUT_RIGHT },        { "ROLE", "role", OUT_LEFT },
+		{ "STATE", "state", OUT_LEFT },     { "PID", "pid", OUT_RIGHT },
+		{ "RSS", "rss_bytes", OUT_RIGHT },  { "UPTIME", "uptime_ms", OUT_RIGHT },
+		{ "PORT", "port", OUT_RIGHT },      { "ADDRESS", "address", OUT_WIDE },
+		{ "DIRECTORY", "dir", OUT_WIDE },   { "LOG", "log", OUT_LEFT },
+		{ "CONSOLE", "console", OUT_LEFT },
 	};
 	bool all_run = true;
 	struct out o;
@@ -64,7 +70,7 @@ bool local_tell_nodes(struct local *l)
 	local_look(l);
 	out_begin(&o, l->cli, "LocalNodeList", columns, ARRAY_LEN(columns));
 	for (int i = 0; i < l->n_nodes; i++) {
-		status_row(&o, &l->nodes[i]);
+		status_row(&o, &l->nodes[i], local_console_url(l, &l->nodes[i]));
 		all_run &= l->nodes[i].state == LOCAL_RUNNING;
 	}
 	out_end(&o);
@@ -346,7 +352,7 @@ static int cmd_local_purge(struct cli *cli)
 
 #define JSON_LOCAL_NODES                                                                           \
 	"LocalNodeList[id:int role:str state:str pid:int? rss_bytes:int? uptime_ms:int? port:int " \
-	"address:str dir:str log:str]"
+	"address:str dir:str log:str console:str?]"
 #define JSON_LOCAL_CHANGES "LocalChangeList[id:int role:str done:str pid:int? took_ms:int?]"
 
 const struct cmd local_commands[] = {
@@ -356,7 +362,8 @@ const struct cmd local_commands[] = {
 	  .flags = { FLAGS_LOCAL } },
 	{ "local up", "", 0, 0, "start a cluster on this machine, or restart its stopped nodes",
 	  "Needs neither root nor containers. Data, logs and pid files are kept in one directory\n"
-	  "and survive weir local down.",
+	  "and survive weir local down. Each broker serves the console on a free port of\n"
+	  "127.0.0.1, unless its http.listener is set; an empty value disables the console.",
 	  "weir local up\nweir local up -n 5 --config log.retention.hours=1",
 	  .json = JSON_LOCAL_NODES, .run = cmd_local_up,
 	  .flags = { { "brokers", 'n', "N",

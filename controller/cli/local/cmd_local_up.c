@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/local/local.h"
+#include "controller/cli/local/local_console.h"
 #include "controller/cli/local/local_files.h"
 #include "controller/cli/local/local_secure.h"
 #include "controller/cli/local/local_view.h"
@@ -575,6 +576,7 @@ static void print_welcome(struct local *l, int64_t controller_ms, int64_t broker
 
 	print_role(l, "controller ", false, controller_ms);
 	print_role(l, "brokers    ", true, brokers_ms);
+	local_console_print(l, where);
 	printf("data        %s\n", l->dir);
 	if (l->is_secure)
 		printf("clients     %s/client.properties, kcat.conf   for the user admin\n",
@@ -618,4 +620,5 @@ static void print_back(struct local *l, const struct before *before, int64_t too
 	else
 		printf(" in %s; %d other%s up\n", text_of_duration(l->cli, took_ms), others,
 		       others == 1 ? " was" : "s were");
+	local_console_print(l, dir_flag(l));
 }

@@ -2,7 +2,7 @@
  *
  *   DIR/cluster.properties             marks the directory as ours; shape of the cluster
  *   DIR/broker-1/broker.properties     what weir-broker is started with
- *   DIR/broker-1/{data/,broker.log,pid}
+ *   DIR/broker-1/{data/,broker.log,pid,console}
  *   DIR/controller-101/...             the same for controllers
  *   DIR/secure/...                     keys, where it was made with --secure
  *

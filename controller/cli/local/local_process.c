@@ -6,6 +6,7 @@
 #include "common/base/text.h"
 #include "controller/cli/base/files.h"
 #include "controller/cli/local/local.h"
+#include "controller/cli/local/local_console.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -153,10 +154,12 @@ static const char *program_of(struct local *l, const struct local_node *n)
 }
 
 /* Runs in the child; comes back only when the program cannot be started. */
-static void become(const char *program, const struct local_node *n, bool is_secure, int log_fd)
+static void become(const char *program, const struct local_node *n, bool is_secure, int log_fd,
+		   struct console_port *console)
 {
 	int null_fd = open("/dev/null", O_RDONLY);
-	char *argv[] = { (char *)(uintptr_t)program, (char *)(uintptr_t)n->config, NULL };
+	char *argv[] = { (char *)(uintptr_t)program, (char *)(uintptr_t)n->config,
+			 console->number ? console->option : NULL, NULL };
 
 	setsid();
 	if (is_secure)
@@ -166,6 +169,7 @@ static void become(const char *program, const struct local_node *n, bool is_secu
 	    dup2(log_fd, STDERR_FILENO) < 0)
 		return;
 	close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
+	local_console_inherit(console);
 	execvp(program, argv);
 }
 
@@ -194,16 +198,18 @@ int local_start(struct local *l, struct local_node *n)
 	const char *program = program_of(l, n);
 	int log_fd = open(n->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
 	int why[2], failed = 0, code;
+	struct console_port console;
 	pid_t pid;
 
 	if (log_fd < 0)
 		return cli_fail(l->cli, CLI_FAILED, "%s: %s", n->log, strerror(errno));
 	n->log_from = i64_max(0, lseek(log_fd, 0, SEEK_END));
 	ASSERT(pipe2(why, O_CLOEXEC) == 0);
+	local_console_reserve(l, n, &console);
 	fflush(NULL);
 	pid = fork();
 	if (pid == 0) {
-		become(program, n, l->is_secure, log_fd);
+		become(program, n, l->is_secure, log_fd, &console);
 		failed = errno;
 		_exit(write(why[1], &failed, sizeof(failed)) == sizeof(failed) ? 127 : 126);
 	}
@@ -216,6 +222,7 @@ int local_start(struct local *l, struct local_node *n)
 				program, strerror(pid < 0 ? errno : failed));
 	else
 		code = record_pid(l, n, pid);
+	local_console_commit(l, n, &console);
 	close(why[0]);
 	return code;
 }

@@ -3,6 +3,7 @@
  * Each partition has its own directory, and on a file system mounted with discard each removal
  * waits for milliseconds.  Several processes therefore remove directories in parallel. */
 #include "controller/cli/local/local.h"
+#include "controller/cli/local/local_console.h"
 #include "controller/cli/local/local_secure.h"
 
 #include <dirent.h>
@@ -171,6 +172,7 @@ int local_remove(struct local *l, bool keep_logs)
 		unlink(l->nodes[i].config);
 		unlink(l->nodes[i].log);
 		unlink(l->nodes[i].pid_file);
+		unlink(local_console_file(l, &l->nodes[i]));
 		rmdir(l->nodes[i].dir);
 	}
 	unlink(local_marker(l));
