@@ -6,6 +6,7 @@
 
 #include "broker/api/admin/stalled_producers.h"
 #include "broker/api/handlers.h"
+#include "broker/client/client_label.h"
 #include "common/meta/as_kafka.h"
 #include "kafka/apis.h"
 
@@ -29,6 +30,8 @@ enum api_ret handle_api_versions(struct req *q)
 		out->error_code = KERR_REBOOTSTRAP_REQUIRED;
 	else
 		fill(q, out);
+	if (out->error_code != KERR_INVALID_REQUEST)
+		client_label_set_software(q, in->client_software_name, in->client_software_version);
 	return API_DONE;
 }
 

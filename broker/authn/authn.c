@@ -104,6 +104,11 @@ uint32_t authn_frame_max(const struct client *c)
 				  : c->home->shard->broker->conf->request_bytes_max);
 }
 
+bool authn_has_principal(const struct authn *l)
+{
+	return l->state == AUTHN_DONE || l->is_again;
+}
+
 bool authn_is_peer(const struct authn *l)
 {
 	return l->state == AUTHN_DONE && l->is_peer;

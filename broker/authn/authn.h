@@ -29,6 +29,7 @@ bool authn_is_peer(const struct authn *);
 
 /* What comes now has no header: it is read as a SaslAuthenticate. */
 bool authn_is_bare(const struct authn *);
+bool authn_has_principal(const struct authn *); /* also while it authenticates again */
 must_check enum err authn_read_bare(struct req *);
 void authn_reply_bare(struct req *);
 

@@ -35,6 +35,17 @@ struct caller *caller_from(struct env *env, struct conn *conn, struct str certif
 	return caller_new(who);
 }
 
+int32_t caller_port(struct env *env, struct conn *conn)
+{
+	char name[80] = "";
+	const char *colon;
+	int32_t port;
+
+	env->peers->name(conn, name, sizeof(name));
+	colon = strrchr(name, ':');
+	return colon && !parse_i32(str_of(colon + 1), &port) ? port : 0;
+}
+
 struct str caller_user(const struct caller *c)
 {
 	struct str name = c->who.principal, type;

@@ -21,6 +21,7 @@ struct caller {
 struct caller *caller_new(struct who); /* a copy */
 /* Who has come by this connection; certificate: his name in it, null without one. */
 struct caller *caller_from(struct env *, struct conn *, struct str certificate);
+int32_t caller_port(struct env *, struct conn *); /* the client's own; 0: unknown */
 struct str caller_user(const struct caller *); /* "alice" of User:alice */
 struct caller *caller_get(struct caller *);
 void caller_put(struct caller *);

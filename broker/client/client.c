@@ -16,6 +16,7 @@
 #include <stdatomic.h>
 
 #include "broker/client/quota/charge.h"
+#include "broker/client/client_label.h"
 #include "broker/client/client_limits.h"
 #include "broker/authn/authn.h"
 #include "broker/client/authz.h"
@@ -106,7 +107,8 @@ void clients_accept(void *arg, struct env *env, struct conn *conn)
 	c = mem_alloc(sizeof(*c));
 	c->home = s->clients;
 	c->conn = conn;
-	c->heard_ms = env_mono_ms(env);
+	c->heard_ms = c->connected_ms = env_mono_ms(env);
+	c->port = caller_port(env, conn);
 	c->listener = listener_of(s, conn);
 	c->caller = caller_from(env, conn, (struct str){ 0 });
 	list_init(&c->started);
@@ -232,6 +234,7 @@ static void client_free(struct client *c)
 		}
 	}
 	authn_free(c->authn);
+	mem_free(c->label);
 	caller_put(c->caller);
 	mem_free(c);
 }
@@ -463,7 +466,10 @@ static void start(struct req *q)
 		q->state = REQ_DONE;
 	else
 		charge_wait(q);
-	if (c->state == CLIENT_NEW && !is_greeting(q->head.api_key))
+	if (c->state != CLIENT_NEW)
+		return;
+	client_label_set_id(c, q->head.client_id);
+	if (!is_greeting(q->head.api_key))
 		client_turn(c, CLIENT_AT_HOME);
 }
 

@@ -51,6 +51,9 @@ struct client {
 	struct client_ip *ip; /* client_limits.h; NULL: not counted */
 	struct caller *caller;
 	struct authn *authn; /* NULL: the listener does not use SASL */
+	struct client_label *label; /* NULL: no request has started yet */
+	int64_t connected_ms;
+	int32_t port; /* of its end of the connection */
 	struct clients *home;
 	struct conn *conn;
 	int32_t listener;  /* index in broker_conf.listener */

@@ -123,7 +123,8 @@ static bool is_of_broker(const struct req *q)
 static bool is_free(int16_t key)
 {
 	return key == API_SASL_HANDSHAKE || key == API_SASL_AUTHENTICATE ||
-	       key == API_WEIR_CONTROL || key == API_WEIR_COMPACTION || key == API_WEIR_STORAGE;
+	       key == API_WEIR_CONTROL || key == API_WEIR_COMPACTION || key == API_WEIR_STORAGE ||
+	       key == API_WEIR_CLIENTS;
 }
 
 /* What a broker passes on has another caller than its connection.  Where clients log in brokers do,
