@@ -9,6 +9,7 @@
 	X(partitions_commands)                                                                     \
 	X(leaders_commands)                                                                        \
 	X(users_commands)                                                                          \
+	X(clients_commands)                                                                        \
 	X(quotas_commands)                                                                         \
 	X(groups_commands)                                                                         \
 	X(txn_commands)                                                                            \
@@ -41,6 +42,8 @@ const struct flag global_flags[] = {
 	  "connect to a controller directly (default: WEIR_CONTROLLER)" },
 	{ "command-config", 0, "FILE",
 	  "Kafka client properties for TLS and SASL (default: WEIR_COMMAND_CONFIG)" },
+	{ "profile", 0, "NAME",
+	  "use this profile's address and credentials (default: WEIR_PROFILE, the current one)" },
 	{ "saved", 0, "FILE", "read the metadata from a file of weir metadata snapshot save" },
 	{ "output", 'o', "FORMAT",
 	  "table, wide, json, jsonl, csv, name; kafka for topics list and describe" },

@@ -4,6 +4,7 @@
  * not wait: after COMPLETE_MS the process ends without a word, as it does when anything goes
  * wrong. */
 #include "common/base/text.h"
+#include "controller/cli/client/profile_store.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/groups.h"
 #include "controller/cli/local/local.h"
@@ -51,11 +52,12 @@ int cmd_complete(struct cli *cli)
 	return CLI_OK;
 }
 
-/* -b and --controller on the line that is being typed say which cluster's names are meant. */
+/* The flags on the line that is being typed say which cluster's names are meant. */
 static void take_target(struct cli *cli, const struct flag *f, const char *value)
 {
 	if (cli->n_given < CLI_GIVEN_MAX &&
-	    (strcmp(f->name, "bootstrap") == 0 || strcmp(f->name, "controller") == 0)) {
+	    (strcmp(f->name, "bootstrap") == 0 || strcmp(f->name, "controller") == 0 ||
+	     strcmp(f->name, "profile") == 0)) {
 		cli->given[cli->n_given].name = f->name;
 		cli->given[cli->n_given++].value = value;
 	}
@@ -146,6 +148,16 @@ static void complete_flags(const struct words *w)
 	}
 }
 
+static void offer_profiles(const struct words *w)
+{
+	const char **names;
+	int n = profile_list(w->cli, &names);
+
+	offer(w, PROFILE_DEFAULT, "");
+	for (int i = 0; i < n; i++)
+		offer(w, names[i], "");
+}
+
 static void complete_value(const struct words *w)
 {
 	static const char *const formats[] = { "table", "wide", "json", "jsonl",
@@ -156,6 +168,8 @@ static void complete_value(const struct words *w)
 		offer(w, formats[i], "");
 	for (size_t i = 0; strcmp(w->open->name, "color") == 0 && i < ARRAY_LEN(colors); i++)
 		offer(w, colors[i], "");
+	if (strcmp(w->open->name, "profile") == 0)
+		offer_profiles(w);
 }
 
 /* ---- names ----------------------------------------------------------------------------------- */
@@ -270,6 +284,7 @@ static void complete_args(const struct words *w)
 	switch (w->cmd->complete) {
 	case COMPLETE_NOTHING:
 	case COMPLETE_FILES: break;
+	case COMPLETE_PROFILES: offer_profiles(w); break;
 	case COMPLETE_NODES: offer_nodes(w); break;
 	case COMPLETE_COMMANDS: complete_words(w, w->named); break;
 	case COMPLETE_SHELLS:

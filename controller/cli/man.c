@@ -173,6 +173,7 @@ static void print_whole(void)
 	     ".It Ev WEIR_BOOTSTRAP\nThe default for\n.Fl Fl bootstrap .\n"
 	     ".It Ev WEIR_CONTROLLER\nThe default for\n.Fl Fl controller .\n"
 	     ".It Ev WEIR_COMMAND_CONFIG\nThe default for\n.Fl Fl command-config .\n"
+	     ".It Ev WEIR_PROFILE\nThe default for\n.Fl Fl profile .\n"
 	     ".It Ev WEIR_LOCAL_DIR\nThe default for\n.Fl Fl dir .\n"
 	     ".It Ev NO_COLOR\nTurns colors off when it is set and not empty.\n.El");
 	print_exits();

@@ -6,6 +6,7 @@
 #include "controller/cli/base/cli.h"
 #include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/client_tls.h"
+#include "controller/cli/client/connection_pool.h"
 #include "controller/cli/compat/compat.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/watch.h"
@@ -33,9 +34,13 @@ int cli_main(int argc, char **argv)
 			   .wait_ms = TIMEOUT_DEFAULT_MS,
 			   .program = argc > 0 && strchr(argv[0], '/') ? argv[0] : "weir" };
 	const struct compat_tool *tool = compat_tool(argc > 0 ? argv[0] : "weir");
+	struct arena conf_mem;
 	int code;
 
 	arena_init(&cli.mem, MEMORY_BYTES_MAX);
+	arena_init(&conf_mem, MEMORY_BYTES_MAX);
+	cli.conf_mem = &conf_mem;
+	cli.connections = connection_pool_new();
 	cli.bufs = bufpool_new(KEEP_BYTES);
 	if (tool)
 		code = compat_main(&cli, tool, argc, argv);
@@ -46,7 +51,9 @@ int cli_main(int argc, char **argv)
 		code = CLI_USAGE;
 	code = flush_answer(&cli, code);
 	link_close(cli.link);
+	connection_pool_free(cli.connections);
 	client_tls_free(&cli);
+	arena_fini(&conf_mem);
 	bufpool_free(cli.bufs);
 	arena_fini(&cli.mem);
 	return code;

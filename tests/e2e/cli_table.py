@@ -30,6 +30,7 @@ LOOKS = {
     "txn describe": ["w"], "topics compaction": [], "storage usage": ["--by", "dir"],
     "isr list": [], "isr describe": ["t-0"], "isr history": ["t-0"], "replicas status": [],
     "configs get": ["topics/t"], "configs list": ["topics/t"], "configs describe": ["topics/t"],
+    "clients list": [],
     "quotas list": [], "quotas top": ["--interval", "100ms"],
     "users list": [], "acls list": [], "acls test": ["alice", "read", "topics/t"], "acls explain": ["alice", "topics/t"],
     "quorum describe": [], "quorum status": [], "quorum replication": [],
@@ -54,6 +55,8 @@ CHANGES = (
     ("trash purge", ["junk", "--yes"]),
     ("topics compact", ["table"]),
     ("groups reset-offsets", ["g", "--to", "earliest", "--yes"]),
+    ("groups remove-member", ["g", "--all", "--yes"]),
+    ("groups delete-offsets", ["g", "t", "--yes"]),
     ("groups import", ["OFFSETS", "--yes"]),
     ("groups delete", ["g", "--yes"]),
     ("txn abort", ["w", "--yes"]),
@@ -93,6 +96,7 @@ CHANGES = (
 # a quorum that is lost is in recover.py, Kafka's directories are in adopt.py, backups in backup.py.
 ELSEWHERE = {"profile show", "quorum recover", "storage adopt", "partitions resolve",
              "backup create", "backup list", "backup verify", "backup restore"}
+ELSEWHERE |= {"profile list", "profile describe", "profile delete"}    # profiles.py has a state directory of its own
 
 
 def sections():

@@ -106,5 +106,18 @@ def the_released_command_asks_new_servers():
                 table.answer(c, OLD, path, args)
 
 
+@test
+def clients_list_names_released_brokers():
+    c = Cluster(brokers=2)
+    c.program = OLD_WEIR
+    with c:
+        c.program = WEIR
+        c.restart(1)
+        done = c.weir("clients", "list", "--columns", "broker", "--no-headers", check=False)
+        expect_eq((done.returncode, set(done.stdout.split())), (4, {"1"}), f"exit code and brokers ({done.stderr})")
+        expect("broker 2 runs an older release" in done.stderr, done.stderr)
+        expect(c.nodes[1]["console"] and not c.nodes[2]["console"], f"consoles: {c.nodes}")
+
+
 if __name__ == "__main__":
     main()

@@ -51,6 +51,7 @@ enum complete {
 	COMPLETE_NODES,   /* of the local cluster */
 	COMPLETE_PATHS,   /* of the metadata: "/topics/orders" */
 	COMPLETE_COMMANDS,
+	COMPLETE_PROFILES,
 	COMPLETE_SHELLS,
 	COMPLETE_FILES, /* the shell does it */
 };
@@ -78,6 +79,8 @@ struct cmd {
 
 #define CLI_ARGS_MAX 256
 #define CLI_GIVEN_MAX 128
+#define CLI_PROFILE_MAX 64
+struct connection_pool;
 struct cli_link;
 struct cli_authn;
 struct tls_context;
@@ -104,6 +107,10 @@ struct cli {
 	const char *conf_path, *conf_scope;
 	struct tls_context *tls; /* client_tls.h; NULL: in the clear */
 	struct cli_authn *authn; /* client_authn.h; NULL: without SASL */
+	char current_profile[CLI_PROFILE_MAX + 1]; /* profile_store.h; empty: none was chosen */
+	char profile[CLI_PROFILE_MAX + 1]; /* the named profile that this command uses, or empty */
+	struct arena *conf_mem; /* for the properties, which outlive resets of mem; NULL: mem */
+	struct connection_pool *connections; /* NULL: connections are not reused */
 	struct arena mem;
 	struct bufpool *bufs;
 	struct cli_link *link; /* to the control plane; NULL until link_call needs it */

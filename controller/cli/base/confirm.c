@@ -13,18 +13,21 @@ int confirm(struct cli *cli, const char *what, const char *name, const char *und
 {
 	const char *end =
 		undo ? arena_printf(&cli->mem, "%s undoes it", undo).at : "it cannot be undone";
+	const char *target =
+		cli->profile[0] ? arena_printf(&cli->mem, "%s (profile %s)", name, cli->profile).at
+				: name;
 	char line[512];
 
 	if (cli_switch(cli, "yes"))
 		return CLI_OK;
 	if (!isatty(STDIN_FILENO))
-		return cli_fail(cli, CLI_UNSAFE, "%s %s: %s; add --yes to confirm", what, name,
+		return cli_fail(cli, CLI_UNSAFE, "%s %s: %s; add --yes to confirm", what, target,
 				end);
-	fprintf(stderr, "%s %s: %s. Type its name to confirm: ", what, name, end);
+	fprintf(stderr, "%s %s: %s. Type its name to confirm: ", what, target, end);
 	if (!fgets(line, sizeof(line), stdin))
 		line[0] = '\0';
 	line[strcspn(line, "\n")] = '\0';
 	if (strcmp(line, name) == 0)
 		return CLI_OK;
-	return cli_fail(cli, CLI_UNSAFE, "%s %s: not confirmed, nothing was changed", what, name);
+	return cli_fail(cli, CLI_UNSAFE, "%s %s: not confirmed, nothing was changed", what, target);
 }

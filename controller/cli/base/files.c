@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -123,6 +124,31 @@ enum err file_write_new(const char *path, struct str text)
 	e = fill(f, text);
 	if (e)
 		unlink(path);
+	return e;
+}
+
+enum err file_write_private(const char *path, struct str text, bool may_overwrite)
+{
+	char temporary[PATH_BYTES];
+	struct text t;
+	enum err e = ERR_OK;
+	ssize_t written = 0;
+	int fd;
+
+	text_init(&t, temporary, sizeof(temporary));
+	text_printf(&t, "%s.XXXXXX", path);
+	if (t.cut)
+		return ERR_LIMIT;
+	if ((fd = mkostemp(temporary, O_CLOEXEC)) < 0)
+		return err_of(errno);
+	for (size_t at = 0; at < text.n && written >= 0; at += (size_t)written)
+		written = write(fd, text.at + at, text.n - at);
+	if (written < 0 || fsync(fd) != 0 ||
+	    (may_overwrite ? rename(temporary, path) : link(temporary, path)) != 0)
+		e = errno == EEXIST ? ERR_EXISTS : err_of(errno);
+	close(fd);
+	if (e || !may_overwrite)
+		unlink(temporary);
 	return e;
 }
 

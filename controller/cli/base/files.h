@@ -10,6 +10,8 @@ must_check enum err file_read_text(struct cli *, const char *path, struct str *)
 must_check enum err file_write_all(const char *path, struct str);
 /* Where somebody chose the name: ERR_EXISTS when anything has it already. */
 must_check enum err file_write_new(const char *path, struct str);
+/* For secrets: mode 0600, synced, and whole or not at all.  ERR_EXISTS: it may not be replaced. */
+must_check enum err file_write_private(const char *path, struct str, bool may_overwrite);
 must_check enum err dirs_make(const char *path); /* and its parents */
 /* The last value of `key` in a .properties text, in cli->mem; null: not there. */
 struct str properties_get(struct cli *, struct str text, const char *key);

@@ -51,14 +51,23 @@ static int ask_twice(struct cli *cli, const char *user, struct str *out)
 	return CLI_OK;
 }
 
-int password_read(struct cli *cli, const char *user, struct str *out)
+static int ask_once(struct cli *cli, const char *user, struct str *out)
+{
+	char line[PASSWORD_BYTES_MAX + 2] = "";
+
+	(void)ask(arena_printf(&cli->mem, "Password of %s: ", user).at, line, sizeof(line));
+	*out = first_line(arena_str(&cli->mem, str_of(line)));
+	return CLI_OK;
+}
+
+static int read_password(struct cli *cli, const char *user, bool is_new, struct str *out)
 {
 	const char *file = cli_flag(cli, "password-file");
 	enum err e = ERR_OK;
 	int code = CLI_OK;
 
 	if (!file && isatty(STDIN_FILENO))
-		code = ask_twice(cli, user, out);
+		code = is_new ? ask_twice(cli, user, out) : ask_once(cli, user, out);
 	else if (!(e = file_read_text(cli, file ? file : "-", out)))
 		*out = first_line(*out);
 	if (e)
@@ -71,4 +80,14 @@ int password_read(struct cli *cli, const char *user, struct str *out)
 			       : "the password is empty: type it, or give it on stdin or in "
 				 "a --password-file");
 	return code;
+}
+
+int password_read(struct cli *cli, const char *user, struct str *out)
+{
+	return read_password(cli, user, true, out);
+}
+
+int password_read_existing(struct cli *cli, const char *user, struct str *out)
+{
+	return read_password(cli, user, false, out);
 }

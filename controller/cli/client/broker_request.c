@@ -1,5 +1,6 @@
 /* broker_request.c - see broker_request.h. */
 #include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/connection_pool.h"
 
 enum err broker_request(struct cli *cli, const struct image_broker *b,
 			const struct kafka_call *call, int64_t timeout_ms)
@@ -12,10 +13,10 @@ enum err broker_request(struct cli *cli, const struct image_broker *b,
 		return ERR_NOT_FOUND;
 	if (cli_flag(cli, "saved"))
 		return ERR_REFUSED;
-	e = kafka_open(&k, cli, kafka_addr(cli, b), deadline_ms);
+	e = connection_pool_take(&k, cli, kafka_addr(cli, b), deadline_ms);
 	if (!e)
 		e = kafka_exchange(&k, call, deadline_ms);
-	kafka_close(&k);
+	connection_pool_return(&k);
 	return e;
 }
 

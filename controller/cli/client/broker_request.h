@@ -3,7 +3,7 @@
 #include "common/meta/image.h"
 #include "controller/cli/client/kafka_client.h"
 
-/* Connects, exchanges one request and closes.  ERR_NOT_FOUND: the broker has no address;
+/* Exchanges one request on a pooled connection.  ERR_NOT_FOUND: the broker has no address;
  * ERR_REFUSED: nothing listens there, or --saved is in use. */
 must_check enum err broker_request(struct cli *, const struct image_broker *,
 				   const struct kafka_call *, int64_t timeout_ms);

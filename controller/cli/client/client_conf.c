@@ -4,50 +4,89 @@
 #include "controller/cli/client/client_keys.h"
 #include "controller/cli/client/client_authn.h"
 #include "controller/cli/client/client_tls.h"
+#include "controller/cli/client/connection_pool.h"
+#include "controller/cli/client/profile_store.h"
 #include "controller/cli/base/files.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 
-static bool use(struct cli *cli, const char *named_by, const char *path)
+static bool apply_text(struct cli *cli, const char *path, struct str text)
 {
-	enum err e = file_read_all(cli, path, &cli->conf);
-
-	if (e) {
-		cli_fail(cli, CLI_USAGE, "%s%s cannot be read: %s", named_by, path, err_text(e));
-		return false;
-	}
+	cli->conf = arena_str(&cli->mem, text);
 	if (!properties_resolve(cli, path, &cli->conf))
 		return false;
-	cli->conf_path = path;
+	cli->conf_path = cli_z(cli, str_of(path));
 	client_keys_warn(path, cli->conf);
 	return client_tls_load(cli) && client_authn_load(cli);
 }
 
-/* They ask controllers, as one of them (client_conf_use_node); what the shell names is for clients,
- * of a local cluster that may be gone, or about to come. */
-static bool is_local(const struct cli *cli)
-{
-	return cli->cmd && strncmp(cli->cmd->path, "local ", 6) == 0; /* NULL: Kafka's tools */
-}
-
-bool client_conf_load(struct cli *cli)
-{
-	const char *flag = cli_flag(cli, "command-config"), *env = getenv("WEIR_COMMAND_CONFIG");
-
-	if (flag)
-		return use(cli, "", flag);
-	if (!env || !*env || is_local(cli))
-		return true;
-	return use(cli, "WEIR_COMMAND_CONFIG=", env);
-}
-
 static void forget(struct cli *cli)
 {
+	connection_pool_clear(cli->connections);
 	client_tls_free(cli);
 	cli->tls = NULL;
 	cli->authn = NULL;
 	cli->conf_path = cli->conf_scope = NULL;
+}
+
+/* cli->mem may belong to a link, a view or a round of --watch, and the properties outlive them. */
+bool client_conf_use_text(struct cli *cli, const char *path, struct str text)
+{
+	struct arena caller = cli->mem;
+	bool is_valid;
+
+	forget(cli);
+	if (cli->conf_mem)
+		cli->mem = *cli->conf_mem;
+	is_valid = apply_text(cli, path, text);
+	if (cli->conf_mem) {
+		*cli->conf_mem = cli->mem;
+		cli->mem = caller;
+	}
+	if (!is_valid) /* so that a second attempt fails too, and does not connect in the clear */
+		forget(cli);
+	return is_valid;
+}
+
+static bool use(struct cli *cli, const char *named_by, const char *path)
+{
+	struct str text;
+	enum err e = file_read_all(cli, path, &text);
+
+	if (!e)
+		return client_conf_use_text(cli, path, text);
+	cli_fail(cli, CLI_USAGE, "%s%s cannot be read: %s", named_by, path, err_text(e));
+	return false;
+}
+
+static bool is_command(const struct cli *cli, const char *prefix)
+{
+	return cli->cmd && /* NULL: Kafka's tools */
+	       strncmp(cli->cmd->path, prefix, strlen(prefix)) == 0;
+}
+
+/* A profile's credentials are loaded together with its address: link_targets.c. */
+bool client_conf_load(struct cli *cli)
+{
+	const char *flag = cli_flag(cli, "command-config"), *env = getenv("WEIR_COMMAND_CONFIG");
+	/* Local commands use a controller's own file (client_conf_use_node); the shell may name
+	 * that of a cluster that is gone, or about to come. */
+	bool is_local = is_command(cli, "local ");
+	struct profile_choice choice;
+
+	profile_load_current(cli);
+	if (is_command(cli, "profile "))
+		return true;
+	choice = profile_choose(cli);
+	if (choice.is_named && !is_local && !is_command(cli, "storage adopt"))
+		(void)snprintf(cli->profile, sizeof(cli->profile), "%s", choice.name);
+	if (flag)
+		return use(cli, "", flag);
+	if (!env || !*env || is_local || choice.is_named)
+		return true;
+	return use(cli, "WEIR_COMMAND_CONFIG=", env);
 }
 
 bool client_conf_use(struct cli *cli, const char *path)

@@ -1,6 +1,7 @@
 /* client_conf.h - the Kafka client properties that configure authentication and TLS.
  *
- * The file is named by --command-config, else by WEIR_COMMAND_CONFIG.  Options that weir does not
+ * The file is --command-config, else the named profile, else WEIR_COMMAND_CONFIG.  A profile's is
+ * loaded by link_find_targets, together with its address.  Options that weir does not
  * read are ignored, as people have one file for all their tools; client_keys.h warns of typos. */
 #pragma once
 #include "controller/cli/base/cli.h"
@@ -9,6 +10,8 @@
 must_check bool client_conf_load(struct cli *);
 /* Another file from now on; NULL: none. */
 must_check bool client_conf_use(struct cli *, const char *path);
+/* The same for properties in memory; `path` names them in messages. */
+must_check bool client_conf_use_text(struct cli *, const char *path, struct str text);
 /* A controller's own file: we enter its listener as the other controllers do. */
 must_check bool client_conf_use_node(struct cli *, const char *path);
 /* The last value of "security.protocol" and its like, in cli->mem; null: the file has none, or

@@ -20,7 +20,7 @@ enum err kafka_dial(struct kafka *k, struct cli *cli, struct addr to, int64_t de
 {
 	enum err e;
 
-	*k = (struct kafka){ .cli = cli, .fd = -1, .to = to };
+	*k = (struct kafka){ .cli = cli, .fd = -1, .to = to, .opened_ms = cli_now_ms() };
 	e = sock_dial(to, deadline_ms, &k->fd);
 	if (!e && cli->tls)
 		k->tls = tls_fd_new(cli->tls, k->fd, to.host);

@@ -16,6 +16,7 @@ struct kafka {
 	int fd;
 	struct tls *tls; /* NULL: in the clear */
 	struct addr to;
+	int64_t opened_ms;
 	int32_t correlation_id, answered_id; /* of the last one sent, and received */
 	const char *refusal; /* why it did not let us in, in cli->mem */
 };

@@ -1,8 +1,7 @@
 /* link.h - the connection to the controllers: through any broker, or direct.
  *
- * The address comes from --controller, else -b, else WEIR_CONTROLLER, WEIR_BOOTSTRAP, else the
- * local cluster that `weir local up` started last, else localhost:9092.  Each address is tried in
- * turn; the connection is kept for the run.
+ * The address comes from flags, the environment or a profile (profile_store.h has the order), else
+ * it is localhost:9092.  Each address is tried in turn; the connection is kept for the run.
  *
  * While no controller responds, read-only requests are served from a broker's metadata
  * (broker_snapshot.h), with a note on stderr.  --saved FILE: see saved.h. */

@@ -10,5 +10,6 @@ struct target {
 	bool is_controller;
 };
 
-/* Fills `to` with at most TARGETS_MAX, in the order of link.h.  False: an error was printed. */
+/* Fills `to` with at most TARGETS_MAX, in the order of link.h.  False: an error was printed.
+ * Also loads the credentials of a profile: call it before client_conf_get. */
 must_check bool link_find_targets(struct cli *, struct target *to, int *n);

@@ -23,7 +23,7 @@ const char *cli_secret_read(struct cli *cli, struct secret *s)
 	struct str path = client_conf_get(cli, "cluster.secret.file"), text;
 	char why[200] = "cannot be read";
 
-	if (path.n == 0)
+	if (path.n == 0 && !cli->profile[0])
 		path = local_file(cli);
 	*s = (struct secret){ 0 };
 	if (path.n == 0 || (!file_read_all(cli, cli_z(cli, path), &text) &&

@@ -1,11 +1,9 @@
-/* cmd_about.c - weir cluster info and id, weir profile, weir cheat. */
+/* cmd_about.c - weir cluster info and id, weir cheat. */
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/base/out.h"
-#include "controller/cli/client/profile.h"
-#include "controller/cli/client/sock.h"
 #include "controller/cli/client/view.h"
 
 #include <inttypes.h>
@@ -132,71 +130,6 @@ int cmd_cluster_describe_errors(struct cli *cli)
 			only);
 }
 
-/* ---- profile ------------------------------------------------------------------------------- */
-
-static int cmd_profile_show(struct cli *cli)
-{
-	static const struct out_column columns[] = {
-		{ "KEY", "key", OUT_LEFT },
-		{ "VALUE", "value", OUT_LEFT },
-	};
-	struct profile p;
-	struct out o;
-
-	if (!profile_load(cli, &p))
-		return cli_fail(cli, CLI_MISSING,
-				"no profile in %s: commands go to localhost:9092; set one: weir "
-				"profile use HOST:PORT,...",
-				profile_state_dir(cli));
-	out_begin(&o, cli, "Profile", columns, ARRAY_LEN(columns));
-	out_z(&o, "bootstrap");
-	out_z(&o, p.bootstrap);
-	out_z(&o, "controller");
-	out_z(&o, p.controller);
-	out_z(&o, "dir");
-	out_z(&o, p.dir);
-	out_end(&o);
-	return CLI_OK;
-}
-
-/* host:port,...: what no later command could take is not kept for all of them. */
-static bool are_addresses(struct cli *cli, const char *list)
-{
-	struct str rest = str_of(list), one;
-	struct addr addr;
-
-	while (str_cut(&rest, ',', &one)) {
-		size_t n = strspn(cli_z(cli, one), "abcdefghijklmnopqrstuvwxyz"
-						   "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]%");
-
-		if (n == one.n && addr_parse(cli, one, 1, &addr))
-			continue;
-		cli_fail(cli, CLI_USAGE, "%.*s is not an address: write host:port", (int)one.n,
-			 one.at);
-		return false;
-	}
-	return true;
-}
-
-static int cmd_profile_use(struct cli *cli)
-{
-	const char *controller = cli->n_args > 1 ? cli->args[1] : "";
-	struct profile old;
-	enum err e;
-
-	if (!are_addresses(cli, cli->args[0]) || (*controller && !are_addresses(cli, controller)))
-		return CLI_USAGE;
-	if (!profile_load(cli, &old))
-		old.bootstrap = "localhost:9092";
-	e = profile_save(cli, &(struct profile){ "", cli->args[0], controller });
-	if (e)
-		return cli_fail(cli, CLI_FAILED, "cannot write the profile in %s: %s",
-				profile_state_dir(cli), err_text(e));
-	if (out_is_for_people(cli))
-		printf("bootstrap   %s -> %s\n", old.bootstrap, cli->args[0]);
-	return CLI_OK;
-}
-
 /* ---- cheat --------------------------------------------------------------------------------- */
 
 /* Recipes by what one wants, where the table of commands is by what there is. */
@@ -255,12 +188,3 @@ int cmd_cheat(struct cli *cli)
 	return found ? CLI_OK
 		     : cli_fail(cli, CLI_MISSING, "no sheet %s; see: weir cheat", cli->args[0]);
 }
-
-const struct cmd profile_commands[] = {
-	{ "profile show", "", 0, 0, "show the default cluster, which weir uses without -b", NULL,
-	  "weir profile show", .json = "Profile[key:str value:str]", .run = cmd_profile_show },
-	{ "profile use", "HOST:PORT,... [CONTROLLER:PORT,...]", 1, 2, "set the default cluster",
-	  "weir local up also makes the cluster that it starts the default.",
-	  "weir profile use broker-1.example.net:9092", .run = cmd_profile_use },
-	{ 0 },
-};

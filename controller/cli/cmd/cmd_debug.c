@@ -60,6 +60,11 @@ static void add(struct bundle *b, const struct piece *p)
 	}
 	was.mem = cli->mem;
 	was.link = cli->link;
+	was.conf = cli->conf; /* a profile's credentials are loaded with the first connection */
+	was.conf_path = cli->conf_path;
+	was.conf_scope = cli->conf_scope;
+	was.tls = cli->tls;
+	was.authn = cli->authn;
 	was.is_part_told = cli->is_part_told;
 	*cli = was;
 	(void)stat(path, &st);
@@ -130,7 +135,7 @@ static void add_all(struct bundle *b)
 				.arg = arena_printf(&b->cli->mem, "%s/metadata.weir", b->dir).at });
 	add_brokers(b);
 	local_init(&l, b->cli);
-	if (!cli_flag(b->cli, "bootstrap") && local_exists(&l))
+	if (!cli_flag(b->cli, "bootstrap") && !b->cli->profile[0] && local_exists(&l))
 		add(b, &(struct piece){ .file = "local-logs.json",
 					.path = "local logs",
 					.flag = "lines",

@@ -229,6 +229,27 @@ const struct cmd groups_commands[] = {
 		     { "file", 0, "FILE", "offsets from weir groups export, or Kafka's CSV" },
 		     FLAG_DRY_RUN,
 		     FLAG_YES } },
+	{ "groups delete-offsets", "GROUP TOPIC|TOPIC-PARTITION...", 2, CLI_ARGS_MAX,
+	  "delete a group's committed offsets of some topics",
+	  "The group may keep running, but no member may subscribe to these topics. On a "
+	  "terminal,\n"
+	  "confirm by typing the group's name; otherwise pass --yes.",
+	  "weir groups delete-offsets billing orders --dry-run\n"
+	  "weir groups delete-offsets billing orders-2 --yes",
+	  .json = "OffsetDeleteList[topic:str partition:int offset:int result:str error:str?]",
+	  .complete = COMPLETE_GROUPS, .run = cmd_groups_delete_offsets,
+	  .flags = { FLAG_DRY_RUN, FLAG_YES } },
+	{ "groups remove-member", "GROUP [MEMBER|INSTANCE...]", 1, CLI_ARGS_MAX,
+	  "remove hung members from a group, so that their partitions move",
+	  "Name each member by its member id or its group.instance.id; weir groups members lists\n"
+	  "both. The group rebalances without waiting for their session timeout. A member whose\n"
+	  "process still polls joins again. Needs the permission to read the group.",
+	  "weir groups remove-member billing worker-3 --dry-run\n"
+	  "weir groups remove-member billing --all --yes",
+	  .json = "MemberRemovalList[member:str instance:str? client_id:str host:str "
+		  "partitions:int result:str error:str?]",
+	  .complete = COMPLETE_GROUPS, .run = cmd_groups_remove_member,
+	  .flags = { { "all", 0, NULL, "remove every member" }, FLAG_DRY_RUN, FLAG_YES } },
 	{ "groups export", "[GROUP...]", 0, CLI_ARGS_MAX, "print committed offsets as CSV or JSON",
 	  "The CSV has the columns group, topic, partition, offset and metadata.",
 	  "weir groups export billing > offsets.csv\nweir groups export -o json > all.json",

@@ -44,36 +44,6 @@ static int read_where(struct cli *cli, struct offset_aim *r)
 
 /* ---- which partitions ------------------------------------------------------------------------ */
 
-/* The first `n` were named before. */
-static void add_once(struct cli *cli, const struct group_look *g, const struct image_topic *t,
-		     int32_t number, int n, struct offset_plan *out)
-{
-	for (int i = 0; i < n; i++)
-		if (out->v[i].at.topic == t && out->v[i].at.number == number)
-			return;
-	offset_plan_add(cli, g, t, number, out);
-}
-
-/* One argument: a topic, whose partitions are all meant, or one partition of it. */
-static int add_named(struct cli *cli, const struct view *v, const struct group_look *g,
-		     const char *text, struct offset_plan *out)
-{
-	const struct image_topic *t = image_topic_named(v->image, str_of(text));
-	struct topic_partition tp;
-	int had = out->n;
-
-	if (t) {
-		for (int32_t p = 0; p < t->n_partitions; p++)
-			add_once(cli, g, t, p, had, out);
-		return CLI_OK;
-	}
-	if (!strrchr(text, '-') || !cli_partition_arg(cli, text, &tp) ||
-	    !(t = image_topic_named(v->image, tp.topic)) || tp.partition >= t->n_partitions)
-		return cli_fail(cli, CLI_MISSING, "there is no topic or partition %s", text);
-	add_once(cli, g, t, tp.partition, had, out);
-	return CLI_OK;
-}
-
 static int choose(struct cli *cli, const struct view *v, const struct group_look *g,
 		  struct offset_plan *out)
 {
@@ -82,7 +52,7 @@ static int choose(struct cli *cli, const struct view *v, const struct group_look
 	for (int i = 0; cli->n_args == 1 && i < g->n; i++)
 		offset_plan_add(cli, g, g->v[i].topic, g->v[i].number, out);
 	for (int i = 1; !code && i < cli->n_args; i++)
-		code = add_named(cli, v, g, cli->args[i], out);
+		code = offset_plan_add_named(cli, v, g, cli->args[i], out);
 	offset_plan_look(cli, v, out);
 	return code;
 }

@@ -33,7 +33,7 @@ static int export_group(struct cli *cli, const struct view *v, const char *id, b
 			struct out *o)
 {
 	struct group_look g;
-	int code = group_look(cli, v, id, !is_named, &g);
+	int code = group_load_offsets(cli, v, id, !is_named, &g);
 
 	for (int i = 0; !code && i < g.n; i++) {
 		if (g.v[i].committed < 0)
@@ -185,7 +185,7 @@ static int prepare(struct cli *cli, const struct view *v, const struct offset_fi
 		struct import *one = &all->v[n];
 
 		*one = all->v[i];
-		code = group_look(cli, v, one->group.id, true, &one->group);
+		code = group_load_offsets(cli, v, one->group.id, true, &one->group);
 		if (code || is_commented_out(cli, one))
 			continue;
 		n++;

@@ -1,13 +1,11 @@
 /* compat_reset.c - kafka-consumer-groups --reset-offsets and --delete-offsets. */
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
 #include "controller/cli/compat/compat_groups.h"
+#include "controller/cli/model/offset_delete.h"
 #include "controller/cli/model/offset_file.h"
 #include "controller/cli/model/offset_plan.h"
 #include "controller/cli/base/times.h"
-#include "kafka/apis.h"
-#include "kafka/offset_delete.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -216,39 +214,15 @@ int compat_groups_reset(struct cli *cli, const struct view *v, const struct comp
 
 /* ---- deleting offsets ------------------------------------------------------------------------ */
 
-static enum err ask_delete(struct cli *cli, const struct group_look *g, const struct offset_plan *p,
-			   struct offset_delete_response *out)
-{
-	struct offset_delete_request_topic *t =
-		schema_new(&offset_delete_request_topic_schema, &cli->mem, p->n);
-	struct offset_delete_request in;
-
-	schema_init(&offset_delete_request_schema, &in);
-	in.group_id = str_of(g->id);
-	in.topics = t;
-	in.n_topics = p->n;
-	for (int i = 0; i < p->n; i++) {
-		t[i].name = p->v[i].at.topic->name;
-		t[i].partitions = schema_new(&offset_delete_request_partition_schema, &cli->mem, 1);
-		t[i].partitions[0].partition_index = p->v[i].at.number;
-		t[i].n_partitions = 1;
-	}
-	return broker_request(cli, g->coordinator,
-			      &(struct kafka_call){ API_OFFSET_DELETE, 0,
-						    &offset_delete_request_schema,
-						    &offset_delete_response_schema, &in, out },
-			      GROUP_ASK_MS);
-}
-
 static void print_deleted(struct cli *cli, const char *group, const struct offset_plan *p,
-			  const struct offset_delete_response *out)
+			  int error)
 {
 	bool is_whole = true;
 
-	for (int i = 0; i < out->n_topics; i++)
-		is_whole &= out->topics[i].partitions[0].error_code == 0;
-	if (out->error_code)
-		compat_group_error("%s", compat_group_text(out->error_code));
+	for (int i = 0; i < p->n; i++)
+		is_whole &= p->v[i].code == 0;
+	if (error)
+		compat_group_error("%s", compat_group_text(error));
 	else if (!is_whole)
 		compat_group_error(
 			"Encountered some partition-level error, see the follow-up details.");
@@ -256,9 +230,7 @@ static void print_deleted(struct cli *cli, const char *group, const struct offse
 		printf("Request succeeded for deleting offsets from group %s.\n", group);
 	printf("\n%-15s %-10s %-15s", "TOPIC", "PARTITION", "STATUS");
 	for (int i = 0; i < p->n; i++) {
-		int code = out->error_code     ? out->error_code
-			   : i < out->n_topics ? out->topics[i].partitions[0].error_code
-					       : 0;
+		int code = p->v[i].code;
 
 		printf("\n%-15s %-10d ", cli_z(cli, p->v[i].at.topic->name), p->v[i].at.number);
 		if (code)
@@ -272,7 +244,7 @@ static void print_deleted(struct cli *cli, const char *group, const struct offse
 int compat_groups_delete_offsets(struct cli *cli, const struct view *v, const char *group)
 {
 	struct offset_plan p = { 0 };
-	struct offset_delete_response out;
+	int error = 0;
 	const char *topic, *unknown = "";
 	struct group_look g;
 
@@ -285,9 +257,9 @@ int compat_groups_delete_offsets(struct cli *cli, const struct view *v, const ch
 					       compat_group_exception(
 						       cli, KERR_UNKNOWN_TOPIC_OR_PARTITION))
 					  .at;
-	if (ask_delete(cli, &g, &p, &out))
+	if (offset_delete_planned(cli, &g, &p, &error))
 		return CLI_FAILED;
-	print_deleted(cli, group, &p, &out);
+	print_deleted(cli, group, &p, error);
 	fputs(unknown, stdout);
 	return CLI_OK;
 }

@@ -151,6 +151,8 @@ static void print_exports(struct local *l, const char *path)
 
 	if (!client && local_secure_owns(getenv("WEIR_COMMAND_CONFIG")))
 		printf("unset WEIR_COMMAND_CONFIG KCAT_CONFIG; "); /* another cluster's */
+	if (getenv("WEIR_PROFILE"))
+		printf("unset WEIR_PROFILE; ");
 	printf("export ");
 	if (path)
 		printf("PATH=%s:\"$PATH\" ", local_quoted(l->cli, path));

@@ -11,6 +11,7 @@
 #include "controller/cli/local/local_view.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/profile.h"
+#include "controller/cli/client/profile_store.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -33,6 +34,7 @@ struct before {
 };
 
 static int prepare(struct local *);
+static int make_default(struct local *);
 static void choose_base(struct local *);
 static int check_ports(struct local *, bool is_new);
 static int grow(struct local *);
@@ -68,11 +70,8 @@ int cmd_local_up(struct cli *cli)
 		undo(&l);
 	if (code)
 		return code;
-	if (!cli_flag(cli, "dir") &&
-	    profile_save(cli,
-			 &(struct profile){ l.dir, local_bootstrap(&l), local_controllers(&l) }))
-		return cli_fail(cli, CLI_FAILED, "cannot write the profile in %s",
-				profile_state_dir(cli));
+	if ((code = make_default(&l)))
+		return code;
 	for (int i = 0; i < l.n_nodes; i++)
 		local_show_ignored(&l, &l.nodes[i]);
 	if (!out_is_for_people(cli))
@@ -125,6 +124,31 @@ static const char *dir_flag(struct local *l)
 	if (other && *other && strcmp(other, l->dir) != 0)
 		return arena_printf(&l->cli->mem, " --name %s", local_quoted(l->cli, l->name)).at;
 	return "";
+}
+
+/* A named profile stays the current one, and the user hears where commands go from now on. */
+static int make_default(struct local *l)
+{
+	struct cli *cli = l->cli;
+	struct profile_choice choice = profile_choose_without_flags(cli);
+	struct profile old;
+
+	if (choice.is_named)
+		fprintf(stderr,
+			"note: commands still go to profile %s; for this cluster: eval \"$(%s "
+			"local "
+			"env%s)\"\n",
+			choice.name, cli->program, dir_flag(l));
+	if (cli_flag(cli, "dir"))
+		return CLI_OK;
+	if (profile_load(cli, &old) && !*old.dir)
+		fprintf(stderr, "note: the default profile is now this cluster, no longer %s\n",
+			old.bootstrap);
+	if (profile_save(cli,
+			 &(struct profile){ l->dir, local_bootstrap(l), local_controllers(l) }))
+		return cli_fail(cli, CLI_FAILED, "cannot write the profile in %s",
+				profile_state_dir(cli));
+	return CLI_OK;
 }
 
 static int running_controllers(const struct local *l)
@@ -581,7 +605,7 @@ static void print_welcome(struct local *l, int64_t controller_ms, int64_t broker
 	if (l->is_secure)
 		printf("clients     %s/client.properties, kcat.conf   for the user admin\n",
 		       local_secure_dir(l));
-	if (*where || l->is_secure) {
+	if (*where || l->is_secure || profile_choose_without_flags(l->cli).is_named) {
 		printf("%seval \"$(%s local env%s)\"\n", prompt, l->cli->program, where);
 		prompt = "      ";
 	}

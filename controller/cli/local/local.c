@@ -39,6 +39,7 @@ void local_init(struct local *l, struct cli *cli)
 	*l = (struct local){ .cli = cli,
 			     .n_brokers = 3,
 			     .n_controllers = 1,
+			     .has_console = true,
 			     .base_port = BASE_PORT,
 			     .port_step = PORT_STEP };
 	if (dir)

@@ -38,6 +38,7 @@ struct local {
 	struct cli *cli;
 	const char *dir, *name;
 	int32_t n_brokers, n_controllers, base_port, port_step;
+	bool has_console; /* local_console.h; set by local_init */
 	bool is_secure; /* local_secure.h */
 	struct local_node nodes[LOCAL_NODES_MAX]; /* controllers, then brokers */
 	int n_nodes;

@@ -106,7 +106,7 @@ void local_console_reserve(struct local *l, const struct local_node *n, struct c
 	int32_t pid, port;
 
 	*out = (struct console_port){ 0 };
-	if (!n->is_broker || !str_null(read_listener(l, n)))
+	if (!l->has_console || !n->is_broker || !str_null(read_listener(l, n)))
 		return;
 	port = read_saved_port(l, n, &pid);
 	for (int i = 0; i < RESERVE_TRIES && !reserve_port(l, port, out); i++)

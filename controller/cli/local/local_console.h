@@ -2,7 +2,7 @@
  *
  * A broker whose file does not mention http.listener is started with one on loopback.  The kernel
  * chooses the port, so it lies outside the ports of every local cluster; the broker keeps it across
- * restarts unless another process has taken it.  DIR/broker-1/console holds the pid and the port. */
+ * restarts unless another process has taken it.  DIR/broker-1/console holds pid and port. */
 #pragma once
 #include "controller/cli/local/local.h"
 

@@ -232,8 +232,8 @@ static void read_ends(struct cli *cli, const struct view *v, struct group_look *
 	}
 }
 
-int group_look(struct cli *cli, const struct view *v, const char *id, bool may_be_new,
-	       struct group_look *g)
+int group_load_offsets(struct cli *cli, const struct view *v, const char *id, bool may_be_new,
+		       struct group_look *g)
 {
 	int code;
 
@@ -250,6 +250,16 @@ int group_look(struct cli *cli, const struct view *v, const char *id, bool may_b
 	if (!may_be_new && group_is_new(g))
 		return cli_fail(cli, CLI_MISSING, "there is no group %s; see: weir groups list",
 				id);
+	return CLI_OK;
+}
+
+int group_look(struct cli *cli, const struct view *v, const char *id, bool may_be_new,
+	       struct group_look *g)
+{
+	int code = group_load_offsets(cli, v, id, may_be_new, g);
+
+	if (code)
+		return code;
 	read_lag(cli, g);
 	read_ends(cli, v, g);
 	return CLI_OK;

@@ -39,6 +39,9 @@ struct group_look {
 /* An exit code.  A group that does not exist is CLI_MISSING, unless it may be a new one. */
 must_check int group_look(struct cli *, const struct view *, const char *id, bool may_be_new,
 			  struct group_look *);
+/* The same without lag and log ends, for which the partitions' leaders are asked. */
+must_check int group_load_offsets(struct cli *, const struct view *, const char *id,
+				  bool may_be_new, struct group_look *);
 bool group_is_new(const struct group_look *);      /* the cluster knows nothing of it */
 int64_t group_lag(const struct group_partition *); /* records; -1: unknown */
 /* Adds partitions while a group is looked at. */

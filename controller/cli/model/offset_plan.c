@@ -43,6 +43,35 @@ void offset_plan_add(struct cli *cli, const struct group_look *g, const struct i
 	};
 }
 
+/* The first `n` were named before. */
+static void add_once(struct cli *cli, const struct group_look *g, const struct image_topic *t,
+		     int32_t number, int n, struct offset_plan *out)
+{
+	for (int i = 0; i < n; i++)
+		if (out->v[i].at.topic == t && out->v[i].at.number == number)
+			return;
+	offset_plan_add(cli, g, t, number, out);
+}
+
+int offset_plan_add_named(struct cli *cli, const struct view *v, const struct group_look *g,
+			  const char *text, struct offset_plan *out)
+{
+	const struct image_topic *t = image_topic_named(v->image, str_of(text));
+	struct topic_partition tp;
+	int had = out->n;
+
+	if (t) {
+		for (int32_t p = 0; p < t->n_partitions; p++)
+			add_once(cli, g, t, p, had, out);
+		return CLI_OK;
+	}
+	if (!strrchr(text, '-') || !cli_partition_arg(cli, text, &tp) ||
+	    !(t = image_topic_named(v->image, tp.topic)) || tp.partition >= t->n_partitions)
+		return cli_fail(cli, CLI_MISSING, "there is no topic or partition %s", text);
+	add_once(cli, g, t, tp.partition, had, out);
+	return CLI_OK;
+}
+
 void offset_plan_look(struct cli *cli, const struct view *v, struct offset_plan *p)
 {
 	const char **names = arena_must(&cli->mem, sizeof(*names) * (size_t)(p->n + 1));

@@ -17,6 +17,9 @@ struct offset_plan {
 void offset_plan_add(struct cli *, const struct group_look *, const struct image_topic *,
 		     int32_t partition, struct offset_plan *);
 void offset_plan_look(struct cli *, const struct view *, struct offset_plan *);
+/* Adds all partitions of "TOPIC", or "TOPIC-PARTITION", unless the plan has them.  An exit code. */
+must_check int offset_plan_add_named(struct cli *, const struct view *, const struct group_look *,
+				     const char *text, struct offset_plan *);
 
 enum offset_where { TO_EARLIEST, TO_LATEST, TO_OFFSET, TO_TIME, BY_SHIFT, TO_CURRENT };
 struct offset_aim {

@@ -5,7 +5,7 @@
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/base/out.h"
-#include "controller/cli/client/kafka_client.h"
+#include "controller/cli/client/connection_pool.h"
 #include "kafka/apis.h"
 #include "kafka/list_offsets.h"
 
@@ -128,7 +128,7 @@ static void ask_all(struct cli *cli, const struct view *v, struct offsets *o)
 		send_all(cli, v->image->brokers[i], o, &asked[i]);
 	for (int32_t i = 0; i < v->image->n_brokers; i++) {
 		receive_all(&asked[i], o, i64_max(deadline_ms, cli_now_ms() + LATE_MS));
-		kafka_close(&asked[i].conn);
+		connection_pool_return(&asked[i].conn);
 	}
 }
 
@@ -142,7 +142,7 @@ static void send_all(struct cli *cli, const struct image_broker *b, struct offse
 				    { b->id, AS_CONSUMER, TIME_EARLIEST, place_start },
 				    { b->id, AS_DEBUGGER, TIME_LATEST, place_end } } };
 	if (b->n_endpoints == 0 || b->is_fenced || cli_flag(cli, "saved") ||
-	    kafka_open(&a->conn, cli, kafka_addr(cli, b), deadline_ms))
+	    connection_pool_take(&a->conn, cli, kafka_addr(cli, b), deadline_ms))
 		return;
 	for (; a->sent < QUESTIONS; a->sent++) {
 		struct list_offsets_request *in = a->in[a->sent] = build(cli, &a->q[a->sent], o);

@@ -17,3 +17,5 @@ must_check int users_change(struct cli *, const struct user_change *, int n,
 /* From the terminal, unseen and twice; else the first line of --password-file or of stdin.  Never
  * from the command line, which everybody on the machine can read. */
 must_check int password_read(struct cli *, const char *user, struct str *);
+/* The same for a password that the user has already: it is typed once. */
+must_check int password_read_existing(struct cli *, const char *user, struct str *);

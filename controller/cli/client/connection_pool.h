@@ -1,0 +1,16 @@
+/* connection_pool.h - keeps a connection to each broker between the requests of a command.
+ *
+ * A new connection costs a TLS handshake and a SCRAM login, far more than most requests. */
+#pragma once
+#include "controller/cli/client/kafka_client.h"
+
+struct connection_pool *connection_pool_new(void);
+void connection_pool_free(struct connection_pool *);
+/* Closes the kept connections; NULL is fine. */
+void connection_pool_clear(struct connection_pool *);
+
+/* As kafka_open, but takes a kept connection if there is one. */
+must_check enum err connection_pool_take(struct kafka *, struct cli *, struct addr,
+					 int64_t deadline_ms);
+/* As kafka_close, but keeps the connection if all its requests were answered. */
+void connection_pool_return(struct kafka *);
