@@ -38,6 +38,7 @@ def all_brokers_and_shards_are_listed_and_filtered():
                          (("--host", "127.0.0.1"), 140), (("--host", "127.0.0.2"), 0), (("--listener", "other"), 0),
                          (("--idle", "1d"), 0), (("--client-id", "pp-69"), 2)):
             expect_eq(len(list_clients(c, "--software", "emo", *flags)), n, f"rows with {flags}")
+        expect_eq({r["broker"] for r in list_clients(c, "--client-id", "weir")}, {1, 2}, "the command's own connections")
         limited = c.weir("clients", "list", "--software", "demo", "--limit", "5", "--no-headers")
         expect(len(limited.stdout.splitlines()) == 10 and "has 70 such connections" in limited.stderr, limited)
         expect_eq(c.weir("clients", "list", "--broker", "9", check=False).returncode, 7, "exit code for no such broker")
