@@ -2,7 +2,7 @@
  *
  *   DIR/cluster.properties             marks the directory as ours; shape of the cluster
  *   DIR/broker-1/broker.properties     what weir-broker is started with
- *   DIR/broker-1/{data/,broker.log,pid}
+ *   DIR/broker-1/{data/,broker.log,pid,console}
  *   DIR/controller-101/...             the same for controllers
  *   DIR/secure/...                     keys, where it was made with --secure
  *
@@ -38,6 +38,7 @@ struct local {
 	struct cli *cli;
 	const char *dir, *name;
 	int32_t n_brokers, n_controllers, base_port, port_step;
+	bool has_console; /* local_console.h; set by local_init */
 	bool is_secure; /* local_secure.h */
 	struct local_node nodes[LOCAL_NODES_MAX]; /* controllers, then brokers */
 	int n_nodes;
