@@ -8,6 +8,7 @@
 #include "kafka/init_producer_id.h"
 #include "kafka/produce.h"
 #include "kafka/weir_compaction.h"
+#include "kafka/weir_storage.h"
 
 enum { CONFIG_TOPIC = 2, CONFIG_GROUP = 32 }; /* resource types of the APIs about configs */
 enum { KEY_GROUP, KEY_TRANSACTION, KEY_SHARE };
@@ -158,7 +159,10 @@ static struct rule rule_of_data(const struct req *q)
 			     .or_parts = ACL_ALTER);
 		RULE(.part = ON(DESCRIBE, TOPIC, "topics"), .answers = "topics",
 		     .or_parts = ACL_DESCRIBE);
-	case API_WEIR_STORAGE: RULE(.whole = { CLUSTER(DESCRIBE) });
+	case API_WEIR_STORAGE:
+		if (((const struct weir_storage_request *)q->in)->only_topics)
+			RULE(.shown = ON(DESCRIBE, TOPIC, "topics"));
+		RULE(.whole = { CLUSTER(DESCRIBE) });
 	default: break;
 	}
 	return (struct rule){ 0 };

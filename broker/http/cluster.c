@@ -18,11 +18,15 @@ static void fill_cluster(void *arg, struct writer *w)
 	state_cluster(w, &v->ask->mem, v->q->image, v->work);
 }
 
-static void described(struct web_request *v, const struct ctl_call *call)
+static void fill_node(void *node, struct writer *w)
 {
-	struct state_node *node = v->work = WEB_REQUEST_NEW(v, struct state_node);
+	state_node_only(w, node);
+}
+
+static struct state_node *describe_node(struct web_request *v)
+{
+	struct state_node *node = WEB_REQUEST_NEW(v, struct state_node);
 	const struct broker *b = v->shard->broker;
-	const Weir__Response *m = call->response;
 
 	*node = (struct state_node){ .role = "broker",
 				     .id = b->conf->node_id,
@@ -31,6 +35,14 @@ static void described(struct web_request *v, const struct ctl_call *call)
 				     .has_messages = b->conf->http_messages };
 	if (v->is_known)
 		node->principal = v->q->caller->who.principal;
+	return node;
+}
+
+static void described(struct web_request *v, const struct ctl_call *call)
+{
+	struct state_node *node = v->work = describe_node(v);
+	const Weir__Response *m = call->response;
+
 	if (m && m->body_case == WEIR__RESPONSE__BODY_CONTROLLER) {
 		visibility_redact_findings(v->q, m->controller);
 		node->controller = m->controller;
@@ -42,6 +54,10 @@ void cluster_answer(struct web_request *v)
 {
 	Weir__Request m = WEIR__REQUEST__INIT;
 
+	if (!authz_allows(v->q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER)) {
+		web_request_reply(v, JSON_TYPE, fill_node, describe_node(v));
+		return;
+	}
 	m.body_case = WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER;
 	m.describe_controller = WEB_REQUEST_NEW(v, Weir__DescribeController);
 	weir__describe_controller__init(m.describe_controller);

@@ -1,13 +1,14 @@
 /* groups.c - see groups.h.
  *
  *   /metrics     on_timer -> lag_describe -> keep -> a job writes the samples -> groups_last
- *   /v1/groups   groups_answer -> every broker -> answered ... -> fill_groups */
+ *   /v1/groups   groups_answer -> every broker (ListGroups first, if ACLs hide some) -> fill_groups */
 #include "broker/http/groups.h"
 
 #include "broker/api/weir/lag.h"
-#include "common/web/json_write.h"
+#include "broker/client/authz.h"
 #include "common/web/prom.h"
 #include "kafka/apis.h"
+#include "kafka/list_groups.h"
 #include "kafka/weir_control.h"
 
 /* Between two looks.  Each offset costs a read of its log, so the rest grows with the answer: about
@@ -16,6 +17,7 @@
 #define REST_MS_MAX 30000
 #define BYTES_PER_REST_MS 150
 #define WANTED_MS 360000 /* after the last scrape; Prometheus forgets a sample in five minutes */
+#define LIST_VERSION 3
 #define UNPACKED_BYTES_MAX ((size_t)512 << 20)
 
 struct groups {
@@ -265,24 +267,45 @@ void groups_detail(struct writer *w, const struct buf *last)
 
 /* ---- all groups, now ------------------------------------------------------------------------- */
 
-struct answers {
-	int32_t n_asked, n;
-	struct answer {
-		int32_t broker;
-		struct str packed; /* empty: none came */
-	} *v;
+struct group_list {
+	struct web_call **calls; /* one for each broker: of ListGroups, then of the lag */
+	bool is_whole;
 };
 
-static void put_group(struct json *j, const Weir__GroupLag *g, int32_t coordinator)
+struct web_call *groups_call_lag(struct web_request *v, int32_t broker, Weir__DescribeLag *what)
 {
-	static const char *const status[] = { "unknown", "current", "lagging", "stopped", "stuck" };
+	Weir__Request m = WEIR__REQUEST__INIT;
+	struct weir_control_request in;
+	char *packed;
 
-	json_object(j, NULL);
+	m.body_case = WEIR__REQUEST__BODY_DESCRIBE_LAG;
+	m.describe_lag = what;
+	packed = arena_must(&v->ask->mem, weir__request__get_packed_size(&m));
+	schema_init(&weir_control_request_schema, &in);
+	in.payload = (struct str){ packed, weir__request__pack(&m, (uint8_t *)packed) };
+	return web_call_broker(v, broker, API_WEIR_CONTROL, 0, &in);
+}
+
+const Weir__GroupLags *groups_read_lag(struct web_request *v, const struct web_call *call)
+{
+	const struct weir_control_response *out = call->response;
+
+	return out ? unpack(&v->ask->mem, (const uint8_t *)out->payload.at, out->payload.n) : NULL;
+}
+
+const char *groups_status_name(Weir__LagStatus status)
+{
+	static const char *const names[] = { "unknown", "current", "lagging", "stopped", "stuck" };
+
+	return names[(size_t)status < ARRAY_LEN(names) ? (size_t)status : 0];
+}
+
+void groups_put_summary(struct json *j, const Weir__GroupLag *g, int32_t coordinator)
+{
 	json_str(j, "group", name_of(g));
 	json_str(j, "state", str_of(g->state));
 	json_i64(j, "members", g->members);
-	json_str(j, "status",
-		 str_of((size_t)g->status < ARRAY_LEN(status) ? status[g->status] : status[0]));
+	json_str(j, "status", str_of(groups_status_name(g->status)));
 	json_i64(j, "coordinator", coordinator);
 	if (g->has_records)
 		json_i64(j, "lag", g->records);
@@ -290,26 +313,27 @@ static void put_group(struct json *j, const Weir__GroupLag *g, int32_t coordinat
 		json_i64(j, "deleted_records", g->deleted_records);
 	if (g->has_age_ms)
 		json_i64(j, "age_ms", g->age_ms);
-	json_close(j);
 }
 
 static void fill_groups(void *arg, struct writer *w)
 {
 	struct web_request *v = arg;
-	const struct answers *all = v->work;
+	const struct group_list *all = v->work;
 	struct json j = { .w = w };
-	bool is_whole = true, is_filtered = false;
+	bool is_whole = all->is_whole, is_filtered = false;
 
 	json_object(&j, NULL);
 	json_array(&j, "groups");
-	for (const struct answer *a = all->v; a < all->v + all->n; a++) {
-		const Weir__GroupLags *m =
-			unpack(&v->ask->mem, (const uint8_t *)a->packed.at, a->packed.n);
+	for (struct web_call **call = all->calls; *call; call++) {
+		const Weir__GroupLags *m = groups_read_lag(v, *call);
 
 		is_whole &= m && !m->is_cut;
 		is_filtered |= m && m->is_filtered;
-		for (size_t i = 0; m && i < m->n_groups; i++)
-			put_group(&j, m->groups[i], a->broker);
+		for (size_t i = 0; m && i < m->n_groups; i++) {
+			json_object(&j, NULL);
+			groups_put_summary(&j, m->groups[i], (*call)->broker);
+			json_close(&j);
+		}
 	}
 	json_close(&j);
 	json_bool(&j, "whole", is_whole);
@@ -317,41 +341,63 @@ static void fill_groups(void *arg, struct writer *w)
 	json_close(&j);
 }
 
-static void answered(struct web_request *v, int32_t broker, const void *response)
+static void on_lag(struct web_request *v)
 {
-	const struct weir_control_response *out = response;
-	struct answers *all = v->work;
+	http_reply_long(v->ask, JSON_TYPE, fill_groups, v);
+}
 
-	all->v[all->n++] =
-		(struct answer){ broker, out ? arena_str(&v->ask->mem, out->payload) : STR("") };
-	if (all->n == all->n_asked)
-		http_reply_long(v->ask, JSON_TYPE, fill_groups, v);
+/* Asks for the sums of the listed groups; without a list, of all that the broker coordinates. */
+static struct web_call *call_sums(struct web_request *v, int32_t broker,
+				  const struct list_groups_response *listed)
+{
+	Weir__DescribeLag what = WEIR__DESCRIBE_LAG__INIT;
+
+	what.has_only_sums = what.only_sums = true;
+	what.n_groups = listed ? (size_t)listed->n_groups : 0;
+	what.groups = arena_must(&v->ask->mem, (what.n_groups + 1) * sizeof(*what.groups));
+	for (size_t i = 0; i < what.n_groups; i++) {
+		struct str name = listed->groups[i].group_id;
+
+		what.groups[i] = (ProtobufCBinaryData){ name.n, (uint8_t *)(uintptr_t)name.at };
+	}
+	return groups_call_lag(v, broker, &what);
+}
+
+static void on_listed(struct web_request *v)
+{
+	struct group_list *all = v->work;
+	int32_t n = 0;
+
+	for (struct web_call **call = all->calls; *call; call++) {
+		const struct list_groups_response *out = (*call)->response;
+
+		all->is_whole &= out && out->error_code == KERR_NONE;
+		if (out && out->n_groups > 0)
+			all->calls[n++] = call_sums(v, (*call)->broker, out);
+	}
+	all->calls[n] = NULL;
+	web_await_calls(v, on_lag);
 }
 
 void groups_answer(struct web_request *v)
 {
-	struct answers *all = v->work = WEB_REQUEST_NEW(v, struct answers);
-	Weir__DescribeLag what = WEIR__DESCRIBE_LAG__INIT;
-	Weir__Request m = WEIR__REQUEST__INIT;
+	struct group_list *all = v->work = WEB_REQUEST_NEW(v, struct group_list);
 	const struct image *im = v->q->image;
-	struct weir_control_request in;
-	char *packed;
+	bool sees_all = authz_allows(v->q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER);
 
-	what.has_only_sums = what.only_sums = true;
-	m.body_case = WEIR__REQUEST__BODY_DESCRIBE_LAG;
-	m.describe_lag = &what;
-	packed = arena_must(&v->ask->mem, weir__request__get_packed_size(&m));
-	schema_init(&weir_control_request_schema, &in);
-	in.payload = (struct str){ packed, weir__request__pack(&m, (uint8_t *)packed) };
-	all->v = arena_must(&v->ask->mem, ((size_t)im->n_brokers + 1) * sizeof(*all->v));
-	for (int32_t i = 0; i < im->n_brokers; i++) {
-		if (!image_broker_active(im, im->brokers[i]->id))
-			continue;
-		all->n_asked++;
-		web_query_broker(v,
-				 &(struct web_query){ im->brokers[i]->id, API_WEIR_CONTROL, 0, &in,
-						      &weir_control_response_schema, answered });
+	all->is_whole = true;
+	if (sees_all) {
+		all->calls =
+			arena_must(&v->ask->mem, ((size_t)im->n_brokers + 1) * sizeof(*all->calls));
+		for (int32_t i = 0, n = 0; i < im->n_brokers; i++)
+			if (image_broker_active(im, im->brokers[i]->id))
+				all->calls[n++] = call_sums(v, im->brokers[i]->id, NULL);
+	} else {
+		all->calls = web_call_brokers(v, API_LIST_GROUPS, LIST_VERSION,
+					      WEB_SCHEMA_NEW(v, list_groups_request, 1));
 	}
-	if (all->n_asked == 0)
+	if (!all->calls[0])
 		http_say(v->ask, 503, "no broker is in service: weir brokers list");
+	else
+		web_await_calls(v, sees_all ? on_lag : on_listed);
 }

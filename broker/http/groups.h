@@ -4,6 +4,7 @@
  * scrapes, this broker's own groups are looked at every few seconds, and the last look is shown. */
 #pragma once
 #include "broker/http/request.h"
+#include "common/web/json_write.h"
 
 struct groups;
 
@@ -17,3 +18,10 @@ void groups_detail(struct writer *, const struct buf *last); /* by partitions; a
 
 /* All groups of the cluster as JSON, by asking every broker now. */
 void groups_answer(struct web_request *);
+
+/* Asks a coordinator for lag, and unpacks its response; NULL: none came, or it is a refusal. */
+struct web_call *groups_call_lag(struct web_request *, int32_t broker, Weir__DescribeLag *);
+const Weir__GroupLags *groups_read_lag(struct web_request *, const struct web_call *);
+/* Writes a group's name, state and sums into the open object. */
+void groups_put_summary(struct json *, const Weir__GroupLag *, int32_t coordinator);
+const char *groups_status_name(Weir__LagStatus);

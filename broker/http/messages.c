@@ -23,10 +23,9 @@ struct peek {
 	bool is_of_records; /* which end where a transaction is still open */
 	int64_t times[OFFSETS], offsets[OFFSETS];
 	int n_times, n_offsets;
+	struct web_call *call;
 	struct records_json excerpt;
 };
-
-#define NEW(v, name, n) schema_new(&name##_schema, &(v)->ask->mem, n)
 
 static void ask_offset(struct web_request *);
 
@@ -47,15 +46,15 @@ static void put_range(struct json *j, const struct peek *p)
 /* ---- epochs ---------------------------------------------------------------------------------- */
 
 /* An epoch begins where the one before it ends.  Before the log's start nothing is known. */
-static void told_epochs(struct web_request *v, int32_t broker, const void *response)
+static void told_epochs(struct web_request *v)
 {
-	const struct offset_for_leader_epoch_response *out = response;
-	const struct peek *p = v->work;
+	struct peek *p = v->work;
+	const struct offset_for_leader_epoch_response *out = p->call->response;
 	struct writer w;
 	struct json j = { .w = &w };
 
 	if (!out || out->n_topics != 1) {
-		fail(v, broker, KERR_NETWORK_EXCEPTION);
+		fail(v, p->leader, KERR_NETWORK_EXCEPTION);
 		return;
 	}
 	writer_init(&w, v->ask->env->bufs, 1 << 12);
@@ -79,24 +78,24 @@ static void told_epochs(struct web_request *v, int32_t broker, const void *respo
 	http_reply(v->ask, JSON_TYPE, &w);
 }
 
-static void ask_epochs(struct web_request *v, const struct peek *p)
+static void ask_epochs(struct web_request *v, struct peek *p)
 {
-	struct offset_for_leader_epoch_request *in = NEW(v, offset_for_leader_epoch_request, 1);
+	struct offset_for_leader_epoch_request *in =
+		WEB_SCHEMA_NEW(v, offset_for_leader_epoch_request, 1);
 	int32_t n = i32_min(p->epoch, EPOCHS_MAX - 1) + 1;
 
 	in->replica_id = CONSUMER;
 	in->n_topics = 1;
-	in->topics = NEW(v, offset_for_leader_epoch_request_topic, 1);
+	in->topics = WEB_SCHEMA_NEW(v, offset_for_leader_epoch_request_topic, 1);
 	in->topics->topic = p->topic;
 	in->topics->n_partitions = n;
-	in->topics->partitions = NEW(v, offset_for_leader_epoch_request_partition, n);
+	in->topics->partitions = WEB_SCHEMA_NEW(v, offset_for_leader_epoch_request_partition, n);
 	for (int32_t i = 0; i < n; i++) {
 		in->topics->partitions[i].partition = p->number;
 		in->topics->partitions[i].leader_epoch = p->epoch - i - 1;
 	}
-	web_query_broker(
-		v, &(struct web_query){ p->leader, API_OFFSET_FOR_LEADER_EPOCH, EPOCHS_VERSION, in,
-					&offset_for_leader_epoch_response_schema, told_epochs });
+	p->call = web_call_broker(v, p->leader, API_OFFSET_FOR_LEADER_EPOCH, EPOCHS_VERSION, in);
+	web_await_calls(v, told_epochs);
 }
 
 /* ---- records --------------------------------------------------------------------------------- */
@@ -116,23 +115,22 @@ static void fill_records(void *arg, struct writer *w)
 	json_close(&j);
 }
 
-static void told_records(struct web_request *v, int32_t broker, const void *response)
+static void told_records(struct web_request *v)
 {
-	const struct fetch_response *out = response;
+	struct peek *p = v->work;
+	const struct fetch_response *out = p->call->response;
 	const struct fetch_response_partition *got =
 		out && out->n_responses == 1 && out->responses->n_partitions == 1
 			? out->responses->partitions
 			: NULL;
-	struct peek *p = v->work;
 
 	if (!got || got->error_code != KERR_NONE) {
-		fail(v, broker, got ? got->error_code : KERR_NETWORK_EXCEPTION);
+		fail(v, p->leader, got ? got->error_code : KERR_NETWORK_EXCEPTION);
 		return;
 	}
 	if (got->records.n > 0)
 		p->excerpt.batches =
-			arena_str(&v->ask->mem, (struct str){ (const char *)got->records.at,
-							      (size_t)got->records.n });
+			(struct str){ (const char *)got->records.at, (size_t)got->records.n };
 	p->excerpt.aborted = got->aborted_transactions;
 	p->excerpt.n_aborted = got->n_aborted_transactions;
 	log_info("http", "messages were read over HTTP",
@@ -144,7 +142,7 @@ static void told_records(struct web_request *v, int32_t broker, const void *resp
 
 static void ask_records(struct web_request *v, struct peek *p)
 {
-	struct fetch_request *in = NEW(v, fetch_request, 1);
+	struct fetch_request *in = WEB_SCHEMA_NEW(v, fetch_request, 1);
 	struct str query = v->ask->request.query;
 	int64_t count = i64_min(i64_max(http_number(query, "count", COUNT_DEFAULT), 1), COUNT_MAX);
 	int64_t end = p->offsets[END], from = http_number(query, "offset", end - count);
@@ -153,33 +151,34 @@ static void ask_records(struct web_request *v, struct peek *p)
 		from = p->offsets[AT_TIME] < 0 ? end : p->offsets[AT_TIME];
 	p->excerpt.from = i64_max(i64_min(from, end), p->offsets[START]);
 	p->excerpt.count = count;
+	p->excerpt.to = INT64_MAX;
 	in->isolation_level = 1;
 	in->rack_id = STR("");
 	in->n_topics = 1;
-	in->topics = NEW(v, fetch_request_topic, 1);
+	in->topics = WEB_SCHEMA_NEW(v, fetch_request_topic, 1);
 	in->topics->topic = p->topic;
 	in->topics->n_partitions = 1;
-	in->topics->partitions = NEW(v, fetch_request_partition, 1);
+	in->topics->partitions = WEB_SCHEMA_NEW(v, fetch_request_partition, 1);
 	in->topics->partitions->partition = p->number;
 	in->topics->partitions->fetch_offset = p->excerpt.from;
 	in->topics->partitions->partition_max_bytes = FETCH_BYTES;
-	web_query_broker(v, &(struct web_query){ p->leader, API_FETCH, FETCH_VERSION, in,
-						 &fetch_response_schema, told_records });
+	p->call = web_call_broker(v, p->leader, API_FETCH, FETCH_VERSION, in);
+	web_await_calls(v, told_records);
 }
 
 /* ---- offsets --------------------------------------------------------------------------------- */
 
-static void told_offset(struct web_request *v, int32_t broker, const void *response)
+static void told_offset(struct web_request *v)
 {
-	const struct list_offsets_response *out = response;
+	struct peek *p = v->work;
+	const struct list_offsets_response *out = p->call->response;
 	const struct list_offsets_response_partition *got =
 		out && out->n_topics == 1 && out->topics->n_partitions == 1
 			? out->topics->partitions
 			: NULL;
-	struct peek *p = v->work;
 
 	if (!got || got->error_code != KERR_NONE) {
-		fail(v, broker, got ? got->error_code : KERR_NETWORK_EXCEPTION);
+		fail(v, p->leader, got ? got->error_code : KERR_NETWORK_EXCEPTION);
 		return;
 	}
 	p->offsets[p->n_offsets++] = got->offset;
@@ -193,20 +192,20 @@ static void told_offset(struct web_request *v, int32_t broker, const void *respo
 
 static void ask_offset(struct web_request *v)
 {
-	struct list_offsets_request *in = NEW(v, list_offsets_request, 1);
-	const struct peek *p = v->work;
+	struct list_offsets_request *in = WEB_SCHEMA_NEW(v, list_offsets_request, 1);
+	struct peek *p = v->work;
 
 	in->replica_id = CONSUMER;
 	in->isolation_level = p->is_of_records;
 	in->n_topics = 1;
-	in->topics = NEW(v, list_offsets_request_topic, 1);
+	in->topics = WEB_SCHEMA_NEW(v, list_offsets_request_topic, 1);
 	in->topics->name = p->topic;
 	in->topics->n_partitions = 1;
-	in->topics->partitions = NEW(v, list_offsets_request_partition, 1);
+	in->topics->partitions = WEB_SCHEMA_NEW(v, list_offsets_request_partition, 1);
 	in->topics->partitions->partition_index = p->number;
 	in->topics->partitions->timestamp = p->times[p->n_offsets];
-	web_query_broker(v, &(struct web_query){ p->leader, API_LIST_OFFSETS, OFFSETS_VERSION, in,
-						 &list_offsets_response_schema, told_offset });
+	p->call = web_call_broker(v, p->leader, API_LIST_OFFSETS, OFFSETS_VERSION, in);
+	web_await_calls(v, told_offset);
 }
 
 static void begin(struct web_request *v, bool is_of_records)

@@ -17,12 +17,13 @@ struct reading {
 	struct records_json *x;
 	struct codec_state *codecs;
 	struct codec_buf plain;
-	size_t plain_bytes;
+	char *lower; /* the search text in lower case, then room for what it is compared with */
+	size_t lower_cap;
 };
 
 static bool has_room(const struct reading *r)
 {
-	return r->x->count > 0 && writer_at(r->j->w) < PAGE_BYTES;
+	return r->x->count > 0 && r->x->from < r->x->to && writer_at(r->j->w) < PAGE_BYTES;
 }
 
 static void put_bytes(struct reading *r, const char *key, struct str s, size_t max)
@@ -59,6 +60,41 @@ static void put_record(struct reading *r, const struct record *one, bool is_abor
 	json_close(r->j);
 	json_close(r->j);
 	r->x->count--;
+}
+
+static void copy_lower(char *to, struct str s)
+{
+	for (size_t i = 0; i < s.n; i++)
+		to[i] = (char)(s.at[i] >= 'A' && s.at[i] <= 'Z' ? s.at[i] | 0x20 : s.at[i]);
+}
+
+static bool has_text(struct reading *r, struct str s)
+{
+	struct str text = r->x->text;
+
+	if (s.n < text.n)
+		return false;
+	if (text.n + s.n > r->lower_cap) {
+		r->lower_cap = text.n + s.n;
+		r->lower = mem_grow(r->lower, r->lower_cap);
+		copy_lower(r->lower, text);
+	}
+	copy_lower(r->lower + text.n, s);
+	return memmem(r->lower + text.n, s.n, r->lower, text.n) != NULL;
+}
+
+static bool is_match(struct reading *r, const struct record *one)
+{
+	struct header_walk headers;
+	struct str key, value;
+
+	if (r->x->text.n == 0 || has_text(r, one->key) || has_text(r, one->value))
+		return true;
+	header_walk_init(&headers, one);
+	while (header_walk_next(&headers, &key, &value))
+		if (has_text(r, key) || has_text(r, value))
+			return true;
+	return false;
 }
 
 static void put_unread(struct reading *r, const struct batch *b, enum err e)
@@ -99,7 +135,7 @@ static bool put_batch(struct reading *r, const struct batch *b, bool aborted)
 	if (codec != CODEC_NONE) {
 		enum err e = codec_decompress(r->codecs, codec, body, &r->plain);
 
-		r->plain_bytes += e ? PLAIN_BYTES_MAX : r->plain.n;
+		r->x->plain_bytes += e ? PLAIN_BYTES_MAX : r->plain.n;
 		if (e || r->plain.n == 0) {
 			put_unread(r, b, e);
 			return true;
@@ -115,7 +151,9 @@ static bool put_batch(struct reading *r, const struct batch *b, bool aborted)
 			return false;
 		if (b->attributes & BATCH_LOG_APPEND_TIME)
 			one.timestamp_ms = b->max_timestamp_ms;
-		put_record(r, &one, aborted);
+		r->x->n_scanned++;
+		if (is_match(r, &one))
+			put_record(r, &one, aborted);
 	}
 	if (walk.bad)
 		put_unread(r, b, ERR_CORRUPT);
@@ -130,7 +168,7 @@ void records_json_put(struct json *j, struct arena *mem, struct records_json *x)
 	struct batch b;
 
 	codec_buf_init(&r.plain, PLAIN_BYTES_MAX);
-	while (has_room(&r) && r.plain_bytes < PLAIN_BYTES_MAX &&
+	while (has_room(&r) && x->plain_bytes < PLAIN_BYTES_MAX &&
 	       batch_view(&b, at, left) == BATCH_OK && b.size <= left) {
 		bool aborted = is_aborted(x, &b);
 
@@ -141,6 +179,7 @@ void records_json_put(struct json *j, struct arena *mem, struct records_json *x)
 		at += b.size;
 		left -= b.size;
 	}
+	mem_free(r.lower);
 	codec_buf_fini(&r.plain);
 	codec_state_free(r.codecs);
 }

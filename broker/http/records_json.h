@@ -11,6 +11,12 @@ struct records_json {
 	int32_t n_aborted;
 	int64_t from;  /* the first offset that is wanted; afterwards the next one */
 	int64_t count; /* at most so many */
+	int64_t to;    /* the first offset that is not wanted */
+	/* Only records with this text in key, value or a header, whatever the case of its ASCII
+	 * letters.  Empty: all. */
+	struct str text;
+	int64_t n_scanned;  /* counts the records that were compared */
+	size_t plain_bytes; /* counts what was decompressed; at a limit the page ends */
 };
 /* Items of an array, about 1 MB at most. */
 void records_json_put(struct json *, struct arena *, struct records_json *);

@@ -9,15 +9,22 @@
 #define LOOK_MS 2000
 #define CHANGE_MS 20000
 #define BROKER_MS 3000
-#define AT_ONCE_MAX 10000 /* partitions */
-#define TOPIC_WEIGHT 50   /* its samples take as long as so many partitions */
+#define KEPT_BYTES_MAX ((size_t)96 << 20) /* of responses, well below the arena's limit */
+#define AT_ONCE_MAX 10000                 /* partitions */
+#define TOPIC_WEIGHT 50                   /* its samples take as long as so many partitions */
 
 struct line {
 	struct list node;
 	struct web_request *visit;
 	struct peer_client *remote;
+	int32_t broker;
+};
+struct pending_call {
+	struct web_call result;
 	struct peer_call call;
-	struct web_query question;
+	struct web_request *visit;
+	const struct schema *schema; /* of the response */
+	int version;
 };
 
 static void release(struct http_ask *a)
@@ -68,6 +75,27 @@ bool web_request_may(struct web_request *v, enum acl_op op, enum acl_type type, 
 		 authz_refusal(v->q, op, type, name).message.at,
 		 authz_remedy(&v->ask->mem, &ask).at);
 	return false;
+}
+
+const struct image_topic *web_request_topic(struct web_request *v, enum acl_op op)
+{
+	struct str name = http_text(&v->ask->mem, v->ask->request.query, "topic");
+	const struct image_topic *t;
+
+	if (name.n == 0) {
+		http_say(v->ask, 400, "the request must name a topic: ?topic=NAME");
+		return NULL;
+	}
+	if (!web_request_may(v, op, ACL_TOPIC, name))
+		return NULL;
+	if (!(t = image_topic_named(v->q->image, name)))
+		http_say(v->ask, 404, "There is no such topic.");
+	return t;
+}
+
+bool web_request_wants_visible(struct web_request *v)
+{
+	return str_eq(http_text(&v->ask->mem, v->ask->request.query, "visible"), STR("true"));
 }
 
 /* His right comes first: whether there is such a topic is not for everybody to know. */
@@ -145,19 +173,33 @@ static bool find(void *arg, struct peer_addr *at)
 {
 	const struct line *l = arg;
 
-	return broker_addr(l->visit->shard->broker, l->visit->q->image, l->question.broker, at);
+	return broker_addr(l->visit->shard->broker, l->visit->q->image, l->broker, at);
 }
 
-static void on_answered(struct peer_call *call, enum err e, struct reader *answer)
+/* A decoded message points into its frame, so the frame is copied first. */
+static void *decode_response(const struct pending_call *p, const struct reader *frame)
 {
-	struct line *l = CONTAINER_OF(call, struct line, call);
-	const struct web_query *x = &l->question;
-	struct arena *mem = &l->visit->ask->mem;
-	void *out = schema_new(x->response, mem, 1);
+	struct arena *mem = &p->visit->ask->mem;
+	struct str bytes = { (const char *)frame->at, reader_left(frame) };
+	struct reader r;
+	void *out;
 
-	if (e || schema_decode(x->response, x->version, answer, mem, out))
-		out = NULL;
-	x->answered(l->visit, x->broker, out);
+	if (mem->used_bytes + bytes.n > KEPT_BYTES_MAX)
+		return NULL;
+	bytes = arena_str(mem, bytes);
+	reader_init(&r, bytes.at, bytes.n);
+	out = schema_new(p->schema, mem, 1);
+	return schema_decode(p->schema, p->version, &r, mem, out) ? NULL : out;
+}
+
+static void on_response(struct peer_call *call, enum err e, struct reader *frame)
+{
+	struct pending_call *p = CONTAINER_OF(call, struct pending_call, call);
+	struct web_request *v = p->visit;
+
+	p->result.response = e ? NULL : decode_response(p, frame);
+	if (--v->n_calls == 0)
+		v->on_responses(v);
 }
 
 static struct line *line_to(struct web_request *v, int32_t broker)
@@ -170,22 +212,48 @@ static struct line *line_to(struct web_request *v, int32_t broker)
 	struct line *l;
 
 	LIST_FOR (have, &v->lines, struct line, node)
-		if (have->question.broker == broker)
+		if (have->broker == broker)
 			return have;
 	l = WEB_REQUEST_NEW(v, struct line);
 	l->visit = v;
+	l->broker = broker;
 	l->remote = peer_client_new(v->ask->env, &conf, l);
 	list_push_back(&v->lines, &l->node);
 	return l;
 }
 
-void web_query_broker(struct web_request *v, const struct web_query *x)
+struct web_call *web_call_broker(struct web_request *v, int32_t broker, int key, int version,
+				 const void *in)
 {
-	struct line *l = line_to(v, x->broker);
+	struct pending_call *p = WEB_REQUEST_NEW(v, struct pending_call);
 
-	l->question = *x;
-	l->call = (struct peer_call){ .done = on_answered,
-				      .timeout_ms = BROKER_MS,
-				      .who = v->q->caller->who };
-	peer_send(l->remote, &l->call, x->key, x->version, x->in);
+	*p = (struct pending_call){
+		.result = { .broker = broker },
+		.call = { .done = on_response, .timeout_ms = BROKER_MS, .who = v->q->caller->who },
+		.visit = v,
+		.schema = api_find(key)->response,
+		.version = version
+	};
+	v->n_calls++;
+	peer_send(line_to(v, broker)->remote, &p->call, key, version, in);
+	return &p->result;
+}
+
+struct web_call **web_call_brokers(struct web_request *v, int key, int version, const void *in)
+{
+	const struct image *im = v->q->image;
+	struct web_call **calls =
+		arena_must(&v->ask->mem, ((size_t)im->n_brokers + 1) * sizeof(*calls));
+
+	for (int32_t i = 0, n = 0; i < im->n_brokers; i++)
+		if (image_broker_active(im, im->brokers[i]->id))
+			calls[n++] = web_call_broker(v, im->brokers[i]->id, key, version, in);
+	return calls;
+}
+
+void web_await_calls(struct web_request *v, void (*then)(struct web_request *))
+{
+	v->on_responses = then;
+	if (v->n_calls == 0)
+		then(v);
 }

@@ -13,18 +13,25 @@ struct web_request {
 	void *work;    /* the answerer's; end() lets go of what it holds, and may be NULL */
 	void (*end)(struct web_request *);
 	struct list lines; /* to brokers */
+	int32_t n_calls;   /* in flight on them */
+	void (*on_responses)(struct web_request *);
 	struct ctl_call question;
 	void (*decided)(struct web_request *, const struct ctl_call *);
 };
 #define WEB_REQUEST_NEW(v, type) ((type *)arena_must(&(v)->ask->mem, sizeof(type)))
+#define WEB_SCHEMA_NEW(v, name, n) schema_new(&name##_schema, &(v)->ask->mem, n)
 
 struct web_request *web_request_new(struct http_ask *, struct shard *); /* User:ANONYMOUS, so far */
 void web_request_is(struct web_request *, struct str user);
 
 /* False, or NULL: he was answered why not, and the visit is gone. */
 must_check bool web_request_may(struct web_request *, enum acl_op, enum acl_type, struct str name);
+/* Returns the topic that the query's topic= names, if the caller may do that to it. */
+const struct image_topic *web_request_topic(struct web_request *, enum acl_op);
 /* The query's topic= and partition=, with which he wants to do that. */
 const struct image_topic *web_request_partition(struct web_request *, enum acl_op, int32_t *number);
+/* Whether the query has visible=true: the caller wants what its ACLs allow, not a refusal. */
+bool web_request_wants_visible(struct web_request *);
 
 /* An answer that looks at every partition: by a job where they are many.  Else at once, for jobs
  * wait when a disk hangs, and then a monitor is needed most. */
@@ -36,13 +43,17 @@ void web_request_reply(struct web_request *, const char *type,
 void web_query_controller(struct web_request *, const Weir__Request *, bool is_look,
 			  void (*decided)(struct web_request *, const struct ctl_call *));
 
-/* Of any broker, this one too; one at a time of each.  In his name. */
-struct web_query {
+/* A Kafka request to a broker, this one included, in the caller's name: the API's own handler
+ * answers it and checks the ACLs.  `in` is encoded at once; the version must be a flexible one.
+ *
+ *   web_call_broker, any number of times -> web_await_calls -> then() reads the responses */
+struct web_call {
 	int32_t broker;
-	int key, version;
-	const void *in;
-	const struct schema *response;
-	/* What the response points to is gone when it returns; NULL: none came. */
-	void (*answered)(struct web_request *, int32_t broker, const void *response);
+	void *response; /* lives as long as the request; NULL: none came */
 };
-void web_query_broker(struct web_request *, const struct web_query *);
+struct web_call *web_call_broker(struct web_request *, int32_t broker, int key, int version,
+				 const void *in);
+/* Calls every broker in service, and returns a list that ends in NULL. */
+struct web_call **web_call_brokers(struct web_request *, int key, int version, const void *in);
+/* Calls then() when no call is in flight, which may be at once. */
+void web_await_calls(struct web_request *, void (*then)(struct web_request *));

@@ -9,13 +9,21 @@
 #include "broker/http/server.h"
 
 #include "broker/client/client.h"
+#include "broker/http/access.h"
 #include "broker/http/actions.h"
 #include "broker/http/cluster.h"
+#include "broker/http/configs.h"
+#include "broker/http/group.h"
 #include "broker/http/metrics_detail.h"
 #include "broker/http/http_authn.h"
 #include "broker/http/groups.h"
 #include "broker/http/metrics.h"
 #include "broker/http/messages.h"
+#include "broker/http/offset_reset.h"
+#include "broker/http/offsets.h"
+#include "broker/http/search.h"
+#include "broker/http/storage.h"
+#include "broker/http/transactions.h"
 #include "common/base/text.h"
 #include "common/web/console.h"
 #include "common/web/process.h"
@@ -217,8 +225,15 @@ static void answer_page(struct web_request *v)
 	(void)console_answer(v->ask);
 }
 
-/* The first two need DESCRIBE on the cluster; the others ask for their rights themselves. */
-enum kind { METRICS, OF_CLUSTER, PAGE, OF_PARTITION, OF_RECORDS, ACTION };
+enum kind {
+	METRICS,    /* needs describe on the cluster */
+	OF_CLUSTER, /* the same */
+	FILTERED,   /* the same, unless the query has visible=true */
+	PAGE,
+	OF_RESOURCE, /* from here on the route checks the ACLs */
+	SENSITIVE,   /* from here on it is guarded against DNS rebinding */
+	ACTION,
+};
 static const struct route {
 	const char *path;
 	enum kind kind;
@@ -228,16 +243,29 @@ static const struct route {
 	{ "/metrics/detail", METRICS, NULL },
 	{ "/", PAGE, answer_page },
 	{ "/console", PAGE, answer_page },
-	{ "/v1/cluster", OF_CLUSTER, cluster_answer },
+	{ "/v1/cluster", FILTERED, cluster_answer },
 	{ "/v1/partitions", OF_CLUSTER, cluster_answer_partitions },
 	{ "/v1/events", OF_CLUSTER, cluster_answer_events },
-	{ "/v1/groups", OF_CLUSTER, groups_answer },
-	{ "/v1/epochs", OF_PARTITION, messages_get_epochs },
-	{ "/v1/messages", OF_RECORDS, messages_get },
+	{ "/v1/groups", FILTERED, groups_answer },
+	{ "/v1/brokers", OF_CLUSTER, storage_get_brokers },
+	{ "/v1/topics", OF_RESOURCE, storage_get_topics },
+	{ "/v1/topic", OF_RESOURCE, storage_get_topic },
+	{ "/v1/offsets", OF_RESOURCE, offsets_get },
+	{ "/v1/epochs", OF_RESOURCE, messages_get_epochs },
+	{ "/v1/group", OF_RESOURCE, group_get },
+	{ "/v1/reset-preview", OF_RESOURCE, offset_reset_preview },
+	{ "/v1/transactions", OF_RESOURCE, transactions_get },
+	{ "/v1/messages", SENSITIVE, messages_get },
+	{ "/v1/search", SENSITIVE, search_get },
+	{ "/v1/configs", SENSITIVE, configs_get },
+	{ "/v1/users", SENSITIVE, access_get_users },
+	{ "/v1/acls", SENSITIVE, access_get_acls },
+	{ "/v1/quotas", SENSITIVE, access_get_quotas },
 	{ "/v1/actions/elect", ACTION, action_elect },
 	{ "/v1/actions/balance", ACTION, action_balance },
 	{ "/v1/actions/unfence", ACTION, action_unfence },
 	{ "/v1/actions/configure", ACTION, action_configure },
+	{ "/v1/actions/reset-offsets", ACTION, offset_reset_commit },
 };
 
 static const struct route *route_of(const struct http_ask *a)
@@ -265,7 +293,7 @@ static void entered(void *site, struct web_request *v)
 
 	if (v->shard->clients->is_stopping)
 		http_say(a, 503, "this broker is shutting down");
-	else if (r->kind >= OF_RECORDS && !v->is_known && !is_our_name(c, a->request.host))
+	else if (r->kind >= SENSITIVE && !v->is_known && !is_our_name(c, a->request.host))
 		http_say(a, 403,
 			 "Without authentication, this path is served only at the broker's "
 			 "address, or at a name of its advertised.listeners.");
@@ -274,7 +302,7 @@ static void entered(void *site, struct web_request *v)
 	else if (r->kind == ACTION &&
 		 (a->request.method != HTTP_POST || str_null(a->request.intent)))
 		http_say(a, 400, "an action requires a POST with the header X-Weir-Action: 1");
-	else if (r->kind <= OF_CLUSTER &&
+	else if (r->kind <= FILTERED && !(r->kind == FILTERED && web_request_wants_visible(v)) &&
 		 !web_request_may(v, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
 		return;
 	else if (r->kind == METRICS)
@@ -305,7 +333,10 @@ static void asked(void *arg, struct http_ask *a)
 	else if (!r)
 		http_say(a, 404,
 			 "unknown path; the paths are " CONSOLE_PATHS
-			 ", /metrics/detail, /v1/groups, /v1/epochs and /v1/messages");
+			 ", /metrics/detail, /v1/brokers, /v1/topics, /v1/topic, /v1/offsets, "
+			 "/v1/epochs, "
+			 "/v1/messages, /v1/search, /v1/groups, /v1/group, /v1/reset-preview, "
+			 "/v1/transactions, /v1/configs, /v1/users, /v1/acls and /v1/quotas");
 	else
 		http_authn_check(&site->authn[s->id], web_request_new(a, s), entered, site);
 }

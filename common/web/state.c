@@ -188,6 +188,29 @@ static void put_counts(struct json *j, const struct census *c)
 	json_close(j);
 }
 
+static void put_node(struct json *j, const struct state_node *node)
+{
+	json_str(j, "cluster_id", node->cluster_id);
+	json_object(j, "node");
+	json_str(j, "role", str_of(node->role));
+	json_i64(j, "id", node->id);
+	json_str(j, "version", STR(WEIR_VERSION));
+	json_bool(j, "actions", node->has_actions);
+	json_bool(j, "messages", node->has_messages);
+	json_close(j);
+	json_str(j, "principal", node->principal);
+}
+
+void state_node_only(struct writer *w, const struct state_node *node)
+{
+	struct json j = { .w = w };
+
+	json_object(&j, NULL);
+	put_node(&j, node);
+	json_bool(&j, "limited", true);
+	json_close(&j);
+}
+
 void state_cluster(struct writer *w, struct arena *mem, const struct image *im,
 		   const struct state_node *node)
 {
@@ -201,15 +224,7 @@ void state_cluster(struct writer *w, struct arena *mem, const struct image *im,
 	survey(&s, im);
 	health_of_cluster(mem, &facts, &s.health);
 	json_object(&j, NULL);
-	json_str(&j, "cluster_id", node->cluster_id);
-	json_object(&j, "node");
-	json_str(&j, "role", str_of(node->role));
-	json_i64(&j, "id", node->id);
-	json_str(&j, "version", STR(WEIR_VERSION));
-	json_bool(&j, "actions", node->has_actions);
-	json_bool(&j, "messages", node->has_messages);
-	json_close(&j);
-	json_str(&j, "principal", node->principal);
+	put_node(&j, node);
 	json_i64(&j, "metadata_offset", im->offset);
 	json_i64(&j, "controller", im->controller);
 	put_verdict(&j, &s, mem);

@@ -20,6 +20,8 @@ struct state_sight {
 };
 void state_cluster(struct writer *, struct arena *, const struct image *,
 		   const struct state_node *);
+/* Writes the part of state_cluster that a caller without describe on the cluster may see. */
+void state_node_only(struct writer *, const struct state_node *);
 void state_partitions(struct writer *, const struct image *, const struct state_sight *);
 
 /* Which records a query's "from=" and "before=" ask for, of a log that ends at `end`. */

@@ -1,5 +1,6 @@
 /* http_fuzz.c - arbitrary bytes as the head of an HTTP request, and as batches that the console is
  * to show: never out of bounds, whole wherever it is cut, and what is written is JSON. */
+#include "broker/http/offset_ranges.h"
 #include "broker/http/records_json.h"
 #include "common/base/json_read.h"
 #include "common/web/job_text.h"
@@ -28,6 +29,15 @@ static void as_parts(struct str query, struct str authorization, struct str host
 	(void)http_host_is_plain(host);
 }
 
+static void as_ranges(struct str text)
+{
+	struct offset_range v[OFFSET_RANGES_MAX];
+	int n = offset_ranges_parse(text, v);
+
+	for (int i = 0; i < n; i++)
+		ASSERT(v[i].partition >= 0 && v[i].from >= 0 && v[i].from <= v[i].to);
+}
+
 static void as_request(struct str head)
 {
 	struct http_request r;
@@ -50,10 +60,14 @@ static void as_request(struct str head)
 static void fill(void *batches, struct writer *w)
 {
 	struct fetch_response_aborted_transaction aborted = { 0 };
-	struct records_json x = { *(struct str *)batches, &aborted, 1, .from = 1, .count = 5 };
+	struct records_json x = {
+		*(struct str *)batches, &aborted, 1, .from = 1, .count = 5, .to = 100
+	};
 	struct json j = { .w = w };
 
 	json_array(&j, NULL);
+	records_json_put(&j, &mem, &x);
+	x = (struct records_json){ x.batches, .count = 5, .to = 100, .text = STR("a") };
 	records_json_put(&j, &mem, &x);
 	json_close(&j);
 }
@@ -67,6 +81,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 
 	arena_init(&mem, MEMORY_BYTES);
 	as_request(all);
+	as_ranges(all);
 	/* Nobody has to guess the words in front. */
 	as_request(arena_printf(&mem, "GET /\nHost:%.*s", (int)all.n, all.at));
 	as_parts(all, arena_printf(&mem, "Basic %.*s", (int)all.n, all.at), all);

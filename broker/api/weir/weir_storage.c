@@ -1,4 +1,4 @@
-/* WeirStorage(10002): `weir storage usage` asks each broker for all of its replicas. */
+/* WeirStorage(10002): `weir storage usage` and the console ask each broker for its replicas. */
 #include "broker/api/handlers.h"
 
 #include <stdatomic.h>
@@ -12,24 +12,32 @@ enum { IN_OLDER_THAN = 0 }; /* in[] */
 enum { OUT_DIR = 0 };       /* out[] */
 
 static void fill_dirs(struct req *);
+static void fill_broker_traffic(struct req *);
+static void fill_topic_traffic(struct req *);
 static int32_t add_topic(struct req *, struct fanout *, const struct image_topic *);
 static void answer(struct query_op *, struct partition *);
 static void done(struct req *, struct query_op *);
 
 enum api_ret handle_weir_storage(struct req *q)
 {
+	const struct weir_storage_request *in = q->in;
 	struct weir_storage_response *out = q->out;
 	struct fanout *f;
 	int32_t n = 0;
 
-	fill_dirs(q);
+	if (!in->only_topics) {
+		fill_dirs(q);
+		fill_broker_traffic(q);
+	}
 	if (!q->image)
 		return API_DONE;
 	f = fanout_new(q);
 	out->topics =
 		schema_new(&weir_storage_response_topic_schema, &q->arena, q->image->n_topics);
 	for (int32_t i = 0; i < q->image->n_topics; i++)
-		n += add_topic(q, f, q->image->topics[i]);
+		if (str_null(in->topic_name) || str_eq(in->topic_name, q->image->topics[i]->name))
+			n += add_topic(q, f, q->image->topics[i]);
+	fill_topic_traffic(q);
 	return n == 0 ? API_DONE : fanout_go(f, answer, done);
 }
 
@@ -60,6 +68,50 @@ static void fill_dirs(struct req *q)
 		else if (full_at_ms > 0)
 			to->full_in_ms = i64_max(full_at_ms - now_ms, 0);
 	}
+}
+
+static void fill_broker_traffic(struct req *q)
+{
+	struct weir_storage_response *out = q->out;
+	const struct broker *b = q->shard->broker;
+
+	out->bytes_in = out->records_in = out->bytes_out = 0;
+	for (int i = 0; i < b->n_shards; i++) {
+		const struct metric *sums = b->shards[i]->counts.sums;
+
+		out->bytes_in += metric_read(&sums[COUNT_BYTES_IN]);
+		out->records_in += metric_read(&sums[COUNT_RECORDS_IN]);
+		out->bytes_out += metric_read(&sums[COUNT_BYTES_OUT]);
+	}
+}
+
+static void add_traffic(void *by_name, struct str name, const int64_t *counts)
+{
+	struct weir_storage_response_topic *t = strmap_find(by_name, name);
+
+	if (!t)
+		return;
+	t->bytes_in += counts[COUNT_BYTES_IN];
+	t->records_in += counts[COUNT_RECORDS_IN];
+	t->bytes_out += counts[COUNT_BYTES_OUT];
+}
+
+static void fill_topic_traffic(struct req *q)
+{
+	struct weir_storage_response *out = q->out;
+	const struct broker *b = q->shard->broker;
+	struct strmap by_name;
+
+	strmap_init(&by_name, 1);
+	for (int32_t i = 0; i < out->n_topics; i++) {
+		struct weir_storage_response_topic *t = &out->topics[i];
+
+		t->bytes_in = t->records_in = t->bytes_out = 0;
+		strmap_put(&by_name, t->name, t);
+	}
+	for (int i = 0; i < b->n_shards; i++)
+		metric_table_read(&b->shards[i]->counts.topics, add_traffic, &by_name);
+	strmap_fini(&by_name);
 }
 
 /* This broker's replicas of it; how many. */
