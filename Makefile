@@ -200,7 +200,7 @@ $(B)/obj/tests/%_test.o: CFLAGS += -Og
 endif
 
 # What the assembler puts into it.
-$(B)/obj/common/web/console.o: $(addprefix common/web/console.,html css js)
+$(B)/obj/common/web/console.o: $(wildcard common/web/console/*)
 
 LIBCOMMON := $(B)/libcommon.a
 LIBBROKER := $(B)/libbroker.a

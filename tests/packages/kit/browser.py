@@ -44,8 +44,8 @@ class Browser:
             wait_for(self.is_listening, 60, "chromedriver to listen")
             root = ["--no-sandbox"] if os.geteuid() == 0 else []
             options = {"binary": shutil.which("chromium"), "args": [*FLAGS, *root, f"--user-data-dir={folder}/profile"]}
-            self.session = self.call("", {"capabilities": {"alwaysMatch": {"goog:chromeOptions": options}}},
-                                     path="/session")["sessionId"]
+            capabilities = {"goog:chromeOptions": options, "goog:loggingPrefs": {"browser": "SEVERE"}}
+            self.session = self.call("", {"capabilities": {"alwaysMatch": capabilities}}, path="/session")["sessionId"]
             stack.callback(self.call, "", None, method="DELETE")
             self.resize(*self.size)
             self.cleanup = stack.pop_all()
@@ -73,6 +73,10 @@ class Browser:
 
     def run(self, script):
         return self.call("/execute/sync", {"script": script, "args": []})
+
+    def errors(self):
+        """Returns the script errors and violations of the content security policy since the last call."""
+        return [e["message"] for e in self.call("/se/log", {"type": "browser"}) if e["source"] != "network"]
 
     def resize(self, width, height):
         """As a phone or a screen shows it: headless windows have a smallest width, devices have none."""

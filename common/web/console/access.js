@@ -1,0 +1,52 @@
+// Users, ACLs and quotas.
+import { badge, link } from "./dom.js";
+import { bytesPerSecond, count, perSecond } from "./format.js";
+import { Table } from "./table.js";
+import { href } from "./view.js";
+
+const POLL_MS = 10000;
+const lower = (name) => name.toLowerCase().replaceAll("_", "-");
+const describeEntity = (q) => q.entity.map((e) => `${e.type} ${e.name ?? "(default)"}`).join(", ");
+
+function describeLimit({ quota, value }) {
+	if (quota.endsWith("byte_rate")) return bytesPerSecond(value);
+	return quota.endsWith("percentage") ? `${count(value)} %` : perSecond(value);
+}
+
+// By the name of the route and of its list.
+const TABLES = {
+	users: {
+		title: "Users", sort: "User", empty: "There are no SCRAM users: weir users add NAME", text: (u) => u.name,
+		columns: [
+			{ title: "User", className: "name", value: (u) => u.name },
+			{ title: "Credentials", cell: (u) => u.credentials.map((c) => badge(`${c.mechanism}, ${count(c.iterations)} iterations`)) },
+			{ title: "", className: "links", cell: (u) => link("ACLs", href(["access", "acls"], { q: `User:${u.name}` })) },
+		],
+	},
+	acls: {
+		title: "ACLs", sort: "Principal", empty: "There are no ACLs.", text: (a) => `${a.principal} ${lower(a.operation)} ${lower(a.type)} ${a.resource}`,
+		columns: [
+			{ title: "Principal", className: "name", value: (a) => a.principal },
+			{ title: "Permission", value: (a) => Number(a.allow), cell: (a) => a.allow ? badge("allow", "good") : badge("deny", "bad") },
+			{ title: "Operation", value: (a) => lower(a.operation) },
+			{ title: "Type", value: (a) => lower(a.type) },
+			{ title: "Resource", className: "name", value: (a) => a.resource, cell: (a) => [a.resource, a.prefixed && badge("prefix")] },
+			{ title: "Host", value: (a) => a.host },
+		],
+	},
+	quotas: {
+		title: "Quotas", sort: "Applies to", empty: "There are no quotas.", text: (q) => `${describeEntity(q)} ${q.quota}`,
+		columns: [
+			{ title: "Applies to", className: "name", value: describeEntity },
+			{ title: "Quota", value: (q) => q.quota },
+			{ title: "Limit per broker", isNumber: true, value: (q) => q.value, cell: describeLimit },
+		],
+	},
+};
+
+export function showAccess(view) {
+	const name = view.parts[1] = Object.hasOwn(TABLES, view.parts[1]) ? view.parts[1] : "users", table = new Table(view, TABLES[name]);
+	view.heading("Access", null, Object.entries(TABLES).map(([path, { title }]) => [title, ["access", path]]));
+	view.root.append(table.node);
+	view.poll(name, {}, (response) => table.show(response[name], response.enforced === false ? "this broker does not enforce ACLs" : ""), POLL_MS);
+}

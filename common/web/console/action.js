@@ -1,0 +1,28 @@
+// The dialog of an action: it shows the `weir` command, and runs the action where that is enabled.
+import { request, session } from "./api.js";
+import { $, copy } from "./dom.js";
+
+const quote = (word) => /^[\w.,:=/@+-]+$/.test(word) ? word : `'${String(word).replaceAll("'", "'\\''")}'`;
+export const commandLine = (words) => `weir ${words.map(quote).join(" ")}`;
+
+export function offerAction(title, words, action, query) {
+	const isEnabled = session.cluster.node.actions;
+	const tell = (className, textContent) => Object.assign($("outcome"), { className, textContent });
+	$("deed").textContent = title;
+	$("command").textContent = commandLine(words);
+	tell("soft", isEnabled ? "This command does the same." : "This console is read-only: type the command, or set http.actions.enable on a broker.");
+	$("run").hidden = $("run").disabled = !isEnabled;
+	$("run").onclick = async () => {
+		$("run").disabled = true;
+		$("cancel").focus();
+		try {
+			tell("", await (await request(`actions/${action}`, query, { method: "POST", headers: { "X-Weir-Action": "1" } })).text());
+		} catch (error) {
+			tell("critical", error.message);
+		}
+	};
+	$("action").showModal();
+}
+
+$("copy").onclick = () => copy($("command"));
+$("cancel").onclick = () => $("action").close();

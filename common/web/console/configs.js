@@ -1,0 +1,50 @@
+// The effective configs of a topic or broker, with the source of each value.
+import { offerAction } from "./action.js";
+import { badge, el } from "./dom.js";
+import { size, span } from "./format.js";
+import { Table } from "./table.js";
+
+const POLL_MS = 5000;
+// The strongest first.
+const SOURCES = { topic: "topic", broker: "broker, dynamic", cluster: "cluster, dynamic", file: "properties file", default: "default" };
+
+// The form that sets a config of the topic that getTopic() names.
+export function configForm(getTopic, id) {
+	const input = el("input", { id, required: true, pattern: ".+=.*", placeholder: "key=value", ariaLabel: "A config to set, as key=value",
+		autocomplete: "off", spellcheck: false });
+	const onsubmit = (e) => {
+		const topic = getTopic(), [, name, value] = input.value.match(/^\s*(.*?)\s*=\s*(.*)$/);
+		e.preventDefault();
+		offerAction(`Change a config of ${topic}`, ["configs", "set", `topics/${topic}`, `${name}=${value}`], "configure", { topic, name, value });
+	};
+	return el("form", { className: "setter", onsubmit }, input, el("button", "", "Set …"));
+}
+
+function valueCell({ name, value, secret }) {
+	if (secret) return badge("hidden");
+	const n = Number(value), isLarge = n >= 1024 && Number.isSafeInteger(n);
+	const readable = isLarge && (name.endsWith(".ms") ? span(n) : name.endsWith(".bytes") && size(n));
+	return [value ? el("span", "data", value) : el("span", "soft", value === null ? "not set" : "empty"), readable && el("div", "detail", readable)];
+}
+
+function sourceCell(c) {
+	const named = (level) => level.name === c.name ? "" : ` (${level.name})`;
+	const [own, ...overridden] = c.levels;
+	return [badge(SOURCES[c.source], c.source === "default" ? "" : "info"), own && c.source !== "default" && el("span", "detail", named(own)),
+		...c.secret ? [] : overridden.map((level) => el("div", "detail", `overrides ${SOURCES[level.source]}: ${level.value ?? "not set"}`))];
+}
+
+// `resource` is { topic } or { broker }.
+export function showConfigs(view, resource) {
+	const table = new Table(view, {
+		title: "Effective configs", sort: "Source", text: (c) => `${c.name} ${c.value ?? ""} ${SOURCES[c.source]}`,
+		columns: [
+			{ title: "Config", className: "config", value: (c) => c.name, cell: (c) => [c.name, el("div", "detail", c.doc)] },
+			{ title: "Value", className: "name", cell: valueCell },
+			{ title: "Source", className: "name", value: (c) => Object.keys(SOURCES).indexOf(c.source), cell: sourceCell },
+		],
+	});
+	if (resource.topic) table.node.firstChild.append(configForm(() => resource.topic, "setting"));
+	view.root.append(table.node);
+	view.poll("configs", resource, ({ configs }) => table.show(configs), POLL_MS);
+}

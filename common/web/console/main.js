@@ -1,0 +1,106 @@
+// The console's entry: polls the cluster's health, which every view shows, and opens the view of the URL.
+import { showAccess } from "/console/access.js";
+import { get, isRefusal, session, sleep } from "/console/api.js";
+import { showBrokers } from "/console/brokers.js";
+import { $, copy, el, pair, patch } from "/console/dom.js";
+import { showGroups } from "/console/groups.js";
+import { closeOverview, showOverview, updateOverview } from "/console/overview.js";
+import { showTopics } from "/console/topics.js";
+import { showTransactions } from "/console/transactions.js";
+import { View, href } from "/console/view.js";
+
+const OVERVIEW_POLL_MS = 300, POLL_MS = 2000;
+const SECTIONS = [
+	{ path: "overview", title: "Overview", show: showOverview, needsCluster: true, isOnController: true },
+	{ path: "topics", title: "Topics", show: showTopics },
+	{ path: "groups", title: "Groups", show: showGroups },
+	{ path: "transactions", title: "Transactions", show: showTransactions },
+	{ path: "brokers", title: "Brokers", show: showBrokers, needsCluster: true },
+	{ path: "access", title: "Access", show: showAccess, needsCluster: true },
+];
+let view = null;
+
+// Returns why this user cannot have the section on this node, if there is a reason.
+function findObstacle(section) {
+	if (!section) return "There is no such page.";
+	if (session.cluster.node.role !== "broker" && !section.isOnController) return "Only a broker's console has this page.";
+	if (session.cluster.limited && section.needsCluster) return "This page needs the ACL describe on the cluster.";
+}
+
+function drawTitle() {
+	const verdict = $("health").hidden ? "" : $("verdict").textContent;
+	document.title = [verdict, view?.title, "Weir"].filter(Boolean).join(" · ");
+}
+
+function openView() {
+	if (!session.cluster) return;
+	const last = view, focus = document.activeElement, offered = SECTIONS.filter((s) => !findObstacle(s));
+	if (last) last.isOpen = false;
+	view = new View(el("div", "view"));
+	view.parts[0] ??= offered[0].path;
+	const section = SECTIONS.find((s) => s.path === view.parts[0]), obstacle = findObstacle(section);
+	patch($("sections"), offered.map((s) => el("a", { href: href([s.path]), ariaCurrent: s === section ? "page" : null }, s.title)));
+	$("action").close();
+	$("view").replaceChildren(view.root);
+	if (obstacle || section.show !== showOverview) closeOverview();
+	if (obstacle) {
+		view.heading(section?.title ?? "Not found");
+		view.report("page", new Error(obstacle));
+	} else {
+		section.show(view);
+	}
+	drawTitle();
+	if (last && href(last.parts) !== href(view.parts)) scrollTo(0, 0);
+	if (last && !focus.checkVisibility?.()) (focus.id && $(focus.id) || view.root.querySelector("h1"))?.focus({ preventScroll: true });
+}
+
+function drawVerdict(verdict, says, next) {
+	document.body.className = verdict;
+	$("health").hidden = !verdict;
+	patch($("verdict"), [verdict]);
+	patch($("says"), [says]);
+	$("next").hidden = !next;
+	patch($("next").querySelector("code"), [next]);
+	drawTitle();
+}
+
+function drawCluster(c) {
+	const failing = (c.checks ?? []).filter((f) => f.grade !== "ok").map((f) => f.check);
+	drawVerdict(c.verdict ?? "", c.says, c.next);
+	$("checks").hidden = !c.checks;
+	patch($("checks").firstChild, [failing.length ? `Failing checks: ${failing.join(", ")}` : "All checks pass"]);
+	patch($("checks").lastChild, (c.checks ?? []).flatMap((f) => pair(f.check, `${f.grade}: ${f.detail}`, f.grade)));
+	patch($("footer"), [`Cluster ${c.cluster_id} as ${c.node.role} ${c.node.id} sees it. ` +
+		`${c.limited ? "" : `Controller ${c.controller} is active. `}Weir ${c.node.version}.` +
+		`${c.principal ? ` You are ${c.principal}${c.limited ? ", and see what your ACLs allow" : ""}.` : ""}`]);
+}
+
+// A refusal ends the polling, or the browser would ask for the password again and again.
+async function watchCluster() {
+	for (let askedAt = -Infinity; ; await sleep(OVERVIEW_POLL_MS)) {
+		const isUrgent = !$("overview").hidden && document.body.className !== "SILENT";
+		if (session.cluster && document.hidden || !isUrgent && performance.now() - askedAt < POLL_MS) continue;
+		askedAt = performance.now();
+		const last = session.cluster, response = await get("cluster", { visible: true }).catch((error) => error);
+		if (isRefusal(response)) {
+			if (view) view.isOpen = false;
+			return drawVerdict("REFUSED", response.message);
+		}
+		if (response instanceof Error) {
+			drawVerdict("SILENT", response.code ? response.message : "This node no longer responds; the data shown is stale.");
+			continue;
+		}
+		drawCluster(session.cluster = response);
+		if (!last || last.limited !== response.limited) openView();
+		else updateOverview();
+	}
+}
+
+document.addEventListener("keydown", (e) => {
+	if (e.key !== "/" || e.ctrlKey || e.metaKey || e.target.matches("input:not([type=range])") || document.querySelector("dialog[open]")) return;
+	e.preventDefault();
+	document.querySelector($("overview").hidden ? "#view [type=search]" : "#filter")?.focus();
+});
+$("next").querySelector("button").onclick = () => copy($("next").querySelector("code"));
+addEventListener("hashchange", openView);
+watchCluster();

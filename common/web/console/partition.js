@@ -1,0 +1,49 @@
+// The overview's dialog for one partition: its leaders over time, and its topic's own configs.
+import { offerAction } from "./action.js";
+import { get, session } from "./api.js";
+import { configForm } from "./configs.js";
+import { $, el, link, pair, patch } from "./dom.js";
+import { clock, span } from "./format.js";
+import { log } from "./metadata_log.js";
+import { href } from "./view.js";
+
+const LEADERS_MAX = 100;
+let shown = null;
+
+// Each record that names a leader begins an epoch, so epochs are counted back from the current one.
+function leaderRows(p, epochs) {
+	const terms = (log.bySubject.get(p.name) || []).filter((e) => "leader" in e.sets).reverse().slice(0, LEADERS_MAX);
+	if (!terms.length) terms.push({ sets: p, cause: "since before the log begins" });
+	return terms.map((e, i) => {
+		const isLed = e.sets.leader >= 0, from = epochs.find((x) => x.epoch === p.epoch - i)?.from;
+		return el("tr", "", el("td", "", clock(e.time_ms, true)), el("td", isLed ? "" : "critical", isLed ? `Broker ${e.sets.leader}` : "none"),
+			el("td", "n", p.epoch - i), el("td", "n", isLed && from),
+			el("td", "n", i ? span(terms[i - 1].time_ms - e.time_ms) : "still"), el("td", "", e.sets.created ? "created" : e.cause));
+	});
+}
+
+// Without a partition it closes the dialog.
+export async function drawPartition(p) {
+	const { role, messages } = session.cluster.node, isBroker = role === "broker";
+	if (p?.name !== shown?.name) $("range").textContent = $("leaders").textContent = "";
+	shown = p;
+	if (!p) return $("partition").close();
+	const { name: topic, configs } = p.topic, query = { topic, partition: p.number };
+	$("title").textContent = p.name;
+	$("elect").hidden = p.leader === p.replicas[0] || !p.isr.includes(p.replicas[0]);
+	$("elect").textContent = `Elect broker ${p.replicas[0]} …`;
+	$("elect").onclick = () => offerAction(`Elect the preferred leader of ${p.name}`, ["leaders", "elect", p.name], "elect", query);
+	patch($("related"), isBroker ? [link("Topic", href(["topics", topic])),
+		messages && link("Messages", href(["topics", topic, "messages"], { partition: p.number })),
+		link("All configs", href(["topics", topic, "configs"]))] : []);
+	patch($("configs"), configs?.length ? configs.flatMap((c) => pair(c.name, c.value))
+		: pair(configs ? "All are the cluster's defaults." : "You are not authorized to see the configs."));
+	if (!$("partition").open) $("partition").showModal();
+	const got = isBroker ? await get("epochs", query).catch((error) => error) : {};
+	if (p !== shown) return;
+	$("range").textContent = got.epochs ? `starts at offset ${got.start}, ends at ${got.end}` : got.message || "";
+	patch($("leaders"), leaderRows(p, got.epochs || []));
+}
+
+$("close").onclick = () => $("partition").close();
+$("partition").querySelector(".bar:last-of-type").append(configForm(() => shown.topic.name, "partition-setting"));
