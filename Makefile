@@ -199,8 +199,10 @@ ifeq ($(BUILD),asanubsan)
 $(B)/obj/tests/%_test.o: CFLAGS += -Og
 endif
 
-# What the assembler puts into it.
-$(B)/obj/common/web/console.o: $(wildcard common/web/console/*)
+# The assembler includes these files.  A compiler cache may not see that, so their checksum is a flag.
+CONSOLE_FILES := $(sort $(wildcard common/web/console/*))
+$(B)/obj/common/web/console.o: $(CONSOLE_FILES)
+$(B)/obj/common/web/console.o: private CPPFLAGS += -DCONSOLE_SUM=$(firstword $(shell cat $(CONSOLE_FILES) </dev/null | cksum))
 
 LIBCOMMON := $(B)/libcommon.a
 LIBBROKER := $(B)/libbroker.a

@@ -1,7 +1,7 @@
 # Weir's own: what each replica of this broker takes of its disk, how fast it grows, and what
 # retention will take away. Never advertised.
-# only_topics: leaves out the directories and the broker's counters, and lists the topics that the
-# caller may describe.  The counters begin at 0 with the process.
+# only_topics: only the sizes and counters of the topics that the caller may describe.
+# The counters begin at 0 with the process.
 api 10002 WeirStorage versions 0-0 flexible 0+ advertise none
 request {
 	older_than_ms i64

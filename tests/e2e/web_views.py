@@ -19,6 +19,7 @@ SMALL = {**CONF, "num.network.threads": 2, "offsets.topic.num.partitions": 3, "t
          "group.initial.rebalance.delay.ms": 0, "http.actions.enable": "true"}
 ACT = {"method": "POST", "headers": {"X-Weir-Action": "1"}}
 RESET, PREVIEW = "/v1/actions/reset-offsets", "/v1/reset-preview"
+SECRET = "a-key-that-no-page-may-show-0123456789"
 GROUP = "a&b=<c> ü"
 
 
@@ -183,7 +184,7 @@ def a_group_is_described_and_reset_only_without_members():
 
 @test
 def a_user_sees_what_the_acls_allow_and_nothing_else():
-    with Secure(2, conf=SMALL) as c:
+    with Secure(2, conf={**SMALL, "delegation.token.secret.key": SECRET}) as c:
         alice, admin = {"login": "alice:sesame-1234"}, {"login": "admin:" + c.client()["sasl.password"]}
         lists = ("/v1/cluster?visible=true", "/v1/topics", "/v1/groups?visible=true", "/v1/transactions")
         of_cluster = ("/v1/cluster", "/v1/groups", "/v1/partitions?visible=true", "/v1/brokers", "/v1/users", "/v1/acls", "/v1/quotas",
@@ -227,7 +228,7 @@ def a_user_sees_what_the_acls_allow_and_nothing_else():
         reader = consumer(c, "my-group", session_timeout_ms=120000, **c.client())
         reader.subscribe(["mine", "hidden-topic"])
         wait_for(lambda: reader.poll(0.1), 60, "the consumer to read")
-        expect_eq([a["topic"] for a in get_json(c, 2, every[-2], **alice)["member_list"][0]["assignment"]], ["mine"], "the assignment")
+        eventually(c, 2, every[-2], lambda g: [a["topic"] for m in g.get("member_list", []) for a in m["assignment"]] == ["mine"], **alice)
         for path in (*lists, *every[-2:]):
             expect("hidden" not in get(c, 2, path, **alice)[2], f"{path} names what is hidden")
         reader.close()
@@ -246,8 +247,8 @@ def a_user_sees_what_the_acls_allow_and_nothing_else():
         expect_eq([configs[name]["source"] for name in ("retention.ms", "segment.ms")], ["topic", "default"], "sources")
         configs = {x["name"]: x for x in get_json(c, 2, "/v1/configs?broker=1", **admin)["configs"]}
         expect_eq((configs["node.id"]["value"], configs["node.id"]["source"]), ("1", "file"), "another broker's config")
-        secrets = [x for x in configs.values() if x["secret"]]
-        expect(secrets and not any(level["value"] for x in secrets for level in (x, *x["levels"])), f"secrets: {secrets}")
+        expect_eq([configs["delegation.token.secret.key"][key] for key in ("secret", "source")], [True, "file"], "a secret")
+        expect(SECRET not in str(configs), "a secret is shown")
         expect("alice" in [u["name"] for u in get_json(c, 1, "/v1/users", **admin)["users"]], "the users")
         expect({"principal": "User:alice", "host": "*", "allow": True, "operation": "READ", "type": "GROUP", "resource": "my-group",
                 "prefixed": False} in get_json(c, 2, "/v1/acls", **admin)["acls"], "the ACLs")

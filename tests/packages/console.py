@@ -4,6 +4,7 @@ import contextlib
 import functools
 import json
 import os
+import pathlib
 import re
 import shlex
 import sys
@@ -184,8 +185,9 @@ def many_partitions_are_few_rows():
         b.open(f"http://{address(c, CONTROLLER)}/#/topics")
         shows(b, "#view", "Only a broker's console has this page")
         expect_eq(text(b, "#sections"), "Overview", "the sections of a controller")
-        replace_response(b, "partitions", """{ metadata_offset: 1, topics: [{ name: "t",
-            partitions: Array(10000).fill({ leader: 1, replicas: [1], isr: [1] }) }] }""")
+        replace_response(b, "partitions", """{ metadata_offset: %d, topics: [{ name: "t",
+            partitions: Array(10000).fill({ leader: 1, replicas: [1], isr: [1] }) }] }"""
+                         % json.loads(get(c, CONTROLLER, "/v1/cluster"))["metadata_offset"])
         b.click("#sections a")
         shows(b, "#counted", "10,000")
         expect(b.run("return document.querySelectorAll('.row').length") < 100, "rows out of sight are in the page")
@@ -368,8 +370,9 @@ def a_secured_cluster_is_shown_after_a_login():
 def page_is_small_and_loads_nothing_from_elsewhere():
     with watched(brokers=1) as c:
         entries = {"index.html": "/console", "base.css": "/console.css", "main.js": "/console.js"}
-        paths = [entries.get(name, f"/console/{name}") for name in os.listdir(os.path.join(TOP, "common/web/console"))]
-        files = {path: get(c, 1, path) for path in paths}
+        sources = {entries.get(f.name, f"/console/{f.name}"): f for f in pathlib.Path(TOP, "common/web/console").iterdir()}
+        files = {path: get(c, 1, path) for path in sources}
+        expect_eq([path for path, f in sources.items() if f.read_text("utf-8") != files[path]], [], "files that differ from their source")
         expect(sum(len(t) for t in files.values()) < 100000, "the console has 100 KB or more")
         for path, t in files.items():
             expect("://" not in t.replace("http://www.w3.org/2000/svg", ""), f"{path} names another host")

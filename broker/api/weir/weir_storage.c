@@ -159,17 +159,19 @@ static void answer(struct query_op *op, struct partition *p)
 static void done(struct req *q, struct query_op *op)
 {
 	struct weir_storage_response_partition *slot = op->slot;
+	const struct weir_storage_request *in = q->in;
 	struct disk_forecast_log *found = op->data;
 
-	(void)q;
 	slot->error_code = (int16_t)op->error;
 	if (!found)
 		return;
-	slot->dir = (int32_t)op->out[OUT_DIR];
 	slot->bytes = found->bytes;
-	slot->hourly_bytes = found->hourly_bytes;
-	slot->next_in_ms = found->next_ms;
-	slot->day_bytes = found->day_bytes;
-	slot->older_bytes = found->older_bytes;
+	if (!in->only_topics) { /* the rest reveals directories and retention configs */
+		slot->dir = (int32_t)op->out[OUT_DIR];
+		slot->hourly_bytes = found->hourly_bytes;
+		slot->next_in_ms = found->next_ms;
+		slot->day_bytes = found->day_bytes;
+		slot->older_bytes = found->older_bytes;
+	}
 	mem_free(found);
 }

@@ -19,7 +19,7 @@ const TABLES = {
 		title: "Users", sort: "User", empty: "There are no SCRAM users: weir users add NAME", text: (u) => u.name,
 		columns: [
 			{ title: "User", className: "name", value: (u) => u.name },
-			{ title: "Credentials", cell: (u) => u.credentials.map((c) => badge(`${c.mechanism}, ${count(c.iterations)} iterations`)) },
+			{ title: "Credentials", className: "name", cell: (u) => u.credentials.map((c) => badge(`${c.mechanism}, ${count(c.iterations)} iterations`)) },
 			{ title: "", className: "links", cell: (u) => link("ACLs", href(["access", "acls"], { q: `User:${u.name}` })) },
 		],
 	},
@@ -38,7 +38,7 @@ const TABLES = {
 		title: "Quotas", sort: "Applies to", empty: "There are no quotas.", text: (q) => `${describeEntity(q)} ${q.quota}`,
 		columns: [
 			{ title: "Applies to", className: "name", value: describeEntity },
-			{ title: "Quota", value: (q) => q.quota },
+			{ title: "Quota", className: "name", value: (q) => q.quota },
 			{ title: "Limit per broker", isNumber: true, value: (q) => q.value, cell: describeLimit },
 		],
 	},

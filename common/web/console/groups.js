@@ -26,7 +26,8 @@ export function groupTable(view, pageRows) {
 			{ title: "Group", className: "name", value: (g) => g.group, cell: (g) => groupLink(g.group) },
 			{ title: "State", value: (g) => g.state },
 			numberColumn("Members", "members"),
-			{ ...numberColumn("Lag", "lag"), cell: (g) => [count(g.lag), sparkline(`group lag ${g.group}`)] },
+			numberColumn("Lag", "lag"),
+			{ title: "", className: "trend", cell: (g) => sparkline(`group lag ${g.group}`) },
 			TIME_BEHIND, STATUS,
 		],
 	});
@@ -44,7 +45,7 @@ const memberTable = (view) => new Table(view, {
 	columns: [
 		{ title: "Client", className: "name", value: (m) => `${m.client_id} ${m.id}`,
 			cell: (m) => [m.client_id, el("div", "detail", m.instance ? `${m.id}, instance ${m.instance}` : m.id)] },
-		{ title: "Host", value: (m) => m.host },
+		{ title: "Host", value: (m) => m.host.replace(/^\//, "") },
 		{ title: "Assignment", className: "name", cell: (m) => partitionList(m.assignment) },
 		numberColumn("Lag", "lag"),
 	],

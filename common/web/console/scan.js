@@ -1,12 +1,12 @@
 // Reads a topic through /v1/search.  One request does a bounded amount of work, so the page keeps
 // the position in each partition and asks again.
-import { get } from "./api.js";
+import { get, sleep } from "./api.js";
 
-const RANGES_MAX = 64, WINDOW_MAX = 100000, RESPONSE_MESSAGES = 200;
+const RANGES_MAX = 64, WINDOW_MAX = 100000, RESPONSE_MESSAGES = 200, STALLS_MAX = 5, STALL_MS = 1000;
 
 export class Reader {
 	constructor(topic, text) {
-		Object.assign(this, { topic, text, pending: [], scanned: 0, errors: new Map() });
+		Object.assign(this, { topic, text, pending: [], scanned: 0, stalls: 0, errors: new Map() });
 	}
 
 	// Reads some of the pending ranges, { partition, from, to }, and returns the messages that match.
@@ -15,12 +15,14 @@ export class Reader {
 		const ranges = this.pending.slice(0, RANGES_MAX), { topic, text } = this;
 		const { partitions, scanned } = await get("search",
 			{ topic, text, count: RESPONSE_MESSAGES, ranges: ranges.map((r) => `${r.partition}:${r.from}-${r.to}`).join() });
-		const isStalled = partitions.every((p, i) => !p.error && p.next === ranges[i].from);
+		// A leader returns nothing while a quota throttles the user.
+		this.stalls = partitions.every((p, i) => !p.error && p.next === ranges[i].from) ? this.stalls + 1 : 0;
+		if (this.stalls) await sleep(STALL_MS);
 		this.pending.splice(0, ranges.length);
 		this.scanned += scanned;
 		partitions.forEach((p, i) => {
 			ranges[i].from = p.next;
-			if (p.error || isStalled) this.errors.set(p.partition, p.error ?? "Its leader returns no records.");
+			if (p.error || this.stalls >= STALLS_MAX) this.errors.set(p.partition, p.error ?? "Its leader returns no records.");
 			else if (p.next < ranges[i].to) this.pending.push(ranges[i]);
 		});
 		return partitions.flatMap((p) => p.messages.map((m) => ({ ...m, partition: p.partition })));

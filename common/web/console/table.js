@@ -8,6 +8,12 @@ function compare(a, b) {
 	return typeof a === "string" && typeof b === "string" ? COLLATOR.compare(a, b) : (a ?? -1) - (b ?? -1);
 }
 
+function tableCell(row, column) {
+	const cell = el("td", column.isNumber ? "n" : column.className, (column.cell ?? column.value)(row));
+	cell.dataset.label = column.title;
+	return cell;
+}
+
 // A column: { title, value(row) to sort by, cell(row) if it differs, isNumber, className }.
 // The options: { title, columns, sort: a column's title, with "-" in front for descending,
 // text(row) for the filter, empty, pageRows, prefix: of its parameters, if a view has two tables }.
@@ -15,7 +21,7 @@ export class Table {
 	constructor(view, options) {
 		Object.assign(this, { view, prefix: "", pageRows: 50, rows: null, note: "" }, options);
 		this.counted = el("small");
-		this.grid = el("table");
+		this.grid = el("table", "rows");
 		this.foot = el("div", "foot");
 		const filter = this.text && el("input", {
 			type: "search", className: "filter", placeholder: "Filter  ( / )", ariaLabel: `Filter ${this.title}`,
@@ -57,13 +63,12 @@ export class Table {
 	draw() {
 		const sort = this.param("sort") || this.sort || "", rows = this.selectRows(sort), all = this.rows?.length;
 		const pages = Math.ceil(rows.length / this.pageRows), page = Math.max(Math.min(parseInt(this.param("page")) || 1, pages), 1);
-		const cell = (row, c) => el("td", c.isNumber ? "n" : c.className, (c.cell ?? c.value)(row));
 		const turn = (text, to) => Object.assign(button(text, () => this.change({ page: to })), { disabled: to < 1 || to > pages });
-		patch(this.counted, [this.rows && `${rows.length < all ? `${count(rows.length)} of ` : ""}${count(all)}${this.note && `; ${this.note}`}`]);
+		patch(this.counted, [this.rows && `${rows.length < all ? `${count(rows.length)} of ` : ""}${count(all)}${this.note && ` · ${this.note}`}`]);
 		patch(this.grid, rows.length ? [
 			el("thead", "", el("tr", "", this.columns.map((c) => this.header(c, sort)))),
 			el("tbody", "", rows.slice((page - 1) * this.pageRows, page * this.pageRows)
-				.map((row) => el("tr", "", this.columns.map((c) => cell(row, c))))),
+				.map((row) => el("tr", "", this.columns.map((c) => tableCell(row, c))))),
 		] : []);
 		this.grid.parentNode.hidden = !rows.length;
 		if (!rows.length) patch(this.foot, [el("p", this.rows ? "empty" : "empty loading", !this.rows ? "Loading …" : all ? "Nothing matches the filter." : this.empty)]);
