@@ -21,7 +21,6 @@ export const partitionList = (topics) => topics.map((t) => el("div", "", topicLi
 export function groupTable(view, pageRows) {
 	const table = new Table(view, {
 		title: "Consumer groups", sort: "-Lag", pageRows, text: (g) => g.group,
-		empty: session.cluster.limited ? "Your ACLs allow no group." : "There are no groups yet.",
 		columns: [
 			{ title: "Group", className: "name", value: (g) => g.group, cell: (g) => groupLink(g.group) },
 			{ title: "State", value: (g) => g.state },
@@ -34,6 +33,7 @@ export function groupTable(view, pageRows) {
 	view.poll("groups", { visible: true }, ({ groups, whole, filtered }) => {
 		const behind = groups.filter((g) => g.lag > 0).length;
 		for (const g of groups) recordValue(`group lag ${g.group}`, g.lag);
+		table.empty = !whole ? "A coordinator does not respond." : session.cluster.limited ? "Your ACLs allow no group." : "There are no groups yet.";
 		table.show(groups, [behind && `${count(behind)} behind`, !whole && "some may be missing", filtered && HIDDEN_TOPICS].filter(Boolean).join("; "));
 	});
 	return Object.assign(table.node, { id: "groups" });
