@@ -48,6 +48,7 @@ struct image_broker {
 	bool is_held;                    /* fenced by an operator, until one lets it in again */
 	bool is_drained;                 /* gets no replicas until an operator wants it back */
 	bool lacks_dirs;                 /* see records.proto; false once it has been unfenced */
+	bool knows_mirrors;
 	int64_t vouched_epoch;           /* see records.proto; -1 once it has been unfenced */
 	struct retention_conf retention; /* of its options file */
 	struct image_config *configs;    /* dynamic configs of this broker alone, by name */
@@ -60,6 +61,11 @@ struct image_ids {                       /* a small set or list of broker ids, i
 	int32_t v[IMAGE_REPLICAS_MAX];
 	int32_t n;
 };
+struct image_mirroring { /* PartitionMirroring of records.proto; zeroed: never a copy */
+	bool is_copy, has_truncation;
+	int32_t truncate_epoch;
+	int64_t copied_end, truncate_offset, gap_end;
+};
 struct image_partition {
 	struct image_ids replicas, isr, adding, removing, elr, last_known_elr;
 	struct image_ids offline; /* in a directory that failed, of a broker that runs */
@@ -67,6 +73,7 @@ struct image_partition {
 	int32_t loss_epoch, unverified_epoch;           /* see records.proto; 0: there was none */
 	int32_t conflict;                               /* likewise; only with has_conflict */
 	bool is_recovering, has_conflict;
+	struct image_mirroring mirroring;
 };
 struct image_feature {
 	struct str name;
@@ -77,6 +84,12 @@ struct image_voter {                     /* a controller that votes */
 	struct uuid directory;
 	char host[256];
 	int32_t port;
+};
+struct image_mirror_topic { /* MirrorTopicRecord of records.proto */
+	struct str mirror, reason;
+	Weir__MirrorTopicState state;
+	int64_t generation, since_ms, deadline_ms;
+	struct uuid source_topic_id; /* zero: the source has no topic ids */
 };
 struct image_topic {
 	_Atomic uint32_t refs;
@@ -89,6 +102,7 @@ struct image_topic {
 	/* What the cluster gives a topic that says nothing, where that is not the same for all. */
 	struct image_config *defaults;
 	int32_t n_defaults;
+	struct image_mirror_topic *mirror; /* NULL: an ordinary topic */
 };
 struct image_group { /* a consumer group that has configs of its own */
 	_Atomic uint32_t refs;
@@ -120,7 +134,7 @@ struct image {
 	int32_t n_voters;
 	int64_t next_producer_id;
 	struct users *users;             /* NULL: none */
-	struct meta_rows *acls, *quotas, *delegations;
+	struct meta_rows *acls, *quotas, *delegations, *mirrors;
 	struct image_topic **topics_by_id;       /* the same topics, by id */
 };
 

@@ -48,6 +48,8 @@ struct producers {
 	struct map by_id;                /* id -> struct producer_entry, heap, owned */
 	struct unstable unstable;        /* their transactions */
 	int64_t expired_below;           /* no id from here on has expired since this was made */
+	/* Below it the log was a copy of another cluster's, whose producer ids may equal ours. */
+	int64_t copied_end;
 };
 
 /* What producers need to know of a batch. */

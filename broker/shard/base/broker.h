@@ -51,6 +51,8 @@ struct broker {
 	struct disk_forecast *disk_forecast;       /* the same */
 	struct client_report *client_report; /* condition.h; NULL in tests of less than a broker */
 	struct agreement agreement;
+	struct mirror_managers *mirror_managers; /* shard 0's */
+	struct mirror_limits *mirror_limits;     /* bandwidth; shared by the shards */
 	struct trash *trash;           /* the same, but for what trash.h allows; NULL: none */
 	/* Called once on shard 0, when no log directory is left to work with; NULL: nobody
 	 * cares. */

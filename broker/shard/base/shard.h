@@ -103,6 +103,7 @@ struct shard {
 	struct clients *clients;               /* broker/client's */
 	struct api_shard *api;                 /* broker/api's */
 	struct coord_hooks *coord_hooks;       /* broker/coord's, or NULL */
+	struct mirror_hooks *mirror_hooks;     /* broker/mirror's, or NULL */
 	struct txn_verifier *txn_verifier; /* who asks transactions' coordinators, or NULL */
 	void (*image_adopted)(struct shard *); /* broker/client's, after the first image */
 	/* broker/client's, after each image with other users */

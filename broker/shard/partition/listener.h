@@ -46,3 +46,13 @@ struct coord_hooks {
 	void (*leave)(struct partition *); /* must clear partition->coord */
 	void (*topic_gone)(struct coord_hooks *, const struct image_topic *); /* any topic */
 };
+
+/* broker/mirror lies above the shard as well. */
+struct mirror_hooks {
+	/* The replica became the leader, or the metadata of its mirror or topic changed while it
+	 * leads.  Called only for topics of a mirror; may set partition->mirror. */
+	void (*lead)(struct mirror_hooks *, struct partition *);
+	void (*leave)(struct partition *); /* only while partition->mirror is set; must clear it */
+	void (*image_adopted)(struct mirror_hooks *); /* after the partitions have adopted it */
+	void (*stop)(struct mirror_hooks *);          /* the shard stops */
+};

@@ -19,6 +19,7 @@
 #include "broker/shard/replication/isr.h"
 #include "broker/shard/replication/producer_sync.h"
 #include "broker/shard/tasks/scrubbing.h"
+#include "common/meta/image.h"
 #include "common/meta/topic_conf.h"
 #include "common/wire/kerr.h"
 
@@ -114,6 +115,9 @@ struct partition {
 	struct compact_note *compact; /* or NULL (compacting.h) */
 	struct scrubbed scrubbed;
 	struct growth growth;   /* disk_forecast.h */
+	struct image_mirroring mirroring; /* as of the leader epoch that the replica knows */
+	bool is_read_only;                /* a topic of a mirror, or a sealed one */
+	struct mirror_partition *mirror;  /* broker/mirror's while this leader copies, or NULL */
 	void *coord; /* the coordinator that its leader hosts, or NULL (listener.h) */
 	char *dir_name; /* owned: "topic-0" */
 };
