@@ -2,7 +2,11 @@
  *
  * It connects to the bootstrap addresses, authenticates, negotiates API versions with each broker,
  * checks the cluster id, and keeps one connection for each broker and lane.  Callbacks run on the
- * env's thread, never from inside the call that caused them, and may free the source. */
+ * env's thread, never from inside the call that caused them, and may free the source.  The
+ * exception is `build`: it may run inside source_send, and must not call the source.
+ *
+ * Calls to one broker and lane are sent in order, without waiting for responses.  After a failed
+ * connection, and while the source throttles, new calls wait here: callers may retry at once. */
 #pragma once
 #include "broker/peer/peer_client.h"
 #include "cluster/records.pb-c.h"
@@ -13,19 +17,24 @@
 
 struct source;
 
-/* One request.  The caller owns the memory, and `request` must live until `done`. */
+/* One request.  The caller owns the memory, which must live until `done`. */
 struct source_call {
 	int32_t broker; /* an id from a Metadata or FindCoordinator response, or SOURCE_ANY_BROKER */
 	int lane;       /* 0 or 1: a long poll on one lane does not delay the other */
 	int16_t key, version_min, version_max; /* the highest version that both know is used */
 	/* Builds the request once the version is known. */
 	const void *(*build)(struct source_call *, int16_t version);
+	/* Throttle times do not count, nor does the time in which a response is arriving.  A call
+	 * that was sent and times out ends its connection. */
 	int64_t timeout_ms;
 	struct arena *arena; /* for the decoded response */
 	/* `response` is NULL after an error, which source_get_problem explains.  Its strings and
-	 * records point into the frame, which is gone when done returns. */
+	 * records point into the frame, which is gone when done returns unless buf_get keeps it.
+	 * ERR_DENIED: TLS or SASL failed; ERR_INVALID: unusable options, or a different cluster;
+	 * ERR_UNSUPPORTED: no version in common; ERR_NOT_FOUND: an unknown broker or host. */
 	void (*done)(struct source_call *, enum err, const void *response);
-	int16_t version; /* that was used */
+	int16_t version;   /* that was used */
+	struct buf *frame; /* of the response, during done */
 	struct source_pending *pending; /* the source's */
 };
 

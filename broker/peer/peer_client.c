@@ -40,6 +40,7 @@ struct peer_client {
 	struct list ending;  /* their connection has ended, and they are being told */
 	struct due *due;     /* oldest first */
 	int32_t n_due, cap_due;
+	const char *tls_refusal; /* the connection's, while its end is reported */
 	int n_held;
 	bool is_over;
 };
@@ -51,7 +52,7 @@ static void on_up(void *arg, struct conn *);
 static void end_enter(struct peer_client *);
 static void begin(struct peer_client *);
 static void on_frame(void *arg, struct conn *, struct buf *);
-static void hear(struct peer_client *, const struct buf *);
+static void hear(struct peer_client *, struct buf *);
 static enum err take_answer(struct peer_client *, const struct buf *, struct reader *,
 			    struct peer_call **);
 static void on_down(void *arg, struct conn *, enum err why);
@@ -107,6 +108,16 @@ void peer_client_free(struct peer_client *r)
 bool peer_is_up(const struct peer_client *r)
 {
 	return r->state == UP;
+}
+
+int64_t peer_get_heard_us(const struct peer_client *r)
+{
+	return r->conn ? r->env->peers->heard_us(r->conn) : 0;
+}
+
+const char *peer_get_tls_refusal(const struct peer_client *r)
+{
+	return r->tls_refusal;
 }
 
 void peer_retry_now(struct peer_client *r)
@@ -203,6 +214,11 @@ static void forget(struct peer_call *c)
 	c->remote = NULL;
 }
 
+void peer_cancel(struct peer_call *c)
+{
+	forget(c);
+}
+
 static void end(struct peer_call *c, enum err e, struct reader *answer)
 {
 	forget(c);
@@ -223,14 +239,15 @@ static void on_timeout(void *arg)
 
 static bool dial(struct peer_client *r)
 {
+	struct tls_context *tls = r->conf.is_foreign ? r->conf.tls : r->env->to_brokers;
 	struct peer_addr at;
 
 	if (!r->conf.find(r->arg, &at))
 		return false;
 	r->state = DIALLING;
 	r->conn = r->env->peers->dial(r->env, &at, &events, r);
-	if (r->env->to_brokers)
-		r->env->peers->tls->dial(r->conn, r->env->to_brokers);
+	if (tls)
+		r->env->peers->tls->dial(r->conn, tls);
 	return true;
 }
 
@@ -238,7 +255,7 @@ static void on_up(void *arg, struct conn *conn)
 {
 	struct peer_client *r = arg;
 
-	if (!r->env->as_peer) {
+	if (r->conf.is_foreign || !r->env->as_peer) {
 		begin(r);
 		return;
 	}
@@ -298,16 +315,18 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 	release(r);
 }
 
-static void hear(struct peer_client *r, const struct buf *frame)
+static void hear(struct peer_client *r, struct buf *frame)
 {
 	struct peer_call *c;
 	struct reader answer;
 	enum err e = take_answer(r, frame, &answer, &c);
 
-	if (e)
+	if (e) {
 		peer_restart(r, e);
-	else if (c)
+	} else if (c) {
+		c->answer = frame;
 		end(c, ERR_OK, &answer);
+	}
 }
 
 /* Answers come in the order of the requests; a correlation id out of line ends the connection. */
@@ -334,8 +353,11 @@ static void on_down(void *arg, struct conn *conn, enum err why)
 {
 	struct peer_client *r = arg;
 
-	(void)conn;
+	r->n_held++;
+	r->tls_refusal = r->conf.tls ? r->env->peers->tls->get_refusal(conn) : NULL;
 	fail(r, why, r->state == UP);
+	r->tls_refusal = NULL;
+	release(r);
 }
 
 static void on_rest(void *arg)

@@ -27,6 +27,7 @@ struct peer_call {
 	void (*done)(struct peer_call *, enum err, struct reader *);
 	int64_t timeout_ms; /* from peer_send on; 0: the connection's end is the only one */
 	struct who who;     /* whose request it is, until it is asked; null: our own */
+	struct buf *answer; /* during done: the reader's frame, which buf_get keeps */
 	/* the remote's */
 	struct peer_client *remote; /* NULL: not under way */
 	struct list node;
@@ -43,6 +44,10 @@ struct peer_conf {
 	const char *area;
 	struct str name; /* client id; lives as long as the remote */
 	int64_t patience_ms;
+	/* A broker of another cluster: this cluster's TLS context and login are not used.  `tls`
+	 * is used instead (NULL: plaintext), and the owner authenticates with its first calls. */
+	bool is_foreign;
+	struct tls_context *tls;
 	/* Where it is to be found now; false: nobody knows, and what waits fails. */
 	bool (*find)(void *arg, struct peer_addr *);
 	/* There is a connection.  NULL: one is made when something is asked; else at once, and anew
@@ -59,6 +64,10 @@ bool peer_is_up(const struct peer_client *);
 /* `in` is that version's request.  One too large for a frame ends with ERR_LIMIT.  Whose it is can
  * only be said in a flexible version. */
 void peer_send(struct peer_client *, struct peer_call *, int key, int version, const void *in);
+void peer_cancel(struct peer_call *); /* no done follows; fine if it is not under way */
+int64_t peer_get_heard_us(const struct peer_client *); /* when bytes last arrived; 0: never */
+/* During `down`: why TLS failed; else NULL. */
+const char *peer_get_tls_refusal(const struct peer_client *);
 /* The other side talks nonsense, or cannot go on with this connection: as if it had ended. */
 void peer_restart(struct peer_client *, enum err why);
 /* The address may be another one now: a pause ends at once. */

@@ -23,6 +23,7 @@ struct tls_conf {
 	bool in_kernel;
 	/* Not options: the roles in which a new certificate must work. */
 	bool is_client_only, connects_to_nodes;
+	bool is_quiet;   /* failed handshakes are not logged: the owner reports get_refusal */
 	struct str host; /* by which other nodes connect to this one; empty: unknown */
 };
 
@@ -81,6 +82,8 @@ struct tls_ops {
 	/* Right after peers->dial: up comes when the other side has proved to be whom we dialled.
 	 * One that did not is down with ERR_DENIED, and a line in the log says why. */
 	void (*dial)(struct conn *, struct tls_context *);
+	/* In a conn's down event: why TLS failed, if its context is quiet; else NULL. */
+	const char *(*get_refusal)(const struct conn *);
 	/* Who the certificate of the other side says it is, by ssl.principal.mapping.rules; null:
 	 * it has shown none.  From up on, for as long as the conn is there. */
 	struct str (*peer_name)(const struct conn *);

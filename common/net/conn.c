@@ -360,6 +360,7 @@ static void detach(struct conn *c)
 static void bury(struct conn *c)
 {
 	list_remove(&c->in_all);
+	mem_free(c->tls_refusal);
 	mem_free(c);
 }
 

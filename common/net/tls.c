@@ -321,6 +321,11 @@ struct str conn_peer_name(const struct conn *c)
 	return str_of(c->tls ? c->tls->name : NULL);
 }
 
+const char *conn_get_tls_refusal(const struct conn *c)
+{
+	return c->tls_refusal;
+}
+
 /* Sessions are never resumed, so this one cannot be carried to a listener that requires more. */
 bool conn_make_certificate_optional(struct conn *c)
 {
@@ -359,6 +364,11 @@ static enum err fail(struct conn *c, int code)
 
 	if (!why)
 		return code == SSL_ERROR_SYSCALL && number ? sock_err(number) : ERR_CLOSED;
+	if (tls_context_look(c->tls->context)->is_quiet) {
+		c->tls_refusal =
+			memcpy(mem_grow(c->tls_refusal, REFUSAL_BYTES), why, REFUSAL_BYTES);
+		return ERR_DENIED;
+	}
 	net_peers.name(c, peer, sizeof(peer));
 	log_warn("net",
 		 c->tls->host ? "the TLS handshake of an outgoing connection failed"

@@ -21,7 +21,7 @@
 
 struct tls_look { /* what is fixed while the files may change */
 	struct principal_rules *rules;
-	bool checks_host, in_kernel;
+	bool checks_host, in_kernel, is_quiet;
 	int32_t client_auth;
 };
 /* A new connection of it, on any thread. */
@@ -132,6 +132,7 @@ void conn_flush_soon(struct conn *); /* at the end of the turn */
 bool conn_has_output(const struct conn *);
 void conn_accept_tls(struct conn *, struct tls_context *);
 struct str conn_peer_name(const struct conn *); /* tls.c */
+const char *conn_get_tls_refusal(const struct conn *);
 bool conn_make_certificate_optional(struct conn *);
 void dial_tls(struct conn *, struct tls_context *);
 void listener_tls(struct listener *, struct tls_context *);

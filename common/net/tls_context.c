@@ -371,6 +371,7 @@ static enum err open_context(struct env *env, const char *name, const struct tls
 	timer_init(&c->timer, on_poll, c);
 	c->look.checks_host = conf->identification.n > 0;
 	c->look.in_kernel = conf->in_kernel;
+	c->look.is_quiet = conf->is_quiet;
 	c->look.client_auth = conf->client_auth;
 	c->look.rules = principal_rules_new(conf->principal_rules, cause, sizeof(cause));
 	take_stamps(conf, &stamps);
@@ -435,6 +436,7 @@ const struct tls_ops net_tls = {
 	.draw_random = draw_random,
 	.listen = listener_tls,
 	.dial = dial_tls,
+	.get_refusal = conn_get_tls_refusal,
 	.peer_name = conn_peer_name,
 	.make_certificate_optional = conn_make_certificate_optional,
 };

@@ -33,6 +33,15 @@ static const char *export_certificates(X509 *first, STACK_OF(X509) * rest, struc
 	return close_buffer(pem, mem);
 }
 
+static const char *export_crls(STACK_OF(X509_CRL) * crls, struct arena *mem)
+{
+	BIO *pem = open_buffer();
+
+	for (int i = 0; i < sk_X509_CRL_num(crls); i++)
+		ASSERT(PEM_write_bio_X509_CRL(pem, sk_X509_CRL_value(crls, i)));
+	return close_buffer(pem, mem);
+}
+
 static const char *export_key(EVP_PKEY *key, struct arena *mem)
 {
 	BIO *pem = open_buffer();
@@ -63,6 +72,7 @@ struct tls_export tls_export_context(struct tls_context *context, struct arena *
 		.key = export_key(v->keys.key, mem),
 		.certificates = export_certificates(v->keys.own, v->keys.chain, mem),
 		.trusted = export_certificates(NULL, v->keys.trusted, mem),
+		.revocation_lists = export_crls(v->keys.crls, mem),
 		.ciphers = v->conf.ciphers.n > 0 ? export_ciphers(v->ctx, mem) : NULL,
 		.has_chain = sk_X509_num(v->keys.chain) > 0,
 		.checks_host = tls_context_look(context)->checks_host,

@@ -6,7 +6,7 @@
 
 struct tls_export {
 	/* PEM; NULL: there is none, or the system's CAs are trusted. */
-	const char *key, *certificates, *trusted;
+	const char *key, *certificates, *trusted, *revocation_lists;
 	const char *ciphers; /* those for TLS 1.2, in OpenSSL's syntax; NULL: the default */
 	bool has_chain;      /* `certificates` has more than one */
 	bool checks_host;
