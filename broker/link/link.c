@@ -279,6 +279,7 @@ static void send_register(struct ctllink *l)
 	for (int i = 0; i < dirs->n; i++)
 		ids[i] = uuid_bytes(&dirs->v[i].id);
 	in.has_handles_envelopes = in.handles_envelopes = l->ctl.on_envelope != NULL;
+	in.has_knows_mirrors = in.knows_mirrors = true;
 	in.n_log_dirs = (size_t)dirs->n;
 	in.log_dirs = ids;
 	in.has_previous_epoch = true;

@@ -3,13 +3,14 @@
 #include "common/base/text.h"
 #include "common/meta/census.h"
 #include "common/meta/dynamic_conf.h"
+#include "common/meta/mirrors.h"
 #include "common/meta/quotas.h"
 
 #include <inttypes.h>
 
 const char event_types[] =
 	"leader, isr, replicas, partition, broker, topic, config, quorum, feature, user, acl, "
-	"quota";
+	"quota, mirror";
 
 struct telling {
 	struct arena *mem;
@@ -34,6 +35,8 @@ static bool tell_user(struct telling *, const Weir__UserRecord *);
 static bool tell_acl(struct telling *, const Weir__AclRecord *);
 static bool tell_quota(struct telling *, const Weir__QuotaRecord *);
 static bool tell_delegation(struct telling *, const Weir__DelegationRecord *);
+static bool tell_mirror(struct telling *, const Weir__MirrorRecord *);
+static bool tell_mirror_topic(struct telling *, const Weir__MirrorTopicRecord *);
 static bool tell(struct telling *, const Weir__MetadataRecord *);
 
 #define SAY(t, ...) (arena_printf((t)->mem, __VA_ARGS__).at)
@@ -95,6 +98,8 @@ static bool tell(struct telling *t, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_ACL: return tell_acl(t, r->acl);
 	case WEIR__METADATA_RECORD__BODY_QUOTA: return tell_quota(t, r->quota);
 	case WEIR__METADATA_RECORD__BODY_DELEGATION: return tell_delegation(t, r->delegation);
+	case WEIR__METADATA_RECORD__BODY_MIRROR: return tell_mirror(t, r->mirror);
+	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC: return tell_mirror_topic(t, r->mirror_topic);
 	case WEIR__METADATA_RECORD__BODY_PRODUCER_IDS:
 	case WEIR__METADATA_RECORD__BODY_ANSWER:
 	case WEIR__METADATA_RECORD__BODY_NOOP:
@@ -154,7 +159,8 @@ static bool tell_partition_change(struct telling *t, const Weir__PartitionChange
 	text_init(&text, arena_must(t->mem, cap), cap);
 	if (c->has_leader && was)
 		text_printf(&text, "leader %s -> %s epoch %d", leader_text(t, was->leader),
-			    leader_text(t, c->leader), was->leader_epoch + 1);
+			    leader_text(t, c->leader),
+			    i32_max(was->leader_epoch + 1, c->min_leader_epoch));
 	else if (c->has_leader)
 		text_printf(&text, "leader %s", leader_text(t, c->leader));
 	add_ids(t, &text, "ISR", was ? &was->isr : NULL, c->isr);
@@ -342,5 +348,38 @@ static bool tell_quota(struct telling *t, const Weir__QuotaRecord *r)
 	t->out->subject = quota_whose(t->mem, &e);
 	t->out->change = SAY(t, "%s %s", r->key,
 			     r->has_value ? SAY(t, "at most %.15g", r->value) : "without a limit");
+	return true;
+}
+
+/* ---- mirrors --------------------------------------------------------------------------------- */
+
+static bool tell_mirror(struct telling *t, const Weir__MirrorRecord *r)
+{
+	const Weir__MirrorRecord *was = mirror_find(t->before, str_of(r->name));
+
+	t->out->type = "mirror";
+	t->out->subject = SAY(t, "mirror %s", r->name);
+	if (r->removed)
+		t->out->change = "deleted";
+	else if (was == NULL)
+		t->out->change = SAY(t, "created, from %s", r->n_bootstrap ? r->bootstrap[0] : "?");
+	else if (was->is_paused != r->is_paused)
+		t->out->change = r->is_paused ? "paused" : "resumed";
+	else if (was->is_ended != r->is_ended)
+		t->out->change = r->is_ended ? "copies no new topics" : "copies new topics again";
+	else
+		t->out->change = "changed";
+	return true;
+}
+
+static bool tell_mirror_topic(struct telling *t, const Weir__MirrorTopicRecord *r)
+{
+	(void)find(t, &r->topic_id, 0);
+	t->out->type = "mirror";
+	t->out->subject = str_null(t->out->topic) ? "?" : t->out->topic.at;
+	t->out->change =
+		r->removed ? SAY(t, "left mirror %s", r->mirror)
+			   : SAY(t, "%s in mirror %s", mirror_state_name(r->state), r->mirror);
+	t->out->cause = r->reason;
 	return true;
 }

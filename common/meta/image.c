@@ -60,6 +60,7 @@ void image_put(struct image *im)
 	meta_rows_put(im->acls);
 	meta_rows_put(im->quotas);
 	meta_rows_put(im->delegations);
+	meta_rows_put(im->mirrors);
 	mem_free(im->groups);
 	mem_free(im->features);
 	mem_free(im->voters);
@@ -99,6 +100,7 @@ struct image *image_clone(struct image *from)
 	im->acls = meta_rows_get(from->acls);
 	im->quotas = meta_rows_get(from->quotas);
 	im->delegations = meta_rows_get(from->delegations);
+	im->mirrors = meta_rows_get(from->mirrors);
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		broker_get(im->brokers[i]);
 	for (int32_t i = 0; i < im->n_topics; i++)
@@ -304,6 +306,7 @@ void topic_put(struct image_topic *t)
 	mem_free(t->partitions);
 	configs_free(t->configs, t->n_configs);
 	configs_free(t->defaults, t->n_defaults);
+	mirror_topic_free(t->mirror);
 	mem_free(t);
 }
 
@@ -318,6 +321,7 @@ static struct image_topic *topic_copy(const struct image_topic *from)
 		array_copy(from->partitions, from->n_partitions, sizeof(from->partitions[0]));
 	t->configs = configs_copy(from->configs, from->n_configs);
 	t->defaults = configs_copy(from->defaults, from->n_defaults);
+	t->mirror = mirror_topic_copy(from->mirror);
 	return t;
 }
 

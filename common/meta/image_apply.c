@@ -10,6 +10,7 @@
 #include "common/base/text.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/image_priv.h"
+#include "common/meta/mirrors.h"
 #include "common/meta/retention_conf.h"
 
 static enum err apply_broker(struct image *, const Weir__BrokerRecord *);
@@ -58,6 +59,9 @@ enum err image_apply(struct image *im, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_QUOTA: return quotas_apply(&im->quotas, r->quota);
 	case WEIR__METADATA_RECORD__BODY_DELEGATION:
 		return delegations_apply(&im->delegations, r->delegation);
+	case WEIR__METADATA_RECORD__BODY_MIRROR: return mirrors_apply(&im->mirrors, r->mirror);
+	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
+		return mirror_topic_apply(im, r->mirror_topic);
 	case WEIR__METADATA_RECORD__BODY__NOT_SET:
 	case _WEIR__METADATA_RECORD__BODY__CASE_IS_INT_SIZE: break;
 	}
@@ -145,6 +149,7 @@ static enum err apply_broker(struct image *im, const Weir__BrokerRecord *r)
 	b->vouched_epoch = r->vouched_epoch;
 	b->is_held = r->has_held && r->held;
 	b->lacks_dirs = r->has_lacks_dirs && r->lacks_dirs;
+	b->knows_mirrors = r->knows_mirrors;
 	b->retention = retention_conf_read(r->retention);
 	set_endpoints(b, r->endpoints, r->n_endpoints);
 	set_log_dirs(b, r->log_dirs, r->n_log_dirs);
@@ -308,6 +313,7 @@ static enum err apply_partition(struct image *im, const Weir__PartitionRecord *r
 		.unverified_epoch = r->unverified_epoch,
 		.has_conflict = r->has_conflict,
 		.conflict = r->conflict,
+		.mirroring = mirroring_read(r->mirroring),
 		.is_recovering = r->has_recovery && r->recovery == WEIR__RECOVERY_STATE__RECOVERING
 	};
 	struct image_topic *t;
@@ -372,7 +378,9 @@ static enum err apply_partition_change(struct image *im, const Weir__PartitionCh
 		return ERR_INVALID;
 	if (r->has_leader) {
 		p.leader = r->leader;
-		p.leader_epoch++;
+		p.leader_epoch = i32_max(p.leader_epoch + 1, r->min_leader_epoch);
+		if (r->mirroring != NULL)
+			p.mirroring = mirroring_read(r->mirroring);
 	}
 	if (r->has_recovery)
 		p.is_recovering = r->recovery == WEIR__RECOVERY_STATE__RECOVERING;

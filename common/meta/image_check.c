@@ -4,6 +4,7 @@
  * both around every record that a decision emits.  The cost is linear in the state, which is why
  * production does not; the step check skips topics whose row is shared by both versions. */
 #include "common/meta/image_priv.h"
+#include "common/meta/mirrors.h"
 
 static bool unique(const struct image_ids *ids)
 {
@@ -60,6 +61,15 @@ static void check_answers(const struct image_broker *b)
 	}
 }
 
+/* Only a sealed topic can do without its mirror, and clients never write to a copy. */
+static void check_mirroring(const struct image *im, const struct image_topic *t)
+{
+	ASSERT(t->mirror == NULL || t->mirror->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_SEALED ||
+	       mirror_find(im, t->mirror->mirror) != NULL);
+	for (int32_t i = 0; i < t->n_partitions; i++)
+		ASSERT(!t->partitions[i].mirroring.is_copy || mirror_topic_is_read_only(t));
+}
+
 void image_check(const struct image *im)
 {
 	int32_t at;
@@ -74,6 +84,7 @@ void image_check(const struct image *im)
 
 		ASSERT(i == 0 || str_cmp(im->topics[i - 1]->name, t->name) < 0);
 		ASSERT(topic_find_id(im, t->id, &at) && im->topics_by_id[at] == t);
+		check_mirroring(im, t);
 		for (int32_t p = 0; p < t->n_partitions; p++)
 			check_partition(im, &t->partitions[p]);
 	}
@@ -90,7 +101,9 @@ static void check_partition_step(const struct image_partition *a, const struct i
 
 	ASSERT(b->partition_epoch == a->partition_epoch ||
 	       b->partition_epoch == a->partition_epoch + 1);
-	ASSERT(b->leader_epoch == a->leader_epoch || b->leader_epoch == a->leader_epoch + 1);
+	ASSERT(b->leader_epoch == a->leader_epoch || b->leader_epoch == a->leader_epoch + 1 ||
+	       (b->leader_epoch > a->leader_epoch && b->mirroring.was_copy));
+	ASSERT(mirroring_equal(&a->mirroring, &b->mirroring) || b->leader_epoch > a->leader_epoch);
 	ASSERT(same || b->partition_epoch == a->partition_epoch + 1);
 	ASSERT(a->leader == b->leader || b->leader_epoch == a->leader_epoch + 1);
 }

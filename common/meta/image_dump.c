@@ -6,6 +6,7 @@
 #include "common/base/text.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/image_priv.h"
+#include "common/meta/mirrors.h"
 #include "common/meta/retention_conf.h"
 
 struct dump {
@@ -24,6 +25,7 @@ static void dump_users(struct dump *, const struct users *);
 static void dump_acls(struct dump *, const struct meta_rows *);
 static void dump_quotas(struct dump *, const struct meta_rows *);
 static void dump_delegations(struct dump *, const struct meta_rows *);
+static void dump_mirrors(struct dump *, const struct image *);
 
 static void emit(struct dump *d, Weir__MetadataRecord__BodyCase kind)
 {
@@ -75,6 +77,7 @@ void image_dump(const struct image *im, void (*each)(void *, const Weir__Metadat
 		     false);
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		dump_broker(&d, im->brokers[i]);
+	dump_mirrors(&d, im);
 	for (int32_t i = 0; i < im->n_topics; i++)
 		dump_topic(&d, im->topics[i]);
 	for (int32_t i = 0; i < im->n_groups; i++)
@@ -150,6 +153,7 @@ static void dump_broker(struct dump *d, const struct image_broker *b)
 	r.has_drained = b->is_drained;
 	r.drained = b->is_drained;
 	r.has_lacks_dirs = r.lacks_dirs = b->lacks_dirs;
+	r.has_knows_mirrors = r.knows_mirrors = b->knows_mirrors;
 	r.retention = retention_conf_write(&b->retention, &retention);
 	d->record.broker = &r;
 	emit(d, WEIR__METADATA_RECORD__BODY_BROKER);
@@ -210,11 +214,18 @@ static void dump_topic(struct dump *d, const struct image_topic *t)
 	topic.id = uuid_bytes(&t->id);
 	d->record.topic = &topic;
 	emit(d, WEIR__METADATA_RECORD__BODY_TOPIC);
+	if (t->mirror != NULL) {
+		Weir__MirrorTopicRecord r = mirror_topic_record(t);
+
+		d->record.mirror_topic = &r;
+		emit(d, WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC);
+	}
 	dump_configs(d, IMAGE_TOPIC, z(t->name), t->configs, t->n_configs, false);
 	dump_configs(d, IMAGE_TOPIC, z(t->name), t->defaults, t->n_defaults, true);
 	for (int32_t i = 0; i < t->n_partitions; i++) {
 		const struct image_partition *p = &t->partitions[i];
 		Weir__PartitionRecord r = WEIR__PARTITION_RECORD__INIT;
+		Weir__PartitionMirroring mirroring = mirroring_record(&p->mirroring);
 
 		r.topic_id = uuid_bytes(&t->id);
 		r.partition = i;
@@ -229,6 +240,7 @@ static void dump_topic(struct dump *d, const struct image_topic *t)
 		r.unverified_epoch = p->unverified_epoch;
 		r.has_conflict = p->has_conflict;
 		r.conflict = p->conflict;
+		r.mirroring = p->mirroring.was_copy ? &mirroring : NULL;
 		IDS(replicas, p->replicas);
 		IDS(isr, p->isr);
 		IDS(adding, p->adding);
@@ -285,6 +297,25 @@ static void dump_delegations(struct dump *d, const struct meta_rows *t)
 	}
 }
 
+/* Each is a copy of the row, in which each() may hide the credentials. */
+static void dump_mirrors(struct dump *d, const struct image *im)
+{
+	for (int32_t i = 0; i < meta_rows_n(im->mirrors); i++) {
+		Weir__MirrorRecord r = *mirror_at(im, i);
+
+		d->record.mirror = &r;
+		emit(d, WEIR__METADATA_RECORD__BODY_MIRROR);
+	}
+}
+
+void record_hide_secrets(const Weir__MetadataRecord *m)
+{
+	if (m->body_case == WEIR__METADATA_RECORD__BODY_USER)
+		user_hide(m->user);
+	if (m->body_case == WEIR__METADATA_RECORD__BODY_MIRROR)
+		m->mirror->source_options = (ProtobufCBinaryData){ 0 };
+}
+
 /* ---- equality -------------------------------------------------------------------------------- */
 
 bool ids_same(const struct image_ids *a, const struct image_ids *b)
@@ -301,7 +332,7 @@ static bool partition_equal(const struct image_partition *a, const struct image_
 	       a->leader_epoch == b->leader_epoch && a->partition_epoch == b->partition_epoch &&
 	       a->is_recovering == b->is_recovering && a->loss_epoch == b->loss_epoch &&
 	       a->unverified_epoch == b->unverified_epoch && a->has_conflict == b->has_conflict &&
-	       a->conflict == b->conflict;
+	       a->conflict == b->conflict && mirroring_equal(&a->mirroring, &b->mirroring);
 }
 
 static bool configs_equal(const struct image_config *a, int32_t n_a, const struct image_config *b,
@@ -319,7 +350,7 @@ static bool configs_equal(const struct image_config *a, int32_t n_a, const struc
 static bool topic_equal(const struct image_topic *a, const struct image_topic *b)
 {
 	if (!uuid_eq(a->id, b->id) || !str_eq(a->name, b->name) ||
-	    a->n_partitions != b->n_partitions ||
+	    a->n_partitions != b->n_partitions || !mirror_topic_equal(a->mirror, b->mirror) ||
 	    !configs_equal(a->configs, a->n_configs, b->configs, b->n_configs) ||
 	    !configs_equal(a->defaults, a->n_defaults, b->defaults, b->n_defaults))
 		return false;
@@ -337,7 +368,8 @@ static bool broker_equal(const struct image_broker *a, const struct image_broker
 	    a->in_controlled_shutdown != b->in_controlled_shutdown ||
 	    a->vouched_epoch != b->vouched_epoch || a->is_held != b->is_held ||
 	    a->is_drained != b->is_drained || a->lacks_dirs != b->lacks_dirs ||
-	    a->n_answers != b->n_answers || !retention_conf_equal(&a->retention, &b->retention) ||
+	    a->knows_mirrors != b->knows_mirrors || a->n_answers != b->n_answers ||
+	    !retention_conf_equal(&a->retention, &b->retention) ||
 	    !configs_equal(a->configs, a->n_configs, b->configs, b->n_configs))
 		return false;
 	for (int32_t i = 0; i < a->n_endpoints; i++) {
@@ -379,7 +411,7 @@ bool image_equal(const struct image *a, const struct image *b)
 			   b->n_broker_configs) ||
 	    !history_equal(&a->history, &b->history) || !voters_equal(a, b) ||
 	    !users_equal(a->users, b->users) || !acls_equal(a->acls, b->acls) ||
-	    !quotas_equal(a->quotas, b->quotas) ||
+	    !quotas_equal(a->quotas, b->quotas) || !mirrors_equal(a->mirrors, b->mirrors) ||
 	    !delegations_equal(a->delegations, b->delegations))
 		return false;
 	for (int32_t i = 0; i < a->n_features; i++)

@@ -7,11 +7,11 @@
 
 #define ROOM_STEP 1024
 
-void *array_room(void *old, int32_t n, size_t each);     /* room for element n */
-void array_open(void *at, int32_t n, int32_t i, size_t each); /* make a hole at i of n elements */
-void array_close(void *at, int32_t n, int32_t i, size_t each);   /* close the hole at i; n before */
+void *array_room(void *old, int32_t n, size_t each);           /* room for element n */
+void array_open(void *at, int32_t n, int32_t i, size_t each);  /* make a hole at i of n elements */
+void array_close(void *at, int32_t n, int32_t i, size_t each); /* close the hole at i; n before */
 
-struct str text_dup(struct str);                         /* null stays null */
+struct str text_dup(struct str); /* null stays null */
 void text_free(struct str);
 
 struct image_broker *broker_new(int32_t id);
@@ -33,3 +33,11 @@ struct image_topic *topic_own(struct image *, int32_t at);
 struct image_group *conf_group_own(struct image *, int32_t at);
 
 bool ids_same(const struct image_ids *, const struct image_ids *);
+
+/* image_mirror.c.  NULL is fine, for a topic's role and for a partition's message. */
+struct image_mirror_topic *mirror_topic_copy(const struct image_mirror_topic *);
+void mirror_topic_free(struct image_mirror_topic *);
+must_check enum err mirror_topic_apply(struct image *, const Weir__MirrorTopicRecord *);
+bool mirror_topic_equal(const struct image_mirror_topic *, const struct image_mirror_topic *);
+struct image_mirroring mirroring_read(const Weir__PartitionMirroring *);
+bool mirroring_equal(const struct image_mirroring *, const struct image_mirroring *);

@@ -7,16 +7,33 @@
 
 #define MIRRORS_MAX 32
 #define MIRROR_NAME_MAX 100
+#define MIRROR_BOOTSTRAP_MAX 64
+#define MIRROR_PATTERN_MAX 32767
+#define MIRROR_OPTIONS_MAX (512 << 10) /* bytes: enough for a system's bundle of CAs */
 
 must_check enum err mirrors_apply(struct meta_rows **, const Weir__MirrorRecord *);
 bool mirrors_equal(const struct meta_rows *, const struct meta_rows *);
 /* Both stay the image's.  Two images have the same pointer while the mirror is unchanged. */
 const Weir__MirrorRecord *mirror_at(const struct image *, int32_t i);
 const Weir__MirrorRecord *mirror_find(const struct image *, struct str name); /* or NULL */
+/* Whether a node that does not know mirrors would misread this metadata. */
+bool mirrors_are_in_use(const struct image *);
 
 /* An active broker, the same on every node with this image; -1: there is none. */
 int32_t mirror_find_manager(const struct image *, struct str name);
+/* Whether the topic was deleted here, so that the mirror does not create it again. */
+bool mirror_has_deleted(const Weir__MirrorRecord *, struct str topic);
+/* Whether the topic belongs to a cluster's own workings, so that no mirror copies it. */
+bool mirror_skips_topic(struct str topic);
+/* Whether a copy takes this topic config from its source.  The others are this cluster's business,
+ * or unknown to it. */
+bool mirror_copies_config(struct str name);
+
 bool mirror_topic_is_read_only(const struct image_topic *);
 const char *mirror_state_name(Weir__MirrorTopicState); /* "failing-over" */
 /* For a client: why it may not change the topic, and the way out. */
 void mirror_explain_read_only(const struct image_topic *, char *out, size_t cap);
+
+/* The image's rows as messages, which borrow their memory. */
+Weir__MirrorTopicRecord mirror_topic_record(const struct image_topic *);
+Weir__PartitionMirroring mirroring_record(const struct image_mirroring *);

@@ -8,6 +8,7 @@
  * clock. */
 #include "controller/core/ctl.h"
 
+#include "controller/core/ctl_mirror.h"
 #include "controller/core/decide.h"
 
 #define RECORD_OVERHEAD 64 /* of each in the log: its head, and the time */
@@ -41,6 +42,9 @@ static void (*const families[])(struct ctl_result *, const struct ctl_cmd *) = {
 	[CTL_ALTER_ACLS] = decide_alter_acls,
 	[CTL_ALTER_QUOTAS] = decide_alter_quotas,
 	[CTL_ALTER_DELEGATION] = decide_alter_delegation,
+	[CTL_ALTER_MIRROR] = decide_alter_mirror,
+	[CTL_ALTER_MIRROR_TOPICS] = decide_alter_mirror_topics,
+	[CTL_SYNC_MIRROR] = decide_sync_mirror,
 	[CTL_REBALANCE] = decide_rebalance,
 	[CTL_ELECT_LEADERLESS] = decide_elect_leaderless,
 	[CTL_SET_VOTERS] = decide_set_voters,
@@ -97,7 +101,7 @@ bool ctl_is_whole(enum ctl_kind kind)
 	return kind == CTL_CREATE_TOPICS || kind == CTL_CREATE_PARTITIONS ||
 	       kind == CTL_ALTER_CONFIGS || kind == CTL_UPDATE_FEATURES ||
 	       kind == CTL_ALTER_USERS || kind == CTL_ALTER_ACLS || kind == CTL_ALTER_QUOTAS ||
-	       kind == CTL_ALTER_DELEGATION;
+	       kind == CTL_ALTER_DELEGATION || kind == CTL_SYNC_MIRROR;
 }
 
 static void refuse_too_large(struct ctl_result *r)

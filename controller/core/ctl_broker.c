@@ -16,6 +16,7 @@
 #include <stdio.h>
 
 #include "common/base/uuid_pb.h"
+#include "common/meta/mirrors.h"
 #include "common/meta/retention_conf.h"
 #include "controller/core/decide.h"
 
@@ -116,6 +117,13 @@ static bool check_registration(struct ctl_result *r, const struct ctl_cmd *cmd)
 		       m->id);
 		return false;
 	}
+	if (!m->knows_mirrors && mirrors_are_in_use(r->ctl->image)) {
+		refuse(r, KERR_INVALID_REGISTRATION,
+		       "broker %d is too old for this cluster, which has a mirror or topics that "
+		       "were mirrored: upgrade the broker",
+		       m->id);
+		return false;
+	}
 	return check_listeners(r, m) && check_dirs(r, m);
 }
 
@@ -194,6 +202,7 @@ static void write_registration(struct ctl_result *r, const Weir__RegisterBroker 
 	rec->n_endpoints = m->n_endpoints;
 	rec->rack = m->rack;
 	rec->retention = m->retention;
+	rec->has_knows_mirrors = rec->knows_mirrors = m->knows_mirrors;
 	rec->log_dirs = m->log_dirs;
 	rec->n_log_dirs = m->n_log_dirs;
 	rec->has_fenced = rec->has_in_controlled_shutdown = true;
@@ -228,7 +237,8 @@ static bool is_unchanged(const Weir__RegisterBroker *m, const struct image_broke
 	struct retention_conf retention = retention_conf_read(m->retention);
 	struct uuid dir;
 
-	if (!retention_conf_equal(&retention, &b->retention))
+	if (!retention_conf_equal(&retention, &b->retention) ||
+	    (m->knows_mirrors != 0) != b->knows_mirrors)
 		return false;
 	if (m->n_endpoints != (size_t)b->n_endpoints || m->n_log_dirs != (size_t)b->n_log_dirs ||
 	    !str_eq(str_of(m->rack), b->rack))

@@ -12,6 +12,7 @@
 #include "common/meta/kafka_options.h"
 #include "common/meta/tls_options.h"
 #include "controller/core/ctl_internal.h"
+#include "controller/core/ctl_mirror.h"
 #include "controller/core/decide.h"
 
 /* There are some forty topic configs; the rest is room for brokers' own. */
@@ -384,6 +385,17 @@ static struct kerr_why check_policy_change(const struct edit *e)
 	return (struct kerr_why){ KERR_NONE, NULL };
 }
 
+/* A value that stays is no change, so a tool that repeats all configs can still set a local one. */
+static struct kerr_why check_copied_configs(const struct edit *e)
+{
+	struct kerr_why why = { KERR_NONE, NULL };
+
+	for (int32_t i = 0; e->topic != NULL && why.code == KERR_NONE && i < e->n; i++)
+		if (!str_eq(e->v[i].value, image_topic_config(e->topic, e->v[i].name)))
+			why = check_mirror_config(e->r, e->topic, e->v[i].name);
+	return why;
+}
+
 /* Allowing unclean elections is acted on at once, as in Kafka: that is why it was set; and so is
  * another min.insync.replicas, before a leader hears of it. */
 static struct kerr_why finish(struct edit *e)
@@ -398,7 +410,8 @@ static struct kerr_why finish(struct edit *e)
 		return touched;
 	topic_conf_of(fixed, view(e->r), -1, e->topic, &was);
 	if ((why = check_edit(e, was)).code != KERR_NONE ||
-	    (why = check_policy_change(e)).code != KERR_NONE)
+	    (why = check_policy_change(e)).code != KERR_NONE ||
+	    (why = check_copied_configs(e)).code != KERR_NONE)
 		return why;
 	/* Rows of view() live until the next record is emitted, so after each of the following
 	 * steps the topic is looked up again. */

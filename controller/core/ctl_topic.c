@@ -3,8 +3,8 @@
  * Every topic of a request is decided by itself and answered by itself; a refused one leaves no
  * record.  The records of one topic are together in the log: topic, configs, partitions.
  *
- *   decide_create_topics -> create_one -> check_*, plan_topic -> emit topic, configs, partitions
- *   decide_create_partitions -> grow_one -> plan_placed | plan_assigned -> partitions
+ *   decide_create_topics -> create_topic -> check_*, plan_topic -> emit topic, configs, partitions
+ *   decide_create_partitions -> grow_topic -> plan_placed | plan_assigned -> partitions
  *   decide_delete_topics -> one record
  *
  * Messages follow Kafka's wording where clients and their tests look at it. */
@@ -13,6 +13,7 @@
 #include "common/base/uuid_pb.h"
 #include "common/meta/placer.h"
 #include "controller/core/ctl_internal.h"
+#include "controller/core/ctl_mirror.h"
 #include "controller/core/decide.h"
 #include "common/meta/topic_names.h"
 
@@ -23,12 +24,8 @@ struct plan { /* what a new topic, or its growth, will get */
 	const Weir__RestoredTopic *restored; /* NULL: the partitions begin empty */
 	int32_t n;
 };
-static struct kerr_why create_one(struct ctl_result *, const Weir__CreateTopic *, struct prng *,
-				  struct placer *, Weir__TopicResult *);
 static struct kerr_why check_restored(struct ctl_result *, const struct plan *, struct uuid *id);
 static struct image_ids first_isr(const struct ctl_result *, const struct plan *, int32_t i);
-static void write_config(struct ctl_result *, const char *topic, const char *name,
-			 const char *value);
 static void write_safe_default(struct ctl_result *, const Weir__CreateTopic *, int32_t rf);
 static struct kerr_why check_name(struct ctl_result *, struct str name);
 static struct kerr_why check_free(struct ctl_result *, const struct image *, struct str name);
@@ -43,8 +40,6 @@ static void place(struct ctl_result *, const struct image_topic *, int32_t rf, s
 static struct kerr_why too_few_brokers(struct ctl_result *, int32_t rf, int32_t usable);
 static void write_partitions(struct ctl_result *, struct uuid topic, int32_t from,
 			     const struct plan *);
-static struct kerr_why grow_one(struct ctl_result *, const Weir__CreatePartitionsTopic *,
-				struct placer *);
 static bool collides(struct str, struct str);
 
 static const struct kerr_why fine = { KERR_NONE, NULL };
@@ -104,7 +99,7 @@ void decide_create_topics(struct ctl_result *r, const struct ctl_cmd *cmd)
 			if (j != i && str_eq(str_of(m->topics[j]->name), name))
 				w = WHY(KERR_INVALID_REQUEST, "Duplicate topic name.");
 		if (w.code == KERR_NONE)
-			w = create_one(r, m->topics[i], &prng, placer, out->topics[i]);
+			w = create_topic(r, m->topics[i], &prng, placer, out->topics[i]);
 		fail(out->topics[i], w);
 	}
 	only_validate(r, m->has_validate_only && m->validate_only);
@@ -120,8 +115,8 @@ static const char *find_policy(const Weir__CreateTopic *m)
 }
 
 /* Everything is checked before the first record is emitted. */
-static struct kerr_why create_one(struct ctl_result *r, const Weir__CreateTopic *m,
-				  struct prng *prng, struct placer *placer, Weir__TopicResult *out)
+struct kerr_why create_topic(struct ctl_result *r, const Weir__CreateTopic *m, struct prng *prng,
+			     struct placer *placer, Weir__TopicResult *out)
 {
 	struct uuid id = prng_uuid(prng);
 	const char *policy = find_policy(m);
@@ -150,9 +145,9 @@ static struct kerr_why create_one(struct ctl_result *r, const Weir__CreateTopic 
 	topic->name = zdup(r, str_of(m->name));
 	topic->id = uuid_dup(r, id);
 	for (size_t i = 0; i < m->n_configs; i++) /* of one given twice the last counts */
-		write_config(r, m->name, m->configs[i]->name, m->configs[i]->value);
+		emit_topic_config(r, m->name, m->configs[i]->name, m->configs[i]->value);
 	if (is_coordinator_topic(str_of(m->name)) && !policy)
-		write_config(r, m->name, "cleanup.policy", "compact");
+		emit_topic_config(r, m->name, "cleanup.policy", "compact");
 	write_safe_default(r, m, plan.replicas[0].n);
 	write_partitions(r, id, 0, &plan);
 	out->has_id = out->has_partitions = out->has_replication_factor = true;
@@ -184,8 +179,7 @@ static struct kerr_why check_restored(struct ctl_result *r, const struct plan *p
 	return fine;
 }
 
-static void write_config(struct ctl_result *r, const char *topic, const char *name,
-			 const char *value)
+void emit_topic_config(struct ctl_result *r, const char *topic, const char *name, const char *value)
 {
 	Weir__ConfigRecord *c = emit_config(r);
 
@@ -470,6 +464,7 @@ static void write_partitions(struct ctl_result *r, struct uuid topic, int32_t fr
 void decide_delete_topics(struct ctl_result *r, const struct ctl_cmd *cmd)
 {
 	const Weir__DeleteTopics *m = cmd->delete_topics;
+	struct mirror_deletions deletions = { .n = 0 };
 	Weir__TopicResults *out;
 
 	if (refuse_too_many(r, m->n_topics, REQUEST_RESOURCES_MAX, "topics"))
@@ -478,7 +473,6 @@ void decide_delete_topics(struct ctl_result *r, const struct ctl_cmd *cmd)
 	for (size_t i = 0; i < m->n_topics; i++) {
 		const Weir__DeleteTopic *d = m->topics[i];
 		const struct image_topic *t = NULL;
-		Weir__TopicRemoveRecord *rec;
 		struct uuid id;
 
 		out->topics[i]->name = zdup(r, str_of(d->name));
@@ -505,11 +499,20 @@ void decide_delete_topics(struct ctl_result *r, const struct ctl_cmd *cmd)
 		out->topics[i]->name = zdup(r, t->name);
 		out->topics[i]->has_id = true;
 		out->topics[i]->id = uuid_dup(r, t->id);
-		rec = arena_must(r->arena, sizeof(*rec));
-		*rec = (Weir__TopicRemoveRecord)WEIR__TOPIC_REMOVE_RECORD__INIT;
-		rec->id = out->topics[i]->id;
-		emit(r, WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE)->topic_remove = rec;
+		fail(out->topics[i], admit_mirror_deletion(r, &deletions, t));
+		if (out->topics[i]->code == KERR_NONE)
+			emit_topic_remove(r, t);
 	}
+	emit_mirror_deletions(r, &deletions);
+}
+
+void emit_topic_remove(struct ctl_result *r, const struct image_topic *t)
+{
+	Weir__TopicRemoveRecord *m = arena_must(r->arena, sizeof(*m));
+
+	*m = (Weir__TopicRemoveRecord)WEIR__TOPIC_REMOVE_RECORD__INIT;
+	m->id = uuid_dup(r, t->id);
+	emit(r, WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE)->topic_remove = m;
 }
 
 /* ---- grow ------------------------------------------------------------------------------------ */
@@ -526,22 +529,22 @@ void decide_create_partitions(struct ctl_result *r, const struct ctl_cmd *cmd)
 	out = results(r, m->n_topics);
 	placer = placer_new(r->arena, r->ctl->image, cmd->seed);
 	for (size_t i = 0; i < m->n_topics; i++) {
-		struct kerr_why w = fine;
+		struct kerr_why w = check_mirror_growth(r, str_of(m->topics[i]->name));
 
 		out->topics[i]->name = zdup(r, str_of(m->topics[i]->name));
 		for (size_t j = 0; j < m->n_topics; j++)
 			if (j != i && strcmp(m->topics[j]->name, m->topics[i]->name) == 0)
 				w = WHY(KERR_INVALID_REQUEST, "Duplicate topic name.");
 		if (w.code == KERR_NONE)
-			w = grow_one(r, m->topics[i], placer);
+			w = grow_topic(r, m->topics[i], placer);
 		fail(out->topics[i], w);
 	}
 	only_validate(r, m->has_validate_only && m->validate_only);
 }
 
 /* New partitions get the replication factor of the first one, as it is or will be. */
-static struct kerr_why grow_one(struct ctl_result *r, const Weir__CreatePartitionsTopic *m,
-				struct placer *placer)
+struct kerr_why grow_topic(struct ctl_result *r, const Weir__CreatePartitionsTopic *m,
+			   struct placer *placer)
 {
 	const struct image_topic *t = image_topic_named(view(r), str_of(m->name));
 	struct plan plan = { .n = 0 };

@@ -11,10 +11,10 @@
 
 /* Hard maxima of what one request may ask for: everything that grows has one. */
 #define REQUEST_PARTITIONS_MAX 10000
-#define REQUEST_RESOURCES_MAX 10000      /* topics or config resources */
-#define REQUEST_CHANGES_MAX 100000       /* partitions of AlterPartition or ElectLeaders */
-#define TEXT_MAX 32767                   /* a config's value, as in Kafka's protocol */
-#define NAME_MAX 255                     /* hosts, listeners, racks, config names */
+#define REQUEST_RESOURCES_MAX 10000 /* topics or config resources */
+#define REQUEST_CHANGES_MAX 100000  /* partitions of AlterPartition or ElectLeaders */
+#define TEXT_MAX 32767              /* a config's value, as in Kafka's protocol */
+#define NAME_MAX 255                /* hosts, listeners, racks, config names */
 #define ENDPOINTS_MAX 64
 #define LOG_DIRS_MAX 1024
 #define PRODUCER_ID_BLOCK 1000
@@ -108,6 +108,15 @@ struct kerr_why because(struct ctl_result *, enum kerr, const char *fmt, ...) pr
 /* An operator chooses the log of broker `keep`; the topic is one of view(). */
 struct kerr_why resolve_conflict(struct ctl_result *, const struct image_topic *, int32_t partition,
 				 int32_t keep);
+/* One topic of CreateTopics or CreatePartitions.  Neither calls view() after its first record. */
+struct placer;
+struct prng;
+struct kerr_why create_topic(struct ctl_result *, const Weir__CreateTopic *, struct prng *,
+			     struct placer *, Weir__TopicResult *);
+struct kerr_why grow_topic(struct ctl_result *, const Weir__CreatePartitionsTopic *,
+			   struct placer *);
+void emit_topic_config(struct ctl_result *, const char *topic, const char *name, const char *value);
+void emit_topic_remove(struct ctl_result *, const struct image_topic *);
 /* The brokers of a manual assignment, checked as Kafka does. */
 struct kerr_why check_assignment(struct ctl_result *, const Weir__BrokerIds *, struct image_ids *);
 /* min.insync.replicas of a topic with so many replicas while neither it nor the cluster says what

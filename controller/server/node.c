@@ -190,6 +190,8 @@ static void sign(Weir__MetadataRecord *m, struct who by)
 	case WEIR__METADATA_RECORD__BODY_BROKER_CHANGE:
 	case WEIR__METADATA_RECORD__BODY_BROKER_REMOVE:
 	case WEIR__METADATA_RECORD__BODY_QUOTA:
+	case WEIR__METADATA_RECORD__BODY_MIRROR:
+	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
 	case WEIR__METADATA_RECORD__BODY_DELEGATION:
 		m->by = (char *)(uintptr_t)by.principal.at;
 		m->by_host = (char *)(uintptr_t)by.host.at;

@@ -2,8 +2,11 @@
  *
  * Each is answered when it is committed and every broker in service has applied it, or its time is
  * up; so whoever is answered may go to any broker and find the topic there. */
+#include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/server/link.h"
+
+#define MIRROR_APPLIED_MS 10000
 
 /* A tool that asks a controller itself has nobody to say who it is. */
 static struct who who_asks(const struct session *s, const Weir__Request *q)
@@ -96,6 +99,47 @@ void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 	default: UNREACHABLE();
 	}
 	cmd.wall_ms = env_wall_ms(s->node->env);
+	(void)node_submit(s->node, &cmd, &by);
+}
+
+/* A voter that does not know mirrors would drop them from its snapshots. */
+static const char *find_old_voter(const struct node *n, struct text *why)
+{
+	const struct image *im = n->ctl.image;
+
+	for (int32_t i = 0; i < im->n_voters; i++)
+		if (!quorum_knows_mirrors(n->quorum, im->voters[i].id, why))
+			return why->at;
+	return NULL;
+}
+
+/* A broker's SyncMirror does not wait for the other brokers: it is fenced by generations. */
+void rpc_mirror_call(struct session *s, uint64_t id, const Weir__Request *q)
+{
+	struct ctl_cmd cmd = { .seed = prng_u64(&s->node->env->prng),
+			       .wall_ms = env_wall_ms(s->node->env) };
+	struct asked_by by = { .rpc = s->rpc, .id = id };
+	char text[256];
+	struct text why;
+
+	link_asks(s, q, &cmd);
+	if (q->body_case == WEIR__REQUEST__BODY_SYNC_MIRROR) {
+		cmd.kind = CTL_SYNC_MIRROR;
+		cmd.sync_mirror = q->sync_mirror;
+		(void)node_submit(s->node, &cmd, &by);
+		return;
+	}
+	if (q->body_case == WEIR__REQUEST__BODY_ALTER_MIRROR) {
+		cmd.kind = CTL_ALTER_MIRROR;
+		cmd.alter_mirror = q->alter_mirror;
+	} else {
+		cmd.kind = CTL_ALTER_MIRROR_TOPICS;
+		cmd.alter_mirror_topics = q->alter_mirror_topics;
+	}
+	text_init(&why, text, sizeof(text));
+	cmd.old_voter = find_old_voter(s->node, &why);
+	by.who = who_asks(s, q);
+	by.applied_timeout_ms = MIRROR_APPLIED_MS;
 	(void)node_submit(s->node, &cmd, &by);
 }
 

@@ -154,8 +154,7 @@ void rpc_describe_log(struct node *n, const Weir__ReadLog *m, Weir__Response *ou
 		to->epoch = e->epoch;
 		to->record = mlog_unpack(&n->scratch, e->at, e->n);
 		ASSERT(to->record != NULL);
-		if (to->record->body_case == WEIR__METADATA_RECORD__BODY_USER)
-			user_hide(to->record->user);
+		record_hide_secrets(to->record);
 		log->entries[log->n_entries++] = to;
 		bytes += e->n;
 	}
@@ -179,8 +178,7 @@ static void add_record(void *arg, const Weir__MetadataRecord *m)
 	if (p->at++ < p->skip)
 		return;
 	p->is_cut |= p->is_full;
-	if (m->body_case == WEIR__METADATA_RECORD__BODY_USER)
-		user_hide(m->user);
+	record_hide_secrets(m);
 	if (!p->is_full)
 		raw_add_record(&p->raw, m);
 	p->is_full = p->raw.bytes >= p->bytes_max;

@@ -26,8 +26,7 @@ static void add_record(void *arg, const Weir__MetadataRecord *m)
 	p->to.more = p->to.n_records == PIECE_RECORDS || p->bytes >= PIECE_BYTES;
 	if (p->at++ < p->from || p->to.more)
 		return;
-	if (m->body_case == WEIR__METADATA_RECORD__BODY_USER)
-		user_hide(m->user);
+	record_hide_secrets(m);
 	at = arena_must(&p->q->arena, weir__metadata_record__get_packed_size(m));
 	n = weir__metadata_record__pack(m, at);
 	p->bytes += n;

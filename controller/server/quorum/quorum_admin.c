@@ -449,3 +449,19 @@ void quorum_describe(struct quorum *q, struct arena *a, Weir__Response *out)
 	out->body_case = WEIR__RESPONSE__BODY_QUORUM;
 	out->quorum = m;
 }
+
+bool quorum_knows_mirrors(const struct quorum *q, int32_t id, struct text *why)
+{
+	const struct hello *h = quorum_heard(q, id);
+
+	if (id == q->o->id || (h != NULL && h->knows_mirrors))
+		return true;
+	if (h != NULL)
+		text_printf(why, "controller %d is too old for mirrors: upgrade it first", id);
+	else
+		text_printf(why,
+			    "controller %d is not connected, so it may be too old for mirrors: "
+			    "start it, or remove it from the quorum",
+			    id);
+	return false;
+}

@@ -334,6 +334,7 @@ static bool take_hello(const Weir__Hello *m, struct hello *h)
 	memcpy(h->cluster_id, m->cluster_id, strlen(m->cluster_id));
 	memcpy(h->self.addr.host, m->host, strlen(m->host));
 	h->self.addr.port = m->port;
+	h->knows_mirrors = m->knows_mirrors;
 	if (m->behind != NULL)
 		memcpy(h->behind, m->behind, size_min(strlen(m->behind), sizeof(h->behind) - 1));
 	if (m->findings.len > 0 && m->findings.len <= sizeof(h->findings.at)) {
@@ -435,6 +436,7 @@ static void say_hello(struct quorum *q, struct rpc *rpc, bool is_dialled)
 	m.host = (char *)(uintptr_t)q->o->self.host;
 	m.port = q->o->self.port;
 	m.is_member = q->phase == QUORUM_RUNNING;
+	m.has_knows_mirrors = m.knows_mirrors = true;
 	m.behind = q->behind[0] != 0 ? q->behind : NULL;
 	m.has_findings = q->findings.n > 0;
 	m.findings = (ProtobufCBinaryData){ q->findings.n, q->findings.at };

@@ -1,0 +1,129 @@
+/* image_mirror.c - what an image holds about the mirroring of a topic and of a partition. */
+#include "common/base/uuid_pb.h"
+#include "common/meta/image_priv.h"
+#include "common/meta/mirrors.h"
+
+struct image_mirror_topic *mirror_topic_copy(const struct image_mirror_topic *from)
+{
+	struct image_mirror_topic *m;
+
+	if (from == NULL)
+		return NULL;
+	m = mem_alloc(sizeof(*m));
+	*m = *from;
+	m->mirror = text_dup(from->mirror);
+	m->reason = text_dup(from->reason);
+	return m;
+}
+
+void mirror_topic_free(struct image_mirror_topic *m)
+{
+	if (m == NULL)
+		return;
+	text_free(m->mirror);
+	text_free(m->reason);
+	mem_free(m);
+}
+
+enum err mirror_topic_apply(struct image *im, const Weir__MirrorTopicRecord *r)
+{
+	struct image_mirror_topic to = { .mirror = str_of(r->mirror),
+					 .reason = str_of(r->reason),
+					 .state = r->state,
+					 .generation = r->generation,
+					 .since_ms = r->since_ms,
+					 .deadline_ms = r->deadline_ms };
+	struct image_mirror_topic *copy;
+	struct image_topic *t;
+	struct uuid id;
+	int32_t at;
+
+	if (!uuid_of(&r->topic_id, &id) ||
+	    (r->has_source_topic_id && !uuid_of(&r->source_topic_id, &to.source_topic_id)))
+		return ERR_INVALID;
+	if (!topic_find_id(im, id, &at))
+		return ERR_NOT_FOUND;
+	ASSERT(topic_find(im, im->topics_by_id[at]->name, &at));
+	copy = mirror_topic_copy(r->removed ? NULL : &to);
+	t = topic_own(im, at);
+	mirror_topic_free(t->mirror);
+	t->mirror = copy;
+	return ERR_OK;
+}
+
+bool mirror_topic_equal(const struct image_mirror_topic *a, const struct image_mirror_topic *b)
+{
+	if (a == NULL || b == NULL)
+		return a == b;
+	return str_eq(a->mirror, b->mirror) && str_eq(a->reason, b->reason) &&
+	       a->state == b->state && a->generation == b->generation &&
+	       a->since_ms == b->since_ms && a->deadline_ms == b->deadline_ms &&
+	       uuid_eq(a->source_topic_id, b->source_topic_id);
+}
+
+Weir__MirrorTopicRecord mirror_topic_record(const struct image_topic *t)
+{
+	Weir__MirrorTopicRecord r = WEIR__MIRROR_TOPIC_RECORD__INIT;
+	const struct image_mirror_topic *m = t->mirror;
+
+	r.topic_id = uuid_bytes(&t->id);
+	r.mirror = (char *)(uintptr_t)m->mirror.at;
+	r.reason = (char *)(uintptr_t)m->reason.at;
+	r.state = m->state;
+	r.has_generation = r.has_since_ms = true;
+	r.generation = m->generation;
+	r.since_ms = m->since_ms;
+	r.has_deadline_ms = m->deadline_ms != 0;
+	r.deadline_ms = m->deadline_ms;
+	r.has_source_topic_id = !uuid_is_zero(m->source_topic_id);
+	r.source_topic_id = uuid_bytes(&m->source_topic_id);
+	return r;
+}
+
+struct image_mirroring mirroring_read(const Weir__PartitionMirroring *r)
+{
+	struct image_mirroring m = { .was_copy = r != NULL };
+
+	if (r == NULL)
+		return m;
+	m.is_copy = r->is_copy;
+	m.copied_end = r->copied_end;
+	m.gap_end = r->gap_end;
+	m.began_ms = r->began_ms;
+	m.has_truncation = r->truncate_offset >= 0;
+	if (m.has_truncation) {
+		m.truncate_offset = r->truncate_offset;
+		m.truncate_epoch = r->truncate_epoch;
+		m.order_epoch = r->order_epoch;
+	}
+	return m;
+}
+
+Weir__PartitionMirroring mirroring_record(const struct image_mirroring *m)
+{
+	Weir__PartitionMirroring r = WEIR__PARTITION_MIRRORING__INIT;
+
+	r.has_is_copy = r.is_copy = m->is_copy;
+	r.has_copied_end = m->copied_end != 0;
+	r.copied_end = m->copied_end;
+	r.has_gap_end = m->gap_end != 0;
+	r.gap_end = m->gap_end;
+	r.has_began_ms = m->began_ms != 0;
+	r.began_ms = m->began_ms;
+	r.has_truncate_offset = r.has_truncate_epoch = r.has_order_epoch = m->has_truncation;
+	if (m->has_truncation) {
+		r.truncate_offset = m->truncate_offset;
+		r.truncate_epoch = m->truncate_epoch;
+		r.order_epoch = m->order_epoch;
+	}
+	return r;
+}
+
+bool mirroring_equal(const struct image_mirroring *a, const struct image_mirroring *b)
+{
+	return a->is_copy == b->is_copy && a->was_copy == b->was_copy &&
+	       a->copied_end == b->copied_end && a->gap_end == b->gap_end &&
+	       a->has_truncation == b->has_truncation && a->truncate_offset == b->truncate_offset &&
+	       a->truncate_epoch == b->truncate_epoch && a->order_epoch == b->order_epoch &&
+	       a->began_ms == b->began_ms;
+}
