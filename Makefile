@@ -219,8 +219,8 @@ LIBTEST := $(B)/libtest.a
 LIBSIM  := $(B)/libsim.a
 LIBS_ALL := $(LIBTEST) $(LIBBROKER) $(LIBCLI) $(LIBCONTROLLER) $(LIBCOMMON)
 
-$(LIBCOMMON): $(call obj,$(COMMON_C) $(GEN_C))
-$(LIBBROKER): $(call obj,$(BROKER_C)) $(B)/obj/broker/core/group/re2_binding.o
+$(LIBCOMMON): $(call obj,$(COMMON_C) $(GEN_C)) $(B)/obj/common/meta/re2_binding.o
+$(LIBBROKER): $(call obj,$(BROKER_C))
 $(LIBCONTROLLER): $(call obj,$(CONTROLLER_C))
 $(LIBCLI): $(call obj,$(CLI_C)) $(B)/preload/image.o
 $(LIBTEST): $(call obj,$(TESTLIB_C))

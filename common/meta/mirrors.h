@@ -4,11 +4,12 @@
  * the records.  One broker, the mirror's manager, copies everything else. */
 #pragma once
 #include "common/meta/image.h"
+#include "common/meta/topic_pattern.h"
 
 #define MIRRORS_MAX 32
 #define MIRROR_NAME_MAX 100
 #define MIRROR_BOOTSTRAP_MAX 64
-#define MIRROR_PATTERN_MAX 32767
+#define MIRROR_PATTERN_MAX TOPIC_PATTERN_MAX
 #define MIRROR_OPTIONS_MAX (512 << 10) /* bytes: enough for a system's bundle of CAs */
 
 must_check enum err mirrors_apply(struct meta_rows **, const Weir__MirrorRecord *);

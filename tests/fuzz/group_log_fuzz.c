@@ -2,7 +2,7 @@
  *
  * Each is a byte for the type, two for the lengths of the member's name and of the value. */
 #include "broker/core/group/consumer_record.h"
-#include "broker/core/group/topic_pattern.h"
+#include "common/meta/topic_pattern.h"
 
 static const int16_t types[] = { RECORD_CONSUMER_EPOCH,        RECORD_CONSUMER_MEMBER,
 				 RECORD_CONSUMER_TARGET_EPOCH, RECORD_CONSUMER_TARGET,

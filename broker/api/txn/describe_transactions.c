@@ -3,7 +3,7 @@
 #include "broker/api/group/group_request.h"
 #include "broker/api/handlers.h"
 #include "broker/coord/txn/txns.h"
-#include "broker/core/group/topic_pattern.h"
+#include "common/meta/topic_pattern.h"
 #include "kafka/describe_transactions.h"
 #include "kafka/list_transactions.h"
 

@@ -1,7 +1,7 @@
 /* txn_describe.c - DescribeTransactions, ListTransactions. */
 #include "broker/coord/txn/txns_priv.h"
 
-#include "broker/core/group/topic_pattern.h"
+#include "common/meta/topic_pattern.h"
 #include "kafka/describe_transactions.h"
 #include "kafka/list_transactions.h"
 

@@ -3,7 +3,7 @@
  * A pattern is resolved once for its group; each member then reads those of the topics that it may
  * describe. */
 #include "broker/core/group/consumer_priv.h"
-#include "broker/core/group/topic_pattern.h"
+#include "common/meta/topic_pattern.h"
 
 struct consumer_pattern *consumer_pattern(const struct consumer_group *g, struct str text)
 {

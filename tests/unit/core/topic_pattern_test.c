@@ -1,5 +1,5 @@
 /* Regular expressions over topics' names: RE2's language, the whole name, and an end to it. */
-#include "broker/core/group/topic_pattern.h"
+#include "common/meta/topic_pattern.h"
 #include "tests/lib/test.h"
 
 static bool matches(const char *pattern, const char *name)

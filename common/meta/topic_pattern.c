@@ -1,8 +1,8 @@
-#include "broker/core/group/topic_pattern.h"
+#include "common/meta/topic_pattern.h"
 
 #include <stdio.h>
 
-#include "broker/core/group/re2_binding.h"
+#include "common/meta/re2_binding.h"
 
 /* Also bounds the work for each character of a name, which is at most the program's size. */
 #define MEMORY_MAX ((size_t)512 << 10)

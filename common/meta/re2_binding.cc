@@ -2,7 +2,7 @@
 #include <re2/re2.h>
 
 extern "C" {
-#include "broker/core/group/re2_binding.h"
+#include "common/meta/re2_binding.h"
 }
 
 struct re2_regex {
