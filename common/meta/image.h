@@ -19,7 +19,7 @@
 #include "common/meta/users.h"
 
 #define IMAGE_REPLICAS_MAX 16
-#define IMAGE_ANSWERS_MAX 32 /* of one broker; the oldest is forgotten */
+#define IMAGE_ANSWERS_MAX 32             /* of one broker; the oldest is forgotten */
 enum { IMAGE_TOPIC = 2, IMAGE_BROKER = 4, IMAGE_GROUP = 32 }; /* Kafka's config resource types */
 
 struct image_endpoint {
@@ -28,26 +28,26 @@ struct image_endpoint {
 };
 struct image_config {
 	struct str name, value;
-	struct str after_moves; /* see records.proto; null: it stays */
+	struct str after_moves;          /* see records.proto; null: it stays */
 };
-struct image_answer { /* to a request that may be asked again */
+struct image_answer {                    /* to a request that may be asked again */
 	int64_t number;
-	struct str response; /* packed */
+	struct str response;             /* packed */
 };
 struct image_broker {
-	_Atomic uint32_t refs; /* shared between versions like a topic */
+	_Atomic uint32_t refs;           /* shared between versions like a topic */
 	int32_t id;
-	int64_t epoch; /* broker epoch: offset of its registration */
+	int64_t epoch;                   /* broker epoch: offset of its registration */
 	struct uuid incarnation;
 	struct image_endpoint *endpoints;
 	int32_t n_endpoints;
-	struct str rack; /* null: none */
+	struct str rack;                 /* null: none */
 	struct uuid *log_dirs;
 	int32_t n_log_dirs;
 	bool is_fenced, in_controlled_shutdown;
-	bool is_held;    /* fenced by an operator, until one lets it in again */
-	bool is_drained; /* gets no replicas until an operator wants it back */
-	bool lacks_dirs; /* see records.proto; false once it has been unfenced */
+	bool is_held;                    /* fenced by an operator, until one lets it in again */
+	bool is_drained;                 /* gets no replicas until an operator wants it back */
+	bool lacks_dirs;                 /* see records.proto; false once it has been unfenced */
 	bool knows_mirrors;
 	int64_t vouched_epoch;           /* see records.proto; -1 once it has been unfenced */
 	struct retention_conf retention; /* of its options file */
@@ -57,7 +57,7 @@ struct image_broker {
 	struct image_answer *answers;
 	int32_t n_answers;
 };
-struct image_ids { /* a small set or list of broker ids, in order */
+struct image_ids {                       /* a small set or list of broker ids, in order */
 	int32_t v[IMAGE_REPLICAS_MAX];
 	int32_t n;
 };
@@ -70,9 +70,9 @@ struct image_mirroring { /* PartitionMirroring of records.proto; zeroed: never a
 struct image_partition {
 	struct image_ids replicas, isr, adding, removing, elr, last_known_elr;
 	struct image_ids offline; /* in a directory that failed, of a broker that runs */
-	int32_t leader, leader_epoch, partition_epoch; /* leader -1: none */
-	int32_t loss_epoch, unverified_epoch;          /* see records.proto; 0: there was none */
-	int32_t conflict;                              /* likewise; only with has_conflict */
+	int32_t leader, leader_epoch, partition_epoch;  /* leader -1: none */
+	int32_t loss_epoch, unverified_epoch;           /* see records.proto; 0: there was none */
+	int32_t conflict;                               /* likewise; only with has_conflict */
 	bool is_recovering, has_conflict;
 	struct image_mirroring mirroring;
 };
@@ -80,7 +80,7 @@ struct image_feature {
 	struct str name;
 	int32_t level;
 };
-struct image_voter { /* a controller that votes */
+struct image_voter {                     /* a controller that votes */
 	int32_t id;
 	struct uuid directory;
 	char host[256];
@@ -98,7 +98,7 @@ struct image_topic {
 	struct str name;
 	struct image_partition *partitions;
 	int32_t n_partitions;
-	struct image_config *configs; /* overrides only, by name */
+	struct image_config *configs;    /* overrides only, by name */
 	int32_t n_configs;
 	/* What the cluster gives a topic that says nothing, where that is not the same for all. */
 	struct image_config *defaults;
@@ -113,43 +113,43 @@ struct image_group { /* a consumer group that has configs of its own */
 };
 struct image {
 	_Atomic uint32_t refs;
-	int64_t offset;     /* the next record to apply */
-	int32_t controller; /* of the newest LeaderRecord; -1 none */
+	int64_t offset;                  /* the next record to apply */
+	int32_t controller;              /* of the newest LeaderRecord; -1 none */
 	int64_t controller_epoch;
 	struct history history;
-	int32_t highest_epoch; /* no leader or partition epoch so far was higher */
+	int32_t highest_epoch;           /* no leader or partition epoch so far was higher */
 	/* On a broker, and not part of the state: how often a snapshot replaced the metadata
 	 * without proof that it continues the same history. */
 	int32_t n_breaks;
-	struct image_broker **brokers; /* by id */
+	struct image_broker **brokers;   /* by id */
 	int32_t n_brokers;
-	struct image_topic **topics; /* by name */
+	struct image_topic **topics;     /* by name */
 	int32_t n_topics;
-	struct image_config *broker_configs; /* cluster-wide defaults: resource "" */
+	struct image_config *broker_configs;     /* cluster-wide defaults: resource "" */
 	int32_t n_broker_configs;
-	struct image_group **groups; /* by name; those without configs are not here */
+	struct image_group **groups;     /* by name; those without configs are not here */
 	int32_t n_groups;
-	struct image_feature *features; /* finalised levels, by name */
+	struct image_feature *features;  /* finalised levels, by name */
 	int32_t n_features;
-	struct image_voter *voters; /* as in their record; none: not written yet */
+	struct image_voter *voters;      /* as in their record; none: not written yet */
 	int32_t n_voters;
 	int64_t next_producer_id;
-	struct users *users; /* NULL: none */
+	struct users *users;             /* NULL: none */
 	struct meta_rows *acls, *quotas, *delegations, *mirrors;
-	struct image_topic **topics_by_id; /* the same topics, by id */
+	struct image_topic **topics_by_id;       /* the same topics, by id */
 };
 
 struct image *image_new(void);
 struct image *image_get(struct image *);
-void image_put(struct image *);            /* NULL is fine */
-struct image *image_clone(struct image *); /* a private version to apply records to */
+void image_put(struct image *);                          /* NULL is fine */
+struct image *image_clone(struct image *);               /* a private version to apply records to */
 must_check enum err image_apply(struct image *, const Weir__MetadataRecord *); /* but offset */
 const struct image_broker *image_broker(const struct image *, int32_t id);
 const struct image_topic *image_topic_named(const struct image *, struct str name);
 const struct image_topic *image_topic_by_id(const struct image *, struct uuid);
 const struct image_group *image_group(const struct image *, struct str name);
 const struct image_partition *image_partition(const struct image_topic *, int32_t partition);
-int32_t image_feature(const struct image *, struct str name); /* finalised level; 0: not set */
+int32_t image_feature(const struct image *, struct str name);    /* finalised level; 0: not set */
 /* Of these a null text is one that is not set. */
 struct str image_group_config(const struct image *, struct str group, struct str name);
 struct str image_topic_config(const struct image_topic *, struct str name);
@@ -157,7 +157,7 @@ struct str image_topic_default(const struct image_topic *, struct str name);
 /* What that broker was answered; null: not remembered. */
 struct str image_answer(const struct image *, int32_t broker, int64_t epoch, int64_t number);
 bool image_ids_has(const struct image_ids *, int32_t id);
-void image_ids_drop(struct image_ids *, int32_t id); /* the others keep their order */
+void image_ids_drop(struct image_ids *, int32_t id);     /* the others keep their order */
 struct image_ids image_ids_without(const struct image_ids *, const struct image_ids *drop);
 /* The replicas that it is to have: less those that a move takes away once the others are there. */
 struct image_ids image_targets(const struct image_partition *);
@@ -170,8 +170,8 @@ void image_dump(const struct image *, void (*each)(void *arg, const Weir__Metada
 		void *arg);
 /* Removes what only brokers and controllers may have from the record's body, which is changed. */
 void record_hide_secrets(const Weir__MetadataRecord *);
-bool image_equal(const struct image *, const struct image *); /* the state; not the offset */
-void image_check(const struct image *); /* asserts the invariants of one state */
+bool image_equal(const struct image *, const struct image *);    /* the state; not the offset */
+void image_check(const struct image *);                  /* asserts the invariants of one state */
 /* Asserts what must hold between a state and the one after one more record: partition epochs grow
  * by one with each change, leader epochs never shrink, broker epochs grow, topic ids stay. */
 void image_check_step(const struct image *before, const struct image *after);

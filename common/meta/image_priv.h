@@ -7,11 +7,11 @@
 
 #define ROOM_STEP 1024
 
-void *array_room(void *old, int32_t n, size_t each);           /* room for element n */
-void array_open(void *at, int32_t n, int32_t i, size_t each);  /* make a hole at i of n elements */
-void array_close(void *at, int32_t n, int32_t i, size_t each); /* close the hole at i; n before */
+void *array_room(void *old, int32_t n, size_t each);     /* room for element n */
+void array_open(void *at, int32_t n, int32_t i, size_t each); /* make a hole at i of n elements */
+void array_close(void *at, int32_t n, int32_t i, size_t each);   /* close the hole at i; n before */
 
-struct str text_dup(struct str); /* null stays null */
+struct str text_dup(struct str);                         /* null stays null */
 void text_free(struct str);
 
 struct image_broker *broker_new(int32_t id);

@@ -23,33 +23,33 @@
 #include "common/meta/topic_conf.h"
 
 #define CTL_PREFERRED_PER_PASS 1000
-#define CTL_WHOLE_BYTES_MAX (8 << 20) /* half of what a frame between controllers may have */
+#define CTL_WHOLE_BYTES_MAX (8 << 20)    /* half of what a frame between controllers may have */
 
 struct ctl_options {
 	struct str cluster_id;
 	int32_t default_partitions;
-	int32_t default_replication_factor; /* -1: min(3, brokers) */
+	int32_t default_replication_factor;      /* -1: min(3, brokers) */
 	/* Becomes a config of every new topic that says nothing itself, when above 1, at most its
 	 * replication factor; -1: 2 for three replicas or more. */
 	int32_t default_min_insync;
 	bool delete_topic_enable;
-	struct topic_conf topic; /* defaults under every topic, settled */
+	struct topic_conf topic;                 /* defaults under every topic, settled */
 };
 
 struct ctl {
 	const struct ctl_options *options;
-	struct image *image; /* image->offset: offset of the next record */
+	struct image *image;                     /* image->offset: offset of the next record */
 };
 
 enum ctl_kind {
-	CTL_ACTIVATE, /* this controller takes over */
+	CTL_ACTIVATE,            /* this controller takes over */
 	CTL_REGISTER,
 	CTL_UNREGISTER,
-	CTL_HOLD,  /* an operator fences it, or lets it in again */
-	CTL_DRAIN, /* an operator wants nothing new on it, or wants it back */
-	CTL_FENCE, /* connection closed, silent, or it asked to be */
+	CTL_HOLD,                /* an operator fences it, or lets it in again */
+	CTL_DRAIN,               /* an operator wants nothing new on it, or wants it back */
+	CTL_FENCE,               /* connection closed, silent, or it asked to be */
 	CTL_UNFENCE,
-	CTL_BEGIN_SHUTDOWN, /* controlled: out of every ISR, leads nothing */
+	CTL_BEGIN_SHUTDOWN,      /* controlled: out of every ISR, leads nothing */
 	CTL_ALTER_PARTITION,
 	CTL_PRODUCER_IDS,
 	CTL_CREATE_TOPICS,
@@ -58,19 +58,16 @@ enum ctl_kind {
 	CTL_ALTER_CONFIGS,
 	CTL_ELECT_LEADERS,
 	CTL_REASSIGN,
-	CTL_REPORT_LOST,       /* a broker's replicas lack records, or cannot be used */
-	CTL_REPORT_DIVERGENCE, /* a replica has records that its leader lacks */
+	CTL_REPORT_LOST,         /* a broker's replicas lack records, or cannot be used */
+	CTL_REPORT_DIVERGENCE,   /* a replica has records that its leader lacks */
 	CTL_UPDATE_FEATURES,
-	CTL_ALTER_USERS,
-	CTL_ALTER_ACLS,
-	CTL_ALTER_QUOTAS,
-	CTL_ALTER_DELEGATION,
+	CTL_ALTER_USERS, CTL_ALTER_ACLS, CTL_ALTER_QUOTAS, CTL_ALTER_DELEGATION,
 	CTL_ALTER_MIRROR,
 	CTL_ALTER_MIRROR_TOPICS,
 	CTL_SYNC_MIRROR,
-	CTL_REBALANCE,        /* timer: give leadership back to preferred replicas */
-	CTL_ELECT_LEADERLESS, /* timer: unclean elections where the topic allows them */
-	CTL_SET_VOTERS,       /* decided by raft, written down here */
+	CTL_REBALANCE,           /* timer: give leadership back to preferred replicas */
+	CTL_ELECT_LEADERLESS,    /* timer: unclean elections where the topic allows them */
+	CTL_SET_VOTERS,          /* decided by raft, written down here */
 };
 
 /* The broker that will ask again if it hears nothing, and its number of the request; number 0:
@@ -83,8 +80,8 @@ struct ctl_asker {
 struct ctl_cmd {
 	enum ctl_kind kind;
 	struct ctl_asker asker;
-	uint64_t seed;   /* for topic ids and placement */
-	bool is_check;   /* decided, answered and forgotten */
+	uint64_t seed;                           /* for topic ids and placement */
+	bool is_check;                           /* decided, answered and forgotten */
 	int64_t wall_ms; /* the controller's, for expiry times and deadlines; 0: not known */
 	/* Brokers that are away or restarting, but not for long: while one of them is the last in
 	 * an ISR, nobody else is elected in its place, even where the topic would allow it. */
@@ -95,7 +92,7 @@ struct ctl_cmd {
 	union {
 		struct {
 			int32_t controller;
-			int64_t epoch; /* raft's term */
+			int64_t epoch;   /* raft's term */
 		} activate;
 		struct {
 			const Weir__RegisterBroker *m;
@@ -105,7 +102,7 @@ struct ctl_cmd {
 			int32_t id;
 			int64_t epoch;
 			const char *reason;
-		} broker; /* fence, unfence, begin shutdown */
+		} broker;                        /* fence, unfence, begin shutdown */
 		const Weir__UnregisterBroker *unregister;
 		const Weir__HoldBroker *hold;
 		const Weir__DrainBroker *drain;
@@ -136,9 +133,9 @@ struct ctl_result {
 	Weir__MetadataRecord **records;
 	int32_t n_records, cap;
 	Weir__Status status;
-	Weir__Response reply; /* its status points to the one above */
-	int32_t n_unclean;    /* leaders chosen outside the ISR */
-	bool is_again;        /* decided before; this is the answer of then */
+	Weir__Response reply;                    /* its status points to the one above */
+	int32_t n_unclean;                       /* leaders chosen outside the ISR */
+	bool is_again;                           /* decided before; this is the answer of then */
 	/* private: the state with the records so far */
 	const struct ctl *ctl;
 	const struct ctl_cmd *cmd;
@@ -149,7 +146,7 @@ struct ctl_result {
 void ctl_init(struct ctl *, const struct ctl_options *);
 void ctl_fini(struct ctl *);
 void ctl_result_init(struct ctl_result *, struct arena *);
-void ctl_result_fini(struct ctl_result *); /* the arena stays the caller's */
+void ctl_result_fini(struct ctl_result *);       /* the arena stays the caller's */
 void ctl_decide(const struct ctl *, const struct ctl_cmd *, struct ctl_result *);
 /* The log has the answer to this request. */
 bool ctl_has_done(const struct ctl *, const struct ctl_asker *);

@@ -11,10 +11,10 @@
 
 /* Hard maxima of what one request may ask for: everything that grows has one. */
 #define REQUEST_PARTITIONS_MAX 10000
-#define REQUEST_RESOURCES_MAX 10000 /* topics or config resources */
-#define REQUEST_CHANGES_MAX 100000  /* partitions of AlterPartition or ElectLeaders */
-#define TEXT_MAX 32767              /* a config's value, as in Kafka's protocol */
-#define NAME_MAX 255                /* hosts, listeners, racks, config names */
+#define REQUEST_RESOURCES_MAX 10000      /* topics or config resources */
+#define REQUEST_CHANGES_MAX 100000       /* partitions of AlterPartition or ElectLeaders */
+#define TEXT_MAX 32767                   /* a config's value, as in Kafka's protocol */
+#define NAME_MAX 255                     /* hosts, listeners, racks, config names */
 #define ENDPOINTS_MAX 64
 #define LOG_DIRS_MAX 1024
 #define PRODUCER_ID_BLOCK 1000

@@ -33,19 +33,19 @@
 
 struct node_options {
 	int32_t id;
-	const char *dir; /* of the metadata log */
+	const char *dir;                         /* of the metadata log */
 	struct quorum_options quorum;
 	struct ctl_options ctl;
 	int64_t session_timeout_ms, stall_max_ms; /* silence until a broker is fenced: suspect.h */
-	int64_t disconnect_grace_ms;              /* from its connection's end until then */
+	int64_t disconnect_grace_ms;             /* from its connection's end until then */
 	int64_t clock_tolerance_ms;
 	bool rebalance_enable;
 	int64_t rebalance_interval_ms, unclean_interval_ms;
-	struct str secret_file; /* empty: none */
+	struct str secret_file;                  /* empty: none */
 	bool secret_required;
-	bool has_sasl;             /* the listener; its secret is then required */
-	struct secret sasl_secret; /* listener_sasl.h; no lines: none */
-	struct str admin_file;     /* first_user.h; empty: none */
+	bool has_sasl;                           /* the listener; its secret is then required */
+	struct secret sasl_secret;               /* listener_sasl.h; no lines: none */
+	struct str admin_file;                   /* first_user.h; empty: none */
 };
 
 struct node {
@@ -54,29 +54,29 @@ struct node {
 	struct ctl ctl;
 	struct image *stable;
 	struct quorum *quorum;
-	struct mlog *log; /* the quorum's */
+	struct mlog *log;                        /* the quorum's */
 	struct secret secret;
-	struct rpc_self self; /* what it proves to others */
+	struct rpc_self self;                    /* what it proves to others */
 	bool is_active;
 	struct stale_log behind;
-	struct list sessions, parked, applying; /* parked: by end of its records */
-	struct list waiting;                    /* requests, until it is known who is active */
-	struct map links;                       /* by broker id */
+	struct list sessions, parked, applying;  /* parked: by end of its records */
+	struct list waiting;                     /* requests, until it is known who is active */
+	struct map links;                        /* by broker id */
 	struct timer rebalance, leaderless, leaving, suspects;
 	struct mlog_snapshot snapshot;
-	struct image *reads[4]; /* states that are read in pieces; or NULL */
+	struct image *reads[4];                  /* states that are read in pieces; or NULL */
 	uint32_t next_read;
 	struct timer forget_reads;
-	struct arena scratch; /* empty between events */
+	struct arena scratch;                    /* empty between events */
 	int64_t started_us, n_unclean;
 	struct node_counters tally;
 	struct node_clocks clocks;
 	struct refusals refusals;
-	struct nudge kick; /* to ourselves: something parked need not wait */
+	struct nudge kick;                       /* to ourselves: something parked need not wait */
 	bool is_stopped;
-	void (*failed)(void *arg);                           /* the log can take no more */
+	void (*failed)(void *arg);               /* the log can take no more */
 	void (*configured)(void *arg, const struct image *); /* configs changed; may be NULL */
-	bool is_configured; /* it has heard of those that were there */
+	bool is_configured;                      /* it has heard of those that were there */
 	void *arg;
 	void (*left)(void *arg); /* node_leave; NULL: it stays */
 	void *left_arg;
@@ -91,7 +91,7 @@ struct node {
 struct parked {
 	struct list in_list;
 	struct node *node;
-	struct rpc *rpc; /* reference; NULL: our own command */
+	struct rpc *rpc;                         /* reference; NULL: our own command */
 	uint64_t id;
 	int64_t end;
 	struct arena arena;
@@ -99,16 +99,16 @@ struct parked {
 	bool waits_applied;
 	int64_t timeout_ms;
 	struct timer deadline;
-	void (*committed)(struct parked *); /* before the reply; may be NULL */
-	int32_t broker;                     /* for committed() */
+	void (*committed)(struct parked *);      /* before the reply; may be NULL */
+	int32_t broker;                          /* for committed() */
 	int64_t metadata_offset;
 };
 
-struct asked_by {       /* by whom, and how to answer */
-	struct who who; /* null: a broker or controller by itself */
+struct asked_by {                                   /* by whom, and how to answer */
+	struct who who;                          /* null: a broker or controller by itself */
 	struct rpc *rpc;
 	uint64_t id;
-	int64_t applied_timeout_ms; /* > 0: answer when every broker has applied it */
+	int64_t applied_timeout_ms;              /* > 0: answer when every broker has applied it */
 	void (*committed)(struct parked *);
 	int32_t broker;
 	int64_t metadata_offset;
@@ -116,8 +116,8 @@ struct asked_by {       /* by whom, and how to answer */
 
 must_check enum err node_new(struct env *, const struct node_options *, struct node **, char *why,
 			     size_t cap);
-void node_start(struct node *);                            /* joins the quorum */
-void node_accept(void *node, struct env *, struct conn *); /* for peers->listen */
+void node_start(struct node *);                  /* joins the quorum */
+void node_accept(void *node, struct env *, struct conn *);       /* for peers->listen */
 /* Before an end that was asked for: whoever leads hands over, so that decisions go on at once.
  * Then, or after a while, or at once: left(), never from inside. */
 void node_leave(struct node *, void (*left)(void *arg), void *arg);
@@ -129,10 +129,10 @@ void node_free(struct node *); /* after the actor's loop has ended; NULL is fine
 int32_t node_submit(struct node *, const struct ctl_cmd *, const struct asked_by *);
 /* whole: one batch, whatever its size */
 void node_append(struct node *, Weir__MetadataRecord *const *, int32_t n, bool whole, struct who);
-void node_release(struct node *, int64_t end); /* what waited for no more than this is answered */
+void node_release(struct node *, int64_t end);   /* what waited for no more than this is answered */
 void node_resign_parked(struct node *);
 void node_maybe_snapshot(struct node *);
-void node_progress(struct node *); /* a broker applied more, came or went */
+void node_progress(struct node *);               /* a broker applied more, came or went */
 void node_reply_error(struct rpc *, uint64_t id, int32_t code, const char *message);
 
 /* role.c */

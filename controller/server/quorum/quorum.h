@@ -28,8 +28,8 @@
 #define QUORUM_SERVERS_MAX 8
 #define QUORUM_BEHIND_BYTES 768
 
-struct quorum_server { /* a configured controller */
-	int32_t id;    /* -1: not said */
+struct quorum_server {                   /* a configured controller */
+	int32_t id;                      /* -1: not said */
 	struct peer_addr addr;
 };
 struct quorum_options {
@@ -37,18 +37,18 @@ struct quorum_options {
 	struct uuid directory;
 	const char *dir;
 	int64_t snapshot_bytes;
-	struct peer_addr self; /* where the others reach this controller */
+	struct peer_addr self;           /* where the others reach this controller */
 	/* With ids these are the voters of a new cluster; without, whom to ask. */
 	struct quorum_server servers[QUORUM_SERVERS_MAX];
 	int32_t n_servers;
-	bool is_sole;                      /* nobody else is configured */
-	int64_t heartbeat_ms, election_ms; /* patience is between this and its double */
+	bool is_sole;                    /* nobody else is configured */
+	int64_t heartbeat_ms, election_ms;       /* patience is between this and its double */
 };
 struct quorum_events {
 	/* Of another cluster than the one this directory is of, or not to be written: an error. */
 	enum err (*adopt_cluster)(void *arg, struct str cluster_id);
 	struct str (*cluster_id)(void *arg);
-	const struct rpc_self *(*self)(void *arg); /* what is proved to the others */
+	const struct rpc_self *(*self)(void *arg);       /* what is proved to the others */
 	void (*replay)(void *arg, int64_t offset, const Weir__MetadataRecord *);
 	/* This term is led from here: append its first batch now. */
 	void (*lead)(void *arg, int64_t term);
@@ -56,7 +56,7 @@ struct quorum_events {
 	void (*append_voters)(void *arg, Weir__VotersRecord *, const struct ctl_asker *);
 	/* The log says that the change this one asks for was made for it. */
 	bool (*has_done)(void *arg, const struct ctl_asker *);
-	void (*role)(void *arg); /* leader, term or role changed */
+	void (*role)(void *arg);                 /* leader, term or role changed */
 	void (*committed)(void *arg, int64_t end);
 	/* A state for a snapshot's records, filled in a job, and then the node's. */
 	void *(*snapshot_begin)(void *arg);
@@ -70,24 +70,24 @@ struct quorum_events {
 
 struct quorum;
 must_check enum err quorum_new(struct env *, const struct quorum_options *,
-			       const struct quorum_events *, void *arg, struct quorum **, char *why,
-			       size_t cap);
+			       const struct quorum_events *, void *arg, struct quorum **,
+			       char *why, size_t cap);
 void quorum_start(struct quorum *);
-void quorum_stop(struct quorum *); /* NULL is fine */
-void quorum_free(struct quorum *); /* NULL is fine */
+void quorum_stop(struct quorum *);               /* NULL is fine */
+void quorum_free(struct quorum *);               /* NULL is fine */
 struct mlog *quorum_log(const struct quorum *);
 
 bool quorum_leads(const struct quorum *);
-int32_t quorum_leader(const struct quorum *); /* -1: not known */
+int32_t quorum_leader(const struct quorum *);    /* -1: not known */
 bool quorum_address(const struct quorum *, int32_t id, struct peer_addr *);
-int32_t quorum_vote(const struct quorum *); /* in this term; -1: for nobody */
-struct quorum_traffic {                     /* raft's messages, since the start */
+int32_t quorum_vote(const struct quorum *);      /* in this term; -1: for nobody */
+struct quorum_traffic {                          /* raft's messages, since the start */
 	int64_t n_in, n_out, bytes_in, bytes_out;
 };
 struct quorum_traffic quorum_traffic(const struct quorum *);
 int64_t quorum_term(const struct quorum *);
 int64_t quorum_committed(const struct quorum *);
-bool quorum_is_current(const struct quorum *); /* something was committed by a leader now known */
+bool quorum_is_current(const struct quorum *);   /* something was committed by a leader now known */
 /* The leader put a batch into the log: raft hears of it at the end of the turn. */
 void quorum_appended(struct quorum *);
 /* The node's snapshot was saved; the log's start may have moved. */
@@ -97,7 +97,7 @@ void quorum_snapshot_saved(struct quorum *);
 struct visitor;
 struct visitor *quorum_hello(struct quorum *, struct visitor *, struct rpc *, const Weir__Hello *);
 void quorum_message(struct quorum *, struct visitor *, const Weir__RaftMessage *);
-void quorum_leave(struct quorum *, struct visitor *); /* its connection is gone; NULL is fine */
+void quorum_leave(struct quorum *, struct visitor *);    /* its connection is gone; NULL is fine */
 
 /* quorum_witness.c */
 /* A broker has seen the log committed up to `end`, whose last record is of `term`. */

@@ -6,7 +6,7 @@
 
 #define CLUSTER_ID_MAX 64
 
-struct quorum_voter { /* with the address, which raft never sees */
+struct quorum_voter {                    /* with the address, which raft never sees */
 	struct raft_voter who;
 	struct peer_addr addr;
 };
@@ -15,10 +15,10 @@ struct quorum_voters {
 	int32_t n;
 };
 struct packed_findings {
-	uint8_t at[4608]; /* one check with all its sentences fits */
+	uint8_t at[4608];                /* one check with all its sentences fits */
 	size_t n;
 };
-struct hello { /* what somebody said of himself */
+struct hello {                           /* what somebody said of himself */
 	struct quorum_voter self;
 	char cluster_id[CLUSTER_ID_MAX];
 	bool is_member, knows_mirrors;
@@ -26,29 +26,29 @@ struct hello { /* what somebody said of himself */
 	struct quorum_voters voters;
 	struct packed_findings findings;
 };
-struct peer { /* whom this controller dials */
+struct peer {                            /* whom this controller dials */
 	struct list in_quorum;
 	struct quorum *quorum;
 	struct peer_addr addr;
-	struct rpc *rpc; /* NULL: between two attempts */
+	struct rpc *rpc;                 /* NULL: between two attempts */
 	int tries;
-	struct timer retry; /* while it is up: is it still there? */
+	struct timer retry;              /* while it is up: is it still there? */
 	bool is_up, has_hello, is_self;
 	struct hello hello;
-	int64_t heard_us; /* for the choice of a way: repeated hellos do not count */
-	int64_t alive_us; /* anything */
+	int64_t heard_us;                /* for the choice of a way: repeated hellos do not count */
+	int64_t alive_us;                /* anything */
 };
-struct visitor { /* who dialled this controller */
+struct visitor {                         /* who dialled this controller */
 	struct list in_quorum;
 	struct rpc *rpc;
 	struct hello hello;
 	int64_t heard_us;
 };
-struct held { /* waits until what it promises is on disk */
+struct held {                            /* waits until what it promises is on disk */
 	struct list in_quorum;
 	struct raft_out out;
 };
-struct quorum_rows { /* what a protobuf message points into */
+struct quorum_rows {                     /* what a protobuf message points into */
 	Weir__Voter row[RAFT_VOTERS_MAX], *list[RAFT_VOTERS_MAX];
 };
 /* OUTSIDE: an empty disk, nothing agreed yet.  ADOPTING: agreed, being written down. */
@@ -67,18 +67,18 @@ struct quorum {
 	struct raft_effects fx;
 	bool has_raft;
 	struct timer tick;
-	struct nudge announce; /* appended batches, once per turn */
+	struct nudge announce;           /* appended batches, once per turn */
 	struct list peers, visitors, held, changes;
-	const struct ctl_asker *asker; /* of the change that is being tried; NULL: none is */
-	struct quorum_voters base;     /* while the log names no voters */
+	const struct ctl_asker *asker;   /* of the change that is being tried; NULL: none is */
+	struct quorum_voters base;       /* while the log names no voters */
 	struct quorum_voters proposed;
-	struct quorum_voters met; /* addresses; at most as many as fit */
-	bool was_told;            /* the operator knows whom it waits for */
-	struct timer missing;     /* who has not come by then is named */
+	struct quorum_voters met;        /* addresses; at most as many as fit */
+	bool was_told;                   /* the operator knows whom it waits for */
+	struct timer missing;            /* who has not come by then is named */
 	/* what was stored of a snapshot, until raft hears of it */
 	bool has_chunk;
 	struct raft_event chunk;
-	void *installing; /* the node's state; NULL: nothing is being installed */
+	void *installing;                /* the node's state; NULL: nothing is being installed */
 	int64_t install_end, install_term;
 	struct raft_voters_at snapshot_set;
 	bool has_snapshot_set;
@@ -86,14 +86,14 @@ struct quorum {
 	struct packed_findings findings; /* ours, as in the last hello */
 	/* quorum_witness.c */
 	int64_t witnessed_end, witnessed_term;
-	int64_t led_ms; /* when a leader was known last; before that, the start */
+	int64_t led_ms;                  /* when a leader was known last; before that, the start */
 	bool awaits_witness;
 	char behind[QUORUM_BEHIND_BYTES];
 };
 
 /* quorum.c */
 enum raft_verdict quorum_step(struct quorum *, struct raft_event *);
-void quorum_run(struct quorum *); /* the voters are known and on disk: begin */
+void quorum_run(struct quorum *);        /* the voters are known and on disk: begin */
 void quorum_take(struct quorum *, const Weir__RaftMessage *);
 void quorum_put_state(struct quorum *);
 /* quorum_voters.c */
@@ -107,9 +107,9 @@ bool quorum_set_in(struct quorum *, const uint8_t *record, size_t n, struct raft
 int32_t quorum_sets_between(struct quorum *, int64_t from, int64_t end, struct raft_voters_at *,
 			    int32_t cap);
 /* quorum_boot.c */
-void quorum_consider(struct quorum *); /* somebody said hello */
+void quorum_consider(struct quorum *);   /* somebody said hello */
 bool quorum_is_member(const struct quorum *);
-void quorum_adopted(struct quorum *); /* it is on disk */
+void quorum_adopted(struct quorum *);    /* it is on disk */
 void quorum_on_missing(void *quorum);
 void quorum_tell_missing(const struct quorum *, struct text *); /* whom a new one waits for */
 /* quorum_peers.c */
@@ -119,9 +119,9 @@ bool quorum_forget_address(struct quorum *, int32_t id);
 void quorum_dial_all(struct quorum *);
 void quorum_hang_up(struct quorum *);
 void quorum_send(struct quorum *, const struct raft_msg *);
-void quorum_say_hello(struct quorum *);                                         /* to all, again */
-const struct hello *quorum_heard(const struct quorum *, int32_t id);            /* NULL: not here */
-const struct hello *quorum_at(const struct quorum *, const struct peer_addr *); /* who is there */
+void quorum_say_hello(struct quorum *);  /* to all, again */
+const struct hello *quorum_heard(const struct quorum *, int32_t id);     /* NULL: not here */
+const struct hello *quorum_at(const struct quorum *, const struct peer_addr *);  /* who is there */
 bool quorum_is_self(const struct quorum *, const struct peer_addr *);
 /* quorum_findings.c */
 /* A member of another cluster: its log is not ours, whatever its terms and offsets are. */
