@@ -63,8 +63,9 @@ struct image_ids {                       /* a small set or list of broker ids, i
 };
 struct image_mirroring { /* PartitionMirroring of records.proto; zeroed: never a copy */
 	bool is_copy, has_truncation;
-	int32_t truncate_epoch;
-	int64_t copied_end, truncate_offset, gap_end;
+	bool was_copy; /* now or earlier */
+	int32_t truncate_epoch, order_epoch;
+	int64_t copied_end, truncate_offset, gap_end, began_ms;
 };
 struct image_partition {
 	struct image_ids replicas, isr, adding, removing, elr, last_known_elr;
@@ -167,6 +168,8 @@ bool image_broker_active(const struct image *, int32_t id);
 /* The state as records, in an order that image_apply accepts; each() gets borrowed memory. */
 void image_dump(const struct image *, void (*each)(void *arg, const Weir__MetadataRecord *),
 		void *arg);
+/* Removes what only brokers and controllers may have from the record's body, which is changed. */
+void record_hide_secrets(const Weir__MetadataRecord *);
 bool image_equal(const struct image *, const struct image *);    /* the state; not the offset */
 void image_check(const struct image *);                  /* asserts the invariants of one state */
 /* Asserts what must hold between a state and the one after one more record: partition epochs grow

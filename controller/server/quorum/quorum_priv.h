@@ -21,7 +21,7 @@ struct packed_findings {
 struct hello {                           /* what somebody said of himself */
 	struct quorum_voter self;
 	char cluster_id[CLUSTER_ID_MAX];
-	bool is_member;
+	bool is_member, knows_mirrors;
 	char behind[QUORUM_BEHIND_BYTES];
 	struct quorum_voters voters;
 	struct packed_findings findings;
