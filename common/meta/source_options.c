@@ -4,6 +4,7 @@
 #include "cluster/records.pb-c.h"
 #include "common/base/arena_pb.h"
 #include "common/base/text.h"
+#include "common/meta/mirrors.h"
 
 #define CREDENTIAL_BYTES_MAX 4096
 
@@ -53,7 +54,7 @@ static const char *unpack_values(struct str packed, struct arena *mem, struct st
 
 	if (packed.n == 0)
 		return NULL;
-	if (packed.n > SOURCE_OPTIONS_BYTES_MAX)
+	if (packed.n > MIRROR_OPTIONS_MAX)
 		return "the certificates and keys exceed 512 KiB: keep only the CA of the source "
 		       "in the truststore";
 	all = weir__source_options__unpack(&allocator, packed.n, (const uint8_t *)packed.at);

@@ -6,9 +6,6 @@
 #include "common/base/arena.h"
 #include "common/crypto/sasl.h"
 
-#define SOURCE_OPTIONS_BYTES_MAX (512 << 10) /* packed; a JDK's cacerts takes half of it */
-#define SOURCE_OPTIONS_ARENA_BYTES (4 * (size_t)SOURCE_OPTIONS_BYTES_MAX) /* enough to parse */
-
 struct source_options {
 	bool has_tls, has_sasl;
 	/* SASL */
