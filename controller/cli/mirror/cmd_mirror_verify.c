@@ -1,6 +1,448 @@
+/* cmd_mirror_verify.c - `weir mirror verify`: one row for each partition, and one for each problem
+ * of a whole topic.  verify_compare.h has the rules. */
 #include "controller/cli/mirror/cmd_mirror_verify.h"
+
+#include "common/base/text.h"
+#include "common/meta/mirrors.h"
+#include "controller/cli/backup/backup_progress.h"
+#include "controller/cli/client/link_targets.h"
+#include "controller/cli/client/view.h"
+#include "controller/cli/mirror/verify_reader.h"
+
+#include <stdio.h>
+
+#define KEY_SLOTS_MAX ((size_t)1 << 22) /* 128 MiB: three million keys for each pass */
+#define PARTITION_STEPS 1000            /* of progress */
+#define SYNC_WAIT_MS 5000               /* for new partitions and configs to arrive */
+#define SYNC_POLL_MS 250
+
+enum { CONFIG_OF_TOPIC = 1 }; /* DescribeConfigs' config_source */
+
+struct verification {
+	struct cli *cli;
+	const Weir__MirrorRecord *mirror;
+	struct verify_cluster side[VERIFY_SIDES];
+	struct out out;
+	struct backup_progress progress;
+	int64_t partition_began; /* progress.done */
+	int64_t rate, sync_wait_ms;
+	int64_t records, bytes;
+	int32_t n_same, n_empty, n_different, n_failed;
+	int failure_code; /* of the first */
+};
+
+static const struct out_column columns[] = {
+	{ "TOPIC", "topic", OUT_LEFT },
+	{ "PARTITION", "partition", OUT_RIGHT },
+	{ "RESULT", "result", OUT_LEFT },
+	{ "START", "start", OUT_RIGHT },
+	{ "END", "end", OUT_RIGHT },
+	{ "RECORDS", "records", OUT_RIGHT | OUT_WIDE },
+	{ "SIZE", "bytes", OUT_RIGHT },
+	{ "LAG", "lag", OUT_RIGHT },
+	{ "DIFFERENCE", "first_difference", OUT_RIGHT },
+	{ "NOTE", "note", OUT_LEFT },
+};
+
+/* ---- rows ------------------------------------------------------------------------------------ */
+
+/* `partition` is -1 for the whole topic; `r` and `note` may be NULL. */
+static void add_row(struct verification *v, struct str topic, int32_t partition,
+		    const char *outcome, const struct verify_result *r, const char *note)
+{
+	out_str(&v->out, topic);
+	out_known(&v->out, partition);
+	if (strcmp(outcome, "different") == 0 || strcmp(outcome, "failed") == 0)
+		v->out.color = OUT_RED;
+	out_z(&v->out, outcome);
+	out_known(&v->out, r ? r->start : -1);
+	out_known(&v->out, r ? r->end : -1);
+	out_known(&v->out, r ? r->records : -1);
+	if (r)
+		out_bytes(&v->out, r->bytes);
+	else
+		out_none(&v->out);
+	out_known(&v->out, r ? r->lag : -1);
+	out_known(&v->out, r ? r->offset : -1);
+	if (note)
+		out_z(&v->out, note);
+	else
+		out_none(&v->out);
+}
+
+static void add_topic_difference(struct verification *v, struct str topic, const char *note)
+{
+	v->n_different++;
+	add_row(v, topic, -1, "different", NULL, note);
+}
+
+static void add_failure(struct verification *v, struct str topic, int32_t partition, int code,
+			const char *why)
+{
+	if (v->n_failed++ == 0)
+		v->failure_code = code == CLI_MISSING ? CLI_PARTLY : code;
+	add_row(v, topic, partition, "failed", NULL, why);
+}
+
+/* ---- partitions ------------------------------------------------------------------------------ */
+
+static bool is_switched(const struct image_topic *t)
+{
+	return !mirror_topic_is_read_only(t);
+}
+
+static void on_source_fetched(void *arg, const struct verify_log *log, int64_t bytes)
+{
+	struct verification *v = arg;
+	struct backup_progress *p = &v->progress;
+	double share = (double)i64_max(log->position - log->start, 0) /
+		       (double)i64_max(log->read_end - log->start, 1);
+
+	p->bytes += bytes;
+	p->done = v->partition_began + (int64_t)((share < 1 ? share : 1) * PARTITION_STEPS);
+	backup_progress_show(p);
+	if (v->rate > 0)
+		cli_sleep_ms(i64_max(p->began_ms + p->bytes * 1000 / v->rate - cli_now_ms(), 0));
+}
+
+static void add_result(struct verification *v, struct str topic, int32_t partition,
+		       const struct verify_result *r,
+		       const struct verify_reader reader[VERIFY_SIDES])
+{
+	int64_t source_start = reader[VERIFY_SOURCE].log.start;
+	bool is_empty = r->start == r->end && (r->lag > 0 || source_start < r->start);
+	const char *note = NULL;
+
+	v->records += r->records;
+	v->bytes += r->bytes;
+	if (r->verdict == VERIFY_DIFFERENT) {
+		v->n_different++;
+		add_row(v, topic, partition, "different", r, r->why);
+		return;
+	}
+	if (source_start < r->start)
+		note = arena_printf(&v->cli->mem, "the source also has older offsets, from %lld",
+				    (long long)source_start)
+			       .at;
+	v->n_empty += is_empty;
+	v->n_same += !is_empty;
+	add_row(v, topic, partition, is_empty ? "skipped" : "same", r,
+		is_empty ? "the two sides have no offset in common" : note);
+}
+
+/* After a switch the copy has records of its own, which the rules from before do not allow. */
+static bool has_state_changed(struct cli *cli, const struct image_topic *t)
+{
+	const struct image_topic *now;
+	struct view view;
+	bool has_changed;
+
+	if (view_load_quietly(cli, &view, cli->timeout_ms))
+		return false;
+	now = image_topic_by_id(view.image, t->id);
+	has_changed = !now || !now->mirror || now->mirror->generation != t->mirror->generation;
+	view_fini(&view);
+	return has_changed;
+}
+
+static void verify_partition(struct verification *v, const struct image_topic *t, int32_t partition,
+			     bool is_compacted)
+{
+	const struct image_mirroring *m = &t->partitions[partition].mirroring;
+	struct verify_rules rules = {
+		.is_compacted = is_compacted,
+		.has_failed_over = t->mirror->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILED_OVER,
+		.start = m->gap_end,
+		.end = is_switched(t) ? m->copied_end : INT64_MAX,
+		.key_slots_max = KEY_SLOTS_MAX,
+	};
+	struct verify_reader reader[VERIFY_SIDES];
+	const struct verify_cluster *failed;
+	struct verify_result r;
+
+	for (int side = 0; side < VERIFY_SIDES; side++)
+		verify_reader_init(&reader[side], &v->side[side], partition);
+	reader[VERIFY_SOURCE].on_fetched = on_source_fetched;
+	reader[VERIFY_SOURCE].arg = v;
+	r = verify_compare(&reader[VERIFY_SOURCE].log, &reader[VERIFY_COPY].log, &rules);
+	failed = &v->side[v->side[VERIFY_COPY].has_failed ? VERIFY_COPY : VERIFY_SOURCE];
+	if (r.verdict == VERIFY_FAILED)
+		add_failure(v, t->name, partition, failed->code, failed->why);
+	else if (r.verdict == VERIFY_DIFFERENT && has_state_changed(v->cli, t))
+		add_failure(v, t->name, partition, CLI_PARTLY,
+			    "the topic's state changed during the comparison: run it again");
+	else
+		add_result(v, t->name, partition, &r, reader);
+	for (int side = 0; side < VERIFY_SIDES; side++)
+		verify_reader_fini(&reader[side]);
+}
+
+/* ---- topics ---------------------------------------------------------------------------------- */
+
+struct topic_shape {
+	bool is_compacted; /* on either side */
+	char differences[1024];
+};
+
+static struct str normalize_value(struct cli *cli, struct str name, struct str value)
+{
+	struct topic_conf conf;
+	char text[128];
+
+	topic_conf_defaults(&conf);
+	topic_conf_set(&conf, name, value);
+	return arena_str(&cli->mem,
+			 topic_conf_text(&conf, topic_conf_row(name), text, sizeof(text)));
+}
+
+/* Defaults differ between releases, so a config counts if a side has set it for the topic.  Values
+ * that Weir refuses cannot be copied, and `weir mirror describe` lists them. */
+static void compare_config(struct cli *cli, const struct describe_configs_response_config *source,
+			   const struct describe_configs_response_config *copy, struct text *out)
+{
+	char why[256];
+
+	if ((source->config_source != CONFIG_OF_TOPIC && copy->config_source != CONFIG_OF_TOPIC) ||
+	    !mirror_copies_config(source->name) || str_null(source->value) ||
+	    str_null(copy->value) ||
+	    topic_conf_check(source->name, source->value, why, sizeof(why)) ||
+	    str_eq(normalize_value(cli, source->name, source->value),
+		   normalize_value(cli, source->name, copy->value)))
+		return;
+	text_printf(out, "%s%s is %s at the source and %s in the copy", out->n ? "; " : "",
+		    cli_z(cli, source->name), cli_z(cli, source->value), cli_z(cli, copy->value));
+}
+
+static bool has_compaction(const struct describe_configs_response_result *r)
+{
+	for (int32_t i = 0; i < r->n_configs; i++)
+		if (str_eq(r->configs[i].name, STR("cleanup.policy")) && r->configs[i].value.n > 0)
+			return memmem(r->configs[i].value.at, r->configs[i].value.n, "compact", 7);
+	return false;
+}
+
+/* Returns the side that could not be read, or NULL. */
+static struct verify_cluster *load_shape(struct verification *v, const struct image_topic *t,
+					 struct topic_shape *shape)
+{
+	struct describe_configs_response_result configs[VERIFY_SIDES];
+	const struct describe_configs_response_result *a = &configs[0], *b = &configs[1];
+	struct text text;
+
+	for (int side = 0; side < VERIFY_SIDES; side++)
+		if (!verify_cluster_load_topic(&v->side[side], t->name) ||
+		    !verify_cluster_describe_configs(&v->side[side], &configs[side]))
+			return &v->side[side];
+	shape->is_compacted = has_compaction(a) || has_compaction(b);
+	text_init(&text, shape->differences, sizeof(shape->differences));
+	if (is_switched(t))
+		return NULL;
+	if (v->side[VERIFY_SOURCE].n_partitions != v->side[VERIFY_COPY].n_partitions)
+		text_printf(&text, "the source has %d partitions and the copy %d",
+			    v->side[VERIFY_SOURCE].n_partitions, v->side[VERIFY_COPY].n_partitions);
+	for (int32_t i = 0; i < a->n_configs; i++)
+		for (int32_t j = 0; j < b->n_configs; j++)
+			if (str_eq(a->configs[i].name, b->configs[j].name))
+				compare_config(&v->side[VERIFY_COPY].cli, &a->configs[i],
+					       &b->configs[j], &text);
+	return NULL;
+}
+
+/* A running mirror gets a few seconds, once in all, to bring over a recent change. */
+static struct verify_cluster *await_shape(struct verification *v, const struct image_topic *t,
+					  struct topic_shape *shape)
+{
+	bool is_following = !v->mirror->is_paused &&
+			    t->mirror->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_ACTIVE;
+	struct verify_cluster *failed;
+
+	while (!(failed = load_shape(v, t, shape)) && shape->differences[0] && is_following &&
+	       v->sync_wait_ms > 0) {
+		cli_sleep_ms(SYNC_POLL_MS);
+		v->sync_wait_ms -= SYNC_POLL_MS;
+	}
+	return failed;
+}
+
+static const char *explain_skip(const struct image_topic *t)
+{
+	switch ((int)t->mirror->state) {
+	case WEIR__MIRROR_TOPIC_STATE__MIRROR_DETACHED:
+		return "the source's topic was deleted or replaced";
+	case WEIR__MIRROR_TOPIC_STATE__MIRROR_SEALED:
+		return "it is sealed: run this command on the cluster that has the copy";
+	case WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILING_OVER:
+		return "its failover is in progress: run this command again afterwards";
+	default: return NULL;
+	}
+}
+
+static void verify_topic(struct verification *v, const struct image_topic *t)
+{
+	struct verify_cluster *source = &v->side[VERIFY_SOURCE], *failed;
+	struct uuid source_id = t->mirror->source_topic_id;
+	int64_t topic_began = v->progress.done;
+	struct topic_shape shape;
+	int32_t n = 0;
+
+	if (explain_skip(t)) {
+		add_row(v, t->name, -1, "skipped", NULL, explain_skip(t));
+	} else if ((failed = await_shape(v, t, &shape))) {
+		if (failed == source && source->code == CLI_MISSING)
+			add_topic_difference(v, t->name, "the source does not have this topic");
+		else
+			add_failure(v, t->name, -1, failed->code, failed->why);
+	} else if (!uuid_is_zero(source_id) && !uuid_is_zero(source->topic_id) &&
+		   !uuid_eq(source_id, source->topic_id)) {
+		add_topic_difference(v, t->name,
+				     "the source's topic was deleted and created again");
+	} else {
+		if (shape.differences[0])
+			add_topic_difference(v, t->name, cli_z(v->cli, str_of(shape.differences)));
+		n = i32_min(t->n_partitions, source->n_partitions);
+	}
+	for (int32_t i = 0; i < n; i++) {
+		v->partition_began = topic_began + (int64_t)i * PARTITION_STEPS;
+		verify_partition(v, t, i, shape.is_compacted);
+	}
+	v->progress.done = topic_began + (int64_t)t->n_partitions * PARTITION_STEPS;
+}
+
+/* ---- the command ----------------------------------------------------------------------------- */
+
+static bool is_of_mirror(const struct image_topic *t, const char *name)
+{
+	return t && t->mirror && str_eq(t->mirror->mirror, str_of(name));
+}
+
+static bool is_chosen(const struct cli *cli, const struct image_topic *t)
+{
+	bool is_named = cli->n_args == 1;
+
+	for (int i = 1; i < cli->n_args; i++)
+		is_named |= str_eq(t->name, str_of(cli->args[i]));
+	return is_named && is_of_mirror(t, cli->args[0]);
+}
+
+static int check_names(struct cli *cli, const struct image *image)
+{
+	if (!mirror_find(image, str_of(cli->args[0])))
+		return cli_fail(cli, CLI_MISSING, "there is no mirror %s: see weir mirror list",
+				cli->args[0]);
+	for (int i = 1; i < cli->n_args; i++)
+		if (!is_of_mirror(image_topic_named(image, str_of(cli->args[i])), cli->args[0]))
+			return cli_fail(cli, CLI_MISSING,
+					"mirror %s has no topic %s: see weir mirror describe %s",
+					cli->args[0], cli->args[i], cli->args[0]);
+	return CLI_OK;
+}
+
+/* The address that the user gave decides which listener's addresses the brokers advertise. */
+static bool add_addresses(struct verify_cluster *side, struct cli *owner)
+{
+	struct target targets[TARGETS_MAX];
+	int n;
+
+	if (!link_find_targets(owner, targets, &n))
+		return false;
+	for (int i = 0; i < n; i++)
+		if (!targets[i].is_controller)
+			verify_cluster_add_address(side, targets[i].addr);
+	return true;
+}
+
+static int conclude(struct verification *v)
+{
+	struct cli *cli = v->cli;
+
+	backup_progress_end(&v->progress);
+	out_end(&v->out);
+	if (v->n_different > 0)
+		return cli_fail(cli, CLI_FAILED, "mirror %s differs from its source in %d %s",
+				v->mirror->name, v->n_different,
+				v->n_different == 1 ? "place" : "places");
+	if (v->n_failed > 0)
+		return cli_fail(
+			cli, (enum cli_exit)v->failure_code,
+			"the comparison is incomplete: %d of the topics and partitions could "
+			"not be read",
+			v->n_failed);
+	if (!out_is_for_people(cli))
+		return CLI_OK;
+	(void)fflush(stdout);
+	(void)fprintf(stderr, "no difference in %d %s (%lld records, %s)", v->n_same,
+		      v->n_same == 1 ? "partition" : "partitions", (long long)v->records,
+		      text_of_bytes(cli, v->bytes));
+	if (v->n_empty > 0)
+		(void)fprintf(stderr, "; %d had nothing to compare", v->n_empty);
+	(void)fputc('\n', stderr);
+	return CLI_OK;
+}
+
+static int verify_topics(struct verification *v, const struct image *image)
+{
+	struct verify_cluster *source = &v->side[VERIFY_SOURCE], *copy = &v->side[VERIFY_COPY];
+	const char *cluster_id = v->mirror->source_cluster_id;
+
+	source->cluster_id = cluster_id && *cluster_id ? cluster_id : NULL;
+	for (int32_t i = 0; i < image->n_brokers; i++)
+		if (!image->brokers[i]->is_fenced && image->brokers[i]->n_endpoints > 0)
+			verify_cluster_add_address(copy, kafka_addr(v->cli, image->brokers[i]));
+	out_begin(&v->out, v->cli, "MirrorVerificationList", columns, (int)ARRAY_LEN(columns));
+	backup_progress_begin(&v->progress, v->cli, "compared");
+	for (int32_t i = 0; i < image->n_topics; i++)
+		if (is_chosen(v->cli, image->topics[i]))
+			v->progress.total +=
+				(int64_t)image->topics[i]->n_partitions * PARTITION_STEPS;
+	for (int32_t i = 0; i < image->n_topics; i++) {
+		if (!is_chosen(v->cli, image->topics[i]))
+			continue;
+		verify_topic(v, image->topics[i]);
+		if (v->n_failed > 0 &&
+		    !source->has_responded) { /* every topic would say the same */
+			out_drop(&v->out);
+			return cli_fail(v->cli, (enum cli_exit)source->code, "%s", source->why);
+		}
+	}
+	return conclude(v);
+}
+
+static int verify_mirror(struct verification *v, const struct image *image)
+{
+	struct source_cluster source;
+	int code = source_cluster_open_by_flags(v->cli, v->mirror, &source);
+
+	if (!code) {
+		verify_cluster_init(&v->side[VERIFY_SOURCE], &source.cli, "the source");
+		verify_cluster_init(&v->side[VERIFY_COPY], v->cli, "this cluster");
+		code = add_addresses(&v->side[VERIFY_SOURCE], &source.cli) &&
+				       add_addresses(&v->side[VERIFY_COPY], v->cli)
+			       ? verify_topics(v, image)
+			       : CLI_USAGE;
+		for (int side = 0; side < VERIFY_SIDES; side++)
+			verify_cluster_fini(&v->side[side]);
+	}
+	source_cluster_close(&source);
+	return code;
+}
 
 int cmd_mirror_verify(struct cli *cli)
 {
-	return cli_fail(cli, CLI_FAILED, "not implemented");
+	struct verification v = { .cli = cli,
+				  .sync_wait_ms = i64_min(SYNC_WAIT_MS, cli->timeout_ms) };
+	const char *rate = cli_flag(cli, "rate");
+	struct view view;
+	int code;
+
+	if (rate && !cli_rate(rate, &v.rate))
+		return cli_fail(cli, CLI_USAGE, "--rate %s is not a rate: write it like 50MB/s",
+				rate);
+	if ((code = view_load(cli, &view)))
+		return code;
+	if (!(code = check_names(cli, view.image))) {
+		v.mirror = mirror_find(view.image, str_of(cli->args[0]));
+		code = verify_mirror(&v, view.image);
+	}
+	view_fini(&view);
+	return code;
 }
