@@ -201,6 +201,8 @@ static void on_down(void *arg, enum err e, bool is_lost)
 		text_printf(&why, "fails the TLS handshake: %s (in --source-config)", refusal);
 	else if (e == ERR_CORRUPT)
 		text_printf(&why, "sent a response that is not in Kafka's protocol");
+	else if (l->is_ready && e == ERR_LIMIT)
+		text_printf(&why, "sent a response of more than %u MiB", CONN_FRAME_MAX >> 20);
 	else if (l->is_ready)
 		text_printf(&why, "closed the connection (%s)", err_text(e));
 	else if (l->login.request)
