@@ -10,6 +10,7 @@ static const char *const aliases[][2] = {
 	{ "replica", "replicas" },     { "config", "configs" },
 	{ "user", "users" },           { "profiles", "profile" },
 	{ "show", "describe" },        { "ls", "list" },
+	{ "mirrors", "mirror" },
 };
 
 const char *command_word(const char *word)
@@ -101,11 +102,13 @@ const char *flag_example(const struct flag *f)
 {
 	static const char *const examples[][2] = {
 		{ "ADDRESS", "10.0.0.0/8" },
+		{ "BOOL", "false" },
 		{ "CODEC", "zstd" },
 		{ "DIR", "/var/lib/weir" },
 		{ "EVERY", "5s" },
 		{ "FILE", "./file" },
 		{ "FORMAT", "json" },
+		{ "HOST:PORT", "localhost:9092" },
 		{ "HOST:PORT,...", "localhost:9092" },
 		{ "ID", "1" },
 		{ "ID,ID,...", "1,2,3" },
@@ -124,6 +127,7 @@ const char *flag_example(const struct flag *f)
 		{ "PATTERN", "%k=%s" },
 		{ "PORT", "19092" },
 		{ "RATE", "50MB/s" },
+		{ "REGEX", "orders|payments" },
 		{ "SECONDS", "30" },
 		{ "SEPARATOR", ":" },
 		{ "SIDE", "leader" },

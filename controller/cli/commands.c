@@ -23,6 +23,7 @@
 	X(storage_commands)                                                                        \
 	X(backup_commands)                                                                         \
 	X(trash_commands)                                                                          \
+	X(mirror_commands)                                                                         \
 	X(local_commands)                                                                          \
 	X(chaos_commands)                                                                          \
 	X(bench_commands)                                                                          \

@@ -4,6 +4,7 @@
  * not wait: after COMPLETE_MS the process ends without a word, as it does when anything goes
  * wrong. */
 #include "common/base/text.h"
+#include "common/meta/mirrors.h"
 #include "controller/cli/client/profile_store.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/groups.h"
@@ -24,6 +25,7 @@ struct words {
 	const char *partial;     /* the last word */
 	char path[COMMAND_PATH_BYTES];
 	char named[COMMAND_PATH_BYTES]; /* by the arguments of help */
+	const char *first_arg;
 	int n_args;                     /* before the last word */
 	bool lost;                      /* a word is no command */
 };
@@ -80,7 +82,8 @@ static void take_arg(struct words *w, const char *arg)
 {
 	const struct cmd *exact;
 
-	w->n_args++;
+	if (w->n_args++ == 0)
+		w->first_arg = arg;
 	if (w->cmd->complete == COMPLETE_COMMANDS)
 		w->lost |= !command_extend(w->named, sizeof(w->named), arg, &exact);
 }
@@ -252,6 +255,18 @@ static void offer_groups(const struct words *w, const struct view *v)
 		      cli_z(w->cli, l.v[i].said.group_state));
 }
 
+static void offer_mirrors(const struct words *w, const struct image *image)
+{
+	for (int32_t i = 0; !w->first_arg && i < meta_rows_n(image->mirrors); i++)
+		offer(w, mirror_at(image, i)->name, "");
+	for (int32_t i = 0; w->first_arg && i < image->n_topics; i++) {
+		const struct image_topic *t = image->topics[i];
+
+		if (t->mirror && str_eq(t->mirror->mirror, str_of(w->first_arg)))
+			offer(w, cli_z(w->cli, t->name), mirror_state_name(t->mirror->state));
+	}
+}
+
 static void offer_live(const struct words *w)
 {
 	struct view v;
@@ -268,6 +283,8 @@ static void offer_live(const struct words *w)
 		offer_paths(w, &v);
 	else if (w->cmd->complete == COMPLETE_GROUPS)
 		offer_groups(w, &v);
+	else if (w->cmd->complete == COMPLETE_MIRRORS)
+		offer_mirrors(w, v.image);
 	else if (w->n_args == 0) {
 		offer_topics(w, &v, "topics/");
 		offer_brokers(w, &v, "brokers/");
@@ -296,6 +313,7 @@ static void complete_args(const struct words *w)
 	case COMPLETE_BROKERS:
 	case COMPLETE_CONFIGS:
 	case COMPLETE_GROUPS:
+	case COMPLETE_MIRRORS:
 	case COMPLETE_PATHS: offer_live(w); break;
 	}
 }

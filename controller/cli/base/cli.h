@@ -52,6 +52,7 @@ enum complete {
 	COMPLETE_PATHS,   /* of the metadata: "/topics/orders" */
 	COMPLETE_COMMANDS,
 	COMPLETE_PROFILES,
+	COMPLETE_MIRRORS, /* a mirror, then its topics */
 	COMPLETE_SHELLS,
 	COMPLETE_FILES, /* the shell does it */
 };

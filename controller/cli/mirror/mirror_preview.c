@@ -1,0 +1,297 @@
+/* mirror_preview.c - see mirror_preview.h. */
+#include "controller/cli/mirror/mirror_preview.h"
+
+#include "common/base/map.h"
+#include "common/meta/acls.h"
+#include "controller/cli/base/json.h"
+#include "controller/cli/base/out.h"
+#include "kafka/apis.h"
+#include "kafka/describe_configs.h"
+
+#include <stdio.h>
+
+#define WHY_BYTES 200
+#define NAMES_SHOWN 20
+enum { CONFIGS_VERSION = 4, RESOURCE_TOPIC = 2, SET_ON_TOPIC = 1 };
+
+int mirror_preview_check_patterns(struct cli *cli)
+{
+	static const char *const flags[] = { "topics", "exclude-topics", "groups" };
+
+	for (size_t i = 0; i < ARRAY_LEN(flags); i++) {
+		const char *text = cli_flag(cli, flags[i]);
+		char why[WHY_BYTES];
+		struct topic_pattern *pattern =
+			topic_pattern_new(str_of(text ? text : ""), why, sizeof(why));
+
+		if (!pattern)
+			return cli_fail(cli, CLI_USAGE,
+					"--%s is not a regular expression: %s. For example, '.*' "
+					"matches every name, and 'orders|payments' two",
+					flags[i], why);
+		topic_pattern_free(pattern);
+	}
+	return CLI_OK;
+}
+
+static struct topic_pattern *compile_pattern(const char *text)
+{
+	char why[WHY_BYTES];
+
+	return text && *text ? topic_pattern_new(str_of(text), why, sizeof(why)) : NULL;
+}
+
+static bool matches_pattern(const struct topic_pattern *pattern, struct str name)
+{
+	return pattern && topic_pattern_matches(pattern, name);
+}
+
+static void add_not_copied(struct mirror_preview *p, const char *text)
+{
+	ASSERT(p->n_not_copied < (int32_t)ARRAY_LEN(p->not_copied));
+	p->not_copied[p->n_not_copied++] = text;
+}
+
+static bool is_denied(int32_t operations, int operation)
+{
+	return operations != INT32_MIN && !(operations >> operation & 1);
+}
+
+static void judge_topic(struct mirror_preview *p, const Weir__MirrorRecord *record,
+			const struct image *here, const struct metadata_response_topic *from)
+{
+	const struct image_topic *local = image_topic_named(here, from->name);
+	struct previewed_topic *t = &p->topics[p->n_topics++];
+
+	*t = (struct previewed_topic){ from->name, from->n_partitions, false, NULL };
+	if (local && !(local->mirror && str_eq(local->mirror->mirror, str_of(record->name))))
+		t->problem = "a topic of this name exists here: delete it, and the copy begins";
+	else if (local && !mirror_topic_is_read_only(local))
+		t->problem = "it has been switched to this cluster";
+	else if (!local && record->is_ended)
+		t->problem = "the mirror has ended";
+	else if (mirror_has_deleted(record, from->name))
+		t->problem = "its copy was deleted here: give --topics again to copy it anew";
+	if (t->problem)
+		return;
+	if (is_denied(from->topic_authorized_operations, ACL_READ))
+		t->problem = "the source denies READ on it to the mirror's user";
+	else if (is_denied(from->topic_authorized_operations, ACL_DESCRIBE_CONFIGS))
+		t->problem = "the source denies DESCRIBE_CONFIGS on it to the mirror's user";
+	t->is_copied = !t->problem;
+	p->n_denied += !t->is_copied;
+}
+
+static void match_topics(struct mirror_preview *p, const Weir__MirrorRecord *record,
+			 const struct image *here, const struct metadata_response *source)
+{
+	struct topic_pattern *wanted = compile_pattern(record->topics);
+	struct topic_pattern *excluded = compile_pattern(record->excluded_topics);
+
+	p->topics = arena_must(&p->cli->mem, sizeof(*p->topics) * (size_t)source->n_topics + 1);
+	for (int32_t i = 0; i < source->n_topics; i++) {
+		const struct metadata_response_topic *t = &source->topics[i];
+
+		if (!t->is_internal && !mirror_skips_topic(t->name) &&
+		    matches_pattern(wanted, t->name) && !matches_pattern(excluded, t->name))
+			judge_topic(p, record, here, t);
+	}
+	topic_pattern_free(wanted);
+	topic_pattern_free(excluded);
+}
+
+static void match_groups(struct mirror_preview *p, const Weir__MirrorRecord *record,
+			 struct cluster_probe *source)
+{
+	struct topic_pattern *wanted = compile_pattern(record->groups);
+	struct probed_group *groups = NULL;
+	int32_t n = 0, n_share = 0;
+
+	if (wanted && !cluster_probe_list_groups(source, &groups, &n))
+		fputs("warning: some brokers of the source did not list their groups\n", stderr);
+	p->groups = arena_must(&p->cli->mem, sizeof(*p->groups) * (size_t)n + 1);
+	for (int32_t i = 0; i < n; i++) {
+		if (!matches_pattern(wanted, groups[i].listed.group_id))
+			continue;
+		if (str_eq(groups[i].listed.protocol_type, STR("share")))
+			n_share++;
+		else
+			p->groups[p->n_groups++] = groups[i].listed.group_id;
+	}
+	if (n_share > 0)
+		add_not_copied(p, arena_printf(&p->cli->mem, "the positions of %d share group%s",
+					       n_share, n_share == 1 ? "" : "s")
+					  .at);
+	topic_pattern_free(wanted);
+}
+
+/* Names the configs that topics set at the source, and that a copy does not take. */
+static void find_local_configs(struct mirror_preview *p, struct cluster_probe *source)
+{
+	struct arena *mem = &p->cli->mem;
+	struct describe_configs_request in = {
+		.resources = schema_new(&describe_configs_request_resource_schema, mem, p->n_topics)
+	};
+	struct describe_configs_response out;
+	const char *names = "";
+	struct strmap seen;
+
+	for (int32_t i = 0; i < p->n_topics; i++)
+		if (p->topics[i].is_copied) {
+			in.resources[in.n_resources].resource_type = RESOURCE_TOPIC;
+			in.resources[in.n_resources++].resource_name = p->topics[i].name;
+		}
+	if (in.n_resources == 0 || source->metadata.n_brokers == 0 ||
+	    !cluster_probe_request(source, source->metadata.brokers[0].node_id,
+				   &(struct kafka_call){ API_DESCRIBE_CONFIGS, CONFIGS_VERSION,
+							 &describe_configs_request_schema,
+							 &describe_configs_response_schema, &in,
+							 &out }))
+		return;
+	strmap_init(&seen, 1);
+	for (int32_t i = 0; i < out.n_results; i++)
+		for (int32_t k = 0; k < out.results[i].n_configs && seen.n < 100; k++) {
+			struct str name = out.results[i].configs[k].name;
+
+			if (out.results[i].configs[k].config_source != SET_ON_TOPIC ||
+			    mirror_copies_config(name) || strmap_find(&seen, name))
+				continue;
+			strmap_put(&seen, name, p);
+			names = arena_printf(mem, "%s%s%s", names, *names ? ", " : "",
+					     cli_z(p->cli, name))
+					.at;
+		}
+	strmap_fini(&seen);
+	if (*names)
+		add_not_copied(p, arena_printf(mem, "these topic configs: %s", names).at);
+}
+
+static void list_other_omissions(struct mirror_preview *p, const Weir__MirrorRecord *record,
+				 int32_t cluster_operations)
+{
+	add_not_copied(p, "passwords and delegation tokens: create the users here");
+	add_not_copied(p, "broker configs, and transactional ids: producers register anew");
+	if (!record->groups || !*record->groups)
+		add_not_copied(p, "committed offsets, unless you add --groups");
+	if (!record->copies_acls)
+		add_not_copied(p, "ACLs, unless you add --acls");
+	else if (is_denied(cluster_operations, ACL_DESCRIBE))
+		add_not_copied(p, "ACLs, while the source denies DESCRIBE on the cluster");
+	if (!record->copies_quotas)
+		add_not_copied(p, "quotas, unless you add --quotas");
+	else if (is_denied(cluster_operations, ACL_DESCRIBE_CONFIGS))
+		add_not_copied(p,
+			       "quotas, while the source denies DESCRIBE_CONFIGS on the cluster");
+	if (!record->follows_deletions)
+		add_not_copied(p, "deletions at the source, unless you add --follow-deletions");
+}
+
+void mirror_preview_make(struct mirror_preview *p, struct cli *cli,
+			 const Weir__MirrorRecord *record, const struct image *here,
+			 struct cluster_probe *source)
+{
+	*p = (struct mirror_preview){ .cli = cli, .has_source = source != NULL };
+	if (source) {
+		match_topics(p, record, here, &source->metadata);
+		match_groups(p, record, source);
+		find_local_configs(p, source);
+	}
+	list_other_omissions(p, record,
+			     source ? source->metadata.cluster_authorized_operations : INT32_MIN);
+}
+
+/* ---- output ---------------------------------------------------------------------------------- */
+
+static void print_topics(const struct mirror_preview *p)
+{
+	static const struct out_column columns[] = {
+		{ "TOPIC", "topic", OUT_LEFT },
+		{ "PARTITIONS", "partitions", OUT_RIGHT },
+		{ "COPIED", "copied", OUT_LEFT },
+		{ "PROBLEM", "problem", OUT_LEFT },
+	};
+	struct out o;
+
+	out_begin(&o, p->cli, "MirrorPlanTopics", columns, ARRAY_LEN(columns));
+	for (const struct previewed_topic *t = p->topics; t < p->topics + p->n_topics; t++) {
+		out_str(&o, t->name);
+		out_i64(&o, t->n_partitions);
+		o.color = t->is_copied ? OUT_PLAIN : OUT_YELLOW;
+		out_bool(&o, t->is_copied);
+		out_z(&o, t->problem);
+	}
+	out_end(&o);
+}
+
+static void print_lists(const struct mirror_preview *p)
+{
+	if (p->n_topics > 0)
+		print_topics(p);
+	else
+		puts("No topic that the source shows matches; topics created later may.");
+	fputs(p->n_groups > 0 ? "groups:" : "groups: none yet", stdout);
+	for (int32_t i = 0; i < i32_min(p->n_groups, NAMES_SHOWN); i++)
+		printf("%s %s", i ? "," : "", text_of_user_str(p->cli, p->groups[i]));
+	if (p->n_groups > NAMES_SHOWN)
+		printf(" and %d more", p->n_groups - NAMES_SHOWN);
+	puts("\nnot copied:");
+	for (int32_t i = 0; i < p->n_not_copied; i++)
+		printf("  %s\n", text_of_user(p->cli, p->not_copied[i]));
+}
+
+static void write_lists(struct json *j, const struct mirror_preview *p)
+{
+	json_array(j, "topics");
+	for (int32_t i = 0; i < p->n_topics; i++) {
+		json_object(j, NULL);
+		json_str(j, "topic", p->topics[i].name);
+		json_i64(j, "partitions", p->topics[i].n_partitions);
+		json_bool(j, "copied", p->topics[i].is_copied);
+		json_str(j, "problem", str_of(p->topics[i].problem));
+		json_close(j);
+	}
+	json_close(j);
+	json_array(j, "groups");
+	for (int32_t i = 0; i < p->n_groups; i++)
+		json_str(j, NULL, p->groups[i]);
+	json_close(j);
+}
+
+static void write_preview(const struct mirror_preview *p, const Weir__MirrorRecord *record,
+			  const char *result)
+{
+	struct json j = { 0 };
+
+	json_object(&j, NULL);
+	json_str(&j, "kind", STR("MirrorPlan"));
+	json_i64(&j, "version", 1);
+	json_str(&j, "name", str_of(record->name));
+	json_str(&j, "result", str_of(result));
+	json_str(&j, "source_cluster_id", str_of(record->source_cluster_id));
+	if (p->has_source) {
+		write_lists(&j, p);
+	} else {
+		json_str(&j, "topics", (struct str){ 0 });
+		json_str(&j, "groups", (struct str){ 0 });
+	}
+	json_array(&j, "not_copied");
+	for (int32_t i = 0; i < p->n_not_copied; i++)
+		json_str(&j, NULL, str_of(p->not_copied[i]));
+	json_close(&j);
+	json_close(&j);
+	json_end(&j);
+}
+
+void mirror_preview_print(const struct mirror_preview *p, const Weir__MirrorRecord *record,
+			  const char *result)
+{
+	if (p->cli->format == FORMAT_JSON) {
+		write_preview(p, record, result);
+	} else if (!out_is_for_people(p->cli)) {
+		print_topics(p);
+	} else {
+		if (p->has_source)
+			print_lists(p);
+		printf("mirror %s %s\n", record->name, result);
+	}
+}
