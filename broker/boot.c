@@ -23,6 +23,8 @@
 #include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/link/link.h"
+#include "broker/mirror/bandwidth.h"
+#include "broker/mirror/fetchers.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/tasks/disk_forecast.h"
 #include "broker/shard/dirs/space.h"
@@ -104,6 +106,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	memcpy(&seed, b->incarnation.b, sizeof(seed));
 	b->limits = client_limits_new(b->conf, seed);
 	b->buckets = buckets_new(seed);
+	b->mirror_limits = mirror_limits_new();
 	if (b->dirs->has_namesakes) /* until the checkpoints are written anew */
 		atomic_store(&b->dropped_ms, i64_max(env_mono_ms(env[0]), 1));
 	for (int i = 0; i < n_envs; i++) {
@@ -111,6 +114,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 		b->shards[i]->secret = p->secret;
 		api_shard_start(b->shards[i]);
 		p->coords[i] = coords_new(b->shards[i], coord_kinds);
+		mirror_fetchers_start(b->shards[i]);
 		shard_start(b->shards[i]);
 	}
 	p->link = ctllink_new(b->shards[0]);
@@ -241,6 +245,7 @@ void boot_free(struct boot *p, bool is_clean)
 	client_watch_free(p->client_watch);
 	client_limits_free(p->broker.limits);
 	buckets_free(p->broker.buckets);
+	mirror_limits_free(p->broker.mirror_limits);
 	boot_tls_close(p);
 	boot_authn_close(p);
 	if (p->broker.dirs)
@@ -265,6 +270,7 @@ static void close_shards(struct boot *p, bool is_clean)
 		api_shard_stop(b->shards[i]);
 		api_shard_free(b->shards[i]);
 		coords_free(p->coords[i]);
+		mirror_fetchers_free(b->shards[i]);
 		if (is_clean)
 			shard_close_logs(b->shards[i]);
 	}

@@ -15,6 +15,7 @@
 #include "broker/http/configs.h"
 #include "broker/http/group.h"
 #include "broker/http/metrics_detail.h"
+#include "broker/http/metrics_mirrors.h"
 #include "broker/http/http_authn.h"
 #include "broker/http/groups.h"
 #include "broker/http/metrics.h"
@@ -146,6 +147,7 @@ struct scrape {
 	bool is_detailed;
 	struct buf *groups; /* with a reference */
 	struct detail *detail;
+	struct mirror_summaries *mirrors; /* owned; NULL: there are none */
 };
 
 static void fill_metrics(void *arg, struct writer *w)
@@ -156,6 +158,8 @@ static void fill_metrics(void *arg, struct writer *w)
 	metrics_write(w, &(struct metrics_source){ site->broker, s->visit->q->image });
 	process_metrics(w, s->visit->ask->env, site->started_ms);
 	loop_watch_metrics(w, site->watches, site->broker->n_shards);
+	if (s->mirrors)
+		metrics_write_mirrors(w, s->mirrors);
 	if (s->groups)
 		writer_raw(w, s->groups->at, s->groups->len);
 }
@@ -178,8 +182,11 @@ static void detailed(void *arg)
 static void find_groups(struct call *call)
 {
 	struct scrape *s = CONTAINER_OF(call, struct scrape, call);
+	const struct mirror_summaries *mirrors = mirror_monitor_get(call->to);
 
 	s->groups = groups_last(s->site->groups, s->is_detailed);
+	if (mirrors)
+		s->mirrors = memcpy(mem_alloc(sizeof(*mirrors)), mirrors, sizeof(*mirrors));
 	call_return(call);
 }
 
@@ -198,6 +205,7 @@ static void end_scrape(struct web_request *v)
 	struct scrape *s = v->work;
 
 	buf_put(s->groups);
+	mem_free(s->mirrors);
 	if (s->detail)
 		detail_end(s->detail);
 }

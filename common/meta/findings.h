@@ -18,6 +18,7 @@ enum node_check {
 	CHECK_SETTINGS,
 	CHECK_REGISTRATIONS,
 	CHECK_TOKEN_KEYS,
+	CHECK_MIRRORS,
 	CHECK_GROUPS, /* from here on: BrokerCondition.client_findings */
 	CHECK_OFFSETS,
 	CHECK_UNREAD_RECORDS,

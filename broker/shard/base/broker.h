@@ -52,6 +52,8 @@ struct broker {
 	struct client_report *client_report; /* condition.h; NULL in tests of less than a broker */
 	struct agreement agreement;
 	struct mirror_managers *mirror_managers; /* shard 0's */
+	struct mirror_monitor *mirror_monitor;   /* the same */
+	struct Weir__NodeFindings *mirror_findings; /* the same; NULL: there is no mirror */
 	struct mirror_limits *mirror_limits;     /* bandwidth; shared by the shards */
 	struct trash *trash;           /* the same, but for what trash.h allows; NULL: none */
 	/* Called once on shard 0, when no log directory is left to work with; NULL: nobody

@@ -106,6 +106,7 @@ void condition_fill(struct condition *c, struct broker *b, struct arena *mem)
 		c->message.rotten_first = c->rotten_first;
 	tls_findings_fill(&c->message, b, mem);
 	check_token_keys(b, mem, c->message.findings);
+	findings_merge(mem, c->message.findings, b->mirror_findings);
 	c->message.has_is_clock_unconfirmed = true;
 	c->message.is_clock_unconfirmed = !agreement_confirms_clock(b, 0);
 	c->message.has_is_at_limit = true;

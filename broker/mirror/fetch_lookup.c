@@ -1,0 +1,262 @@
+/* fetch_lookup.c - asks the source who leads its partitions, and where their logs start and end. */
+#include "broker/mirror/fetch_priv.h"
+#include "kafka/apis.h"
+#include "kafka/list_offsets.h"
+
+#define METADATA_VERSION_MIN 7 /* leader epochs */
+#define METADATA_VERSION_MAX 12
+#define OFFSETS_VERSION_MIN 4 /* the same */
+#define OFFSETS_VERSION_MAX 7
+#define TIMEOUT_MS 5000
+/* A leader that is cut off from its cluster goes on responding, and only other brokers know. */
+#define REFRESH_MS 10000
+#define AT_LATEST (-1)
+#define AT_EARLIEST (-2)
+
+static void move_queue(struct list *to, struct list *from)
+{
+	LIST_FOR (mp, from, struct mirror_partition, queue) {
+		list_remove(&mp->queue);
+		list_push_back(to, &mp->queue);
+	}
+}
+
+/* ---- Metadata -------------------------------------------------------------------------------- */
+
+static const void *build_metadata(struct source_call *call, int16_t version)
+{
+	struct fetcher *f = CONTAINER_OF(call, struct fetcher, metadata.call);
+	struct arena *mem = &f->metadata.arena;
+	struct metadata_request *in = schema_new(&metadata_request_schema, mem, 1);
+	struct strmap names;
+
+	(void)version;
+	strmap_init(&names, f->by_source_id.seed);
+	LIST_FOR (mp, &f->partitions, struct mirror_partition, node)
+		if (f->is_refreshing ? fetch_needs_source(mp) : mp->place == PLACE_SEEKING)
+			strmap_put(&names, mp->partition->topic, mp);
+	in->allow_auto_topic_creation = false;
+	in->topics = schema_new(&metadata_request_topic_schema, mem, (int32_t)names.n + 1);
+	in->n_topics = 0;
+	STRMAP_FOR (slot, &names)
+		in->topics[in->n_topics++].name = arena_str(mem, slot->key);
+	strmap_fini(&names);
+	return in;
+}
+
+static void take_leader(struct mirror_partition *mp, const struct metadata_response_topic *t,
+			const struct metadata_response_partition *row)
+{
+	struct copier *c = &mp->copier;
+	struct copy_view view = fetch_make_view(mp);
+
+	if (!uuid_is_zero(t->topic_id) && !uuid_is_zero(mp->source_topic_id) &&
+	    !uuid_eq(t->topic_id, mp->source_topic_id)) {
+		fetch_back_off(mp);
+		copier_lose_leader(c, COPIER_WAITS_FOR_DETACH, view.now_ms);
+	} else if (copier_take_leader(c, &view, row->leader_id, row->leader_epoch)) {
+		fetch_schedule(mp);
+	} else if (mp->place == PLACE_SEEKING) {
+		fetch_back_off(mp);
+	}
+}
+
+static void take_topic(struct fetcher *f, const struct metadata_response_topic *t)
+{
+	const struct image_topic *local = image_topic_named(f->shard->image, t->name);
+	struct mirror_partition *mp;
+
+	for (int32_t i = 0; t->error_code == KERR_NONE && i < t->n_partitions; i++) {
+		mp = fetcher_find(f, t->name, (struct uuid){ { 0 } },
+				  t->partitions[i].partition_index);
+		if (mp && fetch_needs_source(mp))
+			take_leader(mp, t, &t->partitions[i]);
+	}
+	for (int32_t i = 0; t->error_code != KERR_NONE && local && i < local->n_partitions; i++) {
+		mp = fetcher_find(f, t->name, (struct uuid){ { 0 } }, i);
+		if (!mp || mp->place != PLACE_SEEKING)
+			continue;
+		copier_take_error(&mp->copier, t->error_code, env_mono_ms(f->shard->env));
+		fetch_back_off(mp);
+	}
+}
+
+static void take_metadata(struct fetcher *f, const struct metadata_response *out)
+{
+	for (int32_t i = 0; i < out->n_topics; i++)
+		if (!str_null(out->topics[i].name))
+			take_topic(f, &out->topics[i]);
+	LIST_FOR (mp, &f->sought, struct mirror_partition, queue) {
+		copier_note_wait(&mp->copier, COPIER_WAITS_FOR_TOPIC, env_mono_ms(f->shard->env));
+		fetch_back_off(mp);
+	}
+	if (out->n_brokers > 0)
+		f->next_broker = out->brokers[f->n_rotations++ % (uint32_t)out->n_brokers].node_id;
+}
+
+static void on_metadata_response(struct source_call *call, enum err e, const void *response)
+{
+	struct fetcher *f = CONTAINER_OF(call, struct fetcher, metadata.call);
+
+	f->metadata.is_busy = false;
+	if (!e)
+		take_metadata(f, response);
+	else if (call->broker == SOURCE_ANY_BROKER)
+		fetcher_fail_queue(f, &f->sought, source_get_problem(f->source));
+	else
+		move_queue(&f->seeking, &f->sought);
+	if (e)
+		f->next_broker = SOURCE_ANY_BROKER;
+	fetcher_send_due(f);
+}
+
+void lookup_init_metadata(struct fetcher *f)
+{
+	f->next_broker = SOURCE_ANY_BROKER;
+	line_init(&f->metadata, NULL,
+		  (struct source_call){ .lane = LINE_SIDE,
+					.key = API_METADATA,
+					.version_min = METADATA_VERSION_MIN,
+					.version_max = METADATA_VERSION_MAX,
+					.build = build_metadata,
+					.timeout_ms = TIMEOUT_MS,
+					.done = on_metadata_response });
+}
+
+/* A lookup takes the connection that is there.  The refreshes ask each broker in turn, so that one
+ * with stale metadata cannot hold up the copying for long. */
+void lookup_send_metadata(struct fetcher *f)
+{
+	int64_t now_ms = env_mono_ms(f->shard->env);
+
+	if (f->metadata.is_busy || (!f->source && list_empty(&f->seeking)))
+		return;
+	if (!f->source)
+		f->refresh_ms = now_ms + REFRESH_MS;
+	f->is_refreshing = now_ms >= f->refresh_ms;
+	if (!f->is_refreshing && list_empty(&f->seeking)) {
+		fetcher_wake_at(f, f->refresh_ms * 1000);
+		return;
+	}
+	if (f->is_refreshing)
+		f->refresh_ms = now_ms + REFRESH_MS;
+	f->metadata.call.broker = f->is_refreshing ? f->next_broker : SOURCE_ANY_BROKER;
+	move_queue(&f->sought, &f->seeking);
+	line_send(f, &f->metadata);
+}
+
+/* ---- ListOffsets: first the starts, then the ends, which therefore are not below them -------- */
+
+static const void *build_range(struct source_call *call, int16_t version)
+{
+	struct source_link *link = CONTAINER_OF(call, struct source_link, range.call);
+	struct arena *mem = &link->range.arena;
+	struct list_offsets_request *in = schema_new(&list_offsets_request_schema, mem, 1);
+	struct list_offsets_request_partition *row;
+	struct list_offsets_request_topic *t = NULL;
+	int32_t n = 1;
+
+	(void)version;
+	LIST_FOR (mp, &link->ranged, struct mirror_partition, queue)
+		n++;
+	in->replica_id = -1;
+	in->topics = schema_new(&list_offsets_request_topic_schema, mem, n);
+	row = schema_new(&list_offsets_request_partition_schema, mem, n);
+	LIST_FOR (mp, &link->ranged, struct mirror_partition, queue) {
+		if (!t || !str_eq(t->name, mp->partition->topic)) {
+			t = &in->topics[in->n_topics++];
+			t->name = arena_str(mem, mp->partition->topic);
+			t->partitions = row;
+		}
+		t->n_partitions++;
+		row->partition_index = mp->partition->number;
+		row->current_leader_epoch = mp->copier.source_epoch;
+		row++->timestamp = link->wants_ends ? AT_LATEST : AT_EARLIEST;
+	}
+	return in;
+}
+
+static void take_offset(struct source_link *link, struct mirror_partition *mp,
+			const struct list_offsets_response_partition *r)
+{
+	struct copy_view view = fetch_make_view(mp);
+
+	if (r->error_code != KERR_NONE || r->offset < 0) {
+		copier_take_error(&mp->copier,
+				  r->error_code != KERR_NONE ? r->error_code
+							     : (int16_t)KERR_OFFSET_NOT_AVAILABLE,
+				  view.now_ms);
+		fetch_back_off(mp);
+	} else if (!link->wants_ends) {
+		mp->range_start = r->offset;
+	} else if (mp->range_start < 0) {
+		fetch_back_off(mp);
+	} else if (mp->is_out_of_range) {
+		fetch_carry_out(mp, copier_take_range(&mp->copier, &view, mp->range_start, r->offset),
+				STR(""));
+	} else {
+		copier_note_range(&mp->copier, &view, mp->range_start, r->offset, view.now_ms);
+		fetch_schedule(mp);
+	}
+}
+
+static void take_offsets(struct source_link *link, const struct list_offsets_response *out)
+{
+	for (int32_t i = 0; i < out->n_topics; i++)
+		for (int32_t j = 0; j < out->topics[i].n_partitions; j++) {
+			const struct list_offsets_response_partition *r =
+				&out->topics[i].partitions[j];
+			struct mirror_partition *mp =
+				fetcher_find(link->fetcher, out->topics[i].name,
+					     (struct uuid){ { 0 } }, r->partition_index);
+
+			if (mp && mp->place == PLACE_RANGED && mp->link == link)
+				take_offset(link, mp, r);
+		}
+}
+
+static void on_range_response(struct source_call *call, enum err e, const void *response)
+{
+	struct source_link *link = CONTAINER_OF(call, struct source_link, range.call);
+	struct fetcher *f = link->fetcher;
+
+	link->range.is_busy = false;
+	if (e)
+		fetcher_fail_queue(f, &link->ranged, source_get_problem(f->source));
+	else
+		take_offsets(link, response);
+	if (link->wants_ends)
+		LIST_FOR (mp, &link->ranged, struct mirror_partition, queue)
+			fetch_back_off(mp); /* the response left it out */
+	link->wants_ends = !list_empty(&link->ranged);
+	if (link->wants_ends)
+		line_send(f, &link->range);
+	fetcher_send_due(f);
+}
+
+void lookup_init_range(struct source_link *link)
+{
+	list_init(&link->ranging);
+	list_init(&link->ranged);
+	line_init(&link->range, link,
+		  (struct source_call){ .broker = link->broker,
+					.lane = LINE_SIDE,
+					.key = API_LIST_OFFSETS,
+					.version_min = OFFSETS_VERSION_MIN,
+					.version_max = OFFSETS_VERSION_MAX,
+					.build = build_range,
+					.timeout_ms = TIMEOUT_MS,
+					.done = on_range_response });
+}
+
+void lookup_send_range(struct source_link *link)
+{
+	if (link->range.is_busy || list_empty(&link->ranging))
+		return;
+	LIST_FOR (mp, &link->ranging, struct mirror_partition, queue) {
+		mp->place = PLACE_RANGED;
+		mp->range_start = -1;
+	}
+	move_queue(&link->ranged, &link->ranging);
+	line_send(link->fetcher, &link->range);
+}
