@@ -37,21 +37,15 @@ void partition_opened(struct partition *p)
 	move_resume(p);
 }
 
-/* Every image is given to the replica, which ignores what it knows already. */
-static void adopt(struct partition *p, const struct image_topic *t)
+static void assign_role(struct partition *p, const struct image_partition *ip, int32_t leader)
 {
 	struct replica_peer known[REPLICAS_MAX];
-	const struct image_partition *ip = image_partition(t, p->number);
 	int32_t n = known_peers(p, &ip->replicas, known);
-	bool has_resigned = ip->leader_epoch > 0 && ip->leader_epoch == p->reconcile.resigned_epoch;
 
-	atomic_fetch_add_explicit(&p->shard->broker->n_changes, 1, memory_order_relaxed);
-	succession_note(p, ip);
-	take_conf(p, t);
 	partition_step(
 		p, &(struct replica_event){ .kind = REPLICA_EV_ASSIGNED,
 					    .now_ms = env_mono_ms(p->shard->env),
-					    .assigned = { .leader = has_resigned ? -1 : ip->leader,
+					    .assigned = { .leader = leader,
 							  .leader_epoch = ip->leader_epoch,
 							  .partition_epoch = ip->partition_epoch,
 							  .replicas = ip->replicas.v,
@@ -62,6 +56,27 @@ static void adopt(struct partition *p, const struct image_topic *t)
 							  .min_isr = p->conf.min_insync_replicas,
 							  .known = known } });
 	follow(p);
+}
+
+/* Every image is given to the replica, which ignores what it knows already.  Until it has carried
+ * out a mirror's truncation order it has no leader; maintenance.c retries. */
+static void adopt(struct partition *p, const struct image_topic *t)
+{
+	const struct image_partition *ip = image_partition(t, p->number);
+	bool has_resigned = ip->leader_epoch > 0 && ip->leader_epoch == p->reconcile.resigned_epoch;
+
+	atomic_fetch_add_explicit(&p->shard->broker->n_changes, 1, memory_order_relaxed);
+	succession_note(p, ip);
+	take_conf(p, t);
+	copy_state_adopt(p, t);
+	if (copy_state_has_order(p)) {
+		assign_role(p, ip, -1);
+		copy_state_carry_out_order(p);
+		if (p->state != PARTITION_OPEN || copy_state_has_order(p))
+			return;
+	}
+	assign_role(p, ip, has_resigned ? -1 : ip->leader);
+	copy_state_notify(p);
 }
 
 static void follow(struct partition *p)
@@ -117,6 +132,7 @@ void partition_refresh_conf(struct partition *p, const struct image_topic *t)
 							.now_ms = env_mono_ms(p->shard->env),
 							.min_isr = p->conf.min_insync_replicas });
 	follow(p);
+	copy_state_notify(p);
 }
 
 /* Log settings take effect with the next append, min.insync.replicas with the next step. */

@@ -49,6 +49,14 @@ static void stop_coordinator(struct partition *p, enum kerr e)
 	ASSERT(!p->coord);
 }
 
+static void stop_mirroring(struct partition *p, enum kerr e)
+{
+	(void)e;
+	if (p->mirror)
+		p->shard->mirror_hooks->leave(p);
+	ASSERT(!p->mirror);
+}
+
 /* A woken fetch finds its error itself. */
 static void wake_fetches(struct partition *p, enum kerr e)
 {
@@ -81,6 +89,7 @@ const struct partition_listener partition_listeners[] = {
 	  .lost_leadership = stop_coordinator,
 	  .failed = stop_coordinator,
 	  .closed = stop_coordinator },
+	{ .lost_leadership = stop_mirroring, .failed = stop_mirroring, .closed = stop_mirroring },
 	{ .lost_leadership = delayed_produce_fail,
 	  .failed = delayed_produce_fail,
 	  .closed = delayed_produce_fail },

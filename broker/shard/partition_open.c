@@ -181,6 +181,7 @@ static struct partition *partition_new(struct shard *s, const struct image_topic
 	replica_init(&p->replica, s->broker->conf->node_id, s->broker->conf->lag_max_ms);
 	epoch_cache_init(&p->epochs);
 	producers_init(&p->producers, prng_u64(&s->env->prng));
+	p->producers.copied_end = image_partition(t, number)->mirroring.copied_end;
 	list_init(&p->saves);
 	list_init(&p->waits);
 	list_init(&p->watches);

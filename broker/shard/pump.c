@@ -13,6 +13,7 @@
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/base/ctl.h"
 #include "broker/shard/tasks/move.h"
+#include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/tasks/pass.h"
 #include "broker/shard/serve/read.h"
@@ -97,6 +98,8 @@ void shard_stop(struct shard *s)
 		compact_run_stop(slot->value);
 		partition_let_go(slot->value, KERR_NOT_LEADER_OR_FOLLOWER);
 	}
+	if (s->mirror_hooks)
+		s->mirror_hooks->stop(s->mirror_hooks);
 }
 
 /* Side by side: each log is synced, and syncs of one disk cost together little more than one. */

@@ -31,6 +31,7 @@ static bool configs_differ(const struct image *, const struct image *, int32_t s
 static void take_dynamic(struct shard *);
 static bool take_retention(struct shard *, const struct image *);
 static void refresh(struct shard *, bool brokers, bool configs);
+static void refresh_mirrors(struct shard *, const struct image *was);
 
 /* The row of the same name and id, if `im` has one; *at moves along its topics, by name. */
 static const struct image_topic *find_same(const struct image *im, const struct image_topic *t,
@@ -75,6 +76,7 @@ void shard_adopt_image(struct shard *s, struct image *im)
 	if (was && (was->users != im->users || was->delegations != im->delegations) &&
 	    s->users_changed)
 		s->users_changed(s);
+	refresh_mirrors(s, was);
 	image_put(was);
 	if (!was)
 		remove_moved(s, evidence);
@@ -116,10 +118,18 @@ static bool same_configs(const struct image_config *a, int32_t n_a, const struct
 	return n_a == n_b;
 }
 
+static bool same_mirror_role(const struct image_mirror_topic *a, const struct image_mirror_topic *b)
+{
+	if (!a || !b)
+		return a == b;
+	return a->state == b->state && a->generation == b->generation &&
+	       str_eq(a->mirror, b->mirror) && uuid_eq(a->source_topic_id, b->source_topic_id);
+}
+
 static void adopt_topic(struct shard *s, const struct image_topic *was, const struct image_topic *t,
 			unsigned evidence)
 {
-	bool has_confs = was &&
+	bool has_confs = was && same_mirror_role(was->mirror, t->mirror) &&
 			 same_configs(was->configs, was->n_configs, t->configs, t->n_configs) &&
 			 same_configs(was->defaults, was->n_defaults, t->defaults, t->n_defaults);
 
@@ -281,6 +291,16 @@ static void take_dynamic(struct shard *s)
 		throttle_reset(&b->cleaner_throttle);
 	if (was.scrub_rate != s->dynamic.scrub_rate)
 		throttle_reset(&b->scrub_throttle);
+}
+
+static void refresh_mirrors(struct shard *s, const struct image *was)
+{
+	if (!s->mirror_hooks)
+		return;
+	if (was && was->mirrors != s->image->mirrors)
+		MAP_FOR (slot, &s->partitions)
+			copy_state_notify(slot->value);
+	s->mirror_hooks->image_adopted(s->mirror_hooks);
 }
 
 /* Eligibility of peers and defaults of topics reach partitions whose own topic did not change. */

@@ -6,6 +6,8 @@
 #include "broker/api/admin/stalled_producers.h"
 #include "broker/api/txn/txn_request.h"
 #include "broker/coord/group/offsets.h"
+#include "broker/shard/partition/copy_state.h"
+#include "common/meta/mirrors.h"
 #include "kafka/add_offsets_to_txn.h"
 #include "kafka/add_partitions_to_txn.h"
 #include "kafka/end_txn.h"
@@ -61,7 +63,14 @@ enum api_ret handle_add_partitions_to_txn(struct req *q)
 	return API_WAIT;
 }
 
-/* False: one of them is not known here. */
+static enum kerr check_partition(const struct image_topic *t, int32_t partition)
+{
+	enum kerr e = api_partition_known(t, partition, false);
+
+	return e == KERR_NONE && mirror_topic_is_read_only(t) ? KERR_READ_ONLY : e;
+}
+
+/* False: one of them is not known here, or is read-only. */
 static bool take_partitions(struct req *q, const struct add_partitions_to_txn_request_topic *in,
 			    int32_t n_topics, struct txn_question *to)
 {
@@ -75,8 +84,7 @@ static bool take_partitions(struct req *q, const struct add_partitions_to_txn_re
 	for (int32_t i = 0; i < n_topics; i++) {
 		const struct image_topic *t = api_topic(q, in[i].name, (struct uuid){ { 0 } });
 		for (int32_t j = 0; j < in[i].n_partitions; j++) {
-			are_known &=
-				api_partition_known(t, in[i].partitions[j], false) == KERR_NONE;
+			are_known &= check_partition(t, in[i].partitions[j]) == KERR_NONE;
 			v[to->n++] = (struct txn_partition){ in[i].name, in[i].partitions[j] };
 		}
 	}
@@ -112,7 +120,7 @@ results(struct req *q, const struct add_partitions_to_txn_request_topic *in, int
 			schema_new(&add_partitions_to_txn_response_partition_result_schema,
 				   &q->arena, in[i].n_partitions);
 		for (int32_t j = 0; j < in[i].n_partitions; j++) {
-			enum kerr known = api_partition_known(t, in[i].partitions[j], false);
+			enum kerr known = check_partition(t, in[i].partitions[j]);
 			v[i].results_by_partition[j].partition_index = in[i].partitions[j];
 			v[i].results_by_partition[j].partition_error_code =
 				error == KERR_OPERATION_NOT_ATTEMPTED && known != KERR_NONE

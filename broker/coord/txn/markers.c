@@ -65,7 +65,8 @@ static void back(struct due *d, enum kerr e)
 			 F_I64("partition", d->at.number));
 		e = KERR_NONE;
 	}
-	if (e == KERR_NONE)
+	/* The partition has become a mirror's copy: the source ends the transactions in it. */
+	if (e == KERR_NONE || e == KERR_READ_ONLY)
 		end->n_left--;
 	else if (end->txn)
 		timer_after_ms(end->shard->env, &d->again, AGAIN_MS);

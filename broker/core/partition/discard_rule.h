@@ -16,9 +16,11 @@ enum discard_reason {
 	DISCARD_DIVERGED,      /* the leader's log differs from here on */
 	DISCARD_BEHIND_LEADER, /* the log ends below the leader's log start */
 	DISCARD_MISSED_TOMBSTONES, /* the log is older than tombstones that the leader removed */
+	DISCARD_MIRROR_ORDER,      /* any replica: an operator makes a copy follow its source again */
 	/* the start of a log */
 	DISCARD_TRIMMED,          /* DeleteRecords */
 	DISCARD_LEADER_LOG_START, /* a follower takes over the leader's log start */
+	DISCARD_SOURCE_LOG_START, /* a mirror's leader takes over the source's */
 	DISCARD_REWRITTEN,        /* a coordinator has written its state again at the log's end */
 	DISCARD_RETENTION_TIME,
 	DISCARD_RETENTION_SIZE,

@@ -33,6 +33,8 @@ unsigned divergence_evidence(const struct divergence_facts *f, int64_t offset)
 	const struct image_partition *m = f->metadata;
 	int64_t from = i64_max(offset, f->replica->log_start);
 	int64_t committed = divergence_committed_end(f);
+	/* The metadata has only a mirror's last order, and a replica may have missed several. */
+	int32_t given_up_in = i32_max(m->loss_epoch, m->mirroring.order_epoch);
 
 	if (from >= f->replica->log_end)
 		return EVIDENCE_UNCOMMITTED;
@@ -40,9 +42,23 @@ unsigned divergence_evidence(const struct divergence_facts *f, int64_t offset)
 		return was_written_before(f, from, i32_max(m->loss_epoch, m->unverified_epoch))
 			       ? EVIDENCE_UNCLEAN_ELECTION
 			       : EVIDENCE_UNCOMMITTED;
-	return was_written_before(f, committed - 1, m->loss_epoch) && !is_eligible(f)
+	return was_written_before(f, committed - 1, given_up_in) && !is_eligible(f)
 		       ? EVIDENCE_UNCLEAN_ELECTION
 		       : 0;
+}
+
+/* A copied record's epoch is the source's, and does not tell when the record arrived here.  A
+ * follower that is ahead is then favoured only right after the unverified election. */
+static bool may_have_lost(const struct divergence_facts *f, int32_t follower_epoch)
+{
+	const struct image_partition *m = f->metadata;
+	int64_t copied_end = m->mirroring.copied_end;
+
+	if (follower_epoch >= m->unverified_epoch)
+		return false;
+	if (m->mirroring.is_copy || (copied_end > 0 && f->replica->log_end <= copied_end))
+		return m->leader_epoch == m->unverified_epoch && m->loss_epoch < m->leader_epoch;
+	return follower_epoch >= m->loss_epoch;
 }
 
 /* Logs with the same epoch at an offset are equal up to it, so nothing of the leader's is lost. */
@@ -52,8 +68,7 @@ bool divergence_favours_follower(const struct divergence_facts *f, int64_t follo
 	int64_t end = f->replica->log_end;
 	struct epoch_entry ours = epoch_cache_end_of(f->epochs, follower_epoch, end);
 
-	return follower_epoch < f->metadata->unverified_epoch &&
-	       follower_epoch >= f->metadata->loss_epoch && follower_end > end &&
+	return may_have_lost(f, follower_epoch) && follower_end > end &&
 	       ours.epoch == follower_epoch && ours.start_offset == end;
 }
 

@@ -30,8 +30,9 @@ void epoch_cache_fini(struct epoch_cache *c)
 /* Entries at or behind start_offset belong to epochs that wrote nothing that is still here. */
 bool epoch_cache_assign(struct epoch_cache *c, int32_t epoch, int64_t start_offset)
 {
-	ASSERT(epoch >= 0);
+	ASSERT(epoch >= EPOCH_NONE);
 	ASSERT(start_offset >= 0);
+	epoch = i32_max(epoch, 0);
 	if (epoch <= epoch_cache_latest(c))
 		return false;
 	while (c->n > 0 && c->v[c->n - 1].start_offset >= start_offset)
@@ -65,6 +66,14 @@ struct epoch_entry epoch_cache_end_of(const struct epoch_cache *c, int32_t epoch
 		return (struct epoch_entry){ epoch, c->v[0].start_offset };
 	}
 	return (struct epoch_entry){ c->v[at].epoch, c->v[at + 1].start_offset };
+}
+
+struct epoch_entry epoch_cache_end_in_copy(const struct epoch_cache *c, int32_t epoch,
+					   int64_t log_end)
+{
+	if (epoch <= epoch_cache_latest(c))
+		return epoch_cache_end_of(c, epoch, log_end);
+	return (struct epoch_entry){ c->n > 0 ? epoch_cache_latest(c) : epoch, log_end };
 }
 
 /* From the end: the asked offset is nearly always in the newest epoch. */

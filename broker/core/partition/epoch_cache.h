@@ -22,12 +22,17 @@ struct epoch_cache {
 void epoch_cache_init(struct epoch_cache *);
 void epoch_cache_fini(struct epoch_cache *);
 /* A leader's start or a batch seen by a follower.  An epoch not above the latest is ignored;
- * entries at or after start_offset are replaced.  True when something changed. */
+ * entries at or after start_offset are replaced.  A batch without an epoch (-1) counts as epoch 0.
+ * True when something changed. */
 bool epoch_cache_assign(struct epoch_cache *, int32_t epoch, int64_t start_offset);
 int32_t epoch_cache_latest(const struct epoch_cache *);          /* EPOCH_NONE when empty */
 /* The largest epoch <= `epoch` and the offset where it ends, as OffsetForLeaderEpoch answers:
  * {-1,-1} when undefined. */
 struct epoch_entry epoch_cache_end_of(const struct epoch_cache *, int32_t epoch, int64_t log_end);
+/* The same for a mirror's copy, whose leader may not have copied the epoch yet: it then ends with
+ * the log. */
+struct epoch_entry epoch_cache_end_in_copy(const struct epoch_cache *, int32_t epoch,
+					   int64_t log_end);
 /* The epoch that wrote `offset` (or will, at the log end); EPOCH_NONE below the first entry. */
 int32_t epoch_cache_at(const struct epoch_cache *, int64_t offset);
 /* A truncation to the log end is one too: it drops empty epochs that the leader never had

@@ -69,9 +69,27 @@ void producers_fini(struct producers *p)
 void producers_clear(struct producers *p)
 {
 	uint64_t seed = p->by_id.seed;
+	int64_t copied_end = p->copied_end;
 
 	producers_fini(p);
 	producers_init(p, seed);
+	p->copied_end = copied_end;
+}
+
+/* A switch leaves no transaction open, but an unclean election may; it must stay abortable. */
+static bool has_open_txn(struct producer_entry *e, const int64_t *unused)
+{
+	(void)unused;
+	return e->txn_first_offset >= 0;
+}
+
+void producers_reach(struct producers *p, int64_t offset)
+{
+	if (p->copied_end == 0 || p->is_past_copy || offset < p->copied_end)
+		return;
+	keep_those(p, has_open_txn, NULL);
+	p->is_past_copy = true;
+	p->expired_below = 0;
 }
 
 /* A duplicate is looked for first: a retry must get its old answer even when later batches moved

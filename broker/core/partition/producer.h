@@ -50,6 +50,7 @@ struct producers {
 	int64_t expired_below;           /* no id from here on has expired since this was made */
 	/* Below it the log was a copy of another cluster's, whose producer ids may equal ours. */
 	int64_t copied_end;
+	bool is_past_copy; /* the source's producers are forgotten */
 };
 
 /* What producers need to know of a batch. */
@@ -79,7 +80,9 @@ struct producer_append producer_append_of(const struct batch *, int64_t base_off
 
 void producers_init(struct producers *, uint64_t seed);
 void producers_fini(struct producers *);
-void producers_clear(struct producers *);
+void producers_clear(struct producers *); /* keeps copied_end */
+/* The log reaches `offset`.  At copied_end the source's producers are forgotten. */
+void producers_reach(struct producers *, int64_t offset);
 enum producer_verdict producers_check(const struct producers *, const struct producer_append *,
 				      struct producer_batch *was);
 void producers_note(struct producers *, const struct producer_append *);

@@ -19,6 +19,12 @@ void producers_merge(struct producers *p, const struct producers *other)
 		merge_one(p, slot->value);
 }
 
+/* In a copy two clusters may have used one id, and the later producer's epoch may be the lower. */
+static bool has_later_epoch(const struct producer_entry *a, const struct producer_entry *b)
+{
+	return a->n > 0 && b->n > 0 ? last_offset(a) > last_offset(b) : a->epoch > b->epoch;
+}
+
 static void merge_one(struct producers *p, const struct producer_entry *other)
 {
 	struct producer_entry *e = map_find(&p->by_id, (uint64_t)other->id);
@@ -33,10 +39,10 @@ static void merge_one(struct producers *p, const struct producer_entry *other)
 	}
 	open = e->txn_first_offset;
 	seen_ms = i64_max(seen_ms, e->last_timestamp_ms);
-	if (other->epoch > e->epoch)
-		*e = *other;
-	else if (other->epoch == e->epoch)
+	if (other->epoch == e->epoch)
 		unite(e, other);
+	else if (has_later_epoch(other, e))
+		*e = *other;
 	e->last_timestamp_ms = seen_ms;
 	took(p, open, e);
 }

@@ -407,8 +407,14 @@ static void take_cut(struct replica *r, const struct replica_event *ev, struct r
 	int64_t was = r->high_watermark;
 
 	ASSERT(0 <= ev->truncated.log_start && ev->truncated.log_start <= ev->truncated.log_end);
-	ASSERT(r->role != REPLICA_LEADER || ev->truncated.log_end == r->log_end);
-	ASSERT(r->role != REPLICA_LEADER || ev->truncated.log_start <= r->high_watermark);
+	if (r->role == REPLICA_LEADER && ev->truncated.is_copy && r->log_start == was) {
+		ASSERT(ev->truncated.log_end == r->log_end || r->log_start == r->log_end);
+		credit_unseen(r, ev->now_ms);
+		r->epoch_start = i64_min(r->epoch_start, ev->truncated.log_end);
+	} else if (r->role == REPLICA_LEADER) {
+		ASSERT(ev->truncated.log_end == r->log_end);
+		ASSERT(ev->truncated.log_start <= r->high_watermark);
+	}
 	r->log_start = ev->truncated.log_start;
 	if (ev->truncated.log_end < r->log_end && r->flushed != INT64_MAX)
 		r->flushed = i64_min(r->flushed, ev->truncated.log_end);

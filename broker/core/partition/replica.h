@@ -120,6 +120,8 @@ struct replica_event {
 		} answer;
 		struct {
 			int64_t log_start, log_end;
+			/* A mirror's leader may move an empty log, and start inside its first batch. */
+			bool is_copy;
 		} truncated;
 	};
 };

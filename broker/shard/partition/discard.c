@@ -149,6 +149,23 @@ enum err discard_whole_log(struct partition *p, int64_t offset, struct discard d
 	return e;
 }
 
+enum err discard_ordered_end(struct partition *p, int64_t offset)
+{
+	struct discard d = { DISCARD_MIRROR_ORDER, EVIDENCE_OPERATOR_ORDER };
+	int64_t start = plog_start(p->log), end = plog_end(p->log);
+	enum err e;
+
+	if (offset >= end)
+		return ERR_OK;
+	if (decide(p, d) != DISCARD_TO_TRASH || offset < 0)
+		return ERR_DENIED;
+	if ((e = trash_try_records(p, WEIR__TRASH_REASON__TRASH_TRUNCATED, offset, end)))
+		return e;
+	e = offset <= start ? partition_restart(p, offset) : partition_truncate(p, offset);
+	log_discard(p, d, i64_max(start, plog_end(p->log)), end);
+	return e;
+}
+
 enum err discard_log_start(struct partition *p, int64_t offset, struct discard d)
 {
 	int64_t start = plog_start(p->log);

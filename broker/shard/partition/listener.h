@@ -50,7 +50,8 @@ struct coord_hooks {
 /* broker/mirror lies above the shard as well. */
 struct mirror_hooks {
 	/* The replica became the leader, or the metadata of its mirror or topic changed while it
-	 * leads.  Called only for topics of a mirror; may set partition->mirror. */
+	 * leads.  Called only for topics of a mirror, at times without a change; may set
+	 * partition->mirror. */
 	void (*lead)(struct mirror_hooks *, struct partition *);
 	void (*leave)(struct partition *); /* only while partition->mirror is set; must clear it */
 	void (*image_adopted)(struct mirror_hooks *); /* after the partitions have adopted it */

@@ -114,6 +114,12 @@ int64_t partition_last_stable(const struct partition *p)
 	return first < 0 ? hw : i64_min(i64_max(first, p->replica.log_start), hw);
 }
 
+struct epoch_entry partition_find_epoch_end(const struct partition *p, int32_t epoch)
+{
+	return p->mirroring.is_copy ? epoch_cache_end_in_copy(&p->epochs, epoch, p->replica.log_end)
+				    : epoch_cache_end_of(&p->epochs, epoch, p->replica.log_end);
+}
+
 void partition_path(const struct partition *p, char out[PARTITION_PATH_MAX])
 {
 	snprintf(out, PARTITION_PATH_MAX, "%s/%s", p->shard->broker->dirs->v[p->dir].path,

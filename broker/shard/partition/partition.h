@@ -15,6 +15,7 @@
 #include "broker/core/partition/producer.h"
 #include "broker/core/partition/replica.h"
 #include "broker/log/log.h"
+#include "broker/shard/partition/copy_state.h"
 #include "broker/shard/tasks/former_retention.h"
 #include "broker/shard/replication/isr.h"
 #include "broker/shard/replication/producer_sync.h"
@@ -117,6 +118,7 @@ struct partition {
 	struct growth growth;   /* disk_forecast.h */
 	struct image_mirroring mirroring; /* as of the leader epoch that the replica knows */
 	bool is_read_only;                /* a topic of a mirror, or a sealed one */
+	struct copy_state copy;
 	struct mirror_partition *mirror;  /* broker/mirror's while this leader copies, or NULL */
 	void *coord; /* the coordinator that its leader hosts, or NULL (listener.h) */
 	char *dir_name; /* owned: "topic-0" */
@@ -168,5 +170,7 @@ enum kerr partition_refusal(const struct partition *);
 /* What readers of committed data may see: below the high watermark, and below the first transaction
  * that is not decided. */
 int64_t partition_last_stable(const struct partition *);
+/* Where a leader epoch ends in this log, for a follower or a consumer that has seen it. */
+struct epoch_entry partition_find_epoch_end(const struct partition *, int32_t epoch);
 /* Is the replication to this follower throttled: named by the topic, and not in sync? */
 bool partition_throttles(const struct partition *, int32_t follower);

@@ -25,6 +25,8 @@ enum err partition_know_producers(struct partition *p)
 	enum err e = p->doubts_producers ? rebuild_producers(p) : ERR_OK;
 
 	p->doubts_producers &= e != ERR_OK;
+	if (p->producers.copied_end > 0)
+		producers_reach(&p->producers, plog_end(p->log));
 	return e;
 }
 
@@ -34,6 +36,7 @@ static enum err rebuild_producers(struct partition *p)
 	enum err e;
 
 	producers_init(&p->producers, before.by_id.seed);
+	p->producers.copied_end = before.copied_end;
 	if ((e = rebuild(p))) {
 		producers_fini(&p->producers);
 		p->producers = before;
@@ -89,6 +92,7 @@ void partition_note(struct partition *p, const struct batch *b, int64_t now_ms)
 	struct producer_append by = producer_append_of(b, b->base_offset, now_ms);
 	struct marker m;
 
+	producers_reach(&p->producers, b->base_offset);
 	if (by.id < 0)
 		return;
 	if (marker_read(b, &m)) {

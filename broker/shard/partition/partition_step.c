@@ -5,7 +5,7 @@
  *   fetch      read.c -> partition_step(FETCHED_BY)      moves the high watermark
  *   answer     isr.c -> partition_step(ISR_ANSWER)
  *
- *   became_leader        become_leader: the epoch cache gets our epoch
+ *   became_leader        become_leader: the epoch cache gets our epoch, except in a copy
  *   lost_leadership      leave_leadership: parked requests are told NOT_LEADER_OR_FOLLOWER
  *   hw_moved             high_watermark_moved: delayed_produce_wake (acks=all), read_wake (fetches)
  *   isr_changed          isr_changed: below min.insync.replicas parked produces end
@@ -93,7 +93,8 @@ static void start_raised(struct partition *p)
 static void become_leader(struct partition *p)
 {
 	PARTITION_NOTIFY(becoming_leader, p);
-	epoch_cache_assign(&p->epochs, p->replica.leader_epoch, p->replica.log_end);
+	if (!p->mirroring.is_copy)
+		epoch_cache_assign(&p->epochs, p->replica.leader_epoch, p->replica.log_end);
 	persist_epochs(p);
 	read_wake(p, READ_LOST);
 	log_info("partition", "leader", F_Z("partition", p->dir_name),

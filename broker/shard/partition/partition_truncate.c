@@ -14,7 +14,8 @@ static void ends_moved(struct partition *p)
 	partition_step(p, &(struct replica_event){
 				  .kind = REPLICA_EV_TRUNCATED,
 				  .now_ms = env_mono_ms(p->shard->env),
-				  .truncated = { plog_start(p->log), plog_end(p->log) } });
+				  .truncated = { plog_start(p->log), plog_end(p->log),
+						 p->mirroring.is_copy } });
 	p->compacted_to = i64_min(p->compacted_to, plog_end(p->log));
 	PARTITION_NOTIFY(range_changed, p);
 	persist_epochs(p);

@@ -113,8 +113,10 @@ enum err persist_load_producers(struct env *env, struct partition *p, const char
 	enum err e = producer_file_newest(env, dir, names, upto, &v, &n, at);
 
 	producers_clear(&p->producers);
-	if (!e)
+	if (!e) {
 		producer_rows_load(&p->producers, v, n);
+		p->producers.is_past_copy = *at > p->producers.copied_end;
+	}
 	mem_free(v);
 	return e;
 }

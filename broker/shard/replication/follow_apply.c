@@ -8,19 +8,16 @@
 #include "broker/log/holes.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/replication/follow.h"
-#include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/partition/partition_write.h"
 #include "broker/shard/partition/persist.h"
-#include "broker/shard/partition/flushing.h"
 #include "broker/shard/replication/reconcile.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/space.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
 
-#define BATCHES_PER_APPEND 64
-
 struct piece { /* batches to be written by one writev */
-	struct plog_batch v[BATCHES_PER_APPEND];
+	struct plog_batch v[WRITE_GROUP_BATCHES];
 	int n;
 	int64_t next; /* offset after the last of them */
 };
@@ -201,7 +198,7 @@ static enum err append_all(struct partition *p, const struct fetch_response_part
 			*is_refused = true;
 			break;
 		}
-		if (piece.n == BATCHES_PER_APPEND && (e = write_piece(p, &piece)))
+		if (piece.n == WRITE_GROUP_BATCHES && (e = write_piece(p, &piece)))
 			return e;
 	}
 	return write_piece(p, &piece);
@@ -251,40 +248,15 @@ static bool take_batch(struct partition *p, struct piece *piece, const struct ba
 	return true;
 }
 
-/* The order is that of the leader's append: log, epochs, producers; marks follow when all is
- * written. */
+/* The replica learns of the new log end when all is written. */
 static enum err write_piece(struct partition *p, struct piece *piece)
 {
-	int64_t end = plog_end(p->log);
-	struct plog_appended done;
-	enum err e;
+	enum err e = piece->n > 0 ? partition_write_batches(p, piece->v, piece->n) : ERR_OK;
 
-	if (piece->n == 0)
-		return ERR_OK;
-	if ((e = partition_know_producers(p)))
-		return e;
-	e = plog_append(p->log, piece->v, piece->n, env_wall_ms(p->shard->env), &done);
-	if (e)
-		return e;
-	if (done.rolled)
-		persist_producers(p, done.roll_offset);
-	/* Where an epoch began may be deleted, and a hole follow: who has an older epoch there must
-	 * not be told to keep it. */
-	if (p->epochs.n == 0 && end > 0)
-		epoch_cache_assign(&p->epochs, piece->v[0].view.leader_epoch,
-				   i64_min(end, done.first_offset));
-	for (int i = 0; i < piece->n; i++) {
-		const struct batch *b = &piece->v[i].view;
-
-		epoch_cache_assign(&p->epochs, b->leader_epoch, b->base_offset);
-		partition_note(p, b, env_wall_ms(p->shard->env));
-		counts_add(&p->shard->counts, p->counts, COUNT_COPIED_IN, b->size);
-		space_note_append(p, b->size);
-	}
-	persist_epochs(p);
-	flushing_due(p);
+	for (int i = 0; !e && i < piece->n; i++)
+		counts_add(&p->shard->counts, p->counts, COUNT_COPIED_IN, piece->v[i].view.size);
 	piece->n = 0;
-	return ERR_OK;
+	return e;
 }
 
 /* Ahead of the leader: truncate to its end; all that it has counts as committed, as this response

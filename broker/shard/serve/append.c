@@ -1,7 +1,7 @@
 /* append.c - the leader's part of a Produce, on the shard that owns the partition.
  *
  *   append_call_work -> append_one, per batch:
- *     admit        leadership
+ *     admit        leadership, and that the topic is no mirror's copy
  *     ask_order    is it there already, and may it come now?  batch_order.h; barred: for
  *                  acks=all, are min.insync.replicas in sync?
  *     validate     common/wire/validate.c: framing, size, CRC, records, timestamps
@@ -45,6 +45,7 @@ static enum kerr refuse_barred(struct append_op *, const struct partition *, enu
 static enum kerr refuse_full(struct append_op *, const struct partition *);
 static enum kerr refuse_full_follower(struct append_op *, const struct partition *);
 static enum kerr refuse_short(struct append_op *);
+static enum kerr refuse_read_only(struct append_op *, const struct partition *);
 static enum kerr explain(struct append_op *, enum kerr, const char *fmt, ...) printf_like(3, 4);
 static enum kerr validate(struct append_call *, struct append_op *, struct partition *,
 			  struct validate_result *);
@@ -124,7 +125,7 @@ static bool waits_at_gate(struct append_op *op, struct partition *p)
 	    !(b.attributes & BATCH_TRANSACTIONAL) || b.producer_id < 0)
 		return false;
 	by = producer_append_of(&b, p->replica.log_end, 0);
-	if (!txn_verify_holds(p, &by))
+	if (p->is_read_only || !txn_verify_holds(p, &by))
 		return false;
 	op->gate = (struct txn_verify_waiter){ .transactional_id = op->call->transactional_id,
 					       .epoch = by.epoch,
@@ -169,6 +170,9 @@ static enum kerr admit(struct append_op *op, struct partition *p)
 	op->leader_epoch = p->replica.leader_epoch;
 	if (partition_refusal(p) != KERR_NONE)
 		return partition_refusal(p);
+	/* In a copy, a batch that looks like a retry is that of another cluster's producer. */
+	if (p->is_read_only && !copy_state_is_sealed(p))
+		return refuse_read_only(op, p);
 	if ((e = partition_know_producers(p)) == ERR_OK)
 		return KERR_NONE;
 	if (partition_note_full(p, e))
@@ -199,7 +203,7 @@ static enum kerr ask_order(const struct append_call *c, struct append_op *op, st
 	*out = batch_order(&f, op->records);
 	if (out->verdict == ORDER_BARRED)
 		return refuse_barred(op, p, (enum kerr)out->error);
-	if (f.barred)
+	if (f.barred && !p->is_read_only)
 		MARK(retry_admitted_below_min_isr);
 	return KERR_NONE;
 }
@@ -207,6 +211,8 @@ static enum kerr ask_order(const struct append_call *c, struct append_op *op, st
 /* NOT_ENOUGH_REPLICAS comes before anything is written, as in Kafka; acks 0 and 1 do not ask. */
 static enum kerr barred_by(const struct append_call *c, const struct partition *p)
 {
+	if (p->is_read_only)
+		return KERR_READ_ONLY;
 	if (c->acks == -1 && !replica_has_enough(&p->replica))
 		return KERR_NOT_ENOUGH_REPLICAS;
 	if (dirs_is_full(p->shard->broker->dirs, p->dir) || replica_needs_full(&p->replica))
@@ -216,6 +222,8 @@ static enum kerr barred_by(const struct append_call *c, const struct partition *
 
 static enum kerr refuse_barred(struct append_op *op, const struct partition *p, enum kerr e)
 {
+	if (e == KERR_READ_ONLY)
+		return refuse_read_only(op, p);
 	if (e != KERR_NOT_ENOUGH_REPLICAS) {
 		MARK(produce_refused_by_a_full_disk);
 		return replica_needs_full(&p->replica) &&
@@ -257,6 +265,14 @@ static enum kerr refuse_short(struct append_op *op)
 	return explain(op, KERR_KAFKA_STORAGE_ERROR,
 		       "the broker is out of file descriptors: raise LimitNOFILE, or have fewer "
 		       "clients or partitions; nothing was written");
+}
+
+static enum kerr refuse_read_only(struct append_op *op, const struct partition *p)
+{
+	char why[VALIDATE_TEXT_MAX];
+
+	copy_state_explain(p, why, sizeof(why));
+	return explain(op, KERR_READ_ONLY, "%s", why);
 }
 
 /* Why, in words, with the numbers: for the reply's error_message. */

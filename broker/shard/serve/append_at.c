@@ -5,22 +5,15 @@
 
 #include "broker/log/holes.h"
 #include "broker/shard/dirs/dirs.h"
-#include "broker/shard/partition/flushing.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/partition_rebuild.h"
-#include "broker/shard/partition/persist.h"
-#include "broker/shard/serve/read.h"
+#include "broker/shard/partition/partition_write.h"
 #include "broker/shard/base/shard.h"
-#include "broker/shard/dirs/space.h"
 #include "common/meta/restoring.h"
 
-#define GROUP_BATCHES 64
-#define GROUP_BYTES (1 << 20)
-#define BATCH_BYTES_MAX ((int64_t)64 << 20) /* what fits a follower's frame */
-
 struct write_group { /* consecutive batches for one writev */
-	struct plog_batch v[GROUP_BATCHES];
-	uint8_t headers[GROUP_BATCHES][BATCH_HEADER_BYTES];
+	struct plog_batch v[WRITE_GROUP_BATCHES];
+	uint8_t headers[WRITE_GROUP_BATCHES][BATCH_HEADER_BYTES];
 	int n;
 };
 
@@ -28,7 +21,6 @@ static enum kerr check_leader(struct partition *);
 static enum kerr read_last_crc(struct append_at_call *, struct partition *);
 static enum kerr check_batches(struct append_at_call *, struct partition *);
 static enum kerr write_batches(struct append_at_call *, struct partition *);
-static enum err write_group(struct partition *, const struct write_group *);
 static void on_committed(struct delayed_produce *, enum kerr);
 
 void append_at_work(struct call *call)
@@ -38,6 +30,10 @@ void append_at_work(struct call *call)
 
 	c->log_end = c->last_crc = -1;
 	c->error = check_leader(p);
+	if (!c->error && p->is_read_only) {
+		c->error = KERR_READ_ONLY;
+		copy_state_explain(p, c->text, sizeof(c->text));
+	}
 	if (!c->error && c->records.n == 0)
 		c->error = read_last_crc(c, p);
 	else if (!c->error && !(c->error = check_batches(c, p)))
@@ -99,7 +95,7 @@ static const char *find_fault(struct validator *v, struct str rest, int64_t next
 	if (batch_view(b, (const uint8_t *)rest.at, (int64_t)rest.n) != BATCH_OK ||
 	    b->size > (int64_t)rest.n)
 		return "it is not a whole record batch of version 2";
-	if (b->size > BATCH_BYTES_MAX)
+	if (b->size > COPY_BATCH_BYTES_MAX)
 		return "it is larger than 64 MiB";
 	if (b->base_offset < next)
 		return "its offsets are below the end of the log or of the previous batch";
@@ -150,7 +146,7 @@ static void take_group(const struct partition *p, struct str *rest, struct write
 	int64_t bytes = 0, next = -1;
 	struct batch b;
 
-	for (g->n = 0; g->n < GROUP_BATCHES && rest->n > 0 && bytes < GROUP_BYTES; g->n++) {
+	for (g->n = 0; g->n < WRITE_GROUP_BATCHES && rest->n > 0 && bytes < WRITE_GROUP_BYTES; g->n++) {
 		(void)batch_view(&b, (const uint8_t *)rest->at, (int64_t)rest->n);
 		if (g->n > 0 && (b.base_offset != next ||
 				 batch_last_offset(&b) - g->v[0].view.base_offset > HOLE_WIDE))
@@ -173,38 +169,9 @@ static enum kerr write_batches(struct append_at_call *c, struct partition *p)
 
 	while (!e && rest.n > 0 && p->state == PARTITION_OPEN) {
 		take_group(p, &rest, &g);
-		e = write_group(p, &g);
+		e = partition_write_as_leader(p, g.v, g.n);
 	}
 	if (e && !partition_note_full(p, e))
 		partition_fail(p, e);
 	return e || p->state != PARTITION_OPEN ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
-}
-
-static enum err write_group(struct partition *p, const struct write_group *g)
-{
-	int64_t now_ms = env_wall_ms(p->shard->env);
-	struct plog_appended done;
-	enum err e;
-
-	if (!space_admits_append(p))
-		return ERR_NOSPACE;
-	if (g->v[0].view.base_offset > plog_end(p->log) && (e = plog_expect_holes(p->log)))
-		return e;
-	if ((e = plog_append(p->log, g->v, g->n, now_ms, &done)))
-		return e;
-	if (done.rolled)
-		persist_producers(p, done.roll_offset);
-	for (int i = 0; i < g->n; i++) {
-		counts_add(&p->shard->counts, p->counts, COUNT_BYTES_IN, g->v[i].view.size);
-		counts_add(&p->shard->counts, p->counts, COUNT_RECORDS_IN, g->v[i].view.n_records);
-		partition_note(p, &g->v[i].view, now_ms);
-		space_note_append(p, g->v[i].view.size);
-	}
-	partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
-						   .now_ms = env_mono_ms(p->shard->env),
-						   .appended = { plog_end(p->log), -1, -1 } });
-	read_wake(p, READ_MOVED);
-	persist_epochs(p);
-	flushing_due(p);
-	return ERR_OK;
 }

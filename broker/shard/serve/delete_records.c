@@ -35,6 +35,8 @@ static void begin(struct delete_op *op, struct partition *p)
 {
 	op->error = !p || p->state == PARTITION_OPENING ? KERR_NOT_LEADER_OR_FOLLOWER
 							: partition_refusal(p);
+	if (op->error == KERR_NONE && p->is_read_only)
+		op->error = KERR_READ_ONLY;
 	if (op->error == KERR_NONE && !p->conf.is_deleted)
 		op->error = KERR_POLICY_VIOLATION;
 	if (op->error == KERR_NONE) {

@@ -79,7 +79,9 @@ static void at_latest(struct query_op *op, const struct partition *p, int64_t bo
 		return;
 	}
 	op->out[QUERY_OFFSET] = bound;
-	op->out[QUERY_EPOCH] = p->replica.leader_epoch;
+	/* No record of a copy has its own epoch, so a consumer could not check its position by it. */
+	op->out[QUERY_EPOCH] = p->mirroring.is_copy ? epoch_cache_at(&p->epochs, bound - 1)
+						    : p->replica.leader_epoch;
 }
 
 /* Nothing found is an answer (-1), except on a new leader that may not know the truth yet. */
@@ -115,7 +117,7 @@ void query_epoch_end(struct query_op *op, struct partition *p)
 	op->out[QUERY_OFFSET] = op->out[QUERY_EPOCH] = -1;
 	if ((op->error = ask_leader(op, p)) != KERR_NONE)
 		return;
-	end = epoch_cache_end_of(&p->epochs, (int32_t)op->in[0], p->replica.log_end);
+	end = partition_find_epoch_end(p, (int32_t)op->in[0]);
 	op->out[QUERY_EPOCH] = end.epoch;
 	op->out[QUERY_OFFSET] = end.start_offset;
 }

@@ -301,8 +301,7 @@ static enum kerr check_follower(const struct read_call *c, const struct partitio
 /* True: the answer is a diverging epoch, or an error, and carries no records (KIP-595). */
 static bool diverges(struct read_op *op, const struct partition *p)
 {
-	struct epoch_entry end =
-		epoch_cache_end_of(&p->epochs, op->last_fetched_epoch, p->replica.log_end);
+	struct epoch_entry end = partition_find_epoch_end(p, op->last_fetched_epoch);
 
 	if (end.epoch == EPOCH_NONE || op->offset < p->replica.log_start) {
 		op->error = KERR_OFFSET_OUT_OF_RANGE;

@@ -13,6 +13,7 @@
 static enum kerr refusal(const struct marker_call *, struct partition *);
 static enum kerr check_epochs(const struct marker_call *, const struct producer_entry *);
 static bool is_written(const struct marker_call *, const struct producer_entry *);
+static bool is_needed(const struct marker_call *, const struct partition *);
 static enum kerr append(struct marker_call *, struct partition *);
 static void committed(struct delayed_produce *, enum kerr);
 static void answer(struct marker_call *, enum kerr);
@@ -25,7 +26,7 @@ void marker_work(struct call *call)
 
 	if (e == KERR_NONE)
 		txn_verify_recheck(p, c->producer_id);
-	if (e == KERR_NONE && !is_written(c, producers_find(&p->producers, c->producer_id)))
+	if (e == KERR_NONE && is_needed(c, p))
 		e = append(c, p);
 	if (e != KERR_NONE) {
 		answer(c, e);
@@ -47,6 +48,8 @@ static enum kerr refusal(const struct marker_call *c, struct partition *p)
 	(void)partition_fail_if_lost(p); /* its refusal says so */
 	if ((why = partition_refusal(p)) != KERR_NONE)
 		return why;
+	if (p->is_read_only && !copy_state_is_sealed(p))
+		return KERR_READ_ONLY;
 	if (partition_know_producers(p))
 		return KERR_NOT_ENOUGH_REPLICAS; /* repeated by every coordinator */
 	if (p->coord && !p->shard->coord_hooks->admits(p))
@@ -77,6 +80,14 @@ static bool is_written(const struct marker_call *c, const struct producer_entry 
 {
 	return e && e->txn_first_offset < 0 && e->epoch == c->producer_epoch &&
 	       e->coordinator_epoch == c->marker.coordinator_epoch;
+}
+
+/* A sealed log grows only until its open transactions have ended. */
+static bool is_needed(const struct marker_call *c, const struct partition *p)
+{
+	const struct producer_entry *e = producers_find(&p->producers, c->producer_id);
+
+	return p->is_read_only ? e && e->txn_first_offset >= 0 : !is_written(c, e);
 }
 
 static enum kerr append(struct marker_call *c, struct partition *p)

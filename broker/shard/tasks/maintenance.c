@@ -71,6 +71,8 @@ static void care(struct partition *p, void *arg)
 	const struct shard *s = p->shard;
 
 	(void)arg;
+	if (p->state == PARTITION_OPEN && copy_state_has_order(p))
+		partition_assign(p->shard, image_topic_by_id(s->image, p->topic_id), p->number);
 	if (p->state != PARTITION_OPEN)
 		return;
 	if (s->care_forgets && discard_is_allowed(p, DISCARD_EXPIRED))

@@ -41,7 +41,8 @@ enum err move_swap(struct move *m)
 		return e;
 	if (plog_start(p->log) > plog_start(m->log))
 		e = plog_advance_start(m->log, plog_start(p->log));
-	if (e || (e = write_epochs(m)) || (e = move_write_beside(m)) ||
+	if (e || (e = write_epochs(m)) || (e = copy_state_write_beside(p, m->path)) ||
+	    (e = move_write_beside(m)) ||
 	    (e = partition_meta_place(p->shard->env, m->path, p->topic_id, dirs_placement(dirs))) ||
 	    (e = rename_if_free(m, retired)))
 		return e;

@@ -200,7 +200,7 @@ static enum err fill_entry(struct partition *p, const Weir__TrashEntry *entry, c
 	return e ? e : trash_manifest_write(env, path, entry, false);
 }
 
-void trash_put_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)
+enum err trash_try_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)
 {
 	struct shard *s = p->shard;
 	const char *root = s->broker->dirs->v[p->dir].path;
@@ -216,15 +216,23 @@ void trash_put_records(struct partition *p, Weir__TrashReason reason, int64_t fr
 	if (entry.start >= entry.end || !dirs_check(s->broker->dirs, p->dir) ||
 	    !(d = make_draft(s, p->dir, str_of(p->dir_name),
 			     image_topic_by_id(s->image, p->topic_id), entry)))
-		return;
+		return ERR_OK;
 	snprintf(path, sizeof(path), "%s/%s", root, d->entry->directory);
 	if (!(e = s->env->files->mkdir(s->env, path)) && (e = fill_entry(p, d->entry, path)) &&
 	    logdir_remove(s->env, root, d->entry->directory))
 		log_warn("trash", "an incomplete entry stays until the next start",
 			 F_Z("path", path));
+	trash_put_free(d);
+	return e;
+}
+
+void trash_put_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)
+{
+	enum err e = trash_try_records(p, reason, from, to);
+
 	if (e)
 		log_warn("trash", "records are removed without an entry in the trash",
-			 F_Z("partition", p->dir_name), F_I64("from", entry.start),
-			 F_I64("to", entry.end), F_Z("error", err_text(e)));
-	trash_put_free(d);
+			 F_Z("partition", p->dir_name),
+			 F_I64("from", i64_max(from, plog_start(p->log))),
+			 F_I64("to", i64_min(to, plog_end(p->log))), F_Z("error", err_text(e)));
 }

@@ -13,6 +13,9 @@ struct shard;
 
 /* Before the records [from, to) leave the start of the log, or with TRASH_TRUNCATED its end. */
 void trash_put_records(struct partition *, Weir__TrashReason, int64_t from, int64_t to);
+/* The same for a caller that keeps the records if the trash is on and their entry is not made. */
+must_check enum err trash_try_records(struct partition *, Weir__TrashReason, int64_t from,
+				      int64_t to);
 
 /* The manifest of a deleted topic's replica, until its directory is renamed (removal.h). */
 struct trash_draft {

@@ -245,6 +245,15 @@ static int judge(struct cli *cli, const struct view *v, struct known_producer *p
 	return CLI_OK;
 }
 
+/* The coordinator of a transaction in a mirror's copy is in the source cluster. */
+static bool is_copied(const struct view *v, const struct known_producer *p)
+{
+	const struct image_topic *t = image_topic_named(v->image, p->topic);
+	const struct image_partition *ip = t ? image_partition(t, p->partition) : NULL;
+
+	return ip && ip->mirroring.is_copy;
+}
+
 /* A coordinator that is away would make all its transactions look forgotten. */
 static int check_coordinators(struct cli *cli, const struct view *v)
 {
@@ -279,7 +288,7 @@ static int find_hanging(struct cli *cli, const struct view *v)
 		int64_t age = (time_now_ms() - i64_max(p->said.last_timestamp, 0)) / MINUTE_MS;
 		bool hangs = false;
 
-		if (p->said.current_txn_start_offset >= 0 && age >= minutes)
+		if (p->said.current_txn_start_offset >= 0 && age >= minutes && !is_copied(v, p))
 			code = judge(cli, v, p, &hangs);
 		if (!hangs)
 			continue;

@@ -1,0 +1,41 @@
+/* copy_state.h - a replica of a mirrored or sealed topic: what the metadata means for it.
+ *
+ * While the partition is a copy, its batches keep the source's leader epochs, and the leader notes
+ * them as a follower does.  An epoch and an offset therefore still identify a record, and local
+ * replication works as usual.  The partition's own leader epoch only fences.
+ *
+ * A truncation order is known by the leader epoch in which it was given.  Each replica carries it
+ * out once, before it leads or follows again, and records that in a file (order_file.h). */
+#pragma once
+#include "broker/core/partition/copy_rules.h"
+#include "common/meta/image.h"
+#include "common/wire/kerr.h"
+
+/* Java and librdkafka do not retry it. */
+#define KERR_READ_ONLY KERR_POLICY_VIOLATION
+
+struct partition;
+
+struct copy_state {                         /* zeroed: an ordinary topic */
+	Weir__MirrorTopicState topic_state; /* 0: the topic has no mirror */
+	int32_t done_order;                 /* its leader epoch; 0: none, or not read yet */
+	int32_t logged_order;               /* the last one whose delay was logged */
+	/* The leader's, in one leader epoch. */
+	int64_t skipped_to; /* the source has nothing between the log end and this offset */
+	struct copy_window window;
+};
+
+/* Before the replica takes the role that this image gives it. */
+void copy_state_adopt(struct partition *, const struct image_topic *);
+/* After it has: calls mirror_hooks. */
+void copy_state_notify(struct partition *);
+bool copy_state_has_order(const struct partition *);
+/* The replica neither leads nor follows.  The order may have to wait, or the partition fail. */
+void copy_state_carry_out_order(struct partition *);
+/* A move takes the record of orders to the replica's new directory. */
+must_check enum err copy_state_write_beside(const struct partition *, const char *dir);
+
+/* Read-only, but its own producers' retries are recognized and their transactions end. */
+bool copy_state_is_sealed(const struct partition *);
+/* For a client: why the partition is read-only. */
+void copy_state_explain(const struct partition *, char *out, size_t cap);
