@@ -62,6 +62,9 @@ enum ctl_kind {
 	CTL_REPORT_DIVERGENCE,   /* a replica has records that its leader lacks */
 	CTL_UPDATE_FEATURES,
 	CTL_ALTER_USERS, CTL_ALTER_ACLS, CTL_ALTER_QUOTAS, CTL_ALTER_DELEGATION,
+	CTL_ALTER_MIRROR,
+	CTL_ALTER_MIRROR_TOPICS,
+	CTL_SYNC_MIRROR,
 	CTL_REBALANCE,           /* timer: give leadership back to preferred replicas */
 	CTL_ELECT_LEADERLESS,    /* timer: unclean elections where the topic allows them */
 	CTL_SET_VOTERS,          /* decided by raft, written down here */
@@ -79,11 +82,13 @@ struct ctl_cmd {
 	struct ctl_asker asker;
 	uint64_t seed;                           /* for topic ids and placement */
 	bool is_check;                           /* decided, answered and forgotten */
-	int64_t wall_ms; /* the controller's, for expired delegation tokens; 0: not known */
+	int64_t wall_ms; /* the controller's, for expiry times and deadlines; 0: not known */
 	/* Brokers that are away or restarting, but not for long: while one of them is the last in
 	 * an ISR, nobody else is elected in its place, even where the topic would allow it. */
 	const int32_t *awaited;
 	int32_t n_awaited;
+	/* Why the voters cannot be trusted to keep a first mirror; NULL: they can. */
+	const char *old_voter;
 	union {
 		struct {
 			int32_t controller;
@@ -116,6 +121,9 @@ struct ctl_cmd {
 		const Weir__AlterAcls *alter_acls;
 		const Weir__AlterQuotas *alter_quotas;
 		const Weir__AlterDelegation *alter_delegation;
+		const Weir__AlterMirror *alter_mirror;
+		const Weir__AlterMirrorTopics *alter_mirror_topics;
+		const Weir__SyncMirror *sync_mirror;
 		Weir__VotersRecord *voters;
 	};
 };

@@ -123,6 +123,8 @@ bool quorum_was_transferred(const struct quorum *);
 void quorum_why(struct quorum *, struct text *); /* nobody leads: the reason, for an operator */
 /* is that controller there, as seen here */
 bool quorum_hears_of(const struct quorum *, int32_t id);
+/* False, with the reason: it is too old, or it is not connected so that nothing is known. */
+bool quorum_knows_mirrors(const struct quorum *, int32_t id, struct text *why);
 /* That voter runs with another disk than the one that has the vote. */
 bool quorum_is_replaced(const struct quorum *, int32_t id);
 /* Forgets a controller that is no longer a voter.  Returns an enum kerr, explained in `why`. */
