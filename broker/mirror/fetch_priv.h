@@ -46,7 +46,7 @@ struct mirror_partition {
 	struct uuid source_topic_id;
 	Weir__MirrorTopicState state;
 	int64_t generation;
-	struct image_mirroring mirroring;
+	bool is_copy;
 
 	enum fetch_place place;
 	struct list queue;        /* in the list of its place */

@@ -39,12 +39,13 @@ struct copy_view fetch_make_view(struct mirror_partition *mp)
 {
 	struct partition *p = mp->partition;
 	const struct image_mirroring *m = &p->mirroring;
-	int64_t start = plog_start(p->log), end = plog_end(p->log);
+	int64_t start = plog_start(p->log), end = mirrored_get_position(p);
 
 	return (struct copy_view){
 		.start = start,
 		.end = end,
 		.high_watermark = p->replica.high_watermark,
+		.compacted_to = p->compacted_to,
 		.epochs = &p->epochs,
 		.delete_retention_ms = p->conf.is_compacted ? p->conf.delete_retention_ms : -1,
 		.gap_end = m->gap_end,
@@ -52,6 +53,7 @@ struct copy_view fetch_make_view(struct mirror_partition *mp)
 		.follows_deletions = mp->fetcher->follows_deletions,
 		.now_ms = env_mono_ms(p->shard->env),
 		.wall_ms = env_wall_ms(p->shard->env),
+		.began_wall_ms = m->began_ms,
 		.read_header = read_header,
 		.arg = p,
 	};
@@ -59,14 +61,14 @@ struct copy_view fetch_make_view(struct mirror_partition *mp)
 
 bool fetch_is_idle(const struct mirror_partition *mp)
 {
-	return mp->fetcher->is_paused || !mp->mirroring.is_copy ||
+	return mp->fetcher->is_paused || !mp->is_copy ||
 	       (mp->state != WEIR__MIRROR_TOPIC_STATE__MIRROR_ACTIVE &&
 		mp->state != WEIR__MIRROR_TOPIC_STATE__MIRROR_DRAINING);
 }
 
 bool fetch_needs_source(const struct mirror_partition *mp)
 {
-	return mp->mirroring.is_copy && mp->state != WEIR__MIRROR_TOPIC_STATE__MIRROR_DETACHED;
+	return mp->is_copy && mp->state != WEIR__MIRROR_TOPIC_STATE__MIRROR_DETACHED;
 }
 
 struct copier_report fetch_describe(struct mirror_partition *mp)
@@ -149,9 +151,6 @@ static void ask_range(struct mirror_partition *mp, bool is_out_of_range)
 
 void fetcher_fail_queue(struct fetcher *f, struct list *queue, const char *problem)
 {
-	if (strcmp(f->problem, problem) != 0 && !list_empty(queue))
-		log_warn("mirror", "a request to the source failed", F_Z("mirror", f->name),
-			 F_Z("error", problem));
 	(void)snprintf(f->problem, sizeof(f->problem), "%s", problem);
 	LIST_FOR (mp, queue, struct mirror_partition, queue) {
 		fetch_back_off(mp);
@@ -189,8 +188,7 @@ static void trim_log(struct mirror_partition *mp)
 	to = copier_get_trim(&mp->copier, &view);
 	if (to <= view.start)
 		return;
-	(void)mirrored_trim(mp->partition, to);
-	if (mp->partition && plog_start(mp->partition->log) < to)
+	if (mirrored_trim(mp->partition, to) != MIRRORED_OK)
 		f->trim_ms = i64_min(f->trim_ms, view.now_ms + TRIM_RETRY_MS);
 }
 
@@ -218,7 +216,7 @@ static void stop_partition(struct mirror_partition *mp)
 static void skip_offsets(struct mirror_partition *mp)
 {
 	struct copy_view before = fetch_make_view(mp), after;
-	enum mirrored_result result = mirrored_skip_to(mp->partition, mp->copier.skip_to);
+	enum mirrored_result result = mirrored_skip_to(mp->partition, mp->copier.source_start, mp->copier.source_end);
 
 	if (result != MIRRORED_OK || !mp->partition) {
 		wait_for_log(mp, result);
@@ -226,7 +224,7 @@ static void skip_offsets(struct mirror_partition *mp)
 	}
 	log_warn_if(!before.is_new, "mirror", "the copy continues after offsets that it lacks",
 		    F_Z("mirror", mp->fetcher->name), F_Z("partition", mp->partition->dir_name),
-		    F_I64("from", before.end), F_I64("to", mp->copier.skip_to));
+		    F_I64("from", before.end), F_I64("to", mp->copier.source_start));
 	after = fetch_make_view(mp);
 	copier_note_skip(&mp->copier, &after);
 	fetch_wake(mp);
@@ -234,20 +232,17 @@ static void skip_offsets(struct mirror_partition *mp)
 
 static void refuse_batch(struct mirror_partition *mp, struct str records, const char *why)
 {
-	struct copy_view view = fetch_make_view(mp);
 	size_t n = strlen(why) + 1;
 
 	mp->detail = memcpy(mem_grow(mp->detail, n), why, n);
-	if (copier_take_refusal(&mp->copier, &view, records) == COPIER_SKIP)
-		skip_offsets(mp);
-	else
-		stop_partition(mp);
+	copier_note_refusal(&mp->copier, records);
+	stop_partition(mp);
 }
 
 /* True: the partition goes on fetching. */
 static bool append_records(struct mirror_partition *mp, struct str records)
 {
-	int64_t end = plog_end(mp->partition->log);
+	int64_t end = mirrored_get_position(mp->partition);
 	struct mirrored_append done;
 	struct copy_view view;
 
@@ -306,17 +301,16 @@ static void note_aborted(void *arg, int64_t producer_id, int64_t first_offset)
 {
 	struct mirror_partition *mp = arg;
 
-	log_warn("mirror", "failover aborted an open transaction", F_Z("mirror", mp->fetcher->name),
-		 F_Z("partition", mp->partition->dir_name), F_I64("producer_id", producer_id),
-		 F_I64("first_offset", first_offset));
 	mp->aborted = mem_grow(mp->aborted, ((size_t)mp->n_aborted + 1) * sizeof(*mp->aborted));
 	mp->aborted[mp->n_aborted++] = (struct aborted_at_failover){ producer_id, first_offset };
 }
 
 static void abort_transactions(struct mirror_partition *mp)
 {
-	enum mirrored_result result = mirrored_abort_open(mp->partition, note_aborted, mp);
+	enum mirrored_result result;
 
+	mp->n_aborted = 0;
+	result = mirrored_abort_open(mp->partition, note_aborted, mp);
 	if (result != MIRRORED_OK)
 		wait_for_log(mp, result);
 }
@@ -334,7 +328,7 @@ void fetch_schedule(struct mirror_partition *mp)
 	bool is_parked;
 
 	fetch_leave_place(mp);
-	if (mp->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILING_OVER)
+	if (mp->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILING_OVER && !mp->is_copy)
 		abort_transactions(mp);
 	if (!mp->partition || !fetch_needs_source(mp))
 		return;

@@ -116,7 +116,7 @@ void link_leave(struct mirror_partition *mp)
 		memcpy(gone->name, name.at, name.n);
 		list_push_back(&link->forgotten, &gone->node);
 	}
-	if (mp->partition->state == PARTITION_OPEN && mp->mirroring.is_copy) {
+	if (mp->partition->state == PARTITION_OPEN && mp->is_copy) {
 		struct copy_view view = fetch_make_view(mp);
 
 		link_note_silence(mp, &view);

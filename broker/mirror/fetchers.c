@@ -183,16 +183,12 @@ static void add_partition(struct fetcher *f, struct partition *p, struct uuid so
 	copier_init(&mp->copier, &view);
 }
 
-/* After a new order or a rejoin, nothing that the copier knows of the log holds any more. */
+/* After a rejoin, nothing that the copier knows holds any more. */
 static bool is_same_copy(const struct mirror_partition *mp, const struct fetcher *f,
 			 const struct image_mirror_topic *role)
 {
-	const struct image_mirroring *was = &mp->mirroring, *is = &mp->partition->mirroring;
-
-	if (mp->fetcher != f || !uuid_eq(mp->source_topic_id, role->source_topic_id))
-		return false;
-	return !is->is_copy ||
-	       (was->is_copy && plog_end(mp->partition->log) >= mp->copier.copied_end);
+	return mp->fetcher == f && uuid_eq(mp->source_topic_id, role->source_topic_id) &&
+	       (mp->is_copy || !mp->partition->mirroring.is_copy);
 }
 
 static void lead_partition(struct mirror_hooks *hooks, struct partition *p)
@@ -214,12 +210,14 @@ static void lead_partition(struct mirror_hooks *hooks, struct partition *p)
 	if (!p->mirror)
 		add_partition(f, p, role->source_topic_id);
 	mp = p->mirror;
-	/* A new config, or a promotion that begins, does not interrupt the fetching. */
 	mp->state = role->state;
 	mp->generation = role->generation;
-	mp->mirroring = p->mirroring;
-	if (mp->place == PLACE_FETCHING && !fetch_is_idle(mp))
+	mp->is_copy = p->mirroring.is_copy;
+	/* A new config, or a promotion that begins, does not interrupt the fetching. */
+	if (mp->place == PLACE_FETCHING && !fetch_is_idle(mp)) {
+		link_note_position(mp);
 		return;
+	}
 	fetch_wake(mp);
 	copier_recheck(&mp->copier);
 }

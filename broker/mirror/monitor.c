@@ -109,25 +109,16 @@ static void report_trouble(struct mirror_monitor *m, const char *mirror, const s
 			     t->reason);
 }
 
-static void report_manager(struct mirror_monitor *m, struct mirror_summary *s)
+static int64_t count_manager_problems(struct mirror_monitor *m, const char *mirror)
 {
 	struct weir_mirror_status_response status;
+	int64_t n = 0;
 
 	schema_init(&weir_mirror_status_response_schema, &status);
-	mirror_managers_fill_status(m->shard, str_of(s->name), &m->round_mem, &status);
-	for (int32_t i = 0; status.n_managed > 0 && i < status.managed->n_notes; i++) {
-		struct str subject = status.managed->notes[i].subject;
-		struct str text = status.managed->notes[i].text;
-
-		if (status.managed->notes[i].kind != MIRROR_NOTE_PROBLEM)
-			continue;
-		s->n_problems++;
-		text = arena_printf(&m->round_mem, "%.*s%s%.*s", (int)subject.n, subject.at,
-				    subject.n > 0 ? ": " : "", (int)text.n, text.at);
-		findings_add(&m->findings_mem, m->shard->broker->mirror_findings, CHECK_MIRRORS,
-			     GRADE_WARNING, "mirror %s: %s", s->name,
-			     words_shown(&m->round_mem, text.at));
-	}
+	mirror_managers_describe(m->shard, str_of(mirror), &m->round_mem, &status);
+	for (int32_t i = 0; status.n_managed > 0 && i < status.managed->n_notes; i++)
+		n += status.managed->notes[i].kind == MIRROR_NOTE_PROBLEM;
+	return n;
 }
 
 /* Only warnings: a mirror's trouble is no reason to hold up a rolling restart. */
@@ -150,8 +141,9 @@ static void report_round(struct mirror_monitor *m)
 				     " bytes) and %" PRId64 " seconds behind the source",
 				     s->name, b->conf->node_id, s->lag_records, s->lag_bytes,
 				     r->active_lag_ms[i] / 1000);
-		report_manager(m, s);
+		s->n_problems = count_manager_problems(m, s->name);
 	}
+	mirror_managers_add_findings(m->shard, &m->findings_mem, b->mirror_findings, CHECK_MIRRORS);
 	findings_add(&m->findings_mem, b->mirror_findings, CHECK_MIRRORS, GRADE_OK,
 		     "no partition has stopped or lags by a minute");
 	m->last = r->summaries;
@@ -184,7 +176,7 @@ static void begin_round(void *arg)
 
 	m->round = (struct round){ 0 };
 	arena_reset(&m->round_mem);
-	all->n = i32_min(meta_rows_count(im->mirrors), MIRRORS_MAX);
+	all->n = i32_min(meta_rows_n(im->mirrors), MIRRORS_MAX);
 	for (int32_t i = 0; i < all->n; i++)
 		(void)snprintf(all->v[i].name, sizeof(all->v[i].name), "%s", mirror_at(im, i)->name);
 	m->n_asked = 0;
@@ -199,7 +191,7 @@ void mirror_monitor_adopt_image(struct shard *s)
 {
 	struct mirror_monitor *m = s->broker->mirror_monitor;
 
-	if (meta_rows_count(s->image->mirrors) == 0 || (m && m->is_running))
+	if (meta_rows_n(s->image->mirrors) == 0 || (m && m->is_running))
 		return;
 	if (!m) {
 		m = s->broker->mirror_monitor = mem_alloc(sizeof(*m));

@@ -47,11 +47,10 @@ static void fill_producers(struct arena *mem, partition_row *row, const struct p
 	for (int32_t i = 0; i < n_aborted; i++)
 		add_transaction(row, cap, mp->aborted[i].producer_id, mp->aborted[i].first_offset,
 				true);
-	row->highest_producer_id = -1;
+	row->highest_producer_id = mirrored_find_highest_producer(p);
 	MAP_FOR (slot, &p->producers.by_id) {
 		const struct producer_entry *e = slot->value;
 
-		row->highest_producer_id = i64_max(row->highest_producer_id, e->id);
 		if (e->txn_first_offset >= 0 && p->is_read_only)
 			add_transaction(row, cap, e->id, e->txn_first_offset, false);
 	}
@@ -79,6 +78,14 @@ static void fill_copier(struct arena *mem, partition_row *row, struct mirror_par
 	row->reason = arena_str(mem, str_of(reason));
 }
 
+static bool has_adopted(const struct mirror_partition *mp, int64_t generation)
+{
+	bool will_abort = mp->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILING_OVER &&
+			  (mp->is_copy || mp->place != PLACE_NONE);
+
+	return mp->generation == generation && !will_abort;
+}
+
 static void fill_partition(struct arena *mem, const topic_row *topic, partition_row *row,
 			   struct shard *s)
 {
@@ -93,7 +100,7 @@ static void fill_partition(struct arena *mem, const topic_row *topic, partition_
 	row->last_stable = partition_last_stable(p);
 	row->log_end = plog_end(p->log);
 	row->is_settled = t->mirror->generation == topic->generation &&
-			  (!p->mirror || p->mirror->generation == topic->generation) &&
+			  (!p->mirror || has_adopted(p->mirror, topic->generation)) &&
 			  mirrored_is_settled(p);
 	row->state = MIRROR_PARTITION_IDLE;
 	row->source_log_start = row->source_end = row->source_age_ms = -1;
@@ -119,7 +126,7 @@ static void fill_rows(struct call *call)
 				fill_partition(c->mem, t, &t->partitions[j], s);
 	}
 	if (s->id == 0)
-		mirror_managers_fill_status(s, c->in->mirror, c->mem, c->out);
+		mirror_managers_describe(s, c->in->mirror, c->mem, c->out);
 	call_return(call);
 }
 

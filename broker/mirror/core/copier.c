@@ -246,8 +246,10 @@ static enum copier_action continue_search(struct copier *c, const struct copy_vi
 		c->differs_from = e ? offset : i64_min(offset, c->probe.base_offset);
 		c->is_bisecting = true;
 	}
-	c->diverged_at = c->differs_from;
-	c->truncate_epoch = epoch_cache_at(v->epochs, i64_max(c->differs_from, v->start));
+	/* Compaction here may have dropped values that only the records to be removed replaced. */
+	c->diverged_at = c->differs_from < v->compacted_to ? i64_min(c->differs_from, v->start)
+							   : c->differs_from;
+	c->truncate_epoch = epoch_cache_at(v->epochs, i64_max(c->diverged_at, v->start));
 	MARK(mirror_diverged);
 	return stop_copying(c, MIRROR_PARTITION_DIVERGED);
 }
@@ -463,7 +465,6 @@ static enum copier_action take_gap(struct copier *c, const struct copy_view *v)
 		MARK(mirror_gap);
 		return stop_copying(c, MIRROR_PARTITION_GAP);
 	}
-	c->skip_to = c->source_start;
 	return COPIER_SKIP;
 }
 
@@ -491,19 +492,13 @@ enum copier_action copier_take_range(struct copier *c, const struct copy_view *v
 	return c->phase == COPIER_COMPARING ? COPIER_FETCH : begin_check(c, v);
 }
 
-enum copier_action copier_take_refusal(struct copier *c, const struct copy_view *v,
-				       struct str records)
+void copier_note_refusal(struct copier *c, struct str records)
 {
 	struct batch b;
 
-	c->skip_to = -1;
-	while (c->skip_to < 0 && next_batch(&records, &b))
-		if (batch_last_offset(&b) >= v->end)
-			c->skip_to = i64_min(batch_last_offset(&b) + 1, c->source_end);
-	c->is_old_format = c->skip_to < 0 && records.n > MAGIC_AT &&
-			   (records.at[MAGIC_AT] == 0 || records.at[MAGIC_AT] == 1);
-	/* Only an order for this very batch skips it. */
-	if (c->skip_to > v->end && c->skip_to == v->gap_end)
-		return COPIER_SKIP;
-	return stop_copying(c, MIRROR_PARTITION_INVALID);
+	while (next_batch(&records, &b))
+		;
+	c->is_old_format =
+		records.n > MAGIC_AT && (records.at[MAGIC_AT] == 0 || records.at[MAGIC_AT] == 1);
+	(void)stop_copying(c, MIRROR_PARTITION_INVALID);
 }

@@ -18,7 +18,9 @@
 
 /* The local log and the clocks, as they are now. */
 struct copy_view {
-	int64_t start, end, high_watermark;
+	int64_t start, high_watermark;
+	int64_t end;          /* where the log continues; after a skip, beyond its last batch */
+	int64_t compacted_to; /* here */
 	const struct epoch_cache *epochs;
 	int64_t delete_retention_ms; /* -1: the topic is not compacted */
 	int64_t gap_end;             /* an operator accepts missing records below it */
@@ -34,7 +36,7 @@ struct copy_view {
 enum copier_action {
 	COPIER_FETCH,     /* from copier_get_position */
 	COPIER_APPEND,    /* the response's records; then copier_note_append */
-	COPIER_SKIP,      /* to skip_to; then copier_note_skip */
+	COPIER_SKIP,      /* to source_start; then copier_note_skip */
 	COPIER_GET_RANGE, /* the source's start and end; then copier_take_range */
 	COPIER_RETRY,     /* after a backoff; first with Metadata, if broker is -1 */
 	COPIER_STOP,
@@ -80,7 +82,6 @@ struct copier {
 	bool is_bisecting;
 	int64_t diverged_at;    /* with DIVERGED */
 	int32_t truncate_epoch; /* of the record there */
-	int64_t skip_to;        /* with COPIER_SKIP; with INVALID the bad batch's end, or -1 */
 	int64_t hole_end;       /* the log ends in missing offsets while this is its end */
 	bool is_old_format;     /* with INVALID */
 
@@ -121,8 +122,8 @@ void copier_note_range(struct copier *, const struct copy_view *, int64_t start,
 void copier_note_append(struct copier *, const struct copy_view *, int64_t bytes, int64_t offsets,
 			int64_t newest_wall_ms);
 void copier_note_skip(struct copier *, const struct copy_view *);
-/* The log refused the next batch of `records`: SKIP or STOP. */
-enum copier_action copier_take_refusal(struct copier *, const struct copy_view *, struct str records);
+/* The log refused the next batch of `records`: the copier stops. */
+void copier_note_refusal(struct copier *, struct str records);
 /* Up to where the log may follow the source's log start now; at most its start if not at all. */
 int64_t copier_get_trim(const struct copier *, const struct copy_view *);
 

@@ -49,8 +49,11 @@ struct copier_report copier_describe(const struct copier *c, const struct copy_v
 		r.truncate_epoch = epoch_cache_at(v->epochs, v->start);
 		r.gap_end = c->source_end;
 		break;
-	case MIRROR_PARTITION_INVALID: r.gap_end = c->skip_to; break;
-	default:
+	case MIRROR_PARTITION_INVALID: break;
+	case MIRROR_PARTITION_COPYING:
+	case MIRROR_PARTITION_IDLE:
+	case MIRROR_PARTITION_WAITING:
+	case MIRROR_PARTITION_STATES:
 		if (is_idle)
 			r.state = MIRROR_PARTITION_IDLE;
 		else if (c->wait != COPIER_WAITS_NOT || c->phase != COPIER_COPYING)
@@ -95,8 +98,8 @@ static void explain_wait(const struct copier *c, const char *detail, char *out, 
 	(void)snprintf(out, cap, "%s%s%s", wait_reasons[c->wait], more[0] ? ": " : "", more);
 }
 
-static void explain_invalid(const struct copier *c, const struct copy_view *v, const char *mirror,
-			    const char *detail, char *out, size_t cap)
+static void explain_invalid(const struct copier *c, const struct copy_view *v, const char *detail,
+			    char *out, size_t cap)
 {
 	if (c->is_old_format)
 		(void)snprintf(out, cap,
@@ -106,11 +109,9 @@ static void explain_invalid(const struct copier *c, const struct copy_view *v, c
 			       v->end);
 	else
 		(void)snprintf(out, cap,
-			       "the source's batch at offset %" PRId64 " cannot be stored (%s): "
-			       "repair it at the source%s%s",
-			       v->end, detail,
-			       c->skip_to >= 0 ? ", or skip it with weir mirror resume " : "",
-			       c->skip_to >= 0 ? mirror : "");
+			       "%s: repair the source's replica, or let another one lead there; the "
+			       "batch is fetched again every half minute",
+			       detail);
 }
 
 void copier_explain(const struct copier *c, const struct copy_view *v, const char *mirror,
@@ -138,7 +139,10 @@ void copier_explain(const struct copier *c, const struct copy_view *v, const cha
 			       "mirror resume %s moves the copy to the trash and copies it again",
 			       mirror);
 		break;
-	case MIRROR_PARTITION_INVALID: explain_invalid(c, v, mirror, detail, out, cap); break;
-	default: explain_wait(c, detail, out, cap);
+	case MIRROR_PARTITION_INVALID: explain_invalid(c, v, detail, out, cap); break;
+	case MIRROR_PARTITION_COPYING:
+	case MIRROR_PARTITION_IDLE:
+	case MIRROR_PARTITION_WAITING:
+	case MIRROR_PARTITION_STATES: explain_wait(c, detail, out, cap);
 	}
 }
