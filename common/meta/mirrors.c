@@ -167,6 +167,11 @@ int32_t mirror_find_manager(const struct image *im, struct str name)
 	return best;
 }
 
+bool mirror_lacks_options(const Weir__MirrorRecord *m)
+{
+	return m->has_source_options && m->source_options.len == 0;
+}
+
 bool mirror_has_deleted(const Weir__MirrorRecord *m, struct str topic)
 {
 	size_t lo = 0, hi = m->n_deleted_topics;
@@ -199,7 +204,7 @@ bool mirror_copies_config(struct str name)
 		return false;
 	return !str_has_prefix(name, STR("internal.")) &&
 	       !str_has_suffix(name, STR(".throttled.replicas")) &&
-	       !str_eq(name, STR("min.insync.replicas")) &&
+	       !str_eq(name, STR("min.insync.replicas")) && !str_eq(name, STR("preallocate")) &&
 	       !str_eq(name, STR("unclean.leader.election.enable"));
 }
 

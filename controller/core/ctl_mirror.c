@@ -107,6 +107,12 @@ void emit_mirroring(struct ctl_result *r, const struct image_topic *t, int32_t p
 	emit(r, WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE)->partition_change = m;
 }
 
+/* Epochs have 32 bits: near their end the jump takes half of what is left. */
+int32_t jump_epoch(int32_t seen)
+{
+	return seen + i32_min(MIRROR_EPOCH_JUMP, (INT32_MAX - seen) / 2);
+}
+
 bool is_in_mirror(const struct image_topic *t, const char *mirror)
 {
 	return t->mirror != NULL && str_eq(t->mirror->mirror, str_of(mirror));
@@ -202,6 +208,8 @@ static const char *find_fault(struct ctl_result *r, const Weir__MirrorRecord *m)
 			       "the source's options have more than %d bytes: give only the CA "
 			       "certificates that the source needs",
 			       MIRROR_OPTIONS_MAX);
+	if (mirror_lacks_options(m) && !m->is_paused && !m->is_ended)
+		return "it has lost the source's options: give them again (--source-config)";
 	if (!are_options(r, m->source_options))
 		return "the source's options are malformed";
 	if (str_of(m->topics).n > MIRROR_PATTERN_MAX || str_of(m->groups).n > MIRROR_PATTERN_MAX ||
@@ -245,7 +253,10 @@ static void take_fields(Weir__MirrorRecord *to, const Weir__MirrorRecord *from)
 	take_pattern(&to->topics, from->topics);
 	take_pattern(&to->excluded_topics, from->excluded_topics);
 	take_pattern(&to->groups, from->groups);
-	TAKE(source_options);
+	if (from->has_source_options) {
+		to->has_source_options = from->source_options.len > 0;
+		to->source_options = from->source_options;
+	}
 	TAKE(copies_acls);
 	TAKE(copies_quotas);
 	TAKE(follows_deletions);

@@ -67,5 +67,6 @@ Weir__MirrorTopicRecord *emit_mirror_state(struct ctl_result *, const struct ima
 void emit_mirroring(struct ctl_result *, const struct image_topic *, int32_t partition,
 		    const struct image_mirroring *to, int32_t min_epoch, const char *reason);
 Weir__PartitionMirroring *mirroring_dup(struct ctl_result *, const struct image_mirroring *);
+int32_t jump_epoch(int32_t seen); /* the leader epoch in which a copy ends */
 bool is_in_mirror(const struct image_topic *, const char *mirror);
 bool is_being_promoted(Weir__MirrorTopicState);

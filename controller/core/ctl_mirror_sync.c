@@ -296,7 +296,7 @@ static void end_copies(struct sync *s)
 
 		to.is_copy = false;
 		to.copied_end = e->end;
-		emit_mirroring(s->r, s->topic, e->partition, &to, seen + MIRROR_EPOCH_JUMP,
+		emit_mirroring(s->r, s->topic, e->partition, &to, jump_epoch(seen),
 			       "mirror: the topic becomes writable");
 	}
 }

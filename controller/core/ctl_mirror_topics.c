@@ -216,8 +216,7 @@ static struct kerr_why fail_over_topic(const struct target *x)
 
 		to.is_copy = false;
 		if (t->partitions[i].mirroring.is_copy)
-			emit_mirroring(x->r, t, i, &to,
-				       t->partitions[i].leader_epoch + MIRROR_EPOCH_JUMP,
+			emit_mirroring(x->r, t, i, &to, jump_epoch(t->partitions[i].leader_epoch),
 				       "mirror: failover");
 	}
 	return fine;
@@ -353,6 +352,12 @@ static struct kerr_why alter_whole_mirror(struct target *x)
 
 	if (action == ACTION(SEAL) || action == ACTION(REJOIN))
 		return because(x->r, KERR_INVALID_REQUEST, "the request names no topic");
+	if (action == ACTION(RESUME) && mirror_lacks_options(x->mirror))
+		return because(
+			x->r, KERR_INVALID_REQUEST,
+			"mirror '%s' lost the source's credentials in a quorum recovery: run "
+			"`weir mirror alter %s --source-config FILE` first",
+			x->mirror->name, x->mirror->name);
 	begin_mirror_results(x->r, (size_t)im->n_topics);
 	for (int32_t i = 0; i < im->n_topics && why.code == KERR_NONE; i++)
 		if (is_in_mirror(x->topic = im->topics[i], x->request->mirror)) {

@@ -5,6 +5,7 @@
  * first one. */
 #include "common/base/log.h"
 #include "common/base/text.h"
+#include "common/meta/mirrors.h"
 #include "common/wire/kerr.h"
 #include "controller/server/kafka_port.h"
 #include "controller/server/link.h"
@@ -84,7 +85,17 @@ static void session_call(void *arg, struct rpc *rpc, uint64_t id, const Protobuf
 static void quorum_call(struct session *s, uint64_t id, const Weir__Request *q)
 {
 	struct ctl_cmd cmd = { 0 };
+	char why[256];
+	struct text t;
 
+	text_init(&t, why, sizeof(why));
+	if (q->body_case == WEIR__REQUEST__BODY_ADD_VOTER &&
+	    quorum_hears_of(s->node->quorum, q->add_voter->id) &&
+	    !quorum_knows_mirrors(s->node->quorum, q->add_voter->id, &t) &&
+	    mirrors_are_in_use(s->node->ctl.image)) {
+		node_reply_error(s->rpc, id, KERR_INVALID_REQUEST, why);
+		return;
+	}
 	link_asks(s, q, &cmd);
 	quorum_change(s->node->quorum, s->rpc, id, q, &cmd.asker);
 }

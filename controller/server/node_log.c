@@ -4,6 +4,7 @@
 
 #include "common/base/log.h"
 #include "common/meta/dynamic_conf.h"
+#include "common/meta/mirrors.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/topic_conf.h"
 #include "controller/server/node.h"
@@ -12,6 +13,8 @@ static void log_broker_change(const struct image *, const Weir__BrokerChangeReco
 static void log_topic_remove(const struct image *, const Weir__TopicRemoveRecord *, struct who);
 static struct log_field asked_by(struct who);
 static void warn_of_idle_config(const Weir__ConfigRecord *);
+static void log_mirror(const struct image *, const Weir__MirrorRecord *, struct who);
+static void log_mirror_topic(const struct image *, const Weir__MirrorTopicRecord *, struct who);
 static void log_partition_change(const struct image *, const Weir__PartitionChangeRecord *);
 
 /* Level info for what an operator did or must know, warn where records may be lost. */
@@ -46,6 +49,10 @@ void node_log_record(const struct image *before, const Weir__MetadataRecord *m, 
 			 F_STR("value",
 			       dynamic_conf_mask_record(m->config, str_of(m->config->value))),
 			 asked_by(by));
+		break;
+	case WEIR__METADATA_RECORD__BODY_MIRROR: log_mirror(before, m->mirror, by); break;
+	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
+		log_mirror_topic(before, m->mirror_topic, by);
 		break;
 	default: break;
 	}
@@ -101,6 +108,30 @@ static void log_topic_remove(const struct image *before, const Weir__TopicRemove
 	if (t != NULL)
 		log_info("controller", "topic deleted", F_STR("topic", t->name), F_UUID("id", id),
 			 asked_by(by));
+}
+
+static void log_mirror(const struct image *before, const Weir__MirrorRecord *m, struct who by)
+{
+	log_info("controller",
+		 m->removed                                     ? "mirror deleted"
+		 : mirror_find(before, str_of(m->name)) == NULL ? "mirror created"
+								: "mirror changed",
+		 F_Z("mirror", m->name), asked_by(by));
+}
+
+static void log_mirror_topic(const struct image *before, const Weir__MirrorTopicRecord *m,
+			     struct who by)
+{
+	struct uuid id = { { 0 } };
+	const struct image_topic *t;
+
+	(void)uuid_of(&m->topic_id, &id);
+	t = image_topic_by_id(before, id);
+	if (t != NULL)
+		log_info("controller", "mirror topic changed its state", F_Z("mirror", m->mirror),
+			 F_STR("topic", t->name),
+			 F_Z("state", m->removed ? "ordinary" : mirror_state_name(m->state)),
+			 m->reason != NULL ? F_Z("reason", m->reason) : asked_by(by));
 }
 
 static int32_t last_leader(const struct image_partition *p)

@@ -12,6 +12,7 @@
 
 #include "common/base/log.h"
 #include "common/base/uuid_pb.h"
+#include "common/meta/mirrors.h"
 #include "controller/server/mlog/mlog_disk.h"
 #include "controller/server/mlog/quorum_state.h"
 
@@ -163,6 +164,32 @@ static struct users *keep_known_users(const struct users *with_keys, const struc
 	return kept;
 }
 
+static bool has_same_source(const Weir__MirrorRecord *a, const Weir__MirrorRecord *b)
+{
+	for (size_t i = 0; a->n_bootstrap == b->n_bootstrap && i < a->n_bootstrap; i++)
+		if (strcmp(a->bootstrap[i], b->bootstrap[i]) != 0)
+			return false;
+	return a->n_bootstrap == b->n_bootstrap;
+}
+
+/* A mirror whose options are lost is paused, or brokers would connect without TLS. */
+static void keep_source_options(const struct image *with_options, struct image *im)
+{
+	for (int32_t i = 0; i < meta_rows_n(im->mirrors); i++) {
+		Weir__MirrorRecord m = *mirror_at(im, i);
+		const Weir__MirrorRecord *known =
+			with_options != NULL ? mirror_find(with_options, str_of(m.name)) : NULL;
+
+		if (!mirror_lacks_options(&m))
+			continue;
+		if (known != NULL && has_same_source(known, &m))
+			m.source_options = known->source_options;
+		if (mirror_lacks_options(&m))
+			m.has_is_paused = m.is_paused = true;
+		ASSERT(mirrors_apply(&im->mirrors, &m) == ERR_OK);
+	}
+}
+
 void recover_replace(struct recover *r, struct image *im, const char *cluster_id)
 {
 	bool is_same_cluster = r->image != NULL && strcmp(cluster_id, r->home.cluster_id) == 0;
@@ -170,6 +197,7 @@ void recover_replace(struct recover *r, struct image *im, const char *cluster_id
 
 	users_put(im->users);
 	im->users = users;
+	keep_source_options(is_same_cluster ? r->image : NULL, im);
 	if (r->image != NULL)
 		r->seen = history_position_max(r->seen, history_position_of(r->image));
 	r->term = i64_max(r->term, im->controller_epoch);
@@ -326,7 +354,7 @@ static enum err copy_file(struct recover *r, const char *name)
 	if ((e = files->open(r->env, path, FILE_READ, &from)) != ERR_OK)
 		return e;
 	(void)snprintf(path, sizeof(path), "%s/%s", r->copy, name);
-	e = files->open(r->env, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &to);
+	e = files->open(r->env, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE | FILE_SECRET, &to);
 	if (e == ERR_OK) {
 		e = copy_bytes(from, to);
 		file_put(to);

@@ -35,7 +35,7 @@ must_check enum err recover_open_any(struct env *, const char *dir, struct recov
 				     size_t cap);
 /* Before either write: this image, which is moved, takes the place of the directory's.  It comes
  * without the keys of passwords; users that the directory knows keep theirs from there, and the
- * others are dropped. */
+ * others are dropped.  Mirrors keep their source options likewise, or are paused. */
 void recover_replace(struct recover *, struct image *, const char *cluster_id);
 must_check enum err recover_write(struct recover *, char *why, size_t cap);
 /* Instead of both, for an image from elsewhere and a `dir` that is empty: the caller has filled in

@@ -11,6 +11,7 @@
  * elections take milliseconds, and whoever asked would only ask again. */
 #include "common/base/log.h"
 #include "common/base/text.h"
+#include "common/meta/mirrors.h"
 #include "common/wire/kerr.h"
 #include "controller/server/first_user.h"
 #include "controller/server/link.h"
@@ -101,6 +102,13 @@ static void on_append_voters(void *arg, Weir__VotersRecord *m, const struct ctl_
 	node_append(n, r.records, r.n_records, true, (struct who){ 0 });
 	ctl_result_fini(&r);
 	arena_fini(&a);
+}
+
+static bool on_uses_mirrors(void *arg)
+{
+	struct node *n = arg;
+
+	return mirrors_are_in_use(n->is_active ? n->ctl.image : n->stable);
 }
 
 static bool on_has_done(void *arg, const struct ctl_asker *by)
@@ -311,6 +319,7 @@ const struct quorum_events node_quorum_events = {
 	.lead = on_lead,
 	.append_voters = on_append_voters,
 	.has_done = on_has_done,
+	.uses_mirrors = on_uses_mirrors,
 	.role = on_role,
 	.committed = on_committed,
 	.snapshot_begin = on_snapshot_begin,

@@ -63,7 +63,7 @@ const Weir__Response *ctlworld_do(struct ctlworld *w, const struct ctl_cmd *cmd)
 	reply = arena_must(&w->arena, sizeof(*reply));
 	*reply = r.reply;
 	reply->status = arena_must(&w->arena, sizeof(*reply->status));
-	*reply->status = r.status;
+	*reply->status = w->status = r.status;
 	ctl_result_fini(&r);
 	tell_answer(w, reply);
 	return reply->status->code == KERR_NONE ? reply : NULL;
@@ -131,6 +131,7 @@ void ctlworld_register(struct ctlworld *w, int32_t id, const char *rack, bool is
 	m.rack = (char *)(uintptr_t)rack;
 	m.log_dirs = dirs;
 	m.n_log_dirs = 1;
+	m.has_knows_mirrors = m.knows_mirrors = !w->registers_old;
 	m.has_previous_epoch = true;
 	m.previous_epoch = w->previous_epoch;
 	(void)ctlworld_do(w, &cmd);

@@ -19,6 +19,8 @@ struct ctlworld {
 	int32_t asker;  /* the broker that asks and may ask again, its number; 0: nobody does */
 	int64_t number, answered_below;
 	int64_t previous_epoch; /* that registrations come with; -1: records may be gone */
+	bool registers_old;     /* registrations are those of a broker without mirrors */
+	Weir__Status status;    /* of the last command */
 	struct packed {
 		size_t n;
 		uint8_t *at;

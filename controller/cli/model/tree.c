@@ -3,6 +3,7 @@
  * Every leaf has its text and its JSON from the start, so metadata cat, ls and diff in each format
  * show the same.  The leaves are sorted once; diff walks two sorted lists side by side. */
 #include "controller/cli/model/tree.h"
+#include "common/meta/mirrors.h"
 #include "common/base/text.h"
 #include "common/meta/dynamic_conf.h"
 #include "controller/cli/base/out.h"
@@ -129,6 +130,10 @@ static void add_partition(struct tree *t, const char *topic, const struct image_
 	ids(t, path, "adding", &p->adding);
 	ids(t, path, "removing", &p->removing);
 	boolean(t, path, "recovering", p->is_recovering);
+	if (!p->mirroring.was_copy)
+		return;
+	boolean(t, path, "copy", p->mirroring.is_copy);
+	number(t, path, "copied_end", p->mirroring.copied_end);
 }
 
 static void add_topic(struct tree *t, const struct image_topic *topic)
@@ -138,9 +143,34 @@ static void add_topic(struct tree *t, const struct image_topic *topic)
 
 	uuid(t, path, "id", topic->id);
 	number(t, path, "partitions", topic->n_partitions);
+	if (topic->mirror != NULL) {
+		string(t, path, "mirror", topic->mirror->mirror);
+		string(t, path, "mirror_state", str_of(mirror_state_name(topic->mirror->state)));
+	}
 	configs(t, path, topic->configs, topic->n_configs);
 	for (int32_t i = 0; i < topic->n_partitions; i++)
 		add_partition(t, path, &topic->partitions[i], i);
+}
+
+static void add_mirror(struct tree *t, const Weir__MirrorRecord *m)
+{
+	const char *path = arena_printf(&t->cli->mem, "/mirrors/%s", m->name).at;
+
+	for (size_t i = 0; i < m->n_bootstrap; i++)
+		string(t, path, arena_printf(&t->cli->mem, "source.%zu", i).at,
+		       str_of(m->bootstrap[i]));
+	string(t, path, "source_cluster_id", str_of(m->source_cluster_id));
+	string(t, path, "security", str_of(m->security));
+	string(t, path, "topics", str_of(m->topics));
+	string(t, path, "excluded_topics", str_of(m->excluded_topics));
+	string(t, path, "groups", str_of(m->groups));
+	boolean(t, path, "copies_acls", m->copies_acls);
+	boolean(t, path, "copies_quotas", m->copies_quotas);
+	boolean(t, path, "follows_deletions", m->follows_deletions);
+	number(t, path, "bytes_per_second", m->bytes_per_second);
+	number(t, path, "replication_factor", m->replication_factor);
+	boolean(t, path, "paused", m->is_paused);
+	boolean(t, path, "ended", m->is_ended);
 }
 
 static int compare(const void *a, const void *b)
@@ -156,6 +186,8 @@ void tree_of(struct tree *t, struct cli *cli, const struct image *im)
 		add_broker(t, im->brokers[i]);
 	for (int32_t i = 0; i < im->n_topics; i++)
 		add_topic(t, im->topics[i]);
+	for (int32_t i = 0; i < meta_rows_n(im->mirrors); i++)
+		add_mirror(t, mirror_at(im, i));
 	broker_configs(t, "/configs/brokers", im->broker_configs, im->n_broker_configs);
 	for (int32_t i = 0; i < im->n_groups; i++)
 		configs(t,

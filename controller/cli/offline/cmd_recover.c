@@ -6,6 +6,7 @@
  *             put aside the replicas that it lacks */
 #include "broker/log/format/checkpoint.h"
 #include "broker/log/format/position_file.h"
+#include "common/meta/mirrors.h"
 #include "common/env/files_posix.h"
 #include "controller/cli/offline/ahead.h"
 #include "controller/cli/offline/broker_metadata.h"
@@ -233,6 +234,11 @@ static void tell_plan(struct cli *cli, const struct recover *r, const int32_t *v
 	else if (s->n_users > new_quorum_users(im))
 		puts("missing          all users, because only the controllers' disks have the "
 		     "credentials; the user of cluster.admin.file is created again");
+	for (int32_t i = 0; i < meta_rows_n(im->mirrors); i++)
+		if (mirror_lacks_options(mirror_at(im, i)))
+			printf("missing          the source's credentials of mirror %s, which is "
+			       "paused: give them with weir mirror alter, and resume it\n",
+			       mirror_at(im, i)->name);
 	(void)fflush(stdout);
 }
 

@@ -324,7 +324,8 @@ static enum err settle(struct recovery *r, int64_t base, const struct content *c
 		log_warn("controller",
 			 "truncated the end of the metadata log that a crash left half written",
 			 F_Z("file", path), F_I64("bytes", c->n - good), F_I64("from_byte", good));
-	e = r->env->files->open(r->env, fresh, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &f);
+	e = r->env->files->open(r->env, fresh,
+				FILE_WRITE | FILE_CREATE | FILE_TRUNCATE | FILE_SECRET, &f);
 	if (e == ERR_OK) {
 		if (good > 0)
 			e = f->ops->writev(f, &whole, 1, 0);

@@ -135,7 +135,8 @@ enum err mlog_store(struct mlog *l, int64_t at, const uint8_t *bytes, size_t n)
 			return e;
 		mlog_incoming_path(l->options.dir, path, sizeof(path));
 		e = l->env->files->open(l->env, path,
-					FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE,
+					FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE |
+						FILE_SECRET,
 					&l->incoming);
 	}
 	return e == ERR_OK ? l->incoming->ops->writev(l->incoming, &iov, 1, at) : e;

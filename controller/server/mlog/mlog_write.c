@@ -58,7 +58,8 @@ enum err mlog_write_snapshot(struct env *env, const char *dir, int64_t offset, i
 	mlog_path(dir, MLOG_SNAPSHOT, offset, path, sizeof(path));
 	text_init(&t, tmp, sizeof(tmp));
 	text_printf(&t, "%s.tmp", path);
-	w.e = env->files->open(env, tmp, FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE,
+	w.e = env->files->open(env, tmp,
+			       FILE_READ | FILE_WRITE | FILE_CREATE | FILE_TRUNCATE | FILE_SECRET,
 			       &w.file);
 	if (w.e != ERR_OK)
 		return w.e;

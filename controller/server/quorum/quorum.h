@@ -56,6 +56,7 @@ struct quorum_events {
 	void (*append_voters)(void *arg, Weir__VotersRecord *, const struct ctl_asker *);
 	/* The log says that the change this one asks for was made for it. */
 	bool (*has_done)(void *arg, const struct ctl_asker *);
+	bool (*uses_mirrors)(void *arg); /* then an older controller is refused */
 	void (*role)(void *arg);                 /* leader, term or role changed */
 	void (*committed)(void *arg, int64_t end);
 	/* A state for a snapshot's records, filled in a job, and then the node's. */

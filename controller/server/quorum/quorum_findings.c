@@ -6,15 +6,29 @@
 
 #define ARENA_BYTES_MAX ((size_t)16 << 20)
 
-bool quorum_is_foreign(const struct quorum *q, const struct hello *h)
+static bool is_of_other_cluster(const struct quorum *q, const struct hello *h)
 {
 	return q->phase == QUORUM_RUNNING && h->is_member &&
 	       !str_eq(q->on->cluster_id(q->arg), str_of(h->cluster_id));
 }
 
+/* One that is too old gets no records and no votes: as a leader it would drop the mirrors. */
+bool quorum_is_foreign(const struct quorum *q, const struct hello *h)
+{
+	return h->is_too_old || is_of_other_cluster(q, h);
+}
+
 static void report_foreign(const struct quorum *q, const struct hello *h, struct arena *mem,
 			   Weir__NodeFindings *all)
 {
+	if (!is_of_other_cluster(q, h)) {
+		findings_add(
+			mem, all, CHECK_REGISTRATIONS, GRADE_WARNING,
+			"controller %d is refused by controller %d: it is too old for a cluster "
+			"that has a mirror or topics that were mirrored; upgrade it",
+			h->self.who.id, q->o->id);
+		return;
+	}
 	findings_add(mem, all, CHECK_REGISTRATIONS, GRADE_WARNING,
 		     "controller %d at %s:%d is refused by controller %d: it belongs to another "
 		     "cluster, %s; check its metadata.log.dir and the controllers that it names",

@@ -30,7 +30,7 @@ static void on_up(void *arg, struct rpc *);
 static void on_down(void *arg, struct rpc *, enum err why);
 static void on_push(void *arg, struct rpc *, const ProtobufCMessage *);
 static void closed(struct quorum *, int32_t id);
-static bool take_hello(const Weir__Hello *, struct hello *);
+static bool take_hello(const struct quorum *, const Weir__Hello *, struct hello *);
 static void heard_hello(struct quorum *, const struct hello *);
 static void meet_voters(struct quorum *, const struct quorum_voters *);
 static void say_hello(struct quorum *, struct rpc *, bool is_dialled);
@@ -237,7 +237,7 @@ static void on_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 	p->alive_us = env_mono_us(q->env);
 	if (!p->has_hello || r->body_case != WEIR__RESPONSE__BODY_HELLO)
 		p->heard_us = p->alive_us;
-	if (r->body_case == WEIR__RESPONSE__BODY_HELLO && take_hello(r->hello, &p->hello)) {
+	if (r->body_case == WEIR__RESPONSE__BODY_HELLO && take_hello(q, r->hello, &p->hello)) {
 		p->has_hello = true;
 		if (p->hello.self.who.id == q->o->id &&
 		    uuid_eq(p->hello.self.who.directory, q->o->directory)) {
@@ -271,7 +271,7 @@ struct visitor *quorum_hello(struct quorum *q, struct visitor *v, struct rpc *rp
 {
 	struct hello h;
 
-	if (q->phase == QUORUM_OVER || !take_hello(m, &h))
+	if (q->phase == QUORUM_OVER || !take_hello(q, m, &h))
 		return v;
 	if (v == NULL) {
 		v = mem_alloc(sizeof(*v));
@@ -324,7 +324,7 @@ static void closed(struct quorum *q, int32_t id)
 
 /* ---- hello ----------------------------------------------------------------------------------- */
 
-static bool take_hello(const Weir__Hello *m, struct hello *h)
+static bool take_hello(const struct quorum *q, const Weir__Hello *m, struct hello *h)
 {
 	*h = (struct hello){ .self.who.id = m->id, .is_member = m->is_member };
 	if (m->id < 0 || strlen(m->cluster_id) >= sizeof(h->cluster_id) ||
@@ -335,6 +335,7 @@ static bool take_hello(const Weir__Hello *m, struct hello *h)
 	memcpy(h->self.addr.host, m->host, strlen(m->host));
 	h->self.addr.port = m->port;
 	h->knows_mirrors = m->knows_mirrors;
+	h->is_too_old = !h->knows_mirrors && q->on->uses_mirrors(q->arg);
 	if (m->behind != NULL)
 		memcpy(h->behind, m->behind, size_min(strlen(m->behind), sizeof(h->behind) - 1));
 	if (m->findings.len > 0 && m->findings.len <= sizeof(h->findings.at)) {

@@ -22,6 +22,7 @@ struct hello {                           /* what somebody said of himself */
 	struct quorum_voter self;
 	char cluster_id[CLUSTER_ID_MAX];
 	bool is_member, knows_mirrors;
+	bool is_too_old; /* for the metadata as it was when the hello came */
 	char behind[QUORUM_BEHIND_BYTES];
 	struct quorum_voters voters;
 	struct packed_findings findings;

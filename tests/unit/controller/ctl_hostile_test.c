@@ -1,7 +1,7 @@
 /* Requests made at random from their descriptors: any field may be absent, negative, empty, known
  * or strange.  Whatever they ask, the core answers, the invariants hold and the log replays. */
 #include "tests/lib/test.h"
-#include "tests/story/ctlworld.h"
+#include "tests/unit/controller/mirrorkit.h"
 
 #include "common/base/prng.h"
 
@@ -187,6 +187,37 @@ static void hostile_report(struct ctlworld *w, struct prng *p, struct arena *a, 
 			MAKE(Weir__ReportDivergence, weir__report_divergence__descriptor);
 }
 
+/* Mostly for a mirror that exists, and past the fencing. */
+static void hostile_mirror(struct ctlworld *w, struct prng *p, struct arena *a, struct ctl_cmd *c)
+{
+	Weir__AlterMirrorTopics *alter;
+	Weir__SyncMirror *sync;
+
+	(void)kit_create_mirror(w, "t");
+	(void)kit_create_copy(w, "t", text(p));
+	if (c->kind == CTL_ALTER_MIRROR) {
+		c->alter_mirror = MAKE(Weir__AlterMirror, weir__alter_mirror__descriptor);
+	} else if (c->kind == CTL_ALTER_MIRROR_TOPICS) {
+		c->alter_mirror_topics = alter =
+			(void *)sub(p, w->ctl.image, &weir__alter_mirror_topics__descriptor, a, 0);
+		alter->mirror = prng_chance(p, 4, 5) ? KIT_TEXT("t") : alter->mirror;
+		alter->action = (Weir__AlterMirrorTopics__Action)prng_below(p, 9);
+	} else {
+		c->sync_mirror = sync =
+			(void *)sub(p, w->ctl.image, &weir__sync_mirror__descriptor, a, 0);
+		sync->mirror = KIT_TEXT("t");
+		sync->broker = mirror_find_manager(w->ctl.image, STR("t"));
+		sync->broker_epoch = ctlworld_epoch(w, sync->broker);
+		for (size_t i = 0; i < sync->n_changes; i++) {
+			Weir__MirrorTopicChange *m = sync->changes[i];
+			const struct image_topic *t = find_topic_by_id(w->ctl.image, &m->topic_id);
+
+			m->kind = (Weir__MirrorTopicChange__Kind)prng_below(p, 8);
+			m->generation = t != NULL && t->mirror != NULL ? t->mirror->generation : 0;
+		}
+	}
+}
+
 static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 {
 	struct ctl_cmd c = { .kind = (enum ctl_kind)prng_below(p, CTL_ELECT_LEADERLESS + 1) };
@@ -252,6 +283,9 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 	case CTL_ALTER_ACLS:
 	case CTL_ALTER_DELEGATION:
 	case CTL_ALTER_QUOTAS: hostile_access(w, p, a, &c); break;
+	case CTL_ALTER_MIRROR:
+	case CTL_ALTER_MIRROR_TOPICS:
+	case CTL_SYNC_MIRROR: hostile_mirror(w, p, a, &c); break;
 	case CTL_ACTIVATE:
 	case CTL_REBALANCE:
 	case CTL_ELECT_LEADERLESS:
