@@ -3,6 +3,7 @@
  * The first byte picks the topic's rules, the second what happens: bit 0 patches magic, length,
  * counts and checksum so that the rest of the checks is reached; from 200 on the bytes go to a
  * codec directly.  What passes validation must be a whole batch that passes again unchanged. */
+#include "broker/core/partition/copy_rules.h"
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
 #include "common/wire/codec.h"
@@ -88,6 +89,22 @@ static void walk(const uint8_t *at, size_t n)
 	walk_keys(&b, !w.bad);
 }
 
+/* As a mirror's fetch response. */
+static void judge_copied(struct str rest)
+{
+	struct copy_cursor c = { .batch_epoch = -1, .leader_epoch = INT32_MAX };
+	enum copy_verdict verdict;
+	const char *fault;
+	struct batch b;
+
+	while ((verdict = copy_judge_batch(&c, rest, &b, &fault)) <= COPY_SKIP) {
+		ASSERT(b.size >= BATCH_HEADER_BYTES && b.size <= (int64_t)rest.n);
+		ASSERT(verdict == COPY_SKIP || batch_crc_ok(&b));
+		rest = (struct str){ rest.at + b.size, rest.n - (size_t)b.size };
+	}
+	ASSERT((verdict == COPY_INVALID) == (fault != NULL));
+}
+
 static void patch(uint8_t *at, size_t n)
 {
 	uint32_t n_records = load_be32(at + 57);
@@ -144,6 +161,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t n)
 	if ((at[1] & 1) && n - 2 >= BATCH_HEADER_BYTES)
 		patch(copy, n - 2);
 	walk(copy, n - 2);
+	judge_copied((struct str){ (const char *)copy, n - 2 });
 	validate(at[0], copy, n - 2);
 	return 0;
 }

@@ -35,8 +35,8 @@ by schedule/where_an_epoch_began_is_compacted
 mutant the_beginning_of_an_epoch_goes broker/log/compact/compact.c \
 	's/b->leader_epoch > r->epoch;/false;/'
 by schedule/a_new_replica_begins_with_a_hole
-mutant a_first_hole_is_of_older_epochs broker/shard/replication/follow_apply.c \
-	's/if \(p->epochs\.n == 0 && end > 0\)/if (false)/'
+mutant a_first_hole_is_of_older_epochs broker/shard/partition/partition_write.c \
+	's/if \(p->epochs\.n == 0 && \(end > 0/if (false && (end > 0/'
 by schedule/the_power_takes_the_end_of_a_segment_of_a_table
 mutant a_lost_end_is_taken_for_a_hole broker/log/holes.c \
 	's/\*may = !holes_is_whole\(adopted, end, base\);/*may = true;/'

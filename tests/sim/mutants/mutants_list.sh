@@ -16,7 +16,7 @@ mutant a_widened_topic_keeps_its_min_isr controller/core/ctl.c \
 	's/\t\traise_min_isr\(r\);\n//'
 by scene/a_lower_minimum_is_the_next_leaders
 mutant min_isr_is_heard_before_the_isr broker/shard/partition_adopt.c \
-	's/(\n\t)take_conf(\(p, t\);\n\tpartition_step\()/$1partition_refresh_conf$2/'
+	's/(\n\t)take_conf(\(p, t\);\n\tcopy_state_adopt\()/$1partition_refresh_conf$2/'
 by scene/a_fetch_of_an_earlier_epoch_does_not_count
 mutant hw_counts_earlier_epochs_KIP_320 broker/core/partition/replica.c \
 	's/(p->broker_epoch = )p->log_end = (p->log_start = )/$1$2/'

@@ -10,7 +10,7 @@ mutant the_run_marker_is_never_renewed broker/shard/dirs/checkpoints.c \
 	's/k == HIGH_WATERMARK && !r->err/false/'
 by scene/the_last_leader_gives_way_to_a_longer_log
 mutant an_unverified_leader_never_resigns broker/core/partition/divergence.c \
-	's/return follower_epoch < f->metadata->unverified_epoch/return false/'
+	's/if \(follower_epoch >= m->unverified_epoch\)/if (true)/'
 by scene/two_committed_logs_are_both_kept
 mutant a_conflict_is_decided_without_the_operator controller/core/ctl_divergence.c \
 	's/m->leader_high_watermark > m->offset/false/'
