@@ -130,7 +130,7 @@ FUZZERS  := $(patsubst %.c,$(B)/%,$(FUZZ_C))
 pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstring $(word),$(t)),$(t))))),$(1))
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
-	quick test-syntax fuzz-save fuzz-replay perf-throttles \
+	quick test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror \
 	arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -357,6 +357,8 @@ perf-scale: all ## what a partition costs when there are 100, 1,000 and 10,000
 	BUILD=$(abspath $(B)) tests/perf/scale.py
 perf-versus: all tools ## the same clients against Apache Kafka and Weir
 	BUILD=$(abspath $(B)) tests/perf/versus.py
+perf-mirror: all tools ## mirroring beside MirrorMaker 2: bytes per CPU second, lag; idle partitions
+	BUILD=$(abspath $(B)) tests/perf/mirror.py
 perf-compact: all tools ## compaction: beside Apache Kafka's cleaner, and beside producers
 	BUILD=$(abspath $(B)) tests/perf/compact.py
 perf-groups: all tools ## consumer groups: how long a join, a leave, a death take; commits; beside Apache Kafka

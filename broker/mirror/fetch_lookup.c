@@ -1,4 +1,4 @@
-/* fetch_lookup.c - asks the source who leads its partitions, and where their logs start and end. */
+/* fetch_lookup.c - asks the source for its partitions' leaders, log starts and ends. */
 #include "broker/mirror/fetch_priv.h"
 #include "kafka/apis.h"
 #include "kafka/list_offsets.h"
@@ -10,6 +10,7 @@
 #define TIMEOUT_MS 5000
 /* A leader that is cut off from its cluster goes on responding, and only other brokers know. */
 #define REFRESH_MS 10000
+#define REFRESH_TIMEOUT_MS 2000
 #define AT_LATEST (-1)
 #define AT_EARLIEST (-2)
 
@@ -25,15 +26,16 @@ static void move_queue(struct list *to, struct list *from)
 
 static const void *build_metadata(struct source_call *call, int16_t version)
 {
-	struct fetcher *f = CONTAINER_OF(call, struct fetcher, metadata.call);
-	struct arena *mem = &f->metadata.arena;
+	struct fetch_line *line = CONTAINER_OF(call, struct fetch_line, call);
+	struct fetcher *f = line->fetcher;
+	struct arena *mem = &line->arena;
 	struct metadata_request *in = schema_new(&metadata_request_schema, mem, 1);
 	struct strmap names;
 
 	(void)version;
 	strmap_init(&names, f->by_source_id.seed);
 	LIST_FOR (mp, &f->partitions, struct mirror_partition, node)
-		if (f->is_refreshing ? fetch_needs_source(mp) : mp->place == PLACE_SEEKING)
+		if (line == &f->refresh ? fetch_needs_source(mp) : mp->place == PLACE_SEEKING)
 			strmap_put(&names, mp->partition->topic, mp);
 	in->allow_auto_topic_creation = false;
 	in->topics = schema_new(&metadata_request_topic_schema, mem, (int32_t)names.n + 1);
@@ -86,63 +88,102 @@ static void take_metadata(struct fetcher *f, const struct metadata_response *out
 	for (int32_t i = 0; i < out->n_topics; i++)
 		if (!str_null(out->topics[i].name))
 			take_topic(f, &out->topics[i]);
+	if (out->n_brokers > 0) {
+		uint32_t n = (uint32_t)out->n_brokers;
+
+		f->next_broker = out->brokers[f->n_rotations % n].node_id;
+		f->spare_broker = out->brokers[(f->n_rotations + 1) % n].node_id;
+	}
+}
+
+static void on_lookup_response(struct source_call *call, enum err e, const void *response)
+{
+	struct fetcher *f = CONTAINER_OF(call, struct fetcher, lookup.call);
+
+	f->lookup.is_busy = false;
+	if (e)
+		fetcher_fail_queue(f, &f->sought, source_get_problem(f->source));
+	else
+		take_metadata(f, response);
 	LIST_FOR (mp, &f->sought, struct mirror_partition, queue) {
 		copier_note_wait(&mp->copier, COPIER_WAITS_FOR_TOPIC, env_mono_ms(f->shard->env));
 		fetch_back_off(mp);
 	}
-	if (out->n_brokers > 0)
-		f->next_broker = out->brokers[f->n_rotations++ % (uint32_t)out->n_brokers].node_id;
+	fetcher_send_due(f);
 }
 
-static void on_metadata_response(struct source_call *call, enum err e, const void *response)
+static void on_refresh_response(struct source_call *call, enum err e, const void *response)
 {
-	struct fetcher *f = CONTAINER_OF(call, struct fetcher, metadata.call);
+	struct fetcher *f = CONTAINER_OF(call, struct fetcher, refresh.call);
 
-	f->metadata.is_busy = false;
+	f->refresh.is_busy = false;
+	f->n_rotations++;
+	f->next_broker = f->spare_broker;
+	f->spare_broker = SOURCE_ANY_BROKER;
 	if (!e)
 		take_metadata(f, response);
-	else if (call->broker == SOURCE_ANY_BROKER)
-		fetcher_fail_queue(f, &f->sought, source_get_problem(f->source));
-	else
-		move_queue(&f->seeking, &f->sought);
-	if (e)
-		f->next_broker = SOURCE_ANY_BROKER;
 	fetcher_send_due(f);
 }
 
 void lookup_init_metadata(struct fetcher *f)
 {
-	f->next_broker = SOURCE_ANY_BROKER;
-	line_init(&f->metadata, NULL,
-		  (struct source_call){ .lane = LINE_SIDE,
-					.key = API_METADATA,
-					.version_min = METADATA_VERSION_MIN,
-					.version_max = METADATA_VERSION_MAX,
-					.build = build_metadata,
-					.timeout_ms = TIMEOUT_MS,
-					.done = on_metadata_response });
+	struct source_call call = { .broker = SOURCE_ANY_BROKER,
+				    .lane = LINE_SIDE,
+				    .key = API_METADATA,
+				    .version_min = METADATA_VERSION_MIN,
+				    .version_max = METADATA_VERSION_MAX,
+				    .build = build_metadata,
+				    .timeout_ms = TIMEOUT_MS,
+				    .done = on_lookup_response };
+
+	f->next_broker = f->spare_broker = SOURCE_ANY_BROKER;
+	line_init(&f->lookup, f, NULL, call);
+	call.done = on_refresh_response;
+	call.timeout_ms = REFRESH_TIMEOUT_MS;
+	line_init(&f->refresh, f, NULL, call);
 }
 
-/* A lookup takes the connection that is there.  The refreshes ask each broker in turn, so that one
- * with stale metadata cannot hold up the copying for long. */
+void lookup_fini_metadata(struct fetcher *f)
+{
+	line_fini(&f->lookup);
+	line_fini(&f->refresh);
+}
+
+/* A broker that hangs, or that is being reconnected to, fails its request only after seconds.  Its
+ * partitions may have another leader long before. */
+void lookup_watch_line(struct fetch_line *line)
+{
+	struct fetcher *f = line->fetcher;
+	int64_t now_ms = env_mono_ms(f->shard->env);
+
+	if (!line->is_busy)
+		return;
+	if (now_ms >= line->overdue_ms) {
+		f->refresh_ms = now_ms;
+		line->overdue_ms = now_ms + FETCH_OVERDUE_MS;
+	}
+	fetcher_wake_at(f, line->overdue_ms * 1000);
+}
+
 void lookup_send_metadata(struct fetcher *f)
 {
 	int64_t now_ms = env_mono_ms(f->shard->env);
 
-	if (f->metadata.is_busy || (!f->source && list_empty(&f->seeking)))
-		return;
 	if (!f->source)
 		f->refresh_ms = now_ms + REFRESH_MS;
-	f->is_refreshing = now_ms >= f->refresh_ms;
-	if (!f->is_refreshing && list_empty(&f->seeking)) {
+	if (!f->lookup.is_busy && !list_empty(&f->seeking)) {
+		move_queue(&f->sought, &f->seeking);
+		line_send(&f->lookup);
+	}
+	if (!f->source || f->refresh.is_busy)
+		return;
+	if (now_ms < f->refresh_ms) {
 		fetcher_wake_at(f, f->refresh_ms * 1000);
 		return;
 	}
-	if (f->is_refreshing)
-		f->refresh_ms = now_ms + REFRESH_MS;
-	f->metadata.call.broker = f->is_refreshing ? f->next_broker : SOURCE_ANY_BROKER;
-	move_queue(&f->sought, &f->seeking);
-	line_send(f, &f->metadata);
+	f->refresh_ms = now_ms + REFRESH_MS;
+	f->refresh.call.broker = f->next_broker;
+	line_send(&f->refresh);
 }
 
 /* ---- ListOffsets: first the starts, then the ends, which therefore are not below them -------- */
@@ -230,7 +271,7 @@ static void on_range_response(struct source_call *call, enum err e, const void *
 			fetch_back_off(mp); /* the response left it out */
 	link->wants_ends = !list_empty(&link->ranged);
 	if (link->wants_ends)
-		line_send(f, &link->range);
+		line_send(&link->range);
 	fetcher_send_due(f);
 }
 
@@ -238,7 +279,7 @@ void lookup_init_range(struct source_link *link)
 {
 	list_init(&link->ranging);
 	list_init(&link->ranged);
-	line_init(&link->range, link,
+	line_init(&link->range, link->fetcher, link,
 		  (struct source_call){ .broker = link->broker,
 					.lane = LINE_SIDE,
 					.key = API_LIST_OFFSETS,
@@ -258,5 +299,5 @@ void lookup_send_range(struct source_link *link)
 		mp->range_start = -1;
 	}
 	move_queue(&link->ranged, &link->ranging);
-	line_send(link->fetcher, &link->range);
+	line_send(&link->range);
 }

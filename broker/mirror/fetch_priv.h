@@ -15,6 +15,7 @@
 #include "broker/shard/partition/partition.h"
 #include "common/meta/mirrors.h"
 
+#define FETCH_OVERDUE_MS 500 /* beyond the time for which a request may wait */
 #define FETCH_ARENA_MAX ((size_t)256 << 20)
 
 enum fetch_place {
@@ -70,10 +71,11 @@ struct mirror_partition {
 
 struct fetch_line {
 	struct source_call call;
-	struct source_link *link;
+	struct fetcher *fetcher;
+	struct source_link *link; /* NULL for Metadata */
 	struct arena arena;
 	bool is_busy, may_wait;
-	int64_t sent_ms;
+	int64_t sent_ms, overdue_ms;
 };
 
 /* One broker of the source. */
@@ -117,10 +119,10 @@ struct fetcher {
 	struct timer timer;
 	int64_t timer_us;      /* for when it is set; INT64_MAX: it is not */
 
-	struct fetch_line metadata;
-	int64_t refresh_ms;    /* when all leaders are looked up again */
-	bool is_refreshing;
-	int32_t next_broker;   /* for the next refresh */
+	struct fetch_line lookup;  /* Metadata for the seeking partitions, from any broker */
+	struct fetch_line refresh; /* Metadata for all, from each broker in turn */
+	int64_t refresh_ms;
+	int32_t next_broker, spare_broker; /* for the next refresh, and the one after a failure */
 	uint32_t n_rotations;
 	char problem[SOURCE_WHY_MAX]; /* of the last failed request */
 	struct epoch_raise *raise;    /* in flight, or NULL */
@@ -175,12 +177,14 @@ void link_leave(struct mirror_partition *);
 void link_note_position(struct mirror_partition *);
 void link_note_silence(struct mirror_partition *, const struct copy_view *);
 void link_send_fetches(struct source_link *);
-void line_init(struct fetch_line *, struct source_link *, struct source_call);
-void line_send(struct fetcher *, struct fetch_line *);
+void line_init(struct fetch_line *, struct fetcher *, struct source_link *, struct source_call);
+void line_send(struct fetch_line *);
 void line_fini(struct fetch_line *);
 
 /* fetch_lookup.c */
 void lookup_init_metadata(struct fetcher *);
+void lookup_fini_metadata(struct fetcher *);
+void lookup_watch_line(struct fetch_line *);
 void lookup_send_metadata(struct fetcher *);
 void lookup_init_range(struct source_link *);
 void lookup_send_range(struct source_link *);

@@ -418,6 +418,10 @@ void fetcher_send_due(struct fetcher *f)
 	LIST_FOR (link, &f->links, struct source_link, node) {
 		lookup_send_range(link);
 		link_send_fetches(link);
+		if (link->n_members > 0)
+			lookup_watch_line(&link->lines[LINE_SESSION]);
+		if (!list_empty(&link->ranged))
+			lookup_watch_line(&link->range);
 	}
 	lookup_send_metadata(f);
 	epochs_send_raise(f);

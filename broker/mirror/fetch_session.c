@@ -30,18 +30,22 @@ struct forgotten {
 
 /* ---- lines ----------------------------------------------------------------------------------- */
 
-void line_init(struct fetch_line *line, struct source_link *link, struct source_call call)
+void line_init(struct fetch_line *line, struct fetcher *f, struct source_link *link,
+	       struct source_call call)
 {
-	*line = (struct fetch_line){ .call = call, .link = link };
+	*line = (struct fetch_line){ .call = call, .fetcher = f, .link = link };
 	arena_init(&line->arena, FETCH_ARENA_MAX);
 	line->call.arena = &line->arena;
 }
 
-void line_send(struct fetcher *f, struct fetch_line *line)
+void line_send(struct fetch_line *line)
 {
+	struct fetcher *f = line->fetcher;
+
 	arena_reset(&line->arena);
 	line->is_busy = true;
 	line->sent_ms = env_mono_ms(f->shard->env);
+	line->overdue_ms = line->sent_ms + FETCH_OVERDUE_MS;
 	source_send(fetcher_get_source(f), &line->call);
 }
 
@@ -256,6 +260,7 @@ static const void *build_session_fetch(struct source_call *call, int16_t version
 		add_partition(in, rows++, line, mp, version);
 	}
 	line->may_wait = in->max_wait_ms > 0;
+	line->overdue_ms = env_mono_ms(link->fetcher->shard->env) + in->max_wait_ms + FETCH_OVERDUE_MS;
 	return in;
 }
 
@@ -287,7 +292,7 @@ void link_send_fetches(struct source_link *link)
 	}
 	line->may_wait = false; /* until it is built */
 	line->call.version_max = f->n_without_id > 0 ? VERSION_BY_NAME : VERSION_MAX;
-	line_send(f, line);
+	line_send(line);
 }
 
 /* ---- responses ------------------------------------------------------------------------------- */
@@ -407,7 +412,7 @@ struct source_link *link_of(struct fetcher *f, int32_t broker)
 	list_init(&link->changes);
 	list_init(&link->forgotten);
 	for (int i = 0; i < FETCH_LINES; i++)
-		line_init(&link->lines[i], link,
+		line_init(&link->lines[i], f, link,
 			  (struct source_call){
 				  .broker = broker,
 				  .lane = i,

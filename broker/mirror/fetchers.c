@@ -35,7 +35,7 @@ static void disconnect(struct fetcher *f)
 	}
 	LIST_FOR (link, &f->links, struct source_link, node)
 		link_free(link);
-	line_fini(&f->metadata);
+	lookup_fini_metadata(f);
 	lookup_init_metadata(f);
 	source_free(f->source);
 	f->source = NULL;
@@ -131,7 +131,7 @@ static void free_fetcher(struct fetcher *f)
 	disconnect(f);
 	epochs_forget_raise(f);
 	timer_clear(f->shard->env, &f->timer);
-	line_fini(&f->metadata);
+	lookup_fini_metadata(f);
 	map_fini(&f->by_source_id);
 	bandwidth_close(f->shard->broker->mirror_limits, f->bandwidth);
 	list_remove(&f->node);
