@@ -252,6 +252,11 @@ static bool append_records(struct mirror_partition *mp, struct str records)
 		return false;
 	view = fetch_make_view(mp);
 	copier_note_append(&mp->copier, &view, done.bytes, view.end - end, done.newest_timestamp_ms);
+	/* Records that are fetched without room for them would have to be fetched again. */
+	if (done.result == MIRRORED_OK && done.bytes > 0) {
+		mp->backoff_ms = 0;
+		done.result = mirrored_check_room(mp->partition);
+	}
 	if (done.result == MIRRORED_NEEDS_EPOCH)
 		raise_epoch(mp, done.epoch);
 	else if (done.result == MIRRORED_INVALID)

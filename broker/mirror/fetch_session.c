@@ -374,8 +374,9 @@ static void on_fetch_response(struct source_call *call, enum err e, const void *
 	int64_t now_ms = env_mono_ms(f->shard->env);
 
 	line->is_busy = false;
-	if (e) {
+	if ((e || out->error_code != KERR_NONE) && line == &link->lines[LINE_SESSION])
 		link->session_epoch = 0;
+	if (e) {
 		fetcher_fail_queue(f, &link->members, source_get_problem(f->source));
 	} else if (out->error_code == KERR_NONE) {
 		if (line == &link->lines[LINE_SESSION])
@@ -383,10 +384,8 @@ static void on_fetch_response(struct source_call *call, enum err e, const void *
 		take_partitions(line, out);
 	} else if (is_session_error(out->error_code)) {
 		MARK(mirror_session_lost);
-		link->session_epoch = 0;
 		delay_link(link, (line->sent_ms + FRUITLESS_MS) * 1000);
 	} else {
-		link->session_epoch = 0;
 		LIST_FOR (mp, &link->members, struct mirror_partition, queue) {
 			fetch_back_off(mp);
 			copier_take_error(&mp->copier, out->error_code, now_ms);

@@ -144,3 +144,17 @@ groups:
         annotations:
           summary: "{{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind"
           next: weir groups lag {{ $labels.consumergroup }}
+      - alert: WeirMirrorStopped
+        expr: sum by (cluster, mirror) (weir_mirror_partitions{state=~"diverged|gap|stale|invalid"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions of the mirror {{ $labels.mirror }} have stopped"
+          next: weir mirror describe {{ $labels.mirror }}
+      - alert: WeirMirrorBehind
+        expr: max by (cluster, mirror) (weir_mirror_lag_seconds + weir_mirror_source_age_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} is up to {{ $value | humanizeDuration }} behind its source"
+          next: weir mirror describe {{ $labels.mirror }}

@@ -231,3 +231,29 @@ tests:
             exp_annotations:
               summary: "600 records were deleted before billing read them"
               next: weir groups describe billing
+
+  - name: mirrors
+    interval: 30s
+    input_series:
+      - {series: 'weir_mirror_partitions{mirror="dr", instance="b1", state="gap"}', values: "2x30"}
+      - {series: 'weir_mirror_partitions{mirror="dr", instance="b2", state="diverged"}', values: "1x30"}
+      - {series: 'weir_mirror_partitions{mirror="eu", instance="b1", state="copying"}', values: "9x30"}
+      - {series: 'weir_mirror_lag_seconds{mirror="dr", instance="b1"}', values: "0x30"}
+      - {series: 'weir_mirror_source_age_seconds{mirror="dr", instance="b1"}', values: "1200x30"}
+      - {series: 'weir_mirror_lag_seconds{mirror="eu", instance="b1"}', values: "20x30"}
+      - {series: 'weir_mirror_source_age_seconds{mirror="eu", instance="b1"}', values: "1x30"}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: WeirMirrorStopped
+        exp_alerts:
+          - exp_labels: {severity: warning, mirror: dr}
+            exp_annotations:
+              summary: "3 partitions of the mirror dr have stopped"
+              next: weir mirror describe dr
+      - eval_time: 10m
+        alertname: WeirMirrorBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, mirror: dr}
+            exp_annotations:
+              summary: "The mirror dr is up to 20m 0s behind its source"
+              next: weir mirror describe dr

@@ -124,11 +124,11 @@ bool copier_take_leader(struct copier *c, const struct copy_view *v, int32_t lea
 
 /* ---- progress -------------------------------------------------------------------------------- */
 
-/* Only a copy that agrees with the source is known to be complete. */
+/* A paused copy counts as complete while the ends are equal: if the records differ, it will stop. */
 static void note_progress(struct copier *c, const struct copy_view *v)
 {
 	c->copied_end = v->end;
-	if (c->phase != COPIER_COPYING || c->contact_ms == COPIER_NEVER)
+	if (c->contact_ms == COPIER_NEVER || (c->phase != COPIER_COPYING && v->end != c->source_end))
 		return;
 	if (c->mark_ms != COPIER_NEVER && v->end >= c->mark_end) {
 		c->complete_ms = c->mark_ms;

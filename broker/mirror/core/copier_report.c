@@ -5,6 +5,7 @@
 #include "broker/mirror/core/copier.h"
 #include "common/wire/kerr.h"
 
+#define BRIEF_WAIT_MS 1000
 #define LAG_BYTES_MAX 4e18
 
 /* All of it is as of the last contact, so it survives an unreachable source. */
@@ -32,6 +33,16 @@ static void measure_lag(const struct copier *c, const struct copy_view *v, struc
 	r->lag_bytes = (int64_t)(bytes < LAG_BYTES_MAX ? bytes : LAG_BYTES_MAX);
 }
 
+/* A fast copy waits for its followers all the time, briefly. */
+static bool is_waiting(const struct copier *c, const struct copy_view *v)
+{
+	if (c->phase != COPIER_COPYING)
+		return true;
+	if (c->wait == COPIER_WAITS_FOR_REPLICAS)
+		return v->now_ms - c->waits_since_ms >= BRIEF_WAIT_MS;
+	return c->wait != COPIER_WAITS_NOT;
+}
+
 struct copier_report copier_describe(const struct copier *c, const struct copy_view *v,
 				     bool is_idle)
 {
@@ -56,7 +67,7 @@ struct copier_report copier_describe(const struct copier *c, const struct copy_v
 	case MIRROR_PARTITION_STATES:
 		if (is_idle)
 			r.state = MIRROR_PARTITION_IDLE;
-		else if (c->wait != COPIER_WAITS_NOT || c->phase != COPIER_COPYING)
+		else if (is_waiting(c, v))
 			r.state = MIRROR_PARTITION_WAITING;
 	}
 	return r;
