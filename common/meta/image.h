@@ -64,7 +64,7 @@ struct image_ids {                       /* a small set or list of broker ids, i
 struct image_mirroring { /* PartitionMirroring of records.proto; zeroed: never a copy */
 	bool is_copy, has_truncation;
 	bool was_copy; /* now or earlier */
-	int32_t truncate_epoch, order_epoch;
+	int32_t order_epoch;
 	int64_t copied_end, truncate_offset, gap_end, began_ms;
 };
 struct image_partition {

@@ -93,7 +93,6 @@ struct image_mirroring mirroring_read(const Weir__PartitionMirroring *r)
 	m.has_truncation = r->truncate_offset >= 0;
 	if (m.has_truncation) {
 		m.truncate_offset = r->truncate_offset;
-		m.truncate_epoch = r->truncate_epoch;
 		m.order_epoch = r->order_epoch;
 	}
 	return m;
@@ -110,10 +109,9 @@ Weir__PartitionMirroring mirroring_record(const struct image_mirroring *m)
 	r.gap_end = m->gap_end;
 	r.has_began_ms = m->began_ms != 0;
 	r.began_ms = m->began_ms;
-	r.has_truncate_offset = r.has_truncate_epoch = r.has_order_epoch = m->has_truncation;
+	r.has_truncate_offset = r.has_order_epoch = m->has_truncation;
 	if (m->has_truncation) {
 		r.truncate_offset = m->truncate_offset;
-		r.truncate_epoch = m->truncate_epoch;
 		r.order_epoch = m->order_epoch;
 	}
 	return r;
@@ -124,6 +122,5 @@ bool mirroring_equal(const struct image_mirroring *a, const struct image_mirrori
 	return a->is_copy == b->is_copy && a->was_copy == b->was_copy &&
 	       a->copied_end == b->copied_end && a->gap_end == b->gap_end &&
 	       a->has_truncation == b->has_truncation && a->truncate_offset == b->truncate_offset &&
-	       a->truncate_epoch == b->truncate_epoch && a->order_epoch == b->order_epoch &&
-	       a->began_ms == b->began_ms;
+	       a->order_epoch == b->order_epoch && a->began_ms == b->began_ms;
 }

@@ -126,22 +126,27 @@ bool is_being_promoted(Weir__MirrorTopicState state)
 /* ---- checks ---------------------------------------------------------------------------------- */
 
 /* Once mirrors are in use, a voter that is down must not block a switch. */
-bool require_new_nodes(struct ctl_result *r)
+const char *explain_old_node(struct ctl_result *r)
 {
 	const struct image *im = r->ctl->image;
 
 	for (int32_t i = 0; i < im->n_brokers; i++)
-		if (!im->brokers[i]->knows_mirrors) {
-			refuse(r, KERR_UNSUPPORTED_VERSION,
-			       "broker %d is too old for mirrors: upgrade and start it first, or "
-			       "unregister it if it is gone",
-			       im->brokers[i]->id);
-			return false;
-		}
-	if (r->cmd->old_voter == NULL || mirrors_are_in_use(im))
-		return true;
-	refuse(r, KERR_UNSUPPORTED_VERSION, "%s", r->cmd->old_voter);
-	return false;
+		if (!im->brokers[i]->knows_mirrors)
+			return zprintf(
+				r,
+				"broker %d is too old for mirrors: upgrade and start it first, "
+				"or unregister it if it is gone",
+				im->brokers[i]->id);
+	return r->cmd->old_voter != NULL && !mirrors_are_in_use(im) ? r->cmd->old_voter : NULL;
+}
+
+bool require_new_nodes(struct ctl_result *r)
+{
+	const char *old = explain_old_node(r);
+
+	if (old != NULL)
+		refuse(r, KERR_UNSUPPORTED_VERSION, "%s", old);
+	return old == NULL;
 }
 
 bool require_mirror_name(struct ctl_result *r, const char *name)

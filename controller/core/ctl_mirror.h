@@ -40,6 +40,8 @@ struct kerr_why admit_mirror_deletion(struct ctl_result *, struct mirror_deletio
 				      const struct image_topic *);
 void emit_mirror_deletions(struct ctl_result *, const struct mirror_deletions *);
 struct kerr_why check_mirror_growth(struct ctl_result *, struct str topic);
+/* Names a node that is too old for mirrors, and the way out; NULL: there is none. */
+const char *explain_old_node(struct ctl_result *);
 /* May a client change this config of the topic? */
 struct kerr_why check_mirror_config(struct ctl_result *, const struct image_topic *,
 				    struct str name);

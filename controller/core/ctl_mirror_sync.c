@@ -203,8 +203,7 @@ static struct kerr_why delete_copy(struct sync *s)
 /* Checks that each partition is named once, and was seen in its present leader epoch. */
 static struct kerr_why check_partitions(struct sync *s, bool must_lead)
 {
-	size_t n = (size_t)s->topic->n_partitions;
-	bool *is_named = memset(arena_must(s->r->arena, n + 1), 0, n);
+	bool *is_named = arena_must(s->r->arena, (size_t)s->topic->n_partitions + 1);
 
 	for (size_t i = 0; i < s->change->n_partitions; i++) {
 		const Weir__MirrorPartitionEnd *e = s->change->partitions[i];

@@ -71,7 +71,7 @@ static struct kerr_why index_orders(const struct target *x, const Weir__MirrorPa
 	const struct image_topic *t = x->topic;
 	size_t bytes = (size_t)t->n_partitions * sizeof(Weir__MirrorPartitionOrder *);
 
-	*out = memset(arena_must(x->r->arena, bytes + 1), 0, bytes);
+	*out = arena_must(x->r->arena, bytes + 1);
 	for (size_t i = 0; x->order != NULL && i < x->order->n_partitions; i++) {
 		const Weir__MirrorPartitionOrder *o = x->order->partitions[i];
 		const struct image_partition *p = image_partition(t, o->partition);
@@ -104,7 +104,6 @@ static bool take_order(const struct target *x, const Weir__MirrorPartitionOrder 
 		return has_gap;
 	to->has_truncation = true;
 	to->truncate_offset = o->truncate_offset;
-	to->truncate_epoch = o->truncate_epoch;
 	to->order_epoch = x->topic->partitions[o->partition].leader_epoch + 1;
 	to->gap_end = i64_max(o->gap_end, i64_min(to->gap_end, o->truncate_offset));
 	if (o->truncate_offset == 0)

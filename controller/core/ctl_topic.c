@@ -162,14 +162,18 @@ static struct kerr_why check_restored(struct ctl_result *r, const struct plan *p
 {
 	const Weir__RestoredTopic *m = plan->restored;
 	const struct image_topic *other;
+	const char *old;
 
 	if (!uuid_of(&m->id, id) || uuid_is_zero(*id) || m->n_holders != (size_t)plan->n ||
-	    m->epoch < 0 || m->epoch > INT32_MAX / 2)
+	    (m->n_copied_ends > 0 && m->n_copied_ends != m->n_holders) || m->epoch < 0 ||
+	    m->epoch > INT32_MAX / 2)
 		return WHY(KERR_INVALID_REQUEST, "A restored topic needs an id, an epoch, and the "
 						 "brokers that hold each partition.");
 	if ((other = image_topic_by_id(view(r), *id)) != NULL)
 		return WHY(KERR_TOPIC_ALREADY_EXISTS, "It was restored already, as '%.*s'.",
 			   (int)other->name.n, other->name.at);
+	if (m->n_copied_ends > 0 && (old = explain_old_node(r)) != NULL)
+		return WHY(KERR_UNSUPPORTED_VERSION, "The topic was a mirror's copy, and %s.", old);
 	for (int32_t i = 0; i < plan->n; i++)
 		if (first_isr(r, plan, i).n == 0)
 			return WHY(KERR_INVALID_REPLICA_ASSIGNMENT,
@@ -455,6 +459,11 @@ static void write_partitions(struct ctl_result *r, struct uuid topic, int32_t fr
 		m->leader = isr.v[0];
 		if (plan->restored)
 			m->leader_epoch = m->partition_epoch = plan->restored->epoch;
+		if (plan->restored && plan->restored->n_copied_ends > 0)
+			m->mirroring = mirroring_dup(
+				r,
+				&(struct image_mirroring){
+					.copied_end = i64_max(plan->restored->copied_ends[i], 0) });
 	}
 }
 

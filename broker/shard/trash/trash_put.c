@@ -127,6 +127,8 @@ static Weir__TrashEntry describe_replica(const struct partition *p, Weir__TrashR
 	e.epoch = i32_max(0, i32_max(p->replica.leader_epoch, p->replica.partition_epoch));
 	e.has_compacted = true;
 	e.compacted = p->conf.is_compacted;
+	e.has_copied_end = p->mirroring.was_copy;
+	e.copied_end = p->mirroring.is_copy ? INT64_MAX : p->mirroring.copied_end;
 	if (p->state != PARTITION_OPEN)
 		return e;
 	e.start = plog_start(p->log);

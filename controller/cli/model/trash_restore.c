@@ -82,6 +82,22 @@ static void add_partitions(const struct restore *r, Weir__CreateTopic *t)
 	m->id = uuid_bytes(&r->id);
 }
 
+/* In a topic that was a mirror's copy, the source's producers must not be taken for ours. */
+static void add_copied_ends(const struct restore *r, Weir__RestoredTopic *m)
+{
+	m->copied_ends = arena_must(&r->cli->mem, sizeof(*m->copied_ends) * (size_t)r->n);
+	for (int32_t i = 0; i < r->item->n_copies; i++) {
+		const Weir__TrashEntry *e = r->item->copies[i].entry;
+		int32_t p = e->partition;
+
+		if (!e->has_copied_end || p < 0 || p >= r->n || r->plans[p].n_holders == 0)
+			continue;
+		m->copied_ends[p] = i64_max(m->copied_ends[p],
+					    i64_min(e->copied_end, r->plans[p].holders[0].end));
+		m->n_copied_ends = (size_t)r->n;
+	}
+}
+
 static int create_topic(const struct restore *r, bool validate_only)
 {
 	Weir__CreateTopic topic = WEIR__CREATE_TOPIC__INIT, *topics[] = { &topic };
@@ -97,6 +113,7 @@ static int create_topic(const struct restore *r, bool validate_only)
 	topic.restored = &restored;
 	add_configs(r, &topic);
 	add_partitions(r, &topic);
+	add_copied_ends(r, &restored);
 	create.topics = topics;
 	create.n_topics = 1;
 	create.has_validate_only = create.has_timeout_ms = true;
