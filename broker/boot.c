@@ -26,6 +26,7 @@
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/tasks/disk_forecast.h"
 #include "broker/shard/dirs/space.h"
+#include "broker/shard/replication/follow.h"
 #include "broker/shard/trash/trash.h"
 #include "common/base/log.h"
 #include "common/env/tls.h"
@@ -116,7 +117,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	p->link = ctllink_new(b->shards[0]);
 	b->ctl->on_envelope = envelope_handle;
 	p->checkpoints = checkpoints_new(b);
-	p->space = space_new(b);
+	p->space = space_new(b, follow_report_space);
 	b->trash = trash_new(b);
 	b->disk_forecast = disk_forecast_new(b);
 	b->compacting = compacting_new(b);

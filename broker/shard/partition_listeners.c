@@ -84,6 +84,7 @@ const struct partition_listener partition_listeners[] = {
 	  .closed = stop_following },
 	{ .failed = report_offline, .freed = replica_report_free },
 	{ .freed = reconcile_free },
+	{ .dropped = copy_state_note_dropped },
 	{ .freed = partition_open_free },
 	{ .became_leader = start_coordinator,
 	  .lost_leadership = stop_coordinator,

@@ -67,7 +67,10 @@ static enum kerr check_partition(const struct image_topic *t, int32_t partition)
 {
 	enum kerr e = api_partition_known(t, partition, false);
 
-	return e == KERR_NONE && mirror_topic_is_read_only(t) ? KERR_READ_ONLY : e;
+	if (e != KERR_NONE || !mirror_topic_is_read_only(t))
+		return e;
+	return copy_state_is_switching(t->mirror->state) ? KERR_CONCURRENT_TRANSACTIONS
+							 : KERR_READ_ONLY;
 }
 
 /* False: one of them is not known here, or is read-only. */

@@ -2,6 +2,7 @@
  * One call per partition goes to the shard that owns it. */
 #include "broker/api/handlers.h"
 
+#include "broker/shard/partition/copy_state.h"
 #include "broker/shard/serve/append_at.h"
 #include "common/meta/mirrors.h"
 #include "common/meta/restoring.h"
@@ -56,8 +57,13 @@ static void route_partition(struct req *q, struct str name,
 	if (++w->n_partitions > PARTITIONS_MAX) {
 		e = KERR_INVALID_REQUEST;
 		slot->error_message = STR("a request may name at most 10000 partitions");
-	} else if (!e && !mirror_topic_is_read_only(topic) && /* its leader explains that */
-		   (topic_name_internal(name) ||
+	} else if (!e && mirror_topic_is_read_only(topic)) {
+		char why[VALIDATE_TEXT_MAX];
+
+		mirror_explain_read_only(topic, why, sizeof(why));
+		e = KERR_READ_ONLY;
+		slot->error_message = arena_str(&q->arena, str_of(why));
+	} else if (!e && (topic_name_internal(name) ||
 			  !restore_is_running(image_topic_config(topic, STR(RESTORE_CONFIG))))) {
 		e = KERR_POLICY_VIOLATION;
 		slot->error_message = STR("the topic is not being restored");

@@ -6,7 +6,6 @@
 #include <stdatomic.h>
 
 #include "broker/shard/dirs/dirs.h"
-#include "broker/shard/replication/follow.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 #include "common/base/log.h"
@@ -20,6 +19,7 @@
 struct wakeup { /* of a shard's fetchers */
 	struct nudge nudge;
 	struct shard *shard;
+	void (*changed)(struct shard *);
 };
 struct space {
 	struct broker *broker;
@@ -36,7 +36,7 @@ static void wake_fetchers(struct nudge *);
 static void look_work(struct job *);
 static void look_done(struct job *);
 
-struct space *space_new(struct broker *b)
+struct space *space_new(struct broker *b, void (*changed)(struct shard *))
 {
 	struct space *s = mem_alloc(sizeof(*s));
 
@@ -47,6 +47,7 @@ struct space *space_new(struct broker *b)
 	for (int i = 0; i < b->n_shards; i++) {
 		nudge_init(&s->wakeups[i].nudge, wake_fetchers);
 		s->wakeups[i].shard = b->shards[i];
+		s->wakeups[i].changed = changed;
 	}
 	return s;
 }
@@ -136,7 +137,9 @@ static void look_done(struct job *job)
 
 static void wake_fetchers(struct nudge *n)
 {
-	follow_report_space(CONTAINER_OF(n, struct wakeup, nudge)->shard);
+	struct wakeup *w = CONTAINER_OF(n, struct wakeup, nudge);
+
+	w->changed(w->shard);
 }
 
 static bool is_internal(const struct partition *p)

@@ -21,7 +21,8 @@
 
 struct partition;
 struct space;
-struct space *space_new(struct broker *);
+/* `changed` runs on each shard when a directory has become full, or has space again. */
+struct space *space_new(struct broker *, void (*changed)(struct shard *));
 void space_free(struct space *);
 void space_start(struct space *);
 void space_stop(struct space *);

@@ -9,6 +9,7 @@
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/partition/partition_write.h"
 #include "broker/shard/partition/persist.h"
 #include "common/base/log.h"
 #include "common/meta/mirrors.h"
@@ -79,8 +80,11 @@ static enum err read_done_order(struct partition *p, const char *dir)
 static enum err truncate_as_ordered(struct partition *p)
 {
 	struct reconcile *r = &p->reconcile;
-	enum err e = discard_ordered_end(p, p->mirroring.truncate_offset);
+	bool was_in_gap;
+	enum err e = discard_ordered_end(p, p->mirroring.truncate_offset, &was_in_gap);
 
+	if (!e && was_in_gap)
+		e = partition_write_empty_batch(p, p->mirroring.truncate_offset - 1);
 	r->checkpointed_high_watermark = i64_min(r->checkpointed_high_watermark, plog_end(p->log));
 	r->tombstones_removed_to = i64_min(r->tombstones_removed_to, plog_end(p->log));
 	checkpoints_hurry(p->shard->broker);
@@ -118,6 +122,20 @@ void copy_state_carry_out_order(struct partition *p)
 		postpone_order(p, e);
 	else
 		partition_fail(p, e);
+}
+
+/* Restored from the trash it is an ordinary topic, whose producers may have the source's ids. */
+void copy_state_note_dropped(struct partition *p)
+{
+	if (!p->trash || !p->mirroring.was_copy || p->state != PARTITION_OPEN ||
+	    plog_end(p->log) == 0)
+		return;
+	if (p->is_read_only && !copy_state_is_sealed(p)) {
+		p->producers.copied_end = plog_end(p->log);
+		p->producers.is_past_copy = false;
+	}
+	if (!partition_know_producers(p))
+		persist_producers(p, plog_end(p->log));
 }
 
 enum err copy_state_write_beside(const struct partition *p, const char *dir)

@@ -32,10 +32,18 @@ void copy_state_notify(struct partition *);
 bool copy_state_has_order(const struct partition *);
 /* The replica neither leads nor follows.  The order may have to wait, or the partition fail. */
 void copy_state_carry_out_order(struct partition *);
+void copy_state_note_dropped(struct partition *);
 /* A move takes the record of orders to the replica's new directory. */
 must_check enum err copy_state_write_beside(const struct partition *, const char *dir);
 
 /* Read-only, but its own producers' retries are recognized and their transactions end. */
 bool copy_state_is_sealed(const struct partition *);
+/* The topic is about to become writable, and an operator may hear that before this broker does: a
+ * client is told to retry. */
+static inline bool copy_state_is_switching(Weir__MirrorTopicState state)
+{
+	return state == WEIR__MIRROR_TOPIC_STATE__MIRROR_STOPPING ||
+	       state == WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILING_OVER;
+}
 /* For a client: why the partition is read-only. */
 void copy_state_explain(const struct partition *, char *out, size_t cap);

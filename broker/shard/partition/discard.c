@@ -1,6 +1,7 @@
 /* discard.c - see discard.h. */
 #include "broker/shard/partition/discard.h"
 
+#include "broker/log/holes.h"
 #include "broker/shard/base/agreement.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
@@ -149,12 +150,26 @@ enum err discard_whole_log(struct partition *p, int64_t offset, struct discard d
 	return e;
 }
 
-enum err discard_ordered_end(struct partition *p, int64_t offset)
+/* Neither a restart nor a follower would come to such an end. */
+static bool ends_in_gap(struct partition *p)
+{
+	int64_t end = plog_end(p->log);
+	struct plog_read last;
+
+	if (!plog_has_holes(p->log) || plog_start(p->log) == end ||
+	    plog_read(p->log, end - 1, end, 1, true, &last))
+		return false;
+	file_put(last.file);
+	return last.n == 0;
+}
+
+enum err discard_ordered_end(struct partition *p, int64_t offset, bool *was_in_gap)
 {
 	struct discard d = { DISCARD_MIRROR_ORDER, EVIDENCE_OPERATOR_ORDER };
 	int64_t start = plog_start(p->log), end = plog_end(p->log);
 	enum err e;
 
+	*was_in_gap = false;
 	if (offset >= end)
 		return ERR_OK;
 	if (decide(p, d) != DISCARD_TO_TRASH || offset < 0)
@@ -163,7 +178,8 @@ enum err discard_ordered_end(struct partition *p, int64_t offset)
 		return e;
 	e = offset <= start ? partition_restart(p, offset) : partition_truncate(p, offset);
 	log_discard(p, d, i64_max(start, plog_end(p->log)), end);
-	return e;
+	*was_in_gap = !e && plog_end(p->log) == offset && ends_in_gap(p);
+	return *was_in_gap ? partition_truncate(p, offset - 1) : e;
 }
 
 enum err discard_log_start(struct partition *p, int64_t offset, struct discard d)

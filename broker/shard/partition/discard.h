@@ -35,8 +35,9 @@ must_check enum err discard_log_end(struct partition *, int64_t offset, struct d
 /* Empties a follower's log, which then starts at `offset`. */
 must_check enum err discard_whole_log(struct partition *, int64_t offset, struct discard);
 /* A mirror's order: the log ends at or below `offset`, also if that is below its start.  These may
- * be the records' only copies, so it fails when their entry in the trash cannot be made. */
-must_check enum err discard_ordered_end(struct partition *, int64_t offset);
+ * be the records' only copies, so it fails when their entry in the trash cannot be made.
+ * *was_in_gap: no batch ends at `offset`, and the log now ends one before it, for an empty one. */
+must_check enum err discard_ordered_end(struct partition *, int64_t offset, bool *was_in_gap);
 /* Raises the log start; discard_old_segments removes the segments below it. */
 must_check enum err discard_log_start(struct partition *, int64_t offset, struct discard);
 /* Removes the segments below `bound` that retention or the log start has given up. */

@@ -11,11 +11,11 @@
 /* The replica must hear of every change of the log's ends before anything else asks it. */
 static void ends_moved(struct partition *p)
 {
-	partition_step(p, &(struct replica_event){
-				  .kind = REPLICA_EV_TRUNCATED,
-				  .now_ms = env_mono_ms(p->shard->env),
-				  .truncated = { plog_start(p->log), plog_end(p->log),
-						 p->mirroring.is_copy } });
+	partition_step(p,
+		       &(struct replica_event){ .kind = REPLICA_EV_TRUNCATED,
+						.now_ms = env_mono_ms(p->shard->env),
+						.truncated = { plog_start(p->log), plog_end(p->log),
+							       p->mirroring.is_copy } });
 	p->compacted_to = i64_min(p->compacted_to, plog_end(p->log));
 	PARTITION_NOTIFY(range_changed, p);
 	persist_epochs(p);

@@ -43,7 +43,7 @@ static bool has_gap(int64_t next, const struct plog_batch *v, int n)
 	return false;
 }
 
-enum err partition_write_as_leader(struct partition *p, const struct plog_batch *v, int n)
+enum err partition_write_new(struct partition *p, const struct plog_batch *v, int n)
 {
 	enum err e;
 
@@ -62,4 +62,28 @@ enum err partition_write_as_leader(struct partition *p, const struct plog_batch 
 						   .appended = { plog_end(p->log), -1, -1 } });
 	read_wake(p, READ_MOVED);
 	return ERR_OK;
+}
+
+enum err partition_write_own_batch(struct partition *p, uint8_t *at, size_t n, int64_t offset)
+{
+	struct plog_batch b = { .header = at, .body = at + BATCH_HEADER_BYTES };
+
+	batch_stamp(at, at, offset, epoch_cache_latest(&p->epochs));
+	if (batch_view(&b.view, at, (int64_t)n) != BATCH_OK)
+		return ERR_INVALID;
+	return partition_write_new(p, &b, 1);
+}
+
+enum err partition_write_empty_batch(struct partition *p, int64_t offset)
+{
+	struct batch empty = { .magic = 2,
+			       .base_timestamp_ms = -1,
+			       .max_timestamp_ms = -1,
+			       .producer_id = -1,
+			       .producer_epoch = -1,
+			       .base_sequence = -1 };
+	uint8_t at[BATCH_HEADER_BYTES] = { 0 };
+
+	batch_seal(at, &empty, at, 0);
+	return partition_write_own_batch(p, at, sizeof(at), offset);
 }

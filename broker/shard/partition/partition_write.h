@@ -10,5 +10,10 @@ struct partition;
 
 /* One writev into one segment; then the epochs and producers take note.  Gaps stay gaps. */
 must_check enum err partition_write_batches(struct partition *, const struct plog_batch *, int n);
-/* Leader: the same, and the replica and waiting fetches learn of the new log end. */
-must_check enum err partition_write_as_leader(struct partition *, const struct plog_batch *, int n);
+/* The same for batches that come from no leader: the replica and waiting fetches learn of them. */
+must_check enum err partition_write_new(struct partition *, const struct plog_batch *, int n);
+/* A batch that a copy makes itself; it gets `offset` and the log's last epoch. */
+must_check enum err partition_write_own_batch(struct partition *, uint8_t *at, size_t n,
+					      int64_t offset);
+/* A log can end only behind a batch: this one is like those that compaction has emptied. */
+must_check enum err partition_write_empty_batch(struct partition *, int64_t offset);

@@ -269,10 +269,11 @@ static enum kerr refuse_short(struct append_op *op)
 
 static enum kerr refuse_read_only(struct append_op *op, const struct partition *p)
 {
+	bool is_switching = copy_state_is_switching(p->copy.topic_state);
 	char why[VALIDATE_TEXT_MAX];
 
 	copy_state_explain(p, why, sizeof(why));
-	return explain(op, KERR_READ_ONLY, "%s", why);
+	return explain(op, is_switching ? KERR_LEADER_NOT_AVAILABLE : KERR_READ_ONLY, "%s", why);
 }
 
 /* Why, in words, with the numbers: for the reply's error_message. */

@@ -146,7 +146,8 @@ static void take_group(const struct partition *p, struct str *rest, struct write
 	int64_t bytes = 0, next = -1;
 	struct batch b;
 
-	for (g->n = 0; g->n < WRITE_GROUP_BATCHES && rest->n > 0 && bytes < WRITE_GROUP_BYTES; g->n++) {
+	for (g->n = 0; g->n < WRITE_GROUP_BATCHES && rest->n > 0 && bytes < WRITE_GROUP_BYTES;
+	     g->n++) {
 		(void)batch_view(&b, (const uint8_t *)rest->at, (int64_t)rest->n);
 		if (g->n > 0 && (b.base_offset != next ||
 				 batch_last_offset(&b) - g->v[0].view.base_offset > HOLE_WIDE))
@@ -169,7 +170,7 @@ static enum kerr write_batches(struct append_at_call *c, struct partition *p)
 
 	while (!e && rest.n > 0 && p->state == PARTITION_OPEN) {
 		take_group(p, &rest, &g);
-		e = partition_write_as_leader(p, g.v, g.n);
+		e = partition_write_new(p, g.v, g.n);
 	}
 	if (e && !partition_note_full(p, e))
 		partition_fail(p, e);

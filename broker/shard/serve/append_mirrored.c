@@ -72,24 +72,14 @@ enum mirrored_result mirrored_check_room(struct partition *p)
 	return MIRRORED_OK;
 }
 
-/* ---- batches that the source does not have --------------------------------------------------- */
-
-static enum err write_own_batch(struct partition *p, uint8_t *at, size_t n, int64_t offset)
-{
-	struct plog_batch b = { .header = at, .body = at + BATCH_HEADER_BYTES };
-
-	batch_stamp(at, at, offset, epoch_cache_latest(&p->epochs));
-	if (batch_view(&b.view, at, (int64_t)n) != BATCH_OK)
-		return ERR_INVALID;
-	return partition_write_as_leader(p, &b, 1);
-}
+/* ---- transactions whose end was not copied --------------------------------------------------- */
 
 static enum err write_abort(struct partition *p, const struct producer_entry *e)
 {
 	struct marker abort = { .coordinator_epoch = NO_COORDINATOR };
 	uint8_t at[MARKER_BYTES_MAX];
 	size_t n = marker_write(at, &abort, e->id, e->epoch, env_wall_ms(p->shard->env));
-	enum err err = write_own_batch(p, at, n, plog_end(p->log));
+	enum err err = partition_write_own_batch(p, at, n, plog_end(p->log));
 
 	if (!err)
 		log_warn("mirror", "aborted a transaction whose end was not copied",
@@ -118,21 +108,6 @@ static enum err abort_open(struct partition *p, int64_t limit)
 	return e;
 }
 
-/* A log can end only behind a batch: this one is like those that compaction has emptied. */
-static enum err write_empty_batch(struct partition *p, int64_t offset)
-{
-	struct batch empty = { .magic = 2,
-			       .base_timestamp_ms = -1,
-			       .max_timestamp_ms = -1,
-			       .producer_id = -1,
-			       .producer_epoch = -1,
-			       .base_sequence = -1 };
-	uint8_t at[BATCH_HEADER_BYTES] = { 0 };
-
-	batch_seal(at, &empty, at, 0);
-	return write_own_batch(p, at, sizeof(at), offset);
-}
-
 /* ---- the source's batches -------------------------------------------------------------------- */
 
 static enum err restart_empty_log(struct partition *p, int64_t offset)
@@ -152,7 +127,7 @@ static enum err write_straddling(struct partition *p, const struct group *g)
 	enum err e;
 
 	if ((e = restart_empty_log(p, g->v[0].view.base_offset)) ||
-	    (e = partition_write_as_leader(p, g->v, g->n)))
+	    (e = partition_write_new(p, g->v, g->n)))
 		return e;
 	return discard_log_start(p, start, why);
 }
@@ -166,7 +141,7 @@ static enum mirrored_result write_group(struct partition *p, const struct group 
 	if (first < end && persist_is_busy(p))
 		return MIRRORED_BUSY;
 	if (!e)
-		e = first < end ? write_straddling(p, g) : partition_write_as_leader(p, g->v, g->n);
+		e = first < end ? write_straddling(p, g) : partition_write_new(p, g->v, g->n);
 	if (e)
 		return judge_error(p, e);
 	copy_window_add(&p->copy.window, p->replica.high_watermark, end, g->bytes);
@@ -254,7 +229,7 @@ enum mirrored_result mirrored_skip_to(struct partition *p, int64_t source_log_st
 		return MIRRORED_OK;
 	}
 	if (!(e = abort_open(p, source_end)) && plog_end(p->log) < source_end)
-		e = write_empty_batch(p, source_end - 1);
+		e = partition_write_empty_batch(p, source_end - 1);
 	return judge_error(p, e);
 }
 
@@ -292,10 +267,9 @@ static int32_t find_failover_aborts(const struct partition *p)
 }
 
 /* The markers may use the reserve of a full disk, like a coordinator's. */
-enum mirrored_result mirrored_abort_open(struct partition *p,
-					 void (*each)(void *arg, int64_t producer_id,
-						      int64_t first_offset),
-					 void *arg)
+enum mirrored_result
+mirrored_abort_open(struct partition *p,
+		    void (*each)(void *arg, int64_t producer_id, int64_t first_offset), void *arg)
 {
 	enum mirrored_result result;
 

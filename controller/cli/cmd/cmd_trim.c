@@ -3,6 +3,7 @@
  * Each leader is asked for its own partitions (DeleteRecords), many at a time.  What will go
  * is counted first: it is what the confirmation is about. */
 #include "common/base/text.h"
+#include "common/meta/mirrors.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/commands.h"
@@ -23,7 +24,8 @@
 #define ASK_MS 10000
 #define RETRY_MS 250
 #define RETRY_FOR_MS 10000 /* several elections; a partition may have no leader for days */
-#define AT_A_TIME 200      /* partitions: their leader does nothing else meanwhile */
+#define WHY_MAX 512
+#define AT_A_TIME 200 /* partitions: their leader does nothing else meanwhile */
 enum { DELETE_VERSION = 2, OFFSETS_VERSION = 7, AS_CONSUMER = -1 };
 
 struct trim {
@@ -354,7 +356,12 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 {
 	struct cut *cuts = arena_must(&cli->mem, (size_t)t->topic->n_partitions * sizeof(*cuts));
 	int n = 0, code, purge_code = CLI_OK;
+	char why[WHY_MAX];
 
+	if (mirror_topic_is_read_only(t->topic)) {
+		mirror_explain_read_only(t->topic, why, sizeof(why));
+		return cli_fail(cli, CLI_FAILED, "%s", why);
+	}
 	for (int32_t p = 0; p < t->topic->n_partitions; p++)
 		if (t->partition < 0 || t->partition == p)
 			cuts[n++] =

@@ -93,7 +93,8 @@ TEST(responses_that_overlap_and_end_anywhere_give_each_batch_once)
 		for (int round = 0; round < 1000 && taken < BATCHES; round++) {
 			uint64_t from = prng_below(&r, taken + 1);
 			struct str rest = { (const char *)log + from * sizeof(log[0]),
-					    prng_below(&r, (BATCHES - from) * sizeof(log[0]) + 30) };
+					    prng_below(&r,
+						       (BATCHES - from) * sizeof(log[0]) + 30) };
 			enum copy_verdict v;
 			const char *fault;
 			struct batch b;
@@ -125,7 +126,8 @@ TEST(the_window_bounds_what_is_uncommitted_and_opens_when_that_is_committed)
 		prng_seed(&r, seed);
 		for (int step = 0; step < 400; step++) {
 			if (prng_below(&r, 40) == 0)
-				committed += (int64_t)prng_below(&r, (uint64_t)(end - committed + 1));
+				committed +=
+					(int64_t)prng_below(&r, (uint64_t)(end - committed + 1));
 			if (!copy_window_is_full(&w, committed))
 				copy_window_add(&w, committed, end++, 1 << 20);
 			EXPECT((end - committed) << 20 <= 2 * COPY_WINDOW_BYTES);
@@ -153,13 +155,15 @@ static bool truncate_follower(struct model_log *follower, const struct model_log
 {
 	for (int round = 0; round <= RECORDS; round++) {
 		int32_t last = epoch_cache_latest(&follower->epochs);
-		struct epoch_entry end = epoch_cache_end_in_copy(&leader->epochs, last, leader->end);
+		struct epoch_entry end =
+			epoch_cache_end_in_copy(&leader->epochs, last, leader->end);
 
 		if (last < 0 || (end.epoch == last && end.start_offset >= follower->end))
 			return true;
 		if (end.epoch == EPOCH_NONE)
 			return false;
-		follower->end = epoch_cache_truncation_point(&follower->epochs, end, 0, follower->end);
+		follower->end =
+			epoch_cache_truncation_point(&follower->epochs, end, 0, follower->end);
 		epoch_cache_truncate_end(&follower->epochs, follower->end);
 	}
 	return false;
