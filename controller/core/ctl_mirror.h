@@ -40,6 +40,8 @@ struct kerr_why admit_mirror_deletion(struct ctl_result *, struct mirror_deletio
 				      const struct image_topic *);
 void emit_mirror_deletions(struct ctl_result *, const struct mirror_deletions *);
 struct kerr_why check_mirror_growth(struct ctl_result *, struct str topic);
+/* Names a node that is too old for mirrors, and the way out; NULL: there is none. */
+const char *explain_old_node(struct ctl_result *);
 /* May a client change this config of the topic? */
 struct kerr_why check_mirror_config(struct ctl_result *, const struct image_topic *,
 				    struct str name);
@@ -67,5 +69,6 @@ Weir__MirrorTopicRecord *emit_mirror_state(struct ctl_result *, const struct ima
 void emit_mirroring(struct ctl_result *, const struct image_topic *, int32_t partition,
 		    const struct image_mirroring *to, int32_t min_epoch, const char *reason);
 Weir__PartitionMirroring *mirroring_dup(struct ctl_result *, const struct image_mirroring *);
+int32_t jump_epoch(int32_t seen); /* the leader epoch in which a copy ends */
 bool is_in_mirror(const struct image_topic *, const char *mirror);
 bool is_being_promoted(Weir__MirrorTopicState);
