@@ -49,6 +49,14 @@ static void stop_coordinator(struct partition *p, enum kerr e)
 	ASSERT(!p->coord);
 }
 
+static void stop_mirroring(struct partition *p, enum kerr e)
+{
+	(void)e;
+	if (p->mirror)
+		p->shard->mirror_hooks->leave(p);
+	ASSERT(!p->mirror);
+}
+
 /* A woken fetch finds its error itself. */
 static void wake_fetches(struct partition *p, enum kerr e)
 {
@@ -76,11 +84,13 @@ const struct partition_listener partition_listeners[] = {
 	  .closed = stop_following },
 	{ .failed = report_offline, .freed = replica_report_free },
 	{ .freed = reconcile_free },
+	{ .dropped = copy_state_note_dropped },
 	{ .freed = partition_open_free },
 	{ .became_leader = start_coordinator,
 	  .lost_leadership = stop_coordinator,
 	  .failed = stop_coordinator,
 	  .closed = stop_coordinator },
+	{ .lost_leadership = stop_mirroring, .failed = stop_mirroring, .closed = stop_mirroring },
 	{ .lost_leadership = delayed_produce_fail,
 	  .failed = delayed_produce_fail,
 	  .closed = delayed_produce_fail },

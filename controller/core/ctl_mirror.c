@@ -107,6 +107,12 @@ void emit_mirroring(struct ctl_result *r, const struct image_topic *t, int32_t p
 	emit(r, WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE)->partition_change = m;
 }
 
+/* Epochs have 32 bits: near their end the jump takes half of what is left. */
+int32_t jump_epoch(int32_t seen)
+{
+	return seen + i32_min(MIRROR_EPOCH_JUMP, (INT32_MAX - seen) / 2);
+}
+
 bool is_in_mirror(const struct image_topic *t, const char *mirror)
 {
 	return t->mirror != NULL && str_eq(t->mirror->mirror, str_of(mirror));
@@ -120,22 +126,27 @@ bool is_being_promoted(Weir__MirrorTopicState state)
 /* ---- checks ---------------------------------------------------------------------------------- */
 
 /* Once mirrors are in use, a voter that is down must not block a switch. */
-bool require_new_nodes(struct ctl_result *r)
+const char *explain_old_node(struct ctl_result *r)
 {
 	const struct image *im = r->ctl->image;
 
 	for (int32_t i = 0; i < im->n_brokers; i++)
-		if (!im->brokers[i]->knows_mirrors) {
-			refuse(r, KERR_UNSUPPORTED_VERSION,
-			       "broker %d is too old for mirrors: upgrade and start it first, or "
-			       "unregister it if it is gone",
-			       im->brokers[i]->id);
-			return false;
-		}
-	if (r->cmd->old_voter == NULL || mirrors_are_in_use(im))
-		return true;
-	refuse(r, KERR_UNSUPPORTED_VERSION, "%s", r->cmd->old_voter);
-	return false;
+		if (!im->brokers[i]->knows_mirrors)
+			return zprintf(
+				r,
+				"broker %d is too old for mirrors: upgrade and start it first, "
+				"or unregister it if it is gone",
+				im->brokers[i]->id);
+	return r->cmd->old_voter != NULL && !mirrors_are_in_use(im) ? r->cmd->old_voter : NULL;
+}
+
+bool require_new_nodes(struct ctl_result *r)
+{
+	const char *old = explain_old_node(r);
+
+	if (old != NULL)
+		refuse(r, KERR_UNSUPPORTED_VERSION, "%s", old);
+	return old == NULL;
 }
 
 bool require_mirror_name(struct ctl_result *r, const char *name)
@@ -202,6 +213,8 @@ static const char *find_fault(struct ctl_result *r, const Weir__MirrorRecord *m)
 			       "the source's options have more than %d bytes: give only the CA "
 			       "certificates that the source needs",
 			       MIRROR_OPTIONS_MAX);
+	if (mirror_lacks_options(m) && !m->is_paused && !m->is_ended)
+		return "it has lost the source's options: give them again (--source-config)";
 	if (!are_options(r, m->source_options))
 		return "the source's options are malformed";
 	if (str_of(m->topics).n > MIRROR_PATTERN_MAX || str_of(m->groups).n > MIRROR_PATTERN_MAX ||
@@ -245,7 +258,10 @@ static void take_fields(Weir__MirrorRecord *to, const Weir__MirrorRecord *from)
 	take_pattern(&to->topics, from->topics);
 	take_pattern(&to->excluded_topics, from->excluded_topics);
 	take_pattern(&to->groups, from->groups);
-	TAKE(source_options);
+	if (from->has_source_options) {
+		to->has_source_options = from->source_options.len > 0;
+		to->source_options = from->source_options;
+	}
 	TAKE(copies_acls);
 	TAKE(copies_quotas);
 	TAKE(follows_deletions);

@@ -71,7 +71,7 @@ static struct kerr_why index_orders(const struct target *x, const Weir__MirrorPa
 	const struct image_topic *t = x->topic;
 	size_t bytes = (size_t)t->n_partitions * sizeof(Weir__MirrorPartitionOrder *);
 
-	*out = memset(arena_must(x->r->arena, bytes + 1), 0, bytes);
+	*out = arena_must(x->r->arena, bytes + 1);
 	for (size_t i = 0; x->order != NULL && i < x->order->n_partitions; i++) {
 		const Weir__MirrorPartitionOrder *o = x->order->partitions[i];
 		const struct image_partition *p = image_partition(t, o->partition);
@@ -104,7 +104,6 @@ static bool take_order(const struct target *x, const Weir__MirrorPartitionOrder 
 		return has_gap;
 	to->has_truncation = true;
 	to->truncate_offset = o->truncate_offset;
-	to->truncate_epoch = o->truncate_epoch;
 	to->order_epoch = x->topic->partitions[o->partition].leader_epoch + 1;
 	to->gap_end = i64_max(o->gap_end, i64_min(to->gap_end, o->truncate_offset));
 	if (o->truncate_offset == 0)
@@ -216,8 +215,7 @@ static struct kerr_why fail_over_topic(const struct target *x)
 
 		to.is_copy = false;
 		if (t->partitions[i].mirroring.is_copy)
-			emit_mirroring(x->r, t, i, &to,
-				       t->partitions[i].leader_epoch + MIRROR_EPOCH_JUMP,
+			emit_mirroring(x->r, t, i, &to, jump_epoch(t->partitions[i].leader_epoch),
 				       "mirror: failover");
 	}
 	return fine;
@@ -353,6 +351,12 @@ static struct kerr_why alter_whole_mirror(struct target *x)
 
 	if (action == ACTION(SEAL) || action == ACTION(REJOIN))
 		return because(x->r, KERR_INVALID_REQUEST, "the request names no topic");
+	if (action == ACTION(RESUME) && mirror_lacks_options(x->mirror))
+		return because(
+			x->r, KERR_INVALID_REQUEST,
+			"mirror '%s' lost the source's credentials in a quorum recovery: run "
+			"`weir mirror alter %s --source-config FILE` first",
+			x->mirror->name, x->mirror->name);
 	begin_mirror_results(x->r, (size_t)im->n_topics);
 	for (int32_t i = 0; i < im->n_topics && why.code == KERR_NONE; i++)
 		if (is_in_mirror(x->topic = im->topics[i], x->request->mirror)) {
