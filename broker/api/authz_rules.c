@@ -54,6 +54,7 @@ static struct rule rule_of(const struct req *q)
 	case API_WEIR_APPEND:
 	case API_WEIR_COMPACTION:
 	case API_WEIR_MIRROR_STATUS:
+	case API_WEIR_MIRROR_OFFSETS:
 	case API_WEIR_CLIENTS:
 	case API_WEIR_STORAGE: return rule_of_data(q);
 	case API_OFFSET_COMMIT:
@@ -161,7 +162,11 @@ static struct rule rule_of_data(const struct req *q)
 			     .or_parts = ACL_ALTER);
 		RULE(.part = ON(DESCRIBE, TOPIC, "topics"), .answers = "topics",
 		     .or_parts = ACL_DESCRIBE);
-	case API_WEIR_MIRROR_STATUS:
+	case API_WEIR_MIRROR_OFFSETS: RULE(.whole = { CLUSTER(CLUSTER_ACTION) });
+	case API_WEIR_MIRROR_STATUS: /* a mirror's manager asks as a broker */
+		if (authz_allows(q, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_THE_CLUSTER))
+			break;
+		RULE(.whole = { CLUSTER(DESCRIBE) });
 	case API_WEIR_CLIENTS: RULE(.whole = { CLUSTER(DESCRIBE) });
 	case API_WEIR_STORAGE:
 		if (((const struct weir_storage_request *)q->in)->only_topics)

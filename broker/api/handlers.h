@@ -82,4 +82,5 @@ enum api_ret handle_weir_clients(struct req *);
 enum api_ret handle_weir_compaction(struct req *);
 enum api_ret handle_weir_control(struct req *);
 enum api_ret handle_weir_mirror_status(struct req *);
+enum api_ret handle_weir_mirror_offsets(struct req *);
 enum api_ret handle_weir_storage(struct req *);

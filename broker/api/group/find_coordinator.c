@@ -4,7 +4,8 @@
  * Nearly every consumer begins here, so this is where the coordinators' topics are made; and who
  * lost its coordinator a moment ago waits for the controller's word on the next
  * (metadata_hold.h). */
-#include "broker/api/forward.h"
+#include "broker/api/group/find_coordinator.h"
+
 #include "broker/api/handlers.h"
 #include "broker/api/data/metadata_hold.h"
 #include "broker/coord/txn/txns.h"
@@ -14,7 +15,6 @@
 #define CREATE_MS 10000
 enum { KEY_GROUP, KEY_TRANSACTION, KEY_SHARE };
 
-static enum api_ret create(struct req *, struct str home);
 static void created(struct forward *);
 static void add_config(struct req *, Weir__CreateTopic *, const char *name, struct str value);
 static void go(struct req *);
@@ -38,7 +38,7 @@ enum api_ret handle_find_coordinator(struct req *q)
 	struct str home = home_of(q);
 
 	if (!str_null(home) && !api_topic(q, home, (struct uuid){ { 0 } }))
-		return create(q, home);
+		return coordinator_topic_create(q, home, created);
 	if (metadata_hold(q, go))
 		return API_WAIT;
 	fill(q);
@@ -46,7 +46,8 @@ enum api_ret handle_find_coordinator(struct req *q)
 }
 
 /* Several brokers may ask at once: the controller makes it once. */
-static enum api_ret create(struct req *q, struct str home)
+enum api_ret coordinator_topic_create(struct req *q, struct str home,
+				      void (*answer)(struct forward *))
 {
 	const struct broker_conf *conf = q->shard->broker->conf;
 	bool is_txns = str_eq(home, TXN_TOPIC);
@@ -79,7 +80,7 @@ static enum api_ret create(struct req *q, struct str home)
 	m->timeout_ms = f->wait_ms;
 	f->call.is_look =
 		true; /* the fetches behind it must not wait for a controller that is away */
-	return forward_go(f, created);
+	return forward_go(f, answer);
 }
 
 static void add_config(struct req *q, Weir__CreateTopic *t, const char *name, struct str value)
@@ -92,16 +93,21 @@ static void add_config(struct req *q, Weir__CreateTopic *t, const char *name, st
 	t->configs[t->n_configs++] = c;
 }
 
-/* Whatever the controller said, the newest image tells whether the topic is there. */
-static void created(struct forward *f)
+void coordinator_topic_log_failure(struct forward *f, struct str home)
 {
 	const Weir__Response *r = forward_body(f, WEIR__RESPONSE__BODY_TOPICS);
 	int32_t code = r && r->topics->n_topics > 0 ? r->topics->topics[0]->code : f->call.code;
 
 	if (code != KERR_NONE && code != KERR_TOPIC_ALREADY_EXISTS)
 		log_warn("group", "the coordinators' internal topic cannot be created",
-			 F_STR("topic", home_of(f->q)), F_Z("error", kerr_name(code)),
+			 F_STR("topic", home), F_Z("error", kerr_name(code)),
 			 F_STR("message", f->call.message));
+}
+
+/* Whatever the controller said, the newest image tells whether the topic is there. */
+static void created(struct forward *f)
+{
+	coordinator_topic_log_failure(f, home_of(f->q));
 	fill(f->q);
 }
 

@@ -85,7 +85,7 @@ static void record(struct coord_change *c, const struct row *r)
 
 	coord_add_offset(c->group->at, &key,
 			 e->expires_ms < 0 ? OFFSET_RECORD_VERSION : OFFSET_RECORD_WITH_EXPIRY,
-			 r->is_removal ? NULL : &value);
+			 r->is_removal ? NULL : &value, e->is_local);
 }
 
 void coord_change_put(struct coord_change *c, struct str topic, int32_t partition,
@@ -109,18 +109,22 @@ void coord_change_remove(struct coord_change *c, struct str topic, int32_t parti
 
 /* A header is its key and its value, each behind its length as a zigzag varint. */
 void coord_add_offset(struct coord *c, const struct offset_record_key *key, int16_t version,
-		      const struct offset_record_value *value)
+		      const struct offset_record_value *value, bool is_local)
 {
 	enum { KEY = sizeof(TOPIC_ID_HEADER) - 1, ID = sizeof(struct uuid) };
-	uint8_t header[1 + KEY + 1 + ID] = { [0] = 2 * KEY, [1 + KEY] = 2 * ID };
+	enum { FIRST = 1 + KEY + 1 + ID, LOCAL = sizeof(LOCAL_HEADER) - 1 };
+	uint8_t header[FIRST + 1 + LOCAL + 1] = {
+		[0] = 2 * KEY, [1 + KEY] = 2 * ID, [FIRST] = 2 * LOCAL
+	};
 	struct record r = { 0 };
 
 	if (value && !uuid_is_zero(value->topic_id)) {
 		memcpy(header + 1, TOPIC_ID_HEADER, KEY);
 		memcpy(header + 1 + KEY + 1, value->topic_id.b, ID);
-		r.n_headers = 1;
+		memcpy(header + FIRST + 1, LOCAL_HEADER, LOCAL);
+		r.n_headers = is_local ? 2 : 1;
 		r.headers = header;
-		r.headers_end = header + sizeof(header);
+		r.headers_end = header + (is_local ? sizeof(header) : FIRST);
 	}
 	coord_add_record(c, &r, RECORD_OFFSET, &offset_record_key_schema, key, version,
 			 &offset_record_value_schema, value);

@@ -11,12 +11,13 @@
  * has a field for it, but lag monitors that read the topic, such as Burrow before late 2025, stop
  * at version 3, and only version 1 has a time of expiry. */
 #define TOPIC_ID_HEADER "topic-id"
+#define LOCAL_HEADER "local" /* without a value: offset_entry.is_local */
 
 struct offset_record_key;
 struct offset_record_value;
 /* coord_add for an offset; a topic id that is not zero goes into TOPIC_ID_HEADER. */
 void coord_add_offset(struct coord *, const struct offset_record_key *, int16_t version,
-		      const struct offset_record_value *);
+		      const struct offset_record_value *, bool is_local);
 
 /* At most n changes, whose topics and metadata are `texts` bytes. */
 struct coord_change *coord_change_new(struct coord_group *, int32_t n, size_t texts);

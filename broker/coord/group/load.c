@@ -27,6 +27,18 @@ static struct uuid read_topic_id(const struct record *r)
 	return id;
 }
 
+static bool has_local_header(const struct record *r)
+{
+	struct header_walk walk;
+	struct str key, value;
+
+	header_walk_init(&walk, r);
+	while (r->n_headers > 1 && header_walk_next(&walk, &key, &value))
+		if (str_eq(key, STR(LOCAL_HEADER)))
+			return true;
+	return false;
+}
+
 /* A record without an id, of an earlier release, is taken to be of the topic that has its name now;
  * rekey.c then records that id. */
 static void find_topic_id(const struct coord *c, const struct record *r, struct str name,
@@ -68,6 +80,7 @@ static bool take_offset(struct coord *c, struct reader *key, const struct record
 				   .committed_ms = v.commit_timestamp,
 				   .expires_ms = v.expire_timestamp,
 				   .topic_id = v.topic_id,
+				   .is_local = has_local_header(r),
 				   .metadata = v.metadata };
 	find_topic_id(c, r, k.topic, &e);
 	coord_change_take(c, k.group, k.topic, k.partition, &e, r->offset, producer_id);

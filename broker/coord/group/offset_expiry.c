@@ -2,13 +2,17 @@
  *
  * Retention counts from when the last member left, or from the commit if that was later or the
  * group never had members.  Offsets of topics that a live group reads never expire.  The hidden
- * offsets of a deleted topic expire by their own time, and do not keep their group. */
+ * offsets of a deleted topic expire by their own time, and do not keep their group.
+ *
+ * A mirror's copied offsets are kept while the topic is read-only, however long the source is out of
+ * reach, and their retention counts from the switch. */
 #include "broker/coord/group/commits.h"
 #include "broker/core/group/offsets_rekey.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 #include "common/base/log.h"
+#include "common/meta/mirrors.h"
 
 struct sweep {
 	int64_t now_ms, retention_ms;
@@ -109,5 +113,12 @@ void coord_expire_start(struct coord *c)
 int64_t coord_expires_ms(const struct coord_group *g, const struct offset_entry *e,
 			 int64_t retention_ms)
 {
-	return add_retention(e, g->type->get_retention_start_ms(g), retention_ms);
+	const struct image *image = g->at->p->shard->image;
+	const struct image_topic *t = image->mirrors ? image_topic_by_id(image, e->topic_id) : NULL;
+	int64_t since_ms = g->type->get_retention_start_ms(g);
+
+	if (t && t->mirror && !e->is_local)
+		since_ms = mirror_topic_is_read_only(t) ? INT64_MAX
+							: i64_max(since_ms, t->mirror->since_ms);
+	return add_retention(e, since_ms, retention_ms);
 }

@@ -187,6 +187,7 @@ static void commit(struct coord *c, struct coord_request *a)
 						 .committed_ms = env_wall_ms(c->env),
 						 .expires_ms = -1,
 						 .topic_id = known->id,
+						 .is_local = known->partitions[0].mirroring.is_copy,
 						 .metadata = str_null(p->committed_metadata)
 								     ? STR("")
 								     : p->committed_metadata });

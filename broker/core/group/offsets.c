@@ -105,6 +105,7 @@ void offsets_put(struct offsets *o, struct str name, int32_t partition,
 	to->log_end = e->log_end;
 	to->topic_id = e->topic_id;
 	to->is_id_assumed = e->is_id_assumed;
+	to->is_local = e->is_local;
 	set_metadata(to, e->metadata);
 	p->n += is_new;
 	t->n += is_new;

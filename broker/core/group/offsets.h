@@ -16,6 +16,7 @@ struct offset_entry {
 	int64_t log_end;       /* where its record ends in the log: the later record wins */
 	struct uuid topic_id;  /* zero: unknown */
 	bool is_id_assumed;    /* its record has no id: this one is of the topic with that name */
+	bool is_local;         /* committed in this cluster while the topic was a mirror's copy */
 	struct str metadata;   /* never null; owned */
 	struct commit_rate pace;      /* kept by offsets_put */
 };

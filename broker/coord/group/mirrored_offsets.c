@@ -1,0 +1,238 @@
+/* mirrored_offsets.c - only changes are written, and never for a group with members.  This shard's
+ * image fences the manager, so a request that arrives after a switch changes nothing. */
+#include "broker/coord/group/mirrored_offsets.h"
+
+#include "broker/coord/group/commits.h"
+#include "broker/core/group/offsets_rekey.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/partition.h"
+#include "common/meta/mirrors.h"
+#include "kafka/weir_mirror_offsets.h"
+
+struct storing {
+	struct coord *coord;
+	struct coord_request *request;
+	const struct weir_mirror_offsets_request *in;
+	int32_t n_pending;
+};
+/* The write of one group.  `handle` only leads back here from the outcome. */
+struct group_write {
+	struct coord_request handle;
+	struct storing *storing;
+	int16_t *error_code;
+};
+
+static void end_write(struct storing *s)
+{
+	if (--s->n_pending == 0)
+		coord_respond(s->request, KERR_NONE);
+}
+
+static void on_written(struct coord_request *handle, enum kerr e)
+{
+	struct group_write *w = CONTAINER_OF(handle, struct group_write, handle);
+
+	if (e != KERR_NONE)
+		*w->error_code = (int16_t)e;
+	end_write(w->storing);
+}
+
+static void start_write(struct storing *s, struct coord_change *change, int16_t *error_code)
+{
+	struct group_write *w = arena_must(s->request->arena, sizeof(*w));
+
+	w->storing = s;
+	w->error_code = error_code;
+	s->n_pending++;
+	coord_change_go(change, &w->handle, on_written);
+}
+
+/* NULL: the manager's view of the topic is not this broker's. */
+static const struct image_topic *find_copy(const struct storing *s, struct uuid id,
+					   int64_t generation)
+{
+	const struct image_topic *t = image_topic_by_id(s->coord->p->shard->image, id);
+
+	return t && mirror_topic_is_read_only(t) && t->mirror->generation == generation &&
+			       str_eq(t->mirror->mirror, s->in->mirror)
+		       ? t
+		       : NULL;
+}
+
+static bool has_members(const struct coord_group *g)
+{
+	return !g->type->is_empty(g) || g->type->describe(g).has_pending_members;
+}
+
+/* While a write is in flight, the offsets in memory do not show what the log will hold. */
+static bool is_busy(struct coord_group *g)
+{
+	return !coord_rekey_group(g) || g->n_writes > 0;
+}
+
+/* Returns false if nothing is to be written. */
+static bool make_entry(const struct coord *c, const struct offset_entry *have,
+		       const struct weir_mirror_offsets_request_offset *o, struct offset_entry *out)
+{
+	int64_t now_ms = env_wall_ms(c->env);
+	bool is_copied = have && !have->is_local && have->expires_ms < 0;
+
+	if (o->offset < 0) {
+		if (!is_copied)
+			return false;
+		*out = *have;
+		out->expires_ms = now_ms + c->p->shard->retention.v[RETENTION_OFFSETS_MINUTES] * 60000;
+		return true;
+	}
+	if (is_copied && have->offset == o->offset && str_eq(have->metadata, o->metadata))
+		return false;
+	/* The group has moved here before its topic: the source has only its old position. */
+	if (have && have->is_local && have->offset >= o->offset && !o->has_moved)
+		return false;
+	*out = (struct offset_entry){ .offset = o->offset,
+				      .leader_epoch = o->leader_epoch,
+				      .committed_ms = now_ms,
+				      .expires_ms = -1,
+				      .topic_id = o->topic_id,
+				      .metadata = o->metadata };
+	return true;
+}
+
+static void store_group(struct storing *s, const struct weir_mirror_offsets_request_group *in,
+			int16_t *error_code)
+{
+	struct coord_group *g = coord_group(s->coord, in->group_id);
+	const struct image_topic **topics;
+	struct offset_entry *entries;
+	struct coord_change *change;
+	size_t texts = 0;
+	int32_t n = 0;
+
+	if (g && (has_members(g) || is_busy(g))) {
+		*error_code = has_members(g) ? KERR_NON_EMPTY_GROUP : KERR_UNSTABLE_OFFSET_COMMIT;
+		return;
+	}
+	topics = mem_alloc(sizeof(const struct image_topic *) * (size_t)(in->n_offsets + 1));
+	entries = mem_alloc(sizeof(*entries) * (size_t)(in->n_offsets + 1));
+	for (int32_t i = 0; i < in->n_offsets; i++) {
+		const struct weir_mirror_offsets_request_offset *o = &in->offsets[i];
+		const struct image_topic *t = find_copy(s, o->topic_id, o->generation);
+
+		if (!t || o->partition < 0 || o->partition >= t->n_partitions) {
+			*error_code = KERR_INVALID_UPDATE_VERSION;
+			continue;
+		}
+		if (!make_entry(s->coord, g ? offsets_of_topic(&g->offsets, t, o->partition) : NULL,
+				o, &entries[n]))
+			continue;
+		entries[n].partition = o->partition;
+		texts += t->name.n + entries[n].metadata.n;
+		topics[n++] = t;
+	}
+	if (n > 0) {
+		change = coord_change_new(coord_group_make(s->coord, in->group_id), n, texts);
+		for (int32_t i = 0; i < n; i++)
+			coord_change_put(change, coord_change_text(change, topics[i]->name),
+					 entries[i].partition, &entries[i]);
+		start_write(s, change, error_code);
+	}
+	mem_free(entries);
+	mem_free((void *)topics);
+}
+
+/* Returns how many of the group's offsets lie beyond their limit; with a change it lowers them. */
+static int32_t lower_offsets(const struct coord_group *g, const struct strmap *limits,
+			     struct coord_change *change, size_t *texts)
+{
+	int32_t n = 0;
+
+	STRMAP_FOR (slot, &g->offsets.topics) {
+		const struct offsets_topic *t = slot->value;
+		const struct weir_mirror_offsets_request_limit *l = strmap_find(limits, t->name);
+
+		if (!l)
+			continue;
+		OFFSETS_FOR (e, t) {
+			struct offset_entry lowered = *e;
+
+			if (!uuid_eq(e->topic_id, l->topic_id) || e->partition >= l->n_ends ||
+			    e->offset <= l->ends[e->partition])
+				continue;
+			n++;
+			*texts += t->name.n + e->metadata.n;
+			lowered.offset = l->ends[e->partition];
+			lowered.leader_epoch = -1;
+			if (change)
+				coord_change_put(change, coord_change_text(change, t->name),
+						 e->partition, &lowered);
+		}
+	}
+	return n;
+}
+
+static void apply_limits(struct storing *s, int16_t *error_code)
+{
+	struct group_coord *groups = groups_of(s->coord);
+	struct strmap limits;
+
+	strmap_init(&limits, groups->by_id.seed);
+	for (int32_t i = 0; i < s->in->n_limits; i++) {
+		struct weir_mirror_offsets_request_limit *l = &s->in->limits[i];
+		const struct image_topic *t = find_copy(s, l->topic_id, l->generation);
+
+		if (t)
+			strmap_put(&limits, t->name, l);
+		else
+			*error_code = KERR_INVALID_UPDATE_VERSION;
+	}
+	/* Writes take effect when they are committed, so the map does not change in the walk. */
+	STRMAP_FOR (slot, &groups->by_id) {
+		struct coord_group *g = slot->value;
+		struct coord_change *change;
+		size_t texts = 0;
+		int32_t n = lower_offsets(g, &limits, NULL, &texts);
+
+		if (n == 0 || has_members(g))
+			continue;
+		if (is_busy(g)) {
+			*error_code = KERR_UNSTABLE_OFFSET_COMMIT;
+			continue;
+		}
+		change = coord_change_new(g, n, texts);
+		(void)lower_offsets(g, &limits, change, &texts);
+		start_write(s, change, error_code);
+	}
+	strmap_fini(&limits);
+}
+
+void coord_store_mirrored(struct coord *c, struct coord_request *a)
+{
+	const struct weir_mirror_offsets_request *in = a->in;
+	struct weir_mirror_offsets_response *out = a->out;
+	const struct image *image = c->p->shard->image;
+	const struct image_topic *home = image_topic_by_id(image, a->topic_id);
+	struct storing *s;
+
+	if (c->load_end >= 0 && c->p->replica.high_watermark < c->load_end) {
+		coord_wait(c, a);
+		return;
+	}
+	if (!home || !mirror_find(image, in->mirror) ||
+	    mirror_find_manager(image, in->mirror) != in->manager) {
+		coord_respond(a, KERR_INVALID_UPDATE_VERSION);
+		return;
+	}
+	s = arena_must(a->arena, sizeof(*s));
+	*s = (struct storing){ c, a, in, 1 };
+	out->groups = schema_new(&weir_mirror_offsets_response_group_schema, a->arena, in->n_groups);
+	out->n_groups = in->n_groups;
+	for (int32_t i = 0; i < in->n_groups; i++) {
+		if (coord_partition_of(in->groups[i].group_id, home->n_partitions) != a->partition)
+			out->groups[i].error_code = KERR_NOT_COORDINATOR;
+		else
+			store_group(s, &in->groups[i], &out->groups[i].error_code);
+	}
+	if (in->n_limits > 0)
+		apply_limits(s, &out->error_code);
+	end_write(s);
+}

@@ -1,0 +1,67 @@
+/* round.h - one round of the tasks that copy offsets and switch topics.
+ *
+ *   groups.c     reads the source's groups, and finds the offsets that are due
+ *   switches.c   confirms their topics at the source, and asks the leaders here for their ends
+ *   offsets.c    sends the clamped offsets to the coordinators
+ *   switches.c   reads the source's ends, and takes each switch a step further
+ *
+ * A failover's round has the same steps without the source. */
+#pragma once
+#include "broker/mirror/core/group_offsets.h"
+#include "broker/mirror/manager/task.h"
+
+struct source_group {
+	struct mirror_offsets offsets;
+	bool is_listed;      /* in this round */
+	bool has_members;    /* at the source */
+	bool is_gone;        /* from the source: its offsets here are left to expire */
+	bool is_used_here;   /* it had members here when its offsets were last sent */
+	int64_t resend_ms;   /* when all are sent again, in case they were changed here */
+	struct str id;
+};
+struct round_topic {
+	const struct image_topic *copy;
+	uint64_t version;  /* changes with its generation, and when its log is truncated */
+	bool is_switching; /* this round takes its switch further */
+	bool is_needed;    /* it is in the round's list */
+	bool is_confirmed; /* the source still had it after the offsets were read */
+	bool has_source_partitions; /* as many as the source has */
+	int32_t n_unstored;         /* offsets that are due */
+	bool is_limited;            /* no offset here lies beyond its ends */
+	struct str moving_group;
+	struct switch_partition *partitions;
+	int32_t *source_leaders;
+};
+struct mirror_round {
+	struct round_topic **by_index; /* as in the image's topics_by_id; NULL: not met yet */
+	struct task_list topics; /* round_topic: with due offsets, or switching */
+	struct task_list source_queues, local_queues; /* of source_group, by coordinator */
+	struct task_list limited;                     /* round_topic */
+	const char *offsets_problem;
+	bool is_failover;
+	bool reads_groups; /* of the source */
+	int32_t n_promoting;
+};
+
+/* ---- round.c */
+struct round_topic *round_get_topic(struct mirror_task *, const struct image_topic *copy);
+struct round_topic *round_find_topic(const struct mirror_task *, struct uuid id); /* if needed */
+struct round_topic *round_find_named(const struct mirror_task *, struct str name);
+void round_need_topic(struct mirror_task *, struct round_topic *);
+/* Whether this round sends the offset, provided that it learns the partition's end. */
+bool round_sends_offset(const struct mirror_task *, const struct round_topic *,
+			const struct mirror_offset *);
+/* Queues the group for its coordinator here. */
+void round_queue_group(struct mirror_task *, struct source_group *);
+
+/* ---- groups.c */
+mirror_step groups_list_brokers, groups_list, groups_find_unlisted, groups_fetch_offsets;
+mirror_step groups_queue_clamped; /* for a failover, instead of the others */
+void groups_free(struct mirror_manager *);
+
+/* ---- offsets.c */
+mirror_step offsets_store, offsets_limit;
+
+/* ---- switches.c */
+extern mirror_step *const mirror_offset_steps[], *const mirror_failover_steps[];
+void switches_free(struct mirror_manager *);

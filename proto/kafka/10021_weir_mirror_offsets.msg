@@ -1,0 +1,33 @@
+# Weir's own: a mirror's manager stores offsets of the source's groups at the coordinator of one
+# partition of __consumer_offsets. Never advertised. Nothing is changed for a topic that is writable
+# or not in the generation given. An offset of -1 lets the stored one expire; has_moved: the source's
+# offset has just changed. `limits` lowers the offsets of every group to the ends, by partition.
+api 10021 WeirMirrorOffsets versions 0-0 flexible 0+ advertise none
+request {
+	mirror str
+	manager i32
+	partition i32
+	groups [] {
+		group_id str
+		offsets [] {
+			topic_id uuid
+			generation i64
+			partition i32
+			offset i64
+			leader_epoch i32
+			metadata str
+			has_moved bool
+		}
+	}
+	limits [] {
+		topic_id uuid
+		generation i64
+		ends [] i64
+	}
+}
+response {
+	error_code i16
+	groups [] {
+		error_code i16
+	}
+}
