@@ -23,6 +23,7 @@
 #include "broker/http/offset_reset.h"
 #include "broker/http/offsets.h"
 #include "broker/http/search.h"
+#include "broker/http/mirror_list.h"
 #include "broker/http/storage.h"
 #include "broker/http/transactions.h"
 #include "common/base/text.h"
@@ -256,6 +257,7 @@ static const struct route {
 	{ "/v1/events", OF_CLUSTER, cluster_answer_events },
 	{ "/v1/groups", FILTERED, groups_answer },
 	{ "/v1/brokers", OF_CLUSTER, storage_get_brokers },
+	{ "/v1/mirrors", OF_CLUSTER, mirror_list_get },
 	{ "/v1/topics", OF_RESOURCE, storage_get_topics },
 	{ "/v1/topic", OF_RESOURCE, storage_get_topic },
 	{ "/v1/offsets", OF_RESOURCE, offsets_get },
@@ -342,7 +344,7 @@ static void asked(void *arg, struct http_ask *a)
 		http_say(a, 404,
 			 "unknown path; the paths are " CONSOLE_PATHS
 			 ", /metrics/detail, /v1/brokers, /v1/topics, /v1/topic, /v1/offsets, "
-			 "/v1/epochs, "
+			 "/v1/epochs, /v1/mirrors, "
 			 "/v1/messages, /v1/search, /v1/groups, /v1/group, /v1/reset-preview, "
 			 "/v1/transactions, /v1/configs, /v1/users, /v1/acls and /v1/quotas");
 	else

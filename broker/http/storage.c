@@ -4,6 +4,7 @@
 #include "broker/api/security/visibility.h"
 #include "broker/client/authz.h"
 #include "common/meta/census.h"
+#include "common/meta/mirrors.h"
 #include "common/meta/topic_conf.h"
 #include "common/web/json_write.h"
 #include "kafka/apis.h"
@@ -132,6 +133,8 @@ static void put_topic(struct json *j, const struct web_request *v, const struct 
 	json_i64(j, "bytes_in", u->bytes_in);
 	json_i64(j, "records_in", u->records_in);
 	json_i64(j, "bytes_out", u->bytes_out);
+	if (mirror_topic_is_read_only(t))
+		json_str(j, "read_only_in", t->mirror->mirror);
 	put_retention(j, v, t);
 }
 

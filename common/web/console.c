@@ -24,6 +24,7 @@
 	SCRIPT(X, message)                                                                         \
 	SCRIPT(X, messages)                                                                        \
 	SCRIPT(X, metadata_log)                                                                    \
+	SCRIPT(X, mirrors)                                                                         \
 	SCRIPT(X, overview)                                                                        \
 	SCRIPT(X, partition)                                                                       \
 	SCRIPT(X, reset)                                                                           \

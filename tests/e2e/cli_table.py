@@ -99,6 +99,8 @@ CHANGES = (
 ELSEWHERE = {"profile show", "quorum recover", "storage adopt", "partitions resolve",
              "backup create", "backup list", "backup verify", "backup restore",
              "chaos run", "chaos check", "bench produce", "bench consume", "bench latency",    # chaos_run.py, bench.py
+             *(f"mirror {verb}" for verb in ("list", "describe", "create", "alter", "pause", "resume", "verify", "promote",
+                                             "failover", "reverse", "delete")),    # cli_mirror.py has a second cluster
              "profile list", "profile describe", "profile delete"}    # profiles.py has a state directory of its own
 
 

@@ -188,7 +188,7 @@ def a_user_sees_what_the_acls_allow_and_nothing_else():
         alice, admin = {"login": "alice:sesame-1234"}, {"login": "admin:" + c.client()["sasl.password"]}
         lists = ("/v1/cluster?visible=true", "/v1/topics", "/v1/groups?visible=true", "/v1/transactions")
         of_cluster = ("/v1/cluster", "/v1/groups", "/v1/partitions?visible=true", "/v1/brokers", "/v1/users", "/v1/acls", "/v1/quotas",
-                      "/v1/configs?broker=1")
+                      "/v1/configs?broker=1", "/v1/mirrors")
 
         def of_topic(name):
             return [f"/v1/{path}?topic={name}&ranges=0:0-1" for path in ("topic", "offsets", "search", "configs")]

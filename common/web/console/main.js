@@ -4,6 +4,7 @@ import { get, isRefusal, session, sleep } from "/console/api.js";
 import { showBrokers } from "/console/brokers.js";
 import { $, copy, el, pair, patch } from "/console/dom.js";
 import { showGroups } from "/console/groups.js";
+import { showMirrors } from "/console/mirrors.js";
 import { closeOverview, showOverview, updateOverview } from "/console/overview.js";
 import { showTopics } from "/console/topics.js";
 import { showTransactions } from "/console/transactions.js";
@@ -15,6 +16,7 @@ const SECTIONS = [
 	{ path: "topics", title: "Topics", show: showTopics },
 	{ path: "groups", title: "Groups", show: showGroups },
 	{ path: "transactions", title: "Transactions", show: showTransactions },
+	{ path: "mirrors", title: "Mirrors", show: showMirrors, needsCluster: true },
 	{ path: "brokers", title: "Brokers", show: showBrokers, needsCluster: true },
 	{ path: "access", title: "Access", show: showAccess, needsCluster: true },
 ];

@@ -40,7 +40,7 @@ function showList(view) {
 		empty: session.cluster.limited ? "Your ACLs allow no topic." : "There are no topics yet: weir topics create NAME",
 		columns: [
 			{ title: "Topic", className: "name", value: (t) => `${Number(isInternal(t))} ${t.name}`,
-				cell: (t) => [topicLink(t.name), isInternal(t) && badge("internal")] },
+				cell: (t) => [topicLink(t.name), isInternal(t) && badge("internal"), t.read_only_in && badge("read-only")] },
 			numberColumn("Partitions", "partition_count"),
 			numberColumn("Replicas", "replication_factor"),
 			{ ...numberColumn("Size", "bytes"), cell: describeSize },
@@ -86,7 +86,8 @@ function showSummary(view, topic) {
 	view.poll("topic", { topic }, (t) => {
 		addRates(t, t);
 		patch(stats, [stat("Partitions", count(t.partition_count)), stat("Replicas", t.replication_factor), stat("Size", describeSize(t)),
-			stat("With all replicas", size(t.disk_bytes)), stat("Retention", describeRetention(t)), stat("Health", healthBadge(t))]);
+			stat("With all replicas", size(t.disk_bytes)), stat("Retention", describeRetention(t)), stat("Health", healthBadge(t)),
+			t.read_only_in && stat("Read-only in mirror", link(t.read_only_in, href(["mirrors", t.read_only_in])))]);
 		patch(charts, [chart("Records in", `topic records_in ${topic}`, t.records_in_rate, perSecond),
 			chart("Produced", `topic bytes_in ${topic}`, t.bytes_in_rate, bytesPerSecond),
 			chart("Consumed", `topic bytes_out ${topic}`, t.bytes_out_rate, bytesPerSecond)]);

@@ -1,5 +1,6 @@
 /* cmd_topics.c - weir topics list and describe. */
 #include "common/base/text.h"
+#include "common/meta/mirrors.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/compat/kafka_layout.h"
@@ -35,11 +36,24 @@ static void topic_row(struct out *o, const struct view *v, const struct image_to
 	else
 		out_none(o);
 	out_z(o, id);
+	if (mirror_topic_is_read_only(t))
+		out_cell(o, arena_printf(&o->cli->mem, "mirror %s", t->mirror->mirror.at).at,
+			 "true");
+	else
+		out_cell(o, "-", "false");
+}
+
+static bool has_read_only_topic(const struct image *image)
+{
+	for (int32_t i = 0; i < image->n_topics; i++)
+		if (mirror_topic_is_read_only(image->topics[i]))
+			return true;
+	return false;
 }
 
 static int cmd_topics_list(struct cli *cli)
 {
-	static const struct out_column columns[] = {
+	struct out_column columns[] = {
 		{ "TOPIC", "topic", OUT_LEFT },
 		{ "PARTITIONS", "partitions", OUT_RIGHT },
 		{ "RF", "replication_factor", OUT_RIGHT },
@@ -48,6 +62,7 @@ static int cmd_topics_list(struct cli *cli)
 		{ "OFFLINE", "offline", OUT_RIGHT },
 		{ "CONFIGS", "configs", OUT_RIGHT },
 		{ "ID", "id", OUT_WIDE },
+		{ "READ-ONLY", "read_only", OUT_WIDE },
 	};
 	struct view_walk w;
 	struct view v;
@@ -58,6 +73,8 @@ static int cmd_topics_list(struct cli *cli)
 		goto out;
 	if (cli->format == FORMAT_KAFKA)
 		cli->format = FORMAT_NAME; /* as kafka-topics --list has it */
+	if (has_read_only_topic(v.image))
+		columns[ARRAY_LEN(columns) - 1].how = OUT_LEFT;
 	out_begin(&o, cli, "TopicList", columns, ARRAY_LEN(columns));
 	view_walk_init(&w, &v, cli->args, cli->n_args);
 	while (view_walk_topic(&w))
@@ -183,6 +200,9 @@ static void print_topic(const struct described *d, const struct image_topic *t, 
 			printf("   %.*s=%.*s", (int)t->configs[i].name.n, t->configs[i].name.at,
 			       (int)t->configs[i].value.n, t->configs[i].value.at);
 	putchar('\n');
+	if (mirror_topic_is_read_only(t))
+		printf("read-only: %s in mirror %s\n", mirror_state_name(t->mirror->state),
+		       t->mirror->mirror.at);
 	out_begin(&o, d->cli, "Topic", columns, ARRAY_LEN(columns));
 	for (int32_t p = 0; p < t->n_partitions; p++) {
 		const struct image_partition *one = &t->partitions[p];
@@ -239,6 +259,8 @@ static void json_topic(struct json *j, const struct described *d, const struct i
 		json_i64(j, "min_insync_replicas", census_min_isr(d->view->image, t));
 	else
 		json_str(j, "min_insync_replicas", (struct str){ 0 });
+	json_bool(j, "read_only", mirror_topic_is_read_only(t));
+	json_str(j, "mirror", t->mirror ? t->mirror->mirror : (struct str){ 0 });
 	json_object(j, "configs");
 	for (int32_t i = 0; i < t->n_configs; i++)
 		json_str(j, cli_z(d->cli, t->configs[i].name), t->configs[i].value);
@@ -337,7 +359,8 @@ const struct cmd topics_commands[] = {
 	  "list topics with their partition count and replication factor", NULL,
 	  "weir topics list -o name",
 	  .json = "TopicList[topic:str partitions:int replication_factor:int "
-		  "min_insync_replicas:int? under_replicated:int offline:int configs:int? id:str]",
+		  "min_insync_replicas:int? under_replicated:int offline:int configs:int? id:str "
+		  "read_only:bool]",
 	  .complete = COMPLETE_TOPICS, .can_watch = true, .has_kafka = true,
 	  .run = cmd_topics_list },
 	{ "topics describe", "[TOPIC...]", 0, CLI_ARGS_MAX,
@@ -345,7 +368,8 @@ const struct cmd topics_commands[] = {
 	  "Each replica reports its own offsets; `-` marks a replica that did not respond.",
 	  "weir topics describe orders\nweir topics describe -o kafka",
 	  .json = "TopicDescriptions[topic:str id:str replication_factor:int "
-		  "min_insync_replicas:int? configs:<str> partitions:[{partition:int leader:int "
+		  "min_insync_replicas:int? read_only:bool mirror:str? configs:<str> "
+		  "partitions:[{partition:int leader:int "
 		  "leader_epoch:int partition_epoch:int replicas:[int] isr:[int] elr:[int] "
 		  "last_known_elr:[int] start:int hw:int leo:int ends:[{broker:int end:int}]}]]",
 	  .complete = COMPLETE_TOPICS, .can_watch = true, .has_kafka = true,

@@ -50,7 +50,7 @@ const struct cmd mirror_commands[] = {
 		  "manager:int? synced_age_ms:int? offsets_age_ms:int? groups:int? " MIRROR_LAG_JSON
 		  " topics:[{topic:str state:str writable:bool since:str "
 		  "reason:str? " MIRROR_LAG_JSON " partitions:[{partition:int leader:int state:str "
-						 "reason:str? start:int? end:int? "
+		  "reason:str? start:int? end:int? "
 		  "source_start:int? source_end:int? source_age_ms:int? " MIRROR_LAG_JSON "}]}] "
 		  "notes:[{kind:str subject:str text:str}]}",
 	  .complete = COMPLETE_MIRRORS, .can_watch = true, .sight = VISIBILITY_CLUSTER,

@@ -16,12 +16,12 @@ static void add_mirror_row(struct out *o, struct mirror_state *m, const char *na
 
 	mirror_state_select(m, name);
 	mirror_state_read_reports(m);
-	lag = mirror_state_sum_lag(m);
+	lag = mirrored_topics_sum_lag(m->topics, m->n_topics);
 	for (int i = 0; i < m->n_topics; i++)
 		n_partitions += m->topics[i].image->n_partitions;
 	out_z(o, name);
 	o->color = lag.n_stopped ? OUT_RED : lag.n_waiting ? OUT_YELLOW : OUT_PLAIN;
-	out_z(o, mirror_state_summarize(m));
+	out_z(o, mirrored_topics_summarize(m->topics, m->n_topics, m->record));
 	out_i64(o, m->n_topics);
 	out_i64(o, n_partitions);
 	out_i64(o, lag.n_stopped);
@@ -84,32 +84,6 @@ static const mirror_report unreported = { .log_start = -1,
 					  .source_log_start = -1,
 					  .source_end = -1,
 					  .source_age_ms = -1 };
-
-/* Only the leaders of copies report. */
-static const char *name_partition_state(const struct mirrored_topic *t, int32_t p)
-{
-	return t->reports[p] || t->image->partitions[p].mirroring.is_copy
-		       ? mirror_report_get_state(t->reports[p])
-		       : "idle";
-}
-
-static struct str explain_partition(const struct mirrored_topic *t, int32_t p)
-{
-	if (t->reports[p])
-		return t->reports[p]->reason;
-	if (!t->image->partitions[p].mirroring.is_copy)
-		return (struct str){ 0 };
-	return t->image->partitions[p].leader < 0
-		       ? STR("it has no leader here; see: weir cluster health")
-		       : STR("its leader has not reported on it");
-}
-
-static const char *name_note_kind(int kind)
-{
-	return kind == MIRROR_NOTE_NOT_COPIED ? "not copied"
-	       : kind == MIRROR_NOTE_WAITING  ? "waiting"
-					      : "problem";
-}
 
 static const char *format_age(struct cli *cli, int64_t ms)
 {
@@ -189,7 +163,7 @@ static void print_partition_table(const struct mirror_state *m)
 			out_str(&o, arena_printf(&m->cli->mem, "%s-%d", t->name, p));
 			out_known(&o, t->image->partitions[p].leader);
 			o.color = mirror_report_is_stopped(r) ? OUT_RED : OUT_PLAIN;
-			out_z(&o, name_partition_state(t, p));
+			out_z(&o, mirrored_topic_get_state(t, p));
 			out_known(&o, r->log_start);
 			out_known(&o, r->high_watermark);
 			out_known(&o, r->source_log_start);
@@ -220,7 +194,7 @@ static void print_reasons(const struct mirror_state *m)
 
 	for (const struct mirrored_topic *t = m->topics; t < m->topics + m->n_topics; t++)
 		for (int32_t p = 0; p < t->image->n_partitions; p++) {
-			struct str reason = explain_partition(t, p);
+			struct str reason = mirrored_topic_get_reason(t, p);
 
 			if (reason.n == 0)
 				continue;
@@ -229,7 +203,7 @@ static void print_reasons(const struct mirror_state *m)
 				print_run(cli, &run);
 				run = (struct reason_run){
 					arena_printf(&cli->mem, "%s-%d", t->name, p).at,
-					name_partition_state(t, p), reason, 0
+					mirrored_topic_get_state(t, p), reason, 0
 				};
 			}
 			run.n++;
@@ -243,11 +217,11 @@ static void print_reasons(const struct mirror_state *m)
 
 static void print_description(const struct mirror_state *m)
 {
-	const char *state = mirror_state_summarize(m);
+	const char *state = mirrored_topics_summarize(m->topics, m->n_topics, m->record);
 	struct cli *cli = m->cli;
 
 	printf("mirror    %s: %s, lag %s\n", m->name, state,
-	       mirror_lag_format(cli, mirror_state_sum_lag(m)));
+	       mirror_lag_format(cli, mirrored_topics_sum_lag(m->topics, m->n_topics)));
 	if (m->record)
 		print_settings(m);
 	putchar('\n');
@@ -256,7 +230,7 @@ static void print_description(const struct mirror_state *m)
 	for (int32_t i = 0; m->manager && i < m->manager->n_notes; i++) {
 		const struct weir_mirror_status_response_note *note = &m->manager->notes[i];
 
-		printf("%s: %s%s%s\n", name_note_kind(note->kind),
+		printf("%s: %s%s%s\n", mirror_note_get_kind(note),
 		       note->subject.n ? text_of_user_str(cli, note->subject) : "",
 		       note->subject.n ? ": " : "", text_of_user_str(cli, note->text));
 	}
@@ -309,8 +283,8 @@ static void write_topic(struct json *j, struct cli *cli, const struct mirrored_t
 		json_object(j, NULL);
 		json_i64(j, "partition", p);
 		json_i64(j, "leader", t->image->partitions[p].leader);
-		json_str(j, "state", str_of(name_partition_state(t, p)));
-		json_str(j, "reason", explain_partition(t, p));
+		json_str(j, "state", str_of(mirrored_topic_get_state(t, p)));
+		json_str(j, "reason", mirrored_topic_get_reason(t, p));
 		mirror_write_known(j, "start", r->log_start);
 		mirror_write_known(j, "end", r->high_watermark);
 		mirror_write_known(j, "source_start", r->source_log_start);
@@ -332,14 +306,14 @@ static void write_description(const struct mirror_state *m)
 	json_str(&j, "kind", STR("MirrorDescription"));
 	json_i64(&j, "version", 1);
 	json_str(&j, "name", str_of(m->name));
-	json_str(&j, "state", str_of(mirror_state_summarize(m)));
+	json_str(&j, "state", str_of(mirrored_topics_summarize(m->topics, m->n_topics, m->record)));
 	write_settings(&j, m->record);
 	mirror_write_known(&j, "manager",
 			   m->record ? mirror_find_manager(m->view.image, str_of(m->name)) : -1);
 	mirror_write_known(&j, "synced_age_ms", manager ? manager->synced_age_ms : -1);
 	mirror_write_known(&j, "offsets_age_ms", manager ? manager->offsets_age_ms : -1);
 	mirror_write_known(&j, "groups", manager ? manager->groups : -1);
-	mirror_lag_write_json(&j, mirror_state_sum_lag(m));
+	mirror_lag_write_json(&j, mirrored_topics_sum_lag(m->topics, m->n_topics));
 	json_array(&j, "topics");
 	for (int i = 0; i < m->n_topics; i++)
 		write_topic(&j, m->cli, &m->topics[i]);
@@ -347,7 +321,7 @@ static void write_description(const struct mirror_state *m)
 	json_array(&j, "notes");
 	for (int32_t i = 0; manager && i < manager->n_notes; i++) {
 		json_object(&j, NULL);
-		json_str(&j, "kind", str_of(name_note_kind(manager->notes[i].kind)));
+		json_str(&j, "kind", str_of(mirror_note_get_kind(&manager->notes[i])));
 		json_str(&j, "subject", manager->notes[i].subject);
 		json_str(&j, "text", manager->notes[i].text);
 		json_close(&j);

@@ -113,13 +113,14 @@ static struct repair choose_repair(const struct cli *cli, const mirror_report *r
 	return (struct repair){ REPAIR_NONE, "stays stopped", -1, -1 };
 }
 
-static void add_repair(struct out *o, Weir__MirrorTopicOrder *order, const mirror_report *r)
+static void add_repair(struct out *o, Weir__MirrorTopicOrder *order, const struct mirrored_topic *t,
+		       const mirror_report *r)
 {
 	struct repair repair = choose_repair(o->cli, r);
 	Weir__MirrorPartitionOrder *p;
 
 	out_str(o, arena_printf(&o->cli->mem, "%s-%d", order->name, r->partition));
-	out_z(o, mirror_report_get_state(r));
+	out_z(o, mirrored_topic_get_state(t, r->partition));
 	out_known(o, repair.from);
 	out_known(o, repair.to);
 	out_known(o, repair.from < 0 ? -1 : i64_max(repair.to - repair.from, 0));
@@ -155,7 +156,7 @@ static int32_t plan_repairs(const struct mirror_state *m, Weir__AlterMirrorTopic
 		order = mirror_orders_add_topic(m->cli, orders, t->name, n_stopped);
 		for (int32_t p = 0; p < t->image->n_partitions; p++)
 			if (mirror_report_is_stopped(t->reports[p]))
-				add_repair(&o, order, t->reports[p]);
+				add_repair(&o, order, t, t->reports[p]);
 		n_left += n_stopped - (int32_t)order->n_partitions;
 		orders->n_topics -= order->n_partitions == 0;
 	}

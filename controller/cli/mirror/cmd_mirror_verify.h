@@ -23,6 +23,7 @@ int cmd_mirror_verify(struct cli *);
 		      "50MB/s",                                                                    \
 	  .json = "MirrorVerificationList[topic:str partition:int? result:str start:int? "         \
 		  "end:int? records:int? bytes:int? lag:int? first_difference:int? note:str?]",    \
+	  .complete = COMPLETE_MIRRORS,                                                            \
 	  .sight = VISIBILITY_ALL,                                                                 \
 	  .flags = { SOURCE_CLUSTER_FLAGS,                                                         \
 		     { "rate", 0, "RATE", "read at most this from the source, e.g. 50MB/s" } },    \

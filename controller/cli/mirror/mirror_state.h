@@ -2,21 +2,8 @@
  *
  * Functions that return an int print the error and return an exit code. */
 #pragma once
-#include "common/meta/mirror_status.h"
-#include "common/meta/mirrors.h"
+#include "common/meta/mirrored_topic.h"
 #include "controller/cli/client/view.h"
-#include "kafka/weir_mirror_status.h"
-
-#define TOPIC_STATE(name) WEIR__MIRROR_TOPIC_STATE__MIRROR_##name
-
-typedef struct weir_mirror_status_response_partition mirror_report;
-
-struct mirrored_topic {
-	const char *name;
-	const struct image_topic *image;
-	Weir__MirrorTopicState state;
-	const mirror_report **reports; /* by partition; NULL: its leader did not report it */
-};
 
 struct mirror_state {
 	struct cli *cli;
@@ -26,12 +13,6 @@ struct mirror_state {
 	struct mirrored_topic *topics;    /* by name; in cli->mem, like the reports */
 	int n_topics;
 	const struct weir_mirror_status_response_managed *manager; /* NULL: it did not report */
-};
-
-struct mirror_lag { /* -1: unknown */
-	int64_t records, bytes, ms;
-	int64_t source_age_ms; /* since the source last responded */
-	int32_t n_partitions, n_stopped, n_waiting;
 };
 
 /* Loads the mirror that the first argument names, with the topics that the others name, or with all
@@ -47,15 +28,6 @@ void mirror_state_read_reports(struct mirror_state *);
 /* Refuses a state without a record. */
 must_check int mirror_state_require_record(const struct mirror_state *);
 
-/* Of all topics that are still copies, or of one topic. */
-struct mirror_lag mirror_state_sum_lag(const struct mirror_state *);
-struct mirror_lag mirrored_topic_sum_lag(const struct mirrored_topic *);
-struct mirror_lag mirror_report_get_lag(const mirror_report *); /* NULL is fine */
-bool mirrored_topic_is_switched(const struct mirrored_topic *); /* promoted or failed over */
-bool mirror_report_is_stopped(const mirror_report *);           /* NULL is fine */
-bool mirrored_topic_is_switching(const struct mirrored_topic *);
-const char *mirror_report_get_state(const mirror_report *);      /* NULL: "unknown" */
-const char *mirror_state_summarize(const struct mirror_state *); /* "active", "stopped" */
 const char *mirror_join_addresses(struct cli *, const Weir__MirrorRecord *);
 /* Whether the source is secured, and the command line has no credentials for it. */
 bool mirror_needs_credentials(const struct cli *, const Weir__MirrorRecord *);
