@@ -109,7 +109,7 @@ static void begin_offsets(struct mirror_task *t)
 	if (m->pattern_problem[0])
 		round->offsets_problem = m->pattern_problem;
 	t->pause_ms = i64_min((round->n_promoting ? PAUSE_SWITCHING_MS : PAUSE_MS) +
-				      (m->source_groups.n + round->n_promoting) / 4,
+				      ((int64_t)m->source_groups.n + round->n_promoting) / 4,
 			      PAUSE_MAX_MS);
 }
 
