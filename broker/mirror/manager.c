@@ -70,7 +70,7 @@ static void stop_manager(struct mirror_manager *m)
 	list_remove(&m->node);
 	tasks_stop(m);
 	mirror_topics_free(m);
-	groups_free(m);
+	groups_forget_all(m);
 	switches_free(m);
 	mirror_notes_fini(&m->config_notes);
 	topic_pattern_free(m->topics);

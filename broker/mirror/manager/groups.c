@@ -22,7 +22,7 @@ static void free_group(struct source_group *g)
 	mem_free(g);
 }
 
-void groups_free(struct mirror_manager *m)
+void groups_forget_all(struct mirror_manager *m)
 {
 	STRMAP_FOR (slot, &m->source_groups)
 		free_group(slot->value);

@@ -57,7 +57,7 @@ void round_queue_group(struct mirror_task *, struct source_group *);
 /* ---- groups.c */
 mirror_step groups_list_brokers, groups_list, groups_find_unlisted, groups_fetch_offsets;
 mirror_step groups_queue_clamped; /* for a failover, instead of the others */
-void groups_free(struct mirror_manager *);
+void groups_forget_all(struct mirror_manager *);
 
 /* ---- offsets.c */
 mirror_step offsets_store, offsets_limit;
