@@ -64,8 +64,8 @@ def read_health(c):
     return " ".join(c.weir("cluster", "check", check=False).stdout.split())
 
 
-def resume(c, *flags):
-    c.weir("mirror", "resume", "dr", "--allow-data-loss", *flags)
+def resume(c):
+    c.weir("mirror", "resume", "dr", "--yes")
 
 
 @test
@@ -215,12 +215,12 @@ def a_limit_is_shared_fairly_and_can_be_lifted_at_a_source_without_sessions():
             p.produce("t", bytes(20_000), partition=i % 4)
         expect_eq(p.flush(120), 0, "unsent records")
         start = time.monotonic()
-        create_mirror(c, source, "--bandwidth", str(limit))
+        create_mirror(c, source, "--limit", str(limit))
         wait_for(lambda: sum(row["log_end"] >= 2 for row in get_status(c, "t").values()) == 4, 60, "progress in all partitions")
         copied = sum(row["log_end"] for row in get_status(c, "t").values())
         # An upper bound, which a slow machine only loosens.  Each shard may be one response ahead.
         expect(copied * 20_000 <= limit * (time.monotonic() - start + 2), f"{copied} batches were copied")
-        c.weir("mirror", "update", "dr", "--bandwidth", "0")
+        c.weir("mirror", "alter", "dr", "--limit", "0")
         for partition in range(4):
             wait_copied(c, "t", batches, partition)
 

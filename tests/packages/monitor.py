@@ -16,7 +16,7 @@ import urllib.request
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from kit.programs import find_program
 from kit.watched import CONTROLLER, TOP, address, get, give_news, watched
-from lib.cluster import expect, expect_eq, free_base_port, main, test, wait_for
+from lib.cluster import Cluster, expect, expect_eq, free_base_port, main, test, wait_for
 
 RULES = os.path.join(TOP, "deploy/prometheus")
 
@@ -87,9 +87,10 @@ def every_name_is_in_a_scrape():
         rules = re.findall(r"expr: (.*(?:\n {10}.*)*)", f.read())
     asked = set(ASKED_BY_OTHERS).union(*(names_in(r) for r in rules),
                                        *(names_in(e) for exprs in dashboards().values() for e in exprs))
-    with watched() as c:
+    with watched() as c, Cluster(brokers=1) as source:
         give_news(c)
-        wait_for(lambda: "kafka_consumergroup_lag" in names_of(c), 20, "the groups")
+        c.weir("mirror", "create", "dr", "--from", source.bootstrap, "--topics", "copied-.*")
+        wait_for(lambda: {"kafka_consumergroup_lag", "weir_mirror_partitions"} <= names_of(c), 20, "the groups and the mirror")
         expect_eq(sorted(asked - names_of(c)), [], "names that no node has")
 
 
