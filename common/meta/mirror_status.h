@@ -4,7 +4,7 @@
 enum mirror_partition_state {
 	MIRROR_PARTITION_COPYING,
 	MIRROR_PARTITION_IDLE,    /* the state of the topic or the mirror says not to fetch */
-	MIRROR_PARTITION_WAITING, /* for the source, a permission, disk space or replicas: retries */
+	MIRROR_PARTITION_WAITING, /* for the source, a permission, space or replicas: retries */
 	/* The partition is stopped until an operator decides. */
 	MIRROR_PARTITION_DIVERGED, /* the source lost records that the copy has: truncate_offset */
 	MIRROR_PARTITION_GAP,      /* the source deleted records before they were copied: gap_end */
@@ -15,6 +15,6 @@ enum mirror_partition_state {
 
 enum mirror_note_kind {
 	MIRROR_NOTE_PROBLEM,    /* something does not follow now; health reports it */
-	MIRROR_NOTE_NOT_COPIED, /* it never follows: a password, a config, a topic that exists here */
+	MIRROR_NOTE_NOT_COPIED, /* it never follows: a password, a config, a name in use here */
 	MIRROR_NOTE_WAITING,    /* what the switch of the topic `subject` waits for */
 };

@@ -22,7 +22,7 @@ bool mirrors_are_in_use(const struct image *);
 
 /* An active broker, the same on every node with this image; -1: there is none. */
 int32_t mirror_find_manager(const struct image *, struct str name);
-/* Whether its source options were hidden: from a tool, or from a recovery that used a tool's view. */
+/* Whether its source options were hidden: from a tool, or from a quorum recovery. */
 bool mirror_lacks_options(const Weir__MirrorRecord *);
 /* Whether the topic was deleted here, so that the mirror does not create it again. */
 bool mirror_has_deleted(const Weir__MirrorRecord *, struct str topic);

@@ -182,8 +182,9 @@ static bool is_address(const char *text)
 	int32_t port;
 
 	return colon != NULL && colon > text && is_printable(text, ADDRESS_MAX) &&
-	       strpbrk(text, " ,/@") == NULL && parse_i32(str_of(colon + 1), &port) == ERR_OK &&
-	       port > 0 && port <= UINT16_MAX;
+	       strchr(text, ' ') == NULL && strchr(text, ',') == NULL &&
+	       strchr(text, '/') == NULL && strchr(text, '@') == NULL &&
+	       parse_i32(str_of(colon + 1), &port) == ERR_OK && port > 0 && port <= UINT16_MAX;
 }
 
 static bool are_options(struct ctl_result *r, ProtobufCBinaryData packed)
@@ -418,7 +419,8 @@ static Weir__MirrorRecord *find_changed_mirror(struct ctl_result *r, struct mirr
 			return d->v[i];
 	ASSERT(d->n < MIRRORS_MAX);
 	m = d->v[d->n++] = copy_mirror(r, was);
-	m->deleted_topics = arena_must(r->arena, MIRROR_DELETED_MAX * sizeof(char *));
+	m->deleted_topics = arena_must(
+		r->arena, size_max(was->n_deleted_topics, MIRROR_DELETED_MAX) * sizeof(char *));
 	for (size_t i = 0; i < was->n_deleted_topics; i++)
 		m->deleted_topics[i] = zdup(r, str_of(was->deleted_topics[i]));
 	return m;
@@ -447,7 +449,7 @@ struct kerr_why admit_mirror_deletion(struct ctl_result *r, struct mirror_deleti
 	    mirror_has_deleted(was, t->name))
 		return fine;
 	m = find_changed_mirror(r, d, was);
-	if (m->n_deleted_topics == MIRROR_DELETED_MAX)
+	if (m->n_deleted_topics >= MIRROR_DELETED_MAX)
 		return m->is_ended || m->is_paused
 			       ? fine
 			       : because(r, KERR_POLICY_VIOLATION,

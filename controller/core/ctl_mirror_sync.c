@@ -1,4 +1,4 @@
-/* ctl_mirror_sync.c - SyncMirror: what a mirror's manager and the leaders of its partitions ask for.
+/* ctl_mirror_sync.c - SyncMirror: the requests of a mirror's manager and of partition leaders.
  *
  * Each change is checked before its first record, and succeeds or fails alone:
  *

@@ -92,7 +92,7 @@ static struct kerr_why index_orders(const struct target *x, const Weir__MirrorPa
 	return fine;
 }
 
-/* Gives the order to a partition's mirroring, for the next leader epoch.  False: nothing changes. */
+/* Gives the order to a partition, for its next leader epoch.  False: nothing changes. */
 static bool take_order(const struct target *x, const Weir__MirrorPartitionOrder *o,
 		       struct image_mirroring *to)
 {

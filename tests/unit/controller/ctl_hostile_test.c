@@ -187,6 +187,13 @@ static void hostile_report(struct ctlworld *w, struct prng *p, struct arena *a, 
 			MAKE(Weir__ReportDivergence, weir__report_divergence__descriptor);
 }
 
+static void hostile_fence(struct ctlworld *w, struct prng *p, enum ctl_kind kind)
+{
+	int32_t id = number(p);
+
+	ctlworld_broker(w, prng_chance(p, 2, 3) ? CTL_UNFENCE : kind, id, "why");
+}
+
 /* Mostly for a mirror that exists, and past the fencing. */
 static void hostile_mirror(struct ctlworld *w, struct prng *p, struct arena *a, struct ctl_cmd *c)
 {
@@ -239,12 +246,7 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 	case CTL_DRAIN: c.drain = MAKE(Weir__DrainBroker, weir__drain_broker__descriptor); break;
 	case CTL_FENCE:
 	case CTL_UNFENCE:
-	case CTL_BEGIN_SHUTDOWN: {
-		int32_t id = number(p);
-
-		ctlworld_broker(w, prng_chance(p, 2, 3) ? CTL_UNFENCE : c.kind, id, "why");
-		return;
-	}
+	case CTL_BEGIN_SHUTDOWN: hostile_fence(w, p, c.kind); return;
 	case CTL_ALTER_PARTITION:
 		c.alter_partition = MAKE(Weir__AlterPartition, weir__alter_partition__descriptor);
 		break;

@@ -375,6 +375,24 @@ TEST(the_manager_deletes_a_copy_only_if_the_mirror_follows_deletions)
 	kit_end(&w);
 }
 
+TEST(a_mirror_remembers_deleted_topics_in_any_order)
+{
+	static const char *const names[] = { "t", "z", "a", "u" };
+	struct ctlworld w;
+
+	start_with_copy(&w);
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		EXPECT_OK(kit_create_copy(&w, "m", names[i]));
+	EXPECT_OK(kit_alter_topic(&w, "m", KIT_ACTION(PAUSE), NULL, NULL));
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		EXPECT_OK(kit_delete_topic(&w, names[i]));
+	EXPECT_OK(kit_alter_topic(&w, "m", KIT_ACTION(RESUME), NULL, NULL));
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		EXPECT_EQ(kit_create_copy(&w, "m", names[i]), KERR_POLICY_VIOLATION);
+	EXPECT_OK(kit_create_copy(&w, "m", "b"));
+	kit_end(&w);
+}
+
 /* Without ctlworld's checks, whose cost grows with the square of the records. */
 static int32_t decide_unchecked(struct ctlworld *w, struct ctl_cmd cmd)
 {
