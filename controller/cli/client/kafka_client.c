@@ -31,8 +31,10 @@ enum err kafka_open(struct kafka *k, struct cli *cli, struct addr to, int64_t de
 {
 	enum err e = kafka_dial(k, cli, to, deadline_ms);
 
-	if (!e && cli->authn && (e = client_authn(k, deadline_ms)))
+	if (!e && cli->authn && (e = client_authn(k, deadline_ms))) {
+		k->refusal = kafka_refusal(k); /* that of TLS would be gone after the close */
 		kafka_close(k);
+	}
 	return e;
 }
 

@@ -53,8 +53,12 @@ bool verify_cluster_check_io(struct verify_cluster *c, struct kafka *k, enum err
 	if (!e)
 		return true;
 	kafka_close(k);
-	if (refusal)
-		return fail(c, CLI_DENIED, "%s: %s", c->name, refusal);
+	if (refusal) {
+		(void)fail(c, e == ERR_DENIED ? CLI_DENIED : CLI_UNREACHABLE, "%s: %s", c->name,
+			   refusal);
+		c->is_final = true;
+		return false;
+	}
 	return fail(c, CLI_UNREACHABLE, "%s does not respond at %s:%d: %s", c->name, k->to.host,
 		    k->to.port, err_text(e));
 }
