@@ -5,7 +5,7 @@ import time
 
 from lib import web
 from lib.clients import producer, read_all, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import Cluster, Failed, expect, expect_eq, main, test, wait_for
 from lib.msg import call
 from lib.old_source import OldSource
 
@@ -32,9 +32,8 @@ def wait_status(c, topic, partition=0, says="", **wanted):
         return row and all(row[key] == value for key, value in wanted.items()) and says in (row["reason"] or "")
     try:
         wait_for(matches, 60, f"{topic}-{partition} to have {wanted} {says}")
-    finally:
-        if not matches():
-            print(f"{topic}-{partition}: {row}")
+    except Failed as why:
+        raise Failed(f"{why}; it has {row}") from None
     return row
 
 
@@ -42,9 +41,9 @@ def wait_copied(c, topic, end, partition=0):
     wait_status(c, topic, partition, state=COPYING, high_watermark=end, lag_records=0)
 
 
-def write(source, topic, texts, partition=0, **conf):
+def write(source, topic, texts, partition=0):
     """One batch for each text; "key=value" has a key."""
-    p = producer(source, **conf)
+    p = producer(source)
     for text in texts:
         key, _, value = text.rpartition("=")
         send_ok(p, topic, value.encode() or None, partition, key=key.encode() or None)
@@ -89,8 +88,7 @@ def leaders_change_on_both_sides_and_an_unclean_election_stops_the_copy():
             wait_for(lambda n=node: c.log_bytes(n, "t") == source.log_bytes(2, "t"), 30, f"the same bytes on broker {node}")
 
         source.kill(2)
-        row = wait_status(c, "t", state=WAITING)
-        expect_eq((row["source_end"], row["lag_records"]), (5, 0), "the last known end and lag")
+        wait_status(c, "t", state=WAITING)
         source.restart(1)
         wait_for(lambda: source.partition("t")["leader"] < 0, 30, "t-0 to have no leader")
         source.weir("leaders", "elect", "t-0", "--unclean", "--allow-data-loss")
@@ -125,15 +123,17 @@ def gaps_and_missed_tombstones_stop_a_paused_copy_also_after_a_restart():
         wait_status(c, "table", state=IDLE)
         write(source, "trimmed", "cdef")
         source.weir("topics", "trim", "trimmed-0", "--before", "4", "--yes")
-        write(source, "table", ["gone=", "kept=2"])
+        write(source, "table", ["gone="])
 
         def has_lost_tombstone():
+            write(source, "table", ["kept=2"])
             source.weir("topics", "compact", "table")
             return b"gone" not in [m.key() for m in read_all(source, "table")]
         wait_for(has_lost_tombstone, 60, "the source to remove the tombstone")
+        end = read_all(source, "table")[-1].offset() + 1
         row = wait_status(c, "trimmed", state=IDLE, log_end=2, lag_records=4)
         expect(row["lag_bytes"] > 0 and row["lag_ms"] >= 0, f"the lag of a paused partition: {row}")
-        wait_for(lambda: read_metric(c, 'weir_mirror_lag_records{mirror="dr"}') == 6, 30, "the lag in the metrics")
+        wait_for(lambda: read_metric(c, 'weir_mirror_lag_records{mirror="dr"}') == 4 + end - 2, 30, "the lag in the metrics")
 
         c.restart(1)
         c.weir("mirror", "resume", "dr", check=False)
@@ -142,7 +142,7 @@ def gaps_and_missed_tombstones_stop_a_paused_copy_also_after_a_restart():
         wait_for(lambda: read_metric(c, 'weir_mirror_partitions{mirror="dr",state="stale"}') == 1, 30, "the state in the metrics")
         resume(c)
         wait_copied(c, "trimmed", 6)
-        wait_copied(c, "table", 4)
+        wait_copied(c, "table", end)
         expect_eq(values(c, "trimmed"), [b"a", b"b", b"e", b"f"], "the copy keeps what the source deleted")
         expect_same_records(c, source, "table")
 
@@ -172,7 +172,7 @@ def an_idle_copy_follows_deletions_and_a_denied_one_waits():
 
 
 @test
-def an_old_source_without_topic_ids_or_epochs_in_fetch():
+def damaged_batches_old_formats_and_a_topic_recreated_without_ids():
     with Cluster(brokers=1) as source, OldSource(source.bootstrap) as old, Cluster(brokers=1) as c:
         source.create("t", rf=1, partitions=20)
         write(source, "t", "abc")
@@ -180,6 +180,11 @@ def an_old_source_without_topic_ids_or_epochs_in_fetch():
         wait_copied(c, "t", 3)
         wait_for(lambda: old.fetches[-1]["session_epoch"] > 0 and not old.fetches[-1]["topics"], 30,
                  "a poll that names none of the idle partitions")
+
+        old.is_down = True
+        row = wait_status(c, "t", state=WAITING, says="cannot be reached")
+        expect_eq((row["source_end"], row["lag_records"]), (3, 0), "the last known end and lag")
+        old.is_down = False
 
         old.change_records = lambda records: records[:-1] + bytes([records[-1] ^ 1])
         write(source, "t", "d")

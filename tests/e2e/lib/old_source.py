@@ -1,6 +1,6 @@
-"""old_source.py - a proxy that makes a cluster of one broker look like an older Kafka, without topic ids.
+"""old_source.py - a proxy that makes a cluster of one broker look like Kafka 2.8 without topic ids.
 
-It can also be out of service, and change the records of Fetch responses.
+It can also be out of service, and change the records of Fetch responses, though not their length.
 """
 import contextlib
 import socket
@@ -15,7 +15,7 @@ from .ports import free_base_port
 from .wire import Reader
 
 NAMES = {key: name for name, (_, key, _) in APIS.items()}
-HIGHEST_VERSIONS = {"Fetch": 11, "Metadata": 9, "ListOffsets": 5}
+HIGHEST_VERSIONS = {"Fetch": 12, "Metadata": 11, "ListOffsets": 6}
 
 
 def read_frame(connection: socket.socket) -> bytes:
@@ -78,9 +78,12 @@ class OldSource:
                                  for api in body["api_keys"]]}
         elif name == "Metadata":
             body["brokers"] = [{**broker, "port": self.port} for broker in body["brokers"]]
+            body["topics"] = [{**topic, "topic_id": bytes(16)} for topic in body["topics"]]
         else:
-            self.fetches.append(codec.take(Reader(request[10 + client_id_bytes:]), sides["request"]))
+            self.fetches.append(codec.take(Reader(request[10 + client_id_bytes + codec.compact:]), sides["request"]))
             for topic in body["responses"]:
                 for partition in topic["partitions"]:
-                    partition["records"] = partition["records"] and self.change_records(partition["records"])
+                    if records := partition["records"]:
+                        response = response.replace(records, self.change_records(records))
+            return response
         return bytes(response[:header] + codec.put(sides["response"], body))
