@@ -11,9 +11,14 @@ A source needs only the attribute `bootstrap`, so it may be Apache Kafka.  Offse
 with plain Kafka requests over PLAINTEXT, independently of what the mirror reports.
 """
 import contextlib
+import functools
+import json
+import re
 import struct
+import subprocess
 
-from lib.cluster import Cluster, Failed, expect, expect_eq, wait_for
+from lib import shape
+from lib.cluster import WEIR, Cluster, Failed, expect, expect_eq, wait_for
 from lib.msg import call_at
 
 NAME = "m"
@@ -146,3 +151,28 @@ def expect_same_batches(copy, source, *topics):
             expect_eq(len(got), len(want), f"batches of {topic}-{partition}")
             count += len(want)
     return count
+
+
+def run(c, *args, code=0, says=()):
+    """Runs `weir mirror`, and expects the exit code and the phrases.  Returns stdout and stderr together."""
+    done = c.weir("mirror", *args, check=False, timeout=120)
+    text = done.stdout + done.stderr
+    expect_eq(done.returncode, code, f"exit code of mirror {' '.join(args)} ({text})")
+    for phrase in [says] if isinstance(says, str) else says:
+        expect(phrase in " ".join(text.split()), f"mirror {' '.join(args)} does not say {phrase!r}: {text}")
+    return text
+
+
+@functools.cache
+def read_shapes():
+    text = subprocess.run([WEIR, "reference"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    return dict(re.findall(r"^## weir mirror (\w+)\n.*?^`-o json`: `([^\n]*)`$", text, re.M | re.S))
+
+
+def run_json(c, verb, *args, code=0):
+    """The same with -o json, whose output must have the documented shape."""
+    done = c.weir("mirror", verb, *args, "-o", "json", check=False, timeout=120)
+    expect_eq(done.returncode, code, f"exit code of mirror {verb} {' '.join(args)} ({done.stdout}{done.stderr})")
+    answer = json.loads(done.stdout)
+    shape.check(answer, read_shapes()[verb])
+    return answer
