@@ -62,7 +62,7 @@ def create_refuses_what_cannot_work():
                 (("m", *good, "--source-config", os.path.join(copy.dir, "absent")), 2, "cannot be read"),
                 (("m", *good, "--from", copy.bootstrap), 2, "is this cluster"),
                 (("m", *good, "--from", f"127.0.0.1:{free_base_port()}"), 3, "cannot use the source"),
-                (("m", *good, "--from", source.nodes[101]["address"]), 3, "it is no broker"),
+                (("m", *good, "--from", source.nodes[101]["address"]), 1, "is not a broker"),
                 (("m", *good, "--from", old), 1, "Apache Kafka 2.8 or later"),
                 (("a/b", *good), 1, "a mirror's name")):
             run(copy, "create", *args, code=code, says=says)

@@ -331,16 +331,17 @@ void cluster_probe_read_producers(struct cluster_probe *p, struct probed_partiti
 
 /* ---- one partition --------------------------------------------------------------------------- */
 
-int64_t cluster_probe_find_offset(struct cluster_probe *p, const struct probed_partition *of,
-				  int64_t timestamp_ms)
+bool cluster_probe_find_offset(struct cluster_probe *p, const struct probed_partition *of,
+			       int64_t timestamp_ms, int64_t *offset)
 {
 	struct list_offsets_response out;
 
 	if (!list_offsets(p, &(struct partition_chunk){ { of }, 1 }, timestamp_ms, &out) ||
 	    out.n_topics != 1 || out.topics[0].n_partitions != 1 ||
 	    out.topics[0].partitions[0].error_code)
-		return -1;
-	return out.topics[0].partitions[0].offset;
+		return false;
+	*offset = out.topics[0].partitions[0].offset;
+	return true;
 }
 
 bool cluster_probe_find_epoch_end(struct cluster_probe *p, const struct probed_partition *of,

@@ -47,9 +47,9 @@ struct probed_partition *cluster_probe_find_partition(struct probed_partitions, 
 void cluster_probe_read_ends(struct cluster_probe *, struct probed_partitions);
 void cluster_probe_read_producers(struct cluster_probe *, struct probed_partitions);
 
-/* As ListOffsets; -1: there is no such record, or no response. */
-int64_t cluster_probe_find_offset(struct cluster_probe *, const struct probed_partition *,
-				  int64_t timestamp_ms);
+/* As ListOffsets: -1 if there is no such record.  These three return false after any error. */
+must_check bool cluster_probe_find_offset(struct cluster_probe *, const struct probed_partition *,
+					  int64_t timestamp_ms, int64_t *offset);
 struct epoch_end {
 	int32_t epoch; /* the highest one up to the requested one; -1: the log does not know */
 	int64_t end;

@@ -105,82 +105,112 @@ static bool is_later(const struct open_transaction *t, int32_t epoch, int64_t ti
 		(epoch == t->producer_epoch && timestamp_ms > t->last_timestamp_ms));
 }
 
-/* Returns the time from which the partition must be read, or INT64_MAX.  It also
- * notes the epochs and times of the transactions that are open there. */
-static int64_t visit_producers(struct open_transactions *all, const struct probed_partition *p)
+/* Returns the time from which the partition may have one of the markers, or INT64_MAX.  A
+ * producer's last timestamp is never below that of its last batch. */
+static int64_t find_search_start(const struct open_transactions *all,
+				 const struct probed_partition *p)
 {
 	int64_t from_ms = INT64_MAX;
 
-	for (int32_t i = 0; p->producers && i < p->producers->n_active_producers; i++) {
+	for (int32_t i = 0; i < p->producers->n_active_producers; i++) {
 		const struct describe_producers_response_active_producer *seen =
 			&p->producers->active_producers[i];
 
-		for (struct open_transaction *t = find_first(all, seen->producer_id);
-		     is_of_producer(all, t, seen->producer_id); t++) {
-			if (lies_in(t, p) && seen->current_txn_start_offset == t->first_offset) {
-				t->last_timestamp_ms = seen->last_timestamp;
-				t->producer_epoch = seen->producer_epoch;
-			} else if (!lies_in(t, p) &&
-				   is_later(t, seen->producer_epoch, seen->last_timestamp)) {
-				from_ms = i64_min(from_ms, i64_min(t->last_timestamp_ms,
-								   seen->last_timestamp));
-			}
-		}
+		for (const struct open_transaction *t = find_first(all, seen->producer_id);
+		     is_of_producer(all, t, seen->producer_id); t++)
+			if (!lies_in(t, p) &&
+			    is_later(t, seen->producer_epoch, seen->last_timestamp))
+				from_ms = i64_min(from_ms, t->last_timestamp_ms);
 	}
 	return from_ms;
 }
 
-static void note_commit(struct commit_search *s, const struct probed_partition *p, const char *name,
+typedef void batch_visitor(struct commit_search *, const struct probed_partition *,
+			   const struct batch *);
+
+static void note_open_batch(struct commit_search *s, const struct probed_partition *p,
+			    const struct batch *b)
+{
+	for (struct open_transaction *t = find_first(s->open, b->producer_id);
+	     is_of_producer(s->open, t, b->producer_id); t++)
+		if (lies_in(t, p) && b->base_offset >= t->first_offset &&
+		    !(b->attributes & BATCH_CONTROL)) {
+			t->last_timestamp_ms = i64_max(t->last_timestamp_ms, b->max_timestamp_ms);
+			t->producer_epoch = b->producer_epoch;
+		}
+}
+
+static void note_commit(struct commit_search *s, const struct probed_partition *p,
 			const struct batch *b)
 {
+	struct marker marker;
+	char name[300];
+
+	if (!(b->attributes & BATCH_CONTROL) || !marker_read(b, &marker) || !marker.is_commit)
+		return;
+	(void)snprintf(name, sizeof(name), "%.*s-%d", (int)p->topic.n, p->topic.at, p->number);
 	for (struct open_transaction *t = find_first(s->open, b->producer_id);
 	     is_of_producer(s->open, t, b->producer_id); t++) {
 		struct name_list *list = &t->committed_in;
 
 		if (!lies_in(t, p) && is_later(t, b->producer_epoch, b->max_timestamp_ms) &&
-		    (list->n == 0 || list->v[list->n - 1] != name))
-			name_list_add(list, &s->cli->mem, name);
+		    (list->n == 0 || strcmp(list->v[list->n - 1], name) != 0))
+			name_list_add(list, &s->cli->mem, cli_z(s->cli, str_of(name)));
 	}
 }
 
-/* Returns the offset after the last whole batch, or -1. */
-static int64_t scan_batches(struct commit_search *s, const struct probed_partition *p,
-			    const char *name, struct records records)
-{
-	int64_t next = -1;
-	struct marker marker;
-	struct batch b;
-
-	for (int64_t at = 0;
-	     at < records.n && batch_view(&b, records.at + at, records.n - at) == BATCH_OK &&
-	     b.size <= records.n - at;
-	     at += b.size) {
-		if ((b.attributes & BATCH_CONTROL) && marker_read(&b, &marker) && marker.is_commit)
-			note_commit(s, p, name, &b);
-		next = batch_last_offset(&b) + 1;
-	}
-	return next;
-}
-
+/* Visits the batches from `offset` to the high watermark.  False: it did not get there. */
 static bool scan_partition(struct commit_search *s, const struct probed_partition *p,
-			   int64_t from_ms)
+			   int64_t offset, batch_visitor *visit)
 {
-	const char *name =
-		arena_printf(&s->cli->mem, "%s-%d", cli_z(s->cli, p->topic), p->number).at;
-	int64_t offset = cli_now_ms() < s->deadline_ms
-				 ? cluster_probe_find_offset(&s->probe, p, i64_max(from_ms, 0))
-				 : -1;
-
-	while (offset >= 0 && offset < p->end && cli_now_ms() < s->deadline_ms) {
+	for (int64_t was = -1; offset > was && offset < p->end && cli_now_ms() < s->deadline_ms;) {
 		struct arena_mark mark = arena_mark(&s->reader.mem);
-		struct records records;
+		struct records records = { 0 };
+		struct batch b;
 
-		offset = cluster_probe_fetch(&s->probe, p, offset, FETCH_BYTES, &records)
-				 ? scan_batches(s, p, name, records)
-				 : -1;
+		was = offset;
+		if (!cluster_probe_fetch(&s->probe, p, offset, FETCH_BYTES, &records))
+			records.n = 0;
+		for (int64_t at = 0; at < records.n &&
+				     batch_view(&b, records.at + at, records.n - at) == BATCH_OK &&
+				     b.size <= records.n - at;
+		     at += b.size) {
+			visit(s, p, &b);
+			offset = batch_last_offset(&b) + 1;
+		}
 		arena_release(&s->reader.mem, mark);
 	}
 	return p->end >= 0 && offset >= p->end;
+}
+
+static void read_open_batches(struct commit_search *s, struct probed_partitions all)
+{
+	int64_t *from = arena_must(&s->reader.mem, sizeof(*from) * (size_t)all.n + 1);
+
+	for (int32_t i = 0; i < all.n; i++)
+		from[i] = INT64_MAX;
+	for (const struct open_transaction *t = s->open->v; t < s->open->v + s->open->n; t++) {
+		const struct probed_partition *p =
+			cluster_probe_find_partition(all, str_of(t->topic), t->partition);
+
+		if (p)
+			from[p - all.v] = i64_min(from[p - all.v], t->first_offset);
+	}
+	for (int32_t i = 0; i < all.n; i++)
+		(void)scan_partition(s, &all.v[i], from[i], note_open_batch);
+}
+
+static bool search_partition(struct commit_search *s, const struct probed_partition *p)
+{
+	int64_t from_ms, offset;
+
+	if (!p->producers)
+		return false;
+	if ((from_ms = find_search_start(s->open, p)) == INT64_MAX)
+		return true;
+	return cli_now_ms() < s->deadline_ms &&
+	       cluster_probe_find_offset(&s->probe, p, from_ms, &offset) &&
+	       (offset < 0 || scan_partition(s, p, offset, note_commit));
 }
 
 /* A transaction may span all of the mirror's topics, also those that stay copies. */
@@ -199,14 +229,9 @@ static bool search_copies(struct commit_search *s, const struct mirror_state *m)
 	all = cluster_probe_select(&s->probe, names, n);
 	cluster_probe_read_producers(&s->probe, all);
 	cluster_probe_read_ends(&s->probe, all);
-	for (int32_t i = 0; i < all.n; i++) /* learns the times, which the second round needs */
-		(void)visit_producers(s->open, &all.v[i]);
-	for (const struct probed_partition *p = all.v; p < all.v + all.n; p++) {
-		int64_t from_ms = visit_producers(s->open, p);
-
-		is_complete &=
-			p->producers && (from_ms == INT64_MAX || scan_partition(s, p, from_ms));
-	}
+	read_open_batches(s, all);
+	for (int32_t i = 0; i < all.n; i++)
+		is_complete &= search_partition(s, &all.v[i]);
 	return is_complete;
 }
 

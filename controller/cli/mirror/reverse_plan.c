@@ -160,7 +160,7 @@ static bool compare_partition(const struct reverse_plan *plan, struct reversed_t
 		i64_min(copied_end, to->source_end));
 	if (to->common_end < 0 || to->common_end == to->source_end)
 		return to->common_end >= 0;
-	if ((start = cluster_probe_find_offset(&there->probe, there->partition, EARLIEST)) < 0)
+	if (!cluster_probe_find_offset(&there->probe, there->partition, EARLIEST, &start))
 		return false;
 	/* Compaction may have removed values there that only the records set aside had replaced. */
 	if (to->common_end <= start || view_topic_conf(&plan->there->view, t->there).is_compacted)
