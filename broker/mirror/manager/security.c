@@ -204,7 +204,7 @@ static void list_users(struct mirror_task *t)
 	struct describe_user_scram_credentials_request *request =
 		TASK_NEW(c, describe_user_scram_credentials_request, 1);
 
-	request->n_users = -1;
+	request->n_users = 0; /* all; Kafka never answers a null that it has to deny */
 	c->is_optional = true;
 	task_send_source(c, mirror_pick_broker(t->manager), API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, 0,
 			 request);
