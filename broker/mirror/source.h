@@ -19,7 +19,8 @@ struct source;
 
 /* One request.  The caller owns the memory, which must live until `done`. */
 struct source_call {
-	int32_t broker; /* an id from a Metadata or FindCoordinator response, or SOURCE_ANY_BROKER */
+	/* an id from a Metadata or FindCoordinator response, or SOURCE_ANY_BROKER */
+	int32_t broker;
 	int lane;       /* 0 or 1: a long poll on one lane does not delay the other */
 	int16_t key, version_min, version_max; /* the highest version that both know is used */
 	/* Builds the request once the version is known. */

@@ -1,11 +1,11 @@
 /* source_link.c - the connection to one broker of a source on one lane, and its calls.
  *
- *   no peer -> dialling -> logging in -> ready        (a failure leads back, after a pause)
+ *   no peer -> dialling -> setting up -> ready        (a failure leads back, after a pause)
  *                              ^-----------' the SASL session is about to expire
  *
- * A connection is only made for a call.  The link of SOURCE_ANY_BROKER tries the bootstrap addresses
- * and the known brokers in turn.  A failed call is reported by its own timer, so a callback that
- * frees the source is always the last thing that happens here. */
+ * A connection is only made for a call.  The link of SOURCE_ANY_BROKER tries the bootstrap
+ * addresses and the known brokers in turn.  A failed call is reported by its own timer, so a
+ * callback that frees the source is always the last thing that happens here. */
 #include "broker/mirror/source_priv.h"
 
 #include "common/base/log.h"
@@ -13,7 +13,7 @@
 
 #include <stdio.h>
 
-#define LOGIN_MS 10000
+#define SETUP_MS 10000
 #define PAUSE_MIN_MS 20
 #define PAUSE_MAX_MS 5000
 #define PAUSE_REFUSED_MS 1000 /* at least, after the source has rejected us: it logs each attempt */
@@ -28,11 +28,11 @@ struct source_link {
 	int32_t broker;
 	struct peer_addr address;
 	struct peer_client *peer; /* NULL: not connected */
-	struct source_login login;
-	struct peer_call login_call;
+	struct source_setup setup;
+	struct peer_call setup_call;
 	bool is_ready;
 	struct list waiting, sent, failed; /* of struct source_pending */
-	struct timer wake, login_deadline;
+	struct timer wake, setup_deadline;
 	int64_t pause_ms;
 	int64_t paused_until_us, throttled_until_us, renew_at_us;
 	uint32_t turn; /* for source_get_candidate */
@@ -121,8 +121,8 @@ static void close_link(struct source_link *l)
 	l->peer = NULL;
 	l->is_ready = false;
 	l->throttled_until_us = l->renew_at_us = 0;
-	source_login_fini(&l->login);
-	timer_clear(l->source->env, &l->login_deadline);
+	source_setup_fini(&l->setup);
+	timer_clear(l->source->env, &l->setup_deadline);
 }
 
 /* One warning an hour for the whole source, however long it is away. */
@@ -205,8 +205,8 @@ static void on_down(void *arg, enum err e, bool is_lost)
 		text_printf(&why, "sent a response of more than %u MiB", CONN_FRAME_MAX >> 20);
 	else if (l->is_ready)
 		text_printf(&why, "closed the connection (%s)", err_text(e));
-	else if (l->login.request)
-		source_login_explain_close(&l->login, &why);
+	else if (l->setup.request)
+		source_setup_explain_close(&l->setup, &why);
 	else if (l->source->tls && e == ERR_CLOSED)
 		text_printf(&why, "closed the connection in the TLS handshake: if this port is "
 				  "plaintext, correct security.protocol in --source-config");
@@ -215,13 +215,13 @@ static void on_down(void *arg, enum err e, bool is_lost)
 	fail_link(l, refusal ? ERR_DENIED : e);
 }
 
-static void on_login_deadline(void *arg)
+static void on_setup_deadline(void *arg)
 {
 	struct source_link *l = arg;
 	struct text why;
 
 	if (!list_empty(&l->sent)) { /* a re-authentication waits behind them */
-		timer_after_ms(l->source->env, &l->login_deadline, LOGIN_MS);
+		timer_after_ms(l->source->env, &l->setup_deadline, SETUP_MS);
 		return;
 	}
 	why = begin_sentence(l, l->why);
@@ -231,41 +231,41 @@ static void on_login_deadline(void *arg)
 
 /* ---- connecting ------------------------------------------------------------------------------ */
 
-static void send_login_request(struct source_link *l)
+static void send_setup_request(struct source_link *l)
 {
 	l->is_ready = false;
-	timer_after_ms(l->source->env, &l->login_deadline, LOGIN_MS);
-	peer_send(l->peer, &l->login_call, l->login.key, l->login.version, l->login.request);
+	timer_after_ms(l->source->env, &l->setup_deadline, SETUP_MS);
+	peer_send(l->peer, &l->setup_call, l->setup.key, l->setup.version, l->setup.request);
 }
 
-static void on_login_response(struct peer_call *c, enum err e, struct reader *r)
+static void on_setup_response(struct peer_call *c, enum err e, struct reader *r)
 {
-	struct source_link *l = CONTAINER_OF(c, struct source_link, login_call);
+	struct source_link *l = CONTAINER_OF(c, struct source_link, setup_call);
 	struct env *env = l->source->env;
 	char sentence[SOURCE_WHY_MAX];
 	struct text why = begin_sentence(l, sentence);
 
 	if (e) /* on_down follows */
 		return;
-	e = source_login_step(&l->login, r, &why);
-	if (!e && l->login.metadata && !source_accept_metadata(l->source, l->login.metadata, &why))
+	e = source_setup_step(&l->setup, r, &why);
+	if (!e && l->setup.metadata && !source_accept_metadata(l->source, l->setup.metadata, &why))
 		e = ERR_INVALID;
 	if (e) {
 		memcpy(l->why, sentence, why.n + 1);
 		fail_link(l, e);
 		return;
 	}
-	if (l->login.request) {
-		send_login_request(l);
+	if (l->setup.request) {
+		send_setup_request(l);
 		return;
 	}
 	/* As Kafka's clients do, at 85% of the session's lifetime. */
-	l->renew_at_us = l->login.session_ms == 0
+	l->renew_at_us = l->setup.session_ms == 0
 				 ? 0
-				 : env_mono_us(env) + i64_max(l->login.session_ms * 850,
+				 : env_mono_us(env) + i64_max(l->setup.session_ms * 850,
 							      RENEWAL_MIN_MS * 1000);
-	source_login_fini(&l->login);
-	timer_clear(env, &l->login_deadline);
+	source_setup_fini(&l->setup);
+	timer_clear(env, &l->setup_deadline);
 	l->is_ready = true;
 	l->n_attempts = 0;
 	advance_link(l);
@@ -275,8 +275,8 @@ static void on_up(void *arg)
 {
 	struct source_link *l = arg;
 
-	source_login_begin(&l->login, &l->source->options, &l->source->env->prng);
-	send_login_request(l);
+	source_setup_begin(&l->setup, &l->source->options, &l->source->env->prng);
+	send_setup_request(l);
 }
 
 static bool get_address(void *arg, struct peer_addr *out)
@@ -311,7 +311,7 @@ static void connect_link(struct source_link *l)
 	}
 	l->address = *address;
 	l->peer = peer_client_new(s->env, &conf, l);
-	timer_after_ms(s->env, &l->login_deadline, LOGIN_MS);
+	timer_after_ms(s->env, &l->setup_deadline, SETUP_MS);
 }
 
 /* ---- calls ----------------------------------------------------------------------------------- */
@@ -383,7 +383,7 @@ static void send_call(struct source_pending *p)
 
 	if (call->key == API_METADATA) /* older versions always create the topics */
 		wanted.min = (int16_t)i32_max(wanted.min, 4);
-	call->version = source_login_choose_version(&p->link->login, call->key, wanted, &why);
+	call->version = source_setup_choose_version(&p->link->setup, call->key, wanted, &why);
 	if (call->version < 0) {
 		fail_call(p, ERR_UNSUPPORTED);
 		timer_after_ms(p->link->source->env, &p->timer, PAUSE_MIN_MS);
@@ -428,8 +428,8 @@ static void advance_link(void *link)
 	} else if (!l->peer) {
 		connect_link(l);
 	} else if (l->is_ready && l->renew_at_us && now_us >= l->renew_at_us) {
-		source_login_renew(&l->login);
-		send_login_request(l);
+		source_setup_renew(&l->setup);
+		send_setup_request(l);
 	} else if (l->is_ready) {
 		LIST_FOR (p, &l->waiting, struct source_pending, node)
 			send_call(p);
@@ -476,12 +476,12 @@ static struct source_link *get_link(struct source *s, int32_t broker, int lane)
 	l = mem_alloc(sizeof(*l));
 	l->source = s;
 	l->broker = broker;
-	l->login_call.done = on_login_response;
+	l->setup_call.done = on_setup_response;
 	list_init(&l->waiting);
 	list_init(&l->sent);
 	list_init(&l->failed);
 	timer_init(&l->wake, advance_link, l);
-	timer_init(&l->login_deadline, on_login_deadline, l);
+	timer_init(&l->setup_deadline, on_setup_deadline, l);
 	map_put(&s->links, key, l);
 	return l;
 }

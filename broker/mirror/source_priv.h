@@ -1,7 +1,7 @@
 /* source_priv.h - shared by source.c (options, addresses) and source_link.c (connections). */
 #pragma once
 #include "broker/mirror/source.h"
-#include "broker/mirror/source_login.h"
+#include "broker/mirror/source_setup.h"
 #include "common/base/map.h"
 
 #define SOURCE_LANES 2

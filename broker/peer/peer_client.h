@@ -44,8 +44,8 @@ struct peer_conf {
 	const char *area;
 	struct str name; /* client id; lives as long as the remote */
 	int64_t patience_ms;
-	/* A broker of another cluster: this cluster's TLS context and login are not used.  `tls`
-	 * is used instead (NULL: plaintext), and the owner authenticates with its first calls. */
+	/* A broker of another cluster: this cluster's TLS context and SASL user are not used.
+	 * `tls` is (NULL: plaintext), and the owner authenticates with its first calls. */
 	bool is_foreign;
 	struct tls_context *tls;
 	/* Where it is to be found now; false: nobody knows, and what waits fails. */
@@ -64,7 +64,7 @@ bool peer_is_up(const struct peer_client *);
 /* `in` is that version's request.  One too large for a frame ends with ERR_LIMIT.  Whose it is can
  * only be said in a flexible version. */
 void peer_send(struct peer_client *, struct peer_call *, int key, int version, const void *in);
-void peer_cancel(struct peer_call *); /* no done follows; fine if it is not under way */
+void peer_cancel(struct peer_call *); /* no done follows; fine if it is not in flight */
 int64_t peer_get_heard_us(const struct peer_client *); /* when bytes last arrived; 0: never */
 /* During `down`: why TLS failed; else NULL. */
 const char *peer_get_tls_refusal(const struct peer_client *);

@@ -179,7 +179,7 @@ static bool load_metadata(void *arg)
 	struct verify_cluster *c = arg;
 	struct metadata_request_topic topic = { .name = c->topic };
 	struct metadata_request in = { .topics = &topic, .n_topics = 1 };
-	struct metadata_response out;
+	struct metadata_response out = { 0 };
 
 	if (!ask_any_broker(c, &(struct kafka_call){ API_METADATA, METADATA_VERSION,
 						     &metadata_request_schema,
@@ -251,7 +251,7 @@ static bool describe_configs(void *arg)
 							   .resource_name = q->cluster->topic,
 							   .n_configuration_keys = -1 };
 	struct describe_configs_request in = { .resources = &topic, .n_resources = 1 };
-	struct describe_configs_response out;
+	struct describe_configs_response out = { 0 };
 
 	if (!ask_any_broker(q->cluster,
 			    &(struct kafka_call){ API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION,

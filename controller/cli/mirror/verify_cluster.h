@@ -46,7 +46,8 @@ must_check bool verify_cluster_describe_configs(struct verify_cluster *,
 must_check bool verify_cluster_connect(struct verify_cluster *, int32_t partition, struct kafka **);
 bool verify_cluster_check_io(struct verify_cluster *, struct kafka *, enum err);
 bool verify_cluster_check_code(struct verify_cluster *, int error_code, const char *operation);
-/* Calls `attempt` until it succeeds, fails for good, or --timeout has passed.  Leaders are looked up
- * again in between, and the memory of all earlier responses is freed before each attempt. */
-must_check bool verify_cluster_retry(struct verify_cluster *, bool (*attempt)(void *arg), void *arg);
+/* Calls `attempt` until it succeeds, fails for good, or --timeout has passed.  Looks up the
+ * leaders in between, and frees all earlier responses before each attempt. */
+must_check bool verify_cluster_retry(struct verify_cluster *, bool (*attempt)(void *arg),
+				     void *arg);
 int64_t verify_cluster_get_deadline(const struct verify_cluster *); /* for one request */

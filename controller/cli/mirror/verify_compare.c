@@ -1,7 +1,7 @@
 /* verify_compare.c - see verify_compare.h.
  *
  * A walk goes through both logs in step and pairs batches by their offsets, which compaction keeps.
- * Records are only decoded if two batches differ.  When a compacted topic turns out to have a record
+ * Records are only decoded if two batches differ.  When a compacted topic has a record
  * on one side alone, the walk starts again and tracks the keys. */
 #include "controller/cli/mirror/verify_compare.h"
 

@@ -1,6 +1,6 @@
 /* verify_keys.h - the offset of each key's latest value on both sides, in bounded memory.  Pure.
  *
- * Keys are known by a hash.  If they do not all fit, the table keeps only a slice of the hashes, and
+ * Keys are known by a hash.  If they do not all fit, the table keeps a slice of the hashes, and
  * the caller reads the logs again for each further slice. */
 #pragma once
 #include "common/base/base.h"
@@ -26,6 +26,7 @@ void verify_keys_clear(struct verify_keys *);      /* keeps the slice */
 bool verify_keys_next_slice(struct verify_keys *); /* clears; false: this was the last */
 /* `offset` is VERIFY_NO_VALUE for a tombstone. */
 void verify_keys_set(struct verify_keys *, struct str key, enum verify_side, int64_t offset);
-void verify_keys_excuse(struct verify_keys *, struct str key); /* it no longer counts as different */
+/* it no longer counts as different */
+void verify_keys_excuse(struct verify_keys *, struct str key);
 /* Of the keys that differ, the one whose newer value comes first; NULL: none differs. */
 const struct verify_key *verify_keys_find_difference(const struct verify_keys *);

@@ -1,4 +1,4 @@
-/* The source's brokers are the test's: one for each port, which answer at once unless told not to. */
+/* The source's brokers are the test's: one for each port, responding unless told not to. */
 #include "broker/mirror/source.h"
 #include "common/base/log.h"
 #include "common/meta/source_options.h"

@@ -1,5 +1,5 @@
-/* source_login.c - see source_login.h. */
-#include "broker/mirror/source_login.h"
+/* source_setup.c - see source_setup.h. */
+#include "broker/mirror/source_setup.h"
 
 #include "common/base/version.h"
 #include "common/wire/header.h"
@@ -14,7 +14,7 @@
 
 enum { API_VERSIONS_PREFERRED = 3 };
 
-int16_t source_login_choose_version(const struct source_login *l, int16_t key,
+int16_t source_setup_choose_version(const struct source_setup *l, int16_t key,
 				    struct version_range wanted, struct text *why)
 {
 	const struct kafka_api *api = api_find(key);
@@ -31,7 +31,7 @@ int16_t source_login_choose_version(const struct source_login *l, int16_t key,
 	return -1;
 }
 
-static void *prepare_request(struct source_login *l, int16_t key, int16_t version)
+static void *prepare_request(struct source_setup *l, int16_t key, int16_t version)
 {
 	void *request = schema_new(api_find(key)->request, &l->mem, 1);
 
@@ -41,7 +41,7 @@ static void *prepare_request(struct source_login *l, int16_t key, int16_t versio
 	return request;
 }
 
-static void ask_versions(struct source_login *l, int16_t version)
+static void ask_versions(struct source_setup *l, int16_t version)
 {
 	struct api_versions_request *in = prepare_request(l, API_API_VERSIONS, version);
 
@@ -49,7 +49,7 @@ static void ask_versions(struct source_login *l, int16_t version)
 	in->client_software_version = STR(WEIR_VERSION);
 }
 
-static void ask_mechanism(struct source_login *l)
+static void ask_mechanism(struct source_setup *l)
 {
 	struct sasl_handshake_request *in = prepare_request(l, API_SASL_HANDSHAKE, 1);
 
@@ -61,10 +61,10 @@ static void ask_mechanism(struct source_login *l)
 					.scram.arena = &l->mem };
 }
 
-static enum err ask_cluster_id(struct source_login *l, struct text *why)
+static enum err ask_cluster_id(struct source_setup *l, struct text *why)
 {
 	int16_t version =
-		source_login_choose_version(l, API_METADATA, (struct version_range){ 4, 12 }, why);
+		source_setup_choose_version(l, API_METADATA, (struct version_range){ 4, 12 }, why);
 	struct metadata_request *in;
 
 	if (version < 0)
@@ -75,24 +75,24 @@ static enum err ask_cluster_id(struct source_login *l, struct text *why)
 	return ERR_OK;
 }
 
-void source_login_begin(struct source_login *l, const struct source_options *options,
+void source_setup_begin(struct source_setup *l, const struct source_options *options,
 			struct prng *prng)
 {
-	*l = (struct source_login){ .options = options, .prng = prng };
+	*l = (struct source_setup){ .options = options, .prng = prng };
 	arena_init(&l->mem, SIZE_MAX);
 	for (int i = 0; i < KAFKA_APIS; i++)
 		l->versions[i].max = -1;
 	ask_versions(l, API_VERSIONS_PREFERRED);
 }
 
-void source_login_renew(struct source_login *l)
+void source_setup_renew(struct source_setup *l)
 {
-	source_login_fini(l);
+	source_setup_fini(l);
 	l->is_renewal = true;
 	ask_mechanism(l);
 }
 
-void source_login_fini(struct source_login *l)
+void source_setup_fini(struct source_setup *l)
 {
 	arena_fini(&l->mem);
 	arena_init(&l->mem, SIZE_MAX);
@@ -106,7 +106,7 @@ static void quote_source(struct text *why, struct str words)
 	text_shown(why, (struct str){ words.at, size_min(words.n, QUOTE_BYTES_MAX) });
 }
 
-static enum err take_versions(struct source_login *l, const struct api_versions_response *out,
+static enum err take_versions(struct source_setup *l, const struct api_versions_response *out,
 			      struct text *why)
 {
 	if (out->error_code) {
@@ -127,7 +127,7 @@ static enum err take_versions(struct source_login *l, const struct api_versions_
 	return ERR_OK;
 }
 
-static enum err refuse_user(const struct source_login *l, struct str cause, struct text *why)
+static enum err refuse_user(const struct source_setup *l, struct str cause, struct text *why)
 {
 	text_printf(why, "did not accept the mirror's %s credentials (",
 		    sasl_name(l->options->mechanism).at);
@@ -136,9 +136,9 @@ static enum err refuse_user(const struct source_login *l, struct str cause, stru
 	return ERR_DENIED;
 }
 
-static enum err send_token(struct source_login *l, struct str heard, struct text *why)
+static enum err send_token(struct source_setup *l, struct str heard, struct text *why)
 {
-	int16_t version = source_login_choose_version(l, API_SASL_AUTHENTICATE,
+	int16_t version = source_setup_choose_version(l, API_SASL_AUTHENTICATE,
 						      (struct version_range){ 0, 2 }, why);
 	struct sasl_authenticate_request *in;
 	const char *wrong;
@@ -157,7 +157,7 @@ static enum err send_token(struct source_login *l, struct str heard, struct text
 	return ERR_OK;
 }
 
-static enum err take_mechanisms(struct source_login *l, const struct sasl_handshake_response *out,
+static enum err take_mechanisms(struct source_setup *l, const struct sasl_handshake_response *out,
 				struct text *why)
 {
 	if (!out->error_code)
@@ -179,7 +179,7 @@ static enum err take_mechanisms(struct source_login *l, const struct sasl_handsh
 }
 
 /* The source's own words are left out if they repeat the password. */
-static enum err take_token(struct source_login *l, const struct sasl_authenticate_response *out,
+static enum err take_token(struct source_setup *l, const struct sasl_authenticate_response *out,
 			   struct text *why)
 {
 	struct str words = out->error_message, password = l->options->password;
@@ -194,7 +194,7 @@ static enum err take_token(struct source_login *l, const struct sasl_authenticat
 }
 
 /* Only the decoder is limited: the requests and SCRAM must always find memory. */
-static enum err decode_response(struct source_login *l, struct reader *r, void *out)
+static enum err decode_response(struct source_setup *l, struct reader *r, void *out)
 {
 	enum err e;
 
@@ -204,7 +204,7 @@ static enum err decode_response(struct source_login *l, struct reader *r, void *
 	return e;
 }
 
-enum err source_login_step(struct source_login *l, struct reader *r, struct text *why)
+enum err source_setup_step(struct source_setup *l, struct reader *r, struct text *why)
 {
 	void *out = schema_new(api_find(l->key)->response, &l->mem, 1);
 	struct reader ahead = *r;
@@ -230,7 +230,7 @@ enum err source_login_step(struct source_login *l, struct reader *r, struct text
 	}
 }
 
-void source_login_explain_close(const struct source_login *l, struct text *why)
+void source_setup_explain_close(const struct source_setup *l, struct text *why)
 {
 	const char *hint = "it may be restarting";
 
