@@ -76,8 +76,9 @@ def the_mirror_renews_its_sessions_and_obeys_the_quota():
         producer, n_sent = Producer({"bootstrap.servers": kafka.bootstrap, "log_level": 0, "compression.type": "lz4"}), 0
         until = time.monotonic() + 4 * SESSION_S * PATIENCE
         while time.monotonic() < until or n_sent < 2000:
-            for n_sent in range(n_sent + 1, n_sent + 51):
-                producer.produce("t", os.urandom(1000), str(n_sent % 300))
+            for i in range(50):
+                producer.produce("t", os.urandom(1000), str((n_sent + i) % 300))
+            n_sent += 50
             expect_eq(producer.flush(60 * PATIENCE), 0, "unsent records")
             time.sleep(0.25)
         mirror.wait_caught_up(copy, kafka, "t", seconds=180)
