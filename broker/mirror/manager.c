@@ -149,7 +149,8 @@ void mirror_managers_adopt_image(struct shard *s)
 	for (int32_t i = 0; i < meta_rows_n(s->image->mirrors); i++) {
 		const Weir__MirrorRecord *mirror = mirror_at(s->image, i);
 
-		if (is_managed_here(s, str_of(mirror->name)) && !find_manager(s, str_of(mirror->name)))
+		if (is_managed_here(s, str_of(mirror->name)) &&
+		    !find_manager(s, str_of(mirror->name)))
 			start_manager(s, mirror);
 	}
 }
@@ -182,7 +183,8 @@ static bool is_shown(const struct mirror_manager *m, int table, const struct mir
 	if (note->kind != MIRROR_NOTE_PROBLEM)
 		return true;
 	for (int i = 0; i < table; i++) {
-		const struct mirror_note *n = strmap_find(&get_notes(m, i)->by_subject, note->subject);
+		const struct mirror_note *n =
+			strmap_find(&get_notes(m, i)->by_subject, note->subject);
 
 		if (n && n->kind == note->kind && n->since_ms <= since_ms)
 			return false;
@@ -202,10 +204,11 @@ static void describe_notes(const struct mirror_manager *m, struct arena *a,
 	for (int i = 0; i <= MIRROR_TASKS; i++)
 		LIST_FOR (note, &get_notes(m, i)->all, struct mirror_note, node)
 			if (is_shown(m, i, note, PROBLEM_SHOWN_MS) && n[note->kind]++ < NOTES_MAX)
-				out->notes[out->n_notes++] = (struct weir_mirror_status_response_note){
-					(int8_t)note->kind, arena_str(a, note->subject),
-					arena_str(a, str_of(note->text))
-				};
+				out->notes[out->n_notes++] =
+					(struct weir_mirror_status_response_note){
+						(int8_t)note->kind, arena_str(a, note->subject),
+						arena_str(a, str_of(note->text))
+					};
 	for (int kind = 0; kind < NOTE_KINDS; kind++)
 		if (n[kind] > NOTES_MAX)
 			out->notes[out->n_notes++] = (struct weir_mirror_status_response_note){
@@ -226,7 +229,8 @@ void mirror_managers_describe(struct shard *s, struct str mirror, struct arena *
 	LIST_FOR (m, &s->broker->mirror_managers->all, struct mirror_manager, node) {
 		struct weir_mirror_status_response_managed *row;
 
-		if (out->n_managed == MIRRORS_MAX || (!str_null(mirror) && !str_eq(mirror, m->name)))
+		if (out->n_managed == MIRRORS_MAX ||
+		    (!str_null(mirror) && !str_eq(mirror, m->name)))
 			continue;
 		row = &out->managed[out->n_managed++];
 		row->mirror = arena_str(a, m->name);
@@ -248,6 +252,6 @@ void mirror_managers_add_findings(struct shard *s, struct arena *a, Weir__NodeFi
 			LIST_FOR (note, &m->tasks[i].notes.all, struct mirror_note, node)
 				if (note->kind == MIRROR_NOTE_PROBLEM &&
 				    is_shown(m, i, note, PROBLEM_REPORTED_MS))
-					findings_add(a, findings, check, GRADE_WARNING, "mirror %s: %s",
-						     m->mirror->name, note->text);
+					findings_add(a, findings, check, GRADE_WARNING,
+						     "mirror %s: %s", m->mirror->name, note->text);
 }

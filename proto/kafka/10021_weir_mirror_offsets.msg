@@ -1,7 +1,8 @@
 # Weir's own: a mirror's manager stores offsets of the source's groups at the coordinator of one
 # partition of __consumer_offsets. Never advertised. Nothing is changed for a topic that is writable
 # or not in the generation given. An offset of -1 lets the stored one expire; has_moved: the source's
-# offset has just changed. `limits` lowers the offsets of every group to the ends, by partition.
+# offset has just changed. `limits` lowers the offsets of every group to the ends, by partition,
+# and renews those that are old.
 api 10021 WeirMirrorOffsets versions 0-0 flexible 0+ advertise none
 request {
 	mirror str

@@ -70,21 +70,30 @@ static bool is_busy(struct coord_group *g)
 	return !coord_rekey_group(g) || g->n_writes > 0;
 }
 
+static bool is_copied(const struct offset_entry *e)
+{
+	return e && !e->is_local && e->expires_ms < 0;
+}
+
+static int64_t get_retention_ms(const struct coord *c)
+{
+	return c->p->shard->retention.v[RETENTION_OFFSETS_MINUTES] * 60000;
+}
+
 /* Returns false if nothing is to be written. */
 static bool make_entry(const struct coord *c, const struct offset_entry *have,
 		       const struct weir_mirror_offsets_request_offset *o, struct offset_entry *out)
 {
 	int64_t now_ms = env_wall_ms(c->env);
-	bool is_copied = have && !have->is_local && have->expires_ms < 0;
 
 	if (o->offset < 0) {
-		if (!is_copied)
+		if (!is_copied(have))
 			return false;
 		*out = *have;
-		out->expires_ms = now_ms + c->p->shard->retention.v[RETENTION_OFFSETS_MINUTES] * 60000;
+		out->expires_ms = now_ms + get_retention_ms(c);
 		return true;
 	}
-	if (is_copied && have->offset == o->offset && str_eq(have->metadata, o->metadata))
+	if (is_copied(have) && have->offset == o->offset && str_eq(have->metadata, o->metadata))
 		return false;
 	/* The group has moved here before its topic: the source has only its old position. */
 	if (have && have->is_local && have->offset >= o->offset && !o->has_moved)
@@ -140,10 +149,12 @@ static void store_group(struct storing *s, const struct weir_mirror_offsets_requ
 	mem_free((void *)topics);
 }
 
-/* Returns how many of the group's offsets lie beyond their limit; with a change it lowers them. */
-static int32_t lower_offsets(const struct coord_group *g, const struct strmap *limits,
+/* Returns how many of the group's offsets lie beyond their limit or are old; with a change it writes
+ * them anew.  An idle group's copied offset would otherwise expire once the topic is writable. */
+static int32_t limit_offsets(const struct coord_group *g, const struct strmap *limits,
 			     struct coord_change *change, size_t *texts)
 {
+	int64_t now_ms = env_wall_ms(g->at->env), old_ms = now_ms - get_retention_ms(g->at) / 10;
 	int32_t n = 0;
 
 	STRMAP_FOR (slot, &g->offsets.topics) {
@@ -153,18 +164,22 @@ static int32_t lower_offsets(const struct coord_group *g, const struct strmap *l
 		if (!l)
 			continue;
 		OFFSETS_FOR (e, t) {
-			struct offset_entry lowered = *e;
+			struct offset_entry limited = *e;
 
-			if (!uuid_eq(e->topic_id, l->topic_id) || e->partition >= l->n_ends ||
-			    e->offset <= l->ends[e->partition])
+			if (!uuid_eq(e->topic_id, l->topic_id) || e->partition >= l->n_ends)
 				continue;
+			if (e->offset > l->ends[e->partition]) {
+				limited.offset = l->ends[e->partition];
+				limited.leader_epoch = -1;
+			} else if (!is_copied(e) || e->committed_ms > old_ms) {
+				continue;
+			}
 			n++;
 			*texts += t->name.n + e->metadata.n;
-			lowered.offset = l->ends[e->partition];
-			lowered.leader_epoch = -1;
+			limited.committed_ms = now_ms;
 			if (change)
 				coord_change_put(change, coord_change_text(change, t->name),
-						 e->partition, &lowered);
+						 e->partition, &limited);
 		}
 	}
 	return n;
@@ -190,7 +205,7 @@ static void apply_limits(struct storing *s, int16_t *error_code)
 		struct coord_group *g = slot->value;
 		struct coord_change *change;
 		size_t texts = 0;
-		int32_t n = lower_offsets(g, &limits, NULL, &texts);
+		int32_t n = limit_offsets(g, &limits, NULL, &texts);
 
 		if (n == 0 || has_members(g))
 			continue;
@@ -199,7 +214,7 @@ static void apply_limits(struct storing *s, int16_t *error_code)
 			continue;
 		}
 		change = coord_change_new(g, n, texts);
-		(void)lower_offsets(g, &limits, change, &texts);
+		(void)limit_offsets(g, &limits, change, &texts);
 		start_write(s, change, error_code);
 	}
 	strmap_fini(&limits);
@@ -224,7 +239,8 @@ void coord_store_mirrored(struct coord *c, struct coord_request *a)
 	}
 	s = arena_must(a->arena, sizeof(*s));
 	*s = (struct storing){ c, a, in, 1 };
-	out->groups = schema_new(&weir_mirror_offsets_response_group_schema, a->arena, in->n_groups);
+	out->groups =
+		schema_new(&weir_mirror_offsets_response_group_schema, a->arena, in->n_groups);
 	out->n_groups = in->n_groups;
 	for (int32_t i = 0; i < in->n_groups; i++) {
 		if (coord_partition_of(in->groups[i].group_id, home->n_partitions) != a->partition)

@@ -4,8 +4,8 @@
  * group never had members.  Offsets of topics that a live group reads never expire.  The hidden
  * offsets of a deleted topic expire by their own time, and do not keep their group.
  *
- * A mirror's copied offsets are kept while the topic is read-only, however long the source is out of
- * reach, and their retention counts from the switch. */
+ * A mirror's copied offsets are kept while the topic is read-only, however long the source is out
+ * of reach.  The switch renews them (mirrored_offsets.c). */
 #include "broker/coord/group/commits.h"
 #include "broker/core/group/offsets_rekey.h"
 #include "broker/shard/partition/discard.h"
@@ -117,8 +117,7 @@ int64_t coord_expires_ms(const struct coord_group *g, const struct offset_entry 
 	const struct image_topic *t = image->mirrors ? image_topic_by_id(image, e->topic_id) : NULL;
 	int64_t since_ms = g->type->get_retention_start_ms(g);
 
-	if (t && t->mirror && !e->is_local)
-		since_ms = mirror_topic_is_read_only(t) ? INT64_MAX
-							: i64_max(since_ms, t->mirror->since_ms);
+	if (t && mirror_topic_is_read_only(t) && !e->is_local)
+		since_ms = INT64_MAX;
 	return add_retention(e, since_ms, retention_ms);
 }

@@ -11,8 +11,8 @@ const struct str *mirror_list_defaults(struct arena *a, const struct topic_conf 
 	char text[64];
 
 	for (int i = 0; i < topic_conf_n_rows; i++)
-		v[i] = arena_str(a,
-				 topic_conf_text(defaults, &topic_conf_rows[i], text, sizeof(text)));
+		v[i] = arena_str(
+			a, topic_conf_text(defaults, &topic_conf_rows[i], text, sizeof(text)));
 	return v;
 }
 
@@ -39,7 +39,8 @@ static void add_config(struct arena *a, struct mirror_configs *out, const struct
 
 /* Returns false if the value cannot be used here. */
 static bool take_config(struct arena *a, struct mirror_configs *out, struct str name,
-			const struct describe_configs_response_config *c, const struct str *defaults)
+			const struct describe_configs_response_config *c,
+			const struct str *defaults)
 {
 	const struct conf_row *row = topic_conf_row(name);
 	struct str value = str_trim(c->value);

@@ -90,7 +90,8 @@ struct mirror_commit mirror_offset_clamp(const struct mirror_offset *o,
 					 const struct switch_partition *p)
 {
 	int64_t limit = p->high_watermark;
-	bool is_epoch_known = o->leader_epoch <= p->source_epoch && o->leader_epoch < p->leader_epoch;
+	bool is_epoch_known =
+		o->leader_epoch <= p->source_epoch && o->leader_epoch < p->leader_epoch;
 
 	/* From there on the source's offsets name other records than the copy's. */
 	if (p->state == MIRROR_PARTITION_DIVERGED && p->truncate_offset >= 0)

@@ -78,8 +78,8 @@ static bool waits_for_records(const struct switch_facts *f, struct text *why)
 		const struct switch_partition *p = &f->partitions[i];
 		struct str reason = p->reason.n ? p->reason : STR("its leader is not fetching yet");
 		/* Equal ends prove equal logs only after a fetch has checked the epochs. */
-		bool is_checked = p->state == MIRROR_PARTITION_COPYING &&
-				  p->fetched_end == p->source_end;
+		bool is_checked =
+			p->state == MIRROR_PARTITION_COPYING && p->fetched_end == p->source_end;
 
 		if (p->state >= MIRROR_PARTITION_DIVERGED ||
 		    (f->state == STATE(DRAINING) && p->state != MIRROR_PARTITION_COPYING))
@@ -89,15 +89,17 @@ static bool waits_for_records(const struct switch_facts *f, struct text *why)
 			text_printf(why, "partition %d has a lag of %lld records", i,
 				    (long long)(p->source_end - p->log_end));
 		else if (p->log_end > p->source_end)
-			text_printf(why, "partition %d ends at %lld here, but at %lld at the source",
-				    i, (long long)p->log_end, (long long)p->source_end);
+			text_printf(why,
+				    "partition %d ends at %lld here, but at %lld at the source", i,
+				    (long long)p->log_end, (long long)p->source_end);
 		else if (p->last_stable < p->high_watermark)
 			text_printf(why,
 				    "a transaction is open at the source in partition %d, from "
 				    "offset %lld",
 				    i, (long long)p->last_stable);
 		else if (f->state == STATE(DRAINING) && !is_checked)
-			text_printf(why, "partition %d has not been compared with the source yet", i);
+			text_printf(why, "partition %d has not been compared with the source yet",
+				    i);
 	}
 	return why->n > 0;
 }

@@ -34,9 +34,10 @@ static void note_failure(struct mirror_task *t, const struct source_group *g, in
 	struct mirror_round *round = t->round;
 
 	if (code == KERR_GROUP_AUTHORIZATION_FAILED)
-		round->offsets_problem = task_note(
-			t, MIRROR_NOTE_PROBLEM, STR("denied groups"),
-			"the source denies DESCRIBE on group %.*s to the mirror's user", SHOWN_ID(g));
+		round->offsets_problem =
+			task_note(t, MIRROR_NOTE_PROBLEM, STR("denied groups"),
+				  "the source denies DESCRIBE on group %.*s to the mirror's user",
+				  SHOWN_ID(g));
 	else
 		round->offsets_problem =
 			task_note(t, MIRROR_NOTE_PROBLEM, STR("source groups"),
@@ -93,7 +94,8 @@ static void take_listed(struct mirror_task *t, int32_t broker,
 	}
 	if (!g) {
 		g = mem_alloc(sizeof(*g) + in->group_id.n);
-		g->id = (struct str){ memcpy(g + 1, in->group_id.at, in->group_id.n), in->group_id.n };
+		g->id = (struct str){ memcpy(g + 1, in->group_id.at, in->group_id.n),
+				      in->group_id.n };
 		strmap_put(&m->source_groups, g->id, g);
 	}
 	g->is_listed = true;
@@ -107,9 +109,10 @@ static void on_groups(struct task_call *c, const void *response)
 	struct mirror_round *round = c->task->round;
 
 	if (r && r->error_code != KERR_NONE)
-		round->offsets_problem = task_note(c->task, MIRROR_NOTE_PROBLEM, STR("source groups"),
-						   "broker %d of the source does not list its groups: %s",
-						   c->source.broker, kerr_name(r->error_code));
+		round->offsets_problem =
+			task_note(c->task, MIRROR_NOTE_PROBLEM, STR("source groups"),
+				  "broker %d of the source does not list its groups: %s",
+				  c->source.broker, kerr_name(r->error_code));
 	for (int32_t i = 0; r && i < r->n_groups; i++)
 		take_listed(c->task, c->source.broker, &r->groups[i]);
 }
@@ -255,11 +258,13 @@ static int32_t read_topic(struct mirror_task *t, const struct source_group *g,
 		return 0;
 	for (int32_t i = 0; i < in->n_partitions; i++) {
 		const struct offset_fetch_response_group_partition *p = &in->partitions[i];
-		bool is_known = p->error_code == KERR_NONE && mirror_state_follows(copy->mirror->state);
+		bool is_known =
+			p->error_code == KERR_NONE && mirror_state_follows(copy->mirror->state);
 
 		if (p->error_code != KERR_NONE && p->error_code != KERR_UNSTABLE_OFFSET_COMMIT)
 			note_failure(t, g, p->error_code);
-		if (p->partition_index < 0 || (p->error_code == KERR_NONE && p->committed_offset < 0))
+		if (p->partition_index < 0 ||
+		    (p->error_code == KERR_NONE && p->committed_offset < 0))
 			continue;
 		out[n++] = (struct mirror_offset){ .topic_id = copy->id,
 						   .partition = p->partition_index,
@@ -324,12 +329,14 @@ static struct offset_fetch_response_group convert_response(struct task_call *c,
 
 		to->name = from->name;
 		to->n_partitions = from->n_partitions;
-		to->partitions = TASK_NEW(c, offset_fetch_response_group_partition, to->n_partitions);
+		to->partitions =
+			TASK_NEW(c, offset_fetch_response_group_partition, to->n_partitions);
 		for (int32_t j = 0; j < from->n_partitions; j++)
 			to->partitions[j] = (struct offset_fetch_response_group_partition){
 				.partition_index = from->partitions[j].partition_index,
 				.committed_offset = from->partitions[j].committed_offset,
-				.committed_leader_epoch = from->partitions[j].committed_leader_epoch,
+				.committed_leader_epoch =
+					from->partitions[j].committed_leader_epoch,
 				.metadata = from->partitions[j].metadata,
 				.error_code = from->partitions[j].error_code,
 			};

@@ -7,10 +7,10 @@
 #include "kafka/apis.h"
 #include "kafka/weir_mirror_offsets.h"
 
-#define GROUPS_MAX 500                /* in one request */
-#define RECORD_BYTES ((size_t)80)     /* about, without its texts */
+#define GROUPS_MAX 500                  /* in one request */
+#define RECORD_BYTES ((size_t)80)       /* about, without its texts */
 #define BATCH_BYTES ((size_t)256 << 10) /* a request ends after the group that exceeds it */
-#define PIPELINED 4                   /* requests in flight, and so built in one turn */
+#define PIPELINED 4                     /* requests in flight, and so built in one turn */
 #define RESEND_MS 60000
 #define RESEND_USED_MS 3000 /* for a group that has members here */
 
@@ -125,7 +125,8 @@ static void take_stored(struct mirror_task *t, const request_group *sent, bool h
 		g->resend_ms = i64_min(g->resend_ms, now_ms + RESEND_USED_MS);
 	for (int32_t i = 0; i < sent->n_offsets; i++) {
 		const struct weir_mirror_offsets_request_offset *s = &sent->offsets[i];
-		struct mirror_offset *o = mirror_offsets_find(&g->offsets, s->topic_id, s->partition);
+		struct mirror_offset *o =
+			mirror_offsets_find(&g->offsets, s->topic_id, s->partition);
 		struct round_topic *topic = round_find_topic(t, s->topic_id);
 
 		topic->n_unstored--;

@@ -12,7 +12,8 @@
 
 /* ---- the source ------------------------------------------------------------------------------ */
 
-void mirror_request_metadata(struct task_call *c, int32_t broker, const struct str *names, int32_t n)
+void mirror_request_metadata(struct task_call *c, int32_t broker, const struct str *names,
+			     int32_t n)
 {
 	struct metadata_request *request = TASK_NEW(c, metadata_request, 1);
 
@@ -26,7 +27,8 @@ void mirror_request_metadata(struct task_call *c, int32_t broker, const struct s
 
 int32_t mirror_pick_broker(struct mirror_manager *m)
 {
-	int32_t first = m->n_brokers ? (int32_t)prng_below(&m->env->prng, (uint64_t)m->n_brokers) : 0;
+	int32_t first =
+		m->n_brokers ? (int32_t)prng_below(&m->env->prng, (uint64_t)m->n_brokers) : 0;
 
 	for (int32_t i = 0; i < m->n_brokers; i++)
 		if (m->brokers[(first + i) % m->n_brokers].is_listed)
@@ -84,12 +86,14 @@ bool mirror_selects_topic(const struct mirror_manager *m, struct str name)
 
 bool mirror_topic_is_promoting(const struct image_topic *t)
 {
-	return t->mirror->state == TOPIC_STATE(DRAINING) || t->mirror->state == TOPIC_STATE(STOPPING);
+	return t->mirror->state == TOPIC_STATE(DRAINING) ||
+	       t->mirror->state == TOPIC_STATE(STOPPING);
 }
 
 /* ---- the controller -------------------------------------------------------------------------- */
 
-Weir__MirrorTopicChange *mirror_change_new(struct mirror_task *t, Weir__MirrorTopicChange__Kind kind,
+Weir__MirrorTopicChange *mirror_change_new(struct mirror_task *t,
+					   Weir__MirrorTopicChange__Kind kind,
 					   const struct image_topic *copy)
 {
 	Weir__MirrorTopicChange *c = arena_must(&t->arena, sizeof(*c));
@@ -114,7 +118,8 @@ Weir__MirrorTopicChange *mirror_state_change_new(struct mirror_task *t,
 	c->has_state = true;
 	c->state = state;
 	if (reason)
-		c->reason = memcpy(arena_must(&t->arena, strlen(reason) + 1), reason, strlen(reason));
+		c->reason =
+			memcpy(arena_must(&t->arena, strlen(reason) + 1), reason, strlen(reason));
 	return c;
 }
 
@@ -130,8 +135,8 @@ static void take_result(struct mirror_task *t, const Weir__MirrorTopicChange *ch
 	    r->code == KERR_NOT_COORDINATOR || r->code == KERR_FENCED_LEADER_EPOCH ||
 	    r->code == KERR_THROTTLING_QUOTA_EXCEEDED)
 		return;
-	task_note(t, MIRROR_NOTE_PROBLEM, str_of(r->name), "topic %s cannot be %s here: %s", r->name,
-		  change->has_topic_id ? "changed" : "created",
+	task_note(t, MIRROR_NOTE_PROBLEM, str_of(r->name), "topic %s cannot be %s here: %s",
+		  r->name, change->has_topic_id ? "changed" : "created",
 		  r->message ? r->message : kerr_text(r->code));
 }
 

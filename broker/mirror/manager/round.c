@@ -73,7 +73,8 @@ bool round_sends_offset(const struct mirror_task *t, const struct round_topic *t
 		return false;
 	/* A failover cannot confirm the topic at the source, so it only raises clamped offsets. */
 	if (round->is_failover)
-		return state == TOPIC_STATE(FAILING_OVER) && o->stored >= 0 && o->stored < o->offset;
+		return state == TOPIC_STATE(FAILING_OVER) && o->stored >= 0 &&
+		       o->stored < o->offset;
 	return mirror_state_follows(state) && mirror_offset_is_due(o, topic->version);
 }
 

@@ -24,8 +24,8 @@ static void on_altered(struct task_call *c, const void *response)
 		for (size_t i = 0; i < r->quotas->n_entries && !why; i++)
 			why = r->quotas->entries[i]->code ? r->quotas->entries[i]->message : NULL;
 	if (why)
-		task_note(c->task, MIRROR_NOTE_PROBLEM, str_of(kind), "%s cannot be stored here: %s",
-			  kind, why);
+		task_note(c->task, MIRROR_NOTE_PROBLEM, str_of(kind),
+			  "%s cannot be stored here: %s", kind, why);
 }
 
 /* Returns false if the response has no entries to go by. */
@@ -33,13 +33,14 @@ static bool check_response(struct mirror_task *t, const char *kind, const char *
 {
 	if (code == KERR_CLUSTER_AUTHORIZATION_FAILED)
 		task_note(t, MIRROR_NOTE_PROBLEM, str_of(kind),
-			  "%s are not copied: the source denies %s on the cluster to the mirror's user",
+			  "%s are not copied: the source denies %s on the cluster to the mirror's "
+			  "user",
 			  kind, operation);
 	else if (code == KERR_SECURITY_DISABLED)
 		task_note(t, MIRROR_NOTE_NOT_COPIED, str_of(kind), "the source has no authorizer");
 	else if (code != KERR_NONE)
-		task_note(t, MIRROR_NOTE_PROBLEM, str_of(kind), "the source does not list its %s: %s",
-			  kind, kerr_name(code));
+		task_note(t, MIRROR_NOTE_PROBLEM, str_of(kind),
+			  "the source does not list its %s: %s", kind, kerr_name(code));
 	/* The newest image: the mirror may have been switched while the source responded. */
 	return code == KERR_NONE && !t->manager->mirror->is_ended;
 }
@@ -61,7 +62,8 @@ static void on_acls(struct task_call *c, const void *response)
 	const struct describe_acls_response *r = response;
 	struct mirror_task *t = c->task;
 	struct mirror_manager *m = t->manager;
-	const struct mirror_acl_rules rules = { m->image->acls, m->shard->broker->conf->allow_everyone,
+	const struct mirror_acl_rules rules = { m->image->acls,
+						m->shard->broker->conf->allow_everyone,
 						covers_topic, m };
 	Weir__Request request = WEIR__REQUEST__INIT;
 	Weir__AlterAcls alter = WEIR__ALTER_ACLS__INIT;
@@ -77,16 +79,18 @@ static void on_acls(struct task_call *c, const void *response)
 			  "administers this cluster",
 			  counts.n_skipped);
 	if (counts.n_only_here > 0)
-		task_note(t, MIRROR_NOTE_NOT_COPIED, STR("deleted ACLs"),
-			  "%d ACLs exist only here: a mirror never removes one, so repeat deletions "
-			  "of the source with weir acls",
-			  counts.n_only_here);
+		task_note(
+			t, MIRROR_NOTE_NOT_COPIED, STR("deleted ACLs"),
+			"%d ACLs exist only here: a mirror never removes one, so repeat deletions "
+			"of the source with weir acls",
+			counts.n_only_here);
 	alter.has_timeout_ms = true;
 	alter.timeout_ms = PAUSE_MS;
 	request.body_case = WEIR__REQUEST__BODY_ALTER_ACLS;
 	request.alter_acls = &alter;
 	if (alter.n_create > 0)
-		task_send_controller(task_call_new(t, on_altered, (void *)(uintptr_t) "ACLs"), &request);
+		task_send_controller(task_call_new(t, on_altered, (void *)(uintptr_t)"ACLs"),
+				     &request);
 }
 
 static void copy_acls(struct mirror_task *t)
@@ -145,7 +149,7 @@ static void on_quotas(struct task_call *c, const void *response)
 	request.body_case = WEIR__REQUEST__BODY_ALTER_QUOTAS;
 	request.alter_quotas = &alter;
 	if (alter.n_entries > 0)
-		task_send_controller(task_call_new(t, on_altered, (void *)(uintptr_t) "quotas"),
+		task_send_controller(task_call_new(t, on_altered, (void *)(uintptr_t)"quotas"),
 				     &request);
 }
 
@@ -163,7 +167,8 @@ static void copy_quotas(struct mirror_task *t)
 	struct task_call *c;
 
 	if (!t->mirror->copies_quotas) {
-		task_note(t, MIRROR_NOTE_NOT_COPIED, STR("quotas"), "this mirror does not copy quotas");
+		task_note(t, MIRROR_NOTE_NOT_COPIED, STR("quotas"),
+			  "this mirror does not copy quotas");
 		return;
 	}
 	c = task_call_new(t, on_quotas, NULL);
@@ -182,19 +187,22 @@ static void on_users(struct task_call *c, const void *response)
 
 	if (!r || r->error_code != KERR_NONE) {
 		task_note(c->task, MIRROR_NOTE_NOT_COPIED, STR("users"),
-			  "the passwords of SCRAM users cannot be copied: set them here with weir users");
+			  "the passwords of SCRAM users cannot be copied: set them here with weir "
+			  "users");
 		return;
 	}
 	text_init(&list, names, sizeof(names));
 	for (int32_t i = 0; i < r->n_results; i++)
 		if (r->results[i].error_code == KERR_NONE &&
 		    !users_has(c->task->image->users, r->results[i].user) && n++ < USERS_NAMED)
-			text_printf(&list, "%s%.*s", n > 1 ? ", " : "", STR_ARG(r->results[i].user));
+			text_printf(&list, "%s%.*s", n > 1 ? ", " : "",
+				    STR_ARG(r->results[i].user));
 	if (n > USERS_NAMED)
 		text_printf(&list, " and %d more", n - USERS_NAMED);
 	if (n > 0)
 		task_note(c->task, MIRROR_NOTE_NOT_COPIED, STR("users"),
-			  "the passwords of SCRAM users cannot be copied: add %s here with weir users",
+			  "the passwords of SCRAM users cannot be copied: add %s here with weir "
+			  "users",
 			  names);
 }
 
@@ -206,8 +214,8 @@ static void list_users(struct mirror_task *t)
 
 	request->n_users = -1;
 	c->is_optional = true;
-	task_send_source(c, mirror_pick_broker(t->manager), API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, 0,
-			 request);
+	task_send_source(c, mirror_pick_broker(t->manager), API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0,
+			 0, request);
 }
 
 static void begin_round(struct mirror_task *t)
@@ -216,8 +224,9 @@ static void begin_round(struct mirror_task *t)
 		  "transactional ids are not copied: producers start new transactions here");
 	task_note(t, MIRROR_NOTE_NOT_COPIED, STR("delegation tokens"),
 		  "delegation tokens are not copied: create new ones here");
-	task_note(t, MIRROR_NOTE_NOT_COPIED, STR("other configs"),
-		  "the configs of brokers and groups, and the placement of replicas, are not copied");
+	task_note(
+		t, MIRROR_NOTE_NOT_COPIED, STR("other configs"),
+		"the configs of brokers and groups, and the placement of replicas, are not copied");
 	if (t->mirror->is_paused || t->mirror->is_ended)
 		task_skip_steps(t); /* a change of the mirror wakes the task */
 	else if (t->mirror->copies_acls || t->mirror->copies_quotas)
@@ -226,4 +235,5 @@ static void begin_round(struct mirror_task *t)
 		t->pause_ms = PAUSE_LISTING_MS;
 }
 
-mirror_step *const mirror_security_steps[] = { begin_round, copy_acls, copy_quotas, list_users, NULL };
+mirror_step *const mirror_security_steps[] = { begin_round, copy_acls, copy_quotas, list_users,
+					       NULL };

@@ -236,7 +236,8 @@ static void ask_leaders(struct mirror_task *t)
 	for (int32_t i = 0; i < queues.n; i++) {
 		struct task_queue *queue = queues.v[i];
 		struct task_call *c = task_call_new(t, on_status, queue);
-		struct weir_mirror_status_request *request = TASK_NEW(c, weir_mirror_status_request, 1);
+		struct weir_mirror_status_request *request =
+			TASK_NEW(c, weir_mirror_status_request, 1);
 
 		request->mirror = str_of(t->mirror->name);
 		request->n_topics = queue->items.n;
@@ -277,7 +278,8 @@ static void on_source_ends(struct task_call *c, const void *response)
 		struct round_topic *topic = round_find_named(c->task, r->topics[i].name);
 
 		for (int32_t j = 0; topic && j < r->topics[i].n_partitions; j++) {
-			const struct list_offsets_response_partition *in = &r->topics[i].partitions[j];
+			const struct list_offsets_response_partition *in =
+				&r->topics[i].partitions[j];
 			struct switch_partition *p;
 
 			if (in->error_code != KERR_NONE || in->offset < 0 ||
@@ -304,7 +306,8 @@ static void request_source_ends(struct mirror_task *t, const struct task_queue *
 		struct list_offsets_request_topic *to = &request->topics[i];
 
 		to->name = topic->copy->name;
-		to->partitions = TASK_NEW(c, list_offsets_request_partition, topic->copy->n_partitions);
+		to->partitions =
+			TASK_NEW(c, list_offsets_request_partition, topic->copy->n_partitions);
 		for (int32_t j = 0; j < topic->copy->n_partitions; j++) {
 			if (topic->source_leaders[j] != queue->key)
 				continue;
@@ -347,7 +350,8 @@ static void add_ends(struct mirror_task *t, Weir__MirrorTopicChange *c,
 		&t->arena, sizeof(Weir__MirrorPartitionEnd *) * c->n_partitions);
 	for (int32_t i = 0; i < topic->copy->n_partitions; i++) {
 		const struct switch_partition *p = &topic->partitions[i];
-		Weir__MirrorPartitionEnd *end = c->partitions[i] = arena_must(&t->arena, sizeof(*end));
+		Weir__MirrorPartitionEnd *end = c->partitions[i] =
+			arena_must(&t->arena, sizeof(*end));
 
 		weir__mirror_partition_end__init(end);
 		end->partition = i;
@@ -360,7 +364,8 @@ static void add_ends(struct mirror_task *t, Weir__MirrorTopicChange *c,
 }
 
 /* Returns NULL if the topic stays in its state. */
-static Weir__MirrorTopicChange *decide_switch(struct mirror_task *t, const struct round_topic *topic)
+static Weir__MirrorTopicChange *decide_switch(struct mirror_task *t,
+					      const struct round_topic *topic)
 {
 	const struct image_mirror_topic *role = topic->copy->mirror;
 	const struct mirror_round *round = t->round;
@@ -420,12 +425,22 @@ static void decide_switches(struct mirror_task *t)
 /* The order matters: offsets are clamped to ends that were read after them, and the source's ends
  * are the last thing that a promotion looks at. */
 mirror_step *const mirror_offset_steps[] = {
-	begin_offsets,  groups_list_brokers, groups_list,     groups_find_unlisted,
-	groups_fetch_offsets, confirm_topics, ask_leaders, offsets_store, choose_limited,
-	offsets_limit, ask_source_leaders, decide_switches, NULL,
+	begin_offsets,
+	groups_list_brokers,
+	groups_list,
+	groups_find_unlisted,
+	groups_fetch_offsets,
+	confirm_topics,
+	ask_leaders,
+	offsets_store,
+	choose_limited,
+	offsets_limit,
+	ask_source_leaders,
+	decide_switches,
+	NULL,
 };
 
 mirror_step *const mirror_failover_steps[] = {
-	begin_failover, groups_queue_clamped, ask_leaders, offsets_store, choose_limited,
-	offsets_limit, decide_switches, NULL,
+	begin_failover, groups_queue_clamped, ask_leaders,     offsets_store,
+	choose_limited, offsets_limit,        decide_switches, NULL,
 };

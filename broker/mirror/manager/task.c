@@ -132,8 +132,8 @@ static void on_source_response(struct source_call *call, enum err e, const void 
 	const char *problem = source_get_problem(c->task->manager->source);
 
 	if (e && !c->is_optional)
-		c->task->source_problem = task_note(c->task, MIRROR_NOTE_PROBLEM, STR("source"), "%s",
-						    problem[0] ? problem : err_text(e));
+		c->task->source_problem = task_note(c->task, MIRROR_NOTE_PROBLEM, STR("source"),
+						    "%s", problem[0] ? problem : err_text(e));
 	end_call(c, e ? NULL : response);
 }
 

@@ -36,8 +36,8 @@ struct source_topic {
 	struct str name;
 };
 struct topics_round {
-	struct task_list queues;   /* of source_topic, by broker, for their configs */
-	struct task_list doubted;  /* source_topic */
+	struct task_list queues;  /* of source_topic, by broker, for their configs */
+	struct task_list doubted; /* source_topic */
 	struct task_list changes;
 	const struct str *defaults;
 	int32_t n_copies, n_asked_brokers;
@@ -147,8 +147,8 @@ static void list_topics(struct mirror_task *t)
 	if (t->mirror->is_paused || (t->mirror->is_ended && round->n_copies == 0))
 		task_skip_steps(t);
 	else
-		mirror_request_metadata(task_call_new(t, on_list, NULL), mirror_pick_broker(m), NULL,
-					-1);
+		mirror_request_metadata(task_call_new(t, on_list, NULL), mirror_pick_broker(m),
+					NULL, -1);
 }
 
 static void plan_copy(struct mirror_task *t, struct source_topic *s, const struct image_topic *copy)
@@ -158,7 +158,8 @@ static void plan_copy(struct mirror_task *t, struct source_topic *s, const struc
 
 	if (is_detached)
 		task_note(t, MIRROR_NOTE_PROBLEM, s->name,
-			  "topic %s no longer follows: %.*s. Fail over to keep the copy, or delete it",
+			  "topic %s no longer follows: %.*s. Fail over to keep the copy, or delete "
+			  "it",
 			  s->name.at, STR_ARG(copy->mirror->reason));
 	else if (!mirror_state_follows(copy->mirror->state))
 		return;
@@ -184,7 +185,8 @@ static void plan_new_topic(struct mirror_task *t, struct source_topic *s)
 			  "topic %s is not copied: a topic of that name exists here", s->name.at);
 	else if (mirror_has_deleted(t->mirror, s->name))
 		task_note(t, MIRROR_NOTE_NOT_COPIED, s->name,
-			  "topic %s is not copied: its copy was deleted here. Set the mirror's topics "
+			  "topic %s is not copied: its copy was deleted here. Set the mirror's "
+			  "topics "
 			  "again to copy it anew",
 			  s->name.at);
 	else
@@ -315,15 +317,16 @@ static struct description *take_configs(struct task_call *c, struct source_topic
 	note_skipped(c, s->name, configs.skipped);
 	if (configs.unusable) {
 		task_note(t, MIRROR_NOTE_PROBLEM, s->name,
-			  "the source reports no %s for topic %s that Weir can use", configs.unusable,
-			  s->name.at);
+			  "the source reports no %s for topic %s that Weir can use",
+			  configs.unusable, s->name.at);
 		return NULL;
 	}
-	if (copy && s->n_partitions <= copy->n_partitions && !mirror_configs_differ(&configs, copy)) {
+	if (copy && s->n_partitions <= copy->n_partitions &&
+	    !mirror_configs_differ(&configs, copy)) {
 		s->described_generation = copy->mirror->generation;
-		s->configs_due_ms = env_mono_ms(t->manager->env) +
-				    i64_min((int64_t)round->n_copies * CONFIGS_MS_PER_TOPIC,
-					    CONFIGS_MAX_MS);
+		s->configs_due_ms =
+			env_mono_ms(t->manager->env) +
+			i64_min((int64_t)round->n_copies * CONFIGS_MS_PER_TOPIC, CONFIGS_MAX_MS);
 		return NULL;
 	}
 	s->described_generation = -1;
@@ -426,8 +429,8 @@ static void ask_all_brokers(struct mirror_task *t)
 		names[i] = ((const struct source_topic *)round->doubted.v[i])->name;
 	round->n_asked_brokers = m->n_brokers;
 	for (int32_t i = 0; i < m->n_brokers; i++)
-		mirror_request_metadata(task_call_new(t, on_sightings, NULL), m->brokers[i].id, names,
-					round->doubted.n);
+		mirror_request_metadata(task_call_new(t, on_sightings, NULL), m->brokers[i].id,
+					names, round->doubted.n);
 }
 
 static Weir__MirrorTopicChange *judge_topic(struct mirror_task *t, struct source_topic *s)
@@ -441,17 +444,20 @@ static Weir__MirrorTopicChange *judge_topic(struct mirror_task *t, struct source
 	s->n_sightings[SIGHTING_UNKNOWN] += i32_max(n_silent, 0);
 	if (s->n_sightings[SIGHTING_DENIED] > 0)
 		task_note(t, MIRROR_NOTE_PROBLEM, s->name,
-			  "the source denies DESCRIBE on topic %s to the mirror's user", s->name.at);
+			  "the source denies DESCRIBE on topic %s to the mirror's user",
+			  s->name.at);
 	switch (mirror_judge_topic(&s->doubt, copy, s->n_sightings, t->mirror->follows_deletions,
 				   env_mono_ms(t->manager->env))) {
 	case FATE_UNCHANGED: break;
-	case FATE_DELETE: return mirror_change_new(t, WEIR__MIRROR_TOPIC_CHANGE__KIND__DELETE, copy);
+	case FATE_DELETE:
+		return mirror_change_new(t, WEIR__MIRROR_TOPIC_CHANGE__KIND__DELETE, copy);
 	case FATE_REATTACH: return mirror_state_change_new(t, copy, TOPIC_STATE(ACTIVE), NULL);
 	case FATE_DETACH:
-		return mirror_state_change_new(t, copy, TOPIC_STATE(DETACHED),
-					       s->n_sightings[SIGHTING_REPLACED] > 0
-						       ? "it was deleted and recreated at the source"
-						       : "it was deleted at the source");
+		return mirror_state_change_new(
+			t, copy, TOPIC_STATE(DETACHED),
+			s->n_sightings[SIGHTING_REPLACED] > 0
+				? "it was deleted and recreated at the source"
+				: "it was deleted at the source");
 	}
 	return NULL;
 }
@@ -480,5 +486,6 @@ static void send_changes(struct mirror_task *t)
 }
 
 mirror_step *const mirror_topic_steps[] = {
-	list_topics, plan_topics, describe_topics, send_changes, ask_all_brokers, judge_topics, NULL,
+	list_topics,  plan_topics, describe_topics, send_changes, ask_all_brokers,
+	judge_topics, NULL,
 };

@@ -15,7 +15,7 @@ from .ports import free_base_port
 from .wire import Reader
 
 NAMES = {key: name for name, (_, key, _) in APIS.items()}
-HIGHEST_VERSIONS = {"Fetch": 12, "Metadata": 11, "ListOffsets": 6}
+HIGHEST_VERSIONS = {"Fetch": 12, "Metadata": 11, "ListOffsets": 6, "OffsetFetch": 7}
 
 
 def read_frame(connection: socket.socket) -> bytes:
