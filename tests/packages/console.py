@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import TopicPartition
 from kit.browser import ENTER, ESCAPE, LEFT, TAB, Browser
 from kit.watched import CONTROLLER, TOP, address, get, give_news, watched
+from lib import mirror
 from lib.clients import producer, send_ok
 from lib.cluster import expect, expect_eq, free_base_port, main, test, wait_for
 from lib.members import consumer
@@ -290,6 +291,37 @@ def topics_are_listed_searched_and_followed():
         for path in (f"/topics/{urllib.parse.quote(EVIL)}", "/groups/%zz", "/nowhere"):
             visit(b, path, "There is no such")
             check_layout(b, "missing")
+
+
+@test
+def a_mirror_shows_its_lag_and_its_stopped_partitions():
+    with watched(SMALL, brokers=1) as source, watched(SMALL, brokers=1) as c, page() as b:
+        b.open(f"http://{address(c, 1)}/#/mirrors")
+        shows(b, "#view", "There are no mirrors")
+        source.create("orders", partitions=3, rf=1)
+        p = producer(source)
+        send_orders(p, 0, 30)
+        mirror.create(c, source, name="east", topics=f"orders|{EVIL}", groups=EVIL)
+        mirror.wait_caught_up(c, source, "orders")
+        shows(b, "#view", f"east from {source.bootstrap} 1 0 0 B", "active")
+        check_layout(b, "mirrors")
+        tab_to(b, "east")
+        b.keys(ENTER)
+        c.weir("mirror", "pause", "east")
+        for partition in range(3):
+            mirror.wait_partition_state(c, "orders", "idle", partition, name="east")
+        send_orders(p, 30, 60)
+        shows(b, ".chart", "Lag in records 30", "peak 30")
+        source.weir("topics", "trim", "orders-1", "--before", "latest", "--yes")
+        c.weir("mirror", "resume", "east")
+        shows(b, "#view", "orders-1 the source deleted offsets 10 to 19", "1 stopped", f"Groups {EVIL}")
+        check_layout(b, "mirror")
+        tab_to(b, "orders")
+        b.keys(ENTER)
+        shows(b, "#view", "Read-only in mirror east")
+        visit(b, "/topics", "ordersread-only")
+        visit(b, f"/mirrors/{urllib.parse.quote(EVIL)}", "There is no such mirror")
+        check_layout(b, "missing-mirror")
 
 
 @test

@@ -1,9 +1,15 @@
 /* cmd_mirror_create.c - weir mirror create and alter. */
+#include "controller/cli/base/out.h"
 #include "controller/cli/mirror/cmd_mirror.h"
 #include "controller/cli/mirror/mirror_preview.h"
 #include "controller/cli/mirror/mirror_request.h"
 #include "controller/cli/mirror/mirror_state.h"
 #include "controller/cli/mirror/source_cluster.h"
+
+#include <stdio.h>
+
+#define COPIES_WAIT_MS 10000
+#define COPIES_POLL_MS 100
 
 static bool read_switch(struct cli *cli, const char *name, protobuf_c_boolean *has,
 			protobuf_c_boolean *value)
@@ -111,6 +117,44 @@ static int check_rights(const struct mirror_preview *p)
 			cli_z(p->cli, p->topics[0].name), p->topics[0].problem);
 }
 
+static bool has_copies(const struct mirror_state *m, const struct mirror_preview *p)
+{
+	for (int32_t i = 0; i < p->n_topics; i++)
+		if (p->topics[i].is_copied && !image_topic_named(m->view.image, p->topics[i].name))
+			return false;
+	return true;
+}
+
+static const char *find_problem(struct mirror_state *m)
+{
+	mirror_state_read_reports(m);
+	for (int32_t i = 0; m->manager && i < m->manager->n_notes; i++)
+		if (m->manager->notes[i].kind == MIRROR_NOTE_PROBLEM)
+			return text_of_user_str(m->cli, m->manager->notes[i].text);
+	return NULL;
+}
+
+/* That this command reaches the source does not prove that the brokers do. */
+static void wait_for_copies(struct cli *cli, const struct mirror_preview *preview)
+{
+	int64_t deadline_ms = cli_now_ms() + i64_min(cli_wait_ms(cli), COPIES_WAIT_MS);
+	struct mirror_state m = { .cli = cli };
+
+	while (cli_wait_ms(cli) > 0 && !mirror_state_reload(&m) && !has_copies(&m, preview)) {
+		const char *problem = find_problem(&m);
+
+		if (problem || cli_now_ms() >= deadline_ms) {
+			fprintf(stderr,
+				"warning: not every topic has a copy yet%s%s; see: weir mirror "
+				"describe %s\n",
+				problem ? ": " : "", problem ? problem : "", m.name);
+			break;
+		}
+		cli_sleep_ms(COPIES_POLL_MS);
+	}
+	mirror_state_free(&m);
+}
+
 static int create_mirror(struct cli *cli, const struct view *here, struct source_cluster *source,
 			 Weir__MirrorRecord *r)
 {
@@ -127,6 +171,8 @@ static int create_mirror(struct cli *cli, const struct view *here, struct source
 	    (code = mirror_send_record(cli, WEIR__ALTER_MIRROR__ACTION__CREATE, r, is_dry,
 				       arena_printf(&cli->mem, "create mirror %s", r->name).at)))
 		return code;
+	if (!is_dry)
+		wait_for_copies(cli, &preview);
 	mirror_preview_print(&preview, r, is_dry ? "would be created" : "created");
 	return CLI_OK;
 }
