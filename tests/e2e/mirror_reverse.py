@@ -20,7 +20,7 @@ def write(c, topic, start, stop):
 
 
 def expect_read_only(c, topic):
-    records.produce(c, topic, "-p", "0", data=b"refused\n", code=1)
+    records.produce(c, topic, "-p", "0", data=b"refused\n", code=1, says="read-only in a mirror")
 
 
 def commit(c, offset):
@@ -82,7 +82,7 @@ def half_a_reversal_is_undone_or_continued():
         mirror.wait_caught_up(west, east, "t")
 
         def seal():
-            run(west, "reverse", "m", "--yes", "--wait", "1ms", code=6, says=("at the source, t-0", "--undo"))
+            run(west, "reverse", "m", "--yes", "--wait", "1ms", code=6, says=("error: at the source,", "--undo"))
             expect_eq([(m["name"], m["state"]) for m in run_json(east, "list")["items"]], [("m", "sealed")], "the source's mirrors")
             for c in (east, west):
                 expect_read_only(c, "t")

@@ -36,6 +36,10 @@ static void topic_row(struct out *o, const struct view *v, const struct image_to
 	else
 		out_none(o);
 	out_z(o, id);
+}
+
+static void add_read_only_cell(struct out *o, const struct image_topic *t)
+{
 	if (mirror_topic_is_read_only(t))
 		out_cell(o, arena_printf(&o->cli->mem, "mirror %s", t->mirror->mirror.at).at,
 			 "true");
@@ -43,17 +47,18 @@ static void topic_row(struct out *o, const struct view *v, const struct image_to
 		out_cell(o, "-", "false");
 }
 
-static bool has_read_only_topic(const struct image *image)
+/* Without a read-only topic, tables and CSV keep the columns that scripts know. */
+static bool shows_read_only(const struct cli *cli, const struct image *image)
 {
 	for (int32_t i = 0; i < image->n_topics; i++)
 		if (mirror_topic_is_read_only(image->topics[i]))
 			return true;
-	return false;
+	return cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL || cli->columns;
 }
 
 static int cmd_topics_list(struct cli *cli)
 {
-	struct out_column columns[] = {
+	static const struct out_column columns[] = {
 		{ "TOPIC", "topic", OUT_LEFT },
 		{ "PARTITIONS", "partitions", OUT_RIGHT },
 		{ "RF", "replication_factor", OUT_RIGHT },
@@ -62,8 +67,9 @@ static int cmd_topics_list(struct cli *cli)
 		{ "OFFLINE", "offline", OUT_RIGHT },
 		{ "CONFIGS", "configs", OUT_RIGHT },
 		{ "ID", "id", OUT_WIDE },
-		{ "READ-ONLY", "read_only", OUT_WIDE },
+		{ "READ-ONLY", "read_only", OUT_LEFT },
 	};
+	bool has_last_column;
 	struct view_walk w;
 	struct view v;
 	struct out o;
@@ -73,12 +79,14 @@ static int cmd_topics_list(struct cli *cli)
 		goto out;
 	if (cli->format == FORMAT_KAFKA)
 		cli->format = FORMAT_NAME; /* as kafka-topics --list has it */
-	if (has_read_only_topic(v.image))
-		columns[ARRAY_LEN(columns) - 1].how = OUT_LEFT;
-	out_begin(&o, cli, "TopicList", columns, ARRAY_LEN(columns));
+	has_last_column = shows_read_only(cli, v.image);
+	out_begin(&o, cli, "TopicList", columns, (int)ARRAY_LEN(columns) - !has_last_column);
 	view_walk_init(&w, &v, cli->args, cli->n_args);
-	while (view_walk_topic(&w))
+	while (view_walk_topic(&w)) {
 		topic_row(&o, &v, w.topic);
+		if (has_last_column)
+			add_read_only_cell(&o, w.topic);
+	}
 	out_end(&o);
 out:
 	view_fini(&v);

@@ -82,8 +82,8 @@ static int connect_source(struct cli *cli, const struct view *here, const Weir__
 		return code;
 	if ((code = cluster_probe_open(probe, &source->cli, source->bootstrap,
 				       old ? old->source_cluster_id : NULL)))
-		return cli_fail(cli, code, "cannot use the source of mirror %s: %s", r->name,
-				probe->problem);
+		return cli_fail(cli, (enum cli_exit)code, "cannot use the source of mirror %s: %s",
+				r->name, probe->problem);
 	if (str_eq(probe->metadata.cluster_id, str_of(here->controller->cluster_id)))
 		return cli_fail(
 			cli, CLI_USAGE,

@@ -108,7 +108,7 @@ static void print_settings(const struct mirror_state *m)
 	if (r->bytes_per_second > 0)
 		printf("limit     %s/s\n", text_of_bytes(cli, r->bytes_per_second));
 	if (m->manager && !r->is_ended)
-		printf("copied    metadata %s; the offsets of %d group%s %s\n",
+		printf("synced    metadata: %s   offsets of %d group%s: %s\n",
 		       format_age(cli, m->manager->synced_age_ms), m->manager->groups,
 		       m->manager->groups == 1 ? "" : "s",
 		       format_age(cli, m->manager->offsets_age_ms));
@@ -215,6 +215,16 @@ static void print_reasons(const struct mirror_state *m)
 			       text_of_user_str(cli, t->image->mirror->reason));
 }
 
+/* Only the text of a switch's note does not name its subject. */
+static void print_note(struct cli *cli, const struct weir_mirror_status_response_note *note)
+{
+	if (note->kind == MIRROR_NOTE_WAITING)
+		printf("%s: waiting: ", text_of_user_str(cli, note->subject));
+	else
+		fputs(note->kind == MIRROR_NOTE_PROBLEM ? "problem: " : "note: ", stdout);
+	puts(text_of_user_str(cli, note->text));
+}
+
 static void print_description(const struct mirror_state *m)
 {
 	const char *state = mirrored_topics_summarize(m->topics, m->n_topics, m->record);
@@ -227,13 +237,8 @@ static void print_description(const struct mirror_state *m)
 	putchar('\n');
 	(cli_switch(cli, "partitions") ? print_partition_table : print_topic_table)(m);
 	print_reasons(m);
-	for (int32_t i = 0; m->manager && i < m->manager->n_notes; i++) {
-		const struct weir_mirror_status_response_note *note = &m->manager->notes[i];
-
-		printf("%s: %s%s%s\n", mirror_note_get_kind(note),
-		       note->subject.n ? text_of_user_str(cli, note->subject) : "",
-		       note->subject.n ? ": " : "", text_of_user_str(cli, note->text));
-	}
+	for (int32_t i = 0; m->manager && i < m->manager->n_notes; i++)
+		print_note(cli, &m->manager->notes[i]);
 	if (strcmp(state, "sealed") == 0)
 		printf("A reversal is in progress. At the other cluster, weir mirror reverse %s "
 		       "completes it, and --undo lifts the seal.\n",

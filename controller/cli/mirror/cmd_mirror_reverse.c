@@ -60,8 +60,9 @@ static int open_source(struct reversal *r)
 		return code;
 	if ((code = cluster_probe_open(&r->probe, &r->source.cli, r->source.bootstrap,
 				       r->here.record->source_cluster_id)))
-		return cli_fail(r->cli, code, "a reversal needs the source of mirror %s: %s",
-				r->here.name, r->probe.problem);
+		return cli_fail(r->cli, (enum cli_exit)code,
+				"a reversal needs the source of mirror %s: %s", r->here.name,
+				r->probe.problem);
 	if (apache_kafka_detect(&r->source.cli, r->probe.at, cli_now_ms() + r->cli->timeout_ms))
 		return cli_fail(
 			r->cli, CLI_FAILED,
@@ -223,7 +224,7 @@ static int open_way_back(struct reversal *r)
 				  here->controller->cluster_id);
 	if (code && (code != CLI_UNREACHABLE || !given))
 		return cli_fail(
-			r->cli, code,
+			r->cli, (enum cli_exit)code,
 			"the other cluster could not read this one: %s; see --reverse-from and "
 			"--reverse-config",
 			probe.problem);
@@ -378,7 +379,7 @@ static int reverse_mirror(struct reversal *r)
 			return code;
 		if (!is_dry && (code = carry_out(r)))
 			return cli_fail(
-				r->cli, code,
+				r->cli, (enum cli_exit)code,
 				"the reversal is not over, and the source may be sealed: run "
 				"this command again, or with --undo");
 	}

@@ -8,7 +8,7 @@
 
 #include <inttypes.h>
 
-#define STATUS_TIMEOUT_MS 5000
+#define STATUS_TIMEOUT_MS 10000
 
 void mirror_state_select(struct mirror_state *m, const char *name)
 {

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SEARCH_MS 10000 /* a failover must not wait long for its report */
+#define TIMEOUT_SHARE 3 /* of --timeout: a failover must not wait long for its report */
 #define FETCH_BYTES (4 << 20)
 
 static int compare_transactions(const void *x, const void *y)
@@ -237,7 +237,9 @@ static bool search_copies(struct commit_search *s, const struct mirror_state *m)
 
 void open_transactions_find_commits(struct open_transactions *all, const struct mirror_state *m)
 {
-	struct commit_search s = { all, m->cli, *m->cli, .deadline_ms = cli_now_ms() + SEARCH_MS };
+	struct commit_search s = { all, m->cli, *m->cli,
+				   .deadline_ms =
+					   cli_now_ms() + m->cli->timeout_ms / TIMEOUT_SHARE };
 	bool is_complete;
 
 	if (all->n == 0)

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #define EPOCH_ROUNDS_MAX 1000
+#define RETRY_MS 500
 enum { EARLIEST = -2 };
 
 /* ---- topics ---------------------------------------------------------------------------------- */
@@ -178,7 +179,8 @@ static int open_side(const struct reverse_plan *plan, struct compared_side *side
 					     m->view.controller->cluster_id);
 
 	if (code)
-		return cli_fail(plan->cli, code, "compare the logs: %s", side->probe.problem);
+		return cli_fail(plan->cli, (enum cli_exit)code, "compare the logs: %s",
+				side->probe.problem);
 	for (int i = 0; i < plan->n_topics; i++)
 		if (plan->topics[i].step == REVERSE_REJOIN)
 			names[n++] = plan->topics[i].there->name;
@@ -186,32 +188,47 @@ static int open_side(const struct reverse_plan *plan, struct compared_side *side
 	return CLI_OK;
 }
 
-int reverse_plan_compare_logs(struct reverse_plan *plan, const char *source_bootstrap)
+/* Returns the first partition whose leaders did not both respond, or NULL. */
+static const char *compare_topics(struct reverse_plan *plan, struct compared_side *here,
+				  struct compared_side *there)
 {
-	struct compared_side here, there;
-	int code;
-
-	if ((code = open_side(plan, &here, plan->here,
-			      cluster_probe_list_brokers(plan->cli, plan->here->view.image))) ||
-	    (code = open_side(plan, &there, plan->there, source_bootstrap)))
-		return code;
-	cluster_probe_read_ends(&there.probe, there.all);
+	plan->set_aside = 0;
+	cluster_probe_read_ends(&there->probe, there->all);
 	for (struct reversed_topic *t = plan->topics; t < plan->topics + plan->n_topics; t++) {
 		if (t->step != REVERSE_REJOIN)
 			continue;
 		t->partitions = arena_must(&plan->cli->mem,
 					   sizeof(*t->partitions) * (size_t)t->there->n_partitions);
 		for (int32_t p = 0; p < t->there->n_partitions; p++) {
-			if (!compare_partition(plan, t, p, &here, &there))
-				return cli_fail(plan->cli, CLI_UNREACHABLE,
-						"compare the logs of %s-%d: one of its two leaders "
-						"does not respond; see weir cluster health at both "
-						"clusters, and run this command again",
-						t->here->name, p);
+			if (!compare_partition(plan, t, p, here, there))
+				return arena_printf(&plan->cli->mem, "%s-%d", t->here->name, p).at;
 			plan->set_aside += t->partitions[p].set_aside;
 		}
 	}
-	return CLI_OK;
+	return NULL;
+}
+
+/* A source that has just come back may still be electing its leaders. */
+int reverse_plan_compare_logs(struct reverse_plan *plan, const char *source_bootstrap)
+{
+	const char *own_bootstrap = cluster_probe_list_brokers(plan->cli, plan->here->view.image);
+	int64_t deadline_ms = cli_now_ms() + plan->cli->timeout_ms;
+
+	for (;; cli_sleep_ms(RETRY_MS)) {
+		struct compared_side here, there;
+		const char *silent;
+		int code;
+
+		if ((code = open_side(plan, &here, plan->here, own_bootstrap)) ||
+		    (code = open_side(plan, &there, plan->there, source_bootstrap)) ||
+		    !(silent = compare_topics(plan, &here, &there)))
+			return code;
+		if (cli_now_ms() >= deadline_ms)
+			return cli_fail(plan->cli, CLI_UNREACHABLE,
+					"compare the logs of %s: one of its two leaders does not "
+					"respond; see weir cluster health at both clusters",
+					silent);
+	}
 }
 
 /* ---- output ---------------------------------------------------------------------------------- */

@@ -76,7 +76,8 @@ static void takes_its_example(const char *path, const struct cmd *cmd, const str
 		FAIL("no example of %s for weir %s --%s", f->value, path, f->name);
 	if (f->value[0] == '?')
 		EXPECT_EQ(cmd->args_max, 0);
-	snprintf(words, sizeof(words), "%s --%s %s", path, f->name, flag_example(f));
+	snprintf(words, sizeof(words), "%s --%s%c%s", path, f->name, f->value[0] == '=' ? '=' : ' ',
+		 flag_example(f));
 	parse(&p, words);
 	if (!cli_flag(&p.cli, f->name) || strcmp(cli_flag(&p.cli, f->name), flag_example(f)) != 0)
 		FAIL("weir %s: %s", words, p.error);
