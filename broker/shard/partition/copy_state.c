@@ -96,7 +96,8 @@ static void postpone_order(struct partition *p, enum err e)
 	if (p->copy.logged_order != p->mirroring.order_epoch)
 		log_error("partition",
 			  "the replica waits until it can move records to the trash, as its mirror "
-			  "has ordered: free disk space or file descriptors",
+			  "has ordered: free disk space, or give the records up with "
+			  "log.trash.retention.ms=0",
 			  F_Z("partition", p->dir_name), F_Z("error", err_text(e)),
 			  F_I64("from", p->mirroring.truncate_offset));
 	p->copy.logged_order = p->mirroring.order_epoch;

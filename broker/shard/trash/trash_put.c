@@ -202,7 +202,7 @@ static enum err fill_entry(struct partition *p, const Weir__TrashEntry *entry, c
 	return e ? e : trash_manifest_write(env, path, entry, false);
 }
 
-enum err trash_try_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)
+static enum err put_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)
 {
 	struct shard *s = p->shard;
 	const char *root = s->broker->dirs->v[p->dir].path;
@@ -228,9 +228,21 @@ enum err trash_try_records(struct partition *p, Weir__TrashReason reason, int64_
 	return e;
 }
 
+enum err trash_try_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)
+{
+	const struct shard *s = p->shard;
+
+	if (!s->broker->trash || s->dynamic.trash_retention_ms == 0 ||
+	    i64_max(from, plog_start(p->log)) >= to)
+		return ERR_OK;
+	if (!dirs_check(s->broker->dirs, p->dir))
+		return ERR_IO;
+	return trash_is_short(s->broker, p->dir, 0) ? ERR_NOSPACE : put_records(p, reason, from, to);
+}
+
 void trash_put_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)
 {
-	enum err e = trash_try_records(p, reason, from, to);
+	enum err e = put_records(p, reason, from, to);
 
 	if (e)
 		log_warn("trash", "records are removed without an entry in the trash",

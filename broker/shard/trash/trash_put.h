@@ -1,7 +1,8 @@
 /* trash_put.h - how the gate (discard.h) adds entries to the trash (trash.h).
  *
  * The trash never stands in the way of a removal: when it is switched off, when the disk is short
- * of space or when an entry cannot be made, the data goes without one. */
+ * of space or when an entry cannot be made, the data goes without one.  Only a mirror's
+ * truncation order waits (trash_try_records). */
 #pragma once
 #include "broker/log/format/logdir.h"
 #include "cluster/trash.pb-c.h"
