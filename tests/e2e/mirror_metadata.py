@@ -62,7 +62,7 @@ def expect_refusal(c, words, *args):
 def has_password(content):
     plain = PASSWORD.encode()
     forms = [plain, plain.hex().encode(), *(base64.b64encode(b"x" * i + plain)[4:-4] for i in range(3))]
-    return any(form in content for form in forms)
+    return any(form in content for form in forms) or bool(re.search(rb"source_options\W+[0-9a-f]{16}", content))
 
 
 def read_all_views(c):
@@ -94,8 +94,7 @@ def expect_password_hidden(c):
 
 @test
 def the_password_is_only_in_the_metadata_log_and_a_recovery_asks_for_it():
-    snapshots = {**web.CONTROLLER_CONF, "metadata.log.max.record.bytes.between.snapshots": 2000}
-    with SecureSource(brokers=1) as source, Cluster(brokers=1, conf=web.CONF, controller_conf=snapshots) as c:
+    with SecureSource(brokers=1) as source, Cluster(brokers=1, conf=web.CONF, controller_conf=web.CONTROLLER_CONF) as c:
         config = source.write_config("copier")
         source.weir("topics", "create", "t", "-p", "1")
         writer = producer(source, **source.client())
@@ -106,11 +105,13 @@ def the_password_is_only_in_the_metadata_log_and_a_recovery_asks_for_it():
         expect_password_hidden(c)
 
         c.kill(101)
-        expect(not has_password(c.weir("metadata", "snapshot", "show").stdout.encode()), "a broker shows the password")
+        known = c.weir("metadata", "snapshot", "show").stdout
+        expect(source.bootstrap in known and not has_password(known.encode()), f"what a broker shows: {known}")
         shutil.rmtree(data(c, 101))
         done = c.weir("quorum", "recover", data(c, 101), "--id", "101", "--from-brokers", "--yes")
         expect("credentials of mirror m" in done.stdout, done.stdout)
         start(c, 101)
+        expect_eq({f.stat().st_mode & 0o077 for f in Path(data(c, 101)).glob("*.snapshot")}, {0}, "modes of snapshots")
         wait_for(lambda: c.weir("topics", "create", "probe", check=False).returncode == 0, 30, "the new controller")
         expect_eq(read_tree(c, "/mirrors/m")["paused"], True, "the mirror is paused")
         expect_refusal(c, "--source-config", "mirror", "resume", "m")
