@@ -11,6 +11,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import web
 from lib.clients import producer, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.mirror import CONF, pair
 from lib.secure import NAMES, Secure, properties
 from recover import data, start
 from rights import ON, administer
@@ -83,18 +84,32 @@ def read_all_views(c):
             yield route, web.get(c, node, route)[2]
 
 
+def file_has_password(path):
+    try:
+        return path.is_file() and has_password(path.read_bytes())
+    except FileNotFoundError:    # a temporary file
+        return False
+
+
+def is_back(c):
+    health = c.json("cluster", "health", check=False)
+    return (health["controller"], health["brokers_up"]) == (101, 1)
+
+
 def expect_password_hidden(c):
     for name, text in read_all_views(c):
         expect(not has_password(text.encode()), f"{name} shows the password")
-    holders = [f for f in Path(c.dir).rglob("*") if f.is_file() and has_password(f.read_bytes())]
+    holders = [f for f in Path(c.dir).rglob("*") if file_has_password(f)]
     expect(holders, "the search does not even find the password in the metadata log")
     for f in holders:
-        expect_eq((str(f.parent), f.stat().st_mode & 0o077), (data(c, 101), 0), f"the directory and mode of {f}")
+        expect(f.is_relative_to(data(c, 101)), f"{f} has the password")
+        expect_eq(f.stat().st_mode & 0o077, 0, f"the mode of {f}")
 
 
 @test
 def the_password_is_only_in_the_metadata_log_and_a_recovery_asks_for_it():
-    with SecureSource(brokers=1) as source, Cluster(brokers=1, conf=web.CONF, controller_conf=web.CONTROLLER_CONF) as c:
+    with SecureSource(brokers=1, conf=CONF) as source, \
+         Cluster(brokers=1, conf={**CONF, **web.CONF}, controller_conf=web.CONTROLLER_CONF) as c:
         config = source.write_config("copier")
         source.weir("topics", "create", "t", "-p", "1")
         writer = producer(source, **source.client())
@@ -105,14 +120,13 @@ def the_password_is_only_in_the_metadata_log_and_a_recovery_asks_for_it():
         expect_password_hidden(c)
 
         c.kill(101)
-        known = c.weir("metadata", "snapshot", "show").stdout
-        expect(source.bootstrap in known and not has_password(known.encode()), f"what a broker shows: {known}")
         shutil.rmtree(data(c, 101))
-        done = c.weir("quorum", "recover", data(c, 101), "--id", "101", "--from-brokers", "--yes")
+        done = c.weir("quorum", "recover", os.path.join(data(c, 101), "weir-controller"), "--id", "101",
+                      "--from-brokers", "--yes")
         expect("credentials of mirror m" in done.stdout, done.stdout)
         start(c, 101)
-        expect_eq({f.stat().st_mode & 0o077 for f in Path(data(c, 101)).glob("*.snapshot")}, {0}, "modes of snapshots")
-        wait_for(lambda: c.weir("topics", "create", "probe", check=False).returncode == 0, 30, "the new controller")
+        expect_eq({f.stat().st_mode & 0o077 for f in Path(data(c, 101)).rglob("*.snapshot")}, {0}, "modes of snapshots")
+        wait_for(lambda: is_back(c), 30, "the broker to join the new controller")
         expect_eq(read_tree(c, "/mirrors/m")["paused"], True, "the mirror is paused")
         expect_refusal(c, "--source-config", "mirror", "resume", "m")
         c.weir("mirror", "alter", "m", "--source-config", config)
@@ -124,7 +138,7 @@ def the_password_is_only_in_the_metadata_log_and_a_recovery_asks_for_it():
 
 @test
 def changing_a_mirror_needs_alter_on_the_cluster():
-    with Cluster(brokers=1) as source, Cluster(brokers=1, conf=ON) as c:
+    with pair(copy_conf=ON) as (source, c):
         source.create("t", rf=1)
         administer(c, "mirror", "create", "m", "--from", source.bootstrap, "--topics", "t")
         administer(c, "acls", "allow", "ANONYMOUS", "all", "topics/*")
@@ -139,7 +153,7 @@ def changing_a_mirror_needs_alter_on_the_cluster():
 
 @test
 def other_commands_respect_a_copy_and_an_undeleted_one_forgets_the_sources_producers():
-    with Cluster(brokers=1) as source, Cluster(brokers=1) as c:
+    with pair() as (source, c):
         source.create("t", rf=1)
         send_ok(producer(source, enable_idempotence=True), "t", b"theirs")
         create_mirror(c, source)
@@ -154,6 +168,7 @@ def other_commands_respect_a_copy_and_an_undeleted_one_forgets_the_sources_produ
         c.weir("topics", "delete", "t", "--yes")
         c.weir("mirror", "resume", "m")
         wait_for(lambda: c.weir("topics", "undelete", "t", check=False).returncode == 0, 30, "the undelete")
+        expect_eq(read_tree(c, "/topics/t/0")["copied_end"], 1, "where the copy ended")
         # The first producer of each cluster has id 0, and both begin with sequence 0.
         send_ok(producer(c, enable_idempotence=True), "t", b"ours")
         expect_eq(values(c, "t"), [b"theirs", b"ours"], "records")

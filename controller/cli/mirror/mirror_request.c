@@ -4,11 +4,26 @@
 #include "common/base/text.h"
 #include "controller/cli/client/link.h"
 
+/* The words of released brokers and controllers: their codes also have other meanings. */
+static bool is_from_old_node(const Weir__Status *status)
+{
+	return status->message && (strstr(status->message, "request is unknown here") ||
+				   strstr(status->message, "does not know the request"));
+}
+
 static int send_request(struct cli *cli, const Weir__Request *request, const char *what)
 {
 	Weir__Response *response;
-	int code = link_call(cli, request, what, &response);
+	bool is_known;
+	int code = link_try(cli, request, what, &is_known, &response);
 
+	if (!is_known)
+		return cli_fail_code(cli, response->status->code,
+				     is_from_old_node(response->status)
+					     ? STR("a broker or controller is too old for mirrors: "
+						   "upgrade every node first")
+					     : str_of(response->status->message),
+				     "%s", what);
 	if (code || response->body_case != WEIR__RESPONSE__BODY_MIRROR)
 		return code;
 	for (size_t i = 0; i < response->mirror->n_topics; i++) {

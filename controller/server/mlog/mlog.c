@@ -469,7 +469,12 @@ static enum err begin_file(struct mlog *l, struct mlog_round *r)
 	file_put(r->file);
 	r->file = NULL;
 	mlog_path(l->options.dir, MLOG_LOG, r->work.from, path, sizeof(path));
-	if ((e = file_begin(l->env, path, &r->file)) != ERR_OK)
+	e = l->env->files->open(l->env, path,
+				FILE_READ | FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE | FILE_SECRET,
+				&r->file); /* it may hold a mirror's credentials */
+	if (e == ERR_EXISTS)
+		e = file_begin(l->env, path, &r->file);
+	if (e != ERR_OK)
 		return e;
 	mlog_put_header(header, MLOG_LOG, r->work.from);
 	r->file_id = file_id(l->env, path);

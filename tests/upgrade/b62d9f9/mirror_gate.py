@@ -8,12 +8,15 @@ from rolling import Old
 
 def create_mirror(c, source):
     c.program = WEIR
-    return c.weir("mirror", "create", "m", "--from", source.bootstrap, "--topics", "copied", check=False)
+    return c.weir("mirror", "create", "m", "--from", source.bootstrap, "--topics", "copied",
+                  "-b", c.brokers[1]["address"], check=False)
 
 
-def expect_refusal(c, source, words):
+def expect_refusal(c, source, words, leader=None):
     """Nodes that were just restarted may have yet to connect, which is another refusal."""
     def is_refused():
+        if leader:
+            lead_quorum(c, leader)
         done = create_mirror(c, source)
         expect(done.returncode != 0, f"a mirror was created in spite of: {words}")
         return words in done.stderr
@@ -47,13 +50,14 @@ def a_mirror_needs_new_nodes_and_going_back_needs_its_topics_deleted():
         send_ok(producer(source), "copied", b"first")
         c.create("own", rf=2)
         send_ok(producer(c), "own", b"before")
-        expect_refusal(c, source, "upgrade")
-        for node in 1, 101, 102:
+        expect_refusal(c, source, "upgrade every node")
+        c.upgrade(1)
+        expect_refusal(c, source, "upgrade every node")
+        for node in 101, 102:
             c.upgrade(node)
-        lead_quorum(c, 101)
-        expect_refusal(c, source, "broker 2 is too old")
+        expect_refusal(c, source, "broker 2 is too old", leader=101)
         c.upgrade(2)
-        expect_refusal(c, source, "controller 103 is too old")
+        expect_refusal(c, source, "controller 103 is too old", leader=101)
         c.upgrade(103)
         wait_for(lambda: create_mirror(c, source).returncode == 0, 30, "the mirror")
         wait_for(lambda: has_topic(c, "copied") and values(c, "copied") == [b"first"], 30, "the copy")
