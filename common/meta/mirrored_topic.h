@@ -1,6 +1,6 @@
-/* mirrored_topic.h - a mirror's topics together with what their leaders report, and sums of the lag.
+/* mirrored_topic.h - a mirror's topics with what their leaders report, and sums of the lag.
  *
- * The command and the console both show these.  Everything borrows from the image and the reports. */
+ * The command and the console show these.  They borrow from the image and the reports. */
 #pragma once
 #include "common/base/arena.h"
 #include "common/meta/mirror_status.h"

@@ -26,8 +26,8 @@ struct words {
 	char path[COMMAND_PATH_BYTES];
 	char named[COMMAND_PATH_BYTES]; /* by the arguments of help */
 	const char *first_arg;
-	int n_args;                     /* before the last word */
-	bool lost;                      /* a word is no command */
+	int n_args; /* before the last word */
+	bool lost;  /* a word is no command */
 };
 
 static void read_words(struct cli *, struct words *);

@@ -132,7 +132,7 @@ def a_mirror_is_shown_altered_paused_and_resumed():
         expect_eq(run_json(copy, "list")["items"][0]["state"], "paused", "the state")
         records.produce(source, "t", "-p", "0", data=records.number_lines(10, 30))
         source.weir("topics", "trim", "t-0", "--before", "latest", "--yes")
-        run(copy, "resume", "m", says="mirror m resumed")
+        copy.weir("mirror", "resume", "m", check=False)    # it may know of the gap already
         mirror.wait_partition_state(copy, "t", "gap")
         run(copy, "describe", "m", says=("m: stopped", "t-0: gap:", "weir mirror resume m"))
         expect_eq(web.get_json(copy, 1, "/v1/mirrors")["mirrors"][0]["problems"][0]["state"], "gap", "the console's problem")
@@ -144,6 +144,30 @@ def a_mirror_is_shown_altered_paused_and_resumed():
         run(copy, "resume", "m", "--yes")
         records.produce(source, "t", "-p", "0", data=b"after\n")
         mirror.wait_caught_up(copy, source, "t")
+
+
+@test
+def a_stale_copy_is_kept_on_request():
+    with mirror.pair() as (source, copy):
+        source.create("table", rf=1, cleanup_policy="compact", delete_retention_ms=1000)
+        records.produce(source, "table", "-K", ":", data=b"gone:1\nkept:1\n")
+        mirror.create(copy, source)
+        mirror.wait_caught_up(copy, source, "table")
+        run(copy, "pause", "m")
+        mirror.wait_partition_state(copy, "table", "idle")
+        records.produce(source, "table", "-K", ":", "--null", "NULL", data=b"gone:NULL\n")
+
+        def has_lost_tombstone():
+            records.produce(source, "table", "-K", ":", data=b"kept:2\n")
+            source.weir("topics", "compact", "table")
+            return b"gone" not in records.consume(source, "table", "-F", "%k")
+        wait_for(has_lost_tombstone, 60, "the source to remove the tombstone")
+        copy.weir("mirror", "resume", "m", check=False)
+        mirror.wait_partition_state(copy, "table", "stale")
+        run(copy, "resume", "m", "--dry-run", says="table-0 stale 0 2 2 moved to the trash, and copied again")
+        run(copy, "resume", "m", "--keep-stale", "--yes", says="kept, though")
+        mirror.wait_caught_up(copy, source, "table")
+        expect(b"gone" in records.consume(copy, "table", "-F", "%k"), "the copy was not kept")
 
 
 @test
@@ -181,7 +205,7 @@ def promote_names_the_clients_waits_for_them_and_survives_an_interrupt():
         records.produce(copy, "quiet", data=b"x\n")
         run(copy, "promote", "m", "busy", "--wait", "1s", code=6, says="busy is active, and still read-only")
         expect_eq(run_json(copy, "promote", "m", "busy", "--no-wait")["topics"][0]["state"], "draining", "the state")
-        run(copy, "resume", "m")
+        run(copy, "resume", "m", says="mirror m resumed")
         expect_eq(mirror.describe_topic(copy, "busy")["state"], "active", "the state after resume")
         with subprocess.Popen([WEIR, "mirror", "promote", "m", "--wait", "1h", "-b", copy.bootstrap], stderr=subprocess.PIPE,
                               bufsize=0) as waiting:

@@ -152,6 +152,31 @@ def the_old_source_rejoins_after_a_failover_and_keeps_its_extra_records_in_the_t
 
 
 @test
+def a_source_that_lost_copied_records_rejoins_from_the_last_common_epoch():
+    with mirror.pair(2) as (east, west):
+        east.create("t", [[1, 2]], min_insync_replicas=1)
+        write(east, "t", 0, 4)
+        east.kill(2)
+        east.wait_isr("t", [1])
+        write(east, "t", 4, 10)
+        mirror.create(west, east)
+        mirror.wait_caught_up(west, east, "t")
+        mirror.failover(west)
+        east.kill(1)
+        east.restart(2)
+        wait_for(lambda: east.weir("leaders", "elect", "t-0", "--unclean", "--allow-data-loss", check=False).returncode == 0, 60,
+                 "the unclean election")
+        east.wait_leader("t", other_than=1)
+        write(east, "t", 100, 102)
+        east.restart(1)
+        expect_eq(list_steps(run_json(west, "reverse", "m", "--yes")), [("t-0", "rejoin", 4, 2)], "the result")
+        mirror.wait_caught_up(east, west, "t")
+        mirror.expect_same_batches(east, west, "t")
+        east.wait_isr("t", [1, 2])
+        wait_for(lambda: east.log_bytes(1, "t") == east.log_bytes(2, "t"), 60, "equal replicas at the old source")
+
+
+@test
 def secured_clusters_need_credentials_for_both_directions():
     with Secure(1, mirror.CONF) as east:
         of_east = os.environ["WEIR_COMMAND_CONFIG"]

@@ -141,8 +141,8 @@ bool cluster_probe_supports(const struct cluster_probe *p, int api_key, int vers
 	return false;
 }
 
-const struct metadata_response_topic *cluster_probe_find_topic(const struct cluster_probe *p,
-							       struct str name)
+static const struct metadata_response_topic *find_topic(const struct cluster_probe *p,
+							struct str name)
 {
 	struct metadata_response_topic key = { .name = name };
 
@@ -192,13 +192,13 @@ struct probed_partitions cluster_probe_select(struct cluster_probe *p, const str
 	size_t capacity = 1;
 
 	for (int i = 0; i < n; i++) {
-		const struct metadata_response_topic *t = cluster_probe_find_topic(p, topics[i]);
+		const struct metadata_response_topic *t = find_topic(p, topics[i]);
 
 		capacity += t ? (size_t)t->n_partitions : 0;
 	}
 	all.v = arena_must(&p->cli->mem, sizeof(*all.v) * capacity);
 	for (int i = 0; i < n; i++) {
-		const struct metadata_response_topic *t = cluster_probe_find_topic(p, topics[i]);
+		const struct metadata_response_topic *t = find_topic(p, topics[i]);
 
 		for (int32_t k = 0; t && k < t->n_partitions; k++)
 			all.v[all.n++] =

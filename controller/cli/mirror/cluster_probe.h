@@ -34,8 +34,6 @@ must_check int cluster_probe_open(struct cluster_probe *, struct cli *, const ch
 /* The addresses at which `reader` reaches the brokers of an image that are in service. */
 const char *cluster_probe_list_brokers(struct cli *reader, const struct image *);
 bool cluster_probe_supports(const struct cluster_probe *, int api_key, int version);
-const struct metadata_response_topic *cluster_probe_find_topic(const struct cluster_probe *,
-							       struct str name);
 must_check bool cluster_probe_request(struct cluster_probe *, int32_t broker,
 				      const struct kafka_call *);
 

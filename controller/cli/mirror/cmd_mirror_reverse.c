@@ -5,8 +5,8 @@
  *   3. This cluster promotes those that are still copies.
  *   4. The source gets the opposite mirror, and the topics rejoin as its copies.
  *
- * A topic becomes writable here only while it is sealed there, and a seal is lifted only for a topic
- * that is read-only here.  Every step may be repeated. */
+ * A topic becomes writable here only while it is sealed there, and a seal is lifted only for a
+ * topic that is read-only here.  Every step may be repeated. */
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/apache_kafka.h"
