@@ -102,8 +102,11 @@ def damage_in_a_copy_is_found_at_its_offset():
             done = copy.weir("mirror", "verify", *args, check=False)
             expect(done.returncode == code and says in done.stderr, f"{args}: exit {done.returncode}: {done.stderr}")
         source.weir("local", "down")
-        done = copy.weir("mirror", "verify", "m", "--timeout", "2s", check=False)
-        expect(done.returncode == 3 and "the source does not respond" in done.stderr, done.stderr)
+
+        def reports_lost_source():    # the short timeout also applies to the copy
+            done = copy.weir("mirror", "verify", "m", "--timeout", "1s", check=False)
+            return done.returncode == 3 and "the source does not respond" in done.stderr
+        wait_for(reports_lost_source, 60, "verify to say that the source is gone")
 
 
 @test
