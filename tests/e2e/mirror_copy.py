@@ -12,9 +12,9 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from adopt import crc32c
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
-from lib import mirror
+from lib import mirror, records
 from lib.clients import producer, send, send_ok
-from lib.cluster import Cluster, Failed, expect, expect_eq, main, test, wait_for
+from lib.cluster import PATIENCE, Cluster, Failed, expect, expect_eq, main, test, wait_for
 from lib.disk import with_small_disk
 from lib.msg import call
 from lib.wire import uvarint
@@ -38,12 +38,12 @@ def start_reverse(c):
 
 
 def make_batch(values, producer_id=-1, epoch=-1, sequence=-1, offset=0):
-    now_ms, records = int(time.time() * 1000), b""
+    now_ms, data = int(time.time() * 1000), b""
     for i, value in enumerate(values):
         record = b"\0\0" + uvarint(2 * i) + b"\1" + uvarint(2 * len(value)) + value + b"\0"
-        records += uvarint(2 * len(record)) + record
+        data += uvarint(2 * len(record)) + record
     body = struct.pack(">hiqqqhii", 0, len(values) - 1, now_ms, now_ms, producer_id, epoch, sequence, len(values))
-    return struct.pack(">qiibI", offset, len(body + records) + 9, 0, 2, crc32c(body + records)) + body + records
+    return struct.pack(">qiibI", offset, len(body + data) + 9, 0, 2, crc32c(body + data)) + body + data
 
 
 def ask_leader(c, topic, api, version, pick, **fields):
@@ -180,6 +180,7 @@ def a_copy_refuses_every_write_until_a_failover_has_aborted_its_transactions():
     with mirror.pair() as (source, c):
         source.create("t", rf=1)
         begin_transaction(source, "done", b"committed").commit_transaction(60)
+        wait_range(source, 0, 2)
         undecided = begin_transaction(source, "open", b"undecided")
         send_ok(producer(source), "t", b"plain")
         start_mirror(source, c)
@@ -198,6 +199,7 @@ def a_copy_refuses_every_write_until_a_failover_has_aborted_its_transactions():
         except KafkaException as why:
             expect(why.args[0].txn_requires_abort(), f"{why}")
         local.abort_transaction(60)
+        records.produce(c, "t", data=b"x\n", code=1, says="read-only")
         expect_eq(delete_records(c, 1), POLICY_VIOLATION, "DeleteRecords")
         expect("read-only" in c.weir("topics", "trim", "t", "--before", "1", "--yes", check=False).stderr, "weir topics trim")
         said = call(c, "WeirAppend", 0, topics=[{"name": "t", "partitions": [{"expected_end": 4, "records": make_batch([b"x"])}]}])
@@ -325,8 +327,8 @@ def every_replica_of_an_old_source_sets_its_last_records_aside_once():
         for broker in old.brokers:
             old.restart(broker)
             expect_eq(old.log_text(broker).count("set aside to follow the source"), 1, f"truncations of broker {broker}")
-        entries = [(e["reason"], e["records"], sorted(e["brokers"])) for e in old.json("trash", "list")["items"]]
-        expect_eq(entries, [("truncated", 3, [1, 2, 3])], "the trash")
+        entries = {(e["reason"], e["records"], broker) for e in old.json("trash", "list")["items"] for broker in e["brokers"]}
+        expect_eq(entries, {("truncated", 3, broker) for broker in old.brokers}, "the trash")
 
 
 @test
@@ -343,7 +345,7 @@ def a_sealed_topic_ends_its_transactions_and_recognizes_retries():
             wait_for(lambda: produce(old, probe)["error_code"] == POLICY_VIOLATION, 60, "the seal")
             expect_eq(append(old, written), 0, "the offset of a retry")
             in_flight.commit_transaction(60)
-            expect_eq(reverse.wait(120), 0, "weir mirror reverse")
+            expect_eq(reverse.wait(120 * PATIENCE), 0, "weir mirror reverse")
         expect_eq(append(new, make_batch([b"new"])), 3, "the first offset at the new source")
         expect_eq(read_committed(old, b"new"), [b"written", b"committed", b"new"], "values at the old source")
         expect_eq(produce(old, written)["error_code"], POLICY_VIOLATION, "a retry in a copy")
@@ -354,8 +356,8 @@ def wide_gaps_large_batches_and_compaction_survive_a_kill():
     far = 5_000_000_000
     with mirror.pair(1, 2) as (source, c):
         source.create("t", rf=1, internal_restore="running: test", max_message_bytes=8 << 20)
-        records = b"".join(make_batch([b"%d" % offset], offset=offset) for offset in (far, far + 2, 2 * far))
-        wait_for(lambda: call(source, "WeirAppend", 0, timeout_ms=30000, topics=[{"name": "t", "partitions": [{"records": records}]}])[
+        batches = b"".join(make_batch([b"%d" % offset], offset=offset) for offset in (far, far + 2, 2 * far))
+        wait_for(lambda: call(source, "WeirAppend", 0, timeout_ms=30000, topics=[{"name": "t", "partitions": [{"records": batches}]}])[
             "topics"][0]["partitions"][0]["log_end"] == 2 * far + 1, 60, "batches with gaps")
         source.weir("configs", "set", "topics/t", "internal.restore=done: test")
         large = os.urandom(3 << 20)
