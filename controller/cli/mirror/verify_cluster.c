@@ -53,8 +53,12 @@ bool verify_cluster_check_io(struct verify_cluster *c, struct kafka *k, enum err
 	if (!e)
 		return true;
 	kafka_close(k);
-	if (refusal)
-		return fail(c, CLI_DENIED, "%s: %s", c->name, refusal);
+	if (refusal) {
+		(void)fail(c, e == ERR_DENIED ? CLI_DENIED : CLI_UNREACHABLE, "%s: %s", c->name,
+			   refusal);
+		c->is_final = true;
+		return false;
+	}
 	return fail(c, CLI_UNREACHABLE, "%s does not respond at %s:%d: %s", c->name, k->to.host,
 		    k->to.port, err_text(e));
 }
@@ -175,7 +179,7 @@ static bool load_metadata(void *arg)
 	struct verify_cluster *c = arg;
 	struct metadata_request_topic topic = { .name = c->topic };
 	struct metadata_request in = { .topics = &topic, .n_topics = 1 };
-	struct metadata_response out;
+	struct metadata_response out = { 0 };
 
 	if (!ask_any_broker(c, &(struct kafka_call){ API_METADATA, METADATA_VERSION,
 						     &metadata_request_schema,
@@ -247,7 +251,7 @@ static bool describe_configs(void *arg)
 							   .resource_name = q->cluster->topic,
 							   .n_configuration_keys = -1 };
 	struct describe_configs_request in = { .resources = &topic, .n_resources = 1 };
-	struct describe_configs_response out;
+	struct describe_configs_response out = { 0 };
 
 	if (!ask_any_broker(q->cluster,
 			    &(struct kafka_call){ API_DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION,
