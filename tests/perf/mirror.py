@@ -37,7 +37,8 @@ PARTITIONS = 6
 RECORD_BYTES = 1024
 ROUND_RECORDS = 300_000
 PRELOAD_ROUNDS = 8
-RATE = 2000    # records per second
+RATE = 1000    # records per second
+LINGER_MS = 5    # the Java producer's default
 LAG_S = 10
 IDLE_PARTITIONS = 1000
 IDLE_S = 30
@@ -116,8 +117,10 @@ class Run:
     def measure_lag(self, copier: str, topic: str) -> Figures:
         """The first second, in which the clients connect, does not count."""
         total = RATE + max(100, int(RATE * LAG_S * self.scale))
-        producer = Producer({"bootstrap.servers": self.source.bootstrap, "linger.ms": 0, "socket.nagle.disable": True})
         lags_ms: list[float] = []
+        acks_ms: list[float] = []
+        producer = Producer({"bootstrap.servers": self.source.bootstrap, "linger.ms": LINGER_MS, "socket.nagle.disable": True,
+                             "on_delivery": lambda _, message: acks_ms.append(message.latency() * 1e3)})
         with contextlib.closing(connect_consumer(self.destination)) as consumer:
             consumer.assign([TopicPartition(topic, p, consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=30)[1])
                              for p in range(PARTITIONS)])
@@ -134,8 +137,10 @@ class Run:
                 message = consumer.poll(0.001)
                 if message is not None and not message.error():
                     lags_ms.append((time.monotonic() - struct.unpack_from("d", message.value())[0]) * 1e3)
+        producer.flush()
         percentiles = statistics.quantiles(lags_ms[RATE:], n=100)
-        return {"p50_ms": percentiles[49], "p99_ms": percentiles[98]}
+        return {"p50_ms": percentiles[49], "p99_ms": percentiles[98],
+                "source_p99_ms": statistics.quantiles(acks_ms[RATE:], n=100)[98]}
 
     def compare(self, measure: Callable[[str, str], Figures], replicas: int, *rows: Row) -> Result:
         return compare({copier: functools.partial(measure, copier, TOPICS[copier, replicas]) for copier in (MIRROR_MAKER, WEIR)},
@@ -178,7 +183,8 @@ def compare_copiers(parts: Sequence[str], plan: Plan, scale: float) -> dict[str,
                 goals[f"5 times the bytes per CPU second, replication factor {replicas}"] = compute_ratio(result, "mb_per_cpu_s") >= 5
             if "lag" in parts:
                 result = run.compare(run.measure_lag, 3, Row(f"lag at {RATE:,} records/s, p50, ms", "p50_ms"),
-                                     Row("the same, p99, ms", "p99_ms"))
+                                     Row("the same, p99, ms", "p99_ms"),
+                                     Row("of that, until the source's acknowledgement, p99, ms", "source_p99_ms"))
                 goals["a lower p99 lag"] = compute_ratio(result, "p99_ms") < 1
     return goals
 
