@@ -8,7 +8,7 @@ enum mirror_partition_state {
 	/* The partition is stopped until an operator decides. */
 	MIRROR_PARTITION_DIVERGED, /* the source lost records that the copy has: truncate_offset */
 	MIRROR_PARTITION_GAP,      /* the source deleted records before they were copied: gap_end */
-	MIRROR_PARTITION_STALE,    /* it may have missed tombstones: truncate_offset is the start */
+	MIRROR_PARTITION_STALE,    /* it may have missed tombstones: truncate_offset is 0 */
 	MIRROR_PARTITION_INVALID,  /* the source sent a batch that cannot be stored */
 	MIRROR_PARTITION_STATES
 };

@@ -176,6 +176,7 @@ def damaged_batches_old_formats_and_a_topic_recreated_without_ids():
     with Cluster(brokers=1) as source, OldSource(source.bootstrap) as old, Cluster(brokers=1) as c:
         source.create("t", rf=1, partitions=20)
         write(source, "t", "abc")
+        source.weir("topics", "trim", "t-0", "--before", "1", "--yes")
         create_mirror(c, old)
         wait_copied(c, "t", 3)
         wait_for(lambda: old.fetches[-1]["session_epoch"] > 0 and not old.fetches[-1]["topics"], 30,

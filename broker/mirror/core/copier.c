@@ -246,9 +246,11 @@ static enum copier_action continue_search(struct copier *c, const struct copy_vi
 		c->differs_from = e ? offset : i64_min(offset, c->probe.base_offset);
 		c->is_bisecting = true;
 	}
-	/* Compaction here may have dropped values that only the records to be removed replaced. */
-	c->diverged_at = c->differs_from < v->compacted_to ? i64_min(c->differs_from, v->start)
-							   : c->differs_from;
+	/* Compaction here may have dropped values that only the records to be removed replaced.  And
+	 * if nothing agrees, the source's records below the copy's start may be new as well. */
+	c->diverged_at = c->differs_from < v->compacted_to || c->differs_from <= v->start
+				 ? 0
+				 : c->differs_from;
 	c->truncate_epoch = epoch_cache_at(v->epochs, i64_max(c->diverged_at, v->start));
 	MARK(mirror_diverged);
 	return stop_copying(c, MIRROR_PARTITION_DIVERGED);

@@ -56,7 +56,7 @@ struct copier_report copier_describe(const struct copier *c, const struct copy_v
 		break;
 	case MIRROR_PARTITION_GAP: r.gap_end = c->source_start; break;
 	case MIRROR_PARTITION_STALE:
-		r.truncate_offset = v->start;
+		r.truncate_offset = 0;
 		r.truncate_epoch = epoch_cache_at(v->epochs, v->start);
 		r.gap_end = c->source_end;
 		break;
@@ -135,7 +135,7 @@ void copier_explain(const struct copier *c, const struct copy_view *v, const cha
 			       "%" PRId64 " on, after an unclean election, a restore or a recreated "
 			       "topic: weir mirror resume %s moves them to the trash and follows "
 			       "the source, weir mirror failover keeps them",
-			       c->diverged_at, mirror);
+			       i64_max(c->diverged_at, v->start), mirror);
 		break;
 	case MIRROR_PARTITION_GAP:
 		(void)snprintf(out, cap,

@@ -328,6 +328,17 @@ TEST(a_recreated_topic_is_believed_only_when_its_epoch_stays_low)
 	EXPECT(w.view.now_ms >= COPIER_STALE_METADATA_MS);
 }
 
+TEST(a_copy_of_which_nothing_agrees_begins_again_below_its_start)
+{
+	for (int32_t n_new = 2; n_new <= 20; n_new += 18) {
+		begin_with_copy(10, 2);
+		trim_log(&w.copy, 12);
+		restore(0);
+		produce(n_new, 2);
+		EXPECT_EQ(settle().truncate_offset, 0);
+	}
+}
+
 TEST(stale_metadata_does_not_move_a_working_partition)
 {
 	begin();
