@@ -40,10 +40,12 @@ void metrics_write_mirrors(struct writer *w, const struct mirror_summaries *all)
 	prom_family(w, name, "gauge", "Mirrored partitions that this broker leads, by state.");
 	for (int32_t i = 0; i < all->n; i++)
 		for (int state = 0; state < MIRROR_PARTITION_STATES; state++)
-			prom_sample(w, name,
-				    PROM_LABELS({ .name = "mirror", .text = str_of(all->v[i].name) },
-						{ .name = "state", .text = str_of(state_names[state]) }),
-				    all->v[i].n_partitions[state]);
+			prom_sample(
+				w, name,
+				PROM_LABELS(
+					{ .name = "mirror", .text = str_of(all->v[i].name) },
+					{ .name = "state", .text = str_of(state_names[state]) }),
+				all->v[i].n_partitions[state]);
 	for (size_t f = 0; f < ARRAY_LEN(families); f++) {
 		prom_family(w, families[f].name, families[f].kind, families[f].help);
 		for (int32_t i = 0; i < all->n; i++) {
@@ -53,7 +55,8 @@ void metrics_write_mirrors(struct writer *w, const struct mirror_summaries *all)
 
 			memcpy(&value, (const char *)&all->v[i] + families[f].field, sizeof(value));
 			if (families[f].is_ms)
-				prom_seconds(w, families[f].name, labels, i64_min(value, MS_MAX) * 1000);
+				prom_seconds(w, families[f].name, labels,
+					     i64_min(value, MS_MAX) * 1000);
 			else
 				prom_sample(w, families[f].name, labels, value);
 		}

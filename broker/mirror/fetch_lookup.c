@@ -233,7 +233,8 @@ static void take_offset(struct source_link *link, struct mirror_partition *mp,
 	} else if (mp->range_start < 0) {
 		fetch_back_off(mp);
 	} else if (mp->is_out_of_range) {
-		fetch_carry_out(mp, copier_take_range(&mp->copier, &view, mp->range_start, r->offset),
+		fetch_carry_out(mp,
+				copier_take_range(&mp->copier, &view, mp->range_start, r->offset),
 				STR(""));
 	} else {
 		copier_note_range(&mp->copier, &view, mp->range_start, r->offset, view.now_ms);

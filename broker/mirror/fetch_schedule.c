@@ -49,7 +49,8 @@ struct copy_view fetch_make_view(struct mirror_partition *mp)
 		.epochs = &p->epochs,
 		.delete_retention_ms = p->conf.is_compacted ? p->conf.delete_retention_ms : -1,
 		.gap_end = m->gap_end,
-		.is_new = end == 0 || (start == end && m->has_truncation && m->truncate_offset == end),
+		.is_new = end == 0 ||
+			  (start == end && m->has_truncation && m->truncate_offset == end),
 		.follows_deletions = mp->fetcher->follows_deletions,
 		.now_ms = env_mono_ms(p->shard->env),
 		.wall_ms = env_wall_ms(p->shard->env),
@@ -216,7 +217,8 @@ static void stop_partition(struct mirror_partition *mp)
 static void skip_offsets(struct mirror_partition *mp)
 {
 	struct copy_view before = fetch_make_view(mp), after;
-	enum mirrored_result result = mirrored_skip_to(mp->partition, mp->copier.source_start, mp->copier.source_end);
+	enum mirrored_result result =
+		mirrored_skip_to(mp->partition, mp->copier.source_start, mp->copier.source_end);
 
 	if (result != MIRRORED_OK || !mp->partition) {
 		wait_for_log(mp, result);
@@ -251,7 +253,8 @@ static bool append_records(struct mirror_partition *mp, struct str records)
 	if (!mp->partition)
 		return false;
 	view = fetch_make_view(mp);
-	copier_note_append(&mp->copier, &view, done.bytes, view.end - end, done.newest_timestamp_ms);
+	copier_note_append(&mp->copier, &view, done.bytes, view.end - end,
+			   done.newest_timestamp_ms);
 	/* Records that are fetched without room for them would have to be fetched again. */
 	if (done.result == MIRRORED_OK && done.bytes > 0) {
 		mp->backoff_ms = 0;
@@ -278,7 +281,8 @@ static void continue_fetching(struct mirror_partition *mp)
 	if (mp->copier.wait != COPIER_WAITS_NOT)
 		return;
 	mp->backoff_ms = 0;
-	if (mp->logged == MIRROR_PARTITION_COPYING || mp->copier.verdict != MIRROR_PARTITION_COPYING)
+	if (mp->logged == MIRROR_PARTITION_COPYING ||
+	    mp->copier.verdict != MIRROR_PARTITION_COPYING)
 		return;
 	mp->logged = MIRROR_PARTITION_COPYING;
 	log_info("mirror", "a stopped partition is copying again", F_Z("mirror", mp->fetcher->name),
@@ -337,7 +341,8 @@ void fetch_schedule(struct mirror_partition *mp)
 		abort_transactions(mp);
 	if (!mp->partition || !fetch_needs_source(mp))
 		return;
-	if (c->verdict == MIRROR_PARTITION_INVALID && view.now_ms - mp->stopped_ms > INVALID_RETRY_MS)
+	if (c->verdict == MIRROR_PARTITION_INVALID &&
+	    view.now_ms - mp->stopped_ms > INVALID_RETRY_MS)
 		copier_recheck(c);
 	is_parked = fetch_is_idle(mp) || c->phase == COPIER_STOPPED;
 	if (c->broker < 0)

@@ -260,7 +260,8 @@ static const void *build_session_fetch(struct source_call *call, int16_t version
 		add_partition(in, rows++, line, mp, version);
 	}
 	line->may_wait = in->max_wait_ms > 0;
-	line->overdue_ms = env_mono_ms(link->fetcher->shard->env) + in->max_wait_ms + FETCH_OVERDUE_MS;
+	line->overdue_ms =
+		env_mono_ms(link->fetcher->shard->env) + in->max_wait_ms + FETCH_OVERDUE_MS;
 	return in;
 }
 
@@ -356,13 +357,15 @@ static void advance_session(struct source_link *link, const struct fetch_respons
 	if (out->session_id == 0)
 		link->session_epoch = 0;
 	else
-		link->session_epoch = link->session_epoch == INT32_MAX ? 1 : link->session_epoch + 1;
+		link->session_epoch =
+			link->session_epoch == INT32_MAX ? 1 : link->session_epoch + 1;
 }
 
 static bool is_session_error(int16_t code)
 {
 	return code == KERR_FETCH_SESSION_ID_NOT_FOUND ||
-	       code == KERR_INVALID_FETCH_SESSION_EPOCH || code == KERR_FETCH_SESSION_TOPIC_ID_ERROR;
+	       code == KERR_INVALID_FETCH_SESSION_EPOCH ||
+	       code == KERR_FETCH_SESSION_TOPIC_ID_ERROR;
 }
 
 static void on_fetch_response(struct source_call *call, enum err e, const void *response)
@@ -412,14 +415,14 @@ struct source_link *link_of(struct fetcher *f, int32_t broker)
 	list_init(&link->forgotten);
 	for (int i = 0; i < FETCH_LINES; i++)
 		line_init(&link->lines[i], f, link,
-			  (struct source_call){
-				  .broker = broker,
-				  .lane = i,
-				  .key = API_FETCH,
-				  .version_min = VERSION_MIN,
-				  .build = i == LINE_SESSION ? build_session_fetch : build_side_fetch,
-				  .timeout_ms = TIMEOUT_MS,
-				  .done = on_fetch_response });
+			  (struct source_call){ .broker = broker,
+						.lane = i,
+						.key = API_FETCH,
+						.version_min = VERSION_MIN,
+						.build = i == LINE_SESSION ? build_session_fetch
+									   : build_side_fetch,
+						.timeout_ms = TIMEOUT_MS,
+						.done = on_fetch_response });
 	lookup_init_range(link);
 	list_push_back(&f->links, &link->node);
 	return link;

@@ -178,7 +178,8 @@ static void begin_round(void *arg)
 	arena_reset(&m->round_mem);
 	all->n = i32_min(meta_rows_n(im->mirrors), MIRRORS_MAX);
 	for (int32_t i = 0; i < all->n; i++)
-		(void)snprintf(all->v[i].name, sizeof(all->v[i].name), "%s", mirror_at(im, i)->name);
+		(void)snprintf(all->v[i].name, sizeof(all->v[i].name), "%s",
+			       mirror_at(im, i)->name);
 	m->n_asked = 0;
 	m->is_running = all->n > 0;
 	if (m->is_running)

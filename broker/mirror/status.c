@@ -198,7 +198,8 @@ static void add_topics(struct collection *c, const struct shard *s)
 	strmap_init(&wanted, s->partitions.seed);
 	for (int32_t i = 0; i < c->in->n_topics; i++)
 		strmap_put(&wanted, c->in->topics[i].name, c);
-	c->out->topics = schema_new(&weir_mirror_status_response_topic_schema, c->mem, im->n_topics);
+	c->out->topics =
+		schema_new(&weir_mirror_status_response_topic_schema, c->mem, im->n_topics);
 	for (int32_t i = 0; i < im->n_topics; i++) {
 		const struct image_topic *t = im->topics[i];
 

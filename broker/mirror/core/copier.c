@@ -107,10 +107,9 @@ bool copier_take_leader(struct copier *c, const struct copy_view *v, int32_t lea
 {
 	if (leader < 0 || is_metadata_stale(c, v, epoch)) {
 		if (c->broker < 0)
-			copier_note_wait(c,
-					 leader < 0 ? COPIER_WAITS_FOR_LEADER
-						    : COPIER_WAITS_FOR_METADATA,
-					 v->now_ms);
+			copier_note_wait(
+				c, leader < 0 ? COPIER_WAITS_FOR_LEADER : COPIER_WAITS_FOR_METADATA,
+				v->now_ms);
 		return false;
 	}
 	if (leader == c->broker && epoch == c->source_epoch)
@@ -124,11 +123,12 @@ bool copier_take_leader(struct copier *c, const struct copy_view *v, int32_t lea
 
 /* ---- progress -------------------------------------------------------------------------------- */
 
-/* A paused copy counts as complete while the ends are equal: if the records differ, it will stop. */
+/* A paused copy is complete while the ends are equal: if the records differ, it will stop. */
 static void note_progress(struct copier *c, const struct copy_view *v)
 {
 	c->copied_end = v->end;
-	if (c->contact_ms == COPIER_NEVER || (c->phase != COPIER_COPYING && v->end != c->source_end))
+	if (c->contact_ms == COPIER_NEVER ||
+	    (c->phase != COPIER_COPYING && v->end != c->source_end))
 		return;
 	if (c->mark_ms != COPIER_NEVER && v->end >= c->mark_end) {
 		c->complete_ms = c->mark_ms;
@@ -203,8 +203,8 @@ static enum copier_action retry_check(struct copier *c, const struct copy_view *
 
 static enum copier_action begin_check(struct copier *c, const struct copy_view *v)
 {
-	enum err e = v->start < v->end ? v->read_header(v->arg, v->end - 1, &c->probe)
-				       : ERR_NOT_FOUND;
+	enum err e =
+		v->start < v->end ? v->read_header(v->arg, v->end - 1, &c->probe) : ERR_NOT_FOUND;
 
 	c->equal_end = v->start;
 	c->differs_from = NO_DIFFERENCE;
@@ -246,8 +246,8 @@ static enum copier_action continue_search(struct copier *c, const struct copy_vi
 		c->differs_from = e ? offset : i64_min(offset, c->probe.base_offset);
 		c->is_bisecting = true;
 	}
-	/* Compaction here may have dropped values that only the records to be removed replaced.  And
-	 * if nothing agrees, the source's records below the copy's start may be new as well. */
+	/* Compaction here may have dropped values that only the records to be removed replaced.
+	 * And if nothing agrees, the source's records below the copy's start may be new too. */
 	c->diverged_at = c->differs_from < v->compacted_to || c->differs_from <= v->start
 				 ? 0
 				 : c->differs_from;

@@ -95,8 +95,8 @@ static const char *const wait_reasons[] = {
 	[COPIER_WAITS_FOR_EPOCH] =
 		"the controller has not raised the leader epoch above the source's: check the "
 		"controllers with weir health",
-	[COPIER_WAITS_FOR_REPLICAS] =
-		"too few replicas of the copy are in sync, or they lag: check them with weir health",
+	[COPIER_WAITS_FOR_REPLICAS] = "too few replicas of the copy are in sync, or they lag: "
+				      "check them with weir health",
 	[COPIER_WAITS_FOR_SPACE] = "a disk of this cluster is full: free some space",
 };
 
@@ -119,10 +119,11 @@ static void explain_invalid(const struct copier *c, const struct copy_view *v, c
 			       "has deleted them, or copy this topic with MirrorMaker 2",
 			       v->end);
 	else
-		(void)snprintf(out, cap,
-			       "%s: repair the source's replica, or let another one lead there; the "
-			       "batch is fetched again every half minute",
-			       detail);
+		(void)snprintf(
+			out, cap,
+			"%s: repair the source's replica, or let another one lead there; the "
+			"batch is fetched again every half minute",
+			detail);
 }
 
 void copier_explain(const struct copier *c, const struct copy_view *v, const char *mirror,
@@ -132,7 +133,8 @@ void copier_explain(const struct copier *c, const struct copy_view *v, const cha
 	case MIRROR_PARTITION_DIVERGED:
 		(void)snprintf(out, cap,
 			       "the source no longer has the records that the copy has from offset "
-			       "%" PRId64 " on, after an unclean election, a restore or a recreated "
+			       "%" PRId64
+			       " on, after an unclean election, a restore or a recreated "
 			       "topic: weir mirror resume %s moves them to the trash and follows "
 			       "the source, weir mirror failover keeps them",
 			       i64_max(c->diverged_at, v->start), mirror);
@@ -144,11 +146,12 @@ void copier_explain(const struct copier *c, const struct copy_view *v, const cha
 			       v->end, c->source_start - 1, mirror);
 		break;
 	case MIRROR_PARTITION_STALE:
-		(void)snprintf(out, cap,
-			       "the copy was behind for longer than delete.retention.ms and the "
-			       "source has compacted its log, so deleted keys may remain here: weir "
-			       "mirror resume %s moves the copy to the trash and copies it again",
-			       mirror);
+		(void)snprintf(
+			out, cap,
+			"the copy was behind for longer than delete.retention.ms and the "
+			"source has compacted its log, so deleted keys may remain here: weir "
+			"mirror resume %s moves the copy to the trash and copies it again",
+			mirror);
 		break;
 	case MIRROR_PARTITION_INVALID: explain_invalid(c, v, detail, out, cap); break;
 	case MIRROR_PARTITION_COPYING:

@@ -26,9 +26,9 @@ struct model_log {
 };
 struct world {
 	struct model_log source, copy;
-	int32_t epoch;        /* of the source's leader */
-	int64_t uncommitted;  /* offsets above its high watermark */
-	bool lacks_epochs;    /* its Fetch is older than version 12 */
+	int32_t epoch;         /* of the source's leader */
+	int64_t uncommitted;   /* offsets above its high watermark */
+	bool lacks_epochs;     /* its Fetch is older than version 12 */
 	struct copy_view view; /* the settings and the clock */
 	struct copier copier;
 	int64_t n_written, n_requests;
@@ -93,14 +93,16 @@ static void trim_log(struct model_log *l, int64_t offset)
 static void compact_batch(int32_t i)
 {
 	w.source.n--;
-	memmove(w.source.v + i, w.source.v + i + 1, (size_t)(w.source.n - i) * sizeof(w.source.v[0]));
+	memmove(w.source.v + i, w.source.v + i + 1,
+		(size_t)(w.source.n - i) * sizeof(w.source.v[0]));
 }
 
 static void produce(int32_t n_batches, int32_t n_records)
 {
 	for (int32_t i = 0; i < n_batches; i++)
-		add_batch(&w.source, (struct model_batch){ w.source.end, ++w.n_written, w.view.wall_ms,
-							   n_records, n_records, w.epoch });
+		add_batch(&w.source,
+			  (struct model_batch){ w.source.end, ++w.n_written, w.view.wall_ms,
+						n_records, n_records, w.epoch });
 }
 
 static void pass_time(int64_t ms)
@@ -170,15 +172,14 @@ static struct fetch_response_partition respond(struct copier_position at)
 	r.log_start_offset = w.source.start;
 	r.records = (struct records){ .at = w.frame };
 	w.n_requests++;
-	if (at.offset < w.source.start || (checks_epoch && e.epoch < 0)) {
-		r.error_code = KERR_OFFSET_OUT_OF_RANGE;
-	} else if (checks_epoch && (e.epoch < at.last_epoch || e.start_offset < at.offset)) {
+	if (checks_epoch && e.epoch >= 0 && at.offset >= w.source.start &&
+	    (e.epoch < at.last_epoch || e.start_offset < at.offset)) {
 		r.diverging_epoch.epoch = e.epoch;
 		r.diverging_epoch.end_offset = e.start_offset;
 		return r;
-	} else if (at.offset > w.source.end) {
-		r.error_code = KERR_OFFSET_OUT_OF_RANGE;
 	}
+	if (at.offset < w.source.start || at.offset > w.source.end || (checks_epoch && e.epoch < 0))
+		r.error_code = KERR_OFFSET_OUT_OF_RANGE;
 	for (int32_t i = find_batch(&w.source, at.offset), n = 0;
 	     !r.error_code && i < w.source.n && n < RESPONSE_BATCHES &&
 	     w.source.v[i].base + w.source.v[i].n <= r.high_watermark;
@@ -447,10 +448,12 @@ static enum mirror_partition_state return_to_compacted_log(int64_t away_ms, bool
 TEST(only_an_old_copy_that_finds_a_hole_is_stale)
 {
 	for (int restarts = 0; restarts < 2; restarts++) {
-		EXPECT_EQ(return_to_compacted_log(DAY_MS, true, restarts), MIRROR_PARTITION_COPYING);
+		EXPECT_EQ(return_to_compacted_log(DAY_MS, true, restarts),
+			  MIRROR_PARTITION_COPYING);
 		EXPECT_EQ(return_to_compacted_log(9 * DAY_MS, false, restarts),
 			  MIRROR_PARTITION_COPYING);
-		EXPECT_EQ(return_to_compacted_log(DAY_MS + 1, true, restarts), MIRROR_PARTITION_STALE);
+		EXPECT_EQ(return_to_compacted_log(DAY_MS + 1, true, restarts),
+			  MIRROR_PARTITION_STALE);
 		EXPECT(says("delete.retention.ms"));
 	}
 	w.view.gap_end = settle().gap_end;
