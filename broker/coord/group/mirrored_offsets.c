@@ -149,8 +149,8 @@ static void store_group(struct storing *s, const struct weir_mirror_offsets_requ
 	mem_free((void *)topics);
 }
 
-/* Returns how many of the group's offsets lie beyond their limit or are old; with a change it writes
- * them anew.  An idle group's copied offset would otherwise expire once the topic is writable. */
+/* Returns how many of the group's offsets lie beyond their limit or are old; with a change it
+ * rewrites them.  An idle group's copied offset would otherwise expire after the switch. */
 static int32_t limit_offsets(const struct coord_group *g, const struct strmap *limits,
 			     struct coord_change *change, size_t *texts)
 {

@@ -1,5 +1,5 @@
 /* groups.c - the broker that lists a group is its coordinator.  A known group that no broker lists
- * may only be moving, so its coordinator is looked up, and only that one can say that it is gone. */
+ * may only be moving, so its coordinator is looked up: only that one can say that it is gone. */
 #include "broker/coord/kinds.h"
 #include "broker/mirror/core/topic_rules.h"
 #include "broker/mirror/manager/requests.h"

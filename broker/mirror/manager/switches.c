@@ -318,8 +318,8 @@ static void request_source_ends(struct mirror_task *t, const struct task_queue *
 	task_send_source(c, queue->key, API_LIST_OFFSETS, 2, 7, request);
 }
 
-/* Only a leader reports its high watermark.  But records above it may yet be acknowledged, as when a
- * follower has stalled, so the log's end counts too. */
+/* Only a leader reports its high watermark.  But records above it may yet be acknowledged, as when
+ * a follower has stalled, so the log's end counts too. */
 static void ask_source_leaders(struct mirror_task *t)
 {
 	const struct mirror_round *round = t->round;

@@ -1,8 +1,8 @@
 /* topics.c - a round lists the source's topics, and then makes two kinds of inquiry.
  *
- * Configs come from the leader of a topic's first partition, so that brokers with different defaults
- * do not take turns.  Before they are used, the same broker confirms the topic's id: the configs of
- * a recreated topic could delete the copy's records.
+ * Configs come from the leader of a topic's first partition, so that brokers with different
+ * defaults do not take turns.  Before they are used, the same broker confirms the topic's id: the
+ * configs of a recreated topic could delete the copy's records.
  *
  * A topic that seems deleted or replaced is looked up at every broker (topic_rules.h). */
 #include "broker/mirror/manager/topics.h"
