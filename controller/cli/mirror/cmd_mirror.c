@@ -7,7 +7,7 @@
 
 #define FLAGS_SETTINGS                                                                             \
 	{ "exclude-topics", 0, "REGEX", "do not copy the topics that match this" },                \
-		{ "groups", 0, "REGEX", "copy the offsets of these groups (at first: all)" },      \
+		{ "groups", 0, "REGEX", "copy the offsets of these groups (default: all)" },      \
 		{ "acls", 0, "=BOOL", "copy ACLs too" },                                           \
 		{ "quotas", 0, "=BOOL", "copy client quotas too" },                                \
 		{ "follow-deletions", 0, "=BOOL",                                                  \
@@ -35,7 +35,7 @@
 
 const struct cmd mirror_commands[] = {
 	{ "mirror list", "", 0, 0, "list the mirrors that copy topics from other clusters",
-	  "AGE is how long the oldest record that is not yet copied has waited.",
+	  "The lag is in offsets, in estimated bytes, and as the time that the copy is behind.",
 	  "weir mirror list",
 	  .json = "MirrorList[name:str state:str topics:int partitions:int "
 		  "stopped:int " MIRROR_LAG_JSON " from:str? security:str? source_cluster_id:str?]",
