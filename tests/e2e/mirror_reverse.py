@@ -20,7 +20,7 @@ def write(c, topic, start, stop):
 
 
 def expect_read_only(c, topic):
-    records.produce(c, topic, "-p", "0", data=b"refused\n", code=1, says="read-only in a mirror")
+    records.produce(c, topic, "-p", "0", data=b"refused\n", code=1, says="read-only")
 
 
 def commit(c, offset):

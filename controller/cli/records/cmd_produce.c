@@ -355,8 +355,6 @@ static const char *find_hint(rd_kafka_resp_err_t e)
 		       "with weir topics describe";
 	if (e == RD_KAFKA_RESP_ERR_INVALID_RECORD)
 		return "a record of its batch was rejected; a compacted topic needs keys";
-	if (e == RD_KAFKA_RESP_ERR_POLICY_VIOLATION)
-		return "the topic may be read-only in a mirror: see weir topics describe";
 	if (e == RD_KAFKA_RESP_ERR_INVALID_TIMESTAMP)
 		return "a timestamp in its batch is outside the topic's "
 		       "message.timestamp.before.max.ms or after.max.ms; try --timestamp now";
