@@ -7,6 +7,8 @@
 #include "kafka/apis.h"
 
 #define TIMEOUT_MS 10000
+/* A woken task still rests for one part of its pause: a large switch wakes it all the time. */
+#define WOKEN_PAUSE_PARTS 4
 /* A round holds only what the metadata and the limits on topics and groups bound. */
 #define ROUND_BYTES_MAX (SIZE_MAX / 2)
 #define CALL_BYTES_MAX ((size_t)1 << 30)
@@ -36,8 +38,11 @@ static void end_round(struct mirror_task *t)
 	arena_reset(&t->arena);
 	image_put(t->image);
 	t->image = NULL;
-	if (t->is_woken || t->pause_ms != TASK_SLEEPS)
-		timer_after_ms(t->manager->env, &t->timer, t->is_woken ? 0 : t->pause_ms);
+	t->rested_ms = env_mono_ms(t->manager->env) + t->pause_ms / WOKEN_PAUSE_PARTS;
+	if (t->is_woken)
+		task_wake(t);
+	else if (t->pause_ms != TASK_SLEEPS)
+		timer_after_ms(t->manager->env, &t->timer, t->pause_ms);
 }
 
 static void run_steps(void *arg)
@@ -64,9 +69,11 @@ void task_init(struct mirror_task *t, struct mirror_manager *m, mirror_step *con
 
 void task_wake(struct mirror_task *t)
 {
+	struct env *env = t->manager->env;
+
 	t->is_woken = true;
 	if (!t->image)
-		timer_after_ms(t->manager->env, &t->timer, 0);
+		timer_after_ms(env, &t->timer, i64_max(t->rested_ms - env_mono_ms(env), 0));
 }
 
 void task_skip_steps(struct mirror_task *t)

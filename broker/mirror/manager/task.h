@@ -25,6 +25,7 @@ struct mirror_task {
 	struct list calls;
 	struct mirror_notes notes; /* a note lasts until the end of the round after its own */
 	bool is_woken;
+	int64_t rested_ms; /* no round begins earlier */
 	/* Of the running round. */
 	struct image *image; /* as at its start; NULL: none is running */
 	const Weir__MirrorRecord *mirror;
@@ -67,7 +68,7 @@ struct mirror_manager {
 void task_init(struct mirror_task *, struct mirror_manager *, mirror_step *const *steps, int lane);
 /* Ends all tasks and connections of the manager; no callback follows. */
 void tasks_stop(struct mirror_manager *);
-void task_wake(struct mirror_task *); /* the next round begins without a pause */
+void task_wake(struct mirror_task *); /* the next round begins after a shorter pause */
 void task_skip_steps(struct mirror_task *);
 /* Returns the text, which lives as long as the round. */
 const char *task_note(struct mirror_task *, enum mirror_note_kind, struct str subject,
