@@ -205,21 +205,20 @@ static void fill_group(void *arg, struct writer *w)
 
 static void on_described(struct web_request *v)
 {
-	struct group_page *page = v->work;
-
-	if ((page->lags = group_read_lag(v, &page->query)))
-		web_request_reply(v, JSON_TYPE, fill_group, v);
+	web_request_reply(v, JSON_TYPE, fill_group, v);
 }
 
-void group_get(struct web_request *v)
+/* The members are requested only now: a request that waits behind the one for the lag makes the
+ * coordinator respond without the end offsets that other brokers have. */
+static void on_lag(struct web_request *v)
 {
-	struct group_page *page = v->work = WEB_REQUEST_NEW(v, struct group_page);
+	struct group_page *page = v->work;
 	struct describe_groups_request *classic = WEB_SCHEMA_NEW(v, describe_groups_request, 1);
 	struct consumer_group_describe_request *consumer =
 		WEB_SCHEMA_NEW(v, consumer_group_describe_request, 1);
 	struct group_query *q = &page->query;
 
-	if (!group_send_query(v, ACL_DESCRIBE, q))
+	if (!(page->lags = group_read_lag(v, q)))
 		return;
 	classic->groups = consumer->group_ids = &q->name;
 	classic->n_groups = consumer->n_group_ids = 1;
@@ -229,4 +228,12 @@ void group_get(struct web_request *v)
 	page->consumer = web_call_broker(v, q->coordinator, API_CONSUMER_GROUP_DESCRIBE,
 					 CONSUMER_VERSION, consumer);
 	web_await_calls(v, on_described);
+}
+
+void group_get(struct web_request *v)
+{
+	struct group_page *page = v->work = WEB_REQUEST_NEW(v, struct group_page);
+
+	if (group_send_query(v, ACL_DESCRIBE, &page->query))
+		web_await_calls(v, on_lag);
 }

@@ -10,7 +10,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import TopicPartition
 from lib import member as consumer_protocol
 from lib.clients import producer, send_ok
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import Cluster, Failed, expect, expect_eq, main, test, wait_for
 from lib.members import consumer
 from lib.secure import Secure
 from lib.web import CONF, get, get_json
@@ -29,14 +29,17 @@ def url(path, **query):
 
 def eventually(c, node, path, check, **how):
     """Returns the first response that passes the check: every broker learns of a change in its own time."""
-    seen = []
+    code, text = None, ""
 
     def passes():
+        nonlocal code, text
         code, _, text = get(c, node, path, **how)
-        seen[:] = [json.loads(text)] if code == 200 else []
-        return seen and check(seen[0])
-    wait_for(passes, 60, f"the expected response of {path}")
-    return seen[0]
+        return code == 200 and check(json.loads(text))
+    try:
+        wait_for(passes, 60, f"the expected response of {path}")
+    except Failed as why:
+        raise Failed(f"{why}; the last was {code} {text[:1000]}") from None
+    return json.loads(text)
 
 
 def commit(c, group, offsets, **conf):
