@@ -217,9 +217,11 @@ static void on_lag(struct web_request *v)
 	struct consumer_group_describe_request *consumer =
 		WEB_SCHEMA_NEW(v, consumer_group_describe_request, 1);
 	struct group_query *q = &page->query;
+	const Weir__GroupLags *lags = group_read_lag(v, q);
 
-	if (!(page->lags = group_read_lag(v, q)))
+	if (!lags)
 		return;
+	page->lags = lags;
 	classic->groups = consumer->group_ids = &q->name;
 	classic->n_groups = consumer->n_group_ids = 1;
 	page->classic =

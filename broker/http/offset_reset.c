@@ -276,6 +276,7 @@ static void begin_reset(struct web_request *v, bool is_commit)
 {
 	struct reset *r = v->work = WEB_REQUEST_NEW(v, struct reset);
 	enum acl_op op = is_commit ? ACL_READ : ACL_DESCRIBE;
+	const struct image_topic *t = NULL;
 
 	r->is_commit = is_commit;
 	r->partition = -1;
@@ -286,11 +287,12 @@ static void begin_reset(struct web_request *v, bool is_commit)
 		return;
 	}
 	if (has_parameter(v->ask, "partition")) {
-		if (!(r->topic = web_request_partition(v, op, &r->partition)))
+		if (!(t = web_request_partition(v, op, &r->partition)))
 			return;
-	} else if (has_parameter(v->ask, "topic") && !(r->topic = web_request_topic(v, op))) {
+	} else if (has_parameter(v->ask, "topic") && !(t = web_request_topic(v, op))) {
 		return;
 	}
+	r->topic = t;
 	if (group_send_query(v, op, &r->group))
 		web_await_calls(v, on_group);
 }

@@ -1,5 +1,6 @@
 /* request.h - one HTTP request: its caller, its authorization, and its requests to other nodes.  It
- * lives in the HTTP request's memory, on its shard, until the response is sent. */
+ * lives in the HTTP request's memory, on its shard, until the response is sent.
+ * A function that responds with an error has freed it: store no result of a failed call in it. */
 #pragma once
 #include "broker/client/req.h"
 #include "broker/shard/base/ctl.h"

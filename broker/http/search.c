@@ -135,13 +135,15 @@ void search_get(struct web_request *v)
 	static const char *const numbers[] = { "count", NULL };
 	struct search *s = v->work = WEB_REQUEST_NEW(v, struct search);
 	struct http_ask *a = v->ask;
+	const struct image_topic *t;
 
 	if (!v->shard->broker->conf->http_messages) {
 		http_say(a, 403, "This broker shows no messages: http.messages.enable is false.");
 		return;
 	}
-	if (!(s->topic = web_request_topic(v, ACL_READ)) || http_refuses_numbers(a, numbers))
+	if (!(t = web_request_topic(v, ACL_READ)) || http_refuses_numbers(a, numbers))
 		return;
+	s->topic = t;
 	s->text = http_text(&a->mem, a->request.query, "text");
 	s->count = http_number(a->request.query, "count", COUNT_DEFAULT);
 	s->count = i64_min(i64_max(s->count, 1), COUNT_MAX);
