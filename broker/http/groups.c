@@ -1,7 +1,7 @@
 /* groups.c - see groups.h.
  *
  *   /metrics     on_timer -> lag_describe -> keep -> a job writes the samples -> groups_last
- *   /v1/groups   groups_answer -> every broker (ListGroups first, if ACLs hide some) -> fill_groups */
+ *   /v1/groups   groups_answer -> every broker (with ACLs, ListGroups first) -> fill_groups */
 #include "broker/http/groups.h"
 
 #include "broker/api/weir/lag.h"
@@ -309,6 +309,8 @@ void groups_put_summary(struct json *j, const Weir__GroupLag *g, int32_t coordin
 	json_i64(j, "coordinator", coordinator);
 	if (g->has_records)
 		json_i64(j, "lag", g->records);
+	if (g->has_without_end)
+		json_i64(j, "without_end", g->without_end);
 	if (g->has_deleted_records)
 		json_i64(j, "deleted_records", g->deleted_records);
 	if (g->has_age_ms)

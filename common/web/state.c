@@ -156,6 +156,19 @@ static void put_verdict(struct json *j, const struct survey *s, struct arena *me
 	json_close(j);
 }
 
+static void put_listeners(struct json *j, const struct image_broker *b)
+{
+	json_array(j, "listeners");
+	for (int32_t i = 0; i < b->n_endpoints; i++) {
+		json_object(j, NULL);
+		json_str(j, "name", b->endpoints[i].name);
+		json_str(j, "host", b->endpoints[i].host);
+		json_i64(j, "port", b->endpoints[i].port);
+		json_close(j);
+	}
+	json_close(j);
+}
+
 static void put_brokers(struct json *j, const struct survey *s, const struct image *im)
 {
 	json_array(j, "brokers");
@@ -168,6 +181,7 @@ static void put_brokers(struct json *j, const struct survey *s, const struct ima
 		json_str(j, "rack", b->rack);
 		json_str(j, "host", b->n_endpoints ? b->endpoints[0].host : (struct str){ 0 });
 		json_i64(j, "port", b->n_endpoints ? b->endpoints[0].port : 0);
+		put_listeners(j, b);
 		json_i64(j, "leaders", s->of[i].leaders);
 		json_i64(j, "replicas", s->of[i].replicas);
 		json_i64(j, "out_of_sync", s->of[i].out_of_sync);

@@ -10,7 +10,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import TopicPartition
 from lib import member as consumer_protocol
 from lib.clients import producer, send_ok
-from lib.cluster import Cluster, Failed, expect, expect_eq, main, test, wait_for
+from lib.cluster import NEVER_FENCED, Cluster, Failed, expect, expect_eq, main, test, wait_for
 from lib.members import consumer
 from lib.secure import Secure
 from lib.web import CONF, get, get_json
@@ -71,7 +71,7 @@ def search(c, node, topic, ranges, **query):
 
 @test
 def any_broker_shows_topics_messages_and_transactions_of_all():
-    with Cluster(conf=SMALL) as c:
+    with Cluster(conf=SMALL, controller_conf=NEVER_FENCED) as c:
         c.create("t", [[1, 2], [2, 3], [3, 1]], retention_ms=-1, min_insync_replicas=1)
         for number, codec in enumerate(("none", "zstd", "gzip")):
             p = producer(c, compression_type=codec, linger_ms=20)
@@ -100,6 +100,7 @@ def any_broker_shows_topics_messages_and_transactions_of_all():
         p = producer(c)
         for i in range(4):
             send_ok(p, "large", b"x" * 600000 + b"needle%d" % i)
+        eventually(c, 2, "/v1/offsets?topic=large", lambda r: r["partitions"][0].get("end") == 4)
         found, requests = search(c, 2, "large", {0: (0, 4)}, text="needle3")
         expect(len(found) == 1 and len(found[0][1]) == 16384 and requests > 1, f"a match behind the truncation, in {requests} requests")
 
@@ -126,7 +127,9 @@ def any_broker_shows_topics_messages_and_transactions_of_all():
 
         c.create("single", [[1], [2], [3]])
         eventually(c, 1, "/v1/topic?topic=single", lambda r: not r["without_size"])
+        commit(c, "g", [("single", 0, 0), ("single", 2, 0)])
         c.kill(3)
+        eventually(c, 1, "/v1/groups", lambda r: [(g.get("lag"), g.get("without_end")) for g in r["groups"]] == [(0, 1)])
         topic = eventually(c, 1, "/v1/topic?topic=single", lambda r: r["without_leader"] == 1 and r["brokers"] == [1, 2])
         expect_eq(topic["without_size"], 1, "partitions without a size")
         for path in ("/v1/offsets?topic=single", "/v1/search?topic=single&ranges=0:0-1,1:0-1,2:0-1"):
@@ -136,7 +139,7 @@ def any_broker_shows_topics_messages_and_transactions_of_all():
 
 @test
 def a_group_is_described_and_reset_only_without_members():
-    with Cluster(2, conf=SMALL) as c:
+    with Cluster(2, conf=SMALL, controller_conf=NEVER_FENCED) as c:
         def committed():
             return sorted((p["topic"], p["partition"], p["committed"]) for p in get_json(c, 1, url("/v1/group", group=GROUP))["partitions"])
 
@@ -187,7 +190,7 @@ def a_group_is_described_and_reset_only_without_members():
 
 @test
 def a_user_sees_what_the_acls_allow_and_nothing_else():
-    with Secure(2, conf={**SMALL, "delegation.token.secret.key": SECRET}) as c:
+    with Secure(2, conf={**SMALL, "delegation.token.secret.key": SECRET}, controller_conf=NEVER_FENCED) as c:
         alice, admin = {"login": "alice:sesame-1234"}, {"login": "admin:" + c.client()["sasl.password"]}
         lists = ("/v1/cluster?visible=true", "/v1/topics", "/v1/groups?visible=true", "/v1/transactions")
         of_cluster = ("/v1/cluster", "/v1/groups", "/v1/partitions?visible=true", "/v1/brokers", "/v1/users", "/v1/acls", "/v1/quotas",

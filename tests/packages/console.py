@@ -15,7 +15,7 @@ from confluent_kafka import TopicPartition
 from kit.browser import ENTER, ESCAPE, LEFT, TAB, Browser
 from kit.watched import CONTROLLER, TOP, address, get, give_news, watched
 from lib.clients import producer, send_ok
-from lib.cluster import expect, expect_eq, free_base_port, main, test, wait_for
+from lib.cluster import NEVER_FENCED, expect, expect_eq, free_base_port, main, test, wait_for
 from lib.members import consumer
 from lib.secure import Secure
 
@@ -73,9 +73,10 @@ def visit(b, path, *phrases):
 def check_layout(b, name):
     """Markup stays text, and the page is no wider than a desktop's or a phone's screen."""
     expect_eq(b.run("return [window.hit, document.querySelectorAll('img').length]"), [None, 0], f"text that became markup in {name}")
-    for width, height, suffix in ((390, 800, "-phone"), (1280, 900, "")):
+    for width, height, suffix in ((360, 800, "-phone"), (1280, 900, "")):
         b.resize(width, height)
         expect(b.run("return document.documentElement.scrollWidth") <= width, f"{name} is wider than {width} pixels")
+        expect(b.run("const e = document.getElementById('sections'); return e.scrollWidth <= e.clientWidth"), "a section is clipped")
         shot(b, name + suffix)
 
 
@@ -87,7 +88,7 @@ def replace_response(b, route, script):
 
 @test
 def page_shows_the_cluster_as_it_is_now():
-    with watched() as c, page() as b:
+    with watched(controller_conf=NEVER_FENCED) as c, page() as b:
         give_news(c, group=EVIL)
         b.open(f"http://{address(c, 2)}/console")
         b.run("window.first = 1")
@@ -125,7 +126,7 @@ def page_shows_the_cluster_as_it_is_now():
 
 @test
 def a_partition_is_looked_into_and_changed_by_keyboard():
-    with watched({"http.actions.enable": "true"}) as c, page() as b:
+    with watched({"http.actions.enable": "true"}, controller_conf=NEVER_FENCED) as c, page() as b:
         c.create("orders", [[1, 2, 3]], retention_ms=86400000)
         p = producer(c)
         for _ in range(5):
@@ -201,13 +202,14 @@ def many_partitions_are_few_rows():
         replace_response(b, "topics", """{ whole: true, time_ms: 1, brokers: [1], topics: Array.from({ length: 10000 }, (_, i) =>
             ({ name: `t${i}`, partition_count: 1, replication_factor: 1, without_size: 0, bytes: i })) }""")
         replace_response(b, "groups", """{ whole: true, groups: Array.from({ length: 1000 }, (_, i) =>
-            ({ group: `g${i}`, state: "Empty", members: 0, status: "stopped", lag: i })) }""")
+            ({ group: `g${i}`, state: "Empty", members: 0, status: i ? "stopped" : "current", lag: i, without_end: +(i < 2) })) }""")
         visit(b, "/topics?sort=-Size&page=2", "Page 2 of 200", "t9949")
         expect_eq(b.run("return document.querySelectorAll('#view tbody tr').length"), 50, "rows in the page")
         visit(b, "/groups", "Page 1 of 20", "g999")
         b.keys("/g77")
         shows(b, "#view", "11 of 1,000")
         expect_eq(b.run("return location.hash"), "#/groups?q=g77", "the filter in the URL")
+        visit(b, "/groups?sort=Lag", "g0 Empty 0 – – unknown", "g1 Empty 0 ≥ 1", "g2 Empty 0 2")
 
 
 ORDER = '{"order":%d,"id":9007199254740993123,"total":1.10,"items":["tea","a \\"b\\", {c}"],"notes":{}}'
@@ -221,7 +223,7 @@ def send_orders(p, first, end):
 
 @test
 def topics_are_listed_searched_and_followed():
-    with watched(SMALL, brokers=2) as c, page() as b:
+    with watched(SMALL, brokers=2, controller_conf=NEVER_FENCED) as c, page() as b:
         c.create("orders", [[1, 2], [2, 1], [1, 2]], retention_ms=86400000, min_insync_replicas=1)
         c.create("customers", partitions=70, rf=1, cleanup_policy="compact")
         c.create("long-" * 40, rf=1)
@@ -294,9 +296,9 @@ def topics_are_listed_searched_and_followed():
 
 @test
 def a_group_is_watched_and_reset():
-    with watched({**SMALL, "http.actions.enable": "true"}, brokers=1) as c, page() as b:
+    with watched({**SMALL, "http.actions.enable": "true"}, brokers=2, controller_conf=NEVER_FENCED) as c, page() as b:
         group = f"{EVIL}/?#"
-        c.create("orders", partitions=3, rf=1)
+        c.create("orders", [[1], [2], [1]])
         p = producer(c)
         send_orders(p, 0, 30)
         reader = consumer(c, group, client_id=EVIL, session_timeout_ms=300000, max_poll_interval_ms=600000)
@@ -352,6 +354,7 @@ def a_secured_cluster_is_shown_after_a_login():
                               ("quotas", [f"client-id {EVIL}", "1 MiB/s"])):
             visit(b, f"/access/{path}", *phrases)
             check_layout(b, path)
+        visit(b, "/brokers", f"CLIENTS {c.bootstrap}")
         visit(b, "/brokers/1?q=sasl.jaas.config", "hidden")
         # Another name for the address, because the browser remembers the first login.
         b.open(f"http://alice:sesame-1234@{address(c, 1).replace('127.0.0.1', 'localhost')}/")

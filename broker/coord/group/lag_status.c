@@ -101,6 +101,8 @@ static void add_up(struct lag_group *group, const struct lag_row *r)
 		g->status = p->status;
 	g->has_rate = true;
 	g->rate += p->rate;
+	g->without_end += !p->has_end && p->committed >= 0;
+	g->has_without_end = g->without_end > 0;
 	if (!p->has_records)
 		return;
 	g->has_records = g->has_bytes = true;

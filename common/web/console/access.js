@@ -1,5 +1,5 @@
 // Users, ACLs and quotas.
-import { badge, link } from "./dom.js";
+import { badge, el, link } from "./dom.js";
 import { bytesPerSecond, count, perSecond } from "./format.js";
 import { Table } from "./table.js";
 import { href } from "./view.js";
@@ -19,7 +19,7 @@ const TABLES = {
 		title: "Users", sort: "User", empty: "There are no SCRAM users: weir users add NAME", text: (u) => u.name,
 		columns: [
 			{ title: "User", className: "name", value: (u) => u.name },
-			{ title: "Credentials", className: "name", cell: (u) => u.credentials.map((c) => badge(`${c.mechanism}, ${count(c.iterations)} iterations`)) },
+			{ title: "Credentials", className: "name wide", cell: (u) => u.credentials.map((c) => badge(`${c.mechanism}, ${count(c.iterations)} iterations`)) },
 			{ title: "", className: "links", cell: (u) => link("ACLs", href(["access", "acls"], { q: `User:${u.name}` })) },
 		],
 	},
@@ -30,7 +30,7 @@ const TABLES = {
 			{ title: "Permission", value: (a) => Number(a.allow), cell: (a) => a.allow ? badge("allow", "good") : badge("deny", "bad") },
 			{ title: "Operation", value: (a) => lower(a.operation) },
 			{ title: "Type", value: (a) => lower(a.type) },
-			{ title: "Resource", className: "name", value: (a) => a.resource, cell: (a) => [a.resource, a.prefixed && badge("prefix")] },
+			{ title: "Resource", className: "name", value: (a) => a.resource, cell: (a) => [el("span", "", a.resource), a.prefixed && badge("prefix")] },
 			{ title: "Host", value: (a) => a.host },
 		],
 	},

@@ -7,7 +7,8 @@ import { bytesPerSecond, count, perSecond, size, span } from "./format.js";
 import { href } from "./view.js";
 
 export const isInService = (b) => b.state === "up" || b.state === "drained";
-export const brokerAddress = (b) => `${b.host || "?"}:${b.port}${b.rack ? `, rack ${b.rack}` : ""}`;
+const describeListener = (l, _, all) => `${all.length > 1 ? `${l.name}\u00a0` : ""}${l.host || "?"}:${l.port}`;
+export const brokerAddress = (b) => [...b.listeners.map(describeListener), b.rack && `rack ${b.rack}`].filter(Boolean).join(", ");
 export const brokerLoad = (b) => `leads ${count(b.leaders)} of ${count(b.replicas)}${b.out_of_sync ? `, ${count(b.out_of_sync)} out of sync` : ""}`;
 
 function diskRow(d) {

@@ -20,18 +20,20 @@ export function configForm(getTopic, id) {
 	return el("form", { className: "setter", onsubmit }, input, el("button", "", "Set …"));
 }
 
+const describeNoValue = (value) => value === "" ? "empty" : "not set";
+
 function valueCell({ name, value, secret }) {
 	if (secret) return badge("hidden");
 	const n = Number(value), isLarge = n >= 1024 && Number.isSafeInteger(n);
 	const readable = isLarge && (name.endsWith(".ms") ? span(n) : name.endsWith(".bytes") && size(n));
-	return [value ? el("span", "data", value) : el("span", "soft", value === null ? "not set" : "empty"), readable && el("div", "detail", readable)];
+	return [value ? el("span", "data", value) : el("span", "soft", describeNoValue(value)), readable && el("div", "detail", readable)];
 }
 
 function sourceCell(c) {
 	const named = (level) => level.name === c.name ? "" : ` (${level.name})`;
 	const [own, ...overridden] = c.levels;
 	return [badge(SOURCES[c.source], c.source === "default" ? "" : "info"), own && c.source !== "default" && el("span", "detail", named(own)),
-		...c.secret ? [] : overridden.map((level) => el("div", "detail", `overrides ${SOURCES[level.source]}: ${level.value ?? "not set"}`))];
+		...c.secret ? [] : overridden.map((level) => el("div", "detail", `overrides ${SOURCES[level.source]}: ${level.value || describeNoValue(level.value)}`))];
 }
 
 // `resource` is { topic } or { broker }.

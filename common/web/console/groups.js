@@ -10,8 +10,14 @@ import { groupLink, href, topicLink } from "./view.js";
 const TONES = { current: "good", lagging: "warn", stopped: "warn", stuck: "bad" };
 const HIDDEN_TOPICS = "topics that ACLs hide are left out";
 
-const statusBadges = (x) => [badge(x.status, TONES[x.status]), x.deleted_records > 0 && badge(`${count(x.deleted_records)} deleted unread`, "bad")];
-const STATUS = { title: "Status", value: (x) => x.status, cell: statusBadges };
+// A sum that leaves out partitions is only a lower bound: it proves no group current, and is not charted.
+const getStatus = (x) => x.without_end && x.status === "current" ? "unknown" : x.status;
+const getWholeLag = (x) => x.without_end ? undefined : x.lag;
+const describeLag = (x) => x.without_end && x.lag ? `≥ ${count(x.lag)}` : count(getWholeLag(x));
+
+const statusBadges = (x) => [badge(getStatus(x), TONES[getStatus(x)]), x.deleted_records > 0 && badge(`${count(x.deleted_records)} deleted unread`, "bad")];
+const STATUS = { title: "Status", value: getStatus, cell: statusBadges };
+const LAG = { ...numberColumn("Lag", "lag"), cell: describeLag };
 const TIME_BEHIND = { ...numberColumn("Time behind", "age_ms"), cell: (x) => span(x.lag ? x.age_ms : undefined) };
 
 // [{ topic, partitions }] as one line for each topic.
@@ -25,14 +31,14 @@ export function groupTable(view, pageRows) {
 			{ title: "Group", className: "name", value: (g) => g.group, cell: (g) => groupLink(g.group) },
 			{ title: "State", value: (g) => g.state },
 			numberColumn("Members", "members"),
-			numberColumn("Lag", "lag"),
+			LAG,
 			{ title: "", className: "trend", cell: (g) => sparkline(`group lag ${g.group}`) },
 			TIME_BEHIND, STATUS,
 		],
 	});
 	view.poll("groups", { visible: true }, ({ groups, whole, filtered }) => {
 		const behind = groups.filter((g) => g.lag > 0).length;
-		for (const g of groups) recordValue(`group lag ${g.group}`, g.lag);
+		for (const g of groups) recordValue(`group lag ${g.group}`, getWholeLag(g));
 		table.empty = !whole ? "A coordinator does not respond." : session.cluster.limited ? "Your ACLs allow no group." : "There are no groups yet.";
 		table.show(groups, [behind && `${count(behind)} behind`, !whole && "some may be missing", filtered && HIDDEN_TOPICS].filter(Boolean).join("; "));
 	});
@@ -47,7 +53,7 @@ const memberTable = (view) => new Table(view, {
 			cell: (m) => [m.client_id, el("div", "detail", m.instance ? `${m.id}, instance ${m.instance}` : m.id)] },
 		{ title: "Host", value: (m) => m.host.replace(/^\//, "") },
 		{ title: "Assignment", className: "name", cell: (m) => partitionList(m.assignment) },
-		numberColumn("Lag", "lag"),
+		LAG,
 	],
 });
 
@@ -56,7 +62,7 @@ const partitionTable = (view) => new Table(view, {
 	columns: [
 		{ title: "Partition", className: "name", value: (p) => `${p.topic} ${p.partition}`, cell: (p) => [topicLink(p.topic), `-${p.partition}`] },
 		{ title: "Client", className: "name", value: (p) => p.member?.client_id ?? "" },
-		numberColumn("Committed", "committed"), numberColumn("End", "end"), numberColumn("Lag", "lag"), TIME_BEHIND, STATUS,
+		numberColumn("Committed", "committed"), numberColumn("End", "end"), LAG, TIME_BEHIND, STATUS,
 		{ title: "", className: "links", cell: (p) => session.cluster.node.messages && p.lag > 0 &&
 			link("Next message", href(["topics", p.topic, "messages"], { partition: p.partition, from: "offset", at: p.committed })) },
 	],
@@ -68,6 +74,7 @@ function joinMembers(members, partitions) {
 	for (const p of partitions) {
 		p.member = owners.get(`${p.topic}-${p.partition}`);
 		if (p.member && p.lag !== undefined) p.member.lag = (p.member.lag ?? 0) + p.lag;
+		else if (p.member && p.committed !== undefined) p.member.without_end = 1;
 	}
 }
 
@@ -75,13 +82,13 @@ function showSummary(view, group) {
 	const stats = el("div", "stats"), charts = el("div", "charts"), members = memberTable(view), partitions = partitionTable(view);
 	view.root.append(stats, charts, members.node, partitions.node);
 	view.poll("group", { group }, (g) => {
-		const age = g.lag === 0 ? 0 : g.age_ms;
-		recordValue(`group lag ${group}`, g.lag);
+		const lag = getWholeLag(g), age = lag && g.age_ms;
+		recordValue(`group lag ${group}`, lag);
 		recordValue(`group age ${group}`, age);
 		joinMembers(g.member_list ?? [], g.partitions);
 		patch(stats, [stat("State", g.state), stat("Status", statusBadges(g)), stat("Members", count(g.members)),
 			stat("Protocol", [g.protocol, g.assignor].filter(Boolean).join(", ") || "–"), stat("Coordinator", `Broker ${g.coordinator}`)]);
-		patch(charts, [chart("Lag in records", `group lag ${group}`, g.lag, count), chart("Time behind", `group age ${group}`, age, span)]);
+		patch(charts, [chart("Lag in records", `group lag ${group}`, lag, count), chart("Time behind", `group age ${group}`, age, span)]);
 		members.empty = g.members ? "The coordinator does not describe the members; they may read topics that ACLs hide." : "The group has no members.";
 		members.show(g.member_list ?? []);
 		partitions.show(g.partitions, g.filtered ? HIDDEN_TOPICS : "");

@@ -26,9 +26,12 @@ function healthBadge(t) {
 	return t.under_replicated ? badge(`${count(t.under_replicated)} under-replicated`, "warn") : badge("in sync");
 }
 
-const describeSize = (t) => t.without_size === t.partition_count ? size() : (t.without_size ? "≥ " : "") + size(t.bytes);
+const describeSize = (t, bytes = t.bytes, isPartial = t.without_size) =>
+	t.without_size === t.partition_count ? size() : (isPartial ? "≥ " : "") + size(bytes);
 
+// A topic has no rates while one of its leaders does not report its counters.
 function addRates(t, { time_ms, brokers }) {
+	if (t.without_size > t.without_leader) return t;
 	for (const counter of ["bytes_in", "bytes_out", "records_in"])
 		t[`${counter}_rate`] = recordRate(`topic ${counter} ${t.name}`, t[counter], time_ms, brokers.join());
 	return t;
@@ -86,7 +89,7 @@ function showSummary(view, topic) {
 	view.poll("topic", { topic }, (t) => {
 		addRates(t, t);
 		patch(stats, [stat("Partitions", count(t.partition_count)), stat("Replicas", t.replication_factor), stat("Size", describeSize(t)),
-			stat("With all replicas", size(t.disk_bytes)), stat("Retention", describeRetention(t)), stat("Health", healthBadge(t))]);
+			stat("With all replicas", describeSize(t, t.disk_bytes, t.without_size || !t.whole)), stat("Retention", describeRetention(t)), stat("Health", healthBadge(t))]);
 		patch(charts, [chart("Records in", `topic records_in ${topic}`, t.records_in_rate, perSecond),
 			chart("Produced", `topic bytes_in ${topic}`, t.bytes_in_rate, bytesPerSecond),
 			chart("Consumed", `topic bytes_out ${topic}`, t.bytes_out_rate, bytesPerSecond)]);

@@ -24,6 +24,8 @@ WEIR = os.path.abspath(os.path.join(BUILD, "weir"))
 SANITIZED = any(s in BUILD for s in ("asan", "tsan", "ubsan"))
 # Sanitizers cost an order of magnitude; bounds of waits grow with them, nothing is asserted on time.
 PATIENCE = 4.0 if SANITIZED else 1.0
+# Controller options for tests that need stable leaders on a starved machine.  A killed broker is still fenced.
+NEVER_FENCED = {"broker.session.timeout.ms": 600000, "broker.stall.max.ms": 600000}
 
 if SANITIZED:
     os.environ.setdefault("ASAN_OPTIONS", "detect_leaks=1:abort_on_error=0:exitcode=99")

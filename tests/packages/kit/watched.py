@@ -12,9 +12,10 @@ TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
 CONTROLLER = 101
 
 
-def watched(conf=None, kind=Cluster, **kw):
+def watched(conf=None, kind=Cluster, controller_conf=None, **kw):
     at = "127.0.0.1:0"
-    return kind(conf={"http.listener": at, **(conf or {})}, controller_conf={"controller.http.listener": at}, **kw)
+    return kind(conf={"http.listener": at, **(conf or {})},
+                controller_conf={"controller.http.listener": at, **(controller_conf or {})}, **kw)
 
 
 def address(c, node):
