@@ -9,6 +9,7 @@ import pty
 import re
 import select
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -16,10 +17,9 @@ import zlib
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import shape
-from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import NEVER_FENCED, PATIENCE, WEIR, Cluster, expect, expect_eq, main, test, wait_for
 from lib.secure import Secure, properties
 
-NEVER_FENCED = {"broker.session.timeout.ms": 600000, "broker.stall.max.ms": 600000}
 ENDLESS = ("--duration", "1h", "--warmup", "0")
 GENTLE = ("--rate", "200", "--record-size", "100", *ENDLESS)
 
@@ -99,7 +99,7 @@ def every_mode_reports_and_leaves_no_topic():
         expect_eq(runs[0]["ended_by"], "max-bytes", "the end of the run")
         expect(runs[2]["ack_latency_us"] and runs[2]["connections"] == 2, f"a connection for each leader: {runs[2]}")
         text = bench(c, "produce", "--max-bytes", "300kB", "--warmup", "1h").stdout
-        for words in ("Throughput", "p99.9", "Client CPU", "Flat out, latency counts from the send", "from the warm-up"):
+        for words in ("the run was too short", "p99.9", "Client CPU", "Flat out, latency counts from the send", "from the warm-up"):
             expect(words in text, f"no {words!r} in {text}")
         expect("INVALID_REPLICATION_FACTOR" in bench(c, "produce", "-r", "3", code=1).stderr, "too many replicas")
         expect("MESSAGE_TOO_LARGE" in bench(c, "produce", "--record-size", "2MB", "--connections", "1", "-p", "1",
@@ -109,7 +109,7 @@ def every_mode_reports_and_leaves_no_topic():
 
 @test
 def a_named_topic_needs_confirmation_and_gets_what_is_reported():
-    with Cluster(brokers=1) as c:
+    with Cluster(brokers=1, controller_conf=NEVER_FENCED) as c:
         c.weir("topics", "create", "t", "-p", "3")
         for mode in ("produce", "latency"):
             expect("--yes" in bench(c, mode, "t", code=6).stderr, "the way out")
@@ -121,7 +121,7 @@ def a_named_topic_needs_confirmation_and_gets_what_is_reported():
         ends, log = read_ends(c, "t"), c.log_bytes(1, "t")
         expect(ends[0] and ends[1] and not ends[2], f"only the first two partitions are used: {ends}")
         if not got["errors"]:
-            expect_eq(sum(ends), got["total_bytes"] // 65000 * 63, "records in the topic")
+            expect_eq((sum(ends), got["total_bytes"] // 65000 * 63), (got["total_records"],) * 2, "records in the topic")
         expect(len(zlib.compress(log)) > 0.95 * len(log), "the records can be compressed")
         expect(consume_some(c, "t")["bytes"] > 0, "nothing was read")
         expect_eq(read_ends(c, "t"), ends, "offsets after a consume run")
@@ -185,7 +185,7 @@ def it_follows_killed_and_paused_leaders():
 
 @test
 def a_signal_prints_the_summary_and_deletes_the_topic():
-    with Cluster(brokers=1) as c:
+    with Cluster(brokers=1, controller_conf=NEVER_FENCED) as c:
         for sig in (signal.SIGINT, signal.SIGHUP):
             signal.signal(signal.SIGHUP, signal.SIG_DFL)    # the child would inherit nohup
             terminal, stderr = pty.openpty()
@@ -235,14 +235,15 @@ def it_uses_tls_and_sasl_and_reports_refusals():
 
 @test
 def bad_flags_are_refused_before_connecting():
-    for words in ("produce --rate 0", "produce --rate fast", "produce --rate 5Mb/s", "consume t --rate 5MB/s",
-                  "produce --connections 0", "produce --in-flight 5000", "produce --record-size 1GB",
-                  "produce --acks 2", "produce --duration 0", "produce --max-bytes 0", "produce t -r 2",
-                  "latency --record-size 15", "latency --batch-size 64MiB", "produce -o csv"):
-        # A controller's address alone is refused too, so nothing is ever contacted.
-        done = subprocess.run([WEIR, "bench", *words.split(), "--controller", "127.0.0.1:1"], capture_output=True,
-                              text=True, check=False)
-        expect(done.returncode == 2 and "needs a broker" not in done.stderr, f"{words}: {done.stderr}")
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        for words in ("produce --rate 0", "produce --rate fast", "produce --rate 5Mb/s", "consume t --rate 5MB/s",
+                      "produce --connections 0", "produce --in-flight 5000", "produce --record-size 1GB",
+                      "produce --acks 2", "produce --duration 0", "produce --max-bytes 0", "produce t -r 2",
+                      "latency --record-size 15", "latency --batch-size 64MiB", "produce -o csv"):
+            done = subprocess.run([WEIR, "bench", *words.split(), "-b", f"127.0.0.1:{closed.getsockname()[1]}"],
+                                  capture_output=True, text=True, check=False)
+            expect_eq(done.returncode, 2, f"exit code of {words} ({done.stderr})")
 
 
 if __name__ == "__main__":

@@ -39,7 +39,7 @@ struct bench_result {
 	int64_t unfinished; /* requests that never succeeded, or batches that were never consumed */
 
 	/* Of the whole run. */
-	int64_t total_bytes;
+	int64_t total_records, total_bytes;
 	int64_t first_response_us; /* from the start of the command; 0: there was none */
 	int64_t errors, leader_changes;
 	struct {

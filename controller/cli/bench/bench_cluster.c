@@ -3,6 +3,7 @@
 
 #include "common/wire/header.h"
 #include "common/wire/kerr.h"
+#include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/link_targets.h"
 #include "kafka/create_topics.h"
 #include "kafka/delete_topics.h"
@@ -165,8 +166,10 @@ static int fail_call(struct bench_cluster *c, const char *action, enum err e)
 	if (c->admin.refusal)
 		return cli_fail(c->cli, CLI_UNREACHABLE, "%s: %s", action, c->admin.refusal);
 	if (!c->topic && (e == ERR_CLOSED || e == ERR_LIMIT))
-		hint = ". Is it a broker, and does it need TLS or SASL (--command-config with "
-		       "security.protocol)?";
+		hint = arena_printf(&c->cli->mem,
+				    ". Is it a broker, and does it need TLS or SASL (%s)?",
+				    client_conf_describe_remedy(c->cli))
+			       .at;
 	else if (!c->topic)
 		hint = ". Give the cluster's address with -b host:port, or start a cluster: weir "
 		       "local up";

@@ -3,7 +3,7 @@
  * A lane is a sequence of requests for one partition, with a schedule of its own.  A stream is a
  * connection to one broker, which serves one or more lanes.  With at least as many connections as
  * partitions every lane has its own stream; otherwise the lanes of a leader share its streams.
- * When a leader changes, its lanes move and keep their schedules, so the outage shows as latency. */
+ * When a leader changes, its lanes move and keep their schedules, so an outage shows as latency. */
 #pragma once
 #include "controller/cli/bench/bench_conn.h"
 

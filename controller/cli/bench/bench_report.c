@@ -8,6 +8,8 @@
 
 #define BUSY_SHARE 0.9 /* of the time running or waiting for a core: the client is the limit */
 #define REACHED_SHARE 0.99
+#define MEANINGFUL_US 990000 /* --duration 1s is enough */
+#define MEANINGFUL_REQUESTS 100
 
 static const char *const mode_names[] = { "produce", "consume", "latency" };
 static const struct {
@@ -32,6 +34,11 @@ static double get_share(const struct bench_result *r, int64_t us)
 static bool is_client_limited(const struct bench_result *r)
 {
 	return get_share(r, r->cpu_us + r->cpu_wait_us) >= BUSY_SHARE;
+}
+
+static bool is_too_short(const struct bench_result *r)
+{
+	return r->elapsed_us < MEANINGFUL_US || r->requests < MEANINGFUL_REQUESTS;
 }
 
 void bench_report_show_progress(const struct bench_result *r, const char *phase, int64_t elapsed_us)
@@ -99,6 +106,7 @@ static void print_json(const struct bench_cluster *c, const struct bench_options
 	put_optional(&j, "target_records_per_s", o->rate > 0, o->rate);
 	json_str(&j, "ended_by", str_of(ends[r->end]));
 	json_bool(&j, "warmed_up", r->has_warmed_up);
+	json_bool(&j, "too_short", is_too_short(r));
 	json_f64(&j, "seconds", (double)r->elapsed_us / 1e6);
 	json_i64(&j, "requests", r->requests);
 	json_i64(&j, "records", r->records);
@@ -117,6 +125,7 @@ static void print_json(const struct bench_cluster *c, const struct bench_options
 		json_i64(&j, r->error_kinds[i].name, r->error_kinds[i].count);
 	json_close(&j);
 	json_i64(&j, "leader_changes", r->leader_changes);
+	json_i64(&j, "total_records", r->total_records);
 	json_i64(&j, "total_bytes", r->total_bytes);
 	json_i64(&j, "first_response_us", r->first_response_us);
 	json_f64(&j, "client_cpu_s", (double)r->cpu_us / 1e6);
@@ -174,9 +183,12 @@ static void print_notes(const struct bench_cluster *c, const struct bench_option
 		     "lost.");
 	if (r->end == BENCH_END_MAX_BYTES)
 		printf("The run ended early, after writing %s; --max-bytes raises this limit.\n",
-		       text_of_bytes(c->cli, o->max_bytes));
+		       text_of_bytes(c->cli, r->total_bytes));
 	if (r->end == BENCH_END_SIGNAL)
 		puts("The run was interrupted.");
+	if (is_too_short(r))
+		printf("The percentiles mean little: a run needs a second and %d responses.\n",
+		       MEANINGFUL_REQUESTS);
 	if (!r->has_warmed_up)
 		puts("These figures are from the warm-up.");
 	if ((double)r->requests < REACHED_SHARE * (double)(r->requests + r->unsent))
@@ -200,9 +212,13 @@ void bench_report_print(const struct bench_cluster *c, const struct bench_option
 		return;
 	}
 	print_load(c, o, r);
-	printf("%-13s%.0f records/s, %.1f MB/s (%lld records in %.1f s)\n", "Throughput",
-	       per_second(r->records, r->elapsed_us), per_second(r->bytes, r->elapsed_us) / 1e6,
-	       (long long)r->records, (double)r->elapsed_us / 1e6);
+	printf("%-13s", "Throughput");
+	if (is_too_short(r))
+		printf("unknown: the run was too short");
+	else
+		printf("%.0f records/s, %.1f MB/s", per_second(r->records, r->elapsed_us),
+		       per_second(r->bytes, r->elapsed_us) / 1e6);
+	printf(" (%lld records in %.2f s)\n", (long long)r->records, (double)r->elapsed_us / 1e6);
 	print_latency(o->mode == BENCH_LATENCY ? "End to end" : "Latency", &r->latency);
 	print_latency("Acknowledged", &r->ack_latency);
 	printf("%-13s%lld", "Errors", (long long)r->errors);

@@ -6,10 +6,11 @@
 #define BENCH_JSON                                                                                 \
 	"Benchmark{mode:str topic:str partitions:int replication_factor:int connections:int "      \
 	"in_flight:int acks:int? record_bytes:int? batch_bytes:int target_records_per_s:num? "     \
-	"ended_by:str warmed_up:bool seconds:num requests:int records:int bytes:int "              \
-	"records_per_s:num bytes_per_s:num latency_from:str latency_us:" BENCH_JSON_LATENCY        \
-	" ack_latency_us:" BENCH_JSON_LATENCY " unsent:int unfinished:int throttled:int "          \
-	"errors:int errors_by_name:<int> leader_changes:int total_bytes:int "                      \
+	"ended_by:str warmed_up:bool too_short:bool seconds:num requests:int records:int "         \
+	"bytes:int records_per_s:num bytes_per_s:num latency_from:str "                            \
+	"latency_us:" BENCH_JSON_LATENCY " ack_latency_us:" BENCH_JSON_LATENCY " "                 \
+	"unsent:int unfinished:int throttled:int "                                                 \
+	"errors:int errors_by_name:<int> leader_changes:int total_records:int total_bytes:int "    \
 	"first_response_us:int client_cpu_s:num client_cpu_share:num client_cpu_wait_share:num "   \
 	"client_limited:bool}"
 

@@ -22,6 +22,7 @@ void bench_run_count_success(struct bench_run *run, int64_t records, int64_t byt
 {
 	struct bench_result *r = run->result;
 
+	r->total_records += records;
 	r->total_bytes += bytes;
 	if (!r->first_response_us)
 		r->first_response_us = env_mono_us(run->env) - run->command_start_us;
@@ -254,7 +255,7 @@ static void start_measuring(struct bench_run *run)
 static void start_load(struct bench_run *run)
 {
 	run->result->has_started = true;
-	run->result->total_bytes = 0;
+	run->result->total_records = run->result->total_bytes = 0;
 	if (run->options->warmup_ms > 0) {
 		reset_counters(run);
 		enter_phase(run, BENCH_WARMUP, run->options->warmup_ms);

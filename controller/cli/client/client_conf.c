@@ -148,3 +148,15 @@ const char *client_conf_path(const struct cli *cli)
 {
 	return cli->conf_path;
 }
+
+const char *client_conf_describe_remedy(struct cli *cli)
+{
+	struct profile_choice profile = profile_choose(cli);
+
+	if (!profile.is_named || cli_flag(cli, "command-config"))
+		return "--command-config with security.protocol";
+	return arena_printf(&cli->mem,
+			    "weir profile create %s --replace, with --tls or --ca, and --user",
+			    profile.name)
+		.at;
+}

@@ -18,3 +18,5 @@ must_check bool client_conf_use_node(struct cli *, const char *path);
  * there is no file. */
 struct str client_conf_get(struct cli *, const char *key);
 const char *client_conf_path(const struct cli *); /* for sentences; NULL: there is no file */
+/* Says how to switch TLS or SASL on: in the named profile if one is used, else in a file. */
+const char *client_conf_describe_remedy(struct cli *);

@@ -79,7 +79,8 @@ TEST(batches_are_valid_current_and_within_their_size)
 		bench_pool_init(&pool, bufs, &prng, cases[i].record_bytes, cases[i].batch_bytes);
 		EXPECT(pool.n_records == 1 || pool.batch_bytes <= (uint32_t)cases[i].batch_bytes);
 		for (int64_t ms = 1000; ms <= 3000; ms += 1000)
-			check_batch(bench_pool_get_batch(&pool, ms / 3000, ms), cases[i].n_records, ms);
+			check_batch(bench_pool_get_batch(&pool, ms / 3000, ms), cases[i].n_records,
+				    ms);
 		bench_pool_fini(&pool);
 	}
 	bufpool_free(bufs);
