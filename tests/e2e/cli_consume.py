@@ -56,7 +56,7 @@ def ranges_select_exactly_their_records():
                   "the records after a trim")
         consume(c, "t", "typo", code=7, says="no topic typo")
         consume(c, "t", "-p", 2, code=7, says="no partition t-2")
-        for flags in (("--from", "soon"), ("--from", 5, "--until", 4), ("-f", "--until", 4), ("-F", "%z"),
+        for flags in (("--from", "soon"), ("--from", "@1798349000"), ("--from", 5, "--until", 4), ("-f", "--until", 4), ("-F", "%z"),
                       ("-o", "csv"), ("-F", "%s", "-o", "jsonl"), ("-g", "g", "-p", 0), ("--isolation-level", "x"),
                       ("-X", "enable.auto.commit=true")):
             consume(c, "t", *flags, code=2, says="error:")
@@ -78,9 +78,11 @@ def markers_and_gaps_do_not_keep_a_range_open():
         for flags in ((), ("--until", 2), ("--until", 3), ("-g", "g")):
             expect_eq(consume(c, "t", *flags), b"kept\n", f"committed records with {flags}")
         expect_eq(get_committed(c, "g", "t"), [4], "the offset, which is after the last marker")
-        expect_eq(consume(c, "t", "--from", 1), b"", "a range without a committed record")
+        for start_at, note in ((-1, "no record has these offsets"), (-1, "holds back t-0 from offset 4"), (4, "holds back t-0")):
+            expect_eq(consume(c, "t", "--from", start_at, says=note), b"", "a range without a committed record")
         expect_eq(consume(c, "t", "--isolation-level", "read_uncommitted"), b"kept\naborted\nopen\n", "all records")
         writer.abort_transaction(LIMIT_S)
+        wait_for(lambda: c.weir("topics", "consume", "t", "--from", "latest").stderr == "", 60, "no note without a transaction")
 
         c.weir("topics", "create", "table", "-p", "1", "-c", "cleanup.policy=compact")
         produce(c, "table", "-K", ":", data=b"a:first\n" + b"b:old\n" * 8 + b"b:new\n")
@@ -100,6 +102,7 @@ def a_terminal_gets_escapes_and_a_pipe_the_bytes():
         expect_eq(writer.flush(LIMIT_S), 0, "unacknowledged records")
         pattern = r"%k\t%s\t%h\n"
         expect_eq(consume(c, "t", "-F", pattern), b"%s\t%s\t\x07=%s\n" % (raw, raw, raw), "the bytes in a pipe")
+        expect_eq(consume(c, "t", "-o", "wide").split(b"\t")[3:5], [shown, shown], "the columns of -o wide")
         screen, terminal = pty.openpty()
         tty.setraw(terminal)
         with start(c, "consume", "t", "-F", pattern, stdout=terminal) as child:

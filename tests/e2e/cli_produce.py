@@ -12,7 +12,7 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, Producer, TopicPartition
-from lib.cluster import Cluster, expect, expect_eq, main, require_tools, test, wait_for
+from lib.cluster import NEVER_FENCED, Cluster, expect, expect_eq, main, require_tools, test, wait_for
 from lib.logins import Logins
 from lib.records import LIMIT_S, SMALL, consume, consume_json, number_lines, produce, read_until, start
 
@@ -65,7 +65,7 @@ def keys_choose_the_partitions_of_java():
 
 @test
 def every_codec_and_acks_keeps_the_order():
-    with Cluster() as c:
+    with Cluster(controller_conf=NEVER_FENCED) as c:
         for number, (codec, acks) in enumerate((("none", 0), ("gzip", 1), ("snappy", "all"), ("lz4", -1), ("zstd", 1))):
             c.weir("topics", "create", codec, "--replicas", "1,2,3")
             lines = b"".join(b"%d %s\n" % (i, b"x" * 200) for i in range(300))
@@ -110,10 +110,11 @@ def a_failure_names_its_line():
                 says=("line 5001:", "max.message.bytes=2000", "produced 5000 records"))
         produce(c, "t", "-z", "lz4", "-d", "", data=random.Random(1).randbytes(3000), code=1,
                 says=("record 1:", "MESSAGE_TOO_LARGE", "max.message.bytes"))
-        produce(c, "t", "-K", ":", data=b"k:5000\nbare\n", code=1, says=("line 2:", "separator"))
+        produce(c, "t", "-K", ":", data=b"k:5000\nbare\n", code=1, says=("line 2:", "--null NULL and write NULL:value"))
         produce(c, "t", "-i", "jsonl", data=b'{"value":"5001"}\n\n{"valeu":"x"}\n', code=1, says=("line 3:", "valeu"))
         produce(c, "t", data="a\nb\n".encode("utf-16"), code=1, says="UTF-16")
         produce(c, "t", "/dev/zero", code=1, says=("line 1:", "64 MiB"))
+        produce(c, "t", "-d", "")
         produce(c, "t", c.dir, code=1, says="cannot read")
         expect_eq(consume(c, "t"), number_lines(0, 5002), "exactly the records before each failure")
         produce(c, "t", "--timestamp", "2200-01-01", data=b"v\n", code=1, says=("line 1:", "--timestamp now"))
@@ -123,7 +124,8 @@ def a_failure_names_its_line():
         produce(c, "t", "-p", 1, code=7, says="no partition t-1")
         produce(c, "t", os.path.join(c.dir, "absent"), code=7, says="cannot open")
         for flags in (("--acks", 2), ("-z", "brotli"), ("-d", r"\q"), ("-K", ""), ("-H", "x"), ("-i", "xml"),
-                      ("--timestamp", "soon"), ("-X", "acks=0"), ("-X", "no.such=1"), ("-i", "jsonl", "-K", ":")):
+                      ("--timestamp", "soon"), ("--timestamp", 1798349000),
+                      ("-X", "acks=0"), ("-X", "no.such=1"), ("-i", "jsonl", "-K", ":")):
             produce(c, "t", *flags, code=2, says="error:")
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
@@ -195,8 +197,8 @@ def credentials_and_acls_apply():
         for principal in ("alice", "CN=alice"):
             c.weir("acls", "allow", principal, "describe", "topics/t")
         for login in (alice, certificate):
-            produce(c, "t", *login, data=b"denied\n", code=5, says=("line 1:", "AUTHORIZATION_FAILED"))
-            consume(c, "t", *login, code=5, says="TOPIC_AUTHORIZATION_FAILED")
+            produce(c, "t", *login, data=b"denied\n", code=5, says=("line 1:", "TOPIC_AUTHORIZATION_FAILED", " write topics/t"))
+            consume(c, "t", *login, code=5, says=("TOPIC_AUTHORIZATION_FAILED", " read topics/t"))
         produce(c, "hidden", *alice, data=b"denied\n", code=5, says="TOPIC_AUTHORIZATION_FAILED")
         consume(c, "hidden", *alice, code=5, says="TOPIC_AUTHORIZATION_FAILED")
         for principal in ("alice", "CN=alice"):
@@ -205,7 +207,7 @@ def credentials_and_acls_apply():
         produce(c, "t", *certificate, data=b"certificate\n")
         for login in (alice, certificate):    # without any ACL on a group
             expect_eq(consume(c, "t", *login), b"admin\nscram\ncertificate\n", "the records")
-        consume(c, "t", "-g", "g", *alice, code=5, says="GROUP_AUTHORIZATION_FAILED")
+        consume(c, "t", "-g", "g", *alice, code=5, says=("GROUP_AUTHORIZATION_FAILED", "allow alice read groups/g"))
         wrong = log_in("SCRAM-SHA-256", password="wrong")
         expect_eq(c.weir("topics", "list", *wrong, check=False).returncode, 3, "another command's exit code")
         produce(c, "t", *wrong, data=b"x\n", code=3, says="alice")

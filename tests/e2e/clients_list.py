@@ -9,7 +9,7 @@ from contextlib import ExitStack
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Producer, libversion
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import NEVER_FENCED, Cluster, expect, expect_eq, main, test, wait_for
 from lib.msg import Line
 from lib.secure import Secure
 
@@ -26,7 +26,7 @@ def connect(stack, c, broker, client_id, software="demo", version="1.0"):
 
 @test
 def all_brokers_and_shards_are_listed_and_filtered():
-    with Cluster(brokers=2, conf={"num.network.threads": 3}) as c, ExitStack() as stack:
+    with Cluster(brokers=2, conf={"num.network.threads": 3}, controller_conf=NEVER_FENCED) as c, ExitStack() as stack:
         lines = {(broker, f"app-{i}"): connect(stack, c, broker, f"app-{i}", version=f"1.{i}")
                  for broker in (1, 2) for i in range(70)}
         want = {(broker, name, line.socket.getsockname()[1], "1." + name[4:]) for (broker, name), line in lines.items()}
@@ -41,6 +41,7 @@ def all_brokers_and_shards_are_listed_and_filtered():
         expect_eq({r["broker"] for r in list_clients(c, "--client-id", "weir")}, {1, 2}, "the command's own connections")
         limited = c.weir("clients", "list", "--software", "demo", "--limit", "5", "--no-headers")
         expect(len(limited.stdout.splitlines()) == 10 and "has 70 such connections" in limited.stderr, limited)
+        expect_eq(c.weir("clients", "list", "--host", "localhost", check=False).returncode, 2, "exit code for a host name")
         expect_eq(c.weir("clients", "list", "--broker", "9", check=False).returncode, 7, "exit code for no such broker")
 
         lines[1, "app-69"].ask("ApiVersions", 0)

@@ -3,6 +3,7 @@
 import json
 import os
 import select
+import socket
 import stat
 import subprocess
 import sys
@@ -12,6 +13,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from cli_table import sections, shape_in
 from lib import shape
 from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, free_base_port, main, test
+from lib.records import SMALL
 from lib.secure import Secure
 
 PASSWORD = ' a "quoted" \\ pass=word; ${env:HOME} #é '
@@ -140,11 +142,43 @@ def credentials_go_only_to_their_cluster():
 
 
 @test
+def the_commands_that_write_and_read_records_use_the_profile():
+    with Secure(**SMALL) as c, Shell() as sh:
+        c.add_user("alice", PASSWORD.lstrip())
+        c.add_user("bob", PASSWORD)
+        c.weir("topics", "create", "t", "hidden", "-p", "1")
+        c.weir("acls", "allow", "alice", "read,write", "topics/t")
+        for user, password in (("alice", PASSWORD.lstrip()), ("bob", PASSWORD)):
+            sh.run("profile", "create", user, "-b", c.bootstrap, "--user", user, "--ca", c.path("ca.pem"), stdin=password)
+        expect("blanks" in sh.run("topics", "consume", "t", "--profile", "bob", code=2).said, "a password that librdkafka trims")
+        sh.run("profile", "create", "plain", "-b", c.bootstrap)
+        for args in (("topics", "list"), ("topics", "consume", "t"), ("bench", "consume", "t")):
+            expect("--tls or --ca" in sh.run(*args, "--profile", "plain", code=3).said, f"{args} names no way out")
+        sh.run("topics", "produce", "t", "--profile", "alice", stdin="one\n")
+        expect_eq(sh.run("topics", "consume", "t", WEIR_PROFILE="alice").stdout, "one\n", "the record")
+        sh.run("profile", "use", "alice")
+        expect("weir acls allow alice read topics/hidden" in sh.run("topics", "consume", "hidden", code=5).said, "no remedy")
+        sh.run("topics", "consume", "t", "-g", "g", "--command-config", c.path("client.properties"))
+        c.weir("acls", "allow", "alice", "describe", "groups/g")
+        for operation, args in (("delete", ("delete-offsets", "g", "t")), ("read", ("remove-member", "g", "--all"))):
+            said = sh.run("groups", *args, "--dry-run", code=5).said
+            expect(f"weir acls allow alice {operation} groups/g" in said, said)
+        expect("alice delete groups/g" in sh.run("groups", "delete-offsets", "g", "t", "--yes", code=5).said, "no remedy")
+        sh.run("bench", "latency", "t", "--yes", "--connections", "1", "--max-bytes", "10kB", "--duration", "1h", "--warmup", "0")
+        expect("t (profile alice)" in sh.run("bench", "produce", "t", code=6).said, "the question names no profile")
+        chaos = ("chaos", "run", "--plan", "none", "--profile", "alice")
+        expect(c.bootstrap in sh.run(*chaos, code=6).said, "the question does not name the cluster")
+        expect("AUTHORIZATION_FAILED" in sh.run(*chaos, "--yes", code=5).said, "alice may create no topic")
+
+
+@test
 def mistakes_change_nothing():
-    with Shell() as sh:
-        create = ("profile", "create", "a", "-b", "127.0.0.1:1")
+    with Shell() as sh, socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address, other = (f"{host}:{closed.getsockname()[1]}" for host in ("127.0.0.1", "localhost"))
+        create = ("profile", "create", "a", "-b", address)
         for name in ("../x", "default", "", "a b", "x" * 65):
-            sh.run("profile", "create", name, "-b", "127.0.0.1:1", code=2)
+            sh.run("profile", "create", name, "-b", address, code=2)
         for args, says in ((create[:3], "needs an address"), ((*create[:4], "a b"), "is not an address"),
                            ((*create, "--user", "u"), "password is empty"), ((*create, "--ca", "missing.pem"), "missing.pem"),
                            ((*create, "--mechanism", "PLAIN"), "need --user"),
@@ -152,17 +186,18 @@ def mistakes_change_nothing():
             expect(says in sh.run(*args, code=2).said, f"{args} does not say {says}")
         expect_eq(sh.items("profile", "list"), [], "profiles")
         sh.run(*create)
-        sh.run(*create[:4], "127.0.0.1:2", code=6)
+        sh.run(*create[:4], other, code=6)
         sh.run("profile", "delete", "a", code=6)
         sh.run("profile", "use", "typo", code=7)
         sh.run("profile", "delete", "../profile", "--yes", code=7)
-        sh.run("topics", "list", "--profile", "../profile", code=2)
-        expect_eq([p["bootstrap"] for p in sh.items("profile", "list")], ["127.0.0.1:1"], "the profile")
-        sh.run(*create[:4], "127.0.0.1:2", "--replace")
+        expect_eq([p["bootstrap"] for p in sh.items("profile", "list")], [address], "the profile")
+        sh.run(*create[:4], other, "--replace")
         expect_eq(os.listdir(sh.file("")), ["a.properties"], "files")
         expect_eq(sh.run("__complete", "--", "--profile", "a").stdout.split(), ["a"], "completion")
         os.chmod(sh.file("a.properties"), 0o644)
         expect("chmod 600" in sh.run("profile", "describe", "a").stderr, "no warning")
+        sh.run("profile", "use", address)    # a command that falls back finds a closed port
+        sh.run("topics", "list", "--profile", "../profile", code=2)
         with open(sh.file("current"), "w") as f:
             f.write("not a name")
         expect("weir profile use NAME" in sh.run("topics", "list", code=2).said, "a damaged file must not fall back")

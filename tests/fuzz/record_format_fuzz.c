@@ -26,7 +26,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 
 	out.n = 0;
 	ASSERT(!record_format_parse(&mem, STR("%t%k%s%h%d%T"), &format));
-	format.is_terminal = true;
+	format.escapes_controls = true;
 	record_format_write(&format, &record, &out);
 	ASSERT(str_is_utf8((struct str){ out.at, out.n }));
 	for (size_t i = 0; i < out.n; i++)

@@ -85,7 +85,26 @@ bool time_read_span(const char *text, int64_t *out_ms)
 	return text != NULL && after >= 0;
 }
 
-/* What may follow a second: ".123", "Z", ".123456Z", nothing. */
+/* Nothing, "Z", "+01", "+0100" or "-05:30"; subtracts the offset from *ms. */
+static bool read_zone(const char *text, int64_t *ms)
+{
+	static const char *const forms[] = { "%H:%M", "%H%M", "%H" };
+
+	if (*text != '+' && *text != '-')
+		return !*text || strcmp(text, "Z") == 0;
+	for (size_t i = 0; i < ARRAY_LEN(forms) && strspn(text + 1, "0123456789") % 2 == 0; i++) {
+		struct tm tm = { 0 };
+		const char *end = strptime(text + 1, forms[i], &tm);
+
+		if (end && !*end) {
+			*ms -= (*text == '+' ? 1 : -1) * (tm.tm_hour * 60ll + tm.tm_min) * 60000;
+			return true;
+		}
+	}
+	return false;
+}
+
+/* What may follow a second: a fraction such as ".123", and a zone. */
 static bool read_fraction(const char *text, int64_t *ms)
 {
 	int64_t unit = 100;
@@ -97,7 +116,7 @@ static bool read_fraction(const char *text, int64_t *ms)
 		for (text++; *text >= '0' && *text <= '9'; text++, unit /= 10)
 			*ms += (*text - '0') * unit;
 	}
-	return !*text || strcmp(text, "Z") == 0;
+	return read_zone(text, ms);
 }
 
 static bool read_any(const char *text, int64_t *out_ms)
@@ -111,7 +130,8 @@ static bool read_any(const char *text, int64_t *out_ms)
 		const char *end = strptime(text, forms[i], &tm);
 		int day = tm.tm_mday;
 
-		if (!end || !read_fraction(end, &ms))
+		/* 2026-03-01-05 is a typing error, not a date with a zone. */
+		if (!end || (!strchr(forms[i], 'H') && *end == '-') || !read_fraction(end, &ms))
 			continue;
 		*out_ms = (int64_t)timegm(&tm) * 1000 + ms;
 		return tm.tm_mday == day; /* timegm makes March of the 31st of February */

@@ -2,9 +2,9 @@
 #pragma once
 #include "controller/cli/base/cli.h"
 
-/* "2026-03-01", "2026-03-01T12:00", "2026-03-01T12:00:00.123Z" (UTC), as we print them; "90s",
- * "15m", "2h", "1d", "PT2H": so long ago.  Milliseconds of the wall clock; false: it is none of
- * them. */
+/* "2026-03-01", "2026-03-01T12:00", "2026-03-01T12:00:00.123Z" (UTC), as we print them, or with a
+ * zone such as "+01:00"; "90s", "15m", "2h", "1d", "PT2H": so long ago.  Milliseconds of the wall
+ * clock; false: it is none of them. */
 must_check bool time_read(const char *text, int64_t *out_ms);
 /* A duration with its unit: "500ms", "2s", "3m" or "3min", "1h", "7d", "2w".  Saturates. */
 must_check bool time_read_amount(const char *text, int64_t *out_ms);

@@ -11,6 +11,7 @@
 #include "controller/cli/client/apache_kafka.h"
 #include "controller/cli/client/broker_snapshot.h"
 #include "controller/cli/client/kafka_client.h"
+#include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/link_targets.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/saved.h"
@@ -450,11 +451,15 @@ static int connect_any(struct cli *cli, const char *what)
 	return code;
 }
 
-static const char *closed_text(const struct cli *cli)
+static const char *closed_text(struct cli *cli)
 {
-	return cli->tls ? "connection closed: not a broker, a port without TLS, " NOT_SERVING
-			: "connection closed: not a broker, a port that needs TLS or SASL "
-			  "(--command-config with security.protocol), " NOT_SERVING;
+	if (cli->tls)
+		return "connection closed: not a broker, a port without TLS, " NOT_SERVING;
+	return arena_printf(
+		       &cli->mem,
+		       "connection closed: not a broker, a port that needs TLS or SASL (%s), %s",
+		       client_conf_describe_remedy(cli), NOT_SERVING)
+		.at;
 }
 
 /* The first one that does not answer has cost its time; those after it get less. */

@@ -9,6 +9,7 @@
 #include "kafka/apis.h"
 #include "kafka/metadata.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -107,13 +108,16 @@ static enum err probe_broker(struct cli *cli, struct addr at, int64_t timeout_ms
 	return e;
 }
 
-static const char *describe_failure(const struct cli *cli, enum err e)
+static const char *describe_failure(struct cli *cli, enum err e)
 {
 	if (e != ERR_CLOSED)
 		return err_text(e);
-	return cli->tls ? "connection closed: not a broker, or a port without TLS"
-			: "connection closed: not a broker, or a port that needs TLS or SASL: "
-			  "--command-config with security.protocol";
+	if (cli->tls)
+		return "connection closed: not a broker, or a port without TLS";
+	return arena_printf(&cli->mem,
+			    "connection closed: not a broker, or a port that needs TLS or SASL: %s",
+			    client_conf_describe_remedy(cli))
+		.at;
 }
 
 int rdkafka_check_cluster(struct cli *cli, const char *bootstrap)
@@ -202,6 +206,13 @@ static bool set_sasl(struct cli *cli, rd_kafka_conf_t *conf)
 		cli_fail(cli, CLI_USAGE,
 			 "%s: this command uses librdkafka, which cannot authenticate with a "
 			 "delegation token: use a password or a certificate",
+			 client_conf_path(cli));
+		return false;
+	}
+	if (login.password.n && isspace((unsigned char)login.password.at[0])) {
+		cli_fail(cli, CLI_USAGE,
+			 "%s: this command uses librdkafka, which drops the blanks at the start of "
+			 "a password: change it with weir users password",
 			 client_conf_path(cli));
 		return false;
 	}

@@ -9,15 +9,23 @@
 #include "kafka/apis.h"
 #include "kafka/weir_clients.h"
 
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define REQUEST_MS 10000
 #define FENCED_REQUEST_MS 2000 /* it may still serve clients, but more likely it hangs */
 
+static bool is_ip_address(const char *text)
+{
+	struct in6_addr bytes;
+
+	return inet_pton(AF_INET, text, &bytes) == 1 || inet_pton(AF_INET6, text, &bytes) == 1;
+}
+
 static int read_filters(struct cli *cli, struct weir_clients_request *in, int64_t *broker)
 {
-	const char *user = cli_flag(cli, "user");
+	const char *user = cli_flag(cli, "user"), *host = cli_flag(cli, "host");
 	int64_t limit;
 
 	schema_init(&weir_clients_request_schema, in);
@@ -28,12 +36,17 @@ static int read_filters(struct cli *cli, struct weir_clients_request *in, int64_
 	if (cli_flag(cli, "saved"))
 		return cli_fail(cli, CLI_USAGE,
 				"clients list needs a running cluster, not --saved");
+	if (host && !is_ip_address(host))
+		return cli_fail(cli, CLI_USAGE,
+				"--host %s: brokers know only the IP addresses of their clients, "
+				"such as 127.0.0.1",
+				host);
 	if (user)
 		in->principal = str_has_prefix(str_of(user), STR("User:"))
 					? str_of(user)
 					: arena_printf(&cli->mem, "User:%s", user);
 	in->limit = (int32_t)i64_min(limit, INT32_MAX);
-	in->host = str_of(cli_flag(cli, "host"));
+	in->host = str_of(host);
 	in->listener = str_of(cli_flag(cli, "listener"));
 	in->client_id = str_of(cli_flag(cli, "client-id"));
 	in->software = str_of(cli_flag(cli, "software"));

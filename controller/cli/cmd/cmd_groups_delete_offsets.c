@@ -3,6 +3,7 @@
 #include "common/wire/kerr.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/permission_note.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/offset_delete.h"
 
@@ -72,6 +73,16 @@ static int print_plan(struct cli *cli, const struct offset_plan *plan, const cha
 	return offset_plan_code(plan->n, n_failed);
 }
 
+static void note_refused_topic(struct cli *cli, const struct offset_plan *plan)
+{
+	for (const struct offset_step *s = plan->v; s < plan->v + plan->n; s++) {
+		if (s->code == KERR_TOPIC_AUTHORIZATION_FAILED) {
+			permission_note_print(cli, "read", "topics", cli_z(cli, s->at.topic->name));
+			return;
+		}
+	}
+}
+
 static int delete_offsets(struct cli *cli, const struct view *v)
 {
 	struct offset_plan plan = { 0 };
@@ -81,6 +92,9 @@ static int delete_offsets(struct cli *cli, const struct view *v)
 	if (code || (code = plan_deletion(cli, v, &g, &plan)))
 		return code;
 	if (cli_switch(cli, "dry-run")) {
+		if (group_is_denied(&g, ACL_DELETE))
+			return group_fail(cli, &g, KERR_GROUP_AUTHORIZATION_FAILED,
+					  "delete offsets", "delete");
 		if (g.said->n_members > 0)
 			(void)fprintf(stderr,
 				      "note: the group has members; its coordinator keeps the "
@@ -91,8 +105,8 @@ static int delete_offsets(struct cli *cli, const struct view *v)
 	    (code = offset_delete_planned(cli, &g, &plan, &error)))
 		return code;
 	if (error)
-		return cli_fail_code(cli, error, str_of(kerr_text(error)),
-				     "cannot delete offsets of group %s", g.id);
+		return group_fail(cli, &g, error, "delete offsets", "delete");
+	note_refused_topic(cli, &plan);
 	return print_plan(cli, &plan, "deleted");
 }
 

@@ -83,8 +83,7 @@ static int send_leave(struct cli *cli, const struct group_look *g, struct member
 				"broker %d does not respond; check with: weir groups members",
 				g->coordinator->id);
 	if (out.error_code)
-		return cli_fail_code(cli, out.error_code, str_of(kerr_text(out.error_code)),
-				     "cannot remove members of group %s", g->id);
+		return group_fail(cli, g, out.error_code, "remove members", "read");
 	for (int i = 0; i < all->n; i++)
 		all->v[i].code = find_code(&out, all->v[i].member->member_id);
 	return CLI_OK;
@@ -136,6 +135,9 @@ static int remove_members(struct cli *cli, const struct view *v)
 
 	if (code || (code = choose_members(cli, &g, &all)))
 		return code;
+	if (cli_switch(cli, "dry-run") && group_is_denied(&g, ACL_READ))
+		return group_fail(cli, &g, KERR_GROUP_AUTHORIZATION_FAILED, "remove members",
+				  "read");
 	if (cli_switch(cli, "dry-run"))
 		return print_removals(cli, &g, &all, "would be removed");
 	what = arena_printf(&cli->mem, "remove %d of %d members from group", all.n,
@@ -152,11 +154,13 @@ int cmd_groups_remove_member(struct cli *cli)
 	struct view v;
 	int code;
 
-	if (cli_switch(cli, "all") == (cli->n_args > 1))
+	if (cli_switch(cli, "all") && cli->n_args > 1)
+		return cli_fail(cli, CLI_USAGE, "give either members or --all");
+	if (!cli_switch(cli, "all") && cli->n_args == 1)
 		return cli_fail(
 			cli, CLI_USAGE,
-			"name the members to remove, or pass --all, but not both; see: weir "
-			"groups members");
+			"name the members to remove, or pass --all; see: weir groups members %s",
+			cli->args[0]);
 	if ((code = view_load(cli, &v)))
 		return code;
 	code = remove_members(cli, &v);

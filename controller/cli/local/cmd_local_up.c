@@ -610,10 +610,8 @@ static void print_welcome(struct local *l, int64_t controller_ms, int64_t broker
 		prompt = "      ";
 	}
 	printf("%s%s topics create orders -p 6\n", prompt, l->cli->program);
-	if (l->is_secure)
-		puts("      kcat -L");
-	else
-		printf("      kcat -b localhost:%d -L\n", l->nodes[l->n_controllers].port);
+	printf("      seq 10 | %s topics produce orders\n", l->cli->program);
+	printf("      %s topics consume orders\n", l->cli->program);
 	printf("      %s local kill %d%s\n", l->cli->program, i32_min(2, l->n_brokers), where);
 	printf("      %s local down%s\n", l->cli->program, where);
 }

@@ -2,7 +2,9 @@
  * a partition ends its leader says. */
 #include "controller/cli/model/groups.h"
 
+#include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/permission_note.h"
 #include "controller/cli/client/coordinator.h"
 #include "controller/cli/model/group_lag.h"
 #include "controller/cli/model/offsets.h"
@@ -62,6 +64,7 @@ static int describe(struct cli *cli, struct group_look *g)
 	schema_init(&describe_groups_request_schema, &in);
 	in.groups = &id;
 	in.n_groups = 1;
+	in.include_authorized_operations = cli_switch(cli, "dry-run");
 	if (broker_request(cli, g->coordinator,
 			   &(struct kafka_call){ API_DESCRIBE_GROUPS, DESCRIBE_VERSION,
 						 &describe_groups_request_schema,
@@ -284,6 +287,22 @@ void group_add(struct cli *cli, struct group_look *g, const struct group_partiti
 }
 
 /* Below the log's start nothing is left to be read. */
+bool group_is_denied(const struct group_look *g, enum acl_op op)
+{
+	return g->said->authorized_operations > 0 && !(g->said->authorized_operations >> op & 1);
+}
+
+int group_fail(struct cli *cli, const struct group_look *g, int error, const char *action,
+	       const char *operation)
+{
+	int code = cli_fail_code(cli, error, str_of(kerr_text(error)), "cannot %s of group %s",
+				 action, g->id);
+
+	if (error == KERR_GROUP_AUTHORIZATION_FAILED)
+		permission_note_print(cli, operation, "groups", g->id);
+	return code;
+}
+
 int64_t group_lag(const struct group_partition *p)
 {
 	if (p->end < 0 || p->committed < 0)

@@ -1,5 +1,6 @@
 /* groups.h - describes consumer groups: members, assignments, committed offsets. */
 #pragma once
+#include "common/meta/acls.h"
 #include "controller/cli/client/view.h"
 #include "kafka/describe_groups.h"
 #include "kafka/list_groups.h"
@@ -43,6 +44,11 @@ must_check int group_look(struct cli *, const struct view *, const char *id, boo
 must_check int group_load_offsets(struct cli *, const struct view *, const char *id,
 				  bool may_be_new, struct group_look *);
 bool group_is_new(const struct group_look *);      /* the cluster knows nothing of it */
+/* For --dry-run: whether the coordinator has said that ACLs refuse this to the caller. */
+bool group_is_denied(const struct group_look *, enum acl_op);
+/* Prints that `action` on the group failed, and for a refusal the ACL.  Returns an exit code. */
+must_check int group_fail(struct cli *, const struct group_look *, int error, const char *action,
+			  const char *operation);
 int64_t group_lag(const struct group_partition *); /* records; -1: unknown */
 /* Adds partitions while a group is looked at. */
 void group_add(struct cli *, struct group_look *, const struct group_partition *);

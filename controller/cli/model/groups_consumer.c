@@ -61,6 +61,7 @@ int group_describe_consumer(struct cli *cli, const struct view *v, struct group_
 	schema_init(&consumer_group_describe_request_schema, &in);
 	in.group_ids = &id;
 	in.n_group_ids = 1;
+	in.include_authorized_operations = cli_switch(cli, "dry-run");
 	if (!is_consumer_group(cli, g) ||
 	    broker_request(cli, g->coordinator,
 			   &(struct kafka_call){ API_CONSUMER_GROUP_DESCRIBE, VERSION,
@@ -80,6 +81,7 @@ int group_describe_consumer(struct cli *cli, const struct view *v, struct group_
 	said->group_state = out->groups[0].group_state;
 	said->protocol_type = STR("consumer");
 	said->protocol_data = out->groups[0].assignor_name;
+	said->authorized_operations = out->groups[0].authorized_operations;
 	said->members = schema_new(&describe_groups_response_member_schema, &cli->mem,
 				   out->groups[0].n_members);
 	for (int32_t i = 0; i < out->groups[0].n_members; i++) {

@@ -7,6 +7,7 @@
  * Without --group it uses librdkafka's simple consumer, which needs no coordinator and no ACL on a
  * group. */
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/permission_note.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/records/consume.h"
 #include "controller/cli/records/record_format.h"
@@ -65,7 +66,7 @@ static int read_format_flags(struct cli *cli, struct record_format *format)
 		text = cli->format == FORMAT_WIDE ? FORMAT_FOR_WIDE : FORMAT_DEFAULT;
 	if ((problem = record_format_parse(&cli->mem, str_of(text), format)))
 		return cli_fail(cli, CLI_USAGE, "--format %s: %s", text, problem);
-	format->is_terminal = isatty(STDOUT_FILENO);
+	format->escapes_controls = cli->format == FORMAT_WIDE || isatty(STDOUT_FILENO);
 	return record_client_read_escaped(cli, "null", &format->null_text) ? CLI_OK : CLI_USAGE;
 }
 
@@ -375,6 +376,10 @@ static void handle_error(struct consume *c, const struct consume_partition *p,
 				       m->rkt ? rd_kafka_topic_name(m->rkt) : "records");
 	else
 		c->code = rdkafka_fail(c->cli, e, "join group %s", c->group);
+	if (m->rkt)
+		record_client_note_refusal(c->cli, e, "read", rd_kafka_topic_name(m->rkt));
+	if (c->group && e == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
+		permission_note_print(c->cli, "read", "groups", c->group);
 }
 
 static void handle_message(struct consume_printer *r, const rd_kafka_message_t *m)
@@ -492,6 +497,20 @@ static void print_records(struct consume_printer *r)
 	record_output_flush(&c->output);
 }
 
+static void explain_missing_records(struct consume_printer *r)
+{
+	struct consume *c = &r->state;
+
+	if (c->code || c->output.error || c->follows || !is_complete(r) || r->count == r->count_max)
+		return;
+	if (r->count == 0 && c->has_nonempty_range && !c->group)
+		fputs("note: no record has these offsets: transaction markers, aborted records and "
+		      "compacted ones use offsets too\n",
+		      stderr);
+	if (strcmp(r->isolation, "read_committed") == 0)
+		consume_range_note_transactions(c);
+}
+
 /* Returns the signal to end with, so that a shell sees that the output is incomplete; or 0. */
 static int choose_ending(struct consume_printer *r)
 {
@@ -521,6 +540,7 @@ int cmd_topics_consume(struct cli *cli)
 		ending_signal = choose_ending(&r);
 		if (c->group)
 			consume_group_leave(c);
+		explain_missing_records(&r);
 		code = c->code;
 	}
 	close_client(&r);

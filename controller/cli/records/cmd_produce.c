@@ -369,12 +369,17 @@ static int report_failure(struct produce *p)
 	int64_t number = p->failure.number;
 	int code;
 
+	/* An idempotent producer that may write to no topic is refused its id with this code. */
+	if (e == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED)
+		e = RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
 	if (p->failure.problem)
 		code = cli_fail(p->cli, CLI_FAILED, "%s %" PRId64 ": %s", unit, number,
 				p->failure.problem);
 	else
 		code = rdkafka_fail(p->cli, e, "%s %" PRId64 ": write to %s", unit, number,
 				    p->topic.name);
+	if (!p->failure.problem)
+		record_client_note_refusal(p->cli, e, "write", p->topic.name);
 	if (!p->failure.problem && find_hint(e))
 		fprintf(stderr, "note: %s\n", find_hint(e));
 	fprintf(stderr, "note: produced %" PRId64 " record%s", p->delivered,

@@ -17,6 +17,7 @@ struct consume_partition {
 	int32_t id;
 	bool is_assigned; /* librdkafka was told to fetch it */
 	bool is_reading;  /* assigned, and the end of its range is still ahead */
+	bool ends_at_stable; /* the last stable offset, not --until, has ended its range */
 	int64_t from, until; /* the range to print; `until` is excluded */
 	int64_t position;    /* all of the range before it has reached the reader; -1: unknown */
 	int64_t committed;   /* of the group; -1: none */
@@ -41,6 +42,7 @@ struct consume {
 	int64_t n_reading;
 	bool has_assignment; /* false while the group rebalances */
 	bool is_closing;
+	bool has_nonempty_range;
 	int64_t idle_ms; /* spent waiting since the last progress */
 	int code;        /* the exit code; not CLI_OK: an error was printed, and reading stops */
 };
@@ -58,6 +60,8 @@ must_check int consume_range_start(struct consume *, rd_kafka_topic_partition_li
 /* Ends the reading of a partition, if it was being read. */
 void consume_range_stop(struct consume *, struct consume_partition *);
 void consume_range_pause(struct consume *, const struct consume_partition *);
+/* After a read_committed run: prints a note if an open transaction has ended a range early. */
+void consume_range_note_transactions(struct consume *);
 
 typedef rd_kafka_resp_err_t consume_lookup(rd_kafka_t *, rd_kafka_topic_partition_list_t *,
 					   int timeout_ms);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #define RETRY_MS 100
+#define NOTE_TIMEOUT_MS 10000
 
 static int read_bound(struct cli *cli, const char *flag, const char *fallback,
 		      struct consume_bound *b)
@@ -26,7 +27,7 @@ static int read_bound(struct cli *cli, const char *flag, const char *fallback,
 			cli, CLI_USAGE,
 			"--%s %s: write earliest, latest, an offset, -10 for ten before the "
 			"end, 2026-03-01T12:00:00Z, 2h for two hours ago, or @ and "
-			"milliseconds since 1970",
+			"milliseconds (not seconds) since 1970",
 			flag, text);
 	}
 	return CLI_OK;
@@ -173,7 +174,9 @@ static void set_range(struct consume *c, struct consume_partition *p, const int6
 	p->until = c->follows ? INT64_MAX
 			      : i64_min(resolve_bound(c->until, at, at[AT_UNTIL_TIME]), at[AT_END]);
 	p->is_reading = p->from < p->until;
+	p->ends_at_stable = resolve_bound(c->until, at, at[AT_UNTIL_TIME]) >= at[AT_END];
 	c->n_reading += p->is_reading;
+	c->has_nonempty_range |= p->is_reading;
 }
 
 int consume_range_start(struct consume *c, rd_kafka_topic_partition_list_t *list)
@@ -220,4 +223,67 @@ void consume_range_pause(struct consume *c, const struct consume_partition *p)
 	rd_kafka_topic_partition_list_add(list, p->topic->name, p->id);
 	rd_kafka_pause_partitions(c->client, list);
 	rd_kafka_topic_partition_list_destroy(list);
+}
+
+/* ---- open transactions ----------------------------------------------------------------------- */
+
+/* Leaves out the partitions whose last fetch has shown that the range reached the high watermark. */
+static rd_kafka_topic_partition_list_t *list_doubtful_ends(const struct consume *c)
+{
+	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(0);
+
+	for (const struct consume_topic *t = c->topics; t < c->topics + c->n_topics; t++) {
+		for (int32_t id = 0; id < t->cap; id++) {
+			const struct consume_partition *p = t->partitions[id];
+			int64_t low, high;
+
+			if (p && p->ends_at_stable &&
+			    (rd_kafka_get_watermark_offsets(c->client, t->about.name, id, &low,
+							    &high) ||
+			     high != p->until))
+				rd_kafka_topic_partition_list_add(list, t->about.name, id)->offset =
+					RD_KAFKA_OFFSET_END;
+		}
+	}
+	return list;
+}
+
+/* It takes a second client, because librdkafka cannot change the isolation level of one. */
+static bool look_up_high_watermarks(struct cli *cli, rd_kafka_topic_partition_list_t *list,
+				    int timeout_ms)
+{
+	const struct record_property level = { "isolation.level", "read_uncommitted", true };
+	rd_kafka_conf_t *conf = record_client_new_conf(cli, &level, 1);
+	rd_kafka_t *client = conf ? rdkafka_new_client(cli, RD_KAFKA_CONSUMER, conf) : NULL;
+	bool ok = client && !rd_kafka_offsets_for_times(client, list, timeout_ms);
+
+	if (client)
+		rd_kafka_destroy_flags(client, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+	return ok;
+}
+
+/* The stable offsets are requested last: one that has not moved, although the high watermark was
+ * beyond it, belongs to a transaction that is still open. */
+void consume_range_note_transactions(struct consume *c)
+{
+	rd_kafka_topic_partition_list_t *high = list_doubtful_ends(c);
+	rd_kafka_topic_partition_list_t *stable = rd_kafka_topic_partition_list_copy(high);
+	int timeout_ms = (int)i64_min(c->cli->timeout_ms, NOTE_TIMEOUT_MS);
+	bool ok = high->cnt && look_up_high_watermarks(c->cli, high, timeout_ms) &&
+		  !rd_kafka_offsets_for_times(c->client, stable, timeout_ms);
+
+	for (int i = 0; ok && i < high->cnt; i++) {
+		const rd_kafka_topic_partition_t *one = &high->elems[i];
+		int64_t until = consume_range_get_partition(c, one->topic, one->partition)->until;
+
+		if (one->offset <= until || stable->elems[i].offset != until)
+			continue;
+		fprintf(stderr,
+			"note: an open transaction holds back %s-%d from offset %" PRId64
+			"; see weir txn list, or add --isolation-level read_uncommitted\n",
+			one->topic, one->partition, until);
+		break;
+	}
+	rd_kafka_topic_partition_list_destroy(stable);
+	rd_kafka_topic_partition_list_destroy(high);
 }

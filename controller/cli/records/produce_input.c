@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #define READ_BYTES (256 << 10)
+#define JSON_LINE_BYTES_MAX (3 * PRODUCE_INPUT_BYTES_MAX) /* base64 and escapes lengthen a record */
 
 /* ---- flags ----------------------------------------------------------------------------------- */
 
@@ -65,12 +66,12 @@ static int read_record_flags(struct cli *cli, struct produce_input *in)
 				partition);
 	if (time && strcmp(time, "now") == 0)
 		r->timestamp_ms = 0; /* librdkafka's word for the time of each call */
-	else if (time && ((parse_i64(str_of(time), &r->timestamp_ms) &&
+	else if (time && ((!record_client_parse_ms(time, &r->timestamp_ms) &&
 			   !record_client_parse_time(time, &r->timestamp_ms)) ||
 			  r->timestamp_ms <= 0))
 		return cli_fail(cli, CLI_USAGE,
 				"--timestamp %s: write now, 2026-03-01T12:00:00Z, 2h for two hours "
-				"ago, or milliseconds since 1970 (1 or more)",
+				"ago, or milliseconds (not seconds) since 1970, 1 or more",
 				time);
 	return read_header_flags(cli, in);
 }
@@ -82,9 +83,9 @@ int produce_input_open(struct cli *cli, struct produce_input *in)
 
 	*in = (struct produce_input){ .is_json = format && strcmp(format, "jsonl") == 0,
 				      .names_format = format != NULL,
-				      .repartitions = cli_switch(cli, "repartition"),
-				      .splitter.record_bytes_max = PRODUCE_INPUT_BYTES_MAX };
-	arena_init(&in->mem, (size_t)4 * PRODUCE_INPUT_BYTES_MAX);
+				      .repartitions = cli_switch(cli, "repartition") };
+	in->splitter.record_bytes_max = in->is_json ? JSON_LINE_BYTES_MAX : PRODUCE_INPUT_BYTES_MAX;
+	arena_init(&in->mem, 4 * in->splitter.record_bytes_max);
 	if (format && !in->is_json && strcmp(format, "text") != 0)
 		return cli_fail(cli, CLI_USAGE, "--input %s: use text or jsonl", format);
 	if (!record_client_read_escaped(cli, "delimiter", &in->splitter.delimiter) ||
@@ -135,8 +136,19 @@ void produce_input_read(struct produce_input *in, int wait_ms)
 	}
 }
 
-static const char *parse_text(const struct produce_input *in, struct str text,
-			      struct topic_record *r)
+static const char *explain_missing_separator(struct produce_input *in)
+{
+	struct str null = str_null(in->null_text) ? STR("NULL") : in->null_text;
+
+	return arena_printf(&in->mem,
+			    "the key separator is missing; for a record without a key, %swrite "
+			    "%.*s%.*svalue",
+			    str_null(in->null_text) ? "add --null NULL and " : "", (int)null.n,
+			    null.at, (int)in->key_separator.n, in->key_separator.at)
+		.at;
+}
+
+static const char *parse_text(struct produce_input *in, struct str text, struct topic_record *r)
 {
 	struct str separator = in->key_separator;
 
@@ -146,8 +158,7 @@ static const char *parse_text(const struct produce_input *in, struct str text,
 		size_t key_bytes = found ? (size_t)(found - text.at) : 0;
 
 		if (!found)
-			return "the key separator is missing; for a record without a key, use "
-			       "--null";
+			return explain_missing_separator(in);
 		r->key = apply_null_text(in, (struct str){ text.at, key_bytes });
 		text = (struct str){ found + separator.n, text.n - key_bytes - separator.n };
 	}
@@ -185,7 +196,8 @@ static const char *parse_json(struct produce_input *in, struct str line, struct 
 bool produce_input_next(struct produce_input *in, struct topic_record *r)
 {
 	static const char *const problems[] = {
-		[SPLIT_TOO_LONG] = "longer than the limit of 64 MiB; check the delimiter",
+		[SPLIT_TOO_LONG] =
+			"longer than the limit of 64 MiB, or 192 MiB of JSON; check the delimiter",
 		[SPLIT_UTF16] = "the input looks like UTF-16; convert it with iconv -f UTF-16 -t "
 				"UTF-8, or send its bytes unchanged with --delimiter",
 		[SPLIT_CR_LINES] = "the input has carriage returns but no line feed; split it "

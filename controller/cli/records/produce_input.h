@@ -4,7 +4,7 @@
 #include "controller/cli/records/record_splitter.h"
 #include "controller/cli/records/topic_record.h"
 
-#define PRODUCE_INPUT_BYTES_MAX (64 << 20) /* of one line */
+#define PRODUCE_INPUT_BYTES_MAX (64 << 20) /* of one line of text */
 
 struct produce_input {
 	int fd;

@@ -2,9 +2,11 @@
 #include "controller/cli/records/record_client.h"
 
 #include "controller/cli/base/times.h"
+#include "controller/cli/client/permission_note.h"
 #include "controller/cli/records/record_format.h"
 
 #define RETRY_MS 100
+#define SECONDS_DIGITS 10
 
 static bool set_user_property(struct cli *cli, rd_kafka_conf_t *conf, const char *text,
 			      const struct record_property *properties, size_t n)
@@ -43,6 +45,13 @@ rd_kafka_conf_t *record_client_new_conf(struct cli *cli, const struct record_pro
 	if (!ok && conf)
 		rd_kafka_conf_destroy(conf);
 	return ok ? conf : NULL;
+}
+
+void record_client_note_refusal(struct cli *cli, rd_kafka_resp_err_t e, const char *operation,
+				const char *topic)
+{
+	if (e == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+		permission_note_print(cli, operation, "topics", topic);
 }
 
 bool record_client_is_transient(rd_kafka_resp_err_t e)
@@ -94,7 +103,9 @@ int record_client_open_topic(struct cli *cli, rd_kafka_t *client, const char *na
 			     struct record_topic *t)
 {
 	int64_t deadline_ms = cli_now_ms() + cli->timeout_ms;
+	bool is_producer = rd_kafka_type(client) == RD_KAFKA_PRODUCER;
 	rd_kafka_resp_err_t e;
+	int code;
 
 	*t = (struct record_topic){ name, *name ? rd_kafka_topic_new(client, name, NULL) : NULL, 0,
 				    -1 };
@@ -109,7 +120,9 @@ int record_client_open_topic(struct cli *cli, rd_kafka_t *client, const char *na
 				"there is no topic %s; see weir topics list, or create it: weir "
 				"topics create %s",
 				name, name);
-	return e ? rdkafka_fail(cli, e, "look up topic %s", name) : CLI_OK;
+	code = e ? rdkafka_fail(cli, e, "look up topic %s", name) : CLI_OK;
+	record_client_note_refusal(cli, e, is_producer ? "write" : "read", name);
+	return code;
 }
 
 bool record_client_read_escaped(struct cli *cli, const char *flag, struct str *out)
@@ -123,7 +136,12 @@ bool record_client_read_escaped(struct cli *cli, const char *flag, struct str *o
 	return !problem;
 }
 
+bool record_client_parse_ms(const char *text, int64_t *ms)
+{
+	return !parse_i64(str_of(text), ms) && *ms >= 0 && strlen(text) != SECONDS_DIGITS;
+}
+
 bool record_client_parse_time(const char *text, int64_t *ms)
 {
-	return *text == '@' ? !parse_i64(str_of(text + 1), ms) && *ms >= 0 : time_read(text, ms);
+	return *text == '@' ? record_client_parse_ms(text + 1, ms) : time_read(text, ms);
 }

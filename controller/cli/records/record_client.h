@@ -24,9 +24,14 @@ must_check int record_client_open_topic(struct cli *, rd_kafka_t *, const char *
 /* Updates n_partitions of an open topic, with one request and no message. */
 rd_kafka_resp_err_t record_client_describe_topic(rd_kafka_t *, struct record_topic *,
 						 int64_t timeout_ms);
+/* After an error was printed: if ACLs refused the topic, names the one that is missing. */
+void record_client_note_refusal(struct cli *, rd_kafka_resp_err_t, const char *operation,
+				const char *topic);
 /* Whether the same request may succeed after an election or a reconnection. */
 bool record_client_is_transient(rd_kafka_resp_err_t);
 /* Reads a flag with backslash escapes; null if it is absent.  False: an error was printed. */
 must_check bool record_client_read_escaped(struct cli *, const char *flag, struct str *);
 /* Parses a time of times.h, or "@" and milliseconds since 1970. */
 must_check bool record_client_parse_time(const char *text, int64_t *ms);
+/* Refuses ten digits: they are a time of today in seconds, and January 1970 in milliseconds. */
+must_check bool record_client_parse_ms(const char *text, int64_t *ms);

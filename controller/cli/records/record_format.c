@@ -135,7 +135,7 @@ static void write_bytes(const struct record_format *f, enum field_encoding encod
 		write_hex(s, out);
 	else if (encoding == ENCODING_BASE64)
 		byte_buffer_add_base64(out, s);
-	else if (f->is_terminal)
+	else if (f->escapes_controls)
 		byte_buffer_add_escaped(out, s, text_shown);
 	else
 		byte_buffer_add(out, s);

@@ -11,7 +11,7 @@ struct record_format {
 	struct record_format_part *parts;
 	size_t n_parts;
 	struct str null_text; /* is printed for a null key or value */
-	bool is_terminal;     /* control characters in records are escaped */
+	bool escapes_controls; /* in records: for a terminal, or for columns */
 };
 
 /* These two return NULL, or the reason why the text is invalid.  Results lie in the arena. */

@@ -41,7 +41,7 @@ enum record_split record_splitter_next(struct record_splitter *s, struct str *re
 		s->searched = end - size_min(record->n, delimiter.n);
 		return SPLIT_NEEDS_INPUT;
 	}
-	if (!found && !record->n && (delimiter.n || s->number))
+	if (!found && !record->n)
 		return SPLIT_END;
 	s->number++;
 	if (record->n > s->record_bytes_max)

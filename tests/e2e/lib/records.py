@@ -5,12 +5,13 @@ import os
 import select
 import subprocess
 
-from lib.cluster import PATIENCE, WEIR, expect, expect_eq
+from lib.cluster import NEVER_FENCED, PATIENCE, WEIR, expect, expect_eq
 
 LIMIT_S = 90 * PATIENCE
 # One broker, whose groups form without a delay, and which keeps records with old timestamps.
 SMALL = {"brokers": 1, "conf": {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1,
-                                "transaction.state.log.num.partitions": 1, "log.retention.ms": -1}}
+                                "transaction.state.log.num.partitions": 1, "log.retention.ms": -1},
+         "controller_conf": NEVER_FENCED}
 
 
 def command(c, verb, *args):

@@ -149,6 +149,6 @@ TEST(a_delimiter_keeps_every_other_byte)
 	expect_split("\n", STR("\xff\xfex\r\n"), "\xff\xfex\r|", SPLIT_END);
 	expect_split("<->", STR("a<<-><->12345678<->b<-"), "a<||12345678|b<-|", SPLIT_END);
 	expect_split("", STR("a\nb\n"), "a\nb\n|", SPLIT_END);
-	expect_split("", STR(""), "|", SPLIT_END);
+	expect_split("", STR(""), "", SPLIT_END);
 	expect_split("", STR("123456789"), "", SPLIT_TOO_LONG);
 }
