@@ -29,9 +29,9 @@ function healthBadge(t) {
 const describeSize = (t, bytes = t.bytes, isPartial = t.without_size) =>
 	t.without_size === t.partition_count ? size() : (isPartial ? "≥ " : "") + size(bytes);
 
-// A topic has no rates while one of its leaders does not report its counters.
-function addRates(t, { time_ms, brokers }) {
-	if (t.without_size > t.without_leader) return t;
+// There are no rates while a broker does not respond, because it may lead the topic's partitions.
+function addRates(t, { time_ms, brokers, whole }) {
+	if (!whole) return t;
 	for (const counter of ["bytes_in", "bytes_out", "records_in"])
 		t[`${counter}_rate`] = recordRate(`topic ${counter} ${t.name}`, t[counter], time_ms, brokers.join());
 	return t;
