@@ -84,6 +84,7 @@ def flags_then_the_environment_then_the_current_profile():
             sh.run("profile", "use", prod.bootstrap)
             expect_eq(sh.cluster_id(), remote, "an address as the default")
             expect(f"no longer {prod.bootstrap}" in sh.run(*up).stderr, "local up replaces an address silently")
+            expect_eq(sh.cluster_id(), local, "the cluster that local up has found again")
         finally:
             sh.run("local", "purge", "--name", "dev", "--yes")
 

@@ -42,7 +42,7 @@ def scrape(at, path="/metrics"):
 
 
 def produce(c, seconds, how, each_second=lambda: None):
-    """One record at a time."""
+    """A light load: 500 records a second, in batches of 64 KiB."""
     before_s, began = cpu_s(c.brokers[1]["pid"]), time.monotonic()
     load = Load(rate=500, seconds=seconds).start(c.bootstrap, "load")
     while load.poll() is None:

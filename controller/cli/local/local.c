@@ -46,7 +46,7 @@ void local_init(struct local *l, struct cli *cli)
 		l->dir = absolute(cli, dir);
 	else if (!name && env && *env)
 		l->dir = env;
-	else if (!name && profile_load(cli, &last))
+	else if (!name && profile_load(cli, &last) && *last.dir) /* an address has none */
 		l->dir = last.dir;
 	else
 		l->dir = arena_printf(&cli->mem, "%s/%s", profile_state_dir(cli),

@@ -204,5 +204,6 @@ bool local_secure_default(struct cli *cli, const char *dir)
 {
 	const char *path = arena_printf(&cli->mem, "%s" CLIENT_FILE, dir).at;
 
-	return client_conf_path(cli) || access(path, F_OK) != 0 || client_conf_use(cli, path);
+	return !*dir || client_conf_path(cli) || access(path, F_OK) != 0 ||
+	       client_conf_use(cli, path);
 }
