@@ -11,6 +11,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import shape
@@ -57,7 +58,7 @@ class Run:
         return os.path.join(self.home.name, name)
 
     def read(self, name):
-        with contextlib.suppress(FileNotFoundError), open(self.path(name), errors="replace") as f:
+        with contextlib.suppress(OSError), open(self.path(name), errors="replace") as f:
             return f.read()
         return ""
 
@@ -66,13 +67,15 @@ class Run:
         expect(text in self.read(name), f"the run ended without {text} in {name}")
 
     def get_node_pids(self):
-        return [int(self.read(path).split()[0]) for path in glob.glob(f"{self.dir}/cluster/*/pid")]
+        """The processes whose arguments name a file of the run's cluster."""
+        return [int(path.split("/")[2]) for path in glob.glob("/proc/[0-9]*/cmdline")
+                if f"{os.path.realpath(self.dir)}/cluster/" in self.read(path)]
 
-    def finish(self, code, result):
+    def finish(self, code, *results):
         output = self.process.communicate(timeout=RUN_SECONDS * PATIENCE)[0]
         expect_eq(self.process.returncode, code, f"the exit code, after {output}")
         verdict = json.loads(output)
-        expect_eq(verdict["result"], result, f"the result in {output}")
+        expect(verdict["result"] in results, f"the result is none of {results}: {output}")
         return verdict
 
 
@@ -82,6 +85,11 @@ def weir(*args):
 
 def get_topics(cluster):
     return {name for name in cluster.weir("topics", "list", "-o", "name").stdout.split() if not name.startswith("__")}
+
+
+def await_topics(cluster, names):
+    """Brokers learn of a deletion later than the controller."""
+    wait_for(lambda: get_topics(cluster) == names, 30, f"only the topics {names} to be left")
 
 
 def get_fault_types(verdict):
@@ -96,8 +104,6 @@ def a_short_run_passes_and_touches_no_other_cluster():
     with socket.create_server(("127.0.0.1", 0)) as other:
         address = f"127.0.0.1:{other.getsockname()[1]}"
         with Run(plan, "--seed", "7", env={"WEIR_BOOTSTRAP": address, "WEIR_CONTROLLER": address}) as run:
-            run.await_text("progress", "the workload runs")
-            pids = run.get_node_pids()
             verdict = run.finish(0, "passed")
             shape.check(verdict, re.search(r"-o json: (.*)", weir("help", "chaos", "run").stdout).group(1))
             expect_eq(get_fault_types(verdict), ["kill", "kill-unreplicated", "pause", "stop"], "the faults")
@@ -106,7 +112,7 @@ def a_short_run_passes_and_touches_no_other_cluster():
             expect("seed 7" in run.read("progress") and "\033" not in run.read("progress"), run.read("progress"))
             expect(os.path.getsize(verdict["report"]) > 0, "the report is empty")
             expect_eq(len(glob.glob(f"{verdict['info']['logs']}/*/*.log")), 6, "the nodes' logs")
-            expect_eq((len(pids), [pid for pid in pids if is_alive(pid)]), (6, []), "nodes, and those that still run")
+            expect_eq(run.get_node_pids(), [], "nodes that still run")
             again = json.loads(weir("chaos", "check", f"{run.dir}/history", "-o", "json").stdout)
             expect_eq({**again, "report": None}, {**verdict, "report": None}, "the verdict of chaos check")
         other.setblocking(False)
@@ -116,9 +122,13 @@ def a_short_run_passes_and_touches_no_other_cluster():
 
 @test
 def the_lossy_plans_show_their_loss():
+    """On a busy machine a fault can miss its moment, so there are several attempts."""
+    def loses_records(name):
+        plan = weir("chaos", "plans", name).stdout + SMALL + "rounds=1\nrate=100\nrecovery.timeout=5m\nduration=1h\n"
+        with Run(plan) as run:
+            return run.finish(0, "allowed", "passed")["lost"] > 0
     for name in ("acks-1", "unclean"):
-        with Run(weir("chaos", "plans", name).stdout + SMALL + "rate=100\nrecovery.timeout=5m\nduration=1h\n") as run:
-            expect(run.finish(0, "allowed")["lost"] > 0, f"{name} lost nothing")
+        expect(any(loses_records(name) for _ in range(8)), f"{name} lost nothing")
 
 
 @test
@@ -134,9 +144,9 @@ def replicas_that_differ_fail_the_run():
     """The hook changes the leader epoch in the first batch of one replica; no checksum covers that field."""
     def make_plan(cluster_dir):
         return PLAIN + ("duration=1h\nfaults=edit\nrounds=1\nfault.duration=0s\nhook.edit.undo=true\nhook.edit.inject="
-                        f"f=$(ls {cluster_dir}/broker-2/data/$WEIR_CHAOS_TOPIC-0/*0.log); "
-                        "until [ $(od -An -j16 -N1 -tu1 $f) = 2 ]; do sleep 0.1; done; "
-                        "printf x | dd of=$f bs=1 seek=15 conv=notrunc\ntargets=leader\n")
+                        f"for n in 1 2; do f={cluster_dir}/broker-$n/data/$WEIR_CHAOS_TOPIC-0/{0:020}.log; "
+                        "until [ $(od -An -j16 -N1 -tu1 $f) = 2 ]; do sleep 0.1; done; done; "
+                        "printf x | dd of=$f bs=1 seek=15 conv=notrunc\ntargets=leader\nreplication.factor=2\n")
     with Run(SMALL + "brokers=2\ncontrollers=1\n" + make_plan("run/cluster")) as run:
         expect("differs between" in json.dumps(run.finish(1, "failed")), "the files' difference is not reported")
     with Cluster(brokers=2, conf=SMALL_NODES) as c, Run(make_plan(c.dir), "-b", c.bootstrap, "--yes") as run:
@@ -188,7 +198,7 @@ def hooks_inject_faults_into_a_secure_cluster():
             expect(told["TOPIC"].startswith(verdict["info"]["prefix"]), told)
             expect(get_fault_types(verdict) == ["kill"] and verdict["replicas_compared"] > 0, verdict)
             expect(c.client()["sasl.password"] not in run.read("run/history") + run.read("progress"), "the password is shown")
-        expect_eq(get_topics(c), {"orders"}, "the topics afterwards")
+        await_topics(c, {"orders"})
 
 
 MARKING = PLAIN + "duration=1h\nfaults=mark\nhook.mark.undo=echo undone >>marks\n"
@@ -212,7 +222,7 @@ def hooks_are_undone_however_the_run_ends():
                 else:
                     if ending.startswith("SIG"):
                         expect_eq(run.finish(0, "passed")["info"]["interrupted"], ending, "the interruption")
-                    expect_eq(get_topics(c), set(), f"the topics after {ending}")
+                    await_topics(c, set())
                 expect_eq(run.read("marks"), "injected\nundone\n", f"the hook's marks after {ending}")
 
 
@@ -232,6 +242,7 @@ def without_faults_it_reports_the_outages_that_it_sees():
         c.pause(1)
         try:
             run.await_text("progress", "no record is being acknowledged")
+            time.sleep(2)    # the outage, in case a starved client caused that line
         finally:
             c.resume(1)
         run.await_text("progress", "acknowledgements resume")

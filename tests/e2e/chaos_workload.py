@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from chaos_run import QUICK, RUN_SECONDS, SMALL_NODES, Run, get_topics
+from chaos_run import QUICK, RUN_SECONDS, SMALL_NODES, Run, await_topics, get_topics
 from lib.cluster import Cluster, expect, expect_eq, is_alive, main, test, wait_for
 from lib.secure import Secure, properties
 
@@ -60,7 +60,7 @@ def every_kind_of_client_does_its_work_within_the_rate():
         seconds = (int(events["end"][0]["at"]) - int(events["topic"][0]["at"])) / 1e6
         expect(verdict["sent"] <= 100 * seconds + 20, f"{verdict['sent']} records in {seconds} s")    # load only slows it
         expect_eq([event["outcome"] for event in events["read-end"]], ["ok"] * 10, "the final reads")
-        expect_eq(get_topics(c), {"orders"}, "the topics that are left")
+        await_topics(c, {"orders"})
         expect("weir-chaos" not in c.weir("groups", "list").stdout, "a group is left")
 
 
@@ -91,7 +91,7 @@ def a_user_without_an_acl_is_told_so_and_no_topic_is_left():
         with Run(ENDLESS + "workloads=transactions\n", "-b", c.bootstrap, "--yes", "--command-config", alice) as run:
             expect_eq(run.process.wait(RUN_SECONDS), 5, "the exit code")
             expect("needs ACLs" in run.read("progress"), "the cause is missing")
-        expect_eq(get_topics(c), set(), "the topics that are left")
+        await_topics(c, set())
 
 
 if __name__ == "__main__":

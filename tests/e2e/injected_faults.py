@@ -5,6 +5,7 @@ method, and nothing outlives the testbed.
 testbed_driver starts the testbed and then this file again, as `--inside SCENARIO DIR`, so that the
 scenario runs in the testbed's namespaces.
 """
+import contextlib
 import glob
 import json
 import os
@@ -44,9 +45,13 @@ class Testbed(Cluster):
         if words not in self.methods:
             raise Skipped(f"this machine does not permit {words}: {self.methods}")
 
-    def tell_driver(self, line, want="done"):
+    def call_driver(self, line):
         print(line, file=self.commands, flush=True)
         result, _, detail = self.commands.readline().strip().partition(" ")
+        return result, detail
+
+    def tell_driver(self, line, want="done"):
+        result, detail = self.call_driver(line)
         expect_eq(result, want, f"{line} ({detail})")
         return detail
 
@@ -100,14 +105,16 @@ class Testbed(Cluster):
 def list_proxied(c, node):
     """The source addresses of the node's established connections to other nodes."""
     source = f"{list(c.nodes).index(node) + 1:02X}01007F"
-    ours = {os.path.realpath(fd).rpartition("[")[2][:-1] for fd in list_descriptors(c.nodes[node]["pid"])}
+    ours = set(list_socket_inodes(c.nodes[node]["pid"]))
     with open("/proc/net/tcp") as f:
         rows = [line.split() for line in f]
     return {(r[1], r[9]) for r in rows if r[1].startswith(source) and r[3] == "01" and r[9] in ours}
 
 
-def list_descriptors(pid):
-    return glob.glob(f"/proc/{pid}/fd/*")
+def list_socket_inodes(pid):
+    for path in glob.glob(f"/proc/{pid}/fd/*"):
+        with contextlib.suppress(FileNotFoundError):    # it has been closed since
+            yield from re.findall(r"socket:\[(\d+)", os.readlink(path))
 
 
 def open_client(c, node):
@@ -260,7 +267,10 @@ def check_bit_flips(c):
             c.write(2)
             node = find_node()
             reports = count_reports(node)
-            detail = c.inject("bit-flip", node, seed)
+            result, detail = c.call_driver(f"bit-flip {node} {seed}")
+            if result == "skipped":    # the broker has just synced, or the ISR has shrunk
+                continue
+            expect_eq(result, "done", detail)
             wait_for(lambda node=node, reports=reports: count_reports(node) > reports, 60, f"a report after: {detail}")
             c.undo()
             if place in detail:

@@ -101,12 +101,18 @@ static const struct describe_quorum_response_partition *fetch_quorum(struct prob
 	return quorum->error_code || quorum->leader_id < 0 ? NULL : quorum;
 }
 
+/* Only a timeout is retried: a refusal would stay. */
 bool probe_start(struct probe *p, struct text *why)
 {
 	struct arena_mark mark = arena_mark(&p->cli->mem);
+	int64_t deadline_ms = cli_now_ms() + p->cli->timeout_ms, began_ms;
 	struct cluster_state s;
-	bool responds = fetch_from_any(p, &s, why);
+	bool responds;
 
+	do {
+		began_ms = cli_now_ms();
+		responds = fetch_from_any(p, &s, why);
+	} while (!responds && cli_now_ms() - began_ms >= RESPONSE_MS && cli_now_ms() < deadline_ms);
 	if (responds) {
 		p->n_brokers = s.metadata.n_brokers;
 		p->has_quorum = fetch_quorum(p, &s) != NULL;

@@ -109,20 +109,46 @@ struct replica_set {
 	int n_followers;
 };
 
-static bool describe_partition(struct fault *f, struct probe_partition *out)
+static bool has_leader(const struct fault *f, const struct probe_partition *part)
 {
-	return f->topic &&
-	       probe_describe_partition(&get_injection(f)->run->probe, f->topic, f->partition, out);
+	(void)f;
+	return part->leader >= 0;
+}
+
+static bool is_leader_alone(const struct fault *f, const struct probe_partition *part)
+{
+	return part->leader == f->node->id && part->n_in_sync == 1;
+}
+
+static bool is_leader_replaced(const struct fault *f, const struct probe_partition *part)
+{
+	return part->leader >= 0 && part->leader != f->node->id;
+}
+
+/* Returns the last state that was seen.  Safe settings may keep the awaited one from ever coming,
+ * so a timeout is no failure. */
+static struct probe_partition
+await_partition(struct fault *f,
+		bool (*is_reached)(const struct fault *, const struct probe_partition *))
+{
+	struct chaos_run *run = get_injection(f)->run;
+	int64_t deadline_ms = cli_now_ms() + ELECTION_WAIT_MS;
+	struct probe_partition part = { .leader = -1 };
+
+	while (f->topic &&
+	       !(probe_describe_partition(&run->probe, f->topic, f->partition, &part) &&
+		 is_reached(f, &part)) &&
+	       cli_now_ms() < deadline_ms && !run_get_interruption())
+		run_tick(run, deadline_ms - cli_now_ms());
+	return part;
 }
 
 /* The target becomes the leader of the fault's partition. */
 static bool find_replicas(struct fault *f, struct replica_set *set)
 {
-	struct probe_partition part;
+	struct probe_partition part = await_partition(f, has_leader);
 
 	*set = (struct replica_set){ 0 };
-	if (!describe_partition(f, &part))
-		part = (struct probe_partition){ .leader = -1 };
 	for (struct local_node *n = f->local->nodes; n < f->local->nodes + f->local->n_nodes; n++) {
 		if (n->id == part.leader)
 			set->leader = n;
@@ -148,28 +174,6 @@ static void await_records(struct chaos_run *run)
 	while (cli_now_ms() <
 	       began_ms + (run->progress.n_acknowledged < wanted ? SOLE_COPY_MAX_MS : SOLE_COPY_MS))
 		run_tick(run, SOLE_COPY_MS);
-}
-
-static bool is_leader_alone(const struct fault *f, const struct probe_partition *part)
-{
-	return part->leader == f->node->id && part->n_in_sync == 1;
-}
-
-static bool is_leader_replaced(const struct fault *f, const struct probe_partition *part)
-{
-	return part->leader >= 0 && part->leader != f->node->id;
-}
-
-/* Safe settings may keep the state from ever coming, so a timeout is no failure. */
-static void await_partition(struct fault *f, bool (*is_reached)(const struct fault *,
-								const struct probe_partition *))
-{
-	int64_t deadline_ms = cli_now_ms() + ELECTION_WAIT_MS;
-	struct probe_partition part;
-
-	while (!(describe_partition(f, &part) && is_reached(f, &part)) &&
-	       cli_now_ms() < deadline_ms && !run_get_interruption())
-		run_tick(get_injection(f)->run, deadline_ms - cli_now_ms());
 }
 
 static enum fault_result kill_unreplicated_leader(struct fault *f)

@@ -23,6 +23,7 @@
 
 #define MOVE_INTERVAL_MS 700
 #define SKIP_PAUSE_MS 200
+#define TARGET_WAIT_MS 30000
 #define FINAL_READ_MS 120000 /* and 1 ms for every ten records */
 #define DEFAULT_REPLICATION_FACTOR 3
 
@@ -123,13 +124,28 @@ static const char *const *make_hook_variables(struct chaos_run *run, const struc
 	return memcpy(arena_must(mem, sizeof(variables)), variables, sizeof(variables));
 }
 
+/* A busy cluster may lack a leader or an active controller for a moment. */
+static bool await_target(struct chaos_run *run, struct active_fault *f)
+{
+	bool is_hidden = f->step->target == TARGET_CONTROLLER && !run->probe.has_quorum;
+	int64_t deadline_ms = cli_now_ms() + (is_hidden ? 0 : TARGET_WAIT_MS);
+
+	for (;;) {
+		text_init(&f->detail, f->detail_bytes, sizeof(f->detail_bytes));
+		if (probe_find_target(&run->probe, f->step->target, f->step->seed, &f->target,
+				      &f->detail))
+			return true;
+		if (cli_now_ms() >= deadline_ms || must_stop(run))
+			return false;
+		run_tick(run, deadline_ms - cli_now_ms());
+	}
+}
+
 static enum fault_result inject_fault(struct chaos_run *run, struct active_fault *f)
 {
 	const struct plan_fault *entry = f->step->fault;
 	struct fault *fault = &f->injection.fault;
 
-	if (!probe_find_target(&run->probe, f->step->target, f->step->seed, &f->target, &f->detail))
-		return FAULT_SKIPPED;
 	f->injection.run = run;
 	*fault = (struct fault){ .bed = run->bed,
 				 .local = run->bed ? testbed_get_local(run->bed) : NULL,
@@ -182,15 +198,14 @@ static void run_fault(struct chaos_run *run, const struct schedule_step *step, i
 {
 	struct active_fault f = { .step = step };
 	const char *name = run->phase = step->fault->name;
+	bool has_target = await_target(run, &f);
 	struct history_event event = { .kind = HISTORY_FAULT,
 				       .at_us = history_now_us(),
 				       .fault = run->n_faults++,
 				       .name = str_of(name) };
-	enum fault_result result;
+	enum fault_result result = has_target ? inject_fault(run, &f) : FAULT_SKIPPED;
 	int64_t undone_ms;
 
-	text_init(&f.detail, f.detail_bytes, sizeof(f.detail_bytes));
-	result = inject_fault(run, &f);
 	event.outcome = result == FAULT_DONE ? HISTORY_OK : HISTORY_FAILED;
 	event.text = str_of(result == FAULT_DONE ? describe_target(run, &f) : f.detail.at);
 	run_record(run, event);

@@ -18,8 +18,8 @@
 #include <unistd.h>
 
 #define PREFIX_MAX 200
-#define ADMIN_MS 15000
-#define CLEANUP_MS 5000
+#define ADMIN_MS 30000
+#define CLEANUP_MS 15000 /* longer than the session of a member that could not leave */
 #define START_MS 90000 /* the child gives up earlier, and knows the cause */
 #define FINISH_SPARE_MS 15000
 
@@ -69,7 +69,7 @@ static bool shorten_timeouts(struct cli *cli, rd_kafka_conf_t *conf)
 
 static bool open_admin(struct workload *w, struct workload_admin *admin, int timeout_ms)
 {
-	static const char *const properties[][2] = { { "socket.timeout.ms", "15000" },
+	static const char *const properties[][2] = { { "socket.timeout.ms", "30000" },
 						     { NULL, NULL } };
 	rd_kafka_conf_t *conf = workload_copy_conf(&w->run, properties);
 
@@ -261,6 +261,16 @@ static void delete_passing_topics(struct workload_admin *admin, const char *uniq
 	rd_kafka_metadata_destroy(all);
 }
 
+/* A group that stays has no offsets left, so it expires. */
+static void delete_group(struct workload_admin *admin, const char *name)
+{
+	int64_t deadline_ms = cli_now_ms() + CLEANUP_MS;
+
+	while (workload_delete_group(admin, name) == RD_KAFKA_RESP_ERR_NON_EMPTY_GROUP &&
+	       cli_now_ms() < deadline_ms)
+		cli_sleep_ms(WORKLOAD_RETRY_MS);
+}
+
 static void delete_resources(struct workload *w)
 {
 	const struct workload_run *run = &w->run;
@@ -273,11 +283,10 @@ static void delete_resources(struct workload *w)
 		delete_topic(&admin, workload_get_topic(w, i), &is_unreachable);
 	if (w->pid && (run->conf.kinds & WORKLOAD_DELETION))
 		delete_passing_topics(&admin, run->unique_prefix, &is_unreachable);
-	/* A group that stays has no offsets left, so it expires. */
 	if (w->pid && !is_unreachable && (run->conf.kinds & WORKLOAD_GROUPS))
-		(void)workload_delete_group(&admin, run->member_group);
+		delete_group(&admin, run->member_group);
 	if (w->pid && !is_unreachable && (run->conf.kinds & WORKLOAD_TRANSACTIONS))
-		(void)workload_delete_group(&admin, run->copier_group);
+		delete_group(&admin, run->copier_group);
 	rd_kafka_destroy(admin.kafka);
 }
 
