@@ -53,6 +53,7 @@ def each_result_has_its_exit_code_and_the_documented_json():
     for text, result, code, lost in ((SOUND, "passed", 0, 0), (SOUND.replace("\n", "\r\n"), "passed", 0, 0),
                                      (LOSSY, "failed", 1, 1),
                                      (LOSSY + "info at=1 name=allow text=loss\n", "allowed", 0, 1),
+                                     (SOUND + "info at=1 name=incomplete text=why\n", "inconclusive", 4, 0),
                                      (SOUND[:-3], "inconclusive", 4, 0), ("", "inconclusive", 4, 0)):
         done, _ = check(text, "-o", "json")
         verdict = json.loads(done.stdout)
@@ -74,7 +75,7 @@ def a_file_that_cannot_be_checked_is_refused():
                                        (check("{}\n"), 2, "not a history"),
                                        (check(SOUND, name="none"), 7, "cannot read the history none"),
                                        (check(SOUND, "--report", "./history"), 2, "would replace the history"),
-                                       (check(SOUND, "--report", "no/report"), 1, "cannot write the report")):
+                                       (check(SOUND, "--report", "no/report"), 2, "cannot write the report")):
         expect(done.returncode == code and words in done.stderr, f"exit {done.returncode}: {done.stderr}")
         expect("html" not in files["history"], "the history was replaced")
 

@@ -176,7 +176,7 @@ def a_terminal_gets_a_live_line_and_ctrl_c_a_verdict():
         with contextlib.suppress(OSError):    # EIO: the run has closed the terminal
             while os.read(master, 4096):
                 pass
-        expect_eq(run.finish(0, "passed")["info"]["interrupted"], "SIGINT", "the interruption")
+        expect_eq(run.finish(4, "inconclusive")["info"]["interrupted"], "SIGINT", "the interruption")
     os.close(master)
 
 
@@ -199,6 +199,8 @@ def hooks_inject_faults_into_a_secure_cluster():
             expect(get_fault_types(verdict) == ["kill"] and verdict["replicas_compared"] > 0, verdict)
             expect(c.client()["sasl.password"] not in run.read("run/history") + run.read("progress"), "the password is shown")
         await_topics(c, {"orders"})
+        with Run(PLAIN, "-b", c.bootstrap, "--yes", "--command-config", os.devnull) as run:
+            expect_eq((run.process.wait(RUN_SECONDS), "TLS" in run.read("progress")), (3, True), "a run without credentials")
 
 
 MARKING = PLAIN + "duration=1h\nfaults=mark\nhook.mark.undo=echo undone >>marks\n"
@@ -216,14 +218,41 @@ def hooks_are_undone_however_the_run_ends():
                 else:
                     run.process.stdout.close()
                     run.process.wait(RUN_SECONDS)
-                    expect_eq(weir("chaos", "check", f"{run.dir}/history").returncode, 0, "the check of the history")
+                    expect_eq(weir("chaos", "check", f"{run.dir}/history").returncode, 4, "the check of the history")
                 if ending == "SIGKILL":
                     wait_for(lambda: "undone" in run.read("marks"), 60, "the undo")
                 else:
                     if ending.startswith("SIG"):
-                        expect_eq(run.finish(0, "passed")["info"]["interrupted"], ending, "the interruption")
+                        expect_eq(run.finish(4, "inconclusive")["info"]["interrupted"], ending, "the interruption")
                     await_topics(c, set())
                 expect_eq(run.read("marks"), "injected\nundone\n", f"the hook's marks after {ending}")
+
+
+@test
+def a_second_ctrl_c_abandons_the_run_but_not_its_undo():
+    plan = PLAIN + ("duration=1h\nfaults=slow\nfault.duration=0s\nhook.timeout=10m\nhook.slow.inject=true\n"
+                    "hook.slow.undo=echo begun >>marks; while [ -e plan ]; do sleep 0.1; done; echo ended >>marks\n")
+
+    def interrupt(run):
+        run.process.send_signal(signal.SIGINT)
+        return run.process.poll()
+    with Cluster(brokers=1, conf=SMALL_NODES) as c, Run(plan, "-b", c.bootstrap, "--yes") as run:
+        run.await_text("marks", "begun")
+        interrupt(run)
+        run.await_text("progress", "Ctrl-C again")
+        expect_eq(wait_for(lambda: interrupt(run), 60, "the run to end"), -signal.SIGINT, "the exit status")
+        os.unlink(run.path("plan"))
+        wait_for(lambda: "ended" in run.read("marks"), 60, "the undo to end")
+
+
+@test
+def a_run_that_tested_nothing_does_not_pass():
+    for faults, reason in (("duration=100ms\nfaults=kill\n", "before its first fault"),
+                           ("duration=1h\nrounds=1\nfaults=kill-unreplicated\n", "all faults were skipped")):
+        with Run(ONE_NODE + faults) as run:
+            expect(reason in run.finish(4, "inconclusive")["reason"], f"the reason is not: {reason}")
+    with Run(ONE_NODE + "topic.nosuch=1\n") as run:
+        expect_eq((run.process.wait(RUN_SECONDS), "nosuch" in run.read("progress")), (2, True), "an unknown topic config")
 
 
 @test
@@ -231,7 +260,8 @@ def a_hook_that_fails_or_hangs_is_undone_and_fails_the_run():
     with Cluster(brokers=1, conf=SMALL_NODES) as c:
         for command, told in (("exit 3", "exited with code 3"), ("sleep 3600\nhook.timeout=3s", "after hook.timeout")):
             with Run(f"{MARKING}hook.mark.inject={command}\n", "-b", c.bootstrap, "--yes") as run:
-                expect(told in json.dumps(run.finish(1, "failed")), f"the verdict does not say: {told}")
+                verdict = run.finish(1, "failed")
+                expect(told in json.dumps(verdict["anomalies"]) and not verdict["skipped_faults"], verdict)
                 expect_eq(run.read("marks"), "undone\n", "the hook's marks")
 
 
@@ -246,7 +276,7 @@ def without_faults_it_reports_the_outages_that_it_sees():
         finally:
             c.resume(1)
         run.await_text("progress", "acknowledgements resume")
-        run.process.terminate()
+        run.process.send_signal(signal.SIGINT)
         verdict = run.finish(0, "passed")
         expect(verdict["longest_outage_ms"] >= 1000 and not verdict["faults"], verdict)
 

@@ -2,6 +2,7 @@
 #include "controller/cli/chaos/chaos_plan.h"
 
 #include "common/base/properties.h"
+#include "common/meta/kafka_options.h"
 #include "controller/cli/base/times.h"
 #include "controller/cli/chaos/workload.h"
 
@@ -89,8 +90,11 @@ static bool next_word(struct str *rest, struct str *word)
 
 static bool parse_time(struct parser *p, struct str text, int64_t *out_ms)
 {
-	text = str_trim(text);
-	if (time_read_amount(copy_lowercase(p, text), out_ms) && *out_ms <= DAY_MS)
+	const char *amount = copy_lowercase(p, text = str_trim(text));
+
+	if (!amount[strspn(amount, "0123456789")]) /* seconds, as in flags */
+		amount = arena_printf(p->mem, "%ss", amount).at;
+	if (time_read_amount(amount, out_ms) && *out_ms <= DAY_MS)
 		return true;
 	return reject(p, "\"%.*s\" is not a time of at most a day: write 500ms, 30s, 2m or 3h",
 		      clip_length(text), text.at);
@@ -297,7 +301,9 @@ static bool add_node_option(struct parser *p, struct str name)
 	for (size_t i = 0; i < ARRAY_LEN(reserved); i++)
 		if (str_eq(name, str_of(reserved[i])))
 			return reject(p, "weir chaos sets this option itself; remove the line");
-	return add_pair(p, p->plan->node_options, name);
+	if (!add_pair(p, p->plan->node_options, name))
+		return false;
+	return kafka_option_find(name) || reject(p, "brokers and controllers have no such option");
 }
 
 const struct fault_type *chaos_get_fault_type(int i)

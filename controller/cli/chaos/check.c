@@ -189,8 +189,7 @@ static struct cursor *get_cursor(struct checker *c, struct check_partition *p, i
 	return get_object(c, &p->cursors, client, sizeof(struct cursor), NULL);
 }
 
-/* ---- events.  A function that returns a text refuses the event with it
- * ------------------------ */
+/* ---- events.  A function that returns a text refuses the event with it ----------------------- */
 
 static void add_info(struct checker *c, const struct history_event *e)
 {
@@ -204,6 +203,8 @@ static void add_info(struct checker *c, const struct history_event *e)
 	}
 	*info = (struct run_info){ name, copy_text(c, e->text) };
 	c->allows_loss |= str_eq(name, STR("allow")) && str_eq(e->text, STR("loss"));
+	if (str_eq(name, STR("start-up")))
+		c->ready_us = e->at_us;
 }
 
 static const char *add_topic(struct checker *c, const struct history_event *e)
@@ -415,7 +416,8 @@ static const char *add_fault(struct checker *c, const struct history_event *e)
 static void add_comparison(struct checker *c, const struct history_event *e, int32_t line)
 {
 	c->result.n_compared += e->outcome != HISTORY_UNKNOWN;
-	c->result.n_not_compared += e->outcome == HISTORY_UNKNOWN;
+	if (e->outcome == HISTORY_UNKNOWN && !c->result.n_not_compared++)
+		c->result.why_not_compared = copy_text(c, e->text);
 	if (e->outcome == HISTORY_FAILED)
 		check_report(c, ANOMALY_REPLICAS_DIFFER, false,
 			     e->text.n ? NULL : get_partition(c, e), "%s (line %d)",
@@ -487,10 +489,14 @@ static const char *find_unread_partition(struct checker *c)
 
 static const char *find_incompleteness(struct checker *c, bool is_cut)
 {
+	const struct run_info *given = strmap_find(&c->infos, STR("incomplete"));
+
 	if (is_cut)
 		return "the last line is cut off";
 	if (!c->has_end)
 		return "the history has no end event, so the run was interrupted or still goes on";
+	if (given)
+		return given->text.at;
 	if (!c->result.n_acknowledged)
 		return "no record was acknowledged";
 	if (!c->n_lasting)

@@ -72,8 +72,10 @@ struct check_result {
 	enum check_status status; /* ALLOWED: records were lost, as the settings permit */
 	const char *incomplete;   /* why the history cannot pass, not escaped; or NULL */
 	int64_t n_sent, n_acknowledged, n_failed, n_unknown, n_read;
+	int64_t n_rolled_back; /* records of aborted transactions; n_failed does not count them */
 	int64_t n_committed, n_aborted; /* transactions */
 	int64_t n_compared, n_not_compared; /* partitions, for their replicas */
+	struct str why_not_compared;        /* the first reason */
 	int64_t counts[N_ANOMALY_TYPES];
 	struct anomaly anomalies[2 * N_ANOMALY_TYPES]; /* a type may be there as allowed and not */
 	int64_t start_us, end_us;                      /* of the sends and the faults */

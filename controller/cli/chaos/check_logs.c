@@ -52,7 +52,8 @@ static void count_send(struct checker *c, const struct check_record *r)
 
 	c->result.n_sent++;
 	c->result.n_acknowledged += is_acknowledged;
-	c->result.n_failed += is_rejected(r);
+	c->result.n_failed += r->outcome == HISTORY_FAILED;
+	c->result.n_rolled_back += r->outcome != HISTORY_FAILED && is_rejected(r);
 	c->result.n_unknown += !is_acknowledged && !is_rejected(r);
 	c->n_lasting += is_acknowledged && !r->partition->topic->is_deleted;
 }

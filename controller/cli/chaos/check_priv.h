@@ -136,6 +136,7 @@ struct checker {
 	bool has_end, allows_loss;
 	int64_t n_lasting; /* acknowledged records in topics that were not deleted */
 	struct anomaly found[N_ANOMALY_TYPES][2]; /* [1]: a client's settings allow them */
+	int64_t ready_us; /* the end of the clients' start-up */
 	struct check_result result;
 };
 

@@ -18,6 +18,7 @@ static int64_t get_period_end(const struct check_result *r, size_t fault)
 struct gaps {
 	int64_t *reaches; /* [i]: the latest end of a gap that began between faults i - 1 and i */
 	struct check_list others; /* the long ones before all faults: their ends, by their start */
+	int64_t ready_us;         /* the clients' start-up is no outage */
 };
 
 static void add_gap(struct check_result *r, struct gaps *gaps, int64_t from_us, int64_t *end_us)
@@ -25,6 +26,9 @@ static void add_gap(struct check_result *r, struct gaps *gaps, int64_t from_us, 
 	int64_t to_us = *end_us;
 	size_t next = 0;
 
+	from_us = i64_max(from_us, gaps->ready_us);
+	if (to_us < from_us)
+		return;
 	for (size_t end = r->n_faults; next < end;) {
 		size_t middle = next + (end - next) / 2;
 
@@ -64,25 +68,31 @@ static void add_partition_gaps(struct check_result *r, struct gaps *gaps,
 		add_gap(r, gaps, oldest_us, end_us);
 }
 
+/* The longest of the gaps that overlap stands for all of them. */
 static void merge_other_outages(struct checker *c, struct check_list *gaps)
 {
 	struct check_result *r = &c->result;
+	int64_t reach_us = 0;
 
 	check_list_sort(gaps);
 	r->others = arena_must(&c->mem, gaps->n * sizeof *r->others);
 	CHECK_LIST_FOR (e, gaps) {
-		if (!r->n_others || e->key > r->others[r->n_others - 1].end_us)
-			r->others[r->n_others++].at_us = e->key;
+		struct other_outage gap = { e->key, *(int64_t *)e->item };
+
+		r->n_others += !r->n_others || gap.at_us > reach_us;
 		struct other_outage *o = &r->others[r->n_others - 1];
 
-		o->end_us = i64_max(o->end_us, *(int64_t *)e->item);
+		if (gap.end_us - gap.at_us > o->end_us - o->at_us)
+			*o = gap;
+		reach_us = i64_max(reach_us, gap.end_us);
 	}
 }
 
 static void measure_outages(struct checker *c)
 {
 	struct check_result *r = &c->result;
-	struct gaps gaps = { .reaches = arena_must(&c->mem, (r->n_faults + 1) * sizeof(int64_t)) };
+	struct gaps gaps = { .reaches = arena_must(&c->mem, (r->n_faults + 1) * sizeof(int64_t)),
+			     .ready_us = c->ready_us };
 	int64_t reach_us = 0;
 
 	CHECK_LIST_FOR (e, &c->partition_list) {

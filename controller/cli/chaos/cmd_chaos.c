@@ -151,9 +151,8 @@ static int check_plan_fits(const struct chaos_run *run)
 		if (plan->faults[i].type)
 			return cli_fail(run->cli, CLI_USAGE,
 					"%s works only on the run's own cluster. For an existing "
-					"one, give the "
-					"plan the commands hook.%s.inject and hook.%s.undo, or use "
-					"--plan none",
+					"one, give the plan the commands hook.%s.inject and "
+					"hook.%s.undo, or use --plan none",
 					plan->faults[i].name, plan->faults[i].name,
 					plan->faults[i].name);
 	if (plan->node_options[0])
@@ -161,10 +160,11 @@ static int check_plan_fits(const struct chaos_run *run)
 			run->cli, CLI_USAGE,
 			"node options work only on the run's own cluster; remove the plan's "
 			"lines that begin with node.");
-	return confirm(run->cli,
-		       plan->n_faults ? "create topics, load them and run the plan's hooks on"
-				      : "create topics and load them on",
-		       run->address, "the end of the run");
+	if (plan->n_faults)
+		return confirm(run->cli, "inject the plan's faults into the cluster", run->address,
+			       "the plan's undo command for each fault");
+	return confirm(run->cli, "write records to new topics of the cluster", run->address,
+		       "deleting those topics");
 }
 
 static bool has_entries(const char *path)
@@ -197,7 +197,7 @@ static int make_run_dir(struct chaos_run *run)
 		return cli_fail(cli, CLI_UNSAFE, "%s is not empty; name a new directory with --dir",
 				text_of_user(cli, dir));
 	if ((e = dirs_make(dir)) || !realpath(dir, real))
-		return cli_fail(cli, CLI_FAILED, "cannot create %s: %s; name another with --dir",
+		return cli_fail(cli, CLI_USAGE, "cannot create %s: %s; name another with --dir",
 				text_of_user(cli, dir), e ? err_text(e) : strerror(errno));
 	if (!run->address && strpbrk(real, ",\\\r\n"))
 		return cli_fail(cli, CLI_USAGE,
@@ -252,13 +252,12 @@ const struct cmd chaos_commands[] = {
 	  "weir chaos faults", .json = "ChaosFaultList[name:str brokers_only:bool description:str]",
 	  .run = cmd_chaos_faults },
 	{ "chaos run", "", 0, 0, "run a workload, inject faults, and check that no record is lost",
-	  "The run starts its own local cluster. Only -b or --profile makes it use an existing "
-	  "one,\n"
-	  "Weir or Apache Kafka; there it creates its own topics, and its only faults are the\n"
-	  "plan's hooks. Ctrl-C undoes the active fault and still gives a verdict.\n"
-	  "Exit code 1 if the check finds an anomaly that the plan's settings do not allow, a "
-	  "node\n"
-	  "crashes, or the cluster does not recover; 4 if the history is incomplete.",
+	  "The run starts its own local cluster. Only -b or --profile makes it use an existing\n"
+	  "one, Weir or Apache Kafka; there it creates its own topics, and its only faults are\n"
+	  "the plan's hooks. Ctrl-C undoes the active fault and checks the records so far.\n"
+	  "Exit code 1 if the check finds an anomaly that the plan's settings do not allow, a\n"
+	  "node crashes, a hook fails, or the cluster does not recover; 4 if the run is\n"
+	  "inconclusive, for example because it was interrupted or injected no fault.",
 	  "weir chaos run\nweir chaos run --plan network --for 5m --seed 7\n"
 	  "weir chaos run --plan hooks.properties -b kafka1:9092 --yes",
 	  .json = VERDICT_JSON, .run = cmd_chaos_run,

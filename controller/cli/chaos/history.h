@@ -14,7 +14,8 @@
 enum history_kind {
 	/* name, text: "plan", "seed", "cluster", "acks".  The name "allow" with the text "loss"
 	 * says that the settings permit the loss of acknowledged records: it is shown, and is no
-	 * failure. */
+	 * failure.  Outages count from the time of "start-up", if there is one.  The text of
+	 * "incomplete" says why the run must not pass. */
 	HISTORY_INFO,
 	/* topic, name, partition: their number, flags.  A recreated topic has a new number.
 	 * Retention must delete nothing, and delete.retention.ms must outlast the final read. */
@@ -48,7 +49,7 @@ enum history_kind {
 	 * that was not deleted needs one. */
 	HISTORY_READ_END,
 	/* fault, name: its type, text: its target, outcome; at_us is before the injection.  FAILED:
-	 * it was skipped, and text says why. */
+	 * it was skipped, and text says why.  UNKNOWN: the injection failed. */
 	HISTORY_FAULT,
 	HISTORY_FAULT_END, /* fault: it was undone */
 	HISTORY_REPLICAS,  /* topic, partition, text, outcome: equal, different, or not compared */

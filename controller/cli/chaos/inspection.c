@@ -131,7 +131,7 @@ void inspection_compare_replicas(struct chaos_run *run)
 			.outcome = HISTORY_UNKNOWN,
 			.topic = i / run->plan->partitions,
 			.partition = i % run->plan->partitions,
-			.text = STR("compacted replicas can be compared only as files")
+			.text = STR("those of a compacted topic differ until each is compacted")
 		};
 		char reason[RUN_TEXT_BYTES];
 		struct text why;

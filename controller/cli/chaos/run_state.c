@@ -3,6 +3,7 @@
 
 #include "controller/cli/chaos/testbed.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
@@ -23,22 +24,33 @@
 static volatile sig_atomic_t interruption; /* the signal; SIGPIPE stands for a closed output */
 
 /* A second Ctrl-C ends the process.  The hooks' guards and the testbed clean up without it. */
-static void on_signal(int number)
+static void on_signal(int number, siginfo_t *info, void *context)
 {
+	static const char first[] = "\ninterrupted: undoing any active fault, then checking the "
+				    "records; Ctrl-C again abandons the run\n";
+	static const char second[] = "\nabandoned: a hook's undo command still runs to its end, and "
+				     "the topics on an existing cluster stay\n";
 	static _Atomic int64_t first_ms;
+	bool is_typed = info->si_code == SI_KERNEL;
+	int saved_errno = errno;
 
+	(void)context;
 	if (!interruption) {
 		interruption = number;
 		first_ms = cli_now_ms();
-	} else if (number == SIGINT && cli_now_ms() - first_ms > SECOND_INTERRUPT_MS) {
+		(void)!write(STDERR_FILENO, first, sizeof(first) - 1);
+	} else if (number == SIGINT && (is_typed || cli_now_ms() - first_ms > SECOND_INTERRUPT_MS)) {
+		(void)!write(STDERR_FILENO, second, sizeof(second) - 1);
 		signal(SIGINT, SIG_DFL);
 		raise(SIGINT);
 	}
+	errno = saved_errno;
 }
 
 void run_catch_interruptions(void)
 {
-	struct sigaction action = { .sa_handler = on_signal, .sa_flags = SA_RESTART }, hangup;
+	struct sigaction action = { .sa_sigaction = on_signal, .sa_flags = SA_RESTART | SA_SIGINFO };
+	struct sigaction hangup;
 
 	sigfillset(&action.sa_mask);
 	sigaction(SIGINT, &action, NULL);

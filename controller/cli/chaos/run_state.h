@@ -20,7 +20,7 @@ struct chaos_run {
 	struct testbed *bed; /* NULL with an existing cluster */
 	struct workload *workload;
 	struct probe probe;
-	int32_t n_faults; /* including those that were skipped */
+	int32_t n_faults, n_injected; /* with and without those that were skipped */
 	int32_t n_moves_tried, n_moves;
 	char move_error[RUN_TEXT_BYTES];
 	int64_t next_move_ms;

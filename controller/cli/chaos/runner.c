@@ -13,6 +13,7 @@
 #include "controller/cli/chaos/testbed.h"
 #include "controller/cli/chaos/workload.h"
 #include "controller/cli/client/client_conf.h"
+#include "controller/cli/client/rdkafka_client.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -206,7 +207,10 @@ static void run_fault(struct chaos_run *run, const struct schedule_step *step, i
 	enum fault_result result = has_target ? inject_fault(run, &f) : FAULT_SKIPPED;
 	int64_t undone_ms;
 
-	event.outcome = result == FAULT_DONE ? HISTORY_OK : HISTORY_FAILED;
+	event.outcome = result == FAULT_DONE      ? HISTORY_OK
+			: result == FAULT_SKIPPED ? HISTORY_FAILED
+						  : HISTORY_UNKNOWN;
+	run->n_injected += result != FAULT_SKIPPED;
 	event.text = str_of(result == FAULT_DONE ? describe_target(run, &f) : f.detail.at);
 	run_record(run, event);
 	if (result == FAULT_SKIPPED) {
@@ -313,7 +317,7 @@ static int connect_cluster(struct chaos_run *run)
 	struct text why;
 	int code;
 
-	if (!run->address && (code = start_testbed(run)))
+	if ((code = run->address ? rdkafka_check_cluster(run->cli, NULL) : start_testbed(run)))
 		return code;
 	text_init(&why, reason, sizeof(reason));
 	*probe = (struct probe){ .cli = run->cli,
@@ -359,6 +363,7 @@ static int start_workload(struct chaos_run *run)
 	       (probe->topics[probe->n_topics] =
 			workload_get_topic(run->workload, probe->n_topics)))
 		probe->n_topics++;
+	run_record_info(run, "start-up", text_of_duration(run->cli, cli_now_ms() - run->began_ms));
 	run_print(run, "the workload runs at %d records/s on the topics %s-*", plan->rate,
 		  conf.prefix);
 	return CLI_OK;
@@ -366,16 +371,27 @@ static int start_workload(struct chaos_run *run)
 
 /* ---- the end --------------------------------------------------------------------------------- */
 
+/* A run that has not done what its plan asks must not pass.  Ctrl-C is the usual end of one that
+ * only watches. */
+static void record_shortfall(struct chaos_run *run)
+{
+	const char *cause = run_get_interruption();
+
+	if (cause)
+		run_record_info(run, "interrupted", cause);
+	if (cause && (run->plan->n_faults || strcmp(cause, "SIGINT") != 0))
+		run_record_info(run, "incomplete", "the run was interrupted");
+	else if (run->plan->n_faults && !run->n_injected && !run->has_problem)
+		run_record_info(run, "incomplete",
+				run->n_faults ? "all faults were skipped"
+					      : "the run ended before its first fault; run longer");
+}
+
 static void finish_workload(struct chaos_run *run)
 {
-	const char *interruption = run_get_interruption();
 	bool had_problem = run->has_problem;
 
-	if (interruption) {
-		run_record_info(run, "interrupted", interruption);
-		run_print(run, "interrupted by %s; finishing the run (Ctrl-C again abandons it)",
-			  interruption);
-	}
+	record_shortfall(run);
 	if (!workload_is_running(run->workload))
 		run_record_problem(run, "the workload ended before the run");
 	if (run->plan->reassigns)
@@ -439,6 +455,8 @@ int runner_execute(struct chaos_run *run)
 					  get_path(run, "report.html"));
 		keeps_data |= code != CLI_OK;
 		fflush(stdout);
+	} else if (code == CLI_FAILED) {
+		code = CLI_PARTLY; /* 1 is kept for anomalies */
 	}
 	workload_free(run->workload, run->keeps_data || run->bed);
 	testbed_stop(run->bed, keeps_data);

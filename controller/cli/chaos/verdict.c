@@ -28,7 +28,9 @@ static const char *summarize(struct cli *cli, const struct check_result *r)
 	const char *list = "";
 
 	if (r->status == CHECK_INCONCLUSIVE)
-		return r->incomplete;
+		return arena_printf(&cli->mem, "no anomaly%s was found, but %s",
+				    r->n_anomalies ? " beyond the allowed ones" : "", r->incomplete)
+			.at;
 	if (r->status == CHECK_PASSED)
 		return arena_printf(&cli->mem,
 				    "no anomaly%s in %" PRId64
@@ -56,9 +58,12 @@ static void print_counts(struct cli *cli, const struct check_result *r)
 	for (size_t i = 0; i < r->n_infos; i++)
 		printf("%-18s %s\n", text_of_user_str(cli, r->infos[i].name),
 		       text_of_user_str(cli, r->infos[i].text));
-	printf("%-18s %" PRId64 " of %" PRId64 " records; %" PRId64 " refused or aborted, %" PRId64
+	printf("%-18s %" PRId64 " of %" PRId64 " records; %" PRId64 " refused, %" PRId64
 	       " unknown\n",
 	       "acknowledged", r->n_acknowledged, r->n_sent, r->n_failed, r->n_unknown);
+	if (r->n_rolled_back)
+		printf("%-18s %" PRId64 " records, of transactions that the clients aborted\n",
+		       "rolled back", r->n_rolled_back);
 	printf("%-18s %" PRId64 "\n", "lost", r->counts[ANOMALY_LOST]);
 	printf("%-18s %" PRId64 "\n", "duplicated", r->counts[ANOMALY_DUPLICATED]);
 	printf("%-18s %" PRId64 "\n", "reordered", r->counts[ANOMALY_REORDERED]);
@@ -67,8 +72,11 @@ static void print_counts(struct cli *cli, const struct check_result *r)
 	if (r->n_compared)
 		printf("%-18s equal in %" PRId64 " of %" PRId64 " partitions\n", "replicas",
 		       r->n_compared - r->counts[ANOMALY_REPLICAS_DIFFER], r->n_compared);
-	if (r->n_not_compared || !r->n_compared)
-		printf("%-18s %snot compared\n", "replicas", r->n_compared ? "others " : "");
+	if (r->n_not_compared)
+		printf("%-18s not compared in %" PRId64 " partitions; %s\n", "replicas",
+		       r->n_not_compared, text_of_user_str(cli, r->why_not_compared));
+	else if (!r->n_compared)
+		printf("%-18s not compared\n", "replicas");
 	printf("%-18s %s\n", "longest outage", text_of_duration(cli, r->outage_us / 1000));
 	for (size_t i = 0; i < size_min(r->n_others, OUTAGES_SHOWN_MAX); i++)
 		printf("%-18s %s, after %s; no fault had been injected\n", "outage",
@@ -199,6 +207,7 @@ static void print_json(struct cli *cli, const struct check_result *r, const char
 	json_i64(&j, "sent", r->n_sent);
 	json_i64(&j, "acknowledged", r->n_acknowledged);
 	json_i64(&j, "failed", r->n_failed);
+	json_i64(&j, "rolled_back", r->n_rolled_back);
 	json_i64(&j, "unknown", r->n_unknown);
 	json_i64(&j, "read", r->n_read);
 	json_i64(&j, "lost", r->counts[ANOMALY_LOST]);
@@ -247,7 +256,7 @@ static int write_report(struct cli *cli, const struct check_result *r, const cha
 	}
 	const char *cause = strerror(errno);
 
-	return cli_fail(cli, CLI_FAILED, "cannot write the report %s: %s", text_of_user(cli, path),
+	return cli_fail(cli, CLI_USAGE, "cannot write the report %s: %s", text_of_user(cli, path),
 			cause);
 }
 

@@ -4,8 +4,9 @@
 
 /* The shape of -o json, for the rows of the commands that print a verdict. */
 #define VERDICT_JSON                                                                               \
-	"ChaosVerdict{result:str reason:str? sent:int acknowledged:int failed:int unknown:int "    \
-	"read:int lost:int duplicated:int reordered:int torn_transactions:int "                    \
+	"ChaosVerdict{result:str reason:str? sent:int acknowledged:int failed:int "                \
+	"rolled_back:int unknown:int read:int lost:int duplicated:int reordered:int "              \
+	"torn_transactions:int "                                                                   \
 	"transactions_committed:int transactions_aborted:int replicas_compared:int "               \
 	"duration_ms:int longest_outage_ms:num info:<str> "                                        \
 	"anomalies:[{type:str count:int allowed:bool examples:[str]}] "                            \

@@ -62,6 +62,10 @@ static bool shorten_timeouts(struct cli *cli, rd_kafka_conf_t *conf)
 	for (size_t i = 0; i < ARRAY_LEN(properties); i++)
 		if (!rdkafka_set_property(cli, conf, properties[i][0], properties[i][1]))
 			return false;
+	/* All clients compute their SCRAM proofs at once, and a timeout would make them start over. */
+	if (cli->authn &&
+	    !rdkafka_set_property(cli, conf, "socket.connection.setup.timeout.ms", "20000"))
+		return false;
 	/* Older versions have no such property, and do not back off exponentially. */
 	(void)rd_kafka_conf_set(conf, "retry.backoff.max.ms", "100", NULL, 0);
 	return true;
@@ -86,6 +90,8 @@ static int fail_creation(struct cli *cli, const char *name, rd_kafka_resp_err_t 
 				"topic %s exists, and a chaos run uses only topics that it "
 				"creates: delete that topic, or use another prefix",
 				name);
+	if (e == RD_KAFKA_RESP_ERR_INVALID_CONFIG || e == RD_KAFKA_RESP_ERR_INVALID_REPLICATION_FACTOR)
+		return cli_fail(cli, CLI_USAGE, "the cluster refuses the plan's topics: %s", message);
 	if (e > 0)
 		return cli_fail_code(cli, e, str_of(message), "create topic %s", name);
 	return rdkafka_fail(cli, e, "create topic %s: %s", name, message);

@@ -642,7 +642,7 @@ TEST(an_example_names_the_record_and_its_line)
 		 (int)send->value, (int)send->offset, w.n);
 	EXPECT_EQ(r->counts[ANOMALY_LOST], 1);
 	EXPECT_Z(r->anomalies[0].examples[0], wanted);
-	EXPECT_EQ(r->n_acknowledged + r->n_failed + r->n_unknown, w.value);
+	EXPECT_EQ(r->n_acknowledged + r->n_failed + r->n_rolled_back + r->n_unknown, w.value);
 	free_checker();
 }
 
@@ -702,5 +702,20 @@ TEST(a_pause_of_the_producer_is_no_outage_but_a_slow_commit_is)
 	EXPECT_EQ(check_history(false)->outage_us, 999);
 	ADD(TXN, .txn = 1)->at_us += 2000000;
 	EXPECT_EQ(check_history(false)->outage_us, 2000999);
+	free_checker();
+}
+
+TEST(the_start_up_is_no_outage_and_overlapping_outages_do_not_add_up)
+{
+	memset(&w, 0, sizeof w);
+	ADD(SEND, .value = 1, .began_us = 1)->at_us = 3000000;
+	ADD(SEND, .value = 2, .partition = 1, .began_us = 2000000)->at_us = 4500000;
+	const struct check_result *r = check_history(false);
+
+	ASSERT(r->n_others == 1);
+	EXPECT_EQ(r->others[0].end_us - r->others[0].at_us, r->outage_us);
+	ADD(INFO, .name = STR("start-up"))->at_us = 4000000;
+	r = check_history(false);
+	EXPECT(r->n_others == 0 && r->outage_us == 500000);
 	free_checker();
 }

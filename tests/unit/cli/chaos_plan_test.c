@@ -24,7 +24,7 @@ static bool parse(const char *text)
 
 TEST(every_key_reaches_the_plan)
 {
-	if (!parse("description=mine\nduration=2m\nrounds=4\nbrokers=5\ncontrollers=1\nrate=70\n"
+	if (!parse("description=mine\nduration=120\nrounds=4\nbrokers=5\ncontrollers=1\nrate=70\n"
 		   "workloads=groups,reassignment\nacks=1\npartitions=7\nreplication.factor=2\n"
 		   "topic.min.insync.replicas=2\nnode.num.io.threads=3\ntargets=leader\n"
 		   "faults=pause@controller,cut\nfault.duration=1s..2s\nquiet.duration=5ms\n"
@@ -85,7 +85,9 @@ TEST(errors_name_the_line_and_the_cause)
 		{ "rate=1", "from 10 to" },
 		{ "rate=10\nrate=20", "line 2: rate: is set twice" },
 		{ "topic.a=1\ntopic.A=2", "is set twice" },
-		{ "duration=60", "write 500ms" },
+		{ "duration=1 minute", "write 500ms" },
+		{ "duration=", "write 500ms" },
+		{ "node.nosuch=1", "no such option" },
 		{ "duration=0s", "longer than 0" },
 		{ "duration=99999999999999w", "at most a day" },
 		{ "fault.duration=3s..1s", "shorter time first" },
