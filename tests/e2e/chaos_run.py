@@ -124,8 +124,8 @@ def a_short_run_passes_and_touches_no_other_cluster():
 def the_lossy_plans_show_their_loss():
     """On a busy machine a fault can miss its moment, so there are several attempts."""
     def loses_records(name):
-        plan = weir("chaos", "plans", name).stdout + SMALL + "rounds=1\nrate=100\nrecovery.timeout=5m\nduration=1h\n"
-        with Run(plan) as run:
+        plan = weir("chaos", "plans", name).stdout.replace("rounds=3", "rounds=1")
+        with Run(plan + SMALL + "rate=100\nrecovery.timeout=5m\nduration=1h\n") as run:
             return run.finish(0, "allowed", "passed")["lost"] > 0
     for name in ("acks-1", "unclean"):
         expect(any(loses_records(name) for _ in range(8)), f"{name} lost nothing")
@@ -186,7 +186,7 @@ def hooks_inject_faults_into_a_secure_cluster():
         c.weir("topics", "create", "orders")
         hooks = (f"hook.kill.inject=env | grep ^WEIR_CHAOS_ >variables; {WEIR} local kill $WEIR_CHAOS_NODE --dir {c.dir}\n"
                  f"hook.kill.undo={WEIR} local restart $WEIR_CHAOS_NODE --dir {c.dir} --timeout 300\n")
-        plan = QUICK + hooks + "faults=kill@leader\nrounds=1\nduration=1h\nfault.duration=300ms\nhook.timeout=5m\n"
+        plan = PLAIN + hooks + "faults=kill@leader\nrounds=1\nduration=1h\nfault.duration=300ms\nhook.timeout=5m\n"
         with Run(plan, "-b", c.bootstrap, "--yes") as run:
             try:
                 verdict = run.finish(0, "passed")
