@@ -15,8 +15,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 	text_init(&why, reason, sizeof(reason));
 	if (chaos_plan_parse(&mem, (struct str){ (const char *)bytes, n }, &plan, &why)) {
 		for (int32_t i = 0; i < 8 && schedule_get_step(&plan, n, i, &step); i++) {
-			ASSERT(step.fault->type || (step.fault->hook->inject && step.fault->hook->undo));
-			ASSERT(step.target != TARGET_UNSET && step.quiet_ms >= 0 && step.fault_ms >= 0);
+			ASSERT(step.fault->type ||
+			       (step.fault->hook->inject && step.fault->hook->undo));
+			ASSERT(step.target != TARGET_UNSET && step.quiet_ms >= 0 &&
+			       step.fault_ms >= 0);
 		}
 		for (const char **option = plan.node_options; *option; option++)
 			ASSERT(strchr(*option, '=') && !strchr(*option, '\n'));

@@ -1,4 +1,4 @@
-/* workload_record_fuzz.c - arbitrary bytes as a key, a line end and a record of the chaos workload. */
+/* workload_record_fuzz.c - arbitrary bytes as a key, a line end and a record of the workload. */
 #include "common/base/text.h"
 #include "controller/cli/chaos/workload_record.h"
 
@@ -15,7 +15,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 	if (workload_record_parse(key, rest, 1, &record))
 		ASSERT(str_eq(rest, workload_record_format(&record, 1, formatted)));
 	record.key = 0;
-	ASSERT(workload_record_parse(str_of(NULL), workload_record_format(&record, 1, formatted), 1, &again));
+	ASSERT(workload_record_parse(str_of(NULL), workload_record_format(&record, 1, formatted), 1,
+				     &again));
 	ASSERT(again.value == record.value && again.topic == record.topic);
 	return 0;
 }

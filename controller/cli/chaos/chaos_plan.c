@@ -283,7 +283,7 @@ static bool add_pair(struct parser *p, const char **pairs, struct str name)
 	return true;
 }
 
-/* With these a plan could point the nodes, and so the faults, at another cluster's files or ports. */
+/* These could point the nodes, and so the faults, at another cluster's files or ports. */
 static bool add_node_option(struct parser *p, struct str name)
 {
 	static const char *const reserved[] = { "node.id",

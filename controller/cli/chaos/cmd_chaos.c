@@ -60,7 +60,7 @@ static int cmd_chaos_plans(struct cli *cli)
 						     { "DESCRIPTION", "description", OUT_LEFT },
 						     { "TEXT", "text", OUT_WIDE } };
 	const char *wanted = cli->n_args ? find_builtin_plan(cli->args[0]) : NULL;
-	struct chaos_plan plan;
+	struct chaos_plan plan = { 0 };
 	struct out o;
 	int code;
 
@@ -229,7 +229,7 @@ static bool apply_flags(struct chaos_run *run, struct chaos_plan *plan)
 
 static int cmd_chaos_run(struct cli *cli)
 {
-	struct chaos_plan plan;
+	struct chaos_plan plan = { 0 };
 	struct chaos_run run = { .cli = cli, .plan = &plan, .plan_name = cli_flag(cli, "plan") };
 	int code = choose_cluster(cli, &run.address);
 

@@ -8,8 +8,8 @@
 #include "controller/cli/offline/compare.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
+#define LOG_LINE_BYTES 8192
 #define SNAPSHOT_MS 5000
 #define COMPARE_RETRIES 10
 #define COMPARE_RETRY_MS 300
@@ -36,10 +36,9 @@ void inspection_restart_crashed_nodes(struct chaos_run *run)
 static void scan_log(struct chaos_run *run, const struct local_node *node)
 {
 	FILE *log = fopen(node->log, "re");
-	char *line = NULL;
-	size_t cap = 0;
+	char line[LOG_LINE_BYTES];
 
-	while (log && getline(&line, &cap, log) > 0) {
+	while (log && fgets(line, sizeof(line), log)) {
 		if (!strstr(line, "ASSERT failed: ") && !strstr(line, "ERROR: AddressSanitizer") &&
 		    !strstr(line, ": runtime error: "))
 			continue;
@@ -47,7 +46,6 @@ static void scan_log(struct chaos_run *run, const struct local_node *node)
 				   (int)strcspn(line, "\n"), line);
 		break;
 	}
-	free(line);
 	if (log)
 		fclose(log);
 }

@@ -2,7 +2,7 @@
 #pragma once
 #include "controller/cli/chaos/run_state.h"
 
-/* Records a problem for each node that is down, and starts it.  Call it while no fault is active. */
+/* Records a problem for each node that is down, and starts it.  No fault may be active. */
 void inspection_restart_crashed_nodes(struct chaos_run *);
 /* Records a problem for each node that has logged a failed assertion or a sanitizer's report. */
 void inspection_scan_logs(struct chaos_run *);

@@ -127,9 +127,9 @@ static bool is_leader_replaced(const struct fault *f, const struct probe_partiti
 
 /* Returns the last state that was seen.  Safe settings may keep the awaited one from ever coming,
  * so a timeout is no failure. */
-static struct probe_partition
-await_partition(struct fault *f,
-		bool (*is_reached)(const struct fault *, const struct probe_partition *))
+static struct probe_partition await_partition(struct fault *f,
+					      bool (*is_reached)(const struct fault *,
+								 const struct probe_partition *))
 {
 	struct chaos_run *run = get_injection(f)->run;
 	int64_t deadline_ms = cli_now_ms() + ELECTION_WAIT_MS;

@@ -327,12 +327,11 @@ static void put_run(FILE *out, const struct check_result *r)
 	}
 	fprintf(out,
 		"<tr><th>records<td>%" PRId64 " sent, %" PRId64 " refused, %" PRId64
-		" rolled back, %" PRId64
-		" with an unknown outcome; %" PRId64 " reads\n"
+		" rolled back, %" PRId64 " with an unknown outcome; %" PRId64 " reads\n"
 		"<tr><th>transactions<td>%" PRId64 " committed, %" PRId64 " aborted\n"
 		"<tr><th>replicas<td>compared for %" PRId64 " partitions\n</table></section>\n",
-		r->n_sent, r->n_failed, r->n_rolled_back, r->n_unknown, r->n_read, r->n_committed, r->n_aborted,
-		r->n_compared);
+		r->n_sent, r->n_failed, r->n_rolled_back, r->n_unknown, r->n_read, r->n_committed,
+		r->n_aborted, r->n_compared);
 }
 
 void report_write_page(FILE *out, const struct check_result *r, const char *title,

@@ -28,8 +28,9 @@ static void on_signal(int number, siginfo_t *info, void *context)
 {
 	static const char first[] = "\ninterrupted: undoing any active fault, then checking the "
 				    "records; Ctrl-C again abandons the run\n";
-	static const char second[] = "\nabandoned: a hook's undo command still runs to its end, and "
-				     "the topics on an existing cluster stay\n";
+	static const char second[] =
+		"\nabandoned: a hook's undo command still runs to its end, and "
+		"the topics on an existing cluster stay\n";
 	static _Atomic int64_t first_ms;
 	bool is_typed = info->si_code == SI_KERNEL;
 	int saved_errno = errno;
@@ -39,7 +40,8 @@ static void on_signal(int number, siginfo_t *info, void *context)
 		interruption = number;
 		first_ms = cli_now_ms();
 		(void)!write(STDERR_FILENO, first, sizeof(first) - 1);
-	} else if (number == SIGINT && (is_typed || cli_now_ms() - first_ms > SECOND_INTERRUPT_MS)) {
+	} else if (number == SIGINT &&
+		   (is_typed || cli_now_ms() - first_ms > SECOND_INTERRUPT_MS)) {
 		(void)!write(STDERR_FILENO, second, sizeof(second) - 1);
 		signal(SIGINT, SIG_DFL);
 		raise(SIGINT);
@@ -49,7 +51,8 @@ static void on_signal(int number, siginfo_t *info, void *context)
 
 void run_catch_interruptions(void)
 {
-	struct sigaction action = { .sa_sigaction = on_signal, .sa_flags = SA_RESTART | SA_SIGINFO };
+	struct sigaction action = { .sa_sigaction = on_signal,
+				    .sa_flags = SA_RESTART | SA_SIGINFO };
 	struct sigaction hangup;
 
 	sigfillset(&action.sa_mask);

@@ -20,7 +20,7 @@
 #define PREFIX_MAX 200
 #define ADMIN_MS 30000
 #define CLEANUP_MS 15000 /* longer than the session of a member that could not leave */
-#define START_MS 90000 /* the child gives up earlier, and knows the cause */
+#define START_MS 90000   /* the child gives up earlier, and knows the cause */
 #define FINISH_SPARE_MS 15000
 
 struct workload {
@@ -62,7 +62,7 @@ static bool shorten_timeouts(struct cli *cli, rd_kafka_conf_t *conf)
 	for (size_t i = 0; i < ARRAY_LEN(properties); i++)
 		if (!rdkafka_set_property(cli, conf, properties[i][0], properties[i][1]))
 			return false;
-	/* All clients compute their SCRAM proofs at once, and a timeout would make them start over. */
+	/* All clients compute their SCRAM proofs at once; a timeout would make them start over. */
 	if (cli->authn &&
 	    !rdkafka_set_property(cli, conf, "socket.connection.setup.timeout.ms", "20000"))
 		return false;
@@ -90,8 +90,10 @@ static int fail_creation(struct cli *cli, const char *name, rd_kafka_resp_err_t 
 				"topic %s exists, and a chaos run uses only topics that it "
 				"creates: delete that topic, or use another prefix",
 				name);
-	if (e == RD_KAFKA_RESP_ERR_INVALID_CONFIG || e == RD_KAFKA_RESP_ERR_INVALID_REPLICATION_FACTOR)
-		return cli_fail(cli, CLI_USAGE, "the cluster refuses the plan's topics: %s", message);
+	if (e == RD_KAFKA_RESP_ERR_INVALID_CONFIG ||
+	    e == RD_KAFKA_RESP_ERR_INVALID_REPLICATION_FACTOR)
+		return cli_fail(cli, CLI_USAGE, "the cluster refuses the plan's topics: %s",
+				message);
 	if (e > 0)
 		return cli_fail_code(cli, e, str_of(message), "create topic %s", name);
 	return rdkafka_fail(cli, e, "create topic %s: %s", name, message);

@@ -34,5 +34,5 @@ const char *workload_get_topic(const struct workload *, int i);
 bool workload_is_compacted(const struct workload *, int i);
 /* Stops the producers, reads all partitions from their start, and waits for the child to end. */
 must_check int workload_finish(struct workload *, int64_t timeout_ms);
-/* Kills the child if it still runs, and deletes the topics and groups unless they are to be kept. */
+/* Kills the child if it still runs, and deletes the topics and groups unless they are kept. */
 void workload_free(struct workload *, bool keeps_topics);

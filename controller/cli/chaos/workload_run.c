@@ -1,4 +1,4 @@
-/* workload_run.c - the workload's process: it starts the tasks, stops them, and reads the topics. */
+/* workload_run.c - the workload's process: it starts and stops the tasks, and reads the topics. */
 #include "controller/cli/chaos/workload_tasks.h"
 
 #include <errno.h>
@@ -30,7 +30,8 @@ static const struct role {
 	{ "txn-producer-2", WORKLOAD_TRANSACTIONS, WORKLOAD_TOPIC_TRANSACTIONS, 1,
 	  workload_play_txn_producer },
 	/* The copier also waits for its input, so its pauses alone would overstate an outage. */
-	{ "txn-producer-3", WORKLOAD_TRANSACTIONS, WORKLOAD_TOPIC_COPIES, 1, workload_play_txn_producer },
+	{ "txn-producer-3", WORKLOAD_TRANSACTIONS, WORKLOAD_TOPIC_COPIES, 1,
+	  workload_play_txn_producer },
 	{ "copier", WORKLOAD_TRANSACTIONS, WORKLOAD_TOPIC_COPIES, 2, workload_play_copier },
 	{ "txn-consumer", WORKLOAD_TRANSACTIONS, WORKLOAD_TOPIC_COPIES, 0, workload_play_consumer },
 	{ "group-producer", WORKLOAD_GROUPS, WORKLOAD_TOPIC_GROUP, 2, workload_play_producer },
@@ -141,7 +142,8 @@ static void find_leaders(struct workload_client *client)
 
 	client->kafka_topic = rd_kafka_topic_new(client->kafka, client->topic->name, NULL);
 	ASSERT(client->kafka_topic);
-	if (!rd_kafka_metadata(client->kafka, 0, client->kafka_topic, &metadata, WORKLOAD_REQUEST_MS))
+	if (!rd_kafka_metadata(client->kafka, 0, client->kafka_topic, &metadata,
+			       WORKLOAD_REQUEST_MS))
 		rd_kafka_metadata_destroy(metadata);
 }
 

@@ -28,7 +28,8 @@ TEST(every_key_reaches_the_plan)
 		   "workloads=groups,reassignment\nacks=1\npartitions=7\nreplication.factor=2\n"
 		   "topic.min.insync.replicas=2\nnode.num.io.threads=3\ntargets=leader\n"
 		   "faults=pause@controller,cut\nfault.duration=1s..2s\nquiet.duration=5ms\n"
-		   "recovery.timeout=9s\nhook.timeout=8s\nhook.cut.inject=a=1 b\nhook.cut.undo=c\n"))
+		   "recovery.timeout=9s\nhook.timeout=8s\nhook.cut.inject=a=1 "
+		   "b\nhook.cut.undo=c\n"))
 		return;
 	EXPECT_Z(plan.description, "mine");
 	EXPECT(plan.duration_ms == 120000 && plan.rounds == 4 && plan.rate == 70 && plan.acks == 1);
@@ -59,7 +60,8 @@ TEST(encodings_case_and_separators_do_not_matter)
 	static const char text[] = "Duration : 5S\r\nFAULTS = Kill@Leader; pause\r\n";
 	char utf16[2 * sizeof(text)] = "\xff\xfe";
 	struct str files[] = { STR(text),
-			       STR("\xef\xbb\xbf" "duration=5s\rfaults=kill@leader pause,"),
+			       STR("\xef\xbb\xbf"
+				   "duration=5s\rfaults=kill@leader pause,"),
 			       { utf16, sizeof(utf16) } };
 
 	for (size_t i = 0; text[i]; i++)
@@ -131,7 +133,8 @@ TEST(every_fault_is_in_a_builtin_plan)
 	for (int i = 0; (type = chaos_get_fault_type(i)); i++) {
 		bool is_used = false;
 
-		for (const struct builtin_plan *one = builtin_plans; one->name && parse(one->text); one++)
+		for (const struct builtin_plan *one = builtin_plans; one->name && parse(one->text);
+		     one++)
 			for (int f = 0; f < plan.n_faults; f++)
 				is_used |= plan.faults[f].type == type;
 		if (!is_used)
@@ -161,7 +164,8 @@ TEST(each_round_has_every_fault_once)
 	for (uint64_t seed = 0; seed < 100; seed++) {
 		unsigned seen = 0;
 
-		for (int32_t i = 0; i < 20 && EXPECT(schedule_get_step(&plan, seed, i, &step)); i++) {
+		for (int32_t i = 0; i < 20 && EXPECT(schedule_get_step(&plan, seed, i, &step));
+		     i++) {
 			check_step(&step);
 			seen = (i % 4 ? seen : 0) | 1u << (step.fault - plan.faults);
 			EXPECT_EQ(__builtin_popcount(seen), i % 4 + 1);
@@ -188,6 +192,9 @@ TEST(the_seed_alone_decides_the_schedule)
 {
 	if (!parse("faults=kill,stop,pause\nrounds=2"))
 		return;
-	EXPECT(strcmp(describe_schedule(7), describe_schedule(8)) != 0);
-	EXPECT_Z(describe_schedule(7), "kill 2490, stop 1465, pause 1682, stop 2762, pause 1017, kill 2585, ");
+	const char *other = describe_schedule(8);
+
+	EXPECT(strcmp(describe_schedule(7), other) != 0);
+	EXPECT_Z(describe_schedule(7),
+		 "kill 2490, stop 1465, pause 1682, stop 2762, pause 1017, kill 2585, ");
 }

@@ -23,7 +23,8 @@ TEST(every_change_of_a_record_is_detected)
 		snprintf(digits, sizeof(digits), "%" PRId64, sent.key);
 		key = str_of(sent.key ? digits : NULL);
 		EXPECT(workload_record_parse(key, bytes, nonce, &read));
-		EXPECT(read.value == sent.value && read.key == sent.key && read.topic == sent.topic);
+		EXPECT(read.value == sent.value && read.key == sent.key &&
+		       read.topic == sent.topic);
 		EXPECT(!workload_record_parse(key, bytes, nonce + 1, &read));
 		EXPECT(!workload_record_parse(STR("7"), bytes, nonce, &read));
 		EXPECT(!workload_record_parse(STR("0"), bytes, nonce, &read));
@@ -35,7 +36,8 @@ TEST(every_change_of_a_record_is_detected)
 			at[bit / 8] = (char)(intact ^ (1 << bit % 8));
 			EXPECT(!workload_record_parse(key, bytes, nonce, &read));
 			at[bit / 8] = intact;
-			EXPECT(!workload_record_parse(key, (struct str){ at, bit / 8 }, nonce, &read));
+			EXPECT(!workload_record_parse(key, (struct str){ at, bit / 8 }, nonce,
+						      &read));
 		}
 	}
 }
