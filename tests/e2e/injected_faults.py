@@ -43,7 +43,7 @@ class Testbed(Cluster):
 
     def require_method(self, words):
         if words not in self.methods:
-            raise Skipped(f"this machine does not permit {words}: {self.methods}")
+            raise Skipped(f"this machine permits only these methods: {self.methods}")
 
     def call_driver(self, line):
         print(line, file=self.commands, flush=True)
