@@ -13,6 +13,7 @@
 #include "controller/cli/chaos/testbed.h"
 #include "controller/cli/chaos/workload.h"
 #include "controller/cli/client/client_conf.h"
+#include "controller/cli/client/rdkafka_client.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -23,6 +24,7 @@
 
 #define MOVE_INTERVAL_MS 700
 #define SKIP_PAUSE_MS 200
+#define TARGET_WAIT_MS 30000
 #define FINAL_READ_MS 120000 /* and 1 ms for every ten records */
 #define DEFAULT_REPLICATION_FACTOR 3
 
@@ -123,13 +125,28 @@ static const char *const *make_hook_variables(struct chaos_run *run, const struc
 	return memcpy(arena_must(mem, sizeof(variables)), variables, sizeof(variables));
 }
 
+/* A busy cluster may lack a leader or an active controller for a moment. */
+static bool await_target(struct chaos_run *run, struct active_fault *f)
+{
+	bool is_hidden = f->step->target == TARGET_CONTROLLER && !run->probe.has_quorum;
+	int64_t deadline_ms = cli_now_ms() + (is_hidden ? 0 : TARGET_WAIT_MS);
+
+	for (;;) {
+		text_init(&f->detail, f->detail_bytes, sizeof(f->detail_bytes));
+		if (probe_find_target(&run->probe, f->step->target, f->step->seed, &f->target,
+				      &f->detail))
+			return true;
+		if (cli_now_ms() >= deadline_ms || must_stop(run))
+			return false;
+		run_tick(run, deadline_ms - cli_now_ms());
+	}
+}
+
 static enum fault_result inject_fault(struct chaos_run *run, struct active_fault *f)
 {
 	const struct plan_fault *entry = f->step->fault;
 	struct fault *fault = &f->injection.fault;
 
-	if (!probe_find_target(&run->probe, f->step->target, f->step->seed, &f->target, &f->detail))
-		return FAULT_SKIPPED;
 	f->injection.run = run;
 	*fault = (struct fault){ .bed = run->bed,
 				 .local = run->bed ? testbed_get_local(run->bed) : NULL,
@@ -182,16 +199,18 @@ static void run_fault(struct chaos_run *run, const struct schedule_step *step, i
 {
 	struct active_fault f = { .step = step };
 	const char *name = run->phase = step->fault->name;
+	bool has_target = await_target(run, &f);
 	struct history_event event = { .kind = HISTORY_FAULT,
 				       .at_us = history_now_us(),
 				       .fault = run->n_faults++,
 				       .name = str_of(name) };
-	enum fault_result result;
+	enum fault_result result = has_target ? inject_fault(run, &f) : FAULT_SKIPPED;
 	int64_t undone_ms;
 
-	text_init(&f.detail, f.detail_bytes, sizeof(f.detail_bytes));
-	result = inject_fault(run, &f);
-	event.outcome = result == FAULT_DONE ? HISTORY_OK : HISTORY_FAILED;
+	event.outcome = result == FAULT_DONE      ? HISTORY_OK
+			: result == FAULT_SKIPPED ? HISTORY_FAILED
+						  : HISTORY_UNKNOWN;
+	run->n_injected += result != FAULT_SKIPPED;
 	event.text = str_of(result == FAULT_DONE ? describe_target(run, &f) : f.detail.at);
 	run_record(run, event);
 	if (result == FAULT_SKIPPED) {
@@ -298,7 +317,7 @@ static int connect_cluster(struct chaos_run *run)
 	struct text why;
 	int code;
 
-	if (!run->address && (code = start_testbed(run)))
+	if ((code = run->address ? rdkafka_check_cluster(run->cli, NULL) : start_testbed(run)))
 		return code;
 	text_init(&why, reason, sizeof(reason));
 	*probe = (struct probe){ .cli = run->cli,
@@ -344,6 +363,7 @@ static int start_workload(struct chaos_run *run)
 	       (probe->topics[probe->n_topics] =
 			workload_get_topic(run->workload, probe->n_topics)))
 		probe->n_topics++;
+	run_record_info(run, "start-up", text_of_duration(run->cli, cli_now_ms() - run->began_ms));
 	run_print(run, "the workload runs at %d records/s on the topics %s-*", plan->rate,
 		  conf.prefix);
 	return CLI_OK;
@@ -351,16 +371,27 @@ static int start_workload(struct chaos_run *run)
 
 /* ---- the end --------------------------------------------------------------------------------- */
 
+/* A run that has not done what its plan asks must not pass.  Ctrl-C is the usual end of one that
+ * only watches. */
+static void record_shortfall(struct chaos_run *run)
+{
+	const char *cause = run_get_interruption();
+
+	if (cause)
+		run_record_info(run, "interrupted", cause);
+	if (cause && (run->plan->n_faults || strcmp(cause, "SIGINT") != 0))
+		run_record_info(run, "incomplete", "the run was interrupted");
+	else if (run->plan->n_faults && !run->n_injected && !run->has_problem)
+		run_record_info(run, "incomplete",
+				run->n_faults ? "all faults were skipped"
+					      : "the run ended before its first fault; run longer");
+}
+
 static void finish_workload(struct chaos_run *run)
 {
-	const char *interruption = run_get_interruption();
 	bool had_problem = run->has_problem;
 
-	if (interruption) {
-		run_record_info(run, "interrupted", interruption);
-		run_print(run, "interrupted by %s; finishing the run (Ctrl-C again abandons it)",
-			  interruption);
-	}
+	record_shortfall(run);
 	if (!workload_is_running(run->workload))
 		run_record_problem(run, "the workload ended before the run");
 	if (run->plan->reassigns)
@@ -424,6 +455,8 @@ int runner_execute(struct chaos_run *run)
 					  get_path(run, "report.html"));
 		keeps_data |= code != CLI_OK;
 		fflush(stdout);
+	} else if (code == CLI_FAILED) {
+		code = CLI_PARTLY; /* 1 is kept for anomalies */
 	}
 	workload_free(run->workload, run->keeps_data || run->bed);
 	testbed_stop(run->bed, keeps_data);
