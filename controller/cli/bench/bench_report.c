@@ -198,7 +198,7 @@ static void print_notes(const struct bench_cluster *c, const struct bench_option
 		       (long long)r->unsent);
 	if (r->throttled)
 		printf("A quota throttled %lld responses.\n", (long long)r->throttled);
-	if (is_client_limited(r))
+	if (is_client_limited(r) && !is_too_short(r))
 		puts("The client was the limit: it was hardly ever idle, so the cluster may be "
 		     "faster.\n"
 		     "Run it on a machine with a free core, or run several at once.");

@@ -227,7 +227,7 @@ void consume_range_pause(struct consume *c, const struct consume_partition *p)
 
 /* ---- open transactions ----------------------------------------------------------------------- */
 
-/* Leaves out the partitions whose last fetch has shown that the range reached the high watermark. */
+/* Leaves out the partitions whose range reached the high watermark of their last fetch. */
 static rd_kafka_topic_partition_list_t *list_doubtful_ends(const struct consume *c)
 {
 	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(0);
