@@ -286,7 +286,6 @@ void group_add(struct cli *cli, struct group_look *g, const struct group_partiti
 	g->v[g->n++] = *p;
 }
 
-/* Below the log's start nothing is left to be read. */
 bool group_is_denied(const struct group_look *g, enum acl_op op)
 {
 	return g->said->authorized_operations > 0 && !(g->said->authorized_operations >> op & 1);
@@ -303,6 +302,7 @@ int group_fail(struct cli *cli, const struct group_look *g, int error, const cha
 	return code;
 }
 
+/* Below the log's start nothing is left to be read. */
 int64_t group_lag(const struct group_partition *p)
 {
 	if (p->end < 0 || p->committed < 0)
