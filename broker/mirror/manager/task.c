@@ -92,7 +92,7 @@ const char *task_note(struct mirror_task *t, enum mirror_note_kind kind, struct 
 	(void)vsnprintf(text, sizeof(text), fmt, args);
 	va_end(args);
 	mirror_notes_put(&t->notes, kind, subject, text, env_mono_ms(t->manager->env));
-	return memcpy(arena_must(&t->arena, strlen(text) + 1), text, strlen(text));
+	return arena_printf(&t->arena, "%s", text).at;
 }
 
 /* ---- requests -------------------------------------------------------------------------------- */
