@@ -1,9 +1,10 @@
 /* cmd_mirror.c - the table of `weir mirror`. */
 #include "controller/cli/mirror/cmd_mirror.h"
 
+#include "controller/cli/client/visibility.h"
 #include "controller/cli/commands.h"
-#include "controller/cli/mirror/cmd_mirror_verify.h"
 #include "controller/cli/mirror/mirror_state.h"
+#include "controller/cli/mirror/source_cluster.h"
 
 #define FLAGS_SETTINGS                                                                             \
 	{ "exclude-topics", 0, "REGEX", "do not copy the topics that match this" },                \
@@ -57,9 +58,8 @@ const struct cmd mirror_commands[] = {
 	  .run = cmd_mirror_describe,
 	  .flags = { { "partitions", 0, NULL, "show a row for each partition" } } },
 	{ "mirror create", "NAME", 1, 1, "start copying topics from another cluster",
-	  "The source is Apache Kafka 2.8 or later, or Weir. The copies keep their offsets, and "
-	  "are\n"
-	  "read-only until they are promoted. The command checks the source first, and shows the\n"
+	  "The source is Apache Kafka 2.8 or later, or Weir. The copies keep their offsets, and\n"
+	  "are read-only until they are promoted. The command checks the source, and shows the\n"
 	  "topics and groups that match. A pattern is a regular expression for the whole name.",
 	  "weir mirror create old --from kafka1:9092 --topics 'orders|payments' --dry-run\n"
 	  "weir mirror create old --from kafka1:9093 --source-config old.properties --topics '.*'",
@@ -98,7 +98,20 @@ const struct cmd mirror_commands[] = {
 		       "keep a copy that may have missed tombstones, instead of copying it again" },
 		     FLAG_DRY_RUN,
 		     FLAG_YES } },
-	MIRROR_VERIFY_COMMAND,
+	{ "mirror verify", "NAME [TOPIC...]", 1, CLI_ARGS_MAX,
+	  "compare a mirror's topics with the source",
+	  "Reads the offsets that both sides have, checks the checksums, and names the first\n"
+	  "difference of each partition. In compacted topics the records that both sides have\n"
+	  "must be equal, and so must the latest value of each key. After a switch only the\n"
+	  "copied offsets are compared; before it, also the partition counts and configs.\n"
+	  "Exits with 1 if something differs, and with 3, 4 or 5 if something could not be read.",
+	  "weir mirror verify east\n"
+	  "weir mirror verify east orders --source-config east.properties --rate 50MB/s",
+	  .json = "MirrorVerificationList[topic:str partition:int? result:str start:int? "
+		  "end:int? records:int? bytes:int? lag:int? first_difference:int? note:str?]",
+	  .complete = COMPLETE_MIRRORS, .sight = VISIBILITY_ALL, .run = cmd_mirror_verify,
+	  .flags = { SOURCE_CLUSTER_FLAGS,
+		     { "rate", 0, "RATE", "read at most this from the source, e.g. 50MB/s" } } },
 	{ "mirror promote", "NAME [TOPIC...]", 1, CLI_ARGS_MAX,
 	  "make copies writable once the source is quiet and fully copied",
 	  "Stop the clients at the source first; --dry-run names those that are still active. The\n"

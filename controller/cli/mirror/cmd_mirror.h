@@ -9,6 +9,7 @@ int cmd_mirror_alter(struct cli *);
 int cmd_mirror_pause(struct cli *);
 int cmd_mirror_resume(struct cli *);
 int cmd_mirror_delete(struct cli *);
+int cmd_mirror_verify(struct cli *);
 int cmd_mirror_promote(struct cli *);
 int cmd_mirror_failover(struct cli *);
 int cmd_mirror_reverse(struct cli *);

@@ -308,9 +308,8 @@ static void warn_of_omissions(struct reversal *r)
 	for (int i = 0; i < r->plan.n_topics; i++)
 		if (r->plan.topics[i].step == REVERSE_SKIP)
 			fprintf(stderr,
-				"warning: %s is skipped: the source no longer has the topic that "
-				"was "
-				"copied\n",
+				"warning: %s is skipped: the source no longer has the topic "
+"that was copied\n",
 				r->plan.topics[i].here->name);
 	mirror_preview_make(&preview, r->cli, r->here.record, r->here.view.image, &r->probe);
 	for (int32_t i = 0; i < preview.n_topics; i++)

@@ -117,9 +117,8 @@ static void print_report(const struct switch_run *s)
 	if (s->is_failover) {
 		open_transactions_print(s->cli, &s->transactions);
 		puts("The lag is the last one known: later records of the source are missing too.\n"
-		     "A transaction that is committed here may lack partitions that had copied "
-		     "none "
-		     "of it, or its consumer offsets.");
+		     "A transaction that is committed here may lack partitions that had "
+"copied none of it, or its consumer offsets.");
 	}
 	if (s->activity.cli)
 		source_activity_print(&s->activity);
@@ -192,9 +191,8 @@ static int carry_out(struct switch_run *s, Weir__AlterMirrorTopics *orders, cons
 	} else {
 		if (!s->is_failover && out_is_for_people(s->cli))
 			fprintf(stderr,
-				"promoting; it goes on if this command ends, and weir mirror "
-				"resume "
-				"%s cancels it\n",
+				"promoting; it goes on if this command ends, and "
+"weir mirror resume %s cancels it\n",
 				s->m.name);
 		code = switch_wait(&s->m, s->timeout_ms);
 	}

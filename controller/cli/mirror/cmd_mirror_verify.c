@@ -1,6 +1,7 @@
 /* cmd_mirror_verify.c - `weir mirror verify`: one row for each partition, and one for each problem
  * of a whole topic.  verify_compare.h has the rules. */
-#include "controller/cli/mirror/cmd_mirror_verify.h"
+#include "controller/cli/mirror/cmd_mirror.h"
+#include "controller/cli/mirror/source_cluster.h"
 
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"

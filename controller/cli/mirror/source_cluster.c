@@ -10,6 +10,7 @@
 #include "controller/cli/client/connection_pool.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/client/profile_store.h"
+#include "controller/cli/mirror/mirror_state.h"
 
 static void give_flag(struct cli *cli, const char *name, const char *value)
 {
@@ -54,15 +55,6 @@ int source_cluster_open(struct cli *cli, const char *bootstrap, const char *conf
 {
 	init_cluster(cli, s);
 	return client_conf_use(&s->cli, config_path) ? set_bootstrap(s, bootstrap) : CLI_USAGE;
-}
-
-static const char *join_addresses(struct cli *cli, const Weir__MirrorRecord *mirror)
-{
-	const char *all = "";
-
-	for (size_t i = 0; i < mirror->n_bootstrap; i++)
-		all = arena_printf(&cli->mem, "%s%s%s", all, i ? "," : "", mirror->bootstrap[i]).at;
-	return all;
 }
 
 static int load_profile(struct source_cluster *s, const char *name)
@@ -112,7 +104,7 @@ int source_cluster_open_by_flags(struct cli *cli, const Weir__MirrorRecord *mirr
 	if (!bootstrap && cli_flag(cli, "source-profile"))
 		bootstrap = profile_get_addresses(&s->cli, s->cli.conf, PROFILE_BROKERS);
 	else if (!bootstrap && mirror)
-		bootstrap = join_addresses(cli, mirror);
+		bootstrap = mirror_join_addresses(cli, mirror);
 	return set_bootstrap(s, bootstrap);
 }
 
