@@ -237,7 +237,8 @@ enum err trash_try_records(struct partition *p, Weir__TrashReason reason, int64_
 		return ERR_OK;
 	if (!dirs_check(s->broker->dirs, p->dir))
 		return ERR_IO;
-	return trash_is_short(s->broker, p->dir, 0) ? ERR_NOSPACE : put_records(p, reason, from, to);
+	return trash_is_short(s->broker, p->dir, 0) ? ERR_NOSPACE
+						    : put_records(p, reason, from, to);
 }
 
 void trash_put_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)

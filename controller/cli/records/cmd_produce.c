@@ -361,7 +361,8 @@ static const char *find_hint(rd_kafka_resp_err_t e)
 		return "a timestamp in its batch is outside the topic's "
 		       "message.timestamp.before.max.ms or after.max.ms; try --timestamp now";
 	if (e == RD_KAFKA_RESP_ERR_POLICY_VIOLATION)
-		return "a topic of a mirror is read-only until it is promoted; see weir mirror list";
+		return "a topic of a mirror is read-only until it is promoted; see weir mirror "
+		       "list";
 	return NULL;
 }
 
