@@ -230,7 +230,7 @@ static void take_offset(struct source_link *link, struct mirror_partition *mp,
 		fetch_back_off(mp);
 	} else if (!link->wants_ends) {
 		mp->range_start = r->offset;
-	} else if (mp->range_start < 0) {
+	} else if (mp->range_start < 0 || mp->range_start > r->offset) {
 		fetch_back_off(mp);
 	} else if (mp->is_out_of_range) {
 		fetch_carry_out(mp,

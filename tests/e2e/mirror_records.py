@@ -99,7 +99,11 @@ def leaders_change_on_both_sides_and_an_unclean_election_stops_the_copy():
 
         c.restart(c.partition("t")["leader"])
         wait_status(c, "t", state=DIVERGED, truncate_offset=2)
-        resume(c)
+
+        def is_repaired():    # an order is lost if the leadership moves back just then
+            c.weir("mirror", "resume", "dr", "--yes", check=False)
+            return get_status(c, "t").get(0, {}).get("log_end") == 7
+        wait_for(is_repaired, 60, "the copy to follow the source again")
         wait_copied(c, "t", 7)
         expect_eq(values(c, "t"), [text.encode() for text in "abCDEFG"], "the copy after the order")
 

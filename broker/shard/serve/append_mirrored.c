@@ -45,11 +45,6 @@ int64_t mirrored_get_position(const struct partition *p)
 	return i64_max(p->replica.log_end, p->copy.skipped_to);
 }
 
-int32_t mirrored_get_epoch(const struct partition *p)
-{
-	return epoch_cache_latest(&p->epochs);
-}
-
 /* The log end that a stopping leader has reported must stay its end. */
 static bool admits_records(const struct partition *p)
 {

@@ -24,9 +24,8 @@ struct mirrored_append {
 	char text[VALIDATE_TEXT_MAX];
 };
 
-/* The fetch offset and the last fetched epoch (or -1) of the next fetch from the source. */
+/* The offset of the next fetch from the source. */
 int64_t mirrored_get_position(const struct partition *);
-int32_t mirrored_get_epoch(const struct partition *);
 /* Appends the whole batches of a fetch response unchanged, and skips those that the log has.  Gaps
  * stay gaps. */
 void mirrored_append(struct partition *, struct str records, struct mirrored_append *);

@@ -594,3 +594,56 @@ TEST(a_copy_equals_its_source_or_stops_at_the_first_difference)
 	for (uint64_t seed = 0; seed < n && !test_failed(); seed++)
 		walk(seed);
 }
+
+static int64_t pick_number(struct prng *dice)
+{
+	static const int64_t edges[] = { INT64_MIN, -2, -1, 0, INT32_MAX, INT64_MAX };
+
+	if (prng_chance(dice, 1, 2))
+		return (int64_t)prng_below(dice, 50);
+	return edges[prng_below(dice, ARRAY_LEN(edges))];
+}
+
+static void garble_response(struct prng *dice, struct fetch_response_partition *r)
+{
+	size_t at = prng_below(dice, sizeof(w.frame));
+
+	switch (prng_below(dice, 5)) {
+	case 0: r->high_watermark = pick_number(dice); break;
+	case 1: r->log_start_offset = pick_number(dice); break;
+	case 2:
+		r->diverging_epoch.epoch = (int32_t)prng_below(dice, 4) - 1;
+		r->diverging_epoch.end_offset = pick_number(dice);
+		break;
+	case 3: r->records.n = (int32_t)at - 1; break;
+	default: w.frame[at] = (uint8_t)prng_u64(dice);
+	}
+}
+
+TEST(garbled_responses_keep_positions_and_orders_within_the_copy)
+{
+	struct prng dice;
+
+	prng_seed(&dice, 1);
+	begin_with_copy(20, 2);
+	produce(5, 2);
+	w.view.delete_retention_ms = 0;
+	for (int i = 0; i < 20000 && !test_failed(); i++) {
+		struct fetch_response_partition r;
+		struct copier_position at;
+		struct copier_report report;
+
+		if (prng_chance(&dice, 1, 8) || w.copier.phase == COPIER_STOPPED)
+			copier_recheck(&w.copier);
+		pass_time(1);
+		EXPECT_EQ(copier_start(&w.copier, view()), COPIER_FETCH);
+		at = copier_get_position(&w.copier, view());
+		r = respond(at);
+		garble_response(&dice, &r);
+		(void)copier_take_response(&w.copier, view(), &r);
+		report = copier_describe(&w.copier, view(), false);
+		EXPECT(at.offset >= 0 && at.offset <= w.copy.end);
+		EXPECT(report.truncate_offset >= -1 && report.truncate_offset < w.copy.end);
+		EXPECT(report.lag_records >= 0 && report.lag_bytes >= 0 && report.lag_ms >= -1);
+	}
+}
