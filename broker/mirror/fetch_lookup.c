@@ -160,6 +160,8 @@ void lookup_watch_line(struct fetch_line *line)
 		return;
 	if (now_ms >= line->overdue_ms) {
 		f->refresh_ms = now_ms;
+		if (f->next_broker == line->link->broker)
+			f->next_broker = f->spare_broker;
 		line->overdue_ms = now_ms + FETCH_OVERDUE_MS;
 	}
 	fetcher_wake_at(f, line->overdue_ms * 1000);
