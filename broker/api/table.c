@@ -72,9 +72,9 @@ static const struct api rows[] = {
 	{ API_WEIR_COMPACTION, 0, 0, API_HIDDEN, handle_weir_compaction },
 	{ API_WEIR_STORAGE, 0, 0, API_HIDDEN, handle_weir_storage },
 	{ API_WEIR_CLIENTS, 0, 0, API_HIDDEN, handle_weir_clients },
+	{ API_WEIR_APPEND, 0, 0, API_HIDDEN, handle_weir_append },
 	{ API_WEIR_MIRROR_STATUS, 0, 0, API_HIDDEN, handle_weir_mirror_status },
 	{ API_WEIR_MIRROR_OFFSETS, 0, 0, API_HIDDEN, handle_weir_mirror_offsets },
-	{ API_WEIR_APPEND, 0, 0, API_HIDDEN, handle_weir_append },
 };
 
 const struct api *api_row(int key)
