@@ -160,6 +160,8 @@ void lookup_watch_line(struct fetch_line *line)
 		return;
 	if (now_ms >= line->overdue_ms) {
 		f->refresh_ms = now_ms;
+		if (f->next_broker == line->link->broker)
+			f->next_broker = f->spare_broker;
 		line->overdue_ms = now_ms + FETCH_OVERDUE_MS;
 	}
 	fetcher_wake_at(f, line->overdue_ms * 1000);
@@ -230,10 +232,11 @@ static void take_offset(struct source_link *link, struct mirror_partition *mp,
 		fetch_back_off(mp);
 	} else if (!link->wants_ends) {
 		mp->range_start = r->offset;
-	} else if (mp->range_start < 0) {
+	} else if (mp->range_start < 0 || mp->range_start > r->offset) {
 		fetch_back_off(mp);
 	} else if (mp->is_out_of_range) {
-		fetch_carry_out(mp, copier_take_range(&mp->copier, &view, mp->range_start, r->offset),
+		fetch_carry_out(mp,
+				copier_take_range(&mp->copier, &view, mp->range_start, r->offset),
 				STR(""));
 	} else {
 		copier_note_range(&mp->copier, &view, mp->range_start, r->offset, view.now_ms);

@@ -99,7 +99,11 @@ def leaders_change_on_both_sides_and_an_unclean_election_stops_the_copy():
 
         c.restart(c.partition("t")["leader"])
         wait_status(c, "t", state=DIVERGED, truncate_offset=2)
-        resume(c)
+
+        def is_repaired():    # an order is lost if the leadership moves back just then
+            c.weir("mirror", "resume", "dr", "--yes", check=False)
+            return get_status(c, "t").get(0, {}).get("log_end") == 7
+        wait_for(is_repaired, 60, "the copy to follow the source again")
         wait_copied(c, "t", 7)
         expect_eq(values(c, "t"), [text.encode() for text in "abCDEFG"], "the copy after the order")
 
@@ -176,6 +180,7 @@ def damaged_batches_old_formats_and_a_topic_recreated_without_ids():
     with Cluster(brokers=1) as source, OldSource(source.bootstrap) as old, Cluster(brokers=1) as c:
         source.create("t", rf=1, partitions=20)
         write(source, "t", "abc")
+        source.weir("topics", "trim", "t-0", "--before", "1", "--yes")
         create_mirror(c, old)
         wait_copied(c, "t", 3)
         wait_for(lambda: old.fetches[-1]["session_epoch"] > 0 and not old.fetches[-1]["topics"], 30,
