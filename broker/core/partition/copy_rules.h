@@ -1,7 +1,8 @@
 /* copy_rules.h - which of a source's batches a mirrored log takes, and how far its leader may run
  * ahead of its followers.
  *
- * A batch is stored unchanged, so it is refused if recovery or a follower would reject it.  Pure. */
+ * A batch is stored unchanged, so it is refused if recovery or a follower would reject it.
+ * Pure. */
 #pragma once
 #include "common/base/text.h"
 #include "common/wire/batch.h"

@@ -1,5 +1,5 @@
 /* order_file.h - the file "mirror-order" in a partition's directory: the leader epoch of the last
- * truncation order that this replica has carried out, as one line of text.  Both functions block. */
+ * truncation order that this replica has carried out, as one line of text.  Both block. */
 #pragma once
 #include "common/env/env.h"
 
