@@ -470,7 +470,7 @@ static void truncate_log(struct world *w, struct world_node *b)
 	epoch_cache_truncate_end(&b->epochs, to);
 	step(w, b,
 	     (struct replica_event){ .kind = REPLICA_EV_TRUNCATED,
-				     .truncated = { i64_min(b->r.log_start, to), to } },
+				     .truncated = { i64_min(b->r.log_start, to), to, false } },
 	     "truncates %lld -> %lld", (long long)from, (long long)to);
 }
 

@@ -453,10 +453,11 @@ TEST(follower_takes_the_watermark_of_its_leader)
 			 .kind = REPLICA_EV_APPENDED, .now_ms = 1, .appended = { 9, 5, 2 } });
 	EXPECT_EQ(r.high_watermark, 8); /* a new leader that knows less */
 	step(&r, (struct replica_event){
-			 .kind = REPLICA_EV_TRUNCATED, .now_ms = 1, .truncated = { 2, 6 } });
+			 .kind = REPLICA_EV_TRUNCATED, .now_ms = 1, .truncated = { 2, 6, false } });
 	EXPECT_EQ(r.high_watermark, 6);
-	step(&r, (struct replica_event){
-			 .kind = REPLICA_EV_TRUNCATED, .now_ms = 1, .truncated = { 50, 50 } });
+	step(&r, (struct replica_event){ .kind = REPLICA_EV_TRUNCATED,
+					 .now_ms = 1,
+					 .truncated = { 50, 50, false } });
 	EXPECT_EQ(r.high_watermark, 50); /* KAFKA-9491 */
 	assign(&r, 1001, (struct given){ 2, 6, 11, { 2, 3, 0 }, false });
 	EXPECT(fx.became_follower);
@@ -477,9 +478,10 @@ TEST(no_cut_leaves_the_watermark_outside_the_log)
 				replica_init(&r, 3, LAG);
 				replica_load(&r, 0, hw, END);
 				assign(&r, 1000, (struct given){ 1, 5, 10, { 1, 2, 3 }, false });
-				step(&r, (struct replica_event){ .kind = REPLICA_EV_TRUNCATED,
-								 .now_ms = 1,
-								 .truncated = { start, end } });
+				step(&r,
+				     (struct replica_event){ .kind = REPLICA_EV_TRUNCATED,
+							     .now_ms = 1,
+							     .truncated = { start, end, false } });
 				EXPECT_EQ(r.high_watermark, i64_max(start, i64_min(hw, end)));
 				EXPECT_EQ(fx.hw_moved, r.high_watermark != hw);
 			}
