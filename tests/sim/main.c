@@ -22,6 +22,7 @@ enum { EXIT_UNMARKED = 1, EXIT_USAGE = 2 };
 struct arguments {
 	int64_t seed, n_seeds, jobs;
 	bool is_twice, is_loud, is_scenes, is_stopping, is_shrinking, is_marking, is_brief;
+	bool is_mirror;
 	const char *scene, *schedule, *schedules, *dump, *out;
 	struct setting set[SETTINGS_MAX]; /* overruling what the seed drew */
 	int n_set;
@@ -39,6 +40,7 @@ struct series { /* of many runs */
 static int usage(FILE *to)
 {
 	fprintf(to, "usage: weir-sim [SEED] [--seeds N] [--twice] [--loud] [--OPTION VALUE]...\n"
+		    "       weir-sim --mirror [SEED] [--seeds N] [--twice] [--loud]\n"
 		    "       weir-sim --schedule FILE [--loud]\n"
 		    "       weir-sim --shrink [SEED | --schedule FILE] [--out FILE]\n"
 		    "       weir-sim --scenes | --scene NAME [--loud] | --schedules FOLDER\n"
@@ -69,6 +71,7 @@ static int help(void)
 	printf("\n"
 	       "Runs\n"
 	       "  --seeds N              SEED and the N - 1 after it\n"
+	       "  --mirror               two clusters and a mirror; the seed draws all settings\n"
 	       "  --jobs N               number of parallel runs (1)\n"
 	       "  --stop                 stop at the first run that fails\n"
 	       "  --twice                run each seed twice: both runs must be the same\n"
@@ -112,7 +115,7 @@ static bool parse_flag(struct arguments *a, const char *arg)
 		{ "--twice", &a->is_twice },      { "--loud", &a->is_loud },
 		{ "--scenes", &a->is_scenes },    { "--stop", &a->is_stopping },
 		{ "--shrink", &a->is_shrinking }, { "--marks", &a->is_marking },
-		{ "--brief", &a->is_brief },
+		{ "--brief", &a->is_brief },      { "--mirror", &a->is_mirror },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(flags); i++)
@@ -171,6 +174,11 @@ static bool parse(int argc, char **argv, struct arguments *a)
 		}
 		i++;
 	}
+	if (a->is_mirror && (a->n_set > 0 || a->schedule || a->schedules || a->dump ||
+			     a->is_shrinking || a->scene || a->is_scenes)) {
+		fprintf(stderr, "weir-sim: --mirror takes no settings, schedules or scenes\n");
+		return false;
+	}
 	return true;
 }
 
@@ -181,6 +189,11 @@ static bool set_up(const struct arguments *a, int64_t seed, struct run *r, char 
 	*r = (struct run){ .is_loud = a->is_loud,
 			   .is_twice = a->is_twice,
 			   .is_brief = a->is_brief };
+	if (a->is_mirror) {
+		r->is_mirror = true;
+		r->swarm.seed = (uint64_t)seed;
+		return true;
+	}
 	if (a->schedule)
 		return schedule_read(&r->faults, &r->swarm, a->schedule, why, cap);
 	swarm_draw(&r->swarm, (uint64_t)seed);
@@ -203,6 +216,8 @@ static void name_run(const struct arguments *a, const struct run *r, char *out, 
 		text_printf(&t, " %llu", (unsigned long long)r->swarm.seed);
 	for (int i = 0; i < a->n_set && !r->scene && !a->schedule; i++)
 		text_printf(&t, " --%s %s", a->set[i].name, a->set[i].value);
+	if (a->is_mirror)
+		text_printf(&t, " --mirror");
 	if (a->is_twice)
 		text_printf(&t, " --twice");
 }
@@ -231,13 +246,13 @@ static void tell_failure(const struct arguments *a, const struct run *r, const s
 {
 	char name[PATH_BYTES];
 
-	if (!r->scene)
+	if (!r->scene && !r->is_mirror)
 		tell_faults(r, o);
 	if (o->code == EXIT_CRASH)
 		printf("CRASH: %s\n", o->message);
 	name_run(a, r, name, sizeof(name));
 	printf("replay: weir-sim%s --loud\n", name);
-	if (!r->scene && !a->is_twice)
+	if (!r->scene && !a->is_twice && !r->is_mirror)
 		printf("reduce: weir-sim --shrink%s\n", name);
 }
 
@@ -271,7 +286,12 @@ static void tell_verdict(const struct series *s)
 
 	if (s->worst == 0)
 		tell_limits(s);
-	if (s->worst == 0 && s->n_unclean == s->n_done)
+	if (s->worst == 0 && s->a->is_mirror)
+		printf("HELD: %lld %s of clusters, %.0f s with %lld faults; every copy agreed with "
+		       "its source, and every switch ended\n",
+		       (long long)s->n_done, s->n_done == 1 ? "pair" : "pairs",
+		       (double)s->virtual_us / 1e6, (long long)s->n_faults);
+	else if (s->worst == 0 && s->n_unclean == s->n_done)
 		printf("HELD: %lld %s, %.0f s with %lld faults; the cluster recovered\n",
 		       (long long)s->n_done, clusters, (double)s->virtual_us / 1e6,
 		       (long long)s->n_faults);
@@ -311,7 +331,7 @@ static int one(const struct arguments *a)
 	if (o.code)
 		tell_failure(a, &r, &o);
 	if (!r.scene && !a->schedules) {
-		struct series s = { 0 };
+		struct series s = { .a = a };
 
 		add(&s, &o);
 		tell_verdict(&s);

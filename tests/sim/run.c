@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/mark.h"
-#include "tests/sim/scenes/lib/scene.h"
+#include "tests/sim/mirror/mirror_run.h"
 
 #define RUN_SECONDS 300
 #define JOBS_MAX 64
@@ -180,9 +180,14 @@ static void on_abort(int unused)
 
 static uint64_t play(const struct run *r, struct outcome *o, bool is_loud)
 {
-	struct cluster *c = swarm_build(&r->swarm);
+	struct cluster *c;
 	uint64_t hash;
 
+	if (r->is_mirror) {
+		mirror_run_play(r->swarm.seed, is_loud, r->is_brief || o->hash, o);
+		return o->hash;
+	}
+	c = swarm_build(&r->swarm);
 	story_begin(c->world, is_loud);
 	swarm_run(&r->swarm, &r->faults, c);
 	if (!o->hash && !r->is_brief)

@@ -8,6 +8,7 @@ struct run {
 	struct swarm swarm;
 	struct schedule faults;
 	bool is_loud, is_twice, is_brief;
+	bool is_mirror; /* mirror_run.h, with the swarm's seed */
 	bool is_silent; /* only the outcome counts */
 };
 

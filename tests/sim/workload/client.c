@@ -182,7 +182,7 @@ static struct conn *connect(struct client *c, struct client_conn *to)
 {
 	struct peer_addr addr = { .port = KAFKA_PORT };
 
-	snprintf(addr.host, sizeof(addr.host), "b%d", to->broker + 1);
+	snprintf(addr.host, sizeof(addr.host), "%s", c->cluster->broker[to->broker]->machine->name);
 	return c->env->peers->dial(c->env, &addr, &conn_events, to);
 }
 
