@@ -209,6 +209,9 @@ static enum copier_action begin_check(struct copier *c, const struct copy_view *
 	c->equal_end = v->start;
 	c->differs_from = NO_DIFFERENCE;
 	c->is_bisecting = false;
+	/* An accepted gap is no reason any more, however long the source takes to respond. */
+	if (c->verdict == MIRROR_PARTITION_GAP && v->gap_end >= c->source_start)
+		c->verdict = MIRROR_PARTITION_COPYING;
 	if (e == ERR_NOT_FOUND) {
 		c->hole_end = v->end;
 		c->phase = COPIER_COPYING;
