@@ -173,8 +173,13 @@ static void check_batch(void *arg, const struct batch *b)
 	struct record_walk walk;
 	struct record r;
 
-	if (b->n_records == 0 || is_gap_marker(l, b))
+	if (b->n_records == 0)
 		return;
+	if (is_gap_marker(l, b)) {
+		at->batch_end += at->batch_end == b->base_offset;
+		at->epoch = -1;
+		return;
+	}
 	if (l->kind != COMPACTED && at->batch_end >= 0 && at->batch_end < b->base_offset &&
 	    c->p->replica.log_start < b->base_offset)
 		check_gap(c, b);

@@ -144,7 +144,7 @@ void site_isolate(struct site *s, struct sim_node *n, int64_t for_us)
 		cut(n->machine, s->cluster->controllers[i]->machine, for_us);
 }
 
-static void cut_from_controllers(struct site *s, struct sim_node *n, int64_t for_us)
+void site_cut_from_controllers(struct site *s, struct sim_node *n, int64_t for_us)
 {
 	nemesis_tell(n->machine, "is cut off from the controllers");
 	for (int i = 0; i < s->cluster->n_controllers; i++)
@@ -157,7 +157,7 @@ static void cut_link(struct site *s, struct sim_node *n, int64_t for_us)
 	site_cut_link(s->sites, for_us);
 }
 
-static void cut_from_link(struct site *s, struct sim_node *n, int64_t for_us)
+void site_cut_from_link(struct site *s, struct sim_node *n, int64_t for_us)
 {
 	nemesis_tell(n->machine, "is cut off from the other site");
 	cut_from_brokers(n, s->other, for_us);
@@ -204,7 +204,7 @@ static void on_fault_due(void *sites, void *unused)
 {
 	static site_fault *const faults[] = { kill_node,    pause_node,           stop_node,
 					      cut_power,    site_isolate,         cut_link,
-					      reset_link,   cut_from_controllers, cut_from_link,
+					      reset_link,   site_cut_from_controllers, site_cut_from_link,
 					      lose_records };
 	struct sites *all = sites;
 	struct site *s = &all->site[sites_draw(all, 0, 1)];

@@ -262,20 +262,28 @@ bool operator_get_status(struct site_log *l, copy_status *status)
 	return q.is_found && status->leader_epoch == site_log_decided(l)->leader_epoch;
 }
 
+void operator_resume(struct site_log *l, const copy_status *s)
+{
+	struct orders o;
+
+	init_orders(&o, l->site, ORDER(RESUME));
+	o.all.topics = &o.topics[l->kind];
+	o.all.n_topics = 1;
+	add_order(&o, l, s->truncate_offset, s->truncate_offset < 0 ? s->gap_end : -1);
+	l->site->sites->n_repairs += send_orders(l->site, &o).code == KERR_NONE;
+	world_run(l->site->sites->world, 20 * MS);
+}
+
 void operator_repair(struct sites *all)
 {
 	for (struct site_log *l = all->copy->log; l < all->copy->log + SITE_LOGS; l++) {
-		struct orders o;
 		copy_status s;
 
 		if (site_is_writable(l->site, l->kind) || !operator_get_status(l, &s) ||
 		    s.state < MIRROR_PARTITION_DIVERGED)
 			continue;
-		init_orders(&o, all->copy, ORDER(RESUME));
-		o.all.topics = &o.topics[l->kind];
-		o.all.n_topics = 1;
-		add_order(&o, l, s.truncate_offset, s.truncate_offset < 0 ? s.gap_end : -1);
-		all->n_repairs += send_orders(all->copy, &o).code == KERR_NONE;
+		operator_resume(l, &s);
+		world_run(all->world, SECOND / 2); /* each order makes the leader begin again */
 	}
 }
 

@@ -15,8 +15,9 @@ void operator_trim(struct site_log *, int64_t offset); /* tries once */
 void operator_delete_topic(struct site *, int kind);
 /* False: the leader does not respond.  The reason for a stop is checked. */
 bool operator_get_status(struct site_log *, copy_status *);
-/* Resumes the stopped partitions of the copy with the orders that their leaders propose. */
-void operator_repair(struct sites *);
+/* Sends the order that the stopped partition's leader proposes, once. */
+void operator_resume(struct site_log *, const copy_status *);
+void operator_repair(struct sites *); /* the same for all stopped partitions */
 
 /* The site's clients finish their work, and begin no more until is_quiet is cleared. */
 void operator_quiet_clients(struct site *);

@@ -1,4 +1,5 @@
 /* scene_list.c - the list of all scenes, and how one is played. */
+#include "tests/sim/mirror/mirror_run.h"
 #include "tests/sim/scenes/lib/scene_group.h"
 #include "tests/sim/scenes/lib/scene_silent.h"
 #include "tests/sim/scenes/lib/scene_trash.h"
@@ -16,7 +17,7 @@ static const struct scene *const tables[] = {
 	moves_scenes,      regression_scenes, shutdown_scenes, quorum_scenes,      silent_scenes,
 	producer_scenes,   compaction_scenes, group_scenes,    transaction_scenes, power_scenes,
 	restore_scenes,    offset_scenes,     clock_scenes,    full_disk_scenes,   history_scenes,
-	trash_scenes,      isolation_scenes,
+	trash_scenes,      isolation_scenes,  mirror_scenes,
 };
 
 static void play_in(uint64_t seed, const struct scene *, bool is_loud);
