@@ -129,7 +129,7 @@ FUZZERS  := $(patsubst %.c,$(B)/%,$(FUZZ_C))
 # Those of the paths that contain one of the words of T.
 pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstring $(word),$(t)),$(t))))),$(1))
 
-.PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
+.PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-mirror sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
 	quick test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror \
 	arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
@@ -309,6 +309,8 @@ sim-nightly: $(B)/weir-sim ## 10,000 seeds, and every rare branch taken
 	@$< $(or $(SEED),1) --seeds $(or $(N),10000) --jobs $(JOBS) --brief --marks
 sim-swarm: $(B)/weir-sim ## many of them: N= seeds from SEED= on
 	@$< $(or $(SEED),1) --seeds $(or $(N),30) --jobs $(JOBS) --brief
+sim-mirror: $(B)/weir-sim ## two clusters and a mirror between them: N= seeds from SEED= on
+	@$< --mirror $(or $(SEED),1) --seeds $(or $(N),30) --jobs $(JOBS) --brief
 sim-scenes: $(B)/weir-sim ## short stories with a known end
 	@$< --scenes --jobs $(JOBS)
 sim-schedules: $(B)/weir-sim ## faults that found a bug once: tests/sim/schedules

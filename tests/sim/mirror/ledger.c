@@ -201,7 +201,11 @@ static void check_replica(struct site_log *l, int broker)
 
 	if (!p || l->site->is_replaced[l->kind])
 		return;
-	ledger_of(l)->trimmed_to = i64_max(ledger_of(l)->trimmed_to, p->replica.log_start);
+	if (!p->mirroring.is_copy)
+		ledger_of(l)->trimmed_to = i64_max(ledger_of(l)->trimmed_to, p->replica.log_start);
+	if (l->kind != COMPACTED && p->replica.log_start > ledger_of(l)->trimmed_to)
+		site_log_fail(l, "broker %d has trimmed to %lld, further than the source", broker + 1,
+			      (long long)p->replica.log_start);
 	l->high_watermark = i64_max(l->high_watermark, p->replica.high_watermark);
 	if (at->life != life || at->done_order != p->copy.done_order ||
 	    at->offset > p->replica.high_watermark || at->offset < p->replica.log_start)

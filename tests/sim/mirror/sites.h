@@ -80,7 +80,7 @@ struct entry { /* a record that was committed; after an unclean election an offs
 struct ledger { /* of one partition, for both sites */
 	struct entry **at; /* by offset */
 	int64_t cap;
-	int64_t trimmed_to; /* the highest log start of any replica */
+	int64_t trimmed_to; /* the highest log start of any replica that is no copy */
 };
 struct commit {
 	const struct site *site;

@@ -12,6 +12,7 @@ dir=build/mutants
 seeds=${SEEDS:-2000}
 storm='--sync-rate 1/s --power-rate 1/s'
 storm_seeds=60
+mirror_seeds=100
 sim=build/release/weir-sim
 clean=$dir/weir-sim
 only=$* by=
@@ -94,6 +95,7 @@ look() {
 		scene/*) by_scene "${way#*/}" || by_scenes ;;
 		schedule/*) by_schedule "${way#*/}" ;;
 		storm) by_seeds $storm_seeds $storm ;;
+		mirror) by_seeds $mirror_seeds --mirror ;;
 		e2e/*) by_script "${way%:*}" "${way#*:}" ;;
 		*) by_test "$way" ;;
 		esac && return
@@ -113,6 +115,7 @@ by_seeds() {
 		from=$((seed + 1))
 		$clean "$seed" --brief "$@" >"$out.clean" 2>&1 || continue
 		how="$seed seeds${1:+ of storm}"
+		[ "$1" != --mirror ] || how="$seed seeds with a mirror"
 		what=$(told)
 		return 0
 	done

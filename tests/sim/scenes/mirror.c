@@ -148,6 +148,19 @@ static void the_source_trims_records_that_were_not_copied(struct stage *s)
 	sites_close(all);
 }
 
+static void a_copy_begins_inside_a_batch(struct stage *s)
+{
+	struct sites *all = sites_open(s->cluster, &(struct site_options){ 0 });
+
+	pass_ms(s, 1500);
+	for (struct site_log *l = all->source->log; l < all->source->log + SITE_LOGS; l++)
+		if (l->kind != COMPACTED)
+			operator_trim(l, i64_max(end_of(l) - 1, 0));
+	operator_create_mirror(all);
+	operator_verify(all);
+	sites_close(all);
+}
+
 static void an_idle_copy_follows_the_sources_log_start(struct stage *s)
 {
 	struct sites *all = open_mirror(s, (struct site_options){ .follows_deletions = true });
@@ -301,6 +314,7 @@ const struct scene mirror_scenes[] = {
 	SCENE(a_source_diverges_while_the_mirror_is_paused),
 	SCENE(a_lagging_source_leader_is_no_divergence),
 	SCENE(the_source_trims_records_that_were_not_copied),
+	SCENE(a_copy_begins_inside_a_batch),
 	SCENE(an_idle_copy_follows_the_sources_log_start),
 	SCENE(a_copy_that_missed_tombstones_stops),
 	SCENE(a_recreated_topic_is_not_appended_to_its_copy),
