@@ -61,8 +61,8 @@ PKGS := libevent_core libprotobuf-c zlib liblz4 libzstd libpcre2-8 openssl
 PKGS += libcurl jose jansson rdkafka
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
-ifneq ($(filter e2e interop upgrade pages packages perf% fuzz fuzz-save sim-chance format,$(GOALS)),)
-$(shell sh deploy/setup.sh build test $(if $(filter packages interop perf-groups perf-txn perf-outage,$(GOALS)),clients) >&2)
+ifneq ($(filter e2e interop% upgrade pages packages perf% fuzz fuzz-save sim-chance format,$(GOALS)),)
+$(shell sh deploy/setup.sh build test $(if $(filter packages interop% perf-groups perf-txn perf-outage,$(GOALS)),clients) >&2)
 endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
 LACKS := $(strip $(shell for t in $(firstword $(CC)) pkg-config protoc protoc-c; do \
@@ -130,7 +130,7 @@ FUZZERS  := $(patsubst %.c,$(B)/%,$(FUZZ_C))
 pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstring $(word),$(t)),$(t))))),$(1))
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
-	quick test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror \
+	quick test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror interop-mirror \
 	arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -289,6 +289,8 @@ e2e: all tools $(e2e_T) ## real processes and real clients; T= picks
 	@$(run) $(WAITING_JOBS) $(e2e_T)
 interop: all ## clients and tools that others wrote, from their registries; T= picks
 	@TEST_TIMEOUT=7200 $(run) $(JOBS) $(call pick,$(wildcard tests/interop/*.py))
+interop-mirror: all ## mirrors of Apache Kafka 4.4 and 2.8, with kills, a promotion and the way back
+	@TEST_TIMEOUT=7200 $(run) 1 $(call pick,$(wildcard tests/interop/kafka_mirror_*.py))
 upgrade: all ## the released version's clusters, directories and scripts with these programs
 	@BUILD=$(abspath $(B)) tests/upgrade/run.sh $(T)
 pages: all ## every command in the pages, as a reader types it

@@ -1,18 +1,20 @@
 #!/usr/bin/python3
-"""app_mirror_maker.py - Weir beside Apache Kafka: MirrorMaker 2 in both directions, and `weir` pointed at Kafka."""
+"""app_mirror_maker.py - Weir beside Apache Kafka: MirrorMaker 2 in both directions, a mirror, and `weir` pointed at Kafka."""
 import re
 import subprocess
 from typing import Any
 
-from confluent_kafka import KafkaException
+from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
 from apps.fetch import java
 from apps.jvm import EXAMPLES, LOG4J, Program, properties
 from apps.kafka_server import SMALL_JVM, KafkaServer
 from apps.story import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
+from lib import mirror
 from lib.clients import producer, send_ok, values
 from lib.cluster import WEIR
+from lib.moved import committed, positions
 from lib.msg import call_at
 
 # Not the defaults of either server.
@@ -93,9 +95,9 @@ def mirror_maker_keeps_topic_configs_in_both_directions() -> None:
         copies = [(kafka, c, "kafka.table"), (c, kafka, "weir.table")]
         for source, _, copy in copies:
             send_ok(producer(source), "table", copy.encode(), key=b"k", seconds=120)
-        with MirrorMaker(c) as mirror:
+        with MirrorMaker(c) as maker:
             for _, target, copy in copies:
-                wait_for(lambda t=target, n=copy: mirror.is_up() and read_overrides(t, n), 600, f"the configs of {copy}")
+                wait_for(lambda t=target, n=copy: maker.is_up() and read_overrides(t, n), 600, f"the configs of {copy}")
                 expect_eq(read_overrides(target, copy), want, f"the configs of {copy}")
                 expect_eq(wait_for(lambda t=target, n=copy: read_values(t, n), 600, f"records in {copy}")[0], copy.encode(),
                           f"the first record of {copy}")
@@ -108,6 +110,38 @@ def mirror_maker_keeps_topic_configs_in_both_directions() -> None:
             for _, target, copy in copies:
                 wait_for(lambda t=target, n=copy: read_overrides(t, n)["segment.ms"] == "1234567", 300, f"a change in {copy}")
             expect_eq(read_overrides(c, "kafka.table")["flush.ack"], "fsync", "Weir's own config of a copy")
+
+
+def pay(cluster: Any, *payments: bytes) -> None:
+    """Each in a transaction, which also commits an offset of the group "payer"."""
+    p = producer(cluster, transactional_id="payer", transaction_timeout_ms=600000, message_timeout_ms=600000)
+    group = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "payer"})
+    p.init_transactions(300)
+    for payment in payments:
+        p.begin_transaction()
+        offset = send_ok(p, "paid", payment, seconds=300)
+        p.send_offsets_to_transaction([TopicPartition("paid", 0, offset)], group.consumer_group_metadata(), 300)
+        (p.abort_transaction if payment == b"aborted" else p.commit_transaction)(300)
+    group.close()
+
+
+@test
+def a_mirror_of_kafka_is_verified_and_promoted() -> None:
+    """apps/mirror_cases.py has the long cases."""
+    create_topic(kafka, "paid", {"retention.ms": "987654321"})
+    pay(kafka, b"first", b"second", b"aborted")
+    wait_for(lambda: mirror.read_offsets(kafka, "paid") == [6], 120, "the last marker")
+    with Cluster(1, mirror.CONF) as c:
+        create = ("mirror", "create", mirror.NAME, "--from", kafka.bootstrap, "--topics", "paid")
+        wait_for(lambda: c.weir(*create, check=False).returncode == 0, 120, "the mirror to be created")
+        mirror.wait_caught_up(c, kafka, "paid", seconds=120)
+        expect_eq(mirror.expect_same_batches(c, kafka, "paid"), 6, "batches")
+        expect_eq(read_overrides(c, "paid")["retention.ms"], "987654321", "the copy's retention")
+        c.weir("mirror", "verify", mirror.NAME, timeout=120)
+        mirror.promote(c)
+        expect_eq(positions(c, "payer", "paid", 1), [2], "the group's offset")
+        pay(c, b"third")
+        wait_for(lambda: [m.value() for m in committed(c, "paid", 1)[0]] == [b"first", b"second", b"third"], 60, "the payments")
 
 
 def run_tool(line: str, address: str = "") -> tuple[int, str]:

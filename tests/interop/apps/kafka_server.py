@@ -13,6 +13,7 @@ SMALL_JVM = ["-Xmx256m", "-XX:+UseSerialGC"]
 OPTIONS = {
     "node.id": 1, "process.roles": "broker,controller", "controller.listener.names": "CONTROLLER",
     "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0,
+    "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1, "transaction.state.log.num.partitions": 1,
     "log.cleaner.dedupe.buffer.size": 4000000, "log.index.size.max.bytes": 120000,
     # A loaded machine must not end the node.
     "initial.broker.registration.timeout.ms": 600000, "broker.session.timeout.ms": 120000,
