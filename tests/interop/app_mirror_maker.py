@@ -132,11 +132,12 @@ def a_mirror_of_kafka_is_verified_and_promoted() -> None:
     pay(kafka, b"first", b"second", b"aborted")
     wait_for(lambda: mirror.read_offsets(kafka, "paid") == [6], 120, "the last marker")
     with Cluster(1, mirror.CONF) as c:
-        create = ("mirror", "create", mirror.NAME, "--from", kafka.bootstrap, "--topics", "paid")
+        create = ("mirror", "create", mirror.NAME, "--from", kafka.bootstrap, "--topics", "paid", "--acls")
         wait_for(lambda: c.weir(*create, check=False).returncode == 0, 120, "the mirror to be created")
         mirror.wait_caught_up(c, kafka, "paid", seconds=120)
         expect_eq(mirror.expect_same_batches(c, kafka, "paid"), 6, "batches")
         expect_eq(read_overrides(c, "paid")["retention.ms"], "987654321", "the copy's retention")
+        wait_for(lambda: "ACLs are not enforced" in mirror.run(c, "describe", mirror.NAME), 60, "the note about the authorizer")
         c.weir("mirror", "verify", mirror.NAME, timeout=120)
         mirror.promote(c)
         expect_eq(positions(c, "payer", "paid", 1), [2], "the group's offset")

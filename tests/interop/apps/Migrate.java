@@ -1,5 +1,6 @@
 // Migrate.java - the Java clients of mirror_workload.py.
 //   BOOTSTRAP run STATE_DIR PROTOCOL...  a group for each protocol, and a Streams application, until stdin ends
+//   BOOTSTRAP watch                      the group "watcher" reads, until the process is killed
 //   BOOTSTRAP write TOPIC                an idempotent and a transactional producer print what happens to one record
 import java.time.Duration;
 import java.util.ArrayList;
@@ -37,8 +38,7 @@ public class Migrate {
 		Runtime.getRuntime().halt(1);
 	}
 
-	static void consume(String protocol) {
-		var group = "java-" + protocol;
+	static void consume(String group, String protocol) {
 		var options = configure(Map.of("group.id", group, "group.protocol", protocol, "isolation.level", "read_committed",
 				"enable.auto.commit", false, "auto.offset.reset", "earliest", "default.api.timeout.ms", 240000));
 		try (var consumer = new KafkaConsumer<>(options, TEXT.deserializer(), TEXT.deserializer())) {
@@ -76,7 +76,7 @@ public class Migrate {
 		var threads = new ArrayList<Thread>();
 		Thread.setDefaultUncaughtExceptionHandler((thread, why) -> halt(why));
 		for (var protocol : protocols)
-			threads.add(new Thread(() -> consume(protocol)));
+			threads.add(new Thread(() -> consume("java-" + protocol, protocol)));
 		threads.forEach(Thread::start);
 		var streams = startCounting(stateDir);
 		System.in.readAllBytes();
@@ -107,6 +107,8 @@ public class Migrate {
 		bootstrap = args[0];
 		if (args[1].equals("run")) {
 			run(args[2], List.of(args).subList(3, args.length));
+		} else if (args[1].equals("watch")) {
+			consume("watcher", "consumer");
 		} else {
 			write(args[2], false);
 			write(args[2], true);

@@ -1,14 +1,18 @@
 """mirror_cases.py - what a mirror of Apache Kafka must do, whichever version that is.  The cases share one Kafka cluster."""
+import contextlib
+import itertools
+import os
 import subprocess
 from collections.abc import Callable
 from typing import Any
 
 from confluent_kafka import Producer
-from confluent_kafka.admin import AdminClient
+from confluent_kafka.admin import AdminClient, NewPartitions
 
 from .kafka_cluster import BROKERS, KafkaCluster
 from .mirror_way_back import mirror_maker_takes_the_clients_back
-from .mirror_workload import CHANGELOGS, COUNTS, LIMIT_S, REPARTITION, TOPIC_PATTERN, Workload, configure, create_topic
+from .mirror_workload import (CHANGELOGS, COMPACTED, COUNTS, LIMIT_S, PARTITIONS, REPARTITION, TOPIC_PATTERN, Workload, configure,
+                              create_topic, retry)
 from .story import Cluster, expect, expect_eq, main, test, wait_for
 
 # isort: split
@@ -22,8 +26,8 @@ READ, WRITE, DESCRIBE, DESCRIBE_CONFIGS = 3, 4, 8, 10
 ANY, DENY, ALLOW, LITERAL, PREFIXED = 1, 2, 3, 3, 4
 
 
-def send(c: Any, topic: str, values: list[str]) -> None:
-    p, errors = Producer(configure(c, enable_idempotence=True, linger_ms=100)), []
+def send(c: Any, topic: str, values: list[str], **options: Any) -> None:
+    p, errors = Producer(configure(c, enable_idempotence=True, linger_ms=100, **options)), []
     for value in values:
         p.produce(topic, value, partition=0, on_delivery=lambda error, _: errors.append(error))
     expect_eq((p.flush(LIMIT_S), errors), (0, [None] * len(values)), f"the results of writing to {topic}")
@@ -50,7 +54,7 @@ def compare_logs(weir: Cluster, kafka: KafkaCluster) -> None:
     expect_verified(weir)
     print(f"    {mirror.expect_same_batches(weir, kafka, *whole)} batches are equal")
     for topic in whole:
-        for partition in range(3):
+        for partition in range(PARTITIONS):
             wait_for(lambda t=topic, p=partition: len({weir.log_bytes(b, t, p) for b in weir.brokers}) == 1, 60,
                      f"the replicas of {topic}-{partition} to be equal")
     ours, theirs = ({m.offset(): (m.key(), m.value(), m.timestamp()) for m in committed(c, "table", 1)[0]} for c in (weir, kafka))
@@ -71,6 +75,27 @@ def kill_brokers(weir: Cluster, kafka: KafkaCluster, load: Workload) -> None:
                  "Weir's replicas to be in sync")
 
 
+def skip_purged_records(weir: Cluster, kafka: KafkaCluster, load: Workload) -> None:
+    """Streams trims its repartition topic every half minute, and so overtakes a mirror that is away."""
+    def is_overtaken() -> bool:
+        starts, ends = mirror.read_offsets(kafka, REPARTITION, -2), mirror.read_offsets(weir, REPARTITION)
+        return bool(starts and ends) and all(start > end for start, end in zip(starts, ends, strict=True))
+    mirror.run(weir, "pause", mirror.NAME, REPARTITION)
+    load.wait(is_overtaken, "Streams to trim")
+    mirror.run(weir, "resume", mirror.NAME, REPARTITION, "--yes")
+    for partition in range(PARTITIONS):
+        mirror.wait_partition_state(weir, REPARTITION, "gap", partition)
+    mirror.run(weir, "resume", mirror.NAME, REPARTITION, "--yes")
+
+
+def expect_clients_are_named(weir: Cluster, load: Workload) -> None:
+    source = weir.json("mirror", "promote", mirror.NAME, "--dry-run", check=False)["source"]
+    expect_eq((source["problem"], source["quiet"]), (None, False), "the source in the dry run")
+    expect_eq({g["group"] for g in source["groups"]}, {*load.groups, "counter"}, "the active groups")
+    written = {partition for producer in source["producers"] for partition in producer["partitions"]}
+    expect({"orders-0", "payments-0", "counts-disk-0"} <= written, f"the active producers: {source['producers']}")
+
+
 def expect_java_is_refused(weir: Cluster, load: Workload) -> None:
     said = subprocess.run([*load.java, weir.bootstrap, "write", "orders"], capture_output=True, text=True, timeout=LIMIT_S)
     refusals = [line for line in said.stdout.splitlines() if line.startswith("refused ")]
@@ -79,7 +104,7 @@ def expect_java_is_refused(weir: Cluster, load: Workload) -> None:
 
 
 def clients_continue_after_kills_and_a_promotion(kafka: KafkaCluster) -> None:
-    with Cluster(3, mirror.CONF) as weir:
+    with Cluster(3, mirror.CONF) as weir, contextlib.ExitStack() as stack:
         load = Workload(kafka, weir.dir)
         with load.produce_to(kafka):
             with load.consume_from(kafka):
@@ -87,8 +112,12 @@ def clients_continue_after_kills_and_a_promotion(kafka: KafkaCluster) -> None:
                 load.wait_reads(kafka)
                 load.wait(lambda: is_compacted(kafka), "Kafka to compact")
                 mirror.create(weir, kafka, topics=TOPIC_PATTERN)
+                mirror.wait_topic_state(weir, "payments", "active")
+                stack.enter_context(load.watch(weir))
                 kill_brokers(weir, kafka, load)
+                skip_purged_records(weir, kafka, load)
                 load.wait_reads(kafka)
+                expect_clients_are_named(weir, load)
             load.wait_writes()    # the groups switch with a backlog
         compare_logs(weir, kafka)
         expect_java_is_refused(weir, load)
@@ -142,7 +171,8 @@ def the_listed_rights_suffice_over_sasl_ssl(kafka: KafkaCluster) -> None:
     for topic in ("secured", "secured-from-the-mirror"):
         create_topic(kafka, topic)
     send(kafka, "secured", ["a", "b", "c"])
-    commit_offset(kafka, "billing", "secured", 2)
+    for group in ("billing", "hidden"):
+        commit_offset(kafka, group, "secured", 2)
     create_acls(kafka, [make_acl("mirror", READ, TOPIC, "secured"), make_acl("mirror", DESCRIBE_CONFIGS, TOPIC, "secured"),
                         make_acl("mirror", DESCRIBE, GROUP, "billing")])
     with Cluster(1, {**mirror.CONF, "authorizer.class.name": "weir", "super.users": "User:ANONYMOUS"}) as weir:
@@ -164,6 +194,10 @@ def the_listed_rights_suffice_over_sasl_ssl(kafka: KafkaCluster) -> None:
         wait_for(lambda: all(acl in list_acls(address) for acl in copied), 60, "the ACLs")
         expect(foreign not in list_acls(address), "an ACL of another topic was copied")
         wait_for(lambda: len(list_quotas(address)) == 3 and list_quotas(address) == list_quotas(kafka.address(1)), 60, "the quotas")
+
+        # With DESCRIBE on the cluster Kafka lists every group, also those whose offsets it denies.
+        mirror.run(weir, "promote", mirror.NAME, "--wait", "10s", code=6, says=["denies DESCRIBE on group", "--groups"])
+        weir.weir("mirror", "alter", mirror.NAME, "--groups", "billing")
         source = weir.json("mirror", "promote", mirror.NAME, "--dry-run", "--source-config", config)["source"]
         expect_eq((source["problem"], source["quiet"]), (None, True), "the source in the dry run")
         mirror.promote(weir)
@@ -202,9 +236,7 @@ def a_recreated_topic_detaches_its_copy(kafka: KafkaCluster) -> None:
         mirror.create(weir, kafka, topics="recreated")
         mirror.wait_caught_up(weir, kafka, "recreated")
         weir.pause(1)    # it misses the deletion, and finds a longer log with the same epoch
-        admin = AdminClient(configure(kafka))
-        admin.delete_topics(["recreated"], operation_timeout=60)["recreated"].result()
-        wait_for(lambda: not mirror.find_leaders(kafka, "recreated"), 60, "the deletion")
+        kafka.delete_topics("recreated")
         create_topic(kafka, "recreated")
         for _ in range(3):
             send(kafka, "recreated", ["new"] * 3)
@@ -240,7 +272,64 @@ def an_unclean_election_stops_the_partition(kafka: KafkaCluster) -> None:
         expect_eq(read_values(weir, "unclean"), ["kept"] * 3 + ["new"] * 5, "the resumed copy")
 
 
-CASES = (broker_defaults_arrive_as_topic_configs, the_listed_rights_suffice_over_sasl_ssl, a_recreated_topic_detaches_its_copy,
+def unusual_logs_are_copied(kafka: KafkaCluster) -> None:
+    """Every codec, a batch above the topic's present limit, a log start inside a batch, and a partition that is added later."""
+    create_topic(kafka, "unusual", config={"message.timestamp.type": "LogAppendTime"})
+    send(kafka, "unusual", ["trimmed", "trimmed", "first"])
+    for codec in ("gzip", "snappy", "lz4", "zstd"):
+        send(kafka, "unusual", [codec * 100] * 10, compression_type=codec)
+    send(kafka, "unusual", [os.urandom(1400000).hex()], message_max_bytes=3000000)
+    set_config(kafka, TOPIC, "unusual", "max.message.bytes", "10000")
+    trim = [{"name": "unusual", "partitions": [{"partition_index": 0, "offset": 2}]}]
+    call_at(mirror.find_leaders(kafka, "unusual")[0], "DeleteRecords", 1, topics=trim, timeout_ms=20000)
+    expect_eq(mirror.read_offsets(kafka, "unusual", -2), [2], "Kafka's log start")
+    with Cluster(3, mirror.CONF) as weir:
+        mirror.create(weir, kafka, topics="unusual")
+        mirror.wait_caught_up(weir, kafka, "unusual")
+        admin = AdminClient(configure(kafka))
+        admin.create_partitions([NewPartitions("unusual", 2)], operation_timeout=60)["unusual"].result()
+        wait_for(lambda: len(mirror.read_offsets(weir, "unusual") or []) == 2, 60, "the added partition")
+        mirror.wait_caught_up(weir, kafka, "unusual")
+        expect_eq(mirror.read_offsets(weir, "unusual", -2), [2, 0], "the copy's log starts")
+        mirror.expect_same_batches(weir, kafka, "unusual")
+        expect_verified(weir)
+
+
+def a_log_without_its_old_markers_is_copied(kafka: KafkaCluster) -> None:
+    """Kafka's cleaner removes aborted records, then empties and removes markers and tombstones."""
+    # Before 3.1 a marker's age is that of its segment, which must therefore not be merged with new ones.
+    small = {"segment.bytes": "2000"} if kafka.has_zookeeper else {}
+    create_topic(kafka, "cleaned", config={**COMPACTED, **small, "segment.ms": "500", "delete.retention.ms": "1000"})
+    p, numbers = Producer(configure(kafka, transactional_id="cleaned", transaction_timeout_ms=600000)), itertools.count()
+    retry(p.init_transactions)
+
+    def write_and_look() -> bool:
+        n = next(numbers)
+        p.begin_transaction()
+        p.produce("cleaned", None if n % 4 == 0 else str(n), str(n % 5))
+        p.produce("cleaned", str(n), "once" if n == 1 else "often")
+        p.flush(LIMIT_S)
+        retry(p.abort_transaction if n % 3 == 2 else p.commit_transaction)
+        return n > 30 and len(mirror.read_batches(kafka, "cleaned")) < n // 2
+    wait_for(write_and_look, LIMIT_S, "Kafka to remove markers")
+    set_config(kafka, TOPIC, "cleaned", "delete.retention.ms", None)
+    p.begin_transaction()
+    p.produce("cleaned", "open", "open")
+    p.flush(LIMIT_S)
+    with Cluster(1, mirror.CONF) as weir:
+        mirror.create(weir, kafka, topics="cleaned")
+        mirror.wait_caught_up(weir, kafka, "cleaned")
+        expect_verified(weir)
+        mirror.run(weir, "promote", mirror.NAME, "--wait", "10s", code=6, says="transaction")
+        retry(p.commit_transaction)
+        mirror.promote(weir)
+        ours, theirs = ({m.key(): m.value() for m in committed(c, "cleaned", 1)[0]} for c in (weir, kafka))
+        expect_eq(*({key: value for key, value in side.items() if value} for side in (ours, theirs)), "the latest values")
+        expect_eq((ours[b"once"], ours[b"open"]), (b"1", b"open"), "the first and the last transaction")
+
+
+CASES = (unusual_logs_are_copied, a_log_without_its_old_markers_is_copied,
+         broker_defaults_arrive_as_topic_configs, the_listed_rights_suffice_over_sasl_ssl, a_recreated_topic_detaches_its_copy,
          an_unclean_election_stops_the_partition, clients_continue_after_kills_and_a_promotion, mirror_maker_takes_the_clients_back)
 
 

@@ -161,6 +161,19 @@ class Workload:
             finally:
                 java.kill()
 
+    @contextlib.contextmanager
+    def watch(self, c: Any) -> Iterator[None]:
+        """A Java consumer stays with this cluster, and must have read everything once in the end."""
+        with open(f"{self.home}/watcher.out", "w") as out, \
+             subprocess.Popen([*self.java, c.bootstrap, "watch"], stdout=out, stderr=out) as java:
+            try:
+                yield
+                for topic, values in self.written.items():
+                    self.wait(lambda t=topic, n=len(values): len(self.list_reads("watcher", t)) >= n, f"the watcher to read {topic}")
+                    expect(sorted(self.list_reads("watcher", topic)) == sorted(values), f"the watcher has misread {topic}")
+            finally:
+                java.kill()
+
     def wait(self, condition: Callable[[], Any], what: str) -> None:
         def check_and_test() -> Any:
             for check in self.checks:
@@ -174,7 +187,7 @@ class Workload:
         self.wait(lambda: all(len(self.written[topic]) >= n + 18 for topic, n in before.items()), "the producers to write")
 
     def list_reads(self, group: str, topic: str) -> list[str]:
-        with open(self.log, errors="replace") as f:
+        with open(f"{self.home}/watcher.out" if group == "watcher" else self.log, errors="replace") as f:
             lines = [*f.read().splitlines(), *self.read_by_librdkafka]
         return [line.split()[-1] for line in lines if line.startswith(f"read {group} {topic} ")]
 
