@@ -34,11 +34,11 @@ static void note_failure(struct mirror_task *t, const struct source_group *g, in
 	struct mirror_round *round = t->round;
 
 	if (code == KERR_GROUP_AUTHORIZATION_FAILED)
-		round->offsets_problem =
-			task_note(t, MIRROR_NOTE_PROBLEM, STR("denied groups"),
-				  "the source denies DESCRIBE on group %.*s to the mirror's user: "
-				  "grant it, or leave the group out with weir mirror alter --groups",
-				  SHOWN_ID(g));
+		round->offsets_problem = task_note(
+			t, MIRROR_NOTE_PROBLEM, STR("denied groups"),
+			"the source denies DESCRIBE on group %.*s to the mirror's user: "
+			"grant it, or leave the group out with weir mirror alter --groups",
+			SHOWN_ID(g));
 	else
 		round->offsets_problem =
 			task_note(t, MIRROR_NOTE_PROBLEM, STR("source groups"),

@@ -103,8 +103,9 @@ static void copy_acls(struct mirror_task *t)
 		return;
 	}
 	if (t->manager->shard->broker->conf->authorizer.n == 0)
-		task_note(t, MIRROR_NOTE_NOT_COPIED, STR("authorizer"),
-			  "the copied ACLs are not enforced: authorizer.class.name is not set here");
+		task_note(
+			t, MIRROR_NOTE_NOT_COPIED, STR("authorizer"),
+			"the copied ACLs are not enforced: authorizer.class.name is not set here");
 	c = task_call_new(t, on_acls, NULL);
 	request = TASK_NEW(c, describe_acls_request, 1);
 	request->resource_type_filter = request->pattern_type_filter = ACL_ANY;

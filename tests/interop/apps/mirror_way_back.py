@@ -75,7 +75,7 @@ def mirror_maker_takes_the_clients_back(kafka: KafkaCluster) -> None:
         with MirrorMaker(weir, "mirror-maker", "org.apache.kafka.connect.mirror.MirrorMaker", f"{weir.dir}/mm2.properties") as maker:
             for topic in ("orders", "payments", *COUNTS, *CHANGELOGS):
                 want = read_records(weir, topic)
-                wait_for(lambda t=topic, n=len(want): maker.is_up() and len(read_records(kafka, t)) >= n, 600, f"{topic} in Kafka")
+                wait_for(lambda t=topic, w=want: maker.is_up() and len(read_records(kafka, t)) >= len(w), 600, f"{topic} in Kafka")
                 expect(read_records(kafka, topic) == want, f"{topic} differs in Kafka")
             wait_for(lambda: read_table(kafka) == load.table, LIMIT_S, "the table in Kafka")
             maker.end()

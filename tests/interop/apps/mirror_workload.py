@@ -169,7 +169,7 @@ class Workload:
             try:
                 yield
                 for topic, values in self.written.items():
-                    self.wait(lambda t=topic, n=len(values): len(self.list_reads("watcher", t)) >= n, f"the watcher to read {topic}")
+                    self.wait(lambda t=topic, v=values: len(self.list_reads("watcher", t)) >= len(v), f"the watcher to read {topic}")
                     expect(sorted(self.list_reads("watcher", topic)) == sorted(values), f"the watcher has misread {topic}")
             finally:
                 java.kill()
