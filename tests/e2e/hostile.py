@@ -171,6 +171,31 @@ def a_reader_that_never_reads_stalls_nobody():
 
 
 @test
+def a_response_may_wait_for_its_reader_beyond_the_requests_deadline():
+    """Two unread responses fill the connection's output; the third fetch is done but not sent."""
+    def fetch(correlation, wait_ms, min_bytes):
+        return frame(header(1, 4, correlation) + struct.pack(">iiiib", -1, wait_ms, min_bytes, 50 * MIB, 0) +
+                     struct.pack(">ih", 1, 1) + b"t" + struct.pack(">iiqi", 1, 0, 0, 50 * MIB))
+
+    def read_correlation(stream):
+        size, correlation = struct.unpack(">ii", stream.read(8))
+        expect_eq(len(stream.read(size - 4)), size - 4, "bytes of the response")
+        return correlation
+
+    def story(c):
+        p = producer(c)
+        for _ in range(45):
+            send_ok(p, "t", os.urandom(900000))
+        with connect(c) as slow, connect(c) as clock:
+            slow.sendall(fetch(1, 0, 1) + fetch(2, 60000, 50 * MIB) + fetch(3, 200, 1))
+            clock.sendall(fetch(4, 1000, 50 * MIB))  # it ends after the deadline of the third
+            expect_eq(read_correlation(clock.makefile("rb")), 4, "the other connection's response")
+            stream = slow.makefile("rb")
+            expect_eq([read_correlation(stream) for _ in range(3)], [1, 2, 3], "the responses")
+    with_cluster(story)
+
+
+@test
 def corrupt_batches_are_refused():
     """Produce v3 by hand: a bad CRC is CORRUPT_MESSAGE (2), a wrong magic INVALID_RECORD (87)."""
     def produce(c, batch):

@@ -248,6 +248,8 @@ static void finish(struct req *q)
 	struct read_call *own = NULL;
 
 	w->is_finishing = true;
+	/* The response may wait for a slow reader long after the request is done. */
+	timer_clear(q->shard->env, &w->deadline);
 	for (int i = 0; i < q->shard->broker->n_shards; i++) {
 		struct read_call *c = &w->calls[i];
 		if (c->n == 0 || c->trip != READ_OUT)
@@ -278,7 +280,6 @@ static void on_release(struct req *q)
 {
 	struct fetch_work *w = q->work;
 
-	timer_clear(q->shard->env, &w->deadline);
 	for (int i = 0; i < q->shard->broker->n_shards; i++)
 		for (struct read_op *op = w->calls[i].ops; op; op = op->next)
 			read_op_release(op);
