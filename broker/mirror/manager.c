@@ -13,7 +13,7 @@
 /* Most problems end with the next round, as when a leader changes. */
 #define PROBLEM_SHOWN_MS 2000
 #define PROBLEM_REPORTED_MS 10000
-#define NOTE_KINDS (MIRROR_NOTE_WAITING + 1)
+#define NOTE_KINDS (MIRROR_NOTE_CAUTION + 1)
 
 struct mirror_managers {
 	struct list all;

@@ -70,7 +70,6 @@ static void fill_copier(struct arena *mem, partition_row *row, struct mirror_par
 	row->lag_bytes = r.lag_bytes;
 	row->lag_ms = r.lag_ms;
 	row->truncate_offset = r.truncate_offset;
-	row->truncate_epoch = r.truncate_epoch;
 	row->gap_end = r.gap_end;
 	if (r.state < MIRROR_PARTITION_WAITING)
 		return;
@@ -105,7 +104,7 @@ static void fill_partition(struct arena *mem, const topic_row *topic, partition_
 	row->state = MIRROR_PARTITION_IDLE;
 	row->source_log_start = row->source_end = row->source_age_ms = -1;
 	row->lag_records = row->lag_bytes = row->lag_ms = row->truncate_offset = row->gap_end = -1;
-	row->source_epoch = row->truncate_epoch = -1;
+	row->source_epoch = -1;
 	if (p->mirror)
 		fill_copier(mem, row, p->mirror);
 	row->source_epoch = i32_max(row->source_epoch,

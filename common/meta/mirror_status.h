@@ -15,6 +15,7 @@ enum mirror_partition_state {
 
 enum mirror_note_kind {
 	MIRROR_NOTE_PROBLEM,    /* something does not follow now; health reports it */
-	MIRROR_NOTE_NOT_COPIED, /* it never follows: a password, a config, a name in use here */
+	MIRROR_NOTE_NOT_COPIED, /* it never follows: a password, a config */
 	MIRROR_NOTE_WAITING,    /* what the switch of the topic `subject` waits for */
+	MIRROR_NOTE_CAUTION,    /* clients may miss records after a switch, which warns of it */
 };

@@ -103,6 +103,7 @@ const char *mirror_note_get_kind(const struct weir_mirror_status_response_note *
 {
 	return note->kind == MIRROR_NOTE_NOT_COPIED ? "not copied"
 	       : note->kind == MIRROR_NOTE_WAITING  ? "waiting"
+	       : note->kind == MIRROR_NOTE_CAUTION  ? "caution"
 						    : "problem";
 }
 

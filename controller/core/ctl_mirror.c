@@ -361,7 +361,7 @@ static void delete_mirror(struct ctl_result *r, const Weir__MirrorRecord *m)
 		refuse(r, KERR_POLICY_VIOLATION,
 		       "mirror '%s' still has %d read-only topic(s), such as '%s'. To keep them, "
 		       "make them writable with `weir mirror promote %s`, or with `weir mirror "
-		       "failover %s` if the source is gone. To drop them, run `weir mirror pause "
+		       "failover %s` if their source is gone. To drop them, run `weir mirror pause "
 		       "%s` and delete the topics",
 		       m->name, n, t->name.at, m->name, m->name, m->name);
 		return;
@@ -455,8 +455,7 @@ struct kerr_why admit_mirror_deletion(struct ctl_result *r, struct mirror_deleti
 			       : because(r, KERR_POLICY_VIOLATION,
 					 "Mirror '%s' would copy topic '%s' again: it remembers "
 					 "only %d deleted topics. Pause the mirror first, and "
-					 "narrow "
-					 "its pattern before you resume it.",
+					 "narrow its pattern before you resume it.",
 					 m->name, t->name.at, MIRROR_DELETED_MAX);
 	for (at = m->n_deleted_topics++;
 	     at > 0 && str_cmp(str_of(m->deleted_topics[at - 1]), t->name) > 0; at--)

@@ -35,7 +35,6 @@ response {
 			lag_ms i64
 			highest_producer_id i64
 			truncate_offset i64
-			truncate_epoch i32
 			gap_end i64
 			transactions [] {
 				producer_id i64

@@ -2,7 +2,8 @@
 # partition of __consumer_offsets. Never advertised. Nothing is changed for a topic that is writable
 # or not in the generation given. An offset of -1 lets the stored one expire; has_moved: the source's
 # offset has just changed. `limits` lowers the offsets of every group to the ends, by partition,
-# and renews those that are old.
+# and renews those that are old. Offsets were skipped if is_read: members here read their topic; or
+# if is_ahead: the group has committed a higher offset here.
 api 10021 WeirMirrorOffsets versions 0-0 flexible 0+ advertise none
 request {
 	mirror str
@@ -30,5 +31,7 @@ response {
 	error_code i16
 	groups [] {
 		error_code i16
+		is_read bool
+		is_ahead bool
 	}
 }

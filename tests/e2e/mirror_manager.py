@@ -178,6 +178,35 @@ def offsets_follow_clamped_and_respect_local_groups():
 
 
 @test
+def a_switch_topic_by_topic_keeps_offsets_and_warns_of_what_clients_may_miss():
+    with mirror.pair(copy_conf={"offsets.topic.num.partitions": 3}) as (source, copy):
+        for topic in ("first", "second", "taken"):
+            source.create(topic, rf=1)
+            write(source, topic, 100)
+            commit(source, "app", topic, 10)
+        commit(source, "tested", "second", 10)
+        copy.create("taken", rf=1)
+        mirror.create(copy, source)
+        wait_for(lambda: mirror.find_leaders(copy, "__consumer_offsets"), 60, "the manager to create the offsets topic")
+        wait_offset(copy, "tested", "second", 10)
+        mirror.promote(copy, "first")
+        member = Member(copy, "app", ["first"])
+        wait_for(member.partitions, 30, "an assignment")
+        commit(source, "app", "second", 60)
+        commit(copy, "tested", "second", 50)
+
+        mirror.run(copy, "promote", mirror.NAME, says=["warning: group tested keeps offsets", "warning: topic taken is not copied"])
+        member.leave()
+        expect_eq([read_commit(copy, group, "second")[0] for group in ("app", "tested")], [60, 50], "the offsets")
+
+        write(copy, "first", 5)
+        mirror.run(copy, "verify", mirror.NAME)
+        for topic in ("first", "second"):  # with and without records of its own at that offset
+            records.produce(source, topic, "--partition", 0, data=b"late\n")
+            mirror.run(copy, "verify", mirror.NAME, topic, code=1, says="after the promotion")
+
+
+@test
 def a_promotion_waits_and_survives_its_manager():
     with mirror.pair(copy_brokers=3) as (source, copy):
         source.create("t", partitions=3, rf=1)

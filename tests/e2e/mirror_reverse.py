@@ -58,6 +58,7 @@ def the_roles_are_swapped_there_and_back():
         commit(west, 25)
         west.weir("topics", "create", "new", "-p", "1")
         mirror.wait_caught_up(east, west, "t", "new")
+        run(west, "verify", "m")  # the later records of the old source are copies, not late writes
         expect_eq([p["step"] for p in run_json(west, "reverse", "m")["items"]], ["reversed"] * 2, "a second run")
 
         run(east, "reverse", "m", "--yes", says="mirror m reversed")

@@ -1,5 +1,6 @@
-/* mirrored_offsets.c - only changes are written, and never for a group with members.  This shard's
- * image fences the manager, so a request that arrives after a switch changes nothing. */
+/* mirrored_offsets.c - only changes are written, and never for a topic that the group's members
+ * read.  This shard's image fences the manager, so a request that arrives after a switch changes
+ * nothing. */
 #include "broker/coord/group/mirrored_offsets.h"
 
 #include "broker/coord/group/commits.h"
@@ -59,15 +60,11 @@ static const struct image_topic *find_copy(const struct storing *s, struct uuid 
 		       : NULL;
 }
 
-static bool has_members(const struct coord_group *g)
-{
-	return !g->type->is_empty(g) || g->type->describe(g).has_pending_members;
-}
-
-/* While a write is in flight, the offsets in memory do not show what the log will hold. */
+/* While a write is in flight, the offsets in memory do not show what the log will hold.  Members
+ * may commit all the time, but for other topics. */
 static bool is_busy(struct coord_group *g)
 {
-	return !coord_rekey_group(g) || g->n_writes > 0;
+	return !coord_rekey_group(g) || (g->n_writes > 0 && g->type->is_empty(g));
 }
 
 static bool is_copied(const struct offset_entry *e)
@@ -108,17 +105,18 @@ static bool make_entry(const struct coord *c, const struct offset_entry *have,
 }
 
 static void store_group(struct storing *s, const struct weir_mirror_offsets_request_group *in,
-			int16_t *error_code)
+			struct weir_mirror_offsets_response_group *out)
 {
 	struct coord_group *g = coord_group(s->coord, in->group_id);
-	const struct image_topic **topics;
+	const struct image_topic **topics, *previous = NULL;
 	struct offset_entry *entries;
 	struct coord_change *change;
+	bool is_read = false;
 	size_t texts = 0;
 	int32_t n = 0;
 
-	if (g && (has_members(g) || is_busy(g))) {
-		*error_code = has_members(g) ? KERR_NON_EMPTY_GROUP : KERR_UNSTABLE_OFFSET_COMMIT;
+	if (g && is_busy(g)) {
+		out->error_code = KERR_UNSTABLE_OFFSET_COMMIT;
 		return;
 	}
 	topics = mem_alloc(sizeof(const struct image_topic *) * (size_t)(in->n_offsets + 1));
@@ -126,14 +124,23 @@ static void store_group(struct storing *s, const struct weir_mirror_offsets_requ
 	for (int32_t i = 0; i < in->n_offsets; i++) {
 		const struct weir_mirror_offsets_request_offset *o = &in->offsets[i];
 		const struct image_topic *t = find_copy(s, o->topic_id, o->generation);
+		const struct offset_entry *have;
 
 		if (!t || o->partition < 0 || o->partition >= t->n_partitions) {
-			*error_code = KERR_INVALID_UPDATE_VERSION;
+			out->error_code = KERR_INVALID_UPDATE_VERSION;
 			continue;
 		}
-		if (!make_entry(s->coord, g ? offsets_of_topic(&g->offsets, t, o->partition) : NULL,
-				o, &entries[n]))
+		if (t != previous)
+			is_read = g && g->type->reads(g, t->name);
+		previous = t;
+		out->is_read |= is_read;
+		if (is_read)
 			continue;
+		have = g ? offsets_of_topic(&g->offsets, t, o->partition) : NULL;
+		if (!make_entry(s->coord, have, o, &entries[n])) {
+			out->is_ahead |= have && o->offset >= 0 && have->offset > o->offset;
+			continue;
+		}
 		entries[n].partition = o->partition;
 		texts += t->name.n + entries[n].metadata.n;
 		topics[n++] = t;
@@ -143,7 +150,7 @@ static void store_group(struct storing *s, const struct weir_mirror_offsets_requ
 		for (int32_t i = 0; i < n; i++)
 			coord_change_put(change, coord_change_text(change, topics[i]->name),
 					 entries[i].partition, &entries[i]);
-		start_write(s, change, error_code);
+		start_write(s, change, &out->error_code);
 	}
 	mem_free(entries);
 	mem_free((void *)topics);
@@ -161,7 +168,7 @@ static int32_t limit_offsets(const struct coord_group *g, const struct strmap *l
 		const struct offsets_topic *t = slot->value;
 		const struct weir_mirror_offsets_request_limit *l = strmap_find(limits, t->name);
 
-		if (!l)
+		if (!l || g->type->reads(g, t->name))
 			continue;
 		OFFSETS_FOR (e, t) {
 			struct offset_entry limited = *e;
@@ -207,7 +214,7 @@ static void apply_limits(struct storing *s, int16_t *error_code)
 		size_t texts = 0;
 		int32_t n = limit_offsets(g, &limits, NULL, &texts);
 
-		if (n == 0 || has_members(g))
+		if (n == 0)
 			continue;
 		if (is_busy(g)) {
 			*error_code = KERR_UNSTABLE_OFFSET_COMMIT;
@@ -246,7 +253,7 @@ void coord_store_mirrored(struct coord *c, struct coord_request *a)
 		if (coord_partition_of(in->groups[i].group_id, home->n_partitions) != a->partition)
 			out->groups[i].error_code = KERR_NOT_COORDINATOR;
 		else
-			store_group(s, &in->groups[i], &out->groups[i].error_code);
+			store_group(s, &in->groups[i], &out->groups[i]);
 	}
 	if (in->n_limits > 0)
 		apply_limits(s, &out->error_code);

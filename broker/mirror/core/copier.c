@@ -254,7 +254,6 @@ static enum copier_action continue_search(struct copier *c, const struct copy_vi
 	c->diverged_at = c->differs_from < v->compacted_to || c->differs_from <= v->start
 				 ? 0
 				 : c->differs_from;
-	c->truncate_epoch = epoch_cache_at(v->epochs, i64_max(c->diverged_at, v->start));
 	MARK(mirror_diverged);
 	return stop_copying(c, MIRROR_PARTITION_DIVERGED);
 }

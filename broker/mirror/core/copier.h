@@ -42,8 +42,13 @@ enum copier_action {
 	COPIER_STOP,
 };
 
-enum copier_phase { COPIER_UNCHECKED, COPIER_COMPARING, COPIER_AHEAD, COPIER_COPYING,
-		    COPIER_STOPPED };
+enum copier_phase {
+	COPIER_UNCHECKED,
+	COPIER_COMPARING,
+	COPIER_AHEAD,
+	COPIER_COPYING,
+	COPIER_STOPPED
+};
 
 enum copier_wait {
 	COPIER_WAITS_NOT,
@@ -80,10 +85,9 @@ struct copier {
 	struct batch probe;
 	int64_t equal_end, differs_from;
 	bool is_bisecting;
-	int64_t diverged_at;    /* with DIVERGED */
-	int32_t truncate_epoch; /* of the record there */
-	int64_t hole_end;       /* the log ends in missing offsets while this is its end */
-	bool is_old_format;     /* with INVALID */
+	int64_t diverged_at; /* with DIVERGED */
+	int64_t hole_end;    /* the log ends in missing offsets while this is its end */
+	bool is_old_format;  /* with INVALID */
 
 	/* The copy has all that the source had at complete_ms; at mark_ms that took mark_end. */
 	int64_t complete_ms, mark_ms, mark_end;
@@ -133,7 +137,6 @@ struct copier_report { /* -1: unknown, or none */
 	enum mirror_partition_state state;
 	int64_t source_age_ms, lag_records, lag_bytes, lag_ms;
 	int64_t truncate_offset, gap_end;
-	int32_t truncate_epoch;
 };
 /* is_idle: the state of the topic or the mirror says not to fetch. */
 struct copier_report copier_describe(const struct copier *, const struct copy_view *, bool is_idle);

@@ -46,18 +46,14 @@ static bool is_waiting(const struct copier *c, const struct copy_view *v)
 struct copier_report copier_describe(const struct copier *c, const struct copy_view *v,
 				     bool is_idle)
 {
-	struct copier_report r = { c->verdict, -1, -1, -1, -1, -1, -1, -1 };
+	struct copier_report r = { c->verdict, -1, -1, -1, -1, -1, -1 };
 
 	measure_lag(c, v, &r);
 	switch (c->verdict) {
-	case MIRROR_PARTITION_DIVERGED:
-		r.truncate_offset = c->diverged_at;
-		r.truncate_epoch = c->truncate_epoch;
-		break;
+	case MIRROR_PARTITION_DIVERGED: r.truncate_offset = c->diverged_at; break;
 	case MIRROR_PARTITION_GAP: r.gap_end = c->source_start; break;
 	case MIRROR_PARTITION_STALE:
 		r.truncate_offset = 0;
-		r.truncate_epoch = epoch_cache_at(v->epochs, v->start);
 		r.gap_end = c->source_end;
 		break;
 	case MIRROR_PARTITION_INVALID: break;
@@ -94,9 +90,9 @@ static const char *const wait_reasons[] = {
 	[COPIER_WAITS_FOR_LOG] = "the copy cannot be read: see this broker's log",
 	[COPIER_WAITS_FOR_EPOCH] =
 		"the controller has not raised the leader epoch above the source's: check the "
-		"controllers with weir health",
+		"controllers with weir cluster health",
 	[COPIER_WAITS_FOR_REPLICAS] = "too few replicas of the copy are in sync, or they lag: "
-				      "check them with weir health",
+				      "check them with weir cluster health",
 	[COPIER_WAITS_FOR_SPACE] = "a disk of this cluster is full: free some space",
 };
 

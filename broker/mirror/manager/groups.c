@@ -46,6 +46,21 @@ static void note_failure(struct mirror_task *t, const struct source_group *g, in
 				  SHOWN_ID(g), kerr_name(code));
 }
 
+void groups_note_skipped(struct mirror_task *t, const struct source_group *g)
+{
+	if (g->is_used_here)
+		task_note(t, MIRROR_NOTE_CAUTION, g->id,
+			  "the offsets of group %.*s are not copied for the topics that its "
+			  "members read here",
+			  SHOWN_ID(g));
+	else if (g->is_ahead_here)
+		task_note(t, MIRROR_NOTE_CAUTION, g->id,
+			  "group %.*s keeps offsets that it has committed here, beyond those at "
+			  "the source. If that was only a test, it will skip records: correct "
+			  "them with weir groups reset-offsets",
+			  SHOWN_ID(g));
+}
+
 /* ---- which groups there are ------------------------------------------------------------------ */
 
 static void on_brokers(struct task_call *c, const void *response)
@@ -305,10 +320,8 @@ static void take_offsets(struct task_call *c, const struct offset_fetch_response
 	mem_free(fetched);
 	for (int32_t i = 0; i < g->offsets.n && now_ms >= g->resend_ms; i++)
 		g->offsets.v[i].stored_for = 0;
-	if (g->is_used_here && g->offsets.n > 0)
-		task_note(t, MIRROR_NOTE_NOT_COPIED, g->id,
-			  "the offsets of group %.*s are not copied while it has members here",
-			  SHOWN_ID(g));
+	if (g->offsets.n > 0)
+		groups_note_skipped(t, g);
 	queue_due_offsets(t, g);
 }
 

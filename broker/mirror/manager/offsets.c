@@ -12,7 +12,7 @@
 #define BATCH_BYTES ((size_t)256 << 10) /* a request ends after the group that exceeds it */
 #define PIPELINED 4                     /* requests in flight, and so built in one turn */
 #define RESEND_MS 60000
-#define RESEND_USED_MS 3000 /* for a group that has members here */
+#define RESEND_USED_MS 3000 /* for a group whose offsets were skipped */
 
 typedef struct weir_mirror_offsets_request offsets_request;
 typedef struct weir_mirror_offsets_request_group request_group;
@@ -109,7 +109,8 @@ static size_t fill_group(struct task_call *c, struct source_group *g, request_gr
 	return bytes;
 }
 
-static void take_stored(struct mirror_task *t, const request_group *sent, bool has_members)
+static void take_stored(struct mirror_task *t, const request_group *sent,
+			const struct weir_mirror_offsets_response_group *result)
 {
 	struct source_group *g = strmap_find(&t->manager->source_groups, sent->group_id);
 	int64_t now_ms = env_mono_ms(t->manager->env);
@@ -118,10 +119,14 @@ static void take_stored(struct mirror_task *t, const request_group *sent, bool h
 		mirror_offsets_fini(&g->offsets);
 		return;
 	}
-	g->is_used_here = has_members;
-	if (now_ms >= g->resend_ms)
+	if (now_ms >= g->resend_ms) { /* all of its offsets were sent */
 		g->resend_ms = now_ms + RESEND_MS;
-	if (has_members)
+		g->is_used_here = g->is_ahead_here = false;
+	}
+	g->is_used_here |= result->is_read;
+	g->is_ahead_here |= result->is_ahead;
+	groups_note_skipped(t, g);
+	if (g->is_used_here || g->is_ahead_here)
 		g->resend_ms = i64_min(g->resend_ms, now_ms + RESEND_USED_MS);
 	for (int32_t i = 0; i < sent->n_offsets; i++) {
 		const struct weir_mirror_offsets_request_offset *s = &sent->offsets[i];
@@ -155,8 +160,8 @@ static void on_stored(struct task_call *c, const void *response)
 	for (int32_t i = 0; is_ok && i < r->n_groups; i++) {
 		int code = r->groups[i].error_code;
 
-		if (code == KERR_NONE || code == KERR_NON_EMPTY_GROUP)
-			take_stored(c->task, &request->groups[i], code != KERR_NONE);
+		if (code == KERR_NONE)
+			take_stored(c->task, &request->groups[i], &r->groups[i]);
 		else
 			note_failure(c->task, request->partition, code);
 	}

@@ -12,19 +12,20 @@
 
 struct source_group {
 	struct mirror_offsets offsets;
-	bool is_listed;      /* in this round */
-	bool has_members;    /* at the source */
-	bool is_gone;        /* from the source: its offsets here are left to expire */
-	bool is_used_here;   /* it had members here when its offsets were last sent */
-	int64_t resend_ms;   /* when all are sent again, in case they were changed here */
+	bool is_listed;     /* in this round */
+	bool has_members;   /* at the source */
+	bool is_gone;       /* from the source: its offsets here are left to expire */
+	bool is_used_here;  /* members here read a topic of the offsets that were sent */
+	bool is_ahead_here; /* it keeps a higher offset that it has committed here */
+	int64_t resend_ms;  /* when all are sent again, in case they were changed here */
 	struct str id;
 };
 struct round_topic {
 	const struct image_topic *copy;
-	uint64_t version;  /* changes with its generation, and when its log is truncated */
-	bool is_switching; /* this round takes its switch further */
-	bool is_needed;    /* it is in the round's list */
-	bool is_confirmed; /* the source still had it after the offsets were read */
+	uint64_t version;           /* changes with its generation, and when its log is truncated */
+	bool is_switching;          /* this round takes its switch further */
+	bool is_needed;             /* it is in the round's list */
+	bool is_confirmed;          /* the source still had it after the offsets were read */
 	bool has_source_partitions; /* as many as the source has */
 	int32_t n_unstored;         /* offsets that are due */
 	bool is_limited;            /* no offset here lies beyond its ends */
@@ -34,7 +35,7 @@ struct round_topic {
 };
 struct mirror_round {
 	struct round_topic **by_index; /* as in the image's topics_by_id; NULL: not met yet */
-	struct task_list topics; /* round_topic: with due offsets, or switching */
+	struct task_list topics;       /* round_topic: with due offsets, or switching */
 	struct task_list source_queues, local_queues; /* of source_group, by coordinator */
 	struct task_list limited;                     /* round_topic */
 	const char *offsets_problem;
@@ -57,6 +58,7 @@ void round_queue_group(struct mirror_task *, struct source_group *);
 /* ---- groups.c */
 mirror_step groups_list_brokers, groups_list, groups_find_unlisted, groups_fetch_offsets;
 mirror_step groups_queue_clamped; /* for a failover, instead of the others */
+void groups_note_skipped(struct mirror_task *, const struct source_group *);
 void groups_forget_all(struct mirror_manager *);
 
 /* ---- offsets.c */

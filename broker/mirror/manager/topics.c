@@ -181,13 +181,14 @@ static void plan_new_topic(struct mirror_task *t, struct source_topic *s)
 	struct topics_round *round = t->round;
 
 	if (image_topic_named(t->image, s->name))
-		task_note(t, MIRROR_NOTE_NOT_COPIED, s->name,
+		task_note(t, MIRROR_NOTE_CAUTION, s->name,
 			  "topic %s is not copied: a topic of that name exists here", s->name.at);
+	else if (t->mirror->is_ended)
+		return;
 	else if (mirror_has_deleted(t->mirror, s->name))
 		task_note(t, MIRROR_NOTE_NOT_COPIED, s->name,
 			  "topic %s is not copied: its copy was deleted here. Set the mirror's "
-			  "topics "
-			  "again to copy it anew",
+			  "topics again to copy it anew",
 			  s->name.at);
 	else
 		task_enqueue(t, &round->queues, s->leader, s);
@@ -206,7 +207,7 @@ static void plan_topics(struct mirror_task *t)
 			plan_copy(t, s, copy);
 		else if (!s->is_listed)
 			task_list_add(&t->arena, &forgotten, s);
-		else if (s->is_selected && !t->mirror->is_ended)
+		else if (s->is_selected)
 			plan_new_topic(t, s);
 	}
 	for (int32_t i = 0; i < forgotten.n; i++) {

@@ -6,7 +6,7 @@ import { Table, numberColumn } from "./table.js";
 import { href, topicLink } from "./view.js";
 
 const TONES = {
-	active: "good", waiting: "warn", paused: "warn", detached: "warn", sealed: "warn", unknown: "warn",
+	active: "good", waiting: "warn", caution: "warn", paused: "warn", detached: "warn", sealed: "warn", unknown: "warn",
 	stopped: "bad", diverged: "bad", gap: "bad", stale: "bad", invalid: "bad", problem: "bad",
 };
 const LAGS = [["Lag in records", "lag_records", count], ["Lag in bytes", "lag_bytes", size], ["Time behind", "lag_ms", span]];

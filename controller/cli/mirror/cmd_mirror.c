@@ -8,7 +8,7 @@
 
 #define FLAGS_SETTINGS                                                                             \
 	{ "exclude-topics", 0, "REGEX", "do not copy the topics that match this" },                \
-		{ "groups", 0, "REGEX", "copy the offsets of these groups (default: all)" },      \
+		{ "groups", 0, "REGEX", "copy the offsets of these groups (default: all)" },       \
 		{ "acls", 0, "=BOOL", "copy ACLs too" },                                           \
 		{ "quotas", 0, "=BOOL", "copy client quotas too" },                                \
 		{ "follow-deletions", 0, "=BOOL",                                                  \
@@ -102,8 +102,9 @@ const struct cmd mirror_commands[] = {
 	  "compare a mirror's topics with the source",
 	  "Reads the offsets that both sides have, checks the checksums, and names the first\n"
 	  "difference of each partition. In compacted topics the records that both sides have\n"
-	  "must be equal, and so must the latest value of each key. After a switch only the\n"
-	  "copied offsets are compared; before it, also the partition counts and configs.\n"
+	  "must be equal, and so must the latest value of each key. Before a switch the\n"
+	  "partition counts and configs are compared too; after it, only the copied offsets.\n"
+	  "Records that the source took after a promotion count as a difference.\n"
 	  "Exits with 1 if something differs, and with 3, 4 or 5 if something could not be read.",
 	  "weir mirror verify east\n"
 	  "weir mirror verify east orders --source-config east.properties --rate 50MB/s",

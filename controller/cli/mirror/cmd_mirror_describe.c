@@ -221,7 +221,8 @@ static void print_note(struct cli *cli, const struct weir_mirror_status_response
 	if (note->kind == MIRROR_NOTE_WAITING)
 		printf("%s: waiting: ", text_of_user_str(cli, note->subject));
 	else
-		fputs(note->kind == MIRROR_NOTE_PROBLEM ? "problem: " : "note: ", stdout);
+		printf("%s: ",
+		       note->kind == MIRROR_NOTE_NOT_COPIED ? "note" : mirror_note_get_kind(note));
 	puts(text_of_user_str(cli, note->text));
 }
 

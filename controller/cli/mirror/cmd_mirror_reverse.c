@@ -29,6 +29,7 @@ struct reversal {
 	struct source_cluster back; /* this cluster, as the opposite mirror will read it */
 	struct cluster_probe probe; /* of the source, when the command began */
 	struct reverse_plan plan;
+	struct map shown_cautions;
 };
 
 static int load_source(struct reversal *r)
@@ -133,7 +134,9 @@ static const char *find_unsettled(const struct mirror_state *there)
 					       &there->cli->mem, "%s-%d %s", t->name, p,
 					       !r ? "has no leader that responds"
 					       : r->n_transactions > 0
-						       ? "has an open transaction (weir txn list)"
+						       ? "has an open transaction: wait for its "
+							 "timeout, or "
+							 "end it there with weir txn abort"
 						       : "has records that are not yet replicated")
 					.at;
 		}
@@ -188,7 +191,8 @@ static int promote_copies(struct reversal *r)
 		return CLI_OK;
 	if ((code = send_to_topics(r, r->cli, make_orders(r, ORDER(PROMOTE), false),
 				   needs_promotion, "promote")) ||
-	    (code = switch_wait(&r->here, r->timeout_ms)) || (code = refresh_plan(r)))
+	    (code = switch_wait(&r->here, r->timeout_ms, &r->shown_cautions)) ||
+	    (code = refresh_plan(r)))
 		return code;
 	for (const struct reversed_topic *t = r->plan.topics; t < r->plan.topics + r->plan.n_topics;
 	     t++)
@@ -309,7 +313,7 @@ static void warn_of_omissions(struct reversal *r)
 		if (r->plan.topics[i].step == REVERSE_SKIP)
 			fprintf(stderr,
 				"warning: %s is skipped: the source no longer has the topic "
-"that was copied\n",
+				"that was copied\n",
 				r->plan.topics[i].here->name);
 	mirror_preview_make(&preview, r->cli, r->here.record, r->here.view.image, &r->probe);
 	for (int32_t i = 0; i < preview.n_topics; i++)
@@ -325,6 +329,7 @@ static int check_reversal(struct reversal *r)
 	int code;
 
 	mirror_state_read_reports(&r->here);
+	switch_print_cautions(&r->here, &r->shown_cautions);
 	if ((code = switch_check_not_stopped(&r->here)) || (code = open_way_back(r)) ||
 	    (code = send_to_topics(r, r->cli, make_orders(r, ORDER(PROMOTE), true), needs_promotion,
 				   "promote")) ||
@@ -379,8 +384,8 @@ static int reverse_mirror(struct reversal *r)
 		if (!is_dry && (code = carry_out(r)))
 			return cli_fail(
 				r->cli, (enum cli_exit)code,
-				"the reversal is not over, and the source may be sealed: run "
-				"this command again, or with --undo");
+				"the reversal is not over, and the source may be sealed: run this "
+				"command again, or, while the copies are read-only, with --undo");
 	}
 	reverse_plan_print(&r->plan);
 	if (out_is_for_people(r->cli) && is_dry)
@@ -443,10 +448,12 @@ int cmd_mirror_reverse(struct cli *cli)
 
 	if (!switch_read_timeout(cli, &r.timeout_ms))
 		return CLI_USAGE;
+	map_init(&r.shown_cautions, 0);
 	if (!(code = mirror_state_load(cli, &r.here)) &&
 	    !(code = mirror_state_require_record(&r.here)) && !(code = open_source(&r)) &&
 	    !(code = refresh_plan(&r)))
 		code = cli_switch(cli, "undo") ? undo_reversal(&r) : reverse_mirror(&r);
+	map_fini(&r.shown_cautions);
 	mirror_state_free(&r.here);
 	mirror_state_free(&r.there);
 	source_cluster_close(&r.source);

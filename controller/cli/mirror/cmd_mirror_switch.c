@@ -23,6 +23,7 @@ struct switch_run {
 	struct switched_topic *topics; /* by name; in cli->mem, so they outlast the state */
 	int n_topics;
 	struct open_transactions transactions;
+	struct map shown_cautions;
 	struct source_activity activity; /* its cli is NULL unless it was read */
 };
 
@@ -118,7 +119,7 @@ static void print_report(const struct switch_run *s)
 		open_transactions_print(s->cli, &s->transactions);
 		puts("The lag is the last one known: later records of the source are missing too.\n"
 		     "A transaction that is committed here may lack partitions that had "
-"copied none of it, or its consumer offsets.");
+		     "copied none of it, or its consumer offsets.");
 	}
 	if (s->activity.cli)
 		source_activity_print(&s->activity);
@@ -192,9 +193,9 @@ static int carry_out(struct switch_run *s, Weir__AlterMirrorTopics *orders, cons
 		if (!s->is_failover && out_is_for_people(s->cli))
 			fprintf(stderr,
 				"promoting; it goes on if this command ends, and "
-"weir mirror resume %s cancels it\n",
+				"weir mirror resume %s cancels it\n",
 				s->m.name);
-		code = switch_wait(&s->m, s->timeout_ms);
+		code = switch_wait(&s->m, s->timeout_ms, &s->shown_cautions);
 	}
 	if (code)
 		return code;
@@ -218,6 +219,7 @@ static int switch_topics(struct switch_run *s)
 	    (code = mirror_send_orders(s->cli, orders, verb)))
 		return code;
 	mirror_state_read_reports(&s->m);
+	switch_print_cautions(&s->m, &s->shown_cautions);
 	take_topics(s);
 	if (s->is_failover) {
 		open_transactions_collect(&s->transactions, &s->m);
@@ -278,9 +280,11 @@ static int run_switch(struct cli *cli, bool is_failover)
 
 	if (!switch_read_timeout(cli, &s.timeout_ms))
 		return CLI_USAGE;
+	map_init(&s.shown_cautions, 0);
 	if (!(code = mirror_state_load(cli, &s.m)))
 		code = is_failover && has_only_sealed_topics(&s.m) ? lift_seals(&s)
 								   : switch_topics(&s);
+	map_fini(&s.shown_cautions);
 	source_activity_free(&s.activity);
 	mirror_state_free(&s.m);
 	return code;

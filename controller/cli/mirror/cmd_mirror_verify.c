@@ -1,13 +1,15 @@
 /* cmd_mirror_verify.c - `weir mirror verify`: one row for each partition, and one for each problem
  * of a whole topic.  verify_compare.h has the rules. */
 #include "controller/cli/mirror/cmd_mirror.h"
-#include "controller/cli/mirror/source_cluster.h"
 
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
 #include "controller/cli/backup/backup_progress.h"
+#include "controller/cli/base/out.h"
 #include "controller/cli/client/link_targets.h"
 #include "controller/cli/client/view.h"
+#include "controller/cli/client/visibility.h"
+#include "controller/cli/mirror/source_cluster.h"
 #include "controller/cli/mirror/verify_reader.h"
 
 #include <stdio.h>
@@ -146,6 +148,30 @@ static bool has_state_changed(struct cli *cli, const struct image_topic *t)
 	return has_changed;
 }
 
+/* Records that the source took after the promotion are missing here.  After a reversal its later
+ * records are copies of ours instead, which the first of them shows. */
+static void find_late_writes(struct verify_reader reader[VERIFY_SIDES], int64_t copied_end,
+			     bool is_compacted, struct verify_result *r)
+{
+	struct verify_log *source = &reader[VERIFY_SOURCE].log, *copy = &reader[VERIFY_COPY].log;
+	int64_t first = i64_max(copied_end, i64_max(source->start, copy->start));
+	struct verify_rules rules = { .is_compacted = is_compacted,
+				      .start = first,
+				      .end = first + 1,
+				      .key_slots_max = KEY_SLOTS_MAX };
+	struct verify_result later;
+
+	if (source->end <= i64_max(copied_end, source->start))
+		return;
+	later = verify_compare(source, copy, &rules);
+	if (later.verdict == VERIFY_SAME && later.end > first)
+		return;
+	r->verdict = later.verdict == VERIFY_FAILED ? VERIFY_FAILED : VERIFY_DIFFERENT;
+	r->offset = copied_end;
+	r->lag = source->end - copied_end;
+	r->why = "the source has taken records after the promotion, which are missing here";
+}
+
 static void verify_partition(struct verification *v, const struct image_topic *t, int32_t partition,
 			     bool is_compacted)
 {
@@ -166,6 +192,9 @@ static void verify_partition(struct verification *v, const struct image_topic *t
 	reader[VERIFY_SOURCE].on_fetched = on_source_fetched;
 	reader[VERIFY_SOURCE].arg = v;
 	r = verify_compare(&reader[VERIFY_SOURCE].log, &reader[VERIFY_COPY].log, &rules);
+	if (r.verdict == VERIFY_SAME &&
+	    t->mirror->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_PROMOTED)
+		find_late_writes(reader, m->copied_end, is_compacted, &r);
 	failed = &v->side[v->side[VERIFY_COPY].has_failed ? VERIFY_COPY : VERIFY_SOURCE];
 	if (r.verdict == VERIFY_FAILED)
 		add_failure(v, t->name, partition, failed->code, failed->why);
@@ -328,7 +357,8 @@ static bool is_chosen(const struct cli *cli, const struct image_topic *t)
 static int check_names(struct cli *cli, const struct image *image)
 {
 	if (!mirror_find(image, str_of(cli->args[0])))
-		return cli_fail(cli, CLI_MISSING, "there is no mirror %s: see weir mirror list",
+		return cli_fail(cli, CLI_MISSING,
+				"no mirror %s copies to this cluster: see weir mirror list",
 				cli->args[0]);
 	for (int i = 1; i < cli->n_args; i++)
 		if (!is_of_mirror(image_topic_named(image, str_of(cli->args[i])), cli->args[0]))

@@ -228,7 +228,8 @@ static void print_lists(const struct mirror_preview *p)
 	if (p->n_topics > 0)
 		print_topics(p);
 	else
-		puts("No topic that the source shows matches; topics created later may.");
+		puts("No topic that the source shows matches; topics created later may. "
+		     "To name several topics, write 'a|b'.");
 	fputs(p->n_groups > 0 ? "groups:" : "groups: none yet", stdout);
 	for (int32_t i = 0; i < i32_min(p->n_groups, NAMES_SHOWN); i++)
 		printf("%s %s", i ? "," : "", text_of_user_str(p->cli, p->groups[i]));

@@ -1,6 +1,7 @@
 /* switch_wait.c - see switch_wait.h. */
 #include "controller/cli/mirror/switch_wait.h"
 
+#include "common/base/crc32c.h"
 #include "controller/cli/base/out.h"
 
 #include <stdio.h>
@@ -33,6 +34,19 @@ int switch_check_not_stopped(const struct mirror_state *m)
 	return CLI_OK;
 }
 
+void switch_print_cautions(const struct mirror_state *m, struct map *shown)
+{
+	for (int32_t i = 0; m->manager && i < m->manager->n_notes; i++) {
+		struct str text = m->manager->notes[i].text;
+		uint32_t key = crc32c(0, text.at, text.n);
+
+		if (m->manager->notes[i].kind != MIRROR_NOTE_CAUTION || map_find(shown, key))
+			continue;
+		map_put(shown, key, shown);
+		fprintf(stderr, "warning: %s\n", text_of_user_str(m->cli, text));
+	}
+}
+
 static const char *explain_wait(const struct mirror_state *m, const struct mirrored_topic *t)
 {
 	for (int32_t i = 0; m->manager && i < m->manager->n_notes; i++)
@@ -58,7 +72,7 @@ static const char *describe_progress(const struct mirror_state *m)
 		.at;
 }
 
-int switch_wait(struct mirror_state *m, int64_t timeout_ms)
+int switch_wait(struct mirror_state *m, int64_t timeout_ms, struct map *shown_cautions)
 {
 	int64_t began_ms = cli_now_ms(), shown_ms = began_ms - PROGRESS_MS / 2;
 	struct arena_mark mark = arena_mark(&m->cli->mem);
@@ -72,6 +86,7 @@ int switch_wait(struct mirror_state *m, int64_t timeout_ms)
 		if (code)
 			return code;
 		mirror_state_read_reports(m);
+		switch_print_cautions(m, shown_cautions);
 		progress = describe_progress(m);
 		now_ms = cli_now_ms();
 		/* The manager gives up at the timeout, and needs some time to record that. */
