@@ -134,7 +134,9 @@ static const char *find_unsettled(const struct mirror_state *there)
 					       !r ? "has no leader that responds"
 					       : r->n_transactions > 0
 						       ? "has an open transaction (weir txn list)"
-						       : "has records that are not yet replicated")
+						       : "has records that are not yet replicated, "
+							 "or too "
+							 "few replicas in sync")
 					.at;
 		}
 	return NULL;
@@ -267,6 +269,16 @@ static int write_opposite_mirror(struct reversal *r, bool validate_only)
 				  &m, validate_only, "create the opposite mirror at the source");
 }
 
+/* A replica that is away may have records beyond its leader's end.  Leader epochs do not reveal them
+ * if the copy continues with a gap, as it may after compaction or a trim. */
+static bool needs_truncation(const struct reversed_topic *t, int32_t p)
+{
+	const struct image_partition *there = &t->there->partitions[p];
+
+	return t->partitions[p].common_end < t->partitions[p].source_end ||
+	       there->isr.n < there->replicas.n;
+}
+
 static int rejoin_source(struct reversal *r)
 {
 	Weir__AlterMirrorTopics *orders = make_orders(r, ORDER(REJOIN), false);
@@ -287,7 +299,7 @@ static int rejoin_source(struct reversal *r)
 		for (int32_t p = 0; p < t->there->n_partitions; p++) {
 			Weir__MirrorPartitionOrder *truncation;
 
-			if (t->partitions[p].common_end == t->partitions[p].source_end)
+			if (!needs_truncation(t, p))
 				continue;
 			truncation = mirror_orders_add_partition(r->cli, order, p);
 			truncation->has_truncate_offset = true;
