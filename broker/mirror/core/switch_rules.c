@@ -18,8 +18,11 @@ static bool waits_for_replicas(const struct switch_facts *f, struct text *why)
 {
 	for (int32_t i = 0; i < f->n_partitions && !why->n; i++)
 		if (!f->partitions[i].is_settled)
-			text_printf(why, "the last records of partition %d are not committed here",
-				    i);
+			text_printf(
+				why,
+				"the last records of partition %d are not committed here, or it "
+				"has fewer than min.insync.replicas in sync",
+				i);
 	return why->n > 0;
 }
 

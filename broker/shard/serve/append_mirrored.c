@@ -288,6 +288,9 @@ bool mirrored_is_settled(const struct partition *p)
 	if (!partition_is_leader(p) || r->high_watermark < r->log_end || p->doubts_producers ||
 	    producers_first_open(&p->producers) >= 0)
 		return false;
+	/* Below min.insync.replicas, an eligible replica with a longer log may yet be elected. */
+	if (!replica_has_enough(r))
+		return false;
 	for (int32_t i = 0; r->log_end > 0 && i < r->n_peers; i++) {
 		const struct replica_peer *peer = &replica_peers(r)[i];
 
