@@ -31,7 +31,8 @@ static int64_t visit_batches(const struct site_log *l, const struct partition *p
 			site_log_fail(l, "the file of offset %lld is short", (long long)from);
 		file_put(part.file);
 		for (int64_t at = 0; at < part.n; at += b.size) {
-			if (batch_view(&b, bytes + at, part.n - at) != BATCH_OK || !batch_crc_ok(&b))
+			if (batch_view(&b, bytes + at, part.n - at) != BATCH_OK ||
+			    !batch_crc_ok(&b))
 				site_log_fail(l, "a damaged batch at offset %lld", (long long)from);
 			visit(arg, &b);
 			from = batch_last_offset(&b) + 1;
@@ -116,8 +117,8 @@ static void check_record(const struct replica_check *c, const struct batch *b,
 			 const struct record *r, int32_t previous_epoch)
 {
 	const struct site_log *l = c->log;
-	struct entry seen = { NULL, b->leader_epoch, previous_epoch, b->crc, cluster_value(r),
-			      hash_record(b, r) };
+	struct entry seen = { NULL,   b->leader_epoch,  previous_epoch,
+			      b->crc, cluster_value(r), hash_record(b, r) };
 	const struct entry *known = find_entry(ledger_of(l), r->offset, b->leader_epoch);
 	bool is_rewritten = l->kind == COMPACTED && (b->n_records <= b->last_offset_delta ||
 						     (b->attributes & BATCH_DELETE_HORIZON));
@@ -137,10 +138,9 @@ static void check_record(const struct replica_check *c, const struct batch *b,
 			      c->broker + 1, (long long)r->offset, b->leader_epoch);
 	if (previous_epoch >= 0 && known->previous_epoch >= 0 &&
 	    known->previous_epoch != previous_epoch)
-		site_log_fail(l,
-			      "broker %d joins two histories: offset %lld follows epoch %d, not %d",
-			      c->broker + 1, (long long)r->offset, previous_epoch,
-			      known->previous_epoch);
+		site_log_fail(
+			l, "broker %d joins two histories: offset %lld follows epoch %d, not %d",
+			c->broker + 1, (long long)r->offset, previous_epoch, known->previous_epoch);
 }
 
 /* A copy ends the transactions that were open before a gap. */
@@ -169,7 +169,8 @@ static void check_batch(void *arg, const struct batch *b)
 	struct site_log *l = c->log;
 	struct cursor *at = c->cursor;
 	/* Below the source's log start nothing can be compared with it. */
-	bool is_joined = at->batch_end == b->base_offset && b->base_offset > ledger_of(l)->trimmed_to;
+	bool is_joined =
+		at->batch_end == b->base_offset && b->base_offset > ledger_of(l)->trimmed_to;
 	struct record_walk walk;
 	struct record r;
 
@@ -180,6 +181,7 @@ static void check_batch(void *arg, const struct batch *b)
 		at->epoch = -1;
 		return;
 	}
+	ledger_of(l)->has_full_gap |= at->epoch < 0 && at->batch_end == b->base_offset;
 	if (l->kind != COMPACTED && at->batch_end >= 0 && at->batch_end < b->base_offset &&
 	    c->p->replica.log_start < b->base_offset)
 		check_gap(c, b);
@@ -204,8 +206,8 @@ static void check_replica(struct site_log *l, int broker)
 	if (!p->mirroring.is_copy)
 		ledger_of(l)->trimmed_to = i64_max(ledger_of(l)->trimmed_to, p->replica.log_start);
 	if (l->kind != COMPACTED && p->replica.log_start > ledger_of(l)->trimmed_to)
-		site_log_fail(l, "broker %d has trimmed to %lld, further than the source", broker + 1,
-			      (long long)p->replica.log_start);
+		site_log_fail(l, "broker %d has trimmed to %lld, further than the source",
+			      broker + 1, (long long)p->replica.log_start);
 	l->high_watermark = i64_max(l->high_watermark, p->replica.high_watermark);
 	if (at->life != life || at->done_order != p->copy.done_order ||
 	    at->offset > p->replica.high_watermark || at->offset < p->replica.log_start)
@@ -349,7 +351,8 @@ static void summarize_batch(void *arg, const struct batch *b)
 
 static struct summary summarize(const struct site_log *l, int broker)
 {
-	const struct partition *p = cluster_replica(l->site->cluster, broker, l->topic, l->partition);
+	const struct partition *p =
+		cluster_replica(l->site->cluster, broker, l->topic, l->partition);
 	struct summary s = { .from = ledger_of(l)->trimmed_to, .p = p };
 
 	(void)visit_batches(l, p, p->replica.log_start, p->replica.log_end, summarize_batch, &s);
@@ -368,7 +371,8 @@ void ledger_compare_logs(const struct site_log *source, const struct site_log *c
 				      b + 1);
 		for (int key = 0; copy->kind == COMPACTED && key < SITE_KEYS; key++)
 			if (ours.table[key] != theirs.table[key])
-				site_log_fail(copy, "key %d is %llx on broker %d, and %llx at the source",
+				site_log_fail(copy,
+					      "key %d is %llx on broker %d, and %llx at the source",
 					      key, (unsigned long long)ours.table[key], b + 1,
 					      (unsigned long long)theirs.table[key]);
 	}

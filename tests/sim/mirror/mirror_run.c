@@ -38,8 +38,9 @@ static void trim_source(struct sites *all)
 	const struct partition *p = site_log_leader(l);
 
 	if (p)
-		operator_trim(l, i64_max(0, p->replica.high_watermark -
-						    (happens(all, 3) ? 0 : sites_draw(all, 0, 30))));
+		operator_trim(l,
+			      i64_max(0, p->replica.high_watermark -
+						 (happens(all, 3) ? 0 : sites_draw(all, 0, 30))));
 }
 
 static void copy_under_faults(struct sites *all)
@@ -146,8 +147,9 @@ void mirror_run_play(uint64_t seed, bool is_loud, bool is_brief, struct outcome 
 		printf("seed %llu:%s; %llu events, %.1f s, %lld faults, %lld batches acked, %lld "
 		       "partitions resumed, hash %016llx\n",
 		       (unsigned long long)seed, switches, (unsigned long long)all->world->n_events,
-		       (double)o->virtual_us / SECOND, (long long)o->n_faults, (long long)o->n_acked,
-		       (long long)all->n_repairs, (unsigned long long)o->hash);
+		       (double)o->virtual_us / SECOND, (long long)o->n_faults,
+		       (long long)o->n_acked, (long long)all->n_repairs,
+		       (unsigned long long)o->hash);
 	sites_close(all);
 	cluster_free(first);
 	story_begin(NULL, is_loud);

@@ -202,10 +202,11 @@ static void lose_records(struct site *s, struct sim_node *n, int64_t for_us)
 
 static void on_fault_due(void *sites, void *unused)
 {
-	static site_fault *const faults[] = { kill_node,    pause_node,           stop_node,
-					      cut_power,    site_isolate,         cut_link,
-					      reset_link,   site_cut_from_controllers, site_cut_from_link,
-					      lose_records };
+	static site_fault *const faults[] = { kill_node,          pause_node,
+					      stop_node,          cut_power,
+					      site_isolate,       cut_link,
+					      reset_link,         site_cut_from_controllers,
+					      site_cut_from_link, lose_records };
 	struct sites *all = sites;
 	struct site *s = &all->site[sites_draw(all, 0, 1)];
 	struct cluster *c = s->cluster;

@@ -80,8 +80,9 @@ static void check_not_older(const struct site_log *l, int32_t least, int32_t ser
 	bool is_own = serial > 0 && commits[serial].site == l->site;
 
 	if (commits[least].site == l->site && !is_own)
-		site_log_fail(l, "the source's commit %d has replaced commit %d, made after the switch",
-			      serial, least);
+		site_log_fail(
+			l, "the source's commit %d has replaced commit %d, made after the switch",
+			serial, least);
 	if (serial < least && (serial == 0 || commits[serial].is_acked))
 		site_log_fail(l, "the group has commit %d, but %d was acknowledged", serial, least);
 	if (serial == least && offset != commits[serial].offset)
@@ -121,12 +122,15 @@ static void on_fetched(void *arg, enum err e, const void *response)
 
 	for (int32_t t = 0; is_valid && t < r->n_topics; t++)
 		for (int32_t i = 0; i < r->topics[t].n_partitions; i++) {
-			const struct offset_fetch_response_partition *p = &r->topics[t].partitions[i];
+			const struct offset_fetch_response_partition *p =
+				&r->topics[t].partitions[i];
 			int kind = r->topics[t].name.at[1] - '0';
 
 			if (p->error_code == KERR_NONE)
-				check_offset(g, &g->site->log[kind * SITE_PARTITIONS + p->partition_index],
-					     p);
+				check_offset(
+					g,
+					&g->site->log[kind * SITE_PARTITIONS + p->partition_index],
+					p);
 		}
 	go_on(g, !is_valid);
 }
@@ -141,8 +145,9 @@ static void fetch_offsets(struct site_group *g)
 		const struct site_log *l = &g->site->log[i];
 
 		partitions[l->partition] = l->partition;
-		topics[l->kind] = (struct offset_fetch_request_topic){ str_of(l->topic->name),
-								       partitions, SITE_PARTITIONS };
+		topics[l->kind] =
+			(struct offset_fetch_request_topic){ str_of(l->topic->name), partitions,
+							     SITE_PARTITIONS };
 		g->least_commit[i] = l->least_commit;
 	}
 	schema_init(&offset_fetch_request_schema, &q);

@@ -130,7 +130,8 @@ static void init_orders(struct orders *o, struct site *s, Weir__AlterMirrorTopic
 	}
 }
 
-static void add_order(struct orders *o, struct site_log *l, int64_t truncate_offset, int64_t gap_end)
+static void add_order(struct orders *o, struct site_log *l, int64_t truncate_offset,
+		      int64_t gap_end)
 {
 	Weir__MirrorPartitionOrder *p = &o->partition[l->index];
 	Weir__MirrorTopicOrder *t = &o->topic[l->kind];
@@ -156,6 +157,18 @@ static struct control_result send_orders(struct site *s, struct orders *o)
 	return send_control(s, &request);
 }
 
+/* A pause that timed out may be carried out after the request that was to end it. */
+static void undo_late_pause(struct site *s)
+{
+	const Weir__MirrorRecord *m = mirror_find(s->cluster->decided, str_of(mirror_name));
+	struct orders o;
+
+	init_orders(&o, s, ORDER(RESUME));
+	o.all.n_topics = 0;
+	if (m && m->is_paused)
+		(void)send_orders(s, &o);
+}
+
 static void insist_on_orders(struct site *s, struct orders *o)
 {
 	int64_t since_us = now_us(s);
@@ -165,8 +178,10 @@ static void insist_on_orders(struct site *s, struct orders *o)
 		   protobuf_c_enum_descriptor_get_value(
 			   &weir__alter_mirror_topics__action__descriptor, (int)o->all.action)
 			   ->name);
-	while ((result = send_orders(s, o)).code != KERR_NONE)
+	while ((result = send_orders(s, o)).code != KERR_NONE) {
 		sites_wait(s->sites, since_us, result.why);
+		undo_late_pause(s);
+	}
 }
 
 void operator_order(struct site *s, Weir__AlterMirrorTopics__Action action)
@@ -239,7 +254,8 @@ static void check_stop(const struct site_log *l, const copy_status *s)
 		site_log_fail(l, "it has stopped as diverged at %lld, but the source lost nothing",
 			      (long long)s->truncate_offset);
 	if (s->state == MIRROR_PARTITION_GAP && s->gap_end > all->ledger[l->index].trimmed_to)
-		site_log_fail(l, "it has stopped at a gap up to %lld, which the source does not have",
+		site_log_fail(l,
+			      "it has stopped at a gap up to %lld, which the source does not have",
 			      (long long)s->gap_end);
 	if (s->state == MIRROR_PARTITION_STALE &&
 	    (l->kind != COMPACTED || all->options.tombstone_ms == 0))
@@ -350,6 +366,7 @@ void operator_verify(struct sites *all)
 	operator_quiet_clients(all->source);
 	for (since_us = all->world->now_us; !have_all_caught_up(all, since_us, why, sizeof(why));) {
 		sites_wait(all, since_us, why);
+		undo_late_pause(all->copy);
 		operator_repair(all);
 	}
 	for (int i = 0; i < SITE_LOGS; i++)
@@ -450,7 +467,8 @@ static int64_t find_common_end(const struct partition *copy, const struct partit
 	while (limit > 0) {
 		struct epoch_entry ours = partition_find_epoch_end(copy, epoch), theirs;
 
-		if (ours.epoch < 0 || (theirs = partition_find_epoch_end(source, ours.epoch)).epoch < 0)
+		if (ours.epoch < 0 ||
+		    (theirs = partition_find_epoch_end(source, ours.epoch)).epoch < 0)
 			break;
 		limit = i64_min(limit, i64_min(ours.start_offset, theirs.start_offset));
 		if (theirs.epoch == ours.epoch)
@@ -467,12 +485,15 @@ static void plan_rejoin(struct orders *o, struct site_log *l)
 
 	while (!(source = site_log_leader(l)) || !(copy = site_log_leader(site_log_other(l))))
 		sites_wait(l->site->sites, since_us, "a partition has no leader");
-	if (l->site->other->state[l->kind] == TOPIC_STATE(PROMOTED) &&
-	    source->replica.log_end == copy->mirroring.copied_end)
-		return;
-	if ((end = find_common_end(copy, source)) < source->replica.log_end)
+	end = source->replica.log_end;
+	if (l->site->other->state[l->kind] != TOPIC_STATE(PROMOTED) ||
+	    end != copy->mirroring.copied_end)
+		end = find_common_end(copy, source);
+	if (end < source->replica.log_end)
 		add_order(o, l, end <= source->replica.log_start || l->kind == COMPACTED ? 0 : end,
 			  -1);
+	else if (site_log_decided(l)->isr.n < SITE_BROKERS)
+		add_order(o, l, end, -1);
 }
 
 void operator_reverse(struct sites *all)

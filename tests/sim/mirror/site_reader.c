@@ -24,7 +24,7 @@ struct site_reader {
 };
 struct producer_view {
 	int64_t id;
-	int64_t last_marker; /* in this response; -1: none */
+	int64_t last_marker;            /* in this response; -1: none */
 	bool has_returned, has_skipped; /* records since then */
 };
 
@@ -65,7 +65,8 @@ static void check_batch(const struct site_log *l, const struct fetch_response_pa
 				      marker.is_commit ? "skips committed records of"
 						       : "returns aborted records of",
 				      (long long)b->base_offset);
-		*p = (struct producer_view){ p->id, marker.is_commit ? p->last_marker : b->base_offset,
+		*p = (struct producer_view){ p->id,
+					     marker.is_commit ? p->last_marker : b->base_offset,
 					     false, false };
 		return;
 	}
@@ -74,11 +75,14 @@ static void check_batch(const struct site_log *l, const struct fetch_response_pa
 		return;
 	}
 	p->has_returned = true;
+	if (l->site->sites->ledger[l->index].has_full_gap)
+		return;
 	record_walk_init(&walk, b, b->at + BATCH_HEADER_BYTES,
 			 (size_t)(b->size - BATCH_HEADER_BYTES));
 	while (record_walk_next(&walk, &record))
 		if (cluster_value(&record) & VALUE_ABORTED)
-			site_log_fail(l, "read_committed returns offset %lld, which nobody committed",
+			site_log_fail(l,
+				      "read_committed returns offset %lld, which nobody committed",
 				      (long long)record.offset);
 }
 

@@ -128,14 +128,15 @@ static void on_produced(void *arg, enum err e, const void *response)
 {
 	const struct produce_response *r = response;
 	struct site_writer *w = arg;
-	int16_t code = e ? KERR_REQUEST_TIMED_OUT : r->responses[0].partition_responses[0].error_code;
+	int16_t code =
+		e ? KERR_REQUEST_TIMED_OUT : r->responses[0].partition_responses[0].error_code;
 	bool may_be_lost = w->log->kind == UNCLEAN || w->site->is_replaced[w->log->kind];
 
 	if (code == KERR_NONE) {
 		on_acked(w, r->responses[0].partition_responses[0].base_offset);
 	} else if (client_retries(code) || code == KERR_CONCURRENT_TRANSACTIONS) {
-		w->may_have_written |=
-			code != KERR_UNKNOWN_TOPIC_OR_PARTITION && code != KERR_LEADER_NOT_AVAILABLE;
+		w->may_have_written |= code != KERR_UNKNOWN_TOPIC_OR_PARTITION &&
+				       code != KERR_LEADER_NOT_AVAILABLE;
 		client_refresh(&w->client);
 		go_to(w, STEP_SEND, 2 * RETRY_MS);
 	} else if (code == KERR_READ_ONLY || may_be_lost ||
@@ -224,8 +225,8 @@ static void on_added(void *arg, enum err e, const void *response)
 static void add_partition(struct site_writer *w)
 {
 	int32_t partition = w->log->partition;
-	struct add_partitions_to_txn_request_topic topic = { str_of(w->log->topic->name), &partition,
-							     1 };
+	struct add_partitions_to_txn_request_topic topic = { str_of(w->log->topic->name),
+							     &partition, 1 };
 	struct add_partitions_to_txn_request q;
 
 	schema_init(&add_partitions_to_txn_request_schema, &q);
@@ -234,7 +235,8 @@ static void add_partition(struct site_writer *w)
 	q.v3_and_below_producer_epoch = w->epoch;
 	q.v3_and_below_topics = &topic;
 	q.n_v3_and_below_topics = 1;
-	client_ask(&w->client, w->coordinator.broker, API_ADD_PARTITIONS_TO_TXN, 3, &q, on_added, w);
+	client_ask(&w->client, w->coordinator.broker, API_ADD_PARTITIONS_TO_TXN, 3, &q, on_added,
+		   w);
 }
 
 static void on_ended(void *arg, enum err e, const void *response)
@@ -273,8 +275,8 @@ static void end_transaction(struct site_writer *w)
 static void on_next(void *arg)
 {
 	static void (*const steps[])(struct site_writer *) = {
-		[STEP_INIT] = init_producer, [STEP_BEGIN] = begin_batch,
-		[STEP_ADD] = add_partition,  [STEP_SEND] = send_batch,
+		[STEP_INIT] = init_producer,  [STEP_BEGIN] = begin_batch,
+		[STEP_ADD] = add_partition,   [STEP_SEND] = send_batch,
 		[STEP_END] = end_transaction,
 	};
 	struct site_writer *w = arg;

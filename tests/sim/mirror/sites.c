@@ -303,7 +303,7 @@ void site_create_topic(struct site *s, int kind)
 	c->topic_conf[0] = kind == COMPACTED ? "cleanup.policy=compact" : NULL;
 	c->topic_conf[1] = retention;
 	while (!site_is_writable(s, kind)) {
-		struct waited_call call = { .client = &s->operator, .request = &c->topic[kind] };
+		struct waited_call call = { .client = &s->operator, .request = & c->topic[kind] };
 
 		wait_for_call(s, send_creation, &call);
 		sites_wait(s->sites, since_us, "a topic is not created");

@@ -81,6 +81,7 @@ struct ledger { /* of one partition, for both sites */
 	struct entry **at; /* by offset */
 	int64_t cap;
 	int64_t trimmed_to; /* the highest log start of any replica that is no copy */
+	bool has_full_gap;  /* it may have had too few offsets to abort every open transaction */
 };
 struct commit {
 	const struct site *site;

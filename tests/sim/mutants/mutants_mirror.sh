@@ -46,3 +46,6 @@ by 'scene/a_stale_manager_overwrites_no_commit mirror'
 mutant a_stale_manager_stores_offsets broker/coord/group/mirrored_offsets.c \
 	's/return t && mirror_topic_is_read_only\(t\) && t->mirror->generation == generation &&/return t && t->mirror &&/;
 	s/mirror_find_manager\(image, in->mirror\) != in->manager/false/'
+by scene/a_failover_waits_for_enough_replicas
+mutant a_switch_ends_below_min_isr broker/shard/serve/append_mirrored.c \
+	's/if \(!replica_has_enough\(r\)\)/if (false)/'

@@ -269,14 +269,34 @@ static void a_failover_aborts_open_transactions(struct stage *s)
 	sites_close(all);
 }
 
+/* A replica that is away could be elected later, with records beyond the end of the switch. */
+static void a_failover_waits_for_enough_replicas(struct stage *s)
+{
+	struct sites *all = open_mirror(s, (struct site_options){ 0 });
+	struct site_log *copy = log_of(all->copy, PLAIN);
+	copy_status status;
+
+	operator_verify(all);
+	operator_quiet_clients(all->source);
+	for (int i = 0; i < SITE_BROKERS; i++)
+		if (all->copy->cluster->broker[i] != leader_of(copy))
+			site_kill(all->copy->cluster->broker[i], 8 * SECOND);
+	WAIT_UNTIL(all, site_log_decided(copy)->isr.n == 1);
+	operator_order(all->copy, ORDER(FAIL_OVER));
+	WAIT_UNTIL(all, operator_get_status(copy, &status));
+	expect(s, !status.is_settled, "no end to be final below min.insync.replicas");
+	operator_fail_over(all);
+	sites_close(all);
+}
+
 /* The old manager still reaches the source and the coordinator, and has not heard of the switch. */
 static void a_stale_manager_overwrites_no_commit(struct stage *s)
 {
 	struct sites *all = open_mirror(s, (struct site_options){ 0 });
 	struct cluster *c = all->copy->cluster;
 
-	site_cut_from_controllers(all->copy, c->broker[mirror_find_manager(c->decided, STR("m")) - 1],
-				  7 * SECOND);
+	site_cut_from_controllers(
+		all->copy, c->broker[mirror_find_manager(c->decided, STR("m")) - 1], 7 * SECOND);
 	operator_fail_over(all);
 	pass_ms(s, 4000);
 	operator_try_site(all->copy);
@@ -308,6 +328,35 @@ static void a_replica_that_was_away_sets_its_records_aside(struct stage *s)
 	sites_close(all);
 }
 
+/* The new source deletes the offsets at which the old leader has records that nobody committed, so
+ * in the copy the old epoch seems to include them. */
+static void an_old_leaders_tail_lies_in_a_gap_of_the_copy(struct stage *s)
+{
+	struct sites *all = open_mirror(s, (struct site_options){ 0 });
+	struct site_log *source = log_of(all->source, PLAIN);
+	const struct partition *p = site_log_leader(source);
+	struct sim_node *leader = leader_of(source);
+
+	/* The tail is of no transaction, whose marker would begin another epoch at the source. */
+	for (bool was_at_rest = false;; (void)world_step(all->world, INT64_MAX)) {
+		bool has_tail = p->replica.log_end > p->replica.high_watermark;
+		bool is_open = producers_first_open(&p->producers) >= 0;
+
+		if (was_at_rest && has_tail && !is_open)
+			break;
+		was_at_rest = !has_tail && !is_open;
+	}
+	site_isolate(all->source, leader, SECOND);
+	site_kill(leader, 12 * SECOND);
+	operator_order(all->source, ORDER(SEAL));
+	operator_promote(all);
+	WAIT_UNTIL(all, end_of(site_log_other(source)) > end_of(source) + 10);
+	operator_trim(site_log_other(source), end_of(source) + 8);
+	operator_reverse(all);
+	operator_verify(all);
+	sites_close(all);
+}
+
 #define SCENE(name) { #name, name }
 const struct scene mirror_scenes[] = {
 	SCENE(a_source_that_lost_records_stops_its_copy),
@@ -322,8 +371,10 @@ const struct scene mirror_scenes[] = {
 	SCENE(offsets_are_clamped_to_a_slow_copy),
 	SCENE(a_promotion_waits_for_the_last_records),
 	SCENE(a_failover_aborts_open_transactions),
+	SCENE(a_failover_waits_for_enough_replicas),
 	SCENE(a_stale_manager_overwrites_no_commit),
 	SCENE(a_reversal_never_leaves_two_writable_copies),
 	SCENE(a_replica_that_was_away_sets_its_records_aside),
+	SCENE(an_old_leaders_tail_lies_in_a_gap_of_the_copy),
 	{ NULL, NULL },
 };

@@ -8,7 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define WORLDS 10 /* each scene is played in so many */
+#define WORLDS 10       /* each scene is played in so many */
+#define MIRROR_WORLDS 3 /* two clusters cost more */
 #define NAME_BYTES 128
 
 static const struct scene *const tables[] = {
@@ -47,6 +48,14 @@ bool scene_is(const char *name)
 	return find(name) != NULL;
 }
 
+static uint64_t count_worlds(const struct scene *scene)
+{
+	for (const struct scene *s = mirror_scenes; s->name; s++)
+		if (s == scene)
+			return MIRROR_WORLDS;
+	return WORLDS;
+}
+
 void scene_play(const char *name, bool is_loud)
 {
 	const struct scene *scene = find(name);
@@ -55,7 +64,7 @@ void scene_play(const char *name, bool is_loud)
 	ASSERT(scene);
 	if (world)
 		play_in(strtoull(world + 1, NULL, 10), scene, is_loud);
-	for (uint64_t seed = 1; !world && seed <= WORLDS; seed++)
+	for (uint64_t seed = 1; !world && seed <= count_worlds(scene); seed++)
 		play_in(seed, scene, is_loud);
 }
 
