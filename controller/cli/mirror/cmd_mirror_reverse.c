@@ -269,7 +269,7 @@ static int write_opposite_mirror(struct reversal *r, bool validate_only)
 				  &m, validate_only, "create the opposite mirror at the source");
 }
 
-/* A replica that is away may have records beyond its leader's end.  Leader epochs do not reveal them
+/* A replica that is away may have records beyond its leader's end.  Leader epochs do not show them
  * if the copy continues with a gap, as it may after compaction or a trim. */
 static bool needs_truncation(const struct reversed_topic *t, int32_t p)
 {

@@ -1,6 +1,6 @@
 /* mirror_run.c - see mirror_run.h.
  *
- *   copy under faults -> promote, or fail over, or neither -> reverse -> copy the other way -> ... */
+ *   copy under faults -> promote, fail over, or neither -> reverse -> copy the other way ... */
 #include "tests/sim/mirror/mirror_run.h"
 
 #include <stdio.h>

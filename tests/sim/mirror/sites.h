@@ -67,7 +67,7 @@ struct site {
 	bool is_replaced[SITE_TOPICS]; /* by another topic of that name, which is not checked */
 	bool holds_transactions;       /* its producers end none */
 	struct client operator;
-	int lossy;           /* the broker that lost its power last, until it has recovered; or -1 */
+	int lossy;           /* the broker that lost its power last; -1: none */
 	int64_t lossy_epoch; /* its broker epoch before that */
 };
 
