@@ -119,6 +119,15 @@ static bool needs_promotion(const struct reversed_topic *t)
 	return t->step == REVERSE_PROMOTE;
 }
 
+static const char *explain_unsettled(const mirror_report *r)
+{
+	if (!r)
+		return "has no leader that responds";
+	if (r->n_transactions > 0)
+		return "has an open transaction: wait for its timeout, or use weir txn abort there";
+	return "has records that are not yet replicated, or too few replicas in sync";
+}
+
 /* Returns the first sealed partition that may still grow, or NULL. */
 static const char *find_unsettled(const struct mirror_state *there)
 {
@@ -130,14 +139,8 @@ static const char *find_unsettled(const struct mirror_state *there)
 
 			if (!r || !r->is_settled ||
 			    r->leader_epoch < t->image->partitions[p].leader_epoch)
-				return arena_printf(
-					       &there->cli->mem, "%s-%d %s", t->name, p,
-					       !r ? "has no leader that responds"
-					       : r->n_transactions > 0
-						       ? "has an open transaction: wait for its "
-							 "timeout, or "
-							 "end it there with weir txn abort"
-						       : "has records that are not yet replicated")
+				return arena_printf(&there->cli->mem, "%s-%d %s", t->name, p,
+						    explain_unsettled(r))
 					.at;
 		}
 	return NULL;
@@ -271,6 +274,16 @@ static int write_opposite_mirror(struct reversal *r, bool validate_only)
 				  &m, validate_only, "create the opposite mirror at the source");
 }
 
+/* A replica that is away may have records beyond its leader's end.  Leader epochs do not show them
+ * if the copy continues with a gap, as it may after compaction or a trim. */
+static bool needs_truncation(const struct reversed_topic *t, int32_t p)
+{
+	const struct image_partition *there = &t->there->partitions[p];
+
+	return t->partitions[p].common_end < t->partitions[p].source_end ||
+	       there->isr.n < there->replicas.n;
+}
+
 static int rejoin_source(struct reversal *r)
 {
 	Weir__AlterMirrorTopics *orders = make_orders(r, ORDER(REJOIN), false);
@@ -291,7 +304,7 @@ static int rejoin_source(struct reversal *r)
 		for (int32_t p = 0; p < t->there->n_partitions; p++) {
 			Weir__MirrorPartitionOrder *truncation;
 
-			if (t->partitions[p].common_end == t->partitions[p].source_end)
+			if (!needs_truncation(t, p))
 				continue;
 			truncation = mirror_orders_add_partition(r->cli, order, p);
 			truncation->has_truncate_offset = true;

@@ -67,7 +67,7 @@ struct site {
 	bool is_replaced[SITE_TOPICS]; /* by another topic of that name, which is not checked */
 	bool holds_transactions;       /* its producers end none */
 	struct client operator;
-	int lossy;           /* the broker that lost its power last, until it has recovered; or -1 */
+	int lossy;           /* the broker that lost its power last; -1: none */
 	int64_t lossy_epoch; /* its broker epoch before that */
 };
 
@@ -81,6 +81,7 @@ struct ledger { /* of one partition, for both sites */
 	struct entry **at; /* by offset */
 	int64_t cap;
 	int64_t trimmed_to; /* the highest log start of any replica that is no copy */
+	bool has_full_gap;  /* it may have had too few offsets to abort every open transaction */
 };
 struct commit {
 	const struct site *site;
