@@ -125,6 +125,12 @@ def pay(cluster: Any, *payments: bytes) -> None:
     group.close()
 
 
+def try_verify(c: Cluster) -> Any:
+    """None if a side could not be read."""
+    done = c.weir("mirror", "verify", mirror.NAME, check=False, timeout=120)
+    return done if done.returncode in (0, 1) else None
+
+
 @test
 def a_mirror_of_kafka_is_verified_and_promoted() -> None:
     """apps/mirror_cases.py has the long cases."""
@@ -138,7 +144,8 @@ def a_mirror_of_kafka_is_verified_and_promoted() -> None:
         expect_eq(mirror.expect_same_batches(c, kafka, "paid"), 6, "batches")
         expect_eq(read_overrides(c, "paid")["retention.ms"], "987654321", "the copy's retention")
         wait_for(lambda: "ACLs are not enforced" in mirror.run(c, "describe", mirror.NAME), 60, "the note about the authorizer")
-        c.weir("mirror", "verify", mirror.NAME, timeout=120)
+        verified = wait_for(lambda: try_verify(c), 300, "Kafka to respond in time")
+        expect_eq(verified.returncode, 0, f"the exit code of verify ({verified.stdout})")
         mirror.promote(c)
         expect_eq(positions(c, "payer", "paid", 1), [2], "the group's offset")
         pay(c, b"third")

@@ -99,7 +99,6 @@ def expect_clients_are_named(weir: Cluster, load: Workload) -> None:
 def expect_java_is_refused(weir: Cluster, load: Workload) -> None:
     said = subprocess.run([*load.java, weir.bootstrap, "write", "orders"], capture_output=True, text=True, timeout=LIMIT_S)
     refusals = [line for line in said.stdout.splitlines() if line.startswith("refused ")]
-    print(*refusals, sep="\n")
     expect(said.returncode == 0 and len(refusals) == 2 and all("read-only" in line for line in refusals), said.stdout + said.stderr)
 
 
