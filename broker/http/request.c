@@ -8,7 +8,7 @@
 
 #define LOOK_MS 2000
 #define CHANGE_MS 20000
-#define BROKER_MS 10000 /* a busy broker pauses between slices of its groups */
+#define BROKER_MS 10000                   /* a busy broker pauses between slices of its groups */
 #define KEPT_BYTES_MAX ((size_t)96 << 20) /* of responses, well below the arena's limit */
 #define AT_ONCE_MAX 10000                 /* partitions */
 #define TOPIC_WEIGHT 50                   /* its samples take as long as so many partitions */
