@@ -321,6 +321,8 @@ static void write_next(struct coord_txn *t, const struct txn_answer *next, struc
 {
 	struct txn_work *w = work_of(t);
 
+	/* A timeout may write during the pause after a failed write, and so ends that pause. */
+	timer_clear(t->at->env, &w->again);
 	w->next = *next;
 	w->asking = a;
 	w->is_writing = true;
