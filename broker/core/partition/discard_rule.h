@@ -16,7 +16,7 @@ enum discard_reason {
 	DISCARD_DIVERGED,      /* the leader's log differs from here on */
 	DISCARD_BEHIND_LEADER, /* the log ends below the leader's log start */
 	DISCARD_MISSED_TOMBSTONES, /* the log is older than tombstones that the leader removed */
-	DISCARD_MIRROR_ORDER,      /* any replica: an operator makes a copy follow its source again */
+	DISCARD_MIRROR_ORDER,      /* any replica: an operator truncates a mirrored log */
 	/* the start of a log */
 	DISCARD_TRIMMED,          /* DeleteRecords */
 	DISCARD_LEADER_LOG_START, /* a follower takes over the leader's log start */

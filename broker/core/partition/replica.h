@@ -120,7 +120,7 @@ struct replica_event {
 		} answer;
 		struct {
 			int64_t log_start, log_end;
-			/* A mirror's leader may move an empty log, and start inside its first batch. */
+			/* Its leader may move an empty log, and start inside a batch. */
 			bool is_copy;
 		} truncated;
 	};

@@ -79,7 +79,7 @@ static void at_latest(struct query_op *op, const struct partition *p, int64_t bo
 		return;
 	}
 	op->out[QUERY_OFFSET] = bound;
-	/* No record of a copy has its own epoch, so a consumer could not check its position by it. */
+	/* No record has the epoch of a copy, so a consumer could not check its position by it. */
 	op->out[QUERY_EPOCH] = p->mirroring.is_copy ? epoch_cache_at(&p->epochs, bound - 1)
 						    : p->replica.leader_epoch;
 }
