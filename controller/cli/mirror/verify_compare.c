@@ -261,7 +261,7 @@ static enum step read_batches(struct comparison *c, bool needs[VERIFY_SIDES],
 
 static enum step walk_logs(struct comparison *c)
 {
-	bool needs[VERIFY_SIDES], has[VERIFY_SIDES];
+	bool needs[VERIFY_SIDES], has[VERIFY_SIDES] = { 0 };
 	enum step step;
 
 	start_walk(c, needs);

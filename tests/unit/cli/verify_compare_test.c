@@ -105,13 +105,14 @@ static void begin(uint64_t seed, bool is_compacted)
 				    .markers_from = RECORDS,
 				    .flipped = -1,
 				    .trim_at = -1 };
-	for (int i = 0; i < RECORDS; i++)
-		source.records[i] = (struct model_record){
-			.key = (uint8_t)prng_below(&prng, KEYS),
-			.value = (uint8_t)prng_below(&prng, 6),
-			.is_aborted = i % BATCH_RECORDS ? source.records[i - 1].is_aborted
-							: is_compacted && prng_chance(&prng, 1, 8),
-		};
+	for (int i = 0; i < RECORDS; i++) {
+		struct model_record *r = &source.records[i];
+
+		*r = (struct model_record){ .key = (uint8_t)prng_below(&prng, KEYS) };
+		r->value = (uint8_t)prng_below(&prng, 6);
+		r->is_aborted = i % BATCH_RECORDS ? r[-1].is_aborted
+						  : is_compacted && prng_chance(&prng, 1, 8);
+	}
 	copy = source;
 	rules = (struct verify_rules){ .is_compacted = is_compacted,
 				       .end = INT64_MAX,

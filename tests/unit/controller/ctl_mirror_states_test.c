@@ -158,6 +158,7 @@ static void take_step(struct ctlworld *w, struct prng *p)
 	Weir__MirrorPartitionOrder order = WEIR__MIRROR_PARTITION_ORDER__INIT;
 	Weir__MirrorRecord record = kit_mirror(mirror);
 	int32_t choice = pick(p, 20);
+	bool has_topic = pick(p, 4), has_order = pick(p, 2), is_fenced = !pick(p, 3);
 
 	order.has_truncate_offset = pick(p, 2);
 	order.truncate_offset = pick(p, 3);
@@ -167,13 +168,13 @@ static void take_step(struct ctlworld *w, struct prng *p)
 		act_as_broker(w, p, mirror, topic);
 	else if (choice < 15)
 		(void)kit_alter_topic(w, mirror, (Weir__AlterMirrorTopics__Action)(1 + pick(p, 7)),
-				      pick(p, 4) ? topic : NULL, pick(p, 2) ? &order : NULL);
+				      has_topic ? topic : NULL, has_order ? &order : NULL);
 	else if (choice < 17)
 		(void)kit_alter_mirror(w, (Weir__AlterMirror__Action)(1 + pick(p, 3)), record);
 	else if (choice < 18)
 		(void)(pick(p, 4) ? kit_delete_topic(w, topic) : kit_create_topic(w, topic));
 	else
-		ctlworld_broker(w, pick(p, 3) ? CTL_UNFENCE : CTL_FENCE, 1 + pick(p, 3), "test");
+		ctlworld_broker(w, is_fenced ? CTL_FENCE : CTL_UNFENCE, 1 + pick(p, 3), "test");
 }
 
 static void check_step(const struct image_topic *was, const struct image_topic *t)
