@@ -1,7 +1,7 @@
 // Users, ACLs and quotas.
 import { badge, el, link } from "./dom.js";
 import { bytesPerSecond, count, perSecond } from "./format.js";
-import { Table } from "./table.js";
+import { Table, column, nameColumn } from "./table.js";
 import { href } from "./view.js";
 
 const POLL_MS = 10000;
@@ -18,7 +18,7 @@ const TABLES = {
 	users: {
 		title: "Users", sort: "User", empty: "There are no SCRAM users: weir users add NAME", text: (u) => u.name,
 		columns: [
-			{ title: "User", className: "name", value: (u) => u.name },
+			nameColumn("User", (u) => u.name),
 			{ title: "Credentials", className: "name wide", cell: (u) => u.credentials.map((c) => badge(`${c.mechanism}, ${count(c.iterations)} iterations`)) },
 			{ title: "", className: "links", cell: (u) => link("ACLs", href(["access", "acls"], { q: `User:${u.name}` })) },
 		],
@@ -26,19 +26,19 @@ const TABLES = {
 	acls: {
 		title: "ACLs", sort: "Principal", empty: "There are no ACLs.", text: (a) => `${a.principal} ${lower(a.operation)} ${lower(a.type)} ${a.resource}`,
 		columns: [
-			{ title: "Principal", className: "name", value: (a) => a.principal },
-			{ title: "Permission", value: (a) => Number(a.allow), cell: (a) => a.allow ? badge("allow", "good") : badge("deny", "bad") },
-			{ title: "Operation", value: (a) => lower(a.operation) },
-			{ title: "Type", value: (a) => lower(a.type) },
-			{ title: "Resource", className: "name", value: (a) => a.resource, cell: (a) => [el("span", "", a.resource), a.prefixed && badge("prefix")] },
-			{ title: "Host", value: (a) => a.host },
+			nameColumn("Principal", (a) => a.principal),
+			column("Permission", (a) => Number(a.allow), (a) => a.allow ? badge("allow", "good") : badge("deny", "bad")),
+			column("Operation", (a) => lower(a.operation)),
+			column("Type", (a) => lower(a.type)),
+			nameColumn("Resource", (a) => a.resource, (a) => [el("span", "", a.resource), a.prefixed && badge("prefix")]),
+			column("Host", (a) => a.host),
 		],
 	},
 	quotas: {
 		title: "Quotas", sort: "Applies to", empty: "There are no quotas.", text: (q) => `${describeEntity(q)} ${q.quota}`,
 		columns: [
-			{ title: "Applies to", className: "name", value: describeEntity },
-			{ title: "Quota", className: "name", value: (q) => q.quota },
+			nameColumn("Applies to", describeEntity),
+			nameColumn("Quota", (q) => q.quota),
 			{ title: "Limit per broker", isNumber: true, value: (q) => q.value, cell: describeLimit },
 		],
 	},

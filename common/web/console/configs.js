@@ -2,7 +2,7 @@
 import { offerAction } from "./action.js";
 import { badge, el } from "./dom.js";
 import { size, span } from "./format.js";
-import { Table } from "./table.js";
+import { Table, nameColumn } from "./table.js";
 
 const POLL_MS = 5000;
 // The strongest first.
@@ -43,7 +43,7 @@ export function showConfigs(view, resource) {
 		columns: [
 			{ title: "Config", className: "config", value: (c) => c.name, cell: (c) => [c.name, el("div", "detail", c.doc)] },
 			{ title: "Value", className: "name", cell: valueCell },
-			{ title: "Source", className: "name", value: (c) => Object.keys(SOURCES).indexOf(c.source), cell: sourceCell },
+			nameColumn("Source", (c) => Object.keys(SOURCES).indexOf(c.source), sourceCell),
 		],
 	});
 	if (resource.topic) table.node.firstChild.append(configForm(() => resource.topic, "setting"));

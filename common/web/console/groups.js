@@ -4,7 +4,7 @@ import { chart, recordValue, sparkline } from "./chart.js";
 import { badge, el, link, patch, stat } from "./dom.js";
 import { count, numberRuns, span } from "./format.js";
 import { showReset } from "./reset.js";
-import { Table, numberColumn } from "./table.js";
+import { Table, column, nameColumn, numberColumn } from "./table.js";
 import { groupLink, href, topicLink } from "./view.js";
 
 const TONES = { current: "good", lagging: "warn", stopped: "warn", stuck: "bad" };
@@ -16,7 +16,7 @@ const getWholeLag = (x) => x.without_end ? undefined : x.lag;
 const describeLag = (x) => x.without_end && x.lag ? `≥ ${count(x.lag)}` : count(getWholeLag(x));
 
 const statusBadges = (x) => [badge(getStatus(x), TONES[getStatus(x)]), x.deleted_records > 0 && badge(`${count(x.deleted_records)} deleted unread`, "bad")];
-const STATUS = { title: "Status", value: getStatus, cell: statusBadges };
+const STATUS = column("Status", getStatus, statusBadges);
 const LAG = { ...numberColumn("Lag", "lag"), cell: describeLag };
 const TIME_BEHIND = { ...numberColumn("Time behind", "age_ms"), cell: (x) => span(x.lag ? x.age_ms : undefined) };
 
@@ -28,8 +28,8 @@ export function groupTable(view, pageRows) {
 	const table = new Table(view, {
 		title: "Consumer groups", sort: "-Lag", pageRows, text: (g) => g.group,
 		columns: [
-			{ title: "Group", className: "name", value: (g) => g.group, cell: (g) => groupLink(g.group) },
-			{ title: "State", value: (g) => g.state },
+			nameColumn("Group", (g) => g.group, (g) => groupLink(g.group)),
+			column("State", (g) => g.state),
 			numberColumn("Members", "members"),
 			LAG,
 			{ title: "", className: "trend", cell: (g) => sparkline(`group lag ${g.group}`) },
@@ -40,7 +40,7 @@ export function groupTable(view, pageRows) {
 		const behind = groups.filter((g) => g.lag > 0).length;
 		for (const g of groups) recordValue(`group lag ${g.group}`, getWholeLag(g));
 		table.empty = !whole ? "A coordinator does not respond." : session.cluster.limited ? "Your ACLs allow no group." : "There are no groups yet.";
-		table.show(groups, [behind && `${count(behind)} behind`, !whole && "some may be missing", filtered && HIDDEN_TOPICS].filter(Boolean).join("; "));
+		table.show(groups, behind && `${count(behind)} behind`, !whole && "some may be missing", filtered && HIDDEN_TOPICS);
 	});
 	return Object.assign(table.node, { id: "groups" });
 }
@@ -49,9 +49,9 @@ const memberTable = (view) => new Table(view, {
 	title: "Members", prefix: "members-", sort: "Client", pageRows: 10, empty: "The group has no members.",
 	text: (m) => `${m.client_id} ${m.id} ${m.instance ?? ""} ${m.host}`,
 	columns: [
-		{ title: "Client", className: "name", value: (m) => `${m.client_id} ${m.id}`,
-			cell: (m) => [m.client_id, el("div", "detail", m.instance ? `${m.id}, instance ${m.instance}` : m.id)] },
-		{ title: "Host", value: (m) => m.host.replace(/^\//, "") },
+		nameColumn("Client", (m) => `${m.client_id} ${m.id}`,
+			(m) => [m.client_id, el("div", "detail", m.instance ? `${m.id}, instance ${m.instance}` : m.id)]),
+		column("Host", (m) => m.host.replace(/^\//, "")),
 		{ title: "Assignment", className: "name", cell: (m) => partitionList(m.assignment) },
 		LAG,
 	],
@@ -60,8 +60,8 @@ const memberTable = (view) => new Table(view, {
 const partitionTable = (view) => new Table(view, {
 	title: "Partitions", sort: "-Lag", empty: "The group has no committed offsets.", text: (p) => `${p.topic}-${p.partition} ${p.member?.client_id ?? ""}`,
 	columns: [
-		{ title: "Partition", className: "name", value: (p) => `${p.topic} ${p.partition}`, cell: (p) => [topicLink(p.topic), `-${p.partition}`] },
-		{ title: "Client", className: "name", value: (p) => p.member?.client_id ?? "" },
+		nameColumn("Partition", (p) => `${p.topic} ${p.partition}`, (p) => [topicLink(p.topic), `-${p.partition}`]),
+		nameColumn("Client", (p) => p.member?.client_id ?? ""),
 		numberColumn("Committed", "committed"), numberColumn("End", "end"), LAG, TIME_BEHIND, STATUS,
 		{ title: "", className: "links", cell: (p) => session.cluster.node.messages && p.lag > 0 &&
 			link("Next message", href(["topics", p.topic, "messages"], { partition: p.partition, from: "offset", at: p.committed })) },

@@ -18,7 +18,7 @@ const state = {
 	filter: "", eventsMax: EVENTS_STEP, loadAt: 0,
 };
 
-// ---- brokers -------------------------------------------------------------------------------------
+// ---- brokers
 
 function brokerCard(b) {
 	return el("div", isInService(b) || b.state === "?" ? "broker" : "broker away",
@@ -40,7 +40,7 @@ function drawBrokers() {
 	patch($("balance"), [`Move ${count(partitions.not_preferred)} back to the preferred leader …`]);
 }
 
-// ---- partitions ----------------------------------------------------------------------------------
+// ---- partitions
 
 const isKnown = (p) => p.leader !== undefined && p.isr && p.replicas;
 
@@ -85,7 +85,7 @@ function drawPartitions() {
 	drawRows();
 }
 
-// ---- the whole -----------------------------------------------------------------------------------
+// ---- the whole
 
 function drawTime() {
 	const at = state.moment ? log.moments.findIndex((e) => e.offset >= state.moment.offset) : log.moments.length;

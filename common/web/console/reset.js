@@ -3,7 +3,7 @@ import { commandLine, offerAction } from "./action.js";
 import { get } from "./api.js";
 import { button, card, el, field, select } from "./dom.js";
 import { localTime, plural } from "./format.js";
-import { Table, numberColumn } from "./table.js";
+import { Table, nameColumn, numberColumn } from "./table.js";
 
 const TARGETS = [["earliest", "Earliest"], ["latest", "Latest"], ["time", "Time"], ["offset", "Offset"], ["shift", "Shift"]];
 
@@ -67,7 +67,7 @@ export function showReset(view, group) {
 	const apply = button("Reset offsets …", () => offerAction(`Reset the offsets of ${group}`, words, "reset-offsets", query));
 	const table = new Table(view, {
 		title: "Preview", sort: "Partition", empty: "No partitions.",
-		columns: [{ title: "Partition", className: "name", value: (p) => `${p.topic}-${p.partition}` },
+		columns: [nameColumn("Partition", (p) => `${p.topic}-${p.partition}`),
 			numberColumn("Committed", "old"), numberColumn("New offset", "new"), numberColumn("Lag afterwards", "lag"),
 			{ title: "", className: "critical", cell: (p) => p.error }],
 	});

@@ -41,8 +41,8 @@ export class Table {
 		this.draw();
 	}
 
-	show(rows, note = "") {
-		Object.assign(this, { rows, note });
+	show(rows, ...notes) {
+		Object.assign(this, { rows, note: notes.filter(Boolean).join("; ") });
 		this.draw();
 	}
 
@@ -75,6 +75,9 @@ export class Table {
 		else patch(this.foot, pages > 1 ? [el("span", "soft", `Page ${page} of ${count(pages)}`), turn("Previous", page - 1), turn("Next", page + 1)] : []);
 	}
 }
+
+export const column = (title, value, cell) => ({ title, value, cell });
+export const nameColumn = (...args) => ({ ...column(...args), className: "name" });
 
 // A right-aligned column of row[key].
 export const numberColumn = (title, key, format = count) =>

@@ -5,7 +5,7 @@ import { showConfigs } from "./configs.js";
 import { badge, el, link, patch, stat } from "./dom.js";
 import { bytesPerSecond, count, perSecond, size, span } from "./format.js";
 import { showMessages } from "./messages.js";
-import { Table, numberColumn } from "./table.js";
+import { Table, column, nameColumn, numberColumn } from "./table.js";
 import { href, topicLink } from "./view.js";
 
 const CENTURY_MS = 3.2e12;
@@ -42,8 +42,8 @@ function showList(view) {
 		title: "All topics", sort: "Topic", text: (t) => t.name,
 		empty: session.cluster.limited ? "Your ACLs allow no topic." : "There are no topics yet: weir topics create NAME",
 		columns: [
-			{ title: "Topic", className: "name", value: (t) => `${Number(isInternal(t))} ${t.name}`,
-				cell: (t) => [topicLink(t.name), isInternal(t) && badge("internal"), t.read_only_in && badge("read-only")] },
+			nameColumn("Topic", (t) => `${Number(isInternal(t))} ${t.name}`,
+				(t) => [topicLink(t.name), isInternal(t) && badge("internal"), t.read_only_in && badge("read-only")]),
 			numberColumn("Partitions", "partition_count"),
 			numberColumn("Replicas", "replication_factor"),
 			{ ...numberColumn("Size", "bytes"), cell: describeSize },
@@ -51,14 +51,14 @@ function showList(view) {
 			numberColumn("Produced", "bytes_in_rate", bytesPerSecond),
 			{ title: "", className: "trend", cell: (t) => sparkline(`topic bytes_in ${t.name}`) },
 			numberColumn("Consumed", "bytes_out_rate", bytesPerSecond),
-			{ title: "Retention", value: retentionMs, cell: describeRetention },
-			{ title: "Health", value: (t) => -t.without_leader * 1e6 - t.under_replicated, cell: healthBadge },
+			column("Retention", retentionMs, describeRetention),
+			column("Health", (t) => -t.without_leader * 1e6 - t.under_replicated, healthBadge),
 		],
 	});
 	view.heading("Topics");
 	view.root.append(table.node);
 	view.poll("topics", {}, (response) => table.show(response.topics.map((t) => addRates(t, response)),
-		[response.filtered && "as far as your ACLs allow", !response.whole && "a broker does not respond, so figures are incomplete"].filter(Boolean).join("; ")));
+		response.filtered && "as far as your ACLs allow", !response.whole && "a broker does not respond, so figures are incomplete"));
 }
 
 function partitionTable(view, topic) {
@@ -69,11 +69,11 @@ function partitionTable(view, topic) {
 	return new Table(view, {
 		title: "Partitions", sort: "Partition",
 		columns: [
-			{ title: "Partition", value: (p) => p.partition },
-			{ title: "Leader", value: (p) => p.leader, cell: (p) => p.leader < 0 ? "none" : `Broker ${p.leader}` },
+			column("Partition", (p) => p.partition),
+			column("Leader", (p) => p.leader, (p) => p.leader < 0 ? "none" : `Broker ${p.leader}`),
 			{ title: "Replicas", className: "replicas", cell: (p) => p.replicas.map((id) => replica(p, id)) },
 			numberColumn("Start offset", "start"), numberColumn("End offset", "end"), numberColumn("Size", "bytes", size),
-			{ title: "Health", value: (p) => p.leader < 0 ? -1e6 : p.isr.length - p.replicas.length, cell: trouble },
+			column("Health", (p) => p.leader < 0 ? -1e6 : p.isr.length - p.replicas.length, trouble),
 			{ title: "", className: "links", cell: (p) => [
 				node.messages && link("Messages", href(["topics", topic, "messages"], { partition: p.partition })),
 				!limited && link("History", href(["overview"], { partition: `${topic}-${p.partition}` }))] },
@@ -90,7 +90,7 @@ function showSummary(view, topic) {
 		addRates(t, t);
 		patch(stats, [stat("Partitions", count(t.partition_count)), stat("Replicas", t.replication_factor), stat("Size", describeSize(t)),
 			stat("With all replicas", describeSize(t, t.disk_bytes, t.without_size || !t.whole)), stat("Retention", describeRetention(t)), stat("Health", healthBadge(t)),
-			t.read_only_in && stat("Read-only in mirror", link(t.read_only_in, href(["mirrors", t.read_only_in])))]);
+			t.read_only_in && stat("Read-only in mirror", t.read_only_in)]);
 		patch(charts, [chart("Records in", `topic records_in ${topic}`, t.records_in_rate, perSecond),
 			chart("Produced", `topic bytes_in ${topic}`, t.bytes_in_rate, bytesPerSecond),
 			chart("Consumed", `topic bytes_out ${topic}`, t.bytes_out_rate, bytesPerSecond)]);
