@@ -38,6 +38,7 @@ struct rule {
 
 static struct rule rule_of_data(const struct req *);
 static struct rule rule_of_groups(const struct req *);
+static struct rule rule_of_share_groups(const struct req *);
 static struct rule rule_of_transactions(const struct req *);
 static struct rule rule_of_admin(const struct req *);
 
@@ -70,6 +71,19 @@ static struct rule rule_of(const struct req *q)
 	case API_CONSUMER_GROUP_DESCRIBE:
 	case API_LIST_GROUPS:
 	case API_DELETE_GROUPS: return rule_of_groups(q);
+	case API_SHARE_GROUP_HEARTBEAT:
+	case API_SHARE_GROUP_DESCRIBE:
+	case API_SHARE_FETCH:
+	case API_SHARE_ACKNOWLEDGE:
+	case API_INITIALIZE_SHARE_GROUP_STATE:
+	case API_READ_SHARE_GROUP_STATE:
+	case API_WRITE_SHARE_GROUP_STATE:
+	case API_DELETE_SHARE_GROUP_STATE:
+	case API_READ_SHARE_GROUP_STATE_SUMMARY:
+	case API_DESCRIBE_SHARE_GROUP_OFFSETS:
+	case API_ALTER_SHARE_GROUP_OFFSETS:
+	case API_DELETE_SHARE_GROUP_OFFSETS:
+	case API_WEIR_SHARE_STATUS: return rule_of_share_groups(q);
 	case API_INIT_PRODUCER_ID:
 	case API_ADD_PARTITIONS_TO_TXN:
 	case API_ADD_OFFSETS_TO_TXN:
@@ -114,6 +128,8 @@ static struct rule rule_of(const struct req *q)
 	case API_RENEW_DELEGATION_TOKEN:
 	case API_EXPIRE_DELEGATION_TOKEN:
 	case API_DESCRIBE_DELEGATION_TOKEN:
+	case API_GET_TELEMETRY_SUBSCRIPTIONS:
+	case API_PUSH_TELEMETRY:
 	case API_WEIR_CONTROL:
 	/* What is stored, and no request. */
 	case API_OFFSET_RECORD:
@@ -124,6 +140,14 @@ static struct rule rule_of(const struct req *q)
 	case API_CONSUMER_TARGET_RECORD:
 	case API_CONSUMER_CURRENT_RECORD:
 	case API_CONSUMER_PATTERN_RECORD:
+	case API_SHARE_MEMBER_RECORD:
+	case API_SHARE_EPOCH_RECORD:
+	case API_SHARE_TARGET_EPOCH_RECORD:
+	case API_SHARE_TARGET_RECORD:
+	case API_SHARE_CURRENT_RECORD:
+	case API_SHARE_PARTITIONS_RECORD:
+	case API_SHARE_SNAPSHOT_RECORD:
+	case API_SHARE_UPDATE_RECORD:
 	case API_TXN_RECORD:
 	case API_CONSUMER_PROTOCOL: break;
 	}
@@ -223,6 +247,29 @@ static struct rule rule_of_groups(const struct req *q)
 	default: break;
 	}
 	return (struct rule){ 0 };
+}
+
+static struct rule rule_of_share_groups(const struct req *q)
+{
+	switch ((int)q->head.api_key) {
+	case API_SHARE_GROUP_HEARTBEAT:
+		RULE(.whole = { ON(READ, GROUP, "group_id") },
+		     .part = ON(DESCRIBE, TOPIC, "subscribed_topic_names"));
+	case API_SHARE_GROUP_DESCRIBE:
+		RULE(.part = ON(DESCRIBE, GROUP, "group_ids"), .answers = "groups");
+	case API_ALTER_SHARE_GROUP_OFFSETS:
+		RULE(.whole = { ON(READ, GROUP, "group_id") }, .part = ON(READ, TOPIC, "topics"),
+		     .answers = "responses");
+	case API_DELETE_SHARE_GROUP_OFFSETS:
+		RULE(.whole = { ON(DELETE, GROUP, "group_id") }, .part = ON(READ, TOPIC, "topics"),
+		     .answers = "responses");
+	case API_SHARE_FETCH:
+	case API_SHARE_ACKNOWLEDGE: /* the handlers check topics, because a session remembers them */
+		RULE(.whole = { ON(READ, GROUP, "group_id") });
+	case API_DESCRIBE_SHARE_GROUP_OFFSETS:
+		RULE(.part = ON(DESCRIBE, GROUP, "groups"), .answers = "groups");
+	default: RULE(.whole = { CLUSTER(CLUSTER_ACTION) });
+	}
 }
 
 static struct rule rule_of_transactions(const struct req *q)

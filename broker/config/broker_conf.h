@@ -26,6 +26,10 @@ struct broker_listener {
 	struct peer_addr advertised; /* what others are told; port 0 follows the bound one */
 };
 
+struct share_limits {
+	int32_t session_ms, heartbeat_ms, assignment_ms, lock_ms, deliveries_max, locks_max;
+};
+
 struct broker_conf {
 	int32_t node_id;
 	struct str process_roles, listeners, advertised_listeners, security_map,
@@ -51,7 +55,9 @@ struct broker_conf {
 	int64_t lag_max_ms;
 	int32_t fetch_bytes, fetch_response_bytes, fetch_wait_ms, fetch_min_bytes, fetch_backoff_ms;
 	int64_t hw_checkpoint_ms;
+	struct str replica_selector; /* empty: consumers read from leaders */
 	/* requests */
+	int32_t telemetry_bytes_max;
 	int32_t request_bytes_max, fetch_bytes_max;
 	int64_t idle_ms_max;
 	int64_t queued_bytes_max, conn_bytes_max;
@@ -67,6 +73,14 @@ struct broker_conf {
 	int32_t offset_metadata_max;
 	int64_t offsets_retention_minutes, offsets_check_ms, group_stuck_ms;
 	int32_t offsets_partitions, offsets_replicas, offsets_segment_bytes;
+	/* share groups; `share` has the defaults of groups, the other two bound their configs */
+	struct share_limits share, share_min, share_max;
+	int32_t share_size_max, share_sessions_max;
+	int32_t share_partitions, share_replicas, share_min_isr, share_segment_bytes;
+	int32_t share_write_timeout_ms, share_updates_per_snapshot;
+	int32_t share_prune_ms, share_cold_snapshot_ms;
+	struct str dead_letter_prefix;
+	bool auto_create_dead_letter_topics;
 	/* transactions */
 	int64_t txn_id_expiration_ms, txn_id_check_ms;
 	int32_t txn_timeout_max_ms;
@@ -96,7 +110,7 @@ struct broker_conf {
 };
 
 /* Fills `out` with the rows, those of topic defaults included; returns how many. */
-#define BROKER_ROWS_MAX 192
+#define BROKER_ROWS_MAX 256
 int broker_conf_rows(struct conf_row out[BROKER_ROWS_MAX]);
 /* What becomes of other keys (conf_ask). */
 enum conf_verdict broker_conf_judge(const void *broker_conf, struct str key, struct str value,

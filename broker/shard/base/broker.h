@@ -26,6 +26,9 @@ struct broker {
 	struct dirs *dirs;
 	struct client_limits *limits; /* broker/client's */
 	struct buckets *buckets;      /* the same */
+	struct share_sessions *share_sessions; /* broker/api's */
+	struct telemetry *telemetry;           /* the metrics that clients push */
+	struct dead_letter_faults *dead_letter_faults; /* broker/share's */
 	struct oauth_keys *oauth_keys[BROKER_LISTENERS_MAX]; /* the same; NULL: no OAUTHBEARER */
 	/* By listener, NULL where it is in the clear; the last is for controllers. */
 	struct tls_context *tls[BROKER_LISTENERS_MAX + 1];

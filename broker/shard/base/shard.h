@@ -104,6 +104,10 @@ struct shard {
 	struct api_shard *api;                 /* broker/api's */
 	struct coord_hooks *coord_hooks;       /* broker/coord's, or NULL */
 	struct mirror_hooks *mirror_hooks;     /* broker/mirror's, or NULL */
+	struct share_hooks *share_hooks;       /* broker/share's, or NULL */
+	struct dead_letters *dead_letters;     /* the same */
+	struct share_status *share_status;     /* the same */
+	struct share_state_client *share_state_client; /* broker/coord's, or NULL */
 	struct txn_verifier *txn_verifier; /* who asks transactions' coordinators, or NULL */
 	void (*image_adopted)(struct shard *); /* broker/client's, after the first image */
 	/* broker/client's, after each image with other users */

@@ -47,6 +47,13 @@ struct coord_hooks {
 	void (*topic_gone)(struct coord_hooks *, const struct image_topic *); /* any topic */
 };
 
+/* So does broker/share.  Hooks that take a partition are called only while its `share` is set. */
+struct share_hooks {
+	void (*committed)(struct partition *);        /* the high watermark moved */
+	void (*leave)(struct partition *, enum kerr); /* must clear partition->share */
+	void (*stop)(struct share_hooks *);           /* the shard stops */
+};
+
 /* broker/mirror lies above the shard as well. */
 struct mirror_hooks {
 	/* The replica became the leader, or the metadata of its mirror or topic changed while it

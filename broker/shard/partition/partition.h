@@ -120,6 +120,7 @@ struct partition {
 	bool is_read_only;                /* a topic of a mirror, or a sealed one */
 	struct copy_state copy;
 	struct mirror_partition *mirror;  /* broker/mirror's while this leader copies, or NULL */
+	struct share_groups *share; /* broker/share's while this leader has any, or NULL */
 	void *coord; /* the coordinator that its leader hosts, or NULL (listener.h) */
 	char *dir_name; /* owned: "topic-0" */
 };

@@ -1,0 +1,17 @@
+# __consumer_offsets, type 15: the partitions for which a share group has state.
+api 20015 SharePartitionsRecord versions 0 flexible 0+ advertise none stored key value
+key {
+	group_id str
+}
+value {
+	initializing_topics [] topic {
+		topic_id uuid
+		topic_name str
+		partitions [] i32
+	}
+	initialized_topics [] topic
+	deleting_topics [] {
+		topic_id uuid
+		topic_name str
+	}
+}

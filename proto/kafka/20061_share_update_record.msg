@@ -1,0 +1,19 @@
+# __share_group_state, type 1: a change since the last snapshot.
+api 20061 ShareUpdateRecord versions 0 flexible 0+ advertise none stored key value
+key {
+	group_id str
+	topic_id uuid
+	partition i32
+}
+value {
+	snapshot_epoch i32
+	leader_epoch i32
+	start_offset i64
+	delivery_complete_count i32 = -1 tag 0
+	state_batches [] batch {
+		first_offset i64
+		last_offset i64
+		delivery_state i8
+		delivery_count i16
+	}
+}
