@@ -6,6 +6,7 @@
 #include "broker/config/broker_conf.h"
 
 #include "common/base/text.h"
+#include "common/meta/group_conf.h"
 
 #define AT(field) offsetof(struct broker_conf, field)
 /* Versions of clang-format disagree about braces in macros. */
@@ -30,6 +31,14 @@
 	{                                                                                          \
 		name, NULL, CONF_BOOL, AT(field), 0, 0, def, NULL, false, .doc = __VA_ARGS__       \
 	}
+/* The broker's value for all share groups, and the bounds of a group's own config. */
+#define SHARE(name, field, range, def, lo, hi, ...)                                                \
+	{ "group.share." name, NULL, CONF_I32, AT(share.field), range, def, .is_capped = true,     \
+	  .doc = __VA_ARGS__ },                                                                    \
+	{ "group.share.min." name, NULL, CONF_I32, AT(share_min.field), 0, INT32_MAX, lo,          \
+	  .doc = "the lowest share." name " that a group may set" },                               \
+	{ "group.share.max." name, NULL, CONF_I32, AT(share_max.field), range, hi,                 \
+	  .is_capped = true, .doc = "the highest share." name " that a group may set" }
 /* clang-format on */
 
 /* Another class would have rules that nobody here knows. */
@@ -202,6 +211,45 @@ static const struct conf_row rows[] = {
 	    "replicas of __consumer_offsets when it is created, at most the number of brokers"),
 	I32("offsets.topic.segment.bytes", offsets_segment_bytes, 1048576, INT32_MAX, "16777216",
 	    "segment.bytes of __consumer_offsets when it is created"),
+	/* share groups */
+	SHARE("session.timeout.ms", session_ms, SHARE_SESSION_MS_RANGE, "45000", "45000", "60000",
+	      "a share group's member that sends no heartbeat for this long is removed"),
+	SHARE("heartbeat.interval.ms", heartbeat_ms, SHARE_HEARTBEAT_MS_RANGE, "5000", "5000",
+	      "15000", "the longest time between two heartbeats of a share group's member"),
+	SHARE("assignment.interval.ms", assignment_ms, SHARE_ASSIGNMENT_MS_RANGE, "0", "0", "15000",
+	      "the least time between two assignments of a share group"),
+	SHARE("record.lock.duration.ms", lock_ms, SHARE_LOCK_MS_RANGE, "30000", "15000", "60000",
+	      "how long a share consumer may hold a record before it is delivered again"),
+	SHARE("delivery.count.limit", deliveries_max, SHARE_DELIVERIES_RANGE, "5", "2", "10",
+	      "how often a share group delivers a record before it gives up"),
+	SHARE("partition.max.record.locks", locks_max, SHARE_LOCKS_RANGE, "2000", "100", "4000",
+	      "how many unfinished records a share group may have in one partition"),
+	I32("group.share.max.size", share_size_max, 1, 1000, "200",
+	    "how many members a share group may have"),
+	I32("group.share.max.share.sessions", share_sessions_max, 1, INT32_MAX, "2000",
+	    "how many share sessions the broker keeps; each share consumer needs one"),
+	LIST("group.share.assignors", NULL, share_assignors, "simple",
+	     "the assignor of share groups: simple, or Kafka's class name for it"),
+	I32("share.coordinator.state.topic.num.partitions", share_partitions, 1, 10000, "50",
+	    "partitions of __share_group_state when it is created"),
+	I32("share.coordinator.state.topic.replication.factor", share_replicas, 1, 16, "3",
+	    "replicas of __share_group_state when it is created, at most the number of brokers"),
+	I32("share.coordinator.state.topic.min.isr", share_min_isr, 1, 16, "2",
+	    "min.insync.replicas of __share_group_state, if it has more replicas than that"),
+	I32("share.coordinator.state.topic.segment.bytes", share_segment_bytes, 1, INT32_MAX,
+	    "16777216", "segment.bytes of __share_group_state when it is created"),
+	I32("share.coordinator.state.topic.prune.interval.ms", share_prune_ms, 1, INT32_MAX,
+	    "300000",
+	    "how often obsolete records of __share_group_state are deleted, at most once a second"),
+	I32("share.coordinator.cold.partition.snapshot.interval.ms", share_cold_snapshot_ms, 1,
+	    INT32_MAX, "300000",
+	    "a snapshot of this age is written again if it keeps obsolete records from being "
+	    "deleted"),
+	I32("share.coordinator.snapshot.update.records.per.snapshot", share_updates_per_snapshot, 0,
+	    INT32_MAX, "500", "how many updates of a share partition follow one snapshot"),
+	I32("share.coordinator.write.timeout.ms", share_write_timeout_ms, 1, INT32_MAX, "5000",
+	    "how long a broker tries to read or write the state of a share partition"),
+	/* transactions */
 	I64("transactional.id.expiration.ms", txn_id_expiration_ms, 1, INT64_MAX / 4, "604800000",
 	    "a transactional id expires when it has not been used for this long"),
 	I64("transaction.remove.expired.transaction.cleanup.interval.ms", txn_id_check_ms, 1,

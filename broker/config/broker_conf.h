@@ -79,8 +79,7 @@ struct broker_conf {
 	int32_t share_partitions, share_replicas, share_min_isr, share_segment_bytes;
 	int32_t share_write_timeout_ms, share_updates_per_snapshot;
 	int32_t share_prune_ms, share_cold_snapshot_ms;
-	struct str dead_letter_prefix;
-	bool auto_create_dead_letter_topics;
+	struct str share_assignors;
 	/* transactions */
 	int64_t txn_id_expiration_ms, txn_id_check_ms;
 	int32_t txn_timeout_max_ms;

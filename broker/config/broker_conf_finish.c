@@ -243,6 +243,32 @@ static enum err finish_groups(const struct broker_conf *c, char *why, size_t cap
 	return ERR_INVALID;
 }
 
+/* In the rows, the bounds of a config are neighbours: the lower one, then the upper one. */
+static enum err finish_share_groups(const struct broker_conf *c, const struct conf_row *v, int n,
+				    char *why, size_t cap)
+{
+	for (const struct conf_row *r = v; r != v + n; r++) {
+		int32_t min, max;
+
+		if (!str_has_prefix(str_of(r->name), STR("group.share.min.")))
+			continue;
+		memcpy(&min, (const char *)c + r[0].at, sizeof(min));
+		memcpy(&max, (const char *)c + r[1].at, sizeof(max));
+		if (min <= max)
+			continue;
+		snprintf(why, cap, "%s=%d is more than %s=%d: no value would be allowed", r[0].name,
+			 min, r[1].name, max);
+		return ERR_INVALID;
+	}
+	if (c->share.heartbeat_ms < c->share.session_ms)
+		return ERR_OK;
+	snprintf(why, cap,
+		 "group.share.heartbeat.interval.ms=%d must be less than "
+		 "group.share.session.timeout.ms=%d: members would time out between two heartbeats",
+		 c->share.heartbeat_ms, c->share.session_ms);
+	return ERR_INVALID;
+}
+
 /* What a listener has of its own counts first.  With SASL_SSL callers log in, and the general
  * ssl.client.auth is not meant for them: as in Kafka, the listener's own is. */
 static struct tls_conf tls_of(const struct broker_conf *c, const struct conf_store *store,
@@ -351,7 +377,8 @@ enum err broker_conf_finish(struct broker_conf *c, struct conf_store *store,
 	if ((e = broker_listeners_finish(c, why, cap)) || (e = finish_tls(c, store, why, cap)) ||
 	    (e = finish_sasl(c, store, why, cap)) || (e = finish_controllers(c, why, cap)) ||
 	    (e = finish_dirs(c, why, cap)) || (e = finish_groups(c, why, cap)) ||
-	    (e = finish_super_users(c, why, cap)) || (e = finish_http(c, why, cap)))
+	    (e = finish_share_groups(c, v, n, why, cap)) || (e = finish_super_users(c, why, cap)) ||
+	    (e = finish_http(c, why, cap)))
 		return e;
 	broker_conf_settle_groups(c);
 	broker_conf_settle_limits(c, store);

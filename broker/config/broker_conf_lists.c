@@ -52,7 +52,8 @@ static void warn_of_protocols(struct str list)
 	if (!address_names(list, STR("classic")))
 		warn_of_entry(PROTOCOLS, list, "lacks classic, which cannot be disabled");
 	while (str_cut(&list, ',', &one))
-		if (str_trim(one).n > 0 && !address_names(STR("classic,consumer"), str_trim(one)))
+		if (str_trim(one).n > 0 &&
+		    !address_names(STR("classic,consumer,share"), str_trim(one)))
 			warn_of_entry(PROTOCOLS, str_trim(one),
 				      "is left out: the protocols are classic and consumer");
 }
@@ -63,6 +64,9 @@ void broker_conf_settle_groups(struct broker_conf *c)
 	c->is_consumer_protocol_off =
 		c->group_protocols.n > 0 && !address_names(c->group_protocols, STR("consumer"));
 	warn_of_protocols(c->group_protocols);
+	if (!address_names(STR("simple," ASSIGNORS "SimpleAssignor"), str_trim(c->share_assignors)))
+		warn_of_entry("group.share.assignors", c->share_assignors,
+			      "is left out: the only assignor is simple");
 }
 
 /* A listener's limits hold beside the broker's, so it does not inherit them. */

@@ -74,6 +74,12 @@ const struct conf_row dynamic_conf_rows[] = {
 	{ "max.connections.per.ip.overrides", NULL, CONF_STR, AT(ip_overrides), 0, 0, "", NULL,
 	  true,
 	  .doc = "per-address overrides of max.connections.per.ip: 10.0.0.7:200,[fd00::7]:0" },
+	{ "errors.deadletterqueue.topic.name.prefix", NULL, CONF_STR, AT(dead_letter_prefix), 0, 0,
+	  "dlq.", NULL, true,
+	  .doc = "the beginning that the name of a dead-letter topic must have; empty allows any" },
+	{ "errors.deadletterqueue.auto.create.topics.enable", NULL, CONF_BOOL,
+	  AT(creates_dead_letter_topics), 0, 0, "false", NULL, true,
+	  .doc = "create a share group's dead-letter topic if it is missing" },
 };
 const int dynamic_conf_n_rows = (int)ARRAY_LEN(dynamic_conf_rows);
 
@@ -209,6 +215,7 @@ static void take(struct dynamic_conf *c, const struct image_config *v, int32_t n
 		const struct conf_row *row = find_row(v[i].name, &scope);
 		int64_t value;
 		double number;
+		bool is_on;
 
 		if (row == NULL || !str_same(scope, listener) ||
 		    conf_check(row, v[i].value, why, sizeof(why)) != ERR_OK)
@@ -218,6 +225,9 @@ static void take(struct dynamic_conf *c, const struct image_config *v, int32_t n
 		else if (row->type == CONF_F64 &&
 			 parse_f64(str_trim(v[i].value), &number) == ERR_OK)
 			memcpy((char *)c + row->at, &number, sizeof(number));
+		else if (row->type == CONF_BOOL &&
+			 parse_bool(str_trim(v[i].value), &is_on) == ERR_OK)
+			memcpy((char *)c + row->at, &is_on, sizeof(is_on));
 		else if (row->type == CONF_I64 && parse_i64(str_trim(v[i].value), &value) == ERR_OK)
 			memcpy((char *)c + row->at, &value, sizeof(value));
 	}

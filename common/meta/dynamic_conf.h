@@ -27,6 +27,8 @@ struct dynamic_conf {
 	double cleaner_load, cleaner_rate;
 	int64_t trash_retention_ms;
 	int64_t scrub_rate, scrub_interval_ms; /* rate 0: closed segments are not read again */
+	struct str dead_letter_prefix;         /* the text is the image's, or the file's */
+	bool creates_dead_letter_topics;
 };
 
 extern const struct conf_row dynamic_conf_rows[];

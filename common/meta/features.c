@@ -9,6 +9,7 @@ const struct feature features[] = {
 	{ "kraft.version", 1, 1, 1 },                    /* voters have directory ids (KIP-853) */
 	/* 3.3-IV3 to 4.4-IV2.  A new cluster gets 4.3-IV0, the highest of release 0.2.0. */
 	{ "metadata.version", 7, 33, 30 },
+	{ "share.version", 0, 2, 2 },       /* 1: share groups (KIP-932); 2: dead letters, too */
 	{ "transaction.version", 0, 2, 2 }, /* 2: each transaction has its own epoch (KIP-890) */
 };
 const int n_features = (int)ARRAY_LEN(features);
@@ -23,5 +24,5 @@ const struct feature *feature_named(struct str name)
 
 bool feature_is_unimplemented(struct str name)
 {
-	return str_eq(name, STR("share.version")) || str_eq(name, STR("streams.version"));
+	return str_eq(name, STR("streams.version"));
 }

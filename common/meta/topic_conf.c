@@ -4,8 +4,7 @@
  * `name` is the topic's config, its `alias` the broker option that gives the default.
  *
  * Every topic config of Kafka has a row, because a tool that copies topics loses all configs when
- * one is refused.  Those of tiered storage and share groups are idle: stored and shown, without
- * effect. */
+ * one is refused.  Those of tiered storage are idle: stored and shown, without effect. */
 #include "common/meta/topic_conf.h"
 
 #include <stdio.h>
@@ -58,9 +57,7 @@ const struct conf_row topic_conf_rows[] = {
 	I64("delete.retention.ms", "log.cleaner.delete.retention.ms", delete_retention_ms, 0, MANY,
 	    "86400000", "How long a compacted topic keeps a tombstone."),
 	BOOL("errors.deadletterqueue.group.enable", NULL, is_dead_letter_queue, "false",
-	     "Let share groups write undeliverable records to the topic. Accepted, without effect "
-	     "yet.",
-	     .is_idle = true),
+	     "Let share groups write undeliverable records to the topic."),
 	I64("file.delete.delay.ms", "log.segment.delete.delay.ms", file_delete_delay_ms, 0, MANY,
 	    "60000", "How long a deleted segment's files stay on disk.", "0|100|60000"),
 	ENUM("flush.ack", "log.flush.ack", flush_ack, "none,fsync", "none",
@@ -276,8 +273,7 @@ const char *topic_conf_explain_idle(struct str name, struct str value)
 	if (row == NULL || !row->is_idle || str_null(value) ||
 	    str_same(str_trim(value), str_of(row->def)))
 		return NULL;
-	return row->at == AT(is_dead_letter_queue) ? "Weir has no share groups"
-						   : "Weir has no tiered storage";
+	return "Weir has no tiered storage";
 }
 
 enum retention_option topic_conf_retention_option(const struct conf_row *row)

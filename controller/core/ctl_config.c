@@ -241,7 +241,8 @@ static bool find_group(struct edit *e)
 
 	if (e->m->name[0] == 0)
 		e->why = WHY(KERR_INVALID_REQUEST, "The group name is empty.");
-	else if (image_feature(im, STR("group.version")) < 1)
+	else if (image_feature(im, STR("group.version")) < 1 &&
+		 image_feature(im, STR("share.version")) < 1)
 		e->why = WHY(
 			KERR_INVALID_REQUEST,
 			"Group configs need group.version 1 or later: upgrade that feature first.");

@@ -12,13 +12,22 @@ static bool is_release_update(const Weir__UpdateFeatures *);
 static struct kerr_why check(struct ctl_result *, const Weir__FeatureUpdate *, bool is_release);
 static void write_level(struct ctl_result *, const char *name, int32_t level);
 
+/* Returns a broker of a release without share groups, or NULL.  They came with mirrors. */
+static const struct image_broker *find_old_broker(const struct image *im, const struct feature *f)
+{
+	for (int32_t i = 0; strcmp(f->name, "share.version") == 0 && i < im->n_brokers; i++)
+		if (!im->brokers[i]->knows_mirrors)
+			return im->brokers[i];
+	return NULL;
+}
+
 /* A cluster from before there were levels gets them, too. */
 void write_first_features(struct ctl_result *r)
 {
 	if (image_feature(r->ctl->image, STR("metadata.version")) != 0)
 		return;
 	for (int i = 0; i < n_features; i++)
-		if (features[i].first != 0)
+		if (features[i].first != 0 && !find_old_broker(r->ctl->image, &features[i]))
 			write_level(r, features[i].name, features[i].first);
 }
 
@@ -78,6 +87,7 @@ static struct kerr_why check(struct ctl_result *r, const Weir__FeatureUpdate *u,
 {
 	const struct feature *f = feature_named(str_of(u->name));
 	int32_t now = image_feature(view(r), str_of(u->name));
+	const struct image_broker *old;
 
 	if (u->upgrade_type < UPGRADE || u->upgrade_type > UNSAFE_DOWNGRADE)
 		return because(r, KERR_INVALID_UPDATE_VERSION,
@@ -107,6 +117,14 @@ static struct kerr_why check(struct ctl_result *r, const Weir__FeatureUpdate *u,
 			       "Invalid update version %d for feature %s. Can't downgrade to a "
 			       "newer version.",
 			       u->level, u->name);
+	old = u->level > now ? find_old_broker(r->ctl->image, f) : NULL;
+	if (old != NULL)
+		return because(
+			r, KERR_INVALID_UPDATE_VERSION,
+			"Invalid update version %d for feature %s. Broker %d does not support "
+			"this feature: upgrade and start it first, or unregister it if it is "
+			"gone.",
+			u->level, u->name, old->id);
 	return (struct kerr_why){ KERR_NONE, NULL };
 }
 

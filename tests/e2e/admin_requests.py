@@ -160,12 +160,12 @@ def a_controller_without_brokers_names_the_way_out() -> None:
 @test
 def a_failed_feature_update_has_a_top_level_error_in_every_version() -> None:
     with Cluster(1) as c:
-        updates = [{"feature": "metadata.version", "max_version_level": 33}, {"feature": "share.version", "max_version_level": 1}]
+        updates = [{"feature": "metadata.version", "max_version_level": 33}, {"feature": "streams.version", "max_version_level": 1}]
         for version in 0, 1, 2:
             got = call(c, "UpdateFeatures", version, feature_updates=updates)
             expect_eq([r["error_code"] for r in (got, *got["results"])], [INVALID_UPDATE_VERSION] * (3 if version < 2 else 1),
                       f"errors of version {version}")
-            expect("share.version" in got["error_message"], got["error_message"])
+            expect("streams.version" in got["error_message"], got["error_message"])
         changes = c.json("cluster", "features", "upgrade", "group.version", "metadata.version")["items"]
         expect_eq([(i["old"], i["new"], i["result"]) for i in changes], [(1, 1, "unchanged"), (30, 33, "changed")], "changes")
 

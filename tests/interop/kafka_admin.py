@@ -143,7 +143,7 @@ def features_are_described_lowered_and_raised():
         says(run(c, "features", "describe"), "metadata.version.*FinalizedVersionLevel: 4.1-IV1")
         run(c, "features", "upgrade", "--release-version", "4.3")
         says(run(c, "features", "describe"), "metadata.version.*FinalizedVersionLevel: 4.3-IV0")
-        says(run(c, "features", "upgrade", "--feature", "share.version=1", fails=True), "share.version")
+        says(run(c, "features", "upgrade", "--feature", "streams.version=1", fails=True), "streams.version")
         says(run(c, "features", "upgrade", "--feature", "metadata.version=30", "--dry-run"), "metadata.version")
         says(run(c, "features", "version-mapping"), "metadata.version")
         says(run(c, "features", "feature-dependencies", "--feature", "metadata.version=30"), "metadata.version")

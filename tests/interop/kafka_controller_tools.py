@@ -86,8 +86,8 @@ def reassignments_features_loggers_and_controllers() -> None:
         run(FEATURES, *broker, "upgrade", "--release-version", "4.3")
         run(FEATURES, *controller, "upgrade", "--release-version", "4.4")
         text = run(FEATURES, *broker, "describe", prints="metadata.version.*FinalizedVersionLevel: 4.4-IV2")
-        expect("share.version" not in text, text)
-        run(FEATURES, *broker, "upgrade", "--feature", "share.version=1", fails=True, prints="does not support this feature")
+        expect("share.version" in text and "streams.version" not in text, text)
+        run(FEATURES, *broker, "upgrade", "--feature", "streams.version=1", fails=True, prints="does not support this feature")
 
         loggers = [*broker, "--entity-type", "broker-loggers", "--entity-name"]
         run(CONFIGS, *loggers, "2", "--alter", "--add-config", "net=DEBUG,kafka.authorizer.logger=ERROR")

@@ -4,6 +4,7 @@
 #include "broker/api/handlers.h"
 
 #include "broker/api/admin/alter_tls.h"
+#include "broker/api/admin/group_configs.h"
 #include "broker/api/forward.h"
 #include "broker/api/admin/loggers.h"
 #include "kafka/alter_configs.h"
@@ -15,7 +16,7 @@ static Weir__AlterConfigs *new_request(struct req *, struct forward *, int32_t n
 				       bool validate_only);
 static Weir__AlterConfigsResource *add(struct req *, Weir__AlterConfigs *, int8_t type,
 				       struct str name, int32_t n);
-static bool values_fit(const struct alter_configs_request_resource *,
+static bool values_fit(struct req *, const struct alter_configs_request_resource *,
 		       struct alter_configs_response_response *);
 static bool changes_fit(struct req *, const struct incremental_alter_configs_request_resource *,
 			struct incremental_alter_configs_response_response *);
@@ -40,7 +41,7 @@ enum api_ret handle_alter_configs(struct req *q)
 		struct alter_configs_response_response *slot = &out->responses[i];
 		slot->resource_type = from->resource_type;
 		slot->resource_name = from->resource_name;
-		if (!values_fit(from, slot))
+		if (!values_fit(q, from, slot))
 			continue;
 		Weir__AlterConfigsResource *r =
 			add(q, m, from->resource_type, from->resource_name, from->n_configs);
@@ -108,20 +109,24 @@ static Weir__AlterConfigsResource *add(struct req *q, Weir__AlterConfigs *m, int
 	return r;
 }
 
-static bool value_fits(struct str value, int16_t *code, struct str *message)
+static bool value_fits(struct req *q, int8_t type, struct str name, struct str value, int16_t *code,
+		       struct str *message)
 {
-	if (forward_fits(value))
+	struct refusal why = { KERR_INVALID_CONFIG, FORWARD_UNFIT };
+
+	if (forward_fits(value) && group_configs_admit(q, type, name, value, &why))
 		return true;
-	*code = KERR_INVALID_CONFIG;
-	*message = FORWARD_UNFIT;
+	*code = why.error;
+	*message = why.message;
 	return false;
 }
 
-static bool values_fit(const struct alter_configs_request_resource *in,
+static bool values_fit(struct req *q, const struct alter_configs_request_resource *in,
 		       struct alter_configs_response_response *slot)
 {
 	for (int32_t i = 0; i < in->n_configs; i++)
-		if (!value_fits(in->configs[i].value, &slot->error_code, &slot->error_message))
+		if (!value_fits(q, in->resource_type, in->configs[i].name, in->configs[i].value,
+				&slot->error_code, &slot->error_message))
 			return false;
 	return true;
 }
@@ -131,7 +136,9 @@ static bool changes_fit(struct req *q, const struct incremental_alter_configs_re
 {
 	for (int32_t i = 0; i < in->n_configs; i++) {
 		int8_t op = in->configs[i].config_operation;
-		if (!value_fits(in->configs[i].value, &slot->error_code, &slot->error_message))
+		if (op != WEIR__CONFIG_OP__CONFIG_DELETE &&
+		    !value_fits(q, in->resource_type, in->configs[i].name, in->configs[i].value,
+				&slot->error_code, &slot->error_message))
 			return false;
 		if (op >= WEIR__CONFIG_OP__CONFIG_SET && op <= WEIR__CONFIG_OP__CONFIG_SUBTRACT)
 			continue;

@@ -90,16 +90,17 @@ int config_group_levels(struct req *q, struct str group, const struct conf_row *
 			struct config_level v[CONFIG_LEVELS_MAX])
 {
 	const struct broker *b = q->shard->broker;
-	const struct conf_row *of_all = conf_find(b->rows, b->n_rows, str_of(row->alias));
+	const struct conf_row *of_all =
+		row->alias ? conf_find(b->rows, b->n_rows, str_of(row->alias)) : row;
 	const struct image_group *g = q->image ? image_group(q->image, group) : NULL;
 	int n = 0;
 
 	for (int32_t i = 0; g && i < g->n_configs; i++)
 		if (str_eq(g->configs[i].name, str_of(row->name)))
 			add(v, &n, str_of(row->name), g->configs[i].value, CONFIG_OF_GROUP);
-	if (conf_is_set(b->store, of_all))
+	if (row->alias && conf_is_set(b->store, of_all))
 		add(v, &n, str_of(row->alias), conf_value(b->store, of_all), CONFIG_OF_FILE);
-	add(v, &n, str_of(row->alias), str_of(of_all->def), CONFIG_DEFAULT);
+	add(v, &n, str_of(of_all->name), str_of(of_all->def), CONFIG_DEFAULT);
 	return n;
 }
 

@@ -1,6 +1,7 @@
 /* control_authz.c - see control_authz.h. */
 #include "broker/api/weir/control_authz.h"
 
+#include "broker/api/admin/group_configs.h"
 #include "broker/api/forward.h"
 #include "broker/api/security/visibility.h"
 #include "common/base/uuid_pb.h"
@@ -59,6 +60,8 @@ static bool may_use_trash(struct req *q, const Weir__TrashRequest *m, struct ref
 
 bool control_admit(struct req *q, const Weir__Request *m, struct refusal *why)
 {
+	if (m->body_case == WEIR__REQUEST__BODY_ALTER_CONFIGS)
+		return may_change_configs(q, m->alter_configs, why);
 	if (!authz_applies(q))
 		return true;
 	switch ((int)m->body_case) {
@@ -77,7 +80,6 @@ bool control_admit(struct req *q, const Weir__Request *m, struct refusal *why)
 	case WEIR__REQUEST__BODY_CREATE_TOPICS:
 	case WEIR__REQUEST__BODY_DELETE_TOPICS:
 	case WEIR__REQUEST__BODY_CREATE_PARTITIONS: return may_change_topics(q, m, why);
-	case WEIR__REQUEST__BODY_ALTER_CONFIGS: return may_change_configs(q, m->alter_configs, why);
 	default: return needs_cluster(q, ACL_ALTER, why);
 	}
 }
@@ -136,10 +138,14 @@ static bool may_change_configs(struct req *q, const Weir__AlterConfigs *m, struc
 	bool ok = true;
 
 	for (size_t i = 0; ok && i < m->n_resources; i++) {
-		struct authz_ask a =
-			config_of(m->resources[i]->type, m->resources[i]->name, ACL_ALTER_CONFIGS);
+		const Weir__AlterConfigsResource *r = m->resources[i];
+		struct authz_ask a = config_of(r->type, r->name, ACL_ALTER_CONFIGS);
 
 		ok = needs(q, a.op, a.type, a.name, why);
+		for (size_t k = 0; ok && k < r->n_configs; k++)
+			ok = r->configs[k]->op == WEIR__CONFIG_OP__CONFIG_DELETE ||
+			     group_configs_admit(q, r->type, str_of(r->configs[k]->name),
+						 str_of(r->configs[k]->value), why);
 	}
 	return ok;
 }

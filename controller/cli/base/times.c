@@ -1,5 +1,6 @@
 /* times.c - see times.h. */
 #include "controller/cli/base/times.h"
+#include "common/base/duration.h"
 #include "common/base/text.h"
 
 #include <time.h>
@@ -47,42 +48,6 @@ static bool read_ago(const char *text, int64_t *out_ms)
 		return false;
 	*out_ms = now_ms - ms;
 	return true;
-}
-
-/* One part, "30M"; its letter must come after `after` in the order of the units. */
-static const char *span_part(const char *at, const char *units, const int64_t *unit_ms, int *after,
-			     int64_t *sum_ms)
-{
-	size_t digits = strspn(at, "0123456789."), point = strcspn(at, ".");
-	const char *unit = digits && at[digits] ? strchr(units, at[digits]) : NULL;
-	int which = unit ? (int)(unit - units) : -1;
-	double n;
-
-	if (which <= *after || (point < digits && *unit != 'S') ||
-	    parse_f64((struct str){ at, digits }, &n) || n > 1e9)
-		return NULL;
-	*after = which;
-	*sum_ms += (int64_t)(n * (double)unit_ms[which]);
-	return at + digits + 1;
-}
-
-bool time_read_span(const char *text, int64_t *out_ms)
-{
-	static const int64_t days[] = { 7 * 86400000ll, 86400000 },
-			     times[] = { 3600000, 60000, 1000 };
-	int after = -1;
-
-	*out_ms = 0;
-	if (*text++ != 'P' || !*text)
-		return false;
-	while (text && *text && *text != 'T')
-		text = span_part(text, "WD", days, &after, out_ms);
-	if (!text || !*text)
-		return text != NULL;
-	after = -1;
-	for (text++; text && *text;)
-		text = span_part(text, "HMS", times, &after, out_ms);
-	return text != NULL && after >= 0;
 }
 
 /* Nothing, "Z", "+01", "+0100" or "-05:30"; subtracts the offset from *ms. */
@@ -136,7 +101,7 @@ static bool read_any(const char *text, int64_t *out_ms)
 		*out_ms = (int64_t)timegm(&tm) * 1000 + ms;
 		return tm.tm_mday == day; /* timegm makes March of the 31st of February */
 	}
-	if (time_read_span(text, &ms)) {
+	if (duration_parse(str_of(text), &ms)) {
 		*out_ms = time_now_ms() - ms;
 		return true;
 	}

@@ -11,6 +11,4 @@ must_check bool time_read_amount(const char *text, int64_t *out_ms);
 /* A flag: "2s", "500ms", "3m", "1h", "7d"; a bare number is seconds.  False: a sentence was
  * printed. */
 must_check bool cli_age(struct cli *, const char *name, int64_t fallback_ms, int64_t *out_ms);
-/* A span of time as ISO 8601 has it, and Kafka's tools: "PT1H30M", "P2D", "PT0.5S". */
-must_check bool time_read_span(const char *text, int64_t *out_ms);
 int64_t time_now_ms(void); /* of the wall clock */

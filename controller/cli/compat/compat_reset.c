@@ -1,4 +1,5 @@
 /* compat_reset.c - kafka-consumer-groups --reset-offsets and --delete-offsets. */
+#include "common/base/duration.h"
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/compat/compat_groups.h"
@@ -37,7 +38,7 @@ static bool read_aim(struct cli *cli, struct offset_aim *aim)
 	aim->where = offset ? TO_OFFSET : shift ? BY_SHIFT : TO_TIME;
 	if (offset || shift)
 		return !parse_i64(str_of(offset ? offset : shift), &aim->n);
-	if (ago && time_read_span(ago, &aim->n)) {
+	if (ago && duration_parse(str_of(ago), &aim->n)) {
 		aim->n = time_now_ms() - aim->n;
 		return true;
 	}

@@ -1,5 +1,6 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
+#include "common/base/duration.h"
 #include "tests/lib/test.h"
 
 TEST(a_time_that_is_printed_can_be_given_back)
@@ -64,7 +65,7 @@ TEST(spans_are_read_as_iso_8601_has_them)
 	int64_t ms;
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		EXPECT_EQ(time_read_span(cases[i].text, &ms), cases[i].ms >= 0);
+		EXPECT_EQ(duration_parse(str_of(cases[i].text), &ms), cases[i].ms >= 0);
 		if (cases[i].ms >= 0)
 			EXPECT_EQ(ms, cases[i].ms);
 	}

@@ -101,9 +101,8 @@ TEST(an_idle_config_is_explained_unless_it_has_its_default)
 	EXPECT(fits("remote.copy.lag.ms", "-1") && !fits("remote.copy.lag.bytes", "-2"));
 	EXPECT_Z(topic_conf_explain_idle(STR("remote.copy.lag.ms"), STR("5")),
 		 "Weir has no tiered storage");
-	EXPECT_Z(topic_conf_explain_idle(STR("errors.deadletterqueue.group.enable"), STR("true")),
-		 "Weir has no share groups");
-	EXPECT(!topic_conf_explain_idle(STR("errors.deadletterqueue.group.enable"), STR("FALSE")));
+	EXPECT(!topic_conf_explain_idle(STR("errors.deadletterqueue.group.enable"), STR("true")));
+	EXPECT(!topic_conf_explain_idle(STR("remote.storage.enable"), STR("FALSE")));
 	EXPECT(!topic_conf_explain_idle(STR("remote.copy.lag.ms"), (struct str){ 0 }));
 	EXPECT(!topic_conf_explain_idle(STR("max.decompressed.message.bytes"), STR("5")));
 }

@@ -366,9 +366,10 @@ TEST(only_the_consumer_protocol_can_be_switched_off)
 	EXPECT(conf.is_consumer_protocol_off && heard_lines() == 0);
 	EXPECT_OK(load(least, "group.coordinator.rebalance.protocols=classic,consumer,streams"));
 	EXPECT(!conf.is_consumer_protocol_off && heard_lines() == 0);
-	EXPECT_OK(load(least, "group.coordinator.rebalance.protocols=consumer,share"));
+	EXPECT_OK(load(least, "group.coordinator.rebalance.protocols=consumer,streams,share"));
 	EXPECT(!conf.is_consumer_protocol_off);
-	EXPECT(strstr(heard(), "lacks classic") && strstr(heard(), "'share' is left out"));
+	EXPECT(strstr(heard(), "lacks classic") && strstr(heard(), "'streams' is left out"));
+	EXPECT(!strstr(heard(), "'share' is left out"));
 }
 
 TEST(an_option_of_one_listener_is_applied_or_draws_a_warning)
