@@ -13,6 +13,7 @@
 #include "broker/api/api.h"
 #include "broker/api/weir/client_watch.h"
 #include "broker/api/envelope.h"
+#include "broker/api/share/sessions.h"
 #include "broker/boot_authn.h"
 #include "broker/boot_tls.h"
 #include "broker/client/client.h"
@@ -107,6 +108,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	memcpy(&seed, b->incarnation.b, sizeof(seed));
 	b->limits = client_limits_new(b->conf, seed);
 	b->buckets = buckets_new(seed);
+	b->share_sessions = share_sessions_new(b->conf->share_sessions_max, seed);
 	b->mirror_limits = mirror_limits_new();
 	if (b->dirs->has_namesakes) /* until the checkpoints are written anew */
 		atomic_store(&b->dropped_ms, i64_max(env_mono_ms(env[0]), 1));
@@ -246,6 +248,7 @@ void boot_free(struct boot *p, bool is_clean)
 	client_watch_free(p->client_watch);
 	client_limits_free(p->broker.limits);
 	buckets_free(p->broker.buckets);
+	share_sessions_free(p->broker.share_sessions);
 	mirror_limits_free(p->broker.mirror_limits);
 	boot_tls_close(p);
 	boot_authn_close(p);

@@ -2,6 +2,7 @@
 #include "broker/api/api.h"
 
 #include "broker/api/data/fetch.h"
+#include "broker/api/share/sessions.h"
 #include "broker/api/txn/producer_ids.h"
 #include "broker/api/data/relay.h"
 #include "broker/api/authz_rules.h"
@@ -14,7 +15,8 @@ static const struct api_table table = { .row = api_row,
 					.admit = authz_rules_admit,
 					.complete = authz_rules_complete,
 					.leave = fetch_pack_session,
-					.arrive = fetch_unpack_session };
+					.arrive = fetch_unpack_session,
+					.close = share_sessions_end_opened };
 
 void api_shard_start(struct shard *s)
 {
@@ -23,6 +25,7 @@ void api_shard_start(struct shard *s)
 	s->api = a;
 	a->producer_ids = producer_ids_new(s);
 	a->relays = relays_new(s);
+	list_init(&a->session_uses);
 	a->sessions = fetch_sessions_new(s->broker->conf->session_slots, prng_u64(&s->env->prng));
 	s->clients = clients_new(s, &table);
 }

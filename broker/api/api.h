@@ -13,6 +13,7 @@ struct api_shard {
 	struct fetch_sessions *sessions;
 	struct producer_ids *producer_ids;
 	struct relays *relays;
+	struct list session_uses; /* of the share requests in flight: share/sessions.h */
 };
 /* With the shard's clients, who are served from then on. */
 void api_shard_start(struct shard *);

@@ -65,6 +65,10 @@ enum api_ret handle_alter_quotas(struct req *);
 enum api_ret handle_describe_users(struct req *);
 enum api_ret handle_alter_users(struct req *);
 
+/* share/ */
+enum api_ret handle_share_fetch(struct req *);
+enum api_ret handle_share_acknowledge(struct req *);
+
 /* txn/ */
 enum api_ret handle_describe_producers(struct req *);
 enum api_ret handle_init_producer_id(struct req *);

@@ -65,6 +65,8 @@ static const struct api rows[] = {
 	{ API_CONSUMER_GROUP_DESCRIBE, 0, 1, API_PLAIN, handle_consumer_group_describe },
 	{ API_LIST_CONFIG_RESOURCES, 0, 1, API_PLAIN, handle_list_config_resources },
 	{ API_DESCRIBE_TOPIC_PARTITIONS, 0, 0, API_PLAIN, handle_describe_topic_partitions },
+	{ API_SHARE_FETCH, 1, 2, API_PLAIN, handle_share_fetch },
+	{ API_SHARE_ACKNOWLEDGE, 1, 2, API_PLAIN, handle_share_acknowledge },
 	{ API_ADD_RAFT_VOTER, 0, 1, API_PLAIN, handle_add_raft_voter },
 	{ API_REMOVE_RAFT_VOTER, 0, 0, API_PLAIN, handle_remove_raft_voter },
 	{ API_UNREGISTER_CONTROLLER, 0, 0, API_PLAIN, handle_unregister_controller },

@@ -233,6 +233,8 @@ static void client_free(struct client *c)
 			req_free(q);
 		}
 	}
+	if (c->home->table->close)
+		c->home->table->close(c);
 	authn_free(c->authn);
 	mem_free(c->label);
 	caller_put(c->caller);

@@ -71,6 +71,7 @@ struct client {
 	struct shard *move_to; /* while MOVING */
 	int32_t fetch_session_id;             /* the last that it used; 0: none */
 	struct fetch_session *moving_session; /* that session, between two shards */
+	struct list *share_sessions; /* those that it opened (api/share/sessions.h), or NULL */
 	struct { /* stalled_producers.h */
 		int64_t since_ms;
 		uint32_t epochs;

@@ -91,4 +91,6 @@ struct api_table {
 	void (*complete)(struct req *);
 	/* A connection moves: called on the shard that it leaves, then on the new one. */
 	void (*leave)(struct client *), (*arrive)(struct client *);
+	/* A connection is gone, and its running requests were told to stop waiting; may be NULL. */
+	void (*close)(struct client *);
 };

@@ -324,15 +324,19 @@ static void encode_text(struct encoder *e, const struct schema_row *row, struct 
 static void encode_records(struct encoder *e, const struct schema_row *row,
 			   const struct records *records)
 {
-	int32_t n = records->n;
+	int32_t n = 0;
 
+	for (const struct records *part = records; part; part = part->next)
+		n += part->n;
 	if (n < 0 && !walk_nullable(row, e->version))
 		n = 0;
 	writer_length32(e->w, n, e->compact);
-	if (n > 0 && records->file)
-		writer_splice(e->w, records->file, records->file_at, n);
-	else if (n > 0)
-		writer_raw(e->w, records->at, (size_t)n);
+	for (const struct records *part = records; part; part = part->next) {
+		if (part->n > 0 && part->file)
+			writer_splice(e->w, part->file, part->file_at, part->n);
+		else if (part->n > 0)
+			writer_raw(e->w, part->at, (size_t)part->n);
+	}
 }
 
 /* Bitwise for numbers, so -0.0 is not 0.0; no schema has a default where that matters. */

@@ -40,6 +40,7 @@ struct records {
 	int32_t n; /* bytes; -1 is null */
 	struct file *file;
 	int64_t file_at;
+	struct records *next; /* only for encoding: further batches of the same field */
 };
 
 enum schema_kind {

@@ -4,10 +4,12 @@
 
 #include "kafka/fetch.h"
 #include "kafka/produce.h"
+#include "kafka/share_acknowledge.h"
+#include "kafka/share_fetch.h"
 
 #define HINTS_MAX 8
 
-/* Both replies have the same fields under their own types. */
+/* The responses have the same fields under their own types. */
 #define ADD_HINT(q, out, leader, type)                                                             \
 	do {                                                                                       \
 		const struct image_broker *b_ =                                                    \
@@ -33,4 +35,14 @@ void produce_hint(struct req *q, struct produce_response *out, int32_t leader)
 void fetch_hint(struct req *q, struct fetch_response *out, int32_t leader)
 {
 	ADD_HINT(q, out, leader, fetch_response_node_endpoint);
+}
+
+void share_fetch_hint(struct req *q, struct share_fetch_response *out, int32_t leader)
+{
+	ADD_HINT(q, out, leader, share_fetch_response_endpoint);
+}
+
+void share_acknowledge_hint(struct req *q, struct share_acknowledge_response *out, int32_t leader)
+{
+	ADD_HINT(q, out, leader, share_acknowledge_response_endpoint);
 }

@@ -5,6 +5,10 @@
 
 struct produce_response;
 struct fetch_response;
+struct share_fetch_response;
+struct share_acknowledge_response;
 /* Adds the address of `leader` to the reply, once. */
 void produce_hint(struct req *, struct produce_response *, int32_t leader);
 void fetch_hint(struct req *, struct fetch_response *, int32_t leader);
+void share_fetch_hint(struct req *, struct share_fetch_response *, int32_t leader);
+void share_acknowledge_hint(struct req *, struct share_acknowledge_response *, int32_t leader);

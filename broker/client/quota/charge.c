@@ -239,7 +239,7 @@ int64_t charge_reply(struct req *q, int64_t now_us)
 	pause_ms = i64_min(use(q, u, QUOTA_TIME, (double)busy_us / 1e4, now_us), QUOTA_TIME_MS_MAX);
 	if (q->head.api_key == API_PRODUCE)
 		pause_ms = i64_max(pause_ms, use(q, u, QUOTA_PRODUCED, q->frame->len, now_us));
-	if (q->head.api_key == API_FETCH)
+	if (q->head.api_key == API_FETCH || q->head.api_key == API_SHARE_FETCH)
 		pause_ms =
 			i64_max(pause_ms, use(q, u, QUOTA_CONSUMED, (double)q->n_fetched, now_us));
 	if (q->has_partitions)

@@ -184,6 +184,20 @@ TEST(records_in_a_file_are_not_copied)
 	end();
 }
 
+TEST(chained_records_are_one_field)
+{
+	struct records last = { .n = 2, .at = (const uint8_t *)"de" };
+	struct fetch_response_partition a, b;
+
+	begin();
+	schema_init(&fetch_response_partition_schema, &a);
+	a.records = (struct records){ .n = 3, .at = (const uint8_t *)"abc", .next = &last };
+	schema_encode(&fetch_response_partition_schema, 12, &a, &w);
+	EXPECT_OK(decode(&fetch_response_partition_schema, 12, w.out->at, w.out->len, &b));
+	EXPECT(b.records.n == 5 && memcmp(b.records.at, "abcde", 5) == 0);
+	end();
+}
+
 TEST(a_nullable_struct_is_a_pointer)
 {
 	struct describe_topic_partitions_request a, b;
