@@ -22,6 +22,9 @@
 #include "broker/http/server.h"
 #include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/tasks/compacting.h"
+#include "broker/coord/share/state_client.h"
+#include "broker/shard/tasks/dead_letter_faults.h"
+#include "broker/share/dead_letters.h"
 #include "broker/link/link.h"
 #include "broker/mirror/bandwidth.h"
 #include "broker/mirror/fetchers.h"
@@ -105,6 +108,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	    (e = dirs_open(env[0], &p->conf, &b->dirs, why, cap)))
 		return e;
 	memcpy(&seed, b->incarnation.b, sizeof(seed));
+	b->dead_letter_faults = dead_letter_faults_new();
 	b->limits = client_limits_new(b->conf, seed);
 	b->buckets = buckets_new(seed);
 	b->mirror_limits = mirror_limits_new();
@@ -114,6 +118,8 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 		b->shards[i] = shard_new(b, env[i], i);
 		b->shards[i]->secret = p->secret;
 		api_shard_start(b->shards[i]);
+		share_state_client_start(b->shards[i]);
+		dead_letters_start(b->shards[i]);
 		p->coords[i] = coords_new(b->shards[i], coord_kinds);
 		mirror_fetchers_start(b->shards[i]);
 		shard_start(b->shards[i]);
@@ -226,6 +232,7 @@ static void drained(void *call)
 
 	shard_stop(c->to);
 	api_shard_stop(c->to);
+	share_state_client_stop(c->to);
 	call_return(c);
 }
 
@@ -244,6 +251,7 @@ void boot_free(struct boot *p, bool is_clean)
 	if (p->checkpoints)
 		close_shards(p, is_clean);
 	client_watch_free(p->client_watch);
+	dead_letter_faults_free(p->broker.dead_letter_faults);
 	client_limits_free(p->broker.limits);
 	buckets_free(p->broker.buckets);
 	mirror_limits_free(p->broker.mirror_limits);
@@ -269,6 +277,7 @@ static void close_shards(struct boot *p, bool is_clean)
 	for (int i = 0; i < b->n_shards; i++) {
 		shard_stop(b->shards[i]);
 		api_shard_stop(b->shards[i]);
+		share_state_client_stop(b->shards[i]);
 		api_shard_free(b->shards[i]);
 		coords_free(p->coords[i]);
 		mirror_fetchers_free(b->shards[i]);
@@ -283,8 +292,11 @@ static void close_shards(struct boot *p, bool is_clean)
 	space_free(p->space);
 	disk_forecast_free(b->disk_forecast);
 	compacting_free(b->compacting);
-	for (int i = 0; i < b->n_shards; i++)
+	for (int i = 0; i < b->n_shards; i++) {
+		share_state_client_free(b->shards[i]);
+		dead_letters_free(b->shards[i]);
 		shard_free(b->shards[i]);
+	}
 	trash_free(b->trash);
 	log_info("broker", "stopped", F_I64("broker_epoch", epoch), F_I64("clean", is_clean));
 }

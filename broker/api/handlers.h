@@ -65,6 +65,9 @@ enum api_ret handle_alter_quotas(struct req *);
 enum api_ret handle_describe_users(struct req *);
 enum api_ret handle_alter_users(struct req *);
 
+/* share/ */
+enum api_ret handle_share_group_state(struct req *);
+
 /* txn/ */
 enum api_ret handle_describe_producers(struct req *);
 enum api_ret handle_init_producer_id(struct req *);

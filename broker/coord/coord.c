@@ -53,7 +53,7 @@ struct coords *coords_new(struct shard *s, const struct coord_kind *const *kinds
 	all->kinds = kinds;
 	list_init(&all->gone);
 	for (size_t i = 0; i < n; i++)
-		all->shared[i] = kinds[i]->open_shard(s);
+		all->shared[i] = kinds[i]->open_shard ? kinds[i]->open_shard(s) : NULL;
 	s->coord_hooks = &all->hooks;
 	return all;
 }
@@ -62,7 +62,8 @@ void coords_free(struct coords *all)
 {
 	all->shard->coord_hooks = NULL;
 	for (size_t i = 0; all->kinds[i]; i++)
-		all->kinds[i]->close_shard(all->shared[i]);
+		if (all->kinds[i]->close_shard)
+			all->kinds[i]->close_shard(all->shared[i]);
 	LIST_FOR (c, &all->gone, struct coord, node)
 		coord_free(c);
 	mem_free(all);
@@ -371,7 +372,7 @@ void coord_release(struct coord *c, enum kerr e)
 /* ---- names ----------------------------------------------------------------------------------- */
 
 /* String.hashCode sees UTF-16: a character beyond U+FFFF counts as two. */
-int32_t coord_partition_of(struct str name, int32_t n_partitions)
+static uint32_t hash_name(struct str name)
 {
 	uint32_t h = 0;
 
@@ -383,7 +384,19 @@ int32_t coord_partition_of(struct str name, int32_t n_partitions)
 		}
 		h = 31 * h + c;
 	}
-	return (int32_t)((h & 0x7fffffff) % (uint32_t)n_partitions);
+	return h;
+}
+
+int32_t coord_partition_of(struct str name, int32_t n_partitions)
+{
+	return (int32_t)((hash_name(name) & 0x7fffffff) % (uint32_t)n_partitions);
+}
+
+int32_t coord_partition_as_in_kafka(struct str name, int32_t n_partitions)
+{
+	uint32_t h = hash_name(name);
+
+	return (int32_t)(((h >> 31 ? 0 - h : h) & 0x7fffffff) % (uint32_t)n_partitions);
 }
 
 /* What is no UTF-8 is U+FFFD, one for each byte. */

@@ -54,3 +54,5 @@ void coord_hurry(struct coord_request *);
 /* Where a group, or a transaction, is coordinated: Java's hash of the name, as every client
  * expects. */
 int32_t coord_partition_of(struct str name, int32_t n_partitions);
+/* The same with the absolute value of a negative hash, where that function clears the sign bit. */
+int32_t coord_partition_as_in_kafka(struct str name, int32_t n_partitions);

@@ -17,8 +17,8 @@ struct coord_kind {
 	bool waits_for_commit;
 	int32_t (*replicas)(const struct broker_conf *); /* the topic's replication factor */
 
-	void *(*open_shard)(struct shard *); /* returns coord.shared */
-	void (*close_shard)(void *shared);
+	void *(*open_shard)(struct shard *); /* optional; returns coord.shared */
+	void (*close_shard)(void *shared);   /* optional */
 	void (*topic_deleted)(void *shared); /* optional */
 
 	void (*open)(struct coord *);

@@ -3,4 +3,5 @@
 
 #include <stddef.h>
 
-const struct coord_kind *const coord_kinds[] = { &group_coord_kind, &txn_coord_kind, NULL };
+const struct coord_kind *const coord_kinds[] = { &group_coord_kind, &txn_coord_kind,
+						 &share_coord_kind, NULL };

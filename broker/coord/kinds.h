@@ -8,5 +8,5 @@
 #define TXN_TOPIC STR(TXN_TOPIC_NAME)
 #define SHARE_TOPIC STR(SHARE_TOPIC_NAME)
 
-extern const struct coord_kind group_coord_kind, txn_coord_kind;
+extern const struct coord_kind group_coord_kind, txn_coord_kind, share_coord_kind;
 extern const struct coord_kind *const coord_kinds[]; /* ends with NULL */

@@ -84,6 +84,11 @@ void coord_add_record(struct coord *c, struct record *r, int16_t type,
 	buf_put(kept[1]);
 }
 
+int64_t coord_get_next_offset(const struct coord *c)
+{
+	return c->p->replica.log_end + (c->builder.n > 0 ? c->builder.head.n_records : 0);
+}
+
 void coord_write(struct coord *c, struct coord_write *w)
 {
 	w->is_late = false;

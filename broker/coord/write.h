@@ -21,6 +21,7 @@ void coord_add(struct coord *, int16_t type, const struct schema *key_schema, co
 /* The same with the headers of `r`. */
 void coord_add_record(struct coord *, struct record *r, int16_t type, const struct schema *,
 		      const void *key, int16_t version, const struct schema *, const void *value);
+int64_t coord_get_next_offset(const struct coord *); /* of the next record that is added */
 void coord_write(struct coord *, struct coord_write *);
 /* Without records: it is done when all that was written before is committed.  There must be
  * something that is not: coord_is_behind. */

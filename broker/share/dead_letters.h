@@ -6,6 +6,7 @@
 #include "common/base/base.h"
 
 struct partition;
+struct shard;
 
 enum dead_letter_cause { DEAD_LETTER_REJECTED, DEAD_LETTER_EXHAUSTED };
 
@@ -26,3 +27,6 @@ struct dead_letter_op {
 /* Both on the thread of the source's shard, which owns shard->dead_letters. */
 void dead_letters_write(struct dead_letter_op *);
 void dead_letters_cancel(struct dead_letter_op *); /* no `done` follows */
+
+void dead_letters_start(struct shard *);
+void dead_letters_free(struct shard *); /* after every shard has stopped */

@@ -379,6 +379,11 @@ void topic_conf_of(const struct topic_conf *fixed, const struct image *im, int32
 		if (!str_null(v))
 			set_row(out, row, v);
 	}
+	/* One that Kafka created lacks retention.bytes, and must not inherit it. */
+	if (topic != NULL && str_eq(topic->name, STR("__share_group_state"))) {
+		out->retention_ms = out->retention_bytes = -1;
+		out->is_compacted = false;
+	}
 }
 
 /* For one value from a record, which the controller has checked; what this version cannot read

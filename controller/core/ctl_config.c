@@ -377,13 +377,15 @@ static enum err check_value(const struct edit *e, const struct conf_row *row,
 }
 
 /* Only a change is checked, so a policy that an older version accepted blocks no other config. */
-static struct kerr_why check_policy_change(const struct edit *e)
+static struct kerr_why check_required_configs(const struct edit *e)
 {
-	for (int32_t i = 0; e->topic != NULL && i < e->n; i++)
-		if (str_eq(e->v[i].name, STR("cleanup.policy")) &&
-		    !str_eq(e->v[i].value, image_topic_config(e->topic, e->v[i].name)))
-			return check_internal_policy(e->r, e->topic->name, e->v[i].value);
-	return (struct kerr_why){ KERR_NONE, NULL };
+	struct kerr_why why = { KERR_NONE, NULL };
+
+	for (int32_t i = 0; e->topic != NULL && why.code == KERR_NONE && i < e->n; i++)
+		if (!str_eq(e->v[i].value, image_topic_config(e->topic, e->v[i].name)))
+			why = check_internal_config(e->r, e->topic->name, e->v[i].name,
+						    e->v[i].value);
+	return why;
 }
 
 /* A value that stays is no change, so a tool that repeats all configs can still set a local one. */
@@ -411,7 +413,7 @@ static struct kerr_why finish(struct edit *e)
 		return touched;
 	topic_conf_of(fixed, view(e->r), -1, e->topic, &was);
 	if ((why = check_edit(e, was)).code != KERR_NONE ||
-	    (why = check_policy_change(e)).code != KERR_NONE ||
+	    (why = check_required_configs(e)).code != KERR_NONE ||
 	    (why = check_copied_configs(e)).code != KERR_NONE)
 		return why;
 	/* Rows of view() live until the next record is emitted, so after each of the following

@@ -1,11 +1,22 @@
 #include "controller/core/ctl_internal.h"
 
+#include "common/base/text.h"
+
+static const struct required_config compacted[] = { { "cleanup.policy", "compact" }, { 0 } };
+static const struct required_config pruned[] = {
+	{ "cleanup.policy", "delete" }, { "retention.bytes", "-1" }, { "retention.ms", "-1" }, { 0 }
+};
+
 static const struct home {
 	const char *topic, *key, *state, *option;
+	const struct required_config *required;
 } homes[] = {
-	{ "__consumer_offsets", "group", "committed offsets", "offsets.topic.num.partitions" },
+	{ "__consumer_offsets", "group", "committed offsets", "offsets.topic.num.partitions",
+	  compacted },
 	{ "__transaction_state", "transactional id", "producer ids and open transactions",
-	  "transaction.state.log.num.partitions" },
+	  "transaction.state.log.num.partitions", compacted },
+	{ "__share_group_state", "share partition", "the acknowledgements of share groups",
+	  "share.coordinator.state.topic.num.partitions", pruned },
 };
 
 static const struct home *find_home(struct str topic)
@@ -16,9 +27,12 @@ static const struct home *find_home(struct str topic)
 	return NULL;
 }
 
-bool is_coordinator_topic(struct str topic)
+const struct required_config *get_required_configs(struct str topic)
 {
-	return find_home(topic) != NULL;
+	static const struct required_config none = { 0 };
+	const struct home *h = find_home(topic);
+
+	return h ? h->required : &none;
 }
 
 struct kerr_why check_internal_growth(struct ctl_result *r, struct str topic)
@@ -35,17 +49,37 @@ struct kerr_why check_internal_growth(struct ctl_result *r, struct str topic)
 		h->topic, h->key, h->state, h->option);
 }
 
-struct kerr_why check_internal_policy(struct ctl_result *r, struct str topic, struct str policy)
+static bool meets_requirement(const struct required_config *c, struct str value)
+{
+	struct topic_conf conf = { 0 };
+
+	if (str_null(value))
+		return false;
+	if (strcmp(c->name, "cleanup.policy") != 0)
+		return str_eq(str_trim(value), str_of(c->value));
+	topic_conf_set(&conf, STR("cleanup.policy"), value);
+	return strcmp(c->value, "compact") == 0 ? conf.is_compacted && !conf.is_deleted
+						: conf.is_deleted && !conf.is_compacted;
+}
+
+struct kerr_why check_internal_config(struct ctl_result *r, struct str topic, struct str name,
+				      struct str value)
 {
 	const struct home *h = find_home(topic);
-	struct topic_conf conf = { .is_deleted = true };
 
-	if (h != NULL && !str_null(policy))
-		topic_conf_set(&conf, STR("cleanup.policy"), policy);
-	if (h == NULL || (conf.is_compacted && !conf.is_deleted))
-		return (struct kerr_why){ KERR_NONE, NULL };
-	return because(r, KERR_INVALID_CONFIG,
-		       "%s must have cleanup.policy=compact: with another policy, retention would "
-		       "delete %s that are still in use.",
-		       h->topic, h->state);
+	for (const struct required_config *c = get_required_configs(topic); h && c->name; c++) {
+		if (!str_eq(name, str_of(c->name)) || meets_requirement(c, value))
+			continue;
+		if (h->required == compacted)
+			return because(r, KERR_INVALID_CONFIG,
+				       "%s must have cleanup.policy=compact: with another policy, "
+				       "retention would delete %s that are still in use.",
+				       h->topic, h->state);
+		return because(
+			r, KERR_INVALID_CONFIG,
+			"%s must have %s=%s: compaction or retention would delete %s that are "
+			"still in use. Its coordinators delete obsolete records themselves.",
+			h->topic, c->name, c->value, h->state);
+	}
+	return (struct kerr_why){ KERR_NONE, NULL };
 }

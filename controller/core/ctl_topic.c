@@ -105,13 +105,25 @@ void decide_create_topics(struct ctl_result *r, const struct ctl_cmd *cmd)
 	only_validate(r, m->has_validate_only && m->validate_only);
 }
 
-/* NULL: the request sets no cleanup.policy. */
-static const char *find_policy(const Weir__CreateTopic *m)
+/* NULL: the request does not set it. */
+static const char *find_config(const Weir__CreateTopic *m, const char *name)
 {
 	for (size_t i = m->n_configs; i > 0; i--)
-		if (strcmp(m->configs[i - 1]->name, "cleanup.policy") == 0)
+		if (strcmp(m->configs[i - 1]->name, name) == 0)
 			return m->configs[i - 1]->value;
 	return NULL;
+}
+
+static struct kerr_why check_required_configs(struct ctl_result *r, const Weir__CreateTopic *m)
+{
+	struct kerr_why w = fine;
+
+	for (const struct required_config *c = get_required_configs(str_of(m->name));
+	     c->name && w.code == KERR_NONE; c++)
+		if (find_config(m, c->name))
+			w = check_internal_config(r, str_of(m->name), str_of(c->name),
+						  str_of(find_config(m, c->name)));
+	return w;
 }
 
 /* Everything is checked before the first record is emitted. */
@@ -119,7 +131,6 @@ struct kerr_why create_topic(struct ctl_result *r, const Weir__CreateTopic *m, s
 			     struct placer *placer, Weir__TopicResult *out)
 {
 	struct uuid id = prng_uuid(prng);
-	const char *policy = find_policy(m);
 	struct topic_conf conf = r->ctl->options->topic;
 	struct plan plan = { .restored = m->restored };
 	struct kerr_why w;
@@ -133,7 +144,7 @@ struct kerr_why create_topic(struct ctl_result *r, const Weir__CreateTopic *m, s
 	for (size_t i = 0; i < m->n_configs; i++)
 		topic_conf_set(&conf, str_of(m->configs[i]->name), str_of(m->configs[i]->value));
 	if ((w = check_together(r, &conf)).code != KERR_NONE ||
-	    (policy && (w = check_internal_policy(r, str_of(m->name), str_of(policy))).code))
+	    (w = check_required_configs(r, m)).code != KERR_NONE)
 		return w;
 	if (m->restored && (w = check_restored(r, &plan, &id)).code != KERR_NONE)
 		return w;
@@ -146,8 +157,9 @@ struct kerr_why create_topic(struct ctl_result *r, const Weir__CreateTopic *m, s
 	topic->id = uuid_dup(r, id);
 	for (size_t i = 0; i < m->n_configs; i++) /* of one given twice the last counts */
 		emit_topic_config(r, m->name, m->configs[i]->name, m->configs[i]->value);
-	if (is_coordinator_topic(str_of(m->name)) && !policy)
-		emit_topic_config(r, m->name, "cleanup.policy", "compact");
+	for (const struct required_config *c = get_required_configs(str_of(m->name)); c->name; c++)
+		if (!find_config(m, c->name))
+			emit_topic_config(r, m->name, c->name, c->value);
 	write_safe_default(r, m, plan.replicas[0].n);
 	write_partitions(r, id, 0, &plan);
 	out->has_id = out->has_partitions = out->has_replication_factor = true;

@@ -1,5 +1,5 @@
-/* FindCoordinator(10): the leader of the partition that a group's name, or a transactional id,
- * hashes to.
+/* FindCoordinator(10): the leader of the partition that a group's name, a transactional id or the
+ * key of a share partition hashes to.
  *
  * Nearly every consumer begins here, so this is where the coordinators' topics are made; and who
  * lost its coordinator a moment ago waits for the controller's word on the next
@@ -8,6 +8,7 @@
 
 #include "broker/api/handlers.h"
 #include "broker/api/data/metadata_hold.h"
+#include "broker/coord/topic_creation.h"
 #include "broker/coord/txn/txns.h"
 #include "common/base/log.h"
 #include "kafka/find_coordinator.h"
@@ -16,7 +17,6 @@
 enum { KEY_GROUP, KEY_TRANSACTION, KEY_SHARE };
 
 static void created(struct forward *);
-static void add_config(struct req *, Weir__CreateTopic *, const char *name, struct str value);
 static void go(struct req *);
 static void fill(struct req *);
 static void fill_one(struct req *, struct str key, struct find_coordinator_response_coordinator *);
@@ -29,6 +29,10 @@ static struct str home_of(const struct req *q)
 	switch (in->key_type) {
 	case KEY_GROUP: return COORD_TOPIC;
 	case KEY_TRANSACTION: return TXN_TOPIC;
+	case KEY_SHARE:
+		if (q->head.api_version >= 6 && image_feature(q->image, STR("share.version")) >= 1)
+			return SHARE_TOPIC;
+		return (struct str){ 0 };
 	default: return (struct str){ 0 };
 	}
 }
@@ -49,48 +53,14 @@ enum api_ret handle_find_coordinator(struct req *q)
 enum api_ret coordinator_topic_create(struct req *q, struct str home,
 				      void (*answer)(struct forward *))
 {
-	const struct broker_conf *conf = q->shard->broker->conf;
-	bool is_txns = str_eq(home, TXN_TOPIC);
 	struct forward *f = forward_new(q, WEIR__REQUEST__BODY_CREATE_TOPICS, CREATE_MS);
-	Weir__CreateTopics *m = f->request->create_topics = ARENA_NEW(q, Weir__CreateTopics, 1);
-	Weir__CreateTopic *t = ARENA_NEW(q, Weir__CreateTopic, 1);
-	int32_t n_brokers = 0;
+	Weir__CreateTopics *m = topic_creation_of_coordinators(&q->arena, q->shard, home);
 
-	for (int32_t i = 0; q->image && i < q->image->n_brokers; i++)
-		n_brokers += !q->image->brokers[i]->is_fenced;
-	weir__create_topics__init(m);
-	weir__create_topic__init(t);
-	t->name = forward_z(q, home);
-	t->has_partitions = t->has_replication_factor = true;
-	t->partitions = is_txns ? conf->txn_partitions : conf->offsets_partitions;
-	t->replication_factor = i32_min(is_txns ? conf->txn_replicas : conf->offsets_replicas,
-					i32_max(n_brokers, 1));
-	t->configs = ARENA_NEW(q, Weir__Config *, 4);
-	add_config(q, t, "cleanup.policy", STR("compact"));
-	add_config(q, t, "compression.type", is_txns ? STR("uncompressed") : STR("producer"));
-	add_config(q, t, "segment.bytes",
-		   arena_printf(&q->arena, "%d",
-				is_txns ? conf->txn_segment_bytes : conf->offsets_segment_bytes));
-	if (is_txns && t->replication_factor >= conf->txn_min_isr)
-		add_config(q, t, "min.insync.replicas",
-			   arena_printf(&q->arena, "%d", conf->txn_min_isr));
-	m->topics = ARENA_NEW(q, Weir__CreateTopic *, 1);
-	m->topics[m->n_topics++] = t;
-	m->has_timeout_ms = true;
+	f->request->create_topics = m;
 	m->timeout_ms = f->wait_ms;
 	f->call.is_look =
 		true; /* the fetches behind it must not wait for a controller that is away */
 	return forward_go(f, answer);
-}
-
-static void add_config(struct req *q, Weir__CreateTopic *t, const char *name, struct str value)
-{
-	Weir__Config *c = ARENA_NEW(q, Weir__Config, 1);
-
-	weir__config__init(c);
-	c->name = forward_z(q, str_of(name));
-	c->value = forward_z(q, value);
-	t->configs[t->n_configs++] = c;
 }
 
 void coordinator_topic_log_failure(struct forward *f, struct str home)
@@ -138,6 +108,40 @@ static void fill(struct req *q)
 	out->port = out->coordinators[0].port;
 }
 
+static bool is_share_key(struct str key)
+{
+	const char *last = key.n > 0 ? memrchr(key.at, ':', key.n) : NULL;
+	size_t at = last ? (size_t)(last - key.at) : 0;
+	struct uuid topic_id;
+	int32_t partition;
+
+	return at > UUID_TEXT && key.at[at - UUID_TEXT] == ':' &&
+	       !uuid_parse((struct str){ key.at + at - (UUID_TEXT - 1), UUID_TEXT - 1 },
+			   &topic_id) &&
+	       !parse_i32((struct str){ key.at + at + 1, key.n - at - 1 }, &partition);
+}
+
+/* Returns false after it has set the error. */
+static bool check_key(struct req *q, struct str home, struct str key,
+		      struct find_coordinator_response_coordinator *to)
+{
+	const struct find_coordinator_request *in = q->in;
+
+	if (str_null(home) && in->key_type == KEY_SHARE && q->head.api_version >= 6) {
+		to->error_code = KERR_UNSUPPORTED_VERSION;
+		to->error_message =
+			STR("Share groups are disabled in this cluster: run `weir cluster "
+			    "features upgrade share.version`.");
+	} else if (str_null(home)) {
+		to->error_code = KERR_INVALID_REQUEST;
+		to->error_message = STR("This version of FindCoordinator has no such key type.");
+	} else if (in->key_type == KEY_SHARE && !is_share_key(key)) {
+		to->error_code = KERR_INVALID_REQUEST;
+		to->error_message = STR("The key of a share partition is group:topicId:partition.");
+	}
+	return to->error_code == KERR_NONE;
+}
+
 static void fill_one(struct req *q, struct str key,
 		     struct find_coordinator_response_coordinator *to)
 {
@@ -148,12 +152,11 @@ static void fill_one(struct req *q, struct str key,
 
 	to->key = key;
 	to->node_id = to->port = -1;
-	if (str_null(home)) {
-		to->error_code = KERR_UNSUPPORTED_VERSION;
-		to->error_message = STR("This version of Weir has no share groups.");
+	if (!check_key(q, home, key, to))
 		return;
-	}
-	if (t)
+	if (t && str_eq(home, SHARE_TOPIC))
+		leader = t->partitions[coord_partition_as_in_kafka(key, t->n_partitions)].leader;
+	else if (t)
 		leader = image_partition(t, coord_partition_of(key, t->n_partitions))->leader;
 	if (leader >= 0)
 		at = api_endpoint(q, image_broker(q->image, leader));

@@ -114,6 +114,11 @@ static bool is_of_broker(const struct req *q)
 	case API_OFFSET_FOR_LEADER_EPOCH:
 		return ((const struct offset_for_leader_epoch_request *)q->in)->replica_id >= 0;
 	case API_ADD_PARTITIONS_TO_TXN: return q->head.api_version >= 4;
+	case API_INITIALIZE_SHARE_GROUP_STATE:
+	case API_READ_SHARE_GROUP_STATE:
+	case API_WRITE_SHARE_GROUP_STATE:
+	case API_DELETE_SHARE_GROUP_STATE:
+	case API_READ_SHARE_GROUP_STATE_SUMMARY:
 	case API_WRITE_TXN_MARKERS: return true;
 	default: return false;
 	}

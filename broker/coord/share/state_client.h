@@ -31,6 +31,7 @@ struct share_state_op {
 	int32_t n_ranges;
 	/* KERR_COORDINATOR_NOT_AVAILABLE after the timeout: the operation may still take effect. */
 	enum kerr error;
+	const char *message; /* static text that explains the error, or NULL */
 	void (*done)(struct share_state_op *); /* once, never from inside share_state_send */
 	struct share_state_pending *pending;   /* the client's; NULL: not in flight */
 };
@@ -39,3 +40,10 @@ struct share_state_op {
 void share_state_send(struct shard *, struct share_state_op *);
 /* No `done` follows, and the caller may free the operation.  It may still take effect. */
 void share_state_cancel(struct share_state_op *);
+/* For a request of another broker: one attempt at a coordinator of this broker, which times out
+ * before the other broker gives up its connection. */
+void share_state_send_local(struct shard *, struct share_state_op *);
+
+void share_state_client_start(struct shard *);
+void share_state_client_stop(struct shard *); /* after shard_stop: all operations time out now */
+void share_state_client_free(struct shard *); /* after every shard has stopped */

@@ -1,7 +1,7 @@
 /* marker_channel.h - sends transaction markers to other brokers.  The markers for one broker
  * wait while a WriteTxnMarkers request to it is in flight, and go together in the next. */
 #pragma once
-#include "broker/coord/txn/connections.h"
+#include "broker/coord/connections.h"
 #include "common/wire/marker.h"
 
 struct queued_marker { /* the asker's, until done */

@@ -431,7 +431,7 @@ static void *open_shard(struct shard *s)
 	struct txn_shard *all = mem_alloc(sizeof(*all));
 
 	all->shard = s;
-	all->connections = connections_new(s);
+	all->connections = connections_new(s, "txn", CONNECTIONS_SILENCE_MS);
 	all->channels = marker_channels_new(s->env, all->connections);
 	all->verifier = verifier_new(s, all->connections);
 	s->txn_verifier = verifier_ops(all->verifier);

@@ -1,7 +1,7 @@
 /* verifier.h - sends verification requests (KIP-890) to transaction coordinators, for this
  * shard's partitions (txn_verify.h) and for offsets that are committed in a transaction. */
 #pragma once
-#include "broker/coord/txn/connections.h"
+#include "broker/coord/connections.h"
 #include "broker/shard/serve/txn_verify.h"
 
 struct verifier;

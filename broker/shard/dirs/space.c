@@ -9,6 +9,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 #include "common/base/log.h"
+#include "common/meta/topic_names.h"
 
 #define LOOK_MS 1000
 #define ROOM_BYTES (1 << 20) /* the least that counts as room again */
@@ -144,8 +145,7 @@ static void wake_fetchers(struct nudge *n)
 
 static bool is_internal(const struct partition *p)
 {
-	return str_eq(p->topic, STR("__consumer_offsets")) ||
-	       str_eq(p->topic, STR("__transaction_state"));
+	return topic_name_internal(p->topic);
 }
 
 static bool is_in_isr(const struct partition *p)

@@ -10,6 +10,7 @@
 #include "broker/shard/trash/trash.h"
 #include "broker/shard/trash/trash_put.h"
 #include "common/base/log.h"
+#include "common/meta/topic_names.h"
 
 /* A follower's clock and log lag a little behind its leader's. */
 #define FOLLOWER_SLACK_MS 5000
@@ -78,8 +79,7 @@ static bool is_routine_on_follower(struct partition *p, int64_t offset)
 	const struct retention_limits *limits = &p->former_retention.limits;
 	int64_t left = plog_bytes_between(p->log, offset, plog_end(p->log)), kept_from;
 
-	if (str_eq(p->topic, STR("__consumer_offsets")) ||
-	    str_eq(p->topic, STR("__transaction_state")))
+	if (topic_name_internal(p->topic))
 		return true;
 	former_retention_persist(p);
 	if (limits->bytes >= 0 &&

@@ -129,6 +129,8 @@ void topic_users_print(struct cli *cli, const struct topic_users *u, const struc
 		puts("  every consumer group loses its committed offsets");
 	if (str_eq(t->name, STR("__transaction_state")))
 		puts("  every transactional producer loses its state; open transactions hang");
+	if (str_eq(t->name, STR("__share_group_state")))
+		puts("  every share group loses its progress, and needs its offsets reset");
 	for (int i = 0; i < u->n_groups; i++)
 		if (find_reader(u, &u->groups[i], t, &r))
 			printf("  read by group %s: %d member%s, unread records: %s\n",

@@ -1,9 +1,7 @@
 /* connections.c - opens a connection on first use and keeps it while the shard runs. */
-#include "broker/coord/txn/connections.h"
+#include "broker/coord/connections.h"
 
 #include "broker/shard/base/shard.h"
-
-#define PATIENCE_MS 1500 /* of silence, while an answer is due */
 
 struct line {
 	struct list node;
@@ -14,6 +12,8 @@ struct line {
 };
 struct connections {
 	struct shard *shard;
+	const char *log_area;
+	int64_t silence_ms;
 	struct list all;
 };
 
@@ -24,11 +24,13 @@ static bool find(void *arg, struct peer_addr *to)
 	return broker_addr(l->shard->broker, l->shard->image, l->broker, to);
 }
 
-struct connections *connections_new(struct shard *s)
+struct connections *connections_new(struct shard *s, const char *log_area, int64_t silence_ms)
 {
 	struct connections *all = mem_alloc(sizeof(*all));
 
 	all->shard = s;
+	all->log_area = log_area;
+	all->silence_ms = silence_ms;
 	list_init(&all->all);
 	return all;
 }
@@ -54,9 +56,9 @@ struct peer_client *connections_get(struct connections *all, int32_t broker,
 	*l = (struct line){ .shard = all->shard, .broker = broker, .kind = kind };
 	l->remote = peer_client_new(all->shard->env,
 				    &(struct peer_conf){ .broker = broker,
-							 .area = "txn",
+							 .area = all->log_area,
 							 .name = STR("coordinator"),
-							 .patience_ms = PATIENCE_MS,
+							 .patience_ms = all->silence_ms,
 							 .find = find },
 				    l);
 	list_push_back(&all->all, &l->node);
