@@ -68,6 +68,7 @@ enum api_ret handle_alter_users(struct req *);
 /* share/ */
 enum api_ret handle_share_fetch(struct req *);
 enum api_ret handle_share_acknowledge(struct req *);
+enum api_ret handle_share_group_state(struct req *);
 
 /* txn/ */
 enum api_ret handle_describe_producers(struct req *);
