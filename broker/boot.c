@@ -30,6 +30,7 @@
 #include "broker/shard/dirs/space.h"
 #include "broker/shard/replication/follow.h"
 #include "broker/shard/trash/trash.h"
+#include "broker/share/leaders.h"
 #include "common/base/log.h"
 #include "common/env/tls.h"
 
@@ -116,6 +117,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 		api_shard_start(b->shards[i]);
 		p->coords[i] = coords_new(b->shards[i], coord_kinds);
 		mirror_fetchers_start(b->shards[i]);
+		share_leaders_start(b->shards[i]);
 		shard_start(b->shards[i]);
 	}
 	p->link = ctllink_new(b->shards[0]);
@@ -272,6 +274,7 @@ static void close_shards(struct boot *p, bool is_clean)
 		api_shard_free(b->shards[i]);
 		coords_free(p->coords[i]);
 		mirror_fetchers_free(b->shards[i]);
+		share_leaders_free(b->shards[i]);
 		if (is_clean)
 			shard_close_logs(b->shards[i]);
 	}

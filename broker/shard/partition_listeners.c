@@ -57,6 +57,32 @@ static void stop_mirroring(struct partition *p, enum kerr e)
 	ASSERT(!p->mirror);
 }
 
+static void reelect_sharing(struct partition *p)
+{
+	if (p->share)
+		p->shard->share_hooks->reelected(p);
+}
+
+static void move_sharing(struct partition *p)
+{
+	if (p->share)
+		p->shard->share_hooks->moved(p);
+}
+
+static void stop_sharing(struct partition *p, enum kerr e)
+{
+	if (p->share)
+		p->shard->share_hooks->leave(p, e);
+	ASSERT(!p->share);
+}
+
+/* The leader of a mirror's copy may restart its log at another offset. */
+static void truncate_sharing(struct partition *p, int64_t offset)
+{
+	(void)offset;
+	stop_sharing(p, KERR_NOT_LEADER_OR_FOLLOWER);
+}
+
 /* A woken fetch finds its error itself. */
 static void wake_fetches(struct partition *p, enum kerr e)
 {
@@ -91,6 +117,12 @@ const struct partition_listener partition_listeners[] = {
 	  .failed = stop_coordinator,
 	  .closed = stop_coordinator },
 	{ .lost_leadership = stop_mirroring, .failed = stop_mirroring, .closed = stop_mirroring },
+	{ .became_leader = reelect_sharing,
+	  .lost_leadership = stop_sharing,
+	  .truncated = truncate_sharing,
+	  .range_changed = move_sharing,
+	  .failed = stop_sharing,
+	  .closed = stop_sharing },
 	{ .lost_leadership = delayed_produce_fail,
 	  .failed = delayed_produce_fail,
 	  .closed = delayed_produce_fail },

@@ -100,6 +100,8 @@ void shard_stop(struct shard *s)
 	}
 	if (s->mirror_hooks)
 		s->mirror_hooks->stop(s->mirror_hooks);
+	if (s->share_hooks)
+		s->share_hooks->stop(s->share_hooks);
 }
 
 /* Side by side: each log is synced, and syncs of one disk cost together little more than one. */

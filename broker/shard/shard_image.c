@@ -77,6 +77,8 @@ void shard_adopt_image(struct shard *s, struct image *im)
 	    s->users_changed)
 		s->users_changed(s);
 	refresh_mirrors(s, was);
+	if (s->share_hooks)
+		s->share_hooks->image_adopted(s->share_hooks);
 	image_put(was);
 	if (!was)
 		remove_moved(s, evidence);

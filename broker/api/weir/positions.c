@@ -130,13 +130,7 @@ static void one_less(struct positions *all)
 
 static bool is_aborted(const void *aborted, int64_t producer_id, int64_t offset)
 {
-	const struct aborted *all = aborted;
-	int32_t first, n = aborted_within(all, offset, offset + 1, &first);
-
-	for (int32_t i = first; i < first + n; i++)
-		if (all->v[i].producer_id == producer_id && all->v[i].first_offset <= offset)
-			return true;
-	return false;
+	return aborted_contains(aborted, producer_id, offset);
 }
 
 static void look_at(const struct partition *p, Weir__Position *to, int64_t now_ms)

@@ -58,3 +58,14 @@ int32_t aborted_within(const struct aborted *a, int64_t from, int64_t to, int32_
 		i++;
 	return i - *first;
 }
+
+bool aborted_contains(const struct aborted *a, int64_t producer_id, int64_t offset)
+{
+	for (int32_t i = aborted_from(a, offset); i < a->n; i++) {
+		if (a->v[i].producer_id == producer_id)
+			return a->v[i].first_offset <= offset;
+		if (a->v[i].last_stable > offset)
+			break;
+	}
+	return false;
+}

@@ -22,3 +22,5 @@ int32_t aborted_from(const struct aborted *, int64_t offset);
 /* Those that a reader of [from, to) must know: n of them from v[first] on, and some of these may
  * begin behind `to`. */
 int32_t aborted_within(const struct aborted *, int64_t from, int64_t to, int32_t *first);
+/* Does the producer's transactional batch at this offset belong to an aborted transaction? */
+bool aborted_contains(const struct aborted *, int64_t producer_id, int64_t offset);

@@ -49,8 +49,10 @@ struct coord_hooks {
 
 /* So does broker/share.  Hooks that take a partition are called only while its `share` is set. */
 struct share_hooks {
-	void (*committed)(struct partition *);        /* the high watermark moved */
+	void (*moved)(struct partition *);            /* the high watermark or the log start */
+	void (*reelected)(struct partition *);        /* the leader has a new epoch */
 	void (*leave)(struct partition *, enum kerr); /* must clear partition->share */
+	void (*image_adopted)(struct share_hooks *);  /* after the partitions have adopted it */
 	void (*stop)(struct share_hooks *);           /* the shard stops */
 };
 

@@ -120,6 +120,8 @@ static void high_watermark_moved(struct partition *p)
 	delayed_produce_wake(p);
 	if (p->coord)
 		p->shard->coord_hooks->committed(p);
+	if (p->share)
+		p->shard->share_hooks->moved(p);
 	read_wake(p, READ_MOVED);
 	if (partition_is_leader(p) && !list_empty(&p->watches))
 		shard_note_hw(p->shard, &p->hw_lagging);

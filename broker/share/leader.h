@@ -1,0 +1,120 @@
+/* leader.h - a loaded share partition, for the files that implement leaders.h and share_call.h.
+ *
+ * An event only changes state and marks the share partition as due.  At the end of the turn,
+ * leaders.c serves its waiting consumers, starts its next write and sets its timer.  Calls return
+ * and share partitions are freed only there, so no callback can pull memory from under a caller. */
+#pragma once
+#include "broker/coord/share/share_conf.h"
+#include "broker/coord/share/state_client.h"
+#include "broker/core/share/deliveries.h"
+#include "broker/shard/partition/listener.h"
+#include "broker/share/share_call.h"
+#include "common/base/map.h"
+#include "common/env/nudge.h"
+
+struct share_leaders { /* of a shard */
+	struct share_hooks hooks;
+	struct shard *shard;
+	struct list all, due; /* of share_leader */
+	struct list finished; /* calls that have yet to return */
+	struct nudge end_of_turn;
+	uint64_t n_members; /* numbers given out, for lock_holder */
+};
+
+struct share_groups { /* of a partition */
+	struct list leaders;
+	int32_t leader_epoch;
+};
+
+struct share_user { /* a member that fetches from the share partition */
+	struct list node;
+	struct lock_holder holder; /* with its newest session */
+	uint64_t check;            /* it gets records once this check of the state has passed */
+	int64_t used_ms;
+	struct str id;
+	char text[];
+};
+
+enum leader_stage {
+	STAGE_SUMMARIZE, /* asks which leader epoch the stored state is from */
+	STAGE_READ,
+	STAGE_REWIND,      /* resets stored state that is ahead of the log */
+	STAGE_STORE_START, /* no record is delivered before the start offset is stored */
+	STAGE_READY,
+};
+
+struct share_leader {
+	struct share_leaders *home;
+	struct partition *partition; /* NULL: closed, and about to be freed */
+	struct list in_shard, in_partition, due;
+	struct timer timer;
+	struct share_conf conf;
+	struct deliveries deliveries; /* from STAGE_REWIND on */
+
+	struct strmap users_by_id;
+	struct list users;                     /* the longest unused first */
+	struct list waiters;                   /* share_ops, the longest waiting first */
+	struct list acks_queued, acks_writing; /* share_ops */
+
+	/* leader_state.c */
+	enum leader_stage stage;
+	struct share_state_op op;
+	bool is_busy; /* `op` is in flight */
+	int32_t state_epoch;
+	int32_t former_epoch, read_epoch; /* leader epochs: stored before the load; stored by it */
+	int64_t latest_offset;            /* when the load began */
+	uint64_t checks_wanted, checks_begun, checks_passed;
+	int64_t confirmed_ms; /* when the state was last known to be current */
+	int32_t n_failures;   /* in a row; no records are delivered meanwhile */
+	int64_t retry_ms;
+	struct list dead_letters;
+	int32_t n_dead_letter_ops;
+	int64_t n_dead_letters;
+
+	/* leader_read.c */
+	struct warm_job *warming;
+	int64_t warm_from, warm_to; /* the offsets that were read ahead last */
+	bool is_yielding;           /* a long scan continues with the timer */
+	enum err log_error;         /* the partition is to go offline */
+
+	struct str group;
+	char text[];
+};
+
+static inline bool leader_has_state(const struct share_leader *l)
+{
+	return l->stage >= STAGE_REWIND;
+}
+
+/* leaders.c */
+struct share_leaders *leaders_of(const struct shard *);
+void leaders_schedule(struct share_leaders *); /* work at the end of the turn */
+struct share_leader *leader_find(const struct partition *, struct str group);
+struct share_leader *leader_open(struct partition *, struct str group);
+void leader_close(struct share_leader *, enum kerr, const char *message);
+void leader_mark_due(struct share_leader *);
+/* Finds or adds the member, and notes the use. */
+struct share_user *leader_use(struct share_leader *, const struct share_member *);
+
+/* leader_state.c: the share coordinator and the dead letters */
+void leader_begin_load(struct share_leader *);
+void leader_drop_state(struct share_leader *); /* cancels all that is in flight */
+void leader_apply_conf(struct share_leader *);
+/* Asks whether the stored state was reset; returns the number of that check. */
+uint64_t leader_request_check(struct share_leader *);
+void leader_check_if_old(struct share_leader *);
+void leader_send_next(struct share_leader *); /* may close it */
+bool leader_has_work(const struct share_leader *);
+
+/* leader_read.c: the log */
+int64_t leader_get_bound(const struct share_leader *); /* consumers read up to here */
+/* The lowest offset that could be acquired now; -1: there is none. */
+int64_t leader_find_available(struct share_leader *);
+void leader_acquire(struct share_leader *, struct share_op *, struct lock_holder);
+void leader_stop_warming(struct share_leader *);
+
+/* share_call.c */
+void calls_serve_waiters(struct share_leader *);
+/* Gives this result to every share_op on the list, which is empty afterwards. */
+void calls_complete(struct list *ops, enum kerr, const char *message);
+void calls_return_finished(struct share_leaders *);

@@ -1,0 +1,386 @@
+/* leader_state.c - loads, checks and stores a share partition, and sends its dead letters.
+ *
+ * One operation is in flight at a time.  A failed one rolls back the acknowledgements that wait,
+ * and is retried after a pause.  Until then consumers get no records, because records that cannot
+ * be acknowledged would use up their deliveries. */
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/share/dead_letters.h"
+#include "broker/share/leader.h"
+#include "common/base/log.h"
+
+#define RETRY_MS 100
+#define RETRY_DOUBLINGS_MAX 4
+#define CHECK_INTERVAL_MS 5000 /* while consumers fetch and nothing is written */
+#define DEAD_LETTER_OPS_MAX 16
+
+struct dead_letter_job {
+	struct dead_letter_op op;
+	struct list node;
+	struct share_leader *leader;
+};
+
+static int64_t get_now_ms(const struct share_leader *l)
+{
+	return env_mono_ms(l->home->shard->env);
+}
+
+/* ---- settings -------------------------------------------------------------------------------- */
+
+static struct delivery_rules make_rules(const struct share_conf *c)
+{
+	return (struct delivery_rules){ .lock_ms = c->lock_ms,
+					.deliveries_max = c->deliveries_max,
+					.locks_max = c->locks_max,
+					.may_renew = c->may_renew,
+					.has_dead_letters = c->dead_letter_topic.n > 0 };
+}
+
+void leader_apply_conf(struct share_leader *l)
+{
+	struct delivery_rules rules;
+
+	l->conf = share_conf_resolve(l->home->shard, l->group);
+	if (!leader_has_state(l))
+		return;
+	rules = make_rules(&l->conf);
+	deliveries_set_rules(&l->deliveries, &rules);
+	leader_mark_due(l);
+}
+
+/* ---- loading --------------------------------------------------------------------------------- */
+
+/* `latest` is taken now, so that records which arrive during the load are delivered.  A new
+ * leader's high watermark may still be behind that of its predecessor. */
+void leader_begin_load(struct share_leader *l)
+{
+	const struct replica *r = &l->partition->replica;
+
+	l->stage = r->leader_epoch > 0 ? STAGE_SUMMARIZE : STAGE_READ;
+	l->former_epoch = -1;
+	l->latest_offset = leader_get_bound(l);
+	if (l->latest_offset == r->high_watermark)
+		l->latest_offset = i64_max(l->latest_offset, r->epoch_start);
+	leader_mark_due(l);
+}
+
+void leader_drop_state(struct share_leader *l)
+{
+	if (l->is_busy)
+		share_state_cancel(&l->op);
+	l->is_busy = false;
+	LIST_FOR (job, &l->dead_letters, struct dead_letter_job, node) {
+		dead_letters_cancel(&job->op);
+		mem_free(job);
+	}
+	list_init(&l->dead_letters);
+	l->n_dead_letter_ops = 0;
+	l->n_dead_letters = 0;
+	deliveries_fini(&l->deliveries);
+	l->stage = STAGE_SUMMARIZE;
+}
+
+/* Offsets were reset, or the group was deleted.  Waiting consumers get the new state. */
+static void reload(struct share_leader *l)
+{
+	static const char message[] = "the offsets of the share group were reset or deleted";
+
+	log_info("share", "the stored state has changed; loading it again",
+		 F_STR("group", l->group), F_Z("partition", l->partition->dir_name));
+	calls_complete(&l->acks_writing, KERR_NOT_LEADER_OR_FOLLOWER, message);
+	calls_complete(&l->acks_queued, KERR_NOT_LEADER_OR_FOLLOWER, message);
+	leader_drop_state(l);
+	leader_begin_load(l);
+}
+
+static enum err resolve_start(const struct share_leader *l, int64_t *start)
+{
+	const struct partition *p = l->partition;
+	int64_t since_ms = env_wall_ms(p->shard->env) - l->conf.reset_duration_ms;
+	struct plog_time found = { .offset = -1 };
+	enum err e = ERR_OK;
+
+	if (l->conf.reset == SHARE_RESET_BY_DURATION)
+		e = plog_find_time(p->log, i64_max(since_ms, 0), p->replica.log_end, &found);
+	if (l->conf.reset == SHARE_RESET_EARLIEST)
+		found.offset = p->replica.log_start;
+	*start = i64_max(found.offset >= 0 ? found.offset : l->latest_offset, p->replica.log_start);
+	return e;
+}
+
+/* The stored state can only know records up to the end of the leader epoch that stored it.  If it
+ * knows more, an unclean election has replaced them.  Kafka also stores epoch 0 with a reset, so
+ * that epoch counts only after an election that is known to be unclean. */
+static int64_t find_valid_end(const struct share_leader *l)
+{
+	const struct partition *p = l->partition;
+	struct epoch_entry end;
+
+	if (l->former_epoch < 0 || (l->former_epoch == 0 && p->lost_epoch == 0))
+		return p->replica.log_end;
+	end = partition_find_epoch_end(p, l->former_epoch);
+	return end.start_offset < 0 ? p->replica.log_end : end.start_offset;
+}
+
+static void load_ranges(struct share_leader *l, const struct delivery_rules *rules)
+{
+	struct stored_deliveries stored = { l->op.start_offset, l->op.ranges, l->op.n_ranges, 0 };
+	int64_t valid_end = find_valid_end(l);
+
+	l->stage = STAGE_READY;
+	if (!deliveries_load(&l->deliveries, rules, &stored, valid_end))
+		return;
+	log_warn("share",
+		 "the share group is ahead of the log, which may have been truncated by an unclean "
+		 "election; it continues where the lost records began",
+		 F_STR("group", l->group), F_Z("partition", l->partition->dir_name),
+		 F_I64("start_offset", stored.start_offset), F_I64("offset", valid_end));
+	l->state_epoch++; /* a reset needs a new one, which also fences delayed writes */
+	l->stage = STAGE_REWIND;
+}
+
+static void finish_read(struct share_leader *l)
+{
+	struct delivery_rules rules = make_rules(&l->conf);
+	int64_t start;
+
+	/* A reset between the two operations makes the former leader epoch meaningless. */
+	if (l->op.state_epoch != l->state_epoch)
+		l->former_epoch = -1;
+	l->state_epoch = l->op.state_epoch;
+	l->checks_passed = l->checks_begun;
+	if (l->op.start_offset >= 0) {
+		load_ranges(l, &rules);
+	} else if (resolve_start(l, &start) == ERR_OK) {
+		deliveries_init(&l->deliveries, &rules, start);
+		l->stage = STAGE_STORE_START;
+	} else {
+		leader_close(l, KERR_KAFKA_STORAGE_ERROR,
+			     "the log cannot be searched for share.auto.offset.reset");
+		return;
+	}
+	deliveries_set_log_start(&l->deliveries, l->partition->replica.log_start);
+}
+
+/* ---- checking -------------------------------------------------------------------------------- */
+
+uint64_t leader_request_check(struct share_leader *l)
+{
+	l->checks_wanted = l->checks_begun + 1;
+	leader_mark_due(l);
+	return l->checks_wanted;
+}
+
+/* A consumer can leave the group, and return after a reset, without ending its session. */
+void leader_check_if_old(struct share_leader *l)
+{
+	if (l->stage == STAGE_READY && !l->is_busy &&
+	    get_now_ms(l) - l->confirmed_ms >= CHECK_INTERVAL_MS)
+		leader_request_check(l);
+}
+
+static void close_fenced(struct share_leader *l)
+{
+	log_info("share", "a newer leader has loaded the share partition", F_STR("group", l->group),
+		 F_Z("partition", l->partition->dir_name),
+		 F_I64("leader_epoch", l->partition->replica.leader_epoch));
+	leader_close(l, KERR_NOT_LEADER_OR_FOLLOWER,
+		     "a newer leader has loaded the share partition");
+}
+
+/* A group that was created again may have the same state epoch, but not our leader epoch. */
+static void finish_summary(struct share_leader *l)
+{
+	const struct share_state_op *op = &l->op;
+
+	if (l->stage == STAGE_SUMMARIZE) {
+		l->former_epoch = op->leader_epoch;
+		l->state_epoch = op->state_epoch;
+		l->stage = STAGE_READ;
+	} else if (op->leader_epoch > l->partition->replica.leader_epoch) {
+		close_fenced(l);
+	} else if (op->state_epoch != l->state_epoch || op->leader_epoch < l->read_epoch ||
+		   op->start_offset < deliveries_start(&l->deliveries)) {
+		reload(l);
+	} else {
+		l->checks_passed = l->checks_begun;
+	}
+}
+
+/* ---- results --------------------------------------------------------------------------------- */
+
+static void retry_later(struct share_leader *l)
+{
+	static const char message[] = "the share coordinator did not store the acknowledgement";
+
+	if (l->n_failures == 0)
+		log_warn("share", "the share coordinator is unavailable; deliveries are paused",
+			 F_STR("group", l->group), F_Z("partition", l->partition->dir_name),
+			 F_Z("error", kerr_name(l->op.error)));
+	l->retry_ms = get_now_ms(l) + (RETRY_MS << l->n_failures);
+	l->n_failures = i32_min(l->n_failures + 1, RETRY_DOUBLINGS_MAX);
+	if (leader_has_state(l))
+		deliveries_roll_back(&l->deliveries);
+	calls_complete(&l->acks_writing, KERR_COORDINATOR_NOT_AVAILABLE, message);
+	calls_complete(&l->acks_queued, KERR_COORDINATOR_NOT_AVAILABLE, message);
+}
+
+static void handle_error(struct share_leader *l)
+{
+	enum kerr e = l->op.error;
+	bool is_missing = e == KERR_INVALID_REQUEST || e == KERR_GROUP_ID_NOT_FOUND;
+
+	if (e == KERR_FENCED_LEADER_EPOCH)
+		close_fenced(l);
+	else if (leader_has_state(l) && (is_missing || e == KERR_FENCED_STATE_EPOCH))
+		reload(l);
+	else if (is_missing)
+		leader_close(l, KERR_UNKNOWN_TOPIC_OR_PARTITION,
+			     "the share group has no state for this partition: join the group with "
+			     "a subscription to the topic");
+	else
+		retry_later(l);
+}
+
+static void finish_write(struct share_leader *l)
+{
+	deliveries_commit_write(&l->deliveries);
+	l->stage = STAGE_READY;
+	calls_complete(&l->acks_writing, KERR_NONE, NULL);
+}
+
+static void on_state_done(struct share_state_op *op)
+{
+	struct share_leader *l = CONTAINER_OF(op, struct share_leader, op);
+
+	l->is_busy = false;
+	leader_mark_due(l);
+	if (op->error) {
+		handle_error(l);
+		return;
+	}
+	l->confirmed_ms = get_now_ms(l);
+	/* A coordinator that can be read may still be unable to write. */
+	if (op->verb != SHARE_STATE_SUMMARIZE || !l->deliveries.needs_write)
+		l->n_failures = 0;
+	switch (op->verb) {
+	case SHARE_STATE_SUMMARIZE: finish_summary(l); break;
+	case SHARE_STATE_READ: finish_read(l); break;
+	case SHARE_STATE_INITIALIZE: l->stage = STAGE_STORE_START; break;
+	case SHARE_STATE_WRITE: finish_write(l); break;
+	case SHARE_STATE_DELETE: UNREACHABLE();
+	}
+}
+
+/* ---- sending --------------------------------------------------------------------------------- */
+
+static void begin_write(struct share_leader *l)
+{
+	struct stored_deliveries w = deliveries_begin_write(&l->deliveries);
+
+	l->op.start_offset = w.start_offset;
+	l->op.n_complete = w.n_complete;
+	l->op.ranges = w.ranges;
+	l->op.n_ranges = w.n_ranges;
+	LIST_FOR (ack, &l->acks_queued, struct share_op, waiting) {
+		list_remove(&ack->waiting);
+		list_push_back(&l->acks_writing, &ack->waiting);
+	}
+}
+
+static void send_op(struct share_leader *l, enum share_state_verb verb)
+{
+	const struct partition *p = l->partition;
+
+	l->op = (struct share_state_op){ .verb = verb,
+					 .group = l->group,
+					 .topic_id = p->topic_id,
+					 .partition = p->number,
+					 .state_epoch = l->state_epoch,
+					 .leader_epoch = p->replica.leader_epoch,
+					 .done = on_state_done };
+	if (verb == SHARE_STATE_WRITE)
+		begin_write(l);
+	else if (verb == SHARE_STATE_INITIALIZE)
+		l->op.start_offset = deliveries_start(&l->deliveries);
+	else
+		l->checks_begun++;
+	if (verb == SHARE_STATE_READ)
+		l->read_epoch = p->replica.leader_epoch;
+	l->is_busy = true;
+	share_state_send(p->shard, &l->op);
+}
+
+/* Writes and checks alternate when both are wanted.  After a long silence the check comes first,
+ * because a group that was created again would accept the write. */
+static void send_when_ready(struct share_leader *l)
+{
+	bool wants_check = l->checks_wanted > l->checks_passed || l->n_failures > 0;
+	bool is_old = get_now_ms(l) - l->confirmed_ms >= 2 * (int64_t)CHECK_INTERVAL_MS;
+	bool checks_first = is_old || (wants_check && l->op.verb == SHARE_STATE_WRITE);
+
+	if (l->deliveries.needs_write && !checks_first)
+		send_op(l, SHARE_STATE_WRITE);
+	else if (l->deliveries.needs_write || wants_check)
+		send_op(l, SHARE_STATE_SUMMARIZE);
+}
+
+static void send_for_stage(struct share_leader *l)
+{
+	switch (l->stage) {
+	case STAGE_SUMMARIZE: send_op(l, SHARE_STATE_SUMMARIZE); break;
+	case STAGE_READ: send_op(l, SHARE_STATE_READ); break;
+	case STAGE_REWIND: send_op(l, SHARE_STATE_INITIALIZE); break;
+	case STAGE_STORE_START: send_op(l, SHARE_STATE_WRITE); break;
+	case STAGE_READY: send_when_ready(l); break;
+	}
+}
+
+static void on_dead_letters_done(struct dead_letter_op *op)
+{
+	struct dead_letter_job *job = CONTAINER_OF(op, struct dead_letter_job, op);
+	struct share_leader *l = job->leader;
+
+	deliveries_finish_dead_letters(&l->deliveries, op->first, op->last);
+	l->n_dead_letters += op->n_written;
+	l->n_dead_letter_ops--;
+	list_remove(&job->node);
+	mem_free(job);
+	leader_mark_due(l);
+}
+
+static void send_dead_letters(struct share_leader *l)
+{
+	const struct record_run *r;
+
+	while (l->stage == STAGE_READY && l->n_dead_letter_ops < DEAD_LETTER_OPS_MAX &&
+	       (r = deliveries_take_dead_letters(&l->deliveries))) {
+		struct dead_letter_job *job = mem_alloc(sizeof(*job));
+
+		job->op = (struct dead_letter_op){
+			.source = l->partition,
+			.group = l->group,
+			.first = r->first,
+			.last = r->last,
+			.delivery_count = r->delivery_count,
+			.cause = r->is_rejected ? DEAD_LETTER_REJECTED : DEAD_LETTER_EXHAUSTED,
+			.done = on_dead_letters_done,
+		};
+		job->leader = l;
+		list_push_back(&l->dead_letters, &job->node);
+		l->n_dead_letter_ops++;
+		dead_letters_write(&job->op);
+	}
+}
+
+void leader_send_next(struct share_leader *l)
+{
+	if (!l->is_busy && get_now_ms(l) >= l->retry_ms)
+		send_for_stage(l);
+	send_dead_letters(l);
+}
+
+bool leader_has_work(const struct share_leader *l)
+{
+	return l->is_busy || l->deliveries.needs_write || l->deliveries.n_archiving > 0;
+}
