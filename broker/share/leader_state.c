@@ -12,7 +12,7 @@
 #define RETRY_MS 100
 #define RETRY_DOUBLINGS_MAX 4
 #define CHECK_INTERVAL_MS 5000 /* while consumers fetch and nothing is written */
-#define DEAD_LETTER_OPS_MAX 16
+#define DEAD_LETTER_OPS_MAX 256
 
 struct dead_letter_job {
 	struct dead_letter_op op;
