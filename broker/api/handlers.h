@@ -51,6 +51,10 @@ enum api_ret handle_list_groups(struct req *);
 enum api_ret handle_delete_groups(struct req *);
 enum api_ret handle_consumer_group_heartbeat(struct req *);
 enum api_ret handle_consumer_group_describe(struct req *);
+enum api_ret handle_share_group_heartbeat(struct req *);
+enum api_ret handle_share_group_describe(struct req *);
+enum api_ret handle_alter_share_group_offsets(struct req *);
+enum api_ret handle_delete_share_group_offsets(struct req *);
 
 /* security/ */
 enum api_ret handle_describe_acls(struct req *);

@@ -98,7 +98,8 @@ static bool ask_one(struct group_request *g)
 		g->partition >= 0 ? g->partition : coord_partition_of(a->group, t->n_partitions);
 	owner = broker_shard(g->q->shard->broker, t->id, a->partition);
 	if (g->q->head.api_key == API_HEARTBEAT || g->q->head.api_key == API_OFFSET_COMMIT ||
-	    g->q->head.api_key == API_CONSUMER_GROUP_HEARTBEAT)
+	    g->q->head.api_key == API_CONSUMER_GROUP_HEARTBEAT ||
+	    g->q->head.api_key == API_SHARE_GROUP_HEARTBEAT)
 		client_note_owner(g->q, owner);
 	coord_ask(a, g->q->shard, owner);
 	return true;

@@ -19,6 +19,13 @@
 #include "kafka/list_groups.h"
 #include "kafka/sync_group.h"
 
+static void track_consumer(struct req *q)
+{
+	const struct consumer_group_heartbeat_request *in = q->in;
+
+	member_connection_track(q, in->group_id, in->member_id, coord_member_lost);
+}
+
 /* The members' requests: a group's name, a work, an error_code. */
 #define MEMBER_API(api, work_fn, waits)                                                            \
 	static void api##_prepare(struct group_request *g)                                         \
@@ -29,7 +36,7 @@
 		g->ask.work = work_fn;                                                             \
 		g->ask.may_wait = waits;                                                           \
 		if (waits)                                                                         \
-			member_connection_note(g->q);                                              \
+			track_consumer(g->q);                                                      \
 	}                                                                                          \
 	static void api##_refused(struct group_request *g, enum kerr e)                            \
 	{                                                                                          \

@@ -1,8 +1,6 @@
 #include "broker/api/group/member_connection.h"
 
 #include "broker/client/client.h"
-#include "broker/coord/group/consumer_requests.h"
-#include "kafka/consumer_group_heartbeat.h"
 
 struct member_line {
 	struct coord_request ask;
@@ -13,21 +11,23 @@ struct member_line {
 static void gone(struct client *, void *arg);
 static void told(struct coord_request *);
 
-void member_connection_note(struct req *q)
+void member_connection_track(struct req *q, struct str group, struct str member,
+			     void (*on_closed)(struct coord *, struct coord_request *))
 {
-	const struct consumer_group_heartbeat_request *in = q->in;
 	struct client *c = q->client;
 	struct member_line *was = c && c->farewell == gone ? c->farewell_arg : NULL, *m;
 
-	if (!c || in->member_id.n == 0 ||
-	    (was && str_eq(was->group, in->group_id) && str_eq(was->member, in->member_id)))
+	if (!c || member.n == 0 ||
+	    (was && was->ask.work == on_closed && str_eq(was->group, group) &&
+	     str_eq(was->member, member)))
 		return;
 	mem_free(was);
-	m = mem_alloc(sizeof(*m) + in->group_id.n + in->member_id.n);
-	memcpy(m->texts, in->group_id.at, in->group_id.n);
-	memcpy(m->texts + in->group_id.n, in->member_id.at, in->member_id.n);
-	m->group = (struct str){ m->texts, in->group_id.n };
-	m->member = (struct str){ m->texts + in->group_id.n, in->member_id.n };
+	m = mem_alloc(sizeof(*m) + group.n + member.n);
+	memcpy(m->texts, group.at, group.n);
+	memcpy(m->texts + group.n, member.at, member.n);
+	m->group = (struct str){ m->texts, group.n };
+	m->member = (struct str){ m->texts + group.n, member.n };
+	m->ask.work = on_closed;
 	c->farewell = gone;
 	c->farewell_arg = m;
 }
@@ -45,7 +45,7 @@ static void gone(struct client *c, void *arg)
 	}
 	m->ask = (struct coord_request){ .topic_id = t->id,
 					 .partition = coord_partition_of(m->group, t->n_partitions),
-					 .work = coord_member_lost,
+					 .work = m->ask.work,
 					 .group = m->group,
 					 .in = &m->member,
 					 .done = told };

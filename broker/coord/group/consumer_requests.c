@@ -3,19 +3,13 @@
 
 #include "broker/coord/group/conf.h"
 #include "broker/coord/group/consumer_type.h"
+#include "broker/coord/group/heartbeat_pace.h"
 #include "broker/core/group/consumer_classic.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 #include "common/base/log.h"
 #include "kafka/consumer_group_describe.h"
 #include "kafka/consumer_group_heartbeat.h"
-
-#define BEATS_PER_MS 1 /* of all members of a shard: more of them are heard less often */
-#define BEAT_MS_MIN 1000
-#define TOGETHER_MS 20 /* parked answers leave at multiples of it */
-#define SLACK_MS 100   /* a parked answer is back so long before the next heartbeat is due */
-#define RETURN_MS 10   /* the interval for a member that waits for partitions */
-#define GRACE_MS 2000  /* beyond its interval, for a member whose connection is gone */
 
 static void answer(struct coord_request *, enum kerr);
 static bool park(struct coord_request *);
@@ -73,8 +67,7 @@ static int32_t interval_ms(const struct coord *c, const struct consumer_conf *co
 {
 	if (conf->is_heartbeat_set || conf->assignment_ms > 0)
 		return conf->heartbeat_ms;
-	return i32_min(conf->heartbeat_ms,
-		       i32_max(BEAT_MS_MIN, group_shard_of(c)->n_beating / BEATS_PER_MS));
+	return coord_pace_get_interval_ms(c, conf->heartbeat_ms);
 }
 
 void coord_beat(struct coord *c, struct coord_request *a)
@@ -108,6 +101,11 @@ void coord_beat(struct coord *c, struct coord_request *a)
 		why = "The broker's group.coordinator.rebalance.protocols lacks consumer: add it, "
 		      "or set "
 		      "group.protocol=classic.";
+	}
+	if (e == KERR_NONE && g && g->type->lacks_offsets) {
+		e = KERR_GROUP_ID_NOT_FOUND;
+		why = "The group is not a consumer group. It is a share group: use another "
+		      "group.id.";
 	}
 	if (e == KERR_NONE && !group && in->member_epoch != 0)
 		why = kerr_text(e = KERR_GROUP_ID_NOT_FOUND);
@@ -145,7 +143,7 @@ static void shorten_interval(struct coord_request *a)
 		return;
 	conf = coord_conf_of(a->at, a->group);
 	if (!conf.is_heartbeat_set && conf.assignment_ms == 0)
-		out->heartbeat_interval_ms = i32_min(out->heartbeat_interval_ms, RETURN_MS);
+		out->heartbeat_interval_ms = i32_min(out->heartbeat_interval_ms, PACE_RETURN_MS);
 }
 
 static void answer(struct coord_request *a, enum kerr e)
@@ -161,11 +159,7 @@ static void answer(struct coord_request *a, enum kerr e)
 	coord_respond(a, KERR_NONE);
 }
 
-/* ---- answers that wait for news --------------------------------------------------------------
- *
- * A member would hear of a change with its next heartbeat.  So the answer to the last one waits for
- * it, a little shorter than the interval: clients see nothing but a slow answer, and a change is
- * known everywhere at once.  Whatever the client sends meanwhile ends the wait. */
+/* ---- responses that wait for news (heartbeat_pace.h) ----------------------------------------- */
 
 static void again(struct coord_request *a)
 {
@@ -178,22 +172,16 @@ static bool park(struct coord_request *a)
 	const struct consumer_group_heartbeat_request *in = a->in;
 	const struct consumer_group_heartbeat_response *out = a->out;
 	struct coord_group *g = coord_group(a->at, a->group);
-	int32_t slack = i32_max(SLACK_MS, out->heartbeat_interval_ms / 10);
-	int64_t wait_ms, at_us;
 
 	if (!a->may_wait || !consumer_of(g) || in->member_epoch <= 0 || out->error_code ||
 	    out->assignment || out->member_epoch != in->member_epoch ||
-	    out->heartbeat_interval_ms <= slack)
+	    !coord_pace_allows_parking(out->heartbeat_interval_ms))
 		return false;
 	if (consumer_has_news(g->state, in->member_id)) {
 		again(a);
 		return true;
 	}
-	/* Thousands of responses leave in a few turns, not in one each. */
-	wait_ms = out->heartbeat_interval_ms - slack;
-	at_us = env_mono_us(a->at->env) + wait_ms * 1000;
-	coord_park(a, &g->parked,
-		   wait_ms > TOGETHER_MS ? at_us - at_us % (TOGETHER_MS * 1000) : at_us);
+	coord_pace_park(a, &g->parked, out->heartbeat_interval_ms);
 	return true;
 }
 
@@ -240,7 +228,7 @@ void coord_member_lost(struct coord *c, struct coord_request *a)
 
 	if (consumer_of(g)) {
 		consumer_lost(g->state, *(const struct str *)a->in, env_mono_ms(c->env),
-			      interval_ms(c, &conf) + GRACE_MS);
+			      interval_ms(c, &conf) + PACE_GRACE_MS);
 		coord_group_set_clock(g);
 	}
 	coord_respond(a, KERR_NONE);

@@ -5,6 +5,7 @@
 #include "broker/coord/group/consumer_type.h"
 
 #include "broker/coord/group/conf.h"
+#include "broker/coord/group/heartbeat_pace.h"
 #include "broker/coord/group/stalled_rebalance.h"
 #include "broker/core/group/consumer_classic.h"
 #include "broker/core/group/consumer_record.h"
@@ -35,13 +36,9 @@ static struct consumer_group *state_of(const struct coord_group *g)
 	return g->state;
 }
 
-/* Its members share the shard's time. */
 static void count(struct coord_group *g)
 {
-	int32_t n = consumer_of(g) ? (int32_t)state_of(g)->by_id.n : 0;
-
-	group_shard_of(g->at)->n_beating += n - g->n_beating;
-	g->n_beating = n;
+	coord_pace_count_members(g, consumer_of(g) ? (int32_t)state_of(g)->by_id.n : 0);
 }
 
 /* Before the first record comes the tombstone of the classic group that it was. */
@@ -232,6 +229,7 @@ static bool replay(struct coord *c, int16_t type, struct reader *key, const stru
 	if (!consumer_of(g) && str_null(r->value))
 		return true;
 	if (!consumer_of(g)) {
+		coord_group_clear(g); /* it may have been a share group */
 		g->type = &consumer_group_type;
 		g->state = consumer_group_new(g->id, groups_of(c)->by_id.seed);
 	}

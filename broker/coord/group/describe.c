@@ -118,6 +118,10 @@ void coord_delete_group(struct coord *c, struct coord_request *a)
 		coord_respond(a, KERR_NONE);
 		return;
 	}
+	if (g->type->lacks_offsets) {
+		g->type->remove(g, a, &out->error_code);
+		return;
+	}
 	STRMAP_FOR (slot, &g->offsets.topics)
 		texts += slot->key.n;
 	change = coord_change_new(g, g->offsets.n, texts);

@@ -5,14 +5,14 @@
 #include "broker/core/group/classic_group.h"
 #include "broker/core/group/offsets.h"
 
-/* The i16 that a record's key begins with.  Consumer groups have theirs in consumer_record.h. */
+/* The i16 that a record's key begins with.  See also consumer_record.h and share_record.h. */
 enum coord_record { RECORD_OFFSET_OLD = 0, RECORD_OFFSET = 1, RECORD_GROUP = 2 };
 
 struct group_shard { /* coord.shared */
 	const struct group_type *const *types; /* ends with NULL; a new group is of the first */
 	struct list coords;                    /* struct group_coord */
 	struct classic_rules rules;
-	int32_t n_beating; /* members of consumer groups: they share the shard's time */
+	int32_t n_beating; /* members of consumer and share groups; see heartbeat_pace.h */
 	struct {           /* see coord_topics_hash */
 		int64_t offset;
 		uint64_t hash, n_deleted;
@@ -102,6 +102,7 @@ typedef void group_assigned_fn(void *arg, struct str topic, const int32_t *parti
 /* The operations of one type of group.  Those marked optional may be NULL. */
 struct group_type {
 	const char *name; /* in ListGroups */
+	bool lacks_offsets; /* its groups take no committed offsets, and do not expire with them */
 
 	bool (*owns_record)(int16_t record_type);
 	/* `key` stands behind the record's type.  Returns false if the key cannot be read. */
@@ -110,8 +111,10 @@ struct group_type {
 	void (*restore)(struct coord_group *); /* after the last record */
 	/* These two only add records; a coord_write follows. */
 	void (*write_records)(struct coord_group *);
-	void (*write_tombstones)(struct coord_group *);
+	void (*write_tombstones)(struct coord_group *); /* NULL if it lacks offsets */
 	void (*write_failed)(struct coord_group *); /* optional; after write_records */
+	/* If it lacks offsets: deletes an empty group, and responds to the DeleteGroups. */
+	void (*remove)(struct coord_group *, struct coord_request *, int16_t *error_code);
 	/* Frees what the type keeps in the group, and moves its waiting requests to the list,
 	 * failed.  It is called for every type, because requests can outlast a change of type. */
 	void (*close)(struct coord_group *, struct list *failed);

@@ -2,9 +2,11 @@
 #include "broker/coord/group/classic_type.h"
 #include "broker/coord/group/commits.h"
 #include "broker/coord/group/consumer_type.h"
+#include "broker/coord/group/share_type.h"
 #include "broker/shard/base/shard.h"
 
-static const struct group_type *const types[] = { &classic_group_type, &consumer_group_type, NULL };
+static const struct group_type *const types[] = { &classic_group_type, &consumer_group_type,
+						  &share_group_type, NULL };
 
 static int32_t get_replicas(const struct broker_conf *conf)
 {

@@ -115,6 +115,10 @@ static void store_group(struct storing *s, const struct weir_mirror_offsets_requ
 	size_t texts = 0;
 	int32_t n = 0;
 
+	if (g && g->type->lacks_offsets) { /* a share group has that id here */
+		out->is_read = true;
+		return;
+	}
 	if (g && is_busy(g)) {
 		out->error_code = KERR_UNSTABLE_OFFSET_COMMIT;
 		return;

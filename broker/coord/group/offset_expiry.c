@@ -76,7 +76,8 @@ static void sweep_group(struct coord_group *g, const struct sweep *s)
 		n_kept += offsets_key_is_hidden(t->name) ? 0 : t->n - n_expired;
 		texts += t->name.n;
 	}
-	is_over = n_kept == 0 && g->type->is_empty(g) && !coord_group_is_hidden(g);
+	is_over = n_kept == 0 && g->type->is_empty(g) && !coord_group_is_hidden(g) &&
+		  !g->type->lacks_offsets;
 	if (n == 0 && !is_over)
 		return;
 	change = coord_change_new(g, n, texts);

@@ -363,6 +363,8 @@ void coord_delete_offsets(struct coord *c, struct coord_request *a)
 
 	if (coord_rekey_delays(c, a, ACCESS_WRITE))
 		return;
+	if (g && g->type->lacks_offsets)
+		g = NULL;
 	if (!g || has_opaque_members(g)) {
 		out->error_code = (int16_t)(g ? KERR_NON_EMPTY_GROUP : KERR_GROUP_ID_NOT_FOUND);
 		coord_respond(a, KERR_NONE);

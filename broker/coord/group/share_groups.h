@@ -19,6 +19,6 @@ struct share_group_list {
 	struct share_group_summary *groups;
 	int32_t n_groups;
 };
-/* A `work` whose `out` is a struct share_group_list, filled in the request's arena with the share
- * group that the request names, if there is one.  A null name selects all of the coordinator. */
+/* A `work` whose `out` is a struct share_group_list.  It appends the share group that the request
+ * names, if there is one, in the request's arena.  A null name selects all of the coordinator. */
 void coord_list_share_groups(struct coord *, struct coord_request *);

@@ -108,7 +108,7 @@ static enum kerr may_commit(struct coord *c, const struct coord_request *a)
 					.is_transactional = true,
 					.list_partitions = list_partitions };
 
-	if (g && (in->generation_id >= 0 || in->member_id.n > 0)) {
+	if (g && (in->generation_id >= 0 || in->member_id.n > 0 || g->type->lacks_offsets)) {
 		enum kerr e = g->type->may_commit(g, &offsets);
 
 		return e == KERR_STALE_MEMBER_EPOCH && a->version < KNOWS_EPOCHS

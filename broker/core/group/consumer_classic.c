@@ -71,8 +71,8 @@ static void set_classic(struct consumer_group *g, struct consumer_member *m,
 	m->session_ms = session_ms;
 	for (int32_t i = 0; i < n; i++) {
 		struct consumer_protocol *to = &m->classic->protocols[m->classic->n_protocols++];
-		consumer_set_text(&to->name, p[i].name);
-		consumer_set_text(&to->metadata, p[i].metadata);
+		member_set_text(&to->name, p[i].name);
+		member_set_text(&to->metadata, p[i].metadata);
 	}
 }
 
@@ -92,8 +92,8 @@ static struct consumer_member *take(struct consumer_group *g, const struct class
 		m->epoch = m->previous_epoch = 0;
 		consumer_changed(g, m, CHANGED_ALL);
 	}
-	consumer_set_text(&m->client_id, j->client_id);
-	consumer_set_text(&m->client_host, j->client_host);
+	member_set_text(&m->client_id, j->client_id);
+	member_set_text(&m->client_host, j->client_host);
 	m->rebalance_ms = j->rebalance_ms;
 	set_classic(g, m, j->protocols, j->n_protocols, j->session_ms);
 	return m;
@@ -108,11 +108,11 @@ static bool set_topics(struct consumer_member *m, const struct consumer_protocol
 
 	m->names = NULL;
 	m->n_names = 0;
-	consumer_set_names(&m->names, &m->n_names, s->topics, s->n_topics);
+	member_set_names(&m->names, &m->n_names, s->topics, s->n_topics);
 	is_other = n != m->n_names;
 	for (int32_t i = 0; i < n && !is_other; i++)
 		is_other = !str_eq(was[i], m->names[i]);
-	consumer_free_names(&was, &n);
+	member_free_names(&was, &n);
 	return is_other;
 }
 
@@ -152,7 +152,7 @@ void consumer_join(struct consumer_group *g, const struct consumer_now *now, str
 		m = take(g, j, m);
 		/* A static member may have used the consumer protocol until now. */
 		had_pattern = consumer_pattern_set(g, m, STR(""));
-		consumer_set_text(&m->assignor, (struct str){ 0 });
+		member_set_text(&m->assignor, (struct str){ 0 });
 		if (set_topics(m, &s) || is_new || had_pattern)
 			consumer_next_epoch(
 				g, is_new ? "a member joined" : "a member has other topics", m);
@@ -273,8 +273,8 @@ static const char *take_member(struct consumer_group *g, const struct classic_gr
 		why = "it uses a custom assignor that stores user data in assignments";
 	if (!why) {
 		m = consumer_add(g, old->id, old->instance);
-		consumer_set_text(&m->client_id, old->client_id);
-		consumer_set_text(&m->client_host, old->client_host);
+		member_set_text(&m->client_id, old->client_id);
+		member_set_text(&m->client_host, old->client_host);
 		m->rebalance_ms = old->rebalance_ms;
 		m->epoch = m->previous_epoch = from->generation;
 		set_classic(g, m, old->protocols, old->n_protocols, old->session_ms);

@@ -136,10 +136,10 @@ void consumer_describe(const struct consumer_group *g, struct arena *a,
 bool consumer_reads(const struct consumer_group *g, struct str topic)
 {
 	LIST_FOR (m, &g->members, struct consumer_member, node)
-		if (consumer_has_name(m->names, m->n_names, topic))
+		if (member_has_name(m->names, m->n_names, topic))
 			return true;
 	LIST_FOR (p, &g->patterns, struct consumer_pattern, node)
-		if (consumer_has_name(p->names, p->n_names, topic))
+		if (member_has_name(p->names, p->n_names, topic))
 			return true;
 	return false;
 }

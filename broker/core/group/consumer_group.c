@@ -1,6 +1,5 @@
 /* consumer_group.c - the members of a consumer group and their timeouts. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "broker/core/group/consumer_priv.h"
 
@@ -31,7 +30,7 @@ void consumer_group_free(struct consumer_group *g)
 	free_graves(&g->graves);
 	free_graves(&g->buried);
 	for (int32_t i = 0; i < g->n_topics; i++) {
-		consumer_set_text(&g->topics[i]->name, (struct str){ 0 });
+		member_set_text(&g->topics[i]->name, (struct str){ 0 });
 		mem_free(g->topics[i]->owner);
 		mem_free(g->topics[i]);
 	}
@@ -42,69 +41,16 @@ void consumer_group_free(struct consumer_group *g)
 	mem_free(g);
 }
 
-/* ---- texts ----------------------------------------------------------------------------------- */
-
-/* An empty text stays empty, and null null. */
-void consumer_set_text(struct str *to, struct str from)
-{
-	char *at = NULL;
-
-	if (!str_null(from)) {
-		at = mem_alloc(from.n + 1);
-		memcpy(at, from.at, from.n);
-	}
-	mem_free((void *)(uintptr_t)to->at);
-	*to = (struct str){ at, from.n };
-}
-
-static int by_text(const void *a, const void *b)
-{
-	return str_cmp(*(const struct str *)a, *(const struct str *)b);
-}
-
-void consumer_set_names(struct str **v, int32_t *n, const struct str *from, int32_t n_from)
-{
-	int32_t kept = 0;
-
-	consumer_free_names(v, n);
-	*v = mem_alloc(sizeof(**v) * (size_t)i32_max(n_from, 1));
-	for (int32_t i = 0; i < n_from; i++)
-		consumer_set_text(&(*v)[i], from[i]);
-	if (n_from > 1)
-		qsort(*v, (size_t)n_from, sizeof(**v), by_text);
-	for (int32_t i = 0; i < n_from; i++) {
-		if (kept > 0 && str_eq((*v)[kept - 1], (*v)[i]))
-			mem_free((void *)(uintptr_t)(*v)[i].at);
-		else
-			(*v)[kept++] = (*v)[i];
-	}
-	*n = kept;
-}
-
-bool consumer_has_name(const struct str *v, int32_t n, struct str name)
-{
-	return n > 0 && bsearch(&name, v, (size_t)n, sizeof(*v), by_text) != NULL;
-}
-
-void consumer_free_names(struct str **v, int32_t *n)
-{
-	for (int32_t i = 0; i < *n; i++)
-		mem_free((void *)(uintptr_t)(*v)[i].at);
-	mem_free(*v);
-	*v = NULL;
-	*n = 0;
-}
-
 /* ---- members --------------------------------------------------------------------------------- */
 
 struct consumer_member *consumer_add(struct consumer_group *g, struct str id, struct str instance)
 {
 	struct consumer_member *m = mem_alloc(sizeof(*m));
 
-	consumer_set_text(&m->id, id);
-	consumer_set_text(&m->instance, instance);
-	consumer_set_text(&m->client_id, STR(""));
-	consumer_set_text(&m->client_host, STR(""));
+	member_set_text(&m->id, id);
+	member_set_text(&m->instance, instance);
+	member_set_text(&m->client_id, STR(""));
+	member_set_text(&m->client_host, STR(""));
 	m->settled_epoch = -1;
 	m->revoke_ms = INT64_MAX;
 	list_init(&m->changed);
@@ -121,8 +67,8 @@ static void free_member(struct consumer_member *m)
 				&m->client_host, &m->pattern,  &m->assignor, &m->principal };
 
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-		consumer_set_text(texts[i], (struct str){ 0 });
-	consumer_free_names(&m->names, &m->n_names);
+		member_set_text(texts[i], (struct str){ 0 });
+	member_free_names(&m->names, &m->n_names);
 	partition_set_free(&m->assigned);
 	partition_set_free(&m->revoking);
 	partition_set_free(&m->target);
@@ -150,8 +96,8 @@ void consumer_remove(struct consumer_group *g, struct consumer_member *m)
 void consumer_free_classic(struct consumer_member *m)
 {
 	for (int32_t i = 0; m->classic && i < m->classic->n_protocols; i++) {
-		consumer_set_text(&m->classic->protocols[i].name, (struct str){ 0 });
-		consumer_set_text(&m->classic->protocols[i].metadata, (struct str){ 0 });
+		member_set_text(&m->classic->protocols[i].name, (struct str){ 0 });
+		member_set_text(&m->classic->protocols[i].metadata, (struct str){ 0 });
 	}
 	if (m->classic)
 		mem_free(m->classic->protocols);
@@ -189,7 +135,7 @@ void consumer_rename(struct consumer_group *g, struct consumer_member *m, struct
 		return;
 	consumer_owe(g, m->id, false);
 	strmap_remove(&g->by_id, m->id);
-	consumer_set_text(&m->id, id);
+	member_set_text(&m->id, id);
 	strmap_put(&g->by_id, m->id, m);
 	consumer_changed(g, m, CHANGED_ALL);
 }

@@ -241,7 +241,7 @@ static bool set_if_other(struct str *to, struct str from)
 
 	if (str_null(from) || str_eq(*to, want))
 		return false;
-	consumer_set_text(to, want);
+	member_set_text(to, want);
 	return true;
 }
 
@@ -254,11 +254,11 @@ static bool reads_others(const struct consumer_member *m,
 
 	if (in->n_subscribed_topic_names < 0)
 		return false;
-	consumer_set_names(&v, &n, in->subscribed_topic_names, in->n_subscribed_topic_names);
+	member_set_names(&v, &n, in->subscribed_topic_names, in->n_subscribed_topic_names);
 	is_other = n != m->n_names;
 	for (int32_t i = 0; i < n && !is_other; i++)
 		is_other = !str_eq(v[i], m->names[i]);
-	consumer_free_names(&v, &n);
+	member_free_names(&v, &n);
 	return is_other;
 }
 
@@ -272,7 +272,7 @@ static void note_principal(struct consumer_group *g, struct consumer_member *m,
 	if (!now->conf->enforces_acls)
 		return;
 	if (is_other)
-		consumer_set_text(&m->principal, b->principal);
+		member_set_text(&m->principal, b->principal);
 	if ((pattern.n > 0 && !str_eq(pattern, m->pattern)) ||
 	    (!str_null(m->pattern) && (is_other || !str_eq(m->client_host, b->client_host))))
 		g->topics_seen = 0;
@@ -286,8 +286,8 @@ static void subscribe(struct consumer_group *g, struct consumer_member *m,
 	bool is_other = reads_others(m, in), is_changed;
 
 	if (is_other)
-		consumer_set_names(&m->names, &m->n_names, in->subscribed_topic_names,
-				   in->n_subscribed_topic_names);
+		member_set_names(&m->names, &m->n_names, in->subscribed_topic_names,
+				 in->n_subscribed_topic_names);
 	is_other |= consumer_pattern_set(g, m, in->subscribed_topic_regex);
 	is_other |= set_if_other(&m->assignor, in->server_assignor);
 	is_changed = is_other | set_if_other(&m->rack, in->rack_id);
@@ -296,8 +296,8 @@ static void subscribe(struct consumer_group *g, struct consumer_member *m,
 		is_changed = true;
 	}
 	if (!str_eq(m->client_id, b->client_id) || !str_eq(m->client_host, b->client_host)) {
-		consumer_set_text(&m->client_id, b->client_id);
-		consumer_set_text(&m->client_host, b->client_host);
+		member_set_text(&m->client_id, b->client_id);
+		member_set_text(&m->client_host, b->client_host);
 		is_changed = true;
 	}
 	if (is_changed)

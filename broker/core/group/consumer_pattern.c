@@ -20,7 +20,7 @@ struct consumer_pattern *consumer_pattern_make(struct consumer_group *g, struct 
 	if (p)
 		return p;
 	p = mem_alloc(sizeof(*p));
-	consumer_set_text(&p->text, text);
+	member_set_text(&p->text, text);
 	p->version = -1;
 	list_push_back(&g->patterns, &p->node);
 	return p;
@@ -34,8 +34,8 @@ void consumer_pattern_unused(struct consumer_group *g, struct str text)
 		return;
 	consumer_owe(g, p->text, true);
 	list_remove(&p->node);
-	consumer_free_names(&p->names, &p->n_names);
-	consumer_set_text(&p->text, (struct str){ 0 });
+	member_free_names(&p->names, &p->n_names);
+	member_set_text(&p->text, (struct str){ 0 });
 	mem_free(p);
 }
 
@@ -49,7 +49,7 @@ bool consumer_pattern_set(struct consumer_group *g, struct consumer_member *m, s
 		g->topics_seen = 0; /* to resolve it */
 	if (!str_null(was))
 		consumer_pattern_unused(g, was);
-	consumer_set_text(&m->pattern, text.n > 0 ? text : (struct str){ 0 });
+	member_set_text(&m->pattern, text.n > 0 ? text : (struct str){ 0 });
 	return true;
 }
 
@@ -137,7 +137,7 @@ static bool is_visible(const struct subscribers *s, const struct consumer_patter
 	for (int32_t i = 0; i < s->n; i++)
 		if (consumer_may_describe(s->v[i], now, topic))
 			return true;
-	return s->has_unknown && consumer_has_name(p->names, p->n_names, topic);
+	return s->has_unknown && member_has_name(p->names, p->n_names, topic);
 }
 
 /* Who wants all topics does not want the coordinators' own.  Who names them may do so in the
@@ -175,7 +175,7 @@ void consumer_pattern_resolve(const struct consumer_group *g, struct consumer_pa
 	for (int32_t i = 0; i < n && !p->is_changed; i++)
 		p->is_changed = !str_eq(v[i], p->names[i]);
 	if (p->is_changed) {
-		consumer_set_names(&p->names, &p->n_names, v, n);
+		member_set_names(&p->names, &p->n_names, v, n);
 		p->version = im->offset;
 		p->wall_ms = now->wall_ms;
 	}

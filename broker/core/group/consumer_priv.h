@@ -1,6 +1,7 @@
 /* consumer_priv.h - what the files of the consumer group share. */
 #pragma once
 #include "broker/core/group/consumer_group.h"
+#include "broker/core/group/member_text.h"
 
 enum { /* changes of a group */
 	CHANGED_EPOCH = 1,
@@ -35,11 +36,6 @@ struct consumer_classic { /* what a member of the classic protocol said with Joi
 	struct consumer_protocol *protocols;
 	int32_t n_protocols;
 };
-
-void consumer_set_text(struct str *to, struct str from); /* an owned copy; the old one is freed */
-void consumer_set_names(struct str **v, int32_t *n, const struct str *from, int32_t n_from);
-bool consumer_has_name(const struct str *v, int32_t n, struct str name);
-void consumer_free_names(struct str **v, int32_t *n);
 
 struct consumer_member *consumer_add(struct consumer_group *, struct str id, struct str instance);
 /* Its partitions are free at once, and its tombstones owed. */

@@ -292,8 +292,8 @@ static void load_classic(struct consumer_group *g, struct consumer_member *m,
 		mem_alloc(sizeof(*m->classic->protocols) * (size_t)(v->n_supported_protocols + 1));
 	for (int32_t i = 0; i < v->n_supported_protocols; i++) {
 		struct consumer_protocol *p = &m->classic->protocols[m->classic->n_protocols++];
-		consumer_set_text(&p->name, v->supported_protocols[i].name);
-		consumer_set_text(&p->metadata, v->supported_protocols[i].metadata);
+		member_set_text(&p->name, v->supported_protocols[i].name);
+		member_set_text(&p->metadata, v->supported_protocols[i].metadata);
 	}
 }
 
@@ -304,21 +304,21 @@ static void load_member(struct consumer_group *g, struct str id,
 
 	if (!str_null(m->instance) && strmap_find(&g->by_instance, m->instance) == m)
 		strmap_remove(&g->by_instance, m->instance);
-	consumer_set_text(&m->instance, v->instance_id);
+	member_set_text(&m->instance, v->instance_id);
 	if (!str_null(m->instance))
 		strmap_put(&g->by_instance, m->instance, m);
-	consumer_set_text(&m->rack, v->rack_id);
-	consumer_set_text(&m->client_id, v->client_id);
-	consumer_set_text(&m->client_host, v->client_host);
-	consumer_set_names(&m->names, &m->n_names, v->subscribed_topic_names,
-			   v->n_subscribed_topic_names);
+	member_set_text(&m->rack, v->rack_id);
+	member_set_text(&m->client_id, v->client_id);
+	member_set_text(&m->client_host, v->client_host);
+	member_set_names(&m->names, &m->n_names, v->subscribed_topic_names,
+			 v->n_subscribed_topic_names);
 	if (!str_null(v->subscribed_topic_regex) && v->subscribed_topic_regex.n > 0)
 		consumer_pattern_make(g, v->subscribed_topic_regex)->n_members++;
 	if (!str_null(m->pattern))
 		consumer_pattern_unused(g, m->pattern);
-	consumer_set_text(&m->pattern, v->subscribed_topic_regex.n > 0 ? v->subscribed_topic_regex
-								       : (struct str){ 0 });
-	consumer_set_text(&m->assignor, v->server_assignor);
+	member_set_text(&m->pattern, v->subscribed_topic_regex.n > 0 ? v->subscribed_topic_regex
+								     : (struct str){ 0 });
+	member_set_text(&m->assignor, v->server_assignor);
 	m->rebalance_ms = v->rebalance_timeout_ms;
 	load_classic(g, m, v->classic);
 }
@@ -378,7 +378,7 @@ static void load_pattern(struct consumer_group *g, struct str text,
 {
 	struct consumer_pattern *p = consumer_pattern_make(g, text);
 
-	consumer_set_names(&p->names, &p->n_names, v->topics, v->n_topics);
+	member_set_names(&p->names, &p->n_names, v->topics, v->n_topics);
 	p->version = v->version;
 	p->wall_ms = v->timestamp;
 }
@@ -480,7 +480,7 @@ void consumer_loaded(struct consumer_group *g, const struct consumer_now *now)
 	for (int32_t i = 0; i < g->n_topics; i++) {
 		const struct image_topic *t = image_topic_by_id(now->image, g->topics[i]->id);
 		if (t)
-			consumer_set_text(&g->topics[i]->name, t->name);
+			member_set_text(&g->topics[i]->name, t->name);
 	}
 	LIST_FOR (m, &g->members, struct consumer_member, node) {
 		claim(g, m, &m->assigned);

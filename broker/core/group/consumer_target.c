@@ -106,7 +106,7 @@ static int32_t read_one(struct consumer_group *g, const struct image_topic *from
 		return at;
 	t->n = from->n_partitions;
 	if (!str_eq(t->name, from->name)) /* an undeleted topic may have a new name */
-		consumer_set_text(&t->name, from->name);
+		member_set_text(&t->name, from->name);
 	w->hash += hash_topic(from);
 	w->n_parts += t->n;
 	return at;
@@ -174,7 +174,7 @@ static void free_topics(struct consumer_group *g)
 			continue;
 		strmap_remove(&g->topics_by_id,
 			      (struct str){ (const char *)t->id.b, sizeof(t->id.b) });
-		consumer_set_text(&t->name, (struct str){ 0 });
+		member_set_text(&t->name, (struct str){ 0 });
 		t->is_free = true;
 		g->n_free++;
 	}
