@@ -191,7 +191,8 @@ static bool may_acquire(const struct delivery *d)
 /* Batches are whole, so a response that MaxBytes has cut short still leaves some of them unused. */
 static bool is_response_full(const struct delivery *d)
 {
-	return atomic_load(&d->budget.records) <= 0 || atomic_load(&d->budget.bytes) <= d->max_bytes / 2;
+	return atomic_load(&d->budget.records) <= 0 ||
+	       atomic_load(&d->budget.bytes) <= d->max_bytes / 2;
 }
 
 static void send_acquire(struct delivery *d, struct owner_call *c, bool may_wait)
@@ -341,7 +342,8 @@ static void prepare_fetch(struct delivery *d)
 	plan_acquires(d, max_bytes);
 }
 
-enum api_ret delivery_run(struct req *q, const struct delivery_request *request, delivery_fill *fill)
+enum api_ret delivery_run(struct req *q, const struct delivery_request *request,
+			  delivery_fill *fill)
 {
 	struct delivery *d = q->work = ARENA_NEW(q, struct delivery, 1);
 	struct refusal why;
@@ -359,7 +361,8 @@ enum api_ret delivery_run(struct req *q, const struct delivery_request *request,
 	} else {
 		(void)schema_refuse(q->wire->response, q->head.api_version, q->out, &why);
 		/* Clients retry this one at once, so it is sent late. */
-		d->may_wait = why.error == KERR_SHARE_SESSION_LIMIT_REACHED && request->max_wait_ms > 0;
+		d->may_wait =
+			why.error == KERR_SHARE_SESSION_LIMIT_REACHED && request->max_wait_ms > 0;
 	}
 	q->hurry = on_hurry;
 	q->release = on_release;

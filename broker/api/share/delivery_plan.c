@@ -69,7 +69,8 @@ static enum kerr enter_session(struct delivery_plan *plan, struct req *q,
 		.group = r->group, .member = r->member, .epoch = r->epoch, .is_fetch = r->is_fetch
 	};
 	if (r->n_named > SHARE_SESSION_PARTITIONS_MAX) {
-		s->message = "The share session would have too many partitions: subscribe to fewer.";
+		s->message =
+			"The share session would have too many partitions: subscribe to fewer.";
 		return KERR_SHARE_SESSION_LIMIT_REACHED;
 	}
 	sort_named(r);

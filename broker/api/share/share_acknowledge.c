@@ -35,9 +35,9 @@ static void fill_response(struct req *q, const struct delivery_plan *plan)
 		fill_partition(q, &plan->slots[i], &partitions[i]);
 	for (int32_t i = 0, n; i < plan->n_slots; i += n) {
 		n = delivery_plan_count_topic(plan, i);
-		out->responses[out->n_responses++] = (struct share_acknowledge_response_topic){
-			plan->slots[i].id.topic_id, &partitions[i], n
-		};
+		out->responses[out->n_responses++] =
+			(struct share_acknowledge_response_topic){ plan->slots[i].id.topic_id,
+								   &partitions[i], n };
 	}
 }
 

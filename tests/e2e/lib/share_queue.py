@@ -46,7 +46,7 @@ def queue_of(partitions=1, assignment=None, conf=None, topic=None, **group_confi
                                    **group_configs})
         with ShareConsumer(c, "g", "t"):    # its join initializes the group's state
             queue = Queue(c, stack)
-        queue.writer = producer(c, linger_ms=10000, log_level=0)
+        queue.writer = producer(c, linger_ms=10000)
         queue.writer.list_topics("t", 30)
         yield queue
 

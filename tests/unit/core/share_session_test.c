@@ -113,7 +113,7 @@ TEST(a_replaced_session_releases_nothing)
 	new.opened = &r.opened[1];
 	EXPECT_EQ(share_session_enter(r.table, &old, &r.arena), KERR_NONE);
 	EXPECT_EQ(share_session_enter(r.table, &new, &r.arena), KERR_NONE);
-	EXPECT(new.hold.number > old.hold.number && new.hold.displaced == old.hold.number);
+	EXPECT(new.hold.number > old.hold.number &&new.hold.displaced == old.hold.number);
 	EXPECT(share_session_is_open(&new.hold) && !share_session_is_open(&old.hold));
 	EXPECT_EQ(share_session_leave(r.table, &new.hold), 0);
 	EXPECT_EQ(share_session_leave(r.table, &old.hold), 0);
