@@ -90,7 +90,7 @@ def records_of_a_response_that_is_never_sent_are_released():
         guest.socket.close()
         other = q.open()
         expect_eq([r.offset for r in take(other).records], [0], "offsets")
-        expect_eq(opener.acknowledge({}, opener.epoch + 1).error, 0, "error of the session, which is still open")
+        expect_eq(opener.acknowledge({}, CLOSE).error, 0, "error of the session, which was still open")
 
 
 @test
@@ -144,9 +144,10 @@ def shards_share_the_limits_of_a_response_and_none_starves():
         for _ in range(20):
             for n in range(4):
                 q.write(1, n, size=1000)
-        s = q.open()
-        wait_for(lambda seen=set(): seen.update(r.partition for r in take(s, max_records=1).records) or len(seen) == 4, 30,
-                 "every partition to be loaded")
+        s = q.connect()
+        for at in q.partitions:    # a partition that is still loading would miss its turn
+            take(s, [at], forget=set(q.partitions) - {at}, max_records=1)
+        s.fetch(q.partitions, max_records=0)
         for limit in ({"max_records": 1}, {"max_bytes": 1}, {"max_bytes": 1500}):
             served = []
             for _ in range(4):

@@ -39,7 +39,7 @@ class Queue:
 @contextlib.contextmanager
 def queue_of(partitions=1, assignment=None, conf=None, topic=None, **group_configs):
     """Three brokers with an assignment, otherwise one."""
-    options = {"num.network.threads": 2, **SHARE_CONF, **(conf or {})}
+    options = {"num.network.threads": 2, "share.coordinator.write.timeout.ms": FOREVER_MS, **SHARE_CONF, **(conf or {})}
     with Cluster(3 if assignment else 1, options, NEVER_FENCED) as c, contextlib.ExitStack() as stack:
         c.create("t", assignment, partitions, 1, **(topic or {}))
         configure_group(c, "g", **{"share_auto_offset_reset": "earliest", "share_record_lock_duration_ms": FOREVER_MS,
