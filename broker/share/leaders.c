@@ -179,6 +179,7 @@ void leader_close(struct share_leader *l, enum kerr e, const char *message)
 {
 	struct partition *p = l->partition;
 
+	ASSERT(p);
 	calls_complete(&l->waiters, e, message);
 	calls_complete(&l->acks_writing, e, message);
 	calls_complete(&l->acks_queued, e, message);
@@ -274,8 +275,9 @@ static void on_moved(struct partition *p)
 static void leave_partition(struct partition *p, enum kerr e)
 {
 	while (p->share)
-		leader_close(LIST_FIRST(&p->share->leaders, struct share_leader, in_partition), e,
-			     NULL);
+		leader_close(
+			CONTAINER_OF(p->share->leaders.next, struct share_leader, in_partition), e,
+			NULL);
 }
 
 /* Consumers keep their locks, unless another broker may have led in between. */

@@ -1,7 +1,7 @@
 /* share_call.c - serves the calls of consumers on the shard that owns their partitions.
  *
  * A fetch without records waits in the queue of each of its share partitions.  When records become
- * available, the queue is served from its head until they run out, so the other fetches sleep on. */
+ * available, the queue is served from its head until they run out; the other fetches sleep on. */
 #include "broker/share/share_call.h"
 
 #include "broker/shard/base/shard.h"

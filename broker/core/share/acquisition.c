@@ -64,7 +64,7 @@ static void add_range(struct acquisition *a, const struct record_run *r, bool is
 		before->last = r->last;
 		return;
 	}
-	if (a->n_ranges == a->cap) {
+	if (!a->ranges || a->n_ranges == a->cap) {
 		a->cap = a->cap * 2 + 2;
 		a->ranges = mem_grow(a->ranges, (size_t)a->cap * sizeof(a->ranges[0]));
 	}
