@@ -25,7 +25,7 @@ struct share_op {
 	const struct ack_range *acks;
 	int32_t n_acks;
 
-	enum kerr error;              /* one that the clients handle in this place of the response */
+	enum kerr error;              /* one that clients handle in this place of the response */
 	const char *message;          /* static text, or NULL */
 	int32_t leader, leader_epoch; /* with NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH */
 	/* SHARE_ACQUIRE; share_op_release frees them.  The spans hold whole batches, in order. */
