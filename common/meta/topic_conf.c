@@ -11,6 +11,7 @@
 
 #include "common/base/text.h"
 #include "common/meta/restoring.h"
+#include "common/meta/topic_names.h"
 #include "common/meta/retention_conf.h"
 
 #define AT(field) offsetof(struct topic_conf, field)
@@ -152,6 +153,9 @@ const struct conf_row topic_conf_rows[] = {
 	     "records."),
 	LIST(RESTORE_CONFIG, NULL, text, NULL, NULL,
 	     "Set by weir backup restore: the backup that fills or filled the topic."),
+	LIST(TOPIC_KEY_HASH_CONFIG, NULL, text, NULL, NULL,
+	     "Set by weir storage adopt on internal topics: their keys stay in the partitions that "
+	     "Kafka chose."),
 	/* After segment.bytes, so that it wins. */
 	I32("internal.segment.bytes", NULL, segment_bytes, 256, INT32_MAX, NULL,
 	    "segment.bytes below its minimum, for tests.", "8192..131072"),
@@ -201,7 +205,7 @@ enum err topic_conf_check(struct str name, struct str value, char *why, size_t c
 			    (int)value.n, value.at);
 		return ERR_INVALID;
 	}
-	if (row->at == AT(text) && !str_eq(name, STR(RESTORE_CONFIG)) &&
+	if (row->at == AT(text) && !topic_conf_is_extension(row) &&
 	    !is_replica_list(str_trim(value))) {
 		text_printf(&t, "%s: must be * or partition:broker pairs, as in 0:1,0:2",
 			    row->name);
@@ -263,7 +267,8 @@ bool topic_conf_is_shared(const struct conf_row *row)
 
 bool topic_conf_is_extension(const struct conf_row *row)
 {
-	return strcmp(row->name, "flush.ack") == 0 || strcmp(row->name, RESTORE_CONFIG) == 0;
+	return strcmp(row->name, "flush.ack") == 0 || strcmp(row->name, RESTORE_CONFIG) == 0 ||
+	       strcmp(row->name, TOPIC_KEY_HASH_CONFIG) == 0;
 }
 
 const char *topic_conf_explain_idle(struct str name, struct str value)

@@ -3,6 +3,8 @@
 #include "common/base/base.h"
 
 #define TOPIC_NAME_MAX 249
+/* The config that marks an internal topic whose keys Kafka has assigned to its partitions. */
+#define TOPIC_KEY_HASH_CONFIG "internal.key.hash"
 enum topic_name_fault {
 	TOPIC_NAME_VALID,
 	TOPIC_NAME_EMPTY,

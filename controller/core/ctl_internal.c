@@ -1,6 +1,7 @@
 #include "controller/core/ctl_internal.h"
 
 #include "common/base/text.h"
+#include "common/meta/topic_names.h"
 
 static const struct required_config compacted[] = { { "cleanup.policy", "compact" }, { 0 } };
 static const struct required_config pruned[] = {
@@ -67,6 +68,11 @@ struct kerr_why check_internal_config(struct ctl_result *r, struct str topic, st
 {
 	const struct home *h = find_home(topic);
 
+	if (h && str_eq(name, STR(TOPIC_KEY_HASH_CONFIG)))
+		return because(r, KERR_INVALID_CONFIG,
+			       TOPIC_KEY_HASH_CONFIG " of %s cannot change: it decides where each %s is "
+			       "stored, so %s would no longer be found.",
+			       h->topic, h->key, h->state);
 	for (const struct required_config *c = get_required_configs(topic); h && c->name; c++) {
 		if (!str_eq(name, str_of(c->name)) || meets_requirement(c, value))
 			continue;

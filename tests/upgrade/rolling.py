@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from lib.clients import producer, read_all, send_ok
 from lib.cluster import BUILD, WEIR, Cluster, expect, expect_eq, main, test, wait_for
 from lib.history import Load
+from lib.msg import call
 
 RELEASED = os.path.join(os.environ["RELEASED"], "build/debug")
 
@@ -47,6 +48,18 @@ def administer(c, step):
         weir("topics", "delete", "brief", "--yes")
 
 
+def enable_share_groups(c):
+    """An upgraded cluster has them only when its operator says so."""
+    def find_coordinator():
+        key = "g:AAAAAAAAAAAAAAAAAAAAAQ:0"
+        return call(c, "FindCoordinator", 6, key_type=2, coordinator_keys=[key])["coordinators"][0]
+
+    expect("share.version" in (find_coordinator()["error_message"] or ""), "share groups are enabled by the upgrade alone")
+    # A broker that an older controller registered repeats its registration.
+    wait_for(lambda: not c.weir("cluster", "features", "upgrade", "share.version", check=False).returncode, 30, "share.version")
+    wait_for(lambda: not find_coordinator()["error_code"], 30, "a share coordinator")
+
+
 def roll(c, steps, partitions=3):
     """One node after the other, under load; each is back in sync before the next one goes."""
     c.create("t", partitions=partitions, min_insync_replicas=2)
@@ -62,6 +75,7 @@ def roll(c, steps, partitions=3):
     # What is new, now that all know it.
     c.weir("cluster", "features", "upgrade", "group.version", "transaction.version")
     load.check()
+    enable_share_groups(c)
     causes = [e["cause"] for e in c.json("events", "--type", "leader", "-n", "1000")["items"]]
     expect(not [x for x in causes if x and "unclean" in x], f"elections: {causes}")
 

@@ -4,6 +4,7 @@
  * behind the last one that we need are not read. */
 #include "controller/cli/offline/kraft.h"
 
+#include "common/meta/features.h"
 #include "common/base/endian.h"
 #include "common/base/uuid_pb.h"
 #include "common/wire/reader.h"
@@ -188,7 +189,7 @@ static enum err take_broker(struct in *in)
 	b.endpoints = make(in, b.n_endpoints * sizeof(*b.endpoints));
 	for (size_t i = 0; i < b.n_endpoints; i++)
 		b.endpoints[i] = endpoint(in, true);
-	for (size_t features = count(in, LIST_MAX); features > 0; features--) {
+	for (size_t n = count(in, LIST_MAX); n > 0; n--) {
 		(void)text(in);
 		skip_range_of_versions(in);
 	}
@@ -476,6 +477,19 @@ static enum err take_token_remove(struct in *in)
 	return leave_token(in, NULL);
 }
 
+/* The other levels will be those of a new cluster. */
+static enum err take_feature(struct in *in)
+{
+	Weir__FeatureRecord f = WEIR__FEATURE_RECORD__INIT;
+
+	f.name = text(in);
+	f.level = reader_i16(&in->r);
+	if (strcmp(f.name, "share.version") != 0)
+		return ERR_OK;
+	f.level = i32_min(i32_max(f.level, 0), feature_named(str_of(f.name))->max);
+	return APPLY(in, FEATURE, feature, &f);
+}
+
 /* ---- the log itself -------------------------------------------------------------------------- */
 
 static enum err take_begin(struct in *in)
@@ -524,7 +538,7 @@ static const struct {
 	[9] = { 0, take_topic_remove },
 	[10] = { 0, take_token },
 	[11] = { 0, take_user },
-	[12] = { 0, pass }, /* a feature: the levels will be a new cluster's */
+	[12] = { 0, take_feature },
 	[14] = { 0, take_quota },
 	[15] = { 0, take_producer_ids },
 	[17] = { 3, take_broker_change },

@@ -1,6 +1,7 @@
 /* kraft_settle.c - copies Kafka's last state into Weir's first one, record by record. */
 #include "common/base/text.h"
 #include "common/meta/dynamic_conf.h"
+#include "common/meta/features.h"
 #include "common/meta/group_conf.h"
 #include "common/meta/topic_conf.h"
 #include "controller/cli/offline/kraft.h"
@@ -142,6 +143,39 @@ static void give_min_isr(struct kraft *k, const struct image_topic *t)
 	ASSERT(image_apply(k->image, &m) == ERR_OK);
 }
 
+static void mark_key_hash(struct image *im, const struct image_topic *t)
+{
+	Weir__MetadataRecord m = WEIR__METADATA_RECORD__INIT;
+	Weir__ConfigRecord c = WEIR__CONFIG_RECORD__INIT;
+	char name[] = TOPIC_KEY_HASH_CONFIG, value[] = "kafka";
+
+	if (!topic_name_internal(t->name))
+		return;
+	c.resource_type = IMAGE_TOPIC;
+	c.resource = (char *)(uintptr_t)t->name.at;
+	c.name = name;
+	c.value = value;
+	m.body_case = WEIR__METADATA_RECORD__BODY_CONFIG;
+	m.config = &c;
+	ASSERT(image_apply(im, &m) == ERR_OK);
+}
+
+/* The controller would withhold it: it takes Kafka's registrations for those of old brokers. */
+static void give_share_version(struct image *im)
+{
+	Weir__MetadataRecord m = WEIR__METADATA_RECORD__INIT;
+	Weir__FeatureRecord f = WEIR__FEATURE_RECORD__INIT;
+	char name[] = "share.version";
+
+	if (image_feature(im, str_of(name)) > 0)
+		return;
+	f.name = name;
+	f.level = feature_named(str_of(name))->first;
+	m.body_case = WEIR__METADATA_RECORD__BODY_FEATURE;
+	m.feature = &f;
+	ASSERT(image_apply(im, &m) == ERR_OK);
+}
+
 static void give_secret(struct image *im, struct str secret)
 {
 	Weir__UserRecord u = WEIR__USER_RECORD__INIT;
@@ -169,11 +203,10 @@ const char *kraft_settle(struct kraft *k, struct str secret)
 				.at;
 		if (!c.has_min_isr)
 			give_min_isr(k, c.to->topics[i]);
+		mark_key_hash(c.to, c.to->topics[i]);
 	}
 	if (c.to->users && c.to->users->n > 0)
 		give_secret(c.to, secret);
-	if (image_topic_named(c.to, STR("__share_group_state")))
-		kraft_leave(k, STR("share groups"),
-			    "not adopted: their records are kept, but not read");
+	give_share_version(c.to);
 	return NULL;
 }
