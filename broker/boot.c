@@ -13,6 +13,7 @@
 #include "broker/api/api.h"
 #include "broker/api/weir/client_watch.h"
 #include "broker/api/envelope.h"
+#include "broker/api/share/sessions.h"
 #include "broker/boot_authn.h"
 #include "broker/boot_tls.h"
 #include "broker/client/client.h"
@@ -33,6 +34,7 @@
 #include "broker/shard/dirs/space.h"
 #include "broker/shard/replication/follow.h"
 #include "broker/shard/trash/trash.h"
+#include "broker/share/leaders.h"
 #include "common/base/log.h"
 #include "common/env/tls.h"
 
@@ -111,6 +113,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	b->dead_letter_faults = dead_letter_faults_new();
 	b->limits = client_limits_new(b->conf, seed);
 	b->buckets = buckets_new(seed);
+	b->share_sessions = share_sessions_new(b->conf->share_sessions_max, seed);
 	b->mirror_limits = mirror_limits_new();
 	if (b->dirs->has_namesakes) /* until the checkpoints are written anew */
 		atomic_store(&b->dropped_ms, i64_max(env_mono_ms(env[0]), 1));
@@ -122,6 +125,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 		dead_letters_start(b->shards[i]);
 		p->coords[i] = coords_new(b->shards[i], coord_kinds);
 		mirror_fetchers_start(b->shards[i]);
+		share_leaders_start(b->shards[i]);
 		shard_start(b->shards[i]);
 	}
 	p->link = ctllink_new(b->shards[0]);
@@ -254,6 +258,7 @@ void boot_free(struct boot *p, bool is_clean)
 	dead_letter_faults_free(p->broker.dead_letter_faults);
 	client_limits_free(p->broker.limits);
 	buckets_free(p->broker.buckets);
+	share_sessions_free(p->broker.share_sessions);
 	mirror_limits_free(p->broker.mirror_limits);
 	boot_tls_close(p);
 	boot_authn_close(p);
@@ -281,6 +286,7 @@ static void close_shards(struct boot *p, bool is_clean)
 		api_shard_free(b->shards[i]);
 		coords_free(p->coords[i]);
 		mirror_fetchers_free(b->shards[i]);
+		share_leaders_free(b->shards[i]);
 		if (is_clean)
 			shard_close_logs(b->shards[i]);
 	}
