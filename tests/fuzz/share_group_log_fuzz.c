@@ -1,7 +1,7 @@
 /* Records of share groups as any log may have them: whatever was replayed, the group goes on.
  *
- * Each is a byte for the type, one for the length of the member's id, and one for that of the value.
- * The metadata has the topic t0 with the id that the seeds use. */
+ * Each is a byte for the type, one for the length of the member's id, and one for that of the
+ * value.  The metadata has the topic t0 with the id that the seeds use. */
 #include "broker/core/group/share_record.h"
 #include "common/base/log.h"
 #include "kafka/share_group_describe.h"

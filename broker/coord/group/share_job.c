@@ -1,8 +1,8 @@
 /* share_job.c - see share_job.h.
  *
- * An operation that timed out may still take effect later.  Every round of initializations therefore
- * has a new, committed state epoch, with which the share coordinator rejects those of earlier
- * rounds. */
+ * An operation that timed out may still take effect later.  Every round of initializations
+ * therefore has a new, committed state epoch, with which the share coordinator rejects those of
+ * earlier rounds. */
 #include "broker/coord/group/share_job.h"
 
 #include "broker/coord/share/share_conf.h"

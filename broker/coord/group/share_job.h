@@ -3,8 +3,8 @@
  *   initialize, reset   summarize -> write a new epoch -> initialize -> write "initialized"
  *   delete              write "deleting" -> delete -> write the remaining topics
  *
- * A group runs one job at a time, so a share partition has one operation in flight.  Each step waits
- * for the commit of the one before, and the next coordinator resumes from the records.  A job
+ * A group runs one job at a time, so a share partition has one operation in flight.  Each step
+ * waits for the commit of the one before, and the next coordinator resumes from the records.  A job
  * succeeds or fails for each topic as a whole. */
 #pragma once
 #include "broker/coord/group/share_type.h"

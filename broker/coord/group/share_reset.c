@@ -1,5 +1,5 @@
-/* share_reset.c - AlterShareGroupOffsets and DeleteShareGroupOffsets: validates them, and turns them
- * into a job (share_job.h). */
+/* share_reset.c - AlterShareGroupOffsets and DeleteShareGroupOffsets: validates them, and turns
+ * them into a job (share_job.h). */
 #include "broker/coord/group/share_requests.h"
 
 #include "broker/coord/group/share_job.h"

@@ -29,7 +29,8 @@ struct str coord_share_explain_absence(struct coord_request *, const struct coor
 typedef void coord_share_saved_fn(struct coord_group *, enum kerr);
 /* Writes the group's changes and sets its timer.  Once they are committed, which may be before this
  * returns, it completes the heartbeat and calls the function.  Both may be NULL. */
-void coord_share_save(struct coord_group *, struct coord_request *heartbeat, coord_share_saved_fn *);
+void coord_share_save(struct coord_group *, struct coord_request *heartbeat,
+		      coord_share_saved_fn *);
 /* Writes the tombstones of a group without members and state. */
 void coord_share_save_tombstones(struct coord_group *, coord_share_saved_fn *);
 /* Sets retry_ms: to now after a success, later and later after failures. */

@@ -48,7 +48,8 @@ int32_t share_group_split_set(const struct share_group *, const struct partition
 			      struct arena *, struct share_group_run **runs);
 
 /* ---- share_topics.c */
-struct share_group_entry *share_group_add_topic(struct share_group *, struct uuid id); /* or finds */
+/* Returns the existing entry, if there is one. */
+struct share_group_entry *share_group_add_topic(struct share_group *, struct uuid id);
 void share_group_free_topic(struct share_group *, struct share_group_entry *);
 void share_group_set_stage(struct share_group *, struct share_group_entry *, int32_t partition,
 			   enum share_stage);
