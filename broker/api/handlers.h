@@ -70,6 +70,8 @@ enum api_ret handle_describe_users(struct req *);
 enum api_ret handle_alter_users(struct req *);
 
 /* share/ */
+enum api_ret handle_share_fetch(struct req *);
+enum api_ret handle_share_acknowledge(struct req *);
 enum api_ret handle_share_group_state(struct req *);
 
 /* txn/ */

@@ -67,6 +67,8 @@ static const struct api rows[] = {
 	{ API_DESCRIBE_TOPIC_PARTITIONS, 0, 0, API_PLAIN, handle_describe_topic_partitions },
 	{ API_SHARE_GROUP_HEARTBEAT, 1, 1, API_PLAIN, handle_share_group_heartbeat },
 	{ API_SHARE_GROUP_DESCRIBE, 1, 1, API_PLAIN, handle_share_group_describe },
+	{ API_SHARE_FETCH, 1, 2, API_PLAIN, handle_share_fetch },
+	{ API_SHARE_ACKNOWLEDGE, 1, 2, API_PLAIN, handle_share_acknowledge },
 	{ API_ADD_RAFT_VOTER, 0, 1, API_PLAIN, handle_add_raft_voter },
 	{ API_REMOVE_RAFT_VOTER, 0, 0, API_PLAIN, handle_remove_raft_voter },
 	{ API_INITIALIZE_SHARE_GROUP_STATE, 0, 0, API_OVERLAPS, handle_share_group_state },
