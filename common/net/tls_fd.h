@@ -1,7 +1,8 @@
 /* tls_fd.h - TLS on a socket whose owner waits for it: a client without an event loop.
  *
  * The context is opened with the ops of common/env/tls.h and no env: it reads its files once.  The
- * handshake is part of the first send.  One thread. */
+ * handshake is part of the first send.  A connection belongs to one thread; the process must
+ * make its first one before other threads make theirs. */
 #pragma once
 #include "common/env/tls.h"
 #include <sys/types.h>

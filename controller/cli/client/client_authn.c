@@ -16,7 +16,6 @@ struct cli_authn {
 	enum sasl_mechanism mechanism;
 	struct str user, password;
 	bool is_delegated; /* they are id and HMAC of a delegation token */
-	struct prng prng;
 };
 
 /* ---- the file -------------------------------------------------------------------------------- */
@@ -58,9 +57,6 @@ bool client_authn_load(struct cli *cli)
 	if (!sasl_find(name.n ? name : STR("SCRAM-SHA-256"), &l->mechanism) ||
 	    l->mechanism == SASL_BEARER)
 		return refuse(cli, "sasl.mechanism must be SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN");
-	if (getrandom(&l->prng, sizeof(l->prng), 0) != sizeof(l->prng))
-		return refuse(cli,
-			      "cannot authenticate: the system's random number generator failed");
 	cli->authn = l;
 	return read_user(cli, l);
 }
@@ -140,14 +136,16 @@ struct sasl_client client_authn_begin(const struct cli *cli, struct arena *mem)
 
 enum err client_authn(struct kafka *k, int64_t deadline_ms)
 {
-	struct cli_authn *l = k->cli->authn;
 	struct sasl_client c = client_authn_begin(k->cli, &k->cli->mem);
 	struct str heard = { 0 }, token;
-	enum err e = choose(k, deadline_ms);
+	struct prng prng; /* not in cli->authn, which threads share */
+	enum err e;
 
+	if (getrandom(&prng, sizeof(prng), 0) != sizeof(prng))
+		return deny(k, STR("the system's random number generator failed"));
+	e = choose(k, deadline_ms);
 	while (!e) {
-		const char *wrong =
-			sasl_step(&c, sasl_nonce(&k->cli->mem, &l->prng), heard, &token);
+		const char *wrong = sasl_step(&c, sasl_nonce(&k->cli->mem, &prng), heard, &token);
 
 		if (wrong)
 			return deny(k, str_of(wrong));

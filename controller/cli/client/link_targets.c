@@ -107,3 +107,36 @@ bool link_find_targets(struct cli *cli, struct target *to, int *n)
 		       add_cluster(cli, local.bootstrap, local.controller, to, n);
 	return add_targets(cli, STR("localhost:9092"), false, to, n);
 }
+
+static bool parse_brokers(struct cli *cli, struct str list, struct broker_addresses *out)
+{
+	struct str one;
+
+	while (out->n < TARGETS_MAX && str_cut(&list, ',', &one))
+		if (!addr_parse(cli, one, BROKER_PORT, &out->at[out->n++])) {
+			cli_fail(cli, CLI_USAGE, "%.*s is not an address: write host:port",
+				 (int)one.n, one.at);
+			return false;
+		}
+	return true;
+}
+
+bool link_find_brokers(struct cli *cli, const char *bootstrap, struct broker_addresses *out)
+{
+	struct target targets[TARGETS_MAX];
+	int n;
+
+	out->n = 0;
+	if (bootstrap)
+		return parse_brokers(cli, str_of(bootstrap), out);
+	if (!link_find_targets(cli, targets, &n))
+		return false;
+	for (int i = 0; i < n; i++)
+		if (!targets[i].is_controller)
+			out->at[out->n++] = targets[i].addr;
+	if (out->n == 0)
+		cli_fail(cli, CLI_USAGE,
+			 "this command needs a broker, not a controller: give -b host:port "
+			 "without --controller");
+	return out->n > 0;
+}

@@ -13,3 +13,12 @@ struct target {
 /* Fills `to` with at most TARGETS_MAX, in the order of link.h.  False: an error was printed.
  * Also loads the credentials of a profile: call it before client_conf_get. */
 must_check bool link_find_targets(struct cli *, struct target *to, int *n);
+
+struct broker_addresses {
+	struct addr at[TARGETS_MAX];
+	int n;
+};
+
+/* The addresses in the list `bootstrap`; if that is NULL, the brokers of link_find_targets.  False:
+ * an error was printed. */
+must_check bool link_find_brokers(struct cli *, const char *bootstrap, struct broker_addresses *);

@@ -25,46 +25,7 @@ static struct tls_context *verifying_context;
 
 /* ---- addresses ------------------------------------------------------------------------------- */
 
-struct brokers {
-	struct addr at[TARGETS_MAX];
-	int n;
-};
-
-static bool parse_brokers(struct cli *cli, struct str list, struct brokers *out)
-{
-	struct str one;
-
-	while (out->n < TARGETS_MAX && str_cut(&list, ',', &one))
-		if (!addr_parse(cli, one, 9092, &out->at[out->n++])) {
-			cli_fail(cli, CLI_USAGE, "%.*s is not an address: write host:port",
-				 (int)one.n, one.at);
-			return false;
-		}
-	return true;
-}
-
-/* Also loads the credentials of the local cluster, if that is the default. */
-static bool find_brokers(struct cli *cli, const char *bootstrap, struct brokers *out)
-{
-	struct target targets[TARGETS_MAX];
-	int n;
-
-	out->n = 0;
-	if (bootstrap)
-		return parse_brokers(cli, str_of(bootstrap), out);
-	if (!link_find_targets(cli, targets, &n))
-		return false;
-	for (int i = 0; i < n; i++)
-		if (!targets[i].is_controller)
-			out->at[out->n++] = targets[i].addr;
-	if (out->n == 0)
-		cli_fail(cli, CLI_USAGE,
-			 "this command needs a broker, not a controller: give -b host:port "
-			 "without --controller");
-	return out->n > 0;
-}
-
-static const char *format_brokers(struct cli *cli, const struct brokers *brokers)
+static const char *format_brokers(struct cli *cli, const struct broker_addresses *brokers)
 {
 	const char *list = "";
 
@@ -123,11 +84,11 @@ static const char *describe_failure(struct cli *cli, enum err e)
 int rdkafka_check_cluster(struct cli *cli, const char *bootstrap)
 {
 	const char *refusal = NULL;
-	struct brokers brokers;
+	struct broker_addresses brokers;
 	char tried[1024];
 	struct text t;
 
-	if (!find_brokers(cli, bootstrap, &brokers))
+	if (!link_find_brokers(cli, bootstrap, &brokers))
 		return CLI_USAGE;
 	text_init(&t, tried, sizeof(tried));
 	for (int i = 0; i < brokers.n; i++) {
@@ -233,10 +194,10 @@ rd_kafka_conf_t *rdkafka_new_conf(struct cli *cli, const char *bootstrap)
 {
 	static const char *const protocols[2][2] = { { "PLAINTEXT", "SSL" },
 						     { "SASL_PLAINTEXT", "SASL_SSL" } };
-	struct brokers brokers;
+	struct broker_addresses brokers;
 	rd_kafka_conf_t *conf;
 
-	if (!find_brokers(cli, bootstrap, &brokers))
+	if (!link_find_brokers(cli, bootstrap, &brokers))
 		return NULL;
 	conf = rd_kafka_conf_new();
 	if (!cli_switch(cli, "explain"))

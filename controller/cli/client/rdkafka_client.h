@@ -1,7 +1,8 @@
 /* rdkafka_client.h - librdkafka clients with the address and credentials of this run.
  *
  * The commands that produce and consume records use librdkafka, and so does the workload of
- * `weir chaos`, whose verdict must not depend on Weir's own protocol code. */
+ * `weir chaos`, whose verdict must not depend on Weir's own protocol code.  Share consumers are
+ * the exception: share_consumer.h. */
 #pragma once
 #include "controller/cli/base/cli.h"
 

@@ -451,10 +451,14 @@ const struct cmd topics_commands[] = {
 	  "age such as 2h, or @ and milliseconds since 1970. A group continues at its committed\n"
 	  "offsets, and commits what was printed. A format has %t topic, %p partition, %o offset,\n"
 	  "%T timestamp, %d date, %k key, %s value, %K and %S their sizes, %h headers, and\n"
-	  "backslash escapes; {hex} or {base64} may follow %k, %s and %h.",
+	  "backslash escapes; {hex} or {base64} may follow %k, %s and %h.\n"
+	  "With --share it prints the records that the share group delivers, until none is left,\n"
+	  "and acknowledges each after it was written out. A new share group starts at the latest\n"
+	  "offset, unless its config share.auto.offset.reset says otherwise.",
 	  "weir topics consume orders --from -10 --follow\n"
 	  "weir topics consume orders --from 2h --until 1h -o jsonl\n"
-	  "weir topics consume orders -g billing -n 100",
+	  "weir topics consume orders -g billing -n 100\n"
+	  "weir topics consume orders --share -g workers --follow",
 	  .json = "RecordList[topic:str partition:int offset:int timestamp:int? key:any value:any "
 		  "headers:[{key:any value:any}]]",
 	  .complete = COMPLETE_TOPICS, .run = cmd_topics_consume,
@@ -465,6 +469,9 @@ const struct cmd topics_commands[] = {
 		     { "follow", 'f', NULL, "keep waiting for new records" },
 		     { "partition", 'p', "ID,ID,...", "read only these partitions" },
 		     { "group", 'g', "NAME", "read as a member of this consumer group" },
+		     { "share", 0, NULL, "--group is a share group: read the topics as a queue" },
+		     { "acknowledge", 0, "accept|release|reject",
+		       "with --share: what to do with a printed record (default: accept)" },
 		     { "isolation-level", 0, "read_committed|read_uncommitted",
 		       "read_uncommitted includes aborted and open transactions" },
 		     { "format", 'F', "PATTERN", "a format string for each record" },

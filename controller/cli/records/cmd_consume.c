@@ -10,15 +10,12 @@
 #include "controller/cli/client/permission_note.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/records/consume.h"
-#include "controller/cli/records/record_format.h"
-#include "controller/cli/records/record_json.h"
+#include "controller/cli/records/consume_share.h"
 #include "controller/cli/records/stop_signal.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #define POLL_MS 100
 #define COMMIT_EVERY_MS 1000
@@ -26,8 +23,6 @@
 #define CHECK_TIMEOUT_MS 500
 #define FLUSH_EVERY_MESSAGES 16384 /* for records that print few bytes or none */
 #define PARTITION_FLAG_MAX 1024
-#define FORMAT_DEFAULT "%s\\n"
-#define FORMAT_FOR_WIDE "%t-%p\\t%o\\t%d\\t%k\\t%s\\t%h\\n"
 
 struct consume_printer {
 	struct consume state;
@@ -35,40 +30,11 @@ struct consume_printer {
 	int32_t chosen[PARTITION_FLAG_MAX];
 	int n_chosen; /* 0: all partitions */
 	const char *isolation;
-	struct record_format format;
-	int64_t count_max, count;
-	struct topic_record_header *headers; /* of the current record */
-	size_t headers_cap;
 	int64_t commit_at_ms, check_at_ms;
 	bool has_warned; /* of the current outage */
 };
 
 /* ---- flags ----------------------------------------------------------------------------------- */
-
-static bool is_json(const struct cli *cli)
-{
-	return cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL;
-}
-
-static int read_format_flags(struct cli *cli, struct record_format *format)
-{
-	const char *text = cli_flag(cli, "format"), *problem;
-
-	if (cli->columns || cli->sort_by || (!is_json(cli) && !out_is_for_people(cli)))
-		return cli_fail(
-			cli, CLI_USAGE,
-			"records are not a table: use --format, -o wide, -o json or -o jsonl");
-	if (text && cli->format != FORMAT_TABLE)
-		return cli_fail(cli, CLI_USAGE, "give either --format or --output");
-	if (is_json(cli) && cli_switch(cli, "null"))
-		return cli_fail(cli, CLI_USAGE, "--null does not apply to JSON, which has null");
-	if (!text)
-		text = cli->format == FORMAT_WIDE ? FORMAT_FOR_WIDE : FORMAT_DEFAULT;
-	if ((problem = record_format_parse(&cli->mem, str_of(text), format)))
-		return cli_fail(cli, CLI_USAGE, "--format %s: %s", text, problem);
-	format->escapes_controls = cli->format == FORMAT_WIDE || isatty(STDOUT_FILENO);
-	return record_client_read_escaped(cli, "null", &format->null_text) ? CLI_OK : CLI_USAGE;
-}
 
 static int read_flags(struct consume_printer *r)
 {
@@ -87,6 +53,10 @@ static int read_flags(struct consume_printer *r)
 		return cli_fail(cli, CLI_USAGE,
 				"--isolation-level %s: use read_committed or read_uncommitted",
 				r->isolation);
+	if (cli_switch(cli, "acknowledge"))
+		return cli_fail(
+			cli, CLI_USAGE,
+			"--acknowledge needs --share: only share groups acknowledge records");
 	if (c->group && !*c->group)
 		return cli_fail(cli, CLI_USAGE, "--group must not be empty");
 	if (c->group && cli_switch(cli, "partition"))
@@ -99,10 +69,8 @@ static int read_flags(struct consume_printer *r)
 			return CLI_USAGE;
 		r->n_chosen += n;
 	}
-	if (!cli_number(cli, "count", INT64_MAX, &r->count_max))
-		return CLI_USAGE;
 	code = consume_range_read_flags(c);
-	return code ? code : read_format_flags(cli, &r->format);
+	return code ? code : record_printer_read_flags(&c->printer);
 }
 
 /* ---- the client ------------------------------------------------------------------------------ */
@@ -288,24 +256,22 @@ static void close_client(struct consume_printer *r)
 static rd_kafka_resp_err_t read_headers(struct consume_printer *r, const rd_kafka_message_t *m,
 					struct topic_record *record)
 {
+	struct topic_record_header *copies;
 	rd_kafka_headers_t *headers;
 	rd_kafka_resp_err_t e = rd_kafka_message_headers(m, &headers);
 
 	if (e)
 		return e == RD_KAFKA_RESP_ERR__NOENT ? RD_KAFKA_RESP_ERR_NO_ERROR : e;
 	record->n_headers = rd_kafka_header_cnt(headers);
-	if (record->n_headers > r->headers_cap) {
-		r->headers_cap = record->n_headers;
-		r->headers = mem_grow(r->headers, r->headers_cap * sizeof(*r->headers));
-	}
-	record->headers = r->headers;
+	record->headers = copies =
+		record_printer_reserve_headers(&r->state.printer, record->n_headers);
 	for (size_t i = 0; i < record->n_headers && !e; i++) {
 		const void *value = NULL;
 		const char *name = NULL;
 		size_t n = 0;
 
 		e = rd_kafka_header_get_all(headers, i, &name, &value, &n);
-		r->headers[i] = (struct topic_record_header){ str_of(name), { value, n } };
+		copies[i] = (struct topic_record_header){ str_of(name), { value, n } };
 	}
 	return e;
 }
@@ -321,22 +287,12 @@ static void print_record(struct consume_printer *r, struct consume_partition *p,
 				       .value = { m->payload, m->len } };
 	rd_kafka_resp_err_t e = read_headers(r, m, &record);
 	struct consume *c = &r->state;
-	struct byte_buffer *out = &c->output.buffer;
 
-	if (e) {
+	if (e)
 		c->code = rdkafka_fail(c->cli, e, "read the headers of %s-%d offset %" PRId64,
 				       p->topic->name, p->id, m->offset);
-		return;
-	}
-	if (c->cli->format == FORMAT_JSON)
-		byte_buffer_add(out, r->count ? STR(",\n") : STR("\n"));
-	if (is_json(c->cli))
-		record_json_write(&record, out);
 	else
-		record_format_write(&r->format, &record, out);
-	if (c->cli->format == FORMAT_JSONL)
-		byte_buffer_add(out, STR("\n"));
-	r->count++;
+		record_printer_add(&c->printer, &record);
 }
 
 /* Everything before `offset` has been printed, or does not exist. */
@@ -346,7 +302,7 @@ static void advance_partition(struct consume *c, struct consume_partition *p, in
 		return;
 	p->from = i64_min(offset, p->until);
 	if (c->group)
-		record_output_mark(&c->output, &p->position, p->from);
+		record_output_mark(&c->printer.output, &p->position, p->from);
 	if (p->from < p->until)
 		return;
 	consume_range_stop(c, p);
@@ -437,8 +393,8 @@ static rd_kafka_message_t *wait_for_message(struct consume_printer *r)
 	rd_kafka_message_t *m = poll_message(r, POLL_MS);
 
 	c->idle_ms += i64_min(cli_now_ms() - began_ms, POLL_MS);
-	if (!m && record_output_is_closed(&c->output))
-		c->output.error = EPIPE;
+	if (!m && record_output_is_closed(&c->printer.output))
+		c->printer.output.error = EPIPE;
 	else if (!m && !c->follows && !c->code && c->idle_ms > i64_max(c->cli->timeout_ms, POLL_MS))
 		c->code = fail_stalled(c);
 	return m;
@@ -448,7 +404,7 @@ static void do_periodic_work(struct consume_printer *r)
 {
 	struct consume *c = &r->state;
 
-	record_output_flush(&c->output);
+	record_output_flush(&c->printer.output);
 	rd_kafka_poll(c->client, 0); /* for on_client_error */
 	if (c->group && cli_now_ms() >= r->commit_at_ms) {
 		consume_group_commit(c);
@@ -464,12 +420,14 @@ static bool is_complete(const struct consume_printer *r)
 {
 	const struct consume *c = &r->state;
 
-	return r->count == r->count_max || (!c->follows && c->has_assignment && !c->n_reading);
+	return c->printer.count == c->printer.count_max ||
+	       (!c->follows && c->has_assignment && !c->n_reading);
 }
 
 static bool is_finished(const struct consume_printer *r)
 {
-	return is_complete(r) || r->state.code || r->state.output.error || stop_signal_get();
+	return is_complete(r) || r->state.code || r->state.printer.output.error ||
+	       stop_signal_get();
 }
 
 static void print_records(struct consume_printer *r)
@@ -477,13 +435,12 @@ static void print_records(struct consume_printer *r)
 	struct consume *c = &r->state;
 
 	r->check_at_ms = cli_now_ms() + CHECK_EVERY_MS;
-	if (c->cli->format == FORMAT_JSON)
-		byte_buffer_add(&c->output.buffer,
-				STR("{\"kind\":\"RecordList\",\"version\":1,\"items\":["));
+	record_printer_begin(&c->printer);
 	for (uint64_t n = 1; !is_finished(r); n++) {
 		rd_kafka_message_t *m = poll_message(r, 0);
 
-		if (!m || record_output_is_full(&c->output) || n % FLUSH_EVERY_MESSAGES == 0)
+		if (!m || record_output_is_full(&c->printer.output) ||
+		    n % FLUSH_EVERY_MESSAGES == 0)
 			do_periodic_work(r);
 		if (!m && !is_finished(r))
 			m = wait_for_message(r);
@@ -492,37 +449,22 @@ static void print_records(struct consume_printer *r)
 			rd_kafka_message_destroy(m);
 		}
 	}
-	if (c->cli->format == FORMAT_JSON)
-		byte_buffer_add(&c->output.buffer, STR("]}\n"));
-	record_output_flush(&c->output);
+	record_printer_end(&c->printer);
 }
 
 static void explain_missing_records(struct consume_printer *r)
 {
 	struct consume *c = &r->state;
 
-	if (c->code || c->output.error || c->follows || !is_complete(r) || r->count == r->count_max)
+	if (c->code || c->printer.output.error || c->follows || !is_complete(r) ||
+	    c->printer.count == c->printer.count_max)
 		return;
-	if (r->count == 0 && c->has_nonempty_range && !c->group)
+	if (c->printer.count == 0 && c->has_nonempty_range && !c->group)
 		fputs("note: no record has these offsets: transaction markers, aborted records and "
 		      "compacted ones use offsets too\n",
 		      stderr);
 	if (strcmp(r->isolation, "read_committed") == 0)
 		consume_range_note_transactions(c);
-}
-
-/* Returns the signal to end with, so that a shell sees that the output is incomplete; or 0. */
-static int choose_ending(struct consume_printer *r)
-{
-	struct consume *c = &r->state;
-	int error = c->output.error;
-
-	if (error && !c->code && error != EPIPE && error != EINTR)
-		c->code = cli_fail(c->cli, CLI_FAILED, "cannot write the output: %s",
-				   strerror(error));
-	if (c->code || (!error && (c->follows || is_complete(r))))
-		return 0;
-	return stop_signal_get() ? stop_signal_get() : SIGPIPE;
 }
 
 int cmd_topics_consume(struct cli *cli)
@@ -531,21 +473,23 @@ int cmd_topics_consume(struct cli *cli)
 	struct consume *c = &r.state;
 	int code, ending_signal = 0;
 
-	record_output_init(&c->output, STDOUT_FILENO);
+	if (cli_switch(cli, "share"))
+		return consume_share_run(cli);
+	record_printer_init(&c->printer, cli);
 	if (!(code = read_flags(&r)) && !(code = rdkafka_check_cluster(cli, NULL)) &&
 	    !(code = open_client(&r)) && !(code = open_topics(c)) &&
 	    !(code = c->group ? consume_group_join(c) : start_simple_consumer(&r))) {
 		stop_signal_catch();
 		print_records(&r);
-		ending_signal = choose_ending(&r);
+		ending_signal = record_printer_choose_ending(
+			&c->printer, c->follows || is_complete(&r), &c->code);
 		if (c->group)
 			consume_group_leave(c);
 		explain_missing_records(&r);
 		code = c->code;
 	}
 	close_client(&r);
-	record_output_fini(&c->output);
-	mem_free(r.headers);
+	record_printer_fini(&c->printer);
 	stop_signal_finish(code ? 0 : ending_signal);
 	return code;
 }

@@ -1,10 +1,10 @@
-/* consume.h - the state of `weir topics consume`, shared by its three files.
+/* consume.h - the state of `weir topics consume` without --share, for its three files.
  *
  * cmd_consume.c reads and prints, consume_range.c chooses the offsets of each partition, and
  * consume_group.c follows a group's assignments and commits.  All of it runs on one thread. */
 #pragma once
 #include "controller/cli/records/record_client.h"
-#include "controller/cli/records/record_output.h"
+#include "controller/cli/records/record_printer.h"
 
 /* A value of --from or --until. */
 struct consume_bound {
@@ -38,7 +38,7 @@ struct consume {
 	rd_kafka_t *client;
 	struct consume_topic *topics;
 	int n_topics;
-	struct record_output output;
+	struct record_printer printer;
 	int64_t n_reading;
 	bool has_assignment; /* false while the group rebalances */
 	bool is_closing;

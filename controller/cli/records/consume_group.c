@@ -166,7 +166,7 @@ static void give_up_partitions(struct consume *c, const rd_kafka_topic_partition
 	rd_kafka_resp_err_t e;
 
 	if (!c->is_closing) {
-		record_output_settle(&c->output);
+		record_output_settle(&c->printer.output);
 		if ((e = commit_positions(c)))
 			warn_of_commit(c, e);
 	}
@@ -213,7 +213,7 @@ void consume_group_leave(struct consume *c)
 {
 	rd_kafka_resp_err_t e;
 
-	record_output_settle(&c->output);
+	record_output_settle(&c->printer.output);
 	e = commit_positions(c);
 	c->is_closing = true;
 	if (e && !c->code)

@@ -4,6 +4,7 @@
 #include "controller/cli/records/stop_signal.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
@@ -63,12 +64,18 @@ bool record_output_is_full(const struct record_output *o)
 	return o->buffer.n >= FLUSH_BYTES;
 }
 
-void record_output_flush(struct record_output *o)
+static int count_unread_bytes(const struct record_output *o)
 {
-	int unread = 0;
+	int n = 0;
 
-	for (size_t at = 0; at < o->buffer.n && !o->error;) {
-		ssize_t n = write(o->fd, o->buffer.at + at, o->buffer.n - at);
+	return o->is_pipe && ioctl(o->fd, FIONREAD, &n) == 0 ? n : 0;
+}
+
+/* Writes the first `end` bytes of the buffer, and removes them. */
+static void write_buffer(struct record_output *o, size_t end)
+{
+	for (size_t at = 0; at < end && !o->error;) {
+		ssize_t n = write(o->fd, o->buffer.at + at, end - at);
 
 		if (n >= 0) {
 			at += (size_t)n;
@@ -78,13 +85,30 @@ void record_output_flush(struct record_output *o)
 		} else if (errno != EINTR) {
 			o->error = errno;
 		}
-		if (at < o->buffer.n && !o->error && stop_signal_is_overdue())
+		if (at < end && !o->error && stop_signal_is_overdue())
 			o->error = EINTR;
 	}
-	o->buffer.n = 0;
-	if (o->n_marks && o->is_pipe && ioctl(o->fd, FIONREAD, &unread) != 0)
-		unread = 0;
-	apply_marks(o, o->written_bytes - unread);
+	o->buffer.n = o->error ? 0 : o->buffer.n - end;
+	if (o->buffer.n && end)
+		memmove(o->buffer.at, o->buffer.at + end, o->buffer.n);
+	if (o->n_marks)
+		apply_marks(o, o->written_bytes - count_unread_bytes(o));
+}
+
+void record_output_flush(struct record_output *o)
+{
+	write_buffer(o, o->buffer.n);
+}
+
+void record_output_offer(struct record_output *o)
+{
+	int capacity = o->is_pipe && o->buffer.n ? fcntl(o->fd, F_GETPIPE_SZ) : -1;
+
+	if (capacity < 0)
+		record_output_flush(o);
+	else /* only an empty pipe is sure to have that much space */
+		write_buffer(o,
+			     count_unread_bytes(o) ? 0 : size_min(o->buffer.n, (size_t)capacity));
 }
 
 bool record_output_is_closed(const struct record_output *o)

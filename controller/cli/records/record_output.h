@@ -23,6 +23,8 @@ void record_output_mark(struct record_output *, int64_t *position, int64_t offse
 bool record_output_is_full(const struct record_output *);
 /* Blocks until the buffer is written, the write fails, or a stop signal is overdue. */
 void record_output_flush(struct record_output *);
+/* As record_output_flush, but does not wait for the reader of a pipe: the rest stays buffered. */
+void record_output_offer(struct record_output *);
 /* Whether the reader has closed the pipe. */
 bool record_output_is_closed(const struct record_output *);
 /* Flushes before a last commit.  Bytes in a pipe that is still open now count as read. */
