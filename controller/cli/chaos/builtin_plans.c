@@ -56,6 +56,13 @@ const struct builtin_plan builtin_plans[] = {
 	  "faults=kill@broker, kill@leader, kill@controller, stop, pause\n"
 	  "fault.duration=100ms..2s\n"
 	  "quiet.duration=500ms..1500ms\n" },
+	{ "queue",
+	  "description=a share group with dead letters under kills, pauses and partitions\n"
+	  "workloads=queue\n"
+	  "faults=kill@leader, kill@broker, kill@controller, stop@leader, pause@leader, \\\n"
+	  "  partition@leader, isolate@leader, reset@leader\n"
+	  "fault.duration=500ms..3s\n"
+	  "quiet.duration=500ms..1500ms\n" },
 	{ "none", "description=no faults: watches while you cause your own\n"
 		  "duration=10m\n" },
 	{ "acks-1", "description=shows the loss that acks=1 allows\n"

@@ -145,7 +145,8 @@ static bool parse_workloads(struct parser *p, void *field)
 	} kinds[] = {
 		{ "idempotent", WORKLOAD_IDEMPOTENT }, { "transactions", WORKLOAD_TRANSACTIONS },
 		{ "groups", WORKLOAD_GROUPS },         { "compaction", WORKLOAD_COMPACTION },
-		{ "deletion", WORKLOAD_DELETION },     { "reassignment", REASSIGNMENT }
+		{ "deletion", WORKLOAD_DELETION },     { "reassignment", REASSIGNMENT },
+		{ "queue", WORKLOAD_QUEUE },
 	};
 	struct str rest = p->at.value, word;
 	uint32_t bits = 0;
@@ -158,14 +159,15 @@ static bool parse_workloads(struct parser *p, void *field)
 		if (i == ARRAY_LEN(kinds))
 			return reject(p,
 				      "there is no workload %.*s; use idempotent, transactions, "
-				      "groups, compaction, deletion or reassignment",
+				      "groups, compaction, queue, deletion or reassignment",
 				      clip_length(word), word.at);
 		bits |= kinds[i].bit;
 	}
 	p->plan->reassigns = bits & REASSIGNMENT;
 	*(uint32_t *)field = bits & ~REASSIGNMENT;
 	return (bits & ~(REASSIGNMENT | WORKLOAD_DELETION)) ||
-	       reject(p, "name at least one of idempotent, transactions, groups and compaction");
+	       reject(p, "name at least one of idempotent, transactions, groups, compaction and "
+			 "queue");
 }
 
 static bool parse_target(struct parser *p, struct str word, enum target_kind *out)

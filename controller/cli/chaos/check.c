@@ -31,6 +31,16 @@ static const struct {
 	[ANOMALY_WRONG_OFFSET] = { "wrong-offset", "a group has an offset that it did not commit",
 				   false },
 	[ANOMALY_RESURRECTED] = { "resurrected", "a deleted key has an old value again", true },
+	[ANOMALY_UNFINISHED] = { "unfinished",
+				 "a queue's record was neither accepted nor dead-lettered", true },
+	[ANOMALY_HELD_TWICE] = { "held-twice", "two live consumers held a record at once", false },
+	[ANOMALY_DELIVERED_AFTER_ACCEPT] = { "delivered-after-accept",
+					     "a record was delivered after a confirmed accept",
+					     true },
+	[ANOMALY_OVER_DELIVERED] = { "over-delivered",
+				     "a record's delivery count is above the limit", false },
+	[ANOMALY_MISSING_DEAD_LETTER] = { "missing-dead-letter",
+					  "a record that was given up has no dead letter", true },
 	[ANOMALY_REPLICAS_DIFFER] = { "replicas-differ", "the logs of a partition are not equal",
 				      false },
 	[ANOMALY_PROBLEM] = { "problem", "the run noticed a failure", false },
@@ -53,6 +63,7 @@ struct checker *checker_new(void)
 		map_init(maps[i], MAP_SEED);
 	strmap_init(&c->groups, MAP_SEED);
 	strmap_init(&c->infos, MAP_SEED);
+	strmap_init(&c->leaderships, MAP_SEED);
 	return c;
 }
 
@@ -70,6 +81,7 @@ static void free_partition(struct check_partition *p)
 	mem_free(p->records.v);
 	mem_free(p->places.v);
 	mem_free(p->jumps.v);
+	mem_free(p->steps.v);
 }
 
 void checker_free(struct checker *c)
@@ -87,6 +99,7 @@ void checker_free(struct checker *c)
 		mem_free(lists[i]->v);
 	strmap_fini(&c->groups);
 	strmap_fini(&c->infos);
+	strmap_fini(&c->leaderships);
 	arena_fini(&c->mem);
 	mem_free(c);
 }
@@ -331,17 +344,11 @@ static void mark_read(struct check_record *r, const struct history_event *e, uin
 		    (client_flags & HISTORY_FINAL ? RECORD_READ_FINAL : 0);
 }
 
-static const char *add_read(struct checker *c, const struct history_event *e, int32_t line)
+/* Returns NULL if the content is not that of a record of the partition. */
+static struct check_record *add_content(struct checker *c, struct check_partition *p,
+					const struct history_event *e, uint32_t client_flags,
+					int32_t line)
 {
-	const struct check_client *client = get_client(c, e->client);
-	struct check_partition *p = get_partition(c, e);
-
-	if (!client->is_declared)
-		return "the consumer has no client event before this line";
-	c->result.n_read++;
-	move_cursor(c, p, client, e->offset, line);
-	if (client->flags & HISTORY_FINAL)
-		p->final_offset = i64_max(p->final_offset, e->offset);
 	if (e->flags & HISTORY_CORRUPT) {
 		check_report(c, ANOMALY_CORRUPT, false, p,
 			     "client %d read damaged content at offset %" PRId64 " (line %d)",
@@ -357,8 +364,24 @@ static const char *add_read(struct checker *c, const struct history_event *e, in
 		r->read_line = line;
 		return NULL;
 	}
-	mark_read(r, e, client->flags, line);
-	if (e->txn && client->flags & HISTORY_READ_COMMITTED) {
+	mark_read(r, e, client_flags, line);
+	return r;
+}
+
+static const char *add_read(struct checker *c, const struct history_event *e, int32_t line)
+{
+	const struct check_client *client = get_client(c, e->client);
+	struct check_partition *p = get_partition(c, e);
+
+	if (!client->is_declared)
+		return "the consumer has no client event before this line";
+	c->result.n_read++;
+	move_cursor(c, p, client, e->offset, line);
+	if (client->flags & HISTORY_FINAL)
+		p->final_offset = i64_max(p->final_offset, e->offset);
+	struct check_record *r = add_content(c, p, e, client->flags, line);
+
+	if (r && e->txn && client->flags & HISTORY_READ_COMMITTED) {
 		struct check_txn *t = get_txn(c, e->txn);
 		struct check_input *input = arena_must(&c->mem, sizeof *input);
 
@@ -388,6 +411,37 @@ static void add_read_end(struct checker *c, const struct history_event *e)
 
 	p->has_read_end = true;
 	p->is_read_to_end |= e->outcome == HISTORY_OK;
+}
+
+static const char *add_queue(struct checker *c, const struct history_event *e)
+{
+	struct check_topic *t = get_topic(c, e->topic);
+
+	if (t->delivery_limit || !e->count)
+		return "a topic has one queue event, with a count above 0";
+	t->delivery_limit = e->count;
+	c->result.has_queue = true;
+	return NULL;
+}
+
+/* The content of deliveries and dead letters is checked as that of any read. */
+static void add_queue_step(struct checker *c, const struct history_event *e, int32_t line)
+{
+	struct check_partition *p = get_partition(c, e);
+
+	if (e->kind == HISTORY_DELIVER ||
+	    (e->kind == HISTORY_DEAD_LETTER && (e->value >= 0 || e->flags & HISTORY_CORRUPT)))
+		add_content(c, p, e, 0, line);
+	check_queue_add_step(c, p, get_client(c, e->client), e, line);
+}
+
+static void add_queue_end(struct checker *c, const struct history_event *e, int32_t line)
+{
+	struct check_partition *p = get_partition(c, e);
+
+	p->final_start = e->offset;
+	p->final_lag = e->count;
+	p->queue_end_line = line;
 }
 
 static const char *add_fault(struct checker *c, const struct history_event *e)
@@ -446,6 +500,14 @@ bool checker_add_event(struct history_reader *reader, const struct history_event
 	case HISTORY_COMMIT:
 	case HISTORY_OFFSET_FETCH: add_group_offset(c, e, line); break;
 	case HISTORY_READ_END: add_read_end(c, e); break;
+	case HISTORY_QUEUE: refusal = add_queue(c, e); break;
+	case HISTORY_LEADER: check_queue_add_leader(c, e); break;
+	case HISTORY_DELIVER:
+	case HISTORY_ACCEPT:
+	case HISTORY_RELEASE:
+	case HISTORY_REJECT:
+	case HISTORY_DEAD_LETTER: add_queue_step(c, e, line); break;
+	case HISTORY_QUEUE_END: add_queue_end(c, e, line); break;
 	case HISTORY_FAULT:
 	case HISTORY_FAULT_END: refusal = add_fault(c, e); break;
 	case HISTORY_REPLICAS: add_comparison(c, e, line); break;
@@ -483,6 +545,11 @@ static const char *find_unread_partition(struct checker *c)
 
 		if (!p->topic->is_deleted && !p->is_read_to_end)
 			return describe_unread(c, p->topic, p->number);
+		if (!p->topic->is_deleted && p->topic->delivery_limit && !p->queue_end_line)
+			return arena_printf(&c->mem,
+					    "the share group did not report its end in %s-%d",
+					    p->topic->name.at, p->number)
+				.at;
 	}
 	return NULL;
 }
@@ -541,6 +608,7 @@ const struct check_result *checker_finish(struct checker *c, bool is_cut)
 	check_logs(c);
 	check_transactions(c);
 	check_group_offsets(c);
+	check_queues(c, !find_unread_partition(c));
 	check_measure_times(c);
 	r->infos = arena_must(&c->mem, c->info_list.n * sizeof *r->infos);
 	CHECK_LIST_FOR (e, &c->info_list)

@@ -24,6 +24,12 @@ enum anomaly_type {
 	ANOMALY_RESURRECTED,
 	ANOMALY_REPLICAS_DIFFER,
 	ANOMALY_PROBLEM,
+	N_LOG_ANOMALY_TYPES, /* the rest are those of queues */
+	ANOMALY_UNFINISHED = N_LOG_ANOMALY_TYPES,
+	ANOMALY_HELD_TWICE,
+	ANOMALY_DELIVERED_AFTER_ACCEPT,
+	ANOMALY_OVER_DELIVERED,
+	ANOMALY_MISSING_DEAD_LETTER,
 	N_ANOMALY_TYPES
 };
 
@@ -66,6 +72,12 @@ struct run_info {
 	struct str name, text;
 };
 
+struct queue_counts {
+	int64_t n_delivered, n_redelivered;
+	int64_t n_accepted, n_released, n_rejected; /* those that were confirmed */
+	int64_t n_dead_letters;
+};
+
 enum check_status { CHECK_PASSED, CHECK_ALLOWED, CHECK_FAILED, CHECK_INCONCLUSIVE };
 
 struct check_result {
@@ -76,6 +88,8 @@ struct check_result {
 	int64_t n_committed, n_aborted; /* transactions */
 	int64_t n_compared, n_not_compared; /* partitions, for their replicas */
 	struct str why_not_compared;        /* the first reason */
+	bool has_queue;
+	struct queue_counts queue;
 	int64_t counts[N_ANOMALY_TYPES];
 	struct anomaly anomalies[2 * N_ANOMALY_TYPES]; /* a type may be there as allowed and not */
 	int64_t start_us, end_us;                      /* of the sends and the faults */

@@ -1,7 +1,7 @@
 /* check_priv.h - the checker's model of a history.
  *
  * check.c builds it from the events.  Lines of different clients come in any order, so nearly all
- * rules are applied at the end: by check_logs.c, check_txns.c and check_times.c. */
+ * rules are applied at the end: by check_logs.c, check_txns.c, check_queue.c and check_times.c. */
 #pragma once
 #include <inttypes.h>
 
@@ -26,6 +26,7 @@ struct check_topic {
 	int32_t id, n_partitions;
 	bool is_compacted, is_deleted;
 	int64_t deleted_us;
+	int64_t delivery_limit; /* of its share group; 0: it is not a queue */
 };
 
 struct check_partition {
@@ -38,6 +39,9 @@ struct check_partition {
 	struct check_list jumps;   /* struct check_jump, by the first offset that was passed over */
 	struct map cursors;        /* by client */
 	struct map ledgers;        /* by group */
+	struct check_list steps;   /* struct check_step: what its share group did */
+	int64_t final_start, final_lag;
+	int32_t queue_end_line; /* 0: it has no such event */
 };
 
 struct check_client {
@@ -45,6 +49,9 @@ struct check_client {
 	uint32_t flags;
 	bool is_declared;
 	const struct check_record *previous; /* its last record in the log that is being checked */
+	/* Its acknowledgements of the offset that is being checked, after the current step. */
+	const struct check_step *next_ack;
+	int64_t next_ack_us; /* the earliest time at which one was sent */
 };
 
 enum check_record_flag {
@@ -131,7 +138,7 @@ struct check_fault {
 struct checker {
 	struct arena mem;
 	struct map topics, partitions, clients, records, txns, faults;
-	struct strmap groups, infos;
+	struct strmap groups, infos, leaderships;
 	struct check_list topic_list, partition_list, txn_list, fault_list, info_list;
 	bool has_end, allows_loss;
 	int64_t n_lasting; /* acknowledged records in topics that were not deleted */
@@ -157,4 +164,9 @@ static inline bool check_is_committed(const struct check_txn *t)
 void check_logs(struct checker *);
 void check_transactions(struct checker *); /* after check_logs */
 void check_group_offsets(struct checker *);
+void check_queue_add_leader(struct checker *, const struct history_event *);
+void check_queue_add_step(struct checker *, struct check_partition *, struct check_client *,
+			  const struct history_event *, int32_t line);
+/* After check_logs.  Without `is_all_read`, a record's end may just be missing from the history. */
+void check_queues(struct checker *, bool is_all_read);
 void check_measure_times(struct checker *);

@@ -25,6 +25,10 @@ enum field {
 	F_VALUE,
 	F_KEY,
 	F_TXN,
+	F_SESSION,
+	F_EPOCH,
+	F_COUNT,
+	F_LOCK_TIME,
 	F_BEGAN,
 	F_OUTCOME,
 	F_FLAGS,
@@ -35,6 +39,7 @@ enum field {
 #define N_NUMBERS F_OUTCOME
 #define HAS(name) (1u << F_##name)
 #define PLACE (HAS(CLIENT) | HAS(TOPIC) | HAS(PARTITION) | HAS(OFFSET))
+#define SESSION (HAS(SESSION) | HAS(EPOCH) | HAS(BEGAN))
 
 static const struct {
 	const char *name;
@@ -49,6 +54,10 @@ static const struct {
 	{ "value", INT64_MIN, INT64_MAX },
 	{ "key", INT64_MIN, INT64_MAX },
 	{ "txn", 0, INT64_MAX },
+	{ "session", 0, HISTORY_ID_MAX },
+	{ "epoch", -1, INT32_MAX },
+	{ "count", 0, INT64_MAX },
+	{ "lock", 0, TIME_MAX },
 	{ "began", 0, TIME_MAX },
 	{ .name = "outcome" },
 	{ .name = "flags" },
@@ -78,6 +87,16 @@ static const struct {
 	[HISTORY_PROBLEM] = { "problem", HAS(TEXT), 0 },
 	[HISTORY_END] = { "end", 0, 0 },
 	[HISTORY_OFFSET_FETCH] = { "offset-fetch", PLACE | HAS(BEGAN) | HAS(NAME), 0 },
+	[HISTORY_QUEUE] = { "queue", HAS(TOPIC) | HAS(COUNT) | HAS(NAME), 0 },
+	[HISTORY_LEADER] = { "leader", HAS(CLIENT) | HAS(TOPIC) | HAS(PARTITION) | SESSION, 0 },
+	[HISTORY_DELIVER] = { "deliver", PLACE | SESSION | HAS(VALUE) | HAS(COUNT) | HAS(LOCK_TIME),
+			      HAS(FLAGS) },
+	[HISTORY_ACCEPT] = { "accept", PLACE | SESSION | HAS(OUTCOME), HAS(TEXT) },
+	[HISTORY_RELEASE] = { "release", PLACE | SESSION | HAS(OUTCOME), HAS(TEXT) },
+	[HISTORY_REJECT] = { "reject", PLACE | SESSION | HAS(OUTCOME), HAS(TEXT) },
+	[HISTORY_DEAD_LETTER] = { "dead-letter", PLACE | HAS(VALUE), HAS(FLAGS) },
+	[HISTORY_QUEUE_END] = { "queue-end", HAS(TOPIC) | HAS(PARTITION) | HAS(OFFSET) | HAS(COUNT),
+				0 },
 };
 static const char *const outcomes[] = { "ok", "failed", "unknown" };
 static const char *const flag_names[] = { "compacted", "idempotent", "read-committed", "final",
@@ -179,6 +198,10 @@ void history_append(struct history_writer *w, const struct history_event *e)
 					   e->value,
 					   e->key,
 					   e->txn,
+					   e->session,
+					   e->epoch,
+					   e->count,
+					   e->lock_us,
 					   e->began_us,
 					   e->outcome,
 					   e->flags,
@@ -322,6 +345,10 @@ static bool parse_fields(char *line, struct str rest, struct history_event *e, s
 	e->value = v[F_VALUE];
 	e->key = v[F_KEY];
 	e->txn = v[F_TXN];
+	e->session = v[F_SESSION];
+	e->epoch = v[F_EPOCH];
+	e->count = v[F_COUNT];
+	e->lock_us = v[F_LOCK_TIME];
 	e->outcome = (enum history_outcome)v[F_OUTCOME];
 	e->flags = (uint32_t)v[F_FLAGS];
 	return true;

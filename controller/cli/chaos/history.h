@@ -58,6 +58,28 @@ enum history_kind {
 	/* client, name: the group, topic, partition, began_us, offset (-1: none): the coordinator
 	 * returned this committed offset. */
 	HISTORY_OFFSET_FETCH,
+	/* topic, name: the one share group that reads it, from its start and with a dead-letter
+	 * topic; count: the limit of deliveries.  The dead-letter topic is an ordinary topic of the
+	 * history, but its final read gives DEAD_LETTER events. */
+	HISTORY_QUEUE,
+	/* client, topic, partition, session, epoch, began_us: in response to a request on the
+	 * connection of a share session, the broker named itself as the leader with this epoch.  A
+	 * client numbers its connections. */
+	HISTORY_LEADER,
+	/* client, topic, partition, offset, value, flags, count, lock_us, began_us: before the
+	 * fetch was sent; session, epoch: those of the session's last LEADER event, or -1. */
+	HISTORY_DELIVER,
+	/* client, topic, partition, offset, session, epoch: as in the delivery; began_us: before it
+	 * was sent; outcome, text: the error.  One for each attempt, at the time of its result. */
+	HISTORY_ACCEPT,
+	HISTORY_RELEASE,
+	HISTORY_REJECT,
+	/* client; topic, partition, offset: of the original record; value (-1: no copy), flags */
+	HISTORY_DEAD_LETTER,
+	/* topic, partition, offset: the share group's start offset, count: its unfinished records,
+	 * after a last consumer has accepted all that it could get, and before the dead letters are
+	 * read.  Each partition of a queue needs one. */
+	HISTORY_QUEUE_END,
 };
 
 /* FAILED only if the operation certainly had no effect. */
@@ -74,7 +96,7 @@ enum history_flag {
 	HISTORY_MAY_REPEAT = 64,
 };
 
-#define HISTORY_ID_MAX 999999 /* of a client, topic, partition or fault */
+#define HISTORY_ID_MAX 999999 /* of a client, topic, partition, session or fault */
 
 struct history_event {
 	enum history_kind kind;
@@ -85,6 +107,7 @@ struct history_event {
 	int64_t value; /* unique in the run, not negative, and increasing for each producer */
 	int64_t key;   /* on compacted topics; else 0 */
 	int64_t txn;   /* unique in the run; 0: none */
+	int64_t session, epoch, count, lock_us; /* of share groups */
 	uint32_t flags;
 	struct str name, text; /* any bytes; the writer keeps the first 1,000 of each */
 };

@@ -316,6 +316,15 @@ static void put_other_outages(FILE *out, const struct check_result *r)
 	fputs("</table></section>\n", out);
 }
 
+void report_write_queue_counts(FILE *out, const struct queue_counts *q)
+{
+	fprintf(out,
+		"%" PRId64 " deliveries, %" PRId64 " repeated; %" PRId64 " accepted, %" PRId64
+		" released, %" PRId64 " rejected; %" PRId64 " dead letters\n",
+		q->n_delivered, q->n_redelivered, q->n_accepted, q->n_released, q->n_rejected,
+		q->n_dead_letters);
+}
+
 static void put_run(FILE *out, const struct check_result *r)
 {
 	fputs("<section><h2>Run</h2><table>\n", out);
@@ -324,6 +333,10 @@ static void put_run(FILE *out, const struct check_result *r)
 		put_text(out, r->infos[i].name);
 		fputs("<td>", out);
 		put_text(out, r->infos[i].text);
+	}
+	if (r->has_queue) {
+		fputs("<tr><th>queue<td>", out);
+		report_write_queue_counts(out, &r->queue);
 	}
 	fprintf(out,
 		"<tr><th>records<td>%" PRId64 " sent, %" PRId64 " refused, %" PRId64

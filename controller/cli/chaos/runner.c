@@ -293,15 +293,27 @@ static void record_settings(struct chaos_run *run)
 static int start_testbed(struct chaos_run *run)
 {
 	const struct chaos_plan *plan = run->plan;
-	/* Compaction must happen within a short run.  The plan's options come later, and win. */
-	const char *options[1 + ARRAY_LEN(plan->node_options)] = { "log.cleaner.backoff.ms=500" };
+	/* Compaction must happen within a short run, and the locks and members of share groups must
+	 * expire.  The plan's options come later, and win. */
+	static const char *const defaults[] = {
+		"log.cleaner.backoff.ms=500",
+		"group.share.min.record.lock.duration.ms=1000",
+		"group.share.record.lock.duration.ms=2000",
+		"group.share.min.heartbeat.interval.ms=500",
+		"group.share.heartbeat.interval.ms=500",
+		"group.share.min.session.timeout.ms=3000",
+		"group.share.session.timeout.ms=3000",
+	};
+	size_t n_defaults = plan->workloads & WORKLOAD_QUEUE ? ARRAY_LEN(defaults) : 1;
+	const char *options[ARRAY_LEN(defaults) + ARRAY_LEN(plan->node_options)];
 	struct testbed_conf conf = { .dir = get_path(run, "cluster"),
 				     .n_brokers = plan->n_brokers,
 				     .n_controllers = plan->n_controllers,
 				     .options = options,
 				     .avoids_namespaces = run->avoids_namespaces };
 
-	memcpy(options + 1, plan->node_options, sizeof(plan->node_options));
+	memcpy(options, defaults, sizeof(defaults));
+	memcpy(options + n_defaults, plan->node_options, sizeof(plan->node_options));
 	for (int i = 0; i < plan->n_faults; i++)
 		conf.needs |= plan->faults[i].type ? plan->faults[i].type->needs : 0;
 	/* Credentials in the environment are for another cluster. */
@@ -336,14 +348,30 @@ static int connect_cluster(struct chaos_run *run)
 	return CLI_OK;
 }
 
+/* Returns the plan's workloads without those that the cluster cannot run. */
+static uint32_t choose_workloads(struct chaos_run *run)
+{
+	uint32_t kinds = run->plan->workloads;
+	const char *obstacle = NULL;
+
+	if (kinds & WORKLOAD_QUEUE)
+		obstacle = workload_find_queue_obstacle(run->cli,
+							run->bed ? run->probe.bootstrap : NULL);
+	if (!obstacle)
+		return kinds;
+	run_record_info(run, "queue", arena_printf(&run->cli->mem, "skipped: %s", obstacle).at);
+	run_print(run, "the queue workload is skipped: %s", obstacle);
+	return kinds & ~(uint32_t)WORKLOAD_QUEUE;
+}
+
 /* The names do not follow from the seed: two runs with one seed may share a cluster. */
-static int start_workload(struct chaos_run *run)
+static int start_workload(struct chaos_run *run, uint32_t kinds)
 {
 	const struct chaos_plan *plan = run->plan;
 	struct probe *probe = &run->probe;
 	struct workload_conf conf = { .bootstrap = run->bed ? probe->bootstrap : NULL,
 				      .history_path = run->history_path,
-				      .kinds = plan->workloads,
+				      .kinds = kinds,
 				      .seed = run->seed,
 				      .acks = plan->acks,
 				      .rate = plan->rate,
@@ -414,6 +442,7 @@ static void finish_workload(struct chaos_run *run)
 static int record_run(struct chaos_run *run)
 {
 	int code = connect_cluster(run);
+	uint32_t kinds;
 
 	if (code)
 		return code;
@@ -424,7 +453,12 @@ static int record_run(struct chaos_run *run)
 	if (run->bed)
 		run_print(run, "started %d brokers and %d controllers; %s", run->plan->n_brokers,
 			  run->plan->n_controllers, testbed_describe(run->bed));
-	if (!(code = start_workload(run))) {
+	kinds = choose_workloads(run);
+	if (!(kinds & ~(uint32_t)WORKLOAD_DELETION)) {
+		run_record_info(run, "incomplete",
+				"the queue workload was skipped, and the plan has no other");
+		run_record(run, (struct history_event){ .kind = HISTORY_END });
+	} else if (!(code = start_workload(run, kinds))) {
 		run_schedule(run);
 		finish_workload(run);
 	}

@@ -69,6 +69,10 @@ static void print_counts(struct cli *cli, const struct check_result *r)
 	printf("%-18s %" PRId64 "\n", "reordered", r->counts[ANOMALY_REORDERED]);
 	printf("%-18s %" PRId64 "; %" PRId64 " committed, %" PRId64 " aborted\n",
 	       "torn transactions", r->counts[ANOMALY_TORN_TXN], r->n_committed, r->n_aborted);
+	if (r->has_queue) {
+		printf("%-18s ", "queue");
+		report_write_queue_counts(stdout, &r->queue);
+	}
 	if (r->n_compared)
 		printf("%-18s equal in %" PRId64 " of %" PRId64 " partitions\n", "replicas",
 		       r->n_compared - r->counts[ANOMALY_REPLICAS_DIFFER], r->n_compared);
@@ -194,6 +198,22 @@ static void put_summaries(struct json *j, const char *key, const struct fault_su
 	json_close(j);
 }
 
+static void put_queue(struct json *j, const struct check_result *r)
+{
+	if (!r->has_queue) {
+		json_str(j, "queue", (struct str){ 0 });
+		return;
+	}
+	json_object(j, "queue");
+	json_i64(j, "delivered", r->queue.n_delivered);
+	json_i64(j, "redelivered", r->queue.n_redelivered);
+	json_i64(j, "accepted", r->queue.n_accepted);
+	json_i64(j, "released", r->queue.n_released);
+	json_i64(j, "rejected", r->queue.n_rejected);
+	json_i64(j, "dead_letters", r->queue.n_dead_letters);
+	json_close(j);
+}
+
 static void print_json(struct cli *cli, const struct check_result *r, const char *history_path,
 		       const char *report_path)
 {
@@ -223,6 +243,7 @@ static void print_json(struct cli *cli, const struct check_result *r, const char
 	for (size_t i = 0; i < r->n_infos; i++)
 		json_str(&j, r->infos[i].name.at, r->infos[i].text);
 	json_close(&j);
+	put_queue(&j, r);
 	put_anomalies(&j, r);
 	put_faults(&j, r);
 	put_summaries(&j, "fault_types", r->injected, r->n_injected);
@@ -317,7 +338,7 @@ static bool count_event(struct history_reader *reader, const struct history_even
 {
 	struct chaos_progress *p = reader->user;
 
-	p->n_read += e->kind == HISTORY_READ;
+	p->n_read += e->kind == HISTORY_READ || e->kind == HISTORY_DELIVER;
 	if (e->kind == HISTORY_SEND && e->outcome == HISTORY_OK) {
 		p->n_acknowledged++;
 		p->last_acknowledged_us = i64_max(p->last_acknowledged_us, e->at_us);

@@ -9,6 +9,8 @@
 	"torn_transactions:int "                                                                   \
 	"transactions_committed:int transactions_aborted:int replicas_compared:int "               \
 	"duration_ms:int longest_outage_ms:num info:<str> "                                        \
+	"queue:{delivered:int redelivered:int accepted:int released:int rejected:int "             \
+	"dead_letters:int}? "                                                                      \
 	"anomalies:[{type:str count:int allowed:bool examples:[str]}] "                            \
 	"faults:[{type:str target:str at_ms:int duration_ms:int? outage_ms:num}] "                 \
 	"fault_types:[{type:str count:int longest_outage_ms:num}] "                                \

@@ -3,7 +3,7 @@
 
 #include "common/base/text.h"
 #include "controller/cli/chaos/workload_admin.h"
-#include "controller/cli/chaos/workload_tasks.h"
+#include "controller/cli/chaos/workload_queue.h"
 #include "controller/cli/client/rdkafka_client.h"
 
 #include <errno.h>
@@ -19,8 +19,9 @@
 
 #define PREFIX_MAX 200
 #define ADMIN_MS 30000
-#define CLEANUP_MS 15000 /* longer than the session of a member that could not leave */
-#define START_MS 90000   /* the child gives up earlier, and knows the cause */
+#define CLEANUP_MS 15000       /* longer than the session of a member that could not leave */
+#define SHARE_CLEANUP_MS 65000 /* the same for a share group, whose sessions last up to a minute */
+#define START_MS 90000         /* the child gives up earlier, and knows the cause */
 #define FINISH_SPARE_MS 15000
 
 struct workload {
@@ -33,12 +34,15 @@ struct workload {
 static const struct {
 	const char *name;
 	uint32_t kind;
+	enum topic_purpose purpose;
 } lasting_topics[] = {
-	[WORKLOAD_TOPIC_RECORDS] = { "records", WORKLOAD_IDEMPOTENT },
-	[WORKLOAD_TOPIC_TRANSACTIONS] = { "transactions", WORKLOAD_TRANSACTIONS },
-	[WORKLOAD_TOPIC_COPIES] = { "copies", WORKLOAD_TRANSACTIONS },
-	[WORKLOAD_TOPIC_GROUP] = { "group", WORKLOAD_GROUPS },
-	[WORKLOAD_TOPIC_COMPACTED] = { "compacted", WORKLOAD_COMPACTION },
+	[WORKLOAD_TOPIC_RECORDS] = { "records", WORKLOAD_IDEMPOTENT, TOPIC_PLAIN },
+	[WORKLOAD_TOPIC_TRANSACTIONS] = { "transactions", WORKLOAD_TRANSACTIONS, TOPIC_PLAIN },
+	[WORKLOAD_TOPIC_COPIES] = { "copies", WORKLOAD_TRANSACTIONS, TOPIC_PLAIN },
+	[WORKLOAD_TOPIC_GROUP] = { "group", WORKLOAD_GROUPS, TOPIC_PLAIN },
+	[WORKLOAD_TOPIC_COMPACTED] = { "compacted", WORKLOAD_COMPACTION, TOPIC_COMPACTED },
+	[WORKLOAD_TOPIC_DEAD_LETTERS] = { "queue", WORKLOAD_QUEUE, TOPIC_DEAD_LETTERS },
+	[WORKLOAD_TOPIC_QUEUE] = { "queue", WORKLOAD_QUEUE, TOPIC_PLAIN },
 };
 
 /* With these, an outage shows how long the cluster needs, and not how long a client waits. */
@@ -118,9 +122,13 @@ static int create_topics(struct workload *w)
 
 		if (!(run->conf.kinds & lasting_topics[i].kind))
 			continue;
-		snprintf(topic.name, sizeof(topic.name), "%s-%s", run->conf.prefix,
-			 lasting_topics[i].name);
-		if ((e = workload_create_topic(&admin, &run->conf, topic.name, topic.is_compacted)))
+		if (i == WORKLOAD_TOPIC_QUEUE && (code = workload_queue_configure(w->cli, run)))
+			break;
+		snprintf(topic.name, sizeof(topic.name), "%s%s-%s",
+			 i == WORKLOAD_TOPIC_DEAD_LETTERS ? WORKLOAD_DEAD_LETTER_PREFIX : "",
+			 run->conf.prefix, lasting_topics[i].name);
+		if ((e = workload_create_topic(&admin, &run->conf, topic.name,
+					       lasting_topics[i].purpose)))
 			code = fail_creation(w->cli, topic.name, e, admin.message);
 		else
 			run->topics[i] = topic;
@@ -189,8 +197,12 @@ static int prepare_run(struct cli *cli, struct workload_run *run)
 		 (uint32_t)run->nonce);
 	snprintf(run->member_group, sizeof(run->member_group), "%s-members", run->unique_prefix);
 	snprintf(run->copier_group, sizeof(run->copier_group), "%s-copier", run->unique_prefix);
+	snprintf(run->queue_group, sizeof(run->queue_group), "%s-workers", run->unique_prefix);
 	if ((code = rdkafka_check_cluster(cli, run->conf.bootstrap)))
 		return code;
+	run->cli = cli;
+	if (!link_find_brokers(cli, run->conf.bootstrap, &run->brokers))
+		return CLI_USAGE;
 	run->client_conf = rdkafka_new_conf(cli, run->conf.bootstrap);
 	return run->client_conf && shorten_timeouts(cli, run->client_conf) ? CLI_OK : CLI_USAGE;
 }
@@ -269,14 +281,34 @@ static void delete_passing_topics(struct workload_admin *admin, const char *uniq
 	rd_kafka_metadata_destroy(all);
 }
 
-/* A group that stays has no offsets left, so it expires. */
-static void delete_group(struct workload_admin *admin, const char *name)
+/* A consumer group that stays has no offsets left, so it expires. */
+static rd_kafka_resp_err_t delete_group(struct workload_admin *admin, const char *name,
+					int64_t timeout_ms)
 {
-	int64_t deadline_ms = cli_now_ms() + CLEANUP_MS;
+	int64_t deadline_ms = cli_now_ms() + timeout_ms;
+	rd_kafka_resp_err_t e;
 
-	while (workload_delete_group(admin, name) == RD_KAFKA_RESP_ERR_NON_EMPTY_GROUP &&
+	while ((e = workload_delete_group(admin, name)) == RD_KAFKA_RESP_ERR_NON_EMPTY_GROUP &&
 	       cli_now_ms() < deadline_ms)
 		cli_sleep_ms(WORKLOAD_RETRY_MS);
+	return e;
+}
+
+/* Share groups do not expire, and their configs outlast them. */
+static void delete_share_group(struct workload *w, struct workload_admin *admin,
+			       bool is_unreachable)
+{
+	const char *name = w->run.queue_group;
+	rd_kafka_resp_err_t e = RD_KAFKA_RESP_ERR__TIMED_OUT;
+
+	if (!is_unreachable) {
+		e = w->pid ? delete_group(admin, name, SHARE_CLEANUP_MS)
+			   : RD_KAFKA_RESP_ERR_NO_ERROR;
+		workload_queue_delete_configs(w->cli, &w->run);
+	}
+	if (e && e != RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND)
+		fprintf(stderr, "warning: share group %s was not deleted: %s\n", name,
+			rd_kafka_err2str(e));
 }
 
 static void delete_resources(struct workload *w)
@@ -292,9 +324,11 @@ static void delete_resources(struct workload *w)
 	if (w->pid && (run->conf.kinds & WORKLOAD_DELETION))
 		delete_passing_topics(&admin, run->unique_prefix, &is_unreachable);
 	if (w->pid && !is_unreachable && (run->conf.kinds & WORKLOAD_GROUPS))
-		delete_group(&admin, run->member_group);
+		delete_group(&admin, run->member_group, CLEANUP_MS);
 	if (w->pid && !is_unreachable && (run->conf.kinds & WORKLOAD_TRANSACTIONS))
-		delete_group(&admin, run->copier_group);
+		delete_group(&admin, run->copier_group, CLEANUP_MS);
+	if (run->topics[WORKLOAD_TOPIC_DEAD_LETTERS].name[0])
+		delete_share_group(w, &admin, is_unreachable);
 	rd_kafka_destroy(admin.kafka);
 }
 

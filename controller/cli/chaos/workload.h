@@ -1,5 +1,5 @@
-/* workload.h - the clients of a chaos run: a child process that uses librdkafka alone, and so works
- * with any Kafka-compatible cluster.  It touches only the topics and groups that it creates. */
+/* workload.h - the clients of a chaos run: a child process that works with any Kafka-compatible
+ * cluster.  It touches only the topics and groups that it creates. */
 #pragma once
 #include "controller/cli/base/cli.h"
 
@@ -9,6 +9,7 @@ enum workload_kind {
 	WORKLOAD_GROUPS = 4,
 	WORKLOAD_COMPACTION = 8,
 	WORKLOAD_DELETION = 16, /* a topic is deleted and created again and again */
+	WORKLOAD_QUEUE = 32,    /* a share group with a dead-letter topic */
 };
 
 struct workload_conf {
@@ -22,6 +23,9 @@ struct workload_conf {
 	int32_t partitions, replication_factor;
 	const char *const *topic_configs; /* "name=value"; ends with NULL */
 };
+
+/* Returns why the cluster cannot run WORKLOAD_QUEUE, in cli->mem; or NULL. */
+const char *workload_find_queue_obstacle(struct cli *, const char *bootstrap);
 
 /* All return an exit code.  The caller has one thread. */
 struct workload;

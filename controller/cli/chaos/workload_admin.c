@@ -102,7 +102,7 @@ static void set_configs(rd_kafka_NewTopic_t *topic, const char *const *given, bo
 
 rd_kafka_resp_err_t workload_create_topic(struct workload_admin *admin,
 					  const struct workload_conf *conf, const char *name,
-					  bool is_compacted)
+					  enum topic_purpose purpose)
 {
 	rd_kafka_NewTopic_t *topic =
 		rd_kafka_NewTopic_new(name, conf->partitions, conf->replication_factor,
@@ -111,7 +111,9 @@ rd_kafka_resp_err_t workload_create_topic(struct workload_admin *admin,
 
 	if (!topic)
 		return RD_KAFKA_RESP_ERR__INVALID_ARG;
-	set_configs(topic, conf->topic_configs, is_compacted);
+	set_configs(topic, conf->topic_configs, purpose == TOPIC_COMPACTED);
+	if (purpose == TOPIC_DEAD_LETTERS)
+		rd_kafka_NewTopic_set_config(topic, "errors.deadletterqueue.group.enable", "true");
 	call = begin_call(admin, RD_KAFKA_ADMIN_OP_CREATETOPICS);
 	rd_kafka_CreateTopics(admin->kafka, &topic, 1, call.options, call.queue);
 	rd_kafka_NewTopic_destroy(topic);

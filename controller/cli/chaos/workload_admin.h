@@ -12,8 +12,10 @@ struct workload_admin {
 	char message[256]; /* of the last error */
 };
 
+enum topic_purpose { TOPIC_PLAIN, TOPIC_COMPACTED, TOPIC_DEAD_LETTERS };
+
 rd_kafka_resp_err_t workload_create_topic(struct workload_admin *, const struct workload_conf *,
-					  const char *name, bool is_compacted);
+					  const char *name, enum topic_purpose);
 rd_kafka_resp_err_t workload_delete_topic(struct workload_admin *, const char *name);
 rd_kafka_resp_err_t workload_delete_group(struct workload_admin *, const char *name);
 /* True only if this broker responds, and describes the topic. */

@@ -83,6 +83,11 @@ static void record_read(struct workload_client *client, const rd_kafka_message_t
 	struct workload_position *position = &client->positions[message->partition];
 	struct workload_record record;
 
+	if (client->topic == &run->topics[WORKLOAD_TOPIC_DEAD_LETTERS]) {
+		workload_record_dead_letter(client, message);
+		position->next = i64_max(position->next, message->offset + 1);
+		return;
+	}
 	if (!workload_record_parse((struct str){ message->key, message->key_len },
 				   get_record_bytes(message), run->nonce, &record)) {
 		event.flags = HISTORY_CORRUPT;
@@ -421,6 +426,8 @@ void workload_play_final_reader(struct workload_task *task)
 {
 	struct workload_run *run = task->run;
 
+	if (task->topic == &run->topics[WORKLOAD_TOPIC_DEAD_LETTERS])
+		workload_drain_queue(task, run->read_by_ms - (run->read_by_ms - cli_now_ms()) / 4);
 	workload_read_topic(task, run->read_by_ms, true);
 	if (task->topic == &run->topics[WORKLOAD_TOPIC_GROUP])
 		fetch_final_offsets(task, run->member_group);

@@ -33,7 +33,7 @@ static bool create_topic(struct deleter *d)
 {
 	struct workload_task *task = d->task;
 	rd_kafka_resp_err_t e =
-		workload_create_topic(&d->admin, &task->run->conf, task->topic->name, false);
+		workload_create_topic(&d->admin, &task->run->conf, task->topic->name, TOPIC_PLAIN);
 
 	return check_result(d, e, RD_KAFKA_RESP_ERR_NO_ERROR);
 }

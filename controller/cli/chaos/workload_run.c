@@ -1,5 +1,5 @@
 /* workload_run.c - the workload's process: it starts and stops the tasks, and reads the topics. */
-#include "controller/cli/chaos/workload_tasks.h"
+#include "controller/cli/chaos/workload_queue.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -42,6 +42,14 @@ static const struct role {
 	  workload_play_producer },
 	{ "key-consumer", WORKLOAD_COMPACTION, WORKLOAD_TOPIC_COMPACTED, 0,
 	  workload_play_consumer },
+	{ "queue-producer", WORKLOAD_QUEUE, WORKLOAD_TOPIC_QUEUE, 2, workload_play_producer },
+	{ "worker-1", WORKLOAD_QUEUE, WORKLOAD_TOPIC_QUEUE, 0, workload_play_steady_worker },
+	{ "worker-2", WORKLOAD_QUEUE, WORKLOAD_TOPIC_QUEUE, 0, workload_play_steady_worker },
+	{ "worker-3", WORKLOAD_QUEUE, WORKLOAD_TOPIC_QUEUE, 0, workload_play_steady_worker },
+	{ "stalling-worker", WORKLOAD_QUEUE, WORKLOAD_TOPIC_QUEUE, 0,
+	  workload_play_stalling_worker },
+	{ "vanishing-worker", WORKLOAD_QUEUE, WORKLOAD_TOPIC_QUEUE, 0,
+	  workload_play_vanishing_worker },
 	{ "deleter", WORKLOAD_DELETION, WORKLOAD_TOPIC_DELETED, 1, workload_play_deleter },
 };
 
@@ -70,6 +78,23 @@ void workload_record_topic(struct workload_run *run, const struct workload_topic
 					   .name = str_of(topic->name),
 					   .partition = run->conf.partitions,
 					   .flags = topic->is_compacted ? HISTORY_COMPACTED : 0 });
+	if (topic == &run->topics[WORKLOAD_TOPIC_QUEUE])
+		workload_record_event(run,
+				      (struct history_event){ .kind = HISTORY_QUEUE,
+							      .topic = topic->number,
+							      .name = str_of(run->queue_group),
+							      .count = WORKLOAD_DELIVERIES_MAX });
+}
+
+int32_t workload_record_client(struct workload_task *task, uint32_t flags)
+{
+	int32_t id = (int32_t)task->run->n_clients++;
+
+	workload_record_event(task->run, (struct history_event){ .kind = HISTORY_CLIENT,
+								 .client = id,
+								 .name = str_of(task->name),
+								 .flags = flags });
+	return id;
 }
 
 void workload_note_error(struct workload_task *task, rd_kafka_resp_err_t e, const char *text)
@@ -150,7 +175,6 @@ static void find_leaders(struct workload_client *client)
 void workload_open_client(struct workload_client *client, rd_kafka_type_t type,
 			  rd_kafka_conf_t *conf, uint32_t flags)
 {
-	struct workload_run *run = client->task->run;
 	char why[WORKLOAD_NAME_MAX];
 
 	rd_kafka_conf_set_opaque(conf, client);
@@ -159,11 +183,7 @@ void workload_open_client(struct workload_client *client, rd_kafka_type_t type,
 		fprintf(stderr, "error: the workload cannot create a client: %s\n", why);
 		_exit(CLI_FAILED);
 	}
-	client->id = (int32_t)run->n_clients++;
-	workload_record_event(run, (struct history_event){ .kind = HISTORY_CLIENT,
-							   .client = client->id,
-							   .name = str_of(client->task->name),
-							   .flags = flags });
+	client->id = workload_record_client(client->task, flags);
 	if (client->topic)
 		find_leaders(client);
 }

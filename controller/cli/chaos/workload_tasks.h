@@ -6,6 +6,7 @@
 #include "common/base/prng.h"
 #include "controller/cli/chaos/history.h"
 #include "controller/cli/chaos/workload.h"
+#include "controller/cli/client/link_targets.h"
 
 #include <librdkafka/rdkafka.h>
 #include <pthread.h>
@@ -21,6 +22,8 @@ enum workload_topic_id {
 	WORKLOAD_TOPIC_COPIES,
 	WORKLOAD_TOPIC_GROUP,
 	WORKLOAD_TOPIC_COMPACTED,
+	WORKLOAD_TOPIC_DEAD_LETTERS,
+	WORKLOAD_TOPIC_QUEUE,
 	WORKLOAD_TOPIC_DELETED, /* the only one that does not last */
 	WORKLOAD_TOPICS
 };
@@ -41,9 +44,12 @@ struct workload_report {
 struct workload_run {
 	struct workload_conf conf;
 	rd_kafka_conf_t *client_conf; /* the address, credentials and timeouts */
+	const struct cli *cli;        /* with `brokers`, the same for share consumers */
+	struct broker_addresses brokers;
 	uint64_t nonce;
 	/* These names contain the nonce, so that they cannot be another client's. */
 	char member_group[WORKLOAD_NAME_MAX], copier_group[WORKLOAD_NAME_MAX];
+	char queue_group[WORKLOAD_NAME_MAX];
 	char unique_prefix[WORKLOAD_NAME_MAX - 32];
 	struct workload_topic topics[WORKLOAD_TOPICS];
 	_Atomic int64_t n_values, n_txns, n_clients;
@@ -97,6 +103,7 @@ struct workload_client {
 _Noreturn void workload_run_child(struct workload_run *, int channel);
 void workload_record_event(struct workload_run *, struct history_event); /* sets at_us */
 void workload_record_topic(struct workload_run *, const struct workload_topic *);
+int32_t workload_record_client(struct workload_task *, uint32_t flags); /* returns its number */
 void workload_note_error(struct workload_task *, rd_kafka_resp_err_t, const char *text);
 bool workload_is_stopping(const struct workload_task *);
 bool workload_is_overdue(const struct workload_task *); /* stop_by_ms has passed */
@@ -147,6 +154,15 @@ void workload_play_consumer(struct workload_task *);
 void workload_play_lasting_member(struct workload_task *);
 void workload_play_passing_member(struct workload_task *);
 void workload_play_final_reader(struct workload_task *);
+
+/* ---- workload_queue.c ---- */
+
+void workload_play_steady_worker(struct workload_task *);
+void workload_play_stalling_worker(struct workload_task *);
+void workload_play_vanishing_worker(struct workload_task *);
+/* Accepts records until the share group has none left, and records the queue's end. */
+void workload_drain_queue(struct workload_task *, int64_t deadline_ms);
+void workload_record_dead_letter(struct workload_client *, const rd_kafka_message_t *);
 
 /* ---- workload_txn.c, workload_deletion.c ---- */
 

@@ -1,7 +1,7 @@
 """kafka_server.py - one node of Apache Kafka, broker and controller, in a small JVM."""
 import subprocess
 import tempfile
-from typing import Self
+from typing import Any, Self
 
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient
@@ -25,14 +25,15 @@ class SmallProgram(Program):
 
 
 class KafkaServer:
-    def __init__(self) -> None:
+    def __init__(self, options: dict[str, Any] | None = None) -> None:
+        self.options = {**OPTIONS, **(options or {})}
         self.home = tempfile.TemporaryDirectory(prefix="weir-kafka-")
         self.dir = self.home.name
         port = free_base_port()
         self.bootstrap, self.controller = f"127.0.0.1:{port}", f"127.0.0.1:{port + 1}"
 
     def __enter__(self) -> Self:
-        path = properties(self, "kafka.properties", **OPTIONS, log_dirs=f"{self.dir}/data",
+        path = properties(self, "kafka.properties", **self.options, log_dirs=f"{self.dir}/data",
                           listeners=f"PLAINTEXT://{self.bootstrap},CONTROLLER://{self.controller}",
                           controller_quorum_voters=f"1@{self.controller}")
         subprocess.run([*SmallProgram.java, "kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", path],

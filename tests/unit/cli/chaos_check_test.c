@@ -564,7 +564,7 @@ TEST(each_damage_gives_exactly_its_anomalies)
 			      damages[i].follows_from_loss ? CHECK_ALLOWED : CHECK_FAILED,
 			      damages[i].types);
 	}
-	EXPECT_EQ(covered, (1u << N_ANOMALY_TYPES) - 1);
+	EXPECT_EQ(covered, (1u << N_LOG_ANOMALY_TYPES) - 1); /* chaos_queue_test.c has the rest */
 }
 
 TEST(the_start_of_a_valid_history_is_inconclusive)
