@@ -82,8 +82,7 @@ static struct rule rule_of(const struct req *q)
 	case API_READ_SHARE_GROUP_STATE_SUMMARY:
 	case API_DESCRIBE_SHARE_GROUP_OFFSETS:
 	case API_ALTER_SHARE_GROUP_OFFSETS:
-	case API_DELETE_SHARE_GROUP_OFFSETS:
-	case API_WEIR_SHARE_STATUS: return rule_of_share_groups(q);
+	case API_DELETE_SHARE_GROUP_OFFSETS: return rule_of_share_groups(q);
 	case API_INIT_PRODUCER_ID:
 	case API_ADD_PARTITIONS_TO_TXN:
 	case API_ADD_OFFSETS_TO_TXN:

@@ -53,6 +53,7 @@ enum api_ret handle_consumer_group_heartbeat(struct req *);
 enum api_ret handle_consumer_group_describe(struct req *);
 enum api_ret handle_share_group_heartbeat(struct req *);
 enum api_ret handle_share_group_describe(struct req *);
+enum api_ret handle_describe_share_group_offsets(struct req *);
 enum api_ret handle_alter_share_group_offsets(struct req *);
 enum api_ret handle_delete_share_group_offsets(struct req *);
 

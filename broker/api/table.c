@@ -76,6 +76,7 @@ static const struct api rows[] = {
 	{ API_WRITE_SHARE_GROUP_STATE, 0, 1, API_OVERLAPS, handle_share_group_state },
 	{ API_DELETE_SHARE_GROUP_STATE, 0, 0, API_OVERLAPS, handle_share_group_state },
 	{ API_READ_SHARE_GROUP_STATE_SUMMARY, 0, 1, API_OVERLAPS, handle_share_group_state },
+	{ API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, 1, API_PLAIN, handle_describe_share_group_offsets },
 	{ API_ALTER_SHARE_GROUP_OFFSETS, 0, 0, API_PLAIN, handle_alter_share_group_offsets },
 	{ API_DELETE_SHARE_GROUP_OFFSETS, 0, 0, API_PLAIN, handle_delete_share_group_offsets },
 	{ API_UNREGISTER_CONTROLLER, 0, 0, API_PLAIN, handle_unregister_controller },

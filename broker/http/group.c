@@ -8,14 +8,16 @@
 #include "kafka/consumer_group_describe.h"
 #include "kafka/consumer_protocol.h"
 #include "kafka/describe_groups.h"
+#include "kafka/share_group_describe.h"
 
-enum { CLASSIC_VERSION = 5, CONSUMER_VERSION = 0, ASSIGNMENT_VERSION_MAX = 3 };
+enum { CLASSIC_VERSION = 5, CONSUMER_VERSION = 0, SHARE_VERSION = 1, ASSIGNMENT_VERSION_MAX = 3 };
 #define ASSIGNMENT_BYTES_MAX ((size_t)16 << 20) /* decoded, of one member */
 
 struct group_page {
 	struct group_query query;
 	const Weir__GroupLags *lags;
 	struct web_call *classic, *consumer; /* the group has one of the two protocols */
+	struct web_call *share;              /* instead of them, for a share group */
 };
 
 bool group_send_query(struct web_request *v, enum acl_op op, struct group_query *q)
@@ -149,6 +151,27 @@ static void put_consumer(struct json *j, const struct req *q,
 	json_close(j);
 }
 
+static void put_share_members(struct json *j, const struct req *q,
+			      const struct share_group_describe_response *out)
+{
+	json_str(j, "protocol", STR("share"));
+	if (!out || out->n_groups != 1 || out->groups->error_code != KERR_NONE)
+		return;
+	json_str(j, "assignor", out->groups->assignor_name);
+	json_array(j, "member_list");
+	for (int32_t i = 0; i < out->groups->n_members; i++) {
+		const struct share_group_describe_response_member *m = &out->groups->members[i];
+
+		open_member(j, m->member_id, (struct str){ 0 }, m->client_id, m->client_host);
+		for (int32_t k = 0; k < m->assignment.n_topic_partitions; k++)
+			put_assigned(j, q, m->assignment.topic_partitions[k].topic_name,
+				     m->assignment.topic_partitions[k].partitions,
+				     m->assignment.topic_partitions[k].n_partitions);
+		close_member(j);
+	}
+	json_close(j);
+}
+
 /* Writes nothing if the coordinator does not describe the members to this caller. */
 static void put_members(struct json *j, const struct req *q, const struct group_page *page)
 {
@@ -182,6 +205,7 @@ static void put_partition(struct json *j, const Weir__PartitionLag *p)
 		json_i64(j, "age_ms", p->age_ms);
 	if (p->has_deleted_records)
 		json_i64(j, "deleted_records", p->deleted_records);
+	groups_put_share(j, p->share);
 	json_close(j);
 }
 
@@ -194,7 +218,10 @@ static void fill_group(void *arg, struct writer *w)
 
 	json_object(&j, NULL);
 	groups_put_summary(&j, g, page->query.coordinator);
-	put_members(&j, v->q, page);
+	if (page->share)
+		put_share_members(&j, v->q, page->share->response);
+	else
+		put_members(&j, v->q, page);
 	json_array(&j, "partitions");
 	for (size_t i = 0; i < g->n_partitions; i++)
 		put_partition(&j, g->partitions[i]);
@@ -208,20 +235,23 @@ static void on_described(struct web_request *v)
 	web_request_reply(v, JSON_TYPE, fill_group, v);
 }
 
-/* The members are requested only now: a request that waits behind the one for the lag makes the
- * coordinator respond without the end offsets that other brokers have. */
-static void on_lag(struct web_request *v)
+static void request_share_members(struct web_request *v, struct group_page *page)
 {
-	struct group_page *page = v->work;
+	struct share_group_describe_request *in = WEB_SCHEMA_NEW(v, share_group_describe_request, 1);
+
+	in->group_ids = &page->query.name;
+	in->n_group_ids = 1;
+	page->share = web_call_broker(v, page->query.coordinator, API_SHARE_GROUP_DESCRIBE,
+				      SHARE_VERSION, in);
+}
+
+static void request_members(struct web_request *v, struct group_page *page)
+{
 	struct describe_groups_request *classic = WEB_SCHEMA_NEW(v, describe_groups_request, 1);
 	struct consumer_group_describe_request *consumer =
 		WEB_SCHEMA_NEW(v, consumer_group_describe_request, 1);
 	struct group_query *q = &page->query;
-	const Weir__GroupLags *lags = group_read_lag(v, q);
 
-	if (!lags)
-		return;
-	page->lags = lags;
 	classic->groups = consumer->group_ids = &q->name;
 	classic->n_groups = consumer->n_group_ids = 1;
 	page->classic =
@@ -229,6 +259,22 @@ static void on_lag(struct web_request *v)
 	/* Last, because a broker of an older release closes the connection on it. */
 	page->consumer = web_call_broker(v, q->coordinator, API_CONSUMER_GROUP_DESCRIBE,
 					 CONSUMER_VERSION, consumer);
+}
+
+/* The members are requested only now: a request that waits behind the one for the lag makes the
+ * coordinator respond without the end offsets that other brokers have. */
+static void on_lag(struct web_request *v)
+{
+	struct group_page *page = v->work;
+	const Weir__GroupLags *lags = group_read_lag(v, &page->query);
+
+	if (!lags)
+		return;
+	page->lags = lags;
+	if (lags->groups[0]->share)
+		request_share_members(v, page);
+	else
+		request_members(v, page);
 	web_await_calls(v, on_described);
 }
 

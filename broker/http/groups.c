@@ -6,6 +6,8 @@
 
 #include "broker/api/weir/lag.h"
 #include "broker/client/authz.h"
+#include "broker/http/share_metrics.h"
+#include "common/meta/share_counts.h"
 #include "common/web/prom.h"
 #include "kafka/apis.h"
 #include "kafka/list_groups.h"
@@ -27,24 +29,27 @@ struct groups {
 	struct buf *packed, *samples; /* of the last look */
 	struct job job;
 	struct job_text paper;
+	struct share_totals share_totals; /* the job's while it runs */
 	int64_t wanted_ms;
 	bool is_asking, is_stopping;
 };
 
 /* ---- this broker's own groups ---------------------------------------------------------------- */
 
-static void put_families(struct writer *, const struct buf *packed, bool is_detailed);
+static void put_families(struct writer *, const struct buf *packed, struct share_totals *);
 
-static void fill_samples(void *packed, struct writer *w)
+static void fill_samples(void *arg, struct writer *w)
 {
-	put_families(w, packed, false);
+	struct groups *g = arg;
+
+	put_families(w, g->packed, &g->share_totals);
 }
 
 static void write_samples(struct job *job)
 {
 	struct groups *g = CONTAINER_OF(job, struct groups, job);
 
-	job_text_write(&g->paper, fill_samples, g->packed);
+	job_text_write(&g->paper, fill_samples, g);
 }
 
 static void written(struct job *job)
@@ -80,6 +85,7 @@ static void forget(struct groups *g)
 	buf_put(g->packed);
 	buf_put(g->samples);
 	g->packed = g->samples = NULL;
+	share_totals_clear(&g->share_totals);
 }
 
 static void on_timer(void *arg)
@@ -107,6 +113,7 @@ struct groups *groups_new(struct broker *b)
 	g->broker = b;
 	g->env = b->shards[0]->env;
 	timer_init(&g->timer, on_timer, g);
+	share_totals_init(&g->share_totals, prng_u64(&g->env->prng));
 	return g;
 }
 
@@ -219,7 +226,8 @@ static void put_deleted(struct writer *w, const char *name, const Weir__GroupLag
 			    g->deleted_records);
 }
 
-static void put_families(struct writer *w, const struct buf *packed, bool is_detailed)
+/* Without totals it writes the samples by partition, which have no counters. */
+static void put_families(struct writer *w, const struct buf *packed, struct share_totals *totals)
 {
 	static const struct {
 		const char *name, *help;
@@ -245,6 +253,7 @@ static void put_families(struct writer *w, const struct buf *packed, bool is_det
 		{ "kafka_consumergroup_current_offset", "Committed offsets.", put_each, false,
 		  true },
 	};
+	bool is_detailed = !totals;
 	const Weir__GroupLags *m;
 	struct arena mem;
 
@@ -255,14 +264,19 @@ static void put_families(struct writer *w, const struct buf *packed, bool is_det
 			continue;
 		prom_family(w, families[f].name, "gauge", families[f].help);
 		for (size_t i = 0; m && i < m->n_groups; i++)
-			families[f].put(w, families[f].name, m->groups[i], families[f].is_lag);
+			if (!m->groups[i]->share)
+				families[f].put(w, families[f].name, m->groups[i],
+						families[f].is_lag);
 	}
+	if (m && totals)
+		share_totals_advance(totals, m);
+	share_metrics_write(w, m, is_detailed);
 	arena_fini(&mem);
 }
 
 void groups_detail(struct writer *w, const struct buf *last)
 {
-	put_families(w, last, true);
+	put_families(w, last, NULL);
 }
 
 /* ---- all groups, now ------------------------------------------------------------------------- */
@@ -300,6 +314,15 @@ const char *groups_status_name(Weir__LagStatus status)
 	return names[(size_t)status < ARRAY_LEN(names) ? (size_t)status : 0];
 }
 
+void groups_put_share(struct json *j, Weir__ShareProgress *p)
+{
+	if (!p)
+		return;
+	json_bool(j, "share", true);
+	for (enum share_count c = 0; p->is_counted && c < SHARE_COUNTS; c++)
+		json_i64(j, share_count_key(c), *share_count_at(p, c));
+}
+
 void groups_put_summary(struct json *j, const Weir__GroupLag *g, int32_t coordinator)
 {
 	json_str(j, "group", name_of(g));
@@ -315,6 +338,7 @@ void groups_put_summary(struct json *j, const Weir__GroupLag *g, int32_t coordin
 		json_i64(j, "deleted_records", g->deleted_records);
 	if (g->has_age_ms)
 		json_i64(j, "age_ms", g->age_ms);
+	groups_put_share(j, g->share);
 }
 
 static void fill_groups(void *arg, struct writer *w)

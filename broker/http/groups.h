@@ -24,4 +24,6 @@ struct web_call *groups_call_lag(struct web_request *, int32_t broker, Weir__Des
 const Weir__GroupLags *groups_read_lag(struct web_request *, const struct web_call *);
 /* Writes a group's name, state and sums into the open object. */
 void groups_put_summary(struct json *, const Weir__GroupLag *, int32_t coordinator);
+/* The same for the counts of a share group or share partition; nothing for NULL. */
+void groups_put_share(struct json *, Weir__ShareProgress *);
 const char *groups_status_name(Weir__LagStatus);

@@ -1,7 +1,7 @@
 /* offset_reset.c - see offset_reset.h.
  *
  *   begin_reset -> on_group: which partitions -> on_offsets: the preview, or OffsetCommit
- *   -> on_committed */
+ *   (for a share group, AlterShareGroupOffsets) -> on_committed */
 #include "broker/http/offset_reset.h"
 
 #include "broker/http/group.h"
@@ -9,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/web/json_write.h"
+#include "kafka/alter_share_group_offsets.h"
 #include "kafka/apis.h"
 #include "kafka/offset_commit.h"
 
@@ -17,7 +18,7 @@
 
 enum reset_target { RESET_EARLIEST, RESET_LATEST, RESET_OFFSET, RESET_TIME, RESET_SHIFT };
 struct reset {
-	bool is_commit;
+	bool is_commit, is_share;
 	enum reset_target target;
 	int64_t amount;                  /* the offset, time or shift */
 	const struct image_topic *topic; /* NULL: every partition with a committed offset */
@@ -88,35 +89,62 @@ static void fill_preview(void *arg, struct writer *w)
 
 /* ---- the commit ------------------------------------------------------------------------------ */
 
+struct reset_outcome {
+	int n_done, code;
+};
+
+static void note_result(struct reset_outcome *o, int code)
+{
+	if (code == KERR_NONE)
+		o->n_done++;
+	else
+		o->code = code;
+}
+
+static struct reset_outcome read_commit(const struct offset_commit_response *out)
+{
+	struct reset_outcome o = { 0 };
+
+	for (int32_t i = 0; i < out->n_topics; i++)
+		for (int32_t k = 0; k < out->topics[i].n_partitions; k++)
+			note_result(&o, out->topics[i].partitions[k].error_code);
+	return o;
+}
+
+static struct reset_outcome read_alter(const struct alter_share_group_offsets_response *out)
+{
+	struct reset_outcome o = { .code = out->error_code };
+
+	for (int32_t i = 0; out->error_code == KERR_NONE && i < out->n_responses; i++)
+		for (int32_t k = 0; k < out->responses[i].n_partitions; k++)
+			note_result(&o, out->responses[i].partitions[k].error_code);
+	return o;
+}
+
 static void on_committed(struct web_request *v)
 {
 	const struct reset *r = v->work;
-	const struct offset_commit_response *out = r->commit->response;
-	int n_done = 0, code = KERR_NONE;
+	const void *out = r->commit->response;
+	struct reset_outcome o;
 
 	if (!out) {
 		http_say(v->ask, 503,
 			 "The coordinator has not responded: check whether the offsets changed.");
 		return;
 	}
-	for (int32_t i = 0; i < out->n_topics; i++)
-		for (int32_t k = 0; k < out->topics[i].n_partitions; k++)
-			if (out->topics[i].partitions[k].error_code == KERR_NONE)
-				n_done++;
-			else
-				code = out->topics[i].partitions[k].error_code;
-	if (n_done > 0)
+	o = r->is_share ? read_alter(out) : read_commit(out);
+	if (o.n_done > 0)
 		log_info("http", "a group's offsets were reset over HTTP",
 			 F_STR("principal", v->q->caller->who.principal),
 			 F_STR("address", v->q->caller->who.host), F_STR("group", r->group.name),
-			 F_I64("partitions", n_done));
-	if (code == KERR_NONE)
-		http_say(v->ask, 200, "Offsets reset: %d.", n_done);
-	else if (code == KERR_UNKNOWN_MEMBER_ID) /* a member has joined since the check */
-		http_say(v->ask, 409, HAS_MEMBERS);
+			 F_I64("partitions", o.n_done));
+	if (o.code == KERR_NONE)
+		http_say(v->ask, 200, "Offsets reset: %d.", o.n_done);
+	else if (o.code == KERR_UNKNOWN_MEMBER_ID || o.code == KERR_NON_EMPTY_GROUP)
+		http_say(v->ask, 409, HAS_MEMBERS); /* a member has joined since the check */
 	else
-		http_say(v->ask, 409, "Offsets reset: %d of %d. %s", n_done, r->offsets.n,
-			 kerr_text(code));
+		http_say(v->ask, 409, "Offsets reset: %d of %d. %s", o.n_done, r->offsets.n,
+			 kerr_text(o.code));
 }
 
 /* Refuses the whole reset if one partition cannot be reset; then it responds and returns false. */
@@ -171,6 +199,30 @@ static void send_commit(struct web_request *v, struct reset *r)
 	web_await_calls(v, on_committed);
 }
 
+static void send_alter(struct web_request *v, struct reset *r)
+{
+	struct alter_share_group_offsets_request *in =
+		WEB_SCHEMA_NEW(v, alter_share_group_offsets_request, 1);
+	struct alter_share_group_offsets_request_partition *partitions =
+		WEB_SCHEMA_NEW(v, alter_share_group_offsets_request_partition, r->offsets.n);
+
+	in->group_id = r->group.name;
+	in->topics = WEB_SCHEMA_NEW(v, alter_share_group_offsets_request_topic, r->offsets.n);
+	for (int32_t i = 0; i < r->offsets.n; i++) {
+		const struct partition_offsets *p = &r->offsets.v[i];
+
+		if (i == 0 || p->topic != p[-1].topic) {
+			in->topics[in->n_topics].topic_name = p->topic->name;
+			in->topics[in->n_topics++].partitions = &partitions[i];
+		}
+		in->topics[in->n_topics - 1].n_partitions++;
+		partitions[i].partition_index = p->number;
+		partitions[i].start_offset = find_new_offset(r, i);
+	}
+	r->commit = web_call_broker(v, r->group.coordinator, API_ALTER_SHARE_GROUP_OFFSETS, 0, in);
+	web_await_calls(v, on_committed);
+}
+
 static void on_offsets(struct web_request *v)
 {
 	struct reset *r = v->work;
@@ -179,7 +231,7 @@ static void on_offsets(struct web_request *v)
 	if (!r->is_commit)
 		web_request_reply(v, JSON_TYPE, fill_preview, r);
 	else if (check_commit(v, r))
-		send_commit(v, r);
+		(r->is_share ? send_alter : send_commit)(v, r);
 }
 
 /* ---- the partitions -------------------------------------------------------------------------- */
@@ -212,7 +264,7 @@ static void add_committed(struct reset *r, const struct image *im, const Weir__G
 		const Weir__PartitionLag *p = g->partitions[i];
 		const struct image_topic *t = image_topic_named(im, str_of(p->topic));
 
-		if (t && image_partition(t, p->partition) && p->committed >= 0)
+		if (t && image_partition(t, p->partition) && (p->committed >= 0 || p->share))
 			add_partition(r, t, p->partition, p->committed);
 	}
 }
@@ -229,6 +281,7 @@ static void on_group(struct web_request *v)
 	r->offsets.v = arena_must(&v->ask->mem, cap * sizeof(*r->offsets.v));
 	r->committed = arena_must(&v->ask->mem, cap * sizeof(*r->committed));
 	r->n_members = m->groups[0]->members;
+	r->is_share = m->groups[0]->share != NULL;
 	if (r->topic)
 		add_topic(r, m->groups[0]);
 	else

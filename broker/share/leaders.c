@@ -4,6 +4,7 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/share/leader.h"
+#include "broker/share/status.h"
 
 /* A session does not report the partitions that it stops fetching. */
 #define USER_IDLE_MS 60000
@@ -178,8 +179,11 @@ struct share_leader *leader_open(struct partition *p, struct str group)
 void leader_close(struct share_leader *l, enum kerr e, const char *message)
 {
 	struct partition *p = l->partition;
+	struct share_progress progress;
 
 	ASSERT(p);
+	if (share_leaders_describe(p, l->group, &progress))
+		share_status_keep(p, l->group, &progress);
 	calls_complete(&l->waiters, e, message);
 	calls_complete(&l->acks_writing, e, message);
 	calls_complete(&l->acks_queued, e, message);
@@ -326,6 +330,7 @@ void share_leaders_free(struct shard *s)
 
 	ASSERT(list_empty(&home->all) && list_empty(&home->due) && list_empty(&home->finished));
 	mem_free(home);
+	share_status_free(s);
 	s->share_hooks = NULL;
 }
 

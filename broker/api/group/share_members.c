@@ -7,14 +7,11 @@
 #include "broker/client/authz.h"
 #include "broker/coord/group/share_requests.h"
 #include "broker/core/group/share_group.h"
+#include "broker/coord/share/share_conf.h"
 #include "kafka/alter_share_group_offsets.h"
 #include "kafka/delete_share_group_offsets.h"
 #include "kafka/share_group_describe.h"
 #include "kafka/share_group_heartbeat.h"
-
-#define DISABLED                                                                                   \
-	"Share groups are disabled, because share.version is 0. Enable them with: weir cluster "   \
-	"features upgrade share.version"
 
 static bool is_disabled(const struct req *q)
 {
@@ -58,7 +55,7 @@ enum api_ret handle_share_group_heartbeat(struct req *q)
 	struct group_request *g;
 
 	if (is_disabled(q))
-		return refuse_request(q, KERR_UNSUPPORTED_VERSION, DISABLED);
+		return refuse_request(q, KERR_UNSUPPORTED_VERSION, SHARE_GROUPS_DISABLED);
 	if (fault)
 		return refuse_request(q, KERR_INVALID_REQUEST, fault);
 	member_connection_track(q, in->group_id, in->member_id, coord_share_lose_member);
@@ -137,7 +134,7 @@ enum api_ret handle_share_group_describe(struct req *q)
 	for (int32_t i = 0; i < in->n_group_ids; i++) {
 		out->groups[i].group_id = in->group_ids[i];
 		if (is_refused)
-			refuse_group(&out->groups[i], KERR_UNSUPPORTED_VERSION, DISABLED);
+			refuse_group(&out->groups[i], KERR_UNSUPPORTED_VERSION, SHARE_GROUPS_DISABLED);
 	}
 	if (is_refused)
 		return API_DONE;
@@ -153,7 +150,7 @@ static enum api_ret change_offsets(struct req *q, struct str group,
 				   void (*finish)(struct req *))
 {
 	if (is_disabled(q))
-		return refuse_request(q, KERR_UNSUPPORTED_VERSION, DISABLED);
+		return refuse_request(q, KERR_UNSUPPORTED_VERSION, SHARE_GROUPS_DISABLED);
 	if (group.n == 0)
 		return refuse_request(q, KERR_INVALID_GROUP_ID, "The group id is empty.");
 	return group_request_send(make_request(q, group, work), finish);

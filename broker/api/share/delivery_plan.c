@@ -6,8 +6,6 @@
 #include "broker/coord/share/share_conf.h"
 #include "broker/core/share/ack_syntax.h"
 
-#define SHARE_GROUPS_DISABLED                                                                      \
-	"Share groups are not enabled: run `weir cluster features upgrade share.version`."
 #define MEMBER_ID_MAX 36
 #define ACQUIRE_MODE_MAX 1
 

@@ -8,7 +8,7 @@
 #include "broker/api/weir/lag.h"
 
 #include "broker/api/group/group_request.h"
-#include "broker/api/weir/positions.h"
+#include "broker/api/weir/share_positions.h"
 #include "broker/client/client.h"
 #include "broker/client/authz.h"
 #include "broker/coord/group/lag.h"
@@ -168,7 +168,7 @@ static void ask_leaders(struct work *w)
 		r->at.topic_id.data = r->topic_id.b;
 		v[n++] = (struct position){ &r->at, r->leader };
 	}
-	positions_ask(w->q, v, w->q->shard->clients->is_stopping ? 0 : n, false, tell, w);
+	share_positions_read(w->q, v, n, tell, w);
 }
 
 /* Any thread: it touches nothing but the request's memory. */

@@ -7,10 +7,10 @@
 #include "broker/peer/peer_client.h"
 #include "broker/shard/base/ctl.h"
 #include "broker/shard/partition/partition.h"
-#include "kafka/apis.h"
+#include "broker/share/status.h"
 #include "kafka/weir_control.h"
 
-#define PATIENCE_MS 1000
+#define REQUEST_BYTES_MAX ((size_t)64 << 20)
 #define LATELY_MS 10000
 #define SLICE 32 /* partitions that a shard looks at before it does other work */
 
@@ -133,9 +133,21 @@ static bool is_aborted(const void *aborted, int64_t producer_id, int64_t offset)
 	return aborted_contains(aborted, producer_id, offset);
 }
 
+/* Returns the offset at which the group reads next, or -1. */
+static int64_t locate_share_group(const struct partition *p, Weir__Position *to)
+{
+	struct str group = position_share_group(to);
+	struct share_progress loaded;
+
+	share_status_fill(p, group, share_leaders_describe(p, group, &loaded) ? &loaded : NULL,
+			  to->share);
+	return to->offset < 0 ? -1 : to->share->start_offset;
+}
+
 static void look_at(const struct partition *p, Weir__Position *to, int64_t now_ms)
 {
-	int64_t from = i64_max(to->offset, p->replica.log_start), since;
+	int64_t offset = to->share ? locate_share_group(p, to) : to->offset;
+	int64_t from = i64_max(offset, p->replica.log_start), since;
 	struct readable next;
 
 	to->has_start = to->has_end = to->has_bytes = true;
@@ -143,7 +155,7 @@ static void look_at(const struct partition *p, Weir__Position *to, int64_t now_m
 	to->end = p->replica.high_watermark;
 	to->unstable = to->end - partition_last_stable(p);
 	to->has_unstable = to->unstable > 0;
-	if (to->offset < 0 || from >= to->end)
+	if (offset < 0 || from >= to->end)
 		return;
 	to->bytes = plog_bytes_between(p->log, from, to->end);
 	if (plog_find_readable(p->log, from, to->end,
@@ -206,23 +218,30 @@ static void ask_broker(struct positions *all, struct asked *a)
 	Weir__ReadPositions ask = WEIR__READ_POSITIONS__INIT;
 	Weir__Request m = WEIR__REQUEST__INIT;
 	struct weir_control_request in;
+	int32_t timeout_ms = positions_timeout_ms(all->q);
 	uint8_t *packed;
+	size_t bytes;
 
 	ask.positions = a->v;
 	ask.n_positions = (size_t)a->n;
 	m.body_case = WEIR__REQUEST__BODY_READ_POSITIONS;
 	m.read_positions = &ask;
-	packed = ARENA_NEW(all->q, uint8_t, weir__request__get_packed_size(&m));
+	bytes = weir__request__get_packed_size(&m);
+	if (bytes > REQUEST_BYTES_MAX) { /* each position of a share group repeats its name */
+		list_remove(&a->node);
+		return;
+	}
+	packed = ARENA_NEW(all->q, uint8_t, bytes);
 	schema_init(&weir_control_request_schema, &in);
 	in.payload = (struct str){ (const char *)packed, weir__request__pack(&m, packed) };
 	a->remote = peer_client_new(all->q->shard->env,
 				    &(struct peer_conf){ .broker = a->id,
 							 .area = "group",
 							 .name = STR("broker"),
-							 .patience_ms = PATIENCE_MS,
+							 .patience_ms = timeout_ms,
 							 .find = find },
 				    a);
-	a->call = (struct peer_call){ .done = answered, .timeout_ms = PATIENCE_MS };
+	a->call = (struct peer_call){ .done = answered, .timeout_ms = timeout_ms };
 	all->n_out++;
 	peer_send(a->remote, &a->call, API_WEIR_CONTROL, 0, &in);
 }
@@ -248,6 +267,8 @@ static void take(struct asked *a, const Weir__ReadPositions *in)
 		to->lately = from->lately;
 		to->unstable = from->unstable;
 		to->skipped = from->skipped;
+		if (to->share && from->share)
+			to->share = from->share;
 	}
 }
 
@@ -274,6 +295,10 @@ static void hurry(struct req *q)
 	struct positions *all = q->work;
 	struct asked *a;
 
+	if (positions_must_be_whole(q)) {
+		q->hurry = hurry;
+		return;
+	}
 	all->n_out++;
 	while ((a = LIST_FIRST(&all->asked, struct asked, node)))
 		end(a);

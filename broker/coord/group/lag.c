@@ -2,6 +2,8 @@
 #include "broker/coord/group/lag.h"
 
 #include "broker/coord/group/group.h"
+#include "broker/coord/group/share_groups.h"
+#include "broker/coord/group/share_type.h"
 #include "broker/core/group/offsets_rekey.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -23,6 +25,21 @@ static int64_t soon_ms(int64_t retention_ms)
 	return i64_min(SOON_MS, retention_ms / 4);
 }
 
+static Weir__ShareProgress *new_share_progress(struct arena *mem)
+{
+	Weir__ShareProgress *p = arena_must(mem, sizeof(*p));
+
+	weir__share_progress__init(p);
+	return p;
+}
+
+void lag_position_set_share(Weir__Position *at, struct arena *mem, struct str group)
+{
+	at->has_share_group = true;
+	at->share_group = (ProtobufCBinaryData){ group.n, (uint8_t *)(uintptr_t)group.at };
+	at->share = new_share_progress(mem);
+}
+
 /* With only_bounds the leader reads nothing from its log: it returns the start and the end. */
 static void add_row(struct coord_request *a, struct lag_group *g, const struct lag_row *row,
 		    bool only_bounds)
@@ -36,6 +53,12 @@ static void add_row(struct coord_request *a, struct lag_group *g, const struct l
 	r->at.topic_id = (ProtobufCBinaryData){ sizeof(r->topic_id), r->topic_id.b };
 	r->at.partition = r->said.partition;
 	r->at.offset = only_bounds ? -1 : r->said.committed;
+	if (g->said.share) {
+		lag_position_set_share(
+			&r->at, a->arena,
+			(struct str){ (const char *)g->said.group.data, g->said.group.len });
+		r->at.offset = only_bounds ? -1 : 0;
+	}
 	if (out->last_row)
 		out->last_row->next = r;
 	else
@@ -122,9 +145,8 @@ static void add_if_suspect(struct survey *s, const struct lag_row *r)
 		add_row(s->ask, s->group, r, true);
 }
 
-static void add_partition(struct survey *s, const struct source *t, int32_t number)
+static struct lag_row make_row(const struct survey *s, const struct source *t, int32_t number)
 {
-	const struct offset_entry *e = offsets_of_topic(&s->from->offsets, t->topic, number);
 	struct lag_row r = {
 		.topic_id = t->topic->id,
 		.leader = t->topic->partitions[number].leader,
@@ -132,15 +154,25 @@ static void add_partition(struct survey *s, const struct source *t, int32_t numb
 		.is_left = s->is_left,
 	};
 
-	if (!e && !t->assigned[number])
-		return;
 	weir__partition_lag__init(&r.said);
 	r.said.topic = t->name;
 	r.said.partition = number;
-	r.said.committed = e ? e->offset : -1;
+	r.said.committed = -1;
 	r.said.has_is_assigned = true;
 	r.said.is_assigned = t->assigned[number];
+	return r;
+}
+
+static void add_partition(struct survey *s, const struct source *t, int32_t number)
+{
+	const struct offset_entry *e = offsets_of_topic(&s->from->offsets, t->topic, number);
+	struct lag_row r;
+
+	if (!e && !t->assigned[number])
+		return;
+	r = make_row(s, t, number);
 	if (e) {
+		r.said.committed = e->offset;
 		r.pace = e->pace;
 		s->group->moved_ms = i64_max(s->group->moved_ms, e->pace.moved_ms);
 		if (!t->is_read)
@@ -150,6 +182,27 @@ static void add_partition(struct survey *s, const struct source *t, int32_t numb
 		add_row(s->ask, s->group, &r, false);
 	else if (e)
 		add_if_suspect(s, &r);
+}
+
+/* The start offsets are read later, from the share coordinators.  For only_troubled, a group with members is
+ * left out: its leaders move the start offsets past deleted records. */
+static void add_share_partitions(struct survey *s)
+{
+	struct share_group_summary summary;
+
+	if (s->only_troubled && s->group->said.members > 0)
+		return;
+	coord_summarize_share_group(s->from, s->ask->arena, &summary);
+	for (int32_t i = 0; i < summary.n_topics; i++) {
+		const struct share_group_topic *from = &summary.topics[i];
+		const struct source *t = source_of(s, from->name);
+
+		for (int32_t k = 0; t && k < from->n_partitions; k++) {
+			struct lag_row r = make_row(s, t, from->partitions[k]);
+
+			add_row(s->ask, s->group, &r, s->only_troubled);
+		}
+	}
 }
 
 static void add_partitions(struct coord *c, struct coord_request *a, struct lag_group *g,
@@ -171,6 +224,10 @@ static void add_partitions(struct coord *c, struct coord_request *a, struct lag_
 		(void)source_of(&s, slot->key);
 	if (!s.only_troubled)
 		from->type->list_assigned(from, note_assigned, &s);
+	if (g->said.share) {
+		add_share_partitions(&s);
+		return;
+	}
 	for (const struct source *t = s.sources; t; t = t->next)
 		for (int32_t p = 0; p < t->topic->n_partitions; p++)
 			add_partition(&s, t, p);
@@ -210,6 +267,8 @@ static void add_group(struct coord *c, struct coord_request *a, const struct coo
 	g->said.group = bytes_of(a, from->id);
 	g->said.state = (char *)(uintptr_t)status.state;
 	g->said.members = status.n_members;
+	if (share_of(from))
+		g->said.share = new_share_progress(a->arena);
 	if (from->rebalance_ms > 0) {
 		g->said.has_rebalancing_ms = true;
 		g->said.rebalancing_ms = env_mono_ms(c->env) - from->rebalance_ms;

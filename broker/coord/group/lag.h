@@ -47,6 +47,11 @@ struct lag_list {
 void coord_lag_names(struct coord *, struct coord_request *);
 void coord_lag(struct coord *, struct coord_request *);
 
+/* Turns the position into one of a share partition.  The group's text is not copied. */
+void lag_position_set_share(Weir__Position *, struct arena *, struct str group);
+/* Returns the records from that offset on that are not finished.  The leader must have responded. */
+int64_t lag_count_unfinished(const Weir__Position *, int64_t offset);
+
 #define LAG_FRESH_MS 10000 /* clients commit every 5 s by default: what is younger is no lag */
 struct lag_rules {
 	int64_t now_ms, stuck_ms;

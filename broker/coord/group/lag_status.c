@@ -1,6 +1,8 @@
 /* lag_status.c - derives a group's lag and status from its offsets and the log ends. */
 #include "broker/coord/group/lag.h"
 
+#include "common/meta/share_counts.h"
+
 #define LATELY_S 10 /* of Weir__Position.lately */
 #define ALONE 5     /* times as long: a partition is stuck while the others move */
 
@@ -29,9 +31,12 @@ static Weir__LagStatus status_of(const struct lag_row *r, const struct lag_rules
 		return WEIR__LAG_STATUS__LAG_UNKNOWN;
 	if (has_nothing_to_read(r))
 		return WEIR__LAG_STATUS__LAG_CURRENT;
+	if (p->share && r->group->said.members == 0)
+		return WEIR__LAG_STATUS__LAG_STOPPED;
 	/* Who reads committed data alone cannot pass an open transaction. */
-	if (r->is_left ||
-	    (stands_still(r, rules) && !(r->is_read && p->stable_records <= r->at.skipped)))
+	if (!p->share &&
+	    (r->is_left ||
+	     (stands_still(r, rules) && !(r->is_read && p->stable_records <= r->at.skipped))))
 		return r->is_read ? WEIR__LAG_STATUS__LAG_STUCK : WEIR__LAG_STATUS__LAG_STOPPED;
 	return p->age_ms < LAG_FRESH_MS ? WEIR__LAG_STATUS__LAG_CURRENT
 					: WEIR__LAG_STATUS__LAG_LAGGING;
@@ -48,10 +53,22 @@ static void foresee(Weir__PartitionLag *p, const Weir__Position *at)
 		p->caught_up_in_ms = (int64_t)((double)p->records * 1000 / nearer);
 }
 
+static int64_t count_complete(const Weir__Position *at)
+{
+	return at->share ? at->share->complete : 0;
+}
+
+/* The finished offsets of a share partition lie just above its start offset, so they are taken to
+ * be the first ones that retention deleted. */
+int64_t lag_count_unfinished(const Weir__Position *at, int64_t offset)
+{
+	return i64_max(at->end - i64_max(offset + count_complete(at), at->start), 0);
+}
+
 /* A single deleted offset is most likely the marker behind the last record that the group read. */
 static int64_t count_deleted(const struct lag_row *r, const struct lag_rules *rules)
 {
-	int64_t n = i64_max(r->at.start - r->said.committed, 0);
+	int64_t n = i64_max(r->at.start - r->said.committed - count_complete(&r->at), 0);
 
 	return n == 1 && rules->has_transactions ? 0 : n;
 }
@@ -62,7 +79,9 @@ static void measure(struct lag_row *r, const struct lag_rules *rules)
 	Weir__PartitionLag *p = &r->said;
 	int64_t from_ms = r->pace.moved_ms;
 
-	p->has_rate = true;
+	if ((p->share = at->share))
+		p->committed = at->share->start_offset;
+	p->has_rate = !p->share;
 	p->rate = commit_rate_get(&r->pace, rules->now_ms);
 	if (!at->has_end)
 		return;
@@ -73,7 +92,7 @@ static void measure(struct lag_row *r, const struct lag_rules *rules)
 		p->has_records = p->has_bytes = false;
 		return;
 	}
-	p->records = i64_max(at->end - i64_max(p->committed, at->start), 0);
+	p->records = lag_count_unfinished(at, p->committed);
 	p->has_deleted_records = true;
 	p->deleted_records = count_deleted(r, rules);
 	p->has_stable_records = true;
@@ -99,9 +118,12 @@ static void add_up(struct lag_group *group, const struct lag_row *r)
 
 	if (p->status > g->status && counts)
 		g->status = p->status;
-	g->has_rate = true;
+	g->has_rate = p->has_rate;
 	g->rate += p->rate;
-	g->without_end += !p->has_end && p->committed >= 0;
+	g->without_end +=
+		(!p->has_end && p->committed >= 0) || (p->share && p->share->state_epoch < 0);
+	if (p->share)
+		share_counts_add(g->share, p->share);
 	g->has_without_end = g->without_end > 0;
 	if (!p->has_records)
 		return;

@@ -9,16 +9,13 @@ struct share_group_topic {
 	int32_t n_partitions;
 };
 struct share_group_summary {
-	struct str id;
-	const char *state; /* as Kafka names it */
-	int32_t n_members;
 	struct share_group_topic *topics; /* only those that still exist */
 	int32_t n_topics;
 };
-struct share_group_list {
-	struct share_group_summary *groups;
-	int32_t n_groups;
-};
-/* A `work` whose `out` is a struct share_group_list.  It appends the share group that the request
- * names, if there is one, in the request's arena.  A null name selects all of the coordinator. */
-void coord_list_share_groups(struct coord *, struct coord_request *);
+
+struct coord_group;
+void coord_summarize_share_group(const struct coord_group *, struct arena *,
+				 struct share_group_summary *);
+/* A `work` whose `out` is a struct share_group_summary.  It is left as it is unless the request
+ * names a share group. */
+void coord_list_share_partitions(struct coord *, struct coord_request *);

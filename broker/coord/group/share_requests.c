@@ -182,17 +182,13 @@ void coord_share_describe_group(struct coord *c, struct coord_request *a)
 }
 
 /* Initializing partitions count: those of a topic that was just restored have state. */
-static void add_summary(struct coord_request *a, const struct coord_group *g)
+void coord_summarize_share_group(const struct coord_group *g, struct arena *mem,
+				 struct share_group_summary *out)
 {
 	const struct share_group *core = share_of(g)->core;
-	struct share_group_list *list = a->out;
-	struct share_group_summary *out = &list->groups[list->n_groups++];
 
 	*out = (struct share_group_summary){
-		.id = arena_str(a->arena, g->id),
-		.state = share_group_get_state_name(core),
-		.n_members = (int32_t)core->by_id.n,
-		.topics = arena_must(a->arena, sizeof(*out->topics) * (size_t)(core->n_topics + 1)),
+		.topics = arena_must(mem, sizeof(*out->topics) * (size_t)(core->n_topics + 1)),
 	};
 	for (int32_t i = 0; i < core->n_topics; i++) {
 		const struct share_group_entry *t = core->topics[i];
@@ -204,47 +200,19 @@ static void add_summary(struct coord_request *a, const struct coord_group *g)
 			continue;
 		to = &out->topics[out->n_topics++];
 		to->id = t->id;
-		to->name = arena_str(a->arena, known->name);
-		to->partitions = arena_must(a->arena, sizeof(int32_t) * (size_t)t->n_stages);
+		to->name = arena_str(mem, known->name);
+		to->partitions = arena_must(mem, sizeof(int32_t) * (size_t)t->n_stages);
 		for (int32_t p = 0; p < i32_min(t->n_stages, known->n_partitions); p++)
 			if (t->stages[p] != SHARE_STAGE_UNUSED)
 				to->partitions[to->n_partitions++] = p;
 	}
 }
 
-static void reserve_summaries(struct coord_request *a, int32_t n_more)
+void coord_list_share_partitions(struct coord *c, struct coord_request *a)
 {
-	struct share_group_list *list = a->out;
-	struct share_group_summary *v =
-		arena_must(a->arena, sizeof(*v) * (size_t)(list->n_groups + n_more));
+	const struct coord_group *g = coord_group(c, a->group);
 
-	if (list->n_groups > 0)
-		memcpy(v, list->groups, sizeof(*v) * (size_t)list->n_groups);
-	list->groups = v;
-}
-
-static void add_all_summaries(struct coord *c, struct coord_request *a)
-{
-	int32_t n = 0;
-
-	STRMAP_FOR (slot, &groups_of(c)->by_id)
-		n += share_of(slot->value) != NULL;
-	if (n > 0)
-		reserve_summaries(a, n);
-	STRMAP_FOR (slot, &groups_of(c)->by_id)
-		if (share_of(slot->value))
-			add_summary(a, slot->value);
-}
-
-void coord_list_share_groups(struct coord *c, struct coord_request *a)
-{
-	const struct coord_group *g = str_null(a->group) ? NULL : coord_group(c, a->group);
-
-	if (str_null(a->group)) {
-		add_all_summaries(c, a);
-	} else if (share_of(g)) {
-		reserve_summaries(a, 1);
-		add_summary(a, g);
-	}
+	if (share_of(g))
+		coord_summarize_share_group(g, a->arena, a->out);
 	coord_respond(a, KERR_NONE);
 }

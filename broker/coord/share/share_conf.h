@@ -4,6 +4,10 @@
 
 struct shard;
 
+#define SHARE_GROUPS_DISABLED                                                                      \
+	"Share groups are disabled, because share.version is 0. Enable them with: weir cluster "   \
+	"features upgrade share.version"
+
 enum share_reset { SHARE_RESET_LATEST, SHARE_RESET_EARLIEST, SHARE_RESET_BY_DURATION };
 
 struct share_conf {

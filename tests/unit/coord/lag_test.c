@@ -164,3 +164,27 @@ TEST(a_group_is_the_sum_and_the_worst_of_its_partitions)
 	EXPECT_EQ(f.group.said.status, WEIR__LAG_STATUS__LAG_STUCK);
 	EXPECT(!f.group.said.has_caught_up_in_ms);
 }
+
+TEST(a_share_group_lags_by_its_unfinished_records_and_is_never_stuck)
+{
+	Weir__ShareProgress progress = WEIR__SHARE_PROGRESS__INIT, sum = WEIR__SHARE_PROGRESS__INIT;
+	struct fixture f;
+
+	set_up(&f, -1, 2 * (int64_t)STUCK, 2 * (int64_t)STUCK);
+	progress.state_epoch = 1;
+	progress.start_offset = 500;
+	progress.complete = 450;
+	progress.is_counted = true;
+	progress.in_flight = 7;
+	f.row.at.share = &progress;
+	f.group.said.share = &sum;
+	EXPECT_EQ(judged(&f), WEIR__LAG_STATUS__LAG_LAGGING);
+	EXPECT_EQ(f.row.said.committed, 500);
+	EXPECT_EQ(f.group.said.records, 50);
+	EXPECT_EQ(sum.in_flight, 7);
+	f.row.at.start = 960;
+	f.group.said.members = 0;
+	EXPECT_EQ(judged(&f), WEIR__LAG_STATUS__LAG_STOPPED);
+	EXPECT_EQ(f.row.said.records, 40);
+	EXPECT_EQ(f.row.said.deleted_records, 10);
+}
