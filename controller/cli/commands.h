@@ -97,6 +97,8 @@ int cmd_partitions_resolve(struct cli *);
 int cmd_leaders_elect(struct cli *);
 int cmd_leaders_balance(struct cli *);
 int cmd_leaders_move(struct cli *);
+struct group_look;
+void cmd_groups_print_share(struct cli *, const struct group_look *);
 int cmd_groups_lag(struct cli *);
 int cmd_groups_reset_offsets(struct cli *);
 int cmd_groups_delete_offsets(struct cli *);

@@ -102,7 +102,13 @@ static int read_broker(struct backup_cluster *c, int32_t broker, Weir__BackupMan
 	for (int32_t i = 0; !code && i < out.n_groups; i++) {
 		struct arena_mark mark = arena_mark(&c->cli->mem);
 
-		code = read_group(c, broker, out.groups[i].group_id, m);
+		if (str_eq(out.groups[i].protocol_type, STR("share")))
+			fprintf(stderr,
+				"note: the progress of share group '%s' is not backed up; weir "
+				"groups export saves its start offsets if the group is named\n",
+				text_of_user_str(c->cli, out.groups[i].group_id));
+		else
+			code = read_group(c, broker, out.groups[i].group_id, m);
 		arena_release(&c->cli->mem, mark);
 	}
 	return code;

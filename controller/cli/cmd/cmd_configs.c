@@ -398,7 +398,9 @@ const struct cmd configs_commands[] = {
 	  "brokers/ without an id means every broker. Durations and sizes may have units: 7d,\n"
 	  "12h, 30min; 10GB, 512MiB. A change that deletes records needs confirmation on a\n"
 	  "terminal; otherwise it prints a warning on stderr.",
-	  "weir configs set topics/orders retention.ms=7d", .json = JSON_CONFIG_CHANGES,
+	  "weir configs set topics/orders retention.ms=7d\n"
+	  "weir configs set groups/workers share.record.lock.duration.ms=45s",
+	  .json = JSON_CONFIG_CHANGES,
 	  .complete = COMPLETE_CONFIGS, .run = cmd_configs_set,
 	  .flags = { FLAG_YES,
 		     { "dry-run", 0, NULL, "only show which records would be deleted" } } },

@@ -6,6 +6,7 @@
 #include "controller/cli/model/group_lag.h"
 #include "controller/cli/model/groups.h"
 #include "controller/cli/base/out.h"
+#include "kafka/share_group_describe.h"
 
 #include <stdio.h>
 
@@ -46,17 +47,21 @@ static int cmd_groups_list(struct cli *cli)
 
 /* ---- one group ------------------------------------------------------------------------------- */
 
-static void partition_row(struct out *o, const struct group_partition *p)
+static void partition_row(struct out *o, const struct group_look *g,
+			  const struct group_partition *p)
 {
+	const struct describe_groups_response_member *m = g->is_share ? NULL : p->member;
+
 	out_str(o, p->topic->name);
 	out_i64(o, p->number);
 	out_known(o, p->committed);
 	out_known(o, p->end);
 	out_known(o, group_lag(p));
-	out_str(o, p->member ? p->member->client_id : (struct str){ 0 });
-	out_str(o, p->member ? p->member->client_host : (struct str){ 0 });
-	out_str(o, p->member ? p->member->member_id : (struct str){ 0 });
+	out_str(o, m ? m->client_id : (struct str){ 0 });
+	out_str(o, m ? m->client_host : (struct str){ 0 });
+	out_str(o, m ? m->member_id : (struct str){ 0 });
 	group_lag_partition_cells(o, p->lag);
+	group_lag_share_cells(o, p->lag ? p->lag->share : NULL);
 }
 
 /* What the rows do not say: how the whole stands, and whom it waits for. */
@@ -86,6 +91,7 @@ static int cmd_groups_describe(struct cli *cli)
 		{ "HOST", "host", OUT_LEFT },
 		{ "MEMBER", "member", OUT_WIDE },
 		GROUP_LAG_COLUMNS,
+		GROUP_SHARE_COLUMNS,
 	};
 	struct group_look g;
 	struct view v;
@@ -94,16 +100,36 @@ static int cmd_groups_describe(struct cli *cli)
 
 	if ((code = view_load(cli, &v)))
 		return code;
-	if (!(code = group_look(cli, &v, cli->args[0], false, &g))) {
+	code = group_look(cli, &v, cli->args[0], false, &g);
+	if (!code && g.is_share && out_is_for_people(cli)) {
+		cmd_groups_print_share(cli, &g);
+	} else if (!code) {
 		if (out_is_for_people(cli))
 			print_group(cli, &g);
-		out_begin(&o, cli, "GroupPartitionList", columns, ARRAY_LEN(columns));
+		group_lag_begin(&o, cli, "GroupPartitionList", columns, ARRAY_LEN(columns),
+				g.is_share);
 		for (int i = 0; i < g.n; i++)
-			partition_row(&o, &g.v[i]);
+			partition_row(&o, &g, &g.v[i]);
 		out_end(&o);
 	}
 	view_fini(&v);
-	return code;
+	return code || g.n_unreadable == 0 ? code : CLI_PARTLY;
+}
+
+static int count_assigned(const struct group_look *g, int32_t member)
+{
+	int n = 0;
+
+	if (g->share) {
+		const struct share_group_describe_response_member *m = &g->share->members[member];
+
+		for (int32_t i = 0; i < m->assignment.n_topic_partitions; i++)
+			n += m->assignment.topic_partitions[i].n_partitions;
+		return n;
+	}
+	for (int i = 0; i < g->n; i++)
+		n += g->v[i].member == &g->said->members[member];
+	return n;
 }
 
 static int cmd_groups_members(struct cli *cli)
@@ -124,15 +150,12 @@ static int cmd_groups_members(struct cli *cli)
 		out_begin(&o, cli, "GroupMemberList", columns, ARRAY_LEN(columns));
 		for (int32_t i = 0; i < g.said->n_members; i++) {
 			const struct describe_groups_response_member *m = &g.said->members[i];
-			int n = 0;
 
-			for (int p = 0; p < g.n; p++)
-				n += g.v[p].member == m;
 			out_str(&o, m->member_id);
 			out_str(&o, m->group_instance_id);
 			out_str(&o, m->client_id);
 			out_str(&o, m->client_host);
-			out_i64(&o, n);
+			out_i64(&o, count_assigned(&g, i));
 		}
 		out_end(&o);
 	}
@@ -182,17 +205,19 @@ static int cmd_groups_delete(struct cli *cli)
 }
 
 const struct cmd groups_commands[] = {
-	{ "groups list", "", 0, 0, "list the consumer groups and their coordinators", NULL,
+	{ "groups list", "", 0, 0, "list the consumer and share groups and their coordinators", NULL,
 	  "weir groups list\nweir groups list -o name",
 	  .json = "GroupList[group:str state:str type:str protocol_type:str coordinator:int]",
 	  .can_watch = true, .run = cmd_groups_list },
 	{ "groups describe", "GROUP", 1, 1,
 	  "show a group's committed offset, lag and consumer per partition",
 	  "During a rebalance, the first lines name the members that the group is waiting for.\n"
-	  "See weir help groups lag for the columns.",
+	  "For a share group, START (committed in JSON) is the offset of the oldest unfinished\n"
+	  "record, OLDEST (age_ms) is its age, and BACKLOG (lag) counts the unfinished records.\n"
+	  "See weir help groups lag for the other columns.",
 	  "weir groups describe billing",
 	  .json = "GroupPartitionList[topic:str partition:int committed:int? end:int? lag:int? "
-		  "client_id:str? host:str? member:str?" GROUP_LAG_JSON "]",
+		  "client_id:str? host:str? member:str?" GROUP_LAG_JSON GROUP_SHARE_JSON "]",
 	  .complete = COMPLETE_GROUPS, .can_watch = true, .run = cmd_groups_describe },
 	{ "groups lag", "[GROUP...]", 0, CLI_ARGS_MAX,
 	  "show each group's lag and the time it needs to catch up",
@@ -204,10 +229,13 @@ const struct cmd groups_commands[] = {
 	  "STATUS is current (no unread record is older than 10 s), lagging, stopped (records\n"
 	  "are waiting and the members have left) or stuck (the group has members but has not\n"
 	  "committed for the brokers' group.stuck.ms, or on one partition for five times as\n"
-	  "long). A group that never has members is stopped once its commits are that old.",
+	  "long). A group that never has members is stopped once its commits are that old.\n"
+	  "For a share group, LAG is its backlog and IN FLIGHT the records that consumers hold.\n"
+	  "EXHAUSTED counts records that reached the delivery limit. Like REDELIVERED and DEAD\n"
+	  "LETTERS, it restarts when a partition's leader changes or the offsets are reset.",
 	  "weir groups lag -w",
 	  .json = "GroupLagList[group:str state:str members:int partitions:int unread:int "
-		  "lag:int?" GROUP_LAG_JSON "]",
+		  "lag:int?" GROUP_LAG_JSON GROUP_SHARE_JSON "]",
 	  .complete = COMPLETE_GROUPS, .can_watch = true, .run = cmd_groups_lag },
 	{ "groups members", "GROUP", 1, 1, "list a group's members and their partition counts",
 	  NULL, "weir groups members billing",
@@ -216,7 +244,8 @@ const struct cmd groups_commands[] = {
 	{ "groups reset-offsets", "GROUP [TOPIC|TOPIC-PARTITION...]", 1, CLI_ARGS_MAX,
 	  "change a group's committed offsets",
 	  "The group must have no members. Without topics, all its committed offsets are reset.\n"
-	  "An offset that is out of range becomes the nearest valid one.",
+	  "An offset that is out of range becomes the nearest valid one. A share group gets new\n"
+	  "start offsets, and forgets its acknowledgements and delivery counts.",
 	  "weir groups reset-offsets billing --to earliest --dry-run\nweir groups reset-offsets "
 	  "billing orders --to 2026-03-01T12:00:00Z --yes\nweir groups reset-offsets billing "
 	  "orders-2 --shift -100 --yes",
@@ -227,13 +256,15 @@ const struct cmd groups_commands[] = {
 		       "an offset, a UTC time, or an age such as 2h" },
 		     { "shift", 0, "N", "move by N records; a negative N moves back" },
 		     { "file", 0, "FILE", "offsets from weir groups export, or Kafka's CSV" },
+		     { "share", 0, NULL, "create a missing group as a share group" },
 		     FLAG_DRY_RUN,
 		     FLAG_YES } },
 	{ "groups delete-offsets", "GROUP TOPIC|TOPIC-PARTITION...", 2, CLI_ARGS_MAX,
 	  "delete a group's committed offsets of some topics",
 	  "The group may keep running, but no member may subscribe to these topics. On a "
 	  "terminal,\n"
-	  "confirm by typing the group's name; otherwise pass --yes.",
+	  "confirm by typing the group's name; otherwise pass --yes. A share group must have no\n"
+	  "members, and its offsets are deleted for whole topics.",
 	  "weir groups delete-offsets billing orders --dry-run\n"
 	  "weir groups delete-offsets billing orders-2 --yes",
 	  .json = "OffsetDeleteList[topic:str partition:int offset:int result:str error:str?]",
@@ -251,7 +282,8 @@ const struct cmd groups_commands[] = {
 	  .complete = COMPLETE_GROUPS, .run = cmd_groups_remove_member,
 	  .flags = { { "all", 0, NULL, "remove every member" }, FLAG_DRY_RUN, FLAG_YES } },
 	{ "groups export", "[GROUP...]", 0, CLI_ARGS_MAX, "print committed offsets as CSV or JSON",
-	  "The CSV has the columns group, topic, partition, offset and metadata.",
+	  "The CSV has the columns group, topic, partition, offset and metadata. Share groups are\n"
+	  "exported only if they are named.",
 	  "weir groups export billing > offsets.csv\nweir groups export -o json > all.json",
 	  .json = "GroupOffsetList[group:str topic:str partition:int offset:int metadata:str]",
 	  .complete = COMPLETE_GROUPS, .run = cmd_groups_export, .sight = VISIBILITY_LISTS },

@@ -22,16 +22,41 @@ static int check_unassigned(struct cli *cli, const struct group_look *g,
 	return CLI_OK;
 }
 
+static int check_share_group(struct cli *cli, const struct view *v, const struct group_look *g)
+{
+	for (int i = 1; i < cli->n_args; i++)
+		if (!image_topic_named(v->image, str_of(cli->args[i])))
+			return cli_fail(cli, CLI_MISSING,
+					"there is no topic %s; the offsets of a share group are "
+					"deleted for whole topics, not for partitions",
+					cli->args[i]);
+	if (g->said->n_members > 0)
+		return cli_fail(cli, CLI_UNSAFE,
+				"share group %s has members (%d): stop them first; weir groups "
+				"members %s lists them",
+				g->id, g->said->n_members, g->id);
+	return CLI_OK;
+}
+
+/* A share partition has state before it has a start offset. */
+static bool has_offset(const struct group_look *g, const struct group_partition *p)
+{
+	for (int i = 0; g->is_share && p->committed < 0 && i < g->n; i++)
+		if (g->v[i].topic == p->topic)
+			return true;
+	return p->committed >= 0;
+}
+
 /* Plans the named partitions that have a committed offset. */
 static int plan_deletion(struct cli *cli, const struct view *v, const struct group_look *g,
 			 struct offset_plan *plan)
 {
-	int code = CLI_OK, n = 0;
+	int code = g->is_share ? check_share_group(cli, v, g) : CLI_OK, n = 0;
 
 	for (int i = 1; !code && i < cli->n_args; i++)
 		code = offset_plan_add_named(cli, v, g, cli->args[i], plan);
 	for (int i = 0; !code && i < plan->n; i++) {
-		if (plan->v[i].at.committed < 0)
+		if (!has_offset(g, &plan->v[i].at))
 			continue;
 		if (n == 0 || plan->v[n - 1].at.topic != plan->v[i].at.topic)
 			code = check_unassigned(cli, g, plan->v[i].at.topic);

@@ -133,6 +133,11 @@ static int remove_members(struct cli *cli, const struct view *v)
 	const char *what;
 	int code = group_load_offsets(cli, v, cli->args[0], false, &g);
 
+	if (!code && g.is_share)
+		return cli_fail(cli, CLI_USAGE,
+				"%s is a share group, whose members cannot be removed: the records "
+				"of a hung member are released after share.record.lock.duration.ms",
+				g.id);
 	if (code || (code = choose_members(cli, &g, &all)))
 		return code;
 	if (cli_switch(cli, "dry-run") && group_is_denied(&g, ACL_READ))

@@ -77,6 +77,19 @@ static int fill(struct cli *cli, const struct view *v, const struct offset_aim *
 	return CLI_OK;
 }
 
+static int apply_share_flag(struct cli *cli, struct group_look *g)
+{
+	if (!cli_switch(cli, "share") || g->is_share)
+		return CLI_OK;
+	if (!group_is_new(g))
+		return cli_fail(cli, CLI_USAGE,
+				"group %s exists and is not a share group: omit --share, or use "
+				"another name",
+				g->id);
+	g->is_share = true;
+	return CLI_OK;
+}
+
 static int reset(struct cli *cli, const struct view *v, const struct offset_aim *aim)
 {
 	bool is_dry = cli_switch(cli, "dry-run");
@@ -84,13 +97,13 @@ static int reset(struct cli *cli, const struct view *v, const struct offset_aim 
 	struct group_look g;
 	int code = group_look(cli, v, cli->args[0], cli->n_args > 1 || cli_flag(cli, "file"), &g);
 
-	if (code || (code = fill(cli, v, aim, &g, &plan)))
+	if (code || (code = apply_share_flag(cli, &g)) || (code = fill(cli, v, aim, &g, &plan)))
 		return code;
 	if ((code = offset_plan_may(cli, &g)))
 		return code;
 	if (group_is_new(&g))
-		fprintf(stderr, "note: there is no group %s yet; this command creates it\n",
-			text_of_user(cli, g.id));
+		fprintf(stderr, "note: there is no group %s yet; this command creates it%s\n",
+			text_of_user(cli, g.id), g.is_share ? " as a share group" : "");
 	if (is_dry)
 		return offset_plan_print(cli, &plan, "would be set");
 	if ((code = confirm(cli, "reset the offsets of group", g.id, NULL)) ||

@@ -35,6 +35,8 @@ static int export_group(struct cli *cli, const struct view *v, const char *id, b
 	struct group_look g;
 	int code = group_load_offsets(cli, v, id, !is_named, &g);
 
+	if (!code && g.n_unreadable > 0)
+		return cli_fail(cli, CLI_UNREACHABLE, "offsets of group %s would be missing", id);
 	for (int i = 0; !code && i < g.n; i++) {
 		if (g.v[i].committed < 0)
 			continue;
@@ -69,6 +71,12 @@ static int export_all(struct cli *cli, const struct view *v, const struct group_
 	for (int i = 0; !code && i < all->n; i++) {
 		struct str id = all->v[i].said.group_id;
 
+		/* An import would create a consumer group under its name. */
+		if (str_eq(all->v[i].said.group_type, STR("share"))) {
+			fprintf(stderr, "note: share group '%s' is exported only if it is named\n",
+				text_of_user_str(cli, id));
+			continue;
+		}
 		if (is_a_name(id)) {
 			code = export_group(cli, v, cli_z(cli, id), false, o);
 			continue;

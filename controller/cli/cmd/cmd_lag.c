@@ -128,10 +128,14 @@ static void print(struct cli *cli, const struct lines *l)
 		{ "UNREAD", "unread", OUT_RIGHT },
 		{ "LAG", "lag", OUT_RIGHT },
 		GROUP_LAG_COLUMNS,
+		GROUP_SHARE_COLUMNS,
 	};
+	bool has_share_group = false;
 	struct out o;
 
-	out_begin(&o, cli, "GroupLagList", columns, ARRAY_LEN(columns));
+	for (int i = 0; i < l->n; i++)
+		has_share_group |= l->v[i].told && l->v[i].told->share;
+	group_lag_begin(&o, cli, "GroupLagList", columns, ARRAY_LEN(columns), has_share_group);
 	for (int i = 0; i < l->n; i++) {
 		const struct line *line = &l->v[i];
 
@@ -145,6 +149,7 @@ static void print(struct cli *cli, const struct lines *l)
 		else
 			out_i64(&o, line->lag);
 		group_lag_cells(&o, line->told);
+		group_lag_share_cells(&o, line->told ? line->told->share : NULL);
 	}
 	out_end(&o);
 }

@@ -224,7 +224,7 @@ int compat_groups_describe(struct cli *cli, const struct view *v, const struct c
 	for (int i = 0; i < ids->n; i++) {
 		struct group_look g;
 
-		if (group_look(cli, v, ids->v[i], true, &g))
+		if (compat_group_load(cli, v, ids->v[i], &g))
 			return CLI_FAILED;
 		if (!tell_state(cli, &g))
 			continue;

@@ -79,6 +79,16 @@ const char *compat_group_exception(struct cli *cli, int code)
 		.at;
 }
 
+int compat_group_load(struct cli *cli, const struct view *v, const char *id, struct group_look *g)
+{
+	int code = group_look(cli, v, id, true, g);
+
+	if (code || !g->is_share)
+		return code;
+	return cli_fail(cli, CLI_FAILED,
+			"group %s is a share group: use weir groups or kafka-share-groups.sh", id);
+}
+
 int compat_width(int width, struct str text)
 {
 	return i32_max(width, (int)size_min(text.n, 1000));

@@ -199,7 +199,7 @@ int compat_groups_reset(struct cli *cli, const struct view *v, const struct comp
 	if (cli_flag(cli, "from-file") && offset_file_read(cli, cli_flag(cli, "from-file"), &file))
 		return CLI_FAILED;
 	for (int i = 0; i < ids->n; i++) {
-		if (group_look(cli, v, ids->v[i], true, &r.groups[r.n]))
+		if (compat_group_load(cli, v, ids->v[i], &r.groups[r.n]))
 			return CLI_FAILED;
 		code = reset(cli, v, &aim, &file, &r.groups[r.n], &r.plans[r.n]);
 		if (code && code != CLI_PARTLY)
@@ -249,7 +249,7 @@ int compat_groups_delete_offsets(struct cli *cli, const struct view *v, const ch
 	const char *topic, *unknown = "";
 	struct group_look g;
 
-	if (group_look(cli, v, group, true, &g))
+	if (compat_group_load(cli, v, group, &g))
 		return CLI_FAILED;
 	for (int i = 0; (topic = cli_flag_at(cli, "topic", i)); i++)
 		if (!add_topic(cli, v, &g, topic, &p))

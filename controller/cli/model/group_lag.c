@@ -2,6 +2,7 @@
 #include "controller/cli/model/group_lag.h"
 #include "common/base/arena_pb.h"
 #include "common/base/text.h"
+#include "common/meta/share_counts.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/visibility.h"
@@ -54,8 +55,7 @@ const Weir__GroupLags *group_lag_ask(struct cli *cli, const struct image_broker 
 
 /* ---- shown ----------------------------------------------------------------------------------- */
 
-/* NULL: unknown. */
-static const char *status_text(Weir__LagStatus s)
+const char *group_lag_status(Weir__LagStatus s)
 {
 	switch ((int)s) {
 	case WEIR__LAG_STATUS__LAG_CURRENT: return "current";
@@ -92,7 +92,7 @@ static void duration_cell(struct out *o, int64_t ms)
 
 static void print(struct out *o, const struct cells *c)
 {
-	const char *status = status_text(c->status);
+	const char *status = group_lag_status(c->status);
 
 	out_known(o, c->stable_records);
 	if (c->bytes < 0)
@@ -141,9 +141,26 @@ void group_lag_partition_cells(struct out *o, const Weir__PartitionLag *l)
 	print(o, &c);
 }
 
+void group_lag_begin(struct out *o, struct cli *cli, const char *kind,
+		     const struct out_column *columns, int n_columns, bool has_share_group)
+{
+	bool is_json = cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL;
+
+	out_begin(o, cli, kind, columns,
+		  has_share_group || is_json || cli->columns ? n_columns : n_columns - SHARE_COUNTS);
+}
+
+void group_lag_share_cells(struct out *o, Weir__ShareProgress *p)
+{
+	if (strcmp(o->columns[o->n_columns - 1].key, share_count_key(SHARE_COUNTS - 1)) != 0)
+		return;
+	for (enum share_count c = 0; c < SHARE_COUNTS; c++)
+		out_known(o, p && p->is_counted ? *share_count_at(p, c) : -1);
+}
+
 const char *group_lag_sentence(struct cli *cli, const Weir__GroupLag *l)
 {
-	const char *status = l && l->has_records ? status_text(l->status) : NULL;
+	const char *status = l && l->has_records ? group_lag_status(l->status) : NULL;
 	struct text t;
 
 	if (!status)

@@ -16,6 +16,7 @@ const Weir__GroupLags *group_lag_ask(struct cli *, const struct image_broker *,
 				     const struct group_lag_ask *);
 
 struct out;
+struct out_column;
 /* The columns that groups and their partitions have in common. */
 #define GROUP_LAG_COLUMNS                                                                          \
 	{ "STABLE LAG", "stable_lag", OUT_RIGHT | OUT_WIDE },                                      \
@@ -32,5 +33,27 @@ struct out;
 	" deleted_records:int?"
 void group_lag_cells(struct out *, const Weir__GroupLag *);          /* NULL: nothing is known */
 void group_lag_partition_cells(struct out *, const Weir__PartitionLag *); /* NULL likewise */
+
+/* The counts of share groups, in the order of enum share_count. */
+#define GROUP_SHARE_COLUMNS                                                                        \
+	{ "IN FLIGHT", "in_flight", OUT_RIGHT },                                                   \
+		{ "PENDING DEAD LETTERS", "pending_dead_letters", OUT_RIGHT | OUT_WIDE },          \
+		{ "ACCEPTED", "accepted", OUT_RIGHT | OUT_WIDE },                                  \
+		{ "REJECTED", "rejected", OUT_RIGHT | OUT_WIDE },                                  \
+		{ "REDELIVERED", "redelivered", OUT_RIGHT },                                       \
+		{ "EXHAUSTED", "exhausted", OUT_RIGHT | OUT_WIDE },                                \
+	{                                                                                          \
+		"DEAD LETTERS", "dead_letters", OUT_RIGHT                                          \
+	}
+#define GROUP_SHARE_JSON                                                                           \
+	" in_flight:int? pending_dead_letters:int? accepted:int? rejected:int? redelivered:int?"   \
+	" exhausted:int? dead_letters:int?"
+/* Begins a list whose last columns are those.  Without a share group, only JSON and --columns
+ * have them. */
+void group_lag_begin(struct out *, struct cli *, const char *kind, const struct out_column *,
+		     int n_columns, bool has_share_group);
+void group_lag_share_cells(struct out *, Weir__ShareProgress *); /* NULL: nothing is known */
+
+const char *group_lag_status(Weir__LagStatus); /* NULL: unknown */
 /* "3 min ago ..." for people: lag, age, rate and end in one sentence; NULL: nothing is known. */
 const char *group_lag_sentence(struct cli *, const Weir__GroupLag *);

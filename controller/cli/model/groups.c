@@ -7,6 +7,7 @@
 #include "controller/cli/client/permission_note.h"
 #include "controller/cli/client/coordinator.h"
 #include "controller/cli/model/group_lag.h"
+#include "controller/cli/model/groups_share.h"
 #include "controller/cli/model/offsets.h"
 #include "kafka/apis.h"
 #include "kafka/consumer_protocol.h"
@@ -81,6 +82,30 @@ static int describe(struct cli *cli, struct group_look *g)
 	return CLI_OK;
 }
 
+/* Returns the type of a group that is not a classic one, or a null text.  Every coordinator knows
+ * ListGroups, but one without the group's type would close the connection on its requests. */
+static struct str find_type(struct cli *cli, const struct group_look *g)
+{
+	struct str types[] = { STR("consumer"), STR("share") };
+	struct list_groups_response out;
+	struct list_groups_request in;
+
+	schema_init(&list_groups_request_schema, &in);
+	in.types_filter = types;
+	in.n_types_filter = (int32_t)ARRAY_LEN(types);
+	if (!str_eq(g->said->group_state, STR("Dead")) ||
+	    broker_request(cli, g->coordinator,
+			   &(struct kafka_call){ API_LIST_GROUPS, LIST_VERSION,
+						 &list_groups_request_schema,
+						 &list_groups_response_schema, &in, &out },
+			   GROUP_ASK_MS))
+		return (struct str){ 0 };
+	for (int32_t i = 0; i < out.n_groups; i++)
+		if (str_eq(out.groups[i].group_id, str_of(g->id)))
+			return out.groups[i].group_type;
+	return (struct str){ 0 };
+}
+
 static int read_offsets(struct cli *cli, const struct view *v, struct group_look *g)
 {
 	struct offset_fetch_request_group one;
@@ -137,21 +162,10 @@ static void read_assignments(struct cli *cli, const struct view *v, struct group
 		    schema_decode(&consumer_protocol_assignment_schema, i32_min(version, 3), &r,
 				  &cli->mem, &a))
 			continue;
-		for (int32_t j = 0; j < a.n_assigned_partitions; j++) {
-			const struct image_topic *t =
-				image_topic_named(v->image, a.assigned_partitions[j].topic);
-			for (int32_t k = 0; t && k < a.assigned_partitions[j].n_partitions; k++)
-				if (a.assigned_partitions[j].partitions[k] >= 0 &&
-				    a.assigned_partitions[j].partitions[k] < t->n_partitions)
-					group_add(cli, g,
-						  &(struct group_partition){
-							  .topic = t,
-							  .number = a.assigned_partitions[j]
-									    .partitions[k],
-							  .committed = -1,
-							  .leader_epoch = -1,
-							  .member = m });
-		}
+		for (int32_t j = 0; j < a.n_assigned_partitions; j++)
+			group_add_assigned(cli, v, g, m, a.assigned_partitions[j].topic,
+					   a.assigned_partitions[j].partitions,
+					   a.assigned_partitions[j].n_partitions);
 	}
 }
 
@@ -178,6 +192,7 @@ static void merge(struct group_look *g)
 		}
 		last->committed = i64_max(last->committed, g->v[i].committed);
 		last->member = last->member ? last->member : g->v[i].member;
+		last->n_members += g->v[i].n_members;
 	}
 	g->n = n;
 }
@@ -187,7 +202,8 @@ static bool has_end(const struct group_partition *p)
 	return p->lag && p->lag->has_end;
 }
 
-/* One that has moved on between the two questions is asked about again, as one without lag. */
+/* One that has moved on between the two questions is asked about again, as one without lag.  A
+ * share partition moves with every acknowledgement, so its newer start offset is taken. */
 static void read_lag(struct cli *cli, struct group_look *g)
 {
 	struct str id = str_of(g->id);
@@ -205,6 +221,8 @@ static void read_lag(struct cli *cli, struct group_look *g)
 		struct group_partition *p =
 			g->n ? bsearch(&key, g->v, (size_t)g->n, sizeof(key), by_partition) : NULL;
 
+		if (p && l->share && l->committed >= 0)
+			p->committed = l->committed;
 		if (!p || p->committed != l->committed)
 			continue;
 		p->lag = l;
@@ -238,14 +256,17 @@ static void read_ends(struct cli *cli, const struct view *v, struct group_look *
 int group_load_offsets(struct cli *cli, const struct view *v, const char *id, bool may_be_new,
 		       struct group_look *g)
 {
+	struct str type;
 	int code;
 
 	*g = (struct group_look){ .id = id };
 	if ((code = coordinator_of(cli, v, COORDINATOR_OF_GROUP, id, &g->coordinator)) ||
-	    (code = describe(cli, g)) || (code = read_offsets(cli, v, g)))
+	    (code = describe(cli, g)))
 		return code;
-	if (str_eq(g->said->group_state, STR("Dead")) &&
-	    (code = group_describe_consumer(cli, v, g)))
+	type = find_type(cli, g);
+	code = str_eq(type, STR("share")) ? group_describe_share(cli, v, g)
+					  : read_offsets(cli, v, g);
+	if (code || (str_eq(type, STR("consumer")) && (code = group_describe_consumer(cli, v, g))))
 		return code;
 	if (!g->next)
 		read_assignments(cli, v, g);
@@ -286,6 +307,23 @@ void group_add(struct cli *cli, struct group_look *g, const struct group_partiti
 	g->v[g->n++] = *p;
 }
 
+void group_add_assigned(struct cli *cli, const struct view *v, struct group_look *g,
+			const struct describe_groups_response_member *m, struct str topic,
+			const int32_t *partitions, int32_t n)
+{
+	const struct image_topic *t = image_topic_named(v->image, topic);
+
+	for (int32_t i = 0; t && i < n; i++)
+		if (image_partition(t, partitions[i]))
+			group_add(cli, g,
+				  &(struct group_partition){ .topic = t,
+							     .number = partitions[i],
+							     .committed = -1,
+							     .leader_epoch = -1,
+							     .member = m,
+							     .n_members = 1 });
+}
+
 bool group_is_denied(const struct group_look *g, enum acl_op op)
 {
 	return g->said->authorized_operations > 0 && !(g->said->authorized_operations >> op & 1);
@@ -305,6 +343,8 @@ int group_fail(struct cli *cli, const struct group_look *g, int error, const cha
 /* Below the log's start nothing is left to be read. */
 int64_t group_lag(const struct group_partition *p)
 {
+	if (p->lag && p->lag->share && p->lag->has_records)
+		return p->lag->records;
 	if (p->end < 0 || p->committed < 0)
 		return -1;
 	return i64_max(p->end - i64_max(p->committed, p->start), 0);

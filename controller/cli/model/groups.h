@@ -1,4 +1,4 @@
-/* groups.h - describes consumer groups: members, assignments, committed offsets. */
+/* groups.h - describes consumer and share groups: members, assignments, committed offsets. */
 #pragma once
 #include "common/meta/acls.h"
 #include "controller/cli/client/view.h"
@@ -25,6 +25,7 @@ struct group_partition {
 	int32_t leader_epoch;          /* of what is committed; -1: unknown */
 	struct str metadata;           /* the client's words with it */
 	const Weir__PartitionLag *lag; /* NULL: its coordinator does not tell */
+	int32_t n_members;             /* in a share group `member` is one of several */
 };
 struct group_look {
 	const char *id;
@@ -35,6 +36,10 @@ struct group_look {
 	struct group_partition *v; /* by topic and number */
 	int n;
 	const Weir__GroupLag *lag; /* NULL: likewise */
+	bool is_share;
+	/* Of an existing share group, with its members in the same order; else NULL. */
+	const struct share_group_describe_response_group *share;
+	int n_unreadable; /* start offsets */
 };
 
 /* An exit code.  A group that does not exist is CLI_MISSING, unless it may be a new one. */
@@ -52,8 +57,11 @@ must_check int group_fail(struct cli *, const struct group_look *, int error, co
 int64_t group_lag(const struct group_partition *); /* records; -1: unknown */
 /* Adds partitions while a group is looked at. */
 void group_add(struct cli *, struct group_look *, const struct group_partition *);
+void group_add_assigned(struct cli *, const struct view *, struct group_look *,
+			const struct describe_groups_response_member *, struct str topic,
+			const int32_t *partitions, int32_t n);
 /* groups_consumer.c: a group of the consumer protocol, in the words of the classic one.  Returns an
- * exit code; `next` stays NULL if the group is of another type. */
+ * exit code; `next` stays NULL if the group cannot be described. */
 must_check int group_describe_consumer(struct cli *, const struct view *, struct group_look *);
 /* *error: Kafka's word about it. */
 must_check int group_delete(struct cli *, const struct view *, const char *id, int *error);

@@ -6,50 +6,7 @@
 #include "kafka/apis.h"
 #include "kafka/consumer_group_describe.h"
 
-enum { VERSION = 0, LIST_VERSION = 5 };
-
-static void add_partitions(struct cli *cli, const struct view *v, struct group_look *g,
-			   const struct consumer_group_describe_response_member *from,
-			   const struct describe_groups_response_member *m)
-{
-	for (int32_t i = 0; i < from->assignment.n_topic_partitions; i++) {
-		const struct image_topic *t = image_topic_named(
-			v->image, from->assignment.topic_partitions[i].topic_name);
-
-		for (int32_t k = 0; t && k < from->assignment.topic_partitions[i].n_partitions; k++)
-			if (from->assignment.topic_partitions[i].partitions[k] < t->n_partitions)
-				group_add(cli, g,
-					  &(struct group_partition){
-						  .topic = t,
-						  .number = from->assignment.topic_partitions[i]
-								    .partitions[k],
-						  .committed = -1,
-						  .leader_epoch = -1,
-						  .member = m });
-	}
-}
-
-/* Asked in words that every coordinator knows: one without that protocol would hang up. */
-static bool is_consumer_group(struct cli *cli, const struct group_look *g)
-{
-	struct str type = STR("consumer");
-	struct list_groups_response out;
-	struct list_groups_request in;
-
-	schema_init(&list_groups_request_schema, &in);
-	in.types_filter = &type;
-	in.n_types_filter = 1;
-	if (broker_request(cli, g->coordinator,
-			   &(struct kafka_call){ API_LIST_GROUPS, LIST_VERSION,
-						 &list_groups_request_schema,
-						 &list_groups_response_schema, &in, &out },
-			   GROUP_ASK_MS))
-		return false;
-	for (int32_t i = 0; i < out.n_groups; i++)
-		if (str_eq(out.groups[i].group_id, str_of(g->id)))
-			return true;
-	return false;
-}
+enum { VERSION = 0 };
 
 int group_describe_consumer(struct cli *cli, const struct view *v, struct group_look *g)
 {
@@ -62,8 +19,7 @@ int group_describe_consumer(struct cli *cli, const struct view *v, struct group_
 	in.group_ids = &id;
 	in.n_group_ids = 1;
 	in.include_authorized_operations = cli_switch(cli, "dry-run");
-	if (!is_consumer_group(cli, g) ||
-	    broker_request(cli, g->coordinator,
+	if (broker_request(cli, g->coordinator,
 			   &(struct kafka_call){ API_CONSUMER_GROUP_DESCRIBE, VERSION,
 						 &consumer_group_describe_request_schema,
 						 &consumer_group_describe_response_schema, &in,
@@ -93,7 +49,11 @@ int group_describe_consumer(struct cli *cli, const struct view *v, struct group_
 		to->group_instance_id = m->instance_id;
 		to->client_id = m->client_id;
 		to->client_host = m->client_host;
-		add_partitions(cli, v, g, m, to);
+		for (int32_t k = 0; k < m->assignment.n_topic_partitions; k++)
+			group_add_assigned(cli, v, g, to,
+					   m->assignment.topic_partitions[k].topic_name,
+					   m->assignment.topic_partitions[k].partitions,
+					   m->assignment.topic_partitions[k].n_partitions);
 	}
 	g->said = said;
 	g->next = &out->groups[0];

@@ -3,6 +3,7 @@
 
 #include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"
+#include "controller/cli/model/groups_share.h"
 #include "kafka/apis.h"
 #include "kafka/offset_delete.h"
 
@@ -45,6 +46,8 @@ int offset_delete_planned(struct cli *cli, const struct group_look *g, struct of
 	struct offset_delete_response out;
 	struct offset_delete_request in;
 
+	if (g->is_share)
+		return group_delete_share_offsets(cli, g, plan, error);
 	schema_init(&offset_delete_request_schema, &in);
 	in.group_id = str_of(g->id);
 	fill_request(cli, plan, &in);

@@ -5,6 +5,7 @@
 
 #include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"
+#include "controller/cli/model/groups_share.h"
 #include "controller/cli/model/offset_file.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/base/out.h"
@@ -185,6 +186,8 @@ int offset_plan_commit(struct cli *cli, const struct group_look *g, struct offse
 	struct offset_commit_request in;
 	int at = 0;
 
+	if (g->is_share)
+		return group_alter_share_offsets(cli, g, plan);
 	schema_init(&offset_commit_request_schema, &in);
 	in.group_id = str_of(g->id);
 	in.topics = t;
