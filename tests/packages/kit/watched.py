@@ -5,7 +5,7 @@ import urllib.request
 
 from confluent_kafka import Consumer, TopicPartition
 from lib.clients import producer, send_ok
-from lib.cluster import Cluster
+from lib.cluster import Cluster, wait_for
 from lib.web import port
 
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
@@ -36,3 +36,9 @@ def give_news(c, topic="orders", group="billing", records=20):
     reader = Consumer({"bootstrap.servers": c.bootstrap, "group.id": group, "enable.auto.commit": False})
     reader.commit(offsets=[TopicPartition(topic, 0, 3)], asynchronous=False)
     reader.close()
+
+
+def add_share_group(c, topic="orders", group="workers"):
+    """It has all records in its backlog.  The first attempts may find no coordinator."""
+    args = ("groups", "reset-offsets", group, topic, "--to", "earliest", "--share", "--yes")
+    wait_for(lambda: c.weir(*args, check=False).returncode == 0, 60, "the share group")
