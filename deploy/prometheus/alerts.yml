@@ -144,6 +144,26 @@ groups:
         annotations:
           summary: "{{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind"
           next: weir groups lag {{ $labels.consumergroup }}
+      - alert: WeirShareGroupBehind
+        expr: max by (cluster, group) (weir_sharegroup_oldest_seconds) > 600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The oldest unfinished record of {{ $labels.group }} is {{ $value | humanizeDuration }} old"
+          next: weir groups describe {{ $labels.group }}
+      - alert: WeirShareGroupGivesUp
+        expr: sum by (cluster, group) (increase(weir_sharegroup_exhausted_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of {{ $labels.group }} have reached the delivery limit"
+          next: weir groups describe {{ $labels.group }} -o wide
+      - alert: WeirShareRecordsDeleted
+        expr: sum by (cluster, group) (weir_sharegroup_deleted_records) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} records were deleted before {{ $labels.group }} finished them"
+          next: weir groups describe {{ $labels.group }}
       - alert: WeirMirrorStopped
         expr: sum by (cluster, mirror) (weir_mirror_partitions{state=~"diverged|gap|stale|invalid"}) > 0
         for: 1m

@@ -232,6 +232,38 @@ tests:
               summary: "600 records were deleted before billing read them"
               next: weir groups describe billing
 
+  - name: share groups
+    interval: 30s
+    input_series:
+      - {series: 'weir_sharegroup_oldest_seconds{cluster="a", group="mailers", topic="mail"}', values: "1200x40"}
+      - {series: 'weir_sharegroup_oldest_seconds{cluster="a", group="workers", topic="jobs"}', values: "5x40"}
+      - {series: 'weir_sharegroup_exhausted_total{cluster="a", group="mailers", topic="mail"}', values: "0x30 2x9"}
+      - {series: 'weir_sharegroup_exhausted_total{cluster="a", group="workers", topic="jobs"}', values: "7x40"}
+      - {series: 'weir_sharegroup_deleted_records{cluster="a", group="mailers", topic="mail"}', values: "60x40"}
+      - {series: 'weir_sharegroup_deleted_records{cluster="a", group="workers", topic="jobs"}', values: "0x40"}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: WeirShareGroupBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: a, group: mailers}
+            exp_annotations:
+              summary: "The oldest unfinished record of mailers is 20m 0s old"
+              next: weir groups describe mailers
+      - eval_time: 20m
+        alertname: WeirShareGroupGivesUp
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: a, group: mailers}
+            exp_annotations:
+              summary: "Records of mailers have reached the delivery limit"
+              next: weir groups describe mailers -o wide
+      - eval_time: 20m
+        alertname: WeirShareRecordsDeleted
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: a, group: mailers}
+            exp_annotations:
+              summary: "60 records were deleted before mailers finished them"
+              next: weir groups describe mailers
+
   - name: mirrors
     interval: 30s
     input_series:

@@ -15,8 +15,9 @@ import urllib.request
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from kit.programs import find_program
-from kit.watched import CONTROLLER, TOP, address, get, give_news, watched
+from kit.watched import CONTROLLER, TOP, add_share_group, address, get, give_news, watched
 from lib.cluster import Cluster, expect, expect_eq, free_base_port, main, test, wait_for
+from lib.share_consumer import SHARE_CONF
 
 RULES = os.path.join(TOP, "deploy/prometheus")
 
@@ -87,10 +88,12 @@ def every_name_is_in_a_scrape():
         rules = re.findall(r"expr: (.*(?:\n {10}.*)*)", f.read())
     asked = set(ASKED_BY_OTHERS).union(*(names_in(r) for r in rules),
                                        *(names_in(e) for exprs in dashboards().values() for e in exprs))
-    with watched() as c, Cluster(brokers=1) as source:
+    with watched(SHARE_CONF) as c, Cluster(brokers=1) as source:
         give_news(c)
+        add_share_group(c)
         c.weir("mirror", "create", "dr", "--from", source.bootstrap, "--topics", "copied-.*")
-        wait_for(lambda: {"kafka_consumergroup_lag", "weir_mirror_partitions"} <= names_of(c), 20, "the groups and the mirror")
+        wait_for(lambda: {"kafka_consumergroup_lag", "weir_sharegroup_backlog", "weir_mirror_partitions"} <= names_of(c), 40,
+                 "the groups and the mirror")
         expect_eq(sorted(asked - names_of(c)), [], "names that no node has")
 
 
@@ -118,8 +121,9 @@ def config(c, rules):
 @test
 def dashboards_show_values():
     prometheus = find_program("prometheus")
-    with watched() as c, tempfile.TemporaryDirectory(prefix="weir-prometheus-") as d:
+    with watched(SHARE_CONF) as c, tempfile.TemporaryDirectory(prefix="weir-prometheus-") as d:
         give_news(c)
+        add_share_group(c)
         at = f"127.0.0.1:{free_base_port()}"
         with open(f"{d}/conf.yml", "w", encoding="utf-8") as f:
             f.write(config(c, f"{RULES}/alerts.yml"))
