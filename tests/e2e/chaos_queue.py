@@ -11,6 +11,9 @@ from lib.cluster import Cluster, expect, expect_eq, main, test
 
 QUEUE = QUICK.replace("rate=50", "rate=200") + "workloads=queue\n"
 STATE_PARTITIONS = "share.coordinator.state.topic.num.partitions"
+# A member that has vanished keeps its partitions until its session ends.
+SHORT_SESSIONS = {"group.share.min.heartbeat.interval.ms": 500, "group.share.heartbeat.interval.ms": 500,
+                  "group.share.min.session.timeout.ms": 3000, "group.share.session.timeout.ms": 3000}
 
 
 @test
@@ -27,8 +30,7 @@ def every_record_of_the_queue_ends_despite_kills():
 
 @test
 def an_existing_cluster_is_left_clean_or_the_queue_is_skipped():
-    with Cluster(brokers=1, conf={**SMALL_NODES, STATE_PARTITIONS: 1, "group.share.min.heartbeat.interval.ms": 500,
-                                  "group.share.heartbeat.interval.ms": 500}) as c:
+    with Cluster(brokers=1, conf={**SMALL_NODES, **SHORT_SESSIONS, STATE_PARTITIONS: 1}) as c:
         flags = ("-b", c.bootstrap, "--yes", "--for", "300ms")
         with Run(QUEUE, *flags) as run:
             expect(run.finish(0, "passed")["queue"]["accepted"] > 0, "no record was accepted")

@@ -5,13 +5,12 @@ from apps.story import Cluster, expect, main, test
 
 # isort: split
 import cli_share
-from chaos_queue import QUEUE
+from chaos_queue import QUEUE, SHORT_SESSIONS
 from chaos_run import Run
 
 OPTIONS = {
     **cli_share.CONF, "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1,
-    "group.share.record.lock.duration.ms": 3000, "group.share.min.heartbeat.interval.ms": 500, "group.share.heartbeat.interval.ms": 500,
-    "group.share.min.session.timeout.ms": 6000, "group.share.session.timeout.ms": 6000,
+    **SHORT_SESSIONS, "group.share.record.lock.duration.ms": 3000,
 }
 
 

@@ -18,6 +18,7 @@ static void on_lookup_lost(struct share_consumer *c, struct share_link *l)
 static void on_coordinator_lost(struct share_consumer *c, struct share_link *l)
 {
 	l->port = 0;
+	c->awaits_backlog = false;
 	c->doubts_lookup = true;
 }
 
@@ -138,6 +139,7 @@ struct share_status share_consumer_get_status(const struct share_consumer *c)
 {
 	struct share_status s = { .is_idle = true,
 				  .awaits_backlog = c->awaits_backlog,
+				  .has_backlog = c->has_backlog,
 				  .failure = c->failure,
 				  .topic = c->failed_topic,
 				  .problem = c->problem };
@@ -157,6 +159,7 @@ struct share_status share_consumer_get_status(const struct share_consumer *c)
 void share_consumer_request_backlog(struct share_consumer *c)
 {
 	c->awaits_backlog = true;
+	c->has_backlog = false;
 }
 
 const struct share_backlog *share_consumer_get_backlog(const struct share_consumer *c,

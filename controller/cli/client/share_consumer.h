@@ -66,7 +66,7 @@ struct share_status {
 	bool has_assignment; /* of at least one partition */
 	bool is_idle;     /* the last fetch of each assigned partition found no record */
 	bool is_fetching; /* records may still arrive without another fetch */
-	bool awaits_backlog;
+	bool awaits_backlog, has_backlog; /* the last request for it is pending; it succeeded */
 	enum kerr failure;   /* not KERR_NONE: a retry cannot help, and no more is fetched */
 	const char *topic;   /* that the failure concerns, or NULL */
 	const char *problem; /* the failure, else the last error; empty: none.  Not escaped */

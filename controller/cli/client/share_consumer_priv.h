@@ -91,7 +91,7 @@ struct share_consumer {
 	int32_t member_epoch; /* 0: it has to join */
 	int64_t heartbeat_at_ms;
 	bool lacks_partitions; /* the assignment is newer than the metadata */
-	bool may_be_member, awaits_backlog, is_closing;
+	bool may_be_member, awaits_backlog, has_backlog, is_closing;
 
 	enum kerr failure;
 	const char *failed_topic;

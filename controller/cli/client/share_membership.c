@@ -122,6 +122,7 @@ static void on_backlog(struct share_consumer *c, struct share_link *l, const voi
 
 	(void)l;
 	c->awaits_backlog = false;
+	c->has_backlog = out->n_groups == 1 && !out->groups->error_code;
 	for (struct subscribed_topic *t = c->topics; t < c->topics + c->conf.n_topics; t++)
 		for (int32_t i = 0; i < t->n_partitions; i++)
 			t->partitions[i].backlog = (struct share_backlog){ -1, -1 };

@@ -312,7 +312,7 @@ static const char *quote_word(struct cli *cli, const char *word)
 	return text_of_user(cli, local_quoted(cli, word));
 }
 
-static void explain_missing_records(struct share_run *r)
+static void explain_missing_records(struct share_run *r, bool is_finished)
 {
 	int64_t n_others = sum_backlog(r, 0, r->n_topics).lag - (int64_t)r->n_held;
 	const char *group = quote_word(r->cli, r->group);
@@ -336,23 +336,21 @@ static void explain_missing_records(struct share_run *r)
 			"groups/NAME " RESET_CONFIG "=earliest\n",
 			group, group, quote_word(r->cli, r->new_topic));
 	else if (r->printer.count == 0 && !r->follows)
-		fprintf(stderr,
-			"note: share group %s has no records left; weir groups describe %s shows "
-			"where it is\n",
-			group, group);
+		fprintf(stderr, "note: share group %s %s; see weir groups describe %s\n", group,
+			is_finished ? "has no records left" : "delivered no record", group);
 }
 
 /* An empty fetch proves little, because a leader may still be loading the group's state. */
 static void check_idle_group(struct share_run *r, const struct share_status *status)
 {
 	struct backlog_sum sum = sum_backlog(r, 0, r->n_topics);
-	bool is_finished = r->has_fresh_backlog && !status->awaits_backlog &&
+	bool is_finished = r->has_fresh_backlog && status->has_backlog &&
 			   !sum.has_unknown_lag && sum.lag <= (int64_t)r->n_held;
 
 	if (r->follows && (r->has_explained || r->printer.count))
 		return;
 	if (is_finished || r->idle_ms >= i64_min(LINGER_MS, r->cli->timeout_ms)) {
-		explain_missing_records(r);
+		explain_missing_records(r, is_finished);
 		r->is_drained = !r->follows;
 	} else if (!status->awaits_backlog && cli_now_ms() >= r->backlog_at_ms) {
 		share_consumer_request_backlog(r->consumer);
@@ -421,7 +419,7 @@ static void advance_phase(struct share_run *r, const struct share_status *status
 		share_consumer_request_backlog(r->consumer);
 		r->phase = DESCRIBING;
 	} else if (r->phase == DESCRIBING && !status->awaits_backlog) {
-		for (int32_t i = 0; i < r->n_topics && !r->new_topic; i++)
+		for (int32_t i = 0; i < r->n_topics && status->has_backlog && !r->new_topic; i++)
 			r->new_topic = sum_backlog(r, i, 1).has_start ? NULL : r->topics[i];
 		r->phase = READING;
 	}
