@@ -10,6 +10,7 @@
 #include "broker/shard/base/shard.h"
 #include "common/base/endian.h"
 #include "common/base/log.h"
+#include "common/meta/topic_names.h"
 #include "common/wire/marker.h"
 
 #define LOAD_AGAIN_MS 1000
@@ -387,16 +388,16 @@ static uint32_t hash_name(struct str name)
 	return h;
 }
 
-int32_t coord_partition_of(struct str name, int32_t n_partitions)
-{
-	return (int32_t)((hash_name(name) & 0x7fffffff) % (uint32_t)n_partitions);
-}
-
-int32_t coord_partition_as_in_kafka(struct str name, int32_t n_partitions)
+/* Kafka takes the absolute value of a negative hash.  Weir's releases clear its sign bit instead,
+ * and the topics that they wrote must keep that rule. */
+int32_t coord_partition_of(struct str name, const struct image_topic *home)
 {
 	uint32_t h = hash_name(name);
 
-	return (int32_t)(((h >> 31 ? 0 - h : h) & 0x7fffffff) % (uint32_t)n_partitions);
+	if (h >> 31 && (str_eq(home->name, SHARE_TOPIC) ||
+			!str_null(image_topic_config(home, STR(TOPIC_KEY_HASH_CONFIG)))))
+		h = 0 - h;
+	return (int32_t)((h & 0x7fffffff) % (uint32_t)home->n_partitions);
 }
 
 /* What is no UTF-8 is U+FFFD, one for each byte. */

@@ -12,6 +12,7 @@
 #include "common/wire/kerr.h"
 
 struct coord;
+struct image_topic;
 struct shard;
 
 /* The coordinators of a shard; `kinds` ends with NULL. */
@@ -51,8 +52,6 @@ void coord_respond(struct coord_request *, enum kerr);
  * leaves now. */
 void coord_hurry(struct coord_request *);
 
-/* Where a group, or a transaction, is coordinated: Java's hash of the name, as every client
- * expects. */
-int32_t coord_partition_of(struct str name, int32_t n_partitions);
-/* The same with the absolute value of a negative hash, where that function clears the sign bit. */
-int32_t coord_partition_as_in_kafka(struct str name, int32_t n_partitions);
+/* Returns the partition of the coordinators' topic for a group, a transactional id or the key of a
+ * share partition, by Java's hash of the name. */
+int32_t coord_partition_of(struct str name, const struct image_topic *home);

@@ -1,61 +1,18 @@
 #!/usr/bin/python3
 """share_state.py - the share coordinator and __share_group_state, through the requests that brokers send."""
-import base64
+import functools
 import glob
 import subprocess
 
 from lib.cluster import NEVER_FENCED, PATIENCE, Cluster, Skipped, expect, expect_eq, main, test, wait_for
 from lib.kafka_dump import DUMP, kafka_tools
 from lib.msg import call
+from lib.share_partition import SharePartition
 
 HOME = "__share_group_state"
 AVAILABLE, ACKNOWLEDGED = 0, 2
-RETRIABLE = (3, 14, 15, 16)
 INVALID_CONFIG, INVALID_REQUEST, FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH = 40, 42, 74, 124
 ONE_PARTITION = {"share.coordinator.state.topic.num.partitions": 1}
-
-
-class SharePartition:
-    """One share partition; every request goes to its coordinator, and is retried while that moves."""
-
-    def __init__(self, c, group, topic, broker=1):
-        self.c, self.group, self.broker = c, group, broker
-        self.topic_id = wait_for(lambda: (t := call(c, "Metadata", 12, broker=broker, topics=[{"name": topic}])["topics"][0])
-                                 and not t["error_code"] and t["topic_id"], 30, f"the id of {topic}")
-
-    def find(self):
-        raw = getattr(self.topic_id, "bytes", self.topic_id)
-        key = f"{self.group}:{base64.urlsafe_b64encode(raw).decode().rstrip('=')}:0"
-        return call(self.c, "FindCoordinator", 6, broker=self.broker, key_type=2, coordinator_keys=[key])["coordinators"][0]["node_id"]
-
-    def try_once(self, api, version, coordinator, **fields):
-        topics = [{"topic_id": self.topic_id, "partitions": [{"partition": 0, **fields}]}]
-        return call(self.c, api, version, broker=coordinator, group_id=self.group, topics=topics)["results"][0]["partitions"][0]
-
-    def request(self, api, version, **fields):
-        def respond():
-            try:
-                got = (coordinator := self.find()) > 0 and self.try_once(api, version, coordinator, **fields)
-            except ConnectionError:
-                return None
-            return got and got["error_code"] not in RETRIABLE and got
-        return wait_for(respond, 60, f"a response to {api}")
-
-    def initialize(self, epoch, start):
-        return self.request("InitializeShareGroupState", 0, state_epoch=epoch, start_offset=start)["error_code"]
-
-    def write(self, start, *batches, state_epoch=1, leader_epoch=0):
-        names = ("first_offset", "last_offset", "delivery_state", "delivery_count")
-        return self.request("WriteShareGroupState", 1, state_epoch=state_epoch, leader_epoch=leader_epoch, start_offset=start,
-                            delivery_complete_count=2, state_batches=[dict(zip(names, b, strict=True)) for b in batches])["error_code"]
-
-    def read(self, leader_epoch=0):
-        got = self.request("ReadShareGroupState", 0, leader_epoch=leader_epoch)
-        return got["error_code"] or (got["start_offset"], [tuple(b.values()) for b in got["state_batches"]])
-
-    def summarize(self):
-        got = self.request("ReadShareGroupStateSummary", 1, leader_epoch=-1)
-        return got["state_epoch"], got["start_offset"], got["delivery_complete_count"]
 
 
 def get_offsets(c, broker=1):
@@ -153,6 +110,26 @@ def changes_that_would_lose_state_are_refused():
                        )["results"][0]["error_code"], 37, "more partitions")
         got = call(c, "FindCoordinator", 6, key_type=2, coordinator_keys=["g", "g:x:0"])["coordinators"]
         expect_eq([k["error_code"] for k in got], [INVALID_REQUEST] * 2, "malformed keys")
+
+
+@test
+def keys_are_in_kafkas_partitions_in_an_adopted_topic_and_in_the_share_topic():
+    def hash_like_java(text):
+        return functools.reduce(lambda h, letter: (31 * h + ord(letter) + 2 ** 31) % 2 ** 32 - 2 ** 31, text, 0)
+
+    with Cluster(controller_conf=NEVER_FENCED) as c:
+        assignment = [[1], [2], [3]]
+        c.create(HOME, assignment)
+        c.create("__consumer_offsets", assignment, internal_key_hash="kafka")
+        c.create("__transaction_state", assignment)
+        keys = [f"g{n * 7919}:AAAAAAAAAAAAAAAAAAAAAQ:0" for n in range(20)]
+        as_kafka = [abs(hash_like_java(k)) % 3 + 1 for k in keys]
+        as_released = [hash_like_java(k) % 2 ** 31 % 3 + 1 for k in keys]
+        expect(as_kafka != as_released, "the keys do not tell the two rules apart")
+        for key_type, want in enumerate((as_kafka, as_released, as_kafka)):
+            got = call(c, "FindCoordinator", 6, key_type=key_type, coordinator_keys=keys)["coordinators"]
+            expect_eq([k["node_id"] for k in got], want, f"coordinators of key type {key_type}")
+        expect(c.weir("configs", "unset", "topics/__consumer_offsets", "internal.key.hash", check=False).returncode, "the mark is removed")
 
 
 @test

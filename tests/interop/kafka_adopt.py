@@ -14,9 +14,14 @@ from confluent_kafka import admin as A
 from apps.fetch import java
 from apps.story import expect_eq, wait_for
 from lib.cluster import PORT_STEP, WEIR, Cluster, expect, free_base_port, main, test
+from lib.member import NOT_HERE, coordinator
 from lib.msg import call_at
+from lib.share_consumer import ACCEPT, RELEASE, ShareConsumer, configure_group
 
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
+# Java's hashes of these names are negative, and their absolute values select other partitions than their lower 31 bits.
+CONSUMER_GROUP, SHARE_GROUP = "invoicing", "packers"
+SHARE_GROUPS = [SHARE_GROUP, "workers", "couriers"]
 TOPICS = {"orders": 3, "table": 1, "paid": 1, "again": 1}
 OPTIONS = """controller.listener.names=CONTROLLER
 listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT
@@ -24,6 +29,7 @@ authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:ANONYMOUS
 offsets.topic.num.partitions=3
 transaction.state.log.num.partitions=3
+share.coordinator.state.topic.num.partitions=7
 group.initial.rebalance.delay.ms=0
 log.cleaner.backoff.ms=500
 log.cleaner.dedupe.buffer.size=4000000
@@ -44,6 +50,8 @@ class Kafka:
         self.java = java(f"kafka-server-{version}", f"org.apache.kafka:kafka_2.13:{version}")
         self.dir, self.apart, self.base, self.nodes = home, apart, free_base_port(4), {}
         self.bootstrap = ",".join(self.address(n) for n in (1, 2, 3))
+        self.brokers = {n: {"address": self.address(n)} for n in (1, 2, 3)}
+        self.has_share_groups = version >= "4.4"
 
     def address(self, n, controller=0):
         return f"127.0.0.1:{self.base + PORT_STEP * (n - 1) + controller}"
@@ -131,6 +139,38 @@ def give_rights(k):
         {"entity": [{"entity_type": "user", "entity_name": "alice"}], "ops": [{"key": "producer_byte_rate", "value": 123456}]}])
 
 
+def fill_share_groups(k):
+    """Of the ten records, 0 to 2 and 6 are accepted, and the others are released once."""
+    for group in SHARE_GROUPS:
+        configure_group(k, group, share_auto_offset_reset="earliest", share_delivery_count_limit=7)
+        with ShareConsumer(k, group, "again") as consumer:
+            records = sorted(consumer.take(10, 300), key=lambda r: r.offset)
+            consumer.settle([*records[:3], records[6]], ACCEPT)
+            consumer.settle([*records[3:6], *records[7:]], RELEASE)
+    got = call_at(k.address(1), "UpdateFeatures", 2, timeout_ms=60000,
+                  feature_updates=[{"feature": "share.version", "max_version_level": 1, "upgrade_type": 2}])
+    expect_eq(got["error_code"], 0, f"lowering share.version: {got}")
+
+
+def check_share_groups(c, had_them):
+    levels = {f["name"]: f["max_version_level"] for f in call_at(c.brokers[1]["address"], "ApiVersions", 3, client_software_name="test",
+                                                                 client_software_version="1")["finalized_features"]}
+    expect_eq(levels["share.version"], 1 if had_them else 2, "share.version")
+    if not had_them:
+        return
+    expect("7" in c.weir("configs", "get", f"groups/{SHARE_GROUP}", "share.delivery.count.limit").stdout, "the group's config")
+
+    def describe():
+        home = coordinator(c, SHARE_GROUP)
+        got = home and call_at(home, "ShareGroupDescribe", 1, group_ids=[SHARE_GROUP])["groups"][0]
+        return got and got["error_code"] not in NOT_HERE and (got["error_code"], got["group_state"])
+    expect_eq(wait_for(describe, 60, "the share group's coordinator"), (0, "Empty"), "the share group")
+    for group in SHARE_GROUPS:
+        with ShareConsumer(c, group, "again") as consumer:
+            expect_eq(sorted((r.offset, r.deliveries) for r in consumer.take(6)), [(n, 2) for n in (3, 4, 5, 7, 8, 9)],
+                      f"the deliveries of {group}")
+
+
 def fill(k):
     admin, small = A.AdminClient(conf(k)), {"segment.bytes": "1048576"}
     configs = {"orders": {**small, "retention.ms": "999999999", "preallocate": "true"},
@@ -149,11 +189,13 @@ def fill(k):
         t.begin_transaction()
         send(t, "paid", [os.urandom(10) for _ in range(5)])
         end(300)
-    r = Consumer(conf(k, group_id="billing", enable_auto_commit=False))
+    r = Consumer(conf(k, group_id=CONSUMER_GROUP, enable_auto_commit=False))
     r.subscribe(["orders"])
     wait_for(lambda: r.poll(0.2) or r.assignment(), 300, "the group")
     r.commit(offsets=[TopicPartition("orders", i, 100 + i) for i in range(3)], asynchronous=False)
     r.close()
+    if k.has_share_groups:
+        fill_share_groups(k)
 
     def is_compacted(n):
         last = max(int(os.path.basename(f)[:20]) for f in glob.glob(f"{k.dir}/{n}/table-0/*.log"))
@@ -174,7 +216,7 @@ def adopt(code, *args):
     return got.stdout + got.stderr
 
 
-def take_over(c, home):
+def take_over(c, home, n_internal):
     """The local cluster lends its files of options."""
     c.weir("local", "down")
     data = {n: os.path.join(node["dir"], "data") for n, node in c.nodes.items()}
@@ -190,7 +232,7 @@ def take_over(c, home):
     expect_eq(files(c.dir), before, "files, before anybody said yes")
     adopt(0, dirs[2], "--yes")
     told = json.loads(adopt(0, *dirs, *into, "--yes", "-o", "json"))
-    expect_eq((told["cluster_id"], told["topics"], told["acls"]), (CLUSTER_ID, len(TOPICS) + 2, 1), "what is told")
+    expect_eq((told["cluster_id"], told["topics"], told["acls"]), (CLUSTER_ID, len(TOPICS) + n_internal, 1), "what is told")
     c.check_files()
     c.weir("local", "up")
     c.refresh()
@@ -208,9 +250,9 @@ def logs_in(c):
     expect("orders" in alice.list_topics(timeout=30).topics, "alice sees no topic")
 
 
-def goes_on(home, had):
+def goes_on(home, had, had_share_groups):
     with Cluster() as c:
-        take_over(c, home)
+        take_over(c, home, 2 + had_share_groups)
         for topic in TOPICS:
             c.wait_isr(topic, [1, 2, 3])
             got = read(c, topic)
@@ -221,9 +263,10 @@ def goes_on(home, had):
         state = c.weir("metadata", "snapshot", "show", "-o", "jsonl").stdout
         for word in ("999999999", "123456", "compact", "log.cleaner.threads", "User:alice"):
             expect(word in state, f"{word} has not come along")
-        r = Consumer(conf(c, group_id="billing"))
+        r = Consumer(conf(c, group_id=CONSUMER_GROUP))
         expect_eq([p.offset for p in r.committed([TopicPartition("orders", i) for i in range(3)], 60)], [100, 101, 102], "offsets")
         r.close()
+        check_share_groups(c, had_share_groups)
         t = Producer(conf(c, transactional_id="payer"))    # aborts what was open
         t.init_transactions(60)
         t.begin_transaction()
@@ -244,7 +287,8 @@ def goes_on(home, had):
 
 def story(version, apart):
     with tempfile.TemporaryDirectory(prefix="weir-adopt-") as home:
-        goes_on(home, Kafka(version, home, apart).live())
+        kafka = Kafka(version, home, apart)
+        goes_on(home, kafka.live(), kafka.has_share_groups)
 
 
 @test

@@ -154,10 +154,8 @@ static void fill_one(struct req *q, struct str key,
 	to->node_id = to->port = -1;
 	if (!check_key(q, home, key, to))
 		return;
-	if (t && str_eq(home, SHARE_TOPIC))
-		leader = t->partitions[coord_partition_as_in_kafka(key, t->n_partitions)].leader;
-	else if (t)
-		leader = image_partition(t, coord_partition_of(key, t->n_partitions))->leader;
+	if (t)
+		leader = image_partition(t, coord_partition_of(key, t))->leader;
 	if (leader >= 0)
 		at = api_endpoint(q, image_broker(q->image, leader));
 	if (!at) {

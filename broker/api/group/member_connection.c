@@ -44,7 +44,7 @@ static void gone(struct client *c, void *arg)
 		return;
 	}
 	m->ask = (struct coord_request){ .topic_id = t->id,
-					 .partition = coord_partition_of(m->group, t->n_partitions),
+					 .partition = coord_partition_of(m->group, t),
 					 .work = m->ask.work,
 					 .group = m->group,
 					 .in = &m->member,

@@ -22,7 +22,7 @@ static void ask(struct txn_request *t)
 	}
 	t->ask =
 		(struct coord_request){ .topic_id = topic->id,
-					.partition = coord_partition_of(t->id, topic->n_partitions),
+					.partition = coord_partition_of(t->id, topic),
 					.work = coord_txn_ask,
 					.group = t->id,
 					.version = t->q->head.api_version,

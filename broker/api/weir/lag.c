@@ -90,10 +90,11 @@ static void prepare_group(struct group_request *g)
 {
 	struct work *w = work_of(g);
 	const struct lag_name *name = w->list.names;
+	const struct image_topic *home = api_topic(g->q, COORD_TOPIC, (struct uuid){ { 0 } });
 
 	g->ask.work = coord_lag;
 	g->ask.group = str_null(name->group) ? STR("") : name->group;
-	g->partition = coord_partition_of(g->ask.group, w->n_coords);
+	g->partition = home ? coord_partition_of(g->ask.group, home) : 0;
 	w->list.names = name->next;
 	if (!name->next || w->list.n_rows - w->rows_before >= SLICE_ROWS ||
 	    g->q->shard->clients->is_stopping)

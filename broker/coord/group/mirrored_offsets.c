@@ -254,7 +254,7 @@ void coord_store_mirrored(struct coord *c, struct coord_request *a)
 		schema_new(&weir_mirror_offsets_response_group_schema, a->arena, in->n_groups);
 	out->n_groups = in->n_groups;
 	for (int32_t i = 0; i < in->n_groups; i++) {
-		if (coord_partition_of(in->groups[i].group_id, home->n_partitions) != a->partition)
+		if (coord_partition_of(in->groups[i].group_id, home) != a->partition)
 			out->groups[i].error_code = KERR_NOT_COORDINATOR;
 		else
 			store_group(s, &in->groups[i], &out->groups[i]);

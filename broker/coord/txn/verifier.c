@@ -151,7 +151,7 @@ static void go(void *arg)
 	int32_t partition, leader = -1;
 
 	if (t) {
-		partition = coord_partition_of(a->question->transactional_id, t->n_partitions);
+		partition = coord_partition_of(a->question->transactional_id, t);
 		leader = image_partition(t, partition)->leader;
 	}
 	if (!t)

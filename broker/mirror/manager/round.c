@@ -84,5 +84,5 @@ void round_queue_group(struct mirror_task *t, struct source_group *g)
 	struct mirror_round *round = t->round;
 
 	task_enqueue(t, &round->local_queues,
-		     home ? coord_partition_of(g->id, home->n_partitions) : 0, g);
+		     home ? coord_partition_of(g->id, home) : 0, g);
 }

@@ -33,7 +33,8 @@ const struct partition *sim_coordinator_partition(const struct cluster *c, const
 						  int broker)
 {
 	const struct sim_topic *home = home_of_groups(c);
-	int32_t i = coord_partition_of(str_of(group), home->n_partitions);
+	int32_t i = coord_partition_of(str_of(group),
+				       &(struct image_topic){ .n_partitions = home->n_partitions });
 
 	return cluster_leads(c, broker, home, i) ? cluster_replica(c, broker, home, i) : NULL;
 }
