@@ -8,7 +8,7 @@
 #include "broker/api/weir/lag.h"
 
 #include "broker/api/group/group_request.h"
-#include "broker/api/weir/positions.h"
+#include "broker/api/weir/share_positions.h"
 #include "broker/client/client.h"
 #include "broker/client/authz.h"
 #include "broker/coord/group/lag.h"
@@ -90,10 +90,11 @@ static void prepare_group(struct group_request *g)
 {
 	struct work *w = work_of(g);
 	const struct lag_name *name = w->list.names;
+	const struct image_topic *home = api_topic(g->q, COORD_TOPIC, (struct uuid){ { 0 } });
 
 	g->ask.work = coord_lag;
 	g->ask.group = str_null(name->group) ? STR("") : name->group;
-	g->partition = coord_partition_of(g->ask.group, w->n_coords);
+	g->partition = home ? coord_partition_of(g->ask.group, home) : 0;
 	w->list.names = name->next;
 	if (!name->next || w->list.n_rows - w->rows_before >= SLICE_ROWS ||
 	    g->q->shard->clients->is_stopping)
@@ -168,7 +169,7 @@ static void ask_leaders(struct work *w)
 		r->at.topic_id.data = r->topic_id.b;
 		v[n++] = (struct position){ &r->at, r->leader };
 	}
-	positions_ask(w->q, v, w->q->shard->clients->is_stopping ? 0 : n, false, tell, w);
+	share_positions_read(w->q, v, n, tell, w);
 }
 
 /* Any thread: it touches nothing but the request's memory. */
