@@ -58,7 +58,7 @@ struct letter_queue {
 	struct dead_letter_batch batch;
 	size_t held_bytes;
 	struct replay *replay;
-	bool reads_one_batch; /* after a read met damage, which must cost no other record its copy */
+	bool reads_one_batch; /* after damage was met, so that other records keep their copies */
 	int64_t read_end;     /* of such a read; else 0 */
 	bool is_local;
 	struct append_call append;

@@ -27,7 +27,9 @@ void write_first_features(struct ctl_result *r)
 	if (image_feature(r->ctl->image, STR("metadata.version")) != 0)
 		return;
 	for (int i = 0; i < n_features; i++)
-		if (features[i].first != 0 && image_feature(r->ctl->image, str_of(features[i].name)) == 0 && !find_old_broker(r->ctl->image, &features[i]))
+		if (features[i].first != 0 &&
+		    image_feature(r->ctl->image, str_of(features[i].name)) == 0 &&
+		    !find_old_broker(r->ctl->image, &features[i]))
 			write_level(r, features[i].name, features[i].first);
 }
 

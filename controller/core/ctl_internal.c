@@ -70,7 +70,8 @@ struct kerr_why check_internal_config(struct ctl_result *r, struct str topic, st
 
 	if (h && str_eq(name, STR(TOPIC_KEY_HASH_CONFIG)))
 		return because(r, KERR_INVALID_CONFIG,
-			       TOPIC_KEY_HASH_CONFIG " of %s cannot change: it decides where each %s is "
+			       TOPIC_KEY_HASH_CONFIG
+			       " of %s cannot change: it decides where each %s is "
 			       "stored, so %s would no longer be found.",
 			       h->topic, h->key, h->state);
 	for (const struct required_config *c = get_required_configs(topic); h && c->name; c++) {

@@ -94,8 +94,7 @@ static bool ask_one(struct group_request *g)
 		return false;
 	}
 	a->topic_id = t->id;
-	a->partition =
-		g->partition >= 0 ? g->partition : coord_partition_of(a->group, t);
+	a->partition = g->partition >= 0 ? g->partition : coord_partition_of(a->group, t);
 	owner = broker_shard(g->q->shard->broker, t->id, a->partition);
 	if (g->q->head.api_key == API_HEARTBEAT || g->q->head.api_key == API_OFFSET_COMMIT ||
 	    g->q->head.api_key == API_CONSUMER_GROUP_HEARTBEAT ||

@@ -219,8 +219,7 @@ enum api_ret handle_add_offsets_to_txn(struct req *q)
 		offsets_done(a);
 		return API_WAIT;
 	}
-	*v = (struct txn_partition){ COORD_TOPIC,
-				     coord_partition_of(in->group_id, t) };
+	*v = (struct txn_partition){ COORD_TOPIC, coord_partition_of(in->group_id, t) };
 	txn_request_send(a);
 	return API_WAIT;
 }

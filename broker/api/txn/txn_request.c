@@ -20,17 +20,16 @@ static void ask(struct txn_request *t)
 		t->done(t);
 		return;
 	}
-	t->ask =
-		(struct coord_request){ .topic_id = topic->id,
-					.partition = coord_partition_of(t->id, topic),
-					.work = coord_txn_ask,
-					.group = t->id,
-					.version = t->q->head.api_version,
-					.in = &t->question,
-					.out = &t->question,
-					.arena = &t->q->arena,
-					.done = answered,
-					.arg = t };
+	t->ask = (struct coord_request){ .topic_id = topic->id,
+					 .partition = coord_partition_of(t->id, topic),
+					 .work = coord_txn_ask,
+					 .group = t->id,
+					 .version = t->q->head.api_version,
+					 .in = &t->question,
+					 .out = &t->question,
+					 .arena = &t->q->arena,
+					 .done = answered,
+					 .arg = t };
 	coord_ask(&t->ask, t->q->shard,
 		  broker_shard(t->q->shard->broker, topic->id, t->ask.partition));
 }

@@ -25,7 +25,7 @@ struct share_entry {
 	struct share_snapshot_record_key id;
 	struct stored_state state;
 	bool has_state;
-	int64_t snapshot_offset, snapshot_ms; /* of the newest snapshot; the time is the wall clock's */
+	int64_t snapshot_offset, snapshot_ms; /* of the newest snapshot; by the wall clock */
 	int64_t created_ms;
 	int64_t topic_deleted_ms; /* when its topic was first found missing; 0: it exists */
 

@@ -18,11 +18,12 @@ struct state_record {
 	bool is_tombstone;
 	int32_t snapshot_epoch;
 	struct state_change change;
-	int64_t created_ms, written_ms, topic_deleted_ms; /* of a snapshot; the last is 0 or a time */
+	int64_t created_ms, written_ms, topic_deleted_ms; /* of a snapshot; the last may be 0 */
 };
 
 /* ERR_UNSUPPORTED: a record of another type.  Texts point into the record. */
-must_check enum err state_record_parse(const struct record *, struct arena *, struct state_record *);
+must_check enum err state_record_parse(const struct record *, struct arena *,
+				       struct state_record *);
 /* Gives the record the header with this time; its bytes are written to `room`. */
 void state_record_add_header(struct record *, int64_t topic_deleted_ms,
 			     uint8_t room[STATE_RECORD_HEADER_BYTES]);

@@ -83,6 +83,5 @@ void round_queue_group(struct mirror_task *t, struct source_group *g)
 	const struct image_topic *home = image_topic_named(t->image, COORD_TOPIC);
 	struct mirror_round *round = t->round;
 
-	task_enqueue(t, &round->local_queues,
-		     home ? coord_partition_of(g->id, home) : 0, g);
+	task_enqueue(t, &round->local_queues, home ? coord_partition_of(g->id, home) : 0, g);
 }

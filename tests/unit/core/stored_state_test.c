@@ -102,7 +102,8 @@ TEST(the_state_behind_a_held_record_stays_small)
 	for (int64_t at = 1; at <= 1002; at++) {
 		enum record_state state = at % 2 ? RECORD_ACKNOWLEDGED : RECORD_ARCHIVED;
 
-		EXPECT_EQ(write_range(&s, (struct state_range){ at, at, state, (int16_t)(at % 5) }), 0);
+		EXPECT_EQ(write_range(&s, (struct state_range){ at, at, state, (int16_t)(at % 5) }),
+			  0);
 		n_snapshots += s.n_updates == 0;
 	}
 	EXPECT(s.n_ranges == 1 && s.ranges->first == 1 && s.ranges->last == 1002);
