@@ -13,6 +13,7 @@
 #include "broker/api/api.h"
 #include "broker/api/weir/client_watch.h"
 #include "broker/api/envelope.h"
+#include "broker/api/telemetry/telemetry.h"
 #include "broker/boot_authn.h"
 #include "broker/boot_tls.h"
 #include "broker/client/client.h"
@@ -125,6 +126,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	b->trash = trash_new(b);
 	b->disk_forecast = disk_forecast_new(b);
 	b->compacting = compacting_new(b);
+	b->telemetry = telemetry_new(b);
 	/* Before there are jobs, for which nobody would wait. */
 	if ((e = listen_all(p, why, cap)) || (e = http_server_start(b, &p->site, why, cap)))
 		return e;
@@ -192,6 +194,7 @@ static void stop_shards(void *arg)
 		b->shards[0]->env->peers->unlisten(p->listeners[i]);
 	http_server_stop(p->site);
 	client_watch_stop(p->client_watch);
+	telemetry_stop(b->telemetry);
 	boot_authn_stop(p);
 	ctllink_stop(p->link);
 	p->n_stopping = b->n_shards;
@@ -265,6 +268,7 @@ static void close_shards(struct boot *p, bool is_clean)
 	trash_stop(b->trash);
 	disk_forecast_stop(b->disk_forecast);
 	compacting_stop(b->compacting);
+	telemetry_stop(b->telemetry);
 	ctllink_free(p->link);
 	for (int i = 0; i < b->n_shards; i++) {
 		shard_stop(b->shards[i]);
@@ -283,6 +287,7 @@ static void close_shards(struct boot *p, bool is_clean)
 	space_free(p->space);
 	disk_forecast_free(b->disk_forecast);
 	compacting_free(b->compacting);
+	telemetry_free(b->telemetry);
 	for (int i = 0; i < b->n_shards; i++)
 		shard_free(b->shards[i]);
 	trash_free(b->trash);

@@ -57,6 +57,7 @@ static struct rule rule_of(const struct req *q)
 	case API_WEIR_MIRROR_STATUS:
 	case API_WEIR_MIRROR_OFFSETS:
 	case API_WEIR_CLIENTS:
+	case API_WEIR_CLIENT_METRICS:
 	case API_WEIR_STORAGE: return rule_of_data(q);
 	case API_OFFSET_COMMIT:
 	case API_OFFSET_FETCH:
@@ -191,6 +192,7 @@ static struct rule rule_of_data(const struct req *q)
 		if (authz_allows(q, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_THE_CLUSTER))
 			break;
 		RULE(.whole = { CLUSTER(DESCRIBE) });
+	case API_WEIR_CLIENT_METRICS:
 	case API_WEIR_CLIENTS: RULE(.whole = { CLUSTER(DESCRIBE) });
 	case API_WEIR_STORAGE:
 		if (((const struct weir_storage_request *)q->in)->only_topics)

@@ -65,6 +65,11 @@ enum api_ret handle_alter_quotas(struct req *);
 enum api_ret handle_describe_users(struct req *);
 enum api_ret handle_alter_users(struct req *);
 
+/* telemetry/ */
+enum api_ret handle_get_telemetry_subscriptions(struct req *);
+enum api_ret handle_push_telemetry(struct req *);
+enum api_ret handle_weir_client_metrics(struct req *);
+
 /* txn/ */
 enum api_ret handle_describe_producers(struct req *);
 enum api_ret handle_init_producer_id(struct req *);

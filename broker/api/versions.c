@@ -1,4 +1,4 @@
-/* versions.c - ApiVersions(18): exactly the rows of table.c.
+/* versions.c - ApiVersions(18): the rows of table.c.
  *
  * A version we do not know is answered in version 0 with UNSUPPORTED_VERSION and the list, so that
  * a newer client finds out what to speak (KIP-511). */
@@ -60,6 +60,15 @@ static bool is_meant(const struct req *q, const struct api_versions_request *in)
 	       (in->node_id == b->conf->node_id && str_eq(in->cluster_id, str_of(b->cluster_id)));
 }
 
+/* Clients use the telemetry APIs by themselves as soon as they see them, so they see them only while
+ * there is a subscription. */
+static bool is_announced(const struct api *row, const struct image *im)
+{
+	if (row->key == API_GET_TELEMETRY_SUBSCRIPTIONS || row->key == API_PUSH_TELEMETRY)
+		return im && im->n_subscriptions > 0;
+	return row->flags != API_HIDDEN;
+}
+
 static void fill(struct req *q, struct api_versions_response *out)
 {
 	int n_rows;
@@ -68,7 +77,7 @@ static void fill(struct req *q, struct api_versions_response *out)
 	out->api_keys = schema_new(&api_versions_response_api_schema, &q->arena, n_rows);
 	for (int i = 0; i < n_rows; i++) {
 		const struct kafka_api *wire = api_find(rows[i].key);
-		if (rows[i].flags == API_HIDDEN)
+		if (!is_announced(&rows[i], q->shard->image))
 			continue;
 		/* As Kafka does: Produce 0 to 2 are announced for old clients that probe for them
 		 * (KAFKA-18659), though a real one closes its connection; of others the oldest

@@ -150,7 +150,7 @@ void client_turn(struct client *c, enum client_state to)
 static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 {
 	struct client *c = arg;
-	int64_t now_us;
+	int64_t now_us, was_heard_ms = c->heard_ms;
 	struct req *q;
 	enum err e;
 
@@ -169,6 +169,11 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 		refuse(q);
 		return;
 	}
+	/* A client polls for good once it has seen the API; that must not keep an idle connection
+	 * open after the last subscription is gone. */
+	if (q->head.api_key == API_GET_TELEMETRY_SUBSCRIPTIONS && q->shard->image &&
+	    q->shard->image->n_subscriptions == 0)
+		c->heard_ms = was_heard_ms;
 	if (lacks_image(q) && !c->home->image_wait.set)
 		timer_after_ms(q->shard->env, &c->home->image_wait, IMAGE_WAIT_MS);
 	list_push_back(&c->waiting, &q->node);

@@ -50,11 +50,6 @@ static struct weir_clients_response_client describe_client(const struct client *
 	return row;
 }
 
-static bool contains_text(struct str text, struct str part)
-{
-	return part.n == 0 || (text.n >= part.n && memmem(text.at, text.n, part.at, part.n));
-}
-
 static bool matches_filter(const struct weir_clients_request *f,
 			   const struct weir_clients_response_client *row)
 {
@@ -62,8 +57,8 @@ static bool matches_filter(const struct weir_clients_request *f,
 	       (str_null(f->principal) || str_eq(f->principal, row->principal)) &&
 	       (str_null(f->host) || str_same(f->host, row->host)) &&
 	       (str_null(f->listener) || str_same(f->listener, row->listener)) &&
-	       contains_text(row->client_id, f->client_id) &&
-	       contains_text(row->software_name, f->software);
+	       str_contains(row->client_id, f->client_id) &&
+	       str_contains(row->software_name, f->software);
 }
 
 static bool grow_rows(struct client_listing *l)

@@ -157,6 +157,8 @@ static const struct conf_row rows[] = {
 	    "many partitions"),
 	I32("max.request.partition.size.limit", partitions_per_reply_max, 1, 100000, "2000",
 	    "the most partitions in one DescribeTopicPartitions response"),
+	I32("telemetry.max.bytes", telemetry_bytes_max, 1, 16777216, "1048576",
+	    "the largest push of client metrics, also after decompression", .is_capped = true),
 	/* groups */
 	I32("group.min.session.timeout.ms", group_session_min_ms, 1, INT32_MAX, "6000",
 	    "the shortest session timeout that a member may ask for"),

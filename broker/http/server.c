@@ -4,7 +4,8 @@
  *         -> http_authn_check -> entered: the route's conditions -> its answer
  *
  *   /livez            asks one shard after the other (ask_next); answered when all were there
- *   /metrics          shard 0 has the groups' lag (find_groups), the rest is read here
+ *   /metrics          shard 0 has the groups' lag and the clients' metrics (find_groups),
+ *                     the rest is read here
  *   /metrics/detail   the same, and every shard is asked for its partitions */
 #include "broker/http/server.h"
 
@@ -14,6 +15,7 @@
 #include "broker/http/cluster.h"
 #include "broker/http/configs.h"
 #include "broker/http/group.h"
+#include "broker/http/metrics_clients.h"
 #include "broker/http/metrics_detail.h"
 #include "broker/http/metrics_mirrors.h"
 #include "broker/http/http_authn.h"
@@ -30,6 +32,8 @@
 #include "common/web/console.h"
 #include "common/web/process.h"
 #include "common/web/prom.h"
+
+#define CLIENT_SERIES_AT_ONCE_MAX 1000 /* more are written by a job */
 
 struct http_server {
 	struct broker *broker;
@@ -149,6 +153,8 @@ struct scrape {
 	struct buf *groups; /* with a reference */
 	struct detail *detail;
 	struct mirror_summaries *mirrors; /* owned; NULL: there are none */
+	struct telemetry_report clients;
+	struct arena clients_mem; /* the store's limits bound it */
 };
 
 static void fill_metrics(void *arg, struct writer *w)
@@ -161,6 +167,7 @@ static void fill_metrics(void *arg, struct writer *w)
 	loop_watch_metrics(w, site->watches, site->broker->n_shards);
 	if (s->mirrors)
 		metrics_write_mirrors(w, s->mirrors);
+	metrics_write_clients(w, &s->clients);
 	if (s->groups)
 		writer_raw(w, s->groups->at, s->groups->len);
 }
@@ -188,6 +195,9 @@ static void find_groups(struct call *call)
 	s->groups = groups_last(s->site->groups, s->is_detailed);
 	if (mirrors)
 		s->mirrors = memcpy(mem_alloc(sizeof(*mirrors)), mirrors, sizeof(*mirrors));
+	if (!s->is_detailed)
+		telemetry_copy_report(call->to->broker->telemetry, NULL, &s->clients_mem,
+				      &s->clients);
 	call_return(call);
 }
 
@@ -197,6 +207,8 @@ static void found_groups(struct call *call)
 
 	if (s->is_detailed)
 		detail_begin(&s->visit->ask->mem, s->visit->shard, &s->detail, detailed, s);
+	else if (s->clients.n_series > CLIENT_SERIES_AT_ONCE_MAX)
+		http_reply_long(s->visit->ask, PROM_TYPE, fill_metrics, s);
 	else
 		web_request_reply(s->visit, PROM_TYPE, fill_metrics, s);
 }
@@ -207,6 +219,7 @@ static void end_scrape(struct web_request *v)
 
 	buf_put(s->groups);
 	mem_free(s->mirrors);
+	arena_fini(&s->clients_mem);
 	if (s->detail)
 		detail_end(s->detail);
 }
@@ -216,6 +229,7 @@ static void answer_metrics(struct http_server *site, struct web_request *v)
 	struct scrape *s = v->work = WEB_REQUEST_NEW(v, struct scrape);
 
 	v->end = end_scrape;
+	arena_init(&s->clients_mem, SIZE_MAX);
 	s->site = site;
 	s->visit = v;
 	s->is_detailed = !str_eq(v->ask->request.path, STR("/metrics"));

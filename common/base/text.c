@@ -219,6 +219,11 @@ bool str_has_suffix(struct str s, struct str suffix)
 	       (suffix.n == 0 || memcmp(s.at + s.n - suffix.n, suffix.at, suffix.n) == 0);
 }
 
+bool str_contains(struct str s, struct str part)
+{
+	return part.n == 0 || (s.n >= part.n && memmem(s.at, s.n, part.at, part.n));
+}
+
 bool str_skip_prefix(struct str *s, struct str prefix)
 {
 	if (!str_has_prefix(*s, prefix))

@@ -51,7 +51,10 @@ const char *census_broker_text(const struct image_broker *b)
 
 const char *census_config_kind(int type)
 {
-	return type == IMAGE_TOPIC ? "topics" : type == IMAGE_GROUP ? "groups" : "brokers";
+	return type == IMAGE_TOPIC            ? "topics"
+	       : type == IMAGE_GROUP          ? "groups"
+	       : type == IMAGE_CLIENT_METRICS ? "client-metrics"
+					      : "brokers";
 }
 
 const char *census_ids_text(struct arena *mem, const int32_t *v, int n)

@@ -258,6 +258,8 @@ static struct str old_config(const struct image *im, const Weir__ConfigRecord *c
 			     : (struct str){ 0 };
 	if (c->resource_type == IMAGE_GROUP)
 		return image_group_config(im, str_of(c->resource), str_of(c->name));
+	if (c->resource_type == IMAGE_CLIENT_METRICS)
+		return image_subscription_config(im, str_of(c->resource), str_of(c->name));
 	if (!*c->resource)
 		return config_was(im->broker_configs, im->n_broker_configs, c->name);
 	b = parse_i32(str_of(c->resource), &id) ? NULL : image_broker(im, id);

@@ -53,6 +53,8 @@ void image_put(struct image *im)
 		topic_put(im->topics[i]);
 	for (int32_t i = 0; i < im->n_groups; i++)
 		conf_group_put(im->groups[i]);
+	for (int32_t i = 0; i < im->n_subscriptions; i++)
+		conf_group_put(im->subscriptions[i]);
 	for (int32_t i = 0; i < im->n_features; i++)
 		text_free(im->features[i].name);
 	configs_free(im->broker_configs, im->n_broker_configs);
@@ -62,6 +64,7 @@ void image_put(struct image *im)
 	meta_rows_put(im->delegations);
 	meta_rows_put(im->mirrors);
 	mem_free(im->groups);
+	mem_free(im->subscriptions);
 	mem_free(im->features);
 	mem_free(im->voters);
 	mem_free(im->brokers);
@@ -95,6 +98,8 @@ struct image *image_clone(struct image *from)
 	im->broker_configs = configs_copy(from->broker_configs, from->n_broker_configs);
 	im->features = array_copy(from->features, from->n_features, sizeof(from->features[0]));
 	im->groups = array_copy(from->groups, from->n_groups, sizeof(from->groups[0]));
+	im->subscriptions = array_copy(from->subscriptions, from->n_subscriptions,
+				       sizeof(from->subscriptions[0]));
 	im->voters = array_copy(from->voters, from->n_voters, sizeof(from->voters[0]));
 	im->users = users_get(from->users);
 	im->acls = meta_rows_get(from->acls);
@@ -107,6 +112,8 @@ struct image *image_clone(struct image *from)
 		topic_get(im->topics[i]);
 	for (int32_t i = 0; i < im->n_groups; i++)
 		atomic_fetch_add_explicit(&im->groups[i]->refs, 1, memory_order_relaxed);
+	for (int32_t i = 0; i < im->n_subscriptions; i++)
+		atomic_fetch_add_explicit(&im->subscriptions[i]->refs, 1, memory_order_relaxed);
 	for (int32_t i = 0; i < im->n_features; i++)
 		im->features[i].name = text_dup(im->features[i].name);
 	return im;
@@ -137,7 +144,16 @@ const struct image_group *image_group(const struct image *im, struct str name)
 {
 	int32_t at;
 
-	return conf_group_find(im, name, &at) ? im->groups[at] : NULL;
+	return conf_group_find(im->groups, im->n_groups, name, &at) ? im->groups[at] : NULL;
+}
+
+const struct image_group *image_subscription(const struct image *im, struct str name)
+{
+	int32_t at;
+
+	return conf_group_find(im->subscriptions, im->n_subscriptions, name, &at)
+		       ? im->subscriptions[at]
+		       : NULL;
 }
 
 const struct image_partition *image_partition(const struct image_topic *t, int32_t partition)
@@ -153,13 +169,23 @@ int32_t image_feature(const struct image *im, struct str name)
 	return feature_find(im->features, im->n_features, name, &at) ? im->features[at].level : 0;
 }
 
-struct str image_group_config(const struct image *im, struct str group, struct str name)
+static struct str conf_group_value(const struct image_group *g, struct str name)
 {
-	const struct image_group *g = image_group(im, group);
 	int32_t at;
 
 	return g && config_find(g->configs, g->n_configs, name, &at) ? g->configs[at].value
 								     : (struct str){ NULL, 0 };
+}
+
+struct str image_group_config(const struct image *im, struct str group, struct str name)
+{
+	return conf_group_value(image_group(im, group), name);
+}
+
+struct str image_subscription_config(const struct image *im, struct str subscription,
+				     struct str name)
+{
+	return conf_group_value(image_subscription(im, subscription), name);
 }
 
 struct str image_topic_config(const struct image_topic *t, struct str name)
@@ -360,13 +386,13 @@ void conf_group_put(struct image_group *g)
 	mem_free(g);
 }
 
-struct image_group *conf_group_own(struct image *im, int32_t at)
+struct image_group *conf_group_own(struct image_group **slot)
 {
-	struct image_group *was = im->groups[at], *g;
+	struct image_group *was = *slot, *g;
 
 	if (atomic_load_explicit(&was->refs, memory_order_acquire) == 1)
 		return was;
-	g = im->groups[at] = mem_alloc(sizeof(*g));
+	g = *slot = mem_alloc(sizeof(*g));
 	atomic_init(&g->refs, 1);
 	g->name = text_dup(was->name);
 	g->configs = configs_copy(was->configs, was->n_configs);
@@ -445,20 +471,20 @@ bool topic_find(const struct image *im, struct str name, int32_t *at)
 	return lo < im->n_topics && str_eq(im->topics[lo]->name, name);
 }
 
-bool conf_group_find(const struct image *im, struct str name, int32_t *at)
+bool conf_group_find(struct image_group *const *v, int32_t n, struct str name, int32_t *at)
 {
-	int32_t lo = 0, hi = im->n_groups;
+	int32_t lo = 0, hi = n;
 
 	while (lo < hi) {
 		int32_t mid = lo + (hi - lo) / 2;
 
-		if (str_cmp(im->groups[mid]->name, name) < 0)
+		if (str_cmp(v[mid]->name, name) < 0)
 			lo = mid + 1;
 		else
 			hi = mid;
 	}
 	*at = lo;
-	return lo < im->n_groups && str_eq(im->groups[lo]->name, name);
+	return lo < n && str_eq(v[lo]->name, name);
 }
 
 bool topic_find_id(const struct image *im, struct uuid id, int32_t *at)

@@ -20,7 +20,8 @@
 
 #define IMAGE_REPLICAS_MAX 16
 #define IMAGE_ANSWERS_MAX 32             /* of one broker; the oldest is forgotten */
-enum { IMAGE_TOPIC = 2, IMAGE_BROKER = 4, IMAGE_GROUP = 32 }; /* Kafka's config resource types */
+/* Kafka's config resource types */
+enum { IMAGE_TOPIC = 2, IMAGE_BROKER = 4, IMAGE_CLIENT_METRICS = 16, IMAGE_GROUP = 32 };
 
 struct image_endpoint {
 	struct str name, host, protocol;
@@ -105,7 +106,7 @@ struct image_topic {
 	int32_t n_defaults;
 	struct image_mirror_topic *mirror; /* NULL: an ordinary topic */
 };
-struct image_group { /* a consumer group that has configs of its own */
+struct image_group { /* the configs of a consumer group, or of a client metrics subscription */
 	_Atomic uint32_t refs;
 	struct str name;
 	struct image_config *configs;
@@ -129,6 +130,8 @@ struct image {
 	int32_t n_broker_configs;
 	struct image_group **groups;     /* by name; those without configs are not here */
 	int32_t n_groups;
+	struct image_group **subscriptions; /* to client metrics; likewise */
+	int32_t n_subscriptions;
 	struct image_feature *features;  /* finalised levels, by name */
 	int32_t n_features;
 	struct image_voter *voters;      /* as in their record; none: not written yet */
@@ -148,10 +151,13 @@ const struct image_broker *image_broker(const struct image *, int32_t id);
 const struct image_topic *image_topic_named(const struct image *, struct str name);
 const struct image_topic *image_topic_by_id(const struct image *, struct uuid);
 const struct image_group *image_group(const struct image *, struct str name);
+const struct image_group *image_subscription(const struct image *, struct str name);
 const struct image_partition *image_partition(const struct image_topic *, int32_t partition);
 int32_t image_feature(const struct image *, struct str name);    /* finalised level; 0: not set */
 /* Of these a null text is one that is not set. */
 struct str image_group_config(const struct image *, struct str group, struct str name);
+struct str image_subscription_config(const struct image *, struct str subscription,
+				     struct str name);
 struct str image_topic_config(const struct image_topic *, struct str name);
 struct str image_topic_default(const struct image_topic *, struct str name);
 /* What that broker was answered; null: not remembered. */

@@ -417,30 +417,31 @@ static void set_config(struct image_config **v, int32_t *n, const struct image_c
 					  text_dup(to->after_moves) };
 }
 
-/* A group is known to the image by its first config, and to its last. */
-static void apply_group_config(struct image *im, struct str name, const struct image_config *to)
+/* The image has a group or a subscription from its first config until its last one is removed. */
+static void apply_named_config(struct image_group ***all, int32_t *n, struct str name,
+			       const struct image_config *to)
 {
 	struct image_group *g;
 	int32_t at;
 
-	if (!conf_group_find(im, name, &at)) {
+	if (!conf_group_find(*all, *n, name, &at)) {
 		if (str_null(to->value))
 			return;
-		im->groups = array_room((void *)im->groups, im->n_groups, sizeof(im->groups[0]));
-		array_open((void *)im->groups, im->n_groups++, at, sizeof(im->groups[0]));
-		g = im->groups[at] = mem_alloc(sizeof(*g));
+		*all = array_room((void *)*all, *n, sizeof((*all)[0]));
+		array_open((void *)*all, (*n)++, at, sizeof((*all)[0]));
+		g = (*all)[at] = mem_alloc(sizeof(*g));
 		atomic_init(&g->refs, 1);
 		g->name = text_dup(name);
 	}
-	g = conf_group_own(im, at);
+	g = conf_group_own(&(*all)[at]);
 	set_config(&g->configs, &g->n_configs, to);
 	if (g->n_configs > 0)
 		return;
 	conf_group_put(g);
-	array_close((void *)im->groups, im->n_groups--, at, sizeof(im->groups[0]));
+	array_close((void *)*all, (*n)--, at, sizeof((*all)[0]));
 }
 
-/* Topic, group, the cluster-wide default of all brokers (resource ""), or one broker. */
+/* Topic, group, subscription, the default of all brokers (resource ""), or one broker. */
 static enum err apply_config(struct image *im, const Weir__ConfigRecord *r)
 {
 	struct image_config to = { str_of(r->name), str_of(r->value), str_of(r->after_moves) };
@@ -458,7 +459,11 @@ static enum err apply_config(struct image *im, const Weir__ConfigRecord *r)
 		return ERR_OK;
 	}
 	if (r->resource_type == IMAGE_GROUP && resource.n > 0) {
-		apply_group_config(im, resource, &to);
+		apply_named_config(&im->groups, &im->n_groups, resource, &to);
+		return ERR_OK;
+	}
+	if (r->resource_type == IMAGE_CLIENT_METRICS && resource.n > 0) {
+		apply_named_config(&im->subscriptions, &im->n_subscriptions, resource, &to);
 		return ERR_OK;
 	}
 	if (r->resource_type == IMAGE_BROKER && resource.n == 0) {

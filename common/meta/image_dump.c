@@ -83,6 +83,9 @@ void image_dump(const struct image *im, void (*each)(void *, const Weir__Metadat
 	for (int32_t i = 0; i < im->n_groups; i++)
 		dump_configs(&d, IMAGE_GROUP, z(im->groups[i]->name), im->groups[i]->configs,
 			     im->groups[i]->n_configs, false);
+	for (int32_t i = 0; i < im->n_subscriptions; i++)
+		dump_configs(&d, IMAGE_CLIENT_METRICS, z(im->subscriptions[i]->name),
+			     im->subscriptions[i]->configs, im->subscriptions[i]->n_configs, false);
 	dump_users(&d, im->users);
 	dump_acls(&d, im->acls);
 	dump_quotas(&d, im->quotas);
@@ -401,11 +404,21 @@ static bool voters_equal(const struct image *a, const struct image *b)
 	return a->n_voters == b->n_voters;
 }
 
+static bool conf_groups_equal(struct image_group *const *a, struct image_group *const *b, int32_t n)
+{
+	for (int32_t i = 0; i < n; i++)
+		if (!str_eq(a[i]->name, b[i]->name) ||
+		    !configs_equal(a[i]->configs, a[i]->n_configs, b[i]->configs, b[i]->n_configs))
+			return false;
+	return true;
+}
+
 bool image_equal(const struct image *a, const struct image *b)
 {
 	if (a->controller != b->controller || a->controller_epoch != b->controller_epoch ||
 	    a->n_brokers != b->n_brokers || a->n_topics != b->n_topics ||
 	    a->n_features != b->n_features || a->n_groups != b->n_groups ||
+	    a->n_subscriptions != b->n_subscriptions ||
 	    a->next_producer_id != b->next_producer_id ||
 	    !configs_equal(a->broker_configs, a->n_broker_configs, b->broker_configs,
 			   b->n_broker_configs) ||
@@ -424,10 +437,6 @@ bool image_equal(const struct image *a, const struct image *b)
 	for (int32_t i = 0; i < a->n_topics; i++)
 		if (a->topics[i] != b->topics[i] && !topic_equal(a->topics[i], b->topics[i]))
 			return false;
-	for (int32_t i = 0; i < a->n_groups; i++)
-		if (!str_eq(a->groups[i]->name, b->groups[i]->name) ||
-		    !configs_equal(a->groups[i]->configs, a->groups[i]->n_configs,
-				   b->groups[i]->configs, b->groups[i]->n_configs))
-			return false;
-	return true;
+	return conf_groups_equal(a->groups, b->groups, a->n_groups) &&
+	       conf_groups_equal(a->subscriptions, b->subscriptions, a->n_subscriptions);
 }

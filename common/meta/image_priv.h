@@ -23,14 +23,14 @@ void conf_group_put(struct image_group *);
 bool broker_find(const struct image *, int32_t id, int32_t *at);
 bool topic_find(const struct image *, struct str name, int32_t *at);
 bool topic_find_id(const struct image *, struct uuid id, int32_t *at);
-bool conf_group_find(const struct image *, struct str name, int32_t *at);
+bool conf_group_find(struct image_group *const *, int32_t n, struct str name, int32_t *at);
 bool config_find(const struct image_config *, int32_t n, struct str name, int32_t *at);
 bool feature_find(const struct image_feature *, int32_t n, struct str name, int32_t *at);
 
 /* A version of the row that only this image holds, so that it may be changed. */
 struct image_broker *broker_own(struct image *, int32_t at);
 struct image_topic *topic_own(struct image *, int32_t at);
-struct image_group *conf_group_own(struct image *, int32_t at);
+struct image_group *conf_group_own(struct image_group **slot);
 
 bool ids_same(const struct image_ids *, const struct image_ids *);
 

@@ -29,7 +29,7 @@
 #define JWKS_RETRY "retries of the JWKS download are fixed"
 #define KERBEROS "Kerberos is not supported"
 #define METADATA_LOG "metadata.log.max.record.bytes.between.snapshots alone bounds the metadata log"
-#define METRICS "metrics are served at /metrics, without reporters, JMX or client telemetry"
+#define METRICS "metrics are served at /metrics, without reporters or JMX"
 #define OFFSETS_CODEC "__consumer_offsets is not compressed"
 #define OPENSSL "TLS comes from OpenSSL, without Java's providers and factories"
 #define PATTERNS "patterns are matched again when topics change"
@@ -448,7 +448,7 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("ssl.truststore.location", "", DYNAMIC),
 	BROKER("ssl.truststore.password", "", DYNAMIC, SECRET),
 	BROKER("ssl.truststore.type", "JKS", DYNAMIC),
-	IGNORED("telemetry.max.bytes", "1048576", METRICS),
+	BROKER("telemetry.max.bytes", "1048576"),
 	IGNORED("transaction.abort.timed.out.transaction.cleanup.interval.ms", "10000",
 		TXN_TIMEOUTS),
 	BROKER("transaction.max.timeout.ms", "900000"),

@@ -72,7 +72,7 @@ static void put_name(struct writer *w, const char *name, struct prom_labels labe
 	put(w, labels.n ? "} " : " ");
 }
 
-static void put_real(struct writer *w, const char *name, struct prom_labels labels, double v)
+static void put_fixed(struct writer *w, const char *name, struct prom_labels labels, double v)
 {
 	char text[48];
 
@@ -98,7 +98,16 @@ void prom_sample(struct writer *w, const char *name, struct prom_labels labels, 
 
 void prom_seconds(struct writer *w, const char *name, struct prom_labels labels, int64_t us)
 {
-	put_real(w, name, labels, (double)us / 1e6);
+	put_fixed(w, name, labels, (double)us / 1e6);
+}
+
+void prom_real(struct writer *w, const char *name, struct prom_labels labels, double v)
+{
+	char text[48];
+
+	(void)snprintf(text, sizeof(text), "%.15g\n", v);
+	put_name(w, name, labels);
+	put(w, text);
 }
 
 void prom_one(struct writer *w, const char *name, const char *kind, const char *help, int64_t v)
@@ -110,7 +119,7 @@ void prom_one(struct writer *w, const char *name, const char *kind, const char *
 void prom_gauge(struct writer *w, const char *name, const char *help, double v)
 {
 	prom_family(w, name, "gauge", help);
-	put_real(w, name, (struct prom_labels){ 0 }, v);
+	put_fixed(w, name, (struct prom_labels){ 0 }, v);
 }
 
 void prom_times_add(struct prom_times *to, const struct metric_times *t)

@@ -21,6 +21,7 @@ struct prom_labels {
 void prom_family(struct writer *, const char *name, const char *kind, const char *help);
 void prom_sample(struct writer *, const char *name, struct prom_labels, int64_t value);
 void prom_seconds(struct writer *, const char *name, struct prom_labels, int64_t us);
+void prom_real(struct writer *, const char *name, struct prom_labels, double); /* of any size */
 /* A family of one sample without labels. */
 void prom_one(struct writer *, const char *name, const char *kind, const char *help, int64_t);
 void prom_gauge(struct writer *, const char *name, const char *help, double);

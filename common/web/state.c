@@ -323,7 +323,8 @@ static bool is_shown(const struct event *e, const Weir__MetadataRecord *r,
 {
 	switch ((int)r->body_case) {
 	case WEIR__METADATA_RECORD__BODY_CONFIG:
-		return r->config->resource_type != IMAGE_BROKER &&
+		return (r->config->resource_type == IMAGE_TOPIC ||
+			r->config->resource_type == IMAGE_GROUP) &&
 		       may(sight, ACL_DESCRIBE_CONFIGS,
 			   r->config->resource_type == IMAGE_TOPIC ? ACL_TOPIC : ACL_GROUP,
 			   str_of(r->config->resource));

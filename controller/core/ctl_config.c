@@ -7,6 +7,7 @@
 
 #include "common/base/placeholder.h"
 #include "common/base/text.h"
+#include "common/meta/client_metrics.h"
 #include "common/meta/dynamic_conf.h"
 #include "common/meta/group_conf.h"
 #include "common/meta/kafka_options.h"
@@ -18,6 +19,7 @@
 /* There are some forty topic configs; the rest is room for brokers' own. */
 #define OVERRIDES_MAX 256
 #define GROUPS_MAX 10000
+#define SUBSCRIPTIONS_MAX 100
 #define MIN_ISR "min.insync.replicas"
 #define NO_PLACEHOLDERS                                                                            \
 	"%.255s has a placeholder ${PROVIDER:...}, which is resolved only when a node starts: "    \
@@ -44,6 +46,8 @@ static struct kerr_why alter_resource(struct ctl_result *, const Weir__AlterConf
 static bool find_resource(struct edit *);
 static bool find_group(struct edit *);
 static struct kerr_why finish_group(struct edit *);
+static bool find_subscription(struct edit *);
+static struct kerr_why finish_subscription(struct edit *);
 static bool apply_op(struct edit *, const Weir__AlterConfig *);
 static bool edit_list(struct edit *, struct override *, const Weir__AlterConfig *);
 static struct kerr_why check_touched(struct edit *);
@@ -109,6 +113,8 @@ static struct kerr_why alter_resource(struct ctl_result *r, const Weir__AlterCon
 	for (size_t i = 0; i < e->m->n_configs; i++)
 		if (!apply_op(e, e->m->configs[i]))
 			return e->why;
+	if (e->m->type == IMAGE_CLIENT_METRICS)
+		return finish_subscription(e);
 	return e->is_group ? finish_group(e) : finish(e);
 }
 
@@ -203,10 +209,12 @@ static bool find_resource(struct edit *e)
 	}
 	if (e->m->type == IMAGE_GROUP)
 		return find_group(e);
+	if (e->m->type == IMAGE_CLIENT_METRICS)
+		return find_subscription(e);
 	if (e->m->type != IMAGE_BROKER) {
 		e->why = WHY(KERR_INVALID_REQUEST,
 			     "Configs of resource type %d cannot be altered; 2 is topic, 4 is "
-			     "broker, 32 is group.",
+			     "broker, 16 is client metrics, 32 is group.",
 			     e->m->type);
 		return false;
 	}
@@ -252,6 +260,43 @@ static bool find_group(struct edit *e)
 	e->now = g ? g->configs : NULL;
 	e->n_now = g ? g->n_configs : 0;
 	return e->is_group;
+}
+
+static bool find_subscription(struct edit *e)
+{
+	const struct image *im = view(e->r);
+	const struct image_group *s = image_subscription(im, str_of(e->m->name));
+
+	if (e->m->name[0] == 0 || (!s && strlen(e->m->name) > NAME_MAX))
+		e->why = WHY(KERR_INVALID_REQUEST, "A subscription's name has 1 to %d bytes.",
+			     NAME_MAX);
+	else if (!s && im->n_subscriptions >= SUBSCRIPTIONS_MAX)
+		e->why = WHY(KERR_INVALID_REQUEST,
+			     "There are %d client metrics subscriptions already: delete one first.",
+			     im->n_subscriptions);
+	e->now = s ? s->configs : NULL;
+	e->n_now = s ? s->n_configs : 0;
+	return e->why.code == KERR_NONE;
+}
+
+/* The error codes are Kafka's. */
+static struct kerr_why finish_subscription(struct edit *e)
+{
+	char text[512];
+
+	for (int32_t i = 0; i < e->n; i++) {
+		enum err wrong = ERR_OK;
+
+		if (e->v[i].is_touched && !str_null(e->v[i].value))
+			wrong = client_metrics_check(e->v[i].name, e->v[i].value, text,
+						     sizeof(text));
+		if (wrong)
+			return WHY(wrong == ERR_INVALID ? KERR_INVALID_CONFIG
+							: KERR_INVALID_REQUEST,
+				   "%s", text);
+	}
+	write_differences(e);
+	return (struct kerr_why){ KERR_NONE, NULL };
 }
 
 /* Kafka refuses two operations on one key in a request, because their order would matter. */
@@ -345,6 +390,8 @@ static bool edit_list(struct edit *e, struct override *o, const Weir__AlterConfi
  * (dynamic_conf.h). */
 static const struct conf_row *row_of(const struct edit *e, struct str name)
 {
+	if (e->m->type == IMAGE_CLIENT_METRICS)
+		return conf_find(client_metrics_rows, CLIENT_METRICS_CONFIGS, name);
 	if (e->is_group)
 		return group_conf_row(name);
 	if (e->topic != NULL)

@@ -31,6 +31,10 @@ def config(name, value):
     return record(4, b"\2", compact(b"t"), compact(name), compact(value))
 
 
+def subscription(resource, name, value):
+    return record(4, b"\x10", compact(resource), compact(name), compact(value))
+
+
 def crc32c(data):
     crc = 0xffffffff
     for byte in data:
@@ -80,7 +84,9 @@ class Left:
 def only_what_was_decided_comes_along():
     with Cluster(brokers=1) as c:
         k = Left(c)
-        log = [*k.t, record(BEGIN), *topic(b"aborted", b"a" * 16), record(ABORT), record(BEGIN), config(b"retention.ms", b"987654321"),
+        log = [*k.t, subscription(b"all", b"metrics", b"*"), subscription(b"java", b"metrics", b"*"),
+               subscription(b"java", b"match", b"client_id=(?!test).*"),    # RE2 has no lookahead
+               record(BEGIN), *topic(b"aborted", b"a" * 16), record(ABORT), record(BEGIN), config(b"retention.ms", b"987654321"),
                record(END), config(b"remote.storage.enable", b"true"), record(BEGIN), *topic(b"unfinished", b"u" * 16), record(END)]
         k.write(batches(log)[:-3], snapshot=k.t)
         os.truncate(f"{k.dir}/t-0/{0:020}.index", 8000)
@@ -92,6 +98,8 @@ def only_what_was_decided_comes_along():
         c.refresh()
         expect_eq([(t["topic"], t["partitions"]) for t in c.json("topics", "list")["items"]], [("t", 3)], "topics")
         expect("987654321" in c.weir("metadata", "snapshot", "show", "-o", "jsonl").stdout, "a config is gone")
+        expect_eq([r["resource"] for r in c.json("configs", "list")["items"] if r["key"] in ("metrics", "match")],
+                  ["client-metrics/all"], "subscriptions")
         send_ok(producer(c), "t", b"new")
         expect_eq(values(c, "t"), [b"old", b"new"], "records")
         k.into += "-again"

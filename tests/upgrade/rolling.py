@@ -81,6 +81,21 @@ def three_controllers_and_brokers_in_turns():
         roll(c, [(standbys[0],), (1,), (active, "--kill"), (2, "--kill"), (3,), (standbys[1],)])
 
 
+@test
+def old_brokers_ignore_a_client_metrics_subscription():
+    with Old() as c:
+        c.upgrade(101)
+        c.upgrade(1)
+        c.weir("configs", "set", "client-metrics/all", "metrics=*")
+        administer(c, 0)
+        expect_eq(c.weir("clients", "metrics", check=False).returncode, 4, "exit code with old brokers")
+        c.upgrade(2)
+        c.weir("clients", "metrics", "--broker", "2")
+        expect("client-metrics/all" in c.weir("configs", "list").stdout, "the subscription is gone")
+        c.create("t")
+        c.wait_isr("t", [1, 2, 3])
+
+
 # ---- old directories ----------------------------------------------------------------------------
 
 def fill(c):

@@ -13,6 +13,7 @@ enum config_source { /* Kafka's, on the wire */
 		     CONFIG_OF_CLUSTER = 3, /* dynamic, every broker */
 		     CONFIG_OF_FILE = 4,
 		     CONFIG_DEFAULT = 5,
+		     CONFIG_OF_SUBSCRIPTION = 7,
 		     CONFIG_OF_GROUP = 8,
 };
 struct config_level {

@@ -6,6 +6,7 @@
 #include "broker/api/admin/config_values.h"
 #include "broker/api/admin/loggers.h"
 #include "common/base/text.h"
+#include "common/meta/client_metrics.h"
 #include "common/meta/kafka_options.h"
 #include "common/meta/tls_options.h"
 #include "common/meta/topic_names.h"
@@ -14,7 +15,7 @@
 
 #define REPLY_BYTES_MAX ((size_t)64 << 20) /* of memory; a list of resources may repeat one */
 
-enum { LOGGER = CONFIG_RESOURCE_LOGGER, CLIENT_METRICS = 16 }; /* further resource types */
+enum { LOGGER = CONFIG_RESOURCE_LOGGER };
 enum { TYPE_BOOLEAN = 1, TYPE_STRING, TYPE_INT, TYPE_LONG = 5, TYPE_DOUBLE, TYPE_LIST };
 
 static void describe(struct req *, const struct describe_configs_request_resource *,
@@ -27,6 +28,8 @@ static void describe_cluster_default(struct req *, const struct describe_configs
 				     struct describe_configs_response_result *);
 static void describe_group(struct req *, const struct describe_configs_request_resource *,
 			   struct describe_configs_response_result *);
+static void describe_subscription(struct req *, const struct describe_configs_request_resource *,
+				  struct describe_configs_response_result *);
 static void describe_unknown(struct req *, const struct describe_configs_request_resource *,
 			     struct describe_configs_response_result *);
 static void refuse(struct describe_configs_response_result *, enum kerr, struct str message);
@@ -66,6 +69,8 @@ static void describe(struct req *q, const struct describe_configs_request_resour
 		describe_broker(q, in, out);
 	else if (in->resource_type == IMAGE_GROUP)
 		describe_group(q, in, out);
+	else if (in->resource_type == IMAGE_CLIENT_METRICS)
+		describe_subscription(q, in, out);
 	else if (in->resource_type == LOGGER)
 		loggers_describe(q, in, out);
 	else
@@ -73,7 +78,7 @@ static void describe(struct req *q, const struct describe_configs_request_resour
 		       arena_printf(
 			       &q->arena,
 			       "Resource type %d has no configs here; 2 is topic, 4 is broker, "
-			       "8 is broker logger, 32 is group.",
+			       "8 is broker logger, 16 is client metrics, 32 is group.",
 			       in->resource_type));
 }
 
@@ -153,6 +158,31 @@ static void describe_group(struct req *q, const struct describe_configs_request_
 		if (is_wanted(in, str_of(group_conf_rows[i].name)))
 			add(q, out, &group_conf_rows[i], v,
 			    config_group_levels(q, in->resource_name, &group_conf_rows[i], v));
+}
+
+/* A subscription that does not exist has the defaults, as in Kafka. */
+static void describe_subscription(struct req *q, const struct describe_configs_request_resource *in,
+				  struct describe_configs_response_result *out)
+{
+	if (in->resource_name.n == 0) {
+		refuse(out, KERR_INVALID_REQUEST, STR("The subscription's name is empty."));
+		return;
+	}
+	out->configs = schema_new(&describe_configs_response_config_schema, &q->arena,
+				  CLIENT_METRICS_CONFIGS);
+	for (int i = 0; i < CLIENT_METRICS_CONFIGS; i++) {
+		const struct conf_row *row = &client_metrics_rows[i];
+		struct str name = str_of(row->name);
+		struct config_level v[] = { { name, { 0 }, CONFIG_OF_SUBSCRIPTION },
+					    { name, str_of(row->def), CONFIG_DEFAULT } };
+		int n_set;
+
+		if (q->image)
+			v[0].value = image_subscription_config(q->image, in->resource_name, name);
+		n_set = !str_null(v[0].value);
+		if (is_wanted(in, name))
+			add(q, out, row, &v[1 - n_set], 1 + n_set);
+	}
 }
 
 /* Dynamic configs that this broker has no row for, such as a listener's: each once, with both
@@ -314,7 +344,7 @@ static void list(struct list_config_resources_response *out, struct str name, in
 		(struct list_config_resources_response_config_resource){ name, type };
 }
 
-/* Version 0 asks for client metrics, of which there are none. */
+/* Version 0 lists only the client metrics subscriptions. */
 enum api_ret handle_list_config_resources(struct req *q)
 {
 	const struct list_config_resources_request *in = q->in;
@@ -323,17 +353,21 @@ enum api_ret handle_list_config_resources(struct req *q)
 
 	for (int32_t i = 0; i < in->n_resource_types; i++) {
 		int8_t t = in->resource_types[i];
-		if (t != IMAGE_TOPIC && t != IMAGE_BROKER && t != LOGGER && t != CLIENT_METRICS &&
-		    t != IMAGE_GROUP) {
+		if (t != IMAGE_TOPIC && t != IMAGE_BROKER && t != LOGGER &&
+		    t != IMAGE_CLIENT_METRICS && t != IMAGE_GROUP) {
 			out->error_code = KERR_UNSUPPORTED_VERSION;
 			return API_DONE;
 		}
 	}
-	if (q->head.api_version == 0 || !im)
+	if (!im)
 		return API_DONE;
 	out->config_resources =
 		schema_new(&list_config_resources_response_config_resource_schema, &q->arena,
-			   im->n_topics + 2 * im->n_brokers + im->n_groups);
+			   im->n_topics + 2 * im->n_brokers + im->n_groups + im->n_subscriptions);
+	for (int32_t i = 0; is_asked(in, IMAGE_CLIENT_METRICS) && i < im->n_subscriptions; i++)
+		list(out, im->subscriptions[i]->name, IMAGE_CLIENT_METRICS);
+	if (q->head.api_version == 0)
+		return API_DONE;
 	for (int32_t i = 0; is_asked(in, IMAGE_TOPIC) && i < im->n_topics; i++)
 		list(out, im->topics[i]->name, IMAGE_TOPIC);
 	for (int32_t i = 0; is_asked(in, IMAGE_BROKER) && i < im->n_brokers; i++)

@@ -103,7 +103,10 @@ static void bytes_text(const ProtobufCBinaryData *b, char *out, size_t cap)
 /* Kafka's numbers of what has configs; the JSON keeps the number. */
 static const char *resource_text(int32_t type)
 {
-	return type == 2 ? "topic" : type == 4 ? "broker" : "unknown";
+	return type == 2    ? "topic"
+	       : type == 4  ? "broker"
+	       : type == 16 ? "client-metrics"
+			    : "unknown";
 }
 
 static bool scalar_text(struct value v, char *out, size_t cap)

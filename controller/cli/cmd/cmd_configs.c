@@ -177,6 +177,8 @@ static struct str recorded(const struct view *v, const struct config_resource *r
 		return image_topic_config(t, str_of(key));
 	if (r->type == RESOURCE_GROUP)
 		return image_group_config(v->image, str_of(r->name), str_of(key));
+	if (r->type == RESOURCE_CLIENT_METRICS)
+		return image_subscription_config(v->image, str_of(r->name), str_of(key));
 	if (r->type == RESOURCE_TOPIC)
 		return (struct str){ 0 };
 	if (!*r->name) {
@@ -397,9 +399,11 @@ const struct cmd configs_commands[] = {
 	  "change configs, with immediate effect",
 	  "brokers/ without an id means every broker. Durations and sizes may have units: 7d,\n"
 	  "12h, 30min; 10GB, 512MiB. A change that deletes records needs confirmation on a\n"
-	  "terminal; otherwise it prints a warning on stderr.",
-	  "weir configs set topics/orders retention.ms=7d", .json = JSON_CONFIG_CHANGES,
-	  .complete = COMPLETE_CONFIGS, .run = cmd_configs_set,
+	  "terminal; otherwise it prints a warning on stderr. client-metrics/NAME is a\n"
+	  "subscription to the clients' own metrics; it exists while it has a config.",
+	  "weir configs set topics/orders retention.ms=7d\n"
+	  "weir configs set client-metrics/all metrics=org.apache.kafka. interval.ms=30s",
+	  .json = JSON_CONFIG_CHANGES, .complete = COMPLETE_CONFIGS, .run = cmd_configs_set,
 	  .flags = { FLAG_YES,
 		     { "dry-run", 0, NULL, "only show which records would be deleted" } } },
 	{ "configs unset", "topics/NAME|groups/NAME|brokers/ID KEY...", 2, CLI_ARGS_MAX,

@@ -42,6 +42,18 @@ static struct str default_of(const struct describe_configs_response_result *d, s
 	return (struct str){ 0 };
 }
 
+static void list_named(struct out *o, int type, const struct image_group *g, const char *source)
+{
+	const char *name = arena_printf(&o->cli->mem, "%s/%.*s", census_config_kind(type),
+					(int)g->name.n, g->name.at)
+				   .at;
+
+	for (int32_t i = 0; i < g->n_configs; i++) {
+		setting_row(o, name, g->configs[i].name, g->configs[i].value, source);
+		out_none(o);
+	}
+}
+
 /* Everything that the metadata has, of every resource. */
 static void list_recorded(struct out *o, const struct view *v)
 {
@@ -63,17 +75,10 @@ static void list_recorded(struct out *o, const struct view *v)
 			out_none(o);
 		}
 	}
-	for (int32_t g = 0; g < im->n_groups; g++) {
-		const char *name = arena_printf(&o->cli->mem, "groups/%.*s",
-						(int)im->groups[g]->name.n, im->groups[g]->name.at)
-					   .at;
-
-		for (int32_t i = 0; i < im->groups[g]->n_configs; i++) {
-			setting_row(o, name, im->groups[g]->configs[i].name,
-				    im->groups[g]->configs[i].value, "group");
-			out_none(o);
-		}
-	}
+	for (int32_t g = 0; g < im->n_groups; g++)
+		list_named(o, IMAGE_GROUP, im->groups[g], "group");
+	for (int32_t s = 0; s < im->n_subscriptions; s++)
+		list_named(o, IMAGE_CLIENT_METRICS, im->subscriptions[s], "client metrics");
 	for (int32_t t = 0; t < im->n_topics; t++) {
 		const char *name = arena_printf(&o->cli->mem, "topics/%.*s",
 						(int)im->topics[t]->name.n, im->topics[t]->name.at)

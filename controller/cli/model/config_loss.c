@@ -44,7 +44,8 @@ static bool can_delete(const Weir__AlterConfigsResource *change)
 
 			if (strcmp(change->configs[i]->name,
 				   change->type == RESOURCE_TOPIC ? row->name : row->alias) == 0)
-				return change->type != RESOURCE_GROUP;
+				return change->type == RESOURCE_TOPIC ||
+				       change->type == RESOURCE_BROKER;
 		}
 	return false;
 }

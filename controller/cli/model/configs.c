@@ -11,10 +11,10 @@
 enum { DESCRIBE_VERSION = 4, ASK_MS = 3000 };
 enum { SOURCE_STATIC = 4, SOURCE_DEFAULT = 5 };
 
-/* topics/NAME, groups/NAME, brokers/ID, brokers/ */
 int configs_resource(struct cli *cli, const char *text, struct config_resource *out)
 {
-	static const int types[] = { RESOURCE_TOPIC, RESOURCE_GROUP, RESOURCE_BROKER };
+	static const int types[] = { RESOURCE_TOPIC, RESOURCE_GROUP, RESOURCE_BROKER,
+				     RESOURCE_CLIENT_METRICS };
 	const char *slash = strchr(text, '/');
 	const char *kind =
 		slash ? command_word(cli_z(cli, (struct str){ text, (size_t)(slash - text) })) : "";
@@ -26,7 +26,8 @@ int configs_resource(struct cli *cli, const char *text, struct config_resource *
 			out->type = types[i];
 	if (!out->type)
 		return slash ? cli_fail(cli, CLI_USAGE,
-					"%s: write topics/NAME, groups/NAME, brokers/ID, or "
+					"%s: write topics/NAME, groups/NAME, client-metrics/NAME, "
+					"brokers/ID, or "
 					"brokers/ for every broker",
 					text)
 			     : cli_fail(
@@ -36,7 +37,9 @@ int configs_resource(struct cli *cli, const char *text, struct config_resource *
 				       text, text);
 	if (out->type != RESOURCE_BROKER && !*out->name)
 		return cli_fail(cli, CLI_USAGE, "%s: which %s?", text,
-				out->type == RESOURCE_TOPIC ? "topic" : "group");
+				out->type == RESOURCE_TOPIC   ? "topic"
+				: out->type == RESOURCE_GROUP ? "group"
+							      : "subscription");
 	if (out->type == RESOURCE_BROKER && *out->name && parse_i32(str_of(out->name), &id))
 		return cli_fail(cli, CLI_USAGE, "%s: a broker's id is a number", text);
 	return CLI_OK;
@@ -49,6 +52,8 @@ int configs_exists(struct cli *cli, const struct view *v, const struct config_re
 	if (r->type == RESOURCE_TOPIC)
 		return view_has_topics(cli, v, &r->name, 1);
 	if (r->type == RESOURCE_GROUP) /* it may have configs before it has members */
+		return CLI_OK;
+	if (r->type == RESOURCE_CLIENT_METRICS) /* the broker checks the permission */
 		return CLI_OK;
 	if (*r->name && (parse_i32(str_of(r->name), &id) || !image_broker(v->image, id)))
 		return cli_fail(cli, CLI_MISSING, "no broker %s; see: weir brokers list", r->name);

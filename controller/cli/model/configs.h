@@ -4,13 +4,13 @@
 #include "controller/cli/client/view.h"
 #include "kafka/describe_configs.h"
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_CLIENT_METRICS = 16, RESOURCE_GROUP = 32 };
 
 struct config_resource {
 	int type;
 	const char *name; /* of a broker: its id, or nothing for all of them */
 };
-/* "topics/NAME", "groups/NAME", "brokers/ID", "brokers/"; an exit code. */
+/* "topics/NAME", "groups/NAME", "client-metrics/NAME", "brokers/ID", "brokers/"; an exit code. */
 must_check int configs_resource(struct cli *, const char *text, struct config_resource *);
 /* Is it there?  An exit code. */
 must_check int configs_exists(struct cli *, const struct view *, const struct config_resource *);

@@ -195,6 +195,12 @@ void tree_of(struct tree *t, struct cli *cli, const struct image *im)
 				     im->groups[i]->name.at)
 				.at,
 			im->groups[i]->configs, im->groups[i]->n_configs);
+	for (int32_t i = 0; i < im->n_subscriptions; i++)
+		configs(t,
+			arena_printf(&cli->mem, "/configs/client-metrics/%s",
+				     im->subscriptions[i]->name.at)
+				.at,
+			im->subscriptions[i]->configs, im->subscriptions[i]->n_configs);
 	for (int32_t i = 0; i < im->n_features; i++)
 		number(t, "/features", cli_z(cli, im->features[i].name), im->features[i].level);
 	qsort(t->v, (size_t)t->n, sizeof(*t->v), compare);

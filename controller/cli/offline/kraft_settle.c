@@ -1,5 +1,7 @@
 /* kraft_settle.c - copies Kafka's last state into Weir's first one, record by record. */
 #include "common/base/text.h"
+#include "common/meta/census.h"
+#include "common/meta/client_metrics.h"
 #include "common/meta/dynamic_conf.h"
 #include "common/meta/group_conf.h"
 #include "common/meta/topic_conf.h"
@@ -12,6 +14,7 @@
 
 struct copying {
 	struct kraft *k;
+	const struct image *from;
 	struct image *to;
 	bool has_min_isr; /* the cluster has */
 };
@@ -66,7 +69,18 @@ static bool settle_topic(struct image_topic *t)
 
 /* ---- configs --------------------------------------------------------------------------------- */
 
-static enum err check_config(const Weir__ConfigRecord *c, char *why, size_t cap)
+/* All or nothing: without its `match`, a subscription would apply to every client. */
+static enum err check_subscription(const struct image_group *s, char *why, size_t cap)
+{
+	enum err e = ERR_OK;
+
+	for (int32_t i = 0; !e && i < s->n_configs; i++)
+		e = client_metrics_check(s->configs[i].name, s->configs[i].value, why, cap);
+	return e;
+}
+
+static enum err check_config(const struct image *from, const Weir__ConfigRecord *c, char *why,
+			     size_t cap)
 {
 	struct str name = str_of(c->name), value = str_of(c->value);
 	const char *excuse;
@@ -75,6 +89,8 @@ static enum err check_config(const Weir__ConfigRecord *c, char *why, size_t cap)
 		return topic_conf_check(name, value, why, cap);
 	if (c->resource_type == IMAGE_GROUP)
 		return group_conf_check(name, value, why, cap);
+	if (c->resource_type == IMAGE_CLIENT_METRICS)
+		return check_subscription(image_subscription(from, str_of(c->resource)), why, cap);
 	if (dynamic_conf_row(name))
 		return dynamic_conf_check(dynamic_conf_row(name), value, why, cap);
 	for (int i = 0; i < topic_conf_n_rows; i++)
@@ -90,16 +106,14 @@ static enum err check_config(const Weir__ConfigRecord *c, char *why, size_t cap)
 static bool comes_along(struct copying *to, const Weir__ConfigRecord *c)
 {
 	struct arena *a = &to->k->scratch;
-	const char *kind = c->resource_type == IMAGE_TOPIC   ? "topics"
-			   : c->resource_type == IMAGE_GROUP ? "groups"
-							     : "brokers";
+	const char *kind = census_config_kind(c->resource_type);
 	char why[512];
 
 	if (strcmp(c->name, "remote.storage.enable") == 0 &&
 	    str_same(str_trim(str_of(c->value)), STR("true"))) {
 		snprintf(why, sizeof(why),
 			 "neither are the records that exist only in tiered storage");
-	} else if (check_config(c, why, sizeof(why)) == ERR_OK) {
+	} else if (check_config(to->from, c, why, sizeof(why)) == ERR_OK) {
 		to->has_min_isr |= !c->resource[0] && strcmp(c->name, MIN_ISR) == 0;
 		return true;
 	}
@@ -155,9 +169,9 @@ static void give_secret(struct image *im, struct str secret)
 
 const char *kraft_settle(struct kraft *k, struct str secret)
 {
-	struct copying c = { .k = k, .to = image_new() };
+	struct copying c = { .k = k, .from = k->before ? k->before : k->image, .to = image_new() };
 
-	image_dump(k->before ? k->before : k->image, copy_record, &c);
+	image_dump(c.from, copy_record, &c);
 	image_put(k->image);
 	k->image = c.to;
 	k->image->offset = k->end;

@@ -247,7 +247,7 @@ TEST(configs_override_and_go_back)
 	EXPECT_EQ(image_broker(im, 2)->n_configs, 1);
 	EXPECT_OK(put_broker(im, 2, 77));
 	EXPECT_EQ(image_broker(im, 2)->n_configs, 1);
-	EXPECT_EQ(put_config(im, 16, "g", "x", "1"), ERR_NOT_FOUND);
+	EXPECT_EQ(put_config(im, 64, "g", "x", "1"), ERR_NOT_FOUND);
 	image_put(im);
 }
 
@@ -271,6 +271,22 @@ TEST(a_group_is_known_while_it_has_configs)
 	EXPECT_OK(put_config(b, IMAGE_GROUP, "g3", "y", NULL));
 	EXPECT_EQ(b->n_groups, 1);
 	EXPECT_EQ(a->n_groups, 2);
+	image_put(a);
+	image_put(b);
+}
+
+TEST(a_subscription_is_separate_from_a_group_of_its_name)
+{
+	struct image *a = small_cluster(), *b;
+
+	EXPECT_OK(put_config(a, IMAGE_CLIENT_METRICS, "s", "metrics", "*"));
+	EXPECT(image_subscription(a, STR("s")) && !image_group(a, STR("s")));
+	b = image_clone(a);
+	EXPECT_OK(put_config(b, IMAGE_CLIENT_METRICS, "s", "metrics", "org."));
+	EXPECT(!image_equal(a, b));
+	EXPECT_OK(put_config(b, IMAGE_CLIENT_METRICS, "s", "metrics", NULL));
+	EXPECT(b->n_subscriptions == 0 && !image_equal(a, b));
+	EXPECT_STR(image_subscription_config(a, STR("s"), STR("metrics")), "*");
 	image_put(a);
 	image_put(b);
 }
@@ -363,6 +379,7 @@ TEST(a_dump_folds_to_the_same_state)
 	EXPECT_EQ(image_feature(a, STR("metadata.version")), 3);
 	EXPECT_EQ(image_feature(a, STR("other")), 0);
 	EXPECT_OK(put_config(a, IMAGE_GROUP, "billing", "x", "1"));
+	EXPECT_OK(put_config(a, IMAGE_CLIENT_METRICS, "billing", "x", "2"));
 	image_dump(a, fold, b);
 	EXPECT(image_equal(a, b));
 	image_check(b);

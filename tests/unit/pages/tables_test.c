@@ -6,6 +6,7 @@
 #include "broker/api/api.h"
 #include "broker/config/broker_conf.h"
 #include "common/base/text.h"
+#include "common/meta/client_metrics.h"
 #include "common/meta/group_conf.h"
 #include "common/meta/kafka_options.h"
 #include "controller/server/options.h"
@@ -128,6 +129,13 @@ static void group_rows(struct text *t)
 	text_printf(t, "%s", conf_head);
 	for (int i = 0; i < group_conf_n_rows; i++)
 		put_conf(t, &group_conf_rows[i], group_conf_rows[i].alias);
+}
+
+static void subscription_rows(struct text *t)
+{
+	text_printf(t, "%s", conf_head);
+	for (int i = 0; i < CLIENT_METRICS_CONFIGS; i++)
+		put_conf(t, &client_metrics_rows[i], NULL);
 }
 
 static void put_other_default(struct text *t, const struct conf_row *row, enum kafka_status reader)
@@ -267,6 +275,11 @@ TEST(options_are_those_of_the_rows)
 	check_table(path, "topic", topic_rows);
 	check_table(path, "group", group_rows);
 	check_table(path, "other", other_rows);
+}
+
+TEST(configs_of_subscriptions_are_those_of_the_rows)
+{
+	check_table("deploy/docs/monitoring.md", "subscription", subscription_rows);
 }
 
 TEST(defaults_that_differ_from_kafka_are_listed)
