@@ -62,7 +62,7 @@ PKGS += libcurl jose jansson rdkafka
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
 ifneq ($(filter e2e interop% upgrade pages packages perf% fuzz fuzz-save sim-chance format,$(GOALS)),)
-$(shell sh deploy/setup.sh build test $(if $(filter packages interop% perf-groups perf-txn perf-outage,$(GOALS)),clients) >&2)
+$(shell sh deploy/setup.sh build test $(if $(filter packages interop% perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) >&2)
 endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
 LACKS := $(strip $(shell for t in $(firstword $(CC)) pkg-config protoc protoc-c; do \
@@ -130,7 +130,7 @@ FUZZERS  := $(patsubst %.c,$(B)/%,$(FUZZ_C))
 pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstring $(word),$(t)),$(t))))),$(1))
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-mirror sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
-	quick test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror \
+	quick test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror perf-share \
 	interop-mirror arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -369,6 +369,8 @@ perf-groups: all tools ## consumer groups: how long a join, a leave, a death tak
 	BUILD=$(abspath $(B)) tests/perf/groups.py
 perf-txn: all tools ## transactions: how long one takes, how many a second, readers; beside Apache Kafka
 	BUILD=$(abspath $(B)) tests/perf/txn.py
+perf-share: all ## share groups: records per CPU second, latency, a held record; beside Apache Kafka
+	BUILD=$(abspath $(B)) tests/perf/share.py
 perf-outage: all ## how long Java, librdkafka and franz-go wait for a paused or cut-off leader; needs root
 	BUILD=$(abspath $(B)) tests/perf/outage.py
 perf-metrics: all tools ## what it costs to be watched, with 40,000 partitions and 1,000 groups
