@@ -60,8 +60,8 @@ static bool is_meant(const struct req *q, const struct api_versions_request *in)
 	       (in->node_id == b->conf->node_id && str_eq(in->cluster_id, str_of(b->cluster_id)));
 }
 
-/* Clients use the telemetry APIs by themselves as soon as they see them, so they see them only while
- * there is a subscription. */
+/* Clients use the telemetry APIs by themselves as soon as they see them, so they see them only
+ * while there is a subscription. */
 static bool is_announced(const struct api *row, const struct image *im)
 {
 	if (row->key == API_GET_TELEMETRY_SUBSCRIPTIONS || row->key == API_PUSH_TELEMETRY)

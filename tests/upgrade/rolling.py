@@ -91,7 +91,7 @@ def old_brokers_ignore_a_client_metrics_subscription():
         expect_eq(c.weir("clients", "metrics", check=False).returncode, 4, "exit code with old brokers")
         c.upgrade(2)
         c.weir("clients", "metrics", "--broker", "2")
-        expect("client-metrics/all" in c.weir("configs", "list").stdout, "the subscription is gone")
+        expect("client-metrics/all" in c.weir("configs", "list", "-b", c.brokers[2]["address"]).stdout, "the subscription is gone")
         c.create("t")
         c.wait_isr("t", [1, 2, 3])
 

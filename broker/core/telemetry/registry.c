@@ -41,7 +41,7 @@ static struct client_instance *open_instance(struct telemetry_registry *r,
 	return in;
 }
 
-/* A throttled push loses its deltas, so a client's clock may be a tenth faster than the broker's. */
+/* A throttled push loses its deltas, so a client's clock is allowed to be a tenth too fast. */
 static int64_t compute_next_request_ms(const struct metrics_order *order, int64_t now_ms)
 {
 	return now_ms + order->interval_ms - order->interval_ms / 10;

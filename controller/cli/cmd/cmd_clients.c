@@ -58,24 +58,6 @@ static int read_filters(struct cli *cli, struct weir_clients_request *in)
 	return CLI_OK;
 }
 
-/* Loads the view and reads --broker; -1 means all.  After a failure there is no view to free. */
-static int load_brokers(struct cli *cli, const char *command, struct view *v, int64_t *broker)
-{
-	int code;
-
-	if (!cli_number(cli, "broker", -1, broker))
-		return CLI_USAGE;
-	if (cli_flag(cli, "saved"))
-		return cli_fail(cli, CLI_USAGE, "%s needs a running cluster, not --saved", command);
-	if ((code = view_load(cli, v)))
-		return code;
-	if (*broker < 0 || (*broker <= INT32_MAX && image_broker(v->image, (int32_t)*broker)))
-		return CLI_OK;
-	view_fini(v);
-	return cli_fail(cli, CLI_MISSING, "there is no broker %lld; see: weir brokers list",
-			(long long)*broker);
-}
-
 /* Returns an exit code after a note on stderr.  The last two point into the call's response. */
 static int request_clients(struct cli *cli, const struct image_broker *b,
 			   const struct kafka_call *call, const int16_t *error_code,
@@ -152,34 +134,50 @@ static void add_rows(struct out *o, int32_t broker, struct weir_clients_response
 /* Adds the rows of one broker, and returns an exit code; with CLI_PARTLY it has added some. */
 typedef int add_broker_fn(struct out *, const struct image_broker *, void *arg);
 
-/* Fills and prints the table. */
-static int list_brokers(struct out *o, const char *command, add_broker_fn *add_broker, void *arg)
+/* Fills and prints the table; only_broker -1 means all. */
+static int print_brokers(struct out *o, const struct image *image, int64_t only_broker,
+			 add_broker_fn *add_broker, void *arg)
 {
-	int failure, n_listed = 0;
-	int64_t only_broker = -1;
-	struct view v = { 0 };
+	int failure = CLI_OK, n_listed = 0;
 
-	if ((failure = load_brokers(o->cli, command, &v, &only_broker))) {
-		out_drop(o);
-		return failure;
-	}
-	for (int32_t i = 0; i < v.image->n_brokers; i++) {
+	for (int32_t i = 0; i < image->n_brokers; i++) {
 		int code;
 
-		if (only_broker >= 0 && v.image->brokers[i]->id != only_broker)
+		if (only_broker >= 0 && image->brokers[i]->id != only_broker)
 			continue;
-		code = add_broker(o, v.image->brokers[i], arg);
+		code = add_broker(o, image->brokers[i], arg);
 		n_listed += code == CLI_OK || code == CLI_PARTLY;
 		if (code && failure != CLI_DENIED)
 			failure = code;
 	}
-	view_fini(&v);
 	if (failure && n_listed == 0) {
 		out_drop(o);
 		return failure;
 	}
 	out_end(o);
 	return failure ? CLI_PARTLY : CLI_OK;
+}
+
+static int list_brokers(struct out *o, const char *command, add_broker_fn *add_broker, void *arg)
+{
+	struct cli *cli = o->cli;
+	int64_t broker;
+	struct view v;
+	int code;
+
+	if (!cli_number(cli, "broker", -1, &broker))
+		return CLI_USAGE;
+	if (cli_flag(cli, "saved"))
+		return cli_fail(cli, CLI_USAGE, "%s needs a running cluster, not --saved", command);
+	if ((code = view_load(cli, &v)))
+		return code;
+	if (broker > INT32_MAX || (broker >= 0 && !image_broker(v.image, (int32_t)broker)))
+		code = cli_fail(cli, CLI_MISSING, "there is no broker %lld; see: weir brokers list",
+				(long long)broker);
+	else
+		code = print_brokers(o, v.image, broker, add_broker, arg);
+	view_fini(&v);
+	return code;
 }
 
 static int add_connections(struct out *o, const struct image_broker *b, void *arg)
@@ -377,7 +375,8 @@ const struct cmd clients_commands[] = {
 	  "has authenticated. IDLE is the time since its last request. A broker lists at most\n"
 	  "100,000 connections. Exit code 4 if the list is incomplete, as when a broker is down "
 	  "or\n"
-	  "runs an older release. Needs the permission to describe the cluster.",
+	  "runs an older release. Needs the permission to describe the cluster.\n"
+	  "weir clients metrics shows the latency and errors that the clients report.",
 	  "weir clients list\nweir clients list --user alice --idle 5m\n"
 	  "weir clients list --software rdkafka --columns host,client_id,version -o csv",
 	  .json = "ClientList[client_id:str? broker:int host:str port:int listener:str "

@@ -195,7 +195,7 @@ static void push_points(struct rig *r, const struct point *points, size_t n)
 	EXPECT_OK(SEND(r, .metrics = encode_points(r, points, n)));
 }
 
-/* The series whose name contains the text, as NAME{LABEL=VALUE,}=NUMBER; there must be one at most. */
+/* The only series whose name contains the text, as NAME{LABEL=VALUE,}=NUMBER. */
 static const char *show_series(struct rig *r, const char *metric)
 {
 	struct weir_client_metrics_request filter = { r->client.principal, { 0 }, str_of(metric) };

@@ -274,12 +274,8 @@ TEST(options_are_those_of_the_rows)
 	check_table(path, "controller", controller_rows);
 	check_table(path, "topic", topic_rows);
 	check_table(path, "group", group_rows);
+	check_table(path, "subscription", subscription_rows);
 	check_table(path, "other", other_rows);
-}
-
-TEST(configs_of_subscriptions_are_those_of_the_rows)
-{
-	check_table("deploy/docs/monitoring.md", "subscription", subscription_rows);
 }
 
 TEST(defaults_that_differ_from_kafka_are_listed)
