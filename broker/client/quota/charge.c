@@ -114,6 +114,11 @@ static bool is_of_broker(const struct req *q)
 	case API_OFFSET_FOR_LEADER_EPOCH:
 		return ((const struct offset_for_leader_epoch_request *)q->in)->replica_id >= 0;
 	case API_ADD_PARTITIONS_TO_TXN: return q->head.api_version >= 4;
+	case API_INITIALIZE_SHARE_GROUP_STATE:
+	case API_READ_SHARE_GROUP_STATE:
+	case API_WRITE_SHARE_GROUP_STATE:
+	case API_DELETE_SHARE_GROUP_STATE:
+	case API_READ_SHARE_GROUP_STATE_SUMMARY:
 	case API_WRITE_TXN_MARKERS: return true;
 	default: return false;
 	}
@@ -239,7 +244,7 @@ int64_t charge_reply(struct req *q, int64_t now_us)
 	pause_ms = i64_min(use(q, u, QUOTA_TIME, (double)busy_us / 1e4, now_us), QUOTA_TIME_MS_MAX);
 	if (q->head.api_key == API_PRODUCE)
 		pause_ms = i64_max(pause_ms, use(q, u, QUOTA_PRODUCED, q->frame->len, now_us));
-	if (q->head.api_key == API_FETCH)
+	if (q->head.api_key == API_FETCH || q->head.api_key == API_SHARE_FETCH)
 		pause_ms =
 			i64_max(pause_ms, use(q, u, QUOTA_CONSUMED, (double)q->n_fetched, now_us));
 	if (q->has_partitions)
