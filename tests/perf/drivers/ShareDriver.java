@@ -152,9 +152,11 @@ public class ShareDriver {
             return produced[partition] - delivered.get(partition) - (partition == takenPartition ? 1 : 0);
         }
 
+        // The client may keep some acknowledgements for its next fetch; those count in the next round.
         void pause() throws Exception {
+            long end = System.nanoTime() + 2 * POLL.toNanos();
             setRunning(false);
-            waitFor("the acknowledgements of " + name, 2, () -> acknowledged.get() + failed.get() >= countDelivered());
+            waitFor("the pause", 2, () -> acknowledged.get() + failed.get() >= countDelivered() || System.nanoTime() > end);
         }
 
         boolean isSettled() throws Exception {
