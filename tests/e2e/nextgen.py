@@ -3,6 +3,7 @@
 death costs nothing, and clients of both protocols share a group while an application is upgraded."""
 import glob
 import os
+import pathlib
 import re
 import subprocess
 import sys
@@ -217,13 +218,15 @@ def kafkas_console_consumer_reads_and_its_tools_describe_it():
     with Cluster() as c:
         c.create("t", partitions=4)
         records(c, "\n".join(map(str, range(1000))))
-        with open(f"{c.dir}/read.txt", "a") as out:
-            readers = [kafka(c, CONSOLE, "--topic", "t", "--group", "g", "--from-beginning", "--command-property",
-                             "group.protocol=consumer", stdout=out) for _ in range(2)]
+        # A consumer writes a value and its line end separately, so two of them cannot share a file.
+        files, readers = [pathlib.Path(c.dir, f"read-{i}.txt") for i in range(2)], []
+        for file in files:
+            with file.open("w") as out:
+                readers.append(kafka(c, CONSOLE, "--topic", "t", "--group", "g", "--from-beginning", "--command-property",
+                                     "group.protocol=consumer", stdout=out))
 
         def read_numbers():
-            with open(out.name) as f:
-                return sorted(map(int, re.findall(r"^(\d+)\n", f.read(), re.M)))
+            return sorted(int(n) for file in files for n in re.findall(r"^(\d+)\n", file.read_text(), re.M))
         try:
             wait_for(lambda: coordinator(c, "g") and state(c, "g") == "Stable" and
                      len(call_at(coordinator(c, "g"), "ConsumerGroupDescribe", 1,
