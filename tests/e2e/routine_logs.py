@@ -1,59 +1,67 @@
 #!/usr/bin/python3
 """routine_logs.py - planned operations on a healthy cluster under load log no warning."""
+import os
 import re
-import threading
+import subprocess
+import sys
+import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 from confluent_kafka import Consumer, KafkaException, Producer
 
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 
+ROUNDS = 200_000    # of a client's loop: far more than the test takes
 # True warnings about a machine that is too busy to run the processes in time.
 OVERLOAD = re.compile("does not answer|controller does not respond|not on this broker's connection|was stalled|"
                       "why=.?timed? ?out")
 
 
-def write_transactions(c: Cluster, stop: threading.Event) -> None:
+def write_records(bootstrap: str) -> None:
+    p = Producer({"bootstrap.servers": bootstrap, "log_level": 0})
+    for n in range(ROUNDS):
+        with suppress(KafkaException, BufferError):
+            p.produce("t", b"y", partition=n % 6)
+        p.poll(0.004)
+
+
+def write_transactions(bootstrap: str) -> None:
     """Errors do not matter here: other tests check what clients see."""
-    conf = {"bootstrap.servers": c.bootstrap, "log_level": 0}
-    plain = Producer(conf)
-    while not stop.is_set():
-        try:
-            p = Producer({**conf, "transactional.id": "writer"})
-            p.init_transactions(10)
-            while not stop.wait(0.02):
-                p.begin_transaction()
-                for n in range(6):
-                    p.produce("t", b"x", partition=n)
-                    plain.produce("t", b"y", partition=n)
-                plain.poll(0)
-                p.commit_transaction(10)
-        except (KafkaException, BufferError):
-            continue
+    p = Producer({"bootstrap.servers": bootstrap, "log_level": 0, "transactional.id": "writer"})
+    with suppress(KafkaException, BufferError):
+        p.init_transactions(10)
+        for _ in range(ROUNDS):
+            p.begin_transaction()
+            for n in range(6):
+                p.produce("t", b"x", partition=n)
+            p.commit_transaction(10)
+            time.sleep(0.02)
+    # A transaction that spans the recreation of its topic is fatal to a producer, and librdkafka may then hang in its destructor.
+    os.execv(sys.executable, [sys.executable, *sys.argv])
 
 
-def read_in_group(c: Cluster, stop: threading.Event) -> None:
-    consumer = Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g", "auto.commit.interval.ms": 50, "log_level": 0})
+def read_in_group(bootstrap: str) -> None:
+    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "g", "auto.commit.interval.ms": 50, "log_level": 0})
     consumer.subscribe(["t"])
-    while not stop.is_set():
+    for _ in range(ROUNDS):
         consumer.consume(1000, 0.1)
-    consumer.close()
+
+
+CLIENTS = {f.__name__: f for f in (write_records, write_transactions, read_in_group)}
 
 
 @contextmanager
 def run_clients(c: Cluster) -> Iterator[None]:
-    stop = threading.Event()
-    threads = [threading.Thread(target=f, args=(c, stop)) for f in (write_transactions, read_in_group)]
-    for thread in threads:
-        thread.start()
+    """Each client is a process, so that one that hangs cannot keep the test from ending."""
+    clients = [subprocess.Popen([sys.executable, __file__, "--client", name, c.bootstrap]) for name in CLIENTS]
     try:
         wait_for(lambda: '"g","t"' in c.weir("groups", "export", check=False).stdout, 60, "the group to commit")
         yield
     finally:
-        stop.set()
-        for thread in threads:
-            thread.join()
+        for client in clients:
+            client.kill()
+            client.wait()
 
 
 def count_records(c: Cluster) -> int:
@@ -100,4 +108,7 @@ def planned_operations_log_no_warning() -> None:
         expect("no longer the active controller" in "".join(map(c.log_text, controllers)), "no controller has handed over")
 
 
-main()
+if sys.argv[1:2] == ["--client"]:
+    CLIENTS[sys.argv[2]](sys.argv[3])
+else:
+    main()
