@@ -5,6 +5,7 @@
  * common/meta/topic_conf.c under their broker names. */
 #include "broker/config/broker_conf.h"
 
+#include "broker/core/partition/replica_selector.h"
 #include "common/base/text.h"
 
 #define AT(field) offsetof(struct broker_conf, field)
@@ -121,6 +122,9 @@ static const struct conf_row rows[] = {
 	/* replication */
 	I64("replica.lag.time.max.ms", lag_max_ms, 1, INT64_MAX / 4, "10000",
 	    "a follower that lags for longer than this leaves the ISR", .is_capped = true),
+	TEXT("replica.selector.class", NULL, replica_selector, "",
+	     "with " REPLICA_SELECTOR_RACK_AWARE ", leaders redirect a consumer to a follower in "
+	     "its client.rack"),
 	I32("replica.fetch.max.bytes", fetch_bytes, 1, INT32_MAX, "1048576",
 	    "bytes a follower asks for per partition", "128..1048576"),
 	I32("replica.fetch.response.max.bytes", fetch_response_bytes, 1, INT32_MAX, "10485760",

@@ -354,6 +354,7 @@ enum err broker_conf_finish(struct broker_conf *c, struct conf_store *store,
 	    (e = finish_super_users(c, why, cap)) || (e = finish_http(c, why, cap)))
 		return e;
 	broker_conf_settle_groups(c);
+	broker_conf_settle_selector(c);
 	broker_conf_settle_limits(c, store);
 	broker_conf_warn_of_scopes(c, store);
 	take_back_all(c, store, v, n);

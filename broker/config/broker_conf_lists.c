@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "broker/core/partition/replica_selector.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/env/address.h"
@@ -63,6 +64,18 @@ void broker_conf_settle_groups(struct broker_conf *c)
 	c->is_consumer_protocol_off =
 		c->group_protocols.n > 0 && !address_names(c->group_protocols, STR("consumer"));
 	warn_of_protocols(c->group_protocols);
+}
+
+void broker_conf_settle_selector(struct broker_conf *c)
+{
+	c->replica_selector = str_trim(c->replica_selector);
+	if (c->replica_selector.n == 0 ||
+	    str_eq(c->replica_selector, STR(REPLICA_SELECTOR_RACK_AWARE)))
+		return;
+	warn_of_entry("replica.selector.class", c->replica_selector,
+		      "cannot be loaded, so consumers read from leaders; the only selector "
+		      "is " REPLICA_SELECTOR_RACK_AWARE);
+	c->replica_selector.n = 0;
 }
 
 /* A listener's limits hold beside the broker's, so it does not inherit them. */

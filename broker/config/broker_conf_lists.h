@@ -7,6 +7,8 @@
 
 /* Reads group.consumer.assignors and group.coordinator.rebalance.protocols. */
 void broker_conf_settle_groups(struct broker_conf *);
+/* Clears a replica.selector.class that Weir does not have. */
+void broker_conf_settle_selector(struct broker_conf *);
 /* Gives each listener its connection limits, and checks max.connections.per.ip.overrides. */
 void broker_conf_settle_limits(struct broker_conf *, const struct conf_store *);
 /* Warns of each listener.name.NAME.option that no listener reads. */

@@ -44,7 +44,6 @@
 #define QUOTAS "quotas are those of `weir quotas`"
 #define REMOVED "Kafka 4.4 no longer has it, and nothing here corresponds to it"
 #define SCOPES "a token's scope is not read"
-#define SELECTOR "consumers read from leaders alone"
 #define SHARE "share groups are not supported"
 #define SHUTDOWN "leaders always move away before a broker stops"
 #define STARTUP "the order and timing of a broker's start are fixed"
@@ -341,7 +340,7 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("replica.fetch.wait.max.ms", "500"),
 	BROKER("replica.high.watermark.checkpoint.interval.ms", "5000"),
 	BROKER("replica.lag.time.max.ms", "30000"),
-	IGNORED("replica.selector.class", "", SELECTOR),
+	BROKER("replica.selector.class", ""),
 	IGNORED("replica.socket.receive.buffer.bytes", "65536", BUFFERS, .also = "-1"),
 	IGNORED("replica.socket.timeout.ms", "30000", TIMEOUTS),
 	IGNORED("replication.quota.window.num", "11", WINDOWS),

@@ -141,11 +141,28 @@ static bool gather(struct read_call *c)
 	return may_wait;
 }
 
+static int32_t *list_nearby_brokers(struct req *q, struct str rack, int32_t *n)
+{
+	int32_t *ids = ARENA_NEW(q, int32_t, q->image->n_brokers);
+
+	for (int32_t i = 0; i < q->image->n_brokers; i++) {
+		const struct image_broker *b = q->image->brokers[i];
+
+		if (str_eq(b->rack, rack) && api_endpoint(q, b))
+			ids[(*n)++] = b->id;
+	}
+	return ids;
+}
+
 static void route(struct req *q, struct fetch_work *w)
 {
 	const struct fetch_request *in = q->in;
 	struct broker *b = q->shard->broker;
 	bool is_consumer = w->plan.replica < 0;
+	bool may_redirect =
+		is_consumer && in->rack_id.n > 0 && b->conf->replica_selector.n > 0 && q->image;
+	int32_t n_nearby = 0;
+	int32_t *nearby = may_redirect ? list_nearby_brokers(q, in->rack_id, &n_nearby) : NULL;
 
 	w->calls = ARENA_NEW(q, struct read_call, b->n_shards);
 	for (int32_t i = 0; i < w->plan.n; i++) {
@@ -174,6 +191,9 @@ static void route(struct req *q, struct fetch_work *w)
 		c->replica_epoch = w->plan.replica_epoch;
 		c->unseen_ms = w->plan.unseen_ms;
 		c->any_replica = is_consumer && q->head.api_version >= 11;
+		c->follows_redirects = may_redirect;
+		c->nearby = nearby;
+		c->n_nearby = n_nearby;
 		c->committed_only = is_consumer && in->isolation_level == READ_COMMITTED;
 		c->may_wait = in->max_wait_ms > 0 && !w->is_late;
 		c->is_only = w->n_calls == 1;
@@ -385,7 +405,7 @@ static bool is_due(const struct fetch_plan *plan, const struct fetch_slot *s)
 	if (op)
 		/* A follower told to truncate looks at nothing else: its marks come again. */
 		news = (struct fetch_news){ .has_records = op->data.n > 0,
-					    .must_tell = op->producers != NULL,
+					    .must_tell = op->producers || op->preferred_replica >= 0,
 					    .is_error = op->error != KERR_NONE ||
 							op->diverging.epoch != EPOCH_NONE,
 					    .high_watermark = op->high_watermark,
@@ -453,6 +473,7 @@ static void fill_partition(struct req *q, const struct fetch_slot *s,
 	out->log_start_offset = op->log_start;
 	out->diverging_epoch.epoch = op->diverging.epoch;
 	out->diverging_epoch.end_offset = op->diverging.start_offset;
+	out->preferred_read_replica = op->preferred_replica;
 	out->producers = op->producers;
 	out->has_holes = op->has_holes && op->data.n > 0;
 	if (out->has_holes && op->tombstones_removed_to > op->offset)

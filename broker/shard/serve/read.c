@@ -9,6 +9,7 @@
  * ISR. */
 #include "broker/shard/serve/read.h"
 
+#include "broker/core/partition/replica_selector.h"
 #include "broker/log/holes.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/partition_rebuild.h"
@@ -117,7 +118,7 @@ static void read_all(struct read_call *c, bool only_woken)
 		}
 		op->woken = READ_ASLEEP;
 		is_urgent |= op->error != KERR_NONE || op->diverging.epoch != EPOCH_NONE ||
-			     op->producers;
+			     op->producers || op->preferred_replica >= 0;
 		if (!op->has_more)
 			continue;
 		int64_t n = read_budget_take(&budget, op);
@@ -162,6 +163,15 @@ static void count_fetch(const struct read_call *c, const struct read_op *op, str
 					       op->is_full && space_opens_reserve(p) } });
 }
 
+static bool redirect_consumer(const struct read_call *c, struct read_op *op,
+			      const struct partition *p)
+{
+	if (c->n_nearby > 0 && partition_is_leader(p))
+		op->preferred_replica =
+			replica_select_follower(&p->replica, c->nearby, c->n_nearby, op->offset);
+	return op->preferred_replica >= 0;
+}
+
 static void read_one(struct read_call *c, struct read_op *op, bool min_one, int64_t budget)
 {
 	struct partition *p = partition_find(c->call.to, op->topic_id, op->partition);
@@ -169,7 +179,7 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 
 	op->high_watermark = op->last_stable = op->log_start = -1;
 	op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
-	op->leader = op->leader_epoch_now = -1;
+	op->leader = op->leader_epoch_now = op->preferred_replica = -1;
 	op->has_more = op->has_rest = false;
 	op->counts = p ? p->counts : NULL;
 	op->overcounted = p ? &p->overcounted[c->replica >= 0] : NULL;
@@ -194,6 +204,8 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 		return;
 	int64_t bound = read_bound(c, p);
 	tell_offsets(op, p);
+	if (redirect_consumer(c, op, p))
+		return;
 	int64_t max = i64_min(op->max_bytes, budget);
 	op->has_more = op->has_rest = op->offset < bound;
 	if (op->is_full && replica_withholds(r, c->replica))
@@ -265,6 +277,15 @@ static bool is_throttled(const struct read_call *c, struct partition *p, int64_t
 	return wait_us > 0;
 }
 
+/* A redirected consumer would stay for minutes with a follower that has fallen behind; an error
+ * sends it back to the leader. */
+static bool follower_may_serve(const struct read_call *c, const struct replica *r)
+{
+	if (!c->any_replica || r->role != REPLICA_FOLLOWER)
+		return false;
+	return !c->follows_redirects || (r->isr & replica_mask_of(r, &r->self, 1));
+}
+
 /* Whether we may serve this reader at all. */
 static enum kerr check(const struct read_call *c, struct read_op *op, const struct partition *p)
 {
@@ -280,7 +301,7 @@ static enum kerr check(const struct read_call *c, struct read_op *op, const stru
 		return KERR_FENCED_LEADER_EPOCH;
 	if (op->leader_epoch >= 0 && op->leader_epoch > p->replica.leader_epoch)
 		return KERR_UNKNOWN_LEADER_EPOCH;
-	if (!partition_is_leader(p) && !(c->any_replica && p->replica.role == REPLICA_FOLLOWER))
+	if (!partition_is_leader(p) && !follower_may_serve(c, &p->replica))
 		return KERR_NOT_LEADER_OR_FOLLOWER;
 	if (c->replica >= 0 && (e = check_follower(c, p)) != KERR_NONE)
 		return e;

@@ -39,6 +39,7 @@ struct read_op {
 	int32_t n_aborted;
 	struct epoch_entry diverging; /* epoch EPOCH_NONE: none */
 	int32_t leader, leader_epoch_now;
+	int32_t preferred_replica; /* the follower from which the consumer should read; -1: none */
 	struct plog_read data; /* a reference to the file, the asker's to put */
 	struct fetch_response_producers *producers; /* heap, likewise; NULL: none */
 	int64_t tombstones_removed_to; /* with has_holes: see reconcile.h */
@@ -74,6 +75,9 @@ struct read_call {
 	int32_t unseen_ms;       /* for so long its next fetches may leave out what stands still */
 	bool committed_only;     /* up to the last stable offset, with what was aborted */
 	bool any_replica;        /* a consumer that may read from a follower (KIP-392) */
+	bool follows_redirects;  /* one with a rack, while replica.selector.class is set */
+	const int32_t *nearby;   /* the brokers in that rack that it can reach */
+	int32_t n_nearby;
 	bool may_wait;
 	bool is_only;    /* no other shard reads for this fetch */
 	bool is_counted; /* it has returned before */

@@ -1,4 +1,5 @@
 #include "broker/core/partition/replica.h"
+#include "broker/core/partition/replica_selector.h"
 #include "tests/lib/test.h"
 
 #define LAG 30000
@@ -624,4 +625,36 @@ TEST(checkpoint_is_brought_into_the_log)
 	EXPECT_EQ(r.high_watermark, 20);
 	replica_load(&r, 5, 0, 20);
 	EXPECT_EQ(r.high_watermark, 5);
+}
+
+static int32_t select_in_rack(const struct replica *r, int32_t a, int32_t b, int64_t offset)
+{
+	return replica_select_follower(r, (int32_t[]){ a, b }, 2, offset);
+}
+
+TEST(a_consumer_is_redirected_only_to_an_in_sync_follower_that_has_its_offset)
+{
+	struct replica r;
+
+	replica_init(&r, 1, LAG);
+	replica_load(&r, 0, 0, 0);
+	assign(&r, 1000, (struct given){ 1, 1, 1, { 1, 2, 3 }, false });
+	append(&r, 10);
+	EXPECT_EQ(select_in_rack(&r, 2, 3, 0), -1); /* neither has fetched in this epoch */
+	fetched(&r, 2, 8, 1001);
+	fetched(&r, 3, 6, 1002);
+	EXPECT_EQ(select_in_rack(&r, 2, 3, 0), 2); /* the longest log */
+	EXPECT_EQ(select_in_rack(&r, 3, 9, 6), 3);
+	EXPECT_EQ(select_in_rack(&r, 3, 9, 7), -1);
+	EXPECT_EQ(select_in_rack(&r, 8, 9, 0), -1); /* no replica in that rack */
+	EXPECT_EQ(select_in_rack(&r, 2, 1, 0), -1); /* the leader is in it */
+	fetched(&r, 3, 10, 1003);
+	fetched(&r, 2, 10, 1004);
+	EXPECT_EQ(select_in_rack(&r, 2, 3, 10), 2); /* it caught up last */
+	fetched(&r, 3, 10, 1004);
+	EXPECT_EQ(select_in_rack(&r, 2, 3, 10), 3);
+	assign(&r, 1005, (struct given){ 1, 1, 2, { 1, 2 }, false });
+	EXPECT_EQ(select_in_rack(&r, 2, 3, 10), 2);
+	EXPECT_EQ(select_in_rack(&r, 3, 9, 10), -1);
+	replica_fini(&r);
 }
