@@ -19,7 +19,7 @@ ALERTS = "deploy/prometheus/alerts.yml"
 OTHER_NAMES = re.compile(r".*\.(md|c|h|py|sh|txt|awk|msg|proto|properties|log|index|timeindex|corrupt|target|service|"
                          r"weir|snapshot|metadata|com|jsonl|pem|conf)$|listener\.name\.|enable\.|group\.protocol|retry\.|request\.timeout|"
                          r"ctl\.|delivery\.|.*\.version$|kafka\.|org\.|localhost|message\.timeout|auto\.offset|linger|"
-                         r"socket\.timeout|reconnect\.|client\.id$|"
+                         r"socket\.timeout|reconnect\.|client\.(id|rack)$|"
                          r"(fault|quiet)\.duration$|(recovery|hook)\.timeout$|replication\.factor$|topic\.|node\.replica\.")
 
 

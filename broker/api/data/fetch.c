@@ -404,12 +404,13 @@ static bool is_due(const struct fetch_plan *plan, const struct fetch_slot *s)
 
 	if (op)
 		/* A follower told to truncate looks at nothing else: its marks come again. */
-		news = (struct fetch_news){ .has_records = op->data.n > 0,
-					    .must_tell = op->producers || op->preferred_replica >= 0,
-					    .is_error = op->error != KERR_NONE ||
-							op->diverging.epoch != EPOCH_NONE,
-					    .high_watermark = op->high_watermark,
-					    .log_start = op->log_start };
+		news = (struct fetch_news){
+			.has_records = op->data.n > 0,
+			.must_tell = op->producers || op->preferred_replica >= 0,
+			.is_error = op->error != KERR_NONE || op->diverging.epoch != EPOCH_NONE,
+			.high_watermark = op->high_watermark,
+			.log_start = op->log_start
+		};
 	news.must_tell |= news.is_error;
 	if (!s->member)
 		return true;
