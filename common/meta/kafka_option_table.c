@@ -44,7 +44,6 @@
 #define QUOTAS "quotas are those of `weir quotas`"
 #define REMOVED "Kafka 4.4 no longer has it, and nothing here corresponds to it"
 #define SCOPES "a token's scope is not read"
-#define SELECTOR "consumers read from leaders alone"
 #define SHARE_CODEC "__share_group_state is not compressed"
 #define SHARE_FEATURE "the feature share.version enables share groups"
 #define SHARE_PLUGINS "the storage of share groups and their dead letters is built in"
@@ -343,7 +342,7 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("replica.fetch.wait.max.ms", "500"),
 	BROKER("replica.high.watermark.checkpoint.interval.ms", "5000"),
 	BROKER("replica.lag.time.max.ms", "30000"),
-	IGNORED("replica.selector.class", "", SELECTOR),
+	BROKER("replica.selector.class", ""),
 	IGNORED("replica.socket.receive.buffer.bytes", "65536", BUFFERS, .also = "-1"),
 	IGNORED("replica.socket.timeout.ms", "30000", TIMEOUTS),
 	IGNORED("replication.quota.window.num", "11", WINDOWS),
