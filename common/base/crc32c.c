@@ -13,8 +13,8 @@
 
 #if defined(__x86_64__)
 #include <immintrin.h>
-#elif defined(__ARM_FEATURE_CRC32)
-#include <arm_acle.h>
+#elif defined(__aarch64__)
+#include <sys/auxv.h>
 #endif
 
 #define POLY 0x82f63b78u /* reflected */
@@ -68,6 +68,8 @@ __attribute__((constructor)) static void prepare(void)
 	k.can_fold = __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("vpclmulqdq");
 	k.fold_low = x_to(8 * (BLOCK + 8) - 33);
 	k.fold_high = x_to(8 * BLOCK - 33);
+#elif defined(__aarch64__)
+	k.has_instruction = getauxval(AT_HWCAP) & HWCAP_CRC32;
 #endif
 }
 
@@ -164,15 +166,16 @@ WITH_AVX512 static uint32_t by_folding(uint32_t crc, const uint8_t *p, size_t n)
 	_mm256_zeroupper(); /* gcc 12 forgets it here, and all SSE code after would be slow */
 	return with_instruction(with_instruction(UINT32_MAX, (const uint8_t *)last, BLOCK), p, n);
 }
-#elif defined(__ARM_FEATURE_CRC32)
+#elif defined(__aarch64__)
+/* Assembly, because the intrinsics of some compilers need the extension for the whole build. */
 static uint32_t with_instruction(uint32_t crc, const uint8_t *p, size_t n)
 {
 	uint32_t c = ~crc;
 
 	for (; n >= 8; n -= 8, p += 8)
-		c = __crc32cd(c, load_le64(p));
+		__asm__(".arch_extension crc\ncrc32cx %w0, %w0, %x1" : "+r"(c) : "r"(load_le64(p)));
 	for (; n; n--, p++)
-		c = __crc32cb(c, *p);
+		__asm__(".arch_extension crc\ncrc32cb %w0, %w0, %w1" : "+r"(c) : "r"(*p));
 	return ~c;
 }
 #endif
@@ -183,8 +186,9 @@ uint32_t crc32c(uint32_t crc, const void *at, size_t n)
 	if (k.has_instruction)
 		return k.can_fold && n >= FOLD_MIN ? by_folding(crc, at, n)
 						   : with_instruction(crc, at, n);
-#elif defined(__ARM_FEATURE_CRC32)
-	return with_instruction(crc, at, n);
+#elif defined(__aarch64__)
+	if (k.has_instruction)
+		return with_instruction(crc, at, n);
 #endif
 	return crc32c_portable(crc, at, n);
 }
