@@ -17,7 +17,7 @@ enum tls_client_auth { TLS_AUTH_NONE, TLS_AUTH_REQUESTED, TLS_AUTH_REQUIRED };
 struct tls_conf {
 	struct str keystore_type, keystore, keystore_password, key, chain, key_password;
 	struct str truststore_type, truststore, truststore_password, trusted, crl;
-	struct str protocols, ciphers, identification, principal_rules;
+	struct str protocols, ciphers, groups, identification, principal_rules;
 	int32_t client_auth; /* enum tls_client_auth */
 	bool allow_dn_changes, allow_san_changes;
 	bool in_kernel;
@@ -55,7 +55,7 @@ int tls_status_problems(struct arena *, const struct tls_status *, const char *o
 			struct tls_problem out[TLS_PROBLEMS_MAX]);
 
 /* The rows of a struct tls_conf at `at` in the options; returns how many. */
-#define TLS_CONF_ROWS 19
+#define TLS_CONF_ROWS 20
 int tls_conf_rows(struct conf_row out[TLS_CONF_ROWS], size_t at);
 /* What a listener with TLS lacks, as the end of a sentence about it; NULL: nothing. */
 const char *tls_conf_lack(const struct tls_conf *);

@@ -87,6 +87,13 @@ static const struct conf_row rows[] = {
 	  .at = AT(ciphers),
 	  .def = "",
 	  .doc = "cipher suites, by their Java or OpenSSL names; empty uses OpenSSL's defaults" },
+	{ .name = "ssl.named.groups",
+	  .type = CONF_LIST,
+	  .at = AT(groups),
+	  .def = "",
+	  .doc = "key exchange groups, the preferred one first, such as X25519,P-256; empty uses "
+		 "OpenSSL's, which prefers X25519 unless the system's configuration says "
+		 "otherwise" },
 	{ .name = "ssl.client.auth",
 	  .type = CONF_ENUM,
 	  .at = AT(client_auth),

@@ -105,6 +105,23 @@ static enum err choose_ciphers(SSL_CTX *ctx, struct str list, struct text *why)
 	return ERR_OK;
 }
 
+static enum err choose_groups(SSL_CTX *ctx, struct str list, struct text *why)
+{
+	char names[512];
+	struct text t;
+	struct str one;
+
+	text_init(&t, names, sizeof(names));
+	while (str_cut(&list, ',', &one))
+		if ((one = str_trim(one)).n > 0)
+			text_printf(&t, "%s%.*s", t.n ? ":" : "", (int)one.n, one.at);
+	if (t.n == 0 || (!t.cut && SSL_CTX_set1_groups_list(ctx, names)))
+		return ERR_OK;
+	text_str(why, STR("ssl.named.groups has a name twice, or one that OpenSSL does not know; "
+			  "usual ones are X25519, P-256 and P-384"));
+	return ERR_INVALID;
+}
+
 static enum err build_context(struct tls_version *v, struct text *why)
 {
 	const struct tls_keys *k = &v->keys;
@@ -113,7 +130,8 @@ static enum err build_context(struct tls_version *v, struct text *why)
 	ASSERT(v->ctx);
 	set_modes(v->ctx, v->conf.client_auth != TLS_AUTH_NONE);
 	if (choose_protocols(v->ctx, v->conf.protocols, why) ||
-	    choose_ciphers(v->ctx, v->conf.ciphers, why))
+	    choose_ciphers(v->ctx, v->conf.ciphers, why) ||
+	    choose_groups(v->ctx, v->conf.groups, why))
 		return ERR_INVALID;
 	if (k->own && SSL_CTX_use_cert_and_key(v->ctx, k->own, k->key, k->chain, 1) != 1) {
 		text_str(why, STR("the certificate cannot be used: "));

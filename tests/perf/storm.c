@@ -78,6 +78,7 @@ static void ask(struct peer_addr *broker)
 int main(int argc, char **argv)
 {
 	struct tls_conf conf = { .identification = STR("https"),
+				 .groups = STR("X25519"),
 				 .principal_rules = STR("DEFAULT") };
 	char why[512];
 
