@@ -130,7 +130,7 @@ FUZZERS  := $(patsubst %.c,$(B)/%,$(FUZZ_C))
 pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstring $(word),$(t)),$(t))))),$(1))
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-mirror sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
-	quick test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror \
+	quick test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror perf-sustained \
 	interop-mirror arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -349,6 +349,8 @@ perf: all tools ## weir bench against the machine's own floor
 	BUILD=$(abspath $(B)) tests/perf/run.py
 perf-released: all tools ## the same load by turns with the released version
 	BUILD=$(abspath $(B)) tests/perf/run.py --beside released flat one
+perf-sustained: all tools ## 10 GB beside the last release and Apache Kafka; memory after a burst; a clean stop
+	BUILD=$(abspath $(B)) tests/perf/sustained.py
 perf-stalls: all tools ## where the slowest hundred writes of a run waited; needs perf and root
 	BUILD=$(abspath $(B)) tests/perf/stalls.py
 perf-coord: all tools ## coordinators of groups: loading, heartbeats, kills

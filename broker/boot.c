@@ -20,6 +20,7 @@
 #include "broker/client/client_limits.h"
 #include "broker/coord/coord.h"
 #include "broker/http/server.h"
+#include "broker/shard/close_logs.h"
 #include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/link/link.h"
@@ -272,10 +273,9 @@ static void close_shards(struct boot *p, bool is_clean)
 		api_shard_free(b->shards[i]);
 		coords_free(p->coords[i]);
 		mirror_fetchers_free(b->shards[i]);
-		if (is_clean)
-			shard_close_logs(b->shards[i]);
 	}
 	if (is_clean) {
+		broker_close_logs(b);
 		checkpoints_finish(p->checkpoints);
 		dirs_mark_clean(b->shards[0]->env, b->dirs, epoch);
 	}

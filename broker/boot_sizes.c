@@ -32,14 +32,17 @@ void boot_choose_sizes(struct boot *b, struct resources r, struct loops_options 
 {
 	static const char cleaner[] = "log.cleaner.dedupe.buffer.size";
 	int64_t shards = i32_min(b->conf.shards > 0 ? b->conf.shards : r.cpus, BROKER_SHARDS_MAX);
-	int64_t requests = share_of(r.memory_bytes, REQUESTS_SHARE * shards);
+	int64_t requests = share_of(r.memory_bytes, REQUESTS_SHARE);
+	int64_t usual_requests = (shards + 7) / 8 * (int64_t)BROKER_QUEUED_BYTES;
 	int64_t keys = share_of(r.memory_bytes, CLEANER_SHARE);
 
 	loops->n_actors = (int)shards;
 	loops->bufs_keep_bytes = (size_t)i64_min(share_of(r.memory_bytes, POOLS_SHARE * shards),
 						 LOOPS_BUFS_KEEP_BYTES);
-	if (b->conf.queued_bytes_max < 0 && requests < BROKER_QUEUED_BYTES)
+	if (b->conf.queued_bytes_max < 0 && requests < usual_requests)
 		set_bytes(b, "queued.max.request.bytes", requests);
+	else if (b->conf.queued_bytes_max < 0)
+		b->conf.queued_bytes_max = usual_requests;
 	if (!conf_is_set(b->store, conf_find(b->rows, b->n_rows, STR(cleaner))) &&
 	    keys < b->conf.dynamic.cleaner_map_bytes)
 		set_bytes(b, cleaner, keys);

@@ -36,7 +36,10 @@
 #define REFUSED_MS_MAX 1000 /* a connection too many of an address, before it is closed */
 
 static void on_up(void *arg, struct conn *);
+static bool on_large_frame(void *arg, struct conn *, uint32_t bytes);
 static void on_frame(void *arg, struct conn *, struct buf *);
+static void end_reservation(struct client *);
+static void resume_paused(struct clients *, const struct client *except);
 static void on_down(void *arg, struct conn *, enum err why);
 static void on_drained(void *arg, struct conn *);
 static struct req *req_new(struct client *, struct buf *frame);
@@ -55,9 +58,11 @@ static void client_free(struct client *);
 static struct req *first_of(const struct list *);
 static void on_drain(void *arg);
 
-static const struct conn_events events = {
-	.up = on_up, .frame = on_frame, .down = on_down, .drained = on_drained
-};
+static const struct conn_events events = { .up = on_up,
+					   .admit = on_large_frame,
+					   .frame = on_frame,
+					   .down = on_down,
+					   .drained = on_drained };
 
 /* By the port that it has come to: it decides which of a broker's addresses this client is told,
  * and what it may say.  Two may have one port, on several addresses of the machine.  Where ports
@@ -157,6 +162,7 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 	(void)conn;
 	now_us = env_mono_us(c->home->shard->env);
 	c->heard_ms = now_us / 1000;
+	end_reservation(c);
 	if (c->state >= CLIENT_ENDING) {
 		buf_put(frame);
 		return;
@@ -233,6 +239,8 @@ static void client_free(struct client *c)
 			req_free(q);
 		}
 	}
+	end_reservation(c);
+	resume_paused(c->home, c);
 	authn_free(c->authn);
 	mem_free(c->label);
 	caller_put(c->caller);
@@ -509,24 +517,59 @@ static void reply(struct client *c, struct req *q)
 
 /* ---- admission ------------------------------------------------------------------------------- */
 
-/* Bytes are counted when a frame is read and given back when its request is freed; clients that
- * were stopped because the shard was full are looked at again by whoever frees some. */
+static bool is_shard_full(const struct clients *a)
+{
+	const struct broker *b = a->shard->broker;
+
+	return a->bytes > b->conf->queued_bytes_max / b->n_shards;
+}
+
+static bool on_large_frame(void *arg, struct conn *conn, uint32_t bytes)
+{
+	struct client *c = arg;
+
+	(void)conn;
+	if (is_shard_full(c->home)) {
+		c->awaits_memory = true;
+		admit(c);
+		return false;
+	}
+	c->reserved_bytes = bytes;
+	c->home->bytes += bytes;
+	return true;
+}
+
+static void end_reservation(struct client *c)
+{
+	c->home->bytes -= c->reserved_bytes;
+	c->reserved_bytes = 0;
+}
+
+static void resume_paused(struct clients *a, const struct client *except)
+{
+	while (!is_shard_full(a) && !list_empty(&a->paused)) {
+		struct client *other = CONTAINER_OF(a->paused.next, struct client, paused);
+
+		list_remove(&other->paused);
+		if (other != except)
+			admit(other);
+	}
+}
+
+/* Bytes are counted when a frame is admitted or read, and given back when its request is freed.
+ * A full shard still reads the frames that it has admitted, and one small request of each idle
+ * connection: the produces that fill it may be waiting for the fetches of followers. */
 static void admit(struct client *c)
 {
 	const struct broker_conf *conf = c->home->shard->broker->conf;
-	bool shard_full = c->home->bytes > conf->queued_bytes_max;
-	bool pause = shard_full || c->bytes > conf->conn_bytes_max || c->is_clogged ||
+	bool waits = is_shard_full(c->home) && c->reserved_bytes == 0 &&
+		     (c->bytes > 0 || c->awaits_memory);
+	bool pause = waits || c->bytes > conf->conn_bytes_max || c->is_clogged ||
 		     c->state >= CLIENT_ENDING || c->throttled_until_ms;
 
-	if (!shard_full)
-		while (!list_empty(&c->home->paused)) {
-			struct client *other =
-				CONTAINER_OF(c->home->paused.next, struct client, paused);
-			list_remove(&other->paused);
-			if (other != c)
-				admit(other);
-		}
-	if (shard_full && list_empty(&c->paused))
+	c->awaits_memory &= waits;
+	resume_paused(c->home, c);
+	if (waits && list_empty(&c->paused))
 		list_push_back(&c->home->paused, &c->paused);
 	if (pause != c->is_paused) {
 		c->is_paused = pause;

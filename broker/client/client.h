@@ -3,7 +3,7 @@
  *   frame -> QUEUED -> handler -> RUNNING -> req_done -> DONE -> reply, when all before it left
  *
  * A request starts when nothing before it is unanswered, or when it and all of those overlap.
- * Admission is by bytes: past connection.max.request.bytes or the shard's
+ * Admission is by bytes: past connection.max.request.bytes or the shard's share of
  * queued.max.request.bytes, or with too much unsent output, the connection is not read.
  * Bad frames close their connection, with one line in the log.
  *
@@ -60,7 +60,9 @@ struct client {
 	int64_t heard_ms;  /* its last frame */
 	struct list started, waiting; /* struct req, oldest first */
 	int64_t bytes;
+	int64_t reserved_bytes; /* of the frame that is arriving; counted in home->bytes */
 	bool is_pumping, is_paused;
+	bool awaits_memory; /* for a large frame */
 	bool is_clogged;       /* too much output unsent */
 	struct usage *usage;   /* charge.h; NULL: of nobody yet */
 	struct timer throttle; /* a quota is used up: until then it is not read */

@@ -36,7 +36,7 @@ void client_move(struct client *c)
 	c->home->table->leave(c);
 	list_remove(&c->node);
 	list_remove(&c->paused);
-	c->home->bytes -= c->bytes;
+	c->home->bytes -= c->bytes + c->reserved_bytes;
 	metric_add(&c->home->shard->counts.connections, -1);
 	c->home = to->clients;
 	LIST_FOR (q, &c->waiting, struct req, node) {
@@ -54,7 +54,7 @@ static void moved(void *arg, struct conn *conn)
 	client_turn(c, CLIENT_AT_HOME);
 	c->home->table->arrive(c);
 	c->n_owned = 0;
-	c->home->bytes += c->bytes;
+	c->home->bytes += c->bytes + c->reserved_bytes;
 	metric_add(&c->home->shard->counts.connections, 1);
 	list_push_back(&c->home->all, &c->node);
 	if (authn_is_over(c))

@@ -149,8 +149,8 @@ static const struct conf_row rows[] = {
 	    "a connection that sends no request for this long is closed; -1 is never",
 	    "-1|1000|600000", .is_capped = true),
 	I64("queued.max.request.bytes", queued_bytes_max, -1, INT64_MAX, "-1",
-	    "request bytes in flight per shard before it stops reading; -1 is 256 MiB, or less "
-	    "under a cgroup memory limit",
+	    "bytes of requests that the broker receives or serves at once, divided among its "
+	    "shards; -1 is 256 MiB for every 8 shards, or less under a cgroup memory limit",
 	    "-1|65536"),
 	I64("connection.max.request.bytes", conn_bytes_max, 1024, INT64_MAX, "67108864",
 	    "request bytes in flight per connection before it stops reading", "16384..67108864"),

@@ -105,9 +105,8 @@ static bool has_unwritten_entries(const struct plog *l)
 	       l->writer.last_time_ms < l->v[l->n - 1].max_time_ms;
 }
 
-/* A finished index and a sync of everything, so that the clean marker may be written.  A log that
- * never had anything may vanish with the power: it begins again with nothing. */
-enum err plog_close(struct plog *l)
+/* Writes all that a closed log has, but syncs none of it. */
+static enum err finish_files(struct plog *l)
 {
 	enum err e = l->failed ? ERR_IO : ERR_OK;
 
@@ -116,21 +115,53 @@ enum err plog_close(struct plog *l)
 		e = plog_settle_cut(l);
 	if (!e)
 		e = plog_rewrite(l);
-	if (!e && l->is_blank) {
-		e = segment_finish(&l->home, plog_active(l), &l->writer);
-		plog_drop(l);
-		return e;
-	}
+	if (!e && l->is_blank)
+		return segment_finish(&l->home, plog_active(l), &l->writer);
 	if (!e && (plog_active(l)->dirty || l->fresh_bytes > 0 || has_unwritten_entries(l))) {
 		e = segment_finish(&l->home, plog_active(l), &l->writer);
 		plog_active(l)->dirty = l->names_changed = true;
 		if (!e)
 			e = plog_release_prealloc(l);
 	}
-	if (!e)
-		e = segment_drop_broken(&l->home, plog_active(l));
-	if (!e)
+	return e ? e : segment_drop_broken(&l->home, plog_active(l));
+}
+
+/* A finished index and a sync of everything, so that the clean marker may be written.  A log that
+ * never had anything may vanish with the power: it begins again with nothing. */
+enum err plog_close(struct plog *l)
+{
+	enum err e = finish_files(l);
+
+	if (!e && !l->is_blank)
 		e = sync_rest(l);
+	plog_drop(l);
+	return e;
+}
+
+/* Thousands of logs are prepared at once, so they cannot keep their indexes open. */
+enum err plog_prepare_close(struct plog *l)
+{
+	enum err e = finish_files(l);
+
+	plog_rest(l);
+	return e;
+}
+
+enum err plog_close_synced(struct plog *l)
+{
+	struct env *env = l->home.env;
+	enum err e = ERR_OK;
+
+	for (int32_t i = 0; i < l->n && !e; i++)
+		if (l->v[i].dirty && l->v[i].file)
+			e = l->v[i].file->ops->check_written(l->v[i].file);
+	/* The next start must not trust the page cache (sync_marker.c). */
+	if (e && (plog_sync_begins(env, l->dir) || plog_is_shortage(e)))
+		e = ERR_IO;
+	if (!e && l->is_marked)
+		e = plog_sync_ended(env, l->dir);
+	if (!e && l->is_lowered && !(e = plog_forget_lowered(l, true)))
+		e = env->files->sync_dir(env, l->dir);
 	plog_drop(l);
 	return e;
 }
@@ -168,6 +199,7 @@ void plog_drop(struct plog *l)
 	open_files_leave(&l->files);
 	mem_free(l->writer.tails);
 	mem_free(l->recent);
+	mem_free(l->cache.late);
 	mem_free(l->v);
 	mem_free(l->doomed);
 	mem_free(l);

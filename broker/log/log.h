@@ -66,6 +66,10 @@ struct plog_options {
 must_check enum err plog_open(struct env *, const struct plog_options *, struct plog **,
 			     struct plog_recovery *);
 must_check enum err plog_close(struct plog *);
+/* The same without a sync of its own: prepare, sync the whole file system, close.  plog_close may
+ * follow a prepare instead, also one that failed. */
+must_check enum err plog_prepare_close(struct plog *);
+must_check enum err plog_close_synced(struct plog *);
 void plog_drop(struct plog *);  /* forget, without touching the files */
 /* What log_options.replay does, for an open log: producers after a truncation.  May block. */
 must_check enum err plog_replay(struct plog *, int64_t from,

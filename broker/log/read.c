@@ -103,6 +103,7 @@ static enum err find_span(struct plog *l, int64_t offset, int n_bare, int64_t bo
 		.next_offset = end.next_offset,
 	};
 	out->cold = is_cold(l, out, spot.segment);
+	plog_note_reader(l, offset, spot.segment, out);
 	keep_cursor(l, offset, end.next_offset, spot.segment, end.at);
 	return ERR_OK;
 }
@@ -281,15 +282,17 @@ static enum err indexed_start(struct plog *l, const struct spot *spot, const str
 	return ERR_OK;
 }
 
-/* Bytes of the last 64 MiB that this process wrote itself are in the page cache, or the machine
- * has worse problems; of others the kernel is asked. */
+/* Bytes of the last 64 MiB that this process wrote itself, and has not released, are in the page
+ * cache, or the machine has worse problems; of others the kernel is asked. */
 static bool is_cold(const struct plog *l, const struct plog_read *span, int32_t segment)
 {
-	int64_t from_end = -span->at;
+	int64_t from_end = -span->at, hot_bytes = i64_min(l->fresh_bytes, HOT_BYTES);
 
 	for (int32_t i = segment; i < l->n && from_end <= HOT_BYTES; i++)
 		from_end += l->v[i].bytes;
-	if (from_end <= i64_min(l->fresh_bytes, HOT_BYTES))
+	if (l->cache.window_bytes_min > 0)
+		hot_bytes = i64_min(hot_bytes, l->cache.window_bytes_min);
+	if (from_end <= hot_bytes)
 		return false;
 	return span->file->ops->is_warm && !span->file->ops->is_warm(span->file, span->at, span->n);
 }

@@ -5,6 +5,7 @@
  * bytes that are not flushed keeps them (open_files.h). */
 #pragma once
 #include "broker/log/log.h"
+#include "broker/log/page_cache.h"
 #include "broker/log/prealloc.h"
 #include "broker/log/segment.h"
 #include <stdatomic.h>
@@ -56,6 +57,7 @@ struct plog {
 
 	struct segment_writer writer;
 	struct prealloc room;
+	struct page_cache cache;
 	struct uuid active_id; /* file_id of the active segment's .log */
 	int64_t first_time_ms; /* max timestamp of the active segment's first batch; TIME_UNKNOWN */
 	int64_t created_ms;    /* wall clock of its first append; 0: none yet */
@@ -65,7 +67,7 @@ struct plog {
 	uint32_t recent_head, n_recent;
 	struct read_cursor cursors[CURSORS_MAX];
 	uint32_t next_cursor;
-	int64_t fresh_bytes; /* appended since it was opened: surely in the page cache */
+	int64_t fresh_bytes; /* appended since it was opened */
 	uint64_t clock;      /* of uses, for closing files */
 
 	struct plog_flush *flush; /* under way, or NULL */

@@ -66,9 +66,9 @@ void partition_forget(struct partition *p)
 }
 
 /* Failing here only means that the next start scans: no marker is written for this directory. */
-void partition_close(struct partition *p)
+void partition_close(struct partition *p, bool is_synced)
 {
-	enum err e, closed;
+	enum err e = ERR_OK, closed;
 	int64_t end;
 
 	if (p->state != PARTITION_OPEN)
@@ -77,13 +77,15 @@ void partition_close(struct partition *p)
 		dirs_unsettle(p->shard->broker->dirs, p->dir);
 		return;
 	}
-	former_retention_persist(p);
-	e = persist_epochs_now(p);
-	if (!e && plog_end(p->log) > 0)
-		e = persist_producers_now(p);
+	if (!is_synced) {
+		former_retention_persist(p);
+		e = persist_epochs_now(p);
+		if (!e && plog_end(p->log) > 0)
+			e = persist_producers_now(p);
+	}
 	p->recovery_point = plog_recovery_point(p->log);
 	end = plog_end(p->log);
-	closed = plog_close(p->log);
+	closed = is_synced ? plog_close_synced(p->log) : plog_close(p->log);
 	p->log = NULL;
 	if (!closed)
 		p->recovery_point = end;

@@ -30,17 +30,11 @@ struct image_mail {
 	struct image *image;
 };
 
-struct closing {
-	struct job job;
-	struct partition *p;
-};
-
 static void look_at_ready(struct nudge *);
 static void image_arrives(struct mail *);
 static void look_at_applied(struct nudge *);
 static void on_hw_timer(void *arg);
 static void on_throttle_timer(void *arg);
-static void close_work(struct job *);
 static void on_lag_timer(void *arg);
 
 struct shard *shard_new(struct broker *b, struct env *env, int id)
@@ -100,31 +94,6 @@ void shard_stop(struct shard *s)
 	}
 	if (s->mirror_hooks)
 		s->mirror_hooks->stop(s->mirror_hooks);
-}
-
-/* Side by side: each log is synced, and syncs of one disk cost together little more than one. */
-void shard_close_logs(struct shard *s)
-{
-	struct closing *v = mem_alloc(sizeof(*v) * (s->partitions.n + 1));
-	struct job *first = NULL;
-	size_t n = 0;
-
-	open_files_leave_all(&s->files); /* from here on logs are closed by several threads */
-	MAP_FOR (slot, &s->partitions) {
-		v[n] = (struct closing){ .job = { .work = close_work, .next = first },
-					 .p = slot->value };
-		first = &v[n++].job;
-	}
-	env_work_all(s->env, first);
-	mem_free(v);
-}
-
-static void close_work(struct job *job)
-{
-	struct partition *p = CONTAINER_OF(job, struct closing, job)->p;
-
-	move_close(p);
-	partition_close(p);
 }
 
 void shard_free(struct shard *s)

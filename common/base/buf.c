@@ -16,7 +16,8 @@
 struct bufpool {
 	struct buf *free[N_CLASSES];
 	size_t free_bytes, keep_bytes_max;
-	uint32_t victim; /* class from which the next surplus buf is freed */
+	size_t unused_bytes; /* the lowest free_bytes since the last bufpool_shrink */
+	uint32_t victim;     /* class from which the next surplus buf is freed */
 	_Atomic(struct buf *) returned;
 	_Atomic(const char *) thread; /* set by buf_new */
 	_Atomic size_t live_bytes;
@@ -52,6 +53,18 @@ void bufpool_free(struct bufpool *p)
 	mem_free(p);
 }
 
+size_t bufpool_shrink(struct bufpool *p)
+{
+	size_t before;
+
+	take_returned(p);
+	before = p->free_bytes;
+	while (before - p->free_bytes < p->unused_bytes && make_room(p, N_CLASSES))
+		;
+	p->unused_bytes = p->free_bytes;
+	return before - p->free_bytes;
+}
+
 size_t bufpool_live_bytes(const struct bufpool *p)
 {
 	return atomic_load_explicit(&p->live_bytes, memory_order_relaxed);
@@ -70,6 +83,7 @@ struct buf *buf_new(struct bufpool *p, size_t cap)
 	if (b) {
 		p->free[c] = b->next;
 		p->free_bytes -= b->cap;
+		p->unused_bytes = size_min(p->unused_bytes, p->free_bytes);
 	} else {
 		b = mem_alloc(sizeof(*b) + class_cap(c));
 		b->home = p;

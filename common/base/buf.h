@@ -23,6 +23,9 @@ struct buf {
 /* Free bytes are kept up to keep_bytes_max before the heap gets them back. */
 struct bufpool *bufpool_new(size_t keep_bytes_max);
 void bufpool_free(struct bufpool *);                     /* asserts that no buf is live */
+/* Frees as many bytes as were not needed since the last call, and returns that number; on the
+ * pool's own thread. */
+size_t bufpool_shrink(struct bufpool *);
 size_t bufpool_live_bytes(const struct bufpool *);       /* for admission and metrics */
 
 /* At least cap bytes (at most 128 MiB), len 0, one reference; pool's own thread only. */

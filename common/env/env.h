@@ -100,6 +100,12 @@ struct files_ops {
 	/* The range sets out for the device, and only sync tells what came of it.  May be NULL. */
 	void (*write_back)(struct file *, int64_t at, int64_t n);
 	enum err (*sync)(struct file *); /* fdatasync; never retried after a failure */
+	/* Syncs the whole file system that has this directory.  It need not report the failed write
+	 * of a file: check_written does, once, as sync would.  Both may be NULL. */
+	enum err (*sync_all)(struct env *, const char *path);
+	enum err (*check_written)(struct file *);
+	/* Drops the clean pages of the range from the page cache; from a job.  May be NULL. */
+	void (*evict)(struct file *, int64_t at, int64_t n);
 	enum err (*lock)(struct file *); /* ERR_LOCKED when another process holds it */
 	enum err (*sync_dir)(struct env *, const char *path);
 	enum err (*rename)(struct env *, const char *from, const char *to);
@@ -156,6 +162,9 @@ struct conn_events {
 	void (*down)(void *arg, struct conn *, enum err why);
 	/* Output ran empty after a conn_send; may be NULL. */
 	void (*drained)(void *arg, struct conn *);
+	/* A large frame is about to get its memory.  To refuse, pause the conn and return false;
+	 * the event comes again when it is resumed.  May be NULL; the simulator does not call it. */
+	bool (*admit)(void *arg, struct conn *, uint32_t frame_bytes);
 };
 
 /* A piece of output: a reference to memory or to a part of a file, moved to the conn. */

@@ -199,6 +199,30 @@ static enum err posix_sync(struct file *f)
 	return fdatasync(f->fd) == 0 ? ERR_OK : failed("fdatasync", path_of(f));
 }
 
+static enum err posix_sync_all(struct env *env, const char *path)
+{
+	(void)env;
+	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0)
+		return failed("open directory", path);
+	enum err e = syncfs(fd) == 0 ? ERR_OK : failed("syncfs", path);
+	close(fd);
+	return e;
+}
+
+/* Unlike fdatasync it does not flush the device's cache again. */
+static enum err posix_check_written(struct file *f)
+{
+	if (sync_file_range(f->fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE) == 0)
+		return ERR_OK;
+	return errno == ENOSYS ? posix_sync(f) : failed("write back", path_of(f));
+}
+
+static void posix_evict(struct file *f, int64_t at, int64_t n)
+{
+	(void)posix_fadvise(f->fd, at, n, POSIX_FADV_DONTNEED);
+}
+
 static enum err posix_lock(struct file *f)
 {
 	struct flock l = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
@@ -517,6 +541,9 @@ const struct files_ops files_posix = {
 	.reserve = posix_reserve,
 	.write_back = posix_write_back,
 	.sync = posix_sync,
+	.sync_all = posix_sync_all,
+	.check_written = posix_check_written,
+	.evict = posix_evict,
 	.lock = posix_lock,
 	.sync_dir = posix_sync_dir,
 	.rename = posix_rename,

@@ -25,6 +25,7 @@ struct dynamic_conf {
 	/* log.cleaner.*: compaction */
 	int64_t cleaner_threads, cleaner_map_bytes, cleaner_buffer_bytes, cleaner_backoff_ms;
 	double cleaner_load, cleaner_rate;
+	int64_t leader_cache_bytes, follower_cache_bytes; /* of each log; 0: no limit */
 	int64_t trash_retention_ms;
 	int64_t scrub_rate, scrub_interval_ms; /* rate 0: closed segments are not read again */
 };

@@ -11,16 +11,16 @@
 #include <errno.h>
 
 enum {
-	TAIL_AHEAD = 4 << 10, /* in place of READ_AHEAD behind a frame that is larger than it */
-	TRUST_MAX = 1 << 20,  /* a larger frame gets its memory once TRUST_FIRST bytes came */
-	TRUST_FIRST = 64 << 10,
+	TAIL_AHEAD = 4 << 10,   /* in place of READ_AHEAD behind a frame that is larger than it */
+	TRUST_MAX = 1 << 20,    /* a larger frame gets its memory once TRUST_FIRST bytes came */
+	TRUST_FIRST = 64 << 10, /* no frame up to this size needs its owner's admission */
 };
 
 static bool parse(struct conn *, int *frames);
 static void hand_out(struct conn *);
 static bool take_head(struct conn *);
 static void take_body(struct conn *);
-static void make_room(struct conn *);
+static bool make_room(struct conn *);
 static ssize_t fill(struct conn *, size_t *asked);
 static void received(struct conn *, size_t n);
 static void stop_reading(struct conn *);
@@ -80,6 +80,8 @@ static bool parse(struct conn *c, int *frames)
 			c->on->frame(c->arg, c, whole);
 			continue;
 		}
+		if (c->frame && !make_room(c))
+			return false;
 		if (!c->ahead)
 			return !c->paused;
 		if (c->unframed) {
@@ -107,6 +109,11 @@ static void hand_out(struct conn *c)
 	c->on->frame(c->arg, c, b);
 }
 
+static bool admit_frame(struct conn *c)
+{
+	return !c->paused && (!c->on->admit || c->on->admit(c->arg, c, c->frame_len));
+}
+
 /* Size first. Negative or too large ends the connection: nothing behind it can be trusted, and with
  * garbage (an HTTP request, TLS on a plain port) the first four bytes are such a number. */
 static bool take_head(struct conn *c)
@@ -126,13 +133,13 @@ static bool take_head(struct conn *c)
 	}
 	c->head_n = 0;
 	c->frame_len = (uint32_t)size;
-	c->frame = buf_new(c->loop->env.bufs, size > TRUST_MAX ? TRUST_FIRST : (size_t)size);
+	bool is_trusted = size <= TRUST_FIRST || (size <= TRUST_MAX && admit_frame(c));
+	c->frame = buf_new(c->loop->env.bufs, is_trusted ? (size_t)size : TRUST_FIRST);
 	return true;
 }
 
 static void take_body(struct conn *c)
 {
-	make_room(c);
 	size_t room = size_min(c->frame->cap, c->frame_len) - c->frame->len;
 	size_t n = size_min(room, c->ahead->len - c->ahead_at);
 	memcpy(c->frame->at + c->frame->len, c->ahead->at + c->ahead_at, n);
@@ -142,16 +149,20 @@ static void take_body(struct conn *c)
 		drop_ahead(c);
 }
 
-/* A very large frame starts in a small buf: four bytes are no reason to take 100 MiB. */
-static void make_room(struct conn *c)
+/* A frame that is very large, or not admitted yet, starts in a small buf: four bytes are no reason
+ * to take 100 MiB.  False: that buf is full, and the frame has to wait. */
+static bool make_room(struct conn *c)
 {
 	struct buf *small = c->frame;
 	if (small->len < small->cap || small->len == c->frame_len)
-		return;
+		return true;
+	if (!admit_frame(c))
+		return false;
 	c->frame = buf_new(c->loop->env.bufs, c->frame_len);
 	memcpy(c->frame->at, small->at, small->len);
 	c->frame->len = small->len;
 	buf_put(small);
+	return true;
 }
 
 /* One system call; recv is cheaper than readv where there is nothing to scatter. */
@@ -163,7 +174,6 @@ static ssize_t fill(struct conn *c, size_t *asked)
 	size_t room = 0;
 	ASSERT(!c->ahead);
 	if (c->frame) {
-		make_room(c);
 		room = size_min(c->frame->cap, c->frame_len) - c->frame->len;
 		iov[n++] = (struct iovec){ c->frame->at + c->frame->len, room };
 	}

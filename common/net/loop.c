@@ -165,11 +165,12 @@ static void settle(struct loops *g)
 }
 
 /* Frames come and go by the hundred KiB: without this every one is an mmap, a page fault per
- * 4 KiB and a munmap.  32 MiB is glibc's own ceiling for the threshold. */
+ * 4 KiB and a munmap.  32 MiB is glibc's own ceiling for the threshold.  malloc_trim does
+ * not shrink the top of a thread's heap, so the second figure is what a thread may keep for good. */
 static void tune_process(void)
 {
 	mallopt(M_MMAP_THRESHOLD, 32 << 20);
-	mallopt(M_TRIM_THRESHOLD, 256 << 20);
+	mallopt(M_TRIM_THRESHOLD, 2 << 20);
 	signal(SIGPIPE, SIG_IGN);
 	raise_file_limit();
 }

@@ -240,7 +240,9 @@ static void leave(struct gap *g)
 
 static void dial(struct broker *b)
 {
-	static const struct conn_events events = { on_up, on_produced, on_down, NULL };
+	static const struct conn_events events = { .up = on_up,
+						   .frame = on_produced,
+						   .down = on_down };
 	int64_t now = env_mono_us(b->gap->env);
 
 	if (b->conn || now - b->dialled_us < DIAL_AGAIN_US)
@@ -364,7 +366,9 @@ static void on_meta_down(void *arg, struct conn *c, enum err why)
 
 static void dial_meta(struct gap *g)
 {
-	static const struct conn_events events = { on_meta_up, on_meta_frame, on_meta_down, NULL };
+	static const struct conn_events events = { .up = on_meta_up,
+						   .frame = on_meta_frame,
+						   .down = on_meta_down };
 
 	g->meta_us = env_mono_us(g->env);
 	g->meta = g->env->peers->dial(g->env, &g->brokers[g->meta_at].addr, &events, g);

@@ -60,6 +60,26 @@ enum err producer_file_write(struct env *env, const char *dir, int64_t offset,
 	return e;
 }
 
+enum err producer_file_put(struct env *env, const char *dir, int64_t offset,
+			   const struct producer_row *v, int32_t n)
+{
+	size_t size = producer_file_size(n), old_size = 0;
+	uint8_t *at = mem_alloc(size);
+	char name[NAME_MAX_N], *old;
+	enum err e;
+
+	producer_file_encode(v, n, at);
+	name_of(name, offset);
+	e = small_file_read(env, dir, name, size, &old, &old_size);
+	if (e == ERR_NOT_FOUND)
+		e = small_file_put(env, dir, name, at, size);
+	else if (e || old_size != size || memcmp(old, at, size) != 0)
+		e = small_file_write(env, dir, name, at, size);
+	mem_free(old);
+	mem_free(at);
+	return e;
+}
+
 enum err producer_file_read(struct env *env, const char *dir, int64_t offset,
 			    struct producer_row **v, int32_t *n)
 {

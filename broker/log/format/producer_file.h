@@ -39,6 +39,10 @@ must_check enum err producer_file_decode(const uint8_t *at, size_t size, struct 
 
 must_check enum err producer_file_write(struct env *, const char *dir, int64_t offset,
 					const struct producer_row *, int32_t n);
+/* The same without a sync, unless it replaces a different snapshot: a torn one only costs a replay
+ * from the one before. */
+must_check enum err producer_file_put(struct env *, const char *dir, int64_t offset,
+				      const struct producer_row *, int32_t n);
 /* *v: heap, the caller's.  ERR_NOT_FOUND, ERR_CORRUPT. */
 must_check enum err producer_file_read(struct env *, const char *dir, int64_t offset,
 				       struct producer_row **v, int32_t *n);

@@ -75,6 +75,7 @@ struct broker {
 	_Atomic int64_t checkpointed_ms;
 	/* The active controller's defaults for new topics; 0: it has not sent them. */
 	_Atomic int32_t default_partitions, default_replication_factor;
+	_Atomic int64_t freed_bytes; /* of idle buffers, since the heap was last trimmed */
 	_Atomic int64_t n_changes; /* of partitions that came, went or got another role */
 	struct checkpoints *checkpoints; /* shard 0's; NULL in tests of less than a broker */
 };

@@ -34,7 +34,7 @@ struct shard_topic_conf { /* the one asked for last */
 	struct topic_conf conf;
 };
 
-/* After thousands of partitions came or went the memory that this took is given back, once. */
+/* Returns freed memory to the system: after a burst, or when thousands of partitions came or went. */
 struct memory_care {
 	struct job job;
 	int64_t n_seen, n_trimmed; /* broker->n_changes: at the last look; then */
@@ -45,7 +45,7 @@ struct memory_care {
 struct writeback_job {
 	struct job job;
 	struct partition *p; /* NULL: not under way */
-	struct writeback_chunk piece;
+	struct writeback_chunk piece, stale; /* to write; to drop from the cache; file NULL: none */
 };
 
 struct pass { /* how far one has come (pass.h); zeroed: before the first partition */
@@ -89,7 +89,7 @@ struct shard {
 	int64_t next_care_ms; /* of all partitions, where there are many */
 	bool care_retains, care_forgets; /* segments; producers: in this turn */
 	struct memory_care memory; /* shard 0 only */
-	int64_t next_retention_ms, next_producers_ms;
+	int64_t next_retention_ms, next_producers_ms, next_shrink_ms;
 	struct list deletions;    /* directories of deleted partitions on their way out */
 	struct list renames;      /* those of them that get another name next, all in one job */
 	struct list renaming;     /* the job's, while there is one */
@@ -118,8 +118,7 @@ struct shard {
 };
 
 struct shard *shard_new(struct broker *, struct env *, int id);
-/* Process end, the loops have ended: first the logs, then the rest. */
-void shard_close_logs(struct shard *);
+/* Process end, the loops have ended: first the logs (close_logs.h), then the rest. */
 void shard_free(struct shard *);
 void shard_start(struct shard *);
 /* Lets go of clients and leaders: whoever waits is answered, timers and fetchers end.  Twice is

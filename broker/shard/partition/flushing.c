@@ -2,6 +2,7 @@
 #include "broker/shard/partition/flushing.h"
 
 #include "broker/log/log.h"
+#include "broker/log/page_cache.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/tasks/move.h"
 #include "broker/shard/base/shard.h"
@@ -25,8 +26,7 @@ void flushing_due(struct partition *p)
 		return;
 	if (!flushing_is_over(p) || plog_flush_due(p->log, env_wall_ms(p->shard->env)))
 		(void)start_flush(p);
-	else
-		start_piece(p);
+	start_piece(p);
 }
 
 bool flushing_is_over(const struct partition *p)
@@ -100,12 +100,28 @@ static void flush_done(struct job *job)
 
 /* ---- write-back ------------------------------------------------------------------------------ */
 
+static void take_stale_pages(struct partition *p, struct writeback_chunk *out)
+{
+	struct shard *s = p->shard;
+	int64_t window = partition_is_leader(p) ? s->dynamic.leader_cache_bytes
+						: s->dynamic.follower_cache_bytes;
+
+	if (window > 0 && s->env->files->evict)
+		(void)plog_take_stale(p->log, window, env_mono_ms(s->env), out);
+}
+
 /* The job waits when the device's queue is full: more of them would take every thread. */
 static void start_piece(struct partition *p)
 {
 	struct writeback_job *j = &p->shard->write_back;
 
-	if (j->p || !plog_take_chunk(p->log, &j->piece))
+	if (j->p)
+		return;
+	j->piece.file = j->stale.file = NULL;
+	if (!plog_flushes(p->log))
+		(void)plog_take_chunk(p->log, &j->piece);
+	take_stale_pages(p, &j->stale);
+	if (!j->piece.file && !j->stale.file)
 		return;
 	j->job = (struct job){ .work = piece_work, .done = piece_done };
 	j->p = p;
@@ -115,10 +131,14 @@ static void start_piece(struct partition *p)
 
 static void piece_work(struct job *job)
 {
-	struct writeback_chunk *piece = &CONTAINER_OF(job, struct writeback_job, job)->piece;
+	const struct writeback_job *j = CONTAINER_OF(job, struct writeback_job, job);
+	const struct writeback_chunk *piece = &j->piece, *stale = &j->stale;
 
-	if (piece->file->ops->write_back)
+	if (stale->file)
+		stale->file->ops->evict(stale->file, stale->at, stale->n);
+	if (piece->file && piece->file->ops->write_back)
 		piece->file->ops->write_back(piece->file, piece->at, piece->n);
+	file_put(stale->file);
 	file_put(piece->file);
 }
 

@@ -11,7 +11,7 @@ struct partition;
 struct files_user;
 /* After an append: begins a round when flush.ack, flush.messages, flush.ms or a roll asks for one.
  * Without one a log that grows fast sends a piece on its way, which promises nothing
- * (prealloc.h). */
+ * (prealloc.h).  Also releases old pages (page_cache.h). */
 void flushing_due(struct partition *);
 bool flushing_is_over(const struct partition *); /* nobody waits for the device */
 /* The setting, or the log, is another one: tells the replica what of it counts. */

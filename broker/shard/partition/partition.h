@@ -140,8 +140,9 @@ void partition_refresh_conf(struct partition *, const struct image_topic *);
 void partition_resolve_conf(struct partition *, const struct image_topic *);
 struct plog_config partition_log_config(const struct partition *);
 void partition_opened(struct partition *); /* its log is there: take up its role */
-/* Process end, nothing else runs: close writes the producers' snapshot and closes the log. */
-void partition_close(struct partition *);
+/* Process end, nothing else runs: close writes the producers' snapshot and closes the log.
+ * is_synced: the caller has written all that, and has synced the file system (close_logs.c). */
+void partition_close(struct partition *, bool is_synced);
 void partition_free(struct partition *);
 
 /* Feeds one event to the replica and carries out what follows from it. */

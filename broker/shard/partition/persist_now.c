@@ -61,6 +61,23 @@ enum err persist_producers_beside(struct partition *p, const struct plog *copy, 
 	return e;
 }
 
+enum err persist_producers_unsynced(struct partition *p)
+{
+	struct env *env = p->shard->env;
+	struct producers_copy *c;
+	enum err e = partition_know_producers(p);
+
+	if (e)
+		return e;
+	c = producers_copy(p, plog_end(p->log));
+	c->aborts = aborts_all(p, p->log, &c->n_aborts);
+	e = txn_index_write(env, c->dir, c->aborts, c->n_aborts);
+	if (!e)
+		e = producer_file_put(env, c->dir, c->offset, c->rows, c->n);
+	producers_copy_free(c);
+	return e;
+}
+
 struct producers_copy *producers_copy(const struct partition *p, int64_t offset)
 {
 	int32_t n = producers_count(&p->producers);

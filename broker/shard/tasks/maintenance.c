@@ -17,6 +17,8 @@
 
 #define CARE_MS 1000
 #define CHANGES_MIN 1000
+#define SHRINK_MS 10000
+#define FREED_BYTES_MIN (1 << 20)
 #define LOOK_TURNS 5  /* seconds */
 #define LOOKS_MAX 100 /* at idle partitions, a turn */
 #define FEW 256       /* partitions */
@@ -129,6 +131,8 @@ static void on_care_timer(void *arg)
 	scrubbing_begin(s);
 	removal_hurry(s);
 	timer_after_ms(s->env, &s->care_timer, CARE_MS);
+	if (take_turn(&s->next_shrink_ms, env_mono_ms(s->env), SHRINK_MS))
+		atomic_fetch_add(&s->broker->freed_bytes, (int64_t)bufpool_shrink(s->env->bufs));
 	if (s->id != 0)
 		return;
 	care_for_memory(s);
@@ -140,10 +144,12 @@ static void care_for_memory(struct shard *s)
 {
 	struct memory_care *m = &s->memory;
 	int64_t n = atomic_load(&s->broker->n_changes), was = m->n_seen;
+	bool has_settled = n == was && n - m->n_trimmed >= CHANGES_MIN;
 
 	m->n_seen = n;
-	if (n != was || n - m->n_trimmed < CHANGES_MIN || m->is_busy)
+	if (m->is_busy || (!has_settled && atomic_load(&s->broker->freed_bytes) < FREED_BYTES_MIN))
 		return;
+	atomic_store(&s->broker->freed_bytes, 0);
 	m->n_trimmed = n;
 	m->is_busy = true;
 	m->job = (struct job){ .work = trim_work, .done = trim_done };

@@ -183,7 +183,9 @@ static void on_drained(void *arg, struct conn *conn)
 
 void bench_conn_open(struct bench_conn *c, const struct peer_addr *to)
 {
-	static const struct conn_events events = { on_up, on_frame, on_down, on_drained };
+	static const struct conn_events events = {
+		.up = on_up, .frame = on_frame, .down = on_down, .drained = on_drained
+	};
 
 	ASSERT(!c->conn);
 	arena_init(&c->setup_mem, SETUP_BYTES_MAX);

@@ -123,3 +123,20 @@ TEST(returns_from_another_thread_are_used_again)
 	EXPECT(mem_calls() - before < 64);
 	bufpool_free(p);
 }
+
+TEST(shrinking_frees_what_a_whole_interval_has_not_used)
+{
+	struct bufpool *p = bufpool_new(1 << 20);
+	struct buf *burst[8];
+
+	for (size_t i = 0; i < ARRAY_LEN(burst); i++)
+		burst[i] = buf_new(p, 65536);
+	for (size_t i = 0; i < ARRAY_LEN(burst); i++)
+		buf_put(burst[i]);
+	EXPECT_EQ(bufpool_shrink(p), 0);
+	buf_put(buf_new(p, 65536));
+	EXPECT_EQ(bufpool_shrink(p), 7 * 65536);
+	EXPECT_EQ(bufpool_shrink(p), 65536);
+	EXPECT_EQ(bufpool_shrink(p), 0);
+	bufpool_free(p);
+}

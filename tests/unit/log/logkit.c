@@ -76,15 +76,16 @@ void kit_close(struct kit *k)
 static struct kit_batch make_batch(struct kit *k, int64_t base, int records, int value_bytes,
 				   int64_t timestamp_ms)
 {
-	static char value[BATCH_BYTES_MAX];
-	uint8_t *at = mem_alloc(BATCH_BYTES_MAX);
+	size_t cap = BATCH_BYTES_MAX + (size_t)value_bytes;
+	char *value = mem_alloc(cap);
+	uint8_t *at = mem_alloc(cap);
 	struct batch_builder builder;
 	struct kit_batch b;
 	size_t n;
 
 	for (int i = 0; i < value_bytes; i++)
 		value[i] = (char)prng_below(&k->prng, 256);
-	batch_builder_init(&builder, at, BATCH_BYTES_MAX);
+	batch_builder_init(&builder, at, cap);
 	builder.head.base_offset = base;
 	builder.head.leader_epoch = k->epoch;
 	for (int i = 0; i < records; i++) {
@@ -96,6 +97,7 @@ static struct kit_batch make_batch(struct kit *k, int64_t base, int records, int
 	n = batch_builder_finish(&builder);
 	ASSERT(n > 0 && batch_view(&b.view, at, (int64_t)n) == BATCH_OK && batch_crc_ok(&b.view));
 	b.bytes = at;
+	mem_free(value);
 	return b;
 }
 

@@ -131,7 +131,7 @@ static void on_down(void *arg, struct conn *c, enum err why)
 	d->env->ops->stop(d->env);
 }
 
-static const struct conn_events events = { on_up, on_frame, on_down, NULL };
+static const struct conn_events events = { .up = on_up, .frame = on_frame, .down = on_down };
 
 static struct dialler dial(const char *name, int32_t port, int64_t timeout_ms)
 {

@@ -57,7 +57,7 @@ static void on_down(void *arg, struct conn *c, enum err why)
 		stop(d);
 }
 
-static const struct conn_events events = { on_up, on_frame, on_down, NULL };
+static const struct conn_events events = { .up = on_up, .frame = on_frame, .down = on_down };
 
 static void echo_frame(void *arg, struct conn *c, struct buf *b)
 {

@@ -317,7 +317,9 @@ static void liar_down(void *arg, struct conn *c, enum err why)
 	stop(l->w);
 }
 
-static const struct conn_events liar_events = { liar_up, liar_frame, liar_down, NULL };
+static const struct conn_events liar_events = { .up = liar_up,
+						.frame = liar_frame,
+						.down = liar_down };
 
 static void expect_cut_off(const char *bytes, size_t n, enum err why)
 {

@@ -27,8 +27,8 @@ static void expect_sizes(const char *options, struct resources r, int shards, in
 
 TEST(defaults_follow_the_limits)
 {
-	expect_sizes("", (struct resources){ 256, INT64_MAX }, BROKER_SHARDS_MAX, 256, 32, 128);
-	expect_sizes("", (struct resources){ 2, 512 * MIB }, 2, 64, 16, 64);
+	expect_sizes("", (struct resources){ 256, INT64_MAX }, BROKER_SHARDS_MAX, 2048, 32, 128);
+	expect_sizes("", (struct resources){ 2, 512 * MIB }, 2, 128, 16, 64);
 	expect_sizes("", (struct resources){ 8, 4 * MIB }, 8, 1, 1, 1);
 }
 

@@ -152,6 +152,15 @@ int fsync(int fd)
 	return sync_file(SYS_fsync, fd);
 }
 
+int syncfs(int fd)
+{
+	if (self && self->disk_errno == EIO)
+		return fail_with(EIO);
+	for (int i = 0; self && i < PRELOAD_FILES; i++)
+		self->unsynced[i] = 0;
+	return (int)syscall(SYS_syncfs, fd);
+}
+
 int fdatasync(int fd)
 {
 	return sync_file(SYS_fdatasync, fd);
