@@ -52,14 +52,10 @@ static const struct image_topic *find_same(const struct image *im, const struct 
 }
 
 /* All drops come first: a topic that is adopted may have the name, or the id, of one that went. */
-void shard_adopt_image(struct shard *s, struct image *im)
+static void adopt_topics(struct shard *s, const struct image *was, unsigned evidence)
 {
-	struct image *was = s->image;
-	unsigned evidence = im->n_breaks == (was ? was->n_breaks : 0) ? EVIDENCE_REMOVAL_RECORD : 0;
-	bool is_retention_new = take_retention(s, im);
+	const struct image *im = s->image;
 
-	s->image = im;
-	s->image_before = was ? was->offset : 0;
 	for (int32_t i = 0, at = 0; was && i < was->n_topics; i++)
 		if (!find_same(im, was->topics[i], &at))
 			drop_topic(s, was->topics[i], evidence);
@@ -69,6 +65,18 @@ void shard_adopt_image(struct shard *s, struct image *im)
 		if (old != im->topics[i])
 			adopt_topic(s, old, im->topics[i], evidence);
 	}
+}
+
+void shard_adopt_image(struct shard *s, struct image *im)
+{
+	struct image *was = s->image;
+	unsigned evidence = im->n_breaks == (was ? was->n_breaks : 0) ? EVIDENCE_REMOVAL_RECORD : 0;
+	bool is_retention_new = take_retention(s, im);
+
+	s->image = im;
+	s->image_before = was ? was->offset : 0;
+	if (!was || was->topics != im->topics)
+		adopt_topics(s, was, evidence);
 	if (!was)
 		take_dynamic(s);
 	refresh(s, was && brokers_differ(was, im),
@@ -238,11 +246,20 @@ bool shard_is_in_service(const struct shard *s)
 	return b && !b->is_fenced && uuid_eq(b->incarnation, s->broker->incarnation);
 }
 
-/* Rows are shared while they are equal, so comparing pointers is enough. */
+/* A row also changes with the responses that it remembers, which concern no partition. */
+static bool is_same_broker(const struct image_broker *a, const struct image_broker *b)
+{
+	return a->id == b->id && a->epoch == b->epoch && uuid_eq(a->incarnation, b->incarnation) &&
+	       a->is_fenced == b->is_fenced &&
+	       a->in_controlled_shutdown == b->in_controlled_shutdown;
+}
+
 static bool brokers_differ(const struct image *a, const struct image *b)
 {
-	return a->n_brokers != b->n_brokers ||
-	       memcmp(a->brokers, b->brokers, (size_t)a->n_brokers * sizeof(a->brokers[0])) != 0;
+	for (int32_t i = 0; a->n_brokers == b->n_brokers && i < a->n_brokers; i++)
+		if (!is_same_broker(a->brokers[i], b->brokers[i]))
+			return true;
+	return a->n_brokers != b->n_brokers;
 }
 
 /* Those of every broker, and our own. */

@@ -257,7 +257,8 @@ bool acls_equal(const struct meta_rows *a, const struct meta_rows *b)
 	if (a == b)
 		return true;
 	for (int32_t i = 0; meta_rows_n(a) == meta_rows_n(b) && i < meta_rows_n(a); i++)
-		if (a->v[i] != b->v[i] && cmp(acl_at(a, i), acl_at(b, i), ACL_BY_ALL) != 0)
+		if (acl_at(a, i) != acl_at(b, i) &&
+		    cmp(acl_at(a, i), acl_at(b, i), ACL_BY_ALL) != 0)
 			return false;
 	return meta_rows_n(a) == meta_rows_n(b);
 }

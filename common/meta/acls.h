@@ -42,7 +42,7 @@ struct acl {
 };
 static inline const struct acl *acl_at(const struct meta_rows *t, int32_t i)
 {
-	return (const struct acl *)(const void *)t->v[i];
+	return meta_rows_at(t, i);
 }
 
 must_check enum err acls_apply(struct meta_rows **, const Weir__AclRecord *);

@@ -65,7 +65,7 @@ bool delegation_may_renew(const Weir__DelegationRecord *d, struct str user)
 
 const Weir__DelegationRecord *delegation_at(const struct meta_rows *t, int32_t i)
 {
-	return &CONTAINER_OF(t->v[i], struct delegation, row)->is;
+	return &((const struct delegation *)meta_rows_at(t, i))->is;
 }
 
 /* Where it is, or where it would be inserted; true: it is there. */

@@ -8,7 +8,8 @@
  *              |     |     |
  *   image 8: [ a ] [ b'] [ c ]          a and c are shared, b' was copied by topic_own
  *
- * So a change costs a pointer per topic and one row, and readers of image 7 never see it.  All
+ * So a change of a topic costs a pointer per topic and one row, and readers of image 7 never see it.
+ * Until such a change the two versions share the arrays of topics, too (topics_own).  All
  * arrays are sorted, by id or by name, so look-ups are binary searches and dumps are
  * deterministic. */
 #include "common/meta/image.h"
@@ -25,12 +26,32 @@ static void configs_free(struct image_config *, int32_t n);
 static struct image_answer *answers_copy(const struct image_answer *, int32_t n);
 static void answers_free(struct image_answer *, int32_t n);
 
+static _Atomic uint32_t *new_count(void)
+{
+	_Atomic uint32_t *count = mem_alloc(sizeof(*count));
+
+	atomic_init(count, 1);
+	return count;
+}
+
+static void release_topics(const struct image *im)
+{
+	if (atomic_fetch_sub_explicit(im->topics_refs, 1, memory_order_acq_rel) != 1)
+		return;
+	for (int32_t i = 0; i < im->n_topics; i++)
+		topic_put(im->topics[i]);
+	mem_free(im->topics);
+	mem_free(im->topics_by_id);
+	mem_free((void *)im->topics_refs);
+}
+
 struct image *image_new(void)
 {
 	struct image *im = mem_alloc(sizeof(*im));
 
 	atomic_init(&im->refs, 1);
 	im->controller = -1;
+	im->topics_refs = new_count();
 	return im;
 }
 
@@ -49,14 +70,13 @@ void image_put(struct image *im)
 		return;
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		broker_put(im->brokers[i]);
-	for (int32_t i = 0; i < im->n_topics; i++)
-		topic_put(im->topics[i]);
+	release_topics(im);
 	for (int32_t i = 0; i < im->n_groups; i++)
 		conf_group_put(im->groups[i]);
 	for (int32_t i = 0; i < im->n_features; i++)
 		text_free(im->features[i].name);
 	configs_free(im->broker_configs, im->n_broker_configs);
-	users_put(im->users);
+	meta_rows_put(im->users);
 	meta_rows_put(im->acls);
 	meta_rows_put(im->quotas);
 	meta_rows_put(im->delegations);
@@ -65,8 +85,6 @@ void image_put(struct image *im)
 	mem_free(im->features);
 	mem_free(im->voters);
 	mem_free(im->brokers);
-	mem_free(im->topics);
-	mem_free(im->topics_by_id);
 	mem_free(im);
 }
 
@@ -90,21 +108,18 @@ struct image *image_clone(struct image *from)
 	copy_after_refs(im, from, sizeof(*im));
 	atomic_init(&im->refs, 1);
 	im->brokers = array_copy(from->brokers, from->n_brokers, sizeof(from->brokers[0]));
-	im->topics = array_copy(from->topics, from->n_topics, sizeof(from->topics[0]));
-	im->topics_by_id = array_copy(from->topics_by_id, from->n_topics, sizeof(from->topics[0]));
+	atomic_fetch_add_explicit(im->topics_refs, 1, memory_order_relaxed);
 	im->broker_configs = configs_copy(from->broker_configs, from->n_broker_configs);
 	im->features = array_copy(from->features, from->n_features, sizeof(from->features[0]));
 	im->groups = array_copy(from->groups, from->n_groups, sizeof(from->groups[0]));
 	im->voters = array_copy(from->voters, from->n_voters, sizeof(from->voters[0]));
-	im->users = users_get(from->users);
+	im->users = meta_rows_get(from->users);
 	im->acls = meta_rows_get(from->acls);
 	im->quotas = meta_rows_get(from->quotas);
 	im->delegations = meta_rows_get(from->delegations);
 	im->mirrors = meta_rows_get(from->mirrors);
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		broker_get(im->brokers[i]);
-	for (int32_t i = 0; i < im->n_topics; i++)
-		topic_get(im->topics[i]);
 	for (int32_t i = 0; i < im->n_groups; i++)
 		atomic_fetch_add_explicit(&im->groups[i]->refs, 1, memory_order_relaxed);
 	for (int32_t i = 0; i < im->n_features; i++)
@@ -337,12 +352,29 @@ struct image_broker *broker_own(struct image *im, int32_t at)
 	return im->brokers[at];
 }
 
+void topics_own(struct image *im)
+{
+	struct image_topic **by_name, **by_id;
+
+	if (atomic_load_explicit(im->topics_refs, memory_order_acquire) == 1)
+		return;
+	by_name = array_copy(im->topics, im->n_topics, sizeof(im->topics[0]));
+	by_id = array_copy(im->topics_by_id, im->n_topics, sizeof(im->topics[0]));
+	for (int32_t i = 0; i < im->n_topics; i++)
+		topic_get(by_name[i]);
+	release_topics(im);
+	im->topics = by_name;
+	im->topics_by_id = by_id;
+	im->topics_refs = new_count();
+}
+
 /* Both arrays, by name and by id, must point at the copy. */
 struct image_topic *topic_own(struct image *im, int32_t at)
 {
 	struct image_topic *t = im->topics[at];
 	int32_t by_id;
 
+	topics_own(im);
 	if (atomic_load_explicit(&t->refs, memory_order_acquire) == 1)
 		return t;
 	ASSERT(topic_find_id(im, t->id, &by_id));

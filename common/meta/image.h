@@ -3,7 +3,7 @@
  * An image is the fold of metadata records (proto/cluster/records.proto); the controller decides
  * on one, every broker serves from one, the CLI prints one.  Mutable only while exclusively owned
  * (refs == 1): image_clone shares every topic with its source, and image_apply copies a topic
- * before changing it, so publishing a new version costs a pointer per topic.  A published image is
+ * before changing it, so a new version copies only what changes.  A published image is
  * immutable and may be read and released on any thread.
  *
  * Applying a record that makes no sense here (unknown topic, unknown kind) changes nothing and
@@ -134,9 +134,10 @@ struct image {
 	struct image_voter *voters;      /* as in their record; none: not written yet */
 	int32_t n_voters;
 	int64_t next_producer_id;
-	struct users *users;             /* NULL: none */
+	struct meta_rows *users;             /* NULL: none */
 	struct meta_rows *acls, *quotas, *delegations, *mirrors;
 	struct image_topic **topics_by_id;       /* the same topics, by id */
+	_Atomic uint32_t *topics_refs;           /* versions that share these two arrays */
 };
 
 struct image *image_new(void);

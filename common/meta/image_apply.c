@@ -264,6 +264,7 @@ static enum err apply_topic(struct image *im, const Weir__TopicRecord *r)
 	atomic_init(&t->refs, 1);
 	t->id = id;
 	t->name = text_dup(str_of(r->name));
+	topics_own(im);
 	im->topics = array_room(im->topics, im->n_topics, sizeof(im->topics[0]));
 	im->topics_by_id = array_room(im->topics_by_id, im->n_topics, sizeof(im->topics[0]));
 	array_open(im->topics, im->n_topics, at, sizeof(im->topics[0]));
@@ -286,6 +287,7 @@ static enum err apply_topic_remove(struct image *im, const Weir__TopicRemoveReco
 		return ERR_NOT_FOUND;
 	t = im->topics_by_id[by_id];
 	ASSERT(topic_find(im, t->name, &at));
+	topics_own(im);
 	array_close(im->topics, im->n_topics, at, sizeof(im->topics[0]));
 	array_close(im->topics_by_id, im->n_topics, by_id, sizeof(im->topics[0]));
 	im->n_topics--;

@@ -21,7 +21,7 @@ static void dump_answers(struct dump *, const struct image_broker *);
 static void dump_configs(struct dump *, int32_t type, char *resource, const struct image_config *,
 			 int32_t n, bool are_defaults);
 static void dump_topic(struct dump *, const struct image_topic *);
-static void dump_users(struct dump *, const struct users *);
+static void dump_users(struct dump *, const struct meta_rows *);
 static void dump_acls(struct dump *, const struct meta_rows *);
 static void dump_quotas(struct dump *, const struct meta_rows *);
 static void dump_delegations(struct dump *, const struct meta_rows *);
@@ -253,10 +253,10 @@ static void dump_topic(struct dump *d, const struct image_topic *t)
 	}
 }
 
-static void dump_users(struct dump *d, const struct users *t)
+static void dump_users(struct dump *d, const struct meta_rows *t)
 {
 	for (int32_t i = 0; t && i < t->n; i++) {
-		Weir__UserRecord r = user_record(t->v[i]);
+		Weir__UserRecord r = user_record(user_at(t, i));
 
 		d->record.user = &r;
 		emit(d, WEIR__METADATA_RECORD__BODY_USER);

@@ -29,6 +29,7 @@ bool feature_find(const struct image_feature *, int32_t n, struct str name, int3
 
 /* A version of the row that only this image holds, so that it may be changed. */
 struct image_broker *broker_own(struct image *, int32_t at);
+void topics_own(struct image *); /* before its arrays of topics are changed */
 struct image_topic *topic_own(struct image *, int32_t at);
 struct image_group *conf_group_own(struct image *, int32_t at);
 

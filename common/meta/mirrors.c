@@ -59,7 +59,7 @@ static struct meta_row *copy_mirror(const Weir__MirrorRecord *r)
 
 static const Weir__MirrorRecord *record_at(const struct meta_rows *t, int32_t i)
 {
-	return &CONTAINER_OF(t->v[i], struct mirror_row, row)->record;
+	return &((const struct mirror_row *)meta_rows_at(t, i))->record;
 }
 
 /* Finds where it is, or where it would be inserted; true: it is there. */
@@ -120,7 +120,8 @@ bool mirrors_equal(const struct meta_rows *a, const struct meta_rows *b)
 	if (meta_rows_n(a) != meta_rows_n(b))
 		return false;
 	for (int32_t i = 0; i < meta_rows_n(a); i++)
-		if (a->v[i] != b->v[i] && !records_equal(record_at(a, i), record_at(b, i)))
+		if (record_at(a, i) != record_at(b, i) &&
+		    !records_equal(record_at(a, i), record_at(b, i)))
 			return false;
 	return true;
 }

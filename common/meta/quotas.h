@@ -27,7 +27,7 @@ struct quota {
 };
 static inline const struct quota *quota_at(const struct meta_rows *t, int32_t i)
 {
-	return (const struct quota *)(const void *)t->v[i];
+	return meta_rows_at(t, i);
 }
 
 #define QUOTA_USER_PREFIX STR("User:") /* optional in the name of a user */

@@ -1,8 +1,6 @@
 /* users.c - see users.h.  A row and its text are one piece of memory. */
 #include "common/meta/users.h"
 
-#include <stdatomic.h>
-
 #include "common/meta/image_priv.h"
 
 /* ---- rows ------------------------------------------------------------------------------------ */
@@ -31,10 +29,9 @@ static bool is_sound(const Weir__UserRecord *r)
 static struct user *user_new(const Weir__UserRecord *r)
 {
 	struct str name = str_of(r->name), salt = bytes(&r->salt);
-	struct user *u = mem_alloc(sizeof(*u) + name.n + 1 + salt.n);
+	struct user *u = meta_row_new(sizeof(*u) + name.n + 1 + salt.n);
 	char *at = (char *)(u + 1);
 
-	atomic_init(&u->refs, 1);
 	u->mechanism = r->mechanism;
 	u->name = (struct str){ memcpy(at, name.at, name.n), name.n };
 	u->keys.hash = hash_of_mechanism(r->mechanism);
@@ -46,12 +43,6 @@ static struct user *user_new(const Weir__UserRecord *r)
 		memcpy(u->keys.server, r->server_key.data, r->server_key.len);
 	}
 	return u;
-}
-
-static void user_put(struct user *u)
-{
-	if (atomic_fetch_sub_explicit(&u->refs, 1, memory_order_acq_rel) == 1)
-		mem_free(u);
 }
 
 static bool user_equal(const struct user *a, const struct user *b)
@@ -113,37 +104,20 @@ void user_hide(Weir__UserRecord *r)
 
 /* ---- tables ---------------------------------------------------------------------------------- */
 
-struct users *users_get(struct users *t)
-{
-	if (t)
-		atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
-	return t;
-}
-
-void users_put(struct users *t)
-{
-	if (!t || atomic_fetch_sub_explicit(&t->refs, 1, memory_order_acq_rel) != 1)
-		return;
-	for (int32_t i = 0; i < t->n; i++)
-		user_put(t->v[i]);
-	mem_free((void *)t->v);
-	mem_free(t);
-}
-
 /* Where it is, or where it would be inserted; true: it is there. */
-static bool find(const struct users *t, struct str name, int32_t mechanism, int32_t *at)
+static bool find(const struct meta_rows *t, struct str name, int32_t mechanism, int32_t *at)
 {
 	int32_t lo = 0, hi = t ? t->n : 0;
 
 	while (lo < hi) {
 		int32_t mid = lo + (hi - lo) / 2;
-		int order = str_cmp(t->v[mid]->name, name);
+		int order = str_cmp(user_at(t, mid)->name, name);
 
-		if (order == 0 && t->v[mid]->mechanism == mechanism) {
+		if (order == 0 && user_at(t, mid)->mechanism == mechanism) {
 			*at = mid;
 			return true;
 		}
-		if (order < 0 || (order == 0 && t->v[mid]->mechanism < mechanism))
+		if (order < 0 || (order == 0 && user_at(t, mid)->mechanism < mechanism))
 			lo = mid + 1;
 		else
 			hi = mid;
@@ -152,47 +126,28 @@ static bool find(const struct users *t, struct str name, int32_t mechanism, int3
 	return false;
 }
 
-const struct user *users_find(const struct users *t, struct str name, int32_t mechanism)
+const struct user *users_find(const struct meta_rows *t, struct str name, int32_t mechanism)
 {
 	int32_t at;
 
-	return find(t, name, mechanism, &at) ? t->v[at] : NULL;
+	return find(t, name, mechanism, &at) ? user_at(t, at) : NULL;
 }
 
-bool users_has(const struct users *t, struct str name)
+bool users_has(const struct meta_rows *t, struct str name)
 {
 	return users_find(t, name, USER_SCRAM_256) || users_find(t, name, USER_SCRAM_512);
 }
 
-struct str users_secret(const struct users *t)
+struct str users_secret(const struct meta_rows *t)
 {
 	const struct user *u = users_find(t, STR(""), 0);
 
 	return u ? u->keys.salt : (struct str){ 0 };
 }
 
-/* A version that only this image holds. */
-static struct users *own(struct users **at)
-{
-	struct users *was = *at, *t;
-
-	if (was && atomic_load_explicit(&was->refs, memory_order_acquire) == 1)
-		return was;
-	t = *at = mem_alloc(sizeof(*t));
-	atomic_init(&t->refs, 1);
-	for (; was && t->n < was->n; t->n++) {
-		t->v = array_room((void *)t->v, t->n, sizeof(*t->v));
-		t->v[t->n] = was->v[t->n];
-		atomic_fetch_add_explicit(&t->v[t->n]->refs, 1, memory_order_relaxed);
-	}
-	users_put(was);
-	return t;
-}
-
-enum err users_apply(struct users **at, const Weir__UserRecord *r)
+enum err users_apply(struct meta_rows **at, const Weir__UserRecord *r)
 {
 	bool goes = r->has_removed && r->removed, had;
-	struct users *t;
 	int32_t i;
 
 	if (!is_sound(r))
@@ -200,23 +155,15 @@ enum err users_apply(struct users **at, const Weir__UserRecord *r)
 	had = find(*at, str_of(r->name), r->mechanism, &i);
 	if (goes && !had)
 		return ERR_NOT_FOUND;
-	t = own(at);
 	if (had)
-		user_put(t->v[i]);
-	if (goes) {
-		array_close((void *)t->v, t->n--, i, sizeof(*t->v));
-		return ERR_OK;
-	}
-	if (!had) {
-		t->v = array_room((void *)t->v, t->n, sizeof(*t->v));
-		array_open((void *)t->v, t->n++, i, sizeof(*t->v));
-	}
-	t->v[i] = user_new(r);
+		meta_rows_remove(at, i);
+	if (!goes)
+		meta_rows_insert(at, i, &user_new(r)->row);
 	return ERR_OK;
 }
 
 /* None and an empty table are the same. */
-bool users_equal(const struct users *a, const struct users *b)
+bool users_equal(const struct meta_rows *a, const struct meta_rows *b)
 {
 	int32_t n = a ? a->n : 0;
 
@@ -225,7 +172,7 @@ bool users_equal(const struct users *a, const struct users *b)
 	if (n != (b ? b->n : 0))
 		return false;
 	for (int32_t i = 0; i < n; i++)
-		if (a->v[i] != b->v[i] && !user_equal(a->v[i], b->v[i]))
+		if (user_at(a, i) != user_at(b, i) && !user_equal(user_at(a, i), user_at(b, i)))
 			return false;
 	return true;
 }

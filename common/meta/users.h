@@ -1,40 +1,36 @@
 /* users.h - the SCRAM credentials of an image.
  *
- * A user has one for each hash, at most.  A table is immutable once it is shared; a change copies
- * the pointers to its rows.  Rows are sorted by name and hash.
+ * A user has one for each hash, at most.  The rows are sorted by name and hash.
  *
  * What only looks at the cluster gets the table without its keys (user_hidden): with them one could
  * guess passwords at leisure. */
 #pragma once
 #include "cluster/records.pb-c.h"
 #include "common/crypto/scram.h"
+#include "common/meta/meta_rows.h"
 
 /* Kafka's numbers of the mechanisms. */
 enum { USER_SCRAM_256 = 1, USER_SCRAM_512 = 2 };
 
 struct user {
-	_Atomic uint32_t refs;
+	struct meta_row row;
 	struct str name;
 	int32_t mechanism;
 	struct scram_keys keys; /* null salt: hidden */
 };
-struct users {
-	_Atomic uint32_t refs;
-	int32_t n;
-	struct user **v;
-};
+static inline const struct user *user_at(const struct meta_rows *t, int32_t i)
+{
+	return meta_rows_at(t, i);
+}
 
-/* In an image: NULL has none. */
-struct users *users_get(struct users *);
-void users_put(struct users *);
-must_check enum err users_apply(struct users **, const Weir__UserRecord *);
-bool users_equal(const struct users *, const struct users *);
-const struct user *users_find(const struct users *, struct str name, int32_t mechanism);
-bool users_has(const struct users *, struct str name); /* with any mechanism */
+must_check enum err users_apply(struct meta_rows **, const Weir__UserRecord *);
+bool users_equal(const struct meta_rows *, const struct meta_rows *);
+const struct user *users_find(const struct meta_rows *, struct str name, int32_t mechanism);
+bool users_has(const struct meta_rows *, struct str name); /* with any mechanism */
 
 /* Who is not there is asked for a password like everybody: with a salt that this secret, a row
  * without a name, always makes the same.  Null: there never were users. */
-struct str users_secret(const struct users *);
+struct str users_secret(const struct meta_rows *);
 
 Weir__UserRecord user_record(const struct user *); /* borrows */
 /* What a new password becomes; in the arena, and slow as pbkdf2. */

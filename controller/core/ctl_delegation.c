@@ -118,7 +118,7 @@ void decide_alter_delegation(struct ctl_result *r, const struct ctl_cmd *cmd)
 		r->reply.body_case = WEIR__RESPONSE__BODY_DELEGATION;
 }
 
-static bool has_gone(const struct users *was, const struct users *is, const char *name)
+static bool has_gone(const struct meta_rows *was, const struct meta_rows *is, const char *name)
 {
 	return users_has(was, str_of(name)) && !users_has(is, str_of(name));
 }
@@ -126,7 +126,7 @@ static bool has_gone(const struct users *was, const struct users *is, const char
 void end_delegations(struct ctl_result *r)
 {
 	const struct image *was = r->ctl->image;
-	struct users *is = users_get(view(r)->users);
+	struct meta_rows *is = meta_rows_get(view(r)->users);
 
 	for (int32_t i = 0; i < meta_rows_n(was->delegations); i++) {
 		const Weir__DelegationRecord *d = delegation_at(was->delegations, i);
@@ -134,5 +134,5 @@ void end_delegations(struct ctl_result *r)
 		if (has_gone(was->users, is, d->owner) || has_gone(was->users, is, d->requester))
 			(void)emit_removal(r, d);
 	}
-	users_put(is);
+	meta_rows_put(is);
 }

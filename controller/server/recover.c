@@ -147,17 +147,19 @@ bool recover_is_alone(const struct recover *r)
 }
 
 /* The row without a name is the cluster's secret for tokens and unknown users. */
-static struct users *keep_known_users(const struct users *with_keys, const struct users *current)
+static struct meta_rows *keep_known_users(const struct meta_rows *with_keys,
+					  const struct meta_rows *current)
 {
-	struct users *kept = NULL;
+	struct meta_rows *kept = NULL;
 
 	for (int32_t i = 0; with_keys && i < with_keys->n; i++) {
-		Weir__UserRecord m = user_record(with_keys->v[i]);
+		Weir__UserRecord m = user_record(user_at(with_keys, i));
 		bool is_current = m.name[0] == 0;
 
 		for (int32_t k = 0; current && k < current->n && !is_current; k++)
-			is_current = str_eq(current->v[k]->name, with_keys->v[i]->name) &&
-				     current->v[k]->mechanism == m.mechanism;
+			is_current =
+				str_eq(user_at(current, k)->name, user_at(with_keys, i)->name) &&
+				user_at(current, k)->mechanism == m.mechanism;
 		if (is_current && users_apply(&kept, &m) != ERR_OK)
 			log_warn("controller", "a user could not be kept", F_Z("user", m.name));
 	}
@@ -193,9 +195,10 @@ static void keep_source_options(const struct image *with_options, struct image *
 void recover_replace(struct recover *r, struct image *im, const char *cluster_id)
 {
 	bool is_same_cluster = r->image != NULL && strcmp(cluster_id, r->home.cluster_id) == 0;
-	struct users *users = is_same_cluster ? keep_known_users(r->image->users, im->users) : NULL;
+	struct meta_rows *users =
+		is_same_cluster ? keep_known_users(r->image->users, im->users) : NULL;
 
-	users_put(im->users);
+	meta_rows_put(im->users);
 	im->users = users;
 	keep_source_options(is_same_cluster ? r->image : NULL, im);
 	if (r->image != NULL)

@@ -6,10 +6,10 @@
 #include "common/env/address.h"
 
 /* The key of no password: the last message would have to find what hashes to it. */
-static struct users *one_user(void)
+static struct meta_rows *one_user(void)
 {
 	static uint8_t keys[HASH_SIZE_MAX] = { 7 };
-	static struct users *t;
+	static struct meta_rows *t;
 	Weir__UserRecord r = WEIR__USER_RECORD__INIT;
 
 	if (t)

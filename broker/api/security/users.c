@@ -75,14 +75,15 @@ enum api_ret handle_describe_users(struct req *q)
 {
 	const struct describe_user_scram_credentials_request *in = q->in;
 	struct describe_user_scram_credentials_response *out = q->out;
-	const struct users *t = q->image->users;
+	const struct meta_rows *t = q->image->users;
 	bool is_all = in->n_users <= 0;
 	struct names names;
 
 	names_init(q, &names, is_all ? (t ? t->n : 0) : in->n_users);
 	for (int32_t i = 0; is_all && t && i < t->n; i++)
-		if (t->v[i]->name.n > 0 && (i == 0 || !str_eq(t->v[i]->name, t->v[i - 1]->name)))
-			names_add(&names, t->v[i]->name);
+		if (user_at(t, i)->name.n > 0 &&
+		    (i == 0 || !str_eq(user_at(t, i)->name, user_at(t, i - 1)->name)))
+			names_add(&names, user_at(t, i)->name);
 	for (int32_t i = 0; i < in->n_users; i++)
 		names_add(&names, in->users[i].name);
 	out->results = schema_new(&describe_user_scram_credentials_response_result_schema,

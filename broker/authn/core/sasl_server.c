@@ -10,15 +10,15 @@
 
 /* Keys that no password fits, with the salt and the iterations that such a user might have; always
  * the same for one name, as a user's are. */
-static void pretend(struct sasl_server *s, const struct users *t, int32_t mechanism)
+static void pretend(struct sasl_server *s, const struct meta_rows *t, int32_t mechanism)
 {
 	uint8_t chance[HASH_SIZE_MAX];
 	const struct user *like = NULL;
 
 	hmac_of(HASH_SHA512, users_secret(t), s->user, chance);
 	for (int32_t i = 0, at = t && t->n ? load_be16(chance) % t->n : 0; t && i < t->n; i++)
-		if (t->v[(at + i) % t->n]->mechanism == mechanism) {
-			like = t->v[(at + i) % t->n];
+		if (user_at(t, (at + i) % t->n)->mechanism == mechanism) {
+			like = user_at(t, (at + i) % t->n);
 			break;
 		}
 	s->keys.iterations = like ? like->keys.iterations : SCRAM_ITERATIONS_MIN;
@@ -26,7 +26,7 @@ static void pretend(struct sasl_server *s, const struct users *t, int32_t mechan
 	s->keys.salt = arena_str(s->arena, (struct str){ (char *)chance, s->keys.salt.n });
 }
 
-static void find_keys(struct sasl_server *s, const struct users *t, int32_t mechanism)
+static void find_keys(struct sasl_server *s, const struct meta_rows *t, int32_t mechanism)
 {
 	const struct user *u = users_find(t, s->user, mechanism);
 
@@ -76,7 +76,7 @@ static enum sasl_server_next meet_delegate(struct sasl_server *s, struct str non
 	return SASL_SERVER_KEYS;
 }
 
-static enum sasl_server_next take_scram(struct sasl_server *s, const struct users *t,
+static enum sasl_server_next take_scram(struct sasl_server *s, const struct meta_rows *t,
 					struct str token, struct str nonce)
 {
 	const char *why;
@@ -126,7 +126,7 @@ static bool ask_jaas(const struct sasl_server *s, bool *is_right)
 
 /* Users of the log have no password here, but keys that it can be checked with.  Whoever is wrong
  * waits for that, too: how long it takes must not tell who is in the options. */
-static enum sasl_server_next take_plain(struct sasl_server *s, const struct users *t,
+static enum sasl_server_next take_plain(struct sasl_server *s, const struct meta_rows *t,
 					struct str token)
 {
 	const char *why = token.n > SCRAM_TEXT_MAX ? "the token is too long"
@@ -150,7 +150,7 @@ static enum sasl_server_next take_plain(struct sasl_server *s, const struct user
 	return SASL_SERVER_SLOW;
 }
 
-enum sasl_server_next sasl_server_step(struct sasl_server *s, const struct users *t,
+enum sasl_server_next sasl_server_step(struct sasl_server *s, const struct meta_rows *t,
 				       struct str token, struct str nonce)
 {
 	s->out = (struct str){ 0 };

@@ -33,7 +33,7 @@ struct sasl_server {
 #define SASL_SERVER_ARENA_BYTES SCRAM_ARENA_BYTES
 
 /* The nonce is printable and never the same twice. */
-enum sasl_server_next sasl_server_step(struct sasl_server *, const struct users *, struct str token,
+enum sasl_server_next sasl_server_step(struct sasl_server *, const struct meta_rows *, struct str token,
 			       struct str nonce);
 /* Takes milliseconds, and reads nothing but its arguments. */
 bool sasl_server_check(struct str password, const struct scram_keys *);

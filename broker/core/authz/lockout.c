@@ -6,7 +6,7 @@
 
 /* An image's tables, or what they would be. */
 struct state {
-	struct users *users;
+	struct meta_rows *users;
 	struct meta_rows *acls;
 };
 
@@ -28,8 +28,9 @@ static bool has_password_admin(const struct authz_rules *rules, const struct sta
 	for (int32_t i = 0; s->users && i < s->users->n; i++) {
 		text_init(&t, principal, sizeof(principal));
 		text_printf(&t, "User:");
-		text_str(&t, s->users->v[i]->name);
-		if (s->users->v[i]->name.n > 0 && may_alter(rules, s, (struct str){ t.at, t.n }))
+		text_str(&t, user_at(s->users, i)->name);
+		if (user_at(s->users, i)->name.n > 0 &&
+		    may_alter(rules, s, (struct str){ t.at, t.n }))
 			return true;
 	}
 	return false;
@@ -88,22 +89,29 @@ static void change_acls(struct state *s, const Weir__AlterAcls *m)
 		(void)!acls_apply(&s->acls, m->create[i]);
 }
 
+static bool loses_last_admin(const struct authz_rules *rules, const struct state *now,
+			     const struct state *then)
+{
+	if (has_password_admin(rules, now))
+		return !has_password_admin(rules, then);
+	return has_named_admin(rules, now) && !has_named_admin(rules, then);
+}
+
 bool lockout_by(const struct authz_rules *rules, const struct image *image,
 		const struct who *caller, const Weir__Request *q)
 {
 	struct state now = { image->users, image->acls };
-	struct state then = { users_get(image->users), meta_rows_get(image->acls) };
-	bool (*has_admin)(const struct authz_rules *, const struct state *) =
-		has_password_admin(rules, &now) ? has_password_admin : has_named_admin;
+	struct state then = { meta_rows_get(image->users), meta_rows_get(image->acls) };
 	bool locks_out;
 
 	if (q->body_case == WEIR__REQUEST__BODY_ALTER_USERS)
 		change_users(&then, q->alter_users);
 	else
 		change_acls(&then, q->alter_acls);
-	locks_out = has_admin(rules, &now) && !has_admin(rules, &then) &&
-		    !(caller && caller_stays_admin(rules, &now, &then, caller));
-	users_put(then.users);
+	/* The caller first: that test does not depend on the number of users and ACLs. */
+	locks_out = !(caller && caller_stays_admin(rules, &now, &then, caller)) &&
+		    loses_last_admin(rules, &now, &then);
+	meta_rows_put(then.users);
 	meta_rows_put(then.acls);
 	return locks_out;
 }

@@ -19,7 +19,7 @@ static int cmd_users_list(struct cli *cli)
 		{ "MECHANISM", "mechanism", OUT_LEFT },
 		{ "ITERATIONS", "iterations", OUT_RIGHT },
 	};
-	const struct users *t;
+	const struct meta_rows *t;
 	struct view v;
 	struct out o;
 	int code = view_load(cli, &v);
@@ -29,7 +29,7 @@ static int cmd_users_list(struct cli *cli)
 	t = v.image->users;
 	out_begin(&o, cli, "UserList", columns, ARRAY_LEN(columns));
 	for (int32_t i = 0; t && i < t->n; i++) {
-		const struct user *u = t->v[i];
+		const struct user *u = user_at(t, i);
 
 		if (u->name.n == 0)
 			continue;
@@ -142,7 +142,8 @@ static int cmd_users_password(struct cli *cli)
 
 /* ---- remove ---------------------------------------------------------------------------------- */
 
-static void add_credentials(const struct users *t, const char *name, struct user_change *v, int *n)
+static void add_credentials(const struct meta_rows *t, const char *name, struct user_change *v,
+			    int *n)
 {
 	for (size_t i = 0; i < ARRAY_LEN(mechanisms); i++)
 		if (users_find(t, str_of(name), mechanisms[i]))

@@ -62,7 +62,7 @@ int compat_topics(struct cli *);
 int compat_configs(struct cli *);
 /* compat_configs for users, clients and addresses; false: none of these is meant. */
 must_check bool compat_clients(struct cli *, int *code);
-void compat_users_describe(const struct users *, struct str name); /* null: all */
+void compat_users_describe(const struct meta_rows *, struct str name); /* null: all */
 bool compat_users_knows(const char *config); /* "SCRAM-SHA-256" */
 must_check int compat_users_alter(struct cli *, const char *user,
 				  const Weir__AlterConfigsResource *);

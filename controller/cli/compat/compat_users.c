@@ -14,7 +14,7 @@ static const char *const mechanisms[] = {
 
 /* ---- describe -------------------------------------------------------------------------------- */
 
-static void describe_one(const struct users *t, struct str name)
+static void describe_one(const struct meta_rows *t, struct str name)
 {
 	const char *gap = "";
 
@@ -30,12 +30,12 @@ static void describe_one(const struct users *t, struct str name)
 	putchar('\n');
 }
 
-void compat_users_describe(const struct users *t, struct str name)
+void compat_users_describe(const struct meta_rows *t, struct str name)
 {
 	struct str last = { 0 };
 
 	for (int32_t i = 0; t && i < t->n; i++) {
-		struct str user = t->v[i]->name;
+		struct str user = user_at(t, i)->name;
 
 		if (user.n > 0 && !str_eq(user, last) && (str_null(name) || str_eq(user, name)))
 			describe_one(t, user);

@@ -90,10 +90,11 @@ int new_quorum_write(struct cli *cli, struct recover *r)
 
 int32_t new_quorum_users(const struct image *im)
 {
-	const struct users *u = im->users;
+	const struct meta_rows *u = im->users;
 	int32_t n = 0;
 
 	for (int32_t i = 0; u && i < u->n; i++)
-		n += u->v[i]->name.n > 0 && (i == 0 || !str_eq(u->v[i]->name, u->v[i - 1]->name));
+		n += user_at(u, i)->name.n > 0 &&
+		     (i == 0 || !str_eq(user_at(u, i)->name, user_at(u, i - 1)->name));
 	return n;
 }

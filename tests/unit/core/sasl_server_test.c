@@ -6,7 +6,7 @@
 #define NONCE STR("server")
 
 static struct arena mem;
-static struct users *users;
+static struct meta_rows *users;
 
 static void add(const char *name, int32_t mechanism, const char *password)
 {
@@ -30,7 +30,7 @@ static struct sasl_server fresh(enum sasl_mechanism m)
 {
 	arena_fini(&mem);
 	arena_init(&mem, 2 * SASL_SERVER_ARENA_BYTES);
-	users_put(users);
+	meta_rows_put(users);
 	users = NULL;
 	add("alice", USER_SCRAM_256, "pw");
 	add("bob", USER_SCRAM_512, "pw");
