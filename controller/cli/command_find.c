@@ -141,6 +141,7 @@ const char *flag_example(const struct flag *f)
 		{ "WHEN", "always" },
 		{ "all|1|0", "all" },
 		{ "earliest|latest|OFFSET|TIME", "earliest" },
+		{ "accept|release|reject", "release" },
 		{ "read_committed|read_uncommitted", "read_uncommitted" },
 		{ "text|jsonl", "jsonl" },
 		{ "[-]NAME", "-topic" },

@@ -34,9 +34,10 @@ def an_existing_cluster_is_left_clean_or_the_queue_is_skipped():
         flags = ("-b", c.bootstrap, "--yes", "--for", "300ms")
         with Run(QUEUE, *flags) as run:
             expect(run.finish(0, "passed")["queue"]["accepted"] > 0, "no record was accepted")
+            group = re.search(r"^queue .* name=(.*)", run.read("run/history"), re.M).group(1)
         await_topics(c, set())
-        expect("weir-chaos" not in c.weir("groups", "list").stdout + c.weir("configs", "list", "groups/").stdout,
-               "the share group or its configs are left")
+        expect_eq(c.json("groups", "list")["items"], [], "the groups that are left")
+        expect_eq(c.json("configs", "list", f"groups/{group}")["items"], [], "the group's configs that are left")
         c.weir("cluster", "features", "downgrade", "share.version=0")
         for plan, code, result in ((QUEUE, 4, "inconclusive"), (QUEUE.replace("=queue", "=queue,idempotent"), 0, "passed")):
             with Run(plan, *flags) as run:

@@ -82,6 +82,16 @@ def check_readers(c):
     expect_eq(sort_numbers(take(c, "lines", "readers", 3)), [2, 3, 4], "the records that did not reach a reader")
 
 
+def outlasts_lock(c, group):
+    """The reader waits for four renewals, which come at a third of the lock time each.  A starved command may miss one."""
+    configure(c, group, share_record_lock_duration_ms=1500)
+    with start(c, "consume", "lines", "--share", "-g", group, "-f", "-n", 1, "--explain") as child:
+        for _ in range(2 * 4):    # requests and responses
+            read_until(child.stderr.fileno(), b"ShareAcknowledge")
+        expect_eq(child.communicate(timeout=LIMIT_S)[0], b"0\n", "the record")
+        return child.returncode == 0
+
+
 def check_new_group(c):
     c.create("old", rf=1)
     produce(c, "old", data=b"skipped\n")
@@ -97,6 +107,7 @@ def records_are_taken_as_from_a_queue():
         check_limits_and_actions(c)
         check_dead_letters_and_gaps(c)
         check_readers(c)
+        expect(any(outlasts_lock(c, f"slow-{i}") for i in range(8)), "a slow reader's record was never accepted")
         check_new_group(c)
         consume(c, "old", "-g", "classic")
         consume(c, "old", "--share", "-g", "classic", code=1, says="GROUP_ID_NOT_FOUND")

@@ -24,6 +24,7 @@ def the_command_reads_a_share_group():
     cli_share.check_limits_and_actions(kafka)
     cli_share.check_dead_letters_and_gaps(kafka)
     cli_share.check_readers(kafka)
+    expect(any(cli_share.outlasts_lock(kafka, f"slow-{i}") for i in range(8)), "a slow reader's record was never accepted")
     cli_share.check_new_group(kafka)
 
 
