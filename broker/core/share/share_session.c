@@ -219,8 +219,8 @@ enum kerr share_session_enter(struct share_session_table *t, struct share_sessio
 	if (e != KERR_NONE)
 		return e;
 	if (reads) {
-		n = opens ? merge_partitions(NULL, 0, r, NULL)
-			  : merge_partitions(s->partitions, s->n_partitions, r, NULL);
+		n = s && !opens ? merge_partitions(s->partitions, s->n_partitions, r, NULL)
+				: merge_partitions(NULL, 0, r, NULL);
 		if (n > SHARE_SESSION_PARTITIONS_MAX ||
 		    t->n_partitions - (s ? s->n_partitions : 0) + n > SHARE_TABLE_PARTITIONS_MAX)
 			return refuse_request(r, KERR_SHARE_SESSION_LIMIT_REACHED,
