@@ -344,8 +344,8 @@ static void explain_missing_records(struct share_run *r, bool is_finished)
 static void check_idle_group(struct share_run *r, const struct share_status *status)
 {
 	struct backlog_sum sum = sum_backlog(r, 0, r->n_topics);
-	bool is_finished = r->has_fresh_backlog && status->has_backlog &&
-			   !sum.has_unknown_lag && sum.lag <= (int64_t)r->n_held;
+	bool is_finished = r->has_fresh_backlog && status->has_backlog && !sum.has_unknown_lag &&
+			   sum.lag <= (int64_t)r->n_held;
 
 	if (r->follows && (r->has_explained || r->printer.count))
 		return;
