@@ -263,7 +263,7 @@ static struct rule rule_of_share_groups(const struct req *q)
 		RULE(.whole = { ON(DELETE, GROUP, "group_id") }, .part = ON(READ, TOPIC, "topics"),
 		     .answers = "responses");
 	case API_SHARE_FETCH:
-	case API_SHARE_ACKNOWLEDGE: /* the handlers check topics, because a session remembers them */
+	case API_SHARE_ACKNOWLEDGE: /* the handlers check topics, which a session remembers */
 		RULE(.whole = { ON(READ, GROUP, "group_id") });
 	case API_DESCRIBE_SHARE_GROUP_OFFSETS:
 		RULE(.part = ON(DESCRIBE, GROUP, "groups"), .answers = "groups");

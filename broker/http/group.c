@@ -237,7 +237,8 @@ static void on_described(struct web_request *v)
 
 static void request_share_members(struct web_request *v, struct group_page *page)
 {
-	struct share_group_describe_request *in = WEB_SCHEMA_NEW(v, share_group_describe_request, 1);
+	struct share_group_describe_request *in =
+		WEB_SCHEMA_NEW(v, share_group_describe_request, 1);
 
 	in->group_ids = &page->query.name;
 	in->n_group_ids = 1;

@@ -134,7 +134,8 @@ enum api_ret handle_share_group_describe(struct req *q)
 	for (int32_t i = 0; i < in->n_group_ids; i++) {
 		out->groups[i].group_id = in->group_ids[i];
 		if (is_refused)
-			refuse_group(&out->groups[i], KERR_UNSUPPORTED_VERSION, SHARE_GROUPS_DISABLED);
+			refuse_group(&out->groups[i], KERR_UNSUPPORTED_VERSION,
+				     SHARE_GROUPS_DISABLED);
 	}
 	if (is_refused)
 		return API_DONE;

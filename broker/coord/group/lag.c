@@ -184,8 +184,8 @@ static void add_partition(struct survey *s, const struct source *t, int32_t numb
 		add_if_suspect(s, &r);
 }
 
-/* The start offsets are read later, from the share coordinators.  For only_troubled, a group with members is
- * left out: its leaders move the start offsets past deleted records. */
+/* The start offsets are read later, from the share coordinators.  For only_troubled, a group with
+ * members is left out: its leaders move the start offsets past deleted records. */
 static void add_share_partitions(struct survey *s)
 {
 	struct share_group_summary summary;

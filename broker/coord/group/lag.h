@@ -49,7 +49,7 @@ void coord_lag(struct coord *, struct coord_request *);
 
 /* Turns the position into one of a share partition.  The group's text is not copied. */
 void lag_position_set_share(Weir__Position *, struct arena *, struct str group);
-/* Returns the records from that offset on that are not finished.  The leader must have responded. */
+/* Returns the unfinished records from that offset on.  The leader must have responded. */
 int64_t lag_count_unfinished(const Weir__Position *, int64_t offset);
 
 #define LAG_FRESH_MS 10000 /* clients commit every 5 s by default: what is younger is no lag */

@@ -34,9 +34,8 @@ static Weir__LagStatus status_of(const struct lag_row *r, const struct lag_rules
 	if (p->share && r->group->said.members == 0)
 		return WEIR__LAG_STATUS__LAG_STOPPED;
 	/* Who reads committed data alone cannot pass an open transaction. */
-	if (!p->share &&
-	    (r->is_left ||
-	     (stands_still(r, rules) && !(r->is_read && p->stable_records <= r->at.skipped))))
+	if (!p->share && (r->is_left || (stands_still(r, rules) &&
+					 !(r->is_read && p->stable_records <= r->at.skipped))))
 		return r->is_read ? WEIR__LAG_STATUS__LAG_STUCK : WEIR__LAG_STATUS__LAG_STOPPED;
 	return p->age_ms < LAG_FRESH_MS ? WEIR__LAG_STATUS__LAG_CURRENT
 					: WEIR__LAG_STATUS__LAG_LAGGING;

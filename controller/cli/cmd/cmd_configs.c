@@ -400,8 +400,7 @@ const struct cmd configs_commands[] = {
 	  "terminal; otherwise it prints a warning on stderr.",
 	  "weir configs set topics/orders retention.ms=7d\n"
 	  "weir configs set groups/workers share.record.lock.duration.ms=45s",
-	  .json = JSON_CONFIG_CHANGES,
-	  .complete = COMPLETE_CONFIGS, .run = cmd_configs_set,
+	  .json = JSON_CONFIG_CHANGES, .complete = COMPLETE_CONFIGS, .run = cmd_configs_set,
 	  .flags = { FLAG_YES,
 		     { "dry-run", 0, NULL, "only show which records would be deleted" } } },
 	{ "configs unset", "topics/NAME|groups/NAME|brokers/ID KEY...", 2, CLI_ARGS_MAX,

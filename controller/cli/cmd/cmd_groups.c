@@ -205,8 +205,8 @@ static int cmd_groups_delete(struct cli *cli)
 }
 
 const struct cmd groups_commands[] = {
-	{ "groups list", "", 0, 0, "list the consumer and share groups and their coordinators", NULL,
-	  "weir groups list\nweir groups list -o name",
+	{ "groups list", "", 0, 0, "list the consumer and share groups and their coordinators",
+	  NULL, "weir groups list\nweir groups list -o name",
 	  .json = "GroupList[group:str state:str type:str protocol_type:str coordinator:int]",
 	  .can_watch = true, .run = cmd_groups_list },
 	{ "groups describe", "GROUP", 1, 1,

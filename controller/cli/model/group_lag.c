@@ -147,7 +147,8 @@ void group_lag_begin(struct out *o, struct cli *cli, const char *kind,
 	bool is_json = cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL;
 
 	out_begin(o, cli, kind, columns,
-		  has_share_group || is_json || cli->columns ? n_columns : n_columns - SHARE_COUNTS);
+		  has_share_group || is_json || cli->columns ? n_columns
+							     : n_columns - SHARE_COUNTS);
 }
 
 void group_lag_share_cells(struct out *o, Weir__ShareProgress *p)
