@@ -163,7 +163,7 @@ struct conn_events {
 	/* Output ran empty after a conn_send; may be NULL. */
 	void (*drained)(void *arg, struct conn *);
 	/* A large frame is about to get its memory.  To refuse, pause the conn and return false;
-	 * the event comes again when it is resumed.  May be NULL; the simulator does not call it. */
+	 * the event comes again when it is resumed.  May be NULL.  Not in the simulator. */
 	bool (*admit)(void *arg, struct conn *, uint32_t frame_bytes);
 };
 

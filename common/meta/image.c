@@ -8,7 +8,7 @@
  *              |     |     |
  *   image 8: [ a ] [ b'] [ c ]          a and c are shared, b' was copied by topic_own
  *
- * So a change of a topic costs a pointer per topic and one row, and readers of image 7 never see it.
+ * So changing a topic costs a pointer per topic and one row, and readers of image 7 never see it.
  * Until such a change the two versions share the arrays of topics, too (topics_own).  All
  * arrays are sorted, by id or by name, so look-ups are binary searches and dumps are
  * deterministic. */

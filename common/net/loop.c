@@ -166,7 +166,7 @@ static void settle(struct loops *g)
 
 /* Frames come and go by the hundred KiB: without this every one is an mmap, a page fault per
  * 4 KiB and a munmap.  32 MiB is glibc's own ceiling for the threshold.  malloc_trim does
- * not shrink the top of a thread's heap, so the second figure is what a thread may keep for good. */
+ * not shrink the top of a thread's heap, so a thread may keep the second figure for good. */
 static void tune_process(void)
 {
 	mallopt(M_MMAP_THRESHOLD, 32 << 20);

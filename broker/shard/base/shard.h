@@ -34,7 +34,7 @@ struct shard_topic_conf { /* the one asked for last */
 	struct topic_conf conf;
 };
 
-/* Returns freed memory to the system: after a burst, or when thousands of partitions came or went. */
+/* Returns freed memory to the system after a burst, or when many partitions came or went. */
 struct memory_care {
 	struct job job;
 	int64_t n_seen, n_trimmed; /* broker->n_changes: at the last look; then */
