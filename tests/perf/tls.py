@@ -84,7 +84,7 @@ def one_storm(c, is_tls):
 
 
 def storm():
-    with TlsCluster(client_auth="none") as c:
+    with TlsCluster(client_auth="none", conf={"ssl.named.groups": "X25519"}) as c:    # whatever the system prefers
         c.create("t", [[1, 2, 3]])
         compare(c, f"{CLIENTS} clients, first answer after kill -9", "p99 {p99_ms:.0f} ms, a bystander waits {wait_ms:.0f}; "
                 "CPU for each: servers {server_us:.0f} us, client {client_us:.0f}", measure=one_storm)
