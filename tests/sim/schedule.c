@@ -6,6 +6,7 @@
 #include "common/base/prng.h"
 #include "common/base/text.h"
 #include "tests/sim/faults/retention.h"
+#include "tests/sim/faults/share_faults.h"
 #include "tests/sim/settings.h"
 
 #define DOWN_US_MAX 3000000
@@ -63,6 +64,10 @@ static const struct {
 	[FAULT_WRONG_CLOCK] = { "wrong-clock", retention_draw_wrong_clock },
 	[FAULT_SPACE] = { "space", draw_space },
 	[FAULT_ROLLBACK] = { "rollback", draw_rollback },
+	[FAULT_SHARE_KILL] = { "share-kill", share_faults_draw },
+	[FAULT_SHARE_STALL] = { "share-stall", share_faults_draw },
+	[FAULT_SHARE_LEAVE] = { "share-leave", share_faults_draw },
+	[FAULT_SHARE_RESET] = { "share-reset", share_faults_draw },
 };
 
 const char *fault_name(enum fault_kind kind)
@@ -90,12 +95,15 @@ static void name_node(char *out, const struct swarm *s, struct prng *p)
 static void name_any(char *out, const struct swarm *s, struct prng *p)
 {
 	uint64_t n = (uint64_t)(s->brokers + s->controllers + s->producers) + 2;
-	uint64_t i = prng_below(p, n + (uint64_t)(s->members + s->writers));
+	uint64_t n_unshared = n + (uint64_t)(s->members + s->writers);
+	uint64_t i = prng_below(p, n_unshared + (uint64_t)s->share_consumers);
 
 	if (i < (uint64_t)s->producers)
 		snprintf(out, MACHINE_NAME_MAX, "p%d", (int)i);
 	else if (i == (uint64_t)s->producers)
 		snprintf(out, MACHINE_NAME_MAX, "reader");
+	else if (i >= n_unshared)
+		snprintf(out, MACHINE_NAME_MAX, "s%d", (int)(i - n_unshared));
 	else if (i >= n + (uint64_t)s->members)
 		snprintf(out, MACHINE_NAME_MAX, "w%d", (int)(i - n) - s->members);
 	else if (i >= n)
@@ -233,6 +241,8 @@ static void draw_writer(struct fault *f, const struct swarm *s, struct prng *p)
 
 static bool has_victims(const struct swarm *s, int kind)
 {
+	if (kind >= FAULT_SHARE_KILL && kind <= FAULT_SHARE_RESET)
+		return s->share_consumers > 0;
 	if (kind == FAULT_FALL || kind == FAULT_DOZE)
 		return s->writers > 0;
 	return kind < FAULT_DIE || kind >= FAULT_DARK || s->members > 0;

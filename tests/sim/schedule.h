@@ -45,6 +45,10 @@ enum fault_kind {
 	FAULT_WRONG_CLOCK, /* one node's wall clock is n ms off, up to years */
 	FAULT_SPACE, /* full disks: n % 4 says how full, the bits of n / 4 on which brokers */
 	FAULT_ROLLBACK, /* controllers are copied, and restored after for_us: see rollback.h */
+	FAULT_SHARE_KILL,  /* a share consumer is killed; comes back after for_us */
+	FAULT_SHARE_STALL, /* it is paused */
+	FAULT_SHARE_LEAVE, /* it closes its sessions and leaves its group */
+	FAULT_SHARE_RESET, /* all members of its group leave, and the group is reset: how, by n */
 	FAULT_KINDS
 };
 

@@ -36,7 +36,7 @@ static const struct field fields[] = {
 	{ "shards", FIELD_COUNT, AT(shards), 1, WORLD_ACTORS_MAX, "threads of each broker" },
 	{ "log-dirs", FIELD_COUNT, AT(log_dirs), 1, SIM_LOG_DIRS_MAX,
 	  "log directories of each broker" },
-	{ "topics", FIELD_COUNT, AT(topics), 1, SIM_TOPICS_MAX - 3, "how many" },
+	{ "topics", FIELD_COUNT, AT(topics), 1, SIM_TOPICS_MAX - 5, "how many" },
 	{ "partitions", FIELD_COUNT, AT(partitions), 1, SIM_PARTITIONS_MAX,
 	  "partitions of each topic" },
 	{ "rf", FIELD_COUNT, AT(rf), 1, SIM_BROKERS_MAX, "replicas of each partition" },
@@ -104,6 +104,15 @@ static const struct field fields[] = {
 	{ "txn-partitions", FIELD_COUNT, AT(txn_partitions), 1, SIM_PARTITIONS_MAX,
 	  "partitions of __transaction_state" },
 	{ "txn-timeout", FIELD_MS, AT(txn_timeout_ms), 100, 900000, "transaction.timeout.ms" },
+	{ "share-consumers", FIELD_COUNT, AT(share_consumers), 0, SIM_SHARE_CONSUMERS_MAX,
+	  "members of share groups; 0: none" },
+	{ "share-groups", FIELD_COUNT, AT(share_groups), 1, SIM_SHARE_GROUPS_MAX,
+	  "number of share groups" },
+	{ "share-lock", FIELD_MS, AT(share_lock_ms), 100, 60000, "share.record.lock.duration.ms" },
+	{ "share-deliveries", FIELD_COUNT, AT(share_deliveries), 2, 10,
+	  "share.delivery.count.limit" },
+	{ "dead-letters", FIELD_FLAG, AT(has_dead_letters), 0, 1,
+	  "yes: share groups have a dead-letter topic" },
 	{ "passing", FIELD_FLAG, AT(has_passing), 0, 1,
 	  "yes: an extra topic is deleted and created again" },
 	/* the time */
@@ -161,6 +170,14 @@ static const struct field fields[] = {
 	{ "fall-rate", FIELD_RATE, RATE(FAULT_FALL), 0, 0,
 	  "transactional producers that are killed" },
 	{ "doze-rate", FIELD_RATE, RATE(FAULT_DOZE), 0, 0, "transactional producers that stall" },
+	{ "share-kill-rate", FIELD_RATE, RATE(FAULT_SHARE_KILL), 0, 0,
+	  "share consumers that are killed" },
+	{ "share-stall-rate", FIELD_RATE, RATE(FAULT_SHARE_STALL), 0, 0,
+	  "share consumers that stall" },
+	{ "share-leave-rate", FIELD_RATE, RATE(FAULT_SHARE_LEAVE), 0, 0,
+	  "share consumers that leave their group, and come back" },
+	{ "share-reset-rate", FIELD_RATE, RATE(FAULT_SHARE_RESET), 0, 0,
+	  "share groups whose offsets are reset or deleted" },
 	/* the weather */
 	{ "latency", FIELD_US, AT(latency_us), 0, HOUR_US, "network latency" },
 	{ "jitter", FIELD_US, AT(jitter_us), 0, HOUR_US, "random extra network latency" },
@@ -469,6 +486,6 @@ void settings_help(void)
 				printf("\n%s\n", titles[k].title);
 
 		snprintf(left, sizeof(left), "--%s %s", fields[i].name, values[fields[i].kind]);
-		printf("  %-22s %s\n", left, fields[i].doc);
+		printf("  %-23s %s\n", left, fields[i].doc);
 	}
 }

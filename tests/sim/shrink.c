@@ -203,6 +203,7 @@ static void use_fewer(struct shrinker *s)
 
 	lower(s, offsetof(struct swarm, topics), 1);
 	lower(s, offsetof(struct swarm, producers), now->topics);
+	lower(s, offsetof(struct swarm, share_consumers), 0);
 	lower(s, offsetof(struct swarm, partitions), 1);
 	lower(s, offsetof(struct swarm, shards), 1);
 	lower(s, offsetof(struct swarm, rf),

@@ -7,13 +7,14 @@
 #include "tests/sim/fuzz.h"
 #include "tests/sim/workload/member.h"
 #include "tests/sim/faults/retention.h"
+#include "tests/sim/faults/share_faults.h"
 #include "tests/sim/workload/table.h"
 #include "tests/sim/workload/voters.h"
 #include "tests/sim/workload/txn_client.h"
 
 #define SECOND 1000000
 #define HOUR_MS 3600000
-#define WHY_BYTES 160
+#define WHY_BYTES 200
 #define SETTLED_CHECK_US 100000
 #define REST_SEEDS 4 /* one seed in so many is watched at rest */
 #define REST_US (10 * SECOND)
@@ -104,6 +105,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
 	draw_tables(s, seed);
 	retention_draw_swarm(s, seed);
 	full_disks_draw(s, seed);
+	share_faults_draw_swarm(s, seed);
 }
 
 /* A stream of its own: the number of controllers, and moves, change nothing else. */
@@ -227,7 +229,7 @@ void swarm_plain(struct swarm *s)
 	s->past = (struct past){ 0 };
 	s->log_dirs = 1;
 	s->dir_move_us = 0;
-	s->members = s->writers = s->keys = 0;
+	s->members = s->writers = s->share_consumers = s->keys = 0;
 	s->has_secret = false;
 	s->have_files_differing = false;
 	s->is_synced = s->is_sparse = false;
@@ -235,6 +237,11 @@ void swarm_plain(struct swarm *s)
 }
 
 /* ---- the cluster ---------------------------------------------------------------------------- */
+
+static bool has_coordinators(const struct swarm *s)
+{
+	return s->members > 0 || s->writers > 0 || s->share_consumers > 0;
+}
 
 static void set_up_controller(const struct swarm *s, struct sim_node *n)
 {
@@ -244,7 +251,7 @@ static void set_up_controller(const struct swarm *s, struct sim_node *n)
 	sim_node_option(n, "controller.quorum.fetch.timeout.ms=%lld", (long long)s->patience_ms);
 	sim_node_option(n, "metadata.log.max.record.bytes.between.snapshots=%lld",
 			(long long)s->snapshot_bytes);
-	if (s->members > 0 || s->writers > 0)
+	if (has_coordinators(s))
 		sim_node_option(n, "min.insync.replicas=%d", s->min_isr);
 	for (int i = 0; fuzz_at(s, "controller", i); i++)
 		sim_node_option(n, "%s", fuzz_at(s, "controller", i));
@@ -275,12 +282,13 @@ static void set_up_broker(const struct swarm *s, struct sim_node *n)
 		sim_node_option(n, "transaction.state.log.min.isr=%d", s->min_isr);
 		sim_node_option(n, "transaction.state.log.segment.bytes=1048576");
 	}
-	if (s->members > 0 || s->writers > 0) {
+	if (has_coordinators(s)) {
 		sim_node_option(n, "min.insync.replicas=%d", s->min_isr);
 		sim_node_option(n, "group.min.session.timeout.ms=100");
 		sim_node_option(n, "offsets.topic.num.partitions=%d", s->offsets_partitions);
 		sim_node_option(n, "offsets.topic.segment.bytes=1048576"); /* soon tidied */
 	}
+	share_faults_set_up_broker(s, n);
 	for (int i = 0; fuzz_at(s, "broker", i); i++)
 		sim_node_option(n, "%s", fuzz_at(s, "broker", i));
 	if (s->members > 0) { /* these belong together */
@@ -386,6 +394,7 @@ static void add_clients(const struct swarm *s, struct cluster *c)
 	add_writers(s, c);
 	if (s->has_passing && (s->members > 0 || s->writers > 0))
 		(void)committer_new(c, "committer", s->topics);
+	share_faults_add_clients(s, c);
 }
 
 /* As while one is exchanged: some nodes have the next one, too. */
@@ -430,10 +439,11 @@ struct cluster *swarm_build(const struct swarm *s)
 			s->retention_ms;
 	if (s->has_passing)
 		cluster_topic(c, s->partitions, s->rf, s->min_isr, s->is_unclean)->may_go = true;
-	if (s->members > 0 || s->writers > 0)
+	if (has_coordinators(s))
 		(void)cluster_offsets_topic(c, s->offsets_partitions, s->min_isr);
 	if (s->writers > 0)
 		(void)cluster_txns_topic(c, s->txn_partitions, s->min_isr);
+	share_faults_add_topics(s, c);
 	retention_set_up(s, c);
 	c->has_true_clocks = s->every_us[FAULT_CLOCK] <= 0;
 	w->after = after_event;
@@ -498,6 +508,8 @@ static void come_to_rest(const struct swarm *s, struct cluster *c)
 	world_run(c->world, REST_US);
 	rest_compare(c, rest);
 	c->is_at_rest = false;
+	if (s->share_consumers > 0) /* the share coordinator writes snapshots at rest, too */
+		come_together(s, c);
 }
 
 void swarm_run(const struct swarm *s, const struct schedule *faults, struct cluster *c)

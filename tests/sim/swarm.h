@@ -40,6 +40,10 @@ struct swarm {
 	int txn_ids, writers; /* of all of them together; 0: there are none */
 	int txn_partitions;   /* of __transaction_state */
 	int64_t txn_timeout_ms;
+	int share_groups, share_consumers; /* of all share groups together; 0: there are none */
+	int share_deliveries;
+	int64_t share_lock_ms;
+	bool has_dead_letters;
 	int keys;             /* of compacted topics; 0: they are not */
 	int64_t tombstone_ms; /* their delete.retention.ms */
 	struct past past;

@@ -118,6 +118,9 @@ static void check_change(struct spot *s)
 		check_committed(s);
 	check_stable(s);
 	remember(s);
+	if (s->view->is_leader && s->view->leader_epoch > s->truth->lag_epoch &&
+	    s->view->high_watermark == s->view->log_end)
+		s->truth->may_lag = false;
 }
 
 /* After a start and after an exchange.  Reading opens files: not while those are counted. */
@@ -173,6 +176,11 @@ static void check_absence(struct spot *s)
 	/* Of an earlier life: it is opened again, unless it was moved away meanwhile. */
 	if (v->life != s->c->broker[s->broker]->machine->life && is_assigned)
 		return;
+	if (v->is_leader && !v->is_harmed && v->leader_epoch == s->truth->newest_epoch &&
+	    v->life == s->c->broker[s->broker]->machine->life) {
+		s->truth->may_lag = true;
+		s->truth->lag_epoch = v->leader_epoch;
+	}
 	if (s->p && s->p->state != PARTITION_OPENING) {
 		v->is_harmed = true;
 		return;
@@ -303,6 +311,7 @@ static void check_leader(struct spot *s)
 		truth->log_start = i64_max(truth->log_start, r->log_start);
 		truth->high_watermark = i64_max(truth->high_watermark, r->high_watermark);
 	}
+	truth->highest_start = i64_max(truth->highest_start, r->log_start);
 	check_leader_knows(s);
 	check_advance(s);
 	if (truth->high_watermark > committed)

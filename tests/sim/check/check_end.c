@@ -9,6 +9,7 @@
 #include "tests/sim/world/disk.h"
 #include "tests/sim/world/net.h"
 #include "tests/sim/workload/table.h"
+#include "tests/sim/check/shares.h"
 #include "tests/sim/check/txns.h"
 
 #define BYTES_GROWTH_MAX (128 << 10)
@@ -22,6 +23,7 @@ void check_end(struct cluster *c)
 {
 	image_check(c->decided);
 	sim_txns_check_end(c);
+	sim_shares_check_end(c);
 	for (int b = 0; b < c->n_brokers; b++)
 		check_machine(c, c->broker[b]->machine);
 	for (int t = 0; t < c->n_topics; t++)

@@ -354,6 +354,8 @@ void check_write_down(struct spot *s, int64_t base_offset)
 		ASSERT(s->topic->is_internal || f.is_marker || r.value.n >= sizeof(f.value) ||
 		       r.n_headers > 0);
 		*add_fact(truth) = f;
+		if (s->topic->on_committed)
+			s->topic->on_committed(s->c, &r);
 	}
 	if (walk.bad || truth->n != batch_last_offset(&b) + 1)
 		spot_broken(s, 12, "the records of the batch at %lld do not fill it",

@@ -21,18 +21,10 @@ struct sim_group *sim_group_new(struct cluster *c, bool is_cooperative, bool is_
 	return g;
 }
 
-static const struct sim_topic *home_of_groups(const struct cluster *c)
-{
-	for (int t = 0; t < c->n_topics; t++)
-		if (strcmp(c->topic[t].name, "__consumer_offsets") == 0)
-			return &c->topic[t];
-	UNREACHABLE();
-}
-
 const struct partition *sim_coordinator_partition(const struct cluster *c, const char *group,
 						  int broker)
 {
-	const struct sim_topic *home = home_of_groups(c);
+	const struct sim_topic *home = cluster_find_topic(c, STR("__consumer_offsets"));
 	int32_t i = coord_partition_of(str_of(group), home->n_partitions);
 
 	return cluster_leads(c, broker, home, i) ? cluster_replica(c, broker, home, i) : NULL;

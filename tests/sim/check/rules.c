@@ -82,6 +82,14 @@ static const struct rule rules[] = {
 	  "no record is deleted before its time by the true clock and the most lenient setting" },
 	/* Fetch responses: check_fetch.c */
 	{ 81, "a Fetch response has whole batches within its limits, and only their aborts" },
+	/* share groups: shares.c, shares_stored.c */
+	{ 82, "a share group finishes a record only when it is accepted, rejected or exhausted" },
+	{ 83, "a record is held by one live share consumer at a time" },
+	{ 84, "only a reset brings back a record whose accept or reject was confirmed" },
+	{ 85, "a delivery count stays within the limit, and rises after a confirmed release" },
+	{ 86, "a record is archived only after its dead letter is committed" },
+	{ 87, "a read_committed share group gets no record of an open or aborted transaction" },
+	{ 88, "without faults, a share group finishes all records" },
 };
 
 const struct rule *rule_find(int number)

@@ -54,6 +54,7 @@ struct truth {
 	int64_t base, n, cap;   /* base: where the log began; n: the end, an offset, too */
 	int64_t high_watermark; /* the highest of any leader */
 	int64_t log_start;      /* likewise; what is below may be gone */
+	int64_t highest_start;  /* the same, but an unclean leader does not lower it */
 	int32_t newest_epoch;   /* of any leader seen */
 	int8_t leader_of[SIM_EPOCHS_MAX];
 	struct view views[SIM_BROKERS_MAX];
@@ -64,6 +65,10 @@ struct truth {
 	struct past_txn *txns; /* ascending by their first offset */
 	int32_t n_txns, cap_txns;
 	bool lacks_txns; /* some may have begun in what was deleted before anybody looked */
+	/* A leader lost its log in a turn in which it may have committed more.  That lasts until a
+	 * leader of a later epoch than lag_epoch has committed all it has. */
+	bool may_lag;
+	int32_t lag_epoch;
 	struct promise *open; /* acknowledged by a leader whose log was gone a moment later */
 	int64_t n_open, cap_open;
 };

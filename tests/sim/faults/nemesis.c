@@ -13,7 +13,9 @@
 #include "tests/sim/workload/member.h"
 #include "tests/sim/faults/restore.h"
 #include "tests/sim/faults/rollback.h"
+#include "tests/sim/faults/share_faults.h"
 #include "tests/sim/faults/strike.h"
+#include "tests/sim/workload/share_consumer.h"
 #include "tests/sim/workload/voters.h"
 #include "tests/sim/workload/txn_client.h"
 
@@ -64,6 +66,10 @@ static strikes *const by_kind[FAULT_KINDS] = {
 	[FAULT_WRONG_CLOCK] = shift_it,
 	[FAULT_SPACE] = full_disks_strike,
 	[FAULT_ROLLBACK] = rollback_strike,
+	[FAULT_SHARE_KILL] = share_faults_kill,
+	[FAULT_SHARE_STALL] = pause_it,
+	[FAULT_SHARE_LEAVE] = share_faults_dismiss,
+	[FAULT_SHARE_RESET] = share_faults_reset,
 };
 
 static struct nemesis *nemesis_of_run(void)
@@ -113,7 +119,8 @@ static bool find(struct strike *k)
 			k->node = c->broker[i];
 	k->member = member_find(c, k->fault->node);
 	k->writer = txn_client_find(c, k->fault->node);
-	return k->node || k->to || k->member ||
+	k->share_consumer = share_consumer_find(c, k->machine);
+	return k->node || k->to || k->member || k->share_consumer ||
 	       k->writer; /* what happens to links may happen to a client's */
 }
 
@@ -666,4 +673,5 @@ void nemesis_heal(struct cluster *c)
 		heal_member(member_find(c, c->client[i]->machine->name));
 		heal_writer(txn_client_find(c, c->client[i]->machine->name));
 	}
+	share_faults_heal(c);
 }

@@ -52,7 +52,8 @@ bool nemesis_may_lose(struct nemesis *n, const struct sim_node *node)
 			n_lossy += n->lost_in[i] >= 0;
 	}
 	if (!b || n_lossy >= n->swarm->min_isr - 1 || is_narrow(n, im, STR("__consumer_offsets")) ||
-	    is_narrow(n, im, STR("__transaction_state"))) {
+	    is_narrow(n, im, STR("__transaction_state")) ||
+	    is_narrow(n, im, STR(SIM_SHARE_STATE_TOPIC))) {
 		n->cluster->n_spared++;
 		return false;
 	}

@@ -97,6 +97,7 @@ void admin_create(struct client *client, const struct sim_topic *t, int broker, 
 		  void *arg)
 {
 	const struct cluster *c = client->cluster;
+	const char *const *conf = t->conf ? t->conf : c->topic_conf;
 	struct create_topics_request q;
 	struct create_topics_request_topic topic;
 	struct create_topics_request_assignment assignments[SIM_PARTITIONS_MAX];
@@ -119,9 +120,8 @@ void admin_create(struct client *client, const struct sim_topic *t, int broker, 
 	schema_init(&create_topics_request_topic_schema, &topic);
 	topic.name = str_of(t->name);
 	topic.configs = configs;
-	for (; n_configs < CONFIGS + SIM_CONF_MAX && c->topic_conf[n_configs - CONFIGS];
-	     n_configs++) {
-		configs[n_configs].value = str_of(c->topic_conf[n_configs - CONFIGS]);
+	for (; n_configs < CONFIGS + SIM_CONF_MAX && conf[n_configs - CONFIGS]; n_configs++) {
+		configs[n_configs].value = str_of(conf[n_configs - CONFIGS]);
 		(void)str_cut(&configs[n_configs].value, '=', &configs[n_configs].name);
 	}
 	if (t->is_retained_by_files)

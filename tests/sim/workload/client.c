@@ -102,6 +102,17 @@ static void on_tick(void *arg)
 	}
 }
 
+void client_disconnect(struct client *c, int broker)
+{
+	struct client_conn *to = &c->to[broker];
+
+	if (!to->conn)
+		return;
+	c->env->peers->close(to->conn);
+	to->conn = NULL;
+	fail_all(to, ERR_CLOSED);
+}
+
 void client_refresh(struct client *c)
 {
 	c->is_stale = true;

@@ -46,6 +46,7 @@ void client_forget(struct client *); /* a new process of it begins */
  * SIM_BROKERS_MAX: by the second connection to it, which nothing but such questions waits for. */
 void client_ask(struct client *, int broker, enum api_key, int version, const void *request,
 		asked *done, void *arg);
+void client_disconnect(struct client *, int broker); /* its requests fail at once */
 void client_refresh(struct client *); /* what it knows of leaders is wrong */
 /* What is at an error in a reply: a leader moved, or the broker is busy: ask again. */
 bool client_retries(int16_t code);

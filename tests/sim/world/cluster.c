@@ -7,6 +7,7 @@
 #include "broker/shard/partition/partition.h"
 #include "tests/sim/world/disk.h"
 #include "tests/sim/check/rules.h"
+#include "tests/sim/check/shares.h"
 #include "tests/sim/check/txns.h"
 
 #define RECORDS_BYTES_MAX ((size_t)16 << 20)
@@ -85,8 +86,16 @@ struct sim_topic *cluster_topic(struct cluster *c, int n_partitions, int rf, int
 	return t;
 }
 
-static struct sim_topic *internal_topic(struct cluster *c, const char *name, int n_partitions,
-					int min_isr)
+const struct sim_topic *cluster_find_topic(const struct cluster *c, struct str name)
+{
+	for (int t = 0; t < c->n_topics; t++)
+		if (str_eq(name, str_of(c->topic[t].name)))
+			return &c->topic[t];
+	return NULL;
+}
+
+struct sim_topic *cluster_internal_topic(struct cluster *c, const char *name, int n_partitions,
+					 int min_isr)
 {
 	struct sim_topic *t = cluster_topic(c, n_partitions, 1, min_isr, false);
 
@@ -97,12 +106,12 @@ static struct sim_topic *internal_topic(struct cluster *c, const char *name, int
 
 struct sim_topic *cluster_offsets_topic(struct cluster *c, int n_partitions, int min_isr)
 {
-	return internal_topic(c, "__consumer_offsets", n_partitions, min_isr);
+	return cluster_internal_topic(c, "__consumer_offsets", n_partitions, min_isr);
 }
 
 struct sim_topic *cluster_txns_topic(struct cluster *c, int n_partitions, int min_isr)
 {
-	return internal_topic(c, "__transaction_state", n_partitions, min_isr);
+	return cluster_internal_topic(c, "__transaction_state", n_partitions, min_isr);
 }
 
 /* Coordinators write tombstones, too. */
@@ -142,6 +151,7 @@ static void truth_init(struct truth *truth, bool is_unclean)
 void truth_begin(struct truth *truth, int64_t offset)
 {
 	truth->base = truth->n = truth->high_watermark = truth->log_start = offset;
+	truth->highest_start = offset;
 }
 
 static void truth_fini(struct truth *truth)
@@ -179,6 +189,8 @@ void cluster_free(struct cluster *c)
 	image_put(c->folded);
 	for (int i = 0; i < c->n_ids_of_txns; i++)
 		sim_id_free(c->txn_id[i]);
+	for (int i = 0; i < c->n_share_groups; i++)
+		sim_share_group_free(c->share_group[i]);
 	mem_free(c->gone);
 	codec_buf_fini(&c->records);
 	codec_state_free(c->codec);

@@ -13,22 +13,27 @@
 #include "tests/sim/check/truth.h"
 
 #define SIM_CONTROLLERS_MAX 5
-#define SIM_TOPICS_MAX 6
+#define SIM_TOPICS_MAX 8
 #define SIM_PARTITIONS_MAX 4
 #define SIM_PRODUCERS_MAX 6
 #define SIM_MEMBERS_MAX 6
 #define SIM_GROUPS_MAX 2
 #define SIM_TXN_IDS_MAX 2
 #define SIM_WRITERS_MAX 4
-/* The others: an admin, an operator, a mover, an asker, a committer, one producer more and four
+#define SIM_SHARE_GROUPS_MAX 2
+#define SIM_SHARE_CONSUMERS_MAX 4
+/* The others: two admins, an operator, a mover, an asker, a committer, one producer more and four
  * readers. */
-#define SIM_CLIENTS_MAX (10 + SIM_PRODUCERS_MAX + SIM_MEMBERS_MAX + SIM_WRITERS_MAX)
+#define SIM_CLIENTS_MAX \
+	(11 + SIM_PRODUCERS_MAX + SIM_MEMBERS_MAX + SIM_WRITERS_MAX + SIM_SHARE_CONSUMERS_MAX)
 #define SIM_IDS_MAX 256
 #define SIM_IMAGES 64
 #define SIM_CONF_MAX 8
+#define SIM_SHARE_STATE_TOPIC "__share_group_state"
 
 enum { EXIT_CRASH = 127, EXIT_LIVENESS = 128, EXIT_SAFETY = 129 };
 
+struct cluster;
 struct sim_topic {
 	char name[24];
 	struct uuid id; /* zero until the controller made it */
@@ -36,10 +41,12 @@ struct sim_topic {
 	bool is_unclean; /* may lose what was committed */
 	bool may_go;     /* somebody may delete it */
 	bool may_return; /* somebody may undelete it, with its id */
-	bool is_internal; /* the brokers make it, and write it */
+	bool is_internal; /* only the brokers write it */
 	int64_t retention_ms; /* -1: for ever */
 	bool is_retained_by_files; /* retention_ms is no config of the topic, but of a broker */
 	bool is_placed;  /* replicas on brokers 1, 2, ..., in that order */
+	const char *const *conf; /* NAME=VALUE up to a NULL; NULL: the cluster's topic_conf */
+	void (*on_committed)(struct cluster *, const struct record *); /* may be NULL */
 	struct truth truth[SIM_PARTITIONS_MAX];
 	struct sim_topic *past; /* of the same name, deleted; the newest first */
 };
@@ -47,6 +54,7 @@ struct sim_topic {
 struct client;
 struct sim_group;
 struct sim_id;
+struct sim_share_group;
 struct cluster {
 	struct world *world;
 	struct sim_node *controllers[SIM_CONTROLLERS_MAX]; /* ids 100, 101, ... */
@@ -63,6 +71,8 @@ struct cluster {
 	int n_groups;
 	struct sim_id *txn_id[SIM_TXN_IDS_MAX];
 	int n_ids_of_txns;
+	struct sim_share_group *share_group[SIM_SHARE_GROUPS_MAX];
+	int n_share_groups;
 	bool has_true_clocks; /* no wall clock jumps */
 	bool watches_retention;     /* rule 72 */
 	int64_t retention_slack_ms; /* so much earlier a record may go */
@@ -96,6 +106,9 @@ void cluster_free(struct cluster *);
 void cluster_start_all(struct cluster *);
 struct sim_topic *cluster_topic(struct cluster *, int n_partitions, int rf, int min_isr,
 				bool is_unclean);
+struct sim_topic *cluster_internal_topic(struct cluster *, const char *name, int n_partitions,
+					 int min_isr);
+const struct sim_topic *cluster_find_topic(const struct cluster *, struct str name); /* or NULL */
 /* __consumer_offsets and __transaction_state: whoever asks first has them made. */
 struct sim_topic *cluster_offsets_topic(struct cluster *, int n_partitions, int min_isr);
 struct sim_topic *cluster_txns_topic(struct cluster *, int n_partitions, int min_isr);

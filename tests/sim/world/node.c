@@ -242,14 +242,6 @@ static void on_stopped(void *x)
 	machine_at(n->machine, 0, exit_when_quiet, n, NULL);
 }
 
-static bool is_busy(const struct machine *m)
-{
-	for (int i = 0; i < m->n_actors; i++)
-		if (m->actor[i].first || m->actor[i].self_first)
-			return true;
-	return m->n_jobs > 0 || m->n_mail > 0;
-}
-
 /* main waits for the threads of the pool, and for mail to be read, before it takes the process
  * apart. */
 static void exit_when_quiet(void *x, void *unused)
@@ -258,7 +250,7 @@ static void exit_when_quiet(void *x, void *unused)
 	struct machine *m = n->machine;
 
 	(void)unused;
-	if (is_busy(m)) {
+	if (m->n_jobs > 0 || machine_has_messages(m)) {
 		machine_at(m, m->world->now_us + EXIT_POLL_US, exit_when_quiet, n, NULL);
 		return;
 	}

@@ -169,6 +169,14 @@ struct machine *machine_named(const struct world *w, const char *name)
 	return NULL;
 }
 
+bool machine_has_messages(const struct machine *m)
+{
+	for (int i = 0; i < m->n_actors; i++)
+		if (m->actor[i].first || m->actor[i].self_first)
+			return true;
+	return m->n_mail > 0;
+}
+
 bool machine_runs(const struct machine *m)
 {
 	return m->state == MACHINE_UP || m->state == MACHINE_PAUSED;

@@ -17,7 +17,7 @@
 #include "common/base/prng.h"
 #include "common/env/env.h"
 
-#define WORLD_MACHINES_MAX 40
+#define WORLD_MACHINES_MAX 44
 #define WORLD_ACTORS_MAX 4
 
 struct world;
@@ -125,6 +125,7 @@ void machine_power_off(struct machine *);
 void machine_pause(struct machine *);
 void machine_resume(struct machine *);
 bool machine_runs(const struct machine *); /* has a process: up or paused */
+bool machine_has_messages(const struct machine *); /* for its actors, or between them */
 /* Dies with the process, waits while it is paused. */
 void machine_at(struct machine *, int64_t at_us, happen *, void *a, void *b);
 

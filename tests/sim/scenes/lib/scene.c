@@ -82,6 +82,14 @@ static struct sim_node *add_broker(struct stage *s, int i, const struct staging 
 	if (how->is_uncompacted)
 		sim_node_option(n, "log.cleaner.min.compaction.lag.ms=3600000");
 	sim_node_option(n, "offsets.retention.check.interval.ms=1000");
+	if (how->has_share_groups) {
+		sim_node_option(n, "group.share.min.record.lock.duration.ms=100");
+		sim_node_option(n, "group.share.min.partition.max.record.locks=10");
+		sim_node_option(n, "share.coordinator.state.topic.num.partitions=1");
+		sim_node_option(n, "share.coordinator.state.topic.replication.factor=2");
+		sim_node_option(n, "share.coordinator.state.topic.min.isr=1");
+		sim_node_option(n, "share.coordinator.write.timeout.ms=1000");
+	}
 	return n;
 }
 

@@ -6,6 +6,7 @@
 #include "tests/sim/world/names.h"
 #include "tests/sim/scenes/lib/scene_group.h"
 #include "tests/sim/scenes/lib/scene_move.h"
+#include "tests/sim/scenes/lib/scene_share.h"
 #include "tests/sim/scenes/lib/scene_txn.h"
 #include "tests/sim/scenes/lib/stage.h"
 
@@ -24,6 +25,8 @@ static struct sim_node *node(const struct stage *s, int who)
 
 struct machine *stage_machine(const struct stage *s, int who)
 {
+	if (who >= S0)
+		return stage_share_consumer(s, who);
 	if (who >= W0)
 		return stage_writer(s, who);
 	return who >= A0 ? stage_member(s, who) : node(s, who)->machine;

@@ -56,6 +56,7 @@ int stage_leader(const struct stage *); /* by the controller's word; below 0: no
 struct machine *stage_machine(const struct stage *, int who);
 struct machine *stage_member(const struct stage *, int who);
 struct machine *stage_writer(const struct stage *, int who);
+struct machine *stage_share_consumer(const struct stage *, int consumer);
 char stage_letter(int who);
 int stage_who(char letter);
 uint64_t stage_value(const char *record);
