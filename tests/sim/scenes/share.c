@@ -41,16 +41,16 @@ static void hold_commits(struct stage *s)
 /* KAFKA-19476: the rollback must not bring back a record that was deleted meanwhile. */
 static void the_log_start_passes_a_write_that_fails(struct stage *s)
 {
-	open_with(s, &usual);
+	open_with(s, &short_locks);
 	confirm_ack(s, S0, X, "M2", ACK_ACCEPT);
 	hold_writes(s);
 	begin_ack(s, S0, X, "M1", ACK_RELEASE);
 	wait_held(s, QUESTIONS);
 	acked(s, "M3", ALL);
 	delete_below(s, 2);
-	fetch_until_held(s, S1, X, "M3:1");
-	(void)then_ack_succeeds(s, S0, X);
+	expect(s, !then_ack_succeeds(s, S0, X), "the release to fail");
 	lose_held(s);
+	fetch_until_held(s, S1, X, "M3:1");
 	confirm_ack(s, S1, X, "M3", ACK_ACCEPT);
 	wait_stored_start(s, 3);
 	close_share_group(s);
