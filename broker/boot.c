@@ -13,6 +13,7 @@
 #include "broker/api/api.h"
 #include "broker/api/weir/client_watch.h"
 #include "broker/api/envelope.h"
+#include "broker/api/share/sessions.h"
 #include "broker/boot_authn.h"
 #include "broker/boot_tls.h"
 #include "broker/client/client.h"
@@ -22,6 +23,9 @@
 #include "broker/http/server.h"
 #include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/tasks/compacting.h"
+#include "broker/coord/share/state_client.h"
+#include "broker/shard/tasks/dead_letter_faults.h"
+#include "broker/share/dead_letters.h"
 #include "broker/link/link.h"
 #include "broker/mirror/bandwidth.h"
 #include "broker/mirror/fetchers.h"
@@ -30,6 +34,7 @@
 #include "broker/shard/dirs/space.h"
 #include "broker/shard/replication/follow.h"
 #include "broker/shard/trash/trash.h"
+#include "broker/share/leaders.h"
 #include "common/base/log.h"
 #include "common/env/tls.h"
 
@@ -105,8 +110,10 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	    (e = dirs_open(env[0], &p->conf, &b->dirs, why, cap)))
 		return e;
 	memcpy(&seed, b->incarnation.b, sizeof(seed));
+	b->dead_letter_faults = dead_letter_faults_new();
 	b->limits = client_limits_new(b->conf, seed);
 	b->buckets = buckets_new(seed);
+	b->share_sessions = share_sessions_new(b->conf->share_sessions_max, seed);
 	b->mirror_limits = mirror_limits_new();
 	if (b->dirs->has_namesakes) /* until the checkpoints are written anew */
 		atomic_store(&b->dropped_ms, i64_max(env_mono_ms(env[0]), 1));
@@ -114,8 +121,11 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 		b->shards[i] = shard_new(b, env[i], i);
 		b->shards[i]->secret = p->secret;
 		api_shard_start(b->shards[i]);
+		share_state_client_start(b->shards[i]);
+		dead_letters_start(b->shards[i]);
 		p->coords[i] = coords_new(b->shards[i], coord_kinds);
 		mirror_fetchers_start(b->shards[i]);
+		share_leaders_start(b->shards[i]);
 		shard_start(b->shards[i]);
 	}
 	p->link = ctllink_new(b->shards[0]);
@@ -226,6 +236,7 @@ static void drained(void *call)
 
 	shard_stop(c->to);
 	api_shard_stop(c->to);
+	share_state_client_stop(c->to);
 	call_return(c);
 }
 
@@ -244,8 +255,10 @@ void boot_free(struct boot *p, bool is_clean)
 	if (p->checkpoints)
 		close_shards(p, is_clean);
 	client_watch_free(p->client_watch);
+	dead_letter_faults_free(p->broker.dead_letter_faults);
 	client_limits_free(p->broker.limits);
 	buckets_free(p->broker.buckets);
+	share_sessions_free(p->broker.share_sessions);
 	mirror_limits_free(p->broker.mirror_limits);
 	boot_tls_close(p);
 	boot_authn_close(p);
@@ -269,9 +282,11 @@ static void close_shards(struct boot *p, bool is_clean)
 	for (int i = 0; i < b->n_shards; i++) {
 		shard_stop(b->shards[i]);
 		api_shard_stop(b->shards[i]);
+		share_state_client_stop(b->shards[i]);
 		api_shard_free(b->shards[i]);
 		coords_free(p->coords[i]);
 		mirror_fetchers_free(b->shards[i]);
+		share_leaders_free(b->shards[i]);
 		if (is_clean)
 			shard_close_logs(b->shards[i]);
 	}
@@ -283,8 +298,11 @@ static void close_shards(struct boot *p, bool is_clean)
 	space_free(p->space);
 	disk_forecast_free(b->disk_forecast);
 	compacting_free(b->compacting);
-	for (int i = 0; i < b->n_shards; i++)
+	for (int i = 0; i < b->n_shards; i++) {
+		share_state_client_free(b->shards[i]);
+		dead_letters_free(b->shards[i]);
 		shard_free(b->shards[i]);
+	}
 	trash_free(b->trash);
 	log_info("broker", "stopped", F_I64("broker_epoch", epoch), F_I64("clean", is_clean));
 }

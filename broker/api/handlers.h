@@ -51,6 +51,10 @@ enum api_ret handle_list_groups(struct req *);
 enum api_ret handle_delete_groups(struct req *);
 enum api_ret handle_consumer_group_heartbeat(struct req *);
 enum api_ret handle_consumer_group_describe(struct req *);
+enum api_ret handle_share_group_heartbeat(struct req *);
+enum api_ret handle_share_group_describe(struct req *);
+enum api_ret handle_alter_share_group_offsets(struct req *);
+enum api_ret handle_delete_share_group_offsets(struct req *);
 
 /* security/ */
 enum api_ret handle_describe_acls(struct req *);
@@ -64,6 +68,11 @@ enum api_ret handle_describe_quotas(struct req *);
 enum api_ret handle_alter_quotas(struct req *);
 enum api_ret handle_describe_users(struct req *);
 enum api_ret handle_alter_users(struct req *);
+
+/* share/ */
+enum api_ret handle_share_fetch(struct req *);
+enum api_ret handle_share_acknowledge(struct req *);
+enum api_ret handle_share_group_state(struct req *);
 
 /* txn/ */
 enum api_ret handle_describe_producers(struct req *);

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""librdkafka.py - librdkafka's own test suite, one process per test, with both protocols of consumer groups.
+"""librdkafka.py - librdkafka's own test suite, one process per test, with both protocols of consumer groups
+and with share groups.
 
     make interop T=librdkafka N=0090        one of them
 
@@ -19,9 +20,11 @@ GROUPS = """0014 0018 0020 0022 0029 0030 0033 0040 0050 0053 0056 0060 0061 006
 OTHERS = """0048 0086 0090 0094 0103 0129 0049 0068 0075 0076 0088 0019 0081
 0001 0002 0003 0005 0007 0008 0012 0013 0015 0017 0021 0034 0035 0036 0038 0039 0041 0051 0052 0054 0057 0059
 0063 0065 0070 0073 0077 0082 0110 0123""".split()
+SHARE = "0170 0171 0172 0173 0174 0175 0176 0177 0178 0179 0180 0181 0184 0185".split()    # the others use only mocks
 # Some count rebalances: members that start together must be in the first generation, for which Kafka waits 3 s.
 OPTIONS = {"num.partitions": 4, "group.initial.rebalance.delay.ms": 3000,
-           "authorizer.class.name": "weir", "super.users": "User:ANONYMOUS"}
+           "authorizer.class.name": "weir", "super.users": "User:ANONYMOUS",
+           "group.share.min.record.lock.duration.ms": 1000}    # as in the suite's own cluster
 # These count the assignments of the consumer protocol, between which Kafka waits a second; and 0113 destroys
 # consumers without closing them, which can hang in librdkafka when an assignment comes at that moment.
 PACED = {"0045", "0091", "0113"}
@@ -44,8 +47,9 @@ def run(c, number, protocol):
     os.makedirs(tools)
     for tool in ("topics", "configs", "acls"):
         os.symlink(WEIR, os.path.join(tools, f"kafka-{tool}.sh"))
-    env = {**os.environ, "TESTS": number, "TEST_KAFKA_VERSION": "4.1.0", "RDKAFKA_TEST_CONF": conf, "BROKERS": c.bootstrap,
-           "KAFKA_PATH": os.path.dirname(tools), "TEST_CONSUMER_GROUP_PROTOCOL": protocol,
+    env = {**os.environ, "TESTS": number, "TEST_KAFKA_VERSION": "4.2.0" if protocol == "share" else "4.1.0",
+           "RDKAFKA_TEST_CONF": conf, "BROKERS": c.bootstrap, "KAFKA_PATH": os.path.dirname(tools),
+           "TEST_CONSUMER_GROUP_PROTOCOL": "classic" if protocol == "share" else protocol,
            "LD_LIBRARY_PATH": "../src:../src-cpp"}
     done = subprocess.run(["./test-runner", "-L", "-K", "-p1"], cwd=os.path.join(FOLDER, "tests"), env=env, text=True,
                           errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=1800 * PATIENCE)
@@ -76,4 +80,6 @@ for each in GROUPS:
         story(each, "consumer")
 for each in OTHERS:
     story(each, "classic")
+for each in SHARE:
+    story(each, "share")
 main()
