@@ -99,7 +99,7 @@ static bool is_idle(const void *arg, char *why, size_t cap)
 		for (int i = 0; i < c->client.cluster->topic[t].n_partitions; i++) {
 			const struct sim_topic *topic = &c->client.cluster->topic[t];
 
-			if (c->reading[t][i].offset >= topic->truth[i].n)
+			if (topic->is_internal || c->reading[t][i].offset >= topic->truth[i].n)
 				continue;
 			snprintf(why, cap, "%s read %s-%d up to %lld of %lld",
 				 c->client.machine->name, topic->name, i,

@@ -91,7 +91,7 @@ void open_share_group(struct stage *s, const struct sim_share_options *options)
 	if (o.has_dead_letters)
 		sim_share_add_dead_letter_topic(s->cluster, 1, 2, 1)->is_placed = true;
 	state = sim_share_add_state_topic(s->cluster, 1, 1);
-	(void)cluster_offsets_topic(s->cluster, 1, 1);
+	(void)cluster_offsets_topic(s->cluster, 1, s->topic->min_isr);
 	(void)sim_share_group_new(s->cluster, &o);
 	(void)share_admin_new(s->cluster);
 	join_share_group(s, S0);
