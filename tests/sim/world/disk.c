@@ -343,7 +343,7 @@ bool disk_copy_out(struct file *f, int64_t at, size_t n, void *to)
 }
 
 /* Nothing is made in a directory that is not there; those of the root are, as mount points. */
-static bool has_parent(const struct disk *d, const char *path)
+static bool has_parent(struct disk *d, const char *path)
 {
 	char parent[PARENT_BYTES];
 	int n = (int)(strrchr(path, '/') - path);
@@ -351,10 +351,7 @@ static bool has_parent(const struct disk *d, const char *path)
 	snprintf(parent, sizeof(parent), "%.*s", n, path);
 	if (n == 0 || strrchr(parent, '/') == parent)
 		return true;
-	for (int i = 0; i < d->seen.n; i++)
-		if (strcmp(d->seen.v[i].path, parent) == 0)
-			return true;
-	return disk_has_below(d, parent);
+	return names_find(&d->seen, parent) || disk_has_below(d, parent);
 }
 
 /* ---- files ---------------------------------------------------------------------------------- */

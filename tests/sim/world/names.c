@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/base/crc32c.h"
 #include "tests/sim/world/disk.h"
 
 #define PATH_BYTES 1024
@@ -15,10 +16,17 @@ static bool is_of(const struct change *, const char *dir);
 static void settle(struct disk *, int at);
 static char *copy(const char *path);
 
+static uint32_t hash_path(const char *path)
+{
+	return crc32c(0, path, strlen(path));
+}
+
 struct name *names_find(struct names *names, const char *path)
 {
+	uint32_t hash = hash_path(path);
+
 	for (int i = 0; i < names->n; i++)
-		if (strcmp(names->v[i].path, path) == 0)
+		if (names->v[i].hash == hash && strcmp(names->v[i].path, path) == 0)
 			return &names->v[i];
 	return NULL;
 }
@@ -118,10 +126,30 @@ static void follow(struct disk *d, const char *from, const char *to)
 	}
 }
 
+static void set_path(struct name *name, const char *path)
+{
+	mem_free(name->path);
+	name->path = copy(path);
+	name->hash = hash_path(path);
+}
+
+/* Nothing lies below a file, so its changes need no search for prefixes. */
+static void apply_to_file(struct disk *d, struct names *names, const struct change *c)
+{
+	const struct name *gone = names_find(names, c->to ? c->to : c->path);
+
+	if (c->to && strcmp(c->path, c->to) == 0)
+		return;
+	if (gone)
+		drop(d, names, (int)(gone - names->v));
+	if (c->to)
+		set_path(names_find(names, c->path), c->to);
+}
+
 /* False: it makes no sense there, because an earlier change was lost. */
 static bool apply(struct disk *d, struct names *names, const struct change *c)
 {
-	bool found = names_find(names, c->path) != NULL;
+	const struct name *found = names_find(names, c->path);
 
 	if (c->kind == NAME_CREATE) {
 		if (!found)
@@ -130,6 +158,10 @@ static bool apply(struct disk *d, struct names *names, const struct change *c)
 	}
 	if (!found)
 		return false;
+	if (found->inode) {
+		apply_to_file(d, names, c);
+		return true;
+	}
 	if (c->kind == NAME_RENAME)
 		for (int i = names->n - 1; i >= 0; i--)
 			if (is_below(names->v[i].path, c->to) && strcmp(c->path, c->to) != 0)
@@ -145,8 +177,7 @@ static bool apply(struct disk *d, struct names *names, const struct change *c)
 			continue;
 		}
 		snprintf(path, sizeof(path), "%s%s", c->to, name->path + strlen(c->path));
-		mem_free(name->path);
-		name->path = copy(path);
+		set_path(name, path);
 	}
 	return true;
 }
@@ -237,7 +268,7 @@ static void add(struct names *names, const char *path, struct inode *inode)
 		names->cap = 2 * names->cap + 16;
 		names->v = mem_grow(names->v, sizeof(*names->v) * (size_t)names->cap);
 	}
-	names->v[names->n++] = (struct name){ copy(path), inode, ++names->last_id };
+	names->v[names->n++] = (struct name){ copy(path), inode, ++names->last_id, hash_path(path) };
 	if (!inode)
 		return;
 	inode->refs++;

@@ -25,6 +25,7 @@ struct name {
 	char *path;
 	struct inode *inode; /* NULL: a directory */
 	uint64_t id;         /* of this name space; a new name keeps it */
+	uint32_t hash;       /* of the path */
 };
 struct names {
 	struct name *v; /* in the order they came */
