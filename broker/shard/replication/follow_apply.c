@@ -29,11 +29,24 @@ static enum follow_verdict truncate_log(struct partition *,
 static enum follow_verdict fetch_anew(struct partition *, const struct fetch_response_partition *);
 static enum err append_all(struct partition *, const struct fetch_response_partition *,
 			   bool *is_refused);
+static enum follow_verdict judge_discard(struct partition *, enum err, int64_t end);
 static bool accept_holes(struct partition *, const struct fetch_response_partition *);
 static bool take_batch(struct partition *, struct piece *, const struct batch *);
 static enum err write_piece(struct partition *, struct piece *);
 
 static const struct discard behind_leader = { DISCARD_BEHIND_LEADER, EVIDENCE_LEADER_LOG_START };
+
+/* A leader cannot compare records that it has deleted.  If they are all that this replica has, its
+ * last ones may never have been committed, and a restart could bring them back above the log start.
+ * The leader's log start cannot pass such records of a replica in the ISR. */
+static bool has_uncompared_tail(const struct partition *p, const struct fetch_response_partition *r)
+{
+	const struct replica *self = &p->replica;
+
+	return r->log_start_offset == self->log_end && self->high_watermark < self->log_end &&
+	       epoch_cache_latest(&p->epochs) < self->leader_epoch &&
+	       !(self->isr & replica_mask_of(self, &self->self, 1));
+}
 
 /* Errors first, then divergence, then records; the leader's marks are believed only at the end. */
 enum follow_verdict follow_apply(struct partition *p, const struct fetch_response_partition *r)
@@ -47,6 +60,11 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 		return refused(p, r->error_code);
 	if (r->diverging_epoch.end_offset >= 0 || r->diverging_epoch.epoch >= 0)
 		return truncate_log(p, r);
+	if (has_uncompared_tail(p, r) && persist_is_busy(p))
+		return FOLLOW_REST;
+	if (has_uncompared_tail(p, r))
+		return judge_discard(p, discard_whole_log(p, r->log_start_offset, behind_leader),
+				     r->log_start_offset);
 	p->reconcile.checkpointed_high_watermark = 0;
 	if (r->tombstones_removed_to > p->reconcile.tombstones_removed_to) {
 		if (reconcile_missed_tombstones(p, r->tombstones_removed_to))

@@ -230,6 +230,28 @@ static void the_common_part_was_deleted(struct stage *s)
 	expect_everywhere(s, "M5 M6");
 }
 
+/* X's log ends where Y's starts, so Y cannot tell it that S1 and S2 diverge.  They must not come
+ * back when X restarts with an older log start. */
+static void a_diverged_log_ends_at_the_leaders_start(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 1 });
+	acked(s, "M1", ALL);
+	wait_whole(s);
+	isolate(s, X);
+	wait_leader(s, Y);
+	acked_by(s, "S1", 1, X);
+	acked_by(s, "S2", 1, X);
+	acked(s, "M2", ALL);
+	acked(s, "M3", ALL);
+	acked(s, "M4", ALL);
+	delete_below(s, 3);
+	mend_all(s);
+	wait_log(s, X, "M4");
+	kill_node(s, X);
+	start_node(s, X);
+	expect_everywhere(s, "M4");
+}
+
 /* X's log is longer than that of its new leader, so what it asks for is out of range there.  It
  * keeps what is committed (KAFKA-2143). */
 static void a_longer_log_keeps_the_common_part(struct stage *s)
@@ -378,6 +400,7 @@ const struct scene truncation_scenes[] = {
 	{ "an_answer_of_the_leader_before_is_void", an_answer_of_the_leader_before_is_void },
 	{ "an_answer_of_an_epoch_before_is_void", an_answer_of_an_epoch_before_is_void },
 	{ "the_common_part_was_deleted", the_common_part_was_deleted },
+	{ "a_diverged_log_ends_at_the_leaders_start", a_diverged_log_ends_at_the_leaders_start },
 	{ "a_longer_log_keeps_the_common_part", a_longer_log_keeps_the_common_part },
 	{ "m3_on_y_alone_is_kept_when_y_leads", m3_on_y_alone_is_kept_when_y_leads },
 	{ "m3_on_y_alone_is_lost_when_z_leads", m3_on_y_alone_is_lost_when_z_leads },
