@@ -119,7 +119,7 @@ static bool find(struct strike *k)
 			k->node = c->broker[i];
 	k->member = member_find(c, k->fault->node);
 	k->writer = txn_client_find(c, k->fault->node);
-	k->share_consumer = share_consumer_find(c, k->machine);
+	k->share_consumer = sim_share_consumer_find(c, k->machine);
 	return k->node || k->to || k->member || k->share_consumer ||
 	       k->writer; /* what happens to links may happen to a client's */
 }

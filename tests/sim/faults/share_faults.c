@@ -97,9 +97,9 @@ void share_faults_add_clients(const struct swarm *s, struct cluster *c)
 		o.copies_dead_records = prng_chance(p, 2, 3);
 		(void)sim_share_group_new(c, &o);
 	}
-	(void)share_admin_new(c);
+	(void)sim_share_admin_new(c);
 	for (int i = 0; i < s->share_consumers; i++)
-		(void)share_consumer_new(c->share_group[i % n_groups], false);
+		(void)sim_share_consumer_new(c->share_group[i % n_groups], false);
 }
 
 /* ---- the faults ------------------------------------------------------------------------------ */
@@ -116,7 +116,7 @@ void share_faults_draw(struct fault *f, const struct swarm *s, struct prng *p)
 static void bring_back(void *consumer, void *unused)
 {
 	(void)unused;
-	share_consumer_start(consumer);
+	sim_share_consumer_start(consumer);
 }
 
 bool share_faults_kill(struct strike *k)
@@ -124,17 +124,17 @@ bool share_faults_kill(struct strike *k)
 	if (!k->share_consumer || k->machine->state != MACHINE_UP)
 		return false;
 	nemesis_tell(k->machine, "is killed");
-	share_consumer_kill(k->share_consumer);
+	sim_share_consumer_kill(k->share_consumer);
 	nemesis_after(k, bring_back, k->share_consumer, NULL);
 	return true;
 }
 
-static bool dismiss_consumer(const struct strike *k, struct share_consumer *c)
+static bool dismiss_consumer(const struct strike *k, struct sim_share_consumer *c)
 {
 	if (!c || c->client.machine->state != MACHINE_UP)
 		return false;
 	nemesis_tell(c->client.machine, "leaves its share group");
-	share_consumer_leave(c);
+	sim_share_consumer_leave(c);
 	nemesis_after(k, bring_back, c, NULL);
 	return true;
 }
@@ -150,7 +150,7 @@ bool share_faults_reset(struct strike *k)
 	static const enum sim_reset_kind kinds[] = { RESET_OFFSET, RESET_OFFSET, RESET_OFFSET,
 						     RESET_DELETE_OFFSETS, RESET_DELETE_GROUP };
 	const struct cluster *c = k->nemesis->cluster;
-	struct share_consumer *member;
+	struct sim_share_consumer *member;
 	const struct truth *truth;
 	struct prng prng, *p = &prng;
 	struct sim_reset r;
@@ -165,9 +165,10 @@ bool share_faults_reset(struct strike *k)
 	r.partition = draw_between(p, 0, c->topic[r.topic].n_partitions - 1);
 	truth = &c->topic[r.topic].truth[r.partition];
 	r.offset = i64_max(truth->base, truth->n - draw_between(p, 0, RESET_RECORDS_MAX));
-	if (uuid_is_zero(c->topic[r.topic].id) || !share_admin_reset(share_admin_find(c), &r))
+	if (uuid_is_zero(c->topic[r.topic].id) ||
+	    !sim_share_admin_reset(sim_share_admin_find(c), &r))
 		return false;
-	for (int i = 0; (member = share_consumer_at(c, i)); i++)
+	for (int i = 0; (member = sim_share_consumer_at(c, i)); i++)
 		if (member->group == r.group)
 			(void)dismiss_consumer(k, member);
 	return true;
@@ -175,11 +176,11 @@ bool share_faults_reset(struct strike *k)
 
 void share_faults_heal(struct cluster *c)
 {
-	struct share_consumer *member;
+	struct sim_share_consumer *member;
 
-	for (int i = 0; (member = share_consumer_at(c, i)); i++) {
+	for (int i = 0; (member = sim_share_consumer_at(c, i)); i++) {
 		if (member->client.machine->state == MACHINE_PAUSED)
 			machine_resume(member->client.machine);
-		share_consumer_start(member);
+		sim_share_consumer_start(member);
 	}
 }

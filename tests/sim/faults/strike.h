@@ -18,7 +18,7 @@ struct strike { /* one fault, with names resolved */
 	struct sim_node *node;        /* NULL: a client */
 	struct member *member;        /* NULL: none of a group */
 	struct txn_client *writer;    /* NULL: no transactional producer */
-	struct share_consumer *share_consumer; /* NULL: none */
+	struct sim_share_consumer *share_consumer; /* NULL: none */
 	struct machine *machine, *to; /* to: NULL for everybody */
 };
 typedef bool strikes(struct strike *); /* false: it makes no sense now */

@@ -18,7 +18,7 @@
 #define REQUEST_MS 2000
 #define NUMBER_BYTES 16
 
-static void plan_next(struct share_admin *a)
+static void plan_next(struct sim_share_admin *a)
 {
 	a->is_asking = false;
 	timer_after_ms(a->client.env, &a->next, RETRY_MS);
@@ -34,12 +34,12 @@ static void on_changed(void *admin, enum err e, const void *reply)
 	plan_next(admin);
 }
 
-static int draw_broker(struct share_admin *a)
+static int draw_broker(struct sim_share_admin *a)
 {
 	return (int)prng_below(&a->client.env->prng, (uint64_t)a->client.cluster->n_brokers);
 }
 
-static void raise_feature(struct share_admin *a)
+static void raise_feature(struct sim_share_admin *a)
 {
 	struct update_features_request_feature_update update = { .feature = STR("share.version"),
 								 .max_version_level = SHARE_VERSION,
@@ -51,7 +51,7 @@ static void raise_feature(struct share_admin *a)
 	client_ask(&a->client, draw_broker(a), API_UPDATE_FEATURES, 1, &q, on_changed, a);
 }
 
-static void set_configs(struct share_admin *a, const struct sim_share_group *g)
+static void set_configs(struct sim_share_admin *a, const struct sim_share_group *g)
 {
 	char lock[NUMBER_BYTES], deliveries[NUMBER_BYTES], locks[NUMBER_BYTES];
 	const char *const rows[][2] = {
@@ -104,7 +104,7 @@ static bool do_brokers_have_configs(const struct cluster *c, const struct sim_sh
 	return true;
 }
 
-static void set_up_group(struct share_admin *a, struct sim_share_group *g)
+static void set_up_group(struct sim_share_admin *a, struct sim_share_group *g)
 {
 	const struct cluster *c = a->client.cluster;
 	const struct sim_topic *dead_letters = cluster_find_topic(c, STR(SIM_DEAD_LETTER_TOPIC));
@@ -138,7 +138,7 @@ static void allow_resets(const struct sim_reset *r, int n)
 		}
 }
 
-static void check_reset(const struct share_admin *a)
+static void check_reset(const struct sim_share_admin *a)
 {
 	const struct sim_reset *r = &a->reset;
 	const struct cluster *c = a->client.cluster;
@@ -151,7 +151,7 @@ static void check_reset(const struct share_admin *a)
 			    r->group->name, t->name, r->partition, (long long)r->offset);
 }
 
-static void finish_reset(struct share_admin *a, int16_t code)
+static void finish_reset(struct sim_share_admin *a, int16_t code)
 {
 	story_tell(a->client.cluster->world, "---- %s: reset %d of t%d-%d to %lld: %s ----",
 		   a->reset.group->name, a->reset.kind, a->reset.topic, a->reset.partition,
@@ -195,7 +195,7 @@ static void on_group_deleted(void *admin, enum err e, const void *reply)
 	finish_reset(admin, e ? KERR_NETWORK_EXCEPTION : r->results[0].error_code);
 }
 
-static void send_reset(struct share_admin *a, int broker)
+static void send_reset(struct sim_share_admin *a, int broker)
 {
 	const struct sim_reset *r = &a->reset;
 	struct str group = str_of(r->group->name);
@@ -222,7 +222,7 @@ static void send_reset(struct share_admin *a, int broker)
 	}
 }
 
-static void try_reset(struct share_admin *a)
+static void try_reset(struct sim_share_admin *a)
 {
 	const struct cluster *c = a->client.cluster;
 
@@ -243,7 +243,7 @@ static void try_reset(struct share_admin *a)
 
 static void take_step(void *admin)
 {
-	struct share_admin *a = admin;
+	struct sim_share_admin *a = admin;
 	const struct cluster *c = a->client.cluster;
 
 	if (a->is_asking)
@@ -267,7 +267,7 @@ static void wake_admin(void *admin, void *unused)
 
 static void on_start(void *admin, void *unused)
 {
-	struct share_admin *a = admin;
+	struct sim_share_admin *a = admin;
 
 	client_start(&a->client);
 	wake_admin(a, unused);
@@ -275,7 +275,7 @@ static void on_start(void *admin, void *unused)
 
 static bool is_idle(const void *admin, char *why, size_t cap)
 {
-	const struct share_admin *a = admin;
+	const struct sim_share_admin *a = admin;
 	const struct cluster *c = a->client.cluster;
 
 	for (int i = 0; i < c->n_share_groups; i++)
@@ -286,9 +286,9 @@ static bool is_idle(const void *admin, char *why, size_t cap)
 	return !a->is_asking;
 }
 
-struct share_admin *share_admin_new(struct cluster *c)
+struct sim_share_admin *sim_share_admin_new(struct cluster *c)
 {
-	struct share_admin *a = mem_alloc(sizeof(*a));
+	struct sim_share_admin *a = mem_alloc(sizeof(*a));
 
 	client_init(&a->client, c, "share-admin");
 	a->client.arg = a;
@@ -298,7 +298,7 @@ struct share_admin *share_admin_new(struct cluster *c)
 	return a;
 }
 
-struct share_admin *share_admin_find(const struct cluster *c)
+struct sim_share_admin *sim_share_admin_find(const struct cluster *c)
 {
 	for (int i = 0; i < c->n_clients; i++)
 		if (c->client[i]->is_idle == is_idle)
@@ -306,7 +306,7 @@ struct share_admin *share_admin_find(const struct cluster *c)
 	return NULL;
 }
 
-bool share_admin_reset(struct share_admin *a, const struct sim_reset *r)
+bool sim_share_admin_reset(struct sim_share_admin *a, const struct sim_reset *r)
 {
 	if (a->reset.group)
 		return false;

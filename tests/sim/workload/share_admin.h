@@ -13,7 +13,7 @@ struct sim_reset {
 	int64_t offset;
 	int64_t until_us; /* it is retried until then */
 };
-struct share_admin {
+struct sim_share_admin {
 	struct client client;
 	struct timer next;
 	bool is_asking;
@@ -22,7 +22,7 @@ struct share_admin {
 	int64_t n_resets; /* confirmed */
 };
 
-struct share_admin *share_admin_new(struct cluster *);
-struct share_admin *share_admin_find(const struct cluster *); /* NULL: no share groups */
+struct sim_share_admin *sim_share_admin_new(struct cluster *);
+struct sim_share_admin *sim_share_admin_find(const struct cluster *); /* NULL: no share groups */
 /* Returns false while an earlier one is pending. */
-bool share_admin_reset(struct share_admin *, const struct sim_reset *);
+bool sim_share_admin_reset(struct sim_share_admin *, const struct sim_reset *);

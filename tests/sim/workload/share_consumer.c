@@ -15,34 +15,34 @@
 
 static void send_heartbeat(void *consumer);
 
-uint64_t share_consumer_draw(struct share_consumer *c, uint64_t below)
+uint64_t sim_share_consumer_draw(struct sim_share_consumer *c, uint64_t below)
 {
 	return prng_below(&c->client.env->prng, below);
 }
 
 static void wake_sessions(void *consumer)
 {
-	struct share_consumer *c = consumer;
+	struct sim_share_consumer *c = consumer;
 
 	for (int b = 0; b < c->client.cluster->n_brokers; b++)
-		share_session_wake(&c->session[b]);
+		sim_share_session_wake(&c->session[b]);
 }
 
 /* ---- the process ----------------------------------------------------------------------------- */
 
 static void on_new_topic_id(void *consumer, int topic)
 {
-	struct share_consumer *c = consumer;
+	struct sim_share_consumer *c = consumer;
 
 	(void)topic;
 	for (int b = 0; b < c->client.cluster->n_brokers; b++)
-		share_session_disconnect(&c->session[b]);
+		sim_share_session_disconnect(&c->session[b]);
 }
 
 /* A fetch in flight may be the evidence that the ledger lacks for a record. */
 static bool is_idle(const void *consumer, char *why, size_t cap)
 {
-	const struct share_consumer *c = consumer;
+	const struct sim_share_consumer *c = consumer;
 	const struct sim_share_group *g = c->group;
 	int64_t doubt_us = g->n_doubts > 0 ? g->doubts[g->n_doubts - 1].at_us : 0;
 	bool is_settled = c->epoch > 0 && !c->is_leaving;
@@ -56,7 +56,7 @@ static bool is_idle(const void *consumer, char *why, size_t cap)
 	return is_settled;
 }
 
-struct share_consumer *share_consumer_at(const struct cluster *cluster, int number)
+struct sim_share_consumer *sim_share_consumer_at(const struct cluster *cluster, int number)
 {
 	for (int i = 0; i < cluster->n_clients; i++)
 		if (cluster->client[i]->is_idle == is_idle && number-- == 0)
@@ -64,22 +64,23 @@ struct share_consumer *share_consumer_at(const struct cluster *cluster, int numb
 	return NULL;
 }
 
-struct share_consumer *share_consumer_find(const struct cluster *cluster, const struct machine *m)
+struct sim_share_consumer *sim_share_consumer_find(const struct cluster *cluster,
+						   const struct machine *m)
 {
-	struct share_consumer *c;
+	struct sim_share_consumer *c;
 
-	for (int i = 0; (c = share_consumer_at(cluster, i)); i++)
+	for (int i = 0; (c = sim_share_consumer_at(cluster, i)); i++)
 		if (c->client.machine == m)
 			break;
 	return c;
 }
 
-struct share_consumer *share_consumer_new(struct sim_share_group *g, bool is_scripted)
+struct sim_share_consumer *sim_share_consumer_new(struct sim_share_group *g, bool is_scripted)
 {
-	struct share_consumer *c = mem_alloc(sizeof(*c));
+	struct sim_share_consumer *c = mem_alloc(sizeof(*c));
 	char name[16];
 
-	while (share_consumer_at(g->cluster, c->number))
+	while (sim_share_consumer_at(g->cluster, c->number))
 		c->number++;
 	snprintf(name, sizeof(name), "s%d", c->number);
 	c->group = g;
@@ -91,35 +92,36 @@ struct share_consumer *share_consumer_new(struct sim_share_group *g, bool is_scr
 	c->client.on_topic = on_new_topic_id;
 	c->client.patience_us = HEARTBEAT_TIMEOUT_US;
 	machine_kill(c->client.machine);
-	share_consumer_start(c);
+	sim_share_consumer_start(c);
 	return c;
 }
 
-static void draw_settings(struct share_consumer *c)
+static void draw_settings(struct sim_share_consumer *c)
 {
 	static const int32_t records[] = { 1, 7, 50, 500, 500 };
 
 	snprintf(c->id, sizeof(c->id), "s%d-%016llx", c->number,
 		 (unsigned long long)prng_u64(&c->client.env->prng));
-	c->version = 1 + (int)share_consumer_draw(c, 2);
-	c->is_record_limit = c->version >= 2 && share_consumer_draw(c, 2) == 0;
-	c->records_max = records[share_consumer_draw(c, ARRAY_LEN(records))];
-	c->bytes_max = share_consumer_draw(c, 4) == 0 ? 1 + (int32_t)share_consumer_draw(c, 4096)
-						      : INT32_MAX;
-	c->pause_ms = 100 + (int32_t)share_consumer_draw(c, 400);
+	c->version = 1 + (int)sim_share_consumer_draw(c, 2);
+	c->is_record_limit = c->version >= 2 && sim_share_consumer_draw(c, 2) == 0;
+	c->records_max = records[sim_share_consumer_draw(c, ARRAY_LEN(records))];
+	c->bytes_max = sim_share_consumer_draw(c, 4) == 0
+			       ? 1 + (int32_t)sim_share_consumer_draw(c, 4096)
+			       : INT32_MAX;
+	c->pause_ms = 100 + (int32_t)sim_share_consumer_draw(c, 400);
 	c->wait_ms = WAIT_MS;
 }
 
 static void on_start(void *consumer, void *unused)
 {
-	struct share_consumer *c = consumer;
+	struct sim_share_consumer *c = consumer;
 
 	(void)unused;
 	client_start(&c->client);
 	send_heartbeat(c);
 }
 
-void share_consumer_start(struct share_consumer *c)
+void sim_share_consumer_start(struct sim_share_consumer *c)
 {
 	if (machine_runs(c->client.machine)) {
 		c->restarts = c->is_leaving;
@@ -134,30 +136,30 @@ void share_consumer_start(struct share_consumer *c)
 	memset(c->assigned, 0, sizeof(c->assigned));
 	timer_init(&c->heartbeat, send_heartbeat, c);
 	for (int b = 0; b < SIM_BROKERS_MAX; b++)
-		share_session_init(&c->session[b], c, b);
+		sim_share_session_init(&c->session[b], c, b);
 	actor_do(&c->client.machine->actor[0], on_start, c, NULL);
 }
 
-void share_consumer_kill(struct share_consumer *c)
+void sim_share_consumer_kill(struct sim_share_consumer *c)
 {
 	if (!machine_runs(c->client.machine))
 		return;
 	for (int b = 0; b < SIM_BROKERS_MAX; b++)
-		share_session_abandon(&c->session[b]);
+		sim_share_session_abandon(&c->session[b]);
 	machine_kill(c->client.machine);
 }
 
 static void exit_process(void *consumer, void *unused)
 {
-	struct share_consumer *c = consumer;
+	struct sim_share_consumer *c = consumer;
 
 	(void)unused;
-	share_consumer_kill(c);
+	sim_share_consumer_kill(c);
 	if (c->restarts)
-		share_consumer_start(c);
+		sim_share_consumer_start(c);
 }
 
-void share_consumer_exit_if_done(struct share_consumer *c)
+void sim_share_consumer_exit_if_done(struct sim_share_consumer *c)
 {
 	for (int b = 0; b < SIM_BROKERS_MAX; b++)
 		if (c->session[b].is_in_flight || c->session[b].epoch != 0)
@@ -173,7 +175,7 @@ static void begin_leaving(void *consumer, void *unused)
 	send_heartbeat(consumer);
 }
 
-void share_consumer_leave(struct share_consumer *c)
+void sim_share_consumer_leave(struct sim_share_consumer *c)
 {
 	c->is_leaving = true;
 	c->restarts = false;
@@ -182,7 +184,7 @@ void share_consumer_leave(struct share_consumer *c)
 
 /* ---- its membership -------------------------------------------------------------------------- */
 
-static void plan_heartbeat(struct share_consumer *c, int64_t ms)
+static void plan_heartbeat(struct sim_share_consumer *c, int64_t ms)
 {
 	c->is_asking = false;
 	timer_after_ms(c->client.env, &c->heartbeat, c->is_leaving ? 0 : ms);
@@ -191,15 +193,15 @@ static void plan_heartbeat(struct share_consumer *c, int64_t ms)
 static void on_coordinator(void *consumer, enum err e, const void *reply)
 {
 	const struct find_coordinator_response *r = reply;
-	struct share_consumer *c = consumer;
+	struct sim_share_consumer *c = consumer;
 
 	c->coordinator = !e && r->error_code == KERR_NONE ? r->node_id - 1 : -1;
 	plan_heartbeat(c, c->coordinator < 0 ? RETRY_MS : 0);
 }
 
-static void find_coordinator(struct share_consumer *c)
+static void find_coordinator(struct sim_share_consumer *c)
 {
-	int broker = (int)share_consumer_draw(c, (uint64_t)c->client.cluster->n_brokers);
+	int broker = (int)sim_share_consumer_draw(c, (uint64_t)c->client.cluster->n_brokers);
 	struct find_coordinator_request q;
 
 	schema_init(&find_coordinator_request_schema, &q);
@@ -208,7 +210,7 @@ static void find_coordinator(struct share_consumer *c)
 	client_ask(&c->client, broker, API_FIND_COORDINATOR, FIND_VERSION, &q, on_coordinator, c);
 }
 
-static void take_assignment(struct share_consumer *c,
+static void take_assignment(struct sim_share_consumer *c,
 			    const struct share_group_heartbeat_response_assignment *a)
 {
 	memset(c->assigned, 0, sizeof(c->assigned));
@@ -229,7 +231,7 @@ static void take_assignment(struct share_consumer *c,
 }
 
 /* Java treats all other errors as fatal.  A deleted group is unknown to its former members. */
-static void handle_heartbeat_error(struct share_consumer *c, enum err e, int16_t code)
+static void handle_heartbeat_error(struct sim_share_consumer *c, enum err e, int16_t code)
 {
 	c->sends_topics = true;
 	if (e || code == KERR_NOT_COORDINATOR || code == KERR_COORDINATOR_NOT_AVAILABLE) {
@@ -248,7 +250,7 @@ static void handle_heartbeat_error(struct share_consumer *c, enum err e, int16_t
 static void on_heartbeat(void *consumer, enum err e, const void *reply)
 {
 	const struct share_group_heartbeat_response *r = reply;
-	struct share_consumer *c = consumer;
+	struct sim_share_consumer *c = consumer;
 
 	if (e || r->error_code != KERR_NONE) {
 		handle_heartbeat_error(c, e, e ? KERR_NONE : r->error_code);
@@ -263,17 +265,17 @@ static void on_heartbeat(void *consumer, enum err e, const void *reply)
 
 static void on_left(void *consumer, enum err e, const void *reply)
 {
-	struct share_consumer *c = consumer;
+	struct sim_share_consumer *c = consumer;
 
 	(void)e;
 	(void)reply;
 	c->has_left = true;
-	share_consumer_exit_if_done(c);
+	sim_share_consumer_exit_if_done(c);
 }
 
 static void send_heartbeat(void *consumer)
 {
-	struct share_consumer *c = consumer;
+	struct sim_share_consumer *c = consumer;
 	const struct cluster *cluster = c->client.cluster;
 	struct share_group_heartbeat_request q;
 	struct str names[SIM_TOPICS_MAX];

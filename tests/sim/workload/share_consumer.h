@@ -22,7 +22,7 @@ struct held_record {
 	bool is_sent;
 };
 struct sim_share_session {
-	struct share_consumer *consumer;
+	struct sim_share_consumer *consumer;
 	int32_t epoch; /* of the next request; 0: there is no session */
 	bool is_in_flight, is_fetching, is_closing;
 	int32_t records_max;              /* of the response; 0: whole batches may exceed it */
@@ -32,7 +32,7 @@ struct sim_share_session {
 	int16_t ack_error; /* of the last acknowledgements; -1 if no response came */
 	struct timer next;
 };
-struct share_consumer {
+struct sim_share_consumer {
 	struct client client;
 	struct sim_share_group *group;
 	int number;
@@ -52,24 +52,24 @@ struct share_consumer {
 };
 
 /* share_consumer.c */
-struct share_consumer *share_consumer_new(struct sim_share_group *, bool is_scripted);
+struct sim_share_consumer *sim_share_consumer_new(struct sim_share_group *, bool is_scripted);
 /* They are s0, s1, ... in the order of their creation.  NULL: no more. */
-struct share_consumer *share_consumer_at(const struct cluster *, int number);
-struct share_consumer *share_consumer_find(const struct cluster *, const struct machine *);
-void share_consumer_start(struct share_consumer *); /* unless it runs */
-void share_consumer_kill(struct share_consumer *);
-void share_consumer_leave(struct share_consumer *); /* closes its sessions, leaves and exits */
-void share_consumer_exit_if_done(struct share_consumer *);
-uint64_t share_consumer_draw(struct share_consumer *, uint64_t below);
+struct sim_share_consumer *sim_share_consumer_at(const struct cluster *, int number);
+struct sim_share_consumer *sim_share_consumer_find(const struct cluster *, const struct machine *);
+void sim_share_consumer_start(struct sim_share_consumer *); /* unless it runs */
+void sim_share_consumer_kill(struct sim_share_consumer *);
+void sim_share_consumer_leave(struct sim_share_consumer *); /* closes its sessions, leaves and exits */
+void sim_share_consumer_exit_if_done(struct sim_share_consumer *);
+uint64_t sim_share_consumer_draw(struct sim_share_consumer *, uint64_t below);
 
 /* share_session.c */
-void share_session_init(struct sim_share_session *, struct share_consumer *, int broker);
-void share_session_wake(struct sim_share_session *);    /* its partitions may have changed */
-void share_session_abandon(struct sim_share_session *); /* the process is killed */
-void share_session_disconnect(struct sim_share_session *);
+void sim_share_session_init(struct sim_share_session *, struct sim_share_consumer *, int broker);
+void sim_share_session_wake(struct sim_share_session *);    /* its partitions may have changed */
+void sim_share_session_abandon(struct sim_share_session *); /* the process is killed */
+void sim_share_session_disconnect(struct sim_share_session *);
 /* Both send the acknowledgements that are due. */
-void share_session_fetch(struct sim_share_session *);
-void share_session_acknowledge(struct sim_share_session *);
+void sim_share_session_fetch(struct sim_share_session *);
+void sim_share_session_acknowledge(struct sim_share_session *);
 
 /* share_records.c */
 /* Returns the number of records in the acquired ranges. */

@@ -59,7 +59,7 @@ static const struct record *seek_record(struct record_cursor *c, int64_t offset)
 
 static void choose_ack(struct sim_share_session *s, struct held_record *h, const struct record *r)
 {
-	struct share_consumer *c = s->consumer;
+	struct sim_share_consumer *c = s->consumer;
 	int64_t lock_us = (int64_t)c->group->o.lock_ms * 1000;
 	uint64_t fate;
 
@@ -67,13 +67,13 @@ static void choose_ack(struct sim_share_session *s, struct held_record *h, const
 	h->due_us = c->is_scripted && r ? SHARE_NEVER_DUE : get_now_us(s);
 	if (!r || c->is_scripted || c->client.cluster->is_quiet)
 		return;
-	fate = share_consumer_draw(c, FATE_ODDS);
+	fate = sim_share_consumer_draw(c, FATE_ODDS);
 	if (cluster_value(r) % POISON_ODDS == POISON_ODDS / 10 || fate < 12) {
 		h->ack = ACK_RELEASE;
 	} else if (fate < 15) {
 		h->ack = ACK_REJECT;
 	} else if (fate < 19) { /* slow; sometimes the lock expires first */
-		h->due_us += (int64_t)share_consumer_draw(c, (uint64_t)(lock_us * 5 / 4));
+		h->due_us += (int64_t)sim_share_consumer_draw(c, (uint64_t)(lock_us * 5 / 4));
 	} else if (fate < 22 && c->version >= 2) {
 		h->ack = ACK_RENEW;
 		h->due_us += lock_us / 4;
@@ -213,7 +213,7 @@ void share_records_add_acks(struct sim_share_session *s, struct share_fetch_requ
 /* A renewed record is accepted after its first lock would have expired. */
 static void keep_renewed(struct sim_share_session *s, struct held_record *h)
 {
-	const struct share_consumer *c = s->consumer;
+	const struct sim_share_consumer *c = s->consumer;
 
 	h->is_sent = false;
 	h->ack = ACK_ACCEPT;

@@ -20,7 +20,7 @@ static struct cluster *get_cluster(const struct sim_share_session *s)
 	return s->consumer->client.cluster;
 }
 
-void share_session_init(struct sim_share_session *s, struct share_consumer *c, int broker)
+void sim_share_session_init(struct sim_share_session *s, struct sim_share_consumer *c, int broker)
 {
 	mem_free(s->held);
 	*s = (struct sim_share_session){ .consumer = c,
@@ -34,7 +34,7 @@ static void plan_next(struct sim_share_session *s, int64_t ms)
 		timer_after_ms(s->consumer->client.env, &s->next, ms);
 }
 
-void share_session_wake(struct sim_share_session *s)
+void sim_share_session_wake(struct sim_share_session *s)
 {
 	if (!s->is_in_flight && (!s->next.set || s->consumer->is_leaving))
 		plan_next(s, 0);
@@ -51,7 +51,7 @@ static void forget_session(struct sim_share_session *s)
 	s->epoch = 0;
 }
 
-void share_session_abandon(struct sim_share_session *s)
+void sim_share_session_abandon(struct sim_share_session *s)
 {
 	if (s->is_in_flight && s->is_fetching)
 		sim_share_note_lost_fetch(s->consumer->group, &s->request);
@@ -59,7 +59,7 @@ void share_session_abandon(struct sim_share_session *s)
 	forget_session(s);
 }
 
-void share_session_disconnect(struct sim_share_session *s)
+void sim_share_session_disconnect(struct sim_share_session *s)
 {
 	client_disconnect(&s->consumer->client, s->request.broker);
 	forget_session(s);
@@ -76,9 +76,9 @@ static bool handle_failure(struct sim_share_session *s, enum err e, int16_t code
 		story_fail(EXIT_SAFETY, "s%d: a request of its share session failed with %s",
 			   s->consumer->number, kerr_name(code));
 	s->ack_error = KERR_UNKNOWN_SERVER_ERROR;
-	share_session_abandon(s);
+	sim_share_session_abandon(s);
 	if (!e)
-		share_session_disconnect(s);
+		sim_share_session_disconnect(s);
 	plan_next(s, RETRY_MS);
 	return true;
 }
@@ -125,7 +125,7 @@ static void handle_fetch_error(struct sim_share_session *s, int topic, int parti
 
 static void finish_request(struct sim_share_session *s, bool has_error)
 {
-	struct share_consumer *c = s->consumer;
+	struct sim_share_consumer *c = s->consumer;
 	int64_t pause_ms = 0;
 
 	for (int k = 0; k < s->n_held; k++)
@@ -136,8 +136,8 @@ static void finish_request(struct sim_share_session *s, bool has_error)
 	s->epoch++;
 	if (s->is_closing)
 		forget_session(s);
-	if (!get_cluster(s)->is_quiet && !c->is_leaving && share_consumer_draw(c, 4) > 0)
-		pause_ms = (int64_t)share_consumer_draw(c, (uint64_t)c->pause_ms);
+	if (!get_cluster(s)->is_quiet && !c->is_leaving && sim_share_consumer_draw(c, 4) > 0)
+		pause_ms = (int64_t)sim_share_consumer_draw(c, (uint64_t)c->pause_ms);
 	plan_next(s, has_error ? i64_max(pause_ms, RETRY_MS) : pause_ms);
 }
 
@@ -193,7 +193,7 @@ static void on_acknowledged(void *session, enum err e, const void *reply)
 /* A scene may send its consumer to any broker. */
 static bool is_wanted(const struct sim_share_session *s, int t, int i)
 {
-	const struct share_consumer *c = s->consumer;
+	const struct sim_share_consumer *c = s->consumer;
 
 	return !uuid_is_zero(c->assigned[t][i]) && uuid_eq(c->assigned[t][i], c->client.id[t]) &&
 	       (c->is_scripted || c->client.leader[t][i] == s->request.broker);
@@ -203,7 +203,7 @@ static bool is_wanted(const struct sim_share_session *s, int t, int i)
 static void begin_request(struct sim_share_session *s, struct share_fetch_request *q,
 			  struct arena *arena)
 {
-	struct share_consumer *c = s->consumer;
+	struct sim_share_consumer *c = s->consumer;
 	const struct cluster *cluster = get_cluster(s);
 
 	if (c->client.to[s->request.broker].conn != s->request.conn)
@@ -289,7 +289,7 @@ static void add_forgotten(struct sim_share_session *s, struct share_fetch_reques
 
 static void send_request(struct sim_share_session *s, enum api_key key, const void *q, asked *done)
 {
-	struct share_consumer *c = s->consumer;
+	struct sim_share_consumer *c = s->consumer;
 	const struct cluster *cluster = get_cluster(s);
 	int broker = s->request.broker;
 
@@ -310,7 +310,7 @@ static void send_request(struct sim_share_session *s, enum api_key key, const vo
 
 static void set_limits(struct sim_share_session *s, struct share_fetch_request *q)
 {
-	struct share_consumer *c = s->consumer;
+	struct sim_share_consumer *c = s->consumer;
 	bool is_quiet = get_cluster(s)->is_quiet;
 
 	q->share_acquire_mode = c->is_record_limit;
@@ -322,11 +322,11 @@ static void set_limits(struct sim_share_session *s, struct share_fetch_request *
 	q->min_bytes = 1;
 	q->max_bytes = is_quiet ? INT32_MAX : c->bytes_max;
 	q->max_records = is_quiet ? QUIET_RECORDS : c->records_max;
-	q->batch_size = 1 + (int32_t)share_consumer_draw(c, (uint64_t)q->max_records);
+	q->batch_size = 1 + (int32_t)sim_share_consumer_draw(c, (uint64_t)q->max_records);
 	s->records_max = c->is_record_limit ? q->max_records : 0;
 }
 
-void share_session_fetch(struct sim_share_session *s)
+void sim_share_session_fetch(struct sim_share_session *s)
 {
 	struct share_fetch_request q;
 	struct arena arena;
@@ -357,7 +357,7 @@ static void copy_acks(struct share_acknowledge_request_partition *to,
 	}
 }
 
-void share_session_acknowledge(struct sim_share_session *s)
+void sim_share_session_acknowledge(struct sim_share_session *s)
 {
 	struct share_acknowledge_request q;
 	struct share_fetch_request acks;
@@ -402,12 +402,12 @@ static bool needs_fetch(const struct sim_share_session *s)
 /* A new session on the same connection leaves the locks of the old one to their timeout. */
 static void maybe_end_session(struct sim_share_session *s)
 {
-	struct share_consumer *c = s->consumer;
+	struct sim_share_consumer *c = s->consumer;
 	uint64_t draw = get_cluster(s)->is_quiet ? DISCONNECT_ODDS
-						 : share_consumer_draw(c, DISCONNECT_ODDS);
+						 : sim_share_consumer_draw(c, DISCONNECT_ODDS);
 
 	if (draw == 0)
-		share_session_disconnect(s);
+		sim_share_session_disconnect(s);
 	else if (draw == 1 || c->client.to[s->request.broker].conn != s->request.conn)
 		forget_session(s);
 }
@@ -415,21 +415,21 @@ static void maybe_end_session(struct sim_share_session *s)
 static void send_next(void *session)
 {
 	struct sim_share_session *s = session;
-	struct share_consumer *c = s->consumer;
+	struct sim_share_consumer *c = s->consumer;
 	int64_t now_us = get_cluster(s)->world->now_us, due_us;
 	bool fetches;
 
 	maybe_end_session(s);
 	if (c->is_leaving && s->epoch == 0) {
-		share_consumer_exit_if_done(c);
+		sim_share_consumer_exit_if_done(c);
 		return;
 	}
 	due_us = share_records_find_due_us(s);
 	fetches = c->is_leaving || needs_fetch(s);
-	if ((due_us <= now_us || c->is_leaving) && (!fetches || share_consumer_draw(c, 3) == 0))
-		share_session_acknowledge(s);
+	if ((due_us <= now_us || c->is_leaving) && (!fetches || sim_share_consumer_draw(c, 3) == 0))
+		sim_share_session_acknowledge(s);
 	else if (fetches)
-		share_session_fetch(s);
+		sim_share_session_fetch(s);
 	else if (due_us != SHARE_NEVER_DUE)
 		plan_next(s, 1 + i64_min((due_us - now_us) / 1000, c->wait_ms));
 }

@@ -25,9 +25,9 @@ static struct sim_share_partition *get_ledger(const struct stage *s)
 	return sim_share_find(get_group(s), s->topic->id, 0);
 }
 
-static struct share_consumer *get_consumer(const struct stage *s, int consumer)
+static struct sim_share_consumer *get_consumer(const struct stage *s, int consumer)
 {
-	return share_consumer_at(s->cluster, consumer - S0);
+	return sim_share_consumer_at(s->cluster, consumer - S0);
 }
 
 static struct sim_share_session *get_session(const struct stage *s, int consumer, int broker)
@@ -44,7 +44,7 @@ struct machine *stage_share_consumer(const struct stage *s, int consumer)
 
 static bool is_assigned(const struct stage *s, const char *unused)
 {
-	const struct share_consumer *c = get_consumer(s, (int)s->asked);
+	const struct sim_share_consumer *c = get_consumer(s, (int)s->asked);
 
 	(void)unused;
 	return uuid_eq(c->assigned[0][0], s->topic->id) && uuid_eq(c->client.id[0], s->topic->id);
@@ -52,12 +52,12 @@ static bool is_assigned(const struct stage *s, const char *unused)
 
 void join_share_group(struct stage *s, int consumer)
 {
-	struct share_consumer *c = get_consumer(s, consumer);
+	struct sim_share_consumer *c = get_consumer(s, consumer);
 
 	story_tell(s->cluster->world, "---- S%d joins ----", consumer - S0);
 	if (!c)
-		c = share_consumer_new(get_group(s), true);
-	share_consumer_start(c);
+		c = sim_share_consumer_new(get_group(s), true);
+	sim_share_consumer_start(c);
 	c->records_max = get_group(s)->o.locks_max;
 	c->bytes_max = INT32_MAX;
 	c->version = consumer == S0 ? 2 : c->version; /* S0 can renew */
@@ -74,7 +74,7 @@ static bool has_exited(const struct stage *s, const char *unused)
 void leave_share_group(struct stage *s, int consumer)
 {
 	story_tell(s->cluster->world, "---- S%d leaves ----", consumer - S0);
-	share_consumer_leave(get_consumer(s, consumer));
+	sim_share_consumer_leave(get_consumer(s, consumer));
 	s->asked = consumer;
 	stage_wait(s, has_exited, "", "a share consumer to leave");
 }
@@ -93,7 +93,7 @@ void open_share_group(struct stage *s, const struct sim_share_options *options)
 	state = sim_share_add_state_topic(s->cluster, 1, 1);
 	(void)cluster_offsets_topic(s->cluster, 1, s->topic->min_isr);
 	(void)sim_share_group_new(s->cluster, &o);
-	(void)share_admin_new(s->cluster);
+	(void)sim_share_admin_new(s->cluster);
 	join_share_group(s, S0);
 	join_share_group(s, S1);
 	topic = s->topic;
@@ -106,7 +106,7 @@ void open_share_group(struct stage *s, const struct sim_share_options *options)
 
 static void release_consumer(void *consumer, void *unused)
 {
-	struct share_consumer *c = consumer;
+	struct sim_share_consumer *c = consumer;
 
 	(void)unused;
 	c->is_scripted = false;
@@ -115,7 +115,7 @@ static void release_consumer(void *consumer, void *unused)
 	for (int b = 0; b < c->client.cluster->n_brokers; b++) {
 		for (int k = 0; k < c->session[b].n_held; k++)
 			c->session[b].held[k].due_us = 0;
-		share_session_wake(&c->session[b]);
+		sim_share_session_wake(&c->session[b]);
 	}
 }
 
@@ -144,19 +144,19 @@ void close_share_group(struct stage *s)
 static void fetch_now(void *session, void *unused)
 {
 	(void)unused;
-	share_session_fetch(session);
+	sim_share_session_fetch(session);
 }
 
 static void acknowledge_now(void *session, void *unused)
 {
 	(void)unused;
-	share_session_acknowledge(session);
+	sim_share_session_acknowledge(session);
 }
 
 static void disconnect_now(void *session, void *unused)
 {
 	(void)unused;
-	share_session_disconnect(session);
+	sim_share_session_disconnect(session);
 }
 
 static void run_in_turn(struct sim_share_session *session, happen *fn)
@@ -292,14 +292,14 @@ void hold_session(struct stage *s, int consumer, int broker)
 static bool is_reset_over(const struct stage *s, const char *unused)
 {
 	(void)unused;
-	return !share_admin_find(s->cluster)->reset.group;
+	return !sim_share_admin_find(s->cluster)->reset.group;
 }
 
 void reset_share_offset(struct stage *s, int64_t offset)
 {
 	struct sim_reset r = { .group = get_group(s), .offset = offset, .until_us = INT64_MAX };
 
-	expect(s, share_admin_reset(share_admin_find(s->cluster), &r), "no other reset");
+	expect(s, sim_share_admin_reset(sim_share_admin_find(s->cluster), &r), "no other reset");
 	stage_wait(s, is_reset_over, "", "the reset");
 }
 
