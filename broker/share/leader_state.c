@@ -108,17 +108,20 @@ static enum err resolve_start(const struct share_leader *l, int64_t *start)
 	return e;
 }
 
-/* The stored state can only know records up to the end of the leader epoch that stored it.  If it
- * knows more, an unclean election has replaced them.  Kafka also stores epoch 0 with a reset, so
- * that epoch counts only after an election that is known to be unclean. */
+/* An election may have replaced records that the stored state knows.  Without such an election the
+ * former epoch proves nothing: a write of a later one can arrive between the summary and the read.
+ * Kafka also stores epoch 0 with a reset, so that epoch counts only after an unclean election. */
 static int64_t find_valid_end(const struct share_leader *l)
 {
 	const struct partition *p = l->partition;
-	struct epoch_entry end;
+	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
+	const struct image_partition *now = t ? image_partition(t, p->number) : NULL;
+	struct epoch_entry end = { .start_offset = -1 };
 
-	if (l->former_epoch < 0 || (l->former_epoch == 0 && p->lost_epoch == 0))
-		return p->replica.log_end;
-	end = partition_find_epoch_end(p, l->former_epoch);
+	if (now && l->former_epoch >= 0 && now->loss_epoch > l->former_epoch)
+		end = partition_find_epoch_end(p, l->former_epoch);
+	else if (now && l->former_epoch > 0 && now->unverified_epoch > l->former_epoch)
+		end = partition_find_epoch_end(p, now->unverified_epoch - 1);
 	return end.start_offset < 0 ? p->replica.log_end : end.start_offset;
 }
 

@@ -37,7 +37,7 @@ struct sim_share_request { /* a ShareFetch or ShareAcknowledge, at the time when
 	struct sim_share_use {
 		bool is_in_session;
 		int64_t since_us;     /* the session's first use of the partition; 0: none */
-		int32_t leader_epoch; /* the broker serves the request in this epoch or a later one */
+		int32_t leader_epoch; /* the broker serves it in this epoch or a later one */
 	} use[SIM_TOPICS_MAX][SIM_PARTITIONS_MAX];
 };
 

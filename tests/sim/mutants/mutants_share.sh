@@ -18,8 +18,8 @@ mutant the_end_of_a_write_wakes_no_fetch broker/share/leader_state.c \
 	's/(l->is_busy = false;\n\t)(leader_mark_due\(l\);)/$1if (op->verb != SHARE_STATE_WRITE || l->stage != STAGE_READY) $2/'
 # KAFKA-20034
 by scene/a_reset_shows_in_the_lag
-mutant a_reset_leaves_the_lag_unknown broker/core/share/stored_state.c \
-	's/\.n_complete = start_offset < 0 \? -1 : 0/.n_complete = -1/'
+mutant a_reset_leaves_the_lag_unknown broker/api/weir/share_positions.c \
+	's/to->start_offset = op->start_offset;/to->start_offset = op->leader_epoch < 0 ? -1 : op->start_offset;/'
 
 by scene/an_accept_is_confirmed_when_it_is_committed
 mutant an_accept_is_confirmed_before_it_is_committed broker/coord/share/states.c \
@@ -34,6 +34,9 @@ by scene/a_reset_meets_a_loaded_share_partition
 mutant a_new_session_gets_the_state_before_a_reset broker/share/leaders.c \
 	's/u->check = leader_request_check\(l\);/u->check = 1;/' \
 	broker/share/leader_state.c 's/CHECK_INTERVAL_MS 5000/CHECK_INTERVAL_MS 60000/'
+by scene/a_late_write_rewinds_nothing
+mutant a_clean_election_rewinds_a_share_group broker/share/leader_state.c \
+	's/ && now->loss_epoch > l->former_epoch//'
 by scene/a_renewed_lock_outlasts_the_first
 mutant a_renewal_extends_no_lock $deliveries 's/r->expiry_ms = now_ms \+ d->rules\.lock_ms;//'
 by scene/the_last_delivery_ends_in_a_dead_letter

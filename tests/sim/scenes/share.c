@@ -169,6 +169,42 @@ static void the_next_leader_goes_on_from_the_stored_state(struct stage *s)
 	close_share_group(s);
 }
 
+/* A replica that leaves raises the leader epoch. */
+static void reelect_leader(struct stage *s, const char *replicas)
+{
+	int32_t epoch = leader_epoch(s);
+
+	reassign(s, replicas);
+	wait_replicas(s, replicas);
+	wait_whole(s);
+	expect(s, leader(s) == X && leader_epoch(s) > epoch, "X to lead in a new epoch");
+}
+
+/* X's first write in a new epoch is committed while the next leader loads the state, which
+ * then has records beyond the epoch that this leader was told.  That is no unclean election. */
+static void a_late_write_rewinds_nothing(struct stage *s)
+{
+	int next;
+
+	open_share_group(s, &usual);
+	reelect_leader(s, "XYW");
+	acked(s, "M1", ALL);
+	acked(s, "M2", ALL);
+	fetch_until_held(s, S0, X, "M1:1 M2:1");
+	reelect_leader(s, "XYZ");
+	acked(s, "M3", ALL);
+	fetch_until_held(s, S0, X, "M1:1 M2:1 M3:1");
+	hold_commits(s);
+	begin_ack(s, S0, X, "M3", ACK_ACCEPT);
+	pass_ms(s, 100);
+	kill_node(s, X);
+	next = wait_new_leader(s, X);
+	fetch_nothing_for(s, S1, next, 200);
+	let_go(s);
+	fetch_until_held(s, S1, next, "M1:1 M2:1");
+	close_share_group(s);
+}
+
 /* X still reaches the share coordinator, and has not heard of its successor. */
 static void a_deposed_leader_confirms_nothing(struct stage *s)
 {
@@ -285,6 +321,7 @@ const struct scene share_scenes[] = {
 	SCENE(a_reset_shows_in_the_lag),
 	SCENE(a_reset_meets_a_loaded_share_partition),
 	SCENE(the_next_leader_goes_on_from_the_stored_state),
+	SCENE(a_late_write_rewinds_nothing),
 	SCENE(a_deposed_leader_confirms_nothing),
 	SCENE(an_accept_is_confirmed_when_it_is_committed),
 	SCENE(locks_outlast_the_share_coordinator),

@@ -1,5 +1,5 @@
-/* share_consumer.h - a member of a share group.  It subscribes to all topics, and accepts, releases,
- * rejects, renews or neglects the records that it acquires.  It reports to the ledger of shares.h.
+/* share_consumer.h - a member of a share group.  It subscribes to all topics, and accepts,
+ * releases, rejects, renews or neglects the records that it acquires.  It reports to shares.h.
  *
  *   share_consumer.c  the process and its membership
  *   share_session.c   the requests of its share session with each broker
@@ -58,7 +58,7 @@ struct sim_share_consumer *sim_share_consumer_at(const struct cluster *, int num
 struct sim_share_consumer *sim_share_consumer_find(const struct cluster *, const struct machine *);
 void sim_share_consumer_start(struct sim_share_consumer *); /* unless it runs */
 void sim_share_consumer_kill(struct sim_share_consumer *);
-void sim_share_consumer_leave(struct sim_share_consumer *); /* closes its sessions, leaves and exits */
+void sim_share_consumer_leave(struct sim_share_consumer *); /* closes its sessions, and exits */
 void sim_share_consumer_exit_if_done(struct sim_share_consumer *);
 uint64_t sim_share_consumer_draw(struct sim_share_consumer *, uint64_t below);
 

@@ -426,7 +426,14 @@ TEST(a_group_without_state_and_a_fenced_leader_give_retriable_errors)
 /* The log has grown past the stored offset again; only the epochs show the truncation. */
 TEST(after_an_unclean_election_the_group_goes_back_to_the_truncation)
 {
+	struct image_partition elected = { .leader_epoch = 2, .loss_epoch = 2 };
+	struct image_topic topic = { .partitions = &elected, .n_partitions = 1 };
+	struct image_topic *topics = &topic;
+
 	begin();
+	topic.id = r.p.topic_id;
+	r.image.topics = r.image.topics_by_id = &topics;
+	r.image.n_topics = 1;
 	append(4);
 	elect(2);
 	append(10);

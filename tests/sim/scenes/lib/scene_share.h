@@ -1,9 +1,9 @@
 /* scene_share.h - the vocabulary of scenes about share groups.
  *
  * The stage has five brokers: X, Y and Z have the topic, X and Y the dead-letter topic, W and V
- * __share_group_state.  A write of the state times out after a second.  The consumers S0 and S1 send
- * their heartbeats by themselves, and everything else on the scene's word.  The rules of shares.h are
- * checked all the time. */
+ * __share_group_state.  A write of the state times out after a second.  The consumers S0 and S1
+ * send their heartbeats by themselves, and everything else when the scene says so.  The rules of
+ * shares.h are checked all the time. */
 #pragma once
 #include "tests/sim/check/shares.h"
 #include "tests/sim/scenes/lib/scene.h"
