@@ -24,16 +24,6 @@ struct sim_share_group *sim_share_group_new(struct cluster *c, const struct sim_
 	return g;
 }
 
-void sim_share_group_free(struct sim_share_group *g)
-{
-	for (int t = 0; t < SIM_TOPICS_MAX; t++)
-		for (int i = 0; i < SIM_PARTITIONS_MAX; i++)
-			mem_free(g->partition[t][i].records);
-	mem_free(g->lost);
-	mem_free(g->doubts);
-	mem_free(g);
-}
-
 struct sim_share_partition *sim_share_find(struct sim_share_group *g, struct uuid topic_id,
 					   int32_t partition)
 {

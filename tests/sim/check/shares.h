@@ -104,8 +104,8 @@ struct sim_share_group {
 
 /* ---- shares.c -------------------------------------------------------------------------------- */
 
+/* Like the clients, it lives until the run's process ends. */
 struct sim_share_group *sim_share_group_new(struct cluster *, const struct sim_share_options *);
-void sim_share_group_free(struct sim_share_group *);
 /* NULL: no topic has this id any more. */
 struct sim_share_partition *sim_share_find(struct sim_share_group *, struct uuid topic_id,
 					   int32_t partition);

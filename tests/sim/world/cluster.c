@@ -7,7 +7,6 @@
 #include "broker/shard/partition/partition.h"
 #include "tests/sim/world/disk.h"
 #include "tests/sim/check/rules.h"
-#include "tests/sim/check/shares.h"
 #include "tests/sim/check/txns.h"
 
 #define RECORDS_BYTES_MAX ((size_t)16 << 20)
@@ -189,8 +188,6 @@ void cluster_free(struct cluster *c)
 	image_put(c->folded);
 	for (int i = 0; i < c->n_ids_of_txns; i++)
 		sim_id_free(c->txn_id[i]);
-	for (int i = 0; i < c->n_share_groups; i++)
-		sim_share_group_free(c->share_group[i]);
 	mem_free(c->gone);
 	codec_buf_fini(&c->records);
 	codec_state_free(c->codec);

@@ -268,7 +268,8 @@ static void add(struct names *names, const char *path, struct inode *inode)
 		names->cap = 2 * names->cap + 16;
 		names->v = mem_grow(names->v, sizeof(*names->v) * (size_t)names->cap);
 	}
-	names->v[names->n++] = (struct name){ copy(path), inode, ++names->last_id, hash_path(path) };
+	names->v[names->n++] =
+		(struct name){ copy(path), inode, ++names->last_id, hash_path(path) };
 	if (!inode)
 		return;
 	inode->refs++;
