@@ -85,8 +85,16 @@ struct sim_topic *cluster_topic(struct cluster *c, int n_partitions, int rf, int
 	return t;
 }
 
-static struct sim_topic *internal_topic(struct cluster *c, const char *name, int n_partitions,
-					int min_isr)
+const struct sim_topic *cluster_find_topic(const struct cluster *c, struct str name)
+{
+	for (int t = 0; t < c->n_topics; t++)
+		if (str_eq(name, str_of(c->topic[t].name)))
+			return &c->topic[t];
+	return NULL;
+}
+
+struct sim_topic *cluster_internal_topic(struct cluster *c, const char *name, int n_partitions,
+					 int min_isr)
 {
 	struct sim_topic *t = cluster_topic(c, n_partitions, 1, min_isr, false);
 
@@ -97,12 +105,12 @@ static struct sim_topic *internal_topic(struct cluster *c, const char *name, int
 
 struct sim_topic *cluster_offsets_topic(struct cluster *c, int n_partitions, int min_isr)
 {
-	return internal_topic(c, "__consumer_offsets", n_partitions, min_isr);
+	return cluster_internal_topic(c, "__consumer_offsets", n_partitions, min_isr);
 }
 
 struct sim_topic *cluster_txns_topic(struct cluster *c, int n_partitions, int min_isr)
 {
-	return internal_topic(c, "__transaction_state", n_partitions, min_isr);
+	return cluster_internal_topic(c, "__transaction_state", n_partitions, min_isr);
 }
 
 /* Coordinators write tombstones, too. */
@@ -142,6 +150,7 @@ static void truth_init(struct truth *truth, bool is_unclean)
 void truth_begin(struct truth *truth, int64_t offset)
 {
 	truth->base = truth->n = truth->high_watermark = truth->log_start = offset;
+	truth->highest_start = offset;
 }
 
 static void truth_fini(struct truth *truth)
