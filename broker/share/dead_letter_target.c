@@ -52,6 +52,11 @@ enum target_verdict dead_letter_target_find(const struct partition *source, stru
 		return TARGET_MISCONFIGURED;
 	if (!(t = image_topic_named(s->image, name)))
 		return handle_missing_topic(s, creation, to->topic, why);
+	if (uuid_eq(t->id, source->topic_id)) {
+		text_str(why, STR("the records come from that topic, so the group would read them "
+				  "again without end: give the group another dead-letter topic"));
+		return TARGET_MISCONFIGURED;
+	}
 	to->topic_id = t->id;
 	to->partition = source->number % t->n_partitions;
 	to->leader = t->partitions[to->partition].leader;

@@ -12,6 +12,8 @@
 #include "common/base/map.h"
 #include "common/env/nudge.h"
 
+#define CHECK_INTERVAL_MS 5000 /* of the stored state, while nothing is written */
+
 struct share_leaders { /* of a shard */
 	struct share_hooks hooks;
 	struct shard *shard;

@@ -11,7 +11,6 @@
 
 #define RETRY_MS 100
 #define RETRY_DOUBLINGS_MAX 4
-#define CHECK_INTERVAL_MS 5000 /* while consumers fetch and nothing is written */
 #define DEAD_LETTER_OPS_MAX 256
 
 struct dead_letter_job {
@@ -315,11 +314,14 @@ static void send_op(struct share_leader *l, enum share_state_verb verb)
 }
 
 /* Writes and checks alternate when both are wanted.  After a long silence the check comes first,
- * because a group that was created again would accept the write. */
+ * because a group that was created again would accept the write.  Dead letters that wait keep the
+ * share partition loaded without consumers, so they have to notice a reset or deletion too. */
 static void send_when_ready(struct share_leader *l)
 {
-	bool wants_check = l->checks_wanted > l->checks_passed || l->n_failures > 0;
-	bool is_old = get_now_ms(l) - l->confirmed_ms >= 2 * (int64_t)CHECK_INTERVAL_MS;
+	int64_t silence_ms = get_now_ms(l) - l->confirmed_ms;
+	bool wants_check = l->checks_wanted > l->checks_passed || l->n_failures > 0 ||
+			   (l->n_dead_letter_ops > 0 && silence_ms >= CHECK_INTERVAL_MS);
+	bool is_old = silence_ms >= 2 * (int64_t)CHECK_INTERVAL_MS;
 	bool checks_first = is_old || (wants_check && l->op.verb == SHARE_STATE_WRITE);
 
 	if (l->deliveries.needs_write && !checks_first)

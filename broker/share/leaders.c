@@ -217,6 +217,8 @@ static void set_timer(struct share_leader *l, int64_t now_ms)
 
 	if (leader_has_state(l))
 		at_ms = i64_min(at_ms, l->deliveries.next_expiry_ms);
+	if (l->n_dead_letter_ops > 0)
+		at_ms = i64_min(at_ms, now_ms + CHECK_INTERVAL_MS);
 	if (l->retry_ms > now_ms)
 		at_ms = i64_min(at_ms, l->retry_ms);
 	if (!l->timer.set || at_ms < l->timer.at_us / 1000)

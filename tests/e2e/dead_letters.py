@@ -87,6 +87,22 @@ def a_dead_letter_waits_for_its_topic_and_survives_its_leader():
 
 
 @test
+def waiting_dead_letters_end_with_the_state_of_their_group():
+    """Here they wait because they would return to the topic that they come from."""
+    for command in ["reset-offsets", "g", "--to", "latest"], ["delete", "g"]:
+        with Cluster(1, conf=SHARE_CONF, controller_conf=NEVER_FENCED) as c:
+            c.create("dlq.t", rf=1, **ACCEPTS)
+            configure(c)
+            send_ok(producer(c), "dlq.t", b"v")
+            with ShareConsumer(c, "g", "dlq.t") as consumer:
+                consumer.settle(consumer.take(1), REJECT)
+            wait_for_fault(c, "another dead-letter topic")
+            wait_for(lambda c=c, words=command: c.weir("groups", *words, "--yes", check=False).returncode == 0, 60, "an empty group")
+            wait_for_fault(c, None)
+            expect_eq(len(read_all(c, "dlq.t")), 1, "records in the topic")
+
+
+@test
 def a_record_that_cannot_be_copied_still_gets_its_dead_letter():
     with Cluster(1, conf=SHARE_CONF, controller_conf=NEVER_FENCED) as c:
         c.create("t", rf=1)

@@ -331,7 +331,10 @@ static void handle_error(struct consume *c, const struct consume_partition *p,
 		c->code = rdkafka_fail(c->cli, e, "read %s",
 				       m->rkt ? rd_kafka_topic_name(m->rkt) : "records");
 	else
-		c->code = rdkafka_fail(c->cli, e, "join group %s", c->group);
+		c->code = rdkafka_fail(c->cli, e, "join group %s%s", c->group,
+				       e == RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL
+					       ? " (a share group needs --share)"
+					       : "");
 	if (m->rkt)
 		record_client_note_refusal(c->cli, e, "read", rd_kafka_topic_name(m->rkt));
 	if (c->group && e == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
