@@ -94,6 +94,10 @@ static const struct conf_row rows[] = {
 	    .is_capped = true),
 	I32("num.io.threads", io_threads, 1, 256, "8",
 	    "threads for work that blocks: flushes, recovery, deletes", .is_capped = true),
+	I32("log.journal.bytes", journal_bytes, 0, 256 << 20, "33554432",
+	    "size of the journal in each log directory, through which small appends with "
+	    "flush.ack=fsync share a sync; less than 32768 disables it",
+	    "0|32768|65536|1048576"),
 	/* topics and records */
 	I32("num.partitions", num_partitions, -1, 100000, "-1",
 	    "partitions of an automatically created topic; -1 uses the controllers' "

@@ -42,6 +42,7 @@ struct broker_conf {
 	char host_name[256];
 	int32_t shards; /* 0: one per online core */
 	int32_t io_threads;
+	int32_t journal_bytes; /* of each log directory; 0: no journal */
 	struct tls_conf tls; /* of listeners that say nothing of their own */
 	struct sasl_options sasl; /* of listeners that say nothing of their own */
 	/* topics and records */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/log/format/epoch_file.h"
+#include "broker/log/journal/journal_format.h"
 #include "broker/log/state.h"
 
 static void take_name(void *arg, const struct file_name *);
@@ -39,6 +40,7 @@ static void take_name(void *arg, const struct file_name *name)
 	names->has_holes |= plog_holes_is_name(name->name);
 	names->is_lowered |= plog_lowered_is_name(name->name);
 	names->has_epochs |= strcmp(name->name, EPOCH_FILE) == 0;
+	names->has_journal_id |= strcmp(name->name, JOURNAL_ID_FILE) == 0;
 	if (name->is_dir || !segment_name(name->name, &base, &suffix) ||
 	    strlen(suffix) >= sizeof(f->suffix))
 		return;

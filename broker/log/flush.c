@@ -59,6 +59,7 @@ struct plog_flush *plog_flush_begin(struct plog *l)
 		return NULL;
 	}
 	f->dir = l->dir;
+	f->active_bytes = n_segments > FLUSH_SEGMENTS_MAX ? 0 : plog_active(l)->bytes;
 	f->names_changed = l->names_changed;
 	f->is_unnamed = l->is_unnamed;
 	f->is_marked = l->is_marked;
@@ -86,6 +87,8 @@ void plog_flush_work(struct plog_flush *f)
 		f->err = f->env->files->sync_dir(f->env, f->dir);
 	if (f->is_unnamed && !f->err)
 		f->err = plog_sync_home(f->env, f->dir);
+	if (!f->err)
+		f->err = plog_write_journal_id(f);
 	if (!f->err && !f->keeps_mark)
 		f->err = plog_sync_ended(f->env, f->dir);
 }
@@ -140,6 +143,7 @@ static enum err settle(struct plog *l, const struct plog_flush *f)
 	if (f->generation != l->generation)
 		return ERR_OK; /* offsets were taken back meanwhile: the next flush will tell */
 	l->recovery_point = i64_max(l->recovery_point, f->upto);
+	plog_journal_note_flush(l, f);
 	for (int32_t i = 0; i < l->n; i++) {
 		struct segment *s = &l->v[i];
 

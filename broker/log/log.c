@@ -134,6 +134,8 @@ enum err plog_close(struct plog *l)
 
 	if (!e && !l->is_blank)
 		e = sync_rest(l);
+	if (!e)
+		plog_journal_close(l);
 	plog_drop(l);
 	return e;
 }
@@ -162,6 +164,8 @@ enum err plog_close_synced(struct plog *l)
 		e = plog_sync_ended(env, l->dir);
 	if (!e && l->is_lowered && !(e = plog_forget_lowered(l, true)))
 		e = env->files->sync_dir(env, l->dir);
+	if (!e)
+		plog_journal_close(l);
 	plog_drop(l);
 	return e;
 }
@@ -197,6 +201,7 @@ void plog_drop(struct plog *l)
 	for (int32_t i = 0; i < l->n; i++)
 		segment_close(&l->v[i]);
 	open_files_leave(&l->files);
+	plog_journal_free(l);
 	mem_free(l->writer.tails);
 	mem_free(l->recent);
 	mem_free(l->cache.late);

@@ -17,6 +17,7 @@
  *   .corrupt          kept for a person to look at; while the log ends below it, it is
  * incomplete */
 #include "broker/log/dir_listing.h"
+#include "broker/log/journal/log_journal.h"
 #include "broker/log/state.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
@@ -347,6 +348,15 @@ static void remember_corruption(const struct plog *l, const struct plog_names *n
 			rec->corrupt_offset = l->end;
 }
 
+/* A log that comes back from the trash may have entries in the journal that is in use.  Where a full
+ * disk refuses this, the id is that of a journal that is gone. */
+static enum err drop_journal_id(struct plog *l)
+{
+	enum err e = plog_remove_journal_id(l->home.env, l->dir);
+
+	return e == ERR_NOSPACE ? ERR_OK : e;
+}
+
 /* See the picture above; every step leaves a directory from which the next start
  * can begin again. */
 enum err plog_load(struct plog *l, const struct plog_options *o, struct plog_recovery *rec)
@@ -360,6 +370,8 @@ enum err plog_load(struct plog *l, const struct plog_options *o, struct plog_rec
 		return begin_new(l);
 	e = tidy(l, o->names, &names);
 	l->has_holes = names.has_holes;
+	if (e == ERR_OK && names.has_journal_id)
+		e = drop_journal_id(l);
 	if (e == ERR_OK)
 		e = plog_release_preallocs(l, &names);
 	if (e == ERR_OK)

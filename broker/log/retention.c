@@ -138,6 +138,8 @@ enum err plog_retain(struct plog *l, int64_t bound, int64_t now_ms, int32_t *n_s
 		n = i32_min(n, l->n - 1);
 	}
 	if (e == ERR_OK && n > 0)
+		e = plog_revoke_journal(l, l->v[n].base);
+	if (e == ERR_OK && n > 0)
 		e = delete_first(l, n, now_ms);
 	atomic_store(&l->doomed_taken, false);
 	if (e != ERR_OK)

@@ -22,6 +22,8 @@ enum err plog_exchange_begin(struct plog *l, struct plog_exchange *x)
 		return ERR_IO;
 	if (first_of(l, x) < 0)
 		return ERR_INVALID;
+	if ((e = plog_revoke_journal(l, x->end)) != ERR_OK)
+		return e;
 	/* Whatever is renamed already is taken away with the .cleaned files that are left. */
 	if ((e = rename_all(l, x->base, ".cleaned", ".swap")) != ERR_OK && e != ERR_NOSPACE)
 		return e;

@@ -33,6 +33,8 @@ struct plog_flush {
 	int n_files;
 	int64_t upto;        /* durable when the work is done */
 	int64_t active_base; /* of the segment whose indexes were still being written */
+	int64_t active_bytes; /* of that segment, durable when the work is done; 0: not covered */
+	struct uuid journal_id; /* to be written after the syncs; zero: none, or it has failed */
 	uint32_t generation; /* of the log when it began */
 	bool has_lost_write; /* err is that of a file's sync */
 	enum err err;
@@ -71,6 +73,7 @@ struct plog {
 	uint64_t clock;      /* of uses, for closing files */
 
 	struct plog_flush *flush; /* under way, or NULL */
+	struct log_journal *journal; /* NULL until it uses one (journal/log_journal.c) */
 	struct files_user files; /* as all of this, the shard's; jobs leave it alone */
 	void *owner;             /* who flushes it */
 	bool rolled_unflushed, names_changed;
@@ -143,6 +146,14 @@ must_check enum err plog_sync_mark(struct plog_flush *); /* begins, unless it is
 must_check enum err plog_sync_rests(struct plog *); /* no next flush is in sight */
 must_check enum err plog_rewrite(struct plog *); /* if it owes that; blocks */
 bool plog_sync_is_name(const char *name);
+/* journal/log_journal.c.  Before a segment with a base below `below` is cut, replaced or deleted:
+ * no journal entry is replayed into it any more.  Blocks if there was one. */
+must_check enum err plog_revoke_journal(struct plog *, int64_t below);
+must_check enum err plog_write_journal_id(struct plog_flush *); /* in the flush's job */
+void plog_journal_note_flush(struct plog *, const struct plog_flush *); /* it has succeeded */
+void plog_journal_note_cut(struct plog *);
+void plog_journal_close(struct plog *); /* all of the log is synced */
+void plog_journal_free(struct plog *);
 /* flush.c */
 must_check enum err plog_sync_segment(struct segment *); /* blocks; its files stay open */
 /* The directory's own name, whose it is, and the names in it; blocks. */

@@ -28,6 +28,8 @@ enum err plog_truncate(struct plog *l, int64_t offset)
 		return ERR_OK;
 	if (offset < l->v[0].base)
 		return plog_restart(l, offset);
+	if ((e = plog_revoke_journal(l, INT64_MAX)) != ERR_OK)
+		return e;
 	if ((e = plog_exchange_undo(l)) != ERR_OK)
 		return e;
 	if ((e = boundary_at(l, offset, &end)) != ERR_OK ||
@@ -68,6 +70,8 @@ enum err plog_restart(struct plog *l, int64_t offset)
 	ASSERT(offset >= 0);
 	if (l->failed)
 		return ERR_IO;
+	if ((e = plog_revoke_journal(l, INT64_MAX)) != ERR_OK)
+		return e;
 	if ((e = plog_exchange_undo(l)) != ERR_OK)
 		return e;
 	/* What a failure or a crash leaves of the old segments is no damage.  A full disk must not
@@ -224,5 +228,6 @@ static void note_cut(struct plog *l)
 	l->recovery_point = i64_min(l->recovery_point, l->end);
 	l->start = i64_min(l->start, l->end);
 	l->generation++;
+	plog_journal_note_cut(l);
 	plog_forget_positions(l);
 }

@@ -1,5 +1,6 @@
 /* partition_listeners.c - the table of the modules that listen to partitions (listener.h). */
 #include "broker/shard/base/shard.h"
+#include "broker/shard/partition/flushing.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition_open.h"
 #include "broker/shard/replication/follow.h"
@@ -76,6 +77,7 @@ const struct partition_listener partition_listeners[] = {
 	  .failed = end_move,
 	  .dropped = move_end,
 	  .freed = move_close },
+	{ .dropped = flushing_note_dropped, .freed = flushing_forget },
 	{ .freed = compact_run_free },
 	{ .range_changed = forget_damage_past_end, .freed = scrubbing_free },
 	{ .becoming_leader = follow_stop,

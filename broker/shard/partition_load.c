@@ -5,6 +5,7 @@
 #include "broker/log/log.h"
 #include "broker/log/format/logdir.h"
 #include "broker/log/format/partition_meta.h"
+#include "broker/log/journal/journal_replay.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/partition_open_priv.h"
 #include "broker/shard/partition/partition_rebuild.h"
@@ -27,6 +28,20 @@ static enum err is_nobodys(const struct open_job *, bool *);
 static bool is_missing(struct env *, const char *path);
 static void ignore(void *arg, const struct file_name *);
 static void distrust(struct open_job *);
+
+/* The replay that a full disk has put off changes the sizes of segments. */
+static enum err read_names(struct open_job *j, struct plog_names *names)
+{
+	const struct dir *dir = &j->p->shard->broker->dirs->v[j->p->dir];
+	struct env *env = j->job.home;
+	enum err e = plog_names_read(env, j->path, names);
+
+	if (e || !dir->has_old_journal || !names->has_journal_id)
+		return e;
+	plog_names_free(names);
+	e = journal_replay_log(env, dir->path, j->p->dir_name);
+	return e ? e : plog_names_read(env, j->path, names);
+}
 
 void partition_load(struct job *job)
 {
@@ -51,7 +66,7 @@ void partition_load(struct job *job)
 		j->err = plog_open(job->home, &j->options, &j->log, &j->recovery);
 		return;
 	}
-	j->err = plog_names_read(job->home, j->path, &names);
+	j->err = read_names(j, &names);
 	j->options.names = j->err ? NULL : &names; /* plog_open makes a directory that is gone */
 	if (!j->err || j->err == ERR_NOT_FOUND)
 		j->err = load(j, &names);

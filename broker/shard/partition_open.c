@@ -182,6 +182,8 @@ static struct partition *partition_new(struct shard *s, const struct image_topic
 	epoch_cache_init(&p->epochs);
 	producers_init(&p->producers, prng_u64(&s->env->prng));
 	p->producers.copied_end = image_partition(t, number)->mirroring.copied_end;
+	list_init(&p->to_journal);
+	list_init(&p->in_journal);
 	list_init(&p->saves);
 	list_init(&p->waits);
 	list_init(&p->watches);

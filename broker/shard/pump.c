@@ -13,6 +13,7 @@
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/base/ctl.h"
 #include "broker/shard/tasks/move.h"
+#include "broker/shard/partition/flushing.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/tasks/pass.h"
@@ -62,6 +63,7 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	timer_init(&s->throttle_timer, on_throttle_timer, s);
 	timer_init(&s->lag_timer, on_lag_timer, s);
 	maintenance_init(s);
+	flushing_init(s);
 	s->dynamic = b->conf->dynamic;
 	if (id == 0)
 		atomic_store(&b->free_bytes_min, s->dynamic.free_bytes_min);

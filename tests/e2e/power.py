@@ -7,17 +7,24 @@ import ctypes
 import fcntl
 import glob
 import os
+import re
+import signal
 import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from lib.cluster import Cluster, Skipped, end_process, expect_eq, is_alive, main, test, wait_for
+from confluent_kafka import TopicPartition
+from lib.clients import producer
+from lib.cluster import PATIENCE, Cluster, Skipped, end_process, expect, expect_eq, is_alive, main, test, wait_for
 from lib.disk import Small
 from lib.history import Load
+from lib.members import consumer
 
 EXT4_IOC_SHUTDOWN, NOLOGFLUSH = 0x8004587d, 2
 CLONE_NEWNS = 0x20000
 TIMES = int(os.environ.get("TIMES", 5))
+WAIT = 60 * PATIENCE
+CONF = {"log.journal.bytes": 1 << 20, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 
 
 def hide_mounts():
@@ -62,18 +69,68 @@ class OnItsOwnDisk(Cluster):
         os.sync()   # what `weir local` wrote down; a user's cluster has its units elsewhere
 
 
+def find_journal_files(c):
+    return glob.glob(f"{c.dir}/*/*/.weir_journal") + glob.glob(f"{c.dir}/*/*/*/journal-id")
+
+
+def count_replayed_bytes(c):
+    return sum(int(n) for node in c.brokers for n in re.findall(r"journal replayed.* bytes=(\d+)", c.log_text(node)))
+
+
 @test
 def all_lose_their_power():
-    with OnItsOwnDisk(conf={"log.flush.ack": "fsync"}) as c:
+    with OnItsOwnDisk(conf=CONF | {"log.flush.ack": "fsync"}) as c:
         c.create("t", partitions=3, min_insync_replicas=2)
         os.sync()
         with Load(c, "t", partitions=3, read=False) as load:
             for _ in range(TIMES):
+                wait_for(lambda: len(find_journal_files(c)) == 3 + 3 * 3, WAIT, "every replica to use its journal")
                 load.progress(300)
                 c.lose_power()
                 c.start_all()
             load.progress(300)
         load.check()
+        expect(count_replayed_bytes(c) > 0, "no journal was replayed")
+        for node in c.brokers.values():
+            os.kill(node["pid"], signal.SIGTERM)
+        wait_for(lambda: not any(is_alive(n["pid"]) for n in c.brokers.values()), WAIT, "the brokers to stop")
+        expect_eq(find_journal_files(c), [], "files of the journal after a clean stop")
+
+
+@test
+def one_setting_covers_offsets_and_transactions():
+    with OnItsOwnDisk(conf=CONF) as c:
+        c.create("t", min_insync_replicas=2)
+        writer = producer(c, **{"transactional.id": "w", "enable.idempotence": True})
+        writer.init_transactions(WAIT)
+        expect_eq(find_journal_files(c), [], "files of the journal without flush.ack=fsync")
+        c.weir("configs", "set", "brokers/", "log.flush.ack=fsync")
+        os.sync()
+        group = consumer(c, "g")
+        for i in range(10):
+            writer.begin_transaction()
+            writer.produce("t", str(i).encode(), partition=0)
+            writer.flush(WAIT)
+            (writer.commit_transaction if i % 2 else writer.abort_transaction)(WAIT)
+            group.commit(offsets=[TopicPartition("t", 0, i)], asynchronous=False)
+        group.close()
+        for topic in "t", "__consumer_offsets", "__transaction_state":
+            expect(any(f"/{topic}-0/" in path for path in find_journal_files(c)), f"{topic} does not use the journal")
+        c.lose_power()
+        c.start_all()
+        reader, values = consumer(c, "g", **{"isolation.level": "read_committed"}), []
+
+        def has_read_all():
+            values.extend(int(m.value()) for m in reader.consume(10, 0.1) if not m.error())
+            return 9 in values
+        reader.assign([TopicPartition("t", 0, 0)])
+        wait_for(has_read_all, WAIT, "the last transaction")
+        expect_eq(values, [1, 3, 5, 7, 9], "committed records")
+        expect_eq(reader.committed([TopicPartition("t", 0)], timeout=WAIT)[0].offset, 9, "the committed offset")
+        reader.close()
+        writer.begin_transaction()  # the coordinator still knows this producer and its epoch
+        writer.produce("t", b"10", partition=0)
+        writer.commit_transaction(WAIT)
 
 
 if __name__ == "__main__":

@@ -556,7 +556,9 @@ static void tear(struct fakefs *fs, struct fake_inode *inode)
 		int64_t zeros = prng_chance(p, 1, 2) ? 0 : i64_min(512, keep - inode->low);
 
 		resize(fs, inode, keep);
-		memset(inode->at + keep - zeros, 0, (size_t)zeros);
+		for (int64_t i = keep - zeros; i < keep; i++) /* a byte written again stays */
+			if (i >= inode->n_durable || inode->at[i] != inode->durable[i])
+				inode->at[i] = 0;
 	}
 	inode->low = 0;
 	make_durable(inode);

@@ -14,6 +14,7 @@ before the next one begins.  Medians count, the range stands beside them.
 import argparse
 import concurrent.futures
 import contextlib
+import functools
 import glob
 import itertools
 import os
@@ -185,11 +186,14 @@ def on_disk(clusters, rounds):
     """Acknowledged when it is on three disks, which here are one."""
     c = clusters["Weir"]
     players = {"one fdatasync": lambda: sync_turn(c, 1), "3 x 64 files, an fdatasync each": lambda: sync_turn(c, 192)}
-    for n, ack in (1, "fsync"), (64, "fsync"), (64, "none"):
-        players[f"{n} x 1 KiB in flight, flush.ack={ack}"] = lambda n=n, ack=ack: weir_turn(
-            c, Load(connections=n, in_flight=1, batch_size=1100, seconds=1, warmup=0.5), partitions=n, flush_ack=ack)
+    loads = [(f"{n} x 1 KiB in flight", n, ack, Load(connections=n, in_flight=1, batch_size=1100, seconds=1, warmup=0.5))
+             for n, ack in ((1, "fsync"), (64, "fsync"), (64, "none"))]
+    loads.append(("6 x 5 batches of 64 KiB", 6, "fsync", Load(seconds=2, warmup=0.5)))
+    for (what, n, ack, how), (name, cluster) in itertools.product(loads, clusters.items()):
+        players[f"{what}, flush.ack={ack}: {name}"] = functools.partial(weir_turn, cluster, how, partitions=n, flush_ack=ack)
     for name, runs in take_turns(rounds, players).items():
-        line(name, f"p50 {middle(runs, 'p50_us')} us")
+        rate = f"; {middle(runs, 'mb_s', 1)} MB/s" if "mb_s" in runs[0] else ""
+        line(name, f"p50 {middle(runs, 'p50_us')} us{rate}")
 
 
 def costs(rounds, players):

@@ -258,6 +258,7 @@ static void set_up_broker(const struct swarm *s, struct sim_node *n)
 	sim_node_option(n, "log.roll.ms=%lld", (long long)s->roll_ms);
 	if (s->is_synced)
 		sim_node_option(n, "log.flush.ack=fsync");
+	sim_node_option(n, "log.journal.bytes=65536"); /* so that it wraps */
 	if (s->is_sparse)
 		sim_node_option(n, "replica.fetch.sparse.partitions=1");
 	sim_node_log_dirs(n, s->log_dirs);

@@ -20,6 +20,7 @@ struct verify {
 	 * log that has holes. */
 	void (*unfit)(void *arg, const char *partition_dir, int64_t base);
 	int64_t partitions, segments, bytes; /* looked at */
+	int64_t journals;                    /* directories with one that a start will replay */
 	int64_t torn;                        /* logs that end in an interrupted write */
 };
 

@@ -9,6 +9,7 @@
 #include "broker/log/format/checkpoint.h"
 #include "broker/log/format/logdir.h"
 #include "broker/log/format/meta_properties.h"
+#include "broker/log/journal/journal_format.h"
 #include "common/base/map.h"
 
 #define CLEAN_MARKER ".kafka_cleanshutdown"
@@ -26,7 +27,7 @@ struct whole {
 };
 
 static enum err is_in_use(struct verify *, const char *dir);
-static bool was_closed(struct verify *, const char *dir);
+static bool has_file(struct verify *, const char *dir, const char *name);
 static void check_partition(struct whole *, const char *name);
 static void check_partitions(struct whole *);
 static void check_checkpoints(struct whole *);
@@ -44,7 +45,8 @@ enum err verify_dir(struct verify *v, const char *dir)
 		e = verify_list(v, place.dir, &w.names);
 	if (e != ERR_OK)
 		return e;
-	w.was_closed = was_closed(v, place.dir);
+	w.was_closed = has_file(v, place.dir, CLEAN_MARKER);
+	v->journals += !w.was_closed && has_file(v, place.dir, JOURNAL_FILE);
 	strmap_init(&w.logs, 1);
 	if (place.partition)
 		check_partition(&w, place.partition);
@@ -71,12 +73,12 @@ static enum err is_in_use(struct verify *v, const char *dir)
 	return e == ERR_LOCKED ? e : ERR_OK;
 }
 
-static bool was_closed(struct verify *v, const char *dir)
+static bool has_file(struct verify *v, const char *dir, const char *name)
 {
 	char path[SMALL_PATH_MAX + 24];
 	struct file *marker;
 
-	snprintf(path, sizeof(path), "%s/" CLEAN_MARKER, dir);
+	snprintf(path, sizeof(path), "%s/%s", dir, name);
 	if (v->env->files->open(v->env, path, FILE_READ, &marker) != ERR_OK)
 		return false;
 	file_put(marker);

@@ -16,6 +16,17 @@ enum err clean_marker_write(struct env *env, const char *dir, int64_t broker_epo
 	return small_file_write(env, dir, FILE_NAME, t.at, t.n);
 }
 
+enum err clean_marker_find(struct env *env, const char *dir, bool *found)
+{
+	char *text;
+	size_t n;
+	enum err e = small_file_read(env, dir, FILE_NAME, TEXT_MAX, &text, &n);
+
+	*found = e != ERR_NOT_FOUND;
+	mem_free(text);
+	return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
+}
+
 enum err clean_marker_take(struct env *env, const char *dir, bool *found, int64_t *broker_epoch)
 {
 	char *text;

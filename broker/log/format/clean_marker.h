@@ -5,6 +5,7 @@
 #include "broker/log/format/small_file.h"
 
 must_check enum err clean_marker_write(struct env *, const char *dir, int64_t broker_epoch);
+must_check enum err clean_marker_find(struct env *, const char *dir, bool *found);
 /* *found, and the broker epoch in it (-1 when it cannot be read).  On ERR_OK the marker is gone
  * from the device. */
 must_check enum err clean_marker_take(struct env *, const char *dir, bool *found,

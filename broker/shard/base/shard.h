@@ -48,6 +48,14 @@ struct writeback_job {
 	struct writeback_chunk piece, stale; /* to write; to drop from the cache; file NULL: none */
 };
 
+/* A shard's use of the journals of the log directories (flushing.c). */
+struct shard_journaling {
+	struct list waiting; /* partitions that are journaled at the end of this turn */
+	struct list pinning; /* partitions that may have records in a journal alone */
+	struct nudge submit, sweep;
+	int32_t n_syncing; /* flushes under way that free journal space */
+};
+
 struct pass { /* how far one has come (pass.h); zeroed: before the first partition */
 	uint32_t slot;
 };
@@ -67,6 +75,7 @@ struct shard {
 	struct refused refused; /* batches; batch_order.h asks */
 	struct open_files files; /* of the partitions' logs */
 	struct writeback_job write_back;
+	struct shard_journaling journaling;
 	int64_t bytes_to_measure; /* appended until the free space is measured again (space.h) */
 	struct scrubber scrubber;
 	struct list openings;  /* partitions whose logs are being opened, oldest first */

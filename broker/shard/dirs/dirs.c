@@ -8,12 +8,14 @@
 #include "broker/log/format/clean_marker.h"
 #include "broker/log/format/meta_properties.h"
 #include "broker/log/format/run_marker.h"
+#include "broker/shard/dirs/dir_journal.h"
 #include "common/base/crc32c.h"
 #include "common/base/log.h"
 
 void dirs_free(struct dirs *d)
 {
 	for (int i = 0; i < d->n; i++) {
+		dir_journal_free(d->v[i].journal);
 		file_put(d->v[i].lock);
 		mem_free((void *)(uintptr_t)d->v[i].path);
 	}
@@ -247,6 +249,18 @@ static bool is_recovered(const struct dirs *d, int dir)
 	return true;
 }
 
+/* False: it stays, and the next start must replay it. */
+static bool remove_journal(struct env *env, struct dirs *d, int dir)
+{
+	enum err e;
+
+	if (d->v[dir].has_old_journal && !is_recovered(d, dir))
+		return false;
+	if ((e = journal_remove(env, d->v[dir].path)) == ERR_IO)
+		dirs_fail(d, dir);
+	return e == ERR_OK;
+}
+
 void dirs_mark_clean(struct env *env, struct dirs *d, int64_t broker_epoch)
 {
 	for (int i = 0; i < d->n; i++) {
@@ -254,6 +268,7 @@ void dirs_mark_clean(struct env *env, struct dirs *d, int64_t broker_epoch)
 		enum err e;
 
 		if (!dirs_check(d, i) || atomic_load(&dir->is_unsettled) ||
+		    !remove_journal(env, d, i) ||
 		    !(dir->was_clean || is_recovered(d, i)))
 			continue;
 		e = clean_marker_write(env, dir->path,

@@ -11,6 +11,8 @@
 #include "broker/log/format/logdir.h"
 #include "broker/log/format/meta_properties.h"
 #include "broker/log/format/run_marker.h"
+#include "broker/log/journal/journal_replay.h"
+#include "broker/shard/dirs/dir_journal.h"
 #include "broker/shard/dirs/dirs.h"
 #include "common/base/log.h"
 
@@ -57,10 +59,26 @@ enum err dirs_open(struct env *env, const struct broker_conf *c, struct dirs **o
 		memcpy(path, c->dir[i].at, c->dir[i].n);
 		d->v[i].path = path;
 		d->v[i].previous_epoch = -1;
+		d->v[i].journal = dir_journal_new(i);
 		d->n = i + 1;
 		e = open_one(env, c, d, i, why, cap);
 	}
 	return e;
+}
+
+/* A broker starts on any full disk. */
+static enum err recover_journal(struct env *env, struct dir *dir)
+{
+	enum err e = journal_recover(env, dir->path);
+
+	if (e != ERR_NOSPACE)
+		return e;
+	dir->has_old_journal = true;
+	log_warn("dirs",
+		 "the disk is too full to replay the journal: partitions that need it open when "
+		 "there is space, and flush.ack=fsync is slower until the next start",
+		 F_Z("path", dir->path));
+	return ERR_OK;
 }
 
 static enum err open_one(struct env *env, const struct broker_conf *c, struct dirs *d, int at,
@@ -77,7 +95,8 @@ static enum err open_one(struct env *env, const struct broker_conf *c, struct di
 		return e;
 	}
 	dir->found_as = file_id(env, dir->path);
-	if ((e = read_identity(env, c, d, dir, why, cap)) || (e = take_markers(env, dir)))
+	if ((e = read_identity(env, c, d, dir, why, cap)) || (e = recover_journal(env, dir)) ||
+	    (e = take_markers(env, dir)))
 		return e;
 	strmap_init(&finding.deleted, d->found.seed);
 	e = find_all(&finding);

@@ -1,17 +1,30 @@
 /* flushing.c - see flushing.h. */
 #include "broker/shard/partition/flushing.h"
 
+#include "broker/log/journal/log_journal.h"
 #include "broker/log/log.h"
 #include "broker/log/page_cache.h"
+#include "broker/shard/dirs/dir_journal.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/tasks/move.h"
 #include "broker/shard/base/shard.h"
 
+/* Of a shard at once: the journal's own job must find a free thread. */
+#define SWEEP_FLUSHES_MAX 2
+
+struct partition_write {
+	struct journal_write write;
+	struct partition *p;
+};
 struct flush_job {
 	struct job job;
 	struct partition *p;
 	struct plog_flush *flush;
+	bool is_sweeping;
 };
+static bool queue_for_journal(struct partition *);
+static void sweep_journaled(struct shard *);
+static struct flush_job *submit_flush(struct partition *);
 static void start_piece(struct partition *);
 static void piece_work(struct job *);
 static void piece_done(struct job *);
@@ -24,21 +37,24 @@ void flushing_due(struct partition *p)
 {
 	if (move_is_next(p))
 		return;
-	if (!flushing_is_over(p) || plog_flush_due(p->log, env_wall_ms(p->shard->env)))
+	if (plog_flush_due(p->log, env_wall_ms(p->shard->env)) ||
+	    (!flushing_is_over(p) && !queue_for_journal(p)))
 		(void)start_flush(p);
+	if (plog_pins_old_lap(p->log) && !plog_flushes(p->log))
+		sweep_journaled(p->shard);
 	start_piece(p);
 }
 
 bool flushing_is_over(const struct partition *p)
 {
 	return p->conf.flush_ack != TOPIC_ACK_SYNCED ||
-	       plog_recovery_point(p->log) == plog_end(p->log);
+	       plog_durable_end(p->log) == plog_end(p->log);
 }
 
 void flushing_tell(struct partition *p)
 {
 	int64_t flushed =
-		p->conf.flush_ack == TOPIC_ACK_SYNCED ? plog_recovery_point(p->log) : INT64_MAX;
+		p->conf.flush_ack == TOPIC_ACK_SYNCED ? plog_durable_end(p->log) : INT64_MAX;
 
 	if (flushed != p->replica.flushed)
 		partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_FLUSHED,
@@ -55,18 +71,35 @@ void flushing_before_close(struct files_user *u)
 /* True: one is under way. */
 static bool start_flush(struct partition *p)
 {
+	return submit_flush(p) || plog_flushes(p->log);
+}
+
+/* A log of large batches alone pays nothing for the journal. */
+static bool wants_journal(const struct partition *p)
+{
+	return !flushing_is_over(p) && !p->is_dropped && !p->shard->is_stopping &&
+	       plog_bytes_between(p->log, plog_durable_end(p->log), plog_end(p->log)) <=
+		       JOURNAL_ENTRY_MAX;
+}
+
+/* NULL: there is nothing to flush, or a flush is under way. */
+static struct flush_job *submit_flush(struct partition *p)
+{
 	struct plog_flush *flush = plog_flush_begin(p->log);
+	struct journal *journal;
 	struct flush_job *j;
 
 	if (!flush)
-		return plog_flushes(p->log);
+		return NULL;
+	if (wants_journal(p) && (journal = dir_journal_open(p->shard, p->dir)))
+		plog_enrol(p->log, flush, journal);
 	j = mem_alloc(sizeof(*j));
 	*j = (struct flush_job){ .job = { .work = flush_work, .done = flush_done },
 				 .p = p,
 				 .flush = flush };
 	p->n_jobs++;
 	env_submit(p->shard->env, &j->job);
-	return true;
+	return j;
 }
 
 static void flush_work(struct job *job)
@@ -87,15 +120,154 @@ static void go_on(struct partition *p)
 static void flush_done(struct job *job)
 {
 	struct flush_job *j = CONTAINER_OF(job, struct flush_job, job);
+	struct shard *s = j->p->shard;
 	enum err e = plog_flush_end(j->p->log, j->flush);
 
+	s->journaling.n_syncing -= j->is_sweeping;
 	/* Without a descriptor or space, the next check of what is due retries. */
 	if (e && !j->p->is_dropped && !partition_note_full(j->p, e))
 		partition_fail(j->p, e);
 	else if (!e && !j->p->is_dropped && j->p->state == PARTITION_OPEN)
 		go_on(j->p);
+	else if (!e && j->p->is_dropped)
+		flushing_note_dropped(j->p);
 	partition_job_back(j->p);
+	if (!e && j->is_sweeping)
+		sweep_journaled(s);
 	mem_free(j);
+}
+
+/* ---- the journal ----------------------------------------------------------------------------- */
+
+/* True: the journal takes care of what is not durable, or the partition is looked at again when its
+ * write is over. */
+static bool queue_for_journal(struct partition *p)
+{
+	struct shard *s = p->shard;
+
+	if (!list_empty(&p->to_journal) || plog_is_journaling(p->log))
+		return true;
+	if (s->is_stopping || !plog_can_journal(p->log))
+		return false;
+	p->n_jobs++;
+	list_push_back(&s->journaling.waiting, &p->to_journal);
+	nudge_send(s->env, &s->journaling.submit);
+	return true;
+}
+
+static bool is_served(const struct partition *p)
+{
+	return !p->is_dropped && p->state == PARTITION_OPEN;
+}
+
+static void finish_write(struct partition_write *w, enum err e)
+{
+	struct partition *p = w->p;
+
+	if (plog_journal_end(p->log, &w->write) && list_empty(&p->in_journal))
+		list_push_back(&p->shard->journaling.pinning, &p->in_journal);
+	if (is_served(p) && e)
+		partition_fail(p, e);
+	if (is_served(p) && w->write.lap == 0 && !flushing_is_over(p))
+		(void)start_flush(p);
+	else if (is_served(p))
+		go_on(p);
+	partition_job_back(p);
+	mem_free(w);
+}
+
+static void finish_batch(struct mail *mail)
+{
+	struct journal_batch *batch = CONTAINER_OF(mail, struct journal_batch, mail);
+
+	for (struct journal_write *w = batch->first, *next; w; w = next) {
+		next = w->next;
+		finish_write(CONTAINER_OF(w, struct partition_write, write), batch->err);
+	}
+	mem_free(batch);
+}
+
+static void add_write(struct journal_batch **batch, struct partition *p)
+{
+	struct partition_write *w = mem_alloc(sizeof(*w));
+
+	w->p = p;
+	plog_journal_begin(p->log, &w->write);
+	if (*batch) {
+		(*batch)->last->next = &w->write;
+	} else {
+		*batch = mem_alloc(sizeof(**batch));
+		(*batch)->mail.fn = finish_batch;
+		(*batch)->first = &w->write;
+	}
+	(*batch)->last = &w->write;
+}
+
+/* At the end of a turn, so that all its appends share one sync. */
+static void submit_waiting(struct nudge *n)
+{
+	struct shard *s = CONTAINER_OF(n, struct shard, journaling.submit);
+	struct journal_batch *batches[BROKER_DIRS_MAX] = { 0 };
+
+	LIST_FOR (p, &s->journaling.waiting, struct partition, to_journal) {
+		list_remove(&p->to_journal);
+		if (is_served(p) && plog_can_journal(p->log)) {
+			add_write(&batches[p->dir], p);
+			continue;
+		}
+		if (is_served(p) && !flushing_is_over(p))
+			(void)start_flush(p);
+		partition_job_back(p);
+	}
+	for (int dir = 0; dir < BROKER_DIRS_MAX; dir++)
+		if (batches[dir])
+			dir_journal_submit(s, dir, batches[dir]);
+}
+
+/* Flushes the logs that pin the half of a journal that is written next, a few at a time. */
+static void sweep_journaled(struct shard *s)
+{
+	struct shard_journaling *journaling = &s->journaling;
+
+	LIST_FOR (p, &journaling->pinning, struct partition, in_journal) {
+		struct flush_job *j;
+
+		if (journaling->n_syncing == SWEEP_FLUSHES_MAX || s->is_stopping)
+			return;
+		if (!is_served(p) || !plog_pins_journal(p->log)) {
+			list_remove(&p->in_journal);
+		} else if (plog_pins_old_lap(p->log) && !move_is_next(p) && (j = submit_flush(p))) {
+			j->is_sweeping = true;
+			journaling->n_syncing++;
+			list_remove(&p->in_journal);
+			list_push_back(&journaling->pinning, &p->in_journal);
+		}
+	}
+}
+
+static void start_sweep(struct nudge *n)
+{
+	sweep_journaled(CONTAINER_OF(n, struct shard, journaling.sweep));
+}
+
+void flushing_init(struct shard *s)
+{
+	list_init(&s->journaling.waiting);
+	list_init(&s->journaling.pinning);
+	nudge_init(&s->journaling.submit, submit_waiting);
+	nudge_init(&s->journaling.sweep, start_sweep);
+}
+
+void flushing_note_dropped(struct partition *p)
+{
+	if (p->state == PARTITION_OPEN && plog_pins_journal(p->log))
+		(void)start_flush(p);
+}
+
+void flushing_forget(struct partition *p)
+{
+	list_remove(&p->to_journal);
+	list_remove(&p->in_journal);
 }
 
 /* ---- write-back ------------------------------------------------------------------------------ */

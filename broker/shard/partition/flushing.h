@@ -3,12 +3,16 @@
  *
  * With flush.ack=fsync a replica speaks for what is on its disk alone: a leader counts its own log
  * up to there for the high watermark, a follower fetches on when all that it has is there
- * (follow_request.c). */
+ * (follow_request.c).  Small appends get there through the journal of the log directory
+ * (broker/log/journal/log_journal.h); their segments are synced when it needs the space. */
 #pragma once
 #include "common/base/base.h"
 
 struct partition;
 struct files_user;
+struct shard;
+
+void flushing_init(struct shard *);
 /* After an append: begins a round when flush.ack, flush.messages, flush.ms or a roll asks for one.
  * Without one a log that grows fast sends a piece on its way, which promises nothing
  * (prealloc.h).  Also releases old pages (page_cache.h). */
@@ -16,5 +20,8 @@ void flushing_due(struct partition *);
 bool flushing_is_over(const struct partition *); /* nobody waits for the device */
 /* The setting, or the log, is another one: tells the replica what of it counts. */
 void flushing_tell(struct partition *);
+/* Its directory may live on in the trash or as a stray, where no replay finds it: syncs it first. */
+void flushing_note_dropped(struct partition *);
+void flushing_forget(struct partition *);
 /* A log's files are to be closed, see open_files.h. */
 void flushing_before_close(struct files_user *);

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "broker/log/journal/log_journal.h"
 #include "broker/shard/serve/read.h"
 #include "tests/sim/workload/table.h"
 
@@ -145,7 +146,7 @@ static void check_replica(struct cluster *c, int broker, struct sim_topic *t, in
 	}
 	if (!s.view->is_known || s.view->life != c->broker[broker]->machine->life)
 		check_reopened(&s);
-	s.view->durable = plog_recovery_point(s.p->log);
+	s.view->durable = plog_durable_end(s.p->log);
 	check_index(&s, false);
 	if (!is_as_before(&s))
 		check_change(&s);
@@ -321,10 +322,10 @@ static void check_advance(const struct spot *s)
 	    r->high_watermark <= v->high_watermark || s->topic->is_unclean)
 		return;
 	if (s->p->conf.flush_ack == TOPIC_ACK_SYNCED &&
-	    r->high_watermark > plog_recovery_point(s->p->log))
+	    r->high_watermark > plog_durable_end(s->p->log))
 		spot_broken(s, 16, "committed is %lld, the leader has flushed %lld",
 			    (long long)r->high_watermark,
-			    (long long)plog_recovery_point(s->p->log));
+			    (long long)plog_durable_end(s->p->log));
 	if (r->partition_epoch <= v->partition_epoch + 1 &&
 	    i32_max(v->n_isr, replica_isr_count(r)) < i32_min(v->min_isr, replica_min_isr(r)))
 		spot_broken(s, 16, "the high watermark went to %lld with %d of %d in sync",

@@ -66,6 +66,7 @@ static void add_broker(struct site *s)
 	sim_node_option(n, "transaction.state.log.num.partitions=1");
 	if (o->is_synced)
 		sim_node_option(n, "log.flush.ack=fsync");
+	sim_node_option(n, "log.journal.bytes=65536"); /* so that it wraps */
 }
 
 static void add_topics(struct site *s)

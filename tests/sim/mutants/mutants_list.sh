@@ -409,11 +409,12 @@ mutant votes_of_the_living_are_taken controller/core/raft/raft_voters.c \
 . tests/sim/mutants/mutants_mirror.sh
 
 # ---- what flush.ack=fsync promises
+. tests/sim/mutants/mutants_journal.sh
 by scene/all_lose_their_power
 mutant a_flush_is_skipped broker/log/flush.c \
 	's/f->err = f->files\[i\]->ops->sync\(f->files\[i\]\);/f->err = ERR_OK;/'
 mutant a_leader_counts_what_is_not_flushed broker/shard/partition/flushing.c \
-	's/\? plog_recovery_point\(p->log\)/? plog_end(p->log)/'
+	's/\? plog_durable_end\(p->log\)/? plog_end(p->log)/'
 by scene/a_slow_disk_is_waited_for
 mutant a_follower_asks_on_before_its_flush broker/shard/replication/follow_request.c \
 	's/if \(!is_stored\(f\)\)/if (false \&\& !is_stored(f))/'

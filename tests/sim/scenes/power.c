@@ -1,4 +1,6 @@
 /* power.c - flush.ack=fsync: what was acknowledged with acks=all is on disks. */
+#include <stdio.h>
+
 #include "tests/sim/scenes/lib/scene.h"
 
 static void all_of_them(struct stage *s, void (*do_it)(struct stage *, int who))
@@ -94,6 +96,52 @@ static void no_batch_overtakes_one_that_went_into_the_dark(struct stage *s)
 	expect_everywhere(s, "M1 M2 M3");
 }
 
+/* The first two or three take a flush each: one starts the creation of the journal, the next enrols
+ * the log. */
+static void ack_several(struct stage *s, char letter, int n)
+{
+	for (int i = 1; i <= n; i++) {
+		char record[16];
+
+		snprintf(record, sizeof(record), "%c%d", letter, i);
+		acked(s, record, ALL);
+	}
+}
+
+static void the_journal_restores_what_the_power_took(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2, .is_synced = true });
+	ack_several(s, 'M', 6);
+	all_go_dark(s);
+	expect_everywhere(s, "M1 M2 M3 M4 M5 M6");
+}
+
+/* X has S1 and S2 in its journal, at the place where N1 is later synced in the segment. */
+static void truncated_records_stay_in_the_journal(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2, .is_synced = true });
+	ack_several(s, 'M', 4);
+	isolate(s, X);
+	(void)wait_new_leader(s, X);
+	acked_by(s, "S1", 1, X);
+	acked_by(s, "S2", 1, X);
+	acked(s, "N1", ALL);
+	mend_all(s);
+	expect_everywhere(s, "M1 M2 M3 M4 N1");
+	all_go_dark(s);
+	expect_everywhere(s, "M1 M2 M3 M4 N1");
+}
+
+static void a_new_topic_gets_no_journal_entries_of_the_old_one(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2, .is_synced = true });
+	ack_several(s, 'M', 7);
+	replace_topic(s);
+	ack_several(s, 'N', 4);
+	all_go_dark(s);
+	expect_everywhere(s, "N1 N2 N3 N4");
+}
+
 const struct scene power_scenes[] = {
 	{ "all_lose_their_power", all_lose_their_power },
 	{ "the_last_in_sync_loses_its_power", the_last_in_sync_loses_its_power },
@@ -102,5 +150,9 @@ const struct scene power_scenes[] = {
 	{ "each_record_begins_a_segment", each_record_begins_a_segment },
 	{ "no_batch_overtakes_one_that_went_into_the_dark",
 	  no_batch_overtakes_one_that_went_into_the_dark },
+	{ "the_journal_restores_what_the_power_took", the_journal_restores_what_the_power_took },
+	{ "truncated_records_stay_in_the_journal", truncated_records_stay_in_the_journal },
+	{ "a_new_topic_gets_no_journal_entries_of_the_old_one",
+	  a_new_topic_gets_no_journal_entries_of_the_old_one },
 	{ NULL, NULL },
 };

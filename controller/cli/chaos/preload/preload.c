@@ -128,10 +128,12 @@ ssize_t pwritev(int fd, const struct iovec *chunks, int n, off_t at)
 	/* A full disk still lets a file be overwritten. */
 	if (error == EIO || (error == ENOSPC && end > st.st_size))
 		return fail_with(error);
+	/* A power loss truncates the file there, which must not take synced bytes that were only
+	 * overwritten, as the journal and its replay do. */
 	int64_t first = preload_get_unsynced(self, st.st_ino);
-	if (at <= UINT32_MAX && (first < 0 || at < first))
+	if (end > st.st_size && st.st_size <= UINT32_MAX && (first < 0 || st.st_size < first))
 		self->unsynced[st.st_ino % PRELOAD_FILES] =
-			(uint64_t)st.st_ino << 32 | (uint64_t)at;
+			(uint64_t)st.st_ino << 32 | (uint64_t)st.st_size;
 	return syscall(SYS_pwritev, fd, chunks, n, at, 0L);
 }
 

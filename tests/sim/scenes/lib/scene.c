@@ -75,6 +75,7 @@ static struct sim_node *add_broker(struct stage *s, int i, const struct staging 
 	sim_node_option(n, "transaction.state.log.num.partitions=1");
 	if (how->is_synced)
 		sim_node_option(n, "log.flush.ack=fsync");
+	sim_node_option(n, "log.journal.bytes=65536"); /* so that it wraps */
 	if (how->is_scrubbed)
 		sim_node_option(n, "log.scrub.interval.ms=1");
 	if (how->is_sparse)

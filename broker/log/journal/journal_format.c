@@ -1,0 +1,109 @@
+/* journal_format.c - see journal_format.h. */
+#include "broker/log/journal/journal_format.h"
+
+#include "broker/log/format/logdir.h"
+#include "common/base/crc32c.h"
+#include "common/base/endian.h"
+
+#define MAGIC 0x574a4c31 /* "WJL1" */
+#define CRC_FROM 8
+
+struct frame {
+	int64_t lap, n;
+};
+
+static int64_t pad_to_block(int64_t n)
+{
+	return (n + JOURNAL_BLOCK - 1) / JOURNAL_BLOCK * JOURNAL_BLOCK;
+}
+
+uint8_t *journal_put_entry(uint8_t *to, const struct journal_entry *e)
+{
+	ASSERT(e->name.n <= UINT8_MAX);
+	memcpy(to, e->id.b, sizeof(e->id.b));
+	store_be64(to + 16, (uint64_t)e->base);
+	store_be64(to + 24, (uint64_t)e->at);
+	store_be32(to + 32, (uint32_t)e->n);
+	to[36] = (uint8_t)e->name.n;
+	memcpy(to + JOURNAL_ENTRY_HEAD, e->name.at, e->name.n);
+	return to + JOURNAL_ENTRY_HEAD + e->name.n;
+}
+
+int64_t journal_seal_frame(uint8_t *frame, int64_t n, int64_t lap)
+{
+	store_be32(frame, MAGIC);
+	store_be64(frame + 8, (uint64_t)lap);
+	store_be32(frame + 16, (uint32_t)n);
+	store_be32(frame + 4, crc32c(0, frame + CRC_FROM, (size_t)(n - CRC_FROM)));
+	memset(frame + n, 0, (size_t)(pad_to_block(n) - n));
+	return pad_to_block(n);
+}
+
+/* Lap 0: there is no valid frame. */
+static struct frame parse_frame(const uint8_t *at, int64_t left)
+{
+	struct frame f;
+
+	if (left < JOURNAL_FRAME_HEAD || load_be32(at) != MAGIC)
+		return (struct frame){ 0 };
+	f = (struct frame){ .lap = (int64_t)load_be64(at + 8), .n = load_be32(at + 16) };
+	if (f.lap <= 0 || f.n < JOURNAL_FRAME_HEAD || f.n > left ||
+	    load_be32(at + 4) != crc32c(0, at + CRC_FROM, (size_t)(f.n - CRC_FROM)))
+		return (struct frame){ 0 };
+	return f;
+}
+
+/* The name becomes part of a path, which must not lead out of the log directory. */
+static bool is_partition_name(struct str name)
+{
+	struct str topic;
+	int32_t partition;
+
+	return logdir_parse(name, &topic, &partition) && !memchr(name.at, '/', name.n) &&
+	       !memchr(name.at, '\0', name.n);
+}
+
+static bool parse_entry(const uint8_t *at, int64_t left, struct journal_entry *e)
+{
+	if (left < JOURNAL_ENTRY_HEAD)
+		return false;
+	memcpy(e->id.b, at, sizeof(e->id.b));
+	e->base = (int64_t)load_be64(at + 16);
+	e->at = (int64_t)load_be64(at + 24);
+	e->n = (int32_t)load_be32(at + 32);
+	e->name = (struct str){ (const char *)at + JOURNAL_ENTRY_HEAD, at[36] };
+	if (e->base < 0 || e->at < 0 || e->at > INT32_MAX || e->n <= 0 ||
+	    JOURNAL_ENTRY_HEAD + (int64_t)e->name.n + e->n > left)
+		return false;
+	e->bytes = at + JOURNAL_ENTRY_HEAD + e->name.n;
+	return is_partition_name(e->name);
+}
+
+static void parse_lap(const uint8_t *half, int64_t n,
+		      void (*each)(void *arg, const struct journal_entry *), void *arg)
+{
+	struct frame f = parse_frame(half, n);
+	int64_t lap = f.lap;
+
+	for (int64_t at = 0; lap > 0 && f.lap == lap;) {
+		const uint8_t *next = half + at + JOURNAL_FRAME_HEAD, *end = half + at + f.n;
+		struct journal_entry e;
+
+		for (; parse_entry(next, end - next, &e); next = e.bytes + e.n)
+			each(arg, &e);
+		at += pad_to_block(f.n);
+		if (at >= n)
+			return;
+		f = parse_frame(half + at, n - at);
+	}
+}
+
+void journal_parse(const uint8_t *file, int64_t n,
+		   void (*each)(void *arg, const struct journal_entry *), void *arg)
+{
+	int64_t half = n / 2;
+	int older = parse_frame(file, half).lap > parse_frame(file + half, half).lap;
+
+	parse_lap(file + older * half, half, each, arg);
+	parse_lap(file + (1 - older) * half, half, each, arg);
+}

@@ -1,0 +1,180 @@
+/* journal_replay.c - see journal_replay.h. */
+#include "broker/log/journal/journal_replay.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/log/format/clean_marker.h"
+#include "broker/log/journal/log_journal.h"
+#include "broker/log/state.h"
+#include "common/base/log.h"
+#include "common/base/mark.h"
+
+struct placed_entry {
+	struct journal_entry entry;
+	int32_t order; /* in the journal */
+};
+struct journal_replay {
+	struct env *env;
+	const char *root;
+	const char *only; /* the name of one partition directory; NULL: all */
+	struct placed_entry *v;
+	int32_t n, cap;
+	int64_t logs, bytes; /* replayed */
+};
+
+static void collect_entry(void *arg, const struct journal_entry *e)
+{
+	struct journal_replay *r = arg;
+
+	if (r->only && !str_eq(e->name, str_of(r->only)))
+		return;
+	if (r->n == r->cap) {
+		r->cap = r->cap ? 2 * r->cap : 64;
+		r->v = mem_grow(r->v, (size_t)r->cap * sizeof(*r->v));
+	}
+	r->v[r->n] = (struct placed_entry){ *e, r->n };
+	r->n++;
+}
+
+static int compare_entries(const void *a, const void *b)
+{
+	const struct placed_entry *x = a, *y = b;
+	int by_id = memcmp(x->entry.id.b, y->entry.id.b, sizeof(x->entry.id.b));
+
+	return by_id ? by_id : x->order - y->order;
+}
+
+static enum err check_id(struct env *env, const char *dir, struct uuid id, bool *is_current)
+{
+	char wanted[UUID_TEXT], *text;
+	size_t n;
+	enum err e = small_file_read(env, dir, JOURNAL_ID_FILE, UUID_TEXT, &text, &n);
+
+	*is_current = false;
+	if (e)
+		return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
+	uuid_text(id, wanted);
+	*is_current = str_eq((struct str){ text, n }, str_of(wanted));
+	mem_free(text);
+	return ERR_OK;
+}
+
+static bool has_bytes(struct file *segment, const struct journal_entry *e)
+{
+	uint8_t *found = mem_alloc((size_t)e->n);
+	size_t got;
+	bool has = segment->ops->read(segment, found, (size_t)e->n, e->at, &got) == ERR_OK &&
+		   got == (size_t)e->n && memcmp(found, e->bytes, got) == 0;
+
+	mem_free(found);
+	return has;
+}
+
+/* Bytes that are there are written, too: after a failed sync only the page cache may have them.  An
+ * entry behind the file's end follows synced bytes that are gone, which the scan reports. */
+static enum err write_entries(struct journal_replay *r, struct file *segment,
+			      const struct placed_entry *v, int32_t n)
+{
+	int64_t size;
+	enum err e = segment->ops->size(segment, &size);
+
+	for (int32_t i = 0; !e && i < n && v[i].entry.at <= size; i++) {
+		const struct journal_entry *entry = &v[i].entry;
+		struct file_iov bytes = { entry->bytes, (size_t)entry->n };
+
+		if (entry->at + entry->n > size)
+			MARK(journal_restores_lost_bytes);
+		e = segment->ops->writev(segment, &bytes, 1, entry->at);
+		if (e == ERR_NOSPACE && has_bytes(segment, entry))
+			e = ERR_OK;
+		size = i64_max(size, entry->at + entry->n);
+		r->bytes += entry->n;
+	}
+	return e ? e : segment->ops->sync(segment);
+}
+
+/* The entries of one id, which are for one segment.  Opening the log removes the sync marker. */
+static enum err replay_segment(struct journal_replay *r, const struct placed_entry *v, int32_t n)
+{
+	const struct journal_entry *first = &v[0].entry;
+	char dir[SMALL_PATH_MAX], path[SEGMENT_PATH_MAX];
+	struct file *segment;
+	bool is_current;
+	enum err e;
+
+	snprintf(dir, sizeof(dir), "%s/%.*s", r->root, (int)first->name.n, first->name.at);
+	if ((e = check_id(r->env, dir, first->id, &is_current)))
+		return e;
+	if (!is_current) {
+		MARK(journal_entry_is_stale);
+		return ERR_OK;
+	}
+	segment_path(path, &(struct segment_home){ .env = r->env, .dir = dir }, first->base, ".log");
+	if ((e = r->env->files->open(r->env, path, FILE_READ | FILE_WRITE, &segment)))
+		return e == ERR_NOT_FOUND ? ERR_OK : e;
+	if (!(e = plog_sync_begins(r->env, dir)))
+		e = write_entries(r, segment, v, n);
+	file_put(segment);
+	r->logs++;
+	return e;
+}
+
+static enum err replay_file(struct journal_replay *r)
+{
+	char *file;
+	size_t bytes;
+	enum err e =
+		small_file_read(r->env, r->root, JOURNAL_FILE, JOURNAL_BYTES_MAX, &file, &bytes);
+
+	if (e == ERR_LIMIT)
+		log_error("log", "the journal is larger than any that this release writes",
+			  F_Z("dir", r->root), F_Z("file", JOURNAL_FILE));
+	if (e)
+		return e;
+	journal_parse((const uint8_t *)file, (int64_t)bytes, collect_entry, r);
+	if (r->n > 0)
+		qsort(r->v, (size_t)r->n, sizeof(*r->v), compare_entries);
+	for (int32_t from = 0, to = 0; !e && from < r->n; from = to) {
+		while (to < r->n && uuid_eq(r->v[to].entry.id, r->v[from].entry.id))
+			to++;
+		e = replay_segment(r, r->v + from, to - from);
+	}
+	mem_free(r->v);
+	mem_free(file);
+	return e;
+}
+
+/* A clean stop removes the journal.  One beside the marker has outlived a release that ignores it,
+ * and may have truncated the logs. */
+enum err journal_recover(struct env *env, const char *root)
+{
+	struct journal_replay r = { .env = env, .root = root };
+	bool is_clean;
+	enum err e = clean_marker_find(env, root, &is_clean);
+
+	if (e)
+		return e;
+	if (is_clean) {
+		e = journal_remove(env, root);
+		return e == ERR_NOSPACE ? ERR_OK : e;
+	}
+	if ((e = replay_file(&r)))
+		return e == ERR_NOT_FOUND ? ERR_OK : e;
+	log_info("log", "journal replayed", F_Z("dir", root), F_I64("logs", r.logs),
+		 F_I64("bytes", r.bytes));
+	return journal_remove(env, root);
+}
+
+enum err journal_replay_log(struct env *env, const char *root, const char *name)
+{
+	struct journal_replay r = { .env = env, .root = root, .only = name };
+	char dir[SMALL_PATH_MAX];
+	enum err e = replay_file(&r);
+
+	MARK(journal_replayed_late);
+	if (e && e != ERR_NOT_FOUND)
+		return e;
+	snprintf(dir, sizeof(dir), "%s/%s", root, name);
+	return plog_remove_journal_id(env, dir);
+}

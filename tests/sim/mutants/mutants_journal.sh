@@ -1,0 +1,20 @@
+# shellcheck shell=sh disable=SC2016
+# mutants_journal.sh: bugs of the write-ahead journal; mutants_list.sh reads this file.
+by scene/the_journal_restores_what_the_power_took
+mutant the_journal_is_not_replayed broker/shard/dirs/dirs_open.c \
+	's/journal_recover\(env, dir->path\)/journal_remove(env, dir->path)/'
+by unit/log/journal_test
+mutant the_journal_is_not_synced broker/log/journal/journal.c \
+	's/e = j->lost = j->file->ops->sync\(j->file\);/e = ERR_OK;/'
+by unit/log/journal_test
+mutant journal_space_is_reused_early broker/log/journal/journal.c \
+	's/atomic_load\(&j->pins\[next % 2\]\) > 0/false/'
+by scene/a_new_topic_gets_no_journal_entries_of_the_old_one
+mutant a_stale_journal_entry_is_replayed broker/log/journal/journal_replay.c \
+	's/if \(!is_current\)/if (false)/'
+by unit/log/journal_test
+mutant a_truncation_keeps_its_journal_id broker/log/journal/log_journal.c \
+	's/\(e = plog_remove_journal_id\(l->home.env, l->dir\)\)/false/'
+by unit/log/journal_test
+mutant a_journal_id_is_revoked_before_the_sync broker/log/journal/log_journal.c \
+	's/!plog_pins_journal\(l\) \|\| !s->dirty/true/'

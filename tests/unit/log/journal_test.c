@@ -1,0 +1,389 @@
+/* The journal of a log directory on a disk in memory: a crash at every file call, with and without
+ * the power, and disks that are full or fail. */
+#include "broker/log/format/clean_marker.h"
+#include "broker/log/journal/journal_replay.h"
+#include "broker/log/journal/log_journal.h"
+#include "tests/lib/test.h"
+#include "tests/unit/log/logkit.h"
+
+#define ROOT "/data"
+#define JOURNAL ROOT "/" JOURNAL_FILE
+#define FIRST_SEGMENT KIT_DIR "/00000000000000000000.log"
+#define CHANGES (FAKE_OPEN | FAKE_WRITE | FAKE_SYNC | FAKE_TRUNCATE | FAKE_NAME)
+
+enum { STEPS = 60, SEEDS = 8, FRAMES = JOURNAL_BYTES_MIN / JOURNAL_BLOCK };
+
+struct rig {
+	struct kit k;
+	struct journal *journal;
+	struct journal_write write;
+	int64_t durable;   /* what was acknowledged */
+	bool is_cut;       /* a truncation is not synced yet, and may be undone by the power */
+};
+
+static enum err open_rig(struct rig *r)
+{
+	enum err e = kit_open(&r->k);
+
+	return e ? e : journal_create(&r->k.fs.env, ROOT, JOURNAL_BYTES_MIN, &r->journal);
+}
+
+static void init_rig(struct rig *r, uint64_t seed)
+{
+	*r = (struct rig){ 0 };
+	kit_init(&r->k, seed);
+	r->k.o.config.flushes_always = true;
+	r->k.o.config.segment_bytes = 1 << 20;
+}
+
+static void kill_rig(struct rig *r)
+{
+	if (r->k.l && plog_is_journaling(r->k.l))
+		(void)plog_journal_end(r->k.l, &r->write);
+	if (r->k.l)
+		plog_drop(r->k.l);
+	r->k.l = NULL;
+	journal_free(r->journal);
+	r->journal = NULL;
+	r->k.o.clean = false;
+}
+
+static void free_rig(struct rig *r)
+{
+	kill_rig(r);
+	kit_fini(&r->k);
+}
+
+static enum err flush(struct rig *r)
+{
+	struct plog_flush *f = plog_flush_begin(r->k.l);
+	enum err e;
+
+	if (!f)
+		return ERR_OK;
+	plog_enrol(r->k.l, f, r->journal);
+	plog_flush_work(f);
+	e = plog_flush_end(r->k.l, f);
+	r->is_cut &= e != ERR_OK;
+	return e;
+}
+
+static enum err finish_write(struct rig *r)
+{
+	enum err e = journal_append(r->journal, &r->write);
+
+	(void)plog_journal_end(r->k.l, &r->write);
+	return e;
+}
+
+/* True: the journal has taken it. */
+static bool append_journaled(struct rig *r)
+{
+	EXPECT_OK(kit_append(&r->k, 1));
+	if (!plog_can_journal(r->k.l))
+		return false;
+	plog_journal_begin(r->k.l, &r->write);
+	EXPECT_OK(finish_write(r));
+	return plog_durable_end(r->k.l) == r->k.end;
+}
+
+static void start_enrolled(struct rig *r)
+{
+	init_rig(r, 1);
+	EXPECT_OK(open_rig(r));
+	EXPECT(!append_journaled(r));
+	EXPECT_OK(flush(r));
+}
+
+static void restart_after_power_loss(struct rig *r)
+{
+	kill_rig(r);
+	fakefs_power_loss(&r->k.fs);
+	EXPECT_OK(journal_recover(&r->k.fs.env, ROOT));
+	EXPECT_OK(kit_open(&r->k));
+}
+
+/* ---- a crash at every call ------------------------------------------------------------------- */
+
+static enum err truncate_somewhere(struct rig *r)
+{
+	struct kit *k = &r->k;
+	int back = 1 + (int)prng_below(&k->prng, (uint64_t)i32_min(k->n, 4));
+	int64_t to = i64_max(k->v[k->n - back].view.base_offset, plog_start(k->l));
+
+	r->durable = i64_min(r->durable, to);
+	r->is_cut = true;
+	kit_forget_from(k, to);
+	return plog_truncate(k->l, to);
+}
+
+/* As a shard does, except that a write stays in flight until the next step has been taken. */
+static enum err take_step(struct rig *r)
+{
+	struct kit *k = &r->k;
+	uint64_t what = prng_below(&k->prng, 24);
+	int32_t n;
+	enum err e;
+
+	if (what == 0 && k->end > plog_start(k->l))
+		e = truncate_somewhere(r);
+	else if (what == 1)
+		e = flush(r);
+	else if (what == 2)
+		e = plog_retain(k->l, r->durable, k->now_ms, &n);
+	else
+		e = kit_append(k, 1 + (int)prng_below(&k->prng, 2));
+	if (!e && plog_is_journaling(k->l))
+		e = finish_write(r);
+	if (!e && plog_can_journal(k->l))
+		plog_journal_begin(k->l, &r->write);
+	else if (!e && plog_durable_end(k->l) < k->end)
+		e = flush(r);
+	if (!e)
+		r->durable = plog_durable_end(k->l);
+	return e;
+}
+
+/* The replay is interrupted at each of its calls, too. */
+static void recover_with_crashes(struct rig *r, bool power)
+{
+	struct fakefs *fs = &r->k.fs;
+	enum err e = ERR_IO;
+
+	for (int64_t calls = 0; e && calls < 1000; calls += 1 + calls / 4) {
+		if (power)
+			fakefs_power_loss(fs);
+		fs->fail_after = calls;
+		e = journal_recover(&fs->env, ROOT);
+	}
+	fs->fail_after = -1;
+	EXPECT_OK(e);
+	if (power)
+		fakefs_power_loss(fs);
+}
+
+/* True when the calls never ran out. */
+static bool crash_after(uint64_t seed, int64_t calls, bool power)
+{
+	struct rig r;
+	struct kit *k = &r.k;
+	int64_t end;
+	enum err e;
+
+	init_rig(&r, seed);
+	k->o.config.segment_bytes = seed % 2 ? 5000 : 1 << 20;
+	k->o.config.retention_bytes = 6000;
+	k->fs.fail_after = calls;
+	k->fs.fail_kinds = CHANGES;
+	e = open_rig(&r);
+	for (int i = 0; i < STEPS && !e; i++)
+		e = take_step(&r);
+	kill_rig(&r);
+	recover_with_crashes(&r, power);
+	if (EXPECT_OK(kit_open(k))) {
+		EXPECT(plog_end(k->l) >= r.durable);
+		end = r.is_cut ? r.durable : i64_min(plog_end(k->l), k->end);
+		EXPECT(e || r.is_cut || plog_end(k->l) <= k->end);
+		if (!test_failed() && end >= plog_start(k->l)) {
+			EXPECT_OK(plog_truncate(k->l, end));
+			kit_forget_from(k, end);
+			k->end = end;
+			kit_check(k, 0);
+		}
+	}
+	free_rig(&r);
+	return e == ERR_OK;
+}
+
+static void crash_at_every_call(bool power)
+{
+	for (uint64_t seed = 1; seed <= SEEDS && !test_failed(); seed++) {
+		bool is_done = false;
+
+		for (int64_t calls = 0; !is_done && !test_failed(); calls++) {
+			is_done = crash_after(seed, calls, power);
+			if (test_failed())
+				FAIL("seed %llu, call %lld", (unsigned long long)seed,
+				     (long long)calls);
+		}
+	}
+}
+
+TEST(a_power_failure_at_any_call_loses_nothing_durable)
+{
+	crash_at_every_call(true);
+}
+
+TEST(a_kill_at_any_call_loses_nothing_durable)
+{
+	crash_at_every_call(false);
+}
+
+/* ---- single cases ---------------------------------------------------------------------------- */
+
+TEST(an_append_costs_one_sync_and_comes_back)
+{
+	const uint8_t *at;
+	struct rig r;
+	int64_t syncs, n;
+
+	start_enrolled(&r);
+	syncs = r.k.fs.syncs;
+	for (int i = 0; i < 5; i++)
+		EXPECT(append_journaled(&r));
+	EXPECT_EQ(r.k.fs.syncs - syncs, 5);
+	EXPECT(plog_recovery_point(r.k.l) < r.k.end);
+	restart_after_power_loss(&r);
+	kit_check(&r.k, 10);
+	EXPECT(!fakefs_get(&r.k.fs, JOURNAL, &at, &n));
+	EXPECT(!fakefs_get(&r.k.fs, KIT_DIR "/" JOURNAL_ID_FILE, &at, &n));
+	free_rig(&r);
+}
+
+TEST(a_large_batch_is_not_journaled)
+{
+	struct rig r;
+
+	start_enrolled(&r);
+	EXPECT_OK(kit_append_one(&r.k, r.k.end, 1, JOURNAL_ENTRY_MAX, r.k.now_ms));
+	EXPECT(!plog_can_journal(r.k.l));
+	EXPECT_OK(flush(&r));
+	EXPECT(append_journaled(&r));
+	restart_after_power_loss(&r);
+	kit_check(&r.k, 0);
+	free_rig(&r);
+}
+
+TEST(space_is_reused_only_after_the_segment_is_synced)
+{
+	struct rig r;
+
+	start_enrolled(&r);
+	for (int i = 0; i < FRAMES; i++) {
+		EXPECT(append_journaled(&r));
+		EXPECT_EQ(plog_pins_old_lap(r.k.l), i >= FRAMES / 2);
+	}
+	EXPECT(!append_journaled(&r));
+	EXPECT_OK(flush(&r));
+	EXPECT(!plog_pins_journal(r.k.l));
+	EXPECT(append_journaled(&r)); /* in front of frames of the first lap */
+	restart_after_power_loss(&r);
+	kit_check(&r.k, 0);
+	free_rig(&r);
+}
+
+TEST(truncated_records_do_not_come_back)
+{
+	struct rig r;
+	int64_t to;
+
+	start_enrolled(&r);
+	EXPECT(append_journaled(&r));
+	to = r.k.end;
+	for (int i = 0; i < 3; i++)
+		EXPECT(append_journaled(&r));
+	EXPECT_OK(plog_truncate(r.k.l, to));
+	kit_forget_from(&r.k, to);
+	EXPECT_EQ(plog_durable_end(r.k.l), to);
+	kit_flush(&r.k);
+	restart_after_power_loss(&r);
+	kit_check(&r.k, 0);
+	free_rig(&r);
+}
+
+TEST(a_later_log_of_the_same_name_gets_no_old_entries)
+{
+	struct rig r;
+
+	start_enrolled(&r);
+	EXPECT(append_journaled(&r));
+	plog_drop(r.k.l);
+	fakefs_take_away(&r.k.fs, KIT_DIR, ROOT "/t-0.0-delete");
+	kit_forget_from(&r.k, 0);
+	EXPECT_OK(kit_open(&r.k));
+	EXPECT_OK(kit_append(&r.k, 12));
+	EXPECT_OK(flush(&r));
+	restart_after_power_loss(&r);
+	kit_check(&r.k, 0);
+	free_rig(&r);
+}
+
+/* Leaves the segment as its last sync has, and returns the end of that. */
+static int64_t lose_journaled_bytes(struct rig *r)
+{
+	int64_t end = r->k.end, bytes = plog_bytes(r->k.l);
+	struct file *segment;
+
+	EXPECT(append_journaled(r));
+	kill_rig(r);
+	if (EXPECT_OK(fakefs_ops.open(&r->k.fs.env, FIRST_SEGMENT, FILE_WRITE, &segment))) {
+		EXPECT_OK(fakefs_ops.truncate(segment, bytes));
+		file_put(segment);
+	}
+	return end;
+}
+
+TEST(a_journal_that_an_earlier_release_left_is_not_replayed)
+{
+	struct rig r;
+	int64_t end;
+
+	start_enrolled(&r);
+	end = lose_journaled_bytes(&r);
+	EXPECT_OK(clean_marker_write(&r.k.fs.env, ROOT, 1));
+	restart_after_power_loss(&r);
+	EXPECT_EQ(plog_end(r.k.l), end);
+	free_rig(&r);
+}
+
+TEST(a_full_disk_puts_the_replay_off)
+{
+	struct rig r;
+
+	start_enrolled(&r);
+	(void)lose_journaled_bytes(&r);
+	r.k.fs.full_kinds = FAKE_WRITE;
+	EXPECT_EQ(journal_recover(&r.k.fs.env, ROOT), ERR_NOSPACE);
+	EXPECT_EQ(journal_replay_log(&r.k.fs.env, ROOT, "t-0"), ERR_NOSPACE);
+	r.k.fs.full_kinds = 0;
+	EXPECT_OK(journal_replay_log(&r.k.fs.env, ROOT, "t-0"));
+	EXPECT_OK(kit_open(&r.k));
+	kit_check(&r.k, 0);
+	free_rig(&r);
+}
+
+TEST(a_journal_that_does_not_fit_leaves_no_file)
+{
+	const uint8_t *at;
+	struct rig r;
+	int64_t n;
+
+	init_rig(&r, 1);
+	r.k.fs.bytes_max = JOURNAL_BYTES_MIN / 2;
+	EXPECT_EQ(open_rig(&r), ERR_NOSPACE);
+	EXPECT(!fakefs_get(&r.k.fs, JOURNAL, &at, &n));
+	free_rig(&r);
+}
+
+TEST(a_refused_write_is_retried_but_a_failed_sync_never)
+{
+	struct rig r;
+
+	start_enrolled(&r);
+	EXPECT_OK(kit_append(&r.k, 1));
+	r.k.fs.full_kinds = FAKE_WRITE;
+	plog_journal_begin(r.k.l, &r.write);
+	EXPECT_OK(finish_write(&r));
+	EXPECT(plog_durable_end(r.k.l) < r.k.end);
+	r.k.fs.full_kinds = 0;
+	EXPECT(append_journaled(&r));
+	EXPECT_OK(kit_append(&r.k, 1));
+	r.k.fs.fail_kinds = FAKE_SYNC;
+	for (int64_t fail_after = 0; fail_after >= -1; fail_after--) {
+		r.k.fs.fail_after = fail_after;
+		plog_journal_begin(r.k.l, &r.write);
+		EXPECT_EQ(finish_write(&r), ERR_IO);
+		EXPECT(plog_durable_end(r.k.l) < r.k.end);
+	}
+	free_rig(&r);
+}
