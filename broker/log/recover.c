@@ -348,8 +348,8 @@ static void remember_corruption(const struct plog *l, const struct plog_names *n
 			rec->corrupt_offset = l->end;
 }
 
-/* A log that comes back from the trash may have entries in the journal that is in use.  Where a full
- * disk refuses this, the id is that of a journal that is gone. */
+/* A log that comes back from the trash may have entries in the journal that is in use.  Where a
+ * full disk refuses this, the id is that of a journal that is gone. */
 static enum err drop_journal_id(struct plog *l)
 {
 	enum err e = plog_remove_journal_id(l->home.env, l->dir);

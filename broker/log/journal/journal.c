@@ -32,7 +32,7 @@ static enum err fill_with_zeros(struct journal *j)
 	}
 	if (!e)
 		e = j->file->ops->sync(j->file);
-	/* Large writes leave large pages in the cache, which a small write would dirty as a whole. */
+	/* Large writes leave large pages in the cache, which a small write dirties as a whole. */
 	if (!e && j->file->ops->evict)
 		j->file->ops->evict(j->file, 0, bytes);
 	return e;

@@ -32,7 +32,7 @@ struct journal_entry {
 uint8_t *journal_put_entry(uint8_t *to, const struct journal_entry *);
 /* Completes the frame that has n bytes, head included, and pads it.  Returns its padded size. */
 int64_t journal_seal_frame(uint8_t *frame, int64_t n, int64_t lap);
-/* Calls `each` for the entries of a whole journal, oldest first.  A lap ends at the first frame that
- * is torn or left from another lap. */
+/* Calls `each` for the entries of a whole journal, oldest first.  A lap ends at the first frame
+ * that is torn or left from another lap. */
 void journal_parse(const uint8_t *file, int64_t n,
 		   void (*each)(void *arg, const struct journal_entry *), void *arg);

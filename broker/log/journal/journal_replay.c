@@ -110,7 +110,8 @@ static enum err replay_segment(struct journal_replay *r, const struct placed_ent
 		MARK(journal_entry_is_stale);
 		return ERR_OK;
 	}
-	segment_path(path, &(struct segment_home){ .env = r->env, .dir = dir }, first->base, ".log");
+	segment_path(path, &(struct segment_home){ .env = r->env, .dir = dir }, first->base,
+		     ".log");
 	if ((e = r->env->files->open(r->env, path, FILE_READ | FILE_WRITE, &segment)))
 		return e == ERR_NOT_FOUND ? ERR_OK : e;
 	if (!(e = plog_sync_begins(r->env, dir)))

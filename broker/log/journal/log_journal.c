@@ -11,9 +11,9 @@ struct journal_pin {
 };
 struct log_journal {
 	struct journal *journal;
-	struct uuid id;    /* entries with it may be replayed; zero: none may */
-	int64_t base;      /* of the segment that the id is good for */
-	int64_t at;        /* its bytes are durable up to here */
+	struct uuid id; /* entries with it may be replayed; zero: none may */
+	int64_t base;   /* of the segment that the id is good for */
+	int64_t at;     /* its bytes are durable up to here */
 	int64_t durable_end;
 	bool is_enrolled;  /* the id is known to be in its file */
 	bool is_enrolling; /* by the flush under way */

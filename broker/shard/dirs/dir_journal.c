@@ -82,7 +82,8 @@ static void create_file(struct job *job)
 		d->err = journal_create(job->home, root, bytes, &journal);
 	if (d->err)
 		log_warn("dirs",
-			 "the journal cannot be created: flush.ack=fsync syncs each segment instead, "
+			 "the journal cannot be created: flush.ack=fsync syncs each segment "
+			 "instead, "
 			 "which is slower",
 			 F_Z("dir", root), F_Z("why", err_text(d->err)));
 	else
@@ -95,8 +96,8 @@ struct journal *dir_journal_open(struct shard *s, int dir)
 	const struct dir *v = &s->broker->dirs->v[dir];
 	struct journal *journal = atomic_load(&v->journal->journal);
 
-	if (!journal && s->broker->conf->journal_bytes >= JOURNAL_BYTES_MIN && !v->has_old_journal &&
-	    !atomic_load(&v->has_clean_marker) &&
+	if (!journal && s->broker->conf->journal_bytes >= JOURNAL_BYTES_MIN &&
+	    !v->has_old_journal && !atomic_load(&v->has_clean_marker) &&
 	    env_mono_ms(s->env) >= atomic_load(&v->journal->create_at_ms))
 		start_job(v->journal, s, create_file);
 	return journal;

@@ -1,8 +1,8 @@
 /* dir_journal.h - shares a log directory's journal (broker/log/journal) among the shards.
  *
  * Shards submit batches of writes.  One job at a time takes all batches that wait, and writes them
- * with one sync; what arrives meanwhile shares the next.  The file is created when it is first asked
- * for.  All functions may be called on any shard. */
+ * with one sync; what arrives meanwhile shares the next.  The file is created when it is first
+ * asked for.  All functions may be called on any shard. */
 #pragma once
 #include "broker/log/journal/journal.h"
 
@@ -11,7 +11,8 @@ struct dir_journal;
 struct shard;
 
 struct journal_batch {
-	struct mail mail; /* set its fn, which runs on the submitting shard when the batch is over */
+	/* set its fn, which runs on the submitting shard when the batch is over */
+	struct mail mail;
 	struct journal_write *first, *last;
 	enum err err; /* out: the directory has failed */
 	struct shard *shard;

@@ -268,8 +268,7 @@ void dirs_mark_clean(struct env *env, struct dirs *d, int64_t broker_epoch)
 		enum err e;
 
 		if (!dirs_check(d, i) || atomic_load(&dir->is_unsettled) ||
-		    !remove_journal(env, d, i) ||
-		    !(dir->was_clean || is_recovered(d, i)))
+		    !remove_journal(env, d, i) || !(dir->was_clean || is_recovered(d, i)))
 			continue;
 		e = clean_marker_write(env, dir->path,
 				       broker_epoch >= 0 ? broker_epoch : dir->previous_epoch);

@@ -20,7 +20,8 @@ void flushing_due(struct partition *);
 bool flushing_is_over(const struct partition *); /* nobody waits for the device */
 /* The setting, or the log, is another one: tells the replica what of it counts. */
 void flushing_tell(struct partition *);
-/* Its directory may live on in the trash or as a stray, where no replay finds it: syncs it first. */
+/* Its directory may live on in the trash or as a stray, where no replay finds it: syncs it
+ * first. */
 void flushing_note_dropped(struct partition *);
 void flushing_forget(struct partition *);
 /* A log's files are to be closed, see open_files.h. */

@@ -324,8 +324,7 @@ static void check_advance(const struct spot *s)
 	if (s->p->conf.flush_ack == TOPIC_ACK_SYNCED &&
 	    r->high_watermark > plog_durable_end(s->p->log))
 		spot_broken(s, 16, "committed is %lld, the leader has flushed %lld",
-			    (long long)r->high_watermark,
-			    (long long)plog_durable_end(s->p->log));
+			    (long long)r->high_watermark, (long long)plog_durable_end(s->p->log));
 	if (r->partition_epoch <= v->partition_epoch + 1 &&
 	    i32_max(v->n_isr, replica_isr_count(r)) < i32_min(v->min_isr, replica_min_isr(r)))
 		spot_broken(s, 16, "the high watermark went to %lld with %d of %d in sync",

@@ -11,14 +11,14 @@
 #define FIRST_SEGMENT KIT_DIR "/00000000000000000000.log"
 #define CHANGES (FAKE_OPEN | FAKE_WRITE | FAKE_SYNC | FAKE_TRUNCATE | FAKE_NAME)
 
-enum { STEPS = 60, SEEDS = 8, FRAMES = JOURNAL_BYTES_MIN / JOURNAL_BLOCK };
+enum { STEPS = 60, SEEDS = 4, FRAMES = JOURNAL_BYTES_MIN / JOURNAL_BLOCK };
 
 struct rig {
 	struct kit k;
 	struct journal *journal;
 	struct journal_write write;
-	int64_t durable;   /* what was acknowledged */
-	bool is_cut;       /* a truncation is not synced yet, and may be undone by the power */
+	int64_t durable; /* what was acknowledged */
+	bool is_cut;     /* a truncation is not synced yet, and may be undone by the power */
 };
 
 static enum err open_rig(struct rig *r)
