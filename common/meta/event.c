@@ -100,6 +100,7 @@ static bool tell(struct telling *t, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_DELEGATION: return tell_delegation(t, r->delegation);
 	case WEIR__METADATA_RECORD__BODY_MIRROR: return tell_mirror(t, r->mirror);
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC: return tell_mirror_topic(t, r->mirror_topic);
+	case WEIR__METADATA_RECORD__BODY_BALANCER:
 	case WEIR__METADATA_RECORD__BODY_PRODUCER_IDS:
 	case WEIR__METADATA_RECORD__BODY_ANSWER:
 	case WEIR__METADATA_RECORD__BODY_NOOP:

@@ -74,6 +74,8 @@ struct image_partition {
 	int32_t loss_epoch, unverified_epoch;           /* see records.proto; 0: there was none */
 	int32_t conflict;                               /* likewise; only with has_conflict */
 	bool is_recovering, has_conflict;
+	uint8_t move_goal; /* BalanceGoal of the balancer's reassignment in progress; 0: none */
+	int64_t placed_ms; /* when an operator last chose its replicas; 0: never */
 	struct image_mirroring mirroring;
 };
 struct image_feature {
@@ -134,6 +136,7 @@ struct image {
 	struct image_voter *voters;      /* as in their record; none: not written yet */
 	int32_t n_voters;
 	int64_t next_producer_id;
+	bool is_balancer_paused, is_balancer_applying;
 	struct users *users;             /* NULL: none */
 	struct meta_rows *acls, *quotas, *delegations, *mirrors;
 	struct image_topic **topics_by_id;       /* the same topics, by id */

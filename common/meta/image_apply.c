@@ -62,6 +62,10 @@ enum err image_apply(struct image *im, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_MIRROR: return mirrors_apply(&im->mirrors, r->mirror);
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
 		return mirror_topic_apply(im, r->mirror_topic);
+	case WEIR__METADATA_RECORD__BODY_BALANCER:
+		im->is_balancer_paused = r->balancer->is_paused;
+		im->is_balancer_applying = r->balancer->is_applying;
+		return ERR_OK;
 	case WEIR__METADATA_RECORD__BODY__NOT_SET:
 	case _WEIR__METADATA_RECORD__BODY__CASE_IS_INT_SIZE: break;
 	}
@@ -313,6 +317,8 @@ static enum err apply_partition(struct image *im, const Weir__PartitionRecord *r
 		.unverified_epoch = r->unverified_epoch,
 		.has_conflict = r->has_conflict,
 		.conflict = r->conflict,
+		.move_goal = r->has_move_goal ? (uint8_t)r->move_goal : 0,
+		.placed_ms = r->placed_ms,
 		.mirroring = mirroring_read(r->mirroring),
 		.is_recovering = r->has_recovery && r->recovery == WEIR__RECOVERY_STATE__RECOVERING
 	};
@@ -359,6 +365,17 @@ static void apply_basis(struct image_partition *p, const Weir__PartitionChangeRe
 	}
 }
 
+/* After the record's other fields. */
+static void apply_mover(struct image_partition *p, const Weir__PartitionChangeRecord *r)
+{
+	if (r->has_placed_ms)
+		p->placed_ms = r->placed_ms;
+	if (r->has_move_goal && image_is_moving(p))
+		p->move_goal = (uint8_t)r->move_goal;
+	else if (r->adding || r->removing || r->has_placed_ms)
+		p->move_goal = 0;
+}
+
 /* Fields that the record lacks stay.  The leader epoch grows whenever the record sets the leader,
  * even to the same broker, the partition epoch always: leaders and followers tell versions by
  * them. */
@@ -385,6 +402,7 @@ static enum err apply_partition_change(struct image *im, const Weir__PartitionCh
 	if (r->has_recovery)
 		p.is_recovering = r->recovery == WEIR__RECOVERY_STATE__RECOVERING;
 	apply_basis(&p, r);
+	apply_mover(&p, r);
 	p.partition_epoch++;
 	topic_own(im, at)->partitions[r->partition] = p;
 	im->highest_epoch = i32_max(im->highest_epoch, i32_max(p.leader_epoch, p.partition_epoch));

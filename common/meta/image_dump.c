@@ -39,6 +39,18 @@ static char *z(struct str s)
 	return (char *)(uintptr_t)s.at;
 }
 
+static void dump_balancer(struct dump *d, const struct image *im)
+{
+	Weir__BalancerRecord r = WEIR__BALANCER_RECORD__INIT;
+
+	r.has_is_paused = r.is_paused = im->is_balancer_paused;
+	r.has_is_applying = r.is_applying = im->is_balancer_applying;
+	if (!r.is_paused && !r.is_applying)
+		return;
+	d->record.balancer = &r;
+	emit(d, WEIR__METADATA_RECORD__BODY_BALANCER);
+}
+
 /* Configs before brokers and topics' configs after their topic: the order image_apply accepts. */
 void image_dump(const struct image *im, void (*each)(void *, const Weir__MetadataRecord *),
 		void *arg)
@@ -77,6 +89,7 @@ void image_dump(const struct image *im, void (*each)(void *, const Weir__Metadat
 		     false);
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		dump_broker(&d, im->brokers[i]);
+	dump_balancer(&d, im);
 	dump_mirrors(&d, im);
 	for (int32_t i = 0; i < im->n_topics; i++)
 		dump_topic(&d, im->topics[i]);
@@ -240,6 +253,10 @@ static void dump_topic(struct dump *d, const struct image_topic *t)
 		r.unverified_epoch = p->unverified_epoch;
 		r.has_conflict = p->has_conflict;
 		r.conflict = p->conflict;
+		r.has_move_goal = p->move_goal != 0;
+		r.move_goal = (Weir__BalanceGoal)p->move_goal;
+		r.has_placed_ms = p->placed_ms != 0;
+		r.placed_ms = p->placed_ms;
 		r.mirroring = p->mirroring.was_copy ? &mirroring : NULL;
 		IDS(replicas, p->replicas);
 		IDS(isr, p->isr);
@@ -332,7 +349,8 @@ static bool partition_equal(const struct image_partition *a, const struct image_
 	       a->leader_epoch == b->leader_epoch && a->partition_epoch == b->partition_epoch &&
 	       a->is_recovering == b->is_recovering && a->loss_epoch == b->loss_epoch &&
 	       a->unverified_epoch == b->unverified_epoch && a->has_conflict == b->has_conflict &&
-	       a->conflict == b->conflict && mirroring_equal(&a->mirroring, &b->mirroring);
+	       a->conflict == b->conflict && a->move_goal == b->move_goal &&
+	       a->placed_ms == b->placed_ms && mirroring_equal(&a->mirroring, &b->mirroring);
 }
 
 static bool configs_equal(const struct image_config *a, int32_t n_a, const struct image_config *b,
@@ -407,6 +425,8 @@ bool image_equal(const struct image *a, const struct image *b)
 	    a->n_brokers != b->n_brokers || a->n_topics != b->n_topics ||
 	    a->n_features != b->n_features || a->n_groups != b->n_groups ||
 	    a->next_producer_id != b->next_producer_id ||
+	    a->is_balancer_paused != b->is_balancer_paused ||
+	    a->is_balancer_applying != b->is_balancer_applying ||
 	    !configs_equal(a->broker_configs, a->n_broker_configs, b->broker_configs,
 			   b->n_broker_configs) ||
 	    !history_equal(&a->history, &b->history) || !voters_equal(a, b) ||

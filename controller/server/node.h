@@ -71,6 +71,8 @@ struct node {
 	int64_t started_us, n_unclean;
 	struct node_counters tally;
 	struct node_clocks clocks;
+	struct load_store *loads;                /* balancer/; NULL unless it is active */
+	struct balancer *balancer;               /* the same */
 	struct refusals refusals;
 	struct nudge kick;                       /* to ourselves: something parked need not wait */
 	bool is_stopped;

@@ -53,6 +53,8 @@ struct broker {
 	struct compacting *compacting; /* shard 0's */
 	struct disk_forecast *disk_forecast;       /* the same */
 	struct client_report *client_report; /* condition.h; NULL in tests of less than a broker */
+	struct load_reporter *load_reporter;       /* shard 0's */
+	struct copy_pacing *copy_pacing; /* of the balancer's moves; shared by the shards */
 	struct agreement agreement;
 	struct mirror_managers *mirror_managers; /* shard 0's */
 	struct mirror_monitor *mirror_monitor;   /* the same */

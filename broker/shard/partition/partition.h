@@ -99,6 +99,8 @@ struct partition {
 	struct list hw_lagging;
 	struct list throttled;  /* on the shard's list of those whose followers wait for room */
 	uint32_t slow;          /* leader.replication.throttled.replicas: a mask, as the ISR */
+	uint32_t paced;         /* the replicas that the balancer is adding: a mask, as the ISR */
+	struct partition_load *load; /* for reports to the controller, or NULL */
 	bool is_slow;           /* follower.replication.throttled.replicas names this replica */
 	struct list opening;    /* on the shard's list while OPENING */
 	struct open_job *open_job; /* partition_open.c's, until it is back */
