@@ -19,6 +19,7 @@
 	SCRIPT(X, chart)                                                                           \
 	SCRIPT(X, configs)                                                                         \
 	SCRIPT(X, dom)                                                                             \
+	SCRIPT(X, form)                                                                            \
 	SCRIPT(X, format)                                                                          \
 	SCRIPT(X, groups)                                                                          \
 	SCRIPT(X, message)                                                                         \
@@ -33,6 +34,7 @@
 	SCRIPT(X, timeline)                                                                        \
 	SCRIPT(X, topics)                                                                          \
 	SCRIPT(X, transactions)                                                                    \
+	SCRIPT(X, ui)                                                                              \
 	SCRIPT(X, view)
 
 #define EMBED(name, path, file)                                                                    \

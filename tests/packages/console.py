@@ -13,12 +13,13 @@ import urllib.parse
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import TopicPartition
 from kit.browser import ENTER, ESCAPE, LEFT, TAB, Browser
-from kit.watched import CONTROLLER, TOP, address, get, give_news, watched
+from kit.watched import CONTROLLER, TOP, add_share_group, address, get, give_news, watched
 from lib import mirror
 from lib.clients import producer, send_ok
 from lib.cluster import NEVER_FENCED, expect, expect_eq, free_base_port, main, test, wait_for
 from lib.members import consumer
 from lib.secure import Secure
+from lib.share_consumer import RELEASE, SHARE_CONF, ShareConsumer
 
 EVIL = "<img src=x onerror=window.hit=1>"
 ROWS = 'return [...document.querySelectorAll(".row")].map((r) => r.innerText.replace(/\\s+/g, " ").trim())'
@@ -362,6 +363,30 @@ def a_group_is_watched_and_reset():
             visit(b, f"/groups/{urllib.parse.quote(group, safe='')}/reset?{query}", f"orders-1 0 {want[0]}")
             plan = json.loads(c.weir(*shlex.split(text(b, "#view code"))[1:], "--dry-run", "-o", "json").stdout)
             expect_eq([row["new"] for row in plan["items"]], want, f"the command for {query}")
+
+
+@test
+def a_share_group_is_watched_and_reset():
+    with watched({**SHARE_CONF, "http.actions.enable": "true"}, brokers=1) as c, page() as b:
+        c.create("orders", partitions=3, rf=1)
+        send_orders(producer(c), 0, 30)
+        add_share_group(c, group=EVIL)
+        c.weir("configs", "set", f"groups/{EVIL}", "share.record.lock.duration.ms=1h")
+        b.open(f"http://{address(c, 1)}/#/groups")
+        shows(b, "#groups", f"{EVIL}share Empty 0 30")
+        b.click("#groups a")
+        with ShareConsumer(c, EVIL, "orders") as worker:
+            records = sorted(worker.take(30))
+            worker.settle(records[4:])
+            worker.settle(records[:3], RELEASE)
+            worker.take(3)
+            shows(b, "#view", "In flight 4 Redelivered 3 Dead letters 0", "orders-0 4 3 0 0 10 4", "orders 0–2")
+            check_layout(b, "share-group")
+        visit(b, f"/groups/{urllib.parse.quote(EVIL, safe='')}/reset?to=offset&at=8", "orders-1 10 8 2")
+        wait_for(lambda: not b.run("return document.getElementById('apply').disabled"), 60, "an empty group")
+        tab_to(b, "apply")
+        b.keys(ENTER + TAB + TAB + ENTER)
+        shows(b, "#outcome", "Offsets reset: 3.")
 
 
 @test

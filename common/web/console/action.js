@@ -1,12 +1,12 @@
 // The dialog of an action: it shows the `weir` command, and runs the action where that is enabled.
-import { request, session } from "./api.js";
+import { cluster, request } from "./api.js";
 import { $, copy } from "./dom.js";
 
 const quote = (word) => /^[\w.,:=/@+-]+$/.test(word) ? word : `'${String(word).replaceAll("'", "'\\''")}'`;
 export const commandLine = (words) => `weir ${words.map(quote).join(" ")}`;
 
 export function offerAction(title, words, action, query) {
-	const isEnabled = session.cluster.node.actions;
+	const isEnabled = cluster.node.actions;
 	const tell = (className, textContent) => Object.assign($("outcome"), { className, textContent });
 	$("deed").textContent = title;
 	$("command").textContent = commandLine(words);

@@ -2,8 +2,10 @@
 
 const TIMEOUT_MS = 25000;
 
-// `cluster` is the last response of /v1/cluster.
-export const session = { cluster: null };
+// The last response of /v1/cluster.
+export let cluster;
+export const setCluster = (c) => cluster = c;
+export const isBroker = () => cluster.node.role === "broker";
 
 export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 export const isRefusal = (error) => error.code === 401 || error.code === 403;

@@ -1,6 +1,6 @@
 // Values over time.  The page collects them while it is open; brokers keep no history.
-import { el } from "./dom.js";
-import { clock } from "./format.js";
+import { el, patch } from "./dom.js";
+import { bytesPerSecond, clock, perSecond } from "./format.js";
 
 const POINTS_MAX = 160, RATE_MS_MAX = 60000, GAP_MS_MIN = 60000, WIDTH = 100, HEIGHT = 30;
 const series = new Map(), counters = new Map();
@@ -14,7 +14,7 @@ export function recordValue(key, value, time = Date.now()) {
 
 // Records and returns the counter's increase per second.  There is none if the counter has
 // restarted, or if other brokers (`source`) have contributed to it than the last time.
-export function recordRate(key, counter, time, source = "") {
+function recordRate(key, counter, time, source) {
 	const last = counters.get(key);
 	counters.set(key, { counter, time, source });
 	if (!last || last.source !== source || !(counter >= last.counter) || time <= last.time || time - last.time > RATE_MS_MAX) return;
@@ -45,9 +45,34 @@ export function sparkline(key) {
 		svg("path", { class: "line", d: runs.map((r) => `M${r.join("L")}`).join("") }));
 }
 
-export function chart(title, key, value, format) {
+const stat = (label, value, tag = "div") => el(`${tag}.stat`, el("span", label), el("b", value));
+
+function chart(title, key, value, format) {
 	const points = series.get(key) ?? [];
-	return el("figure", "chart", el("figcaption", "stat", el("span", "", title), el("b", "", format(value))), sparkline(key),
-		el("div", "axis", points.length < 2 ? "collecting …"
-			: [el("span", "", `since ${clock(points[0][0])}`), el("span", "", `peak ${format(findPeak(points))}`)]));
+	return el("figure.chart", stat(title, format(value), "figcaption"), sparkline(key),
+		el("div.axis", points.length < 2 ? "collecting …"
+			: [el("span", `since ${clock(points[0][0])}`), el("span", `peak ${format(findPeak(points))}`)]));
+}
+
+export function valueChart(title, key, value, format, time) {
+	recordValue(key, value, time);
+	return chart(title, key, value, format);
+}
+
+// Of a topic or broker, by the names of its counters.
+const TRAFFIC = [["records_in", "Records in", perSecond], ["bytes_in", "Produced", bytesPerSecond], ["bytes_out", "Consumed", bytesPerSecond]];
+export const trafficCharts = (key, x) => TRAFFIC.map(([name, title, format]) => chart(title, `${key} ${name}`, x[`${name}_rate`], format));
+
+export function addRates(key, x, time, source) {
+	for (const [name] of TRAFFIC) x[`${name}_rate`] = recordRate(`${key} ${name}`, x[name], time, source);
+}
+
+// Returns a function that draws { label: value } and charts at this place of the view.
+export function addFigures(view) {
+	const stats = el("div.stats"), charts = el("div.charts");
+	view.root.append(stats, charts);
+	return (values, figures) => {
+		patch(stats, Object.entries(values).map(([label, value]) => value !== undefined && stat(label, value)));
+		patch(charts, figures);
+	};
 }

@@ -1,8 +1,5 @@
 // The effective configs of a topic or broker, with the source of each value.
-import { offerAction } from "./action.js";
-import { badge, el } from "./dom.js";
-import { size, span } from "./format.js";
-import { Table, nameColumn } from "./table.js";
+import { Table, badge, column, detail, el, input, nameColumn, offerAction, size, span } from "./ui.js";
 
 const POLL_MS = 5000;
 // The strongest first.
@@ -10,14 +7,13 @@ const SOURCES = { topic: "topic", broker: "broker, dynamic", cluster: "cluster, 
 
 // The form that sets a config of the topic that getTopic() names.
 export function configForm(getTopic, id) {
-	const input = el("input", { id, required: true, pattern: ".+=.*", placeholder: "key=value", ariaLabel: "A config to set, as key=value",
-		autocomplete: "off", spellcheck: false });
+	const setting = input(id, { required: true, pattern: ".+=.*", placeholder: "key=value", ariaLabel: "A config to set, as key=value", autocomplete: "off" });
 	const onsubmit = (e) => {
-		const topic = getTopic(), [, name, value] = input.value.match(/^\s*(.*?)\s*=\s*(.*)$/);
+		const topic = getTopic(), [, name, value] = setting.value.match(/^\s*(.*?)\s*=\s*(.*)$/);
 		e.preventDefault();
 		offerAction(`Change a config of ${topic}`, ["configs", "set", `topics/${topic}`, `${name}=${value}`], "configure", { topic, name, value });
 	};
-	return el("form", { className: "setter", onsubmit }, input, el("button", "", "Set …"));
+	return el("form.setter", { onsubmit }, setting, el("button", "Set …"));
 }
 
 const describeNoValue = (value) => value === "" ? "empty" : "not set";
@@ -26,14 +22,14 @@ function valueCell({ name, value, secret }) {
 	if (secret) return badge("hidden");
 	const n = Number(value), isLarge = n >= 1024 && Number.isSafeInteger(n);
 	const readable = isLarge && (name.endsWith(".ms") ? span(n) : name.endsWith(".bytes") && size(n));
-	return [value ? el("span", "data", value) : el("span", "soft", describeNoValue(value)), readable && el("div", "detail", readable)];
+	return [value ? el("span.data", value) : el("span.soft", describeNoValue(value)), readable && detail(readable)];
 }
 
 function sourceCell(c) {
 	const named = (level) => level.name === c.name ? "" : ` (${level.name})`;
 	const [own, ...overridden] = c.levels;
-	return [badge(SOURCES[c.source], c.source === "default" ? "" : "info"), own && c.source !== "default" && el("span", "detail", named(own)),
-		...c.secret ? [] : overridden.map((level) => el("div", "detail", `overrides ${SOURCES[level.source]}: ${level.value || describeNoValue(level.value)}`))];
+	return [badge(SOURCES[c.source], c.source === "default" ? "" : "info"), own && c.source !== "default" && el("span.detail", named(own)),
+		...c.secret ? [] : overridden.map((level) => detail(`overrides ${SOURCES[level.source]}: ${level.value || describeNoValue(level.value)}`))];
 }
 
 // `resource` is { topic } or { broker }.
@@ -41,12 +37,11 @@ export function showConfigs(view, resource) {
 	const table = new Table(view, {
 		title: "Effective configs", sort: "Source", text: (c) => `${c.name} ${c.value ?? ""} ${SOURCES[c.source]}`,
 		columns: [
-			{ title: "Config", className: "config", value: (c) => c.name, cell: (c) => [c.name, el("div", "detail", c.doc)] },
-			{ title: "Value", className: "name", cell: valueCell },
+			column("Config", "name", (c) => [c.name, detail(c.doc)], "config"),
+			nameColumn("Value", null, valueCell),
 			nameColumn("Source", (c) => Object.keys(SOURCES).indexOf(c.source), sourceCell),
 		],
 	});
 	if (resource.topic) table.node.firstChild.append(configForm(() => resource.topic, "setting"));
-	view.root.append(table.node);
 	view.poll("configs", resource, ({ configs }) => table.show(configs), POLL_MS);
 }

@@ -8,6 +8,7 @@ export const count = (n) => n === undefined ? UNKNOWN : WHOLE.format(n);
 export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? "" : "s"}`;
 export const perSecond = (n) => n === undefined ? UNKNOWN : `${SHORT.format(n < 100 ? n : Math.round(n))}/s`;
 export const bytesPerSecond = (n) => n === undefined ? UNKNOWN : `${size(n)}/s`;
+export const list = (separator, ...parts) => parts.filter(Boolean).join(separator);
 
 export function size(n) {
 	if (n === undefined) return UNKNOWN;

@@ -1,11 +1,6 @@
-// The list of consumer groups, and one group with its members and partitions.
-import { session } from "./api.js";
-import { chart, recordValue, sparkline } from "./chart.js";
-import { badge, el, link, patch, stat } from "./dom.js";
-import { count, numberRuns, span } from "./format.js";
+// The list of groups, and one group with its members and partitions.
 import { showReset } from "./reset.js";
-import { Table, column, nameColumn, numberColumn } from "./table.js";
-import { groupLink, href, topicLink } from "./view.js";
+import { Table, addFigures, badge, cluster, column, count, detail, el, extraColumn, link, list, messagesLink, nameColumn, numberColumn, numberRuns, recordValue, span, sparkline, topicLink, valueChart } from "./ui.js";
 
 const TONES = { current: "good", lagging: "warn", stopped: "warn", stuck: "bad" };
 const HIDDEN_TOPICS = "topics that ACLs hide are left out";
@@ -13,60 +8,49 @@ const HIDDEN_TOPICS = "topics that ACLs hide are left out";
 // A sum that leaves out partitions is only a lower bound: it proves no group current, and is not charted.
 const getStatus = (x) => x.without_end && x.status === "current" ? "unknown" : x.status;
 const getWholeLag = (x) => x.without_end ? undefined : x.lag;
-const describeLag = (x) => x.without_end && x.lag ? `≥ ${count(x.lag)}` : count(getWholeLag(x));
+const describeLag = (_, x) => x.without_end && x.lag ? `≥ ${count(x.lag)}` : count(getWholeLag(x));
 
 const statusBadges = (x) => [badge(getStatus(x), TONES[getStatus(x)]), x.deleted_records > 0 && badge(`${count(x.deleted_records)} deleted unread`, "bad")];
 const STATUS = column("Status", getStatus, statusBadges);
-const LAG = { ...numberColumn("Lag", "lag"), cell: describeLag };
-const TIME_BEHIND = { ...numberColumn("Time behind", "age_ms"), cell: (x) => span(x.lag ? x.age_ms : undefined) };
+const LAG = numberColumn("Lag", "lag", describeLag);
+const TIME_BEHIND = numberColumn("Time behind", "age_ms", (ms, x) => span(x.lag ? ms : undefined));
 
 // [{ topic, partitions }] as one line for each topic.
-export const partitionList = (topics) => topics.map((t) => el("div", "", topicLink(t.topic), el("span", "soft", ` ${numberRuns(t.partitions)}`)));
+export const partitionList = (topics) => topics.map((t) => el("div", topicLink(t.topic), el("span.soft", ` ${numberRuns(t.partitions)}`)));
 
-// Returns the card with all groups, which keeps itself current.  The overview has it too.
-export function groupTable(view, pageRows) {
+// The overview has this table too.
+export function showGroupTable(view, pageRows) {
 	const table = new Table(view, {
-		title: "Consumer groups", sort: "-Lag", pageRows, text: (g) => g.group,
+		title: "Consumer and share groups", sort: "-Lag", pageRows, text: (g) => g.group,
 		columns: [
-			nameColumn("Group", (g) => g.group, (g) => groupLink(g.group)),
-			column("State", (g) => g.state),
+			nameColumn("Group", "group", (g) => [link(g.group, ["groups", g.group]), g.share && badge("share")]),
+			column("State", "state"),
 			numberColumn("Members", "members"),
 			LAG,
-			{ title: "", className: "trend", cell: (g) => sparkline(`group lag ${g.group}`) },
+			extraColumn("trend", (g) => sparkline(`group lag ${g.group}`)),
 			TIME_BEHIND, STATUS,
 		],
 	});
 	view.poll("groups", { visible: true }, ({ groups, whole, filtered }) => {
 		const behind = groups.filter((g) => g.lag > 0).length;
 		for (const g of groups) recordValue(`group lag ${g.group}`, getWholeLag(g));
-		table.empty = !whole ? "A coordinator does not respond." : session.cluster.limited ? "Your ACLs allow no group." : "There are no groups yet.";
+		table.empty = !whole ? "A coordinator does not respond." : cluster.limited ? "Your ACLs allow no group." : "There are no groups yet.";
 		table.show(groups, behind && `${count(behind)} behind`, !whole && "some may be missing", filtered && HIDDEN_TOPICS);
 	});
-	return Object.assign(table.node, { id: "groups" });
+	table.node.id = "groups";
 }
 
-const memberTable = (view) => new Table(view, {
-	title: "Members", prefix: "members-", sort: "Client", pageRows: 10, empty: "The group has no members.",
-	text: (m) => `${m.client_id} ${m.id} ${m.instance ?? ""} ${m.host}`,
-	columns: [
-		nameColumn("Client", (m) => `${m.client_id} ${m.id}`,
-			(m) => [m.client_id, el("div", "detail", m.instance ? `${m.id}, instance ${m.instance}` : m.id)]),
-		column("Host", (m) => m.host.replace(/^\//, "")),
-		{ title: "Assignment", className: "name", cell: (m) => partitionList(m.assignment) },
-		LAG,
-	],
-});
-
-const partitionTable = (view) => new Table(view, {
-	title: "Partitions", sort: "-Lag", empty: "The group has no committed offsets.", text: (p) => `${p.topic}-${p.partition} ${p.member?.client_id ?? ""}`,
-	columns: [
-		nameColumn("Partition", (p) => `${p.topic} ${p.partition}`, (p) => [topicLink(p.topic), `-${p.partition}`]),
-		nameColumn("Client", (p) => p.member?.client_id ?? ""),
-		numberColumn("Committed", "committed"), numberColumn("End", "end"), LAG, TIME_BEHIND, STATUS,
-		{ title: "", className: "links", cell: (p) => session.cluster.node.messages && p.lag > 0 &&
-			link("Next message", href(["topics", p.topic, "messages"], { partition: p.partition, from: "offset", at: p.committed })) },
-	],
-});
+const MEMBER_COLUMNS = [
+	nameColumn("Client", (m) => `${m.client_id} ${m.id}`, (m) => [m.client_id, detail(list(", instance ", m.id, m.instance))]),
+	column("Host", (m) => m.host.replace(/^\//, "")),
+	nameColumn("Assignment", null, (m) => partitionList(m.assignment)),
+];
+const PARTITION = nameColumn("Partition", (p) => `${p.topic} ${p.partition}`, (p) => [topicLink(p.topic), `-${p.partition}`]);
+const PROGRESS = [numberColumn("End", "end"), LAG, TIME_BEHIND, STATUS,
+	extraColumn("links", (p) => p.lag > 0 && messagesLink("Next message", p.topic, { partition: p.partition, from: "offset", at: p.committed }))];
+const CONSUMER_COLUMNS = [PARTITION, nameColumn("Client", (p) => p.member?.client_id ?? ""), numberColumn("Committed", "committed"), ...PROGRESS];
+const SHARE_COUNTS = [["In flight", "in_flight"], ["Redelivered", "redelivered"], ["Dead letters", "dead_letters"]];
+const SHARE_COLUMNS = [PARTITION, ...SHARE_COUNTS.map((c) => numberColumn(...c)), numberColumn("Start", "committed"), ...PROGRESS];
 
 // Gives each partition its member, and each member the sum of its partitions' lag.
 function joinMembers(members, partitions) {
@@ -79,29 +63,31 @@ function joinMembers(members, partitions) {
 }
 
 function showSummary(view, group) {
-	const stats = el("div", "stats"), charts = el("div", "charts"), members = memberTable(view), partitions = partitionTable(view);
-	view.root.append(stats, charts, members.node, partitions.node);
+	const drawFigures = addFigures(view);
+	const members = new Table(view, { title: "Members", prefix: "members-", sort: "Client", pageRows: 10, text: (m) => list(" ", m.client_id, m.id, m.instance, m.host) });
+	const partitions = new Table(view, { title: "Partitions", sort: "-Lag", empty: "The group has no committed offsets.",
+		text: (p) => `${p.topic}-${p.partition} ${p.member?.client_id ?? ""}` });
 	view.poll("group", { group }, (g) => {
-		const lag = getWholeLag(g), age = lag && g.age_ms;
-		recordValue(`group lag ${group}`, lag);
-		recordValue(`group age ${group}`, age);
-		joinMembers(g.member_list ?? [], g.partitions);
-		patch(stats, [stat("State", g.state), stat("Status", statusBadges(g)), stat("Members", count(g.members)),
-			stat("Protocol", [g.protocol, g.assignor].filter(Boolean).join(", ") || "–"), stat("Coordinator", `Broker ${g.coordinator}`)]);
-		patch(charts, [chart("Lag in records", `group lag ${group}`, lag, count), chart("Time behind", `group age ${group}`, age, span)]);
+		const lag = getWholeLag(g), counts = g.share && Object.fromEntries(SHARE_COUNTS.map(([title, key]) => [title, count(g[key])]));
+		if (!g.share) joinMembers(g.member_list ?? [], g.partitions);
+		drawFigures({ State: g.state, Status: statusBadges(g), Members: count(g.members), ...counts,
+			Protocol: list(", ", g.protocol, g.assignor) || "–", Coordinator: `Broker ${g.coordinator}` },
+		[valueChart("Lag in records", `group lag ${group}`, lag, count), valueChart("Time behind", `group age ${group}`, lag && g.age_ms, span)]);
+		members.columns = g.share ? MEMBER_COLUMNS : [...MEMBER_COLUMNS, LAG];
 		members.empty = g.members ? "The coordinator does not describe the members; they may read topics that ACLs hide." : "The group has no members.";
 		members.show(g.member_list ?? []);
-		partitions.show(g.partitions, g.filtered ? HIDDEN_TOPICS : "");
+		partitions.columns = g.share ? SHARE_COLUMNS : CONSUMER_COLUMNS;
+		partitions.show(g.partitions, g.filtered && HIDDEN_TOPICS);
 	});
 }
 
 export function showGroups(view) {
 	const [, group, tab] = view.parts;
 	if (group === undefined) {
-		view.heading("Groups");
-		return view.root.append(groupTable(view, 50));
+		view.heading();
+		return showGroupTable(view, 50);
 	}
-	view.heading(group, "Groups", [["Summary", ["groups", group]], ["Reset offsets", ["groups", group, "reset"]]]);
+	view.heading(group, { Summary: [group], "Reset offsets": [group, "reset"] });
 	if (tab === "reset") showReset(view, group);
 	else showSummary(view, group);
 }

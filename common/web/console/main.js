@@ -1,52 +1,51 @@
 // The console's entry: polls the cluster's health, which every view shows, and opens the view of the URL.
 import { showAccess } from "/console/access.js";
-import { get, isRefusal, session, sleep } from "/console/api.js";
 import { showBrokers } from "/console/brokers.js";
-import { $, copy, el, pair, patch } from "/console/dom.js";
 import { showGroups } from "/console/groups.js";
 import { showMirrors } from "/console/mirrors.js";
 import { closeOverview, showOverview, updateOverview } from "/console/overview.js";
 import { showTopics } from "/console/topics.js";
 import { showTransactions } from "/console/transactions.js";
-import { View, href } from "/console/view.js";
+import { $, View, cluster, copy, get, href, isBroker, isRefusal, list, navLink, pair, patch, setCluster, sleep } from "/console/ui.js";
 
 const OVERVIEW_POLL_MS = 300, POLL_MS = 2000;
 const SECTIONS = [
-	{ path: "overview", title: "Overview", show: showOverview, needsCluster: true, isOnController: true },
-	{ path: "topics", title: "Topics", show: showTopics },
-	{ path: "groups", title: "Groups", show: showGroups },
-	{ path: "transactions", title: "Transactions", show: showTransactions },
-	{ path: "mirrors", title: "Mirrors", show: showMirrors, needsCluster: true },
-	{ path: "brokers", title: "Brokers", show: showBrokers, needsCluster: true },
-	{ path: "access", title: "Access", show: showAccess, needsCluster: true },
-];
+	{ title: "Overview", show: showOverview, needsCluster: true, isOnController: true },
+	{ title: "Topics", show: showTopics },
+	{ title: "Groups", show: showGroups },
+	{ title: "Transactions", show: showTransactions },
+	{ title: "Mirrors", show: showMirrors, needsCluster: true },
+	{ title: "Brokers", show: showBrokers, needsCluster: true },
+	{ title: "Access", show: showAccess, needsCluster: true },
+].map((s) => ({ ...s, path: s.title.toLowerCase() }));
 let view = null;
 
 // Returns why this user cannot have the section on this node, if there is a reason.
 function findObstacle(section) {
 	if (!section) return "There is no such page.";
-	if (session.cluster.node.role !== "broker" && !section.isOnController) return "Only a broker's console has this page.";
-	if (session.cluster.limited && section.needsCluster) return "This page needs the ACL describe on the cluster.";
+	if (!isBroker() && !section.isOnController) return "Only a broker's console has this page.";
+	if (cluster.limited && section.needsCluster) return "This page needs the ACL describe on the cluster.";
 }
 
 function drawTitle() {
 	const verdict = $("health").hidden ? "" : $("verdict").textContent;
-	document.title = [verdict, view?.title, "Weir"].filter(Boolean).join(" · ");
+	document.title = list(" · ", verdict, view?.title, "Weir");
 }
 
 function openView() {
-	if (!session.cluster) return;
+	if (!cluster) return;
 	const last = view, focus = document.activeElement, offered = SECTIONS.filter((s) => !findObstacle(s));
 	if (last) last.isOpen = false;
-	view = new View(el("div", "view"));
+	view = new View();
 	view.parts[0] ??= offered[0].path;
 	const section = SECTIONS.find((s) => s.path === view.parts[0]), obstacle = findObstacle(section);
-	patch($("sections"), offered.map((s) => el("a", { href: href([s.path]), ariaCurrent: s === section ? "page" : null }, s.title)));
+	view.section = section?.title ?? "Not found";
+	patch($("sections"), offered.map((s) => navLink(s.title, [s.path], s === section)));
 	$("action").close();
 	$("view").replaceChildren(view.root);
 	if (obstacle || section.show !== showOverview) closeOverview();
 	if (obstacle) {
-		view.heading(section?.title ?? "Not found");
+		view.heading();
 		view.report("page", new Error(obstacle));
 	} else {
 		section.show(view);
@@ -59,10 +58,10 @@ function openView() {
 function drawVerdict(verdict, says, next) {
 	document.body.className = verdict;
 	$("health").hidden = !verdict;
-	patch($("verdict"), [verdict]);
-	patch($("says"), [says]);
+	patch($("verdict"), verdict);
+	patch($("says"), says);
 	$("next").hidden = !next;
-	patch($("next").querySelector("code"), [next]);
+	patch($("remedy"), next);
 	drawTitle();
 }
 
@@ -70,20 +69,20 @@ function drawCluster(c) {
 	const failing = (c.checks ?? []).filter((f) => f.grade !== "ok").map((f) => f.check);
 	drawVerdict(c.verdict ?? "", c.says, c.next);
 	$("checks").hidden = !c.checks;
-	patch($("checks").firstChild, [failing.length ? `Failing checks: ${failing.join(", ")}` : "All checks pass"]);
+	patch($("checks").firstChild, failing.length ? `Failing checks: ${failing.join(", ")}` : "All checks pass");
 	patch($("checks").lastChild, (c.checks ?? []).flatMap((f) => pair(f.check, `${f.grade}: ${f.detail}`, f.grade)));
-	patch($("footer"), [`Cluster ${c.cluster_id} as ${c.node.role} ${c.node.id} sees it. ` +
+	patch($("footer"), `Cluster ${c.cluster_id} as ${c.node.role} ${c.node.id} sees it. ` +
 		`${c.limited ? "" : `Controller ${c.controller} is active. `}Weir ${c.node.version}.` +
-		`${c.principal ? ` You are ${c.principal}${c.limited ? ", and see what your ACLs allow" : ""}.` : ""}`]);
+		`${c.principal ? ` You are ${c.principal}${c.limited ? ", and see what your ACLs allow" : ""}.` : ""}`);
 }
 
 // A refusal ends the polling, or the browser would ask for the password again and again.
 async function watchCluster() {
 	for (let askedAt = -Infinity; ; await sleep(OVERVIEW_POLL_MS)) {
 		const isUrgent = !$("overview").hidden && document.body.className !== "SILENT";
-		if (session.cluster && document.hidden || !isUrgent && performance.now() - askedAt < POLL_MS) continue;
+		if (cluster && document.hidden || !isUrgent && performance.now() - askedAt < POLL_MS) continue;
 		askedAt = performance.now();
-		const last = session.cluster, response = await get("cluster", { visible: true }).catch((error) => error);
+		const last = cluster, response = await get("cluster", { visible: true }).catch((error) => error);
 		if (isRefusal(response)) {
 			if (view) view.isOpen = false;
 			return drawVerdict("REFUSED", response.message);
@@ -92,7 +91,7 @@ async function watchCluster() {
 			drawVerdict("SILENT", response.code ? response.message : "This node no longer responds; the data shown is stale.");
 			continue;
 		}
-		drawCluster(session.cluster = response);
+		drawCluster(setCluster(response));
 		if (!last || last.limited !== response.limited) openView();
 		else updateOverview();
 	}
@@ -103,6 +102,6 @@ document.addEventListener("keydown", (e) => {
 	e.preventDefault();
 	document.querySelector($("overview").hidden ? "#view [type=search]" : "#filter")?.focus();
 });
-$("next").querySelector("button").onclick = () => copy($("next").querySelector("code"));
+$("remedy").nextSibling.onclick = () => copy($("remedy"));
 addEventListener("hashchange", openView);
 watchCluster();

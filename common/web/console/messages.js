@@ -1,46 +1,29 @@
 // A topic's messages: search and live tail, over all partitions or one.
-import { get, isRefusal, session, sleep } from "./api.js";
-import { button, card, el, field, patch, select } from "./dom.js";
-import { count, localTime, numberRuns, plural } from "./format.js";
+import { field, positionForm } from "./form.js";
 import { messageItem } from "./message.js";
 import { Scan, Tail } from "./scan.js";
+import { button, card, cluster, el, get, input, isRefusal, list, numberRuns, patch, plural, sleep } from "./ui.js";
 
 const PAGE = 50, PAGE_MAX = 500, KEPT_MAX = 1000, SEARCH_MS = 20000;
 const TAIL_MS = 1000, TAIL_ROUND = 200, TAIL_ROUND_FILTERED = 20000;
 
 function searchForm(view, live) {
-	const { text = "", from, at = "", partition = "" } = view.params;
-	const inputs = {
-		text: el("input", { id: "text", type: "search", value: text, maxLength: 200, placeholder: "Text in key, value or headers  ( / )", spellcheck: false }),
-		partition: el("input", { id: "only", type: "number", min: 0, value: partition, placeholder: "all" }),
-		from: select("from", [["", "Newest"], ["oldest", "Oldest"], ["time", "Time"], ["offset", "Offset"]], from),
-		time: el("input", { id: "time-at", type: "datetime-local", step: 1, value: localTime(from === "time" ? Number(at) : Date.now() - 3600000) }),
-		offset: el("input", { id: "offset-at", type: "number", min: 0, value: from === "offset" ? at : 0 }),
-	};
-	const form = el("form", "fields", field("Search", inputs.text), field("Partition", inputs.partition), field("Start at", inputs.from),
-		field("Local time", inputs.time), field("Offset", inputs.offset), el("button", { id: "search", className: "primary" }, "Search"), live);
-	inputs.from.onchange = () => {
-		for (const name of ["time", "offset"]) inputs[name].parentNode.hidden = !(inputs[name].required = inputs.from.value === name);
-	};
-	inputs.from.onchange();
-	form.onsubmit = (e) => {
-		e.preventDefault();
-		view.go({ text: inputs.text.value, partition: inputs.partition.value, from: inputs.from.value,
-			at: { time: Date.parse(inputs.time.value), offset: inputs.offset.value }[inputs.from.value], live: !inputs.from.value && view.params.live || "" });
-	};
-	return form;
+	const text = input("text", { type: "search", value: view.params.text ?? "", maxLength: 200, placeholder: "Text in key, value or headers  ( / )" });
+	return positionForm(view, field("Search", text), "from", "Start at", { "": "Newest", oldest: "Oldest", time: "Time", offset: "Offset" },
+		[el("button.primary", { id: "search" }, "Search"), live],
+		(position) => view.go({ text: text.value, ...position, live: !position.from && view.params.live || "" }));
 }
 
 class MessagePage {
 	constructor(view, topic) {
 		Object.assign(this, { view, topic, messages: [], isBackward: !["oldest", "time", "offset"].includes(view.params.from) });
-		this.live = Object.assign(button("Live tail", () => this.toggleLive()), { id: "live" });
-		this.more = Object.assign(button("", () => this.isSearching ? this.deadline = 0 : this.search()), { id: "more", hidden: true });
-		this.status = el("p", { id: "progress", className: "soft" });
+		this.live = button("Live tail", () => this.toggleLive(), { id: "live" });
+		this.more = button("", () => this.isSearching ? this.deadline = 0 : this.search(), { id: "more", hidden: true });
+		this.status = el("p.soft", { id: "progress" });
 		this.list = el("ol", { id: "messages" });
 		view.root.append(card(searchForm(view, this.live), this.status,
-			el("div", "message-head", el("span", "", "Time"), el("span", "n", "Partition"), el("span", "n", "Offset"), el("span", "", "Key"), el("span", "", "Value")),
-			this.list, el("div", "foot", this.more)));
+			el("div.message-head", el("span", "Time"), el("span.n", "Partition"), el("span.n", "Offset"), el("span", "Key"), el("span", "Value")),
+			this.list, el("div.foot", this.more)));
 	}
 
 	async getPartitions(time_ms) {
@@ -82,15 +65,15 @@ class MessagePage {
 		const waiting = this.partitions.filter((p) => p.stable < p.end).map((p) => p.partition);
 		this.live.ariaPressed = String(!!view.params.live);
 		this.more.hidden = scan.isDone;
-		patch(this.more, [this.isSearching ? "Stop" : view.params.text ? "Search further" : this.isBackward ? "Load older" : "Load newer"]);
-		patch(this.status, [[
+		patch(this.more, this.isSearching ? "Stop" : view.params.text ? "Search further" : this.isBackward ? "Load older" : "Load newer");
+		patch(this.status, list(" · ",
 			`${plural(this.messages.length, "message")}${this.isTrimmed ? " kept" : ""}`,
 			view.params.text && `${plural(scan.scanned + tail.scanned, "record")} searched`,
 			this.isSearching ? "searching …" : scan.isDone && `reached the ${this.isBackward ? "start" : "end"}`,
 			view.params.live && "following new records",
 			tail.skipped && `${plural(tail.skipped, "offset")} skipped to keep up`,
 			waiting.length && `an open transaction holds back newer records (partition ${numberRuns(waiting)})`,
-		].filter(Boolean).join(" · ")]);
+		));
 		view.report("partitions", errors.size && new Error(`Partition ${numberRuns(errors.keys())} could not be read: ${[...errors.values()][0]}`));
 	}
 
@@ -141,6 +124,6 @@ class MessagePage {
 }
 
 export function showMessages(view, topic) {
-	if (!session.cluster.node.messages) view.report("messages", new Error("This broker shows no messages: http.messages.enable is false."));
+	if (!cluster.node.messages) view.report("messages", new Error("This broker shows no messages: http.messages.enable is false."));
 	else new MessagePage(view, topic).start().catch((error) => view.report("messages", error));
 }

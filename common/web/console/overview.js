@@ -1,13 +1,10 @@
 // The overview, for incidents: brokers, every partition's replicas and the timeline, now or in the past.
-import { offerAction } from "./action.js";
-import { get, session } from "./api.js";
-import { brokerAddress, brokerLoad, isInService } from "./brokers.js";
-import { $, button, el, patch } from "./dom.js";
-import { clock, count } from "./format.js";
-import { groupTable } from "./groups.js";
+import { brokerAddress, brokerLoad, isInService, replicaBox } from "./brokers.js";
+import { showGroupTable } from "./groups.js";
 import { log, readNewer, readOlder, rewind, untilNews } from "./metadata_log.js";
 import { drawPartition } from "./partition.js";
 import { drawTimeline } from "./timeline.js";
+import { $, button, clock, cluster, count, el, get, isBroker, offerAction, patch } from "./ui.js";
 
 const ROW_HEIGHT = 28, EVENTS_STEP = 200, GROUP_ROWS = 10;
 const state = {
@@ -21,8 +18,8 @@ const state = {
 // ---- brokers
 
 function brokerCard(b) {
-	return el("div", isInService(b) || b.state === "?" ? "broker" : "broker away",
-		el("span", "", b.state), el("b", "", `Broker ${b.id}`), el("p", "", brokerAddress(b)), el("p", "", brokerLoad(b)),
+	return el(isInService(b) || b.state === "?" ? "div.broker" : "div.broker.away",
+		el("span", b.state), el("b", `Broker ${b.id}`), el("p", brokerAddress(b)), el("p", brokerLoad(b)),
 		b.state === "held" && button("Unfence …", () => offerAction(`Unfence broker ${b.id}`, ["brokers", "unfence", b.id], "unfence", { broker: b.id })));
 }
 
@@ -34,10 +31,10 @@ function rewindBroker(b) {
 }
 
 function drawBrokers() {
-	const { brokers, partitions } = session.cluster;
+	const { brokers, partitions } = cluster;
 	patch($("brokers"), (state.moment ? brokers.map(rewindBroker) : brokers).map(brokerCard));
 	$("balance").hidden = !partitions.not_preferred || partitions.under_replicated > 0 || !!state.moment;
-	patch($("balance"), [`Move ${count(partitions.not_preferred)} back to the preferred leader …`]);
+	patch($("balance"), `Move ${count(partitions.not_preferred)} back to the preferred leader …`);
 }
 
 // ---- partitions
@@ -52,12 +49,7 @@ function findTrouble(p) {
 	return [3, ""];
 }
 
-function replicaCell(p, broker) {
-	if (!isKnown(p) || !p.replicas.includes(broker)) return el("span");
-	const [className, text, role] = p.leader === broker ? ["leader", "L", "leads"]
-		: p.isr.includes(broker) ? ["sync", "s", "in sync"] : ["out", "!", "out of sync"];
-	return el("i", { className, title: `Broker ${broker} ${role}` }, text);
-}
+const replicaCell = (p, broker) => isKnown(p) && p.replicas.includes(broker) ? replicaBox(p, broker) : el("span");
 
 // Only the rows in sight are in the page.  The focus stays with its partition when they move.
 function drawRows() {
@@ -66,9 +58,9 @@ function drawRows() {
 	const focused = $("rows").contains(document.activeElement) && document.activeElement.title;
 	const open = (p) => state.view.go({ ...state.view.params, partition: p.name });
 	$("rows").style.transform = `translateY(${first * ROW_HEIGHT}px)`;
-	patch($("rows"), state.shown.slice(first, first + n).map((p) => el("div", "row",
-		el("span", "", button([el("span", "", p.topic.name), `-${p.number}`], () => open(p), `Details of ${p.name}`)),
-		session.cluster.brokers.map((b) => replicaCell(p, b.id)), el("span", "trouble", p.trouble))));
+	patch($("rows"), state.shown.slice(first, first + n).map((p) => el("div.row",
+		el("span", button([el("span", p.topic.name), `-${p.number}`], () => open(p), { title: `Details of ${p.name}` })),
+		cluster.brokers.map((b) => replicaCell(p, b.id)), el("span.trouble", p.trouble))));
 	if (focused) [...$("rows").querySelectorAll("button")].find((b) => b.title === focused)?.focus({ preventScroll: true });
 }
 
@@ -80,7 +72,7 @@ function drawPartitions() {
 	const unhealthy = state.shown.filter((p) => p.rank < 3).length;
 	$("counted").textContent = `${unhealthy ? `${count(unhealthy)} unhealthy of ` : ""}${count(state.shown.length)}` +
 		(state.isFiltered ? "; ACLs hide some topics" : "");
-	patch($("columns"), [el("span", "", "Partition"), ...session.cluster.brokers.map((b) => el("span", "", b.id))]);
+	patch($("columns"), el("span", "Partition"), cluster.brokers.map((b) => el("span", b.id)));
 	$("space").style.height = `${state.shown.length * ROW_HEIGHT}px`;
 	drawRows();
 }
@@ -105,7 +97,8 @@ function draw() {
 	drawTime();
 }
 
-function drawDialog() {
+function drawAll() {
+	draw();
 	const name = state.view?.params.partition;
 	if (state.rows.length || !name) drawPartition(state.rows.find((p) => p.name === name));
 }
@@ -114,8 +107,7 @@ function drawDialog() {
 async function readPast() {
 	const { at, partition } = state.view?.params ?? {}, from = log.from;
 	if (!(at || partition) || from <= log.start || !await readOlder() || log.from === from) return;
-	draw();
-	drawDialog();
+	drawAll();
 }
 
 function goTo(moment) {
@@ -144,8 +136,7 @@ async function load() {
 			({ ...p, topic, number, name: `${topic.name}-${number}`, isInternal: topic.name.startsWith("__") })));
 		if (state.view && !state.moment) drawPartitions();
 		if (await readNewer(offset)) state.offset = offset;
-		draw();
-		drawDialog();
+		drawAll();
 		if (isFirst) readPast();
 	} finally {
 		state.loadAt = 2 * performance.now() - began;
@@ -156,16 +147,18 @@ async function load() {
 export function updateOverview() {
 	if (!state.view) return;
 	if (!state.moment) drawBrokers();
-	if (session.cluster.metadata_offset !== state.offset && performance.now() >= state.loadAt) load().catch(() => { });
+	if (cluster.metadata_offset !== state.offset && performance.now() >= state.loadAt) load().catch(() => { });
 }
 
 export function showOverview(view) {
 	state.view = view;
 	$("filter").value = state.filter = view.params.filter ?? "";
 	$("overview").hidden = false;
-	if (session.cluster.node.role === "broker") view.root.append(view.banner, groupTable(view, GROUP_ROWS));
-	draw();
-	drawDialog();
+	if (isBroker()) {
+		view.root.append(view.banner);
+		showGroupTable(view, GROUP_ROWS);
+	}
+	drawAll();
 	readPast();
 	updateOverview();
 }
@@ -174,7 +167,7 @@ export function closeOverview() {
 	state.view = state.moment = null;
 	$("overview").hidden = true;
 	$("time").className = "";
-	drawDialog();
+	drawAll();
 }
 
 $("filter").oninput = () => setFilter($("filter").value);

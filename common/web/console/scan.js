@@ -4,7 +4,7 @@ import { get, sleep } from "./api.js";
 
 const RANGES_MAX = 64, WINDOW_MAX = 100000, RESPONSE_MESSAGES = 200, STALLS_MAX = 5, STALL_MS = 1000;
 
-export class Reader {
+class Reader {
 	constructor(topic, text) {
 		Object.assign(this, { topic, text, pending: [], scanned: 0, stalls: 0, errors: new Map() });
 	}

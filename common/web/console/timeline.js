@@ -1,7 +1,6 @@
 // The overview's list of events.
-import { $, button, el, patch } from "./dom.js";
-import { clock, count } from "./format.js";
 import { isNews, log } from "./metadata_log.js";
+import { $, button, clock, count, el, patch } from "./ui.js";
 
 // Folds the changes of a topic's partitions that have one cause into one line.
 function foldEvents(events, isFiltered) {
@@ -18,12 +17,12 @@ function foldEvents(events, isFiltered) {
 export function drawTimeline({ moment, filter, eventsMax }, goTo, setFilter) {
 	const last = moment?.offset ?? Infinity;
 	const events = foldEvents(log.events.filter((e) => e.offset <= last && isNews(e) && e.subject.includes(filter)), filter).reverse();
-	const item = (e) => el("li", `${e.type}-type`,
-		button(clock(e.time_ms), () => goTo(log.moments.find((m) => m.offset >= e.offset)), `Go back to record ${e.offset}`),
-		el("div", "", button(e.subject, () => setFilter(filter === e.subject ? "" : e.subject), `Only ${e.subject}`), ` ${e.change}`,
-			e.more > 0 && `; ${count(e.more)} more partitions of its topic changed, too`, e.cause ? el("div", "cause", e.cause) : null));
-	patch($("events"), [...events.slice(0, eventsMax).map(item),
-		!events.length && el("li", "empty", "No events in this part of the log."),
-		log.isFiltered && el("li", "empty", "ACLs hide some events.")]);
+	const item = (e) => el("li", { className: `${e.type}-type` },
+		button(clock(e.time_ms), () => goTo(log.moments.find((m) => m.offset >= e.offset)), { title: `Go back to record ${e.offset}` }),
+		el("div", button(e.subject, () => setFilter(filter === e.subject ? "" : e.subject), { title: `Only ${e.subject}` }), ` ${e.change}`,
+			e.more > 0 && `; ${count(e.more)} more partitions of its topic changed, too`, !!e.cause && el("div.cause", e.cause)));
+	patch($("events"), events.slice(0, eventsMax).map(item),
+		!events.length && el("li.empty", "No events in this part of the log."),
+		log.isFiltered && el("li.empty", "ACLs hide some events."));
 	$("older").hidden = log.from <= log.start && events.length <= eventsMax;
 }

@@ -1,6 +1,6 @@
 // A view is what one URL shows: #/topics/orders/messages?text=tea.  Its state is in that URL.
-import { encodeQuery, get, isRefusal, sleep } from "./api.js";
-import { el, link } from "./dom.js";
+import { cluster, encodeQuery, get, isRefusal, sleep } from "./api.js";
+import { el, patch } from "./dom.js";
 
 const FIRST_POLL_MS = 1000, POLL_MS = 3000, POLL_MS_MAX = 30000;
 
@@ -9,8 +9,10 @@ export function href(parts, params) {
 	return `#/${parts.map(encodeURIComponent).join("/")}${query && `?${query}`}`;
 }
 
-export const topicLink = (name) => link(name, href(["topics", name]));
-export const groupLink = (name) => link(name, href(["groups", name]));
+export const link = (text, parts, params) => el("a", { href: href(parts, params) }, text);
+export const topicLink = (name) => link(name, ["topics", name]);
+export const messagesLink = (text, topic, params) => cluster.node.messages && link(text, ["topics", topic, "messages"], params);
+export const navLink = (text, parts, isCurrent, props) => el("a", { href: href(parts), ariaCurrent: isCurrent ? "page" : null, ...props }, text);
 
 function decodePart(part) {
 	try {
@@ -21,14 +23,14 @@ function decodePart(part) {
 }
 
 export class View {
-	constructor(root) {
+	constructor() {
 		const [, path, query] = location.hash.match(/^#?\/?([^?]*)\??(.*)$/s);
-		this.root = root;
+		this.root = el("div.view");
 		this.parts = path.split("/").filter(Boolean).map(decodePart);
 		this.params = Object.fromEntries(new URLSearchParams(query));
 		this.isOpen = true;
 		this.errors = new Map();
-		this.banner = el("p", { className: "banner", role: "alert", hidden: true });
+		this.banner = el("p.banner", { role: "alert", hidden: true });
 	}
 
 	// Records a change of the view's state in the URL, without an entry in the browser's history.
@@ -48,14 +50,12 @@ export class View {
 		else location.hash = to;
 	}
 
-	// `parent` is the list that the view belongs to, and each tab is [text, parts].
-	heading(title, parent, tabs = []) {
-		const here = href(this.parts);
-		const tab = ([text, parts], i) =>
-			el("a", { id: `tab-${i}`, href: href(parts), ariaCurrent: href(parts) === here ? "page" : null }, text);
-		this.title = title;
-		this.root.append(el("div", "heading", parent && link(parent, href(this.parts.slice(0, 1))), el("h1", { tabIndex: -1 }, title)));
-		if (tabs.length) this.root.append(el("nav", { className: "tabs", ariaLabel: title }, tabs.map(tab)));
+	// Without a name it is the section's own page.  `tabs` is { text: parts below the section }.
+	heading(name, tabs) {
+		const [top, ...here] = this.parts, title = this.title = name ?? this.section;
+		const tab = ([text, parts], i) => navLink(text, [top, ...parts], href(parts) === href(here), { id: `tab-${i}` });
+		this.root.append(el("div.heading", name && link(this.section, [top]), el("h1", { tabIndex: -1 }, title)));
+		if (tabs) this.root.append(el("nav.tabs", { ariaLabel: title }, Object.entries(tabs).map(tab)));
 		this.root.append(this.banner);
 	}
 
@@ -64,7 +64,7 @@ export class View {
 		if (error) this.errors.set(source, error.message);
 		else this.errors.delete(source);
 		const text = [...new Set(this.errors.values())].join(" ");
-		if (this.banner.textContent !== text) this.banner.textContent = text;
+		patch(this.banner, text);
 		this.banner.hidden = !text;
 		this.root.classList.toggle("failed", !!text);
 	}
