@@ -15,6 +15,7 @@
 	X(txn_commands)                                                                            \
 	X(isr_commands)                                                                            \
 	X(replicas_commands)                                                                       \
+	X(balancer_commands)                                                                       \
 	X(configs_commands)                                                                        \
 	X(acls_commands)                                                                           \
 	X(quorum_commands)                                                                         \

@@ -390,6 +390,22 @@ def a_share_group_is_watched_and_reset():
 
 
 @test
+def the_balancers_plan_is_shown_with_its_command():
+    with watched(brokers=2) as c, page() as b:
+        c.weir("configs", "set", "brokers/", "balancer.min.bytes=1000", "balancer.interval.ms=200", "balancer.settle.ms=500")
+        c.create("orders", [[1], [1]])
+        p = producer(c)
+        for number in (0, 1):
+            send_ok(p, "orders", b"x" * 50000, partition=number)
+        b.open(f"http://{address(c, 1)}/")
+        shows(b, "#plan code", "weir balancer apply")
+        shows(b, "#plan", "Balancer: 1 move")
+        check_layout(b, "balancer")
+        c.weir("balancer", "apply", "--yes", "--no-wait")
+        wait_for(lambda: b.run("return document.getElementById('plan').hidden"), 60, "the plan to disappear")
+
+
+@test
 def a_secured_cluster_is_shown_after_a_login():
     with watched(brokers=1, kind=Secure) as c, page() as b:
         b.open(f"http://{address(c, CONTROLLER)}/")

@@ -65,9 +65,18 @@ function drawVerdict(verdict, says, next) {
 	drawTitle();
 }
 
+// The balancer's advice passes its check, so it would stay unseen in the folded list.
+function drawPlan(checks) {
+	const [, plan, command] = checks?.find((f) => f.check === "balance")?.detail.match(/^(.*): (weir balancer \w+)$/) ?? [];
+	$("plan").hidden = !plan;
+	patch($("plan").children[0], plan);
+	patch($("plan").children[1], command);
+}
+
 function drawCluster(c) {
 	const failing = (c.checks ?? []).filter((f) => f.grade !== "ok").map((f) => f.check);
 	drawVerdict(c.verdict ?? "", c.says, c.next);
+	drawPlan(c.checks);
 	$("checks").hidden = !c.checks;
 	patch($("checks").firstChild, failing.length ? `Failing checks: ${failing.join(", ")}` : "All checks pass");
 	patch($("checks").lastChild, (c.checks ?? []).flatMap((f) => pair(f.check, `${f.grade}: ${f.detail}`, f.grade)));
@@ -103,5 +112,6 @@ document.addEventListener("keydown", (e) => {
 	document.querySelector($("overview").hidden ? "#view [type=search]" : "#filter")?.focus();
 });
 $("remedy").nextSibling.onclick = () => copy($("remedy"));
+$("plan").lastChild.onclick = () => copy($("plan").children[1]);
 addEventListener("hashchange", openView);
 watchCluster();

@@ -400,7 +400,8 @@ static bool is_state(const Weir__Request *request)
 static bool is_look(const Weir__Request *request)
 {
 	return is_state(request) || request->body_case == WEIR__REQUEST__BODY_READ_LOG ||
-	       request->body_case == WEIR__REQUEST__BODY_DESCRIBE_QUORUM;
+	       request->body_case == WEIR__REQUEST__BODY_DESCRIBE_QUORUM ||
+	       request->body_case == WEIR__REQUEST__BODY_DESCRIBE_BALANCER;
 }
 
 static int ask_orphan(struct cli *cli, const Weir__Request *request, const char *what,

@@ -7,9 +7,11 @@
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/client/link.h"
+#include "controller/cli/model/balancer.h"
 #include "controller/cli/model/move.h"
 #include "controller/cli/model/move_dirs.h"
 #include "controller/cli/model/offsets.h"
+#include "controller/cli/model/plan_by_load.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/visibility.h"
 
@@ -227,12 +229,52 @@ int cmd_brokers_undrain(struct cli *cli)
 	return code;
 }
 
+static void print_load_notes(struct cli *cli, const Weir__BalancerPlan *moves)
+{
+	bool has_disk_moves = false;
+
+	for (size_t i = 0; i < moves->n_moves; i++)
+		has_disk_moves |= moves->moves[i]->kind == WEIR__BALANCER_MOVE__KIND__DISK;
+	for (size_t i = 0; i < moves->n_obstacles; i++)
+		fprintf(stderr, "note: %s\n", text_of_user(cli, moves->obstacles[i]));
+	if (has_disk_moves)
+		fputs("note: some replicas move between the disks of a broker, which this command "
+		      "does not wait for; see: weir brokers logdirs\n",
+		      stderr);
+	if (moves->n_moves < (size_t)moves->total_moves)
+		fprintf(stderr, "note: these are the first %zu of %d moves; run it again later\n",
+			moves->n_moves, moves->total_moves);
+}
+
+static int rebalance_by_load(struct cli *cli)
+{
+	Weir__DescribeBalancer describe = WEIR__DESCRIBE_BALANCER__INIT;
+	const Weir__BalancerState *state;
+	struct plan plan = { 0 };
+	struct view v;
+	int code;
+
+	describe.has_moves_max = true;
+	describe.moves_max = INT32_MAX;
+	if ((code = balancer_request_plan(cli, &describe, &state)) || (code = view_load(cli, &v)))
+		return code;
+	if (!(code = plan_by_load(cli, v.image, state->plan, &plan))) {
+		print_load_notes(cli, state->plan);
+		code = carry_out(cli, &v, &plan, false);
+	}
+	view_fini(&v);
+	return code;
+}
+
 static int cmd_replicas_rebalance(struct cli *cli)
 {
 	struct plan plan = { 0 };
 	struct view v;
-	int code = view_load(cli, &v);
+	int code;
 
+	if (cli_switch(cli, "by-load"))
+		return rebalance_by_load(cli);
+	code = view_load(cli, &v);
 	if (!code) {
 		plan_rebalance(cli, v.image, &plan);
 		code = carry_out(cli, &v, &plan, false);
@@ -564,10 +606,13 @@ const struct cmd replicas_commands[] = {
 	  .complete = COMPLETE_PARTITIONS, .run = cmd_replicas_cancel,
 	  .flags = { FLAGS_REASSIGN } },
 	{ "replicas rebalance", "", 0, 0, "spread replicas and leaders evenly over the brokers",
-	  "Balances the number of replicas, not their size. Preview the plan with --dry-run.",
-	  "weir replicas rebalance --dry-run", .json = JSON_REASSIGNMENTS,
+	  "Balances the number of replicas, or with --by-load their size and traffic. All moves\n"
+	  "start at once; weir balancer apply moves a few at a time. Preview with --dry-run.",
+	  "weir replicas rebalance --dry-run\nweir replicas rebalance --by-load --throttle 50MB/s",
+	  .json = JSON_REASSIGNMENTS,
 	  .run = cmd_replicas_rebalance, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
-	  .flags = { FLAGS_REASSIGN } },
+	  .flags = { { "by-load", 0, NULL, "use the balancer's plan: see weir balancer plan" },
+		     FLAGS_REASSIGN } },
 	{ "replicas set-factor", "TOPIC N", 2, 2, "change a topic's replication factor",
 	  "Out-of-sync replicas are removed first. New ones go to the least loaded brokers.",
 	  "weir replicas set-factor orders 3", .json = JSON_REASSIGNMENTS,

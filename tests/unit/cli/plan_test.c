@@ -1,6 +1,7 @@
 /* plan_test.c - plans move what must move and nothing else, onto the least loaded, rack by rack. */
 #include "controller/cli/model/plan.h"
 #include "common/base/text.h"
+#include "controller/cli/model/plan_by_load.h"
 #include "tests/lib/test.h"
 
 struct fixture {
@@ -266,4 +267,101 @@ TEST(a_demoted_broker_is_nowhere_first)
 	plan_demote(&f.cli, f.image, 1, &plan);
 	EXPECT_Z(text_of(&f, &plan), "t-0:321 t-2:312");
 	tear_down(&f);
+}
+
+/* ---- the balancer's plan as reassignments ---------------------------------------------------- */
+
+#define KIND(name) WEIR__BALANCER_MOVE__KIND__##name
+
+struct load_fixture { /* broker 4 has the disks /a and /b: 100 bytes each, 50 of them used */
+	struct fixture f;
+	Weir__BalancerPlan moves;
+	Weir__BalancerMove *v[8];
+	Weir__BalancedBroker broker, *brokers[1];
+	Weir__BrokerLoad before;
+	Weir__DiskLoad a, b, *disks[2];
+	int64_t used[2];
+};
+
+static void set_up_load(struct load_fixture *l)
+{
+	static char a[] = "/a", b[] = "/b";
+
+	*l = (struct load_fixture){ .a = { .path = a, .capacity_bytes = 100 },
+				    .b = { .path = b, .capacity_bytes = 100 },
+				    .disks = { &l->a, &l->b },
+				    .used = { 50, 50 },
+				    .before = { .n_disk_bytes = 2, .disk_bytes = l->used },
+				    .brokers = { &l->broker } };
+	l->broker = (Weir__BalancedBroker){
+		.id = 4, .n_disks = 2, .disks = l->disks, .before = &l->before
+	};
+	l->moves = (Weir__BalancerPlan){ .moves = l->v, .n_brokers = 1, .brokers = l->brokers };
+	set_up(&l->f, no_racks, 4);
+	topic(&l->f, "t", 1, "42 12 14");
+}
+
+static void add_move(struct load_fixture *l, Weir__BalancerMove move)
+{
+	static char name[] = "t";
+	Weir__BalancerMove *m = arena_must(&l->f.cli.mem, sizeof(*m));
+
+	*m = move;
+	m->topic = name;
+	l->v[l->moves.n_moves++] = m;
+}
+
+#define MOVE(l, kind_name, number, source, target, ...)                                            \
+	add_move(l, (Weir__BalancerMove){ .kind = KIND(kind_name),                                 \
+					  .partition = (number),                                   \
+					  .from = (source),                                        \
+					  .to = (target),                                          \
+					  __VA_ARGS__ })
+
+TEST(the_moves_of_a_partition_become_one_reassignment)
+{
+	struct plan plan = { 0 };
+	struct load_fixture l;
+
+	set_up_load(&l);
+	MOVE(&l, REPLICA, 1, 2, 4, .to_disk = l.b.path, .bytes = 50);
+	MOVE(&l, DISK, 2, 4, 4, .to_disk = l.a.path, .bytes = 50);
+	MOVE(&l, REPLICA, 1, 1, 3, .bytes = 50);
+	MOVE(&l, LEADER, 1, 3, 4, .bytes = 0);
+	EXPECT(plan_by_load(&l.f.cli, l.f.image, &l.moves, &plan) == CLI_OK);
+	EXPECT_Z(text_of(&l.f, &plan), "t-1:43 t-2:14");
+	EXPECT(str_eq(plan.v[0].dirs[0], STR("/b")) && str_null(plan.v[0].dirs[1]));
+	EXPECT(str_null(plan.v[1].dirs[0]) && str_eq(plan.v[1].dirs[1], STR("/a")));
+	tear_down(&l.f);
+}
+
+TEST(copies_that_fit_only_in_order_are_refused)
+{
+	struct plan plan = { 0 };
+	struct load_fixture l;
+
+	set_up_load(&l);
+	MOVE(&l, REPLICA, 0, 4, 3, .from_disk = l.a.path, .bytes = 50);
+	MOVE(&l, REPLICA, 1, 2, 4, .to_disk = l.a.path, .bytes = 51);
+	EXPECT(plan_by_load(&l.f.cli, l.f.image, &l.moves, &plan) == CLI_UNSAFE);
+	tear_down(&l.f);
+}
+
+TEST(an_outdated_plan_is_refused)
+{
+	static const int32_t moves[][3] = { { 0, 2, 3 },   /* the partition is moving */
+					    { 1, 3, 4 },   /* the source has no replica */
+					    { 1, 1, 2 },   /* the target has one */
+					    { 9, 1, 3 } }; /* there is no such partition */
+
+	for (size_t i = 0; i < ARRAY_LEN(moves); i++) {
+		struct plan plan = { 0 };
+		struct load_fixture l;
+
+		set_up_load(&l);
+		begin_move(&l.f);
+		MOVE(&l, REPLICA, moves[i][0], moves[i][1], moves[i][2], .bytes = 0);
+		EXPECT(plan_by_load(&l.f.cli, l.f.image, &l.moves, &plan) == CLI_UNSAFE);
+		tear_down(&l.f);
+	}
 }
