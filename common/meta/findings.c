@@ -12,6 +12,7 @@ const struct node_check_info node_checks[NODE_CHECKS] = {
 	[CHECK_REGISTRATIONS] = { "registrations", "no node is being refused", NULL },
 	[CHECK_TOKEN_KEYS] = { "token keys", NULL, NULL },
 	[CHECK_MIRRORS] = { "mirrors", NULL, "mirror list" },
+	[CHECK_BALANCE] = { "balance", NULL, "balancer plan" },
 	[CHECK_GROUPS] = { "groups", "none is known to be stuck", "groups lag" },
 	[CHECK_OFFSETS] = { "committed offsets", "none is about to expire", NULL },
 	[CHECK_UNREAD_RECORDS] = { "unread records", "none is known to have been deleted",

@@ -19,6 +19,7 @@ enum node_check {
 	CHECK_REGISTRATIONS,
 	CHECK_TOKEN_KEYS,
 	CHECK_MIRRORS,
+	CHECK_BALANCE,
 	CHECK_GROUPS, /* from here on: BrokerCondition.client_findings */
 	CHECK_OFFSETS,
 	CHECK_UNREAD_RECORDS,

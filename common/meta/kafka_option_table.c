@@ -17,6 +17,7 @@
 
 #define AUTO_JOIN "`weir quorum add-voter` makes a controller a voter"
 #define BACKLOG "the listen backlog is fixed"
+#define BALANCER "the balancer is configured for the whole cluster: `weir configs set brokers/`"
 #define BUFFERS "the kernel sizes socket buffers"
 #define CHECKPOINTS "replica.high.watermark.checkpoint.interval.ms times all checkpoints"
 #define CLEANER "topics with cleanup.policy=compact are compacted; log.cleaner.threads=0 stops it"
@@ -525,6 +526,8 @@ const struct kafka_option kafka_broker_options[] = {
 	IGNORED("sasl.oauthbearer.header.urlencode", "false", PEER_LOGIN),
 	IGNORED("share.fetch.max.fetch.records", "2147483647", SHARE),
 	IGNORED("unstable.metadata.versions.enable", "false", UNSTABLE),
+	/* Dynamic configs that no file may have: balancer_conf.c */
+	IGNORED("balancer.*", "", BALANCER, DYNAMIC),
 	/* Families whose members a plug-in or ZooKeeper defines; any of them may be a password */
 	PROVIDER("config.providers.*", "", DYNAMIC, SECRET),
 	IGNORED("password.encoder.*", "", REMOVED, SECRET),

@@ -43,6 +43,9 @@
 #define WEEK "604800000"
 
 const struct conf_row topic_conf_rows[] = {
+	BOOL(TOPIC_CONF_PINNED, NULL, is_pinned, "false",
+	     "Keep the balancer from moving the topic's replicas and leaders, even lost replicas. "
+	     "Described only where it is set."),
 	LIST("cleanup.policy", "log.cleanup.policy", cleanup_policy, "delete,compact", "delete",
 	     "How old records are removed: delete whole segments, compact by key, or both."),
 	I32("compression.gzip.level", "compression.gzip.level", gzip_level, -1, 9, "-1",
@@ -266,7 +269,8 @@ bool topic_conf_is_shared(const struct conf_row *row)
 
 bool topic_conf_is_extension(const struct conf_row *row)
 {
-	return strcmp(row->name, "flush.ack") == 0 || strcmp(row->name, RESTORE_CONFIG) == 0;
+	return strcmp(row->name, "flush.ack") == 0 || strcmp(row->name, RESTORE_CONFIG) == 0 ||
+	       row->at == AT(is_pinned);
 }
 
 const char *topic_conf_explain_idle(struct str name, struct str value)

@@ -45,10 +45,13 @@ struct topic_conf {
 	int32_t gzip_level, lz4_level, zstd_level;
 	bool preallocate, unclean_election, is_dead_letter_queue;
 	bool remote_storage, remote_copy_disabled, remote_delete_on_disable;
+	bool is_pinned;
 	bool is_deleted, is_compacted;           /* cleanup.policy */
 	struct str cleanup_policy; /* only of an options file; see topic_conf_settle */
 	struct str text; /* of options that are checked and shown, not acted on */
 };
+
+#define TOPIC_CONF_PINNED "balancer.pinned"
 
 /* What a topic with three replicas gets for min.insync.replicas when nobody says anything. */
 #define TOPIC_CONF_SAFE_MIN_ISR "2"

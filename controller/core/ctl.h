@@ -65,6 +65,8 @@ enum ctl_kind {
 	CTL_ALTER_MIRROR,
 	CTL_ALTER_MIRROR_TOPICS,
 	CTL_SYNC_MIRROR,
+	CTL_ALTER_BALANCER,
+	CTL_BALANCE,             /* the balancer begins and cancels moves */
 	CTL_REBALANCE,           /* timer: give leadership back to preferred replicas */
 	CTL_ELECT_LEADERLESS,    /* timer: unclean elections where the topic allows them */
 	CTL_SET_VOTERS,          /* decided by raft, written down here */
@@ -124,6 +126,8 @@ struct ctl_cmd {
 		const Weir__AlterMirror *alter_mirror;
 		const Weir__AlterMirrorTopics *alter_mirror_topics;
 		const Weir__SyncMirror *sync_mirror;
+		const Weir__AlterBalancer *alter_balancer;
+		struct balance_orders *orders;
 		Weir__VotersRecord *voters;
 	};
 };

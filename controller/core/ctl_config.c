@@ -7,6 +7,7 @@
 
 #include "common/base/placeholder.h"
 #include "common/base/text.h"
+#include "common/meta/balancer_conf.h"
 #include "common/meta/dynamic_conf.h"
 #include "common/meta/group_conf.h"
 #include "common/meta/kafka_options.h"
@@ -466,6 +467,12 @@ static struct kerr_why check_touched(struct edit *e)
 			if (wrong != NULL)
 				return WHY(KERR_INVALID_REQUEST, "%.*s %s", (int)e->v[i].name.n,
 					   e->v[i].name.at, wrong);
+			continue;
+		}
+		if (e->topic == NULL && str_has_prefix(e->v[i].name, STR(BALANCER_CONF_PREFIX))) {
+			if (balancer_conf_check(e->v[i].name, e->v[i].value, is_of_cluster(e), text,
+						sizeof(text)) != ERR_OK)
+				return WHY(KERR_INVALID_CONFIG, "%s", text);
 			continue;
 		}
 		if (row == NULL && e->topic == NULL) {

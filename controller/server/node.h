@@ -72,7 +72,7 @@ struct node {
 	struct node_counters tally;
 	struct node_clocks clocks;
 	struct load_store *loads;                /* balancer/; NULL unless it is active */
-	struct balancer *balancer;               /* the same */
+	struct balancer *balancer;               /* balancer/; NULL until it is first active */
 	struct refusals refusals;
 	struct nudge kick;                       /* to ourselves: something parked need not wait */
 	bool is_stopped;

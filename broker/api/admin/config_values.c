@@ -115,7 +115,9 @@ bool config_is_internal(const struct conf_row *row)
 
 bool config_is_told(const struct image_topic *t, const struct conf_row *row)
 {
-	return !config_is_internal(row) || !str_null(image_topic_config(t, str_of(row->name)));
+	bool is_optional = config_is_internal(row) || strcmp(row->name, TOPIC_CONF_PINNED) == 0;
+
+	return !is_optional || !str_null(image_topic_config(t, str_of(row->name)));
 }
 
 /* Both dynamic levels know a config by its broker name. */

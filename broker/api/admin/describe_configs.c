@@ -6,6 +6,7 @@
 #include "broker/api/admin/config_values.h"
 #include "broker/api/admin/loggers.h"
 #include "common/base/text.h"
+#include "common/meta/balancer_conf.h"
 #include "common/meta/kafka_options.h"
 #include "common/meta/tls_options.h"
 #include "common/meta/topic_names.h"
@@ -257,6 +258,8 @@ static void add(struct req *q, struct describe_configs_response_result *out,
 	bool is_topic = out->resource_type == IMAGE_TOPIC;
 	bool is_group = out->resource_type == IMAGE_GROUP;
 
+	if (!row)
+		row = balancer_conf_row(v[0].name);
 	c->name = row ? str_of(row->name) : v[0].name;
 	c->is_sensitive = row ? row->is_secret : kafka_option_is_hidden(c->name);
 	c->value = shown(c, v[0].value);

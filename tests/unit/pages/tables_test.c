@@ -6,6 +6,7 @@
 #include "broker/api/api.h"
 #include "broker/config/broker_conf.h"
 #include "common/base/text.h"
+#include "common/meta/balancer_conf.h"
 #include "common/meta/group_conf.h"
 #include "common/meta/kafka_options.h"
 #include "controller/server/options.h"
@@ -128,6 +129,13 @@ static void group_rows(struct text *t)
 	text_printf(t, "%s", conf_head);
 	for (int i = 0; i < group_conf_n_rows; i++)
 		put_conf(t, &group_conf_rows[i], group_conf_rows[i].alias);
+}
+
+static void balancer_rows(struct text *t)
+{
+	text_printf(t, "%s", conf_head);
+	for (int i = 0; i < balancer_conf_n_rows; i++)
+		put_conf(t, &balancer_conf_rows[i], NULL);
 }
 
 static void put_other_default(struct text *t, const struct conf_row *row, enum kafka_status reader)
@@ -263,6 +271,7 @@ TEST(options_are_those_of_the_rows)
 
 	check_table(path, "broker", fixed_rows);
 	check_table(path, "dynamic", dynamic_rows);
+	check_table(path, "balancer", balancer_rows);
 	check_table(path, "controller", controller_rows);
 	check_table(path, "topic", topic_rows);
 	check_table(path, "group", group_rows);
