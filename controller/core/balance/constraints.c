@@ -1,0 +1,145 @@
+/* constraints.c - the rules for every move: mobility, distinct brokers, racks and disk space. */
+#include "controller/core/balance/constraints.h"
+
+int64_t constraint_disk_limit(const struct layout *l, const struct layout_disk *d)
+{
+	int64_t percent = l->limits.disk_percent;
+	return d->capacity / 100 * percent + d->capacity % 100 * percent / 100;
+}
+
+int64_t constraint_disk_ceiling(const struct layout *l, const struct layout_disk *d,
+				enum balance_goal goal)
+{
+	int64_t limit = constraint_disk_limit(l, d);
+	return goal <= BALANCE_RACKS ? limit + (d->capacity - limit) / 2 : limit;
+}
+
+int64_t constraint_forecast_with(const struct layout_partition *p, struct layout_place to)
+{
+	/* Replicas on unknown disks may all be on this one. */
+	return to.broker->disks[to.disk].forecast + to.broker->unlocated_forecast + p->forecast;
+}
+
+bool constraint_needs_repair(const struct layout_replica *r)
+{
+	enum balance_broker_state state = r->at.broker->model->state;
+	return state == BALANCE_BROKER_LOST || state == BALANCE_BROKER_LEAVING ||
+	       (r->was_offline && !layout_has_moved(r));
+}
+
+int32_t constraint_count_sources(const struct layout_partition *p)
+{
+	int32_t n = 0;
+	for (const struct layout_replica *r = p->replicas; r < p->replicas + p->n_replicas; r++) {
+		const struct layout_broker *b = r->at.broker;
+		n += layout_is_in_sync(r) &&
+		     (b->is_up || b->model->state == BALANCE_BROKER_LEAVING);
+	}
+	return n;
+}
+
+int32_t constraint_count_rack_peers(const struct layout_replica *r, int32_t rack)
+{
+	const struct layout_partition *p = r->partition;
+	int32_t n = 0;
+	for (const struct layout_replica *q = p->replicas; q < p->replicas + p->n_replicas; q++)
+		n += q != r && q->at.broker->rack == rack && !constraint_needs_repair(q);
+	return n;
+}
+
+int32_t constraint_count_fewest_peers(const struct layout *l, const struct layout_replica *r)
+{
+	int32_t fewest = INT32_MAX;
+	for (int32_t i = 0; i < l->n_open_racks && fewest > 0; i++)
+		fewest = i32_min(fewest, constraint_count_rack_peers(r, l->open_racks[i]));
+	return fewest;
+}
+
+bool constraint_is_healthy(const struct layout_partition *p)
+{
+	for (const struct layout_replica *r = p->replicas; r < p->replicas + p->n_replicas; r++)
+		if (!r->at.broker->is_up || !layout_is_in_sync(r))
+			return false;
+	return true;
+}
+
+bool constraint_may_move(const struct layout *l, const struct layout_replica *r,
+			 enum balance_goal goal)
+{
+	const struct layout_partition *p = r->partition;
+	if (p->model->mobility == BALANCE_FIXED || (layout_has_moved(r) && !l->may_revise))
+		return false;
+	if (goal == BALANCE_REPLICATION)
+		return constraint_needs_repair(r) && constraint_count_sources(p) > 0;
+	if (p->model->mobility != BALANCE_MOVABLE || !r->at.broker->is_up ||
+	    constraint_needs_repair(r))
+		return false;
+	if (goal != BALANCE_RACKS && r->at.disk == BALANCE_DISK_UNKNOWN)
+		return false;
+	/* Evenness can wait until a partition has recovered; a full disk cannot. */
+	return goal <= BALANCE_CAPACITY ? constraint_count_sources(p) > 0
+					: constraint_is_healthy(p);
+}
+
+bool constraint_has_room(const struct layout *l, const struct layout_replica *r,
+			 struct layout_place to, enum balance_goal goal)
+{
+	const struct layout_disk *d = &to.broker->disks[to.disk];
+	if (d->is_failed || (to.broker == r->at.broker && to.disk == r->at.disk))
+		return false;
+	/* Stay 1 % below the ceiling, so that noise does not push the disk over it.  A plan's first
+	 * move needs 2 %, so that noise does not admit a move that the last plan refused. */
+	int64_t ceiling = constraint_disk_ceiling(l, d, goal);
+	if (goal != BALANCE_REPLICATION)
+		ceiling -= ceiling / (l->n_steps > 0 ? 100 : 50);
+	return constraint_forecast_with(r->partition, to) <= ceiling;
+}
+
+/* Cancelling a planned copy is possible only where the old replica is intact. */
+static bool may_return(const struct layout *l, const struct layout_replica *r)
+{
+	return l->may_revise && r->was_in_sync && !r->was_offline &&
+	       r->origin.disk != BALANCE_DISK_UNKNOWN;
+}
+
+static bool may_receive(const struct layout *l, const struct layout_replica *r,
+			const struct layout_broker *b, enum balance_goal goal)
+{
+	const struct layout_partition *p = r->partition;
+	if (!b->is_up)
+		return false;
+	if (b == r->at.broker)
+		return goal > BALANCE_RACKS;
+	for (const struct layout_replica *q = p->replicas; q < p->replicas + p->n_replicas; q++)
+		if (q->at.broker == b || (q->origin.broker == b && !may_return(l, q)))
+			return false;
+	int32_t rack = r->at.broker->rack;
+	return goal == BALANCE_REPLICATION || b->rack == rack ||
+	       constraint_count_rack_peers(r, b->rack) <= constraint_count_rack_peers(r, rack);
+}
+
+bool constraint_find_place(const struct layout *l, const struct layout_replica *r,
+			   struct layout_broker *b, enum balance_goal goal,
+			   struct layout_place *best)
+{
+	if (!may_receive(l, r, b, goal))
+		return false;
+	bool is_found = false, is_best_over = false;
+	double best_fill = 0;
+	for (int32_t i = 0; i < b->model->n_disks && i <= INT16_MAX; i++) {
+		struct layout_place to = { b, (int16_t)i };
+		if (!constraint_has_room(l, r, to, goal))
+			continue;
+		const struct layout_disk *d = &b->disks[i];
+		bool is_over =
+			constraint_forecast_with(r->partition, to) >= constraint_disk_limit(l, d);
+		double fill = layout_fill(d->bytes + r->partition->bytes, d->capacity);
+		if (is_found && (is_over != is_best_over ? is_over : fill >= best_fill))
+			continue;
+		*best = to;
+		best_fill = fill;
+		is_best_over = is_over;
+		is_found = true;
+	}
+	return is_found;
+}
