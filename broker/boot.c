@@ -20,6 +20,9 @@
 #include "broker/client/client_limits.h"
 #include "broker/coord/coord.h"
 #include "broker/http/server.h"
+#include "broker/shard/balance/copy_pacing.h"
+#include "broker/shard/balance/disk_choices.h"
+#include "broker/shard/balance/load_reporter.h"
 #include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/link/link.h"
@@ -125,6 +128,9 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	b->trash = trash_new(b);
 	b->disk_forecast = disk_forecast_new(b);
 	b->compacting = compacting_new(b);
+	b->copy_pacing = copy_pacing_new(b);
+	b->disk_choices = disk_choices_new(b);
+	b->load_reporter = load_reporter_new(b);
 	/* Before there are jobs, for which nobody would wait. */
 	if ((e = listen_all(p, why, cap)) || (e = http_server_start(b, &p->site, why, cap)))
 		return e;
@@ -133,6 +139,8 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	trash_start(b->trash);
 	disk_forecast_start(b->disk_forecast);
 	compacting_start(b->compacting);
+	copy_pacing_start(b->copy_pacing);
+	load_reporter_start(b->load_reporter);
 	p->client_watch = client_watch_start(b);
 	boot_authn_start(p);
 	ctllink_start(p->link);
@@ -265,6 +273,8 @@ static void close_shards(struct boot *p, bool is_clean)
 	trash_stop(b->trash);
 	disk_forecast_stop(b->disk_forecast);
 	compacting_stop(b->compacting);
+	copy_pacing_stop(b->copy_pacing);
+	load_reporter_stop(b->load_reporter);
 	ctllink_free(p->link);
 	for (int i = 0; i < b->n_shards; i++) {
 		shard_stop(b->shards[i]);
@@ -283,6 +293,9 @@ static void close_shards(struct boot *p, bool is_clean)
 	space_free(p->space);
 	disk_forecast_free(b->disk_forecast);
 	compacting_free(b->compacting);
+	copy_pacing_free(b->copy_pacing);
+	disk_choices_free(b->disk_choices);
+	load_reporter_free(b->load_reporter);
 	for (int i = 0; i < b->n_shards; i++)
 		shard_free(b->shards[i]);
 	trash_free(b->trash);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/shard/balance/copy_pacing.h"
 #include "broker/shard/base/client_report.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/base/shard.h"
@@ -139,6 +140,9 @@ static void put_broker(struct writer *w, const struct metrics_source *s)
 		 metrics_why_not_serving(s) == NULL);
 	prom_one(w, "kafka_server_socket_server_metrics_connection_count", "gauge",
 		 "Connections of clients and brokers.", connections);
+	prom_one(w, "weir_balancer_copy_limit_bytes_per_second", "gauge",
+		 "The adaptive limit on the balancer's copies to, from and within this broker.",
+		 copy_pacing_get_limit(b->copy_pacing));
 }
 
 static bool speaks_for_all(const struct metrics_source *s)

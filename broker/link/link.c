@@ -15,6 +15,8 @@
 #include <stdlib.h>
 
 #include "broker/link/link_priv.h"
+#include "broker/shard/balance/disk_choices.h"
+#include "broker/shard/balance/load_reporter.h"
 #include "broker/shard/base/agreement.h"
 #include "broker/shard/tasks/condition.h"
 #include "broker/shard/dirs/dirs.h"
@@ -35,7 +37,8 @@
 #define SHUTDOWN_ALONE_MS 1000
 #define COMPLAIN_EVERY_US 10000000
 #define BEHIND_EVERY_US 60000000
-#define REFUSALS_OF_DEPOSED 4 /* by then a deposed leader has stepped down */
+#define REPORT_PENDING_MAX (4 << 20) /* load reports must not pile up before heartbeats */
+#define REFUSALS_OF_DEPOSED 4        /* by then a deposed leader has stepped down */
 
 static void dial(void *arg);
 static void complain(struct ctllink *);
@@ -243,13 +246,18 @@ static void on_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 		ctllink_look(l, r->look_at);
 	else if (r->body_case == WEIR__RESPONSE__BODY_ENVELOPE && l->ctl.on_envelope)
 		l->ctl.on_envelope(l->zero, r->envelope);
+	else if (r->body_case == WEIR__RESPONSE__BODY_PLACE_REPLICA)
+		disk_choices_add(l->broker->disk_choices, r->place_replica);
+	else if (r->body_case == WEIR__RESPONSE__BODY_START_LOAD_REPORTS)
+		load_reporter_wake(l->broker->load_reporter);
 }
 
 static void push_request(struct ctl_line *ctl, const Weir__Request *m)
 {
 	struct ctllink *l = CONTAINER_OF(ctl, struct ctllink, ctl);
 
-	if (l->state == CTL_REGISTERED)
+	if (l->state == CTL_REGISTERED && (m->body_case != WEIR__REQUEST__BODY_LOAD_REPORT ||
+					   rpc_pending(l->rpc) < REPORT_PENDING_MAX))
 		(void)rpc_push(l->rpc, &m->base);
 }
 

@@ -2,6 +2,8 @@
 #include <stdatomic.h>
 
 #include "broker/shard/partition/flushing.h"
+#include "broker/shard/balance/copy_pacing.h"
+#include "broker/shard/balance/disk_choices.h"
 #include "broker/shard/replication/follow.h"
 #include "broker/shard/tasks/move.h"
 #include "broker/shard/partition_open.h"
@@ -35,6 +37,7 @@ void partition_opened(struct partition *p)
 	growth_skip(&p->growth, 0, i64_max(env_mono_ms(p->shard->env), 1));
 	adopt(p, t);
 	move_resume(p);
+	disk_choices_apply(p);
 }
 
 static void assign_role(struct partition *p, const struct image_partition *ip, int32_t leader)
@@ -67,6 +70,7 @@ static void adopt(struct partition *p, const struct image_topic *t)
 
 	atomic_fetch_add_explicit(&p->shard->broker->n_changes, 1, memory_order_relaxed);
 	succession_note(p, ip);
+	copy_pacing_adopt(p, ip);
 	take_conf(p, t);
 	copy_state_adopt(p, t);
 	if (copy_state_has_order(p)) {

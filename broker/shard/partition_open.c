@@ -14,6 +14,7 @@
 #include "broker/log/holes.h"
 #include "broker/log/log.h"
 #include "broker/log/format/logdir.h"
+#include "broker/shard/balance/disk_choices.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/dirs/dirs.h"
@@ -48,7 +49,7 @@ static bool had_records(const struct partition *);
 static bool lacks_dirs(const struct shard *);
 
 /* A directory found at start is used where it lies; a new one goes to the
- * emptiest log directory. */
+ * log directory that the balancer chose, or else to the emptiest. */
 void partition_open_start(struct shard *s, const struct image_topic *t, int32_t number)
 {
 	struct partition *p = partition_new(s, t, number);
@@ -61,7 +62,7 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 		found = NULL;
 	p->opening_before = s->image_before;
 	list_push_back(&s->openings, &p->opening);
-	p->dir = found ? found->dir : staged_dir >= 0 ? staged_dir : dirs_place(dirs);
+	p->dir = found ? found->dir : staged_dir >= 0 ? staged_dir : disk_choices_place_replica(p);
 	if (p->dir < 0 || atomic_load(&dirs->v[p->dir].offline)) {
 		log_error("partition", "no log directory is usable for the partition",
 			  F_Z("partition", p->dir_name));

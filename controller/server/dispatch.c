@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
 #include "common/wire/kerr.h"
+#include "controller/server/balancer/load_store.h"
 #include "controller/server/kafka_port.h"
 #include "controller/server/link.h"
 #include "controller/server/suspects.h"
@@ -213,6 +214,8 @@ static void session_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 		link_heartbeat(s, q->heartbeat);
 	else if (q->body_case == WEIR__REQUEST__BODY_LOOKED && n->is_active)
 		suspects_looked(s, q->looked);
+	else if (q->body_case == WEIR__REQUEST__BODY_LOAD_REPORT)
+		load_store_add_report(s, q->load_report);
 	else if (q->body_case == WEIR__REQUEST__BODY_ENVELOPE_RESPONSE)
 		kafka_port_take_response(s, q->envelope_response);
 	else if (q->body_case == WEIR__REQUEST__BODY_PULSE && n->is_active)

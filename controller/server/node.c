@@ -12,6 +12,7 @@
 
 #include "common/base/log.h"
 #include "common/wire/kerr.h"
+#include "controller/server/balancer/load_store.h"
 #include "controller/server/link.h"
 #include "controller/server/mlog/mlog_disk.h"
 
@@ -109,6 +110,7 @@ void node_free(struct node *n)
 	quorum_free(n->quorum);
 	ctl_fini(&n->ctl);
 	image_put(n->stable);
+	load_store_close(n);
 	map_fini(&n->links);
 	arena_fini(&n->scratch);
 	mem_free(n);

@@ -13,6 +13,7 @@
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
 #include "common/wire/kerr.h"
+#include "controller/server/balancer/load_store.h"
 #include "controller/server/first_user.h"
 #include "controller/server/link.h"
 #include "controller/server/mlog/mlog_disk.h"
@@ -70,6 +71,7 @@ static void on_lead(void *arg, int64_t term)
 	image_put(n->ctl.image);
 	n->ctl.image = everything(n);
 	n->is_active = true;
+	load_store_open(n);
 	log_info("controller", "active", F_I64("term", term), F_I64("records", mlog_end(n->log)),
 		 F_I64("brokers", n->ctl.image->n_brokers),
 		 F_I64("topics", n->ctl.image->n_topics));
@@ -157,6 +159,7 @@ void node_resign(struct node *n)
 		session_end(s, SESSION_FINISH); /* what was just committed is still answered */
 	}
 	links_free(n);
+	load_store_close(n);
 	image_put(n->ctl.image);
 	n->ctl.image = image_new();
 }

@@ -51,6 +51,15 @@ void log_growth_add(struct log_growth *f, const struct log_growth *more)
 		f->bytes[i] = sum(f->bytes[i], more->bytes[i]);
 }
 
+int64_t log_growth_find_peak(const struct log_growth *f, int64_t within_ms)
+{
+	int64_t ms = FIRST_MS, peak = 0;
+
+	for (int i = 0; i < LOG_GROWTH_STEPS && ms <= within_ms; i++, ms = next_step(ms))
+		peak = i64_max(peak, f->bytes[i]);
+	return peak;
+}
+
 /* Between two steps it is taken to grow evenly. */
 int64_t log_growth_passes_ms(const struct log_growth *f, int64_t bytes)
 {

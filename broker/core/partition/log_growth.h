@@ -18,6 +18,8 @@ void log_growth_keep(struct log_growth *, int64_t bytes, int64_t for_ms);
 void log_growth_write(struct log_growth *, int64_t hourly_bytes, int64_t for_ms);
 void log_growth_cap(struct log_growth *, int64_t bytes);
 void log_growth_add(struct log_growth *, const struct log_growth *);
+/* The most that there is within so many ms from now. */
+int64_t log_growth_find_peak(const struct log_growth *, int64_t within_ms);
 /* When there is more than so much, in ms from now; -1: not within sight. */
 int64_t log_growth_passes_ms(const struct log_growth *, int64_t bytes);
 

@@ -54,6 +54,7 @@ struct broker {
 	struct disk_forecast *disk_forecast;       /* the same */
 	struct client_report *client_report; /* condition.h; NULL in tests of less than a broker */
 	struct load_reporter *load_reporter;       /* shard 0's */
+	struct disk_choices *disk_choices; /* the balancer's; each shard has its part */
 	struct copy_pacing *copy_pacing; /* of the balancer's moves; shared by the shards */
 	struct agreement agreement;
 	struct mirror_managers *mirror_managers; /* shard 0's */

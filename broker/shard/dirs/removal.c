@@ -39,8 +39,10 @@ struct removal {
 	bool is_put_off; /* no descriptor or no space: the same again after a pause */
 	bool lacks_name; /* dirs_name_take: the same, after a shorter one */
 	int64_t delay_ms;
+	int64_t bytes; /* its part of dir->deleted_bytes */
 };
 static struct removal *removal_new(struct shard *, int dir, struct uuid topic_id);
+static void count_log(struct removal *, const struct partition *);
 static void take_draft(struct removal *, struct trash_draft *);
 static void start_delay(struct removal *);
 static void queue_rename(struct removal *);
@@ -64,6 +66,7 @@ void removal_of_dropped(struct partition *p)
 	r->fate = p->verdict == DISCARD_REFUSE ? LOGDIR_STRAY : LOGDIR_DELETE;
 	r->delay_ms = p->conf.file_delete_delay_ms;
 	snprintf(r->name, sizeof(r->name), "%s", p->dir_name);
+	count_log(r, p);
 	take_draft(r, p->trash);
 	p->trash = NULL;
 	queue_rename(r);
@@ -84,6 +87,7 @@ void removal_of_retired(struct partition *p, int dir, const char *retired)
 	snprintf(r->retired, sizeof(r->retired), "%s", retired);
 	r->is_retired = true;
 	r->delay_ms = p->conf.file_delete_delay_ms;
+	count_log(r, p);
 	start_delay(r);
 }
 
@@ -131,8 +135,15 @@ static struct removal *removal_new(struct shard *s, int dir, struct uuid topic_i
 	return r;
 }
 
+static void count_log(struct removal *r, const struct partition *p)
+{
+	r->bytes = p->log ? plog_bytes(p->log) : 0;
+	atomic_fetch_add(&r->shard->broker->dirs->v[r->dir].deleted_bytes, r->bytes);
+}
+
 static void removal_free(struct removal *r)
 {
+	atomic_fetch_sub(&r->shard->broker->dirs->v[r->dir].deleted_bytes, r->bytes);
 	list_remove(&r->node);
 	trash_put_free(r->draft);
 	mem_free(r);

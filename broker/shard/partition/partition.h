@@ -10,10 +10,12 @@
 #include "broker/core/partition/aborted_txns.h"
 #include "broker/core/partition/discard_rule.h"
 #include "broker/core/partition/epoch_cache.h"
+#include "broker/core/partition/load_meter.h"
 #include "broker/core/partition/log_growth.h"
 #include "broker/core/partition/handover.h"
 #include "broker/core/partition/producer.h"
 #include "broker/core/partition/replica.h"
+#include "broker/core/quota/copy_rate.h"
 #include "broker/log/log.h"
 #include "broker/shard/partition/copy_state.h"
 #include "broker/shard/tasks/former_retention.h"
@@ -100,7 +102,8 @@ struct partition {
 	struct list throttled;  /* on the shard's list of those whose followers wait for room */
 	uint32_t slow;          /* leader.replication.throttled.replicas: a mask, as the ISR */
 	uint32_t paced;         /* the replicas that the balancer is adding: a mask, as the ISR */
-	struct partition_load *load; /* for reports to the controller, or NULL */
+	struct copy_backlog replica_backlog, disk_backlog; /* copy_pacing.h */
+	struct load_meter load; /* load_reporter.h */
 	bool is_slow;           /* follower.replication.throttled.replicas names this replica */
 	struct list opening;    /* on the shard's list while OPENING */
 	struct open_job *open_job; /* partition_open.c's, until it is back */
@@ -118,6 +121,7 @@ struct partition {
 	struct compact_note *compact; /* or NULL (compacting.h) */
 	struct scrubbed scrubbed;
 	struct growth growth;   /* disk_forecast.h */
+	int64_t forecast_growth_bytes; /* the same: the most that it grows within an hour */
 	struct image_mirroring mirroring; /* as of the leader epoch that the replica knows */
 	bool is_read_only;                /* a topic of a mirror, or a sealed one */
 	struct copy_state copy;

@@ -14,6 +14,7 @@
  * the metadata names another leader. */
 #include "broker/shard/replication/follow.h"
 
+#include "broker/shard/balance/copy_pacing.h"
 #include "broker/shard/replication/follow_apply.h"
 #include "broker/shard/replication/follow_priv.h"
 #include "broker/shard/base/shard.h"
@@ -203,6 +204,8 @@ static int64_t throttled_ms(const struct partition *p)
 					   s->dynamic.follower_throttle, env_mono_us(s->env))
 			: 0;
 
+	if (copy_pacing_limits_replica(p, p->replica.self))
+		wait_us = i64_max(wait_us, copy_pacing_get_wait_us(p, COPY_FROM_LEADER, 0));
 	return i64_min((wait_us + 999) / 1000, THROTTLED_MS_MAX);
 }
 

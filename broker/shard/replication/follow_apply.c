@@ -6,6 +6,7 @@
 #include "broker/shard/replication/follow_apply.h"
 
 #include "broker/log/holes.h"
+#include "broker/shard/balance/copy_pacing.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/replication/follow.h"
 #include "broker/shard/partition/partition_write.h"
@@ -23,6 +24,7 @@ struct piece { /* batches to be written by one writev */
 };
 
 static bool is_throttled(const struct partition *, int64_t bytes);
+static bool is_paced(struct partition *, const struct fetch_response_partition *, int64_t from);
 static enum follow_verdict refused(struct partition *, int16_t code);
 static enum follow_verdict truncate_log(struct partition *,
 					const struct fetch_response_partition *);
@@ -38,7 +40,8 @@ static const struct discard behind_leader = { DISCARD_BEHIND_LEADER, EVIDENCE_LE
 /* Errors first, then divergence, then records; the leader's marks are believed only at the end. */
 enum follow_verdict follow_apply(struct partition *p, const struct fetch_response_partition *r)
 {
-	bool is_refused = false;
+	bool is_refused = false, must_wait;
+	int64_t from = p->replica.log_end;
 	enum err e = ERR_OK;
 
 	if (partition_fail_if_lost(p))
@@ -75,7 +78,19 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 		return FOLLOW_DEAD;
 	if (is_refused)
 		return FOLLOW_REST;
-	return is_throttled(p, r->records.n) ? FOLLOW_WAIT : FOLLOW_GO_ON;
+	must_wait = is_throttled(p, r->records.n);
+	return is_paced(p, r, from) || must_wait ? FOLLOW_WAIT : FOLLOW_GO_ON;
+}
+
+/* The balancer's limit; the log ended at `from` before the response. */
+static bool is_paced(struct partition *p, const struct fetch_response_partition *r, int64_t from)
+{
+	int64_t end = p->replica.log_end, backlog = r->high_watermark - end;
+
+	if (end <= from || !copy_pacing_limits_replica(p, p->replica.self))
+		return false;
+	copy_pacing_charge(p, COPY_FROM_LEADER, backlog, end - from, r->records.n);
+	return copy_pacing_get_wait_us(p, COPY_FROM_LEADER, backlog) > 0;
 }
 
 /* Counted when it has come; the next piece waits. */

@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 
 #include "broker/shard/dirs/dirs.h"
+#include "broker/shard/balance/copy_pacing.h"
 #include "broker/shard/partition/flushing.h"
 #include "broker/shard/replication/follow_priv.h"
 #include "broker/shard/replication/reconcile.h"
@@ -181,6 +182,8 @@ static int32_t piece(const struct partition *p)
 {
 	int32_t max = p->shard->broker->conf->fetch_bytes;
 
+	if (copy_pacing_limits_replica(p, p->replica.self))
+		max = copy_pacing_limit_piece(p, max);
 	return partition_throttles(p, p->replica.self)
 		       ? throttle_piece(p->shard->dynamic.follower_throttle, max)
 		       : max;

@@ -11,6 +11,7 @@
 
 #include "broker/core/partition/replica_selector.h"
 #include "broker/log/holes.h"
+#include "broker/shard/balance/copy_pacing.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/replication/reconcile.h"
@@ -28,7 +29,9 @@ static void read_one(struct read_call *, struct read_op *, bool min_one, int64_t
 static enum kerr know_transactions(struct partition *);
 static void tell_aborted(struct read_op *, const struct partition *);
 static bool lacks_producers(const struct read_op *, const struct partition *);
-static bool is_throttled(const struct read_call *, struct partition *, int64_t *max);
+static bool is_throttled(const struct read_call *, const struct read_op *, struct partition *,
+			 int64_t *max);
+static void charge_throttles(const struct read_call *, const struct read_op *, struct partition *);
 static enum kerr check(const struct read_call *, struct read_op *, const struct partition *);
 static enum kerr check_follower(const struct read_call *, const struct partition *);
 static bool diverges(struct read_op *, const struct partition *);
@@ -70,6 +73,8 @@ static void count_bytes(const struct read_call *c, struct read_op *op)
 
 	*op->overcounted -= ahead;
 	op->n_counted = op->data.n;
+	if (op->load)
+		op->load->read_bytes += n - ahead;
 	counts_add(&c->call.to->counts, op->counts,
 		   c->replica >= 0 ? COUNT_COPIED_OUT : COUNT_BYTES_OUT, n - ahead);
 }
@@ -154,9 +159,12 @@ static void tell_divergence(const struct read_call *c, struct read_op *op, struc
  * never a fetch that was told to diverge (KAFKA-13141) or that does not know our epoch. */
 static void count_fetch(const struct read_call *c, const struct read_op *op, struct partition *p)
 {
+	int64_t now_ms = env_mono_ms(c->call.to->env);
+
+	copy_pacing_note_fetch(p, c->replica, op->offset, now_ms);
 	partition_step(p, &(struct replica_event){
 				  .kind = REPLICA_EV_FETCHED_BY,
-				  .now_ms = env_mono_ms(c->call.to->env),
+				  .now_ms = now_ms,
 				  .fetched = { c->replica, c->replica_epoch, op->offset,
 					       op->log_start_of_follower, lacks_producers(op, p),
 					       c->unseen_ms, op->is_full,
@@ -183,6 +191,7 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	op->has_more = op->has_rest = false;
 	op->counts = p ? p->counts : NULL;
 	op->overcounted = p ? &p->overcounted[c->replica >= 0] : NULL;
+	op->load = p && c->replica < 0 && partition_is_leader(p) ? &p->load : NULL;
 	if (p)
 		(void)partition_fail_if_lost(p); /* check says so */
 	if ((op->error = check(c, op, p)) != KERR_NONE)
@@ -210,7 +219,7 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	op->has_more = op->has_rest = op->offset < bound;
 	if (op->is_full && replica_withholds(r, c->replica))
 		return;
-	if (!op->has_more || (max <= 0 && !min_one) || is_throttled(c, p, &max))
+	if (!op->has_more || (max <= 0 && !min_one) || is_throttled(c, op, p, &max))
 		return;
 	if ((op->error = scrubbing_admits(p, op->offset, &bound)) != KERR_NONE)
 		return;
@@ -229,9 +238,19 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 		return; /* the reader retries until the batch is repaired */
 	if (op->error == KERR_KAFKA_STORAGE_ERROR && e != ERR_NOFILES)
 		partition_fail(p, e);
-	else if (c->replica >= 0 && partition_throttles(p, c->replica))
+	else if (c->replica >= 0 && op->data.n > 0)
+		charge_throttles(c, op, p);
+}
+
+static void charge_throttles(const struct read_call *c, const struct read_op *op,
+			     struct partition *p)
+{
+	if (partition_throttles(p, c->replica))
 		throttle_take(&p->shard->broker->leader_throttle, p->shard->dynamic.leader_throttle,
 			      env_mono_us(p->shard->env), op->data.n);
+	if (copy_pacing_limits_replica(p, c->replica))
+		copy_pacing_charge(p, COPY_TO_FOLLOWER, p->replica.log_end - op->data.next_offset,
+				   op->data.next_offset - op->offset, op->data.n);
 }
 
 /* After a truncation they may have to be read back first. */
@@ -263,15 +282,24 @@ static bool lacks_producers(const struct read_op *op, const struct partition *p)
 }
 
 /* A follower that catches up waits for its turn (KIP-73), and is given small pieces. */
-static bool is_throttled(const struct read_call *c, struct partition *p, int64_t *max)
+static bool is_throttled(const struct read_call *c, const struct read_op *op, struct partition *p,
+			 int64_t *max)
 {
 	struct shard *s = p->shard;
-	int64_t rate = s->dynamic.leader_throttle, wait_us;
+	int64_t rate = s->dynamic.leader_throttle, wait_us = 0;
 
-	if (c->replica < 0 || rate == THROTTLE_NONE || !partition_throttles(p, c->replica))
+	if (c->replica < 0)
 		return false;
-	*max = throttle_piece(rate, (int32_t)i64_min(*max, INT32_MAX));
-	wait_us = throttle_wait_us(&s->broker->leader_throttle, rate, env_mono_us(s->env));
+	if (rate != THROTTLE_NONE && partition_throttles(p, c->replica)) {
+		*max = throttle_piece(rate, (int32_t)i64_min(*max, INT32_MAX));
+		wait_us = throttle_wait_us(&s->broker->leader_throttle, rate, env_mono_us(s->env));
+	}
+	if (copy_pacing_limits_replica(p, c->replica)) {
+		*max = copy_pacing_limit_piece(p, (int32_t)i64_min(*max, INT32_MAX));
+		wait_us =
+			i64_max(wait_us, copy_pacing_get_wait_us(p, COPY_TO_FOLLOWER,
+								 p->replica.log_end - op->offset));
+	}
 	if (wait_us > 0)
 		shard_note_throttled(s, &p->throttled, wait_us);
 	return wait_us > 0;

@@ -49,6 +49,7 @@ struct read_op {
 	int64_t granted; /* bytes of `data` that the response has room for */
 	struct metric *counts; /* the topic's; NULL: it is not here */
 	int64_t *overcounted;  /* the partition's, likewise */
+	struct load_meter *load; /* the same; NULL unless a consumer reads from the leader */
 	int64_t n_counted;     /* bytes that earlier returns of the call have counted */
 	/* while parked */
 	struct list watch;

@@ -228,6 +228,8 @@ static void look_at(struct partition *p, void *disk_forecast)
 	log_growth_write(&f, p->growth.hourly_bytes, written_for_ms(p));
 	log_growth_cap(&f, i64_max(most_bytes(p), plog_bytes(p->log)));
 	log_growth_add(&o->dirs[p->dir], &f);
+	p->forecast_growth_bytes =
+		i64_max(log_growth_find_peak(&f, HOUR_MS) - plog_bytes(p->log), 0);
 }
 
 /* The last segment goes, too, once nothing is written to it any more, or all of it is too old. */

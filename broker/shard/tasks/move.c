@@ -14,6 +14,7 @@
 #include "broker/log/format/partition_meta.h"
 #include "broker/log/format/producer_file.h"
 #include "broker/log/format/txn_index.h"
+#include "broker/shard/balance/copy_pacing.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/flushing.h"
 #include "broker/shard/dirs/removal.h"
@@ -48,10 +49,14 @@ static void caught_up(struct move *);
 static void flush_work(struct job *);
 static void flush_done(struct job *);
 
-void move_request(struct partition *p, int dir)
+static void request_move(struct partition *p, int dir, bool is_paced)
 {
 	struct move *m = p->move;
 
+	if (m) {
+		m->is_paced = is_paced;
+		m->is_resumed = false;
+	}
 	if (m && m->dir == dir && !m->is_ending)
 		return;
 	if (m) {
@@ -65,9 +70,25 @@ void move_request(struct partition *p, int dir)
 	logdir_future_name(p->dir_name, prng_uuid(&p->shard->env->prng), name);
 	m = move_new(p, dir, name);
 	m->is_new = true;
+	m->is_paced = is_paced;
 	log_info("move", "log directory move started", F_Z("partition", p->dir_name),
 		 F_Z("to", m->path));
 	submit(m, open_work, open_done);
+}
+
+void move_request(struct partition *p, int dir)
+{
+	request_move(p, dir, false);
+}
+
+/* The disk does not record who began a resumed move.  It counts as the balancer's if the balancer
+ * asks for the same directory. */
+void move_request_paced(struct partition *p, int dir)
+{
+	const struct move *m = p->move;
+
+	if (!m || m->is_paced || (m->is_resumed && m->dir == dir))
+		request_move(p, dir, true);
 }
 
 /* What the replica holds now may be less than what was copied before the start.  A power loss, or a
@@ -85,6 +106,7 @@ void move_resume(struct partition *p)
 		return;
 	}
 	m = move_new(p, row->dir, row->text);
+	m->is_resumed = true;
 	m->cut = dirs_are_unsure(dirs) ? 0 : plog_end(p->log);
 	log_info("move", "log directory move resumed after a restart",
 		 F_Z("partition", p->dir_name), F_Z("to", m->path));
@@ -94,6 +116,7 @@ void move_resume(struct partition *p)
 void move_end(struct partition *p)
 {
 	struct move *m = p->move;
+	bool is_paced;
 	int next;
 
 	if (!m)
@@ -103,12 +126,13 @@ void move_end(struct partition *p)
 	if (m->is_busy)
 		return; /* job_back comes here again */
 	next = m->next_dir;
+	is_paced = m->is_paced;
 	removal_of_future(p->shard, m->dir, m->name);
 	log_info("move", "log directory move aborted before completion",
 		 F_Z("partition", p->dir_name));
 	move_free(m);
 	if (next >= 0 && p->state == PARTITION_OPEN && !p->is_dropped)
-		move_request(p, next);
+		request_move(p, next, is_paced);
 }
 
 void move_stop(struct partition *p)
@@ -163,6 +187,7 @@ static struct move *move_new(struct partition *p, int dir, const char *name)
 	snprintf(m->path, sizeof(m->path), "%s/%s", p->shard->broker->dirs->v[dir].path, name);
 	timer_init(&m->timer, on_timer, m);
 	p->move = m;
+	p->disk_backlog = (struct copy_backlog){ 0 };
 	return m;
 }
 
@@ -380,16 +405,24 @@ static enum err next_piece(struct move *m, bool *wait)
 	struct shard *s = m->p->shard;
 	int64_t rate = s->dynamic.dirs_throttle;
 	int64_t wait_us = throttle_wait_us(&s->broker->dirs_throttle, rate, env_mono_us(s->env));
+	int32_t piece = throttle_piece(rate, PIECE_BYTES);
 	enum err e;
 
+	if (m->is_paced) {
+		int64_t backlog = plog_end(m->p->log) - plog_end(m->log);
+
+		wait_us = i64_max(wait_us,
+				  copy_pacing_get_wait_us(m->p, COPY_BETWEEN_DISKS, backlog));
+		piece = copy_pacing_limit_piece(m->p, piece);
+	}
 	*wait = true;
 	if (wait_us > 0) {
 		/* looked at again and again: the rate may change */
 		timer_after_ms(s->env, &m->timer, i64_min(wait_us / 1000 + 1, WAIT_MS_MAX));
 		return ERR_OK;
 	}
-	if ((e = plog_read(m->p->log, plog_end(m->log), plog_end(m->p->log),
-			   throttle_piece(rate, PIECE_BYTES), true, &m->read)))
+	if ((e = plog_read(m->p->log, plog_end(m->log), plog_end(m->p->log), piece, true,
+			   &m->read)))
 		return e;
 	if (m->read.n == 0) {
 		timer_after_ms(s->env, &m->timer, AGAIN_MS);
@@ -439,6 +472,7 @@ static enum err append(struct move *m)
 	const uint8_t *at = m->bytes, *end = m->bytes + m->got;
 	enum err e = m->err;
 	bool is_void = m->cut != INT64_MAX;
+	int64_t from = plog_end(m->log);
 
 	file_put(m->read.file);
 	m->read.file = NULL;
@@ -462,6 +496,9 @@ static enum err append(struct move *m)
 		e = plog_append(m->log, v, n, env_wall_ms(p->shard->env), &done);
 		m->is_short &= e != ERR_OK;
 	}
+	if (m->is_paced)
+		copy_pacing_charge(p, COPY_BETWEEN_DISKS, plog_end(p->log) - plog_end(m->log),
+				   plog_end(m->log) - from, (int64_t)m->got);
 	return e;
 }
 

@@ -15,6 +15,8 @@
 struct move;
 /* Asked for: move to that directory; to where it is already: cancel. */
 void move_request(struct partition *, int dir);
+/* The same for the balancer: limited by copy_pacing.h, and ignored during an operator's move. */
+void move_request_paced(struct partition *, int dir);
 /* The partition has opened: was a move under way before the start? */
 void move_resume(struct partition *);
 /* The partition is going or has failed: the future log, too. */

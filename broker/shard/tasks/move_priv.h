@@ -10,6 +10,8 @@ struct move {
 	struct timer timer;
 	struct job job;
 	bool is_busy, is_ending, is_new, is_flushed;
+	bool is_paced;       /* the balancer made the last request */
+	bool is_resumed;     /* after a restart, and not requested since */
 	bool is_short;       /* of descriptors, and said so */
 	bool is_next;        /* caught up: when the present job is back, the place is taken */
 	int32_t last_epoch;  /* of the last batch that an earlier life copied, and */

@@ -2,9 +2,16 @@
  *
  * The reports are in no metadata record: a new active controller has them again within seconds. */
 #pragma once
-#include "controller/core/balance/planner.h"
+#include "controller/core/balance/load_table.h"
 
 struct node;
+struct session;
+
+void load_store_open(struct node *);  /* it has become active */
+void load_store_close(struct node *); /* twice is fine */
+void load_store_add_report(struct session *, const Weir__LoadReport *);
+/* With balancer.mode=off brokers are silent.  This has them report at once, and for some minutes. */
+void load_store_request_reports(struct node *);
 
 /* Returns the age of the newest complete report of the broker's current incarnation; -1: none. */
 int64_t load_store_get_age_ms(const struct node *, int32_t broker);
@@ -15,11 +22,6 @@ int64_t load_store_get_age_ms(const struct node *, int32_t broker);
  * other is MOVABLE.  The limits are zero.  The caller applies its policy to the result. */
 void load_store_build_model(const struct node *, struct arena *, struct balance_model *);
 
-struct replica_load {
-	int64_t bytes;
-	int16_t disk, future_disk; /* future_disk: it is being moved there; -1: it is not */
-	int64_t future_bytes;
-};
 /* False: the broker has not reported that replica. */
 bool load_store_find_replica(const struct node *, int32_t broker, struct uuid topic_id,
 			     int32_t partition, struct replica_load *);

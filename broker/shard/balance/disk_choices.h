@@ -1,0 +1,20 @@
+/* disk_choices.h - the log directories that the balancer has chosen for replicas of this broker.
+ *
+ * A choice for an open replica starts a move (move.h), or cancels the balancer's move.  Any other
+ * is kept for a minute, so that a replica that arrives is created in the right place.  A choice
+ * may be dropped: the controller sees that in the load reports. */
+#pragma once
+#include "broker/shard/partition/partition.h"
+#include "cluster/balancer.pb-c.h"
+
+struct broker;
+struct disk_choices;
+
+struct disk_choices *disk_choices_new(struct broker *);
+void disk_choices_free(struct disk_choices *);
+void disk_choices_add(struct disk_choices *, const Weir__PlaceReplica *); /* on shard 0 */
+
+/* Returns the log directory for a new replica: the chosen one, else that of dirs_place. */
+int disk_choices_place_replica(const struct partition *);
+/* The partition has opened: carries out the choice that waited for it, if there is one. */
+void disk_choices_apply(struct partition *);
