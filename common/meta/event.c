@@ -10,7 +10,7 @@
 
 const char event_types[] =
 	"leader, isr, replicas, partition, broker, topic, config, quorum, feature, user, acl, "
-	"quota, mirror";
+	"quota, mirror, balancer";
 
 struct telling {
 	struct arena *mem;
@@ -37,6 +37,7 @@ static bool tell_quota(struct telling *, const Weir__QuotaRecord *);
 static bool tell_delegation(struct telling *, const Weir__DelegationRecord *);
 static bool tell_mirror(struct telling *, const Weir__MirrorRecord *);
 static bool tell_mirror_topic(struct telling *, const Weir__MirrorTopicRecord *);
+static bool tell_balancer(struct telling *, const Weir__BalancerRecord *);
 static bool tell(struct telling *, const Weir__MetadataRecord *);
 
 #define SAY(t, ...) (arena_printf((t)->mem, __VA_ARGS__).at)
@@ -100,7 +101,7 @@ static bool tell(struct telling *t, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_DELEGATION: return tell_delegation(t, r->delegation);
 	case WEIR__METADATA_RECORD__BODY_MIRROR: return tell_mirror(t, r->mirror);
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC: return tell_mirror_topic(t, r->mirror_topic);
-	case WEIR__METADATA_RECORD__BODY_BALANCER:
+	case WEIR__METADATA_RECORD__BODY_BALANCER: return tell_balancer(t, r->balancer);
 	case WEIR__METADATA_RECORD__BODY_PRODUCER_IDS:
 	case WEIR__METADATA_RECORD__BODY_ANSWER:
 	case WEIR__METADATA_RECORD__BODY_NOOP:
@@ -382,5 +383,30 @@ static bool tell_mirror_topic(struct telling *t, const Weir__MirrorTopicRecord *
 		r->removed ? SAY(t, "left mirror %s", r->mirror)
 			   : SAY(t, "%s in mirror %s", mirror_state_name(r->state), r->mirror);
 	t->out->cause = r->reason;
+	return true;
+}
+
+/* ---- the balancer ---------------------------------------------------------------------------- */
+
+/* Its moves of replicas and leaders are changes of partitions. */
+static bool tell_balancer(struct telling *t, const Weir__BalancerRecord *r)
+{
+	const Weir__DiskMove *move = r->disk_move;
+
+	t->out->type = "balancer";
+	t->out->cause = r->reason;
+	if (move != NULL) {
+		(void)find(t, &move->topic_id, move->partition);
+		t->out->change =
+			SAY(t, "disk of broker %d %s -> %s", move->broker, move->from, move->to);
+		return true;
+	}
+	t->out->subject = "balancer";
+	t->out->change = r->is_paused                    ? "paused"
+			 : t->before->is_balancer_paused ? "resumed"
+			 : r->is_applying                ? "applies its plan"
+			 : t->before->is_balancer_applying || r->reason
+				 ? "no longer applies its plan"
+				 : "follows balancer.mode";
 	return true;
 }

@@ -333,6 +333,10 @@ static bool is_shown(const struct event *e, const Weir__MetadataRecord *r,
 	case WEIR__METADATA_RECORD__BODY_PARTITION:
 	case WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE:
 		return !str_null(e->topic) && may(sight, ACL_DESCRIBE, ACL_TOPIC, e->topic);
+	case WEIR__METADATA_RECORD__BODY_BALANCER:
+		return may(sight, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER) &&
+		       (r->balancer->disk_move == NULL ||
+			(!str_null(e->topic) && may(sight, ACL_DESCRIBE, ACL_TOPIC, e->topic)));
 	case WEIR__METADATA_RECORD__BODY_BROKER:
 	case WEIR__METADATA_RECORD__BODY_BROKER_CHANGE:
 	case WEIR__METADATA_RECORD__BODY_BROKER_REMOVE:

@@ -65,12 +65,27 @@ static struct kerr_why reassign_one(struct ctl_result *r, const Weir__ReassignPa
 	return m->replicas != NULL ? change(r, &e, m->replicas, may_change_rf) : cancel(r, &e);
 }
 
+bool plan_reassignment(const struct image_partition *p, const struct image_ids *targets,
+		       struct reassignment *x)
+{
+	struct image_ids original = image_ids_without(&p->replicas, &p->adding);
+
+	x->removing = image_ids_without(&p->replicas, targets);
+	if (targets->n + x->removing.n > IMAGE_REPLICAS_MAX)
+		return false;
+	x->replicas = *targets;
+	for (int32_t i = 0; i < x->removing.n; i++)
+		x->replicas.v[x->replicas.n++] = x->removing.v[i];
+	x->adding = image_ids_without(&x->replicas, &original);
+	return true;
+}
+
 /* A fenced target is taken, as in Kafka: it is waited for. */
 static struct kerr_why change(struct ctl_result *r, struct election *e, const Weir__BrokerIds *m,
 			      bool may_change_rf)
 {
 	const struct image_partition *p = image_partition(e->topic, e->partition);
-	struct image_ids targets, original = image_ids_without(&p->replicas, &p->adding);
+	struct image_ids targets;
 	struct reassignment x = { .removing = { .n = 0 } };
 	struct kerr_why w = check_assignment(r, m, &targets);
 	int32_t rf = image_targets(p).n;
@@ -80,16 +95,11 @@ static struct kerr_why change(struct ctl_result *r, struct election *e, const We
 	if (!may_change_rf && targets.n != rf)
 		return because(r, KERR_INVALID_REPLICATION_FACTOR,
 			       "The replication factor is changed from %d to %d", rf, targets.n);
-	x.removing = image_ids_without(&p->replicas, &targets);
-	if (targets.n + x.removing.n > IMAGE_REPLICAS_MAX)
+	if (!plan_reassignment(p, &targets, &x))
 		return because(r, KERR_INVALID_REPLICA_ASSIGNMENT,
 			       "During the reassignment the partition would have %d replicas; the "
 			       "limit is %d.  Move some of them first.",
 			       targets.n + x.removing.n, IMAGE_REPLICAS_MAX);
-	x.replicas = targets;
-	for (int32_t i = 0; i < x.removing.n; i++)
-		x.replicas.v[x.replicas.n++] = x.removing.v[i];
-	x.adding = image_ids_without(&x.replicas, &original);
 	e->kind = ELECT_ONLINE;
 	e->reassign = &x;
 	settle(r, e, "reassignment");
@@ -152,9 +162,20 @@ static bool is_any_alive(const struct image *im, const struct image_ids *ids)
 	return false;
 }
 
+/* placed_ms keeps the balancer away from the partition, and takes a move of the balancer over, even
+ * one to the same targets. */
 static void settle(struct ctl_result *r, const struct election *e, const char *reason)
 {
 	struct elected x = elect(e);
+	bool takes_over = image_partition(e->topic, e->partition)->move_goal != 0;
+	Weir__PartitionChangeRecord *m;
 
+	if (takes_over)
+		x.changed |= ELECTED_ADDING;
+	if (x.changed == 0)
+		return;
 	emit_elected(r, e, &x, reason);
+	m = r->records[r->n_records - 1]->partition_change;
+	m->has_placed_ms = r->cmd->wall_ms > 0;
+	m->placed_ms = r->cmd->wall_ms;
 }

@@ -83,6 +83,12 @@ void decide_create_partitions(struct ctl_result *, const struct ctl_cmd *);
 void decide_alter_configs(struct ctl_result *, const struct ctl_cmd *);
 void decide_elect_leaders(struct ctl_result *, const struct ctl_cmd *);
 void decide_reassign(struct ctl_result *, const struct ctl_cmd *);
+/* Works out the lists of a reassignment to these targets.  False: they would be too long, and only
+ * `removing` is set. */
+bool plan_reassignment(const struct image_partition *, const struct image_ids *targets,
+		       struct reassignment *);
+void decide_balance(struct ctl_result *, const struct ctl_cmd *);
+void decide_alter_balancer(struct ctl_result *, const struct ctl_cmd *);
 /* For the topics of the request, at the rate that it names. */
 void begin_throttles(struct ctl_result *, const Weir__ReassignPartitions *);
 /* Of those whose moves this decision has ended. */

@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
 #include "common/wire/kerr.h"
+#include "controller/server/balancer/balancer.h"
 #include "controller/server/balancer/load_store.h"
 #include "controller/server/kafka_port.h"
 #include "controller/server/link.h"
@@ -134,7 +135,9 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_ALTER_ACLS:
 	case WEIR__REQUEST__BODY_ALTER_DELEGATION:
 	case WEIR__REQUEST__BODY_ALTER_QUOTAS:
+	case WEIR__REQUEST__BODY_ALTER_BALANCER:
 	case WEIR__REQUEST__BODY_UPDATE_FEATURES: return rpc_admin_call;
+	case WEIR__REQUEST__BODY_DESCRIBE_BALANCER: return balancer_describe_call;
 	case WEIR__REQUEST__BODY_ALTER_MIRROR:
 	case WEIR__REQUEST__BODY_ALTER_MIRROR_TOPICS:
 	case WEIR__REQUEST__BODY_SYNC_MIRROR: return rpc_mirror_call;
@@ -152,8 +155,6 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_DESCRIBE_USAGE:
 	case WEIR__REQUEST__BODY_READ_POSITIONS:
 	case WEIR__REQUEST__BODY_CHECK_AUTHZ:
-	case WEIR__REQUEST__BODY_DESCRIBE_BALANCER:
-	case WEIR__REQUEST__BODY_ALTER_BALANCER:
 	case WEIR__REQUEST__BODY_HEARTBEAT:
 	case WEIR__REQUEST__BODY_LOAD_REPORT:
 	case WEIR__REQUEST__BODY_LOOKED:

@@ -11,6 +11,7 @@
 #include "common/web/process.h"
 #include "common/web/prom.h"
 #include "common/web/state.h"
+#include "controller/server/balancer/balancer.h"
 #include "controller/server/kafka_port.h"
 
 #define RATES_MS 10000 /* rates are those of at least so long, once the process is as old */
@@ -233,6 +234,7 @@ static void answer_metrics(struct controller_http *s, struct http_ask *a)
 	put_traffic(&w, quorum_traffic(n->quorum));
 	put_rates(&w, s);
 	put_tally(&w, n);
+	balancer_put_metrics(n, &w);
 	loop_watch_metrics(&w, &s->watch, 1);
 	if (n->is_active)
 		put_health(&w, n);

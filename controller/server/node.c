@@ -12,6 +12,7 @@
 
 #include "common/base/log.h"
 #include "common/wire/kerr.h"
+#include "controller/server/balancer/balancer.h"
 #include "controller/server/balancer/load_store.h"
 #include "controller/server/link.h"
 #include "controller/server/mlog/mlog_disk.h"
@@ -86,6 +87,7 @@ void node_stop(struct node *n)
 	n->is_stopped = true;
 	quorum_stop(n->quorum);
 	stale_log_end(n);
+	balancer_stop(n);
 	timer_clear(n->env, &n->rebalance);
 	timer_clear(n->env, &n->leaderless);
 	timer_clear(n->env, &n->leaving);
@@ -107,6 +109,7 @@ void node_free(struct node *n)
 		parked_free(p);
 	LIST_FOR (p, &n->applying, struct parked, in_list)
 		parked_free(p);
+	balancer_free(n);
 	quorum_free(n->quorum);
 	ctl_fini(&n->ctl);
 	image_put(n->stable);
@@ -192,6 +195,7 @@ static void sign(Weir__MetadataRecord *m, struct who by)
 	case WEIR__METADATA_RECORD__BODY_BROKER_CHANGE:
 	case WEIR__METADATA_RECORD__BODY_BROKER_REMOVE:
 	case WEIR__METADATA_RECORD__BODY_QUOTA:
+	case WEIR__METADATA_RECORD__BODY_BALANCER:
 	case WEIR__METADATA_RECORD__BODY_MIRROR:
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
 	case WEIR__METADATA_RECORD__BODY_DELEGATION:

@@ -50,6 +50,12 @@ void node_log_record(const struct image *before, const Weir__MetadataRecord *m, 
 			       dynamic_conf_mask_record(m->config, str_of(m->config->value))),
 			 asked_by(by));
 		break;
+	case WEIR__METADATA_RECORD__BODY_BALANCER:
+		if (m->balancer->disk_move == NULL)
+			log_info("balancer", "state changed",
+				 F_I64("paused", m->balancer->is_paused),
+				 F_I64("applying", m->balancer->is_applying), asked_by(by));
+		break;
 	case WEIR__METADATA_RECORD__BODY_MIRROR: log_mirror(before, m->mirror, by); break;
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
 		log_mirror_topic(before, m->mirror_topic, by);

@@ -13,6 +13,7 @@
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
 #include "common/wire/kerr.h"
+#include "controller/server/balancer/balancer.h"
 #include "controller/server/balancer/load_store.h"
 #include "controller/server/first_user.h"
 #include "controller/server/link.h"
@@ -80,6 +81,7 @@ static void on_lead(void *arg, int64_t term)
 	(void)node_submit(n, &cmd, &nobody);
 	first_user(n);
 	links_expect_all(n);
+	balancer_start(n);
 	if (n->options->rebalance_enable)
 		timer_after_ms(n->env, &n->rebalance, n->options->rebalance_interval_ms);
 	/* Brokers that were gone before are not known here: one look after a session. */
@@ -151,6 +153,7 @@ void node_resign(struct node *n)
 	n->is_active = false;
 	timer_clear(n->env, &n->rebalance);
 	timer_clear(n->env, &n->leaderless);
+	balancer_stop(n);
 	node_resign_parked(n);
 	LIST_FOR (s, &n->sessions, struct session, in_node) {
 		/* Tools and other controllers may stay: a standby shows itself, and votes. */
@@ -232,6 +235,8 @@ static void follow(struct node *n, int64_t end)
 		if (m == NULL || image_apply(n->stable, m) != ERR_OK)
 			log_warn("controller", "skipped a metadata record that cannot be applied",
 				 F_I64("offset", n->stable->offset));
+		else
+			balancer_note_record(n, m);
 		is_new |= m != NULL && m->body_case == WEIR__METADATA_RECORD__BODY_CONFIG;
 		arena_reset(&n->scratch);
 	}

@@ -4,6 +4,7 @@
  * up; so whoever is answered may go to any broker and find the topic there. */
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
+#include "controller/server/balancer/balancer.h"
 #include "controller/server/link.h"
 
 #define MIRROR_APPLIED_MS 10000
@@ -91,6 +92,12 @@ void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 		cmd.kind = CTL_UPDATE_FEATURES;
 		cmd.update_features = q->update_features;
 		by.applied_timeout_ms = q->update_features->timeout_ms;
+		break;
+	case WEIR__REQUEST__BODY_ALTER_BALANCER:
+		cmd.kind = CTL_ALTER_BALANCER;
+		cmd.alter_balancer = q->alter_balancer;
+		if (q->alter_balancer->action == WEIR__ALTER_BALANCER__ACTION__CANCEL)
+			balancer_cancel_disk_moves(s->node);
 		break;
 	case WEIR__REQUEST__BODY_ALTER_USERS:
 	case WEIR__REQUEST__BODY_ALTER_ACLS:

@@ -73,6 +73,7 @@ bool control_admit(struct req *q, const Weir__Request *m, struct refusal *why)
 	case WEIR__REQUEST__BODY_DESCRIBE_USAGE: return needs_cluster(q, ACL_DESCRIBE_CONFIGS, why);
 	case WEIR__REQUEST__BODY_READ_POSITIONS: return needs_cluster(q, ACL_CLUSTER_ACTION, why);
 	case WEIR__REQUEST__BODY_DESCRIBE_QUORUM:
+	case WEIR__REQUEST__BODY_DESCRIBE_BALANCER:
 	case WEIR__REQUEST__BODY_CHECK_REASSIGNMENT: return needs_cluster(q, ACL_DESCRIBE, why);
 	case WEIR__REQUEST__BODY_CREATE_TOPICS:
 	case WEIR__REQUEST__BODY_DELETE_TOPICS:
@@ -177,6 +178,10 @@ static bool may_see_record(const struct req *q, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
 		return may_see_topic(q, &r->mirror_topic->topic_id);
 	case WEIR__METADATA_RECORD__BODY_CONFIG: return may_see_config(q, r->config);
+	case WEIR__METADATA_RECORD__BODY_BALANCER:
+		return authz_allows(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER) &&
+		       (!r->balancer->disk_move ||
+			may_see_topic(q, &r->balancer->disk_move->topic_id));
 	/* Every client learns who the brokers are. */
 	case WEIR__METADATA_RECORD__BODY_BROKER:
 	case WEIR__METADATA_RECORD__BODY_BROKER_CHANGE:
@@ -206,6 +211,10 @@ static int32_t part_of(const struct req *q, const Weir__MetadataRecord *r)
 		return r->config->resource_type == IMAGE_GROUP
 			       ? WEIR__HIDDEN_PART__HIDDEN_GROUP_CONFIGS
 			       : WEIR__HIDDEN_PART__HIDDEN_CONFIGS;
+	case WEIR__METADATA_RECORD__BODY_BALANCER:
+		if (!authz_allows(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
+			return WEIR__HIDDEN_PART__HIDDEN_CLUSTER;
+		return visibility_is_complete(q, ACL_TOPIC) ? 0 : WEIR__HIDDEN_PART__HIDDEN_TOPICS;
 	default: return WEIR__HIDDEN_PART__HIDDEN_CLUSTER;
 	}
 }
@@ -252,6 +261,33 @@ static int32_t hide_conditions(struct req *q, Weir__ControllerState *m)
 	return parts;
 }
 
+static int32_t hide_moves(const struct req *q, Weir__BalancerMove **v, size_t *n)
+{
+	size_t all = *n;
+
+	*n = 0;
+	for (size_t i = 0; i < all; i++)
+		if (authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, str_of(v[i]->topic)))
+			v[(*n)++] = v[i];
+	return *n < all ? WEIR__HIDDEN_PART__HIDDEN_TOPICS : 0;
+}
+
+/* The totals stay.  An obstacle's sentence may name any topic. */
+static int32_t hide_balancer_topics(struct req *q, Weir__BalancerState *m)
+{
+	int32_t parts = hide_moves(q, m->moving, &m->n_moving);
+
+	if (!m->plan)
+		return parts;
+	parts |= hide_moves(q, m->plan->moves, &m->plan->n_moves);
+	if (m->plan->n_obstacles == 0 || visibility_is_complete(q, ACL_TOPIC))
+		return parts;
+	m->plan->obstacles[0] =
+		forward_z(q, STR("the plan does not reach every goal; ACLs hide the details"));
+	m->plan->n_obstacles = 1;
+	return WEIR__HIDDEN_PART__HIDDEN_TOPICS;
+}
+
 /* The command is told, lest it takes a part for the whole. */
 static void tell_hidden(struct req *q, Weir__Response *m, int32_t parts)
 {
@@ -289,6 +325,8 @@ struct str control_show(struct req *q, Weir__Response *m, struct str packed)
 			parts |= hide(q, m->log->entries[i]->record);
 	else if (m->body_case == WEIR__RESPONSE__BODY_CONTROLLER)
 		parts = hide_conditions(q, m->controller);
+	else if (m->body_case == WEIR__RESPONSE__BODY_BALANCER)
+		parts = hide_balancer_topics(q, m->balancer);
 	else
 		return packed;
 	tell_hidden(q, m, parts);

@@ -123,6 +123,8 @@ static bool is_for_tools(const Weir__Request *m)
 	case WEIR__REQUEST__BODY_ALTER_QUOTAS:
 	case WEIR__REQUEST__BODY_ALTER_MIRROR:
 	case WEIR__REQUEST__BODY_ALTER_MIRROR_TOPICS:
+	case WEIR__REQUEST__BODY_ALTER_BALANCER:
+	case WEIR__REQUEST__BODY_DESCRIBE_BALANCER:
 	case WEIR__REQUEST__BODY_UNREGISTER_BROKER:
 	case WEIR__REQUEST__BODY_HOLD_BROKER:
 	case WEIR__REQUEST__BODY_DRAIN_BROKER:
@@ -144,6 +146,7 @@ static bool is_look(const Weir__Request *m)
 	return m->body_case == WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER ||
 	       m->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT ||
 	       m->body_case == WEIR__REQUEST__BODY_READ_LOG ||
+	       m->body_case == WEIR__REQUEST__BODY_DESCRIBE_BALANCER ||
 	       m->body_case == WEIR__REQUEST__BODY_DESCRIBE_QUORUM;
 }
 

@@ -109,6 +109,15 @@ static void print_early_warnings(struct cli *cli, const struct health *h)
 			print_finding(cli, &h->v[i], text_colored(cli, OUT_YELLOW, "!"));
 }
 
+/* The balancer's advice or progress is a note, not a problem. */
+static void print_balancer_note(struct cli *cli, const struct health *h)
+{
+	for (int i = 0; i < h->n; i++)
+		if (h->v[i].grade == GRADE_OK &&
+		    strcmp(h->v[i].check, node_checks[CHECK_BALANCE].name) == 0)
+			printf("  balancer     %s\n", text_of_user(cli, h->v[i].detail));
+}
+
 static void print_next(struct cli *cli, const struct view *v, const struct health *h)
 {
 	const Weir__ControllerState *c = v->controller;
@@ -257,6 +266,7 @@ static void print_text(struct cli *cli, const struct view *v, const struct healt
 		printf("  unclean      %" PRId64
 		       " unclean election%s since this controller started\n",
 		       c->unclean_elections, c->unclean_elections == 1 ? "" : "s");
+	print_balancer_note(cli, h);
 	print_early_warnings(cli, h);
 	if (!h->is_well)
 		print_warnings(cli, v, h);

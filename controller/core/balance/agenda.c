@@ -1,0 +1,342 @@
+/* agenda.c - chooses the moves of a plan that begin now.
+ *
+ * A plan may be some seconds old, so each move is checked against the present image.  Moves begin
+ * in the plan's order, but one that has to wait holds up only those of its own partition. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "controller/core/balance/executor.h"
+
+#define ELECTIONS_PER_PASS 100
+#define BYTES_BUDGET 2 /* sizes change while a series runs */
+
+struct broker_usage { /* by the tasks that are copying */
+	int32_t n_tasks;
+	int64_t outgoing_bytes;
+};
+struct selection {
+	struct balance_executor *executor;
+	const struct balance_facts *facts;
+	enum balance_scope scope;
+	struct balance_agenda *agenda;
+	struct balance_orders *orders;
+	struct broker_usage *usage; /* as the model's brokers, and one more for any other */
+	int32_t n_copying, n_elections;
+	int32_t n_damped;
+	bool is_placing; /* copies for a goal other than leader traffic are in progress */
+	const char *why;
+};
+
+/* ---- planning -------------------------------------------------------------------------------- */
+
+static int compare_tasks(const void *left, const void *right)
+{
+	const struct balance_task *a = left, *b = right;
+	int order = memcmp(&a->topic_id, &b->topic_id, sizeof(a->topic_id));
+
+	if (order != 0)
+		return order;
+	if (a->partition != b->partition)
+		return a->partition < b->partition ? -1 : 1;
+	return (a->to > b->to) - (a->to < b->to);
+}
+
+/* The reports lag behind, and would make the planner move the same bytes again. */
+static void place_tasks(struct balance_model *m, struct balance_task *tasks, int32_t n)
+{
+	qsort(tasks, (size_t)n, sizeof(*tasks), compare_tasks);
+	for (int32_t i = 0; i < m->n_partitions; i++) {
+		struct balance_partition *p = &m->partitions[i];
+		struct balance_task key = { .topic_id = p->topic_id, .partition = p->number };
+
+		for (struct balance_replica *r = p->replicas; r < p->replicas + p->n_replicas;
+		     r++) {
+			const struct balance_task *t;
+
+			key.to = r->broker;
+			t = bsearch(&key, tasks, (size_t)n, sizeof(*tasks), compare_tasks);
+			if (t == NULL || t->to_disk < 0 ||
+			    t->to_disk >= m->brokers[balance_locate_broker(m, t->to)].n_disks)
+				continue;
+			if (t->kind == BALANCE_MOVE_DISK || r->disk == BALANCE_DISK_UNKNOWN)
+				r->disk = t->to_disk;
+			if (t->kind == BALANCE_MOVE_DISK && p->mobility == BALANCE_MOVABLE)
+				p->mobility = BALANCE_REPAIR_ONLY;
+		}
+	}
+}
+
+void balance_plan_agenda(struct balance_agenda *g, struct balance_task *tasks, int32_t n_tasks,
+			 struct arena *a)
+{
+	const struct balance_model *m = &g->model;
+
+	if (n_tasks > 0)
+		place_tasks(&g->model, tasks, n_tasks);
+	balance_plan_moves(m, a, &g->plan);
+	g->is_begun = arena_must(a, (size_t)g->plan.n_moves + 1);
+	g->blocked_pass = arena_must(a, ((size_t)m->n_partitions + 1) * sizeof(*g->blocked_pass));
+	g->incoming_bytes = arena_must(a, ((size_t)m->n_brokers + 1) * sizeof(*g->incoming_bytes));
+	for (int32_t i = 0; i < m->n_brokers; i++)
+		g->incoming_bytes[i] =
+			arena_must(a, ((size_t)m->brokers[i].n_disks + 1) * sizeof(int64_t));
+	g->pass = 0;
+	g->left_moves = g->plan.n_moves;
+	g->left_bytes = g->plan.bytes;
+}
+
+/* Returns the index of the goal's damper; -1: its moves are never held back. */
+static int choose_damper(enum balance_goal goal)
+{
+	return goal == BALANCE_LEADERS ? BALANCE_DAMP_LEADERS
+	       : goal >= BALANCE_BYTES ? BALANCE_DAMP_BYTES
+				       : -1;
+}
+
+static int64_t get_shortest_rest_ms(const struct balance_facts *f)
+{
+	return i64_max(f->conf.settle_ms, f->conf.interval_ms);
+}
+
+void balance_accept_agenda(struct balance_executor *x, const struct balance_facts *f,
+			   const struct balance_agenda *g)
+{
+	for (int d = 0; d < BALANCE_DAMPERS; d++) {
+		int32_t n_wanted = 0;
+		bool is_busy = false;
+
+		for (int32_t i = 0; i < g->plan.n_moves; i++)
+			n_wanted += choose_damper(g->plan.moves[i].goal) == d;
+		for (int32_t i = 0; i < x->n_tasks; i++)
+			is_busy |= choose_damper(x->tasks[i].goal) == d && !x->tasks[i].is_copied;
+		damper_note_plan(&x->dampers[d], n_wanted, is_busy, f->now_ms,
+				 get_shortest_rest_ms(f));
+	}
+	for (int32_t i = 0; i < g->model.n_brokers; i++) {
+		struct balance_presence *p = balance_roster_find(f->roster, g->model.brokers[i].id);
+
+		if (p != NULL)
+			p->is_empty = g->plan.before[i].n_replicas == 0;
+	}
+	x->progress.is_over |= g->plan.n_moves == 0 && x->n_tasks == 0;
+}
+
+/* ---- whether a move may begin ---------------------------------------------------------------- */
+
+static struct broker_usage *get_usage(const struct selection *s, int32_t broker)
+{
+	int32_t i = balance_locate_broker(&s->agenda->model, broker);
+
+	return &s->usage[i >= 0 ? i : s->agenda->model.n_brokers];
+}
+
+static void count_task(struct selection *s, const struct balance_task *t)
+{
+	if (t->is_copied)
+		return;
+	s->n_copying++;
+	s->is_placing |= t->goal != BALANCE_LEADERS;
+	get_usage(s, t->to)->n_tasks++;
+	if (t->source != t->to)
+		get_usage(s, t->source)->n_tasks++;
+	get_usage(s, t->from)->outgoing_bytes += t->bytes;
+}
+
+static bool has_slot(const struct selection *s, int32_t broker)
+{
+	return get_usage(s, broker)->n_tasks < s->facts->conf.moves_max;
+}
+
+/* The plan counts on the space that earlier moves free, which they do only when they finish. */
+static bool has_space(const struct selection *s, const struct balance_move *m)
+{
+	const struct balance_agenda *g = s->agenda;
+	int32_t b = balance_locate_broker(&g->model, m->to);
+	int64_t capacity, bytes, outgoing = s->usage[b].outgoing_bytes;
+
+	if (m->to_disk < 0)
+		return true;
+	capacity = g->model.brokers[b].disks[m->to_disk].capacity_bytes;
+	bytes = g->plan.before[b].disk_bytes[m->to_disk] + g->incoming_bytes[b][m->to_disk] +
+		m->bytes;
+	return outgoing > 0 ? bytes + outgoing <= capacity / 100 * s->facts->conf.disk_percent
+			    : bytes <= capacity;
+}
+
+static bool has_disk_task(const struct balance_executor *x, const struct balance_partition *part)
+{
+	for (const struct balance_task *t = x->tasks; t != NULL && t < x->tasks + x->n_tasks; t++)
+		if (t->kind == BALANCE_MOVE_DISK && t->partition == part->number &&
+		    uuid_eq(t->topic_id, part->topic_id))
+			return true;
+	return false;
+}
+
+/* Only a repair may join a reassignment, and only one of the balancer's.  Any other copy needs the
+ * replicas that stay in sync: it could not finish without them. */
+static bool is_partition_ready(const struct selection *s, const struct balance_move *m,
+			       const struct image_partition *p, bool is_repair)
+{
+	const struct balance_partition *part = &s->agenda->model.partitions[m->partition];
+	const struct balance_executor *x = s->executor;
+	struct image_ids targets = image_targets(p);
+	struct image_ids lagging = image_ids_without(&targets, &p->isr);
+	struct replica_load load;
+
+	if (p->leader < 0 || p->has_conflict || p->is_recovering ||
+	    !image_ids_has(&targets, m->from) || !image_broker_active(s->facts->image, m->to) ||
+	    image_ids_has(&p->offline, m->to) ||
+	    (image_is_moving(p) && (!is_repair || p->move_goal == 0)))
+		return false;
+	if (m->kind == BALANCE_MOVE_LEADER)
+		return image_ids_has(&p->isr, m->to);
+	if (!is_repair && has_disk_task(x, part))
+		return false;
+	if (m->kind == BALANCE_MOVE_DISK)
+		return x->find_replica(x->arg, m->to, part->topic_id, part->number, &load) &&
+		       load.disk == m->from_disk && load.future_disk < 0;
+	image_ids_drop(&lagging, m->from);
+	return !image_ids_has(&targets, m->to) && p->replicas.n < IMAGE_REPLICAS_MAX &&
+	       (is_repair || lagging.n == 0);
+}
+
+/* ---- beginning it ---------------------------------------------------------------------------- */
+
+static void begin_task(struct selection *s, const struct balance_move *m, int32_t source,
+		       const struct balance_order *order)
+{
+	struct balance_task t = { .kind = m->kind,
+				  .goal = m->goal,
+				  .topic_id = order->topic_id,
+				  .partition = order->partition,
+				  .from = m->from,
+				  .to = m->to,
+				  .source = source,
+				  .from_disk = m->from_disk,
+				  .to_disk = m->to_disk,
+				  .bytes = m->bytes,
+				  .progress_ms = s->facts->now_ms };
+
+	(void)snprintf(t.reason, sizeof(t.reason), "%s", order->reason);
+	balance_add_task(s->executor, &t);
+	count_task(s, &t);
+}
+
+static void begin_move(struct selection *s, const struct balance_move *m, int32_t source)
+{
+	static const enum balance_order_kind kinds[] = {
+		[BALANCE_MOVE_REPLICA] = BALANCE_ORDER_REPLACE,
+		[BALANCE_MOVE_DISK] = BALANCE_ORDER_MOVE_DISK,
+		[BALANCE_MOVE_LEADER] = BALANCE_ORDER_LEAD,
+	};
+	struct balance_executor *x = s->executor;
+	struct balance_agenda *g = s->agenda;
+	int32_t b = balance_locate_broker(&g->model, m->to);
+	const struct balance_broker *target = &g->model.brokers[b];
+	int d = choose_damper(m->goal);
+	struct balance_order order = {
+		.kind = kinds[m->kind],
+		.goal = m->goal,
+		.topic_id = g->model.partitions[m->partition].topic_id,
+		.partition = g->model.partitions[m->partition].number,
+		.from = m->from,
+		.to = m->to,
+		.to_disk = BALANCE_DISK_UNKNOWN,
+		.reason = balance_explain_move(s->facts, g, m, s->orders->arena),
+	};
+
+	if (x->progress.is_over)
+		x->progress = (struct balance_progress){ .sampled_ms = s->facts->now_ms };
+	if (m->kind == BALANCE_MOVE_LEADER) {
+		s->n_elections++;
+		x->progress.done_moves++;
+		x->totals.n_finished++;
+	} else {
+		begin_task(s, m, source, &order);
+	}
+	if (m->kind != BALANCE_MOVE_LEADER && m->to_disk >= 0) {
+		g->incoming_bytes[b][m->to_disk] += m->bytes;
+		if (target->n_disks > 1)
+			order.to_disk = m->to_disk;
+	}
+	if (m->kind == BALANCE_MOVE_DISK) {
+		order.from_path = target->disks[m->from_disk].path;
+		order.to_path = target->disks[m->to_disk].path;
+	}
+	balance_add_order(s->orders, order);
+	if (d >= 0)
+		damper_note_move(&x->dampers[d], d == BALANCE_DAMP_BYTES ? BYTES_BUDGET : 1,
+				 s->facts->now_ms, get_shortest_rest_ms(s->facts));
+	g->is_begun[m - g->plan.moves] = true;
+	g->left_moves--;
+	g->left_bytes -= m->bytes;
+}
+
+static void note_wait(struct selection *s, const char *why)
+{
+	if (s->why == NULL)
+		s->why = why;
+}
+
+/* The cheap checks come first: a plan may have tens of thousands of moves.  Leader traffic is
+ * evened out last, because the copies change it. */
+static void try_move(struct selection *s, const struct balance_move *m)
+{
+	const struct balance_facts *f = s->facts;
+	const struct balance_partition *part = &s->agenda->model.partitions[m->partition];
+	bool is_copy = m->kind != BALANCE_MOVE_LEADER, is_repair;
+	const struct image_partition *p;
+	const struct image_topic *t;
+	int32_t source;
+
+	if ((m->goal == BALANCE_LEADERS && s->is_placing) ||
+	    (is_copy ? !has_slot(s, m->to) : s->n_elections >= ELECTIONS_PER_PASS))
+		return;
+	t = image_topic_by_id(f->image, part->topic_id);
+	if (t == NULL || (p = image_partition(t, part->number)) == NULL)
+		return;
+	is_repair = m->kind == BALANCE_MOVE_REPLICA && balance_is_replica_lost(f, p, m->from);
+	if (s->scope == BALANCE_SCOPE_URGENT && !is_repair && m->goal != BALANCE_CAPACITY)
+		return;
+	source = m->kind == BALANCE_MOVE_DISK || image_ids_has(&p->isr, m->from) ? m->from
+										 : p->leader;
+	if (!is_partition_ready(s, m, p, is_repair))
+		note_wait(s, "the partitions of the next moves have no leader, have replicas out "
+			     "of sync, or are being moved");
+	else if (is_copy && !has_space(s, m))
+		note_wait(s, "the disks of the next moves have too little free space");
+	else if (!is_copy || has_slot(s, source))
+		begin_move(s, m, source);
+}
+
+const char *balance_begin_moves(struct balance_executor *x, const struct balance_facts *f,
+				enum balance_scope scope, struct balance_agenda *g,
+				struct balance_orders *orders)
+{
+	struct selection s = {
+		.executor = x, .facts = f, .scope = scope, .agenda = g, .orders = orders
+	};
+	bool is_applying = f->image->is_balancer_applying;
+
+	s.usage = arena_must(orders->arena, ((size_t)g->model.n_brokers + 1) * sizeof(*s.usage));
+	for (int32_t i = 0; i < x->n_tasks; i++)
+		count_task(&s, &x->tasks[i]);
+	g->pass++;
+	for (int32_t i = 0; scope != BALANCE_SCOPE_NOTHING && i < g->plan.n_moves; i++) {
+		const struct balance_move *m = &g->plan.moves[i];
+		int d = choose_damper(m->goal);
+
+		if (g->is_begun[i])
+			continue;
+		if (d >= 0 && !damper_allows_move(&x->dampers[d], is_applying, f->now_ms))
+			s.n_damped++;
+		else if (g->blocked_pass[m->partition] != g->pass)
+			try_move(&s, m);
+		g->blocked_pass[m->partition] = g->pass;
+	}
+	if (s.n_damped > 0)
+		note_wait(&s, "it evens out only an imbalance that lasts, and rests between such "
+			      "series of moves; to begin now: weir balancer apply");
+	orders->ends_apply = is_applying && s.n_copying == 0 && g->left_moves == s.n_damped;
+	return s.why;
+}
