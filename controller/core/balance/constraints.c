@@ -1,6 +1,9 @@
 /* constraints.c - the rules for every move: mobility, distinct brokers, racks and disk space. */
 #include "controller/core/balance/constraints.h"
 
+#define RECEIVER_TRAFFIC 0.9 /* the least part of the cluster's traffic per byte */
+#define SENDER_TRAFFIC 0.7
+
 int64_t constraint_disk_limit(const struct layout *l, const struct layout_disk *d)
 {
 	int64_t percent = l->limits.disk_percent;
@@ -63,11 +66,11 @@ bool constraint_is_healthy(const struct layout_partition *p)
 	return true;
 }
 
-bool constraint_may_move(const struct layout *l, const struct layout_replica *r,
+bool constraint_may_move( const struct layout_replica *r,
 			 enum balance_goal goal)
 {
 	const struct layout_partition *p = r->partition;
-	if (p->model->mobility == BALANCE_FIXED || (layout_has_moved(r) && !l->may_revise))
+	if (p->model->mobility == BALANCE_FIXED || (layout_has_moved(r) && p->is_final))
 		return false;
 	if (goal == BALANCE_REPLICATION)
 		return constraint_needs_repair(r) && constraint_count_sources(p) > 0;
@@ -96,13 +99,13 @@ bool constraint_has_room(const struct layout *l, const struct layout_replica *r,
 }
 
 /* Cancelling a planned copy is possible only where the old replica is intact. */
-static bool may_return(const struct layout *l, const struct layout_replica *r)
+static bool may_return( const struct layout_replica *r)
 {
-	return l->may_revise && r->was_in_sync && !r->was_offline &&
+	return !r->partition->is_final && r->was_in_sync && !r->was_offline &&
 	       r->origin.disk != BALANCE_DISK_UNKNOWN;
 }
 
-static bool may_receive(const struct layout *l, const struct layout_replica *r,
+static bool may_receive( const struct layout_replica *r,
 			const struct layout_broker *b, enum balance_goal goal)
 {
 	const struct layout_partition *p = r->partition;
@@ -111,7 +114,7 @@ static bool may_receive(const struct layout *l, const struct layout_replica *r,
 	if (b == r->at.broker)
 		return goal > BALANCE_RACKS;
 	for (const struct layout_replica *q = p->replicas; q < p->replicas + p->n_replicas; q++)
-		if (q->at.broker == b || (q->origin.broker == b && !may_return(l, q)))
+		if (q->at.broker == b || (q->origin.broker == b && !may_return(q)))
 			return false;
 	int32_t rack = r->at.broker->rack;
 	return goal == BALANCE_REPLICATION || b->rack == rack ||
@@ -122,7 +125,7 @@ bool constraint_find_place(const struct layout *l, const struct layout_replica *
 			   struct layout_broker *b, enum balance_goal goal,
 			   struct layout_place *best)
 {
-	if (!may_receive(l, r, b, goal))
+	if (!may_receive(r, b, goal))
 		return false;
 	bool is_found = false, is_best_over = false;
 	double best_fill = 0;
@@ -142,4 +145,19 @@ bool constraint_find_place(const struct layout *l, const struct layout_replica *
 		is_found = true;
 	}
 	return is_found;
+}
+
+bool constraint_hinders_evenness(const struct layout *l, const struct layout_replica *r, struct layout_place to)
+{
+	const struct layout_partition *p = r->partition;
+	const struct layout_disk *d = &to.broker->disks[to.disk];
+	double most_fill = l->mean_fill * (1 + l->limits.tolerance_percent / 400.0);
+	if (layout_fill(d->bytes + p->bytes, d->capacity) > most_fill)
+		return true;
+	double least = RECEIVER_TRAFFIC * l->rate_per_byte;
+	const struct layout_broker *from = r->at.broker;
+if (from == to.broker) return false;
+if (layout_fill(p->rate, p->bytes) < least)
+return layout_fill(to.broker->hosted_rate + p->rate, to.broker->bytes + p->bytes) < least;
+return layout_fill(from->hosted_rate - p->rate, from->bytes - p->bytes) < SENDER_TRAFFIC * l->rate_per_byte;
 }

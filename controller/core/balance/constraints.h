@@ -23,9 +23,13 @@ int32_t constraint_count_fewest_peers(const struct layout *, const struct layout
 /* All replicas are in sync, on brokers that are up. */
 bool constraint_is_healthy(const struct layout_partition *);
 
-bool constraint_may_move(const struct layout *, const struct layout_replica *, enum balance_goal);
+bool constraint_may_move( const struct layout_replica *, enum balance_goal);
 bool constraint_has_room(const struct layout *, const struct layout_replica *, struct layout_place,
 			 enum balance_goal);
 /* The best disk of `broker`, which may be the replica's own.  False: the broker cannot take it. */
 bool constraint_find_place(const struct layout *, const struct layout_replica *,
 			   struct layout_broker *broker, enum balance_goal, struct layout_place *);
+/* Not a rule but a preference: the replica would take the disk past its share, or leave a broker
+ * with partitions so idle that it could not lead its share of the traffic. */
+bool constraint_hinders_evenness(const struct layout *, const struct layout_replica *,
+				 struct layout_place);

@@ -37,18 +37,17 @@ static double rate_load(const struct layout *l, const struct layout_replica *r,
 	return layout_fill(b->bytes + bytes, b->capacity);
 }
 
-/* Moves the replica to the best place with at most `max_peers` in its rack, if there is one. */
-static bool relocate_replica(struct layout *l, struct layout_replica *r, enum balance_goal goal,
-			     int32_t max_peers)
+/* Moves the replica to the best place with at most `max_peers` in its rack, if there is one.
+ * `is_choosy`: only to a place that suits the later goals. */
+static bool relocate_replica(struct layout *l, struct layout_replica *r, enum balance_goal goal, int32_t max_peers, bool is_choosy)
 {
 	struct destination best = { .rack_peers = INT32_MAX };
-	if (!constraint_may_move(l, r, goal))
+	if (!constraint_may_move(r, goal))
 		return false;
 	for (struct layout_broker *b = l->brokers; b < l->brokers + l->n_brokers; b++) {
 		struct destination d = { .rack_peers = constraint_count_rack_peers(r, b->rack) };
 		if (d.rack_peers > i32_min(max_peers, best.rack_peers) ||
-		    !constraint_find_place(l, r, b, goal, &d.place))
-			continue;
+		    !constraint_find_place(l, r, b, goal, &d.place) || (is_choosy && constraint_hinders_evenness(l, r, d.place))) continue;
 		d.is_over_limit = constraint_forecast_with(r->partition, d.place) >=
 				  constraint_disk_limit(l, &b->disks[d.place.disk]);
 		d.load = rate_load(l, r, b);
@@ -67,7 +66,7 @@ void goal_restore_replication(struct layout *l)
 	struct layout_item *items = layout_alloc(l, l->n_replicas, sizeof *items);
 	int32_t n = 0, most_sources = 0;
 	for (int32_t i = 0; i < l->n_replicas; i++)
-		if (constraint_may_move(l, &l->replicas[i], BALANCE_REPLICATION))
+		if (constraint_may_move(&l->replicas[i], BALANCE_REPLICATION))
 			items[n++] = (struct layout_item){ -l->replicas[i].partition->bytes, i };
 	layout_sort_items(items, n);
 	for (int32_t i = 0; i < n; i++)
@@ -77,7 +76,7 @@ void goal_restore_replication(struct layout *l)
 		for (int32_t i = 0; i < n; i++) {
 			struct layout_replica *r = &l->replicas[items[i].index];
 			if (constraint_count_sources(r->partition) == sources)
-				relocate_replica(l, r, BALANCE_REPLICATION, INT32_MAX);
+				relocate_replica(l, r, BALANCE_REPLICATION, INT32_MAX, false);
 		}
 	}
 }
@@ -92,7 +91,7 @@ static struct layout_replica *find_crowded_replica(struct layout *l, struct layo
 		int32_t peers = constraint_count_rack_peers(r, r->at.broker->rack);
 		if (peers == 0 || peers < best_peers ||
 		    constraint_count_fewest_peers(l, r) >= peers ||
-		    !constraint_may_move(l, r, BALANCE_RACKS))
+		    !constraint_may_move(r, BALANCE_RACKS))
 			continue;
 		double fill = layout_fill(r->at.broker->bytes, r->at.broker->capacity);
 		if (peers > best_peers || fill >= best_fill) {
@@ -118,17 +117,16 @@ void goal_separate_racks(struct layout *l)
 			struct layout_replica *r = find_crowded_replica(l, p);
 			if (!r || !relocate_replica(
 					  l, r, BALANCE_RACKS,
-					  constraint_count_rack_peers(r, r->at.broker->rack) - 1))
-				break;
+					  constraint_count_rack_peers(r, r->at.broker->rack) - 1, false)) break;
 		}
 	}
 }
 
-static void evict_replica(struct layout *l, struct layout_item item, struct layout_place from)
+static void evict_replica(struct layout *l, struct layout_item item, struct layout_place from, bool is_choosy)
 {
 	struct layout_replica *r = &l->replicas[item.index];
 	if (r->at.broker == from.broker && r->at.disk == from.disk)
-		relocate_replica(l, r, BALANCE_CAPACITY, INT32_MAX);
+		relocate_replica(l, r, BALANCE_CAPACITY, INT32_MAX, is_choosy);
 }
 
 static void relieve_disk(struct layout *l, struct layout_place from, struct layout_item *items)
@@ -145,12 +143,10 @@ static void relieve_disk(struct layout *l, struct layout_place from, struct layo
 			items[n++] = (struct layout_item){ r->partition->forecast, i };
 	}
 	layout_sort_items(items, n);
-	/* Large replicas make few moves, but none is taken while a smaller one would be enough. */
-	for (int32_t i = n - 1; i >= 0 && d->forecast > target; i--)
-		if (i == 0 || items[i - 1].key < d->forecast - target)
-			evict_replica(l, items[i], from);
-	for (int32_t i = 0; i < n && d->forecast > limit; i++)
-		evict_replica(l, items[i], from);
+	/* Large replicas make few moves, but none is taken while a smaller one would be enough.
+	 * The first pass accepts only places that suit the later goals. */
+	for (int32_t pass = 0; pass < 2; pass++) for (int32_t i = n - 1; i >= 0 && d->forecast > target; i--) if (i == 0 || items[i - 1].key < d->forecast - target) evict_replica(l, items[i], from, pass == 0);
+	for (int32_t i = 0; i < n && d->forecast > limit; i++) evict_replica(l, items[i], from, false);
 }
 
 void goal_relieve_disks(struct layout *l)

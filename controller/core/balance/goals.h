@@ -13,11 +13,13 @@ void goal_relieve_disks(struct layout *);
 void goal_even_brokers(struct layout *);
 void goal_even_disks(struct layout *);
 void goal_even_leaders(struct layout *);
+void goal_copy_leaders(struct layout *);
 /* The brokers or disks outside the tolerance of one of these three goals, and the first. */
 int32_t goal_count_uneven(struct layout *, enum balance_goal, struct layout_place *first);
 
-/* schedule.c: fills in the moves.  False: they have no safe order, and the layout is spoiled. */
-must_check bool schedule_plan_moves(struct layout *, struct balance_plan *);
+/* schedule.c: fills in the moves.  False: they have no safe order, the layout is spoiled,
+ * and `is_blocked` is set for the partitions whose moves were left over. */
+must_check bool schedule_plan_moves(struct layout *, struct balance_plan *, bool *is_blocked);
 
 /* summary.c */
 struct balance_load *summary_measure_loads(struct layout *);

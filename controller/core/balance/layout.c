@@ -35,6 +35,7 @@ static void add_load(const struct layout_replica *r, int32_t sign)
 	if (r->was_offline && !layout_has_moved(r))
 		return; /* a failed disk counts neither with its capacity nor with its bytes */
 	b->bytes += sign * p->bytes;
+b->hosted_rate += sign * p->rate;
 	if (r->at.disk == BALANCE_DISK_UNKNOWN) {
 		b->unlocated_forecast += sign * p->forecast;
 		return;
@@ -50,20 +51,40 @@ void layout_place_replica(struct layout_replica *r, struct layout_place to)
 	add_load(r, 1);
 }
 
-/* The replica that should rather take r's new place: the one that left that broker, or else one
- * that left that rack.  This saves a copy, or keeps the racks apart between two copies. */
-static struct layout_replica *find_predecessor(struct layout_replica *r)
+static void exchange_places(struct layout_replica *a, struct layout_replica *b)
+{
+	struct layout_place place = a->at;
+	layout_place_replica(a, b->at);
+	layout_place_replica(b, place);
+}
+
+/* If r has gone to a broker that another replica left, that one stays and r takes its new place:
+ * this saves a copy. */
+static void match_brokers(struct layout_replica *r)
 {
 	struct layout_partition *p = r->partition;
-	struct layout_replica *same_rack = NULL;
-	int32_t rack = r->at.broker->rack;
 	for (struct layout_replica *q = p->replicas; q < p->replicas + p->n_replicas; q++) {
-		if (q->origin.broker == r->at.broker)
-			return q == r ? NULL : q;
-		if (q->origin.broker->rack == rack && q->at.broker->rack != rack)
-			same_rack = q;
+		if (q != r && q->origin.broker == r->at.broker) {
+			r->goal = q->goal < r->goal ? q->goal : r->goal;
+			exchange_places(r, q);
+			return;
+		}
 	}
-	return r->origin.broker->rack == rack ? NULL : same_rack;
+}
+
+static bool has_changed_rack(const struct layout_replica *r)
+{
+	return r->at.broker->rack != r->origin.broker->rack;
+}
+
+/* The same for racks: two replicas that trade racks would share one between their copies. */
+static void match_racks(struct layout_partition *p)
+{
+	struct layout_replica *end = p->replicas + p->n_replicas;
+	for (struct layout_replica *q = p->replicas; q < end; q++)
+		for (struct layout_replica *r = p->replicas; r < end && has_changed_rack(q); r++)
+			if (has_changed_rack(r) && r->at.broker->rack == q->origin.broker->rack)
+				exchange_places(r, q);
 }
 
 void layout_move_replica(struct layout *l, struct layout_replica *r, struct layout_place to,
@@ -78,14 +99,22 @@ void layout_move_replica(struct layout *l, struct layout_replica *r, struct layo
 	l->has_transfers |= is_transfer;
 	r->at.broker->is_changed = to.broker->is_changed = true;
 	layout_place_replica(r, to);
+if (is_transfer && !r->partition->is_final) {
+match_brokers(r);
+match_racks(r->partition);
+}
+}
 
-	struct layout_replica *q = is_transfer && l->may_revise ? find_predecessor(r) : NULL;
-	if (!q)
-		return;
-	layout_place_replica(r, q->at);
-	layout_place_replica(q, to);
-	if (q->origin.broker == to.broker && q->goal < r->goal)
-		r->goal = q->goal;
+void layout_update_mean_fill(struct layout *l, bool expects_repairs)
+{
+	int64_t bytes = 0, capacity = 0;
+	for (const struct layout_broker *b = l->brokers; b < l->brokers + l->n_brokers; b++) {
+		bool is_expected = expects_repairs && b->model->state != BALANCE_BROKER_AWAY;
+		if (is_expected || (b->is_up && b->capacity > 0))
+			bytes += b->bytes;
+		capacity += b->is_up ? b->capacity : 0;
+	}
+	l->mean_fill = layout_fill(bytes, capacity);
 }
 
 /* A rack's number is the index of its first broker. */
@@ -151,7 +180,7 @@ static void index_partitions(struct layout *l)
 	l->partitions = layout_alloc(l, l->n_partitions, sizeof *l->partitions);
 	l->replicas = layout_alloc(l, l->n_replicas, sizeof *l->replicas);
 	struct layout_replica *r = l->replicas;
-	int64_t bytes = 0;
+	int64_t bytes = 0, rate = 0;
 	for (int32_t i = 0; i < l->n_partitions; i++) {
 		struct layout_partition *p = &l->partitions[i];
 		p->model = &l->model->partitions[i];
@@ -166,9 +195,11 @@ static void index_partitions(struct layout *l)
 			r->partition = p;
 			index_replica(l, r, &p->model->replicas[k]);
 			bytes += p->bytes;
-		}
+rate += p->rate;
+}
 	}
-	l->mean_replica_bytes = bytes / i32_max(l->n_replicas, 1);
+	l->rate_per_byte = layout_fill(rate, bytes);
+l->mean_replica_bytes = bytes / i32_max(l->n_replicas, 1);
 }
 
 void layout_init(struct layout *l, const struct balance_model *model, struct arena *arena)

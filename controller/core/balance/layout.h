@@ -15,6 +15,7 @@ struct layout_broker {
 	struct layout_disk *disks;
 	int32_t rack;
 	int64_t capacity, bytes;
+	int64_t hosted_rate;        /* the leader traffic if it led all its partitions */
 	int64_t unlocated_forecast; /* of replicas on unknown disks */
 	int32_t n_replicas;
 	bool is_up;
@@ -36,6 +37,7 @@ struct layout_partition {
 	const struct balance_partition *model;
 	struct layout_replica *replicas;
 	int32_t n_replicas;
+	bool is_final;                 /* a replica that has moved may not move again */
 	int32_t leader;                /* index in replicas */
 	int64_t bytes, forecast, rate; /* clamped, so that no sum overflows */
 };
@@ -50,9 +52,10 @@ struct layout {
 	int32_t *open_racks; /* those with a broker that is up */
 	int32_t n_open_racks;
 	int64_t mean_replica_bytes;
+	double mean_fill;     /* of the brokers that are up; see layout_update_mean_fill */
+	double rate_per_byte; /* of all replicas */
 	int64_t n_steps;
 	bool has_transfers; /* a replica has changed its broker */
-	bool may_revise;    /* a replica that has moved may move again */
 };
 
 /* For sorting: by key, then by index. */
@@ -69,6 +72,9 @@ void layout_place_replica(struct layout_replica *, struct layout_place);
 /* One step of a goal.  It may exchange places among the partition's replicas that have moved. */
 void layout_move_replica(struct layout *, struct layout_replica *, struct layout_place,
 			 enum balance_goal);
+
+/* Counts the bytes that are yet to be repaired only if `expects_repairs`. */
+void layout_update_mean_fill(struct layout *, bool expects_repairs);
 
 static inline bool layout_has_moved(const struct layout_replica *r)
 {

@@ -3,6 +3,7 @@
 
 #define SWEEPS_MAX 256
 #define SWAP_PAIRS_MAX 4096 /* bins with more items than this have small ones to move */
+#define RETRIED_ITEMS 256 /* a step retries so many that the last one refused */
 #define EXHAUSTED (-1)
 
 enum sweep_kind {
@@ -44,7 +45,7 @@ static double measure_excess(const struct leveler *v, int32_t bin)
 static double measure_tolerance(const struct leveler *v, int32_t bin)
 {
 	double share = v->mean * (double)v->bins[bin].weight;
-	double relative = share * v->layout->limits.tolerance_percent / 100;
+	double relative = share * v->tolerance;
 	return relative > (double)v->min_deviation ? relative : (double)v->min_deviation;
 }
 
@@ -148,8 +149,8 @@ static bool move_one_item(struct sweep *s, int32_t from, int32_t to, int32_t *cu
 	int32_t low = find_larger_item(s, from, t->least_item * layout_fill(v->bins[from].load, n));
 	int32_t middle = i32_max(low, find_larger_item(s, from, wanted));
 	for (int32_t at = i32_min(middle, *cursor) - 1; at >= low; at--) {
-		*cursor = at;
 		if (may_move_item(s, at, from, to)) {
+*cursor = at + RETRIED_ITEMS;
 			move_item(s, at, from, to);
 			return true;
 		}
@@ -275,6 +276,6 @@ void leveler_even_bins(struct leveler *v)
 	layout_sort_items(v->items, v->n_items);
 	for (int32_t i = 0; i < SWEEPS_MAX; i++)
 		if (!run_sweep(&s, SWEEP_DIRECT) && !run_sweep(&s, SWEEP_ANY) &&
-		    !run_sweep(&s, SWEEP_SWAP))
+		    (v->forbids_swaps || !run_sweep(&s, SWEEP_SWAP)))
 			break;
 }

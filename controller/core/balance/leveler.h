@@ -26,7 +26,9 @@ struct leveler {
 	int32_t n_bins;
 	struct layout_item *items; /* those that may move; the key is the size */
 	int32_t n_items;
+	double tolerance; /* part of a bin's share */
 	int64_t min_deviation;
+	bool forbids_swaps;
 	bool is_started; /* the loads have changed in this plan */
 	double mean;     /* load per weight; set by the functions below */
 };

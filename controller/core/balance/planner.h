@@ -2,7 +2,8 @@
  *
  * The goals are those of enum balance_goal, and none is pursued at the cost of an earlier one.
  * Planning is pure and deterministic, and reads only the model, so it can run on any thread.
- * A cluster that has carried out a plan gets an empty one. */
+ * A cluster that has carried out a plan gets an empty one, unless a replica has to be copied twice:
+ * around nearly full disks, or back to a broker where it was offline or out of sync. */
 #pragma once
 #include "common/base/arena.h"
 #include "common/meta/image.h"
@@ -96,7 +97,8 @@ struct balance_obstacle { /* a goal that the plan does not reach */
 };
 struct balance_plan {
 	/* The most urgent first.  Carried out in this order, no move overfills a disk or puts a
-	 * partition into fewer racks.  A replica is copied at most once. */
+	 * partition into fewer racks.  A replica is copied at most once.  Only moves for replication
+	 * and racks may pass a disk's limit, by half of the space above it. */
 	struct balance_move *moves;
 	int32_t n_moves;
 	int64_t bytes;

@@ -1,12 +1,13 @@
 /* schedule.c - turns the difference between a layout and its model into moves in a safe order.
  *
- * The replicas go back to their origins, and then move straight to their last places, the most
- * urgent first.  A move waits while its disk lacks room or its rack is taken. */
+ * The replicas go back to their origins, and then move straight to their last places, in the
+ * order in which the goals first moved them.
+ *  A move waits while its disk lacks room or its rack is taken. */
 #include "controller/core/balance/constraints.h"
 #include "controller/core/balance/goals.h"
 
 #define PASSES_MAX 64
-#define STEP_BITS 48
+
 
 static bool is_safe_move(const struct layout *l, const struct layout_replica *r,
 			 struct layout_place to)
@@ -55,7 +56,7 @@ static void append_leader_changes(const struct layout *l, struct balance_plan *p
 	}
 }
 
-bool schedule_plan_moves(struct layout *l, struct balance_plan *plan)
+bool schedule_plan_moves(struct layout *l, struct balance_plan *plan, bool *is_blocked)
 {
 	int32_t n = 0, n_leaders = 0;
 	for (int32_t i = 0; i < l->n_replicas; i++)
@@ -72,9 +73,8 @@ bool schedule_plan_moves(struct layout *l, struct balance_plan *plan)
 		struct layout_replica *r = &l->replicas[i];
 		if (!layout_has_moved(r))
 			continue;
-		/* Without revisions, the order of the steps is known to be safe. */
-		int64_t urgency = l->may_revise ? (int64_t)r->goal << STEP_BITS : 0;
-		waiting[n++] = (struct layout_item){ urgency + r->step, i };
+		
+		waiting[n++] = (struct layout_item){ r->step, i };
 		targets[i] = r->at;
 		layout_place_replica(r, r->origin);
 	}
@@ -90,7 +90,9 @@ bool schedule_plan_moves(struct layout *l, struct balance_plan *plan)
 		}
 		n = n_left;
 	}
-	arena_release(l->arena, mark);
+	for (int32_t i = 0; i < n; i++)
+is_blocked[l->replicas[waiting[i].index].partition - l->partitions] = true;
+arena_release(l->arena, mark);
 	append_leader_changes(l, plan);
 	return n == 0;
 }
