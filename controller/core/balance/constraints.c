@@ -17,6 +17,22 @@ int64_t constraint_disk_ceiling(const struct layout *l, const struct layout_disk
 	return goal <= BALANCE_RACKS ? limit + (d->capacity - limit) / 2 : limit;
 }
 
+/* Stays 1 % below the ceiling, so that noise does not push the disk over it.  A plan's first move
+ * needs 2 %, so that noise does not admit a move that the last plan refused. */
+static int64_t compute_fill_limit(const struct layout *l, const struct layout_disk *d, enum balance_goal goal)
+{
+int64_t ceiling = constraint_disk_ceiling(l, d, goal);
+return goal == BALANCE_REPLICATION ? ceiling : ceiling - ceiling / (l->n_steps > 0 ? 100 : 50);
+}
+
+int64_t constraint_measure_room(const struct layout *l, const struct layout_broker *b)
+{
+int64_t room = 0;
+for (int32_t i = 0; b->is_up && i < b->model->n_disks; i++)
+room = i64_max(room, compute_fill_limit(l, &b->disks[i], BALANCE_CAPACITY) - b->disks[i].forecast);
+return room;
+}
+
 int64_t constraint_forecast_with(const struct layout_partition *p, struct layout_place to)
 {
 	/* Replicas on unknown disks may all be on this one. */
@@ -48,6 +64,12 @@ int32_t constraint_count_rack_peers(const struct layout_replica *r, int32_t rack
 	for (const struct layout_replica *q = p->replicas; q < p->replicas + p->n_replicas; q++)
 		n += q != r && q->at.broker->rack == rack && !constraint_needs_repair(q);
 	return n;
+}
+
+bool constraint_keeps_racks(const struct layout_replica *r, int32_t rack)
+{
+int32_t own = r->at.broker->rack;
+return rack == own || constraint_count_rack_peers(r, rack) <= constraint_count_rack_peers(r, own);
 }
 
 int32_t constraint_count_fewest_peers(const struct layout *l, const struct layout_replica *r)
@@ -90,12 +112,7 @@ bool constraint_has_room(const struct layout *l, const struct layout_replica *r,
 	const struct layout_disk *d = &to.broker->disks[to.disk];
 	if (d->is_failed || (to.broker == r->at.broker && to.disk == r->at.disk))
 		return false;
-	/* Stay 1 % below the ceiling, so that noise does not push the disk over it.  A plan's first
-	 * move needs 2 %, so that noise does not admit a move that the last plan refused. */
-	int64_t ceiling = constraint_disk_ceiling(l, d, goal);
-	if (goal != BALANCE_REPLICATION)
-		ceiling -= ceiling / (l->n_steps > 0 ? 100 : 50);
-	return constraint_forecast_with(r->partition, to) <= ceiling;
+return constraint_forecast_with(r->partition, to) <= compute_fill_limit(l, d, goal);
 }
 
 /* Cancelling a planned copy is possible only where the old replica is intact. */
@@ -116,9 +133,7 @@ static bool may_receive( const struct layout_replica *r,
 	for (const struct layout_replica *q = p->replicas; q < p->replicas + p->n_replicas; q++)
 		if (q->at.broker == b || (q->origin.broker == b && !may_return(q)))
 			return false;
-	int32_t rack = r->at.broker->rack;
-	return goal == BALANCE_REPLICATION || b->rack == rack ||
-	       constraint_count_rack_peers(r, b->rack) <= constraint_count_rack_peers(r, rack);
+	return goal == BALANCE_REPLICATION || constraint_keeps_racks(r, b->rack);
 }
 
 bool constraint_find_place(const struct layout *l, const struct layout_replica *r,

@@ -9,6 +9,8 @@ int64_t constraint_disk_limit(const struct layout *, const struct layout_disk *)
  * the limit, and may use half of the space above it. */
 int64_t constraint_disk_ceiling(const struct layout *, const struct layout_disk *,
 				enum balance_goal);
+/* No larger replica fits on the broker, except for replication or racks. */
+int64_t constraint_measure_room(const struct layout *, const struct layout_broker *);
 /* The forecast of that disk with one more replica of the partition. */
 int64_t constraint_forecast_with(const struct layout_partition *, struct layout_place);
 
@@ -20,6 +22,8 @@ int32_t constraint_count_sources(const struct layout_partition *);
 int32_t constraint_count_rack_peers(const struct layout_replica *r, int32_t rack);
 /* The least such count among the racks that can receive replicas. */
 int32_t constraint_count_fewest_peers(const struct layout *, const struct layout_replica *);
+/* With r in this rack, its partition is spread at least as evenly over the racks. */
+bool constraint_keeps_racks(const struct layout_replica *r, int32_t rack);
 /* All replicas are in sync, on brokers that are up. */
 bool constraint_is_healthy(const struct layout_partition *);
 

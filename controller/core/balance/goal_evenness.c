@@ -37,10 +37,30 @@ static void change_broker(struct leveler *v, int32_t item, int32_t to)
 	transfer_replica(v->layout, &v->layout->replicas[item], to, BALANCE_BYTES);
 }
 
+/* Notes to which racks each broker can give a replica.  If moves outdate that, the next round of
+ * the goals sees it. */
+static void find_rack_exits(struct leveler *v)
+{
+	struct layout *l = v->layout;
+	v->rack_exits = layout_alloc(l, (int64_t)v->n_bins * v->n_bins, sizeof *v->rack_exits);
+	for (int32_t i = 0; i < v->n_items; i++) {
+		const struct layout_replica *r = &l->replicas[v->items[i].index];
+		bool *exits = &v->rack_exits[(r->at.broker - l->brokers) * v->n_bins];
+		for (const int32_t *rack = l->open_racks; rack < l->open_racks + l->n_open_racks; rack++)
+			exits[*rack] = exits[*rack] || constraint_keeps_racks(r, *rack);
+	}
+}
+
+static int64_t bound_replica_size(const struct leveler *v, int32_t from, int32_t to)
+{
+	const struct layout_broker *b = &v->layout->brokers[to];
+	if (!v->rack_exits[(int64_t)from * v->n_bins + b->rack]) return 0;
+return constraint_measure_room(v->layout, b);
+}
+
 static struct leveler describe_brokers(struct layout *l)
 {
-	static const struct leveler_rules rules = { find_replica_broker, may_change_broker,
-						    change_broker };
+	static const struct leveler_rules rules = { find_replica_broker, may_change_broker, change_broker, bound_replica_size };
 	struct leveler v = { .rules = &rules, .layout = l, .n_bins = l->n_brokers };
 	v.min_deviation = l->limits.min_bytes;
 	v.tolerance = l->limits.tolerance_percent / 100.0;
@@ -71,6 +91,7 @@ void goal_even_brokers(struct layout *l)
 {
 	struct leveler v = describe_brokers(l);
 	list_replicas(&v, BALANCE_BYTES);
+find_rack_exits(&v);
 	leveler_even_bins(&v);
 }
 
@@ -109,8 +130,7 @@ static double compute_disk_tolerance(const struct layout *l, const struct layout
 
 static struct leveler describe_disks(struct layout *l, struct layout_broker *b)
 {
-	static const struct leveler_rules rules = { find_replica_disk, may_change_disk,
-						    change_disk };
+	static const struct leveler_rules rules = { find_replica_disk, may_change_disk, change_disk, NULL };
 	struct leveler v = { .rules = &rules, .layout = l, .broker = b };
 	v.n_bins = b->is_up ? b->model->n_disks : 0;
 	v.min_deviation = l->limits.min_bytes;
@@ -165,8 +185,7 @@ static void change_leader(struct leveler *v, int32_t item, int32_t to)
 /* All brokers weigh the same: the size of a disk says nothing about network and processors. */
 static struct leveler describe_leaders(struct layout *l)
 {
-	static const struct leveler_rules rules = { find_leader_broker, may_change_leader,
-						    change_leader };
+	static const struct leveler_rules rules = { find_leader_broker, may_change_leader, change_leader, NULL };
 	struct leveler v = { .rules = &rules, .layout = l, .n_bins = l->n_brokers };
 	v.min_deviation = l->limits.min_rate;
 	v.tolerance = l->limits.tolerance_percent / 100.0;
@@ -243,7 +262,7 @@ static void copy_leader(struct leveler *v, int32_t item, int32_t to)
 
 void goal_copy_leaders(struct layout *l)
 {
-	static const struct leveler_rules rules = { find_leader_broker, may_copy_leader, copy_leader };
+	static const struct leveler_rules rules = { find_leader_broker, may_copy_leader, copy_leader, NULL };
 	struct leveler v = describe_leaders(l);
 	int32_t worst;
 	/* Copies are expensive, so they begin only near the edge of the tolerance. */

@@ -135,11 +135,12 @@ static void relieve_disk(struct layout *l, struct layout_place from, struct layo
 	int64_t limit = constraint_disk_limit(l, d), target = limit - limit / RELIEF_DIVISOR;
 	if (d->forecast <= limit)
 		return;
-	int32_t n = 0;
-	for (int32_t i = 0; i < l->n_replicas; i++) {
-		const struct layout_replica *r = &l->replicas[i];
+int64_t room = 0;
+for (int32_t i = 0; i < l->n_brokers; i++)
+room = i64_max(room, constraint_measure_room(l, &l->brokers[i]));
+int32_t n = 0; for (int32_t i = 0; i < l->n_replicas; i++) { const struct layout_replica *r = &l->replicas[i];
 		if (r->at.broker == from.broker && r->at.disk == from.disk &&
-		    r->partition->forecast > 0)
+		    r->partition->forecast > 0 && r->partition->forecast <= room)
 			items[n++] = (struct layout_item){ r->partition->forecast, i };
 	}
 	layout_sort_items(items, n);

@@ -3,7 +3,7 @@
 
 #define SWEEPS_MAX 256
 #define SWAP_PAIRS_MAX 4096 /* bins with more items than this have small ones to move */
-#define RETRIED_ITEMS 256 /* a step retries so many that the last one refused */
+#define RETRIED_ITEMS 128 /* a step retries so many that the last one refused */
 #define EXHAUSTED (-1)
 
 enum sweep_kind {
@@ -148,7 +148,10 @@ static bool move_one_item(struct sweep *s, int32_t from, int32_t to, int32_t *cu
 	int32_t n = s->first[from + 1] - s->first[from];
 	int32_t low = find_larger_item(s, from, t->least_item * layout_fill(v->bins[from].load, n));
 	int32_t middle = i32_max(low, find_larger_item(s, from, wanted));
-	for (int32_t at = i32_min(middle, *cursor) - 1; at >= low; at--) {
+	int32_t end = s->first[from + 1];
+if (v->rules->bound_size)
+end = find_larger_item(s, from, (double)v->rules->bound_size(v, from, to));
+for (int32_t at = i32_min(i32_min(middle, end), *cursor) - 1; at >= low; at--) {
 		if (may_move_item(s, at, from, to)) {
 *cursor = at + RETRIED_ITEMS;
 			move_item(s, at, from, to);
@@ -157,7 +160,7 @@ static bool move_one_item(struct sweep *s, int32_t from, int32_t to, int32_t *cu
 	}
 	if (s->kind == SWEEP_DIRECT)
 		return false;
-	int32_t high = find_larger_item(s, from, t->overshoot * leveling);
+	int32_t high = i32_min(end, find_larger_item(s, from, t->overshoot * leveling));
 	for (int32_t at = middle; at < high; at++) {
 		if (may_move_item(s, at, from, to)) {
 			move_item(s, at, from, to);

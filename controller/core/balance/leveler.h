@@ -14,6 +14,8 @@ struct leveler_rules {
 	/* `is_choosy`: refuse a move that a later goal would have to make up for. */
 	bool (*may_move)(const struct leveler *, int32_t item, int32_t to, bool is_choosy);
 	void (*move)(struct leveler *, int32_t item, int32_t to);
+	/* Optional, to save time: may_move would refuse every item above this size. */
+	int64_t (*bound_size)(const struct leveler *, int32_t from, int32_t to);
 };
 struct leveler_bin {
 	int64_t load, weight; /* weight 0: it takes no part */
@@ -22,6 +24,7 @@ struct leveler {
 	const struct leveler_rules *rules;
 	struct layout *layout;
 	struct layout_broker *broker; /* for the rules, if the bins are its disks */
+	bool *rack_exits;             /* for the rules: a row of racks for each broker */
 	struct leveler_bin *bins;
 	int32_t n_bins;
 	struct layout_item *items; /* those that may move; the key is the size */

@@ -16,8 +16,7 @@ static bool is_safe_move(const struct layout *l, const struct layout_replica *r,
 	    constraint_disk_ceiling(l, &to.broker->disks[to.disk], r->goal))
 		return false;
 	return constraint_needs_repair(r) ||
-	       constraint_count_rack_peers(r, to.broker->rack) <=
-		       constraint_count_rack_peers(r, r->at.broker->rack);
+	       constraint_keeps_racks(r, to.broker->rack);
 }
 
 static void append_copy(struct layout *l, struct layout_replica *r, struct layout_place to,
