@@ -84,6 +84,7 @@ def what_goes_through_a_topic_is_counted():
         expect_eq(m["weir_ready", ()], 1, "ready")
         expect(m["kafka_server_replicamanager_leadercount", ()] >= 1, "leaders")
         expect(m["kafka_server_socket_server_metrics_connection_count", ()] >= 1, "connections")
+        expect(m["weir_balancer_copy_limit_bytes_per_second", ()] == 16 << 20, "the copy limit of an idle balancer")
         expect(m["weir_request_seconds_count", (("api", "Produce"),)] >= 5, "produces")
         expect_eq(m["weir_commit_seconds_count", ()], 5, "commits")
         check_histograms(m)

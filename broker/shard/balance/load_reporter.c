@@ -16,7 +16,8 @@
 #define CHECK_MS 1000 /* for other settings, or another controller */
 #define AWAKE_MS 300000
 #define PIECE_ROWS 2048
-#define WINDOW_INTERVALS 6 /* over which traffic is averaged */
+#define WINDOW_INTERVALS 6             /* over which traffic is averaged */
+#define FREE_BYTES_MAX (INT64_MAX / 2) /* a file system may claim to have no limit */
 #define ARENA_MAX (16 << 20)
 
 struct row {
@@ -141,8 +142,8 @@ static Weir__DiskLoad *describe_disk(const struct load_reporter *r, int dir, str
 {
 	const struct dir *d = &r->broker->dirs->v[dir];
 	Weir__DiskLoad *out = arena_must(a, sizeof(*out));
-	int64_t bytes =
-		r->dir_bytes[dir] + atomic_load(&d->free_bytes) + atomic_load(&d->deleted_bytes);
+	int64_t bytes = r->dir_bytes[dir] + atomic_load(&d->deleted_bytes) +
+			i64_min(atomic_load(&d->free_bytes), FREE_BYTES_MAX);
 
 	weir__disk_load__init(out);
 	out->path = (char *)(uintptr_t)d->path;

@@ -1,6 +1,6 @@
 /* load_table.h - the newest figures that brokers have reported, and the planner's model of them.
  *
- * It only keeps figures of brokers and replicas that the image has, which bounds its size.  Pure. */
+ * Pure.  It only keeps figures of brokers and replicas of the image, which bounds its size. */
 #pragma once
 #include "cluster/balancer.pb-c.h"
 #include "controller/core/balance/planner.h"

@@ -10,7 +10,7 @@ struct session;
 void load_store_open(struct node *);  /* it has become active */
 void load_store_close(struct node *); /* twice is fine */
 void load_store_add_report(struct session *, const Weir__LoadReport *);
-/* With balancer.mode=off brokers are silent.  This has them report at once, and for some minutes. */
+/* With balancer.mode=off brokers are silent.  This has them report now, and for some minutes. */
 void load_store_request_reports(struct node *);
 
 /* Returns the age of the newest complete report of the broker's current incarnation; -1: none. */

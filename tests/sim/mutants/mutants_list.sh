@@ -271,7 +271,7 @@ mutant throttle_slows_those_in_sync_KIP_73 broker/shard/partition/partition.c \
 	's/return is_named && !is_in_sync\(p, follower\);/return is_named;/'
 by scene/a_leader_slows_only_who_catches_up
 mutant leader_minds_no_throttle_KIP_73 broker/shard/serve/read.c \
-	's/if \(c->replica < 0 \|\| rate == THROTTLE_NONE \|\|/if (true ||/'
+	's/if \(rate != THROTTLE_NONE &&/if (false \&\&/'
 by scene/a_follower_is_slow_only_to_catch_up
 mutant follower_minds_no_throttle_KIP_73 broker/shard/replication/follow_apply.c \
 	's/if \(rate == THROTTLE_NONE \|\|/if (true ||/'

@@ -42,7 +42,8 @@ static void request_disk(void *stage, void *request)
 	const struct stage *s = stage;
 	const struct disk_request *r = request;
 
-	load_store_request_disk(find_controller(s), r->broker + 1, s->topic->id, 0, (int16_t)r->dir);
+	load_store_request_disk(find_controller(s), r->broker + 1, s->topic->id, 0,
+				(int16_t)r->dir);
 }
 
 static void choose_disk(struct stage *s, int broker, int dir)
@@ -98,7 +99,7 @@ static void charge_limit(void *unused, void *broker)
 	struct broker *b = broker;
 
 	(void)unused;
-	for (int d = 0; d < COPY_DIRECTIONS; d++)
+	for (enum copy_direction d = 0; d < COPY_DIRECTIONS; d++)
 		copy_pacing_charge(&(struct partition){ .shard = b->shards[0] }, d, 0, 1,
 				   BUSY_S * copy_pacing_get_limit(b->copy_pacing));
 }
@@ -128,9 +129,12 @@ static void loads_reach_a_new_controller(struct stage *s)
 	pass_ms(s, 4000);
 	for (int broker = X; broker <= Z; broker++)
 		expect(s,
-		       load_store_find_replica(find_controller(s), broker + 1, s->topic->id, 0, &load) &&
+		       load_store_find_replica(find_controller(s), broker + 1, s->topic->id, 0,
+					       &load) &&
 			       load.disk == dir_of(s, broker) &&
-			       load.bytes == plog_bytes(cluster_replica(s->cluster, broker, s->topic, 0)->log),
+			       load.bytes ==
+				       plog_bytes(cluster_replica(s->cluster, broker, s->topic, 0)
+							  ->log),
 		       "each replica's disk and size to be reported");
 	expect(s, has_report(s, W), "a report of the empty broker");
 }
@@ -225,8 +229,10 @@ const struct scene load_scenes[] = {
 	{ "loads_reach_a_new_controller", loads_reach_a_new_controller },
 	{ "loads_are_reported_only_on_request_in_mode_off",
 	  loads_are_reported_only_on_request_in_mode_off },
-	{ "a_new_replica_is_created_on_the_chosen_disk", a_new_replica_is_created_on_the_chosen_disk },
-	{ "a_paced_disk_move_waits_and_can_be_cancelled", a_paced_disk_move_waits_and_can_be_cancelled },
+	{ "a_new_replica_is_created_on_the_chosen_disk",
+	  a_new_replica_is_created_on_the_chosen_disk },
+	{ "a_paced_disk_move_waits_and_can_be_cancelled",
+	  a_paced_disk_move_waits_and_can_be_cancelled },
 	{ "the_balancer_leaves_an_operators_disk_move_alone",
 	  the_balancer_leaves_an_operators_disk_move_alone },
 	{ "the_source_paces_the_balancers_copy", the_source_paces_the_balancers_copy },

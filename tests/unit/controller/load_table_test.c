@@ -183,12 +183,20 @@ TEST(a_deleted_topic_is_forgotten)
 
 static void damage_report(struct rig *r, struct prng *prng)
 {
-	static const int64_t values[] = { INT64_MIN, -2, -1, 0, 1, 2, 63, 64, INT32_MAX, INT64_MAX };
-	int64_t *longs[] = { &r->bytes, &r->growth, &r->write_rate, &r->read_rate, &r->future.bytes,
-			     &r->disk.capacity_bytes, &r->report.duration_ms, &r->report.copy_rate };
-	int32_t *ints[] = { &r->partition, &r->replica_disk, &r->future.disk, &r->future.partition,
-			    &r->report.piece, &r->report.broker };
-	size_t *counts[] = { &r->topic.n_disks, &r->topic.n_bytes, &r->topic.n_read_rates,
+	static const int64_t values[] = {
+		INT64_MIN, -2, -1, 0, 1, 2, 63, 64, INT32_MAX, INT64_MAX
+	};
+	int64_t *longs[] = { &r->bytes,
+			     &r->growth,
+			     &r->write_rate,
+			     &r->read_rate,
+			     &r->future.bytes,
+			     &r->disk.capacity_bytes,
+			     &r->report.duration_ms,
+			     &r->report.copy_rate };
+	int32_t *ints[] = { &r->partition,        &r->replica_disk, &r->future.disk,
+			    &r->future.partition, &r->report.piece, &r->report.broker };
+	size_t *counts[] = { &r->topic.n_disks,   &r->topic.n_bytes,      &r->topic.n_read_rates,
 			     &r->topic.n_futures, &r->topic.topic_id.len, &r->report.n_disks };
 	int64_t value = values[prng_below(prng, ARRAY_LEN(values))];
 
