@@ -52,7 +52,7 @@ def a_plan_is_shown_and_applied():
         fill_one_broker(c)
         expect_eq(planned_replicas(balancer(c, "plan")), {1: 2, 2: 2, 3: 2}, "replicas after the plan")
         shown = c.weir("balancer", "plan", "--moves", "1", "--sort-by", "partition")
-        for phrase in ("6 -> 2", "orders-", "unevenly filled", "4 moves", "weir balancer apply"):
+        for phrase in ("6 -> 2", "orders-", "broker 1 uses", "4 moves", "weir balancer apply"):
             expect(phrase in shown.stdout, f"no {phrase!r} in {shown.stdout}")
         expect("the first 1 of 4 moves" in shown.stderr, shown.stderr)
         expect_eq(len(c.weir("balancer", "plan", "-o", "csv").stdout.splitlines()), 5, "lines of CSV")

@@ -237,8 +237,9 @@ static int check_completion(struct cli *cli)
 	const Weir__BalancerState *state;
 	int code = balancer_request_plan(cli, &describe, &state);
 
-	if (code || state->plan->n_moves == 0 ||
-	    state->plan->moves[0]->goal == WEIR__BALANCE_GOAL__GOAL_LEADERS)
+	if (code || state->plan->total_moves == 0 ||
+	    (state->plan->n_moves > 0 &&
+	     state->plan->moves[0]->goal == WEIR__BALANCE_GOAL__GOAL_LEADERS))
 		return code;
 	return cli_fail(cli, CLI_FAILED,
 			"the balancer has stopped, but moves are left: it was cancelled, or the "
