@@ -9,7 +9,7 @@
 /* clang-format off */
 #define I64(name, field, lo, hi, def, text)                                                        \
 	{                                                                                          \
-		name, NULL, CONF_I64, AT(field), lo, hi, def, NULL, true, .doc = text              \
+		name, NULL, CONF_I64, AT(field), lo, hi, def, NULL, true, .doc = (text)            \
 	}
 /* clang-format on */
 

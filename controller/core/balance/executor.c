@@ -102,7 +102,8 @@ static bool is_repair_needless(const struct balance_facts *f, const struct image
 	return (enum balance_goal)p->move_goal == BALANCE_REPLICATION;
 }
 
-/* A target may be away for the settling time, so that a restart does not cost its copy. */
+/* A restart must not cost a target its copy: it may be away for the settling time, and after a
+ * controlled shutdown until it is lost. */
 static const char *find_cancel_reason(const struct supervision *s, const struct balance_task *t,
 				      const struct image_partition *p)
 {
@@ -116,7 +117,7 @@ static const char *find_cancel_reason(const struct supervision *s, const struct 
 		return arena_printf(a, "the new replica on broker %d is lost", t->to).at;
 	if (target->is_drained)
 		return arena_printf(a, "broker %d is drained", t->to).at;
-	if (!target->is_active && !target->is_shut_down &&
+	if (!target->is_active && (target->is_held || !target->is_shut_down) &&
 	    f->now_ms - target->since_ms >= f->conf.settle_ms)
 		return arena_printf(a, "broker %d is away", t->to).at;
 	if (f->now_ms - t->progress_ms < f->conf.stall_ms)

@@ -355,7 +355,6 @@ static bool take_record(struct balancer *b, const Weir__MetadataRecord *m)
 		if (m->balancer->disk_move == NULL && m->balancer->is_applying)
 			end_rests(b);
 		return m->balancer->disk_move == NULL;
-	case WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE: return true;
 	default: return false;
 	}
 }
