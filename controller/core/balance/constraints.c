@@ -19,18 +19,21 @@ int64_t constraint_disk_ceiling(const struct layout *l, const struct layout_disk
 
 /* Stays 1 % below the ceiling, so that noise does not push the disk over it.  A plan's first move
  * needs 2 %, so that noise does not admit a move that the last plan refused. */
-static int64_t compute_fill_limit(const struct layout *l, const struct layout_disk *d, enum balance_goal goal)
+static int64_t compute_fill_limit(const struct layout *l, const struct layout_disk *d,
+				  enum balance_goal goal)
 {
-int64_t ceiling = constraint_disk_ceiling(l, d, goal);
-return goal == BALANCE_REPLICATION ? ceiling : ceiling - ceiling / (l->n_steps > 0 ? 100 : 50);
+	int64_t ceiling = constraint_disk_ceiling(l, d, goal);
+	return goal == BALANCE_REPLICATION ? ceiling
+					   : ceiling - ceiling / (l->n_steps > 0 ? 100 : 50);
 }
 
 int64_t constraint_measure_room(const struct layout *l, const struct layout_broker *b)
 {
-int64_t room = 0;
-for (int32_t i = 0; b->is_up && i < b->model->n_disks; i++)
-room = i64_max(room, compute_fill_limit(l, &b->disks[i], BALANCE_CAPACITY) - b->disks[i].forecast);
-return room;
+	int64_t room = 0;
+	for (int32_t i = 0; b->is_up && i < b->model->n_disks; i++)
+		room = i64_max(room, compute_fill_limit(l, &b->disks[i], BALANCE_CAPACITY) -
+					     b->disks[i].forecast);
+	return room;
 }
 
 int64_t constraint_forecast_with(const struct layout_partition *p, struct layout_place to)
@@ -68,8 +71,9 @@ int32_t constraint_count_rack_peers(const struct layout_replica *r, int32_t rack
 
 bool constraint_keeps_racks(const struct layout_replica *r, int32_t rack)
 {
-int32_t own = r->at.broker->rack;
-return rack == own || constraint_count_rack_peers(r, rack) <= constraint_count_rack_peers(r, own);
+	int32_t own = r->at.broker->rack;
+	return rack == own ||
+	       constraint_count_rack_peers(r, rack) <= constraint_count_rack_peers(r, own);
 }
 
 int32_t constraint_count_fewest_peers(const struct layout *l, const struct layout_replica *r)
@@ -88,8 +92,7 @@ bool constraint_is_healthy(const struct layout_partition *p)
 	return true;
 }
 
-bool constraint_may_move( const struct layout_replica *r,
-			 enum balance_goal goal)
+bool constraint_may_move(const struct layout_replica *r, enum balance_goal goal)
 {
 	const struct layout_partition *p = r->partition;
 	if (p->model->mobility == BALANCE_FIXED || (layout_has_moved(r) && p->is_final))
@@ -112,18 +115,18 @@ bool constraint_has_room(const struct layout *l, const struct layout_replica *r,
 	const struct layout_disk *d = &to.broker->disks[to.disk];
 	if (d->is_failed || (to.broker == r->at.broker && to.disk == r->at.disk))
 		return false;
-return constraint_forecast_with(r->partition, to) <= compute_fill_limit(l, d, goal);
+	return constraint_forecast_with(r->partition, to) <= compute_fill_limit(l, d, goal);
 }
 
 /* Cancelling a planned copy is possible only where the old replica is intact. */
-static bool may_return( const struct layout_replica *r)
+static bool may_return(const struct layout_replica *r)
 {
 	return !r->partition->is_final && r->was_in_sync && !r->was_offline &&
 	       r->origin.disk != BALANCE_DISK_UNKNOWN;
 }
 
-static bool may_receive( const struct layout_replica *r,
-			const struct layout_broker *b, enum balance_goal goal)
+static bool may_receive(const struct layout_replica *r, const struct layout_broker *b,
+			enum balance_goal goal)
 {
 	const struct layout_partition *p = r->partition;
 	if (!b->is_up)
@@ -162,7 +165,8 @@ bool constraint_find_place(const struct layout *l, const struct layout_replica *
 	return is_found;
 }
 
-bool constraint_hinders_evenness(const struct layout *l, const struct layout_replica *r, struct layout_place to)
+bool constraint_hinders_evenness(const struct layout *l, const struct layout_replica *r,
+				 struct layout_place to)
 {
 	const struct layout_partition *p = r->partition;
 	const struct layout_disk *d = &to.broker->disks[to.disk];
@@ -171,8 +175,11 @@ bool constraint_hinders_evenness(const struct layout *l, const struct layout_rep
 		return true;
 	double least = RECEIVER_TRAFFIC * l->rate_per_byte;
 	const struct layout_broker *from = r->at.broker;
-if (from == to.broker) return false;
-if (layout_fill(p->rate, p->bytes) < least)
-return layout_fill(to.broker->hosted_rate + p->rate, to.broker->bytes + p->bytes) < least;
-return layout_fill(from->hosted_rate - p->rate, from->bytes - p->bytes) < SENDER_TRAFFIC * l->rate_per_byte;
+	if (from == to.broker)
+		return false;
+	if (layout_fill(p->rate, p->bytes) < least)
+		return layout_fill(to.broker->hosted_rate + p->rate, to.broker->bytes + p->bytes) <
+		       least;
+	return layout_fill(from->hosted_rate - p->rate, from->bytes - p->bytes) <
+	       SENDER_TRAFFIC * l->rate_per_byte;
 }

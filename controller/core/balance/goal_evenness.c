@@ -16,15 +16,18 @@ static bool may_change_broker(const struct leveler *v, int32_t item, int32_t to,
 	const struct layout *l = v->layout;
 	const struct layout_replica *r = &l->replicas[item];
 	const struct layout_disk *source = &r->at.broker->disks[r->at.disk];
-/* Taking it from a disk that has too little would cause a move between disks. */
-if (is_choosy && layout_fill(source->bytes - r->partition->bytes, source->capacity) < v->mean * (1 - v->tolerance / 4))
-return false;
-struct layout_place place; return constraint_find_place(l, r, &l->brokers[to], BALANCE_BYTES, &place) &&
+	/* Taking it from a disk that has too little would cause a move between disks. */
+	if (is_choosy && layout_fill(source->bytes - r->partition->bytes, source->capacity) <
+				 v->mean * (1 - v->tolerance / 4))
+		return false;
+	struct layout_place place;
+	return constraint_find_place(l, r, &l->brokers[to], BALANCE_BYTES, &place) &&
 	       !(is_choosy && constraint_hinders_evenness(l, r, place)) &&
 	       constraint_may_move(r, BALANCE_BYTES);
 }
 
-static void transfer_replica(struct layout *l, struct layout_replica *r, int32_t to, enum balance_goal goal)
+static void transfer_replica(struct layout *l, struct layout_replica *r, int32_t to,
+			     enum balance_goal goal)
 {
 	struct layout_place place;
 	bool is_found = constraint_find_place(l, r, &l->brokers[to], goal, &place);
@@ -46,7 +49,8 @@ static void find_rack_exits(struct leveler *v)
 	for (int32_t i = 0; i < v->n_items; i++) {
 		const struct layout_replica *r = &l->replicas[v->items[i].index];
 		bool *exits = &v->rack_exits[(r->at.broker - l->brokers) * v->n_bins];
-		for (const int32_t *rack = l->open_racks; rack < l->open_racks + l->n_open_racks; rack++)
+		for (const int32_t *rack = l->open_racks; rack < l->open_racks + l->n_open_racks;
+		     rack++)
 			exits[*rack] = exits[*rack] || constraint_keeps_racks(r, *rack);
 	}
 }
@@ -54,13 +58,15 @@ static void find_rack_exits(struct leveler *v)
 static int64_t bound_replica_size(const struct leveler *v, int32_t from, int32_t to)
 {
 	const struct layout_broker *b = &v->layout->brokers[to];
-	if (!v->rack_exits[(int64_t)from * v->n_bins + b->rack]) return 0;
-return constraint_measure_room(v->layout, b);
+	if (!v->rack_exits[(int64_t)from * v->n_bins + b->rack])
+		return 0;
+	return constraint_measure_room(v->layout, b);
 }
 
 static struct leveler describe_brokers(struct layout *l)
 {
-	static const struct leveler_rules rules = { find_replica_broker, may_change_broker, change_broker, bound_replica_size };
+	static const struct leveler_rules rules = { find_replica_broker, may_change_broker,
+						    change_broker, bound_replica_size };
 	struct leveler v = { .rules = &rules, .layout = l, .n_bins = l->n_brokers };
 	v.min_deviation = l->limits.min_bytes;
 	v.tolerance = l->limits.tolerance_percent / 100.0;
@@ -91,7 +97,7 @@ void goal_even_brokers(struct layout *l)
 {
 	struct leveler v = describe_brokers(l);
 	list_replicas(&v, BALANCE_BYTES);
-find_rack_exits(&v);
+	find_rack_exits(&v);
 	leveler_even_bins(&v);
 }
 
@@ -125,12 +131,15 @@ static double compute_disk_tolerance(const struct layout *l, const struct layout
 	double deviation = layout_fill(broker->bytes, broker->capacity) / l->mean_fill - 1;
 	double left = 1 - (deviation < 0 ? -deviation : deviation) / tolerance;
 	left = left < 0 ? -left : left;
-	return tolerance * (left > 1 ? 1 : left < LEAST_DISK_TOLERANCE ? LEAST_DISK_TOLERANCE : left);
+	return tolerance * (left > 1                      ? 1
+			    : left < LEAST_DISK_TOLERANCE ? LEAST_DISK_TOLERANCE
+							  : left);
 }
 
 static struct leveler describe_disks(struct layout *l, struct layout_broker *b)
 {
-	static const struct leveler_rules rules = { find_replica_disk, may_change_disk, change_disk, NULL };
+	static const struct leveler_rules rules = { find_replica_disk, may_change_disk, change_disk,
+						    NULL };
 	struct leveler v = { .rules = &rules, .layout = l, .broker = b };
 	v.n_bins = b->is_up ? b->model->n_disks : 0;
 	v.min_deviation = l->limits.min_bytes;
@@ -185,7 +194,8 @@ static void change_leader(struct leveler *v, int32_t item, int32_t to)
 /* All brokers weigh the same: the size of a disk says nothing about network and processors. */
 static struct leveler describe_leaders(struct layout *l)
 {
-	static const struct leveler_rules rules = { find_leader_broker, may_change_leader, change_leader, NULL };
+	static const struct leveler_rules rules = { find_leader_broker, may_change_leader,
+						    change_leader, NULL };
 	struct leveler v = { .rules = &rules, .layout = l, .n_bins = l->n_brokers };
 	v.min_deviation = l->limits.min_rate;
 	v.tolerance = l->limits.tolerance_percent / 100.0;
@@ -220,7 +230,8 @@ void goal_even_leaders(struct layout *l)
 
 /* The bytes that a broker or a disk can gain (sign 1) or lose (sign -1) before it is this part of
  * the tolerance away from its share. */
-static double measure_leeway(const struct layout *l, int64_t bytes, int64_t capacity, int32_t sign, double part)
+static double measure_leeway(const struct layout *l, int64_t bytes, int64_t capacity, int32_t sign,
+			     double part)
 {
 	double share = l->mean_fill * (double)capacity;
 	double tolerance = share * l->limits.tolerance_percent / 100;
@@ -262,18 +273,19 @@ static void copy_leader(struct leveler *v, int32_t item, int32_t to)
 
 void goal_copy_leaders(struct layout *l)
 {
-	static const struct leveler_rules rules = { find_leader_broker, may_copy_leader, copy_leader, NULL };
+	static const struct leveler_rules rules = { find_leader_broker, may_copy_leader,
+						    copy_leader, NULL };
 	struct leveler v = describe_leaders(l);
 	int32_t worst;
 	/* Copies are expensive, so they begin only near the edge of the tolerance. */
 	if (v.is_started) {
-v.tolerance *= 0.8;
-v.min_deviation -= v.min_deviation / 5;
-}
+		v.tolerance *= 0.8;
+		v.min_deviation -= v.min_deviation / 5;
+	}
 	if (leveler_count_uneven(&v, &worst) == 0)
 		return;
 	v.tolerance = l->limits.tolerance_percent / 100.0;
-v.min_deviation = l->limits.min_rate;
+	v.min_deviation = l->limits.min_rate;
 	v.rules = &rules;
 	v.forbids_swaps = true;
 	list_leaders(&v);

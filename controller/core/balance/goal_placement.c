@@ -39,7 +39,8 @@ static double rate_load(const struct layout *l, const struct layout_replica *r,
 
 /* Moves the replica to the best place with at most `max_peers` in its rack, if there is one.
  * `is_choosy`: only to a place that suits the later goals. */
-static bool relocate_replica(struct layout *l, struct layout_replica *r, enum balance_goal goal, int32_t max_peers, bool is_choosy)
+static bool relocate_replica(struct layout *l, struct layout_replica *r, enum balance_goal goal,
+			     int32_t max_peers, bool is_choosy)
 {
 	struct destination best = { .rack_peers = INT32_MAX };
 	if (!constraint_may_move(r, goal))
@@ -47,7 +48,9 @@ static bool relocate_replica(struct layout *l, struct layout_replica *r, enum ba
 	for (struct layout_broker *b = l->brokers; b < l->brokers + l->n_brokers; b++) {
 		struct destination d = { .rack_peers = constraint_count_rack_peers(r, b->rack) };
 		if (d.rack_peers > i32_min(max_peers, best.rack_peers) ||
-		    !constraint_find_place(l, r, b, goal, &d.place) || (is_choosy && constraint_hinders_evenness(l, r, d.place))) continue;
+		    !constraint_find_place(l, r, b, goal, &d.place) ||
+		    (is_choosy && constraint_hinders_evenness(l, r, d.place)))
+			continue;
 		d.is_over_limit = constraint_forecast_with(r->partition, d.place) >=
 				  constraint_disk_limit(l, &b->disks[d.place.disk]);
 		d.load = rate_load(l, r, b);
@@ -115,14 +118,17 @@ void goal_separate_racks(struct layout *l)
 		struct layout_partition *p = &l->partitions[items[i].index];
 		for (int32_t k = 0; k < p->n_replicas; k++) {
 			struct layout_replica *r = find_crowded_replica(l, p);
-			if (!r || !relocate_replica(
-					  l, r, BALANCE_RACKS,
-					  constraint_count_rack_peers(r, r->at.broker->rack) - 1, false)) break;
+			if (!r ||
+			    !relocate_replica(
+				    l, r, BALANCE_RACKS,
+				    constraint_count_rack_peers(r, r->at.broker->rack) - 1, false))
+				break;
 		}
 	}
 }
 
-static void evict_replica(struct layout *l, struct layout_item item, struct layout_place from, bool is_choosy)
+static void evict_replica(struct layout *l, struct layout_item item, struct layout_place from,
+			  bool is_choosy)
 {
 	struct layout_replica *r = &l->replicas[item.index];
 	if (r->at.broker == from.broker && r->at.disk == from.disk)
@@ -135,10 +141,12 @@ static void relieve_disk(struct layout *l, struct layout_place from, struct layo
 	int64_t limit = constraint_disk_limit(l, d), target = limit - limit / RELIEF_DIVISOR;
 	if (d->forecast <= limit)
 		return;
-int64_t room = 0;
-for (int32_t i = 0; i < l->n_brokers; i++)
-room = i64_max(room, constraint_measure_room(l, &l->brokers[i]));
-int32_t n = 0; for (int32_t i = 0; i < l->n_replicas; i++) { const struct layout_replica *r = &l->replicas[i];
+	int64_t room = 0;
+	for (int32_t i = 0; i < l->n_brokers; i++)
+		room = i64_max(room, constraint_measure_room(l, &l->brokers[i]));
+	int32_t n = 0;
+	for (int32_t i = 0; i < l->n_replicas; i++) {
+		const struct layout_replica *r = &l->replicas[i];
 		if (r->at.broker == from.broker && r->at.disk == from.disk &&
 		    r->partition->forecast > 0 && r->partition->forecast <= room)
 			items[n++] = (struct layout_item){ r->partition->forecast, i };
@@ -146,8 +154,12 @@ int32_t n = 0; for (int32_t i = 0; i < l->n_replicas; i++) { const struct layout
 	layout_sort_items(items, n);
 	/* Large replicas make few moves, but none is taken while a smaller one would be enough.
 	 * The first pass accepts only places that suit the later goals. */
-	for (int32_t pass = 0; pass < 2; pass++) for (int32_t i = n - 1; i >= 0 && d->forecast > target; i--) if (i == 0 || items[i - 1].key < d->forecast - target) evict_replica(l, items[i], from, pass == 0);
-	for (int32_t i = 0; i < n && d->forecast > limit; i++) evict_replica(l, items[i], from, false);
+	for (int32_t pass = 0; pass < 2; pass++)
+		for (int32_t i = n - 1; i >= 0 && d->forecast > target; i--)
+			if (i == 0 || items[i - 1].key < d->forecast - target)
+				evict_replica(l, items[i], from, pass == 0);
+	for (int32_t i = 0; i < n && d->forecast > limit; i++)
+		evict_replica(l, items[i], from, false);
 }
 
 void goal_relieve_disks(struct layout *l)

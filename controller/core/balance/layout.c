@@ -35,7 +35,7 @@ static void add_load(const struct layout_replica *r, int32_t sign)
 	if (r->was_offline && !layout_has_moved(r))
 		return; /* a failed disk counts neither with its capacity nor with its bytes */
 	b->bytes += sign * p->bytes;
-b->hosted_rate += sign * p->rate;
+	b->hosted_rate += sign * p->rate;
 	if (r->at.disk == BALANCE_DISK_UNKNOWN) {
 		b->unlocated_forecast += sign * p->forecast;
 		return;
@@ -99,10 +99,10 @@ void layout_move_replica(struct layout *l, struct layout_replica *r, struct layo
 	l->has_transfers |= is_transfer;
 	r->at.broker->is_changed = to.broker->is_changed = true;
 	layout_place_replica(r, to);
-if (is_transfer && !r->partition->is_final) {
-match_brokers(r);
-match_racks(r->partition);
-}
+	if (is_transfer && !r->partition->is_final) {
+		match_brokers(r);
+		match_racks(r->partition);
+	}
 }
 
 void layout_update_mean_fill(struct layout *l, bool expects_repairs)
@@ -195,11 +195,11 @@ static void index_partitions(struct layout *l)
 			r->partition = p;
 			index_replica(l, r, &p->model->replicas[k]);
 			bytes += p->bytes;
-rate += p->rate;
-}
+			rate += p->rate;
+		}
 	}
 	l->rate_per_byte = layout_fill(rate, bytes);
-l->mean_replica_bytes = bytes / i32_max(l->n_replicas, 1);
+	l->mean_replica_bytes = bytes / i32_max(l->n_replicas, 1);
 }
 
 void layout_init(struct layout *l, const struct balance_model *model, struct arena *arena)

@@ -3,7 +3,7 @@
 
 #define SWEEPS_MAX 256
 #define SWAP_PAIRS_MAX 4096 /* bins with more items than this have small ones to move */
-#define RETRIED_ITEMS 128 /* a step retries so many that the last one refused */
+#define RETRIED_ITEMS 128   /* a step retries so many that the last one refused */
 #define EXHAUSTED (-1)
 
 enum sweep_kind {
@@ -149,11 +149,11 @@ static bool move_one_item(struct sweep *s, int32_t from, int32_t to, int32_t *cu
 	int32_t low = find_larger_item(s, from, t->least_item * layout_fill(v->bins[from].load, n));
 	int32_t middle = i32_max(low, find_larger_item(s, from, wanted));
 	int32_t end = s->first[from + 1];
-if (v->rules->bound_size)
-end = find_larger_item(s, from, (double)v->rules->bound_size(v, from, to));
-for (int32_t at = i32_min(i32_min(middle, end), *cursor) - 1; at >= low; at--) {
+	if (v->rules->bound_size)
+		end = find_larger_item(s, from, (double)v->rules->bound_size(v, from, to));
+	for (int32_t at = i32_min(i32_min(middle, end), *cursor) - 1; at >= low; at--) {
 		if (may_move_item(s, at, from, to)) {
-*cursor = at + RETRIED_ITEMS;
+			*cursor = at + RETRIED_ITEMS;
 			move_item(s, at, from, to);
 			return true;
 		}

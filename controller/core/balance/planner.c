@@ -21,16 +21,17 @@ static void pursue_goals(struct layout *l)
 	for (int32_t round = 0; round < ROUNDS_MAX && n_steps != l->n_steps; round++) {
 		n_steps = l->n_steps;
 		layout_update_mean_fill(l, true);
-pursue_goal(l, goal_restore_replication);
-layout_update_mean_fill(l, false);
+		pursue_goal(l, goal_restore_replication);
+		layout_update_mean_fill(l, false);
 		pursue_goal(l, goal_separate_racks);
 		pursue_goal(l, goal_relieve_disks);
 		pursue_goal(l, goal_even_brokers);
 		pursue_goal(l, goal_even_disks);
-if (n_steps != l->n_steps) continue;
-pursue_goal(l, goal_even_leaders);
-pursue_goal(l, goal_copy_leaders);
-}
+		if (n_steps != l->n_steps)
+			continue;
+		pursue_goal(l, goal_even_leaders);
+		pursue_goal(l, goal_copy_leaders);
+	}
 }
 
 static bool try_planning(const struct balance_model *model, struct arena *arena, bool *is_final,
@@ -39,7 +40,7 @@ static bool try_planning(const struct balance_model *model, struct arena *arena,
 	struct layout l;
 	layout_init(&l, model, arena);
 	for (int32_t i = 0; i < l.n_partitions; i++)
-l.partitions[i].is_final = is_final[i];
+		l.partitions[i].is_final = is_final[i];
 	*plan = (struct balance_plan){ .before = summary_measure_loads(&l) };
 	pursue_goals(&l);
 	if (!schedule_plan_moves(&l, plan, is_final))
@@ -52,7 +53,8 @@ l.partitions[i].is_final = is_final[i];
 /* A replica that the goals moved twice is copied straight to its last place.  Between nearly full
  * disks that can be impossible: the detour made the room.  Its partition then gets no second moves
  * in the next attempt.  Without any, the order of the steps is itself a safe order. */
-void balance_plan_moves(const struct balance_model *model, struct arena *arena, struct balance_plan *plan)
+void balance_plan_moves(const struct balance_model *model, struct arena *arena,
+			struct balance_plan *plan)
 {
 	bool *is_final = arena_must(arena, (size_t)model->n_partitions + 1);
 	struct arena_mark mark = arena_mark(arena);

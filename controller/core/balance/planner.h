@@ -97,8 +97,8 @@ struct balance_obstacle { /* a goal that the plan does not reach */
 };
 struct balance_plan {
 	/* The most urgent first.  Carried out in this order, no move overfills a disk or puts a
-	 * partition into fewer racks.  A replica is copied at most once.  Only moves for replication
-	 * and racks may pass a disk's limit, by half of the space above it. */
+	 * partition into fewer racks.  A replica is copied at most once.  Only moves for
+	 * replication and racks may pass a disk's limit, by half of the space above it. */
 	struct balance_move *moves;
 	int32_t n_moves;
 	int64_t bytes;

@@ -8,15 +8,13 @@
 
 #define PASSES_MAX 64
 
-
 static bool is_safe_move(const struct layout *l, const struct layout_replica *r,
 			 struct layout_place to)
 {
 	if (constraint_forecast_with(r->partition, to) >
 	    constraint_disk_ceiling(l, &to.broker->disks[to.disk], r->goal))
 		return false;
-	return constraint_needs_repair(r) ||
-	       constraint_keeps_racks(r, to.broker->rack);
+	return constraint_needs_repair(r) || constraint_keeps_racks(r, to.broker->rack);
 }
 
 static void append_copy(struct layout *l, struct layout_replica *r, struct layout_place to,
@@ -72,7 +70,7 @@ bool schedule_plan_moves(struct layout *l, struct balance_plan *plan, bool *is_b
 		struct layout_replica *r = &l->replicas[i];
 		if (!layout_has_moved(r))
 			continue;
-		
+
 		waiting[n++] = (struct layout_item){ r->step, i };
 		targets[i] = r->at;
 		layout_place_replica(r, r->origin);
@@ -90,8 +88,8 @@ bool schedule_plan_moves(struct layout *l, struct balance_plan *plan, bool *is_b
 		n = n_left;
 	}
 	for (int32_t i = 0; i < n; i++)
-is_blocked[l->replicas[waiting[i].index].partition - l->partitions] = true;
-arena_release(l->arena, mark);
+		is_blocked[l->replicas[waiting[i].index].partition - l->partitions] = true;
+	arena_release(l->arena, mark);
 	append_leader_changes(l, plan);
 	return n == 0;
 }

@@ -115,7 +115,9 @@ static struct balance_obstacle find_load_obstacle(struct layout *l, enum balance
 		[BALANCE_DISKS] = "stays far from its share of the broker's bytes, because the "
 				  "partitions are large or may not move; use more partitions",
 		[BALANCE_LEADERS] =
-			"stays far from the mean leader traffic, because the busiest " "partitions are too large or may not move; give their topics more " "partitions",
+			"stays far from the mean leader traffic, because the busiest "
+			"partitions are too large or may not move; give their topics more "
+			"partitions",
 	};
 	struct layout_place first = { 0 };
 	struct balance_obstacle o = { .goal = goal };

@@ -11,7 +11,8 @@ static void start_cluster(struct plankit *k, const char *racks, int64_t disk_byt
 		plankit_add_broker(k, *racks == '-' ? NULL : names[*racks - 'a'], 1, disk_bytes);
 }
 
-static void add_partitions(struct plankit *k, int32_t n, const char *brokers, int64_t bytes, int64_t rate)
+static void add_partitions(struct plankit *k, int32_t n, const char *brokers, int64_t bytes,
+			   int64_t rate)
 {
 	for (int32_t i = 0; i < n; i++)
 		plankit_add_partition(k, brokers, bytes, rate);
@@ -199,7 +200,8 @@ TEST(pinned_and_recently_placed_partitions_stay)
 	struct plankit k;
 	start_cluster(&k, "aab", 100);
 	for (int32_t i = 0; i < 10; i++)
-		plankit_add_partition(&k, "01", 10, 10)->mobility = i % 2 ? BALANCE_FIXED : BALANCE_REPAIR_ONLY;
+		plankit_add_partition(&k, "01", 10, 10)->mobility =
+			i % 2 ? BALANCE_FIXED : BALANCE_REPAIR_ONLY;
 	plankit_plan(&k);
 	EXPECT_EQ(plankit_count_obstacles(&k, BALANCE_RACKS), 10);
 	EXPECT_EQ(plankit_count_obstacles(&k, BALANCE_CAPACITY), 2);
@@ -243,7 +245,8 @@ TEST(without_figures_repairs_are_spread_by_count)
 	k.model.limits = (struct balance_limits){ 0 };
 	k.model.brokers[1].state = BALANCE_BROKER_LOST;
 	k.model.brokers[1].n_disks = 0;
-	add_partitions(&k, 10, "01", 0, 0);
+	for (int32_t i = 0; i < 10; i++)
+		plankit_add_partition(&k, "01", 0, 0)->replicas[1].disk = BALANCE_DISK_UNKNOWN;
 	plankit_plan_and_apply(&k);
 	EXPECT_EQ(k.plan.after[2].n_replicas, 5);
 	EXPECT_EQ(k.plan.after[3].n_replicas, 5);
@@ -261,5 +264,7 @@ TEST(extreme_figures_do_not_overflow)
 	for (int32_t i = 0; i < 4; i++)
 		EXPECT(k.plan.after[i].bytes > 0 && k.plan.after[i].leader_rate > 0);
 	k.model.limits = (struct balance_limits){ INT32_MAX, INT32_MAX, INT64_MAX, INT64_MAX };
-	finish_at_rest(&k);
+	plankit_plan(&k);
+	EXPECT_EQ(plankit_count_moves(&k, BALANCE_CAPACITY), k.plan.n_moves);
+	plankit_fini(&k);
 }

@@ -4,7 +4,7 @@
 #include "tests/unit/controller/plankit.h"
 
 #define SEEDS 150
-#define MB    ((int64_t)1 << 20)
+#define MB ((int64_t)1 << 20)
 
 struct shape {
 	int32_t n_brokers, n_empty; /* the last brokers start empty */
@@ -18,7 +18,7 @@ static int32_t draw(struct prng *r, int32_t low, int32_t high)
 	return low + (int32_t)prng_below(r, (uint64_t)(high - low) + 1);
 }
 
-/* Skewed: from 1 to 256 MB, and the smaller half has about 6 % of the bytes. */
+/* Skewed: from 1 to 256 MB, and the smaller half of the partitions has about 6 % of the bytes. */
 static int64_t draw_size(struct prng *r)
 {
 	int64_t base = MB << draw(r, 0, 7);
@@ -45,7 +45,8 @@ static void build_cluster(struct plankit *k, struct prng *r, const struct shape 
 		int32_t n_disks = draw(r, 1, s->max_disks);
 		int64_t size = s->has_unequal_brokers ? draw(r, 12, 24) : 12;
 		units += size / n_disks * n_disks;
-		plankit_add_broker(k, s->n_racks ? racks[i % s->n_racks] : NULL, n_disks, size / n_disks);
+		plankit_add_broker(k, s->n_racks ? racks[i % s->n_racks] : NULL, n_disks,
+				   size / n_disks);
 	}
 	int32_t n_used = s->n_brokers - s->n_empty;
 	for (int32_t i = 0; i < s->n_partitions; i++) {
@@ -56,13 +57,15 @@ static void build_cluster(struct plankit *k, struct prng *r, const struct shape 
 			while (is_taken(s, p, broker))
 				broker = (broker + 1) % n_used;
 			int16_t disk = (int16_t)draw(r, 0, k->model.brokers[broker].n_disks - 1);
-			p->replicas[p->n_replicas++] = (struct balance_replica){ broker, disk, true, false };
+			p->replicas[p->n_replicas++] =
+				(struct balance_replica){ broker, disk, true, false };
 			bytes += p->bytes;
 		}
 	}
 	for (int32_t i = 0; i < s->n_brokers; i++)
 		for (int32_t d = 0; d < k->model.brokers[i].n_disks; d++)
-			k->model.brokers[i].disks[d].capacity_bytes *= bytes * 100 / s->fill_percent / units;
+			k->model.brokers[i].disks[d].capacity_bytes *=
+				bytes * 100 / s->fill_percent / units;
 }
 
 /* Brokers in every state, failed disks, growth, lagging replicas and pinned partitions. */
@@ -71,7 +74,8 @@ static void add_trouble(struct plankit *k, struct prng *r, bool has_failed_disks
 	for (int32_t i = 0; i < k->model.n_brokers; i++) {
 		struct balance_broker *b = &k->model.brokers[i];
 		if (prng_chance(r, 1, 6))
-			b->state = (enum balance_broker_state)draw(r, BALANCE_BROKER_AWAY, BALANCE_BROKER_LEAVING);
+			b->state = (enum balance_broker_state)draw(r, BALANCE_BROKER_AWAY,
+								   BALANCE_BROKER_LEAVING);
 		b->disks[0].is_failed = has_failed_disks && prng_chance(r, 1, 5);
 	}
 	for (int32_t i = 0; i < k->model.n_partitions; i++) {
@@ -80,7 +84,8 @@ static void add_trouble(struct plankit *k, struct prng *r, bool has_failed_disks
 			p->mobility = prng_chance(r, 1, 2) ? BALANCE_FIXED : BALANCE_REPAIR_ONLY;
 		if (prng_chance(r, 1, 8))
 			p->forecast_bytes += draw_size(r);
-		for (struct balance_replica *x = p->replicas; x < p->replicas + p->n_replicas; x++) {
+		for (struct balance_replica *x = p->replicas; x < p->replicas + p->n_replicas;
+		     x++) {
 			const struct balance_broker *b = &k->model.brokers[x->broker];
 			x->is_offline = b->disks[x->disk].is_failed;
 			x->is_in_sync = !x->is_offline && b->state != BALANCE_BROKER_LOST &&
@@ -175,8 +180,8 @@ TEST(equal_models_give_equal_plans)
 		EXPECT_EQ(first.n_moves, k.plan.n_moves);
 		for (int32_t i = 0; i < i32_min(first.n_moves, k.plan.n_moves); i++) {
 			const struct balance_move *a = &first.moves[i], *b = &k.plan.moves[i];
-			EXPECT(a->partition == b->partition && a->from == b->from && a->to == b->to &&
-			       a->to_disk == b->to_disk);
+			EXPECT(a->partition == b->partition && a->from == b->from &&
+			       a->to == b->to && a->to_disk == b->to_disk);
 		}
 		plankit_fini(&k);
 	}
@@ -238,9 +243,11 @@ static void expect_even_loads(const struct plankit *k)
 		}
 		expect_near(k, "a broker", load->bytes, mean * (double)load->capacity_bytes);
 		for (int32_t d = 0; d < b->n_disks; d++)
-			expect_near(k, "a disk", load->disk_bytes[d], mean * (double)b->disks[d].capacity_bytes);
-		
-			if (k->model.partitions[0].n_replicas > 1) expect_near(k, "leader traffic", load->leader_rate, rate / n_up);
+			expect_near(k, "a disk", load->disk_bytes[d],
+				    mean * (double)b->disks[d].capacity_bytes);
+
+		if (k->model.partitions[0].n_replicas > 1)
+			expect_near(k, "leader traffic", load->leader_rate, rate / n_up);
 	}
 }
 
@@ -291,8 +298,13 @@ TEST(a_large_cluster_grows_and_loses_a_broker)
 {
 	struct plankit k;
 	struct prng r;
-	struct shape s = { .n_brokers = 100, .n_empty = 10, .n_racks = 5, .n_partitions = 10000,
-			   .n_replicas = 3, .max_disks = 3, .fill_percent = 50 };
+	struct shape s = { .n_brokers = 100,
+			   .n_empty = 10,
+			   .n_racks = 5,
+			   .n_partitions = 10000,
+			   .n_replicas = 3,
+			   .max_disks = 3,
+			   .fill_percent = 50 };
 	prng_seed(&r, 1);
 	build_cluster(&k, &r, &s);
 	k.model.brokers[7].state = BALANCE_BROKER_LOST;
