@@ -127,9 +127,8 @@ static int add_broker(struct cli *cli, int32_t id, Weir__DescribeBalancer *descr
 	b->id = id;
 	b->rack = rack && *rack ? (char *)(uintptr_t)rack : NULL;
 	b->has_capacity_bytes = capacity != NULL;
-	if (capacity &&
-	    (!config_unit_parse(CONFIG_SIZE, capacity, &b->capacity_bytes) ||
-	     b->capacity_bytes <= 0))
+	if (capacity && (!config_unit_parse(CONFIG_SIZE, capacity, &b->capacity_bytes) ||
+			 b->capacity_bytes <= 0))
 		return cli_fail(cli, CLI_USAGE,
 				"--capacity %s: write a whole number above 0 with its unit, such "
 				"as 500GB or 2TiB",

@@ -609,8 +609,8 @@ const struct cmd replicas_commands[] = {
 	  "Balances the number of replicas, or with --by-load their size and traffic. All moves\n"
 	  "start at once; weir balancer apply moves a few at a time. Preview with --dry-run.",
 	  "weir replicas rebalance --dry-run\nweir replicas rebalance --by-load --throttle 50MB/s",
-	  .json = JSON_REASSIGNMENTS,
-	  .run = cmd_replicas_rebalance, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
+	  .json = JSON_REASSIGNMENTS, .run = cmd_replicas_rebalance,
+	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
 	  .flags = { { "by-load", 0, NULL, "use the balancer's plan: see weir balancer plan" },
 		     FLAGS_REASSIGN } },
 	{ "replicas set-factor", "TOPIC N", 2, 2, "change a topic's replication factor",

@@ -254,16 +254,11 @@ static void print_disks(struct cli *cli, const Weir__BalancerPlan *plan)
 static void print_brokers(struct cli *cli, const Weir__BalancerPlan *plan)
 {
 	static const struct out_column columns[] = {
-		{ "BROKER", NULL, OUT_LEFT },
-		{ "RACK", NULL, OUT_LEFT },
-		{ "STATE", NULL, OUT_LEFT },
-		{ "SIZE", NULL, OUT_RIGHT },
-		{ "USED", NULL, OUT_RIGHT },
-		{ "CAPACITY", NULL, OUT_RIGHT },
-		{ "REPLICAS", NULL, OUT_RIGHT },
-		{ "LEADERS", NULL, OUT_RIGHT },
-		{ "LEADER TRAFFIC", NULL, OUT_RIGHT },
-		{ "COPY LIMIT", NULL, OUT_RIGHT | OUT_WIDE },
+		{ "BROKER", NULL, OUT_LEFT },          { "RACK", NULL, OUT_LEFT },
+		{ "STATE", NULL, OUT_LEFT },           { "SIZE", NULL, OUT_RIGHT },
+		{ "USED", NULL, OUT_RIGHT },           { "CAPACITY", NULL, OUT_RIGHT },
+		{ "REPLICAS", NULL, OUT_RIGHT },       { "LEADERS", NULL, OUT_RIGHT },
+		{ "LEADER TRAFFIC", NULL, OUT_RIGHT }, { "COPY LIMIT", NULL, OUT_RIGHT | OUT_WIDE },
 	};
 	struct out o;
 
@@ -413,5 +408,6 @@ void balancer_print_plan(struct cli *cli, const Weir__BalancerState *s)
 	fflush(stdout);
 	if (plan->n_moves < (size_t)plan->total_moves)
 		fprintf(stderr, "note: the first %zu of %d moves are listed%s\n", plan->n_moves,
-			plan->total_moves, cli_flag(cli, "moves") ? "" : "; --moves N lists up to 10000");
+			plan->total_moves,
+			cli_flag(cli, "moves") ? "" : "; --moves N lists up to 10000");
 }

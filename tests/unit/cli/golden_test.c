@@ -154,13 +154,12 @@ TRANSCRIPT(replicas, "weir replicas status", "weir replicas status -o json",
 	   "weir replicas reassign --drain 2 --dry-run",
 	   "weir replicas reassign --topics audit --to 1,2 --dry-run -o csv")
 
-TRANSCRIPT(balancer, "weir balancer plan --add-broker 2",
-	   "weir balancer plan --add-broker 7,7", "weir balancer plan --add-broker many",
-	   "weir balancer plan --add-broker --capacity 10G",
+TRANSCRIPT(balancer, "weir balancer plan --add-broker 2", "weir balancer plan --add-broker 7,7",
+	   "weir balancer plan --add-broker many", "weir balancer plan --add-broker --capacity 10G",
 	   "weir balancer plan --add-broker --capacity 0GB",
 	   "weir balancer plan --add-broker 7,8,9 --rack a --rack b", "weir balancer plan --rack a",
-	   "weir balancer plan --remove-broker 9",
-	   "weir balancer plan --moves all", "weir balancer apply --wait soon")
+	   "weir balancer plan --remove-broker 9", "weir balancer plan --moves all",
+	   "weir balancer apply --wait soon")
 
 TRANSCRIPT(metadata, "weir metadata ls", "weir metadata ls /topics", "weir metadata ls /nope",
 	   "weir metadata cat /topics/orders/2", "weir metadata cat /brokers/3 -o json",
