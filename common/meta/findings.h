@@ -20,6 +20,7 @@ enum node_check {
 	CHECK_TOKEN_KEYS,
 	CHECK_MIRRORS,
 	CHECK_DEAD_LETTERS,
+	CHECK_BALANCE,
 	CHECK_GROUPS, /* from here on: BrokerCondition.client_findings */
 	CHECK_OFFSETS,
 	CHECK_UNREAD_RECORDS,

@@ -75,6 +75,8 @@ struct image_partition {
 	int32_t loss_epoch, unverified_epoch;           /* see records.proto; 0: there was none */
 	int32_t conflict;                               /* likewise; only with has_conflict */
 	bool is_recovering, has_conflict;
+	uint8_t move_goal; /* BalanceGoal of the balancer's reassignment in progress; 0: none */
+	int64_t placed_ms; /* when an operator last chose its replicas; 0: never */
 	struct image_mirroring mirroring;
 };
 struct image_feature {
@@ -137,7 +139,8 @@ struct image {
 	struct image_voter *voters;      /* as in their record; none: not written yet */
 	int32_t n_voters;
 	int64_t next_producer_id;
-	struct meta_rows *users;             /* NULL: none */
+	bool is_balancer_paused, is_balancer_applying;
+	struct meta_rows *users;         /* NULL: none */
 	struct meta_rows *acls, *quotas, *delegations, *mirrors;
 	struct image_topic **topics_by_id;       /* the same topics, by id */
 	_Atomic uint32_t *topics_refs;           /* versions that share these two arrays */

@@ -7,6 +7,8 @@
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
 #include "common/wire/kerr.h"
+#include "controller/server/balancer/balancer.h"
+#include "controller/server/balancer/load_store.h"
 #include "controller/server/kafka_port.h"
 #include "controller/server/link.h"
 #include "controller/server/suspects.h"
@@ -133,7 +135,9 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_ALTER_ACLS:
 	case WEIR__REQUEST__BODY_ALTER_DELEGATION:
 	case WEIR__REQUEST__BODY_ALTER_QUOTAS:
+	case WEIR__REQUEST__BODY_ALTER_BALANCER:
 	case WEIR__REQUEST__BODY_UPDATE_FEATURES: return rpc_admin_call;
+	case WEIR__REQUEST__BODY_DESCRIBE_BALANCER: return balancer_describe_call;
 	case WEIR__REQUEST__BODY_ALTER_MIRROR:
 	case WEIR__REQUEST__BODY_ALTER_MIRROR_TOPICS:
 	case WEIR__REQUEST__BODY_SYNC_MIRROR: return rpc_mirror_call;
@@ -152,6 +156,7 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_READ_POSITIONS:
 	case WEIR__REQUEST__BODY_CHECK_AUTHZ:
 	case WEIR__REQUEST__BODY_HEARTBEAT:
+	case WEIR__REQUEST__BODY_LOAD_REPORT:
 	case WEIR__REQUEST__BODY_LOOKED:
 	case WEIR__REQUEST__BODY_ENVELOPE_RESPONSE:
 	case WEIR__REQUEST__BODY_PULSE:
@@ -210,6 +215,8 @@ static void session_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 		link_heartbeat(s, q->heartbeat);
 	else if (q->body_case == WEIR__REQUEST__BODY_LOOKED && n->is_active)
 		suspects_looked(s, q->looked);
+	else if (q->body_case == WEIR__REQUEST__BODY_LOAD_REPORT)
+		load_store_add_report(s, q->load_report);
 	else if (q->body_case == WEIR__REQUEST__BODY_ENVELOPE_RESPONSE)
 		kafka_port_take_response(s, q->envelope_response);
 	else if (q->body_case == WEIR__REQUEST__BODY_PULSE && n->is_active)

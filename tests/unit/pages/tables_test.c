@@ -6,6 +6,7 @@
 #include "broker/api/api.h"
 #include "broker/config/broker_conf.h"
 #include "common/base/text.h"
+#include "common/meta/balancer_conf.h"
 #include "common/meta/client_metrics.h"
 #include "common/meta/group_conf.h"
 #include "common/meta/kafka_options.h"
@@ -136,6 +137,13 @@ static void subscription_rows(struct text *t)
 	text_printf(t, "%s", conf_head);
 	for (int i = 0; i < CLIENT_METRICS_CONFIGS; i++)
 		put_conf(t, &client_metrics_rows[i], NULL);
+}
+
+static void balancer_rows(struct text *t)
+{
+	text_printf(t, "%s", conf_head);
+	for (int i = 0; i < balancer_conf_n_rows; i++)
+		put_conf(t, &balancer_conf_rows[i], NULL);
 }
 
 static void put_other_default(struct text *t, const struct conf_row *row, enum kafka_status reader)
@@ -271,6 +279,7 @@ TEST(options_are_those_of_the_rows)
 
 	check_table(path, "broker", fixed_rows);
 	check_table(path, "dynamic", dynamic_rows);
+	check_table(path, "balancer", balancer_rows);
 	check_table(path, "controller", controller_rows);
 	check_table(path, "topic", topic_rows);
 	check_table(path, "group", group_rows);
