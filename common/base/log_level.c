@@ -8,7 +8,7 @@ static const char *const areas[] = {
 	"balancer", "broker",  "client", "clock",     "compact",  "conf",   "controller",
 	"dirs",     "discard", "files",  "follow",    "group",    "http",   "log",
 	"mirror",   "move",    "net",    "partition", "producer", "quorum", "retention",
-	"rights",   "rpc",     "scrub",  "share", "trash",     "txn",
+	"rights",   "rpc",     "scrub",  "share",     "trash",    "txn",
 };
 
 int log_area(struct str name)

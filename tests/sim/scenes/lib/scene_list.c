@@ -18,7 +18,7 @@ static const struct scene *const tables[] = {
 	moves_scenes,      regression_scenes, shutdown_scenes, quorum_scenes,      silent_scenes,
 	producer_scenes,   compaction_scenes, group_scenes,    transaction_scenes, power_scenes,
 	restore_scenes,    offset_scenes,     clock_scenes,    full_disk_scenes,   history_scenes,
-	trash_scenes,      isolation_scenes,  mirror_scenes,   share_scenes, load_scenes,
+	trash_scenes,      isolation_scenes,  mirror_scenes,   share_scenes,       load_scenes,
 };
 
 static void play_in(uint64_t seed, const struct scene *, bool is_loud);
