@@ -131,6 +131,7 @@ pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstr
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-mirror sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
 	quick test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror \
+	sim-balancer perf-balance \
 	interop-mirror arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -313,6 +314,8 @@ sim-swarm: $(B)/weir-sim ## many of them: N= seeds from SEED= on
 	@$< $(or $(SEED),1) --seeds $(or $(N),30) --jobs $(JOBS) --brief
 sim-mirror: $(B)/weir-sim ## two clusters and a mirror between them: N= seeds from SEED= on
 	@$< --mirror $(or $(SEED),1) --seeds $(or $(N),30) --jobs $(JOBS) --brief
+sim-balancer: $(B)/weir-sim ## clusters with balancer.mode=auto: N= seeds from SEED= on
+	@$< $(or $(SEED),1) --seeds $(or $(N),30) --jobs $(JOBS) --brief --balancer yes
 sim-scenes: $(B)/weir-sim ## short stories with a known end
 	@$< --scenes --jobs $(JOBS)
 sim-schedules: $(B)/weir-sim ## faults that found a bug once: tests/sim/schedules
@@ -357,6 +360,8 @@ perf-tls: all tools ## what TLS costs: the same load in the clear and with it, b
 	BUILD=$(abspath $(B)) tests/perf/tls.py
 perf-throttles: all ## the rate that a throttled move achieves
 	BUILD=$(abspath $(B)) tests/perf/throttles.py
+perf-balance: all ## produce latency during the balancer's moves, and during the same moves without a throttle
+	BUILD=$(abspath $(B)) tests/perf/balance.py
 perf-scale: all ## what a partition costs when there are 100, 1,000 and 10,000
 	BUILD=$(abspath $(B)) tests/perf/scale.py
 perf-versus: all tools ## the same clients against Apache Kafka and Weir

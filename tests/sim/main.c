@@ -31,7 +31,7 @@ struct series { /* of many runs */
 	const struct arguments *a;
 	int64_t n_begun, n_done, n_failed;
 	int64_t n_acked, n_faults, virtual_us;
-	int64_t n_spared, n_unclean;
+	int64_t n_spared, n_unclean, n_balancer_moves;
 	int worst, n_unmarked;
 };
 
@@ -264,6 +264,7 @@ static void add(struct series *s, const struct outcome *o)
 	s->n_acked += o->is_unclean ? 0 : o->n_acked;
 	s->n_faults += o->n_faults;
 	s->n_spared += o->n_spared;
+	s->n_balancer_moves += o->n_balancer_moves;
 	s->n_unclean += o->is_unclean;
 	s->virtual_us += o->virtual_us;
 }
@@ -284,6 +285,9 @@ static void tell_verdict(const struct series *s)
 {
 	const char *clusters = s->n_done == 1 ? "cluster" : "clusters";
 
+	if (s->n_balancer_moves > 0)
+		printf("The balancer began %lld moves between brokers.\n",
+		       (long long)s->n_balancer_moves);
 	if (s->worst == 0)
 		tell_limits(s);
 	if (s->worst == 0 && s->a->is_mirror)

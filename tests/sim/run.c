@@ -195,6 +195,7 @@ static uint64_t play(const struct run *r, struct outcome *o, bool is_loud)
 	hash = o->hash = c->world->hash;
 	o->is_unclean = r->swarm.is_unclean;
 	o->n_spared = c->n_spared;
+	o->n_balancer_moves = c->n_balancer_moves;
 	o->n_acked = c->n_acked;
 	o->n_consumed = c->n_consumed;
 	o->n_faults = c->n_faults;

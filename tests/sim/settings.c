@@ -49,6 +49,8 @@ static const struct field fields[] = {
 	  "yes: leaders skip idle partitions, as they do when they have many" },
 	{ "secret", FIELD_FLAG, AT(has_secret), 0, 1,
 	  "yes: brokers and controllers have a cluster.secret.file" },
+	{ "balancer", FIELD_FLAG, AT(has_balancer), 0, 1,
+	  "yes: balancer.mode=auto, with short times and small thresholds (no)" },
 	{ "heartbeat", FIELD_MS, AT(heartbeat_ms), 10, 60000, "broker.heartbeat.interval.ms" },
 	{ "session", FIELD_MS, AT(session_ms), 100, INT32_MAX, "broker.session.timeout.ms" },
 	{ "patience", FIELD_MS, AT(patience_ms), 10, 60000, "controller.quorum.fetch.timeout.ms" },
@@ -337,6 +339,9 @@ static void fit(struct swarm *s, const struct setting *v, int n)
 		s->rf = s->min_isr;
 	if (!has(v, n, "brokers") && s->brokers < s->rf)
 		s->brokers = s->rf;
+	if (!has(v, n, "brokers") && s->has_balancer && s->brokers == s->rf &&
+	    s->brokers < SIM_BROKERS_MAX)
+		s->brokers++; /* or no replica could move */
 	if (!has(v, n, "min-isr"))
 		lower(&s->min_isr, s->rf);
 	if (!has(v, n, "producers") && s->producers < s->topics)

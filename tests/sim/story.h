@@ -9,6 +9,7 @@ struct outcome { /* of a run; in memory that its process shares with the one tha
 	int64_t at_us;
 	char message[400];
 	int64_t n_acked, n_consumed, n_faults, virtual_us;
+	int64_t n_balancer_moves;
 	int64_t n_spared; /* faults that were left out: more than the cluster is meant to survive */
 	bool is_unclean;  /* nothing is said of its records */
 	uint64_t hash;

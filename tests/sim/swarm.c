@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "tests/sim/workload/balancing.h"
 #include "tests/sim/workload/committer.h"
 #include "tests/sim/faults/full_disks.h"
 #include "tests/sim/fuzz.h"
@@ -438,6 +439,7 @@ struct cluster *swarm_build(const struct swarm *s)
 	c->has_true_clocks = s->every_us[FAULT_CLOCK] <= 0;
 	w->after = after_event;
 	w->arg = c;
+	balancing_set_up(s, c);
 	return c;
 }
 
@@ -489,6 +491,7 @@ static void come_to_rest(const struct swarm *s, struct cluster *c)
 	if (s->writers > 0)
 		(void)committed_reader_new(c, "last", true);
 	come_together(s, c);
+	balancing_await_rest(s, c);
 	if (s->seed % REST_SEEDS > 0)
 		return;
 	c->is_at_rest = true;
@@ -506,6 +509,7 @@ void swarm_run(const struct swarm *s, const struct schedule *faults, struct clus
 	add_secrets(s, c);
 	cluster_start_all(c);
 	add_clients(s, c);
+	balancing_begin(s, c);
 	world_run(c->world, SECOND);
 	ASSERT(c->world->now_us == SWARM_FAULTS_FROM_US);
 	retention_begin(s, c);

@@ -103,6 +103,7 @@ class Load:
         wait_for(lambda: self.n_acked >= want or self.fatal, seconds, f"{records} more records acknowledged")
 
     def check(self, replicas=(1, 2, 3), may_fail=False):
+        """replicas=None: those that each partition has now."""
         expect_eq(self.fatal, None, "fatal error of the producer")
         expect_eq(self.left, 0, "records without an answer")
         if not may_fail:
@@ -110,9 +111,10 @@ class Load:
         expect_eq(self.odd[:3], [], f"what readers and writers saw ({len(self.odd)})")
         expect(self.n_acked > 0, "nothing was acknowledged")
         for n in range(self.partitions):
-            self.c.wait_isr(self.topic, replicas, n, seconds=60)
+            ids = self.c.partition(self.topic, n)["replicas"] if replicas is None else replicas
+            self.c.wait_isr(self.topic, ids, n, seconds=60)
             self.check_partition(n)
-            equal_replicas(self.c, self.topic, n, replicas)
+            equal_replicas(self.c, self.topic, n, ids)
 
     def check_partition(self, n):
         final = [(m.offset(), m.value()) for m in read_all(self.c, self.topic, n, seconds=60)]

@@ -51,5 +51,10 @@ void check_retention(const struct spot *);
 int32_t check_txn_batch(const struct spot *, const struct batch *, uint64_t first_value);
 void check_stable(const struct spot *);
 
+/* check_balancer.c: 89.  `before` is the partition in the previous committed image. */
+void check_balancer_step(struct cluster *, const struct image *,
+			 const struct image_partition *before, const struct image_topic *,
+			 int32_t number);
+
 /* check_meta.c: 23, 24 */
 void check_leader_knows(const struct spot *);

@@ -111,8 +111,10 @@ static void check_topic(struct cluster *c, const struct image *image,
 			    after->name.at);
 	for (int32_t i = 0; i < after->n_partitions; i++) {
 		check_state(image, after, i);
-		if (before && i < before->n_partitions)
-			check_step(c, image, &before->partitions[i], after, i);
+		if (!before || i >= before->n_partitions)
+			continue;
+		check_step(c, image, &before->partitions[i], after, i);
+		check_balancer_step(c, image, &before->partitions[i], after, i);
 	}
 }
 

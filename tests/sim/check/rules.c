@@ -76,6 +76,9 @@ static const struct rule rules[] = {
 	/* full disks: full_disks.c */
 	{ 79, "a full disk fails no log directory, and a stalled follower stays out of the ISR" },
 	{ 80, "with all disks at the reserve, offsets are committed and transactions end" },
+	/* the balancer: check_balancer.c, balancing.c */
+	{ 89, "the balancer's moves cost no replica in sync, and leave an operator's moves alone" },
+	{ 90, "without faults and load, the balancer finishes its plan and moves nothing more" },
 	/* administration: admin.c */
 	{ 57, "the client that creates a topic is not told that it already exists" },
 	{ 72,

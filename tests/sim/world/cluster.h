@@ -73,6 +73,7 @@ struct cluster {
 	bool is_quiet;    /* no new work: what is under way must end */
 	bool is_at_rest;  /* nothing may grow */
 	int64_t n_acked, n_consumed, n_refused, n_faults, n_spared;
+	int64_t n_balancer_moves; /* reassignments that it began */
 	struct uuid *gone; /* ids of deleted topics */
 	int n_gone;
 	struct image *decided; /* the newest committed state seen */

@@ -23,7 +23,7 @@ struct disk *disk_new(struct world *w)
 	struct disk *d = mem_alloc(sizeof(*d));
 
 	d->world = w;
-	d->bytes_max = d->quota = INT64_MAX;
+	d->size = d->bytes_max = d->quota = INT64_MAX;
 	d->opens_left = -1;
 	return d;
 }
@@ -71,6 +71,11 @@ void disk_mount(struct disk *d, const char *dir)
 	ASSERT(names_rename(d, from, dir));
 }
 
+void disk_set_size(struct disk *d, int64_t bytes)
+{
+	d->size = bytes;
+}
+
 void disk_limit(struct disk *d, int64_t bytes_max)
 {
 	d->bytes_max = bytes_max;
@@ -90,7 +95,7 @@ bool disk_has_failed(const struct disk *d)
 
 static int64_t capacity(const struct disk *d)
 {
-	return i64_min(d->bytes_max, d->quota);
+	return i64_min(d->size, i64_min(d->bytes_max, d->quota));
 }
 
 /* Does a full disk refuse a change that needs no space elsewhere? */

@@ -20,6 +20,7 @@ enum disk_fill {
 
 extern const struct files_ops disk_files;
 struct disk *disk_new(struct world *);
+void disk_set_size(struct disk *, int64_t bytes); /* unlimited at first */
 void disk_free(struct disk *);
 void disk_power_loss(struct disk *);
 /* From now on calls of these kinds fail with the odds of one in `den`; 0: none does.  As on Linux,

@@ -48,6 +48,7 @@ struct disk {
 	uint32_t fault_den;
 	char dead[DEVICE_BYTES]; /* a device that answers nothing; empty: none */
 	uint8_t n_power_losses;
+	int64_t size;  /* of the device: a limit that is no fault */
 	int64_t quota; /* disk_fill: a second limit, which needs no repair */
 	int fill;      /* enum disk_fill */
 	bool has_failed; /* any call, ever, with ERR_IO */
