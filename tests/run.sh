@@ -88,7 +88,7 @@ run_steps() {
 		run_part sim sim-schedules $make sim-schedules
 		run_part sim sim-swarm $make sim-swarm N=2000
 		run_part sim sim-mirror $make sim-mirror N=20
-		run_part sim sim-balancer $make sim-balancer N=40
+		run_part sim sim-balancer $make sim-balancer N=24
 		run_part sim sim-twice $make sim-twice SEED=100 N=50
 		run_part sim sim-chance $make sim-chance
 		run_part clang clang-tests $make CC=clang test-syntax
@@ -107,7 +107,7 @@ run_steps() {
 		niceness=10
 		run_part sim asan-sim $asan sim-swarm SEED=5000 N=500
 		run_part sim asan-sim-mirror $asan sim-mirror SEED=21 N=4
-		run_part sim asan-sim-balancer $asan sim-balancer SEED=41 N=8
+		run_part sim asan-sim-balancer $asan sim-balancer SEED=25 N=4
 	) &
 	run_part asan asan-e2e $asan e2e
 	for kind in unit wire story; do

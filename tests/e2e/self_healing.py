@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """self_healing.py - with balancer.mode=auto, a cluster under load needs no operator.
 
-After the settings, these tests only start and kill brokers, and observe.
+Between the settings and the final checks, these tests only start and kill brokers, and observe.
 """
 import os
 import sys
@@ -9,7 +9,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, TopicPartition
 from lib.clients import producer
-from lib.cluster import NEVER_FENCED, Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import NEVER_FENCED, Cluster, expect, main, test, wait_for
 from lib.disk import with_small_disk
 from lib.history import Load
 from lib.wire import reassignments, set_config
@@ -81,6 +81,12 @@ def wait_until_even(c, brokers):
     wait_for(is_even, 120, f"brokers {brokers} to have all replicas, and bytes within 10 % of the mean")
 
 
+def is_healthy_without(c, broker):
+    health = c.json("cluster", "health", check=False)
+    return health["fenced"] == [broker] and not any(
+        health[key] for key in ("offline", "under_min_isr", "at_min_isr", "under_replicated"))
+
+
 def check_load(c, load):
     """The balancer is switched off first, so that the replicas stay in place while they are compared."""
     set_config(c, BROKER, "", balancer_mode="off")
@@ -96,16 +102,18 @@ def a_cluster_grows_to_five_brokers_and_loses_one():
         c.create("live", partitions=4, **TOPIC_CONF)
         with Load(c, "live", partitions=4, rate=50) as load:
             load.progress(20)
-            c.weir("local", "up", "-n", "5", *(f"--config={k}={v}" for k, v in BROKER_CONF.items()), timeout=60)
+            c.weir("local", "up", "-n", "5", timeout=60)
             c.refresh()
             wait_until_even(c, [1, 2, 3, 4, 5])
             load.progress(20)
             c.kill(2)
             wait_until_even(c, [1, 3, 4, 5])
             load.progress(20)
-        print(c.weir("cluster", "health", check=False).stdout, c.weir("events", "--type", "replicas", "-n", "200").stdout)
+        wait_for(lambda: is_healthy_without(c, 2), 60, "all partitions to be healthy")
         check_load(c, load)
         check_old_topic(c)
+        c.weir("brokers", "unregister", "2", "--yes")    # only an operator can know that it never returns
+        c.weir("cluster", "health", "--until-healthy", "60s", timeout=90)
 
 
 @test

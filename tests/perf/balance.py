@@ -17,7 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import method
 import weir_bench
 from lib.clients import producer
-from lib.cluster import NEVER_FENCED, Cluster, Failed, expect_eq, wait_for
+from lib.cluster import NEVER_FENCED, Cluster, Failed, expect, expect_eq, wait_for
 from lib.wire import reassign, reassignments, set_config
 from reassign import BROKER, replicas
 
@@ -83,6 +83,7 @@ def measure_during(c: Cluster, load: weir_bench.Load, action: Callable[[], None]
         text, _ = bench.communicate()
     figures = weir_bench.parse_summary(text)
     expect_eq(figures["errors"], 0, "failed writes")
+    expect("p99_us" in figures, f"no write was measured in {seconds:.2f} s: raise --mib or --rate")
     return {**figures, "seconds": seconds}
 
 
@@ -117,13 +118,13 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--smoke", action="store_true", help="one small round; its figures mean nothing")
     options = parser.parse_args()
     if options.smoke:
-        options.rounds, options.mib, options.rate, options.rest = 1, 4, 200, 1
+        options.rounds, options.mib, options.rate, options.rest = 1, 8, 2000, 1
     return options
 
 
 def main() -> None:
     options = parse_options()
-    load = weir_bench.Load(rate=options.rate, seconds=2 * MOVE_SECONDS_MAX)
+    load = weir_bench.Load(rate=options.rate, batch_size=4500, seconds=2 * MOVE_SECONDS_MAX)
     conf = {"log.segment.delete.delay.ms": 100, "log.retention.check.interval.ms": 500}
     with Cluster(brokers=BROKERS, conf=conf, controller_conf=NEVER_FENCED) as c:
         set_config(c, BROKER, "", balancer_mode="off", balancer_interval_ms=200, balancer_settle_ms=0,
