@@ -96,6 +96,7 @@ look() {
 		schedule/*) by_schedule "${way#*/}" ;;
 		storm) by_seeds $storm_seeds $storm ;;
 		mirror) by_seeds $mirror_seeds --mirror ;;
+		balancer) by_seeds "$seeds" --balancer yes ;;
 		e2e/*) by_script "${way%:*}" "${way#*:}" ;;
 		*) by_test "$way" ;;
 		esac && return
@@ -116,6 +117,7 @@ by_seeds() {
 		$clean "$seed" --brief "$@" >"$out.clean" 2>&1 || continue
 		how="$seed seeds${1:+ of storm}"
 		[ "$1" != --mirror ] || how="$seed seeds with a mirror"
+		[ "$1" != --balancer ] || how="$seed seeds with the balancer"
 		what=$(told)
 		return 0
 	done

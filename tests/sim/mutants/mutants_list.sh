@@ -396,6 +396,9 @@ mutant votes_of_the_living_are_taken controller/core/raft/raft_voters.c \
 # ---- restored brokers
 . tests/sim/mutants/mutants_restore.sh
 
+# ---- the balancer
+. tests/sim/mutants/mutants_balancer.sh
+
 # ---- committed offsets
 . tests/sim/mutants/mutants_offsets.sh
 
