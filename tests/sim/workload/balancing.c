@@ -86,7 +86,8 @@ static void send_configs(void *configurer)
 	struct incremental_alter_configs_request q;
 	struct incremental_alter_configs_request_resource resource;
 	struct incremental_alter_configs_request_config configs[ARRAY_LEN(settings) + 1];
-	int broker = (int)prng_below(&o->client->env->prng, (uint64_t)o->client->cluster->n_brokers);
+	int broker =
+		(int)prng_below(&o->client->env->prng, (uint64_t)o->client->cluster->n_brokers);
 
 	for (size_t i = 0; i < ARRAY_LEN(configs); i++) {
 		bool is_mode = i == ARRAY_LEN(settings);
