@@ -105,6 +105,7 @@ def advice_changes_nothing_until_it_is_applied() -> None:
         fill_topic(c, "t", [[1, 2]] * 6, 1)
         fill_topic(c, "pinned", [[1, 2]] * 2, 1)
         c.weir("configs", "set", "topics/pinned", "balancer.pinned=true")
+        wait_for(lambda: plan_now(c)["n_planned"] >= 5, 30, "a plan that knows all records")
         wait_for(lambda: "weir balancer apply" in c.weir("cluster", "health").stdout, 30, "advice in the health")
         expect("advised" in c.weir("cluster", "check", check=False).stdout, "no advice among the checks")
         expect_eq(plan_now(c)["topics"], {"t"}, "topics of the plan")
@@ -186,6 +187,7 @@ def acls_hide_topics_and_guard_commands() -> None:
     with Cluster(brokers=2, conf=conf) as c:
         configure(c, *QUICK)
         fill_topic(c, "secret", [[1]] * 4, 1)
+        wait_for(lambda: plan_now(c)["n_planned"] == 2, 30, "a plan that knows all records")
         expect_eq(plan_now(c)["topics"], {"secret"}, "topics of the plan without ACLs")
         c.weir("acls", "allow", "User:other", "describe", "topics/secret")
         for state in (plan_now(c), plan_now(c, encode_field(3, 1) + encode_field(3, 2))):

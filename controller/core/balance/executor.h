@@ -55,7 +55,7 @@ struct balance_agenda {
 	struct balance_plan plan;
 	bool *is_begun;           /* by move */
 	int64_t **incoming_bytes; /* by broker and disk: of the moves that have begun */
-	uint32_t *blocked_pass;   /* by partition: the last pass in which one of its moves was due */
+	uint32_t *blocked_pass;   /* by partition: the last pass in which it had a move due */
 	uint32_t pass;
 	int32_t left_moves;
 	int64_t left_bytes;

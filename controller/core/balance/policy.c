@@ -272,7 +272,7 @@ int32_t balance_shape_model(const struct balance_facts *f, struct balance_model 
 	int32_t n_operator_moves = 0, divisor = f->is_evening ? 2 : 1;
 	bool is_pinned = false;
 
-	/* A plan goes on to half the tolerance.  Those that continue it must not stop at the edge. */
+	/* A plan goes on to half the tolerance; those that continue it must not stop short. */
 	m->limits = (struct balance_limits){
 		.disk_percent = (int32_t)f->conf.disk_percent,
 		.tolerance_percent = (int32_t)(f->conf.tolerance_percent + divisor - 1) / divisor,

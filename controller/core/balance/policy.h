@@ -22,7 +22,7 @@ struct balance_presence {
 struct balance_roster {
 	struct balance_presence *v; /* the registered brokers, by id */
 	int32_t n;
-	int64_t changed_ms; /* the last change of a broker, or the start of this controller's term */
+	int64_t changed_ms; /* the last change of a broker, or the start of the term */
 	int32_t changed_broker;
 	const char *change;       /* "joined"; NULL: the term began */
 	int64_t operator_ms;      /* when an operator last reassigned a partition; -1: never */

@@ -82,8 +82,11 @@ const char *balance_assume_brokers(struct balance_model *m, const Weir__Describe
 		brokers[i] = m->brokers[i];
 	m->brokers = brokers;
 	/* Those that name their ids go first, so that no other takes one of them. */
-	for (size_t i = 0; i < 2 * q->n_added && mistake == NULL; i++)
-		if ((q->added[i % q->n_added]->has_id != 0) == (i < q->n_added))
-			mistake = add_broker(m, q->added[i % q->n_added], median_bytes, a);
+	for (size_t i = 0; i < q->n_added && mistake == NULL; i++)
+		if (q->added[i]->has_id)
+			mistake = add_broker(m, q->added[i], median_bytes, a);
+	for (size_t i = 0; i < q->n_added && mistake == NULL; i++)
+		if (!q->added[i]->has_id)
+			mistake = add_broker(m, q->added[i], median_bytes, a);
 	return mistake;
 }

@@ -225,6 +225,13 @@ static void hostile_mirror(struct ctlworld *w, struct prng *p, struct arena *a, 
 	}
 }
 
+/* Orders come only from the controller itself. */
+static void hostile_balancer(struct ctlworld *w, struct prng *p, struct arena *a, struct ctl_cmd *c)
+{
+	c->kind = CTL_ALTER_BALANCER;
+	c->alter_balancer = MAKE(Weir__AlterBalancer, weir__alter_balancer__descriptor);
+}
+
 static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 {
 	struct ctl_cmd c = { .kind = (enum ctl_kind)prng_below(p, CTL_ELECT_LEADERLESS + 1) };
@@ -288,6 +295,8 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 	case CTL_ALTER_MIRROR:
 	case CTL_ALTER_MIRROR_TOPICS:
 	case CTL_SYNC_MIRROR: hostile_mirror(w, p, a, &c); break;
+	case CTL_ALTER_BALANCER:
+	case CTL_BALANCE: hostile_balancer(w, p, a, &c); break;
 	case CTL_ACTIVATE:
 	case CTL_REBALANCE:
 	case CTL_ELECT_LEADERLESS:
