@@ -81,6 +81,10 @@ def wait_until_even(c, brokers):
     wait_for(is_even, 120, f"brokers {brokers} to have all replicas, and bytes within 10 % of the mean")
 
 
+def wait_until_balanced(c):
+    wait_for(lambda: c.json("balancer", "status")["activity"] == "balanced", 120, "the balancer to come to rest")
+
+
 def is_healthy_without(c, broker):
     health = c.json("cluster", "health", check=False)
     return health["fenced"] == [broker] and not any(
@@ -109,6 +113,7 @@ def a_cluster_grows_to_five_brokers_and_loses_one():
             c.kill(2)
             wait_until_even(c, [1, 3, 4, 5])
             load.progress(20)
+        wait_until_balanced(c)
         wait_for(lambda: is_healthy_without(c, 2), 60, "all partitions to be healthy")
         check_load(c, load)
         check_old_topic(c)
@@ -131,6 +136,7 @@ def replicas_leave_a_disk_that_is_too_small():
                      "more records in its partitions than the small disk can hold")
             wait_for(lambda: is_replicated_on(c, [1, 2, 3, small]), 120, "all replicas to be in sync")
             load.progress(100)
+        wait_until_balanced(c)
         c.weir("cluster", "health", "--until-healthy", "120s", timeout=150)
         space = os.statvfs(disk.path)
         expect(space.f_bavail > space.f_blocks * 0.15, f"{space.f_bavail} of {space.f_blocks} blocks are free")
