@@ -76,7 +76,8 @@ static int newest(const struct cluster *c, int version)
 static int topic_of(const struct cluster *c, struct str name, struct uuid id)
 {
 	for (int t = 0; t < c->n_topics; t++)
-		if (str_eq(name, str_of(c->topic[t].name)) || uuid_eq(id, c->topic[t].id))
+		if (str_eq(name, str_of(c->topic[t].name)) ||
+		    (!uuid_is_zero(id) && uuid_eq(id, c->topic[t].id)))
 			return t;
 	story_fail(EXIT_SAFETY, "a coordinator names the topic %.*s", (int)name.n, name.at);
 }
