@@ -237,7 +237,7 @@ by scene/a_target_dies_on_the_way
 mutant one_target_in_sync_is_enough_KAFKA_15665 controller/core/election.c \
 	's/!contains\(&to->isr, &targets\)\)/image_ids_without(&targets, &to->isr).n == targets.n)/'
 mutant old_replicas_go_first controller/core/ctl_reassign.c \
-	's/\tfor \(int32_t i = 0; i < x\.removing\.n; i\+\+\)\n.*?;\n/\tx.removing.n = 0;\n/'
+	's/\tfor \(int32_t i = 0; i < x->removing\.n; i\+\+\)\n.*?;\n/\tx->removing.n = 0;\n/'
 by scene/a_move_is_taken_back
 mutant cancelled_ones_stay_in_sync_KAFKA_9672 controller/core/election.c \
 	's/\tto->isr = image_ids_without\(&to->isr, &gone\);\n/\t(void)gone;\n/'
