@@ -2,6 +2,7 @@
 #include "common/meta/balancer_conf.h"
 
 #include "common/base/text.h"
+#include "common/meta/topic_conf.h"
 
 #define AT(field) offsetof(struct balancer_conf, field)
 #define LONGEST (INT64_MAX / 1024)
@@ -59,6 +60,11 @@ enum err balancer_conf_check(struct str name, struct str value, bool is_cluster_
 	if (row != NULL) {
 		text_printf(&t, "%s applies to the whole cluster: weir configs set brokers/ %s=...",
 			    row->name, row->name);
+		return ERR_INVALID;
+	}
+	if (str_eq(name, STR(TOPIC_CONF_PINNED))) {
+		text_str(&t, STR(TOPIC_CONF_PINNED " applies to a topic: weir configs set "
+						   "topics/NAME " TOPIC_CONF_PINNED "=true"));
 		return ERR_INVALID;
 	}
 	text_printf(&t, "Unknown balancer config name: %.*s", (int)name.n, name.at);

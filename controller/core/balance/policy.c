@@ -146,7 +146,7 @@ static bool detect_outage(const struct balance_roster *r, struct text *why)
 		return false;
 	text_printf(why,
 		    "%d of %d brokers are away, which is too many to move replicas; if some are "
-		    "gone for good: weir brokers unregister ID",
+		    "gone for good: weir brokers unregister ID --keep-replicas",
 		    n_away, n);
 	return true;
 }

@@ -46,7 +46,7 @@ static const char *explain_missed_repair(const struct layout *l, const struct la
 	if (n_candidates > 0)
 		return "cannot be rebuilt, because no other broker has room for it; add a disk or "
 		       "a broker";
-	return "cannot be rebuilt, because every available broker already has a replica; add a "
+	return "cannot be rebuilt, because no available broker lacks a replica of it; add a "
 	       "broker, or bring back the broker or its disk";
 }
 

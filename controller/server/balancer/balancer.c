@@ -74,6 +74,8 @@ void balancer_describe_call(struct session *s, uint64_t id, const Weir__Request 
 	if (!b->is_active) {
 		node_reply_error(s->rpc, id, KERR_NOT_CONTROLLER, "this controller is stopping");
 	} else if (!m->replans && m->n_added == 0 && m->n_removed == 0) {
+		if (b->executor.n_tasks > 0) /* some may have ended since the last pass */
+			run_pass(b);
 		balancer_send_state(b, &request, b->last);
 	} else if (weir__describe_balancer__get_packed_size(m) > REQUEST_BYTES_MAX) {
 		node_reply_error(s->rpc, id, KERR_INVALID_REQUEST,

@@ -86,7 +86,7 @@ TEST(a_repair_that_is_impossible_is_explained)
 	k.model.brokers[2].disks[0].capacity_bytes = 105;
 	expect_missed_repair(&k, "room");
 	k.model.brokers[2].state = BALANCE_BROKER_AWAY;
-	expect_missed_repair(&k, "already has a replica");
+	expect_missed_repair(&k, "no available broker lacks");
 	p->replicas[0].is_in_sync = false;
 	expect_missed_repair(&k, "no in-sync replica");
 	plankit_fini(&k);
