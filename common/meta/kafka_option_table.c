@@ -490,6 +490,8 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("http.metrics.public", ""),
 	BROKER("http.tls.listener.name", ""),
 	BROKER("java.security.auth.login.config", ""),
+	BROKER("log.cache.follower.bytes", "", DYNAMIC),
+	BROKER("log.cache.leader.bytes", "", DYNAMIC),
 	BROKER("log.dir.free.bytes.min", "", DYNAMIC),
 	BROKER("log.flush.ack", "", DYNAMIC),
 	BROKER("log.journal.bytes", ""),
@@ -500,6 +502,7 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("replica.fetch.sparse.partitions", ""),
 	BROKER("ssl.crl.location", "", DYNAMIC),
 	BROKER("ssl.kernel.enable", ""),
+	BROKER("ssl.named.groups", ""),
 	BROKER("super.users", ""),
 	/* Earlier versions of Kafka, and options that it reads without defining them */
 	IGNORED("auto.include.jmx.reporter", "true", METRICS),
