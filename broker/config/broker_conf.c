@@ -69,8 +69,7 @@ static const struct conf_row rows[] = {
 	     "NAME:PROTOCOL pairs for listeners not named after their protocol"),
 	TEXT("inter.broker.listener.name", NULL, inter_broker_listener, "",
 	     "the listener that brokers use among themselves; empty takes the one called "
-	     "PLAINTEXT, "
-	     "else the first"),
+	     "PLAINTEXT, else the first"),
 	TEXT("security.inter.broker.protocol", NULL, inter_broker_protocol, "",
 	     "selects the inter-broker listener by its protocol, if it is named after that and "
 	     "inter.broker.listener.name is not set"),

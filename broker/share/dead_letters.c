@@ -254,8 +254,7 @@ static void commit_batch(struct letter_queue *q)
 		if (p->next <= q->large_offset && q->large_offset < p->batch_end)
 			log_warn("share",
 				 "a record is too large for the dead-letter topic, so its dead "
-				 "letter "
-				 "has only its position; raise max.message.bytes",
+				 "letter has only its position; raise max.message.bytes",
 				 F_Z("topic", q->target.topic), F_Z("source", q->source->dir_name),
 				 F_I64("offset", q->large_offset));
 		p->next = p->batch_end;

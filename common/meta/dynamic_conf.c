@@ -38,8 +38,7 @@ const struct conf_row dynamic_conf_rows[] = {
 	    "0|2000|3600000"),
 	I64("log.cache.leader.bytes", leader_cache_bytes, 0, INT64_MAX / 4, "268435456",
 	    "newest bytes of each partition that its leader keeps in the page cache; older ones "
-	    "are "
-	    "released once all readers have passed them; 0 releases nothing"),
+	    "are released once all readers have passed them; 0 releases nothing"),
 	I64("log.cache.follower.bytes", follower_cache_bytes, 0, INT64_MAX / 4, "33554432",
 	    "the same for a follower"),
 	I64("log.cleaner.threads", cleaner_threads, 0, 64, "1",

@@ -99,8 +99,7 @@ void coord_beat(struct coord *c, struct coord_request *a)
 	if (c->p->shard->broker->conf->is_consumer_protocol_off) {
 		e = KERR_UNSUPPORTED_VERSION;
 		why = "The broker's group.coordinator.rebalance.protocols lacks consumer: add it, "
-		      "or set "
-		      "group.protocol=classic.";
+		      "or set group.protocol=classic.";
 	}
 	if (e == KERR_NONE && g && g->type->lacks_offsets) {
 		e = KERR_GROUP_ID_NOT_FOUND;

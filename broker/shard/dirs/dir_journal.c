@@ -83,8 +83,7 @@ static void create_file(struct job *job)
 	if (d->err)
 		log_warn("dirs",
 			 "the journal cannot be created: flush.ack=fsync syncs each segment "
-			 "instead, "
-			 "which is slower",
+			 "instead, which is slower",
 			 F_Z("dir", root), F_Z("why", err_text(d->err)));
 	else
 		log_info("dirs", "journal created", F_Z("dir", root), F_I64("bytes", bytes));

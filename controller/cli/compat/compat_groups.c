@@ -61,8 +61,7 @@ const char *compat_group_text(int code)
 	case KERR_NON_EMPTY_GROUP: return "The group is not empty.";
 	case KERR_GROUP_SUBSCRIBED_TO_TOPIC:
 		return "Deleting offsets of a topic is forbidden while the consumer group is "
-		       "actively "
-		       "subscribed to it.";
+		       "actively subscribed to it.";
 	case KERR_UNKNOWN_TOPIC_OR_PARTITION:
 		return "This server does not host this topic-partition.";
 	default: return kerr_text(code);

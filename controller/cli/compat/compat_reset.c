@@ -152,8 +152,7 @@ static void warn_of_ends(const struct offset_aim *aim, const struct offset_plan 
 	for (int i = 0; aim->where == TO_TIME && i < p->n; i++)
 		if (p->v[i].to == p->v[i].at.end)
 			printf("\nWarn: Partition %d from topic %.*s is empty. Falling back to "
-			       "latest "
-			       "known offset.\n",
+			       "latest known offset.\n",
 			       p->v[i].at.number, (int)p->v[i].at.topic->name.n,
 			       p->v[i].at.topic->name.at);
 }

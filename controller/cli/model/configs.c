@@ -27,8 +27,7 @@ int configs_resource(struct cli *cli, const char *text, struct config_resource *
 	if (!out->type)
 		return slash ? cli_fail(cli, CLI_USAGE,
 					"%s: write topics/NAME, groups/NAME, client-metrics/NAME, "
-					"brokers/ID, or "
-					"brokers/ for every broker",
+					"brokers/ID, or brokers/ for every broker",
 					text)
 			     : cli_fail(
 				       cli, CLI_USAGE,

@@ -78,8 +78,7 @@ static void sum_up(struct cli *cli, const struct verify *v, int64_t n_faults)
 		       v->torn, v->torn == 1 ? "s" : "");
 	if (v->journals > 0)
 		printf("the newest records may be in .weir_journal alone, which the broker replays "
-		       "at "
-		       "its next start: do not remove it\n");
+		       "at its next start: do not remove it\n");
 }
 
 /* A directory that is refused does not hide what others have. */

@@ -322,14 +322,12 @@ static void explain_missing_records(struct share_run *r, bool is_finished)
 		fprintf(stderr,
 			"note: share group %s has %" PRId64 " unfinished record%s that this member "
 			"does not get: others hold them or have their partitions, or they wait for "
-			"a "
-			"transaction or a dead letter; see weir groups describe %s\n",
+			"a transaction or a dead letter; see weir groups describe %s\n",
 			group, n_others, n_others == 1 ? "" : "s", group);
 	else if (r->printer.count == 0 && r->new_topic && starts_at_latest(r))
 		fprintf(stderr,
 			"note: share group %s is new to this topic, so it starts at the latest "
-			"offset "
-			"and skips the earlier records.\n"
+			"offset and skips the earlier records.\n"
 			"  To get them, stop its members and run: weir groups reset-offsets %s %s "
 			"--to earliest\n"
 			"  For a group that has not read yet: weir configs set "
