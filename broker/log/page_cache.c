@@ -51,7 +51,7 @@ bool plog_take_stale(struct plog *l, int64_t window_bytes, int64_t now_ms,
 		return false;
 	}
 	i = plog_segment_of(l, c->released.segment_base);
-	bool is_whole = l->v[i].base < needed.segment_base && i < l->n - 1;
+	bool is_whole = i < l->n - 1 && l->v[i].base < needed.segment_base;
 
 	if ((!is_whole && needed.at - c->released.at < STEP_BYTES) || plog_use(l, i) != ERR_OK)
 		return false;
