@@ -23,7 +23,7 @@ static enum api_ret refuse_request(struct req *q, enum kerr e, const char *messa
 {
 	schema_init(q->wire->response, q->out);
 	(void)schema_refuse(q->wire->response, q->head.api_version, q->out,
-			    &(struct refusal){ e, str_of(message) });
+			    &(struct refusal){ (int16_t)e, str_of(message) });
 	return API_DONE;
 }
 
