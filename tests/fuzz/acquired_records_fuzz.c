@@ -49,7 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 	}
 	n -= RANGE_BYTES;
 	uint8_t *batches = memcpy(mem_alloc(n), bytes + RANGE_BYTES, n);
-	struct share_fetch_response_partition p = { .records = { batches, (int32_t)n },
+	struct share_fetch_response_partition p = { .records = { .at = batches, .n = (int32_t)n },
 						    .acquired_records = ranges,
 						    .n_acquired_records = N_RANGES };
 	struct acquired_reader reader = { on_record, on_gap, &progress,

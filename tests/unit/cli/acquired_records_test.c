@@ -55,7 +55,7 @@ static void append_batch(int64_t base_offset, int n, int n_compacted, uint16_t a
 
 static void expect_read(struct share_fetch_response_acquired *ranges, int32_t n, const char *wanted)
 {
-	struct share_fetch_response_partition p = { .records = { bytes, n_bytes },
+	struct share_fetch_response_partition p = { .records = { .at = bytes, .n = n_bytes },
 						    .acquired_records = ranges,
 						    .n_acquired_records = n };
 	struct acquired_reader reader = { on_record, on_gap, .codecs = codec_state_new() };
