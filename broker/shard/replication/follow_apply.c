@@ -234,7 +234,8 @@ static enum err append_all(struct partition *p, const struct fetch_response_part
 		if (piece.n == WRITE_GROUP_BATCHES && (e = write_piece(p, &piece)))
 			return e;
 	}
-	return write_piece(p, &piece);
+	/* take_batch may have failed half way through a restart of the log. */
+	return plog_failed(p->log) ? ERR_IO : write_piece(p, &piece);
 }
 
 /* False: there should be none.  What the leader compacted has them, and they are ours from now on.
