@@ -354,6 +354,14 @@ static bool lacks_dirs(const struct shard *s)
 	return self && self->lacks_dirs;
 }
 
+/* A log with holes and no checkpoint may have been compacted up to its active segment. */
+static int64_t find_compacted_end(const struct partition *p)
+{
+	return p->compacted_to == 0 && plog_has_holes(p->log)
+		       ? plog_segment_base(p->log, plog_end(p->log))
+		       : p->compacted_to;
+}
+
 /* After a crash the checkpoint of removed tombstones may be older than the last compaction.  A log
  * that may have lost its end has seen no tombstone behind it. */
 static void load_reconcile(const struct open_job *j)
@@ -362,7 +370,7 @@ static void load_reconcile(const struct open_job *j)
 	int64_t removed_to = j->found->tombstones_removed_to;
 
 	if (!j->options.clean)
-		removed_to = i64_max(removed_to, p->compacted_to);
+		removed_to = i64_max(removed_to, find_compacted_end(p));
 	if (j->options.is_vouched)
 		p->reconcile.checkpointed_high_watermark = j->found->high_watermark;
 	if (!j->options.is_vouched || j->found->high_watermark > plog_end(p->log))
