@@ -26,14 +26,17 @@ bool nemesis_has_recovered(const struct nemesis *n, int i)
 }
 
 /* What the coordinators write to may have been made when one broker was there: until it is widened,
- * what is committed to it is in one place. */
+ * what is committed to it is in one place.  Its min.insync.replicas rises only when that ends. */
 static bool is_narrow(const struct nemesis *n, const struct image *im, struct str topic)
 {
 	const struct image_topic *t = image_topic_named(im, topic);
 
-	for (int32_t i = 0; t && i < t->n_partitions; i++)
-		if (t->partitions[i].isr.n + t->partitions[i].elr.n < n->swarm->min_isr)
+	for (int32_t i = 0; t && i < t->n_partitions; i++) {
+		const struct image_partition *p = &t->partitions[i];
+
+		if (i32_min(p->isr.n + p->elr.n, p->replicas.n - p->adding.n) < n->swarm->min_isr)
 			return true;
+	}
 	return false;
 }
 
