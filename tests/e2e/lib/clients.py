@@ -1,4 +1,5 @@
 """clients.py - thin helpers over confluent-kafka (librdkafka): produce, read back, count."""
+import contextlib
 import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
@@ -55,6 +56,9 @@ def read_all(cluster, topic, partition=0, seconds=20):
             except KafkaException as why:
                 if time.monotonic() > end:
                     raise Failed(f"watermarks of {topic}-{partition}: {why}") from why
+                # librdkafka would keep a cached "no leader" from a broker that was a moment behind.
+                with contextlib.suppress(KafkaException):
+                    c.list_topics(topic, timeout=1)
         c.assign([TopicPartition(topic, partition, low)])
         got, at = [], low
         while at < high:
