@@ -40,8 +40,8 @@ static void on_timer(void *arg)
 	bool is_short = false, is_moving = false;
 
 	for (int32_t i = 0; t && i < t->n_partitions; i++) {
-		is_short |= t->partitions[i].replicas.n < factor;
-		is_moving |= image_is_moving(&t->partitions[i]);
+		is_short |= image_partition(t, i)->replicas.n < factor;
+		is_moving |= image_is_moving(image_partition(t, i));
 	}
 	if (is_short && !is_moving)
 		ask(c, t, factor);
@@ -62,7 +62,7 @@ static struct placer_row *plan(struct arena *a, const struct image *im, const st
 	struct placer_row *rows = arena_must(a, sizeof(*rows) * (size_t)t->n_partitions);
 
 	for (int32_t i = 0; i < t->n_partitions; i++) {
-		rows[i].replicas = t->partitions[i].replicas;
+		rows[i].replicas = image_partition(t, i)->replicas;
 		while (rows[i].replicas.n < factor)
 			rows[i].replicas.v[rows[i].replicas.n++] = PLACER_OPEN;
 	}
@@ -101,7 +101,7 @@ static void ask(struct coord *c, const struct image_topic *t, int32_t factor)
 	m->partitions = arena_must(&x->arena, sizeof(void *) * (size_t)t->n_partitions);
 	for (int32_t i = 0; i < t->n_partitions; i++) {
 		Weir__ReassignPartition *p = arena_must(&x->arena, sizeof(*p));
-		if (t->partitions[i].replicas.n >= factor)
+		if (image_partition(t, i)->replicas.n >= factor)
 			continue;
 		weir__reassign_partition__init(p);
 		p->topic = (char *)(uintptr_t)arena_str(&x->arena, t->name).at;

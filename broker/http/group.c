@@ -37,7 +37,7 @@ bool group_send_query(struct web_request *v, enum acl_op op, struct group_query 
 		http_say(v->ask, 404, "There is no such group.");
 		return false;
 	}
-	q->coordinator = home->partitions[coord_partition_of(q->name, home)].leader;
+	q->coordinator = image_partition(home, coord_partition_of(q->name, home))->leader;
 	if (q->coordinator < 0) {
 		http_say(v->ask, 503, "The group has no coordinator: weir topics find --offline");
 		return false;

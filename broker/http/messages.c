@@ -221,8 +221,8 @@ static void begin(struct web_request *v, bool is_of_records)
 		return;
 	*p = (struct peek){ .topic = t->name,
 			    .number = n,
-			    .leader = t->partitions[n].leader,
-			    .epoch = t->partitions[n].leader_epoch,
+			    .leader = image_partition(t, n)->leader,
+			    .epoch = image_partition(t, n)->leader_epoch,
 			    .is_of_records = is_of_records,
 			    .times = { EARLIEST, LATEST, time_ms },
 			    .n_times = time_ms < 0 ? AT_TIME : OFFSETS };

@@ -102,8 +102,9 @@ int32_t metrics_behind(const struct metrics_source *s)
 	int32_t self = s->broker->conf->node_id, n = 0;
 
 	for (int32_t i = 0; i < s->image->n_topics; i++)
-		for (int32_t k = 0; k < s->image->topics[i]->n_partitions; k++) {
-			const struct image_partition *p = &s->image->topics[i]->partitions[k];
+		for (int32_t k = 0; k < image_topic_at(s->image, i)->n_partitions; k++) {
+			const struct image_partition *p =
+				image_partition(image_topic_at(s->image, i), k);
 
 			n += image_ids_has(&p->replicas, self) && !image_ids_has(&p->isr, self) &&
 			     p->leader >= 0 && !image_ids_has(&p->adding, self) &&
@@ -167,8 +168,8 @@ static void put_cluster(struct writer *w, const struct metrics_source *s)
 	prom_one(w, "kafka_brokers", "gauge", "Brokers in service.", n);
 	prom_family(w, "kafka_topic_partitions", "gauge", "Partitions of each topic.");
 	for (int32_t i = 0; i < im->n_topics; i++)
-		prom_sample(w, "kafka_topic_partitions", L_TOPIC(im->topics[i]->name),
-			    im->topics[i]->n_partitions);
+		prom_sample(w, "kafka_topic_partitions", L_TOPIC(image_topic_at(im, i)->name),
+			    image_topic_at(im, i)->n_partitions);
 }
 
 static void put_partitions(struct writer *w, const struct metrics_source *s)
@@ -178,10 +179,10 @@ static void put_partitions(struct writer *w, const struct metrics_source *s)
 	struct census led = { 0 };
 
 	for (int32_t i = 0; im && i < im->n_topics; i++) {
-		int32_t min_isr = census_min_isr(im, im->topics[i]);
+		int32_t min_isr = census_min_isr(im, image_topic_at(im, i));
 
-		for (int32_t j = 0; j < im->topics[i]->n_partitions; j++) {
-			const struct image_partition *p = &im->topics[i]->partitions[j];
+		for (int32_t j = 0; j < image_topic_at(im, i)->n_partitions; j++) {
+			const struct image_partition *p = image_partition(image_topic_at(im, i), j);
 
 			if (!image_ids_has(&p->replicas, self))
 				continue;

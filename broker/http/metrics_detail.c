@@ -100,11 +100,11 @@ static int32_t list_replicas(struct detail *d, struct row *to)
 	int32_t n = 0;
 
 	for (int32_t i = 0; i < d->image->n_topics; i++) {
-		const struct image_topic *t = d->image->topics[i];
+		const struct image_topic *t = image_topic_at(d->image, i);
 		int32_t min_isr = to ? census_min_isr(d->image, t) : 0;
 
 		for (int32_t j = 0; j < t->n_partitions; j++) {
-			if (!image_ids_has(&t->partitions[j].replicas, b->conf->node_id))
+			if (!image_ids_has(&image_partition(t, j)->replicas, b->conf->node_id))
 				continue;
 			if (to)
 				to[n] = (struct row){ .topic = t,
@@ -152,7 +152,7 @@ enum what {
 
 static int64_t value_of(const struct row *r, enum what what)
 {
-	const struct image_partition *p = &r->topic->partitions[r->number];
+	const struct image_partition *p = image_partition(r->topic, r->number);
 	struct census c = { 0 };
 
 	census_add(&c, p, r->min_isr);
@@ -204,7 +204,7 @@ void detail_metrics(struct writer *w, const struct detail *d)
 		prom_family(w, families[f].name, "gauge", families[f].help);
 		for (int32_t i = 0; i < d->n; i++) {
 			const struct row *r = &d->rows[i];
-			bool is_led = r->topic->partitions[r->number].leader == self;
+			bool is_led = image_partition(r->topic, r->number)->leader == self;
 
 			if (r->is_open && (is_led || what == BYTES))
 				prom_sample(

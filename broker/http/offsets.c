@@ -15,7 +15,7 @@ struct leader_calls {
 
 static int32_t get_leader(const struct partition_offsets *p)
 {
-	return p->topic->partitions[p->number].leader;
+	return image_partition(p->topic, p->number)->leader;
 }
 
 static int count_kinds(const struct offsets_query *q)

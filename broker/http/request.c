@@ -130,7 +130,7 @@ void web_request_reply(struct web_request *v, const char *type,
 	int64_t n = 0;
 
 	for (int32_t i = 0; im && i < im->n_topics && n <= AT_ONCE_MAX; i++)
-		n += TOPIC_WEIGHT + im->topics[i]->n_partitions;
+		n += TOPIC_WEIGHT + image_topic_at(im, i)->n_partitions;
 	if (n > AT_ONCE_MAX) {
 		http_reply_long(v->ask, type, fill, arg);
 		return;

@@ -23,7 +23,7 @@ struct search {
 
 static int32_t get_leader(const struct search *s, int range)
 {
-	return s->topic->partitions[s->ranges[range].partition].leader;
+	return image_partition(s->topic, s->ranges[range].partition)->leader;
 }
 
 /* Fetches the range `first`, and the later ones that have the same leader. */

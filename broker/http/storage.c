@@ -72,7 +72,7 @@ static struct topic_usage *sum_usage(struct web_request *v, const struct storage
 
 	strmap_init(&by_name, 1);
 	for (int32_t i = 0; i < im->n_topics; i++) {
-		const struct image_topic *t = im->topics[i];
+		const struct image_topic *t = image_topic_at(im, i);
 
 		if ((q->topic && t != q->topic) ||
 		    !authz_allows(v->q, ACL_DESCRIBE, ACL_TOPIC, t->name))
@@ -118,7 +118,7 @@ static void put_topic(struct json *j, const struct web_request *v, const struct 
 	int64_t bytes = 0;
 
 	for (int32_t i = 0; i < t->n_partitions; i++) {
-		census_add(&census, &t->partitions[i], min_isr);
+		census_add(&census, image_partition(t, i), min_isr);
 		bytes += i64_max(u->bytes[i], 0);
 		n_unsized += u->bytes[i] < 0;
 	}
@@ -142,7 +142,7 @@ static void put_partitions(struct json *j, const struct topic_usage *u)
 {
 	json_array(j, "partitions");
 	for (int32_t i = 0; i < u->topic->n_partitions; i++) {
-		const struct image_partition *p = &u->topic->partitions[i];
+		const struct image_partition *p = image_partition(u->topic, i);
 
 		json_object(j, NULL);
 		json_i64(j, "partition", i);

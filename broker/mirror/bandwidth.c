@@ -94,13 +94,13 @@ int64_t bandwidth_compute_share(const struct image *im, const Weir__MirrorRecord
 	if (limit <= 0)
 		return THROTTLE_NONE;
 	for (int32_t i = 0; i < im->n_topics; i++) {
-		const struct image_topic *t = im->topics[i];
+		const struct image_topic *t = image_topic_at(im, i);
 
 		if (!is_copied(t, name))
 			continue;
 		n += t->n_partitions;
 		for (int32_t j = 0; j < t->n_partitions; j++)
-			led += t->partitions[j].leader == broker;
+			led += image_partition(t, j)->leader == broker;
 	}
 	return led == 0 ? limit : i64_max(1, limit / n * led + limit % n * led / n);
 }

@@ -8,6 +8,7 @@
 #include "broker/mirror/manager/security.h"
 #include "broker/mirror/manager/topics.h"
 #include "common/base/log.h"
+#include "common/meta/topic_diff.h"
 
 #define NOTES_MAX 1000 /* of each kind, in a response */
 /* Most problems end with the next round, as when a leader changes. */
@@ -90,25 +91,29 @@ static bool can_continue(const struct mirror_manager *m, const Weir__MirrorRecor
 		str_eq(str_of(next->groups), str_of(m->mirror->groups)));
 }
 
+/* -1: the topic is not being switched by this mirror. */
+static int64_t get_switch_generation(const struct mirror_manager *m, const struct image_topic *t)
+{
+	bool is_switching =
+		mirror_owns_topic(m, t) &&
+		(mirror_topic_is_promoting(t) || t->mirror->state == TOPIC_STATE(FAILING_OVER));
+
+	return is_switching ? t->mirror->generation : -1;
+}
+
 static void adopt_image(struct mirror_manager *m, const Weir__MirrorRecord *mirror)
 {
-	struct image *image = m->shard->image;
+	struct image *was = m->image;
+	struct topic_diff d = { .before = was ? was->topics : NULL,
+				.after = m->shard->image->topics };
 	bool has_changed = mirror != m->mirror;
-	uint64_t hash = 0;
 
-	image_put(m->image);
-	m->image = image_get(image);
+	m->image = image_get(m->shard->image);
 	m->mirror = mirror;
 	m->name = str_of(mirror->name);
-	for (int32_t i = 0; i < image->n_topics; i++) {
-		const struct image_topic *t = image->topics[i];
-
-		if (mirror_owns_topic(m, t) &&
-		    (mirror_topic_is_promoting(t) || t->mirror->state == TOPIC_STATE(FAILING_OVER)))
-			hash = hash * 31 + (uint64_t)t->mirror->generation;
-	}
-	has_changed |= hash != m->switches_hash;
-	m->switches_hash = hash;
+	while (!has_changed && topic_diff_next(&d))
+		has_changed = get_switch_generation(m, d.was) != get_switch_generation(m, d.is);
+	image_put(was);
 	for (int i = 0; i < MIRROR_TASKS && has_changed; i++)
 		task_wake(&m->tasks[i]);
 }

@@ -172,7 +172,7 @@ static void add_topic(struct collection *c, const struct image_topic *t, int32_t
 	int32_t n = 0;
 
 	for (int32_t i = 0; i < t->n_partitions; i++)
-		n += t->partitions[i].leader == self;
+		n += image_partition(t, i)->leader == self;
 	if (n == 0)
 		return;
 	row = &c->out->topics[c->out->n_topics++];
@@ -182,7 +182,7 @@ static void add_topic(struct collection *c, const struct image_topic *t, int32_t
 	row->generation = t->mirror->generation;
 	row->partitions = schema_new(&weir_mirror_status_response_partition_schema, c->mem, n);
 	for (int32_t i = 0; i < t->n_partitions; i++)
-		if (t->partitions[i].leader == self) {
+		if (image_partition(t, i)->leader == self) {
 			row->partitions[row->n_partitions].partition = i;
 			row->partitions[row->n_partitions++].leader_epoch = UNFILLED;
 		}
@@ -200,7 +200,7 @@ static void add_topics(struct collection *c, const struct shard *s)
 	c->out->topics =
 		schema_new(&weir_mirror_status_response_topic_schema, c->mem, im->n_topics);
 	for (int32_t i = 0; i < im->n_topics; i++) {
-		const struct image_topic *t = im->topics[i];
+		const struct image_topic *t = image_topic_at(im, i);
 
 		if (t->mirror && (c->in->n_topics < 0 || strmap_find(&wanted, t->name)) &&
 		    (str_null(c->in->mirror) || str_eq(c->in->mirror, t->mirror->mirror)))

@@ -1,7 +1,7 @@
 /* shard_image.c - from one image to the next: which partitions come, go or change.
  *
- * Both images list their topics by name and share the rows that did not change, so the difference
- * is a merge that compares pointers: its price is that of the topics that changed.
+ * Both images share the topics and partitions that did not change, and these are skipped: the cost
+ * is that of the change.
  *
  * A replica that the new image lacks was removed by a record, unless a break lies between the two
  * images (metadata_stream.c).  Only then does the gate get evidence. */
@@ -18,6 +18,7 @@
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/tls/tls_overrides.h"
+#include "common/meta/topic_diff.h"
 
 static void drop_topic(struct shard *, const struct image_topic *, unsigned evidence);
 static void adopt_topic(struct shard *, const struct image_topic *was, const struct image_topic *,
@@ -33,38 +34,18 @@ static bool take_retention(struct shard *, const struct image *);
 static void refresh(struct shard *, bool brokers, bool configs);
 static void refresh_mirrors(struct shard *, const struct image *was);
 
-/* The row of the same name and id, if `im` has one; *at moves along its topics, by name. */
-static const struct image_topic *find_same(const struct image *im, const struct image_topic *t,
-					   int32_t *at)
-{
-	for (; im && *at < im->n_topics; (*at)++) {
-		const struct image_topic *other = im->topics[*at];
-		int order = other == t ? 0 : str_cmp(other->name, t->name);
-
-		if (order > 0)
-			break;
-		if (order == 0) {
-			(*at)++;
-			return uuid_eq(other->id, t->id) ? other : NULL;
-		}
-	}
-	return NULL;
-}
-
 /* All drops come first: a topic that is adopted may have the name, or the id, of one that went. */
 static void adopt_topics(struct shard *s, const struct image *was, unsigned evidence)
 {
-	const struct image *im = s->image;
+	const struct topic_diff all = { .before = was ? was->topics : NULL,
+					.after = s->image->topics };
 
-	for (int32_t i = 0, at = 0; was && i < was->n_topics; i++)
-		if (!find_same(im, was->topics[i], &at))
-			drop_topic(s, was->topics[i], evidence);
-	for (int32_t i = 0, at = 0; i < im->n_topics; i++) {
-		const struct image_topic *old = find_same(was, im->topics[i], &at);
-
-		if (old != im->topics[i])
-			adopt_topic(s, old, im->topics[i], evidence);
-	}
+	for (struct topic_diff d = all; topic_diff_next(&d);)
+		if (!d.is)
+			drop_topic(s, d.was, evidence);
+	for (struct topic_diff d = all; topic_diff_next(&d);)
+		if (d.is)
+			adopt_topic(s, d.was, d.is, evidence);
 }
 
 void shard_adopt_image(struct shard *s, struct image *im)
@@ -75,8 +56,7 @@ void shard_adopt_image(struct shard *s, struct image *im)
 
 	s->image = im;
 	s->image_before = was ? was->offset : 0;
-	if (!was || was->topics != im->topics)
-		adopt_topics(s, was, evidence);
+	adopt_topics(s, was, evidence);
 	if (!was)
 		take_dynamic(s);
 	refresh(s, was && brokers_differ(was, im),
@@ -136,19 +116,28 @@ static bool same_mirror_role(const struct image_mirror_topic *a, const struct im
 	       str_eq(a->mirror, b->mirror) && uuid_eq(a->source_topic_id, b->source_topic_id);
 }
 
+static int32_t skip_shared(const struct meta_rows *before, const struct meta_rows *after,
+			   int32_t at)
+{
+	for (int32_t n; (n = meta_rows_count_shared(before, at, after, at)) > 0;)
+		at += n;
+	return at;
+}
+
 static void adopt_topic(struct shard *s, const struct image_topic *was, const struct image_topic *t,
 			unsigned evidence)
 {
 	bool has_confs = was && same_mirror_role(was->mirror, t->mirror) &&
 			 same_configs(was->configs, was->n_configs, t->configs, t->n_configs) &&
 			 same_configs(was->defaults, was->n_defaults, t->defaults, t->n_defaults);
+	const struct meta_rows *known = has_confs ? was->partitions : NULL;
 
-	for (int32_t n = 0; n < t->n_partitions; n++) {
+	for (int32_t n = 0; (n = skip_shared(known, t->partitions, n)) < t->n_partitions; n++) {
 		struct partition *p;
 		if (broker_shard(s->broker, t->id, n) != s ||
 		    (has_confs && is_as_it_was(was, t, n)))
 			continue;
-		if (image_ids_has(&t->partitions[n].replicas, s->broker->conf->node_id))
+		if (image_ids_has(&image_partition(t, n)->replicas, s->broker->conf->node_id))
 			partition_assign(s, t, n);
 		else if ((p = partition_find(s, t->id, n)))
 			discard_replica(p, t, note_removal(s, DISCARD_REPLICA_MOVED, evidence),
@@ -164,12 +153,12 @@ static void adopt_topic(struct shard *s, const struct image_topic *was, const st
 	}
 }
 
-/* Most of a large topic is, whatever changes.  Every change counts in the epochs. */
+/* For images that share no rows, as after a snapshot.  Every change counts in the epochs. */
 static bool is_as_it_was(const struct image_topic *was, const struct image_topic *t, int32_t n)
 {
 	return n < was->n_partitions &&
-	       was->partitions[n].partition_epoch == t->partitions[n].partition_epoch &&
-	       was->partitions[n].leader_epoch == t->partitions[n].leader_epoch;
+	       image_partition(was, n)->partition_epoch == image_partition(t, n)->partition_epoch &&
+	       image_partition(was, n)->leader_epoch == image_partition(t, n)->leader_epoch;
 }
 
 /* What the metadata says of the partition that a directory is named after. */

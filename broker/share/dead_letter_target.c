@@ -59,7 +59,7 @@ enum target_verdict dead_letter_target_find(const struct partition *source, stru
 	}
 	to->topic_id = t->id;
 	to->partition = source->number % t->n_partitions;
-	to->leader = t->partitions[to->partition].leader;
+	to->leader = image_partition(t, to->partition)->leader;
 	topic_conf_of(&s->broker->conf->topic, s->image, to->leader, t, &topic);
 	to->batch_bytes_max = i32_min(topic.max_message_bytes, topic.segment_bytes);
 	to->is_compacted = topic.is_compacted;

@@ -133,7 +133,8 @@ static const struct image_partition *find(struct telling *t, const ProtobufCBina
 		return NULL;
 	t->out->topic = arena_str(t->mem, is->name);
 	t->out->subject = SAY(t, "%.*s-%d", (int)is->name.n, is->name.at, number);
-	return was && number >= 0 && number < was->n_partitions ? &was->partitions[number] : NULL;
+	return was && number >= 0 && number < was->n_partitions ? image_partition(was, number)
+								: NULL;
 }
 
 static void add_ids(struct telling *t, struct text *to, const char *what,

@@ -52,11 +52,11 @@ static void count(const struct health_facts *v, struct health *h)
 			h->fenced.v[h->fenced.n++] = b->id;
 	}
 	for (int32_t i = 0; i < v->image->n_topics; i++) {
-		const struct image_topic *t = v->image->topics[i];
+		const struct image_topic *t = image_topic_at(v->image, i);
 		int32_t min_isr = census_min_isr(v->image, t);
 
 		for (int32_t k = 0; k < t->n_partitions; k++)
-			census_add(&h->parts, &t->partitions[k], min_isr);
+			census_add(&h->parts, image_partition(t, k), min_isr);
 	}
 	h->is_leaderless =
 		v->controller->id >= 0 && v->controller->has_active && v->controller->active < 0;
@@ -150,7 +150,7 @@ static void judge_restores(struct arena *mem, const struct image *im, struct hea
 	struct finding f = { .check = "restores", .grade = GRADE_WARNING, .is_of_brokers = true };
 
 	for (int32_t i = 0; i < im->n_topics; i++) {
-		const struct image_topic *t = im->topics[i];
+		const struct image_topic *t = image_topic_at(im, i);
 
 		if (restore_is_running(image_topic_config(t, STR(RESTORE_CONFIG))))
 			finding_tell(mem, &f,

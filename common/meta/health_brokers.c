@@ -303,9 +303,9 @@ static void judge_racks(struct arena *mem, const struct health_facts *v, struct 
 	int n_racks = racks_of(v->image);
 
 	for (int32_t i = 0; n_racks > 1 && i < v->image->n_topics; i++)
-		for (int32_t k = 0; k < v->image->topics[i]->n_partitions; k++)
-			h->one_rack +=
-				is_in_one_rack(v->image, &v->image->topics[i]->partitions[k]);
+		for (int32_t k = 0; k < image_topic_at(v->image, i)->n_partitions; k++)
+			h->one_rack += is_in_one_rack(
+				v->image, image_partition(image_topic_at(v->image, i), k));
 	f.grade = h->one_rack ? GRADE_WARNING : GRADE_OK;
 	f.next = h->one_rack ? "replicas rebalance --dry-run" : NULL;
 	f.detail =

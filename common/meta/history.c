@@ -55,12 +55,14 @@ bool history_is_refused(enum history_verdict v)
 bool history_epochs_go_back(const struct image *before, const struct image *after)
 {
 	for (int32_t i = 0; i < before->n_topics; i++) {
-		const struct image_topic *was = before->topics[i];
+		const struct image_topic *was = image_topic_at(before, i);
 		const struct image_topic *t = image_topic_by_id(after, was->id);
 
 		for (int32_t n = 0; t && n < i32_min(was->n_partitions, t->n_partitions); n++)
-			if (t->partitions[n].leader_epoch < was->partitions[n].leader_epoch ||
-			    t->partitions[n].partition_epoch < was->partitions[n].partition_epoch)
+			if (image_partition(t, n)->leader_epoch <
+				    image_partition(was, n)->leader_epoch ||
+			    image_partition(t, n)->partition_epoch <
+				    image_partition(was, n)->partition_epoch)
 				return true;
 	}
 	return false;

@@ -1,49 +1,37 @@
 /* image.c - lives, versions and look-ups of an image; image_apply.c changes one, image_dump.c reads
  * it back as records, image_check.c states what must hold.
  *
- * A topic or broker row is refcounted.  A clone copies the arrays of pointers and takes a reference
- * of each row; *_own replaces a row that another version also holds by a private copy:
+ * Rows are refcounted.  A clone shares the tables (meta_rows.h) and the brokers' rows; *_own
+ * replaces a row that another version also holds by a private copy:
  *
  *   image 7: [ a ] [ b ] [ c ]          image_clone, then a record that changes b
  *              |     |     |
  *   image 8: [ a ] [ b'] [ c ]          a and c are shared, b' was copied by topic_own
  *
- * So changing a topic costs a pointer per topic and one row, and readers of image 7 never see it.
- * Until such a change the two versions share the arrays of topics, too (topics_own).  All
- * arrays are sorted, by id or by name, so look-ups are binary searches and dumps are
- * deterministic. */
+ * A topic's partitions are such a table, too.  So a change costs its row and a few nodes, and
+ * readers of image 7 never see it.  Tables and arrays are sorted, by id or by name, so look-ups
+ * are binary searches and dumps are deterministic. */
 #include "common/meta/image.h"
 
 #include <stdatomic.h>
 
+#include "common/base/uuid_pb.h"
 #include "common/meta/image_priv.h"
 
+struct partition_row {
+	struct meta_row row;
+	struct image_partition is;
+};
+
 static void *array_copy(const void *from, int32_t n, size_t each);
+static int compare_topic_name(const void *row, const void *name);
+static int compare_topic_id(const void *row, const void *id);
+static int compare_group_name(const void *row, const void *name);
 static struct image_broker *broker_get(struct image_broker *);
-static struct image_topic *topic_get(struct image_topic *);
 static struct image_config *configs_copy(const struct image_config *, int32_t n);
 static void configs_free(struct image_config *, int32_t n);
 static struct image_answer *answers_copy(const struct image_answer *, int32_t n);
 static void answers_free(struct image_answer *, int32_t n);
-
-static _Atomic uint32_t *new_count(void)
-{
-	_Atomic uint32_t *count = mem_alloc(sizeof(*count));
-
-	atomic_init(count, 1);
-	return count;
-}
-
-static void release_topics(const struct image *im)
-{
-	if (atomic_fetch_sub_explicit(im->topics_refs, 1, memory_order_acq_rel) != 1)
-		return;
-	for (int32_t i = 0; i < im->n_topics; i++)
-		topic_put(im->topics[i]);
-	mem_free(im->topics);
-	mem_free(im->topics_by_id);
-	mem_free((void *)im->topics_refs);
-}
 
 struct image *image_new(void)
 {
@@ -51,7 +39,6 @@ struct image *image_new(void)
 
 	atomic_init(&im->refs, 1);
 	im->controller = -1;
-	im->topics_refs = new_count();
 	return im;
 }
 
@@ -70,29 +57,25 @@ void image_put(struct image *im)
 		return;
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		broker_put(im->brokers[i]);
-	release_topics(im);
-	for (int32_t i = 0; i < im->n_groups; i++)
-		conf_group_put(im->groups[i]);
-	for (int32_t i = 0; i < im->n_subscriptions; i++)
-		conf_group_put(im->subscriptions[i]);
 	for (int32_t i = 0; i < im->n_features; i++)
 		text_free(im->features[i].name);
 	configs_free(im->broker_configs, im->n_broker_configs);
+	meta_rows_put(im->topics);
+	meta_rows_put(im->topics_by_id);
+	meta_rows_put(im->groups);
+	meta_rows_put(im->subscriptions);
 	meta_rows_put(im->users);
 	meta_rows_put(im->acls);
 	meta_rows_put(im->quotas);
 	meta_rows_put(im->delegations);
 	meta_rows_put(im->mirrors);
-	mem_free(im->groups);
-	mem_free(im->subscriptions);
 	mem_free(im->features);
 	mem_free(im->voters);
 	mem_free(im->brokers);
 	mem_free(im);
 }
 
-_Static_assert(offsetof(struct image, refs) == 0 && offsetof(struct image_broker, refs) == 0 &&
-		       offsetof(struct image_topic, refs) == 0,
+_Static_assert(offsetof(struct image, refs) == 0 && offsetof(struct image_broker, refs) == 0,
 	       "copy_after_refs skips the first member");
 
 /* Other threads change the source's reference count meanwhile, so it must not be read. */
@@ -111,13 +94,13 @@ struct image *image_clone(struct image *from)
 	copy_after_refs(im, from, sizeof(*im));
 	atomic_init(&im->refs, 1);
 	im->brokers = array_copy(from->brokers, from->n_brokers, sizeof(from->brokers[0]));
-	atomic_fetch_add_explicit(im->topics_refs, 1, memory_order_relaxed);
 	im->broker_configs = configs_copy(from->broker_configs, from->n_broker_configs);
 	im->features = array_copy(from->features, from->n_features, sizeof(from->features[0]));
-	im->groups = array_copy(from->groups, from->n_groups, sizeof(from->groups[0]));
-	im->subscriptions = array_copy(from->subscriptions, from->n_subscriptions,
-				       sizeof(from->subscriptions[0]));
 	im->voters = array_copy(from->voters, from->n_voters, sizeof(from->voters[0]));
+	im->topics = meta_rows_get(from->topics);
+	im->topics_by_id = meta_rows_get(from->topics_by_id);
+	im->groups = meta_rows_get(from->groups);
+	im->subscriptions = meta_rows_get(from->subscriptions);
 	im->users = meta_rows_get(from->users);
 	im->acls = meta_rows_get(from->acls);
 	im->quotas = meta_rows_get(from->quotas);
@@ -125,10 +108,6 @@ struct image *image_clone(struct image *from)
 	im->mirrors = meta_rows_get(from->mirrors);
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		broker_get(im->brokers[i]);
-	for (int32_t i = 0; i < im->n_groups; i++)
-		atomic_fetch_add_explicit(&im->groups[i]->refs, 1, memory_order_relaxed);
-	for (int32_t i = 0; i < im->n_subscriptions; i++)
-		atomic_fetch_add_explicit(&im->subscriptions[i]->refs, 1, memory_order_relaxed);
 	for (int32_t i = 0; i < im->n_features; i++)
 		im->features[i].name = text_dup(im->features[i].name);
 	return im;
@@ -141,39 +120,54 @@ const struct image_broker *image_broker(const struct image *im, int32_t id)
 	return broker_find(im, id, &at) ? im->brokers[at] : NULL;
 }
 
+const struct image_topic *image_topic_at(const struct image *im, int32_t place)
+{
+	return meta_rows_at(im->topics, place);
+}
+
+const struct image_group *image_group_at(const struct image *im, int32_t place)
+{
+	return meta_rows_at(im->groups, place);
+}
+
+const struct image_group *image_subscription_at(const struct image *im, int32_t place)
+{
+	return meta_rows_at(im->subscriptions, place);
+}
+
 const struct image_topic *image_topic_named(const struct image *im, struct str name)
 {
 	int32_t at;
 
-	return topic_find(im, name, &at) ? im->topics[at] : NULL;
+	return meta_rows_find(im->topics, compare_topic_name, &name, &at);
 }
 
 const struct image_topic *image_topic_by_id(const struct image *im, struct uuid id)
 {
 	int32_t at;
 
-	return topic_find_id(im, id, &at) ? im->topics_by_id[at] : NULL;
+	return meta_rows_find(im->topics_by_id, compare_topic_id, &id, &at);
 }
 
 const struct image_group *image_group(const struct image *im, struct str name)
 {
 	int32_t at;
 
-	return conf_group_find(im->groups, im->n_groups, name, &at) ? im->groups[at] : NULL;
+	return meta_rows_find(im->groups, compare_group_name, &name, &at);
 }
 
 const struct image_group *image_subscription(const struct image *im, struct str name)
 {
 	int32_t at;
 
-	return conf_group_find(im->subscriptions, im->n_subscriptions, name, &at)
-		       ? im->subscriptions[at]
-		       : NULL;
+	return meta_rows_find(im->subscriptions, compare_group_name, &name, &at);
 }
 
 const struct image_partition *image_partition(const struct image_topic *t, int32_t partition)
 {
-	return partition >= 0 && partition < t->n_partitions ? &t->partitions[partition] : NULL;
+	if (partition < 0 || partition >= t->n_partitions)
+		return NULL;
+	return &((const struct partition_row *)meta_rows_at(t->partitions, partition))->is;
 }
 
 /* Level 0 and "never set" are the same thing (KIP-584). */
@@ -264,7 +258,7 @@ struct image_ids image_targets(const struct image_partition *p)
 
 int32_t image_factor(const struct image_topic *t)
 {
-	return t->n_partitions > 0 ? image_targets(&t->partitions[0]).n : 0;
+	return t->n_partitions > 0 ? image_targets(image_partition(t, 0)).n : 0;
 }
 
 bool image_is_moving(const struct image_partition *p)
@@ -333,35 +327,37 @@ static struct image_broker *broker_copy(const struct image_broker *from)
 	return b;
 }
 
-static struct image_topic *topic_get(struct image_topic *t)
+static void clear_topic(struct meta_row *row)
 {
-	atomic_fetch_add_explicit(&t->refs, 1, memory_order_relaxed);
-	return t;
-}
+	struct image_topic *t = CONTAINER_OF(row, struct image_topic, row);
 
-void topic_put(struct image_topic *t)
-{
-	if (atomic_fetch_sub_explicit(&t->refs, 1, memory_order_acq_rel) != 1)
-		return;
 	text_free(t->name);
-	mem_free(t->partitions);
+	meta_rows_put(t->partitions);
 	configs_free(t->configs, t->n_configs);
 	configs_free(t->defaults, t->n_defaults);
 	mirror_topic_free(t->mirror);
-	mem_free(t);
+}
+
+struct image_topic *topic_new(struct uuid id, struct str name)
+{
+	struct image_topic *t = meta_row_new(sizeof(*t));
+
+	t->row.clear = clear_topic;
+	t->id = id;
+	t->name = text_dup(name);
+	return t;
 }
 
 static struct image_topic *topic_copy(const struct image_topic *from)
 {
-	struct image_topic *t = mem_alloc(sizeof(*t));
+	struct image_topic *t = topic_new(from->id, from->name);
 
-	copy_after_refs(t, from, sizeof(*t));
-	atomic_init(&t->refs, 1);
-	t->name = text_dup(from->name);
-	t->partitions =
-		array_copy(from->partitions, from->n_partitions, sizeof(from->partitions[0]));
+	t->partitions = meta_rows_get(from->partitions);
+	t->n_partitions = from->n_partitions;
 	t->configs = configs_copy(from->configs, from->n_configs);
+	t->n_configs = from->n_configs;
 	t->defaults = configs_copy(from->defaults, from->n_defaults);
+	t->n_defaults = from->n_defaults;
 	t->mirror = mirror_topic_copy(from->mirror);
 	return t;
 }
@@ -378,58 +374,76 @@ struct image_broker *broker_own(struct image *im, int32_t at)
 	return im->brokers[at];
 }
 
-void topics_own(struct image *im)
+static uint32_t count_holders(const struct meta_row *row)
 {
-	struct image_topic **by_name, **by_id;
-
-	if (atomic_load_explicit(im->topics_refs, memory_order_acquire) == 1)
-		return;
-	by_name = array_copy(im->topics, im->n_topics, sizeof(im->topics[0]));
-	by_id = array_copy(im->topics_by_id, im->n_topics, sizeof(im->topics[0]));
-	for (int32_t i = 0; i < im->n_topics; i++)
-		topic_get(by_name[i]);
-	release_topics(im);
-	im->topics = by_name;
-	im->topics_by_id = by_id;
-	im->topics_refs = new_count();
+	return atomic_load_explicit(&row->refs, memory_order_acquire);
 }
 
-/* Both arrays, by name and by id, must point at the copy. */
+/* Both tables, by name and by id, hold the row. */
 struct image_topic *topic_own(struct image *im, int32_t at)
 {
-	struct image_topic *t = im->topics[at];
+	struct image_topic *t =
+		CONTAINER_OF(meta_rows_unshare(&im->topics, at), struct image_topic, row);
 	int32_t by_id;
 
-	topics_own(im);
-	if (atomic_load_explicit(&t->refs, memory_order_acquire) == 1)
+	ASSERT(image_locate_topic_id(im, t->id, &by_id));
+	if (count_holders(meta_rows_unshare(&im->topics_by_id, by_id)) == 2)
 		return t;
-	ASSERT(topic_find_id(im, t->id, &by_id));
-	im->topics[at] = im->topics_by_id[by_id] = topic_copy(t);
-	topic_put(t);
-	return im->topics[at];
+	t = topic_copy(t);
+	meta_rows_replace(&im->topics, at, &t->row);
+	meta_rows_replace(&im->topics_by_id, by_id, meta_row_get(&t->row));
+	return t;
 }
 
-void conf_group_put(struct image_group *g)
+void image_set_partition(struct image *im, int32_t topic_place, int32_t number,
+			 const struct image_partition *p)
 {
-	if (atomic_fetch_sub_explicit(&g->refs, 1, memory_order_acq_rel) != 1)
+	struct image_topic *t = topic_own(im, topic_place);
+	bool is_new = number == t->n_partitions;
+	struct meta_row *old = is_new ? NULL : meta_rows_unshare(&t->partitions, number);
+	struct partition_row *row;
+
+	if (old && count_holders(old) == 1) {
+		CONTAINER_OF(old, struct partition_row, row)->is = *p;
 		return;
+	}
+	row = meta_row_new(sizeof(*row));
+	row->is = *p;
+	if (is_new)
+		meta_rows_insert(&t->partitions, t->n_partitions++, &row->row);
+	else
+		meta_rows_replace(&t->partitions, number, &row->row);
+}
+
+static void clear_group(struct meta_row *row)
+{
+	struct image_group *g = CONTAINER_OF(row, struct image_group, row);
+
 	text_free(g->name);
 	configs_free(g->configs, g->n_configs);
-	mem_free(g);
 }
 
-struct image_group *conf_group_own(struct image_group **slot)
+struct image_group *conf_group_new(struct str name)
 {
-	struct image_group *was = *slot, *g;
+	struct image_group *g = meta_row_new(sizeof(*g));
 
-	if (atomic_load_explicit(&was->refs, memory_order_acquire) == 1)
+	g->row.clear = clear_group;
+	g->name = text_dup(name);
+	return g;
+}
+
+struct image_group *conf_group_own(struct meta_rows **table, int32_t at)
+{
+	struct image_group *was =
+		CONTAINER_OF(meta_rows_unshare(table, at), struct image_group, row);
+	struct image_group *g;
+
+	if (count_holders(&was->row) == 1)
 		return was;
-	g = *slot = mem_alloc(sizeof(*g));
-	atomic_init(&g->refs, 1);
-	g->name = text_dup(was->name);
+	g = conf_group_new(was->name);
 	g->configs = configs_copy(was->configs, was->n_configs);
 	g->n_configs = was->n_configs;
-	conf_group_put(was);
+	meta_rows_replace(table, at, &g->row);
 	return g;
 }
 
@@ -469,7 +483,7 @@ static void answers_free(struct image_answer *v, int32_t n)
 	mem_free(v);
 }
 
-/* ---- sorted arrays --------------------------------------------------------------------------- */
+/* ---- look-ups -------------------------------------------------------------------------------- */
 
 bool broker_find(const struct image *im, int32_t id, int32_t *at)
 {
@@ -487,52 +501,42 @@ bool broker_find(const struct image *im, int32_t id, int32_t *at)
 	return lo < im->n_brokers && im->brokers[lo]->id == id;
 }
 
-bool topic_find(const struct image *im, struct str name, int32_t *at)
+static int compare_topic_name(const void *row, const void *name)
 {
-	int32_t lo = 0, hi = im->n_topics;
-
-	while (lo < hi) {
-		int32_t mid = lo + (hi - lo) / 2;
-
-		if (str_cmp(im->topics[mid]->name, name) < 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	*at = lo;
-	return lo < im->n_topics && str_eq(im->topics[lo]->name, name);
+	return str_cmp(((const struct image_topic *)row)->name, *(const struct str *)name);
 }
 
-bool conf_group_find(struct image_group *const *v, int32_t n, struct str name, int32_t *at)
+static int compare_topic_id(const void *row, const void *id)
 {
-	int32_t lo = 0, hi = n;
-
-	while (lo < hi) {
-		int32_t mid = lo + (hi - lo) / 2;
-
-		if (str_cmp(v[mid]->name, name) < 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	*at = lo;
-	return lo < n && str_eq(v[lo]->name, name);
+	return memcmp(((const struct image_topic *)row)->id.b, id, sizeof(struct uuid));
 }
 
-bool topic_find_id(const struct image *im, struct uuid id, int32_t *at)
+static int compare_group_name(const void *row, const void *name)
 {
-	int32_t lo = 0, hi = im->n_topics;
+	return str_cmp(((const struct image_group *)row)->name, *(const struct str *)name);
+}
 
-	while (lo < hi) {
-		int32_t mid = lo + (hi - lo) / 2;
+bool image_locate_topic(const struct image *im, struct str name, int32_t *place)
+{
+	return meta_rows_find(im->topics, compare_topic_name, &name, place) != NULL;
+}
 
-		if (memcmp(im->topics_by_id[mid]->id.b, id.b, sizeof(id.b)) < 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	*at = lo;
-	return lo < im->n_topics && uuid_eq(im->topics_by_id[lo]->id, id);
+bool image_locate_topic_id(const struct image *im, struct uuid id, int32_t *place)
+{
+	return meta_rows_find(im->topics_by_id, compare_topic_id, &id, place) != NULL;
+}
+
+bool topic_locate(const struct image *im, const ProtobufCBinaryData *id, int32_t *at)
+{
+	struct uuid u;
+	const struct image_topic *t = uuid_of(id, &u) ? image_topic_by_id(im, u) : NULL;
+
+	return t && image_locate_topic(im, t->name, at);
+}
+
+bool conf_group_find(const struct meta_rows *table, struct str name, int32_t *at)
+{
+	return meta_rows_find(table, compare_group_name, &name, at) != NULL;
 }
 
 /* A handful of rows each: a scan beats cleverness. */

@@ -2,7 +2,7 @@
  *
  * An image is the fold of metadata records (proto/cluster/records.proto); the controller decides
  * on one, every broker serves from one, the CLI prints one.  Mutable only while exclusively owned
- * (refs == 1): image_clone shares every topic with its source, and image_apply copies a topic
+ * (refs == 1): image_clone shares every row with its source, and image_apply copies a row
  * before changing it, so a new version copies only what changes.  A published image is
  * immutable and may be read and released on any thread.
  *
@@ -96,10 +96,10 @@ struct image_mirror_topic { /* MirrorTopicRecord of records.proto */
 	struct uuid source_topic_id; /* zero: the source has no topic ids */
 };
 struct image_topic {
-	_Atomic uint32_t refs;
+	struct meta_row row;
 	struct uuid id;
 	struct str name;
-	struct image_partition *partitions;
+	struct meta_rows *partitions;    /* see image_partition */
 	int32_t n_partitions;
 	struct image_config *configs;    /* overrides only, by name */
 	int32_t n_configs;
@@ -109,7 +109,7 @@ struct image_topic {
 	struct image_mirror_topic *mirror; /* NULL: an ordinary topic */
 };
 struct image_group { /* the configs of a consumer group, or of a client metrics subscription */
-	_Atomic uint32_t refs;
+	struct meta_row row;
 	struct str name;
 	struct image_config *configs;
 	int32_t n_configs;
@@ -126,13 +126,14 @@ struct image {
 	int32_t n_breaks;
 	struct image_broker **brokers;   /* by id */
 	int32_t n_brokers;
-	struct image_topic **topics;     /* by name */
+	struct meta_rows *topics;        /* by name; see image_topic_at */
+	struct meta_rows *topics_by_id;  /* the same rows */
 	int32_t n_topics;
 	struct image_config *broker_configs;     /* cluster-wide defaults: resource "" */
 	int32_t n_broker_configs;
-	struct image_group **groups;     /* by name; those without configs are not here */
+	struct meta_rows *groups;        /* by name; those without configs are not here */
 	int32_t n_groups;
-	struct image_group **subscriptions; /* to client metrics; likewise */
+	struct meta_rows *subscriptions; /* to client metrics; likewise */
 	int32_t n_subscriptions;
 	struct image_feature *features;  /* finalised levels, by name */
 	int32_t n_features;
@@ -142,8 +143,6 @@ struct image {
 	bool is_balancer_paused, is_balancer_applying;
 	struct meta_rows *users;         /* NULL: none */
 	struct meta_rows *acls, *quotas, *delegations, *mirrors;
-	struct image_topic **topics_by_id;       /* the same topics, by id */
-	_Atomic uint32_t *topics_refs;           /* versions that share these two arrays */
 };
 
 struct image *image_new(void);
@@ -151,7 +150,17 @@ struct image *image_get(struct image *);
 void image_put(struct image *);                          /* NULL is fine */
 struct image *image_clone(struct image *);               /* a private version to apply records to */
 must_check enum err image_apply(struct image *, const Weir__MetadataRecord *); /* but offset */
+/* Without a record, for offline tools; the number after the last one adds a partition. */
+void image_set_partition(struct image *, int32_t topic_place, int32_t number,
+			 const struct image_partition *);
 const struct image_broker *image_broker(const struct image *, int32_t id);
+/* The place must exist; places are in the order of the names. */
+const struct image_topic *image_topic_at(const struct image *, int32_t place);
+const struct image_group *image_group_at(const struct image *, int32_t place);
+const struct image_group *image_subscription_at(const struct image *, int32_t place);
+/* True: it is there.  *place: where it is or would be, among the names or among the ids. */
+bool image_locate_topic(const struct image *, struct str name, int32_t *place);
+bool image_locate_topic_id(const struct image *, struct uuid id, int32_t *place);
 const struct image_topic *image_topic_named(const struct image *, struct str name);
 const struct image_topic *image_topic_by_id(const struct image *, struct uuid);
 const struct image_group *image_group(const struct image *, struct str name);

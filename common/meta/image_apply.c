@@ -262,18 +262,11 @@ static enum err apply_topic(struct image *im, const Weir__TopicRecord *r)
 
 	if (!uuid_of(&r->id, &id))
 		return ERR_INVALID;
-	if (topic_find(im, str_of(r->name), &at) || topic_find_id(im, id, &by_id))
+	if (image_locate_topic(im, str_of(r->name), &at) || image_locate_topic_id(im, id, &by_id))
 		return ERR_INVALID;
-	t = mem_alloc(sizeof(*t));
-	atomic_init(&t->refs, 1);
-	t->id = id;
-	t->name = text_dup(str_of(r->name));
-	topics_own(im);
-	im->topics = array_room(im->topics, im->n_topics, sizeof(im->topics[0]));
-	im->topics_by_id = array_room(im->topics_by_id, im->n_topics, sizeof(im->topics[0]));
-	array_open(im->topics, im->n_topics, at, sizeof(im->topics[0]));
-	array_open(im->topics_by_id, im->n_topics, by_id, sizeof(im->topics[0]));
-	im->topics[at] = im->topics_by_id[by_id] = t;
+	t = topic_new(id, str_of(r->name));
+	meta_rows_insert(&im->topics, at, &t->row);
+	meta_rows_insert(&im->topics_by_id, by_id, meta_row_get(&t->row));
 	im->n_topics++;
 	return ERR_OK;
 }
@@ -281,31 +274,18 @@ static enum err apply_topic(struct image *im, const Weir__TopicRecord *r)
 /* The topic's configs and partitions go with its row; brokers delete the files when they see it. */
 static enum err apply_topic_remove(struct image *im, const Weir__TopicRemoveRecord *r)
 {
-	struct image_topic *t;
 	struct uuid id;
 	int32_t at, by_id;
 
 	if (!uuid_of(&r->id, &id))
 		return ERR_INVALID;
-	if (!topic_find_id(im, id, &by_id))
+	if (!image_locate_topic_id(im, id, &by_id))
 		return ERR_NOT_FOUND;
-	t = im->topics_by_id[by_id];
-	ASSERT(topic_find(im, t->name, &at));
-	topics_own(im);
-	array_close(im->topics, im->n_topics, at, sizeof(im->topics[0]));
-	array_close(im->topics_by_id, im->n_topics, by_id, sizeof(im->topics[0]));
+	ASSERT(topic_locate(im, &r->id, &at));
+	meta_rows_remove(&im->topics, at);
+	meta_rows_remove(&im->topics_by_id, by_id);
 	im->n_topics--;
-	topic_put(t);
 	return ERR_OK;
-}
-
-static bool topic_of(const struct image *im, const ProtobufCBinaryData *id, int32_t *at)
-{
-	struct uuid u;
-	int32_t by_id;
-
-	return uuid_of(id, &u) && topic_find_id(im, u, &by_id) &&
-	       topic_find(im, im->topics_by_id[by_id]->name, at);
 }
 
 /* Partitions come in order: a record for the next number adds one. */
@@ -324,24 +304,18 @@ static enum err apply_partition(struct image *im, const Weir__PartitionRecord *r
 		.mirroring = mirroring_read(r->mirroring),
 		.is_recovering = r->has_recovery && r->recovery == WEIR__RECOVERY_STATE__RECOVERING
 	};
-	struct image_topic *t;
 	int32_t at;
 
-	if (!topic_of(im, &r->topic_id, &at))
+	if (!topic_locate(im, &r->topic_id, &at))
 		return ERR_NOT_FOUND;
-	if (r->partition < 0 || r->partition > im->topics[at]->n_partitions ||
+	if (r->partition < 0 || r->partition > image_topic_at(im, at)->n_partitions ||
 	    !ids_of(r->replicas, r->n_replicas, &p.replicas) || !ids_of(r->isr, r->n_isr, &p.isr) ||
 	    !ids_of(r->adding, r->n_adding, &p.adding) ||
 	    !ids_of(r->removing, r->n_removing, &p.removing) || !ids_of(r->elr, r->n_elr, &p.elr) ||
 	    !ids_of(r->last_known_elr, r->n_last_known_elr, &p.last_known_elr) ||
 	    !ids_of(r->offline, r->n_offline, &p.offline))
 		return ERR_INVALID;
-	t = topic_own(im, at);
-	if (r->partition == t->n_partitions) {
-		t->partitions = array_room(t->partitions, t->n_partitions, sizeof(p));
-		t->n_partitions++;
-	}
-	t->partitions[r->partition] = p;
+	image_set_partition(im, at, r->partition, &p);
 	im->highest_epoch = i32_max(im->highest_epoch, i32_max(p.leader_epoch, p.partition_epoch));
 	return ERR_OK;
 }
@@ -386,10 +360,10 @@ static enum err apply_partition_change(struct image *im, const Weir__PartitionCh
 	struct image_partition p;
 	int32_t at;
 
-	if (!topic_of(im, &r->topic_id, &at) || r->partition < 0 ||
-	    r->partition >= im->topics[at]->n_partitions)
+	if (!topic_locate(im, &r->topic_id, &at) || r->partition < 0 ||
+	    r->partition >= image_topic_at(im, at)->n_partitions)
 		return ERR_NOT_FOUND;
-	p = im->topics[at]->partitions[r->partition];
+	p = *image_partition(image_topic_at(im, at), r->partition);
 	if (!ids_change(r->isr, &p.isr) || !ids_change(r->replicas, &p.replicas) ||
 	    !ids_change(r->adding, &p.adding) || !ids_change(r->removing, &p.removing) ||
 	    !ids_change(r->elr, &p.elr) || !ids_change(r->last_known_elr, &p.last_known_elr) ||
@@ -406,7 +380,7 @@ static enum err apply_partition_change(struct image *im, const Weir__PartitionCh
 	apply_basis(&p, r);
 	apply_mover(&p, r);
 	p.partition_epoch++;
-	topic_own(im, at)->partitions[r->partition] = p;
+	image_set_partition(im, at, r->partition, &p);
 	im->highest_epoch = i32_max(im->highest_epoch, i32_max(p.leader_epoch, p.partition_epoch));
 	return ERR_OK;
 }
@@ -438,27 +412,19 @@ static void set_config(struct image_config **v, int32_t *n, const struct image_c
 }
 
 /* The image has a group or a subscription from its first config until its last one is removed. */
-static void apply_named_config(struct image_group ***all, int32_t *n, struct str name,
+static void apply_named_config(struct meta_rows **all, int32_t *n, struct str name,
 			       const struct image_config *to)
 {
 	struct image_group *g;
 	int32_t at;
 
-	if (!conf_group_find(*all, *n, name, &at)) {
-		if (str_null(to->value))
-			return;
-		*all = array_room((void *)*all, *n, sizeof((*all)[0]));
-		array_open((void *)*all, (*n)++, at, sizeof((*all)[0]));
-		g = (*all)[at] = mem_alloc(sizeof(*g));
-		atomic_init(&g->refs, 1);
-		g->name = text_dup(name);
-	}
-	g = conf_group_own(&(*all)[at]);
+	if (!conf_group_find(*all, name, &at))
+		meta_rows_insert(all, at, &conf_group_new(name)->row);
+	g = conf_group_own(all, at);
 	set_config(&g->configs, &g->n_configs, to);
-	if (g->n_configs > 0)
-		return;
-	conf_group_put(g);
-	array_close((void *)*all, (*n)--, at, sizeof((*all)[0]));
+	if (g->n_configs == 0)
+		meta_rows_remove(all, at);
+	*n = meta_rows_n(*all);
 }
 
 /* Topic, group, subscription, the default of all brokers (resource ""), or one broker. */
@@ -468,7 +434,7 @@ static enum err apply_config(struct image *im, const Weir__ConfigRecord *r)
 	struct str resource = str_of(r->resource);
 	int32_t id, at;
 
-	if (r->resource_type == IMAGE_TOPIC && topic_find(im, resource, &at)) {
+	if (r->resource_type == IMAGE_TOPIC && image_locate_topic(im, resource, &at)) {
 		struct image_topic *t = topic_own(im, at);
 		bool is_default = r->has_is_default && r->is_default;
 		struct image_config none = { .name = to.name };

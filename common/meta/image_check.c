@@ -67,26 +67,24 @@ static void check_mirroring(const struct image *im, const struct image_topic *t)
 	ASSERT(t->mirror == NULL || t->mirror->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_SEALED ||
 	       mirror_find(im, t->mirror->mirror) != NULL);
 	for (int32_t i = 0; i < t->n_partitions; i++)
-		ASSERT(!t->partitions[i].mirroring.is_copy || mirror_topic_is_read_only(t));
+		ASSERT(!image_partition(t, i)->mirroring.is_copy || mirror_topic_is_read_only(t));
 }
 
 void image_check(const struct image *im)
 {
-	int32_t at;
-
 	for (int32_t i = 0; i < im->n_brokers; i++) {
 		ASSERT(i == 0 || im->brokers[i - 1]->id < im->brokers[i]->id);
 		ASSERT(im->brokers[i]->epoch >= 0);
 		check_answers(im->brokers[i]);
 	}
 	for (int32_t i = 0; i < im->n_topics; i++) {
-		const struct image_topic *t = im->topics[i];
+		const struct image_topic *t = image_topic_at(im, i);
 
-		ASSERT(i == 0 || str_cmp(im->topics[i - 1]->name, t->name) < 0);
-		ASSERT(topic_find_id(im, t->id, &at) && im->topics_by_id[at] == t);
+		ASSERT(i == 0 || str_cmp(image_topic_at(im, i - 1)->name, t->name) < 0);
+		ASSERT(image_topic_by_id(im, t->id) == t);
 		check_mirroring(im, t);
 		for (int32_t p = 0; p < t->n_partitions; p++)
-			check_partition(im, &t->partitions[p]);
+			check_partition(im, image_partition(t, p));
 	}
 }
 
@@ -120,13 +118,13 @@ void image_check_step(const struct image *before, const struct image *after)
 		       (b->epoch == was->epoch && uuid_eq(b->incarnation, was->incarnation)));
 	}
 	for (int32_t i = 0; i < after->n_topics; i++) {
-		const struct image_topic *t = after->topics[i];
+		const struct image_topic *t = image_topic_at(after, i);
 		const struct image_topic *was = image_topic_by_id(before, t->id);
 
 		if (was == NULL || was == t)
 			continue;
 		ASSERT(str_eq(was->name, t->name) && t->n_partitions >= was->n_partitions);
 		for (int32_t p = 0; p < was->n_partitions; p++)
-			check_partition_step(&was->partitions[p], &t->partitions[p]);
+			check_partition_step(image_partition(was, p), image_partition(t, p));
 	}
 }

@@ -92,13 +92,15 @@ void image_dump(const struct image *im, void (*each)(void *, const Weir__Metadat
 	dump_balancer(&d, im);
 	dump_mirrors(&d, im);
 	for (int32_t i = 0; i < im->n_topics; i++)
-		dump_topic(&d, im->topics[i]);
+		dump_topic(&d, image_topic_at(im, i));
 	for (int32_t i = 0; i < im->n_groups; i++)
-		dump_configs(&d, IMAGE_GROUP, z(im->groups[i]->name), im->groups[i]->configs,
-			     im->groups[i]->n_configs, false);
+		dump_configs(&d, IMAGE_GROUP, z(image_group_at(im, i)->name),
+			     image_group_at(im, i)->configs, image_group_at(im, i)->n_configs,
+			     false);
 	for (int32_t i = 0; i < im->n_subscriptions; i++)
-		dump_configs(&d, IMAGE_CLIENT_METRICS, z(im->subscriptions[i]->name),
-			     im->subscriptions[i]->configs, im->subscriptions[i]->n_configs, false);
+		dump_configs(&d, IMAGE_CLIENT_METRICS, z(image_subscription_at(im, i)->name),
+			     image_subscription_at(im, i)->configs,
+			     image_subscription_at(im, i)->n_configs, false);
 	dump_users(&d, im->users);
 	dump_acls(&d, im->acls);
 	dump_quotas(&d, im->quotas);
@@ -239,7 +241,7 @@ static void dump_topic(struct dump *d, const struct image_topic *t)
 	dump_configs(d, IMAGE_TOPIC, z(t->name), t->configs, t->n_configs, false);
 	dump_configs(d, IMAGE_TOPIC, z(t->name), t->defaults, t->n_defaults, true);
 	for (int32_t i = 0; i < t->n_partitions; i++) {
-		const struct image_partition *p = &t->partitions[i];
+		const struct image_partition *p = image_partition(t, i);
 		Weir__PartitionRecord r = WEIR__PARTITION_RECORD__INIT;
 		Weir__PartitionMirroring mirroring = mirroring_record(&p->mirroring);
 
@@ -376,7 +378,7 @@ static bool topic_equal(const struct image_topic *a, const struct image_topic *b
 	    !configs_equal(a->defaults, a->n_defaults, b->defaults, b->n_defaults))
 		return false;
 	for (int32_t i = 0; i < a->n_partitions; i++)
-		if (!partition_equal(&a->partitions[i], &b->partitions[i]))
+		if (!partition_equal(image_partition(a, i), image_partition(b, i)))
 			return false;
 	return true;
 }
@@ -422,12 +424,15 @@ static bool voters_equal(const struct image *a, const struct image *b)
 	return a->n_voters == b->n_voters;
 }
 
-static bool conf_groups_equal(struct image_group *const *a, struct image_group *const *b, int32_t n)
+static bool conf_groups_equal(const struct meta_rows *a, const struct meta_rows *b, int32_t n)
 {
-	for (int32_t i = 0; i < n; i++)
-		if (!str_eq(a[i]->name, b[i]->name) ||
-		    !configs_equal(a[i]->configs, a[i]->n_configs, b[i]->configs, b[i]->n_configs))
+	for (int32_t i = 0; i < n; i++) {
+		const struct image_group *x = meta_rows_at(a, i), *y = meta_rows_at(b, i);
+
+		if (!str_eq(x->name, y->name) ||
+		    !configs_equal(x->configs, x->n_configs, y->configs, y->n_configs))
 			return false;
+	}
 	return true;
 }
 
@@ -455,7 +460,8 @@ bool image_equal(const struct image *a, const struct image *b)
 		if (a->brokers[i] != b->brokers[i] && !broker_equal(a->brokers[i], b->brokers[i]))
 			return false;
 	for (int32_t i = 0; i < a->n_topics; i++)
-		if (a->topics[i] != b->topics[i] && !topic_equal(a->topics[i], b->topics[i]))
+		if (image_topic_at(a, i) != image_topic_at(b, i) &&
+		    !topic_equal(image_topic_at(a, i), image_topic_at(b, i)))
 			return false;
 	return conf_groups_equal(a->groups, b->groups, a->n_groups) &&
 	       conf_groups_equal(a->subscriptions, b->subscriptions, a->n_subscriptions);

@@ -41,9 +41,8 @@ enum err mirror_topic_apply(struct image *im, const Weir__MirrorTopicRecord *r)
 	if (!uuid_of(&r->topic_id, &id) ||
 	    (r->has_source_topic_id && !uuid_of(&r->source_topic_id, &to.source_topic_id)))
 		return ERR_INVALID;
-	if (!topic_find_id(im, id, &at))
+	if (!topic_locate(im, &r->topic_id, &at))
 		return ERR_NOT_FOUND;
-	ASSERT(topic_find(im, im->topics_by_id[at]->name, &at));
 	copy = mirror_topic_copy(r->removed ? NULL : &to);
 	t = topic_own(im, at);
 	mirror_topic_free(t->mirror);

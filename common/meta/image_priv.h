@@ -16,22 +16,20 @@ void text_free(struct str);
 
 struct image_broker *broker_new(int32_t id);
 void broker_put(struct image_broker *);
-void topic_put(struct image_topic *);
-void conf_group_put(struct image_group *);
+struct image_topic *topic_new(struct uuid id, struct str name);
+struct image_group *conf_group_new(struct str name);
 
 /* Where it is, or where it would be inserted; true: it is there. */
 bool broker_find(const struct image *, int32_t id, int32_t *at);
-bool topic_find(const struct image *, struct str name, int32_t *at);
-bool topic_find_id(const struct image *, struct uuid id, int32_t *at);
-bool conf_group_find(struct image_group *const *, int32_t n, struct str name, int32_t *at);
+bool topic_locate(const struct image *, const ProtobufCBinaryData *id, int32_t *at); /* by name */
+bool conf_group_find(const struct meta_rows *, struct str name, int32_t *at);
 bool config_find(const struct image_config *, int32_t n, struct str name, int32_t *at);
 bool feature_find(const struct image_feature *, int32_t n, struct str name, int32_t *at);
 
 /* A version of the row that only this image holds, so that it may be changed. */
 struct image_broker *broker_own(struct image *, int32_t at);
-void topics_own(struct image *); /* before its arrays of topics are changed */
 struct image_topic *topic_own(struct image *, int32_t at);
-struct image_group *conf_group_own(struct image_group **slot);
+struct image_group *conf_group_own(struct meta_rows **, int32_t at);
 
 bool ids_same(const struct image_ids *, const struct image_ids *);
 

@@ -6,8 +6,17 @@
 
 static void row_put(struct meta_row *r)
 {
-	if (atomic_fetch_sub_explicit(&r->refs, 1, memory_order_acq_rel) == 1)
-		mem_free(r);
+	if (atomic_fetch_sub_explicit(&r->refs, 1, memory_order_acq_rel) != 1)
+		return;
+	if (r->clear)
+		r->clear(r);
+	mem_free(r);
+}
+
+struct meta_row *meta_row_get(struct meta_row *r)
+{
+	atomic_fetch_add_explicit(&r->refs, 1, memory_order_relaxed);
+	return r;
 }
 
 void *meta_row_new(size_t n)
@@ -57,6 +66,63 @@ const void *meta_rows_at(const struct meta_rows *t, int32_t at)
 	return t->items[at];
 }
 
+static const void *get_first_row(const struct meta_rows *t, int32_t item)
+{
+	for (; t->is_inner; item = 0)
+		t = t->items[item];
+	return t->items[item];
+}
+
+const void *meta_rows_find(const struct meta_rows *t, int (*compare)(const void *, const void *),
+			   const void *key, int32_t *at)
+{
+	for (*at = 0; t;) {
+		int32_t below = 0, above = t->n_items; /* items that begin before, after the key */
+
+		while (below < above) {
+			int32_t mid = below + (above - below) / 2;
+			const void *row = get_first_row(t, mid);
+			int order = compare(row, key);
+
+			if (order == 0) {
+				*at += t->is_inner && mid > 0 ? t->ends[mid - 1] : mid;
+				return row;
+			}
+			if (order < 0)
+				below = mid + 1;
+			else
+				above = mid;
+		}
+		if (!t->is_inner || below == 0) {
+			*at += below;
+			break;
+		}
+		*at += below > 1 ? t->ends[below - 2] : 0;
+		t = t->items[below - 1];
+	}
+	return NULL;
+}
+
+static bool begins_at(const struct meta_rows *t, int32_t at, const struct meta_rows *node)
+{
+	while (t != node && t->is_inner)
+		t = t->items[find_child(t, &at)];
+	return t == node && at == 0;
+}
+
+int32_t meta_rows_count_shared(const struct meta_rows *a, int32_t at_a, const struct meta_rows *b,
+			       int32_t at_b)
+{
+	if (at_a >= meta_rows_n(a) || at_b >= meta_rows_n(b))
+		return 0;
+	while (at_a > 0 || !begins_at(b, at_b, a)) {
+		if (!a->is_inner)
+			return a->items[at_a] == meta_rows_at(b, at_b);
+		a = a->items[find_child(a, &at_a)];
+	}
+	return a->n;
+}
+
 static struct meta_rows *new_node(bool is_inner)
 {
 	struct meta_rows *t = mem_alloc(sizeof(*t));
@@ -87,12 +153,40 @@ static struct meta_rows *own_node(struct meta_rows *shared)
 		if (t->is_inner)
 			(void)meta_rows_get(item);
 		else
-			atomic_fetch_add_explicit(&((struct meta_row *)item)->refs, 1,
-						  memory_order_relaxed);
+			(void)meta_row_get(item);
 	}
 	count_rows(t);
 	meta_rows_put(shared);
 	return t;
+}
+
+/* Returns the place of the row in its leaf. */
+static void **own_path(struct meta_rows **table, int32_t at)
+{
+	struct meta_rows *t;
+
+	ASSERT(at >= 0 && at < meta_rows_n(*table));
+	t = *table = own_node(*table);
+	while (t->is_inner) {
+		int32_t i = find_child(t, &at);
+
+		t->items[i] = own_node(t->items[i]);
+		t = t->items[i];
+	}
+	return &t->items[at];
+}
+
+struct meta_row *meta_rows_unshare(struct meta_rows **table, int32_t at)
+{
+	return *own_path(table, at);
+}
+
+void meta_rows_replace(struct meta_rows **table, int32_t at, struct meta_row *row)
+{
+	void **place = own_path(table, at);
+
+	row_put(*place);
+	*place = row;
 }
 
 static void insert_item(struct meta_rows *t, int32_t at, void *item)

@@ -10,7 +10,7 @@ int mirrored_topics_select(const struct image *image, struct str mirror, struct 
 
 	*topics = arena_must(mem, sizeof(**topics) * (size_t)image->n_topics + 1);
 	for (int32_t i = 0; i < image->n_topics; i++) {
-		const struct image_topic *t = image->topics[i];
+		const struct image_topic *t = image_topic_at(image, i);
 
 		if (t->mirror && str_eq(t->mirror->mirror, mirror))
 			(*topics)[n++] = (struct mirrored_topic){
@@ -85,16 +85,16 @@ const char *mirrored_topic_get_state(const struct mirrored_topic *t, int32_t p)
 
 	if (t->reports[p])
 		return names[t->reports[p]->state];
-	return t->image->partitions[p].mirroring.is_copy ? "unknown" : "idle";
+	return image_partition(t->image, p)->mirroring.is_copy ? "unknown" : "idle";
 }
 
 struct str mirrored_topic_get_reason(const struct mirrored_topic *t, int32_t p)
 {
 	if (t->reports[p])
 		return t->reports[p]->reason;
-	if (!t->image->partitions[p].mirroring.is_copy)
+	if (!image_partition(t->image, p)->mirroring.is_copy)
 		return (struct str){ 0 };
-	return t->image->partitions[p].leader < 0
+	return image_partition(t->image, p)->leader < 0
 		       ? STR("it has no leader here; see: weir cluster health")
 		       : STR("its leader has not reported on it");
 }

@@ -130,10 +130,10 @@ bool mirrors_equal(const struct meta_rows *a, const struct meta_rows *b)
 bool mirrors_are_in_use(const struct image *im)
 {
 	for (int32_t i = 0; i < im->n_topics; i++) {
-		const struct image_topic *t = im->topics[i];
+		const struct image_topic *t = image_topic_at(im, i);
 
 		if (t->mirror != NULL ||
-		    (t->n_partitions > 0 && t->partitions[0].mirroring.was_copy))
+		    (t->n_partitions > 0 && image_partition(t, 0)->mirroring.was_copy))
 			return true;
 	}
 	return meta_rows_n(im->mirrors) > 0;

@@ -60,10 +60,10 @@ static void survey(struct survey *s, const struct image *im)
 	*s = (struct survey){ .first_out = -1 };
 	s->of = mem_alloc(((size_t)im->n_brokers + 1) * sizeof(*s->of));
 	for (int32_t i = 0; i < im->n_topics; i++) {
-		const struct image_topic *t = im->topics[i];
+		const struct image_topic *t = image_topic_at(im, i);
 
 		for (int32_t j = 0; j < t->n_partitions; j++)
-			look_at(s, im, &t->partitions[j]);
+			look_at(s, im, image_partition(t, j));
 	}
 	for (int32_t i = 0; i < im->n_brokers; i++) {
 		bool is_up = image_broker_active(im, im->brokers[i]->id);
@@ -272,7 +272,7 @@ void state_partitions(struct writer *w, const struct image *im, const struct sta
 	json_i64(&j, "metadata_offset", im->offset);
 	json_array(&j, "topics");
 	for (int32_t i = 0; i < im->n_topics; i++) {
-		const struct image_topic *t = im->topics[i];
+		const struct image_topic *t = image_topic_at(im, i);
 
 		if (!may(sight, ACL_DESCRIBE, ACL_TOPIC, t->name)) {
 			is_filtered = true;
@@ -286,7 +286,7 @@ void state_partitions(struct writer *w, const struct image *im, const struct sta
 		}
 		json_array(&j, "partitions");
 		for (int32_t k = 0; k < t->n_partitions; k++) {
-			const struct image_partition *p = &t->partitions[k];
+			const struct image_partition *p = image_partition(t, k);
 
 			json_object(&j, NULL);
 			json_i64(&j, "leader", p->leader);

@@ -195,7 +195,7 @@ static bool load(const struct words *w, struct view *v)
 static void offer_topics(const struct words *w, const struct view *v, const char *prefix)
 {
 	for (int32_t i = 0; i < v->image->n_topics; i++) {
-		const struct image_topic *t = v->image->topics[i];
+		const struct image_topic *t = image_topic_at(v->image, i);
 
 		offer(w,
 		      arena_printf(&w->cli->mem, "%s%.*s", prefix, (int)t->name.n, t->name.at).at,
@@ -260,7 +260,7 @@ static void offer_mirrors(const struct words *w, const struct image *image)
 	for (int32_t i = 0; !w->first_arg && i < meta_rows_n(image->mirrors); i++)
 		offer(w, mirror_at(image, i)->name, "");
 	for (int32_t i = 0; w->first_arg && i < image->n_topics; i++) {
-		const struct image_topic *t = image->topics[i];
+		const struct image_topic *t = image_topic_at(image, i);
 
 		if (t->mirror && str_eq(t->mirror->mirror, str_of(w->first_arg)))
 			offer(w, cli_z(w->cli, t->name), mirror_state_name(t->mirror->state));

@@ -159,9 +159,9 @@ static void cancel_all_moves(struct ctl_result *r)
 	const struct image *im = r->ctl->image;
 
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t k = 0; k < im->topics[i]->n_partitions; k++)
-			if (im->topics[i]->partitions[k].move_goal != 0)
-				cancel_move(r, prepare_election(r, im, im->topics[i], k),
+		for (int32_t k = 0; k < image_topic_at(im, i)->n_partitions; k++)
+			if (image_partition(image_topic_at(im, i), k)->move_goal != 0)
+				cancel_move(r, prepare_election(r, im, image_topic_at(im, i), k),
 					    "requested by an operator");
 }
 

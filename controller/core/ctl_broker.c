@@ -374,8 +374,9 @@ static void leave_everything(struct ctl_result *r, const struct leaving *l)
 	char *reason = zprintf(r, "broker %d: %s", l->broker->id, l->why);
 
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < im->topics[i]->n_partitions; p++) {
-			const struct image_partition *at = &im->topics[i]->partitions[p];
+		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++) {
+			const struct image_partition *at =
+				image_partition(image_topic_at(im, i), p);
 			struct election e;
 			struct elected x;
 
@@ -383,7 +384,7 @@ static void leave_everything(struct ctl_result *r, const struct leaving *l)
 			    !(l->is_lossy && image_ids_has(&at->elr, l->broker->id)) &&
 			    !(l->is_over && image_ids_has(&at->offline, l->broker->id)))
 				continue;
-			e = election_of(r, im, im->topics[i], p);
+			e = election_of(r, im, image_topic_at(im, i), p);
 			e.leaving = l->broker->id;
 			e.lossy = l->is_lossy ? l->broker->id : -1;
 			e.online = l->is_over ? l->broker->id : -1;

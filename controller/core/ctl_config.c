@@ -136,15 +136,15 @@ static void take_back_min_isr(struct edit *e, const struct image *im)
 	int32_t want = 0;
 
 	if (e->topic != NULL && !has_cluster_min_isr(im))
-		want = safe_min_isr(e->r, e->topic->partitions[0].replicas.n);
+		want = safe_min_isr(e->r, image_partition(e->topic, 0)->replicas.n);
 	if (want > 1)
 		emit_min_isr_default(e->r, e->topic->name, want);
 	for (int32_t i = 0; i < e->n; i++)
 		e->v[i].is_written |= want > 1 && str_eq(e->v[i].name, STR(MIN_ISR));
 	for (int32_t i = 0; is_of_cluster(e) && i < im->n_topics; i++) {
-		const struct image_topic *t = im->topics[i];
+		const struct image_topic *t = image_topic_at(im, i);
 
-		want = safe_min_isr(e->r, t->partitions[0].replicas.n);
+		want = safe_min_isr(e->r, image_partition(t, 0)->replicas.n);
 		if (want > 1 && str_null(image_topic_config(t, STR(MIN_ISR))))
 			emit_min_isr_default(e->r, t->name, want);
 	}
@@ -154,8 +154,8 @@ static void take_back_min_isr(struct edit *e, const struct image *im)
 static void drop_min_isr_defaults(struct edit *e, const struct image *im)
 {
 	for (int32_t i = 0; i < im->n_topics; i++)
-		if (!str_null(image_topic_default(im->topics[i], STR(MIN_ISR))))
-			emit_min_isr_default(e->r, im->topics[i]->name, 0);
+		if (!str_null(image_topic_default(image_topic_at(im, i), STR(MIN_ISR))))
+			emit_min_isr_default(e->r, image_topic_at(im, i)->name, 0);
 }
 
 /* With --bootstrap-controller, kafka-reassign-partitions clears throttles on controllers, too. */
@@ -481,8 +481,9 @@ static struct kerr_why finish(struct edit *e)
 		elect_leaderless(e->r, im, e->topic, "unclean.leader.election.enable was set");
 	if (e->topic == NULL)
 		return touched;
-	return (struct kerr_why){ KERR_NONE,
-				  config_warning(e->r, &conf, e->topic->partitions[0].replicas.n) };
+	return (struct kerr_why){
+		KERR_NONE, config_warning(e->r, &conf, image_partition(e->topic, 0)->replicas.n)
+	};
 }
 
 static struct kerr_why finish_group(struct edit *e)

@@ -78,10 +78,10 @@ void elect_leaderless(struct ctl_result *r, const struct image *im, const struct
 		      const char *reason)
 {
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < im->topics[i]->n_partitions; p++)
-			if ((only == NULL || only == im->topics[i]) &&
-			    im->topics[i]->partitions[p].leader < 0)
-				elect_in(r, im, im->topics[i], p, reason, false);
+		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++)
+			if ((only == NULL || only == image_topic_at(im, i)) &&
+			    image_partition(image_topic_at(im, i), p)->leader < 0)
+				elect_in(r, im, image_topic_at(im, i), p, reason, false);
 }
 
 /* After min.insync.replicas changed, before any leader hears of it: an ISR that is large enough now
@@ -90,10 +90,10 @@ void refresh_elr(struct ctl_result *r, const struct image *im, const struct imag
 		 const char *reason)
 {
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < im->topics[i]->n_partitions; p++)
-			if ((only == NULL || only == im->topics[i]) &&
-			    im->topics[i]->partitions[p].elr.n > 0)
-				elect_in(r, im, im->topics[i], p, reason, true);
+		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++)
+			if ((only == NULL || only == image_topic_at(im, i)) &&
+			    image_partition(image_topic_at(im, i), p)->elr.n > 0)
+				elect_in(r, im, image_topic_at(im, i), p, reason, true);
 }
 
 void decide_elect_leaderless(struct ctl_result *r, const struct ctl_cmd *cmd)
@@ -110,8 +110,9 @@ void decide_rebalance(struct ctl_result *r, const struct ctl_cmd *cmd)
 
 	(void)cmd;
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < im->topics[i]->n_partitions; p++) {
-			const struct image_partition *at = &im->topics[i]->partitions[p];
+		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++) {
+			const struct image_partition *at =
+				image_partition(image_topic_at(im, i), p);
 			struct election e;
 			struct elected x;
 
@@ -119,7 +120,7 @@ void decide_rebalance(struct ctl_result *r, const struct ctl_cmd *cmd)
 				continue;
 			if (r->n_records == CTL_PREFERRED_PER_PASS)
 				return;
-			e = election_of(r, im, im->topics[i], p);
+			e = election_of(r, im, image_topic_at(im, i), p);
 			e.kind = ELECT_PREFERRED;
 			x = elect(&e);
 			emit_elected(r, &e, &x, "preferred election: rebalance");
@@ -145,18 +146,19 @@ void decide_elect_leaders(struct ctl_result *r, const struct ctl_cmd *cmd)
 	r->reply.body_case = WEIR__RESPONSE__BODY_ELECTIONS;
 	r->reply.elections = out;
 	for (int32_t i = 0; m->has_all && m->all && i < im->n_topics; i++)
-		room += (size_t)im->topics[i]->n_partitions;
+		room += (size_t)image_topic_at(im, i)->n_partitions;
 	out->partitions = arena_must(r->arena, room * sizeof(*out->partitions) + 1);
 	/* The protocol's null list.  "Not needed" for ten thousand healthy partitions would say
 	 * nothing. */
 	if (m->has_all && m->all) {
 		for (int32_t i = 0; i < im->n_topics; i++)
-			for (int32_t p = 0; p < im->topics[i]->n_partitions; p++) {
-				struct verdict v = elect_one(
-					r, im->topics[i], &(struct ask){ p, m->type, NULL, NULL });
+			for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++) {
+				struct verdict v =
+					elect_one(r, image_topic_at(im, i),
+						  &(struct ask){ p, m->type, NULL, NULL });
 
 				if (v.code != KERR_ELECTION_NOT_NEEDED)
-					answer(r, out, im->topics[i]->name, p, v);
+					answer(r, out, image_topic_at(im, i)->name, p, v);
 			}
 		return;
 	}

@@ -40,8 +40,9 @@ static int32_t copies_of(const struct image_topic *t)
 	int32_t n = IMAGE_REPLICAS_MAX;
 
 	for (int32_t i = 0; i < t->n_partitions; i++)
-		n = image_is_moving(&t->partitions[i]) ? 0
-						       : i32_min(n, t->partitions[i].replicas.n);
+		n = image_is_moving(image_partition(t, i))
+			    ? 0
+			    : i32_min(n, image_partition(t, i)->replicas.n);
 	return n;
 }
 

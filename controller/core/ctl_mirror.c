@@ -99,7 +99,7 @@ void emit_mirroring(struct ctl_result *r, const struct image_topic *t, int32_t p
 	m->topic_id = uuid_dup(r, t->id);
 	m->partition = partition;
 	m->has_leader = true;
-	m->leader = t->partitions[partition].leader;
+	m->leader = image_partition(t, partition)->leader;
 	m->has_min_leader_epoch = min_epoch > 0;
 	m->min_leader_epoch = min_epoch;
 	m->mirroring = to != NULL ? mirroring_dup(r, to) : NULL;
@@ -308,9 +308,9 @@ static const struct image_topic *find_read_only(const struct image *im, const ch
 
 	*count = 0;
 	for (int32_t i = 0; i < im->n_topics; i++)
-		if (is_in_mirror(im->topics[i], mirror) &&
-		    mirror_topic_is_read_only(im->topics[i]) && (*count)++ == 0)
-			first = im->topics[i];
+		if (is_in_mirror(image_topic_at(im, i), mirror) &&
+		    mirror_topic_is_read_only(image_topic_at(im, i)) && (*count)++ == 0)
+			first = image_topic_at(im, i);
 	return first;
 }
 
@@ -367,7 +367,7 @@ static void delete_mirror(struct ctl_result *r, const Weir__MirrorRecord *m)
 		return;
 	}
 	for (int32_t i = 0; i < im->n_topics; i++)
-		if (is_in_mirror(t = im->topics[i], m->name)) {
+		if (is_in_mirror(t = image_topic_at(im, i), m->name)) {
 			Weir__MirrorTopicRecord *left = emit_mirror_state(r, t, t->mirror->state);
 
 			left->has_removed = left->removed = true;

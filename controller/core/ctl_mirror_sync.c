@@ -232,7 +232,7 @@ static struct kerr_why raise_epochs(struct sync *s)
 
 	for (size_t i = 0; why.code == KERR_NONE && i < s->change->n_partitions; i++) {
 		const Weir__MirrorPartitionEnd *e = s->change->partitions[i];
-		const struct image_partition *p = &s->topic->partitions[e->partition];
+		const struct image_partition *p = image_partition(s->topic, e->partition);
 
 		if (p->mirroring.is_copy && p->leader_epoch <= e->source_epoch)
 			emit_mirroring(s->r, s->topic, e->partition, NULL,
@@ -257,7 +257,7 @@ static struct kerr_why check_ends(struct sync *s)
 			return WHY(KERR_INVALID_REQUEST, "partition %d lacks its end",
 				   e->partition);
 		if (s->change->state == MIRROR_STATE(FAILED_OVER) &&
-		    s->topic->partitions[e->partition].mirroring.is_copy)
+		    image_partition(s->topic, e->partition)->mirroring.is_copy)
 			return WHY(KERR_INVALID_REQUEST,
 				   "partition %d is still a copy: run `weir mirror failover` again",
 				   e->partition);
@@ -289,7 +289,7 @@ static void end_copies(struct sync *s)
 	raise_producer_ids(s, view(s->r)->next_producer_id);
 	for (size_t i = 0; i < s->change->n_partitions; i++) {
 		const Weir__MirrorPartitionEnd *e = s->change->partitions[i];
-		const struct image_partition *p = &s->topic->partitions[e->partition];
+		const struct image_partition *p = image_partition(s->topic, e->partition);
 		struct image_mirroring to = p->mirroring;
 		int32_t seen = i32_max(e->source_epoch, to.is_copy ? p->leader_epoch : 0);
 

@@ -104,7 +104,7 @@ static bool take_order(const struct target *x, const Weir__MirrorPartitionOrder 
 		return has_gap;
 	to->has_truncation = true;
 	to->truncate_offset = o->truncate_offset;
-	to->order_epoch = x->topic->partitions[o->partition].leader_epoch + 1;
+	to->order_epoch = image_partition(x->topic, o->partition)->leader_epoch + 1;
 	to->gap_end = i64_max(o->gap_end, i64_min(to->gap_end, o->truncate_offset));
 	if (o->truncate_offset == 0)
 		to->began_ms = x->r->cmd->wall_ms;
@@ -142,7 +142,7 @@ static struct kerr_why resume_topic(const struct target *x)
 				? zprintf(x->r, "an operator gave up the promotion")
 				: NULL;
 	for (int32_t i = 0; i < x->topic->n_partitions; i++) {
-		struct image_mirroring to = x->topic->partitions[i].mirroring;
+		struct image_mirroring to = image_partition(x->topic, i)->mirroring;
 
 		if (take_order(x, orders[i], &to))
 			emit_mirroring(x->r, x->topic, i, &to, 0, "mirror: resumed by an operator");
@@ -178,7 +178,7 @@ static struct kerr_why promote_topic(const struct target *x)
 static bool has_copy(const struct image_topic *t)
 {
 	for (int32_t i = 0; i < t->n_partitions; i++)
-		if (t->partitions[i].mirroring.is_copy)
+		if (image_partition(t, i)->mirroring.is_copy)
 			return true;
 	return false;
 }
@@ -211,11 +211,12 @@ static struct kerr_why fail_over_topic(const struct target *x)
 	if (state_of(x) != MIRROR_STATE(FAILING_OVER))
 		(void)emit_mirror_state(x->r, t, MIRROR_STATE(FAILING_OVER));
 	for (int32_t i = 0; i < t->n_partitions; i++) {
-		struct image_mirroring to = t->partitions[i].mirroring;
+		struct image_mirroring to = image_partition(t, i)->mirroring;
 
 		to.is_copy = false;
-		if (t->partitions[i].mirroring.is_copy)
-			emit_mirroring(x->r, t, i, &to, jump_epoch(t->partitions[i].leader_epoch),
+		if (image_partition(t, i)->mirroring.is_copy)
+			emit_mirroring(x->r, t, i, &to,
+				       jump_epoch(image_partition(t, i)->leader_epoch),
 				       "mirror: failover");
 	}
 	return fine;
@@ -259,7 +260,7 @@ static struct kerr_why rejoin_topic(const struct target *x)
 	if ((why = index_orders(x, &orders)).code != KERR_NONE)
 		return why;
 	for (int32_t i = 0; i < t->n_partitions; i++) {
-		struct image_mirroring to = t->partitions[i].mirroring;
+		struct image_mirroring to = image_partition(t, i)->mirroring;
 
 		to.is_copy = true;
 		to.gap_end = 0;
@@ -359,7 +360,7 @@ static struct kerr_why alter_whole_mirror(struct target *x)
 			x->mirror->name, x->mirror->name);
 	begin_mirror_results(x->r, (size_t)im->n_topics);
 	for (int32_t i = 0; i < im->n_topics && why.code == KERR_NONE; i++)
-		if (is_in_mirror(x->topic = im->topics[i], x->request->mirror)) {
+		if (is_in_mirror(x->topic = image_topic_at(im, i), x->request->mirror)) {
 			had_promotion |= is_being_promoted(state_of(x));
 			why = alter_topic(x);
 		}
@@ -379,7 +380,7 @@ static struct kerr_why alter_whole_mirror(struct target *x)
 static bool has_topics(const struct image *im, const char *mirror)
 {
 	for (int32_t i = 0; i < im->n_topics; i++)
-		if (is_in_mirror(im->topics[i], mirror))
+		if (is_in_mirror(image_topic_at(im, i), mirror))
 			return true;
 	return false;
 }

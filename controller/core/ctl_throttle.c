@@ -76,11 +76,11 @@ static struct str list_of(struct ctl_result *r, const struct image_topic *t, enu
 	struct text out;
 
 	for (int32_t i = 0; i < t->n_partitions; i++)
-		if (image_is_moving(&t->partitions[i]))
-			cap += (size_t)t->partitions[i].replicas.n * PAIR_BYTES;
+		if (image_is_moving(image_partition(t, i)))
+			cap += (size_t)image_partition(t, i)->replicas.n * PAIR_BYTES;
 	text_init(&out, arena_must(r->arena, cap), cap);
 	for (int32_t i = 0; i < t->n_partitions; i++) {
-		const struct image_partition *p = &t->partitions[i];
+		const struct image_partition *p = image_partition(t, i);
 		struct image_ids old = image_ids_without(&p->replicas, &p->adding);
 		const struct image_ids *ids = side == LEADER ? &old : &p->adding;
 
@@ -93,7 +93,7 @@ static struct str list_of(struct ctl_result *r, const struct image_topic *t, enu
 static bool is_any_moving(const struct image_topic *t)
 {
 	for (int32_t i = 0; i < t->n_partitions; i++)
-		if (image_is_moving(&t->partitions[i]))
+		if (image_is_moving(image_partition(t, i)))
 			return true;
 	return false;
 }
@@ -181,11 +181,11 @@ void end_throttles(struct ctl_result *r)
 		return;
 	im = view(r); /* not asked again below: its rows stay */
 	for (int32_t i = 0; i < im->n_topics; i++) {
-		struct owner o = owner_topic(im->topics[i]);
+		struct owner o = owner_topic(image_topic_at(im, i));
 
 		if (!is_throttled(&o, lists))
 			continue;
-		if (is_any_moving(im->topics[i]))
+		if (is_any_moving(image_topic_at(im, i)))
 			is_needed = true;
 		else
 			take_back(r, &o, lists);

@@ -40,7 +40,6 @@ static void place(struct ctl_result *, const struct image_topic *, int32_t rf, s
 static struct kerr_why too_few_brokers(struct ctl_result *, int32_t rf, int32_t usable);
 static void write_partitions(struct ctl_result *, struct uuid topic, int32_t from,
 			     const struct plan *);
-static bool collides(struct str, struct str);
 
 static const struct kerr_why fine = { KERR_NONE, NULL };
 
@@ -241,34 +240,54 @@ static struct kerr_why check_name(struct ctl_result *r, struct str name)
 	return fine;
 }
 
-/* Two names that differ only in '.' and '_' would share their metrics. */
+/* The first topic whose name begins with these bytes, or NULL. */
+static const struct image_topic *find_by_prefix(const struct image *im, struct str prefix)
+{
+	const struct image_topic *t;
+	int32_t at;
+
+	(void)image_locate_topic(im, prefix, &at);
+	t = at < im->n_topics ? image_topic_at(im, at) : NULL;
+	return t && t->name.n >= prefix.n && memcmp(t->name.at, prefix.at, prefix.n) == 0 ? t
+											  : NULL;
+}
+
+/* Kafka's Topic.hasCollision: tries '.' and '_' for each of the two from `at` on, as long as some
+ * topic begins that way. */
+static const struct image_topic *find_collision(const struct image *im, char *name, size_t n,
+						size_t at)
+{
+	const struct image_topic *t = NULL;
+
+	while (at < n && name[at] != '.' && name[at] != '_')
+		at++;
+	if (at == n)
+		return image_topic_named(im, (struct str){ name, n });
+	for (const char *separator = "._"; *separator && !t; separator++) {
+		name[at] = *separator;
+		if (find_by_prefix(im, (struct str){ name, at + 1 }))
+			t = find_collision(im, name, n, at + 1);
+	}
+	return t;
+}
+
+/* Two names that differ only in '.' and '_' would share their metrics.  The name is valid. */
 static struct kerr_why check_free(struct ctl_result *r, const struct image *im, struct str name)
 {
+	char spelling[TOPIC_NAME_MAX];
+	const struct image_topic *t;
+
 	if (image_topic_named(im, name) != NULL)
 		return WHY(KERR_TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists.", (int)name.n,
 			   name.at);
-	/* Most names have neither, and are spared the walk over all topics. */
-	if (memchr(name.at, '.', name.n) == NULL && memchr(name.at, '_', name.n) == NULL)
-		return fine;
-	for (int32_t i = 0; i < im->n_topics; i++)
-		if (collides(im->topics[i]->name, name))
-			return WHY(KERR_INVALID_TOPIC_EXCEPTION,
-				   "Topic '%.*s' collides with existing topic: %.*s ('.' and '_' "
-				   "count as the same)",
-				   (int)name.n, name.at, (int)im->topics[i]->name.n,
-				   im->topics[i]->name.at);
+	ASSERT(name.n <= sizeof(spelling));
+	memcpy(spelling, name.at, name.n);
+	if ((t = find_collision(im, spelling, name.n, 0)))
+		return WHY(KERR_INVALID_TOPIC_EXCEPTION,
+			   "Topic '%.*s' collides with existing topic: %.*s ('.' and '_' "
+			   "count as the same)",
+			   (int)name.n, name.at, (int)t->name.n, t->name.at);
 	return fine;
-}
-
-/* Kafka's Topic.hasCollision. */
-static bool collides(struct str a, struct str b)
-{
-	if (a.n != b.n)
-		return false;
-	for (size_t i = 0; i < a.n; i++)
-		if ((a.at[i] == '.' ? '_' : a.at[i]) != (b.at[i] == '.' ? '_' : b.at[i]))
-			return false;
-	return true;
 }
 
 /* Assigned by the client or placed by us; -1 asks for the defaults. */
@@ -337,7 +356,7 @@ static void place(struct ctl_result *r, const struct image_topic *topic, int32_t
 	struct placer_row *rows = arena_must(r->arena, (size_t)(have + plan->n) * sizeof(*rows));
 
 	for (int32_t i = 0; i < have; i++)
-		rows[i].replicas = image_targets(&topic->partitions[i]);
+		rows[i].replicas = image_targets(image_partition(topic, i));
 	for (int32_t i = have; i < have + plan->n; i++)
 		for (int32_t k = 0; k < rf; k++)
 			rows[i].replicas.v[rows[i].replicas.n++] = PLACER_OPEN;

@@ -71,6 +71,6 @@ void counters_settle(struct node_counters *t, const struct image *im, bool is_ac
 	t->is_counted = is_active;
 	t->n_leaderless = 0;
 	for (int32_t i = 0; is_active && i < im->n_topics; i++)
-		for (int32_t k = 0; k < im->topics[i]->n_partitions; k++)
-			t->n_leaderless += im->topics[i]->partitions[k].leader < 0;
+		for (int32_t k = 0; k < image_topic_at(im, i)->n_partitions; k++)
+			t->n_leaderless += image_partition(image_topic_at(im, i), k)->leader < 0;
 }

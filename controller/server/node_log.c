@@ -73,8 +73,8 @@ static void log_broker_change(const struct image *before, const Weir__BrokerChan
 	bool is_planned = m->has_held || (b != NULL && b->in_controlled_shutdown);
 
 	for (int32_t i = 0; i < before->n_topics; i++)
-		for (int32_t p = 0; p < before->topics[i]->n_partitions; p++)
-			led += before->topics[i]->partitions[p].leader < 0;
+		for (int32_t p = 0; p < image_topic_at(before, i)->n_partitions; p++)
+			led += image_partition(image_topic_at(before, i), p)->leader < 0;
 	if (m->has_held && !m->held)
 		log_info("controller", "broker's operator fence lifted", F_I64("broker", m->id));
 	else if (m->has_fenced && m->fenced)

@@ -241,8 +241,8 @@ static void go_ahead(struct recover *r)
 	int64_t times = r->is_old ? OLD_TIMES : 1;
 
 	for (int32_t i = 0; i < im->n_topics; i++) /* an adopted image was not made of records */
-		for (int32_t n = 0; n < im->topics[i]->n_partitions; n++) {
-			const struct image_partition *p = &im->topics[i]->partitions[n];
+		for (int32_t n = 0; n < image_topic_at(im, i)->n_partitions; n++) {
+			const struct image_partition *p = image_partition(image_topic_at(im, i), n);
 
 			start.highest_epoch = i64_max(start.highest_epoch,
 						      i32_max(p->leader_epoch, p->partition_epoch));
@@ -256,10 +256,11 @@ static void go_ahead(struct recover *r)
 	im->offset = start.offset;
 	im->next_producer_id = start.next_producer_id;
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t n = 0; n < im->topics[i]->n_partitions; n++) {
-			struct image_partition *p = &im->topics[i]->partitions[n];
+		for (int32_t n = 0; n < image_topic_at(im, i)->n_partitions; n++) {
+			struct image_partition p = *image_partition(image_topic_at(im, i), n);
 
-			p->leader_epoch = p->partition_epoch = (int32_t)start.highest_epoch;
+			p.leader_epoch = p.partition_epoch = (int32_t)start.highest_epoch;
+			image_set_partition(im, i, n, &p);
 		}
 }
 

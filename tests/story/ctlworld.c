@@ -166,11 +166,13 @@ void ctlworld_show(struct ctlworld *w)
 	const struct image *im = w->ctl.image;
 
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < im->topics[i]->n_partitions; p++) {
-			const struct image_partition *at = &im->topics[i]->partitions[p];
+		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++) {
+			const struct image_partition *at =
+				image_partition(image_topic_at(im, i), p);
 
 			text_printf(w->tale, "         %.*s/%d: replicas ",
-				    (int)im->topics[i]->name.n, im->topics[i]->name.at, p);
+				    (int)image_topic_at(im, i)->name.n,
+				    image_topic_at(im, i)->name.at, p);
 			tell_ids(w->tale, at->replicas.v, (size_t)at->replicas.n);
 			text_printf(w->tale, ", isr ");
 			tell_ids(w->tale, at->isr.v, (size_t)at->isr.n);

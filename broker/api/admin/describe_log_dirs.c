@@ -43,7 +43,6 @@ static void fill_strays(struct describe_log_dirs_response_result *, struct stray
 			const char *root);
 static void list_items(struct req *, const struct describe_log_dirs_request *);
 static bool **mark_asked(struct req *, const struct describe_log_dirs_request *);
-static int32_t place_of(const struct image *, struct str name);
 static void answer(struct query_op *, struct partition *);
 static void done(struct req *, struct query_op *);
 static void fill(struct req *);
@@ -77,11 +76,11 @@ static void list_items(struct req *q, const struct describe_log_dirs_request *in
 
 	for (int pass = 0; pass < 2; pass++) {
 		for (int32_t i = 0; i < q->image->n_topics; i++) {
-			const struct image_topic *t = q->image->topics[i];
+			const struct image_topic *t = image_topic_at(q->image, i);
 			if (asked && !asked[i])
 				continue;
 			for (int32_t p = 0; p < t->n_partitions; p++) {
-				if (!image_ids_has(&t->partitions[p].replicas, self) ||
+				if (!image_ids_has(&image_partition(t, p)->replicas, self) ||
 				    (asked && !asked[i][p]))
 					continue;
 				if (pass == 0)
@@ -106,10 +105,10 @@ static bool **mark_asked(struct req *q, const struct describe_log_dirs_request *
 		return NULL;
 	asked = ARENA_NEW(q, bool *, q->image->n_topics);
 	for (int32_t i = 0; i < in->n_topics; i++) {
-		int32_t at = place_of(q->image, in->topics[i].topic);
-		if (at < 0)
+		int32_t at;
+		if (!image_locate_topic(q->image, in->topics[i].topic, &at))
 			continue;
-		int32_t n = q->image->topics[at]->n_partitions;
+		int32_t n = image_topic_at(q->image, at)->n_partitions;
 		if (!asked[at])
 			asked[at] = ARENA_NEW(q, bool, n);
 		for (int32_t j = 0; j < in->topics[i].n_partitions; j++)
@@ -117,23 +116,6 @@ static bool **mark_asked(struct req *q, const struct describe_log_dirs_request *
 				asked[at][in->topics[i].partitions[j]] = true;
 	}
 	return asked;
-}
-
-static int32_t place_of(const struct image *im, struct str name)
-{
-	int32_t low = 0, high = im->n_topics - 1;
-
-	while (low <= high) {
-		int32_t at = low + (high - low) / 2;
-		int order = str_cmp(im->topics[at]->name, name);
-		if (order == 0)
-			return at;
-		if (order < 0)
-			low = at + 1;
-		else
-			high = at - 1;
-	}
-	return -1;
 }
 
 static void answer(struct query_op *op, struct partition *p)

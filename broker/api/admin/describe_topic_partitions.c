@@ -70,7 +70,8 @@ static void list_names(struct page *p, const struct describe_topic_partitions_re
 
 	p->names = ARENA_NEW(q, struct str, n);
 	for (int32_t i = 0; i < n; i++)
-		p->names[i] = in->n_topics > 0 ? in->topics[i].name : q->image->topics[i]->name;
+		p->names[i] =
+			in->n_topics > 0 ? in->topics[i].name : image_topic_at(q->image, i)->name;
 	if (in->n_topics <= 0)
 		n = drop_hidden(q, p->names, n);
 	qsort(p->names, (size_t)n, sizeof(*p->names), by_name);
@@ -110,7 +111,7 @@ static bool fill_topic(struct page *p, struct str name, int32_t from)
 				   t->n_partitions);
 	for (int32_t i = 0; i < t->n_partitions; i++) {
 		t->partitions[i].partition_index = from + i;
-		fill_partition(q, &topic->partitions[from + i], &t->partitions[i]);
+		fill_partition(q, image_partition(topic, from + i), &t->partitions[i]);
 	}
 	p->left -= t->n_partitions;
 	if (from + t->n_partitions >= topic->n_partitions)

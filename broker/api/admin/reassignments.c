@@ -123,7 +123,7 @@ enum api_ret handle_list_partition_reassignments(struct req *q)
 				 in->n_topics < 0 ? q->image->n_topics
 						  : i32_min(in->n_topics, q->image->n_topics));
 	for (int32_t i = 0; i < q->image->n_topics; i++)
-		list_topic(q, q->image->topics[i], out);
+		list_topic(q, image_topic_at(q->image, i), out);
 	return API_DONE;
 }
 
@@ -138,7 +138,7 @@ static void list_topic(struct req *q, const struct image_topic *t,
 	struct list_partition_reassignments_response_topic *slot = NULL;
 
 	for (int32_t n = 0; n < t->n_partitions; n++) {
-		const struct image_partition *p = &t->partitions[n];
+		const struct image_partition *p = image_partition(t, n);
 		if (!is_moving(p) || !is_asked(q->in, t->name, n))
 			continue;
 		if (!slot) {

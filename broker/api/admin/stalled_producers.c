@@ -15,7 +15,7 @@ uint32_t stalled_producers_sum_epochs(const struct image *im)
 	uint32_t sum = 0;
 
 	for (int32_t i = 0; t && i < t->n_partitions; i++)
-		sum += (uint32_t)t->partitions[i].leader_epoch;
+		sum += (uint32_t)image_partition(t, i)->leader_epoch;
 	return sum;
 }
 

@@ -84,8 +84,8 @@ static void fill_all(struct req *q, struct metadata_response *out)
 
 	out->topics = schema_new(&metadata_response_topic_schema, &q->arena, im->n_topics);
 	for (int32_t i = 0; i < im->n_topics; i++)
-		if (authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, im->topics[i]->name))
-			fill_topic(q, im->topics[i], &out->topics[out->n_topics++]);
+		if (authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, image_topic_at(im, i)->name))
+			fill_topic(q, image_topic_at(im, i), &out->topics[out->n_topics++]);
 }
 
 static bool may_make(struct req *q, struct str name)
@@ -161,7 +161,7 @@ static void fill_topic(struct req *q, const struct image_topic *topic,
 		schema_new(&metadata_response_partition_schema, &q->arena, topic->n_partitions);
 	for (int32_t i = 0; i < topic->n_partitions; i++) {
 		t->partitions[i].partition_index = i;
-		fill_partition(q, &topic->partitions[i], &t->partitions[i]);
+		fill_partition(q, image_partition(topic, i), &t->partitions[i]);
 	}
 }
 

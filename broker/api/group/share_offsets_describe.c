@@ -62,7 +62,7 @@ static void add_query(struct description *d, struct str group, const struct imag
 
 	*one = (struct offset_query){ .next = d->queries,
 				      .at = WEIR__POSITION__INIT,
-				      .leader = t->partitions[to->partition_index].leader,
+				      .leader = image_partition(t, to->partition_index)->leader,
 				      .to = to };
 	one->at.topic_id = (ProtobufCBinaryData){ sizeof(t->id.b), (uint8_t *)(uintptr_t)t->id.b };
 	one->at.partition = to->partition_index;

@@ -35,8 +35,9 @@ enum api_ret handle_weir_storage(struct req *q)
 	out->topics =
 		schema_new(&weir_storage_response_topic_schema, &q->arena, q->image->n_topics);
 	for (int32_t i = 0; i < q->image->n_topics; i++)
-		if (str_null(in->topic_name) || str_eq(in->topic_name, q->image->topics[i]->name))
-			n += add_topic(q, f, q->image->topics[i]);
+		if (str_null(in->topic_name) ||
+		    str_eq(in->topic_name, image_topic_at(q->image, i)->name))
+			n += add_topic(q, f, image_topic_at(q->image, i));
 	fill_topic_traffic(q);
 	return n == 0 ? API_DONE : fanout_go(f, answer, done);
 }
@@ -123,7 +124,7 @@ static int32_t add_topic(struct req *q, struct fanout *f, const struct image_top
 	int32_t self = q->shard->broker->conf->node_id, n = 0;
 
 	for (int32_t p = 0; p < t->n_partitions; p++)
-		n += image_ids_has(&t->partitions[p].replicas, self);
+		n += image_ids_has(&image_partition(t, p)->replicas, self);
 	if (n == 0)
 		return 0;
 	out->n_topics++;
@@ -132,7 +133,7 @@ static int32_t add_topic(struct req *q, struct fanout *f, const struct image_top
 	for (int32_t p = 0; p < t->n_partitions; p++) {
 		struct weir_storage_response_partition *slot = &to->partitions[to->n_partitions];
 
-		if (!image_ids_has(&t->partitions[p].replicas, self))
+		if (!image_ids_has(&image_partition(t, p)->replicas, self))
 			continue;
 		to->n_partitions++;
 		slot->partition_index = p;

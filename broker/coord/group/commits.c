@@ -26,7 +26,7 @@ struct coord_change {
 	int32_t n, n_max;
 	bool ends_group, has_group;
 	bool is_in_flight, is_own; /* counted in the group's n_changes; and n_own_changes */
-	uint64_t topics;           /* coord_topics_hash when it was made; 0: it was read back */
+	uint64_t topics;           /* coord_topics_version when it was made; 0: it was read back */
 	int64_t producer_id;       /* of its transaction; -1 */
 	struct list node;          /* in group_coord.pending */
 	struct row rows[];
@@ -47,7 +47,7 @@ struct coord_change *coord_change_new(struct coord_group *g, int32_t n, size_t t
 	list_init(&c->node);
 	c->group = g;
 	c->n_max = n;
-	c->topics = coord_topics_hash(g->at);
+	c->topics = coord_topics_version(g->at);
 	c->texts = (char *)&c->rows[i32_max(n, 1)];
 	g->n_writes++;
 	return c;

@@ -3,6 +3,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 #include "common/meta/group_conf.h"
+#include "common/meta/topic_diff.h"
 
 struct consumer_conf coord_conf_of(const struct coord *c, struct str group)
 {
@@ -26,31 +27,22 @@ struct consumer_conf coord_conf_of(const struct coord *c, struct str group)
 				       .assignors = conf->consumer_assignors };
 }
 
-/* Which topics there are, and how many partitions they have.  Deletions count, too: an id can come
- * back, also under another name. */
-static uint64_t hash_topics(const struct image *im, uint64_t n_deleted)
-{
-	uint64_t h = 0xcbf29ce484222325u + 2 * n_deleted, id;
-
-	for (int32_t i = 0; i < im->n_topics; i++) {
-		const struct image_topic *t = im->topics[i];
-		memcpy(&id, t->id.b, sizeof(id));
-		h = (h ^ id ^ (uint64_t)t->n_partitions) * 0x100000001b3u;
-		h ^= h >> 32;
-	}
-	return h | 1;
-}
-
-uint64_t coord_topics_hash(struct coord *c)
+/* Counts the topics that were created or given more partitions.  Deletions are counted as they
+ * happen: an id can come back, also under another name. */
+uint64_t coord_topics_version(struct coord *c)
 {
 	const struct image *im = c->p->shard->image;
 	struct group_shard *all = c->shared;
+	struct topic_diff d = { .before = all->topics, .after = im->topics };
 
-	if (im->offset != all->topics.offset) {
-		all->topics.offset = im->offset;
-		all->topics.hash = hash_topics(im, all->topics.n_deleted);
+	if (all->topics != im->topics) {
+		while (topic_diff_next(&d))
+			all->n_topic_changes +=
+				!d.was || !d.is || d.was->n_partitions != d.is->n_partitions;
+		meta_rows_put(all->topics);
+		all->topics = meta_rows_get(im->topics);
 	}
-	return all->topics.hash;
+	return 2 * all->n_topic_changes + 1;
 }
 
 static uint64_t count_acl_changes(struct group_shard *all, const struct image *im)
@@ -70,7 +62,7 @@ struct consumer_now coord_now(struct coord *c, const struct consumer_conf *conf)
 	return (struct consumer_now){ .ms = env_mono_ms(c->env),
 				      .wall_ms = env_wall_ms(c->env),
 				      .image = c->p->shard->image,
-				      .topics = coord_topics_hash(c) +
+				      .topics = coord_topics_version(c) +
 						2 * n_acl_changes, /* odd, so never 0 */
 				      .conf = conf };
 }

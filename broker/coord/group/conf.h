@@ -5,5 +5,5 @@
 
 struct consumer_conf coord_conf_of(const struct coord *, struct str group);
 /* Changes whenever a topic is created, deleted or grown; never 0. */
-uint64_t coord_topics_hash(struct coord *);
+uint64_t coord_topics_version(struct coord *);
 struct consumer_now coord_now(struct coord *, const struct consumer_conf *);

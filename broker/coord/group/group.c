@@ -32,7 +32,7 @@ struct coord_group *coord_group_make(struct coord *c, struct str id)
 	g->id = (struct str){ g->text, id.n };
 	g->at = c;
 	g->type = group_shard_of(c)->types[0];
-	g->keyed_for = c->state == COORD_READY ? coord_topics_hash(c) : 0;
+	g->keyed_for = c->state == COORD_READY ? coord_topics_version(c) : 0;
 	classic_init(&g->classic, g->id, &group_shard_of(c)->rules, groups_of(c)->by_id.seed);
 	offsets_init(&g->offsets, groups_of(c)->by_id.seed);
 	timer_init(&g->wake, on_wake, g);

@@ -13,12 +13,8 @@ struct group_shard { /* coord.shared */
 	struct list coords;                    /* struct group_coord */
 	struct classic_rules rules;
 	int32_t n_beating; /* members of consumer and share groups; see heartbeat_pace.h */
-	struct {           /* see coord_topics_hash */
-		int64_t offset;
-		uint64_t hash, n_deleted;
-	} topics;
-	struct meta_rows *acls; /* a reference to the last ones seen, to notice a change */
-	uint64_t n_acl_changes;
+	struct meta_rows *topics, *acls; /* references to the last ones seen, to notice a change */
+	uint64_t n_topic_changes, n_acl_changes;
 };
 struct group_coord { /* coord.data */
 	struct coord *coord;

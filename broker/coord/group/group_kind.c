@@ -31,6 +31,7 @@ static void close_shard(void *shared)
 {
 	struct group_shard *all = shared;
 
+	meta_rows_put(all->topics);
 	meta_rows_put(all->acls);
 	mem_free(all);
 }
@@ -39,8 +40,7 @@ static void on_topic_deleted(void *shared)
 {
 	struct group_shard *all = shared;
 
-	all->topics.n_deleted++;
-	all->topics.offset = -1;
+	all->n_topic_changes++;
 	LIST_FOR (groups, &all->coords, struct group_coord, node)
 		coord_rekey_soon(groups->coord);
 }

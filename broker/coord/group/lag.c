@@ -149,7 +149,7 @@ static struct lag_row make_row(const struct survey *s, const struct source *t, i
 {
 	struct lag_row r = {
 		.topic_id = t->topic->id,
-		.leader = t->topic->partitions[number].leader,
+		.leader = image_partition(t->topic, number)->leader,
 		.is_read = t->is_read,
 		.is_left = s->is_left,
 	};

@@ -65,7 +65,7 @@ static void take_topic(struct coord *c, struct coord_request *a, struct coord_ch
 						      : now + i64_min(in->retention_time_ms,
 								      INT64_MAX - now),
 				.topic_id = known->id,
-				.is_local = known->partitions[0].mirroring.is_copy,
+				.is_local = image_partition(known, 0)->mirroring.is_copy,
 				.metadata = p->committed_metadata });
 	}
 }

@@ -47,13 +47,13 @@ bool coord_rekey_group(struct coord_group *g)
 				     .arg = &r };
 	struct offsets_round round;
 
-	if (g->keyed_for == coord_topics_hash(c))
+	if (g->keyed_for == coord_topics_version(c))
 		return true;
 	how.wall_ms = env_wall_ms(c->env);
 	round = offsets_rekey(&g->offsets, &how);
 	g->has_returning = round.has_returning;
 	if (round.n_records == 0) {
-		g->keyed_for = coord_topics_hash(c);
+		g->keyed_for = coord_topics_version(c);
 		g->is_rekeying = false;
 		return true;
 	}
@@ -94,7 +94,7 @@ bool coord_rekey_delays(struct coord *c, struct coord_request *a, enum coord_acc
 static void check_groups(void *arg)
 {
 	struct coord *c = arg;
-	uint64_t topics = coord_topics_hash(c);
+	uint64_t topics = coord_topics_version(c);
 	int32_t left = SLICE_OFFSETS;
 
 	STRMAP_FOR (slot, &groups_of(c)->by_id) {
@@ -137,7 +137,7 @@ void coord_rekey_after_change(struct coord_group *g, uint64_t topics, enum kerr 
 			timer_after_ms(c->env, &groups_of(c)->rekey.timer, RETRY_MS);
 		return;
 	}
-	if (topics != coord_topics_hash(c))
+	if (topics != coord_topics_version(c))
 		g->keyed_for = 0;
 	groups_of(c)->rekey.has_progress |= groups_of(c)->rekey.has_waiters;
 	if (g->keyed_for == 0 || g->is_rekeying || groups_of(c)->rekey.has_waiters)

@@ -51,7 +51,7 @@ struct share_group_now coord_share_get_now(const struct coord_group *g)
 	return (struct share_group_now){ .ms = env_mono_ms(g->at->env),
 					 .wall_ms = env_wall_ms(g->at->env),
 					 .image = s->image,
-					 .topics = coord_topics_hash(g->at),
+					 .topics = coord_topics_version(g->at),
 					 .session_ms = conf.session_ms,
 					 .assignment_ms = conf.assignment_ms,
 					 .size_max = conf.size_max };

@@ -180,17 +180,18 @@ static void commit(struct coord *c, struct coord_request *a)
 			out->topics[i].partitions[j].error_code = (int16_t)e;
 			if (e != KERR_NONE)
 				continue;
-			coord_change_put(change, name, p->partition_index,
-					 &(struct offset_entry){
-						 .offset = p->committed_offset,
-						 .leader_epoch = p->committed_leader_epoch,
-						 .committed_ms = env_wall_ms(c->env),
-						 .expires_ms = -1,
-						 .topic_id = known->id,
-						 .is_local = known->partitions[0].mirroring.is_copy,
-						 .metadata = str_null(p->committed_metadata)
-								     ? STR("")
-								     : p->committed_metadata });
+			coord_change_put(
+				change, name, p->partition_index,
+				&(struct offset_entry){
+					.offset = p->committed_offset,
+					.leader_epoch = p->committed_leader_epoch,
+					.committed_ms = env_wall_ms(c->env),
+					.expires_ms = -1,
+					.topic_id = known->id,
+					.is_local = image_partition(known, 0)->mirroring.is_copy,
+					.metadata = str_null(p->committed_metadata)
+							    ? STR("")
+							    : p->committed_metadata });
 		}
 	}
 	coord_change_go_in_txn(change, &aside, in->producer_id, in->producer_epoch, a, answer);

@@ -315,7 +315,7 @@ static void route_pending(struct open_requests *open, struct share_state_pending
 	const struct image_topic *t = s->image ? image_topic_named(s->image, SHARE_TOPIC) : NULL;
 	const struct share_state_op *op = &p->call.op;
 	int32_t partition = t ? coord_partition_of(p->key, t) : -1;
-	int32_t leader = t ? t->partitions[partition].leader : -1;
+	int32_t leader = t ? image_partition(t, partition)->leader : -1;
 
 	p->is_in_flight = true;
 	if (op->group.n == 0 || op->group.n > GROUP_BYTES_MAX || op->partition < 0)

@@ -165,7 +165,7 @@ void consumer_pattern_resolve(const struct consumer_group *g, struct consumer_pa
 	subscribers = list_subscribers(g, p, now);
 	v = mem_alloc(sizeof(*v) * (size_t)(im->n_topics + 1));
 	for (int32_t i = 0; i < im->n_topics; i++) {
-		struct str name = im->topics[i]->name;
+		struct str name = image_topic_at(im, i)->name;
 
 		if (is_meant(p, name) && topic_pattern_matches(compiled, name) &&
 		    is_visible(&subscribers, p, now, name))

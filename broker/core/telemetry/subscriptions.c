@@ -20,8 +20,8 @@ struct compiled_subscription {
 static struct str read_config(const struct image *im, int32_t at, int config)
 {
 	const struct conf_row *row = &client_metrics_rows[config];
-	struct str value =
-		image_subscription_config(im, im->subscriptions[at]->name, str_of(row->name));
+	struct str value = image_subscription_config(im, image_subscription_at(im, at)->name,
+						     str_of(row->name));
 
 	return str_null(value) ? str_of(row->def) : value;
 }

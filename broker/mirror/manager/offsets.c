@@ -40,7 +40,7 @@ static offsets_request *begin_request(struct task_call *c, int32_t partition)
 static void send_request(struct task_call *c, const offsets_request *request)
 {
 	const struct image_topic *home = image_topic_named(c->task->image, COORD_TOPIC);
-	int32_t leader = home ? home->partitions[request->partition].leader : -1;
+	int32_t leader = home ? image_partition(home, request->partition)->leader : -1;
 
 	task_send_broker(c, leader >= 0 ? leader : request->manager, API_WEIR_MIRROR_OFFSETS,
 			 request);

@@ -1,25 +1,15 @@
 #include "broker/mirror/manager/round.h"
 
-#include <stdlib.h>
-
 #include "broker/coord/coord.h"
 #include "broker/mirror/core/topic_rules.h"
-
-static int compare_id(const void *id, const void *topic)
-{
-	return memcmp(id, (*(struct image_topic *const *)topic)->id.b, sizeof(struct uuid));
-}
 
 /* NULL: the round's image has no such topic. */
 static struct round_topic **find_slot(const struct mirror_task *t, struct uuid id)
 {
 	const struct mirror_round *round = t->round;
-	struct image_topic **all = t->image->topics_by_id, **at = NULL;
+	int32_t at;
 
-	if (t->image->n_topics > 0)
-		at = (struct image_topic **)bsearch(id.b, (void *)all, (size_t)t->image->n_topics,
-						    sizeof(struct image_topic *), compare_id);
-	return at ? &round->by_index[at - all] : NULL;
+	return image_locate_topic_id(t->image, id, &at) ? &round->by_index[at] : NULL;
 }
 
 struct round_topic *round_get_topic(struct mirror_task *t, const struct image_topic *copy)
@@ -32,7 +22,7 @@ struct round_topic *round_get_topic(struct mirror_task *t, const struct image_to
 	(*slot)->copy = copy;
 	(*slot)->version = (uint64_t)copy->mirror->generation + 1;
 	for (int32_t i = 0; i < copy->n_partitions; i++)
-		(*slot)->version += (uint64_t)copy->partitions[i].mirroring.order_epoch << 32;
+		(*slot)->version += (uint64_t)image_partition(copy, i)->mirroring.order_epoch << 32;
 	return *slot;
 }
 

@@ -80,7 +80,7 @@ static void add_switch(struct mirror_task *t, const struct image_topic *copy)
 static bool is_newly_truncated(struct mirror_task *t, const struct image_topic *copy)
 {
 	for (int32_t i = 0; i < copy->n_partitions; i++)
-		if (copy->partitions[i].mirroring.has_truncation)
+		if (image_partition(copy, i)->mirroring.has_truncation)
 			return get_memory(t->manager, copy->id)->limited_version !=
 			       round_get_topic(t, copy)->version;
 	return false;
@@ -93,7 +93,7 @@ static void begin_offsets(struct mirror_task *t)
 
 	forget_topics(t);
 	for (int32_t i = 0; i < t->image->n_topics; i++) {
-		const struct image_topic *copy = t->image->topics[i];
+		const struct image_topic *copy = image_topic_at(t->image, i);
 
 		if (!mirror_owns_topic(m, copy) || !mirror_state_follows(copy->mirror->state))
 			continue;
@@ -119,7 +119,7 @@ static void begin_failover(struct mirror_task *t)
 
 	round->is_failover = true;
 	for (int32_t i = 0; i < t->image->n_topics; i++) {
-		const struct image_topic *copy = t->image->topics[i];
+		const struct image_topic *copy = image_topic_at(t->image, i);
 
 		if (!mirror_owns_topic(t->manager, copy) ||
 		    copy->mirror->state != TOPIC_STATE(FAILING_OVER))
@@ -230,8 +230,9 @@ static void ask_leaders(struct mirror_task *t)
 		struct round_topic *topic = round->topics.v[i];
 
 		for (int32_t j = 0; j < topic->copy->n_partitions; j++)
-			if (topic->copy->partitions[j].leader >= 0)
-				task_enqueue(t, &queues, topic->copy->partitions[j].leader, topic);
+			if (image_partition(topic->copy, j)->leader >= 0)
+				task_enqueue(t, &queues, image_partition(topic->copy, j)->leader,
+					     topic);
 	}
 	for (int32_t i = 0; i < queues.n; i++) {
 		struct task_queue *queue = queues.v[i];

@@ -50,7 +50,6 @@ struct mirror_manager {
 	const Weir__MirrorRecord *mirror; /* in that image */
 	struct str name;                  /* the same */
 	uint64_t seed;
-	uint64_t switches_hash; /* of the topics that are being switched; 0: none */
 	struct topic_pattern *topics, *excluded_topics, *groups; /* NULL: matches nothing */
 	char pattern_problem[256];
 	struct source *source;

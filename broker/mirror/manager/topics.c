@@ -134,9 +134,9 @@ static void list_topics(struct mirror_task *t)
 	struct mirror_manager *m = t->manager;
 
 	for (int32_t i = 0; i < t->image->n_topics; i++) {
-		const struct image_topic *copy = t->image->topics[i];
+		const struct image_topic *copy = image_topic_at(t->image, i);
 
-		if (!mirror_owns_topic(m, copy) || !copy->partitions[0].mirroring.is_copy)
+		if (!mirror_owns_topic(m, copy) || !image_partition(copy, 0)->mirroring.is_copy)
 			continue;
 		round->n_copies++;
 		(void)get_topic(m, copy->name);

@@ -61,9 +61,9 @@ int64_t backup_epoch_sum(const struct backup_cluster *c, const char *topic)
 	int64_t sum = 0;
 
 	for (int32_t i = 0; t && i < t->n_partitions; i++) {
-		if (t->partitions[i].leader < 0)
+		if (image_partition(t, i)->leader < 0)
 			return -1;
-		sum += t->partitions[i].leader_epoch;
+		sum += image_partition(t, i)->leader_epoch;
 	}
 	return sum;
 }

@@ -129,7 +129,8 @@ static int plan_generation(struct create_run *r)
 	int code = check_source(r);
 
 	if (!code && v->image->n_topics > 0)
-		code = backup_read_defaults(&r->cluster, cli_z(r->cli, v->image->topics[0]->name),
+		code = backup_read_defaults(&r->cluster,
+					    cli_z(r->cli, image_topic_at(v->image, 0)->name),
 					    &r->defaults);
 	if (code || (code = check_source(r))) /* the view may be a new one */
 		return code;
@@ -140,7 +141,7 @@ static int plan_generation(struct create_run *r)
 					.generation = r->next.generation };
 	backup_settings_save(&r->cluster, &r->next);
 	for (int32_t i = 0; i < v->image->n_topics; i++) {
-		const struct image_topic *t = v->image->topics[i];
+		const struct image_topic *t = image_topic_at(v->image, i);
 
 		if (compat_is_internal(t->name) || !is_chosen(r->cli, t->name))
 			continue;

@@ -115,7 +115,7 @@ static bool read_role(struct fault *f, bool *is_leader)
 	struct image *image = local_image(f->local, cli_now_ms() + REQUEST_MS);
 	const struct image_topic *t = image ? image_topic_named(image, str_of(f->topic)) : NULL;
 	const struct image_partition *p =
-		t && f->partition < t->n_partitions ? &t->partitions[f->partition] : NULL;
+		t && f->partition < t->n_partitions ? image_partition(t, f->partition) : NULL;
 	bool has_copy = p && p->isr.n > 1;
 
 	*is_leader = p && p->leader == f->node->id;

@@ -63,7 +63,7 @@ void inspection_scan_logs(struct chaos_run *run)
 static enum history_outcome compare_files(struct local *local, const struct partition_offsets *p,
 					  struct text *why)
 {
-	const struct image_ids *replicas = &p->topic->partitions[p->number].replicas;
+	const struct image_ids *replicas = &image_partition(p->topic, p->number)->replicas;
 	const char *name = arena_printf(&local->cli->mem, "%.*s-%d", (int)p->topic->name.n,
 					p->topic->name.at, p->number)
 				   .at;

@@ -165,11 +165,11 @@ int view_has_topics(struct cli *cli, const struct view *v, const char *const *na
 		if (image_topic_named(v->image, str_of(names[i])))
 			continue;
 		for (int32_t t = 0; t < v->image->n_topics; t++) {
-			int d = text_distance(v->image->topics[t]->name, str_of(names[i]));
+			int d = text_distance(image_topic_at(v->image, t)->name, str_of(names[i]));
 
 			if (d < best) {
 				best = d;
-				near = cli_z(cli, v->image->topics[t]->name);
+				near = cli_z(cli, image_topic_at(v->image, t)->name);
 			}
 		}
 		return cli_fail(cli, CLI_MISSING, "no topic %s%s%s%s (UNKNOWN_TOPIC_OR_PARTITION)",
@@ -198,7 +198,7 @@ bool view_walk_topic(struct view_walk *w)
 	const struct image *image = w->view->image;
 
 	while (w->at_topic < image->n_topics) {
-		w->topic = image->topics[w->at_topic++];
+		w->topic = image_topic_at(image, w->at_topic++);
 		w->at_partition = 0;
 		if (is_named(w, w->topic))
 			return true;
@@ -213,7 +213,7 @@ bool view_walk_partition(struct view_walk *w)
 		if (!view_walk_topic(w))
 			return false;
 	w->number = w->at_partition++;
-	w->partition = &w->topic->partitions[w->number];
+	w->partition = image_partition(w->topic, w->number);
 	return true;
 }
 

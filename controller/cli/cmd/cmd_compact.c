@@ -55,7 +55,7 @@ static int32_t list_for(struct cli *cli, const struct view *v, int32_t broker,
 		t->partitions = arena_must(&cli->mem,
 					   (size_t)w.topic->n_partitions * sizeof(*t->partitions));
 		for (int32_t p = 0; p < w.topic->n_partitions; p++)
-			if (image_ids_has(&w.topic->partitions[p].replicas, broker))
+			if (image_ids_has(&image_partition(w.topic, p)->replicas, broker))
 				t->partitions[t->n_partitions++] = p;
 		n += t->n_partitions;
 		in->n_topics += t->n_partitions > 0;

@@ -28,8 +28,8 @@ static void load_defaults(struct cli *cli, const struct view *v,
 
 	*out = (struct describe_configs_response_result){ 0 };
 	for (int32_t t = 0; t < v->image->n_topics && !r.name; t++)
-		if (v->image->topics[t]->n_configs)
-			r.name = cli_z(cli, v->image->topics[t]->name);
+		if (image_topic_at(v->image, t)->n_configs)
+			r.name = cli_z(cli, image_topic_at(v->image, t)->name);
 	if (r.name && !cli_flag(cli, "saved") && !configs_ask(cli, v, &r, &d) && d.n_results == 1)
 		*out = d.results[0];
 }
@@ -76,18 +76,19 @@ static void list_recorded(struct out *o, const struct view *v)
 		}
 	}
 	for (int32_t g = 0; g < im->n_groups; g++)
-		list_named(o, IMAGE_GROUP, im->groups[g], "group");
+		list_named(o, IMAGE_GROUP, image_group_at(im, g), "group");
 	for (int32_t s = 0; s < im->n_subscriptions; s++)
-		list_named(o, IMAGE_CLIENT_METRICS, im->subscriptions[s], "client metrics");
+		list_named(o, IMAGE_CLIENT_METRICS, image_subscription_at(im, s), "client metrics");
 	for (int32_t t = 0; t < im->n_topics; t++) {
 		const char *name = arena_printf(&o->cli->mem, "topics/%.*s",
-						(int)im->topics[t]->name.n, im->topics[t]->name.at)
+						(int)image_topic_at(im, t)->name.n,
+						image_topic_at(im, t)->name.at)
 					   .at;
 
-		for (int32_t i = 0; i < im->topics[t]->n_configs; i++) {
-			setting_row(o, name, im->topics[t]->configs[i].name,
-				    im->topics[t]->configs[i].value, "topic");
-			out_str(o, default_of(&defaults, im->topics[t]->configs[i].name));
+		for (int32_t i = 0; i < image_topic_at(im, t)->n_configs; i++) {
+			setting_row(o, name, image_topic_at(im, t)->configs[i].name,
+				    image_topic_at(im, t)->configs[i].value, "topic");
+			out_str(o, default_of(&defaults, image_topic_at(im, t)->configs[i].name));
 		}
 	}
 }
@@ -252,7 +253,8 @@ static int tell_key(struct cli *cli, const struct view *v, const char *key, stru
 		break;
 	}
 	if (im->n_topics > 0) {
-		r = (struct config_resource){ RESOURCE_TOPIC, cli_z(cli, im->topics[0]->name) };
+		r = (struct config_resource){ RESOURCE_TOPIC,
+					      cli_z(cli, image_topic_at(im, 0)->name) };
 		if ((code = configs_describe(cli, v, &r, &d)))
 			return code;
 		name = arena_printf(&cli->mem, "topics/%s", r.name).at;

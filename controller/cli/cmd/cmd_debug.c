@@ -214,7 +214,7 @@ static bool look(struct cli *cli, const struct topic_partition *tp, struct sight
 		*code = cli_fail(cli, CLI_MISSING, "there is no %s (UNKNOWN_TOPIC_OR_PARTITION)",
 				 cli->args[0]);
 	} else {
-		const struct image_partition *p = &t->partitions[tp->partition];
+		const struct image_partition *p = image_partition(t, tp->partition);
 
 		offsets_load(cli, &v, &name, 1, &offsets);
 		*out = (struct sight){ p->leader, p->leader_epoch, p->isr, p->replicas,

@@ -150,7 +150,7 @@ static void print_intent(struct cli *cli, const struct view *v, const Weir__Elec
 	for (size_t i = 0; i < e->n_partitions; i++) {
 		const struct image_topic *t =
 			image_topic_named(v->image, str_of(e->partitions[i]->topic));
-		const struct image_partition *p = &t->partitions[e->partitions[i]->partition];
+		const struct image_partition *p = image_partition(t, e->partitions[i]->partition);
 
 		out_str(&o, t->name);
 		out_i64(&o, e->partitions[i]->partition);
@@ -424,7 +424,7 @@ static const struct image_partition *find(const struct view *v, const Weir__Elec
 {
 	const struct image_topic *t = image_topic_named(v->image, str_of(r->topic));
 
-	return t && r->partition < t->n_partitions ? &t->partitions[r->partition] : NULL;
+	return t && r->partition < t->n_partitions ? image_partition(t, r->partition) : NULL;
 }
 
 static const char *leader_text(struct cli *cli, const struct image_partition *p)

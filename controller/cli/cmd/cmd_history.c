@@ -178,7 +178,7 @@ static void print_ids_change(const char *what, const struct image_ids *ids, stru
 static void tell_people(struct cli *cli, const struct image_topic *t, int32_t number,
 			const struct image_partition *was, const Weir__MetadataRecord *r)
 {
-	const struct image_partition *is = &t->partitions[number];
+	const struct image_partition *is = image_partition(t, number);
 	struct image_ids joined, left;
 
 	difference(&is->isr, &was->isr, &joined);
@@ -209,7 +209,7 @@ static void tell_line(struct cli *cli, const struct image_topic *t, int32_t numb
 		{ "LEADER", "leader", OUT_RIGHT }, { "EPOCH", "leader_epoch", OUT_RIGHT },
 		{ "REASON", "reason", OUT_LEFT },
 	};
-	const struct image_partition *is = &t->partitions[number];
+	const struct image_partition *is = image_partition(t, number);
 	struct out o;
 
 	out_begin(&o, cli, "IsrChange", columns, ARRAY_LEN(columns));
@@ -245,7 +245,7 @@ static void follow_record(struct watched *w, const Weir__MetadataRecord *r)
 	    uuid_of(&c->topic_id, &id))
 		t = image_topic_by_id(w->image, id);
 	if (t && c->partition >= 0 && c->partition < t->n_partitions)
-		was = t->partitions[c->partition];
+		was = *image_partition(t, c->partition);
 	else
 		t = NULL;
 	if (image_apply(w->image, r) || !t || !is_wanted(w->cli, t) || (!c->isr && !c->has_leader))

@@ -58,7 +58,7 @@ static int cmd_isr_describe(struct cli *cli)
 		goto out;
 	partition_history_note_beginning(&s);
 	name = cli_z(cli, s.topic->name);
-	p = &s.topic->partitions[s.partition];
+	p = image_partition(s.topic, s.partition);
 	offsets_load(cli, &v, &name, 1, &at);
 	out_begin(&o, cli, "IsrDescription", columns, ARRAY_LEN(columns));
 	for (int32_t i = 0; i < p->replicas.n; i++)

@@ -21,7 +21,7 @@ static struct share share_of_topic(const struct image_topic *t, int32_t broker)
 	struct share s = { 0 };
 
 	for (int32_t p = 0; p < t->n_partitions; p++)
-		count_one(&s, &t->partitions[p], broker);
+		count_one(&s, image_partition(t, p), broker);
 	return s;
 }
 

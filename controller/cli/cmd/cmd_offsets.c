@@ -78,7 +78,7 @@ static void ask(struct listing *l, const struct image_broker *b, const struct wa
 	topic.partitions =
 		schema_new(&list_offsets_request_partition_schema, &cli->mem, w->to - w->from);
 	for (int32_t p = w->from; p < w->to; p++) {
-		const struct image_partition *is = &w->topic->partitions[p];
+		const struct image_partition *is = image_partition(w->topic, p);
 
 		if (q->as == AS_CONSUMER ? is->leader != b->id
 					 : !image_ids_has(&is->replicas, b->id))
@@ -160,7 +160,7 @@ static void offset_cell(struct out *o, int64_t offset)
 static void replica_row(struct listing *l, const struct wanted *w, const struct said *s,
 			int32_t number, int32_t broker)
 {
-	const struct image_partition *p = &w->topic->partitions[number];
+	const struct image_partition *p = image_partition(w->topic, number);
 	int32_t at = number - w->from;
 	int64_t end = says(l, s, SAYS_END, broker, at);
 	int64_t ahead = p->leader < 0 ? -1 : says(l, s, SAYS_END, p->leader, at);
@@ -187,8 +187,8 @@ static void topic_rows(struct listing *l, const struct wanted *w)
 
 	ask_all(l, w, &s);
 	for (int32_t p = w->from; p < w->to; p++)
-		for (int32_t i = 0; i < w->topic->partitions[p].replicas.n; i++)
-			replica_row(l, w, &s, p, w->topic->partitions[p].replicas.v[i]);
+		for (int32_t i = 0; i < image_partition(w->topic, p)->replicas.n; i++)
+			replica_row(l, w, &s, p, image_partition(w->topic, p)->replicas.v[i]);
 }
 
 int cmd_partitions_offsets(struct cli *cli)

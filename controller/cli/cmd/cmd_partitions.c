@@ -124,7 +124,7 @@ static void describe(struct cli *cli, const struct view *v, const struct image_t
 		{ "LEO", "leo", OUT_RIGHT },          { "LAG", "lag", OUT_RIGHT },
 		{ "ELIGIBLE", "eligible", OUT_WIDE },
 	};
-	const struct image_partition *p = &t->partitions[number];
+	const struct image_partition *p = image_partition(t, number);
 	const char *name = cli_z(cli, t->name);
 	const struct replica_offsets *at;
 	struct offsets offsets;

@@ -86,7 +86,7 @@ static void take_picture(struct top *t, struct picture *out)
 
 static int64_t end_of(const struct partition_offsets *o)
 {
-	const struct image_partition *p = &o->topic->partitions[o->number];
+	const struct image_partition *p = image_partition(o->topic, o->number);
 
 	for (int32_t i = 0; i < p->replicas.n; i++)
 		if (p->replicas.v[i] == p->leader)
@@ -111,7 +111,7 @@ static int64_t bytes_per_s(const struct top *t, int32_t broker)
 
 static int64_t behind_of(const struct partition_offsets *o)
 {
-	const struct image_partition *p = &o->topic->partitions[o->number];
+	const struct image_partition *p = image_partition(o->topic, o->number);
 	int64_t end = end_of(o), worst = 0;
 
 	for (int32_t i = 0; end >= 0 && i < p->replicas.n; i++)
@@ -159,7 +159,7 @@ static struct share share_of(const struct top *t, int32_t id)
 
 	for (int i = 0; i < t->is.at.n; i++) {
 		const struct partition_offsets *o = &t->is.at.v[i];
-		const struct image_partition *p = &o->topic->partitions[o->number];
+		const struct image_partition *p = image_partition(o->topic, o->number);
 		bool holds = image_ids_has(&p->replicas, id);
 
 		s.replicas += holds;
@@ -230,7 +230,7 @@ static void print_hot(struct top *t)
 		out_z(&o, arena_printf(&t->cli->mem, "%.*s-%d", (int)p->topic->name.n,
 				       p->topic->name.at, p->number)
 				  .at);
-		out_i64(&o, p->topic->partitions[p->number].leader);
+		out_i64(&o, image_partition(p->topic, p->number)->leader);
 		out_i64(&o, t->hot[i].per_s);
 		out_i64(&o, end_of(p));
 		o.color = t->hot[i].behind ? OUT_YELLOW : OUT_PLAIN;
@@ -278,7 +278,7 @@ static void print_json(struct top *t, const struct health *h)
 		json_object(&j, NULL);
 		json_str(&j, "topic", p->topic->name);
 		json_i64(&j, "partition", p->number);
-		json_i64(&j, "leader", p->topic->partitions[p->number].leader);
+		json_i64(&j, "leader", image_partition(p->topic, p->number)->leader);
 		json_i64(&j, "records_per_s", t->hot[i].per_s);
 		json_i64(&j, "leo", end_of(p));
 		json_i64(&j, "behind", t->hot[i].behind);

@@ -19,8 +19,8 @@ static void topic_row(struct out *o, const struct view *v, const struct image_to
 	char id[UUID_TEXT];
 
 	for (int32_t p = 0; p < t->n_partitions; p++) {
-		offline += t->partitions[p].leader < 0;
-		shrunk += t->partitions[p].isr.n < t->partitions[p].replicas.n;
+		offline += image_partition(t, p)->leader < 0;
+		shrunk += image_partition(t, p)->isr.n < image_partition(t, p)->replicas.n;
 	}
 	uuid_text(t->id, id);
 	out_str(o, t->name);
@@ -51,7 +51,7 @@ static void add_read_only_cell(struct out *o, const struct image_topic *t)
 static bool shows_read_only(const struct cli *cli, const struct image *image)
 {
 	for (int32_t i = 0; i < image->n_topics; i++)
-		if (mirror_topic_is_read_only(image->topics[i]))
+		if (mirror_topic_is_read_only(image_topic_at(image, i)))
 			return true;
 	return cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL || cli->columns;
 }
@@ -146,7 +146,7 @@ static void offset_cell(struct out *o, int64_t v)
 static void describe_row(struct out *o, const struct image_topic *t, int32_t n,
 			 const struct replica_offsets *at)
 {
-	const struct image_partition *p = &t->partitions[n];
+	const struct image_partition *p = image_partition(t, n);
 	int64_t end = leader_end(p, at);
 
 	out_i64(o, n);
@@ -169,7 +169,7 @@ static void describe_row(struct out *o, const struct image_topic *t, int32_t n,
 /* Only where the ISR is below the minimum, or nobody leads. */
 static void print_eligible(struct cli *cli, const struct image_topic *t, int32_t number)
 {
-	const struct image_partition *p = &t->partitions[number];
+	const struct image_partition *p = image_partition(t, number);
 
 	if (p->leader < 0)
 		printf("%.*s-%d: %s\n", (int)t->name.n, t->name.at, number,
@@ -213,7 +213,7 @@ static void print_topic(const struct described *d, const struct image_topic *t, 
 		       t->mirror->mirror.at);
 	out_begin(&o, d->cli, "Topic", columns, ARRAY_LEN(columns));
 	for (int32_t p = 0; p < t->n_partitions; p++) {
-		const struct image_partition *one = &t->partitions[p];
+		const struct image_partition *one = image_partition(t, p);
 
 		describe_row(&o, t, p, offsets_find(d->at, t, p));
 		starred |= census_is_preferred(one);
@@ -275,7 +275,7 @@ static void json_topic(struct json *j, const struct described *d, const struct i
 	json_close(j);
 	json_array(j, "partitions");
 	for (int32_t p = 0; p < t->n_partitions; p++)
-		json_partition(j, &t->partitions[p], p, offsets_find(d->at, t, p));
+		json_partition(j, image_partition(t, p), p, offsets_find(d->at, t, p));
 	json_close(j);
 	json_close(j);
 }

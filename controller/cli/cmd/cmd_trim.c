@@ -215,7 +215,8 @@ static void delete_at(struct cli *cli, const struct image_broker *leader,
 	int n_some = 0;
 
 	for (int i = 0; i < n; i++) {
-		if (t->partitions[cuts[i].partition].leader == leader->id && cuts[i].is_pending)
+		if (image_partition(t, cuts[i].partition)->leader == leader->id &&
+		    cuts[i].is_pending)
 			some[n_some++] = &cuts[i];
 		if (n_some == AT_A_TIME || (n_some > 0 && i == n - 1)) {
 			delete_below(cli, leader, t, some, n_some);
@@ -228,7 +229,7 @@ static struct cut plan_cut(struct cli *cli, const struct view *v, const struct t
 			   int32_t partition, const struct replica_offsets *at)
 {
 	const struct image_broker *leader =
-		image_broker(v->image, t->topic->partitions[partition].leader);
+		image_broker(v->image, image_partition(t->topic, partition)->leader);
 	struct cut c = { .partition = partition, .from = at->start, .to = t->offset, .hw = at->hw };
 
 	if (!leader || at->hw < 0)

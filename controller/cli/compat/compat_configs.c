@@ -196,7 +196,7 @@ static int describe_all(struct cli *cli, const struct view *v, const struct enti
 		code = describe_one(
 			cli, v, e,
 			e->type == IMAGE_TOPIC
-				? cli_z(cli, v->image->topics[i]->name)
+				? cli_z(cli, image_topic_at(v->image, i)->name)
 				: arena_printf(&cli->mem, "%d", v->image->brokers[i]->id).at);
 	return code || e->type == IMAGE_TOPIC ? code : describe_one(cli, v, e, "");
 }

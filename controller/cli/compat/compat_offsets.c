@@ -146,7 +146,7 @@ int compat_offsets(struct cli *cli)
 	if (view_load(cli, &v))
 		return CLI_FAILED;
 	for (int32_t i = 0; n >= 0 && i < v.image->n_topics; i++) {
-		int one = print_topic(cli, &v, v.image->topics[i], time_ms);
+		int one = print_topic(cli, &v, image_topic_at(v.image, i), time_ms);
 		n = one < 0 ? one : n + one;
 	}
 	view_fini(&v);

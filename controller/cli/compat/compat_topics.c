@@ -92,7 +92,7 @@ static int count_meant(struct cli *cli, const struct view *v)
 	int n = 0;
 
 	for (int32_t i = 0; i < v->image->n_topics; i++)
-		n += is_meant(cli, v->image->topics[i]);
+		n += is_meant(cli, image_topic_at(v->image, i));
 	return n;
 }
 
@@ -113,9 +113,9 @@ static int list(struct cli *cli)
 	int code = view_load(cli, &v);
 
 	for (int32_t i = 0; !code && i < v.image->n_topics; i++)
-		if (is_meant(cli, v.image->topics[i]))
-			printf("%.*s\n", (int)v.image->topics[i]->name.n,
-			       v.image->topics[i]->name.at);
+		if (is_meant(cli, image_topic_at(v.image, i)))
+			printf("%.*s\n", (int)image_topic_at(v.image, i)->name.n,
+			       image_topic_at(v.image, i)->name.at);
 	view_fini(&v);
 	return code;
 }
@@ -149,7 +149,7 @@ static void describe_topic(struct cli *cli, const struct view *v, const struct i
 	if (compat_count(cli, filters, ARRAY_LEN(filters)) == 0)
 		kafka_layout_topic(t);
 	for (int32_t p = 0; !overrides && p < t->n_partitions; p++)
-		if (is_shown(cli, v, t, &t->partitions[p]))
+		if (is_shown(cli, v, t, image_partition(t, p)))
 			kafka_layout_partition(cli, t, p);
 }
 
@@ -164,11 +164,11 @@ static int describe(struct cli *cli)
 	if (!code && named && !cli_switch(cli, "if-exists") && count_meant(cli, &v) == 0)
 		code = missing(cli);
 	for (int32_t i = 0; !code && judges && i < v.image->n_topics; i++)
-		if (is_meant(cli, v.image->topics[i]))
-			code = visibility_need_min_isr(cli, v.image, v.image->topics[i]);
+		if (is_meant(cli, image_topic_at(v.image, i)))
+			code = visibility_need_min_isr(cli, v.image, image_topic_at(v.image, i));
 	for (int32_t i = 0; !code && i < v.image->n_topics; i++)
-		if (is_meant(cli, v.image->topics[i]))
-			describe_topic(cli, &v, v.image->topics[i]);
+		if (is_meant(cli, image_topic_at(v.image, i)))
+			describe_topic(cli, &v, image_topic_at(v.image, i));
 	view_fini(&v);
 	return code;
 }
@@ -331,8 +331,8 @@ static int each(struct cli *cli, int (*one)(struct cli *, const struct image_top
 	if (!code && !cli_switch(cli, "if-exists") && count_meant(cli, &v) == 0)
 		code = missing(cli);
 	for (int32_t i = 0; !code && i < v.image->n_topics; i++)
-		if (is_meant(cli, v.image->topics[i]))
-			code = one(cli, v.image->topics[i]);
+		if (is_meant(cli, image_topic_at(v.image, i)))
+			code = one(cli, image_topic_at(v.image, i));
 	view_fini(&v);
 	return code;
 }

@@ -12,7 +12,8 @@ void kafka_layout_topic(const struct image_topic *t)
 	uuid_text(t->id, id);
 	printf("Topic: %.*s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: ",
 	       (int)t->name.n, t->name.at, id, t->n_partitions,
-	       t->n_partitions ? t->partitions[0].replicas.n - t->partitions[0].adding.n : 0);
+	       t->n_partitions ? image_partition(t, 0)->replicas.n - image_partition(t, 0)->adding.n
+			       : 0);
 	for (int32_t i = 0; i < t->n_configs; i++)
 		printf("%s%.*s=%.*s", i ? "," : "", (int)t->configs[i].name.n,
 		       t->configs[i].name.at, (int)t->configs[i].value.n, t->configs[i].value.at);
@@ -26,7 +27,7 @@ static void print_ids(struct cli *cli, const char *title, const struct image_ids
 
 void kafka_layout_partition(struct cli *cli, const struct image_topic *t, int32_t i)
 {
-	const struct image_partition *p = &t->partitions[i];
+	const struct image_partition *p = image_partition(t, i);
 
 	printf("\tTopic: %.*s\tPartition: %d\tLeader: ", (int)t->name.n, t->name.at, i);
 	if (p->leader < 0)

@@ -123,7 +123,7 @@ static int find_leader(struct cli *cli, struct local *l, const char *partition,
 	topic = image_topic_named(image, tp.topic);
 	is_there = topic && tp.partition < topic->n_partitions;
 	if (is_there)
-		leader = topic->partitions[tp.partition].leader;
+		leader = image_partition(topic, tp.partition)->leader;
 	image_put(image);
 	*out = find(l, leader);
 	if (*out)

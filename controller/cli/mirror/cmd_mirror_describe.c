@@ -39,7 +39,7 @@ static void add_sealed_rows(struct out *o, struct mirror_state *m)
 
 	strmap_init(&seen, 1);
 	for (int32_t i = 0; i < image->n_topics; i++) {
-		const struct image_mirror_topic *role = image->topics[i]->mirror;
+		const struct image_mirror_topic *role = image_topic_at(image, i)->mirror;
 
 		if (!role || mirror_find(image, role->mirror) || strmap_find(&seen, role->mirror))
 			continue;
@@ -161,7 +161,7 @@ static void print_partition_table(const struct mirror_state *m)
 			const mirror_report *r = t->reports[p] ? t->reports[p] : &unreported;
 
 			out_str(&o, arena_printf(&m->cli->mem, "%s-%d", t->name, p));
-			out_known(&o, t->image->partitions[p].leader);
+			out_known(&o, image_partition(t->image, p)->leader);
 			o.color = mirror_report_is_stopped(r) ? OUT_RED : OUT_PLAIN;
 			out_z(&o, mirrored_topic_get_state(t, p));
 			out_known(&o, r->log_start);
@@ -288,7 +288,7 @@ static void write_topic(struct json *j, struct cli *cli, const struct mirrored_t
 
 		json_object(j, NULL);
 		json_i64(j, "partition", p);
-		json_i64(j, "leader", t->image->partitions[p].leader);
+		json_i64(j, "leader", image_partition(t->image, p)->leader);
 		json_str(j, "state", str_of(mirrored_topic_get_state(t, p)));
 		json_str(j, "reason", mirrored_topic_get_reason(t, p));
 		mirror_write_known(j, "start", r->log_start);

@@ -184,8 +184,8 @@ static int check_unchanged(const struct mirror_state *m, const Weir__AlterMirror
 		for (size_t k = 0; !code && k < order->n_partitions; k++) {
 			int32_t p = order->partitions[k]->partition;
 
-			if (!is ||
-			    is->partitions[p].leader_epoch != was->partitions[p].leader_epoch)
+			if (!is || image_partition(is, p)->leader_epoch !=
+					   image_partition(was, p)->leader_epoch)
 				code = cli_fail(
 					m->cli, CLI_UNSAFE,
 					"%s-%d has changed meanwhile: run the command again",

@@ -138,7 +138,7 @@ static const char *find_unsettled(const struct mirror_state *there)
 			const mirror_report *r = t->reports[p];
 
 			if (!r || !r->is_settled ||
-			    r->leader_epoch < t->image->partitions[p].leader_epoch)
+			    r->leader_epoch < image_partition(t->image, p)->leader_epoch)
 				return arena_printf(&there->cli->mem, "%s-%d %s", t->name, p,
 						    explain_unsettled(r))
 					.at;
@@ -278,7 +278,7 @@ static int write_opposite_mirror(struct reversal *r, bool validate_only)
  * if the copy continues with a gap, as it may after compaction or a trim. */
 static bool needs_truncation(const struct reversed_topic *t, int32_t p)
 {
-	const struct image_partition *there = &t->there->partitions[p];
+	const struct image_partition *there = image_partition(t->there, p);
 
 	return t->partitions[p].common_end < t->partitions[p].source_end ||
 	       there->isr.n < there->replicas.n;

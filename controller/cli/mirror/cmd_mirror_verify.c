@@ -175,7 +175,7 @@ static void find_late_writes(struct verify_reader reader[VERIFY_SIDES], int64_t 
 static void verify_partition(struct verification *v, const struct image_topic *t, int32_t partition,
 			     bool is_compacted)
 {
-	const struct image_mirroring *m = &t->partitions[partition].mirroring;
+	const struct image_mirroring *m = &image_partition(t, partition)->mirroring;
 	struct verify_rules rules = {
 		.is_compacted = is_compacted,
 		.has_failed_over = t->mirror->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILED_OVER,
@@ -422,13 +422,13 @@ static int verify_topics(struct verification *v, const struct image *image)
 	out_begin(&v->out, v->cli, "MirrorVerificationList", columns, (int)ARRAY_LEN(columns));
 	backup_progress_begin(&v->progress, v->cli, "compared");
 	for (int32_t i = 0; i < image->n_topics; i++)
-		if (is_chosen(v->cli, image->topics[i]))
+		if (is_chosen(v->cli, image_topic_at(image, i)))
 			v->progress.total +=
-				(int64_t)image->topics[i]->n_partitions * PARTITION_STEPS;
+				(int64_t)image_topic_at(image, i)->n_partitions * PARTITION_STEPS;
 	for (int32_t i = 0; i < image->n_topics; i++) {
-		if (!is_chosen(v->cli, image->topics[i]))
+		if (!is_chosen(v->cli, image_topic_at(image, i)))
 			continue;
-		verify_topic(v, image->topics[i]);
+		verify_topic(v, image_topic_at(image, i));
 		if (v->n_failed > 0 &&
 		    !source->has_responded) { /* every topic would say the same */
 			out_drop(&v->out);

@@ -223,9 +223,9 @@ static bool search_copies(struct commit_search *s, const struct mirror_state *m)
 	int n = 0;
 
 	for (int32_t i = 0; i < image->n_topics; i++)
-		if (image->topics[i]->mirror &&
-		    str_eq(image->topics[i]->mirror->mirror, str_of(m->name)))
-			names[n++] = image->topics[i]->name;
+		if (image_topic_at(image, i)->mirror &&
+		    str_eq(image_topic_at(image, i)->mirror->mirror, str_of(m->name)))
+			names[n++] = image_topic_at(image, i)->name;
 	all = cluster_probe_select(&s->probe, names, n);
 	cluster_probe_read_producers(&s->probe, all);
 	cluster_probe_read_ends(&s->probe, all);

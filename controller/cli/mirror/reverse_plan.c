@@ -145,7 +145,7 @@ static int64_t find_common_end(struct compared_side *here, struct compared_side 
 static bool compare_partition(const struct reverse_plan *plan, struct reversed_topic *t, int32_t p,
 			      struct compared_side *here, struct compared_side *there)
 {
-	const struct image_partition *ours = &t->here->image->partitions[p];
+	const struct image_partition *ours = image_partition(t->here->image, p);
 	struct reversed_partition *to = &t->partitions[p];
 	int64_t copied_end = ours->mirroring.copied_end, start;
 
@@ -157,7 +157,8 @@ static bool compare_partition(const struct reverse_plan *plan, struct reversed_t
 	if (t->here->state == TOPIC_STATE(PROMOTED) && to->source_end == copied_end)
 		return true;
 	to->common_end = find_common_end(
-		here, there, i32_min(ours->leader_epoch, t->there->partitions[p].leader_epoch),
+		here, there,
+		i32_min(ours->leader_epoch, image_partition(t->there, p)->leader_epoch),
 		i64_min(copied_end, to->source_end));
 	if (to->common_end < 0 || to->common_end == to->source_end)
 		return to->common_end >= 0;

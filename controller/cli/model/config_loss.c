@@ -85,23 +85,31 @@ static void *copy_of(struct cli *cli, const void *from, size_t size)
 	return memcpy(arena_must(&cli->mem, size), from, size);
 }
 
-/* A shallow copy of the image with the change applied.  *broker: the one broker that it is for. */
+/* A shallow copy of the topic with the change applied.  NULL: the change is for another topic. */
+static const struct image_topic *patch_topic(struct cli *cli, const struct image_topic *old,
+					     const Weir__AlterConfigsResource *change)
+{
+	struct image_topic *t;
+
+	if (change->type != RESOURCE_TOPIC)
+		return old;
+	if (!str_eq(old->name, str_of(change->name)))
+		return NULL;
+	t = copy_of(cli, old, sizeof(*t));
+	patch_configs(cli, change, &t->configs, &t->n_configs);
+	return t;
+}
+
+/* The same for the brokers' configs in the image.  *broker: the one broker that it is for. */
 static const struct image *patch_image(struct cli *cli, const struct image *old,
 				       const Weir__AlterConfigsResource *change, int32_t *broker)
 {
 	struct image *im = copy_of(cli, old, sizeof(*im));
 
 	*broker = -1;
-	if (change->type == RESOURCE_TOPIC) {
-		im->topics = copy_of(cli, im->topics, (size_t)im->n_topics * sizeof(*im->topics));
-		for (int32_t i = 0; i < im->n_topics; i++) {
-			if (!str_eq(im->topics[i]->name, str_of(change->name)))
-				continue;
-			struct image_topic *t = copy_of(cli, im->topics[i], sizeof(*t));
-			patch_configs(cli, change, &t->configs, &t->n_configs);
-			im->topics[i] = t;
-		}
-	} else if (parse_i32(str_of(change->name), broker)) {
+	if (change->type == RESOURCE_TOPIC)
+		return im;
+	if (parse_i32(str_of(change->name), broker)) {
 		*broker = -1;
 		patch_configs(cli, change, &im->broker_configs, &im->n_broker_configs);
 	} else if (image_broker(im, *broker)) {
@@ -130,7 +138,7 @@ static void add_if_affected(struct survey *s, const struct image_topic *t, int32
 	struct affected a = {
 		.topic = t->name,
 		.number = number,
-		.leader = t->partitions[number].leader,
+		.leader = image_partition(t, number)->leader,
 		.retention_ms = stricter_limit(before->is_deleted, before->retention_ms,
 					       after->is_deleted, after->retention_ms),
 		.retention_bytes = stricter_limit(before->is_deleted, before->retention_bytes,
@@ -152,21 +160,20 @@ static void find_affected(struct survey *s, const struct view *v,
 	size_t n = 0;
 
 	for (int32_t i = 0; i < next->n_topics; i++)
-		n += (size_t)next->topics[i]->n_partitions;
+		n += (size_t)image_topic_at(next, i)->n_partitions;
 	s->v = arena_must(&s->cli->mem, (n + 1) * sizeof(*s->v));
 	for (int32_t i = 0; i < next->n_topics; i++) {
-		const struct image_topic *t = v->image->topics[i];
+		const struct image_topic *t = image_topic_at(v->image, i);
+		const struct image_topic *patched = patch_topic(s->cli, t, change);
 
-		if (change->type == RESOURCE_TOPIC && next->topics[i] == t)
-			continue;
-		for (int32_t p = 0; p < t->n_partitions; p++) {
-			int32_t at = broker >= 0 ? broker : t->partitions[p].leader;
+		for (int32_t p = 0; patched && p < t->n_partitions; p++) {
+			int32_t at = broker >= 0 ? broker : image_partition(t, p)->leader;
 			struct topic_conf before, after;
 
-			if (broker >= 0 && !image_ids_has(&t->partitions[p].replicas, broker))
+			if (broker >= 0 && !image_ids_has(&image_partition(t, p)->replicas, broker))
 				continue;
 			topic_conf_of(&v->fixed, v->image, at, t, &before);
-			topic_conf_of(&v->fixed, next, at, next->topics[i], &after);
+			topic_conf_of(&v->fixed, next, at, patched, &after);
 			add_if_affected(s, t, p, &before, &after);
 		}
 	}

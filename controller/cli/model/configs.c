@@ -107,7 +107,7 @@ void configs_learn_cleanup(struct cli *cli, struct view *v, const char *topic)
 
 	if (v->image->n_topics == 0)
 		return;
-	any.name = topic ? topic : cli_z(cli, v->image->topics[0]->name);
+	any.name = topic ? topic : cli_z(cli, image_topic_at(v->image, 0)->name);
 	if (configs_ask(cli, v, &any, &said) || said.n_results < 1)
 		return;
 	for (int32_t i = 0; i < said.results[0].n_configs; i++) {

@@ -9,7 +9,7 @@ enum { VERSION = 4, AS_CONSUMER = -1 };
 void epoch_offsets_open(struct epoch_offsets *e, struct cli *cli, const struct view *v,
 			const struct image_topic *t, int32_t partition)
 {
-	const struct image_partition *p = &t->partitions[partition];
+	const struct image_partition *p = image_partition(t, partition);
 	const struct image_broker *b = image_broker(v->image, p->leader);
 
 	*e = (struct epoch_offsets){ .conn.fd = -1,

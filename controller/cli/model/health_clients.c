@@ -13,7 +13,7 @@ static bool leads_partition_of(const struct view *v, struct str topic, int32_t b
 	const struct image_topic *t = image_topic_named(v->image, topic);
 
 	for (int32_t i = 0; t && i < t->n_partitions; i++)
-		if (t->partitions[i].leader == broker)
+		if (image_partition(t, i)->leader == broker)
 			return true;
 	return false;
 }

@@ -32,7 +32,7 @@ static void ask_all(struct cli *, const struct view *, struct offsets *);
 
 static const struct image_partition *partition_of(const struct partition_offsets *p)
 {
-	return &p->topic->partitions[p->number];
+	return image_partition(p->topic, p->number);
 }
 
 void offsets_load(struct cli *cli, const struct view *v, const char *const *names, int n_names,
@@ -231,7 +231,8 @@ static void receive_all(struct asked *a, struct offsets *o, int64_t deadline_ms)
 enum err offsets_ask(struct cli *cli, const struct view *v, const struct image_topic *t,
 		     int32_t number, int64_t time_ms, int64_t *offset)
 {
-	const struct image_broker *leader = image_broker(v->image, t->partitions[number].leader);
+	const struct image_broker *leader =
+		image_broker(v->image, image_partition(t, number)->leader);
 	int version = time_ms == -6 ? 11 : time_ms == -5 ? 9 : time_ms == -4 ? 8 : VERSION;
 	struct list_offsets_request_partition one;
 	struct list_offsets_request_topic topic;

@@ -56,7 +56,7 @@ static bool take(const struct partition_history *s, const Weir__MetadataRecord *
 /* Epochs of a story without a beginning: today's is known, and each election raised it by one. */
 static void count_back(struct partition_history *s)
 {
-	const struct image_partition *today = &s->topic->partitions[s->partition];
+	const struct image_partition *today = image_partition(s->topic, s->partition);
 	int32_t off = s->n ? today->leader_epoch - s->events[s->n - 1].leader_epoch : 0;
 
 	for (int i = 0; !s->is_whole && i < s->n; i++)

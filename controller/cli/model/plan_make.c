@@ -25,14 +25,15 @@ static struct table table_of(struct cli *cli, const struct image *im)
 	size_t n = 1;
 
 	for (int32_t i = 0; i < im->n_topics; i++)
-		n += (size_t)im->topics[i]->n_partitions;
+		n += (size_t)image_topic_at(im, i)->n_partitions;
 	t.rows = arena_must(&cli->mem, n * sizeof(*t.rows));
 	t.is_asked = arena_must(&cli->mem, n);
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < im->topics[i]->n_partitions; p++)
+		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++)
 			t.rows[t.n++] = (struct placer_row){
 				.topic = i,
-				.replicas = image_targets(&im->topics[i]->partitions[p]),
+				.replicas =
+					image_targets(image_partition(image_topic_at(im, i), p)),
 			};
 	placer_living(t.placer);
 	return t;
@@ -50,13 +51,14 @@ static bool place(struct table *t, enum placer_care care, struct plan *out)
 	if (!placer_place(t->placer, t->rows, t->n, care))
 		return false;
 	for (int32_t i = 0; i < t->image->n_topics; i++)
-		for (int32_t p = 0; p < t->image->topics[i]->n_partitions; p++, row++) {
-			const struct image_partition *now = &t->image->topics[i]->partitions[p];
+		for (int32_t p = 0; p < image_topic_at(t->image, i)->n_partitions; p++, row++) {
+			const struct image_partition *now =
+				image_partition(image_topic_at(t->image, i), p);
 			struct image_ids targets = image_targets(now);
 
 			if (!same(&t->rows[row].replicas, &targets) ||
 			    (t->is_asked[row] && image_is_moving(now)))
-				plan_add(t->cli, out, t->image->topics[i]->name, p, now,
+				plan_add(t->cli, out, image_topic_at(t->image, i)->name, p, now,
 					 &t->rows[row].replicas);
 		}
 	return true;
@@ -79,7 +81,7 @@ bool plan_onto(struct cli *cli, const struct image *im, const char *const *topic
 	for (int32_t i = 0; i < t.n; i++) {
 		struct image_ids *r = &t.rows[i].replicas;
 
-		t.is_asked[i] = is_named(im->topics[t.rows[i].topic], topics, n);
+		t.is_asked[i] = is_named(image_topic_at(im, t.rows[i].topic), topics, n);
 		for (int32_t k = 0; t.is_asked[i] && k < r->n; k++)
 			if (!image_ids_has(brokers, r->v[k]))
 				r->v[k] = PLACER_OPEN;
@@ -94,11 +96,11 @@ bool plan_drain(struct cli *cli, const struct image *im, int32_t broker, struct 
 
 	placer_close(t.placer, broker);
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < im->topics[i]->n_partitions; p++, row++) {
+		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++, row++) {
 			struct image_ids *r = &t.rows[row].replicas;
 
-			t.is_asked[row] =
-				image_ids_has(&im->topics[i]->partitions[p].replicas, broker);
+			t.is_asked[row] = image_ids_has(
+				&image_partition(image_topic_at(im, i), p)->replicas, broker);
 			for (int32_t k = 0; k < r->n; k++)
 				if (r->v[k] == broker)
 					r->v[k] = PLACER_OPEN;
@@ -123,10 +125,10 @@ bool plan_factor(struct cli *cli, const struct image *im, const struct image_top
 	for (int32_t i = 0, p = 0; i < t.n; i++) {
 		struct placer_row *r = &t.rows[i];
 
-		if (im->topics[r->topic] != topic)
+		if (image_topic_at(im, r->topic) != topic)
 			continue;
 		t.is_asked[i] = true;
-		r->is_stale = stale_places(&topic->partitions[p++], &r->replicas);
+		r->is_stale = stale_places(image_partition(topic, p++), &r->replicas);
 		r->surplus = i32_max(0, r->replicas.n - factor);
 		while (r->replicas.n < factor)
 			r->replicas.v[r->replicas.n++] = PLACER_OPEN;
@@ -150,9 +152,9 @@ void plan_fill(struct cli *cli, const struct image *im, int32_t broker, struct p
 
 	placer_only(t.placer, &only);
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < im->topics[i]->n_partitions; p++)
-			t.is_asked[row++] =
-				image_ids_has(&im->topics[i]->partitions[p].adding, broker);
+		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++)
+			t.is_asked[row++] = image_ids_has(
+				&image_partition(image_topic_at(im, i), p)->adding, broker);
 	ASSERT(place(&t, PLACER_EVEN, out));
 }
 
@@ -195,8 +197,9 @@ void plan_demote(struct cli *cli, const struct image *im, int32_t broker, struct
 	int32_t *firsts = firsts_of(&t), row = 0;
 
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < im->topics[i]->n_partitions; p++, row++) {
-			const struct image_partition *now = &im->topics[i]->partitions[p];
+		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++, row++) {
+			const struct image_partition *now =
+				image_partition(image_topic_at(im, i), p);
 			struct image_ids *r = &t.rows[row].replicas;
 			int32_t to = r->v[0] == broker ? successor(&t, now, r, firsts) : 0;
 
@@ -204,6 +207,6 @@ void plan_demote(struct cli *cli, const struct image *im, int32_t broker, struct
 				continue;
 			r->v[0] = r->v[to];
 			r->v[to] = broker;
-			plan_add(cli, out, im->topics[i]->name, p, now, r);
+			plan_add(cli, out, image_topic_at(im, i)->name, p, now, r);
 		}
 }

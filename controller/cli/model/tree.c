@@ -149,7 +149,7 @@ static void add_topic(struct tree *t, const struct image_topic *topic)
 	}
 	configs(t, path, topic->configs, topic->n_configs);
 	for (int32_t i = 0; i < topic->n_partitions; i++)
-		add_partition(t, path, &topic->partitions[i], i);
+		add_partition(t, path, image_partition(topic, i), i);
 }
 
 static void add_mirror(struct tree *t, const Weir__MirrorRecord *m)
@@ -185,22 +185,24 @@ void tree_of(struct tree *t, struct cli *cli, const struct image *im)
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		add_broker(t, im->brokers[i]);
 	for (int32_t i = 0; i < im->n_topics; i++)
-		add_topic(t, im->topics[i]);
+		add_topic(t, image_topic_at(im, i));
 	for (int32_t i = 0; i < meta_rows_n(im->mirrors); i++)
 		add_mirror(t, mirror_at(im, i));
 	broker_configs(t, "/configs/brokers", im->broker_configs, im->n_broker_configs);
 	for (int32_t i = 0; i < im->n_groups; i++)
 		configs(t,
-			arena_printf(&cli->mem, "/configs/groups/%.*s", (int)im->groups[i]->name.n,
-				     im->groups[i]->name.at)
+			arena_printf(&cli->mem, "/configs/groups/%.*s",
+				     (int)image_group_at(im, i)->name.n,
+				     image_group_at(im, i)->name.at)
 				.at,
-			im->groups[i]->configs, im->groups[i]->n_configs);
+			image_group_at(im, i)->configs, image_group_at(im, i)->n_configs);
 	for (int32_t i = 0; i < im->n_subscriptions; i++)
 		configs(t,
 			arena_printf(&cli->mem, "/configs/client-metrics/%s",
-				     im->subscriptions[i]->name.at)
+				     image_subscription_at(im, i)->name.at)
 				.at,
-			im->subscriptions[i]->configs, im->subscriptions[i]->n_configs);
+			image_subscription_at(im, i)->configs,
+			image_subscription_at(im, i)->n_configs);
 	for (int32_t i = 0; i < im->n_features; i++)
 		number(t, "/features", cli_z(cli, im->features[i].name), im->features[i].level);
 	qsort(t->v, (size_t)t->n, sizeof(*t->v), compare);

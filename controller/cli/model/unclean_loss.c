@@ -91,7 +91,7 @@ static bool ask_offset(struct cli *cli, const struct image_broker *b, struct str
 static void ask_candidates(struct cli *cli, const struct view *v, const struct image_topic *t,
 			   int32_t partition, const char *name, struct candidates *out)
 {
-	const struct image_partition *p = &t->partitions[partition];
+	const struct image_partition *p = image_partition(t, partition);
 	int64_t ignored;
 
 	*out = (struct candidates){ .best_end = -1, .best_newest_ms = -1 };

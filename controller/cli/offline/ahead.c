@@ -8,7 +8,8 @@ bool topic_is_ahead(const struct image_topic *t, const struct image *state)
 	if (!old || t->n_partitions > old->n_partitions)
 		return true;
 	for (int32_t i = 0; i < t->n_partitions; i++) {
-		const struct image_partition *p = &t->partitions[i], *was = &old->partitions[i];
+		const struct image_partition *p = image_partition(t, i),
+					     *was = image_partition(old, i);
 
 		if (p->leader_epoch > was->leader_epoch)
 			return true;

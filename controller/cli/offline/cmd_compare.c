@@ -246,7 +246,7 @@ static bool is_meant(const struct cli *cli, struct str topic, const char *partit
 static bool verify_one(struct out *o, struct local *l, const struct partition_offsets *p,
 		       const char *name)
 {
-	const struct image_partition *part = &p->topic->partitions[p->number];
+	const struct image_partition *part = image_partition(p->topic, p->number);
 	const char *dirs[COMPARE_REPLICAS_MAX];
 
 	if (p->at.hw < 0) {

@@ -126,10 +126,11 @@ static bool ask_broker(struct cli *cli, const struct image_broker *b, const stru
 	    !(theirs = view_fold(snapshot)))
 		return false;
 	for (int32_t i = 0; i < theirs->n_topics && n < NAMED_MAX; i++)
-		if (topic_is_ahead(theirs->topics[i], state))
-			*names = arena_printf(&cli->mem, "%s%s%s", *names, n++ ? ", " : "",
-					      text_of_user_str(cli, theirs->topics[i]->name))
-					 .at;
+		if (topic_is_ahead(image_topic_at(theirs, i), state))
+			*names =
+				arena_printf(&cli->mem, "%s%s%s", *names, n++ ? ", " : "",
+					     text_of_user_str(cli, image_topic_at(theirs, i)->name))
+					.at;
 	image_put(theirs);
 	return true;
 }

@@ -346,12 +346,12 @@ static enum err take_clear_elr(struct in *in)
 
 	p.elr = p.last_known_elr = &none;
 	for (int32_t i = 0; i < im->n_topics; i++) {
-		struct uuid id = im->topics[i]->id;
+		struct uuid id = image_topic_at(im, i)->id;
 
-		if (name.n > 0 && !str_eq(name, im->topics[i]->name))
+		if (name.n > 0 && !str_eq(name, image_topic_at(im, i)->name))
 			continue;
 		p.topic_id = (ProtobufCBinaryData){ sizeof(id.b), id.b };
-		for (p.partition = 0; !e && p.partition < im->topics[i]->n_partitions;
+		for (p.partition = 0; !e && p.partition < image_topic_at(im, i)->n_partitions;
 		     p.partition++)
 			e = APPLY(in, PARTITION_CHANGE, partition_change, &p);
 	}

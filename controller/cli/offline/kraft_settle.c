@@ -59,12 +59,17 @@ static bool settle_partition(struct image_partition *p)
 }
 
 /* Its name will be a directory's. */
-static bool settle_topic(struct image_topic *t)
+static bool settle_topic(struct image *im, int32_t place)
 {
+	const struct image_topic *t = image_topic_at(im, place);
 	bool ok = t->n_partitions > 0 && topic_name_ok(t->name);
 
-	for (int32_t i = 0; ok && i < t->n_partitions; i++)
-		ok = settle_partition(&t->partitions[i]);
+	for (int32_t i = 0, n = t->n_partitions; ok && i < n; i++) {
+		struct image_partition p = *image_partition(image_topic_at(im, place), i);
+
+		ok = settle_partition(&p);
+		image_set_partition(im, place, i, &p);
+	}
 	return ok;
 }
 
@@ -210,14 +215,14 @@ const char *kraft_settle(struct kraft *k, struct str secret)
 	k->image = c.to;
 	k->image->offset = k->end;
 	for (int32_t i = 0; i < c.to->n_topics; i++) {
-		if (!settle_topic(c.to->topics[i]))
+		if (!settle_topic(c.to, i))
 			return arena_printf(&k->mem,
 					    "the name or the partitions of topic %s are invalid",
-					    c.to->topics[i]->name.at)
+					    image_topic_at(c.to, i)->name.at)
 				.at;
 		if (!c.has_min_isr)
-			give_min_isr(k, c.to->topics[i]);
-		mark_key_hash(c.to, c.to->topics[i]);
+			give_min_isr(k, image_topic_at(c.to, i));
+		mark_key_hash(c.to, image_topic_at(c.to, i));
 	}
 	if (c.to->users && c.to->users->n > 0)
 		give_secret(c.to, secret);

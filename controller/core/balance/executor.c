@@ -40,7 +40,7 @@ void balance_add_task(struct balance_executor *x, const struct balance_task *t)
 static void adopt_reassignment(struct balance_executor *x, const struct image_topic *topic,
 			       int32_t partition, int64_t now_ms)
 {
-	const struct image_partition *p = &topic->partitions[partition];
+	const struct image_partition *p = image_partition(topic, partition);
 	struct image_ids added = image_ids_without(&p->adding, &p->removing);
 
 	for (int32_t i = 0; i < added.n && i < p->removing.n; i++) {
@@ -68,9 +68,9 @@ void balance_adopt_tasks(struct balance_executor *x, const struct balance_facts 
 {
 	x->progress = (struct balance_progress){ .sampled_ms = f->now_ms };
 	for (int32_t i = 0; i < f->image->n_topics; i++)
-		for (int32_t k = 0; k < f->image->topics[i]->n_partitions; k++)
-			if (f->image->topics[i]->partitions[k].move_goal != 0)
-				adopt_reassignment(x, f->image->topics[i], k, f->now_ms);
+		for (int32_t k = 0; k < image_topic_at(f->image, i)->n_partitions; k++)
+			if (image_partition(image_topic_at(f->image, i), k)->move_goal != 0)
+				adopt_reassignment(x, image_topic_at(f->image, i), k, f->now_ms);
 }
 
 void balance_executor_fini(struct balance_executor *x)

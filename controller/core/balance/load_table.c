@@ -433,14 +433,14 @@ void load_table_build_model(const struct load_table *t, const struct image *im, 
 	size_t n = 1;
 
 	for (int32_t i = 0; i < im->n_topics; i++)
-		n += (size_t)im->topics[i]->n_partitions;
+		n += (size_t)image_topic_at(im, i)->n_partitions;
 	*m = (struct balance_model){ 0 };
 	m->brokers = arena_must(a, (size_t)b.cap_brokers * sizeof(*m->brokers));
 	m->partitions = arena_must(a, n * sizeof(*m->partitions));
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		ensure_broker(&b, im->brokers[i]->id);
 	for (int32_t i = 0; i < im->n_topics; i++) {
-		const struct image_topic *topic = im->topics[i];
+		const struct image_topic *topic = image_topic_at(im, i);
 		const struct topic_rows *rows = strmap_find(&t->topics, make_key(&topic->id));
 		struct str name = arena_str(a, topic->name);
 
@@ -450,7 +450,7 @@ void load_table_build_model(const struct load_table *t, const struct image *im, 
 			*out = (struct balance_partition){ .topic_id = topic->id,
 							   .topic = name,
 							   .number = j };
-			add_partition(&b, &topic->partitions[j], rows, out);
+			add_partition(&b, image_partition(topic, j), rows, out);
 		}
 	}
 }

@@ -48,7 +48,7 @@ void check_balancer_step(struct cluster *c, const struct image *image,
 			 const struct image_partition *before, const struct image_topic *t,
 			 int32_t number)
 {
-	const struct image_partition *after = &t->partitions[number];
+	const struct image_partition *after = image_partition(t, number);
 	const char *wrong = NULL;
 
 	c->n_balancer_moves += after->move_goal && !before->move_goal;

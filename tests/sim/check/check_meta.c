@@ -28,10 +28,10 @@ void check_decisions(struct cluster *c, struct image *image)
 	if (!before)
 		image_check(image);
 	for (int32_t i = 0; before && i < before->n_topics; i++)
-		if (!image_topic_by_id(image, before->topics[i]->id))
-			check_gone(c, before->topics[i]);
+		if (!image_topic_by_id(image, image_topic_at(before, i)->id))
+			check_gone(c, image_topic_at(before, i));
 	for (int32_t i = 0; i < image->n_topics; i++) {
-		const struct image_topic *t = image->topics[i],
+		const struct image_topic *t = image_topic_at(image, i),
 					 *was = before ? image_topic_by_id(before, t->id) : NULL;
 
 		if (t != was)
@@ -94,8 +94,8 @@ static void check_brokers(const struct image *before, const struct image *after)
 		if (!b || b->is_fenced == was->is_fenced)
 			continue;
 		for (int32_t t = 0; t < after->n_topics; t++)
-			for (int32_t p = 0; p < after->topics[t]->n_partitions; p++)
-				check_state(after, after->topics[t], p);
+			for (int32_t p = 0; p < image_topic_at(after, t)->n_partitions; p++)
+				check_state(after, image_topic_at(after, t), p);
 	}
 }
 
@@ -113,8 +113,8 @@ static void check_topic(struct cluster *c, const struct image *image,
 		check_state(image, after, i);
 		if (!before || i >= before->n_partitions)
 			continue;
-		check_step(c, image, &before->partitions[i], after, i);
-		check_balancer_step(c, image, &before->partitions[i], after, i);
+		check_step(c, image, image_partition(before, i), after, i);
+		check_balancer_step(c, image, image_partition(before, i), after, i);
 	}
 }
 
@@ -166,7 +166,7 @@ static int32_t min_isr_of(const struct cluster *c, const struct image_topic *t,
 
 static void check_state(const struct image *im, const struct image_topic *t, int32_t number)
 {
-	const struct image_partition *p = &t->partitions[number];
+	const struct image_partition *p = image_partition(t, number);
 	bool is_last = p->isr.n == 1 && p->leader < 0; /* waits for exactly that broker */
 
 	if (!within(&p->isr, &p->replicas))
@@ -249,7 +249,7 @@ static void check_step(const struct cluster *c, const struct image *image,
 		       const struct image_partition *before, const struct image_topic *t,
 		       int32_t number)
 {
-	const struct image_partition *after = &t->partitions[number];
+	const struct image_partition *after = image_partition(t, number);
 	int32_t n_changes = after->partition_epoch - before->partition_epoch;
 	int32_t n_leaders = after->leader_epoch - before->leader_epoch;
 	struct str unclean = image_topic_config(t, STR("unclean.leader.election.enable"));

@@ -6,8 +6,9 @@
 static bool is_everywhere_in_sync(const struct image *im, int32_t broker)
 {
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < im->topics[i]->n_partitions; p++) {
-			const struct image_partition *at = &im->topics[i]->partitions[p];
+		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++) {
+			const struct image_partition *at =
+				image_partition(image_topic_at(im, i), p);
 
 			if (image_ids_has(&at->replicas, broker) &&
 			    !image_ids_has(&at->isr, broker))
@@ -32,7 +33,7 @@ static bool is_narrow(const struct nemesis *n, const struct image *im, struct st
 	const struct image_topic *t = image_topic_named(im, topic);
 
 	for (int32_t i = 0; t && i < t->n_partitions; i++) {
-		const struct image_partition *p = &t->partitions[i];
+		const struct image_partition *p = image_partition(t, i);
 
 		if (i32_min(p->isr.n + p->elr.n, p->replicas.n - p->adding.n) < n->swarm->min_isr)
 			return true;

@@ -80,8 +80,9 @@ static bool may_lose_data(const struct site *s)
 	const struct image *im = s->cluster->decided;
 
 	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < im->topics[i]->n_partitions; p++) {
-			const struct image_partition *at = &im->topics[i]->partitions[p];
+		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++) {
+			const struct image_partition *at =
+				image_partition(image_topic_at(im, i), p);
 
 			if (at->replicas.n < SITE_BROKERS ||
 			    (s->lossy >= 0 && !image_ids_has(&at->isr, s->lossy + 1)))

@@ -316,9 +316,9 @@ static void write_logs(void *x, void *unused)
 
 	(void)unused;
 	for (int32_t t = 0; t < w->image->n_topics; t++)
-		for (int32_t i = 0; i < w->image->topics[t]->n_partitions; i++) {
-			const struct image_topic *topic = w->image->topics[t];
-			const struct image_partition *p = &topic->partitions[i];
+		for (int32_t i = 0; i < image_topic_at(w->image, t)->n_partitions; i++) {
+			const struct image_topic *topic = image_topic_at(w->image, t);
+			const struct image_partition *p = image_partition(topic, i);
 			char dir[PATH_BYTES];
 
 			if (!image_ids_has(&p->replicas, w->node->id) ||

@@ -46,7 +46,7 @@ TEST(newer_is_what_is_missing_moved_or_elected_since)
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		if (topic_is_ahead(cases[i].im->topics[0], old) != cases[i].is_ahead)
+		if (topic_is_ahead(image_topic_at(cases[i].im, 0), old) != cases[i].is_ahead)
 			FAIL("case %zu", i);
 		image_put(cases[i].im);
 	}

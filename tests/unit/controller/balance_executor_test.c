@@ -145,8 +145,9 @@ static void run_round(struct stage *s, int64_t ms)
 		(void)balance_begin_moves(&s->executor, &s->facts, judge_cluster(s).scope,
 					  &s->agenda, &s->orders);
 	ctlworld_do(&s->world, &(struct ctl_cmd){ .kind = CTL_BALANCE, .orders = &s->orders });
-	for (int32_t i = 0; i < before->topics[0]->n_partitions; i++)
-		EXPECT(get_partition(s, i)->isr.n >= before->topics[0]->partitions[i].isr.n);
+	for (int32_t i = 0; i < image_topic_at(before, 0)->n_partitions; i++)
+		EXPECT(get_partition(s, i)->isr.n >=
+		       image_partition(image_topic_at(before, 0), i)->isr.n);
 	image_put(before);
 }
 
@@ -162,7 +163,7 @@ static void join_isr(struct stage *s, int32_t partition, int32_t broker)
 	Weir__IsrMember members[IMAGE_REPLICAS_MAX], *isr[IMAGE_REPLICAS_MAX];
 	Weir__AlterPartitionItem item = WEIR__ALTER_PARTITION_ITEM__INIT;
 	Weir__AlterPartition m = WEIR__ALTER_PARTITION__INIT;
-	struct uuid id = s->world.ctl.image->topics[0]->id;
+	struct uuid id = image_topic_at(s->world.ctl.image, 0)->id;
 
 	for (int32_t i = 0; i <= p->isr.n; i++) {
 		weir__isr_member__init(isr[i] = &members[i]);
@@ -404,7 +405,7 @@ TEST(a_replica_on_a_failed_disk_is_rebuilt_on_another_broker)
 	struct stage s;
 
 	open_stage(&s, 4, 1, "123");
-	id = s.world.ctl.image->topics[0]->id;
+	id = image_topic_at(s.world.ctl.image, 0)->id;
 	lost.topic_id = uuid_bytes(&id);
 	lost.is_offline = true;
 	m.broker = 2;
@@ -460,7 +461,7 @@ TEST(leadership_moves_at_once_and_only_to_a_replica_in_sync)
 	EXPECT(n_leaders[1] == 2 && n_leaders[2] == 2);
 	change_broker(&s, CTL_FENCE, 3);
 	change_broker(&s, CTL_UNFENCE, 3);
-	order.topic_id = s.world.ctl.image->topics[0]->id;
+	order.topic_id = image_topic_at(s.world.ctl.image, 0)->id;
 	s.orders = (struct balance_orders){ .v = &order, .n = 1 };
 	ctlworld_do(&s.world, &(struct ctl_cmd){ .kind = CTL_BALANCE, .orders = &s.orders });
 	EXPECT(has_replicas(&s, order.partition, "123"));

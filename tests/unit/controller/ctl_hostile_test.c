@@ -60,7 +60,8 @@ static ProtobufCBinaryData bytes(struct prng *p, const struct image *im, struct 
 	at[1] = (uint8_t)(1 + prng_below(p, 4));
 	at[2] = (uint8_t)(at[0] == 1);
 	if (im->n_topics > 0 && prng_chance(p, 2, 3))
-		memcpy(at, im->topics[prng_below(p, (uint64_t)im->n_topics)]->id.b, 16);
+		memcpy(at, image_topic_at(im, (int32_t)prng_below(p, (uint64_t)im->n_topics))->id.b,
+		       16);
 	return b;
 }
 

@@ -139,7 +139,7 @@ static void act_as_broker(struct ctlworld *w, struct prng *p, const char *mirror
 	c.ends[0].highest_producer_id = pick(p, 100000);
 	if (c.m.kind == KIT_KIND(RAISE_EPOCHS) && t != NULL) {
 		c.m.n_partitions = 1;
-		(void)kit_sync_from(w, i32_max(t->partitions[0].leader, 1), mirror, &c);
+		(void)kit_sync_from(w, i32_max(image_partition(t, 0)->leader, 1), mirror, &c);
 		return;
 	}
 	if (t != NULL && t->mirror != NULL && prng_chance(p, 1, 2)) {
@@ -184,9 +184,10 @@ static void check_step(const struct image_topic *was, const struct image_topic *
 	if (was->mirror != NULL && t->mirror != NULL && was->mirror->state != t->mirror->state)
 		EXPECT(t->mirror->generation > was->mirror->generation);
 	for (int32_t i = 0; i < t->n_partitions; i++)
-		EXPECT_EQ(t->partitions[i].mirroring.is_copy, strchr("apdsD", state) != NULL);
+		EXPECT_EQ(image_partition(t, i)->mirroring.is_copy, strchr("apdsD", state) != NULL);
 	for (int32_t i = 0; i < was->n_partitions; i++) {
-		const struct image_partition *a = &was->partitions[i], *b = &t->partitions[i];
+		const struct image_partition *a = image_partition(was, i),
+					     *b = image_partition(t, i);
 
 		EXPECT(b->mirroring.order_epoch >= a->mirroring.order_epoch);
 		EXPECT(b->mirroring.order_epoch <= b->leader_epoch);
@@ -212,7 +213,7 @@ TEST(random_histories_keep_the_invariants_and_reach_every_state)
 
 			take_step(&w, &p);
 			for (int32_t i = 0; i < w.ctl.image->n_topics; i++) {
-				const struct image_topic *t = w.ctl.image->topics[i];
+				const struct image_topic *t = image_topic_at(w.ctl.image, i);
 				const struct image_topic *was = image_topic_by_id(before, t->id);
 
 				check_step(was != NULL ? was : t, t);

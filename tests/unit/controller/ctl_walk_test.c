@@ -56,9 +56,10 @@ static void walk_alter(struct ctlworld *w, struct prng *p)
 	if (im->n_topics == 0)
 		return;
 	for (int i = 0; i < 2; i++) {
-		const struct image_topic *t = im->topics[prng_below(p, (uint64_t)im->n_topics)];
+		const struct image_topic *t =
+			image_topic_at(im, (int32_t)prng_below(p, (uint64_t)im->n_topics));
 		int32_t part = (int32_t)prng_below(p, (uint64_t)t->n_partitions);
-		const struct image_partition *at = &t->partitions[part];
+		const struct image_partition *at = image_partition(t, part);
 
 		id[i] = t->id;
 		item[i] = (Weir__AlterPartitionItem)WEIR__ALTER_PARTITION_ITEM__INIT;
@@ -138,7 +139,8 @@ static void walk_reassign(struct ctlworld *w, struct prng *p)
 	if (im->n_topics == 0)
 		return;
 	for (int i = 0; i < 2; i++) {
-		const struct image_topic *t = im->topics[prng_below(p, (uint64_t)im->n_topics)];
+		const struct image_topic *t =
+			image_topic_at(im, (int32_t)prng_below(p, (uint64_t)im->n_topics));
 
 		one[i] = (Weir__ReassignPartition)WEIR__REASSIGN_PARTITION__INIT;
 		ids[i] = (Weir__BrokerIds)WEIR__BROKER_IDS__INIT;

@@ -108,7 +108,7 @@ void kit_prepare(struct ctlworld *w, struct kit_change *c, Weir__MirrorTopicChan
 	for (size_t i = 0; i < c->m.n_partitions; i++) {
 		weir__mirror_partition_end__init(c->list[i] = &c->ends[i]);
 		c->ends[i].partition = (int32_t)i;
-		c->ends[i].leader_epoch = t->partitions[i].leader_epoch;
+		c->ends[i].leader_epoch = image_partition(t, (int32_t)i)->leader_epoch;
 		c->ends[i].has_end = true;
 		c->ends[i].end = 50;
 	}

@@ -101,7 +101,7 @@ TEST(one_leads_alone_with_all_that_was_there)
 	EXPECT_EQ(r.image->voters[0].port, 9093);
 	EXPECT_EQ(r.image->n_topics, 2);
 	EXPECT(r.image->offset > OFFSET && r.term > TERM + 1);
-	EXPECT(r.image->topics[0]->partitions[0].leader_epoch > 5);
+	EXPECT(image_partition(image_topic_at(r.image, 0), 0)->leader_epoch > 5);
 	recover_close(&r);
 	fakefs_fini(&fs);
 }

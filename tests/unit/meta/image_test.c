@@ -258,7 +258,7 @@ TEST(a_group_is_known_while_it_has_configs)
 	EXPECT_OK(put_config(a, IMAGE_GROUP, "g2", "x", "1"));
 	EXPECT_OK(put_config(a, IMAGE_GROUP, "g1", "x", "2"));
 	EXPECT_OK(put_config(a, IMAGE_GROUP, "g2", "y", "3"));
-	EXPECT_STR(a->groups[0]->name, "g1");
+	EXPECT_STR(image_group_at(a, 0)->name, "g1");
 	b = image_clone(a);
 	EXPECT(image_equal(a, b));
 	EXPECT_OK(put_config(b, IMAGE_GROUP, "g2", "x", "4"));

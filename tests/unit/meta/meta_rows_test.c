@@ -86,3 +86,25 @@ TEST(a_change_of_a_large_shared_table_copies_a_few_nodes)
 	meta_rows_put(before);
 	meta_rows_put(table);
 }
+
+static int compare_number(const void *row, const void *number)
+{
+	return ((const struct numbered *)row)->number - *(const int32_t *)number;
+}
+
+TEST(a_search_gives_the_row_or_its_place)
+{
+	struct meta_rows *table = NULL;
+
+	for (int32_t n = 0; n < ROWS_MAX && !test_failed(); n++) {
+		for (int32_t key = n % 100 == 0 ? -1 : 2 * n - 1; key < 2 * n; key++) {
+			int32_t at;
+			const void *row = meta_rows_find(table, compare_number, &key, &at);
+
+			EXPECT_EQ(at, (key + 1) / 2);
+			EXPECT(row == (key % 2 == 0 ? meta_rows_at(table, at) : NULL));
+		}
+		insert_number(&table, n, 2 * n);
+	}
+	meta_rows_put(table);
+}

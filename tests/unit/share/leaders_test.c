@@ -11,6 +11,7 @@
 #include "broker/share/share_call.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
+#include "common/meta/image_priv.h"
 #include "tests/lib/fakefiles.h"
 #include "tests/lib/test.h"
 #include "tests/unit/log/logkit.h"
@@ -37,7 +38,8 @@ static struct rig {
 	struct partition p;
 	struct image image;
 	struct image_feature feature;
-	struct image_group group, *groups[1];
+	struct image_group group;
+	struct meta_rows groups;
 	struct image_config config;
 	struct request requests[CALLS_MAX];
 	int n_requests;
@@ -205,9 +207,9 @@ static void begin_shard(void)
 	r.broker = (struct broker){ .conf = &r.conf, .n_shards = 1, .shards = { &r.shard } };
 	r.feature = (struct image_feature){ STR("share.version"), 2 };
 	r.group = (struct image_group){ .name = STR("g"), .configs = &r.config };
-	r.groups[0] = &r.group;
+	r.groups = (struct meta_rows){ .n = 1, .n_items = 1, .items = { &r.group } };
 	r.image = (struct image){
-		.features = &r.feature, .n_features = 1, .groups = r.groups, .n_groups = 1
+		.features = &r.feature, .n_features = 1, .groups = &r.groups, .n_groups = 1
 	};
 	r.shard.broker = &r.broker;
 	r.shard.env = &r.fake.env;
@@ -427,12 +429,13 @@ TEST(a_group_without_state_and_a_fenced_leader_give_retriable_errors)
 TEST(after_an_unclean_election_the_group_goes_back_to_the_truncation)
 {
 	struct image_partition elected = { .leader_epoch = 2, .loss_epoch = 2 };
-	struct image_topic topic = { .partitions = &elected, .n_partitions = 1 };
-	struct image_topic *topics = &topic;
+	struct image_topic *topic;
 
 	begin();
-	topic.id = r.p.topic_id;
-	r.image.topics = r.image.topics_by_id = &topics;
+	topic = topic_new(r.p.topic_id, STR("t"));
+	meta_rows_insert(&r.image.topics, 0, &topic->row);
+	meta_rows_insert(&r.image.topics_by_id, 0, meta_row_get(&topic->row));
+	image_set_partition(&r.image, 0, 0, &elected);
 	r.image.n_topics = 1;
 	append(4);
 	elect(2);
@@ -442,6 +445,8 @@ TEST(after_an_unclean_election_the_group_goes_back_to_the_truncation)
 	EXPECT_Z(complete(send_fetch("ann", 3)), "4-6:1");
 	EXPECT(r.stored.start_offset == 4 && r.stored.leader_epoch == 2);
 	end();
+	meta_rows_put(r.image.topics);
+	meta_rows_put(r.image.topics_by_id);
 }
 
 TEST(a_reset_offset_is_kept_unless_it_is_beyond_the_log)
