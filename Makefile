@@ -130,7 +130,7 @@ FUZZERS  := $(patsubst %.c,$(B)/%,$(FUZZ_C))
 pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstring $(word),$(t)),$(t))))),$(1))
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-mirror sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
-	quick test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror perf-share perf-sustained \
+	quick test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror perf-share perf-sustained perf-metadata \
 	sim-balancer perf-balance \
 	interop-mirror arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
@@ -364,6 +364,8 @@ perf-throttles: all ## the rate that a throttled move achieves
 	BUILD=$(abspath $(B)) tests/perf/throttles.py
 perf-balance: all ## produce latency during the balancer's moves, and during the same moves without a throttle
 	BUILD=$(abspath $(B)) tests/perf/balance.py
+perf-metadata: all ## what one metadata change of each kind costs among few and among many
+	BUILD=$(abspath $(B)) tests/perf/metadata.py
 perf-scale: all ## what a partition costs when there are 100, 1,000 and 10,000
 	BUILD=$(abspath $(B)) tests/perf/scale.py
 perf-versus: all tools ## the same clients against Apache Kafka and Weir
