@@ -86,6 +86,25 @@ def among_many_that_sleep_one_that_is_written_is_flushed():
 
 
 @test
+def a_new_leader_writes_its_epoch_only_with_the_first_record():
+    with Cluster(brokers=2) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1)
+
+        def epoch_starts():
+            with open(os.path.join(c.log_dir(2, "t"), "leader-epoch-checkpoint")) as f:
+                return [int(row.split()[1]) for row in f.readlines()[2:]]
+
+        send_ok(producer(c), "t", b"old")
+        c.kill(1)
+        c.wait_leader("t", other_than=1)
+        wait_for(lambda: "partition leader partition=t-0" in c.log_text(2), 10, "broker 2 to lead")
+        c.restart(2)
+        expect_eq(epoch_starts(), [0], "the epochs of an idle partition after a clean stop")
+        send_ok(producer(c), "t", b"new")
+        wait_for(lambda: epoch_starts() == [0, 1], 10, "the epoch of the new record")
+
+
+@test
 def few_descriptors_are_told_before_anything_fails():
     with Cluster(brokers=1) as c:
         limit_files(c)

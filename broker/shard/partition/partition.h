@@ -88,6 +88,7 @@ struct partition {
 	struct aborted aborted;  /* aborts.h */
 	int64_t aborts_saved;    /* those with a marker below are in their files */
 	uint32_t epochs_saved; /* version on disk */
+	uint32_t epochs_deferred; /* version that adds to it only an epoch without records */
 	bool is_saving_epochs;
 	bool lacks_producers; /* the snapshot of a roll could not be written */
 	bool doubts_producers; /* a truncation went before, and they could not be built again yet */

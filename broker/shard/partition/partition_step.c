@@ -94,7 +94,7 @@ static void become_leader(struct partition *p)
 {
 	PARTITION_NOTIFY(becoming_leader, p);
 	if (!p->mirroring.is_copy)
-		epoch_cache_assign(&p->epochs, p->replica.leader_epoch, p->replica.log_end);
+		persist_begin_epoch(p);
 	persist_epochs(p);
 	read_wake(p, READ_LOST);
 	log_info("partition", "leader", F_Z("partition", p->dir_name),

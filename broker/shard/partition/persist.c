@@ -32,6 +32,15 @@ static void producers_done(struct job *);
 
 /* ---- leader epochs: one write at a time, the newest state each time -------------------------- */
 
+void persist_begin_epoch(struct partition *p)
+{
+	bool was_saved = persist_is_saved(p);
+
+	epoch_cache_assign(&p->epochs, p->replica.leader_epoch, p->replica.log_end);
+	if (was_saved)
+		p->epochs_deferred = p->epochs.version;
+}
+
 /* Skipped while a write is under way: epochs_done looks again. */
 void persist_epochs(struct partition *p)
 {

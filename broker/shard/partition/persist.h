@@ -8,6 +8,7 @@
 
 struct partition;
 
+void persist_begin_epoch(struct partition *); /* adds the new leader's epoch at the log's end */
 void persist_epochs(struct partition *); /* when they changed since the last time */
 /* How far the log may be trusted without being scanned: what the epoch file does not say yet must
  * be learnt from the batches after a crash. */

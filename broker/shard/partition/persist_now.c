@@ -9,13 +9,16 @@
 #include "broker/shard/partition/producer_rows.h"
 #include "broker/shard/base/shard.h"
 
-/* A log that has nothing yet need not say whose nothing it is, and its directory is not durable
- * anyway; a thousand new partitions would be two thousand syncs. */
+/* A start drops an epoch without records, so it is written with its first one.  Otherwise a
+ * thousand idle partitions would cost two thousand syncs when they are created or change leader. */
 bool persist_is_saved(const struct partition *p)
 {
-	bool is_blank = p->epochs_saved == 0 && p->log && plog_end(p->log) == 0;
+	const struct epoch_cache *c = &p->epochs;
+	int64_t end = p->log ? plog_end(p->log) : -1;
+	bool is_blank = p->epochs_saved == 0 && end == 0;
+	bool is_deferred = c->version == p->epochs_deferred && c->changed_from == end;
 
-	return p->epochs.version == p->epochs_saved || is_blank;
+	return c->version == p->epochs_saved || is_blank || is_deferred;
 }
 
 enum err persist_epochs_now(struct partition *p)

@@ -146,7 +146,7 @@ void expect_log(struct stage *, int broker, const char *records); /* "M1 M2" */
 void expect_everywhere(struct stage *, const char *records);
 void expect_no_clean_mark(struct stage *, int broker);
 int64_t watermark(struct stage *, int broker);
-int32_t known_epoch(struct stage *, int broker); /* the newest in its leader-epoch-checkpoint */
+int32_t known_epoch(struct stage *, int broker); /* the newest in its epoch cache */
 int64_t first_offset(struct stage *, int broker), kept_offset(struct stage *, int broker);
 int64_t end_offset(struct stage *, int broker);
 int leader(struct stage *); /* by the controller's word; below 0: none */
