@@ -4,7 +4,7 @@
   produce  10 GB into a growing log: this version, the last release and a warmed Kafka, by turns; needs 35 GB of disk
   tail     what the brokers read from the disk while a consumer follows the producers
   memory   a broker's memory before a burst, and a minute after it
-  stop     a clean stop after a write to 10,000 partitions, beside one syncfs of the same data
+  stop     a clean stop after a write to 10,000 partitions, beside one syncfs of the same data and a new file for each log
 """
 import argparse
 import glob
@@ -101,6 +101,18 @@ def time_after_write(c: Any, partitions: int, act: Callable[[], object]) -> floa
     return time.monotonic() - start
 
 
+def add_file_to_each_log(c: Any) -> float:
+    """A clean stop writes a producer snapshot beside each log."""
+    folders = glob.glob(f"{c.dir}/*/data/turn-*")
+    start = time.monotonic()
+    for folder in folders:
+        file = os.open(f"{folder}/floor", os.O_WRONLY | os.O_CREAT)
+        os.write(file, bytes(10))
+        os.close(file)
+    subprocess.run(["sync", "-f", c.dir], check=True)
+    return time.monotonic() - start
+
+
 def measure_stop(o: argparse.Namespace) -> None:
     with Cluster() as c:
         c.weir("topics", "create", "turn", "-p", str(o.partitions), timeout=300)
@@ -108,6 +120,7 @@ def measure_stop(o: argparse.Namespace) -> None:
         floor = time_after_write(c, o.partitions, lambda: subprocess.run(["sync", "-f", c.dir], check=True))
         stop = time_after_write(c, o.partitions, lambda: c.weir("local", "down", timeout=300))
         line(f"3 x {o.partitions:,} written partitions: clean stop, one syncfs", f"{stop:.1f} s, {floor:.1f} s")
+        line("a bare process adds one file to each log, and one syncfs", f"{add_file_to_each_log(c):.1f} s")
 
 
 PARTS = {"produce": compare_produce, "tail": measure_tail, "memory": measure_memory, "stop": measure_stop}
