@@ -80,14 +80,15 @@ def one_storm(c, is_tls):
             time.sleep(0.01)
     got = {**run.result(), "server_us": (survivors_cpu_us(c) - before) / CLIENTS, "wait_ms": max(waits) * 1000}
     bring_back(c)
-    return got
+    return {**got, "floor_us": figures("floor_handshake", c.keys(2))["server_us"] if is_tls else 0}
 
 
 def storm():
     with TlsCluster(client_auth="none", conf={"ssl.named.groups": "X25519"}) as c:    # whatever the system prefers
         c.create("t", [[1, 2, 3]])
         compare(c, f"{CLIENTS} clients, first answer after kill -9", "p99 {p99_ms:.0f} ms, a bystander waits {wait_ms:.0f}; "
-                "CPU for each: servers {server_us:.0f} us, client {client_us:.0f}", measure=one_storm)
+                "CPU for each: servers {server_us:.0f} us, client {client_us:.0f}; a bare handshake {floor_us:.0f}",
+                measure=one_storm)
 
 
 PARTS = {part.__name__: part for part in (cost, storm)}
