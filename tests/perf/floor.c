@@ -14,10 +14,8 @@
  * Prints one line of key=value: mb_s, p50_us, p99_us, p999_us, cpu_ns_per_byte over all four
  * processes, and the prices of single passes over the data in ns per byte: copy, crc, page-cache
  * write. */
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -26,11 +24,11 @@
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "common/base/base.h"
 #include "common/base/crc32c.h"
+#include "tests/perf/lib/bare.h"
 
 #define FOLLOWERS 2
 #define SAMPLES_MAX 1000000
@@ -48,105 +46,26 @@ struct result {
 	int32_t *us; /* one sample a batch, SAMPLES_MAX at most */
 };
 
-static no_return void die(const char *what)
-{
-	fprintf(stderr, "floor: %s: %s\n", what, strerror(errno));
-	exit(1);
-}
-
-static int64_t now_us(void)
-{
-	struct timespec ts;
-
-	clock_gettime(CLOCK_MONOTONIC, &ts);
-	return (int64_t)ts.tv_sec * 1000000 + ts.tv_nsec / 1000;
-}
-
-/* A connected pair of TCP sockets on loopback: what brokers pay, unlike a socketpair. */
-static void tcp_pair(int pair[2])
-{
-	struct sockaddr_in sa = { .sin_family = AF_INET,
-				  .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
-	socklen_t len = sizeof(sa);
-	int one = 1, lst = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-	if (lst < 0 || bind(lst, (struct sockaddr *)&sa, sizeof(sa)) || listen(lst, 1) ||
-	    getsockname(lst, (struct sockaddr *)&sa, &len))
-		die("listen");
-	pair[0] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (pair[0] < 0 || connect(pair[0], (struct sockaddr *)&sa, sizeof(sa)))
-		die("connect");
-	pair[1] = accept(lst, NULL, NULL);
-	if (pair[1] < 0)
-		die("accept");
-	for (int i = 0; i < 2; i++)
-		setsockopt(pair[i], IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-	close(lst);
-}
-
-static bool read_full(int fd, void *to, size_t n)
-{
-	for (size_t got = 0; got < n;) {
-		ssize_t r = recv(fd, (char *)to + got, n - got, 0);
-
-		if (r <= 0)
-			return false;
-		got += (size_t)r;
-	}
-	return true;
-}
-
-static bool send_full(int fd, const void *from, size_t n)
-{
-	for (size_t done = 0; done < n;) {
-		ssize_t r = send(fd, (const char *)from + done, n - done, MSG_NOSIGNAL);
-
-		if (r <= 0)
-			return false;
-		done += (size_t)r;
-	}
-	return true;
-}
-
-static int new_file(const char *dir, int who)
-{
-	char path[512];
-	int fd;
-
-	snprintf(path, sizeof(path), "%s/floor-%d", dir, who);
-	fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	if (fd < 0)
-		die(path);
-	return fd;
-}
-
-static int64_t append(int file, const void *from, size_t n, int64_t at)
-{
-	if (pwrite(file, from, n, at) != (ssize_t)n)
-		die("pwrite");
-	return at + (int64_t)n;
-}
-
 /* The part that leader and follower share: receive, check, write.  Returns the new end of the
  * file, -1 when the peer is gone. */
 static int64_t take_batch(const struct options *o, int from, uint8_t *frame, int file, int64_t at)
 {
 	static volatile uint32_t crc;
 
-	if (!read_full(from, frame, o->batch_bytes))
+	if (!bare_receive_all(from, frame, o->batch_bytes))
 		return -1;
 	crc = crc32c(0, frame, o->batch_bytes);
 	(void)crc;
-	return append(file, frame, o->batch_bytes, at);
+	return bare_write_at(file, frame, o->batch_bytes, at);
 }
 
 static no_return void run_follower(const struct options *o, int leader, int who)
 {
 	uint8_t *frame = mem_alloc(o->batch_bytes);
-	int file = new_file(o->dir, who);
+	int file = bare_create_file(o->dir, who);
 
 	for (int64_t at = 0; (at = take_batch(o, leader, frame, file, at)) >= 0;)
-		if (!send_full(leader, ACK, sizeof(ACK)))
+		if (!bare_send_all(leader, ACK, sizeof(ACK)))
 			break;
 	_exit(0);
 }
@@ -170,7 +89,7 @@ static bool replicate(const struct options *o, int file, int64_t at, const int *
 static void lead(const struct options *o, int producer, const int *followers)
 {
 	uint8_t *frame = mem_alloc(o->batch_bytes);
-	int file = new_file(o->dir, FOLLOWERS);
+	int file = bare_create_file(o->dir, FOLLOWERS);
 	int64_t at = 0, acked[FOLLOWERS] = { 0 }, answered = 0;
 	struct pollfd p[1 + FOLLOWERS] = { { .fd = producer, .events = POLLIN } };
 	char ack[sizeof(ACK)];
@@ -179,10 +98,10 @@ static void lead(const struct options *o, int producer, const int *followers)
 		p[1 + i] = (struct pollfd){ .fd = followers[i], .events = POLLIN };
 	while (poll(p, 1 + FOLLOWERS, -1) > 0) {
 		for (int i = 0; i < FOLLOWERS; i++)
-			if (p[1 + i].revents && read_full(followers[i], ack, sizeof(ack)))
+			if (p[1 + i].revents && bare_receive_all(followers[i], ack, sizeof(ack)))
 				acked[i]++;
 		for (; answered < i64_min(acked[0], acked[1]); answered++)
-			if (!send_full(producer, ACK, sizeof(ACK)))
+			if (!bare_send_all(producer, ACK, sizeof(ACK)))
 				return;
 		if (!p[0].revents)
 			continue;
@@ -198,7 +117,7 @@ static no_return void run_leader(const struct options *o, int producer)
 	int pair[2], followers[FOLLOWERS];
 
 	for (int i = 0; i < FOLLOWERS; i++) {
-		tcp_pair(pair);
+		bare_connect_pair(pair);
 		if (fork() == 0) {
 			close(producer);
 			close(pair[0]);
@@ -221,28 +140,28 @@ static void run_producer(const struct options *o, int leader, struct result *res
 {
 	uint8_t *batch = mem_alloc(o->batch_bytes);
 	int64_t *sent_us = mem_alloc(sizeof(int64_t) * (size_t)o->window);
-	int64_t start = now_us(), end = start + (int64_t)(o->seconds * 1e6), sent = 0;
+	int64_t start = bare_read_clock_us(), end = start + (int64_t)(o->seconds * 1e6), sent = 0;
 	char ack[sizeof(ACK)];
 
 	for (size_t i = 0; i < o->batch_bytes; i++)
 		batch[i] = (uint8_t)(i * 31 + i / 251);
 	res->us = mem_alloc(sizeof(int32_t) * SAMPLES_MAX);
-	while (res->batches < sent || now_us() < end) {
-		while (sent - res->batches < o->window && now_us() < end) {
-			sent_us[sent++ % o->window] = now_us();
-			if (!send_full(leader, batch, o->batch_bytes))
-				die("send");
+	while (res->batches < sent || bare_read_clock_us() < end) {
+		while (sent - res->batches < o->window && bare_read_clock_us() < end) {
+			sent_us[sent++ % o->window] = bare_read_clock_us();
+			if (!bare_send_all(leader, batch, o->batch_bytes))
+				bare_report_errno("send");
 		}
 		if (res->batches == sent)
 			break;
-		if (!read_full(leader, ack, sizeof(ack)))
-			die("recv");
+		if (!bare_receive_all(leader, ack, sizeof(ack)))
+			bare_report_errno("recv");
 		if (res->batches < SAMPLES_MAX)
 			res->us[res->batches] =
-				(int32_t)(now_us() - sent_us[res->batches % o->window]);
+				(int32_t)(bare_read_clock_us() - sent_us[res->batches % o->window]);
 		res->batches++;
 	}
-	res->wall_us = now_us() - start;
+	res->wall_us = bare_read_clock_us() - start;
 	mem_free(batch);
 	mem_free(sent_us);
 }
@@ -271,7 +190,7 @@ static void measure_pipeline(const struct options *o)
 	pid_t leader;
 	int64_t n;
 
-	tcp_pair(pair);
+	bare_connect_pair(pair);
 	leader = fork();
 	if (leader == 0) {
 		close(pair[0]);
@@ -286,7 +205,7 @@ static void measure_pipeline(const struct options *o)
 	n = i64_min(r.batches, SAMPLES_MAX);
 	qsort(r.us, (size_t)n, sizeof(int32_t), compare_i32);
 	if (n == 0)
-		die("no batch came back");
+		bare_report_errno("no batch came back");
 	printf("mb_s=%.1f p50_us=%d p99_us=%d p999_us=%d cpu_ns_per_byte=%.3f ",
 	       bytes / (double)r.wall_us, r.us[n / 2], r.us[n * 99 / 100], r.us[n * 999 / 1000],
 	       cpu * 1e9 / bytes);
@@ -312,19 +231,19 @@ static void pass_write(uint8_t *a, uint8_t *b, size_t n, int fd)
 	static int64_t at;
 
 	(void)b;
-	at = append(fd, a, n, at);
+	at = bare_write_at(fd, a, n, at);
 }
 
 /* Nanoseconds per byte of one pass, repeated for a fifth of a second. */
 static double price(void (*pass)(uint8_t *, uint8_t *, size_t, int), size_t n, int fd)
 {
 	uint8_t *a = mem_alloc(n), *b = mem_alloc(n);
-	int64_t start = now_us(), bytes = 0;
+	int64_t start = bare_read_clock_us(), bytes = 0;
 	double ns;
 
-	for (; now_us() - start < 200000; bytes += (int64_t)n)
+	for (; bare_read_clock_us() - start < 200000; bytes += (int64_t)n)
 		pass(a, b, n, fd);
-	ns = (double)(now_us() - start) * 1000.0 / (double)bytes;
+	ns = (double)(bare_read_clock_us() - start) * 1000.0 / (double)bytes;
 	mem_free(a);
 	mem_free(b);
 	return ns;
@@ -353,7 +272,7 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	signal(SIGPIPE, SIG_IGN);
-	file = new_file(o.dir, FOLLOWERS + 1);
+	file = bare_create_file(o.dir, FOLLOWERS + 1);
 	measure_pipeline(&o);
 	printf("copy_ns=%.3f crc_ns=%.3f write_ns=%.3f\n", price(pass_copy, o.batch_bytes, -1),
 	       price(pass_crc, o.batch_bytes, -1), price(pass_write, o.batch_bytes, file));

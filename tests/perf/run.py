@@ -78,10 +78,10 @@ def line(what, value):
 
 # ---- turns ------------------------------------------------------------------------------------
 
-def floor_turn(c, *args):
+def floor_turn(c, *args, program=("floor", "-d")):
     home = os.path.join(c.dir, "floor")
     os.mkdir(home)
-    got = figures("floor", "-d", home, *args)
+    got = figures(*program, home, *args)
     os.sync()
     shutil.rmtree(home)
     return got
@@ -186,6 +186,9 @@ def on_disk(clusters, rounds):
     """Acknowledged when it is on three disks, which here are one."""
     c = clusters["Weir"]
     players = {"one fdatasync": lambda: sync_turn(c, 1), "3 x 64 files, an fdatasync each": lambda: sync_turn(c, 192)}
+    for syncs, how in enumerate(("without a sync", "with a journal")):
+        players[f"64 x 1 KiB in flight, {how}: the floor"] = \
+            functools.partial(floor_turn, c, 64, 1000, syncs, program=("floor_synced",))
     loads = [(f"{n} x 1 KiB in flight", n, ack, Load(connections=n, in_flight=1, batch_size=1100, seconds=1, warmup=0.5))
              for n, ack in ((1, "fsync"), (64, "fsync"), (64, "none"))]
     loads.append(("6 x 5 batches of 64 KiB", 6, "fsync", Load(seconds=2, warmup=0.5)))
