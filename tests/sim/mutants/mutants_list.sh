@@ -106,7 +106,7 @@ mutant fast_failover_KAFKA_6361 broker/core/partition/epoch_cache.c \
 	's/(KIP_279\);\n\t\treturn i64_min\()ours\.start_offset/$1leader_end.start_offset/'
 mutant empty_epochs_stay_KAFKA_10706 broker/core/partition/epoch_cache.c \
 	's/(truncate_end.*?)start_offset >= offset\)/$1start_offset > offset)/s'
-mutant epoch_of_no_records_KAFKA_7415 broker/shard/partition/partition_step.c \
+mutant epoch_of_no_records_KAFKA_7415 broker/shard/partition/persist.c \
 	's/\tepoch_cache_assign\(&p->epochs, p->replica\.leader_epoch, p->replica\.log_end\);\n//'
 by scene/level_after_truncation
 mutant marks_lost_with_a_divergence broker/api/data/fetch.c \
