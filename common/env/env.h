@@ -71,7 +71,10 @@ enum file_flags {
 	FILE_EXCLUSIVE = 8,
 	FILE_TRUNCATE = 16,
 	FILE_KEPT = 32, /* it stays open: the last descriptors are for those that don't */
-	FILE_SECRET = 64 /* made for this user alone */
+	FILE_SECRET = 64, /* made for this user alone */
+	/* Bypasses the page cache where that is possible.  Buffers, positions and lengths must be
+	 * multiples of 4,096, and writes still need a sync. */
+	FILE_DIRECT = 128
 };
 struct file_name { /* what files->list hands out */
 	const char *name;

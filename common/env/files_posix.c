@@ -60,6 +60,15 @@ static bool is_one_of_the_last(int fd)
 	return getrlimit(RLIMIT_NOFILE, &r) == 0 && (rlim_t)fd + LAST_FILES >= r.rlim_cur;
 }
 
+/* Even with relatime, each read that follows a write dirties the inode.  Only a file's owner may
+ * switch that off. */
+static int open_without_atime(const char *path, int flags, mode_t mode)
+{
+	int fd = open(path, flags | O_NOATIME, mode);
+
+	return fd < 0 && errno == EPERM ? open(path, flags, mode) : fd;
+}
+
 /* A file that is not there, or there when it must not be, is an answer and not logged
  * as a failure; a directory that should take a new one and is not there is one. */
 static enum err posix_open(struct env *env, const char *path, unsigned flags, struct file **out)
@@ -71,7 +80,7 @@ static enum err posix_open(struct env *env, const char *path, unsigned flags, st
 	o |= flags & FILE_CREATE ? O_CREAT : 0;
 	o |= flags & FILE_EXCLUSIVE ? O_EXCL : 0;
 	o |= flags & FILE_TRUNCATE ? O_TRUNC : 0;
-	int fd = open(path, o, flags & FILE_SECRET ? 0600 : 0644);
+	int fd = open_without_atime(path, o, flags & FILE_SECRET ? 0600 : 0644);
 	if (fd >= 0 && (flags & FILE_KEPT) && is_one_of_the_last(fd)) {
 		close(fd);
 		return ERR_NOFILES;
@@ -81,6 +90,8 @@ static enum err posix_open(struct env *env, const char *path, unsigned flags, st
 	if (fd < 0)
 		return flags & FILE_CREATE ? failed("create", path)
 					   : failed_quietly(ENOENT, ERR_NOT_FOUND, "open", path);
+	if (flags & FILE_DIRECT) /* a file system that refuses it keeps using the page cache */
+		(void)fcntl(fd, F_SETFL, o | O_DIRECT);
 	size_t n = strlen(path) + 1;
 	struct posix_file *p = mem_alloc(sizeof(*p) + n);
 	p->path = (char *)(p + 1);
@@ -99,19 +110,21 @@ static void posix_close(struct file *f)
 	mem_free(CONTAINER_OF(f, struct posix_file, file));
 }
 
+/* Joins adjacent buffers: a follower's batches lie side by side in one response. */
 static enum err posix_writev(struct file *f, const struct file_iov *v, int n, int64_t at)
 {
 	ASSERT(n >= 0 && at >= 0);
 	while (n > 0) {
 		not_zeroed struct iovec iov[IOV_AT_ONCE];
-		int k = n < IOV_AT_ONCE ? n : IOV_AT_ONCE;
-		for (int i = 0; i < k; i++)
-			iov[i] = (struct iovec){ (void *)(uintptr_t)v[i].at, v[i].n };
+		int k = 0;
+		for (; n > 0 && k < IOV_AT_ONCE; v++, n--)
+			if (k > 0 && (char *)iov[k - 1].iov_base + iov[k - 1].iov_len == v->at)
+				iov[k - 1].iov_len += v->n;
+			else if (v->n > 0)
+				iov[k++] = (struct iovec){ (void *)(uintptr_t)v->at, v->n };
 		enum err e = write_chunk(f, iov, k, &at);
 		if (e)
 			return e;
-		v += k;
-		n -= k;
 	}
 	return ERR_OK;
 }
@@ -120,11 +133,6 @@ static enum err posix_writev(struct file *f, const struct file_iov *v, int n, in
 static enum err write_chunk(struct file *f, struct iovec *iov, int n, int64_t *at)
 {
 	while (n > 0) {
-		if (iov->iov_len == 0) {
-			iov++;
-			n--;
-			continue;
-		}
 		ssize_t r = pwritev(f->fd, iov, n, *at);
 		if (r < 0 && errno == EINTR)
 			continue;

@@ -17,7 +17,8 @@ struct journal {
 	int64_t at;              /* of the next frame, in its half */
 	enum err lost;           /* of a failed write or sync, after which the file is left alone */
 	int64_t frame_max;
-	uint8_t frame[];
+	uint8_t *frame; /* points into `memory`, aligned for direct I/O */
+	uint8_t memory[];
 };
 
 static enum err fill_with_zeros(struct journal *j)
@@ -32,7 +33,7 @@ static enum err fill_with_zeros(struct journal *j)
 	}
 	if (!e)
 		e = j->file->ops->sync(j->file);
-	/* Large writes leave large pages in the cache, which a small write dirties as a whole. */
+	/* Without direct I/O this has cached large pages, which a small write dirties as a whole. */
 	if (!e && j->file->ops->evict)
 		j->file->ops->evict(j->file, 0, bytes);
 	return e;
@@ -42,16 +43,18 @@ enum err journal_create(struct env *env, const char *root, int64_t bytes, struct
 {
 	int64_t half_bytes = bytes / 2 / JOURNAL_BLOCK * JOURNAL_BLOCK;
 	int64_t frame_max = i64_min(half_bytes, FRAME_MAX);
-	struct journal *j = mem_alloc(sizeof(*j) + (size_t)frame_max);
+	struct journal *j = mem_alloc(sizeof(*j) + (size_t)frame_max + JOURNAL_BLOCK);
 	char path[SMALL_PATH_MAX];
 	enum err e;
 
 	ASSERT(bytes >= JOURNAL_BYTES_MIN && bytes <= JOURNAL_BYTES_MAX);
 	j->half_bytes = half_bytes;
 	j->frame_max = frame_max;
+	j->frame = j->memory + (JOURNAL_BLOCK - (uintptr_t)j->memory % JOURNAL_BLOCK);
 	atomic_init(&j->lap, 1);
 	snprintf(path, sizeof(path), "%s/" JOURNAL_FILE, root);
-	e = env->files->open(env, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE | FILE_KEPT,
+	e = env->files->open(env, path,
+			     FILE_WRITE | FILE_CREATE | FILE_TRUNCATE | FILE_KEPT | FILE_DIRECT,
 			     &j->file);
 	if (e) {
 		mem_free(j);
