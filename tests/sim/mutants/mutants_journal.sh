@@ -3,7 +3,7 @@
 by scene/the_journal_restores_what_the_power_took
 mutant the_journal_is_not_replayed broker/shard/dirs/dirs_open.c \
 	's/journal_recover\(env, dir->path\)/journal_remove(env, dir->path)/'
-by unit/log/journal_test
+by scene/power_fails_at_each_step_of_three_laps
 mutant the_journal_is_not_synced broker/log/journal/journal.c \
 	's/e = j->lost = j->file->ops->sync\(j->file\);/e = ERR_OK;/'
 by unit/log/journal_test
@@ -18,3 +18,9 @@ mutant a_truncation_keeps_its_journal_id broker/log/journal/log_journal.c \
 by unit/log/journal_test
 mutant a_journal_id_is_revoked_before_the_sync broker/log/journal/log_journal.c \
 	's/!plog_pins_journal\(l\) \|\| !s->dirty/true/'
+by scene/power_fails_at_each_step_of_a_replay
+mutant a_replayed_segment_is_not_synced broker/log/journal/journal_replay.c \
+	's/return e \? e : segment->ops->sync\(segment\);/return e;/'
+by scene/power_fails_at_each_step_of_three_laps
+mutant a_journal_entry_is_unpinned_before_its_segment_is_synced broker/log/journal/log_journal.c \
+	's/l->recovery_point\); \/\* a flush may/INT64_MAX); \/* a flush may/'

@@ -161,6 +161,24 @@ static bool fails(struct disk *d, enum disk_fault kind, const char *path)
 		world_odds(d->world, STREAM_DISK, 1, d->fault_den));
 }
 
+void disk_plan_power_loss(struct disk *d, int64_t changes, happen *fn, void *a, void *b)
+{
+	d->outage.fn = fn;
+	d->outage.a = a;
+	d->outage.b = b;
+	d->outage.changes_left = changes;
+}
+
+/* Counts a change.  False: the power is gone. */
+static bool admit_change(struct disk *d)
+{
+	if (!d->outage.fn || d->world->is_watched)
+		return true;
+	if (d->outage.changes_left-- == 0)
+		world_at(d->world, d->world->now_us, d->outage.fn, d->outage.a, d->outage.b);
+	return d->outage.changes_left >= 0;
+}
+
 /* Of descriptors. */
 static bool is_short(struct disk *d)
 {
@@ -369,7 +387,7 @@ static enum err disk_open(struct env *env, const char *path, unsigned flags, str
 
 	if (is_short(d))
 		return ERR_NOFILES;
-	if (is_dead(d, path))
+	if (is_dead(d, path) || ((flags & (FILE_CREATE | FILE_TRUNCATE)) && !admit_change(d)))
 		return ERR_IO;
 	if (!name && !(flags & FILE_CREATE))
 		return ERR_NOT_FOUND;
@@ -418,6 +436,8 @@ static enum err disk_writev(struct file *f, const struct file_iov *iov, int n, i
 	struct disk *d = handle_of(f)->disk;
 	struct inode *i = handle_of(f)->inode;
 
+	if (!admit_change(d))
+		return ERR_IO;
 	for (int k = 0; k < n; k++) {
 		int64_t bytes = (int64_t)iov[k].n, grow = i64_max(0, at + bytes - taken(i));
 		bool is_full = (d->bytes + grow > capacity(d) &&
@@ -474,7 +494,7 @@ static enum err disk_truncate(struct file *f, int64_t bytes)
 {
 	struct inode *i = handle_of(f)->inode;
 
-	if (fails(handle_of(f)->disk, DISK_WRITE, i->device))
+	if (!admit_change(handle_of(f)->disk) || fails(handle_of(f)->disk, DISK_WRITE, i->device))
 		return ERR_IO;
 	if (refuses(handle_of(f)->disk, FILL_COPYING))
 		return ERR_NOSPACE;
@@ -500,6 +520,8 @@ static enum err disk_sync(struct file *f)
 {
 	struct inode *i = handle_of(f)->inode;
 
+	if (!admit_change(handle_of(f)->disk))
+		return ERR_IO;
 	if (fails(handle_of(f)->disk, DISK_SYNC, i->device)) {
 		i->lost_from =
 			i->lost_to > 0 ? i64_min(i->lost_from, i->dirty_from) : i->dirty_from;
@@ -531,7 +553,7 @@ static enum err disk_sync_dir(struct env *env, const char *path)
 
 	if (is_short(d))
 		return ERR_NOFILES;
-	if (fails(d, DISK_SYNC, path))
+	if (!admit_change(d) || fails(d, DISK_SYNC, path))
 		return ERR_IO;
 	names_sync(d, path);
 	return ERR_OK;
@@ -539,7 +561,7 @@ static enum err disk_sync_dir(struct env *env, const char *path)
 
 static enum err disk_rename(struct env *env, const char *from, const char *to)
 {
-	if (is_dead(disk_of(env), to))
+	if (!admit_change(disk_of(env)) || is_dead(disk_of(env), to))
 		return ERR_IO;
 	if (refuses(disk_of(env), FILL_COPYING) && disk_has(disk_of(env), from))
 		return ERR_NOSPACE;
@@ -548,7 +570,7 @@ static enum err disk_rename(struct env *env, const char *from, const char *to)
 
 static enum err disk_unlink(struct env *env, const char *path)
 {
-	if (is_dead(disk_of(env), path))
+	if (!admit_change(disk_of(env)) || is_dead(disk_of(env), path))
 		return ERR_IO;
 	if (refuses(disk_of(env), FILL_FROZEN) && disk_has(disk_of(env), path))
 		return ERR_NOSPACE;
@@ -560,7 +582,8 @@ static enum err disk_link(struct env *env, const char *from, const char *to)
 	struct disk *d = disk_of(env);
 	const struct name *name = names_find(&d->seen, from);
 
-	if (is_dead(d, to) || !has_parent(d, to) || !name || names_find(&d->seen, to))
+	if (!admit_change(d) || is_dead(d, to) || !has_parent(d, to) || !name ||
+	    names_find(&d->seen, to))
 		return ERR_IO;
 	names_create(d, to, name->inode);
 	return ERR_OK;
@@ -570,7 +593,7 @@ static enum err disk_mkdir(struct env *env, const char *path)
 {
 	struct disk *d = disk_of(env);
 
-	if (is_dead(d, path) || !has_parent(d, path))
+	if (!admit_change(d) || is_dead(d, path) || !has_parent(d, path))
 		return ERR_IO;
 	if (names_find(&d->seen, path))
 		return ERR_OK;
@@ -584,7 +607,7 @@ static enum err disk_rmdir(struct env *env, const char *path)
 {
 	if (is_short(disk_of(env)))
 		return ERR_NOFILES;
-	if (is_dead(disk_of(env), path))
+	if (!admit_change(disk_of(env)) || is_dead(disk_of(env), path))
 		return ERR_IO;
 	if (refuses(disk_of(env), FILL_FROZEN) && disk_has(disk_of(env), path))
 		return ERR_NOSPACE;

@@ -23,6 +23,9 @@ struct disk *disk_new(struct world *);
 void disk_set_size(struct disk *, int64_t bytes); /* unlimited at first */
 void disk_free(struct disk *);
 void disk_power_loss(struct disk *);
+/* The power fails within an event: after so many more writes, syncs and changes of names, none has
+ * any effect.  Then fn runs, which must power the machine off.  Any power loss ends the plan. */
+void disk_plan_power_loss(struct disk *, int64_t changes, happen *fn, void *a, void *b);
 /* From now on calls of these kinds fail with the odds of one in `den`; 0: none does.  As on Linux,
  * what a failed sync was to bring to the device is clean from then on: later syncs succeed without
  * it, reads still see it, until it is evicted. */

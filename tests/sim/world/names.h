@@ -52,6 +52,11 @@ struct disk {
 	int64_t size;  /* of the device: a limit that is no fault */
 	int64_t quota; /* disk_fill: a second limit, which needs no repair */
 	int fill;      /* enum disk_fill */
+	struct { /* disk_plan_power_loss */
+		happen *fn; /* NULL: none is planned */
+		void *a, *b;
+		int64_t changes_left; /* below 0: the power is gone */
+	} outage;
 	bool has_failed; /* any call, ever, with ERR_IO */
 };
 struct handle {

@@ -8,8 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define WORLDS 10       /* each scene is played in so many */
-#define MIRROR_WORLDS 3 /* two clusters cost more */
+#define WORLDS 10    /* each scene is played in so many */
+#define FEW_WORLDS 3 /* two clusters cost more, and so does a play for each step */
+#define STEPS_MAX 1000
 #define NAME_BYTES 128
 
 static const struct scene *const tables[] = {
@@ -19,9 +20,10 @@ static const struct scene *const tables[] = {
 	producer_scenes,   compaction_scenes, group_scenes,    transaction_scenes, power_scenes,
 	restore_scenes,    offset_scenes,     clock_scenes,    full_disk_scenes,   history_scenes,
 	trash_scenes,      isolation_scenes,  mirror_scenes,   share_scenes,       load_scenes,
+	journal_scenes,
 };
 
-static void play_in(uint64_t seed, const struct scene *, bool is_loud);
+static bool play_in(uint64_t seed, int step, const struct scene *, bool is_loud);
 
 const struct scene *scene_at(int i)
 {
@@ -48,36 +50,52 @@ bool scene_is(const char *name)
 	return find(name) != NULL;
 }
 
+static bool is_in_table(const struct scene *scene, const struct scene *table)
+{
+	while (table->name && table != scene)
+		table++;
+	return table == scene;
+}
+
 static uint64_t count_worlds(const struct scene *scene)
 {
-	for (const struct scene *s = mirror_scenes; s->name; s++)
-		if (s == scene)
-			return MIRROR_WORLDS;
-	return WORLDS;
+	bool is_costly = is_in_table(scene, mirror_scenes) || is_in_table(scene, journal_scenes);
+
+	return is_costly ? FEW_WORLDS : WORLDS;
+}
+
+static void play_all_steps(uint64_t seed, const struct scene *scene, bool is_loud)
+{
+	for (int step = 0; play_in(seed, step, scene, is_loud); step++)
+		ASSERT(step < STEPS_MAX);
 }
 
 void scene_play(const char *name, bool is_loud)
 {
 	const struct scene *scene = find(name);
-	const char *world = strchr(name, '@');
+	const char *world = strchr(name, '@'), *step = strchr(name, '.');
 
 	ASSERT(scene);
 	if (world)
-		play_in(strtoull(world + 1, NULL, 10), scene, is_loud);
+		(void)play_in(strtoull(world + 1, NULL, 10),
+			      step ? (int)strtol(step + 1, NULL, 10) : 0, scene, is_loud);
 	for (uint64_t seed = 1; !world && seed <= count_worlds(scene); seed++)
-		play_in(seed, scene, is_loud);
+		play_all_steps(seed, scene, is_loud);
 }
 
-static void play_in(uint64_t seed, const struct scene *scene, bool is_loud)
+/* True: the scene is to be played again with the next step. */
+static bool play_in(uint64_t seed, int step, const struct scene *scene, bool is_loud)
 {
-	struct stage stage = { 0 };
+	struct stage stage = { .step = step };
 	char name[NAME_BYTES];
 
-	snprintf(name, sizeof(name), "%s@%llu", scene->name, (unsigned long long)seed);
+	snprintf(name, sizeof(name), "%s@%llu%s%.0d", scene->name, (unsigned long long)seed,
+		 step > 0 ? "." : "", step);
 	stage.name = name;
 	stage.cluster = cluster_new(seed);
 	story_begin(stage.cluster->world, is_loud);
 	story_tell(stage.cluster->world, "---- %s ----", name);
 	scene->play(&stage);
 	cluster_free(stage.cluster);
+	return stage.has_reached_step;
 }

@@ -49,6 +49,9 @@ struct stage {
 	struct timer read_timer;
 	struct member_options grouping; /* scene_group.c */
 	int64_t told;
+	/* For a scene that tries a fault at each step: it is played again until it ends sooner. */
+	int step;
+	bool has_reached_step;
 	int writing; /* scene_txn.c: the generation of the protocol */
 };
 
