@@ -14,15 +14,16 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import TopicPartition
-from lib.clients import producer
+from lib import live
+from lib.clients import producer, send_ok, values
 from lib.cluster import PATIENCE, Cluster, Skipped, end_process, expect, expect_eq, is_alive, main, test, wait_for
 from lib.disk import Small
-from lib.history import Load
+from lib.history import Load, equal_replicas
 from lib.members import consumer
 
 EXT4_IOC_SHUTDOWN, NOLOGFLUSH = 0x8004587d, 2
 CLONE_NEWNS = 0x20000
-TIMES = int(os.environ.get("TIMES", 5))
+TIMES = int(os.environ.get("TIMES", 20))
 WAIT = 60 * PATIENCE
 CONF = {"log.journal.bytes": 1 << 20, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 
@@ -95,6 +96,62 @@ def all_lose_their_power():
             os.kill(node["pid"], signal.SIGTERM)
         wait_for(lambda: not any(is_alive(n["pid"]) for n in c.brokers.values()), WAIT, "the brokers to stop")
         expect_eq(find_journal_files(c), [], "files of the journal after a clean stop")
+
+
+def write_journaled(c, value):
+    """Writes small records until broker 1 has some in its journal.  Returns them."""
+    writer, sent = producer(c), []
+
+    def is_journaled():
+        send_ok(writer, "t", value)
+        sent.append(value)
+        return any(value in live.content(path) for path in glob.glob(f"{c.nodes[1]['dir']}/*/.weir_journal"))
+    wait_for(is_journaled, WAIT, "a record in the journal")
+    return sent
+
+
+def expect_after_power_loss(c, records):
+    """A stale entry would land in the large record, which is not journaled."""
+    large = b"x" * 100_000
+    send_ok(producer(c), "t", large)
+    equal_replicas(c, "t", replicas=(1, 2))
+    c.lose_power()
+    c.start_all()
+    c.wait_isr("t", [1, 2])
+    send_ok(producer(c), "t", b"last")
+    expect(values(c, "t") == [*records, large, b"last"], "the records differ after the power failure")
+    equal_replicas(c, "t", replicas=(1, 2))
+    expect(re.search(r"journal replayed.* logs=0 ", c.log_text(1)), "broker 1 replayed stale entries")
+
+
+@test
+def truncated_records_do_not_come_back():
+    with OnItsOwnDisk(brokers=2, conf=CONF, controller_conf={"unclean.leader.election.interval.ms": 200}) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1, flush_ack="fsync")
+        kept = write_journaled(c, b"kept record")
+        equal_replicas(c, "t", replicas=(1, 2))
+        c.kill(2)
+        c.wait_isr("t", [1])
+        write_journaled(c, b"truncated record")
+        c.weir("configs", "set", "topics/t", "unclean.leader.election.enable=true", "--yes")
+        c.pause(1)    # a restart would empty its journal
+        c.restart(2)
+        wait_for(lambda: "partition leader partition=t-0" in c.log_text(2), WAIT, "broker 2 to lead")
+        c.resume(1)
+        c.wait_isr("t", [1, 2])
+        os.sync()
+        expect_after_power_loss(c, kept)
+
+
+@test
+def records_of_a_deleted_topic_do_not_come_back():
+    with OnItsOwnDisk(brokers=2, conf=CONF) as c:
+        os.sync()
+        c.create("t", [[1, 2]], flush_ack="fsync")
+        write_journaled(c, b"deleted record")
+        c.weir("topics", "delete", "t", "--yes")
+        c.create("t", [[1, 2]], flush_ack="fsync")
+        expect_after_power_loss(c, [])
 
 
 @test
