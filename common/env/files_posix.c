@@ -91,7 +91,7 @@ static enum err posix_open(struct env *env, const char *path, unsigned flags, st
 		return flags & FILE_CREATE ? failed("create", path)
 					   : failed_quietly(ENOENT, ERR_NOT_FOUND, "open", path);
 	if (flags & FILE_DIRECT) /* a file system that refuses it keeps using the page cache */
-		(void)fcntl(fd, F_SETFL, o | O_DIRECT);
+		(void)fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_DIRECT);
 	size_t n = strlen(path) + 1;
 	struct posix_file *p = mem_alloc(sizeof(*p) + n);
 	p->path = (char *)(p + 1);

@@ -63,6 +63,50 @@ TEST(a_write_of_200_pieces_is_read_back)
 	file_put(f);
 }
 
+TEST(separate_buffers_beyond_one_system_call_keep_their_order)
+{
+	struct file *f = open_new("a");
+	struct file_iov v[200];
+	uint8_t bytes[200], got[200];
+	size_t n = 0;
+	for (int i = 0; i < 200; i++) {
+		bytes[i] = (uint8_t)i;
+		v[199 - i] = (struct file_iov){ bytes + i, 1 };
+	}
+	EXPECT_OK(fs->writev(f, v, 200, 0));
+	EXPECT_OK(fs->read(f, got, sizeof(got), 0, &n));
+	EXPECT_EQ(n, 200);
+	for (int i = 0; i < 200; i++)
+		EXPECT_EQ(got[i], 199 - i);
+	file_put(f);
+}
+
+TEST(a_read_leaves_the_access_time)
+{
+	struct file *f = open_new("a");
+	struct stat st;
+	size_t n;
+	char byte;
+	EXPECT_OK(fs->writev(f, &(struct file_iov){ "x", 1 }, 1, 0));
+	EXPECT_EQ(futimens(f->fd, (struct timespec[]){ { 1, 0 }, { 0, UTIME_OMIT } }), 0);
+	EXPECT_OK(fs->read(f, &byte, 1, 0, &n));
+	EXPECT_EQ(fstat(f->fd, &st), 0);
+	EXPECT_EQ(st.st_atime, 1);
+	file_put(f);
+}
+
+/* /dev/null belongs to root, and has no direct I/O. */
+TEST(flags_that_a_file_refuses_do_not_keep_it_from_opening)
+{
+	enum { NOBODY = 65534 };
+	bool has_left_root = geteuid() == 0 && seteuid(NOBODY) == 0;
+	struct file *f = NULL;
+	if (EXPECT_OK(fs->open(NULL, "/dev/null", FILE_WRITE | FILE_DIRECT, &f)))
+		EXPECT_OK(fs->writev(f, &(struct file_iov){ "x", 1 }, 1, 0));
+	file_put(f);
+	EXPECT(!has_left_root || seteuid(0) == 0);
+}
+
 TEST(references_keep_a_file_open)
 {
 	struct file *f = open_new("a");
