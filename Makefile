@@ -356,6 +356,8 @@ perf-sustained: all tools ## 10 GB beside the last release and Apache Kafka; mem
 	BUILD=$(abspath $(B)) tests/perf/sustained.py
 perf-stalls: all tools ## where the slowest hundred writes of a run waited; needs perf and root
 	BUILD=$(abspath $(B)) tests/perf/stalls.py
+perf-cpu: all ## where the brokers' CPU time goes, by record size and connections; needs perf and root
+	BUILD=$(abspath $(B)) tests/perf/cpu.py
 perf-coord: all tools ## coordinators of groups: loading, heartbeats, kills
 	for what in load members kill; do BUILD=$(abspath $(B)) tests/perf/coord_$$what.py || exit; done
 perf-tls: all tools ## what TLS costs: the same load in the clear and with it, by turns

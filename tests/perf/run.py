@@ -194,9 +194,15 @@ def on_disk(clusters, rounds):
     loads.append(("6 x 5 batches of 64 KiB", 6, "fsync", Load(seconds=2, warmup=0.5)))
     for (what, n, ack, how), (name, cluster) in itertools.product(loads, clusters.items()):
         players[f"{what}, flush.ack={ack}: {name}"] = functools.partial(weir_turn, cluster, how, partitions=n, flush_ack=ack)
-    for name, runs in take_turns(rounds, players).items():
+    got = take_turns(rounds, players)
+    for name, runs in got.items():
         rate = f"; {middle(runs, 'mb_s', 1)} MB/s" if "mb_s" in runs[0] else ""
         line(name, f"p50 {middle(runs, 'p50_us')} us{rate}")
+    for synced, unsynced in (("with a journal: the floor", "without a sync: the floor"),
+                             ("flush.ack=fsync: Weir", "flush.ack=none: Weir")):
+        pairs = zip(got[f"64 x 1 KiB in flight, {synced}"], got[f"64 x 1 KiB in flight, {unsynced}"])
+        ratios = [{"ratio": a["p50_us"] / b["p50_us"]} for a, b in pairs]
+        line(f"64 x 1 KiB in flight, {synced}", f"{middle(ratios, 'ratio', 2)} times its p50 without a sync")
 
 
 def costs(rounds, players):

@@ -1,29 +1,36 @@
 #!/usr/bin/python3
 """sustained.py - what a long or heavy load leaves behind: `make perf-sustained`.
 
-  produce  10 GB into a growing log: this version, the last release and a warmed Kafka, by turns; needs 35 GB of disk
+  produce  10 GB into a growing log: this version, the last release, a warmed Kafka and the bare disk, by turns; needs 35 GB of disk
   tail     what the brokers read from the disk while a consumer follows the producers
   memory   a broker's memory before a burst, and a minute after it
   stop     a clean stop after a write to 10,000 partitions, beside one syncfs of the same data and a new file for each log
 """
 import argparse
+import contextlib
+import fcntl
 import glob
+import mmap
 import os
 import re
-import statistics
 import subprocess
+import tempfile
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from typing import Any, Self
+from typing import IO, Any, Self
 
 from method import Figures, Plan, format_spread, run_rounds
-from peers import PROMPT_DELETION, Cluster, Kafka, Peer, Weir, bind_rounds, run_peers, wait_for
+from peers import NODES, PROMPT_DELETION, Cluster, Failed, Kafka, Peer, Weir, bind_rounds, run_peers, wait_for
 from run import begin_all, line, other_version, rss_mb
-from versus import Run, preload, run_load
-from weir_bench import Load, wait_for_figures
+from versus import Run, preload
+from weir_bench import Load, parse_summary, wait_for_figures
 
-SLICE = Load(seconds=4, warmup=0)
+PARTITIONS = 6
+CHUNK_BYTES = 2 << 20
+COLUMNS = {"mb_s": "{} MB/s", "on_disk_mb_s": "{} MB/s until all is on the disk", "server_ns": "servers {} ns/B",
+           "p999_ms": "p99.9 {} ms", "cache_gb": "{} GB cached", "errors": "{} errors"}
 
 
 class Released(Weir):
@@ -36,16 +43,50 @@ class Released(Weir):
         return self
 
 
+def read_cache_gb() -> float:
+    with open("/proc/meminfo") as f:
+        return int(re.findall(r"^Cached: +(\d+)", f.read(), re.M)[0]) * 1024 / 1e9
+
+
 def write_gigabytes(peer: Peer, gigabytes: float) -> Figures:
-    peer.create_topic("growing", config={"file.delete.delay.ms": 0})
+    """A saturated disk can stall a broker until it loses its leaderships.  That is a result, so errors are counted."""
+    peer.create_topic("growing", PARTITIONS, config={"file.delete.delay.ms": 0})
     peer.bench("produce", "growing", "-n", 600)    # until every leader is ready
-    slices: list[Figures] = []
-    while sum(s["total_bytes"] for s in slices) < gigabytes * 1e9:
-        slices.append(run_load(peer, "growing", SLICE))
+    cpu_s, cache_gb, start = peer.cpu_s(), read_cache_gb(), time.monotonic()
+    client = Load(seconds=3600, warmup=0).start(peer.bootstrap, "growing", f"--max-bytes={int(gigabytes * 1e9)}")
+    got = parse_summary(client.communicate()[0])
+    if got["total_bytes"] < 0.99 * gigabytes * 1e9:
+        raise Failed(f"{peer.name}: the load ended early: {got}")
+    os.sync()
+    figures = {"mb_s": got["mb_s"], "on_disk_mb_s": got["total_bytes"] / 1e6 / (time.monotonic() - start),
+               "p999_ms": got["p999_us"] / 1000, "server_ns": (peer.cpu_s() - cpu_s) * 1e9 / got["total_bytes"],
+               "cache_gb": read_cache_gb() - cache_gb, "errors": got["errors"]}
     peer.delete_topic("growing")
-    wait_for(lambda: not glob.glob(f"{peer.dir}/**/growing-*/*.log", recursive=True), 300, "the files to be deleted")
-    return {"mb_s": statistics.mean(s["mb_s"] for s in slices), "p999_ms": statistics.median(s["p999_us"] for s in slices) / 1000,
-            "server_ns": sum(s["server_cpu_s"] for s in slices) * 1e9 / sum(s["total_bytes"] for s in slices)}
+    wait_for(lambda: not glob.glob(f"{peer.dir}/**/growing-*/*.log*", recursive=True), 300, "the files to be deleted")
+    return figures
+
+
+def write_bare_files(gigabytes: float, is_direct: bool) -> Figures:
+    """The floor: a thread for each replica fills a preallocated file and syncs it once.  There is no network and no checksum."""
+    size = int(gigabytes * 1e9 / PARTITIONS)
+
+    def write_file(file: IO[bytes]) -> None:
+        with mmap.mmap(-1, CHUNK_BYTES, flags=mmap.MAP_PRIVATE) as chunk:
+            chunk.madvise(mmap.MADV_HUGEPAGE)    # a virtual disk takes scattered pages much more slowly
+            chunk.write(os.urandom(CHUNK_BYTES))
+            os.posix_fallocate(file.fileno(), 0, size)
+            fcntl.fcntl(file, fcntl.F_SETFL, os.O_DIRECT if is_direct else 0)
+            for _ in range(0, size, CHUNK_BYTES):
+                os.write(file.fileno(), chunk)
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)    # starts the write-back, and frees pages
+        os.fdatasync(file)
+
+    os.sync()
+    with contextlib.ExitStack() as opened, ThreadPoolExecutor(PARTITIONS * len(NODES)) as threads:
+        files = [opened.enter_context(tempfile.TemporaryFile()) for _ in range(PARTITIONS * len(NODES))]
+        start = time.monotonic()
+        list(threads.map(write_file, files))
+        return {"on_disk_mb_s": gigabytes * 1e3 / (time.monotonic() - start)}
 
 
 def compare_produce(o: argparse.Namespace) -> None:
@@ -53,10 +94,14 @@ def compare_produce(o: argparse.Namespace) -> None:
     peers += [] if o.alone else [Released(), Kafka(tuned=True, settings=PROMPT_DELETION)]
     with run_peers(peers):
         preload(Run([p for p in peers if isinstance(p, Kafka)], Plan(), 1))
-        result = run_rounds(bind_rounds(peers, lambda peer: write_gigabytes(peer, o.gigabytes)), "mb_s", Plan(o.rounds, 0))
+        players = bind_rounds(peers, lambda peer: write_gigabytes(peer, o.gigabytes))
+        if not o.alone:
+            players["bare files, page cache"] = lambda: write_bare_files(o.gigabytes, is_direct=False)
+            players["bare files, direct I/O"] = lambda: write_bare_files(o.gigabytes, is_direct=True)
+        result = run_rounds(players, "mb_s", Plan(o.rounds, 0))
     for name, rounds in result.rounds.items():
-        rate, cpu, slowest = (format_spread([r[key] for r in rounds]) for key in ("mb_s", "server_ns", "p999_ms"))
-        line(f"produce {o.gigabytes:g} GB: {name}", f"{rate} MB/s; servers {cpu} ns/B; p99.9 {slowest} ms")
+        line(f"produce {o.gigabytes:g} GB: {name}",
+             "; ".join(text.format(format_spread([r[key] for r in rounds])) for key, text in COLUMNS.items() if key in rounds[0]))
 
 
 def count_disk_reads(c: Any) -> int:
@@ -74,8 +119,10 @@ def measure_tail(_: argparse.Namespace) -> None:
         before = count_disk_reads(c)
         command = ["kcat", "-b", c.bootstrap, "-Cq", "-t", "t", "-o", "end", "-f", ""]
         with subprocess.Popen(command) as consumer:
-            written = Load(seconds=15, warmup=0, rate=200_000).run(c.bootstrap, "t")["total_bytes"]
-            consumer.kill()
+            try:
+                written = Load(seconds=30, warmup=0, rate=100_000).run(c.bootstrap, "t")["total_bytes"]
+            finally:
+                consumer.kill()
         line(f"a consumer follows {written / 1e9:.1f} GB: read from the disk", f"{(count_disk_reads(c) - before) / 1e6:.1f} MB")
 
 
@@ -113,14 +160,19 @@ def add_file_to_each_log(c: Any) -> float:
     return time.monotonic() - start
 
 
-def measure_stop(o: argparse.Namespace) -> None:
+def time_stop(partitions: int) -> dict[str, float]:
     with Cluster() as c:
-        c.weir("topics", "create", "turn", "-p", str(o.partitions), timeout=300)
-        begin_all(c, o.partitions)
-        floor = time_after_write(c, o.partitions, lambda: subprocess.run(["sync", "-f", c.dir], check=True))
-        stop = time_after_write(c, o.partitions, lambda: c.weir("local", "down", timeout=300))
-        line(f"3 x {o.partitions:,} written partitions: clean stop, one syncfs", f"{stop:.1f} s, {floor:.1f} s")
-        line("a bare process adds one file to each log, and one syncfs", f"{add_file_to_each_log(c):.1f} s")
+        c.weir("topics", "create", "turn", "-p", str(partitions), timeout=300)
+        begin_all(c, partitions)
+        return {"one syncfs": time_after_write(c, partitions, lambda: subprocess.run(["sync", "-f", c.dir], check=True)),
+                "clean stop": time_after_write(c, partitions, lambda: c.weir("local", "down", timeout=300)),
+                "a file for each, and syncfs": add_file_to_each_log(c)}
+
+
+def measure_stop(o: argparse.Namespace) -> None:
+    rounds = [time_stop(o.partitions) for _ in range(o.rounds)]
+    for name in rounds[0]:
+        line(f"3 x {o.partitions:,} written logs: {name}", f"{format_spread([r[name] for r in rounds])} s")
 
 
 PARTS = {"produce": compare_produce, "tail": measure_tail, "memory": measure_memory, "stop": measure_stop}
