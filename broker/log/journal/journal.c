@@ -33,7 +33,7 @@ static enum err fill_with_zeros(struct journal *j)
 	}
 	if (!e)
 		e = j->file->ops->sync(j->file);
-	/* Without direct I/O this has cached large pages, which a small write dirties as a whole. */
+	/* Without direct I/O this caches large pages, which a small write dirties in full. */
 	if (!e && j->file->ops->evict)
 		j->file->ops->evict(j->file, 0, bytes);
 	return e;
