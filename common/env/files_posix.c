@@ -117,11 +117,13 @@ static enum err posix_writev(struct file *f, const struct file_iov *v, int n, in
 	while (n > 0) {
 		not_zeroed struct iovec iov[IOV_AT_ONCE];
 		int k = 0;
-		for (; n > 0 && k < IOV_AT_ONCE; v++, n--)
-			if (k > 0 && (char *)iov[k - 1].iov_base + iov[k - 1].iov_len == v->at)
-				iov[k - 1].iov_len += v->n;
-			else if (v->n > 0)
-				iov[k++] = (struct iovec){ (void *)(uintptr_t)v->at, v->n };
+		while (n > 0 && k < IOV_AT_ONCE) {
+			uintptr_t from = (uintptr_t)v->at, to = from;
+			for (; n > 0 && (uintptr_t)v->at == to; v++, n--)
+				to += v->n;
+			iov[k] = (struct iovec){ (void *)from, to - from };
+			k += to > from;
+		}
 		enum err e = write_chunk(f, iov, k, &at);
 		if (e)
 			return e;
