@@ -292,7 +292,8 @@ def a_crowd_of_idle_clients_leaves_room_for_files():
         for _ in range(60):
             send_ok(p, "t", os.urandom(100000))
         expect(len([f for f in os.listdir(c.log_dir(1, "t")) if f.endswith(".log")]) > 3, "no segment was rolled")
-        expect(n_files(c) < 100 - 4, f"the crowd took {n_files(c)} of 100 descriptors")
+        # A rolled segment keeps its files open until the background sync has ended.
+        wait_for(lambda: n_files(c) < 100 - 4, 20, "the crowd to leave more than 4 of 100 descriptors")
         expect("raise LimitNOFILE" in c.log_text(1), "the log does not say what to do")
         for s in crowd:
             s.close()
