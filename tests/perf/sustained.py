@@ -2,6 +2,7 @@
 """sustained.py - what a long or heavy load leaves behind: `make perf-sustained`.
 
   produce  10 GB into a growing log: this version, the last release, a warmed Kafka and the bare disk, by turns; needs 35 GB of disk
+  paced    the same at one fixed rate for this version and the last release, so that their latencies are comparable
   tail     what the brokers read from the disk while a consumer follows the producers
   memory   a broker's memory before a burst, and a minute after it
   stop     a clean stop after a write to 10,000 partitions, beside one syncfs of the same data and a new file for each log
@@ -30,7 +31,7 @@ from weir_bench import Load, parse_summary, wait_for_figures
 PARTITIONS = 6
 CHUNK_BYTES = 2 << 20
 COLUMNS = {"mb_s": "{} MB/s", "on_disk_mb_s": "{} MB/s until all is on the disk", "server_ns": "servers {} ns/B",
-           "p999_ms": "p99.9 {} ms", "cache_gb": "{} GB cached", "errors": "{} errors"}
+           "p99_ms": "p99 {} ms", "p999_ms": "p99.9 {} ms", "cache_gb": "{} GB cached", "errors": "{} errors"}
 
 
 class Released(Weir):
@@ -48,18 +49,19 @@ def read_cache_gb() -> float:
         return int(re.findall(r"^Cached: +(\d+)", f.read(), re.M)[0]) * 1024 / 1e9
 
 
-def write_gigabytes(peer: Peer, gigabytes: float) -> Figures:
+def write_gigabytes(peer: Peer, gigabytes: float, rate: int | str = "max") -> Figures:
     """A saturated disk can stall a broker until it loses its leaderships.  That is a result, so errors are counted."""
     peer.create_topic("growing", PARTITIONS, config={"file.delete.delay.ms": 0})
     peer.bench("produce", "growing", "-n", 600)    # until every leader is ready
     cpu_s, cache_gb, start = peer.cpu_s(), read_cache_gb(), time.monotonic()
-    client = Load(seconds=3600, warmup=0).start(peer.bootstrap, "growing", f"--max-bytes={int(gigabytes * 1e9)}")
+    client = Load(seconds=3600, warmup=0, rate=rate).start(peer.bootstrap, "growing", f"--max-bytes={int(gigabytes * 1e9)}")
     got = parse_summary(client.communicate()[0])
     if got["total_bytes"] < 0.99 * gigabytes * 1e9:
         raise Failed(f"{peer.name}: the load ended early: {got}")
     os.sync()
     figures = {"mb_s": got["mb_s"], "on_disk_mb_s": got["total_bytes"] / 1e6 / (time.monotonic() - start),
-               "p999_ms": got["p999_us"] / 1000, "server_ns": (peer.cpu_s() - cpu_s) * 1e9 / got["total_bytes"],
+               "p99_ms": got["p99_us"] / 1000, "p999_ms": got["p999_us"] / 1000,
+               "server_ns": (peer.cpu_s() - cpu_s) * 1e9 / got["total_bytes"],
                "cache_gb": read_cache_gb() - cache_gb, "errors": got["errors"]}
     peer.delete_topic("growing")
     wait_for(lambda: not glob.glob(f"{peer.dir}/**/growing-*/*.log*", recursive=True), 300, "the files to be deleted")
@@ -89,8 +91,18 @@ def write_bare_files(gigabytes: float, is_direct: bool) -> Figures:
         return {"on_disk_mb_s": gigabytes * 1e3 / (time.monotonic() - start)}
 
 
+def make_weir(o: argparse.Namespace) -> Weir:
+    return Weir({**PROMPT_DELETION, **dict(s.split("=", 1) for s in o.config)})
+
+
+def print_rounds(title: str, rounds_by_name: dict[str, list[Figures]]) -> None:
+    for name, rounds in rounds_by_name.items():
+        line(f"{title}: {name}",
+             "; ".join(text.format(format_spread([r[key] for r in rounds])) for key, text in COLUMNS.items() if key in rounds[0]))
+
+
 def compare_produce(o: argparse.Namespace) -> None:
-    peers: list[Peer] = [Weir({**PROMPT_DELETION, **dict(s.split("=", 1) for s in o.config)})]
+    peers: list[Peer] = [make_weir(o)]
     peers += [] if o.alone else [Released(), Kafka(tuned=True, settings=PROMPT_DELETION)]
     with run_peers(peers):
         preload(Run([p for p in peers if isinstance(p, Kafka)], Plan(), 1))
@@ -99,9 +111,14 @@ def compare_produce(o: argparse.Namespace) -> None:
             players["bare files, page cache"] = lambda: write_bare_files(o.gigabytes, is_direct=False)
             players["bare files, direct I/O"] = lambda: write_bare_files(o.gigabytes, is_direct=True)
         result = run_rounds(players, "mb_s", Plan(o.rounds, 0))
-    for name, rounds in result.rounds.items():
-        line(f"produce {o.gigabytes:g} GB: {name}",
-             "; ".join(text.format(format_spread([r[key] for r in rounds])) for key, text in COLUMNS.items() if key in rounds[0]))
+    print_rounds(f"produce {o.gigabytes:g} GB", result.rounds)
+
+
+def compare_paced(o: argparse.Namespace) -> None:
+    with run_peers([make_weir(o), *([] if o.alone else [Released()])]) as peers:
+        players = bind_rounds(peers, lambda peer: write_gigabytes(peer, o.gigabytes, o.rate))
+        result = run_rounds(players, "p999_ms", Plan(o.rounds, 0))
+    print_rounds(f"{o.gigabytes:g} GB at {o.rate:,} records/s", result.rounds)
 
 
 def count_disk_reads(c: Any) -> int:
@@ -136,7 +153,7 @@ def measure_memory(_: argparse.Namespace) -> None:
             wait_for_figures(load.start(c.bootstrap, "t"))
         peak = rss_mb(c)
         time.sleep(60)
-        line("the largest broker: before a burst, after it, a minute later", f"{before:.0f}, {peak:.0f}, {rss_mb(c):.0f} MB")
+        line("largest broker: before a burst, after, a minute later", f"{before:.0f}, {peak:.0f}, {rss_mb(c):.0f} MB")
 
 
 def time_after_write(c: Any, partitions: int, act: Callable[[], object]) -> float:
@@ -175,7 +192,8 @@ def measure_stop(o: argparse.Namespace) -> None:
         line(f"3 x {o.partitions:,} written logs: {name}", f"{format_spread([r[name] for r in rounds])} s")
 
 
-PARTS = {"produce": compare_produce, "tail": measure_tail, "memory": measure_memory, "stop": measure_stop}
+PARTS = {"produce": compare_produce, "paced": compare_paced, "tail": measure_tail, "memory": measure_memory,
+         "stop": measure_stop}
 
 
 def main() -> None:
@@ -183,8 +201,9 @@ def main() -> None:
     args.add_argument("--gigabytes", type=float, default=10)
     args.add_argument("--rounds", type=int, default=3)
     args.add_argument("--partitions", type=int, default=10000)
-    args.add_argument("--alone", action="store_true", help="produce: only this version")
-    args.add_argument("--config", action="append", default=[], metavar="KEY=VALUE", help="produce: an option of its brokers")
+    args.add_argument("--rate", type=int, default=120_000, help="paced: records of 1 KiB per second")
+    args.add_argument("--alone", action="store_true", help="produce, paced: only this version")
+    args.add_argument("--config", action="append", default=[], metavar="KEY=VALUE", help="produce, paced: an option of its brokers")
     args.add_argument("parts", nargs="*", metavar="PART")
     o = args.parse_args()
     if set(o.parts) - set(PARTS):

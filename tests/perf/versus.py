@@ -134,8 +134,12 @@ def compare_synced(run: Run) -> None:
         peer.create_topic("synced", 64, {"flush.ack": "fsync"} if isinstance(peer, Weir) else {"flush.messages": 1})
         peer.bench("produce", "synced", "-n", 64 * 64, "-p", 64)    # until every leader is ready: a round must have no errors
     load = Load(connections=64, in_flight=1, batch_size=1100, warmup=0.3, seconds=1.2 * run.scale)
+    for peer in run.peers:    # at a few thousand requests a round, a JVM would stay cold
+        if not isinstance(peer, Weir):
+            replace(load, seconds=PRELOAD_S * run.scale).run(peer.bootstrap, "synced")
     run.compare(lambda peer: run_load(peer, "synced", load),
-                Row("acks on disk, 64 x 1 KiB in flight, records/s", "records_s", more_is_better=True))
+                Row("acks on disk, 64 x 1 KiB in flight, records/s", "records_s", more_is_better=True,
+                    cause="Kafka syncs each partition's files for each append; Weir syncs one journal for all"))
     run.delete_topic("synced")
 
 
@@ -239,13 +243,15 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=Plan.rounds, help="counted rounds, and kills, of each peer")
     parser.add_argument("--warmups", type=int, default=Plan.max_warmups, help="the most warm-up rounds of each peer")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the length of every round")
+    parser.add_argument("--tune", action="append", default=[], metavar="KEY=VALUE", help="one more setting of the tuned Kafka")
     options = parser.parse_args()
     parts = options.parts or names
     if set(parts) - set(names) or options.rounds < 1 or options.scale <= 0:
         parser.error(f"the parts are {', '.join(names)}; --rounds and --scale must be positive")
     print(format_header(KAFKA_VERSION), flush=True)
     if set(parts) & set(PARTS):
-        with run_peers(make_peers(options.only, tls=True, settings=PROMPT_DELETION)) as peers:
+        tuning = dict(setting.split("=", 1) for setting in options.tune)
+        with run_peers(make_peers(options.only, tuning, tls=True, settings=PROMPT_DELETION)) as peers:
             run = Run(peers, Plan(options.rounds, options.warmups), options.scale)
             preload(run)
             for name, compare_part in PARTS.items():
