@@ -58,6 +58,10 @@ struct plog_options {
 	 * is known.  A control batch is whole at `at`; of others only the header is there. */
 	int64_t replay_from;
 	void (*replay)(void *arg, const struct batch *);  /* NULL: none wanted */
+	/* The CRC does not cover a batch's leader epoch, so a scan compares it with these two.
+	 * The first reads leader-epoch-checkpoint, and gives -1 for unknown; it may be NULL. */
+	int32_t (*find_saved_epoch)(void *arg, int64_t offset);
+	int32_t leader_epoch; /* of the partition, from the metadata */
 	void *arg;
 };
 

@@ -127,7 +127,7 @@ enum err salvage_tail(struct scan *sc, int32_t i, int64_t at)
 
 	for (int32_t k = i + 1; k < l->n; k++)
 		corrupt = corrupt || l->v[k].bytes > 0;
-	if (!corrupt && sc->is_vouched)
+	if (!corrupt && sc->options->is_vouched)
 		e = is_damaged(sc, s, at, &corrupt);
 	if (!corrupt && e == ERR_OK)
 		e = valid_after(sc, s, at, &corrupt);

@@ -138,7 +138,7 @@ static enum err resume_writer(struct scan *sc, struct segment *s, int64_t at)
 {
 	struct plog *l = sc->l;
 	int64_t end, end_offset;
-	enum err e = at > 0 && !sc->is_unsure ? trust_index(sc, s, at) : ERR_CORRUPT;
+	enum err e = at > 0 && !sc->options->is_unsure ? trust_index(sc, s, at) : ERR_CORRUPT;
 
 	if (e != ERR_CORRUPT && e != ERR_NOSPACE)
 		return e;
@@ -146,6 +146,25 @@ static enum err resume_writer(struct scan *sc, struct segment *s, int64_t at)
 		MARK(index_rebuilt_after_a_crash);
 	sc->rec->indexes_rebuilt++;
 	return segment_reindex(&l->home, s, at, &l->writer, &end, &end_offset);
+}
+
+/* The epoch file is written in the background and may be behind the log, so a difference from it
+ * is not enough: the epoch must also be impossible, or higher than that of the next batch. */
+static enum err check_new_epoch(struct scan *sc, struct segment *s, int64_t at,
+				const struct batch *b, bool *good)
+{
+	const struct plog_options *o = sc->options;
+	int32_t saved = o->find_saved_epoch ? o->find_saved_epoch(o->arg, b->base_offset) : -1;
+	struct batch next;
+	bool has_next;
+	enum err e;
+
+	if (saved < 0 || saved == b->leader_epoch)
+		return ERR_OK;
+	e = scan_check_batch(sc, s, at + b->size, &next, &has_next);
+	*good = b->leader_epoch >= -1 && b->leader_epoch <= o->leader_epoch &&
+		!(has_next && next.leader_epoch >= 0 && next.leader_epoch < b->leader_epoch);
+	return e;
 }
 
 /* From *at to the first bad batch or the end. */
@@ -156,6 +175,8 @@ static enum err scan_segment(struct scan *sc, struct segment *s, int64_t *at)
 		bool good;
 		enum err e = scan_check_batch(sc, s, *at, &b, &good);
 
+		if (e == ERR_OK && good && b.leader_epoch != sc->epoch)
+			e = check_new_epoch(sc, s, *at, &b, &good);
 		if (e != ERR_OK || !good ||
 		    (b.base_offset > sc->next_offset && !plog_has_holes(sc->l)))
 			return e;
@@ -220,7 +241,7 @@ static enum err scan_from(struct scan *sc, int32_t first)
 			return e;
 		begin = at;
 		if ((e = scan_segment(sc, s, &at)) != ERR_OK ||
-		    (sc->is_unsure && (e = write_again(sc, s, begin, at)) != ERR_OK))
+		    (sc->options->is_unsure && (e = write_again(sc, s, begin, at)) != ERR_OK))
 			return e;
 		sc->rec->segments_scanned++;
 		if (at < s->bytes)
@@ -237,11 +258,9 @@ static enum err scan_from(struct scan *sc, int32_t first)
 enum err plog_scan(struct plog *l, const struct plog_options *o, int64_t from,
 		   struct plog_recovery *rec)
 {
-	struct scan sc = { .l = l, .rec = rec, .from = from, .epoch = -1 };
+	struct scan sc = { .l = l, .options = o, .rec = rec, .from = from, .epoch = -1 };
 	enum err e;
 
-	sc.is_unsure = o->is_unsure;
-	sc.is_vouched = o->is_vouched;
 	sc.window = mem_alloc((size_t)SCAN_WINDOW_BYTES);
 	e = scan_from(&sc, plog_segment_of(l, from));
 	l->first_time_ms = TIME_UNKNOWN;

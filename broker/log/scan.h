@@ -7,9 +7,9 @@
 
 struct scan {
 	struct plog *l;
+	const struct plog_options *options;
 	struct plog_recovery *rec;
 	int64_t from;        /* the recovery point */
-	bool is_unsure, is_vouched; /* log_options */
 	int64_t next_offset; /* least base offset that may come */
 	int32_t epoch;       /* of the last good batch */
 	uint8_t *window;     /* of the file being read: [window_at, window_at + window_n) */

@@ -74,6 +74,13 @@ void partition_load(struct job *job)
 	plog_names_free(&names);
 }
 
+static int32_t find_saved_epoch(void *arg, int64_t offset)
+{
+	const struct open_job *j = arg;
+
+	return epoch_cache_at(&j->p->epochs, offset);
+}
+
 /* Epochs and producers are loaded first, so that the replay behind the snapshot completes them. */
 static enum err load(struct open_job *j, struct plog_names *names)
 {
@@ -88,6 +95,7 @@ static enum err load(struct open_job *j, struct plog_names *names)
 	if (names->has_epochs && (e = persist_load_epochs(env, j->p, j->path)))
 		return e;
 	j->epochs_loaded = j->p->epochs.version;
+	j->options.find_saved_epoch = find_saved_epoch;
 	if ((e = persist_load_producers(env, j->p, j->path, names, INT64_MAX, &j->snapshot)))
 		return e;
 	if ((e = aborts_load(env, j->p, j->path, names, j->snapshot)) == ERR_CORRUPT) {

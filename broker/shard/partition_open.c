@@ -74,6 +74,7 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 	partition_resolve_conf(p, t);
 	j = open_job_new(p, found);
 	j->is_staged = staged_dir >= 0;
+	j->options.leader_epoch = image_partition(t, number)->leader_epoch;
 	p->n_jobs++;
 	open_tick(j);
 }

@@ -89,6 +89,32 @@ def flipped_bits_in_a_follower_are_found_and_fetched_again():
 
 
 @test
+def damaged_leader_epochs_are_found_although_no_crc_covers_them():
+    batches, epoch_position = 5, 12
+    # The batches have epoch 0.  A topic that broker 3 leads gets epoch 1 when that broker is killed.
+    cases = {"first": (1, 0, 4), "middle": (1, 2, 4), "last": (1, 4, 1 << 30), "negative": (1, 2, -1 << 31),
+             "leader": (3, 4, 64), "existing": (3, 2, 1)}
+    with Cluster() as c:
+        p = producer(c)
+        for topic, (leader, _, _) in cases.items():
+            c.create(topic, [[leader, 2, 4 - leader]], min_insync_replicas=3)
+            for _ in range(batches):
+                send_ok(p, topic, b"x")
+        wait_for(lambda: all(os.path.exists(c.log_dir(3, t) + "/leader-epoch-checkpoint") for t in cases), 20, "the epoch files")
+        c.kill(3)
+        for topic, (_, batch, epoch) in cases.items():
+            path = active(c, 3, topic=topic)
+            poke(path, os.path.getsize(path) // batches * batch + epoch_position, epoch.to_bytes(4, "big", signed=True))
+            c.wait_isr(topic, [1, 2])
+        c.restart(3)
+        for topic in cases:
+            c.wait_isr(topic, [1, 2, 3])
+            send_ok(p, topic, b"y")
+            expect_eq(values(c, topic), [b"x"] * batches + [b"y"], topic)
+            equal_replicas(c, topic)
+
+
+@test
 def lost_and_broken_side_files_are_made_again():
     def hurt(c, rnd):
         d = c.log_dir(3, "t")

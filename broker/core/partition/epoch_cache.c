@@ -30,9 +30,8 @@ void epoch_cache_fini(struct epoch_cache *c)
 /* Entries at or behind start_offset belong to epochs that wrote nothing that is still here. */
 bool epoch_cache_assign(struct epoch_cache *c, int32_t epoch, int64_t start_offset)
 {
-	ASSERT(epoch >= EPOCH_NONE);
 	ASSERT(start_offset >= 0);
-	epoch = i32_max(epoch, 0);
+	epoch = i32_max(epoch, 0); /* also a damaged one: no CRC covers a batch's epoch */
 	if (epoch <= epoch_cache_latest(c))
 		return false;
 	while (c->n > 0 && c->v[c->n - 1].start_offset >= start_offset)

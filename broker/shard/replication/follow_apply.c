@@ -254,7 +254,8 @@ static bool accept_holes(struct partition *p, const struct fetch_response_partit
 /* Everything is checked as if the leader were a stranger: epoch, CRC, continuity. */
 static bool take_batch(struct partition *p, struct piece *piece, const struct batch *b)
 {
-	if (b->leader_epoch > p->replica.leader_epoch || !batch_crc_ok(b)) {
+	if (b->leader_epoch < EPOCH_NONE || b->leader_epoch > p->replica.leader_epoch ||
+	    !batch_crc_ok(b)) {
 		log_warn("follow", "a batch from the leader is not acceptable",
 			 F_Z("partition", p->dir_name), F_I64("base_offset", b->base_offset),
 			 F_I64("batch_epoch", b->leader_epoch),

@@ -326,3 +326,12 @@ TEST(diverged_logs_converge_on_their_common_prefix)
 		epoch_cache_fini(&f->c);
 	}
 }
+
+TEST(a_damaged_negative_epoch_is_ignored)
+{
+	struct epoch_cache c = cache_of(sparse, 4);
+
+	EXPECT(!epoch_cache_assign(&c, INT32_MIN, 40));
+	EXPECT_EQ(epoch_cache_at(&c, 40), 6);
+	epoch_cache_fini(&c);
+}
