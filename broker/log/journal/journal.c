@@ -7,8 +7,6 @@
 #include "broker/log/format/small_file.h"
 #include "common/base/mark.h"
 
-#define FRAME_MAX (256 << 10)
-
 struct journal {
 	struct file *file;
 	int64_t half_bytes;
@@ -42,7 +40,7 @@ static enum err fill_with_zeros(struct journal *j)
 enum err journal_create(struct env *env, const char *root, int64_t bytes, struct journal **out)
 {
 	int64_t half_bytes = bytes / 2 / JOURNAL_BLOCK * JOURNAL_BLOCK;
-	int64_t frame_max = i64_min(half_bytes, FRAME_MAX);
+	int64_t frame_max = i64_min(half_bytes, JOURNAL_FRAME_MAX);
 	struct journal *j = mem_alloc(sizeof(*j) + (size_t)frame_max + JOURNAL_BLOCK);
 	char path[SMALL_PATH_MAX];
 	enum err e;
@@ -169,7 +167,7 @@ enum err journal_append(struct journal *j, struct journal_write *first)
 	while (!e && rest && make_space(j, rest))
 		e = write_frame(j, &rest);
 	/* A full copy-on-write disk that refuses a write has lost nothing; one that refuses a sync
-	 * has, and the frames behind that one would never be read. */
+	 * has, and later entries would lie behind a gap. */
 	if (e == ERR_IO)
 		j->lost = e;
 	if (!e && rest != first)

@@ -8,10 +8,6 @@
 #define MAGIC 0x574a4c31 /* "WJL1" */
 #define CRC_FROM 8
 
-struct frame {
-	int64_t lap, n;
-};
-
 static int64_t pad_to_block(int64_t n)
 {
 	return (n + JOURNAL_BLOCK - 1) / JOURNAL_BLOCK * JOURNAL_BLOCK;
@@ -39,18 +35,17 @@ int64_t journal_seal_frame(uint8_t *frame, int64_t n, int64_t lap)
 	return pad_to_block(n);
 }
 
-/* Lap 0: there is no valid frame. */
-static struct frame parse_frame(const uint8_t *at, int64_t left)
+/* 0: there is no valid frame. */
+static int64_t measure_frame(const uint8_t *at, int64_t left)
 {
-	struct frame f;
+	int64_t n;
 
 	if (left < JOURNAL_FRAME_HEAD || load_be32(at) != MAGIC)
-		return (struct frame){ 0 };
-	f = (struct frame){ .lap = (int64_t)load_be64(at + 8), .n = load_be32(at + 16) };
-	if (f.lap <= 0 || f.n < JOURNAL_FRAME_HEAD || f.n > left ||
-	    load_be32(at + 4) != crc32c(0, at + CRC_FROM, (size_t)(f.n - CRC_FROM)))
-		return (struct frame){ 0 };
-	return f;
+		return 0;
+	n = load_be32(at + 16);
+	if (n < JOURNAL_FRAME_HEAD || n > i64_min(left, JOURNAL_FRAME_MAX))
+		return 0;
+	return load_be32(at + 4) == crc32c(0, at + CRC_FROM, (size_t)(n - CRC_FROM)) ? n : 0;
 }
 
 /* The name becomes part of a path, which must not lead out of the log directory. */
@@ -79,31 +74,16 @@ static bool parse_entry(const uint8_t *at, int64_t left, struct journal_entry *e
 	return is_partition_name(e->name);
 }
 
-static void parse_lap(const uint8_t *half, int64_t n,
-		      void (*each)(void *arg, const struct journal_entry *), void *arg)
+void journal_parse(const uint8_t *file, int64_t n,
+		   void (*each)(void *arg, const struct journal_entry *), void *arg)
 {
-	struct frame f = parse_frame(half, n);
-	int64_t lap = f.lap;
-
-	for (int64_t at = 0; lap > 0 && f.lap == lap;) {
-		const uint8_t *next = half + at + JOURNAL_FRAME_HEAD, *end = half + at + f.n;
+	for (int64_t at = 0; n - at >= JOURNAL_FRAME_HEAD;) {
+		int64_t size = measure_frame(file + at, n - at);
+		const uint8_t *next = file + at + JOURNAL_FRAME_HEAD, *end = file + at + size;
 		struct journal_entry e;
 
 		for (; parse_entry(next, end - next, &e); next = e.bytes + e.n)
 			each(arg, &e);
-		at += pad_to_block(f.n);
-		if (at >= n)
-			return;
-		f = parse_frame(half + at, n - at);
+		at += i64_max(pad_to_block(size), JOURNAL_BLOCK);
 	}
-}
-
-void journal_parse(const uint8_t *file, int64_t n,
-		   void (*each)(void *arg, const struct journal_entry *), void *arg)
-{
-	int64_t half = n / 2;
-	int older = parse_frame(file, half).lap > parse_frame(file + half, half).lap;
-
-	parse_lap(file + older * half, half, each, arg);
-	parse_lap(file + (1 - older) * half, half, each, arg);
 }

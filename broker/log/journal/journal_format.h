@@ -8,7 +8,8 @@
  *   entry   id:16 base:8 at:8 n:4 name_n:1 name bytes
  *
  * An entry says: these n bytes belong at position `at` of the segment `base`, in the partition
- * directory `name`, provided that its file journal-id still holds `id`. */
+ * directory `name`, provided that its file journal-id still holds `id`.  That is true of an entry
+ * of any lap, so a reader takes every valid frame, and a damaged one hides no other. */
 #pragma once
 #include "common/base/base.h"
 
@@ -18,6 +19,7 @@
 #define JOURNAL_BYTES_MAX (256 << 20)
 #define JOURNAL_BLOCK 4096
 #define JOURNAL_FRAME_HEAD 20
+#define JOURNAL_FRAME_MAX (256 << 10)
 #define JOURNAL_ENTRY_HEAD 37
 
 struct journal_entry {
@@ -32,7 +34,6 @@ struct journal_entry {
 uint8_t *journal_put_entry(uint8_t *to, const struct journal_entry *);
 /* Completes the frame that has n bytes, head included, and pads it.  Returns its padded size. */
 int64_t journal_seal_frame(uint8_t *frame, int64_t n, int64_t lap);
-/* Calls `each` for the entries of a whole journal, oldest first.  A lap ends at the first frame
- * that is torn or left from another lap. */
+/* Calls `each` for the entries of all valid frames, in the order of the file. */
 void journal_parse(const uint8_t *file, int64_t n,
 		   void (*each)(void *arg, const struct journal_entry *), void *arg);

@@ -10,17 +10,14 @@
 #include "common/base/log.h"
 #include "common/base/mark.h"
 
-struct placed_entry {
-	struct journal_entry entry;
-	int32_t order; /* in the journal */
-};
 struct journal_replay {
 	struct env *env;
 	const char *root;
 	const char *only; /* the name of one partition directory; NULL: all */
-	struct placed_entry *v;
+	struct journal_entry *v;
 	int32_t n, cap;
 	int64_t logs, bytes; /* replayed */
+	bool has_gap;        /* some entries could not be replayed */
 };
 
 static void collect_entry(void *arg, const struct journal_entry *e)
@@ -33,16 +30,15 @@ static void collect_entry(void *arg, const struct journal_entry *e)
 		r->cap = r->cap ? 2 * r->cap : 64;
 		r->v = mem_grow(r->v, (size_t)r->cap * sizeof(*r->v));
 	}
-	r->v[r->n] = (struct placed_entry){ *e, r->n };
-	r->n++;
+	r->v[r->n++] = *e;
 }
 
 static int compare_entries(const void *a, const void *b)
 {
-	const struct placed_entry *x = a, *y = b;
-	int by_id = memcmp(x->entry.id.b, y->entry.id.b, sizeof(x->entry.id.b));
+	const struct journal_entry *x = a, *y = b;
+	int by_id = memcmp(x->id.b, y->id.b, sizeof(x->id.b));
 
-	return by_id ? by_id : x->order - y->order;
+	return by_id ? by_id : (x->at > y->at) - (x->at < y->at);
 }
 
 static enum err check_id(struct env *env, const char *dir, struct uuid id, bool *is_current)
@@ -71,18 +67,32 @@ static bool has_bytes(struct file *segment, const struct journal_entry *e)
 	return has;
 }
 
+static void report_gap(struct journal_replay *r, const struct journal_entry *next, int64_t size)
+{
+	r->has_gap = true;
+	log_error("log",
+		  "the journal or the segment is damaged: this replica lacks its newest records, "
+		  "and needs another replica to fetch them from",
+		  F_Z("dir", r->root), F_STR("partition", next->name), F_I64("segment", next->base),
+		  F_I64("segment_bytes", size), F_I64("journal_continues_at", next->at));
+}
+
 /* Bytes that are there are written, too: after a failed sync only the page cache may have them.  An
- * entry behind the file's end follows synced bytes that are gone, which the scan reports. */
+ * entry behind the file's end is not: the scan would miss a hole below the recovery point. */
 static enum err write_entries(struct journal_replay *r, struct file *segment,
-			      const struct placed_entry *v, int32_t n)
+			      const struct journal_entry *v, int32_t n)
 {
 	int64_t size;
 	enum err e = segment->ops->size(segment, &size);
 
-	for (int32_t i = 0; !e && i < n && v[i].entry.at <= size; i++) {
-		const struct journal_entry *entry = &v[i].entry;
+	for (int32_t i = 0; !e && i < n; i++) {
+		const struct journal_entry *entry = &v[i];
 		struct file_iov bytes = { entry->bytes, (size_t)entry->n };
 
+		if (entry->at > size) {
+			report_gap(r, entry, size);
+			break;
+		}
 		if (entry->at + entry->n > size)
 			MARK(journal_restores_lost_bytes);
 		e = segment->ops->writev(segment, &bytes, 1, entry->at);
@@ -95,9 +105,9 @@ static enum err write_entries(struct journal_replay *r, struct file *segment,
 }
 
 /* The entries of one id, which are for one segment.  Opening the log removes the sync marker. */
-static enum err replay_segment(struct journal_replay *r, const struct placed_entry *v, int32_t n)
+static enum err replay_segment(struct journal_replay *r, const struct journal_entry *v, int32_t n)
 {
-	const struct journal_entry *first = &v[0].entry;
+	const struct journal_entry *first = &v[0];
 	char dir[SMALL_PATH_MAX], path[SEGMENT_PATH_MAX];
 	struct file *segment;
 	bool is_current;
@@ -137,13 +147,27 @@ static enum err replay_file(struct journal_replay *r)
 	if (r->n > 0)
 		qsort(r->v, (size_t)r->n, sizeof(*r->v), compare_entries);
 	for (int32_t from = 0, to = 0; !e && from < r->n; from = to) {
-		while (to < r->n && uuid_eq(r->v[to].entry.id, r->v[from].entry.id))
+		while (to < r->n && uuid_eq(r->v[to].id, r->v[from].id))
 			to++;
 		e = replay_segment(r, r->v + from, to - from);
 	}
 	mem_free(r->v);
 	mem_free(file);
 	return e;
+}
+
+static enum err set_journal_aside(struct env *env, const char *root)
+{
+	char from[SMALL_PATH_MAX], to[SMALL_PATH_MAX];
+	enum err e;
+
+	snprintf(from, sizeof(from), "%s/" JOURNAL_FILE, root);
+	snprintf(to, sizeof(to), "%s/" JOURNAL_FILE ".corrupt", root);
+	if ((e = env->files->rename(env, from, to)))
+		return e;
+	log_warn("log", "the journal is kept, because it has records that were not replayed",
+		 F_Z("file", to));
+	return env->files->sync_dir(env, root);
 }
 
 /* A clean stop removes the journal.  One beside the marker has outlived a release that ignores it,
@@ -164,7 +188,7 @@ enum err journal_recover(struct env *env, const char *root)
 		return e == ERR_NOT_FOUND ? ERR_OK : e;
 	log_info("log", "journal replayed", F_Z("dir", root), F_I64("logs", r.logs),
 		 F_I64("bytes", r.bytes));
-	return journal_remove(env, root);
+	return r.has_gap ? set_journal_aside(env, root) : journal_remove(env, root);
 }
 
 enum err journal_replay_log(struct env *env, const char *root, const char *name)

@@ -336,6 +336,41 @@ TEST(a_journal_that_an_earlier_release_left_is_not_replayed)
 	free_rig(&r);
 }
 
+/* Five appends, of which the first two are also synced in the segment. */
+static void check_damaged_frame(int frame)
+{
+	int64_t ends[5], n;
+	const uint8_t *at;
+	struct file *journal;
+	struct rig r;
+
+	start_enrolled(&r);
+	for (int i = 0; i < 5; i++) {
+		ends[i] = r.k.end;
+		EXPECT(append_journaled(&r));
+		if (i == 1)
+			EXPECT_OK(flush(&r));
+	}
+	if (EXPECT_OK(fakefs_ops.open(&r.k.fs.env, JOURNAL, FILE_WRITE, &journal))) {
+		int64_t block = (FRAMES / 2 + frame) % FRAMES;
+
+		EXPECT_OK(fakefs_ops.writev(journal, &(struct file_iov){ "damage", 6 }, 1,
+					    block * JOURNAL_BLOCK + JOURNAL_FRAME_HEAD));
+		EXPECT_OK(fakefs_ops.sync(journal));
+		file_put(journal);
+	}
+	restart_after_power_loss(&r);
+	EXPECT_EQ(plog_end(r.k.l), frame < 2 ? r.k.end : ends[frame]);
+	EXPECT_EQ(fakefs_get(&r.k.fs, JOURNAL ".corrupt", &at, &n), frame == 2 || frame == 3);
+	free_rig(&r);
+}
+
+TEST(a_damaged_frame_hides_no_other_and_a_gap_keeps_the_file)
+{
+	for (int frame = 0; frame < 5; frame++)
+		check_damaged_frame(frame);
+}
+
 TEST(a_full_disk_puts_the_replay_off)
 {
 	struct rig r;
