@@ -14,6 +14,7 @@
 
 #define BROKER_LISTENERS_MAX 8
 #define BROKER_QUEUED_BYTES (256 << 20) /* queued.max.request.bytes=-1 */
+#define BROKER_JOURNAL_BYTES_MIN (32 << 10) /* less disables the journal */
 #define BROKER_DIRS_MAX 16
 #define BROKER_SHARDS_MAX 64
 
@@ -43,6 +44,7 @@ struct broker_conf {
 	int32_t shards; /* 0: one per online core */
 	int32_t io_threads;
 	int32_t journal_bytes; /* of each log directory; 0: no journal */
+	int32_t journal_interval_us;
 	struct tls_conf tls; /* of listeners that say nothing of their own */
 	struct sasl_options sasl; /* of listeners that say nothing of their own */
 	/* topics and records */

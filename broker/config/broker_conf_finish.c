@@ -206,6 +206,15 @@ static void doubt_rack(const struct broker_conf *c)
 			 F_Z("why", slip));
 }
 
+static void doubt_journal_size(const struct broker_conf *c)
+{
+	if (c->journal_bytes > 0 && c->journal_bytes < BROKER_JOURNAL_BYTES_MIN)
+		log_warn("conf",
+			 "log.journal.bytes is in bytes, and this value disables the journal",
+			 F_I64("value", c->journal_bytes),
+			 F_I64("minimum", BROKER_JOURNAL_BYTES_MIN));
+}
+
 /* A topic would be refused these values.  Files that have them have always been taken. */
 static void doubt_topic_defaults(const struct conf_store *store, const struct conf_row *v, int n)
 {
@@ -388,5 +397,6 @@ enum err broker_conf_finish(struct broker_conf *c, struct conf_store *store,
 	doubt_topic_defaults(store, v, n);
 	finish_times(c, store, v, n);
 	doubt_rack(c);
+	doubt_journal_size(c);
 	return ERR_OK;
 }

@@ -309,6 +309,19 @@ static bool keeps_nothing_at_zero(const struct conf_row *row)
 	return row->at == AT(retention_ms) || row->at == AT(retention_bytes);
 }
 
+/* The message has the broker's name for the config: the topic's name has no effect on a broker. */
+static enum err check_as_default(const struct conf_row *row, struct str value, char *why,
+				 size_t cap)
+{
+	char text[512];
+	enum err e = topic_conf_check(str_of(row->name), value, text, sizeof(text));
+	bool is_named = str_has_prefix(str_of(text), str_of(row->name));
+
+	snprintf(why, cap, "%s%s", is_named ? row->alias : "",
+		 text + (is_named ? strlen(row->name) : 0));
+	return e;
+}
+
 enum err topic_conf_check_default(struct str broker_name, struct str value, char *why, size_t cap)
 {
 	for (int i = 0; i < topic_conf_n_rows; i++) {
@@ -318,7 +331,7 @@ enum err topic_conf_check_default(struct str broker_name, struct str value, char
 		if (!row->alias || !str_eq(str_of(row->alias), broker_name))
 			continue;
 		if (!keeps_nothing_at_zero(row) || parse_i64(str_trim(value), &n) || n > 0)
-			return topic_conf_check(str_of(row->name), value, why, cap);
+			return check_as_default(row, value, why, cap);
 		if (n < 0) /* brokers compare these defaults, so "no limit" has one spelling */
 			return conf_check(row, value, why, cap);
 		snprintf(why, cap, "%s=0: %s", row->alias, TOPIC_CONF_KEEPS_NOTHING);

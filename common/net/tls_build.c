@@ -105,20 +105,44 @@ static enum err choose_ciphers(SSL_CTX *ctx, struct str list, struct text *why)
 	return ERR_OK;
 }
 
+/* OpenSSL accepts groups that the enabled TLS versions cannot use, and fails in each handshake. */
+static bool can_begin_handshake(SSL_CTX *ctx)
+{
+	SSL *ssl = SSL_new(ctx);
+	bool can;
+
+	ASSERT(ssl);
+	SSL_set_bio(ssl, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+	ERR_clear_error();
+	can = SSL_get_error(ssl, SSL_connect(ssl)) == SSL_ERROR_WANT_READ;
+	SSL_free(ssl);
+	return can;
+}
+
 static enum err choose_groups(SSL_CTX *ctx, struct str list, struct text *why)
 {
+	static const char usual[] = "usual ones are X25519, P-256 and P-384";
 	char names[512];
 	struct text t;
 	struct str one;
 
 	text_init(&t, names, sizeof(names));
-	while (str_cut(&list, ',', &one))
-		if ((one = str_trim(one)).n > 0)
-			text_printf(&t, "%s%.*s", t.n ? ":" : "", (int)one.n, one.at);
-	if (t.n == 0 || (!t.cut && SSL_CTX_set1_groups_list(ctx, names)))
+	while (str_cut(&list, ',', &one)) {
+		if ((one = str_trim(one)).n == 0)
+			continue;
+		text_printf(&t, "%s%.*s", t.n ? ":" : "", (int)one.n, one.at);
+		if (t.cut || !SSL_CTX_set1_groups_list(ctx, names)) {
+			text_printf(why,
+				    "ssl.named.groups: %.*s is repeated, or unknown to OpenSSL in "
+				    "this spelling; %s",
+				    (int)one.n, one.at, usual);
+			return ERR_INVALID;
+		}
+	}
+	if (t.n == 0 || can_begin_handshake(ctx))
 		return ERR_OK;
-	text_str(why, STR("ssl.named.groups has a name twice, or one that OpenSSL does not know; "
-			  "usual ones are X25519, P-256 and P-384"));
+	text_printf(why, "ssl.named.groups has no group for the newest enabled TLS version; %s",
+		    usual);
 	return ERR_INVALID;
 }
 

@@ -498,6 +498,18 @@ static struct kerr_why finish_group(struct edit *e)
 	return (struct kerr_why){ KERR_NONE, NULL };
 }
 
+static struct kerr_why explain_idle(struct edit *e, struct str name, const char *excuse)
+{
+	const struct conf_row *of_topics = topic_conf_row(name);
+
+	if (of_topics && of_topics->alias && !str_eq(name, str_of(of_topics->alias)))
+		return WHY(KERR_NONE,
+			   "%s is kept, but has no effect: that is its name on topics; on brokers, "
+			   "set %s",
+			   of_topics->name, of_topics->alias);
+	return WHY(KERR_NONE, "%.*s is kept, but has no effect: %s", (int)name.n, name.at, excuse);
+}
+
 /* What was touched only: an override that an older version accepted must not block the next
  * change. */
 static struct kerr_why check_touched(struct edit *e)
@@ -541,10 +553,8 @@ static struct kerr_why check_touched(struct edit *e)
 		if (check_value(e, row, &e->v[i], text, sizeof(text)) != ERR_OK)
 			return WHY(KERR_INVALID_CONFIG, "%s", text);
 	}
-	if (!str_null(idle))
-		return WHY(KERR_NONE, "%.*s is kept, but has no effect: %s", (int)idle.n, idle.at,
-			   excuse);
-	return (struct kerr_why){ KERR_NONE, NULL };
+	return str_null(idle) ? (struct kerr_why){ KERR_NONE, NULL }
+			      : explain_idle(e, idle, excuse);
 }
 
 /* The topic's values as they would be together.  What an older version accepted so is no reason to

@@ -4,6 +4,7 @@ import ctypes
 import glob
 import mmap
 import os
+import pathlib
 import re
 import socket
 import struct
@@ -11,7 +12,7 @@ import subprocess
 from contextlib import ExitStack
 
 from lib.clients import Outcome, producer, send_ok, values
-from lib.cluster import NEVER_FENCED, PATIENCE, Cluster, Skipped, expect, expect_eq, main, test, wait_for
+from lib.cluster import NEVER_FENCED, PATIENCE, WEIR, Cluster, Skipped, expect, expect_eq, main, test, wait_for
 from lib.msg import call
 from lib.tls import TlsCluster
 
@@ -110,6 +111,25 @@ def the_key_exchange_follows_ssl_named_groups():
     with TlsCluster(client_auth="none", brokers=1, conf={"ssl.named.groups": "X25519"}) as c:
         said = subprocess.run(["openssl", "s_client", "-connect", c.outside()], input="", capture_output=True, text=True, timeout=60)
         expect(re.search(r"(Temp Key|group): X25519", said.stdout), said.stdout)
+
+
+@test
+def mistaken_options_name_their_cause():
+    with TlsCluster(client_auth="none", brokers=1) as c:
+        def run(*command):
+            return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
+
+        original = pathlib.Path(c.nodes[1]["dir"], "broker.properties")
+        changed = original.with_name("changed.properties")
+        for line, is_refused, cause in (("ssl.named.groups=X25519,bad", True, "bad is repeated, or unknown"),
+                                        ("ssl.named.groups=secp256k1", True, "ssl.named.groups"),
+                                        ("log.journal.bytes=256", False, "disables the journal")):
+            changed.write_text(f"{original.read_text()}\n{line}\n")
+            said = run(WEIR + "-broker", "--check-config", changed)
+            expect(cause in said.stdout and bool(said.returncode) == is_refused, f"{line}: {said}")
+        for setting, cause in (("flush.ack=fsync", "set log.flush.ack"), ("log.flush.ack=true", "log.flush.ack=true: must be")):
+            said = run(WEIR, "configs", "set", "brokers/", setting, "-b", c.bootstrap)
+            expect(cause in said.stdout, f"{setting}: {said}")
 
 
 main()
