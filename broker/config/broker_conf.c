@@ -106,6 +106,9 @@ static const struct conf_row rows[] = {
 	    "size of the journal in each log directory, through which small appends with "
 	    "flush.ack=fsync share a sync; less than 32768 disables it",
 	    "0|32768|65536|1048576"),
+	I32("log.journal.sync.interval.us", journal_interval_us, 0, 10000, "1000",
+	    "least time from one sync of the journal to the next while many partitions write at "
+	    "once, so that more appends share each; 0 never waits"),
 	/* topics and records */
 	I32("num.partitions", num_partitions, -1, 100000, "-1",
 	    "partitions of an automatically created topic; -1 uses the controllers' "

@@ -49,6 +49,12 @@ void env_give_way(struct env *env)
 		env->ops->give_way();
 }
 
+void env_sleep_until(struct env *env, int64_t at_us)
+{
+	if (env->ops->sleep_until)
+		env->ops->sleep_until(at_us);
+}
+
 void env_work_all(struct env *env, struct job *first)
 {
 	if (env->ops->work_all) {

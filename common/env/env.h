@@ -248,6 +248,7 @@ struct env_ops {
 	void (*stop)(struct env *); /* leave the actor's loop after this turn */
 	void (*work_all)(struct env *, struct job *first); /* env_work_all; NULL: one by one */
 	void (*give_way)(void); /* env_give_way; may be NULL */
+	void (*sleep_until)(int64_t at_us); /* env_sleep_until; may be NULL */
 };
 
 struct env {
@@ -297,6 +298,8 @@ void env_work_all(struct env *, struct job *first);
 /* In a job: whoever waits for this core goes first.  With a low priority alone the job would keep
  * it until the kernel's next tick. */
 void env_give_way(struct env *);
+/* In a job only, by the clock of env_mono_us.  It may return early, as it does in the simulator. */
+void env_sleep_until(struct env *, int64_t at_us);
 void timer_init(struct timer *, void (*fn)(void *arg), void *arg);
 void timer_after_ms(struct env *, struct timer *, int64_t ms);
 void timer_clear(struct env *, struct timer *); /* clearing an unset timer is fine */

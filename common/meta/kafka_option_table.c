@@ -495,6 +495,7 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("log.dir.free.bytes.min", "", DYNAMIC),
 	BROKER("log.flush.ack", "", DYNAMIC),
 	BROKER("log.journal.bytes", ""),
+	BROKER("log.journal.sync.interval.us", ""),
 	BROKER("log.level", "", DYNAMIC),
 	BROKER("log.scrub.bytes.per.second", "", DYNAMIC),
 	BROKER("log.scrub.interval.ms", "", DYNAMIC),

@@ -416,6 +416,13 @@ static void loop_give_way(void)
 	sched_yield();
 }
 
+static void loop_sleep_until(int64_t at_us)
+{
+	struct timespec at = { .tv_sec = at_us / 1000000, .tv_nsec = at_us % 1000000 * 1000 };
+
+	(void)clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &at, NULL);
+}
+
 static int64_t loop_mono_us(struct env *e)
 {
 	(void)e;
@@ -497,5 +504,6 @@ static const struct env_ops env_ops_of_loops = {
 	.submit = loop_submit,
 	.work_all = loop_work_all,
 	.give_way = loop_give_way,
+	.sleep_until = loop_sleep_until,
 	.stop = loop_stop,
 };

@@ -9,6 +9,8 @@
 
 #define CREATE_AGAIN_MS 60000
 #define ROUNDS_MAX 16 /* of one job; then other jobs get their turn */
+#define AVERAGE_ROUNDS 16
+#define BUSY_WRITES 6 /* per round, on average */
 
 struct dir_journal {
 	int dir;
@@ -17,8 +19,9 @@ struct dir_journal {
 	_Atomic(struct journal_batch *) waiting; /* a stack */
 	_Atomic bool is_busy;                    /* its setter owns the fields below */
 	struct job job;
-	struct shard *shard; /* that has submitted the job */
-	enum err err;        /* of the creation */
+	struct shard *shard;   /* that has submitted the job */
+	enum err err;          /* of the creation */
+	int64_t recent_writes; /* a moving average per round, times AVERAGE_ROUNDS */
 };
 
 static void write_batches(struct job *);
@@ -95,7 +98,7 @@ struct journal *dir_journal_open(struct shard *s, int dir)
 	const struct dir *v = &s->broker->dirs->v[dir];
 	struct journal *journal = atomic_load(&v->journal->journal);
 
-	if (!journal && s->broker->conf->journal_bytes >= JOURNAL_BYTES_MIN &&
+	if (!journal && s->broker->conf->journal_bytes >= BROKER_JOURNAL_BYTES_MIN &&
 	    !v->has_old_journal && !atomic_load(&v->has_clean_marker) &&
 	    env_mono_ms(s->env) >= atomic_load(&v->journal->create_at_ms))
 		start_job(v->journal, s, create_file);
@@ -124,6 +127,9 @@ static void write_round(struct dir_journal *d, struct journal_batch *batches)
 
 	for (struct journal_batch *batch = batches; batch->next; batch = batch->next)
 		batch->last->next = batch->next->first;
+	d->recent_writes -= d->recent_writes / AVERAGE_ROUNDS;
+	for (const struct journal_write *w = batches->first; w; w = w->next)
+		d->recent_writes++;
 	if ((e = journal_append(journal, batches->first)))
 		dirs_fail(b->dirs, d->dir);
 	for (struct journal_batch *batch = batches, *next; batch; batch = next) {
@@ -136,11 +142,19 @@ static void write_round(struct dir_journal *d, struct journal_batch *batches)
 		nudge_send(b->shards[i]->env, &b->shards[i]->journaling.sweep);
 }
 
+/* When many partitions write, fewer and larger syncs save more time than the wait costs.  A lone
+ * writer never waits, and neither does a disk whose sync takes longer than the interval. */
 static void write_batches(struct job *job)
 {
 	struct dir_journal *d = CONTAINER_OF(job, struct dir_journal, job);
 	struct journal_batch *batches;
 
-	for (int i = 0; i < ROUNDS_MAX && (batches = atomic_exchange(&d->waiting, NULL)); i++)
+	for (int i = 0; i < ROUNDS_MAX && (batches = atomic_exchange(&d->waiting, NULL)); i++) {
+		int64_t next_us =
+			env_mono_us(job->home) + d->shard->broker->conf->journal_interval_us;
+
 		write_round(d, batches);
+		if (d->recent_writes >= (int64_t)BUSY_WRITES * AVERAGE_ROUNDS)
+			env_sleep_until(job->home, next_us);
+	}
 }

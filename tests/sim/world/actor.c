@@ -275,6 +275,6 @@ static void sim_stop(struct env *e)
 	UNREACHABLE();
 }
 
-static const struct env_ops sim_env = { sim_mono_us,     sim_wall_ms, sim_timer_set,
-					sim_timer_clear, sim_post,    sim_submit,
-					sim_stop,        NULL,        NULL };
+static const struct env_ops sim_env = { sim_mono_us, sim_wall_ms, sim_timer_set, sim_timer_clear,
+					sim_post,    sim_submit,  sim_stop,      NULL,
+					NULL,        NULL };
