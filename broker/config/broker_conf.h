@@ -14,7 +14,7 @@
 
 #define BROKER_LISTENERS_MAX 8
 #define BROKER_QUEUED_BYTES (256 << 20) /* queued.max.request.bytes=-1 */
-#define BROKER_JOURNAL_BYTES_MIN (32 << 10) /* less disables the journal */
+#define BROKER_JOURNAL_BYTES_MIN (32 << 10) /* as JOURNAL_BYTES_MIN; less disables the journal */
 #define BROKER_DIRS_MAX 16
 #define BROKER_SHARDS_MAX 64
 

@@ -206,7 +206,7 @@ static void doubt_rack(const struct broker_conf *c)
 			 F_Z("why", slip));
 }
 
-static void doubt_journal_size(const struct broker_conf *c)
+static void check_journal_size(const struct broker_conf *c)
 {
 	if (c->journal_bytes > 0 && c->journal_bytes < BROKER_JOURNAL_BYTES_MIN)
 		log_warn("conf",
@@ -397,6 +397,6 @@ enum err broker_conf_finish(struct broker_conf *c, struct conf_store *store,
 	doubt_topic_defaults(store, v, n);
 	finish_times(c, store, v, n);
 	doubt_rack(c);
-	doubt_journal_size(c);
+	check_journal_size(c);
 	return ERR_OK;
 }

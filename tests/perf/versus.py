@@ -244,7 +244,6 @@ def main() -> None:
     parser.add_argument("--warmups", type=int, default=Plan.max_warmups, help="the most warm-up rounds of each peer")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the length of every round")
     parser.add_argument("--tune", action="append", default=[], metavar="KEY=VALUE", help="one more setting of the tuned Kafka")
-    parser.add_argument("--config", action="append", default=[], metavar="KEY=VALUE", help="an option of Weir's brokers")
     options = parser.parse_args()
     parts = options.parts or names
     if set(parts) - set(names) or options.rounds < 1 or options.scale <= 0:
@@ -252,9 +251,7 @@ def main() -> None:
     print(format_header(KAFKA_VERSION), flush=True)
     if set(parts) & set(PARTS):
         tuning = dict(setting.split("=", 1) for setting in options.tune)
-        weir = Weir({**PROMPT_DELETION, **dict(setting.split("=", 1) for setting in options.config)}, tls=True)
-        chosen = make_peers(options.only, tuning, tls=True, settings=PROMPT_DELETION)
-        with run_peers([weir if isinstance(peer, Weir) else peer for peer in chosen]) as peers:
+        with run_peers(make_peers(options.only, tuning, tls=True, settings=PROMPT_DELETION)) as peers:
             run = Run(peers, Plan(options.rounds, options.warmups), options.scale)
             preload(run)
             for name, compare_part in PARTS.items():

@@ -142,8 +142,8 @@ static void write_round(struct dir_journal *d, struct journal_batch *batches)
 		nudge_send(b->shards[i]->env, &b->shards[i]->journaling.sweep);
 }
 
-/* When many partitions write, fewer and larger syncs save more time than the wait costs.  A lone
- * writer never waits, and neither does a disk whose sync takes longer than the interval. */
+/* When many partitions write, fewer and larger syncs save more time than the wait costs.  There is
+ * no wait with few partitions, or on a disk whose sync takes longer than the interval. */
 static void write_batches(struct job *job)
 {
 	struct dir_journal *d = CONTAINER_OF(job, struct dir_journal, job);
