@@ -280,6 +280,7 @@ static void note_batches(struct plog *l, const struct plog_batch *b, int n)
 		s->bytes += b[i].view.size;
 		l->fresh_bytes += b[i].view.size;
 		l->end = batch_last_offset(&b[i].view) + 1;
+		plog_journal_note_append(l, &b[i]);
 	}
 }
 

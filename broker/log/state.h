@@ -151,6 +151,7 @@ bool plog_sync_is_name(const char *name);
 must_check enum err plog_revoke_journal(struct plog *, int64_t below);
 must_check enum err plog_write_journal_id(struct plog_flush *); /* in the flush's job */
 void plog_journal_note_flush(struct plog *, const struct plog_flush *); /* it has succeeded */
+void plog_journal_note_append(struct plog *, const struct plog_batch *); /* now the last batch */
 void plog_journal_note_cut(struct plog *);
 void plog_journal_close(struct plog *); /* all of the log is synced */
 void plog_journal_free(struct plog *);

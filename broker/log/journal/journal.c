@@ -131,6 +131,10 @@ static bool copy_entry(const struct journal_write *w, uint8_t *to)
 	size_t n = (size_t)w->entry.n, got;
 
 	to = journal_put_entry(to, &w->entry);
+	if (w->copy) {
+		memcpy(to, w->copy, n);
+		return true;
+	}
 	return w->segment->ops->read(w->segment, to, n, w->entry.at, &got) == ERR_OK && got == n;
 }
 

@@ -15,7 +15,8 @@ struct journal;
 struct journal_write {
 	struct journal_write *next;
 	struct journal_entry entry;
-	struct file *segment; /* a reference; the bytes are read from it */
+	uint8_t *copy;        /* of the bytes, owned; NULL: they are read from the segment */
+	struct file *segment; /* a reference */
 	int64_t end_offset;   /* of the log, behind these bytes */
 	int64_t lap;          /* out: it is durable and pins this lap; 0: it was not written */
 };

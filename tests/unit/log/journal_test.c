@@ -240,6 +240,39 @@ TEST(an_append_costs_one_sync_and_comes_back)
 	free_rig(&r);
 }
 
+TEST(small_appends_are_not_read_back_from_their_segment)
+{
+	struct rig r;
+
+	start_enrolled(&r);
+	r.k.fs.fail_kinds = FAKE_READ;
+	r.k.fs.fail_after = 0;
+	EXPECT_OK(kit_append(&r.k, 2));
+	EXPECT(append_journaled(&r));
+	r.k.fs.fail_after = -1;
+	restart_after_power_loss(&r);
+	kit_check(&r.k, 0);
+	free_rig(&r);
+}
+
+/* The copy in memory begins at the end of the flush, and so lacks the first append. */
+TEST(an_append_during_a_flush_is_journaled_with_the_next_one)
+{
+	struct plog_flush *f;
+	struct rig r;
+
+	start_enrolled(&r);
+	EXPECT(append_journaled(&r));
+	f = plog_flush_begin(r.k.l);
+	plog_flush_work(f);
+	EXPECT_OK(kit_append(&r.k, 1));
+	EXPECT_OK(plog_flush_end(r.k.l, f));
+	EXPECT(append_journaled(&r));
+	restart_after_power_loss(&r);
+	kit_check(&r.k, 0);
+	free_rig(&r);
+}
+
 TEST(a_large_batch_is_not_journaled)
 {
 	struct rig r;
