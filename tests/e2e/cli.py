@@ -586,6 +586,23 @@ def restarting_one_node_does_not_mind_the_others():
 
 
 @test
+def a_restart_replaces_a_node_that_is_paused_or_ignores_sigterm():
+    with Cluster(brokers=1) as c:
+        c.weir("local", "pause", "101")
+        expect("killing" not in c.weir("local", "restart", "101").stderr, "a paused node was killed")
+        c.weir("local", "kill", "101")
+        hung = subprocess.Popen(["sleep", "600"], preexec_fn=lambda: signal.signal(signal.SIGTERM, signal.SIG_IGN))
+        try:
+            with open(f"/proc/{hung.pid}/stat") as stat, open(os.path.join(c.nodes[101]["dir"], "pid"), "w") as f:
+                f.write(f"{hung.pid} {stat.read().split()[21]}\n")
+            got = c.weir("local", "restart", "101", "--timeout", "10s")
+            expect("controller 101 did not stop in time: killing it" in got.stderr, got.stderr)
+        finally:
+            hung.kill()
+            hung.wait()
+
+
+@test
 def up_again_starts_what_is_down_and_pids_are_checked():
     with Cluster(brokers=1) as c:
         pid = c.nodes[1]["pid"]

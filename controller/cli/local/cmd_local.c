@@ -256,10 +256,8 @@ static void stop_role(struct local *l, bool brokers, int signal_number)
 	int64_t deadline_ms = cli_now_ms() + i64_min(STOP_WAIT_MS, l->cli->timeout_ms);
 
 	for (int i = 0; i < l->n_nodes; i++) {
-		if (l->nodes[i].is_broker != brokers)
-			continue;
-		local_signal(l, &l->nodes[i], signal_number);
-		local_signal(l, &l->nodes[i], SIGCONT); /* a paused one could not stop by itself */
+		if (l->nodes[i].is_broker == brokers)
+			local_send_stop(l, &l->nodes[i], signal_number);
 	}
 	for (int i = 0; i < l->n_nodes; i++) {
 		struct local_node *n = &l->nodes[i];

@@ -181,10 +181,10 @@ static int remember_brokers(struct local *l, const struct local_node *n, struct 
 
 static int end(struct local *l, struct local_node *n, int64_t deadline_ms)
 {
-	local_signal(l, n, cli_switch(l->cli, "kill") ? SIGKILL : SIGTERM);
-	local_signal(l, n, SIGCONT);
+	local_send_stop(l, n, cli_switch(l->cli, "kill") ? SIGKILL : SIGTERM);
 	if (local_wait_end(l, n, deadline_ms))
 		return CLI_OK;
+	fprintf(stderr, "%s %d did not stop in time: killing it\n", n->role, n->id);
 	local_signal(l, n, SIGKILL);
 	if (local_wait_end(l, n, cli_now_ms() + KILL_WAIT_MS))
 		return CLI_OK;
@@ -235,6 +235,7 @@ int cmd_local_restart(struct cli *cli)
 	    (code = end(&l, n, deadline_ms)) || (code = local_start(&l, n)))
 		return code;
 	before.started[n - l.nodes] = true;
+	deadline_ms = cli_now_ms() + cli->timeout_ms; /* the stop may have used up the first */
 	code = n->is_broker ? wait_brokers(&l, &before, deadline_ms)
 			    : wait_one_controller(&l, n, &before, deadline_ms);
 	if (!code)

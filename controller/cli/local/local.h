@@ -69,6 +69,8 @@ const char *local_programs(struct cli *); /* the directory that this program lie
 must_check int local_start(struct local *, struct local_node *);
 /* False when there is no such process any more. */
 bool local_signal(struct local *, struct local_node *, int signal);
+/* Sends SIGTERM or SIGKILL, also to a paused node. */
+void local_send_stop(struct local *, struct local_node *, int signal);
 /* True when it ended before the deadline. */
 bool local_wait_end(struct local *, struct local_node *, int64_t deadline_ms);
 /* The answer of a command that did something to one node; took_ms below 0: not worth saying. */

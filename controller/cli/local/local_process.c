@@ -237,6 +237,15 @@ bool local_signal(struct local *l, struct local_node *n, int signal_number)
 	return n->pid > 1 && kill(n->pid, signal_number) == 0;
 }
 
+/* SIGCONT goes first.  It cancels a pending SIGSTOP, so a late one hangs a tracer that attaches to
+ * the exiting process, as LeakSanitizer does. */
+void local_send_stop(struct local *l, struct local_node *n, int signal_number)
+{
+	if (signal_number != SIGKILL)
+		local_signal(l, n, SIGCONT);
+	local_signal(l, n, signal_number);
+}
+
 bool local_wait_end(struct local *l, struct local_node *n, int64_t deadline_ms)
 {
 	for (;;) {
