@@ -150,6 +150,9 @@ static const struct conf_row rows[] = {
 	    "1..500"),
 	I32("replica.fetch.min.bytes", fetch_min_bytes, 0, INT32_MAX, "1",
 	    "bytes that a follower's fetch waits for", "0|1|64"),
+	I32("replica.fetch.linger.ms", fetch_linger_ms, 0, 100, "2",
+	    "with flush.ack=fsync, how long a follower's fetch may wait for more records while "
+	    "many partitions write at once, so that they share a sync; 0 never waits"),
 	I32("replica.fetch.backoff.ms", fetch_backoff_ms, 1, 60000, "1000",
 	    "how long a follower waits before it fetches a partition again after an error",
 	    "1..5000"),

@@ -57,6 +57,7 @@ struct broker_conf {
 	/* replication */
 	int64_t lag_max_ms;
 	int32_t fetch_bytes, fetch_response_bytes, fetch_wait_ms, fetch_min_bytes, fetch_backoff_ms;
+	int32_t fetch_linger_ms;
 	int64_t hw_checkpoint_ms;
 	struct str replica_selector; /* empty: consumers read from leaders */
 	/* requests */

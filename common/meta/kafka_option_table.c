@@ -500,6 +500,7 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("log.scrub.bytes.per.second", "", DYNAMIC),
 	BROKER("log.scrub.interval.ms", "", DYNAMIC),
 	BROKER("log.trash.retention.ms", "", DYNAMIC),
+	BROKER("replica.fetch.linger.ms", ""),
 	BROKER("replica.fetch.sparse.partitions", ""),
 	BROKER("ssl.crl.location", "", DYNAMIC),
 	BROKER("ssl.kernel.enable", ""),

@@ -98,6 +98,30 @@ def all_lose_their_power():
         expect_eq(find_journal_files(c), [], "files of the journal after a clean stop")
 
 
+@test
+def followers_that_linger_lose_nothing_and_hold_no_record_back():
+    """One shard, so that responses have many partitions.  An ordinary fetch would wait longer than the last producer."""
+    slow_polls = {"replica.fetch.wait.max.ms": 60000, "replica.lag.time.max.ms": 200000}
+    with OnItsOwnDisk(conf=CONF | slow_polls | {"log.flush.ack": "fsync", "num.network.threads": 1}) as c:
+        c.create("t", partitions=48, min_insync_replicas=2)
+        c.create("bursts", partitions=48, min_insync_replicas=3)
+        writer, errors = producer(c), []
+        for n_partitions in (48, 1) * 10:
+            for partition in range(n_partitions):
+                writer.produce("bursts", b"x", partition=partition, on_delivery=lambda error, _: errors.append(error))
+            expect_eq(writer.flush(50), 0, "records without a response")
+        expect_eq(set(errors), {None}, "errors")
+        os.sync()
+        with Load(c, "t", partitions=48, read=False, linger_ms=20) as load:
+            for _ in range(3):
+                load.progress(3000)
+                c.lose_power()
+                c.start_all()
+            load.progress(300)
+        load.check()
+        expect(count_replayed_bytes(c) > 0, "no journal was replayed")
+
+
 def write_journaled(c, value):
     """Writes small records until broker 1 has some in its journal.  Returns them."""
     writer, sent = producer(c), []

@@ -205,6 +205,21 @@ def on_disk(clusters, rounds):
         line(f"64 x 1 KiB in flight, {synced}", f"{middle(ratios, 'ratio', 2)} times its p50 without a sync")
 
 
+def compare_waits(clusters, rounds):
+    """What the two waits of flush.ack=fsync gain when producers wait for each ack, and cost at a fixed rate."""
+    no_linger = {"replica.fetch.linger.ms": 0}
+    closed = Load(connections=64, in_flight=1, batch_size=1100, seconds=1, warmup=0.5)
+    loads = {"64 x 1 KiB in flight": closed, "3,000 records/s, scheduled": replace(closed, in_flight=5, rate=3000)}
+    with Cluster(conf=no_linger | {"log.journal.sync.interval.us": 0}) as neither, Cluster(conf=no_linger) as journal:
+        setups = {"no wait": neither, "the journal waits": journal, "followers linger too": clusters["Weir"]}
+        for what, how in loads.items():
+            got = take_turns(rounds, {name: functools.partial(weir_turn, c, how, partitions=64, flush_ack="fsync")
+                                      for name, c in setups.items()})
+            for name, runs in got.items():
+                line(f"{what}: {name}", "; ".join(f"{key} {middle(runs, key)}, {share(runs, got['no wait'], key):.2f} times"
+                                                  for key in ("p50_us", "p99_us", "records_s")))
+
+
 def costs(rounds, players):
     got = take_turns(rounds, players)
     first = next(iter(got.values()))
@@ -262,7 +277,7 @@ def other_version(where):
     return other
 
 
-PARTS = {"flat": flat_out, "one": one_in_flight, "disk": on_disk, "rest": one_by_one,
+PARTS = {"flat": flat_out, "one": one_in_flight, "disk": on_disk, "waits": compare_waits, "rest": one_by_one,
          "connections": by_connections, "partitions": by_partitions}
 
 

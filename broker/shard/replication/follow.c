@@ -238,6 +238,8 @@ static enum err fetch_answer(struct follow *f, uint64_t number, struct reader *r
 	struct fetch_response out;
 	struct shard *s = f->shard;
 	enum err e = schema_decode(&fetch_response_schema, FETCH_VERSION, r, &f->arena, &out);
+	int32_t n_appends = 0;
+	int64_t bytes = 0;
 
 	if (e)
 		return e;
@@ -263,12 +265,16 @@ static enum err fetch_answer(struct follow *f, uint64_t number, struct reader *r
 			if (!p || p->follow.at != f || p->follow.state != FOLLOW_FETCHING ||
 			    number < p->follow.since)
 				continue;
-			if (one->records.n > 0)
+			if (one->records.n > 0) {
 				follow_move_last(p);
+				n_appends++;
+				bytes += one->records.n;
+			}
 			take_verdict(f, p, follow_apply(p, one));
 			if (f->is_over)
 				return ERR_OK;
 		}
+	fetch_linger_note_response(&f->linger, n_appends, bytes);
 	return ERR_OK;
 }
 

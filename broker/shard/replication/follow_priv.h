@@ -1,6 +1,7 @@
 /* follow_priv.h - a fetcher, as its three files know it: follow.c has its connection and the
  * answers, follow_request.c its requests, follow_session.c its members. */
 #pragma once
+#include "broker/core/partition/fetch_linger.h"
 #include "broker/peer/peer_client.h"
 #include "broker/shard/partition/partition.h"
 #include "common/base/arena.h"
@@ -24,6 +25,7 @@ struct follow {
 	struct shard *shard;
 	int32_t broker;
 	bool is_synced; /* of partitions with flush.ack=fsync */
+	struct fetch_linger linger;
 	struct peer_client *remote;
 	struct timer timer; /* partitions whose backoff is over */
 	int32_t session_id, session_epoch;

@@ -8,6 +8,7 @@
 #include "broker/shard/replication/follow_priv.h"
 #include "broker/shard/replication/reconcile.h"
 #include "broker/shard/base/shard.h"
+#include "common/base/mark.h"
 #include "kafka/apis.h"
 #include "kafka/fetch.h"
 #include "kafka/list_offsets.h"
@@ -127,6 +128,11 @@ static void send_fetch(struct follow *f, enum asked_kind kind)
 	in.replica_state.replica_epoch = self ? self->epoch : -1;
 	in.max_wait_ms = (int32_t)wait_ms(f);
 	in.min_bytes = i32_max(c->fetch_min_bytes, 1); /* 0: neither would ever rest */
+	if (f->is_synced && c->fetch_linger_ms > 0 && f->linger.min_bytes > in.min_bytes) {
+		MARK(follower_fetch_lingers);
+		in.min_bytes = f->linger.min_bytes;
+		in.max_wait_ms = i32_min(in.max_wait_ms, c->fetch_linger_ms);
+	}
 	in.max_bytes = c->fetch_response_bytes;
 	in.session_id = f->session_id;
 	in.session_epoch = f->session_epoch;
