@@ -458,7 +458,7 @@ def without_a_controller_brokers_tell_what_they_know():
         want = c.json("topics", "describe", "t")
         c.weir("local", "kill", "101")
         wait_for(lambda: "no controller responds" in c.weir("topics", "list").stderr, 5, "brokers to notice")
-        forever = ("--timeout", "3600")    # a command that only reads does not wait for a controller
+        forever = ("--timeout", "3600")    # a command that only reads waits briefly at most
         for cmd in (["topics", "describe", "t"], ["brokers", "list"], ["isr", "list"]):
             got = c.weir(*cmd, *forever, "-o", "json")
             expect("no controller responds; showing the metadata of broker" in got.stderr, got.stderr)
@@ -471,6 +471,18 @@ def without_a_controller_brokers_tell_what_they_know():
         health = c.weir("cluster", "health", "--timeout", "1", check=False)
         expect(health.returncode == 1 and "no controller responds" in health.stdout, health.stdout)
         c.weir("local", "restart", "101")
+
+
+@test
+def commands_that_need_a_controller_wait_until_the_broker_has_reconnected():
+    with Cluster(brokers=1) as c:
+        for cmd in (["mirror", "list"], ["users", "list"], ["quorum"], ["events"], ["balancer", "status"],
+                    ["metadata", "log", "dump"], ["metadata", "snapshot", "save", os.path.join(c.dir, "saved.weir")]):
+            c.kill(101)
+            # The broker's backoff grows while this command waits.
+            refused(3, "topics", "create", "t", "-b", c.bootstrap, "--timeout", "1", says="controller")
+            c.restart(101)
+            expect("no controller" not in c.weir(*cmd).stderr, f"{cmd} used the broker's metadata")
 
 
 @test

@@ -116,6 +116,7 @@ struct cli {
 	struct bufpool *bufs;
 	struct cli_link *link; /* to the control plane; NULL until link_call needs it */
 	bool reads_state;  /* whoever looks for the link will ask for the snapshot next */
+	bool reads_log;    /* the command needs the metadata log, which only controllers have */
 	bool is_orphan_told; /* that no controller answers */
 	bool is_part_told;   /* that there may be more than is shown */
 };

@@ -57,12 +57,13 @@ static int connect_any(struct cli *, const char *what);
 static int search(struct cli *, struct cli_link *, const char *what);
 static void wait_for_active(struct cli *, const Weir__Status *, const char *what, bool *was_told);
 static void drop_link(struct cli *);
-static int64_t patience_ms_of(const struct cli *);
+static int64_t choose_controller_wait_ms(const struct cli *, const Weir__Request *);
 static int fail_silent(struct cli *, const Weir__Request *, const char *what, enum err);
 static struct target active_of(struct cli *, const Weir__Status *);
 static int call(struct cli *, const Weir__Request *, const char *what, Weir__Response **);
 static int check_status(struct cli *, const Weir__Response *, const char *what);
 static bool is_look(const Weir__Request *);
+static bool can_broker_serve(const struct cli *, const Weir__Request *);
 static enum err ask_link(struct cli *, const Weir__Request *, int64_t deadline_ms,
 			 Weir__Response **);
 static enum err copy(struct cli *, const Weir__Response *, Weir__Response **out);
@@ -144,8 +145,8 @@ static int call(struct cli *cli, const Weir__Request *request, const char *what,
 		if (!cli->link && (code = connect_any(cli, what)))
 			return code;
 		if (cli->link->is_orphan) {
-			if (is_look(request) || cli->link->is_kafka ||
-			    cli_now_ms() >= began_ms + patience_ms_of(cli))
+			if (cli->link->is_kafka ||
+			    cli_now_ms() >= began_ms + choose_controller_wait_ms(cli, request))
 				return ask_orphan(cli, request, what, out);
 			drop_link(cli); /* a controller may be on its way */
 			continue;
@@ -167,10 +168,17 @@ static int call(struct cli *cli, const Weir__Request *request, const char *what,
 	return CLI_OK;
 }
 
-/* Whoever says how long means it; others hear soon that no controller is there. */
-static int64_t patience_ms_of(const struct cli *cli)
+/* A broker reconnects up to a second after a controller has started, so a request waits briefly
+ * unless the broker's metadata will do.  Only a change waits for a longer --timeout. */
+static int64_t choose_controller_wait_ms(const struct cli *cli, const Weir__Request *request)
 {
-	return cli_flag(cli, "timeout") ? cli->timeout_ms : PROBE_MS;
+	if (!is_look(request))
+		return cli_flag(cli, "timeout") ? cli->timeout_ms : PROBE_MS;
+	if (cli->is_orphan_told)
+		return 0; /* a controller's response would not match the metadata already read */
+	if (can_broker_serve(cli, request) && !cli->reads_log && !(cli->sight & VISIBILITY_PLANS))
+		return 0;
+	return i64_min(cli->timeout_ms, PROBE_MS);
 }
 
 static int fail_silent(struct cli *cli, const Weir__Request *request, const char *what, enum err e)
@@ -396,7 +404,13 @@ static bool is_state(const Weir__Request *request)
 	       request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT;
 }
 
-/* Changes nothing: not worth waiting for a controller that may come. */
+/* A broker's metadata has no users, ACLs, quotas or mirrors, and an empty list would be wrong. */
+static bool can_broker_serve(const struct cli *cli, const Weir__Request *request)
+{
+	return is_state(request) && cli->sight != VISIBILITY_CLUSTER;
+}
+
+/* True: the request changes nothing. */
 static bool is_look(const Weir__Request *request)
 {
 	return is_state(request) || request->body_case == WEIR__REQUEST__BODY_READ_LOG ||
@@ -411,8 +425,7 @@ static int ask_orphan(struct cli *cli, const Weir__Request *request, const char 
 	Weir__Response *r = arena_must(&cli->mem, sizeof(*r));
 	struct cli_link *link = cli->link;
 
-	/* Brokers do not tell users and ACLs: none would be a lie. */
-	if (!is_state(request) || cli->sight == VISIBILITY_CLUSTER)
+	if (!can_broker_serve(cli, request))
 		return link->is_kafka
 			       ? apache_kafka_fail(cli, link->target.addr)
 			       : cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what, link->why_orphan);

@@ -73,6 +73,7 @@ int partition_history_load(struct cli *cli, struct view *v, struct partition_his
 
 	if (!cli_partition_arg(cli, cli->args[0], &tp))
 		return CLI_USAGE;
+	cli->reads_log = true;
 	if ((code = view_load(cli, v)))
 		return code;
 	name = cli_z(cli, tp.topic);
