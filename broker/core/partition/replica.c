@@ -221,6 +221,8 @@ enum replica_admission replica_admits(const struct replica *r, int32_t peer, int
 static void take_assignment(struct replica *r, const struct replica_event *ev,
 			    struct replica_effects *out)
 {
+	bool was_pending = r->is_pending;
+
 	ASSERT(ev->assigned.n_replicas > 0 && ev->assigned.n_replicas <= REPLICAS_MAX);
 	if (ev->assigned.min_isr > 0)
 		r->min_isr = ev->assigned.min_isr;
@@ -233,6 +235,9 @@ static void take_assignment(struct replica *r, const struct replica_event *ev,
 	r->is_recovering = ev->assigned.is_recovering;
 	take_role(r, ev, out);
 	note_full(r);
+	/* Metadata overtakes the response, and a follower that fetched meanwhile now long-polls. */
+	if (was_pending && r->role == REPLICA_LEADER && r->isr == r->isr_pending)
+		expand(r, ev->now_ms, -1, out);
 }
 
 /* The same epochs again are accepted: a restarted metadata stream repeats itself.  Older ones are

@@ -437,6 +437,24 @@ TEST(unclean_leader_reports_that_it_recovered)
 	EXPECT_EQ(r.high_watermark, 3);
 }
 
+TEST(a_follower_that_fetched_during_a_proposal_joins_without_another_fetch)
+{
+	struct replica r;
+
+	replica_init(&r, 1, LAG);
+	replica_load(&r, 0, 0, 3);
+	assign(&r, 1000, (struct given){ 1, 7, 10, { 1, 0, 0 }, true });
+	fetched(&r, 2, 3, 1001);
+	EXPECT(!fx.propose_isr);
+	assign(&r, 1002, (struct given){ 1, 7, 11, { 1, 0, 0 }, false });
+	EXPECT(fx.propose_isr && fx.isr == 3);
+	fetched(&r, 3, 3, 1003);
+	assign(&r, 1004, (struct given){ 1, 7, 12, { 1, 2, 0 }, false });
+	EXPECT(fx.propose_isr && fx.isr == 7);
+	assign(&r, 1005, (struct given){ 1, 8, 13, { 1, 0, 0 }, false });
+	EXPECT(!fx.propose_isr); /* fetches of an earlier leader epoch prove nothing */
+}
+
 TEST(follower_takes_the_watermark_of_its_leader)
 {
 	struct replica r;
