@@ -9,7 +9,8 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-WEIR = "Weir"    # every other peer is a configuration of Kafka
+WEIR = "Weir"
+FLOOR = "the floor"    # every other peer is a configuration of Kafka
 AGREEING_ROUNDS = 3
 TOLERANCE = 0.10
 SUSPECT_RATIO = 10
@@ -104,12 +105,14 @@ def format_header(kafka_version: str) -> str:
 
 def format_row(row: Row, result: Result) -> str:
     values = {name: [r[row.key] for r in rounds] for name, rounds in result.rounds.items()}
-    weir = values.pop(WEIR, [])
+    weir, floor = values.pop(WEIR, []), values.pop(FLOOR, [])
     choose = max if row.more_is_better else min
     best = choose(values, key=lambda name: statistics.median(values[name])) if values else "-"
     kafka = values.get(best, [])
     ratio, cause = format_ratio(row, kafka, weir)
     notes = [cause, *(f"{name} did not settle" for name in result.unsettled)]
+    if floor:
+        notes.append(f"{FLOOR}: {format_spread(floor)}, {format_ratio(row, kafka, floor)[0]}")
     cells = [row.label, format_spread(kafka), best.removeprefix("Kafka "), format_spread(weir), ratio,
              "; ".join(filter(None, notes))]
     return "| " + " | ".join(cells) + " |"

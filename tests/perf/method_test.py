@@ -55,6 +55,12 @@ def the_better_kafka_median_counts_in_each_row():
 
 
 @test
+def a_floor_is_reported_and_never_counts_as_kafka():
+    expect_eq(format_cells(SPEED, Kafka_tuned=[10], Weir=[20], the_floor=[30]),
+              ["10", "tuned", "20", "2.0x", "the floor: 30, 3.0x"], "cells")
+
+
+@test
 def a_ratio_above_ten_needs_a_cause():
     for kafka, weir, is_flagged in (10, 1, False), (11, 1, True), (1, 11, True):
         note = format_cells(DELAY, Kafka_tuned=[kafka], Weir=[weir])[-1]

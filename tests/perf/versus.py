@@ -11,11 +11,12 @@ import itertools
 import os
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
-from method import Figures, Plan, Row, compare, format_header
+from method import FLOOR, Figures, Plan, Row, compare, format_header
 from peers import (
     BENCH,
     KAFKA_VERSION,
@@ -38,6 +39,7 @@ SEGMENT_BYTES = 64 << 20
 FILL_RECORDS = 1_200_000    # of 1 KiB: three segments in each partition
 READ_RECORDS = 600_000
 PRELOAD_S = 40
+SYNCED_PRELOAD_S = 150      # at a few hundred requests a second, a JVM gains speed for two minutes
 UNLIMITED = 10**9           # records: the round ends by time
 HEAP = "each JVM has a heap of fixed size"
 
@@ -128,18 +130,27 @@ def compare_latency(run: Run) -> None:
     run.delete_topic("single")
 
 
+def run_synced_floor(run: Run, load: Load) -> Figures:
+    wait_until_quiet(run.peers)
+    with tempfile.TemporaryDirectory(prefix="weir-floor-") as home:
+        command = [os.path.join(os.path.dirname(BENCH), "floor_synced"), home, str(load.connections),
+                   str(round(load.seconds * 1000)), "1"]
+        return parse_figures(subprocess.run(command, stdout=subprocess.PIPE, text=True, timeout=600, check=True).stdout)
+
+
 def compare_synced(run: Run) -> None:
     """One record in flight in each of 64 partitions, which librdkafka cannot be told to keep."""
     for peer in run.peers:
         peer.create_topic("synced", 64, {"flush.ack": "fsync"} if isinstance(peer, Weir) else {"flush.messages": 1})
         peer.bench("produce", "synced", "-n", 64 * 64, "-p", 64)    # until every leader is ready: a round must have no errors
     load = Load(connections=64, in_flight=1, batch_size=1100, warmup=0.3, seconds=1.2 * run.scale)
-    for peer in run.peers:    # at a few thousand requests a round, a JVM would stay cold
+    for peer in run.peers:
         if not isinstance(peer, Weir):
-            replace(load, seconds=PRELOAD_S * run.scale).run(peer.bootstrap, "synced")
-    run.compare(lambda peer: run_load(peer, "synced", load),
-                Row("acks on disk, 64 x 1 KiB in flight, records/s", "records_s", more_is_better=True,
-                    cause="Kafka syncs each partition's files for each append; Weir syncs one journal for all"))
+            replace(load, seconds=SYNCED_PRELOAD_S * run.scale).run(peer.bootstrap, "synced")
+    rounds = bind_rounds(run.peers, lambda peer: run_load(peer, "synced", load))
+    compare({**rounds, FLOOR: lambda: run_synced_floor(run, load)},
+            [Row("acks on disk, 64 x 1 KiB in flight, records/s", "records_s", more_is_better=True,
+                 cause="Kafka syncs each partition's files for each append; Weir syncs one journal for all")], run.plan)
     run.delete_topic("synced")
 
 
