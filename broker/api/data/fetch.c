@@ -196,6 +196,7 @@ static void route(struct req *q, struct fetch_work *w)
 		c->n_nearby = n_nearby;
 		c->committed_only = is_consumer && in->isolation_level == READ_COMMITTED;
 		c->may_wait = in->max_wait_ms > 0 && !w->is_late;
+		c->ends_soon = in->max_wait_ms <= HW_NEWS_MS;
 		c->is_only = w->n_calls == 1;
 		c->bytes_max = w->max_bytes;
 		/* With several shards nobody but us sees the sum: each comes back with its first

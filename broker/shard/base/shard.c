@@ -1,9 +1,6 @@
 /* shard.c - what a shard notes to do soon; pump.c does it. */
 #include "broker/shard/base/shard.h"
 
-/* Short against replica.fetch.wait.max.ms, long against a burst of appends. */
-#define HW_NEWS_MS 5 /* how long parked followers may not know the newest high watermark */
-
 void shard_want_ready(struct shard *s)
 {
 	nudge_send(s->env, &s->look_at_ready);

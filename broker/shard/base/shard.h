@@ -22,6 +22,9 @@
 #include "common/meta/image.h"
 #include "common/meta/topic_conf.h"
 
+/* Short against replica.fetch.wait.max.ms, long against a burst of appends. */
+#define HW_NEWS_MS 5 /* how long parked followers may not know the newest high watermark */
+
 struct txn_verifier;
 struct partition;
 struct coord_hooks;

@@ -119,7 +119,7 @@ static void read_all(struct read_call *c, bool only_woken)
 		if (!only_woken || op->woken) {
 			read_op_release(op);
 			read_one(c, op, !budget.has_records, budget.is_full ? 0 : budget.left);
-			is_urgent |= op->woken == READ_NEWS;
+			is_urgent |= op->woken == READ_NEWS && !c->ends_soon;
 		}
 		op->woken = READ_ASLEEP;
 		is_urgent |= op->error != KERR_NONE || op->diverging.epoch != EPOCH_NONE ||

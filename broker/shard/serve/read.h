@@ -80,6 +80,7 @@ struct read_call {
 	const int32_t *nearby;   /* the brokers in that rack that it can reach */
 	int32_t n_nearby;
 	bool may_wait;
+	bool ends_soon; /* its timeout brings a new high watermark early enough */
 	bool is_only;    /* no other shard reads for this fetch */
 	bool is_counted; /* it has returned before */
 	int64_t bytes_max, threshold, bytes;
