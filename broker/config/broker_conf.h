@@ -44,7 +44,7 @@ struct broker_conf {
 	int32_t shards; /* 0: one per online core */
 	int32_t io_threads;
 	int32_t journal_bytes; /* of each log directory; 0: no journal */
-	int32_t journal_interval_us;
+	int32_t journal_buffer_bytes, journal_interval_us;
 	struct tls_conf tls; /* of listeners that say nothing of their own */
 	struct sasl_options sasl; /* of listeners that say nothing of their own */
 	/* topics and records */

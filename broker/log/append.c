@@ -5,6 +5,7 @@
  * Order matters for what a crash leaves: bytes first, then what we remember of them; a roll creates
  * the new file before it finishes the old one, so there is always a segment to append to.  Syncing
  * is not done here: see flush.c. */
+#include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
 
 #define IOV_BATCHES 128 /* of one writev, header and body each */
@@ -42,6 +43,8 @@ enum err plog_append(struct plog *l, const struct plog_batch *b, int n, int64_t 
 		return e;
 	if ((e = plog_use(l, l->n - 1)) != ERR_OK)
 		return plog_fail(l, e);
+	if (now_ms - l->now_ms > BUFFER_GAP_MS)
+		l->n_quick_appends = 0;
 	l->now_ms = now_ms;
 	if (l->lowered_ms == 0)
 		l->lowered_ms = now_ms;
@@ -55,7 +58,11 @@ enum err plog_append(struct plog *l, const struct plog_batch *b, int n, int64_t 
 	}
 	l->is_blank = false;
 	if ((e = plog_preallocate(l, in.bytes, now_ms)) != ERR_OK ||
-	    (e = write_batches(l, b, n)) != ERR_OK)
+	    (e = plog_prepare_buffer(l, in.bytes)) != ERR_OK)
+		return e;
+	if (plog_is_buffering(l))
+		plog_buffer_batches(l, b, n);
+	else if ((e = write_batches(l, b, n)) != ERR_OK)
 		return e;
 	if (plog_active(l)->bytes == 0) {
 		l->first_time_ms = b[0].view.max_timestamp_ms;
@@ -78,7 +85,7 @@ enum err plog_roll(struct plog *l, int64_t base)
 
 	ASSERT(base > old->base && base >= l->end);
 	if ((l->has_torn_tail && (e = plog_settle_cut(l)) != ERR_OK) ||
-	    (e = bound_unflushed(l)) != ERR_OK)
+	    (e = plog_write_buffer(l)) != ERR_OK || (e = bound_unflushed(l)) != ERR_OK)
 		return e;
 	if ((e = segment_may_finish(&l->home, old)) != ERR_OK)
 		return e;
@@ -280,7 +287,6 @@ static void note_batches(struct plog *l, const struct plog_batch *b, int n)
 		s->bytes += b[i].view.size;
 		l->fresh_bytes += b[i].view.size;
 		l->end = batch_last_offset(&b[i].view) + 1;
-		plog_journal_note_append(l, &b[i]);
 	}
 }
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "broker/log/format/partition_meta.h"
+#include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
 #include "common/base/log.h"
 
@@ -32,7 +33,7 @@ struct plog_flush *plog_flush_begin(struct plog *l)
 	int32_t first = plog_segment_of(l, l->recovery_point);
 	int n_segments = 0;
 
-	if (l->failed || l->flush || plog_rewrite(l) != ERR_OK)
+	if (l->failed || plog_write_buffer(l) != ERR_OK || l->flush || plog_rewrite(l) != ERR_OK)
 		return NULL;
 	while (first > 0 && l->v[first - 1].dirty)
 		first--; /* rolled at the recovery point: only its indexes are new */
@@ -178,9 +179,12 @@ static void pin(struct plog_flush *f, struct file *file)
 
 enum err plog_flush_now(struct plog *l)
 {
-	struct plog_flush *f = plog_flush_begin(l);
+	enum err e = plog_write_buffer(l);
+	struct plog_flush *f;
 
-	if (!f)
+	if (e)
+		return e;
+	if (!(f = plog_flush_begin(l)))
 		return l->owes_rewrite ? ERR_NOSPACE : ERR_OK;
 	plog_flush_work(f);
 	return plog_flush_end(l, f);

@@ -1,4 +1,5 @@
 /* log.c - opens a log, closes the files of an idle one, and closes it. */
+#include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
 
 /* An idle partition costs at most 4 KiB, of which this is the smaller part, and no descriptor. */
@@ -108,7 +109,7 @@ static bool has_unwritten_entries(const struct plog *l)
 /* Writes all that a closed log has, but syncs none of it. */
 static enum err finish_files(struct plog *l)
 {
-	enum err e = l->failed ? ERR_IO : ERR_OK;
+	enum err e = l->failed ? ERR_IO : plog_write_buffer(l);
 
 	ASSERT(!l->flush);
 	if (!e && l->has_torn_tail)

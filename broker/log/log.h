@@ -28,6 +28,7 @@ struct plog_config { /* may change at run time: plog_set_config */
 	int64_t flush_messages, flush_ms;       /* INT64_MAX: never */
 	int64_t retention_ms, retention_bytes;  /* -1: no limit */
 	int64_t spare_bytes; /* of the disk: never taken for records that are not there yet */
+	int32_t buffer_bytes; /* for journaled appends (append_buffer.h); 0: none are buffered */
 	bool preallocate, flushes_always; /* room for a whole segment at once; flush.ack=fsync */
 	bool compacted; /* cleanup.policy has compact: offsets may have holes */
 };

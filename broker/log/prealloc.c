@@ -1,5 +1,6 @@
 /* prealloc.c - see prealloc.h. */
 #include "broker/log/dir_listing.h"
+#include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
 #include "common/base/mark.h"
 
@@ -32,6 +33,8 @@ static enum err reserve(struct plog *l, int64_t n)
 	enum err e = s->file->ops->reserve(s->file, s->bytes, n);
 
 	l->room.is_real = true;
+	if (!e && s->bytes + n > l->room.reserved_end)
+		l->room.reserved_end = (int32_t)i64_min(s->bytes + n, INT32_MAX);
 	return plog_fail(l, e == ERR_NOSPACE ? plog_release_prealloc(l) : e);
 }
 
@@ -63,6 +66,18 @@ enum err plog_preallocate(struct plog *l, int64_t bytes, int64_t now_ms)
 	return reserve(l, n);
 }
 
+enum err plog_ensure_blocks(struct plog *l, int64_t bytes, int64_t step)
+{
+	struct segment *s = plog_active(l);
+	int64_t end = s->bytes + bytes;
+	enum err e;
+
+	if (end > l->room.reserved_end && s->file->ops->reserve &&
+	    can_spare(l, step, PART_OF_FREE) && (e = reserve(l, step)))
+		return e;
+	return end <= l->room.reserved_end ? ERR_OK : ERR_NOSPACE;
+}
+
 /* Whole pieces only: the page that the next append goes on in must not be on its way. */
 bool plog_take_chunk(struct plog *l, struct writeback_chunk *out)
 {
@@ -92,7 +107,10 @@ enum err plog_release_prealloc(struct plog *l)
 {
 	struct segment *s = plog_active(l);
 	bool is_real = l->room.is_real;
+	enum err e = plog_write_buffer(l);
 
+	if (e)
+		return e;
 	l->room = (struct prealloc){ 0 };
 	return is_real && s->file ? release_blocks(s) : ERR_OK;
 }

@@ -20,6 +20,7 @@ struct prealloc {              /* of the active segment */
 	int64_t from, end; /* the stretch that is being filled; end 0: none yet */
 	int64_t since_ms;  /* when it began */
 	bool is_real;      /* blocks were asked for */
+	int32_t reserved_end; /* of those that were granted */
 	int64_t sent;      /* the segment's bytes up to here were pieces, or are the kernel's */
 };
 struct writeback_chunk {
@@ -28,6 +29,8 @@ struct writeback_chunk {
 };
 
 must_check enum err plog_preallocate(struct plog *, int64_t bytes, int64_t now_ms); /* to append */
+/* Preallocates `step` bytes, unless the next `bytes` have blocks.  ERR_NOSPACE: none to spare. */
+must_check enum err plog_ensure_blocks(struct plog *, int64_t bytes, int64_t step);
 /* For files->write_back, in a job.  False: there is none yet. */
 bool plog_take_chunk(struct plog *, struct writeback_chunk *out);
 /* What is left of it: at a roll, a close, and when nobody has written for a while. */

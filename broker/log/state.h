@@ -81,6 +81,7 @@ struct plog {
 	bool has_torn_tail; /* a full disk kept bytes behind the active segment's end */
 	bool owes_rewrite;  /* a full disk kept the start from writing again what it scanned */
 	bool is_marked;  /* the file of sync_marker.c was left for the next flush */
+	uint8_t n_quick_appends; /* small ones in a row (journal/append_buffer.h) */
 	bool is_blank;   /* nothing was ever written to it */
 	bool is_unnamed; /* its directory's own name was not synced since it was opened */
 	int64_t dirty_since_ms; /* now_ms of the oldest append not flushed; 0: none */
@@ -151,7 +152,7 @@ bool plog_sync_is_name(const char *name);
 must_check enum err plog_revoke_journal(struct plog *, int64_t below);
 must_check enum err plog_write_journal_id(struct plog_flush *); /* in the flush's job */
 void plog_journal_note_flush(struct plog *, const struct plog_flush *); /* it has succeeded */
-void plog_journal_note_append(struct plog *, const struct plog_batch *); /* now the last batch */
+bool plog_may_buffer(const struct plog *); /* its next append */
 void plog_journal_note_cut(struct plog *);
 void plog_journal_close(struct plog *); /* all of the log is synced */
 void plog_journal_free(struct plog *);

@@ -150,9 +150,7 @@ static void take_conf(struct partition *p, const struct image_topic *t)
 	c = partition_log_config(p);
 	plog_set_config(p->log, &c);
 	move_refresh_conf(p, &c);
-	flushing_tell(p);
-	if (!flushing_is_over(p))
-		flushing_due(p);
+	flushing_note_config(p);
 }
 
 static void resolve_throttles(struct partition *p, const struct image_topic *t)

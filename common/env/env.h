@@ -59,7 +59,15 @@ struct file {
 	const struct files_ops *ops;
 	_Atomic uint32_t refs;
 	int fd; /* production only; -1 in the simulator */
+	/* Bytes from here on are in memory: ops->read has them, and fd does not.  0: none are. */
+	int64_t buffered_from;
 };
+#define FILE_BUFFERED_MAX (64 << 10)
+/* How many bytes at the start of a range are not buffered. */
+static inline int64_t file_count_written(const struct file *f, int64_t at, int64_t n)
+{
+	return f->buffered_from > 0 ? i64_min(n, i64_max(f->buffered_from - at, 0)) : n;
+}
 struct file_iov {
 	const void *at;
 	size_t n;
@@ -72,9 +80,6 @@ enum file_flags {
 	FILE_TRUNCATE = 16,
 	FILE_KEPT = 32, /* it stays open: the last descriptors are for those that don't */
 	FILE_SECRET = 64, /* made for this user alone */
-	/* Bypasses the page cache where that is possible.  Buffers, positions and lengths must be
-	 * multiples of 4,096, and writes still need a sync. */
-	FILE_DIRECT = 128
 };
 struct file_name { /* what files->list hands out */
 	const char *name;
@@ -100,6 +105,8 @@ struct files_ops {
 	 * gives back what is left of it.  ERR_NOSPACE is not logged; a file system that has no such
 	 * thing answers ERR_OK. */
 	enum err (*reserve)(struct file *, int64_t at, int64_t n);
+	/* Do writes to written or reserved blocks work on a full disk?  Not with copy-on-write. */
+	bool (*writes_in_place)(struct file *);
 	/* The range sets out for the device, and only sync tells what came of it.  May be NULL. */
 	void (*write_back)(struct file *, int64_t at, int64_t n);
 	enum err (*sync)(struct file *); /* fdatasync; never retried after a failure */

@@ -9,9 +9,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -90,8 +92,6 @@ static enum err posix_open(struct env *env, const char *path, unsigned flags, st
 	if (fd < 0)
 		return flags & FILE_CREATE ? failed("create", path)
 					   : failed_quietly(ENOENT, ERR_NOT_FOUND, "open", path);
-	if (flags & FILE_DIRECT) /* a file system that refuses it keeps using the page cache */
-		(void)fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_DIRECT);
 	size_t n = strlen(path) + 1;
 	struct posix_file *p = mem_alloc(sizeof(*p) + n);
 	p->path = (char *)(p + 1);
@@ -194,6 +194,14 @@ static enum err posix_reserve(struct file *f, int64_t at, int64_t n)
 	if (errno == ENOSPC || errno == EDQUOT)
 		return ERR_NOSPACE;
 	return errno == EIO ? failed("fallocate", path_of(f)) : ERR_OK;
+}
+
+static bool posix_writes_in_place(struct file *f)
+{
+	struct statfs fs;
+
+	return fstatfs(f->fd, &fs) == 0 &&
+	       (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC);
 }
 
 /* Without a wait it takes no error away from the next fdatasync. */
@@ -549,6 +557,7 @@ const struct files_ops files_posix = {
 	.size = posix_size,
 	.truncate = posix_truncate,
 	.reserve = posix_reserve,
+	.writes_in_place = posix_writes_in_place,
 	.write_back = posix_write_back,
 	.sync = posix_sync,
 	.sync_all = posix_sync_all,

@@ -494,6 +494,7 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("log.cache.leader.bytes", "", DYNAMIC),
 	BROKER("log.dir.free.bytes.min", "", DYNAMIC),
 	BROKER("log.flush.ack", "", DYNAMIC),
+	BROKER("log.journal.buffer.bytes", ""),
 	BROKER("log.journal.bytes", ""),
 	BROKER("log.journal.sync.interval.us", ""),
 	BROKER("log.level", "", DYNAMIC),

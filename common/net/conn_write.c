@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 enum { SHORT_BYTES = 256 };
+_Static_assert(COPY_SPAN_MAX + FILE_BUFFERED_MAX <= STAGE_BYTES, "a short span must fit the stage");
 
 struct gather {
 	int n; /* entries of loop->iov */
@@ -28,7 +29,7 @@ static void pop(struct conn *);
 static bool is_long(const struct conn_out *);
 static void gather(struct conn *, size_t budget, struct gather *);
 static bool gather_one(struct conn *, const struct conn_out *, struct gather *);
-static enum err stage_read(struct conn *, const struct conn_out *, size_t n, uint8_t *to);
+static enum err stage_read(const struct conn_out *, size_t n, uint8_t *to);
 static enum err stage_first(struct conn *, const struct conn_out *);
 static enum err send_memory(struct conn *, size_t *budget);
 static enum err send_file(struct conn *, size_t *budget);
@@ -143,7 +144,8 @@ static void pop(struct conn *c)
 /* Below 64 KiB a copy into the stage costs less than sendfile's two system calls per span. */
 static bool is_long(const struct conn_out *o)
 {
-	return o->span.file && o->span.n >= COPY_SPAN_MAX;
+	return o->span.file &&
+	       file_count_written(o->span.file, o->span.at, o->span.n) >= COPY_SPAN_MAX;
 }
 
 /* Copying a short answer into one piece costs less than the kernel's reading of a vector. */
@@ -213,7 +215,7 @@ static bool gather_one(struct conn *c, const struct conn_out *o, struct gather *
 	if (o->span.file) {
 		at = c->loop->stage + g->staged;
 		g->staged += n;
-		g->err = at == c->loop->stage ? stage_first(c, o) : stage_read(c, o, n, at);
+		g->err = at == c->loop->stage ? stage_first(c, o) : stage_read(o, n, at);
 	} else {
 		at = o->span.buf->at + o->span.at;
 	}
@@ -224,10 +226,10 @@ static bool gather_one(struct conn *c, const struct conn_out *o, struct gather *
 
 /* Cold spans were warmed by the io pool before the reply was sent (fetch.c), so this
  * reads the page cache. */
-static enum err stage_read(struct conn *c, const struct conn_out *o, size_t n, uint8_t *to)
+static enum err stage_read(const struct conn_out *o, size_t n, uint8_t *to)
 {
 	size_t got;
-	enum err e = c->loop->env.files->read(o->span.file, to, n, o->span.at, &got);
+	enum err e = o->span.file->ops->read(o->span.file, to, n, o->span.at, &got);
 	if (!e && got < n) {
 		log_error("net", "a file is shorter than the range to be sent from it",
 			  F_I64("at", o->span.at), F_I64("want", n), F_I64("got", got));
@@ -245,7 +247,7 @@ static enum err stage_first(struct conn *c, const struct conn_out *o)
 	if (had->file == o->span.file && had->at == o->span.at && had->n == o->span.n)
 		return ERR_OK;
 	conn_forget_stage(c->loop);
-	if ((e = stage_read(c, o, (size_t)o->span.n, c->loop->stage)))
+	if ((e = stage_read(o, (size_t)o->span.n, c->loop->stage)))
 		return e;
 	*had = (struct span){ .file = file_get(o->span.file), .at = o->span.at, .n = o->span.n };
 	return ERR_OK;
@@ -285,7 +287,7 @@ static enum err send_file(struct conn *c, size_t *budget)
 {
 	struct conn_out *o = nth(c, 0);
 	off_t at = o->span.at;
-	size_t want = size_min((size_t)o->span.n, *budget);
+	size_t want = size_min((size_t)file_count_written(o->span.file, at, o->span.n), *budget);
 	ssize_t n = sendfile(c->fd, o->span.file->fd, &at, want);
 	if (n < 0 && errno == EINTR)
 		return ERR_OK;
@@ -327,7 +329,7 @@ static enum err stage_all(struct conn *c, size_t room, size_t *n)
 		*n += k;
 		k = size_min((size_t)o->span.n, room - *n);
 		if (o->span.file && k > 0)
-			e = stage_read(c, o, k, to + *n);
+			e = stage_read(o, k, to + *n);
 		else if (k > 0)
 			memcpy(to + *n, o->span.buf->at + o->span.at, k);
 		*n += k;

@@ -17,7 +17,7 @@ from confluent_kafka import TopicPartition
 from lib import live
 from lib.clients import producer, send_ok, values
 from lib.cluster import PATIENCE, Cluster, Skipped, end_process, expect, expect_eq, is_alive, main, test, wait_for
-from lib.disk import Small
+from lib.disk import Small, with_small_disk
 from lib.history import Load, equal_replicas
 from lib.members import consumer
 
@@ -120,6 +120,51 @@ def followers_that_linger_lose_nothing_and_hold_no_record_back():
             load.progress(300)
         load.check()
         expect(count_replayed_bytes(c) > 0, "no journal was replayed")
+
+
+def count_missing_from_files(c, records):
+    stored = b"".join(live.content(path) for path in glob.glob(f"{c.nodes[1]['dir']}/*/t-0/*.log"))
+    return sum(record not in stored for record in records)
+
+
+def write_until_buffered(c, sent):
+    """Appends to `sent`, and leaves broker 1 paused with acknowledged records that its segment lacks."""
+    writer = producer(c, linger_ms=0)
+
+    def is_buffered():
+        os.kill(c.nodes[1]["pid"], signal.SIGCONT)
+        for _ in range(20):
+            sent.append(b"record %06d" % len(sent))
+            send_ok(writer, "t", sent[-1])
+        os.kill(c.nodes[1]["pid"], signal.SIGSTOP)
+        return count_missing_from_files(c, sent[-20:]) > 0
+    wait_for(is_buffered, WAIT, "buffered records")
+
+
+@test
+def buffered_records_survive_a_kill_a_stop_a_full_disk_and_a_deletion():
+    def check_events(c, disk):
+        c.create("t", rf=1, flush_ack="fsync")
+        sent = []
+        for stop, is_full in (signal.SIGKILL, False), (signal.SIGTERM, False), (signal.SIGKILL, True), (signal.SIGTERM, True):
+            write_until_buffered(c, sent)
+            if is_full:
+                disk.fill()
+            if stop == signal.SIGTERM:
+                os.kill(c.nodes[1]["pid"], signal.SIGCONT)
+            os.kill(c.nodes[1]["pid"], stop)
+            wait_for(lambda: not is_alive(c.nodes[1]["pid"]), WAIT, "the broker to exit")
+            c.restart(1)
+            expect_eq(count_missing_from_files(c, sent), 0, f"records lost by {stop!r}, full: {is_full}")
+            if is_full:
+                disk.free()
+                c.restart(1)    # it may have had no space for a journal
+        write_until_buffered(c, sent)
+        os.kill(c.nodes[1]["pid"], signal.SIGCONT)
+        c.weir("topics", "delete", "t", "--yes")
+        wait_for(lambda: c.weir("topics", "undelete", "t", check=False).returncode == 0, WAIT, "the undelete")
+        expect_eq(values(c, "t"), sent, "records")
+    with_small_disk(1, 64, check_events, "ext4", brokers=1, conf=CONF | {"log.dir.free.bytes.min": 1 << 20})
 
 
 def write_journaled(c, value):

@@ -193,7 +193,7 @@ static enum err fake_open(struct env *env, const char *path, unsigned flags, str
 	if (flags & FILE_TRUNCATE)
 		resize(fs, inode, 0);
 	f = mem_alloc(sizeof(*f));
-	*f = (struct fake_file){ { &fakefs_ops, 1, -1 }, fs, inode };
+	*f = (struct fake_file){ { .ops = &fakefs_ops, .refs = 1, .fd = -1 }, fs, inode };
 	inode->refs++;
 	fs->n_open++;
 	*out = &f->file;
@@ -288,6 +288,11 @@ static enum err fake_truncate(struct file *file, int64_t bytes)
 	set_room(f->fs, f->inode, 0);
 	resize(f->fs, f->inode, bytes);
 	return ERR_OK;
+}
+
+static bool fake_writes_in_place(struct file *file)
+{
+	return !CONTAINER_OF(file, struct fake_file, file)->fs->is_copy_on_write;
 }
 
 static enum err fake_reserve(struct file *file, int64_t at, int64_t n)
@@ -501,6 +506,7 @@ const struct files_ops fakefs_ops = {
 	.size = fake_size,
 	.truncate = fake_truncate,
 	.reserve = fake_reserve,
+	.writes_in_place = fake_writes_in_place,
 	.sync = fake_sync,
 	.lock = fake_lock,
 	.sync_dir = fake_sync_dir,

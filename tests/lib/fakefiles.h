@@ -37,6 +37,7 @@ struct fakefs {
 	int64_t bytes, bytes_max; /* of all files; writes past the maximum answer ERR_NOSPACE */
 	/* A full copy-on-write disk: calls of these kinds answer ERR_NOSPACE, an overwrite too. */
 	unsigned full_kinds;
+	bool is_copy_on_write; /* as writes_in_place reports it */
 	/* Faults: after `fail_after` more calls of a kind in fail_kinds each one fails; -1: never.
 	 */
 	int64_t fail_after;

@@ -206,19 +206,22 @@ def on_disk(clusters, rounds):
 
 
 def compare_waits(clusters, rounds):
-    """What the two waits of flush.ack=fsync gain when producers wait for each ack, and cost at a fixed rate."""
+    """What the buffer and the waits of flush.ack=fsync gain when producers wait for each ack, and cost at a fixed rate."""
     no_linger = {"replica.fetch.linger.ms": 0}
     closed = Load(connections=64, in_flight=1, batch_size=1100, seconds=0.5, warmup=0.1)
     loads = {"64 x 1 KiB in flight": closed, "3,000 records/s, scheduled": replace(closed, in_flight=5, rate=3000)}
-    with Cluster(conf=no_linger | {"log.journal.sync.interval.us": 0}) as neither, Cluster(conf=no_linger) as journal:
-        setups = {"no wait": neither, "the journal waits": journal, "followers linger too": clusters["Weir"]}
+    no_wait = no_linger | {"log.journal.sync.interval.us": 0}
+    with Cluster(conf=no_wait | {"log.journal.buffer.bytes": 0}) as plain, Cluster(conf=no_wait) as buffered, \
+            Cluster(conf=no_linger) as journal:
+        setups = {"plain": plain, "appends are buffered": buffered, "the journal waits too": journal,
+                  "followers linger too": clusters["Weir"]}
         for c in setups.values():   # one topic for all rounds: the first syncs of 192 new logs can take a second
             c.create("waits", partitions=64, min_insync_replicas=2, flush_ack="fsync")
             load(c, "waits", replace(closed, warmup=2))
         for what, how in loads.items():
             got = take_turns(rounds, {name: functools.partial(load, c, "waits", how) for name, c in setups.items()})
             for name, runs in got.items():
-                line(f"{what}: {name}", "; ".join(f"{key} {middle(runs, key)}, {share(runs, got['no wait'], key):.2f} times"
+                line(f"{what}: {name}", "; ".join(f"{key} {middle(runs, key)}, {share(runs, got['plain'], key):.2f} times"
                                                   for key in ("p50_us", "p99_us", "records_s")))
     clusters["Weir"].weir("topics", "delete", "waits", "--yes")
 

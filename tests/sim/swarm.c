@@ -517,6 +517,7 @@ static void come_to_rest(const struct swarm *s, struct cluster *c)
 
 void swarm_run(const struct swarm *s, const struct schedule *faults, struct cluster *c)
 {
+	c->world->has_copying_disks = full_disks_need_copying(faults);
 	past_write(s, c);
 	add_secrets(s, c);
 	cluster_start_all(c);

@@ -10,28 +10,27 @@
 struct journal {
 	struct file *file;
 	int64_t half_bytes;
-	_Atomic int64_t lap;     /* in half lap % 2 */
-	_Atomic int64_t pins[2]; /* by half */
-	int64_t at;              /* of the next frame, in its half */
-	enum err lost;           /* of a failed write or sync, after which the file is left alone */
-	int64_t frame_max;
-	uint8_t *frame; /* points into `memory`, aligned for direct I/O */
-	uint8_t memory[];
+	bool writes_in_place;
+	_Atomic int64_t used;    /* the end of the last frame, counted over all laps */
+	_Atomic int64_t pins[2]; /* by half; a lap is in half lap % 2 */
+	_Atomic enum err lost;   /* of a failed write or sync, after which the file is left alone */
 };
 
 static enum err fill_with_zeros(struct journal *j)
 {
+	uint8_t *zeros = mem_alloc(JOURNAL_FRAME_MAX);
 	int64_t bytes = 2 * j->half_bytes;
 	enum err e = ERR_OK;
 
-	for (int64_t at = 0; at < bytes && !e; at += j->frame_max) {
-		struct file_iov zeros = { j->frame, (size_t)i64_min(j->frame_max, bytes - at) };
+	for (int64_t at = 0; at < bytes && !e; at += JOURNAL_FRAME_MAX) {
+		struct file_iov piece = { zeros, (size_t)i64_min(JOURNAL_FRAME_MAX, bytes - at) };
 
-		e = j->file->ops->writev(j->file, &zeros, 1, at);
+		e = j->file->ops->writev(j->file, &piece, 1, at);
 	}
+	mem_free(zeros);
 	if (!e)
 		e = j->file->ops->sync(j->file);
-	/* Without direct I/O this caches large pages, which a small write dirties in full. */
+	/* This has cached large pages, which a small write dirties in full. */
 	if (!e && j->file->ops->evict)
 		j->file->ops->evict(j->file, 0, bytes);
 	return e;
@@ -39,20 +38,14 @@ static enum err fill_with_zeros(struct journal *j)
 
 enum err journal_create(struct env *env, const char *root, int64_t bytes, struct journal **out)
 {
-	int64_t half_bytes = bytes / 2 / JOURNAL_BLOCK * JOURNAL_BLOCK;
-	int64_t frame_max = i64_min(half_bytes, JOURNAL_FRAME_MAX);
-	struct journal *j = mem_alloc(sizeof(*j) + (size_t)frame_max + JOURNAL_BLOCK);
+	struct journal *j = mem_alloc(sizeof(*j));
 	char path[SMALL_PATH_MAX];
 	enum err e;
 
 	ASSERT(bytes >= JOURNAL_BYTES_MIN && bytes <= JOURNAL_BYTES_MAX);
-	j->half_bytes = half_bytes;
-	j->frame_max = frame_max;
-	j->frame = j->memory + (JOURNAL_BLOCK - (uintptr_t)j->memory % JOURNAL_BLOCK);
-	atomic_init(&j->lap, 1);
+	j->half_bytes = bytes / 2 / JOURNAL_BLOCK * JOURNAL_BLOCK;
 	snprintf(path, sizeof(path), "%s/" JOURNAL_FILE, root);
-	e = env->files->open(env, path,
-			     FILE_WRITE | FILE_CREATE | FILE_TRUNCATE | FILE_KEPT | FILE_DIRECT,
+	e = env->files->open(env, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE | FILE_KEPT,
 			     &j->file);
 	if (e) {
 		mem_free(j);
@@ -63,6 +56,7 @@ enum err journal_create(struct env *env, const char *root, int64_t bytes, struct
 		(void)env->files->unlink(env, path); /* if it stays, it has no entries */
 		return e;
 	}
+	j->writes_in_place = j->file->ops->writes_in_place(j->file);
 	*out = j;
 	return ERR_OK;
 }
@@ -91,9 +85,20 @@ int64_t journal_entry_max(const struct journal *j)
 	return i64_min(JOURNAL_ENTRY_MAX, j->half_bytes / 2);
 }
 
+bool journal_writes_in_place(const struct journal *j)
+{
+	return j->writes_in_place;
+}
+
+/* Laps count from 1, and a lap that is just full is still the current one. */
+static int64_t find_lap(const struct journal *j, int64_t used)
+{
+	return 1 + i64_max(used - 1, 0) / j->half_bytes;
+}
+
 int64_t journal_lap(const struct journal *j)
 {
-	return atomic_load(&j->lap);
+	return find_lap(j, atomic_load(&j->used));
 }
 
 void journal_unpin(struct journal *j, int64_t lap)
@@ -108,74 +113,93 @@ static int64_t measure_entry(const struct journal_write *w)
 	return JOURNAL_ENTRY_HEAD + (int64_t)w->entry.name.n + w->entry.n;
 }
 
-/* False: this half has no space for it, and the other one is still pinned. */
-static bool make_space(struct journal *j, const struct journal_write *w)
+/* Returns the lap of a new frame, pinned once, and its position in the file.  0: this half has no
+ * space for it, and the other one is still pinned.  The pin comes before the claim, so that a
+ * thread that sees the claim also sees the pin.  A retry means that another thread has advanced. */
+static int64_t claim_space(struct journal *j, int64_t bytes, int64_t *at)
 {
-	int64_t next = journal_lap(j) + 1;
+	for (int64_t used = atomic_load(&j->used);;) {
+		int64_t lap = find_lap(j, used), from = used;
 
-	if (j->at + JOURNAL_FRAME_HEAD + measure_entry(w) <= j->half_bytes)
-		return true;
-	if (atomic_load(&j->pins[next % 2]) > 0) {
-		MARK(journal_is_full);
-		return false;
+		if (used + bytes > lap * j->half_bytes) {
+			from = lap++ * j->half_bytes;
+			if (atomic_load(&j->pins[lap % 2]) > 0) {
+				MARK(journal_is_full);
+				return 0;
+			}
+			MARK(journal_begins_a_lap);
+		}
+		atomic_fetch_add(&j->pins[lap % 2], 1);
+		if (atomic_compare_exchange_strong(&j->used, &used, from + bytes)) {
+			*at = lap % 2 * j->half_bytes + from % j->half_bytes;
+			return lap;
+		}
+		journal_unpin(j, lap);
 	}
-	MARK(journal_begins_a_lap);
-	j->at = 0;
-	atomic_store(&j->lap, next);
-	return true;
 }
 
-/* False if the segment was truncated meanwhile, or cannot be read: its own sync will tell. */
+/* False if the segment cannot be read: its own sync will tell. */
 static bool copy_entry(const struct journal_write *w, uint8_t *to)
 {
 	size_t n = (size_t)w->entry.n, got;
 
 	to = journal_put_entry(to, &w->entry);
-	if (w->copy) {
-		memcpy(to, w->copy, n);
-		return true;
-	}
 	return w->segment->ops->read(w->segment, to, n, w->entry.at, &got) == ERR_OK && got == n;
 }
 
-/* Takes as many entries from the list as fit. */
-static enum err write_frame(struct journal *j, struct journal_write **list)
+/* The entries from `first` to before `end`, which take `bytes` with the frame's head. */
+static void write_frame(struct journal *j, struct journal_write *first, struct journal_write *end,
+			int64_t bytes)
 {
-	int64_t lap = journal_lap(j), n = JOURNAL_FRAME_HEAD;
-	int64_t space = i64_min(j->frame_max, j->half_bytes - j->at);
-	struct file_iov frame = { j->frame, 0 };
-	struct journal_write *w;
+	int64_t at = 0, n = JOURNAL_FRAME_HEAD, lap = claim_space(j, journal_pad_frame(bytes), &at);
+	uint8_t *frame;
 	enum err e;
 
-	for (w = *list; w && n + measure_entry(w) <= space; w = w->next) {
-		if (!copy_entry(w, j->frame + n))
+	if (lap == 0)
+		return;
+	frame = mem_grow(NULL, (size_t)journal_pad_frame(bytes));
+	for (struct journal_write *w = first; w != end; w = w->next) {
+		if (!copy_entry(w, frame + n))
 			continue;
 		n += measure_entry(w);
 		w->lap = lap;
-		atomic_fetch_add(&j->pins[lap % 2], 1);
 	}
-	ASSERT(w != *list);
-	*list = w;
-	frame.n = (size_t)journal_seal_frame(j->frame, n, lap);
-	e = j->file->ops->writev(j->file, &frame, 1, lap % 2 * j->half_bytes + j->at);
-	if (!e)
-		j->at += (int64_t)frame.n;
-	return e;
+	n = journal_seal_frame(frame, n, lap);
+	e = j->file->ops->writev(j->file, &(struct file_iov){ frame, (size_t)n }, 1, at);
+	if (e == ERR_IO) /* a full copy-on-write disk that refuses a write has lost nothing */
+		atomic_store(&j->lost, e);
+	for (struct journal_write *w = first; w != end; w = w->next) {
+		w->lap = e ? 0 : w->lap;
+		atomic_fetch_add(&j->pins[lap % 2], w->lap > 0);
+	}
+	journal_unpin(j, lap);
+	mem_free(frame);
 }
 
-enum err journal_append(struct journal *j, struct journal_write *first)
+void journal_append(struct journal *j, struct journal_write *first)
 {
-	struct journal_write *rest = first;
-	enum err e = j->lost;
+	int64_t frame_max = i64_min(j->half_bytes, JOURNAL_FRAME_MAX);
 
-	while (!e && rest && make_space(j, rest))
-		e = write_frame(j, &rest);
-	/* A full copy-on-write disk that refuses a write has lost nothing; one that refuses a sync
-	 * has, and later entries would lie behind a gap. */
-	if (e == ERR_IO)
-		j->lost = e;
-	if (!e && rest != first)
-		e = j->lost = j->file->ops->sync(j->file);
+	for (struct journal_write *end = first; first && !atomic_load(&j->lost); first = end) {
+		int64_t bytes = JOURNAL_FRAME_HEAD;
+
+		for (; end && bytes + measure_entry(end) <= frame_max; end = end->next)
+			bytes += measure_entry(end);
+		ASSERT(end != first);
+		write_frame(j, first, end, bytes);
+	}
+}
+
+/* A refused sync has lost pages, and later entries would lie behind a gap. */
+enum err journal_sync(struct journal *j, struct journal_write *first)
+{
+	struct journal_write *written = first;
+	enum err e = atomic_load(&j->lost);
+
+	while (written && written->lap == 0)
+		written = written->next;
+	if (!e && written && (e = j->file->ops->sync(j->file)))
+		atomic_store(&j->lost, e);
 	for (struct journal_write *w = first; e && w; w = w->next) {
 		if (w->lap > 0)
 			journal_unpin(j, w->lap);

@@ -8,7 +8,7 @@
 #define MAGIC 0x574a4c31 /* "WJL1" */
 #define CRC_FROM 8
 
-static int64_t pad_to_block(int64_t n)
+int64_t journal_pad_frame(int64_t n)
 {
 	return (n + JOURNAL_BLOCK - 1) / JOURNAL_BLOCK * JOURNAL_BLOCK;
 }
@@ -31,8 +31,8 @@ int64_t journal_seal_frame(uint8_t *frame, int64_t n, int64_t lap)
 	store_be64(frame + 8, (uint64_t)lap);
 	store_be32(frame + 16, (uint32_t)n);
 	store_be32(frame + 4, crc32c(0, frame + CRC_FROM, (size_t)(n - CRC_FROM)));
-	memset(frame + n, 0, (size_t)(pad_to_block(n) - n));
-	return pad_to_block(n);
+	memset(frame + n, 0, (size_t)(journal_pad_frame(n) - n));
+	return journal_pad_frame(n);
 }
 
 /* 0: there is no valid frame. */
@@ -84,6 +84,6 @@ void journal_parse(const uint8_t *file, int64_t n,
 
 		for (; parse_entry(next, end - next, &e); next = e.bytes + e.n)
 			each(arg, &e);
-		at += i64_max(pad_to_block(size), JOURNAL_BLOCK);
+		at += i64_max(journal_pad_frame(size), JOURNAL_BLOCK);
 	}
 }

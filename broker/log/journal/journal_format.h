@@ -32,6 +32,7 @@ struct journal_entry {
 
 /* Writes all of an entry but its bytes, and returns where those belong. */
 uint8_t *journal_put_entry(uint8_t *to, const struct journal_entry *);
+int64_t journal_pad_frame(int64_t n); /* the space that a frame of n bytes takes */
 /* Completes the frame that has n bytes, head included, and pads it.  Returns its padded size. */
 int64_t journal_seal_frame(uint8_t *frame, int64_t n, int64_t lap);
 /* Calls `each` for the entries of all valid frames, in the order of the file. */

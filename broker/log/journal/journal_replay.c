@@ -167,7 +167,8 @@ static enum err set_journal_aside(struct env *env, const char *root)
 		return e;
 	log_warn("log", "the journal is kept, because it has records that were not replayed",
 		 F_Z("file", to));
-	return env->files->sync_dir(env, root);
+	e = env->files->sync_dir(env, root);
+	return e ? e : ERR_CORRUPT;
 }
 
 /* A clean stop removes the journal.  One beside the marker has outlived a release that ignores it,

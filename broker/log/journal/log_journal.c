@@ -2,11 +2,9 @@
 #include "broker/log/journal/log_journal.h"
 
 #include "broker/log/format/small_file.h"
+#include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
 #include "common/base/mark.h"
-
-/* Up to this size, reading an append back from its segment costs more than keeping a copy. */
-#define TAIL_BYTES_MAX (8 << 10)
 
 struct journal_pin {
 	int64_t lap; /* 0: none */
@@ -22,8 +20,6 @@ struct log_journal {
 	bool is_enrolling; /* by the flush under way */
 	bool is_writing;
 	struct journal_pin pins[2]; /* by half */
-	uint8_t *tail;              /* a copy of the segment's last bytes, for the next write */
-	int64_t tail_bytes;
 };
 
 int64_t plog_durable_end(const struct plog *l)
@@ -49,13 +45,6 @@ bool plog_pins_journal(const struct plog *l)
 bool plog_pins_old_lap(const struct plog *l)
 {
 	return l->journal && l->journal->pins[(journal_lap(l->journal->journal) + 1) % 2].lap > 0;
-}
-
-static void drop_tail(struct log_journal *lj)
-{
-	mem_free(lj->tail);
-	lj->tail = NULL;
-	lj->tail_bytes = 0;
 }
 
 /* ---- enrolling ------------------------------------------------------------------------------- */
@@ -102,7 +91,6 @@ void plog_journal_note_flush(struct plog *l, const struct plog_flush *f)
 	if (!lj)
 		return;
 	release_pins(lj, l->recovery_point);
-	drop_tail(lj);
 	if (lj->is_enrolling && !uuid_is_zero(f->journal_id)) {
 		lj->id = f->journal_id;
 		lj->base = f->active_base;
@@ -116,24 +104,6 @@ void plog_journal_note_flush(struct plog *l, const struct plog_flush *f)
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
-void plog_journal_note_append(struct plog *l, const struct plog_batch *b)
-{
-	struct log_journal *lj = l->journal;
-	uint8_t *to;
-
-	if (!lj)
-		return;
-	if (!is_enrolled(l) || plog_active(l)->bytes - lj->at > TAIL_BYTES_MAX) {
-		drop_tail(lj);
-		return;
-	}
-	lj->tail = mem_grow(lj->tail, (size_t)(lj->tail_bytes + b->view.size));
-	to = lj->tail + lj->tail_bytes;
-	memcpy(to, b->header, BATCH_HEADER_BYTES);
-	memcpy(to + BATCH_HEADER_BYTES, b->body, (size_t)(b->view.size - BATCH_HEADER_BYTES));
-	lj->tail_bytes += b->view.size;
-}
-
 /* A replay creates no files, so a changed name takes a flush. */
 bool plog_can_journal(const struct plog *l)
 {
@@ -145,6 +115,14 @@ bool plog_can_journal(const struct plog *l)
 		return false;
 	return s->bytes > l->journal->at &&
 	       s->bytes - l->journal->at <= journal_entry_max(l->journal->journal);
+}
+
+/* The journal takes one entry of a log at a time.  A full copy-on-write disk could refuse both the
+ * entry and the buffer, after the append has succeeded. */
+bool plog_may_buffer(const struct plog *l)
+{
+	return is_enrolled(l) && !l->journal->is_writing &&
+	       journal_writes_in_place(l->journal->journal);
 }
 
 void plog_journal_begin(struct plog *l, struct journal_write *w)
@@ -160,11 +138,6 @@ void plog_journal_begin(struct plog *l, struct journal_write *w)
 						.name = str_of(strrchr(l->dir, '/') + 1) },
 				     .segment = file_get(s->file),
 				     .end_offset = l->end };
-	if (lj->tail_bytes == w->entry.n) {
-		w->copy = lj->tail;
-		lj->tail = NULL;
-	}
-	drop_tail(lj);
 	lj->is_writing = true;
 }
 
@@ -173,7 +146,6 @@ bool plog_journal_end(struct plog *l, struct journal_write *w)
 	struct log_journal *lj = l->journal;
 	struct journal_pin *pin = &lj->pins[w->lap % 2];
 
-	mem_free(w->copy);
 	file_put(w->segment);
 	lj->is_writing = false;
 	if (w->lap == 0)
@@ -230,6 +202,8 @@ enum err plog_revoke_journal(struct plog *l, int64_t below)
 	lj->is_enrolling = false;
 	if (uuid_is_zero(lj->id) || lj->base >= below)
 		return ERR_OK;
+	if ((e = plog_write_buffer(l)))
+		return e;
 	MARK(journal_id_revoked);
 	lj->is_enrolled = false;
 	if ((e = sync_journaled_segment(l)) || (e = plog_remove_journal_id(l->home.env, l->dir)))
@@ -254,9 +228,7 @@ void plog_journal_close(struct plog *l)
 
 void plog_journal_free(struct plog *l)
 {
-	if (!l->journal)
-		return;
-	release_pins(l->journal, INT64_MAX);
-	drop_tail(l->journal);
+	if (l->journal)
+		release_pins(l->journal, INT64_MAX);
 	mem_free(l->journal);
 }

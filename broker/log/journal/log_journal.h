@@ -22,8 +22,9 @@ void plog_enrol(struct plog *, struct plog_flush *, struct journal *);
 
 /* May all that lies behind the durable end go to the journal?  If not, it takes a flush. */
 bool plog_can_journal(const struct plog *);
-/* Only if it can, and one at a time: begin, journal_append in a job, end.  Meanwhile the log may be
- * appended to, flushed and truncated, but not closed.  End returns whether the write counts. */
+/* Only if it can, and one at a time: begin, journal_append, journal_sync in a job, end.  During the
+ * sync the log may be appended to, flushed and truncated, but not closed.  End returns whether the
+ * write counts. */
 void plog_journal_begin(struct plog *, struct journal_write *);
 bool plog_journal_end(struct plog *, struct journal_write *);
 bool plog_is_journaling(const struct plog *); /* between these two */

@@ -24,7 +24,7 @@ struct dir_journal {
 	int64_t recent_writes; /* a moving average per round, times AVERAGE_ROUNDS */
 };
 
-static void write_batches(struct job *);
+static void sync_batches(struct job *);
 static void finish_job(struct job *);
 
 struct dir_journal *dir_journal_new(int dir)
@@ -62,7 +62,7 @@ static void finish_job(struct job *job)
 	d->err = ERR_OK;
 	atomic_store(&d->is_busy, false);
 	if (atomic_load(&d->waiting))
-		start_job(d, s, write_batches);
+		start_job(d, s, sync_batches);
 }
 
 /* ---- creation -------------------------------------------------------------------------------- */
@@ -107,6 +107,17 @@ struct journal *dir_journal_open(struct shard *s, int dir)
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
+void dir_journal_append(struct shard *s, int dir, struct journal_batch *batch)
+{
+	struct broker *b = s->broker;
+	struct journal *journal = atomic_load(&b->dirs->v[dir].journal->journal);
+	int64_t lap = journal_lap(journal);
+
+	journal_append(journal, batch->first);
+	for (int i = 0; journal_lap(journal) != lap && i < b->n_shards; i++)
+		nudge_send(b->shards[i]->env, &b->shards[i]->journaling.sweep);
+}
+
 void dir_journal_submit(struct shard *s, int dir, struct journal_batch *batch)
 {
 	struct dir_journal *d = s->broker->dirs->v[dir].journal;
@@ -115,14 +126,13 @@ void dir_journal_submit(struct shard *s, int dir, struct journal_batch *batch)
 	batch->next = atomic_load(&d->waiting);
 	while (!atomic_compare_exchange_weak(&d->waiting, &batch->next, batch))
 		;
-	start_job(d, s, write_batches);
+	start_job(d, s, sync_batches);
 }
 
-static void write_round(struct dir_journal *d, struct journal_batch *batches)
+static void sync_round(struct dir_journal *d, struct journal_batch *batches)
 {
 	struct broker *b = d->shard->broker;
 	struct journal *journal = atomic_load(&d->journal);
-	int64_t lap = journal_lap(journal);
 	enum err e;
 
 	for (struct journal_batch *batch = batches; batch->next; batch = batch->next)
@@ -130,7 +140,7 @@ static void write_round(struct dir_journal *d, struct journal_batch *batches)
 	d->recent_writes -= d->recent_writes / AVERAGE_ROUNDS;
 	for (const struct journal_write *w = batches->first; w; w = w->next)
 		d->recent_writes++;
-	if ((e = journal_append(journal, batches->first)))
+	if ((e = journal_sync(journal, batches->first)))
 		dirs_fail(b->dirs, d->dir);
 	for (struct journal_batch *batch = batches, *next; batch; batch = next) {
 		next = batch->next;
@@ -138,13 +148,11 @@ static void write_round(struct dir_journal *d, struct journal_batch *batches)
 		batch->err = e;
 		env_post(batch->shard->env, &batch->mail);
 	}
-	for (int i = 0; journal_lap(journal) != lap && i < b->n_shards; i++)
-		nudge_send(b->shards[i]->env, &b->shards[i]->journaling.sweep);
 }
 
 /* When many partitions write, fewer and larger syncs save more time than the wait costs.  There is
  * no wait with few partitions, or on a disk whose sync takes longer than the interval. */
-static void write_batches(struct job *job)
+static void sync_batches(struct job *job)
 {
 	struct dir_journal *d = CONTAINER_OF(job, struct dir_journal, job);
 	struct journal_batch *batches;
@@ -153,7 +161,7 @@ static void write_batches(struct job *job)
 		int64_t next_us =
 			env_mono_us(job->home) + d->shard->broker->conf->journal_interval_us;
 
-		write_round(d, batches);
+		sync_round(d, batches);
 		if (d->recent_writes >= (int64_t)BUSY_WRITES * AVERAGE_ROUNDS)
 			env_sleep_until(job->home, next_us);
 	}

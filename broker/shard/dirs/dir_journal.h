@@ -1,7 +1,7 @@
 /* dir_journal.h - shares a log directory's journal (broker/log/journal) among the shards.
  *
- * Shards submit batches of writes.  One job at a time takes all batches that wait, and writes them
- * with one sync; what arrives meanwhile shares the next.  The file is created when it is first
+ * Shards append batches of writes, and submit them.  One job at a time takes all batches that wait
+ * for one sync; what arrives meanwhile shares the next.  The file is created when it is first
  * asked for.  All functions may be called on any shard. */
 #pragma once
 #include "broker/log/journal/journal.h"
@@ -23,4 +23,5 @@ struct dir_journal *dir_journal_new(int dir);
 void dir_journal_free(struct dir_journal *); /* after the logs; NULL is fine */
 /* NULL: there is none for now.  The first call starts its creation. */
 struct journal *dir_journal_open(struct shard *, int dir);
-void dir_journal_submit(struct shard *, int dir, struct journal_batch *);
+void dir_journal_append(struct shard *, int dir, struct journal_batch *);
+void dir_journal_submit(struct shard *, int dir, struct journal_batch *); /* for the sync */

@@ -34,6 +34,7 @@ struct dir {
 	bool is_recorded;       /* meta.properties holds the id */
 	bool was_clean;         /* the marker was there at start */
 	int64_t previous_epoch; /* it has all that it had under this broker epoch; -1: unknown */
+	bool has_journal_gap;   /* the start could not replay all of it */
 	bool has_old_journal;   /* a full disk kept the start from replaying or removing it */
 	struct dir_journal *journal; /* dir_journal.h */
 	_Atomic bool offline;

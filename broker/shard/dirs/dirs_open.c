@@ -71,8 +71,9 @@ static enum err recover_journal(struct env *env, struct dir *dir)
 {
 	enum err e = journal_recover(env, dir->path);
 
+	dir->has_journal_gap = e == ERR_CORRUPT;
 	if (e != ERR_NOSPACE)
-		return e;
+		return dir->has_journal_gap ? ERR_OK : e;
 	dir->has_old_journal = true;
 	log_warn("dirs",
 		 "the disk is too full to replay the journal: partitions that need it open when "
@@ -157,6 +158,8 @@ static enum err take_markers(struct env *env, struct dir *dir)
 		return e;
 	}
 	dir->previous_epoch = !dir->was_clean ? run.broker_epoch : run.was_running ? -1 : epoch;
+	if (dir->has_journal_gap) /* even a mere crash may have taken buffered records */
+		dir->previous_epoch = -1;
 	if (run.was_running && (dir->was_clean || run.is_copy) && (e = distrust_copy(env, dir)))
 		return e;
 	dir->was_clean &= !run.was_running && !run.is_copy;

@@ -1,6 +1,7 @@
 /* flushing.c - see flushing.h. */
 #include "broker/shard/partition/flushing.h"
 
+#include "broker/log/journal/append_buffer.h"
 #include "broker/log/journal/log_journal.h"
 #include "broker/log/log.h"
 #include "broker/log/page_cache.h"
@@ -11,6 +12,7 @@
 
 /* Of a shard at once: the journal's own job must find a free thread. */
 #define SWEEP_FLUSHES_MAX 2
+#define BUFFER_MS 250 /* how long a segment file may lack buffered appends */
 
 struct partition_write {
 	struct journal_write write;
@@ -23,6 +25,7 @@ struct flush_job {
 	bool is_sweeping;
 };
 static bool queue_for_journal(struct partition *);
+static void schedule_buffer_write(struct partition *);
 static void sweep_journaled(struct shard *);
 static struct flush_job *submit_flush(struct partition *);
 static void start_piece(struct partition *);
@@ -32,11 +35,20 @@ static bool start_flush(struct partition *);
 static void flush_work(struct job *);
 static void flush_done(struct job *);
 
+/* The buffer's timer retries, and reports a failure. */
+static void write_buffer(struct partition *p)
+{
+	(void)!plog_stop_buffering(p->log);
+}
+
 /* With one round after the other the partition could never move. */
 void flushing_due(struct partition *p)
 {
-	if (move_is_next(p))
+	schedule_buffer_write(p);
+	if (move_is_next(p)) {
+		write_buffer(p);
 		return;
+	}
 	if (plog_flush_due(p->log, env_wall_ms(p->shard->env)) ||
 	    (!flushing_is_over(p) && !queue_for_journal(p)))
 		(void)start_flush(p);
@@ -45,16 +57,20 @@ void flushing_due(struct partition *p)
 	start_piece(p);
 }
 
+/* On a full disk a buffer may outlast flush.ack=fsync. */
+static bool needs_sync(const struct partition *p)
+{
+	return p->conf.flush_ack == TOPIC_ACK_SYNCED || plog_is_buffering(p->log);
+}
+
 bool flushing_is_over(const struct partition *p)
 {
-	return p->conf.flush_ack != TOPIC_ACK_SYNCED ||
-	       plog_durable_end(p->log) == plog_end(p->log);
+	return !needs_sync(p) || plog_durable_end(p->log) == plog_end(p->log);
 }
 
 void flushing_tell(struct partition *p)
 {
-	int64_t flushed =
-		p->conf.flush_ack == TOPIC_ACK_SYNCED ? plog_durable_end(p->log) : INT64_MAX;
+	int64_t flushed = needs_sync(p) ? plog_durable_end(p->log) : INT64_MAX;
 
 	if (flushed != p->replica.flushed)
 		partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_FLUSHED,
@@ -203,6 +219,15 @@ static void add_write(struct journal_batch **batch, struct partition *p)
 	(*batch)->last = &w->write;
 }
 
+static void submit_batch(struct shard *s, int dir, struct journal_batch *batch)
+{
+	dir_journal_append(s, dir, batch);
+	for (struct journal_write *w = batch->first; w; w = w->next)
+		if (w->lap == 0)
+			write_buffer(CONTAINER_OF(w, struct partition_write, write)->p);
+	dir_journal_submit(s, dir, batch);
+}
+
 /* At the end of a turn, so that all its appends share one sync. */
 static void submit_waiting(struct nudge *n)
 {
@@ -221,7 +246,7 @@ static void submit_waiting(struct nudge *n)
 	}
 	for (int dir = 0; dir < BROKER_DIRS_MAX; dir++)
 		if (batches[dir])
-			dir_journal_submit(s, dir, batches[dir]);
+			submit_batch(s, dir, batches[dir]);
 }
 
 /* Flushes the logs that pin the half of a journal that is written next, a few at a time. */
@@ -260,7 +285,7 @@ void flushing_init(struct shard *s)
 
 void flushing_note_dropped(struct partition *p)
 {
-	if (p->state == PARTITION_OPEN && plog_pins_journal(p->log))
+	if (p->state == PARTITION_OPEN && !plog_write_buffer(p->log) && plog_pins_journal(p->log))
 		(void)start_flush(p);
 }
 
@@ -268,6 +293,45 @@ void flushing_forget(struct partition *p)
 {
 	list_remove(&p->to_journal);
 	list_remove(&p->in_journal);
+}
+
+/* ---- buffered appends ------------------------------------------------------------------------ */
+
+static void on_buffer_timer(void *arg)
+{
+	struct partition *p = arg;
+	enum err e;
+
+	if (!is_served(p) || partition_fail_if_lost(p))
+		return;
+	if ((e = plog_write_buffer(p->log)) && !partition_note_full(p, e))
+		partition_fail(p, e);
+	else
+		go_on(p); /* a flush may have waited for space */
+}
+
+static void schedule_buffer_write(struct partition *p)
+{
+	if (p->buffer_timer.set || !plog_is_buffering(p->log) || !is_served(p) ||
+	    p->shard->is_stopping)
+		return;
+	timer_init(&p->buffer_timer, on_buffer_timer, p);
+	timer_after_ms(p->shard->env, &p->buffer_timer, BUFFER_MS);
+}
+
+void flushing_note_config(struct partition *p)
+{
+	if (p->conf.flush_ack != TOPIC_ACK_SYNCED)
+		write_buffer(p);
+	flushing_tell(p);
+	if (!flushing_is_over(p))
+		flushing_due(p);
+}
+
+void flushing_note_closed(struct partition *p, enum kerr why)
+{
+	(void)why;
+	timer_clear(p->shard->env, &p->buffer_timer);
 }
 
 /* ---- write-back ------------------------------------------------------------------------------ */

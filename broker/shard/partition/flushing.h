@@ -7,6 +7,7 @@
  * (broker/log/journal/log_journal.h); their segments are synced when it needs the space. */
 #pragma once
 #include "common/base/base.h"
+#include "common/wire/kerr.h"
 
 struct partition;
 struct files_user;
@@ -23,6 +24,8 @@ void flushing_tell(struct partition *);
 /* Its directory may live on in the trash or as a stray, where no replay finds it: syncs it
  * first. */
 void flushing_note_dropped(struct partition *);
+void flushing_note_config(struct partition *); /* flush.ack may have changed */
+void flushing_note_closed(struct partition *, enum kerr);
 void flushing_forget(struct partition *);
 /* A log's files are to be closed, see open_files.h. */
 void flushing_before_close(struct files_user *);

@@ -68,6 +68,9 @@ struct plog_config partition_log_config(const struct partition *p)
 		.retention_bytes = c->is_deleted ? c->retention_bytes : -1,
 		.file_delete_delay_ms = c->file_delete_delay_ms,
 		.spare_bytes = 2 * p->shard->dynamic.free_bytes_min, /* "room again", space.h */
+		.buffer_bytes = c->flush_ack == TOPIC_ACK_SYNCED
+					? p->shard->broker->conf->journal_buffer_bytes
+					: 0,
 		.preallocate = c->preallocate,
 		.flushes_always = c->flush_ack == TOPIC_ACK_SYNCED,
 		.compacted = c->is_compacted,

@@ -93,6 +93,7 @@ struct partition {
 	bool lacks_producers; /* the snapshot of a roll could not be written */
 	bool doubts_producers; /* a truncation went before, and they could not be built again yet */
 	struct list to_journal, in_journal; /* on the shard's lists (flushing.c) */
+	struct timer buffer_timer; /* writes the log's buffered appends */
 	struct list saves; /* snapshots of the producers that are to be written (persist.c) */
 	int64_t epochs_saving_from; /* lowest offset that this write concerns */
 	int64_t recovery_point; /* once the log is closed */

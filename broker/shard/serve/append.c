@@ -17,6 +17,7 @@
 #include <stdio.h>
 
 #include "broker/core/partition/batch_order.h"
+#include "broker/log/journal/append_buffer.h"
 #include "broker/shard/base/agreement.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/flushing.h"
@@ -403,7 +404,10 @@ static void park_or_finish(struct append_call *c, struct append_op *op, struct p
 			   int64_t required)
 {
 	if (c->acks != -1 || p->replica.high_watermark >= required) {
-		if (c->acks == -1 && !replica_kept_enough(&p->replica))
+		/* Another shard may send the response before this turn writes the journal. */
+		if (c->acks != -1 && plog_stop_buffering(p->log))
+			op->error = KERR_KAFKA_STORAGE_ERROR;
+		else if (c->acks == -1 && !replica_kept_enough(&p->replica))
 			op->error = KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
 		else if (op->is_long_ago)
 			op->error = KERR_DUPLICATE_SEQUENCE_NUMBER;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "broker/log/holes.h"
+#include "broker/log/journal/append_buffer.h"
 #include "broker/log/trash_files.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
@@ -190,8 +191,10 @@ void trash_put_free(struct trash_draft *d)
 static enum err fill_entry(struct partition *p, const Weir__TrashEntry *entry, const char *path)
 {
 	struct env *env = p->shard->env;
-	enum err e;
+	enum err e = plog_write_buffer(p->log);
 
+	if (e)
+		return e;
 	if (entry->reason != WEIR__TRASH_REASON__TRASH_TRUNCATED)
 		e = trash_files_link(p->log, entry->start, entry->end, path);
 	else if (trash_is_short(p->shard->broker, p->dir,

@@ -141,6 +141,19 @@ static void free_disks(void *cluster, void *nemesis)
 	}
 }
 
+static enum disk_fill get_fill(const struct fault *f)
+{
+	return (enum disk_fill)(FILL_RESERVE + f->n % 4);
+}
+
+bool full_disks_need_copying(const struct schedule *faults)
+{
+	for (int i = 0; i < faults->n; i++)
+		if (faults->v[i].kind == FAULT_SPACE && get_fill(&faults->v[i]) >= FILL_COPYING)
+			return true;
+	return false;
+}
+
 bool full_disks_strike(struct strike *k)
 {
 	static const char *const says[FILLS] = {
@@ -155,7 +168,7 @@ bool full_disks_strike(struct strike *k)
 		return false;
 	*watch_of_run() = (struct watch){ .is_on = true };
 	for (int i = 0; i < c->n_brokers; i++) {
-		enum disk_fill fill = (enum disk_fill)(FILL_RESERVE + k->fault->n % 4);
+		enum disk_fill fill = get_fill(k->fault);
 
 		if (!(k->fault->n / 4 >> i & 1))
 			continue;

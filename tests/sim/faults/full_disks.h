@@ -3,6 +3,7 @@
 #include "tests/sim/faults/strike.h"
 
 void full_disks_draw(struct swarm *, uint64_t seed);
+bool full_disks_need_copying(const struct schedule *); /* some fault is one of copy-on-write */
 strikes full_disks_strike;
 /* After the faults of a run that has this one: with every disk at the reserve the cluster must
  * become whole, end its transactions and commit what its groups have read. */

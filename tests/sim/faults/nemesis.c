@@ -7,6 +7,7 @@
  * replicas promise (KIP-966), whatever else happens meanwhile. */
 #include <stdio.h>
 
+#include "broker/log/journal/append_buffer.h"
 #include "broker/shard/partition/partition.h"
 #include "tests/sim/world/disk.h"
 #include "tests/sim/faults/full_disks.h"
@@ -503,6 +504,7 @@ static struct partition *any_unsynced(const struct strike *k, struct plog_read *
 			struct plog_read part;
 
 			if (!p || plog_failed(p->log) || n++ > k->fault->n % 3 ||
+			    plog_write_buffer(p->log) || /* damage needs bytes in the file */
 			    plog_read(p->log, plog_recovery_point(p->log), plog_end(p->log),
 				      INT32_MAX, true, &part) ||
 			    part.n == 0)
@@ -520,7 +522,7 @@ static bool damage_it(struct strike *k)
 	bool is_misdirected = k->fault->kind == FAULT_MISDIRECT;
 	struct world *w = k->machine->world;
 	struct partition *p = NULL;
-	struct plog_read where;
+	struct plog_read where = { 0 };
 
 	if (k->node->is_controller || k->machine->state != MACHINE_UP)
 		return false;

@@ -5,10 +5,10 @@ mutant the_journal_is_not_replayed broker/shard/dirs/dirs_open.c \
 	's/journal_recover\(env, dir->path\)/journal_remove(env, dir->path)/'
 by scene/power_fails_at_each_step_of_three_laps
 mutant the_journal_is_not_synced broker/log/journal/journal.c \
-	's/e = j->lost = j->file->ops->sync\(j->file\);/e = ERR_OK;/'
+	's/!e && written && /!e \&\& !written \&\& /'
 by unit/log/journal_test
 mutant journal_space_is_reused_early broker/log/journal/journal.c \
-	's/atomic_load\(&j->pins\[next % 2\]\) > 0/false/'
+	's/atomic_load\(&j->pins\[lap % 2\]\) > 0/false/'
 by scene/a_new_topic_gets_no_journal_entries_of_the_old_one
 mutant a_stale_journal_entry_is_replayed broker/log/journal/journal_replay.c \
 	's/if \(!is_current\)/if (false)/'
@@ -24,3 +24,12 @@ mutant a_replayed_segment_is_not_synced broker/log/journal/journal_replay.c \
 by scene/power_fails_at_each_step_of_three_laps
 mutant a_journal_entry_is_unpinned_before_its_segment_is_synced broker/log/journal/log_journal.c \
 	's/l->recovery_point\); \/\* a flush may/INT64_MAX); \/* a flush may/'
+by scene/a_record_with_acks_1_is_in_its_segment
+mutant acks_1_leaves_its_record_in_the_buffer broker/shard/serve/append.c \
+	's/plog_stop_buffering\(p->log\)/false/'
+by scene/an_idle_log_writes_its_buffer
+mutant an_idle_log_keeps_its_buffer broker/shard/partition/flushing.c \
+	's/&p->buffer_timer, BUFFER_MS/\&p->buffer_timer, 100 * BUFFER_MS/'
+by unit/log/journal_test
+mutant a_full_disk_drops_the_buffer broker/log/journal/buffered_file.c \
+	's/if \(e\)/if (e == ERR_IO)/'

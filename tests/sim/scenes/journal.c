@@ -2,12 +2,15 @@
  *
  * Each scene is played once for every disk operation between plan_outage and finish_outage.  Scenes
  * that look for lost records have one replica, because a second one would hide the loss. */
+#include "broker/log/journal/append_buffer.h"
+#include "broker/shard/partition/partition.h"
 #include "common/base/text.h"
 #include "tests/sim/scenes/lib/scene_move.h"
 #include "tests/sim/scenes/lib/stage.h"
 #include "tests/sim/world/disk.h"
 
-enum { JOURNALED = 5 }; /* the first two records take a flush each */
+/* The first two records take a flush each, and the last two are buffered. */
+enum { JOURNALED = 2 + BUFFER_AFTER_APPENDS + 2 };
 
 /* Enough to write the first half of the journal a second time. */
 static const char *const records[] = { "A", "B", "C", "D", "E", "F", "G", "H", "I", "J", "K",
@@ -39,6 +42,11 @@ static void finish_outage(struct stage *s, int broker)
 	wait_whole(s);
 }
 
+static bool is_buffering(const struct stage *s)
+{
+	return plog_is_buffering(cluster_replica(s->cluster, X, &s->cluster->topic[0], 0)->log);
+}
+
 static void open_with_journal(struct stage *s, struct staging how)
 {
 	how.is_synced = true;
@@ -48,6 +56,7 @@ static void open_with_journal(struct stage *s, struct staging how)
 		pass_ms(s, 10);
 	}
 	expect(s, has_file(s, X, dir_of(s, X), "journal-id"), "the log to use the journal");
+	expect(s, is_buffering(s), "buffered appends");
 }
 
 static void expect_first_records(struct stage *s, int64_t n)
@@ -159,7 +168,7 @@ static void power_fails_at_each_step_of_a_truncation(struct stage *s)
 	cut_off(s, X, Z);
 	power_off_node(s, X);
 	start_node(s, X);
-	wait_log(s, X, "A B C D E N1");
+	wait_log(s, X, "A B C D E F G H I J K L N1");
 }
 
 static void power_fails_at_each_step_of_a_deletion(struct stage *s)
@@ -173,7 +182,48 @@ static void power_fails_at_each_step_of_a_deletion(struct stage *s)
 	expect_everywhere(s, "N1 N2");
 }
 
+/* ---- buffered appends; these scenes are played once ------------------------------------------ */
+
+static void expect_after_kill(struct stage *s, int n_records)
+{
+	kill_node(s, X);
+	start_node(s, X);
+	wait_whole(s);
+	expect_first_records(s, n_records);
+}
+
+static void a_kill_loses_no_buffered_record(struct stage *s)
+{
+	open_with_journal(s, (struct staging){ .brokers = 1, .rf = 1 });
+	slow_jobs(s, 100);
+	send_on_to(s, records[JOURNALED], ALL, X);
+	pass_ms(s, 10);
+	expect(s, is_buffering(s) && !s->sent->is_answered, "a record that waits for its sync");
+	slow_jobs(s, 0);
+	expect_after_kill(s, JOURNALED + 1);
+}
+
+static void a_record_with_acks_1_is_in_its_segment(struct stage *s)
+{
+	open_with_journal(s, (struct staging){ .brokers = 1, .rf = 1 });
+	acked(s, records[JOURNALED], 1);
+	expect(s, !is_buffering(s), "the buffer to be written");
+	expect_after_kill(s, JOURNALED + 1);
+}
+
+static void an_idle_log_writes_its_buffer(struct stage *s)
+{
+	open_with_journal(s, (struct staging){ .brokers = 1, .rf = 1 });
+	pass_ms(s, 300);
+	expect(s, !is_buffering(s), "the buffer to be written");
+	acked(s, records[JOURNALED], ALL);
+	expect(s, !is_buffering(s), "a rare append to go to the segment");
+}
+
 const struct scene journal_scenes[] = {
+	{ "a_kill_loses_no_buffered_record", a_kill_loses_no_buffered_record },
+	{ "a_record_with_acks_1_is_in_its_segment", a_record_with_acks_1_is_in_its_segment },
+	{ "an_idle_log_writes_its_buffer", an_idle_log_writes_its_buffer },
 	{ "power_fails_at_each_step_of_three_laps", power_fails_at_each_step_of_three_laps },
 	{ "power_fails_at_each_step_of_a_roll", power_fails_at_each_step_of_a_roll },
 	{ "power_fails_at_each_step_of_a_replay", power_fails_at_each_step_of_a_replay },

@@ -357,8 +357,12 @@ bool disk_has_below(const struct disk *d, const char *dir)
 
 bool disk_copy_out(struct file *f, int64_t at, size_t n, void *to)
 {
-	struct inode *i = handle_of(f)->inode;
+	struct inode *i;
+	size_t got;
 
+	if (f->buffered_from > 0)
+		return f->ops->read(f, to, n, at, &got) == ERR_OK && got == n;
+	i = handle_of(f)->inode;
 	if (at + (int64_t)n > i->n || fails(handle_of(f)->disk, DISK_READ, i->device))
 		return false;
 	memcpy(to, i->at + at, n);
@@ -409,7 +413,7 @@ static enum err disk_open(struct env *env, const char *path, unsigned flags, str
 	if (flags & FILE_TRUNCATE)
 		resize(d, name->inode, 0);
 	h = mem_alloc(sizeof(*h));
-	*h = (struct handle){ { &disk_files, 1, -1 },
+	*h = (struct handle){ { .ops = &disk_files, .refs = 1, .fd = -1 },
 			      d,
 			      name->inode,
 			      actor_of(env)->machine,
@@ -514,6 +518,11 @@ static enum err disk_reserve(struct file *f, int64_t at, int64_t n)
 		return ERR_NOSPACE;
 	set_room(d, i, i64_max(i->room, at + n));
 	return ERR_OK;
+}
+
+static bool disk_writes_in_place(struct file *f)
+{
+	return !handle_of(f)->disk->world->has_copying_disks;
 }
 
 static enum err disk_sync(struct file *f)
@@ -679,6 +688,7 @@ const struct files_ops disk_files = {
 	.size = disk_size,
 	.truncate = disk_truncate,
 	.reserve = disk_reserve,
+	.writes_in_place = disk_writes_in_place,
 	.sync = disk_sync,
 	.lock = disk_lock,
 	.sync_dir = disk_sync_dir,

@@ -96,6 +96,7 @@ struct world {
 	struct machine *last;    /* whose event was the last one; NULL: the world's */
 	struct list conns;       /* every one there ever was; freed with the world */
 	void (*after)(void *arg); /* after every event: the invariants */
+	bool has_copying_disks; /* their file systems are copy-on-write */
 	bool is_watched;          /* they are at it: what they read never fails */
 	void *arg;
 	/* NULL, or whether a packet that just came to an end stays on its way, and with it all that

@@ -95,13 +95,13 @@ TEST(a_read_leaves_the_access_time)
 	file_put(f);
 }
 
-/* /dev/null belongs to root, and has no direct I/O. */
+/* /dev/null belongs to root, and so refuses O_NOATIME to others. */
 TEST(flags_that_a_file_refuses_do_not_keep_it_from_opening)
 {
 	enum { NOBODY = 65534 };
 	bool has_left_root = geteuid() == 0 && seteuid(NOBODY) == 0;
 	struct file *f = NULL;
-	if (EXPECT_OK(fs->open(NULL, "/dev/null", FILE_WRITE | FILE_DIRECT, &f)))
+	if (EXPECT_OK(fs->open(NULL, "/dev/null", FILE_WRITE, &f)))
 		EXPECT_OK(fs->writev(f, &(struct file_iov){ "x", 1 }, 1, 0));
 	file_put(f);
 	EXPECT(!has_left_root || seteuid(0) == 0);

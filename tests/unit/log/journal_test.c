@@ -1,6 +1,7 @@
 /* The journal of a log directory on a disk in memory: a crash at every file call, with and without
  * the power, and disks that are full or fail. */
 #include "broker/log/format/clean_marker.h"
+#include "broker/log/journal/append_buffer.h"
 #include "broker/log/journal/journal_replay.h"
 #include "broker/log/journal/log_journal.h"
 #include "tests/lib/test.h"
@@ -11,7 +12,7 @@
 #define FIRST_SEGMENT KIT_DIR "/00000000000000000000.log"
 #define CHANGES (FAKE_OPEN | FAKE_WRITE | FAKE_SYNC | FAKE_TRUNCATE | FAKE_NAME)
 
-enum { STEPS = 60, SEEDS = 4, FRAMES = JOURNAL_BYTES_MIN / JOURNAL_BLOCK };
+enum { STEPS = 60, SEEDS = 8, BUFFER_BYTES = 4096, FRAMES = JOURNAL_BYTES_MIN / JOURNAL_BLOCK };
 
 struct rig {
 	struct kit k;
@@ -68,9 +69,15 @@ static enum err flush(struct rig *r)
 	return e;
 }
 
+static void begin_write(struct rig *r)
+{
+	plog_journal_begin(r->k.l, &r->write);
+	journal_append(r->journal, &r->write);
+}
+
 static enum err finish_write(struct rig *r)
 {
-	enum err e = journal_append(r->journal, &r->write);
+	enum err e = journal_sync(r->journal, &r->write);
 
 	(void)plog_journal_end(r->k.l, &r->write);
 	return e;
@@ -82,7 +89,7 @@ static bool append_journaled(struct rig *r)
 	EXPECT_OK(kit_append(&r->k, 1));
 	if (!plog_can_journal(r->k.l))
 		return false;
-	plog_journal_begin(r->k.l, &r->write);
+	begin_write(r);
 	EXPECT_OK(finish_write(r));
 	return plog_durable_end(r->k.l) == r->k.end;
 }
@@ -104,6 +111,8 @@ static void restart_after_power_loss(struct rig *r)
 }
 
 /* ---- a crash at every call ------------------------------------------------------------------- */
+
+static int n_buffered_steps;
 
 static enum err truncate_somewhere(struct rig *r)
 {
@@ -136,9 +145,15 @@ static enum err take_step(struct rig *r)
 	if (!e && plog_is_journaling(k->l))
 		e = finish_write(r);
 	if (!e && plog_can_journal(k->l))
-		plog_journal_begin(k->l, &r->write);
+		begin_write(r);
 	else if (!e && plog_durable_end(k->l) < k->end)
 		e = flush(r);
+	/* An append is buffered only while no write is in flight. */
+	if (!e && k->o.config.buffer_bytes > 0 && what != 3 && plog_is_journaling(k->l))
+		e = finish_write(r);
+	if (!e && plog_pins_old_lap(k->l) && k->o.config.buffer_bytes > 0)
+		e = flush(r);
+	n_buffered_steps += plog_is_buffering(k->l);
 	if (!e)
 		r->durable = plog_durable_end(k->l);
 	return e;
@@ -173,6 +188,7 @@ static bool crash_after(uint64_t seed, int64_t calls, bool power)
 	init_rig(&r, seed);
 	k->o.config.segment_bytes = seed % 2 ? 5000 : 1 << 20;
 	k->o.config.retention_bytes = 6000;
+	k->o.config.buffer_bytes = seed > SEEDS / 2 ? BUFFER_BYTES : 0;
 	k->fs.fail_after = calls;
 	k->fs.fail_kinds = CHANGES;
 	e = open_rig(&r);
@@ -197,6 +213,7 @@ static bool crash_after(uint64_t seed, int64_t calls, bool power)
 
 static void crash_at_every_call(bool power)
 {
+	n_buffered_steps = 0;
 	for (uint64_t seed = 1; seed <= SEEDS && !test_failed(); seed++) {
 		bool is_done = false;
 
@@ -207,6 +224,7 @@ static void crash_at_every_call(bool power)
 				     (long long)calls);
 		}
 	}
+	EXPECT(n_buffered_steps > 0);
 }
 
 TEST(a_power_failure_at_any_call_loses_nothing_durable)
@@ -237,39 +255,6 @@ TEST(an_append_costs_one_sync_and_comes_back)
 	kit_check(&r.k, 10);
 	EXPECT(!fakefs_get(&r.k.fs, JOURNAL, &at, &n));
 	EXPECT(!fakefs_get(&r.k.fs, KIT_DIR "/" JOURNAL_ID_FILE, &at, &n));
-	free_rig(&r);
-}
-
-TEST(small_appends_are_not_read_back_from_their_segment)
-{
-	struct rig r;
-
-	start_enrolled(&r);
-	r.k.fs.fail_kinds = FAKE_READ;
-	r.k.fs.fail_after = 0;
-	EXPECT_OK(kit_append(&r.k, 2));
-	EXPECT(append_journaled(&r));
-	r.k.fs.fail_after = -1;
-	restart_after_power_loss(&r);
-	kit_check(&r.k, 0);
-	free_rig(&r);
-}
-
-/* The copy in memory begins at the end of the flush, and so lacks the first append. */
-TEST(an_append_during_a_flush_is_journaled_with_the_next_one)
-{
-	struct plog_flush *f;
-	struct rig r;
-
-	start_enrolled(&r);
-	EXPECT(append_journaled(&r));
-	f = plog_flush_begin(r.k.l);
-	plog_flush_work(f);
-	EXPECT_OK(kit_append(&r.k, 1));
-	EXPECT_OK(plog_flush_end(r.k.l, f));
-	EXPECT(append_journaled(&r));
-	restart_after_power_loss(&r);
-	kit_check(&r.k, 0);
 	free_rig(&r);
 }
 
@@ -372,6 +357,7 @@ TEST(a_journal_that_an_earlier_release_left_is_not_replayed)
 /* Five appends, of which the first two are also synced in the segment. */
 static void check_damaged_frame(int frame)
 {
+	bool has_gap = frame == 2 || frame == 3;
 	int64_t ends[5], n;
 	const uint8_t *at;
 	struct file *journal;
@@ -392,9 +378,12 @@ static void check_damaged_frame(int frame)
 		EXPECT_OK(fakefs_ops.sync(journal));
 		file_put(journal);
 	}
-	restart_after_power_loss(&r);
+	kill_rig(&r);
+	fakefs_power_loss(&r.k.fs);
+	EXPECT_EQ(journal_recover(&r.k.fs.env, ROOT), has_gap ? ERR_CORRUPT : ERR_OK);
+	EXPECT_OK(kit_open(&r.k));
 	EXPECT_EQ(plog_end(r.k.l), frame < 2 ? r.k.end : ends[frame]);
-	EXPECT_EQ(fakefs_get(&r.k.fs, JOURNAL ".corrupt", &at, &n), frame == 2 || frame == 3);
+	EXPECT_EQ(fakefs_get(&r.k.fs, JOURNAL ".corrupt", &at, &n), has_gap);
 	free_rig(&r);
 }
 
@@ -440,7 +429,7 @@ TEST(a_refused_write_is_retried_but_a_failed_sync_never)
 	start_enrolled(&r);
 	EXPECT_OK(kit_append(&r.k, 1));
 	r.k.fs.full_kinds = FAKE_WRITE;
-	plog_journal_begin(r.k.l, &r.write);
+	begin_write(&r);
 	EXPECT_OK(finish_write(&r));
 	EXPECT(plog_durable_end(r.k.l) < r.k.end);
 	r.k.fs.full_kinds = 0;
@@ -449,9 +438,153 @@ TEST(a_refused_write_is_retried_but_a_failed_sync_never)
 	r.k.fs.fail_kinds = FAKE_SYNC;
 	for (int64_t fail_after = 0; fail_after >= -1; fail_after--) {
 		r.k.fs.fail_after = fail_after;
-		plog_journal_begin(r.k.l, &r.write);
+		begin_write(&r);
 		EXPECT_EQ(finish_write(&r), ERR_IO);
 		EXPECT(plog_durable_end(r.k.l) < r.k.end);
 	}
+	free_rig(&r);
+}
+
+/* ---- buffered appends ------------------------------------------------------------------------ */
+
+static void append_small(struct rig *r, int n)
+{
+	for (int i = 0; i < n; i++)
+		EXPECT_OK(kit_append_one(&r->k, r->k.end, 1, 50, r->k.now_ms));
+}
+
+static void allow_buffer(struct rig *r)
+{
+	start_enrolled(r);
+	r->k.o.config.buffer_bytes = BUFFER_BYTES;
+	plog_set_config(r->k.l, &r->k.o.config);
+}
+
+/* The journal entry begins in the file and ends in the buffer. */
+static void start_buffering(struct rig *r)
+{
+	allow_buffer(r);
+	append_small(r, BUFFER_AFTER_APPENDS + 3);
+	EXPECT(plog_is_buffering(r->k.l));
+	begin_write(r);
+	EXPECT_OK(finish_write(r));
+}
+
+TEST(buffered_appends_share_writes_and_are_readable)
+{
+	struct rig r;
+	int64_t writes;
+
+	start_buffering(&r);
+	writes = r.k.fs.writes;
+	for (int i = 0; i < 100; i++) {
+		append_small(&r, 1);
+		kit_check(&r.k, 3);
+	}
+	EXPECT(r.k.fs.writes - writes < 20);
+	free_rig(&r);
+}
+
+enum change { FLUSH, CLOSE, TRUNCATE, LARGE_APPEND, ROLL, CHANGE_KINDS };
+
+static enum err change_log(struct rig *r, enum change change)
+{
+	struct kit *k = &r->k;
+	enum err e;
+
+	if (change == FLUSH)
+		return plog_flush_now(k->l);
+	if (change == CLOSE)
+		return plog_prepare_close(k->l);
+	if (change == TRUNCATE) {
+		if (!(e = plog_truncate(k->l, k->end - 1)))
+			kit_forget_from(k, k->end - 1);
+		return e;
+	}
+	if (change == ROLL)
+		k->o.config.segment_bytes = 100;
+	plog_set_config(k->l, &k->o.config);
+	return kit_append_one(k, k->end, 1, change == ROLL ? 50 : BUFFER_BYTES / 2, k->now_ms);
+}
+
+TEST(every_change_writes_the_buffer_first_and_waits_for_space)
+{
+	for (enum change change = 0; change < CHANGE_KINDS; change++) {
+		struct rig r;
+
+		start_buffering(&r);
+		r.k.fs.full_kinds = FAKE_WRITE;
+		EXPECT_EQ(change_log(&r, change), ERR_NOSPACE);
+		EXPECT(plog_flush_begin(r.k.l) == NULL);
+		EXPECT(plog_pins_journal(r.k.l));
+		kit_check(&r.k, 10);
+		r.k.fs.full_kinds = 0;
+		EXPECT_OK(change_log(&r, change));
+		kill_rig(&r);
+		EXPECT_OK(kit_open(&r.k)); /* without a replay */
+		kit_check(&r.k, 10);
+		free_rig(&r);
+	}
+}
+
+TEST(the_journal_restores_a_buffer_whose_write_failed)
+{
+	struct rig r;
+
+	start_buffering(&r);
+	r.k.fs.fail_kinds = FAKE_WRITE;
+	r.k.fs.fail_after = 0;
+	EXPECT_EQ(plog_write_buffer(r.k.l), ERR_IO);
+	EXPECT(plog_failed(r.k.l) && plog_pins_journal(r.k.l));
+	r.k.fs.fail_after = -1;
+	restart_after_power_loss(&r);
+	kit_check(&r.k, 10);
+	free_rig(&r);
+}
+
+TEST(nothing_is_buffered_without_space_to_spare)
+{
+	struct rig r;
+
+	allow_buffer(&r);
+	r.k.fs.bytes_max = r.k.fs.bytes + 4 * BUFFER_BYTES;
+	for (int i = 0; i < 3 * BUFFER_AFTER_APPENDS; i++) {
+		append_small(&r, 1);
+		EXPECT(!plog_is_buffering(r.k.l));
+	}
+	free_rig(&r);
+}
+
+TEST(nothing_is_buffered_on_a_copy_on_write_disk)
+{
+	struct rig r;
+
+	init_rig(&r, 1);
+	r.k.fs.is_copy_on_write = true;
+	r.k.o.config.buffer_bytes = BUFFER_BYTES;
+	EXPECT_OK(open_rig(&r));
+	append_small(&r, 1);
+	EXPECT_OK(flush(&r));
+	append_small(&r, 2 * BUFFER_AFTER_APPENDS);
+	EXPECT(plog_can_journal(r.k.l) && !plog_is_buffering(r.k.l));
+	free_rig(&r);
+}
+
+TEST(a_reader_keeps_its_bytes_when_the_buffer_is_written)
+{
+	struct plog_read span;
+	uint8_t bytes[BUFFER_BYTES];
+	const uint8_t *sent;
+	struct rig r;
+	size_t got;
+
+	start_buffering(&r);
+	sent = r.k.v[r.k.n - 1].bytes;
+	EXPECT_OK(plog_read(r.k.l, r.k.end - 1, r.k.end, sizeof(bytes), true, &span));
+	append_small(&r, 100);
+	kill_rig(&r);
+	EXPECT_OK(span.file->ops->read(span.file, bytes, (size_t)span.n, span.at, &got));
+	EXPECT(got == (size_t)span.n && memcmp(bytes, sent, got) == 0);
+	file_put(span.file);
 	free_rig(&r);
 }

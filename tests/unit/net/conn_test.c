@@ -1,4 +1,5 @@
 /* Output, back-pressure, moves, endings and limits of connections. */
+#include "broker/log/journal/buffered_file.h"
 #include "common/base/endian.h"
 #include "common/env/files_posix.h"
 #include "tests/lib/heard.h"
@@ -103,6 +104,44 @@ TEST(frames_of_memory_and_file_spans_arrive_exactly)
 	rig_run(&r, ask_for_cuts);
 	rig_free(&r);
 	EXPECT_EQ(source->refs, 1);
+	file_put(source);
+}
+
+enum { WRITTEN_BYTES = 200000, VIEW_BYTES = WRITTEN_BYTES + FILE_BUFFERED_MAX };
+
+static void request_spans_to_the_end(struct net_rig *r)
+{
+	int fd = rig_connect(r);
+
+	for (uint32_t from = 0; from < VIEW_BYTES; from += 10000) {
+		uint8_t request[16] = { [11] = 1 };
+		size_t got = 0;
+
+		store_be32(request + 4, from);
+		store_be32(request + 12, VIEW_BYTES - from);
+		rig_send_frame(fd, request, sizeof(request));
+		EXPECT(rig_read_frame(fd, reply, sizeof(reply), &got));
+		EXPECT(got == VIEW_BYTES && memcmp(reply, source_bytes, got) == 0);
+	}
+	close(fd);
+}
+
+TEST(spans_that_end_in_a_buffer_arrive_exactly)
+{
+	struct file_iov written = { source_bytes, WRITTEN_BYTES };
+	struct net_rig r;
+	char path[512];
+
+	snprintf(path, sizeof(path), "%s/buffered", test_tmpdir());
+	rig_fill(source_bytes, VIEW_BYTES, 9);
+	EXPECT_OK(files_posix.open(NULL, path, FILE_READ | FILE_WRITE | FILE_CREATE, &source));
+	EXPECT_OK(files_posix.writev(source, &written, 1, 0));
+	source = buffered_file_wrap(source, WRITTEN_BYTES, FILE_BUFFERED_MAX);
+	buffered_file_append(source, source_bytes + WRITTEN_BYTES, FILE_BUFFERED_MAX);
+	rig_new(&r, 1);
+	rig_listen(&r, cut_accept);
+	rig_run(&r, request_spans_to_the_end);
+	rig_free(&r);
 	file_put(source);
 }
 
