@@ -10,6 +10,7 @@ static enum err drop_segments(struct plog *, int32_t keep);
 static enum err cut_active(struct plog *, int64_t offset);
 static enum err cut_index(struct plog *, enum index_kind, enum index_field, int64_t below);
 static void note_cut(struct plog *);
+static enum err sync_cut(struct plog *);
 static enum err sync_beginning(struct plog *);
 
 /* What a follower does when the leader's history differs (follow_apply.c), and a leader never.
@@ -45,7 +46,23 @@ enum err plog_truncate(struct plog *l, int64_t offset)
 	if (e == ERR_NOSPACE && l->n == n && plog_bytes(l) == bytes)
 		return e; /* the first step was refused */
 	note_cut(l);
+	if (e == ERR_OK && l->config.flushes_always)
+		e = sync_cut(l);
 	return e == ERR_OK ? ERR_OK : plog_fail_midway(l, e);
+}
+
+/* Otherwise a power failure before the next append brings the records back.  The marker
+ * (sync_marker.c) is left to the next flush, as is the sync without a descriptor for the marker. */
+static enum err sync_cut(struct plog *l)
+{
+	struct segment *s = plog_active(l);
+	enum err e;
+
+	if (!s->dirty || !s->file)
+		return ERR_OK;
+	if ((e = plog_sync_begins(l->home.env, l->dir)))
+		return e == ERR_NOFILES ? ERR_OK : e;
+	return s->file->ops->sync(s->file);
 }
 
 /* What the cut needs is opened before anything is changed; segments that go make room for the rest.

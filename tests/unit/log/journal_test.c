@@ -303,7 +303,6 @@ TEST(truncated_records_do_not_come_back)
 	EXPECT_OK(plog_truncate(r.k.l, to));
 	kit_forget_from(&r.k, to);
 	EXPECT_EQ(plog_durable_end(r.k.l), to);
-	kit_flush(&r.k);
 	restart_after_power_loss(&r);
 	kit_check(&r.k, 0);
 	free_rig(&r);
