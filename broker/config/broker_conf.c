@@ -108,7 +108,8 @@ static const struct conf_row rows[] = {
 	    "0|32768|65536|1048576"),
 	I32("log.journal.buffer.bytes", journal_buffer_bytes, 0, 64 << 10, "32768",
 	    "with flush.ack=fsync, how many journaled bytes a busy partition collects in memory "
-	    "for one write to its segment; 0 writes each append at once",
+	    "for one write to its segment, on ext4 and XFS; at most 65536; "
+	    "0 writes each append at once",
 	    "0|1024|4096|65536"),
 	I32("log.journal.sync.interval.us", journal_interval_us, 0, 10000, "1000",
 	    "least time from one sync of the journal to the next while many partitions write at "
@@ -156,7 +157,7 @@ static const struct conf_row rows[] = {
 	    "bytes that a follower's fetch waits for", "0|1|64"),
 	I32("replica.fetch.linger.ms", fetch_linger_ms, 0, 5, "5",
 	    "with flush.ack=fsync, how long a follower's fetch may wait for more records while "
-	    "many partitions write at once, so that they share a sync; 0 never waits"),
+	    "many partitions write at once, so that they share a sync; at most 5; 0 never waits"),
 	I32("replica.fetch.backoff.ms", fetch_backoff_ms, 1, 60000, "1000",
 	    "how long a follower waits before it fetches a partition again after an error",
 	    "1..5000"),

@@ -71,7 +71,7 @@ class OnItsOwnDisk(Cluster):
 
 
 def find_journal_files(c):
-    return glob.glob(f"{c.dir}/*/*/.weir_journal") + glob.glob(f"{c.dir}/*/*/*/journal-id")
+    return glob.glob(f"{c.dir}/*/*/.weir*_journal") + glob.glob(f"{c.dir}/*/*/*/journal-id")
 
 
 def count_replayed_bytes(c):
@@ -85,7 +85,7 @@ def all_lose_their_power():
         os.sync()
         with Load(c, "t", partitions=3, read=False) as load:
             for _ in range(TIMES):
-                wait_for(lambda: len(find_journal_files(c)) == 3 + 3 * 3, WAIT, "every replica to use its journal")
+                wait_for(lambda: len(find_journal_files(c)) == 3 * (2 + 3), WAIT, "every replica to use its journal")
                 load.progress(300)
                 c.lose_power()
                 c.start_all()
@@ -165,6 +165,27 @@ def buffered_records_survive_a_kill_a_stop_a_full_disk_and_a_deletion():
         wait_for(lambda: c.weir("topics", "undelete", "t", check=False).returncode == 0, WAIT, "the undelete")
         expect_eq(values(c, "t"), sent, "records")
     with_small_disk(1, 64, check_events, "ext4", brokers=1, conf=CONF | {"log.dir.free.bytes.min": 1 << 20})
+
+
+@test
+def a_crashed_broker_with_a_damaged_journal_does_not_lead():
+    with OnItsOwnDisk(conf=CONF) as c:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=3, flush_ack="fsync")
+        data, sent = f"{c.nodes[1]['dir']}/data", []
+        for n, damage in enumerate((os.unlink, lambda path: os.truncate(path, 4096))):
+            write_until_buffered(c, sent)
+            for node in c.brokers:
+                c.kill(node)
+            damage(f"{data}/.weir_journal")
+            got = subprocess.run([c.program, "log", "verify", data], capture_output=True, text=True, check=False)
+            expect(got.returncode == 1 and "missing or truncated" in got.stdout, got.stdout)
+            c.restart(1)
+            expect_eq(c.log_text(1).count("the journal is missing or truncated"), n + 1, "errors in the log")
+            expect(c.partition("t")["leader"] != 1, "broker 1 leads without its newest records")
+            c.restart(2)
+            c.restart(3)
+            c.wait_isr("t", [1, 2, 3])
+            wait_for(lambda: values(c, "t") == sent, WAIT, "all acknowledged records")
 
 
 def write_journaled(c, value):

@@ -9,7 +9,7 @@
 #include "broker/log/format/checkpoint.h"
 #include "broker/log/format/logdir.h"
 #include "broker/log/format/meta_properties.h"
-#include "broker/log/journal/journal_format.h"
+#include "broker/log/journal/journal.h"
 #include "common/base/map.h"
 
 #define CLEAN_MARKER ".kafka_cleanshutdown"
@@ -32,6 +32,7 @@ static void check_partition(struct whole *, const char *name);
 static void check_partitions(struct whole *);
 static void check_checkpoints(struct whole *);
 static void free_logs(struct whole *);
+static void tell(const struct whole *, const char *name, const char *what);
 
 enum err verify_dir(struct verify *v, const char *dir)
 {
@@ -47,6 +48,8 @@ enum err verify_dir(struct verify *v, const char *dir)
 		return e;
 	w.was_closed = has_file(v, place.dir, CLEAN_MARKER);
 	v->journals += !w.was_closed && has_file(v, place.dir, JOURNAL_FILE);
+	if (!w.was_closed && journal_check_size(v->env, place.dir) == ERR_CORRUPT)
+		tell(&w, JOURNAL_FILE, "missing or truncated: logs may lack their newest records");
 	strmap_init(&w.logs, 1);
 	if (place.partition)
 		check_partition(&w, place.partition);

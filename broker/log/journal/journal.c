@@ -7,6 +7,8 @@
 #include "broker/log/format/small_file.h"
 #include "common/base/mark.h"
 
+#define SIZE_TEXT_MAX 24
+
 struct journal {
 	struct file *file;
 	int64_t half_bytes;
@@ -36,6 +38,38 @@ static enum err fill_with_zeros(struct journal *j)
 	return e;
 }
 
+/* Not synced: after a power failure a broker does not claim to have all its records anyway. */
+static enum err record_size(struct env *env, const char *root, int64_t bytes)
+{
+	char text[SIZE_TEXT_MAX];
+	int n = snprintf(text, sizeof(text), "%lld", (long long)bytes);
+
+	return small_file_put(env, root, JOURNAL_SIZE_FILE, text, (size_t)n);
+}
+
+enum err journal_check_size(struct env *env, const char *root)
+{
+	char path[SMALL_PATH_MAX], *text;
+	int64_t expected, bytes = 0;
+	struct file *file;
+	size_t n;
+	enum err e = small_file_read(env, root, JOURNAL_SIZE_FILE, SIZE_TEXT_MAX, &text, &n);
+
+	if (e)
+		return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
+	if (parse_i64((struct str){ text, n }, &expected))
+		expected = 0; /* its write was interrupted */
+	mem_free(text);
+	snprintf(path, sizeof(path), "%s/" JOURNAL_FILE, root);
+	if (!(e = env->files->open(env, path, FILE_READ, &file))) {
+		e = file->ops->size(file, &bytes);
+		file_put(file);
+	}
+	if (e && e != ERR_NOT_FOUND)
+		return e;
+	return bytes < expected ? ERR_CORRUPT : ERR_OK;
+}
+
 enum err journal_create(struct env *env, const char *root, int64_t bytes, struct journal **out)
 {
 	struct journal *j = mem_alloc(sizeof(*j));
@@ -51,9 +85,10 @@ enum err journal_create(struct env *env, const char *root, int64_t bytes, struct
 		mem_free(j);
 		return e;
 	}
-	if ((e = fill_with_zeros(j)) || (e = env->files->sync_dir(env, root))) {
+	if ((e = fill_with_zeros(j)) || (e = env->files->sync_dir(env, root)) ||
+	    (e = record_size(env, root, 2 * j->half_bytes))) {
 		journal_free(j);
-		(void)env->files->unlink(env, path); /* if it stays, it has no entries */
+		(void)!journal_remove(env, root); /* if it stays, it has no entries */
 		return e;
 	}
 	j->writes_in_place = j->file->ops->writes_in_place(j->file);
@@ -68,16 +103,23 @@ void journal_free(struct journal *j)
 	mem_free(j);
 }
 
-enum err journal_remove(struct env *env, const char *root)
+static enum err remove_durably(struct env *env, const char *root, const char *name)
 {
 	char path[SMALL_PATH_MAX];
 	enum err e;
 
-	snprintf(path, sizeof(path), "%s/" JOURNAL_FILE, root);
+	snprintf(path, sizeof(path), "%s/%s", root, name);
 	e = env->files->unlink(env, path);
 	if (e == ERR_NOT_FOUND)
 		return ERR_OK;
 	return e ? e : env->files->sync_dir(env, root);
+}
+
+enum err journal_remove(struct env *env, const char *root)
+{
+	enum err e = remove_durably(env, root, JOURNAL_SIZE_FILE);
+
+	return e ? e : remove_durably(env, root, JOURNAL_FILE);
 }
 
 int64_t journal_entry_max(const struct journal *j)

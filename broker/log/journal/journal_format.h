@@ -14,6 +14,7 @@
 #include "common/base/base.h"
 
 #define JOURNAL_FILE ".weir_journal"
+#define JOURNAL_SIZE_FILE ".weir_expects_journal" /* its size in decimal, while it exists */
 #define JOURNAL_ID_FILE "journal-id"
 #define JOURNAL_BYTES_MIN (32 << 10)
 #define JOURNAL_BYTES_MAX (256 << 20)

@@ -167,8 +167,7 @@ static enum err set_journal_aside(struct env *env, const char *root)
 		return e;
 	log_warn("log", "the journal is kept, because it has records that were not replayed",
 		 F_Z("file", to));
-	e = env->files->sync_dir(env, root);
-	return e ? e : ERR_CORRUPT;
+	return env->files->sync_dir(env, root);
 }
 
 /* A clean stop removes the journal.  One beside the marker has outlived a release that ignores it,
@@ -176,7 +175,7 @@ static enum err set_journal_aside(struct env *env, const char *root)
 enum err journal_recover(struct env *env, const char *root)
 {
 	struct journal_replay r = { .env = env, .root = root };
-	bool is_clean;
+	bool is_clean, is_short;
 	enum err e = clean_marker_find(env, root, &is_clean);
 
 	if (e)
@@ -185,11 +184,23 @@ enum err journal_recover(struct env *env, const char *root)
 		e = journal_remove(env, root);
 		return e == ERR_NOSPACE ? ERR_OK : e;
 	}
-	if ((e = replay_file(&r)))
-		return e == ERR_NOT_FOUND ? ERR_OK : e;
-	log_info("log", "journal replayed", F_Z("dir", root), F_I64("logs", r.logs),
-		 F_I64("bytes", r.bytes));
-	return r.has_gap ? set_journal_aside(env, root) : journal_remove(env, root);
+	if ((e = journal_check_size(env, root)) && e != ERR_CORRUPT)
+		return e;
+	if ((is_short = e == ERR_CORRUPT))
+		log_error("log",
+			  "the journal is missing or truncated: replicas may lack their newest "
+			  "records, and need other replicas to fetch them from",
+			  F_Z("dir", root), F_Z("file", JOURNAL_FILE));
+	if ((e = replay_file(&r)) && e != ERR_NOT_FOUND)
+		return e;
+	if (e && !is_short)
+		return ERR_OK;
+	if (!e)
+		log_info("log", "journal replayed", F_Z("dir", root), F_I64("logs", r.logs),
+			 F_I64("bytes", r.bytes));
+	if ((r.has_gap && (e = set_journal_aside(env, root))) || (e = journal_remove(env, root)))
+		return e;
+	return r.has_gap || is_short ? ERR_CORRUPT : ERR_OK;
 }
 
 enum err journal_replay_log(struct env *env, const char *root, const char *name)
