@@ -21,6 +21,7 @@ struct share_leaders { /* of a shard */
 	struct list finished; /* calls that have yet to return */
 	struct nudge end_of_turn;
 	uint64_t n_members; /* numbers given out, for lock_holder */
+	uint64_t n_loads;
 };
 
 struct share_groups { /* of a partition */
@@ -73,6 +74,12 @@ struct share_leader {
 	int32_t n_dead_letter_ops;
 	int64_t n_dead_letters;
 
+	/* leader_confirm.c */
+	struct list unconfirmed; /* share_ops whose records wait for a write */
+	uint64_t load;           /* numbers the loads of the shard */
+	int64_t op_sent_us;      /* of `op` */
+	int64_t led_at_us;       /* until then no successor had loaded the state */
+
 	/* leader_read.c */
 	struct warm_job *warming;
 	int64_t warm_from, warm_to; /* the offsets that were read ahead last */
@@ -107,6 +114,14 @@ uint64_t leader_request_check(struct share_leader *);
 void leader_check_if_old(struct share_leader *);
 void leader_send_next(struct share_leader *); /* may close it */
 bool leader_has_work(const struct share_leader *);
+
+/* leader_confirm.c: proof of leadership before records are sent */
+bool leader_must_confirm(const struct share_leader *, const struct share_op *);
+void leader_queue_confirmation(struct share_leader *, struct share_op *);
+void leader_note_stored(struct share_leader *); /* the coordinator has committed `op` */
+void leader_withdraw_unconfirmed(struct share_leader *, enum kerr, const char *message);
+/* Locks expire only up to this time: a record that was never sent must not use up a delivery. */
+int64_t leader_get_expiry_limit_ms(const struct share_leader *);
 
 /* leader_read.c: the log */
 int64_t leader_get_bound(const struct share_leader *); /* consumers read up to here */

@@ -285,6 +285,9 @@ void leader_acquire(struct share_leader *l, struct share_op *op, struct lock_hol
 	op->acquired = s.acquisition.ranges;
 	op->n_acquired = s.acquisition.n_ranges;
 	op->error = op->n_acquired > 0 ? KERR_NONE : e;
+	op->load = l->load;
+	op->locked_until_ms = s.acquisition.now_ms + l->conf.lock_ms;
+	op->must_confirm = leader_must_confirm(l, op);
 	count_read(l, op);
 	if (s.acquisition.has_changed || l->is_yielding || l->log_error)
 		leader_mark_due(l);

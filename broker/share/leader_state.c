@@ -57,6 +57,7 @@ void leader_begin_load(struct share_leader *l)
 
 	l->stage = r->leader_epoch > 0 ? STAGE_SUMMARIZE : STAGE_READ;
 	l->former_epoch = -1;
+	l->load = ++l->home->n_loads;
 	l->latest_offset = leader_get_bound(l);
 	if (l->latest_offset == r->high_watermark)
 		l->latest_offset = i64_max(l->latest_offset, r->epoch_start);
@@ -88,6 +89,7 @@ static void reload(struct share_leader *l)
 		 F_STR("group", l->group), F_Z("partition", l->partition->dir_name));
 	calls_complete(&l->acks_writing, KERR_NOT_LEADER_OR_FOLLOWER, message);
 	calls_complete(&l->acks_queued, KERR_NOT_LEADER_OR_FOLLOWER, message);
+	leader_withdraw_unconfirmed(l, KERR_NONE, NULL);
 	leader_drop_state(l);
 	leader_begin_load(l);
 }
@@ -223,6 +225,7 @@ static void retry_later(struct share_leader *l)
 	l->n_failures = i32_min(l->n_failures + 1, RETRY_DOUBLINGS_MAX);
 	if (leader_has_state(l))
 		deliveries_roll_back(&l->deliveries);
+	leader_withdraw_unconfirmed(l, KERR_NONE, NULL);
 	calls_complete(&l->acks_writing, KERR_COORDINATOR_NOT_AVAILABLE, message);
 	calls_complete(&l->acks_queued, KERR_COORDINATOR_NOT_AVAILABLE, message);
 }
@@ -265,6 +268,8 @@ static void on_state_done(struct share_state_op *op)
 	/* A coordinator that can be read may still be unable to write. */
 	if (op->verb != SHARE_STATE_SUMMARIZE || !l->deliveries.needs_write)
 		l->n_failures = 0;
+	if (op->verb == SHARE_STATE_READ || op->verb == SHARE_STATE_WRITE)
+		leader_note_stored(l);
 	switch (op->verb) {
 	case SHARE_STATE_SUMMARIZE: finish_summary(l); break;
 	case SHARE_STATE_READ: finish_read(l); break;
@@ -309,6 +314,7 @@ static void send_op(struct share_leader *l, enum share_state_verb verb)
 		l->checks_begun++;
 	if (verb == SHARE_STATE_READ)
 		l->read_epoch = p->replica.leader_epoch;
+	l->op_sent_us = env_mono_us(p->shard->env);
 	l->is_busy = true;
 	share_state_send(p->shard, &l->op);
 }
@@ -323,10 +329,11 @@ static void send_when_ready(struct share_leader *l)
 			   (l->n_dead_letter_ops > 0 && silence_ms >= CHECK_INTERVAL_MS);
 	bool is_old = silence_ms >= 2 * (int64_t)CHECK_INTERVAL_MS;
 	bool checks_first = is_old || (wants_check && l->op.verb == SHARE_STATE_WRITE);
+	bool wants_write = l->deliveries.needs_write || !list_empty(&l->unconfirmed);
 
-	if (l->deliveries.needs_write && !checks_first)
+	if (wants_write && !checks_first)
 		send_op(l, SHARE_STATE_WRITE);
-	else if (l->deliveries.needs_write || wants_check)
+	else if (wants_write || wants_check)
 		send_op(l, SHARE_STATE_SUMMARIZE);
 }
 
@@ -387,5 +394,6 @@ void leader_send_next(struct share_leader *l)
 
 bool leader_has_work(const struct share_leader *l)
 {
-	return l->is_busy || l->deliveries.needs_write || l->deliveries.n_archiving > 0;
+	return l->is_busy || l->deliveries.needs_write || l->deliveries.n_archiving > 0 ||
+	       !list_empty(&l->unconfirmed);
 }

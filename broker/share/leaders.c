@@ -168,6 +168,7 @@ struct share_leader *leader_open(struct partition *p, struct str group)
 	list_init(&l->waiters);
 	list_init(&l->acks_queued);
 	list_init(&l->acks_writing);
+	list_init(&l->unconfirmed);
 	list_init(&l->dead_letters);
 	strmap_init(&l->users_by_id, p->shard->partitions.seed);
 	timer_init(&l->timer, on_timer, l);
@@ -182,6 +183,7 @@ void leader_close(struct share_leader *l, enum kerr e, const char *message)
 	struct share_progress progress;
 
 	ASSERT(p);
+	leader_withdraw_unconfirmed(l, e, message);
 	if (share_leaders_describe(p, l->group, &progress))
 		share_status_keep(p, l->group, &progress);
 	calls_complete(&l->waiters, e, message);
@@ -215,7 +217,7 @@ static void set_timer(struct share_leader *l, int64_t now_ms)
 {
 	int64_t at_ms = now_ms + (l->is_yielding ? 1 : USER_IDLE_MS);
 
-	if (leader_has_state(l))
+	if (leader_has_state(l) && l->deliveries.next_expiry_ms <= leader_get_expiry_limit_ms(l))
 		at_ms = i64_min(at_ms, l->deliveries.next_expiry_ms);
 	if (l->n_dead_letter_ops > 0)
 		at_ms = i64_min(at_ms, now_ms + CHECK_INTERVAL_MS);
@@ -234,7 +236,7 @@ static void run_leader(struct share_leader *l)
 		return;
 	}
 	if (leader_has_state(l))
-		deliveries_expire(&l->deliveries, now_ms);
+		deliveries_expire(&l->deliveries, i64_min(now_ms, leader_get_expiry_limit_ms(l)));
 	calls_serve_waiters(l);
 	remove_idle_users(l, now_ms);
 	leader_send_next(l);

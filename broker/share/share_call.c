@@ -189,6 +189,7 @@ static bool start_acquiring(struct share_call *c)
 
 		if (!p)
 			continue;
+		op->log_end_at_arrival = p->replica.log_end;
 		op->at = leader_find(p, c->member.group);
 		if (!op->at)
 			op->at = leader_open(p, c->member.group);
@@ -222,6 +223,23 @@ void calls_serve_waiters(struct share_leader *l)
 	}
 }
 
+/* ---- confirming ------------------------------------------------------------------------------ */
+
+/* True: the call waits for writes. */
+static bool start_confirming(struct share_call *c)
+{
+	for (struct share_op *op = c->ops; op; op = op->next) {
+		const struct partition *p = find_led_partition(op);
+		struct share_leader *l = p ? leader_find(p, c->member.group) : NULL;
+
+		if (!l || l->load != op->load)
+			share_op_release(op);
+		else if (leader_must_confirm(l, op))
+			leader_queue_confirmation(l, op);
+	}
+	return c->n_pending > 0;
+}
+
 /* ---- between the shards ---------------------------------------------------------------------- */
 
 /* A partition may go offline here, which closes share partitions, so this precedes all else. */
@@ -234,22 +252,29 @@ static void prepare_ops(struct share_call *c)
 			partition_fail_if_lost(p);
 		op->call = c;
 		op->at = NULL;
+		list_init(&op->waiting);
+		if (c->verb == SHARE_CONFIRM)
+			continue;
 		op->acquired = NULL;
 		op->spans = NULL;
 		op->n_acquired = op->n_spans = 0;
-		list_init(&op->waiting);
 	}
 }
 
 static void serve_call(struct call *call)
 {
+	static bool (*const start[])(struct share_call *) = {
+		[SHARE_ACKNOWLEDGE] = start_acknowledging,
+		[SHARE_ACQUIRE] = start_acquiring,
+		[SHARE_CONFIRM] = start_confirming,
+	};
 	struct share_call *c = CONTAINER_OF(call, struct share_call, call);
 
 	c->n_pending = 0;
 	c->is_parked = false;
 	list_init(&c->ready);
 	prepare_ops(c);
-	if (!(c->verb == SHARE_ACQUIRE ? start_acquiring(c) : start_acknowledging(c)))
+	if (!start[c->verb](c))
 		call_return(call);
 }
 

@@ -32,6 +32,9 @@ struct share_op {
 	struct acquired_range *acquired;
 	struct plog_read *spans;
 	int32_t n_acquired, n_spans;
+	bool must_confirm; /* the records may be sent only after a SHARE_CONFIRM */
+	int64_t log_end_at_arrival, locked_until_ms;
+	uint64_t load; /* of the state from which they were acquired */
 
 	/* The owner's, while the call waits. */
 	struct share_call *call;
@@ -49,11 +52,15 @@ struct share_budget {
 enum share_verb {
 	SHARE_ACKNOWLEDGE, /* returns when every change is stored, or has failed */
 	SHARE_ACQUIRE,     /* returns with records or an error, or when it may not wait for them */
+	/* For the ops of a SHARE_ACQUIRE: returns when this broker is known to have led after the
+	 * request arrived, or without the records. */
+	SHARE_CONFIRM,
 };
 struct share_call {
 	struct call call; /* the caller sets from, to and done */
 	enum share_verb verb;
 	struct share_member member;
+	int64_t arrived_us;          /* of the request, by env_mono_us */
 	struct share_op *ops, *last; /* in the order in which they are served */
 	int32_t n;
 	void *arg; /* the caller's */

@@ -3,6 +3,7 @@
  *   send_acks          the owners apply the acknowledgements and store the changes
  *   visit_first_shard  with a backlog, one owner acquires before the others, in rotation
  *   acquire_records    all owners acquire, or wait until one of them has records
+ *   confirm_leaders    owners that may have been replaced prove that they still lead
  *   release_unsent     records go back if the connection or the session has ended meanwhile */
 #include "broker/api/share/delivery.h"
 
@@ -19,6 +20,7 @@ struct delivery {
 	struct delivery_request request;
 	struct delivery_plan plan;
 	delivery_fill *fill;
+	int64_t arrived_us;
 	bool has_session;
 	size_t stage;  /* the next */
 	int32_t n_out; /* calls, cancellations and sleeps of the current stage */
@@ -59,6 +61,7 @@ static struct owner_call *make_calls(struct delivery *d, enum share_verb verb,
 			.verb = verb,
 			.member = { d->request.group, d->request.member,
 				    d->plan.use.request.hold.number },
+			.arrived_us = d->arrived_us,
 			.arg = d,
 			.cancelled = on_cancelled,
 		};
@@ -70,18 +73,19 @@ static struct shard *find_owner(const struct delivery *d, const struct share_op 
 	return broker_shard(d->q->shard->broker, op->topic_id, op->partition);
 }
 
-/* `*calls` is made with the first acknowledgement. */
-static void add_ack(struct delivery *d, struct owner_call **calls, struct share_op *op)
+/* `*calls` is made with the first op. */
+static void add_op(struct delivery *d, struct owner_call **calls, enum share_verb verb,
+		   struct share_op *op)
 {
 	struct share_call *call;
 
 	if (!*calls)
-		*calls = make_calls(d, SHARE_ACKNOWLEDGE, on_returned);
+		*calls = make_calls(d, verb, on_returned);
 	call = &(*calls)[find_owner(d, op)->id].call;
 	CALL_ADD(call, op);
 }
 
-static void send_ack_calls(struct delivery *d, struct owner_call *calls)
+static void send_calls(struct delivery *d, struct owner_call *calls)
 {
 	for (int i = 0; calls && i < d->q->shard->broker->n_shards; i++)
 		if (calls[i].call.n > 0) {
@@ -98,9 +102,9 @@ static void send_acks(struct delivery *d)
 		struct delivery_slot *slot = &d->plan.slots[i];
 
 		if (slot->ack.n_acks > 0 && !delivery_slot_result(slot, &slot->ack).error)
-			add_ack(d, &calls, &slot->ack);
+			add_op(d, &calls, SHARE_ACKNOWLEDGE, &slot->ack);
 	}
-	send_ack_calls(d, calls);
+	send_calls(d, calls);
 }
 
 /* ---- waiting --------------------------------------------------------------------------------- */
@@ -240,6 +244,24 @@ static void acquire_records(struct delivery *d)
 
 /* ---- before the response --------------------------------------------------------------------- */
 
+static void confirm_leaders(struct delivery *d)
+{
+	struct owner_call *calls = NULL;
+
+	for (int32_t i = 0; i < d->plan.n_slots; i++) {
+		struct share_op *acquire = &d->plan.slots[i].acquire;
+
+		if (!acquire->must_confirm)
+			continue;
+		acquire->next = NULL;
+		if (d->q->shard->is_stopping)
+			share_op_release(acquire);
+		else
+			add_op(d, &calls, SHARE_CONFIRM, acquire);
+	}
+	send_calls(d, calls);
+}
+
 static struct share_op *make_release(struct req *q, const struct share_op *acquire)
 {
 	static const int8_t release = ACK_RELEASE;
@@ -270,10 +292,10 @@ static void release_unsent(struct delivery *d)
 		struct share_op *acquire = &d->plan.slots[i].acquire;
 
 		if (acquire->n_acquired > 0)
-			add_ack(d, &calls, make_release(q, acquire));
+			add_op(d, &calls, SHARE_ACKNOWLEDGE, make_release(q, acquire));
 		share_op_release(acquire);
 	}
-	send_ack_calls(d, calls);
+	send_calls(d, calls);
 }
 
 /* ---- the request ----------------------------------------------------------------------------- */
@@ -295,7 +317,8 @@ static void respond(struct delivery *d)
 static void advance(struct delivery *d)
 {
 	static void (*const stages[])(struct delivery *) = { send_acks, visit_first_shard,
-							     acquire_records, release_unsent };
+							     acquire_records, confirm_leaders,
+							     release_unsent };
 
 	while (--d->n_out == 0) {
 		if (d->stage == ARRAY_LEN(stages)) {
@@ -351,6 +374,7 @@ enum api_ret delivery_run(struct req *q, const struct delivery_request *request,
 	d->q = q;
 	d->request = *request;
 	d->fill = fill;
+	d->arrived_us = env_mono_us(q->shard->env);
 	d->plan.use.interrupt = on_interrupt;
 	timer_init(&d->deadline, on_deadline, d);
 	why = delivery_plan_open(&d->plan, q, &d->request);

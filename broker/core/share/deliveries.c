@@ -252,6 +252,32 @@ void deliveries_expire(struct deliveries *d, int64_t now_ms)
 		expire_locks(d, now_ms);
 }
 
+static void withdraw_range(struct deliveries *d, uint64_t member, const struct acquired_range *a)
+{
+	int64_t first = i64_max(a->first, deliveries_start(d));
+
+	if (first > a->last)
+		return;
+	for (int32_t i = record_runs_split(&d->runs, first, a->last); d->runs.v[i].first <= a->last;
+	     i++) {
+		struct record_run *r = &d->runs.v[i];
+
+		if (r->holder.member != member || r->ack_phase != ACK_PHASE_NONE ||
+		    r->delivery_count != a->delivery_count)
+			continue;
+		record_run_set_state(r, RECORD_AVAILABLE);
+		r->delivery_count--;
+	}
+}
+
+void deliveries_withdraw(struct deliveries *d, uint64_t member, const struct acquired_range *ranges,
+			 int32_t n)
+{
+	for (int32_t i = 0; i < n; i++)
+		withdraw_range(d, member, &ranges[i]);
+	deliveries_settle(d);
+}
+
 void deliveries_end_session(struct deliveries *d, struct lock_holder ended)
 {
 	for (struct record_run *r = d->runs.v; r != d->runs.v + d->runs.n; r++)

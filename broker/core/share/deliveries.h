@@ -76,6 +76,9 @@ struct ack_result {
 struct ack_result deliveries_acknowledge(struct deliveries *, uint64_t member,
 					 const struct ack_range *, int32_t n, int64_t now_ms);
 void deliveries_expire(struct deliveries *, int64_t now_ms);
+/* Undoes an acquisition whose records were never sent, so that it uses up no delivery. */
+void deliveries_withdraw(struct deliveries *, uint64_t member, const struct acquired_range *,
+			 int32_t n);
 /* Releases the records that the member acquired in this session or an earlier one. */
 void deliveries_end_session(struct deliveries *, struct lock_holder);
 bool deliveries_has_locks(const struct deliveries *, uint64_t member);

@@ -177,7 +177,7 @@ static void check_deliveries(struct checker *c, const struct check_partition *p,
 			continue;
 		bool is_replaced = s->epoch >= 0 && s->epoch < accept->epoch;
 
-		check_report(c, ANOMALY_DELIVERED_AFTER_ACCEPT, is_replaced, p,
+		check_report(c, ANOMALY_DELIVERED_AFTER_ACCEPT, false, p,
 			     "offset %" PRId64
 			     " was accepted in leader epoch %d (line %d), and then "
 			     "delivered %sin epoch %d (line %d)",

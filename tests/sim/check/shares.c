@@ -214,7 +214,6 @@ static void check_redelivery(const struct sim_share_partition *p, const struct s
 			    p->group->name, (long long)offset, t->name, p->number,
 			    (long long)p->first);
 	if (r->confirmed.at_us == 0 || q->sent_us < r->confirmed.at_us ||
-	    q->use[p->topic][p->number].leader_epoch < r->confirmed.leader_epoch ||
 	    offset < t->truth[p->number].highest_start)
 		return;
 	if (r->confirmed.is_final)
@@ -280,7 +279,6 @@ static void note_confirmation(struct sim_share_partition *p, struct sim_share_re
 	if (r->confirmed.is_final || (type == ACK_RELEASE && count <= r->confirmed.delivery_count))
 		return;
 	r->confirmed.at_us = g->cluster->world->now_us;
-	r->confirmed.leader_epoch = truth->newest_epoch;
 	r->confirmed.delivery_count = count;
 	r->confirmed.is_final = type != ACK_RELEASE;
 }

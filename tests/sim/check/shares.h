@@ -6,8 +6,7 @@
  *
  * The rules make these exceptions, and no others:
  *
- *   deposed leader    Locks are not stored.  Until it learns of its successor, a leader may deliver
- *                     records that the successor has delivered or finished.
+ *   new leader        Locks are not stored, so it may deliver records that consumers hold.
  *   reset             It begins a new round, in which records may be delivered again.  A session
  *                     that is older than the round may still see the round before.
  *   log start         A record below it needs no acknowledgement.  It may be delivered again,
@@ -51,7 +50,6 @@ struct sim_share_record {
 	struct sim_lock lock;
 	struct { /* the acknowledgement that rules out the most deliveries */
 		int64_t at_us; /* 0: none */
-		int32_t leader_epoch;
 		int16_t delivery_count;
 		bool is_final;
 	} confirmed;

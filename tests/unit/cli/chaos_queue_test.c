@@ -468,7 +468,7 @@ static const struct {
 	CASE(hold_under_two_leaders, PASSED, 0),
 	CASE(hold_after_unanswered_release, PASSED, 0),
 	CASE(deliver_accepted_record, FAILED, IS(DELIVERED_AFTER_ACCEPT)),
-	CASE(deliver_by_former_leader, PASSED, IS(DELIVERED_AFTER_ACCEPT)),
+	CASE(deliver_by_former_leader, FAILED, IS(DELIVERED_AFTER_ACCEPT)),
 	CASE(deliver_after_unknown_accept, PASSED, 0),
 	CASE(read_delivery_after_accept, PASSED, 0),
 	CASE(exceed_limit, FAILED, IS(OVER_DELIVERED)),
