@@ -470,7 +470,7 @@ static int wait_controller(struct local *l, struct before *before, int64_t deadl
 	for (;;) {
 		int n_started, code;
 
-		*out = local_image(l, i64_min(deadline_ms, cli_now_ms() + ASK_MS));
+		*out = local_read_current_image(l, i64_min(deadline_ms, cli_now_ms() + ASK_MS));
 		if (*out)
 			return CLI_OK;
 		local_look(l);

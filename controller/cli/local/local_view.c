@@ -54,6 +54,21 @@ struct image *local_image(struct local *l, int64_t deadline_ms)
 	return view_fold(response->snapshot);
 }
 
+struct image *local_read_current_image(struct local *l, int64_t deadline_ms)
+{
+	Weir__DescribeController describe = WEIR__DESCRIBE_CONTROLLER__INIT;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	Weir__Response *response;
+
+	request.body_case = WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER;
+	request.describe_controller = &describe;
+	if (!local_ask(l, &request, deadline_ms, &response) ||
+	    response->body_case != WEIR__RESPONSE__BODY_CONTROLLER ||
+	    response->controller->committed < response->controller->log_end)
+		return NULL;
+	return local_image(l, deadline_ms);
+}
+
 static struct local_node *find(struct local *l, int32_t id)
 {
 	for (int i = 0; i < l->n_nodes; i++)

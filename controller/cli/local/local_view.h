@@ -9,6 +9,9 @@
 must_check int local_enter(struct local *);
 /* NULL: the controller gives no answer.  image_put by the caller. */
 struct image *local_image(struct local *, int64_t deadline_ms);
+/* The same, but NULL until the controller has committed its whole log: right after its start it
+ * serves older metadata. */
+struct image *local_read_current_image(struct local *, int64_t deadline_ms);
 /* Opens the cluster, looks at its processes and finds the node that the arguments name: an id, or
  * `leader-of TOPIC-PARTITION`.  Not CLI_OK: a sentence was printed. */
 must_check int local_choose(struct cli *, struct local *, struct local_node **);
