@@ -3,4 +3,4 @@
  * it, and tests/packages/version.py checks them. */
 #pragma once
 #include "common/base/base.h"
-#define WEIR_VERSION "0.3.0"
+#define WEIR_VERSION "0.4.0"

@@ -1,4 +1,4 @@
-# docker build -f deploy/container/Dockerfile -t weir:0.3.0 .
+# docker build -f deploy/container/Dockerfile -t weir:0.4.0 .
 # Without a command it is configured like Apache Kafka's image; or name weir-broker or weir-controller with its arguments.
 ARG BASE=debian:12-slim
 
@@ -8,7 +8,7 @@ COPY . .
 RUN deploy/setup.sh build deb && make -j"$(nproc)" deb
 
 FROM $BASE
-LABEL org.opencontainers.image.title=weir org.opencontainers.image.version=0.3.0
+LABEL org.opencontainers.image.title=weir org.opencontainers.image.version=0.4.0
 COPY --from=build /weir/build/weir_*.deb /tmp/
 RUN useradd --system --uid 10001 --user-group --no-create-home --home-dir /var/lib/weir --shell /usr/sbin/nologin weir \
  && apt-get update && apt-get install -y --no-install-recommends /tmp/weir_*.deb ca-certificates \

@@ -4,7 +4,7 @@
 name: weir
 
 x-node: &node
-  image: weir:0.3.0
+  image: weir:0.4.0
   pull_policy: never
   read_only: true
   restart: unless-stopped

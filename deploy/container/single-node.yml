@@ -4,7 +4,7 @@ name: weir-single
 
 services:
   broker:
-    image: weir:0.3.0
+    image: weir:0.4.0
     hostname: broker
     ports: ["127.0.0.1:9092:9092"]
     volumes: ["data:/var/lib/kafka/data"]

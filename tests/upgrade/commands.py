@@ -10,6 +10,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 from lib import cluster, shape
 from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test
+from rolling import IS_BEFORE_0_3
 
 RELEASED = os.environ["RELEASED"]
 OLD_WEIR = os.path.join(RELEASED, "build/debug/weir")
@@ -114,6 +115,9 @@ def clients_list_names_released_brokers():
         c.program = WEIR
         c.restart(1)
         done = c.weir("clients", "list", "--columns", "broker", "--no-headers", check=False)
+        if not IS_BEFORE_0_3:
+            expect_eq(done.returncode, 0, f"exit code ({done.stderr})")
+            return
         expect_eq((done.returncode, set(done.stdout.split())), (4, {"1"}), f"exit code and brokers ({done.stderr})")
         expect("broker 2 runs an older release" in done.stderr, done.stderr)
         expect(c.nodes[1]["console"] and not c.nodes[2]["console"], f"consoles: {c.nodes}")

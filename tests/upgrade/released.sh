@@ -2,7 +2,7 @@
 # released.sh debug|release [COMMIT]: builds a release from the history, and prints its tree.  Default: the newest.
 # released.sh list: the commits of all releases, oldest first.
 # Exit code 2: git is not installed, or this clone lacks the commit.
-releases="f73277c b62d9f9"
+releases="f73277c b62d9f9 18147f7f"
 if [ "$1" = list ]; then
 	echo "$releases"
 	exit 0

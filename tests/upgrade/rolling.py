@@ -17,6 +17,7 @@ from lib.history import Load
 from lib.msg import call
 
 RELEASED = os.path.join(os.environ["RELEASED"], "build/debug")
+IS_BEFORE_0_3 = os.path.basename(os.environ["RELEASED"]) in ("f73277c", "b62d9f9")
 
 
 class Old(Cluster):
@@ -75,7 +76,8 @@ def roll(c, steps, partitions=3):
     # What is new, now that all know it.
     c.weir("cluster", "features", "upgrade", "group.version", "transaction.version")
     load.check()
-    enable_share_groups(c)
+    if IS_BEFORE_0_3:
+        enable_share_groups(c)
     causes = [e["cause"] for e in c.json("events", "--type", "leader", "-n", "1000")["items"]]
     expect(not [x for x in causes if x and "unclean" in x], f"elections: {causes}")
 
@@ -96,13 +98,13 @@ def three_controllers_and_brokers_in_turns():
 
 
 @test
-def old_brokers_ignore_a_client_metrics_subscription():
+def old_brokers_tolerate_a_client_metrics_subscription():
     with Old() as c:
         c.upgrade(101)
         c.upgrade(1)
         c.weir("configs", "set", "client-metrics/all", "metrics=*")
         administer(c, 0)
-        expect_eq(c.weir("clients", "metrics", check=False).returncode, 4, "exit code with old brokers")
+        expect_eq(c.weir("clients", "metrics", check=False).returncode, 4 if IS_BEFORE_0_3 else 0, "exit code with old brokers")
         c.upgrade(2)
         c.weir("clients", "metrics", "--broker", "2")
         expect("client-metrics/all" in c.weir("configs", "list", "-b", c.brokers[2]["address"]).stdout, "the subscription is gone")
