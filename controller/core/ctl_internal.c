@@ -50,6 +50,18 @@ struct kerr_why check_internal_growth(struct ctl_result *r, struct str topic)
 		h->topic, h->key, h->state, h->option);
 }
 
+struct kerr_why check_internal_deletion(struct ctl_result *r, struct str topic)
+{
+	const struct home *h = find_home(topic);
+
+	if (h == NULL)
+		return (struct kerr_why){ KERR_NONE, NULL };
+	return because(r, KERR_POLICY_VIOLATION,
+		       "%s stores %s, and is deleted only when the brokers confirm that no %s is "
+		       "left. To accept the loss, run `weir topics delete %s --force`.",
+		       h->topic, h->state, h->key, h->topic);
+}
+
 static bool meets_requirement(const struct required_config *c, struct str value)
 {
 	struct topic_conf conf = { 0 };

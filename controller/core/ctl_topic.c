@@ -539,7 +539,10 @@ void decide_delete_topics(struct ctl_result *r, const struct ctl_cmd *cmd)
 		out->topics[i]->name = zdup(r, t->name);
 		out->topics[i]->has_id = true;
 		out->topics[i]->id = uuid_dup(r, t->id);
-		fail(out->topics[i], admit_mirror_deletion(r, &deletions, t));
+		if (!d->may_delete_internal)
+			fail(out->topics[i], check_internal_deletion(r, t->name));
+		if (out->topics[i]->code == KERR_NONE)
+			fail(out->topics[i], admit_mirror_deletion(r, &deletions, t));
 		if (out->topics[i]->code == KERR_NONE)
 			emit_topic_remove(r, t);
 	}

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "broker/api/forward.h"
+#include "broker/api/admin/internal_topic_use.h"
 #include "broker/client/quota/charge.h"
 #include "common/base/uuid_pb.h"
 #include "kafka/delete_topics.h"
@@ -58,7 +58,7 @@ enum api_ret handle_delete_topics(struct req *q)
 	for (int32_t i = 0; i < out->n_responses; i++)
 		if (may_go(q, &out->responses[i]))
 			add(q, m, out->responses[i].name, out->responses[i].topic_id);
-	return m->n_topics > 0 ? forward_go(f, answer) : API_DONE;
+	return m->n_topics > 0 ? forward_topic_deletion(f, answer) : API_DONE;
 }
 
 struct asked {

@@ -3,6 +3,7 @@
  * broker may say in its own name is not passed on; what it knows itself it answers (lag.c). */
 #include "broker/api/handlers.h"
 
+#include "broker/api/admin/internal_topic_use.h"
 #include "broker/api/weir/control_authz.h"
 #include "broker/api/forward.h"
 #include "broker/api/weir/known_metadata.h"
@@ -66,6 +67,8 @@ enum api_ret handle_weir_control(struct req *q)
 	f = forward_new(q, m->body_case, WAIT_MS);
 	f->request = m;
 	f->call.is_look = is_look(m);
+	if (m->body_case == WEIR__REQUEST__BODY_DELETE_TOPICS)
+		return forward_topic_deletion(f, answer);
 	return forward_go(f, answer);
 }
 

@@ -128,6 +128,7 @@ static bool has_consumers(const struct coord_group *g)
 	return str_eq(g->classic.protocol_type, STR("consumer"));
 }
 
+/* A subscription that cannot be parsed may name any topic. */
 static bool reads(const struct coord_group *g, struct str topic)
 {
 	bool is_read = false;
@@ -142,9 +143,9 @@ static bool reads(const struct coord_group *g, struct str topic)
 		if (str_null(metadata) && m->n_protocols > 0)
 			metadata = m->protocols[0].metadata;
 		arena_init(&a, MEMBER_BYTES_MAX);
-		if (!subscription_read(metadata, &a, &s))
-			for (int32_t i = 0; i < s.n_topics && !is_read; i++)
-				is_read = str_eq(s.topics[i], topic);
+		is_read = subscription_read(metadata, &a, &s) != ERR_OK;
+		for (int32_t i = 0; !is_read && i < s.n_topics; i++)
+			is_read = str_eq(s.topics[i], topic);
 		arena_fini(&a);
 	}
 	return is_read;

@@ -358,7 +358,7 @@ static int cmd_topics_describe(struct cli *cli)
 #define JSON_TOPIC_DELETIONS                                                                       \
 	"TopicChangeList[topic:str result:str partitions:int? replication_factor:int? error:str? " \
 	"records:int? readers:[{group:str members:int unread:int?}]? "                             \
-	"open_transactions:[{transactional_id:str open_ms:int}]?]"
+	"open_transactions:[{transactional_id:str open_ms:int}]? dead_letter_groups:[str]?]"
 
 #define FLAG_PROPERTY { "property", 'X', "KEY=VALUE", "a librdkafka property; may be repeated" }
 
@@ -403,6 +403,7 @@ const struct cmd topics_commands[] = {
 	  .complete = COMPLETE_TOPICS, .run = cmd_topics_delete,
 	  .flags = { FLAG_YES,
 		     { "if-exists", 0, NULL, "do not fail if the topic does not exist" },
+		     { "force", 0, NULL, "delete an internal topic even if it is in use" },
 		     FLAG_DRY_RUN,
 		     FLAG_PURGE } },
 	{ "topics undelete", "TOPIC", 1, 1, "restore a deleted topic from the trash",

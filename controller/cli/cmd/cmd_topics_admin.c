@@ -237,6 +237,7 @@ int cmd_topics_delete(struct cli *cli)
 		Weir__DeleteTopic *t = delete.topics[i] = arena_must(&cli->mem, sizeof(*t));
 
 		weir__delete_topic__init(t);
+		t->has_may_delete_internal = t->may_delete_internal = cli_switch(cli, "force");
 		t->name = z_of(cli, cli->args[i]);
 	}
 	delete.n_topics = (size_t)cli->n_args;
@@ -320,8 +321,9 @@ static const struct out_column columns[] = {
 	{ "RECORDS", "records", OUT_RIGHT },
 	{ "READERS", "readers", OUT_LEFT },
 	{ "OPEN TRANSACTIONS", "open_transactions", OUT_LEFT },
+	{ "DEAD LETTERS OF", "dead_letter_groups", OUT_LEFT },
 };
-#define USER_COLUMNS 3 /* the last ones: in the JSON of a delete only, and null but in a dry run */
+#define USER_COLUMNS 4 /* the last ones: in the JSON of a delete only, and null but in a dry run */
 
 static void number_cell(struct out *o, bool has, int32_t v)
 {

@@ -2,6 +2,8 @@
 #include "controller/cli/model/topic_users.h"
 
 #include "common/base/text.h"
+#include "common/meta/group_conf.h"
+#include "common/meta/topic_names.h"
 #include "controller/cli/base/out.h"
 
 #include <inttypes.h>
@@ -56,7 +58,7 @@ static void load_txns(struct cli *cli, const struct view *v, struct topic_users 
 
 void topic_users_load(struct cli *cli, const struct view *v, struct topic_users *u)
 {
-	*u = (struct topic_users){ 0 };
+	*u = (struct topic_users){ .image = v->image };
 	offsets_load(cli, v, cli->args, cli->n_args, &u->offsets);
 	load_groups(cli, v, u);
 	load_txns(cli, v, u);
@@ -115,6 +117,16 @@ static bool is_open_in(const txn_said *txn, const struct image_topic *t)
 	return false;
 }
 
+/* The name of the group at this place if its dead letters go to the topic; otherwise null. */
+static struct str get_dead_letter_group(const struct topic_users *u, int32_t place,
+					const struct image_topic *t)
+{
+	struct str group = image_group_at(u->image, place)->name;
+	struct str target = image_group_config(u->image, group, STR(GROUP_DEAD_LETTER_TOPIC));
+
+	return !str_null(target) && str_eq(str_trim(target), t->name) ? group : str_of(NULL);
+}
+
 static const char *format_count(struct cli *cli, int64_t n, const char *unknown)
 {
 	return n < 0 ? unknown : arena_printf(&cli->mem, "%" PRId64, n).at;
@@ -131,6 +143,16 @@ void topic_users_print(struct cli *cli, const struct topic_users *u, const struc
 		puts("  every transactional producer loses its state; open transactions hang");
 	if (str_eq(t->name, STR("__share_group_state")))
 		puts("  every share group loses its progress, and needs its offsets reset");
+	if (topic_name_internal(t->name) && !cli_switch(cli, "force"))
+		puts("  without --force the deletion is refused while the topic is in use");
+	for (int32_t i = 0; i < u->image->n_groups; i++) {
+		struct str group = get_dead_letter_group(u, i, t);
+
+		if (!str_null(group))
+			printf("  dead-letter topic of share group %s, which stops delivering when "
+			       "its dead letters pile up\n",
+			       text_of_user_str(cli, group));
+	}
 	for (int i = 0; i < u->n_groups; i++)
 		if (find_reader(u, &u->groups[i], t, &r))
 			printf("  read by group %s: %d member%s, unread records: %s\n",
@@ -187,9 +209,32 @@ static const char *txns_json(struct cli *cli, const struct topic_users *u,
 	return json.at;
 }
 
+static const char *format_dead_letter_groups(struct cli *cli, const struct topic_users *u,
+					     const struct image_topic *t)
+{
+	struct text json;
+	size_t cap = 3;
+
+	for (int32_t i = 0; i < u->image->n_groups; i++)
+		cap += 6 * get_dead_letter_group(u, i, t).n + 3;
+	text_init(&json, arena_must(&cli->mem, cap), cap);
+	text_printf(&json, "[");
+	for (int32_t i = 0; i < u->image->n_groups; i++) {
+		struct str group = get_dead_letter_group(u, i, t);
+
+		if (str_null(group))
+			continue;
+		text_printf(&json, "%s", json.n > 1 ? "," : "");
+		text_json(&json, group);
+	}
+	text_printf(&json, "]");
+	return json.at;
+}
+
 void topic_users_add_cells(struct out *o, const struct topic_users *u, const struct image_topic *t)
 {
 	out_known(o, t ? count_records(u, t) : -1);
 	out_cell(o, "-", t ? readers_json(o->cli, u, t) : "null");
 	out_cell(o, "-", t ? txns_json(o->cli, u, t) : "null");
+	out_cell(o, "-", t ? format_dead_letter_groups(o->cli, u, t) : "null");
 }

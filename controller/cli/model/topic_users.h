@@ -5,6 +5,7 @@
 #include "controller/cli/model/txns.h"
 
 struct topic_users { /* of all topics; in cli->mem, and valid as long as the view */
+	const struct image *image; /* the view's */
 	struct offsets offsets;
 	struct group_look *groups;
 	int n_groups;
