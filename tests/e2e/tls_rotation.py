@@ -7,6 +7,7 @@ import stat
 import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
@@ -161,7 +162,7 @@ def connect(c: TlsCluster, name: str) -> ssl.SSLSocket:
     return context.wrap_socket(socket.create_connection(c.at(1), timeout=10 * PATIENCE), server_hostname="localhost")
 
 
-def is_served(connection: ssl.SSLSocket) -> bool:
+def send_request(connection: ssl.SSLSocket) -> bool:
     try:
         connection.sendall(API_VERSIONS)
         with connection.makefile("rb") as f:
@@ -170,6 +171,13 @@ def is_served(connection: ssl.SSLSocket) -> bool:
         raise Failed("neither a response nor a closed connection") from e
     except OSError:
         return False
+
+
+def is_served(connection: ssl.SSLSocket) -> bool:
+    """Python 3.13 with OpenSSL 3.5 leaves a socket's error in the thread's error queue, and reports it again for
+    the next connection whose read has to wait.  So each request gets a thread of its own."""
+    with ThreadPoolExecutor(1) as thread:
+        return thread.submit(send_request, connection).result()
 
 
 def is_admitted(c: TlsCluster, name: str) -> bool:
