@@ -196,6 +196,7 @@ static enum err open_tls(struct oauth_keys *k, struct str jaas, char *why, size_
 	if (jaas.n > 0 && !jaas_read(&k->mem, jaas, &j)) {
 		c.truststore = jaas_get(&j, STR("ssl.truststore.location"));
 		c.truststore_password = jaas_get(&j, STR("ssl.truststore.password"));
+		c.crl = jaas_get(&j, STR("ssl.crl.location"));
 	}
 	return k->env->peers->tls->open(k->env, "sasl.jaas.config of OAUTHBEARER", &c, &k->trust,
 					why, cap);

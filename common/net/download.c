@@ -65,6 +65,19 @@ static int abort_if_stopped(void *arg, curl_off_t a, curl_off_t b, curl_off_t c,
 	return is_stopped(arg);
 }
 
+static int verify_server(X509_STORE_CTX *at, void *trust)
+{
+	X509 *revoked;
+
+	if (X509_verify_cert(at) != 1)
+		return 0;
+	if (!(revoked = tls_context_find_revoked(trust, X509_STORE_CTX_get0_chain(at))))
+		return 1;
+	X509_free(revoked);
+	X509_STORE_CTX_set_error(at, X509_V_ERR_CERT_REVOKED);
+	return 0;
+}
+
 /* The context's store has the truststore as it was last read, in any format that Weir reads. */
 static CURLcode set_trusted_cas(CURL *curl, void *ssl_ctx, void *arg)
 {
@@ -75,6 +88,7 @@ static CURLcode set_trusted_cas(CURL *curl, void *ssl_ctx, void *arg)
 
 	(void)curl;
 	SSL_free(ssl);
+	SSL_CTX_set_cert_verify_callback(ssl_ctx, verify_server, d->conf.trust);
 	return is_set ? CURLE_OK : CURLE_SSL_CACERT_BADFILE;
 }
 

@@ -123,8 +123,8 @@ static int verify(int is_good, X509_STORE_CTX *at)
 {
 	SSL *ssl = X509_STORE_CTX_get_ex_data(at, SSL_get_ex_data_X509_STORE_CTX_idx());
 	struct tls *t = SSL_get_app_data(ssl);
+	X509 *current = X509_STORE_CTX_get_current_cert(at), *revoked = NULL;
 	struct text words;
-	X509 *revoked;
 
 	if (is_good && X509_STORE_CTX_get_error_depth(at) == 0 &&
 	    (revoked = tls_context_find_revoked(t->context, X509_STORE_CTX_get0_chain(at)))) {
@@ -132,12 +132,14 @@ static int verify(int is_good, X509_STORE_CTX *at)
 		X509_STORE_CTX_set_error(at, X509_V_ERR_CERT_REVOKED);
 		is_good = 0;
 	}
-	if (is_good || t->refusal)
-		return is_good;
-	t->refusal = mem_alloc(REFUSAL_BYTES);
-	text_init(&words, t->refusal, REFUSAL_BYTES);
-	tls_verdict(at, t->host, &words);
-	return 0;
+	if (!is_good && !t->refusal) {
+		t->refusal = mem_alloc(REFUSAL_BYTES);
+		text_init(&words, t->refusal, REFUSAL_BYTES);
+		tls_verdict(at, t->host, &words);
+	}
+	X509_STORE_CTX_set_current_cert(at, current);
+	X509_free(revoked);
+	return is_good;
 }
 
 void tls_close_if_revoked(struct conn *c)
@@ -154,6 +156,7 @@ void tls_close_if_revoked(struct conn *c)
 		return;
 	text_init(&text, subject, sizeof(subject));
 	tls_subject(revoked, &text);
+	X509_free(revoked);
 	net_peers.name(c, peer, sizeof(peer));
 	log_warn("net", "a peer's certificate has been revoked, connection closed",
 		 F_Z("peer", peer), F_Z("subject", subject));

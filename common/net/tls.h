@@ -30,7 +30,7 @@ const struct tls_look *tls_context_look(const struct tls_context *);
 struct tls_context *tls_context_get(struct tls_context *);
 void tls_context_put(struct tls_context *);
 void tls_context_note_client_auth(struct tls_context *); /* a server requested our certificate */
-/* By the current revocation lists; any thread.  The version counts their changes; 0: none yet. */
+/* tls_find_revoked with the current lists; any thread.  The version counts their changes. */
 X509 *tls_context_find_revoked(struct tls_context *, STACK_OF(X509) *chain);
 uint32_t tls_context_crl_version(const struct tls_context *);
 
@@ -83,8 +83,9 @@ void tls_find_expiries(const struct tls_version *, bool is_client, int64_t now_m
 /* False: there was nothing to warn of. */
 bool tls_log_expiries(const char *name, const struct tls_status *, int64_t now_ms);
 
-/* The first certificate of a verified chain that a list revokes, or NULL. */
-X509 *tls_find_revoked(STACK_OF(X509_CRL) *, STACK_OF(X509) *chain);
+/* The first revoked certificate of a verified chain, or of the CAs that the store has above it; or
+ * NULL.  The caller frees it. */
+X509 *tls_find_revoked(X509_STORE *, STACK_OF(X509_CRL) *, STACK_OF(X509) *chain);
 /* Has every actor of the process call tls_close_if_revoked for its connections. */
 void tls_close_revoked(struct env *);
 void tls_close_if_revoked(struct conn *);

@@ -106,7 +106,7 @@ X509 *tls_context_find_revoked(struct tls_context *c, STACK_OF(X509) * chain)
 	X509 *revoked;
 
 	pthread_mutex_lock(&c->lock);
-	revoked = tls_find_revoked(c->crls, chain);
+	revoked = tls_find_revoked(SSL_CTX_get_cert_store(c->current->ctx), c->crls, chain);
 	pthread_mutex_unlock(&c->lock);
 	return revoked;
 }

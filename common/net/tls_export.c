@@ -95,6 +95,7 @@ int tls_export_verify(struct tls_context *context, struct str der, int verdict)
 			    verdict == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
 			    verdict == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE;
 	STACK_OF(X509) * chain;
+	X509 *revoked;
 
 	if (!certificate)
 		return X509_V_ERR_UNSPECIFIED;
@@ -102,8 +103,9 @@ int tls_export_verify(struct tls_context *context, struct str der, int verdict)
 		verdict = X509_V_OK;
 	chain = sk_X509_new_null();
 	ASSERT(chain && sk_X509_push(chain, certificate));
-	if (tls_context_find_revoked(context, chain))
+	if ((revoked = tls_context_find_revoked(context, chain)))
 		verdict = X509_V_ERR_CERT_REVOKED;
+	X509_free(revoked);
 	sk_X509_pop_free(chain, X509_free);
 	return verdict;
 }

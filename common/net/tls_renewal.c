@@ -65,6 +65,7 @@ static int record_faults(int is_good, X509_STORE_CTX *at)
 				   depth > 0 && depth >= X509_STORE_CTX_get_num_untrusted(at) };
 	const struct tls_version *verifier = f.is_of_client ? t->server : t->client;
 	struct text subject;
+	X509 *revoked;
 
 	text_init(&subject, f.subject, sizeof(f.subject));
 	if (X509_STORE_CTX_get_current_cert(at))
@@ -77,8 +78,11 @@ static int record_faults(int is_good, X509_STORE_CTX *at)
 	if (!(X509_get_key_usage(X509_STORE_CTX_get0_cert(at)) & KU_DIGITAL_SIGNATURE))
 		add_fault(t, f);
 	f.code = X509_V_ERR_CERT_REVOKED;
-	if (tls_find_revoked(verifier->keys.crls, X509_STORE_CTX_get0_chain(at)))
+	revoked = tls_find_revoked(X509_STORE_CTX_get0_store(at), verifier->keys.crls,
+				   X509_STORE_CTX_get0_chain(at));
+	if (revoked)
 		add_fault(t, f);
+	X509_free(revoked);
 	return 1;
 }
 

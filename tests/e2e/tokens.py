@@ -219,6 +219,22 @@ def redirects_are_followed_but_never_to_less_security():
 
 
 @test
+def no_keys_come_from_a_provider_whose_certificate_is_revoked():
+    with Tokens() as c:
+        ca = Authority(c.dir)
+        for name in ("site.pem", "other.pem"):
+            ca.issue(ca.path(name))
+        crl = ca.path("crl.pem")
+        ca.revoke(ca.path("site.pem"), crl)
+        with Site(c.provider, ca.path("site.pem")) as site:
+            c.restart_with(f"sasl.oauthbearer.jwks.endpoint.url={site.url}", f'{trusting(ca.pem)[:-1]} ssl.crl.location="{crl}";')
+            c.says("certificate revoked")
+            expect_eq((verdict(c.offer("first")), site.asked), ("closed", 0), "a login, and the requests to the provider")
+            ca.revoke(ca.path("other.pem"), crl)
+            wait_for(lambda: verdict(c.offer("first")) == "in", 60, "the keys, with a list that names another certificate")
+
+
+@test
 def keys_come_through_the_proxy_of_the_environment():
     with Tokens() as c:
         ca = Authority(c.dir)

@@ -240,11 +240,14 @@ static bool is_revoked(const char *trusted, struct cert *const *certs_of_chain, 
 {
 	struct tls_version *v = load((struct tls_conf){ .trusted = str_of(trusted) });
 	STACK_OF(X509) *chain = sk_X509_new_null();
+	X509 *revoked;
 	bool is;
 
 	for (int i = 0; i < n; i++)
 		sk_X509_push(chain, certs_of_chain[i]->x);
-	is = tls_find_revoked(v->keys.crls, chain) != NULL;
+	revoked = tls_find_revoked(SSL_CTX_get_cert_store(v->ctx), v->keys.crls, chain);
+	is = revoked != NULL;
+	X509_free(revoked);
 	sk_X509_free(chain);
 	tls_version_free(v);
 	return is;
@@ -277,6 +280,29 @@ TEST(a_list_revokes_what_it_names_even_when_it_is_outdated)
 	EXPECT_CHANGE(TLS_FILES_CHANGED,
 		      with_stores(for_brokers, make("/CN=a", HOSTS, YEAR, ca), "", trusted),
 		      with_stores(for_brokers, node, "", trusted), "has been revoked");
+	tear_down();
+}
+
+TEST(a_revoked_ca_above_a_trusted_one_counts)
+{
+	struct cert *issuing, *leaf;
+	const char *lower, *all, *harmless;
+
+	set_up();
+	issuing = make_ca("/CN=issuing", YEAR, middle);
+	leaf = make("/CN=leaf", NULL, YEAR, issuing);
+	lower = join(issuing->text, middle->text);
+	all = join(lower, ca->text);
+	harmless = revoke_cert(node, ca, 2);
+	for (int n = 1; n <= 2; n++) { /* librdkafka passes single certificates */
+		struct cert *chain[] = { leaf, issuing };
+
+		EXPECT(!is_revoked(join(all, harmless), chain, n));
+		EXPECT(is_revoked(join(all, revoke_cert(middle, ca, 1)), chain, n));
+		EXPECT(is_revoked(join(lower, revoke_cert(middle, ca, 1)), chain, n));
+		EXPECT(is_revoked(join(join(all, harmless), revoke_cert(middle, ca, -1)), chain,
+				  n));
+	}
 	tear_down();
 }
 
