@@ -15,6 +15,7 @@
 #include "controller/server/balancer/balancer.h"
 #include "controller/server/balancer/load_store.h"
 #include "controller/server/link.h"
+#include "controller/server/mlog/mlog_erase.h"
 #include "controller/server/mlog/mlog_disk.h"
 
 /* One command's records and reply; a request of the largest allowed size stays far below it. */
@@ -348,8 +349,11 @@ static void snapshot_freed(struct mlog_snapshot *s)
 		log_info("controller", "wrote a snapshot of the metadata",
 			 F_I64("offset", s->offset));
 	image_put(s->state);
-	if (s->result == ERR_OK)
-		quorum_snapshot_saved(n->quorum);
+	if (s->result != ERR_OK)
+		return;
+	quorum_snapshot_saved(n->quorum);
+	if (!n->is_stopped && mlog_is_erasure_due(n->log))
+		node_maybe_snapshot(n);
 }
 
 static void on_rebalance(void *arg)

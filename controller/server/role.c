@@ -18,6 +18,7 @@
 #include "controller/server/first_user.h"
 #include "controller/server/link.h"
 #include "controller/server/mlog/mlog_disk.h"
+#include "controller/server/mlog/mlog_erase.h"
 #include "controller/server/node.h"
 
 #define VOTERS_ARENA_MAX (64 << 10)
@@ -219,6 +220,19 @@ static void on_committed(void *arg, int64_t end)
 	node_maybe_snapshot(n);
 }
 
+static bool drops_credentials(const struct image *before, const Weir__MetadataRecord *m)
+{
+	const Weir__MirrorRecord *old;
+	size_t n;
+
+	if (m->body_case != WEIR__METADATA_RECORD__BODY_MIRROR)
+		return false;
+	old = mirror_find(before, str_of(m->mirror->name));
+	n = old != NULL ? old->source_options.len : 0;
+	return n > 0 && (m->mirror->removed || m->mirror->source_options.len != n ||
+			 memcmp(m->mirror->source_options.data, old->source_options.data, n) != 0);
+}
+
 /* Unpacks what was packed: `stable` is folded from the bytes that are on disk, so a record that
  * does not survive packing is found at once and not at the next start.  A kind from a newer log is
  * skipped, not fatal: see image.h. */
@@ -232,6 +246,8 @@ static void follow(struct node *n, int64_t end)
 
 		if (m != NULL && n->is_active && e->epoch == quorum_term(n->quorum))
 			counters_record(&n->tally, n->stable, m, env_wall_ms(n->env));
+		if (m != NULL && drops_credentials(n->stable, m))
+			mlog_erase_before(n->log, n->stable->offset + 1);
 		if (m == NULL || image_apply(n->stable, m) != ERR_OK)
 			log_warn("controller", "skipped a metadata record that cannot be applied",
 				 F_I64("offset", n->stable->offset));

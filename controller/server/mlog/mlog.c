@@ -28,6 +28,8 @@ static void say_durable(struct mlog_bytes *, int64_t durable);
 static void round_work(struct job *);
 static enum err write_records(struct mlog *, struct mlog_round *);
 static enum err cut_files(struct mlog *, struct mlog_round *);
+static enum err erase_files(struct mlog *, struct mlog_round *);
+static enum err erase_leftovers(struct mlog *);
 static enum err install_files(struct mlog *, struct mlog_round *);
 static enum err begin_file(struct mlog *, struct mlog_round *);
 static void round_done(struct job *);
@@ -61,7 +63,7 @@ enum err mlog_open(struct env *env, const struct mlog_options *o, const struct m
 		l->start_epoch = l->start == l->snapshot ? l->snapshot_epoch : 0;
 		l->gathered.from = l->end;
 		l->bytes_since_snapshot = found.bytes;
-		if ((e = open_file(l, &found)) != ERR_OK)
+		if ((e = open_file(l, &found)) != ERR_OK || (e = erase_leftovers(l)) != ERR_OK)
 			(void)snprintf(why, cap, "%s: the metadata log cannot be written: %s",
 				       o->dir, err_text(e));
 	}
@@ -385,6 +387,8 @@ static void round_work(struct job *j)
 					       state->n);
 	if (r->result == ERR_OK && r->work.bytes.n > 0)
 		r->result = write_records(l, r);
+	if (r->result == ERR_OK && r->work.erases)
+		r->result = erase_files(l, r);
 }
 
 /* A disk that was unmounted, a directory that was moved or removed: open files would take records
@@ -442,6 +446,33 @@ static enum err cut_files(struct mlog *l, struct mlog_round *r)
 	return l->env->files->open(l->env, path, FILE_READ | FILE_WRITE, &r->file);
 }
 
+static enum err erase_files(struct mlog *l, struct mlog_round *r)
+{
+	struct mlog_found next = { .last_file = r->file_base };
+	enum err e = mlog_erase_replaced(l->env, l->options.dir, &next.last_file, &next.last_bytes);
+
+	if (e != ERR_OK || next.last_file == r->file_base)
+		return e;
+	file_put(r->file);
+	r->file = NULL;
+	r->file_base = -1;
+	if (next.last_file < 0 || (e = open_file(l, &next)) != ERR_OK)
+		return e;
+	return quorum_state_promise(l->env, l->options.dir, &l->state_file, r->end);
+}
+
+/* The records that asked for an erasure are not replayed once a snapshot has them. */
+static enum err erase_leftovers(struct mlog *l)
+{
+	char path[4096];
+	enum err e;
+
+	mlog_incoming_path(l->options.dir, path, sizeof(path));
+	e = l->env->files->unlink(l->env, path);
+	l->round.end = l->end;
+	return e == ERR_OK || e == ERR_NOT_FOUND ? erase_files(l, &l->round) : e;
+}
+
 /* The snapshot is read, and so checked, before anything is given up for it. */
 static enum err install_files(struct mlog *l, struct mlog_round *r)
 {
@@ -454,7 +485,9 @@ static enum err install_files(struct mlog *l, struct mlog_round *r)
 	file_put(r->file);
 	l->incoming = r->file = NULL;
 	r->file_base = -1;
-	return e == ERR_OK ? mlog_remove_logs(l->env, l->options.dir) : e;
+	if (e == ERR_OK && (e = mlog_remove_logs(l->env, l->options.dir)) == ERR_OK)
+		mlog_remove_before(l->env, l->options.dir, in->offset, -1);
+	return e;
 }
 
 /* The old file was synced by its last round.  The directory is synced too, or a power cut could
@@ -496,6 +529,11 @@ static void round_done(struct job *j)
 	r->is_running = false;
 	if (r->result != ERR_OK) {
 		l->is_failed = true;
+		if (l->queued_snapshot != NULL) {
+			l->is_snapshotting = false;
+			l->queued_snapshot->result = r->result;
+			l->queued_snapshot->freed(l->queued_snapshot);
+		}
 		l->on->failed(l->arg, r->result);
 		return;
 	}
@@ -504,6 +542,10 @@ static void round_done(struct job *j)
 		forget_all(l, r->work.install.offset, r->work.install.epoch);
 		l->snapshot = r->work.install.offset;
 		l->snapshot_epoch = r->work.install.epoch;
+	}
+	if (r->work.erases && l->queued_snapshot != NULL) {
+		env_submit(l->env, &l->queued_snapshot->job);
+		l->queued_snapshot = NULL;
 	}
 	/* Before anybody is told: the disk works while the answers leave. */
 	if (l->is_wanted)

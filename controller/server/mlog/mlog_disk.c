@@ -424,6 +424,90 @@ void mlog_remove_before(struct env *env, const char *dir, int64_t snapshot, int6
 	mem_free(files);
 }
 
+/* The file `base` has records on both sides of the snapshot.  Recovery skips it as soon as the new
+ * file has its name.  *bytes: the new file's size; 0: no record was left for one. */
+static enum err split_log(struct recovery *r, int64_t base, int64_t snapshot, int64_t *bytes)
+{
+	struct content c = { NULL, 0 };
+	char path[4096];
+	int64_t at = 0;
+	enum err e;
+
+	*bytes = 0;
+	mlog_path(r->dir, MLOG_LOG, base, path, sizeof(path));
+	if ((e = read_file(r, path, &c)) == ERR_OK)
+		e = c.n < MLOG_HEADER ? ERR_CORRUPT : find_record(&c, base, snapshot, &at);
+	if (e == ERR_OK && (size_t)at < c.n) {
+		struct content tail = { c.at + at - MLOG_HEADER, c.n - (size_t)at + MLOG_HEADER };
+
+		mlog_put_header(tail.at, MLOG_LOG, snapshot);
+		*bytes = (int64_t)tail.n;
+		e = settle(r, snapshot, &tail, tail.n);
+	}
+	mem_free(c.at);
+	return e == ERR_OK ? r->env->files->unlink(r->env, path) : e;
+}
+
+/* Lists the files that a crash or a failed write has left before their rename. */
+static void list_temporary(void *arg, const struct file_name *f)
+{
+	struct str name = str_of(f->name);
+	struct file_name renamed = *f;
+	char stem[64];
+
+	if (!str_has_suffix(name, STR(".snapshot.tmp")) && !str_has_suffix(name, STR(".log.new")))
+		return;
+	(void)snprintf(stem, sizeof(stem), "%.*s", (int)size_min(name.n - 4, 63), name.at);
+	renamed.name = stem;
+	list_one(arg, &renamed);
+}
+
+static enum err remove_temporary(struct env *env, const char *dir)
+{
+	struct listing *files = mem_alloc(sizeof(*files));
+	enum err e = env->files->list(env, dir, list_temporary, files);
+	char stem[4096], path[4096 + 8];
+
+	for (int i = 0; e == ERR_OK && i < files->n_logs + files->n_snapshots; i++) {
+		bool is_log = i < files->n_logs;
+
+		mlog_path(dir, is_log ? MLOG_LOG : MLOG_SNAPSHOT,
+			  is_log ? files->logs[i] : files->snapshots[i - files->n_logs], stem,
+			  sizeof(stem));
+		(void)snprintf(path, sizeof(path), "%s%s", stem, is_log ? ".new" : ".tmp");
+		e = env->files->unlink(env, path);
+	}
+	mem_free(files);
+	return e;
+}
+
+enum err mlog_erase_replaced(struct env *env, const char *dir, int64_t *file, int64_t *bytes)
+{
+	struct listing *files = mem_alloc(sizeof(*files));
+	struct recovery r = { .env = env, .dir = dir };
+	enum err e = list_files(env, dir, files);
+	int64_t snapshot = files->n_snapshots > 0 ? files->snapshots[files->n_snapshots - 1] : -1;
+	int64_t base = snapshot, left = 0;
+	char why[512];
+
+	for (int i = 0; i < files->n_logs && files->logs[i] <= snapshot; i++)
+		base = files->logs[i];
+	mem_free(files);
+	/* After a crash the snapshot's name may not be durable yet. */
+	if (e != ERR_OK || snapshot < 0 || (e = env->files->sync_dir(env, dir)) != ERR_OK)
+		return e;
+	mlog_remove_before(env, dir, snapshot, -1);
+	text_init(&r.why, why, sizeof(why));
+	if ((e = remove_temporary(env, dir)) == ERR_OK && base < snapshot) {
+		e = split_log(&r, base, snapshot, &left);
+		if (e == ERR_OK && *file == base) {
+			*file = left > 0 ? snapshot : -1;
+			*bytes = left;
+		}
+	}
+	return e == ERR_OK ? env->files->sync_dir(env, dir) : e;
+}
+
 struct adoption {
 	void (*each)(void *state, const Weir__MetadataRecord *);
 	void *state;

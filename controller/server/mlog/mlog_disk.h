@@ -65,6 +65,11 @@ must_check enum err mlog_write_snapshot(struct env *, const char *dir, int64_t o
 					int64_t epoch, mlog_dump *, void *state);
 /* Removes files that a snapshot at this offset replaces; keep: the file being written. */
 void mlog_remove_before(struct env *, const char *dir, int64_t snapshot, int64_t keep);
+/* Removes all that the newest snapshot replaces, and temporary files; no snapshot may be being
+ * written.  The later records of a file move to a new one.  *file and *bytes say where the log goes
+ * on, as for mlog_cut, and change if that was the file. */
+must_check enum err mlog_erase_replaced(struct env *, const char *dir, int64_t *file,
+					int64_t *bytes);
 /* Where a snapshot from a leader is gathered; and making it the newest one when it is synced. */
 void mlog_incoming_path(const char *dir, char *out, size_t cap);
 must_check enum err mlog_adopt_snapshot(struct env *, const char *dir, int64_t offset,

@@ -14,6 +14,7 @@ struct mlog_work { /* of one round */
 	int64_t seq;
 	bool has_install, wants_file;
 	struct mlog_install install;
+	bool erases; /* mlog_erase.h */
 };
 struct mlog_round {
 	struct job job;
@@ -40,6 +41,8 @@ struct mlog {
 	bool is_failed, is_snapshotting, is_wanted; /* is_wanted: a round, for gathered */
 	int64_t bytes_since_snapshot;
 	int64_t snapshot, snapshot_epoch;
+	int64_t erase_before;
+	struct mlog_snapshot *queued_snapshot; /* waits for the round that erases */
 	struct file *incoming, *outgoing; /* snapshots: from a leader, to a follower */
 	int64_t outgoing_offset;
 	struct quorum_state_file state_file;

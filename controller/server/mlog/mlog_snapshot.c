@@ -2,6 +2,7 @@
  * forgets what is before them; sent to followers, and taken from a leader. */
 #include "common/base/log.h"
 #include "controller/server/mlog/mlog_disk.h"
+#include "controller/server/mlog/mlog_erase.h"
 #include "controller/server/mlog/mlog_priv.h"
 
 static void snapshot_work(struct job *);
@@ -13,7 +14,18 @@ static void forget_before(struct mlog *, int64_t offset);
 bool mlog_wants_snapshot(const struct mlog *l)
 {
 	return !l->is_failed && !l->is_snapshotting && !l->gathered.has_install &&
-	       !l->round.work.has_install && l->bytes_since_snapshot >= l->options.snapshot_bytes;
+	       !l->round.work.has_install &&
+	       (l->bytes_since_snapshot >= l->options.snapshot_bytes || mlog_is_erasure_due(l));
+}
+
+void mlog_erase_before(struct mlog *l, int64_t committed_offset)
+{
+	l->erase_before = committed_offset;
+}
+
+bool mlog_is_erasure_due(const struct mlog *l)
+{
+	return l->erase_before > l->snapshot;
 }
 
 /* The records from here on go into a file of their own. */
@@ -26,7 +38,10 @@ void mlog_snapshot(struct mlog *l, struct mlog_snapshot *s)
 	s->log = l;
 	s->job.work = snapshot_work;
 	s->job.done = snapshot_done;
-	env_submit(l->env, &s->job);
+	if (l->gathered.erases || (l->round.is_running && l->round.work.erases))
+		l->queued_snapshot = s;
+	else
+		env_submit(l->env, &s->job);
 }
 
 /* On a thread of the io pool: the state is a private image that nobody changes. */
@@ -47,6 +62,9 @@ static void snapshot_done(struct job *j)
 {
 	struct mlog_snapshot *s = CONTAINER_OF(j, struct mlog_snapshot, job);
 	struct mlog *l = s->log;
+	/* A leader's snapshot that overtook this one could not remove it. */
+	bool erases = mlog_is_erasure_due(l) || s->offset < l->snapshot ||
+		      (l->round.is_running && l->round.work.has_install);
 
 	l->is_snapshotting = false;
 	if (s->result != ERR_OK) {
@@ -57,6 +75,10 @@ static void snapshot_done(struct job *j)
 		l->snapshot = s->offset;
 		l->snapshot_epoch = s->epoch;
 		forget_before(l, tail_begin(l, s->offset));
+	}
+	if (s->result == ERR_OK && erases && !l->is_failed) {
+		l->gathered.erases = true;
+		mlog_write(l, l->gathered.seq);
 	}
 	s->freed(s);
 }

@@ -2,6 +2,7 @@
 #include "controller/server/mlog/mlog.h"
 
 #include "controller/server/mlog/mlog_disk.h"
+#include "controller/server/mlog/mlog_erase.h"
 #include "tests/lib/test.h"
 #include "tests/unit/controller/mlogkit.h"
 
@@ -290,6 +291,78 @@ TEST(a_snapshot_replaces_the_log_before_it)
 	EXPECT_EQ(r.replayed, 1);
 	EXPECT_EQ(r.first_level, 23);
 	mlogkit_fini(&r);
+}
+
+static void expect_no_older_file(void *snapshot, const struct file_name *f)
+{
+	enum mlog_file_kind kind;
+	int64_t base;
+
+	if (!mlog_name(f->name, &kind, &base) || base < *(int64_t *)snapshot)
+		FAIL("%s is left", f->name);
+}
+
+static void expect_erased(struct mlogkit *r)
+{
+	int64_t epoch, snapshot = mlog_newest_snapshot(r->log, &epoch);
+
+	if (snapshot > 0)
+		EXPECT_OK(r->fs.env.files->list(&r->fs.env, DIR, expect_no_older_file, &snapshot));
+}
+
+/* Two erasures in a row, with `n_later` records after each snapshot. */
+static void erase_twice(struct mlogkit *r, struct mlog_snapshot *s, int n_later)
+{
+	for (int i = 0; i < 2 && r->freed == i && !r->fails; i++) {
+		s[i] = (struct mlog_snapshot){
+			.offset = 5 + 5 * i, .epoch = 1, .dump = dump_two, .freed = freed
+		};
+		if (n_later > 0)
+			mlogkit_append(r, n_later);
+		mlog_erase_before(r->log, s[i].offset);
+		EXPECT(mlog_wants_snapshot(r->log));
+		mlog_snapshot(r->log, &s[i]);
+		while (r->freed == i && mlogkit_run()) {
+		}
+	}
+	while (mlogkit_run()) {
+	}
+}
+
+TEST(an_erasure_that_fails_at_any_step_keeps_later_records_and_ends_at_the_next_start)
+{
+	int n_whole = 0;
+
+	for (int run = 0; run < 400 && !test_failed(); run++) {
+		struct mlog_snapshot s[2];
+		struct mlogkit r;
+
+		mlogkit_init(&r);
+		EXPECT_OK(mlogkit_open(&r));
+		mlogkit_append(&r, 5);
+		mlogkit_append(&r, 5);
+		while (mlogkit_run()) {
+		}
+		r.fs.fail_kinds = FAKE_ANY;
+		r.fs.fail_after = run / 4;
+		erase_twice(&r, s, run % 2);
+		if (r.fs.fail_after > 0) {
+			r.fs.fail_after = -1;
+			n_whole++;
+			expect_erased(&r);
+			mlogkit_append(&r, 1);
+		}
+		mlogkit_close(&r);
+		r.promised = r.committed;
+		r.fs.fail_after = -1;
+		if (run % 4 >= 2)
+			fakefs_power_loss(&r.fs);
+		EXPECT_OK(mlogkit_open(&r));
+		EXPECT(mlog_end(r.log) >= r.promised);
+		expect_erased(&r);
+		mlogkit_fini(&r);
+	}
+	EXPECT(n_whole >= 4);
 }
 
 /* A crash left a file that has a header and no record: the next one would have the same name. */
