@@ -202,6 +202,14 @@ static struct rule rule_of_data(const struct req *q)
 	return (struct rule){ 0 };
 }
 
+/* A mirror must know all local names to keep the source's ACLs off them.  A broker's right reveals
+ * nothing more here: it also fetches the coordinators' topics. */
+static bool is_mirror_manager(const struct req *q)
+{
+	return str_eq(q->head.client_id, STR("mirror-manager")) &&
+	       authz_allows(q, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_THE_CLUSTER);
+}
+
 static struct rule rule_of_coordinator(const struct req *q)
 {
 	const struct find_coordinator_request *in = q->in;
@@ -242,6 +250,8 @@ static struct rule rule_of_groups(const struct req *q)
 	case API_CONSUMER_GROUP_DESCRIBE: /* and what they read: groups.c */
 		RULE(.part = ON(DESCRIBE, GROUP, "group_ids"), .answers = "groups");
 	case API_LIST_GROUPS:
+		if (is_mirror_manager(q))
+			break;
 		RULE(.shown = ON(DESCRIBE, GROUP, "groups"), .or_shown = ACL_DESCRIBE);
 	case API_DELETE_GROUPS:
 		RULE(.part = ON(DELETE, GROUP, "groups_names"), .answers = "results");
@@ -302,6 +312,8 @@ static struct rule rule_of_transactions(const struct req *q)
 		     .answers = "transaction_states",
 		     .shown = ON(DESCRIBE, TOPIC, "transaction_states.topics"));
 	case API_LIST_TRANSACTIONS:
+		if (is_mirror_manager(q))
+			break;
 		RULE(.shown = ON(DESCRIBE, TRANSACTIONAL_ID, "transaction_states"));
 	default: break;
 	}

@@ -1,6 +1,7 @@
 #include "broker/mirror/manager/security.h"
 
 #include "broker/mirror/core/security_rules.h"
+#include "broker/mirror/manager/local_resources.h"
 #include "broker/mirror/manager/requests.h"
 #include "common/wire/kerr.h"
 #include "kafka/apis.h"
@@ -8,6 +9,7 @@
 
 #define PAUSE_MS 2000
 #define PAUSE_LISTING_MS 30000 /* if neither ACLs nor quotas are copied */
+#define PAUSE_BACKLOG_MS 100   /* if one request did not hold all ACLs */
 #define ENTRIES_PER_MS 5       /* by which the pause grows */
 #define USERS_NAMED 10
 
@@ -23,9 +25,11 @@ static void on_altered(struct task_call *c, const void *response)
 	if (r && r->body_case == WEIR__RESPONSE__BODY_QUOTAS)
 		for (size_t i = 0; i < r->quotas->n_entries && !why; i++)
 			why = r->quotas->entries[i]->code ? r->quotas->entries[i]->message : NULL;
-	if (why)
-		task_note(c->task, MIRROR_NOTE_PROBLEM, str_of(kind),
-			  "%s cannot be stored here: %s", kind, why);
+	if (!why)
+		return;
+	c->task->pause_ms = i64_max(c->task->pause_ms, PAUSE_MS);
+	task_note(c->task, MIRROR_NOTE_PROBLEM, str_of(kind), "%s cannot be stored here: %s", kind,
+		  why);
 }
 
 /* Returns false if the response has no entries to go by. */
@@ -41,20 +45,65 @@ static bool check_response(struct mirror_task *t, const char *kind, const char *
 	else if (code != KERR_NONE)
 		task_note(t, MIRROR_NOTE_PROBLEM, str_of(kind),
 			  "the source does not list its %s: %s", kind, kerr_name(code));
-	/* The newest image: the mirror may have been switched while the source responded. */
-	return code == KERR_NONE && !t->manager->mirror->is_ended;
+	return code == KERR_NONE;
 }
 
 /* ---- ACLs ------------------------------------------------------------------------------------ */
 
-/* The source's ACLs must not open a topic of this cluster that merely has the same name. */
-static bool covers_topic(void *arg, struct str name)
+/* The promotion of a whole mirror ends it, but its newest copies may still lack their ACLs. */
+static bool follows_source(const struct mirror_manager *m)
 {
-	const struct mirror_manager *m = arg;
-	const struct image_topic *here = image_topic_named(m->image, name);
+	if (!m->mirror->is_ended)
+		return true;
+	for (int32_t i = 0; m->mirror->copies_acls && !m->has_final_acls && i < m->image->n_topics;
+	     i++)
+		if (mirror_owns_topic(m, image_topic_at(m->image, i)) &&
+		    mirror_topic_is_promoting(image_topic_at(m->image, i)))
+			return true;
+	return false;
+}
 
-	return here ? mirror_owns_topic(m, here) && mirror_topic_is_read_only(here)
-		    : mirror_selects_topic(m, name);
+static bool knows_last_groups(const struct mirror_manager *m)
+{
+	return !m->groups || (m->ended_ms > 0 && m->offsets_ms > m->ended_ms);
+}
+
+static const char *format_allow(struct mirror_task *t, const struct acl *a)
+{
+	return arena_printf(&t->arena, "%s on %s%.*s%s for %.*s", acl_op_name(a->op),
+			    acl_kind(a->type), STR_ARG(a->resource),
+			    a->pattern == ACL_PREFIXED ? "*" : "", STR_ARG(a->principal))
+		.at;
+}
+
+static void note_acls(struct mirror_task *t, const struct mirror_acl_report *r)
+{
+	if (r->n_skipped > 0)
+		task_note(t, MIRROR_NOTE_NOT_COPIED, STR("cluster ACLs"),
+			  "%d ACLs are not copied: they are invalid here, apply to the whole "
+			  "cluster, or would decide who administers it",
+			  r->n_skipped);
+	if (r->n_narrowed > 0)
+		task_note(t, MIRROR_NOTE_NOT_COPIED, STR("wide ACLs"),
+			  "%d ACLs with a wildcard or prefix are copied for the mirrored names "
+			  "only: allow other names with weir acls",
+			  r->n_narrowed);
+	if (r->withheld)
+		task_note(t, MIRROR_NOTE_CAUTION, STR("client ACLs"),
+			  "ACLs such as %s do not apply here to names outside the mirror: if "
+			  "clients need those, add them with weir acls allow",
+			  format_allow(t, r->withheld));
+	if (r->too_wide)
+		task_note(t, MIRROR_NOTE_CAUTION, STR("shared ACLs"),
+			  "the source's ACL %s exists here too, and opens topic %.*s, which is not "
+			  "mirrored: unless that is intended, use weir acls remove",
+			  format_allow(t, r->too_wide), STR_ARG(r->opened_topic));
+	if (r->n_only_here > 0)
+		task_note(
+			t, MIRROR_NOTE_NOT_COPIED, STR("deleted ACLs"),
+			"%d ACLs exist only here: a mirror never removes one, so repeat deletions "
+			"of the source with weir acls",
+			r->n_only_here);
 }
 
 static void on_acls(struct task_call *c, const void *response)
@@ -62,28 +111,27 @@ static void on_acls(struct task_call *c, const void *response)
 	const struct describe_acls_response *r = response;
 	struct mirror_task *t = c->task;
 	struct mirror_manager *m = t->manager;
-	const struct mirror_acl_rules rules = { m->image->acls,
-						m->shard->broker->conf->allow_everyone,
-						covers_topic, m };
 	Weir__Request request = WEIR__REQUEST__INIT;
 	Weir__AlterAcls alter = WEIR__ALTER_ACLS__INIT;
-	struct mirror_entry_counts counts;
+	struct mirror_acl_report report;
+	struct mirror_acl_rules rules;
 
-	if (!r || !check_response(t, "ACLs", "DESCRIBE", r->error_code))
+	m->has_acl_backlog = false;
+	/* By the newest image: the mirror may have been switched while the source responded. */
+	if (!r || !check_response(t, "ACLs", "DESCRIBE", r->error_code) || !follows_source(m))
 		return;
-	counts = mirror_plan_acls(&c->arena, &rules, r, &alter);
-	t->pause_ms += counts.n_source / ENTRIES_PER_MS;
-	if (counts.n_skipped > 0)
-		task_note(t, MIRROR_NOTE_NOT_COPIED, STR("cluster ACLs"),
-			  "%d ACLs are not copied: they are invalid here, or would decide who "
-			  "administers this cluster",
-			  counts.n_skipped);
-	if (counts.n_only_here > 0)
-		task_note(
-			t, MIRROR_NOTE_NOT_COPIED, STR("deleted ACLs"),
-			"%d ACLs exist only here: a mirror never removes one, so repeat deletions "
-			"of the source with weir acls",
-			counts.n_only_here);
+	rules = local_resources_build_rules(t);
+	if (rules.has_only_topics)
+		task_note(t, MIRROR_NOTE_PROBLEM, STR("local groups"),
+			  "ACLs on groups and transactional ids are not copied while a coordinator "
+			  "of this cluster is unavailable");
+	report = mirror_plan_acls(&c->arena, &rules, r, &alter);
+	note_acls(t, &report);
+	m->has_acl_backlog = alter.n_create == MIRROR_ACLS_MAX;
+	m->has_final_acls = m->mirror->is_ended && alter.n_create == 0 && !rules.has_only_topics &&
+			    knows_last_groups(m);
+	t->pause_ms = m->has_acl_backlog ? PAUSE_BACKLOG_MS
+					 : PAUSE_MS + report.n_checked / ENTRIES_PER_MS;
 	alter.has_timeout_ms = true;
 	alter.timeout_ms = PAUSE_MS;
 	request.body_case = WEIR__REQUEST__BODY_ALTER_ACLS;
@@ -135,7 +183,8 @@ static void on_quotas(struct task_call *c, const void *response)
 	Weir__AlterQuotas alter = WEIR__ALTER_QUOTAS__INIT;
 	struct mirror_entry_counts counts;
 
-	if (!r || !check_response(t, "quotas", "DESCRIBE_CONFIGS", r->error_code))
+	if (!r || !check_response(t, "quotas", "DESCRIBE_CONFIGS", r->error_code) ||
+	    t->manager->mirror->is_ended)
 		return;
 	counts = mirror_plan_quotas(&c->arena, t->manager->image->quotas,
 				    replaces_quotas(t->manager), r, &alter);
@@ -231,7 +280,11 @@ static void begin_round(struct mirror_task *t)
 	task_note(
 		t, MIRROR_NOTE_NOT_COPIED, STR("other configs"),
 		"the configs of brokers and groups, and the placement of replicas, are not copied");
-	if (t->mirror->is_paused || t->mirror->is_ended)
+	if (!t->mirror->is_ended)
+		t->manager->ended_ms = 0;
+	else if (t->manager->ended_ms == 0)
+		t->manager->ended_ms = env_mono_ms(t->manager->env);
+	if (t->mirror->is_paused || !follows_source(t->manager))
 		task_skip_steps(t); /* a change of the mirror wakes the task */
 	else if (t->mirror->copies_acls || t->mirror->copies_quotas)
 		t->pause_ms = PAUSE_MS;
@@ -239,5 +292,6 @@ static void begin_round(struct mirror_task *t)
 		t->pause_ms = PAUSE_LISTING_MS;
 }
 
-mirror_step *const mirror_security_steps[] = { begin_round, copy_acls, copy_quotas, list_users,
-					       NULL };
+mirror_step *const mirror_security_steps[] = { begin_round, local_resources_request,
+					       copy_acls,   copy_quotas,
+					       list_users,  NULL };

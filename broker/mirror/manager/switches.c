@@ -389,6 +389,8 @@ static Weir__MirrorTopicChange *decide_switch(struct mirror_task *t,
 
 	if (!facts.source_problem && !topic->is_confirmed)
 		facts.source_problem = "the source does not show the topic that was copied";
+	if (!facts.source_problem && t->mirror->copies_acls && m->has_acl_backlog)
+		facts.source_problem = "the source's ACLs are still being copied";
 	switch_decide(&get_memory(m, topic->copy->id)->rules, &facts, &d);
 	if (d.why[0] && d.state != TOPIC_STATE(ACTIVE))
 		task_note(t, MIRROR_NOTE_WAITING, topic->copy->name, "%s", d.why);

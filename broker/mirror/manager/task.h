@@ -52,6 +52,8 @@ struct mirror_manager {
 	uint64_t seed;
 	struct topic_pattern *topics, *excluded_topics, *groups; /* NULL: matches nothing */
 	char pattern_problem[256];
+	bool has_acl_backlog, has_final_acls; /* security.c */
+	int64_t ended_ms;                     /* the same: when it saw the end; 0: it has not */
 	struct source *source;
 	struct mirror_source_broker *brokers;
 	int32_t n_brokers;

@@ -3,6 +3,7 @@
 
 #include "common/base/crc32c.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/mirror/switch_denials.h"
 
 #include <stdio.h>
 
@@ -36,6 +37,7 @@ int switch_check_not_stopped(const struct mirror_state *m)
 
 void switch_print_cautions(const struct mirror_state *m, struct map *shown)
 {
+	switch_print_denials(m, shown);
 	for (int32_t i = 0; m->manager && i < m->manager->n_notes; i++) {
 		struct str text = m->manager->notes[i].text;
 		uint32_t key = crc32c(0, text.at, text.n);

@@ -183,15 +183,17 @@ def the_listed_rights_suffice_over_sasl_ssl(kafka: KafkaCluster) -> None:
         expect_eq([t["topic"] for t in mirror.describe(weir)["topics"]], ["secured"], "the copies")
 
         copied = [make_acl("alice", WRITE, TOPIC, "secured"), make_acl("alice", READ, GROUP, "bill", PREFIXED),
-                  make_acl("alice", WRITE, TRANSACTIONAL_ID, "payer"), make_acl("eve", READ, TOPIC, "*", permission=DENY)]
+                  make_acl("alice", WRITE, TRANSACTIONAL_ID, "payer"), make_acl("eve", READ, TOPIC, "secured", permission=DENY)]
+        wildcard = make_acl("eve", READ, TOPIC, "*", permission=DENY)
         foreign = make_acl("alice", READ, TOPIC, "elsewhere")
-        create_acls(kafka, [*copied, foreign, *(make_acl("mirror", op, CLUSTER, "kafka-cluster") for op in (DESCRIBE, DESCRIBE_CONFIGS))])
+        create_acls(kafka, [*copied[:-1], wildcard, foreign,
+                            *(make_acl("mirror", op, CLUSTER, "kafka-cluster") for op in (DESCRIBE, DESCRIBE_CONFIGS))])
         set_quota(kafka, "producer_byte_rate", 123456, user="alice")
         set_quota(kafka, "consumer_byte_rate", 1e9, user=None)
         set_quota(kafka, "request_percentage", 12.5, user="CN=bob,O=a b", client_id="app/1")
         weir.weir("mirror", "alter", mirror.NAME, "--acls", "--quotas")
         wait_for(lambda: all(acl in list_acls(address) for acl in copied), 60, "the ACLs")
-        expect(foreign not in list_acls(address), "an ACL of another topic was copied")
+        expect(not any(acl in list_acls(address) for acl in (foreign, wildcard)), "an ACL of another topic was copied")
         wait_for(lambda: len(list_quotas(address)) == 3 and list_quotas(address) == list_quotas(kafka.address(1)), 60, "the quotas")
 
         # With DESCRIBE on the cluster Kafka lists every group, also those whose offsets it denies.

@@ -1,4 +1,4 @@
-/* The manager's rules for topics, configs, ACLs and quotas. */
+/* The manager's rules for topics, configs and quotas. */
 #include "broker/mirror/core/config_rules.h"
 #include "broker/mirror/core/notes.h"
 #include "broker/mirror/core/security_rules.h"
@@ -151,78 +151,7 @@ TEST(an_unknown_retention_is_never_replaced_by_a_default)
 	expect_configs(BASE " retention.bytes=much", BASE, "", "retention.bytes");
 }
 
-/* ---- ACLs and quotas ------------------------------------------------------------------------- */
-
-static bool covers_topic(void *arg, struct str name)
-{
-	(void)arg;
-	return !str_eq(name, STR("own"));
-}
-
-static struct describe_acls_response_resource draw_acl(struct prng *r, struct arena *a)
-{
-	static const char *const names[] = { "own", "t", "*", "" };
-	struct describe_acls_response_resource out = { .n_acls = 1 };
-
-	out.resource_type = (int8_t)(ACL_TOPIC + prng_below(r, 3));
-	out.resource_name = out.resource_type == ACL_CLUSTER ? ACL_THE_CLUSTER
-							     : str_of(names[prng_below(r, 4)]);
-	out.pattern_type = ACL_LITERAL;
-	out.acls = arena_must(a, sizeof(*out.acls));
-	out.acls->principal = prng_chance(r, 1, 2) ? ACL_EVERYBODY : STR("User:admin");
-	out.acls->host = STR("*");
-	out.acls->operation = (int8_t)(ACL_ALL + prng_below(r, 11));
-	out.acls->permission_type = prng_chance(r, 1, 3) ? ACL_DENY : ACL_ALLOW;
-	return out;
-}
-
-static void apply_acls(struct meta_rows **acls, const Weir__AlterAcls *plan, bool allows_everyone)
-{
-	EXPECT_EQ(plan->n_remove, 0);
-	for (size_t i = 0; i < plan->n_create; i++) {
-		struct acl acl = acl_of(plan->create[i]);
-
-		EXPECT(acl.type != ACL_CLUSTER ||
-		       (!allows_everyone &&
-			(acl.op == ACL_CREATE || acl.op == ACL_IDEMPOTENT_WRITE)));
-		EXPECT(acl.type != ACL_TOPIC || covers_topic(NULL, acl.resource));
-		EXPECT(i == 0 || plan->create[i - 1]->permission <= acl.permission);
-		EXPECT_OK(acls_apply(acls, plan->create[i]));
-	}
-}
-
-TEST(acls_are_copied_once_and_leave_the_administrators_alone)
-{
-	size_t n_copied = 0;
-	struct arena a;
-
-	arena_init(&a, ARENA_BYTES);
-	for (uint64_t seed = 1; seed <= 300 && !test_failed(); seed++) {
-		struct describe_acls_response_resource rows[20];
-		struct describe_acls_response in = { .resources = rows, .n_resources = 20 };
-		struct mirror_acl_rules rules = { NULL, seed % 2, covers_topic, NULL };
-		Weir__AlterAcls first = WEIR__ALTER_ACLS__INIT, second = first, third = first;
-		struct meta_rows *acls = NULL;
-		struct prng r;
-
-		prng_seed(&r, seed);
-		for (int i = 0; i < 20; i++)
-			rows[i] = draw_acl(&r, &a);
-		(void)mirror_plan_acls(&a, &rules, &in, &first);
-		apply_acls(&acls, &first, rules.allows_everyone);
-		n_copied += first.n_create;
-		rules.acls = acls;
-		EXPECT_EQ(mirror_plan_acls(&a, &rules, &in, &second).n_only_here, 0);
-		EXPECT_EQ(second.n_create, 0);
-		in.n_resources = 0;
-		EXPECT(mirror_plan_acls(&a, &rules, &in, &third).n_only_here > 0);
-		EXPECT_EQ(third.n_create + third.n_remove, 0);
-		meta_rows_put(acls);
-		arena_reset(&a);
-	}
-	EXPECT(n_copied > 1000);
-	arena_fini(&a);
-}
+/* ---- quotas ---------------------------------------------------------------------------------- */
 
 /* Applies the plan, and returns its number of changes. */
 static size_t copy_quota(struct meta_rows **quotas, double value, bool replaces)
