@@ -11,6 +11,11 @@ static bool may_know(const void *q, enum acl_op op, enum acl_type type, struct s
 	return authz_allows(q, op, type, name);
 }
 
+static const char *redact_text(const void *q, const char *text)
+{
+	return visibility_hides_text(q, str_of(text)) ? VISIBILITY_REDACTED : text;
+}
+
 static void fill_cluster(void *arg, struct writer *w)
 {
 	struct web_request *v = arg;
@@ -32,7 +37,9 @@ static struct state_node *describe_node(struct web_request *v)
 				     .id = b->conf->node_id,
 				     .cluster_id = arena_str(&v->ask->mem, str_of(b->cluster_id)),
 				     .has_actions = b->conf->http_actions,
-				     .has_messages = b->conf->http_messages };
+				     .has_messages = b->conf->http_messages,
+				     .redact = redact_text,
+				     .redact_arg = v->q };
 	if (v->is_known)
 		node->principal = v->q->caller->who.principal;
 	return node;

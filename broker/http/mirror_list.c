@@ -1,6 +1,8 @@
 /* mirror_list.c - see mirror_list.h.  A value that is unknown is left out. */
 #include "broker/http/mirror_list.h"
 
+#include "broker/api/security/visibility.h"
+#include "broker/client/authz.h"
 #include "common/meta/mirrored_topic.h"
 #include "common/web/json_write.h"
 #include "kafka/apis.h"
@@ -72,8 +74,11 @@ static void put_mirror(struct json *j, struct web_request *v, const Weir__Mirror
 	const struct weir_mirror_status_response_managed *manager = NULL, *found;
 	struct str name = str_of(m->name);
 	struct mirrored_topic *topics;
-	int n = mirrored_topics_select(v->q->image, name, &v->ask->mem, &topics);
+	int n = 0, n_all = mirrored_topics_select(v->q->image, name, &v->ask->mem, &topics);
 
+	for (int i = 0; i < n_all; i++)
+		if (authz_allows(v->q, ACL_DESCRIBE, ACL_TOPIC, topics[i].image->name))
+			topics[n++] = topics[i];
 	for (struct web_call **call = v->work; *call; call++)
 		if ((*call)->response &&
 		    (found = mirrored_topics_take_reports(topics, n, name, (*call)->response)))
@@ -86,7 +91,9 @@ static void put_mirror(struct json *j, struct web_request *v, const Weir__Mirror
 		json_str(j, NULL, str_of(m->bootstrap[i]));
 	json_close(j);
 	json_str(j, "security", str_of(m->security));
-	json_str(j, "topic_pattern", str_of(m->topics));
+	json_str(j, "topic_pattern",
+		 str_of(visibility_shows_patterns(v->q) ? m->topics : "(hidden)"));
+	json_bool(j, "filtered", n < n_all);
 	json_str(j, "group_pattern", str_of(m->groups));
 	put_lag(j, mirrored_topics_sum_lag(topics, n));
 	put_topics(j, topics, n);
@@ -112,6 +119,9 @@ static void fill_mirrors(void *arg, struct writer *w)
 
 static void on_reports(struct web_request *v)
 {
+	for (struct web_call **call = v->work; call && *call; call++)
+		if ((*call)->response) /* an older broker has not filtered it */
+			visibility_filter_mirror_status(v->q, (*call)->response);
 	web_request_reply(v, JSON_TYPE, fill_mirrors, v);
 }
 

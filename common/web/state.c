@@ -237,6 +237,11 @@ void state_cluster(struct writer *w, struct arena *mem, const struct image *im,
 	nobody.id = -1;
 	survey(&s, im);
 	health_of_cluster(mem, &facts, &s.health);
+	for (struct finding *f = s.health.v; node->redact && f < s.health.v + s.health.n; f++) {
+		f->detail = node->redact(node->redact_arg, f->detail);
+		if (node->redact(node->redact_arg, f->next) != f->next)
+			f->next = NULL;
+	}
 	json_object(&j, NULL);
 	put_node(&j, node);
 	json_i64(&j, "metadata_offset", im->offset);

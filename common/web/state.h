@@ -12,6 +12,9 @@ struct state_node { /* who answers, and to whom */
 	struct str cluster_id, principal; /* null: nobody was asked who he is */
 	bool has_actions, has_messages;
 	const Weir__ControllerState *controller; /* NULL: none answers */
+	/* Returns the text, or a replacement if the caller may not see it; may be NULL. */
+	const char *(*redact)(const void *arg, const char *text);
+	const void *redact_arg;
 };
 /* What the asker may know; a NULL pointer to it: everything. */
 struct state_sight {

@@ -389,6 +389,7 @@ def rights_on_a_topic_list_and_purge_it_but_restoring_needs_the_cluster():
         c.weir("trash", "purge", "mine", "--yes")
         administer(c, "acls", "allow", "ANONYMOUS", "alter", "cluster")
         c.weir("topics", "undelete", "other", "--as", "mine")
+        administer(c, "acls", "allow", "ANONYMOUS", "describe", "topics/*")
         expect_eq(items(c), [], "the trash")
 
 

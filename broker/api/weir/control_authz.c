@@ -45,17 +45,29 @@ static bool may_judge(struct req *q, const Weir__CheckAuthz *m, struct refusal *
 	       needs_cluster(q, ACL_DESCRIBE, why);
 }
 
+/* The same rights as for deleting the topics. */
+static bool may_purge(struct req *q, const char *topic, struct refusal *why)
+{
+	if (authz_allows(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER))
+		return true;
+	if (topic)
+		return needs(q, ACL_DELETE, ACL_TOPIC, str_of(topic), why);
+	return visibility_allows_all(q, ACL_DELETE, ACL_TOPIC) || needs_cluster(q, ACL_DELETE, why);
+}
+
 /* Restoring needs the cluster's right: under another name the records get other readers. */
 static bool may_use_trash(struct req *q, const Weir__TrashRequest *m, struct refusal *why)
 {
-	enum acl_op on_cluster = m->purge || m->n_stage > 0 ? ACL_ALTER : ACL_DESCRIBE;
-
-	if (!m->topic || m->n_stage > 0 ||
-	    authz_allows(q, on_cluster, ACL_CLUSTER, ACL_THE_CLUSTER))
-		return needs_cluster(q, on_cluster, why);
-	if (authz_allows(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER))
-		return true;
-	return needs(q, m->purge ? ACL_DELETE : ACL_DESCRIBE, ACL_TOPIC, str_of(m->topic), why);
+	if (m->n_stage > 0 && !needs_cluster(q, ACL_ALTER, why))
+		return false;
+	if (m->purge)
+		return may_purge(q, m->topic, why);
+	if (!m->topic)
+		return m->n_stage > 0 || needs_cluster(q, ACL_DESCRIBE, why);
+	/* A restore or purge begins with the list of the topic that the caller has named. */
+	return authz_allows(q, ACL_ALTER, ACL_CLUSTER, ACL_THE_CLUSTER) ||
+	       authz_allows(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER) ||
+	       needs(q, ACL_DESCRIBE, ACL_TOPIC, str_of(m->topic), why);
 }
 
 bool control_admit(struct req *q, const Weir__Request *m, struct refusal *why)
@@ -184,6 +196,8 @@ static bool may_see_record(const struct req *q, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
 		return may_see_topic(q, &r->mirror_topic->topic_id);
 	case WEIR__METADATA_RECORD__BODY_CONFIG: return may_see_config(q, r->config);
+	case WEIR__METADATA_RECORD__BODY_QUOTA:
+		return authz_allows(q, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_THE_CLUSTER);
 	case WEIR__METADATA_RECORD__BODY_BALANCER:
 		return authz_allows(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER) &&
 		       (!r->balancer->disk_move ||
@@ -221,8 +235,28 @@ static int32_t part_of(const struct req *q, const Weir__MetadataRecord *r)
 		if (!authz_allows(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
 			return WEIR__HIDDEN_PART__HIDDEN_CLUSTER;
 		return visibility_is_complete(q, ACL_TOPIC) ? 0 : WEIR__HIDDEN_PART__HIDDEN_TOPICS;
+	case WEIR__METADATA_RECORD__BODY_QUOTA:
+		return WEIR__HIDDEN_PART__HIDDEN_QUOTAS |
+		       (authz_allows(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER)
+				? 0
+				: WEIR__HIDDEN_PART__HIDDEN_CLUSTER);
 	default: return WEIR__HIDDEN_PART__HIDDEN_CLUSTER;
 	}
+}
+
+static int32_t hide_mirror_topics(struct req *q, Weir__MirrorRecord *m)
+{
+	size_t all = m->n_deleted_topics;
+
+	if (visibility_shows_patterns(q))
+		return 0;
+	m->topics = m->topics ? forward_z(q, STR("(hidden)")) : NULL;
+	m->excluded_topics = m->excluded_topics ? forward_z(q, STR("(hidden)")) : NULL;
+	m->n_deleted_topics = 0;
+	for (size_t i = 0; i < all; i++)
+		if (authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, str_of(m->deleted_topics[i])))
+			m->deleted_topics[m->n_deleted_topics++] = m->deleted_topics[i];
+	return WEIR__HIDDEN_PART__HIDDEN_MIRROR_PATTERNS;
 }
 
 /* Its place stays, for readers count records; what it was is nothing.  The parts that it took. */
@@ -238,6 +272,8 @@ static int32_t hide(struct req *q, Weir__MetadataRecord *r)
 	if (r->body_case == WEIR__METADATA_RECORD__BODY_BROKER &&
 	    !authz_allows(q, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_THE_CLUSTER))
 		r->broker->retention = NULL;
+	if (r->body_case == WEIR__METADATA_RECORD__BODY_MIRROR)
+		parts |= hide_mirror_topics(q, r->mirror);
 	if (may_see_record(q, r))
 		return parts;
 	parts |= part_of(q, r);
@@ -314,10 +350,48 @@ static bool sees_all(const struct req *q)
 	       authz_decide(q, &ask).why == AUTHZ_SUPER;
 }
 
+static struct str pack_filtered(struct req *q, Weir__Response *m, int32_t parts)
+{
+	uint8_t *at;
+
+	tell_hidden(q, m, parts);
+	at = arena_alloc(&q->arena, weir__response__get_packed_size(m));
+	return at ? (struct str){ (char *)at, weir__response__pack(m, at) } : STR("");
+}
+
+struct str control_show_trash(struct req *q, const Weir__TrashRequest *request, struct str packed)
+{
+	bool is_named = request->topic || request->n_stage > 0;
+	bool may_restore = authz_allows(q, ACL_ALTER, ACL_CLUSTER, ACL_THE_CLUSTER);
+	Weir__Response *m;
+	struct arena mem; /* unpacked, a long list exceeds the request's limit */
+	size_t all;
+
+	if (sees_all(q))
+		return packed;
+	arena_init(&mem, SIZE_MAX);
+	m = ctl_unpack(&weir__response__descriptor, &mem, (const uint8_t *)packed.at, packed.n);
+	ASSERT(m && m->body_case == WEIR__RESPONSE__BODY_TRASH);
+	all = m->trash->n_entries;
+	m->trash->n_entries = 0;
+	for (size_t i = 0; i < all; i++) {
+		Weir__TrashEntry *e = m->trash->entries[i];
+
+		if (!may_restore &&
+		    !authz_allows(q, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, str_of(e->topic)))
+			e->n_configs = 0;
+		if (is_named || authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, str_of(e->topic)))
+			m->trash->entries[m->trash->n_entries++] = e;
+	}
+	packed = pack_filtered(q, m,
+			       m->trash->n_entries < all ? WEIR__HIDDEN_PART__HIDDEN_TOPICS : 0);
+	arena_fini(&mem);
+	return packed;
+}
+
 struct str control_show(struct req *q, Weir__Response *m, struct str packed)
 {
 	int32_t parts = 0;
-	uint8_t *at;
 
 	if (sees_all(q))
 		return packed;
@@ -335,7 +409,5 @@ struct str control_show(struct req *q, Weir__Response *m, struct str packed)
 		parts = hide_balancer_topics(q, m->balancer);
 	else
 		return packed;
-	tell_hidden(q, m, parts);
-	at = ARENA_NEW(q, uint8_t, (int64_t)weir__response__get_packed_size(m));
-	return (struct str){ (char *)at, weir__response__pack(m, at) };
+	return pack_filtered(q, m, parts);
 }

@@ -11,3 +11,5 @@
 bool control_admit(struct req *, const Weir__Request *, struct refusal *why);
 /* The controller's answer, packed, as it may be shown. */
 struct str control_show(struct req *, Weir__Response *, struct str packed);
+/* The same for this broker's own response about its trash; empty: it is too large. */
+struct str control_show_trash(struct req *, const Weir__TrashRequest *, struct str packed);

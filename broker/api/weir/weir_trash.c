@@ -1,6 +1,7 @@
 /* weir_trash.c - see weir_trash.h. */
 #include "broker/api/weir/weir_trash.h"
 
+#include "broker/api/weir/control_authz.h"
 #include "broker/shard/trash/trash.h"
 #include "kafka/weir_control.h"
 
@@ -15,9 +16,15 @@ static void send_response(struct call *call)
 	struct weir_control_response *out = w->q->out;
 
 	out->error_code = (int16_t)w->call.error;
-	out->payload = w->call.error ? STR("") : w->call.text;
+	out->payload =
+		w->call.error ? STR("") : control_show_trash(w->q, w->call.request, w->call.text);
 	if (w->call.error)
 		out->error_message = w->call.text;
+	if (!w->call.error && out->payload.n == 0) {
+		out->error_code = KERR_MESSAGE_TOO_LARGE;
+		out->error_message =
+			STR("The trash has too many entries for one response: name a topic.");
+	}
 	req_done(w->q);
 }
 

@@ -202,8 +202,8 @@ const struct cmd backup_commands[] = {
 	  "weir backup create /backup/weir\nweir backup create /backup/weir orders --keep 30",
 	  .json = "BackupTopicList[topic:str partitions:int bytes:int copied_bytes:int "
 		  "generation:int atomic:bool note:str?]",
-	  .complete = COMPLETE_FILES, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
-	  .run = cmd_backup_create,
+	  .complete = COMPLETE_FILES,
+	  .sight = VISIBILITY_ALL | VISIBILITY_QUOTAS | VISIBILITY_PLANS, .run = cmd_backup_create,
 	  .flags = { { "keep", 0, "N", "number of generations to keep in DIR (default: 7)" },
 		     { "full", 0, NULL, "copy all records again" } } },
 	{ "backup verify", "DIR", 1, 1, "check every file of a backup; needs no server",
@@ -219,8 +219,8 @@ const struct cmd backup_commands[] = {
 	  "orders-old --until 2026-03-01T12:00",
 	  .json = "RestoredTopicList[topic:str source:str result:str partitions:int "
 		  "replication_factor:int records:int bytes:int open_transactions:int note:str?]",
-	  .complete = COMPLETE_FILES, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
-	  .run = cmd_backup_restore,
+	  .complete = COMPLETE_FILES,
+	  .sight = VISIBILITY_ALL | VISIBILITY_QUOTAS | VISIBILITY_PLANS, .run = cmd_backup_restore,
 	  .flags = { { "as", 0, "NAME", "restore a single topic under this name" },
 		     { "until", 0, "TIME", "stop each partition at its first record after TIME" },
 		     FLAG_GENERATION,

@@ -10,11 +10,13 @@ static const char *explain(struct cli *cli, const char *who)
 	const char *allow =
 		arena_printf(&cli->mem, "weir acls allow %s%s%s describe", quote, who, quote).at;
 
-	if (cli->sight == VISIBILITY_CLUSTER)
+	if (cli->sight == VISIBILITY_CLUSTER ||
+	    cli->sight == (VISIBILITY_CLUSTER | VISIBILITY_QUOTAS))
 		return arena_printf(&cli->mem,
 				    "%s needs metadata that %s is not authorized to describe; an "
-				    "administrator can allow it: %s cluster",
-				    cli->cmd->path, who, allow)
+				    "administrator can allow it: %s%s cluster",
+				    cli->cmd->path, who, allow,
+				    cli->sight & VISIBILITY_QUOTAS ? ",describe-configs" : "")
 			.at;
 	return arena_printf(&cli->mem,
 			    "%s needs metadata that %s is not authorized to describe; an "

@@ -13,6 +13,9 @@ enum {
 	VISIBILITY_CLUSTER = WEIR__HIDDEN_PART__HIDDEN_CLUSTER,
 	VISIBILITY_ALL = VISIBILITY_CLUSTER | WEIR__HIDDEN_PART__HIDDEN_TOPICS |
 		    WEIR__HIDDEN_PART__HIDDEN_CONFIGS,
+	VISIBILITY_QUOTAS = WEIR__HIDDEN_PART__HIDDEN_QUOTAS,
+	VISIBILITY_MIRROR_PATTERNS = WEIR__HIDDEN_PART__HIDDEN_MIRROR_PATTERNS,
+	VISIBILITY_TRASH = 1 << 15, /* only in cli->unseen: entries were left out */
 	/* it changes something by what it sees: refused in any format */
 	VISIBILITY_PLANS = 1 << 16,
 	VISIBILITY_LISTS = 1 << 17, /* as everything does that can be watched */

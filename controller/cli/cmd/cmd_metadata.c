@@ -197,7 +197,8 @@ const struct cmd metadata_commands[] = {
 	  "weir metadata snapshot save incident.weir\nweir partitions list --saved incident.weir",
 	  .json = "SavedMetadata{file:str offset:int log_entries:int bytes:int}",
 	  .complete = COMPLETE_FILES, .run = cmd_metadata_snapshot_save,
-	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS },
+	  .sight = VISIBILITY_ALL | VISIBILITY_QUOTAS | VISIBILITY_MIRROR_PATTERNS |
+		   VISIBILITY_PLANS },
 	{ "metadata ls", "[PATH]", 0, 1, "list the entries under a path of the metadata tree", NULL,
 	  "weir metadata ls /topics", .json = "MetadataNames[name:str]", .complete = COMPLETE_PATHS,
 	  .run = cmd_metadata_ls, .sight = VISIBILITY_LISTS, .flags = { FLAG_AT } },
@@ -211,6 +212,7 @@ const struct cmd metadata_commands[] = {
 	  "snapshot save, or `now` (the default for B). Exit code 1 if they differ.",
 	  "weir metadata diff 5 15\nweir metadata diff before.weir",
 	  .json = "MetadataDiff[change:str path:str key:str old:any new:any]",
-	  .complete = COMPLETE_FILES, .run = cmd_metadata_diff, .sight = VISIBILITY_ALL },
+	  .complete = COMPLETE_FILES, .run = cmd_metadata_diff,
+	  .sight = VISIBILITY_ALL | VISIBILITY_QUOTAS },
 	{ 0 },
 };

@@ -326,7 +326,8 @@ const struct cmd quotas_commands[] = {
 	  "A * marks the default for users, client ids or addresses without their own quota.",
 	  "weir quotas list",
 	  .json = "QuotaList[user:str? client_id:str? ip:str? quota:str limit:num]",
-	  .can_watch = true, .run = cmd_quotas_list, .sight = VISIBILITY_CLUSTER },
+	  .can_watch = true, .run = cmd_quotas_list,
+	  .sight = VISIBILITY_CLUSTER | VISIBILITY_QUOTAS },
 	{ "quotas set", "QUOTA=LIMIT...", 1, CLI_ARGS_MAX,
 	  "set or remove client quotas, which apply per broker",
 	  "QUOTA is produce or fetch (bytes per second), requests (percent of a thread),\n"

@@ -1,6 +1,7 @@
 /* cmd_trash.c - weir trash list, restore and purge; weir topics undelete. */
 #include <stdio.h>
 
+#include "controller/cli/client/visibility.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/out.h"
@@ -145,7 +146,12 @@ static int run_with_trash(struct cli *cli, const char *topic,
 
 	if (code)
 		return code;
-	if (!(code = trash_collect(cli, &v, topic, &list)))
+	code = trash_collect(cli, &v, topic, &list);
+	/* The right to restore also lists a hidden topic, if the request names it. */
+	if (!code && cli->unseen & VISIBILITY_TRASH && cli->n_args > 0 &&
+	    !looks_like_id(cli->args[0]))
+		code = trash_collect(cli, &v, cli->args[0], &list);
+	if (!code)
 		code = run(cli, &v, &list);
 	view_fini(&v);
 	return code;
@@ -166,6 +172,10 @@ static int purge_items(struct cli *cli, const struct view *v, struct trash_list 
 {
 	int code = cli->n_args > 0 ? select_items(cli, list) : CLI_OK;
 
+	if (cli->n_args == 0 && cli->unseen & VISIBILITY_TRASH)
+		return cli_fail(cli, CLI_DENIED,
+				"the trash has topics that you are not authorized to describe: "
+				"name a topic instead of --all");
 	if (!code && list->n_items > 0 && !cli_switch(cli, "dry-run")) {
 		code = confirm(cli, "purge the trash of", cli->n_args > 0 ? cli->args[0] : "all",
 			       NULL);

@@ -5,6 +5,7 @@
 #include "controller/cli/compat/compat.h"
 #include "controller/cli/model/quotas.h"
 #include "controller/cli/client/view.h"
+#include "controller/cli/client/visibility.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -137,6 +138,11 @@ static int describe(struct cli *cli, const struct whose *w)
 
 	if (code)
 		return CLI_FAILED;
+	if (cli->unseen & VISIBILITY_QUOTAS) {
+		view_fini(&v);
+		return compat_refuse(cli,
+				     "Cluster authorization failed: quotas need DescribeConfigs.");
+	}
 	for (int32_t i = 0; i < meta_rows_n(v.image->quotas); i++)
 		if (is_meant(w, &quota_at(v.image->quotas, i)->of))
 			print_quota(quota_at(v.image->quotas, i));
@@ -189,7 +195,7 @@ static int check_gone(struct cli *cli, const struct whose *w, const Weir__QuotaR
 	if (code)
 		return CLI_FAILED;
 	q = quotas_find(view.image->quotas, &w->of);
-	for (int i = 0; !code && i < n; i++)
+	for (int i = 0; !code && !(cli->unseen & VISIBILITY_QUOTAS) && i < n; i++)
 		if (!v[i].has_value && quota_key_named(str_of(v[i].key), &key) &&
 		    (!q || q->limit[key] <= 0))
 			code = compat_refuse(cli, "Invalid config(s): %s", v[i].key);

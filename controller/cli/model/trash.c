@@ -7,6 +7,7 @@
 #include "common/base/uuid_pb.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/visibility.h"
 #include "kafka/apis.h"
 #include "kafka/weir_control.h"
 
@@ -58,6 +59,10 @@ static int exchange(struct cli *cli, const struct image_broker *b, const Weir__T
 	*message = STR("its response is invalid");
 	if (!response || response->body_case != WEIR__RESPONSE__BODY_TRASH)
 		return KERR_UNKNOWN_SERVER_ERROR;
+	if (response->status->hidden) {
+		cli->unseen |= VISIBILITY_TRASH;
+		visibility_note_partial(cli, response->status->hidden->principal);
+	}
 	*out = response->trash;
 	return KERR_NONE;
 }
