@@ -328,7 +328,7 @@ def runs_survive_a_kill_and_a_leader_change():
             run.finish()
         c.restart(1)
         wait_for(lambda: c.weir("cluster", "health", check=False).returncode == 0, 30, "a healthy cluster")
-        restore = ("restore", d, "t", "--as", "copy")
+        restore = ("restore", d, "t", "--as", "copy", "--until", "0s")    # an age keeps its first meaning
         with Stepped(c, "WeirAppend", 8, *restore):
             pass
         expect(0 < leader_range(c, "copy")[2] < len(want), "the killed restore is not half done")
@@ -425,7 +425,7 @@ def a_restore_stops_at_a_time_and_outlasts_retention():
         with cluster() as c:
             for name, until, n in ("a", "12:26:44", 5), ("b", "12:26:49", 10), ("c", "12:26:52.5", 13), ("none", "12:00:00", 0):
                 row = backup(c, "restore", d, "t", "--as", name, "--until", f"2020-09-13T{until}Z")[name]
-                expect_eq((row["records"], committed(c, "g", name)), (n, n), f"records and committed offset until {until}")
+                expect_eq((row["records"], committed(c, "g", name)), (n, 0), f"records until {until}, and an offset committed later")
                 expect_eq(read(c, name), want[:n], f"records until {until}")
             expect(f"retention.ms={DAY_MS}" in backup(c, "restore", d)["t"]["note"], "the raised retention is not reported")
             backup(c, "restore", d, "t", "--as", "expires", "--keep-retention")

@@ -9,8 +9,6 @@
 #include "kafka/fetch.h"
 #include "kafka/list_offsets.h"
 
-#include <sys/stat.h>
-
 #define LIST_OFFSETS_VERSION 7
 #define FETCH_VERSION 13 /* with topic ids: a recreated topic is never read by mistake */
 #define TIME_LATEST (-1)
@@ -36,19 +34,6 @@ static void start_over(struct copy_task *t, int64_t offset, const char *note)
 	t->saved->last = NULL;
 	t->saved->has_full_copy_bytes = t->is_incremental = false;
 	t->note = note ? note : t->note;
-}
-
-static bool has_files(const struct backup_copy *c, const struct copy_task *t)
-{
-	char path[BACKUP_PATH_BYTES];
-	struct stat st;
-
-	for (size_t i = 0; i < t->saved->n_files; i++) {
-		backup_file_path(c->dir, t->task.topic, t->task.number, t->saved->files[i], path);
-		if (stat(path, &st) != 0 || st.st_size < t->saved->files[i]->bytes)
-			return false;
-	}
-	return true;
 }
 
 static void *duplicate(struct arena *mem, const void *from, size_t n)
@@ -78,7 +63,7 @@ struct copy_task *backup_copy_add(struct backup_copy *c, const Weir__BackupTopic
 		BACKUP_PUSH(mem, p->files, p->n_files,
 			    duplicate(mem, before->files[i], sizeof(Weir__BackupFile)));
 	t->is_incremental = true;
-	if (!has_files(c, t))
+	if (!backup_dir_has_files(c->dir, topic->name, number, p))
 		start_over(t, 0, "copied again: a file of the backup was missing or truncated");
 	/* Frequent runs never see compaction, and would keep every value that a key ever had. */
 	if (is_compacted &&

@@ -5,6 +5,7 @@
 #include "common/base/map.h"
 #include "common/base/text.h"
 #include "controller/cli/base/files.h"
+#include "controller/cli/base/out.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -25,7 +26,7 @@ static const char *path_in(const struct backup_dir *d, const char *name)
 	return arena_printf(&d->cli->mem, "%s/%s", d->path, name).at;
 }
 
-static const char *manifest_path(const struct backup_dir *d, int64_t generation)
+const char *backup_dir_manifest_path(const struct backup_dir *d, int64_t generation)
 {
 	if (generation == 0)
 		return path_in(d, MANIFEST);
@@ -39,7 +40,8 @@ static int fail_write(const struct backup_dir *d, const char *path)
 
 	return cli_fail(d->cli, CLI_FAILED, "cannot write %s: %s%s; earlier generations are intact",
 			path, strerror(errno),
-			is_full ? ". The backup disk is full: add space, or lower --keep" : "");
+			is_full ? ". The backup disk is full: add space, or run weir backup prune"
+				: "");
 }
 
 /* ---- opening --------------------------------------------------------------------------------- */
@@ -128,14 +130,15 @@ void backup_dir_close(struct backup_dir *d)
 
 bool backup_dir_is_new(const struct backup_dir *d)
 {
-	return d->n_earlier == 0 && access(manifest_path(d, 0), F_OK) != 0 && errno == ENOENT;
+	return d->n_earlier == 0 && access(backup_dir_manifest_path(d, 0), F_OK) != 0 &&
+	       errno == ENOENT;
 }
 
-/* NULL, or the problem. */
-static const char *read_manifest(struct backup_dir *d, int64_t generation, Weir__BackupManifest **m)
+const char *backup_dir_read_manifest(struct backup_dir *d, int64_t generation,
+				     Weir__BackupManifest **m)
 {
 	struct str bytes;
-	enum err e = file_read_all(d->cli, manifest_path(d, generation), &bytes);
+	enum err e = file_read_all(d->cli, backup_dir_manifest_path(d, generation), &bytes);
 
 	if (e)
 		return e == ERR_NOT_FOUND ? "missing" : err_text(e);
@@ -144,25 +147,35 @@ static const char *read_manifest(struct backup_dir *d, int64_t generation, Weir_
 
 int backup_dir_load(struct backup_dir *d, int64_t generation, Weir__BackupManifest **m)
 {
-	const char *problem = read_manifest(d, 0, m);
+	const char *problem = backup_dir_read_manifest(d, 0, m);
 
 	if (!problem && (generation == 0 || generation == (*m)->generation))
 		return CLI_OK;
-	if (generation > 0 && !(problem = read_manifest(d, generation, m)))
+	if (generation > 0 && !(problem = backup_dir_read_manifest(d, generation, m)))
 		return CLI_OK;
-	if (generation > 0 && access(manifest_path(d, generation), F_OK) != 0)
+	if (generation > 0 && access(backup_dir_manifest_path(d, generation), F_OK) != 0)
 		return cli_fail(d->cli, CLI_MISSING, "%s is missing; see: weir backup list %s",
-				manifest_path(d, generation), d->path);
+				backup_dir_manifest_path(d, generation), d->path);
 	if (generation == 0 && d->n_earlier > 0)
 		return cli_fail(d->cli, CLI_FAILED,
 				"%s: %s. To go back one generation, move %s to its place",
-				manifest_path(d, 0), problem,
-				manifest_path(d, d->earlier[d->n_earlier - 1]));
+				backup_dir_manifest_path(d, 0), problem,
+				backup_dir_manifest_path(d, d->earlier[d->n_earlier - 1]));
 	if (backup_dir_is_new(d))
 		return cli_fail(d->cli, CLI_MISSING,
 				"%s is missing: the directory has no finished backup",
-				manifest_path(d, 0));
-	return cli_fail(d->cli, CLI_FAILED, "%s: %s", manifest_path(d, generation), problem);
+				backup_dir_manifest_path(d, 0));
+	return cli_fail(d->cli, CLI_FAILED, "%s: %s", backup_dir_manifest_path(d, generation),
+			problem);
+}
+
+int backup_dir_check_newest(const struct backup_dir *d, const Weir__BackupManifest *m)
+{
+	if (d->n_earlier == 0 || d->earlier[d->n_earlier - 1] <= m->generation)
+		return CLI_OK;
+	return cli_fail(d->cli, CLI_UNSAFE,
+			"%s/manifest is older than manifest.%lld; put the newest in its place",
+			d->path, (long long)d->earlier[d->n_earlier - 1]);
 }
 
 static bool write_at(int fd, struct str bytes, int64_t at)
@@ -237,6 +250,7 @@ int backup_dir_commit(struct backup_dir *d, const Weir__BackupManifest *previous
 	const char *data = path_in(d, "data");
 	const char *own =
 		arena_printf(&d->cli->mem, "%s/%lld", data, (long long)next->generation).at;
+	bool is_foreign;
 	int code = CLI_OK;
 
 	for (size_t i = 0; i < next->n_topics; i++) {
@@ -249,8 +263,15 @@ int backup_dir_commit(struct backup_dir *d, const Weir__BackupManifest *previous
 	if (!code && (!sync_path(own) || !sync_path(data)) && errno != ENOENT)
 		code = fail_write(d, own);
 	if (!code && previous)
-		code = write_manifest(d, previous, manifest_path(d, previous->generation));
-	return code ? code : write_manifest(d, next, manifest_path(d, 0));
+		code = write_manifest(d, previous,
+				      backup_dir_manifest_path(d, previous->generation));
+	code = code ? code : list_dir(d, &is_foreign);
+	return code ? code : backup_dir_replace_newest(d, next);
+}
+
+int backup_dir_replace_newest(struct backup_dir *d, const Weir__BackupManifest *m)
+{
+	return write_manifest(d, m, backup_dir_manifest_path(d, 0));
 }
 
 /* ---- files of batches ------------------------------------------------------------------------ */
@@ -260,6 +281,20 @@ void backup_file_path(const struct backup_dir *d, const char *topic, int32_t par
 {
 	snprintf(out, BACKUP_PATH_BYTES, "%s/data/%lld/%s-%d/%020lld.log", d->path,
 		 (long long)f->generation, topic, partition, (long long)f->base_offset);
+}
+
+bool backup_dir_has_files(const struct backup_dir *d, const char *topic, int32_t number,
+			  const Weir__BackupPartition *p)
+{
+	char path[BACKUP_PATH_BYTES];
+	struct stat st;
+
+	for (size_t i = 0; i < p->n_files; i++) {
+		backup_file_path(d, topic, number, p->files[i], path);
+		if (stat(path, &st) != 0 || st.st_size < p->files[i]->bytes)
+			return false;
+	}
+	return true;
 }
 
 /* Only the owner may read the records. */
@@ -328,11 +363,11 @@ static bool note_manifest(struct backup_dir *d, int64_t generation, struct used_
 {
 	struct arena_mark mark = arena_mark(&d->cli->mem);
 	Weir__BackupManifest *m = NULL;
-	const char *problem = read_manifest(d, generation, &m);
+	const char *problem = backup_dir_read_manifest(d, generation, &m);
 
 	if (problem)
 		fprintf(stderr, "note: %s: %s; no old files are removed while it is there\n",
-			manifest_path(d, generation), problem);
+			backup_dir_manifest_path(d, generation), problem);
 	for (size_t i = 0; !problem && i < m->n_topics; i++)
 		for (size_t k = 0; k < m->topics[i]->n_partitions; k++)
 			note_partition(d, m->topics[i], k, used);
@@ -340,10 +375,8 @@ static bool note_manifest(struct backup_dir *d, int64_t generation, struct used_
 	return !problem;
 }
 
-static void remove_with_empty_parents(char *path)
+static void remove_empty_parents(char *path)
 {
-	if (unlink(path) != 0)
-		return;
 	for (int i = 0; i < DIRS_ABOVE_FILE; i++) {
 		*strrchr(path, '/') = '\0';
 		if (rmdir(path) != 0)
@@ -351,10 +384,27 @@ static void remove_with_empty_parents(char *path)
 	}
 }
 
+/* Deletes the file if `use` is NULL.  Returns the bytes that were freed. */
+static int64_t shrink_file(char *path, const struct file_use *use)
+{
+	struct stat st;
+
+	if (stat(path, &st) != 0 || (use && st.st_size <= use->bytes))
+		return 0;
+	if ((use ? truncate(path, use->bytes) : unlink(path)) != 0) {
+		fprintf(stderr, "note: cannot %s %s: %s\n", use ? "truncate" : "delete", path,
+			strerror(errno));
+		return 0;
+	}
+	if (!use)
+		remove_empty_parents(path);
+	return st.st_size - (use ? use->bytes : 0);
+}
+
 static void remove_unused(struct backup_dir *d, const struct used_files *used)
 {
 	char pattern[2 * BACKUP_PATH_BYTES], *to = pattern;
-	struct stat st;
+	int64_t freed = 0;
 	glob_t found;
 
 	for (const char *c = d->path; *c; *to++ = *c++)
@@ -365,21 +415,28 @@ static void remove_unused(struct backup_dir *d, const struct used_files *used)
 		return;
 	for (size_t i = 0; i < found.gl_pathc; i++) {
 		char *path = found.gl_pathv[i], *name = path + strlen(path);
-		const struct file_use *use;
 
 		for (int slashes = 0; slashes <= DIRS_ABOVE_FILE;)
 			slashes += *--name == '/';
-		if (!(use = strmap_find(&used->by_path, str_of(name))))
-			remove_with_empty_parents(path);
-		else if (stat(path, &st) == 0 && st.st_size > use->bytes &&
-			 truncate(path, use->bytes) != 0)
-			fprintf(stderr, "note: cannot truncate %s: %s\n", path, strerror(errno));
+		freed += shrink_file(path, strmap_find(&used->by_path, str_of(name)));
 	}
 	globfree(&found);
+	if (freed > 0)
+		fprintf(stderr, "deleted %s of data that no generation uses\n",
+			text_of_bytes(d->cli, freed));
 }
 
-/* Manifests go first and durably, so that none is left without its files. */
-void backup_dir_prune(struct backup_dir *d, int64_t keep)
+int backup_dir_delete_manifest(struct backup_dir *d, int64_t generation)
+{
+	const char *path = backup_dir_manifest_path(d, generation);
+
+	if (unlink(path) != 0)
+		return cli_fail(d->cli, CLI_FAILED, "cannot delete %s: %s", path, strerror(errno));
+	return CLI_OK;
+}
+
+/* The deletion of manifests is synced first, so that none returns without its files. */
+void backup_dir_remove_unused(struct backup_dir *d)
 {
 	struct used_files used;
 	bool is_foreign, is_known;
@@ -390,8 +447,7 @@ void backup_dir_prune(struct backup_dir *d, int64_t keep)
 	strmap_init(&used.by_path, 0);
 	is_known = backup_dir_is_new(d) || note_manifest(d, 0, &used);
 	for (int i = 0; is_known && i < d->n_earlier; i++)
-		if (d->n_earlier - i < keep || unlink(manifest_path(d, d->earlier[i])) != 0)
-			is_known = note_manifest(d, d->earlier[i], &used);
+		is_known = note_manifest(d, d->earlier[i], &used);
 	if (is_known && sync_path(d->path))
 		remove_unused(d, &used);
 	strmap_fini(&used.by_path);

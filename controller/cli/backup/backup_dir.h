@@ -27,12 +27,23 @@ void backup_dir_close(struct backup_dir *);
 
 /* Generation 0 is the newest.  The manifest lies in cli->mem. */
 must_check int backup_dir_load(struct backup_dir *, int64_t generation, Weir__BackupManifest **);
+/* Reads manifest.N, or the newest for 0, and prints nothing.  Returns NULL, or the problem. */
+const char *backup_dir_read_manifest(struct backup_dir *, int64_t generation,
+				     Weir__BackupManifest **);
+const char *backup_dir_manifest_path(const struct backup_dir *, int64_t generation);
+/* Refuses a directory in which an older manifest has taken the place of the newest. */
+must_check int backup_dir_check_newest(const struct backup_dir *, const Weir__BackupManifest *);
 bool backup_dir_is_new(const struct backup_dir *); /* no run has ever finished */
 /* Syncs the files that changed since `previous` (NULL: none), then makes `next` the newest. */
 must_check int backup_dir_commit(struct backup_dir *, const Weir__BackupManifest *previous,
 				 const Weir__BackupManifest *next);
-/* Removes all but the newest `keep` generations, and the files that no manifest refers to. */
-void backup_dir_prune(struct backup_dir *, int64_t keep);
+must_check int backup_dir_replace_newest(struct backup_dir *, const Weir__BackupManifest *);
+must_check int backup_dir_delete_manifest(struct backup_dir *, int64_t generation);
+/* Removes the bytes that no manifest refers to, and reports their amount on stderr. */
+void backup_dir_remove_unused(struct backup_dir *);
+/* Checks only that the partition's files exist and are long enough. */
+bool backup_dir_has_files(const struct backup_dir *, const char *topic, int32_t number,
+			  const Weir__BackupPartition *);
 
 void backup_file_path(const struct backup_dir *, const char *topic, int32_t partition,
 		      const Weir__BackupFile *, char out[BACKUP_PATH_BYTES]);

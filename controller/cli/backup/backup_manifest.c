@@ -49,6 +49,15 @@ static bool have_values(Weir__Config *const *v, size_t n)
 	return true;
 }
 
+static bool are_valid_commits(Weir__BackupCommit *const *v, size_t n, size_t n_partitions)
+{
+	for (size_t i = 0; i < n; i++)
+		if (v[i]->partition < 0 || v[i]->offset < 0 ||
+		    (size_t)v[i]->partition >= n_partitions)
+			return false;
+	return true;
+}
+
 static bool is_valid_topic(const Weir__BackupTopic *t, int64_t generation)
 {
 	if (!topic_name_ok(str_of(t->name)) || t->id.len != sizeof(struct uuid) ||
@@ -58,11 +67,8 @@ static bool is_valid_topic(const Weir__BackupTopic *t, int64_t generation)
 	for (size_t i = 0; i < t->n_partitions; i++)
 		if (!is_valid_partition(t->partitions[i], generation))
 			return false;
-	for (size_t i = 0; i < t->n_commits; i++)
-		if (t->commits[i]->partition < 0 || t->commits[i]->offset < 0 ||
-		    (size_t)t->commits[i]->partition >= t->n_partitions)
-			return false;
-	return true;
+	return are_valid_commits(t->commits, t->n_commits, t->n_partitions) &&
+	       are_valid_commits(t->share_starts, t->n_share_starts, t->n_partitions);
 }
 
 const char *backup_manifest_parse(struct arena *mem, struct str bytes, Weir__BackupManifest **out)
@@ -119,6 +125,15 @@ int64_t backup_topic_bytes(const Weir__BackupTopic *t)
 
 	for (size_t i = 0; i < t->n_partitions; i++)
 		bytes += backup_partition_bytes(t->partitions[i]);
+	return bytes;
+}
+
+int64_t backup_manifest_bytes(const Weir__BackupManifest *m)
+{
+	int64_t bytes = 0;
+
+	for (size_t i = 0; i < m->n_topics; i++)
+		bytes += backup_topic_bytes(m->topics[i]);
 	return bytes;
 }
 

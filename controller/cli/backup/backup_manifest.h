@@ -12,6 +12,7 @@ const char *backup_manifest_parse(struct arena *, struct str bytes, Weir__Backup
 Weir__BackupTopic *backup_topic_named(const Weir__BackupManifest *, const char *name);
 int64_t backup_partition_bytes(const Weir__BackupPartition *);
 int64_t backup_topic_bytes(const Weir__BackupTopic *);
+int64_t backup_manifest_bytes(const Weir__BackupManifest *);
 /* Makes room for element n of an array of pointers that only this function has grown. */
 void *backup_array_grow(struct arena *, void *array, size_t n);
 #define BACKUP_PUSH(arena, array, n, item)                                                         \

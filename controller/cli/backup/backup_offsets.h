@@ -1,4 +1,4 @@
-/* backup_offsets.h - the committed offsets of consumer groups, into a backup and out of it.
+/* backup_offsets.h - the positions of consumer and share groups, into a backup and out of it.
  * An int result is an exit code. */
 #pragma once
 #include "controller/cli/backup/backup_cluster.h"
@@ -11,12 +11,14 @@ struct restored_commit {
 	struct str group, topic, metadata;
 	int32_t partition;
 	int64_t offset;
+	bool is_share; /* it is the start offset of a share group */
+	bool is_in_use; /* an earlier run has opened the topic, so a higher position stays */
 };
 /* A saved commit for `topic`, at most at `end`. */
 struct restored_commit backup_offsets_limit(const Weir__BackupCommit *, const char *topic,
 					    int64_t end);
-/* Commits those that their group lacks; sorts the array.  A group with members is left alone,
- * named on stderr and counted. */
+/* Commits those that their group lacks or exceeds; sorts the array.  A group with members is left
+ * alone, named on stderr and counted. */
 must_check int backup_offsets_restore(struct backup_cluster *, struct restored_commit *, size_t n,
 				      int *n_active_groups);
 /* For a topic that came back shorter than it was: offsets beyond a partition's end are set to the

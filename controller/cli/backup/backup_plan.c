@@ -151,7 +151,8 @@ int backup_plan_partition(const struct backup_dir *d, struct backup_scan *scan,
 	scan->arg = &p;
 	for (size_t i = 0; !problem && !p.is_stopped && i < saved->n_files; i++) {
 		backup_file_path(d, t->name, number, saved->files[i], path);
-		problem = backup_scan_file(scan, path, saved->files[i]);
+		problem =
+			backup_scan_file(scan, path, saved->files[i], &(struct backup_cursor){ 0 });
 	}
 	if (!problem && p.is_unreadable)
 		problem = "the batch at the given time cannot be decompressed";

@@ -62,15 +62,16 @@ const char *backup_read_batches(const char *path, const Weir__BackupFile *f, int
 	return problem;
 }
 
-const char *backup_scan_file(struct backup_scan *s, const char *path, const Weir__BackupFile *f)
+const char *backup_scan_file(struct backup_scan *s, const char *path, const Weir__BackupFile *f,
+			     struct backup_cursor *cursor)
 {
 	struct codec_buf *buffer = &s->buffer;
-	int64_t next = f->base_offset;
+	int64_t next = i64_max(f->base_offset, cursor->next_offset);
 	const char *problem;
-	uint32_t crc = 0;
+	uint32_t crc = cursor->crc;
 	struct batch b;
 
-	for (int64_t at = 0; at < f->bytes; at += (int64_t)buffer->n) {
+	for (int64_t at = cursor->at; at < f->bytes; at += (int64_t)buffer->n) {
 		buffer->n = 0;
 		if ((problem = backup_read_batches(path, f, at, SCAN_BYTES, buffer)))
 			return problem;
@@ -89,6 +90,7 @@ const char *backup_scan_file(struct backup_scan *s, const char *path, const Weir
 		s->progress.done = s->progress.bytes += (int64_t)buffer->n;
 		backup_progress_show(&s->progress);
 	}
+	*cursor = (struct backup_cursor){ f->bytes, next, crc };
 	return crc == f->crc && next == f->end_offset ? NULL
 						      : "damaged: its checksum does not match";
 }

@@ -17,6 +17,11 @@ struct backup_scan {
 	void (*each)(void *arg, const struct batch *); /* every valid batch, in order */
 	void *arg;
 };
-/* Checks the file's size and checksum, and the checksum and offsets of each batch.  NULL, or the
- * problem in cli->mem. */
-const char *backup_scan_file(struct backup_scan *, const char *path, const Weir__BackupFile *);
+struct backup_cursor { /* all zero: the start of the file */
+	int64_t at, next_offset;
+	uint32_t crc;
+};
+/* Checks the file's size and checksum, and the checksum and offsets of each batch from the cursor
+ * on, which it advances.  NULL, or the problem in cli->mem. */
+const char *backup_scan_file(struct backup_scan *, const char *path, const Weir__BackupFile *,
+			     struct backup_cursor *);

@@ -3,6 +3,7 @@
 #include "common/meta/restoring.h"
 #include "controller/cli/backup/backup_copy.h"
 #include "controller/cli/backup/backup_offsets.h"
+#include "controller/cli/backup/backup_prune.h"
 #include "controller/cli/backup/backup_settings.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/compat/compat.h"
@@ -12,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define KEEP_DEFAULT 7
 #define PASSES_EXACT 3 /* then partitions follow their compaction, each to its own end */
 #define PASSES_MAX 8
 
@@ -23,8 +23,8 @@ struct create_run {
 	struct backup_copy copy;
 	Weir__BackupManifest *previous; /* NULL: this is the first run */
 	Weir__BackupManifest next;
+	struct backup_policy policy;
 	struct config_list defaults;
-	int n_left_out; /* topics that are being restored */
 };
 
 static bool is_chosen(const struct cli *cli, struct str topic)
@@ -109,11 +109,8 @@ static int check_source(struct create_run *r)
 			"%s is a backup of cluster %s, and this is cluster %s; name another "
 			"directory",
 			r->dir.path, r->previous->cluster_id, v->controller->cluster_id);
-	if (r->dir.n_earlier > 0 && r->dir.earlier[r->dir.n_earlier - 1] > r->previous->generation)
-		return cli_fail(
-			cli, CLI_UNSAFE,
-			"%s/manifest is older than manifest.%lld; put the newest in its place",
-			r->dir.path, (long long)r->dir.earlier[r->dir.n_earlier - 1]);
+	if (r->previous && backup_dir_check_newest(&r->dir, r->previous))
+		return CLI_UNSAFE;
 	for (int i = 1; i < cli->n_args; i++)
 		if (compat_is_internal(str_of(cli->args[i])))
 			return cli_fail(
@@ -136,6 +133,8 @@ static int plan_generation(struct create_run *r)
 		return code;
 	r->next.cluster_id = (char *)(uintptr_t)cli_z(r->cli, str_of(v->controller->cluster_id));
 	r->next.generation = r->previous ? r->previous->generation + 1 : 1;
+	r->next.keep = r->policy.counts;
+	r->next.n_keep = KEEP_RULES;
 	r->copy = (struct backup_copy){ .cluster = &r->cluster,
 					.dir = &r->dir,
 					.generation = r->next.generation };
@@ -151,7 +150,7 @@ static int plan_generation(struct create_run *r)
 		}
 		fprintf(stderr, "%s is left out: its restore has not finished\n",
 			cli_z(r->cli, t->name));
-		r->n_left_out++;
+		r->next.has_is_partial = r->next.is_partial = true;
 	}
 	return CLI_OK;
 }
@@ -187,6 +186,12 @@ static const struct out_column columns[] = {
 	{ "NOTE", "note", OUT_LEFT },
 };
 
+static void limit_positions(const Weir__BackupTopic *t, Weir__BackupCommit **v, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		v[i]->offset = i64_min(v[i]->offset, t->partitions[v[i]->partition]->end_offset);
+}
+
 /* Completes a topic and adds its row.  False: it was deleted during the run. */
 static bool finish_topic(struct create_run *r, Weir__BackupTopic *t, struct backup_task **tasks,
 			 struct out *o)
@@ -205,9 +210,8 @@ static bool finish_topic(struct create_run *r, Weir__BackupTopic *t, struct back
 		copied += task->copied_bytes;
 		note = note ? note : task->note;
 	}
-	for (size_t i = 0; i < t->n_commits; i++)
-		t->commits[i]->offset = i64_min(
-			t->commits[i]->offset, t->partitions[t->commits[i]->partition]->end_offset);
+	limit_positions(t, t->commits, t->n_commits);
+	limit_positions(t, t->share_starts, t->n_share_starts);
 	t->is_atomic = r->copy.is_atomic;
 	out_z(o, t->name);
 	out_i64(o, (int64_t)t->n_partitions);
@@ -279,19 +283,16 @@ static int write_generation(struct create_run *r)
 		printf("generation %lld is complete in %s; %s copied\n",
 		       (long long)r->next.generation, text_of_user(r->cli, r->dir.path),
 		       text_of_bytes(r->cli, r->copy.progress.bytes));
-	return r->n_left_out > 0 ? CLI_PARTLY : CLI_OK;
+	return r->next.is_partial ? CLI_PARTLY : CLI_OK;
 }
 
 int cmd_backup_create(struct cli *cli)
 {
 	struct create_run r = { .cli = cli, .next = WEIR__BACKUP_MANIFEST__INIT };
-	int64_t keep;
-	int code;
+	int code = backup_prune_read_policy(cli, NULL, &r.policy); /* reports bad flags early */
 
-	if (!cli_number(cli, "keep", KEEP_DEFAULT, &keep))
-		return CLI_USAGE;
-	if (keep < 1)
-		return cli_fail(cli, CLI_USAGE, "--keep 0: at least one generation must stay");
+	if (code)
+		return code;
 	if ((code = backup_cluster_open(&r.cluster, cli))) {
 		backup_cluster_close(&r.cluster);
 		return code;
@@ -299,11 +300,12 @@ int cmd_backup_create(struct cli *cli)
 	code = backup_dir_open(&r.dir, cli, cli->args[0], true);
 	if (!code && !backup_dir_is_new(&r.dir))
 		code = backup_dir_load(&r.dir, 0, &r.previous);
+	code = code ? code : backup_prune_read_policy(cli, r.previous, &r.policy);
 	if (!code && !(code = plan_generation(&r))) {
-		/* Before: a lower --keep frees a full disk.  After a failure: its files go. */
-		backup_dir_prune(&r.dir, keep);
-		code = write_generation(&r);
-		backup_dir_prune(&r.dir, keep);
+		backup_dir_remove_unused(&r.dir); /* the files of a run that was killed */
+		if (!(code = write_generation(&r)))
+			backup_prune_after_run(&r.dir, &r.next, &r.policy);
+		backup_dir_remove_unused(&r.dir);
 	}
 	backup_dir_close(&r.dir);
 	backup_cluster_close(&r.cluster);

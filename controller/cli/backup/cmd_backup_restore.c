@@ -10,6 +10,7 @@
 #include "common/meta/restoring.h"
 #include "controller/cli/backup/backup_append.h"
 #include "controller/cli/backup/backup_offsets.h"
+#include "controller/cli/backup/backup_rewind.h"
 #include "controller/cli/backup/backup_settings.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/client/link.h"
@@ -34,9 +35,9 @@ static const struct {
 
 enum target_state { TARGET_ABSENT, TARGET_RUNNING, TARGET_DONE };
 struct restore_target {
-	const Weir__BackupTopic *source;
+	Weir__BackupTopic *source;
 	const char *name;
-	const char *origin; /* the mark without its state */
+	const char *origin; /* the mark without its state and --until */
 	enum target_state state;
 	int32_t factor;
 	struct append_task *tasks; /* by partition */
@@ -48,6 +49,7 @@ struct restore_run {
 	struct backup_cluster cluster;
 	Weir__BackupManifest *manifest;
 	int64_t until_ms, factor;
+	const char *age; /* --until, if it is relative to now; else NULL */
 	struct restore_target *targets;
 	size_t n_targets;
 	int n_active_groups;
@@ -60,11 +62,10 @@ static void add_note(struct restore_run *r, struct restore_target *t, struct str
 
 /* ---- before anything changes ----------------------------------------------------------------- */
 
-static void add_target(struct restore_run *r, const Weir__BackupTopic *source)
+static void add_target(struct restore_run *r, Weir__BackupTopic *source)
 {
 	struct restore_target *t = &r->targets[r->n_targets];
 	const char *as = cli_flag(r->cli, "as");
-	bool has_until = r->until_ms != INT64_MAX;
 	char id_text[UUID_TEXT];
 	struct uuid id;
 
@@ -76,12 +77,10 @@ static void add_target(struct restore_run *r, const Weir__BackupTopic *source)
 	uuid_text(id, id_text);
 	t->source = source;
 	t->name = as ? as : source->name;
-	t->origin =
-		arena_printf(&r->cli->mem, "topic %s generation %lld of %s%s%s", id_text,
-			     (long long)r->manifest->generation,
-			     text_of_time(r->cli, r->manifest->time_ms), has_until ? " until " : "",
-			     has_until ? text_of_time(r->cli, r->until_ms) : "")
-			.at;
+	t->origin = arena_printf(&r->cli->mem, "topic %s generation %lld of %s", id_text,
+				 (long long)r->manifest->generation,
+				 text_of_time(r->cli, r->manifest->time_ms))
+			    .at;
 }
 
 static int choose_targets(struct restore_run *r)
@@ -93,7 +92,7 @@ static int choose_targets(struct restore_run *r)
 	for (size_t i = 0; cli->n_args == 1 && i < m->n_topics; i++)
 		add_target(r, m->topics[i]);
 	for (int i = 1; i < cli->n_args; i++) {
-		const Weir__BackupTopic *source = backup_topic_named(m, cli->args[i]);
+		Weir__BackupTopic *source = backup_topic_named(m, cli->args[i]);
 
 		if (!source)
 			return cli_fail(cli, CLI_MISSING,
@@ -105,9 +104,40 @@ static int choose_targets(struct restore_run *r)
 	return CLI_OK;
 }
 
+/* A mark is "STATE ORIGIN[ until TIME[,AGE]]". */
 static const char *mark_of(struct restore_run *r, const struct restore_target *t, const char *state)
 {
-	return arena_printf(&r->cli->mem, "%s%s", state, t->origin).at;
+	if (r->until_ms == INT64_MAX)
+		return arena_printf(&r->cli->mem, "%s%s", state, t->origin).at;
+	return arena_printf(&r->cli->mem, "%s%s until %s%s%s", state, t->origin,
+			    text_of_time(r->cli, r->until_ms), r->age ? "," : "",
+			    r->age ? r->age : "")
+		.at;
+}
+
+static bool is_same_restore(struct str mark, const char *ours)
+{
+	struct str head;
+
+	return str_cut(&mark, ',', &head) && str_eq(head, (struct str){ ours, strcspn(ours, ",") });
+}
+
+/* When a restore is repeated, an age such as 2h stands for the time of the first attempt. */
+static void adopt_marked_time(struct restore_run *r, const struct restore_target *t)
+{
+	const struct image_topic *topic = image_topic_named(r->cluster.view.image, str_of(t->name));
+	struct str time, mark = topic ? image_topic_config(topic, STR(RESTORE_CONFIG)) : STR("");
+	int64_t ms;
+
+	if ((str_skip_prefix(&mark, STR(RESTORE_RUNNING)) ||
+	     str_skip_prefix(&mark, STR(RESTORE_DONE))) &&
+	    str_skip_prefix(&mark, str_of(t->origin)) && str_skip_prefix(&mark, STR(" until ")) &&
+	    str_cut(&mark, ',', &time) && str_eq(mark, str_of(r->age)) &&
+	    time_read(cli_z(r->cli, time), &ms) && ms != r->until_ms) {
+		r->until_ms = ms;
+		fprintf(stderr, "note: --until %s is %s, as in the interrupted restore\n", r->age,
+			text_of_time(r->cli, ms));
+	}
 }
 
 static int check_target(struct restore_run *r, struct restore_target *t, int32_t n_brokers)
@@ -117,9 +147,9 @@ static int check_target(struct restore_run *r, struct restore_target *t, int32_t
 
 	t->factor = r->factor ? (int32_t)i64_min(r->factor, INT16_MAX)
 			      : i32_min(t->source->replication_factor, i32_max(n_brokers, 1));
-	if (topic && str_eq(mark, str_of(mark_of(r, t, RESTORE_RUNNING))))
+	if (topic && is_same_restore(mark, mark_of(r, t, RESTORE_RUNNING)))
 		t->state = TARGET_RUNNING;
-	else if (topic && str_eq(mark, str_of(mark_of(r, t, RESTORE_DONE))))
+	else if (topic && is_same_restore(mark, mark_of(r, t, RESTORE_DONE)))
 		t->state = TARGET_DONE;
 	else if (restore_is_running(mark))
 		return cli_fail(r->cli, CLI_UNSAFE,
@@ -153,6 +183,8 @@ static int check_targets(struct restore_run *r)
 	for (int32_t i = 0; i < image->n_brokers; i++)
 		n_brokers += image_broker_active(image, image->brokers[i]->id) &&
 			     !image->brokers[i]->is_drained;
+	for (size_t i = 0; r->age && i < r->n_targets; i++)
+		adopt_marked_time(r, &r->targets[i]);
 	for (size_t i = 0; !code && i < r->n_targets; i++)
 		code = check_target(r, &r->targets[i], n_brokers);
 	return code;
@@ -403,22 +435,62 @@ static void remove_marks(struct restore_run *r)
 
 /* ---- the rest -------------------------------------------------------------------------------- */
 
+static void rewind_offsets(struct restore_run *r)
+{
+	const Weir__BackupManifest *earlier;
+
+	if (r->manifest->time_ms <= r->until_ms || cli_switch(r->cli, "no-offsets"))
+		return;
+	earlier = backup_rewind_find_generation(&r->dir, r->manifest->generation, r->until_ms);
+	for (struct restore_target *t = r->targets; t < r->targets + r->n_targets; t++) {
+		size_t n_unknown = backup_rewind_topic(&r->dir, t->source, earlier);
+		size_t n = t->source->n_commits + t->source->n_share_starts;
+
+		if (earlier && n > n_unknown)
+			add_note(r, t,
+				 arena_printf(&r->cli->mem,
+					      "groups get their offsets of %s (generation %lld)",
+					      text_of_time(r->cli, earlier->time_ms),
+					      (long long)earlier->generation));
+		if (n_unknown > 0)
+			add_note(r, t,
+				 arena_printf(
+					 &r->cli->mem,
+					 "%zu of %zu group offsets are set to the first record, "
+					 "because no generation before --until has them for this "
+					 "log; weir groups reset-offsets moves them",
+					 n_unknown, n));
+	}
+}
+
+/* A position outside the log would fall back to auto.offset.reset, which may skip every record. */
+static struct restored_commit fit_position(const struct restore_target *t,
+					   const Weir__BackupCommit *saved, bool is_share)
+{
+	struct restored_commit c =
+		backup_offsets_limit(saved, t->name, t->tasks[saved->partition].plan.records_end);
+
+	c.offset = i64_max(c.offset, t->source->partitions[c.partition]->start_offset);
+	c.is_share = is_share;
+	c.is_in_use = t->state == TARGET_DONE;
+	return c;
+}
+
 static int restore_offsets(struct restore_run *r)
 {
 	struct restored_commit *v;
 	size_t n = 0;
 
 	for (size_t i = 0; i < r->n_targets; i++)
-		n += r->targets[i].source->n_commits;
+		n += r->targets[i].source->n_commits + r->targets[i].source->n_share_starts;
 	v = arena_must(&r->cluster.mem, (n + 1) * sizeof(*v));
 	n = 0;
-	for (const struct restore_target *t = r->targets; t < r->targets + r->n_targets; t++)
-		for (size_t i = 0; i < t->source->n_commits; i++) {
-			const Weir__BackupCommit *c = t->source->commits[i];
-
-			v[n++] = backup_offsets_limit(c, t->name,
-						      t->tasks[c->partition].plan.records_end);
-		}
+	for (const struct restore_target *t = r->targets; t < r->targets + r->n_targets; t++) {
+		for (size_t i = 0; i < t->source->n_commits; i++)
+			v[n++] = fit_position(t, t->source->commits[i], false);
+		for (size_t i = 0; i < t->source->n_share_starts; i++)
+			v[n++] = fit_position(t, t->source->share_starts[i], true);
+	}
 	return backup_offsets_restore(&r->cluster, v, n, &r->n_active_groups);
 }
 
@@ -493,6 +565,7 @@ static int run_restore(struct restore_run *r)
 	if ((code = choose_targets(r)) || (code = backup_append_probe(&r->cluster)) ||
 	    (code = check_targets(r)) || (code = plan_targets(r)) || (code = create_topics(r)))
 		return code;
+	rewind_offsets(r);
 	if (cli_switch(r->cli, "dry-run")) {
 		for (size_t i = 0; i < r->n_targets; i++)
 			(void)final_configs(r, &r->targets[i], NULL); /* for its notes */
@@ -526,6 +599,7 @@ int cmd_backup_restore(struct cli *cli)
 			"--until %s: write a time in UTC as 2026-03-01T12:00:00, or 2h for two "
 			"hours ago",
 			until);
+	r.age = until && !strchr(until, '-') ? until : NULL; /* every date has a hyphen */
 	if (cli_flag(cli, "as") && cli->n_args != 2)
 		return cli_fail(
 			cli, CLI_USAGE,

@@ -1,0 +1,148 @@
+#!/usr/bin/python3
+"""backup_history.py - the generations of a backup: none is deleted unasked, and --until takes offsets from the right one."""
+import json
+import os
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib import shape
+from lib.cluster import NEVER_FENCED, Cluster, expect, expect_eq, main, test, wait_for
+from lib.records import SMALL, consume, number_lines, produce, start
+
+CONF = {**SMALL["conf"], "share.coordinator.state.topic.num.partitions": 1}
+
+
+def backup(c, verb, *args, code=0, says=""):
+    done = c.weir("backup", verb, f"{c.dir}/backup", *map(str, args), "-o", "json", check=False)
+    expect(done.returncode == code and says in done.stderr, f"{verb} {args}: exit code {done.returncode}: {done.stderr}")
+    return done.stdout and json.loads(done.stdout)
+
+
+def list_generations(c):
+    return [row["generation"] for row in backup(c, "list")["items"]]
+
+
+def set_offset(c, group, offset, *flags):
+    c.weir("groups", "reset-offsets", group, "t", "--to", str(offset), "--yes", *flags)
+
+
+def restore_offsets(c, name, groups, *flags, says=""):
+    backup(c, "restore", "t", "--as", name, *flags, says=says)
+    return [row["offset"] for row in c.json("groups", "export", *groups)["items"] if row["topic"] == name]
+
+
+@test
+def only_a_policy_and_a_complete_run_delete_generations():
+    with Cluster(**SMALL) as c:
+        top = Path(c.dir, "backup")
+        backup(c, "prune", "--keep", 1, code=7)
+        expect(not top.exists(), "prune has created the directory")
+        c.create("t", rf=1)
+        produce(c, "t", data=b"x\n")
+        for _ in range(9):
+            backup(c, "create")
+        backup(c, "prune")
+        plan = backup(c, "prune", "--keep", 2, "--dry-run")
+        shape.check(plan, c.weir("reference").stdout.split("## weir backup prune\n")[1].split("`-o json`: `")[1].split("`")[0])
+        expect_eq([row["result"] for row in plan["items"]], ["would be deleted"] * 7 + ["kept"] * 2, "the plan")
+        (top / "manifest.new").mkdir()
+        backup(c, "create", "--keep", 1, code=1, says="cannot write")
+        (top / "manifest.new").rmdir()
+        backup(c, "create")
+        expect_eq(list_generations(c), list(range(1, 11)), "generations without a policy")
+
+        backup(c, "prune", "--keep", 4, says="deleted generation 6 of")
+        backup(c, "create", "--keep-monthly", 1, says="(--keep 4 --keep-monthly 1)")
+        c.create("half", rf=1, internal_restore="running: test")
+        backup(c, "create", "--keep", 2, code=4)
+        expect_eq(list_generations(c), [8, 9, 10, 11, 12], "generations after a partial run")
+        c.weir("topics", "delete", "half", "--yes")
+        backup(c, "create", "--full")
+        expect_eq(list_generations(c), [11, 12, 13], "two complete generations, and the partial one")
+        next(top.glob("data/13/*/*")).unlink()
+        backup(c, "prune", "--keep", 1, code=6, says="lacks records of t-0")
+        backup(c, "create", "--keep-all")
+        backup(c, "create")
+        expect_eq(list_generations(c), [11, 12, 13, 14, 15], "generations after --keep-all")
+        backup(c, "prune", "--keep", 1, says="that no generation uses")
+        expect_eq([log.parts[-3] for log in top.glob("data/*/*/*")], ["14"], "the remaining data")
+
+
+@test
+def verification_names_the_damaged_generations():
+    def verify(code):
+        return [g["intact"] for g in backup(c, "verify", "--all", code=code)["generations"]]
+    with Cluster(**SMALL) as c:
+        c.create("t", rf=1)
+        for _ in range(3):
+            produce(c, "t", data=b"x\n")
+            backup(c, "create")
+        expect_eq(backup(c, "verify", "--all")["records"], 3, "records")
+        backup(c, "create", "--full")
+        expect_eq(verify(0), [True] * 4, "intact generations")
+        log = next(Path(c.dir).glob("backup/data/1/*/*"))
+        log.write_bytes(log.read_bytes()[:-1] + b"?")
+        Path(c.dir, "backup/manifest.1").write_text("damaged")
+        expect_eq(verify(1), [False, True, False, True], "intact generations")
+        backup(c, "verify")
+        backup(c, "prune", "--keep", 1, code=6, says="manifest.1")
+
+
+@test
+def no_group_is_restored_beyond_its_position_at_that_time():
+    groups = ("early", "late", "queue")
+    with Cluster(1, CONF, NEVER_FENCED) as c:
+        c.create("t", rf=1)
+        produce(c, "t", "--timestamp", "2020-01-01", data=number_lines(0, 10))
+        c.weir("topics", "trim", "t", "--before", "1", "--yes")
+        set_offset(c, "early", 3)
+        set_offset(c, "queue", 4, "--share")
+        backup(c, "create")
+        time = backup(c, "list")["items"][0]["time"]
+        for group in groups:
+            set_offset(c, group, 9)
+        for name, flags in ("shared", ()), ("copied", ("--full",)):
+            backup(c, "create", "t", *flags)
+            expect_eq(restore_offsets(c, name, groups, "--until", time, says="(generation 1)"), [3, 1, 4], f"offsets with {name} files")
+        expect_eq(restore_offsets(c, "before", groups, "--until", "2021-01-01", says="3 of 3"), [1, 1, 1], "offsets before any backup")
+        c.weir("groups", "delete", "queue", "--yes")
+        expect_eq(restore_offsets(c, "whole", groups), [9, 9, 9], "offsets without --until")
+        expect_eq(consume(c, "whole", "--share", "-g", "queue", "-f", "-n", 1), b"9\n", "the share group's next record")
+
+        c.weir("topics", "delete", "t", "--yes")
+        with start(c, "consume", "whole", "-g", "late", "-f") as member:
+            wait_for(lambda: c.json("groups", "members", "late")["items"], 60, "the member")
+            backup(c, "restore", "t", "--until", "1h", code=4, says="has members")
+            member.terminate()
+            wait_for(lambda: not c.json("groups", "members", "late")["items"], 60, "the member to leave")
+        backup(c, "restore", "t", "--until", "2h", code=6)
+        backup(c, "restore", "t", "--until", "1h", says="as in the interrupted restore")
+
+
+@test
+def offsets_of_a_truncated_log_are_not_used():
+    with Cluster(2, CONF) as c:
+        c.create("t", [[1, 2]])
+        produce(c, "t", "--timestamp", "2020-01-01", data=b"both\n")
+        set_offset(c, "g", 1)
+        for topic in "t", "__consumer_offsets":
+            c.weir("configs", "set", f"topics/{topic}", "min.insync.replicas=1", "unclean.leader.election.enable=true")
+        c.kill(2)
+        for topic in "t", "__consumer_offsets":
+            c.wait_isr(topic, [1])
+        produce(c, "t", data=number_lines(0, 3))
+        set_offset(c, "g", 4)
+        backup(c, "create")
+        c.kill(1)
+        c.restart(2)
+        for topic in "t", "__consumer_offsets":
+            c.wait_leader(topic, other_than=1, seconds=60)
+        produce(c, "t", "--timestamp", "2020-01-01", data=number_lines(10, 15))
+        set_offset(c, "g", 6)
+        backup(c, "create")
+        expect_eq(restore_offsets(c, "copy", ["g"], "--until", backup(c, "list")["items"][0]["time"]), [0], "the offset")
+
+
+if __name__ == "__main__":
+    main()
