@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/base/text.h"
 #include "common/base/varint.h"
 
 #define BUFFER_BYTES_MAX (4 * DEAD_LETTER_COPY_BYTES_MAX)
@@ -62,11 +63,26 @@ static void add_number(struct codec_buf *to, struct record *r, struct str key, i
 	add_header(to, r, key, str_of(digits));
 }
 
+/* A record that was a dead letter before would otherwise grow with every pass. */
+static void copy_own_headers(struct codec_buf *to, struct record *r)
+{
+	struct header_walk walk;
+	struct str key, value;
+
+	header_walk_init(&walk, r);
+	to->n = 0;
+	r->n_headers = 0;
+	for (const uint8_t *at = walk.at; header_walk_next(&walk, &key, &value); at = walk.at) {
+		if (str_has_prefix(key, HEADER("")))
+			continue;
+		append_bytes(to, at, (size_t)(walk.at - at));
+		r->n_headers++;
+	}
+}
+
 static void add_headers(struct codec_buf *to, struct record *r, const struct dead_letter *l)
 {
-	to->n = 0;
-	if (r->n_headers > 0)
-		append_bytes(to, r->headers, (size_t)(r->headers_end - r->headers));
+	copy_own_headers(to, r);
 	add_header(to, r, HEADER("topic"), l->topic);
 	add_number(to, r, HEADER("partition"), l->partition);
 	add_number(to, r, HEADER("offset"), l->offset);

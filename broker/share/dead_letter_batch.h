@@ -1,7 +1,7 @@
 /* dead_letter_batch.h - builds one record batch of dead letters.
  *
  * A dead letter has headers that name its record, group and cause.  A copy also has the record's
- * key, value and headers, which come first. */
+ * key, value and headers, which come first; those of an earlier dead letter are left out. */
 #pragma once
 #include "broker/share/dead_letters.h"
 #include "common/wire/batch.h"
