@@ -283,9 +283,10 @@ const struct cmd groups_commands[] = {
 	  .flags = { { "all", 0, NULL, "remove every member" }, FLAG_DRY_RUN, FLAG_YES } },
 	{ "groups export", "[GROUP...]", 0, CLI_ARGS_MAX, "print committed offsets as CSV or JSON",
 	  "The CSV has the columns group, topic, partition, offset and metadata. Share groups are\n"
-	  "exported only if they are named.",
+	  "exported only if they are named, and add the column group_type.",
 	  "weir groups export billing > offsets.csv\nweir groups export -o json > all.json",
-	  .json = "GroupOffsetList[group:str topic:str partition:int offset:int metadata:str]",
+	  .json = "GroupOffsetList[group:str topic:str partition:int offset:int metadata:str "
+		  "group_type:str]",
 	  .complete = COMPLETE_GROUPS, .run = cmd_groups_export, .sight = VISIBILITY_LISTS },
 	{ "groups import", "FILE", 1, 1, "set committed offsets from a file",
 	  "Reads the output of weir groups export or kafka-consumer-groups --export, even after\n"
@@ -299,6 +300,8 @@ const struct cmd groups_commands[] = {
 	  .complete = COMPLETE_FILES, .run = cmd_groups_import,
 	  .flags = { { "group", 0, "NAME",
 		       "import only this group, or name the group if the file has none" },
+		     { "share", 0, NULL,
+		       "create missing groups as share groups, whatever the file says" },
 		     FLAG_DRY_RUN,
 		     FLAG_YES } },
 	{ "groups plan", "TOPIC...", 1, CLI_ARGS_MAX,

@@ -58,7 +58,7 @@ static int choose(struct cli *cli, const struct view *v, const struct group_look
 }
 
 static int fill(struct cli *cli, const struct view *v, const struct offset_aim *aim,
-		const struct group_look *g, struct offset_plan *plan)
+		struct group_look *g, struct offset_plan *plan)
 {
 	const char *path = cli_flag(cli, "file");
 	struct offset_file file;
@@ -68,6 +68,8 @@ static int fill(struct cli *cli, const struct view *v, const struct offset_aim *
 	if (path) {
 		if ((code = offset_file_read(cli, path, &file)))
 			return code;
+		g->is_share |= group_is_new(g) && offset_file_is_share(&file, g->id);
+		offset_file_note_others(cli, &file, g->id);
 		return offset_plan_of_file(cli, v, g, path, &file, plan);
 	}
 	if ((code = choose(cli, v, g, plan)))

@@ -11,6 +11,12 @@
 
 /* ---- export ---------------------------------------------------------------------------------- */
 
+static const struct out_column export_columns[] = {
+	{ "GROUP", "group", OUT_LEFT },         { "TOPIC", "topic", OUT_LEFT },
+	{ "PARTITION", "partition", OUT_LEFT }, { "OFFSET", "offset", OUT_RIGHT },
+	{ "METADATA", "metadata", OUT_LEFT },   { "GROUP_TYPE", "group_type", OUT_LEFT },
+};
+
 /* A sheet is read without the blanks around its cells and without the apostrophe that guards a
  * formula.  It is written with escapes for control characters and for bytes that are not UTF-8. */
 static bool survives_a_sheet(struct cli *cli, struct str s)
@@ -29,19 +35,17 @@ static bool survives_a_sheet(struct cli *cli, struct str s)
 	return s.n == 0 || str_trim(s).n == s.n;
 }
 
-static int export_group(struct cli *cli, const struct view *v, const char *id, bool is_named,
-			struct out *o)
+static int export_group(struct cli *cli, const struct group_look *g, struct out *o)
 {
-	struct group_look g;
-	int code = group_load_offsets(cli, v, id, !is_named, &g);
+	const char *id = g->id;
 
-	if (!code && g.n_unreadable > 0)
+	if (g->n_unreadable > 0)
 		return cli_fail(cli, CLI_UNREACHABLE, "offsets of group %s would be missing", id);
-	for (int i = 0; !code && i < g.n; i++) {
-		if (g.v[i].committed < 0)
+	for (int i = 0; i < g->n; i++) {
+		if (g->v[i].committed < 0)
 			continue;
 		if (cli->format == FORMAT_CSV &&
-		    !(survives_a_sheet(cli, str_of(id)) && survives_a_sheet(cli, g.v[i].metadata)))
+		    !(survives_a_sheet(cli, str_of(id)) && survives_a_sheet(cli, g->v[i].metadata)))
 			return cli_fail(
 				cli, CLI_FAILED,
 				"the name or metadata of group '%s' has blanks at an end, control "
@@ -49,12 +53,14 @@ static int export_group(struct cli *cli, const struct view *v, const char *id, b
 				"-o json",
 				text_of_user_str(cli, str_of(id)));
 		out_z(o, id);
-		out_str(o, g.v[i].topic->name);
-		out_i64(o, g.v[i].number);
-		out_i64(o, g.v[i].committed);
-		out_str(o, g.v[i].metadata);
+		out_str(o, g->v[i].topic->name);
+		out_i64(o, g->v[i].number);
+		out_i64(o, g->v[i].committed);
+		out_str(o, g->v[i].metadata);
+		if (o->n_columns == ARRAY_LEN(export_columns))
+			out_z(o, g->is_share ? "share" : "consumer");
 	}
-	return code;
+	return CLI_OK;
 }
 
 /* Clients can make others, too. */
@@ -70,15 +76,17 @@ static int export_all(struct cli *cli, const struct view *v, const struct group_
 
 	for (int i = 0; !code && i < all->n; i++) {
 		struct str id = all->v[i].said.group_id;
+		struct group_look g;
 
-		/* An import would create a consumer group under its name. */
+		/* The import of an older weir would create a consumer group under its name. */
 		if (str_eq(all->v[i].said.group_type, STR("share"))) {
 			fprintf(stderr, "note: share group '%s' is exported only if it is named\n",
 				text_of_user_str(cli, id));
 			continue;
 		}
 		if (is_a_name(id)) {
-			code = export_group(cli, v, cli_z(cli, id), false, o);
+			code = group_load_offsets(cli, v, cli_z(cli, id), true, &g);
+			code = code ? code : export_group(cli, &g, o);
 			continue;
 		}
 		++*n_left_out;
@@ -93,11 +101,9 @@ static int export_all(struct cli *cli, const struct view *v, const struct group_
 /* A file is what this is for: without another wish it is CSV, on a terminal, too. */
 int cmd_groups_export(struct cli *cli)
 {
-	static const struct out_column columns[] = {
-		{ "GROUP", "group", OUT_LEFT },         { "TOPIC", "topic", OUT_LEFT },
-		{ "PARTITION", "partition", OUT_LEFT }, { "OFFSET", "offset", OUT_RIGHT },
-		{ "METADATA", "metadata", OUT_LEFT },
-	};
+	struct group_look *named =
+		arena_must(&cli->mem, (size_t)(cli->n_args + 1) * sizeof(*named));
+	bool has_types = cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL;
 	struct group_listing all = { 0 };
 	struct view v;
 	struct out o;
@@ -114,9 +120,15 @@ int cmd_groups_export(struct cli *cli)
 			cli, CLI_UNREACHABLE,
 			"%d brokers do not respond: their groups would be missing from the file",
 			all.n_silent);
-	out_begin(&o, cli, "GroupOffsetList", columns, ARRAY_LEN(columns));
+	for (int i = 0; !code && i < cli->n_args; i++) {
+		code = group_load_offsets(cli, &v, cli->args[i], false, &named[i]);
+		has_types |= named[i].is_share;
+	}
+	/* Scripts read the CSV of consumer groups by position, so it gets no further column. */
+	out_begin(&o, cli, "GroupOffsetList", export_columns,
+		  (int)ARRAY_LEN(export_columns) - !has_types);
 	for (int i = 0; !code && i < cli->n_args; i++)
-		code = export_group(cli, &v, cli->args[i], true, &o);
+		code = export_group(cli, &named[i], &o);
 	if (!code)
 		code = export_all(cli, &v, &all, &o, &n_left_out);
 	if (code)
@@ -167,6 +179,8 @@ static int find_groups(struct cli *cli, const struct offset_file *f, struct impo
 			all->v[all->n++] =
 				(struct import){ &f->v[i], .group.id = cli_z(cli, group) };
 	}
+	if (is_there)
+		offset_file_note_others(cli, f, only);
 	return !only || is_there ? CLI_OK
 				 : cli_fail(cli, CLI_MISSING, "%s has no offsets for group %s",
 					    cli->args[0], only);
@@ -184,6 +198,15 @@ static bool is_commented_out(struct cli *cli, const struct import *one)
 	return true;
 }
 
+/* The note matters, because a spreadsheet may have turned the name 007 into 7. */
+static void choose_group_type(struct cli *cli, const struct offset_file *f, struct group_look *g)
+{
+	g->is_share = cli_switch(cli, "share") || offset_file_is_share(f, g->id);
+	fprintf(stderr, "note: there is no group %s yet; this command creates it as a %s\n",
+		text_of_user(cli, g->id),
+		g->is_share ? "share group" : "consumer group, unless you add --share");
+}
+
 static int prepare(struct cli *cli, const struct view *v, const struct offset_file *f,
 		   struct imports *all)
 {
@@ -197,9 +220,8 @@ static int prepare(struct cli *cli, const struct view *v, const struct offset_fi
 		if (code || is_commented_out(cli, one))
 			continue;
 		n++;
-		if (group_is_new(&one->group)) /* a spreadsheet may have turned 007 into 7 */
-			fprintf(stderr, "note: there is no group %s yet; this command creates it\n",
-				text_of_user_str(cli, str_of(one->group.id)));
+		if (group_is_new(&one->group))
+			choose_group_type(cli, f, &one->group);
 		code = offset_plan_of_file(cli, v, &one->group, cli->args[0], f, &one->plan);
 		if (!code)
 			code = offset_plan_may(cli, &one->group);

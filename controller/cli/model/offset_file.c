@@ -7,9 +7,10 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/sheet.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
-enum field { GROUP, TOPIC, PARTITION, OFFSET, METADATA, FIELDS };
+enum field { GROUP, TOPIC, PARTITION, OFFSET, METADATA, GROUP_TYPE, FIELDS };
 
 struct reading {
 	struct cli *cli;
@@ -69,6 +70,7 @@ static enum field field_of(struct str name)
 		{ "new", OFFSET },
 		{ "new offset", OFFSET },
 		{ "metadata", METADATA },
+		{ "group type", GROUP_TYPE },
 	};
 	char plain[32];
 
@@ -191,6 +193,7 @@ static int take_row(struct reading *r, const struct sheet_row *row)
 			r->path, row->line);
 	l->may_be_comment = row->starts_with_hash;
 	l->group = cell(r, row, GROUP);
+	l->is_share = str_same(cell(r, row, GROUP_TYPE), STR("share"));
 	l->topic = cell(r, row, TOPIC);
 	l->metadata = r->column[METADATA] < 0 ? STR("") : cell(r, row, METADATA);
 	if (l->metadata.n == 0)
@@ -328,6 +331,7 @@ static int take_item(struct reading *r, const struct json_value *v, int number)
 					? "must be a string"
 					: "means the same as an earlier key: remove one of them");
 	l->group = text_member(v, GROUP);
+	l->is_share = str_same(text_member(v, GROUP_TYPE), STR("share"));
 	l->topic = text_member(v, TOPIC);
 	l->offset = whole_member(v, OFFSET);
 	if (!str_null(text_member(v, METADATA)))
@@ -446,4 +450,31 @@ int offset_file_read(struct cli *cli, const char *path, struct offset_file *out)
 		return code;
 	return out->n > 0 ? find_doubles(&r)
 			  : cli_fail(cli, CLI_USAGE, "%s: the file has no offsets", path);
+}
+
+static bool belongs_to(const struct offset_line *l, const char *group)
+{
+	return l->group.n == 0 || str_eq(l->group, str_of(group));
+}
+
+bool offset_file_is_share(const struct offset_file *f, const char *group)
+{
+	for (int i = 0; i < f->n; i++)
+		if (f->v[i].is_share && belongs_to(&f->v[i], group))
+			return true;
+	return false;
+}
+
+void offset_file_note_others(struct cli *cli, const struct offset_file *f, const char *group)
+{
+	const struct offset_line *first = NULL;
+	int n = 0;
+
+	for (int i = 0; i < f->n; i++)
+		if (!belongs_to(&f->v[i], group) && n++ == 0)
+			first = &f->v[i];
+	if (first)
+		fprintf(stderr,
+			"note: skipped %d offset%s of other groups, such as %s in line %d\n", n,
+			n == 1 ? "" : "s", text_of_user_str(cli, first->group), first->line);
 }
