@@ -479,6 +479,28 @@ const struct cmd topics_commands[] = {
 		     { "null", 0, "MARKER",
 		       "print this for a null key or value (default: nothing)" },
 		     FLAG_PROPERTY } },
+	{ "topics redrive", "TOPIC", 1, 1, "send the dead letters in a topic back to their topics",
+	  "Sends the dead letters that exist at its start, each to the partition that it came\n"
+	  "from. A consumer group stores the progress, and a letter is committed only after its\n"
+	  "record is written. The first failure stops the command; the next run continues there.",
+	  "weir topics redrive dlq.jobs --dry-run\nweir topics redrive dlq.jobs -n 10 --to "
+	  "jobs-retry",
+	  .json = "RedriveList[topic:str records:int result:str]", .complete = COMPLETE_TOPICS,
+	  .run = cmd_topics_redrive,
+	  .flags = { { "from", 0, "earliest|latest|OFFSET|TIME",
+		       "where the first run starts (default: earliest)" },
+		     { "until", 0, "OFFSET|TIME|latest", "stop before this (default: latest)" },
+		     { "count", 'n', "N", "stop after this many dead letters" },
+		     { "to", 0, "NAME", "write to this topic instead" },
+		     { "group", 'g', "NAME",
+		       "the consumer group for the progress (default: weir-redrive.TOPIC)" },
+		     { "originals", 0, NULL,
+		       "if a dead letter has no copy, read the record from its topic" },
+		     { "skip-failed", 0, NULL,
+		       "name and skip the dead letters that cannot be sent (exit code 4)" },
+		     { "compression", 'z', "CODEC",
+		       "none (the default), gzip, snappy, lz4 or zstd" },
+		     FLAG_DRY_RUN } },
 	{ "topics trim", "TOPIC|TOPIC-PARTITION", 1, 1,
 	  "delete the records before an offset or time",
 	  "On a terminal, confirm by typing the name; otherwise pass --yes. Records above the\n"

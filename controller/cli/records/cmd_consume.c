@@ -43,7 +43,7 @@ static int read_flags(struct consume_printer *r)
 	const char *list;
 	int code, n;
 
-	c->group = cli_flag(cli, "group");
+	c->group = c->sink ? c->sink->group : cli_flag(cli, "group");
 	c->follows = cli_switch(cli, "follow");
 	r->isolation = cli_flag(cli, "isolation-level");
 	if (!r->isolation)
@@ -70,6 +70,9 @@ static int read_flags(struct consume_printer *r)
 		r->n_chosen += n;
 	}
 	code = consume_range_read_flags(c);
+	if (!code && c->sink)
+		return cli_number(cli, "count", INT64_MAX, &c->printer.count_max) ? CLI_OK
+										  : CLI_USAGE;
 	return code ? code : record_printer_read_flags(&c->printer);
 }
 
@@ -238,6 +241,7 @@ static void close_client(struct consume_printer *r)
 	struct consume *c = &r->state;
 
 	c->is_closing = true;
+	consume_watch_stop(c);
 	for (const struct consume_topic *t = c->topics; t && t < c->topics + c->n_topics; t++) {
 		for (int32_t id = 0; r->queue && id < t->cap; id++)
 			if (t->partitions[id] && t->partitions[id]->is_assigned)
@@ -253,46 +257,18 @@ static void close_client(struct consume_printer *r)
 
 /* ---- records --------------------------------------------------------------------------------- */
 
-static rd_kafka_resp_err_t read_headers(struct consume_printer *r, const rd_kafka_message_t *m,
-					struct topic_record *record)
+static void pass_record(struct consume *c, struct consume_partition *p, const rd_kafka_message_t *m)
 {
-	struct topic_record_header *copies;
-	rd_kafka_headers_t *headers;
-	rd_kafka_resp_err_t e = rd_kafka_message_headers(m, &headers);
-
-	if (e)
-		return e == RD_KAFKA_RESP_ERR__NOENT ? RD_KAFKA_RESP_ERR_NO_ERROR : e;
-	record->n_headers = rd_kafka_header_cnt(headers);
-	record->headers = copies =
-		record_printer_reserve_headers(&r->state.printer, record->n_headers);
-	for (size_t i = 0; i < record->n_headers && !e; i++) {
-		const void *value = NULL;
-		const char *name = NULL;
-		size_t n = 0;
-
-		e = rd_kafka_header_get_all(headers, i, &name, &value, &n);
-		copies[i] = (struct topic_record_header){ str_of(name), { value, n } };
-	}
-	return e;
-}
-
-static void print_record(struct consume_printer *r, struct consume_partition *p,
-			 const rd_kafka_message_t *m)
-{
-	struct topic_record record = { .topic = str_of(p->topic->name),
-				       .partition = p->id,
-				       .offset = m->offset,
-				       .timestamp_ms = rd_kafka_message_timestamp(m, NULL),
-				       .key = { m->key, m->key_len },
-				       .value = { m->payload, m->len } };
-	rd_kafka_resp_err_t e = read_headers(r, m, &record);
-	struct consume *c = &r->state;
+	struct topic_record record;
+	rd_kafka_resp_err_t e = record_client_view_message(m, &c->printer.headers, &record);
 
 	if (e)
 		c->code = rdkafka_fail(c->cli, e, "read the headers of %s-%d offset %" PRId64,
 				       p->topic->name, p->id, m->offset);
-	else
+	else if (!c->sink)
 		record_printer_add(&c->printer, &record);
+	else if (!(c->code = c->sink->take(c->sink->arg, &record)))
+		c->printer.count++;
 }
 
 /* Everything before `offset` has been printed, or does not exist. */
@@ -301,7 +277,9 @@ static void advance_partition(struct consume *c, struct consume_partition *p, in
 	if (offset <= p->from)
 		return;
 	p->from = i64_min(offset, p->until);
-	if (c->group)
+	if (c->sink)
+		p->position = p->from;
+	else if (c->group)
 		record_output_mark(&c->printer.output, &p->position, p->from);
 	if (p->from < p->until)
 		return;
@@ -310,7 +288,7 @@ static void advance_partition(struct consume *c, struct consume_partition *p, in
 		consume_range_pause(c, p);
 }
 
-static void handle_error(struct consume *c, const struct consume_partition *p,
+static void handle_error(struct consume *c, struct consume_partition *p,
 			 const rd_kafka_message_t *m)
 {
 	rd_kafka_resp_err_t e = m->err;
@@ -320,6 +298,8 @@ static void handle_error(struct consume *c, const struct consume_partition *p,
 	if (e == RD_KAFKA_RESP_ERR__FATAL)
 		e = rd_kafka_fatal_error(c->client, NULL, 0);
 	if (p && e == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET)
+		p->is_stale = true;
+	if (p && p->is_stale)
 		c->code = cli_fail(c->cli, CLI_FAILED,
 				   "%s-%d: cannot continue at offset %" PRId64
 				   ": the records there were deleted, or the log ends before it",
@@ -358,8 +338,10 @@ static void handle_message(struct consume_printer *r, const rd_kafka_message_t *
 		return;
 	c->idle_ms = 0;
 	r->has_warned = false;
-	if (!m->err && m->offset >= p->from && m->offset < p->until)
-		print_record(r, p, m);
+	if (!m->err)
+		consume_watch_note_record(c, p, m);
+	if (!m->err && !c->code && m->offset >= p->from && m->offset < p->until)
+		pass_record(c, p, m);
 	if (!c->code)
 		advance_partition(c, p, m->err ? m->offset : m->offset + 1);
 }
@@ -413,10 +395,17 @@ static void do_periodic_work(struct consume_printer *r)
 		consume_group_commit(c);
 		r->commit_at_ms = cli_now_ms() + COMMIT_EVERY_MS;
 	}
-	if (cli_now_ms() >= r->check_at_ms) {
-		check_topics(r);
-		r->check_at_ms = cli_now_ms() + CHECK_EVERY_MS;
-	}
+}
+
+/* This runs between the arrival of a message and its use, because the process may have been
+ * stopped or blocked for any time before. */
+static void check_if_due(struct consume_printer *r)
+{
+	if (r->state.code || cli_now_ms() < r->check_at_ms)
+		return;
+	consume_watch_check(&r->state);
+	check_topics(r);
+	r->check_at_ms = cli_now_ms() + CHECK_EVERY_MS;
 }
 
 static bool is_complete(const struct consume_printer *r)
@@ -438,21 +427,24 @@ static void print_records(struct consume_printer *r)
 	struct consume *c = &r->state;
 
 	r->check_at_ms = cli_now_ms() + CHECK_EVERY_MS;
-	record_printer_begin(&c->printer);
+	if (!c->sink)
+		record_printer_begin(&c->printer);
 	for (uint64_t n = 1; !is_finished(r); n++) {
 		rd_kafka_message_t *m = poll_message(r, 0);
 
-		if (!m || record_output_is_full(&c->printer.output) ||
+		if (!m || c->sink || record_output_is_full(&c->printer.output) ||
 		    n % FLUSH_EVERY_MESSAGES == 0)
 			do_periodic_work(r);
 		if (!m && !is_finished(r))
 			m = wait_for_message(r);
+		check_if_due(r);
 		if (m) {
 			handle_message(r, m);
 			rd_kafka_message_destroy(m);
 		}
 	}
-	record_printer_end(&c->printer);
+	if (!c->sink)
+		record_printer_end(&c->printer);
 }
 
 static void explain_missing_records(struct consume_printer *r)
@@ -470,21 +462,25 @@ static void explain_missing_records(struct consume_printer *r)
 		consume_range_note_transactions(c);
 }
 
-int cmd_topics_consume(struct cli *cli)
+/* Without a sink, it prints the records. */
+int consume_sink_run(struct cli *cli, const struct consume_sink *sink, int *ending_signal)
 {
-	struct consume_printer r = { .state.cli = cli };
+	struct consume_printer r = { .state = { .cli = cli, .sink = sink } };
 	struct consume *c = &r.state;
-	int code, ending_signal = 0;
+	int code;
 
-	if (cli_switch(cli, "share"))
-		return consume_share_run(cli);
 	record_printer_init(&c->printer, cli);
 	if (!(code = read_flags(&r)) && !(code = rdkafka_check_cluster(cli, NULL)) &&
 	    !(code = open_client(&r)) && !(code = open_topics(c)) &&
+	    !(code = consume_watch_start(c)) &&
 	    !(code = c->group ? consume_group_join(c) : start_simple_consumer(&r))) {
 		stop_signal_catch();
 		print_records(&r);
-		ending_signal = record_printer_choose_ending(
+		if (c->group)
+			consume_group_await_reader(c);
+		else if (!c->code && is_complete(&r)) /* a group checks before it commits */
+			consume_watch_check(c);
+		*ending_signal = record_printer_choose_ending(
 			&c->printer, c->follows || is_complete(&r), &c->code);
 		if (c->group)
 			consume_group_leave(c);
@@ -493,6 +489,18 @@ int cmd_topics_consume(struct cli *cli)
 	}
 	close_client(&r);
 	record_printer_fini(&c->printer);
-	stop_signal_finish(code ? 0 : ending_signal);
+	if (code)
+		*ending_signal = 0;
+	return code;
+}
+
+int cmd_topics_consume(struct cli *cli)
+{
+	int code, ending_signal = 0;
+
+	if (cli_switch(cli, "share"))
+		return consume_share_run(cli);
+	code = consume_sink_run(cli, NULL, &ending_signal);
+	stop_signal_finish(ending_signal);
 	return code;
 }

@@ -33,6 +33,7 @@ struct produce {
 	int64_t batch_bytes_max; /* the topic's max.message.bytes; 0: unknown */
 	bool needs_keys;         /* the topic is known to be compacted */
 	bool is_interactive;
+	bool keeps_partitions; /* the input has chosen the partition of a record */
 	int64_t queued_bytes, queued_records, delivered;
 	struct partition_total *totals;
 	int32_t n_totals;
@@ -277,37 +278,17 @@ static const char *check_record(struct produce *p, const struct topic_record *r,
 	return NULL;
 }
 
-static rd_kafka_resp_err_t enqueue_record(struct produce *p, const struct topic_record *r)
-{
-	rd_kafka_headers_t *headers = r->n_headers ? rd_kafka_headers_new(r->n_headers) : NULL;
-	rd_kafka_resp_err_t e;
-
-	for (size_t i = 0; i < r->n_headers; i++) {
-		const struct topic_record_header *h = &r->headers[i];
-
-		rd_kafka_header_add(headers, h->key.at, (ssize_t)h->key.n, h->value.at,
-				    (ssize_t)h->value.n);
-	}
-	e = rd_kafka_producev(
-		p->client, RD_KAFKA_V_RKT(p->topic.handle), RD_KAFKA_V_PARTITION(r->partition),
-		RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
-		RD_KAFKA_V_KEY((void *)(uintptr_t)r->key.at, r->key.n),
-		RD_KAFKA_V_VALUE((void *)(uintptr_t)r->value.at, r->value.n),
-		RD_KAFKA_V_TIMESTAMP(i64_max(r->timestamp_ms, 0)), RD_KAFKA_V_HEADERS(headers),
-		RD_KAFKA_V_OPAQUE((void *)(uintptr_t)p->input.splitter.number), RD_KAFKA_V_END);
-	if (e && headers)
-		rd_kafka_headers_destroy(headers);
-	return e;
-}
-
 static void send_record(struct produce *p, const struct topic_record *r)
 {
 	int64_t bytes = count_record_bytes(r);
 	const char *problem = check_record(p, r, bytes);
+	void *line = (void *)(uintptr_t)p->input.splitter.number;
 	rd_kafka_resp_err_t e = RD_KAFKA_RESP_ERR_NO_ERROR;
 
 	/* The queue is full only if --property has made it smaller than our own limits. */
-	while (!problem && (e = enqueue_record(p, r)) == RD_KAFKA_RESP_ERR__QUEUE_FULL &&
+	while (!problem &&
+	       (e = record_client_produce(p->client, &p->topic, r, line)) ==
+		       RD_KAFKA_RESP_ERR__QUEUE_FULL &&
 	       p->queued_records)
 		rd_kafka_poll(p->client, POLL_MS);
 	if (problem || e) {
@@ -316,6 +297,7 @@ static void send_record(struct produce *p, const struct topic_record *r)
 	}
 	p->queued_records++;
 	p->queued_bytes += bytes;
+	p->keeps_partitions |= r->partition >= 0 && p->input.given.partition < 0;
 	/* Every queued record gets its report within message.timeout.ms. */
 	while (p->queued_records &&
 	       (p->queued_records >= QUEUE_RECORDS_MAX || p->queued_bytes >= QUEUE_BYTES_MAX))
@@ -345,36 +327,13 @@ static void send_input(struct produce *p)
 
 /* ---- the result ------------------------------------------------------------------------------ */
 
-static const char *find_hint(rd_kafka_resp_err_t e)
-{
-	if (e == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)
-		return "its batch exceeds the topic's max.message.bytes; raise that, or send "
-		       "smaller batches with --property batch.size=BYTES";
-	if (e == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT)
-		return "no acknowledgement within --timeout; check the partition's leader and ISR "
-		       "with weir topics describe";
-	if (e == RD_KAFKA_RESP_ERR_INVALID_RECORD)
-		return "a record of its batch was rejected; a compacted topic needs keys";
-	if (e == RD_KAFKA_RESP_ERR_INVALID_TIMESTAMP)
-		return "a timestamp in its batch is outside the topic's "
-		       "message.timestamp.before.max.ms or after.max.ms; try --timestamp now";
-	if (e == RD_KAFKA_RESP_ERR_POLICY_VIOLATION)
-		return "a topic of a mirror is read-only until it is promoted; see weir mirror "
-		       "list";
-	return NULL;
-}
-
 static int report_failure(struct produce *p)
 {
 	const char *unit = produce_input_get_unit(&p->input);
-	rd_kafka_resp_err_t fatal = rd_kafka_fatal_error(p->client, NULL, 0);
-	rd_kafka_resp_err_t e = fatal ? fatal : p->failure.error;
+	rd_kafka_resp_err_t e = record_client_find_write_error(p->client, p->failure.error);
 	int64_t number = p->failure.number;
 	int code;
 
-	/* An idempotent producer that may write to no topic is refused its id with this code. */
-	if (e == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED)
-		e = RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
 	if (p->failure.problem)
 		code = cli_fail(p->cli, CLI_FAILED, "%s %" PRId64 ": %s", unit, number,
 				p->failure.problem);
@@ -383,8 +342,8 @@ static int report_failure(struct produce *p)
 				    p->topic.name);
 	if (!p->failure.problem)
 		record_client_note_refusal(p->cli, e, "write", p->topic.name);
-	if (!p->failure.problem && find_hint(e))
-		fprintf(stderr, "note: %s\n", find_hint(e));
+	if (!p->failure.problem && record_client_find_write_hint(e))
+		fprintf(stderr, "note: %s\n", record_client_find_write_hint(e));
 	fprintf(stderr, "note: produced %" PRId64 " record%s", p->delivered,
 		p->delivered == 1 ? "" : "s");
 	if (p->delivered && number > 1)
@@ -423,6 +382,16 @@ static void print_totals(const struct produce *p)
 	out_end(&o);
 }
 
+static void note_unused_partitions(const struct produce *p)
+{
+	if (p->keeps_partitions && p->delivered && p->n_totals < p->topic.n_partitions)
+		fprintf(stderr,
+			"note: the records kept their partition numbers, up to %d, but %s has %d "
+			"partitions. If their source has fewer, producers will send the same keys "
+			"elsewhere; --repartition places them by key\n",
+			p->n_totals - 1, p->topic.name, p->topic.n_partitions);
+}
+
 int cmd_topics_produce(struct cli *cli)
 {
 	struct produce p = { .cli = cli };
@@ -437,6 +406,7 @@ int cmd_topics_produce(struct cli *cli)
 		stop_signal_catch();
 		send_input(&p);
 		print_totals(&p);
+		note_unused_partitions(&p);
 		if (p.failure.number)
 			code = report_failure(&p);
 		else if (!p.is_interactive && !p.input.splitter.is_at_end)

@@ -1,8 +1,10 @@
-/* consume.h - the state of `weir topics consume` without --share, for its three files.
+/* consume.h - the state of `weir topics consume` without --share, for its four files.
  *
- * cmd_consume.c reads and prints, consume_range.c chooses the offsets of each partition, and
- * consume_group.c follows a group's assignments and commits.  All of it runs on one thread. */
+ * cmd_consume.c reads and prints, consume_range.c chooses the offsets of each partition,
+ * consume_group.c follows a group's assignments and commits, and consume_watch.c notices replaced
+ * logs.  All of it runs on one thread. */
 #pragma once
+#include "controller/cli/records/consume_sink.h"
 #include "controller/cli/records/record_client.h"
 #include "controller/cli/records/record_printer.h"
 
@@ -21,6 +23,13 @@ struct consume_partition {
 	int64_t from, until; /* the range to print; `until` is excluded */
 	int64_t position;    /* all of the range before it has reached the reader; -1: unknown */
 	int64_t committed;   /* of the group; -1: none */
+	bool is_stale;       /* the log no longer has `position`, so it must not be committed */
+	struct {
+		int64_t offset; /* -1: none */
+		uint32_t hash;
+		int32_t broker;
+	} last;                /* the last record that arrived */
+	int32_t checked_epoch; /* the leader epoch in which that record was known to be there */
 };
 
 struct consume_topic {
@@ -28,11 +37,15 @@ struct consume_topic {
 	struct consume_partition **partitions; /* by id; NULL: not used yet */
 	int32_t cap;
 	bool was_missing; /* at the last check */
+	struct uuid id;   /* zero: unknown */
+	bool is_replaced; /* by another topic of the same name */
 };
 
 struct consume {
 	struct cli *cli;
 	const char *group; /* NULL: none */
+	const struct consume_sink *sink; /* NULL: the records are printed */
+	struct consume_watch *watch;
 	bool follows;
 	struct consume_bound from, until;
 	rd_kafka_t *client;
@@ -79,5 +92,16 @@ void consume_group_on_rebalance(rd_kafka_t *, rd_kafka_resp_err_t,
 must_check int consume_group_join(struct consume *);
 /* Commits the positions so far.  A failure that a later commit may repair is ignored. */
 void consume_group_commit(struct consume *);
+/* Waits until the reader of a pipe has taken all records or has closed it. */
+void consume_group_await_reader(struct consume *);
 /* Commits for the last time, and leaves the group. */
 void consume_group_leave(struct consume *);
+
+/* ---- consume_watch.c ------------------------------------------------------------------------- */
+
+must_check int consume_watch_start(struct consume *);
+/* If a log is no longer the one that was read, these two print an error and set the exit code. */
+void consume_watch_check(struct consume *);
+void consume_watch_note_record(struct consume *, struct consume_partition *,
+			       const rd_kafka_message_t *);
+void consume_watch_stop(struct consume *);

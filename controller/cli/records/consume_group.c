@@ -2,11 +2,15 @@
  *
  * librdkafka's automatic commits are off, because they include records that were not printed. */
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/permission_note.h"
 #include "controller/cli/records/consume.h"
+#include "controller/cli/records/stop_signal.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 #define RETRY_MS 100
+#define READER_MS 1000         /* the wait for the reader of a pipe before a commit */
 #define FAILING_COMMIT_MS 5000 /* the wait for a commit after another error */
 
 /* ---- commits --------------------------------------------------------------------------------- */
@@ -16,10 +20,10 @@ static rd_kafka_topic_partition_list_t *list_uncommitted(const struct consume *c
 	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(0);
 
 	for (const struct consume_topic *t = c->topics; t < c->topics + c->n_topics; t++) {
-		for (int32_t id = 0; id < t->cap; id++) {
+		for (int32_t id = 0; id < t->cap && !t->is_replaced; id++) {
 			const struct consume_partition *p = t->partitions[id];
 
-			if (p && p->is_assigned && p->position != p->committed)
+			if (p && p->is_assigned && !p->is_stale && p->position != p->committed)
 				rd_kafka_topic_partition_list_add(list, t->about.name, id)->offset =
 					p->position;
 		}
@@ -54,12 +58,28 @@ send_commit(struct consume *c, const rd_kafka_topic_partition_list_t *list, int6
 	return e;
 }
 
+/* In a log that has replaced the one that was read, the positions would skip records. */
+static rd_kafka_topic_partition_list_t *list_checked_positions(struct consume *c)
+{
+	rd_kafka_topic_partition_list_t *list = list_uncommitted(c);
+
+	if (!list->cnt)
+		return list;
+	rd_kafka_topic_partition_list_destroy(list);
+	consume_watch_check(c);
+	return list_uncommitted(c);
+}
+
 static rd_kafka_resp_err_t commit_positions(struct consume *c)
 {
-	int64_t deadline_ms = cli_now_ms() + (c->code ? FAILING_COMMIT_MS : c->cli->timeout_ms);
-	rd_kafka_topic_partition_list_t *list = list_uncommitted(c);
 	rd_kafka_resp_err_t e = RD_KAFKA_RESP_ERR_NO_ERROR;
+	rd_kafka_topic_partition_list_t *list;
+	int64_t deadline_ms;
 
+	if (c->sink && c->sink->is_dry)
+		return e;
+	list = list_checked_positions(c);
+	deadline_ms = cli_now_ms() + (c->code ? FAILING_COMMIT_MS : c->cli->timeout_ms);
 	while (list->cnt && (e = send_commit(c, list, i64_max(deadline_ms - cli_now_ms(), 1))) &&
 	       record_client_is_transient(e) && cli_now_ms() + RETRY_MS < deadline_ms)
 		cli_sleep_ms(RETRY_MS);
@@ -166,7 +186,7 @@ static void give_up_partitions(struct consume *c, const rd_kafka_topic_partition
 	rd_kafka_resp_err_t e;
 
 	if (!c->is_closing) {
-		record_output_settle(&c->printer.output);
+		record_output_drain(&c->printer.output, READER_MS);
 		if ((e = commit_positions(c)))
 			warn_of_commit(c, e);
 	}
@@ -196,11 +216,41 @@ void consume_group_on_rebalance(rd_kafka_t *client, rd_kafka_resp_err_t event,
 	c->idle_ms = 0;
 }
 
-int consume_group_join(struct consume *c)
+/* The first commit shows, before the sink takes a record, that the progress can be stored. */
+static int take_all_partitions(struct consume *c)
 {
-	rd_kafka_topic_partition_list_t *names = rd_kafka_topic_partition_list_new(c->n_topics);
+	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(0);
 	rd_kafka_resp_err_t e;
 
+	for (const struct consume_topic *t = c->topics; t < c->topics + c->n_topics; t++)
+		rd_kafka_topic_partition_list_add_range(list, t->about.name, 0,
+							t->about.n_partitions - 1);
+	take_partitions(c, list);
+	for (int i = 0; i < list->cnt; i++)
+		consume_range_get_partition(c, list->elems[i].topic, list->elems[i].partition)
+			->committed = -1;
+	rd_kafka_topic_partition_list_destroy(list);
+	e = c->code ? RD_KAFKA_RESP_ERR_NO_ERROR : commit_positions(c);
+	if (e)
+		c->code = rdkafka_fail(
+			c->cli, e,
+			"store the progress in %s, which must be a consumer group without members",
+			c->group);
+	if (e == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+		permission_note_print(c->cli, "read", "topics", c->topics->about.name);
+	else if (c->code == CLI_DENIED)
+		permission_note_print(c->cli, "read", "groups", c->group);
+	return c->code;
+}
+
+int consume_group_join(struct consume *c)
+{
+	rd_kafka_topic_partition_list_t *names;
+	rd_kafka_resp_err_t e;
+
+	if (c->sink)
+		return take_all_partitions(c);
+	names = rd_kafka_topic_partition_list_new(c->n_topics);
 	for (int i = 0; i < c->n_topics; i++)
 		rd_kafka_topic_partition_list_add(names, c->topics[i].about.name,
 						  RD_KAFKA_PARTITION_UA);
@@ -209,11 +259,26 @@ int consume_group_join(struct consume *c)
 	return e ? rdkafka_fail(c->cli, e, "join group %s", c->group) : CLI_OK;
 }
 
+void consume_group_await_reader(struct consume *c)
+{
+	struct record_output *output = &c->printer.output;
+
+	while (!record_output_drain(output, READER_MS) && !output->error && !c->code) {
+		if (!stop_signal_get()) {
+			consume_group_commit(c);
+			continue;
+		}
+		if (!c->follows) /* a signal is the normal end of --follow */
+			output->error = EINTR;
+		return;
+	}
+}
+
 void consume_group_leave(struct consume *c)
 {
 	rd_kafka_resp_err_t e;
 
-	record_output_settle(&c->printer.output);
+	record_output_flush(&c->printer.output);
 	e = commit_positions(c);
 	c->is_closing = true;
 	if (e && !c->code)

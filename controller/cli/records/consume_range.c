@@ -73,9 +73,11 @@ struct consume_partition *consume_range_get_partition(struct consume *c, const c
 	}
 	if (!t->partitions[id]) {
 		t->partitions[id] = arena_must(mem, sizeof(struct consume_partition));
-		*t->partitions[id] = (struct consume_partition){
-			.topic = &t->about, .id = id, .position = -1, .committed = -1
-		};
+		*t->partitions[id] = (struct consume_partition){ .topic = &t->about,
+								 .id = id,
+								 .position = -1,
+								 .committed = -1,
+								 .last.offset = -1 };
 	}
 	return t->partitions[id];
 }
@@ -166,7 +168,8 @@ static void set_range(struct consume *c, struct consume_partition *p, const int6
 {
 	note_gap(c, p, at);
 	if (p->position >= 0) {
-		p->from = p->position = i64_max(p->position, at[AT_START]);
+		p->position = i64_max(p->position, at[AT_START]);
+		p->from = i64_max(p->from, p->position); /* a pipe may still hold printed records */
 	} else {
 		p->from = resolve_bound(c->from, at, at[AT_FROM_TIME]);
 		p->position = i64_min(p->from, at[AT_END]);

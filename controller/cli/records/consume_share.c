@@ -31,6 +31,9 @@
 #define BACKLOG_MS 200
 #define OUTAGE_MS 5000 /* after which --follow warns */
 #define RESET_CONFIG "share.auto.offset.reset"
+#define LIMIT_CONFIG "share.delivery.count.limit"
+#define LIMIT_MIN 2
+#define DEAD_LETTER_CONFIG "errors.deadletterqueue.topic.name"
 
 struct share_run {
 	struct cli *cli;
@@ -159,7 +162,7 @@ static void print_record(struct share_run *r, const struct share_source *source,
 			 const struct record *from)
 {
 	struct topic_record_header *headers =
-		record_printer_reserve_headers(&r->printer, (size_t)from->n_headers);
+		record_headers_reserve(&r->printer.headers, (size_t)from->n_headers);
 	struct topic_record record = { .topic = str_of(r->topics[source->topic]),
 				       .partition = source->partition,
 				       .offset = from->offset,
@@ -453,15 +456,72 @@ static void print_records(struct share_run *r)
 	}
 }
 
+/* Prints the held records that have had at least `count` deliveries, as ranges of offsets. */
+static void print_held_ranges(const struct share_run *r, int64_t count)
+{
+	for (const struct share_delivery *d = r->held, *end = d + r->n_held; d < end; d++) {
+		int64_t first = d->offset;
+
+		if (d->count < count)
+			continue;
+		while (d + 1 < end && d[1].count >= count && d[1].offset == d->offset + 1 &&
+		       d[1].source.topic == d->source.topic &&
+		       d[1].source.partition == d->source.partition)
+			d++;
+		fprintf(stderr,
+			"  weir topics consume %s -p %d --from %" PRId64 " --until %" PRId64 "\n",
+			r->topics[d->source.topic], d->source.partition, first, d->offset + 1);
+	}
+}
+
+/* The fetch has already counted the delivery, so no acknowledgement can keep these records. */
+static void warn_of_last_deliveries(struct share_run *r)
+{
+	struct str topic,
+		text = share_admin_get_config(r->cli, &r->brokers, r->group, LIMIT_CONFIG);
+	int64_t limit = 0, n_last = 0, n_next = 0;
+	bool is_known = !parse_i64(text, &limit);
+
+	limit = is_known ? limit : LIMIT_MIN;
+	for (size_t i = 0; i < r->n_held; i++) {
+		n_last += r->held[i].count >= limit;
+		n_next += r->held[i].count + 1 == limit;
+	}
+	if (is_known && n_next > 0)
+		fprintf(stderr,
+			"warning: %" PRId64
+			" released record%s one delivery left; reading without --share uses none\n",
+			n_next, n_next == 1 ? " has" : "s have");
+	if (n_last == 0)
+		return;
+	fprintf(stderr, "warning: %" PRId64 " released record%s ", n_last, n_last == 1 ? "" : "s");
+	topic = is_known ? share_admin_get_config(r->cli, &r->brokers, r->group, DEAD_LETTER_CONFIG)
+			 : text;
+	if (!is_known)
+		fputs("may have reached the delivery limit (" LIMIT_CONFIG " cannot be read)",
+		      stderr);
+	else if (topic.n > 0)
+		fprintf(stderr,
+			"reached the delivery limit and will go to %s; see weir topics redrive",
+			text_of_user_str(r->cli, topic));
+	else
+		fputs("reached the delivery limit and will not be delivered again", stderr);
+	fputs(". To read them:\n", stderr);
+	print_held_ranges(r, limit);
+}
+
 static void leave_group(struct share_run *r)
 {
 	struct record_output *output = &r->printer.output;
 
 	if (count_unread(r) && !output->error)
 		output->error = EINTR; /* the rest of the buffer is released, and not written */
-	acknowledge_first(r, r->n_held, SHARE_RELEASE);
+	for (size_t i = 0; i < r->n_held; i++)
+		share_consumer_acknowledge(r->consumer, &r->held[i], SHARE_RELEASE);
 	share_consumer_close(r->consumer,
 			     r->code ? LINGER_MS : i64_max(r->cli->timeout_ms, REQUEST_MS_MIN));
+	if (r->n_held)
+		warn_of_last_deliveries(r);
 	if (r->n_unconfirmed && !r->code)
 		r->code = cli_fail(r->cli, CLI_FAILED, "%s", describe_unconfirmed(r));
 	else

@@ -125,6 +125,89 @@ int record_client_open_topic(struct cli *cli, rd_kafka_t *client, const char *na
 	return code;
 }
 
+rd_kafka_resp_err_t record_client_view_message(const rd_kafka_message_t *m,
+					       struct record_headers *space,
+					       struct topic_record *record)
+{
+	struct topic_record_header *copies;
+	rd_kafka_headers_t *headers;
+	rd_kafka_resp_err_t e = rd_kafka_message_headers(m, &headers);
+
+	*record = (struct topic_record){ .topic = str_of(rd_kafka_topic_name(m->rkt)),
+					 .partition = m->partition,
+					 .offset = m->offset,
+					 .timestamp_ms = rd_kafka_message_timestamp(m, NULL),
+					 .key = { m->key, m->key_len },
+					 .value = { m->payload, m->len } };
+	if (e)
+		return e == RD_KAFKA_RESP_ERR__NOENT ? RD_KAFKA_RESP_ERR_NO_ERROR : e;
+	record->n_headers = rd_kafka_header_cnt(headers);
+	record->headers = copies = record_headers_reserve(space, record->n_headers);
+	for (size_t i = 0; i < record->n_headers && !e; i++) {
+		const void *value = NULL;
+		const char *name = NULL;
+		size_t n = 0;
+
+		e = rd_kafka_header_get_all(headers, i, &name, &value, &n);
+		copies[i] = (struct topic_record_header){ str_of(name), { value, n } };
+	}
+	return e;
+}
+
+rd_kafka_resp_err_t record_client_produce(rd_kafka_t *client, const struct record_topic *t,
+					  const struct topic_record *r, void *opaque)
+{
+	rd_kafka_headers_t *headers = r->n_headers ? rd_kafka_headers_new(r->n_headers) : NULL;
+	rd_kafka_resp_err_t e;
+
+	for (size_t i = 0; i < r->n_headers; i++) {
+		const struct topic_record_header *h = &r->headers[i];
+
+		rd_kafka_header_add(headers, h->key.at, (ssize_t)h->key.n, h->value.at,
+				    (ssize_t)h->value.n);
+	}
+	e = rd_kafka_producev(client, RD_KAFKA_V_RKT(t->handle), RD_KAFKA_V_PARTITION(r->partition),
+			      RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
+			      RD_KAFKA_V_KEY((void *)(uintptr_t)r->key.at, r->key.n),
+			      RD_KAFKA_V_VALUE((void *)(uintptr_t)r->value.at, r->value.n),
+			      RD_KAFKA_V_TIMESTAMP(i64_max(r->timestamp_ms, 0)),
+			      RD_KAFKA_V_HEADERS(headers), RD_KAFKA_V_OPAQUE(opaque),
+			      RD_KAFKA_V_END);
+	if (e && headers)
+		rd_kafka_headers_destroy(headers);
+	return e;
+}
+
+rd_kafka_resp_err_t record_client_find_write_error(rd_kafka_t *client, rd_kafka_resp_err_t e)
+{
+	rd_kafka_resp_err_t fatal = rd_kafka_fatal_error(client, NULL, 0);
+
+	e = fatal ? fatal : e;
+	/* An idempotent producer that may write to no topic is refused its id with this code. */
+	if (e == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED)
+		e = RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
+	return e;
+}
+
+const char *record_client_find_write_hint(rd_kafka_resp_err_t e)
+{
+	if (e == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)
+		return "its batch exceeds the topic's max.message.bytes; raise that, or send "
+		       "smaller batches with --property batch.size=BYTES";
+	if (e == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT)
+		return "no acknowledgement within --timeout; check the partition's leader and ISR "
+		       "with weir topics describe";
+	if (e == RD_KAFKA_RESP_ERR_INVALID_RECORD)
+		return "a record of its batch was rejected; a compacted topic needs keys";
+	if (e == RD_KAFKA_RESP_ERR_INVALID_TIMESTAMP)
+		return "a timestamp in its batch is outside the topic's "
+		       "message.timestamp.before.max.ms or after.max.ms; try --timestamp now";
+	if (e == RD_KAFKA_RESP_ERR_POLICY_VIOLATION)
+		return "a topic of a mirror is read-only until it is promoted; see weir mirror "
+		       "list";
+	return NULL;
+}
+
 bool record_client_read_escaped(struct cli *cli, const char *flag, struct str *out)
 {
 	const char *text = cli_flag(cli, flag), *problem;

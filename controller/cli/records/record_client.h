@@ -1,6 +1,7 @@
-/* record_client.h - what `weir topics produce` and `consume` share: the client and some flags. */
+/* record_client.h - the client and some flags of `weir topics produce`, `consume` and `redrive`. */
 #pragma once
 #include "controller/cli/client/rdkafka_client.h"
+#include "controller/cli/records/topic_record.h"
 
 struct record_property {
 	const char *name, *value;
@@ -24,6 +25,16 @@ must_check int record_client_open_topic(struct cli *, rd_kafka_t *, const char *
 /* Updates n_partitions of an open topic, with one request and no message. */
 rd_kafka_resp_err_t record_client_describe_topic(rd_kafka_t *, struct record_topic *,
 						 int64_t timeout_ms);
+/* Fills the record with views of the message.  An error: its headers cannot be read. */
+rd_kafka_resp_err_t record_client_view_message(const rd_kafka_message_t *, struct record_headers *,
+					       struct topic_record *);
+/* Queues a copy of the record; its delivery report has `opaque`. */
+rd_kafka_resp_err_t record_client_produce(rd_kafka_t *, const struct record_topic *,
+					  const struct topic_record *, void *opaque);
+/* Returns the cause of a failed write, which may be an error of the whole producer. */
+rd_kafka_resp_err_t record_client_find_write_error(rd_kafka_t *, rd_kafka_resp_err_t);
+/* Returns advice about a failed write, or NULL. */
+const char *record_client_find_write_hint(rd_kafka_resp_err_t);
 /* After an error was printed: if ACLs refused the topic, names the one that is missing. */
 void record_client_note_refusal(struct cli *, rd_kafka_resp_err_t, const char *operation,
 				const char *topic);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #define FLUSH_BYTES (64 << 10)
+#define DRAIN_POLL_MS 5     /* no event tells that a pipe has been emptied */
 #define MARKS_MAX (1 << 18) /* more than a pipe and the buffer hold, unless records are empty */
 
 struct record_output_mark {
@@ -38,7 +39,7 @@ static void apply_marks(struct record_output *o, int64_t end_byte)
 	size_t n = 0;
 
 	for (; n < o->n_marks && o->marks[n].end_byte <= end_byte; n++)
-		*o->marks[n].position = o->marks[n].offset;
+		*o->marks[n].position = i64_max(*o->marks[n].position, o->marks[n].offset);
 	o->n_marks -= n;
 	if (n)
 		memmove(o->marks, o->marks + n, o->n_marks * sizeof(*o->marks));
@@ -46,8 +47,8 @@ static void apply_marks(struct record_output *o, int64_t end_byte)
 
 void record_output_mark(struct record_output *o, int64_t *position, int64_t offset)
 {
-	if (o->n_marks == MARKS_MAX)
-		record_output_settle(o);
+	while (o->n_marks == MARKS_MAX && !o->error && !stop_signal_get())
+		record_output_drain(o, DRAIN_POLL_MS);
 	if (o->error || o->n_marks == MARKS_MAX)
 		return;
 	if (o->n_marks == o->marks_cap) {
@@ -118,11 +119,17 @@ bool record_output_is_closed(const struct record_output *o)
 	return o->is_pipe && poll(&p, 1, 0) > 0 && (p.revents & POLLERR);
 }
 
-void record_output_settle(struct record_output *o)
+bool record_output_drain(struct record_output *o, int wait_ms)
 {
-	record_output_flush(o);
-	if (record_output_is_closed(o))
-		record_output_flush(o); /* the reader may have read more before it closed */
-	else
-		apply_marks(o, o->written_bytes);
+	for (;; wait_ms -= DRAIN_POLL_MS) {
+		/* This comes first, because the reader may read more and then close. */
+		bool is_closed = record_output_is_closed(o);
+
+		record_output_flush(o);
+		if (is_closed && o->n_marks && !o->error)
+			o->error = EPIPE;
+		if (!o->n_marks || o->error || wait_ms <= 0)
+			return !o->n_marks;
+		poll(NULL, 0, DRAIN_POLL_MS);
+	}
 }

@@ -18,7 +18,7 @@ struct record_output {
 
 void record_output_init(struct record_output *, int fd);
 void record_output_fini(struct record_output *);
-/* Sets *position to `offset` when everything appended so far has reached the reader. */
+/* Raises *position to `offset` when everything appended so far has reached the reader. */
 void record_output_mark(struct record_output *, int64_t *position, int64_t offset);
 bool record_output_is_full(const struct record_output *);
 /* Blocks until the buffer is written, the write fails, or a stop signal is overdue. */
@@ -27,5 +27,5 @@ void record_output_flush(struct record_output *);
 void record_output_offer(struct record_output *);
 /* Whether the reader has closed the pipe. */
 bool record_output_is_closed(const struct record_output *);
-/* Flushes before a last commit.  Bytes in a pipe that is still open now count as read. */
-void record_output_settle(struct record_output *);
+/* Flushes, and waits up to wait_ms for the reader.  True: all marks have been applied. */
+bool record_output_drain(struct record_output *, int wait_ms);

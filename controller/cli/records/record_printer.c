@@ -22,7 +22,7 @@ void record_printer_init(struct record_printer *p, struct cli *cli)
 void record_printer_fini(struct record_printer *p)
 {
 	record_output_fini(&p->output);
-	mem_free(p->headers);
+	mem_free(p->headers.v);
 }
 
 static bool is_json(const struct cli *cli)
@@ -51,15 +51,6 @@ int record_printer_read_flags(struct record_printer *p)
 		return cli_fail(cli, CLI_USAGE, "--format %s: %s", text, problem);
 	p->format.escapes_controls = cli->format == FORMAT_WIDE || isatty(STDOUT_FILENO);
 	return record_client_read_escaped(cli, "null", &p->format.null_text) ? CLI_OK : CLI_USAGE;
-}
-
-struct topic_record_header *record_printer_reserve_headers(struct record_printer *p, size_t n)
-{
-	if (n > p->headers_cap) {
-		p->headers_cap = n;
-		p->headers = mem_grow(p->headers, n * sizeof(*p->headers));
-	}
-	return p->headers;
 }
 
 void record_printer_begin(struct record_printer *p)

@@ -8,17 +8,14 @@ struct record_printer {
 	struct cli *cli;
 	struct record_format format;
 	struct record_output output;
-	int64_t count, count_max;            /* records so far, and --count */
-	struct topic_record_header *headers; /* of the current record */
-	size_t headers_cap;
+	int64_t count, count_max;      /* records so far, and --count */
+	struct record_headers headers; /* of the current record */
 };
 
 void record_printer_init(struct record_printer *, struct cli *);
 void record_printer_fini(struct record_printer *);
 /* Reads --count, --format, --null and --output.  Returns an exit code. */
 must_check int record_printer_read_flags(struct record_printer *);
-/* Returns space for the headers of one record. */
-struct topic_record_header *record_printer_reserve_headers(struct record_printer *, size_t n);
 /* These append to the output's buffer; only record_printer_end flushes it. */
 void record_printer_begin(struct record_printer *);
 void record_printer_add(struct record_printer *, const struct topic_record *);

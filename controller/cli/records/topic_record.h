@@ -16,3 +16,18 @@ struct topic_record {
 	const struct topic_record_header *headers;
 	size_t n_headers;
 };
+
+/* Reusable space for the headers of one record; the owner frees `v`. */
+struct record_headers {
+	struct topic_record_header *v;
+	size_t cap;
+};
+
+static inline struct topic_record_header *record_headers_reserve(struct record_headers *h, size_t n)
+{
+	if (n > h->cap) {
+		h->cap = n;
+		h->v = mem_grow(h->v, n * sizeof(*h->v));
+	}
+	return h->v;
+}

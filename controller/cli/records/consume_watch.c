@@ -1,0 +1,189 @@
+/* consume_watch.c - notices that a log was replaced or truncated while it is being read.
+ *
+ * librdkafka 2.0 knows neither topic ids nor leader epochs: if a log has grown again, it continues
+ * at the old offset and skips the new records below it.  So the topic ids are compared here, and
+ * after a change of leader the last record that was read is read again. */
+#include "common/base/crc32c.h"
+#include "controller/cli/client/kafka_client.h"
+#include "controller/cli/client/link_targets.h"
+#include "controller/cli/records/consume.h"
+#include "controller/cli/records/record_lookup.h"
+#include "kafka/apis.h"
+#include "kafka/metadata.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define METADATA_VERSION 10 /* the first with topic ids: Apache Kafka 2.8 */
+#define METADATA_MS 2000
+#define LOOKUP_MS 5000
+
+struct consume_watch {
+	struct broker_addresses brokers;
+	int current; /* the address of `connection` */
+	struct kafka connection;
+	bool has_metadata; /* the cluster supports the request */
+	struct record_lookup lookup;
+};
+
+/* ---- records --------------------------------------------------------------------------------- */
+
+static uint32_t hash_record(const rd_kafka_message_t *m)
+{
+	int64_t timestamp_ms = rd_kafka_message_timestamp(m, NULL);
+	uint32_t crc = crc32c(0, &timestamp_ms, sizeof(timestamp_ms));
+
+	crc = m->key_len ? crc32c(crc, m->key, m->key_len) : crc;
+	return m->len ? crc32c(crc, m->payload, m->len) : crc;
+}
+
+/* False: the leader did not respond.  A missing record proves nothing, because retention and
+ * compaction remove records too. */
+static bool compare_last_record(struct consume *c, struct consume_partition *p)
+{
+	rd_kafka_message_t *m;
+	rd_kafka_resp_err_t e = record_lookup_read(&c->watch->lookup, p->topic->name, p->id,
+						   p->last.offset, LOOKUP_MS, &m);
+
+	if (e)
+		return !record_client_is_transient(e);
+	if (hash_record(m) != p->last.hash) {
+		p->is_stale = true;
+		c->code = cli_fail(
+			c->cli, CLI_FAILED,
+			"%s-%d was truncated or replaced: offset %" PRId64 " now holds another "
+			"record than the one that was read, so new records may lie before it; "
+			"see weir partitions epochs %s-%d, and read again from there",
+			p->topic->name, p->id, p->last.offset, p->topic->name, p->id);
+	}
+	rd_kafka_message_destroy(m);
+	return true;
+}
+
+void consume_watch_note_record(struct consume *c, struct consume_partition *p,
+			       const rd_kafka_message_t *m)
+{
+	int32_t broker = rd_kafka_message_broker_id(m);
+
+	if (p->last.offset >= 0 && broker != p->last.broker && !compare_last_record(c, p))
+		fprintf(stderr,
+			"warning: %s-%d has a new leader, which did not confirm the records up to "
+			"offset %" PRId64 "\n",
+			p->topic->name, p->id, p->last.offset);
+	p->last.offset = m->offset;
+	p->last.hash = hash_record(m);
+	p->last.broker = broker;
+}
+
+/* ---- metadata -------------------------------------------------------------------------------- */
+
+/* After a failure, the next call tries the next broker. */
+static bool request_metadata(struct consume *c, int64_t timeout_ms, struct metadata_response *out)
+{
+	struct metadata_request in = { .n_topics = c->n_topics };
+	const struct kafka_call call = { API_METADATA,
+					 METADATA_VERSION,
+					 &metadata_request_schema,
+					 &metadata_response_schema,
+					 &in,
+					 out };
+	int64_t deadline_ms = cli_now_ms() + timeout_ms;
+	struct consume_watch *w = c->watch;
+
+	in.topics = schema_new(&metadata_request_topic_schema, &c->cli->mem, c->n_topics);
+	for (int i = 0; i < c->n_topics; i++)
+		in.topics[i].name = str_of(c->topics[i].about.name);
+	if ((w->connection.fd >= 0 ||
+	     !kafka_open(&w->connection, c->cli, w->brokers.at[w->current], deadline_ms)) &&
+	    !kafka_exchange(&w->connection, &call, deadline_ms))
+		return true;
+	kafka_close(&w->connection);
+	w->current = (w->current + 1) % w->brokers.n;
+	return false;
+}
+
+static void check_topic(struct consume *c, struct consume_topic *t,
+			const struct metadata_response_topic *now)
+{
+	if (uuid_is_zero(t->id))
+		t->id = now->topic_id;
+	if (!uuid_is_zero(now->topic_id) && !uuid_eq(t->id, now->topic_id)) {
+		t->is_replaced = true;
+		c->code =
+			cli_fail(c->cli, CLI_MISSING,
+				 "topic %s was deleted and created again; run the command again to "
+				 "read the new topic from its start",
+				 t->about.name);
+		return;
+	}
+	for (int32_t i = 0; i < now->n_partitions; i++) {
+		const struct metadata_response_partition *led = &now->partitions[i];
+		struct consume_partition *p =
+			led->partition_index >= 0 && led->partition_index < t->cap
+				? t->partitions[led->partition_index]
+				: NULL;
+
+		if (!p || p->is_stale || led->leader_id < 0 ||
+		    led->leader_epoch == p->checked_epoch)
+			continue;
+		if (p->last.offset >= 0 && !compare_last_record(c, p))
+			return; /* the other partitions would wait as long */
+		p->checked_epoch = led->leader_epoch;
+	}
+}
+
+static void check_topics(struct consume *c, const struct metadata_response *now)
+{
+	for (struct consume_topic *t = c->topics; t < c->topics + c->n_topics; t++)
+		for (int32_t i = 0; i < now->n_topics && !t->is_replaced; i++)
+			if (!now->topics[i].error_code &&
+			    str_eq(now->topics[i].name, str_of(t->about.name)))
+				check_topic(c, t, &now->topics[i]);
+}
+
+void consume_watch_check(struct consume *c)
+{
+	struct arena_mark mark = arena_mark(&c->cli->mem);
+	bool had_client = c->watch->lookup.client != NULL, has_response = false;
+	struct metadata_response now;
+
+	/* The first attempt may only find that the broker has closed the connection. */
+	for (int attempt = 0; c->watch->has_metadata && !has_response && attempt < 2; attempt++)
+		has_response = request_metadata(c, METADATA_MS, &now);
+	if (has_response)
+		check_topics(c, &now);
+	if (had_client || !c->watch->lookup.client) /* a new client's settings are in the arena */
+		arena_release(&c->cli->mem, mark);
+}
+
+int consume_watch_start(struct consume *c)
+{
+	struct consume_watch *w = c->watch = arena_must(&c->cli->mem, sizeof(*w));
+	struct metadata_response now = { 0 };
+
+	w->connection.fd = -1;
+	w->lookup.cli = c->cli;
+	if (!link_find_brokers(c->cli, NULL, &w->brokers))
+		return CLI_USAGE;
+	for (int i = 1; i <= w->brokers.n && !w->has_metadata; i++)
+		w->has_metadata = request_metadata(
+			c, i < w->brokers.n ? METADATA_MS : c->cli->timeout_ms, &now);
+	if (!w->has_metadata)
+		return CLI_OK;
+	for (int32_t i = 0; i < now.n_brokers && w->brokers.n < TARGETS_MAX; i++)
+		w->brokers.at[w->brokers.n++] =
+			(struct addr){ cli_z(c->cli, now.brokers[i].host), now.brokers[i].port };
+	for (struct consume_topic *t = c->topics; t < c->topics + c->n_topics; t++)
+		for (int32_t id = 0; id < t->about.n_partitions; id++)
+			consume_range_get_partition(c, t->about.name, id); /* to hold its epoch */
+	check_topics(c, &now);
+	return c->code;
+}
+
+void consume_watch_stop(struct consume *c)
+{
+	if (!c->watch)
+		return;
+	kafka_close(&c->watch->connection);
+	record_lookup_close(&c->watch->lookup);
+}
