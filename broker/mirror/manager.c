@@ -21,14 +21,15 @@ struct mirror_managers {
 };
 
 static struct topic_pattern *compile_pattern(struct mirror_manager *m, const char *kind,
-					     const char *text)
+					     const char *text, bool is_for_groups)
 {
 	struct topic_pattern *pattern;
 	char why[160];
 
 	if (!text || !text[0])
 		return NULL;
-	pattern = topic_pattern_new(str_of(text), why, sizeof(why));
+	pattern = is_for_groups ? mirror_compile_groups(str_of(text), why, sizeof(why))
+				: topic_pattern_new(str_of(text), why, sizeof(why));
 	if (!pattern)
 		(void)snprintf(m->pattern_problem, sizeof(m->pattern_problem),
 			       "the pattern for %s is invalid: %s", kind, why);
@@ -46,10 +47,10 @@ static void start_manager(struct shard *s, const Weir__MirrorRecord *mirror)
 	m->name = str_of(mirror->name);
 	m->seed = prng_u64(&s->env->prng);
 	m->synced_ms = m->offsets_ms = -1;
-	m->excluded_topics = compile_pattern(m, "excluded topics", mirror->excluded_topics);
+	m->excluded_topics = compile_pattern(m, "excluded topics", mirror->excluded_topics, false);
 	if (!m->pattern_problem[0])
-		m->topics = compile_pattern(m, "topics", mirror->topics);
-	m->groups = compile_pattern(m, "groups", mirror->groups);
+		m->topics = compile_pattern(m, "topics", mirror->topics, false);
+	m->groups = compile_pattern(m, "groups", mirror->groups, true);
 	m->source = source_new(s->env, mirror);
 	map_init(&m->peers, m->seed);
 	map_init(&m->switches, m->seed);

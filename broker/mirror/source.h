@@ -51,3 +51,5 @@ void source_cancel(struct source_call *); /* no done follows; fine if it is not 
 /* Why the last connection or call failed, with the way out and without credentials; empty after a
  * success. */
 const char *source_get_problem(const struct source *);
+/* How many connections have ended.  A source cannot restart without raising it. */
+int64_t source_count_disconnects(const struct source *);

@@ -115,8 +115,14 @@ static void fail_calls(struct list *calls, enum err e, const char *why)
 
 /* ---- the end of a connection ----------------------------------------------------------------- */
 
+int64_t source_count_disconnects(const struct source *s)
+{
+	return s->n_disconnects;
+}
+
 static void close_link(struct source_link *l)
 {
+	l->source->n_disconnects += l->peer != NULL;
 	peer_client_free(l->peer);
 	l->peer = NULL;
 	l->is_ready = false;

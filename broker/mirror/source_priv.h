@@ -27,7 +27,7 @@ struct source {
 	struct source_broker *brokers;
 	int32_t n_brokers;
 	struct map links; /* by broker id and lane */
-	int64_t warn_after_us;
+	int64_t warn_after_us, n_disconnects;
 	char problem[SOURCE_WHY_MAX];
 };
 

@@ -71,6 +71,8 @@ static void fill_copier(struct arena *mem, partition_row *row, struct mirror_par
 	row->lag_ms = r.lag_ms;
 	row->truncate_offset = r.truncate_offset;
 	row->gap_end = r.gap_end;
+	row->is_unchecked =
+		mp->copier.phase != COPIER_COPYING && mp->copier.phase != COPIER_STOPPED;
 	if (r.state < MIRROR_PARTITION_WAITING)
 		return;
 	fetch_explain(mp, reason, sizeof(reason));

@@ -209,12 +209,31 @@ bool mirror_copies_config(struct str name)
 	       !str_eq(name, STR("unclean.leader.election.enable"));
 }
 
+/* By default a dot matches neither a line feed nor invalid UTF-8. */
+struct topic_pattern *mirror_compile_groups(struct str text, char *why, size_t cap)
+{
+	char flagged[MIRROR_PATTERN_MAX] = "(?s)";
+	size_t n = strlen(flagged);
+
+	if (str_eq(text, STR(".*")))
+		return topic_pattern_new(STR("\\C*"), why, cap);
+	if (text.n == 0 || n + text.n > sizeof(flagged))
+		return topic_pattern_new(text, why, cap);
+	memcpy(flagged + n, text.at, text.n);
+	return topic_pattern_new((struct str){ flagged, n + text.n }, why, cap);
+}
+
 /* ---- states ---------------------------------------------------------------------------------- */
 
 bool mirror_topic_is_read_only(const struct image_topic *t)
 {
 	return t->mirror != NULL && t->mirror->state != WEIR__MIRROR_TOPIC_STATE__MIRROR_PROMOTED &&
 	       t->mirror->state != WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILED_OVER;
+}
+
+bool mirror_topic_is_promoted(const struct image_topic *t)
+{
+	return t->mirror != NULL && t->mirror->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_PROMOTED;
 }
 
 const char *mirror_state_name(Weir__MirrorTopicState state)

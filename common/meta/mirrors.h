@@ -11,6 +11,13 @@
 #define MIRROR_BOOTSTRAP_MAX 64
 #define MIRROR_PATTERN_MAX TOPIC_PATTERN_MAX
 #define MIRROR_OPTIONS_MAX (512 << 10) /* bytes: enough for a system's bundle of CAs */
+/* As a partition's gap_end: the copy must have every offset from 0 on.  With a gap_end of 0, an
+ * empty copy begins wherever the source's log does. */
+#define MIRROR_NO_GAP (-1)
+/* Two exceptions to mirror_copies_config.  A copy gets the source's flush.ack=fsync, but the config
+ * can also be set here.  The delete delay would shorten the trash here, so it is kept unset. */
+#define MIRROR_FLUSH_ACK "flush.ack"
+#define MIRROR_DELETE_DELAY "file.delete.delay.ms"
 
 must_check enum err mirrors_apply(struct meta_rows **, const Weir__MirrorRecord *);
 bool mirrors_equal(const struct meta_rows *, const struct meta_rows *);
@@ -31,8 +38,11 @@ bool mirror_skips_topic(struct str topic);
 /* Whether a copy takes this topic config from its source.  The others are this cluster's business,
  * or unknown to it. */
 bool mirror_copies_config(struct str name);
+/* Compiles a pattern for group ids, which may contain any byte.  NULL as for topic_pattern_new. */
+struct topic_pattern *mirror_compile_groups(struct str text, char *why, size_t cap);
 
 bool mirror_topic_is_read_only(const struct image_topic *);
+bool mirror_topic_is_promoted(const struct image_topic *);
 const char *mirror_state_name(Weir__MirrorTopicState); /* "failing-over" */
 /* For a client: why it may not change the topic, and the way out. */
 void mirror_explain_read_only(const struct image_topic *, char *out, size_t cap);

@@ -489,6 +489,11 @@ struct kerr_why check_mirror_config(struct ctl_result *r, const struct image_top
 	if (!mirror_topic_is_read_only(t) || t->mirror->state == MIRROR_STATE(DETACHED) ||
 	    !mirror_copies_config(name))
 		return fine;
+	if (str_eq(name, STR(MIRROR_DELETE_DELAY)))
+		return because(r, KERR_POLICY_VIOLATION,
+			       "Topic '%s' is read-only in mirror '%s': set " MIRROR_DELETE_DELAY
+			       " after the switch.",
+			       t->name.at, t->mirror->mirror.at);
 	return because(r, KERR_POLICY_VIOLATION,
 		       "Topic '%s' is read-only in mirror '%s': change %.*s at the source, and the "
 		       "copy follows.",

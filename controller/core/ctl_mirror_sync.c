@@ -54,15 +54,27 @@ static struct placer *get_placer(struct sync *s)
 	return s->placer;
 }
 
-/* Makes copies of the partitions that the records from `first` on create. */
-static void mark_copies(struct ctl_result *r, int32_t first)
+/* A new topic may lack the offsets below the source's log starts, which the manager lists as ends.
+ * One of 0.3.0 lists none. */
+static int64_t choose_gap_end(const Weir__MirrorTopicChange *c, int32_t partition)
 {
+	if (c->kind == KIND(GROW))
+		return MIRROR_NO_GAP;
+	if ((size_t)partition >= c->n_partitions)
+		return 0;
+	return c->partitions[partition]->end > 0 ? c->partitions[partition]->end : MIRROR_NO_GAP;
+}
+
+/* Makes copies of the partitions that the records from `first` on create. */
+static void mark_copies(struct sync *s, int32_t first)
+{
+	struct ctl_result *r = s->r;
 	struct image_mirroring to = { .is_copy = true, .began_ms = r->cmd->wall_ms };
-	Weir__PartitionMirroring *copy = mirroring_dup(r, &to);
 
 	for (int32_t i = first; i < r->n_records; i++)
 		if (r->records[i]->body_case == WEIR__METADATA_RECORD__BODY_PARTITION) {
-			r->records[i]->partition->mirroring = copy;
+			to.gap_end = choose_gap_end(s->change, r->records[i]->partition->partition);
+			r->records[i]->partition->mirroring = mirroring_dup(r, &to);
 			r->records[i]->partition->leader_epoch = MIRROR_EPOCH_HEADROOM;
 		}
 }
@@ -79,7 +91,8 @@ static Weir__CreateTopic read_template(struct sync *s)
 								 : from->replication_factor;
 	m.configs = arena_must(s->r->arena, from->n_configs * sizeof(Weir__Config *) + 1);
 	for (size_t i = 0; i < from->n_configs; i++)
-		if (mirror_copies_config(str_of(from->configs[i]->name)))
+		if (mirror_copies_config(str_of(from->configs[i]->name)) ||
+		    strcmp(from->configs[i]->name, MIRROR_FLUSH_ACK) == 0)
 			m.configs[m.n_configs++] = from->configs[i];
 	return m;
 }
@@ -122,7 +135,7 @@ static struct kerr_why create_copy(struct sync *s)
 	if ((why = check_new_copy(s, str_of(m.name))).code != KERR_NONE ||
 	    (why = create_topic(r, &m, &s->prng, get_placer(s), &created)).code != KERR_NONE)
 		return why;
-	mark_copies(r, first);
+	mark_copies(s, first);
 	ASSERT(uuid_of(&created.id, &id));
 	(void)emit_mirror_role(r, id, s->mirror->name, MIRROR_STATE(ACTIVE));
 	role = r->records[r->n_records - 1];
@@ -148,7 +161,7 @@ static struct kerr_why grow_copy(struct sync *s)
 	if (m.count <= s->topic->n_partitions)
 		return fine;
 	why = grow_topic(s->r, &m, get_placer(s));
-	mark_copies(s->r, first);
+	mark_copies(s, first);
 	return why;
 }
 

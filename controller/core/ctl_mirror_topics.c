@@ -263,7 +263,7 @@ static struct kerr_why rejoin_topic(const struct target *x)
 		struct image_mirroring to = image_partition(t, i)->mirroring;
 
 		to.is_copy = true;
-		to.gap_end = 0;
+		to.gap_end = MIRROR_NO_GAP;
 		(void)take_order(x, orders[i], &to);
 		emit_mirroring(x->r, t, i, &to, 0, "mirror: rejoined as a copy");
 	}

@@ -1,6 +1,7 @@
 # Weir's own: the mirrored partitions that this broker leads, and what it knows as a mirror's
 # manager. Never advertised. A null mirror means all of them; null topics, all topics.
 # Offsets, lags and times are -1 where they are unknown. The states are those of mirror_status.h.
+# is_unchecked: the copy has yet to be compared with the log of the source's leader.
 api 10020 WeirMirrorStatus versions 0-0 flexible 0+ advertise none
 request {
 	mirror str? = null
@@ -41,6 +42,7 @@ response {
 				first_offset i64
 				was_aborted bool
 			}
+			is_unchecked bool tag 0
 		}
 	}
 	managed [] {

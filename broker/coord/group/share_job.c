@@ -27,6 +27,7 @@ struct coord_share_job {
 	int32_t n_items, n_pending;
 	int32_t state_epoch;
 	void (*next)(struct coord_share_job *); /* after the operations in flight */
+	coord_share_job_filter *filter;
 	bool needs_empty_group, is_late;
 };
 
@@ -79,6 +80,11 @@ void coord_share_job_add_deletion(struct coord_share_job *job, struct share_grou
 		share_group_begin_deletion(get_core(job), t);
 	for (int32_t p = 0; p < n; p++)
 		coord_share_job_add_partition(job, t->id, p, -1, error_code);
+}
+
+void coord_share_job_set_filter(struct coord_share_job *job, coord_share_job_filter *filter)
+{
+	job->filter = filter;
 }
 
 /* ---- the end of a job ------------------------------------------------------------------------ */
@@ -144,7 +150,8 @@ static const struct item *find_failure(const struct coord_share_job *job)
 static void log_failure(const struct coord_share_job *job, const struct item *failed)
 {
 	log_warn_if(job->request || share_of(job->group)->backoff_ms > 500, "share",
-		    job->kind == SHARE_JOB_RESET ? "the start offsets could not be reset"
+		    job->kind == SHARE_JOB_RESET  ? "the start offsets could not be reset"
+		    : job->kind == SHARE_JOB_COPY ? "mirrored start offsets could not be stored"
 		    : job->kind == SHARE_JOB_INITIALIZE
 			    ? "share partitions could not be initialized; retrying"
 			    : "share partitions could not be deleted; retrying",
@@ -247,13 +254,13 @@ static void confirm_partitions(struct coord_share_job *job)
 	int32_t n = 0, n_kept = 0;
 
 	for (struct item *item = job->items; item < job->items + job->n_items; item++) {
-		if (item->op.error != KERR_NONE)
+		if (item->op.error != KERR_NONE || (job->filter && item->is_kept))
 			continue;
 		share_group_confirm_state(get_core(job), item->op.topic_id, item->op.partition);
 		n++;
 		n_kept += item->is_kept;
 	}
-	if (n > 0)
+	if (n > 0 && job->kind != SHARE_JOB_COPY)
 		log_info("share",
 			 job->kind == SHARE_JOB_RESET ? "start offsets reset"
 						      : "share partitions initialized",
@@ -290,6 +297,11 @@ static void choose_state_epoch(struct coord_share_job *job)
 			item->op.error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
 		if (item->op.error != KERR_NONE)
 			continue;
+		if (job->filter &&
+		    !job->filter(job->request, (int32_t)(item - job->items), &item->op)) {
+			item->is_kept = true;
+			continue;
+		}
 		share_group_request_state(get_core(job), t, item->op.partition);
 		item->is_kept = job->kind == SHARE_JOB_INITIALIZE && has_progress(item);
 		if (!item->is_kept)
@@ -333,7 +345,7 @@ static void delete_partitions(struct coord_group *g, enum kerr e)
 
 void coord_share_job_run(struct coord_share_job *job)
 {
-	if (job->kind == SHARE_JOB_INITIALIZE || job->kind == SHARE_JOB_RESET)
+	if (job->kind != SHARE_JOB_DELETE_TOPICS && job->kind != SHARE_JOB_DELETE_GROUP)
 		send_operations(job, SHARE_STATE_SUMMARIZE, choose_state_epoch);
 	else
 		coord_share_save(job->group, NULL, delete_partitions);

@@ -12,6 +12,7 @@
 enum coord_share_job_kind {
 	SHARE_JOB_INITIALIZE, /* keeps state that has progress */
 	SHARE_JOB_RESET,
+	SHARE_JOB_COPY, /* a reset of the partitions that its filter chooses */
 	SHARE_JOB_DELETE_TOPICS,
 	SHARE_JOB_DELETE_GROUP,
 };
@@ -24,6 +25,11 @@ void coord_share_job_add_partition(struct coord_share_job *, struct uuid topic, 
 				   int64_t start_offset, int16_t *error_code);
 void coord_share_job_add_deletion(struct coord_share_job *, struct share_group_entry *,
 				  int16_t *error_code);
+/* Gets the stored state of the job's i-th partition.  True: it is reset. */
+struct share_state_op;
+typedef bool coord_share_job_filter(struct coord_request *, int32_t i,
+				    const struct share_state_op *summary);
+void coord_share_job_set_filter(struct coord_share_job *, coord_share_job_filter *);
 void coord_share_job_run(struct coord_share_job *);
 
 /* Starts a job for initializing partitions or deleting topics, if it is time for one. */

@@ -465,7 +465,9 @@ enum copier_action copier_take_response(struct copier *c, const struct copy_view
 
 static enum copier_action take_gap(struct copier *c, const struct copy_view *v)
 {
-	if (!v->is_new && !v->follows_deletions && v->gap_end < c->source_start) {
+	bool begins_anywhere = v->is_new && (v->end > 0 || v->gap_end == 0);
+
+	if (!begins_anywhere && v->gap_end < c->source_start) {
 		MARK(mirror_gap);
 		return stop_copying(c, MIRROR_PARTITION_GAP);
 	}

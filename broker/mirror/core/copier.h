@@ -23,7 +23,7 @@ struct copy_view {
 	int64_t compacted_to; /* here */
 	const struct epoch_cache *epochs;
 	int64_t delete_retention_ms; /* -1: the topic is not compacted */
-	int64_t gap_end;             /* an operator accepts missing records below it */
+	int64_t gap_end;             /* records below it may be missing; or MIRROR_NO_GAP */
 	bool is_new;                 /* nothing was copied yet, or an operator emptied the log */
 	bool follows_deletions;
 	int64_t now_ms, wall_ms; /* monotonic; since 1970 */

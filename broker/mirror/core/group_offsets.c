@@ -31,7 +31,7 @@ static struct mirror_offset merge_offset(const struct mirror_offset *old,
 	if (old && old->offset == fetched.offset && str_eq(old->metadata, fetched.metadata))
 		return *old;
 	fetched.moved_ms = now_ms;
-	fetched.has_moved = old && old->offset >= 0;
+	fetched.has_moved |= old && old->offset >= 0;
 	fetched.stored = -1;
 	fetched.stored_for = 0;
 	return fetched;

@@ -14,6 +14,7 @@ struct mirror_offset {
 	struct str metadata;
 	int64_t moved_ms; /* when it was first seen, changed, or was unknown */
 	bool has_moved;   /* it was seen to change, and the coordinator has not heard of that */
+	bool is_diverged; /* it was last clamped in a partition that had diverged */
 	int64_t stored;   /* the clamped offset that the coordinator has confirmed; or -1 */
 	uint64_t stored_for; /* the version of the topic at that time; 0: it is sent again */
 };
@@ -26,7 +27,8 @@ struct mirror_commit {
 	int32_t leader_epoch;
 };
 
-/* Replaces the entries by the fetched ones, which it sorts.  Only their first five fields count. */
+/* Replaces the entries by the fetched ones, which it sorts.  Only their first five fields count,
+ * and has_moved if the entry is new. */
 void mirror_offsets_update(struct mirror_offsets *, struct mirror_offset *fetched, int32_t n,
 			   int64_t now_ms);
 void mirror_offsets_fini(struct mirror_offsets *);

@@ -22,6 +22,7 @@ struct switch_partition {
 	int64_t high_watermark, last_stable, log_end, highest_producer_id;
 	int64_t fetched_end;     /* the source's high watermark in the leader's last fetch */
 	int64_t truncate_offset; /* if it has diverged */
+	bool is_unchecked;       /* it may have diverged without knowing it yet */
 	/* From the source's leader, after the offsets were copied. */
 	bool has_source_end;
 	int64_t source_end;

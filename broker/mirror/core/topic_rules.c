@@ -30,6 +30,11 @@ enum mirror_sighting mirror_sight_topic(const struct image_topic *copy,
 	return seen->n_partitions < copy->n_partitions ? SIGHTING_REPLACED : SIGHTING_SAME;
 }
 
+bool mirror_absence_is_deletion(struct mirror_absence a)
+{
+	return a.was_seen ? !a.has_disconnected : a.has_other_topics;
+}
+
 enum mirror_fate mirror_judge_topic(struct mirror_doubt *doubt, const struct image_topic *copy,
 				    const int32_t n_sightings[SIGHTINGS], bool follows_deletions,
 				    int64_t now_ms)

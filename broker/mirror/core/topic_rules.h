@@ -28,6 +28,13 @@ bool mirror_state_follows(Weir__MirrorTopicState);
 /* `seen` is the entry for the copy's name in one response, or NULL. */
 enum mirror_sighting mirror_sight_topic(const struct image_topic *copy,
 					const struct metadata_response_topic *seen);
+struct mirror_absence {
+	bool was_seen;          /* by this manager */
+	bool has_disconnected;  /* from a broker of the source since then */
+	bool has_other_topics; /* the source still has the id of another mirrored topic */
+};
+/* Whether a topic that is gone was deleted, and not lost with the source's metadata. */
+bool mirror_absence_is_deletion(struct mirror_absence);
 /* Takes one poll of all brokers: how many of them gave each sighting. */
 enum mirror_fate mirror_judge_topic(struct mirror_doubt *, const struct image_topic *copy,
 				    const int32_t n_sightings[SIGHTINGS], bool follows_deletions,

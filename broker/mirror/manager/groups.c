@@ -6,6 +6,7 @@
 #include "broker/mirror/manager/round.h"
 #include "common/wire/kerr.h"
 #include "kafka/apis.h"
+#include "kafka/describe_share_group_offsets.h"
 #include "kafka/find_coordinator.h"
 #include "kafka/list_groups.h"
 #include "kafka/offset_fetch.h"
@@ -13,12 +14,11 @@
 #define GROUPS_MAX 200000
 #define FETCHED_MAX 100 /* groups in one OffsetFetch, from version 8 on */
 #define PIPELINED 8     /* requests to one broker: before version 8 each group needs its own */
-#define GROUP_ID_SHOWN 200
-#define SHOWN_ID(g) (int)size_min((g)->id.n, GROUP_ID_SHOWN), (g)->id.at
 
 static void free_group(struct source_group *g)
 {
 	mirror_offsets_fini(&g->offsets);
+	mem_free(g->configs);
 	mem_free(g);
 }
 
@@ -48,7 +48,13 @@ static void note_failure(struct mirror_task *t, const struct source_group *g, in
 
 void groups_note_skipped(struct mirror_task *t, const struct source_group *g)
 {
-	if (g->is_used_here)
+	if (g->is_refused_here)
+		task_note(t, MIRROR_NOTE_CAUTION, g->id,
+			  "the progress of share group %.*s is not copied: in this cluster a "
+			  "consumer group has its id, share groups are disabled, or a broker "
+			  "still runs 0.3.0",
+			  SHOWN_ID(g));
+	else if (g->is_used_here)
 		task_note(t, MIRROR_NOTE_CAUTION, g->id,
 			  "the offsets of group %.*s are not copied for the topics that its "
 			  "members read here",
@@ -59,6 +65,19 @@ void groups_note_skipped(struct mirror_task *t, const struct source_group *g)
 			  "the source. If that was only a test, it will skip records: correct "
 			  "them with weir groups reset-offsets",
 			  SHOWN_ID(g));
+	else if (g->is_behind_here)
+		task_note(t, MIRROR_NOTE_CAUTION, g->id,
+			  "group %.*s has read a promoted topic further at the source than here. "
+			  "Unless you rewound or deleted it here, correct its offsets with weir "
+			  "groups reset-offsets",
+			  SHOWN_ID(g));
+}
+
+static void queue_fetch(struct mirror_task *t, int32_t coordinator, struct source_group *g)
+{
+	struct mirror_round *round = t->round;
+
+	task_enqueue(t, g->is_share ? &round->share_queues : &round->source_queues, coordinator, g);
 }
 
 /* ---- which groups there are ------------------------------------------------------------------ */
@@ -97,11 +116,6 @@ static void take_listed(struct mirror_task *t, int32_t broker,
 
 	if (!g && !topic_pattern_matches(m->groups, in->group_id))
 		return;
-	if (str_eq(in->protocol_type, STR("share"))) {
-		task_note(t, MIRROR_NOTE_NOT_COPIED, STR("share groups"),
-			  "share groups, such as %.*s, are not copied", STR_ARG(in->group_id));
-		return;
-	}
 	if (!g && m->source_groups.n >= GROUPS_MAX) {
 		round->offsets_problem =
 			task_note(t, MIRROR_NOTE_PROBLEM, STR("source groups"),
@@ -114,9 +128,13 @@ static void take_listed(struct mirror_task *t, int32_t broker,
 				      in->group_id.n };
 		strmap_put(&m->source_groups, g->id, g);
 	}
+	if (g->is_share != str_eq(in->protocol_type, STR("share"))) {
+		g->is_share = !g->is_share;
+		mirror_offsets_fini(&g->offsets);
+	}
 	g->is_listed = true;
 	g->has_members = !str_eq(in->group_state, STR("Empty"));
-	task_enqueue(t, &round->source_queues, broker, g);
+	queue_fetch(t, broker, g);
 }
 
 static void on_groups(struct task_call *c, const void *response)
@@ -180,7 +198,6 @@ static void find_next_coordinator(struct mirror_task *, struct task_queue *);
 static void on_coordinator(struct task_call *c, const void *response)
 {
 	const struct find_coordinator_response *r = response;
-	struct mirror_round *round = c->task->round;
 	struct lookup *lookup = c->arg;
 
 	if (!r)
@@ -188,7 +205,7 @@ static void on_coordinator(struct task_call *c, const void *response)
 	if (r->error_code != KERR_NONE)
 		note_failure(c->task, lookup->group, r->error_code);
 	else
-		task_enqueue(c->task, &round->source_queues, r->node_id, lookup->group);
+		queue_fetch(c->task, r->node_id, lookup->group);
 	find_next_coordinator(c->task, lookup->queue);
 }
 
@@ -229,10 +246,26 @@ void groups_find_unlisted(struct mirror_task *t)
 
 /* ---- their offsets --------------------------------------------------------------------------- */
 
+/* A group moves with its last topic, so that promotion also waits for the topics before it. */
+static bool moves_in_promoted_topic(const struct mirror_task *t, const struct source_group *g)
+{
+	for (const struct mirror_offset *o = g->offsets.v; o && o < g->offsets.v + g->offsets.n;
+	     o++) {
+		const struct image_topic *copy = image_topic_by_id(t->image, o->topic_id);
+
+		if (copy && mirror_topic_is_promoted(copy) &&
+		    mirror_offset_is_moving(o, g->has_members, env_mono_ms(t->manager->env)))
+			return true;
+	}
+	return false;
+}
+
 static void queue_due_offsets(struct mirror_task *t, struct source_group *g)
 {
 	int64_t now_ms = env_mono_ms(t->manager->env);
-	bool is_due = false;
+	const struct mirror_round *round = t->round;
+	bool is_moving = round->n_promoting > 0 && moves_in_promoted_topic(t, g);
+	bool is_due = g->is_gone;
 
 	for (int32_t i = 0; i < g->offsets.n; i++) {
 		const struct mirror_offset *o = &g->offsets.v[i];
@@ -242,10 +275,14 @@ static void queue_due_offsets(struct mirror_task *t, struct source_group *g)
 		if (!mirror_owns_topic(t->manager, copy))
 			continue;
 		topic = round_get_topic(t, copy);
+		if (g->is_gone) {
+			round_need_topic(t, topic);
+			continue;
+		}
 		if (mirror_topic_is_promoting(copy) &&
-		    mirror_offset_is_moving(o, g->has_members, now_ms))
+		    (is_moving || mirror_offset_is_moving(o, g->has_members, now_ms)))
 			topic->moving_group = g->id;
-		if (!round_sends_offset(t, topic, o))
+		if (!round_sends_offset(t, topic, g, o))
 			continue;
 		round_need_topic(t, topic);
 		topic->n_unstored++;
@@ -268,14 +305,18 @@ static int32_t read_topic(struct mirror_task *t, const struct source_group *g,
 			  struct mirror_offset *out)
 {
 	const struct image_topic *copy = image_topic_named(t->image, in->name);
+	bool is_promoted = copy && mirror_topic_is_promoted(copy);
+	/* After a complete round, an offset that is seen for the first time is a new commit. */
+	bool has_moved = is_promoted && t->manager->offsets_ms >= 0;
 	int32_t n = 0;
 
-	if (!mirror_owns_topic(t->manager, copy) || !mirror_topic_is_read_only(copy))
+	if (!mirror_owns_topic(t->manager, copy) ||
+	    !(is_promoted || mirror_topic_is_read_only(copy)))
 		return 0;
 	for (int32_t i = 0; i < in->n_partitions; i++) {
 		const struct offset_fetch_response_group_partition *p = &in->partitions[i];
-		bool is_known =
-			p->error_code == KERR_NONE && mirror_state_follows(copy->mirror->state);
+		bool is_known = p->error_code == KERR_NONE &&
+				(is_promoted || mirror_state_follows(copy->mirror->state));
 
 		if (p->error_code != KERR_NONE && p->error_code != KERR_UNSTABLE_OFFSET_COMMIT)
 			note_failure(t, g, p->error_code);
@@ -286,7 +327,8 @@ static int32_t read_topic(struct mirror_task *t, const struct source_group *g,
 						   .partition = p->partition_index,
 						   .leader_epoch = p->committed_leader_epoch,
 						   .offset = is_known ? p->committed_offset : -1,
-						   .metadata = p->metadata };
+						   .metadata = p->metadata,
+						   .has_moved = has_moved };
 	}
 	return n;
 }
@@ -307,7 +349,7 @@ static void take_offsets(struct task_call *c, const struct offset_fetch_response
 	}
 	g->is_gone = !g->is_listed && in->n_topics <= 0;
 	if (g->is_gone) {
-		round_queue_group(t, g);
+		queue_due_offsets(t, g);
 		return;
 	}
 	for (int32_t i = 0; i < in->n_topics; i++)
@@ -411,6 +453,85 @@ static void fetch_next_offsets(struct mirror_task *t, struct task_queue *queue)
 	task_send_source(c, queue->key, API_OFFSET_FETCH, 7, 9, request);
 }
 
+/* ---- share groups ---------------------------------------------------------------------------- */
+
+/* From here on, start offsets are handled as committed offsets without an epoch. */
+static void take_start_offsets(struct task_call *c, struct source_group *g,
+			       const struct describe_share_group_offsets_response_group *in)
+{
+	struct mirror_task *t = c->task;
+	struct mirror_round *round = t->round;
+	struct offset_fetch_response_group out = {
+		.group_id = g->id,
+		.error_code = in->error_code,
+		.topics = TASK_NEW(c, offset_fetch_response_group_topic, in->n_topics),
+		.n_topics = in->n_topics,
+	};
+
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		const struct describe_share_group_offsets_response_topic *from = &in->topics[i];
+		const struct image_topic *copy = image_topic_named(t->image, from->topic_name);
+		struct offset_fetch_response_group_topic *to = &out.topics[i];
+
+		if (mirror_owns_topic(t->manager, copy) &&
+		    mirror_state_follows(copy->mirror->state))
+			task_enqueue(t, &round->config_queues, c->source.broker, g);
+		to->name = from->topic_name;
+		to->n_partitions = from->n_partitions;
+		to->partitions =
+			TASK_NEW(c, offset_fetch_response_group_partition, to->n_partitions);
+		for (int32_t j = 0; j < from->n_partitions; j++)
+			to->partitions[j] = (struct offset_fetch_response_group_partition){
+				.partition_index = from->partitions[j].partition_index,
+				.committed_offset = from->partitions[j].start_offset,
+				.committed_leader_epoch = -1,
+				.error_code = from->partitions[j].error_code,
+			};
+	}
+	take_offsets(c, &out);
+}
+
+static void fetch_next_start_offsets(struct mirror_task *, struct task_queue *);
+
+static void on_start_offsets(struct task_call *c, const void *response)
+{
+	const struct describe_share_group_offsets_request *request = c->request;
+	const struct describe_share_group_offsets_response *r = response;
+	struct source_group *g =
+		strmap_find(&c->task->manager->source_groups, request->groups->group_id);
+
+	if (!r)
+		return;
+	if (r->n_groups != 1)
+		note_failure(c->task, g, KERR_UNKNOWN_SERVER_ERROR);
+	else if (r->groups->error_code == KERR_UNSUPPORTED_VERSION)
+		task_note(c->task, MIRROR_NOTE_CAUTION, g->id,
+			  "the progress of share group %.*s is not copied: share groups are "
+			  "disabled at the source",
+			  SHOWN_ID(g));
+	else
+		take_start_offsets(c, g, r->groups);
+	fetch_next_start_offsets(c->task, c->arg);
+}
+
+/* One group at a time, because a source limits the partitions of a response. */
+static void fetch_next_start_offsets(struct mirror_task *t, struct task_queue *queue)
+{
+	const struct source_group *g = task_dequeue(queue);
+	struct describe_share_group_offsets_request *request;
+	struct task_call *c;
+
+	if (!g)
+		return;
+	c = task_call_new(t, on_start_offsets, queue);
+	request = TASK_NEW(c, describe_share_group_offsets_request, 1);
+	request->groups = TASK_NEW(c, describe_share_group_offsets_request_group, 1);
+	request->n_groups = 1;
+	request->groups->group_id = g->id;
+	request->groups->n_topics = -1;
+	task_send_source(c, queue->key, API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, 1, request);
+}
+
 void groups_fetch_offsets(struct mirror_task *t)
 {
 	const struct mirror_round *round = t->round;
@@ -418,4 +539,7 @@ void groups_fetch_offsets(struct mirror_task *t)
 	for (int32_t i = 0; i < round->source_queues.n; i++)
 		for (int j = 0; j < PIPELINED; j++)
 			fetch_next_offsets(t, round->source_queues.v[i]);
+	for (int32_t i = 0; i < round->share_queues.n; i++)
+		for (int j = 0; j < PIPELINED; j++)
+			fetch_next_start_offsets(t, round->share_queues.v[i]);
 }

@@ -60,19 +60,29 @@ static bool check_response(struct task_call *c, const struct weir_mirror_offsets
 
 /* Returns false if the offset is not sent now. */
 static bool choose_commit(struct mirror_task *t, const struct source_group *g,
-			  const struct mirror_offset *o, const struct image_topic *copy,
+			  struct mirror_offset *o, const struct image_topic *copy,
 			  struct mirror_commit *out)
 {
 	struct round_topic *topic = round_find_topic(t, o->topic_id);
+	const struct switch_partition *p;
 
 	*out = (struct mirror_commit){ -1, -1 };
-	if (g->is_gone)
-		return mirror_owns_topic(t->manager, copy) && mirror_topic_is_read_only(copy) &&
-		       o->partition < copy->n_partitions;
-	if (!topic || !topic->is_confirmed || !round_sends_offset(t, topic, o) ||
-	    !topic->partitions[o->partition].has_status)
+	/* A group that has vanished with its topic was not deleted: the source may have lost both. */
+	if (!topic || !topic->is_confirmed || o->partition >= copy->n_partitions)
 		return false;
-	*out = mirror_offset_clamp(o, &topic->partitions[o->partition]);
+	if (g->is_gone)
+		return !g->is_share && mirror_topic_is_read_only(copy);
+	if (!round_sends_offset(t, topic, g, o))
+		return false;
+	p = &topic->partitions[o->partition];
+	if (mirror_topic_is_promoted(copy))
+		out->offset = i64_min(o->offset,
+				      image_partition(copy, o->partition)->mirroring.copied_end);
+	else if (p->has_status && (!p->is_unchecked || p->high_watermark == 0))
+		*out = mirror_offset_clamp(o, p);
+	else
+		return false;
+	o->is_diverged = p->state == MIRROR_PARTITION_DIVERGED;
 	if (out->offset != o->stored || o->stored_for != topic->version)
 		return true;
 	topic->n_unstored--; /* the copy has not grown since it was clamped */
@@ -85,9 +95,10 @@ static size_t fill_group(struct task_call *c, struct source_group *g, request_gr
 	size_t bytes = 0;
 
 	out->group_id = g->id;
+	out->is_share = g->is_share;
 	out->offsets = TASK_NEW(c, weir_mirror_offsets_request_offset, g->offsets.n);
 	for (int32_t i = 0; i < g->offsets.n; i++) {
-		const struct mirror_offset *o = &g->offsets.v[i];
+		struct mirror_offset *o = &g->offsets.v[i];
 		const struct image_topic *copy = image_topic_by_id(c->task->image, o->topic_id);
 		struct mirror_commit commit;
 
@@ -97,7 +108,8 @@ static size_t fill_group(struct task_call *c, struct source_group *g, request_gr
 			.topic_id = o->topic_id,
 			.generation = copy->mirror->generation,
 			.partition = o->partition,
-			.offset = commit.offset,
+			.offset = g->is_share ? -1 : commit.offset,
+			.start_offset = g->is_share ? commit.offset : 0,
 			.leader_epoch = commit.leader_epoch,
 			.metadata = o->metadata,
 			.has_moved = o->has_moved,
@@ -110,23 +122,26 @@ static size_t fill_group(struct task_call *c, struct source_group *g, request_gr
 }
 
 static void take_stored(struct mirror_task *t, const request_group *sent,
-			const struct weir_mirror_offsets_response_group *result)
+			const struct weir_mirror_offsets_response_group *result,
+			bool has_share_support)
 {
 	struct source_group *g = strmap_find(&t->manager->source_groups, sent->group_id);
 	int64_t now_ms = env_mono_ms(t->manager->env);
 
-	if (sent->offsets[0].offset < 0) {
+	if (!sent->is_share && sent->offsets[0].offset < 0) {
 		mirror_offsets_fini(&g->offsets);
 		return;
 	}
 	if (now_ms >= g->resend_ms) { /* all of its offsets were sent */
 		g->resend_ms = now_ms + RESEND_MS;
-		g->is_used_here = g->is_ahead_here = false;
+		g->is_used_here = g->is_ahead_here = g->is_behind_here = false;
 	}
 	g->is_used_here |= result->is_read;
 	g->is_ahead_here |= result->is_ahead;
+	g->is_behind_here |= result->is_behind;
+	g->is_refused_here = result->is_refused || (sent->is_share && !has_share_support);
 	groups_note_skipped(t, g);
-	if (g->is_used_here || g->is_ahead_here)
+	if (g->is_used_here || g->is_ahead_here || g->is_behind_here || g->is_refused_here)
 		g->resend_ms = i64_min(g->resend_ms, now_ms + RESEND_USED_MS);
 	for (int32_t i = 0; i < sent->n_offsets; i++) {
 		const struct weir_mirror_offsets_request_offset *s = &sent->offsets[i];
@@ -137,7 +152,7 @@ static void take_stored(struct mirror_task *t, const request_group *sent,
 		topic->n_unstored--;
 		if (!o)
 			continue;
-		o->stored = s->offset;
+		o->stored = sent->is_share ? s->start_offset : s->offset;
 		o->stored_for = topic->version;
 		o->has_moved = false;
 	}
@@ -158,10 +173,16 @@ static void on_stored(struct task_call *c, const void *response)
 	bool is_ok = check_response(c, r);
 
 	for (int32_t i = 0; is_ok && i < r->n_groups; i++) {
+		struct mirror_manager *m = c->task->manager;
+		struct source_group *g =
+			strmap_find(&m->source_groups, request->groups[i].group_id);
 		int code = r->groups[i].error_code;
 
+		g->old_coordinator_until_ms =
+			r->has_share_support ? 0 : env_mono_ms(m->env) + RESEND_MS;
 		if (code == KERR_NONE)
-			take_stored(c->task, &request->groups[i], &r->groups[i]);
+			take_stored(c->task, &request->groups[i], &r->groups[i],
+				    r->has_share_support);
 		else
 			note_failure(c->task, request->partition, code);
 	}

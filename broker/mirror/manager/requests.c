@@ -183,3 +183,71 @@ void mirror_send_changes(struct mirror_task *t, const struct task_list *changes)
 	queue->items = *changes;
 	send_next_changes(t, queue);
 }
+
+static char *copy_text(struct mirror_task *t, struct str text)
+{
+	return str_null(text) ? NULL : memcpy(arena_must(&t->arena, text.n + 1), text.at, text.n);
+}
+
+/* The changes of one resource are added in a row. */
+void mirror_add_config_change(struct mirror_task *t, struct task_list *changes, int32_t type,
+			      struct str resource, const char *name, struct str value)
+{
+	Weir__AlterConfigsResource *r = changes->n > 0 ? changes->v[changes->n - 1] : NULL;
+	Weir__AlterConfig *c = arena_must(&t->arena, sizeof(*c)), **configs;
+
+	if (!r || !str_eq(str_of(r->name), resource)) {
+		r = arena_must(&t->arena, sizeof(*r));
+		weir__alter_configs_resource__init(r);
+		r->type = type;
+		r->name = copy_text(t, resource);
+		task_list_add(&t->arena, changes, r);
+	}
+	weir__alter_config__init(c);
+	c->name = copy_text(t, str_of(name));
+	c->value = copy_text(t, value);
+	c->op = c->value ? WEIR__CONFIG_OP__CONFIG_SET : WEIR__CONFIG_OP__CONFIG_DELETE;
+	configs = (Weir__AlterConfig **)arena_must(&t->arena, sizeof(Weir__AlterConfig *) *
+								      (r->n_configs + 1));
+	for (size_t i = 0; i < r->n_configs; i++)
+		configs[i] = r->configs[i];
+	configs[r->n_configs++] = c;
+	r->configs = configs;
+}
+
+static void on_configs_altered(struct task_call *c, const void *response)
+{
+	const Weir__Response *r = response;
+
+	if (!r || r->body_case != WEIR__RESPONSE__BODY_CONFIGS) {
+		c->task->source_problem =
+			task_note(c->task, MIRROR_NOTE_PROBLEM, STR("controller"),
+				  "configs cannot be stored here: %.*s", STR_ARG(c->ctl.message));
+		return;
+	}
+	for (size_t i = 0; i < r->configs->n_resources; i++) {
+		const Weir__ConfigResult *result = r->configs->resources[i];
+
+		if (result->code != KERR_NONE)
+			task_note(c->task, MIRROR_NOTE_CAUTION,
+				  arena_printf(&c->arena, "configs of %s", result->name),
+				  "the configs of %.200s cannot be stored here: %s", result->name,
+				  result->message ? result->message : kerr_text(result->code));
+	}
+}
+
+void mirror_alter_configs(struct mirror_task *t, const struct task_list *changes)
+{
+	for (int32_t i = 0; i < changes->n;) {
+		Weir__AlterConfigsResource *resources[SYNC_CHANGES_MAX];
+		Weir__AlterConfigs alter = WEIR__ALTER_CONFIGS__INIT;
+		Weir__Request request = WEIR__REQUEST__INIT;
+
+		while (alter.n_resources < SYNC_CHANGES_MAX && i < changes->n)
+			resources[alter.n_resources++] = changes->v[i++];
+		alter.resources = resources;
+		request.body_case = WEIR__REQUEST__BODY_ALTER_CONFIGS;
+		request.alter_configs = &alter;
+		task_send_controller(task_call_new(t, on_configs_altered, NULL), &request);
+	}
+}

@@ -1,4 +1,4 @@
-/* requests.h - the requests that several tasks send: Metadata to the source, and SyncMirror. */
+/* requests.h - the requests that several tasks send: to the source, and to the controller. */
 #pragma once
 #include "broker/mirror/manager/task.h"
 
@@ -24,3 +24,9 @@ Weir__MirrorTopicChange *mirror_state_change_new(struct mirror_task *,
 						 Weir__MirrorTopicState, const char *reason);
 /* Sends the changes, a part at a time, and notes those that are refused. */
 void mirror_send_changes(struct mirror_task *, const struct task_list *changes);
+
+/* Adds one change to a list for mirror_alter_configs.  A null value removes the config. */
+void mirror_add_config_change(struct mirror_task *, struct task_list *changes, int32_t type,
+			      struct str resource, const char *name, struct str value);
+/* Sends the changes as an operator would, and notes those that are refused. */
+void mirror_alter_configs(struct mirror_task *, const struct task_list *changes);

@@ -50,11 +50,12 @@ void round_need_topic(struct mirror_task *t, struct round_topic *topic)
 	topic->is_needed = true;
 	topic->partitions = arena_must(&t->arena, sizeof(*topic->partitions) * n);
 	topic->source_leaders = arena_must(&t->arena, sizeof(*topic->source_leaders) * n);
+	topic->source_epochs = arena_must(&t->arena, sizeof(*topic->source_epochs) * n);
 	task_list_add(&t->arena, &round->topics, topic);
 }
 
 bool round_sends_offset(const struct mirror_task *t, const struct round_topic *topic,
-			const struct mirror_offset *o)
+			const struct source_group *g, const struct mirror_offset *o)
 {
 	const struct mirror_round *round = t->round;
 	Weir__MirrorTopicState state = topic->copy->mirror->state;
@@ -64,7 +65,10 @@ bool round_sends_offset(const struct mirror_task *t, const struct round_topic *t
 	/* A failover cannot confirm the topic at the source, so it only raises clamped offsets. */
 	if (round->is_failover)
 		return state == TOPIC_STATE(FAILING_OVER) && o->stored >= 0 &&
-		       o->stored < o->offset;
+		       o->stored < o->offset && !o->is_diverged;
+	if (state == TOPIC_STATE(PROMOTED))
+		return env_mono_ms(t->manager->env) >= g->old_coordinator_until_ms &&
+		       mirror_offset_is_due(o, topic->version);
 	return mirror_state_follows(state) && mirror_offset_is_due(o, topic->version);
 }
 

@@ -277,9 +277,9 @@ static void begin_round(struct mirror_task *t)
 		  "transactional ids are not copied: producers start new transactions here");
 	task_note(t, MIRROR_NOTE_NOT_COPIED, STR("delegation tokens"),
 		  "delegation tokens are not copied: create new ones here");
-	task_note(
-		t, MIRROR_NOTE_NOT_COPIED, STR("other configs"),
-		"the configs of brokers and groups, and the placement of replicas, are not copied");
+	task_note(t, MIRROR_NOTE_NOT_COPIED, STR("other configs"),
+		  "the configs of brokers and consumer groups, and the placement of replicas, are "
+		  "not copied");
 	if (!t->mirror->is_ended)
 		t->manager->ended_ms = 0;
 	else if (t->manager->ended_ms == 0)

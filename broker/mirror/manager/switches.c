@@ -152,8 +152,10 @@ static void on_confirmation(struct task_call *c, const void *response)
 		for (int32_t j = 0; j < in->n_partitions; j++) {
 			int32_t index = in->partitions[j].partition_index;
 
-			if (index >= 0 && index < topic->copy->n_partitions)
-				topic->source_leaders[index] = in->partitions[j].leader_id;
+			if (!image_partition(topic->copy, index))
+				continue;
+			topic->source_leaders[index] = in->partitions[j].leader_id;
+			topic->source_epochs[index] = in->partitions[j].leader_epoch;
 		}
 	}
 }
@@ -176,6 +178,19 @@ static void confirm_topics(struct mirror_task *t)
 
 /* ---- the ends here --------------------------------------------------------------------------- */
 
+/* After an election at the source, its offsets may name other records than the copy's.  A topic
+ * that no longer fetches was compared before it stopped. */
+static bool may_have_diverged(const struct round_topic *topic,
+			      const struct weir_mirror_status_response_partition *in)
+{
+	Weir__MirrorTopicState state = topic->copy->mirror->state;
+
+	if (state != TOPIC_STATE(ACTIVE) && state != TOPIC_STATE(DRAINING))
+		return false;
+	return in->is_unchecked || in->state == MIRROR_PARTITION_IDLE ||
+	       in->source_epoch < topic->source_epochs[in->partition];
+}
+
 static void take_status(struct mirror_task *t, struct round_topic *topic,
 			const struct weir_mirror_status_response_partition *in)
 {
@@ -196,6 +211,7 @@ static void take_status(struct mirror_task *t, struct round_topic *topic,
 		.highest_producer_id = in->highest_producer_id,
 		.fetched_end = in->source_end,
 		.truncate_offset = in->truncate_offset,
+		.is_unchecked = may_have_diverged(topic, in),
 	};
 }
 
@@ -229,6 +245,8 @@ static void ask_leaders(struct mirror_task *t)
 	for (int32_t i = 0; i < round->topics.n; i++) {
 		struct round_topic *topic = round->topics.v[i];
 
+		if (mirror_topic_is_promoted(topic->copy))
+			continue;
 		for (int32_t j = 0; j < topic->copy->n_partitions; j++)
 			if (image_partition(topic->copy, j)->leader >= 0)
 				task_enqueue(t, &queues, image_partition(topic->copy, j)->leader,
@@ -418,7 +436,7 @@ static void decide_switches(struct mirror_task *t)
 			task_list_add(&t->arena, &changes, c);
 		if (topic->is_limited)
 			get_memory(m, topic->copy->id)->limited_version = topic->version;
-		is_complete &= topic->n_unstored <= 0;
+		is_complete &= topic->n_unstored <= 0 || mirror_topic_is_promoted(topic->copy);
 	}
 	if (is_complete)
 		m->offsets_ms = env_mono_ms(m->env);
@@ -428,19 +446,13 @@ static void decide_switches(struct mirror_task *t)
 /* The order matters: offsets are clamped to ends that were read after them, and the source's ends
  * are the last thing that a promotion looks at. */
 mirror_step *const mirror_offset_steps[] = {
-	begin_offsets,
-	groups_list_brokers,
-	groups_list,
-	groups_find_unlisted,
-	groups_fetch_offsets,
-	confirm_topics,
-	ask_leaders,
-	offsets_store,
-	choose_limited,
-	offsets_limit,
-	ask_source_leaders,
-	decide_switches,
-	NULL,
+	begin_offsets,        groups_list_brokers,
+	groups_list,          groups_find_unlisted,
+	groups_fetch_offsets, group_configs_copy,
+	confirm_topics,       ask_leaders,
+	offsets_store,        choose_limited,
+	offsets_limit,        ask_source_leaders,
+	decide_switches,      NULL,
 };
 
 mirror_step *const mirror_failover_steps[] = {

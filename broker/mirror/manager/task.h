@@ -33,7 +33,7 @@ struct mirror_task {
 	void *round;         /* the steps' state, in the arena */
 	mirror_step *const *next;
 	int64_t pause_ms;           /* after it */
-	const char *source_problem; /* why a request to the source failed; or NULL */
+	const char *source_problem; /* why the source was not read or copied; or NULL */
 };
 
 enum mirror_task_kind { TASK_TOPICS, TASK_OFFSETS, TASK_FAILOVER, TASK_SECURITY, MIRROR_TASKS };

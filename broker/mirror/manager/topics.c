@@ -9,6 +9,7 @@
 
 #include "broker/mirror/core/config_rules.h"
 #include "broker/mirror/core/topic_rules.h"
+#include "broker/mirror/manager/log_starts.h"
 #include "broker/mirror/manager/requests.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/topic_names.h"
@@ -31,6 +32,7 @@ struct source_topic {
 	enum mirror_sighting sighting; /* if there is a copy */
 	int32_t n_sightings[SIGHTINGS];
 	struct mirror_doubt doubt;
+	int64_t seen_disconnects; /* their count when the source last had the topic; or -1 */
 	int64_t configs_due_ms;
 	int64_t described_generation;
 	struct str name;
@@ -38,7 +40,9 @@ struct source_topic {
 struct topics_round {
 	struct task_list queues;  /* of source_topic, by broker, for their configs */
 	struct task_list doubted; /* source_topic */
-	struct task_list changes;
+	struct task_list changes, config_changes;
+	struct task_list start_queues; /* log_starts.h */
+	bool has_known_topic;          /* the source lists the id of a mirrored topic */
 	const struct str *defaults;
 	int32_t n_copies, n_asked_brokers;
 };
@@ -65,7 +69,7 @@ static struct source_topic *get_topic(struct mirror_manager *m, struct str name)
 	s = mem_alloc(sizeof(*s) + name.n + 1);
 	s->name = (struct str){ memcpy(s + 1, name.at, name.n), name.n };
 	s->is_selected = mirror_selects_topic(m, name);
-	s->described_generation = -1;
+	s->described_generation = s->seen_disconnects = -1;
 	strmap_put(&m->source_topics, s->name, s);
 	return s;
 }
@@ -88,6 +92,7 @@ bool mirror_topic_is_described(const struct mirror_manager *m, const struct imag
 
 static void take_listed(struct mirror_task *t, const struct metadata_response_topic *in)
 {
+	struct topics_round *round = t->round;
 	const struct image_topic *copy;
 	struct source_topic *s;
 
@@ -99,6 +104,10 @@ static void take_listed(struct mirror_task *t, const struct metadata_response_to
 	s->id = in->topic_id;
 	s->n_partitions = in->n_partitions;
 	s->sighting = copy ? mirror_sight_topic(copy, in) : SIGHTING_UNKNOWN;
+	if (!copy || s->sighting == SIGHTING_SAME)
+		s->seen_disconnects = source_count_disconnects(t->manager->source);
+	if (copy && !uuid_is_zero(s->id) && uuid_eq(s->id, copy->mirror->source_topic_id))
+		round->has_known_topic = true;
 	s->leader = SOURCE_ANY_BROKER;
 	for (int32_t i = 0; i < in->n_partitions; i++)
 		if (in->partitions[i].partition_index == 0 && in->partitions[i].leader_id >= 0)
@@ -220,8 +229,10 @@ static void plan_topics(struct mirror_task *t)
 
 /* ---- configs --------------------------------------------------------------------------------- */
 
-static void add_change(struct mirror_task *t, Weir__MirrorTopicChange__Kind kind,
-		       const struct image_topic *copy, const struct description *d)
+static Weir__MirrorTopicChange *add_change(struct mirror_task *t,
+					   Weir__MirrorTopicChange__Kind kind,
+					   const struct image_topic *copy,
+					   const struct description *d)
 {
 	Weir__MirrorTopicChange *c = mirror_change_new(t, kind, copy);
 	struct topics_round *round = t->round;
@@ -236,18 +247,30 @@ static void add_change(struct mirror_task *t, Weir__MirrorTopicChange__Kind kind
 	c->has_source_topic_id = !copy && !uuid_is_zero(d->topic->id);
 	c->source_topic_id = uuid_bytes(&d->topic->id);
 	task_list_add(&t->arena, &round->changes, c);
+	return c;
+}
+
+static bool lacks_fsync(const struct mirror_configs *configs, const struct image_topic *copy)
+{
+	return configs->needs_fsync && str_null(image_topic_config(copy, STR(MIRROR_FLUSH_ACK)));
 }
 
 static void take_confirmed(struct mirror_task *t, const struct description *d,
 			   const struct metadata_response_topic *in)
 {
 	const struct image_topic *copy = find_copy(t, d->topic->name);
+	struct topics_round *round = t->round;
 
 	if (in->error_code != KERR_NONE || !uuid_eq(in->topic_id, d->topic->id) ||
 	    in->n_partitions != d->topic->n_partitions)
 		return;
 	if (!copy)
-		add_change(t, WEIR__MIRROR_TOPIC_CHANGE__KIND__CREATE, NULL, d);
+		log_starts_queue(t, &round->start_queues,
+				 add_change(t, WEIR__MIRROR_TOPIC_CHANGE__KIND__CREATE, NULL, d),
+				 in);
+	if (copy && lacks_fsync(&d->configs, copy))
+		mirror_add_config_change(t, &round->config_changes, IMAGE_TOPIC, copy->name,
+					 MIRROR_FLUSH_ACK, STR("fsync"));
 	if (copy && mirror_configs_differ(&d->configs, copy))
 		add_change(t, WEIR__MIRROR_TOPIC_CHANGE__KIND__CONFIGURE, copy, d);
 	if (copy && in->n_partitions > copy->n_partitions)
@@ -278,23 +301,38 @@ static void confirm_topics(struct mirror_task *t, int32_t broker, struct task_li
 	mirror_request_metadata(c, broker, names, descriptions->n);
 }
 
-static void note_skipped(struct task_call *c, struct str topic, const char *skipped)
+static void note_skipped(struct task_call *c, struct str topic,
+			 const struct mirror_configs *configs)
 {
+	const struct image_topic *copy = find_copy(c->task, topic);
+	enum mirror_note_kind kind = MIRROR_NOTE_CAUTION;
 	struct mirror_manager *m = c->task->manager;
+	struct str text;
 
-	if (!skipped[0])
+	if (copy && configs->needs_fsync &&
+	    str_eq(image_topic_config(copy, STR(MIRROR_FLUSH_ACK)), STR("none"))) {
+		text = arena_printf(
+			&c->arena,
+			"topic %s has flush.ack=fsync at the source, but is set to none here",
+			topic.at);
+	} else if (configs->unusable) {
+		text = arena_printf(&c->arena,
+				    "the source reports no %s for topic %s that Weir can use, so "
+				    "here it is set to remove no records",
+				    configs->unusable, topic.at);
+	} else if (configs->skipped[0]) {
+		kind = MIRROR_NOTE_NOT_COPIED;
+		text = arena_printf(&c->arena,
+				    "topic %s has configs that stay local or that Weir refuses: %s",
+				    topic.at, configs->skipped);
+	} else {
 		mirror_notes_remove(&m->config_notes, topic);
-	else
-		mirror_notes_put(&m->config_notes, MIRROR_NOTE_NOT_COPIED, topic,
-				 arena_printf(&c->arena,
-					      "topic %s has configs that stay local or that Weir "
-					      "refuses: %s",
-					      topic.at, skipped)
-					 .at,
-				 env_mono_ms(m->env));
+		return;
+	}
+	mirror_notes_put(&m->config_notes, kind, topic, text.at, env_mono_ms(m->env));
 }
 
-/* Returns NULL if there is nothing to change, or if the configs cannot be used. */
+/* Returns NULL if there is nothing to change, or if the configs cannot be read. */
 static struct description *take_configs(struct task_call *c, struct source_topic *s,
 					const struct describe_configs_response_result *in)
 {
@@ -315,14 +353,8 @@ static struct description *take_configs(struct task_call *c, struct source_topic
 	if (in->error_code != KERR_NONE)
 		return NULL;
 	mirror_choose_configs(&c->arena, in, round->defaults, &configs);
-	note_skipped(c, s->name, configs.skipped);
-	if (configs.unusable) {
-		task_note(t, MIRROR_NOTE_PROBLEM, s->name,
-			  "the source reports no %s for topic %s that Weir can use",
-			  configs.unusable, s->name.at);
-		return NULL;
-	}
-	if (copy && s->n_partitions <= copy->n_partitions &&
+	note_skipped(c, s->name, &configs);
+	if (copy && s->n_partitions <= copy->n_partitions && !lacks_fsync(&configs, copy) &&
 	    !mirror_configs_differ(&configs, copy)) {
 		s->described_generation = copy->mirror->generation;
 		s->configs_due_ms =
@@ -439,6 +471,12 @@ static Weir__MirrorTopicChange *judge_topic(struct mirror_task *t, struct source
 	const struct image_topic *copy = find_copy(t, s->name);
 	const struct topics_round *round = t->round;
 	int32_t n_silent = round->n_asked_brokers;
+	bool is_deletion = mirror_absence_is_deletion((struct mirror_absence){
+		.was_seen = s->seen_disconnects >= 0,
+		.has_disconnected =
+			s->seen_disconnects != source_count_disconnects(t->manager->source),
+		.has_other_topics = round->has_known_topic,
+	});
 
 	for (int i = 0; i < SIGHTINGS; i++)
 		n_silent -= s->n_sightings[i];
@@ -447,7 +485,8 @@ static Weir__MirrorTopicChange *judge_topic(struct mirror_task *t, struct source
 		task_note(t, MIRROR_NOTE_PROBLEM, s->name,
 			  "the source denies DESCRIBE on topic %s to the mirror's user",
 			  s->name.at);
-	switch (mirror_judge_topic(&s->doubt, copy, s->n_sightings, t->mirror->follows_deletions,
+	switch (mirror_judge_topic(&s->doubt, copy, s->n_sightings,
+				   t->mirror->follows_deletions && is_deletion,
 				   env_mono_ms(t->manager->env))) {
 	case FATE_UNCHANGED: break;
 	case FATE_DELETE:
@@ -456,9 +495,10 @@ static Weir__MirrorTopicChange *judge_topic(struct mirror_task *t, struct source
 	case FATE_DETACH:
 		return mirror_state_change_new(
 			t, copy, TOPIC_STATE(DETACHED),
-			s->n_sightings[SIGHTING_REPLACED] > 0
-				? "it was deleted and recreated at the source"
-				: "it was deleted at the source");
+			arena_printf(&t->arena, "it was deleted%s at the source%s",
+				     s->n_sightings[SIGHTING_REPLACED] > 0 ? " and recreated" : "",
+				     is_deletion ? "" : ", or the source has lost it")
+				.at);
 	}
 	return NULL;
 }
@@ -477,6 +517,13 @@ static void judge_topics(struct mirror_task *t)
 	mirror_send_changes(t, &changes);
 }
 
+static void read_log_starts(struct mirror_task *t)
+{
+	const struct topics_round *round = t->round;
+
+	log_starts_read(t, &round->start_queues);
+}
+
 static void send_changes(struct mirror_task *t)
 {
 	struct topics_round *round = t->round;
@@ -484,9 +531,10 @@ static void send_changes(struct mirror_task *t)
 	if (!t->source_problem)
 		t->manager->synced_ms = env_mono_ms(t->manager->env);
 	mirror_send_changes(t, &round->changes);
+	mirror_alter_configs(t, &round->config_changes);
 }
 
 mirror_step *const mirror_topic_steps[] = {
-	list_topics,  plan_topics, describe_topics, send_changes, ask_all_brokers,
-	judge_topics, NULL,
+	list_topics,  plan_topics,     describe_topics, read_log_starts,
+	send_changes, ask_all_brokers, judge_topics,    NULL,
 };

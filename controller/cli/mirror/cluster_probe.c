@@ -1,6 +1,8 @@
-/* cluster_probe.c - see cluster_probe.h.  Every request has a version that Kafka 2.8 knows. */
+/* cluster_probe.c - see cluster_probe.h.  Every request has a version that Kafka 2.8 knows, or a
+ * lower one if the cluster does not know that. */
 #include "controller/cli/mirror/cluster_probe.h"
 
+#include "common/wire/header.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client/connection_pool.h"
 #include "kafka/apis.h"
@@ -14,11 +16,21 @@
 #define KAFKA_PORT 9092
 #define CHUNK_PARTITIONS 50 /* Weir limits the producers of one response */
 enum { METADATA_VERSION = 10, FETCH_VERSION = 12, LIST_OFFSETS_VERSION = 5, EPOCH_VERSION = 3 };
+enum { METADATA_VERSION_MIN = 7, FETCH_VERSION_MIN = 10 }; /* as for the brokers' fetchers */
 enum { LIST_GROUPS_VERSION = 4, AS_CONSUMER = -1, LATEST = -1 };
 
 static int64_t compute_deadline(const struct cli *cli)
 {
 	return cli_now_ms() + i64_min(cli->timeout_ms, REQUEST_TIMEOUT_MS);
+}
+
+int cluster_probe_limit_version(const struct api_versions_response *known, int api_key, int version)
+{
+	for (int32_t i = 0; i < known->n_api_keys; i++)
+		if (known->api_keys[i].api_key == api_key)
+			return i32_max(i32_min(version, known->api_keys[i].max_version),
+				       api_find(api_key)->min);
+	return version;
 }
 
 /* ---- opening --------------------------------------------------------------------------------- */
@@ -35,13 +47,15 @@ static enum err read_cluster(struct cluster_probe *p, struct kafka *k, int64_t d
 				      &api_versions_response_schema, &hello, &p->versions },
 		deadline_ms);
 
-	if (e || !cluster_probe_supports(p, API_METADATA, METADATA_VERSION))
+	if (e || !cluster_probe_supports(p, API_METADATA, METADATA_VERSION_MIN))
 		return e;
-	return kafka_exchange(k,
-			      &(struct kafka_call){ API_METADATA, METADATA_VERSION,
-						    &metadata_request_schema,
-						    &metadata_response_schema, &in, &p->metadata },
-			      deadline_ms);
+	return kafka_exchange(
+		k,
+		&(struct kafka_call){
+			API_METADATA,
+			cluster_probe_limit_version(&p->versions, API_METADATA, METADATA_VERSION),
+			&metadata_request_schema, &metadata_response_schema, &in, &p->metadata },
+		deadline_ms);
 }
 
 static int try_address(struct cluster_probe *p)
@@ -80,12 +94,14 @@ static int check_cluster(struct cluster_probe *p, const char *cluster_id)
 	struct metadata_response *m = &p->metadata;
 	struct arena *mem = &p->cli->mem;
 
-	if (!cluster_probe_supports(p, API_METADATA, METADATA_VERSION) ||
-	    !cluster_probe_supports(p, API_FETCH, FETCH_VERSION) || m->cluster_id.n == 0) {
+	if (!cluster_probe_supports(p, API_METADATA, METADATA_VERSION_MIN) ||
+	    !cluster_probe_supports(p, API_FETCH, FETCH_VERSION_MIN) || m->cluster_id.n == 0) {
 		p->problem = arena_printf(mem,
 					  "%s:%d is not a broker of Weir, or of Apache Kafka "
-					  "2.8 or later",
-					  p->at.host, p->at.port)
+					  "2.8 or later: a mirror needs a cluster id, Metadata "
+					  "version %d and Fetch version %d",
+					  p->at.host, p->at.port, METADATA_VERSION_MIN,
+					  FETCH_VERSION_MIN)
 				     .at;
 		return CLI_FAILED;
 	}
@@ -155,6 +171,9 @@ static const struct metadata_response_topic *find_topic(const struct cluster_pro
 /* A broker that has timed out loses its port, so that it costs only one timeout. */
 bool cluster_probe_request(struct cluster_probe *p, int32_t broker, const struct kafka_call *call)
 {
+	struct kafka_call limited = *call;
+
+	limited.version = cluster_probe_limit_version(&p->versions, call->key, call->version);
 	for (int32_t i = 0; i < p->metadata.n_brokers; i++) {
 		struct metadata_response_broker *b = &p->metadata.brokers[i];
 		int64_t deadline_ms = compute_deadline(p->cli);
@@ -166,7 +185,7 @@ bool cluster_probe_request(struct cluster_probe *p, int32_t broker, const struct
 		e = connection_pool_take(
 			&k, p->cli, (struct addr){ cli_z(p->cli, b->host), b->port }, deadline_ms);
 		if (!e)
-			e = kafka_exchange(&k, call, deadline_ms);
+			e = kafka_exchange(&k, &limited, deadline_ms);
 		connection_pool_return(&k);
 		if (e == ERR_TIMEOUT)
 			b->port = 0;

@@ -34,6 +34,8 @@ must_check int cluster_probe_open(struct cluster_probe *, struct cli *, const ch
 /* The addresses at which `reader` reaches the brokers of an image that are in service. */
 const char *cluster_probe_list_brokers(struct cli *reader, const struct image *);
 bool cluster_probe_supports(const struct cluster_probe *, int api_key, int version);
+/* Returns `version`, or the highest one that the cluster knows if that is lower. */
+int cluster_probe_limit_version(const struct api_versions_response *, int api_key, int version);
 must_check bool cluster_probe_request(struct cluster_probe *, int32_t broker,
 				      const struct kafka_call *);
 

@@ -4,6 +4,7 @@
 #include "controller/cli/mirror/cmd_mirror.h"
 #include "controller/cli/mirror/mirror_request.h"
 #include "controller/cli/mirror/mirror_state.h"
+#include "controller/cli/mirror/trash_promise.h"
 
 #include <stdio.h>
 
@@ -114,11 +115,14 @@ static struct repair choose_repair(const struct cli *cli, const mirror_report *r
 }
 
 static void add_repair(struct out *o, Weir__MirrorTopicOrder *order, const struct mirrored_topic *t,
-		       const mirror_report *r)
+		       const mirror_report *r, struct trash_promise *trash)
 {
 	struct repair repair = choose_repair(o->cli, r);
 	Weir__MirrorPartitionOrder *p;
 
+	if (repair.kind == REPAIR_TRUNCATE && trash_promise_add(trash, t->image, r->partition) == 0)
+		repair.effect = r->state == MIRROR_PARTITION_STALE ? "deleted, and copied again"
+								   : "deleted";
 	out_str(o, arena_printf(&o->cli->mem, "%s-%d", order->name, r->partition));
 	out_z(o, mirrored_topic_get_state(t, r->partition));
 	out_known(o, repair.from);
@@ -142,6 +146,7 @@ static int32_t plan_repairs(const struct mirror_state *m, Weir__AlterMirrorTopic
 		{ "FROM", "from", OUT_RIGHT },          { "TO", "to", OUT_RIGHT },
 		{ "RECORDS", "records", OUT_RIGHT },    { "EFFECT", "effect", OUT_LEFT },
 	};
+	struct trash_promise trash = trash_promise_begin(m);
 	int32_t n_left = 0;
 	struct out o;
 
@@ -155,7 +160,7 @@ static int32_t plan_repairs(const struct mirror_state *m, Weir__AlterMirrorTopic
 		order = mirror_orders_add_topic(m->cli, orders, t->name, n_stopped);
 		for (int32_t p = 0; p < t->image->n_partitions; p++)
 			if (mirror_report_is_stopped(t->reports[p]))
-				add_repair(&o, order, t, t->reports[p]);
+				add_repair(&o, order, t, t->reports[p], &trash);
 		n_left += n_stopped - (int32_t)order->n_partitions;
 		orders->n_topics -= order->n_partitions == 0;
 	}
@@ -163,6 +168,7 @@ static int32_t plan_repairs(const struct mirror_state *m, Weir__AlterMirrorTopic
 		out_drop(&o);
 	else
 		out_end(&o);
+	trash_promise_warn(&trash, "this cluster");
 	return n_left;
 }
 

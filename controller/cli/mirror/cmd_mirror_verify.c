@@ -233,8 +233,8 @@ static void compare_config(struct cli *cli, const struct describe_configs_respon
 	char why[256];
 
 	if ((source->config_source != CONFIG_OF_TOPIC && copy->config_source != CONFIG_OF_TOPIC) ||
-	    !mirror_copies_config(source->name) || str_null(source->value) ||
-	    str_null(copy->value) ||
+	    !mirror_copies_config(source->name) || str_eq(source->name, STR(MIRROR_DELETE_DELAY)) ||
+	    str_null(source->value) || str_null(copy->value) ||
 	    topic_conf_check(source->name, source->value, why, sizeof(why)) ||
 	    str_eq(normalize_value(cli, source->name, source->value),
 		   normalize_value(cli, source->name, copy->value)))

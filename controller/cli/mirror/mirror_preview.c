@@ -103,7 +103,10 @@ static void match_topics(struct mirror_preview *p, const Weir__MirrorRecord *rec
 static void match_groups(struct mirror_preview *p, const Weir__MirrorRecord *record,
 			 struct cluster_probe *source)
 {
-	struct topic_pattern *wanted = compile_pattern(record->groups);
+	struct str text = str_of(record->groups);
+	char why[WHY_BYTES];
+	struct topic_pattern *wanted =
+		text.n > 0 ? mirror_compile_groups(text, why, sizeof(why)) : NULL;
 	struct probed_group *groups = NULL;
 	int32_t n = 0, n_share = 0;
 
@@ -113,16 +116,19 @@ static void match_groups(struct mirror_preview *p, const Weir__MirrorRecord *rec
 	for (int32_t i = 0; i < n; i++) {
 		if (!matches_pattern(wanted, groups[i].listed.group_id))
 			continue;
-		if (str_eq(groups[i].listed.protocol_type, STR("share")))
-			n_share++;
-		else
-			p->groups[p->n_groups++] = groups[i].listed.group_id;
+		n_share += str_eq(groups[i].listed.protocol_type, STR("share"));
+		p->groups[p->n_groups++] = groups[i].listed.group_id;
 	}
 	if (n_share > 0)
-		add_not_copied(p, arena_printf(&p->cli->mem, "the positions of %d share group%s",
-					       n_share, n_share == 1 ? "" : "s")
-					  .at);
+		add_not_copied(
+			p, "share groups' acknowledgements after their first unfinished record");
 	topic_pattern_free(wanted);
+}
+
+static bool is_config_copied(struct str name)
+{
+	return str_eq(name, STR(MIRROR_FLUSH_ACK)) ||
+	       (mirror_copies_config(name) && !str_eq(name, STR(MIRROR_DELETE_DELAY)));
 }
 
 /* Names the configs that topics set at the source, and that a copy does not take. */
@@ -154,7 +160,7 @@ static void find_local_configs(struct mirror_preview *p, struct cluster_probe *s
 			struct str name = out.results[i].configs[k].name;
 
 			if (out.results[i].configs[k].config_source != SET_ON_TOPIC ||
-			    mirror_copies_config(name) || strmap_find(&seen, name))
+			    is_config_copied(name) || strmap_find(&seen, name))
 				continue;
 			strmap_put(&seen, name, p);
 			names = arena_printf(mem, "%s%s%s", names, *names ? ", " : "",

@@ -2,6 +2,7 @@
 #include "controller/cli/mirror/reverse_plan.h"
 
 #include "controller/cli/base/out.h"
+#include "controller/cli/mirror/trash_promise.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -261,15 +262,21 @@ void reverse_plan_print(const struct reverse_plan *plan)
 		{ "SOURCE END", "source_end", OUT_RIGHT },
 		{ "SET ASIDE", "set_aside", OUT_RIGHT },
 	};
+	struct trash_promise trash = trash_promise_begin(plan->there);
 	struct out o;
 
+	for (const struct reversed_topic *t = plan->topics; t < plan->topics + plan->n_topics; t++)
+		for (int32_t p = 0; t->partitions && p < t->there->n_partitions; p++)
+			if (t->partitions[p].set_aside > 0)
+				(void)trash_promise_add(&trash, t->there, p);
 	out_begin(&o, plan->cli, "MirrorReverseList", columns, ARRAY_LEN(columns));
 	for (int i = 0; i < plan->n_topics; i++)
 		add_topic_rows(&o, &plan->topics[i]);
 	out_end(&o);
 	if (plan->set_aside > 0 && out_is_for_people(plan->cli))
-		printf("Set aside: %" PRId64 " offsets of the source, which go to its trash. A "
+		printf("Set aside: %" PRId64 " offsets of the source%s. A "
 		       "compacted partition that differs is copied anew.\n",
-		       plan->set_aside);
+		       plan->set_aside, trash.keep_ms > 0 ? ", which go to its trash" : "");
 	fflush(stdout);
+	trash_promise_warn(&trash, "the source");
 }

@@ -129,7 +129,7 @@ static void find_groups(struct source_activity *a, struct cluster_probe *probe,
 {
 	char why[200];
 	struct topic_pattern *pattern =
-		copied ? topic_pattern_new(str_of(copied), why, sizeof(why)) : NULL;
+		copied ? mirror_compile_groups(str_of(copied), why, sizeof(why)) : NULL;
 	struct probed_group *groups;
 	int32_t n;
 

@@ -2,6 +2,7 @@
 #include "controller/cli/mirror/verify_cluster.h"
 
 #include "common/wire/kerr.h"
+#include "controller/cli/mirror/cluster_probe.h"
 #include "kafka/apis.h"
 #include "kafka/metadata.h"
 
@@ -174,6 +175,19 @@ static bool take_topic(struct verify_cluster *c, const struct metadata_response_
 	return true;
 }
 
+static bool negotiate_version(struct verify_cluster *c)
+{
+	struct api_versions_request in = { 0 };
+	struct api_versions_response out = { 0 };
+
+	if (!ask_any_broker(c,
+			    &(struct kafka_call){ API_API_VERSIONS, 0, &api_versions_request_schema,
+						  &api_versions_response_schema, &in, &out }))
+		return false;
+	c->metadata_version = cluster_probe_limit_version(&out, API_METADATA, METADATA_VERSION);
+	return true;
+}
+
 static bool load_metadata(void *arg)
 {
 	struct verify_cluster *c = arg;
@@ -181,7 +195,9 @@ static bool load_metadata(void *arg)
 	struct metadata_request in = { .topics = &topic, .n_topics = 1 };
 	struct metadata_response out = { 0 };
 
-	if (!ask_any_broker(c, &(struct kafka_call){ API_METADATA, METADATA_VERSION,
+	if (c->metadata_version == 0 && !negotiate_version(c))
+		return false;
+	if (!ask_any_broker(c, &(struct kafka_call){ API_METADATA, c->metadata_version,
 						     &metadata_request_schema,
 						     &metadata_response_schema, &in, &out }))
 		return false;

@@ -21,6 +21,7 @@ struct verify_cluster {
 	const char *cluster_id; /* NULL: any */
 	struct verify_broker **brokers;
 	int32_t n_brokers, next_broker;
+	int metadata_version; /* 0: not negotiated yet */
 	/* the topic that was loaded last */
 	struct str topic;
 	struct uuid topic_id;

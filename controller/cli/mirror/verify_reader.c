@@ -13,7 +13,7 @@
 #define THROTTLE_MAX_MS 60000
 #define EMPTY_FETCHES 3 /* below the end, before the rest counts as compacted away */
 
-enum { FETCH_VERSION = 11, LIST_OFFSETS_VERSION = 5 };
+enum { FETCH_VERSION = 10, LIST_OFFSETS_VERSION = 4 };
 enum { LATEST = -1, EARLIEST = -2 };
 
 /* ---- bounds ---------------------------------------------------------------------------------- */

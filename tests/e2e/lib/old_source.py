@@ -33,6 +33,8 @@ class OldSource:
         self.port = free_base_port()
         self.bootstrap = f"127.0.0.1:{self.port}"
         self.is_down = False
+        self.versions = dict(HIGHEST_VERSIONS)
+        self.change_configs: Callable[[bytes], bytes] = lambda response: response
         self.change_records: Callable[[bytes], bytes] = lambda records: records
         self.fetches: list[dict[str, Any]] = []    # the requests
 
@@ -67,6 +69,10 @@ class OldSource:
     def rewrite(self, request: bytes, response: bytes) -> bytes:
         key, version, _, client_id_bytes = struct.unpack_from(">hhih", request)
         name = NAMES.get(key)
+        if version > self.versions.get(name, version):
+            raise ConnectionError("unsupported version")
+        if name == "DescribeConfigs":
+            return self.change_configs(response)
         if name not in ("ApiVersions", "Metadata", "Fetch"):
             return response
         sides, _, flexible = APIS[name]
@@ -74,7 +80,7 @@ class OldSource:
         header = 5 if codec.compact and name != "ApiVersions" else 4
         body = codec.take(Reader(response[header:]), sides["response"])
         if name == "ApiVersions":
-            body = {"api_keys": [{**api, "max_version": HIGHEST_VERSIONS.get(NAMES[api["api_key"]], api["max_version"])}
+            body = {"api_keys": [{**api, "max_version": self.versions.get(NAMES[api["api_key"]], api["max_version"])}
                                  for api in body["api_keys"]]}
         elif name == "Metadata":
             body["brokers"] = [{**broker, "port": self.port} for broker in body["brokers"]]

@@ -155,8 +155,7 @@ static bool is_gap_marker(const struct site_log *l, const struct batch *b)
 static void check_gap(const struct replica_check *c, const struct batch *b)
 {
 	const struct site_log *l = c->log;
-	bool is_accepted = l->site->sites->options.follows_deletions || l->accepts_gaps ||
-			   site_log_other(l)->accepts_gaps;
+	bool is_accepted = l->accepts_gaps || site_log_other(l)->accepts_gaps;
 
 	if (!is_accepted || b->base_offset > ledger_of(l)->trimmed_to)
 		site_log_fail(l, "broker %d lacks offsets %lld to %lld", c->broker + 1,

@@ -19,7 +19,7 @@ mutant a_copy_ignores_a_truncation_at_the_source $copier \
 	s/if \(e == ERR_NOT_FOUND\) \{/if (true) {/'
 by 'scene/the_source_trims_records_that_were_not_copied mirror'
 mutant a_copy_skips_a_gap_silently $copier \
-	's/if \(!v->is_new && !v->follows_deletions &&/if (false &&/'
+	's/if \(!begins_anywhere &&/if (false &&/'
 by 'scene/an_idle_copy_follows_the_sources_log_start mirror'
 mutant a_copy_trims_to_where_it_resumed $copier \
 	's/return i64_min\(c->source_start, v->end\);/return c->source_start > 0 ? v->end : 0;/'
@@ -44,7 +44,7 @@ mutant a_rejoin_keeps_what_was_never_copied broker/shard/partition/copy_state.c 
 	's/!\(e = truncate_as_ordered\(p\)\)/true/'
 by 'scene/a_stale_manager_overwrites_no_commit mirror'
 mutant a_stale_manager_stores_offsets broker/coord/group/mirrored_offsets.c \
-	's/return t && mirror_topic_is_read_only\(t\) && t->mirror->generation == generation &&/return t && t->mirror &&/;
+	's/t->mirror->generation == generation &&//; s/o, mirror_topic_is_promoted\(t\), out/o, false, out/;
 	s/mirror_find_manager\(image, in->mirror\) != in->manager/false/'
 by scene/a_failover_waits_for_enough_replicas
 mutant a_switch_ends_below_min_isr broker/shard/serve/append_mirrored.c \

@@ -416,6 +416,10 @@ TEST(deletions_are_followed_only_by_a_copy_that_was_compared)
 	w.view.follows_deletions = true;
 	produce(10, 2);
 	trim_log(&w.source, 20);
+	EXPECT_EQ(settle().state, MIRROR_PARTITION_GAP);
+	EXPECT_EQ(copier_get_trim(&w.copier, view()), -1);
+	w.view.gap_end = 20;
+	copier_recheck(&w.copier);
 	EXPECT_EQ(settle().state, MIRROR_PARTITION_COPYING);
 	EXPECT_EQ(copier_get_trim(&w.copier, view()), 20);
 	copier_recheck(&w.copier);
@@ -563,6 +567,7 @@ static void walk(uint64_t seed)
 	begin();
 	w.lacks_epochs = prng_chance(&dice, 1, 4);
 	w.view.follows_deletions = true;
+	w.view.gap_end = INT64_MAX; /* every gap is accepted */
 	for (int round = 0; round < 20 && !test_failed(); round++) {
 		struct copier_report r;
 

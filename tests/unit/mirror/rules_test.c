@@ -145,10 +145,16 @@ TEST(a_copy_gets_the_effective_configs)
 
 TEST(an_unknown_retention_is_never_replaced_by_a_default)
 {
-	expect_configs("cleanup.policy=compact", "cleanup.policy=compact", "", "retention.ms");
-	expect_configs("cleanup.policy=shred retention.ms=1", "retention.ms=1", "",
+	expect_configs("cleanup.policy=compact", "cleanup.policy=compact retention.ms=-1", "",
+		       "retention.ms");
+	expect_configs("cleanup.policy=shred retention.ms=1", "cleanup.policy= retention.ms=1", "",
 		       "cleanup.policy");
-	expect_configs(BASE " retention.bytes=much", BASE, "", "retention.bytes");
+	expect_configs(BASE " retention.bytes=much", BASE " retention.bytes=-1", "",
+		       "retention.bytes");
+	expect_configs(BASE " delete.retention.ms=-1",
+		       BASE " delete.retention.ms=9223372036854775807", "", NULL);
+	expect_configs(BASE " max.compaction.lag.ms=5 min.compaction.lag.ms=9",
+		       BASE " max.compaction.lag.ms=9 min.compaction.lag.ms=9", "", NULL);
 }
 
 /* ---- quotas ---------------------------------------------------------------------------------- */

@@ -1,0 +1,15 @@
+/* trash_promise.h - whether a cluster's trash will keep the records that an order truncates. */
+#pragma once
+#include "controller/cli/mirror/mirror_state.h"
+
+struct trash_promise {
+	const struct mirror_state *cluster;
+	struct broker_trash *brokers; /* read at the first need, in the order of the image */
+	int64_t keep_ms;              /* the shortest time so far; -1: unknown */
+};
+
+struct trash_promise trash_promise_begin(const struct mirror_state *);
+/* Returns for how long some replica keeps the partition's records; 0: none does; -1: unknown. */
+int64_t trash_promise_add(struct trash_promise *, const struct image_topic *, int32_t partition);
+/* Warns on stderr if the records of an added partition may be lost, or are kept only briefly. */
+void trash_promise_warn(const struct trash_promise *, const char *cluster_name);
