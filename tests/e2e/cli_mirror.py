@@ -37,12 +37,12 @@ def begin_transaction(c, name):
 
 @contextlib.contextmanager
 def old_broker():
-    """Answers one ApiVersions request with the versions of Kafka 2.4."""
+    """Answers one ApiVersions request with the versions of Kafka 2.0."""
     with socket.create_server(("127.0.0.1", 0)) as server:
         def serve():
             with server.accept()[0] as line:
                 request = read_exactly(line, struct.unpack(">i", read_exactly(line, 4))[0])
-                body = request[4:8] + struct.pack(">hi6h", 0, 2, 1, 0, 11, 3, 0, 9)
+                body = request[4:8] + struct.pack(">hi6h", 0, 2, 1, 0, 8, 3, 0, 6)
                 line.sendall(struct.pack(">i", len(body)) + body)
         threading.Thread(target=serve, daemon=True).start()
         yield f"127.0.0.1:{server.getsockname()[1]}"

@@ -82,7 +82,7 @@ static int64_t get_retention_ms(const struct coord *c)
 	return c->p->shard->retention.v[RETENTION_OFFSETS_MINUTES] * 60000;
 }
 
-/* Returns whether the source's position is stored, and tells the manager if that needs a warning. */
+/* Returns whether the source's position is stored, and reports if that needs a warning. */
 static bool takes_position(struct copied_position source, int64_t here, bool is_local,
 			   struct weir_mirror_offsets_response_group *result)
 {
@@ -203,7 +203,7 @@ static bool takes_start_offset(struct coord_request *a, int32_t i,
 		out->error_code = KERR_INVALID_UPDATE_VERSION;
 		return false;
 	}
-	/* A leader stores its epoch when it delivers.  Progress from before a truncation is void. */
+	/* A leader stores its epoch when it delivers.  Progress before a truncation is void. */
 	p = image_partition(t, o->partition);
 	is_local = have->leader_epoch > i32_max(p->mirroring.order_epoch, p->loss_epoch);
 	return have->start_offset != o->start_offset &&

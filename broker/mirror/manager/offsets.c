@@ -67,7 +67,7 @@ static bool choose_commit(struct mirror_task *t, const struct source_group *g,
 	const struct switch_partition *p;
 
 	*out = (struct mirror_commit){ -1, -1 };
-	/* A group that has vanished with its topic was not deleted: the source may have lost both. */
+	/* If a group has vanished with its topic, the source may have lost both. */
 	if (!topic || !topic->is_confirmed || o->partition >= copy->n_partitions)
 		return false;
 	if (g->is_gone)

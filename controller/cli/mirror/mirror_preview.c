@@ -12,7 +12,7 @@
 
 #define WHY_BYTES 200
 #define NAMES_SHOWN 20
-enum { CONFIGS_VERSION = 4, RESOURCE_TOPIC = 2, SET_ON_TOPIC = 1 };
+enum { CONFIGS_VERSION = 4, STABLE_OFFSETS_VERSION = 7, RESOURCE_TOPIC = 2, SET_ON_TOPIC = 1 };
 
 int mirror_preview_check_patterns(struct cli *cli)
 {
@@ -119,7 +119,10 @@ static void match_groups(struct mirror_preview *p, const Weir__MirrorRecord *rec
 		n_share += str_eq(groups[i].listed.protocol_type, STR("share"));
 		p->groups[p->n_groups++] = groups[i].listed.group_id;
 	}
-	if (n_share > 0)
+	if (wanted && !cluster_probe_supports(source, API_OFFSET_FETCH, STABLE_OFFSETS_VERSION))
+		add_not_copied(p, "committed offsets: the source is too old, so a promotion needs "
+				  "--groups ''");
+	else if (n_share > 0)
 		add_not_copied(
 			p, "share groups' acknowledgements after their first unfinished record");
 	topic_pattern_free(wanted);
