@@ -40,6 +40,7 @@ struct sim_id {
 	/* Questions for an epoch: all, those that wait for their answer, and those that will never
 	 * have one.  The latter may yet arrive, and keep out whoever was given one since. */
 	int64_t n_asked, n_open, n_lost;
+	int64_t n_failed; /* got an error, but may have raised the epoch before it */
 	int64_t producer_id, producer_id_before; /* -1: none */
 	int16_t epoch;                           /* the newest that somebody was given */
 };

@@ -214,7 +214,39 @@ static void the_coordinator_has_no_room_at_every_step(struct stage *s)
 	at_every_step(s, &second, has_no_room, true);
 }
 
+/* W1's InitProducerId leaves before W0's and arrives after it.  Its record is committed too late
+ * for the response, which is an error, but it fences W0 all the same. */
+static void a_failed_init_of_a_rival_fences(struct stage *s)
+{
+	int x;
+
+	open_stage(s, &three);
+	open_txns(s, &second);
+	wait_txns_on(s, 3);
+	x = txn_coordinator(s);
+	writer_dies(s, W0);
+	writer_comes(s);
+	wait_before_init(s, W1);
+	hold(s, QUESTIONS, W1, x);
+	wait_held(s, QUESTIONS);
+	writer_returns(s, W0);
+	wait_txn_committed(s);
+	writer_dozes(s, W0);
+	pass_ms(s, 200);
+	hold(s, ANSWERS, x, (x + 1) % 3);
+	hold(s, ANSWERS, x, (x + 2) % 3);
+	let_go_of(s, QUESTIONS);
+	wait_init_response(s, W1);
+	writer_dozes(s, W1);
+	let_go(s);
+	writer_goes_on(s, W0);
+	wait_txn_committed(s);
+	writer_goes_on(s, W1);
+	close_txns(s);
+}
+
 const struct scene transaction_scenes[] = {
+	{ "a_failed_init_of_a_rival_fences", a_failed_init_of_a_rival_fences },
 	{ "the_coordinator_has_no_room_at_every_step", the_coordinator_has_no_room_at_every_step },
 	{ "the_coordinator_dies_at_every_step", the_coordinator_dies_at_every_step },
 	{ "the_coordinator_dies_at_every_step_of_the_first_generation",

@@ -204,8 +204,8 @@ static void check_sent_away(const struct txn_client *w, int16_t code, const char
 	int64_t open_us = env_mono_us(w->client.env) - w->begun_us;
 	bool is_in_time = w->txn < 0 || open_us < (int64_t)w->id->timeout_ms * 1000;
 
-	if (txn_client_is_last(w) && w->id->n_open + w->id->n_lost == 0 && is_in_time &&
-	    w->client.cluster->has_true_clocks)
+	if (txn_client_is_last(w) && w->id->n_open + w->id->n_lost == 0 &&
+	    w->id->n_failed == w->failed_n && is_in_time && w->client.cluster->has_true_clocks)
 		rule_broken(61, "%s: %s refuses %s: %s", w->id->name, what, w->client.machine->name,
 			    kerr_text(code));
 }

@@ -50,6 +50,7 @@ struct txn_client {
 	bool is_fresh;            /* no transaction since it was given its epoch */
 	bool is_settled;          /* it has looked at the outcome, and has nothing more to do */
 	int64_t asked_n;          /* of the id, when it was given its epoch */
+	int64_t failed_n;         /* of the id, when it requested its epoch */
 	int32_t next_sequence[SIM_TOPICS_MAX][SIM_PARTITIONS_MAX];
 	/* the transaction */
 	int txn;

@@ -106,12 +106,15 @@ static void on_epoch(void *arg, enum err e, const void *reply)
 {
 	const struct init_producer_id_response *r = reply;
 	struct txn_client *w = arg;
+	bool is_new = w->producer_id < 0;
 
 	w->is_asking = false;
-	w->id->n_open -= w->producer_id < 0;
-	w->id->n_lost += e && w->producer_id < 0;
-	if (txn_client_is_refused(w, e, e ? 0 : r->error_code, "InitProducerId"))
+	w->id->n_open -= is_new;
+	w->id->n_lost += e && is_new;
+	if (txn_client_is_refused(w, e, e ? 0 : r->error_code, "InitProducerId")) {
+		w->id->n_failed += is_new;
 		return;
+	}
 	sim_id_is_given(w->id, r->producer_id, r->producer_epoch);
 	w->asked_n = w->id->n_asked;
 	w->producer_id = r->producer_id;
@@ -135,6 +138,7 @@ static void ask_epoch(struct txn_client *w)
 		q.producer_id = w->producer_id;
 		q.producer_epoch = w->epoch;
 	} else {
+		w->failed_n = w->id->n_failed;
 		w->id->n_asked++;
 		w->id->n_open++;
 	}

@@ -72,6 +72,31 @@ void writer_goes_on(struct stage *s, int who)
 	machine_resume(stage_writer(s, who));
 }
 
+static bool knows_coordinator(const struct stage *s, const char *unused)
+{
+	(void)unused;
+	return writer(s, (int)s->asked)->coordinator >= 0;
+}
+
+void wait_before_init(struct stage *s, int name)
+{
+	s->asked = name;
+	writer(s, name)->client.patience_us = INT64_C(60000000);
+	stage_wait(s, knows_coordinator, "", "a producer to find its coordinator");
+}
+
+static bool has_response(const struct stage *s, const char *unused)
+{
+	(void)unused;
+	return !writer(s, (int)s->asked)->is_asking;
+}
+
+void wait_init_response(struct stage *s, int name)
+{
+	s->asked = name;
+	stage_wait(s, has_response, "", "a response to InitProducerId");
+}
+
 /* ---- transactions ---------------------------------------------------------------------------- */
 
 static bool is_at_work(const struct stage *s, const char *unused)

@@ -17,6 +17,9 @@ void open_txns(struct stage *, const struct writing *); /* W0 has committed some
 void writer_comes(struct stage *); /* the next one, for the same id */
 void writer_dies(struct stage *, int who), writer_returns(struct stage *, int who);
 void writer_dozes(struct stage *, int who), writer_goes_on(struct stage *, int who);
+/* Its first InitProducerId is about to leave, and it will wait long for the response. */
+void wait_before_init(struct stage *, int writer);
+void wait_init_response(struct stage *, int writer);
 
 /* So long after W0 has asked the first question of a new transaction. */
 void wait_in_txn(struct stage *, int64_t after_us);
