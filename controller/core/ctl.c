@@ -8,6 +8,7 @@
  * clock. */
 #include "controller/core/ctl.h"
 
+#include "common/meta/producer_id_range.h"
 #include "controller/core/ctl_mirror.h"
 #include "controller/core/decide.h"
 
@@ -156,6 +157,8 @@ static void decide_set_voters(struct ctl_result *r, const struct ctl_cmd *cmd)
 static void decide_producer_ids(struct ctl_result *r, const struct ctl_cmd *cmd)
 {
 	const Weir__AllocateProducerIds *m = cmd->producer_ids;
+	int64_t first = i64_max(r->ctl->image->next_producer_id,
+				producer_id_find_first(r->ctl->options->cluster_id));
 	Weir__ProducerIdsRecord *rec;
 	Weir__AllocatedProducerIds *out;
 
@@ -165,13 +168,13 @@ static void decide_producer_ids(struct ctl_result *r, const struct ctl_cmd *cmd)
 	*rec = (Weir__ProducerIdsRecord)WEIR__PRODUCER_IDS_RECORD__INIT;
 	rec->broker = m->broker;
 	rec->broker_epoch = m->broker_epoch;
-	rec->next_producer_id = r->ctl->image->next_producer_id + PRODUCER_ID_BLOCK;
+	rec->next_producer_id = first + PRODUCER_ID_BLOCK;
 	emit(r, WEIR__METADATA_RECORD__BODY_PRODUCER_IDS)->producer_ids = rec;
 	out = arena_must(r->arena, sizeof(*out));
 	*out = (Weir__AllocatedProducerIds)WEIR__ALLOCATED_PRODUCER_IDS__INIT;
 	/* Where the block begins that the record above ends.  If the reply is lost the block is,
 	 * too. */
-	out->first = r->ctl->image->next_producer_id;
+	out->first = first;
 	out->count = PRODUCER_ID_BLOCK;
 	r->reply.body_case = WEIR__RESPONSE__BODY_ALLOCATED_PRODUCER_IDS;
 	r->reply.allocated_producer_ids = out;

@@ -9,6 +9,7 @@
 #include "common/base/prng.h"
 #include "common/base/text.h"
 #include "common/meta/placer.h"
+#include "common/meta/producer_id_range.h"
 #include "controller/core/ctl_mirror.h"
 
 #define KIND(name) WEIR__MIRROR_TOPIC_CHANGE__KIND__##name
@@ -16,7 +17,6 @@
 #define FOLLOWING_STATES                                                                           \
 	(STATE_BIT(ACTIVE) | STATE_BIT(PAUSED) | STATE_BIT(DRAINING) | STATE_BIT(STOPPING))
 #define SOURCE_EPOCH_MAX (INT32_MAX / 2)
-#define PRODUCER_ID_MAX (INT64_C(1) << 61) /* above it lie the ids of restoring.h */
 #define REASON_MAX 500
 
 struct sync {
@@ -278,13 +278,15 @@ static struct kerr_why check_ends(struct sync *s)
 	return why;
 }
 
+/* For a controller of an older release that may take over.  Following a higher id would lead into
+ * the source's own range. */
 static void raise_producer_ids(struct sync *s, int64_t next)
 {
 	int64_t highest = -1;
 	Weir__ProducerIdsRecord *m;
 
 	for (size_t i = 0; i < s->change->n_partitions; i++)
-		if (s->change->partitions[i]->highest_producer_id < PRODUCER_ID_MAX)
+		if (s->change->partitions[i]->highest_producer_id < PRODUCER_ID_RANGES_START)
 			highest = i64_max(highest, s->change->partitions[i]->highest_producer_id);
 	if (highest < next)
 		return;

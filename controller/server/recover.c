@@ -13,6 +13,7 @@
 #include "common/base/log.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/producer_id_range.h"
 #include "controller/server/mlog/mlog_disk.h"
 #include "controller/server/mlog/quorum_state.h"
 
@@ -238,6 +239,7 @@ static void go_ahead(struct recover *r)
 {
 	struct image *im = r->image;
 	struct history_position start = history_position_max(r->seen, history_position_of(im));
+	const char *cluster_id = r->cluster_id[0] ? r->cluster_id : r->home.cluster_id;
 	int64_t times = r->is_old ? OLD_TIMES : 1;
 
 	for (int32_t i = 0; i < im->n_topics; i++) /* an adopted image was not made of records */
@@ -251,6 +253,9 @@ static void go_ahead(struct recover *r)
 	start.epoch = i64_max(start.epoch, r->term) + times * EPOCHS_AHEAD;
 	/* Epochs have 32 bits: near their end the step takes half of what is left. */
 	start.highest_epoch += i64_min(times * EPOCHS_AHEAD, (INT32_MAX - start.highest_epoch) / 2);
+	/* The lost records may include the step into the cluster's own range. */
+	start.next_producer_id =
+		i64_max(start.next_producer_id, producer_id_find_first(str_of(cluster_id)));
 	start.next_producer_id += times * PRODUCERS_AHEAD;
 	im->history = (struct history){ .recovered = start };
 	im->offset = start.offset;

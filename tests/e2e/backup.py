@@ -194,7 +194,6 @@ def transactions_offsets_and_settings_come_back_on_fewer_brokers():
             expect(any("alice" in q and "10" in q for q in quotas) and not any("bob" in q and "10" in q for q in quotas), f"{quotas}")
             expect("50000" in c.weir("configs", "get", "groups/g", "--raw-units").stdout, "the group's config")
             expect_eq(c.log_bytes(1, "t"), c.log_bytes(2, "t"), "the replicas")
-            # The new cluster hands out the same producer ids again.
             for i in range(6):
                 write(c, "t", [f"new {i}"] * 20)
             transact(transactional(c, "one"), "commit", (0, "last"))

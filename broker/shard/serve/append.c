@@ -28,6 +28,7 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/space.h"
 #include "broker/shard/replication/succession.h"
+#include "broker/shard/serve/retry_check.h"
 #include "common/base/mark.h"
 #include "common/wire/codec.h"
 
@@ -340,11 +341,22 @@ static enum kerr validate(struct append_call *c, struct append_op *op, struct pa
 static enum kerr follow_order(struct append_op *op, struct partition *p, struct validate_result *r,
 			      struct order_answer *order)
 {
+	bool is_retry;
+
 	if (order->verdict == ORDER_APPEND)
 		return append_new(op, p, r, &order->end);
 	if (order->verdict == ORDER_REFUSED)
 		return order->why ? explain(op, (enum kerr)order->error, "%s", order->why)
 				  : (enum kerr)order->error;
+	if (retry_check(p, op->records, r, order->end, &is_retry))
+		return explain(op, KERR_REQUEST_TIMED_OUT,
+			       "the log could not be read to confirm that the batch is a retry");
+	if (!is_retry)
+		return explain(
+			op, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER,
+			"another producer with id %lld has used these sequence numbers; nothing "
+			"was written. Restart producers that came from another cluster",
+			(long long)r->batch.producer_id);
 	op->base_offset = order->base_offset;
 	op->is_long_ago = order->base_offset < 0;
 	return KERR_NONE;

@@ -1,0 +1,13 @@
+/* retry_check.h - tells a retry from another producer's batch with the same id, epoch and sequence.
+ *
+ * Ids from Kafka or from an older release are not unique across clusters (producer_id_range.h), so
+ * an apparent retry with such an id is compared with the batch in the log. */
+#pragma once
+#include "common/wire/validate.h"
+
+struct partition;
+
+/* The producer state says that the batch was written before `end`.  `sent` is the batch before its
+ * validation.  An error is that of reading the log. */
+must_check enum err retry_check(struct partition *, struct str sent, const struct validate_result *,
+				int64_t end, bool *is_retry);
