@@ -9,6 +9,7 @@
 #include "broker/shard/serve/delayed_produce.h"
 #include "broker/shard/serve/delete_records.h"
 #include "broker/shard/serve/read.h"
+#include "broker/shard/serve/txn_orphans.h"
 #include "broker/shard/serve/txn_verify.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/tasks/move.h"
@@ -116,6 +117,10 @@ const struct partition_listener partition_listeners[] = {
 	{ .freed = reconcile_free },
 	{ .dropped = copy_state_note_dropped },
 	{ .freed = partition_open_free },
+	{ .became_leader = txn_orphans_find,
+	  .lost_leadership = txn_orphans_forget,
+	  .failed = txn_orphans_forget,
+	  .closed = txn_orphans_forget },
 	{ .became_leader = start_coordinator,
 	  .lost_leadership = stop_coordinator,
 	  .failed = stop_coordinator,

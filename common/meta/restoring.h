@@ -1,7 +1,11 @@
-/* restoring.h - what `weir backup restore` and the brokers agree on. */
+/* restoring.h - conventions between the brokers and the commands that restore topics. */
 #pragma once
 #include "common/base/base.h"
 #include "common/base/text.h"
+
+/* The epochs of a topic from the trash begin so far above the highest that its entries know: a
+ * broker or a client may have seen later ones. */
+#define TRASH_EPOCH_GAP 1000
 
 /* A topic config that names the backup.  While it begins with RESTORE_RUNNING, leaders accept
  * batches at given offsets (WeirAppend). */
@@ -9,7 +13,7 @@
 #define RESTORE_RUNNING "running: "
 #define RESTORE_DONE "done: "
 
-/* The producer ids of restored batches lie in [2^62, 2^62 + 2^61).  Controllers count up from 0,
+/* The producer ids of restored batches lie in [2^62, 2^62 + 2^61).  Controllers stay far below,
  * so a live producer is never mistaken for one of the cluster that was backed up. */
 static inline int64_t producer_id_as_restored(int64_t id)
 {

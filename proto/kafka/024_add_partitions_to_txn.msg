@@ -1,5 +1,5 @@
 # Adds partitions to a transaction. v4: several transactions, between brokers, may only verify
-# (KIP-890).
+# (KIP-890).  Tags 100 and 101 are Weir's own: a leader's log end (broker/core/txn/txn_history.h).
 api 24 AddPartitionsToTxn versions 0-5 flexible 3+
 request {
 	transactions [] 4+ {
@@ -11,6 +11,8 @@ request {
 			name str
 			partitions [] i32
 		}
+		topic_id uuid 4+ tag 100
+		log_end i64 4+ = -1 tag 101
 	}
 	v3_and_below_transactional_id str 0-3
 	v3_and_below_producer_id i64 0-3

@@ -16,7 +16,7 @@ list_mutants() {
 	mutant appends_a_retry_again duplicated broker/core/partition/producer.c \
 		's/return PRODUCER_DUPLICATE;/return PRODUCER_OK;/'
 	mutant a_new_leader_aborts_what_was_committed torn_transactions broker/shard/serve/txn_marker.c \
-		's/(\tsize_t n = marker_write\()/\tc->marker.is_commit &= p->replica.leader_epoch == 0;\n$1/'
+		's/(\tif \(e == KERR_NONE && is_needed\()/\tc->marker.is_commit &= e != KERR_NONE || p->replica.leader_epoch == 0;\n$1/'
 }
 
 report() {

@@ -198,7 +198,7 @@ def transactions_and_compaction_survive():
 
 
 @test
-def an_open_transaction_is_named_with_the_command_that_ends_it():
+def an_open_transaction_is_named_and_an_operator_can_abort_it():
     with Cluster(1) as c:
         c.create("t", [[1]])
         send_ok(producer(c), "t", b"before")
@@ -209,14 +209,14 @@ def an_open_transaction_is_named_with_the_command_that_ends_it():
         send_ok(producer(c), "t", b"behind")
         delete(c, "t")
 
-        def restore(topic, *command):
-            advice = c.weir(*command, "--as", topic).stderr.split("kafka-transactions.sh")[1].split()
-            subprocess.run(["kafka-transactions.sh", "--bootstrap-server", c.bootstrap, *advice], executable=WEIR,
-                           check=True, timeout=60 * PATIENCE)
-            expect_eq(read_committed(c, topic, b"behind"), [b"before", b"behind"], topic)
-        restore("undeleted", "topics", "undelete", "t")
+        said = c.weir("topics", "undelete", "t", "--as", "undeleted").stderr
+        expect("undeleted-0 has a transaction without a marker from offset 1" in said, said)
+        subprocess.run(["kafka-transactions.sh", "--bootstrap-server", c.bootstrap, "abort", "--topic", "undeleted",
+                        "--partition", "0", "--start-offset", "1"], executable=WEIR, check=True, timeout=60 * PATIENCE)
+        expect_eq(read_committed(c, "undeleted", b"behind"), [b"before", b"behind"], "undeleted")
         c.weir("topics", "trim", "undeleted", "--before", "3", "--yes")    # without the marker
-        restore("trimmed", "trash", "restore", "undeleted")
+        c.weir("trash", "restore", "undeleted", "--as", "trimmed")
+        expect_eq(read_committed(c, "trimmed", b"behind"), [b"before", b"behind"], "trimmed")
 
 
 @test

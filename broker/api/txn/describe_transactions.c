@@ -2,6 +2,7 @@
  * that this broker coordinates. */
 #include "broker/api/group/group_request.h"
 #include "broker/api/handlers.h"
+#include "broker/client/authz.h"
 #include "broker/coord/txn/txns.h"
 #include "common/meta/topic_pattern.h"
 #include "kafka/describe_transactions.h"
@@ -44,9 +45,11 @@ enum api_ret handle_describe_transactions(struct req *q)
 /* Every coordinator of this broker is asked; its partition is named, not hashed to. */
 static void list_prepare(struct group_request *g)
 {
+	const struct list_transactions_request *in = g->q->in;
+
 	g->ask.in = g->arg;
 	g->ask.out = g->q->out;
-	g->ask.work = coord_txn_list;
+	g->ask.work = in->n_orphans > 0 ? coord_txn_find_outcomes : coord_txn_list;
 	g->partition = g->i;
 }
 
@@ -89,8 +92,18 @@ enum api_ret handle_list_transactions(struct req *q)
 	struct txn_search *search = ARENA_NEW(q, struct txn_search, 1);
 	struct group_request *g =
 		group_request_new(q, t ? t->n_partitions : 0, list_prepare, list_refused);
+	struct list_transactions_response *out = q->out;
 	char why[200];
 
+	if (in->n_orphans > 0) {
+		if (!authz_authorize_cluster(q, ACL_CLUSTER_ACTION)) {
+			out->error_code = KERR_CLUSTER_AUTHORIZATION_FAILED;
+			return API_DONE;
+		}
+		out->orphans = schema_new(&list_transactions_response_orphan_schema, &q->arena,
+					  in->n_orphans);
+		out->coordinators = 0;
+	}
 	g->home = TXN_TOPIC;
 	g->arg = search;
 	search->filters = in;
@@ -98,8 +111,7 @@ enum api_ret handle_list_transactions(struct req *q)
 	if (in->transactional_id_pattern.n > 0) {
 		search->pattern = topic_pattern_new(in->transactional_id_pattern, why, sizeof(why));
 		if (!search->pattern) {
-			((struct list_transactions_response *)q->out)->error_code =
-				KERR_INVALID_REGULAR_EXPRESSION;
+			out->error_code = KERR_INVALID_REGULAR_EXPRESSION;
 			return API_DONE;
 		}
 	}

@@ -161,6 +161,9 @@ static void add_one(struct add_work *w, const struct add_partitions_to_txn_reque
 		(struct txn_question){ .kind = t->verify_only ? TXN_ASK_VERIFY : TXN_ASK_ADD,
 				       .who = { t->producer_id, t->producer_epoch,
 						t->verify_only ? 0 : 2 },
+				       .is_from_leader = true,
+				       .topic_id = t->topic_id,
+				       .log_end = t->log_end,
 				       .is_in_line = true };
 	(void)take_partitions(q, t->topics, t->n_topics, &w->ask.question);
 	txn_request_send(&w->ask);

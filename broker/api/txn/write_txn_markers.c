@@ -4,6 +4,7 @@
 #include "broker/shard/serve/txn_marker.h"
 #include "kafka/write_txn_markers.h"
 
+#define COORDINATOR_VERSION 2
 #define MARKER_MS 5000 /* request.timeout.ms of a coordinator is longer */
 
 struct markers_work {
@@ -77,6 +78,8 @@ static void ask(struct req *q, const struct write_txn_markers_request_marker *m,
 				       .producer_epoch = m->producer_epoch,
 				       .version = m->transaction_version,
 				       .marker = { m->transaction_result, m->coordinator_epoch },
+				       .is_from_operator =
+					       q->head.api_version < COORDINATOR_VERSION,
 				       .timeout_ms = MARKER_MS },
 			     .q = q,
 			     .slot = slot };

@@ -6,6 +6,7 @@
 
 #include "broker/coord/group/commits.h"
 #include "broker/core/group/consumer_group.h"
+#include "broker/shard/serve/txn_orphans.h"
 #include "broker/shard/serve/txn_verify.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -53,7 +54,8 @@ void coord_txn_commit(struct coord *c, struct coord_request *a)
 	const struct producer_entry *e = producers_find(&c->p->producers, in->producer_id);
 	struct asked *asked;
 
-	if (e && e->txn_first_offset >= 0 && e->epoch == in->producer_epoch) {
+	if (e && e->txn_first_offset >= 0 && e->epoch == in->producer_epoch &&
+	    !txn_orphans_block(c->p, e->id)) {
 		commit(c, a);
 		return;
 	}

@@ -1,6 +1,8 @@
 /* txn_describe.c - DescribeTransactions, ListTransactions. */
 #include "broker/coord/txn/txns_priv.h"
 
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/partition.h"
 #include "common/meta/topic_pattern.h"
 #include "kafka/describe_transactions.h"
 #include "kafka/list_transactions.h"
@@ -97,5 +99,54 @@ void coord_txn_list(struct coord *c, struct coord_request *a)
 		STRMAP_FOR (slot, &txns_of(c)->by_id)
 			list_one(a, slot->value, now_ms);
 	}
+	coord_respond(a, KERR_NONE);
+}
+
+/* Fills `found` with producer id -> struct coord_txn, for the ids of the request's orphans. */
+static void find_producers(struct coord *c, const struct list_transactions_request *in,
+			   struct map *found)
+{
+	struct map wanted;
+
+	map_init(&wanted, found->seed);
+	for (int32_t i = 0; i < in->n_orphans; i++)
+		if (!map_find(&wanted, (uint64_t)in->orphans[i].producer_id))
+			map_put(&wanted, (uint64_t)in->orphans[i].producer_id, &in->orphans[i]);
+	STRMAP_FOR (slot, &txns_of(c)->by_id) {
+		struct coord_txn *t = slot->value;
+		int64_t ids[] = { t->core.now.producer_id, t->core.now.previous_id };
+
+		for (size_t i = 0; i < ARRAY_LEN(ids); i++)
+			if (ids[i] >= 0 && map_remove(&wanted, (uint64_t)ids[i]))
+				map_put(found, (uint64_t)ids[i], t);
+	}
+	map_fini(&wanted);
+}
+
+void coord_txn_find_outcomes(struct coord *c, struct coord_request *a)
+{
+	const struct list_transactions_request *in = ((const struct txn_search *)a->in)->filters;
+	struct list_transactions_response *out = a->out;
+	struct map found;
+
+	map_init(&found, txns_of(c)->by_id.seed);
+	find_producers(c, in, &found);
+	for (int32_t i = 0; i < in->n_orphans && out->n_orphans < in->n_orphans; i++) {
+		const struct list_transactions_request_orphan *o = &in->orphans[i];
+		const struct coord_txn *t = map_find(&found, (uint64_t)o->producer_id);
+		struct txn_position at = { o->topic_id, o->producer_id, o->first_offset,
+					   o->partition, o->producer_epoch };
+
+		if (t)
+			out->orphans[out->n_orphans++] = (struct list_transactions_response_orphan){
+				.number = o->number,
+				.outcome = (int8_t)txn_history_find_outcome(&t->history, &t->core,
+									    c->p->shard->image, &at,
+									    o->awaited_ms),
+				.awaited_ms = t->core.now.started_ms,
+			};
+	}
+	map_fini(&found);
+	out->coordinators++;
 	coord_respond(a, KERR_NONE);
 }

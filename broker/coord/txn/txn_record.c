@@ -1,6 +1,8 @@
 /* txn_record.c - one transactional id as a record of __transaction_state, in Kafka's format. */
 #include "broker/coord/txn/txns_priv.h"
 
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/partition.h"
 #include "common/base/log.h"
 #include "kafka/txn_record.h"
 
@@ -27,6 +29,31 @@ static void fill_partitions(const struct txn *t, struct arena *a, struct txn_rec
 	}
 }
 
+static void fill_history(const struct txn_history *h, struct arena *a, struct txn_record_value *v)
+{
+	v->abort_free_epoch = h->abort_free_epoch;
+	v->has_all_starts =
+		!h->is_partial && !txn_history_is_abort_free(h, v->producer_id, v->producer_epoch);
+	for (int32_t i = 0; i < h->n_starts; i++) {
+		const struct txn_start *s = &h->starts[i];
+
+		if (s->missed_ms == 0 &&
+		    txn_history_is_abort_free(h, s->at.producer_id, s->at.epoch))
+			continue;
+		if (!v->starts)
+			v->starts = schema_new(&txn_record_value_start_schema, a, h->n_starts);
+		v->starts[v->n_starts++] = (struct txn_record_value_start){
+			.topic_id = s->at.topic_id,
+			.partition = s->at.partition,
+			.producer_id = s->at.producer_id,
+			.producer_epoch = s->at.epoch,
+			.offset = s->at.offset,
+			.is_committed = s->is_committed,
+			.missed_ms = s->missed_ms,
+		};
+	}
+}
+
 void coord_txn_record(struct coord_txn *t, const struct txn_answer *next)
 {
 	const struct txn_status *s = &next->next;
@@ -45,6 +72,8 @@ void coord_txn_record(struct coord_txn *t, const struct txn_answer *next)
 	struct arena a;
 
 	arena_init(&a, RECORD_BYTES_MAX);
+	txn_history_note_next(&t->history, &t->core, s);
+	fill_history(&t->history, &a, &v);
 	if (s->state == TXN_ONGOING || txn_is_ending(s->state))
 		fill_partitions(&t->core, &a, &v);
 	else if (s->state != TXN_EMPTY)
@@ -61,7 +90,30 @@ void coord_txn_bury(struct coord_txn *t)
 	coord_add(t->at, RECORD_TXN, &txn_record_key_schema, &key, RECORD_VERSION, NULL, NULL);
 }
 
-static bool load(struct coord *c, const struct txn_record_key *k, const struct txn_record_value *v)
+/* If this log may have lost later records, they may have begun or aborted other transactions. */
+static bool may_be_outdated(const struct coord *c, const struct batch *b)
+{
+	const struct image_topic *t = image_topic_by_id(c->p->shard->image, c->p->topic_id);
+	const struct image_partition *ip = t ? image_partition(t, c->p->number) : NULL;
+
+	return !ip || b->leader_epoch < i32_max(ip->loss_epoch, ip->unverified_epoch);
+}
+
+static void load_history(struct txn_history *h, const struct txn_record_value *v)
+{
+	h->abort_free_epoch = v->abort_free_epoch;
+	h->is_partial &= !v->has_all_starts;
+	for (int32_t i = 0; i < v->n_starts; i++) {
+		const struct txn_record_value_start *s = &v->starts[i];
+		struct txn_position at = { s->topic_id, s->producer_id, s->offset, s->partition,
+					   s->producer_epoch };
+
+		txn_history_add(h, &(struct txn_start){ at, s->missed_ms, s->is_committed });
+	}
+}
+
+static bool load(struct coord *c, const struct batch *b, const struct txn_record_key *k,
+		 const struct txn_record_value *v)
 {
 	struct coord_txn *t;
 	struct txn_status s = { .producer_id = v->producer_id,
@@ -79,6 +131,9 @@ static bool load(struct coord *c, const struct txn_record_key *k, const struct t
 	t = coord_txn_make(c, k->transactional_id);
 	txn_fini(&t->core);
 	txn_take(&t->core, &s, v->last_producer_epoch);
+	txn_history_reset(&t->history, &s);
+	if (v->abort_free_epoch >= 0 && !may_be_outdated(c, b))
+		load_history(&t->history, v);
 	for (int32_t i = 0; i < v->n_transaction_partitions; i++)
 		for (int32_t j = 0; j < v->transaction_partitions[i].n_partition_ids; j++)
 			txn_put(&t->core, v->transaction_partitions[i].topic,
@@ -96,7 +151,6 @@ void coord_txn_replay(struct coord *c, const struct batch *b, const struct recor
 	bool is_ok;
 	int16_t version;
 
-	(void)b;
 	reader_init(&key, r->key.at, r->key.n);
 	if (reader_i16(&key) != RECORD_TXN ||
 	    schema_decode(&txn_record_key_schema, 0, &key, NULL, &k))
@@ -111,7 +165,7 @@ void coord_txn_replay(struct coord *c, const struct batch *b, const struct recor
 	version = reader_i16(&value);
 	is_ok = version >= 0 && version <= RECORD_VERSION &&
 		!schema_decode(&txn_record_value_schema, version, &value, &a, &v) &&
-		load(c, &k, &v);
+		load(c, b, &k, &v);
 	arena_fini(&a);
 	if (!is_ok)
 		log_warn("txn", "a record cannot be read and is left out",

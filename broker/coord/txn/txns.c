@@ -5,6 +5,7 @@
 #include "broker/coord/txn/txns_priv.h"
 
 #include "broker/coord/txn/marker_channel.h"
+#include "broker/coord/txn/orphan_resolver.h"
 #include "broker/coord/txn/verifier.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/partition.h"
@@ -38,6 +39,7 @@ struct coord_txn *coord_txn_make(struct coord *c, struct str id)
 	t->at = c;
 	t->work = NULL;
 	txn_begin(&t->core);
+	txn_history_reset(&t->history, &t->core.now);
 	strmap_put(&txns_of(c)->by_id, coord_txn_id(t), t);
 	return t;
 }
@@ -45,6 +47,7 @@ struct coord_txn *coord_txn_make(struct coord *c, struct str id)
 void coord_txn_forget(struct coord_txn *t)
 {
 	strmap_remove(&txns_of(t->at)->by_id, coord_txn_id(t));
+	txn_history_fini(&t->history);
 	txn_fini(&t->core);
 	mem_free(t);
 }
@@ -107,6 +110,30 @@ static void fill(struct txn_question *q, const struct txn_answer *d)
 	q->epoch = d->epoch;
 }
 
+static void note_start(struct coord_txn *t, const struct txn_question *q)
+{
+	if (q->is_from_leader && q->n > 0)
+		txn_history_note_start(&t->history,
+				       &(struct txn_position){ q->topic_id, q->who.producer_id,
+							       q->n == 1 ? q->log_end : -1,
+							       q->v[0].number, q->who.epoch });
+}
+
+/* One record serves all verifications that wait. */
+static void save_starts(struct coord_txn *t, struct txn_answer *d, struct coord_request *a)
+{
+	LIST_FOR (behind, &t->work->asks, struct coord_request, node) {
+		const struct txn_question *q = behind->in;
+
+		if (!q->is_from_leader || decide(t, q).verdict != TXN_DONE)
+			break;
+		note_start(t, q);
+	}
+	d->next = t->core.now;
+	d->last_epoch = t->core.last_epoch;
+	write_next(t, d, a);
+}
+
 /* False: this question waits. */
 static bool step(struct coord_txn *t, struct coord_request *a, struct list *answered)
 {
@@ -136,6 +163,11 @@ static bool step(struct coord_txn *t, struct coord_request *a, struct list *answ
 		t->group_epochs = q->group_epochs;
 		q->group_epochs = before;
 		q->swaps_epochs = false;
+	}
+	note_start(t, q);
+	if (d.verdict == TXN_DONE && q->is_from_leader && t->history.is_unsaved) {
+		save_starts(t, &d, a);
+		return false;
 	}
 	if (d.verdict == TXN_WRITE) {
 		if (q->kind == TXN_ASK_ADD)
@@ -286,6 +318,7 @@ static void written(struct coord_write *write, enum kerr e)
 	bool is_gone = w->buries && e == KERR_NONE;
 
 	w->is_writing = w->buries = false;
+	t->history.is_unsaved &= e != KERR_NONE;
 	w->asking = NULL;
 	if (a) {
 		fill(a->out, &w->next);
@@ -352,11 +385,15 @@ void coord_txn_ended(struct coord_txn *t)
 {
 	const struct coord_request *a = LIST_FIRST(&t->work->asks, struct coord_request, node);
 	struct txn_answer next = txn_complete(&t->core, env_wall_ms(t->at->env));
-	struct counts *counts = &t->at->p->shard->counts;
+	struct shard *s = t->at->p->shard;
+	struct counts *counts = &s->counts;
 
 	metric_add(t->core.now.state == TXN_PREPARE_COMMIT ? &counts->txns_committed
 							   : &counts->txns_aborted,
 		   1);
+	txn_history_note_end(
+		&t->history, &t->core, s->image,
+		i64_max(s->dynamic.trash_retention_ms, s->retention.v[RETENTION_TXN_ID_MS]));
 	if (!a || ((const struct txn_question *)a->in)->kind != TXN_ASK_ADD) {
 		write_next(t, &next, NULL);
 		return;
@@ -413,6 +450,7 @@ static void close_coord(struct coord *c)
 			list_remove(&w->open);
 		}
 		mem_free(w);
+		txn_history_fini(&t->history);
 		txn_fini(&t->core);
 		mem_free(t);
 	}
@@ -435,6 +473,7 @@ static void *open_shard(struct shard *s)
 	all->channels = marker_channels_new(s->env, all->connections);
 	all->verifier = verifier_new(s, all->connections);
 	s->txn_verifier = verifier_ops(all->verifier);
+	s->txn_verifier->orphans = orphan_resolver_new(s);
 	return all;
 }
 
@@ -442,6 +481,7 @@ static void close_shard(void *shared)
 {
 	struct txn_shard *all = shared;
 
+	orphan_resolver_free(all->shard->txn_verifier->orphans);
 	all->shard->txn_verifier = NULL;
 	connections_free(all->connections);
 	marker_channels_free(all->channels);

@@ -25,6 +25,9 @@ struct txn_question { /* `in` of a coord_request, whose `group` is the transacti
 	struct txn_init init;             /* INIT */
 	const struct txn_partition *v;    /* ADD, VERIFY */
 	int32_t n;
+	bool is_from_leader;              /* ADD, VERIFY; only then are the next two set */
+	struct uuid topic_id;
+	int64_t log_end;                  /* -1: not sent */
 	bool commits;                     /* END */
 	int64_t fresh_id;                 /* END: -1 at first */
 	bool is_in_line; /* another broker's: its questions about other ids wait behind this one */
@@ -46,6 +49,8 @@ struct txn_search { /* `in`; out: of ListTransactions, where those of this coord
 	const struct topic_pattern *pattern; /* of the id; NULL: any */
 };
 void coord_txn_list(struct coord *, struct coord_request *);
+/* Likewise, for the request's `orphans`; the response has room for all of them. */
+void coord_txn_find_outcomes(struct coord *, struct coord_request *);
 /* Adds the open transactions to `out`, for health checks and metrics. */
 struct txn_survey {
 	struct Weir__NodeFindings *findings;

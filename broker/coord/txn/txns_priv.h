@@ -5,6 +5,7 @@
 #pragma once
 #include "broker/coord/txn/txns.h"
 #include "broker/coord/write.h"
+#include "broker/core/txn/txn_history.h"
 #include "common/base/map.h"
 
 struct txn_shard { /* coord.shared */
@@ -43,6 +44,7 @@ struct txn_work { /* of an id that is at work; one at rest has none */
 struct coord_txn {
 	struct coord *at;
 	struct txn core;
+	struct txn_history history;
 	struct txn_work *work;
 	uint32_t group_epochs; /* see txn_question; not stored */
 	uint32_t text_n; /* no struct str: there may be millions */

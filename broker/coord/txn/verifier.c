@@ -80,7 +80,10 @@ static void go_local(struct asked *a, const struct image_topic *t, int32_t parti
 						   .epoch = q->producer_epoch,
 						   .version = q->adds ? 2 : 0 },
 					  .v = &a->partition,
-					  .n = 1 };
+					  .n = 1,
+					  .is_from_leader = true,
+					  .topic_id = q->topic_id,
+					  .log_end = q->log_end };
 	a->ask = (struct coord_request){ .topic_id = t->id,
 					 .partition = partition,
 					 .work = coord_txn_ask,
@@ -125,14 +128,16 @@ static void go_remote(struct asked *a, int32_t broker)
 	struct add_partitions_to_txn_request_topic topic = { .name = q->topic,
 							     .partitions = &a->partition.number,
 							     .n_partitions = 1 };
-	struct add_partitions_to_txn_request_transaction txn = { .transactional_id =
-									 q->transactional_id,
-								 .producer_id = q->producer_id,
-								 .producer_epoch =
-									 q->producer_epoch,
-								 .verify_only = !q->adds,
-								 .topics = &topic,
-								 .n_topics = 1 };
+	struct add_partitions_to_txn_request_transaction txn = {
+		.transactional_id = q->transactional_id,
+		.producer_id = q->producer_id,
+		.producer_epoch = q->producer_epoch,
+		.verify_only = !q->adds,
+		.topics = &topic,
+		.n_topics = 1,
+		.topic_id = q->topic_id,
+		.log_end = q->log_end,
+	};
 	struct add_partitions_to_txn_request in = { .transactions = &txn, .n_transactions = 1 };
 
 	a->call = (struct peer_call){

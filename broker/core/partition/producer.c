@@ -76,7 +76,8 @@ void producers_clear(struct producers *p)
 	p->copied_end = copied_end;
 }
 
-/* A switch leaves no transaction open, but an unclean election may; it must stay abortable. */
+/* A switch leaves no transaction open, but an undelete or an unclean election may.  Its producer
+ * is forgotten with its marker. */
 static bool has_open_txn(struct producer_entry *e, const int64_t *unused)
 {
 	(void)unused;
@@ -147,10 +148,15 @@ void producers_note(struct producers *p, const struct producer_append *a)
 	}
 	e->last_timestamp_ms = i64_max(e->last_timestamp_ms, a->timestamp_ms);
 	if (a->is_control) {
+		bool is_foreign = p->is_past_copy && e->txn_first_offset >= 0 &&
+				  e->txn_first_offset < p->copied_end;
+
 		if (e->txn_first_offset >= 0)
 			unstable_end(&p->unstable, e->txn_first_offset, a->last_offset, a->id);
 		e->txn_first_offset = -1;
 		e->coordinator_epoch = a->coordinator_epoch;
+		if (is_foreign)
+			mem_free(map_remove(&p->by_id, (uint64_t)a->id));
 		return;
 	}
 	if (a->first_seq >= 0)

@@ -74,11 +74,12 @@ static enum err write_abort(struct partition *p, const struct producer_entry *e)
 	struct marker abort = { .coordinator_epoch = NO_COORDINATOR };
 	uint8_t at[MARKER_BYTES_MAX];
 	size_t n = marker_write(at, &abort, e->id, e->epoch, env_wall_ms(p->shard->env));
+	int64_t id = e->id; /* the marker may remove the entry */
 	enum err err = partition_write_own_batch(p, at, n, plog_end(p->log));
 
 	if (!err)
 		log_warn("mirror", "aborted a transaction whose end was not copied",
-			 F_Z("partition", p->dir_name), F_I64("producer_id", e->id),
+			 F_Z("partition", p->dir_name), F_I64("producer_id", id),
 			 F_I64("marker_offset", plog_end(p->log) - 1));
 	return err;
 }

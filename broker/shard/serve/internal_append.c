@@ -2,6 +2,7 @@
  * other. */
 #include "broker/shard/serve/internal_append.h"
 
+#include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/persist.h"
@@ -43,4 +44,17 @@ enum err partition_append_internal(struct partition *p, uint8_t *at, size_t n, i
 	persist_epochs(p);
 	flushing_due(p);
 	return ERR_OK;
+}
+
+enum err partition_append_marker(struct partition *p, const struct marker *m, int64_t producer_id,
+				 int16_t producer_epoch)
+{
+	uint8_t at[MARKER_BYTES_MAX];
+	size_t n = marker_write(at, m, producer_id, producer_epoch, env_wall_ms(p->shard->env));
+	int64_t end = 0;
+	enum err e = partition_append_internal(p, at, n, &end);
+
+	if (!e && p->coord)
+		p->shard->coord_hooks->marked(p, producer_id, m->is_commit, end);
+	return e;
 }

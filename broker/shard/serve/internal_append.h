@@ -6,6 +6,7 @@
 #pragma once
 #include "common/base/base.h"
 
+struct marker;
 struct partition;
 /* One finished batch (batch_builder_finish); its base offset and leader epoch are written here.
  * *end becomes the offset behind it: committed when the high watermark is there.  Only where we
@@ -13,3 +14,6 @@ struct partition;
  * MiB, more than a follower takes.  Any other error: the partition is offline. */
 must_check enum err partition_append_internal(struct partition *, uint8_t *batch, size_t n,
 					 int64_t *end);
+/* Appends a transaction marker, and passes it to the coordinator that the partition hosts. */
+must_check enum err partition_append_marker(struct partition *, const struct marker *,
+					    int64_t producer_id, int16_t producer_epoch);

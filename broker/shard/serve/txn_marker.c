@@ -2,6 +2,7 @@
  * any other batch of the broker's own. */
 #include "broker/shard/serve/txn_marker.h"
 
+#include "broker/shard/serve/txn_orphans.h"
 #include "broker/shard/serve/txn_verify.h"
 #include "broker/shard/serve/internal_append.h"
 #include "broker/shard/partition/partition.h"
@@ -14,7 +15,6 @@ static enum kerr refusal(const struct marker_call *, struct partition *);
 static enum kerr check_epochs(const struct marker_call *, const struct producer_entry *);
 static bool is_written(const struct marker_call *, const struct producer_entry *);
 static bool is_needed(const struct marker_call *, const struct partition *);
-static enum kerr append(struct marker_call *, struct partition *);
 static void committed(struct delayed_produce *, enum kerr);
 static void answer(struct marker_call *, enum kerr);
 
@@ -26,8 +26,9 @@ void marker_work(struct call *call)
 
 	if (e == KERR_NONE)
 		txn_verify_recheck(p, c->producer_id);
-	if (e == KERR_NONE && is_needed(c, p))
-		e = append(c, p);
+	if (e == KERR_NONE && is_needed(c, p) &&
+	    partition_append_marker(p, &c->marker, c->producer_id, c->producer_epoch))
+		e = KERR_NOT_ENOUGH_REPLICAS;
 	if (e != KERR_NONE) {
 		answer(c, e);
 	} else if (p->replica.high_watermark >= p->replica.log_end) {
@@ -54,6 +55,8 @@ static enum kerr refusal(const struct marker_call *c, struct partition *p)
 		return KERR_NOT_ENOUGH_REPLICAS; /* repeated by every coordinator */
 	if (p->coord && !p->shard->coord_hooks->admits(p))
 		return KERR_COORDINATOR_LOAD_IN_PROGRESS;
+	if (!c->is_from_operator && txn_orphans_block(p, c->producer_id))
+		return KERR_NOT_ENOUGH_REPLICAS;
 	e = producers_find(&p->producers, c->producer_id);
 	if (e && (why = check_epochs(c, e)) != KERR_NONE)
 		return why;
@@ -88,20 +91,6 @@ static bool is_needed(const struct marker_call *c, const struct partition *p)
 	const struct producer_entry *e = producers_find(&p->producers, c->producer_id);
 
 	return p->is_read_only ? e && e->txn_first_offset >= 0 : !is_written(c, e);
-}
-
-static enum kerr append(struct marker_call *c, struct partition *p)
-{
-	uint8_t at[MARKER_BYTES_MAX];
-	size_t n = marker_write(at, &c->marker, c->producer_id, c->producer_epoch,
-				env_wall_ms(p->shard->env));
-	int64_t end;
-
-	if (partition_append_internal(p, at, n, &end))
-		return KERR_NOT_ENOUGH_REPLICAS;
-	if (p->coord)
-		p->shard->coord_hooks->marked(p, c->producer_id, c->marker.is_commit, end);
-	return KERR_NONE;
 }
 
 static void committed(struct delayed_produce *w, enum kerr e)

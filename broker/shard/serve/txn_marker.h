@@ -15,6 +15,7 @@ struct marker_call {
 	int16_t producer_epoch;
 	int16_t version; /* of the transaction's protocol; 2: each epoch ends once */
 	struct marker marker;
+	bool is_from_operator;
 	int32_t timeout_ms;
 	enum kerr error;
 	void *arg; /* the asker's */

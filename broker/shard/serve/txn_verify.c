@@ -3,6 +3,7 @@
 
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/serve/txn_orphans.h"
 #include "common/base/mark.h"
 
 struct gate { /* freed with the answer to its question */
@@ -29,6 +30,8 @@ bool txn_verify_holds(const struct partition *p, const struct producer_append *b
 {
 	const struct gate *g = find(p, by->id);
 
+	if (txn_orphans_block(p, by->id))
+		return true;
 	return p->shard->txn_verifier && !(g ? g->is_open : needs_no_question(p, by));
 }
 
@@ -36,6 +39,10 @@ void txn_verify_wait(struct partition *p, int64_t producer_id, struct txn_verify
 {
 	struct gate *g = find(p, producer_id);
 
+	if (txn_orphans_block(p, producer_id)) {
+		w->pass(w, KERR_COORDINATOR_LOAD_IN_PROGRESS);
+		return;
+	}
 	if (g) {
 		list_push_back(&g->line, &w->node);
 		return;
@@ -95,7 +102,9 @@ static void ask(struct gate *g)
 	g->question =
 		(struct txn_verify_request){ .transactional_id = { g->id ? g->id : "", g->id_n },
 					     .topic = { g->topic, g->p->topic.n },
+					     .topic_id = g->p->topic_id,
 					     .partition = g->p->number,
+					     .log_end = g->p->replica.log_end,
 					     .producer_id = g->question.producer_id,
 					     .producer_epoch = w->epoch,
 					     .adds = w->adds,

@@ -17,7 +17,9 @@ struct shard;
 
 struct txn_verify_request { /* the gate's until `answered` */
 	struct str transactional_id, topic; /* good until then */
+	struct uuid topic_id;
 	int32_t partition;
+	int64_t log_end;
 	int64_t producer_id;
 	int16_t producer_epoch;
 	bool adds; /* the partition is added if it is not there: clients of the second generation */
@@ -25,6 +27,7 @@ struct txn_verify_request { /* the gate's until `answered` */
 };
 struct txn_verifier {
 	void (*ask)(struct txn_verifier *, struct txn_verify_request *);
+	struct txn_orphans *orphans;
 };
 
 struct txn_verify_waiter { /* a batch, or offsets of a group; the gate's until `pass` */

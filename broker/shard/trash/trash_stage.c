@@ -8,8 +8,8 @@
 #include "broker/log/format/partition_meta.h"
 #include "broker/log/trash_files.h"
 #include "broker/shard/trash/trash_manifest.h"
+#include "broker/shard/trash/trash_markers.h"
 #include "common/base/log.h"
-#include "common/base/map.h"
 
 #define STAGED_TOPIC "__restore"
 #define INDEX_INTERVAL_BYTES 4096
@@ -54,43 +54,13 @@ static enum err copy_sources(struct env *env, const struct trash_source *v, size
 	return e;
 }
 
-/* `open`: producer id -> the first offset of its open transaction. */
-static void note_transaction(void *open, const struct batch *b)
-{
-	uint64_t key = (uint64_t)b->producer_id;
-
-	if (b->attributes & BATCH_CONTROL)
-		mem_free(map_remove(open, key));
-	else if ((b->attributes & BATCH_TRANSACTIONAL) && !map_find(open, key))
-		map_put(open, key,
-			memcpy(mem_alloc(sizeof(int64_t)), &b->base_offset, sizeof(int64_t)));
-}
-
-static enum err find_open_transaction(struct plog *log, Weir__TrashEntry *staged)
-{
-	struct map open;
-	enum err e;
-
-	map_init(&open, (uint64_t)staged->time_ms);
-	e = plog_replay(log, 0, note_transaction, &open);
-	staged->has_open_from = true;
-	staged->open_from = -1;
-	MAP_FOR (slot, &open) {
-		int64_t first = *(int64_t *)slot->value;
-
-		staged->open_from =
-			staged->open_from < 0 ? first : i64_min(staged->open_from, first);
-		mem_free(slot->value);
-	}
-	map_fini(&open);
-	return e;
-}
-
 /* As a start after a crash does: the entry was not flushed when it was removed. */
-static enum err recover_log(struct env *env, const char *path, Weir__TrashEntry *staged)
+static enum err recover_log(struct env *env, const char *path, const char *live_root,
+			    Weir__TrashEntry *staged)
 {
 	struct plog_options options = { .dir = path,
 					.config = { .segment_bytes = INT32_MAX,
+						    .segment_ms = INT64_MAX,
 						    .segment_index_bytes = INT32_MAX,
 						    .index_interval_bytes = INDEX_INTERVAL_BYTES,
 						    .compacted = staged->compacted },
@@ -106,7 +76,7 @@ static enum err recover_log(struct env *env, const char *path, Weir__TrashEntry 
 	staged->end = plog_end(log);
 	staged->recovery_point = i64_min(staged->recovery_point, staged->end);
 	if (!staged->has_open_from)
-		e = find_open_transaction(log, staged);
+		e = trash_markers_complete(env, log, live_root, staged);
 	if (!e && staged->compacted)
 		e = plog_expect_holes(log);
 	if (!e)
@@ -153,6 +123,7 @@ enum err trash_stage(struct env *env, const struct trash_source *v, size_t n, st
 {
 	const struct trash_source *last = &v[n - 1];
 	bool is_copy = trash_stage_copies(last->entry);
+	bool is_log_start = is_copy && last->entry->reason != WEIR__TRASH_REASON__TRASH_TRUNCATED;
 	char copy[LOGDIR_NAME_MAX], path[SMALL_PATH_MAX];
 	Weir__TrashEntry staged = *last->entry;
 	enum err e = ERR_OK;
@@ -167,7 +138,7 @@ enum err trash_stage(struct env *env, const struct trash_source *v, size_t n, st
 	if (is_copy)
 		e = copy_sources(env, v, n, path, &staged);
 	staged.has_compacted = true;
-	if (!e && !(e = recover_log(env, path, &staged)))
+	if (!e && !(e = recover_log(env, path, is_log_start ? last->root : NULL, &staged)))
 		e = finish_stage(env, last->root, path, topic_id, &staged);
 	if (e && is_copy && logdir_remove(env, last->root, copy))
 		log_warn("trash", "an incomplete copy stays until the next start",

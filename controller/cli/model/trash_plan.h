@@ -4,10 +4,7 @@
 #include "cluster/trash.pb-c.h"
 #include "common/base/arena.h"
 #include "common/meta/image.h"
-
-/* A restored topic's epochs begin so far above the highest that its entries know: a broker or a
- * client may have seen later ones. */
-#define TRASH_EPOCH_GAP 1000
+#include "common/meta/restoring.h"
 
 struct trash_copy {
 	int32_t broker;

@@ -257,7 +257,7 @@ static void print_result(const struct restore *r, const char *result)
 	out_end(&o);
 }
 
-/* Its marker was written after these records, or never: only an operator can know its outcome. */
+/* Its marker was written after these records, or never: see broker/shard/serve/txn_orphans.h. */
 static void warn_of_open_transactions(const struct restore *r)
 {
 	for (int32_t p = 0; p < r->n; p++) {
@@ -265,10 +265,10 @@ static void warn_of_open_transactions(const struct restore *r)
 
 		if (r->plans[p].n_holders > 0 && h->open_from >= 0)
 			fprintf(stderr,
-				"%s-%d has an open transaction, at which read_committed consumers "
-				"stop; unless its producer ends it: kafka-transactions.sh abort "
-				"--topic %s --partition %d --start-offset %lld\n",
-				r->name, p, r->name, p, (long long)h->open_from);
+				"%s-%d has a transaction without a marker from offset %lld on: the "
+				"leader gives it the outcome that its coordinator knows, or else "
+				"aborts it and logs a warning\n",
+				r->name, p, (long long)h->open_from);
 	}
 }
 

@@ -1,0 +1,153 @@
+/* txn_orphans.c - see txn_orphans.h. */
+#include "broker/shard/serve/txn_orphans.h"
+
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/listener.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/serve/internal_append.h"
+#include "broker/shard/serve/txn_verify.h"
+#include "common/base/log.h"
+#include "common/meta/restoring.h"
+
+static struct txn_orphans *get_orphans(const struct partition *p)
+{
+	return p->shard->txn_verifier ? p->shard->txn_verifier->orphans : NULL;
+}
+
+static void add_orphan(struct partition *p, const struct producer_entry *e)
+{
+	struct txn_orphans *orphans = get_orphans(p);
+	struct txn_orphan *o = mem_alloc(sizeof(*o));
+	/* Our coordinators may know the id of a mirror's source as that of another producer. */
+	bool is_foreign = e->txn_first_offset < p->mirroring.copied_end &&
+			  plog_end(p->log) >= p->mirroring.copied_end;
+
+	*o = (struct txn_orphan){
+		.p = p,
+		.number = orphans->next_number++,
+		.at = { p->topic_id, e->id, e->txn_first_offset, p->number, e->epoch },
+		.outcome = is_foreign ? TXN_OUTCOME_NO_COMMIT : TXN_OUTCOME_PENDING,
+		.awaited_ms = -1,
+	};
+	list_push_back(&orphans->all, &o->node);
+	timer_after_ms(p->shard->env, &orphans->due, 0);
+}
+
+/* Markers of transactions that began before this leader epoch may be missing.  A restore shows as a
+ * jump of the epoch; any other such jump only costs a request. */
+static int32_t find_intact_epoch(const struct image_partition *ip)
+{
+	return i32_max(i32_max(ip->loss_epoch, ip->unverified_epoch),
+		       ip->leader_epoch - TRASH_EPOCH_GAP + 1);
+}
+
+void txn_orphans_find(struct partition *p)
+{
+	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
+	int32_t intact_epoch = t ? find_intact_epoch(image_partition(t, p->number)) : 0;
+
+	txn_orphans_forget(p, KERR_NONE);
+	/* A mirror and the restore of a backup bring their own markers. */
+	if (intact_epoch == 0 || !get_orphans(p) || (p->is_read_only && !copy_state_is_sealed(p)) ||
+	    restore_is_running(image_topic_config(t, STR(RESTORE_CONFIG))))
+		return;
+	if (partition_know_producers(p)) {
+		add_orphan(p, &(struct producer_entry){ .id = -1, .txn_first_offset = -1 });
+		return;
+	}
+	if (producers_first_open(&p->producers) < 0)
+		return;
+	MAP_FOR (slot, &p->producers.by_id) {
+		const struct producer_entry *e = slot->value;
+
+		if (e->txn_first_offset >= 0 &&
+		    epoch_cache_at(&p->epochs, e->txn_first_offset) < intact_epoch)
+			add_orphan(p, e);
+	}
+}
+
+void txn_orphans_forget(struct partition *p, enum kerr e)
+{
+	struct txn_orphans *orphans = get_orphans(p);
+
+	(void)e;
+	if (!orphans)
+		return;
+	LIST_FOR (o, &orphans->all, struct txn_orphan, node)
+		if (o->p == p) {
+			list_remove(&o->node);
+			mem_free(o);
+		}
+}
+
+bool txn_orphans_block(const struct partition *p, int64_t producer_id)
+{
+	struct txn_orphans *orphans = get_orphans(p);
+
+	if (!orphans)
+		return false;
+	LIST_FOR (o, &orphans->all, struct txn_orphan, node)
+		if (o->p == p && (o->at.producer_id == producer_id || o->at.producer_id < 0))
+			return true;
+	return false;
+}
+
+/* The marker repeats the epochs that the partition knows, so it fences nothing. */
+static bool write_marker(const struct txn_orphan *o, const struct producer_entry *e)
+{
+	struct marker marker = { o->outcome == TXN_OUTCOME_COMMITTED, e->coordinator_epoch };
+	struct partition *p = o->p;
+
+	if ((p->coord && !p->shard->coord_hooks->admits(p)) ||
+	    partition_append_marker(p, &marker, e->id, e->epoch))
+		return false;
+	if (marker.is_commit)
+		log_info("txn", "wrote the missing marker of a committed transaction",
+			 F_Z("partition", p->dir_name), F_I64("producer_id", o->at.producer_id),
+			 F_I64("first_offset", o->at.offset));
+	else
+		log_warn(
+			"txn",
+			"aborted a transaction whose marker is missing, because no commit of it is "
+			"known",
+			F_Z("partition", p->dir_name), F_I64("producer_id", o->at.producer_id),
+			F_I64("first_offset", o->at.offset));
+	return true;
+}
+
+/* False: it is still an orphan. */
+static bool settle_orphan(const struct txn_orphan *o)
+{
+	struct partition *p = o->p;
+	const struct producer_entry *e;
+
+	if (partition_fail_if_lost(p) || partition_refusal(p) != KERR_NONE ||
+	    partition_know_producers(p))
+		return false;
+	if (o->at.producer_id < 0) {
+		txn_orphans_find(p);
+		return true;
+	}
+	e = producers_find(&p->producers, o->at.producer_id);
+	if (!e || e->txn_first_offset != o->at.offset || o->outcome == TXN_OUTCOME_OPEN)
+		return true;
+	return o->outcome != TXN_OUTCOME_PENDING && write_marker(o, e);
+}
+
+/* The list is rotated, because a partition that fails removes its orphans from it. */
+void txn_orphans_settle(struct txn_orphans *orphans)
+{
+	struct txn_orphan *o;
+	int64_t n = 0;
+
+	LIST_FOR (each, &orphans->all, struct txn_orphan, node)
+		n++;
+	for (; n > 0 && (o = LIST_FIRST(&orphans->all, struct txn_orphan, node)); n--) {
+		list_remove(&o->node);
+		if (settle_orphan(o) || !partition_is_leader(o->p))
+			mem_free(o);
+		else
+			list_push_back(&orphans->all, &o->node);
+	}
+}

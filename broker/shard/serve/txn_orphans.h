@@ -1,0 +1,34 @@
+/* txn_orphans.h - open transactions whose marker may never come, because they began before their
+ * log was restored or lost its end.  The producer's next marker would end them with the outcome of
+ * another transaction.
+ *
+ * Each new leader finds them in its log, and refuses their producers' batches and markers with a
+ * retriable error until it knows the outcome (broker/coord/txn/orphan_resolver.h). */
+#pragma once
+#include "broker/core/txn/txn_history.h"
+#include "common/base/list.h"
+#include "common/env/env.h"
+#include "common/wire/kerr.h"
+
+struct partition;
+
+struct txn_orphan {
+	struct list node;
+	struct partition *p;
+	int64_t number;         /* unique on the shard, ascending */
+	struct txn_position at; /* producer id -1: all, until the producer state can be read */
+	enum txn_outcome outcome;
+	int64_t awaited_ms; /* see txn_history_find_outcome */
+	bool is_known;      /* a coordinator has its producer id, in this round of requests */
+};
+struct txn_orphans { /* of a shard */
+	struct list all;
+	int64_t next_number;
+	struct timer due; /* set when orphans were added */
+};
+
+void txn_orphans_find(struct partition *);
+void txn_orphans_forget(struct partition *, enum kerr);
+bool txn_orphans_block(const struct partition *, int64_t producer_id);
+/* Carries out the outcomes that are known.  An orphan stays while its marker cannot be written. */
+void txn_orphans_settle(struct txn_orphans *);
