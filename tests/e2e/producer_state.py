@@ -151,5 +151,18 @@ def a_batch_of_another_producer_with_the_same_id_is_no_duplicate():
             wait_range(c, 0, 40, topic)
 
 
+@test
+def a_topic_under_a_new_name_takes_no_new_batch_for_a_duplicate():
+    with Cluster(1) as c:
+        c.create("t", rf=1)
+        ours = get_producer_id(c)
+        first = make_batch([b"first"], ours, 0, 0)
+        append(c, first)
+        c.weir("topics", "trim", "t", "--before", "latest", "--yes")
+        c.weir("trash", "restore", "t", "--as", "back")
+        expect_eq(append(c, first, "back"), 0, "the offset of a true retry")
+        expect_eq(produce(c, make_batch([b"other"], ours, 0, 0), "back")["error_code"], OUT_OF_ORDER, "a new batch")
+
+
 if __name__ == "__main__":
     main()

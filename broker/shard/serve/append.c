@@ -352,11 +352,11 @@ static enum kerr follow_order(struct append_op *op, struct partition *p, struct 
 		return explain(op, KERR_REQUEST_TIMED_OUT,
 			       "the log could not be read to confirm that the batch is a retry");
 	if (!is_retry)
-		return explain(
-			op, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER,
-			"another producer with id %lld has used these sequence numbers; nothing "
-			"was written. Restart producers that came from another cluster",
-			(long long)r->batch.producer_id);
+		return explain(op, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER,
+			       "producer id %lld has used these sequence numbers for other "
+			       "records; nothing "
+			       "was written. Restart the producer after a failover or a restore",
+			       (long long)r->batch.producer_id);
 	op->base_offset = order->base_offset;
 	op->is_long_ago = order->base_offset < 0;
 	return KERR_NONE;

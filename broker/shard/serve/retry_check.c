@@ -6,6 +6,7 @@
 #include "broker/shard/partition/partition.h"
 #include "common/meta/mirrors.h"
 #include "common/meta/producer_id_range.h"
+#include "common/meta/restoring.h"
 
 #define HEADERS_MAX 4096 /* the search runs on the event loop */
 #define CHUNK_BYTES 16384
@@ -100,19 +101,26 @@ static enum err search_log(struct search *s, struct plog *log, int64_t end)
 	return e;
 }
 
-/* Some clients give a retry new timestamps, so those count only where a mirror makes it likely that
- * producers have moved.  A batch that cannot be compared is no retry if it was made after the last
- * one with its id was stored. */
+/* A restore from the trash shows as a jump of the leader epoch. */
+static bool may_predate_restore(const struct partition *p, int64_t offset)
+{
+	return epoch_cache_at(&p->epochs, offset) <= p->replica.leader_epoch - TRASH_EPOCH_GAP;
+}
+
+/* Some clients give a retry new timestamps, so those count only where a mirror or a restore makes a
+ * collision likely.  A batch that cannot be compared is no retry if it was made after the last one
+ * with its id was stored. */
 enum err retry_check(struct partition *p, struct str sent, const struct validate_result *r,
 		     int64_t end, bool *is_retry)
 {
 	const struct producer_entry *known = producers_find(&p->producers, r->batch.producer_id);
 	struct search s = { .batch = r };
-	bool has_other_time;
+	bool is_restored = may_predate_restore(p, end - 1), has_other_time;
 	struct batch b;
 	enum err e;
 
-	*is_retry = producer_id_is_local(str_of(p->shard->broker->cluster_id), known->id);
+	*is_retry = !is_restored &&
+		    producer_id_is_local(str_of(p->shard->broker->cluster_id), known->id);
 	if (*is_retry)
 		return ERR_OK;
 	if ((e = search_log(&s, p->log, end)) || s.result == DIFFERENT)
@@ -122,6 +130,6 @@ enum err retry_check(struct partition *p, struct str sent, const struct validate
 					   : b.max_timestamp_ms > known->last_timestamp_ms;
 	/* An original that the search has not reached is too old for any retry. */
 	*is_retry = s.n_headers < HEADERS_MAX &&
-		    !(has_other_time && mirrors_are_in_use(p->shard->image));
+		    !(has_other_time && (is_restored || mirrors_are_in_use(p->shard->image)));
 	return ERR_OK;
 }
