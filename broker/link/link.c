@@ -274,6 +274,7 @@ static void send_register(struct ctllink *l)
 	Weir__Request request = WEIR__REQUEST__INIT;
 	Weir__HistoryPosition seen = history_position_message(l->seen.position);
 	ProtobufCBinaryData ids[BROKER_DIRS_MAX];
+	int64_t epochs[BROKER_DIRS_MAX];
 	struct retention_conf own = agreement_own_retention(l->broker);
 	Weir__RetentionDefaults retention;
 
@@ -284,11 +285,17 @@ static void send_register(struct ctllink *l)
 	in.incarnation = uuid_bytes(&l->broker->incarnation);
 	in.rack = c->rack.n ? (char *)(uintptr_t)arena_str_z(&l->arena, c->rack) : NULL;
 	in.retention = retention_conf_write(&own, &retention);
-	for (int i = 0; i < dirs->n; i++)
-		ids[i] = uuid_bytes(&dirs->v[i].id);
+	for (int i = 0; i < dirs->n; i++) {
+		if (dirs->v[i].is_unusable)
+			continue;
+		epochs[in.n_log_dirs] = dirs->v[i].previous_epoch;
+		ids[in.n_log_dirs++] = uuid_bytes(&dirs->v[i].id);
+	}
 	in.has_handles_envelopes = in.handles_envelopes = l->ctl.on_envelope != NULL;
 	in.has_knows_mirrors = in.knows_mirrors = true;
-	in.n_log_dirs = (size_t)dirs->n;
+	in.has_assigns_dirs = in.assigns_dirs = true;
+	in.dir_epochs = epochs;
+	in.n_dir_epochs = l->broker_epoch < 0 ? in.n_log_dirs : 0;
 	in.log_dirs = ids;
 	in.has_previous_epoch = true;
 	in.previous_epoch = l->broker_epoch >= 0 ? l->broker_epoch : dirs_previous_epoch(dirs);
@@ -493,7 +500,7 @@ static void beat(struct ctllink *l)
 	in.want_shutdown = l->want_shutdown;
 	in.offline_log_dirs = offline;
 	for (int i = 0; i < dirs->n; i++)
-		if (atomic_load(&dirs->v[i].offline))
+		if (atomic_load(&dirs->v[i].offline) && !dirs->v[i].is_unusable)
 			offline[in.n_offline_log_dirs++] = uuid_bytes(&dirs->v[i].id);
 	condition_fill(&condition, l->broker, &l->beat_arena);
 	in.condition = &condition.message;

@@ -120,8 +120,10 @@ static enum err measure_end(const struct segment_home *home, const struct found 
 	if (e)
 		return e;
 	log_walk_init(&hop, file, 0, segment->bytes, segment->base);
-	while ((state = log_walk_next(&hop)) == LOG_WALK_BATCH)
-		out->leader_epoch = i32_max(out->leader_epoch, hop.batch.leader_epoch);
+	while ((state = log_walk_next(&hop)) == LOG_WALK_BATCH) {
+		out->last_epoch = i32_max(0, hop.batch.leader_epoch);
+		out->leader_epoch = i32_max(out->leader_epoch, out->last_epoch);
+	}
 	out->end = hop.next_offset;
 	file_put(file);
 	return state == LOG_WALK_FAILED ? hop.err : ERR_OK;
@@ -135,7 +137,7 @@ enum err trash_files_measure(struct env *env, const char *dir, struct trash_exte
 	int32_t n_epochs = 0;
 	enum err e = plog_names_read(env, dir, &names);
 
-	*out = (struct trash_extent){ 0 };
+	*out = (struct trash_extent){ .last_epoch = -1 };
 	for (int32_t i = 0; !e && i < names.n; i++) {
 		if (!found_is(&names.v[i], ".log"))
 			continue;

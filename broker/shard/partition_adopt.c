@@ -4,6 +4,8 @@
 #include "broker/shard/partition/flushing.h"
 #include "broker/shard/balance/copy_pacing.h"
 #include "broker/shard/balance/disk_choices.h"
+#include "broker/shard/dirs/dir_assignments.h"
+#include "broker/shard/partition/discard.h"
 #include "broker/shard/replication/follow.h"
 #include "broker/shard/tasks/move.h"
 #include "broker/shard/partition_open.h"
@@ -24,6 +26,8 @@ void partition_assign(struct shard *s, const struct image_topic *t, int32_t numb
 
 	if (!p)
 		partition_open_start(s, t, number);
+	else if (p->is_missing)
+		partition_open_missing(p, t);
 	else if (p->state == PARTITION_OPEN)
 		adopt(p, t);
 }
@@ -69,6 +73,7 @@ static void adopt(struct partition *p, const struct image_topic *t)
 	bool has_resigned = ip->leader_epoch > 0 && ip->leader_epoch == p->reconcile.resigned_epoch;
 
 	atomic_fetch_add_explicit(&p->shard->broker->n_changes, 1, memory_order_relaxed);
+	dir_assignments_check(p, ip);
 	succession_note(p, ip);
 	copy_pacing_adopt(p, ip);
 	take_conf(p, t);
@@ -81,6 +86,7 @@ static void adopt(struct partition *p, const struct image_topic *t)
 	}
 	assign_role(p, ip, has_resigned ? -1 : ip->leader);
 	copy_state_notify(p);
+	discard_second_copies(p);
 }
 
 static void follow(struct partition *p)

@@ -176,7 +176,7 @@ static enum err claim(struct open_job *j)
 	distrust(j);
 	j->left = is_so ? LEFT_TAKEN : LEFT_NOTHING;
 	if (!e) {
-		e = logdir_retire(env, root, j->p->dir_name, id, LOGDIR_STRAY, aside);
+		e = logdir_set_aside(env, root, j->p->dir_name, id, aside);
 		if (e == ERR_NOT_FOUND) /* put aside meanwhile, see shard_image.c */
 			return ERR_EXISTS;
 		if (e)
@@ -216,7 +216,7 @@ static enum err adopt_staged(struct open_job *j)
 	j->options.start_offset = j->staged_start = staged->start;
 	j->staged_high_watermark = staged->high_watermark;
 	if (!is_missing(env, j->path))
-		e = logdir_retire(env, root, j->p->dir_name, j->stray_id, LOGDIR_STRAY, aside);
+		e = logdir_set_aside(env, root, j->p->dir_name, j->stray_id, aside);
 	trash_begin_change(b->trash);
 	if (!e)
 		e = trash_stage_adopt(env, root, staged, j->path, j->is_namesake);

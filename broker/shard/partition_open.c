@@ -11,6 +11,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "broker/core/partition/replica_copies.h"
 #include "broker/log/holes.h"
 #include "broker/log/log.h"
 #include "broker/log/format/logdir.h"
@@ -25,6 +26,7 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/trash/trash.h"
 #include "common/base/log.h"
+#include "common/meta/replica_dirs.h"
 
 /* A topic deleted and created again under its name, or a replica moved away and back: the old
  * directory is renamed within some ms. */
@@ -48,11 +50,20 @@ static bool is_unvouched(const struct open_job *, enum replica_report_of *);
 static bool had_records(const struct partition *);
 static bool lacks_dirs(const struct shard *);
 
+static void delay_applied(struct partition *p)
+{
+	if (!list_empty(&p->opening))
+		return;
+	p->opening_before = p->shard->image_before;
+	list_push_back(&p->shard->openings, &p->opening);
+}
+
 /* A directory found at start is used where it lies; a new one goes to the
  * log directory that the balancer chose, or else to the emptiest. */
-void partition_open_start(struct shard *s, const struct image_topic *t, int32_t number)
+static void open_log(struct partition *p, const struct image_topic *t)
 {
-	struct partition *p = partition_new(s, t, number);
+	struct shard *s = p->shard;
+	int32_t number = p->number;
 	struct dirs *dirs = s->broker->dirs;
 	struct dirs_row *found = found_for(p);
 	int staged_dir = trash_find_staged(s, t->id, number);
@@ -60,8 +71,7 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 
 	if (found && staged_dir >= 0 && found->dir != staged_dir)
 		found = NULL;
-	p->opening_before = s->image_before;
-	list_push_back(&s->openings, &p->opening);
+	delay_applied(p);
 	p->dir = found ? found->dir : staged_dir >= 0 ? staged_dir : disk_choices_place_replica(p);
 	if (p->dir < 0 || atomic_load(&dirs->v[p->dir].offline)) {
 		log_error("partition", "no log directory is usable for the partition",
@@ -77,6 +87,67 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 	j->options.leader_epoch = image_partition(t, number)->leader_epoch;
 	p->n_jobs++;
 	open_tick(j);
+}
+
+/* At the start.  The assignment may be absent or out of date, so any replica that is not found may
+ * be in a directory that is gone.  A copy in another directory than the assigned one is outdated,
+ * unless an operator has put it there: then no earlier process has known it in that place. */
+static bool is_in_missing_dir(const struct partition *p, const struct image_partition *ip)
+{
+	const struct dirs_row *found = found_for(p);
+	struct shard *s = p->shard;
+	bool is_recorded = replica_dirs_is_missing(s->image, ip, p->replica.self);
+	const struct dir *dir;
+
+	if (!found)
+		return (is_recorded || lacks_dirs(s)) &&
+		       trash_find_staged(s, p->topic_id, p->number) < 0;
+	if (!is_recorded || uuid_eq(replica_dirs_get(ip, p->replica.self), REPLICA_DIR_LOST))
+		return false;
+	dir = &s->broker->dirs->v[found->dir];
+	return !dir->is_new && (!dir->was_clean || found->is_checkpointed);
+}
+
+void partition_open_start(struct shard *s, const struct image_topic *t, int32_t number)
+{
+	struct partition *p = partition_new(s, t, number);
+	const struct image_partition *ip = image_partition(t, number);
+
+	if (s->image_before > 0 || !is_in_missing_dir(p, ip)) {
+		open_log(p, t);
+		return;
+	}
+	log_warn("partition",
+		 "the replica's log directory is gone, so records may be missing: it is offline "
+		 "until the directory is back or the partition has a leader",
+		 F_Z("partition", p->dir_name));
+	p->state = PARTITION_OFFLINE;
+	p->is_missing = true;
+	if (!replica_dirs_is_missing(s->image, ip, p->replica.self)) {
+		delay_applied(p);
+		replica_report_lost(p, REPLICA_REPORT_MISSING);
+	}
+	partition_open_missing(p, t);
+}
+
+void partition_open_missing(struct partition *p, const struct image_topic *t)
+{
+	const struct image_partition *ip = image_partition(t, p->number);
+	bool is_leader = ip->leader == p->replica.self;
+
+	if (!replica_copies_may_rebuild(p->shard->image, ip, p->replica.self)) {
+		if (is_leader) /* elected by an older controller */
+			replica_report_lost(p, REPLICA_REPORT_DAMAGED);
+		return;
+	}
+	p->is_missing = false;
+	/* As with a disk that fails later: its replicas must not fill the other disks unasked. */
+	if (!is_leader && p->shard->broker->dirs->has_unusable) {
+		replica_report_lost(p, REPLICA_REPORT_OFFLINE);
+		return;
+	}
+	p->state = PARTITION_OPENING;
+	open_log(p, t);
 }
 
 /* One that was moved away from a failed directory and called back may lie in another. */
@@ -330,12 +401,10 @@ static bool is_unvouched(const struct open_job *j, enum replica_report_of *of)
 	*of = r->bytes_quarantined > 0 ? REPLICA_REPORT_DAMAGED : REPLICA_REPORT_SHORT;
 	if (r->corrupt_offset >= 0)
 		return is_damage_unexpected(j);
-	/* Its directory was taken away, or the disk.  One that was never made had nothing. */
+	/* Its directory was taken away.  One that was never made had nothing. */
 	if (!j->found || j->left == LEFT_TAKEN) {
 		*of = REPLICA_REPORT_DAMAGED;
-		return j->is_of_before &&
-		       (lacks_dirs(j->p->shard) ||
-			(is_whole && (j->left == LEFT_TAKEN || had_records(j->p))));
+		return j->is_of_before && is_whole && (j->left == LEFT_TAKEN || had_records(j->p));
 	}
 	return is_whole && j->found && j->left == LEFT_OURS &&
 	       (j->found->high_watermark > plog_end(j->log) ||

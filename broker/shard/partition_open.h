@@ -6,3 +6,5 @@
 struct image_topic;
 void partition_open_start(struct shard *, const struct image_topic *, int32_t number);
 void partition_open_free(struct partition *); /* the process ends before it is back */
+/* Opens a replica whose log directory is missing, if the metadata now allows it. */
+void partition_open_missing(struct partition *, const struct image_topic *);

@@ -9,6 +9,7 @@
 
 #include <stdatomic.h>
 
+#include "broker/shard/dirs/dir_assignments.h"
 #include "broker/shard/tasks/maintenance.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/base/ctl.h"
@@ -106,6 +107,7 @@ void shard_free(struct shard *s)
 	MAP_FOR (slot, &s->partitions)
 		partition_free(slot->value);
 	removal_forget(s);
+	dir_assignments_free(s);
 	map_fini(&s->partitions);
 	map_fini(&s->follows);
 	map_fini(&s->leaving);

@@ -11,6 +11,7 @@
 
 #include "broker/log/format/logdir.h"
 #include "broker/shard/base/agreement.h"
+#include "broker/shard/dirs/dir_assignments.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/replication/follow.h"
@@ -18,12 +19,14 @@
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/tls/tls_overrides.h"
+#include "common/meta/replica_dirs.h"
 #include "common/meta/topic_diff.h"
 
 static void drop_topic(struct shard *, const struct image_topic *, unsigned evidence);
 static void adopt_topic(struct shard *, const struct image_topic *was, const struct image_topic *,
 			unsigned evidence);
-static bool is_as_it_was(const struct image_topic *was, const struct image_topic *, int32_t n);
+static bool is_as_it_was(const struct image_topic *was, const struct image_topic *, int32_t n,
+			 int32_t self);
 static void remove_moved(struct shard *, unsigned evidence);
 static void put_strays_aside(struct shard *);
 static void remove_futures(struct shard *);
@@ -48,6 +51,13 @@ static void adopt_topics(struct shard *s, const struct image *was, unsigned evid
 			adopt_topic(s, d.was, d.is, evidence);
 }
 
+static bool assigns_dirs(const struct shard *s, const struct image *im)
+{
+	const struct image_broker *self = image_broker(im, s->broker->conf->node_id);
+
+	return self && self->assigns_dirs;
+}
+
 void shard_adopt_image(struct shard *s, struct image *im)
 {
 	struct image *was = s->image;
@@ -57,6 +67,8 @@ void shard_adopt_image(struct shard *s, struct image *im)
 	s->image = im;
 	s->image_before = was ? was->offset : 0;
 	adopt_topics(s, was, evidence);
+	if (was && !assigns_dirs(s, was) && assigns_dirs(s, im)) /* the controller was upgraded */
+		dir_assignments_schedule(s);
 	if (!was)
 		take_dynamic(s);
 	refresh(s, was && brokers_differ(was, im),
@@ -135,7 +147,7 @@ static void adopt_topic(struct shard *s, const struct image_topic *was, const st
 	for (int32_t n = 0; (n = skip_shared(known, t->partitions, n)) < t->n_partitions; n++) {
 		struct partition *p;
 		if (broker_shard(s->broker, t->id, n) != s ||
-		    (has_confs && is_as_it_was(was, t, n)))
+		    (has_confs && is_as_it_was(was, t, n, s->broker->conf->node_id)))
 			continue;
 		if (image_ids_has(&image_partition(t, n)->replicas, s->broker->conf->node_id))
 			partition_assign(s, t, n);
@@ -153,10 +165,13 @@ static void adopt_topic(struct shard *s, const struct image_topic *was, const st
 	}
 }
 
-/* For images that share no rows, as after a snapshot.  Every change counts in the epochs. */
-static bool is_as_it_was(const struct image_topic *was, const struct image_topic *t, int32_t n)
+/* Every change counts in the epochs, except that of a replica's log directory. */
+static bool is_as_it_was(const struct image_topic *was, const struct image_topic *t, int32_t n,
+			 int32_t self)
 {
 	return n < was->n_partitions &&
+	       uuid_eq(replica_dirs_get(image_partition(was, n), self),
+		       replica_dirs_get(image_partition(t, n), self)) &&
 	       image_partition(was, n)->partition_epoch == image_partition(t, n)->partition_epoch &&
 	       image_partition(was, n)->leader_epoch == image_partition(t, n)->leader_epoch;
 }
@@ -217,14 +232,15 @@ static void put_strays_aside(struct shard *s)
 	}
 }
 
-/* Copies that were on their way for replicas that are no longer ours: nobody goes on with them. */
+/* Unfinished copies that no move resumes: the replica is no longer ours, or has another one. */
 static void remove_futures(struct shard *s)
 {
 	STRMAP_FOR (slot, &s->broker->dirs->futures) {
 		struct dirs_row *row = slot->value;
 		struct named n;
 
-		if (look_up(s, row, &n) && !n.is_ours && !atomic_exchange(&row->taken, true))
+		if (look_up(s, row, &n) && (!n.is_ours || !str_eq(slot->key, row->name)) &&
+		    !atomic_exchange(&row->taken, true))
 			removal_of_future(s, row->dir, row->text);
 	}
 }

@@ -103,6 +103,7 @@ static bool tell(struct telling *t, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC: return tell_mirror_topic(t, r->mirror_topic);
 	case WEIR__METADATA_RECORD__BODY_BALANCER: return tell_balancer(t, r->balancer);
 	case WEIR__METADATA_RECORD__BODY_PRODUCER_IDS:
+	case WEIR__METADATA_RECORD__BODY_REPLICA_DIRS:
 	case WEIR__METADATA_RECORD__BODY_ANSWER:
 	case WEIR__METADATA_RECORD__BODY_NOOP:
 	case WEIR__METADATA_RECORD__BODY__NOT_SET:

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "common/meta/replica_dirs.h"
 #include "common/meta/restoring.h"
 
 void health_find(struct health *h, struct finding f)
@@ -126,6 +127,47 @@ static void judge_partitions(struct arena *mem, struct health *h)
 								.at });
 }
 
+static struct census count_missing_replicas(const struct image *im, int32_t broker)
+{
+	struct census c = { 0 };
+
+	for (int32_t i = 0; i < im->n_topics; i++) {
+		const struct image_topic *t = image_topic_at(im, i);
+
+		for (int32_t k = 0; k < t->n_partitions; k++)
+			if (replica_dirs_is_missing(im, image_partition(t, k), broker))
+				census_add(&c, image_partition(t, k), 1);
+	}
+	return c;
+}
+
+/* A missing replica is out of sync, so a whole cluster needs no search. */
+static void judge_directories(struct arena *mem, const struct image *im, struct health *h)
+{
+	struct finding f = { .check = "directories",
+			     .grade = GRADE_WARNING,
+			     .is_of_brokers = true,
+			     .next = "brokers logdirs" };
+
+	for (int32_t i = 0; h->parts.offline + h->parts.under_replicated > 0 && i < im->n_brokers;
+	     i++) {
+		struct census c = count_missing_replicas(im, im->brokers[i]->id);
+
+		if (c.offline > 0)
+			f.grade = GRADE_CRITICAL;
+		if (c.partitions > 0)
+			finding_tell(mem, &f,
+				     arena_printf(mem,
+						  "broker %d: %d replica(s) are in a missing log "
+						  "directory, %d of them without a leader: check "
+						  "its mounts and log.dirs, and restart it",
+						  im->brokers[i]->id, c.partitions, c.offline)
+					     .at);
+	}
+	if (f.n_told > 0)
+		health_find(h, f);
+}
+
 static void judge_conflicts(struct arena *mem, struct health *h)
 {
 	struct finding f = { .check = "conflicts",
@@ -247,6 +289,7 @@ void health_of_cluster(struct arena *mem, const struct health_facts *v, struct h
 	judge_controllers(mem, v, h);
 	judge_brokers(mem, h);
 	judge_partitions(mem, h);
+	judge_directories(mem, v->image, h);
 	judge_conflicts(mem, h);
 	judge_restores(mem, v->image, h);
 	judge_past(mem, v, h);

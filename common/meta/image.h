@@ -49,6 +49,7 @@ struct image_broker {
 	bool is_held;                    /* fenced by an operator, until one lets it in again */
 	bool is_drained;                 /* gets no replicas until an operator wants it back */
 	bool lacks_dirs;                 /* see records.proto; false once it has been unfenced */
+	bool assigns_dirs;               /* see records.proto */
 	bool knows_mirrors;
 	int64_t vouched_epoch;           /* see records.proto; -1 once it has been unfenced */
 	struct retention_conf retention; /* of its options file */
@@ -71,6 +72,7 @@ struct image_mirroring { /* PartitionMirroring of records.proto; zeroed: never a
 struct image_partition {
 	struct image_ids replicas, isr, adding, removing, elr, last_known_elr;
 	struct image_ids offline; /* in a directory that failed, of a broker that runs */
+	struct uuid directories[IMAGE_REPLICAS_MAX];    /* as `replicas`; see replica_dirs.h */
 	int32_t leader, leader_epoch, partition_epoch;  /* leader -1: none */
 	int32_t loss_epoch, unverified_epoch;           /* see records.proto; 0: there was none */
 	int32_t conflict;                               /* likewise; only with has_conflict */

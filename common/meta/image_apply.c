@@ -11,11 +11,13 @@
 #include "common/base/uuid_pb.h"
 #include "common/meta/image_priv.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/replica_dirs.h"
 #include "common/meta/retention_conf.h"
 
 static enum err apply_broker(struct image *, const Weir__BrokerRecord *);
 static enum err apply_broker_change(struct image *, const Weir__BrokerChangeRecord *);
 static enum err apply_broker_remove(struct image *, const Weir__BrokerRemoveRecord *);
+static enum err apply_replica_dirs(struct image *, const Weir__ReplicaDirsRecord *);
 static enum err apply_answer(struct image *, const Weir__AnswerRecord *);
 static enum err apply_topic(struct image *, const Weir__TopicRecord *);
 static enum err apply_topic_remove(struct image *, const Weir__TopicRemoveRecord *);
@@ -35,6 +37,8 @@ enum err image_apply(struct image *im, const Weir__MetadataRecord *r)
 		return apply_broker_change(im, r->broker_change);
 	case WEIR__METADATA_RECORD__BODY_BROKER_REMOVE:
 		return apply_broker_remove(im, r->broker_remove);
+	case WEIR__METADATA_RECORD__BODY_REPLICA_DIRS:
+		return apply_replica_dirs(im, r->replica_dirs);
 	case WEIR__METADATA_RECORD__BODY_TOPIC: return apply_topic(im, r->topic);
 	case WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE:
 		return apply_topic_remove(im, r->topic_remove);
@@ -153,6 +157,7 @@ static enum err apply_broker(struct image *im, const Weir__BrokerRecord *r)
 	b->vouched_epoch = r->vouched_epoch;
 	b->is_held = r->has_held && r->held;
 	b->lacks_dirs = r->has_lacks_dirs && r->lacks_dirs;
+	b->assigns_dirs = r->assigns_dirs;
 	b->knows_mirrors = r->knows_mirrors;
 	b->retention = retention_conf_read(r->retention);
 	set_endpoints(b, r->endpoints, r->n_endpoints);
@@ -315,6 +320,9 @@ static enum err apply_partition(struct image *im, const Weir__PartitionRecord *r
 	    !ids_of(r->last_known_elr, r->n_last_known_elr, &p.last_known_elr) ||
 	    !ids_of(r->offline, r->n_offline, &p.offline))
 		return ERR_INVALID;
+	for (size_t i = 0; i < size_min(r->n_directories, r->n_replicas); i++)
+		if (!uuid_of(&r->directories[i], &p.directories[i]))
+			return ERR_INVALID;
 	image_set_partition(im, at, r->partition, &p);
 	im->highest_epoch = i32_max(im->highest_epoch, i32_max(p.leader_epoch, p.partition_epoch));
 	return ERR_OK;
@@ -352,6 +360,39 @@ static void apply_mover(struct image_partition *p, const Weir__PartitionChangeRe
 		p->move_goal = 0;
 }
 
+/* After apply_basis.  An accepted loss gives up the missing directory of the new leader. */
+static void carry_directories(const struct image *im, const struct image_partition *was,
+			      struct image_partition *p)
+{
+	memset(p->directories, 0, sizeof(p->directories));
+	for (int32_t i = 0; i < p->replicas.n; i++)
+		p->directories[i] = replica_dirs_get(was, p->replicas.v[i]);
+	if (p->loss_epoch != was->loss_epoch && replica_dirs_is_missing(im, p, p->leader))
+		replica_dirs_set(p, p->leader, (struct uuid){ { 0 } });
+}
+
+static enum err apply_replica_dirs(struct image *im, const Weir__ReplicaDirsRecord *r)
+{
+	struct uuid dir;
+	int32_t at;
+
+	if (!uuid_of(&r->directory, &dir))
+		return ERR_INVALID;
+	if (!topic_locate(im, &r->topic_id, &at))
+		return ERR_NOT_FOUND;
+	for (size_t i = 0; i < r->n_partitions; i++)
+		if (!image_partition(image_topic_at(im, at), r->partitions[i]))
+			return ERR_NOT_FOUND;
+	for (size_t i = 0; i < r->n_partitions; i++) {
+		struct image_partition p =
+			*image_partition(image_topic_at(im, at), r->partitions[i]);
+
+		replica_dirs_set(&p, r->broker, dir);
+		image_set_partition(im, at, r->partitions[i], &p);
+	}
+	return ERR_OK;
+}
+
 /* Fields that the record lacks stay.  The leader epoch grows whenever the record sets the leader,
  * even to the same broker, the partition epoch always: leaders and followers tell versions by
  * them. */
@@ -379,6 +420,7 @@ static enum err apply_partition_change(struct image *im, const Weir__PartitionCh
 		p.is_recovering = r->recovery == WEIR__RECOVERY_STATE__RECOVERING;
 	apply_basis(&p, r);
 	apply_mover(&p, r);
+	carry_directories(im, image_partition(image_topic_at(im, at), r->partition), &p);
 	p.partition_epoch++;
 	image_set_partition(im, at, r->partition, &p);
 	im->highest_epoch = i32_max(im->highest_epoch, i32_max(p.leader_epoch, p.partition_epoch));

@@ -171,6 +171,7 @@ static void dump_broker(struct dump *d, const struct image_broker *b)
 	r.has_drained = b->is_drained;
 	r.drained = b->is_drained;
 	r.has_lacks_dirs = r.lacks_dirs = b->lacks_dirs;
+	r.has_assigns_dirs = r.assigns_dirs = b->assigns_dirs;
 	r.has_knows_mirrors = r.knows_mirrors = b->knows_mirrors;
 	r.retention = retention_conf_write(&b->retention, &retention);
 	d->record.broker = &r;
@@ -244,6 +245,7 @@ static void dump_topic(struct dump *d, const struct image_topic *t)
 		const struct image_partition *p = image_partition(t, i);
 		Weir__PartitionRecord r = WEIR__PARTITION_RECORD__INIT;
 		Weir__PartitionMirroring mirroring = mirroring_record(&p->mirroring);
+		ProtobufCBinaryData dirs[IMAGE_REPLICAS_MAX];
 
 		r.topic_id = uuid_bytes(&t->id);
 		r.partition = i;
@@ -270,6 +272,12 @@ static void dump_topic(struct dump *d, const struct image_topic *t)
 		IDS(elr, p->elr);
 		IDS(last_known_elr, p->last_known_elr);
 		IDS(offline, p->offline);
+		r.directories = dirs;
+		for (int32_t k = 0; k < p->replicas.n; k++) {
+			dirs[k] = uuid_bytes(&p->directories[k]);
+			if (!uuid_is_zero(p->directories[k]))
+				r.n_directories = (size_t)p->replicas.n;
+		}
 		d->record.partition = &r;
 		emit(d, WEIR__METADATA_RECORD__BODY_PARTITION);
 	}
@@ -348,6 +356,8 @@ bool ids_same(const struct image_ids *a, const struct image_ids *b)
 static bool partition_equal(const struct image_partition *a, const struct image_partition *b)
 {
 	return ids_same(&a->replicas, &b->replicas) && ids_same(&a->isr, &b->isr) &&
+	       !memcmp(a->directories, b->directories,
+		       (size_t)a->replicas.n * sizeof(struct uuid)) &&
 	       ids_same(&a->adding, &b->adding) && ids_same(&a->removing, &b->removing) &&
 	       ids_same(&a->elr, &b->elr) && ids_same(&a->last_known_elr, &b->last_known_elr) &&
 	       ids_same(&a->offline, &b->offline) && a->leader == b->leader &&
@@ -391,8 +401,8 @@ static bool broker_equal(const struct image_broker *a, const struct image_broker
 	    a->in_controlled_shutdown != b->in_controlled_shutdown ||
 	    a->vouched_epoch != b->vouched_epoch || a->is_held != b->is_held ||
 	    a->is_drained != b->is_drained || a->lacks_dirs != b->lacks_dirs ||
-	    a->knows_mirrors != b->knows_mirrors || a->n_answers != b->n_answers ||
-	    !retention_conf_equal(&a->retention, &b->retention) ||
+	    a->assigns_dirs != b->assigns_dirs || a->knows_mirrors != b->knows_mirrors ||
+	    a->n_answers != b->n_answers || !retention_conf_equal(&a->retention, &b->retention) ||
 	    !configs_equal(a->configs, a->n_configs, b->configs, b->n_configs))
 		return false;
 	for (int32_t i = 0; i < a->n_endpoints; i++) {

@@ -9,6 +9,7 @@
 #include "controller/core/ctl.h"
 
 #include "common/meta/producer_id_range.h"
+#include "controller/core/ctl_dirs.h"
 #include "controller/core/ctl_mirror.h"
 #include "controller/core/decide.h"
 
@@ -36,6 +37,7 @@ static void (*const families[])(struct ctl_result *, const struct ctl_cmd *) = {
 	[CTL_ALTER_CONFIGS] = decide_alter_configs,
 	[CTL_ELECT_LEADERS] = decide_elect_leaders,
 	[CTL_REASSIGN] = decide_reassign,
+	[CTL_ASSIGN_DIRS] = decide_assign_dirs,
 	[CTL_REPORT_LOST] = decide_report_lost,
 	[CTL_REPORT_DIVERGENCE] = decide_report_divergence,
 	[CTL_UPDATE_FEATURES] = decide_update_features,

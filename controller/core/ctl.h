@@ -58,6 +58,7 @@ enum ctl_kind {
 	CTL_ALTER_CONFIGS,
 	CTL_ELECT_LEADERS,
 	CTL_REASSIGN,
+	CTL_ASSIGN_DIRS,         /* a broker names the log directories of its replicas */
 	CTL_REPORT_LOST,         /* a broker's replicas lack records, or cannot be used */
 	CTL_REPORT_DIVERGENCE,   /* a replica has records that its leader lacks */
 	CTL_UPDATE_FEATURES,
@@ -109,6 +110,7 @@ struct ctl_cmd {
 		const Weir__HoldBroker *hold;
 		const Weir__DrainBroker *drain;
 		const Weir__AlterPartition *alter_partition;
+		const Weir__AssignDirs *assign_dirs;
 		const Weir__ReportLost *report_lost;
 		const Weir__ReportDivergence *report_divergence;
 		const Weir__AllocateProducerIds *producer_ids;

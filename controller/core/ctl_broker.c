@@ -17,7 +17,9 @@
 
 #include "common/base/uuid_pb.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/replica_dirs.h"
 #include "common/meta/retention_conf.h"
+#include "controller/core/ctl_dirs.h"
 #include "controller/core/decide.h"
 
 struct leaving {
@@ -53,6 +55,8 @@ void decide_register(struct ctl_result *r, const struct ctl_cmd *cmd)
 	ASSERT(uuid_of(&m->incarnation, &incarnation));
 	is_same = old != NULL && uuid_eq(old->incarnation, incarnation);
 	*out = (Weir__RegisteredBroker)WEIR__REGISTERED_BROKER__INIT;
+	if (!is_same || !old->assigns_dirs)
+		ctl_dirs_carry_over(r, m, old);
 	if (is_same) {
 		out->broker_epoch = old->epoch;
 		if (!is_unchanged(m, old))
@@ -73,14 +77,30 @@ void decide_register(struct ctl_result *r, const struct ctl_cmd *cmd)
 	r->reply.registered_broker = out;
 }
 
+/* A directory that the last process did not have holds no eligible replica, so its age does not
+ * matter.  It does if another one is gone: an outdated copy could pass for a replica of that. */
+static int64_t find_previous_epoch(const Weir__RegisterBroker *m, const struct image_broker *old)
+{
+	int64_t lowest = INT64_MAX;
+	struct uuid dir;
+
+	if (m->n_dir_epochs != m->n_log_dirs || !old->assigns_dirs || lacks_dirs(m, old))
+		return m->previous_epoch;
+	for (size_t i = 0; i < m->n_log_dirs; i++)
+		if (uuid_of(&m->log_dirs[i], &dir) && replica_dirs_is_registered(old, dir))
+			lowest = i64_min(lowest, m->dir_epochs[i]);
+	return lowest;
+}
+
 /* The epoch that the directories were last used under is the registered one; or the one before, if
  * the registered process never came so far as to write its own down: then it was never unfenced,
  * and nobody counted on it. */
 static bool vouches(const Weir__RegisterBroker *m, const struct image_broker *old)
 {
-	return m->previous_epoch >= 0 &&
-	       (m->previous_epoch == old->epoch ||
-		(old->is_fenced && m->previous_epoch == old->vouched_epoch));
+	int64_t epoch = find_previous_epoch(m, old);
+
+	return epoch >= 0 &&
+	       (epoch == old->epoch || (old->is_fenced && epoch == old->vouched_epoch));
 }
 
 /* In the order of what an operator must fix first: wrong cluster, wrong id, a second process.
@@ -203,6 +223,7 @@ static void write_registration(struct ctl_result *r, const Weir__RegisterBroker 
 	rec->rack = m->rack;
 	rec->retention = m->retention;
 	rec->has_knows_mirrors = rec->knows_mirrors = m->knows_mirrors;
+	rec->has_assigns_dirs = rec->assigns_dirs = m->assigns_dirs;
 	rec->log_dirs = m->log_dirs;
 	rec->n_log_dirs = m->n_log_dirs;
 	rec->has_fenced = rec->has_in_controlled_shutdown = true;
@@ -213,21 +234,16 @@ static void write_registration(struct ctl_result *r, const Weir__RegisterBroker 
 		same != NULL ? same->lacks_dirs : old != NULL && lacks_dirs(m, old);
 	rec->has_vouched_epoch = true;
 	rec->vouched_epoch = same != NULL                     ? same->vouched_epoch
-			     : old != NULL && vouches(m, old) ? m->previous_epoch
+			     : old != NULL && vouches(m, old) ? find_previous_epoch(m, old)
 							      : -1;
 }
 
 /* One that never came so far as to be unfenced leaves the question to the next. */
 static bool lacks_dirs(const Weir__RegisterBroker *m, const struct image_broker *old)
 {
-	for (int32_t i = 0; i < old->n_log_dirs; i++) {
-		bool has_it = false;
-
-		for (size_t k = 0; k < m->n_log_dirs; k++)
-			has_it |= uuid_is(&m->log_dirs[k], old->log_dirs[i]);
-		if (!has_it)
+	for (int32_t i = 0; i < old->n_log_dirs; i++)
+		if (!ctl_dirs_has(m, old->log_dirs[i]))
 			return true;
-	}
 	return old->is_fenced && old->lacks_dirs;
 }
 
@@ -238,6 +254,7 @@ static bool is_unchanged(const Weir__RegisterBroker *m, const struct image_broke
 	struct uuid dir;
 
 	if (!retention_conf_equal(&retention, &b->retention) ||
+	    (m->assigns_dirs != 0) != b->assigns_dirs ||
 	    (m->knows_mirrors != 0) != b->knows_mirrors)
 		return false;
 	if (m->n_endpoints != (size_t)b->n_endpoints || m->n_log_dirs != (size_t)b->n_log_dirs ||
@@ -377,16 +394,19 @@ static void leave_everything(struct ctl_result *r, const struct leaving *l)
 		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++) {
 			const struct image_partition *at =
 				image_partition(image_topic_at(im, i), p);
+			bool is_lossy = l->is_lossy ||
+					(r->cmd->kind == CTL_REGISTER &&
+					 ctl_dirs_loses_replica(r->cmd->reg.m, l->broker, at));
 			struct election e;
 			struct elected x;
 
 			if (!image_ids_has(&at->isr, l->broker->id) &&
-			    !(l->is_lossy && image_ids_has(&at->elr, l->broker->id)) &&
+			    !(is_lossy && image_ids_has(&at->elr, l->broker->id)) &&
 			    !(l->is_over && image_ids_has(&at->offline, l->broker->id)))
 				continue;
 			e = election_of(r, im, image_topic_at(im, i), p);
 			e.leaving = l->broker->id;
-			e.lossy = l->is_lossy ? l->broker->id : -1;
+			e.lossy = is_lossy ? l->broker->id : -1;
 			e.online = l->is_over ? l->broker->id : -1;
 			e.kind = l->at_most == ELECT_ONLINE ? ELECT_ONLINE : e.kind;
 			image_ids_drop(&e.isr, l->broker->id);

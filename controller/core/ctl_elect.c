@@ -4,6 +4,7 @@
  * All of them fill in a struct election and call elect(); what differs is the kind and who is
  * told. */
 #include "controller/core/decide.h"
+#include "common/meta/replica_dirs.h"
 
 struct verdict {
 	enum kerr code;
@@ -26,13 +27,15 @@ static void answer(struct ctl_result *, Weir__ElectResults *, struct str topic, 
 /* A broker that the partition could have without loss is connected or was here within a session
  * timeout: it may come back with records that nobody else has, so an unclean election would be
  * premature. */
-static bool is_awaited(const struct ctl_cmd *cmd, const struct image_partition *p)
+static bool is_awaited(const struct ctl_cmd *cmd, const struct image *im,
+		       const struct image_partition *p)
 {
 	for (int32_t i = 0; i < cmd->n_awaited; i++)
 		if (image_ids_has(&p->isr, cmd->awaited[i]) ||
 		    image_ids_has(&p->elr, cmd->awaited[i]) ||
 		    (image_ids_has(&p->last_known_elr, cmd->awaited[i]) &&
-		     !image_ids_has(&p->offline, cmd->awaited[i])))
+		     !image_ids_has(&p->offline, cmd->awaited[i]) &&
+		     !replica_dirs_is_missing(im, p, cmd->awaited[i])))
 			return true;
 	return false;
 }
@@ -49,8 +52,8 @@ struct election election_of(const struct ctl_result *r, const struct image *im,
 		.image = im,
 		.topic = t,
 		.partition = partition,
-		.kind = conf.unclean_election && !is_awaited(r->cmd, p) ? ELECT_UNCLEAN
-									: ELECT_ONLINE,
+		.kind = conf.unclean_election && !is_awaited(r->cmd, im, p) ? ELECT_UNCLEAN
+									    : ELECT_ONLINE,
 		.leaving = -1,
 		.lossy = -1,
 		.offline = -1,

@@ -9,6 +9,8 @@
  *   INELIGIBLE_REPLICA        a member is fenced, shutting down or a new process (KIP-841, KIP-903)
  *   INVALID_REQUEST           a bug of the leader's */
 #include "common/base/uuid_pb.h"
+#include "common/meta/replica_dirs.h"
+#include "controller/core/ctl_dirs.h"
 #include "controller/core/decide.h"
 
 #include "common/base/mark.h"
@@ -165,7 +167,8 @@ static enum kerr check_members(const struct image *im, const struct image_partit
 		const struct image_broker *b = image_broker(im, member->id);
 
 		if (!image_broker_active(im, member->id) ||
-		    image_ids_has(&p->offline, member->id)) {
+		    image_ids_has(&p->offline, member->id) ||
+		    replica_dirs_is_missing(im, p, member->id)) {
 			MARK(fenced_broker_asked_into_an_isr);
 			return KERR_INELIGIBLE_REPLICA;
 		}
@@ -208,12 +211,16 @@ static void lose_one(struct ctl_result *r, int32_t broker, const Weir__LostRepli
 	e = election_of(r, im, t, lost->partition);
 	e.leaving = e.lossy = broker;
 	e.offline = lost->is_offline ? broker : -1;
-	e.is_damaged = lost->is_damaged;
+	e.is_damaged = lost->is_damaged && !lost->is_missing;
 	image_ids_drop(&e.isr, broker);
 	x = elect(&e);
 	why = zprintf(r, "broker %d: %s", broker,
-		      lost->is_offline ? "the log directory failed" : "its log lost records");
+		      lost->is_offline   ? "the log directory failed"
+		      : lost->is_missing ? "the log directory is missing"
+					 : "its log lost records");
 	emit_elected(r, &e, &x, why);
+	if (lost->is_missing)
+		ctl_dirs_emit_lost(r, broker, t->id, lost->partition);
 	if (x.to.leader >= 0)
 		return;
 	/* Nobody waits for that one any more: where the topic allows it, another may lead. */

@@ -18,6 +18,7 @@
 #include "controller/core/election.h"
 
 #include "common/base/mark.h"
+#include "common/meta/replica_dirs.h"
 
 static void begin_reassignment(struct image_partition *, const struct reassignment *);
 static void finish_reassignment(struct image_partition *);
@@ -213,21 +214,30 @@ static int32_t choose_clean(const struct election *e, const struct image_partiti
 	return -1;
 }
 
+static bool is_missing(const struct election *e, int32_t broker)
+{
+	return replica_dirs_is_missing(e->image, image_partition(e->topic, e->partition), broker);
+}
+
 /* The last known leader needs nobody's leave: it is what there was before KIP-966, too, and nothing
  * better can come. */
 static int32_t choose_unclean(const struct election *e, const struct image_partition *to)
 {
 	if (to->isr.n == 0 && to->elr.n == 0 && to->last_known_elr.n == 1 &&
 	    image_ids_has(&to->replicas, to->last_known_elr.v[0]) &&
-	    can_lead(e, to, to->last_known_elr.v[0])) {
+	    !is_missing(e, to->last_known_elr.v[0]) && can_lead(e, to, to->last_known_elr.v[0])) {
 		MARK(last_known_leader);
 		return to->last_known_elr.v[0];
 	}
 	for (int32_t i = 0; e->kind == ELECT_UNCLEAN && i < to->replicas.n; i++)
-		if (can_lead(e, to, to->replicas.v[i])) {
+		if (can_lead(e, to, to->replicas.v[i]) && !is_missing(e, to->replicas.v[i])) {
 			MARK(unclean_election);
 			return to->replicas.v[i];
 		}
+	/* Only replicas in missing log directories are left: one starts again without its log. */
+	for (int32_t i = 0; e->kind == ELECT_UNCLEAN && i < to->replicas.n; i++)
+		if (can_lead(e, to, to->replicas.v[i]))
+			return to->replicas.v[i];
 	return -1;
 }
 

@@ -118,6 +118,7 @@ static take_request *taker_of(const Weir__Request *q)
 	switch (q->body_case) {
 	case WEIR__REQUEST__BODY_REGISTER_BROKER:
 	case WEIR__REQUEST__BODY_ALTER_PARTITION:
+	case WEIR__REQUEST__BODY_ASSIGN_DIRS:
 	case WEIR__REQUEST__BODY_REPORT_LOST:
 	case WEIR__REQUEST__BODY_REPORT_DIVERGENCE:
 	case WEIR__REQUEST__BODY_ALLOCATE_PRODUCER_IDS: return rpc_broker_call;

@@ -23,6 +23,10 @@ void rpc_broker_call(struct session *s, uint64_t id, const Weir__Request *q)
 		by.committed = altered;
 		by.broker = q->alter_partition->broker;
 		break;
+	case WEIR__REQUEST__BODY_ASSIGN_DIRS:
+		cmd.kind = CTL_ASSIGN_DIRS;
+		cmd.assign_dirs = q->assign_dirs;
+		break;
 	case WEIR__REQUEST__BODY_REPORT_LOST:
 		cmd.kind = CTL_REPORT_LOST;
 		cmd.report_lost = q->report_lost;

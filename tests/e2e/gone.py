@@ -45,7 +45,6 @@ def the_only_replica_is_not_begun_anew():
         shutil.rmtree(data)
         os.rename(away, data)
         expect(start(c), "the broker does not start with its disk")
-        c.weir("leaders", "elect", "t-0", "--unclean", "--allow-data-loss")
         c.wait_leader("t")
         expect_eq(values(c, "t"), [b"acknowledged"], "records")
 

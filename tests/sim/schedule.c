@@ -52,6 +52,7 @@ static const struct {
 	[FAULT_HANG] = { "hang", draw_long },
 	[FAULT_UNREGISTER] = { "unregister", draw_none },
 	[FAULT_DIR] = { "dir", draw_dir },
+	[FAULT_UNPLUG] = { "unplug", draw_unplug },
 	[FAULT_WIPE] = { "wipe", draw_wipe },
 	[FAULT_VOTER] = { "voter", draw_controller },
 	[FAULT_DIE] = { "die", draw_member },
@@ -224,6 +225,12 @@ static void draw_dir(struct fault *f, const struct swarm *s, struct prng *p)
 {
 	f->for_us = up_to(p, DOWN_US_MAX);
 	f->n = up_to(p, s->log_dirs);
+}
+
+static void draw_unplug(struct fault *f, const struct swarm *s, struct prng *p)
+{
+	f->for_us = up_to(p, DOWN_US_MAX);
+	f->n = (int64_t)prng_below(p, 2 * (uint64_t)s->log_dirs);
 }
 
 /* Often so long that the others go on without it. */

@@ -49,6 +49,7 @@ enum fault_kind {
 	FAULT_SHARE_STALL, /* it is paused */
 	FAULT_SHARE_LEAVE, /* it closes its sessions and leaves its group */
 	FAULT_SHARE_RESET, /* all members of its group leave, and the group is reset: how, by n */
+	FAULT_UNPLUG, /* a broker runs without a log directory for for_us: see unplug.h */
 	FAULT_KINDS
 };
 

@@ -163,6 +163,8 @@ static const struct field fields[] = {
 	  "controllers, one or all, that are restored from an earlier copy" },
 	{ "voter-rate", FIELD_RATE, RATE(FAULT_VOTER), 0, 0,
 	  "controllers that the operator removes from the voters, or adds again" },
+	{ "unplug-rate", FIELD_RATE, RATE(FAULT_UNPLUG), 0, 0,
+	  "log directories, one of several, that are removed and return" },
 	{ "dir-rate", FIELD_RATE, RATE(FAULT_DIR), 0, 0,
 	  "log directories, one of several, that fail altogether" },
 	{ "die-rate", FIELD_RATE, RATE(FAULT_DIE), 0, 0, "members that are killed" },

@@ -147,6 +147,7 @@ static void draw_dirs(struct swarm *s, uint64_t seed)
 	s->log_dirs = (int)between(p, 2, SIM_LOG_DIRS_MAX);
 	s->dir_move_us = maybe(p, SECOND / 20);
 	s->every_us[FAULT_DIR] = maybe(p, SECOND / 2);
+	s->every_us[FAULT_UNPLUG] = maybe(p, SECOND / 4);
 }
 
 static void draw_voters(struct swarm *s, uint64_t seed)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "broker/client/authz.h"
+#include "common/meta/replica_dirs.h"
 #include "common/meta/topic_names.h"
 #include "kafka/describe_topic_partitions.h"
 
@@ -145,7 +146,8 @@ static void fill_partition(struct req *q, const struct image_partition *ip,
 	p->offline_replicas = ARENA_NEW(q, int32_t, ip->replicas.n);
 	for (int32_t i = 0; i < ip->replicas.n; i++) {
 		const struct image_broker *b = image_broker(q->image, ip->replicas.v[i]);
-		if (!b || b->is_fenced || image_ids_has(&ip->offline, ip->replicas.v[i]))
+		if (!b || b->is_fenced || image_ids_has(&ip->offline, ip->replicas.v[i]) ||
+		    replica_dirs_is_missing(q->image, ip, b->id))
 			p->offline_replicas[p->n_offline_replicas++] = ip->replicas.v[i];
 	}
 }

@@ -7,6 +7,7 @@
 #include "broker/api/data/metadata_hold.h"
 #include "broker/client/authz.h"
 #include "broker/shard/base/ctl.h"
+#include "common/meta/replica_dirs.h"
 #include "common/meta/topic_names.h"
 #include "kafka/metadata.h"
 
@@ -210,7 +211,8 @@ static void fill_partition(struct req *q, const struct image_partition *ip,
 	p->n_isr_nodes = ip->isr.n;
 	for (int32_t i = 0; i < ip->replicas.n; i++) {
 		const struct image_broker *b = image_broker(q->image, ip->replicas.v[i]);
-		if (b && !b->is_fenced && !image_ids_has(&ip->offline, ip->replicas.v[i]))
+		if (b && !b->is_fenced && !image_ids_has(&ip->offline, ip->replicas.v[i]) &&
+		    !replica_dirs_is_missing(q->image, ip, b->id))
 			continue;
 		if (!p->offline_replicas)
 			p->offline_replicas = ARENA_NEW(q, int32_t, ip->replicas.n);

@@ -193,6 +193,8 @@ static bool may_see_record(const struct req *q, const Weir__MetadataRecord *r)
 		return may_see_topic(q, &r->partition->topic_id);
 	case WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE:
 		return may_see_topic(q, &r->partition_change->topic_id);
+	case WEIR__METADATA_RECORD__BODY_REPLICA_DIRS:
+		return may_see_topic(q, &r->replica_dirs->topic_id);
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
 		return may_see_topic(q, &r->mirror_topic->topic_id);
 	case WEIR__METADATA_RECORD__BODY_CONFIG: return may_see_config(q, r->config);
@@ -221,6 +223,7 @@ static int32_t part_of(const struct req *q, const Weir__MetadataRecord *r)
 	/* Nobody sees those of a topic that is gone, or that this broker has yet to hear of: who
 	 * may see every topic misses nothing. */
 	case WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE:
+	case WEIR__METADATA_RECORD__BODY_REPLICA_DIRS:
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
 	case WEIR__METADATA_RECORD__BODY_PARTITION:
 	case WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE:

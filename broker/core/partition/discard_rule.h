@@ -12,6 +12,7 @@ enum discard_reason {
 	/* whole replicas */
 	DISCARD_TOPIC_DELETED,
 	DISCARD_REPLICA_MOVED, /* to other brokers */
+	DISCARD_SECOND_COPY,   /* the replica is served from another log directory */
 	/* the end of a follower's log, or all of it */
 	DISCARD_DIVERGED,      /* the leader's log differs from here on */
 	DISCARD_BEHIND_LEADER, /* the log ends below the leader's log start */

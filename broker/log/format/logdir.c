@@ -180,6 +180,12 @@ enum err logdir_retire(struct env *env, const char *dir, const char *name, struc
 	return e == ERR_NOFILES || e == ERR_NOSPACE ? ERR_OK : e;
 }
 
+enum err logdir_set_aside(struct env *env, const char *dir, const char *name, struct uuid id,
+			  char out[LOGDIR_NAME_MAX])
+{
+	return logdir_retire(env, dir, name, id, LOGDIR_STRAY, out);
+}
+
 enum err logdir_remove(struct env *env, const char *dir, const char *name)
 {
 	char path[SMALL_PATH_MAX];

@@ -38,5 +38,8 @@ must_check enum err logdir_rename(struct env *, const char *dir, const char *nam
 				  enum logdir_fate, char out[LOGDIR_NAME_MAX]);
 must_check enum err logdir_retire(struct env *, const char *dir, const char *name, struct uuid id,
 				  enum logdir_fate, char out[LOGDIR_NAME_MAX]);
+/* logdir_retire to -stray.  It removes nothing, so it needs no evidence. */
+must_check enum err logdir_set_aside(struct env *, const char *dir, const char *name,
+				     struct uuid id, char out[LOGDIR_NAME_MAX]);
 /* Removes a directory that logdir_retire named -delete. */
 must_check enum err logdir_remove(struct env *, const char *dir, const char *name);

@@ -7,8 +7,7 @@
  *
  * The third line, which is ours and which Kafka does not read, is only there when the replica was
  * given this log directory while another one may have kept a copy: the broker epoch, and how many
- * were placed before in that process.  Of two copies the one that was placed later is the replica.
- */
+ * were placed before in that process.  It breaks a tie between two copies (second_copy.h). */
 #pragma once
 #include "broker/log/format/small_file.h"
 

@@ -106,6 +106,7 @@ struct shard {
 	struct list renames;      /* those of them that get another name next, all in one job */
 	struct list renaming;     /* the job's, while there is one */
 	struct job rename_job;
+	struct dir_assignments *dir_assignments; /* NULL until one is needed */
 	struct map leaving;       /* partition_key of those whose directory has its name still */
 	int64_t image_before;     /* offset of the image before this one */
 	bool has_no_strays;       /* directories of topics that are no more were put aside */

@@ -20,7 +20,10 @@ void dirs_free(struct dirs *d)
 		mem_free((void *)(uintptr_t)d->v[i].path);
 	}
 	STRMAP_FOR (slot, &d->found)
-		mem_free(slot->value);
+		for (struct dirs_row *row = slot->value, *next; row; row = next) {
+			next = row->outdated;
+			mem_free(row);
+		}
 	STRMAP_FOR (slot, &d->futures)
 		mem_free(slot->value);
 	strmap_fini(&d->found);
@@ -40,7 +43,7 @@ enum err dirs_adopt_cluster(struct env *env, struct dirs *d, const struct broker
 	snprintf(d->cluster_id, sizeof(d->cluster_id), "%s", cluster_id);
 	snprintf(m.cluster_id, sizeof(m.cluster_id), "%s", cluster_id);
 	for (int i = 0; i < d->n; i++) {
-		if (d->v[i].is_recorded)
+		if (d->v[i].is_recorded || d->v[i].is_unusable)
 			continue;
 		m.directory_id = d->v[i].id;
 		if ((e = meta_properties_write(env, d->v[i].path, &m)))
@@ -196,7 +199,8 @@ int64_t dirs_previous_epoch(const struct dirs *d)
 	int64_t low = INT64_MAX;
 
 	for (int i = 0; i < d->n; i++)
-		low = i64_min(low, d->v[i].previous_epoch);
+		if (!d->v[i].is_unusable)
+			low = i64_min(low, d->v[i].previous_epoch);
 	return low;
 }
 
@@ -205,7 +209,7 @@ bool dirs_are_unsure(const struct dirs *d)
 	int64_t low = dirs_previous_epoch(d);
 
 	for (int i = 0; i < d->n; i++)
-		if (d->v[i].previous_epoch != low)
+		if (!d->v[i].is_unusable && d->v[i].previous_epoch != low)
 			return true;
 	return low < 0;
 }

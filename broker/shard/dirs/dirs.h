@@ -19,6 +19,9 @@ struct dirs_row {        /* a partition directory found at start */
 	 * which is the one of now.  `topic_id` is read for these alone; zero: it does not say. */
 	struct dirs_row *namesake;
 	struct uuid topic_id;
+	/* Outdated copies that wait for the trash (second_copy.h); their text is a -stray name. */
+	struct dirs_row *outdated;
+	bool is_checkpointed; /* a checkpoint of its log directory lists it */
 	/* 0: not in the checkpoint */
 	int64_t recovery_point, high_watermark, log_start, compacted_to, tombstones_removed_to;
 	_Atomic bool taken; /* its partition is open: the partition's own offsets count now */
@@ -32,6 +35,9 @@ struct dir {
 	struct file *lock;
 	struct uuid found_as;   /* file_id: is it still the one that was opened? */
 	bool is_recorded;       /* meta.properties holds the id */
+	bool is_new;            /* it got its id at this start */
+	bool has_replicas;      /* at the start */
+	bool is_unusable;       /* it failed at the start: offline, and not registered */
 	bool was_clean;         /* the marker was there at start */
 	int64_t previous_epoch; /* it has all that it had under this broker epoch; -1: unknown */
 	bool has_journal_gap;   /* the start could not replay all of it */
@@ -56,6 +62,7 @@ struct dirs {
 	struct dir v[BROKER_DIRS_MAX];
 	int n;
 	bool has_namesakes;  /* checkpoints have rows of logs that are not there (any more) */
+	bool has_unusable, has_outdated; /* some directory; some row, at the start */
 	char cluster_id[64]; /* of meta.properties; "" on new directories */
 	/* name -> struct dirs_row; its namesakes under keys that are no names */
 	struct strmap found;

@@ -14,6 +14,7 @@
 #include "broker/log/journal/journal_replay.h"
 #include "broker/shard/dirs/dir_journal.h"
 #include "broker/shard/dirs/dirs.h"
+#include "broker/shard/dirs/second_copy.h"
 #include "common/base/log.h"
 
 struct finding {
@@ -34,11 +35,29 @@ static struct dirs_row *row_new(int dir, const char *name);
 static void keep_first(struct strmap *, struct dirs_row *);
 static void found_again(struct finding *, struct dirs_row *first, const char *name);
 static enum err learn_topic_id(const struct dirs *, struct dirs_row *);
-static void settle(struct finding *, struct dirs_row *was, const char *name);
-static enum err placement_of(const struct dirs *, int dir, const char *name, struct placement *);
-static void remove_copy(struct dirs *, int dir, const char *name);
 
-/* At start one bad directory is refused; at run time it goes offline and the others serve on. */
+/* An added disk has lost nothing, so it takes the epoch of the others.  If it replaces one, the
+ * controller sees that an id is gone. */
+static enum err adopt_empty_dirs(struct dirs *d)
+{
+	int64_t epoch = INT64_MAX;
+	enum err e = ERR_OK;
+
+	for (struct dir *v = d->v; v < d->v + d->n; v++)
+		if (!v->is_unusable && (!v->is_new || v->has_replicas))
+			epoch = i64_min(epoch, v->previous_epoch);
+	for (struct dir *v = d->v; !e && epoch != INT64_MAX && v < d->v + d->n; v++) {
+		if (v->is_unusable || !v->is_new || v->has_replicas)
+			continue;
+		v->previous_epoch = epoch;
+		if ((e = run_marker_write(d->env, v->path, epoch)) == ERR_NOSPACE)
+			e = ERR_OK;
+	}
+	return e;
+}
+
+/* A directory that cannot be written is offline, and the broker starts if it has another one.  One
+ * that is locked, or belongs to another node or cluster, is refused. */
 enum err dirs_open(struct env *env, const struct broker_conf *c, struct dirs **out, char *why,
 		   size_t cap)
 {
@@ -63,7 +82,9 @@ enum err dirs_open(struct env *env, const struct broker_conf *c, struct dirs **o
 		d->n = i + 1;
 		e = open_one(env, c, d, i, why, cap);
 	}
-	return e;
+	if (!e && dirs_place(d) < 0)
+		return ERR_IO;
+	return e ? e : adopt_empty_dirs(d);
 }
 
 /* A broker starts on any full disk. */
@@ -90,15 +111,21 @@ static enum err open_one(struct env *env, const struct broker_conf *c, struct di
 	enum err e;
 
 	snprintf(why, cap, "log.dirs: %s cannot be used: see the line above", dir->path);
-	if ((e = logdir_lock(env, dir->path, &dir->lock))) {
-		if (e == ERR_LOCKED)
-			snprintf(why, cap, "log.dirs: %s is in use by another broker", dir->path);
-		return e;
-	}
+	if ((e = logdir_lock(env, dir->path, &dir->lock)) == ERR_LOCKED)
+		snprintf(why, cap, "log.dirs: %s is in use by another broker", dir->path);
 	dir->found_as = file_id(env, dir->path);
-	if ((e = read_identity(env, c, d, dir, why, cap)) || (e = recover_journal(env, dir)) ||
-	    (e = take_markers(env, dir)))
-		return e;
+	if (e || (e = read_identity(env, c, d, dir, why, cap)) || (e = recover_journal(env, dir)) ||
+	    (e = take_markers(env, dir))) {
+		if (e != ERR_IO || c->n_dirs == 1)
+			return e;
+		log_error("dirs",
+			  "a log directory cannot be used and is offline: repair it or remove it "
+			  "from log.dirs, then restart the broker",
+			  F_Z("path", dir->path));
+		dir->is_unusable = d->has_unusable = true;
+		atomic_store(&dir->offline, true);
+		return ERR_OK;
+	}
 	strmap_init(&finding.deleted, d->found.seed);
 	e = find_all(&finding);
 	STRMAP_FOR (slot, &finding.deleted)
@@ -176,6 +203,7 @@ static enum err read_identity(struct env *env, const struct broker_conf *c, stru
 
 	if (e == ERR_NOT_FOUND) {
 		dir->id = prng_uuid(&env->prng);
+		dir->is_new = true;
 		return ERR_OK;
 	}
 	if (e) {
@@ -195,6 +223,7 @@ static enum err read_identity(struct env *env, const struct broker_conf *c, stru
 	}
 	snprintf(d->cluster_id, sizeof(d->cluster_id), "%s", m.cluster_id);
 	dir->is_recorded = !uuid_is_zero(m.directory_id);
+	dir->is_new = !dir->is_recorded;
 	dir->id = dir->is_recorded ? m.directory_id : prng_uuid(&env->prng);
 	return ERR_OK;
 }
@@ -217,10 +246,13 @@ static void found_one(void *arg, const char *name)
 	if (logdir_future_parse(str_of(row->text), &row->name))
 		to = &f->dirs->futures;
 	was = strmap_find(to, row->name);
+	f->dirs->v[f->dir].has_replicas = true;
+	if (was && to == &f->dirs->futures && !strmap_find(to, str_of(row->text))) {
+		strmap_put(to, str_of(row->text), row); /* no move resumes it: see remove_futures */
+		return;
+	}
 	keep_first(to, row);
-	if (was && to == &f->dirs->futures) /* what was on its way has no worth of its own */
-		remove_copy(f->dirs, f->dir, name);
-	else if (was)
+	if (was && to == &f->dirs->found)
 		found_again(f, was, name);
 }
 
@@ -251,7 +283,7 @@ static void found_again(struct finding *f, struct dirs_row *first, const char *n
 	while (same && (uuid_is_zero(row->topic_id) || !uuid_eq(same->topic_id, row->topic_id)))
 		same = same->namesake;
 	if (same) {
-		settle(f, same, name);
+		f->err = f->err ? f->err : second_copy_resolve(d, same, f->dir, name);
 		mem_free(row);
 		return;
 	}
@@ -271,56 +303,6 @@ static enum err learn_topic_id(const struct dirs *d, struct dirs_row *row)
 	if (!(e = partition_meta_read(d->env, path, &id)))
 		row->topic_id = id;
 	return e == ERR_NOT_FOUND || e == ERR_CORRUPT ? ERR_OK : e;
-}
-
-/* A move that a crash cut short leaves two equal copies, a failed directory one of long ago: the
- * replica was dropped, or went elsewhere, while nothing could be removed there.  Which one goes is
- * never guessed from a file that cannot be read. */
-static void settle(struct finding *f, struct dirs_row *was, const char *name)
-{
-	struct dirs *d = f->dirs;
-	struct placement old, new;
-	enum err e = placement_of(d, was->dir, name, &old);
-
-	if (!e)
-		e = placement_of(d, f->dir, name, &new);
-	if (e) {
-		f->err = f->err ? f->err : e;
-		return;
-	}
-	if (placement_is_later(old, new)) {
-		remove_copy(d, f->dir, name);
-	} else if (placement_is_later(new, old)) {
-		remove_copy(d, was->dir, name);
-		was->dir = f->dir;
-		was->recovery_point = was->high_watermark = was->log_start = was->compacted_to = 0;
-		was->tombstones_removed_to = 0;
-	} else {
-		log_error("dirs", "a partition is in two log directories: this copy is ignored",
-			  F_Z("path", d->v[f->dir].path), F_Z("partition", name));
-	}
-}
-
-static enum err placement_of(const struct dirs *d, int dir, const char *name, struct placement *out)
-{
-	char path[SMALL_PATH_MAX];
-
-	snprintf(path, sizeof(path), "%s/%s", d->v[dir].path, name);
-	return partition_meta_placement(d->env, path, out);
-}
-
-/* Its rows of the checkpoints must not be taken for those of one that comes here again. */
-static void remove_copy(struct dirs *d, int dir, const char *name)
-{
-	char retired[LOGDIR_NAME_MAX];
-	enum err e = logdir_retire(d->env, d->v[dir].path, name, prng_uuid(&d->env->prng),
-				   LOGDIR_DELETE, retired);
-
-	if (!e)
-		e = logdir_remove(d->env, d->v[dir].path, retired);
-	d->has_namesakes = true;
-	log_warn("dirs", "removing the old copy of a replica that moved to another log directory",
-		 F_Z("path", d->v[dir].path), F_Z("partition", name), F_Z("how", err_text(e)));
 }
 
 static struct dirs_row *row_new(int dir, const char *name)
@@ -363,8 +345,10 @@ static enum err read_offsets(struct finding *f, const char *name, size_t field)
 			note_missing(f, dir_name);
 		while (row && row->dir != f->dir)
 			row = row->namesake;
-		if (row)
-			*(int64_t *)(void *)((char *)row + field) = i64_max(0, cp.v[i].offset);
+		if (!row)
+			continue;
+		row->is_checkpointed = true;
+		*(int64_t *)(void *)((char *)row + field) = i64_max(0, cp.v[i].offset);
 	}
 	checkpoint_fini(&cp);
 	return ERR_OK;

@@ -33,11 +33,12 @@ struct removal {
 	enum logdir_fate fate;
 	struct trash_draft *draft; /* NULL: it does not go to the trash */
 	bool has_manifest;
-	bool is_delayed; /* the timer runs for file.delete.delay.ms */
-	bool is_retired; /* it has a name of its own */
-	bool is_renamed; /* or that was tried */
-	bool is_put_off; /* no descriptor or no space: the same again after a pause */
-	bool lacks_name; /* dirs_name_take: the same, after a shorter one */
+	bool is_outdated; /* `name` is that of a -stray */
+	bool is_delayed;  /* the timer runs for file.delete.delay.ms */
+	bool is_retired;  /* it has a name of its own */
+	bool is_renamed;  /* or that was tried */
+	bool is_put_off;  /* no descriptor or no space: the same again after a pause */
+	bool lacks_name;  /* dirs_name_take: the same, after a shorter one */
 	int64_t delay_ms;
 	int64_t bytes; /* its part of dir->deleted_bytes */
 };
@@ -101,6 +102,16 @@ void removal_of_found(struct shard *s, struct dirs_row *row, struct uuid topic_i
 	r->delay_ms = s->broker->conf->topic.file_delete_delay_ms;
 	snprintf(r->name, sizeof(r->name), "%.*s", (int)row->name.n, row->name.at);
 	map_put(&s->leaving, r->key, r);
+	take_draft(r, draft);
+	queue_rename(r);
+}
+
+void removal_of_outdated(struct shard *s, const struct dirs_row *row, struct trash_draft *draft)
+{
+	struct removal *r = removal_new(s, row->dir, (struct uuid){ { 0 } });
+
+	r->is_outdated = true;
+	snprintf(r->name, sizeof(r->name), "%s", row->text);
 	take_draft(r, draft);
 	queue_rename(r);
 }
@@ -224,6 +235,18 @@ static bool is_a_nodes(struct env *env, const char *path)
 	return meta_properties_read(env, path, &whose) != ERR_NOT_FOUND;
 }
 
+static void trash_outdated(struct env *env, struct removal *r, const char *path)
+{
+	char to[PARTITION_PATH_MAX];
+
+	snprintf(to, sizeof(to), "%s/%s", r->root, r->draft->entry->directory);
+	/* A start would remove a -delete directory whose manifest a power loss has taken. */
+	r->has_manifest = r->is_retired = dirs_check(r->shard->broker->dirs, r->dir) &&
+					  !trash_put_write(env, r->draft, path) &&
+					  !small_file_sync(env, path, LOGDIR_MANIFEST) &&
+					  !env->files->rename(env, path, to);
+}
+
 static void rename_one(struct env *env, struct removal *r)
 {
 	char path[PARTITION_PATH_MAX];
@@ -232,6 +255,10 @@ static void rename_one(struct env *env, struct removal *r)
 
 	r->is_put_off = false;
 	snprintf(path, sizeof(path), "%s/%s", r->root, r->name);
+	if (r->is_outdated) {
+		trash_outdated(env, r, path);
+		return;
+	}
 	if (r->fate == LOGDIR_STRAY && r->found && (r->found->is_claimed || is_a_nodes(env, path)))
 		return;
 	if (!uuid_is_zero(r->topic_id)) {
@@ -249,7 +276,6 @@ static void rename_one(struct env *env, struct removal *r)
 	if (!e)
 		e = logdir_rename(env, r->root, r->name, r->unique, r->fate, r->retired);
 	r->is_retired = e == ERR_OK;
-	r->is_put_off |= e == ERR_NOSPACE;
 	r->is_put_off = e == ERR_NOFILES || e == ERR_NOSPACE;
 	if (r->fate != LOGDIR_STRAY && (e == ERR_IO || !dirs_check(r->shard->broker->dirs, r->dir)))
 		dirs_fail(r->shard->broker->dirs, r->dir);

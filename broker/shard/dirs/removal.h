@@ -17,6 +17,8 @@ void removal_of_retired(struct partition *, int dir, const char *retired);
  * the draft, which may be NULL. */
 void removal_of_found(struct shard *, struct dirs_row *, struct uuid topic_id, int32_t partition,
 		      struct trash_draft *);
+/* Makes an outdated copy (second_copy.h) the draft's entry; if that fails it stays a -stray. */
+void removal_of_outdated(struct shard *, const struct dirs_row *, struct trash_draft *);
 /* Of a topic that is no more: it is renamed to -stray and stays, in case the metadata is wrong. */
 void removal_put_aside(struct shard *, struct dirs_row *);
 /* Every second: ends the delay of those whose disk is short of space. */

@@ -72,6 +72,27 @@ static bool is_in_sync(const struct partition *p)
 	return (p->replica.isr & replica_mask_of(&p->replica, &p->replica.self, 1)) != 0;
 }
 
+void discard_second_copies(struct partition *p)
+{
+	const struct dirs *dirs = p->shard->broker->dirs;
+	struct discard d = { DISCARD_SECOND_COPY, is_in_sync(p) ? EVIDENCE_COMMITTED_COPY : 0 };
+	struct dirs_row *row, *copy;
+
+	if (!dirs->has_outdated || decide(p, d) != DISCARD_TO_TRASH)
+		return;
+	row = dirs_found(dirs, str_of(p->dir_name), p->topic_id);
+	while (row && uuid_eq(row->topic_id, p->topic_id) && (copy = row->outdated)) {
+		struct trash_draft *draft = trash_put_draft_outdated(p, copy->dir);
+
+		if (draft) {
+			log_replica(str_of(copy->text), d, DISCARD_TO_TRASH);
+			removal_of_outdated(p->shard, copy, draft);
+		}
+		row->outdated = copy->outdated;
+		mem_free(copy);
+	}
+}
+
 /* A follower is not told why its leader's log start has moved.  It is routine if a coordinator has
  * rewritten its log, or if this replica's own retention would remove these records, too. */
 static bool is_routine_on_follower(struct partition *p, int64_t offset)

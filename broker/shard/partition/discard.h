@@ -29,6 +29,8 @@ void discard_replica(struct partition *, const struct image_topic *, struct disc
 /* The same for a directory that was found at the start and never opened. */
 void discard_found_replica(struct shard *, struct dirs_row *, struct uuid topic_id,
 			   int32_t partition, struct discard);
+/* Lets the outdated copies of an open replica (second_copy.h) expire, if it is in sync. */
+void discard_second_copies(struct partition *);
 
 /* Truncates a follower's log, so that it ends at or below `offset`. */
 must_check enum err discard_log_end(struct partition *, int64_t offset, struct discard);

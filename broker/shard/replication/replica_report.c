@@ -79,7 +79,8 @@ static void ask(void *arg)
 	r->replica.topic_id = uuid_bytes(&p->topic_id);
 	r->replica.partition = p->number;
 	r->replica.is_offline = r->of == REPLICA_REPORT_OFFLINE;
-	r->replica.is_damaged = r->of == REPLICA_REPORT_DAMAGED;
+	r->replica.has_is_missing = r->replica.is_missing = r->of == REPLICA_REPORT_MISSING;
+	r->replica.is_damaged = r->of == REPLICA_REPORT_DAMAGED || r->replica.is_missing;
 	arena_reset(&r->arena);
 	r->call = (struct ctl_call){ .request = &r->request,
 				     .timeout_ms = ASK_TIMEOUT_MS,

@@ -10,6 +10,7 @@
 #include "broker/shard/partition/partition.h"
 
 enum replica_report_of {
+	REPLICA_REPORT_MISSING, /* it may be in a log directory that the broker no longer has */
 	REPLICA_REPORT_SHORT,   /* it may lack records, and must fetch before it leads */
 	REPLICA_REPORT_DAMAGED, /* synced records are gone: no restart brings them back */
 	REPLICA_REPORT_OFFLINE, /* its directory failed */

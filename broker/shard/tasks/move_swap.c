@@ -1,8 +1,8 @@
 /* move_swap.c - the future log takes the place of the present one, within one turn of the shard.
  *
  * The future directory gets the partition's name, then the present one is retired.  A crash between
- * the two renames, or a present directory that fails then, leaves the partition in both: the future
- * one has been placed later (partition_meta.h), and dirs_open.c takes it. */
+ * the two renames, or a present directory that fails then, leaves the partition in both: the next
+ * start chooses one (second_copy.h). */
 #include <stdatomic.h>
 #include <stdio.h>
 
@@ -10,6 +10,7 @@
 #include "broker/log/holes.h"
 #include "broker/log/log.h"
 #include "broker/log/format/partition_meta.h"
+#include "broker/shard/dirs/dir_assignments.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/flushing.h"
@@ -51,6 +52,7 @@ enum err move_swap(struct move *m)
 	m->log = NULL;
 	plog_share_files(p->log, &p->shard->files, p);
 	p->dir = m->dir;
+	dir_assignments_schedule(p->shard);
 	p->lacks_producers = false;
 	aborts_saved(p, plog_end(p->log));
 	atomic_fetch_sub(&dirs->v[from].n_partitions, 1);

@@ -62,7 +62,7 @@ struct trash *trash_new(struct broker *b)
 
 		*x = (struct trash_index){ .env = t->env, .root = b->dirs->v[i].path };
 		strmap_init(&x->rows, seed);
-		if (trash_index_scan(x, TRASH_SCAN_START))
+		if (!b->dirs->v[i].is_unusable && trash_index_scan(x, TRASH_SCAN_START))
 			t->has_changed = x->has_staged = true; /* unknown */
 		t->has_staged[i] = x->has_staged;
 		t->expires_ms[i] = x->rows.n > 0 ? 0 : TRASH_NEVER;

@@ -164,6 +164,16 @@ struct trash_draft *trash_put_draft_found(struct shard *s, const struct dirs_row
 	return make_draft(s, row->dir, row->name, NULL, e);
 }
 
+struct trash_draft *trash_put_draft_outdated(struct partition *p, int dir)
+{
+	Weir__TrashEntry e = describe_replica(p, WEIR__TRASH_REASON__TRASH_TRUNCATED);
+
+	e.start = e.end = e.high_watermark = e.recovery_point = 0; /* trash_put_write measures it */
+	e.compacted |= p->conf.is_compacted;
+	return make_draft(p->shard, dir, str_of(p->dir_name),
+			  image_topic_by_id(p->shard->image, p->topic_id), e);
+}
+
 enum err trash_put_write(struct env *env, struct trash_draft *d, const char *dir)
 {
 	struct trash_extent extent;

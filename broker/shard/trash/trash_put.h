@@ -29,5 +29,7 @@ struct trash_draft {
 struct trash_draft *trash_put_draft(struct partition *, const struct image_topic *);
 struct trash_draft *trash_put_draft_found(struct shard *, const struct dirs_row *,
 					  struct uuid topic_id);
+/* The same for an outdated copy of an open replica, in another log directory. */
+struct trash_draft *trash_put_draft_outdated(struct partition *, int dir);
 must_check enum err trash_put_write(struct env *, struct trash_draft *, const char *dir);
 void trash_put_free(struct trash_draft *); /* NULL is fine */

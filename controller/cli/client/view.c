@@ -1,6 +1,7 @@
 /* view.c - loads a metadata snapshot together with the controller's state of its brokers. */
 #include "controller/cli/client/view.h"
 #include "common/base/text.h"
+#include "common/meta/replica_dirs.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
 
@@ -117,7 +118,7 @@ void view_out_of_sync(const struct image_partition *p, struct image_ids *out)
 }
 
 /* Kafka's rule (KIP-966): the ISR or the eligible, else whoever led last, else nobody. */
-const char *view_waits_for(struct cli *cli, const char *topic, int32_t number,
+const char *view_waits_for(struct cli *cli, const struct view *v, const char *topic, int32_t number,
 			   const struct image_partition *p)
 {
 	const struct image_ids *ids = p->isr.n > 0 ? &p->isr : &p->elr;
@@ -134,6 +135,13 @@ const char *view_waits_for(struct cli *cli, const char *topic, int32_t number,
 			       "its log directory on broker %d has failed or is missing; restore "
 			       "the directory and restart that broker; see: %s brokers logdirs",
 			       p->last_known_elr.v[0], cli->program)
+			.at;
+	if (p->last_known_elr.n > 0 && replica_dirs_is_missing(v->image, p, p->last_known_elr.v[0]))
+		return arena_printf(&cli->mem,
+				    "its log directory on broker %d is missing; restore it and "
+				    "restart that broker, or give up its records: %s leaders elect "
+				    "%s-%d --unclean --allow-data-loss",
+				    p->last_known_elr.v[0], cli->program, topic, number)
 			.at;
 	if (p->last_known_elr.n > 0)
 		return arena_printf(&cli->mem,

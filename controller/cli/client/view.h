@@ -25,7 +25,7 @@ const Weir__BrokerState *view_broker_state(const struct view *, int32_t id); /* 
 /* Replicas that are not in the ISR. */
 void view_out_of_sync(const struct image_partition *, struct image_ids *);
 /* What a partition without a leader waits for, and what that costs; in the arena. */
-const char *view_waits_for(struct cli *, const char *topic, int32_t number,
+const char *view_waits_for(struct cli *, const struct view *, const char *topic, int32_t number,
 			   const struct image_partition *);
 
 /* Walks the partitions of the named topics (of all when none is named); next gives false at the

@@ -157,7 +157,7 @@ static void print_waiting(struct cli *cli, const struct view *v)
 		if (w.partition->leader >= 0 || n++ >= WAITING_SHOWN)
 			continue;
 		printf("      %s-%d %s\n", topic, w.number,
-		       view_waits_for(cli, topic, w.number, w.partition));
+		       view_waits_for(cli, v, topic, w.number, w.partition));
 	}
 	if (n > WAITING_SHOWN)
 		printf("      ... and %d more: %s topics find --offline\n", n - WAITING_SHOWN,

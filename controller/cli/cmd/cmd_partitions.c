@@ -101,7 +101,7 @@ static void replica_row(struct out *o, const struct image *image, const struct i
 }
 
 /* Nothing is said when nothing is out of the ordinary. */
-static void print_eligible(struct cli *cli, const char *topic, int32_t number,
+static void print_eligible(struct cli *cli, const struct view *v, const char *topic, int32_t number,
 			   const struct image_partition *p)
 {
 	if (p->elr.n > 0 || p->last_known_elr.n > 0 || p->offline.n > 0)
@@ -112,7 +112,7 @@ static void print_eligible(struct cli *cli, const char *topic, int32_t number,
 			       : "-",
 		       text_of_ids(cli, p->offline.v, p->offline.n));
 	if (p->leader < 0)
-		printf("%s\n", view_waits_for(cli, topic, number, p));
+		printf("%s\n", view_waits_for(cli, v, topic, number, p));
 }
 
 static void describe(struct cli *cli, const struct view *v, const struct image_topic *t,
@@ -139,7 +139,7 @@ static void describe(struct cli *cli, const struct view *v, const struct image_t
 		       p->leader < 0 ? "none" : arena_printf(&cli->mem, "%d", p->leader).at,
 		       p->leader_epoch, p->partition_epoch, text_of_ids(cli, p->isr.v, p->isr.n),
 		       visibility_min_isr_text(cli, v->image, t));
-		print_eligible(cli, name, number, p);
+		print_eligible(cli, v, name, number, p);
 		if (at->hw >= 0)
 			printf("start %" PRId64 "   high watermark %" PRId64 "\n", at->start,
 			       at->hw);

@@ -167,13 +167,14 @@ static void describe_row(struct out *o, const struct image_topic *t, int32_t n,
 }
 
 /* Only where the ISR is below the minimum, or nobody leads. */
-static void print_eligible(struct cli *cli, const struct image_topic *t, int32_t number)
+static void print_eligible(struct cli *cli, const struct view *v, const struct image_topic *t,
+			   int32_t number)
 {
 	const struct image_partition *p = image_partition(t, number);
 
 	if (p->leader < 0)
 		printf("%.*s-%d: %s\n", (int)t->name.n, t->name.at, number,
-		       view_waits_for(cli, cli_z(cli, t->name), number, p));
+		       view_waits_for(cli, v, cli_z(cli, t->name), number, p));
 	else if (p->elr.n > 0)
 		printf("%.*s-%d: eligible leader replicas (ELR): %s\n", (int)t->name.n, t->name.at,
 		       number, text_of_ids(cli, p->elr.v, p->elr.n));
@@ -221,7 +222,7 @@ static void print_topic(const struct described *d, const struct image_topic *t, 
 	}
 	out_end(&o);
 	for (int32_t p = 0; p < t->n_partitions; p++)
-		print_eligible(d->cli, t, p);
+		print_eligible(d->cli, d->view, t, p);
 	if (starred || banged)
 		printf("%s%s%s\n", starred ? "* leader is the preferred replica" : "",
 		       starred && banged ? "    " : "",

@@ -4,6 +4,7 @@
  * Records that only a dead replica holds cannot be counted, except from a local cluster's files. */
 #include "controller/cli/model/unclean_loss.h"
 #include "common/base/text.h"
+#include "common/meta/replica_dirs.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/local/local.h"
 #include "controller/cli/base/out.h"
@@ -26,7 +27,8 @@ struct candidate {
 struct candidates {
 	struct candidate v[IMAGE_REPLICAS_MAX];
 	int32_t n;
-	struct image_ids silent; /* replicas that do not answer */
+	struct image_ids silent;  /* replicas that do not answer */
+	struct image_ids missing; /* those of them whose broker runs without their directory */
 	int64_t best_end, best_newest_ms;
 };
 
@@ -99,6 +101,11 @@ static void ask_candidates(struct cli *cli, const struct view *v, const struct i
 		const struct image_broker *b = image_broker(v->image, p->replicas.v[i]);
 		struct candidate c = { .broker = p->replicas.v[i], .newest_ms = -1 };
 
+		if (b && !b->is_fenced && replica_dirs_is_missing(v->image, p, c.broker)) {
+			out->silent.v[out->silent.n++] = c.broker;
+			out->missing.v[out->missing.n++] = c.broker;
+			continue;
+		}
 		c.answers = b && !b->is_fenced &&
 			    ask_offset(cli, b, t->name, partition, TIME_LATEST, &c.end, &ignored);
 		if (!c.answers && read_files(cli, v, c.broker, name, out))
@@ -113,6 +120,12 @@ static void ask_candidates(struct cli *cli, const struct view *v, const struct i
 		out->best_newest_ms = i64_max(out->best_newest_ms, c.newest_ms);
 		out->v[out->n++] = c;
 	}
+	if (out->n > 0)
+		return;
+	out->best_end = i64_max(out->best_end, 0);
+	for (int32_t i = 0; i < out->missing.n; i++)
+		out->v[out->n++] =
+			(struct candidate){ .broker = out->missing.v[i], .newest_ms = -1 };
 }
 
 static void time_cell(struct out *o, int64_t ms)
@@ -187,6 +200,11 @@ static void partition_rows(struct out *o, const struct view *v, const struct ima
 	if (all.n == 0)
 		fprintf(stderr, "%s: none of its replicas responds, so no leader can be elected\n",
 			name);
+	else if (all.missing.n)
+		fprintf(stderr,
+			"%s: its log directory on broker %s is missing: the election gives up the "
+			"records that are only there\n",
+			name, text_of_ids(o->cli, all.missing.v, all.missing.n));
 	else if (all.silent.n)
 		fprintf(stderr,
 			"%s: broker %s does not respond: records that only it holds cannot be "

@@ -9,6 +9,7 @@
 
 #include "broker/log/journal/append_buffer.h"
 #include "broker/shard/partition/partition.h"
+#include "tests/sim/faults/unplug.h"
 #include "tests/sim/world/disk.h"
 #include "tests/sim/faults/full_disks.h"
 #include "tests/sim/workload/member.h"
@@ -57,6 +58,7 @@ static strikes *const by_kind[FAULT_KINDS] = {
 	[FAULT_WIPE] = wipe_it,
 	[FAULT_VOTER] = vote_it,
 	[FAULT_DIR] = break_dir_of,
+	[FAULT_UNPLUG] = unplug_strike,
 	[FAULT_DIE] = end_member,
 	[FAULT_STALL] = stall_member,
 	[FAULT_LEAVE] = dismiss_member,
@@ -667,6 +669,7 @@ void nemesis_heal(struct cluster *c)
 			if (w->route[a][b].is_cut)
 				mend(w->machine[a], w->machine[b]);
 		}
+	unplug_heal(c);
 	for (int i = 0; i < c->n_controllers; i++)
 		heal_node(c->controllers[i]);
 	for (int i = 0; i < c->n_brokers; i++)

@@ -119,7 +119,7 @@ mutant elr_is_ignored_KIP_966 controller/core/election.c \
 mutant lossy_restart_stays_eligible_KIP_966 controller/core/ctl_broker.c \
 	's/e\.lossy = l->is_lossy \? l->broker->id : -1;/e.lossy = -1;/'
 mutant lossy_restart_unnoticed_KAFKA_18635 controller/core/ctl_broker.c \
-	's/return m->previous_epoch >= 0 &&/return true ||/'
+	's/return epoch >= 0 &&/return true ||/'
 mutant fenced_joins_KAFKA_13916 controller/core/ctl_partition.c \
 	's/!image_broker_active\(im, member->id\)/b == NULL/'
 by story/controller_test
@@ -294,8 +294,7 @@ mutant move_is_forgotten_by_a_start broker/shard/partition_adopt.c 's/\tmove_res
 by scene/a_kill_before_the_copy_is_cut
 mutant copy_of_before_is_believed broker/shard/tasks/move.c 's/if \(!is_of_now\(m\)\)/(void)is_of_now; if (false)/'
 by scene/the_directory_of_before_fails
-mutant copy_is_not_placed broker/shard/tasks/move_swap.c \
-	's/\(e = partition_meta_place\(p->shard->env, m->path.*?\)\)\) \|\|/false ||/'
+mutant the_older_copy_is_kept broker/shard/dirs/second_copy.c 's/if \(order < 0/if (order > 0/'
 # ---- a broker that stops, or was stopped
 by scene/the_next_leader_hears_of_it_late
 mutant relay_asks_once broker/api/data/relay.c \

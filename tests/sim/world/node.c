@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/log.h"
+#include "common/base/text.h"
 
 #define WHY_BYTES 512
 #define EXIT_POLL_US 1000
@@ -58,12 +59,20 @@ const char *sim_log_dir(int i)
 
 void sim_node_log_dirs(struct sim_node *n, int n_dirs)
 {
-	static const char *const lists[SIM_LOG_DIRS_MAX] = { "/data", "/data,/data2",
-							     "/data,/data2,/data3" };
-
 	ASSERT(n_dirs >= 1 && n_dirs <= SIM_LOG_DIRS_MAX);
-	if (n_dirs > 1)
-		sim_node_option(n, "log.dirs=%s", lists[n_dirs - 1]);
+	n->n_log_dirs = n_dirs;
+}
+
+static enum err set_log_dirs(struct sim_node *n, char why[WHY_BYTES])
+{
+	char option[64];
+	struct text t;
+
+	text_init(&t, option, sizeof(option));
+	for (int i = 0; i < n->n_log_dirs; i++)
+		if (!(n->unplugged & 1u << i))
+			text_printf(&t, "%s%s", t.n ? "," : "log.dirs=", sim_log_dir(i));
+	return boot_override(n->broker, option, why, WHY_BYTES);
 }
 
 static void write_secret(void *x, void *text)
@@ -130,6 +139,8 @@ static void start_broker(void *x, void *unused)
 	boot_init(n->broker);
 	for (int i = 0; i < n->n_options && !e; i++)
 		e = boot_override(n->broker, n->option[i], why, sizeof(why));
+	if (!e && n->n_log_dirs > 1)
+		e = set_log_dirs(n, why);
 	if (!e)
 		e = boot_conf_finish(n->broker, why, sizeof(why));
 	if (e)

@@ -24,6 +24,8 @@ struct sim_node {
 	struct options *options;
 	struct resolved *resolved;
 	bool is_stopping;
+	int n_log_dirs;
+	unsigned unplugged; /* bits: the log directories that its next start lacks */
 	int64_t n_starts;
 };
 

@@ -183,6 +183,8 @@ static void hostile_report(struct ctlworld *w, struct prng *p, struct arena *a, 
 {
 	if (c->kind == CTL_REPORT_LOST)
 		c->report_lost = MAKE(Weir__ReportLost, weir__report_lost__descriptor);
+	else if (c->kind == CTL_ASSIGN_DIRS)
+		c->assign_dirs = MAKE(Weir__AssignDirs, weir__assign_dirs__descriptor);
 	else
 		c->report_divergence =
 			MAKE(Weir__ReportDivergence, weir__report_divergence__descriptor);
@@ -281,6 +283,7 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 	case CTL_ELECT_LEADERS:
 		c.elect_leaders = MAKE(Weir__ElectLeaders, weir__elect_leaders__descriptor);
 		break;
+	case CTL_ASSIGN_DIRS:
 	case CTL_REPORT_LOST:
 	case CTL_REPORT_DIVERGENCE: hostile_report(w, p, a, &c); break;
 	case CTL_REASSIGN:

@@ -1,0 +1,102 @@
+/* missing_dirs.c - brokers start without a log directory, and later with it again. */
+#include "common/meta/replica_dirs.h"
+#include "tests/sim/faults/unplug.h"
+#include "tests/sim/scenes/lib/scene_move.h"
+#include "tests/sim/scenes/lib/stage.h"
+
+static const struct image_partition *get_decided(struct stage *s, int partition)
+{
+	return cluster_decided(s->cluster, s->topic, partition);
+}
+
+static void kill_and_unplug(struct stage *s, int broker)
+{
+	int dir = dir_of(s, broker);
+
+	kill_node(s, broker);
+	unplug_dir(s->cluster, broker, dir);
+}
+
+static void restart_with_all_dirs(struct stage *s, int broker)
+{
+	kill_node(s, broker);
+	unplug_return_dirs(s->cluster, broker);
+	start_node(s, broker);
+}
+
+static void expect_missing(struct stage *s, int broker)
+{
+	pass_ms(s, 2000);
+	expect(s, replica_dirs_is_missing(s->cluster->decided, get_decided(s, 0), broker + 1),
+	       "the replica to be missing");
+	expect(s, leader(s) < 0, "no leader");
+}
+
+static void every_replica_loses_its_directory(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2, .partitions = 2, .log_dirs = 2 });
+	acked(s, "M1", ALL);
+	wait_whole(s);
+	pass_ms(s, 1000);
+	for (int b = X; b <= Z; b++)
+		kill_and_unplug(s, b);
+	for (int b = X; b <= Z; b++)
+		start_node(s, b);
+	expect_missing(s, X);
+	for (int b = X; b <= Z; b++)
+		restart_with_all_dirs(s, b);
+	expect_everywhere(s, "M1");
+}
+
+/* The metadata still names the directory that the replica has left. */
+static void a_directory_goes_before_its_assignment(struct stage *s)
+{
+	int to;
+
+	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1, .min_isr = 1, .log_dirs = 2 });
+	acked(s, "M1", ALL);
+	pass_ms(s, 1000);
+	to = 1 - dir_of(s, X);
+	begin_dir_move(s, X, to);
+	wait_moved(s, X, to);
+	kill_and_unplug(s, X);
+	start_node(s, X);
+	expect_missing(s, X);
+	expect(s, uuid_eq(get_decided(s, 0)->directories[0], REPLICA_DIR_LOST),
+	       "an unknown directory");
+	kill_node(s, X);
+	start_node(s, X);
+	expect_missing(s, X);
+	restart_with_all_dirs(s, X);
+	wait_leader(s, X);
+	expect_log(s, X, "M1");
+}
+
+/* The old copy was placed by a move; the rebuilt one was not. */
+static void a_rebuilt_replica_outlives_the_old_disk(struct stage *s)
+{
+	int home;
+
+	open_stage(s, &(struct staging){ .min_isr = 2, .log_dirs = 2 });
+	acked(s, "M1", ALL);
+	wait_whole(s);
+	home = dir_of(s, Y);
+	begin_dir_move(s, Y, 1 - home);
+	wait_moved(s, Y, 1 - home);
+	kill_and_unplug(s, Y);
+	wait_isr(s, "XZ");
+	start_node(s, Y);
+	acked(s, "M2", ALL);
+	expect_everywhere(s, "M1 M2");
+	restart_with_all_dirs(s, Y);
+	expect_everywhere(s, "M1 M2");
+	expect_one_place(s, Y);
+	expect(s, dir_of(s, Y) == home, "the rebuilt copy to stay");
+}
+
+const struct scene missing_dir_scenes[] = {
+	{ "every_replica_loses_its_directory", every_replica_loses_its_directory },
+	{ "a_directory_goes_before_its_assignment", a_directory_goes_before_its_assignment },
+	{ "a_rebuilt_replica_outlives_the_old_disk", a_rebuilt_replica_outlives_the_old_disk },
+	{ NULL, NULL },
+};
