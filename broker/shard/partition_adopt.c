@@ -26,7 +26,7 @@ void partition_assign(struct shard *s, const struct image_topic *t, int32_t numb
 
 	if (!p)
 		partition_open_start(s, t, number);
-	else if (p->is_missing)
+	else if (p->is_missing && p->dir < 0)
 		partition_open_missing(p, t);
 	else if (p->state == PARTITION_OPEN)
 		adopt(p, t);

@@ -140,7 +140,6 @@ void partition_open_missing(struct partition *p, const struct image_topic *t)
 			replica_report_lost(p, REPLICA_REPORT_DAMAGED);
 		return;
 	}
-	p->is_missing = false;
 	/* As with a disk that fails later: its replicas must not fill the other disks unasked. */
 	if (!is_leader && p->shard->broker->dirs->has_unusable) {
 		replica_report_lost(p, REPLICA_REPORT_OFFLINE);

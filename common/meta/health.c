@@ -156,13 +156,15 @@ static void judge_directories(struct arena *mem, const struct image *im, struct 
 		if (c.offline > 0)
 			f.grade = GRADE_CRITICAL;
 		if (c.partitions > 0)
-			finding_tell(mem, &f,
-				     arena_printf(mem,
-						  "broker %d: %d replica(s) are in a missing log "
-						  "directory, %d of them without a leader: check "
-						  "its mounts and log.dirs, and restart it",
-						  im->brokers[i]->id, c.partitions, c.offline)
-					     .at);
+			finding_tell(
+				mem, &f,
+				arena_printf(
+					mem,
+					"broker %d: %d replica(s) are in a missing log "
+					"directory, %d of them without a leader to copy from%s",
+					im->brokers[i]->id, c.partitions, c.offline,
+					c.offline ? ": check its mounts and log.dirs" : "")
+					.at);
 	}
 	if (f.n_told > 0)
 		health_find(h, f);

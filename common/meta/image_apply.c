@@ -360,15 +360,20 @@ static void apply_mover(struct image_partition *p, const Weir__PartitionChangeRe
 		p->move_goal = 0;
 }
 
-/* After apply_basis.  An accepted loss gives up the missing directory of the new leader. */
+/* After apply_basis.  A replica is missing until it has caught up or its loss is accepted. */
 static void carry_directories(const struct image *im, const struct image_partition *was,
 			      struct image_partition *p)
 {
 	memset(p->directories, 0, sizeof(p->directories));
 	for (int32_t i = 0; i < p->replicas.n; i++)
 		p->directories[i] = replica_dirs_get(was, p->replicas.v[i]);
-	if (p->loss_epoch != was->loss_epoch && replica_dirs_is_missing(im, p, p->leader))
-		replica_dirs_set(p, p->leader, (struct uuid){ { 0 } });
+	for (int32_t i = 0; i < p->isr.n; i++) {
+		int32_t id = p->isr.v[i];
+
+		if (replica_dirs_is_missing(im, p, id) &&
+		    (id != p->leader || p->loss_epoch != was->loss_epoch))
+			replica_dirs_set(p, id, (struct uuid){ { 0 } });
+	}
 }
 
 static enum err apply_replica_dirs(struct image *im, const Weir__ReplicaDirsRecord *r)

@@ -4,7 +4,8 @@
  * assigned"; on a broker with one directory it means that directory, so such brokers send nothing.
  *
  * A replica is missing while its broker is registered without its directory.  It is then in neither
- * ISR nor ELR, and only an unclean election makes it the leader. */
+ * ISR nor ELR, and only an unclean election makes it the leader.  One that is fetched again stays
+ * missing until it joins the ISR, so that a partial copy is not preferred to a whole one. */
 #pragma once
 #include "common/meta/image.h"
 

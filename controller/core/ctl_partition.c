@@ -9,7 +9,6 @@
  *   INELIGIBLE_REPLICA        a member is fenced, shutting down or a new process (KIP-841, KIP-903)
  *   INVALID_REQUEST           a bug of the leader's */
 #include "common/base/uuid_pb.h"
-#include "common/meta/replica_dirs.h"
 #include "controller/core/ctl_dirs.h"
 #include "controller/core/decide.h"
 
@@ -167,8 +166,7 @@ static enum kerr check_members(const struct image *im, const struct image_partit
 		const struct image_broker *b = image_broker(im, member->id);
 
 		if (!image_broker_active(im, member->id) ||
-		    image_ids_has(&p->offline, member->id) ||
-		    replica_dirs_is_missing(im, p, member->id)) {
+		    image_ids_has(&p->offline, member->id)) {
 			MARK(fenced_broker_asked_into_an_isr);
 			return KERR_INELIGIBLE_REPLICA;
 		}

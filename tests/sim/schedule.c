@@ -18,8 +18,8 @@
 typedef void draw(struct fault *, const struct swarm *, struct prng *);
 
 static draw draw_none, draw_damage, draw_down, draw_long, draw_slow, draw_drag, draw_cut, draw_link,
-	draw_clock, draw_full, draw_failing, draw_controller, draw_wipe, draw_dir, draw_member,
-	draw_writer;
+	draw_clock, draw_full, draw_failing, draw_controller, draw_wipe, draw_dir, draw_unplug,
+	draw_member, draw_writer;
 
 static draw draw_space;
 

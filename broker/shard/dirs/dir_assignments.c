@@ -37,6 +37,8 @@ static bool is_out_of_date(const struct partition *p, const struct image_partiti
 
 	if (p->state != PARTITION_OPEN || !self || !self->assigns_dirs)
 		return false;
+	if (p->is_missing && replica_dirs_is_missing(p->shard->image, ip, self->id))
+		return false;
 	return uuid_is_zero(recorded) ? self->n_log_dirs > 1
 				      : !uuid_eq(recorded, p->shard->broker->dirs->v[p->dir].id);
 }

@@ -73,7 +73,7 @@ struct partition {
 	int64_t overcounted[2]; /* bytes counted as sent but not sent: to consumers, to followers */
 	int dir;          /* index in dirs; -1: none yet */
 	enum partition_state state;
-	bool is_missing; /* OFFLINE with its log directory, until it may be rebuilt */
+	bool is_missing; /* its log directory, at the start; `dir` is -1 until it is rebuilt */
 	bool is_dropped; /* metadata took it away: it goes when no job holds it */
 	enum discard_verdict verdict; /* once dropped: what becomes of its directory */
 	struct trash_draft *trash;    /* once dropped: its manifest (trash_put.h), or NULL */

@@ -90,6 +90,22 @@ static bool ask_offset(struct cli *cli, const struct image_broker *b, struct str
 	return answer->error_code == 0;
 }
 
+/* Such a replica responds only if a part of it has been fetched again. */
+static void add_missing_candidates(struct cli *cli, const struct view *v, struct str topic,
+				   int32_t partition, struct candidates *out)
+{
+	for (int32_t i = 0; i < out->missing.n; i++) {
+		struct candidate c = { .broker = out->missing.v[i], .newest_ms = -1 };
+		int64_t ignored;
+
+		if (!ask_offset(cli, image_broker(v->image, c.broker), topic, partition,
+				TIME_LATEST, &c.end, &ignored))
+			c.end = 0;
+		out->best_end = i64_max(out->best_end, c.end);
+		out->v[out->n++] = c;
+	}
+}
+
 static void ask_candidates(struct cli *cli, const struct view *v, const struct image_topic *t,
 			   int32_t partition, const char *name, struct candidates *out)
 {
@@ -120,12 +136,8 @@ static void ask_candidates(struct cli *cli, const struct view *v, const struct i
 		out->best_newest_ms = i64_max(out->best_newest_ms, c.newest_ms);
 		out->v[out->n++] = c;
 	}
-	if (out->n > 0)
-		return;
-	out->best_end = i64_max(out->best_end, 0);
-	for (int32_t i = 0; i < out->missing.n; i++)
-		out->v[out->n++] =
-			(struct candidate){ .broker = out->missing.v[i], .newest_ms = -1 };
+	if (out->n == 0)
+		add_missing_candidates(cli, v, t->name, partition, out);
 }
 
 static void time_cell(struct out *o, int64_t ms)

@@ -88,6 +88,8 @@ static void a_rebuilt_replica_outlives_the_old_disk(struct stage *s)
 	start_node(s, Y);
 	acked(s, "M2", ALL);
 	expect_everywhere(s, "M1 M2");
+	expect(s, !replica_dirs_is_missing(s->cluster->decided, get_decided(s, 0), Y + 1),
+	       "the replica to be present");
 	restart_with_all_dirs(s, Y);
 	expect_everywhere(s, "M1 M2");
 	expect_one_place(s, Y);

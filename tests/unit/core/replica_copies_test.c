@@ -13,6 +13,7 @@ TEST(content_decides_in_either_order)
 		{ { 100, 3, 0 }, { 40, 3, 0 }, 1 },  /* a rebuild was interrupted */
 		{ { 5, 4, 0 }, { 100, 3, 0 }, 1 },   /* written after an accepted loss */
 		{ { 5, 1, 9 }, { 100, 8, 0 }, 1 },   /* truncated by a mirror */
+		{ { 5, 12, 0 }, { 100, 1, 9 }, 1 },  /* written after that truncation */
 		{ { 100, 3, 0 }, { 40, -1, 0 }, 1 },  { { 100, 3, 0 }, { 600, -1, 0 }, 0 },
 		{ { 100, 3, 0 }, { 100, -1, 0 }, 0 }, { { 100, 3, 0 }, { 100, 3, 0 }, 0 },
 		{ { 0, -1, 0 }, { 0, -1, 0 }, 0 },
