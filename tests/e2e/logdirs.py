@@ -160,6 +160,9 @@ def what_cannot_be_moved_is_refused():
         expect_eq(move(c, 1, "/nowhere", "t", [0]), {0: DIR_NOT_FOUND}, "errors")
         expect_eq(move(c, 3, dirs[3][1], "t", [0]), {0: NOT_AVAILABLE}, "errors")
         expect_eq(move(c, 1, dirs[1][1], "t", [7]), {7: 3}, "errors")
+        move(c, 1, dirs[1][1], "coming", range(4))
+        c.create("coming", [[1]] * 4)
+        wait_for(lambda: all(hosted(c, 1, dirs[1][1], "coming", n) for n in range(4)), 20, "replicas where asked for")
 
 
 @test

@@ -6,6 +6,7 @@
 
 #include "broker/api/fanout.h"
 #include "broker/client/authz.h"
+#include "broker/shard/balance/disk_choices.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/tasks/move.h"
 #include "kafka/alter_replica_log_dirs.h"
@@ -32,6 +33,13 @@ enum api_ret handle_alter_replica_log_dirs(struct req *q)
 	return fanout_go(f, answer, done);
 }
 
+static bool has_replica(const struct broker *b, const struct image_topic *t, int32_t partition)
+{
+	const struct image_partition *p = t ? image_partition(t, partition) : NULL;
+
+	return p && image_ids_has(&p->replicas, b->conf->node_id);
+}
+
 /* One result per directory and topic, in the order of the request. */
 static void fill(struct req *q, struct fanout *f,
 		 const struct alter_replica_log_dirs_request_dir *in, int *at)
@@ -54,6 +62,9 @@ static void fill(struct req *q, struct fanout *f,
 			struct alter_replica_log_dirs_response_partition *p = &r->partitions[j];
 			p->partition_index = in->topics[i].partitions[j];
 			p->error_code = (int16_t)e;
+			if (e == KERR_NONE && !has_replica(q->shard->broker, t, p->partition_index))
+				disk_choices_prefer(q->shard->broker->disk_choices, r->topic_name,
+						    p->partition_index, dir);
 			if (e == KERR_NONE && !(t && image_partition(t, p->partition_index)))
 				p->error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;
 			if (p->error_code == KERR_NONE)

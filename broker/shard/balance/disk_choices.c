@@ -6,10 +6,14 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/tasks/move.h"
+#include "common/base/crc32c.h"
 #include "common/base/uuid_pb.h"
 
 #define CHOICES_MAX 128 /* on their way to the shards; and kept by each */
 #define KEEP_MS 60000
+#define PREFERENCES_MAX 4096
+#define PROBES 8
+#define DIR_MASK UINT64_C(0xff)
 
 struct choice {
 	struct uuid topic_id;
@@ -26,6 +30,8 @@ struct disk_choices {
 	struct broker *broker;
 	struct delivery deliveries[CHOICES_MAX]; /* shard 0's */
 	struct choice *kept[BROKER_SHARDS_MAX];  /* each shard's own; NULL before its first */
+	/* A hash of the partition's name, and in DIR_MASK the directory plus one; 0: free. */
+	_Atomic uint64_t preferences[PREFERENCES_MAX];
 };
 
 struct disk_choices *disk_choices_new(struct broker *b)
@@ -123,13 +129,55 @@ void disk_choices_add(struct disk_choices *c, const Weir__PlaceReplica *m)
 	call_send(&d->call);
 }
 
+static uint64_t hash_name(struct str topic, int32_t partition)
+{
+	return (uint64_t)crc32c((uint32_t)partition, topic.at, topic.n) << 32 | (uint32_t)partition
+											<< 8;
+}
+
+static _Atomic uint64_t *get_slot(struct disk_choices *c, uint64_t hash, unsigned probe)
+{
+	return &c->preferences[((hash >> 32) + probe) % PREFERENCES_MAX];
+}
+
+/* -1: there is none. */
+static int take_preference(struct disk_choices *c, uint64_t hash)
+{
+	for (unsigned i = 0; i < PROBES; i++) {
+		uint64_t value = atomic_load(get_slot(c, hash, i));
+
+		if ((value & ~DIR_MASK) == hash &&
+		    atomic_compare_exchange_strong(get_slot(c, hash, i), &value, 0))
+			return (int)(value & DIR_MASK) - 1;
+	}
+	return -1;
+}
+
+void disk_choices_prefer(struct disk_choices *c, struct str topic, int32_t partition, int dir)
+{
+	uint64_t hash = hash_name(topic, partition), value = hash | (uint64_t)(dir + 1);
+
+	(void)take_preference(c, hash);
+	for (unsigned i = 0; i < PROBES; i++) {
+		uint64_t unused = 0;
+
+		if (atomic_compare_exchange_strong(get_slot(c, hash, i), &unused, value))
+			return;
+	}
+	atomic_store(get_slot(c, hash, 0), value);
+}
+
 int disk_choices_place_replica(const struct partition *p)
 {
 	const struct choice *choice = find_choice(p->shard, p->topic_id, p->number);
 	struct dirs *dirs = p->shard->broker->dirs;
+	int preferred =
+		take_preference(p->shard->broker->disk_choices, hash_name(p->topic, p->number));
 
 	if (choice && dirs_check(dirs, choice->dir) && has_room(dirs, choice->dir))
 		return choice->dir;
+	if (preferred >= 0 && dirs_check(dirs, preferred) && has_room(dirs, preferred))
+		return preferred;
 	return dirs_place(dirs);
 }
 

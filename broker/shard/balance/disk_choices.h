@@ -14,7 +14,11 @@ struct disk_choices *disk_choices_new(struct broker *);
 void disk_choices_free(struct disk_choices *);
 void disk_choices_add(struct disk_choices *, const Weir__PlaceReplica *); /* on shard 0 */
 
-/* Returns the log directory for a new replica: the chosen one, else that of dirs_place. */
+/* AlterReplicaLogDirs for a replica that this broker does not have yet, perhaps of a topic that
+ * does not exist yet.  Kept until it is used, or displaced by thousands of others.  Any shard. */
+void disk_choices_prefer(struct disk_choices *, struct str topic, int32_t partition, int dir);
+
+/* Returns the log directory for a new replica: chosen, preferred, or that of dirs_place. */
 int disk_choices_place_replica(const struct partition *);
 /* The partition has opened: carries out the choice that waited for it, if there is one. */
 void disk_choices_apply(struct partition *);

@@ -117,7 +117,7 @@ mutant leader_from_outside_the_isr controller/core/election.c \
 mutant elr_is_ignored_KIP_966 controller/core/election.c \
 	's/\tif \(is_enough\(e, to\) \|\| e->forgets_elr\)\n\t\treturn;\n/\treturn;\n/'
 mutant lossy_restart_stays_eligible_KIP_966 controller/core/ctl_broker.c \
-	's/e\.lossy = l->is_lossy \? l->broker->id : -1;/e.lossy = -1;/'
+	's/e\.lossy = is_lossy \? l->broker->id : -1;/e.lossy = -1;/'
 mutant lossy_restart_unnoticed_KAFKA_18635 controller/core/ctl_broker.c \
 	's/return epoch >= 0 &&/return true ||/'
 mutant fenced_joins_KAFKA_13916 controller/core/ctl_partition.c \
