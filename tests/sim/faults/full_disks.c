@@ -24,6 +24,7 @@ struct follower { /* as the watch saw it last */
 	uint32_t life;
 	int64_t log_end;
 	int n_joins;
+	int32_t partition_epoch;
 };
 struct watch {
 	bool is_on; /* one fault of this kind at a time */
@@ -65,8 +66,15 @@ static void check_follower(const struct cluster *c, int topic, int number, int b
 
 	if (!d || !p || d->leader < 1 || !(leader = cluster_replica(c, d->leader - 1, t, number)))
 		return;
-	now = (struct follower){ image_ids_has(&d->isr, broker + 1), d->leader_epoch,
-				 c->broker[broker]->machine->life, p->replica.log_end, 0 };
+	/* A restored controller replays ISR changes that were counted already. */
+	if (d->partition_epoch < f->partition_epoch)
+		return;
+	now = (struct follower){ image_ids_has(&d->isr, broker + 1),
+				 d->leader_epoch,
+				 c->broker[broker]->machine->life,
+				 p->replica.log_end,
+				 0,
+				 d->partition_epoch };
 	if (now.leader_epoch == f->leader_epoch && now.life == f->life &&
 	    now.log_end == f->log_end && now.log_end < leader->replica.log_end)
 		now.n_joins = f->n_joins + (now.is_in_isr && !f->is_in_isr);
