@@ -172,15 +172,21 @@ def a_crashed_broker_with_a_damaged_journal_does_not_lead():
     with OnItsOwnDisk(conf=CONF) as c:
         c.create("t", [[1, 2, 3]], min_insync_replicas=3, flush_ack="fsync")
         data, sent = f"{c.nodes[1]['dir']}/data", []
-        for n, damage in enumerate((os.unlink, lambda path: os.truncate(path, 4096))):
+
+        def zero_last_frame(path):
+            with open(path, "r+b") as journal:
+                journal.seek(journal.read().index(sent[-1]) // 4096 * 4096)
+                journal.write(bytes(4096))
+        for damage, words, n in ((zero_last_frame, "damaged", 1), (os.unlink, "missing or truncated", 1),
+                                 (lambda path: os.truncate(path, 4096), "missing or truncated", 2)):
             write_until_buffered(c, sent)
             for node in c.brokers:
                 c.kill(node)
             damage(f"{data}/.weir_journal")
             got = subprocess.run([c.program, "log", "verify", data], capture_output=True, text=True, check=False)
-            expect(got.returncode == 1 and "missing or truncated" in got.stdout, got.stdout)
+            expect(got.returncode == 1 and words in got.stdout, got.stdout)
             c.restart(1)
-            expect_eq(c.log_text(1).count("the journal is missing or truncated"), n + 1, "errors in the log")
+            expect_eq(c.log_text(1).count(f"the journal is {words}"), n, "errors in the log")
             expect(c.partition("t")["leader"] != 1, "broker 1 leads without its newest records")
             c.restart(2)
             c.restart(3)

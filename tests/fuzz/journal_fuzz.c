@@ -35,6 +35,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 	memcpy(file + half, bytes, n);
 	journal_parse(file, 2 * (int64_t)half, check_entry,
 		      &(struct extent){ file, file + 2 * half });
+	(void)journal_has_frames(bytes, (int64_t)n, (int64_t[]){ (int64_t)n, bytes[0] << 10 });
+	(void)journal_has_frames(file, 2 * (int64_t)half,
+				 (int64_t[]){ 2 * (int64_t)half, (int64_t)half });
 	mem_free(file);
 	return 0;
 }

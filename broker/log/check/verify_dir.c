@@ -34,6 +34,17 @@ static void check_checkpoints(struct whole *);
 static void free_logs(struct whole *);
 static void tell(const struct whole *, const char *name, const char *what);
 
+static void check_journal(const struct whole *w)
+{
+	const char *damage;
+	char text[96];
+
+	if (w->was_closed || journal_check(w->v->env, w->dir, &damage) != ERR_CORRUPT)
+		return;
+	snprintf(text, sizeof(text), "%s: logs may lack their newest records", damage);
+	tell(w, JOURNAL_FILE, text);
+}
+
 enum err verify_dir(struct verify *v, const char *dir)
 {
 	struct verify_place place;
@@ -48,8 +59,7 @@ enum err verify_dir(struct verify *v, const char *dir)
 		return e;
 	w.was_closed = has_file(v, place.dir, CLEAN_MARKER);
 	v->journals += !w.was_closed && has_file(v, place.dir, JOURNAL_FILE);
-	if (!w.was_closed && journal_check_size(v->env, place.dir) == ERR_CORRUPT)
-		tell(&w, JOURNAL_FILE, "missing or truncated: logs may lack their newest records");
+	check_journal(&w);
 	strmap_init(&w.logs, 1);
 	if (place.partition)
 		check_partition(&w, place.partition);

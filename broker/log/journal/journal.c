@@ -4,17 +4,19 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
-#include "broker/log/format/small_file.h"
+#include "broker/log/format/run_marker.h"
 #include "common/base/mark.h"
 
-#define SIZE_TEXT_MAX 24
+#define SIZE_TEXT_MAX 64
 
 struct journal {
-	struct file *file;
+	struct file *file, *size_file;
 	int64_t half_bytes;
 	bool writes_in_place;
 	_Atomic int64_t used;    /* the end of the last frame, counted over all laps */
 	_Atomic int64_t pins[2]; /* by half; a lap is in half lap % 2 */
+	_Atomic int64_t ends[2]; /* by half: like `used`, but of the frames that are written */
+	_Atomic bool has_hole;   /* a full disk has refused a frame */
 	_Atomic enum err lost;   /* of a failed write or sync, after which the file is left alone */
 };
 
@@ -39,35 +41,65 @@ static enum err fill_with_zeros(struct journal *j)
 }
 
 /* Not synced: after a power failure a broker does not claim to have all its records anyway. */
-static enum err record_size(struct env *env, const char *root, int64_t bytes)
+static enum err record_ends(struct journal *j, const int64_t ends[2])
 {
 	char text[SIZE_TEXT_MAX];
-	int n = snprintf(text, sizeof(text), "%lld", (long long)bytes);
+	int n = snprintf(text, sizeof(text), "%lld %019lld %019lld", 2 * (long long)j->half_bytes,
+			 (long long)ends[0], (long long)ends[1]);
 
-	return small_file_put(env, root, JOURNAL_SIZE_FILE, text, (size_t)n);
+	return j->size_file->ops->writev(j->size_file, &(struct file_iov){ text, (size_t)n }, 1, 0);
 }
 
-enum err journal_check_size(struct env *env, const char *root)
+static enum err create_size_file(struct journal *j, struct env *env, const char *root)
 {
-	char path[SMALL_PATH_MAX], *text;
-	int64_t expected, bytes = 0;
-	struct file *file;
-	size_t n;
-	enum err e = small_file_read(env, root, JOURNAL_SIZE_FILE, SIZE_TEXT_MAX, &text, &n);
+	char path[SMALL_PATH_MAX];
+	enum err e;
 
+	snprintf(path, sizeof(path), "%s/" JOURNAL_SIZE_FILE, root);
+	e = env->files->open(env, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE | FILE_KEPT,
+			     &j->size_file);
+	return e ? e : record_ends(j, (int64_t[]){ 0, 0 });
+}
+
+/* 0: there is none, or its write was interrupted. */
+static int64_t take_number(struct str *rest)
+{
+	struct str word;
+	int64_t number;
+
+	return !str_cut(rest, ' ', &word) || parse_i64(word, &number) ? 0 : number;
+}
+
+/* A power failure may tear any frame that was being overwritten, so the frames are checked only
+ * while the run marker says that the directory is complete. */
+enum err journal_check(struct env *env, const char *root, const char **damage)
+{
+	int64_t expected, ends[2];
+	struct run_marker run;
+	struct str rest;
+	char *bytes;
+	size_t n;
+	enum err e = small_file_read(env, root, JOURNAL_SIZE_FILE, SIZE_TEXT_MAX, &bytes, &n);
+
+	*damage = NULL;
 	if (e)
 		return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
-	if (parse_i64((struct str){ text, n }, &expected))
-		expected = 0; /* its write was interrupted */
-	mem_free(text);
-	snprintf(path, sizeof(path), "%s/" JOURNAL_FILE, root);
-	if (!(e = env->files->open(env, path, FILE_READ, &file))) {
-		e = file->ops->size(file, &bytes);
-		file_put(file);
-	}
-	if (e && e != ERR_NOT_FOUND)
+	rest = (struct str){ bytes, n };
+	expected = take_number(&rest);
+	ends[0] = take_number(&rest);
+	ends[1] = take_number(&rest);
+	mem_free(bytes);
+	if (expected <= 0 || (e = run_marker_read(env, root, &run)))
 		return e;
-	return bytes < expected ? ERR_CORRUPT : ERR_OK;
+	e = small_file_read(env, root, JOURNAL_FILE, JOURNAL_BYTES_MAX, &bytes, &n);
+	if (e && e != ERR_NOT_FOUND)
+		return e == ERR_LIMIT ? ERR_OK : e; /* the replay reports that */
+	if (e || (int64_t)n < expected)
+		*damage = "missing or truncated";
+	else if (run.broker_epoch >= 0 && !journal_has_frames((uint8_t *)bytes, expected, ends))
+		*damage = "damaged";
+	mem_free(bytes);
+	return *damage ? ERR_CORRUPT : ERR_OK;
 }
 
 enum err journal_create(struct env *env, const char *root, int64_t bytes, struct journal **out)
@@ -86,7 +118,7 @@ enum err journal_create(struct env *env, const char *root, int64_t bytes, struct
 		return e;
 	}
 	if ((e = fill_with_zeros(j)) || (e = env->files->sync_dir(env, root)) ||
-	    (e = record_size(env, root, 2 * j->half_bytes))) {
+	    (e = create_size_file(j, env, root))) {
 		journal_free(j);
 		(void)!journal_remove(env, root); /* if it stays, it has no entries */
 		return e;
@@ -98,8 +130,10 @@ enum err journal_create(struct env *env, const char *root, int64_t bytes, struct
 
 void journal_free(struct journal *j)
 {
-	if (j)
-		file_put(j->file);
+	if (!j)
+		return;
+	file_put(j->file);
+	file_put(j->size_file);
 	mem_free(j);
 }
 
@@ -189,6 +223,15 @@ static bool copy_entry(const struct journal_write *w, uint8_t *to)
 	return w->segment->ops->read(w->segment, to, n, w->entry.at, &got) == ERR_OK && got == n;
 }
 
+static void note_frame_end(struct journal *j, int64_t lap, int64_t at, int64_t n)
+{
+	int64_t end = (lap - 1) * j->half_bytes + at % j->half_bytes + n;
+	int64_t known = atomic_load(&j->ends[lap % 2]);
+
+	while (known < end && !atomic_compare_exchange_weak(&j->ends[lap % 2], &known, end))
+		;
+}
+
 /* The entries from `first` to before `end`, which take `bytes` with the frame's head. */
 static void write_frame(struct journal *j, struct journal_write *first, struct journal_write *end,
 			int64_t bytes)
@@ -210,6 +253,10 @@ static void write_frame(struct journal *j, struct journal_write *first, struct j
 	e = j->file->ops->writev(j->file, &(struct file_iov){ frame, (size_t)n }, 1, at);
 	if (e == ERR_IO) /* a full copy-on-write disk that refuses a write has lost nothing */
 		atomic_store(&j->lost, e);
+	if (e)
+		atomic_store(&j->has_hole, true);
+	else
+		note_frame_end(j, lap, at, n);
 	for (struct journal_write *w = first; w != end; w = w->next) {
 		w->lap = e ? 0 : w->lap;
 		atomic_fetch_add(&j->pins[lap % 2], w->lap > 0);
@@ -235,6 +282,7 @@ void journal_append(struct journal *j, struct journal_write *first)
 /* A refused sync has lost pages, and later entries would lie behind a gap. */
 enum err journal_sync(struct journal *j, struct journal_write *first)
 {
+	int64_t ends[2] = { atomic_load(&j->ends[0]), atomic_load(&j->ends[1]) };
 	struct journal_write *written = first;
 	enum err e = atomic_load(&j->lost);
 
@@ -242,6 +290,11 @@ enum err journal_sync(struct journal *j, struct journal_write *first)
 		written = written->next;
 	if (!e && written && (e = j->file->ops->sync(j->file)))
 		atomic_store(&j->lost, e);
+	/* Only a copy-on-write disk refuses these writes, and no appends are buffered there. */
+	if (!e && written && !atomic_load(&j->has_hole) && record_ends(j, ends) == ERR_IO) {
+		e = ERR_IO;
+		atomic_store(&j->lost, e);
+	}
 	for (struct journal_write *w = first; e && w; w = w->next) {
 		if (w->lap > 0)
 			journal_unpin(j, w->lap);

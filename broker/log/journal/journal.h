@@ -23,8 +23,8 @@ struct journal_write {
 must_check enum err journal_create(struct env *, const char *root, int64_t bytes,
 				   struct journal **);
 void journal_free(struct journal *); /* the file stays; NULL is fine */
-/* ERR_CORRUPT: the directory had a journal, which is missing or shorter now.  Blocks. */
-must_check enum err journal_check_size(struct env *, const char *root);
+/* ERR_CORRUPT: the directory had a journal, and *damage says what is wrong with it.  Blocks. */
+must_check enum err journal_check(struct env *, const char *root, const char **damage);
 /* Removes the file durably, if there is one.  Blocks. */
 must_check enum err journal_remove(struct env *, const char *root);
 

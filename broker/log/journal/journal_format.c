@@ -87,3 +87,34 @@ void journal_parse(const uint8_t *file, int64_t n,
 		at += i64_max(journal_pad_frame(size), JOURNAL_BLOCK);
 	}
 }
+
+/* A kill may have torn the first frame of the lap that replaces the older half. */
+static bool has_lap(const uint8_t *file, int64_t half_bytes, int64_t end, bool is_older)
+{
+	int64_t lap = 1 + (end - 1) / half_bytes, used = 1 + (end - 1) % half_bytes;
+	const uint8_t *half = file + lap % 2 * half_bytes;
+
+	for (int64_t at = 0; at < used;) {
+		int64_t size = measure_frame(half + at, half_bytes - at);
+		int64_t found =
+			load_be32(half + at) == MAGIC ? (int64_t)load_be64(half + at + 8) : 0;
+
+		if (found > lap && (size > 0 || (is_older && at == 0 && found == lap + 2)))
+			return true;
+		if (size == 0 || found != lap)
+			return false;
+		at += journal_pad_frame(size);
+	}
+	return true;
+}
+
+bool journal_has_frames(const uint8_t *file, int64_t n, const int64_t ends[2])
+{
+	int64_t half_bytes = n / 2 / JOURNAL_BLOCK * JOURNAL_BLOCK;
+
+	for (int i = 0; i < 2; i++)
+		if (ends[i] > 0 &&
+		    (half_bytes == 0 || !has_lap(file, half_bytes, ends[i], ends[i] < ends[1 - i])))
+			return false;
+	return true;
+}

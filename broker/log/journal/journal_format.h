@@ -9,12 +9,16 @@
  *
  * An entry says: these n bytes belong at position `at` of the segment `base`, in the partition
  * directory `name`, provided that its file journal-id still holds `id`.  That is true of an entry
- * of any lap, so a reader takes every valid frame, and a damaged one hides no other. */
+ * of any lap, so a reader takes every valid frame, and a damaged one hides no other.
+ *
+ * A lost last frame leaves no trace in the journal, so a second file says what to expect: the
+ * journal's size and, for each half, the end of its synced frames counted over all laps.  They are
+ * decimal numbers with a space between them; 0.3.0 wrote only the size. */
 #pragma once
 #include "common/base/base.h"
 
 #define JOURNAL_FILE ".weir_journal"
-#define JOURNAL_SIZE_FILE ".weir_expects_journal" /* its size in decimal, while it exists */
+#define JOURNAL_SIZE_FILE ".weir_expects_journal"
 #define JOURNAL_ID_FILE "journal-id"
 #define JOURNAL_BYTES_MIN (32 << 10)
 #define JOURNAL_BYTES_MAX (256 << 20)
@@ -39,3 +43,5 @@ int64_t journal_seal_frame(uint8_t *frame, int64_t n, int64_t lap);
 /* Calls `each` for the entries of all valid frames, in the order of the file. */
 void journal_parse(const uint8_t *file, int64_t n,
 		   void (*each)(void *arg, const struct journal_entry *), void *arg);
+/* Is every frame before these ends valid, unless a later lap has overwritten it? */
+bool journal_has_frames(const uint8_t *file, int64_t n, const int64_t ends[2]);

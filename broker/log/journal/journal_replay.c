@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "broker/log/format/clean_marker.h"
+#include "broker/log/format/run_marker.h"
 #include "broker/log/journal/log_journal.h"
 #include "broker/log/state.h"
 #include "common/base/log.h"
@@ -170,12 +171,38 @@ static enum err set_journal_aside(struct env *env, const char *root)
 	return env->files->sync_dir(env, root);
 }
 
+/* Before the evidence of damage is removed, so that another crash cannot forget the damage. */
+static enum err void_run_marker(struct env *env, const char *root)
+{
+	struct run_marker run;
+	enum err e = run_marker_read(env, root, &run);
+
+	return e || run.broker_epoch < 0 ? e : run_marker_write(env, root, -1);
+}
+
+static enum err check_for_damage(struct env *env, const char *root, bool *is_damaged)
+{
+	const char *damage;
+	char message[160];
+	enum err e = journal_check(env, root, &damage);
+
+	*is_damaged = e == ERR_CORRUPT;
+	if (!*is_damaged)
+		return e;
+	snprintf(message, sizeof(message),
+		 "the journal is %s: replicas may lack their newest records, and need other "
+		 "replicas to fetch them from",
+		 damage);
+	log_error("log", message, F_Z("dir", root), F_Z("file", JOURNAL_FILE));
+	return void_run_marker(env, root);
+}
+
 /* A clean stop removes the journal.  One beside the marker has outlived a release that ignores it,
  * and may have truncated the logs. */
 enum err journal_recover(struct env *env, const char *root)
 {
 	struct journal_replay r = { .env = env, .root = root };
-	bool is_clean, is_short;
+	bool is_clean, is_damaged;
 	enum err e = clean_marker_find(env, root, &is_clean);
 
 	if (e)
@@ -184,23 +211,20 @@ enum err journal_recover(struct env *env, const char *root)
 		e = journal_remove(env, root);
 		return e == ERR_NOSPACE ? ERR_OK : e;
 	}
-	if ((e = journal_check_size(env, root)) && e != ERR_CORRUPT)
+	if ((e = check_for_damage(env, root, &is_damaged)))
 		return e;
-	if ((is_short = e == ERR_CORRUPT))
-		log_error("log",
-			  "the journal is missing or truncated: replicas may lack their newest "
-			  "records, and need other replicas to fetch them from",
-			  F_Z("dir", root), F_Z("file", JOURNAL_FILE));
 	if ((e = replay_file(&r)) && e != ERR_NOT_FOUND)
 		return e;
-	if (e && !is_short)
+	if (e && !is_damaged)
 		return ERR_OK;
 	if (!e)
 		log_info("log", "journal replayed", F_Z("dir", root), F_I64("logs", r.logs),
 			 F_I64("bytes", r.bytes));
-	if ((r.has_gap && (e = set_journal_aside(env, root))) || (e = journal_remove(env, root)))
+	if (r.has_gap && ((e = void_run_marker(env, root)) || (e = set_journal_aside(env, root))))
 		return e;
-	return r.has_gap || is_short ? ERR_CORRUPT : ERR_OK;
+	if ((e = journal_remove(env, root)))
+		return e;
+	return r.has_gap || is_damaged ? ERR_CORRUPT : ERR_OK;
 }
 
 enum err journal_replay_log(struct env *env, const char *root, const char *name)

@@ -9,7 +9,7 @@
 /* At a start, before the clean-shutdown marker is removed: replays the journal of a log directory,
  * if it has one, and removes it.  ERR_NOSPACE: the journal stays, and each log that has a journal
  * id needs journal_replay_log before it is opened.  ERR_CORRUPT: all intact entries were
- * replayed, but logs may lack records. */
+ * replayed, but logs may lack records; the run marker says so, too. */
 must_check enum err journal_recover(struct env *, const char *root);
 /* Replays the entries of one partition directory, and removes its journal id. */
 must_check enum err journal_replay_log(struct env *, const char *root, const char *name);

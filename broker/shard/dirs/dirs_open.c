@@ -90,12 +90,14 @@ enum err dirs_open(struct env *env, const struct broker_conf *c, struct dirs **o
 /* A broker starts on any full disk. */
 static enum err recover_journal(struct env *env, struct dir *dir)
 {
+	const char *damage;
 	enum err e = journal_recover(env, dir->path);
 
 	dir->has_journal_gap = e == ERR_CORRUPT;
 	if (e != ERR_NOSPACE)
 		return dir->has_journal_gap ? ERR_OK : e;
 	dir->has_old_journal = true;
+	dir->has_journal_gap = journal_check(env, dir->path, &damage) == ERR_CORRUPT;
 	log_warn("dirs",
 		 "the disk is too full to replay the journal: partitions that need it open when "
 		 "there is space, and flush.ack=fsync is slower until the next start",

@@ -1,6 +1,7 @@
 /* The journal of a log directory on a disk in memory: a crash at every file call, with and without
  * the power, and disks that are full or fail. */
 #include "broker/log/format/clean_marker.h"
+#include "broker/log/format/run_marker.h"
 #include "broker/log/journal/append_buffer.h"
 #include "broker/log/journal/journal_replay.h"
 #include "broker/log/journal/log_journal.h"
@@ -390,6 +391,85 @@ TEST(a_damaged_frame_hides_no_other_and_a_gap_keeps_the_file)
 {
 	for (int frame = 0; frame < 5; frame++)
 		check_damaged_frame(frame);
+}
+
+static void get_boot_id(struct env *env, struct uuid *id)
+{
+	(void)env;
+	*id = (struct uuid){ { 1 } };
+}
+
+/* Only the process ends, so the run marker says that the directory is complete. */
+static void crash_after_frames(struct rig *r, int n_frames)
+{
+	static struct files_ops ops;
+
+	start_enrolled(r);
+	ops = fakefs_ops;
+	ops.boot_id = get_boot_id;
+	r->k.fs.env.files = &ops;
+	EXPECT_OK(run_marker_write(&r->k.fs.env, ROOT, 7));
+	for (int i = 0; i < n_frames; i++) {
+		EXPECT(append_journaled(r));
+		if (plog_pins_old_lap(r->k.l))
+			EXPECT_OK(flush(r));
+	}
+	kill_rig(r);
+}
+
+static void zero_frame(struct rig *r, int frame)
+{
+	static const uint8_t zeros[JOURNAL_BLOCK];
+	int64_t block = (FRAMES / 2 + frame) % FRAMES;
+	struct file *journal;
+
+	if (!EXPECT_OK(fakefs_ops.open(&r->k.fs.env, JOURNAL, FILE_WRITE, &journal)))
+		return;
+	EXPECT_OK(fakefs_ops.writev(journal, &(struct file_iov){ zeros, sizeof(zeros) }, 1,
+				    block * JOURNAL_BLOCK));
+	file_put(journal);
+}
+
+static int64_t read_marker_epoch(struct rig *r)
+{
+	struct run_marker run;
+
+	EXPECT_OK(run_marker_read(&r->k.fs.env, ROOT, &run));
+	return run.broker_epoch;
+}
+
+TEST(a_lost_last_frame_is_noticed_in_every_lap)
+{
+	struct rig r;
+
+	for (int n = 1; n <= 2 * FRAMES + 1; n++)
+		for (int back = 0; back <= i32_min(n, 2); back++) {
+			crash_after_frames(&r, n);
+			if (back > 0)
+				zero_frame(&r, n - back);
+			EXPECT_EQ(journal_recover(&r.k.fs.env, ROOT), back ? ERR_CORRUPT : ERR_OK);
+			EXPECT_EQ(read_marker_epoch(&r), back ? -1 : 7);
+			free_rig(&r);
+		}
+}
+
+TEST(a_second_crash_at_any_call_does_not_forget_the_damage)
+{
+	enum err first = ERR_IO, second;
+	struct rig r;
+
+	for (int64_t calls = 0; first != ERR_CORRUPT && calls < 1000; calls++) {
+		crash_after_frames(&r, 2);
+		zero_frame(&r, 1);
+		r.k.fs.fail_after = calls;
+		first = journal_recover(&r.k.fs.env, ROOT);
+		r.k.fs.fail_after = -1;
+		second = journal_recover(&r.k.fs.env, ROOT);
+		EXPECT(second == ERR_OK || second == ERR_CORRUPT);
+		EXPECT_EQ(read_marker_epoch(&r), -1);
+		free_rig(&r);
+	}
+	EXPECT_EQ(first, ERR_CORRUPT);
 }
 
 TEST(a_full_disk_puts_the_replay_off)
