@@ -18,6 +18,7 @@
  * incomplete */
 #include "broker/log/dir_listing.h"
 #include "broker/log/journal/log_journal.h"
+#include "broker/log/start_marker.h"
 #include "broker/log/state.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
@@ -378,8 +379,10 @@ enum err plog_load(struct plog *l, const struct plog_options *o, struct plog_rec
 		e = build_segments(l, &names, rec);
 	if (e == ERR_OK)
 		e = drop_stray_snapshots(l, &names);
+	if (e == ERR_OK)
+		e = start_marker_apply(l->home.env, &names, &known);
 	if (e == ERR_OK && l->n == 0)
-		e = begin_empty(l, i64_max(o->start_offset, 0));
+		e = begin_empty(l, i64_max(known.start_offset, 0));
 	if (e == ERR_OK && names.is_lowered)
 		e = plog_cap_point(l, &known.recovery_point);
 	known.is_unsure |= names.was_syncing;

@@ -11,6 +11,7 @@ enum err trash_files_link(const struct plog *l, int64_t from, int64_t to, const 
 {
 	struct env *env = l->home.env;
 	char old[SEGMENT_PATH_MAX], new[SEGMENT_PATH_MAX];
+	struct uuid linked;
 	enum err e = env->files->link ? ERR_OK : ERR_UNSUPPORTED;
 
 	for (int32_t i = plog_segment_of(l, from); !e && i < l->n && l->v[i].base < to; i++) {
@@ -18,7 +19,11 @@ enum err trash_files_link(const struct plog *l, int64_t from, int64_t to, const 
 			continue;
 		segment_path(old, &l->home, l->v[i].base, ".log");
 		segment_path(new, &(struct segment_home){ .dir = dir }, l->v[i].base, ".log");
-		e = env->files->link(env, old, new);
+		linked = file_id(env, new);
+		if (uuid_is_zero(linked))
+			e = env->files->link(env, old, new);
+		else if (!uuid_eq(linked, file_id(env, old)))
+			e = ERR_EXISTS;
 	}
 	return e;
 }

@@ -4,7 +4,8 @@
 #include "broker/log/log.h"
 
 /* Hard links in `dir` for the segments that have offsets of [from, to).  The log goes on using
- * them, and removes its own names when it is done with them. */
+ * them, and removes its own names when it is done with them.  Links that `dir` has already stay.
+ * ERR_EXISTS: one of those is of a segment that the log has replaced since. */
 must_check enum err trash_files_link(const struct plog *, int64_t from, int64_t to,
 				     const char *dir);
 /* The same from `from` to the log's end, before a truncation: the segment that will be cut is

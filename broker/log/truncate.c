@@ -2,6 +2,7 @@
  *
  * Files are removed from the newest to the oldest, so that a crash half way leaves a log that ends
  * earlier, not one with a hole. */
+#include "broker/log/start_marker.h"
 #include "broker/log/state.h"
 
 static enum err boundary_at(struct plog *, int64_t offset, int64_t *end);
@@ -38,6 +39,8 @@ enum err plog_truncate(struct plog *l, int64_t offset)
 		return plog_fail(l, e);
 	if ((e = may_cut(l, offset)) != ERR_OK)
 		return e;
+	if (end < l->start && (e = start_marker_remove(l->home.env, l->dir)))
+		return plog_fail(l, e);
 	e = segment_finish(&l->home, plog_active(l), &l->writer);
 	if (e == ERR_OK)
 		e = drop_segments(l, plog_segment_of(l, offset) + 1);
@@ -91,6 +94,8 @@ enum err plog_restart(struct plog *l, int64_t offset)
 		return e;
 	if ((e = plog_exchange_undo(l)) != ERR_OK)
 		return e;
+	if (offset < l->start && (e = start_marker_remove(l->home.env, l->dir)))
+		return plog_fail(l, e);
 	/* What a failure or a crash leaves of the old segments is no damage.  A full disk must not
 	 * keep a log that was deleted to free it: no old recovery point covers later offsets. */
 	e = plog_lower_point(l, i64_min(offset, l->v[0].base));

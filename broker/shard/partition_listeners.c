@@ -1,5 +1,6 @@
 /* partition_listeners.c - the table of the modules that listen to partitions (listener.h). */
 #include "broker/shard/base/shard.h"
+#include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/partition/flushing.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition_open.h"
@@ -13,6 +14,7 @@
 #include "broker/shard/serve/txn_verify.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/tasks/move.h"
+#include "broker/shard/trash/trash_put.h"
 
 static void end_move(struct partition *p, enum kerr e)
 {
@@ -108,9 +110,12 @@ const struct partition_listener partition_listeners[] = {
 	  .dropped = flushing_note_dropped,
 	  .freed = flushing_forget },
 	{ .freed = compact_run_free },
+	{ .range_changed = checkpoints_note_range },
+	{ .freed = trash_put_end_run },
 	{ .range_changed = forget_damage_past_end, .freed = scrubbing_free },
 	{ .becoming_leader = follow_stop,
 	  .flushed = follow_flushed,
+	  .start_saved = follow_report_start,
 	  .failed = stop_following,
 	  .closed = stop_following },
 	{ .failed = report_offline, .freed = replica_report_free },
@@ -137,6 +142,7 @@ const struct partition_listener partition_listeners[] = {
 	  .closed = delayed_produce_fail },
 	{ .lost_leadership = txn_verify_close, .closed = txn_verify_close },
 	{ .lost_leadership = delete_records_fail,
+	  .start_saved = delete_records_check,
 	  .failed = delete_records_fail,
 	  .closed = delete_records_fail },
 	{ .lost_leadership = wake_fetches, .failed = wake_fetches, .closed = complete_fetches },

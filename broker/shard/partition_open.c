@@ -335,6 +335,8 @@ static void open_end(struct open_job *j)
 	enum replica_report_of of;
 
 	p->log = j->log;
+	if (is_in_checkpoints(j) && j->err != ERR_EXISTS)
+		p->durable_start.offset = j->options.start_offset;
 	if (j->found)
 		atomic_store(&j->found->taken, true);
 	if (!j->err)
@@ -463,6 +465,7 @@ static void opened(struct open_job *j)
 	p->epochs_saved = j->epochs_loaded;
 	plog_share_files(p->log, &p->shard->files, p);
 	replica_load(&p->replica, plog_start(p->log), hw, plog_end(p->log));
+	checkpoints_note_range(p);
 	p->state = PARTITION_OPEN;
 	if (j->found)
 		atomic_store(&j->found->was_open, true);

@@ -24,8 +24,10 @@ static void plan_entry(const Weir__TrashEntry *entry)
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 {
 	uint8_t *file = mem_alloc(4 + n);
-	Weir__TrashEntry *entry, *clone;
+	Weir__TrashEntry *entry, *clone, extended = WEIR__TRASH_ENTRY__INIT;
 
+	if (trash_extension_apply((struct str){ (const char *)bytes, n }, &extended))
+		ASSERT(extended.end >= 0 && extended.bytes >= 0);
 	trash_manifest_free(trash_manifest_decode(bytes, n));
 	store_be32(file, crc32c(0, bytes, n));
 	memcpy(file + 4, bytes, n);

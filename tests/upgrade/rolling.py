@@ -164,7 +164,7 @@ def same(got, want, what):
 
 
 def begins_later(c, node):
-    """As in Kafka, a kill forgets what was trimmed since the last checkpoint."""
+    """Up to 0.3.0, a kill forgets what was trimmed since the last checkpoint."""
     with open(os.path.join(c.log_dir(node, "t"), "..", "log-start-offset-checkpoint"), encoding="utf-8") as f:
         return "t 1 100\n" in f.read()
 

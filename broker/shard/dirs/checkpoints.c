@@ -1,6 +1,7 @@
 /* checkpoints.c - collected shard by shard, written in one job.
  *
  *   on_timer -> ask_work on shard 0, 1, ... (gather) -> ask_done -> write_work (job) -> write_done
+ *            -> tell_shard on shard 0, 1, ..., if a log start waits for this round
  *
  * Only files whose rows changed are written: a digest of the rows is compared with the one on disk.
  * A crash loses at most one interval, which costs scanning and never a record: see checkpoint.h. */
@@ -12,6 +13,7 @@
 #include "broker/log/format/logdir.h"
 #include "broker/shard/base/call.h"
 #include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/durable_start.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/tasks/pass.h"
 #include "broker/shard/partition/persist.h"
@@ -19,6 +21,7 @@
 #include "common/base/arena.h"
 
 #define ARENA_BYTES_MAX ((size_t)256 << 20)
+#define START_DELAY_MS 10 /* lets the partitions of one trim share a round */
 enum { RECOVERY_POINT, HIGH_WATERMARK, LOG_START, COMPACTED, TOMBSTONES, KINDS };
 
 static const char *const names[KINDS] = { CHECKPOINT_RECOVERY_POINT, CHECKPOINT_HIGH_WATERMARK,
@@ -34,20 +37,23 @@ struct rows {
 struct checkpoints {
 	struct broker *broker;
 	struct env *env; /* shard 0's */
-	struct timer timer;
+	struct timer timer, start_timer;
 	struct call call;
 	struct job job;
 	int at; /* shard being asked */
 	int64_t began_ms;
-	struct nudge hurry;
+	struct nudge hurry, start_moved;
 	bool is_busy, is_wanted_again, is_stopped;
-	struct arena text; /* topic names, copied: partitions may go meanwhile */
+	bool has_only_starts, has_new_starts; /* this round */
+	struct arena text;                    /* topic names, copied: partitions may go meanwhile */
 	struct rows rows[BROKER_DIRS_MAX][KINDS];
 };
 
 static void on_timer(void *arg);
 static void hurry(struct nudge *);
-static void start(struct checkpoints *);
+static void schedule_starts(struct nudge *);
+static void on_start_timer(void *arg);
+static void start(struct checkpoints *, bool has_only_starts);
 static void begin(struct checkpoints *);
 static void ask_work(struct call *);
 static void ask_done(struct call *);
@@ -57,6 +63,7 @@ static void add(struct checkpoints *, int dir, int kind, struct str topic, int32
 		int64_t offset);
 static void write_work(struct job *);
 static void write_done(struct job *);
+static void tell_next_shard(struct call *);
 
 struct checkpoints *checkpoints_new(struct broker *b)
 {
@@ -66,6 +73,8 @@ struct checkpoints *checkpoints_new(struct broker *b)
 	c->env = b->shards[0]->env;
 	timer_init(&c->timer, on_timer, c);
 	nudge_init(&c->hurry, hurry);
+	timer_init(&c->start_timer, on_start_timer, c);
+	nudge_init(&c->start_moved, schedule_starts);
 	arena_init(&c->text, ARENA_BYTES_MAX);
 	b->checkpoints = c;
 	return c;
@@ -88,6 +97,7 @@ void checkpoints_start(struct checkpoints *c)
 void checkpoints_stop(struct checkpoints *c)
 {
 	timer_clear(c->env, &c->timer);
+	timer_clear(c->env, &c->start_timer);
 	c->is_stopped = true;
 }
 
@@ -106,7 +116,33 @@ static void hurry(struct nudge *n)
 
 	c->is_wanted_again = c->is_busy;
 	if (!c->is_busy && !c->is_stopped)
-		start(c);
+		start(c, false);
+}
+
+void checkpoints_note_range(struct partition *p)
+{
+	struct checkpoints *c = p->shard->broker->checkpoints;
+
+	if (durable_start_note_change(p) && c)
+		nudge_send(c->env, &c->start_moved);
+}
+
+static void schedule_starts(struct nudge *n)
+{
+	struct checkpoints *c = CONTAINER_OF(n, struct checkpoints, start_moved);
+
+	if (!c->is_stopped && !c->start_timer.set)
+		timer_after_ms(c->env, &c->start_timer, START_DELAY_MS);
+}
+
+static void on_start_timer(void *arg)
+{
+	struct checkpoints *c = arg;
+
+	if (c->is_busy)
+		timer_after_ms(c->env, &c->start_timer, START_DELAY_MS);
+	else
+		start(c, true);
 }
 
 static void on_timer(void *arg)
@@ -115,11 +151,15 @@ static void on_timer(void *arg)
 
 	timer_after_ms(c->env, &c->timer, c->broker->conf->hw_checkpoint_ms);
 	if (!c->is_busy)
-		start(c);
+		start(c, false);
+	else if (c->has_only_starts)
+		c->is_wanted_again = true;
 }
 
-static void start(struct checkpoints *c)
+static void start(struct checkpoints *c, bool has_only_starts)
 {
+	c->has_only_starts = has_only_starts;
+	c->has_new_starts = false;
 	c->is_busy = true;
 	c->began_ms = env_mono_ms(c->env);
 	begin(c);
@@ -165,15 +205,16 @@ static void ask_done(struct call *call)
 static void gather(struct partition *p, void *arg)
 {
 	struct checkpoints *c = arg;
-	struct str topic;
+	int64_t log_start = durable_start_begin_checkpoint(p);
+	struct str topic = arena_str(&c->text, p->topic);
 
+	c->has_new_starts |= log_start > p->durable_start.offset || p->durable_start.was_refused;
+	if (log_start > 0)
+		add(c, p->dir, LOG_START, topic, p->number, log_start);
 	if (p->state != PARTITION_OPEN)
 		return;
-	topic = arena_str(&c->text, p->topic);
 	add(c, p->dir, RECOVERY_POINT, topic, p->number, persist_recovery_point(p));
 	add(c, p->dir, HIGH_WATERMARK, topic, p->number, p->replica.high_watermark);
-	if (p->replica.log_start > 0)
-		add(c, p->dir, LOG_START, topic, p->number, p->replica.log_start);
 	if (p->compacted_to > 0)
 		add(c, p->dir, COMPACTED, topic, p->number, p->compacted_to);
 	if (p->reconcile.tombstones_removed_to > 0)
@@ -204,6 +245,8 @@ static void add(struct checkpoints *c, int dir, int kind, struct str topic, int3
 {
 	struct rows *r = &c->rows[dir][kind];
 
+	if (c->has_only_starts && kind != LOG_START)
+		return;
 	if (r->n == r->cap) {
 		r->cap = r->cap ? 2 * r->cap : 64;
 		r->v = mem_grow(r->v, sizeof(*r->v) * (size_t)r->cap);
@@ -225,6 +268,8 @@ static void write_work(struct job *job)
 		for (int k = 0; k < KINDS; k++) {
 			struct rows *r = &c->rows[i][k];
 			r->err = ERR_OK;
+			if (c->has_only_starts && k != LOG_START)
+				continue;
 			if (r->digest == r->written || !dirs_check(dirs, i))
 				continue;
 			r->err = checkpoint_write(c->env, dirs->v[i].path, names[k], r->v, r->n);
@@ -237,9 +282,8 @@ static void write_work(struct job *job)
 static void write_done(struct job *job)
 {
 	struct checkpoints *c = CONTAINER_OF(job, struct checkpoints, job);
-	bool is_whole = true;
+	bool is_whole = !c->has_only_starts;
 
-	c->is_busy = false;
 	for (int i = 0; i < c->broker->dirs->n; i++)
 		for (int k = 0; k < KINDS; k++) {
 			is_whole &= c->rows[i][k].err == ERR_OK;
@@ -250,15 +294,48 @@ static void write_done(struct job *job)
 		}
 	if (is_whole)
 		atomic_store(&c->broker->checkpointed_ms, c->began_ms);
+	c->at = 0;
+	tell_next_shard(&c->call);
+}
+
+static void tell_partition(struct partition *p, void *arg)
+{
+	const struct checkpoints *c = arg;
+
+	if (p->state == PARTITION_OPEN && !atomic_load(&c->broker->dirs->v[p->dir].offline))
+		durable_start_end_checkpoint(p, c->rows[p->dir][LOG_START].err);
+}
+
+static void tell_shard(struct call *call)
+{
+	pass_all(call->to, tell_partition, CONTAINER_OF(call, struct checkpoints, call));
+	call_return(call);
+}
+
+/* Ends the round after the last shard. */
+static void tell_next_shard(struct call *call)
+{
+	struct checkpoints *c = CONTAINER_OF(call, struct checkpoints, call);
+
+	if (c->has_new_starts && !c->is_stopped && c->at < c->broker->n_shards) {
+		call->to = c->broker->shards[c->at++];
+		call->work = tell_shard;
+		call->done = tell_next_shard;
+		call_send(call);
+		return;
+	}
+	c->is_busy = false;
 	if (!c->is_wanted_again || c->is_stopped)
 		return;
 	c->is_wanted_again = false;
-	start(c);
+	start(c, false);
 }
 
 /* The loops have ended, so every shard's partitions may be read from here. */
 void checkpoints_finish(struct checkpoints *c)
 {
+	c->is_stopped = true;
+	c->has_only_starts = false;
 	begin(c);
 	for (int i = 0; i < c->broker->n_shards; i++)
 		pass_all(c->broker->shards[i], gather, c);

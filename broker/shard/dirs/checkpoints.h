@@ -9,11 +9,14 @@
 #include "common/env/env.h"
 
 struct checkpoints;
+struct partition;
 struct checkpoints *checkpoints_new(struct broker *);
 void checkpoints_free(struct checkpoints *);
 void checkpoints_start(struct checkpoints *);
 void checkpoints_stop(struct checkpoints *);
 /* Writes them as soon as possible; any shard. */
 void checkpoints_hurry(struct broker *);
+/* On its shard: a new log start is written within milliseconds (durable_start.h). */
+void checkpoints_note_range(struct partition *);
 /* Process end, logs closed: writes them now; blocks. */
 void checkpoints_finish(struct checkpoints *);

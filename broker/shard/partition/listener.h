@@ -19,6 +19,7 @@ struct partition_listener {
 	void (*truncated)(struct partition *, int64_t offset);
 	void (*range_changed)(struct partition *); /* after a truncation, or a new log start */
 	void (*flushed)(struct partition *);
+	void (*start_saved)(struct partition *); /* durable_start.h */
 	void (*failed)(struct partition *, enum kerr); /* it is offline until a restart */
 	void (*closed)(struct partition *, enum kerr); /* it is dropped, or its shard stops */
 	void (*dropped)(struct partition *);           /* after `closed`; jobs may still hold it */

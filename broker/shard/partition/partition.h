@@ -64,6 +64,14 @@ struct reconcile { /* owned by reconcile.c; zeroed at first */
 	struct reconcile_call *call; /* in flight, or NULL */
 };
 
+struct durable_start { /* owned by durable_start.c; none is above the log start */
+	int64_t offset;        /* the log start that a crash would leave, at least */
+	int64_t checkpointing; /* in the checkpoint that is being written */
+	int64_t marking;       /* in the marker that is being synced */
+	bool is_marking;
+	bool was_refused; /* a full disk has kept `offset` from being stored */
+};
+
 struct partition {
 	struct shard *shard;
 	struct uuid topic_id;
@@ -78,6 +86,8 @@ struct partition {
 	enum discard_verdict verdict; /* once dropped: what becomes of its directory */
 	struct trash_draft *trash;    /* once dropped: its manifest (trash_put.h), or NULL */
 	struct former_retention former_retention;
+	struct trash_run *trash_run; /* owned: the entry that trims extend (trash_put.c), or NULL */
+	struct durable_start durable_start;
 	bool is_leaving; /* dropped, and the one that shard->leaving names */
 	int32_t n_jobs;  /* jobs that hold this partition: it stays until they are back */
 	struct topic_conf conf;

@@ -85,6 +85,7 @@ static void start_raised(struct partition *p)
 		return;
 	}
 	epoch_cache_truncate_start(&p->epochs, p->replica.log_start);
+	PARTITION_NOTIFY(range_changed, p);
 	persist_epochs(p);
 }
 

@@ -72,6 +72,15 @@ void follow_flushed(struct partition *p)
 		follow_ask_more(p->follow.at);
 }
 
+void follow_report_start(struct partition *p)
+{
+	if (p->follow.state != FOLLOW_FETCHING)
+		return;
+	p->follow.is_urgent = true;
+	follow_note_change(p);
+	follow_ask_more(p->follow.at);
+}
+
 /* A broker that came back at another address; one that is gone is left to its connection. */
 void follow_refresh_brokers(struct shard *s)
 {

@@ -175,7 +175,7 @@ static void fill_fetch(struct follow *f, struct fetch_request *in)
 		t->partitions[0].current_leader_epoch = p->replica.leader_epoch;
 		t->partitions[0].fetch_offset = p->replica.log_end;
 		t->partitions[0].last_fetched_epoch = reconcile_fetch_epoch(p);
-		t->partitions[0].log_start_offset = p->replica.log_start;
+		t->partitions[0].log_start_offset = p->durable_start.offset;
 		t->partitions[0].partition_max_bytes = piece(p);
 		t->partitions[0].producers_from = producer_sync_from(p);
 		t->partitions[0].is_full = p->follow.told_full = is_full(p);

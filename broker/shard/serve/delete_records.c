@@ -3,7 +3,8 @@
  *   begin: check, raise our own log start -> wait on p->deletes for the others
  *   delete_records_check: a follower's fetch told its log start (partition_step) -> low_watermark
  *
- * Followers learn the new start from the answers to their fetches. */
+ * Followers learn the new start from the answers to their fetches.  Each replica counts with the
+ * start that is on its disk (durable_start.h). */
 #include "broker/shard/serve/delete_records.h"
 
 #include "broker/shard/partition/discard.h"
@@ -63,7 +64,7 @@ static void begin(struct delete_op *op, struct partition *p)
 /* Over the replicas that are alive; one never heard of holds everything back. */
 static int64_t low_watermark(const struct partition *p)
 {
-	int64_t low = p->replica.log_start;
+	int64_t low = p->durable_start.offset;
 
 	for (int32_t i = 0; i < p->replica.n_peers; i++) {
 		const struct replica_peer *peer = &replica_peers(&p->replica)[i];

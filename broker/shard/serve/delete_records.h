@@ -1,5 +1,5 @@
 /* delete_records.h - DeleteRecords on the leader: raises the log start, and waits until every live
- * replica has raised its own.  Memory is the request's. */
+ * replica has stored its own.  Memory is the request's. */
 #pragma once
 #include "broker/shard/base/call.h"
 #include "common/wire/kerr.h"

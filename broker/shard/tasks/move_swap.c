@@ -11,6 +11,7 @@
 #include "broker/log/log.h"
 #include "broker/log/format/partition_meta.h"
 #include "broker/shard/dirs/dir_assignments.h"
+#include "broker/log/start_marker.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/flushing.h"
@@ -42,6 +43,8 @@ enum err move_swap(struct move *m)
 		return e;
 	if (plog_start(p->log) > plog_start(m->log))
 		e = plog_advance_start(m->log, plog_start(p->log));
+	if (!e && plog_start(p->log) > 0) /* the checkpoint over there does not have it yet */
+		e = start_marker_put(p->shard->env, m->path, plog_start(p->log));
 	if (e || (e = write_epochs(m)) || (e = copy_state_write_beside(p, m->path)) ||
 	    (e = move_write_beside(m)) ||
 	    (e = partition_meta_place(p->shard->env, m->path, p->topic_id, dirs_placement(dirs))) ||

@@ -6,11 +6,15 @@
 #include "broker/shard/trash/trash.h"
 
 #include <stdatomic.h>
+#include <stdio.h>
 
+#include "broker/log/start_marker.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/trash/trash_index.h"
 #include "broker/shard/trash/trash_manifest.h"
+#include "broker/shard/trash/trash_remnants.h"
+#include "broker/shard/trash/trash_retention.h"
 #include "broker/shard/trash/trash_stage.h"
 #include "cluster/rpc.pb-c.h"
 #include "common/base/log.h"
@@ -20,8 +24,10 @@
 #define CHANGE_POLL_MS 10
 #define CHANGE_WAIT_MS 5000
 #define URGENT_MS 12000 /* an idle partition among thousands is looked at every 10 s */
+#define FULL_GRACE_MS 3000
 #define MARGIN_BYTES_MAX (INT64_C(4) << 30)
-#define ENTRIES_MAX 50000 /* in one log directory; then the oldest go */
+#define ENTRIES_MAX 50000 /* of one rank in one log directory; then the oldest go */
+#define TRIM_MARGINS 2    /* repeated trims leave so many times the free space of other entries */
 
 struct trash {
 	struct broker *broker;
@@ -39,6 +45,9 @@ struct trash {
 	struct prng prng;
 	struct trash_index index[BROKER_DIRS_MAX];
 	int64_t expires_ms[BROKER_DIRS_MAX]; /* of the next entry */
+	bool has_trims[BROKER_DIRS_MAX];
+	int64_t trim_evicted_ms[BROKER_DIRS_MAX]; /* a repeated one, before its time; 0: never */
+	int64_t floor_ms;                         /* trash_retention.h */
 };
 
 static void start_job(void *trash);
@@ -104,9 +113,16 @@ bool trash_is_short(const struct broker *b, int dir, int64_t more_bytes)
 								 wanted_free_bytes(b, total));
 }
 
+bool trash_is_short_for_trims(const struct broker *b, int dir)
+{
+	int64_t margin = wanted_free_bytes(b, atomic_load(&b->dirs->v[dir].total_bytes));
+
+	return trash_is_short(b, dir, (TRIM_MARGINS - 1) * margin);
+}
+
 bool trash_is_urgent(const struct broker *b, int dir)
 {
-	return trash_is_short(b, dir, 0) ||
+	return trash_is_short_for_trims(b, dir) ||
 	       (b->trash && env_mono_ms(b->trash->env) < atomic_load(&b->trash->urgent_until_ms));
 }
 
@@ -164,7 +180,9 @@ static bool has_work(const struct trash *t)
 {
 	for (int i = 0; i < t->broker->dirs->n; i++)
 		if (t->expires_ms[i] != TRASH_NEVER &&
-		    (t->expires_ms[i] <= env_mono_ms(t->env) || trash_is_short(t->broker, i, 0)))
+		    (t->expires_ms[i] <= env_mono_ms(t->env) || trash_is_short(t->broker, i, 0) ||
+		     (t->has_trims[i] && trash_is_short_for_trims(t->broker, i)) ||
+		     t->floor_ms != trash_retention_get_floor(t->broker->shards[0])))
 			return true;
 	return atomic_load(&t->has_changed);
 }
@@ -189,6 +207,7 @@ static void start_job(void *trash)
 	if (c)
 		list_remove(&c->node);
 	t->call = c;
+	t->floor_ms = trash_retention_get_floor(t->broker->shards[0]);
 	t->is_busy = true;
 	env_submit(t->env, &t->job);
 }
@@ -227,36 +246,82 @@ static enum err remove_row(struct trash *t, int dir, struct trash_row *row, cons
 }
 
 /* Asks the disk itself: what space.h knows is a second old. */
-static bool lacks_space(struct trash *t, int dir)
+static bool lacks_space(struct trash *t, int dir, enum trash_rank rank)
 {
-	int64_t left, total;
+	int64_t left, total, margins = rank == TRASH_REPEATED_TRIM ? TRIM_MARGINS : 1;
 
 	return !t->env->files->space(t->env, t->index[dir].root, &left, &total) &&
-	       left < wanted_free_bytes(t->broker, total);
+	       left / margins < wanted_free_bytes(t->broker, total);
+}
+
+/* The last trim that extends an entry gets the whole retention, too. */
+static int64_t find_expiry(const struct trash *t, const struct trash_row *row)
+{
+	if (row->since_ms == TRASH_NEVER)
+		return TRASH_NEVER;
+	return row->since_ms + trash_retention_apply_floor(row->entry, t->floor_ms) +
+	       (row->rank == TRASH_REPEATED_TRIM ? TRASH_EXTEND_MS(row->entry->keep_ms) : 0);
+}
+
+/* Counts the entries by rank.  A single trim may have been repeated since, which matters only when
+ * entries are about to go. */
+static void update_ranks(struct trash *t, int dir, int64_t now_ms, uint32_t counts[TRASH_RANKS])
+{
+	struct trash_index *x = &t->index[dir];
+	bool is_crowded = x->rows.n > ENTRIES_MAX || lacks_space(t, dir, TRASH_REPEATED_TRIM);
+
+	STRMAP_FOR (slot, &x->rows) {
+		struct trash_row *row = slot->value;
+
+		if (row->rank == TRASH_SINGLE_TRIM && (is_crowded || find_expiry(t, row) <= now_ms))
+			(void)!trash_index_refresh(x, row);
+		counts[row->rank]++;
+	}
+	t->has_trims[dir] = counts[TRASH_OTHER] < x->rows.n;
+}
+
+/* An evicted trim frees its space only when the log has removed its own links, too.  Other entries
+ * wait for that, but only briefly while producers are refused. */
+static bool may_evict(const struct trash *t, int dir, enum trash_rank rank, bool is_full)
+{
+	int64_t evicted_ms = t->trim_evicted_ms[dir];
+
+	return rank == TRASH_REPEATED_TRIM || evicted_ms == 0 ||
+	       env_mono_ms(t->env) - evicted_ms >= (is_full ? FULL_GRACE_MS : URGENT_MS);
 }
 
 static void expire_dir(struct trash *t, int dir)
 {
 	struct trash_index *x = &t->index[dir];
-	struct trash_row **rows = trash_index_sort(x);
 	int64_t now_ms = env_mono_ms(t->env);
 	/* A file system may refuse writes and still report free bytes. */
 	bool is_full = atomic_load(&t->broker->dirs->v[dir].is_full), is_short = true;
+	uint32_t counts[TRASH_RANKS] = { 0 };
+	struct trash_row **rows;
 
+	update_ranks(t, dir, now_ms, counts);
+	rows = trash_index_sort(x);
 	for (uint32_t i = 0, n = x->rows.n; i < n; i++) {
-		int64_t expires_ms = rows[i]->expires_ms;
+		int64_t expires_ms = find_expiry(t, rows[i]);
+		enum trash_rank rank = rows[i]->rank;
 		const char *why = NULL;
 
 		if (expires_ms == TRASH_NEVER)
 			continue;
 		if (expires_ms <= now_ms)
 			why = "its retention has expired";
-		else if (is_full || (is_short = is_short && lacks_space(t, dir)))
+		else if ((is_full || (is_short = is_short && lacks_space(t, dir, rank))) &&
+			 may_evict(t, dir, rank, is_full))
 			why = "the disk is short of space";
-		else if (x->rows.n > ENTRIES_MAX)
+		else if (counts[rank] > ENTRIES_MAX)
 			why = "too many entries";
-		if (!why || remove_row(t, dir, rows[i], why))
+		if (!why || remove_row(t, dir, rows[i], why)) {
 			t->expires_ms[dir] = i64_min(t->expires_ms[dir], expires_ms);
+			continue;
+		}
+		counts[rank]--;
+		if (rank == TRASH_REPEATED_TRIM && expires_ms > now_ms)
+			t->trim_evicted_ms[dir] = now_ms;
 	}
 	mem_free(rows);
 }
@@ -265,6 +330,19 @@ static void refuse(struct trash_call *c, enum kerr error, struct str message)
 {
 	c->error = error;
 	c->text = message;
+}
+
+/* No checkpoint has the log start of a replica that has just been restored. */
+static enum err mark_start(struct trash *t, int dir, const char *name, int64_t start)
+{
+	char path[SMALL_PATH_MAX];
+	enum err e;
+
+	if (start == 0)
+		return ERR_OK;
+	snprintf(path, sizeof(path), "%s/%s", t->index[dir].root, name);
+	e = start_marker_put(t->env, path, start);
+	return e ? e : t->env->files->sync_dir(t->env, path);
 }
 
 static void stage_replica(struct trash *t, const Weir__TrashStage *m, struct strmap *staged)
@@ -286,6 +364,7 @@ static void stage_replica(struct trash *t, const Weir__TrashStage *m, struct str
 			e = ERR_NOT_FOUND;
 			break;
 		}
+		e = trash_index_refresh(&t->index[dir], row);
 		v[i] = (struct trash_source){ t->index[dir].root, row->entry };
 		bytes += trash_stage_copies(row->entry) ? row->entry->bytes : 0;
 	}
@@ -294,6 +373,8 @@ static void stage_replica(struct trash *t, const Weir__TrashStage *m, struct str
 	if (!e) {
 		atomic_store(&t->has_staged[dir], true);
 		e = trash_stage(t->env, v, m->n_directories, id, prng_uuid(&t->prng), name);
+		if (!e)
+			e = mark_start(t, dir, name, v[0].entry->start);
 		if (!e && strcmp(name, row->name) == 0)
 			trash_index_forget(&t->index[dir], row);
 	}
@@ -313,51 +394,90 @@ static bool is_selected(const Weir__TrashRequest *m, const struct strmap *names,
 	       (names->n == 0 || strmap_find(names, str_of(row->name)));
 }
 
-static void pack_selected(struct trash *t, const struct strmap *names)
+static void refuse_unreadable(struct trash *t, int dir, enum err e)
 {
-	Weir__TrashEntries list = WEIR__TRASH_ENTRIES__INIT;
+	refuse(t->call, KERR_KAFKA_STORAGE_ERROR,
+	       arena_printf(t->call->arena, "the trash in %s cannot be read: %s",
+			    t->index[dir].root, err_text(e)));
+}
+
+static void list_selected(struct trash *t, int dir, const struct strmap *names,
+			  Weir__TrashEntries *list)
+{
+	struct trash_index *x = &t->index[dir];
+	struct map counted;
+	enum err failed;
+
+	map_init(&counted, x->rows.seed);
+	list->entries =
+		mem_grow(list->entries, sizeof(*list->entries) * (list->n_entries + x->rows.n + 1));
+	STRMAP_FOR (slot, &x->rows) {
+		struct trash_row *row = slot->value;
+		Weir__TrashEntry *e = row->entry;
+
+		if (!is_selected(t->call->request, names, row))
+			continue;
+		if (dirs_check(t->broker->dirs, dir) && (failed = trash_index_refresh(x, row)))
+			refuse_unreadable(t, dir, failed);
+		trash_index_measure(x, row, &counted);
+		e->has_staged = e->staged = trash_stage_is_name(row->name);
+		e->has_expires_in_ms = row->since_ms != TRASH_NEVER;
+		e->expires_in_ms = i64_max(find_expiry(t, row) - env_mono_ms(t->env), 0);
+		list->entries[list->n_entries++] = e;
+	}
+	map_fini(&counted);
+}
+
+static void pack_response(struct trash *t, Weir__TrashEntries *list)
+{
 	Weir__Response response = WEIR__RESPONSE__INIT;
 	Weir__Status ok = WEIR__STATUS__INIT;
 	uint8_t *at;
 
-	for (int i = 0; i < t->broker->dirs->n; i++) {
-		list.entries =
-			mem_grow(list.entries,
-				 sizeof(*list.entries) * (list.n_entries + t->index[i].rows.n + 1));
-		STRMAP_FOR (slot, &t->index[i].rows) {
-			struct trash_row *row = slot->value;
-			Weir__TrashEntry *e = row->entry;
-
-			e->has_staged = e->staged = trash_stage_is_name(row->name);
-			e->has_expires_in_ms = row->expires_ms != TRASH_NEVER;
-			e->expires_in_ms = i64_max(row->expires_ms - env_mono_ms(t->env), 0);
-			if (is_selected(t->call->request, names, row))
-				list.entries[list.n_entries++] = e;
-		}
-	}
 	response.status = &ok;
 	response.body_case = WEIR__RESPONSE__BODY_TRASH;
-	response.trash = &list;
+	response.trash = list;
 	if ((at = arena_alloc(t->call->arena, weir__response__get_packed_size(&response))))
 		t->call->text = (struct str){ (char *)at, weir__response__pack(&response, at) };
 	else
 		refuse(t->call, KERR_MESSAGE_TOO_LARGE,
 		       STR("The trash has too many entries for one response: name a topic."));
+}
+
+static void pack_selected(struct trash *t, const struct strmap *names)
+{
+	const Weir__TrashRequest *m = t->call->request;
+	Weir__TrashEntries list = WEIR__TRASH_ENTRIES__INIT;
+	struct arena mem;
+
+	arena_init(&mem, SIZE_MAX);
+	for (int i = 0; i < t->broker->dirs->n; i++)
+		list_selected(t, i, names, &list);
+	if (m->find_remnants && m->purge && m->topic)
+		trash_remnants_find(&mem, t->broker->dirs, t->index, m, &list);
+	if (!t->call->error)
+		pack_response(t, &list);
 	mem_free(list.entries);
+	arena_fini(&mem);
 }
 
 static void purge_selected(struct trash *t, int dir, const struct strmap *names)
 {
 	struct trash_row **rows = trash_index_sort(&t->index[dir]);
+	uint32_t n = t->index[dir].rows.n;
 	enum err e;
 
-	for (uint32_t i = 0, n = t->index[dir].rows.n; i < n; i++)
+	for (uint32_t i = 0; i < n; i++)
 		if (is_selected(t->call->request, names, rows[i]) &&
 		    (e = remove_row(t, dir, rows[i], "purged")) && !t->call->error)
 			refuse(t->call, KERR_KAFKA_STORAGE_ERROR,
 			       arena_printf(t->call->arena, "an entry in %s cannot be removed: %s",
 					    t->index[dir].root, err_text(e)));
 	mem_free(rows);
+	/* A power failure must not bring them back. */
+	if (t->index[dir].rows.n < n &&
+	    t->env->files->sync_dir(t->env, t->index[dir].root) == ERR_IO)
+		dirs_fail(t->broker->dirs, dir);
 	atomic_store(&t->urgent_until_ms, env_mono_ms(t->env) + URGENT_MS);
 }
 
@@ -368,9 +488,7 @@ static void scan_for_call(struct trash *t)
 
 	for (int i = 0; i < t->broker->dirs->n; i++)
 		if (dirs_check(t->broker->dirs, i) && (e = scan_dir(t, i, TRASH_SCAN_STRAYS)))
-			refuse(t->call, KERR_KAFKA_STORAGE_ERROR,
-			       arena_printf(t->call->arena, "the trash in %s cannot be read: %s",
-					    t->index[i].root, err_text(e)));
+			refuse_unreadable(t, i, e);
 }
 
 static void serve_call(struct trash *t)

@@ -36,6 +36,8 @@ void trash_send(struct trash_call *);
 /* The rest is for any thread.  Would so many more bytes leave that log directory short of space?
  * The trash gives way well before producers are refused. */
 bool trash_is_short(const struct broker *, int dir, int64_t more_bytes);
+/* Repeated trims give way earlier, so that they leave space for all other entries. */
+bool trash_is_short_for_trims(const struct broker *, int dir);
 /* Short of space, or a purge was asked for a moment ago: no removal waits for its usual time. */
 bool trash_is_urgent(const struct broker *, int dir);
 /* Around adding an entry: requests wait for it, and see it. */

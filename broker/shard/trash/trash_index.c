@@ -10,6 +10,14 @@
 #include "broker/shard/trash/trash_stage.h"
 #include "common/base/uuid_pb.h"
 
+#define BLOCK_BYTES 4096 /* of most file systems */
+
+struct measurement {
+	struct trash_index *index;
+	struct trash_row *row;
+	struct map *counted;
+};
+
 static void free_row(struct trash_row *row)
 {
 	trash_manifest_free(row->entry);
@@ -90,7 +98,8 @@ static enum err read_row(struct trash_index *x, struct trash_row *row, enum tras
 		e = describe_stray(x->env, path, row);
 	if (e)
 		return e;
-	row->expires_ms = is_stray ? TRASH_NEVER : env_mono_ms(x->env) + row->entry->keep_ms;
+	row->since_ms = is_stray ? TRASH_NEVER : env_mono_ms(x->env);
+	row->rank = !is_stray && trash_entry_is_trim(row->entry) ? TRASH_SINGLE_TRIM : TRASH_OTHER;
 	if (!row->entry->has_bytes)
 		row->entry->has_bytes =
 			!x->env->files->list(x->env, path, add_size, &row->entry->bytes);
@@ -147,6 +156,8 @@ enum err trash_index_remove(struct trash_index *x, struct trash_row *row)
 	snprintf(path, sizeof(path), "%s/%s", x->root, name);
 	if (!e && !(e = small_file_remove(x->env, path, LOGDIR_MANIFEST)))
 		e = logdir_remove(x->env, x->root, name);
+	if (e == ERR_IO && row->rank != TRASH_OTHER) /* a shard may have just extended it */
+		e = logdir_remove(x->env, x->root, name);
 	if (e != ERR_NOFILES && e != ERR_NOSPACE)
 		trash_index_forget(x, row);
 	return e == ERR_NOT_FOUND ? ERR_OK : e;
@@ -157,11 +168,71 @@ void trash_index_forget(struct trash_index *x, struct trash_row *row)
 	free_row(strmap_remove(&x->rows, str_of(row->name)));
 }
 
-static int compare_age(const void *a, const void *b)
+static void note_extension(void *arg, const struct file_name *name)
+{
+	struct trash_row *row = arg;
+
+	if (trash_extension_apply(str_of(name->name), row->entry))
+		row->rank = TRASH_REPEATED_TRIM;
+}
+
+enum err trash_index_refresh(struct trash_index *x, struct trash_row *row)
+{
+	char path[SMALL_PATH_MAX];
+
+	if (row->rank == TRASH_OTHER)
+		return ERR_OK;
+	snprintf(path, sizeof(path), "%s/%s", x->root, row->name);
+	return x->env->files->list(x->env, path, note_extension, row);
+}
+
+/* False: its log still has this segment, or another entry was charged for it. */
+static bool claim_segment(const struct measurement *m, const char *name)
+{
+	const Weir__TrashEntry *entry = m->row->entry;
+	char path[SMALL_PATH_MAX];
+	uint64_t inode;
+	struct uuid id;
+
+	snprintf(path, sizeof(path), "%s/%s/%s", m->index->root, m->row->name, name);
+	id = file_id(m->index->env, path);
+	if (uuid_is_zero(id))
+		return true;
+	memcpy(&inode, id.b, sizeof(inode));
+	if (map_find(m->counted, inode))
+		return false;
+	map_put(m->counted, inode, m->row);
+	snprintf(path, sizeof(path), "%s/%s-%d/%s", m->index->root, entry->topic, entry->partition,
+		 name);
+	return !uuid_eq(id, file_id(m->index->env, path));
+}
+
+static void add_blocks(void *arg, const struct file_name *name)
+{
+	const struct measurement *m = arg;
+	int64_t blocks = (name->size_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES;
+
+	if (blocks > 0 && (!strstr(name->name, ".log") || claim_segment(m, name->name)))
+		m->row->entry->disk_bytes += blocks * BLOCK_BYTES;
+}
+
+void trash_index_measure(struct trash_index *x, struct trash_row *row, struct map *counted)
+{
+	struct measurement m = { x, row, counted };
+	char path[SMALL_PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/%s", x->root, row->name);
+	row->entry->disk_bytes = BLOCK_BYTES; /* the directory */
+	row->entry->has_disk_bytes = !x->env->files->list(x->env, path, add_blocks, &m);
+}
+
+static int compare_rows(const void *a, const void *b)
 {
 	const struct trash_row *x = *(struct trash_row *const *)a,
 			       *y = *(struct trash_row *const *)b;
 
+	if (x->rank != y->rank)
+		return x->rank < y->rank ? -1 : 1;
 	if (x->entry->time_ms != y->entry->time_ms)
 		return x->entry->time_ms < y->entry->time_ms ? -1 : 1;
 	return strcmp(x->name, y->name);
@@ -174,7 +245,7 @@ struct trash_row **trash_index_sort(const struct trash_index *x)
 
 	STRMAP_FOR (slot, &x->rows)
 		v[n++] = slot->value;
-	qsort(v, n, sizeof(*v), compare_age);
+	qsort(v, n, sizeof(*v), compare_rows);
 	return v;
 }
 

@@ -7,9 +7,13 @@
 
 #define TRASH_NEVER INT64_MAX
 
+/* In the order in which they give way. */
+enum trash_rank { TRASH_REPEATED_TRIM, TRASH_SINGLE_TRIM, TRASH_OTHER, TRASH_RANKS };
+
 struct trash_row {
 	Weir__TrashEntry *entry;
-	int64_t expires_ms; /* monotonic */
+	enum trash_rank rank;
+	int64_t since_ms; /* monotonic; TRASH_NEVER: it does not expire */
 	char name[];
 };
 struct trash_index {
@@ -28,5 +32,10 @@ must_check enum err trash_index_scan(struct trash_index *, enum trash_scan);
 /* From the index, and from the disk.  ERR_NOFILES, ERR_NOSPACE: the row stays, for a retry. */
 must_check enum err trash_index_remove(struct trash_index *, struct trash_row *);
 void trash_index_forget(struct trash_index *, struct trash_row *); /* the next scan reads it */
-struct trash_row **trash_index_sort(const struct trash_index *);   /* oldest first; for mem_free */
+/* Shards extend the entries of trims without notice: reads the current end, size and rank. */
+must_check enum err trash_index_refresh(struct trash_index *, struct trash_row *);
+/* Sets the entry's disk_bytes.  `counted` collects the segments of the entries before it. */
+void trash_index_measure(struct trash_index *, struct trash_row *, struct map *counted);
+/* By rank, then the oldest first; for mem_free. */
+struct trash_row **trash_index_sort(const struct trash_index *);
 void trash_index_fini(struct trash_index *);

@@ -1,6 +1,8 @@
 /* trash_manifest.c - see trash_manifest.h. */
 #include "broker/shard/trash/trash_manifest.h"
 
+#include <stdio.h>
+
 #include "broker/log/format/logdir.h"
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
@@ -51,6 +53,31 @@ void trash_manifest_free(Weir__TrashEntry *e)
 {
 	if (e)
 		weir__trash_entry__free_unpacked(e, NULL);
+}
+
+bool trash_entry_is_trim(const Weir__TrashEntry *e)
+{
+	return e->reason == WEIR__TRASH_REASON__TRASH_TRIMMED ||
+	       e->reason == WEIR__TRASH_REASON__TRASH_LEADER_LOG_START;
+}
+
+void trash_extension_format(char name[TRASH_EXTENSION_MAX], int64_t end, int64_t bytes)
+{
+	snprintf(name, TRASH_EXTENSION_MAX, "extended-%lld-%lld", (long long)end, (long long)bytes);
+}
+
+bool trash_extension_apply(struct str name, Weir__TrashEntry *e)
+{
+	int64_t end, bytes;
+	struct str word;
+
+	if (!str_cut(&name, '-', &word) || !str_eq(word, STR("extended")) ||
+	    !str_cut(&name, '-', &word) || parse_i64(word, &end) || parse_i64(name, &bytes) ||
+	    end < e->end || bytes < 0)
+		return false;
+	e->end = end;
+	e->bytes = bytes;
+	return true;
 }
 
 enum err trash_manifest_read(struct env *env, const char *dir, Weir__TrashEntry **out)

@@ -12,45 +12,29 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/trash/trash.h"
 #include "broker/shard/trash/trash_manifest.h"
+#include "broker/shard/trash/trash_retention.h"
 #include "broker/shard/trash/trash_stage.h"
 #include "common/base/log.h"
 #include "common/base/uuid_pb.h"
 
-#define DELAY_OF_TOPIC STR("file.delete.delay.ms")
-#define DELAY_OF_BROKER STR("log.segment.delete.delay.ms")
-
-static bool has_delay(const struct image_config *v, int32_t n)
-{
-	for (int32_t i = 0; i < n; i++)
-		if (str_eq(v[i].name, DELAY_OF_BROKER))
-			return true;
-	return false;
-}
-
-/* An operator who has set the delete delay has said when deleted data must be gone. */
-static bool is_delay_explicit(const struct shard *s, const struct image_topic *t)
-{
-	const struct broker *b = s->broker;
-	const struct image_broker *self = image_broker(s->image, b->conf->node_id);
-
-	return (t && !str_null(image_topic_config(t, DELAY_OF_TOPIC))) ||
-	       (self && has_delay(self->configs, self->n_configs)) ||
-	       has_delay(s->image->broker_configs, s->image->n_broker_configs) ||
-	       conf_is_set(b->store, conf_find(b->rows, b->n_rows, DELAY_OF_BROKER));
-}
+/* The newest entry with records from the start of a log. */
+struct trash_run {
+	Weir__TrashReason reason;
+	int dir;
+	int32_t leader_epoch;
+	bool has_holes;
+	int64_t end, bytes, keep_ms;
+	int64_t began_ms, trimmed_ms;        /* monotonic: the entry's creation; the last trim */
+	char extension[TRASH_EXTENSION_MAX]; /* "": none yet */
+	char path[];
+};
 
 /* 0: no entry is made. */
 static int64_t keep_ms_of(const struct shard *s, int dir, const struct image_topic *t)
 {
-	const struct broker *b = s->broker;
-	struct topic_conf conf;
-
-	if (!b->trash || dir < 0 || s->dynamic.trash_retention_ms == 0 || trash_is_short(b, dir, 0))
+	if (!s->broker->trash || dir < 0 || trash_is_short(s->broker, dir, 0))
 		return 0;
-	if (!is_delay_explicit(s, t))
-		return s->dynamic.trash_retention_ms;
-	topic_conf_of(&b->conf->topic, s->image, b->conf->node_id, t, &conf);
-	return i64_min(conf.file_delete_delay_ms, INT64_MAX / 4);
+	return trash_retention_choose(s, t);
 }
 
 static char *copy_text(struct arena *mem, struct str text)
@@ -215,6 +199,83 @@ static enum err fill_entry(struct partition *p, const Weir__TrashEntry *entry, c
 	return e ? e : trash_manifest_write(env, path, entry, false);
 }
 
+void trash_put_end_run(struct partition *p)
+{
+	mem_free(p->trash_run);
+	p->trash_run = NULL;
+}
+
+static enum err write_extension(struct env *env, struct trash_run *run, int64_t end, int64_t bytes)
+{
+	char name[TRASH_EXTENSION_MAX], from[SMALL_PATH_MAX], to[SMALL_PATH_MAX];
+	struct file *file = NULL;
+	enum err e;
+
+	trash_extension_format(name, end, bytes);
+	snprintf(from, sizeof(from), "%s/%s", run->path, run->extension);
+	snprintf(to, sizeof(to), "%s/%s", run->path, name);
+	e = run->extension[0] ? env->files->rename(env, from, to)
+			      : env->files->open(env, to, FILE_WRITE | FILE_CREATE, &file);
+	if (e)
+		return e;
+	file_put(file);
+	memcpy(run->extension, name, strlen(name) + 1);
+	run->end = end;
+	run->bytes = bytes;
+	return ERR_OK;
+}
+
+/* The entry of a repeated trim gets its extension at once, which marks it as routine. */
+static void begin_run(struct partition *p, const Weir__TrashEntry *entry, const char *path,
+		      bool is_repeated)
+{
+	struct trash_run *run = mem_alloc(sizeof(*run) + strlen(path) + 1);
+
+	*run = (struct trash_run){ .reason = entry->reason,
+				   .dir = p->dir,
+				   .leader_epoch = p->replica.leader_epoch,
+				   .has_holes = entry->compacted,
+				   .end = entry->end,
+				   .bytes = entry->bytes,
+				   .keep_ms = entry->keep_ms };
+	run->began_ms = run->trimmed_ms = env_mono_ms(p->shard->env);
+	memcpy(run->path, path, strlen(path) + 1);
+	trash_put_end_run(p);
+	p->trash_run = run;
+	if (is_repeated)
+		(void)write_extension(p->shard->env, run, run->end, run->bytes);
+}
+
+/* False: the records need a new entry, for example because the last one was purged. */
+static bool extend_run(struct partition *p, const Weir__TrashEntry *more)
+{
+	struct trash_run *run = p->trash_run;
+	struct shard *s = p->shard;
+	char manifest[SMALL_PATH_MAX];
+
+	if (run->end != more->start || run->reason != more->reason || run->dir != p->dir ||
+	    run->leader_epoch != p->replica.leader_epoch || run->has_holes != more->compacted ||
+	    run->trimmed_ms - run->began_ms >= TRASH_EXTEND_MS(run->keep_ms) ||
+	    run->keep_ms != keep_ms_of(s, p->dir, image_topic_by_id(s->image, p->topic_id)))
+		return false;
+	snprintf(manifest, sizeof(manifest), "%s/" LOGDIR_MANIFEST, run->path);
+	return !uuid_is_zero(file_id(s->env, manifest)) && !plog_write_buffer(p->log) &&
+	       !trash_files_link(p->log, more->start, more->end, run->path) &&
+	       !write_extension(s->env, run, more->end, run->bytes + more->bytes);
+}
+
+/* Returns whether the trim before this one is still within its retention. */
+static bool note_trim(struct partition *p)
+{
+	struct trash_run *run = p->trash_run;
+	int64_t now_ms = env_mono_ms(p->shard->env);
+
+	if (!run || now_ms - run->trimmed_ms >= run->keep_ms)
+		return false;
+	run->trimmed_ms = now_ms;
+	return true;
+}
+
 static enum err put_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)
 {
 	struct shard *s = p->shard;
@@ -222,14 +283,19 @@ static enum err put_records(struct partition *p, Weir__TrashReason reason, int64
 	Weir__TrashEntry entry = describe_replica(p, reason);
 	char path[SMALL_PATH_MAX];
 	struct trash_draft *d;
+	bool is_repeated;
 	enum err e;
 
 	entry.start = i64_max(from, entry.start);
 	entry.end = i64_min(to, entry.end);
 	entry.has_bytes = true; /* not its files' sizes: many entries may share one segment */
 	entry.bytes = plog_bytes_between(p->log, entry.start, entry.end);
-	if (entry.start >= entry.end || !dirs_check(s->broker->dirs, p->dir) ||
-	    !(d = make_draft(s, p->dir, str_of(p->dir_name),
+	if (entry.start >= entry.end || !dirs_check(s->broker->dirs, p->dir))
+		return ERR_OK;
+	is_repeated = trash_entry_is_trim(&entry) && note_trim(p);
+	if (is_repeated && (trash_is_short_for_trims(s->broker, p->dir) || extend_run(p, &entry)))
+		return ERR_OK;
+	if (!(d = make_draft(s, p->dir, str_of(p->dir_name),
 			     image_topic_by_id(s->image, p->topic_id), entry)))
 		return ERR_OK;
 	snprintf(path, sizeof(path), "%s/%s", root, d->entry->directory);
@@ -237,6 +303,8 @@ static enum err put_records(struct partition *p, Weir__TrashReason reason, int64
 	    logdir_remove(s->env, root, d->entry->directory))
 		log_warn("trash", "an incomplete entry stays until the next start",
 			 F_Z("path", path));
+	if (!e && trash_entry_is_trim(&entry))
+		begin_run(p, d->entry, path, is_repeated);
 	trash_put_free(d);
 	return e;
 }

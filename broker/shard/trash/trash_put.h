@@ -17,6 +17,7 @@ void trash_put_records(struct partition *, Weir__TrashReason, int64_t from, int6
 /* The same for a caller that keeps the records if the trash is on and their entry is not made. */
 must_check enum err trash_try_records(struct partition *, Weir__TrashReason, int64_t from,
 				      int64_t to);
+void trash_put_end_run(struct partition *); /* the next trim makes a new entry */
 
 /* The manifest of a deleted topic's replica, until its directory is renamed (removal.h). */
 struct trash_draft {

@@ -168,6 +168,14 @@ static int cmd_trash_list(struct cli *cli)
 	return run_with_trash(cli, cli->n_args > 0 ? cli->args[0] : NULL, list_items);
 }
 
+/* A stray copy of a topic that exists has the records that the topic still serves. */
+static void report_remnants(struct cli *cli, const struct view *v, const struct trash_item *item)
+{
+	if (!uuid_is_zero(item->topic_id) &&
+	    (item->kind != TRASH_KIND_TOPIC || !is_topic_back(v, item)))
+		trash_report_remnants(cli, v, item->newest->topic, item->topic_id, item->kind, -1);
+}
+
 static int purge_items(struct cli *cli, const struct view *v, struct trash_list *list)
 {
 	int code = cli->n_args > 0 ? select_items(cli, list) : CLI_OK;
@@ -181,6 +189,8 @@ static int purge_items(struct cli *cli, const struct view *v, struct trash_list 
 			       NULL);
 		for (int32_t i = 0; !code && i < list->n_items; i++)
 			code = trash_purge_item(cli, v, &list->items[i], -1);
+		for (int32_t i = 0; !code && i < list->n_items; i++)
+			report_remnants(cli, v, &list->items[i]);
 	}
 	return code ? code : list_items(cli, v, list);
 }

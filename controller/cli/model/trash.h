@@ -17,13 +17,17 @@ must_check int trash_ask(struct cli *, const struct image_broker *, const Weir__
 /* partition -1: all of the item. */
 must_check int trash_purge_item(struct cli *, const struct view *, const struct trash_item *,
 				int32_t partition);
+/* After a purge: waits for the removals that brokers have scheduled, and prints on stderr which
+ * files may still hold the records. */
+void trash_report_remnants(struct cli *, const struct view *, const char *topic, struct uuid id,
+			   enum trash_kind, int32_t partition);
 
 /* For --purge: what `topics delete` and `topics trim` have just put there.  `code` is the exit code
  * of the deletion, and counts first. */
 must_check int trash_purge_deleted(struct cli *, const Weir__Response *, int code);
 must_check int trash_purge_trimmed(struct cli *, const struct view *, const struct image_topic *,
 				   int32_t partition);
-/* Bytes of the entries that expire; 0 if the broker does not tell. */
+/* Disk space of the entries that expire; 0 if the broker does not tell. */
 int64_t trash_sum_bytes(struct cli *, const struct image_broker *);
 
 /* Creates the topic `name` from the item, and prints the result (trash_restore.c). */

@@ -150,6 +150,7 @@ static void check_replica(struct cluster *c, int broker, struct sim_topic *t, in
 	if (!s.view->is_known || s.view->life != c->broker[broker]->machine->life)
 		check_reopened(&s);
 	s.view->durable = plog_durable_end(s.p->log);
+	s.view->durable_start = s.p->durable_start.was_refused ? 0 : s.p->durable_start.offset;
 	check_index(&s, false);
 	if (!is_as_before(&s))
 		check_change(&s);

@@ -213,6 +213,10 @@ void check_reopened(struct spot *s)
 	if (old.is_known && r->log_end < kept)
 		spot_broken(s, 52, "the log ends at %lld after the restart, had %lld",
 			    (long long)r->log_end, (long long)kept);
+	if (old.is_known && !old.is_harmed && !old.is_rotten && !old.is_restored &&
+	    r->log_start < i64_min(old.durable_start, r->log_end))
+		spot_broken(s, 52, "the log starts at %lld after the restart, was trimmed to %lld",
+			    (long long)r->log_start, (long long)old.durable_start);
 	*v = (struct view){ .life = m->life,
 			    .losses = m->losses,
 			    .is_known = true,

@@ -32,6 +32,7 @@ struct view {                  /* what was last seen of a replica */
 	int32_t leader_epoch, partition_epoch;
 	int64_t log_start, high_watermark, log_end;
 	int64_t durable;       /* as the log reported it */
+	int64_t durable_start; /* the log start that it counted as stored for DeleteRecords */
 	uint32_t isr, maximal; /* bit i: broker id i */
 	int32_t n_isr, min_isr;
 	int64_t bytes;              /* of a table's log */

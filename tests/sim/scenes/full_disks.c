@@ -177,6 +177,30 @@ static void a_trim_reaches_followers_without_a_free_byte(struct stage *s)
 	trim_full_followers(s, FILL_LAST_BYTE);
 }
 
+static void a_trim_without_a_free_byte_survives_a_crash(struct stage *s)
+{
+	open_with_a_record(s, 0);
+	acked(s, "M2", ALL);
+	fill_and_wait(s, "XYZ", FILL_LAST_BYTE);
+	delete_below(s, 1);
+	for (int b = X; b <= Z; b++)
+		kill_node(s, b);
+	for (int b = X; b <= Z; b++)
+		start_node(s, b);
+	expect_everywhere(s, "M2");
+}
+
+static void a_trim_works_on_a_full_copying_disk(struct stage *s)
+{
+	open_with_a_record(s, 0);
+	acked(s, "M2", ALL);
+	acked(s, "M3", ALL);
+	fill_and_wait(s, "XYZ", FILL_COPYING);
+	delete_below(s, 1);
+	delete_below(s, 2);
+	expect_everywhere(s, "M3");
+}
+
 static void restart_full(struct stage *s, enum disk_fill how, void (*end)(struct stage *, int))
 {
 	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1 });
@@ -234,6 +258,9 @@ const struct scene full_disk_scenes[] = {
 	{ "a_trim_reaches_followers_in_the_reserve", a_trim_reaches_followers_in_the_reserve },
 	{ "a_trim_reaches_followers_without_a_free_byte",
 	  a_trim_reaches_followers_without_a_free_byte },
+	{ "a_trim_without_a_free_byte_survives_a_crash",
+	  a_trim_without_a_free_byte_survives_a_crash },
+	{ "a_trim_works_on_a_full_copying_disk", a_trim_works_on_a_full_copying_disk },
 	{ "a_killed_broker_serves_from_a_full_copying_disk",
 	  a_killed_broker_serves_from_a_full_copying_disk },
 	{ "a_stopped_broker_serves_from_a_disk_that_cannot_unlink",

@@ -79,6 +79,53 @@ static void the_power_goes_right_after_an_undelete(struct stage *s)
 	expect_everywhere(s, "M1 M2");
 }
 
+static void open_and_trim(struct stage *s, bool is_recreated)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2, .log_dirs = 2, .is_synced = true });
+	if (is_recreated)
+		replace_topic(s);
+	acked(s, "M1", ALL);
+	acked(s, "M2", ALL);
+	delete_below(s, 1);
+}
+
+/* The brokers cannot reach each other, so each shows what its own disk has. */
+static void expect_trim_after_outage(struct stage *s)
+{
+	for (int broker = X; broker <= Z; broker++)
+		power_off_node(s, broker);
+	cut_off(s, X, Y);
+	cut_off(s, X, Z);
+	cut_off(s, Y, Z);
+	for (int broker = X; broker <= Z; broker++)
+		start_node(s, broker);
+	for (int broker = X; broker <= Z; broker++)
+		wait_log(s, broker, "M2");
+}
+
+static void the_power_fails_after_a_trim(struct stage *s)
+{
+	open_and_trim(s, false);
+	expect_trim_after_outage(s);
+}
+
+static void the_power_fails_after_a_trim_of_a_recreated_topic(struct stage *s)
+{
+	open_and_trim(s, true);
+	expect_trim_after_outage(s);
+}
+
+static void the_power_fails_after_a_trim_and_an_undelete(struct stage *s)
+{
+	open_and_trim(s, false);
+	for (int broker = X; broker <= Z; broker++)
+		purge_trash(s, broker);
+	delete_topic(s);
+	undelete_topic(s);
+	wait_whole(s);
+	expect_trim_after_outage(s);
+}
+
 const struct scene trash_scenes[] = {
 	{ "a_deleted_topic_outlives_restarts", a_deleted_topic_outlives_restarts },
 	{ "a_replica_whose_trash_was_purged_does_not_lead",
@@ -88,5 +135,10 @@ const struct scene trash_scenes[] = {
 	{ "a_broker_misses_the_delete_and_the_undelete",
 	  a_broker_misses_the_delete_and_the_undelete },
 	{ "the_power_goes_right_after_an_undelete", the_power_goes_right_after_an_undelete },
+	{ "the_power_fails_after_a_trim", the_power_fails_after_a_trim },
+	{ "the_power_fails_after_a_trim_of_a_recreated_topic",
+	  the_power_fails_after_a_trim_of_a_recreated_topic },
+	{ "the_power_fails_after_a_trim_and_an_undelete",
+	  the_power_fails_after_a_trim_and_an_undelete },
 	{ NULL, NULL },
 };

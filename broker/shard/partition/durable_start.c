@@ -1,0 +1,115 @@
+/* durable_start.c - see durable_start.h. */
+#include "broker/shard/partition/durable_start.h"
+
+#include "broker/log/start_marker.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/listener.h"
+#include "broker/shard/partition/partition.h"
+#include "common/base/log.h"
+
+struct marker_job {
+	struct job job;
+	struct partition *p;
+	char path[PARTITION_PATH_MAX];
+	enum err err;
+};
+
+static void write_marker(struct partition *);
+
+bool durable_start_note_change(struct partition *p)
+{
+	struct durable_start *d = &p->durable_start;
+	int64_t start = p->replica.log_start;
+	bool differs = d->offset != start || d->checkpointing > start;
+
+	d->offset = i64_min(d->offset, start);
+	d->checkpointing = i64_min(d->checkpointing, start);
+	d->marking = i64_min(d->marking, start);
+	return differs;
+}
+
+/* A replica that has gone offline keeps its row. */
+int64_t durable_start_begin_checkpoint(struct partition *p)
+{
+	struct durable_start *d = &p->durable_start;
+
+	d->checkpointing = p->state == PARTITION_OPEN ? p->replica.log_start : d->offset;
+	return d->checkpointing;
+}
+
+/* A trim is the way out of a full disk, so it succeeds even if the disk refuses to record it.  Each
+ * checkpoint retries after that, and after a lack of descriptors. */
+static void note_result(struct partition *p, int64_t start, enum err e)
+{
+	struct durable_start *d = &p->durable_start;
+
+	if (e && !plog_is_shortage(e))
+		partition_fail(p, e);
+	if ((e && e != ERR_NOSPACE) || start < d->offset)
+		return;
+	if (e && !d->was_refused)
+		log_warn("partition",
+			 "the disk is too full to record the new log start: repeat the trim if the "
+			 "broker stops before there is space",
+			 F_Z("partition", p->dir_name), F_I64("log_start", start));
+	d->was_refused = e != ERR_OK;
+	d->offset = start;
+	PARTITION_NOTIFY(start_saved, p);
+}
+
+static bool is_served(const struct partition *p)
+{
+	return p->state == PARTITION_OPEN && !p->is_dropped && !p->shard->is_stopping;
+}
+
+static void sync_marker(struct job *job)
+{
+	struct marker_job *j = CONTAINER_OF(job, struct marker_job, job);
+
+	j->err = job->home->files->sync_dir(job->home, j->path);
+}
+
+static void finish_marker(struct job *job)
+{
+	struct marker_job *j = CONTAINER_OF(job, struct marker_job, job);
+	struct partition *p = j->p;
+
+	p->durable_start.is_marking = false;
+	if (is_served(p))
+		note_result(p, p->durable_start.marking, j->err);
+	if (is_served(p) && !j->err && p->durable_start.checkpointing > p->durable_start.offset)
+		write_marker(p);
+	partition_job_back(p);
+	mem_free(j);
+}
+
+/* The name changes on the shard, so that it cannot overtake a truncation. */
+static void write_marker(struct partition *p)
+{
+	struct marker_job *j = mem_alloc(sizeof(*j));
+	struct durable_start *d = &p->durable_start;
+
+	*j = (struct marker_job){ .job = { .work = sync_marker, .done = finish_marker }, .p = p };
+	partition_path(p, j->path);
+	d->marking = p->replica.log_start;
+	if ((j->err = start_marker_put(p->shard->env, j->path, d->marking))) {
+		note_result(p, d->marking, j->err);
+		mem_free(j);
+		return;
+	}
+	d->is_marking = true;
+	p->n_jobs++;
+	env_submit(p->shard->env, &j->job);
+}
+
+void durable_start_end_checkpoint(struct partition *p, enum err written)
+{
+	const struct durable_start *d = &p->durable_start;
+
+	if ((d->checkpointing <= d->offset && !d->was_refused) || !is_served(p))
+		return;
+	if (!written && !start_marker_is_needed(p->log))
+		note_result(p, d->checkpointing, ERR_OK);
+	else if ((!written || written == ERR_NOSPACE) && !d->is_marking)
+		write_marker(p);
+}
