@@ -218,6 +218,9 @@ static void fill_item(struct arena *a, Weir__AlterPartitionItem *to, struct isr_
 	to->partition_epoch = from->partition_epoch;
 	to->has_recovery = true;
 	to->recovery = WEIR__RECOVERY_STATE__RECOVERED;
+	to->has_epoch_start = to->has_epoch_before = true;
+	to->epoch_start = from->epoch_start;
+	to->epoch_before = from->epoch_before;
 	to->cause = arena_must(a, CAUSE_MAX);
 	isr_causes_text(&from->why, to->cause, CAUSE_MAX);
 	to->isr = arena_must(a, sizeof(*to->isr) * (size_t)from->n);

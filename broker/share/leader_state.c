@@ -24,6 +24,17 @@ static int64_t get_now_ms(const struct share_leader *l)
 	return env_mono_ms(l->home->shard->env);
 }
 
+/* The topic may have left the image a moment before its partitions are closed. */
+static const struct image_partition *get_metadata(const struct share_leader *l)
+{
+	static const struct image_partition none;
+	const struct partition *p = l->partition;
+	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
+	const struct image_partition *now = t ? image_partition(t, p->number) : NULL;
+
+	return now ? now : &none;
+}
+
 /* ---- settings -------------------------------------------------------------------------------- */
 
 static struct delivery_rules make_rules(const struct share_conf *c)
@@ -40,11 +51,11 @@ void leader_apply_conf(struct share_leader *l)
 	struct delivery_rules rules;
 
 	l->conf = share_conf_resolve(l->home->shard, l->group);
+	leader_mark_due(l); /* a load may have waited for this image */
 	if (!leader_has_state(l))
 		return;
 	rules = make_rules(&l->conf);
 	deliveries_set_rules(&l->deliveries, &rules);
-	leader_mark_due(l);
 }
 
 /* ---- loading --------------------------------------------------------------------------------- */
@@ -109,21 +120,33 @@ static enum err resolve_start(const struct share_leader *l, int64_t *start)
 	return e;
 }
 
-/* An election may have replaced records that the stored state knows.  Without such an election the
- * former epoch proves nothing: a write of a later one can arrive between the summary and the read.
- * Kafka also stores epoch 0 with a reset, so that epoch counts only after an unclean election. */
+/* Returns the offset from which the log may have other records than the stored state knows.
+ *
+ * Earlier releases recorded no cut for an election, so the log's epochs have to tell.  Without such
+ * an election the former epoch proves nothing: a write of a later one can arrive between the summary
+ * and the read.  Kafka also stores epoch 0 with a reset, so that counts only after an accepted loss. */
 static int64_t find_valid_end(const struct share_leader *l)
 {
 	const struct partition *p = l->partition;
-	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
-	const struct image_partition *now = t ? image_partition(t, p->number) : NULL;
+	const struct image_partition *now = get_metadata(l);
+	int32_t known_epoch = i32_max(l->former_epoch, log_cuts_get_epoch(&now->cuts));
 	struct epoch_entry end = { .start_offset = -1 };
 
-	if (now && l->former_epoch >= 0 && now->loss_epoch > l->former_epoch)
+	if (l->former_epoch >= 0 && now->loss_epoch > known_epoch)
 		end = partition_find_epoch_end(p, l->former_epoch);
-	else if (now && l->former_epoch > 0 && now->unverified_epoch > l->former_epoch)
+	else if (l->former_epoch > 0 && now->unverified_epoch > known_epoch)
 		end = partition_find_epoch_end(p, now->unverified_epoch - 1);
-	return end.start_offset < 0 ? p->replica.log_end : end.start_offset;
+	return log_cuts_lower(&now->cuts, l->former_epoch,
+			      end.start_offset < 0 ? p->replica.log_end : end.start_offset);
+}
+
+static bool is_state_ahead(const struct share_leader *l)
+{
+	const struct share_state_op *op = &l->op;
+	int64_t valid_end = find_valid_end(l);
+
+	return op->start_offset > valid_end ||
+	       (op->n_ranges > 0 && op->ranges[op->n_ranges - 1].last >= valid_end);
 }
 
 static void load_ranges(struct share_leader *l, const struct delivery_rules *rules)
@@ -135,8 +158,8 @@ static void load_ranges(struct share_leader *l, const struct delivery_rules *rul
 	if (!deliveries_load(&l->deliveries, rules, &stored, valid_end))
 		return;
 	log_warn("share",
-		 "the share group is ahead of the log, which may have been truncated by an unclean "
-		 "election; it continues where the lost records began",
+		 "the share group is ahead of the log, which was truncated or restored; it "
+		 "continues where the lost records began",
 		 F_STR("group", l->group), F_Z("partition", l->partition->dir_name),
 		 F_I64("start_offset", stored.start_offset), F_I64("offset", valid_end));
 	l->state_epoch++; /* a reset needs a new one, which also fences delayed writes */
@@ -149,6 +172,14 @@ static void finish_read(struct share_leader *l)
 	int64_t start;
 
 	/* A reset between the two operations makes the former leader epoch meaningless. */
+	if (l->op.state_epoch != l->state_epoch && get_metadata(l)->cuts.n > 0) {
+		l->stage = STAGE_SUMMARIZE;
+		return;
+	}
+	if (l->stage == STAGE_INSPECT && !is_state_ahead(l)) {
+		l->stage = STAGE_READ;
+		return;
+	}
 	if (l->op.state_epoch != l->state_epoch)
 		l->former_epoch = -1;
 	l->state_epoch = l->op.state_epoch;
@@ -200,7 +231,9 @@ static void finish_summary(struct share_leader *l)
 	if (l->stage == STAGE_SUMMARIZE) {
 		l->former_epoch = op->leader_epoch;
 		l->state_epoch = op->state_epoch;
-		l->stage = STAGE_READ;
+		l->stage = log_cuts_get_epoch(&get_metadata(l)->cuts) > i32_max(op->leader_epoch, 0)
+				   ? STAGE_INSPECT
+				   : STAGE_READ;
 	} else if (op->leader_epoch > l->partition->replica.leader_epoch) {
 		close_fenced(l);
 	} else if (op->state_epoch != l->state_epoch || op->leader_epoch < l->read_epoch ||
@@ -315,6 +348,9 @@ static void send_op(struct share_leader *l, enum share_state_verb verb)
 	if (verb == SHARE_STATE_READ)
 		l->read_epoch = p->replica.leader_epoch;
 	l->op_sent_us = env_mono_us(p->shard->env);
+	/* With our epoch, the state would look current to the next leader if the rewind fails. */
+	if (l->stage == STAGE_INSPECT)
+		l->op.leader_epoch = i32_max(l->former_epoch, 0);
 	l->is_busy = true;
 	share_state_send(p->shard, &l->op);
 }
@@ -339,8 +375,11 @@ static void send_when_ready(struct share_leader *l)
 
 static void send_for_stage(struct share_leader *l)
 {
+	if (!leader_has_state(l) && get_metadata(l)->is_recovering)
+		return; /* the cut of an unclean election is not recorded yet */
 	switch (l->stage) {
 	case STAGE_SUMMARIZE: send_op(l, SHARE_STATE_SUMMARIZE); break;
+	case STAGE_INSPECT:
 	case STAGE_READ: send_op(l, SHARE_STATE_READ); break;
 	case STAGE_REWIND: send_op(l, SHARE_STATE_INITIALIZE); break;
 	case STAGE_STORE_START: send_op(l, SHARE_STATE_WRITE); break;

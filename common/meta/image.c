@@ -64,6 +64,7 @@ void image_put(struct image *im)
 	meta_rows_put(im->topics_by_id);
 	meta_rows_put(im->groups);
 	meta_rows_put(im->subscriptions);
+	meta_rows_put(im->deleted_cuts);
 	meta_rows_put(im->users);
 	meta_rows_put(im->acls);
 	meta_rows_put(im->quotas);
@@ -101,6 +102,7 @@ struct image *image_clone(struct image *from)
 	im->topics_by_id = meta_rows_get(from->topics_by_id);
 	im->groups = meta_rows_get(from->groups);
 	im->subscriptions = meta_rows_get(from->subscriptions);
+	im->deleted_cuts = meta_rows_get(from->deleted_cuts);
 	im->users = meta_rows_get(from->users);
 	im->acls = meta_rows_get(from->acls);
 	im->quotas = meta_rows_get(from->quotas);

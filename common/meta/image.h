@@ -14,6 +14,7 @@
 #include "common/meta/acls.h"
 #include "common/meta/delegations.h"
 #include "common/meta/history.h"
+#include "common/meta/log_cuts.h"
 #include "common/meta/quotas.h"
 #include "common/meta/retention_values.h"
 #include "common/meta/users.h"
@@ -79,6 +80,7 @@ struct image_partition {
 	bool is_recovering, has_conflict;
 	uint8_t move_goal; /* BalanceGoal of the balancer's reassignment in progress; 0: none */
 	int64_t placed_ms; /* when an operator last chose its replicas; 0: never */
+	struct log_cuts cuts;
 	struct image_mirroring mirroring;
 };
 struct image_feature {
@@ -143,6 +145,7 @@ struct image {
 	int32_t n_voters;
 	int64_t next_producer_id;
 	bool is_balancer_paused, is_balancer_applying;
+	struct meta_rows *deleted_cuts;  /* see deleted_cuts.h */
 	struct meta_rows *users;         /* NULL: none */
 	struct meta_rows *acls, *quotas, *delegations, *mirrors;
 };

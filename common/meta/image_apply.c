@@ -9,6 +9,7 @@
 
 #include "common/base/text.h"
 #include "common/base/uuid_pb.h"
+#include "common/meta/deleted_cuts.h"
 #include "common/meta/image_priv.h"
 #include "common/meta/mirrors.h"
 #include "common/meta/replica_dirs.h"
@@ -55,7 +56,9 @@ enum err image_apply(struct image *im, const Weir__MetadataRecord *r)
 		im->controller_epoch = r->leader->epoch;
 		history_apply(&im->history, r->leader);
 		return ERR_OK;
-	case WEIR__METADATA_RECORD__BODY_NOOP: return ERR_OK;
+	case WEIR__METADATA_RECORD__BODY_NOOP:
+		return deleted_cuts_apply(&im->deleted_cuts,
+					  r->noop ? r->noop->deleted_cuts : NULL);
 	case WEIR__METADATA_RECORD__BODY_VOTERS: return apply_voters(im, r->voters);
 	case WEIR__METADATA_RECORD__BODY_ANSWER: return apply_answer(im, r->answer);
 	case WEIR__METADATA_RECORD__BODY_USER: return users_apply(&im->users, r->user);
@@ -287,6 +290,7 @@ static enum err apply_topic_remove(struct image *im, const Weir__TopicRemoveReco
 	if (!image_locate_topic_id(im, id, &by_id))
 		return ERR_NOT_FOUND;
 	ASSERT(topic_locate(im, &r->id, &at));
+	deleted_cuts_keep(&im->deleted_cuts, image_topic_at(im, at));
 	meta_rows_remove(&im->topics, at);
 	meta_rows_remove(&im->topics_by_id, by_id);
 	im->n_topics--;
@@ -318,7 +322,7 @@ static enum err apply_partition(struct image *im, const Weir__PartitionRecord *r
 	    !ids_of(r->adding, r->n_adding, &p.adding) ||
 	    !ids_of(r->removing, r->n_removing, &p.removing) || !ids_of(r->elr, r->n_elr, &p.elr) ||
 	    !ids_of(r->last_known_elr, r->n_last_known_elr, &p.last_known_elr) ||
-	    !ids_of(r->offline, r->n_offline, &p.offline))
+	    !ids_of(r->offline, r->n_offline, &p.offline) || !log_cuts_read(&p.cuts, r->cuts))
 		return ERR_INVALID;
 	for (size_t i = 0; i < size_min(r->n_directories, r->n_replicas); i++)
 		if (!uuid_of(&r->directories[i], &p.directories[i]))
@@ -413,7 +417,7 @@ static enum err apply_partition_change(struct image *im, const Weir__PartitionCh
 	if (!ids_change(r->isr, &p.isr) || !ids_change(r->replicas, &p.replicas) ||
 	    !ids_change(r->adding, &p.adding) || !ids_change(r->removing, &p.removing) ||
 	    !ids_change(r->elr, &p.elr) || !ids_change(r->last_known_elr, &p.last_known_elr) ||
-	    !ids_change(r->offline, &p.offline))
+	    !ids_change(r->offline, &p.offline) || !log_cuts_read(&p.cuts, r->cuts))
 		return ERR_INVALID;
 	if (r->has_leader) {
 		p.leader = r->leader;

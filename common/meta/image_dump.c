@@ -5,6 +5,7 @@
  * they are valid inside each() only. */
 #include "common/base/text.h"
 #include "common/base/uuid_pb.h"
+#include "common/meta/deleted_cuts.h"
 #include "common/meta/image_priv.h"
 #include "common/meta/mirrors.h"
 #include "common/meta/retention_conf.h"
@@ -90,6 +91,7 @@ void image_dump(const struct image *im, void (*each)(void *, const Weir__Metadat
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		dump_broker(&d, im->brokers[i]);
 	dump_balancer(&d, im);
+	deleted_cuts_dump(im->deleted_cuts, each, arg);
 	dump_mirrors(&d, im);
 	for (int32_t i = 0; i < im->n_topics; i++)
 		dump_topic(&d, image_topic_at(im, i));
@@ -246,6 +248,7 @@ static void dump_topic(struct dump *d, const struct image_topic *t)
 		Weir__PartitionRecord r = WEIR__PARTITION_RECORD__INIT;
 		Weir__PartitionMirroring mirroring = mirroring_record(&p->mirroring);
 		ProtobufCBinaryData dirs[IMAGE_REPLICAS_MAX];
+		Weir__LogCuts cuts = log_cuts_make_message(&p->cuts);
 
 		r.topic_id = uuid_bytes(&t->id);
 		r.partition = i;
@@ -260,6 +263,7 @@ static void dump_topic(struct dump *d, const struct image_topic *t)
 		r.unverified_epoch = p->unverified_epoch;
 		r.has_conflict = p->has_conflict;
 		r.conflict = p->conflict;
+		r.cuts = p->cuts.n > 0 ? &cuts : NULL;
 		r.has_move_goal = p->move_goal != 0;
 		r.move_goal = (Weir__BalanceGoal)p->move_goal;
 		r.has_placed_ms = p->placed_ms != 0;
@@ -365,7 +369,8 @@ static bool partition_equal(const struct image_partition *a, const struct image_
 	       a->is_recovering == b->is_recovering && a->loss_epoch == b->loss_epoch &&
 	       a->unverified_epoch == b->unverified_epoch && a->has_conflict == b->has_conflict &&
 	       a->conflict == b->conflict && a->move_goal == b->move_goal &&
-	       a->placed_ms == b->placed_ms && mirroring_equal(&a->mirroring, &b->mirroring);
+	       a->placed_ms == b->placed_ms && mirroring_equal(&a->mirroring, &b->mirroring) &&
+	       log_cuts_equal(&a->cuts, &b->cuts);
 }
 
 static bool configs_equal(const struct image_config *a, int32_t n_a, const struct image_config *b,
@@ -457,6 +462,7 @@ bool image_equal(const struct image *a, const struct image *b)
 	    a->is_balancer_applying != b->is_balancer_applying ||
 	    !configs_equal(a->broker_configs, a->n_broker_configs, b->broker_configs,
 			   b->n_broker_configs) ||
+	    !deleted_cuts_equal(a->deleted_cuts, b->deleted_cuts) ||
 	    !history_equal(&a->history, &b->history) || !voters_equal(a, b) ||
 	    !users_equal(a->users, b->users) || !acls_equal(a->acls, b->acls) ||
 	    !quotas_equal(a->quotas, b->quotas) || !mirrors_equal(a->mirrors, b->mirrors) ||

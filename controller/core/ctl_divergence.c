@@ -3,6 +3,7 @@
  *   the leader committed nothing behind the divergence   the replica is elected
  *   it did                                               both logs have acknowledged records, and
  *                                                        an operator decides */
+#include "controller/core/ctl_cuts.h"
 #include "controller/core/decide.h"
 
 #include "common/base/mark.h"
@@ -65,6 +66,7 @@ void decide_report_divergence(struct ctl_result *r, const struct ctl_cmd *cmd)
 		return;
 	if (!has_resigned && m->leader_high_watermark > m->offset) {
 		record_conflict(r, t, m, p->leader);
+		record_conflict_cut(r, p, m->offset);
 		return;
 	}
 	e = election_of(r, im, t, m->partition);
@@ -79,6 +81,7 @@ void decide_report_divergence(struct ctl_result *r, const struct ctl_cmd *cmd)
 				      "broker %d has offsets %lld to %lld, which broker %d lacks",
 				      m->replica, (long long)m->offset,
 				      (long long)m->replica_end - 1, p->leader));
+		revise_election_cut(r, p, m);
 	} else if (has_resigned) {
 		emit_election(r, &e, zprintf(r, "broker %d could not take over", m->replica));
 	}
@@ -106,6 +109,7 @@ struct kerr_why resolve_conflict(struct ctl_result *r, const struct image_topic 
 	if (keep != p->leader) {
 		set_leader(&e, keep, BASIS_LOSS_ACCEPTED);
 		e.forgets_elr = true;
+		e.begins_recovery = true;
 	} else {
 		image_ids_drop(&e.isr, p->conflict);
 		e.lossy = p->conflict;

@@ -4,6 +4,7 @@
 #include "common/base/arena_pb.h"
 #include "common/base/text.h"
 #include "common/meta/topic_names.h"
+#include "controller/core/ctl_cuts.h"
 
 #define ADDRESS_MAX (NAME_MAX + 8)
 
@@ -105,6 +106,7 @@ void emit_mirroring(struct ctl_result *r, const struct image_topic *t, int32_t p
 	m->mirroring = to != NULL ? mirroring_dup(r, to) : NULL;
 	m->reason = zdup(r, str_of(reason));
 	emit(r, WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE)->partition_change = m;
+	record_mirror_cut(r, image_partition(t, partition), to);
 }
 
 /* Epochs have 32 bits: near their end the jump takes half of what is left. */

@@ -10,6 +10,7 @@
  *   INVALID_REQUEST           a bug of the leader's */
 #include "common/base/uuid_pb.h"
 #include "controller/core/ctl_dirs.h"
+#include "controller/core/ctl_cuts.h"
 #include "controller/core/decide.h"
 
 #include "common/base/mark.h"
@@ -100,6 +101,8 @@ static void alter_one(struct ctl_result *r, const Weir__AlterPartition *m,
 	e.is_recovered = item->has_recovery && item->recovery == WEIR__RECOVERY_STATE__RECOVERED;
 	x = elect(&e);
 	emit_elected(r, &e, &x, cause_of(r, m, item));
+	if (p->is_recovering && !x.to.is_recovering)
+		record_election_cut(r, p, item);
 	/* It ended a reassignment: another leader, or this one in a new epoch. */
 	if (x.changed & ELECTED_LEADER)
 		out->code = KERR_NEW_LEADER_ELECTED;

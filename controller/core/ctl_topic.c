@@ -12,6 +12,7 @@
 #include "common/base/text.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/placer.h"
+#include "controller/core/ctl_cuts.h"
 #include "controller/core/ctl_internal.h"
 #include "controller/core/ctl_mirror.h"
 #include "controller/core/decide.h"
@@ -147,6 +148,9 @@ struct kerr_why create_topic(struct ctl_result *r, const Weir__CreateTopic *m, s
 		return w;
 	if (m->restored && (w = check_restored(r, &plan, &id)).code != KERR_NONE)
 		return w;
+	if (m->n_restored_ends > 0 && m->n_restored_ends != (size_t)plan.n)
+		return WHY(KERR_INVALID_REQUEST,
+			   "A restored topic needs one end for each partition.");
 	/* An id comes back only with its records (brokers keep and delete files by it); zero means
 	 * "no id" in requests. */
 	while (image_topic_by_id(view(r), id) != NULL || uuid_is_zero(id))
@@ -161,6 +165,7 @@ struct kerr_why create_topic(struct ctl_result *r, const Weir__CreateTopic *m, s
 			emit_topic_config(r, m->name, c->name, c->value);
 	write_safe_default(r, m, plan.replicas[0].n);
 	write_partitions(r, id, 0, &plan);
+	record_restore_cuts(r, m, id, plan.n);
 	out->has_id = out->has_partitions = out->has_replication_factor = true;
 	out->id = topic->id;
 	out->partitions = plan.n;

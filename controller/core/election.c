@@ -52,6 +52,7 @@ struct elected elect(const struct election *e)
 	finish_reassignment(&out.to);
 	if (e->is_recovered)
 		out.to.is_recovering = false;
+	out.to.is_recovering |= e->begins_recovery;
 	settle_offline(e, &out.to);
 	settle_elr(e, p, &out.to);
 	settle_leader(e, p, &out);

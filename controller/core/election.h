@@ -50,6 +50,7 @@ struct election {
 	enum leader_basis basis;
 	bool forgets_elr;                /* no other replica is known to be complete */
 	bool renews_epoch;               /* even if the leader stays */
+	bool begins_recovery;            /* the leader has to report where its log ends */
 };
 
 enum elected_part { /* of a partition, in whose record it stands when it has changed */

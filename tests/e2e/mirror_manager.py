@@ -250,4 +250,5 @@ def acls_and_quotas_follow_and_a_lost_permission_is_no_deletion():
         expect_eq(call(source, "WeirMirrorOffsets", 0, mirror="m")["error_code"], CLUSTER_AUTHORIZATION_FAILED, "a client's request")
 
 
-main()
+if __name__ == "__main__":
+    main()

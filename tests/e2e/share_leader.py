@@ -73,4 +73,5 @@ def a_mirrored_topic_is_a_queue_before_and_after_a_failover():
             expect_eq([r.value for r in consumer.take(1)], [b"own"], "records after the failover")
 
 
-main()
+if __name__ == "__main__":
+    main()

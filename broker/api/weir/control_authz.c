@@ -209,8 +209,10 @@ static bool may_see_record(const struct req *q, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_BROKER_CHANGE:
 	case WEIR__METADATA_RECORD__BODY_BROKER_REMOVE:
 	case WEIR__METADATA_RECORD__BODY_FEATURE:
-	case WEIR__METADATA_RECORD__BODY_LEADER:
-	case WEIR__METADATA_RECORD__BODY_NOOP: return true;
+	case WEIR__METADATA_RECORD__BODY_LEADER: return true;
+	case WEIR__METADATA_RECORD__BODY_NOOP:
+		return !r->noop->deleted_cuts ||
+		       authz_allows(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER);
 	default: return authz_allows(q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER);
 	}
 }

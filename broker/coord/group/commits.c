@@ -4,11 +4,14 @@
 #include "broker/coord/group/commits.h"
 
 #include "broker/coord/group/conf.h"
+#include "broker/core/group/offset_cuts.h"
 #include "broker/shard/partition/partition.h"
+#include "common/base/endian.h"
 #include "kafka/offset_record.h"
 
 #define OFFSET_RECORD_VERSION 3     /* what every reader of the topic knows, Burrow among them */
 #define OFFSET_RECORD_WITH_EXPIRY 1 /* the one that can say when */
+#define HEADERS_BYTES_MAX 64
 
 struct row {
 	struct str topic;
@@ -85,7 +88,7 @@ static void record(struct coord_change *c, const struct row *r)
 
 	coord_add_offset(c->group->at, &key,
 			 e->expires_ms < 0 ? OFFSET_RECORD_VERSION : OFFSET_RECORD_WITH_EXPIRY,
-			 r->is_removal ? NULL : &value, e->is_local);
+			 r->is_removal ? NULL : &value, e->is_local, e->cut_epoch);
 }
 
 void coord_change_put(struct coord_change *c, struct str topic, int32_t partition,
@@ -99,6 +102,13 @@ void coord_change_put(struct coord_change *c, struct str topic, int32_t partitio
 	record(c, r);
 }
 
+void coord_change_commit(struct coord_change *c, const struct image_topic *t, struct str name,
+			 int32_t partition, struct offset_entry *e)
+{
+	offsets_stamp_commit(&c->group->offsets, t, partition, env_wall_ms(c->group->at->env), e);
+	coord_change_put(c, name, partition, e);
+}
+
 void coord_change_remove(struct coord_change *c, struct str topic, int32_t partition)
 {
 	struct row *r = add(c, topic, partition);
@@ -107,24 +117,35 @@ void coord_change_remove(struct coord_change *c, struct str topic, int32_t parti
 	record(c, r);
 }
 
-/* A header is its key and its value, each behind its length as a zigzag varint. */
-void coord_add_offset(struct coord *c, const struct offset_record_key *key, int16_t version,
-		      const struct offset_record_value *value, bool is_local)
+/* A header is its key and its value, each behind its length as a zigzag varint of one byte. */
+static uint8_t *add_header(struct record *r, uint8_t *at, struct str key, const void *value,
+			   size_t n)
 {
-	enum { KEY = sizeof(TOPIC_ID_HEADER) - 1, ID = sizeof(struct uuid) };
-	enum { FIRST = 1 + KEY + 1 + ID, LOCAL = sizeof(LOCAL_HEADER) - 1 };
-	uint8_t header[FIRST + 1 + LOCAL + 1] = {
-		[0] = 2 * KEY, [1 + KEY] = 2 * ID, [FIRST] = 2 * LOCAL
-	};
+	*at++ = (uint8_t)(2 * key.n);
+	memcpy(at, key.at, key.n);
+	at += key.n;
+	*at++ = (uint8_t)(2 * n);
+	memcpy(at, value, n);
+	r->n_headers++;
+	r->headers_end = at + n;
+	return at + n;
+}
+
+void coord_add_offset(struct coord *c, const struct offset_record_key *key, int16_t version,
+		      const struct offset_record_value *value, bool is_local, int32_t cut_epoch)
+{
+	uint8_t headers[HEADERS_BYTES_MAX], epoch[sizeof(cut_epoch)], *at = headers;
 	struct record r = { 0 };
 
 	if (value && !uuid_is_zero(value->topic_id)) {
-		memcpy(header + 1, TOPIC_ID_HEADER, KEY);
-		memcpy(header + 1 + KEY + 1, value->topic_id.b, ID);
-		memcpy(header + FIRST + 1, LOCAL_HEADER, LOCAL);
-		r.n_headers = is_local ? 2 : 1;
-		r.headers = header;
-		r.headers_end = header + (is_local ? sizeof(header) : FIRST);
+		r.headers = headers;
+		at = add_header(&r, at, STR(TOPIC_ID_HEADER), value->topic_id.b,
+				sizeof(struct uuid));
+		if (is_local)
+			at = add_header(&r, at, STR(LOCAL_HEADER), "", 0);
+		store_be32(epoch, (uint32_t)cut_epoch);
+		if (cut_epoch > 0)
+			(void)add_header(&r, at, STR(CUT_HEADER), epoch, sizeof(epoch));
 	}
 	coord_add_record(c, &r, RECORD_OFFSET, &offset_record_key_schema, key, version,
 			 &offset_record_value_schema, value);

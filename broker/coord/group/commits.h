@@ -12,18 +12,23 @@
  * at version 3, and only version 1 has a time of expiry. */
 #define TOPIC_ID_HEADER "topic-id"
 #define LOCAL_HEADER "local" /* without a value: offset_entry.is_local */
+#define CUT_HEADER "cut-epoch" /* an i32: offset_entry.cut_epoch, unless that is 0 */
 
+struct image_topic;
 struct offset_record_key;
 struct offset_record_value;
 /* coord_add for an offset; a topic id that is not zero goes into TOPIC_ID_HEADER. */
 void coord_add_offset(struct coord *, const struct offset_record_key *, int16_t version,
-		      const struct offset_record_value *, bool is_local);
+		      const struct offset_record_value *, bool is_local, int32_t cut_epoch);
 
 /* At most n changes, whose topics and metadata are `texts` bytes. */
 struct coord_change *coord_change_new(struct coord_group *, int32_t n, size_t texts);
 struct str coord_change_text(struct coord_change *, struct str); /* a copy, for several rows */
 void coord_change_put(struct coord_change *, struct str topic, int32_t partition,
 		      const struct offset_entry *);
+/* The same for an offset that a client commits.  `name` is the change's copy of the topic's. */
+void coord_change_commit(struct coord_change *, const struct image_topic *, struct str name,
+			 int32_t partition, struct offset_entry *);
 void coord_change_remove(struct coord_change *, struct str topic, int32_t partition);
 void coord_change_group(struct coord_change *); /* its record as it is now, along with them */
 /* Its record goes, too; the group is forgotten if it is still empty then. */

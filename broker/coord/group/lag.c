@@ -4,6 +4,7 @@
 #include "broker/coord/group/group.h"
 #include "broker/coord/group/share_groups.h"
 #include "broker/coord/group/share_type.h"
+#include "broker/core/group/offset_cuts.h"
 #include "broker/core/group/offsets_rekey.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -165,7 +166,9 @@ static struct lag_row make_row(const struct survey *s, const struct source *t, i
 
 static void add_partition(struct survey *s, const struct source *t, int32_t number)
 {
-	const struct offset_entry *e = offsets_of_topic(&s->from->offsets, t->topic, number);
+	struct offset_entry lowered;
+	const struct offset_entry *e =
+		offsets_find_position(&s->from->offsets, t->topic, number, &lowered);
 	struct lag_row r;
 
 	if (!e && !t->assigned[number])

@@ -3,6 +3,7 @@
 #include "broker/coord/group/commits.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
+#include "common/base/endian.h"
 #include "common/base/log.h"
 #include "kafka/offset_record.h"
 
@@ -37,6 +38,18 @@ static bool has_local_header(const struct record *r)
 		if (str_eq(key, STR(LOCAL_HEADER)))
 			return true;
 	return false;
+}
+
+static int32_t read_cut_epoch(const struct record *r)
+{
+	struct header_walk walk;
+	struct str key, value;
+
+	header_walk_init(&walk, r);
+	while (r->n_headers > 1 && header_walk_next(&walk, &key, &value))
+		if (str_eq(key, STR(CUT_HEADER)) && value.n == sizeof(int32_t))
+			return (int32_t)load_be32((const uint8_t *)value.at);
+	return 0;
 }
 
 /* A record without an id, of an earlier release, is taken to be of the topic that has its name now;
@@ -81,6 +94,7 @@ static bool take_offset(struct coord *c, struct reader *key, const struct record
 				   .expires_ms = v.expire_timestamp,
 				   .topic_id = v.topic_id,
 				   .is_local = has_local_header(r),
+				   .cut_epoch = read_cut_epoch(r),
 				   .metadata = v.metadata };
 	find_topic_id(c, r, k.topic, &e);
 	coord_change_take(c, k.group, k.topic, k.partition, &e, r->offset, producer_id);

@@ -8,6 +8,7 @@
 #include "broker/coord/share/share_conf.h"
 #include "broker/coord/share/state_client.h"
 #include "broker/core/group/copied_position.h"
+#include "broker/core/group/offset_cuts.h"
 #include "broker/core/group/offsets_rekey.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
@@ -152,6 +153,7 @@ static void store_group(struct storing *s, const struct weir_mirror_offsets_requ
 		const struct weir_mirror_offsets_request_offset *o = &in->offsets[i];
 		const struct image_topic *t = find_copy(s, o->topic_id, o->generation);
 		const struct offset_entry *have;
+		struct offset_entry lowered;
 
 		if (!t || o->partition < 0 || o->partition >= t->n_partitions) {
 			out->error_code = KERR_INVALID_UPDATE_VERSION;
@@ -163,10 +165,11 @@ static void store_group(struct storing *s, const struct weir_mirror_offsets_requ
 		out->is_read |= is_read && !mirror_topic_is_promoted(t);
 		if (is_read)
 			continue;
-		have = g ? offsets_of_topic(&g->offsets, t, o->partition) : NULL;
+		have = g ? offsets_find_position(&g->offsets, t, o->partition, &lowered) : NULL;
 		if (!make_entry(s->coord, have, o, mirror_topic_is_promoted(t), out, &entries[n]))
 			continue;
 		entries[n].partition = o->partition;
+		entries[n].cut_epoch = log_cuts_get_epoch(&image_partition(t, o->partition)->cuts);
 		texts += t->name.n + entries[n].metadata.n;
 		topics[n++] = t;
 	}
@@ -205,7 +208,8 @@ static bool takes_start_offset(struct coord_request *a, int32_t i,
 	}
 	/* A leader stores its epoch when it delivers.  Progress before a truncation is void. */
 	p = image_partition(t, o->partition);
-	is_local = have->leader_epoch > i32_max(p->mirroring.order_epoch, p->loss_epoch);
+	is_local = have->leader_epoch > i32_max(i32_max(p->mirroring.order_epoch, p->loss_epoch),
+						log_cuts_get_epoch(&p->cuts));
 	return have->start_offset != o->start_offset &&
 	       takes_position((struct copied_position){ o->start_offset, o->has_moved,
 							mirror_topic_is_promoted(t) },

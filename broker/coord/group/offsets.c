@@ -3,6 +3,7 @@
 
 #include "broker/coord/group/commits.h"
 #include "broker/core/group/consumer_group.h"
+#include "broker/core/group/offset_cuts.h"
 #include "broker/core/group/offsets_rekey.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -54,8 +55,8 @@ static void take_topic(struct coord *c, struct coord_request *a, struct coord_ch
 		out->partitions[j].error_code = (int16_t)e;
 		if (e != KERR_NONE)
 			continue;
-		coord_change_put(
-			change, name, p->partition_index,
+		coord_change_commit(
+			change, known, name, p->partition_index,
 			&(struct offset_entry){
 				.offset = p->committed_offset,
 				.leader_epoch = p->committed_leader_epoch,
@@ -273,9 +274,15 @@ static void refuse_unstable(const struct coord_request *a, const struct coord_gr
 	}
 }
 
-static struct offset_fetch_response_group_partition
-found(struct coord_request *a, int32_t partition, const struct offset_entry *e)
+static struct offset_fetch_response_group_partition found(struct coord_request *a,
+							  const struct coord_group *g,
+							  const struct image_topic *t,
+							  int32_t partition)
 {
+	struct offset_entry lowered;
+	const struct offset_entry *e =
+		g ? offsets_find_position(&g->offsets, t, partition, &lowered) : NULL;
+
 	return (struct offset_fetch_response_group_partition){
 		.partition_index = partition,
 		.committed_offset = e ? e->offset : -1,
@@ -305,7 +312,8 @@ static void fetch_all(const struct coord *c, struct coord_request *a, const stru
 			schema_new(&offset_fetch_response_group_partition_schema, a->arena, t->n);
 		OFFSETS_FOR (e, t)
 			if (uuid_eq(e->topic_id, known->id))
-				to->partitions[to->n_partitions++] = found(a, e->partition, e);
+				to->partitions[to->n_partitions++] =
+					found(a, g, known, e->partition);
 		refuse_unstable(a, g, t->name, to);
 		out->n_topics += to->n_partitions > 0;
 	}
@@ -326,8 +334,7 @@ static void fetch_topic(const struct coord *c, struct coord_request *a, const st
 				     in->n_partition_indexes);
 	for (int32_t i = 0; i < in->n_partition_indexes; i++) {
 		int32_t p = in->partition_indexes[i];
-		out->partitions[i] =
-			found(a, p, g ? offsets_of_topic(&g->offsets, known, p) : NULL);
+		out->partitions[i] = found(a, g, known, p);
 		if (!known && a->version >= 10)
 			out->partitions[i].error_code = KERR_UNKNOWN_TOPIC_ID;
 	}

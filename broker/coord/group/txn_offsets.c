@@ -182,8 +182,8 @@ static void commit(struct coord *c, struct coord_request *a)
 			out->topics[i].partitions[j].error_code = (int16_t)e;
 			if (e != KERR_NONE)
 				continue;
-			coord_change_put(
-				change, name, p->partition_index,
+			coord_change_commit(
+				change, known, name, p->partition_index,
 				&(struct offset_entry){
 					.offset = p->committed_offset,
 					.leader_epoch = p->committed_leader_epoch,

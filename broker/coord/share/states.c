@@ -192,6 +192,38 @@ static struct state_change make_change(const struct share_state_op *op)
 				      op->start_offset, op->ranges,       op->n_ranges };
 }
 
+/* The leader epoch tells which cuts of the log a state precedes, and a new state precedes none. */
+static struct state_refusal initialize_state(const struct share_entry *e,
+					     const struct share_state_op *op,
+					     const struct image_partition *p,
+					     struct stored_state *next)
+{
+	struct state_refusal refusal = stored_state_initialize(
+		e ? &e->state : NULL, op->state_epoch, op->start_offset, next);
+
+	if (p && p->cuts.n > 0 && (!e || e->state.state_epoch != op->state_epoch))
+		next->leader_epoch = log_cuts_get_epoch(&p->cuts);
+	return refusal;
+}
+
+/* The partition's leader rewinds the state when it next loads it.  A summary anticipates that. */
+static void lower_summary(const struct coord *c, const struct stored_state *s,
+			  struct share_state_op *op)
+{
+	const struct image_topic *t = image_topic_by_id(c->p->shard->image, op->topic_id);
+	const struct image_partition *p = t ? image_partition(t, op->partition) : NULL;
+	int64_t end = p ? log_cuts_lower(&p->cuts, s->leader_epoch, INT64_MAX) : INT64_MAX;
+
+	op->start_offset = i64_min(s->start_offset, end);
+	for (int32_t i = s->n_ranges - 1; i >= 0 && s->ranges[i].last >= end; i--) {
+		const struct state_range *r = &s->ranges[i];
+
+		if (record_state_is_final(r->state) && op->n_complete > 0)
+			op->n_complete -= (int32_t)i64_min(op->n_complete,
+							   r->last + 1 - i64_max(r->first, end));
+	}
+}
+
 static struct state_refusal decide_next(struct coord *c, const struct share_entry *e,
 					const struct share_state_op *op, struct stored_state *next)
 {
@@ -210,8 +242,7 @@ static struct state_refusal decide_next(struct coord *c, const struct share_entr
 			"The coordinator has too many share partitions: delete unused share groups."
 		};
 	if (op->verb == SHARE_STATE_INITIALIZE)
-		return stored_state_initialize(e ? &e->state : NULL, op->state_epoch,
-					       op->start_offset, next);
+		return initialize_state(e, op, image_partition(t, op->partition), next);
 	if (e && (e->snapshot_offset < shares_of(c)->rewrite_below || e->topic_deleted_ms > 0))
 		updates_max = 0;
 	return stored_state_write(e ? &e->state : NULL, &change, updates_max, next);
@@ -255,6 +286,8 @@ void coord_serve_share_state(struct coord *c, struct coord_request *request)
 
 	if (call->op.verb == SHARE_STATE_SUMMARIZE) {
 		give_state(request, e && e->has_state ? &e->state : &none);
+		if (e && e->has_state)
+			lower_summary(c, &e->state, &call->op);
 		coord_respond(request, KERR_NONE);
 	} else if (e && e->is_writing) {
 		e->has_waiters = true;

@@ -106,6 +106,7 @@ void offsets_put(struct offsets *o, struct str name, int32_t partition,
 	to->topic_id = e->topic_id;
 	to->is_id_assumed = e->is_id_assumed;
 	to->is_local = e->is_local;
+	to->cut_epoch = e->cut_epoch;
 	set_metadata(to, e->metadata);
 	p->n += is_new;
 	t->n += is_new;

@@ -17,6 +17,7 @@ struct offset_entry {
 	struct uuid topic_id;  /* zero: unknown */
 	bool is_id_assumed;    /* its record has no id: this one is of the topic with that name */
 	bool is_local;         /* committed in this cluster while the topic was a mirror's copy */
+	int32_t cut_epoch;     /* cuts of the log with a higher epoch lower it (offset_cuts.h) */
 	struct str metadata;   /* never null; owned */
 	struct commit_rate pace;      /* kept by offsets_put */
 };

@@ -74,7 +74,7 @@ static void hide_offset(struct walk *w, struct str name, const struct offset_ent
 	const struct offset_entry *have = offsets_find(w->offsets, key, e->partition);
 	struct offset_entry copy = *e;
 
-	if (is_pending && ((have && have->offset == e->offset) ||
+	if (is_pending && ((have && have->offset == e->offset && have->cut_epoch == e->cut_epoch) ||
 			   offsets_of_topic(w->offsets, renamed, e->partition)))
 		return; /* copied already; the tombstone follows the transaction's end */
 	w->round.has_returning |= renamed != NULL;

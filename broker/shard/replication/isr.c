@@ -33,6 +33,8 @@ void isr_propose(struct partition *p, uint32_t isr, uint32_t proposal)
 	item->leader_epoch = p->replica.leader_epoch;
 	item->partition_epoch = p->replica.partition_epoch;
 	item->proposal = proposal;
+	item->epoch_start = p->replica.epoch_start;
+	item->epoch_before = epoch_cache_at(&p->epochs, item->epoch_start - 1);
 	item->n = 0;
 	isr_causes(&p->replica, isr, env_mono_ms(p->shard->env), &item->why);
 	for (int32_t i = 0; i < p->replica.n_peers; i++) {

@@ -21,6 +21,8 @@ struct isr_item {
 	struct uuid topic_id;
 	int32_t number, leader_epoch, partition_epoch;
 	uint32_t proposal;
+	int64_t epoch_start; /* these two as in AlterPartitionItem */
+	int32_t epoch_before;
 	int32_t n;
 	int32_t id[REPLICAS_MAX];
 	int64_t broker_epoch[REPLICAS_MAX];

@@ -188,6 +188,8 @@ void reconcile_report_refusal(struct partition *p, int64_t offset, int64_t leade
 		return;
 	c = begin_call(p, p->replica.self, offset);
 	c->body.replica_end = committed;
+	c->body.has_replica_log_end = true;
+	c->body.replica_log_end = p->replica.log_end;
 	c->body.leader_high_watermark = leader_high_watermark;
 	send_report(c);
 }

@@ -172,6 +172,9 @@ static enum kerr admit(struct append_op *op, struct partition *p)
 	op->leader_epoch = p->replica.leader_epoch;
 	if (partition_refusal(p) != KERR_NONE)
 		return partition_refusal(p);
+	/* After an unclean election, no offset is used again before the cut is recorded. */
+	if (p->replica.is_recovering)
+		return KERR_NOT_LEADER_OR_FOLLOWER;
 	/* In a copy, a batch that looks like a retry is that of another cluster's producer. */
 	if (p->is_read_only && !copy_state_is_sealed(p))
 		return refuse_read_only(op, p);

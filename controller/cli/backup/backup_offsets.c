@@ -361,8 +361,7 @@ static void build_commit(struct arena *mem, const struct restored_commit *v, siz
 	}
 }
 
-static int commit_group(struct backup_cluster *c, struct restored_commit *v, size_t n,
-			bool overwrites)
+static int commit_group(struct backup_cluster *c, struct restored_commit *v, size_t n)
 {
 	const struct offset_fetch_response_group *said = NULL;
 	struct offset_commit_response out;
@@ -375,8 +374,7 @@ static int commit_group(struct backup_cluster *c, struct restored_commit *v, siz
 	if ((code = find_coordinator(c, v->group, &broker)) ||
 	    (code = fetch_offsets(c, broker, v->group, &said)))
 		return code;
-	if (!overwrites)
-		drop_existing(c->cli, said, v, n);
+	drop_existing(c->cli, said, v, n);
 	build_commit(&c->cli->mem, v, n, &in);
 	if (in.n_topics == 0)
 		return CLI_OK;
@@ -397,8 +395,8 @@ static int commit_group(struct backup_cluster *c, struct restored_commit *v, siz
 	return code;
 }
 
-static int commit_groups(struct backup_cluster *c, struct restored_commit *v, size_t n,
-			 bool overwrites, int *n_active_groups)
+int backup_offsets_restore(struct backup_cluster *c, struct restored_commit *v, size_t n,
+			   int *n_active_groups)
 {
 	int code = CLI_OK;
 
@@ -410,7 +408,7 @@ static int commit_groups(struct backup_cluster *c, struct restored_commit *v, si
 		       v[end].is_share == v[first].is_share)
 			end++;
 		c->stalled_ms = 0;
-		while ((code = commit_group(c, v + first, end - first, overwrites)) == RETRY)
+		while ((code = commit_group(c, v + first, end - first)) == RETRY)
 			if ((code = backup_cluster_retry(c, "commit offsets")))
 				break;
 		if (code == IS_ACTIVE) {
@@ -423,12 +421,6 @@ static int commit_groups(struct backup_cluster *c, struct restored_commit *v, si
 		arena_release(&c->cli->mem, mark);
 	}
 	return code;
-}
-
-int backup_offsets_restore(struct backup_cluster *c, struct restored_commit *v, size_t n,
-			   int *n_active_groups)
-{
-	return commit_groups(c, v, n, false, n_active_groups);
 }
 
 static struct str str_of_bytes(ProtobufCBinaryData bytes)
@@ -444,34 +436,4 @@ struct restored_commit backup_offsets_limit(const Weir__BackupCommit *saved, con
 					 .metadata = str_of_bytes(saved->metadata),
 					 .partition = saved->partition,
 					 .offset = i64_min(saved->offset, end) };
-}
-
-int backup_offsets_lower(struct backup_cluster *c, const char *topic, const int64_t *ends,
-			 int32_t n_partitions, int *n_active_groups)
-{
-	Weir__BackupTopic t = WEIR__BACKUP_TOPIC__INIT, *topics[] = { &t };
-	Weir__BackupManifest m = WEIR__BACKUP_MANIFEST__INIT;
-	struct restored_commit *v;
-	size_t n = 0;
-	int code;
-
-	t.name = (char *)(uintptr_t)topic;
-	t.n_partitions = (size_t)n_partitions;
-	m.topics = topics;
-	m.n_topics = 1;
-	if ((code = backup_offsets_read(c, &m)))
-		return code;
-	v = arena_must(&c->mem, (t.n_commits + 1) * sizeof(*v));
-	for (size_t i = 0; i < t.n_commits; i++) {
-		const Weir__BackupCommit *saved = t.commits[i];
-
-		if (saved->offset <= ends[saved->partition])
-			continue;
-		v[n] = backup_offsets_limit(saved, topic, ends[saved->partition]);
-		fprintf(stderr, "group %s had read %s-%d up to %lld; it resumes at %lld\n",
-			text_of_user_str(c->cli, v[n].group), topic, saved->partition,
-			(long long)saved->offset, (long long)v[n].offset);
-		n++;
-	}
-	return commit_groups(c, v, n, true, n_active_groups);
 }

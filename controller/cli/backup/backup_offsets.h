@@ -21,7 +21,3 @@ struct restored_commit backup_offsets_limit(const Weir__BackupCommit *, const ch
  * alone, named on stderr and counted. */
 must_check int backup_offsets_restore(struct backup_cluster *, struct restored_commit *, size_t n,
 				      int *n_active_groups);
-/* For a topic that came back shorter than it was: offsets beyond a partition's end are set to the
- * end, or the group would skip the next records.  Groups with members are counted likewise. */
-must_check int backup_offsets_lower(struct backup_cluster *, const char *topic, const int64_t *ends,
-				    int32_t n_partitions, int *n_active_groups);

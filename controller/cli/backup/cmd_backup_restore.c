@@ -271,6 +271,10 @@ static Weir__CreateTopic *describe_target(struct restore_run *r, struct restore_
 	create->replication_factor = t->factor;
 	create->configs = configs.v;
 	create->n_configs = configs.n;
+	create->n_restored_ends = t->source->n_partitions;
+	create->restored_ends = arena_must(&r->cli->mem, sizeof(int64_t) * t->source->n_partitions);
+	for (size_t i = 0; i < t->source->n_partitions; i++)
+		create->restored_ends[i] = t->tasks[i].plan.records_end;
 	return create;
 }
 

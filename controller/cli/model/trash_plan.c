@@ -256,6 +256,27 @@ static void add_replica(struct image_ids *ids, const struct image *im, int32_t b
 		ids->v[ids->n++] = broker;
 }
 
+static bool is_holder(const struct trash_partition_plan *plan, int32_t broker)
+{
+	for (int32_t i = 0; i < plan->n_holders; i++)
+		if (plan->holders[i].broker == broker)
+			return true;
+	return false;
+}
+
+/* During a move, the records may be on other brokers than those of the assignment.  These take the
+ * places of brokers without the records. */
+static void limit_replicas(struct trash_partition_plan *plan, int32_t factor)
+{
+	struct image_ids *ids = &plan->replicas;
+
+	for (int32_t i = ids->n - 1; i >= 0 && ids->n > factor; i--)
+		if (!is_holder(plan, ids->v[i]))
+			image_ids_drop(ids, ids->v[i]);
+	while (ids->n > factor)
+		image_ids_drop(ids, plan->holders[--plan->n_holders].broker);
+}
+
 struct trash_partition_plan trash_plan_partition(struct arena *mem, const struct trash_item *item,
 						 int32_t partition, const struct image *im)
 {
@@ -271,6 +292,8 @@ struct trash_partition_plan trash_plan_partition(struct arena *mem, const struct
 		add_replica(&plan.replicas, im, shape->replicas[i]);
 	for (int32_t i = 0; i < plan.n_holders; i++)
 		add_replica(&plan.replicas, im, plan.holders[i].broker);
+	if (is_described(shape))
+		limit_replicas(&plan, (int32_t)shape->n_replicas);
 	for (int32_t i = 0; !is_described(shape) && i < all.n; i++)
 		add_replica(&plan.replicas, im, all.v[i].broker);
 	/* A partition that begins empty needs a leader, too. */

@@ -8,7 +8,6 @@
 
 #include "common/base/uuid_pb.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/backup/backup_offsets.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/trash.h"
@@ -98,6 +97,17 @@ static void add_copied_ends(const struct restore *r, Weir__RestoredTopic *m)
 	}
 }
 
+/* Any holder may come to lead, and the shortest one has every record that a group has read. */
+static void add_ends(const struct restore *r, Weir__CreateTopic *t)
+{
+	t->n_restored_ends = (size_t)r->n;
+	t->restored_ends = arena_must(&r->cli->mem, sizeof(*t->restored_ends) * (size_t)r->n);
+	for (int32_t p = 0; p < r->n; p++)
+		for (int32_t k = 0; k < r->plans[p].n_holders; k++)
+			if (k == 0 || r->plans[p].holders[k].end < t->restored_ends[p])
+				t->restored_ends[p] = r->plans[p].holders[k].end;
+}
+
 static int create_topic(const struct restore *r, bool validate_only)
 {
 	Weir__CreateTopic topic = WEIR__CREATE_TOPIC__INIT, *topics[] = { &topic };
@@ -113,6 +123,7 @@ static int create_topic(const struct restore *r, bool validate_only)
 	topic.restored = &restored;
 	add_configs(r, &topic);
 	add_partitions(r, &topic);
+	add_ends(r, &topic);
 	add_copied_ends(r, &restored);
 	create.topics = topics;
 	create.n_topics = 1;
@@ -287,23 +298,29 @@ static void note_whole_batches(const struct restore *r)
 	}
 }
 
-static int lower_offsets(const struct restore *r)
+/* A controller of an earlier release ignores the ends. */
+static int check_cuts_recorded(const struct restore *r)
 {
-	int64_t *ends = arena_must(&r->cli->mem, sizeof(*ends) * (size_t)r->n);
-	struct backup_cluster cluster;
-	int n_active = 0, code = backup_cluster_open(&cluster, r->cli);
+	bool is_recorded = false;
+	struct view now;
 
-	for (int32_t p = 0; p < r->n; p++)
-		ends[p] = r->plans[p].n_holders > 0 ? r->plans[p].holders[0].end : 0;
-	code = code ? code : backup_offsets_lower(&cluster, r->name, ends, r->n, &n_active);
-	backup_cluster_close(&cluster);
-	if (!code && n_active == 0)
-		return CLI_OK;
-	return cli_fail(
-		r->cli, CLI_PARTLY,
-		"%s is restored, but a group whose offset lies beyond its end would skip new "
-		"records; see: weir groups describe, weir groups reset",
+	if (view_load(r->cli, &now) == CLI_OK) {
+		const struct image_topic *t = image_topic_by_id(now.image, r->id);
+
+		is_recorded = t && t->n_partitions > 0 && image_partition(t, 0)->cuts.n > 0;
+		view_fini(&now);
+	}
+	if (!is_recorded)
+		return cli_fail(
+			r->cli, CLI_PARTLY,
+			"%s is restored, but the controller has not confirmed that it lowers the "
+			"positions of groups; it may run an earlier release. A group beyond the "
+			"end would skip new records; see: weir groups describe, weir groups "
+			"reset-offsets",
+			r->name);
+	fprintf(stderr, "groups that had read further in %s continue at the restored end\n",
 		r->name);
+	return CLI_OK;
 }
 
 int trash_restore_item(struct cli *cli, const struct view *v, const struct trash_list *list,
@@ -343,5 +360,5 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 	print_result(&r, "restored");
 	note_whole_batches(&r);
 	warn_of_open_transactions(&r);
-	return r.accepts_loss && uuid_eq(r.id, item->topic_id) ? lower_offsets(&r) : CLI_OK;
+	return r.accepts_loss && uuid_eq(r.id, item->topic_id) ? check_cuts_recorded(&r) : CLI_OK;
 }

@@ -36,7 +36,7 @@ mutant a_new_session_gets_the_state_before_a_reset broker/share/leaders.c \
 	broker/share/leader.h 's/CHECK_INTERVAL_MS 5000/CHECK_INTERVAL_MS 60000/'
 by scene/a_late_write_rewinds_nothing
 mutant a_clean_election_rewinds_a_share_group broker/share/leader_state.c \
-	's/ && now->loss_epoch > l->former_epoch//'
+	's/ && now->loss_epoch > known_epoch//'
 by scene/a_renewed_lock_outlasts_the_first
 mutant a_renewal_extends_no_lock $deliveries 's/r->expiry_ms = now_ms \+ d->rules\.lock_ms;//'
 by scene/the_last_delivery_ends_in_a_dead_letter

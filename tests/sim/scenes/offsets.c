@@ -1,6 +1,7 @@
 /* offsets.c - committed offsets belong to a topic id, the later record wins, and retention counts
  * from when the group became empty.  Offsets are kept for a minute here. */
 #include "tests/sim/scenes/lib/scene_offsets.h"
+#include "tests/sim/scenes/lib/stage.h"
 
 enum { FIRST = 1, SECOND_ID, OTHER }; /* topic ids */
 
@@ -199,6 +200,40 @@ static void hidden_offsets_expire_and_keep_no_group(struct stage *s)
 	expect(s, count_stored_offsets(s) == 0, "the hidden offset to have expired");
 }
 
+/* Y is elected without M2 and M3, and its log has grown again when the transaction ends. */
+static void offsets_are_lowered_to_an_unclean_election(struct stage *s)
+{
+	struct open_txn txn;
+
+	open_stage(s, &(struct staging){
+			      .rf = 2, .min_isr = 1, .is_unclean = true, .session_ms = 1000 });
+	open_offsets(s, false);
+	acked(s, "M1", ALL);
+	kill_node(s, Y);
+	wait_isr(s, "X");
+	acked(s, "M2", ALL);
+	acked(s, "M3", ALL);
+	commit_offset(s, s->topic->name, 2);
+	txn = commit_offset_in_txn(s, "x", s->topic->name, 3);
+	kill_node(s, X);
+	hold(s, ALTER_PARTITION, Y, CONTROLLER);
+	start_node(s, Y);
+	wait_held(s, ALTER_PARTITION);
+	refused(s, "N1", ALL, KERR_NOT_LEADER_OR_FOLLOWER);
+	let_go(s);
+	start_node(s, X);
+	wait_whole(s);
+	acked(s, "N2", ALL);
+	acked(s, "N3", ALL);
+	expect_offset(s, s->topic->name, 1);
+	end_txn(s, txn, true);
+	move_coordinator(s);
+	expect_offset(s, s->topic->name, 1);
+	commit_offset(s, s->topic->name, 3);
+	move_coordinator(s);
+	expect_offset(s, s->topic->name, 3);
+}
+
 const struct scene offset_scenes[] = {
 	{ "a_recreated_topic_inherits_no_offsets", a_recreated_topic_inherits_no_offsets },
 	{ "an_old_offset_is_hidden_before_it_has_moved",
@@ -213,5 +248,7 @@ const struct scene offset_scenes[] = {
 	{ "retention_counts_from_the_last_consumer_member",
 	  retention_counts_from_the_last_consumer_member },
 	{ "hidden_offsets_expire_and_keep_no_group", hidden_offsets_expire_and_keep_no_group },
+	{ "offsets_are_lowered_to_an_unclean_election",
+	  offsets_are_lowered_to_an_unclean_election },
 	{ NULL, NULL },
 };

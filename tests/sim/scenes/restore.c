@@ -94,6 +94,7 @@ static void the_last_leader_gives_way_to_a_longer_log(struct stage *s)
 	wait_leader(s, Y);
 	start_node(s, Z);
 	expect_everywhere(s, "M1 M2");
+	expect(s, log_cuts_lower(&decided(s)->cuts, 0, 9) == 2, "a cut behind M2 only");
 }
 
 /* M2 is of a later epoch than anything in the backup. */
@@ -120,6 +121,7 @@ static void restore_behind_a_later_epoch(struct stage *s, int64_t idle_ms)
 	wait_leader(s, Y);
 	start_node(s, Z);
 	expect_everywhere(s, "M1 M2");
+	expect(s, log_cuts_lower(&decided(s)->cuts, 0, 9) == 2, "a cut behind M2 only");
 }
 
 static void a_checkpoint_shows_what_was_committed_before_a_kill(struct stage *s)
@@ -147,6 +149,7 @@ static void two_committed_logs_are_both_kept(struct stage *s)
 	start_node(s, Y);
 	pass_ms(s, 5000);
 	expect(s, decided(s)->has_conflict && decided(s)->conflict == Y + 1, "a conflict with Y");
+	expect(s, log_cuts_lower(&decided(s)->cuts, 0, 2) == 1, "a cut before M2");
 	expect_isr(s, "X");
 	kill_node(s, X); /* it forgets its high watermark */
 	start_node(s, X);

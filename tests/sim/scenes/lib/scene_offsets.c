@@ -318,7 +318,7 @@ static void append_old_now(void *coord, void *record)
 {
 	struct old_record *r = record;
 
-	coord_add_offset(coord, &r->key, 3, &r->value, false);
+	coord_add_offset(coord, &r->key, 3, &r->value, false, 0);
 	coord_write(coord, &r->write);
 }
 

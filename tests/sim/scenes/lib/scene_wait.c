@@ -66,10 +66,15 @@ void wait_isr(struct stage *s, const char *names)
 	stage_wait(s, works_with_isr, names, "the isr");
 }
 
+static bool takes_writes(const struct stage *s, int broker)
+{
+	return cluster_leads(s->cluster, broker, s->topic, 0) &&
+	       !cluster_replica(s->cluster, broker, s->topic, 0)->replica.is_recovering;
+}
+
 static bool leads(const struct stage *s, const char *name)
 {
-	return stage_leader(s) == stage_who(*name) &&
-	       cluster_leads(s->cluster, stage_who(*name), s->topic, 0);
+	return stage_leader(s) == stage_who(*name) && takes_writes(s, stage_who(*name));
 }
 
 void wait_leader(struct stage *s, int broker)
@@ -83,7 +88,7 @@ static bool leads_other(const struct stage *s, const char *old)
 {
 	int now = stage_leader(s);
 
-	return now >= 0 && now != stage_who(*old) && cluster_leads(s->cluster, now, s->topic, 0);
+	return now >= 0 && now != stage_who(*old) && takes_writes(s, now);
 }
 
 int wait_new_leader(struct stage *s, int old)
