@@ -11,7 +11,7 @@ static void altered(struct parked *);
 
 void rpc_broker_call(struct session *s, uint64_t id, const Weir__Request *q)
 {
-	struct ctl_cmd cmd = { .kind = CTL_ALTER_PARTITION };
+	struct ctl_cmd cmd = { .kind = CTL_ALTER_PARTITION, .wall_ms = env_wall_ms(s->node->env) };
 	struct asked_by by = { .rpc = s->rpc, .id = id };
 
 	switch ((int)q->body_case) {

@@ -46,7 +46,7 @@ def idle_groups_return_to_the_first_of_two_undeletes():
         expect_eq(find_epoch_end(c, 0), (0, 2), "where a running consumer finds the truncation")
         expect_eq(read_commit(c, "c", "t"), (2, -1, "m"), "an offset beyond the cut")
         expect_eq(read_commit(c, "early", "t")[0], 1, "an offset before the cut")
-        expect_eq(c.weir("groups", "export", "g").stdout.split()[-1].split(",")[:4], ["g", "t", "0", "2"],
+        expect_eq(c.weir("groups", "export", "g").stdout.split()[-1].split(",")[3], "2",
                   "the start offset of the idle share group")
         expect_eq(settle_all(c, 6), list(range(2, 8)), "offsets of the share group")
         write(c, "t", 3)

@@ -71,28 +71,60 @@ TEST(a_group_without_state_and_a_fenced_leader_give_retriable_errors)
 	end();
 }
 
-/* The log has grown past the stored offset again; only the epochs show the truncation. */
-TEST(after_an_unclean_election_the_group_goes_back_to_the_truncation)
+/* The log was cut at 4 in epoch 2, and has grown past the stored offset again. */
+static void begin_behind_cut(const struct image_partition *metadata)
 {
-	struct image_partition elected = { .leader_epoch = 2, .loss_epoch = 2 };
 	struct image_topic *topic;
 
 	begin();
 	topic = topic_new(r.p.topic_id, STR("t"));
 	meta_rows_insert(&r.image.topics, 0, &topic->row);
 	meta_rows_insert(&r.image.topics_by_id, 0, meta_row_get(&topic->row));
-	image_set_partition(&r.image, 0, 0, &elected);
+	image_set_partition(&r.image, 0, 0, metadata);
 	r.image.n_topics = 1;
 	append(4);
 	elect(2);
 	append(10);
 	reset_stored(1, 9);
-	r.stored.leader_epoch = 1;
-	EXPECT_Z(complete(send_fetch("ann", 3)), "4-6:1");
+}
+
+static void end_behind_cut(void)
+{
 	EXPECT(r.stored.start_offset == 4 && r.stored.leader_epoch == 2);
 	end();
 	meta_rows_put(r.image.topics);
 	meta_rows_put(r.image.topics_by_id);
+}
+
+/* No cut is recorded; only the epochs show the truncation. */
+TEST(after_an_unclean_election_the_group_goes_back_to_the_truncation)
+{
+	begin_behind_cut(&(struct image_partition){ .leader_epoch = 2, .loss_epoch = 2 });
+	r.stored.leader_epoch = 1;
+	EXPECT_Z(complete(send_fetch("ann", 3)), "4-6:1");
+	end_behind_cut();
+}
+
+/* The leader may fail after any step. */
+TEST(a_state_gets_the_epoch_of_a_cut_only_after_its_rewind)
+{
+	struct image_partition metadata = { .leader_epoch = 2, .is_recovering = true };
+	struct request *fetch;
+
+	begin_behind_cut(&metadata);
+	fetch = send_fetch("ann", 3);
+	pass(1);
+	EXPECT(!r.op);
+	metadata.is_recovering = false;
+	log_cuts_add(&metadata.cuts, 2, 4, 0);
+	image_set_partition(&r.image, 0, 0, &metadata);
+	r.shard.share_hooks->image_adopted(r.shard.share_hooks);
+	for (int i = 0; i < 10 && r.stored.start_offset > 4; i++) {
+		EXPECT(r.stored.leader_epoch < 2);
+		finish_op(KERR_NONE);
+	}
+	EXPECT_Z(complete(fetch), "4-6:1");
+	end_behind_cut();
 }
 
 TEST(a_reset_offset_is_kept_unless_it_is_beyond_the_log)
