@@ -123,8 +123,9 @@ static enum err resolve_start(const struct share_leader *l, int64_t *start)
 /* Returns the offset from which the log may have other records than the stored state knows.
  *
  * Earlier releases recorded no cut for an election, so the log's epochs have to tell.  Without such
- * an election the former epoch proves nothing: a write of a later one can arrive between the summary
- * and the read.  Kafka also stores epoch 0 with a reset, so that counts only after an accepted loss. */
+ * an election the former epoch proves nothing: a write of a later one can arrive between the
+ * summary and the read.  Kafka also stores epoch 0 with a reset, so that epoch counts only after an
+ * accepted loss. */
 static int64_t find_valid_end(const struct share_leader *l)
 {
 	const struct partition *p = l->partition;

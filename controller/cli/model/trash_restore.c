@@ -313,13 +313,12 @@ static int check_cuts_recorded(const struct restore *r)
 	if (!is_recorded)
 		return cli_fail(
 			r->cli, CLI_PARTLY,
-			"%s is restored, but the controller has not confirmed that it lowers the "
-			"positions of groups; it may run an earlier release. A group beyond the "
+			"%s is restored, but the cluster has not confirmed that it lowers the "
+			"positions of groups; a node may run an earlier release. A group beyond "
+			"the "
 			"end would skip new records; see: weir groups describe, weir groups "
 			"reset-offsets",
 			r->name);
-	fprintf(stderr, "groups that had read further in %s continue at the restored end\n",
-		r->name);
 	return CLI_OK;
 }
 

@@ -73,6 +73,14 @@ static void commit_offset(struct site_group *g, struct site_log *l, const struct
 	client_ask(&g->client, g->coordinator.broker, API_OFFSET_COMMIT, 8, &q, on_committed, g);
 }
 
+static bool is_lowered_by_election(const struct site_log *l, int64_t committed, int64_t offset)
+{
+	const struct image_partition *p = cluster_decided(l->site->cluster, l->topic, l->partition);
+
+	return p && p->loss_epoch > 0 && offset < committed &&
+	       offset >= log_cuts_lower(&p->cuts, 0, committed);
+}
+
 /* A commit that got no response may take effect at any later time. */
 static void check_not_older(const struct site_log *l, int32_t least, int32_t serial, int64_t offset)
 {
@@ -85,7 +93,8 @@ static void check_not_older(const struct site_log *l, int32_t least, int32_t ser
 			serial, least);
 	if (serial < least && (serial == 0 || commits[serial].is_acked))
 		site_log_fail(l, "the group has commit %d, but %d was acknowledged", serial, least);
-	if (serial == least && offset != commits[serial].offset)
+	if (serial == least && offset != commits[serial].offset &&
+	    !is_lowered_by_election(l, commits[serial].offset, offset))
 		site_log_fail(l, "commit %d was of offset %lld, and is now of %lld", serial,
 			      (long long)commits[serial].offset, (long long)offset);
 }

@@ -207,7 +207,9 @@ static void offsets_are_lowered_to_an_unclean_election(struct stage *s)
 
 	open_stage(s, &(struct staging){
 			      .rf = 2, .min_isr = 1, .is_unclean = true, .session_ms = 1000 });
+	s->topic->min_isr = 2; /* what the checks expect of the internal topics */
 	open_offsets(s, false);
+	s->topic->min_isr = 1;
 	acked(s, "M1", ALL);
 	kill_node(s, Y);
 	wait_isr(s, "X");
