@@ -21,8 +21,12 @@ struct round_topic *round_get_topic(struct mirror_task *t, const struct image_to
 	*slot = arena_must(&t->arena, sizeof(**slot));
 	(*slot)->copy = copy;
 	(*slot)->version = (uint64_t)copy->mirror->generation + 1;
-	for (int32_t i = 0; i < copy->n_partitions; i++)
-		(*slot)->version += (uint64_t)image_partition(copy, i)->mirroring.order_epoch << 32;
+	for (int32_t i = 0; i < copy->n_partitions; i++) {
+		const struct image_partition *p = image_partition(copy, i);
+		int32_t cut_epoch = i32_max(p->mirroring.order_epoch, log_cuts_get_epoch(&p->cuts));
+
+		(*slot)->version += (uint64_t)cut_epoch << 32;
+	}
 	return *slot;
 }
 
