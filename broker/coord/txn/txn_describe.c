@@ -123,6 +123,18 @@ static void find_producers(struct coord *c, const struct list_transactions_reque
 	map_fini(&wanted);
 }
 
+static enum txn_outcome decide_outcome(struct coord_txn *t, const struct txn_position *at,
+				       int64_t awaited_ms)
+{
+	enum txn_outcome outcome = txn_history_find_outcome(&t->history, &t->core,
+							    t->at->p->shard->image, at, awaited_ms);
+
+	if (outcome != TXN_OUTCOME_AMBIGUOUS)
+		return outcome;
+	coord_txn_abort_ambiguous(t);
+	return TXN_OUTCOME_PENDING;
+}
+
 void coord_txn_find_outcomes(struct coord *c, struct coord_request *a)
 {
 	const struct list_transactions_request *in = ((const struct txn_search *)a->in)->filters;
@@ -133,16 +145,14 @@ void coord_txn_find_outcomes(struct coord *c, struct coord_request *a)
 	find_producers(c, in, &found);
 	for (int32_t i = 0; i < in->n_orphans && out->n_orphans < in->n_orphans; i++) {
 		const struct list_transactions_request_orphan *o = &in->orphans[i];
-		const struct coord_txn *t = map_find(&found, (uint64_t)o->producer_id);
+		struct coord_txn *t = map_find(&found, (uint64_t)o->producer_id);
 		struct txn_position at = { o->topic_id, o->producer_id, o->first_offset,
 					   o->partition, o->producer_epoch };
 
 		if (t)
 			out->orphans[out->n_orphans++] = (struct list_transactions_response_orphan){
 				.number = o->number,
-				.outcome = (int8_t)txn_history_find_outcome(&t->history, &t->core,
-									    c->p->shard->image, &at,
-									    o->awaited_ms),
+				.outcome = (int8_t)decide_outcome(t, &at, o->awaited_ms),
 				.awaited_ms = t->core.now.started_ms,
 			};
 	}

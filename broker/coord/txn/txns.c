@@ -545,6 +545,19 @@ static void look_for_expired(struct coord *c)
 	}
 }
 
+void coord_txn_abort_ambiguous(struct coord_txn *t)
+{
+	struct txn_answer d = txn_force_abort(&t->core, env_wall_ms(t->at->env));
+
+	if (work_of(t)->is_writing)
+		return;
+	log_warn("txn",
+		 "an open transaction is aborted: a shortened log has records that may belong "
+		 "to it or to an aborted one",
+		 F_STR("id", coord_txn_id(t)), F_I64("producer_id", t->core.now.producer_id));
+	write_next(t, &d, NULL);
+}
+
 /* A client that died in the middle holds readers up for its timeout, and no longer. */
 static void on_look(void *arg)
 {

@@ -56,6 +56,7 @@ static inline struct str coord_txn_id(const struct coord_txn *t)
 }
 struct coord_txn *coord_txn_make(struct coord *, struct str id);
 void coord_txn_forget(struct coord_txn *); /* idle, and its record is gone */
+void coord_txn_abort_ambiguous(struct coord_txn *); /* unless a record of it is being written */
 
 /* txn_record.c */
 /* for a coord_write to come */

@@ -245,6 +245,12 @@ struct txn_answer txn_time_out(const struct txn *t, int64_t now_ms)
 	return fence(t, now_ms);
 }
 
+struct txn_answer txn_force_abort(const struct txn *t, int64_t now_ms)
+{
+	ASSERT(t->now.state == TXN_ONGOING);
+	return fence(t, now_ms);
+}
+
 static struct txn_answer write_next(const struct txn *t, struct txn_status next, int64_t now_ms)
 {
 	next.updated_ms = now_ms;

@@ -94,6 +94,8 @@ struct txn_answer txn_end(const struct txn *, const struct txn_who *, bool commi
 struct txn_answer txn_complete(const struct txn *, int64_t now_ms);
 /* TXN_FENCE when the transaction is open for longer than its timeout. */
 struct txn_answer txn_time_out(const struct txn *, int64_t now_ms);
+/* Aborts the open transaction as its timeout would. */
+struct txn_answer txn_force_abort(const struct txn *, int64_t now_ms);
 
 /* What was written is committed. */
 void txn_take(struct txn *, const struct txn_status *next, int16_t last_epoch);

@@ -152,6 +152,8 @@ enum txn_outcome txn_history_find_outcome(const struct txn_history *h, const str
 			return get_current_outcome(t, has_marker);
 	} else if (may_be_current && (is_abort_free || h->is_partial)) {
 		/* The start was not stored, or the records were restored into another topic. */
+		if (!is_abort_free && t->now.state == TXN_ONGOING)
+			return TXN_OUTCOME_AMBIGUOUS;
 		if (has_marker)
 			return get_current_outcome(t, true);
 		if (awaited_ms < 0 || awaited_ms == t->now.started_ms)

@@ -21,6 +21,8 @@ enum txn_outcome { /* as sent between brokers */
 	TXN_OUTCOME_OPEN,      /* the coordinator will send the marker */
 	TXN_OUTCOME_COMMITTED,
 	TXN_OUTCOME_NO_COMMIT, /* aborted, or unknown */
+	/* Not sent.  It is the open transaction or an aborted one, so both have to be aborted. */
+	TXN_OUTCOME_AMBIGUOUS,
 };
 
 struct txn_position { /* of a transaction in a partition */

@@ -85,3 +85,23 @@ TEST(the_last_outcome_in_a_deleted_partition_is_exact_and_no_abort_becomes_a_com
 		image_put(w.image);
 	}
 }
+
+TEST(a_lost_history_lets_no_open_transaction_adopt_an_earlier_one)
+{
+	struct txn_init init = { .producer_id = -1, .epoch = -1, .fresh_id = PRODUCER };
+	struct txn_position earlier = { .producer_id = PRODUCER };
+	struct world w = { .image = image_new() };
+
+	txn_begin(&w.txn);
+	take_answer(&w, txn_init_producer(&w.txn, &init, 0));
+	take_answer(&w, txn_add(&w.txn, &(struct txn_who){ PRODUCER, 0, 0 }, false, 1));
+	txn_history_reset(&w.history, &w.txn.now);
+	EXPECT_EQ(txn_history_find_outcome(&w.history, &w.txn, w.image, &earlier, -1),
+		  TXN_OUTCOME_AMBIGUOUS);
+	take_answer(&w, txn_force_abort(&w.txn, 2));
+	take_answer(&w, txn_complete(&w.txn, 2));
+	EXPECT_EQ(txn_history_find_outcome(&w.history, &w.txn, w.image, &earlier, 1),
+		  TXN_OUTCOME_NO_COMMIT);
+	txn_fini(&w.txn);
+	image_put(w.image);
+}
