@@ -308,6 +308,10 @@ static int check_cuts_recorded(const struct restore *r)
 		const struct image_topic *t = image_topic_by_id(now.image, r->id);
 
 		is_recorded = t && t->n_partitions > 0 && image_partition(t, 0)->cuts.n > 0;
+		/* Brokers learned to assign directories and to apply cuts in the same release. */
+		for (int32_t i = 0; i < now.image->n_brokers; i++)
+			is_recorded &= now.image->brokers[i]->assigns_dirs ||
+				       now.image->brokers[i]->is_fenced;
 		view_fini(&now);
 	}
 	if (!is_recorded)
@@ -315,8 +319,7 @@ static int check_cuts_recorded(const struct restore *r)
 			r->cli, CLI_PARTLY,
 			"%s is restored, but the cluster has not confirmed that it lowers the "
 			"positions of groups; a node may run an earlier release. A group beyond "
-			"the "
-			"end would skip new records; see: weir groups describe, weir groups "
+			"the end would skip new records; see: weir groups describe, weir groups "
 			"reset-offsets",
 			r->name);
 	return CLI_OK;

@@ -114,5 +114,18 @@ def after_a_crash_of_all_nodes():
     run_steps(crash_and_upgrade)
 
 
+def go_back(c):
+    for node in 1, 101, 2, 3:
+        c.program = Old.program
+        c.weir("local", "restart", str(node), timeout=60)
+        c.weir("cluster", "health", "--until-healthy", "60s", timeout=90)
+    c.refresh()
+
+
+@test
+def going_back_node_by_node():
+    run_steps(crash_and_upgrade, go_back)
+
+
 if __name__ == "__main__":
     main()
