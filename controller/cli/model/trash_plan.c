@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/crc32c.h"
+#include "common/meta/deleted_cuts.h"
 
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
 
@@ -162,6 +163,13 @@ static bool is_complete(const struct trash_copy *c, const Weir__TrashEntry *late
 	       latest->epoch - c->entry->epoch < TRASH_EPOCH_GAP;
 }
 
+/* The newest entry within reach may be that of a broker which missed an ISR change or a restore. */
+static bool is_outdated(const struct trash_copy *c, const struct deleted_cuts *deleted)
+{
+	return deleted && (!image_ids_has(&deleted->complete, c->broker) ||
+			   c->entry->epoch < log_cuts_get_epoch(&deleted->cuts));
+}
+
 static struct trash_holder holder_of(struct arena *mem, const struct trash_copy *c, size_t n_max)
 {
 	struct trash_holder h = { .broker = c->broker,
@@ -200,13 +208,17 @@ static bool is_better(const Weir__TrashEntry *e, const Weir__TrashEntry *than)
 static void plan_whole(struct arena *mem, struct copies all, const Weir__TrashEntry *latest,
 		       const struct image *im, struct trash_partition_plan *plan)
 {
+	const struct deleted_cuts *deleted =
+		latest ? deleted_cuts_find(im->deleted_cuts, topic_id_of(latest), latest->partition)
+		       : NULL;
 	const struct trash_copy *best = NULL;
 
 	/* In the order of the assignment, so that the preferred leader leads again. */
 	for (size_t k = 0; latest && k <= latest->n_replicas; k++)
 		for (const struct trash_copy *c = all.v; c < all.v + all.n; c++)
 			if ((k == latest->n_replicas || c->broker == latest->replicas[k]) &&
-			    image_broker_active(im, c->broker) && is_complete(c, latest))
+			    image_broker_active(im, c->broker) && is_complete(c, latest) &&
+			    !is_outdated(c, deleted))
 				add_holder(plan, holder_of(mem, c, 1));
 	if (plan->n_holders > 0)
 		return;

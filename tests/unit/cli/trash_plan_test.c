@@ -4,6 +4,7 @@
 #include "broker/shard/trash/trash_manifest.h"
 #include "common/base/prng.h"
 #include "common/base/uuid_pb.h"
+#include "common/meta/deleted_cuts.h"
 #include "tests/lib/test.h"
 
 #define BROKERS 3
@@ -124,6 +125,30 @@ TEST(a_copy_from_an_earlier_deletion_is_no_holder)
 	EXPECT_EQ(plan.n_holders, 1);
 	EXPECT_EQ(plan.holders[0].broker, 2);
 	tear_down(&f);
+}
+
+TEST(a_lone_entry_is_complete_only_if_the_metadata_agrees)
+{
+	for (int32_t n_complete = 1; n_complete <= 2; n_complete++)
+		for (int32_t cut_epoch = 0; cut_epoch <= 1; cut_epoch++) {
+			struct log_cuts cuts = { .n = 1, .epochs = { cut_epoch } };
+			Weir__LogCuts message = log_cuts_make_message(&cuts);
+			Weir__DeletedCuts deleted = WEIR__DELETED_CUTS__INIT;
+			Weir__TrashEntry *e;
+			struct fixture f;
+
+			set_up(&f, 1);
+			e = add_entry(&f, 2, WEIR__TRASH_REASON__TRASH_TOPIC_DELETED, 0, 30);
+			e->complete = deleted.complete = replicas;
+			e->n_complete = BROKERS;
+			deleted.n_complete = (size_t)n_complete;
+			deleted.topic_id = e->topic_id;
+			deleted.cuts = &message;
+			EXPECT_OK(deleted_cuts_apply(&f.image->deleted_cuts, &deleted));
+			EXPECT_EQ(plan_only_item(&f).may_lack_records,
+				  n_complete < 2 || cut_epoch > 0);
+			tear_down(&f);
+		}
 }
 
 TEST(the_longest_run_of_trims_without_a_gap_is_restored)
