@@ -61,7 +61,7 @@ PKGS := libevent_core libprotobuf-c zlib liblz4 libzstd libpcre2-8 openssl
 PKGS += libcurl jose jansson rdkafka
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
-ifneq ($(filter e2e interop% upgrade pages packages perf% fuzz fuzz-save sim-chance format,$(GOALS)),)
+ifneq ($(filter e2e combined interop% upgrade pages packages perf% fuzz fuzz-save sim-chance format,$(GOALS)),)
 $(shell sh deploy/setup.sh build test $(if $(filter packages interop% perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) >&2)
 endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
@@ -326,6 +326,10 @@ sim-chance: $(B)/weir-sim ## sources of chance put into a copy of the tree: lint
 	@tests/sim/mutants/nondeterminism.sh
 mutants: ## known bugs put back, one at a time: the simulator must find each; BUG= picks some
 	@tests/sim/mutants/mutants.sh $(BUG)
+.PHONY: combined
+combined: all ## drawn sequences of operations on two real clusters: N= seeds from SEED= on; SHRINK=no
+	@BUILD=$(abspath $(B)) tests/combined/run.py --seed $(or $(SEED),1) --count $(or $(N),200) \
+		--jobs $(WAITING_JOBS) $(if $(filter no,$(SHRINK)),--no-shrink)
 .PHONY: chaos chaos-mutants
 chaos: all ## every plan of weir chaos: 300 faults or more, and no anomaly; T= picks plans
 	@BUILD=$(abspath $(B)) tests/chaos/run.py $(T)

@@ -3,6 +3,7 @@
 #   lint     the rules of tests/lint; every known bug of `make mutants` still applies
 #   plain    unit, wire and story tests on the release build
 #   e2e      real processes and real clients on the release build
+#   combined a few drawn sequences of operations on two real clusters, checked against a model
 #   upgrade  clusters, directories and scripts of each release, taken over by this one
 #   pages    every command in the pages, as a reader types it
 #   packages the package under apt, alerts and dashboards under Prometheus, the console in a browser
@@ -16,7 +17,7 @@
 # Skips and failures are listed before the last line, `N passed, N failed, N skipped`.
 # Logs are in build/test-logs.
 cd "$(dirname "$0")/.." || exit 1
-all_steps="lint plain e2e upgrade pages packages interop clang sim asan fuzz tsan"
+all_steps="lint plain e2e combined upgrade pages packages interop clang sim asan fuzz tsan"
 steps=${*:-$all_steps}
 for step in $steps; do
 	case " $all_steps quick " in *" $step "*) continue ;; esac
@@ -70,7 +71,7 @@ tsan="$make BUILD=tsan CC=clang"
 run_steps() {
 	# Most tests of real processes wait, so builds and simulations run beside them at a lower priority.
 	# Two makes never build in the same folder at the same time.
-	run_part quick,lint,plain,e2e,upgrade,pages,packages,interop,sim build $make check || return
+	run_part quick,lint,plain,e2e,combined,upgrade,pages,packages,interop,sim build $make check || return
 	[ -d build/gen ] || $make gen >/dev/null || return
 	(
 		niceness=4
@@ -100,6 +101,8 @@ run_steps() {
 	for kind in e2e upgrade pages packages; do
 		run_part $kind $kind $make $kind
 	done
+	run_part combined,quick combined-model tests/combined/selftest.py
+	run_part combined combined $make combined N=12 SHRINK=no
 	run_part interop interop $make interop T=app_
 
 	wait $builds

@@ -1,0 +1,144 @@
+"""The model: which records a log must have, which it must hide, and which each group must receive.
+
+It does no I/O.  A value is a number that is sent once.  A record that was acknowledged or read must stay at its
+offset until an operation passes on a loss that its command announced.
+"""
+import collections
+import copy
+
+OPEN, COMMITTED, ABORTED, UNKNOWN = "open", "committed", "aborted", "unknown"
+
+# decided_at is the offset of the transaction's marker, None before that, and the record's own offset without one.
+Record = collections.namedtuple("Record", "value decided_at")
+# One reading of a partition: {offset: Record}, the values that read_committed returns, and the fetch's offsets.
+View = collections.namedtuple("View", "records visible start stable end")
+
+
+class Violation(Exception):
+    """The arguments are the name of the broken rule, and the details."""
+
+
+class Pending(Violation):
+    """A violation only if it lasts: high watermarks, markers and copies may be late."""
+
+
+def forbid(values, rule, text, kind=Violation):
+    if values:
+        raise kind(rule, f"{text}: values {sorted(values)[:12]}")
+
+
+def collect_values(records):
+    return {record.value for record in records.values()}
+
+
+class Progress:
+    """The groups' progress.  A mirror's copy shares it with its source, because positions follow the mirror."""
+
+    def __init__(self):
+        self.received = collections.defaultdict(set)
+        self.excused = set()    # trimmed or lost on one side, where a group may have passed their offsets
+
+
+class Log:
+    """The only partition of a topic."""
+
+    def __init__(self, source=None):
+        self.records = {}
+        self.acknowledged = {}     # {value: offset or None} since the last reading
+        self.visible = set()
+        self.absent = set()        # values that must not come back
+        self.may_abort = set()     # values that may be hidden although their producer committed them
+        self.trimmed = {}
+        self.replicas = {}         # {broker: its records when it was last in sync}
+        self.was_cut = False
+        self.source = source       # set while it is a read-only copy
+        self.progress = source.progress if source else Progress()
+        self.earlier = None        # a snapshot, for a restore to a point in time
+
+    def check(self, view, outcomes):
+        """Compares a reading with the model, which then requires all of it.  `outcomes` is by value."""
+        offsets = {record.value: offset for offset, record in view.records.items()}
+        required = {record.value: offset for offset, record in self.records.items()} | self.acknowledged
+        forbid([r.value for at, r in view.records.items() if offsets[r.value] != at], "duplicate", "stored twice")
+        forbid(offsets.keys() - outcomes.keys(), "invented", "never sent")
+        missing = {v for v, at in required.items() if v not in offsets or at not in (None, offsets[v])}
+        kind = Violation if any((required[v] or 0) < view.end for v in missing) else Pending
+        forbid(missing & self.acknowledged.keys(), "not-stored", "acknowledged, but not stored", kind)
+        forbid(missing, "lost", f"missing from offsets {view.start} to {view.end}", kind)
+        forbid(self.absent & offsets.keys(), "came-back", "removed, but readable", Pending)
+        self.check_transactions(view, outcomes)
+        self.records, self.visible, self.acknowledged = dict(view.records), view.visible, {}
+
+    def check_transactions(self, view, outcomes):
+        check_committed(view.visible, outcomes)
+        if self.source:
+            self.may_abort |= self.source.may_abort
+        committed = {r.value for at, r in view.records.items() if at < view.stable and outcomes[r.value] == COMMITTED}
+        forbid(committed - view.visible - self.may_abort, "commit-hidden", "committed, but hidden from read_committed")
+        # A trim may have removed the first records of an open transaction.
+        blockers = [r for at, r in (self.trimmed | view.records).items() if at <= view.stable]
+        if view.stable < view.end and not self.source and not any(outcomes[r.value] == OPEN for r in blockers):
+            raise Pending("hanging", f"read_committed stops at offset {view.stable}, where no transaction is open")
+
+    def check_copied(self, kind=Pending):
+        start = min(self.records, default=0) if self.was_cut else 0
+        forbid([r.value for at, r in self.source.records.items() if at >= start and self.records.get(at) != r],
+               "not-copied", "missing from the copy", kind)
+
+    def receive(self, group, values, outcomes):
+        check_committed(values, outcomes)
+        self.progress.received[group].update(values)
+
+    def check_received(self, group, kind=Violation):
+        due = self.visible - self.progress.received[group] - self.progress.excused
+        forbid(due, f"{group}-skips", f"never delivered to the group {group}", kind)
+
+    def note_replicas(self, replicas, in_sync):
+        self.replicas = {b: dict(self.records) if b in in_sync else self.replicas.get(b, {}) for b in replicas}
+
+    def trim(self, before):
+        removed = {at: self.records.pop(at) for at in list(self.records) if at < before}
+        self.trimmed |= removed
+        self.absent |= collect_values(removed)
+        self.progress.excused |= collect_values(removed)
+
+    def allow_aborts(self):
+        self.may_abort |= {r.value for r in self.records.values() if r.decided_at is None}
+
+    def fall_back(self, older):
+        """An announced loss: only the records that are also in `older` must stay."""
+        kept = {at: r for at, r in older.items() if at in self.records and self.records[at].value == r.value}
+        self.progress.excused |= collect_values(self.records) - collect_values(kept)
+        decided = {r.value for r in kept.values() if r.decided_at is not None}
+        self.may_abort |= (collect_values(self.records) | collect_values(self.trimmed) | collect_values(older)) - decided
+        self.records, self.absent, self.was_cut = kept, set(), True
+
+    def cut(self, end):
+        self.fall_back(slice_records(self.records, 0, end))
+
+    def snapshot(self):
+        """An independent log with these records and this progress, as a backup restores it."""
+        saved = Log()
+        saved.records, saved.may_abort = dict(self.records), set(self.may_abort)
+        saved.progress, saved.earlier = copy.deepcopy(self.progress), self.earlier
+        saved.allow_aborts()
+        return saved
+
+    def rewind(self, last_value):
+        """The log as it was at `earlier`, when `last_value` was the newest.  Later deliveries do not count."""
+        log = self.snapshot()
+        log.fall_back(self.earlier.records)
+        log.absent = {value for value in collect_values(self.records) if value > last_value}
+        log.progress.received = copy.deepcopy(self.earlier.progress.received)
+        return log
+
+
+def check_committed(values, outcomes):
+    forbid([v for v in values if outcomes[v] in (OPEN, ABORTED)], "abort-visible",
+           "read_committed returns records of an aborted or open transaction")
+
+
+def slice_records(records, start, end):
+    """A transaction whose marker lies beyond the slice is open in it."""
+    return {at: r if r.decided_at is not None and r.decided_at < end else Record(r.value, None)
+            for at, r in records.items() if start <= at < end}

@@ -1,0 +1,84 @@
+"""The table of operations, and how a seed draws steps from it.
+
+A step is an operation's name and arguments, as words.  `choices(world)` lists the arguments that are possible now.
+`run(world, *arguments)` runs the commands, and tells the model what they announced.
+"""
+import collections
+import random
+
+import ops_clients as clients
+import ops_mirror as mirror
+import ops_nodes as nodes
+import ops_topics as topics
+from ops_mirror import Mirror, require
+from world import World
+
+Operation = collections.namedtuple("Operation", "name families weight choices run")
+
+# An operation whose precondition is rarely met has a high weight.
+OPERATIONS = {row[0]: Operation(*row) for row in (
+    ("start", "", 0, lambda w: [] if w.sites else [(n, flush) for n in (1, 3) for flush in ("none", "fsync")], World.start),
+    ("produce", "clients", 3, clients.find_writable_sites, clients.produce),
+    ("transact", "clients", 2, clients.find_transaction_sites, clients.write_in_transaction),
+    ("commit", "clients", 1, clients.find_open_transactions, clients.commit),
+    ("abort", "clients", 1, clients.find_open_transactions, clients.abort),
+    ("consume", "clients", 4, clients.find_groups, clients.consume),
+    ("create", "trash mirror", 1, topics.find_creations, World.create_topic),
+    ("delete", "trash", 4, topics.find_topics, topics.delete_topic),
+    ("undelete", "trash", 10, topics.find_deleted, topics.undelete_topic),
+    ("trim", "trims", 3, topics.find_trims, topics.trim_topic),
+    ("trash-restore", "trims trash", 3, topics.find_removed_records, topics.restore_records),
+    ("note-time", "backup", 6, lambda w: [()] if w.outcomes and not w.noted_time else [], topics.note_time),
+    ("backup", "backup", 3, topics.find_backups, topics.create_backup),
+    ("restore", "backup", 3, topics.find_restores, topics.restore_backup),
+    ("restore-until", "backup", 3, topics.find_timed_restores, topics.restore_until),
+    ("restart", "restarts", 3, nodes.find_restarts, nodes.restart_node),
+    ("restart-cluster", "restarts", 2, nodes.find_cluster_restarts, nodes.restart_cluster),
+    ("kill", "outages", 6, nodes.find_kills, nodes.kill_broker),
+    ("swap", "outages", 8, nodes.find_swaps, nodes.swap_brokers),
+    ("revive", "outages", 3, nodes.find_stopped, nodes.start_broker),
+    ("elect-unclean", "outages disks", 12, nodes.find_leaderless, nodes.elect_unclean),
+    ("disk-out", "disks", 3, nodes.find_present_disks, nodes.remove_disk),
+    ("disk-in", "disks", 5, nodes.find_missing_disks, nodes.return_disk),
+    ("move-disk", "disks moves", 2, nodes.find_disk_moves, nodes.move_to_other_disk),
+    ("move", "moves", 3, nodes.find_moves, nodes.move_replicas),
+    ("mirror-create", "mirror", 20, mirror.find_directions, mirror.create_mirror),
+    ("mirror-alter", "mirror", 3, require("active", condition=mirror.can_add_topics), mirror.add_topics),
+    ("mirror-pause", "mirror", 3, require("active"), mirror.pause_mirror),
+    ("mirror-resume", "mirror", 5, require("active", "paused", condition=mirror.can_resume), mirror.resume_mirror),
+    ("mirror-verify", "mirror", 1, require("active", condition=Mirror.is_intact), mirror.verify_mirror),
+    ("mirror-promote", "mirror", 1, require("active", condition=Mirror.is_intact), mirror.promote_mirror),
+    ("mirror-failover", "mirror", 2, require("active", "paused", condition=Mirror.is_target_online), mirror.fail_over),
+    ("mirror-reverse", "mirror", 1, require("active", condition=Mirror.is_intact), mirror.reverse_mirror),
+    ("mirror-rejoin", "mirror", 6, require("switched", condition=Mirror.is_intact), mirror.reverse_mirror),
+    ("mirror-delete", "mirror", 1, require("switched"), mirror.delete_mirror),
+)}
+FAMILIES = sorted({family for op in OPERATIONS.values() for family in op.families.split()} - {"clients"})
+LENGTH = 12    # operations of a sequence, without the clients' steps
+
+
+def list_steps(world, name):
+    """{step: its arguments} for the steps of this operation that are possible now."""
+    return {(name, *map(str, args)): args for args in OPERATIONS[name].choices(world)}
+
+
+def draw_steps(world, seed):
+    """Each seed uses only a few families (swarm testing), so that their operations meet often."""
+    rng = random.Random(seed)
+    families = set(rng.sample(FAMILIES, rng.choice((2, 3, 3, 4))))
+    families |= {family for family in ("mirror", "outages", "trash") if rng.random() < 0.15}
+    weights = {name: op.weight * rng.choice((1, 2)) for name, op in OPERATIONS.items()}
+
+    def draw(wanted):
+        names = [name for name, op in OPERATIONS.items() if wanted & set(op.families.split()) and op.choices(world)]
+        if names:
+            name, = rng.choices(names, [weights[name] for name in names])
+            yield rng.choice(list(list_steps(world, name)))
+    yield rng.choice(list(list_steps(world, "start")))
+    for _ in range(LENGTH):
+        for _ in range(rng.randint(1, 5)):
+            yield from draw({"clients"})
+        yield from draw(families)
+    # Everything comes back, so that no loss hides behind a partition that is offline.
+    for name in ("revive", "disk-in", "undelete", "mirror-resume", "produce", "transact", "commit", "consume"):
+        yield from list_steps(world, name)

@@ -1,0 +1,164 @@
+"""Operations on the mirror.  There is one at a time, and its pattern names exactly its topics."""
+from clients import IdempotentProducer
+from lib.mirror import NAME
+from model import Log, collect_values
+from ops_clients import stop_consumers
+from sites import INTERNAL
+
+SWITCH = ("--yes", "--wait", "90s")
+
+
+class Mirror:
+    def __init__(self, source, target):
+        self.source, self.target = source, target
+        self.state = "active"       # or "paused", or "switched"
+        self.origins = {}           # the source's log of each topic
+        self.stopped = set()        # topics that it has reported as diverged, detached or behind a gap
+        self.interrupted = set()    # topics that were deleted at the source, and may be detached at any time
+
+    def run(self, verb, *args, **options):
+        return self.target.run("mirror", verb, NAME, *args, **options)
+
+    def format_pattern(self):
+        return "|".join(sorted(self.origins)) or "none"
+
+    def has_source(self, topic):
+        return self.source.logs.get(topic) is self.origins[topic]
+
+    def list_copies(self):
+        return [self.target.logs[topic] for topic in self.origins]
+
+    def add_topics(self):
+        for topic in list_uncopied(self.source, self.target):
+            self.origins[topic] = self.source.logs[topic]
+            self.target.logs[topic] = Log(self.origins[topic])
+
+    def is_target_online(self):
+        return bool(self.origins) and self.target.is_online(*INTERNAL, *self.origins)
+
+    def is_intact(self):
+        return (self.is_target_online() and not self.stopped and not self.interrupted
+                and self.source.is_online(*INTERNAL, *self.source.logs))
+
+
+def require(*states, condition=lambda m: True):
+    """The precondition of an operation without arguments."""
+    return lambda w: [()] if w.mirror and w.mirror.state in states and condition(w.mirror) else []
+
+
+def list_uncopied(source, target):
+    return [topic for topic in source.list_online() if topic not in target.logs]
+
+
+def find_directions(w):
+    return [(source, target) for source, target in (w.sites, w.sites[::-1])
+            if not w.mirror and list_uncopied(source, target) and target.is_online(*INTERNAL)]
+
+
+def create_mirror(w, source, target):
+    m = w.mirror = Mirror(source, target)
+    m.add_topics()
+    m.run("create", "--from", source.bootstrap, "--topics", m.format_pattern(), "-r", 2)
+
+
+def can_add_topics(m):
+    return list_uncopied(m.source, m.target) and m.target.is_online(*INTERNAL)
+
+
+def add_topics(w):
+    w.mirror.add_topics()
+    w.mirror.run("alter", "--topics", w.mirror.format_pattern())
+
+
+def release_topic(w, site, topic):
+    """Prepares the deletion of a topic on either side."""
+    m = w.mirror
+    if not m or topic not in m.origins:
+        return
+    if site is m.source:
+        m.interrupted.add(topic)
+        return
+    del m.origins[topic]
+    if m.state != "switched":
+        m.run("pause", topic, refusals=[1, 6] if topic in m.interrupted else ())
+    m.run("alter", "--topics", m.format_pattern())
+    m.stopped.discard(topic)
+    m.interrupted.discard(topic)
+
+
+def pause_mirror(w):
+    w.mirror.run("pause")
+    w.mirror.state = "paused"
+
+
+def can_resume(m):
+    return m.is_target_online() and (m.state == "paused" or m.stopped)
+
+
+def resume_mirror(w):
+    m = w.mirror
+    for row in m.run("resume", "--yes").get("items", []):
+        log = m.target.logs[row["partition"].removesuffix("-0")]
+        if row["state"] == "diverged":
+            log.cut(row["from"])
+        elif row["state"] == "gap":
+            log.allow_aborts()
+    m.state, m.stopped = "active", set()
+
+
+def verify_mirror(w):
+    w.mirror.run("verify")
+
+
+def stop_applications(site):
+    site.transactional.end(True)
+    stop_consumers(site)
+
+
+def finish_switch(w):
+    """The source's idempotent producer keeps running and reaches the other cluster, as behind a DNS name."""
+    m = w.mirror
+    for log in m.list_copies():
+        log.source = None
+    moved = m.source.producers[0]
+    moved.site = m.target
+    m.target.producers[1:] = [moved]
+    m.source.producers = [IdempotentProducer(w, m.source)]
+    m.state, m.stopped = "switched", set()
+
+
+def promote_mirror(w):
+    stop_applications(w.mirror.source)
+    w.mirror.run("promote", *SWITCH)
+    finish_switch(w)
+
+
+def fail_over(w):
+    m = w.mirror
+    aborted = {row["partition"].removesuffix("-0") for row in m.run("failover", *SWITCH)["transactions"]}
+    for topic in aborted:
+        # The copy may have grown since it was last read.
+        m.target.logs[topic].may_abort |= collect_values(m.origins[topic].records) - collect_values(m.target.logs[topic].records)
+        m.target.logs[topic].allow_aborts()
+    finish_switch(w)
+
+
+def reverse_mirror(w):
+    m = w.mirror
+    stop_applications(m.source)
+    w.check()
+    rows = m.run("reverse", *SWITCH)["items"]
+    if m.state == "switched":
+        for row in rows:
+            if row["set_aside"]:
+                m.origins[row["partition"].removesuffix("-0")].cut(row["common_end"])
+    else:
+        finish_switch(w)
+    w.mirror = Mirror(m.target, m.source)
+    for topic, log in m.origins.items():
+        log.source = w.mirror.origins[topic] = m.target.logs[topic]
+
+
+def delete_mirror(w):
+    w.mirror.run("delete", "--yes")
+    w.mirror = None

@@ -1,0 +1,148 @@
+"""Operations on topics: creation, deletion, trims, the trash and backups."""
+import base64
+import datetime
+import os
+import time
+
+from lib.cluster import wait_for
+from model import Log, Pending, slice_records
+from ops_clients import stop_consumers
+from ops_mirror import release_topic
+from ops_nodes import PLACEMENTS, parse_brokers
+from sites import INTERNAL, Refused
+
+NAMES = "abcd"
+UNSAFE = 6
+
+
+def list_free_names(site):
+    return [name for name in NAMES if name not in site.logs]
+
+
+def choose_name(site, topic):
+    """The topic's own name if it is free, or else another, as a list that may be empty."""
+    return list_free_names(site)[:1] if topic in site.logs else [topic]
+
+
+def find_creations(w):
+    return [(site, name, to) for site in w.sites for name in list_free_names(site)[:1] for to in PLACEMENTS
+            if site.is_whole(parse_brokers(to))]
+
+
+def find_topics(w):
+    return [(site, topic) for site in w.sites for topic in sorted(site.logs)]
+
+
+def delete_topic(w, site, topic):
+    release_topic(w, site, topic)
+    site.run("topics", "delete", topic, "--yes")
+    site.deleted[topic] = site.logs.pop(topic), site.partitions[topic]
+
+
+def find_deleted(w):
+    return [(site, topic, name) for site in w.sites for topic in sorted(site.deleted) for name in choose_name(site, topic)]
+
+
+def list_trash(site, topic, partition, reasons):
+    """Returns the ids of this topic's items, and whether the trash has no others of that name."""
+    items = site.json("trash", "list", check=False)["items"]
+    topic_id = base64.urlsafe_b64encode(partition.topic_id).decode().rstrip("=")
+    ids = [item["id"] for item in items if item["topic_id"] == topic_id and item["reason"] in reasons]
+    return ids, ids == [item["id"] for item in items if item["topic"] == topic and item["reason"] in reasons]
+
+
+def undelete_topic(w, site, topic, name):
+    log, partition = site.deleted[topic]
+
+    def choose_command():
+        ids, is_only = list_trash(site, topic, partition, ("deleted", "stray"))
+        if not ids and any(site.is_whole([broker]) for broker in partition.isr):
+            raise Pending("not-in-trash", f"{site} {topic} was deleted, and is not in the trash")
+        if not ids:
+            raise Refused
+        return ("topics", "undelete", topic) if is_only else ("trash", "restore", ids[0])
+    command = (*w.retry(choose_command), *["--as", name] * (name != topic))
+    try:
+        got = site.run(*command, refusals=[UNSAFE])
+    except Refused:
+        got = site.run(*command, "--accept-loss")
+        brokers = got["items"][0]["brokers"]
+        log.fall_back(log.replicas.get(brokers[0], {}) if brokers and site.is_whole(brokers) else {})
+    if "abort" in got["notes"]:
+        log.allow_aborts()
+    log.source = None
+    site.logs[name] = site.deleted.pop(topic)[0]
+
+
+def find_trims(w):
+    return [(site, topic, part) for site in w.sites for topic in site.list_writable() for part in ("half", "all")
+            if len(site.logs[topic].records) > 1]
+
+
+def trim_topic(w, site, topic, part):
+    offsets = sorted(site.logs[topic].records)
+    before = offsets[len(offsets) // 2] if part == "half" else offsets[-1] + 1
+    site.run("topics", "trim", f"{topic}-0", "--before", before, "--yes")
+    site.logs[topic].trim(before)
+
+
+def find_removed_records(w):
+    return [(site, topic, reason, name) for site, topic in find_topics(w) for name in list_free_names(site)[-1:]
+            for reason, applies in (("trimmed", site.logs[topic].trimmed), ("truncated", site.logs[topic].was_cut))
+            if applies and site.is_whole()]
+
+
+def restore_records(w, site, topic, reason, name):
+    origin, log = site.logs[topic], Log()
+    is_known = reason == "trimmed" and not origin.was_cut    # otherwise replicas may have different records there
+
+    def find_item():
+        ids, _ = list_trash(site, topic, site.partitions[topic], [reason])
+        if not ids:
+            raise Pending("not-in-trash", f"the trimmed records of {site} {topic} are not in the trash") if is_known else Refused
+        return ids[0]
+    row = site.run("trash", "restore", w.retry(find_item), "--as", name, refusals=[UNSAFE])["items"][0]
+    log.records = slice_records(origin.trimmed, row["start"], row["end"]) if is_known else {}
+    decided = {record.value for record in log.records.values() if record.decided_at is not None}
+    log.may_abort = w.outcomes.keys() - decided | origin.may_abort
+    site.logs[name] = log
+
+
+def note_time(w):
+    """Takes a millisecond in which no client does anything, for `backup restore --until`."""
+    now = time.time()
+    wait_for(lambda: time.time() > now + 0.004, 10, "the clock to advance")
+    text = datetime.datetime.fromtimestamp(now + 0.002, datetime.UTC).isoformat(timespec="milliseconds")
+    w.noted_time = text.replace("+00:00", "Z"), len(w.outcomes)
+    for site, topic in find_topics(w):
+        site.logs[topic].earlier = site.logs[topic].snapshot()
+
+
+def find_backups(w):
+    return [(site,) for site in w.sites if site.logs and site.is_online(*INTERNAL, *site.logs)]
+
+
+def create_backup(w, site):
+    site.run("backup", "create", os.path.join(site.dir, "backup"))
+    site.backup = {topic: log.snapshot() for topic, log in site.logs.items()}
+
+
+def find_restores(w):
+    return [(origin, topic, site, name) for origin in w.sites for topic in sorted(origin.backup)
+            for site in w.sites if site.is_online(*INTERNAL) for name in choose_name(site, topic)]
+
+
+def restore_backup(w, origin, topic, site, name, *flags):
+    stop_consumers(site)
+    site.run("backup", "restore", os.path.join(origin.dir, "backup"), topic, *["--as", name] * (name != topic), *flags)
+    site.logs[name] = origin.backup[topic].snapshot()
+
+
+def find_timed_restores(w):
+    return [args for args in find_restores(w) if args[0].backup[args[1]].earlier]
+
+
+def restore_until(w, origin, topic, site, name):
+    until, last_value = w.noted_time
+    restore_backup(w, origin, topic, site, name, "--until", until)
+    site.logs[name] = origin.backup[topic].rewind(last_value)

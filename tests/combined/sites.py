@@ -1,0 +1,120 @@
+"""One of the two clusters: its brokers, disks and topics, and the commands that were run against it."""
+import collections
+import json
+import os
+import re
+import shlex
+from pathlib import Path
+
+from lib import mirror
+from lib.cluster import NEVER_FENCED, Cluster
+from lib.msg import call_at
+from lib.share_consumer import SHARE_CONF
+from model import Pending, Violation
+
+BROKERS = (1, 2, 3)
+INTERNAL = ("__consumer_offsets", "__transaction_state", "__share_group_state")
+# No timeout may change an ISR on a loaded machine.
+CONF = {**mirror.CONF, **SHARE_CONF, "num.network.threads": 1, "num.io.threads": 2, "http.listener": "",
+        "auto.create.topics.enable": "false", "replica.lag.time.max.ms": 600000, "replica.fetch.backoff.ms": 50,
+        "log.journal.bytes": 1 << 18, "log.index.size.max.bytes": 1 << 16}
+FACTORS = ("offsets.topic.replication.factor", "transaction.state.log.replication.factor",
+           "share.coordinator.state.topic.replication.factor")
+
+Partition = collections.namedtuple("Partition", "topic_id leader epoch replicas isr")
+
+
+class Refused(Exception):
+    """A command changed nothing, for a reason that the state of the cluster explains."""
+
+
+class Site(Cluster):
+    def __init__(self, name, coordinators, transcript):
+        super().__init__(len(BROKERS), CONF | dict.fromkeys(FACTORS, coordinators), NEVER_FENCED)
+        self.name, self.transcript = name, transcript
+        self.logs, self.deleted, self.backup = {}, {}, {}    # the model's logs, by topic name
+        self.partitions = {}
+        self.stopped, self.without_disk = set(), set()
+
+    def __str__(self):
+        return self.name
+
+    def run(self, *args, refusals=()):
+        """Runs `weir`, and returns its JSON output with stderr under "notes".  `refusals` are exit codes."""
+        args = [str(arg) for arg in args]
+        where = f"--dir {self.dir}" if args[0] == "local" else f"-b {self.bootstrap}"
+        self.transcript.append(f"weir {shlex.join(args)} {where}")
+        done = self.weir(*args, "-o", "json", check=False, timeout=150)
+        if args[0] == "local":
+            self.refresh()
+        if not done.returncode:
+            return json.loads(done.stdout or "{}") | {"notes": done.stderr}
+        self.transcript[-1] += f"    # exit code {done.returncode}"
+        if done.returncode in refusals:
+            raise Refused
+        raise Violation(f"{args[0]}-{args[1]}-fails", " ".join((done.stderr + done.stdout).split()))
+
+    def locate_disk(self, broker, disk):
+        return os.path.join(self.brokers[broker]["dir"], "data" if disk == 1 else "data2")
+
+    def set_disks(self, broker, *disks):
+        path = Path(self.brokers[broker]["dir"], "broker.properties")
+        line = "log.dirs=" + ",".join(self.locate_disk(broker, disk) for disk in disks)
+        self.transcript.append(f"sed -i \"s|^log.dirs=.*|{line}|\" {path}")
+        path.write_text(re.sub(r"(?m)^log\.dirs=.*", line, path.read_text()))
+
+    def reassign(self, *topics, **fields):
+        path = Path(self.dir, "plan.json")
+        plan = json.dumps({"version": 1, "partitions": [{"topic": t, "partition": 0, **fields} for t in topics]})
+        self.transcript.append(f"echo {json.dumps(plan)} >{path}")
+        path.write_text(plan)
+        self.run("replicas", "reassign", "--plan", path, "--wait", "60s")
+
+    def list_running(self):
+        return [broker for broker in BROKERS if broker not in self.stopped]
+
+    def is_whole(self, brokers=BROKERS):
+        return not set(brokers) & (self.stopped | self.without_disk)
+
+    def is_online(self, *topics):
+        return all(self.partitions[topic].leader > 0 for topic in topics)
+
+    def list_online(self):
+        return [topic for topic in sorted(self.logs) if self.is_online(topic)]
+
+    def list_writable(self):
+        return [topic for topic in self.list_online() if not self.logs[topic].source]
+
+    def call(self, broker, api, version, **fields):
+        return call_at(self.brokers[broker]["address"], api, version, **fields)
+
+    def call_leader(self, topic, api, version, **fields):
+        if not self.is_online(topic):
+            raise Pending("offline", f"{self} {topic} has no leader")
+        return self.call(self.partitions[topic].leader, api, version, **fields)
+
+    def read_metadata(self, broker):
+        got = self.call(broker, "Metadata", 12, topics=None, allow_auto_topic_creation=False)
+        return sorted(b["node_id"] for b in got["brokers"]), {
+            t["name"]: Partition(t["topic_id"], p["leader_id"], p["leader_epoch"], p["replica_nodes"], p["isr_nodes"])
+            for t in got["topics"] for p in t["partitions"]}
+
+    def update_leaders(self):
+        self.partitions = self.partitions | self.read_metadata(self.list_running()[0])[1]
+
+    def check_settled(self):
+        """The brokers agree, and every replica that can be in sync is."""
+        first, *others = map(self.read_metadata, self.list_running())
+        brokers, partitions = first
+        if brokers != self.list_running() or any(other != first for other in others):
+            raise Pending("metadata", f"the brokers of {self} differ, or are fenced: {brokers} are in service")
+        if partitions.keys() != {*self.logs, *INTERNAL}:
+            raise Pending("topics", f"{self} has the topics {sorted(partitions)}, the model {sorted(self.logs)}")
+        self.partitions = partitions
+        for topic, p in partitions.items():
+            # The internal topics are on the first disks, which stay.
+            able = set(p.replicas) - self.stopped - (set() if topic in INTERNAL else self.without_disk)
+            if p.leader < 0 and (able == set(p.replicas) or able & set(p.isr)):
+                raise Pending("offline", f"{self} {topic} has no leader; replicas {p.replicas}, ISR {p.isr}")
+            if p.leader > 0 and able - set(p.isr):
+                raise Pending("out-of-sync", f"{self} {topic} has the replicas {p.replicas} and the ISR {p.isr}")
