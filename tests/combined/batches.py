@@ -81,4 +81,4 @@ def read_view(site, topic):
             markers[b.producer] = b.last
         records |= {offset: Record(value, markers.get(b.producer) if b.attributes & TRANSACTIONAL else offset)
                     for offset, value in b.values.items() if offset >= start}
-    return View(records, select_visible(committed, start), start, stable, end)
+    return View(records, select_visible(committed, start), start, stable, end, batches[-1].epoch if batches else None)

@@ -12,8 +12,11 @@ from model import ABORTED, COMMITTED, OPEN, UNKNOWN, Pending
 from sites import INTERNAL
 
 OFFSETS, TRANSACTIONS, _ = INTERNAL
-DUPLICATE_SEQUENCE = 46
-SEQUENCE_LOST = (45, 59)          # OUT_OF_ORDER_SEQUENCE_NUMBER, UNKNOWN_PRODUCER_ID
+OUT_OF_ORDER_SEQUENCE, DUPLICATE_SEQUENCE, UNKNOWN_PRODUCER = 45, 46, 59
+SEQUENCE_LOST = (OUT_OF_ORDER_SEQUENCE, UNKNOWN_PRODUCER)
+# A new leader may wait a minute for the earlier batches of a producer that it does not know.  After this many
+# attempts, a little over a second, the producer begins a new epoch, as it would after its delivery timeout.
+ATTEMPTS_BEHIND_GAP = 15
 FENCED = (47, 48, 49, 90, 120)    # the epoch, the transaction or the producer id is no longer valid
 
 
@@ -30,6 +33,7 @@ class Producer(Client):
 
     def __init__(self, world, site):
         super().__init__(world, site)
+        self.attempts_behind_gap = 0
         self.retry(self.register)
 
     def register(self):
@@ -46,6 +50,10 @@ class Producer(Client):
         got = self.site.call_leader(
             topic, "Produce", 9, transactional_id=self.transactional_id, acks=-1, timeout_ms=20000,
             topic_data=[{"name": topic, "partition_data": [{"records": batch}]}])["responses"][0]["partition_responses"][0]
+        is_behind_gap = "earlier batches may still arrive" in (got["error_message"] or "")
+        self.attempts_behind_gap = self.attempts_behind_gap + 1 if is_behind_gap else 0
+        if self.attempts_behind_gap >= ATTEMPTS_BEHIND_GAP:
+            return UNKNOWN_PRODUCER
         error = check_response(got, "Produce", (DUPLICATE_SEQUENCE, *SEQUENCE_LOST, *FENCED))
         if error not in (0, DUPLICATE_SEQUENCE):
             return error
@@ -92,8 +100,7 @@ class TransactionalProducer(Producer):
             values = self.world.make_values(2, OPEN)
             self.values += values
             if error := self.retry(self.add_partition, topic) or self.retry(self.send_batch, topic, values):
-                self.set_outcome(ABORTED)
-                self.is_fenced = True
+                self.abandon()
                 raise Pending("transaction-fails", f"error {error} for {self.site} {topic}")
 
     def end(self, commit):
@@ -104,6 +111,10 @@ class TransactionalProducer(Producer):
         if self.values:
             self.is_fenced = bool(self.retry(send))
             self.set_outcome(ABORTED if not commit else UNKNOWN if self.is_fenced else COMMITTED)
+
+    def abandon(self):
+        self.set_outcome(ABORTED)
+        self.is_fenced = True
 
     def set_outcome(self, outcome):
         self.world.outcomes |= dict.fromkeys(self.values, outcome)

@@ -10,8 +10,9 @@ OPEN, COMMITTED, ABORTED, UNKNOWN = "open", "committed", "aborted", "unknown"
 
 # decided_at is the offset of the transaction's marker, None before that, and the record's own offset without one.
 Record = collections.namedtuple("Record", "value decided_at")
-# One reading of a partition: {offset: Record}, the values that read_committed returns, and the fetch's offsets.
-View = collections.namedtuple("View", "records visible start stable end")
+# One reading of a partition: {offset: Record}, the values that read_committed returns, the fetch's offsets, and the
+# leader epoch of the last batch.
+View = collections.namedtuple("View", "records visible start stable end epoch", defaults=[None])
 
 
 class Violation(Exception):
@@ -45,17 +46,18 @@ class Log:
     def __init__(self, source=None):
         self.records = {}
         self.acknowledged = {}     # {value: offset or None} since the last reading
-        self.visible = set()
+        self.view = View({}, set(), 0, 0, 0)
         self.absent = set()        # values that must not come back
         self.may_abort = set()     # values that may be hidden although their producer committed them
         self.trimmed = {}
         self.replicas = {}         # {broker: its records when it was last in sync}
         self.was_cut = False
+        self.was_purged = False
         self.source = source       # set while it is a read-only copy
         self.progress = source.progress if source else Progress()
         self.earlier = None        # a snapshot, for a restore to a point in time
 
-    def check(self, view, outcomes):
+    def check(self, view, outcomes, has_coordinator=True):
         """Compares a reading with the model, which then requires all of it.  `outcomes` is by value."""
         offsets = {record.value: offset for offset, record in view.records.items()}
         required = {record.value: offset for offset, record in self.records.items()} | self.acknowledged
@@ -67,7 +69,9 @@ class Log:
         forbid(missing, "lost", f"missing from offsets {view.start} to {view.end}", kind)
         forbid(self.absent & offsets.keys(), "came-back", "removed, but readable", Pending)
         self.check_transactions(view, outcomes)
-        self.records, self.visible, self.acknowledged = dict(view.records), view.visible, {}
+        if has_coordinator and not self.source:
+            self.check_stable_offset(view, outcomes)
+        self.records, self.view, self.acknowledged = dict(view.records), view, {}
 
     def check_transactions(self, view, outcomes):
         check_committed(view.visible, outcomes)
@@ -75,22 +79,33 @@ class Log:
             self.may_abort |= self.source.may_abort
         committed = {r.value for at, r in view.records.items() if at < view.stable and outcomes[r.value] == COMMITTED}
         forbid(committed - view.visible - self.may_abort, "commit-hidden", "committed, but hidden from read_committed")
+
+    def check_stable_offset(self, view, outcomes):
         # A trim may have removed the first records of an open transaction.
         blockers = [r for at, r in (self.trimmed | view.records).items() if at <= view.stable]
-        if view.stable < view.end and not self.source and not any(outcomes[r.value] == OPEN for r in blockers):
+        if view.stable < view.end and not any(outcomes[r.value] == OPEN for r in blockers):
             raise Pending("hanging", f"read_committed stops at offset {view.stable}, where no transaction is open")
 
-    def check_copied(self, kind=Pending):
-        start = min(self.records, default=0) if self.was_cut else 0
-        forbid([r.value for at, r in self.source.records.items() if at >= start and self.records.get(at) != r],
-               "not-copied", "missing from the copy", kind)
+    def check_copied(self):
+        here, there = self.view, self.source.view
+        forbid([r.value for at, r in there.records.items()
+                if here.records.get(at) != r and (at in here.records or r.value not in self.progress.excused)],
+               "not-copied", "missing from the copy", Pending)
+        if here.end != there.end or len({here.epoch, there.epoch} - {None}) > 1:
+            raise Pending("not-copied", f"the copy ends at offset {here.end} in epoch {here.epoch}, "
+                                        f"its source at {there.end} in {there.epoch}")
+
+    def follow_trims(self):
+        """A mirror that follows deletions may at any time remove the records that its source has removed."""
+        trimmed = collect_values(self.source.trimmed)
+        self.records = {at: r for at, r in self.records.items() if at >= self.source.view.start and r.value not in trimmed}
 
     def receive(self, group, values, outcomes):
         check_committed(values, outcomes)
         self.progress.received[group].update(values)
 
     def check_received(self, group, kind=Violation):
-        due = self.visible - self.progress.received[group] - self.progress.excused
+        due = self.view.visible - self.progress.received[group] - self.progress.excused
         forbid(due, f"{group}-skips", f"never delivered to the group {group}", kind)
 
     def note_replicas(self, replicas, in_sync):

@@ -23,21 +23,23 @@ OPERATIONS = {row[0]: Operation(*row) for row in (
     ("commit", "clients", 1, clients.find_open_transactions, clients.commit),
     ("abort", "clients", 1, clients.find_open_transactions, clients.abort),
     ("consume", "clients", 4, clients.find_groups, clients.consume),
+    ("txn-abort", "trash restarts", 1, clients.find_abortable, clients.abort_by_command),
     ("create", "trash mirror", 1, topics.find_creations, World.create_topic),
-    ("delete", "trash", 4, topics.find_topics, topics.delete_topic),
-    ("undelete", "trash", 10, topics.find_deleted, topics.undelete_topic),
+    ("delete", "trash stale", 4, topics.find_deletions, topics.delete_topic),
+    ("undelete", "trash stale", 8, topics.find_deleted, topics.undelete_topic),
     ("trim", "trims", 3, topics.find_trims, topics.trim_topic),
     ("trash-restore", "trims trash", 3, topics.find_removed_records, topics.restore_records),
+    ("trash-purge", "trims", 1, topics.find_purges, topics.purge_trash),
     ("note-time", "backup", 6, lambda w: [()] if w.outcomes and not w.noted_time else [], topics.note_time),
     ("backup", "backup", 3, topics.find_backups, topics.create_backup),
     ("restore", "backup", 3, topics.find_restores, topics.restore_backup),
     ("restore-until", "backup", 3, topics.find_timed_restores, topics.restore_until),
     ("restart", "restarts", 3, nodes.find_restarts, nodes.restart_node),
     ("restart-cluster", "restarts", 2, nodes.find_cluster_restarts, nodes.restart_cluster),
-    ("kill", "outages", 6, nodes.find_kills, nodes.kill_broker),
-    ("swap", "outages", 8, nodes.find_swaps, nodes.swap_brokers),
+    ("kill", "outages stale", 6, nodes.find_kills, nodes.kill_broker),
+    ("swap", "outages stale", 6, nodes.find_swaps, nodes.swap_brokers),
     ("revive", "outages", 3, nodes.find_stopped, nodes.start_broker),
-    ("elect-unclean", "outages disks", 12, nodes.find_leaderless, nodes.elect_unclean),
+    ("elect-unclean", "outages stale disks", 12, nodes.find_leaderless, nodes.elect_unclean),
     ("disk-out", "disks", 3, nodes.find_present_disks, nodes.remove_disk),
     ("disk-in", "disks", 5, nodes.find_missing_disks, nodes.return_disk),
     ("move-disk", "disks moves", 2, nodes.find_disk_moves, nodes.move_to_other_disk),
@@ -54,7 +56,7 @@ OPERATIONS = {row[0]: Operation(*row) for row in (
     ("mirror-delete", "mirror", 1, require("switched"), mirror.delete_mirror),
 )}
 FAMILIES = sorted({family for op in OPERATIONS.values() for family in op.families.split()} - {"clients"})
-LENGTH = 12    # operations of a sequence, without the clients' steps
+LENGTH = 15    # operations of a sequence, without the clients' steps
 
 
 def list_steps(world, name):
@@ -66,7 +68,7 @@ def draw_steps(world, seed):
     """Each seed uses only a few families (swarm testing), so that their operations meet often."""
     rng = random.Random(seed)
     families = set(rng.sample(FAMILIES, rng.choice((2, 3, 3, 4))))
-    families |= {family for family in ("mirror", "outages", "trash") if rng.random() < 0.15}
+    families |= {family for family in ("mirror", "trims") if rng.random() < 0.2}
     weights = {name: op.weight * rng.choice((1, 2)) for name, op in OPERATIONS.items()}
 
     def draw(wanted):

@@ -33,6 +33,15 @@ def abort(w, site):
     site.transactional.end(False)
 
 
+def find_abortable(w):
+    return [args for args in find_open_transactions(w) if args in find_transaction_sites(w)]
+
+
+def abort_by_command(w, site):
+    site.run("txn", "abort", site.transactional.transactional_id, "--yes")
+    site.transactional.abandon()
+
+
 def find_groups(w):
     return [(site, group) for site in w.sites if site.list_online() and site.is_online(*INTERNAL) for group in site.groups]
 

@@ -1,7 +1,7 @@
 """Operations on the mirror.  There is one at a time, and its pattern names exactly its topics."""
 from clients import IdempotentProducer
-from lib.mirror import NAME
-from model import Log, collect_values
+from lib.mirror import NAME, describe_topic
+from model import Log, Pending, collect_values
 from ops_clients import stop_consumers
 from sites import INTERNAL
 
@@ -9,8 +9,8 @@ SWITCH = ("--yes", "--wait", "90s")
 
 
 class Mirror:
-    def __init__(self, source, target):
-        self.source, self.target = source, target
+    def __init__(self, source, target, follows_deletions):
+        self.source, self.target, self.follows_deletions = source, target, follows_deletions
         self.state = "active"       # or "paused", or "switched"
         self.origins = {}           # the source's log of each topic
         self.stopped = set()        # topics that it has reported as diverged, detached or behind a gap
@@ -33,6 +33,12 @@ class Mirror:
             self.origins[topic] = self.source.logs[topic]
             self.target.logs[topic] = Log(self.origins[topic])
 
+    def remove_topic(self, topic):
+        del self.origins[topic]
+        self.stopped.discard(topic)
+        self.interrupted.discard(topic)
+        self.run("alter", "--topics", self.format_pattern())
+
     def is_target_online(self):
         return bool(self.origins) and self.target.is_online(*INTERNAL, *self.origins)
 
@@ -51,14 +57,15 @@ def list_uncopied(source, target):
 
 
 def find_directions(w):
-    return [(source, target) for source, target in (w.sites, w.sites[::-1])
+    return [(source, target, deletions) for source, target in (w.sites, w.sites[::-1]) for deletions in ("keep", "follow")
             if not w.mirror and list_uncopied(source, target) and target.is_online(*INTERNAL)]
 
 
-def create_mirror(w, source, target):
-    m = w.mirror = Mirror(source, target)
+def create_mirror(w, source, target, deletions):
+    m = w.mirror = Mirror(source, target, deletions == "follow")
     m.add_topics()
-    m.run("create", "--from", source.bootstrap, "--topics", m.format_pattern(), "-r", 2)
+    m.run("create", "--from", source.bootstrap, "--topics", m.format_pattern(), "-r", 2,
+          *["--follow-deletions"] * m.follows_deletions)
 
 
 def can_add_topics(m):
@@ -78,12 +85,29 @@ def release_topic(w, site, topic):
     if site is m.source:
         m.interrupted.add(topic)
         return
-    del m.origins[topic]
     if m.state != "switched":
         m.run("pause", topic, refusals=[1, 6] if topic in m.interrupted else ())
-    m.run("alter", "--topics", m.format_pattern())
-    m.stopped.discard(topic)
-    m.interrupted.discard(topic)
+    m.remove_topic(topic)
+
+
+def is_deletion_followed(w, site, topic):
+    m = w.mirror
+    return m and m.follows_deletions and m.state != "switched" and site is m.source and topic in m.origins
+
+
+def follow_deletion(w, topic):
+    """The copy goes to the trash, or is detached if the mirror has just been out of touch with its source."""
+    m = w.mirror
+
+    def is_deleted():
+        if topic not in m.target.read_metadata(m.target.list_running()[0])[1]:
+            return True
+        if (describe_topic(m.target, topic) or {}).get("state") != "detached":
+            raise Pending("not-deleted", f"{m.target} {topic} does not follow the deletion of its source")
+        return False
+    if w.retry(is_deleted):
+        m.target.note_deletion(topic)
+        m.remove_topic(topic)
 
 
 def pause_mirror(w):
@@ -154,7 +178,7 @@ def reverse_mirror(w):
                 m.origins[row["partition"].removesuffix("-0")].cut(row["common_end"])
     else:
         finish_switch(w)
-    w.mirror = Mirror(m.target, m.source)
+    w.mirror = Mirror(m.target, m.source, m.follows_deletions)
     for topic, log in m.origins.items():
         log.source = w.mirror.origins[topic] = m.target.logs[topic]
 

@@ -73,6 +73,8 @@ def remove_disk(w, site, broker):
     site.set_disks(broker, 1)
     site.run("local", "restart", broker)
     site.without_disk.add(broker)
+    for log in site.logs.values():    # until it is in sync again, the election of this broker may lose everything
+        log.replicas.get(broker, {}).clear()
 
 
 def find_missing_disks(w):
@@ -94,7 +96,7 @@ def elect_unclean(w, site, topic):
     got = site.run("leaders", "elect", f"{topic}-0", "--unclean", "--allow-data-loss",
                    refusals=(1, 6) if site.without_disk else ())
     leader, log = got["items"][0]["leader"], site.logs[topic]
-    log.fall_back({} if leader in site.without_disk else log.replicas.get(leader, {}))
+    log.fall_back(log.replicas.get(leader, {}))
 
 
 def find_moves(w):

@@ -7,7 +7,7 @@ import time
 from lib.cluster import wait_for
 from model import Log, Pending, slice_records
 from ops_clients import stop_consumers
-from ops_mirror import release_topic
+from ops_mirror import follow_deletion, is_deletion_followed, release_topic
 from ops_nodes import PLACEMENTS, parse_brokers
 from sites import INTERNAL, Refused
 
@@ -33,10 +33,18 @@ def find_topics(w):
     return [(site, topic) for site in w.sites for topic in sorted(site.logs)]
 
 
+def find_deletions(w):
+    # The model could not tell when a mirror that is held up follows a deletion.
+    return [(site, topic) for site, topic in find_topics(w)
+            if not is_deletion_followed(w, site, topic) or (w.mirror.state == "active" and w.mirror.is_intact())]
+
+
 def delete_topic(w, site, topic):
     release_topic(w, site, topic)
     site.run("topics", "delete", topic, "--yes")
-    site.deleted[topic] = site.logs.pop(topic), site.partitions[topic]
+    site.note_deletion(topic)
+    if is_deletion_followed(w, site, topic):
+        follow_deletion(w, topic)
 
 
 def find_deleted(w):
@@ -95,17 +103,30 @@ def find_removed_records(w):
 def restore_records(w, site, topic, reason, name):
     origin, log = site.logs[topic], Log()
     is_known = reason == "trimmed" and not origin.was_cut    # otherwise replicas may have different records there
+    is_kept = is_known and not origin.was_purged
 
     def find_item():
         ids, _ = list_trash(site, topic, site.partitions[topic], [reason])
         if not ids:
-            raise Pending("not-in-trash", f"the trimmed records of {site} {topic} are not in the trash") if is_known else Refused
+            raise Pending("not-in-trash", f"the trimmed records of {site} {topic} are not in the trash") if is_kept else Refused
         return ids[0]
     row = site.run("trash", "restore", w.retry(find_item), "--as", name, refusals=[UNSAFE])["items"][0]
     log.records = slice_records(origin.trimmed, row["start"], row["end"]) if is_known else {}
     decided = {record.value for record in log.records.values() if record.decided_at is not None}
     log.may_abort = w.outcomes.keys() - decided | origin.may_abort
     site.logs[name] = log
+
+
+def find_purges(w):
+    return [(site,) for site in w.sites
+            if site.is_whole() and (site.deleted or any(log.trimmed for log in site.logs.values()))]
+
+
+def purge_trash(w, site):
+    site.run("trash", "purge", "--all", "--yes")
+    site.deleted.clear()
+    for log in site.logs.values():
+        log.was_purged = True
 
 
 def note_time(w):

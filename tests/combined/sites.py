@@ -70,6 +70,9 @@ class Site(Cluster):
         path.write_text(plan)
         self.run("replicas", "reassign", "--plan", path, "--wait", "60s")
 
+    def note_deletion(self, topic):
+        self.deleted[topic] = self.logs.pop(topic), self.partitions[topic]
+
     def list_running(self):
         return [broker for broker in BROKERS if broker not in self.stopped]
 
@@ -116,5 +119,5 @@ class Site(Cluster):
             able = set(p.replicas) - self.stopped - (set() if topic in INTERNAL else self.without_disk)
             if p.leader < 0 and (able == set(p.replicas) or able & set(p.isr)):
                 raise Pending("offline", f"{self} {topic} has no leader; replicas {p.replicas}, ISR {p.isr}")
-            if p.leader > 0 and able - set(p.isr):
+            if p.leader > 0 and set(p.replicas) - self.stopped != set(p.isr):
                 raise Pending("out-of-sync", f"{self} {topic} has the replicas {p.replicas} and the ISR {p.isr}")

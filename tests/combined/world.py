@@ -79,12 +79,19 @@ class World(contextlib.ExitStack):
     def check_site(self, site):
         site.check_settled()
         for topic in site.list_online():
-            log, partition = site.logs[topic], site.partitions[topic]
-            with self.name_log(site, topic):
-                log.check(read_view(site, topic), self.outcomes)
-                log.note_replicas(partition.replicas, set(partition.isr) - site.stopped)
-                if log.source:
-                    self.check_copy(topic, log)
+            self.check_log(site, topic)
+            if site.logs[topic].source:
+                with self.name_log(site, topic):
+                    self.check_copy(topic, site.logs[topic])
+
+    def check_log(self, site, topic):
+        log, partition = site.logs[topic], site.partitions[topic]
+        relax = log.follow_trims if log.source and self.mirror.follows_deletions else lambda: None
+        relax()
+        with self.name_log(site, topic):
+            log.check(read_view(site, topic), self.outcomes, site.is_online(*INTERNAL))
+        relax()
+        log.note_replicas(partition.replicas, set(partition.isr) - site.stopped)
 
     def check_copy(self, topic, log):
         """A copy catches up, or the mirror says that it has stopped and the source gave it a reason."""
@@ -94,7 +101,9 @@ class World(contextlib.ExitStack):
         try:
             log.check_copied()
         except Pending:
-            if not (log.source.was_cut or log.source.trimmed or log.was_cut or topic in m.interrupted):
+            if log.view.end > log.source.view.end:    # the source may have written a marker since it was read
+                self.check_log(m.source, topic)
+            if not (log.source.was_cut or log.source.view.start > log.view.end or log.was_cut or topic in m.interrupted):
                 raise
             found = mirror.describe_topic(m.target, topic)
             if found["state"] != "detached" and found["partitions"][0]["state"] not in ("diverged", "gap"):
