@@ -118,14 +118,14 @@ class Log:
         self.progress.excused |= collect_values(removed)
 
     def allow_aborts(self):
-        self.may_abort |= {r.value for r in self.records.values() if r.decided_at is None}
+        self.may_abort |= {r.value for r in self.view.records.values() if r.decided_at is None}
 
     def fall_back(self, older):
         """An announced loss: only the records that are also in `older` must stay."""
         kept = {at: r for at, r in older.items() if at in self.records and self.records[at].value == r.value}
         self.progress.excused |= collect_values(self.records) - collect_values(kept)
         decided = {r.value for r in kept.values() if r.decided_at is not None}
-        self.may_abort |= (collect_values(self.records) | collect_values(self.trimmed) | collect_values(older)) - decided
+        self.may_abort |= (collect_values(self.view.records) | collect_values(self.trimmed) | collect_values(older)) - decided
         self.records, self.absent, self.was_cut = kept, set(), True
 
     def cut(self, end):
@@ -134,7 +134,7 @@ class Log:
     def snapshot(self):
         """An independent log with these records and this progress, as a backup restores it."""
         saved = Log()
-        saved.records, saved.may_abort = dict(self.records), set(self.may_abort)
+        saved.records, saved.view, saved.may_abort = dict(self.records), self.view, set(self.may_abort)
         saved.progress, saved.earlier = copy.deepcopy(self.progress), self.earlier
         saved.allow_aborts()
         return saved

@@ -13,7 +13,7 @@ class Mirror:
         self.source, self.target, self.follows_deletions = source, target, follows_deletions
         self.state = "active"       # or "paused", or "switched"
         self.origins = {}           # the source's log of each topic
-        self.stopped = set()        # topics that it has reported as diverged, detached or behind a gap
+        self.stopped = set()        # topics that it has reported as diverged or behind a gap
         self.interrupted = set()    # topics that were deleted at the source, and may be detached at any time
 
     def run(self, verb, *args, **options):
@@ -29,9 +29,11 @@ class Mirror:
         return [self.target.logs[topic] for topic in self.origins]
 
     def add_topics(self):
-        for topic in list_uncopied(self.source, self.target):
+        topics = list_uncopied(self.source, self.target)
+        for topic in topics:
             self.origins[topic] = self.source.logs[topic]
             self.target.logs[topic] = Log(self.origins[topic])
+        return topics
 
     def remove_topic(self, topic):
         del self.origins[topic]
@@ -63,9 +65,16 @@ def find_directions(w):
 
 def create_mirror(w, source, target, deletions):
     m = w.mirror = Mirror(source, target, deletions == "follow")
-    m.add_topics()
+    topics = m.add_topics()
     m.run("create", "--from", source.bootstrap, "--topics", m.format_pattern(), "-r", 2,
           *["--follow-deletions"] * m.follows_deletions)
+    place_copies(w, topics)
+
+
+def place_copies(w, topics):
+    """The controller places them at random, and a replay must find them on the same brokers."""
+    w.check()
+    w.mirror.target.reassign(*topics, replicas=w.mirror.target.list_running()[:2])
 
 
 def can_add_topics(m):
@@ -73,8 +82,9 @@ def can_add_topics(m):
 
 
 def add_topics(w):
-    w.mirror.add_topics()
+    topics = w.mirror.add_topics()
     w.mirror.run("alter", "--topics", w.mirror.format_pattern())
+    place_copies(w, topics)
 
 
 def release_topic(w, site, topic):

@@ -36,7 +36,7 @@ def find_topics(w):
 def find_deletions(w):
     # The model could not tell when a mirror that is held up follows a deletion.
     return [(site, topic) for site, topic in find_topics(w)
-            if not is_deletion_followed(w, site, topic) or (w.mirror.state == "active" and w.mirror.is_intact())]
+            if not is_deletion_followed(w, site, topic) or (w.mirror.state == "active" and w.mirror.is_intact() and not site.stopped)]
 
 
 def delete_topic(w, site, topic):
@@ -78,7 +78,7 @@ def undelete_topic(w, site, topic, name):
         log.fall_back(log.replicas.get(brokers[0], {}) if brokers and site.is_whole(brokers) else {})
     if "abort" in got["notes"]:
         log.allow_aborts()
-    log.source = None
+    log.source, log.replicas = None, {}    # a stopped broker leaves its replica in the trash
     site.logs[name] = site.deleted.pop(topic)[0]
 
 
@@ -155,7 +155,8 @@ def find_restores(w):
 
 def restore_backup(w, origin, topic, site, name, *flags):
     stop_consumers(site)
-    site.run("backup", "restore", os.path.join(origin.dir, "backup"), topic, *["--as", name] * (name != topic), *flags)
+    site.run("backup", "restore", os.path.join(origin.dir, "backup"), topic, *["--as", name] * (name != topic),
+             "--replication-factor", len(site.list_running()), *flags)
     site.logs[name] = origin.backup[topic].snapshot()
 
 

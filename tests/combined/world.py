@@ -106,7 +106,7 @@ class World(contextlib.ExitStack):
             if not (log.source.was_cut or log.source.view.start > log.view.end or log.was_cut or topic in m.interrupted):
                 raise
             found = mirror.describe_topic(m.target, topic)
-            if found["state"] != "detached" and found["partitions"][0]["state"] not in ("diverged", "gap"):
+            if found["partitions"][0]["state"] not in ("diverged", "gap"):
                 raise
             m.stopped.add(topic)
 
