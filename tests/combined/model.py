@@ -57,7 +57,7 @@ class Log:
         self.progress = source.progress if source else Progress()
         self.earlier = None        # a snapshot, for a restore to a point in time
 
-    def check(self, view, outcomes, has_coordinator=True):
+    def check(self, view, outcomes, may_await_marker=False):
         """Compares a reading with the model, which then requires all of it.  `outcomes` is by value."""
         offsets = {record.value: offset for offset, record in view.records.items()}
         required = {record.value: offset for offset, record in self.records.items()} | self.acknowledged
@@ -69,8 +69,8 @@ class Log:
         forbid(missing, "lost", f"missing from offsets {view.start} to {view.end}", kind)
         forbid(self.absent & offsets.keys(), "came-back", "removed, but readable", Pending)
         self.check_transactions(view, outcomes)
-        if has_coordinator and not self.source:
-            self.check_stable_offset(view, outcomes)
+        if view.stable < view.end and not may_await_marker and not self.source:
+            raise Pending("hanging", f"read_committed stops at offset {view.stable}, although no transaction is open")
         self.records, self.view, self.acknowledged = dict(view.records), view, {}
 
     def check_transactions(self, view, outcomes):
@@ -79,12 +79,6 @@ class Log:
             self.may_abort |= self.source.may_abort
         committed = {r.value for at, r in view.records.items() if at < view.stable and outcomes[r.value] == COMMITTED}
         forbid(committed - view.visible - self.may_abort, "commit-hidden", "committed, but hidden from read_committed")
-
-    def check_stable_offset(self, view, outcomes):
-        # A trim may have removed the first records of an open transaction.
-        blockers = [r for at, r in (self.trimmed | view.records).items() if at <= view.stable]
-        if view.stable < view.end and not any(outcomes[r.value] == OPEN for r in blockers):
-            raise Pending("hanging", f"read_committed stops at offset {view.stable}, where no transaction is open")
 
     def check_copied(self):
         here, there = self.view, self.source.view

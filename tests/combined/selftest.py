@@ -74,7 +74,7 @@ def a_transaction_keeps_its_outcome():
     for rule, view, outcome in ((None, shown, COMMITTED), (None, hidden, ABORTED), (None, undecided, OPEN),
                                 ("abort-visible", shown, ABORTED), ("abort-visible", shown, OPEN),
                                 ("commit-hidden", hidden, COMMITTED), ("pending hanging", undecided, ABORTED)):
-        expect_rule(rule, Log().check, view, {1: outcome})
+        expect_rule(rule, Log().check, view, {1: outcome}, outcome == OPEN)
     expect_rule("abort-visible", Log().receive, "g", [1], {1: ABORTED})
     for rule, end in ((None, 1), ("commit-hidden", 2)):    # only the first cut removes the marker
         log = Log()

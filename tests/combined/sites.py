@@ -7,8 +7,8 @@ import shlex
 from pathlib import Path
 
 from lib import mirror
-from lib.cluster import NEVER_FENCED, Cluster
-from lib.msg import call_at
+from lib.cluster import NEVER_FENCED, Cluster, Failed
+from lib.msg import Line
 from lib.share_consumer import SHARE_CONF
 from model import Pending, Violation
 
@@ -30,10 +30,10 @@ class Refused(Exception):
 
 class Site(Cluster):
     def __init__(self, name, coordinators, transcript):
-        super().__init__(len(BROKERS), CONF | dict.fromkeys(FACTORS, coordinators), NEVER_FENCED)
+        super().__init__(len(BROKERS), CONF | dict.fromkeys(FACTORS, coordinators), NEVER_FENCED | {"min.insync.replicas": 1})
         self.name, self.transcript = name, transcript
         self.logs, self.deleted, self.backup = {}, {}, {}    # the model's logs, by topic name
-        self.partitions = {}
+        self.partitions, self.connections = {}, {}
         self.stopped, self.without_disk = set(), set()
 
     def __str__(self):
@@ -89,7 +89,18 @@ class Site(Cluster):
         return [topic for topic in self.list_online() if not self.logs[topic].source]
 
     def call(self, broker, api, version, **fields):
-        return call_at(self.brokers[broker]["address"], api, version, **fields)
+        """The connection stays open, because a group removes a member whose connection has closed."""
+        if broker not in self.connections:
+            self.connections[broker] = Line(self.brokers[broker]["address"])
+        try:
+            return self.connections[broker].ask(api, version, **fields)
+        except (OSError, Failed):
+            self.connections.pop(broker).socket.close()
+            raise
+
+    def close_connections(self):
+        while self.connections:
+            self.connections.popitem()[1].socket.close()
 
     def call_leader(self, topic, api, version, **fields):
         if not self.is_online(topic):

@@ -25,6 +25,7 @@ class World(contextlib.ExitStack):
         for name in ("east", "west"):
             site = self.enter_context(Site(name, coordinators, self.transcript))
             self.sites.append(site)
+            self.callback(site.close_connections)
             self.transcript.append(f"weir local up --dir {site.dir}    # with the options of tests/combined/sites.py")
             self.retry(lambda site=site: create_internal_topics(site))
             if coordinators == 1:
@@ -42,7 +43,7 @@ class World(contextlib.ExitStack):
         self.create_topic(self.sites[0], "b", "3")
 
     def create_topic(self, site, topic, replicas):
-        site.run("topics", "create", topic, "--replicas", replicas, "-c", "min.insync.replicas=1", "-c", f"flush.ack={self.flush}")
+        site.run("topics", "create", topic, "--replicas", replicas, "-c", f"flush.ack={self.flush}")
         site.logs[topic] = Log()
 
     def make_values(self, count, outcome):
@@ -89,7 +90,8 @@ class World(contextlib.ExitStack):
         relax = log.follow_trims if log.source and self.mirror.follows_deletions else lambda: None
         relax()
         with self.name_log(site, topic):
-            log.check(read_view(site, topic), self.outcomes, site.is_online(*INTERNAL))
+            log.check(read_view(site, topic), self.outcomes,
+                      may_await_marker=bool(site.transactional.values) or not site.is_online(*INTERNAL))
         relax()
         log.note_replicas(partition.replicas, set(partition.isr) - site.stopped)
 
