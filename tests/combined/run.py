@@ -62,14 +62,19 @@ def run_sequence(source, timeout):
 
 
 def shrink_failure(failure, timeout):
-    """Candidates get a short timeout, so the result counts only if it also fails with the full one."""
+    """Returns the shortest candidate that fails again with the full timeout, so not by chance or for lack of time."""
     start, *rest = failure.steps
+    candidates = []
 
     def reproduce(steps):
-        result = run_sequence([start, *steps], min(timeout, 4 * PATIENCE))
-        return result.steps[1:] if result.rule == failure.rule else None
-    result = run_sequence([start, *shrink(rest, reproduce)], timeout)
-    return result if result.rule == failure.rule else failure
+        result = run_sequence([start, *steps], min(timeout, 6 * PATIENCE))
+        if result.rule != failure.rule:
+            return None
+        candidates.append(result.steps)
+        return result.steps[1:]
+    shrink(rest, reproduce)
+    results = (run_sequence(steps, timeout) for steps in reversed(candidates))
+    return next((result for result in results if result.rule == failure.rule), failure)
 
 
 def format_replay(result):
