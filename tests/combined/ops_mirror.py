@@ -194,5 +194,7 @@ def reverse_mirror(w):
 
 
 def delete_mirror(w):
-    w.mirror.run("delete", "--yes")
+    for site in w.sites:    # a reversal leaves the switched mirror at the other cluster
+        if site.json("mirror", "list")["items"]:
+            site.run("mirror", "delete", NAME, "--yes")
     w.mirror = None
