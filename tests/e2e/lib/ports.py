@@ -17,9 +17,10 @@ FIRST_PORT, BLOCK_SIZE, BLOCKS = 10000, 800, 28
 COLUMNS = itertools.cycle(range(0, PORT_STEP - PORTS_PER_NODE, PORTS_PER_NODE))
 
 
-def bind_port(port):
+def bind_port(port, reuse=False):
     """Returns the bound socket, or None if the port is in use."""
     s = socket.socket()
+    s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, reuse)
     try:
         s.bind(("127.0.0.1", port))
     except OSError:
@@ -29,7 +30,7 @@ def bind_port(port):
 
 
 def is_free(port):
-    s = bind_port(port)
+    s = bind_port(port, reuse=True)    # as the servers do: connections in TIME_WAIT do not hold a port
     if s:
         s.close()
     return bool(s)
