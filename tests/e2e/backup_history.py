@@ -87,6 +87,22 @@ def verification_names_the_damaged_generations():
         expect_eq(verify(1), [False, True, False, True], "intact generations")
         backup(c, "verify")
         backup(c, "prune", "--keep", 1, code=6, says="manifest.1")
+        Path(c.dir, "backup/manifest.1").unlink()
+        log = next(Path(c.dir).glob("backup/data/4/*/*"))
+        log.write_bytes(log.read_bytes()[:-1] + b"?")
+        backup(c, "prune", "--keep", 1, code=6, says="the newest generation is damaged")
+
+
+@test
+def a_restore_to_a_time_names_the_generation_with_deleted_records():
+    with Cluster(**SMALL) as c:
+        c.create("t", rf=1)
+        produce(c, "t", data=b"x\n")
+        backup(c, "create")
+        c.weir("topics", "trim", "t", "--before", "latest", "--yes")
+        backup(c, "create")
+        time = backup(c, "list")["items"][0]["time"]
+        backup(c, "restore", "t", "--as", "back", "--until", time, says="--generation 1 has them")
 
 
 @test

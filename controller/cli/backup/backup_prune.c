@@ -1,6 +1,7 @@
 /* backup_prune.c - weir backup prune, and the pruning at the end of weir backup create. */
 #include "controller/cli/backup/backup_prune.h"
 
+#include "controller/cli/backup/backup_verify.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/commands.h"
 
@@ -172,6 +173,14 @@ static void print_plan(struct cli *cli, const struct prune_plan *plan, const cha
 	out_end(&o);
 }
 
+static bool has_deletions(const struct prune_plan *plan)
+{
+	for (int i = 0; i < plan->n; i++)
+		if (!plan->v[i].rules)
+			return true;
+	return false;
+}
+
 /* The policy is stored last, because a full disk has space for it only after the deletions. */
 static int prune_directory(struct backup_dir *d, bool is_dry)
 {
@@ -188,6 +197,10 @@ static int prune_directory(struct backup_dir *d, bool is_dry)
 		return code;
 	if ((problem = plan_pruning(d, newest, &policy, &plan)))
 		return cli_fail(cli, CLI_UNSAFE, "%s. Nothing was changed", problem);
+	if (!is_dry && has_deletions(&plan) && !backup_verify_generation(d, newest))
+		return cli_fail(cli, CLI_UNSAFE,
+				"the newest generation is damaged, so earlier ones may be needed; "
+				"see weir backup verify --all. Nothing was changed");
 	if (!is_dry) {
 		code = delete_generations(d, &plan, &policy);
 		backup_dir_remove_unused(d);

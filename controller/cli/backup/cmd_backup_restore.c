@@ -439,13 +439,45 @@ static void remove_marks(struct restore_run *r)
 
 /* ---- the rest -------------------------------------------------------------------------------- */
 
+static bool has_lost_records(const Weir__BackupTopic *before, const Weir__BackupTopic *now)
+{
+	if (!now || memcmp(before->id.data, now->id.data, now->id.len) != 0)
+		return true;
+	for (size_t i = 0; i < size_min(before->n_partitions, now->n_partitions); i++)
+		if (before->partitions[i]->start_offset < now->partitions[i]->start_offset)
+			return true;
+	return false;
+}
+
+/* --until only shortens the chosen generation: it cannot undo a later trim or deletion. */
+static void warn_of_earlier_records(const struct restore_run *r,
+				    const Weir__BackupManifest *earlier)
+{
+	for (size_t i = 0; earlier && i < earlier->n_topics; i++) {
+		const Weir__BackupTopic *t = earlier->topics[i];
+		bool is_wanted = r->cli->n_args == 1;
+
+		for (int k = 1; k < r->cli->n_args; k++)
+			is_wanted |= strcmp(r->cli->args[k], t->name) == 0;
+		if (is_wanted && has_lost_records(t, backup_topic_named(r->manifest, t->name)))
+			fprintf(stderr,
+				"warning: records of %s were deleted before generation %lld and "
+				"are not restored; --generation %lld has them\n",
+				t->name, (long long)r->manifest->generation,
+				(long long)earlier->generation);
+	}
+}
+
 static void rewind_offsets(struct restore_run *r)
 {
 	const Weir__BackupManifest *earlier;
 
-	if (r->manifest->time_ms <= r->until_ms || cli_switch(r->cli, "no-offsets"))
+	if (r->manifest->time_ms <= r->until_ms)
 		return;
 	earlier = backup_rewind_find_generation(&r->dir, r->manifest->generation, r->until_ms);
+	warn_of_earlier_records(r, earlier);
+	if (cli_switch(r->cli, "no-offsets"))
+		return;
 	for (struct restore_target *t = r->targets; t < r->targets + r->n_targets; t++) {
 		size_t n_unknown = backup_rewind_topic(&r->dir, t->source, earlier);
 		size_t n = t->source->n_commits + t->source->n_share_starts;

@@ -2,6 +2,8 @@
  *
  * Generations share files, and later ones cover more of them.  They are checked from the oldest on,
  * and each scan continues the previous one of its file, so that intact bytes are read once. */
+#include "controller/cli/backup/backup_verify.h"
+
 #include "common/base/map.h"
 #include "controller/cli/backup/backup_read.h"
 #include "controller/cli/base/json.h"
@@ -212,9 +214,38 @@ static int verify_directory(struct verify_run *r, const Weir__BackupManifest *m)
 			r->n_damaged, r->dir.path);
 }
 
+static void begin_run(struct verify_run *r, struct cli *cli)
+{
+	*r = (struct verify_run){ .scan = { .each = count_records, .arg = r } };
+	arena_init(&r->mem, cli->mem.max_bytes);
+	strmap_init(&r->files, 0);
+	backup_buffer_init(&r->scan.buffer);
+}
+
+static void end_run(struct verify_run *r)
+{
+	codec_buf_fini(&r->scan.buffer);
+	strmap_fini(&r->files);
+	arena_fini(&r->mem);
+}
+
+bool backup_verify_generation(const struct backup_dir *d, const Weir__BackupManifest *m)
+{
+	struct verify_run r;
+	bool is_intact;
+
+	begin_run(&r, d->cli);
+	r.dir = *d;
+	backup_progress_begin(&r.scan.progress, d->cli, "verified");
+	is_intact = !verify_generation(&r, m)->is_damaged;
+	backup_progress_end(&r.scan.progress);
+	end_run(&r);
+	return is_intact;
+}
+
 int cmd_backup_verify(struct cli *cli)
 {
-	struct verify_run r = { .scan = { .each = count_records, .arg = &r } };
+	struct verify_run r;
 	Weir__BackupManifest *m;
 	int64_t generation;
 	int code;
@@ -223,15 +254,11 @@ int cmd_backup_verify(struct cli *cli)
 		return CLI_USAGE;
 	if (generation && cli_switch(cli, "all"))
 		return cli_fail(cli, CLI_USAGE, "give either --all or --generation");
-	arena_init(&r.mem, cli->mem.max_bytes);
-	strmap_init(&r.files, 0);
-	backup_buffer_init(&r.scan.buffer);
+	begin_run(&r, cli);
 	if (!(code = backup_dir_open(&r.dir, cli, cli->args[0], false)) &&
 	    !(code = backup_dir_load(&r.dir, generation, &m)))
 		code = verify_directory(&r, m);
 	backup_dir_close(&r.dir);
-	codec_buf_fini(&r.scan.buffer);
-	strmap_fini(&r.files);
-	arena_fini(&r.mem);
+	end_run(&r);
 	return code;
 }
