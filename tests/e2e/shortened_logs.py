@@ -6,10 +6,11 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import mirror
 from lib.cluster import Cluster, expect_eq, main, test, wait_for
+from lib.member import Member
+from lib.mirror_groups import commit, read_commit, read_overrides, wait_offset, write
 from lib.records import produce
 from lib.share_consumer import SHARE_CONF, configure_group
 from mirror_copy import find_epoch_end
-from mirror_manager import commit, read_commit, read_overrides, wait_offset, write
 from share_leader import elect_unclean, settle_all
 
 
@@ -98,6 +99,24 @@ def a_topic_deleted_during_a_move_keeps_its_replication_factor():
         c.weir("topics", "delete", "t", "--yes")
         undelete(c)
         expect_eq((c.partition("t")["replicas"], read_overrides(c, "t")), ([1], {}), "replicas and configs")
+
+
+@test
+def a_restore_waits_for_the_consumers_of_another_topic_with_its_name():
+    with Cluster(1, mirror.CONF) as c:
+        for n in 1, 2:
+            c.create("t", rf=1)
+            write(c, "t", n)
+            c.weir("topics", "delete", "t", "--yes")
+            wait_for(lambda n=n: len(c.json("trash", "list")["items"]) == n, 60, "the topic to be in the trash")
+        first = c.json("trash", "list")["items"][0]["id"]
+        reader, other = Member(c, "reader", ["t"]), Member(c, "other", ["u"])
+        wait_for(lambda: reader.epoch > 0 and other.epoch > 0, 60, "the members")
+        done = c.weir("trash", "restore", first, check=False)
+        expect_eq((done.returncode, done.stderr.split(":")[-1].strip()), (6, "reader"), "the exit code and the groups")
+        reader.leave()
+        c.weir("trash", "restore", first)
+        other.leave()
 
 
 if __name__ == "__main__":

@@ -124,10 +124,11 @@ static int select_items(struct cli *cli, struct trash_list *list)
 	const char *name = cli->args[0];
 	int32_t n = 0;
 
-	for (int32_t i = 0; i < list->n_items; i++)
-		if (strcmp(list->items[i].id, name) == 0 ||
-		    strcmp(list->items[i].newest->topic, name) == 0)
-			list->items[n++] = list->items[i];
+	list->items = arena_must(&cli->mem, sizeof(*list->items) * (size_t)(list->n_all + 1));
+	for (int32_t i = 0; i < list->n_all; i++)
+		if (strcmp(list->all[i].id, name) == 0 ||
+		    strcmp(list->all[i].newest->topic, name) == 0)
+			list->items[n++] = list->all[i];
 	list->n_items = n;
 	if (n > 0)
 		return CLI_OK;
@@ -216,10 +217,12 @@ static int restore_named(struct cli *cli, const struct view *v, const struct tra
 				item->newest->topic);
 	name = name ? name : item->newest->topic;
 	if (image_topic_named(v->image, str_of(name)))
-		return cli_fail(cli, CLI_FAILED,
-				"there is a topic %s now (TOPIC_ALREADY_EXISTS): choose another "
-				"name with --as NAME, or delete it and run weir trash restore %s",
-				name, item->id);
+		return cli_fail(
+			cli, CLI_FAILED,
+			"there is a topic %s now (TOPIC_ALREADY_EXISTS): choose another "
+			"name with --as NAME, or stop its clients, "
+			"which may create it again, delete it and run weir trash restore %s",
+			name, item->id);
 	return trash_restore_item(cli, v, list, item, name);
 }
 
@@ -241,14 +244,6 @@ static int cmd_trash_restore(struct cli *cli)
 	return run_with_trash(cli, NULL, restore_only_item);
 }
 
-static bool has_records(const struct trash_item *item)
-{
-	for (int32_t i = 0; i < item->n_copies; i++)
-		if (item->copies[i].entry->end > 0)
-			return true;
-	return false;
-}
-
 /* Clients often create a deleted topic again by asking for it: one that never had a record is
  * taken only if there is no other. */
 static int undelete_last(struct cli *cli, const struct view *v, struct trash_list *list)
@@ -259,7 +254,10 @@ static int undelete_last(struct cli *cli, const struct view *v, struct trash_lis
 	for (const struct trash_item *item = list->items; item < list->items + list->n_items;
 	     item++)
 		if (item->kind == TRASH_KIND_TOPIC && !is_topic_back(v, item)) {
-			last = !last || has_records(item) || !has_records(last) ? item : last;
+			last = !last || trash_plan_has_records(item) ||
+					       !trash_plan_has_records(last)
+				       ? item
+				       : last;
 			n++;
 		}
 	if (code)

@@ -111,6 +111,8 @@ int trash_collect(struct cli *cli, const struct view *v, const char *topic, stru
 			copies[n++] =
 				(struct trash_copy){ im->brokers[i]->id, lists[i]->entries[k] };
 	out->n_items = trash_plan_items(&cli->mem, copies, (int32_t)n, &out->items);
+	out->all = out->items;
+	out->n_all = out->n_items;
 	if (out->n_silent > 0 && out->n_silent == im->n_brokers)
 		return cli_fail(cli, CLI_UNREACHABLE,
 				"no broker returned the contents of its trash");

@@ -6,6 +6,8 @@
 struct trash_list {
 	struct trash_item *items; /* in cli->mem, the oldest first */
 	int32_t n_items;
+	const struct trash_item *all; /* as they were before a command selected some */
+	int32_t n_all;
 	int32_t n_silent, n_too_old; /* brokers; stderr names them */
 };
 /* topic NULL: all.  An exit code; CLI_OK also when only some brokers answered. */

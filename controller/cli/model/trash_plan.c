@@ -119,6 +119,14 @@ int32_t trash_plan_items(struct arena *mem, struct trash_copy *v, int32_t n,
 	return n_items;
 }
 
+bool trash_plan_has_records(const struct trash_item *item)
+{
+	for (int32_t i = 0; i < item->n_copies; i++)
+		if (item->copies[i].entry->end > 0)
+			return true;
+	return false;
+}
+
 static struct copies copies_of(const struct trash_item *item, int32_t partition)
 {
 	int32_t low = 0, high = item->n_copies;

@@ -25,6 +25,7 @@ struct trash_item {
 };
 /* Sorts the copies; the items point into them, the oldest first.  Returns how many. */
 int32_t trash_plan_items(struct arena *, struct trash_copy *, int32_t n, struct trash_item **out);
+bool trash_plan_has_records(const struct trash_item *); /* or ever had one */
 
 /* One broker's records of one partition, in one entry or in several that follow each other. */
 struct trash_holder {

@@ -10,6 +10,7 @@
 #include "common/wire/kerr.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/model/subscribers.h"
 #include "controller/cli/model/trash.h"
 
 #define PARTITIONS_MAX 10000 /* what the controller creates at once */
@@ -325,6 +326,39 @@ static int check_cuts_recorded(const struct restore *r)
 	return CLI_OK;
 }
 
+static bool was_name_reused(const struct restore *r, const struct trash_list *list)
+{
+	for (const struct trash_item *i = list->all; i < list->all + list->n_all; i++)
+		if (i->kind == TRASH_KIND_TOPIC && trash_plan_has_records(i) &&
+		    !uuid_eq(i->topic_id, r->id) && strcmp(i->newest->topic, r->name) == 0 &&
+		    (i->newest->time_ms >= r->item->newest->time_ms ||
+		     strcmp(r->item->newest->topic, r->name) != 0))
+			return true;
+	return false;
+}
+
+/* Brokers lower stored positions, but a running consumer also has one in its memory. */
+static int check_running_consumers(const struct restore *r, const struct view *v,
+				   const struct trash_list *list)
+{
+	const char *groups;
+
+	if ((!r->accepts_loss && !was_name_reused(r, list)) ||
+	    !(groups = subscribers_list(r->cli, v, str_of(r->name))))
+		return CLI_OK;
+	if (!r->accepts_loss)
+		return cli_fail(r->cli, CLI_UNSAFE,
+				"running consumers may hold positions in another topic that was "
+				"named %s, and would skip records; nothing was changed. Stop "
+				"these groups, or add --accept-loss: %s",
+				r->name, groups);
+	fprintf(stderr,
+		"warning: running consumers may keep their old positions and skip records of "
+		"%s; restart these groups: %s\n",
+		r->name, groups);
+	return CLI_OK;
+}
+
 int trash_restore_item(struct cli *cli, const struct view *v, const struct trash_list *list,
 		       const struct trash_item *item, const char *name)
 {
@@ -346,7 +380,8 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 	r.plans = arena_must(&cli->mem, sizeof(*r.plans) * (size_t)r.n);
 	for (int32_t p = 0; p < r.n; p++)
 		r.plans[p] = trash_plan_partition(&cli->mem, item, p, v->image);
-	if ((code = check_plans(&r, list)) || (code = create_topic(&r, true)))
+	if ((code = check_plans(&r, list)) || (code = create_topic(&r, true)) ||
+	    (code = check_running_consumers(&r, v, list)))
 		return code;
 	if (cli_switch(cli, "dry-run")) {
 		print_result(&r, "would be restored");
