@@ -5,6 +5,8 @@
   new_files.py FILE...                  check only these files
   new_files.py --follow-renames COMMIT  update exempt.txt for the files moved since COMMIT
 """
+import contextlib
+import hashlib
 import os
 import re
 import shlex
@@ -16,6 +18,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 BUILD = HERE.parents[1] / "build"
+STAMPS = Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "weir", "clang-tidy")
 EXEMPT = Path("tests/lint/exempt.txt")
 EXEMPT_MAX = 1559  # lower it when entries go; never raise it
 RUFF_VERSION = "0.17.8"  # Debian 12 has no ruff, and its rules change between versions
@@ -104,13 +107,31 @@ def run_shellcheck(files):
     return run_command([find_program("shellcheck"), "--external-sources", "--format=gcc", *files])
 
 
+def find_stamp(file, flags, settings):
+    """The stamp's name covers everything that clang-tidy reads.  None: the file cannot be preprocessed."""
+    done = subprocess.run(["cc", "-E", "-dD", *flags, file], capture_output=True)
+    return None if done.returncode else STAMPS / hashlib.sha256(settings + file.read_bytes() + done.stdout).hexdigest()
+
+
 def run_clang_tidy(files):
     tidy = [find_program(os.environ.get("CLANG_TIDY", "clang-tidy")), "--quiet",
             f"--config-file={HERE}/.clang-tidy"]
-    flags = shlex.split(os.environ.get("CPPFLAGS", "-D_GNU_SOURCE -I. -Ibuild/gen"))
+    flags = ["-xc", "-std=gnu11", *shlex.split(os.environ.get("CPPFLAGS", "-D_GNU_SOURCE -I. -Ibuild/gen"))]
+    settings = subprocess.check_output([tidy[0], "--version"]) + (HERE / ".clang-tidy").read_bytes()
+
+    def check_file(file):
+        stamp = find_stamp(file, flags, settings)
+        if stamp and os.path.exists(stamp):
+            return ""
+        problems = run_command([*tidy, file, "--", *flags])
+        if stamp and not problems:
+            with contextlib.suppress(OSError):    # a read-only home only costs time
+                STAMPS.mkdir(parents=True, exist_ok=True)
+                stamp.touch()
+        return problems
+
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        return "".join(pool.map(
-            lambda file: run_command([*tidy, file, "--", "-xc", "-std=gnu11", *flags]), files))
+        return "".join(pool.map(check_file, files))
 
 
 def report(name, problems):
