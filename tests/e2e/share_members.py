@@ -14,6 +14,7 @@ from lib.cluster import Cluster, Failed, expect, expect_eq, main, test, wait_for
 from lib.kafka_dump import DUMP, kafka_tools
 from lib.member import NOT_HERE, coordinator
 from lib.msg import Line, call, call_at
+from lib.records import number_lines, produce
 
 OFFSETS, STATE = "__consumer_offsets", "__share_group_state"
 # Sessions never time out here, so a member that disappears was removed for another reason.
@@ -196,6 +197,7 @@ def share_partitions_follow_their_topics():
         expect_eq(a.first, set(), "the assignment before the topic exists")
         t = create_topic(c, "t", 2)
         a.wait_assigned(t, 2)
+        produce(c, "t", "--partition", 0, data=number_lines(0, 7))    # an undelete lowers progress to the end
         record_progress(c, t, 7)
         request(c, "CreatePartitions", 3, topics=[{"name": "t", "count": 3, "assignments": None}], timeout_ms=30000)
         a.wait_assigned(t, 3)
