@@ -92,6 +92,16 @@ static struct str metadata(const struct member *m, int64_t offset)
 	return (struct str){ text, (size_t)(n + m->o.metadata_bytes) };
 }
 
+/* An unclean election lowers a committed offset to its cut, and leaves the metadata as it was. */
+static bool is_lowered_to_cut(const struct cluster *c, int t, int32_t i, int64_t committed,
+			      int64_t offset)
+{
+	const struct image_partition *p = cluster_decided(c, &c->topic[t], i);
+
+	return c->topic[t].is_unclean && p && offset < committed &&
+	       offset >= log_cuts_lower(&p->cuts, 0, committed);
+}
+
 static bool begin_at(struct member *m, int t, int32_t i, int64_t offset, struct str said,
 		     int16_t code)
 {
@@ -101,7 +111,9 @@ static bool begin_at(struct member *m, int t, int32_t i, int64_t offset, struct 
 
 	if (code != KERR_NONE)
 		return false;
-	if (offset >= 0 && (!str_cut(&said, ' ', &first) || parse_i64(first, &n) || n != offset))
+	if (offset >= 0 &&
+	    (!str_cut(&said, ' ', &first) || parse_i64(first, &n) ||
+	     (n != offset && !is_lowered_to_cut(m->o.group->cluster, t, i, n, offset))))
 		rule_broken(50, "%s: with offset %lld comes what was said of %lld",
 			    m->o.group->name, (long long)offset, (long long)n);
 	sim_group_fetched(m->o.group, t, i, m->fetching.floor.v[t][i], offset);
