@@ -28,6 +28,9 @@ mutant an_accept_is_confirmed_before_it_is_committed broker/coord/share/states.c
 by scene/a_deposed_leader_confirms_nothing
 mutant a_stale_leaders_write_is_accepted broker/core/share/stored_state.c \
 	's/if \(c->leader_epoch != -1 && c->leader_epoch < now->leader_epoch\)/if (false)/'
+by scene/a_deposed_leader_delivers_nothing
+mutant a_leader_delivers_without_confirmation broker/share/leader_confirm.c \
+	's/return op->n_acquired > 0 &&/return false &&/'
 by scene/a_leader_dies_before_its_dead_letter_is_committed
 mutant a_record_is_archived_before_its_dead_letter broker/share/dead_letters.c 's/\.acks = -1/.acks = 1/g'
 by scene/a_reset_meets_a_loaded_share_partition

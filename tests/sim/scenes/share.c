@@ -222,6 +222,23 @@ static void a_deposed_leader_confirms_nothing(struct stage *s)
 	close_share_group(s);
 }
 
+/* M2 is still available in X's memory when its successor confirms the accept. */
+static void a_deposed_leader_delivers_nothing(struct stage *s)
+{
+	int next;
+
+	open_with(s, &usual);
+	confirm_ack(s, S0, X, "M1", ACK_ACCEPT);
+	confirm_ack(s, S0, X, "M2", ACK_RELEASE);
+	cut_off(s, X, CONTROLLER);
+	next = wait_new_leader(s, X);
+	fetch_until_held(s, S1, next, "M2:2");
+	confirm_ack(s, S1, next, "M2", ACK_ACCEPT);
+	fetch_nothing_for(s, S0, X, 300);
+	mend_all(s);
+	close_share_group(s);
+}
+
 /* The write is lost with the coordinator, and the leader's memory with the leader. */
 static void an_accept_is_confirmed_when_it_is_committed(struct stage *s)
 {
@@ -323,6 +340,7 @@ const struct scene share_scenes[] = {
 	SCENE(the_next_leader_goes_on_from_the_stored_state),
 	SCENE(a_late_write_rewinds_nothing),
 	SCENE(a_deposed_leader_confirms_nothing),
+	SCENE(a_deposed_leader_delivers_nothing),
 	SCENE(an_accept_is_confirmed_when_it_is_committed),
 	SCENE(locks_outlast_the_share_coordinator),
 	SCENE(the_state_outlasts_the_group_coordinator),
