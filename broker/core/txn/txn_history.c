@@ -151,8 +151,11 @@ enum txn_outcome txn_history_find_outcome(const struct txn_history *h, const str
 		if (start->at.offset <= at->offset && may_be_current)
 			return get_current_outcome(t, has_marker);
 	} else if (may_be_current && (is_abort_free || h->is_partial)) {
-		/* The start was not stored, or the records were restored into another topic. */
-		if (!is_abort_free && t->now.state == TXN_ONGOING)
+		/* The start was not stored, or the records were restored into another topic.  In
+		 * the second version of the protocol, the epoch alone identifies the transaction. */
+		bool is_identified = has_marker && t->now.version >= 2;
+
+		if (!is_abort_free && !is_identified && t->now.state == TXN_ONGOING)
 			return TXN_OUTCOME_AMBIGUOUS;
 		if (has_marker)
 			return get_current_outcome(t, true);

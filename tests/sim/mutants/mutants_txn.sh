@@ -41,3 +41,5 @@ mutant undecided_offsets_are_told_Redpanda_9571 broker/coord/group/offsets.c \
 by scene/a_decision_that_was_read_back_is_lost
 mutant decided_before_it_is_committed broker/coord/coord.c \
 	's/c->load_end < 0 \|\|\n\s+c->p->replica\.high_watermark < c->load_end/c->load_end < 0/'
+by schedule/an_open_transaction_outlasts_an_unverified_coordinator
+mutant a_transaction_with_its_own_epoch_is_ambiguous broker/core/txn/txn_history.c 's/ && !is_identified//'

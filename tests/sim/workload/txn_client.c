@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "broker/coord/coord.h"
 #include "tests/sim/check/rules.h"
 
 #define REST_MS 4000
@@ -143,6 +144,17 @@ static void on_news(void *arg)
 		txn_client_send(w);
 }
 
+/* Returns the last leader epoch in which the coordinator's log may have lost records. */
+static int32_t get_loss_epoch(const struct txn_client *w)
+{
+	const struct image_topic *t =
+		image_topic_named(w->client.cluster->decided, STR("__transaction_state"));
+	const struct image_partition *p =
+		t ? image_partition(t, coord_partition_of(str_of(w->id->name), t)) : NULL;
+
+	return p ? i32_max(p->loss_epoch, p->unverified_epoch) : 0;
+}
+
 static void begin(struct txn_client *w)
 {
 	if (w->client.cluster->is_quiet && w->is_fresh) {
@@ -159,6 +171,7 @@ static void begin(struct txn_client *w)
 	w->is_fresh = false;
 	w->txn = sim_txn_begin(w->id, w->place);
 	w->round++;
+	w->loss_epoch = get_loss_epoch(w);
 	w->begun_us = env_mono_us(w->client.env);
 	w->commits = !prng_chance(chance(w), 1, ABORT_ODDS);
 	w->is_hasty = !w->commits && prng_chance(chance(w), 1, 2);
@@ -204,6 +217,10 @@ static void check_sent_away(const struct txn_client *w, int16_t code, const char
 	int64_t open_us = env_mono_us(w->client.env) - w->begun_us;
 	bool is_in_time = w->txn < 0 || open_us < (int64_t)w->id->timeout_ms * 1000;
 
+	/* In the first generation, a coordinator that may have lost records cannot tell the open
+	 * transaction from an aborted one of the same epoch, and must abort it. */
+	if (w->generation == 1 && w->txn >= 0 && get_loss_epoch(w) > w->loss_epoch)
+		return;
 	if (txn_client_is_last(w) && w->id->n_open + w->id->n_lost == 0 &&
 	    w->id->n_failed == w->failed_n && is_in_time && w->client.cluster->has_true_clocks)
 		rule_broken(61, "%s: %s refuses %s: %s", w->id->name, what, w->client.machine->name,

@@ -55,6 +55,7 @@ struct txn_client {
 	/* the transaction */
 	int txn;
 	int64_t place, begun_us;
+	int32_t loss_epoch;     /* of the coordinator's log, when it began */
 	bool commits, is_hasty; /* the latter: ends it while records are on their way */
 	bool had_successor;     /* when it first asked to commit */
 	uint32_t round;         /* answers to what was sent in an earlier one are void */
