@@ -104,5 +104,6 @@ enum err plog_forget_lowered(struct plog *l, bool now)
 		return ERR_OK;
 	l->is_lowered = false;
 	l->names_changed = true;
+	l->is_unnamed |= !now; /* for start_marker_is_dir_unsynced, until the next flush */
 	return small_file_remove(l->home.env, l->dir, FILE_NAME);
 }

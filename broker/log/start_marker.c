@@ -13,6 +13,11 @@ bool start_marker_is_needed(const struct plog *l)
 	return l->is_lowered;
 }
 
+bool start_marker_is_dir_unsynced(const struct plog *l)
+{
+	return l->is_unnamed;
+}
+
 /* A disk that refuses a new inode usually still takes a second name for an old one. */
 static enum err create_marker(struct env *env, const char *dir, const char *path)
 {

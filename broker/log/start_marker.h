@@ -8,6 +8,9 @@
 
 /* Might a start after a crash ignore what the checkpoints say about this log? */
 bool start_marker_is_needed(const struct plog *);
+/* Might a power loss have the same effect, unless partition_meta_sync runs first?  It can take an
+ * unsynced partition.metadata away, or bring a removed recovery-point-lowered back. */
+bool start_marker_is_dir_unsynced(const struct plog *);
 /* Creates or raises it.  It is durable once `dir` is synced. */
 must_check enum err start_marker_put(struct env *, const char *dir, int64_t start);
 /* Before the log start becomes lower.  Blocks if there is a marker. */

@@ -1,8 +1,10 @@
 /* durable_start.c - see durable_start.h. */
 #include "broker/shard/partition/durable_start.h"
 
+#include "broker/log/format/partition_meta.h"
 #include "broker/log/start_marker.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/dirs/space.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 #include "common/base/log.h"
@@ -66,7 +68,7 @@ static void sync_marker(struct job *job)
 {
 	struct marker_job *j = CONTAINER_OF(job, struct marker_job, job);
 
-	j->err = job->home->files->sync_dir(job->home, j->path);
+	j->err = partition_meta_sync(job->home, j->path);
 }
 
 static void finish_marker(struct job *job)
@@ -83,33 +85,47 @@ static void finish_marker(struct job *job)
 	mem_free(j);
 }
 
-/* The name changes on the shard, so that it cannot overtake a truncation. */
-static void write_marker(struct partition *p)
+/* `start` is durable once the partition's directory is. */
+static void submit_sync(struct partition *p, int64_t start)
 {
 	struct marker_job *j = mem_alloc(sizeof(*j));
-	struct durable_start *d = &p->durable_start;
 
 	*j = (struct marker_job){ .job = { .work = sync_marker, .done = finish_marker }, .p = p };
 	partition_path(p, j->path);
-	d->marking = p->replica.log_start;
-	if ((j->err = start_marker_put(p->shard->env, j->path, d->marking))) {
-		note_result(p, d->marking, j->err);
-		mem_free(j);
-		return;
-	}
-	d->is_marking = true;
+	p->durable_start.marking = start;
+	p->durable_start.is_marking = true;
 	p->n_jobs++;
 	env_submit(p->shard->env, &j->job);
+}
+
+/* The name changes on the shard, so that it cannot overtake a truncation. */
+static void write_marker(struct partition *p)
+{
+	char path[PARTITION_PATH_MAX];
+	int64_t start = p->replica.log_start;
+	enum err e;
+
+	partition_path(p, path);
+	/* A clean-shutdown marker that the disk cannot remove makes a start discard this one. */
+	e = space_admits_append(p) ? start_marker_put(p->shard->env, path, start) : ERR_NOSPACE;
+	if (e)
+		note_result(p, start, e);
+	else
+		submit_sync(p, start);
 }
 
 void durable_start_end_checkpoint(struct partition *p, enum err written)
 {
 	const struct durable_start *d = &p->durable_start;
+	bool is_checkpointed;
 
 	if ((d->checkpointing <= d->offset && !d->was_refused) || !is_served(p))
 		return;
-	if (!written && !start_marker_is_needed(p->log))
+	is_checkpointed = !written && !start_marker_is_needed(p->log);
+	if (is_checkpointed && !start_marker_is_dir_unsynced(p->log))
 		note_result(p, d->checkpointing, ERR_OK);
+	else if (is_checkpointed && !d->is_marking)
+		submit_sync(p, d->checkpointing);
 	else if ((!written || written == ERR_NOSPACE) && !d->is_marking)
 		write_marker(p);
 }

@@ -12,3 +12,8 @@ mutant a_short_retention_is_set_without_asking controller/cli/cmd/cmd_configs.c 
 by scene/the_power_fails_after_a_trim
 mutant a_follower_reports_a_start_that_is_not_durable broker/shard/partition/durable_start.c \
 	's/d->offset = i64_min\(d->offset, start\)/d->offset = start/'
+by scene/a_trim_meets_a_clean_marker_that_cannot_be_removed
+mutant a_start_marker_is_written_under_a_clean_marker broker/shard/partition/durable_start.c \
+	's/space_admits_append\(p\)/true/'
+by schedule/a_trim_before_the_first_flush
+mutant a_trim_leaves_the_topic_id_unsynced broker/log/start_marker.c 's/return l->is_unnamed;/return false;/'

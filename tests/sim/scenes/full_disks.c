@@ -201,6 +201,29 @@ static void a_trim_works_on_a_full_copying_disk(struct stage *s)
 	expect_everywhere(s, "M3");
 }
 
+/* The start after the kill takes it for a clean stop.  Rule 52 checks the log start. */
+static void a_trim_meets_a_clean_marker_that_cannot_be_removed(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1 });
+	acked(s, "M1", ALL);
+	acked(s, "M2", ALL);
+	stop_node(s, X);
+	fill(s, "X", FILL_FROZEN);
+	start_node(s, X);
+	wait_leader(s, X);
+	delete_below(s, 1);
+	kill_node(s, X);
+	start_node(s, X);
+	wait_leader(s, X);
+	delete_below(s, 1);
+	fill(s, "X", FILL_NONE);
+	pass_ms(s, 61000); /* until the next checkpoint */
+	kill_node(s, X);
+	start_node(s, X);
+	wait_leader(s, X);
+	expect_log(s, X, "M2");
+}
+
 static void restart_full(struct stage *s, enum disk_fill how, void (*end)(struct stage *, int))
 {
 	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1 });
@@ -261,6 +284,8 @@ const struct scene full_disk_scenes[] = {
 	{ "a_trim_without_a_free_byte_survives_a_crash",
 	  a_trim_without_a_free_byte_survives_a_crash },
 	{ "a_trim_works_on_a_full_copying_disk", a_trim_works_on_a_full_copying_disk },
+	{ "a_trim_meets_a_clean_marker_that_cannot_be_removed",
+	  a_trim_meets_a_clean_marker_that_cannot_be_removed },
 	{ "a_killed_broker_serves_from_a_full_copying_disk",
 	  a_killed_broker_serves_from_a_full_copying_disk },
 	{ "a_stopped_broker_serves_from_a_disk_that_cannot_unlink",
