@@ -6,6 +6,7 @@
 #include "broker/log/format/logdir.h"
 #include "broker/log/format/partition_meta.h"
 #include "broker/log/journal/journal_replay.h"
+#include "broker/shard/dirs/second_copy.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/partition_open_priv.h"
 #include "broker/shard/partition/partition_rebuild.h"
@@ -57,7 +58,8 @@ void partition_load(struct job *job)
 		j->err = ERR_LOCKED;
 		return;
 	}
-	j->err = claim(j);
+	if (!(j->err = second_copy_vacate(job->home, dirs, j->p->dir, j->p->dir_name)))
+		j->err = claim(j);
 	dirs_name_give(dirs, j->p->dir_name);
 	if (j->err)
 		return;

@@ -123,6 +123,8 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 		 F_Z("partition", p->dir_name));
 	p->state = PARTITION_OFFLINE;
 	p->is_missing = true;
+	if (s->broker->dirs->has_unusable)
+		delay_applied(p);
 	if (!replica_dirs_is_missing(s->image, ip, p->replica.self)) {
 		delay_applied(p);
 		replica_report_lost(p, REPLICA_REPORT_MISSING);
@@ -133,16 +135,16 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 void partition_open_missing(struct partition *p, const struct image_topic *t)
 {
 	const struct image_partition *ip = image_partition(t, p->number);
-	bool is_leader = ip->leader == p->replica.self;
 
-	if (!replica_copies_may_rebuild(p->shard->image, ip, p->replica.self)) {
-		if (is_leader) /* elected by an older controller */
-			replica_report_lost(p, REPLICA_REPORT_DAMAGED);
+	/* As with a disk that fails later: its replicas must neither fill the other disks unasked,
+	 * nor win an unclean election with an empty log. */
+	if (p->shard->broker->dirs->has_unusable) {
+		replica_report_lost(p, REPLICA_REPORT_OFFLINE);
 		return;
 	}
-	/* As with a disk that fails later: its replicas must not fill the other disks unasked. */
-	if (!is_leader && p->shard->broker->dirs->has_unusable) {
-		replica_report_lost(p, REPLICA_REPORT_OFFLINE);
+	if (!replica_copies_may_rebuild(p->shard->image, ip, p->replica.self)) {
+		if (ip->leader == p->replica.self) /* elected by an older controller */
+			replica_report_lost(p, REPLICA_REPORT_DAMAGED);
 		return;
 	}
 	p->state = PARTITION_OPENING;

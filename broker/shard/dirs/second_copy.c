@@ -12,6 +12,8 @@
 #include "broker/log/trash_files.h"
 #include "common/base/log.h"
 
+#define KEY_BYTES (LOGDIR_NAME_MAX + 32)
+
 struct found_copy {
 	struct dir *dir;
 	struct replica_copy content;
@@ -69,6 +71,40 @@ static void add_outdated(struct dirs *d, struct dirs_row *row, int dir, const ch
 	d->has_outdated = true;
 }
 
+static struct str format_key(char key[KEY_BYTES], int dir, const char *name)
+{
+	snprintf(key, KEY_BYTES, "%s/%d/second", name, dir);
+	return str_of(key);
+}
+
+/* No lookup by name finds this row, so put_strays_aside retries the rename until there is space. */
+static void defer_rename(struct dirs *d, int dir, const char *name)
+{
+	struct dirs_row *copy = mem_alloc(sizeof(*copy) + KEY_BYTES);
+
+	copy->name = (struct str){ copy->text, strlen(name) };
+	copy->dir = dir;
+	copy->topic_id = prng_uuid(&d->env->prng); /* only makes the -stray name unique */
+	strmap_put(&d->found, format_key(copy->text, dir, name), copy);
+}
+
+enum err second_copy_vacate(struct env *env, struct dirs *d, int dir, const char *name)
+{
+	char key[KEY_BYTES], stray[LOGDIR_NAME_MAX];
+	struct dirs_row *copy = strmap_find(&d->found, format_key(key, dir, name));
+	enum err e;
+
+	if (!copy || copy->is_claimed)
+		return ERR_OK;
+	e = logdir_set_aside(env, d->v[dir].path, name, copy->topic_id, stray);
+	if (e && e != ERR_NOT_FOUND)
+		return e;
+	copy->is_claimed = true;
+	atomic_store(&copy->taken, true);
+	atomic_store(&d->v[dir].has_strays, true);
+	return ERR_OK;
+}
+
 enum err second_copy_resolve(struct dirs *d, struct dirs_row *row, int dir, const char *name)
 {
 	struct found_copy first, second, *kept = &first, *other = &second;
@@ -103,6 +139,8 @@ enum err second_copy_resolve(struct dirs *d, struct dirs_row *row, int dir, cons
 		 F_Z("partition", name), F_Z("kept", kept->dir->path),
 		 F_I64("log_end", kept->content.end), F_Z("other", other->dir->path),
 		 F_I64("other_log_end", other->content.end));
+	if (e == ERR_NOSPACE)
+		defer_rename(d, (int)(other->dir - d->v), name);
 	if (e)
 		return e == ERR_NOSPACE ? ERR_OK : e;
 	atomic_store(&other->dir->has_strays, true);

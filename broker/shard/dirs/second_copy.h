@@ -11,3 +11,6 @@
  * decided if a copy cannot be read.  Blocks. */
 must_check enum err second_copy_resolve(struct dirs *, struct dirs_row *, int dir,
 					const char *name);
+/* Before a replica takes that path: renames a copy that a full disk has kept there.  The caller
+ * holds the name (dirs_name_take).  Blocks only if there was such a copy. */
+must_check enum err second_copy_vacate(struct env *, struct dirs *, int dir, const char *name);

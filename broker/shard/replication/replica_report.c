@@ -16,6 +16,7 @@ struct report {
 	struct partition *p;
 	enum replica_report_of of, asked;
 	bool is_asking;
+	bool is_missing_due; /* no other report implies that one, so it goes first */
 	struct timer again;
 	struct ctl_call call;
 	struct arena arena;
@@ -34,6 +35,7 @@ void replica_report_lost(struct partition *p, enum replica_report_of of)
 	if (!r) {
 		r = p->report = mem_alloc(sizeof(*r));
 		r->p = p;
+		r->is_missing_due = of == REPLICA_REPORT_MISSING;
 		arena_init(&r->arena, ASK_ARENA_MAX);
 		timer_init(&r->again, ask, r);
 	} else if (of <= r->of) {
@@ -64,6 +66,7 @@ static void ask(void *arg)
 	int32_t self_id = s->broker->conf->node_id;
 	const struct image_broker *self = image_broker(s->image, self_id);
 
+	timer_clear(s->env, &r->again);
 	if (p->is_dropped || s->is_stopping)
 		return;
 	weir__request__init(&r->request);
@@ -78,16 +81,16 @@ static void ask(void *arg)
 	r->replicas[0] = &r->replica;
 	r->replica.topic_id = uuid_bytes(&p->topic_id);
 	r->replica.partition = p->number;
-	r->replica.is_offline = r->of == REPLICA_REPORT_OFFLINE;
-	r->replica.has_is_missing = r->replica.is_missing = r->of == REPLICA_REPORT_MISSING;
-	r->replica.is_damaged = r->of == REPLICA_REPORT_DAMAGED || r->replica.is_missing;
+	r->asked = r->is_missing_due ? REPLICA_REPORT_MISSING : r->of;
+	r->replica.is_offline = r->asked == REPLICA_REPORT_OFFLINE;
+	r->replica.has_is_missing = r->replica.is_missing = r->asked == REPLICA_REPORT_MISSING;
+	r->replica.is_damaged = r->asked == REPLICA_REPORT_DAMAGED || r->replica.is_missing;
 	arena_reset(&r->arena);
 	r->call = (struct ctl_call){ .request = &r->request,
 				     .timeout_ms = ASK_TIMEOUT_MS,
 				     .arena = &r->arena,
 				     .done = answered,
 				     .arg = r };
-	r->asked = r->of;
 	r->is_asking = true;
 	p->n_jobs++;
 	ctl_ask(s, &r->call);
@@ -99,11 +102,13 @@ static void answered(struct ctl_call *c)
 	struct report *r = c->arg;
 	struct partition *p = r->p;
 	struct shard *s = p->shard;
+	bool has_failed = c->code != KERR_NONE && c->code != KERR_UNSUPPORTED_VERSION;
 
 	r->is_asking = false;
+	r->is_missing_due &= has_failed;
 	if (p->is_dropped || s->is_stopping) {
 		/* nobody needs to know any more */
-	} else if (c->code != KERR_NONE && c->code != KERR_UNSUPPORTED_VERSION) {
+	} else if (has_failed) {
 		timer_after_ms(s->env, &r->again, AGAIN_MS);
 	} else if (r->of != r->asked) {
 		ask(r);

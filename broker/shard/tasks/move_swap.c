@@ -12,6 +12,7 @@
 #include "broker/log/format/partition_meta.h"
 #include "broker/shard/dirs/dir_assignments.h"
 #include "broker/log/start_marker.h"
+#include "broker/shard/dirs/second_copy.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/flushing.h"
@@ -82,8 +83,10 @@ static enum err rename_if_free(struct move *m, char retired[LOGDIR_NAME_MAX])
 	if (!dirs_name_take(dirs, p->dir_name))
 		return ERR_LOCKED;
 	snprintf(to, sizeof(to), "%s/%s", dirs->v[m->dir].path, p->dir_name);
-	e = partition_meta_read(p->shard->env, to, &id);
-	e = !e && !uuid_eq(id, p->topic_id) ? ERR_LOCKED : rename_both(m, to, retired);
+	if (!(e = second_copy_vacate(p->shard->env, dirs, m->dir, p->dir_name))) {
+		e = partition_meta_read(p->shard->env, to, &id);
+		e = !e && !uuid_eq(id, p->topic_id) ? ERR_LOCKED : rename_both(m, to, retired);
+	}
 	dirs_name_give(dirs, p->dir_name);
 	return e;
 }

@@ -295,6 +295,10 @@ by scene/a_kill_before_the_copy_is_cut
 mutant copy_of_before_is_believed broker/shard/tasks/move.c 's/if \(!is_of_now\(m\)\)/(void)is_of_now; if (false)/'
 by scene/the_directory_of_before_fails
 mutant the_older_copy_is_kept broker/shard/dirs/second_copy.c 's/if \(order < 0/if (order > 0/'
+by scene/a_second_copy_is_renamed_when_there_is_space
+mutant a_second_copy_keeps_its_name broker/shard/dirs/second_copy.c 's/if \(e == ERR_NOSPACE\)/if (false)/'
+by scene/an_unusable_directory_gets_no_unclean_election
+mutant an_unusable_directory_is_given_up broker/shard/partition_open.c 's/dirs->has_unusable/dirs == NULL/g'
 # ---- a broker that stops, or was stopped
 by scene/the_next_leader_hears_of_it_late
 mutant relay_asks_once broker/api/data/relay.c \

@@ -3,6 +3,7 @@
 #include "tests/sim/faults/unplug.h"
 #include "tests/sim/scenes/lib/scene_move.h"
 #include "tests/sim/scenes/lib/stage.h"
+#include "tests/sim/world/disk.h"
 
 static const struct image_partition *get_decided(struct stage *s, int partition)
 {
@@ -96,9 +97,58 @@ static void a_rebuilt_replica_outlives_the_old_disk(struct stage *s)
 	expect(s, dir_of(s, Y) == home, "the rebuilt copy to stay");
 }
 
+static void an_unusable_directory_gets_no_unclean_election(struct stage *s)
+{
+	open_stage(
+		s,
+		&(struct staging){
+			.brokers = 1, .rf = 1, .min_isr = 1, .log_dirs = 2, .is_unclean = true });
+	acked(s, "M1", ALL);
+	pass_ms(s, 1000);
+	break_dir_of(s, X, 0);
+	kill_node(s, X);
+	start_node(s, X);
+	expect_missing(s, X);
+	kill_node(s, X);
+	mend_disk(s, X);
+	start_node(s, X);
+	wait_leader(s, X);
+	expect_log(s, X, "M1");
+}
+
+/* Y cannot rename its old copy at the start, and gets space later. */
+static void a_second_copy_is_renamed_when_there_is_space(struct stage *s)
+{
+	int old;
+
+	open_stage(s, &(struct staging){ .min_isr = 2, .log_dirs = 2 });
+	acked(s, "M1", ALL);
+	wait_whole(s);
+	old = dir_of(s, Y);
+	kill_and_unplug(s, Y);
+	wait_isr(s, "XZ");
+	start_node(s, Y);
+	acked(s, "M2", ALL);
+	expect_everywhere(s, "M1 M2");
+	disk_fill(stage_machine(s, Y)->disk, FILL_FROZEN);
+	restart_with_all_dirs(s, Y);
+	pass_ms(s, 2500);
+	expect(s, has_file(s, Y, old, "partition.metadata"), "the old copy to keep its name");
+	disk_fill(stage_machine(s, Y)->disk, FILL_NONE);
+	pass_ms(s, 2500);
+	expect_one_place(s, Y);
+	begin_dir_move(s, Y, old);
+	wait_moved(s, Y, old);
+	expect_everywhere(s, "M1 M2");
+}
+
 const struct scene missing_dir_scenes[] = {
 	{ "every_replica_loses_its_directory", every_replica_loses_its_directory },
 	{ "a_directory_goes_before_its_assignment", a_directory_goes_before_its_assignment },
 	{ "a_rebuilt_replica_outlives_the_old_disk", a_rebuilt_replica_outlives_the_old_disk },
+	{ "an_unusable_directory_gets_no_unclean_election",
+	  an_unusable_directory_gets_no_unclean_election },
+	{ "a_second_copy_is_renamed_when_there_is_space",
+	  a_second_copy_is_renamed_when_there_is_space },
 	{ NULL, NULL },
 };
