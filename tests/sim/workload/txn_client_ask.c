@@ -1,5 +1,7 @@
 /* txn_client_ask.c - what a transactional producer asks the coordinators of its id and of the group
  * whose offsets it commits. */
+#include <stdio.h>
+
 #include "common/wire/schema.h"
 #include "kafka/add_offsets_to_txn.h"
 #include "kafka/add_partitions_to_txn.h"
@@ -147,7 +149,21 @@ static void ask_epoch(struct txn_client *w)
 
 /* ---- its place on the tape ------------------------------------------------------------------ */
 
-static int64_t offset_in(const struct offset_fetch_response *r, int16_t *code)
+/* Positions are committed as offsets of the first partition, and may lie beyond its end.  A cut
+ * lowers those even if it loses nothing, so their metadata repeats them. */
+static int64_t get_position(const struct cluster *c, int64_t offset, struct str metadata)
+{
+	const struct image_partition *p = cluster_decided(c, &c->topic[0], 0);
+	int64_t position;
+
+	if (!p || metadata.n == 0 || parse_i64(metadata, &position))
+		return offset;
+	return offset < position && offset >= log_cuts_lower(&p->cuts, 0, position) ? position
+										    : offset;
+}
+
+static int64_t offset_in(const struct cluster *c, const struct offset_fetch_response *r,
+			 int16_t *code)
 {
 	if (r->n_groups > 0) {
 		const struct offset_fetch_response_group *g = &r->groups[0];
@@ -156,13 +172,15 @@ static int64_t offset_in(const struct offset_fetch_response *r, int16_t *code)
 		if (*code != KERR_NONE || g->n_topics == 0)
 			return -1;
 		*code = g->topics[0].partitions[0].error_code;
-		return g->topics[0].partitions[0].committed_offset;
+		return get_position(c, g->topics[0].partitions[0].committed_offset,
+				    g->topics[0].partitions[0].metadata);
 	}
 	*code = r->error_code;
 	if (*code != KERR_NONE || r->n_topics == 0)
 		return -1;
 	*code = r->topics[0].partitions[0].error_code;
-	return r->topics[0].partitions[0].committed_offset;
+	return get_position(c, r->topics[0].partitions[0].committed_offset,
+			    r->topics[0].partitions[0].metadata);
 }
 
 static int32_t group_epoch(const struct txn_client *w)
@@ -174,7 +192,7 @@ static void on_place(void *arg, enum err e, const void *reply)
 {
 	struct txn_client *w = arg;
 	int16_t code = 0;
-	int64_t offset = e ? -1 : offset_in(reply, &code);
+	int64_t offset = e ? -1 : offset_in(w->client.cluster, reply, &code);
 
 	w->is_asking = false;
 	if (e || code == KERR_NOT_COORDINATOR || code == KERR_COORDINATOR_NOT_AVAILABLE ||
@@ -312,11 +330,15 @@ static void commit_offset(struct txn_client *w)
 	struct txn_offset_commit_request_partition partition;
 	struct txn_offset_commit_request_topic topic;
 	struct txn_offset_commit_request q;
+	char position[24];
 
 	schema_init(&txn_offset_commit_request_schema, &q);
 	schema_init(&txn_offset_commit_request_topic_schema, &topic);
 	schema_init(&txn_offset_commit_request_partition_schema, &partition);
 	partition.committed_offset = w->id->v[w->txn].to;
+	snprintf(position, sizeof(position), "%lld", (long long)partition.committed_offset);
+	if (partition.committed_offset > w->client.cluster->topic[0].truth[0].high_watermark)
+		partition.committed_metadata = str_of(position);
 	topic.name = str_of(w->client.cluster->topic[0].name);
 	topic.topic_id = w->client.cluster->topic[0].id;
 	topic.partitions = &partition;
