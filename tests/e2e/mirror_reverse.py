@@ -178,6 +178,29 @@ def a_source_that_lost_copied_records_rejoins_from_the_last_common_epoch():
 
 
 @test
+def a_source_keeps_no_record_at_the_offset_of_a_trimmed_abort_marker():
+    with mirror.pair() as (east, west):
+        east.weir("topics", "create", "t", "-p", "1")
+        mirror.create(west, east)
+        writer = producer(east, transactional_id="w", transaction_timeout_ms=600000)
+        writer.init_transactions(120)
+        writer.begin_transaction()
+        send_ok(writer, "t", "0")
+        mirror.wait_caught_up(west, east, "t")
+        mirror.failover(west)
+        write(east, "t", 100, 101)
+        writer.abort_transaction(120 * PATIENCE)
+        write(west, "t", 2, 5)
+        expect_eq(run_json(west, "reverse", "m", "--dry-run")["items"][0]["common_end"], 1, "the common end before the trim")
+        west.weir("topics", "trim", "t-0", "--before", "2", "--yes")
+        run(west, "reverse", "m", "--yes", says=("t-0 rejoin 0 3 3", "cannot be compared"))
+        mirror.wait_caught_up(east, west, "t")
+        expect_eq(records.consume(east, "t"), number_lines(2, 5), "the records of the old source")
+        east.weir("trash", "restore", "t", "--as", "lost")
+        expect(number_lines(100, 101) in records.consume(east, "lost"), "the uncopied record is not in the trash")
+
+
+@test
 def secured_clusters_need_credentials_for_both_directions():
     with Secure(1, mirror.CONF) as east:
         of_east = os.environ["WEIR_COMMAND_CONFIG"]

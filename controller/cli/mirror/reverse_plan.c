@@ -119,7 +119,7 @@ struct compared_side {
 };
 
 /* As a follower finds where to truncate (KIP-279): the end of the last epoch that both logs have.
- * Returns -1 if a leader does not respond. */
+ * Returns 0 if they have none, and -1 if a leader does not respond. */
 static int64_t find_common_end(struct compared_side *here, struct compared_side *there,
 			       int32_t epoch, int64_t limit)
 {
@@ -129,12 +129,12 @@ static int64_t find_common_end(struct compared_side *here, struct compared_side 
 		if (!cluster_probe_find_epoch_end(&here->probe, here->partition, epoch, &ours))
 			return -1;
 		if (ours.epoch < 0)
-			return limit;
+			return 0;
 		if (!cluster_probe_find_epoch_end(&there->probe, there->partition, ours.epoch,
 						  &theirs))
 			return -1;
 		if (theirs.epoch < 0)
-			return limit;
+			return 0;
 		limit = i64_min(limit, i64_min(ours.end, theirs.end));
 		if (theirs.epoch == ours.epoch)
 			return limit;
@@ -143,30 +143,45 @@ static int64_t find_common_end(struct compared_side *here, struct compared_side 
 	return 0;
 }
 
+static bool may_be_rewritten(const struct image_partition *p)
+{
+	return p->cuts.n > 0 || p->loss_epoch > 0 || p->unverified_epoch > 0;
+}
+
 static bool compare_partition(const struct reverse_plan *plan, struct reversed_topic *t, int32_t p,
 			      struct compared_side *here, struct compared_side *there)
 {
 	const struct image_partition *ours = image_partition(t->here->image, p);
+	const struct image_partition *theirs = image_partition(t->there, p);
 	struct reversed_partition *to = &t->partitions[p];
-	int64_t copied_end = ours->mirroring.copied_end, start;
+	int64_t copied_end = ours->mirroring.copied_end, own_start, start;
+	/* A promotion has compared the logs.  A failover has not, and its abort markers lie below
+	 * copied_end. */
+	bool is_copy_equal = t->here->state == TOPIC_STATE(PROMOTED) && !may_be_rewritten(ours) &&
+			     !may_be_rewritten(theirs);
 
 	here->partition = cluster_probe_find_partition(here->all, t->there->name, p);
 	there->partition = cluster_probe_find_partition(there->all, t->there->name, p);
 	if (!here->partition || !there->partition || there->partition->end < 0)
 		return false;
-	to->common_end = to->source_end = there->partition->end;
-	if (t->here->state == TOPIC_STATE(PROMOTED) && to->source_end == copied_end)
+	to->source_end = there->partition->end;
+	to->common_end = i64_min(copied_end, to->source_end);
+	if (is_copy_equal && to->source_end == copied_end)
 		return true;
 	to->common_end = find_common_end(
-		here, there,
-		i32_min(ours->leader_epoch, image_partition(t->there, p)->leader_epoch),
-		i64_min(copied_end, to->source_end));
-	if (to->common_end < 0 || to->common_end == to->source_end)
-		return to->common_end >= 0;
-	if (!cluster_probe_find_offset(&there->probe, there->partition, EARLIEST, &start))
+		here, there, i32_min(ours->leader_epoch, theirs->leader_epoch), to->common_end);
+	if (to->common_end < 0 ||
+	    !cluster_probe_find_offset(&here->probe, here->partition, EARLIEST, &own_start) ||
+	    !cluster_probe_find_offset(&there->probe, there->partition, EARLIEST, &start))
 		return false;
+	/* A log reports its start as the end of every epoch that it has deleted, so the logs may
+	 * differ anywhere below.  The start is read last, because it may advance. */
+	to->is_unverified = !is_copy_equal && start < to->common_end && to->common_end <= own_start;
+	if (to->common_end == to->source_end && !to->is_unverified)
+		return true;
 	/* Compaction may have removed values there that only the records set aside had replaced. */
-	if (to->common_end <= start || view_topic_conf(&plan->there->view, t->there).is_compacted)
+	if (to->is_unverified || to->common_end <= start ||
+	    view_topic_conf(&plan->there->view, t->there).is_compacted)
 		to->common_end = 0;
 	to->set_aside = to->source_end - i64_max(to->common_end, start);
 	return true;
@@ -240,9 +255,9 @@ static void add_topic_rows(struct out *o, const struct reversed_topic *t)
 	static const char *const steps[] = { "promote", "rejoin", "reversed", "skip" };
 
 	for (int32_t p = 0; p < (t->there ? t->there : t->here->image)->n_partitions; p++) {
-		struct reversed_partition at = t->partitions
-						       ? t->partitions[p]
-						       : (struct reversed_partition){ -1, -1, -1 };
+		struct reversed_partition at =
+			t->partitions ? t->partitions[p]
+				      : (struct reversed_partition){ -1, -1, -1, false };
 
 		out_str(o, arena_printf(&o->cli->mem, "%s-%d", t->here->name, p));
 		out_z(o, steps[t->step]);
@@ -251,6 +266,18 @@ static void add_topic_rows(struct out *o, const struct reversed_topic *t)
 		o->color = at.set_aside > 0 ? OUT_RED : OUT_PLAIN;
 		out_known(o, at.set_aside);
 	}
+}
+
+static void warn_of_unverified(const struct reversed_topic *t)
+{
+	for (int32_t p = 0; t->partitions && p < t->there->n_partitions; p++)
+		if (t->partitions[p].is_unverified)
+			fprintf(stderr,
+				"warning: all of the source's %s-%d is set aside: the logs cannot "
+				"be "
+				"compared, because this cluster has deleted the records that it "
+				"copied\n",
+				t->here->name, p);
 }
 
 void reverse_plan_print(const struct reverse_plan *plan)
@@ -278,5 +305,7 @@ void reverse_plan_print(const struct reverse_plan *plan)
 		       "compacted partition that differs is copied anew.\n",
 		       plan->set_aside, trash.keep_ms > 0 ? ", which go to its trash" : "");
 	fflush(stdout);
+	for (int i = 0; i < plan->n_topics; i++)
+		warn_of_unverified(&plan->topics[i]);
 	trash_promise_warn(&trash, "the source");
 }
