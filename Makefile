@@ -328,7 +328,7 @@ mutants: ## known bugs put back, one at a time: the simulator must find each; BU
 	@tests/sim/mutants/mutants.sh $(BUG)
 .PHONY: combined
 combined: all ## drawn sequences of operations on two real clusters: N= seeds from SEED= on; SHRINK=no
-	@BUILD=$(abspath $(B)) tests/combined/run.py --seed $(or $(SEED),1) --count $(or $(N),200) \
+	@BUILD=$(abspath $(B)) tests/combined/run.py --regressions --seed $(or $(SEED),1) --count $(or $(N),200) \
 		--jobs $(WAITING_JOBS) $(if $(filter no,$(SHRINK)),--no-shrink)
 .PHONY: chaos chaos-mutants
 chaos: all ## every plan of weir chaos: 300 faults or more, and no anomaly; T= picks plans

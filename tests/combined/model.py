@@ -49,6 +49,7 @@ class Log:
         self.view = View({}, set(), 0, 0, 0)
         self.absent = set()        # values that must not come back
         self.may_abort = set()     # values that may be hidden although their producer committed them
+        self.seen = set()          # values of all readings
         self.trimmed = {}
         self.replicas = {}         # {broker: its records when it was last in sync}
         self.was_cut = False
@@ -72,6 +73,7 @@ class Log:
         if view.stable < view.end and not may_await_marker and not self.source:
             raise Pending("hanging", f"read_committed stops at offset {view.stable}, although no transaction is open")
         self.records, self.view, self.acknowledged = dict(view.records), view, {}
+        self.seen |= offsets.keys()
 
     def check_transactions(self, view, outcomes):
         check_committed(view.visible, outcomes)
@@ -88,6 +90,11 @@ class Log:
         if here.end != there.end or len({here.epoch, there.epoch} - {None}) > 1:
             raise Pending("not-copied", f"the copy ends at offset {here.end} in epoch {here.epoch}, "
                                         f"its source at {there.end} in {there.epoch}")
+
+    def rejoin(self, source):
+        self.source = source
+        forbid(collect_values(self.records) - source.seen - self.progress.excused, "not-set-aside",
+               "kept by a rejoin, although the new source never had them")
 
     def follow_trims(self):
         """A mirror that follows deletions may at any time remove the records that its source has removed."""

@@ -6,6 +6,7 @@ A step is an operation's name and arguments, as words.  `choices(world)` lists t
 import collections
 import random
 
+import ops_backup as backup
 import ops_clients as clients
 import ops_mirror as mirror
 import ops_nodes as nodes
@@ -26,14 +27,18 @@ OPERATIONS = {row[0]: Operation(*row) for row in (
     ("txn-abort", "trash restarts", 1, clients.find_abortable, clients.abort_by_command),
     ("create", "trash mirror", 1, topics.find_creations, World.create_topic),
     ("delete", "trash stale", 4, topics.find_deletions, topics.delete_topic),
+    ("delete-moving", "trash moves", 1, topics.find_deletions_during_moves, topics.delete_during_move),
+    ("undelete-paused", "stale", 2, topics.find_pausable_replicas, topics.undelete_from_paused),
     ("undelete", "trash stale", 8, topics.find_deleted, topics.undelete_topic),
     ("trim", "trims", 3, topics.find_trims, topics.trim_topic),
     ("trash-restore", "trims trash", 3, topics.find_removed_records, topics.restore_records),
     ("trash-purge", "trims", 1, topics.find_purges, topics.purge_trash),
-    ("note-time", "backup", 6, lambda w: [()] if w.outcomes and not w.noted_time else [], topics.note_time),
-    ("backup", "backup", 3, topics.find_backups, topics.create_backup),
-    ("restore", "backup", 3, topics.find_restores, topics.restore_backup),
-    ("restore-until", "backup", 3, topics.find_timed_restores, topics.restore_until),
+    ("note-time", "backup", 6, lambda w: [()] if w.outcomes and not w.noted_time else [], backup.note_time),
+    ("backup", "backup", 3, backup.find_backups, backup.create_backup),
+    ("backup-prune", "backup", 3, backup.find_prunings, backup.prune_backup),
+    ("restore-earlier", "backup", 4, backup.find_earlier_restores, backup.restore_generation),
+    ("restore", "backup", 3, backup.find_restores, backup.restore_backup),
+    ("restore-until", "backup", 3, backup.find_timed_restores, backup.restore_until),
     ("restart", "restarts", 3, nodes.find_restarts, nodes.restart_node),
     ("restart-cluster", "restarts", 2, nodes.find_cluster_restarts, nodes.restart_cluster),
     ("kill", "outages stale", 6, nodes.find_kills, nodes.kill_broker),
@@ -52,6 +57,7 @@ OPERATIONS = {row[0]: Operation(*row) for row in (
     ("mirror-promote", "mirror", 1, require("active", condition=Mirror.is_intact), mirror.promote_mirror),
     ("mirror-failover", "mirror", 2, require("active", "paused", condition=Mirror.is_target_online), mirror.fail_over),
     ("mirror-reverse", "mirror", 1, require("active", condition=Mirror.is_intact), mirror.reverse_mirror),
+    ("mirror-undo", "mirror", 1, require("active", condition=Mirror.is_intact), mirror.undo_reversal),
     ("mirror-rejoin", "mirror", 6, require("switched", condition=Mirror.is_intact), mirror.reverse_mirror),
     ("mirror-delete", "mirror", 1, require("switched"), mirror.delete_mirror),
 )}

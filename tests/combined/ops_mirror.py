@@ -1,9 +1,11 @@
 """Operations on the mirror.  There is one at a time, and its pattern names exactly its topics."""
+import contextlib
+
 from clients import IdempotentProducer
 from lib.mirror import NAME, describe_topic
-from model import Log, Pending, collect_values
-from ops_clients import stop_consumers
-from sites import INTERNAL
+from model import Log, Pending, Violation, collect_values
+from ops_clients import produce, stop_consumers, write_in_transaction
+from sites import INTERNAL, UNSAFE, Refused
 
 SWITCH = ("--yes", "--wait", "90s")
 
@@ -182,15 +184,30 @@ def reverse_mirror(w):
     stop_applications(m.source)
     w.check()
     rows = m.run("reverse", *SWITCH)["items"]
-    if m.state == "switched":
-        for row in rows:
-            if row["set_aside"]:
-                m.origins[row["partition"].removesuffix("-0")].cut(row["common_end"])
-    else:
+    for row in rows:
+        topic = row["partition"].removesuffix("-0")
+        # A planned reversal may set aside only records that the new source has deleted.
+        if row["set_aside"] and (m.state == "switched" or m.target.logs[topic].view.start >= row["source_end"]):
+            m.origins[topic].cut(row["common_end"])
+    if m.state != "switched":
         finish_switch(w)
     w.mirror = Mirror(m.target, m.source, m.follows_deletions)
     for topic, log in m.origins.items():
-        log.source = w.mirror.origins[topic] = m.target.logs[topic]
+        w.mirror.origins[topic] = m.target.logs[topic]
+        with w.name_log(m.source, topic):
+            log.rejoin(m.target.logs[topic])
+
+
+def undo_reversal(w):
+    """An open transaction stops the reversal after it has sealed the source."""
+    m = w.mirror
+    write_in_transaction(w, m.source)
+    w.check()
+    with contextlib.suppress(Refused):
+        m.run("reverse", "--yes", "--wait", "1ms", refusals=[UNSAFE])
+        raise Violation("reversed", "the mirror was reversed during a transaction")
+    m.run("reverse", "--undo")
+    produce(w, m.source)
 
 
 def delete_mirror(w):

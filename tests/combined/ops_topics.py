@@ -1,18 +1,12 @@
-"""Operations on topics: creation, deletion, trims, the trash and backups."""
+"""Operations on topics: creation, deletion, trims and the trash."""
 import base64
-import datetime
-import os
-import time
 
-from lib.cluster import wait_for
-from model import Log, Pending, slice_records
-from ops_clients import stop_consumers
+from model import Log, Pending, Violation, slice_records
 from ops_mirror import follow_deletion, is_deletion_followed, release_topic
-from ops_nodes import PLACEMENTS, parse_brokers
-from sites import INTERNAL, Refused
+from ops_nodes import PLACEMENTS, find_moves, kill_broker, parse_brokers
+from sites import UNSAFE, Refused
 
 NAMES = "abcd"
-UNSAFE = 6
 
 
 def list_free_names(site):
@@ -45,6 +39,39 @@ def delete_topic(w, site, topic):
     site.note_deletion(topic)
     if is_deletion_followed(w, site, topic):
         follow_deletion(w, topic)
+
+
+def find_deletions_during_moves(w):
+    """Moves that copy a replica, and keep the replication factor."""
+    deletions = find_deletions(w)
+    return [(site, topic, to) for site, topic, to in find_moves(w) if (site, topic) in deletions
+            for old, new in [(set(site.partitions[topic].replicas), set(parse_brokers(to)))] if len(old) == len(new) and old != new]
+
+
+def delete_during_move(w, site, topic, to):
+    site.reassign(topic, replicas=parse_brokers(to), flags=("--throttle", "1B/s", "--no-wait"))
+    delete_topic(w, site, topic)
+
+
+def find_pausable_replicas(w):
+    return [(site, topic, broker) for site in w.sites if site.is_whole() for topic in site.list_writable()
+            if len(site.partitions[topic].replicas) == 2 and not is_deletion_followed(w, site, topic)
+            for broker in site.partitions[topic].replicas]
+
+
+def undelete_from_paused(w, site, topic, broker):
+    """A paused broker misses writes and the deletion.  It then has the only replica that an undelete can reach."""
+    other, = set(site.partitions[topic].replicas) - {broker}
+    with site.pause_broker(broker):
+        w.retry(site.check_settled)
+        for _ in range(2):    # the response to its last fetch may bring it the first batch
+            site.producers[0].write([topic], 1)
+        w.retry(lambda: w.check_log(site, topic))
+        delete_topic(w, site, topic)
+    w.check()
+    kill_broker(w, site, other)
+    w.check()
+    undelete_topic(w, site, topic, topic)
 
 
 def find_deleted(w):
@@ -80,6 +107,9 @@ def undelete_topic(w, site, topic, name):
         log.allow_aborts()
     log.source, log.replicas = None, {}    # a stopped broker leaves its replica in the trash
     site.logs[name] = site.deleted.pop(topic)[0]
+    w.retry(site.check_settled)
+    if len(site.partitions[name].replicas) > len(partition.replicas):
+        raise Violation("replicas", f"{site} {name} had the replicas {partition.replicas}, and has {site.partitions[name].replicas}")
 
 
 def find_trims(w):
@@ -127,44 +157,3 @@ def purge_trash(w, site):
     site.deleted.clear()
     for log in site.logs.values():
         log.was_purged = True
-
-
-def note_time(w):
-    """Takes a millisecond in which no client does anything, for `backup restore --until`."""
-    now = time.time()
-    wait_for(lambda: time.time() > now + 0.004, 10, "the clock to advance")
-    text = datetime.datetime.fromtimestamp(now + 0.002, datetime.UTC).isoformat(timespec="milliseconds")
-    w.noted_time = text.replace("+00:00", "Z"), len(w.outcomes)
-    for site, topic in find_topics(w):
-        site.logs[topic].earlier = site.logs[topic].snapshot()
-
-
-def find_backups(w):
-    return [(site,) for site in w.sites if site.logs and site.is_online(*INTERNAL, *site.logs)]
-
-
-def create_backup(w, site):
-    site.run("backup", "create", os.path.join(site.dir, "backup"))
-    site.backup = {topic: log.snapshot() for topic, log in site.logs.items()}
-
-
-def find_restores(w):
-    return [(origin, topic, site, name) for origin in w.sites for topic in sorted(origin.backup)
-            for site in w.sites if site.is_online(*INTERNAL) for name in choose_name(site, topic)]
-
-
-def restore_backup(w, origin, topic, site, name, *flags):
-    stop_consumers(site)
-    site.run("backup", "restore", os.path.join(origin.dir, "backup"), topic, *["--as", name] * (name != topic),
-             "--replication-factor", len(site.list_running()), *flags)
-    site.logs[name] = origin.backup[topic].snapshot()
-
-
-def find_timed_restores(w):
-    return [args for args in find_restores(w) if args[0].backup[args[1]].earlier]
-
-
-def restore_until(w, origin, topic, site, name):
-    until, last_value = w.noted_time
-    restore_backup(w, origin, topic, site, name, "--until", until)
-    site.logs[name] = origin.backup[topic].rewind(last_value)

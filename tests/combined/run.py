@@ -13,6 +13,7 @@ sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from lib.cluster import PATIENCE, Failed
 from model import Violation
 from operations import OPERATIONS, draw_steps, list_steps
+from regressions import REGRESSIONS
 from shrink import shrink
 from sites import Refused
 from world import World
@@ -94,6 +95,7 @@ def parse_arguments():
     parser.add_argument("--count", type=int, default=1, help="the number of seeds")
     parser.add_argument("--jobs", type=int, default=1, help="sequences that run at the same time")
     parser.add_argument("--replay", type=parse_steps, metavar="STEPS", help="run these steps instead of seeds")
+    parser.add_argument("--regressions", action="store_true", help="also run the sequences of regressions.py")
     parser.add_argument("--no-shrink", action="store_true", help="print failing sequences as they ran")
     parser.add_argument("--timeout", type=float, default=40 * PATIENCE, help="seconds to wait for a condition")
     args = parser.parse_args()
@@ -105,6 +107,8 @@ def parse_arguments():
 def main():
     args = parse_arguments()
     sources = {"replay": args.replay} if args.replay else {f"seed-{n}": n for n in range(args.seed, args.seed + args.count)}
+    if args.regressions:
+        sources |= {name: parse_steps(text) for name, text in REGRESSIONS.items()}
     counts, failures, n_failed = collections.Counter(dict.fromkeys(OPERATIONS, 0)), {}, 0
     with concurrent.futures.ProcessPoolExecutor(min(args.jobs, len(sources))) as pool:
         for name, result in zip(sources, pool.map(run_sequence, sources.values(), [args.timeout] * len(sources))):
@@ -113,8 +117,11 @@ def main():
                 n_failed += 1
                 failures.setdefault(result.rule, (name, result))
                 print(f"FAIL combined/{name} {result.rule}: {result.detail}\n    {format_replay(result)}", flush=True)
+            elif name in REGRESSIONS and result.steps != sources[name]:
+                n_failed += 1
+                print(f"FAIL combined/{name}: only these steps were possible\n    {format_replay(result)}", flush=True)
             else:
-                planned = f" of {len(args.replay)}" if args.replay else ""
+                planned = f" of {len(args.replay)}" if name == "replay" else ""
                 print(f"PASS combined/{name} ({len(result.steps)}{planned} steps, {result.seconds:.1f} s)", flush=True)
         # Shrinking takes minutes, so it is done for the first failure of each rule.
         results = [result for _, result in failures.values()]

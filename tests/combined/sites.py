@@ -1,5 +1,6 @@
 """One of the two clusters: its brokers, disks and topics, and the commands that were run against it."""
 import collections
+import contextlib
 import json
 import os
 import re
@@ -14,6 +15,7 @@ from model import Pending, Violation
 
 BROKERS = (1, 2, 3)
 INTERNAL = ("__consumer_offsets", "__transaction_state", "__share_group_state")
+UNSAFE = 6    # an exit code of weir
 # No timeout may change an ISR on a loaded machine.
 CONF = {**mirror.CONF, **SHARE_CONF, "num.network.threads": 1, "num.io.threads": 2, "http.listener": "",
         "auto.create.topics.enable": "false", "replica.lag.time.max.ms": 600000, "replica.fetch.backoff.ms": 50,
@@ -32,7 +34,8 @@ class Site(Cluster):
     def __init__(self, name, coordinators, transcript):
         super().__init__(len(BROKERS), CONF | dict.fromkeys(FACTORS, coordinators), NEVER_FENCED | {"min.insync.replicas": 1})
         self.name, self.transcript = name, transcript
-        self.logs, self.deleted, self.backup = {}, {}, {}    # the model's logs, by topic name
+        self.logs, self.deleted = {}, {}    # the model's logs, by topic name
+        self.generations, self.n_kept = {}, None    # the backup's logs by generation, and its policy
         self.partitions, self.connections = {}, {}
         self.stopped, self.without_disk = set(), set()
 
@@ -63,12 +66,25 @@ class Site(Cluster):
         self.transcript.append(f"sed -i \"s|^log.dirs=.*|{line}|\" {path}")
         path.write_text(re.sub(r"(?m)^log\.dirs=.*", line, path.read_text()))
 
-    def reassign(self, *topics, **fields):
+    def reassign(self, *topics, flags=("--wait", "60s"), **fields):
         path = Path(self.dir, "plan.json")
         plan = json.dumps({"version": 1, "partitions": [{"topic": t, "partition": 0, **fields} for t in topics]})
         self.transcript.append(f"echo {json.dumps(plan)} >{path}")
         path.write_text(plan)
-        self.run("replicas", "reassign", "--plan", path, "--wait", "60s")
+        self.run("replicas", "reassign", "--plan", path, *flags)
+
+    @contextlib.contextmanager
+    def pause_broker(self, broker):
+        """It is fenced first, because no timeout takes it out of the ISRs."""
+        self.run("brokers", "fence", broker, "--allow-unavailable")
+        self.run("local", "pause", broker)
+        self.stopped.add(broker)
+        try:
+            yield
+        finally:
+            self.run("local", "resume", broker)
+        self.run("brokers", "unfence", broker)
+        self.stopped.remove(broker)
 
     def note_deletion(self, topic):
         self.deleted[topic] = self.logs.pop(topic), self.partitions[topic]
