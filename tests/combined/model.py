@@ -50,6 +50,7 @@ class Log:
         self.absent = set()        # values that must not come back
         self.may_abort = set()     # values that may be hidden although their producer committed them
         self.seen = set()          # values of all readings
+        self.hidden = set()        # committed values that an announced loss has aborted
         self.trimmed = {}
         self.replicas = {}         # {broker: its records when it was last in sync}
         self.was_cut = False
@@ -80,7 +81,8 @@ class Log:
         if self.source:
             self.may_abort |= self.source.may_abort
         committed = {r.value for at, r in view.records.items() if at < view.stable and outcomes[r.value] == COMMITTED}
-        forbid(committed - view.visible - self.may_abort, "commit-hidden", "committed, but hidden from read_committed")
+        self.hidden = committed - view.visible
+        forbid(self.hidden - self.may_abort, "commit-hidden", "committed, but hidden from read_committed")
 
     def check_copied(self):
         here, there = self.view, self.source.view
@@ -103,7 +105,8 @@ class Log:
 
     def receive(self, group, values, outcomes):
         check_committed(values, outcomes)
-        self.progress.received[group].update(values)
+        # A group passes hidden records for good, even if a replica with their commit marker leads later.
+        self.progress.received[group].update(values, self.hidden)
 
     def check_received(self, group, kind=Violation):
         due = self.view.visible - self.progress.received[group] - self.progress.excused

@@ -4,7 +4,7 @@ import base64
 from model import Log, Pending, Violation, slice_records
 from ops_mirror import follow_deletion, is_deletion_followed, release_topic
 from ops_nodes import PLACEMENTS, find_moves, kill_broker, parse_brokers
-from sites import UNSAFE, Refused
+from sites import BROKERS, UNSAFE, Refused
 
 NAMES = "abcd"
 
@@ -97,10 +97,12 @@ def undelete_topic(w, site, topic, name):
             raise Refused
         return ("topics", "undelete", topic) if is_only else ("trash", "restore", ids[0])
     command = (*w.retry(choose_command), *["--as", name] * (name != topic))
+    n_replicas = len(partition.replicas)
     try:
         got = site.run(*command, refusals=[UNSAFE])
     except Refused:
         got = site.run(*command, "--accept-loss")
+        n_replicas = len(BROKERS)    # a broker that missed the deletion does not know the assignment
         brokers = got["items"][0]["brokers"]
         log.fall_back(log.replicas.get(brokers[0], {}) if brokers and site.is_whole(brokers) else {})
     if "abort" in got["notes"]:
@@ -108,7 +110,7 @@ def undelete_topic(w, site, topic, name):
     log.source, log.replicas = None, {}    # a stopped broker leaves its replica in the trash
     site.logs[name] = site.deleted.pop(topic)[0]
     w.retry(site.check_settled)
-    if len(site.partitions[name].replicas) > len(partition.replicas):
+    if len(site.partitions[name].replicas) > n_replicas:
         raise Violation("replicas", f"{site} {name} had the replicas {partition.replicas}, and has {site.partitions[name].replicas}")
 
 
