@@ -71,6 +71,23 @@ def stored_and_late_commits_return_to_an_unclean_election():
 
 
 @test
+def groups_return_to_a_cut_that_the_undeleted_replica_missed():
+    with Cluster(3, SHARE_CONF) as c:
+        write_past_broker_2(c)
+        c.kill(3)
+        c.restart(2)
+        wait_for(lambda: elect_unclean(c) == 2, 60, "the unclean election")
+        write(c, "t", 6)
+        wait_offset(c, "c", "t", 2)
+        commit(c, "late", "t", 8)
+        c.weir("topics", "delete", "t", "--yes", "--purge", check=False)    # broker 3 keeps its records
+        c.restart(3)
+        undelete(c, "--accept-loss")
+        wait_offset(c, "late", "t", 2)
+        expect_eq(settle_all(c, 3), [2, 3, 4], "offsets of the share group")
+
+
+@test
 def groups_of_a_former_source_return_to_where_it_rejoined():
     with mirror.pair(source_conf=SHARE_CONF) as (old, new):
         old.create("t", rf=1)

@@ -185,6 +185,7 @@ static struct trash_holder holder_of(struct arena *mem, const struct trash_copy 
 				  .n_directories = 1,
 				  .start = c->entry->start,
 				  .end = c->entry->end,
+				  .cut = INT64_MAX,
 				  .end_min = c->entry->end };
 
 	h.directories[0] = c->entry->directory;
@@ -217,8 +218,9 @@ static void plan_whole(struct arena *mem, struct copies all, const Weir__TrashEn
 		       const struct image *im, struct trash_partition_plan *plan)
 {
 	const struct deleted_cuts *deleted =
-		latest ? deleted_cuts_find(im->deleted_cuts, topic_id_of(latest), latest->partition)
-		       : NULL;
+		all.n > 0 ? deleted_cuts_find(im->deleted_cuts, topic_id_of(all.v->entry),
+					      all.v->entry->partition)
+			  : NULL;
 	const struct trash_copy *best = NULL;
 
 	/* In the order of the assignment, so that the preferred leader leads again. */
@@ -237,6 +239,10 @@ static void plan_whole(struct arena *mem, struct copies all, const Weir__TrashEn
 			best = c;
 	if (best)
 		add_holder(plan, holder_of(mem, best, 1));
+	/* A replica that missed a cut still has the old records behind it. */
+	if (best && deleted)
+		plan->holders[0].cut =
+			log_cuts_lower(&deleted->cuts, best->entry->epoch, INT64_MAX);
 }
 
 /* The longest run of entries without a gap, on any one broker. */

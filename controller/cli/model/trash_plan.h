@@ -33,6 +33,7 @@ struct trash_holder {
 	char **directories;
 	size_t n_directories;
 	int64_t start, end;
+	int64_t cut; /* from here on, groups may have read other records than its own */
 	int64_t open_from; /* once staged: its first open transaction; -1: none */
 	int64_t end_min; /* a staged log that ends below this has lost records */
 };

@@ -104,9 +104,12 @@ static void add_ends(const struct restore *r, Weir__CreateTopic *t)
 	t->n_restored_ends = (size_t)r->n;
 	t->restored_ends = arena_must(&r->cli->mem, sizeof(*t->restored_ends) * (size_t)r->n);
 	for (int32_t p = 0; p < r->n; p++)
-		for (int32_t k = 0; k < r->plans[p].n_holders; k++)
-			if (k == 0 || r->plans[p].holders[k].end < t->restored_ends[p])
-				t->restored_ends[p] = r->plans[p].holders[k].end;
+		for (int32_t k = 0; k < r->plans[p].n_holders; k++) {
+			const struct trash_holder *h = &r->plans[p].holders[k];
+
+			if (k == 0 || h->end < t->restored_ends[p])
+				t->restored_ends[p] = i64_min(h->end, h->cut);
+		}
 }
 
 static int create_topic(const struct restore *r, bool validate_only)
