@@ -110,7 +110,8 @@ bool world_arrive(struct world *w, int32_t id, int64_t max)
 	     (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
 				     .fetched = { .peer = id,
 						  .broker_epoch = f->broker_epoch,
-						  .offset = f->offset } },
+						  .offset = f->offset,
+						  .log_start = -1 } },
 	     "fetched by %d up to %lld", id, (long long)f->offset);
 	f->n = i64_min(max, l->r.log_end - f->offset);
 	memcpy(f->records, l->log + f->offset, (size_t)f->n * sizeof(f->records[0]));

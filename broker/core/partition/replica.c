@@ -444,6 +444,9 @@ static void take_fetch(struct replica *r, const struct replica_event *ev,
 		p->caught_up_ms = i64_max(p->caught_up_ms, ev->now_ms);
 	else if (p->leader_end_at_fetch >= 0 && ev->fetched.offset >= p->leader_end_at_fetch)
 		p->caught_up_ms = i64_max(p->caught_up_ms, p->last_fetch_ms);
+	if (p->began_ms == TIME_NEVER || p->broker_epoch != ev->fetched.broker_epoch ||
+	    !p->eligible)
+		p->start_to_join = r->log_start;
 	if (p->began_ms == TIME_NEVER)
 		p->began_ms = ev->now_ms;
 	p->log_end = ev->fetched.offset;
@@ -554,6 +557,13 @@ static void propose(struct replica *r, uint32_t isr, struct replica_effects *out
 	out->proposal = r->proposal;
 }
 
+/* As a leader it would serve the records that were trimmed while it was away.  Later trims wait for
+ * it anyway, and a steady series of them must not keep it out. */
+static bool has_missed_trim(const struct replica *r, const struct replica_peer *p)
+{
+	return p->log_start >= 0 && p->log_start < i64_min(p->start_to_join, r->log_start);
+}
+
 /* A joiner must have what is committed and what was there when this leader began: its own high
  * watermark may be behind the truth (KAFKA-7128).  And it must know who wrote it.  The one that
  * fetches just now need not be caught up; others that waited for an answer must be, or they would
@@ -569,7 +579,7 @@ static void expand(struct replica *r, int64_t now_ms, int fetcher, struct replic
 		const struct replica_peer *p = &replica_peers(r)[i];
 
 		if (p->id != r->self && p->log_end >= floor && is_eligible(p) &&
-		    !p->lacks_producers && !is_stalled(r, i) &&
+		    !p->lacks_producers && !is_stalled(r, i) && !has_missed_trim(r, p) &&
 		    (i == fetcher || is_caught_up(r, p, now_ms)))
 			isr |= bit(i);
 	}

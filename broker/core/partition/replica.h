@@ -34,6 +34,7 @@ struct replica_peer {
 	int64_t leader_end_at_fetch;     /* our log end when its last fetch was answered */
 	int64_t last_fetch_ms, caught_up_ms;     /* TIME_NEVER: not in this leader epoch */
 	int64_t began_ms;                /* first fetch since it left, or in this epoch */
+	int64_t start_to_join;           /* our log start when it came back */
 	int64_t left_epoch;              /* its broker_epoch when it left the isr; -1 unknown */
 	int64_t left_at;                 /* its log end when it left the isr; -1 unknown */
 	bool is_full;                    /* its last fetch said that its disk is full */

@@ -287,6 +287,27 @@ TEST(joiner_must_know_the_producers)
 	EXPECT_EQ(fx.isr, 7u);
 }
 
+TEST(joiner_must_have_the_trims_that_it_missed_but_no_later_ones)
+{
+	struct replica r = leader_of_three();
+	struct replica_event trim = { .kind = REPLICA_EV_TRUNCATED,
+				      .truncated = { .log_start = 4, .log_end = 10 } };
+
+	append(&r, 10);
+	assign(&r, 1000, (struct given){ 1, 5, 11, { 1, 2 }, false });
+	fetched(&r, 2, 10, 1000);
+	step(&r, trim);
+	fetched(&r, 3, 10, 1000);
+	EXPECT(!fx.propose_isr);
+	trim.truncated.log_start = 8;
+	step(&r, trim);
+	step(&r, (struct replica_event){ .kind = REPLICA_EV_FETCHED_BY,
+					 .now_ms = 1000,
+					 .fetched = { 3, 103, 10, .log_start = 4 } });
+	EXPECT(fx.propose_isr);
+	EXPECT_EQ(fx.isr, 7u);
+}
+
 TEST(pending_addition_already_holds_the_hw)
 {
 	struct replica r = leader_of_three();
