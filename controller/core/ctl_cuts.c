@@ -67,6 +67,14 @@ void record_mirror_cut(struct ctl_result *r, const struct image_partition *was,
 		add_to_last_change(r, was->cuts, to->order_epoch, to->truncate_offset);
 }
 
+/* A broker that is away may still have committed records that this restore, or an earlier cut, has
+ * given up.  It must move them to the trash, and not take over with them. */
+static bool gives_up_records(const Weir__PartitionRecord *p, const struct deleted_cuts *former)
+{
+	return former && p->n_isr < p->n_replicas &&
+	       (former->cuts.n > 0 || !image_ids_has(&former->complete, p->leader));
+}
+
 void record_restore_cuts(struct ctl_result *r, const Weir__CreateTopic *m, struct uuid topic_id,
 			 int32_t n_partitions)
 {
@@ -89,6 +97,8 @@ void record_restore_cuts(struct ctl_result *r, const Weir__CreateTopic *m, struc
 
 		/* The replica that it is restored from may have missed the last epochs. */
 		p->leader_epoch = p->partition_epoch = i32_max(p->leader_epoch, used + 1);
+		p->has_loss_epoch = gives_up_records(p, former[i]);
+		p->loss_epoch = p->has_loss_epoch ? p->leader_epoch : 0;
 		if (m->n_restored_ends > 0)
 			log_cuts_add(&cuts, p->leader_epoch, m->restored_ends[i], r->cmd->wall_ms);
 		p->cuts = cuts.n > 0 ? copy_cuts(r, &cuts) : NULL;

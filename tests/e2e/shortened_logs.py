@@ -8,7 +8,7 @@ from lib import mirror
 from lib.cluster import Cluster, expect_eq, main, test, wait_for
 from lib.member import Member
 from lib.mirror_groups import commit, read_commit, read_overrides, wait_offset, write
-from lib.records import produce
+from lib.records import consume, produce
 from lib.share_consumer import SHARE_CONF, configure_group
 from mirror_copy import find_epoch_end
 from share_leader import elect_unclean, settle_all
@@ -85,6 +85,26 @@ def groups_return_to_a_cut_that_the_undeleted_replica_missed():
         undelete(c, "--accept-loss")
         wait_offset(c, "late", "t", 2)
         expect_eq(settle_all(c, 3), [2, 3, 4], "offsets of the share group")
+
+
+@test
+def a_replica_that_returns_after_an_accepted_loss_undoes_no_trim():
+    with Cluster(3, SHARE_CONF) as c:
+        write_past_broker_2(c)
+        c.weir("local", "restart", "3")    # the shutdown records its high watermark
+        c.refresh()
+        c.wait_leader("t")
+        c.kill(3)
+        c.restart(2)
+        c.weir("topics", "delete", "t", "--yes")
+        undelete(c, "--accept-loss")
+        write(c, "t", 1)
+        c.weir("topics", "trim", "t", "--before", "3", "--yes")
+        c.restart(3)
+        c.wait_isr("t", [2, 3])
+        expect_eq((c.partition("t")["leader"], consume(c, "t")), (2, b""), "the leader and its records")
+        wait_for(lambda: any(i["reason"] == "truncated" for i in c.json("trash", "list")["items"]), 60,
+                 "the lost records to be in the trash")
 
 
 @test
