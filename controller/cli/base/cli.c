@@ -6,10 +6,8 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
 
-#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <strings.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -62,47 +60,6 @@ bool cli_duration(struct cli *cli, const char *name, int64_t fallback_ms, int64_
 	if (cli_flag(cli, name) && *cli_flag(cli, name))
 		*out_ms = i64_min(*out_ms, DURATION_MAX_MS);
 	return is_good;
-}
-
-/* Any letter case is accepted but that of "Mb/s", which means bits. */
-static bool parse_rate_unit(struct str unit, int64_t *bytes)
-{
-	static const struct {
-		const char *name;
-		int64_t bytes;
-	} units[] = { { "", 1 },          { "B", 1 },           { "kB", 1000 },
-		      { "MB", 1000000 },  { "GB", 1000000000 }, { "KiB", 1 << 10 },
-		      { "MiB", 1 << 20 }, { "GiB", 1 << 30 } };
-
-	if (unit.n >= 2 && strcasecmp(unit.at + unit.n - 2, "/s") == 0)
-		unit.n -= 2;
-	if (unit.n >= 2 && isupper((unsigned char)unit.at[0]) && unit.at[unit.n - 1] == 'b')
-		return false;
-	for (size_t i = 0; i < ARRAY_LEN(units); i++)
-		if (unit.n == strlen(units[i].name) &&
-		    strncasecmp(unit.at, units[i].name, unit.n) == 0) {
-			*bytes = units[i].bytes;
-			return true;
-		}
-	return false;
-}
-
-bool cli_rate(const char *text, int64_t *out)
-{
-	struct str number = { text, strspn(text, "0123456789.") };
-	const char *unit = text + number.n + strspn(text + number.n, " ");
-	int64_t bytes;
-	double value;
-
-	if (!parse_rate_unit(str_of(unit), &bytes))
-		return false;
-	if (!parse_i64(number, out))
-		return !__builtin_mul_overflow(*out, bytes, out) && *out > 0 && *out < INT64_MAX;
-	if (bytes == 1 || parse_f64(number, &value))
-		return false;
-	value = value * (double)bytes + 0.5;
-	*out = value < 0x1p63 ? (int64_t)value : 0;
-	return *out > 0;
 }
 
 int32_t cli_wait_ms(const struct cli *cli)

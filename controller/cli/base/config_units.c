@@ -5,6 +5,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <strings.h>
@@ -30,13 +31,14 @@ enum config_unit config_unit_of(struct str key)
 	return CONFIG_NO_UNIT;
 }
 
-/* "10G" is refused: tools disagree on whether that is GB or GiB. */
-static bool parse_size(const char *text, int64_t *out)
+/* Returns 0 for an unknown unit.  "G" is one: tools disagree on whether it is GB or GiB. */
+static int64_t find_unit_bytes(struct str unit)
 {
 	static const struct {
 		const char *name;
 		int64_t bytes;
-	} units[] = { { "B", 1 },
+	} units[] = { { "", 1 },
+		      { "B", 1 },
 		      { "kB", 1000 },
 		      { "MB", 1000000 },
 		      { "GB", 1000000000 },
@@ -45,21 +47,51 @@ static bool parse_size(const char *text, int64_t *out)
 		      { "MiB", 1 << 20 },
 		      { "GiB", 1 << 30 },
 		      { "TiB", INT64_C(1) << 40 } };
-	size_t digits = strspn(text, DIGITS);
 
 	for (size_t i = 0; i < ARRAY_LEN(units); i++)
-		if (strcasecmp(text + digits, units[i].name) == 0)
-			return !parse_i64((struct str){ text, digits }, out) &&
-			       !__builtin_mul_overflow(*out, units[i].bytes, out);
-	return false;
+		if (unit.n == strlen(units[i].name) &&
+		    strncasecmp(unit.at, units[i].name, unit.n) == 0)
+			return units[i].bytes;
+	return 0;
+}
+
+/* A rate may end in "/s".  Any letter case is accepted but that of "Mb/s", which means bits. */
+static bool parse_bytes(const char *text, bool is_rate, int64_t *out)
+{
+	struct str number = { text, strspn(text, DIGITS ".") };
+	struct str unit = str_of(text + number.n + strspn(text + number.n, " "));
+	int64_t bytes;
+	double value;
+
+	if (is_rate && unit.n >= 2 && strcasecmp(unit.at + unit.n - 2, "/s") == 0)
+		unit.n -= 2;
+	if (is_rate && unit.n >= 2 && isupper((unsigned char)unit.at[0]) &&
+	    unit.at[unit.n - 1] == 'b')
+		return false;
+	if (!(bytes = find_unit_bytes(unit)))
+		return false;
+	if (!parse_i64(number, out))
+		return !__builtin_mul_overflow(*out, bytes, out);
+	if (bytes == 1 || parse_f64(number, &value))
+		return false;
+	value = value * (double)bytes + 0.5;
+	*out = value < 0x1p63 ? (int64_t)value : 0;
+	return *out > 0;
+}
+
+bool cli_rate(const char *text, int64_t *out)
+{
+	return parse_bytes(text, true, out) && *out > 0 && *out < INT64_MAX;
 }
 
 bool config_unit_parse(enum config_unit unit, const char *text, int64_t *out)
 {
+	if (!isdigit((unsigned char)*text))
+		return false;
 	switch (unit) {
 	case CONFIG_DURATION: return time_read_amount(text, out);
-	case CONFIG_SIZE: return parse_size(text, out);
-	case CONFIG_RATE: return parse_size(text, out) || cli_rate(text, out);
+	case CONFIG_SIZE: return parse_bytes(text, false, out);
+	case CONFIG_RATE: return parse_bytes(text, false, out) || cli_rate(text, out);
 	case CONFIG_NO_UNIT: break;
 	}
 	return false;

@@ -5,8 +5,8 @@
 enum config_unit { CONFIG_NO_UNIT, CONFIG_DURATION, CONFIG_SIZE, CONFIG_RATE };
 
 enum config_unit config_unit_of(struct str key);
-/* Parses "7d", "10GiB" or "50MB/s" into milliseconds, bytes or bytes per second.  False: the text
- * is no whole number with a unit of that kind. */
+/* Parses "7d", "1.5GB" or "50MB/s" into milliseconds, bytes or bytes per second.  False: the text
+ * is no number with a unit of that kind. */
 must_check bool config_unit_parse(enum config_unit, const char *text, int64_t *out);
 /* Returns the value without its unit, in cli->mem.  Any other value is returned as it is, for the
  * server to judge; for an unknown unit a note on stderr lists the known ones. */
