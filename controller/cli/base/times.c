@@ -108,9 +108,22 @@ static bool read_any(const char *text, int64_t *out_ms)
 	return read_ago(text, out_ms);
 }
 
+bool time_looks_like_seconds(int64_t n)
+{
+	return n >= INT64_C(1000000000) && n <= INT64_C(9999999999);
+}
+
+bool time_read_ms(const char *text, int64_t *out_ms)
+{
+	return !parse_i64(str_of(text), out_ms) && *out_ms >= 0 &&
+	       !(*text != '0' && time_looks_like_seconds(*out_ms));
+}
+
 /* In Kafka's protocol times below zero are words: -1 is "latest". */
 bool time_read(const char *text, int64_t *out_ms)
 {
+	if (*text == '@')
+		return time_read_ms(text + 1, out_ms);
 	if (!read_any(text, out_ms))
 		return false;
 	*out_ms = i64_max(*out_ms, 0);

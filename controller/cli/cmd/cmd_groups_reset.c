@@ -57,6 +57,20 @@ static int choose(struct cli *cli, const struct view *v, const struct group_look
 	return code;
 }
 
+static void warn_beyond_end(long long offset, const struct offset_plan *plan)
+{
+	int n = 0;
+
+	for (int i = 0; i < plan->n; i++)
+		n += plan->v[i].to >= 0 && plan->v[i].to < offset;
+	if (n > 0)
+		fprintf(stderr,
+			"warning: offset %lld is beyond the end of %d partition(s), so the group "
+			"skips all their records. For a time, write @ and milliseconds since "
+			"1970\n",
+			offset, n);
+}
+
 static int fill(struct cli *cli, const struct view *v, const struct offset_aim *aim,
 		struct group_look *g, struct offset_plan *plan)
 {
@@ -76,6 +90,8 @@ static int fill(struct cli *cli, const struct view *v, const struct offset_aim *
 		return code;
 	for (int i = 0; i < plan->n; i++)
 		offset_step_find(cli, v, aim, &plan->v[i]);
+	if (aim->where == TO_OFFSET)
+		warn_beyond_end(aim->n, plan);
 	return CLI_OK;
 }
 

@@ -1,6 +1,8 @@
 /* consume_range.c - turns --from, --until and committed offsets into a range for each partition. */
 #include "controller/cli/records/consume.h"
 
+#include "controller/cli/base/times.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -20,7 +22,7 @@ static int read_bound(struct cli *cli, const char *flag, const char *fallback,
 	} else if (!parse_i64(str_of(text), &b->value) && b->value > INT64_MIN) {
 		b->kind = *text == '-' ? BOUND_BEFORE_END : BOUND_OFFSET;
 		b->value = *text == '-' ? -b->value : b->value;
-	} else if (record_client_parse_time(text, &b->value)) {
+	} else if (time_read(text, &b->value)) {
 		b->kind = BOUND_TIME;
 	} else {
 		return cli_fail(

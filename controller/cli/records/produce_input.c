@@ -1,6 +1,7 @@
 /* produce_input.c - see produce_input.h. */
 #include "controller/cli/records/produce_input.h"
 
+#include "controller/cli/base/times.h"
 #include "controller/cli/records/record_client.h"
 #include "controller/cli/records/record_json.h"
 
@@ -66,9 +67,9 @@ static int read_record_flags(struct cli *cli, struct produce_input *in)
 				partition);
 	if (time && strcmp(time, "now") == 0)
 		r->timestamp_ms = 0; /* librdkafka's word for the time of each call */
-	else if (time && ((!record_client_parse_ms(time, &r->timestamp_ms) &&
-			   !record_client_parse_time(time, &r->timestamp_ms)) ||
-			  r->timestamp_ms <= 0))
+	else if (time &&
+		 ((!time_read_ms(time, &r->timestamp_ms) && !time_read(time, &r->timestamp_ms)) ||
+		  r->timestamp_ms <= 0))
 		return cli_fail(cli, CLI_USAGE,
 				"--timestamp %s: write now, 2026-03-01T12:00:00Z, 2h for two hours "
 				"ago, or milliseconds (not seconds) since 1970, 1 or more",
@@ -166,6 +167,19 @@ static const char *parse_text(struct produce_input *in, struct str text, struct 
 	return NULL;
 }
 
+/* Not an error, because a copy of a topic must keep whatever timestamps it has. */
+static void warn_of_seconds(struct produce_input *in, int64_t timestamp)
+{
+	if (in->has_warned_of_seconds || !time_looks_like_seconds(timestamp))
+		return;
+	in->has_warned_of_seconds = true;
+	fprintf(stderr,
+		"warning: timestamp %lld looks like seconds. As milliseconds it is in 1970, so "
+		"retention may delete such records at once: multiply by 1000, or add --timestamp "
+		"now\n",
+		(long long)timestamp);
+}
+
 /* Flags override the fields of the line; their headers follow the line's own. */
 static const char *parse_json(struct produce_input *in, struct str line, struct topic_record *r)
 {
@@ -180,6 +194,7 @@ static const char *parse_json(struct produce_input *in, struct str line, struct 
 		r->partition = given->partition;
 	if (given->timestamp_ms >= 0)
 		r->timestamp_ms = given->timestamp_ms;
+	warn_of_seconds(in, r->timestamp_ms);
 	if (!str_null(given->key))
 		r->key = given->key;
 	if (!given->n_headers)

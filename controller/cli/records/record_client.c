@@ -6,7 +6,6 @@
 #include "controller/cli/records/record_format.h"
 
 #define RETRY_MS 100
-#define SECONDS_DIGITS 10
 
 static bool set_user_property(struct cli *cli, rd_kafka_conf_t *conf, const char *text,
 			      const struct record_property *properties, size_t n)
@@ -217,14 +216,4 @@ bool record_client_read_escaped(struct cli *cli, const char *flag, struct str *o
 	if (problem)
 		cli_fail(cli, CLI_USAGE, "--%s %s: %s", flag, text, problem);
 	return !problem;
-}
-
-bool record_client_parse_ms(const char *text, int64_t *ms)
-{
-	return !parse_i64(str_of(text), ms) && *ms >= 0 && strlen(text) != SECONDS_DIGITS;
-}
-
-bool record_client_parse_time(const char *text, int64_t *ms)
-{
-	return *text == '@' ? record_client_parse_ms(text + 1, ms) : time_read(text, ms);
 }

@@ -42,7 +42,3 @@ void record_client_note_refusal(struct cli *, rd_kafka_resp_err_t, const char *o
 bool record_client_is_transient(rd_kafka_resp_err_t);
 /* Reads a flag with backslash escapes; null if it is absent.  False: an error was printed. */
 must_check bool record_client_read_escaped(struct cli *, const char *flag, struct str *);
-/* Parses a time of times.h, or "@" and milliseconds since 1970. */
-must_check bool record_client_parse_time(const char *text, int64_t *ms);
-/* Refuses ten digits: they are a time of today in seconds, and January 1970 in milliseconds. */
-must_check bool record_client_parse_ms(const char *text, int64_t *ms);
