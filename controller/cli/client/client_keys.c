@@ -36,6 +36,27 @@ static bool is_security_key(struct str key)
 		str_eq(first, STR("security")));
 }
 
+/* librdkafka's names come first, because the nearest spelling would be the wrong advice. */
+static const char *suggest_key(struct str key, const struct conf_row *rows, int n_rows)
+{
+	static const struct {
+		const char *librdkafka, *java;
+	} names[] = {
+		{ "ssl.ca.location", "ssl.truststore.location" },
+		{ "ssl.ca.pem", "ssl.truststore.certificates" },
+		{ "ssl.certificate.location", "ssl.keystore.location" },
+		{ "ssl.certificate.pem", "ssl.keystore.certificate.chain" },
+		{ "ssl.key.location", "ssl.keystore.location" },
+		{ "ssl.key.pem", "ssl.keystore.key" },
+	};
+	const char *nearest = conf_nearest(rows, n_rows, key);
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (str_eq(key, str_of(names[i].librdkafka)))
+			return names[i].java;
+	return nearest && text_distance(str_of(nearest), key) <= TYPOS_MAX ? nearest : NULL;
+}
+
 /* Kafka's clients share their ssl.* and sasl.* options with brokers, so the table has them. */
 static bool warn_of_key(const char *path, const struct property *line, const struct conf_row *rows,
 			int n_rows)
@@ -48,9 +69,7 @@ static bool warn_of_key(const char *path, const struct property *line, const str
 	    kafka_option_find(line->key))
 		return false;
 	key = normalize_key(line->key, text);
-	nearest = conf_nearest(rows, n_rows, key);
-	if (nearest && text_distance(str_of(nearest), key) > TYPOS_MAX)
-		nearest = NULL;
+	nearest = suggest_key(key, rows, n_rows);
 	if (!nearest && !is_security_key(key))
 		return false;
 	(void)fprintf(stderr, "warning: %s:%d: %.*s is ignored: weir has no such option", path,

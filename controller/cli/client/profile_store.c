@@ -51,6 +51,24 @@ bool profile_check_addresses(struct cli *cli, const char *list)
 	return true;
 }
 
+const char *profile_strip_listener_names(struct cli *cli, const char *list)
+{
+	struct str rest = str_of(list), one;
+	struct text t;
+
+	if (!list || !strstr(list, "://"))
+		return list;
+	text_init(&t, arena_must(&cli->mem, rest.n + 1), rest.n + 1);
+	while (str_cut(&rest, ',', &one)) {
+		const char *sign = memmem(one.at, one.n, "://", 3),
+			   *from = sign ? sign + 3 : one.at;
+
+		text_printf(&t, "%.*s%s", (int)(one.at + one.n - from), from,
+			    str_null(rest) ? "" : ",");
+	}
+	return t.at;
+}
+
 const char *profile_get_addresses(struct cli *cli, struct str text, const char *key)
 {
 	struct str value = properties_get(cli, text, key);
@@ -59,7 +77,7 @@ const char *profile_get_addresses(struct cli *cli, struct str text, const char *
 	for (size_t i = 0; i < value.n; i++)
 		if (value.at[i] != ' ' && value.at[i] != '\t')
 			*to++ = value.at[i];
-	return *list ? list : NULL;
+	return *list ? profile_strip_listener_names(cli, list) : NULL;
 }
 
 /* ---- which profile applies ------------------------------------------------------------------- */

@@ -17,9 +17,20 @@
 #define ADDRS_MAX 8    /* of one name */
 #define STAGGER_MS 250 /* RFC 8305, section 8 */
 
+/* As in Kafka's clients, the NAME:// of a listener is ignored: security.protocol decides. */
+static struct str skip_listener_name(struct str text)
+{
+	struct str rest = text, name;
+
+	return str_cut(&rest, ':', &name) && name.n > 0 && rest.n > 0 &&
+			       str_skip_prefix(&rest, STR("//"))
+		       ? rest
+		       : text;
+}
+
 bool addr_parse(struct cli *cli, struct str text, int32_t port, struct addr *out)
 {
-	struct str host = str_trim(text);
+	struct str host = skip_listener_name(str_trim(text));
 	/* An address of IPv6 has colons of its own: the port's stands behind the bracket. */
 	const char *colon = memrchr(host.at, ':', host.n), *bracket = memrchr(host.at, ']', host.n);
 

@@ -216,20 +216,22 @@ static const char *get_default_address(struct cli *cli)
 
 static int use_address(struct cli *cli)
 {
-	const char *controller = cli->n_args > 1 ? cli->args[1] : "";
+	const char *brokers = profile_strip_listener_names(cli, cli->args[0]);
+	const char *controller =
+		cli->n_args > 1 ? profile_strip_listener_names(cli, cli->args[1]) : "";
 	const char *old = is_default(get_current(cli))
 				  ? get_default_address(cli)
 				  : arena_printf(&cli->mem, "profile %s", get_current(cli)).at;
 	enum err e;
 	int code;
 
-	if (!profile_check_addresses(cli, cli->args[0]) ||
+	if (!profile_check_addresses(cli, brokers) ||
 	    (*controller && !profile_check_addresses(cli, controller)))
 		return CLI_USAGE;
-	if ((e = profile_save(cli, &(struct profile){ "", cli->args[0], controller })))
+	if ((e = profile_save(cli, &(struct profile){ "", brokers, controller })))
 		return fail_write(cli, e);
 	if (!(code = set_current(cli, PROFILE_DEFAULT)) && out_is_for_people(cli))
-		printf("bootstrap   %s -> %s\n", old, cli->args[0]);
+		printf("bootstrap   %s -> %s\n", old, brokers);
 	return code;
 }
 

@@ -2,8 +2,10 @@
  *
  * The profile is a copy of --command-config, followed by the options that flags set.  Placeholders
  * stay unresolved, and relative paths become absolute, as it is used from any directory. */
+#include "common/base/placeholder.h"
 #include "common/base/properties.h"
 #include "common/base/text.h"
+#include "common/base/utf8.h"
 #include "common/crypto/sasl.h"
 #include "common/env/address.h"
 #include "controller/cli/base/files.h"
@@ -18,18 +20,47 @@
 
 #define PROFILE_BYTES_MAX (1 << 20)
 
+/* Writes ASCII, because Java reads the file as Latin-1.  Bytes that are not UTF-8 are Latin-1. */
 static void write_escaped(struct text *t, struct str s, bool is_key)
 {
-	for (size_t i = 0; i < s.n; i++) {
-		unsigned char c = (unsigned char)s.at[i];
+	for (size_t i = 0; i < s.n;) {
+		uint32_t c = 0;
+		size_t n = utf8_decode(s.at + i, s.n - i, &c);
 
-		if (c < ' ')
+		if (n == 0)
+			c = (unsigned char)s.at[i];
+		i += size_max(n, 1);
+		if (c > 0xffff)
+			text_printf(t, "\\u%04x\\u%04x", 0xd800 + ((c - 0x10000) >> 10),
+				    0xdc00 + (c & 0x3ff));
+		else if (c < ' ' || c > '~')
 			text_printf(t, "\\u%04x", c);
-		else if (c == '\\' || (is_key && strchr(" =:#!", c)))
-			text_printf(t, "\\%c", c);
+		else if (c == '\\' || (is_key && strchr(" =:#!", (int)c)))
+			text_printf(t, "\\%c", (int)c);
 		else
-			text_printf(t, "%c", c);
+			text_printf(t, "%c", (int)c);
 	}
+}
+
+/* Makes the paths in placeholders absolute.  Only providers of files and directories take one. */
+static void write_value(struct text *t, struct str value)
+{
+	struct placeholder p;
+	char here[4096];
+
+	while (placeholder_find(value, &p)) {
+		const char *from = value.at, *end = p.text.at + p.text.n;
+
+		if (p.path.n > 0 && p.path.at[0] != '/' && getcwd(here, sizeof(here))) {
+			write_escaped(t, (struct str){ from, (size_t)(p.path.at - from) }, false);
+			write_escaped(t, str_of(here), false);
+			text_str(t, STR("/"));
+			from = p.path.at;
+		}
+		write_escaped(t, (struct str){ from, (size_t)(end - from) }, false);
+		value = (struct str){ end, value.n - (size_t)(end - value.at) };
+	}
+	write_escaped(t, value, false);
 }
 
 static void write_option(struct cli *cli, struct text *t, struct str key, struct str value)
@@ -42,7 +73,7 @@ static void write_option(struct cli *cli, struct text *t, struct str key, struct
 		value = arena_printf(&cli->mem, "%s/%.*s", here, (int)value.n, value.at);
 	write_escaped(t, key, true);
 	text_str(t, STR("="));
-	write_escaped(t, value, false);
+	write_value(t, value);
 	text_str(t, STR("\n"));
 }
 
@@ -74,8 +105,8 @@ static int copy_options(struct cli *cli, struct text *t, struct str file)
 
 static int write_addresses(struct cli *cli, struct text *t, struct str file)
 {
-	const char *brokers = cli_flag(cli, "bootstrap"),
-		   *controllers = cli_flag(cli, "controller");
+	const char *brokers = profile_strip_listener_names(cli, cli_flag(cli, "bootstrap")),
+		   *controllers = profile_strip_listener_names(cli, cli_flag(cli, "controller"));
 
 	if (!brokers && !controllers) {
 		brokers = profile_get_addresses(cli, file, PROFILE_BROKERS);
