@@ -1,5 +1,6 @@
 /* confirm.c - see confirm.h. */
 #include "controller/cli/base/confirm.h"
+#include "controller/cli/base/out.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -23,7 +24,8 @@ int confirm(struct cli *cli, const char *what, const char *name, const char *und
 	if (!isatty(STDIN_FILENO))
 		return cli_fail(cli, CLI_UNSAFE, "%s %s: %s; add --yes to confirm", what, target,
 				end);
-	fprintf(stderr, "%s %s: %s. Type its name to confirm: ", what, target, end);
+	fprintf(stderr, "%s %s: %s. Type its name to confirm: ", what, text_of_user(cli, target),
+		text_of_user(cli, end));
 	if (!fgets(line, sizeof(line), stdin))
 		line[0] = '\0';
 	line[strcspn(line, "\n")] = '\0';

@@ -254,11 +254,13 @@ static void print_changes(struct cli *cli, const struct view *v, const struct co
 		if (is_json)
 			out_cell(&o, "-", config_loss_json(cli, loss));
 		if (out_is_for_people(cli) && str_null(old) && !value)
-			printf("%s   %s was not set, nothing to unset\n", cli->args[0], c->name);
+			printf("%s   %s was not set, nothing to unset\n",
+			       text_of_user(cli, cli->args[0]), text_of_user(cli, c->name));
 		else if (out_is_for_people(cli))
-			printf("%s   %s %.*s -> %s%s\n", cli->args[0], c->name,
-			       str_null(old) ? 9 : (int)old.n, str_null(old) ? "(default)" : old.at,
-			       value ? value : default_text(cli, v, r, c->name),
+			printf("%s   %s %s -> %s%s\n", text_of_user(cli, cli->args[0]),
+			       text_of_user(cli, c->name),
+			       str_null(old) ? "(default)" : text_of_user_str(cli, old),
+			       text_of_user(cli, value ? value : default_text(cli, v, r, c->name)),
 			       cli_switch(cli, "dry-run") ? "   (dry run)" : "");
 	}
 	if (out_is_for_people(cli))

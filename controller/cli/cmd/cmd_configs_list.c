@@ -196,7 +196,7 @@ static void text_config(struct cli *cli, const char *resource,
 			const struct describe_configs_response_config *c)
 {
 	printf("%.*s   %s   from: %s   (%s)\n", (int)c->name.n, c->name.at, shown(cli, c, c->value),
-	       configs_source(c->config_source), resource);
+	       configs_source(c->config_source), text_of_user(cli, resource));
 	printf("  type       %s, %s\n", configs_type(c->config_type),
 	       c->read_only ? "needs a restart" : "can change while it runs");
 	printf("  default    %s\n", shown(cli, c, configs_default(c)));
