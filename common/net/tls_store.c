@@ -1,6 +1,7 @@
 /* tls_store.c - loads the key store, the trust store and the revocation lists that options name. */
 #include "common/net/tls_store.h"
 
+#include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/net/tls.h"
 
@@ -295,6 +296,19 @@ static enum err parse_inline_keys(struct store *s, const struct tls_conf *c)
 	return s->n_keys > 0 && c->chain.n > 0 ? store_parse_pem(s, c->chain) : ERR_OK;
 }
 
+/* Java chooses a key for each peer, so a store that works there may be refused here. */
+static void warn_of_unused_keys(const struct store *s, const struct tls_keys *k)
+{
+	char subject[256];
+	struct text t;
+
+	text_init(&t, subject, sizeof(subject));
+	tls_subject(k->own, &t);
+	log_warn("tls", "key store has several keys, and only one is used: remove the others",
+		 F_STR("store", s->file.n > 0 ? s->file : STR("ssl.keystore.key")),
+		 F_Z("used", subject));
+}
+
 static enum err load_keystore(const struct tls_conf *c, struct tls_keys *k, struct text *why)
 {
 	bool is_inline = c->key.n > 0 || c->chain.n > 0;
@@ -315,6 +329,8 @@ static enum err load_keystore(const struct tls_conf *c, struct tls_keys *k, stru
 		e = store_refuse(&s, "has no certificate");
 	if (!e && !choose_own(&s, k))
 		e = store_refuse(&s, "has a private key that belongs to none of its certificates");
+	if (!e && s.n_keys > 1)
+		warn_of_unused_keys(&s, k);
 	if (!e)
 		build_chain(&s, k);
 	store_fini(&s);
