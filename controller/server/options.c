@@ -45,6 +45,7 @@
 static const struct conf_row own[] = {
 	NUMBER("node.id", "controller.id", CONF_I32, node_id, 0, INT32_MAX, NULL,
 	       "Id of this node; required."),
+	STRING("broker.id", NULL, broker_id, "", "Used as node.id if that is not set."),
 	LIST("process.roles", NULL, process_roles, "",
 	     "If the only role is controller, options that only brokers read cause a warning."),
 	LIST("listeners", NULL, listeners, "",
@@ -216,7 +217,7 @@ enum err options_resolve(struct options *o, struct resolved *out, char *why, siz
 	struct str dir = o->metadata_dir.n > 0 ? o->metadata_dir : str_trim(first(o->log_dirs));
 
 	*out = (struct resolved){ .dir = "" };
-	if (o->node_id < 0) {
+	if (o->node_id < 0 && (parse_i32(o->broker_id, &o->node_id) || o->node_id < 0)) {
 		(void)snprintf(why, cap,
 			       "node.id is not set: give every controller and broker a unique id");
 		return ERR_INVALID;

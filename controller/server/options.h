@@ -6,7 +6,7 @@
 #include "controller/server/node.h"
 
 struct options {
-	struct str process_roles;
+	struct str process_roles, broker_id;
 	int32_t node_id;
 	struct str listeners, security_map, controller_names, quorum_voters, quorum_servers;
 	struct str metadata_dir, log_dirs, cluster_id, log_level, secret_file, admin_file;

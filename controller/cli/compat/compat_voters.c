@@ -58,7 +58,7 @@ static const char *endpoints_of(struct cli *cli, struct str conf)
 
 static bool read_directory(struct cli *cli, struct str conf, struct uuid *out)
 {
-	static const char *const below[] = { "", "/weir-controller" };
+	static const char *const below[] = { "/weir-controller", "" };
 	struct str dir = properties_get(cli, conf, "metadata.log.dir"), all, text, id;
 
 	if (str_null(dir)) {
@@ -93,6 +93,8 @@ static int read_candidate(struct cli *cli, struct candidate *out)
 	if (!properties_resolve(cli, path, &conf))
 		return CLI_FAILED;
 	id = properties_get(cli, conf, "node.id");
+	if (str_null(id))
+		id = properties_get(cli, conf, "broker.id");
 	if (str_null(id) || parse_i32(id, &out->id) || out->id < 0)
 		return fail(path, "the file has no node.id");
 	if (!read_directory(cli, conf, &out->directory))
