@@ -3,6 +3,7 @@
  * Exit codes: 0 stopped as asked, 1 could not start or failed, 2 wrong options. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -35,6 +36,7 @@ struct process {
 	struct loops_options loops_options;
 	struct loops *loops;
 	struct service service;
+	char absolute_dirs[BROKER_DIRS_MAX][PATH_MAX];
 	int n_signals;
 	bool has_failed;
 };
@@ -76,6 +78,25 @@ int main(int argc, char **argv)
 	return status;
 }
 
+/* Kafka's protocol names a log directory by its absolute path. */
+static void make_dirs_absolute(struct process *p)
+{
+	struct broker_conf *c = &p->boot.conf;
+	char here[PATH_MAX];
+	struct text t;
+
+	if (!getcwd(here, sizeof(here)) || access(here, X_OK) != 0)
+		return;
+	for (int i = 0; i < c->n_dirs; i++) {
+		if (c->dir[i].at[0] == '/')
+			continue;
+		text_init(&t, p->absolute_dirs[i], PATH_MAX);
+		text_printf(&t, "%s/%.*s", here[1] ? here : "", (int)c->dir[i].n, c->dir[i].at);
+		if (!t.cut)
+			c->dir[i] = (struct str){ t.at, t.n };
+	}
+}
+
 static int load_config(struct process *p, const struct server_arguments *a)
 {
 	char why[1024] = "";
@@ -92,6 +113,8 @@ static int load_config(struct process *p, const struct server_arguments *a)
 		e = boot_conf_finish(&p->boot, why, sizeof(why));
 	if (e)
 		server_print_error("error", why);
+	else
+		make_dirs_absolute(p);
 	return e ? 1 : 0;
 }
 

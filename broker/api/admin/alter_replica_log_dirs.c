@@ -9,11 +9,12 @@
 #include "broker/shard/balance/disk_choices.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/tasks/move.h"
+#include "common/base/text.h"
 #include "kafka/alter_replica_log_dirs.h"
 
 static void fill(struct req *, struct fanout *, const struct alter_replica_log_dirs_request_dir *,
 		 int *at);
-static enum kerr find_dir(const struct dirs *, struct str path, int *dir);
+static enum kerr find_dir(const struct broker *, struct str path, int *dir);
 static void answer(struct query_op *, struct partition *);
 static void done(struct req *, struct query_op *);
 
@@ -46,7 +47,7 @@ static void fill(struct req *q, struct fanout *f,
 {
 	struct alter_replica_log_dirs_response *out = q->out;
 	int dir = -1;
-	enum kerr e = find_dir(q->shard->broker->dirs, in->path, &dir);
+	enum kerr e = find_dir(q->shard->broker, in->path, &dir);
 
 	if (!authz_authorize_cluster(q, ACL_ALTER))
 		e = KERR_CLUSTER_AUTHORIZATION_FAILED;
@@ -73,12 +74,32 @@ static void fill(struct req *q, struct fanout *f,
 	}
 }
 
-static enum kerr find_dir(const struct dirs *dirs, struct str path, int *dir)
+static struct str trim_slashes(struct str path)
 {
 	while (path.n > 1 && path.at[path.n - 1] == '/')
 		path.n--;
+	return path;
+}
+
+/* Returns a directory as log.dirs spells it, which may be a relative path. */
+static struct str get_configured_path(struct str list, int dir)
+{
+	struct str one;
+
+	while (str_cut(&list, ',', &one))
+		if (str_trim(one).n > 0 && dir-- == 0)
+			return trim_slashes(str_trim(one));
+	return (struct str){ 0 };
+}
+
+static enum kerr find_dir(const struct broker *b, struct str path, int *dir)
+{
+	const struct dirs *dirs = b->dirs;
+
+	path = trim_slashes(path);
 	for (int i = 0; i < dirs->n; i++)
-		if (str_eq(str_of(dirs->v[i].path), path)) {
+		if (str_eq(str_of(dirs->v[i].path), path) ||
+		    str_eq(get_configured_path(b->conf->log_dirs, i), path)) {
 			*dir = i;
 			return atomic_load(&dirs->v[i].offline) ? KERR_KAFKA_STORAGE_ERROR
 								: KERR_NONE;
