@@ -90,9 +90,23 @@ static const char *nearest_flag(const struct cli *cli, struct str name)
 	return best;
 }
 
+/* The equivalent of a flag of Kafka's tools, if the command has one. */
+static const char *translate_kafka_flag(const struct cmd *cmd, struct str name)
+{
+	const struct flag *from = command_flag(cmd, STR("from"));
+
+	if (str_eq(name, STR("bootstrap-server")))
+		return "bootstrap";
+	if (str_eq(name, STR("from-beginning")) && from && from->value &&
+	    strstr(from->value, "earliest"))
+		return "from earliest";
+	return NULL;
+}
+
 static bool unknown_flag(struct parse *p, const char *arg, struct str name)
 {
-	const char *near = nearest_flag(p->cli, name);
+	const char *translated = translate_kafka_flag(p->cli->cmd, name);
+	const char *near = translated ? translated : nearest_flag(p->cli, name);
 	const char *path = p->cli->cmd ? p->cli->cmd->path : "";
 
 	if (near)
@@ -183,7 +197,7 @@ static const char *nearest_word(struct cli *cli, const char *path, const char *w
 		struct str head, rest = str_of(c->path + n + (n > 0));
 		int d;
 
-		if (n > 0 && c->path[n] != ' ')
+		if (command_is_hidden(c) || (n > 0 && c->path[n] != ' '))
 			continue;
 		if (!str_cut(&rest, ' ', &head))
 			continue;
@@ -196,11 +210,20 @@ static const char *nearest_word(struct cli *cli, const char *path, const char *w
 	return best;
 }
 
-/* "health" alone: the one command whose second word it is. */
-static const char *only_path_with(const char *verb)
+/* "health" alone: the one command whose second word it is, or the usual meaning of a verb that
+ * several commands have. */
+static const char *guess_path(const char *verb)
 {
+	static const char *const usual[][2] = {
+		{ "produce", "topics produce" },
+		{ "consume", "topics consume" },
+		{ "status", "cluster health" },
+	};
 	const char *found = NULL;
 
+	for (size_t i = 0; i < ARRAY_LEN(usual); i++)
+		if (strcmp(verb, usual[i][0]) == 0)
+			return usual[i][1];
 	COMMANDS_FOR (c, "") {
 		const char *second = strchr(c->path, ' ');
 
@@ -216,7 +239,7 @@ static const char *only_path_with(const char *verb)
 static bool unknown_word(struct parse *p, const char *word)
 {
 	const char *gap = p->path[0] ? " " : "", *near = nearest_word(p->cli, p->path, word);
-	const char *path = p->path[0] ? NULL : only_path_with(word);
+	const char *path = p->path[0] ? NULL : guess_path(word);
 
 	if (path)
 		cli_fail(p->cli, CLI_USAGE, "no such command: weir %s; did you mean weir %s?", word,
@@ -251,8 +274,8 @@ static bool take_word(struct parse *p, const char *arg)
 	return true;
 }
 
-/* -h asks for help on the path so far; a noun alone means its first command, nothing at all help.
- */
+/* -h asks for help on the path so far; a noun alone means its first command, and no word at all
+ * the summary. */
 static void settle(struct parse *p)
 {
 	struct cli *cli = p->cli;
@@ -262,7 +285,7 @@ static void settle(struct parse *p)
 		cli->args[0] = cli_z(cli, str_of(p->path));
 		cli->cmd = command_find("help");
 	} else if (!cli->cmd) {
-		cli->cmd = command_next(NULL, p->path[0] ? p->path : "help");
+		cli->cmd = command_next(NULL, p->path[0] ? p->path : "__summary");
 	}
 	ASSERT(cli->cmd);
 }

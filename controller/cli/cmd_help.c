@@ -6,6 +6,11 @@
 
 #include <stdio.h>
 
+#define USAGE                                                                                      \
+	"weir - operate a cluster of Weir, a Kafka-compatible replicated log\n\n"                  \
+	"usage: weir COMMAND [ARGUMENTS] [FLAGS]\n"
+#define GROUPS_PER_LINE 6
+
 static void print_overview(void);
 static void print_group(const char *path);
 static void print_command(const struct cmd *);
@@ -45,6 +50,38 @@ static int cmd_help(struct cli *cli)
 	return CLI_OK;
 }
 
+/* Runs when no command is given. */
+static int cmd_summary(struct cli *cli)
+{
+	struct str last = { 0 };
+	int n = 0;
+
+	(void)cli;
+	printf(USAGE "\ncommand groups:");
+	COMMANDS_FOR (c, "") {
+		struct str rest = str_of(c->path), group;
+
+		if (command_is_hidden(c) || !str_cut(&rest, ' ', &group) ||
+		    (n && str_eq(group, last)))
+			continue;
+		if (n++ % GROUPS_PER_LINE == 0)
+			printf("\n  ");
+		else
+			printf("%*s", 12 - (int)last.n, "");
+		printf("%.*s", (int)group.n, group.at);
+		last = group;
+	}
+	puts("\n\nstart here:\n"
+	     "  weir local up                start a cluster on this machine\n"
+	     "  weir topics create orders    create a topic\n"
+	     "  weir topics produce orders   write each line of standard input to it\n"
+	     "  weir topics consume orders   print its records\n"
+	     "  weir cluster health          check the cluster\n\n"
+	     "the commands of a group: weir help GROUP\n"
+	     "all commands, global flags and exit codes: weir help");
+	return CLI_OK;
+}
+
 static void print_line(const struct cmd *c)
 {
 	printf("  %-24s %s\n", c->path, c->one_line);
@@ -54,8 +91,7 @@ static void print_overview(void)
 {
 	struct str noun = { 0 };
 
-	puts("weir - operate a cluster of Weir, a Kafka-compatible replicated log\n\n"
-	     "usage: weir COMMAND [ARGUMENTS] [FLAGS]\n");
+	puts(USAGE);
 	COMMANDS_FOR (c, "") {
 		struct str rest = str_of(c->path), head;
 
@@ -188,6 +224,7 @@ const struct cmd help_commands[] = {
 	  .complete = COMPLETE_COMMANDS, .run = cmd_man },
 	{ "reference", "", 0, 0, "print the reference of all commands, as Markdown", NULL,
 	  "weir reference > commands.md", .run = cmd_reference },
+	{ "__summary", "", 0, 0, "", NULL, NULL, .run = cmd_summary },
 	{ "__complete", "[WORD...]", 0, CLI_ARGS_MAX, "", NULL, NULL, .run = cmd_complete },
 	{ 0 },
 };

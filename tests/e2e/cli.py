@@ -51,6 +51,12 @@ def golden(text, want):
 def mistakes_get_one_sentence_and_an_exit_code():
     refused(2, "topix", "list", says="did you mean weir topics?")
     refused(2, "topics", "lst", says="did you mean weir topics list?")
+    refused(2, "produce", "t", says="did you mean weir topics produce?")
+    refused(2, "consume", "t", says="did you mean weir topics consume?")
+    refused(2, "status", says="did you mean weir cluster health?")
+    refused(2, "topics", "--bootstrap-server", "localhost:9092", says="did you mean --bootstrap?")
+    refused(2, "topics", "consume", "t", "--from-beginning", says="did you mean --from earliest?")
+    refused(2, "leaders", "move", "--from-beginning", says="see: weir leaders move -h")
     refused(2, "health", says="did you mean weir cluster health?")
     refused(2, "topics", "create", says="nothing was given")
     refused(2, "topics", "create", "a", "--partition", "3", says="did you mean --partitions?")
@@ -109,6 +115,11 @@ def a_closed_descriptor_is_never_reused():
 
 @test
 def help_knows_every_command():
+    code, summary, _ = weir()
+    expect(code == 0 and len(summary.splitlines()) <= 24, f"plain weir fits a screen: {summary}")
+    expect({"brokers", "mirror", "doctor"} <= set(summary.split()) and "__" not in summary, f"the groups: {summary}")
+    first = [line.split()[1:3] for line in summary.splitlines() if line.startswith("  weir ")]
+    expect_eq([weir("help", *path)[0] for path in first], [0] * 5, "help on the five first commands")
     code, out, _ = weir("help")
     expect_eq(code, 0, "exit code of help")
     paths = re.findall(r"^  ([a-z]+(?: [a-z]+)*) {2,}\S", out, re.M)
