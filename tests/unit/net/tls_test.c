@@ -30,6 +30,7 @@ struct pair {
 	_Atomic int n_callers;
 	enum err down;
 	char peer[256];
+	const char *protocol, *cipher;
 };
 
 static struct cert ca, other_ca, own, alice;
@@ -151,6 +152,10 @@ static void on_up(void *arg, struct conn *c)
 	struct pair *p = arg;
 
 	p->is_up = true;
+	if (c->tls) {
+		p->protocol = SSL_get_version(tls_ssl(c->tls));
+		p->cipher = SSL_CIPHER_standard_name(SSL_get_current_cipher(tls_ssl(c->tls)));
+	}
 	if (p->rekeys)
 		EXPECT(SSL_key_update(tls_ssl(c->tls), SSL_KEY_UPDATE_REQUESTED));
 	send_frames(loops_env(p->loops, 0), c, p->file ? 1 : FRAMES);
@@ -307,6 +312,8 @@ TEST(tls_1_2_works_with_a_cipher_that_java_names)
 	p.theirs.ciphers = STR("TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
 	pair_run(&p);
 	EXPECT_EQ(p.n_frames, FRAMES);
+	EXPECT_Z(p.is_up ? p.protocol : "", "TLSv1.2");
+	EXPECT_Z(p.is_up ? p.cipher : "", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256");
 	pair_free(&p);
 }
 
