@@ -106,9 +106,12 @@ static void controller_rows(struct text *t)
 
 	options_init(&o);
 	text_printf(t, "%s", conf_head);
-	for (int i = 0; i < o.n_rows; i++)
+	for (int i = 0; i < o.n_rows; i++) {
+		if (strncmp(o.rows[i].name, "ssl.", 4) == 0)
+			continue; /* the broker's table has the same rows */
 		if (!is_of_topics(&o.rows[i]) || strcmp(o.rows[i].name, "min.insync.replicas") == 0)
 			put_conf(t, &o.rows[i], o.rows[i].alias);
+	}
 	options_fini(&o);
 }
 
