@@ -161,6 +161,10 @@ static enum err distrust_copy(struct env *env, struct dir *dir)
 {
 	enum err e = small_file_remove(env, dir->path, CHECKPOINT_RECOVERY_POINT);
 
+	/* It was written over a stopped broker's files.  The log start of a deleted topic would
+	 * remove records of a newer topic with the same name. */
+	if (!e && dir->was_clean)
+		e = small_file_remove(env, dir->path, CHECKPOINT_LOG_START);
 	log_warn("dirs",
 		 "this directory has files copied from a running broker: its replicas must catch "
 		 "up before they may lead",
