@@ -384,7 +384,8 @@ static struct kerr_why decide_change(struct sync *s)
 {
 	const Weir__MirrorTopicChange *c = s->change;
 	const struct kind *kind = (size_t)c->kind < ARRAY_LEN(kinds) ? &kinds[c->kind] : NULL;
-	int32_t growth = c->kind == KIND(CREATE) && c->create != NULL ? c->create->partitions : 0;
+	bool creates = c->kind == KIND(CREATE) && c->create != NULL;
+	int32_t growth = creates ? c->create->partitions : 0;
 
 	if (kind == NULL || kind->decide == NULL || (kind->needs_template && c->create == NULL))
 		return WHY(KERR_INVALID_REQUEST, "the change is unknown or incomplete");
@@ -393,7 +394,7 @@ static struct kerr_why decide_change(struct sync *s)
 			   s->request->broker);
 	if (s->r->n_records > 0 && (int64_t)s->r->n_records + growth > REQUEST_PARTITIONS_MAX)
 		return WHY(KERR_THROTTLING_QUOTA_EXCEEDED, "it waits for earlier changes");
-	if (c->kind == KIND(CREATE))
+	if (creates)
 		return create_copy(s);
 	if (s->topic == NULL || (!kind->is_for_leaders && !is_in_mirror(s->topic, s->mirror->name)))
 		return WHY(KERR_UNKNOWN_TOPIC_ID, "the mirror has no such topic");

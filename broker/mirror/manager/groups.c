@@ -310,7 +310,7 @@ static int32_t read_topic(struct mirror_task *t, const struct source_group *g,
 	bool has_moved = is_promoted && t->manager->offsets_ms >= 0;
 	int32_t n = 0;
 
-	if (!mirror_owns_topic(t->manager, copy) ||
+	if (!copy || !mirror_owns_topic(t->manager, copy) ||
 	    !(is_promoted || mirror_topic_is_read_only(copy)))
 		return 0;
 	for (int32_t i = 0; i < in->n_partitions; i++) {

@@ -274,9 +274,8 @@ static void warn_of_unverified(const struct reversed_topic *t)
 		if (t->partitions[p].is_unverified)
 			fprintf(stderr,
 				"warning: all of the source's %s-%d is set aside: the logs cannot "
-				"be "
-				"compared, because this cluster has deleted the records that it "
-				"copied\n",
+				"be compared, because this cluster has deleted the records that "
+				"it copied\n",
 				t->here->name, p);
 }
 
