@@ -12,7 +12,7 @@
 #include "common/env/address.h"
 #include "common/env/files_posix.h"
 #include "common/env/options_file.h"
-#include "common/meta/dynamic_conf.h"
+#include "common/meta/config/dynamic_conf.h"
 #include "common/net/loop.h"
 #include "common/net/service.h"
 #include "controller/server/boot.h"

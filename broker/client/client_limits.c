@@ -6,7 +6,7 @@
 #include "common/base/log.h"
 #include "common/base/map.h"
 #include "common/base/spin.h"
-#include "common/meta/ip_overrides.h"
+#include "common/meta/config/ip_overrides.h"
 
 #define WARN_EVERY_MS 1000
 /* A connection that would wait longer is closed: its client would time out and connect again, and

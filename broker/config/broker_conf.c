@@ -1,13 +1,13 @@
 /* broker_conf.c - the rows of a broker's options; what follows from several: broker_conf_finish.c.
  *
  * Names and defaults are Kafka's unless the text says otherwise.  Its options that no row has are
- * in common/meta/kafka_options.c.  Defaults of topics (log.*, message.*) are the rows of
- * common/meta/topic_conf.c under their broker names. */
+ * in common/meta/config/kafka_options.c.  Defaults of topics (log.*, message.*) are the rows of
+ * common/meta/config/topic_conf.c under their broker names. */
 #include "broker/config/broker_conf.h"
 
 #include "broker/core/partition/replica_selector.h"
 #include "common/base/text.h"
-#include "common/meta/group_conf.h"
+#include "common/meta/config/group_conf.h"
 
 #define AT(field) offsetof(struct broker_conf, field)
 /* Versions of clang-format disagree about braces in macros. */

@@ -9,8 +9,8 @@
 #include "common/base/conf.h"
 #include "common/env/env.h"
 #include "common/env/tls.h"
-#include "common/meta/dynamic_conf.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/dynamic_conf.h"
+#include "common/meta/config/topic_conf.h"
 
 #define BROKER_LISTENERS_MAX 8
 #define BROKER_QUEUED_BYTES (256 << 20) /* queued.max.request.bytes=-1 */

@@ -8,7 +8,7 @@
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/env/address.h"
-#include "common/meta/kafka_options.h"
+#include "common/meta/config/kafka_options.h"
 
 /* bootstrap.servers, or the voters of older files. */
 static enum err finish_controllers(struct broker_conf *c, char *why, size_t cap)

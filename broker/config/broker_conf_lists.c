@@ -6,8 +6,8 @@
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/env/address.h"
-#include "common/meta/ip_overrides.h"
-#include "common/meta/kafka_options.h"
+#include "common/meta/config/ip_overrides.h"
+#include "common/meta/config/kafka_options.h"
 
 #define ASSIGNORS "org.apache.kafka.coordinator.group.assignor."
 #define PROTOCOLS "group.coordinator.rebalance.protocols"

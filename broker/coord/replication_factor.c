@@ -8,7 +8,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 #include "common/base/log.h"
-#include "common/meta/placer.h"
+#include "common/meta/placement/placer.h"
 
 #define LOOK_MS 5000
 #define ASK_MS 30000

@@ -2,7 +2,7 @@
 #include "broker/http/access.h"
 
 #include "broker/client/authz.h"
-#include "common/meta/users.h"
+#include "common/meta/security/users.h"
 #include "common/web/json_write.h"
 #include "kafka/apis.h"
 #include "kafka/describe_acls.h"

@@ -15,7 +15,7 @@
 #include "common/base/arena.h"
 #include "common/base/text.h"
 #include "common/base/version.h"
-#include "common/meta/census.h"
+#include "common/meta/health/census.h"
 #include "common/web/prom.h"
 
 #define ROWS_BYTES_MAX ((size_t)256 << 20)

@@ -6,7 +6,7 @@
 
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
-#include "common/meta/census.h"
+#include "common/meta/health/census.h"
 #include "common/web/prom.h"
 
 #define SLICE 128

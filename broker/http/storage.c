@@ -3,9 +3,9 @@
 
 #include "broker/api/security/visibility.h"
 #include "broker/client/authz.h"
-#include "common/meta/census.h"
+#include "common/meta/health/census.h"
 #include "common/meta/mirrors.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/topic_conf.h"
 #include "common/web/json_write.h"
 #include "kafka/apis.h"
 #include "kafka/weir_storage.h"

@@ -4,7 +4,7 @@
  * quotas.  It also drives promotions and failovers.  It stores nothing itself, so any broker can
  * take over at any time. */
 #pragma once
-#include "common/meta/findings.h"
+#include "common/meta/health/findings.h"
 #include "kafka/weir_mirror_status.h"
 
 struct shard;

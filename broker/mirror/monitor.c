@@ -7,7 +7,7 @@
 #include "broker/mirror/fetch_priv.h"
 #include "broker/mirror/manager.h"
 #include "common/base/words.h"
-#include "common/meta/findings.h"
+#include "common/meta/health/findings.h"
 
 #define INTERVAL_MS 2000
 #define WAIT_REPORTED_MS 10000 /* a shorter wait is a change of leader, or the like */

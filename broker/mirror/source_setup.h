@@ -4,7 +4,7 @@
  *
  * Re-authentication (KIP-368) repeats the part in brackets. */
 #pragma once
-#include "common/meta/source_options.h"
+#include "common/meta/config/source_options.h"
 #include "common/wire/schema.h"
 #include "kafka/apis.h"
 #include "kafka/metadata.h"

@@ -1,10 +1,10 @@
 /* event.c - see event.h. */
 #include "common/meta/event.h"
 #include "common/base/text.h"
-#include "common/meta/census.h"
-#include "common/meta/dynamic_conf.h"
+#include "common/meta/health/census.h"
+#include "common/meta/config/dynamic_conf.h"
 #include "common/meta/mirrors.h"
-#include "common/meta/quotas.h"
+#include "common/meta/security/quotas.h"
 
 #include <inttypes.h>
 

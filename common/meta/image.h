@@ -11,13 +11,13 @@
  * than IMAGE_REPLICAS_MAX replicas): a newer log must not stop an older node. */
 #pragma once
 #include "common/base/base.h"
-#include "common/meta/acls.h"
-#include "common/meta/delegations.h"
+#include "common/meta/security/acls.h"
+#include "common/meta/security/delegations.h"
 #include "common/meta/history.h"
 #include "common/meta/log_cuts.h"
-#include "common/meta/quotas.h"
-#include "common/meta/retention_values.h"
-#include "common/meta/users.h"
+#include "common/meta/security/quotas.h"
+#include "common/meta/config/retention_values.h"
+#include "common/meta/security/users.h"
 
 #define IMAGE_REPLICAS_MAX 16
 #define IMAGE_ANSWERS_MAX 32             /* of one broker; the oldest is forgotten */

@@ -13,7 +13,7 @@
 #include "common/meta/image_priv.h"
 #include "common/meta/mirrors.h"
 #include "common/meta/replica_dirs.h"
-#include "common/meta/retention_conf.h"
+#include "common/meta/config/retention_conf.h"
 
 static enum err apply_broker(struct image *, const Weir__BrokerRecord *);
 static enum err apply_broker_change(struct image *, const Weir__BrokerChangeRecord *);

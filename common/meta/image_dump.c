@@ -8,7 +8,7 @@
 #include "common/meta/deleted_cuts.h"
 #include "common/meta/image_priv.h"
 #include "common/meta/mirrors.h"
-#include "common/meta/retention_conf.h"
+#include "common/meta/config/retention_conf.h"
 
 struct dump {
 	void (*each)(void *arg, const Weir__MetadataRecord *);

@@ -2,7 +2,7 @@
 #include "common/meta/mirrors.h"
 
 #include "common/base/text.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/topic_conf.h"
 #include "common/meta/topic_names.h"
 
 struct mirror_row {

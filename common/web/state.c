@@ -2,9 +2,9 @@
 #include "common/web/state.h"
 
 #include "common/base/version.h"
-#include "common/meta/census.h"
+#include "common/meta/health/census.h"
 #include "common/meta/event.h"
-#include "common/meta/health.h"
+#include "common/meta/health/health.h"
 #include "common/web/json_write.h"
 #include "common/web/request.h"
 

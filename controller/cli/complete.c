@@ -7,7 +7,7 @@
 #include "common/meta/mirrors.h"
 #include "controller/cli/client/profile_store.h"
 #include "controller/cli/commands.h"
-#include "controller/cli/model/groups.h"
+#include "controller/cli/model/groups/groups.h"
 #include "controller/cli/local/local.h"
 #include "controller/cli/client/view.h"
 

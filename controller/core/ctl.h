@@ -14,13 +14,14 @@
  * 6.3), and is given once more.
  *
  * Families: ctl_broker.c (registration, fencing, shutdown), ctl_partition.c (AlterPartition,
- * replicas that lost records), ctl_topic.c and its kin; election.c and common/meta/placer.c are the
- * two algorithms; ctl_dedup.c knows what was decided before. */
+ * replicas that lost records), ctl_topic.c and its kin; election.c and
+ * common/meta/placement/placer.c are the two algorithms; ctl_dedup.c knows what was decided
+ * before. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/base/arena.h"
 #include "common/meta/image.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/topic_conf.h"
 
 #define CTL_PREFERRED_PER_PASS 1000
 #define CTL_WHOLE_BYTES_MAX (8 << 20)    /* half of what a frame between controllers may have */

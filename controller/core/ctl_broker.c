@@ -18,7 +18,7 @@
 #include "common/base/uuid_pb.h"
 #include "common/meta/mirrors.h"
 #include "common/meta/replica_dirs.h"
-#include "common/meta/retention_conf.h"
+#include "common/meta/config/retention_conf.h"
 #include "controller/core/ctl_dirs.h"
 #include "controller/core/decide.h"
 

@@ -8,7 +8,7 @@
  *   THROTTLING_QUOTA_EXCEEDED   the earlier changes fill a batch: send this one again */
 #include "common/base/prng.h"
 #include "common/base/text.h"
-#include "common/meta/placer.h"
+#include "common/meta/placement/placer.h"
 #include "common/meta/producer_id_range.h"
 #include "controller/core/ctl_mirror.h"
 

@@ -11,7 +11,7 @@
 #include "common/base/prng.h"
 #include "common/base/text.h"
 #include "common/base/uuid_pb.h"
-#include "common/meta/placer.h"
+#include "common/meta/placement/placer.h"
 #include "controller/core/ctl_cuts.h"
 #include "controller/core/ctl_internal.h"
 #include "controller/core/ctl_mirror.h"

@@ -1,13 +1,13 @@
 /* clocks.h - the active controller compares the wall clocks of all nodes.
  *
  * Brokers send theirs in heartbeats, controllers in raft's messages.  This controller's clock is
- * one vote among them (common/meta/clocks.h).  Every registered broker and every voter counts, up
- * or not, so that two nodes on one wrong machine are no majority while the others start.  Only a
- * node that is heard and sends no clock, one of an older release, is left out. */
+ * one vote among them (common/meta/health/clocks.h).  Every registered broker and every voter
+ * counts, up or not, so that two nodes on one wrong machine are no majority while the others start.
+ * Only a node that is heard and sends no clock, one of an older release, is left out. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/base/arena.h"
-#include "common/meta/clocks.h"
+#include "common/meta/health/clocks.h"
 #include "controller/core/raft/raft_msg.h"
 
 struct node;

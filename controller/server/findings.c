@@ -5,7 +5,7 @@
 
 #include "common/base/arena_pb.h"
 #include "common/env/tls.h"
-#include "common/meta/settings.h"
+#include "common/meta/health/settings.h"
 #include "controller/server/balancer/balancer.h"
 #include "controller/server/link.h"
 

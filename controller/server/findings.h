@@ -1,7 +1,7 @@
-/* findings.h - the health findings that a controller contributes (common/meta/findings.h): its
- * own, those of the other controllers, refused nodes, and brokers whose settings differ. */
+/* findings.h - the health findings that a controller contributes (common/meta/health/findings.h):
+ * its own, those of the other controllers, refused nodes, and brokers whose settings differ. */
 #pragma once
-#include "common/meta/findings.h"
+#include "common/meta/health/findings.h"
 
 #define REFUSALS_MAX 8
 

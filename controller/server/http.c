@@ -5,7 +5,7 @@
 
 #include "common/base/text.h"
 #include "common/base/version.h"
-#include "common/meta/health.h"
+#include "common/meta/health/health.h"
 #include "common/web/console.h"
 #include "common/web/json_write.h"
 #include "common/web/process.h"

@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "common/base/log.h"
-#include "common/meta/dynamic_conf.h"
+#include "common/meta/config/dynamic_conf.h"
 #include "common/meta/mirrors.h"
 #include "common/base/uuid_pb.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/topic_conf.h"
 #include "controller/server/node.h"
 
 static void log_broker_change(const struct image *, const Weir__BrokerChangeRecord *);

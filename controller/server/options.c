@@ -1,8 +1,8 @@
 /* options.c - the rows of the controller's options, and what the node makes of them.
  *
  * Two kinds of row: `own` has an effect here; the topic configs under their broker names are the
- * defaults of new topics.  What else Kafka has is in common/meta/kafka_options.c: brokers' options
- * draw a warning only if process.roles says that no broker reads the file. */
+ * defaults of new topics.  What else Kafka has is in common/meta/config/kafka_options.c: brokers'
+ * options draw a warning only if process.roles says that no broker reads the file. */
 #include "controller/server/options.h"
 
 #include <stdio.h>
@@ -12,7 +12,7 @@
 #include "common/base/text.h"
 #include "common/env/address.h"
 #include "common/env/options_file.h"
-#include "common/meta/kafka_options.h"
+#include "common/meta/config/kafka_options.h"
 #include "common/rpc/node_authn.h"
 #include "controller/server/listener_sasl.h"
 

@@ -9,7 +9,7 @@
  *   undo              undoes it
  *   keep              the nodes' data stays after the end
  */
-#include "controller/cli/chaos/testbed.h"
+#include "controller/cli/chaos/testbed/testbed.h"
 
 #include <signal.h>
 #include <stdio.h>

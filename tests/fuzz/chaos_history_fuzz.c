@@ -1,7 +1,7 @@
 /* chaos_history_fuzz.c - arbitrary bytes as a history: parsed, checked and made into a report. */
 #include <stdlib.h>
 
-#include "controller/cli/chaos/report.h"
+#include "controller/cli/chaos/check/report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
 

@@ -1,6 +1,6 @@
 /* ip_overrides_fuzz.c - arbitrary text as max.connections.per.ip.overrides: a refusal has a reason,
  * and an address has the same limit in both of its spellings. */
-#include "common/meta/ip_overrides.h"
+#include "common/meta/config/ip_overrides.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
 

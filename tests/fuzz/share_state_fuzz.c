@@ -3,7 +3,7 @@
  * Each record is three bytes, the lengths of its key, value and headers, and then these.  The whole
  * input is also tried as a value of share.auto.offset.reset. */
 #include "broker/core/share/state_record.h"
-#include "common/meta/group_conf.h"
+#include "common/meta/config/group_conf.h"
 
 static void check_state(const struct stored_state *s)
 {

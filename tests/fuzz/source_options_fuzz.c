@@ -1,6 +1,6 @@
 /* source_options_fuzz.c - arbitrary bytes as a mirror's options: those that are accepted mean the
  * same after they are packed again. */
-#include "common/meta/source_options.h"
+#include "common/meta/config/source_options.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
 

@@ -3,7 +3,7 @@
 #include "broker/shard/trash/trash_manifest.h"
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
-#include "controller/cli/model/trash_plan.h"
+#include "controller/cli/model/trash/trash_plan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
 

@@ -1,6 +1,6 @@
 /* workload_record_fuzz.c - arbitrary bytes as a key, a line end and a record of the workload. */
 #include "common/base/text.h"
-#include "controller/cli/chaos/workload_record.h"
+#include "controller/cli/chaos/workload/workload_record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
 

@@ -2,7 +2,7 @@
 """app_options.py - the list against which the unit tests check Weir's options is the one in Kafka's jars.
 
 After a change of Kafka's version, GOLDEN=update writes the list anew; `make unit T=kafka_options` then names the options
-that common/meta/kafka_option_table.c lacks."""
+that common/meta/config/kafka_option_table.c lacks."""
 import os
 import subprocess
 from pathlib import Path

@@ -4,7 +4,7 @@
 
 #include "broker/shard/tls/tls_overrides.h"
 #include "common/base/text.h"
-#include "common/meta/tls_options.h"
+#include "common/meta/config/tls_options.h"
 
 #define GRACE_MS 5000 /* for the way to the controller and back */
 

@@ -2,8 +2,8 @@
  *
  *   topic        this broker, dynamic   all brokers, dynamic   options file   default
  *
- * The same order decides in topic_conf_of (common/meta/topic_conf.c), which is what partitions run
- * on. */
+ * The same order decides in topic_conf_of (common/meta/config/topic_conf.c), which is what
+ * partitions run on. */
 #include "broker/api/admin/config_values.h"
 
 #include "broker/shard/base/agreement.h"

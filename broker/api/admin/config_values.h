@@ -4,8 +4,8 @@
  * Texts belong to the request's arena, its image or the broker's options. */
 #pragma once
 #include "broker/api/api.h"
-#include "common/meta/group_conf.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/group_conf.h"
+#include "common/meta/config/topic_conf.h"
 
 enum config_source { /* Kafka's, on the wire */
 		     CONFIG_OF_TOPIC = 1,

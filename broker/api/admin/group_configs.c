@@ -1,7 +1,7 @@
 #include "broker/api/admin/group_configs.h"
 
 #include "broker/coord/share/share_bounds.h"
-#include "common/meta/group_conf.h"
+#include "common/meta/config/group_conf.h"
 #include "common/meta/topic_names.h"
 
 /* Brokers write dead letters with their own permissions, so the caller that names the topic needs

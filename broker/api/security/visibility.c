@@ -3,7 +3,7 @@
 
 #include "broker/client/authz.h"
 #include "common/base/text.h"
-#include "common/meta/findings.h"
+#include "common/meta/health/findings.h"
 #include "kafka/weir_mirror_status.h"
 
 #include <ctype.h>

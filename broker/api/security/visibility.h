@@ -2,7 +2,7 @@
 #pragma once
 #include "broker/client/req.h"
 #include "cluster/rpc.pb-c.h"
-#include "common/meta/acls.h"
+#include "common/meta/security/acls.h"
 
 #define VISIBILITY_REDACTED "ACLs hide the details"
 

@@ -2,7 +2,7 @@
 
 #include "common/base/endian.h"
 #include "common/crypto/jaas.h"
-#include "common/meta/delegations.h"
+#include "common/meta/security/delegations.h"
 
 #define FAKE_SALT_BYTES 16
 

@@ -6,7 +6,7 @@
  * token is still valid. */
 #pragma once
 #include "common/crypto/sasl.h"
-#include "common/meta/users.h"
+#include "common/meta/security/users.h"
 
 enum sasl_server_next {
 	SASL_SERVER_MORE, /* `out` is for the client, which answers */

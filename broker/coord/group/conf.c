@@ -2,7 +2,7 @@
 
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
-#include "common/meta/group_conf.h"
+#include "common/meta/config/group_conf.h"
 #include "common/meta/topic_diff.h"
 
 struct consumer_conf coord_conf_of(const struct coord *c, struct str group)

@@ -3,7 +3,7 @@
 #include "broker/coord/share/share_bounds.h"
 #include "broker/shard/base/shard.h"
 #include "common/base/text.h"
-#include "common/meta/group_conf.h"
+#include "common/meta/config/group_conf.h"
 
 #define BOUNDED(field, own)                                                                        \
 	{ offsetof(struct share_limits, field), offsetof(struct group_conf, own) }

@@ -1,6 +1,6 @@
 /* txn_survey.c - the open transactions of a coordinator, for health checks and metrics. */
 #include "broker/coord/txn/txns_priv.h"
-#include "common/meta/findings.h"
+#include "common/meta/health/findings.h"
 
 void coord_survey_txns(struct coord *c, struct coord_request *a)
 {

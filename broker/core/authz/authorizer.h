@@ -11,7 +11,7 @@
  * prefix of what is asked for.  Addresses are compared as numbers, so that an ACL for ::1 applies,
  * which in Kafka it never does. */
 #pragma once
-#include "common/meta/acls.h"
+#include "common/meta/security/acls.h"
 
 struct authz_rules {
 	struct str super_users; /* "User:admin;User:ops" */

@@ -6,7 +6,7 @@
  * them one waits until the average holds again.  Pure; a bucket may be used by any thread. */
 #pragma once
 #include "broker/core/quota/throttle.h"
-#include "common/meta/quotas.h"
+#include "common/meta/security/quotas.h"
 
 #define QUOTA_BURST_US 10000000
 #define QUOTA_TIME_MS_MAX 1000 /* one pause for request_percentage; the others have no maximum */

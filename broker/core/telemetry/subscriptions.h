@@ -3,7 +3,7 @@
  * The result depends only on the metadata and the client, so all brokers agree on it. */
 #pragma once
 #include "common/base/arena.h"
-#include "common/meta/client_metrics.h"
+#include "common/meta/config/client_metrics.h"
 
 struct telemetry_client {
 	struct uuid instance_id;

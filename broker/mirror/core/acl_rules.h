@@ -11,7 +11,7 @@
  *
  * Nothing is ever removed: the metadata does not say whether an ACL was copied or made here. */
 #pragma once
-#include "common/meta/acls.h"
+#include "common/meta/security/acls.h"
 #include "kafka/describe_acls.h"
 
 #define MIRROR_ACLS_MAX 1000 /* in one request; the others follow in later rounds */

@@ -4,7 +4,7 @@
  * Configs that remove records are always set, so that no later default of this cluster applies. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/topic_conf.h"
 #include "kafka/describe_configs.h"
 
 struct mirror_configs {

@@ -4,7 +4,7 @@
 #include "broker/mirror/core/config_rules.h"
 #include "broker/mirror/manager/requests.h"
 #include "broker/mirror/manager/round.h"
-#include "common/meta/group_conf.h"
+#include "common/meta/config/group_conf.h"
 #include "common/wire/kerr.h"
 #include "kafka/apis.h"
 

@@ -11,7 +11,7 @@
 #include "broker/shard/tasks/move.h"
 #include "broker/shard/tasks/pass.h"
 #include "common/base/uuid_pb.h"
-#include "common/meta/balancer_conf.h"
+#include "common/meta/config/balancer_conf.h"
 
 #define CHECK_MS 1000 /* for other settings, or another controller */
 #define AWAKE_MS 300000

@@ -5,11 +5,11 @@
  * while no controller is up.  While the wall clock is far from that time, env_wall_ms gives the
  * cluster's time on every shard, and nothing is removed by time.
  *
- * The settings are those of common/meta/retention_conf.h. */
+ * The settings are those of common/meta/config/retention_conf.h. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
-#include "common/meta/clocks.h"
-#include "common/meta/retention_conf.h"
+#include "common/meta/health/clocks.h"
+#include "common/meta/config/retention_conf.h"
 
 struct broker;
 struct partition;

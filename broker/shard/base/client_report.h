@@ -3,7 +3,7 @@
 #pragma once
 #include <stdatomic.h>
 
-#include "common/meta/findings.h"
+#include "common/meta/health/findings.h"
 
 struct client_report {
 	Weir__NodeFindings *findings; /* shard 0's; NULL: none yet */

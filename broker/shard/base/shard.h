@@ -20,7 +20,7 @@
 #include "common/env/nudge.h"
 #include "common/env/secret.h"
 #include "common/meta/image.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/topic_conf.h"
 
 /* Short against replica.fetch.wait.max.ms, long against a burst of appends. */
 #define HW_NEWS_MS 5 /* how long parked followers may not know the newest high watermark */

@@ -23,7 +23,7 @@
 #include "broker/shard/replication/producer_sync.h"
 #include "broker/shard/tasks/scrubbing.h"
 #include "common/meta/image.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/topic_conf.h"
 #include "common/wire/kerr.h"
 
 struct shard;

@@ -4,7 +4,7 @@
 #pragma once
 #include "broker/shard/base/broker.h"
 #include "broker/shard/tasks/compacting.h"
-#include "common/meta/findings.h"
+#include "common/meta/health/findings.h"
 
 struct condition {
 	/* points into what follows, and to the names of directories */

@@ -1,7 +1,7 @@
 /* dead_letter_faults.h - the reasons why this broker cannot write dead letters, for health.
  * Any shard reports and withdraws them; equal sentences are one fault. */
 #pragma once
-#include "common/meta/findings.h"
+#include "common/meta/health/findings.h"
 
 #define DEAD_LETTER_FAULT_BYTES 800
 

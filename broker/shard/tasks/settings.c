@@ -3,7 +3,7 @@
 
 #include "common/base/text.h"
 #include "common/crypto/crypto.h"
-#include "common/meta/settings.h"
+#include "common/meta/health/settings.h"
 
 /* Options whose text is compared and shown. */
 static const char *const plain_options[] = {

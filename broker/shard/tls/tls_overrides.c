@@ -14,7 +14,7 @@
 #include "common/crypto/cipher.h"
 #include "common/crypto/crypto.h"
 #include "common/env/address.h"
-#include "common/meta/tls_options.h"
+#include "common/meta/config/tls_options.h"
 
 #define FILE_NAME ".weir_tls_overrides"
 #define FILE_MAX ((size_t)8 << 20)

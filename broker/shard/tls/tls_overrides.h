@@ -1,4 +1,4 @@
-/* tls_overrides.h - the dynamic ssl.* configs of this broker (common/meta/tls_options.h).
+/* tls_overrides.h - the dynamic ssl.* configs of this broker (common/meta/config/tls_options.h).
  *
  * The metadata says which are set.  Those in use are also saved in every log directory, with the
  * key that encrypts the secret ones: after a restart the broker may need them to reach a

@@ -5,7 +5,7 @@
 #include "controller/cli/base/out.h"
 #include "common/base/text.h"
 #include "common/base/words.h"
-#include "common/meta/census.h"
+#include "common/meta/health/census.h"
 #include "controller/cli/base/json.h"
 
 #include <ctype.h>

@@ -2,9 +2,9 @@
 #include "controller/cli/chaos/chaos_plan.h"
 
 #include "common/base/properties.h"
-#include "common/meta/kafka_options.h"
+#include "common/meta/config/kafka_options.h"
 #include "controller/cli/base/times.h"
-#include "controller/cli/chaos/workload.h"
+#include "controller/cli/chaos/workload/workload.h"
 
 #include <ctype.h>
 #include <stdarg.h>

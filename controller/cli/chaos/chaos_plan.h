@@ -2,7 +2,7 @@
  *
  * A plan is a properties file; deploy/docs/chaos.md lists the keys.  Parsing is pure. */
 #pragma once
-#include "controller/cli/chaos/fault.h"
+#include "controller/cli/chaos/faults/fault.h"
 
 #define PLAN_BYTES_MAX 65536
 #define PLAN_LIST_MAX 64 /* faults, targets, hooks, topic configs and node options, each */

@@ -1,8 +1,8 @@
 /* inspection.c - see inspection.h. */
 #include "controller/cli/chaos/inspection.h"
 
-#include "controller/cli/chaos/testbed.h"
-#include "controller/cli/chaos/workload.h"
+#include "controller/cli/chaos/testbed/testbed.h"
+#include "controller/cli/chaos/workload/workload.h"
 #include "controller/cli/local/local_view.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/offline/compare.h"

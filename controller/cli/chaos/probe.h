@@ -4,7 +4,7 @@
  * responses are not kept in cli->mem. */
 #pragma once
 #include "controller/cli/chaos/chaos_plan.h"
-#include "controller/cli/chaos/history.h"
+#include "controller/cli/chaos/check/history.h"
 
 #define PROBE_TOPICS_MAX 16
 

@@ -1,7 +1,7 @@
 /* run_state.c - see run_state.h. */
 #include "controller/cli/chaos/run_state.h"
 
-#include "controller/cli/chaos/testbed.h"
+#include "controller/cli/chaos/testbed/testbed.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,8 +1,8 @@
 /* run_state.h - the state of a chaos run, its entries in the history, and its progress display. */
 #pragma once
-#include "controller/cli/chaos/history.h"
+#include "controller/cli/chaos/check/history.h"
 #include "controller/cli/chaos/probe.h"
-#include "controller/cli/chaos/verdict.h"
+#include "controller/cli/chaos/check/verdict.h"
 
 #define RUN_TEXT_BYTES 1024
 

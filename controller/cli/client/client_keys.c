@@ -6,7 +6,7 @@
 #include "common/base/properties.h"
 #include "common/base/text.h"
 #include "common/env/tls.h"
-#include "common/meta/kafka_options.h"
+#include "common/meta/config/kafka_options.h"
 
 #define KEY_MAX 64
 #define TYPOS_MAX 2

@@ -1,8 +1,8 @@
 /* view.h - the cluster's current state: the metadata image and the controller's runtime state. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
-#include "common/meta/census.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/health/census.h"
+#include "common/meta/config/topic_conf.h"
 #include "controller/cli/base/cli.h"
 
 struct view {

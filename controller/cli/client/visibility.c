@@ -1,6 +1,6 @@
 /* visibility.c - see visibility.h. */
 #include "controller/cli/client/visibility.h"
-#include "common/meta/census.h"
+#include "common/meta/health/census.h"
 
 #include <stdio.h>
 

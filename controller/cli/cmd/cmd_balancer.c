@@ -4,8 +4,8 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/view.h"
 #include "controller/cli/commands.h"
-#include "controller/cli/model/balancer.h"
-#include "controller/cli/model/balancer_print.h"
+#include "controller/cli/model/placement/balancer.h"
+#include "controller/cli/model/placement/balancer_print.h"
 
 #include <stdio.h>
 

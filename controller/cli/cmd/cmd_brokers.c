@@ -1,6 +1,6 @@
 /* cmd_brokers.c - weir brokers describe, logdirs, api-versions, unregister. */
 #include "common/base/text.h"
-#include "common/meta/dynamic_conf.h"
+#include "common/meta/config/dynamic_conf.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/model/broker_dirs.h"

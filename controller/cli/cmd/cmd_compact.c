@@ -3,7 +3,7 @@
  *
  * Every broker compacts its own replicas, so every broker is asked for them. */
 #include "common/base/text.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/topic_conf.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/commands.h"

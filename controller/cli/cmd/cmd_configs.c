@@ -3,8 +3,8 @@
  * Values are asked of a broker, because only it knows what its file says (DescribeConfigs); where
  * no broker answers, what the metadata says is shown.  Changes go to the controller. */
 #include "common/base/text.h"
-#include "common/meta/dynamic_conf.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/dynamic_conf.h"
+#include "common/meta/config/topic_conf.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/config_loss.h"

@@ -1,5 +1,5 @@
 /* cmd_configs_list.c - weir configs list and describe: values, their sources and documentation. */
-#include "common/meta/dynamic_conf.h"
+#include "common/meta/config/dynamic_conf.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/configs.h"
 #include "controller/cli/base/json.h"

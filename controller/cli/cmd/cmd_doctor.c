@@ -3,7 +3,7 @@
  * A client asks one address and is then sent to the addresses that brokers advertise; most trouble
  * lies in the second step.  So every advertised address is resolved, dialled and asked. */
 #include "common/base/text.h"
-#include "common/meta/health.h"
+#include "common/meta/health/health.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/client/kafka_client.h"
 #include "controller/cli/base/out.h"

@@ -7,7 +7,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/model/unclean_loss.h"
-#include "controller/cli/model/move.h"
+#include "controller/cli/model/placement/move.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/unclean.h"
 #include "controller/cli/client/view.h"

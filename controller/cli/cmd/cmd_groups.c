@@ -1,10 +1,10 @@
 /* cmd_groups.c - weir groups list, describe, members, delete. */
 #include "common/wire/kerr.h"
-#include "common/meta/findings.h"
+#include "common/meta/health/findings.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
-#include "controller/cli/model/group_lag.h"
-#include "controller/cli/model/groups.h"
+#include "controller/cli/model/groups/group_lag.h"
+#include "controller/cli/model/groups/groups.h"
 #include "controller/cli/base/out.h"
 #include "kafka/share_group_describe.h"
 

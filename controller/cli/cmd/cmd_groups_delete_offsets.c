@@ -5,7 +5,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/permission_note.h"
 #include "controller/cli/commands.h"
-#include "controller/cli/model/offset_delete.h"
+#include "controller/cli/model/groups/offset_delete.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* cmd_groups_plan.c - weir groups plan: shows how an assignor would assign partitions. */
 #include "common/base/text.h"
-#include "controller/cli/model/assign.h"
+#include "controller/cli/model/groups/assign.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/view.h"

@@ -7,7 +7,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/commands.h"
-#include "controller/cli/model/offset_plan.h"
+#include "controller/cli/model/groups/offset_plan.h"
 #include "kafka/apis.h"
 #include "kafka/leave_group.h"
 

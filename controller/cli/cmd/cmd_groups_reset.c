@@ -4,8 +4,8 @@
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
-#include "controller/cli/model/offset_file.h"
-#include "controller/cli/model/offset_plan.h"
+#include "controller/cli/model/groups/offset_file.h"
+#include "controller/cli/model/groups/offset_plan.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
 

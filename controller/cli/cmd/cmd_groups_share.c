@@ -2,8 +2,8 @@
  * programs have the same rows for all groups, and are in cmd_groups.c. */
 #include "controller/cli/base/out.h"
 #include "controller/cli/commands.h"
-#include "controller/cli/model/group_lag.h"
-#include "controller/cli/model/groups.h"
+#include "controller/cli/model/groups/group_lag.h"
+#include "controller/cli/model/groups/groups.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,9 +2,9 @@
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
-#include "controller/cli/model/groups.h"
-#include "controller/cli/model/offset_file.h"
-#include "controller/cli/model/offset_plan.h"
+#include "controller/cli/model/groups/groups.h"
+#include "controller/cli/model/groups/offset_file.h"
+#include "controller/cli/model/groups/offset_plan.h"
 #include "controller/cli/base/out.h"
 
 #include <stdio.h>

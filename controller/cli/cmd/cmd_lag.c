@@ -3,8 +3,8 @@
  * One request to each broker covers all groups that it coordinates.  If a broker does not support
  * that request, its groups are described one by one. */
 #include "controller/cli/commands.h"
-#include "controller/cli/model/group_lag.h"
-#include "controller/cli/model/groups.h"
+#include "controller/cli/model/groups/group_lag.h"
+#include "controller/cli/model/groups/groups.h"
 #include "controller/cli/base/out.h"
 
 #include <stdlib.h>

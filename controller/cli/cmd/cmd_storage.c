@@ -9,7 +9,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
-#include "controller/cli/model/trash.h"
+#include "controller/cli/model/trash/trash.h"
 #include "controller/cli/client/view.h"
 #include "kafka/apis.h"
 #include "kafka/weir_storage.h"

@@ -7,7 +7,7 @@
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/topic_users.h"
-#include "controller/cli/model/trash.h"
+#include "controller/cli/model/trash/trash.h"
 #include "controller/cli/client/view.h"
 
 #include <stdio.h>

@@ -5,7 +5,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/out.h"
-#include "controller/cli/model/trash.h"
+#include "controller/cli/model/trash/trash.h"
 
 static bool is_topic_back(const struct view *v, const struct trash_item *item)
 {

@@ -12,7 +12,7 @@
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
-#include "controller/cli/model/trash.h"
+#include "controller/cli/model/trash/trash.h"
 #include "kafka/apis.h"
 #include "kafka/delete_records.h"
 #include "kafka/list_offsets.h"

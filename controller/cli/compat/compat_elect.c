@@ -3,7 +3,7 @@
 #include "common/wire/kerr.h"
 #include "controller/cli/compat/compat.h"
 #include "controller/cli/client/link.h"
-#include "controller/cli/model/plan.h"
+#include "controller/cli/model/placement/plan.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* compat_groups.h - the parts of kafka-consumer-groups. */
 #pragma once
 #include "controller/cli/compat/compat.h"
-#include "controller/cli/model/groups.h"
+#include "controller/cli/model/groups/groups.h"
 
 /* What --group names, or with --all-groups all. */
 struct compat_ids {

@@ -3,8 +3,8 @@
 #include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/compat/compat.h"
-#include "controller/cli/model/move.h"
-#include "controller/cli/model/move_dirs.h"
+#include "controller/cli/model/placement/move.h"
+#include "controller/cli/model/placement/move_dirs.h"
 #include "kafka/apis.h"
 #include "kafka/describe_log_dirs.h"
 

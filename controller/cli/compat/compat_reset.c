@@ -3,9 +3,9 @@
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/compat/compat_groups.h"
-#include "controller/cli/model/offset_delete.h"
-#include "controller/cli/model/offset_file.h"
-#include "controller/cli/model/offset_plan.h"
+#include "controller/cli/model/groups/offset_delete.h"
+#include "controller/cli/model/groups/offset_file.h"
+#include "controller/cli/model/groups/offset_plan.h"
 #include "controller/cli/base/times.h"
 
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 #include "controller/cli/mirror/mirror_preview.h"
 
 #include "common/base/map.h"
-#include "common/meta/acls.h"
+#include "common/meta/security/acls.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/base/out.h"
 #include "kafka/apis.h"

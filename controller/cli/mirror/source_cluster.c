@@ -1,7 +1,7 @@
 /* source_cluster.c - see source_cluster.h. */
 #include "controller/cli/mirror/source_cluster.h"
 
-#include "common/meta/source_options.h"
+#include "common/meta/config/source_options.h"
 #include "common/net/tls_export.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/client_authn.h"

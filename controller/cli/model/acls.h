@@ -1,7 +1,7 @@
 /* acls.h - parses and prints ACLs in the command line's form: "alice read topics/orders". */
 #pragma once
 #include "cluster/rpc.pb-c.h"
-#include "common/meta/acls.h"
+#include "common/meta/security/acls.h"
 #include "controller/cli/base/cli.h"
 
 /* "alice" is User:alice. */

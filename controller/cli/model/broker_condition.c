@@ -1,7 +1,7 @@
 /* broker_condition.c - see broker_condition.h. */
 #include "controller/cli/model/broker_condition.h"
 #include "common/base/text.h"
-#include "common/meta/dynamic_conf.h"
+#include "common/meta/config/dynamic_conf.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client/broker_request.h"
 #include "kafka/apis.h"

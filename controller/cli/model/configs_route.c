@@ -2,7 +2,7 @@
 #include "controller/cli/model/configs_route.h"
 
 #include "common/base/text.h"
-#include "common/meta/tls_options.h"
+#include "common/meta/config/tls_options.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/model/configs.h"
 #include "kafka/apis.h"

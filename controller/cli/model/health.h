@@ -1,7 +1,7 @@
-/* health.h - runs the checks of common/meta/health.h for `cluster health`, `cluster check` and
- * `cluster top`, and derives their exit codes. */
+/* health.h - runs the checks of common/meta/health/health.h for `cluster health`, `cluster check`
+ * and `cluster top`, and derives their exit codes. */
 #pragma once
-#include "common/meta/health.h"
+#include "common/meta/health/health.h"
 #include "controller/cli/client/view.h"
 
 void health_judge(struct cli *, const struct view *, struct health *);

@@ -2,7 +2,7 @@
  *
  * Brokers apply the same rules every few seconds and report the result with their heartbeats.
  * Asking is more recent and works with older brokers; where it fails, that report is used. */
-#include "controller/cli/model/group_lag.h"
+#include "controller/cli/model/groups/group_lag.h"
 #include "controller/cli/model/health.h"
 #include "controller/cli/model/txns.h"
 

@@ -1,7 +1,7 @@
 /* quotas.h - parses and prints client quotas, and sends changes to the controller. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
-#include "common/meta/quotas.h"
+#include "common/meta/security/quotas.h"
 #include "controller/cli/base/cli.h"
 
 /* "produce=10MB/s", "request_percentage=50", "fetch=none"; an exit code after a sentence. */

@@ -2,7 +2,7 @@
 #include "controller/cli/model/topic_users.h"
 
 #include "common/base/text.h"
-#include "common/meta/group_conf.h"
+#include "common/meta/config/group_conf.h"
 #include "common/meta/topic_names.h"
 #include "controller/cli/base/out.h"
 

@@ -1,6 +1,6 @@
 /* topic_users.h - the groups and open transactions that use a topic, for a delete's dry run. */
 #pragma once
-#include "controller/cli/model/groups.h"
+#include "controller/cli/model/groups/groups.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/model/txns.h"
 

@@ -5,7 +5,7 @@
 #include "controller/cli/model/tree.h"
 #include "common/meta/mirrors.h"
 #include "common/base/text.h"
-#include "common/meta/dynamic_conf.h"
+#include "common/meta/config/dynamic_conf.h"
 #include "controller/cli/base/out.h"
 
 #include <inttypes.h>

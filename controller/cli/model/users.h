@@ -1,7 +1,7 @@
 /* users.h - derives SCRAM credentials, so that passwords never leave this process. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
-#include "common/meta/users.h"
+#include "common/meta/security/users.h"
 #include "controller/cli/base/cli.h"
 
 struct user_change {

@@ -1,11 +1,11 @@
 /* kraft_settle.c - copies Kafka's last state into Weir's first one, record by record. */
 #include "common/base/text.h"
-#include "common/meta/census.h"
-#include "common/meta/client_metrics.h"
-#include "common/meta/dynamic_conf.h"
+#include "common/meta/health/census.h"
+#include "common/meta/config/client_metrics.h"
+#include "common/meta/config/dynamic_conf.h"
 #include "common/meta/features.h"
-#include "common/meta/group_conf.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/group_conf.h"
+#include "common/meta/config/topic_conf.h"
 #include "controller/cli/offline/kraft.h"
 #include "common/meta/topic_names.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/text.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/topic_conf.h"
 
 #define STALE_INTERVALS 3
 #define STALE_SLACK_MS 2000

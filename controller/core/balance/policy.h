@@ -4,7 +4,7 @@
  * are monotonic, so a wrong wall clock never makes a broker lost.  A new active controller counts
  * from zero. */
 #pragma once
-#include "common/meta/balancer_conf.h"
+#include "common/meta/config/balancer_conf.h"
 #include "controller/core/balance/planner.h"
 
 #define BALANCE_SENTENCE_BYTES 256

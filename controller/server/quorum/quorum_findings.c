@@ -1,7 +1,7 @@
 /* quorum_findings.c - health findings among controllers: each sends its own in its hello, so the
  * active one can report for all. */
 #include "common/base/arena_pb.h"
-#include "common/meta/findings.h"
+#include "common/meta/health/findings.h"
 #include "controller/server/quorum/quorum_priv.h"
 
 #define ARENA_BYTES_MAX ((size_t)16 << 20)

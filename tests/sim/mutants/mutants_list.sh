@@ -222,11 +222,11 @@ by unit/cli/plan_test
 mutant moves_forget_the_factor common/meta/image.c \
 	's/return image_ids_without\(&p->replicas, &p->removing\);/return p->replicas;/'
 by unit/meta/placer_test
-mutant replicas_crowd_a_rack common/meta/placer.c 's/int32_t d = a->in_row - b->in_row;/int32_t d = 0;/'
+mutant replicas_crowd_a_rack common/meta/placement/placer.c 's/int32_t d = a->in_row - b->in_row;/int32_t d = 0;/'
 by unit/meta/placer_test
-mutant drained_brokers_get_replicas common/meta/placer.c 's/!b->is_drained && //'
+mutant drained_brokers_get_replicas common/meta/placement/placer.c 's/!b->is_drained && //'
 by unit/meta/placer_test
-mutant leaders_are_not_even common/meta/placer_lead.c \
+mutant leaders_are_not_even common/meta/placement/placer_lead.c \
 	's/while \(hand_along\(p, &c\)\)\n\t\t;/(void)hand_along;/'
 by story/controller_test
 mutant drained_is_forgotten_by_a_new_process common/meta/image_apply.c \

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "broker/shard/partition/partition.h"
-#include "common/meta/balancer_conf.h"
+#include "common/meta/config/balancer_conf.h"
 #include "common/wire/schema.h"
 #include "controller/server/balancer/balancer_priv.h"
 #include "kafka/incremental_alter_configs.h"

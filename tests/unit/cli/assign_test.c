@@ -1,5 +1,5 @@
 /* Every partition has one member, nobody has two more than another, and sticky ones move few. */
-#include "controller/cli/model/assign.h"
+#include "controller/cli/model/groups/assign.h"
 
 #include "common/base/prng.h"
 #include "tests/lib/test.h"

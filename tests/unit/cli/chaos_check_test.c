@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "common/base/prng.h"
-#include "controller/cli/chaos/check.h"
+#include "controller/cli/chaos/check/check.h"
 #include "tests/lib/test.h"
 
 #define N_ROUNDS 150

@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "common/base/prng.h"
-#include "controller/cli/chaos/verdict.h"
-#include "controller/cli/chaos/history.h"
+#include "controller/cli/chaos/check/verdict.h"
+#include "controller/cli/chaos/check/history.h"
 #include "tests/lib/test.h"
 
 #define HEAD "weir-history 1\n"

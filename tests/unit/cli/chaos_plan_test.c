@@ -1,6 +1,6 @@
 /* chaos_plan_test.c - plan files, and the schedules that follow from them. */
 #include "controller/cli/chaos/schedule.h"
-#include "controller/cli/chaos/workload.h"
+#include "controller/cli/chaos/workload/workload.h"
 #include "tests/lib/test.h"
 
 static struct arena mem;

@@ -3,7 +3,7 @@
  * A seeded model of a correct broker writes the histories.  Its locks expire, its consumers vanish,
  * its leader changes, and responses get lost. */
 #include "common/base/prng.h"
-#include "controller/cli/chaos/check.h"
+#include "controller/cli/chaos/check/check.h"
 #include "tests/lib/test.h"
 
 #define N_SEEDS 25

@@ -1,5 +1,5 @@
 /* Offsets in files as people save them: the same numbers, or a sentence that names the line. */
-#include "controller/cli/model/offset_file.h"
+#include "controller/cli/model/groups/offset_file.h"
 #include "controller/cli/base/files.h"
 #include "tests/lib/test.h"
 

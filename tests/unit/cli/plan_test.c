@@ -1,7 +1,7 @@
 /* plan_test.c - plans move what must move and nothing else, onto the least loaded, rack by rack. */
-#include "controller/cli/model/plan.h"
+#include "controller/cli/model/placement/plan.h"
 #include "common/base/text.h"
-#include "controller/cli/model/plan_by_load.h"
+#include "controller/cli/model/placement/plan_by_load.h"
 #include "tests/lib/test.h"
 
 struct fixture {

@@ -1,5 +1,5 @@
 /* Only replicas with every committed record become holders; parts of a log join without a gap. */
-#include "controller/cli/model/trash_plan.h"
+#include "controller/cli/model/trash/trash_plan.h"
 
 #include "broker/shard/trash/trash_manifest.h"
 #include "common/base/prng.h"

@@ -1,6 +1,6 @@
 /* workload_record_test.c - a record of the chaos workload survives intact, or is found corrupt. */
 #include "common/base/prng.h"
-#include "controller/cli/chaos/workload_record.h"
+#include "controller/cli/chaos/workload/workload_record.h"
 #include "tests/lib/test.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* census_test.c - how partitions stand, and what min.insync.replicas is. */
-#include "common/meta/census.h"
+#include "common/meta/health/census.h"
 #include "tests/lib/test.h"
 
 static struct image_partition partition(int32_t n_replicas, int32_t n_isr, int32_t leader)

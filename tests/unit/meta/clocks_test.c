@@ -1,7 +1,7 @@
-#include "common/meta/clocks.h"
+#include "common/meta/health/clocks.h"
 
 #include "common/base/prng.h"
-#include "common/meta/health.h"
+#include "common/meta/health/health.h"
 #include "tests/lib/test.h"
 
 #define TOLERANCE_MS 30000

@@ -1,6 +1,6 @@
-#include "common/meta/dynamic_conf.h"
+#include "common/meta/config/dynamic_conf.h"
 
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/topic_conf.h"
 #include "tests/lib/test.h"
 
 static void config(struct image *im, const char *broker, const char *name, const char *value)

@@ -1,7 +1,7 @@
-#include "common/meta/findings.h"
+#include "common/meta/health/findings.h"
 
-#include "common/meta/health.h"
-#include "common/meta/settings.h"
+#include "common/meta/health/health.h"
+#include "common/meta/health/settings.h"
 #include "tests/lib/test.h"
 
 #define BROKERS 3

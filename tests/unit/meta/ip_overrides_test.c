@@ -1,4 +1,4 @@
-#include "common/meta/ip_overrides.h"
+#include "common/meta/config/ip_overrides.h"
 
 #include "tests/lib/test.h"
 

@@ -2,13 +2,13 @@
  * controller's file, and as a dynamic config.
  *
  * kafka_options.txt lists Kafka's options; tests/interop/app_options.py compares it with Kafka. */
-#include "common/meta/kafka_options.h"
+#include "common/meta/config/kafka_options.h"
 
 #include <stdio.h>
 
 #include "broker/config/broker_conf.h"
 #include "common/base/text.h"
-#include "common/meta/group_conf.h"
+#include "common/meta/config/group_conf.h"
 #include "common/wire/kerr.h"
 #include "controller/server/options.h"
 #include "tests/lib/heard.h"

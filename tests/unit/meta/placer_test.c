@@ -1,6 +1,6 @@
 /* placer_test.c - the rules of placer.h, for clusters drawn at random: whatever is asked for, no
  * partition has fewer racks than it could have, and no broker much more than another. */
-#include "common/meta/placer.h"
+#include "common/meta/placement/placer.h"
 
 #include "common/base/prng.h"
 #include "tests/lib/test.h"

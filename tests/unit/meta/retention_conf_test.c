@@ -1,8 +1,8 @@
-#include "common/meta/retention_conf.h"
+#include "common/meta/config/retention_conf.h"
 
 #include "common/base/prng.h"
-#include "common/meta/health.h"
-#include "common/meta/topic_conf.h"
+#include "common/meta/health/health.h"
+#include "common/meta/config/topic_conf.h"
 #include "tests/lib/test.h"
 
 static struct retention_conf file_with(enum retention_option k, int64_t value)

@@ -1,5 +1,5 @@
 #include "cluster/records.pb-c.h"
-#include "common/meta/source_options.h"
+#include "common/meta/config/source_options.h"
 #include "tests/lib/test.h"
 
 /* `pairs` is names and values in turn, up to NULL. */

@@ -1,4 +1,4 @@
-#include "common/meta/topic_conf.h"
+#include "common/meta/config/topic_conf.h"
 
 #include "tests/lib/test.h"
 

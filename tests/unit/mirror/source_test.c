@@ -1,7 +1,7 @@
 /* The source's brokers are the test's: one for each port, responding unless told not to. */
 #include "broker/mirror/source.h"
 #include "common/base/log.h"
-#include "common/meta/source_options.h"
+#include "common/meta/config/source_options.h"
 #include "common/wire/kerr.h"
 #include "kafka/api_versions.h"
 #include "kafka/apis.h"

@@ -4,7 +4,7 @@
 #include "cluster/rpc.pb-c.h"
 #include "common/base/arena_pb.h"
 #include "common/base/uuid_pb.h"
-#include "controller/cli/model/trash_plan.h"
+#include "controller/cli/model/trash/trash_plan.h"
 #include "kafka/weir_control.h"
 #include "tests/sim/scenes/lib/scene_admin.h"
 #include "tests/sim/scenes/lib/stage.h"

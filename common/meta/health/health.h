@@ -1,0 +1,62 @@
+/* health.h - the cluster's health checks, shared by the command, the console and the metrics.
+ *
+ * It comes from the cluster's image, from what the controller knows of its brokers, and from what
+ * each node last reported (findings.h).  What makes a client fail now is critical, what would after
+ * one more fault a warning.  All checks come from health_of_cluster, so all views have the same. */
+#pragma once
+#include "common/meta/health/census.h"
+#include "common/meta/health/findings.h"
+
+struct finding {
+	const char *check; /* "disks"; there is one finding for each check, also when all is well */
+	const char *detail; /* who and where, with numbers, and the way out */
+	enum grade grade;
+	bool can_wait;      /* nothing is wrong yet, or not any more: no reason not to be healthy */
+	bool is_of_brokers; /* what they say of themselves, and how they stand to each other */
+	bool is_of_clients; /* the cluster does its part: told also when all is well */
+	const char *told[FINDING_TOLD_MAX]; /* the detail's sentences, when there are several; */
+	int n_told;                         /* more than fit are counted only */
+	const char *next;   /* a command that helps, without the program's name; or NULL */
+};
+
+#define FINDINGS_MAX 32
+struct health {
+	int32_t brokers, active, shutting_down;
+	struct image_ids fenced; /* as many as fit */
+	struct census parts;
+	int32_t one_rack;   /* partitions with all replicas in one of several racks */
+	bool is_leaderless; /* no controller is active, though one answers */
+	bool is_refusing;   /* some writes, or some clients, are refused */
+	struct finding v[FINDINGS_MAX];
+	int n;
+	enum grade worst; /* of what cannot wait */
+	bool is_well;
+};
+
+struct health_facts {
+	const struct image *image;
+	const Weir__ControllerState *controller; /* id -1: none answers */
+	/* Of a broker that has told the controller nothing; may be NULL, and may give NULL. */
+	const Weir__BrokerCondition *(*ask)(void *arg, const struct image_broker *);
+	void *arg;
+	/* Newer findings about groups and transactions; NULL: those of the brokers' heartbeats. */
+	const Weir__NodeFindings *clients;
+};
+/* Texts are in the arena, or the facts'. */
+void health_of_cluster(struct arena *, const struct health_facts *, struct health *);
+/* "HEALTHY", "DEGRADED", "CRITICAL"; "UNKNOWN" where only a part could be seen. */
+const char *health_verdict(const struct health *);
+const char *grade_text(enum grade); /* "ok", "warning", "critical", "unknown" */
+/* For the parts of the judgement. */
+void health_find(struct health *, struct finding);
+/* One more sentence of the same kind; those that have no place are counted. */
+void finding_tell(struct arena *, struct finding *, const char *sentence);
+/* Adds what nodes reported for that check to the finding. */
+void finding_add_reported(struct arena *, struct finding *, const Weir__NodeFindings *,
+			  enum node_check);
+/* health_brokers.c: disks, connections, certificates, racks. */
+void health_of_brokers(struct arena *, const struct health_facts *, const Weir__NodeFindings *,
+		       struct health *);
+/* health_agreement.c; without a detail there is nothing to judge by. */
+struct finding health_of_clocks(struct arena *, const Weir__ControllerState *);
+struct finding health_of_defaults(struct arena *, const struct image *);

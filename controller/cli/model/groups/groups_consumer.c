@@ -1,0 +1,61 @@
+/* groups_consumer.c - groups of the consumer protocol (KIP-848): ConsumerGroupDescribe told as a
+ * DescribeGroups, so that every command shows both kinds. */
+#include "common/wire/kerr.h"
+#include "controller/cli/client/broker_request.h"
+#include "controller/cli/model/groups/groups.h"
+#include "kafka/apis.h"
+#include "kafka/consumer_group_describe.h"
+
+enum { VERSION = 0 };
+
+int group_describe_consumer(struct cli *cli, const struct view *v, struct group_look *g)
+{
+	struct consumer_group_describe_response *out = arena_must(&cli->mem, sizeof(*out));
+	struct describe_groups_response_group *said;
+	struct consumer_group_describe_request in;
+	struct str id = str_of(g->id);
+
+	schema_init(&consumer_group_describe_request_schema, &in);
+	in.group_ids = &id;
+	in.n_group_ids = 1;
+	in.include_authorized_operations = cli_switch(cli, "dry-run");
+	if (broker_request(cli, g->coordinator,
+			   &(struct kafka_call){ API_CONSUMER_GROUP_DESCRIBE, VERSION,
+						 &consumer_group_describe_request_schema,
+						 &consumer_group_describe_response_schema, &in,
+						 out },
+			   GROUP_ASK_MS) ||
+	    out->n_groups != 1)
+		return CLI_OK;
+	if (out->groups[0].error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
+		return cli_fail_code(cli, out->groups[0].error_code, out->groups[0].error_message,
+				     "cannot describe group %s", g->id);
+	if (out->groups[0].error_code)
+		return CLI_OK;
+	said = schema_new(&describe_groups_response_group_schema, &cli->mem, 1);
+	said->group_id = out->groups[0].group_id;
+	said->group_state = out->groups[0].group_state;
+	said->protocol_type = STR("consumer");
+	said->protocol_data = out->groups[0].assignor_name;
+	said->authorized_operations = out->groups[0].authorized_operations;
+	said->members = schema_new(&describe_groups_response_member_schema, &cli->mem,
+				   out->groups[0].n_members);
+	for (int32_t i = 0; i < out->groups[0].n_members; i++) {
+		const struct consumer_group_describe_response_member *m =
+			&out->groups[0].members[i];
+		struct describe_groups_response_member *to = &said->members[said->n_members++];
+
+		to->member_id = m->member_id;
+		to->group_instance_id = m->instance_id;
+		to->client_id = m->client_id;
+		to->client_host = m->client_host;
+		for (int32_t k = 0; k < m->assignment.n_topic_partitions; k++)
+			group_add_assigned(cli, v, g, to,
+					   m->assignment.topic_partitions[k].topic_name,
+					   m->assignment.topic_partitions[k].partitions,
+					   m->assignment.topic_partitions[k].n_partitions);
+	}
+	g->said = said;
+	g->next = &out->groups[0];
+	return CLI_OK;
+}

@@ -1,0 +1,53 @@
+/* offset_plan.h - a plan of new committed offsets for a group: printed first, then committed
+ * exactly as printed. */
+#pragma once
+#include "controller/cli/model/groups/groups.h"
+
+struct offset_step {
+	struct group_partition at;
+	int64_t to;          /* -1: cannot be told */
+	struct str metadata; /* to store with it; null: none */
+	int code;            /* Kafka's */
+};
+struct offset_plan {
+	struct offset_step *v;
+	int n;
+};
+/* Adds a partition, then asks the leaders about all of them: what is there to be read. */
+void offset_plan_add(struct cli *, const struct group_look *, const struct image_topic *,
+		     int32_t partition, struct offset_plan *);
+void offset_plan_look(struct cli *, const struct view *, struct offset_plan *);
+/* Adds all partitions of "TOPIC", or "TOPIC-PARTITION", unless the plan has them.  An exit code. */
+must_check int offset_plan_add_named(struct cli *, const struct view *, const struct group_look *,
+				     const char *text, struct offset_plan *);
+
+enum offset_where { TO_EARLIEST, TO_LATEST, TO_OFFSET, TO_TIME, BY_SHIFT, TO_CURRENT };
+struct offset_aim {
+	enum offset_where where;
+	int64_t n; /* the offset, the time, the shift */
+};
+/* Never outside of what is there: the nearest offset. */
+void offset_step_find(struct cli *, const struct view *, const struct offset_aim *,
+		      struct offset_step *);
+/* The lines of this group, or without a group.  An exit code; one says what is not there. */
+struct offset_file;
+must_check int offset_plan_of_file(struct cli *, const struct view *, const struct group_look *,
+				   const char *path, const struct offset_file *,
+				   struct offset_plan *);
+/* CLI_UNSAFE, with a sentence, when the group has members, who would go on where they are. */
+must_check int offset_plan_may(struct cli *, const struct group_look *);
+/* An exit code; what became of each step is its `code`. */
+must_check int offset_plan_commit(struct cli *, const struct group_look *, struct offset_plan *);
+/* Of one group, whose name the rows need not say; `done` is the word for what went well. */
+int offset_plan_print(struct cli *, const struct offset_plan *, const char *done);
+struct out;
+/* topic, partition, old, new, lag, result, error; false: it failed. */
+#define OFFSET_STEP_COLUMNS                                                                        \
+	{ "TOPIC", "topic", OUT_LEFT }, { "P", "partition", OUT_RIGHT },                           \
+		{ "OLD", "old", OUT_RIGHT }, { "NEW", "new", OUT_RIGHT },                          \
+		{ "LAG", "lag", OUT_RIGHT }, { "RESULT", "result", OUT_LEFT },                     \
+	{                                                                                          \
+		"ERROR", "error", OUT_LEFT                                                         \
+	}
+bool offset_step_cells(struct out *, const struct offset_step *, const char *done);
+int offset_plan_code(int n, int n_failed); /* the exit code when so many of n failed */

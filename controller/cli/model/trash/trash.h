@@ -1,0 +1,37 @@
+/* trash.h - asks the brokers about their trash (trash/trash.h). */
+#pragma once
+#include "controller/cli/model/trash/trash_plan.h"
+#include "controller/cli/client/view.h"
+
+struct trash_list {
+	struct trash_item *items; /* in cli->mem, the oldest first */
+	int32_t n_items;
+	const struct trash_item *all; /* as they were before a command selected some */
+	int32_t n_all;
+	int32_t n_silent, n_too_old; /* brokers; stderr names them */
+};
+/* topic NULL: all.  An exit code; CLI_OK also when only some brokers answered. */
+must_check int trash_collect(struct cli *, const struct view *, const char *topic,
+			     struct trash_list *);
+/* An exit code, after a sentence. */
+must_check int trash_ask(struct cli *, const struct image_broker *, const Weir__TrashRequest *,
+			 const Weir__TrashEntries **out);
+/* partition -1: all of the item. */
+must_check int trash_purge_item(struct cli *, const struct view *, const struct trash_item *,
+				int32_t partition);
+/* After a purge: waits for the removals that brokers have scheduled, and prints on stderr which
+ * files may still hold the records. */
+void trash_report_remnants(struct cli *, const struct view *, const char *topic, struct uuid id,
+			   enum trash_kind, int32_t partition);
+
+/* For --purge: what `topics delete` and `topics trim` have just put there.  `code` is the exit code
+ * of the deletion, and counts first. */
+must_check int trash_purge_deleted(struct cli *, const Weir__Response *, int code);
+must_check int trash_purge_trimmed(struct cli *, const struct view *, const struct image_topic *,
+				   int32_t partition);
+/* Disk space of the entries that expire; 0 if the broker does not tell. */
+int64_t trash_sum_bytes(struct cli *, const struct image_broker *);
+
+/* Creates the topic `name` from the item, and prints the result (trash_restore.c). */
+must_check int trash_restore_item(struct cli *, const struct view *, const struct trash_list *,
+				  const struct trash_item *, const char *name);
