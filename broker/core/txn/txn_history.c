@@ -152,7 +152,7 @@ enum txn_outcome txn_history_find_outcome(const struct txn_history *h, const str
 			return get_current_outcome(t, has_marker);
 	} else if (may_be_current && (is_abort_free || h->is_partial)) {
 		/* The start was not stored, or the records were restored into another topic.  In
-		 * the second version of the protocol, the epoch alone identifies the transaction. */
+		 * version 2 of the protocol, the epoch alone identifies the transaction. */
 		bool is_identified = has_marker && t->now.version >= 2;
 
 		if (!is_abort_free && !is_identified && t->now.state == TXN_ONGOING)
