@@ -123,6 +123,8 @@ static Weir__TrashEntry describe_replica(const struct partition *p, Weir__TrashR
 		return e;
 	e.start = plog_start(p->log);
 	e.end = plog_end(p->log);
+	e.has_log_epoch = true;
+	e.log_epoch = epoch_cache_latest(&p->epochs);
 	e.high_watermark = p->replica.high_watermark;
 	e.recovery_point = persist_recovery_point(p);
 	e.compacted = plog_has_holes(p->log);
@@ -174,6 +176,8 @@ enum err trash_put_write(struct env *env, struct trash_draft *d, const char *dir
 		d->entry->start = i64_min(i64_max(d->entry->start, extent.start), extent.end);
 		d->entry->end = extent.end;
 		d->entry->epoch = i32_max(d->entry->epoch, extent.leader_epoch);
+		d->entry->has_log_epoch = true;
+		d->entry->log_epoch = extent.leader_epoch;
 	}
 	return trash_manifest_write(env, dir, d->entry, false);
 }

@@ -151,6 +151,27 @@ TEST(a_lone_entry_is_complete_only_if_the_metadata_agrees)
 		}
 }
 
+TEST(the_epoch_of_the_log_tells_whether_it_missed_a_cut)
+{
+	for (int32_t log_epoch = 2; log_epoch <= 3; log_epoch++) {
+		struct log_cuts cuts = { .n = 1, .epochs = { 3 }, .offsets = { 10 } };
+		Weir__LogCuts message = log_cuts_make_message(&cuts);
+		Weir__DeletedCuts deleted = WEIR__DELETED_CUTS__INIT;
+		Weir__TrashEntry *e;
+		struct fixture f;
+
+		set_up(&f, 1);
+		e = add_entry(&f, 2, WEIR__TRASH_REASON__TRASH_TOPIC_DELETED, 0, 30);
+		e->epoch = 9;
+		e->log_epoch = log_epoch;
+		deleted.topic_id = e->topic_id;
+		deleted.cuts = &message;
+		EXPECT_OK(deleted_cuts_apply(&f.image->deleted_cuts, &deleted));
+		EXPECT_EQ(plan_only_item(&f).holders[0].cut, log_epoch < 3 ? 10 : INT64_MAX);
+		tear_down(&f);
+	}
+}
+
 TEST(the_longest_run_of_trims_without_a_gap_is_restored)
 {
 	static const int64_t rows[][3] = { { 1, 0, 10 },  { 1, 20, 45 }, { 2, 30, 40 },

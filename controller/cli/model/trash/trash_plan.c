@@ -239,10 +239,11 @@ static void plan_whole(struct arena *mem, struct copies all, const Weir__TrashEn
 			best = c;
 	if (best)
 		add_holder(plan, holder_of(mem, best, 1));
-	/* A replica that missed a cut still has the old records behind it. */
+	/* A replica that missed a cut still has the old records behind it, even if its broker has
+	 * seen newer metadata. */
 	if (best && deleted)
 		plan->holders[0].cut =
-			log_cuts_lower(&deleted->cuts, best->entry->epoch, INT64_MAX);
+			log_cuts_lower(&deleted->cuts, best->entry->log_epoch, INT64_MAX);
 }
 
 /* The longest run of entries without a gap, on any one broker. */
