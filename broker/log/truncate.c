@@ -83,7 +83,7 @@ static enum err may_cut(struct plog *l, int64_t offset)
 /* A follower that is out of range below the leader's log start begins again there. */
 enum err plog_restart(struct plog *l, int64_t offset)
 {
-	struct segment fresh;
+	struct segment *fresh;
 	int32_t n = l->n;
 	enum err e;
 
@@ -102,13 +102,12 @@ enum err plog_restart(struct plog *l, int64_t offset)
 	if (e != ERR_OK && (e != ERR_NOSPACE || offset < l->end))
 		return plog_fail(l, e);
 	l->is_blank = false;
-	if ((e = drop_segments(l, 0)) != ERR_OK)
+	if ((e = drop_segments(l, 0)) != ERR_OK && l->n > 0)
 		return e == ERR_NOSPACE && l->n == n ? e : plog_fail_midway(l, e);
-	segment_init(&fresh, offset, 0);
+	fresh = plog_push_segment(l, offset, 0); /* a failed log has an active segment, too */
 	/* There is no way back to the old segments: even a full disk is the end of this log. */
-	if ((e = segment_create(&l->home, &fresh)) != ERR_OK)
+	if (e != ERR_OK || (e = segment_create(&l->home, fresh)) != ERR_OK)
 		return plog_fail_midway(l, e);
-	*plog_push_segment(l, offset, 0) = fresh;
 	l->start = l->end = l->recovery_point = offset;
 	l->fresh_bytes = 0;
 	l->names_changed = true;

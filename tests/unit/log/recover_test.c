@@ -703,6 +703,7 @@ TEST(a_new_beginning_that_fails_half_way_is_no_damage)
 		k.fs.fail_kinds = FAKE_NAME | FAKE_SYNC;
 		k.fs.fail_after = after;
 		e = plog_restart(k.l, 1000);
+		EXPECT(plog_segments(k.l) > 0);
 		k.fs.fail_after = -1;
 		kit_crash(&k);
 		k.o.clean = false;
