@@ -232,7 +232,6 @@ static enum err reindex_missing(struct plog *l, const struct plog_names *names, 
 	struct segment *s = &l->v[i];
 	const struct found *offsets = plog_names_find(names, s->base, ".index");
 	const struct found *times = plog_names_find(names, s->base, ".timeindex");
-	int64_t end, end_offset;
 	enum err e;
 
 	if (i == l->n - 1 || s->bytes == 0)
@@ -241,9 +240,7 @@ static enum err reindex_missing(struct plog *l, const struct plog_names *names, 
 	    times->bytes % index_entry_bytes(INDEX_TIME) == 0)
 		return ERR_OK;
 	segment_attach(s, &l->writer, l->config.index_interval_bytes);
-	e = segment_reindex(&l->home, s, s->bytes, &l->writer, &end, &end_offset);
-	if (e == ERR_OK)
-		e = segment_finish(&l->home, s, &l->writer);
+	e = segment_replace_indexes(&l->home, s, &l->writer);
 	segment_detach(s);
 	segment_close(s);
 	rec->indexes_rebuilt++;
@@ -448,7 +445,8 @@ enum err plog_find_end(struct plog *l, int64_t *whole)
 	if (s->bytes == 0)
 		return ERR_OK;
 	e = segment_open_index(&l->home, s, INDEX_OFFSET);
-	if (e == ERR_OK && index_count(ix) > 0)
+	/* Without a time index, the newest record may be in any batch. */
+	if (e == ERR_OK && index_count(ix) > 0 && s->max_time_ms != TIME_NONE)
 		e = index_get(ix, index_count(ix) - 1, &last);
 	if (e != ERR_OK)
 		return e;

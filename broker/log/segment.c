@@ -303,6 +303,42 @@ enum err segment_reindex(const struct segment_home *home, struct segment *s, int
 	return state == LOG_WALK_FAILED ? hop.err : ERR_OK;
 }
 
+/* On a full disk the segment does without the index, and the next start retries. */
+static enum err publish_index(const struct segment_home *draft, const struct segment_home *home,
+			      struct index *ix)
+{
+	char from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX];
+	enum err e = ix->broken ? ERR_NOSPACE : ix->file->ops->sync(ix->file);
+
+	segment_path(from, draft, ix->base, index_suffix(ix->kind));
+	segment_path(to, home, ix->base, index_suffix(ix->kind));
+	if (e == ERR_OK)
+		e = home->env->files->rename(home->env, from, to);
+	if (e != ERR_NOSPACE)
+		return e;
+	ix->broken = true;
+	forget_index(ix);
+	(void)unlink_one(draft, ix->base, index_suffix(ix->kind));
+	return ERR_OK;
+}
+
+enum err segment_replace_indexes(const struct segment_home *home, struct segment *s,
+				 struct segment_writer *w)
+{
+	struct segment_home draft = *home;
+	int64_t end, end_offset;
+	enum err e = segment_open(home, s);
+
+	draft.more = ".deleted"; /* a start removes such leftovers */
+	if (e == ERR_OK)
+		e = segment_reindex(&draft, s, s->bytes, w, &end, &end_offset);
+	if (e == ERR_OK)
+		e = segment_finish(&draft, s, w);
+	for (int kind = 0; kind < INDEX_KINDS && !e; kind++)
+		e = publish_index(&draft, home, &s->index[kind]);
+	return e;
+}
+
 /* From the index to the header, then from header to header: at most
  * index.interval.bytes of them. */
 enum err segment_seek(const struct segment_home *home, struct segment *s, int64_t offset,

@@ -92,3 +92,7 @@ bool segment_entry_ok(const struct segment *, const struct index_entry *);
 must_check enum err segment_max_time(const struct segment_home *, struct segment *);
 /* Removes the files of indexes that could not be written, so that the next start rebuilds them. */
 must_check enum err segment_drop_broken(const struct segment_home *, struct segment *);
+/* Rebuilds the indexes of a closed segment.  They get their names only once they are durable,
+ * because a partial time index would make the segment look older than it is. */
+must_check enum err segment_replace_indexes(const struct segment_home *, struct segment *,
+					    struct segment_writer *);
