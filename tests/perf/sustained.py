@@ -11,6 +11,7 @@ import argparse
 import contextlib
 import fcntl
 import glob
+import json
 import mmap
 import os
 import re
@@ -55,7 +56,12 @@ def write_gigabytes(peer: Peer, gigabytes: float, rate: int | str = "max") -> Fi
     peer.bench("produce", "growing", "-n", 600)    # until every leader is ready
     cpu_s, cache_gb, start = peer.cpu_s(), read_cache_gb(), time.monotonic()
     client = Load(seconds=3600, warmup=0, rate=rate).start(peer.bootstrap, "growing", f"--max-bytes={int(gigabytes * 1e9)}")
-    got = parse_summary(client.communicate()[0])
+    summary = client.communicate()[0]
+    got = parse_summary(summary)
+    if got["errors"]:
+        line(f"{peer.name}: errors", str(json.loads(summary)["errors_by_name"]))
+        if isinstance(peer, Weir):
+            print(peer.cluster.weir("events").stdout, flush=True)
     if got["total_bytes"] < 0.99 * gigabytes * 1e9:
         raise Failed(f"{peer.name}: the load ended early: {got}")
     os.sync()
