@@ -17,6 +17,7 @@ enum step { STEP_ON, STEP_DONE, STEP_NEEDS_KEYS, STEP_DIFFERENT, STEP_FAILED };
 struct comparison {
 	struct verify_log *log[VERIFY_SIDES];
 	const struct verify_rules *rules;
+	const struct wording *wording;
 	struct verify_result result;
 	int64_t stable_end; /* below it both sides know the outcome of all transactions */
 	bool tracks_keys, has_own_markers;
@@ -26,13 +27,17 @@ struct comparison {
 	struct codec_buf plain[VERIFY_SIDES];
 };
 
-static const char *const damaged[VERIFY_SIDES] = {
-	"the source's batch is damaged",
-	"the copy's batch is damaged",
+struct wording {
+	const char *damaged[VERIFY_SIDES], *only_on[VERIFY_SIDES];
 };
-static const char *const only_on[VERIFY_SIDES] = {
-	"the copy lacks a record that the source has",
-	"the copy has a record that the source lacks",
+static const struct wording mirror_wording = {
+	{ "the source's batch is damaged", "the copy's batch is damaged" },
+	{ "the copy lacks a record that the source has",
+	  "the copy has a record that the source lacks" },
+};
+static const struct wording replica_wording = {
+	{ "the first replica's batch is damaged", "the second replica's batch is damaged" },
+	{ "the second replica lacks it", "the first replica lacks it" },
 };
 
 static enum step report(struct comparison *c, int64_t offset, const char *why)
@@ -109,9 +114,9 @@ static enum step take_lone_record(struct comparison *c, enum verify_side side,
 				  const struct record *r)
 {
 	if (!c->rules->is_compacted || r->offset >= c->log[!side]->stable_end)
-		return report(c, r->offset, only_on[side]);
+		return report(c, r->offset, c->wording->only_on[side]);
 	track_key(c, side, r);
-	return c->tracks_keys ? STEP_ON : STEP_NEEDS_KEYS;
+	return c->tracks_keys || c->rules->are_replicas ? STEP_ON : STEP_NEEDS_KEYS;
 }
 
 static enum step take_record_pair(struct comparison *c, const struct record_cursor r[VERIFY_SIDES])
@@ -137,7 +142,8 @@ static enum step compare_records(struct comparison *c, const bool present[VERIFY
 
 		for (int side = 0; side < VERIFY_SIDES; side++) {
 			if (r[side].walk.bad)
-				return report(c, c->log[side]->batch.base_offset, damaged[side]);
+				return report(c, c->log[side]->batch.base_offset,
+					      c->wording->damaged[side]);
 			at[side] = r[side].has_record ? r[side].record.offset : INT64_MAX;
 		}
 		if ((offset = i64_min(at[VERIFY_SOURCE], at[VERIFY_COPY])) >= c->result.end)
@@ -190,16 +196,18 @@ static enum step compare_batches(struct comparison *c)
 	const char *why = NULL;
 
 	if (!batch_crc_ok(a))
-		return report(c, first, damaged[VERIFY_SOURCE]);
+		return report(c, first, c->wording->damaged[VERIFY_SOURCE]);
 	if (!is_equal && !batch_crc_ok(b))
-		return report(c, first, damaged[VERIFY_COPY]);
+		return report(c, first, c->wording->damaged[VERIFY_COPY]);
 	if (!is_equal || c->tracks_keys)
 		step = compare_records(c, (const bool[]){ true, true });
 	if (step != STEP_ON)
 		return step;
 	if (batch_last_offset(a) != batch_last_offset(b))
 		return report(c, first, "the batches end at different offsets");
-	if (a->n_records > 0 && b->n_records > 0 && !(why = find_header_difference(a, b)))
+	if (c->rules->are_replicas && a->leader_epoch != b->leader_epoch)
+		why = find_header_difference(a, b);
+	else if (a->n_records > 0 && b->n_records > 0 && !(why = find_header_difference(a, b)))
 		why = find_outcome_difference(c);
 	if (!why && !is_equal && !c->rules->is_compacted)
 		why = "the batch has the same records, but different bytes";
@@ -211,7 +219,10 @@ static enum step take_lone_batch(struct comparison *c, enum verify_side side)
 	const struct batch *b = &c->log[side]->batch;
 
 	if (!batch_crc_ok(b))
-		return report(c, i64_max(b->base_offset, c->result.start), damaged[side]);
+		return report(c, i64_max(b->base_offset, c->result.start),
+			      c->wording->damaged[side]);
+	if (c->rules->are_replicas && !c->rules->is_compacted) /* even if it has no records */
+		return report(c, b->base_offset, c->wording->only_on[side]);
 	return compare_records(c, (const bool[]){ side == VERIFY_SOURCE, side == VERIFY_COPY });
 }
 
@@ -227,7 +238,7 @@ static void seek_log(struct verify_log *log, int64_t position, int64_t decided_e
 static void start_walk(struct comparison *c, bool needs[VERIFY_SIDES])
 {
 	c->result.start = i64_min(c->result.start, c->result.end);
-	c->result.records = c->result.bytes = 0;
+	c->result.batches = c->result.records = c->result.bytes = 0;
 	verify_keys_clear(&c->keys);
 	for (int side = 0; side < VERIFY_SIDES; side++) {
 		seek_log(c->log[side], c->result.start, c->stable_end, c->result.end);
@@ -248,7 +259,7 @@ static enum step read_batches(struct comparison *c, bool needs[VERIFY_SIDES],
 		if (read == VERIFY_READ_FAILED)
 			return STEP_FAILED;
 		if (read == VERIFY_READ_DAMAGED)
-			return report(c, log->position, damaged[side]);
+			return report(c, log->position, c->wording->damaged[side]);
 		needs[side] = false;
 		has[side] = read == VERIFY_READ_BATCH;
 		if (read == VERIFY_READ_TRIMMED) {
@@ -280,8 +291,11 @@ static enum step walk_logs(struct comparison *c)
 			step = take_lone_batch(c, needs[VERIFY_COPY] ? VERIFY_COPY : VERIFY_SOURCE);
 		if (step != STEP_ON)
 			break;
-		c->result.records += needs[VERIFY_COPY] ? copy->n_records : 0;
-		c->result.bytes += needs[VERIFY_COPY] ? copy->size : 0;
+		if (!needs[VERIFY_COPY] || (c->rules->are_replicas && !needs[VERIFY_SOURCE]))
+			continue;
+		c->result.batches++;
+		c->result.records += copy->n_records;
+		c->result.bytes += copy->size;
 	}
 	return step;
 }
@@ -407,6 +421,7 @@ struct verify_result verify_compare(struct verify_log *source, struct verify_log
 {
 	struct comparison c = { .log = { source, copy },
 				.rules = rules,
+				.wording = rules->are_replicas ? &replica_wording : &mirror_wording,
 				.codecs = codec_state_new() };
 	int64_t previous = -1;
 	enum step step = STEP_FAILED;

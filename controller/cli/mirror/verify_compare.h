@@ -1,4 +1,5 @@
-/* verify_compare.h - compares a partition of a source with its copy, while both change.
+/* verify_compare.h - compares two logs while both change: a mirror's source and its copy, or two
+ * replicas.
  *
  * Batches must be equal byte for byte, with valid checksums and the same transaction outcome.  In a
  * compacted topic either side may have removed records: then the records that both have must be
@@ -31,6 +32,7 @@ struct verify_log {
 
 struct verify_rules {
 	bool is_compacted;
+	bool are_replicas;    /* of one partition: the latest values of keys are not compared */
 	bool has_failed_over; /* the copy may end with abort markers of its own */
 	int64_t start, end;   /* only offsets in this range were copied */
 	size_t key_slots_max;
@@ -40,7 +42,7 @@ enum verify_verdict { VERIFY_SAME, VERIFY_DIFFERENT, VERIFY_FAILED };
 struct verify_result {
 	enum verify_verdict verdict;
 	int64_t start, end;     /* the range that both sides have */
-	int64_t records, bytes; /* compared, as the copy has them */
+	int64_t batches, records, bytes; /* compared, as the copy has them */
 	int64_t lag;            /* offsets of the source beyond the range; 0 after a switch */
 	int64_t offset;         /* of the first difference */
 	const char *why;        /* static text about it */

@@ -1,239 +1,123 @@
-/* compare.c - one cursor per replica, all at the same offset.
+/* compare.c - presents partition directories to verify_compare, and compares each with the first.
  *
- * Batches are what is compared, not files: replicas roll their segments on their own and may have
- * deleted old ones at different times, so align moves everybody to the first common offset.
- *
- * They are compacted on their own, too: one may have lost records that another still has.  Then
- * what two of them hold must be the same, and what only one holds says nothing. */
+ * Replicas roll, delete and compact their segments independently, so their files may differ even
+ * where their batches are equal. */
 #include "controller/cli/offline/compare.h"
+
+#include "controller/cli/mirror/verify_compare.h"
 #include "controller/cli/offline/segments.h"
 
 #include <inttypes.h>
-#include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
 
-struct replica {
+/* Reads forwards only, and one batch ahead at first, which gives the log's start. */
+struct file_log {
+	struct verify_log log;
 	struct partition_reader reader;
-	const char *dir;
-	int64_t end; /* it is known to reach this far */
-	bool at_end; /* nothing more below the bound */
-};
-struct compare {
-	struct replica replicas[COMPARE_REPLICAS_MAX];
-	int n;
-	int64_t bound;
-	bool is_compacted;   /* one of them is */
-	bool none_in_common; /* of what is left */
-	struct compare_result *result;
+	enum verify_read first_read;
+	bool is_started, is_compacted;
+	int64_t reached; /* the files are known to reach this offset */
+	enum err err;
 };
 
-static bool differ(struct compare *, const char *fmt, ...) printf_like(2, 3);
-
-static bool is_compacted(const char *dir)
+/* A torn batch above the bound is a write in progress; below it, it shows as missing. */
+static enum verify_read read_from_files(struct file_log *f)
 {
-	char path[PATH_MAX];
+	enum err e = partition_reader_next(&f->reader);
+	struct batch *b = &f->log.batch;
 
-	snprintf(path, sizeof(path), "%s/has-holes", dir);
-	return access(path, F_OK) == 0;
-}
-
-/* To the next batch of one replica that ends below the bound. */
-static enum err step(struct compare *c, struct replica *r)
-{
-	enum err e = partition_reader_next(&r->reader);
-
-	r->at_end = e == ERR_NOT_FOUND ||
-		    (!e && batch_last_offset(partition_reader_batch(&r->reader)) >= c->bound);
-	if (!e) {
-		const struct batch *b = partition_reader_batch(&r->reader);
-
-		r->end = r->at_end ? b->base_offset : batch_last_offset(b) + 1;
+	if (e == ERR_NOT_FOUND || e == ERR_CORRUPT)
+		return VERIFY_READ_END;
+	if ((f->err = e))
+		return VERIFY_READ_FAILED;
+	*b = *partition_reader_batch(&f->reader);
+	if (batch_last_offset(b) >= f->log.end) {
+		if (f->is_compacted)
+			f->reached = i64_min(b->base_offset, f->log.end);
+		return VERIFY_READ_END;
 	}
-	/* Torn above the bound is a writer at work; below it, it shows as missing. */
-	if (e == ERR_CORRUPT) {
-		r->at_end = true;
-		return ERR_OK;
-	}
-	return e == ERR_NOT_FOUND ? ERR_OK : e;
+	f->reached = batch_last_offset(b) + 1;
+	return VERIFY_READ_BATCH;
 }
 
-/* An empty log has no batch to tell where it stands, but the name of its segment does. */
-static int64_t start_of(const struct replica *r)
+static enum verify_read read_batch(struct verify_log *log)
 {
-	return r->reader.n_segments > 0 ? segment_named_base(r->reader.segments[0]) : 0;
+	struct file_log *f = CONTAINER_OF(log, struct file_log, log);
+	enum verify_read read = f->is_started ? read_from_files(f) : f->first_read;
+
+	while (read == VERIFY_READ_BATCH && log->batch.base_offset < log->position)
+		/* Segments overlap only while compaction replaces them. */
+		read = f->is_started && !f->is_compacted ? VERIFY_READ_DAMAGED : read_from_files(f);
+	f->is_started = true;
+	if (read == VERIFY_READ_BATCH)
+		log->position = f->reached;
+	return read;
 }
 
-/* Everybody at the first offset that all of them hold. */
-static enum err align(struct compare *c)
+static bool is_readable(struct verify_log *log)
 {
-	int64_t from = 0;
-
-	for (int i = 0; i < c->n; i++) {
-		struct replica *r = &c->replicas[i];
-		enum err e = step(c, r);
-
-		if (e)
-			return e;
-		from = i64_max(from, r->at_end ? start_of(r)
-					       : partition_reader_batch(&r->reader)->base_offset);
-	}
-	c->result->to = i64_min(from, c->bound);
-	for (int i = 0; i < c->n; i++) {
-		struct replica *r = &c->replicas[i];
-
-		while (!r->at_end && partition_reader_batch(&r->reader)->base_offset < from) {
-			enum err e = step(c, r);
-
-			if (e)
-				return e;
-		}
-	}
-	return ERR_OK;
+	return !CONTAINER_OF(log, struct file_log, log)->err;
 }
 
-/* Everybody at the next batch that all of them hold, or at the end. */
-static enum err meet(struct compare *c)
+static void open_log(struct file_log *f, struct cli *cli, const char *dir,
+		     const struct verify_rules *rules)
 {
-	int64_t from = 0;
-
-	for (int i = 0, n_there = 0; n_there < c->n; i = (i + 1) % c->n) {
-		struct replica *r = &c->replicas[i];
-		int64_t at;
-
-		while (!r->at_end && partition_reader_batch(&r->reader)->base_offset < from) {
-			enum err e = step(c, r);
-
-			if (e)
-				return e;
-		}
-		if (r->at_end) {
-			c->none_in_common = true;
-			return ERR_OK;
-		}
-		at = partition_reader_batch(&r->reader)->base_offset;
-		n_there = at == from ? n_there + 1 : 1;
-		from = at;
-	}
-	return ERR_OK;
+	*f = (struct file_log){
+		.log = { is_readable, read_batch, .stable_end = rules->end, .end = rules->end },
+		.is_compacted = rules->is_compacted,
+	};
+	if ((f->err = partition_reader_open(&f->reader, cli, dir)))
+		return;
+	if ((f->first_read = read_from_files(f)) == VERIFY_READ_BATCH)
+		f->log.start = f->log.batch.base_offset;
+	else if (f->reader.n_segments > 0)
+		f->log.start = segment_named_base(f->reader.segments[0]);
 }
 
-static bool differ(struct compare *c, const char *fmt, ...)
+/* Narrows `result` to what these two have in common. */
+static enum err compare_pair(struct cli *cli, const char *first, const char *second,
+			     const struct verify_rules *rules, struct compare_result *result)
 {
-	va_list ap;
+	struct verify_result r;
+	struct file_log a, b;
+	int64_t end;
 
-	c->result->same = false;
-	va_start(ap, fmt);
-	vsnprintf(c->result->why, sizeof(c->result->why), fmt, ap);
-	va_end(ap);
-	return false;
-}
-
-/* Of the same batch compaction may have left more here than there, with another horizon.  One that
- * is empty by now has the time of the record that went last. */
-static bool is_rewritten(const struct batch *a, const struct batch *b)
-{
-	return a->last_offset_delta == b->last_offset_delta && a->leader_epoch == b->leader_epoch &&
-	       (a->n_records != b->n_records || a->n_records == 0 ||
-		((a->attributes | b->attributes) & BATCH_DELETE_HORIZON));
-}
-
-static bool same_batch(struct compare *c, const struct batch *want, struct replica *r)
-{
-	const struct batch *have = partition_reader_batch(&r->reader);
-
-	if (r->at_end)
-		return differ(c, "%s ends before offset %" PRId64 ", which %s holds", r->dir,
-			      want->base_offset, c->replicas[0].dir);
-	if (c->is_compacted && is_rewritten(want, have))
-		return true;
-	if (have->base_offset != want->base_offset || have->size != want->size)
-		return differ(c,
-			      "batch at offset %" PRId64 " (%" PRId64
-			      " bytes) in %s differs from the batch at offset %" PRId64 " (%" PRId64
-			      " bytes) in %s",
-			      want->base_offset, want->size, c->replicas[0].dir, have->base_offset,
-			      have->size, r->dir);
-	if (memcmp(want->at, have->at, (size_t)want->size) == 0)
-		return true;
-	for (int64_t i = 0; i < want->size; i++)
-		if (want->at[i] != have->at[i])
-			return differ(c,
-				      "byte %" PRId64 " of the batch at offset %" PRId64
-				      " differs between %s and %s",
-				      i, want->base_offset, c->replicas[0].dir, r->dir);
-	UNREACHABLE();
-}
-
-/* Whatever compaction takes, the header of a segment's last batch stays: all reach equally far. */
-static enum err compare_ends(struct compare *c)
-{
-	const struct replica *shortest = c->replicas, *longest = c->replicas;
-
-	for (struct replica *r = c->replicas; r != c->replicas + c->n; r++) {
-		while (!r->at_end) {
-			enum err e = step(c, r);
-
-			if (e)
-				return e;
-		}
-		r->end = i64_min(i64_max(r->end, start_of(r)), c->bound);
-		shortest = r->end < shortest->end ? r : shortest;
-		longest = r->end > longest->end ? r : longest;
-	}
-	c->result->to = shortest->end;
-	if (shortest->end < longest->end)
-		differ(c, "%s ends at offset %" PRId64 ", and %s at %" PRId64, shortest->dir,
-		       shortest->end, longest->dir, longest->end);
-	return ERR_OK;
+	open_log(&a, cli, first, rules);
+	open_log(&b, cli, second, rules);
+	r = verify_compare(&a.log, &b.log, rules);
+	partition_reader_close(&a.reader);
+	partition_reader_close(&b.reader);
+	/* Compaction keeps the header of a segment's last batch, so both must reach equally far. */
+	end = r.why ? r.offset : i64_max(i64_min(a.reached, b.reached), r.start);
+	if (r.verdict == VERIFY_SAME && end < i64_max(a.reached, b.reached))
+		r.why = a.reached < b.reached ? "the first replica ends there"
+					      : "the second replica ends there";
+	result->same = !r.why;
+	if (r.why)
+		snprintf(result->why, sizeof(result->why),
+			 "offset %" PRId64 " differs between %s and %s: %s", end, first, second,
+			 r.why);
+	result->to = i64_min(result->to, end);
+	result->from = i64_min(i64_max(result->from, r.start), result->to);
+	result->batches = i64_min(result->batches, r.batches);
+	result->bytes = i64_min(result->bytes, r.bytes);
+	return a.err ? a.err : b.err;
 }
 
 enum err compare_replicas(struct cli *cli, const char *const *dirs, int n_dirs, int64_t bound,
 			  struct compare_result *result)
 {
-	struct compare c = { .bound = bound, .result = result };
+	struct verify_rules rules = { .are_replicas = true, .end = bound, .key_slots_max = 16 };
 	enum err e = ERR_OK;
 
-	ASSERT(n_dirs > 0 && n_dirs <= COMPARE_REPLICAS_MAX);
-	*result = (struct compare_result){ .same = true, .from = -1 };
-	for (; c.n < n_dirs && !e; c.n++) {
-		c.replicas[c.n].dir = dirs[c.n];
-		c.is_compacted |= is_compacted(dirs[c.n]);
-		e = partition_reader_open(&c.replicas[c.n].reader, cli, dirs[c.n]);
-	}
-	if (!e)
-		e = align(&c);
-	if (!e && c.is_compacted)
-		e = meet(&c);
-	while (!e && result->same && !c.replicas[0].at_end && !c.none_in_common) {
-		const struct batch *b = partition_reader_batch(&c.replicas[0].reader);
-
-		for (int i = 1; i < c.n && same_batch(&c, b, &c.replicas[i]); i++) {
-		}
-		if (!result->same)
-			break;
-		if (result->from < 0)
-			result->from = b->base_offset;
-		result->to = batch_last_offset(b) + 1;
-		result->bytes += b->size;
-		result->batches++;
-		result->records += b->n_records;
-		for (int i = 0; i < c.n && !e; i++)
-			e = step(&c, &c.replicas[i]);
-		if (!e && c.is_compacted)
-			e = meet(&c);
-	}
-	if (!e && result->same && c.is_compacted)
-		e = compare_ends(&c);
-	if (result->from < 0)
-		result->from = result->to;
-	for (int i = 1; !e && result->same && i < c.n && !c.is_compacted; i++)
-		if (!c.replicas[i].at_end)
-			differ(&c, "%s holds offset %" PRId64 " and %s does not", c.replicas[i].dir,
-			       partition_reader_batch(&c.replicas[i].reader)->base_offset,
-			       c.replicas[0].dir);
-	for (int i = 0; i < c.n; i++)
-		partition_reader_close(&c.replicas[i].reader);
+	ASSERT(n_dirs > 0);
+	*result = (struct compare_result){ INT64_MAX, INT64_MAX, .to = bound, .same = true };
+	for (int i = 0; i < n_dirs; i++)
+		rules.is_compacted |=
+			access(arena_printf(&cli->mem, "%s/has-holes", dirs[i]).at, F_OK) == 0;
+	/* A single replica is compared with itself, which finds its range. */
+	for (int i = n_dirs > 1 ? 1 : 0; i < n_dirs && !e && result->same; i++)
+		e = compare_pair(cli, dirs[0], dirs[i], &rules, result);
 	return e;
 }

@@ -6,7 +6,7 @@
 #define COMPARE_REPLICAS_MAX 16
 
 struct compare_result {
-	int64_t bytes, batches, records;
+	int64_t bytes, batches;
 	int64_t from, to; /* offsets that all of them hold and that were compared */
 	bool same;
 	char why[512]; /* when not the same: what differs, where, in which directory */

@@ -216,3 +216,31 @@ TEST(a_compacted_replica_that_is_cut_short_differs)
 		tear_down(&f);
 	}
 }
+
+TEST(a_repeated_batch_differs)
+{
+	struct fixture f;
+
+	set_up(&f);
+	append(&f, 1, 0, 0, "a");
+	for (int i = 0; i < 4; i++)
+		append(&f, i % 2, 0, i / 2, "a");
+	EXPECT(!compare(&f, 2).same);
+	tear_down(&f);
+}
+
+TEST(one_replica_has_a_range_and_a_third_is_compared)
+{
+	struct compare_result r;
+	struct fixture f;
+
+	set_up(&f);
+	append(&f, 0, 3, 3, "a");
+	append(&f, 1, 3, 3, "b");
+	EXPECT_OK(compare_replicas(&f.cli, f.dirs, 1, 9, &r));
+	EXPECT(r.same && r.from == 3 && r.to == 4 && r.batches == 1);
+	EXPECT_OK(compare_replicas(&f.cli, (const char *[]){ f.dirs[0], f.dirs[0], f.dirs[1] }, 3,
+				   4, &r));
+	EXPECT(!r.same && r.to == 3 && strstr(r.why, f.dirs[1]));
+	tear_down(&f);
+}
