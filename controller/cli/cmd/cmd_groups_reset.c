@@ -44,33 +44,6 @@ static int read_where(struct cli *cli, struct offset_aim *r)
 
 /* ---- which partitions ------------------------------------------------------------------------ */
 
-static int choose(struct cli *cli, const struct view *v, const struct group_look *g,
-		  struct offset_plan *out)
-{
-	int code = CLI_OK;
-
-	for (int i = 0; cli->n_args == 1 && i < g->n; i++)
-		offset_plan_add(cli, g, g->v[i].topic, g->v[i].number, out);
-	for (int i = 1; !code && i < cli->n_args; i++)
-		code = offset_plan_add_named(cli, v, g, cli->args[i], out);
-	offset_plan_look(cli, v, out);
-	return code;
-}
-
-static void warn_beyond_end(long long offset, const struct offset_plan *plan)
-{
-	int n = 0;
-
-	for (int i = 0; i < plan->n; i++)
-		n += plan->v[i].to >= 0 && plan->v[i].to < offset;
-	if (n > 0)
-		fprintf(stderr,
-			"warning: offset %lld is beyond the end of %d partition(s), so the group "
-			"skips all their records. For a time, write @ and milliseconds since "
-			"1970\n",
-			offset, n);
-}
-
 static int fill(struct cli *cli, const struct view *v, const struct offset_aim *aim,
 		struct group_look *g, struct offset_plan *plan)
 {
@@ -86,12 +59,10 @@ static int fill(struct cli *cli, const struct view *v, const struct offset_aim *
 		offset_file_note_others(cli, &file, g->id);
 		return offset_plan_of_file(cli, v, g, path, &file, plan);
 	}
-	if ((code = choose(cli, v, g, plan)))
-		return code;
-	for (int i = 0; i < plan->n; i++)
-		offset_step_find(cli, v, aim, &plan->v[i]);
-	if (aim->where == TO_OFFSET)
-		warn_beyond_end(aim->n, plan);
+	for (int i = 1; i < cli->n_args; i++)
+		if ((code = offset_plan_add_named(cli, v, g, cli->args[i], plan)))
+			return code;
+	offset_plan_resolve(cli, v, g, aim, plan);
 	return CLI_OK;
 }
 

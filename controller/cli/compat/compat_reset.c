@@ -1,5 +1,4 @@
 /* compat_reset.c - kafka-consumer-groups --reset-offsets and --delete-offsets. */
-#include "common/base/duration.h"
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/compat/compat_groups.h"
@@ -38,11 +37,7 @@ static bool read_aim(struct cli *cli, struct offset_aim *aim)
 	aim->where = offset ? TO_OFFSET : shift ? BY_SHIFT : TO_TIME;
 	if (offset || shift)
 		return !parse_i64(str_of(offset ? offset : shift), &aim->n);
-	if (ago && duration_parse(str_of(ago), &aim->n)) {
-		aim->n = time_now_ms() - aim->n;
-		return true;
-	}
-	return time && time_read(time, &aim->n);
+	return time_read(ago ? ago : time, &aim->n);
 }
 
 static int check(struct cli *cli, struct offset_aim *aim)
@@ -79,12 +74,12 @@ static bool add_topic(struct cli *cli, const struct view *v, const struct group_
 		v->image, (struct str){ text, colon ? (size_t)(colon - text) : strlen(text) });
 	int32_t number;
 
-	for (int32_t i = 0; t && !colon && i < t->n_partitions; i++)
-		offset_plan_add(cli, g, t, i, p);
+	if (t && !colon)
+		offset_plan_add_range(cli, g, t, 0, t->n_partitions, p);
 	while (t && colon && str_cut(&rest, ',', &one)) {
 		if (parse_i32(one, &number) || number < 0 || number >= t->n_partitions)
 			return false;
-		offset_plan_add(cli, g, t, number, p);
+		offset_plan_add_range(cli, g, t, number, 1, p);
 	}
 	return t != NULL;
 }
@@ -94,13 +89,10 @@ static bool choose(struct cli *cli, const struct view *v, const struct group_loo
 {
 	const char *topic;
 
-	for (int i = 0; cli_switch(cli, "all-topics") && i < g->n; i++)
-		offset_plan_add(cli, g, g->v[i].topic, g->v[i].number, p);
 	for (int i = 0; !cli_switch(cli, "all-topics") && (topic = cli_flag_at(cli, "topic", i));
 	     i++)
 		if (!add_topic(cli, v, g, topic, p))
 			return false;
-	offset_plan_look(cli, v, p);
 	return true;
 }
 
@@ -163,6 +155,7 @@ static int reset(struct cli *cli, const struct view *v, const struct offset_aim 
 		 const struct offset_file *file, struct group_look *g, struct offset_plan *p)
 {
 	const char *path = cli_flag(cli, "from-file"), *state = cli_z(cli, g->said->group_state);
+	int code = CLI_OK;
 
 	if (strcmp(state, "Empty") != 0 && strcmp(state, "Dead") != 0) {
 		compat_group_error(
@@ -177,11 +170,19 @@ static int reset(struct cli *cli, const struct view *v, const struct offset_aim 
 				   compat_group_text(KERR_UNKNOWN_TOPIC_OR_PARTITION));
 		return CLI_MISSING;
 	}
-	for (int i = 0; !path && i < p->n; i++)
-		offset_step_find(cli, v, aim, &p->v[i]);
-	if (!path)
+	if (!path) {
+		offset_plan_resolve(cli, v, g, aim, p);
 		warn_of_ends(aim, p);
-	return cli_switch(cli, "execute") ? offset_plan_commit(cli, g, p) : CLI_OK;
+	}
+	if (cli_switch(cli, "execute") && offset_plan_commit(cli, g, p))
+		return CLI_FAILED;
+	for (const struct offset_step *s = p->v; s && s < p->v + p->n; s++)
+		if (s->code) /* Kafka's table has no column for it */
+			code = cli_fail(cli, CLI_FAILED,
+					"group %s, %s-%d: the offset was not set: %s", g->id,
+					cli_z(cli, s->at.topic->name), s->at.number,
+					kerr_name(s->code));
+	return code;
 }
 
 int compat_groups_reset(struct cli *cli, const struct view *v, const struct compat_ids *ids)

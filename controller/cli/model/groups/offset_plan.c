@@ -24,8 +24,8 @@ static int64_t committed_of(const struct group_look *g, const struct image_topic
 	return -1;
 }
 
-void offset_plan_add(struct cli *cli, const struct group_look *g, const struct image_topic *t,
-		     int32_t partition, struct offset_plan *p)
+static void offset_plan_add(struct cli *cli, const struct group_look *g,
+			    const struct image_topic *t, int32_t partition, struct offset_plan *p)
 {
 	if ((p->n & (p->n - 1)) == 0) { /* full at every power of two */
 		struct offset_step *v =
@@ -44,14 +44,19 @@ void offset_plan_add(struct cli *cli, const struct group_look *g, const struct i
 	};
 }
 
-/* The first `n` were named before. */
-static void add_once(struct cli *cli, const struct group_look *g, const struct image_topic *t,
-		     int32_t number, int n, struct offset_plan *out)
+void offset_plan_add_range(struct cli *cli, const struct group_look *g, const struct image_topic *t,
+			   int32_t first, int32_t n, struct offset_plan *out)
 {
-	for (int i = 0; i < n; i++)
-		if (out->v[i].at.topic == t && out->v[i].at.number == number)
-			return;
-	offset_plan_add(cli, g, t, number, out);
+	int n_earlier = out->n;
+
+	for (int32_t number = first; number < first + n; number++) {
+		bool is_new = true;
+
+		for (int i = 0; i < n_earlier && is_new; i++)
+			is_new = out->v[i].at.topic != t || out->v[i].at.number != number;
+		if (is_new)
+			offset_plan_add(cli, g, t, number, out);
+	}
 }
 
 int offset_plan_add_named(struct cli *cli, const struct view *v, const struct group_look *g,
@@ -59,21 +64,19 @@ int offset_plan_add_named(struct cli *cli, const struct view *v, const struct gr
 {
 	const struct image_topic *t = image_topic_named(v->image, str_of(text));
 	struct topic_partition tp;
-	int had = out->n;
 
 	if (t) {
-		for (int32_t p = 0; p < t->n_partitions; p++)
-			add_once(cli, g, t, p, had, out);
+		offset_plan_add_range(cli, g, t, 0, t->n_partitions, out);
 		return CLI_OK;
 	}
 	if (!strrchr(text, '-') || !cli_partition_arg(cli, text, &tp) ||
 	    !(t = image_topic_named(v->image, tp.topic)) || tp.partition >= t->n_partitions)
 		return cli_fail(cli, CLI_MISSING, "there is no topic or partition %s", text);
-	add_once(cli, g, t, tp.partition, had, out);
+	offset_plan_add_range(cli, g, t, tp.partition, 1, out);
 	return CLI_OK;
 }
 
-void offset_plan_look(struct cli *cli, const struct view *v, struct offset_plan *p)
+static void offset_plan_look(struct cli *cli, const struct view *v, struct offset_plan *p)
 {
 	const char **names = arena_must(&cli->mem, sizeof(*names) * (size_t)(p->n + 1));
 	struct offsets at;
@@ -106,8 +109,8 @@ static int64_t offset_at(struct cli *cli, const struct view *v, const struct gro
 	return offset < 0 ? p->end : offset;
 }
 
-void offset_step_find(struct cli *cli, const struct view *v, const struct offset_aim *aim,
-		      struct offset_step *s)
+static void offset_step_find(struct cli *cli, const struct view *v, const struct offset_aim *aim,
+			     struct offset_step *s)
 {
 	const struct group_partition *p = &s->at;
 	int64_t to = -1;
@@ -125,6 +128,27 @@ void offset_step_find(struct cli *cli, const struct view *v, const struct offset
 	}
 	if (to >= 0 || aim->where == BY_SHIFT)
 		s->to = i64_max(p->start, i64_min(to, p->end));
+}
+
+void offset_plan_resolve(struct cli *cli, const struct view *v, const struct group_look *g,
+			 const struct offset_aim *aim, struct offset_plan *p)
+{
+	int n_beyond = 0;
+
+	if (p->n == 0)
+		for (int i = 0; i < g->n; i++)
+			offset_plan_add(cli, g, g->v[i].topic, g->v[i].number, p);
+	offset_plan_look(cli, v, p);
+	for (int i = 0; i < p->n; i++) {
+		offset_step_find(cli, v, aim, &p->v[i]);
+		n_beyond += aim->where == TO_OFFSET && p->v[i].to >= 0 && p->v[i].to < aim->n;
+	}
+	if (n_beyond > 0)
+		fprintf(stderr,
+			"warning: offset %lld is beyond the end of %d partition(s), so the group "
+			"skips all their records. For a time, write %s@ and milliseconds since "
+			"1970\n",
+			(long long)aim->n, n_beyond, cli->tool ? "--to-datetime with " : "");
 }
 
 /* Found out before anything is written: a file for another cluster changes nothing here. */

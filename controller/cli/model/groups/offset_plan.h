@@ -13,10 +13,9 @@ struct offset_plan {
 	struct offset_step *v;
 	int n;
 };
-/* Adds a partition, then asks the leaders about all of them: what is there to be read. */
-void offset_plan_add(struct cli *, const struct group_look *, const struct image_topic *,
-		     int32_t partition, struct offset_plan *);
-void offset_plan_look(struct cli *, const struct view *, struct offset_plan *);
+/* Adds n partitions of a topic, unless the plan has them. */
+void offset_plan_add_range(struct cli *, const struct group_look *, const struct image_topic *,
+			   int32_t first, int32_t n, struct offset_plan *);
 /* Adds all partitions of "TOPIC", or "TOPIC-PARTITION", unless the plan has them.  An exit code. */
 must_check int offset_plan_add_named(struct cli *, const struct view *, const struct group_look *,
 				     const char *text, struct offset_plan *);
@@ -26,9 +25,10 @@ struct offset_aim {
 	enum offset_where where;
 	int64_t n; /* the offset, the time, the shift */
 };
-/* Never outside of what is there: the nearest offset. */
-void offset_step_find(struct cli *, const struct view *, const struct offset_aim *,
-		      struct offset_step *);
+/* Finds each partition's new offset, or the nearest that exists, and warns about an offset beyond
+ * the end.  An empty plan first gets all partitions of the group. */
+void offset_plan_resolve(struct cli *, const struct view *, const struct group_look *,
+			 const struct offset_aim *, struct offset_plan *);
 /* The lines of this group, or without a group.  An exit code; one says what is not there. */
 struct offset_file;
 must_check int offset_plan_of_file(struct cli *, const struct view *, const struct group_look *,
