@@ -5,12 +5,12 @@
  * answer for a while is no reason to stop. */
 #include "controller/cli/watch.h"
 #include "common/base/text.h"
+#include "controller/cli/base/times.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #define EVERY_MS 2000
@@ -82,11 +82,8 @@ static int round_of(struct cli *cli, struct answer *out)
 
 static void draw(struct cli *cli, const struct answer *now, int64_t every_ms)
 {
-	struct timespec ts;
-
-	clock_gettime(CLOCK_REALTIME, &ts);
 	printf(CLEAR_SCREEN "every %s   weir %s   %s\n\n", text_of_duration(cli, every_ms),
-	       cli->cmd->path, text_of_time(cli, ts.tv_sec * 1000 + ts.tv_nsec / 1000000));
+	       cli->cmd->path, text_of_time(cli, time_now_ms()));
 	fwrite(now->text, 1, now->n, stdout);
 }
 
@@ -105,19 +102,18 @@ static void tell(struct cli *cli, const struct answer *before, const struct answ
 {
 	bool first = !before->text, people = out_is_for_people(cli);
 	struct str rest = { now->text, now->n }, line;
-	struct timespec ts;
+	int64_t now_ms = time_now_ms();
 
 	if (first || cli->format == FORMAT_JSON) {
 		if (first || before->n != now->n || memcmp(before->text, now->text, now->n) != 0)
 			fwrite(now->text, 1, now->n, stdout);
 		return;
 	}
-	clock_gettime(CLOCK_REALTIME, &ts);
 	while (now->n && str_cut(&rest, '\n', &line)) {
 		if (line.n == 0 || has_line(before, line))
 			continue;
 		if (people)
-			printf("%s  ", text_of_time(cli, ts.tv_sec * 1000 + ts.tv_nsec / 1000000));
+			printf("%s  ", text_of_time(cli, now_ms));
 		printf("%.*s\n", (int)line.n, line.at);
 	}
 }

@@ -12,21 +12,15 @@
 
 #define DIGITS "0123456789"
 
-static bool ends_with(struct str s, const char *suffix)
-{
-	size_t n = strlen(suffix);
-
-	return s.n >= n && memcmp(s.at + s.n - n, suffix, n) == 0;
-}
-
 enum config_unit config_unit_of(struct str key)
 {
-	if (ends_with(key, ".ms"))
+	if (str_has_suffix(key, STR(".ms")))
 		return CONFIG_DURATION;
-	if (ends_with(key, ".throttled.rate") || ends_with(key, ".bytes.per.second"))
+	if (str_has_suffix(key, STR(".throttled.rate")) ||
+	    str_has_suffix(key, STR(".bytes.per.second")))
 		return CONFIG_RATE;
-	if (ends_with(key, ".bytes") || ends_with(key, ".bytes.min") ||
-	    ends_with(key, ".buffer.size"))
+	if (str_has_suffix(key, STR(".bytes")) || str_has_suffix(key, STR(".bytes.min")) ||
+	    str_has_suffix(key, STR(".buffer.size")))
 		return CONFIG_SIZE;
 	return CONFIG_NO_UNIT;
 }

@@ -5,7 +5,8 @@
 
 #include <time.h>
 
-bool time_read_amount(const char *text, int64_t *out_ms)
+/* `bare_unit` is the unit of a number without one. */
+static bool read_amount(const char *text, const char *bare_unit, int64_t *out_ms)
 {
 	static const struct {
 		const char *name;
@@ -16,7 +17,7 @@ bool time_read_amount(const char *text, int64_t *out_ms)
 	int64_t n;
 
 	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
-		if (strcmp(text + digits, units[i].name) != 0 ||
+		if (strcmp(text[digits] ? text + digits : bare_unit, units[i].name) != 0 ||
 		    parse_i64((struct str){ text, digits }, &n))
 			continue;
 		*out_ms = i64_min(n, INT64_MAX / units[i].ms) * units[i].ms;
@@ -25,15 +26,22 @@ bool time_read_amount(const char *text, int64_t *out_ms)
 	return false;
 }
 
+bool time_read_amount(const char *text, int64_t *out_ms)
+{
+	return read_amount(text, "", out_ms);
+}
+
+bool time_read_amount_or_seconds(const char *text, int64_t *out_ms)
+{
+	return read_amount(text, "s", out_ms);
+}
+
 bool cli_age(struct cli *cli, const char *name, int64_t fallback_ms, int64_t *out_ms)
 {
 	const char *text = cli_flag(cli, name);
 
 	*out_ms = fallback_ms;
-	if (!text || !*text || time_read_amount(text, out_ms))
-		return true;
-	if (!text[strspn(text, "0123456789")] &&
-	    time_read_amount(arena_printf(&cli->mem, "%ss", text).at, out_ms))
+	if (!text || !*text || time_read_amount_or_seconds(text, out_ms))
 		return true;
 	cli_fail(cli, CLI_USAGE, "--%s %s: write 30s, 500ms, 2m, 3h, 1d or a number of seconds",
 		 name, text);

@@ -12,6 +12,7 @@ bool time_looks_like_seconds(int64_t n);
 must_check bool time_read_ms(const char *text, int64_t *out_ms);
 /* A duration with its unit: "500ms", "2s", "3m" or "3min", "1h", "7d", "2w".  Saturates. */
 must_check bool time_read_amount(const char *text, int64_t *out_ms);
+must_check bool time_read_amount_or_seconds(const char *text, int64_t *out_ms); /* also "30" */
 /* A flag: "2s", "500ms", "3m", "1h", "7d"; a bare number is seconds.  False: a sentence was
  * printed. */
 must_check bool cli_age(struct cli *, const char *name, int64_t fallback_ms, int64_t *out_ms);

@@ -92,9 +92,7 @@ static bool parse_time(struct parser *p, struct str text, int64_t *out_ms)
 {
 	const char *amount = copy_lowercase(p, text = str_trim(text));
 
-	if (!amount[strspn(amount, "0123456789")]) /* seconds, as in flags */
-		amount = arena_printf(p->mem, "%ss", amount).at;
-	if (time_read_amount(amount, out_ms) && *out_ms <= DAY_MS)
+	if (time_read_amount_or_seconds(amount, out_ms) && *out_ms <= DAY_MS)
 		return true;
 	return reject(p, "\"%.*s\" is not a time of at most a day: write 500ms, 30s, 2m or 3h",
 		      clip_length(text), text.at);
