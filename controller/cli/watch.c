@@ -5,6 +5,7 @@
  * answer for a while is no reason to stop. */
 #include "controller/cli/watch.h"
 #include "common/base/text.h"
+#include "controller/cli/base/terminal.h"
 #include "controller/cli/base/times.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
@@ -82,8 +83,9 @@ static int round_of(struct cli *cli, struct answer *out)
 
 static void draw(struct cli *cli, const struct answer *now, int64_t every_ms)
 {
-	printf(CLEAR_SCREEN "every %s   weir %s   %s\n\n", text_of_duration(cli, every_ms),
-	       cli->cmd->path, text_of_time(cli, time_now_ms()));
+	terminal_write_control(stdout, CLEAR_SCREEN);
+	printf("every %s   weir %s   %s\n\n", text_of_duration(cli, every_ms), cli->cmd->path,
+	       text_of_time(cli, time_now_ms()));
 	fwrite(now->text, 1, now->n, stdout);
 }
 

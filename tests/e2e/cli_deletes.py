@@ -1,8 +1,6 @@
 #!/usr/bin/python3
 """cli_deletes.py - units in configs, and what `weir` says and asks before a change deletes records."""
 import os
-import pty
-import select
 import subprocess
 import sys
 import time
@@ -11,6 +9,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, TopicPartition
 from lib.clients import producer, send_ok, values
 from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
+from lib.terminal import run_on_terminal
 
 DAY_MS = 86400000
 
@@ -33,21 +32,7 @@ def dry_run(c, *words):
 
 
 def on_terminal(c, reply, *args):
-    """Runs weir on a pty and types the reply if it asks.  Returns the exit code and the output."""
-    ours, theirs = pty.openpty()
-    with subprocess.Popen([c.program, *args, "-b", c.bootstrap], stdin=theirs, stdout=theirs, stderr=theirs) as child:
-        os.close(theirs)
-        output = b""
-        try:
-            while select.select([ours], [], [], 45 * PATIENCE)[0] and (more := os.read(ours, 4096)):
-                output += more
-                if output.endswith(b"to confirm: "):
-                    os.write(ours, reply.encode() + b"\n")
-        except OSError:    # Linux reports the closed terminal as EIO
-            pass
-        code = child.wait(45 * PATIENCE)
-        os.close(ours)
-    return code, output.decode()
+    return run_on_terminal([c.program, *args, "-b", c.bootstrap], reply)
 
 
 @test

@@ -2,6 +2,7 @@
 #include "controller/cli/backup/backup_progress.h"
 
 #include "controller/cli/base/out.h"
+#include "controller/cli/base/terminal.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -20,6 +21,7 @@ void backup_progress_show(struct backup_progress *p)
 {
 	int64_t now_ms = cli_now_ms();
 	struct arena_mark mark;
+	const char *line;
 	bool is_terminal;
 
 	if (now_ms - p->shown_ms < TERMINAL_MS)
@@ -28,10 +30,16 @@ void backup_progress_show(struct backup_progress *p)
 	if (!is_terminal && now_ms - p->shown_ms < LOG_MS)
 		return;
 	mark = arena_mark(&p->cli->mem);
-	fprintf(stderr, "%s %s, %.0f%%, %s/s%s", p->verb, text_of_bytes(p->cli, p->bytes),
-		100.0 * (double)i64_min(p->done, p->total) / (double)i64_max(p->total, 1),
-		text_of_bytes(p->cli, p->bytes / (now_ms - p->began_ms) * 1000),
-		is_terminal ? "\033[K\r" : "\n");
+	line = arena_printf(&p->cli->mem, "%s %s, %.0f%%, %s/s", p->verb,
+			    text_of_bytes(p->cli, p->bytes),
+			    100.0 * (double)i64_min(p->done, p->total) /
+				    (double)i64_max(p->total, 1),
+			    text_of_bytes(p->cli, p->bytes / (now_ms - p->began_ms) * 1000))
+		       .at;
+	if (is_terminal)
+		terminal_show_status("%s", line);
+	else
+		fprintf(stderr, "%s\n", line);
 	arena_release(&p->cli->mem, mark);
 	p->shown_ms = now_ms;
 }
@@ -39,5 +47,5 @@ void backup_progress_show(struct backup_progress *p)
 void backup_progress_end(struct backup_progress *p)
 {
 	if (p->shown_ms > p->began_ms && isatty(STDERR_FILENO))
-		fputs("\033[K", stderr);
+		terminal_clear_status();
 }

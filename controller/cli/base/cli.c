@@ -4,6 +4,7 @@
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/base/terminal.h"
 #include "controller/cli/base/times.h"
 
 #include <stdarg.h>
@@ -111,7 +112,10 @@ int cli_fail(struct cli *cli, enum cli_exit code, const char *fmt, ...)
 	int n;
 
 	fflush(stdout);
-	fputs(red ? "\033[31merror:\033[0m " : "error: ", stderr);
+	if (red)
+		terminal_write_control(stderr, "\033[31merror:\033[0m ");
+	else
+		fputs("error: ", stderr);
 	va_start(ap, fmt);
 	n = vsnprintf(NULL, 0, fmt, ap);
 	va_end(ap);

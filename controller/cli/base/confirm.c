@@ -29,7 +29,8 @@ int confirm(struct cli *cli, const char *what, const char *name, const char *und
 	if (!fgets(line, sizeof(line), stdin))
 		line[0] = '\0';
 	line[strcspn(line, "\n")] = '\0';
-	if (strcmp(line, name) == 0)
+	/* A name with control characters can only be typed as it was shown. */
+	if (strcmp(line, name) == 0 || strcmp(line, text_of_user(cli, name)) == 0)
 		return CLI_OK;
 	return cli_fail(cli, CLI_UNSAFE, "%s %s: not confirmed, nothing was changed", what, target);
 }

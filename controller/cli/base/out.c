@@ -7,6 +7,7 @@
 #include "common/base/words.h"
 #include "common/meta/health/census.h"
 #include "controller/cli/base/json.h"
+#include "controller/cli/base/terminal.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -347,17 +348,10 @@ static void print_table(const struct out *o)
 	for (int r = o->cli->headers ? -1 : 0; r < rows; r++) {
 		for (int c = 0; c < o->n_columns; c++) {
 			const char *text = r < 0 ? o->columns[c].title : cell_at(o, r, c)->text;
-			const char *bold =
-				o->cli->color
-					? arena_printf(&o->cli->mem, "\033[1m%s\033[0m", text).at
-					: text;
+			enum out_color color = r < 0 ? OUT_BOLD : cell_at(o, r, c)->color;
 
-			if (!shown(o, c))
-				continue;
-			print_cell(o, c, text,
-				   r < 0 ? bold
-					 : text_colored(o->cli, cell_at(o, r, c)->color, text),
-				   width[c]);
+			if (shown(o, c))
+				print_cell(o, c, text, text_colored(o->cli, color, text), width[c]);
 		}
 		putchar('\n');
 	}
@@ -510,9 +504,10 @@ const char *text_of_user(struct cli *cli, const char *text)
 
 const char *text_colored(struct cli *cli, enum out_color color, const char *text)
 {
-	static const char *const code[] = { "", "31", "33", "32", "2" };
+	static const char *const code[] = { "", "31", "33", "32", "2", "1" };
+	const char *escape = terminal_get_escape();
 
 	if (!cli->color || color == OUT_PLAIN)
 		return text;
-	return arena_printf(&cli->mem, "\033[%sm%s\033[0m", code[color], text).at;
+	return arena_printf(&cli->mem, "%s[%sm%s%s[0m", escape, code[color], text, escape).at;
 }

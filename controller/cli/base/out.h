@@ -16,7 +16,7 @@ struct out_column {
 	unsigned how;
 };
 
-enum out_color { OUT_PLAIN, OUT_RED, OUT_YELLOW, OUT_GREEN, OUT_DIM };
+enum out_color { OUT_PLAIN, OUT_RED, OUT_YELLOW, OUT_GREEN, OUT_DIM, OUT_BOLD };
 
 struct out_cell {
 	const char *text, *json;
@@ -54,8 +54,8 @@ const char *text_of_duration(struct cli *, int64_t ms);
 const char *text_of_bytes(struct cli *, int64_t);
 const char *text_of_ids(struct cli *, const int32_t *, int n);
 const char *text_of_time(struct cli *, int64_t wall_ms); /* RFC 3339, UTC */
-/* Text that users chose, for a terminal or a line: see text_shown in text.h.  All that tables print
- * goes through it; whoever prints by himself calls it. */
+/* Escapes text that users chose, so that it stays on one line, also in a pipe: see text_shown in
+ * text.h.  Tables and errors do this themselves, and terminal.h protects the terminal. */
 const char *text_of_user(struct cli *, const char *);
 const char *text_of_user_str(struct cli *, struct str); /* "-" for a null one */
 /* Wraps in a colour when stdout takes colours. */

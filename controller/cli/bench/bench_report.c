@@ -3,6 +3,7 @@
 
 #include "controller/cli/base/json.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/base/terminal.h"
 
 #include <unistd.h>
 
@@ -46,11 +47,11 @@ void bench_report_show_progress(const struct bench_result *r, const char *phase,
 	if (!isatty(STDERR_FILENO))
 		return;
 	if (elapsed_us == 0)
-		fprintf(stderr, "%s, %lld errors\033[K\r", phase, (long long)r->errors);
+		terminal_show_status("%s, %lld errors", phase, (long long)r->errors);
 	else
-		fprintf(stderr,
-			"%s %.0fs: %.0f records/s, %.1f MB/s, p99 %.1f ms, %lld errors\033[K\r",
-			phase, (double)elapsed_us / 1e6, per_second(r->records, elapsed_us),
+		terminal_show_status(
+			"%s %.0fs: %.0f records/s, %.1f MB/s, p99 %.1f ms, %lld errors", phase,
+			(double)elapsed_us / 1e6, per_second(r->records, elapsed_us),
 			per_second(r->bytes, elapsed_us) / 1e6,
 			(double)bench_histogram_get_quantile(&r->latency, 0.99) / 1e3,
 			(long long)r->errors);
@@ -59,7 +60,7 @@ void bench_report_show_progress(const struct bench_result *r, const char *phase,
 void bench_report_clear_progress(void)
 {
 	if (isatty(STDERR_FILENO))
-		fputs("\r\033[K", stderr);
+		terminal_clear_status();
 }
 
 /* ---- JSON ------------------------------------------------------------------------------------ */

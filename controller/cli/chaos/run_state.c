@@ -1,6 +1,7 @@
 /* run_state.c - see run_state.h. */
 #include "controller/cli/chaos/run_state.h"
 
+#include "controller/cli/base/terminal.h"
 #include "controller/cli/chaos/testbed/testbed.h"
 
 #include <errno.h>
@@ -9,7 +10,6 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #define TICK_MS 100
@@ -113,7 +113,7 @@ void run_record_problem(struct chaos_run *run, const char *fmt, ...)
 void run_clear_status(struct chaos_run *run)
 {
 	if (run->is_terminal)
-		fputs("\r\033[K", stderr);
+		terminal_clear_status();
 }
 
 static double get_elapsed_seconds(const struct chaos_run *run)
@@ -139,7 +139,6 @@ void run_print(struct chaos_run *run, const char *fmt, ...)
 /* On a terminal the line is redrawn in place, so it must not wrap. */
 static void show_status(struct chaos_run *run)
 {
-	struct winsize window = { 0 };
 	char line[RUN_TEXT_BYTES];
 
 	snprintf(line, sizeof(line),
@@ -147,12 +146,10 @@ static void show_status(struct chaos_run *run)
 		 get_elapsed_seconds(run), run->progress.n_acknowledged, run->progress.n_failed,
 		 run->progress.n_read, run->phase);
 	run->shown_ms = cli_now_ms();
-	if (!run->is_terminal) {
+	if (run->is_terminal)
+		terminal_show_status("%s", line);
+	else
 		fprintf(stderr, "%s\n", line);
-		return;
-	}
-	(void)ioctl(STDERR_FILENO, TIOCGWINSZ, &window);
-	fprintf(stderr, "\r%.*s\033[K", window.ws_col > 1 ? window.ws_col - 1 : 79, line);
 }
 
 static void update_progress(struct chaos_run *run)

@@ -69,9 +69,10 @@ int view_load_quietly(struct cli *cli, struct view *v, int64_t timeout_ms)
 
 	cli->timeout_ms = timeout_ms;
 	/* For good: whoever asks quietly (completion) has nothing to say afterwards either. */
-	quiet = freopen("/dev/null", "w", stderr);
+	quiet = fopen("/dev/null", "we");
 	if (!quiet)
 		return CLI_FAILED;
+	stderr = quiet;
 	code = view_load(cli, v);
 	return code;
 }

@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "common/meta/config/topic_conf.h"
 #include "common/wire/kerr.h"
+#include "controller/cli/base/terminal.h"
 #include "controller/cli/client/broker_request.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/compat/compat.h"
@@ -281,13 +282,13 @@ static void wait_for_all(struct cli *cli, const struct view *v, struct replicas 
 
 	while ((n = n_busy(all, &done, &of)) > 0 && cli_now_ms() < until_ms) {
 		if (is_shown)
-			fprintf(stderr, "\r%d replicas to go, %" PRId64 " %% of %s   ", n,
-				of > 0 ? done * 100 / of : 0, text_of_bytes(cli, of));
+			terminal_show_status("%d replicas to go, %" PRId64 " %% of %s", n,
+					     of > 0 ? done * 100 / of : 0, text_of_bytes(cli, of));
 		cli_sleep_ms(LOOK_EVERY_MS);
 		ask_all(cli, v, false, all);
 	}
 	if (is_shown)
-		fprintf(stderr, "\r%60s\r", "");
+		terminal_clear_status();
 }
 
 static const char *result_of(const struct replica *r)

@@ -45,6 +45,7 @@ static void add(struct bundle *b, const struct piece *p)
 	if (file) {
 		cli->cmd = command_find(p->path);
 		cli->format = cli->cmd->json ? FORMAT_JSON : FORMAT_TABLE;
+		cli->color = false;
 		cli->n_args = p->arg ? 1 : 0;
 		cli->args[0] = p->arg;
 		if (p->flag && cli->n_given < CLI_GIVEN_MAX) {
