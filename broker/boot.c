@@ -61,22 +61,6 @@ void boot_init(struct boot *b)
 	conf_ask(b->store, broker_conf_judge);
 }
 
-enum err boot_conf(struct boot *b, struct str text, const char *path, char *why, size_t cap)
-{
-	return conf_parse(b->store, text, path, why, cap);
-}
-
-enum err boot_override(struct boot *b, const char *assignment, char *why, size_t cap)
-{
-	struct str value = str_of(assignment), key;
-
-	if (!str_cut(&value, '=', &key) || str_null(value)) {
-		snprintf(why, cap, "--override '%s' is not KEY=VALUE", assignment);
-		return ERR_INVALID;
-	}
-	return conf_set(b->store, key, value, "--override", why, cap);
-}
-
 enum err boot_conf_finish(struct boot *b, char *why, size_t cap)
 {
 	return broker_conf_finish(&b->conf, b->store, b->rows, b->n_rows, why, cap);

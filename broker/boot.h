@@ -3,7 +3,7 @@
  * weir-broker and the simulator share this code: main.c provides libevent's loops and POSIX, the
  * simulator its virtual ones.  Order of calls:
  *
- *   boot_init -> boot_conf (text and overrides) -> boot_start -> the actors run -> boot_stop,
+ *   boot_init -> boot_conf_finish -> boot_start -> the actors run -> boot_stop,
  *   which ends with `stopped` -> the loops end -> boot_free
  *
  * boot_free may be called after a failure at any step.  Everything here belongs to actor 0. */
@@ -44,11 +44,7 @@ struct boot {
 };
 
 void boot_init(struct boot *);
-/* Options as a .properties text, then KEY=VALUE each; `why` is one sentence when they
- * make none. */
-must_check enum err boot_conf(struct boot *, struct str text, const char *path, char *why,
-			      size_t cap);
-must_check enum err boot_override(struct boot *, const char *assignment, char *why, size_t cap);
+/* Checks the options in `store`; on failure `why` is one sentence. */
 must_check enum err boot_conf_finish(struct boot *, char *why, size_t cap);
 /* Can the files that the options name be used: secret, keys, certificates?  Nothing is changed. */
 must_check enum err boot_check(struct boot *, struct env *const *, int n_envs, char *why,

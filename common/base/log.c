@@ -46,14 +46,6 @@ static void keep(const struct text *);
 static bool pass(struct text *line, size_t skip, const char *msg);
 static void emit(const char *line, size_t n);
 
-void log_set_level(enum log_level level)
-{
-	struct log_levels v = { .all = level };
-
-	memset(v.of, -1, sizeof(v.of));
-	log_set_levels(&v);
-}
-
 void log_set_levels(const struct log_levels *v)
 {
 	if (memcmp(v, &out.configured, sizeof(*v)) == 0)

@@ -40,7 +40,6 @@ void log_write(enum log_level, const char *sub, const char *msg, const struct lo
 #define log_warn_if(is_unusual, sub, ...)                                                          \
 	LOG_LINE((is_unusual) ? LOG_WARN : LOG_INFO, sub, __VA_ARGS__, F_END)
 
-void log_set_level(enum log_level); /* of all areas */
 /* Of lines that came again and again, the last ones, when nothing has followed them for a second;
  * all: at once, because nobody may call again.  Cheap when there are none. */
 void log_settle(bool all);

@@ -92,8 +92,3 @@ size_t varlong_get(const uint8_t *at, size_t n, int64_t *out)
 		*out = unzigzag(u);
 	return used;
 }
-
-size_t varlong_size(int64_t v)
-{
-	return uvarlong_size(zigzag(v));
-}

@@ -22,4 +22,3 @@ size_t varint_get(const uint8_t *at, size_t n, int32_t *out);
 size_t varint_size(int32_t);
 size_t varlong_put(uint8_t *to, int64_t);
 size_t varlong_get(const uint8_t *at, size_t n, int64_t *out);
-size_t varlong_size(int64_t);

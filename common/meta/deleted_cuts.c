@@ -82,19 +82,3 @@ void deleted_cuts_dump(const struct meta_rows *all,
 		each(arg, &record);
 	}
 }
-
-bool deleted_cuts_equal(const struct meta_rows *a, const struct meta_rows *b)
-{
-	if (meta_rows_n(a) != meta_rows_n(b))
-		return false;
-	for (int32_t i = 0; a != b && i < meta_rows_n(a); i++) {
-		const struct deleted_cuts *x = meta_rows_at(a, i), *y = meta_rows_at(b, i);
-
-		if (!uuid_eq(x->topic_id, y->topic_id) || x->partition != y->partition ||
-		    x->leader_epoch != y->leader_epoch || !log_cuts_equal(&x->cuts, &y->cuts) ||
-		    x->complete.n != y->complete.n ||
-		    image_ids_without(&x->complete, &y->complete).n > 0)
-			return false;
-	}
-	return true;
-}

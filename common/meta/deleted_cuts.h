@@ -23,4 +23,3 @@ const struct deleted_cuts *deleted_cuts_find(const struct meta_rows *, struct uu
 must_check enum err deleted_cuts_apply(struct meta_rows **, const Weir__DeletedCuts *);
 void deleted_cuts_dump(const struct meta_rows *,
 		       void (*each)(void *arg, const Weir__MetadataRecord *), void *arg);
-bool deleted_cuts_equal(const struct meta_rows *, const struct meta_rows *);

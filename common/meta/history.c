@@ -160,10 +160,3 @@ void history_dump(const struct history *h, struct history_rows *rows, Weir__Lead
 	rows->recovered = history_position_message(h->recovered);
 	m->recovered = h->recovered.offset > 0 ? &rows->recovered : NULL;
 }
-
-bool history_equal(const struct history *a, const struct history *b)
-{
-	return a->n_terms == b->n_terms &&
-	       memcmp(a->terms, b->terms, (size_t)a->n_terms * sizeof(a->terms[0])) == 0 &&
-	       memcmp(&a->recovered, &b->recovered, sizeof(a->recovered)) == 0;
-}

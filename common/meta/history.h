@@ -55,11 +55,10 @@ Weir__HistoryPosition history_position_message(struct history_position);
 void history_begin_term(const struct image *, uint64_t random, struct arena *,
 			Weir__LeaderRecord *);
 
-/* For image_apply, image_dump and image_equal. */
+/* For image_apply and image_dump. */
 void history_apply(struct history *, const Weir__LeaderRecord *);
 struct history_rows { /* the memory that a dumped record points into */
 	Weir__HistoryTerm row[HISTORY_TERMS_MAX], *list[HISTORY_TERMS_MAX];
 	Weir__HistoryPosition recovered;
 };
 void history_dump(const struct history *, struct history_rows *, Weir__LeaderRecord *);
-bool history_equal(const struct history *, const struct history *);

@@ -194,8 +194,4 @@ void image_dump(const struct image *, void (*each)(void *arg, const Weir__Metada
 		void *arg);
 /* Removes what only brokers and controllers may have from the record's body, which is changed. */
 void record_hide_secrets(const Weir__MetadataRecord *);
-bool image_equal(const struct image *, const struct image *);    /* the state; not the offset */
 void image_check(const struct image *);                  /* asserts the invariants of one state */
-/* Asserts what must hold between a state and the one after one more record: partition epochs grow
- * by one with each change, leader epochs never shrink, broker epochs grow, topic ids stay. */
-void image_check_step(const struct image *before, const struct image *after);

@@ -1,8 +1,7 @@
-/* image_check.c - what must hold in every state of the metadata, and between one and the next.
+/* image_check.c - what must hold in every state of the metadata.
  *
- * The controller asserts the state once after recovery (controller/server/node.c); the tests assert
- * both around every record that a decision emits.  The cost is linear in the state, which is why
- * production does not; the step check skips topics whose row is shared by both versions. */
+ * The controller asserts it once after recovery (controller/server/node.c), and the tests after
+ * every record.  The cost is linear in the state. */
 #include "common/meta/image_priv.h"
 #include "common/meta/mirrors.h"
 
@@ -85,46 +84,5 @@ void image_check(const struct image *im)
 		check_mirroring(im, t);
 		for (int32_t p = 0; p < t->n_partitions; p++)
 			check_partition(im, image_partition(t, p));
-	}
-}
-
-/* Partition epochs count changes, leader epochs count leaders: a change that moved neither would be
- * invisible to the brokers. */
-static void check_partition_step(const struct image_partition *a, const struct image_partition *b)
-{
-	bool same = ids_same(&a->isr, &b->isr) && ids_same(&a->replicas, &b->replicas) &&
-		    ids_same(&a->elr, &b->elr) &&
-		    ids_same(&a->last_known_elr, &b->last_known_elr) && a->leader == b->leader &&
-		    a->is_recovering == b->is_recovering;
-
-	ASSERT(b->partition_epoch == a->partition_epoch ||
-	       b->partition_epoch == a->partition_epoch + 1);
-	ASSERT(b->leader_epoch == a->leader_epoch || b->leader_epoch == a->leader_epoch + 1 ||
-	       (b->leader_epoch > a->leader_epoch && b->mirroring.was_copy));
-	ASSERT(mirroring_equal(&a->mirroring, &b->mirroring) || b->leader_epoch > a->leader_epoch);
-	ASSERT(same || b->partition_epoch == a->partition_epoch + 1);
-	ASSERT(a->leader == b->leader || b->leader_epoch == a->leader_epoch + 1);
-}
-
-void image_check_step(const struct image *before, const struct image *after)
-{
-	ASSERT(after->next_producer_id >= before->next_producer_id);
-	ASSERT(after->controller_epoch >= before->controller_epoch);
-	for (int32_t i = 0; i < after->n_brokers; i++) {
-		const struct image_broker *b = after->brokers[i],
-					  *was = image_broker(before, b->id);
-
-		ASSERT(was == NULL || b->epoch > was->epoch ||
-		       (b->epoch == was->epoch && uuid_eq(b->incarnation, was->incarnation)));
-	}
-	for (int32_t i = 0; i < after->n_topics; i++) {
-		const struct image_topic *t = image_topic_at(after, i);
-		const struct image_topic *was = image_topic_by_id(before, t->id);
-
-		if (was == NULL || was == t)
-			continue;
-		ASSERT(str_eq(was->name, t->name) && t->n_partitions >= was->n_partitions);
-		for (int32_t p = 0; p < was->n_partitions; p++)
-			check_partition_step(image_partition(was, p), image_partition(t, p));
 	}
 }

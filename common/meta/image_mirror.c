@@ -50,16 +50,6 @@ enum err mirror_topic_apply(struct image *im, const Weir__MirrorTopicRecord *r)
 	return ERR_OK;
 }
 
-bool mirror_topic_equal(const struct image_mirror_topic *a, const struct image_mirror_topic *b)
-{
-	if (a == NULL || b == NULL)
-		return a == b;
-	return str_eq(a->mirror, b->mirror) && str_eq(a->reason, b->reason) &&
-	       a->state == b->state && a->generation == b->generation &&
-	       a->since_ms == b->since_ms && a->deadline_ms == b->deadline_ms &&
-	       uuid_eq(a->source_topic_id, b->source_topic_id);
-}
-
 Weir__MirrorTopicRecord mirror_topic_record(const struct image_topic *t)
 {
 	Weir__MirrorTopicRecord r = WEIR__MIRROR_TOPIC_RECORD__INIT;
@@ -114,12 +104,4 @@ Weir__PartitionMirroring mirroring_record(const struct image_mirroring *m)
 		r.order_epoch = m->order_epoch;
 	}
 	return r;
-}
-
-bool mirroring_equal(const struct image_mirroring *a, const struct image_mirroring *b)
-{
-	return a->is_copy == b->is_copy && a->was_copy == b->was_copy &&
-	       a->copied_end == b->copied_end && a->gap_end == b->gap_end &&
-	       a->has_truncation == b->has_truncation && a->truncate_offset == b->truncate_offset &&
-	       a->order_epoch == b->order_epoch && a->began_ms == b->began_ms;
 }

@@ -31,12 +31,8 @@ struct image_broker *broker_own(struct image *, int32_t at);
 struct image_topic *topic_own(struct image *, int32_t at);
 struct image_group *conf_group_own(struct meta_rows **, int32_t at);
 
-bool ids_same(const struct image_ids *, const struct image_ids *);
-
 /* image_mirror.c.  NULL is fine, for a topic's role and for a partition's message. */
 struct image_mirror_topic *mirror_topic_copy(const struct image_mirror_topic *);
 void mirror_topic_free(struct image_mirror_topic *);
 must_check enum err mirror_topic_apply(struct image *, const Weir__MirrorTopicRecord *);
-bool mirror_topic_equal(const struct image_mirror_topic *, const struct image_mirror_topic *);
 struct image_mirroring mirroring_read(const Weir__PartitionMirroring *);
-bool mirroring_equal(const struct image_mirroring *, const struct image_mirroring *);

@@ -35,13 +35,6 @@ void log_cuts_add(struct log_cuts *c, int32_t epoch, int64_t offset, int64_t tim
 	c->time_ms = time_ms;
 }
 
-bool log_cuts_equal(const struct log_cuts *a, const struct log_cuts *b)
-{
-	return a->n == b->n && a->time_ms == b->time_ms &&
-	       memcmp(a->epochs, b->epochs, sizeof(a->epochs[0]) * (size_t)a->n) == 0 &&
-	       memcmp(a->offsets, b->offsets, sizeof(a->offsets[0]) * (size_t)a->n) == 0;
-}
-
 bool log_cuts_read(struct log_cuts *c, const Weir__LogCuts *m)
 {
 	struct log_cuts read = { .n = 0 };

@@ -24,7 +24,6 @@ int32_t log_cuts_get_epoch(const struct log_cuts *);
 int64_t log_cuts_lower(const struct log_cuts *, int32_t epoch, int64_t offset);
 /* A full list merges its two oldest cuts, which lowers some positions further than necessary. */
 void log_cuts_add(struct log_cuts *, int32_t epoch, int64_t offset, int64_t time_ms);
-bool log_cuts_equal(const struct log_cuts *, const struct log_cuts *);
 
 /* Returns false for a malformed message.  NULL changes nothing. */
 must_check bool log_cuts_read(struct log_cuts *, const Weir__LogCuts *);

@@ -99,33 +99,6 @@ enum err mirrors_apply(struct meta_rows **t, const Weir__MirrorRecord *r)
 	return had || row != NULL ? ERR_OK : ERR_NOT_FOUND;
 }
 
-static bool records_equal(const Weir__MirrorRecord *a, const Weir__MirrorRecord *b)
-{
-	size_t n = weir__mirror_record__get_packed_size(a);
-	uint8_t *packed;
-	bool is_equal;
-
-	if (n != weir__mirror_record__get_packed_size(b))
-		return false;
-	packed = mem_alloc(2 * n);
-	(void)weir__mirror_record__pack(a, packed);
-	(void)weir__mirror_record__pack(b, packed + n);
-	is_equal = memcmp(packed, packed + n, n) == 0;
-	mem_free(packed);
-	return is_equal;
-}
-
-bool mirrors_equal(const struct meta_rows *a, const struct meta_rows *b)
-{
-	if (meta_rows_n(a) != meta_rows_n(b))
-		return false;
-	for (int32_t i = 0; i < meta_rows_n(a); i++)
-		if (record_at(a, i) != record_at(b, i) &&
-		    !records_equal(record_at(a, i), record_at(b, i)))
-			return false;
-	return true;
-}
-
 /* A former copy keeps leader epochs and producer state that an older node gets wrong. */
 bool mirrors_are_in_use(const struct image *im)
 {

@@ -20,7 +20,6 @@
 #define MIRROR_DELETE_DELAY "file.delete.delay.ms"
 
 must_check enum err mirrors_apply(struct meta_rows **, const Weir__MirrorRecord *);
-bool mirrors_equal(const struct meta_rows *, const struct meta_rows *);
 /* Both stay the image's.  Two images have the same pointer while the mirror is unchanged. */
 const Weir__MirrorRecord *mirror_at(const struct image *, int32_t i);
 const Weir__MirrorRecord *mirror_find(const struct image *, struct str name); /* or NULL */

@@ -177,11 +177,6 @@ void rpc_send_raw(struct rpc *r, struct buf *b, uint32_t at, uint32_t n)
 		buf_put(b);
 }
 
-bool rpc_is_down(const struct rpc *r)
-{
-	return r->conn == NULL;
-}
-
 int64_t rpc_pending(const struct rpc *r)
 {
 	return r->conn ? r->env->peers->pending(r->conn) : 0;

@@ -83,7 +83,6 @@ enum err rpc_push(struct rpc *, const ProtobufCMessage *);
  * leave. */
 void rpc_send_raw(struct rpc *, struct buf *, uint32_t at, uint32_t n);
 
-bool rpc_is_down(const struct rpc *);
 int64_t rpc_pending(const struct rpc *); /* output bytes not yet handed to the kernel */
 
 /* Milliseconds to wait before dialling for the nth time in a row (n from 0): doubles from base to

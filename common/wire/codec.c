@@ -94,18 +94,6 @@ const char *codec_name(int codec)
 	return codec < 0 || codec >= CODECS ? "unknown" : codecs[codec].name;
 }
 
-bool codec_parse(struct str name, int *codec)
-{
-	if (str_eq(name, STR("uncompressed")))
-		name = STR("none");
-	for (int i = 0; i < CODECS; i++)
-		if (str_eq(name, str_of(codecs[i].name))) {
-			*codec = i;
-			return true;
-		}
-	return false;
-}
-
 static enum err copy(void **ctx, int32_t level, struct str in, struct codec_buf *out)
 {
 	(void)ctx;

@@ -52,4 +52,3 @@ must_check enum err codec_decompress(struct codec_state *, int codec, struct str
 must_check enum err codec_compress(struct codec_state *, int codec, int32_t level, struct str in,
 				   struct codec_buf *out);
 const char *codec_name(int codec);             /* "gzip"; "unknown" */
-bool codec_parse(struct str name, int *codec); /* "uncompressed" is CODEC_NONE */

@@ -35,14 +35,3 @@ bool kerr_retriable(int code)
 {
 	return find(code)->is_retriable;
 }
-
-bool kerr_parse(struct str name, enum kerr *out)
-{
-	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-		if (rows[i].name && str_eq(name, str_of(rows[i].name))) {
-			*out = (enum kerr)((int)i - 1);
-			return true;
-		}
-	}
-	return false;
-}

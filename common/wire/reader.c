@@ -102,13 +102,6 @@ int32_t reader_varint(struct reader *r)
 	return skip(r, varint_get(r->at, reader_left(r), &v)) ? v : 0;
 }
 
-int64_t reader_varlong(struct reader *r)
-{
-	int64_t v = 0;
-
-	return skip(r, varlong_get(r->at, reader_left(r), &v)) ? v : 0;
-}
-
 struct str reader_take(struct reader *r, size_t n)
 {
 	struct str s = { NULL, 0 };

@@ -28,7 +28,6 @@ double reader_f64(struct reader *);
 struct uuid reader_uuid(struct reader *);
 uint32_t reader_uvarint(struct reader *); /* at most 5 bytes */
 int32_t reader_varint(struct reader *);   /* zigzag, as in records */
-int64_t reader_varlong(struct reader *);  /* zigzag, at most 10 bytes */
 
 struct str reader_take(struct reader *, size_t n); /* a view of n bytes */
 /* A length in its two forms (compact: uvarint of n + 1), -1 for null; below -1 is bad. */

@@ -88,8 +88,3 @@ void *schema_new(const struct schema *, struct arena *, int32_t n);
 must_check enum err schema_decode(const struct schema *, int version, struct reader *,
 				  struct arena *, void *out);
 void schema_encode(const struct schema *, int version, const void *in, struct writer *);
-
-/* For logs, traces and tests; they see the fields that the version has. */
-void schema_print(const struct schema *, int version, const void *, struct text *);
-bool schema_equal(const struct schema *, int version, const void *, const void *);
-void schema_random(const struct schema *, int version, void *out, struct prng *, struct arena *);

@@ -88,14 +88,6 @@ void writer_u64(struct writer *w, uint64_t v)
 	w->out->len += (uint32_t)sizeof(v);
 }
 
-void writer_f64(struct writer *w, double v)
-{
-	uint64_t bits;
-
-	memcpy(&bits, &v, sizeof(bits));
-	writer_u64(w, bits);
-}
-
 void writer_uuid(struct writer *w, struct uuid id)
 {
 	writer_raw(w, id.b, sizeof(id.b));
@@ -108,22 +100,6 @@ void writer_uvarint(struct writer *w, uint32_t v)
 
 	if (to)
 		w->out->len += (uint32_t)uvarint_put(to, v);
-}
-
-void writer_varint(struct writer *w, int32_t v)
-{
-	uint8_t *to = room(w, VARINT_MAX);
-
-	if (to)
-		w->out->len += (uint32_t)varint_put(to, v);
-}
-
-void writer_varlong(struct writer *w, int64_t v)
-{
-	uint8_t *to = room(w, VARLONG_MAX);
-
-	if (to)
-		w->out->len += (uint32_t)varlong_put(to, v);
 }
 
 void writer_raw(struct writer *w, const void *from, size_t n)

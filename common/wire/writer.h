@@ -41,11 +41,8 @@ void writer_u8(struct writer *, uint8_t);
 void writer_u16(struct writer *, uint16_t);
 void writer_u32(struct writer *, uint32_t);
 void writer_u64(struct writer *, uint64_t);
-void writer_f64(struct writer *, double);
 void writer_uuid(struct writer *, struct uuid);
 void writer_uvarint(struct writer *, uint32_t);
-void writer_varint(struct writer *, int32_t); /* zigzag, as in records */
-void writer_varlong(struct writer *, int64_t);
 void writer_raw(struct writer *, const void *, size_t n);
 void writer_splice(struct writer *, struct file *, int64_t file_at, int32_t n);
 

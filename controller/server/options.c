@@ -188,17 +188,6 @@ enum err options_load(struct options *o, const char *path, char *why, size_t cap
 	return options_file_load(o->store, &(struct server_arguments){ .path = path }, why, cap);
 }
 
-enum err options_override(struct options *o, const char *assignment, char *why, size_t cap)
-{
-	struct str rest = str_of(assignment), key;
-
-	if (strchr(assignment, '=') == NULL || !str_cut(&rest, '=', &key)) {
-		(void)snprintf(why, cap, "--override %s: must be name=value", assignment);
-		return ERR_INVALID;
-	}
-	return conf_set(o->store, str_trim(key), str_trim(rest), "--override", why, cap);
-}
-
 /* As a file that options_load would take. */
 void options_print(const struct options *o)
 {

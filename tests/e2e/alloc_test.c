@@ -127,7 +127,7 @@ static bool begin(struct rig *r)
 		"node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs=%s/b\n"
 		"controller.quorum.bootstrap.servers=127.0.0.1:%d\n" NO_HEARTBEATS NO_CHECKPOINTS,
 		dir, port);
-	if (!EXPECT_OK(boot_conf(&r->boot, str_of(text), "test", why, sizeof(why))) ||
+	if (!EXPECT_OK(conf_parse(r->boot.store, str_of(text), "test", why, sizeof(why))) ||
 	    !EXPECT_OK(boot_conf_finish(&r->boot, why, sizeof(why))) ||
 	    !EXPECT_OK(loops_new(&o, &r->loops)))
 		return false;

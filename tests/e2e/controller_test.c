@@ -3,6 +3,7 @@
 #include "common/wire/kerr.h"
 #include "controller/server/mlog/mlog_disk.h"
 #include "tests/lib/fakebroker.h"
+#include "tests/lib/image_compare.h"
 #include "tests/lib/ports.h"
 #include "tests/lib/test.h"
 

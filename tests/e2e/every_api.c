@@ -13,6 +13,7 @@
 #include "common/wire/header.h"
 #include "kafka/api_versions.h"
 #include "tests/lib/kclient.h"
+#include "tests/lib/schema_tools.h"
 
 #define TIMEOUT_MS 30000
 #define SHORT_MS 20

@@ -22,6 +22,7 @@
 #include "kafka/fetch.h"
 #include "kafka/metadata.h"
 #include "kafka/produce.h"
+#include "tests/lib/heard.h"
 #include "tests/lib/kclient.h"
 #include "tests/lib/ports.h"
 #include "tests/lib/test.h"
@@ -81,7 +82,7 @@ static bool start_controller(struct rig *r)
 	snprintf(text[3], sizeof(text[3]), "broker.session.timeout.ms=3600000");
 	options_init(&r->options);
 	for (int i = 0; i < 4 && !e; i++)
-		e = options_override(&r->options, text[i], why, sizeof(why));
+		e = conf_parse(r->options.store, str_of(text[i]), "test", why, sizeof(why));
 	if (!e)
 		e = options_resolve(&r->options, &r->resolved, why, sizeof(why));
 	if (!e)
@@ -111,7 +112,7 @@ static bool start_broker(struct rig *r, int id)
 		"replica.high.watermark.checkpoint.interval.ms=3600000\n",
 		id, test_take_port(), r->dir, id, r->controller_port);
 	boot_init(&b->boot);
-	e = boot_conf(&b->boot, str_of(text), "test", why, sizeof(why));
+	e = conf_parse(b->boot.store, str_of(text), "test", why, sizeof(why));
 	if (!e)
 		e = boot_conf_finish(&b->boot, why, sizeof(why));
 	if (!e)

@@ -5,6 +5,7 @@
 #include "common/wire/header.h"
 #include "common/wire/schema.h"
 #include "kafka/apis.h"
+#include "tests/lib/schema_tools.h"
 
 enum { ARENA_BYTES = 8 << 20, TEXT_BYTES = 1 << 16 };
 

@@ -5,6 +5,7 @@
 #include "broker/core/group/share_record.h"
 #include "common/base/log.h"
 #include "kafka/share_group_describe.h"
+#include "tests/lib/heard.h"
 
 static void discard_record(void *arg, int16_t type, const void *key, const struct schema *schema,
 			   const void *value)

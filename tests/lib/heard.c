@@ -4,6 +4,7 @@
 #include <pthread.h>
 
 #include "common/base/log.h"
+#include "common/base/log_level.h"
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static char text[64 << 10];
@@ -43,4 +44,12 @@ const char *heard(void)
 int heard_lines(void)
 {
 	return n_lines;
+}
+
+void log_set_level(enum log_level level)
+{
+	struct log_levels v = { .all = level };
+
+	memset(v.of, -1, sizeof(v.of));
+	log_set_levels(&v);
 }

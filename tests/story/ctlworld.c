@@ -1,6 +1,7 @@
 #include "tests/story/ctlworld.h"
 
 #include "common/wire/kerr.h"
+#include "tests/lib/image_compare.h"
 #include "tests/lib/test.h"
 
 static void keep(struct ctlworld *, const Weir__MetadataRecord *);

@@ -193,8 +193,8 @@ void raftworld_check_leaves(struct raftworld *w, const struct rw_node *d, const 
 	if (d->disk.log.n > 0)
 		disk_term = i64_max(disk_term, w->batches[d->disk.log.v[d->disk.log.n - 1]].term);
 	if (!is_pre && m->term > disk_term)
-		raftworld_wrong(w, "%d says %s in term %lld, its disk has %lld", d->id,
-				raft_msg_name(m->kind), (long long)m->term, (long long)disk_term);
+		raftworld_wrong(w, "%d sends message kind %d in term %lld, its disk has %lld",
+				d->id, (int)m->kind, (long long)m->term, (long long)disk_term);
 	if (m->kind == RAFT_VOTE_REPLY && m->voted.granted) {
 		note_vote(w, m->voted.for_term, m->from, m->to);
 		if (d->disk.term == m->voted.for_term && !raft_voter_eq(d->disk.voted, m->to))

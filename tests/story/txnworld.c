@@ -14,6 +14,7 @@
 #include "kafka/init_producer_id.h"
 #include "kafka/produce.h"
 #include "kafka/txn_record.h"
+#include "tests/lib/schema_tools.h"
 #include "tests/lib/test.h"
 #include "tests/sim/world/disk.h"
 #include "tests/sim/world/net.h"

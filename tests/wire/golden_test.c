@@ -9,6 +9,7 @@
 #include "common/wire/header.h"
 #include "common/wire/schema.h"
 #include "kafka/apis.h"
+#include "tests/lib/schema_tools.h"
 #include "tests/lib/test.h"
 
 #include <ctype.h>

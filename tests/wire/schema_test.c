@@ -2,6 +2,7 @@
 #include "common/wire/header.h"
 #include "common/wire/schema.h"
 #include "kafka/apis.h"
+#include "tests/lib/schema_tools.h"
 #include "tests/lib/test.h"
 
 enum { ROUNDS = 24, FLIPS = 200, ARENA_BYTES = 1 << 24, TEXT_BYTES = 1 << 17 };

@@ -24,7 +24,7 @@ struct fetch_sessions {
 	struct prng prng;
 	uint64_t seed;
 	int32_t slots_max, n;
-	int64_t partitions_max, partitions, evicted;
+	int64_t partitions_max, partitions;
 };
 
 static bool make_room(struct fetch_sessions *, bool is_follower, int32_t n, int64_t now_ms);
@@ -73,11 +73,6 @@ int32_t fetch_sessions_count(const struct fetch_sessions *c)
 int64_t fetch_sessions_partitions(const struct fetch_sessions *c)
 {
 	return c->partitions;
-}
-
-int64_t fetch_sessions_evicted(const struct fetch_sessions *c)
-{
-	return c->evicted;
 }
 
 /* The epoch moves on here, before the answer is known: a request that was lost and sent again is
@@ -265,7 +260,6 @@ static bool make_room(struct fetch_sessions *c, bool is_follower, int32_t n, int
 		    (now_ms - s->used_ms <= FETCH_EVICTION_MS && !is_worth_less(s, is_follower, n)))
 			return false;
 		fetch_session_close(s);
-		c->evicted++;
 	}
 	return true;
 }

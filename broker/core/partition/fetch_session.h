@@ -71,7 +71,6 @@ struct fetch_sessions *fetch_sessions_new(int32_t slots_max, uint64_t seed);
 void fetch_sessions_free(struct fetch_sessions *); /* asserts that none is pinned */
 int32_t fetch_sessions_count(const struct fetch_sessions *);
 int64_t fetch_sessions_partitions(const struct fetch_sessions *);
-int64_t fetch_sessions_evicted(const struct fetch_sessions *);
 
 struct fetch_opening {
 	int32_t id, epoch; /* from the request */

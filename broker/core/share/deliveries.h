@@ -16,6 +16,7 @@
 
 /* Completing a producer's batch may exceed the limit of locks by at most this many records. */
 #define LOCKS_OVERSHOOT_MAX 10000
+#define EXPIRY_SESSION_ENDED INT64_MIN /* of a lock that only awaits a write */
 
 struct delivery_rules {
 	int32_t lock_ms, deliveries_max, locks_max;
@@ -96,4 +97,3 @@ void deliveries_finish_dead_letters(struct deliveries *, int64_t first, int64_t 
 /* Retires the records that may not be delivered again, joins runs and updates the derived fields.
  * Every function here ends with it. */
 void deliveries_settle(struct deliveries *);
-void deliveries_check(const struct deliveries *); /* asserts the invariants */

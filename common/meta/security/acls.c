@@ -251,18 +251,6 @@ enum err acls_apply(struct meta_rows **at, const Weir__AclRecord *r)
 	return ERR_OK;
 }
 
-/* None and an empty table are the same. */
-bool acls_equal(const struct meta_rows *a, const struct meta_rows *b)
-{
-	if (a == b)
-		return true;
-	for (int32_t i = 0; meta_rows_n(a) == meta_rows_n(b) && i < meta_rows_n(a); i++)
-		if (acl_at(a, i) != acl_at(b, i) &&
-		    cmp(acl_at(a, i), acl_at(b, i), ACL_BY_ALL) != 0)
-			return false;
-	return meta_rows_n(a) == meta_rows_n(b);
-}
-
 /* ---- rules ----------------------------------------------------------------------------------- */
 
 static bool is_op(int op)

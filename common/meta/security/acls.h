@@ -46,7 +46,6 @@ static inline const struct acl *acl_at(const struct meta_rows *t, int32_t i)
 }
 
 must_check enum err acls_apply(struct meta_rows **, const Weir__AclRecord *);
-bool acls_equal(const struct meta_rows *, const struct meta_rows *);
 /* Borrows the ACL's text. */
 Weir__AclRecord acl_record(const struct acl *);
 /* The text stays the record's. */

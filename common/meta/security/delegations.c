@@ -41,18 +41,6 @@ static struct meta_row *row_of(const Weir__DelegationRecord *r)
 	return &d->row;
 }
 
-static bool is_same(const Weir__DelegationRecord *a, const Weir__DelegationRecord *b)
-{
-	if (a->n_renewers != b->n_renewers)
-		return false;
-	for (size_t i = 0; i < a->n_renewers; i++)
-		if (strcmp(a->renewers[i], b->renewers[i]) != 0)
-			return false;
-	return strcmp(a->id, b->id) == 0 && strcmp(a->owner, b->owner) == 0 &&
-	       strcmp(a->requester, b->requester) == 0 && a->issued_ms == b->issued_ms &&
-	       a->expires_ms == b->expires_ms && a->max_ms == b->max_ms;
-}
-
 bool delegation_may_renew(const Weir__DelegationRecord *d, struct str user)
 {
 	for (size_t i = 0; i < d->n_renewers; i++)
@@ -103,16 +91,6 @@ enum err delegations_apply(struct meta_rows **t, const Weir__DelegationRecord *r
 	if (row)
 		meta_rows_insert(t, at, row);
 	return had || row ? ERR_OK : ERR_NOT_FOUND;
-}
-
-bool delegations_equal(const struct meta_rows *a, const struct meta_rows *b)
-{
-	if (meta_rows_n(a) != meta_rows_n(b))
-		return false;
-	for (int32_t i = 0; a != b && i < meta_rows_n(a); i++)
-		if (!is_same(delegation_at(a, i), delegation_at(b, i)))
-			return false;
-	return true;
 }
 
 /* ---- what proves a token --------------------------------------------------------------------- */

@@ -8,7 +8,6 @@
 #include "common/meta/meta_rows.h"
 
 must_check enum err delegations_apply(struct meta_rows **, const Weir__DelegationRecord *);
-bool delegations_equal(const struct meta_rows *, const struct meta_rows *);
 /* Both stay the table's; NULL: there is none.  It may have expired. */
 const Weir__DelegationRecord *delegation_at(const struct meta_rows *, int32_t i);
 const Weir__DelegationRecord *delegation_find(const struct meta_rows *, struct str id);

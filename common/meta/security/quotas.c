@@ -198,20 +198,6 @@ enum err quotas_apply(struct meta_rows **at, const Weir__QuotaRecord *r)
 	return ERR_OK;
 }
 
-bool quotas_equal(const struct meta_rows *a, const struct meta_rows *b)
-{
-	for (int32_t i = 0; a != b && meta_rows_n(a) == meta_rows_n(b) && i < meta_rows_n(a); i++) {
-		const struct quota *x = quota_at(a, i), *y = quota_at(b, i);
-
-		if (cmp(&x->of, &y->of) != 0)
-			return false;
-		for (int k = 0; k < QUOTA_KEYS; k++)
-			if (x->limit[k] != y->limit[k])
-				return false;
-	}
-	return meta_rows_n(a) == meta_rows_n(b);
-}
-
 void quota_records(const struct quota *q, void (*each)(void *, const Weir__QuotaRecord *),
 		   void *arg)
 {

@@ -38,7 +38,6 @@ double quota_record_value(double limit);
 double quota_record_limit(const Weir__QuotaRecord *);
 
 must_check enum err quotas_apply(struct meta_rows **, const Weir__QuotaRecord *);
-bool quotas_equal(const struct meta_rows *, const struct meta_rows *);
 /* NULL: it has none. */
 const struct quota *quotas_find(const struct meta_rows *, const struct quota_entity *);
 /* One for each of its limits; the record is each()'s for the call. */

@@ -45,14 +45,6 @@ static struct user *user_new(const Weir__UserRecord *r)
 	return u;
 }
 
-static bool user_equal(const struct user *a, const struct user *b)
-{
-	return a->mechanism == b->mechanism && str_eq(a->name, b->name) &&
-	       a->keys.iterations == b->keys.iterations && str_eq(a->keys.salt, b->keys.salt) &&
-	       memcmp(a->keys.stored, b->keys.stored, sizeof(a->keys.stored)) == 0 &&
-	       memcmp(a->keys.server, b->keys.server, sizeof(a->keys.server)) == 0;
-}
-
 Weir__UserRecord user_record(const struct user *u)
 {
 	const struct scram_keys *k = &u->keys;
@@ -160,19 +152,4 @@ enum err users_apply(struct meta_rows **at, const Weir__UserRecord *r)
 	if (!goes)
 		meta_rows_insert(at, i, &user_new(r)->row);
 	return ERR_OK;
-}
-
-/* None and an empty table are the same. */
-bool users_equal(const struct meta_rows *a, const struct meta_rows *b)
-{
-	int32_t n = a ? a->n : 0;
-
-	if (a == b)
-		return true;
-	if (n != (b ? b->n : 0))
-		return false;
-	for (int32_t i = 0; i < n; i++)
-		if (user_at(a, i) != user_at(b, i) && !user_equal(user_at(a, i), user_at(b, i)))
-			return false;
-	return true;
 }

@@ -24,7 +24,6 @@ static inline const struct user *user_at(const struct meta_rows *t, int32_t i)
 }
 
 must_check enum err users_apply(struct meta_rows **, const Weir__UserRecord *);
-bool users_equal(const struct meta_rows *, const struct meta_rows *);
 const struct user *users_find(const struct meta_rows *, struct str name, int32_t mechanism);
 bool users_has(const struct meta_rows *, struct str name); /* with any mechanism */
 

@@ -1,4 +1,4 @@
-/* raft_msg.c - names and identities. */
+/* raft_msg.c - the identities of voters. */
 #include "controller/core/raft/raft_msg.h"
 
 bool raft_voter_eq(struct raft_voter a, struct raft_voter b)
@@ -13,21 +13,4 @@ int raft_voters_find(const struct raft_voters *set, struct raft_voter v)
 		    (set->v[i].id == v.id && uuid_is_zero(set->v[i].directory)))
 			return i;
 	return -1;
-}
-
-const char *raft_msg_name(enum raft_msg_kind k)
-{
-	switch (k) {
-	case RAFT_PRE_VOTE: return "pre-vote";
-	case RAFT_PRE_VOTE_REPLY: return "pre-vote reply";
-	case RAFT_VOTE: return "vote";
-	case RAFT_VOTE_REPLY: return "vote reply";
-	case RAFT_APPEND: return "append";
-	case RAFT_APPEND_REPLY: return "append reply";
-	case RAFT_SNAPSHOT: return "snapshot";
-	case RAFT_SNAPSHOT_REPLY: return "snapshot reply";
-	case RAFT_TIMEOUT_NOW: return "timeout now";
-	case RAFT_HELLO: return "hello";
-	}
-	return "unknown";
 }

@@ -91,4 +91,3 @@ struct raft_msg {
 bool raft_voter_eq(struct raft_voter, struct raft_voter);
 /* Where in the set, by id, and by directory unless the set's is zero; -1: not there. */
 int raft_voters_find(const struct raft_voters *, struct raft_voter);
-const char *raft_msg_name(enum raft_msg_kind);

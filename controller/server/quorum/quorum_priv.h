@@ -109,7 +109,6 @@ int32_t quorum_sets_between(struct quorum *, int64_t from, int64_t end, struct r
 			    int32_t cap);
 /* quorum_boot.c */
 void quorum_consider(struct quorum *);   /* somebody said hello */
-bool quorum_is_member(const struct quorum *);
 void quorum_adopted(struct quorum *);    /* it is on disk */
 void quorum_on_missing(void *quorum);
 void quorum_tell_missing(const struct quorum *, struct text *); /* whom a new one waits for */

@@ -4,6 +4,7 @@
  * the same records to the same image.  Several records may be committed in one event: what must
  * hold between two neighbours is checked as far as first and last can tell. */
 #include "common/base/text.h"
+#include "tests/lib/image_compare.h"
 #include "tests/sim/check/check.h"
 
 static void check_offset(struct cluster *, struct image *);

@@ -5,6 +5,7 @@
  * at the end of each batch, is what check_meta.c looks at. */
 #include "common/base/crc32c.h"
 #include "controller/server/quorum/quorum_priv.h"
+#include "tests/lib/image_compare.h"
 #include "tests/sim/check/check.h"
 #include "tests/sim/workload/voters.h"
 

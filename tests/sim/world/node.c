@@ -63,6 +63,15 @@ void sim_node_log_dirs(struct sim_node *n, int n_dirs)
 	n->n_log_dirs = n_dirs;
 }
 
+static enum err set_option(struct conf_store *store, const char *assignment, char why[WHY_BYTES])
+{
+	struct str value = str_of(assignment), key;
+
+	(void)str_cut(&value, '=', &key);
+	ASSERT(!str_null(value));
+	return conf_set(store, key, value, "--override", why, WHY_BYTES);
+}
+
 static enum err set_log_dirs(struct sim_node *n, char why[WHY_BYTES])
 {
 	char option[64];
@@ -72,7 +81,7 @@ static enum err set_log_dirs(struct sim_node *n, char why[WHY_BYTES])
 	for (int i = 0; i < n->n_log_dirs; i++)
 		if (!(n->unplugged & 1u << i))
 			text_printf(&t, "%s%s", t.n ? "," : "log.dirs=", sim_log_dir(i));
-	return boot_override(n->broker, option, why, WHY_BYTES);
+	return set_option(n->broker->store, option, why);
 }
 
 static void write_secret(void *x, void *text)
@@ -138,7 +147,7 @@ static void start_broker(void *x, void *unused)
 	n->broker = mem_alloc(sizeof(*n->broker));
 	boot_init(n->broker);
 	for (int i = 0; i < n->n_options && !e; i++)
-		e = boot_override(n->broker, n->option[i], why, sizeof(why));
+		e = set_option(n->broker->store, n->option[i], why);
 	if (!e && n->n_log_dirs > 1)
 		e = set_log_dirs(n, why);
 	if (!e)
@@ -169,7 +178,7 @@ static void start_controller(void *x, void *unused)
 	n->controller = mem_alloc(sizeof(*n->controller));
 	options_init(n->options);
 	for (int i = 0; i < n->n_options && !e; i++)
-		e = options_override(n->options, n->option[i], why, sizeof(why));
+		e = set_option(n->options->store, n->option[i], why);
 	if (!e)
 		e = options_resolve(n->options, n->resolved, why, sizeof(why));
 	if (e)

@@ -8,6 +8,7 @@
 #include "common/base/log_level.h"
 #include "common/base/log_repeat.h"
 #include "common/base/text.h"
+#include "tests/lib/heard.h"
 #include "tests/lib/test.h"
 
 static char lines[4096];

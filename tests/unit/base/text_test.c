@@ -191,7 +191,6 @@ TEST(varints_round_trip_at_every_length)
 		int64_t v = (int64_t)(bits >> prng_below(&p, 64)), back = 0;
 		size_t n = varlong_put(at, prng_chance(&p, 1, 2) ? v : (v = -v));
 
-		EXPECT_EQ(varlong_size(v), n);
 		EXPECT_EQ(varlong_get(at, n, &back), n);
 		EXPECT_EQ(back, v);
 		EXPECT_EQ(varlong_get(at, n - 1, &back), 0);

@@ -84,7 +84,8 @@ TEST(what_is_set_arrives)
 		       "default.replication.factor=2\nmin.insync.replicas=1\n"
 		       "unclean.leader.election.enable=true\nauto.leader.rebalance.enable=false\n",
 		       &r, why, sizeof(why)));
-	EXPECT_OK(options_override(&o, "num.partitions=6", why, sizeof(why)));
+	EXPECT_OK(
+		conf_set(o.store, STR("num.partitions"), STR("6"), "--override", why, sizeof(why)));
 	EXPECT_OK(options_resolve(&o, &r, why, sizeof(why)));
 	EXPECT_Z(r.listen.host, "::1");
 	EXPECT_EQ(r.listen.port, 5000);
@@ -94,7 +95,6 @@ TEST(what_is_set_arrives)
 	EXPECT_EQ(r.node.ctl.default_partitions, 6);
 	EXPECT(r.node.ctl.topic.unclean_election);
 	EXPECT(!r.node.rebalance_enable);
-	EXPECT_EQ(options_override(&o, "num.partitions", why, sizeof(why)), ERR_INVALID);
 	options_fini(&o);
 }
 

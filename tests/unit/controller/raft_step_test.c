@@ -74,12 +74,6 @@ TEST(changes_are_refused_with_a_reason)
 	raft_fini(&r);
 }
 
-TEST(every_message_has_a_name)
-{
-	EXPECT_Z(raft_msg_name(RAFT_PRE_VOTE), "pre-vote");
-	EXPECT_Z(raft_msg_name(RAFT_HELLO), "hello");
-}
-
 static struct raft_msg from_leader(enum raft_msg_kind kind, int64_t term)
 {
 	struct raft_msg m;

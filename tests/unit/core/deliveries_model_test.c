@@ -4,6 +4,7 @@
 
 #include "common/base/prng.h"
 #include "tests/lib/test.h"
+#include "tests/unit/core/deliveries_check.h"
 
 enum { OFFSETS = 120, MEMBERS = 3, SEEDS = 300, STEPS = 250, LOCK_MS = 50 };
 

@@ -2,6 +2,7 @@
 
 #include "common/base/text.h"
 #include "tests/lib/test.h"
+#include "tests/unit/core/deliveries_check.h"
 
 enum { ANN = 1, BOB = 2, LOCK_MS = 1000, BATCH = 10 };
 

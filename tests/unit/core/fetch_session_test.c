@@ -162,7 +162,6 @@ TEST(eviction_rules)
 	EXPECT_EQ(open_at(c, &o, large_id, 2), KERR_FETCH_SESSION_ID_NOT_FOUND);
 	EXPECT(session_of(c, false, 1, 260000) != NULL); /* unused for too long */
 	EXPECT_EQ(fetch_sessions_count(c), 2);
-	EXPECT_EQ(fetch_sessions_evicted(c), 3);
 	fetch_sessions_free(c);
 }
 

@@ -4,6 +4,7 @@
 #include "common/base/log.h"
 #include "kafka/share_group_heartbeat.h"
 #include "kafka/share_member_record.h"
+#include "tests/lib/heard.h"
 #include "tests/lib/test.h"
 #include "tests/unit/core/groupworld.h"
 

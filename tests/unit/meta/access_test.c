@@ -1,6 +1,7 @@
 /* ACLs in an image: they come and go, versions share them, a dump has them all. */
 #include "common/meta/image.h"
 
+#include "tests/lib/image_compare.h"
 #include "tests/lib/test.h"
 
 static enum err put_acl(struct image *im, const char *who, const char *topic, bool goes)

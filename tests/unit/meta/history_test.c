@@ -1,5 +1,6 @@
 #include "common/base/prng.h"
 #include "common/meta/image.h"
+#include "tests/lib/image_compare.h"
 #include "tests/lib/test.h"
 
 #define STEPS 60

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "tests/lib/image_compare.h"
 #include "tests/lib/test.h"
 
 /* ---- records by hand ------------------------------------------------------------------------- */

@@ -208,7 +208,8 @@ TEST(no_option_is_dropped_from_a_controllers_file)
 	f = (struct node_file){ o.rows, o.n_rows, o.store, &o, sizeof(o) };
 	EXPECT_OK(parse_line(&f, "group.stuck.ms", "7", why, sizeof(why)));
 	EXPECT_Z(heard(), ""); /* without process.roles, a broker may read the file too */
-	EXPECT_OK(options_override(&o, "process.roles=controller", why, sizeof(why)));
+	EXPECT_OK(conf_set(o.store, STR("process.roles"), STR("controller"), "--override", why,
+			   sizeof(why)));
 	EXPECT(visit_definitions("broker", try_in_file, &f) > 300);
 	options_fini(&o);
 }

@@ -2,6 +2,7 @@
 #include "common/meta/log_cuts.h"
 
 #include "common/base/prng.h"
+#include "tests/lib/image_compare.h"
 #include "tests/lib/test.h"
 
 enum { WALKS = 200, EPOCHS = 40 };

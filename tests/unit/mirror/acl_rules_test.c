@@ -4,6 +4,7 @@
 #include "common/base/arena.h"
 #include "common/base/prng.h"
 #include "common/base/text.h"
+#include "tests/lib/image_compare.h"
 #include "tests/lib/test.h"
 
 #define ROWS 30

@@ -447,7 +447,6 @@ TEST(replying_to_a_peer_that_left_does_nothing)
 	struct rpc *kept = rpc_get(w.client);
 	rpc_close(w.client);
 	w.client = NULL;
-	EXPECT(rpc_is_down(kept));
 	EXPECT_EQ(rpc_reply(kept, 1, &reply.base), ERR_CLOSED);
 	EXPECT_EQ(rpc_pending(kept), 0);
 	rpc_put(kept);

@@ -13,9 +13,9 @@ static void expect_sizes(const char *options, struct resources r, int shards, in
 	char why[256];
 
 	boot_init(&b);
-	EXPECT_OK(boot_conf(&b, STR("node.id=1\nlog.dirs=/d\ncontroller.quorum.voters=2@c:1"), "f",
-			    why, sizeof(why)));
-	EXPECT_OK(boot_conf(&b, str_of(options), "f", why, sizeof(why)));
+	EXPECT_OK(conf_parse(b.store, STR("node.id=1\nlog.dirs=/d\ncontroller.quorum.voters=2@c:1"),
+			     "f", why, sizeof(why)));
+	EXPECT_OK(conf_parse(b.store, str_of(options), "f", why, sizeof(why)));
 	boot_choose_sizes(&b, r, &loops);
 	EXPECT_OK(boot_conf_finish(&b, why, sizeof(why)));
 	EXPECT_EQ(loops.n_actors, shards);

@@ -293,7 +293,6 @@ TEST(levels_and_names)
 	struct codec_state *s = codec_state_new();
 	struct codec_buf a, b;
 	struct prng p;
-	int codec = -1;
 
 	prng_seed(&p, 5);
 	codec_buf_init(&a, 1 << 20);
@@ -307,11 +306,6 @@ TEST(levels_and_names)
 		EXPECT_STR_EQ(((struct str){ (char *)b.at, b.n }), in);
 	}
 	EXPECT_EQ(codec_compress(s, 5, 1, STR("x"), &a), ERR_UNSUPPORTED);
-	EXPECT(codec_parse(STR("zstd"), &codec));
-	EXPECT_EQ(codec, CODEC_ZSTD);
-	EXPECT(codec_parse(STR("uncompressed"), &codec));
-	EXPECT_EQ(codec, CODEC_NONE);
-	EXPECT(!codec_parse(STR("producer"), &codec));
 	codec_buf_fini(&a);
 	codec_buf_fini(&b);
 	codec_state_free(s);

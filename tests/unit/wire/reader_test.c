@@ -45,7 +45,7 @@ TEST(varints)
 	EXPECT_EQ(reader_uvarint(&r), 128);
 	EXPECT_EQ(reader_uvarint(&r), UINT32_MAX);
 	EXPECT_EQ(reader_varint(&r), -1);
-	EXPECT_EQ(reader_varlong(&r), 1);
+	EXPECT_EQ(reader_varint(&r), 1);
 	EXPECT(!r.bad);
 }
 
@@ -57,7 +57,7 @@ TEST(varints_that_are_too_long_are_refused)
 
 	reader_uvarint(&wide);
 	reader_uvarint(&endless);
-	reader_varlong(&cut);
+	reader_varint(&cut);
 	EXPECT(wide.bad && endless.bad && cut.bad);
 }
 

@@ -6,6 +6,7 @@
 #include "kafka/metadata.h"
 #include "kafka/offset_fetch.h"
 #include "kafka/produce.h"
+#include "tests/lib/schema_tools.h"
 #include "tests/lib/test.h"
 
 enum { ARENA_BYTES = 1 << 20 };

@@ -25,9 +25,8 @@ TEST(what_is_written_reads_back)
 	writer_u8(&w, 0xff);
 	writer_u16(&w, 0x1234);
 	writer_u64(&w, UINT64_MAX - 1);
-	writer_f64(&w, -0.5);
-	writer_varint(&w, INT32_MIN);
-	writer_varlong(&w, INT64_MAX);
+	writer_u64(&w, UINT64_C(0xbfe0000000000000));
+	writer_uvarint(&w, UINT32_MAX);
 	writer_str(&w, STR("text"), true);
 	writer_bytes(&w, (struct str){ NULL, 0 }, false);
 	reader_init(&r, w.out->at, w.out->len);
@@ -36,7 +35,6 @@ TEST(what_is_written_reads_back)
 	EXPECT_EQ(reader_u64(&r), UINT64_MAX - 1);
 	EXPECT(reader_f64(&r) == -0.5);
 	EXPECT_EQ(reader_varint(&r), INT32_MIN);
-	EXPECT_EQ(reader_varlong(&r), INT64_MAX);
 	EXPECT_STR(reader_str(&r, true), "text");
 	EXPECT(str_null(reader_bytes(&r, false)));
 	EXPECT_EQ(reader_left(&r), 0);

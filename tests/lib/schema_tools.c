@@ -1,8 +1,10 @@
 /* schema_tools.c - the verbs off the hot path: print, equal, random.
  *
  * Each is one walk over the rows that the version has, in the manner of schema.c; adding a verb
- * means adding a walk here, not code per message. print and equal serve logs and tests, random
+ * means adding a walk here, not code per message. print and equal serve tests, random
  * makes the messages that the round-trip tests and the fuzzers send. */
+#include "tests/lib/schema_tools.h"
+
 #include "common/wire/schema_walk.h"
 
 #include <inttypes.h>
