@@ -12,14 +12,6 @@
 #define PAUSE_MS 500
 #define ARENA_BYTES_MAX ((size_t)16 << 20)
 
-static char *copy_text(struct arena *a, struct str text)
-{
-	char *z = arena_must(a, text.n + 1);
-
-	memcpy(z, text.at, text.n);
-	return z;
-}
-
 Weir__CreateTopics *topic_creation_build(struct arena *a, struct str name, int32_t partitions,
 					 int32_t replicas)
 {
@@ -28,7 +20,7 @@ Weir__CreateTopics *topic_creation_build(struct arena *a, struct str name, int32
 
 	weir__create_topics__init(m);
 	weir__create_topic__init(t);
-	t->name = copy_text(a, name);
+	t->name = arena_c_string(a, name);
 	t->has_partitions = t->has_replication_factor = true;
 	t->partitions = partitions;
 	t->replication_factor = replicas;
@@ -48,8 +40,8 @@ void topic_creation_add_config(struct arena *a, Weir__CreateTopics *m, const cha
 
 	ASSERT(t->n_configs < CONFIGS_MAX);
 	weir__config__init(c);
-	c->name = copy_text(a, str_of(name));
-	c->value = copy_text(a, value);
+	c->name = arena_c_string(a, str_of(name));
+	c->value = arena_c_string(a, value);
 	t->configs[t->n_configs++] = c;
 }
 

@@ -22,6 +22,7 @@
 #include "broker/log/state.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
+#include "common/base/text.h"
 #include <stdio.h>
 
 static enum err begin_empty(struct plog *l, int64_t offset)
@@ -69,13 +70,6 @@ static enum err list_dir(struct plog *l, struct plog_names *names)
 	return e;
 }
 
-static bool ends_with(const char *text, const char *tail)
-{
-	size_t n = strlen(text), k = strlen(tail);
-
-	return n >= k && strcmp(text + n - k, tail) == 0;
-}
-
 static enum err unlink_found(struct plog *l, const struct found *f, bool *changed)
 {
 	char path[SEGMENT_PATH_MAX];
@@ -83,7 +77,7 @@ static enum err unlink_found(struct plog *l, const struct found *f, bool *change
 
 	segment_path(path, &l->home, f->base, f->suffix);
 	e = l->home.env->files->unlink(l->home.env, path);
-	if (e == ERR_NOSPACE && ends_with(f->suffix, ".deleted"))
+	if (e == ERR_NOSPACE && str_has_suffix(str_of(f->suffix), STR(".deleted")))
 		return ERR_OK; /* nothing reads it; the next start retries */
 	*changed = true;
 	return e == ERR_NOT_FOUND ? ERR_OK : e;
@@ -96,8 +90,9 @@ static bool is_leftover(const struct plog_names *names, const struct found *f)
 	bool has_log = plog_names_find(names, f->base, ".log") ||
 		       plog_names_find(names, f->base, ".log.swap");
 
-	return ends_with(f->suffix, ".deleted") || ends_with(f->suffix, ".cleaned") ||
-	       (!has_log && (is_index || ends_with(f->suffix, ".swap")));
+	return str_has_suffix(str_of(f->suffix), STR(".deleted")) ||
+	       str_has_suffix(str_of(f->suffix), STR(".cleaned")) ||
+	       (!has_log && (is_index || str_has_suffix(str_of(f->suffix), STR(".swap"))));
 }
 
 /* Files that a crash left half way; what is unlinked here nobody could read any more. */
@@ -107,11 +102,12 @@ static enum err clear_leftovers(struct plog *l, const struct plog_names *names, 
 	enum err e = ERR_OK;
 
 	for (int32_t i = 0; i < names->n; i++)
-		if (ends_with(names->v[i].suffix, ".cleaned"))
+		if (str_has_suffix(str_of(names->v[i].suffix), STR(".cleaned")))
 			cleaned_from = i64_min(cleaned_from, names->v[i].base);
 	/* A .swap without the .cleaned files of its like would be taken for whole. */
 	for (int32_t i = names->n - 1; i >= 0 && !e; i--)
-		if (ends_with(names->v[i].suffix, ".swap") && names->v[i].base >= cleaned_from)
+		if (str_has_suffix(str_of(names->v[i].suffix), STR(".swap")) &&
+		    names->v[i].base >= cleaned_from)
 			e = unlink_found(l, &names->v[i], changed);
 	if (!e && *changed)
 		e = l->home.env->files->sync_dir(l->home.env, l->dir);
@@ -192,7 +188,7 @@ static enum err finish_swaps(struct plog *l, const struct plog_names *names, boo
 	for (int32_t i = 0; i < names->n; i++) {
 		const struct found *f = &names->v[i];
 
-		if (!ends_with(f->suffix, ".swap"))
+		if (!str_has_suffix(str_of(f->suffix), STR(".swap")))
 			continue;
 		*changed = true;
 		if (found_is(f, ".log.swap"))
@@ -328,7 +324,8 @@ static enum err settle_end(struct plog *l, const struct plog_options *o, bool is
 static bool is_empty(const struct plog *l, const struct plog_names *names)
 {
 	for (int32_t i = 0; i < names->n; i++)
-		if (ends_with(names->v[i].suffix, "index") && names->v[i].bytes > 0)
+		if (str_has_suffix(str_of(names->v[i].suffix), STR("index")) &&
+		    names->v[i].bytes > 0)
 			return false;
 	return l->n == 1 && l->v[0].bytes == 0;
 }

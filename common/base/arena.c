@@ -109,16 +109,14 @@ void *arena_must(struct arena *a, size_t n)
 	return p;
 }
 
+char *arena_c_string(struct arena *a, struct str s)
+{
+	return str_null(s) ? NULL : memcpy(arena_must(a, s.n + 1), s.at, s.n);
+}
+
 struct str arena_str(struct arena *a, struct str s)
 {
-	char *at;
-
-	if (str_null(s))
-		return s;
-	at = arena_must(a, s.n + 1);
-	if (s.n)
-		memcpy(at, s.at, s.n);
-	return (struct str){ at, s.n };
+	return (struct str){ arena_c_string(a, s), s.n };
 }
 
 struct str arena_printf(struct arena *a, const char *fmt, ...)

@@ -30,4 +30,5 @@ void arena_release(struct arena *, struct arena_mark);
 void *arena_alloc(struct arena *, size_t n); /* zeroed, 16-aligned; NULL past the maximum */
 void *arena_must(struct arena *, size_t n);              /* the same, asserted */
 struct str arena_str(struct arena *, struct str); /* a copy that lives as long as the arena */
+char *arena_c_string(struct arena *, struct str); /* the same, writable; NULL for a null text */
 struct str arena_printf(struct arena *, const char *fmt, ...) printf_like(2, 3);

@@ -7,6 +7,7 @@
  * Numbers are mixed with murmur3's finaliser: they are ids that we or the controller chose.  Texts
  * are hashed with SipHash, because topic and client names come from outside. */
 #include "common/base/map.h"
+#include "common/base/siphash.h"
 
 #define CAP_MIN 8
 
@@ -177,25 +178,6 @@ static uint64_t mix(uint64_t key, uint64_t seed)
 	return key ^ key >> 33;
 }
 
-static uint64_t rotl(uint64_t x, int k)
-{
-	return x << k | x >> (64 - k);
-}
-
-static void sip_round(uint64_t v[4])
-{
-	v[0] += v[1];
-	v[1] = rotl(v[1], 13) ^ v[0];
-	v[0] = rotl(v[0], 32);
-	v[2] += v[3];
-	v[3] = rotl(v[3], 16) ^ v[2];
-	v[0] += v[3];
-	v[3] = rotl(v[3], 21) ^ v[0];
-	v[2] += v[1];
-	v[1] = rotl(v[1], 17) ^ v[2];
-	v[2] = rotl(v[2], 32);
-}
-
 /* SipHash-1-3 (Aumasson, Bernstein): topic and group names are chosen by clients. */
 static uint64_t siphash13(struct str s, uint64_t seed)
 {
@@ -206,18 +188,12 @@ static uint64_t siphash13(struct str s, uint64_t seed)
 
 	for (; s.n - at >= 8; at += 8) {
 		memcpy(&word, s.at + at, 8);
-		v[3] ^= word;
-		sip_round(v);
-		v[0] ^= word;
+		sip_word(v, word);
 	}
 	word = (uint64_t)s.n << 56;
 	for (size_t i = 0; at + i < s.n; i++)
 		word |= (uint64_t)(uint8_t)s.at[at + i] << (8 * i);
-	v[3] ^= word;
-	sip_round(v);
-	v[0] ^= word;
+	sip_word(v, word);
 	v[2] ^= 0xff;
-	for (int i = 0; i < 3; i++)
-		sip_round(v);
-	return v[0] ^ v[1] ^ v[2] ^ v[3];
+	return sip_end(v);
 }

@@ -165,15 +165,6 @@ static struct kerr_why grow_copy(struct sync *s)
 	return why;
 }
 
-/* Of a config that is given twice, the last value counts. */
-static const char *find_value(const Weir__CreateTopic *m, const char *name)
-{
-	for (size_t i = m->n_configs; i > 0; i--)
-		if (strcmp(m->configs[i - 1]->name, name) == 0)
-			return m->configs[i - 1]->value;
-	return NULL;
-}
-
 static struct kerr_why configure_copy(struct sync *s)
 {
 	struct topic_conf conf = s->r->ctl->options->topic;
@@ -189,7 +180,8 @@ static struct kerr_why configure_copy(struct sync *s)
 	if ((why = check_together(s->r, &conf)).code != KERR_NONE)
 		return why;
 	for (int i = 0; i < topic_conf_n_rows; i++) {
-		const char *name = topic_conf_rows[i].name, *value = find_value(&m, name);
+		const char *name = topic_conf_rows[i].name,
+			   *value = find_requested_config(&m, name);
 
 		if (mirror_copies_config(str_of(name)) &&
 		    !str_eq(str_of(value), image_topic_config(s->topic, str_of(name))))

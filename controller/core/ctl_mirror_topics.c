@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "controller/core/ctl_mirror.h"
+#include "common/base/order.h"
 
 #define ACTION(name) WEIR__ALTER_MIRROR_TOPICS__ACTION__##name
 #define PROMOTE_DEFAULT_MS (5 * 60 * 1000)
@@ -290,18 +291,13 @@ static struct kerr_why alter_topic(const struct target *x)
 	return why;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static struct kerr_why check_duplicates(struct ctl_result *r, const Weir__AlterMirrorTopics *m)
 {
 	const char **names = arena_must(r->arena, m->n_topics * sizeof(char *));
 
 	for (size_t i = 0; i < m->n_topics; i++)
 		names[i] = m->topics[i]->name;
-	qsort((void *)names, m->n_topics, sizeof(char *), compare_names);
+	qsort((void *)names, m->n_topics, sizeof(char *), compare_c_strings);
 	for (size_t i = 1; i < m->n_topics; i++)
 		if (strcmp(names[i - 1], names[i]) == 0)
 			return because(r, KERR_INVALID_REQUEST, "topic '%.255s' is named twice",

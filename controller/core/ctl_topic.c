@@ -105,8 +105,7 @@ void decide_create_topics(struct ctl_result *r, const struct ctl_cmd *cmd)
 	only_validate(r, m->has_validate_only && m->validate_only);
 }
 
-/* NULL: the request does not set it. */
-static const char *find_config(const Weir__CreateTopic *m, const char *name)
+const char *find_requested_config(const Weir__CreateTopic *m, const char *name)
 {
 	for (size_t i = m->n_configs; i > 0; i--)
 		if (strcmp(m->configs[i - 1]->name, name) == 0)
@@ -120,9 +119,9 @@ static struct kerr_why check_required_configs(struct ctl_result *r, const Weir__
 
 	for (const struct required_config *c = get_required_configs(str_of(m->name));
 	     c->name && w.code == KERR_NONE; c++)
-		if (find_config(m, c->name))
+		if (find_requested_config(m, c->name))
 			w = check_internal_config(r, str_of(m->name), str_of(c->name),
-						  str_of(find_config(m, c->name)));
+						  str_of(find_requested_config(m, c->name)));
 	return w;
 }
 
@@ -161,7 +160,7 @@ struct kerr_why create_topic(struct ctl_result *r, const Weir__CreateTopic *m, s
 	for (size_t i = 0; i < m->n_configs; i++) /* of one given twice the last counts */
 		emit_topic_config(r, m->name, m->configs[i]->name, m->configs[i]->value);
 	for (const struct required_config *c = get_required_configs(str_of(m->name)); c->name; c++)
-		if (!find_config(m, c->name))
+		if (!find_requested_config(m, c->name))
 			emit_topic_config(r, m->name, c->name, c->value);
 	write_safe_default(r, m, plan.replicas[0].n);
 	write_partitions(r, id, 0, &plan);

@@ -114,6 +114,8 @@ struct kerr_why because(struct ctl_result *, enum kerr, const char *fmt, ...) pr
 /* An operator chooses the log of broker `keep`; the topic is one of view(). */
 struct kerr_why resolve_conflict(struct ctl_result *, const struct image_topic *, int32_t partition,
 				 int32_t keep);
+/* NULL: the request does not set it.  Of a config that is given twice, the last value counts. */
+const char *find_requested_config(const Weir__CreateTopic *, const char *name);
 /* One topic of CreateTopics or CreatePartitions.  Neither calls view() after its first record. */
 struct placer;
 struct prng;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "broker/client/authz.h"
+#include "common/base/order.h"
 #include "common/meta/replica_dirs.h"
 #include "common/meta/topic_names.h"
 #include "kafka/describe_topic_partitions.h"
@@ -18,7 +19,6 @@ struct page {
 };
 
 static void list_names(struct page *, const struct describe_topic_partitions_request *);
-static int by_name(const void *, const void *);
 static bool fill_topic(struct page *, struct str name, int32_t from);
 static void end_page(struct req *, struct str topic, int32_t partition);
 static void fill_partition(struct req *, const struct image_partition *,
@@ -75,15 +75,10 @@ static void list_names(struct page *p, const struct describe_topic_partitions_re
 			in->n_topics > 0 ? in->topics[i].name : image_topic_at(q->image, i)->name;
 	if (in->n_topics <= 0)
 		n = drop_hidden(q, p->names, n);
-	qsort(p->names, (size_t)n, sizeof(*p->names), by_name);
+	qsort(p->names, (size_t)n, sizeof(*p->names), compare_strs);
 	for (int32_t i = 0; i < n; i++)
 		if (i == 0 || !str_eq(p->names[i], p->names[p->n_names - 1]))
 			p->names[p->n_names++] = p->names[i];
-}
-
-static int by_name(const void *a, const void *b)
-{
-	return str_cmp(*(const struct str *)a, *(const struct str *)b);
 }
 
 /* False: the page is full, and the cursor set. */

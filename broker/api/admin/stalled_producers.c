@@ -3,6 +3,7 @@
 #include "broker/client/client.h"
 #include "broker/coord/coord.h"
 #include "common/base/log.h"
+#include "common/base/text.h"
 
 #define SWEEP_MS 500
 #define STALLED_MS 1000
@@ -19,15 +20,11 @@ uint32_t stalled_producers_sum_epochs(const struct image *im)
 	return sum;
 }
 
-static bool contains_word(struct str s, const char *word)
-{
-	return s.n > 0 && memmem(s.at, s.n, word, strlen(word));
-}
-
 /* Bindings report their own names: rust-rdkafka, confluent-kafka-python and so on. */
 void stalled_producers_note_software(struct req *q, struct str name)
 {
-	if (q->client && (contains_word(name, "rdkafka") || contains_word(name, "confluent-kafka")))
+	if (q->client &&
+	    (str_contains(name, STR("rdkafka")) || str_contains(name, STR("confluent-kafka"))))
 		q->client->stall.is_librdkafka = true;
 }
 

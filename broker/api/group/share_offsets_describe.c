@@ -12,6 +12,7 @@
 #include "broker/coord/group/lag.h"
 #include "broker/coord/group/share_groups.h"
 #include "broker/coord/share/share_conf.h"
+#include "common/base/order.h"
 #include "kafka/describe_share_group_offsets.h"
 
 #include <stdlib.h>
@@ -72,18 +73,11 @@ static void add_query(struct description *d, struct str group, const struct imag
 	d->n_queries++;
 }
 
-static int compare_partitions(const void *a, const void *b)
-{
-	int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 static bool has_state(const struct share_group_topic *t, int32_t partition)
 {
 	return t && t->n_partitions > 0 &&
 	       bsearch(&partition, t->partitions, (size_t)t->n_partitions, sizeof(partition),
-		       compare_partitions);
+		       compare_i32s);
 }
 
 /* `stored` is NULL if the group has no state for the topic. */

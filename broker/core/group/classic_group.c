@@ -71,8 +71,8 @@ void classic_close(struct classic_group *g, enum kerr e, struct classic_effects 
 	LIST_FOR (p, &g->pending, struct pending, node)
 		classic_forget_pending(g, p->id);
 	strmap_fini(&g->pending_by_id);
-	classic_set_text(&g->protocol_type, (struct str){ 0 });
-	classic_set_text(&g->protocol, (struct str){ 0 });
+	member_set_text(&g->protocol_type, (struct str){ 0 });
+	member_set_text(&g->protocol, (struct str){ 0 });
 	strmap_fini(&g->by_id);
 	strmap_fini(&g->by_instance);
 }
@@ -224,10 +224,10 @@ struct classic_member *classic_add(struct classic_group *g, const struct classic
 {
 	struct classic_member *m = mem_alloc(sizeof(*m));
 
-	classic_set_text(&m->id, id);
-	classic_set_text(&m->instance, j->instance);
-	classic_set_text(&m->client_id, j->client_id);
-	classic_set_text(&m->client_host, j->client_host);
+	member_set_text(&m->id, id);
+	member_set_text(&m->instance, j->instance);
+	member_set_text(&m->client_id, j->client_id);
+	member_set_text(&m->client_host, j->client_host);
 	m->session_ms = j->session_ms;
 	m->rebalance_ms = j->rebalance_ms;
 	classic_set_protocols(m, j->protocols, j->n_protocols);
@@ -243,8 +243,8 @@ struct classic_member *classic_add(struct classic_group *g, const struct classic
 static void free_protocols(struct classic_member *m)
 {
 	for (int32_t i = 0; i < m->n_protocols; i++) {
-		classic_set_text(&m->protocols[i].name, (struct str){ 0 });
-		classic_set_text(&m->protocols[i].metadata, (struct str){ 0 });
+		member_set_text(&m->protocols[i].name, (struct str){ 0 });
+		member_set_text(&m->protocols[i].metadata, (struct str){ 0 });
 	}
 	mem_free(m->protocols);
 	m->protocols = NULL;
@@ -262,11 +262,11 @@ void classic_remove(struct classic_group *g, struct classic_member *m, enum kerr
 		strmap_remove(&g->by_instance, m->instance);
 	if (g->leader == m)
 		g->leader = LIST_FIRST(&g->members, struct classic_member, node);
-	classic_set_text(&m->id, (struct str){ 0 });
-	classic_set_text(&m->instance, (struct str){ 0 });
-	classic_set_text(&m->client_id, (struct str){ 0 });
-	classic_set_text(&m->client_host, (struct str){ 0 });
-	classic_set_text(&m->assignment, (struct str){ 0 });
+	member_set_text(&m->id, (struct str){ 0 });
+	member_set_text(&m->instance, (struct str){ 0 });
+	member_set_text(&m->client_id, (struct str){ 0 });
+	member_set_text(&m->client_host, (struct str){ 0 });
+	member_set_text(&m->assignment, (struct str){ 0 });
 	free_protocols(m);
 	mem_free(m);
 }
@@ -277,22 +277,9 @@ void classic_set_protocols(struct classic_member *m, const struct classic_protoc
 	m->protocols = mem_alloc(sizeof(*p) * (size_t)i32_max(n, 1));
 	m->n_protocols = n;
 	for (int32_t i = 0; i < n; i++) {
-		classic_set_text(&m->protocols[i].name, p[i].name);
-		classic_set_text(&m->protocols[i].metadata, p[i].metadata);
+		member_set_text(&m->protocols[i].name, p[i].name);
+		member_set_text(&m->protocols[i].metadata, p[i].metadata);
 	}
-}
-
-/* An empty text stays empty, and null null. */
-void classic_set_text(struct str *to, struct str from)
-{
-	char *at = NULL;
-
-	if (!str_null(from)) {
-		at = mem_alloc(from.n + 1);
-		memcpy(at, from.at, from.n);
-	}
-	mem_free((void *)(uintptr_t)to->at);
-	*to = (struct str){ at, from.n };
 }
 
 bool classic_forget_pending(struct classic_group *g, struct str id)

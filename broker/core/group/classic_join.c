@@ -73,7 +73,7 @@ static void join_new(struct classic_group *g, struct classic_join *j, const stru
 		return;
 	}
 	if (classic_size(g) == 0)
-		classic_set_text(&g->protocol_type, j->protocol_type);
+		member_set_text(&g->protocol_type, j->protocol_type);
 	m = classic_add(g, j, j->new_id);
 	m->is_new = true;
 	m->deadline_ms = now->ms + NEW_MEMBER_MS;
@@ -136,7 +136,7 @@ static void replace(struct classic_group *g, struct classic_join *j, struct clas
 	classic_answer_join(m, KERR_FENCED_INSTANCE_ID, now->fx);
 	classic_answer_sync(m, KERR_FENCED_INSTANCE_ID, now->fx);
 	strmap_remove(&g->by_id, m->id);
-	classic_set_text(&m->id, j->new_id);
+	member_set_text(&m->id, j->new_id);
 	strmap_put(&g->by_id, m->id, m);
 	m->session_ms = j->session_ms;
 	m->rebalance_ms = j->rebalance_ms;
@@ -272,7 +272,7 @@ void classic_end_joining(struct classic_group *g, const struct classic_now *now)
 	}
 	g->generation++;
 	g->assigned_by = 0;
-	classic_set_text(&g->protocol, choose_protocol(g));
+	member_set_text(&g->protocol, choose_protocol(g));
 	if (classic_size(g) == 0) {
 		g->phase_ms = INT64_MAX;
 		classic_set_state(g, CLASSIC_EMPTY, now);
@@ -284,7 +284,7 @@ void classic_end_joining(struct classic_group *g, const struct classic_now *now)
 	classic_set_state(g, CLASSIC_COMPLETING, now);
 	LIST_FOR (m, &g->members, struct classic_member, node) {
 		m->is_new = m->has_synced = false;
-		classic_set_text(&m->assignment, (struct str){ 0 });
+		member_set_text(&m->assignment, (struct str){ 0 });
 		classic_touch(g, m, now->ms);
 		classic_answer_join(m, KERR_NONE, now->fx);
 	}

@@ -2,6 +2,7 @@
  * classic_join.c the first half of a rebalance, classic_sync.c the second. */
 #pragma once
 #include "broker/core/group/classic_group.h"
+#include "broker/core/group/member_text.h"
 
 /* One step: the event's time, and where its effects go. */
 struct classic_now {
@@ -40,7 +41,6 @@ void classic_set_state(struct classic_group *, enum classic_state, const struct 
 void classic_touch(struct classic_group *, struct classic_member *, int64_t now_ms);
 void classic_wake_at(struct classic_group *, int64_t ms);
 void classic_store(struct classic_group *, struct classic_effects *);
-void classic_set_text(struct str *to, struct str from); /* an owned copy; the old one is freed */
 
 void classic_answer_join(struct classic_member *, enum kerr, struct classic_effects *);
 void classic_answer_sync(struct classic_member *, enum kerr, struct classic_effects *);

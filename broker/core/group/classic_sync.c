@@ -29,7 +29,7 @@ static void assigned(struct classic_group *g, enum kerr e, const struct classic_
 		classic_set_state(g, CLASSIC_STABLE, now);
 	LIST_FOR (m, &g->members, struct classic_member, node) {
 		if (e != KERR_NONE)
-			classic_set_text(&m->assignment, (struct str){ 0 });
+			member_set_text(&m->assignment, (struct str){ 0 });
 		classic_answer_sync(m, e, now->fx);
 	}
 	if (e != KERR_NONE)
@@ -49,11 +49,11 @@ static void assign(struct classic_group *g, const struct classic_sync *s,
 		return;
 	}
 	LIST_FOR (m, &g->members, struct classic_member, node)
-		classic_set_text(&m->assignment, STR(""));
+		member_set_text(&m->assignment, STR(""));
 	for (int32_t i = 0; i < s->n_assignments; i++) {
 		struct classic_member *m = strmap_find(&g->by_id, s->assignments[i].member_id);
 		if (m)
-			classic_set_text(&m->assignment, s->assignments[i].assignment);
+			member_set_text(&m->assignment, s->assignments[i].assignment);
 	}
 	classic_store(g, now->fx);
 	g->assigned_by = now->fx->store;
@@ -140,7 +140,7 @@ static struct classic_member *load_member(struct classic_group *g,
 	     strmap_find(&g->by_instance, from->group_instance_id)))
 		return NULL;
 	m = classic_add(g, &as_asked, from->member_id);
-	classic_set_text(&m->assignment, from->assignment);
+	member_set_text(&m->assignment, from->assignment);
 	return m;
 }
 
@@ -148,8 +148,8 @@ static struct classic_member *load_member(struct classic_group *g,
 void classic_load(struct classic_group *g, const struct group_record_value *r, int64_t now_ms)
 {
 	ASSERT(classic_size(g) == 0 && g->state == CLASSIC_EMPTY);
-	classic_set_text(&g->protocol_type, r->protocol_type);
-	classic_set_text(&g->protocol, r->protocol);
+	member_set_text(&g->protocol_type, r->protocol_type);
+	member_set_text(&g->protocol, r->protocol);
 	g->generation = r->generation;
 	g->since_ms = r->current_state_timestamp;
 	for (int32_t i = 0; i < r->n_members; i++) {

@@ -4,6 +4,7 @@
 
 #include "broker/core/group/assignor.h"
 #include "broker/core/group/consumer_priv.h"
+#include "common/base/order.h"
 #include "common/base/text.h"
 
 #define READS_MAX 20000000           /* members times their topics: one assignment's work */
@@ -80,13 +81,6 @@ void consumer_look_at_topics(struct consumer_group *g, const struct consumer_now
 	arena_fini(&w.arena);
 }
 
-static int by_number(const void *a, const void *b)
-{
-	int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 static uint64_t hash_topic(const struct image_topic *t)
 {
 	uint64_t h = (uint64_t)t->n_partitions + 1;
@@ -131,7 +125,7 @@ static struct subscription resolve_subscription(struct consumer_group *g,
 			s.denied += hash_topic(t);
 	}
 	if (found > 1)
-		qsort(v, (size_t)found, sizeof(*v), by_number);
+		qsort(v, (size_t)found, sizeof(*v), compare_i32s);
 	for (int32_t i = 0; i < found; i++)
 		if (s.n_topics == 0 || v[s.n_topics - 1] != v[i])
 			v[s.n_topics++] = v[i];

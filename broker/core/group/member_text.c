@@ -1,4 +1,5 @@
 #include "broker/core/group/member_text.h"
+#include "common/base/order.h"
 
 #include <stdlib.h>
 
@@ -14,11 +15,6 @@ void member_set_text(struct str *to, struct str from)
 	*to = (struct str){ at, from.n };
 }
 
-static int by_text(const void *a, const void *b)
-{
-	return str_cmp(*(const struct str *)a, *(const struct str *)b);
-}
-
 void member_set_names(struct str **v, int32_t *n, const struct str *from, int32_t n_from)
 {
 	int32_t kept = 0;
@@ -28,7 +24,7 @@ void member_set_names(struct str **v, int32_t *n, const struct str *from, int32_
 	for (int32_t i = 0; i < n_from; i++)
 		member_set_text(&(*v)[i], from[i]);
 	if (n_from > 1)
-		qsort(*v, (size_t)n_from, sizeof(**v), by_text);
+		qsort(*v, (size_t)n_from, sizeof(**v), compare_strs);
 	for (int32_t i = 0; i < n_from; i++) {
 		if (kept > 0 && str_eq((*v)[kept - 1], (*v)[i]))
 			mem_free((void *)(uintptr_t)(*v)[i].at);
@@ -40,7 +36,7 @@ void member_set_names(struct str **v, int32_t *n, const struct str *from, int32_
 
 bool member_has_name(const struct str *v, int32_t n, struct str name)
 {
-	return n > 0 && bsearch(&name, v, (size_t)n, sizeof(*v), by_text) != NULL;
+	return n > 0 && bsearch(&name, v, (size_t)n, sizeof(*v), compare_strs) != NULL;
 }
 
 void member_free_names(struct str **v, int32_t *n)

@@ -5,6 +5,7 @@
  * A deleted topic may return from the trash.  Its entry therefore stays for a while, with all
  * partitions initializing: the owner then checks whether their state has survived. */
 #include "broker/core/group/share_priv.h"
+#include "common/base/order.h"
 
 #include <stdlib.h>
 
@@ -229,11 +230,6 @@ static bool forget_oldest_missing(struct share_group *g)
 	return n > MISSING_MAX;
 }
 
-static int compare_numbers(const void *a, const void *b)
-{
-	return *(const int32_t *)a - *(const int32_t *)b;
-}
-
 static void resolve_subscription(struct share_group *g, struct share_group_subscription *s,
 				 const struct image *image)
 {
@@ -252,7 +248,7 @@ static void resolve_subscription(struct share_group *g, struct share_group_subsc
 				request_partition(g, t, p);
 		s->topics[s->n_topics++] = t->number;
 	}
-	qsort(s->topics, (size_t)s->n_topics, sizeof(*s->topics), compare_numbers);
+	qsort(s->topics, (size_t)s->n_topics, sizeof(*s->topics), compare_i32s);
 	s->is_resolved = true;
 }
 

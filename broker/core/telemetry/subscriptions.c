@@ -5,6 +5,7 @@
 
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
+#include "common/base/order.h"
 #include "common/base/text.h"
 
 #define ALL_METRICS STR("*")
@@ -77,17 +78,12 @@ static void add_prefixes(struct metrics_order *order, struct str list)
 			order->prefixes[order->n_prefixes++] = str_trim(prefix);
 }
 
-static int compare_prefixes(const void *a, const void *b)
-{
-	return str_cmp(*(const struct str *)a, *(const struct str *)b);
-}
-
 /* librdkafka pushes a metric once for each prefix that it has, so a delta would count twice. */
 static void merge_prefixes(struct metrics_order *order)
 {
 	int32_t kept = 0;
 
-	qsort(order->prefixes, (size_t)order->n_prefixes, sizeof(struct str), compare_prefixes);
+	qsort(order->prefixes, (size_t)order->n_prefixes, sizeof(struct str), compare_strs);
 	for (int32_t i = 0; i < order->n_prefixes; i++) {
 		if (str_eq(order->prefixes[i], ALL_METRICS)) {
 			order->prefixes[0] = ALL_METRICS;

@@ -4,6 +4,7 @@
  * directory is being read may skip or repeat names. */
 #include "broker/log/format/logdir.h"
 #include "common/base/log.h"
+#include "common/base/text.h"
 #include <stdio.h>
 
 #define FILE_NAME_MAX 255
@@ -17,7 +18,6 @@ struct names {
 };
 
 static void note(void *arg, const struct file_name *);
-static bool ends_with(struct str, const char *tail);
 static void join(char out[SMALL_PATH_MAX], const char *dir, const char *name);
 
 enum err logdir_lock(struct env *env, const char *dir, struct file **lock)
@@ -74,7 +74,7 @@ enum err logdir_scan(struct env *env, const char *dir, void (*each)(void *arg, c
 		struct str name = str_of(names.v[i]), topic;
 		int32_t partition;
 
-		if (ends_with(name, DELETE)) {
+		if (str_has_suffix(name, str_of(DELETE))) {
 			if (logdir_deleted_parse(name, &topic))
 				each(arg, names.v[i]);
 			if (!may_have_manifest(env, dir, names.v[i]) &&
@@ -86,7 +86,8 @@ enum err logdir_scan(struct env *env, const char *dir, void (*each)(void *arg, c
 			log_warn("log",
 				 "a stray partition is kept but not served: see weir trash list",
 				 F_Z("dir", dir), F_Z("name", names.v[i]));
-		else if (!logdir_parse(name, &topic, &partition) && !ends_with(name, FUTURE))
+		else if (!logdir_parse(name, &topic, &partition) &&
+			 !str_has_suffix(name, str_of(FUTURE)))
 			continue;
 		each(arg, names.v[i]);
 	}
@@ -96,12 +97,12 @@ enum err logdir_scan(struct env *env, const char *dir, void (*each)(void *arg, c
 
 bool logdir_is_stray(const char *name)
 {
-	return ends_with(str_of(name), "-stray");
+	return str_has_suffix(str_of(name), STR("-stray"));
 }
 
 bool logdir_is_deleted(const char *name)
 {
-	return ends_with(str_of(name), DELETE);
+	return str_has_suffix(str_of(name), str_of(DELETE));
 }
 
 /* The name is cut so that it still fits in 255 bytes with id and suffix, as Kafka does. */
@@ -127,7 +128,8 @@ static bool cut_suffix(struct str whole, const char *suffix, struct str *name)
 	struct str topic;
 	int32_t partition;
 
-	if (!ends_with(whole, suffix) || whole.n <= tail || whole.at[whole.n - tail] != '.')
+	if (!str_has_suffix(whole, str_of(suffix)) || whole.n <= tail ||
+	    whole.at[whole.n - tail] != '.')
 		return false;
 	*name = (struct str){ whole.at, whole.n - tail };
 	return logdir_parse(*name, &topic, &partition);
@@ -191,7 +193,7 @@ enum err logdir_remove(struct env *env, const char *dir, const char *name)
 	char path[SMALL_PATH_MAX];
 	enum err e;
 
-	ASSERT(ends_with(str_of(name), "-delete"));
+	ASSERT(str_has_suffix(str_of(name), STR("-delete")));
 	join(path, dir, name);
 	e = env->files->rmdir(env, path);
 	return e == ERR_NOT_FOUND ? ERR_OK : e;
@@ -208,13 +210,6 @@ static void note(void *arg, const struct file_name *name)
 		names->v = mem_grow(names->v, (size_t)names->cap * sizeof(*names->v));
 	}
 	snprintf(names->v[names->n++], LOGDIR_NAME_MAX, "%s", name->name);
-}
-
-static bool ends_with(struct str text, const char *tail)
-{
-	size_t n = strlen(tail);
-
-	return text.n >= n && memcmp(text.at + text.n - n, tail, n) == 0;
 }
 
 static void join(char out[SMALL_PATH_MAX], const char *dir, const char *name)

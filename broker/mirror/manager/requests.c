@@ -184,11 +184,6 @@ void mirror_send_changes(struct mirror_task *t, const struct task_list *changes)
 	send_next_changes(t, queue);
 }
 
-static char *copy_text(struct mirror_task *t, struct str text)
-{
-	return str_null(text) ? NULL : memcpy(arena_must(&t->arena, text.n + 1), text.at, text.n);
-}
-
 /* The changes of one resource are added in a row. */
 void mirror_add_config_change(struct mirror_task *t, struct task_list *changes, int32_t type,
 			      struct str resource, const char *name, struct str value)
@@ -200,12 +195,12 @@ void mirror_add_config_change(struct mirror_task *t, struct task_list *changes, 
 		r = arena_must(&t->arena, sizeof(*r));
 		weir__alter_configs_resource__init(r);
 		r->type = type;
-		r->name = copy_text(t, resource);
+		r->name = arena_c_string(&t->arena, resource);
 		task_list_add(&t->arena, changes, r);
 	}
 	weir__alter_config__init(c);
-	c->name = copy_text(t, str_of(name));
-	c->value = copy_text(t, value);
+	c->name = arena_c_string(&t->arena, str_of(name));
+	c->value = arena_c_string(&t->arena, value);
 	c->op = c->value ? WEIR__CONFIG_OP__CONFIG_SET : WEIR__CONFIG_OP__CONFIG_DELETE;
 	configs = (Weir__AlterConfig **)arena_must(&t->arena, sizeof(Weir__AlterConfig *) *
 								      (r->n_configs + 1));

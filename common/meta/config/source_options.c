@@ -131,13 +131,6 @@ const char *source_options_parse(struct str packed, struct arena *mem, struct so
 
 /* ---- packing --------------------------------------------------------------------------------- */
 
-static char *copy_text(struct arena *mem, struct str text)
-{
-	char *copy = arena_must(mem, text.n + 1);
-
-	return memcpy(copy, text.at, text.n);
-}
-
 static void list_values(const struct source_options *o, struct str values[OPTIONS])
 {
 	values[PROTOCOL] = str_of(name_protocol(o->has_sasl, o->has_tls));
@@ -170,8 +163,8 @@ struct str source_options_pack(const struct source_options *o, struct arena *mem
 		if (str_null(values[i]))
 			continue;
 		weir__source_option__init(&options[i]);
-		options[i].name = copy_text(mem, str_of(names[i]));
-		options[i].value = copy_text(mem, values[i]);
+		options[i].name = arena_c_string(mem, str_of(names[i]));
+		options[i].value = arena_c_string(mem, values[i]);
 		list[all.n_options++] = &options[i];
 	}
 	packed = arena_must(mem, weir__source_options__get_packed_size(&all));

@@ -1,5 +1,6 @@
 /* clocks.c - see clocks.h. */
 #include "common/meta/health/clocks.h"
+#include "common/base/order.h"
 
 #include <stdlib.h>
 
@@ -21,13 +22,6 @@ void clock_reading_note(struct clock_reading *r, int64_t wall_ms, int64_t mono_m
 	*r = (struct clock_reading){ .is_known = true, .offset_ms = offset_ms };
 }
 
-static int compare_offsets(const void *a, const void *b)
-{
-	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 /* If more than half of the nodes are close together, the median is one of them. */
 struct clock_majority clock_find_majority(int64_t *offsets_ms, int32_t n, int32_t n_nodes,
 					  int64_t tolerance_ms)
@@ -35,7 +29,7 @@ struct clock_majority clock_find_majority(int64_t *offsets_ms, int32_t n, int32_
 	int32_t n_close = 0;
 
 	ASSERT(n > 0 && n <= n_nodes);
-	qsort(offsets_ms, (size_t)n, sizeof(*offsets_ms), compare_offsets);
+	qsort(offsets_ms, (size_t)n, sizeof(*offsets_ms), compare_i64s);
 	for (int32_t i = 0; i < n; i++)
 		n_close += clock_is_within(offsets_ms[i] - offsets_ms[n / 2], tolerance_ms);
 	return (struct clock_majority){ offsets_ms[n / 2], n_close > n_nodes / 2 };

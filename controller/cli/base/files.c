@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -132,7 +133,6 @@ enum err file_write_private(const char *path, struct str text, bool may_overwrit
 	char temporary[PATH_BYTES];
 	struct text t;
 	enum err e = ERR_OK;
-	ssize_t written = 0;
 	int fd;
 
 	text_init(&t, temporary, sizeof(temporary));
@@ -141,9 +141,7 @@ enum err file_write_private(const char *path, struct str text, bool may_overwrit
 		return ERR_LIMIT;
 	if ((fd = mkostemp(temporary, O_CLOEXEC)) < 0)
 		return err_of(errno);
-	for (size_t at = 0; at < text.n && written >= 0; at += (size_t)written)
-		written = write(fd, text.at + at, text.n - at);
-	if (written < 0 || fsync(fd) != 0 ||
+	if (!file_write_fully(fd, text.at, text.n) || fsync(fd) != 0 ||
 	    (may_overwrite ? rename(temporary, path) : link(temporary, path)) != 0)
 		e = errno == EEXIST ? ERR_EXISTS : err_of(errno);
 	close(fd);
@@ -194,4 +192,27 @@ bool properties_resolve(struct cli *cli, const char *path, struct str *text)
 		return true;
 	cli_fail(cli, CLI_USAGE, "%s", why);
 	return false;
+}
+
+bool file_write_fully(int fd, const char *at, size_t n)
+{
+	for (size_t done = 0; done < n;) {
+		ssize_t written = write(fd, at + done, n - done);
+
+		if (written == 0)
+			errno = EIO;
+		if (written <= 0 && errno != EINTR)
+			return false;
+		done += written < 0 ? 0 : (size_t)written;
+	}
+	return true;
+}
+
+const char *path_make_absolute(struct cli *cli, const char *path)
+{
+	char here[PATH_MAX];
+
+	if (path[0] == '/' || !getcwd(here, sizeof(here)))
+		return path;
+	return arena_printf(&cli->mem, "%s/%s", here, path).at;
 }

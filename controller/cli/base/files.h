@@ -13,6 +13,8 @@ must_check enum err file_write_new(const char *path, struct str);
 /* For secrets: mode 0600, synced, and whole or not at all.  ERR_EXISTS: it may not be replaced. */
 must_check enum err file_write_private(const char *path, struct str, bool may_overwrite);
 must_check enum err dirs_make(const char *path); /* and its parents */
+bool file_write_fully(int fd, const char *at, size_t n); /* false: see errno */
+const char *path_make_absolute(struct cli *, const char *path);
 /* The last value of `key` in a .properties text, in cli->mem; null: not there. */
 struct str properties_get(struct cli *, struct str text, const char *key);
 /* Resolves the placeholders of config providers.  False: an error was printed. */

@@ -3,8 +3,8 @@
 
 #include "common/base/text.h"
 #include "common/base/utf8.h"
+#include "controller/cli/base/files.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <sys/ioctl.h>
@@ -23,18 +23,6 @@ struct filter {
 
 /* Stands for our own escape character.  It is random, so that no name can contain it. */
 static char marker[MARKER_BYTES + 1];
-
-static bool write_fully(int fd, const char *at, size_t n)
-{
-	for (size_t done = 0; done < n;) {
-		ssize_t written = write(fd, at + done, n - done);
-
-		if (written < 0 && errno != EINTR)
-			return false;
-		done += written < 0 ? 0 : (size_t)written;
-	}
-	return true;
-}
 
 static bool is_incomplete(struct str s)
 {
@@ -75,7 +63,7 @@ static ssize_t write_filtered(void *filter, const char *at, size_t n)
 		text_init(&out, memory, sizeof(memory));
 		while (i < n && out.cap - out.n > ESCAPED_BYTES_MAX)
 			filter_byte(f, at[i++], &out);
-		if (!write_fully(f->fd, out.at, out.n))
+		if (!file_write_fully(f->fd, out.at, out.n))
 			return 0;
 	}
 	return (ssize_t)n;
@@ -110,8 +98,8 @@ const char *terminal_get_escape(void)
 void terminal_write_control(FILE *stream, const char *sequence)
 {
 	fflush(stream);
-	(void)write_fully(stream == stderr ? STDERR_FILENO : STDOUT_FILENO, sequence,
-			  strlen(sequence));
+	(void)file_write_fully(stream == stderr ? STDERR_FILENO : STDOUT_FILENO, sequence,
+			       strlen(sequence));
 }
 
 /* A line that wraps could not be replaced, so it is cut to the window's width. */

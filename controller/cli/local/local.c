@@ -14,15 +14,6 @@
 #define PORT_STEP 100
 #define INNER_PORT 2 /* behind the broker's own; the next one is a controller's */
 
-static const char *absolute(struct cli *cli, const char *path)
-{
-	char here[4096];
-
-	if (path[0] == '/' || !getcwd(here, sizeof(here)))
-		return path;
-	return arena_printf(&cli->mem, "%s/%s", here, path).at;
-}
-
 const char *local_marker(const struct local *l)
 {
 	return arena_printf(&l->cli->mem, "%s/cluster.properties", l->dir).at;
@@ -43,7 +34,7 @@ void local_init(struct local *l, struct cli *cli)
 			     .base_port = BASE_PORT,
 			     .port_step = PORT_STEP };
 	if (dir)
-		l->dir = absolute(cli, dir);
+		l->dir = path_make_absolute(cli, dir);
 	else if (!name && env && *env)
 		l->dir = env;
 	else if (!name && profile_load(cli, &last) && *last.dir) /* an address has none */

@@ -112,13 +112,6 @@ int cmd_log_segments(struct cli *cli)
 
 /* ---- index --------------------------------------------------------------------------------- */
 
-static bool ends_with(const char *text, const char *end)
-{
-	size_t n = strlen(text), m = strlen(end);
-
-	return n >= m && strcmp(text + n - m, end) == 0;
-}
-
 /* 00000000000000000120.index -> 120 */
 static bool base_of(const char *path, int64_t *out)
 {
@@ -159,14 +152,14 @@ int cmd_log_index(struct cli *cli)
 		{ "TIME", "time", OUT_LEFT },
 	};
 	const char *path = cli->args[0];
-	bool is_time = ends_with(path, ".timeindex");
+	bool is_time = str_has_suffix(str_of(path), STR(".timeindex"));
 	size_t entry = is_time ? TIME_ENTRY : INDEX_ENTRY;
 	struct str bytes;
 	int64_t base;
 	struct out o;
 	enum err e;
 
-	if ((!is_time && !ends_with(path, ".index")) || !base_of(path, &base))
+	if ((!is_time && !str_has_suffix(str_of(path), STR(".index"))) || !base_of(path, &base))
 		return cli_fail(cli, CLI_USAGE,
 				"%s: an index is called 00000000000000000000.index or .timeindex",
 				path);

@@ -1,6 +1,7 @@
 /* log_dirs.c - looks at file names only; broker/log reads the contents. */
 #include "controller/cli/offline/log_dirs.h"
 #include "broker/log/format/logdir.h"
+#include "common/base/order.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -76,18 +77,13 @@ static void look_below(struct search *s, const char *dir, int depth)
 		closedir(d);
 }
 
-static int by_name(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 const char *log_dirs_below(struct cli *cli, const char *dir)
 {
 	struct search s = { .cli = cli };
 	const char *text = "";
 
 	look_below(&s, dir, DEPTH);
-	qsort(s.found, (size_t)s.n, sizeof(*s.found), by_name);
+	qsort(s.found, (size_t)s.n, sizeof(*s.found), compare_c_strings);
 	for (int i = 0; i < s.n && i < NAMED_MAX; i++)
 		text = arena_printf(&cli->mem, "%s%s%s", text, i ? ", " : "", s.found[i]).at;
 	if (s.n == 0)

@@ -2,6 +2,7 @@
  *
  * The size is taken once, at opening: what a running broker appends later is not looked at. */
 #include "controller/cli/offline/segments.h"
+#include "common/base/order.h"
 #include "common/base/text.h"
 
 #include <dirent.h>
@@ -105,11 +106,6 @@ int64_t segment_named_base(const char *path)
 	return is_segment(name) && !parse_i64((struct str){ name, NAME_DIGITS }, &base) ? base : -1;
 }
 
-static int by_name(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 enum err partition_reader_open(struct partition_reader *p, struct cli *cli, const char *dir)
 {
 	DIR *d = opendir(dir);
@@ -129,7 +125,7 @@ enum err partition_reader_open(struct partition_reader *p, struct cli *cli, cons
 	}
 	closedir(d);
 	if (p->n_segments)
-		qsort(p->segments, (size_t)p->n_segments, sizeof(*p->segments), by_name);
+		qsort(p->segments, (size_t)p->n_segments, sizeof(*p->segments), compare_c_strings);
 	return ERR_OK;
 }
 

@@ -1,18 +1,12 @@
 /* what_if.c - see what_if.h. */
 #include "controller/core/balance/what_if.h"
+#include "common/base/order.h"
 
 #include <stdlib.h>
 
 #define ASSUMED_MAX 100
 #define CAPACITY_MAX ((int64_t)1 << 53)
 #define RACK_BYTES_MAX 255
-
-static int compare_bytes(const void *left, const void *right)
-{
-	int64_t a = *(const int64_t *)left, b = *(const int64_t *)right;
-
-	return (a > b) - (a < b);
-}
 
 /* Returns 0 if no broker has reported a capacity. */
 static int64_t find_median_capacity(const struct balance_model *m, struct arena *a)
@@ -26,7 +20,7 @@ static int64_t find_median_capacity(const struct balance_model *m, struct arena 
 				v[n] += m->brokers[i].disks[d].capacity_bytes;
 		n += v[n] > 0;
 	}
-	qsort(v, n, sizeof(*v), compare_bytes);
+	qsort(v, n, sizeof(*v), compare_i64s);
 	return v[n / 2];
 }
 

@@ -54,11 +54,6 @@ static char *borrow_text(const char *text)
 	return (char *)(uintptr_t)text;
 }
 
-static char *copy_text(const struct description *d, struct str text)
-{
-	return borrow_text(arena_str(d->arena, text).at);
-}
-
 /* ---- moves ----------------------------------------------------------------------------------- */
 
 static char *find_disk_path(const struct description *d, const struct balancer_round *r,
@@ -70,7 +65,7 @@ static char *find_disk_path(const struct description *d, const struct balancer_r
 	if (at < 0 || disk < 0 || disk >= m->brokers[at].n_disks ||
 	    m->brokers[at].disks[disk].path.n == 0)
 		return NULL;
-	return copy_text(d, m->brokers[at].disks[disk].path);
+	return arena_c_string(d->arena, m->brokers[at].disks[disk].path);
 }
 
 /* The move's index of a partition is not used. */
@@ -89,7 +84,7 @@ static Weir__BalancerMove *describe_move(const struct description *d,
 	weir__balancer_move__init(out);
 	out->kind = kinds[m->kind];
 	out->goal = (Weir__BalanceGoal)m->goal;
-	out->topic = copy_text(d, topic);
+	out->topic = arena_c_string(d->arena, topic);
 	out->partition = partition;
 	out->from = m->from;
 	out->to = m->to;
@@ -168,7 +163,7 @@ static Weir__BalancedBroker *describe_broker(const struct description *d,
 
 	weir__balanced_broker__init(out);
 	out->id = b->id;
-	out->rack = copy_text(d, b->rack);
+	out->rack = arena_c_string(d->arena, b->rack);
 	out->state = borrow_text(name_broker_state(b, p));
 	SET(out, capacity_bytes, r->agenda.plan.before[at].capacity_bytes);
 	out->disks = NEW(d->arena, Weir__DiskLoad *, b->n_disks);
@@ -176,7 +171,7 @@ static Weir__BalancedBroker *describe_broker(const struct description *d,
 		Weir__DiskLoad *disk = arena_must(d->arena, sizeof(*disk));
 
 		weir__disk_load__init(disk);
-		disk->path = copy_text(d, b->disks[i].path);
+		disk->path = arena_c_string(d->arena, b->disks[i].path);
 		SET(disk, is_failed, b->disks[i].is_failed);
 		SET(disk, capacity_bytes, b->disks[i].capacity_bytes);
 		out->disks[out->n_disks++] = disk;
@@ -220,10 +215,11 @@ static Weir__BalancerPlan *describe_plan(const struct description *d,
 	for (int32_t i = 0; i < g->plan.n_obstacles; i++) {
 		const struct balance_obstacle *o = &g->plan.obstacles[i];
 
-		out->obstacles[out->n_obstacles++] = copy_text(
-			d, o->count > 1 ? arena_printf(d->arena, "%.*s (and %d more)",
-						       (int)o->why.n, o->why.at, o->count - 1)
-					: o->why);
+		out->obstacles[out->n_obstacles++] = arena_c_string(
+			d->arena, o->count > 1
+					  ? arena_printf(d->arena, "%.*s (and %d more)",
+							 (int)o->why.n, o->why.at, o->count - 1)
+					  : o->why);
 	}
 	return out;
 }

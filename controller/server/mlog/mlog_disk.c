@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "common/base/log.h"
+#include "common/base/order.h"
 #include "common/base/text.h"
 
 /* Far above what is there: two files after each snapshot, the older ones removed. */
@@ -109,19 +110,12 @@ static void list_one(void *arg, const struct file_name *f)
 		l->snapshots[l->n_snapshots++] = base;
 }
 
-static int by_base(const void *a, const void *b)
-{
-	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 static enum err list_files(struct env *env, const char *dir, struct listing *l)
 {
 	enum err e = env->files->list(env, dir, list_one, l);
 
-	qsort(l->logs, (size_t)l->n_logs, sizeof(l->logs[0]), by_base);
-	qsort(l->snapshots, (size_t)l->n_snapshots, sizeof(l->snapshots[0]), by_base);
+	qsort(l->logs, (size_t)l->n_logs, sizeof(l->logs[0]), compare_i64s);
+	qsort(l->snapshots, (size_t)l->n_snapshots, sizeof(l->snapshots[0]), compare_i64s);
 	return e == ERR_OK && l->is_cut ? ERR_LIMIT : e;
 }
 

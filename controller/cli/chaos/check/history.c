@@ -1,5 +1,6 @@
 /* history.c - writes and parses the lines of a history. */
 #include "controller/cli/chaos/check/history.h"
+#include "controller/cli/base/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -121,14 +122,8 @@ struct history_writer {
 
 bool history_flush(struct history_writer *w)
 {
-	for (size_t done = 0; done < w->n && !w->error;) {
-		ssize_t n = write(w->fd, w->buffer + done, w->n - done);
-
-		if (n > 0)
-			done += (size_t)n;
-		else if (n == 0 || errno != EINTR)
-			w->error = n ? errno : EIO;
-	}
+	if (!w->error && !file_write_fully(w->fd, w->buffer, w->n))
+		w->error = errno;
 	w->n = 0;
 	if (w->error)
 		errno = w->error;

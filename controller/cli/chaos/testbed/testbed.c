@@ -238,16 +238,6 @@ static int start_cluster(struct testbed *bed, const struct testbed_conf *conf)
 	return CLI_OK;
 }
 
-/* An absolute path cannot be taken for an option of the programs that get it. */
-static const char *make_absolute(struct cli *cli, const char *path)
-{
-	char here[PATH_MAX];
-
-	if (path[0] == '/' || !getcwd(here, sizeof(here)))
-		return path;
-	return arena_printf(&cli->mem, "%s/%s", here, path).at;
-}
-
 int testbed_start(struct cli *cli, const struct testbed_conf *conf, struct testbed **out)
 {
 	struct testbed *bed = arena_must(&cli->mem, sizeof(*bed));
@@ -255,7 +245,7 @@ int testbed_start(struct cli *cli, const struct testbed_conf *conf, struct testb
 
 	*out = NULL;
 	*bed = (struct testbed){ .local = { .cli = cli,
-					    .dir = make_absolute(cli, conf->dir),
+					    .dir = path_make_absolute(cli, conf->dir),
 					    .name = "chaos",
 					    .n_brokers = conf->n_brokers,
 					    .n_controllers = conf->n_controllers,
