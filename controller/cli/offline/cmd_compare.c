@@ -4,12 +4,14 @@
  * cluster for the high watermark and reads the local cluster's directories.  Above the high
  * watermark replicas may differ, so nothing is said of it. */
 #include "common/base/text.h"
+#include "broker/log/format/checkpoint.h"
+#include "broker/log/format/logdir.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/offline/compare.h"
-#include "controller/cli/base/files.h"
 #include "controller/cli/local/local.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/offline/log_dirs.h"
 
 #include <dirent.h>
 #include <inttypes.h>
@@ -83,28 +85,16 @@ static bool compare_one(struct out *o, const char *name, const char *const *dirs
 /* The highest watermark that any of the checkpoints has for the partition; -1: none has it. */
 static int64_t checkpointed(struct cli *cli, const char *partition)
 {
-	const char *dash = strrchr(partition, '-');
-	struct str topic = { partition, (size_t)(dash - partition) }, number = str_of(dash + 1);
+	struct str topic;
+	int32_t number;
 	int64_t hw = -1;
 
-	for (int i = 0; i < cli->n_args; i++) {
-		struct str text, line, name, n;
-
-		if (file_read_all(cli,
-				  arena_printf(&cli->mem, "%s/replication-offset-checkpoint",
-					       cli->args[i])
-					  .at,
-				  &text))
-			continue;
-		while (str_cut(&text, '\n', &line)) {
-			int64_t offset;
-
-			if (str_cut(&line, ' ', &name) && str_eq(name, topic) &&
-			    str_cut(&line, ' ', &n) && str_eq(n, number) && !str_null(line) &&
-			    !parse_i64(str_trim(line), &offset))
-				hw = i64_max(hw, offset);
-		}
-	}
+	if (!logdir_parse(str_of(partition), &topic, &number))
+		return -1;
+	for (int i = 0; i < cli->n_args; i++)
+		hw = i64_max(hw,
+			     log_dirs_read_checkpoint(cli, cli->args[i], CHECKPOINT_HIGH_WATERMARK,
+						      topic, number));
 	return hw;
 }
 
@@ -118,13 +108,6 @@ static bool wanted(const struct cli *cli, const char *name)
 		if (strcmp(one, name) == 0)
 			return true;
 	return false;
-}
-
-static bool is_partition_dir(const char *name)
-{
-	const char *dash = strrchr(name, '-');
-
-	return dash && dash != name && dash[1] && dash[1 + strspn(dash + 1, "0123456789")] == '\0';
 }
 
 /* Names of partition directories, each once. */
@@ -160,14 +143,14 @@ static int add_names_of(struct cli *cli, const char *path, struct names *names)
 	if (!d)
 		return cli_fail(cli, CLI_MISSING, "%s is not a readable directory", path);
 	for (struct dirent *f = readdir(d); f; f = readdir(d)) {
-		if (!is_partition_dir(f->d_name))
+		if (!log_dirs_is_partition(f->d_name))
 			continue;
 		holds_any = true;
 		if (wanted(cli, f->d_name))
 			add_name(names, cli_z(cli, str_of(f->d_name)));
 	}
 	closedir(d);
-	if (holds_any || !is_partition_dir(own))
+	if (holds_any || !log_dirs_is_partition(own))
 		return CLI_OK;
 	return cli_fail(cli, CLI_USAGE,
 			"%s is the directory of one partition: give the log directory above it, "

@@ -1,7 +1,9 @@
-/* log_dirs.c - looks at file names only; broker/log reads the contents. */
+/* log_dirs.c - see log_dirs.h. */
 #include "controller/cli/offline/log_dirs.h"
 #include "broker/log/format/logdir.h"
 #include "common/base/order.h"
+#include "common/base/text.h"
+#include "controller/cli/base/files.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -13,7 +15,7 @@
 #define NAMED_MAX 8
 #define FOUND_MAX 64
 
-static bool has_partitions_name(const char *path)
+bool log_dirs_is_partition(const char *path)
 {
 	const char *slash = strrchr(path, '/');
 	struct str topic;
@@ -31,7 +33,7 @@ const char *log_dirs_path(struct cli *cli, const char *arg)
 	while (n > 1 && arg[n - 1] == '/')
 		n--;
 	path = arena_printf(&cli->mem, "%.*s", (int)n, arg).at;
-	if (has_partitions_name(path) || !realpath(path, real) || !has_partitions_name(real))
+	if (log_dirs_is_partition(path) || !realpath(path, real) || !log_dirs_is_partition(real))
 		return path;
 	return arena_printf(&cli->mem, "%s", real).at;
 }
@@ -44,6 +46,21 @@ int log_dirs_unread(const char *dir)
 		return errno;
 	closedir(d);
 	return access(dir, X_OK) == 0 ? 0 : errno;
+}
+
+int64_t log_dirs_read_checkpoint(struct cli *cli, const char *dir, const char *file,
+				 struct str topic, int32_t partition)
+{
+	struct str prefix = arena_printf(&cli->mem, "%.*s %d ", (int)topic.n, topic.at, partition);
+	struct str text, line;
+	int64_t offset;
+
+	if (file_read_all(cli, arena_printf(&cli->mem, "%s/%s", dir, file).at, &text))
+		return -1;
+	while (str_cut(&text, '\n', &line))
+		if (str_skip_prefix(&line, prefix) && !parse_i64(str_trim(line), &offset))
+			return offset;
+	return -1;
 }
 
 /* ---- below ----------------------------------------------------------------------------------- */

@@ -1,16 +1,16 @@
 /* bit_flip.c - see bit_flip.h. */
 #include "controller/cli/chaos/faults/bit_flip.h"
+#include "broker/log/format/checkpoint.h"
 #include "common/base/prng.h"
 #include "common/wire/batch.h"
-#include "controller/cli/base/files.h"
 #include "controller/cli/chaos/testbed/testbed_priv.h"
 #include "controller/cli/local/local_view.h"
+#include "controller/cli/offline/log_dirs.h"
+#include "controller/cli/offline/segments.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define CRC_FROM 21 /* the first byte of a batch that its CRC covers */
@@ -26,55 +26,39 @@ struct damage {
 	uint8_t sample[SAMPLE_BYTES];
 };
 
-/* Chooses any closed segment, or the active one, which has the highest base offset. */
-static bool choose_segment(const char *dir, bool is_closed, struct prng *random, struct damage *d)
+/* Chooses any closed segment, or the active one, which is the last. */
+static bool choose_segment(struct cli *cli, const char *dir, bool is_closed, struct prng *random,
+			   struct damage *d)
 {
-	DIR *names = opendir(dir);
-	int64_t active = -1, closed = -1, base;
-	uint64_t n_closed = 0;
+	struct partition_reader r;
+	bool is_found = !partition_reader_open(&r, cli, dir) && r.n_segments > (is_closed ? 1 : 0);
+	uint64_t active = (uint64_t)r.n_segments - 1;
 
-	for (struct dirent *e; names && (e = readdir(names));) {
-		struct str name = str_of(e->d_name);
-
-		if (!str_has_suffix(name, STR(".log")) ||
-		    parse_i64((struct str){ name.at, name.n - strlen(".log") }, &base))
-			continue;
-		if (active >= 0 && prng_below(random, ++n_closed) == 0)
-			closed = i64_min(active, base);
-		active = i64_max(active, base);
-	}
-	if (names)
-		closedir(names);
-	base = is_closed ? closed : active;
-	return base >= 0 && snprintf(d->path, sizeof(d->path), "%s/%020lld.log", dir,
-				     (long long)base) < PATH_MAX;
+	if (is_found)
+		snprintf(d->path, sizeof(d->path), "%s",
+			 r.segments[is_closed ? prng_below(random, active) : active]);
+	partition_reader_close(&r);
+	return is_found;
 }
 
 /* Chooses a place in any whole batch from an offset on. */
-static bool choose_place(int64_t from_offset, struct prng *random, struct damage *d)
+static bool choose_place(struct cli *cli, int64_t from_offset, struct prng *random,
+			 struct damage *d)
 {
-	int fd = open(d->path, O_RDONLY | O_CLOEXEC);
-	uint8_t header[BATCH_HEADER_BYTES];
+	struct segment_reader r;
 	uint64_t n_seen = 0;
-	struct stat st;
-	struct batch b;
 
-	if (fd < 0)
+	if (segment_reader_open(&r, cli, d->path))
 		return false;
-	if (fstat(fd, &st) != 0)
-		st.st_size = 0;
-	for (int64_t at = 0;
-	     pread(fd, header, sizeof(header), at) == sizeof(header) &&
-	     batch_view(&b, header, sizeof(header)) == BATCH_OK && at + b.size <= st.st_size;
-	     at += b.size) {
-		if (b.base_offset < from_offset || prng_below(random, ++n_seen) != 0)
+	while (!segment_reader_next(&r)) {
+		uint64_t n_places = (uint64_t)(r.batch.size - CRC_FROM - SAMPLE_BYTES + 1);
+
+		if (r.batch.base_offset < from_offset || prng_below(random, ++n_seen) != 0)
 			continue;
-		d->base_offset = b.base_offset;
-		d->at = at + CRC_FROM +
-			(int64_t)prng_below(random,
-					    (uint64_t)(b.size - CRC_FROM - SAMPLE_BYTES + 1));
+		d->base_offset = r.batch.base_offset;
+		d->at = r.batch_at + CRC_FROM + (int64_t)prng_below(random, n_places);
 	}
-	close(fd);
+	segment_reader_close(&r);
 	return n_seen > 0;
 }
 
@@ -95,18 +79,10 @@ static bool flip_bit(struct prng *random, struct damage *d)
 static int64_t read_recovery_point(struct fault *f)
 {
 	struct cli *cli = f->local->cli;
-	struct str prefix = arena_printf(&cli->mem, "%s %d ", f->topic, f->partition), text, line;
-	const char *path =
-		arena_printf(&cli->mem, "%s/data/recovery-point-offset-checkpoint", f->node->dir)
-			.at;
-	int64_t offset;
+	const char *dir = arena_printf(&cli->mem, "%s/data", f->node->dir).at;
 
-	if (file_read_all(cli, path, &text))
-		return 0;
-	while (str_cut(&text, '\n', &line))
-		if (str_skip_prefix(&line, prefix) && !parse_i64(line, &offset))
-			return offset;
-	return 0;
+	return log_dirs_read_checkpoint(cli, dir, CHECKPOINT_RECOVERY_POINT, str_of(f->topic),
+					f->partition);
 }
 
 /* False: no other replica is in sync, so that nothing could repair the damage. */
@@ -125,8 +101,8 @@ static bool read_role(struct fault *f, bool *is_leader)
 
 static bool choose_unsynced(struct fault *f, const char *dir, struct prng *random, struct damage *d)
 {
-	return choose_segment(dir, false, random, d) &&
-	       choose_place(read_recovery_point(f), random, d);
+	return choose_segment(f->local->cli, dir, false, random, d) &&
+	       choose_place(f->local->cli, read_recovery_point(f), random, d);
 }
 
 /* The place is chosen again after the kill, because the broker may have synced in between. */
@@ -162,8 +138,8 @@ enum fault_result bit_flip_inject(struct fault *f)
 	name = arena_printf(&f->local->cli->mem, "%s-%d", f->topic, f->partition).at;
 	dir = arena_printf(&f->local->cli->mem, "%s/data/%s", f->node->dir, name).at;
 	prng_seed(&random, f->seed);
-	is_closed = !is_leader && choose_segment(dir, true, &random, &d) &&
-		    choose_place(0, &random, &d) && flip_bit(&random, &d);
+	is_closed = !is_leader && choose_segment(f->local->cli, dir, true, &random, &d) &&
+		    choose_place(f->local->cli, 0, &random, &d) && flip_bit(&random, &d);
 	result = is_closed ? FAULT_DONE : flip_in_crash(f, dir, &random, &d);
 	if (result == FAULT_SKIPPED)
 		text_printf(f->detail, "%s has no new records to corrupt; raise the rate", name);
