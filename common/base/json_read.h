@@ -1,7 +1,10 @@
 /* json_read.h - a JSON text as a tree of values, for small texts that others write.
  *
  * Everything lies in the arena, texts are unescaped copies.  At most JSON_NEST_MAX deep.  A number
- * that is whole is a JSON_INT however it is written, 1.0 and 1e0 as well. */
+ * that is whole is a JSON_INT however it is written, 1.0 and 1e0 as well.
+ *
+ * Jansson cannot replace it: it keeps only the last of two record headers with one name, and
+ * refuses leading zeros, integers beyond 64 bits and a NUL in a key, which releases accept. */
 #pragma once
 #include "common/base/arena.h"
 

@@ -100,6 +100,22 @@ TEST(a_bad_json_line_is_explained)
 	arena_fini(&mem);
 }
 
+TEST(repeated_header_names_and_loose_numbers_are_accepted)
+{
+	struct topic_record r;
+	struct arena mem;
+
+	arena_init(&mem, MEMORY_BYTES);
+	EXPECT(!record_json_parse(&mem,
+				  STR("{\"value\":\"\",\"partition\":07,"
+				      "\"offset\":18446744073709551615,"
+				      "\"headers\":{\"a\":\"1\",\"a\":\"2\",\"\\u0000\":null}}"),
+				  &r));
+	EXPECT_EQ(r.partition, 7);
+	EXPECT_EQ(r.n_headers, 3);
+	arena_fini(&mem);
+}
+
 /* Feeds the input in chunks of every size, which must not change the result. */
 static void expect_split(const char *delimiter, struct str input, const char *want,
 			 enum record_split last)
