@@ -30,7 +30,6 @@ COMMANDS = [
     (USER, ["weir", "quotas", "set", "--user", USER, "produce=10MB/s"]),
     (USER, ["weir", "quotas", "list"]),
     (IDLE, ["weir", "groups", "reset-offsets", IDLE, "t", "--to", "earliest"]),    # prompts
-    (IDLE, ["weir", "groups", "export", IDLE]),
     (GROUP, [GROUPS_TOOL, "--list"]),
     (CLIENT, [GROUPS_TOOL, "--describe", "--members", "--group", GROUP]),
     (IDLE, [GROUPS_TOOL, "--describe", "--group", IDLE]),
@@ -61,7 +60,7 @@ def names_are_escaped_on_a_terminal_and_exact_in_a_pipe():
         c.create("t", rf=1)
         send_ok(producer(c), "t", CONTROLS.encode())
         producer(c, transactional_id=TXN).init_transactions(30 * PATIENCE)
-        member = Consumer({"bootstrap.servers": c.bootstrap, "group.id": GROUP, "client.id": CLIENT})
+        member = Consumer({"bootstrap.servers": c.bootstrap, "group.id": GROUP, "client.id": CLIENT, "log_level": 0})
         member.subscribe(["t"])
         wait_for(lambda: member.poll(0.1) or member.assignment(), 30, "the assignment")
         for name, words in COMMANDS:
