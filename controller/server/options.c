@@ -11,7 +11,6 @@
 #include "common/base/redact.h"
 #include "common/base/text.h"
 #include "common/env/address.h"
-#include "common/env/options_file.h"
 #include "common/meta/config/kafka_options.h"
 #include "common/rpc/node_authn.h"
 #include "controller/server/listener_sasl.h"
@@ -183,12 +182,7 @@ void options_fini(struct options *o)
 	mem_free(o->rows);
 }
 
-enum err options_load(struct options *o, const char *path, char *why, size_t cap)
-{
-	return options_file_load(o->store, &(struct server_arguments){ .path = path }, why, cap);
-}
-
-/* As a file that options_load would take. */
+/* Prints them as a properties file. */
 void options_print(const struct options *o)
 {
 	for (int i = 0; i < o->n_rows; i++) {

@@ -28,7 +28,6 @@ struct options {
 
 void options_init(struct options *);
 void options_fini(struct options *);
-must_check enum err options_load(struct options *, const char *path, char *why, size_t cap);
 void options_print(const struct options *);
 /* What the node runs on; text lives in the options and in the buffers of out. */
 struct resolved {

@@ -1,6 +1,7 @@
 #include "controller/server/options.h"
 
 #include "common/base/log.h"
+#include "common/env/options_file.h"
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -31,7 +32,7 @@ static enum err load(struct options *o, const char *text, struct resolved *r, ch
 	warnings = 0;
 	log_set_sink(count, NULL);
 	options_init(o);
-	e = options_load(o, path, why, cap);
+	e = options_file_load(o->store, &(struct server_arguments){ .path = path }, why, cap);
 	if (e == ERR_OK)
 		e = options_resolve(o, r, why, cap);
 	log_set_sink(NULL, NULL);
