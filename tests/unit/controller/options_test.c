@@ -1,6 +1,7 @@
 #include "controller/server/options.h"
 
 #include "common/base/log.h"
+#include "common/env/options_file.h"
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -31,7 +32,7 @@ static enum err load(struct options *o, const char *text, struct resolved *r, ch
 	warnings = 0;
 	log_set_sink(count, NULL);
 	options_init(o);
-	e = options_load(o, path, why, cap);
+	e = options_file_load(o->store, &(struct server_arguments){ .path = path }, why, cap);
 	if (e == ERR_OK)
 		e = options_resolve(o, r, why, cap);
 	log_set_sink(NULL, NULL);
@@ -84,7 +85,8 @@ TEST(what_is_set_arrives)
 		       "default.replication.factor=2\nmin.insync.replicas=1\n"
 		       "unclean.leader.election.enable=true\nauto.leader.rebalance.enable=false\n",
 		       &r, why, sizeof(why)));
-	EXPECT_OK(options_override(&o, "num.partitions=6", why, sizeof(why)));
+	EXPECT_OK(
+		conf_set(o.store, STR("num.partitions"), STR("6"), "--override", why, sizeof(why)));
 	EXPECT_OK(options_resolve(&o, &r, why, sizeof(why)));
 	EXPECT_Z(r.listen.host, "::1");
 	EXPECT_EQ(r.listen.port, 5000);
@@ -94,7 +96,6 @@ TEST(what_is_set_arrives)
 	EXPECT_EQ(r.node.ctl.default_partitions, 6);
 	EXPECT(r.node.ctl.topic.unclean_election);
 	EXPECT(!r.node.rebalance_enable);
-	EXPECT_EQ(options_override(&o, "num.partitions", why, sizeof(why)), ERR_INVALID);
 	options_fini(&o);
 }
 
