@@ -18,8 +18,7 @@
 #define PAUSE_MAX_MS 5000
 #define PAUSE_REFUSED_MS 1000 /* at least, after the source has rejected us: it logs each attempt */
 #define THROTTLE_MAX_MS 300000
-#define RENEWAL_MIN_MS 1100 /* Kafka refuses to re-authenticate twice in a second */
-#define ATTEMPTS_MAX 16     /* addresses that one call to any broker waits for */
+#define ATTEMPTS_MAX 16 /* addresses that one call to any broker waits for */
 #define WARN_EVERY_US (INT64_C(3600) * 1000000)
 #define NO_PATIENCE_MS INT32_MAX /* the calls' timeouts find a dead connection */
 
@@ -28,13 +27,14 @@ struct source_link {
 	int32_t broker;
 	struct peer_addr address;
 	struct peer_client *peer; /* NULL: not connected */
-	struct source_setup setup;
+	struct setup setup;
+	struct setup_session session;
 	struct peer_call setup_call;
 	bool is_ready;
 	struct list waiting, sent, failed; /* of struct source_pending */
 	struct timer wake, setup_deadline;
 	int64_t pause_ms;
-	int64_t paused_until_us, throttled_until_us, renew_at_us;
+	int64_t paused_until_us, throttled_until_us;
 	uint32_t turn; /* for source_get_candidate */
 	int32_t n_attempts;
 	bool is_failure_logged;
@@ -126,8 +126,9 @@ static void close_link(struct source_link *l)
 	peer_client_free(l->peer);
 	l->peer = NULL;
 	l->is_ready = false;
-	l->throttled_until_us = l->renew_at_us = 0;
-	source_setup_fini(&l->setup);
+	l->throttled_until_us = 0;
+	l->session = (struct setup_session){ 0 };
+	setup_fini(&l->setup);
 	timer_clear(l->source->env, &l->setup_deadline);
 }
 
@@ -212,7 +213,7 @@ static void on_down(void *arg, enum err e, bool is_lost)
 	else if (l->is_ready)
 		text_printf(&why, "closed the connection (%s)", err_text(e));
 	else if (l->setup.request)
-		source_setup_explain_close(&l->setup, &why);
+		setup_explain_close(&l->setup, l->source->options.has_tls, &why);
 	else if (l->source->tls && e == ERR_CLOSED)
 		text_printf(&why, "closed the connection in the TLS handshake: if this port is "
 				  "plaintext, correct security.protocol in --source-config");
@@ -253,7 +254,7 @@ static void on_setup_response(struct peer_call *c, enum err e, struct reader *r)
 
 	if (e) /* on_down follows */
 		return;
-	e = source_setup_step(&l->setup, r, &why);
+	e = setup_take_response(&l->setup, r, env_mono_us(env), &why);
 	if (!e && l->setup.metadata && !source_accept_metadata(l->source, l->setup.metadata, &why))
 		e = ERR_INVALID;
 	if (e) {
@@ -265,24 +266,30 @@ static void on_setup_response(struct peer_call *c, enum err e, struct reader *r)
 		send_setup_request(l);
 		return;
 	}
-	/* As Kafka's clients do, at 85% of the session's lifetime. */
-	l->renew_at_us = l->setup.session_ms == 0
-				 ? 0
-				 : env_mono_us(env) + i64_max(l->setup.session_ms * 850,
-							      RENEWAL_MIN_MS * 1000);
-	source_setup_fini(&l->setup);
+	setup_fini(&l->setup);
 	timer_clear(env, &l->setup_deadline);
 	l->is_ready = true;
 	l->n_attempts = 0;
 	advance_link(l);
 }
 
-static void on_up(void *arg)
+static void begin_setup(struct source_link *l, unsigned steps)
 {
-	struct source_link *l = arg;
+	const struct source_options *o = &l->source->options;
+	struct setup_conf conf = { .software = "weir-mirror",
+				   .subject = "the mirror",
+				   .origin = "--source-config" };
 
-	source_setup_begin(&l->setup, &l->source->options, &l->source->env->prng);
+	if (o->has_sasl)
+		conf.login =
+			(struct setup_login){ o->mechanism, o->user, o->password, o->is_delegated };
+	setup_begin(&l->setup, conf, &l->session, &l->source->env->prng, steps);
 	send_setup_request(l);
+}
+
+static void on_up(void *link)
+{
+	begin_setup(link, SETUP_VERSIONS | SETUP_SASL | SETUP_METADATA);
 }
 
 static bool get_address(void *arg, struct peer_addr *out)
@@ -389,8 +396,9 @@ static void send_call(struct source_pending *p)
 
 	if (call->key == API_METADATA) /* older versions always create the topics */
 		wanted.min = (int16_t)i32_max(wanted.min, 4);
-	call->version = source_setup_choose_version(&p->link->setup, call->key, wanted, &why);
+	call->version = setup_choose_version(&p->link->session, call->key, wanted);
 	if (call->version < 0) {
+		setup_explain_no_version(call->key, &why);
 		fail_call(p, ERR_UNSUPPORTED);
 		timer_after_ms(p->link->source->env, &p->timer, PAUSE_MIN_MS);
 		return;
@@ -429,13 +437,14 @@ static void advance_link(void *link)
 		l->paused_until_us = 0;
 	}
 	until_us = l->peer ? l->throttled_until_us : l->paused_until_us;
+	if (setup_is_expiring(&l->session, now_us))
+		until_us = i64_max(until_us, l->session.renewable_at_us);
 	if (now_us < until_us) {
 		env->ops->timer_set(env, &l->wake, until_us);
 	} else if (!l->peer) {
 		connect_link(l);
-	} else if (l->is_ready && l->renew_at_us && now_us >= l->renew_at_us) {
-		source_setup_renew(&l->setup);
-		send_setup_request(l);
+	} else if (l->is_ready && setup_is_expiring(&l->session, now_us)) {
+		begin_setup(l, SETUP_SASL);
 	} else if (l->is_ready) {
 		LIST_FOR (p, &l->waiting, struct source_pending, node)
 			send_call(p);

@@ -1,8 +1,9 @@
 /* source_priv.h - shared by source.c (options, addresses) and source_link.c (connections). */
 #pragma once
 #include "broker/mirror/source.h"
-#include "broker/mirror/source_setup.h"
 #include "common/base/map.h"
+#include "common/client/setup.h"
+#include "common/meta/config/source_options.h"
 
 #define SOURCE_LANES 2
 

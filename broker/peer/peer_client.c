@@ -4,15 +4,14 @@
  *   RESTING <-> DIALLING -> UP       a failure of any kind leads to RESTING, or to IDLE when
  *      \--- IDLE <---/----/          nothing waits and nobody wants the connection for itself
  *
- * DIALLING lasts until we are logged in, where the other side wants that (peer_authn.h).
+ * DIALLING lasts until we are logged in, where the other side wants that (setup.h).
  *
  * Callbacks may end the remote: whoever runs one holds it (`n_held`), and it is freed when the last
  * has returned. */
 #include "broker/peer/peer_client.h"
 
-#include "broker/peer/peer_authn.h"
 #include "common/base/log.h"
-#include "common/crypto/sasl.h"
+#include "common/client/setup.h"
 #include "common/env/tls.h"
 #include "kafka/apis.h"
 
@@ -31,7 +30,8 @@ struct peer_client {
 	void *arg;
 	enum state state;
 	struct conn *conn;
-	struct peer_authn *enter; /* while we log in there */
+	struct setup setup;
+	struct setup_session session; /* that of the brokers' own user does not expire */
 	struct timer rest;
 	struct timer patience; /* set while something is due, and looked at when it fires */
 	int64_t rest_ms;
@@ -49,7 +49,7 @@ static void post(struct peer_client *, struct peer_call *);
 static bool dial(struct peer_client *);
 static void send_call(struct peer_client *, struct peer_call *);
 static void on_up(void *arg, struct conn *);
-static void end_enter(struct peer_client *);
+static void end_setup(struct peer_client *);
 static void begin(struct peer_client *);
 static void on_frame(void *arg, struct conn *, struct buf *);
 static void hear(struct peer_client *, struct buf *);
@@ -91,7 +91,7 @@ void peer_client_free(struct peer_client *r)
 	if (r->conn)
 		r->env->peers->close(r->conn);
 	r->conn = NULL;
-	end_enter(r);
+	end_setup(r);
 	timer_clear(r->env, &r->rest);
 	timer_clear(r->env, &r->patience);
 	for (int32_t i = 0; i < r->n_due; i++)
@@ -174,11 +174,18 @@ static void post(struct peer_client *r, struct peer_call *c)
 		rest(r, ERR_NOT_FOUND);
 }
 
+static void send_frame(struct peer_client *r, struct buf *frame)
+{
+	struct span out = { .buf = frame,
+			    .at = sizeof(int32_t), /* the seam puts the size in front */
+			    .n = (int64_t)frame->len - (int64_t)sizeof(int32_t) };
+
+	r->env->peers->send(r->conn, &out, 1);
+}
+
 static void send_call(struct peer_client *r, struct peer_call *c)
 {
-	struct span out = { .buf = c->frame,
-			    .at = sizeof(int32_t), /* the seam puts the size in front */
-			    .n = (int64_t)c->frame->len - (int64_t)sizeof(int32_t) };
+	struct buf *frame = c->frame;
 
 	list_remove(&c->node);
 	if (r->n_due == r->cap_due) {
@@ -194,7 +201,7 @@ static void send_call(struct peer_client *r, struct peer_call *c)
 	c->frame = NULL;
 	if (!r->patience.set)
 		timer_after_ms(r->env, &r->patience, r->conf.patience_ms);
-	r->env->peers->send(r->conn, &out, 1);
+	send_frame(r, frame);
 }
 
 /* No done for this one; its answer will be dropped. */
@@ -254,40 +261,49 @@ static bool dial(struct peer_client *r)
 static void on_up(void *arg, struct conn *conn)
 {
 	struct peer_client *r = arg;
+	const struct sasl_peer *as = r->env->as_peer;
+	struct setup_conf conf = { .software = "broker",
+				   .subject = "this broker",
+				   .origin = "the brokers' options",
+				   .mechanism_option = "sasl.mechanism.inter.broker.protocol" };
 
-	if (r->conf.is_foreign || !r->env->as_peer) {
+	(void)conn;
+	if (r->conf.is_foreign || !as) {
 		begin(r);
 		return;
 	}
-	r->enter = peer_authn_new(r->env, conn);
+	conf.login = (struct setup_login){ as->mechanism, as->user, as->password, false };
+	setup_begin(&r->setup, conf, &r->session, &r->env->prng, SETUP_SASL);
+	send_frame(r, setup_encode_request(&r->setup, r->env->bufs));
 	timer_after_ms(r->env, &r->patience, r->conf.patience_ms);
 }
 
-static void end_enter(struct peer_client *r)
+static void end_setup(struct peer_client *r)
 {
-	if (!r->enter)
-		return;
-	peer_authn_free(r->enter);
-	r->enter = NULL;
-	timer_clear(r->env, &r->patience);
+	if (r->setup.session)
+		timer_clear(r->env, &r->patience);
+	setup_fini(&r->setup);
 }
 
-static void log_in(struct peer_client *r, const struct buf *frame)
+static void continue_setup(struct peer_client *r, const struct buf *frame)
 {
-	struct str why;
+	char sentence[SETUP_WHY_BYTES];
+	struct text why;
 
-	switch (peer_authn_step(r->enter, frame, &why)) {
-	case PEER_AUTHN_WAITS: return;
-	case PEER_AUTHN_DONE:
-		end_enter(r);
+	text_init(&why, sentence, sizeof(sentence));
+	text_printf(&why, "it ");
+	if (setup_take_frame(&r->setup, (struct str){ (const char *)frame->at, frame->len },
+			     env_mono_us(r->env), &why)) {
+		log_warn(r->conf.area, "authentication to another broker failed",
+			 F_I64("broker", r->conf.broker), F_STR("user", r->env->as_peer->user),
+			 F_Z("why", sentence));
+		peer_restart(r, ERR_DENIED);
+	} else if (r->setup.request) {
+		send_frame(r, setup_encode_request(&r->setup, r->env->bufs));
+	} else {
+		end_setup(r);
 		begin(r);
-		return;
-	case PEER_AUTHN_FAILED: break;
 	}
-	log_warn(r->conf.area, "authentication to another broker failed",
-		 F_I64("broker", r->conf.broker), F_STR("user", r->env->as_peer->user),
-		 F_STR("why", why));
-	peer_restart(r, ERR_DENIED);
 }
 
 static void begin(struct peer_client *r)
@@ -305,8 +321,8 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 	struct peer_client *r = arg;
 
 	r->n_held++;
-	if (r->enter)
-		log_in(r, frame);
+	if (r->setup.request)
+		continue_setup(r, frame);
 	else
 		hear(r, frame);
 	buf_put(frame);
@@ -382,7 +398,7 @@ static void on_patience(void *arg)
 	int64_t now_us = env_mono_us(r->env), since_us = now_us;
 	int64_t patience_us = r->conf.patience_ms * 1000;
 
-	if (r->enter)
+	if (r->setup.request)
 		peer_restart(r, ERR_TIMEOUT);
 	if (r->state != UP || r->n_due == 0)
 		return;
@@ -404,7 +420,7 @@ static void rest(struct peer_client *r, enum err why)
 {
 	log_debug(r->conf.area, "resting", F_I64("broker", r->conf.broker),
 		  F_Z("why", err_text(why)), F_I64("ms", r->rest_ms));
-	end_enter(r);
+	end_setup(r);
 	r->state = RESTING;
 	r->conn = NULL;
 	timer_after_ms(r->env, &r->rest, r->rest_ms);

@@ -144,7 +144,7 @@ def wrong_credentials_are_explained_and_changed_ones_are_taken():
         with open(source.path("password"), "w") as f:
             f.write(NEXT_PASSWORD)
         source.weir("users", "password", "reader", "--password-file", f.name)
-        wait_problem(copy, "did not accept the mirror's SCRAM-SHA-512 credentials")
+        wait_problem(copy, "did not authenticate the mirror with SCRAM-SHA-512")
         with LoggedIn(source, "reader", NEXT_PASSWORD) as line:
             token = line.ask("CreateDelegationToken", 3, renewers=[])
         for options in ({"mechanism": "PLAIN", "password": NEXT_PASSWORD},

@@ -78,35 +78,40 @@ int32_t bench_cluster_apply_metadata(struct bench_cluster *c, const struct metad
 static enum err exchange(struct bench_cluster *c, int key, const void *in, void *out,
 			 int64_t deadline_ms)
 {
+	static const struct version_range ranges[] = {
+		[API_METADATA] = { 4, 12 },
+		[API_CREATE_TOPICS] = { 2, 7 },
+		[API_DELETE_TOPICS] = { 1, 5 },
+		[API_DESCRIBE_LOG_DIRS] = { 4, 4 },
+	};
 	const struct kafka_api *api = api_find(key);
-	int version = key == API_API_VERSIONS ? 0 : c->versions.of[key];
-	struct kafka_call call = { key, version, api->request, api->response, in, out };
+	struct kafka_call call = { key, 0, api->request, api->response, in, out };
+	enum err e = kafka_choose_version(&c->admin, key, ranges[key], deadline_ms, &call.version);
 
-	return version < 0 ? ERR_UNSUPPORTED : kafka_exchange(&c->admin, &call, deadline_ms);
+	return e ? e : kafka_exchange(&c->admin, &call, deadline_ms);
 }
 
 /* ERR_DENIED: admin.refusal says why, and another try would not help. */
 static enum err open_admin(struct bench_cluster *c, int32_t index, int64_t deadline_ms)
 {
 	const struct peer_addr *to = &c->brokers[index].addr;
-	struct api_versions_request in = { 0 };
-	struct api_versions_response out;
-	const char *missing;
+	int version;
 	enum err e;
 
 	kafka_close(&c->admin);
 	e = kafka_open(&c->admin, c->cli,
 		       (struct addr){ cli_z(c->cli, str_of(to->host)), to->port }, deadline_ms);
 	if (!e)
-		e = exchange(c, API_API_VERSIONS, &in, &out, deadline_ms);
-	if (e)
-		c->admin.refusal = kafka_refusal(&c->admin);
-	else if ((missing = bench_versions_choose(&c->versions, &out)))
+		e = kafka_choose_version(&c->admin, API_PRODUCE, (struct version_range){ 3, 12 },
+					 deadline_ms, &version);
+	if (e == ERR_UNSUPPORTED)
 		c->admin.refusal = arena_printf(&c->cli->mem,
-						"%s:%d has no version of %s that weir supports: is "
-						"it a broker?",
-						to->host, to->port, missing)
+						"%s:%d has no version of Produce that weir "
+						"supports: is it a broker?",
+						to->host, to->port)
 					   .at;
+	else if (e)
+		c->admin.refusal = kafka_refusal(&c->admin);
 	if (e || c->admin.refusal)
 		kafka_close(&c->admin);
 	return c->admin.refusal ? ERR_DENIED : e;

@@ -5,7 +5,6 @@
 #pragma once
 #include "common/env/env.h"
 #include "controller/cli/bench/bench.h"
-#include "controller/cli/bench/bench_versions.h"
 #include "controller/cli/client/kafka_client.h"
 #include "kafka/metadata.h"
 
@@ -28,7 +27,6 @@ struct bench_cluster {
 	bool must_delete_topic; /* it was created, or may have been */
 
 	struct kafka admin;
-	struct bench_versions versions; /* of `admin` */
 	int32_t next_broker;            /* the index at which `admin` connects next */
 };
 

@@ -1,51 +1,57 @@
 /* bench_conn.c - see bench_conn.h. */
 #include "controller/cli/bench/bench_conn.h"
 
+#include "common/base/endian.h"
 #include "common/env/tls.h"
-#include "common/wire/kerr.h"
 #include "controller/cli/client/client_authn.h"
-#include "kafka/sasl_authenticate.h"
-#include "kafka/sasl_handshake.h"
 
 #include <stdio.h>
 
-#define SETUP_BYTES_MAX (4 << 20)
+#define CLIENT_ID "weir-bench"
 #define SIZE_BYTES 4 /* the event loop writes a frame's size itself */
 
-static int get_version(const struct bench_conn *c, int key)
-{
-	return key == API_API_VERSIONS ? 0 : c->versions.of[key];
-}
+/* The ranges end before the versions that identify topics by id. */
+static const struct version_range ranges[BENCH_APIS] = {
+	[API_PRODUCE] = { 3, 12 },
+	[API_FETCH] = { 4, 12 },
+	[API_LIST_OFFSETS] = { 1, 9 },
+	[API_METADATA] = { 4, 12 },
+};
 
 struct request_header bench_conn_take_header(struct bench_conn *c, int key)
 {
 	return (struct request_header){ .api_key = (int16_t)key,
-					.api_version = (int16_t)get_version(c, key),
-					.correlation_id = (int32_t)(c->n_sent++ & INT32_MAX),
-					.client_id = STR("weir-bench") };
+					.api_version = c->versions[key],
+					.correlation_id =
+						(int32_t)(c->n_sent++ % SETUP_CORRELATION_ID),
+					.client_id = STR(CLIENT_ID) };
 }
 
-void bench_conn_send(struct bench_conn *c, int key, const void *request)
+static void send_frame(struct bench_conn *c, struct buf *frame)
 {
-	struct request_header header = bench_conn_take_header(c, key);
-	struct buf *frame = request_frame(c->env->bufs, &header, api_find(key)->request, request);
-
 	ASSERT(frame);
 	c->env->peers->send(
 		c->conn,
 		&(struct span){ .buf = frame, .at = SIZE_BYTES, .n = frame->len - SIZE_BYTES }, 1);
 }
 
+void bench_conn_send(struct bench_conn *c, int key, const void *request)
+{
+	struct request_header header = bench_conn_take_header(c, key);
+
+	send_frame(c, request_frame(c->env->bufs, &header, api_find(key)->request, request));
+}
+
 bool bench_conn_decode(struct bench_conn *c, int key, const struct buf *frame, struct arena *mem,
 		       void *out)
 {
-	int version = get_version(c, key);
+	int version = c->versions[key];
 	struct reader r;
 	int32_t id;
 
 	reader_init(&r, frame->at, frame->len);
 	return !response_header_decode(&r, key, version, &id) &&
-	       id == (int32_t)(c->n_received++ & INT32_MAX) &&
+	       id == (int32_t)(c->n_received++ % SETUP_CORRELATION_ID) &&
 	       !schema_decode(api_find(key)->response, version, &r, mem, out);
 }
 
@@ -53,88 +59,85 @@ void bench_conn_close(struct bench_conn *c)
 {
 	if (c->conn)
 		c->env->peers->close(c->conn);
-	arena_fini(&c->setup_mem);
+	setup_fini(&c->setup);
+	timer_clear(c->env, &c->renewal);
 	c->conn = NULL;
 	c->is_ready = false;
 }
 
 /* ---- setting up ------------------------------------------------------------------------------ */
 
-static void refuse(struct bench_conn *c, const char *what, struct str why)
+static void refuse(struct bench_conn *c, const char *event, const char *why)
 {
-	char text[1024];
+	char text[SETUP_WHY_BYTES + 512];
 
-	snprintf(text, sizeof(text), "%s:%d: %s: %.*s", c->to.host, c->to.port, what, (int)why.n,
-		 why.n ? why.at : "");
+	snprintf(text, sizeof(text), "%s:%d %s%s", c->to.host, c->to.port, event, why);
 	bench_conn_close(c);
 	c->on->lost(c, false, text);
 }
 
-static void send_setup(struct bench_conn *c, int key, const void *request)
+static void begin_setup(struct bench_conn *c, unsigned steps)
 {
-	c->setup_key = key;
-	if (get_version(c, key) < 0)
-		refuse(c, "no supported version", str_of(api_find(key)->name));
-	else
-		bench_conn_send(c, key, request);
+	struct setup_conf conf = client_authn_get_setup(c->cli);
+
+	conf.software = CLIENT_ID;
+	setup_begin(&c->setup, conf, &c->session, &c->env->prng, steps);
+	send_frame(c, setup_encode_request(&c->setup, c->env->bufs));
 }
 
-static void finish_setup(struct bench_conn *c)
+static void renew_session(void *conn)
 {
-	arena_fini(&c->setup_mem);
-	c->is_ready = true;
-	c->on->ready(c);
+	struct bench_conn *c = conn;
+
+	c->setup_began_us = env_mono_us(c->env);
+	begin_setup(c, SETUP_SASL);
 }
 
-static void step_sasl(struct bench_conn *c, struct str challenge)
+bool bench_conn_prepare_send(struct bench_conn *c)
 {
-	struct sasl_authenticate_request request = { 0 };
-	struct str nonce = sasl_nonce(&c->setup_mem, &c->env->prng);
-	const char *wrong = sasl_step(&c->sasl, nonce, challenge, &request.auth_bytes);
-
-	if (wrong)
-		refuse(c, "authentication failed", str_of(wrong));
-	else if (str_null(request.auth_bytes))
-		finish_setup(c);
-	else
-		send_setup(c, API_SASL_AUTHENTICATE, &request);
+	if (!c->is_ready || c->setup.request)
+		return false;
+	if (!c->session.renew_at_us || !setup_is_expiring(&c->session, env_mono_us(c->env)))
+		return true;
+	c->env->ops->timer_set(c->env, &c->renewal, c->session.renewable_at_us);
+	return false;
 }
 
-static void on_versions(struct bench_conn *c, const struct api_versions_response *response)
+static bool choose_versions(struct bench_conn *c, struct text *why)
 {
-	const char *missing = bench_versions_choose(&c->versions, response);
+	for (int key = 0; key < BENCH_APIS; key++) {
+		c->versions[key] = setup_choose_version(&c->session, key, ranges[key]);
+		if (c->versions[key] < 0) {
+			setup_explain_no_version(key, why);
+			return false;
+		}
+	}
+	return true;
+}
 
-	if (missing) {
-		refuse(c, "no supported version", str_of(missing));
-	} else if (!c->cli->authn) {
-		finish_setup(c);
+static void continue_setup(struct bench_conn *c, struct str frame)
+{
+	char sentence[SETUP_WHY_BYTES];
+	struct text why;
+
+	text_init(&why, sentence, sizeof(sentence));
+	if (setup_take_frame(&c->setup, frame, env_mono_us(c->env), &why) ||
+	    !choose_versions(c, &why)) {
+		refuse(c, "", sentence);
+	} else if (c->setup.request) {
+		send_frame(c, setup_encode_request(&c->setup, c->env->bufs));
 	} else {
-		c->sasl = client_authn_begin(c->cli, &c->setup_mem);
-		send_setup(c, API_SASL_HANDSHAKE,
-			   &(struct sasl_handshake_request){ sasl_name(c->sasl.mechanism) });
+		setup_fini(&c->setup);
+		c->is_ready = true;
+		c->on->ready(c);
 	}
 }
 
-static void on_setup_response(struct bench_conn *c, const struct buf *frame)
+/* The responses to earlier requests still arrive during a renewal. */
+static bool is_setup_response(const struct bench_conn *c, const struct buf *frame)
 {
-	union {
-		struct api_versions_response versions;
-		struct sasl_handshake_response handshake;
-		struct sasl_authenticate_response token;
-	} r;
-
-	if (!bench_conn_decode(c, c->setup_key, frame, &c->setup_mem, &r))
-		refuse(c, "malformed response", str_of(api_find(c->setup_key)->name));
-	else if (c->setup_key == API_API_VERSIONS)
-		on_versions(c, &r.versions);
-	else if (c->setup_key == API_SASL_HANDSHAKE && r.handshake.error_code)
-		refuse(c, "authentication failed", str_of(kerr_text(r.handshake.error_code)));
-	else if (c->setup_key == API_SASL_HANDSHAKE)
-		step_sasl(c, (struct str){ 0 });
-	else if (r.token.error_code)
-		refuse(c, "authentication failed", r.token.error_message);
-	else
-		step_sasl(c, arena_str(&c->setup_mem, r.token.auth_bytes));
+	return !c->is_ready || (c->setup.request && frame->len >= sizeof(int32_t) &&
+				load_be32(frame->at) == SETUP_CORRELATION_ID);
 }
 
 /* ---- events ---------------------------------------------------------------------------------- */
@@ -142,7 +145,7 @@ static void on_setup_response(struct bench_conn *c, const struct buf *frame)
 static void on_up(void *arg, struct conn *conn)
 {
 	(void)conn;
-	send_setup(arg, API_API_VERSIONS, &(struct api_versions_request){ 0 });
+	begin_setup(arg, SETUP_VERSIONS | SETUP_SASL);
 }
 
 static void on_frame(void *arg, struct conn *conn, struct buf *frame)
@@ -150,10 +153,10 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 	struct bench_conn *c = arg;
 
 	(void)conn;
-	if (c->is_ready)
-		c->on->response(c, frame);
+	if (is_setup_response(c, frame))
+		continue_setup(c, (struct str){ (const char *)frame->at, frame->len });
 	else
-		on_setup_response(c, frame);
+		c->on->response(c, frame);
 	buf_put(frame);
 }
 
@@ -165,7 +168,7 @@ static void on_down(void *arg, struct conn *conn, enum err why)
 	(void)conn;
 	c->conn = NULL;
 	if (why == ERR_NOFILES || (why == ERR_DENIED && !was_ready)) {
-		refuse(c, "cannot connect", str_of(err_text(why)));
+		refuse(c, "cannot be connected to: ", err_text(why));
 		return;
 	}
 	bench_conn_close(c);
@@ -188,10 +191,11 @@ void bench_conn_open(struct bench_conn *c, const struct peer_addr *to)
 	};
 
 	ASSERT(!c->conn);
-	arena_init(&c->setup_mem, SETUP_BYTES_MAX);
+	timer_init(&c->renewal, renew_session, c);
+	c->session = (struct setup_session){ 0 };
 	c->to = *to;
 	c->n_sent = c->n_received = 0;
-	c->opened_us = env_mono_us(c->env);
+	c->setup_began_us = env_mono_us(c->env);
 	c->conn = c->env->peers->dial(c->env, to, &events, c);
 	if (c->cli->tls)
 		c->env->peers->tls->dial(c->conn, c->cli->tls);

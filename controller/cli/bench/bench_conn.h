@@ -1,14 +1,15 @@
 /* bench_conn.h - a Kafka connection on the event loop: TLS, ApiVersions and SASL, then requests. */
 #pragma once
-#include "common/crypto/sasl.h"
+#include "common/client/setup.h"
 #include "common/env/env.h"
 #include "common/wire/header.h"
 #include "controller/cli/base/cli.h"
-#include "controller/cli/bench/bench_versions.h"
+
+#define BENCH_APIS (API_METADATA + 1) /* Produce, Fetch, ListOffsets and Metadata */
 
 struct bench_conn;
 struct bench_conn_events {
-	void (*ready)(struct bench_conn *);
+	void (*ready)(struct bench_conn *); /* also after each renewal of the SASL session */
 	/* The frame belongs to the oldest request, and is gone when this returns. */
 	void (*response)(struct bench_conn *, const struct buf *frame);
 	/* The connection is closed.  `refusal` is NULL if another one may succeed. */
@@ -22,18 +23,20 @@ struct bench_conn {
 	const struct bench_conn_events *on;
 	struct conn *conn; /* NULL: closed */
 	struct peer_addr to;
-	bool is_ready;
-	int setup_key; /* the API of the request in flight, until it is ready */
+	bool is_ready; /* stays set during a renewal */
 	uint32_t n_sent, n_received;
-	int64_t opened_us;
-	struct bench_versions versions;
-	struct sasl_client sasl;
-	struct arena setup_mem;
+	int64_t setup_began_us;
+	struct setup setup;
+	struct setup_session session;
+	int16_t versions[BENCH_APIS]; /* by API key */
+	struct timer renewal;
 };
 
 /* The caller has set cli, env and on. */
 void bench_conn_open(struct bench_conn *, const struct peer_addr *);
 void bench_conn_close(struct bench_conn *); /* no event follows; a closed one is fine */
+/* Renews a session that is about to expire.  False: wait for `ready` before the next request. */
+must_check bool bench_conn_prepare_send(struct bench_conn *);
 void bench_conn_send(struct bench_conn *, int key, const void *request);
 /* Returns the header of the next request, for a caller that encodes and sends it itself. */
 struct request_header bench_conn_take_header(struct bench_conn *, int key);

@@ -86,7 +86,7 @@ static void send_due(void *stream)
 {
 	struct bench_stream *s = stream;
 
-	if (s->conn.is_ready && s->group->run->phase != BENCH_DONE)
+	if (s->group->run->phase != BENCH_DONE && bench_conn_prepare_send(&s->conn))
 		s->group->role->send(s);
 }
 
@@ -271,9 +271,10 @@ int64_t bench_group_check_timeouts(struct bench_group *g)
 		struct bench_stream *s = &g->streams[i];
 		int64_t age_us = env_mono_us(s->conn.env);
 
-		if (!s->conn.conn || (s->conn.is_ready && s->n_pending == 0))
+		if (!s->conn.conn ||
+		    (s->conn.is_ready && !s->conn.setup.request && s->n_pending == 0))
 			continue;
-		age_us -= s->conn.is_ready ? s->ring[s->first].sent_us : s->conn.opened_us;
+		age_us -= s->n_pending ? s->ring[s->first].sent_us : s->conn.setup_began_us;
 		oldest_us = i64_max(oldest_us, age_us);
 		if (age_us > g->run->cli->timeout_ms * 1000)
 			restart_stream(s, kerr_name(KERR_REQUEST_TIMED_OUT));

@@ -313,7 +313,8 @@ static void request_metadata(struct bench_conn *c)
 	struct metadata_request_topic topic;
 	struct metadata_request request = bench_cluster_build_request(run->cluster, &topic);
 
-	bench_conn_send(c, API_METADATA, &request);
+	if (bench_conn_prepare_send(c))
+		bench_conn_send(c, API_METADATA, &request);
 }
 
 static void on_metadata_lost(struct bench_conn *c, bool was_ready, const char *refusal)
@@ -357,7 +358,7 @@ static void refresh_metadata(struct bench_run *run)
 		return;
 	run->wants_metadata = false;
 	run->metadata_sent_us = now_us;
-	if (c->is_ready && now_us - c->opened_us < METADATA_TIMEOUT_US) {
+	if (c->is_ready && now_us - c->setup_began_us < METADATA_TIMEOUT_US) {
 		request_metadata(c);
 		return;
 	}

@@ -1,24 +1,13 @@
 #include "controller/cli/client/client_authn.h"
 
 #include "common/crypto/jaas.h"
-#include "common/crypto/sasl.h"
 #include "common/env/address.h"
 #include "common/rpc/node_authn.h"
-#include "common/wire/kerr.h"
 #include "controller/cli/client/client_conf.h"
-#include "kafka/apis.h"
-#include "kafka/sasl_authenticate.h"
-#include "kafka/sasl_handshake.h"
-
-#include <sys/random.h>
 
 struct cli_authn {
-	enum sasl_mechanism mechanism;
-	struct str user, password;
-	bool is_delegated; /* they are id and HMAC of a delegation token */
+	struct setup_conf setup;
 };
-
-/* ---- the file -------------------------------------------------------------------------------- */
 
 static bool refuse(struct cli *cli, const char *what)
 {
@@ -26,7 +15,7 @@ static bool refuse(struct cli *cli, const char *what)
 	return false;
 }
 
-static bool read_user(struct cli *cli, struct cli_authn *l)
+static bool read_user(struct cli *cli, struct setup_login *l)
 {
 	struct str text = client_conf_get(cli, "sasl.jaas.config");
 	const char *wrong;
@@ -49,109 +38,32 @@ static bool read_user(struct cli *cli, struct cli_authn *l)
 bool client_authn_load(struct cli *cli)
 {
 	struct str name = client_conf_get(cli, "sasl.mechanism");
-	struct cli_authn *l;
+	struct setup_conf setup = { .origin = client_conf_path(cli) };
 
 	if (!address_has_sasl(client_conf_get(cli, "security.protocol")))
 		return true;
-	l = arena_must(&cli->mem, sizeof(*l));
-	if (!sasl_find(name.n ? name : STR("SCRAM-SHA-256"), &l->mechanism) ||
-	    l->mechanism == SASL_BEARER)
+	if (!sasl_find(name.n ? name : STR("SCRAM-SHA-256"), &setup.login.mechanism) ||
+	    setup.login.mechanism == SASL_BEARER)
 		return refuse(cli, "sasl.mechanism must be SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN");
-	cli->authn = l;
-	return read_user(cli, l);
+	if (!read_user(cli, &setup.login))
+		return false;
+	setup.subject = arena_printf(&cli->mem, "user %s", cli_z(cli, setup.login.user)).at;
+	cli->authn = arena_must(&cli->mem, sizeof(*cli->authn));
+	cli->authn->setup = setup;
+	return true;
 }
 
-struct client_login client_authn_get_login(const struct cli *cli)
+struct setup_conf client_authn_get_setup(const struct cli *cli)
 {
-	const struct cli_authn *l = cli->authn;
+	struct setup_conf setup = cli->authn ? cli->authn->setup : (struct setup_conf){ 0 };
 
-	return (struct client_login){ sasl_name(l->mechanism), l->user, l->password,
-				      l->is_delegated };
+	setup.software = "weir";
+	return setup;
 }
 
 void client_authn_derive_secret(const struct cli *cli, struct secret *out)
 {
 	if (cli->authn)
-		node_authn_derive(cli->authn->user, cli->authn->password, out);
-}
-
-/* ---- a connection ---------------------------------------------------------------------------- */
-
-static enum err deny(struct kafka *k, struct str why)
-{
-	k->refusal =
-		arena_printf(&k->cli->mem, "%s:%d did not authenticate user %.*s: %.*s; see %s",
-			     k->to.host, k->to.port, (int)k->cli->authn->user.n,
-			     k->cli->authn->user.at, (int)why.n, why.at, client_conf_path(k->cli))
-			.at;
-	return ERR_DENIED;
-}
-
-static enum err choose(struct kafka *k, int64_t deadline_ms)
-{
-	struct sasl_handshake_request in = { .mechanism = sasl_name(k->cli->authn->mechanism) };
-	struct sasl_handshake_response out;
-	struct kafka_call call = { API_SASL_HANDSHAKE,
-				   1,
-				   &sasl_handshake_request_schema,
-				   &sasl_handshake_response_schema,
-				   &in,
-				   &out };
-	enum err e = kafka_exchange(k, &call, deadline_ms);
-
-	if (e || !out.error_code)
-		return e;
-	return deny(k, out.error_code == KERR_UNSUPPORTED_SASL_MECHANISM
-			       ? STR("the broker has not enabled this sasl.mechanism")
-			       : STR("this listener does not use SASL: check security.protocol"));
-}
-
-static enum err send_token(struct kafka *k, struct str token, int64_t deadline_ms,
-			   struct str *heard)
-{
-	struct sasl_authenticate_request in = { .auth_bytes = token };
-	struct sasl_authenticate_response out;
-	struct kafka_call call = { API_SASL_AUTHENTICATE,
-				   2,
-				   &sasl_authenticate_request_schema,
-				   &sasl_authenticate_response_schema,
-				   &in,
-				   &out };
-	enum err e = kafka_exchange(k, &call, deadline_ms);
-
-	if (e)
-		return e;
-	*heard = out.auth_bytes;
-	return out.error_code ? deny(k, out.error_message) : ERR_OK;
-}
-
-struct sasl_client client_authn_begin(const struct cli *cli, struct arena *mem)
-{
-	return (struct sasl_client){ .mechanism = cli->authn->mechanism,
-				     .user = cli->authn->user,
-				     .password = cli->authn->password,
-				     .scram.is_delegated = cli->authn->is_delegated,
-				     .scram.arena = mem };
-}
-
-enum err client_authn(struct kafka *k, int64_t deadline_ms)
-{
-	struct sasl_client c = client_authn_begin(k->cli, &k->cli->mem);
-	struct str heard = { 0 }, token;
-	struct prng prng; /* not in cli->authn, which threads share */
-	enum err e;
-
-	if (getrandom(&prng, sizeof(prng), 0) != sizeof(prng))
-		return deny(k, STR("the system's random number generator failed"));
-	e = choose(k, deadline_ms);
-	while (!e) {
-		const char *wrong = sasl_step(&c, sasl_nonce(&k->cli->mem, &prng), heard, &token);
-
-		if (wrong)
-			return deny(k, str_of(wrong));
-		if (str_null(token))
-			return ERR_OK;
-		e = send_token(k, token, deadline_ms, &heard);
-	}
-	return e;
+		node_authn_derive(cli->authn->setup.login.user, cli->authn->setup.login.password,
+				  out);
 }

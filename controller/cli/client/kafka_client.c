@@ -1,7 +1,4 @@
-/* kafka_client.c - blocking requests and responses, on the wire code that the brokers use.
- *
- * Each call names a version that both Weir and current Kafka support.  Nothing is negotiated, which
- * saves a round trip for each broker. */
+/* kafka_client.c - blocking requests and responses, on the wire code that the brokers use. */
 #include "controller/cli/client/kafka_client.h"
 #include "common/base/text.h"
 #include "common/net/tls_fd.h"
@@ -12,9 +9,124 @@
 #include "kafka/metadata.h"
 
 #include <stdio.h>
+#include <sys/random.h>
 #include <unistd.h>
 
 #define METADATA_VERSION 12
+
+struct kafka_response {
+	struct kafka_response *next;
+	size_t n;
+	char bytes[];
+};
+
+/* --explain: what goes over the wire, one line each. */
+static void explain(struct kafka *k, int key, int version, const char *arrow, size_t bytes)
+{
+	if (cli_switch(k->cli, "explain"))
+		fprintf(stderr, "%s %s:%d   %s v%d   %zu bytes\n", arrow, k->to.host, k->to.port,
+			api_find(key)->name, version, bytes);
+}
+
+static enum err send_frame(struct kafka *k, int key, int version, struct buf *frame,
+			   int64_t deadline_ms)
+{
+	enum err e;
+
+	if (!frame)
+		return ERR_LIMIT;
+	explain(k, key, version, "->", frame->len);
+	e = sock_send(k->fd, k->tls, frame->at, frame->len, deadline_ms);
+	buf_put(frame);
+	return e;
+}
+
+/* Keeps the responses in flight on the heap: the caller may release cli->mem before it reads them. */
+static enum err read_ahead(struct kafka *k, struct arena *mem, int64_t deadline_ms)
+{
+	struct kafka_response **at = &k->unread;
+	struct str frame;
+	enum err e;
+
+	for (int32_t id = k->answered_id; id < k->correlation_id; id++, at = &(*at)->next) {
+		if (*at)
+			continue;
+		if ((e = sock_recv_frame(k->fd, k->tls, mem, deadline_ms, &frame)))
+			return e;
+		*at = mem_alloc(sizeof(**at) + frame.n);
+		(*at)->n = frame.n;
+		memcpy((*at)->bytes, frame.at, frame.n);
+	}
+	return ERR_OK;
+}
+
+static void drop_oldest_unread(struct kafka *k)
+{
+	struct kafka_response *oldest = k->unread;
+
+	k->unread = oldest->next;
+	mem_free(oldest);
+}
+
+static enum err exchange_setup_request(struct kafka *k, struct setup *s, int64_t deadline_ms)
+{
+	char sentence[SETUP_WHY_BYTES];
+	struct str frame;
+	struct text why;
+	enum err e = send_frame(k, s->key, s->version, setup_encode_request(s, k->cli->bufs),
+				deadline_ms);
+
+	if (e || (e = sock_recv_frame(k->fd, k->tls, &s->mem, deadline_ms, &frame)))
+		return e;
+	explain(k, s->key, s->version, "<-", frame.n);
+	text_init(&why, sentence, sizeof(sentence));
+	e = setup_take_frame(s, frame, cli_now_ms() * 1000, &why);
+	if (e == ERR_DENIED)
+		k->refusal =
+			arena_printf(&k->cli->mem, "%s:%d %s", k->to.host, k->to.port, sentence).at;
+	return e;
+}
+
+static enum err run_setup(struct kafka *k, enum setup_step step, int64_t deadline_ms)
+{
+	struct prng prng; /* not in cli->authn, which threads share */
+	struct setup s;
+	enum err e;
+
+	if (getrandom(&prng, sizeof(prng), 0) != sizeof(prng))
+		return ERR_IO;
+	setup_begin(&s, client_authn_get_setup(k->cli), &k->session, &prng, step);
+	e = read_ahead(k, &s.mem, deadline_ms);
+	while (!e && s.request)
+		e = exchange_setup_request(k, &s, deadline_ms);
+	setup_fini(&s);
+	if (e) /* a connection that lacks a response is never reused */
+		k->correlation_id++;
+	return e;
+}
+
+static enum err renew_session(struct kafka *k, int64_t deadline_ms)
+{
+	int64_t now_ms = cli_now_ms(), wait_ms = k->session.renewable_at_us / 1000 - now_ms;
+
+	if (!setup_is_expiring(&k->session, now_ms * 1000))
+		return ERR_OK;
+	if (wait_ms > 0)
+		cli_sleep_ms(wait_ms);
+	return run_setup(k, SETUP_SASL, deadline_ms);
+}
+
+enum err kafka_choose_version(struct kafka *k, int key, struct version_range wanted,
+			      int64_t deadline_ms, int *version)
+{
+	enum err e;
+
+	if (!k->session.has_versions && ((e = renew_session(k, deadline_ms)) ||
+					 (e = run_setup(k, SETUP_VERSIONS, deadline_ms))))
+		return e;
+	*version = setup_choose_version(&k->session, key, wanted);
+	return *version < 0 ? ERR_UNSUPPORTED : ERR_OK;
+}
 
 enum err kafka_dial(struct kafka *k, struct cli *cli, struct addr to, int64_t deadline_ms)
 {
@@ -31,7 +143,7 @@ enum err kafka_open(struct kafka *k, struct cli *cli, struct addr to, int64_t de
 {
 	enum err e = kafka_dial(k, cli, to, deadline_ms);
 
-	if (!e && cli->authn && (e = client_authn(k, deadline_ms))) {
+	if (!e && cli->authn && (e = run_setup(k, SETUP_SASL, deadline_ms))) {
 		k->refusal = kafka_refusal(k); /* that of TLS would be gone after the close */
 		kafka_close(k);
 	}
@@ -65,6 +177,8 @@ void kafka_close(struct kafka *k)
 {
 	if (k->fd >= 0)
 		close(k->fd);
+	while (k->unread)
+		drop_oldest_unread(k);
 	tls_free(k->tls);
 	k->tls = NULL;
 	k->fd = -1;
@@ -77,20 +191,6 @@ enum err kafka_exchange(struct kafka *k, const struct kafka_call *c, int64_t dea
 	return e ? e : kafka_receive(k, c, deadline_ms);
 }
 
-/* --explain: what goes over the wire, one line each. */
-static void explain(struct kafka *k, const struct kafka_call *c, const char *arrow, size_t bytes)
-{
-	const char *name = "?";
-
-	if (!cli_switch(k->cli, "explain"))
-		return;
-	for (int i = 0; i < KAFKA_APIS; i++)
-		if (kafka_apis[i].key == c->key)
-			name = kafka_apis[i].name;
-	fprintf(stderr, "%s %s:%d   %s v%d   %zu bytes\n", arrow, k->to.host, k->to.port, name,
-		c->version, bytes);
-}
-
 enum err kafka_receive(struct kafka *k, const struct kafka_call *c, int64_t deadline_ms)
 {
 	struct str frame;
@@ -99,9 +199,13 @@ enum err kafka_receive(struct kafka *k, const struct kafka_call *c, int64_t dead
 	enum err e;
 
 	ASSERT(k->fd >= 0 && k->answered_id < k->correlation_id);
-	if ((e = sock_recv_frame(k->fd, k->tls, &k->cli->mem, deadline_ms, &frame)))
+	if (k->unread) {
+		frame = arena_str(&k->cli->mem, (struct str){ k->unread->bytes, k->unread->n });
+		drop_oldest_unread(k);
+	} else if ((e = sock_recv_frame(k->fd, k->tls, &k->cli->mem, deadline_ms, &frame))) {
 		return e;
-	explain(k, c, "<-", frame.n);
+	}
+	explain(k, c->key, c->version, "<-", frame.n);
 	reader_init(&r, frame.at, frame.n);
 	if ((e = response_header_decode(&r, c->key, c->version, &id)))
 		return e;
@@ -116,18 +220,15 @@ enum err kafka_send(struct kafka *k, const struct kafka_call *c, int64_t deadlin
 {
 	struct request_header h = { .api_key = (int16_t)c->key,
 				    .api_version = (int16_t)c->version,
-				    .correlation_id = ++k->correlation_id,
 				    .client_id = STR("weir") };
-	struct buf *frame = request_frame(k->cli->bufs, &h, c->in_schema, c->in);
 	enum err e;
 
 	ASSERT(k->fd >= 0);
-	if (!frame)
-		return ERR_LIMIT;
-	explain(k, c, "->", frame->len);
-	e = sock_send(k->fd, k->tls, frame->at, frame->len, deadline_ms);
-	buf_put(frame);
-	return e;
+	if ((e = renew_session(k, deadline_ms)))
+		return e;
+	h.correlation_id = ++k->correlation_id;
+	return send_frame(k, c->key, c->version,
+			  request_frame(k->cli->bufs, &h, c->in_schema, c->in), deadline_ms);
 }
 
 enum err kafka_knock(struct cli *cli, struct addr at, int64_t deadline_ms)

@@ -1,12 +1,13 @@
 /* kafka_client.h - one blocking Kafka connection: a request, its response, in versions we name.
  *
- * Versions are chosen by the caller from what every broker since 4.0 speaks, so there is no
- * ApiVersions round.  Responses are views into cli->mem.
+ * ApiVersions is sent only for kafka_choose_version, so a caller that names a version of every
+ * broker since 4.0 saves a round trip.  A SASL session that is about to expire is renewed before
+ * the next request.  Responses are views into cli->mem.
  *
  * kafka_exchange is one question and its answer; several may also be sent first and received then,
  * in the same order, which costs one round trip in all. */
 #pragma once
-#include "common/wire/schema.h"
+#include "common/client/setup.h"
 #include "common/meta/image.h"
 #include "controller/cli/base/cli.h"
 #include "controller/cli/client/sock.h"
@@ -19,6 +20,8 @@ struct kafka {
 	int64_t opened_ms;
 	int32_t correlation_id, answered_id; /* of the last one sent, and received */
 	const char *refusal; /* why it did not let us in, in cli->mem */
+	struct setup_session session;
+	struct kafka_response *unread; /* responses that a setup had to read ahead, oldest first */
 };
 
 struct kafka_call {
@@ -31,6 +34,10 @@ struct kafka_call {
 /* Logged in, if the client's properties say as whom. */
 must_check enum err kafka_open(struct kafka *, struct cli *, struct addr, int64_t deadline_ms);
 must_check enum err kafka_dial(struct kafka *, struct cli *, struct addr, int64_t deadline_ms);
+/* Finds the highest version in the range that the broker supports.  ERR_UNSUPPORTED: there is none,
+ * and the connection stays usable. */
+must_check enum err kafka_choose_version(struct kafka *, int key, struct version_range,
+					 int64_t deadline_ms, int *version);
 must_check enum err kafka_send(struct kafka *, const struct kafka_call *, int64_t deadline_ms);
 must_check enum err kafka_receive(struct kafka *, const struct kafka_call *, int64_t deadline_ms);
 must_check enum err kafka_exchange(struct kafka *, const struct kafka_call *, int64_t deadline_ms);

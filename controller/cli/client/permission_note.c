@@ -10,8 +10,7 @@
 /* Only the broker knows the principal of a certificate or a delegation token. */
 static const char *get_principal(struct cli *cli)
 {
-	struct client_login login =
-		cli->authn ? client_authn_get_login(cli) : (struct client_login){ 0 };
+	struct setup_login login = client_authn_get_setup(cli).login;
 
 	return login.user.n && !login.is_delegated ? cli_z(cli, login.user) : "PRINCIPAL";
 }

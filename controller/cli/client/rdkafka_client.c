@@ -5,6 +5,7 @@
 #include "common/net/tls_export.h"
 #include "controller/cli/client/client_authn.h"
 #include "controller/cli/client/client_conf.h"
+#include "controller/cli/client/kafka_client.h"
 #include "controller/cli/client/link_targets.h"
 #include "kafka/apis.h"
 #include "kafka/metadata.h"
@@ -54,13 +55,11 @@ static enum err probe_broker(struct cli *cli, struct addr at, int64_t timeout_ms
 				   &in,
 				   &out };
 	struct kafka k;
-	enum err e = kafka_dial(&k, cli, at, deadline_ms);
+	enum err e = kafka_open(&k, cli, at, deadline_ms);
 
 	schema_init(&metadata_request_schema, &in);
 	in.topics = &none;
 	in.n_topics = 0;
-	if (!e && cli->authn)
-		e = client_authn(&k, deadline_ms);
 	if (!e)
 		e = kafka_exchange(&k, &call, deadline_ms);
 	if (e && !*refusal)
@@ -161,7 +160,7 @@ static bool set_tls(struct cli *cli, rd_kafka_conf_t *conf)
 
 static bool set_sasl(struct cli *cli, rd_kafka_conf_t *conf)
 {
-	struct client_login login = client_authn_get_login(cli);
+	struct setup_login login = client_authn_get_setup(cli).login;
 
 	if (login.is_delegated) {
 		cli_fail(cli, CLI_USAGE,
@@ -177,7 +176,7 @@ static bool set_sasl(struct cli *cli, rd_kafka_conf_t *conf)
 			 client_conf_path(cli));
 		return false;
 	}
-	return rdkafka_set_property(cli, conf, "sasl.mechanism", cli_z(cli, login.mechanism)) &&
+	return rdkafka_set_property(cli, conf, "sasl.mechanism", sasl_name(login.mechanism).at) &&
 	       rdkafka_set_property(cli, conf, "sasl.username", cli_z(cli, login.user)) &&
 	       rdkafka_set_property(cli, conf, "sasl.password", cli_z(cli, login.password));
 }

@@ -124,9 +124,10 @@ void source_cluster_close(struct source_cluster *s)
 
 static void export_login(const struct cli *cli, struct source_options *o)
 {
-	struct client_login login = client_authn_get_login(cli);
+	struct setup_login login = client_authn_get_setup(cli).login;
 
-	o->has_sasl = sasl_find(login.mechanism, &o->mechanism);
+	o->has_sasl = true;
+	o->mechanism = login.mechanism;
 	o->user = login.user;
 	o->password = login.password;
 	o->is_delegated = login.is_delegated;

@@ -1,7 +1,6 @@
 /* bench_test.c - the pure parts of weir bench: percentiles, batches and API versions. */
 #include "controller/cli/bench/bench_batches.h"
 #include "controller/cli/bench/bench_histogram.h"
-#include "controller/cli/bench/bench_versions.h"
 #include "tests/lib/test.h"
 
 #include <stdlib.h>
@@ -84,24 +83,4 @@ TEST(batches_are_valid_current_and_within_their_size)
 		bench_pool_fini(&pool);
 	}
 	bufpool_free(bufs);
-}
-
-TEST(the_highest_common_version_is_chosen)
-{
-	struct api_versions_response_api apis[] = { { API_PRODUCE, 0, 7 },
-						    { API_FETCH, 4, 99 },
-						    { API_LIST_OFFSETS, 0, 4 },
-						    { API_METADATA, 0, 8 },
-						    { 9999, 0, 1 } };
-	struct api_versions_response response = { .api_keys = apis, .n_api_keys = ARRAY_LEN(apis) };
-	struct bench_versions v;
-	const char *missing;
-
-	EXPECT(!bench_versions_choose(&v, &response));
-	EXPECT_EQ(v.of[API_PRODUCE], 7);
-	EXPECT_EQ(v.of[API_FETCH], 12);
-	EXPECT_EQ(v.of[API_CREATE_TOPICS], -1);
-	apis[1].min_version = 13;
-	missing = bench_versions_choose(&v, &response);
-	EXPECT(missing && strcmp(missing, "Fetch") == 0);
 }
