@@ -2,6 +2,7 @@
 #include "controller/cli/client/sock.h"
 #include "common/base/endian.h"
 #include "common/base/text.h"
+#include "common/env/address.h"
 #include "common/net/tls_fd.h"
 
 #include <errno.h>
@@ -18,34 +19,25 @@
 #define STAGGER_MS 250 /* RFC 8305, section 8 */
 
 /* As in Kafka's clients, the NAME:// of a listener is ignored: security.protocol decides. */
-static struct str skip_listener_name(struct str text)
+static bool parse_with_port(struct str text, struct peer_addr *out)
 {
-	struct str rest = text, name;
+	struct str name;
 
-	return str_cut(&rest, ':', &name) && name.n > 0 && rest.n > 0 &&
-			       str_skip_prefix(&rest, STR("//"))
-		       ? rest
-		       : text;
+	return !address_parse(text, out) || !address_parse_listener(text, &name, out);
 }
 
 bool addr_parse(struct cli *cli, struct str text, int32_t port, struct addr *out)
 {
-	struct str host = skip_listener_name(str_trim(text));
-	/* An address of IPv6 has colons of its own: the port's stands behind the bracket. */
-	const char *colon = memrchr(host.at, ':', host.n), *bracket = memrchr(host.at, ']', host.n);
+	const char *given = cli_z(cli, str_trim(text)), *colon = strrchr(given, ':');
+	/* The last colon may also be that of NAME:// or of a bracketed IPv6 address. */
+	bool has_port = colon && !strpbrk(colon, "/]");
+	struct peer_addr at;
 
-	out->port = port;
-	if (colon && colon > bracket) {
-		struct str number = { colon + 1, (size_t)(host.at + host.n - colon - 1) };
-
-		if (parse_i32(number, &out->port) || out->port <= 0 || out->port > 65535)
-			return false;
-		host.n = (size_t)(colon - host.at);
-	}
-	if (host.n >= 2 && host.at[0] == '[' && host.at[host.n - 1] == ']')
-		host = (struct str){ host.at + 1, host.n - 2 };
-	out->host = cli_z(cli, host);
-	return host.n > 0 && out->port > 0;
+	if (!parse_with_port(
+		    has_port ? str_of(given) : arena_printf(&cli->mem, "%s:%d", given, port), &at))
+		return false;
+	*out = (struct addr){ cli_z(cli, str_of(at.host)), at.port };
+	return at.host[0] && at.port > 0;
 }
 
 /* ERR_OK: the fd is ready for `events`. */

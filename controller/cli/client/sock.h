@@ -11,7 +11,7 @@ struct addr {
 	int32_t port;
 };
 
-/* "host:9092", "[::1]:9092", "host" with `port`; text in cli->mem. */
+/* An address or listener of address.h, with `port` as the default.  The host is in cli->mem. */
 must_check bool addr_parse(struct cli *, struct str, int32_t port, struct addr *);
 /* ERR_NOT_FOUND: no such host; ERR_REFUSED: nobody listens; ERR_TIMEOUT. */
 must_check enum err sock_dial(struct addr, int64_t deadline_ms, int *fd);
