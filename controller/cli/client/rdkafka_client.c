@@ -13,6 +13,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -20,6 +21,7 @@
 #define PROBE_MS 2000            /* for each address but the last */
 #define PROBE_METADATA_VERSION 4 /* librdkafka uses it too, so every cluster supports it */
 #define ERROR_BYTES 512
+#define CORRECT_SCRAM_SINCE 0x02060100 /* librdkafka 2.6.1 */
 
 /* Not in the configuration's opaque pointer, which belongs to the caller. */
 static struct tls_context *verifying_context;
@@ -183,10 +185,26 @@ static bool set_sasl(struct cli *cli, rd_kafka_conf_t *conf)
 
 /* ---- clients --------------------------------------------------------------------------------- */
 
-static void drop_log_line(const rd_kafka_t *client, int level, const char *facility,
-			  const char *line)
+/* librdkafka retries a refused login in silence, and the command would end with a transport error.
+ * The nonce cannot be corrected from outside, because the proof signs it. */
+static void warn_of_refused_scram(const rd_kafka_t *client, int level, const char *facility,
+				  const char *line)
 {
-	(void)client, (void)level, (void)facility, (void)line;
+	static atomic_bool has_warned;
+
+	(void)client, (void)level, (void)facility;
+	if (rd_kafka_version() >= CORRECT_SCRAM_SINCE ||
+	    !strstr(line, "SASL authentication error") || !strstr(line, "SCRAM") ||
+	    atomic_exchange(&has_warned, true))
+		return;
+	fprintf(stderr,
+		"warning: a broker refused the SCRAM authentication of librdkafka %s, which this "
+		"command uses. "
+		"Unless the password has just changed, the cause is a wrong nonce, which Apache "
+		"Kafka 4 rejects: "
+		"install librdkafka 2.6.1 or later (Debian 13 has it), or authenticate with PLAIN "
+		"or a certificate\n",
+		rd_kafka_version_str());
 }
 
 rd_kafka_conf_t *rdkafka_new_conf(struct cli *cli, const char *bootstrap)
@@ -200,7 +218,7 @@ rd_kafka_conf_t *rdkafka_new_conf(struct cli *cli, const char *bootstrap)
 		return NULL;
 	conf = rd_kafka_conf_new();
 	if (!cli_switch(cli, "explain"))
-		rd_kafka_conf_set_log_cb(conf, drop_log_line);
+		rd_kafka_conf_set_log_cb(conf, warn_of_refused_scram);
 	if (rdkafka_set_property(cli, conf, "bootstrap.servers", format_brokers(cli, &brokers)) &&
 	    rdkafka_set_property(cli, conf, "client.id", "weir") &&
 	    rdkafka_set_property(cli, conf, "security.protocol",
