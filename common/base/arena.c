@@ -10,6 +10,7 @@
  * that kind needs a single chunk: arena_reset then only sets n to 0, and a connection in a steady
  * state never meets the heap. */
 #include "common/base/arena.h"
+#include "common/base/arena_merge.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -80,6 +81,19 @@ void arena_release(struct arena *a, struct arena_mark m)
 	m.last->n = m.n;
 	a->last = m.last;
 	a->used_bytes = m.used_bytes;
+}
+
+void arena_merge(struct arena *to, struct arena *from)
+{
+	if (!from->first)
+		return;
+	if (to->last)
+		to->last->next = from->first;
+	else
+		to->first = from->first;
+	to->last = from->last;
+	to->used_bytes = size_min(to->used_bytes + from->used_bytes, to->max_bytes);
+	arena_init(from, from->max_bytes);
 }
 
 /* The limit is on what callers asked for, rounded to 16, not on what the chunks take: a decoder's

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <openssl/err.h>
 #include <poll.h>
+#include <pthread.h>
 
 /* OpenSSL's own would raise SIGPIPE, which a command that prints into a pipe leaves alone. */
 static int send_quietly(BIO *b, const char *bytes, int n)
@@ -17,13 +18,20 @@ static int send_quietly(BIO *b, const char *bytes, int n)
 	return (int)sent;
 }
 
+static BIO_METHOD *method;
+
+static void create_method(void)
+{
+	method = tls_out_method(send_quietly);
+}
+
 struct tls *tls_fd_new(struct tls_context *context, int fd, const char *host)
 {
-	static BIO_METHOD *method;
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	struct tls *t = tls_new(context, host);
 	BIO *in = BIO_new_socket(fd, BIO_NOCLOSE), *out;
 
-	method = method ? method : tls_out_method(send_quietly);
+	(void)pthread_once(&once, create_method);
 	out = BIO_new(method);
 	ASSERT(in && out);
 	BIO_set_data(out, (void *)(intptr_t)fd);

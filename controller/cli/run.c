@@ -6,6 +6,7 @@
 #include "controller/cli/base/cli.h"
 #include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/client_tls.h"
+#include "controller/cli/client/cluster.h"
 #include "controller/cli/client/connection_pool.h"
 #include "controller/cli/compat/compat.h"
 #include "controller/cli/client/link.h"
@@ -41,6 +42,7 @@ int cli_main(int argc, char **argv)
 	arena_init(&conf_mem, MEMORY_BYTES_MAX);
 	cli.conf_mem = &conf_mem;
 	cli.connections = connection_pool_new();
+	cli.cluster = cluster_new();
 	cli.bufs = bufpool_new(KEEP_BYTES);
 	if (tool)
 		code = compat_main(&cli, tool, argc, argv);
@@ -51,6 +53,7 @@ int cli_main(int argc, char **argv)
 		code = CLI_USAGE;
 	code = flush_answer(&cli, code);
 	link_close(cli.link);
+	cluster_free(cli.cluster);
 	connection_pool_free(cli.connections);
 	client_tls_free(&cli);
 	arena_fini(&conf_mem);

@@ -81,6 +81,7 @@ struct cmd {
 #define CLI_ARGS_MAX 256
 #define CLI_GIVEN_MAX 128
 #define CLI_PROFILE_MAX 64
+struct cluster;
 struct connection_pool;
 struct cli_link;
 struct cli_authn;
@@ -112,6 +113,7 @@ struct cli {
 	char profile[CLI_PROFILE_MAX + 1]; /* the named profile that this command uses, or empty */
 	struct arena *conf_mem; /* for the properties, which outlive resets of mem; NULL: mem */
 	struct connection_pool *connections; /* NULL: connections are not reused */
+	struct cluster *cluster;             /* cluster.h */
 	struct arena mem;
 	struct bufpool *bufs;
 	struct cli_link *link; /* to the control plane; NULL until link_call needs it */

@@ -1,23 +1,11 @@
 /* broker_request.c - see broker_request.h. */
 #include "controller/cli/client/broker_request.h"
-#include "controller/cli/client/connection_pool.h"
+#include "controller/cli/client/cluster.h"
 
 enum err broker_request(struct cli *cli, const struct image_broker *b,
 			const struct kafka_call *call, int64_t timeout_ms)
 {
-	int64_t deadline_ms = cli_now_ms() + i64_min(timeout_ms, cli->timeout_ms);
-	struct kafka k;
-	enum err e;
-
-	if (b->n_endpoints == 0)
-		return ERR_NOT_FOUND;
-	if (cli_flag(cli, "saved"))
-		return ERR_REFUSED;
-	e = connection_pool_take(&k, cli, kafka_addr(cli, b), deadline_ms);
-	if (!e)
-		e = kafka_exchange(&k, call, deadline_ms);
-	connection_pool_return(&k);
-	return e;
+	return cluster_request(cli, b->id, *call, timeout_ms);
 }
 
 enum err broker_request_any(struct cli *cli, const struct image *image, int32_t id,

@@ -1,19 +1,19 @@
 /* connection_pool.c - see connection_pool.h.
  *
- * No request is sent twice.  Instead, a connection is reused only while it is young and its broker
- * has not closed it, so that a command that runs for hours meets neither an expired session nor a
- * connection that a firewall has dropped. */
+ * A write is not sent twice, so a connection is reused only if it was in use a moment ago and its
+ * broker has not closed it: a firewall may have dropped an older one. */
 #include "controller/cli/client/connection_pool.h"
 
 #include <poll.h>
 #include <unistd.h>
 
 #define KEPT_MAX 64
-#define AGE_MS_MAX 2000
+#define IDLE_MS_MAX 2000
 
 struct kept_connection {
 	struct kafka kafka;
 	char host[256];
+	int64_t returned_ms;
 };
 struct connection_pool {
 	pid_t owner; /* other threads and forked children open their own connections */
@@ -47,17 +47,18 @@ void connection_pool_free(struct connection_pool *pool)
 }
 
 /* With no request in flight, only the end of the connection makes it readable. */
-static bool is_fresh(const struct kafka *k)
+static bool is_fresh(const struct kept_connection *kept)
 {
-	struct pollfd events = { .fd = k->fd, .events = POLLIN };
+	struct pollfd events = { .fd = kept->kafka.fd, .events = POLLIN };
 
-	return cli_now_ms() - k->opened_ms < AGE_MS_MAX && poll(&events, 1, 0) == 0;
+	return cli_now_ms() - kept->returned_ms < IDLE_MS_MAX && poll(&events, 1, 0) == 0;
 }
 
-enum err connection_pool_take(struct kafka *k, struct cli *cli, struct addr to, int64_t deadline_ms)
+void connection_pool_take_idle(struct kafka *k, struct cli *cli, struct addr to)
 {
 	struct connection_pool *pool = cli->connections;
 
+	*k = (struct kafka){ .cli = cli, .fd = -1, .to = to };
 	for (int i = 0; is_usable(pool) && i < pool->n; i++) {
 		struct kept_connection *kept = &pool->v[i];
 
@@ -66,13 +67,17 @@ enum err connection_pool_take(struct kafka *k, struct cli *cli, struct addr to, 
 		*k = kept->kafka;
 		k->cli = cli;
 		k->to = to;
+		if (!is_fresh(kept))
+			kafka_close(k);
 		*kept = pool->v[--pool->n];
-		if (is_fresh(k))
-			return ERR_OK;
-		kafka_close(k);
-		break;
+		return;
 	}
-	return kafka_open(k, cli, to, deadline_ms);
+}
+
+enum err connection_pool_take(struct kafka *k, struct cli *cli, struct addr to, int64_t deadline_ms)
+{
+	connection_pool_take_idle(k, cli, to);
+	return k->fd >= 0 ? ERR_OK : kafka_open(k, cli, to, deadline_ms);
 }
 
 void connection_pool_return(struct kafka *k)
@@ -87,6 +92,7 @@ void connection_pool_return(struct kafka *k)
 	}
 	kept = &pool->v[pool->n++];
 	kept->kafka = *k;
+	kept->returned_ms = cli_now_ms();
 	memcpy(kept->host, k->to.host, strlen(k->to.host) + 1);
 	k->fd = -1;
 	k->tls = NULL;

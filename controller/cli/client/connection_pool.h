@@ -9,6 +9,8 @@ void connection_pool_free(struct connection_pool *);
 /* Closes the kept connections; NULL is fine. */
 void connection_pool_clear(struct connection_pool *);
 
+/* Takes the kept connection to an address; fd is -1 if there is none. */
+void connection_pool_take_idle(struct kafka *, struct cli *, struct addr);
 /* As kafka_open, but takes a kept connection if there is one. */
 must_check enum err connection_pool_take(struct kafka *, struct cli *, struct addr,
 					 int64_t deadline_ms);

@@ -1,9 +1,7 @@
 /* coordinator.h - which broker coordinates a group, or a transactional id. */
 #pragma once
 #include "controller/cli/client/view.h"
-
-/* as in FindCoordinator */
-enum coordinator_kind { COORDINATOR_OF_GROUP, COORDINATOR_OF_TRANSACTION };
+#include "controller/cli/client/cluster.h"
 
 #define COORDINATOR_ASK_MS 10000
 /* An exit code. */

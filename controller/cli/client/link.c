@@ -10,6 +10,7 @@
 #include "common/wire/kerr.h"
 #include "controller/cli/client/apache_kafka.h"
 #include "controller/cli/client/broker_snapshot.h"
+#include "controller/cli/client/cluster.h"
 #include "controller/cli/client/kafka_client.h"
 #include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/link_targets.h"
@@ -476,6 +477,22 @@ static const char *closed_text(struct cli *cli)
 		.at;
 }
 
+/* Requests to brokers start at the address that has just responded. */
+static void set_bootstrap(struct cli *cli, const struct target *to, int n,
+			  const struct target *found)
+{
+	struct broker_addresses brokers = { 0 };
+	int first = 0;
+
+	for (int i = 0; i < n; i++) {
+		if (&to[i] == found)
+			first = brokers.n;
+		if (!to[i].is_controller)
+			brokers.at[brokers.n++] = to[i].addr;
+	}
+	cluster_set_bootstrap(cli, &brokers, first);
+}
+
 /* The first one that does not answer has cost its time; those after it get less. */
 static int search(struct cli *cli, struct cli_link *link, const char *what)
 {
@@ -503,6 +520,7 @@ static int search(struct cli *cli, struct cli_link *link, const char *what)
 			}
 		}
 		if (!e) {
+			set_bootstrap(cli, to, n, to[i].is_controller ? alive : &to[i]);
 			go_to_active(cli, link, to[i], active, patience_ms);
 			return CLI_OK;
 		}
@@ -525,6 +543,7 @@ static int search(struct cli *cli, struct cli_link *link, const char *what)
 		if (alive)
 			patience_ms = i64_min(patience_ms, AGAIN_MS);
 	}
+	set_bootstrap(cli, to, n, kafka ? kafka : alive);
 	if (kafka)
 		return adopt_kafka(cli, link, *kafka);
 	if (alive && adopt_orphan(cli, link, *alive, tried))

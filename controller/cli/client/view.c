@@ -2,6 +2,7 @@
 #include "controller/cli/client/view.h"
 #include "common/base/text.h"
 #include "common/meta/replica_dirs.h"
+#include "controller/cli/client/cluster.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
 
@@ -59,6 +60,7 @@ static int load(struct cli *cli, struct view *v)
 	if (!v->image)
 		return cli_fail(cli, CLI_FAILED,
 				"read the cluster's metadata: the snapshot is invalid");
+	cluster_set_image(cli, v->image);
 	return CLI_OK;
 }
 
