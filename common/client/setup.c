@@ -12,6 +12,7 @@
 #define SESSION_MS_MAX (INT64_C(365) * 86400000)
 #define RENEWAL_PERMILLE 850   /* of the session's lifetime, as in Kafka's clients */
 #define RENEWAL_MIN_US 1100000 /* brokers refuse to authenticate twice in a second */
+#define MARGIN_MIN_US 1500000  /* for a request to reach a busy broker */
 #define QUOTE_BYTES_MAX 160
 #define API_VERSIONS_PREFERRED 3
 
@@ -205,6 +206,12 @@ static enum err take_mechanisms(struct setup *s, const struct sasl_handshake_res
 	return ERR_DENIED;
 }
 
+static int64_t choose_renewal_delay_us(int64_t lifetime_ms)
+{
+	return i64_min(lifetime_ms * RENEWAL_PERMILLE,
+		       i64_max(lifetime_ms * 1000 - MARGIN_MIN_US, RENEWAL_MIN_US));
+}
+
 /* The broker's own words are left out if they repeat the password. */
 static enum err take_token(struct setup *s, const struct sasl_authenticate_response *out,
 			   int64_t now_us, struct text *why)
@@ -214,7 +221,7 @@ static enum err take_token(struct setup *s, const struct sasl_authenticate_respo
 
 	if (!out->error_code) {
 		s->session->renew_at_us =
-			lifetime_ms > 0 ? now_us + lifetime_ms * RENEWAL_PERMILLE : 0;
+			lifetime_ms > 0 ? now_us + choose_renewal_delay_us(lifetime_ms) : 0;
 		s->session->renewable_at_us = now_us + RENEWAL_MIN_US;
 		return answer_challenge(s, out->auth_bytes, why);
 	}

@@ -285,4 +285,5 @@ def a_session_ends_unless_the_client_logs_in_again():
         c.logged("a SASL session expired", "User:alice")
 
 
-main()
+if __name__ == "__main__":
+    main()

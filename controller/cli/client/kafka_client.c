@@ -41,7 +41,7 @@ static enum err send_frame(struct kafka *k, int key, int version, struct buf *fr
 	return e;
 }
 
-/* Keeps the responses in flight on the heap: the caller may release cli->mem before it reads them. */
+/* Keeps the responses in flight on the heap: the caller may release cli->mem meanwhile. */
 static enum err read_ahead(struct kafka *k, struct arena *mem, int64_t deadline_ms)
 {
 	struct kafka_response **at = &k->unread;

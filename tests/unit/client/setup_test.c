@@ -112,6 +112,9 @@ TEST(a_session_is_renewed_before_it_expires_but_not_within_a_second)
 	EXPECT(!setup_is_expiring(&rig.session, NOW_US + 800000));
 	EXPECT(setup_is_expiring(&rig.session, NOW_US + 900000));
 	EXPECT(rig.session.renewable_at_us > NOW_US + 1000000);
+	response.session_lifetime_ms = 3000;
+	EXPECT_OK(respond_to_login(SASL_PLAIN, response));
+	EXPECT_EQ(rig.session.renew_at_us, NOW_US + 1500000);
 	response.session_lifetime_ms = INT64_MAX;
 	EXPECT_OK(respond_to_login(SASL_PLAIN, response));
 	EXPECT(!setup_is_expiring(&rig.session, 1000 * NOW_US));
