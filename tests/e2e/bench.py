@@ -230,7 +230,7 @@ def it_uses_tls_and_sasl_and_reports_refusals():
         said = bench(c, "produce", *log_in("another password"), code=3).stderr
         expect("did not authenticate" in said and "another password" not in said, said)
         c.kill(1)
-        expect("cannot reach the cluster" in bench(c, "produce", code=3).stderr, "a stopped broker")
+        expect("cannot reach a broker" in bench(c, "produce", code=3).stderr, "a stopped broker")
 
 
 @test

@@ -1,5 +1,5 @@
 /* acquired_records_fuzz.c - two ranges of one-byte offsets, then any bytes as their batches. */
-#include "controller/cli/client/acquired_records.h"
+#include "controller/cli/client/share/acquired_records.h"
 
 #define N_RANGES 2
 #define RANGE_BYTES ((size_t)2 * N_RANGES)

@@ -6,8 +6,6 @@
 #include "controller/cli/bench/bench_run.h"
 
 #include "common/wire/kerr.h"
-#include "kafka/fetch.h"
-#include "kafka/list_offsets.h"
 
 #define MAX_WAIT_MS 100
 #define LATENCY_FETCH_BYTES (1 << 20)
@@ -17,46 +15,27 @@ static const struct bench_request *get_request(const struct bench_stream *s, int
 	return &s->ring[(s->first + i) % s->capacity];
 }
 
-static void send_list_offsets(struct bench_stream *s)
+/* ListOffsets names only the lanes that have no offset. */
+static struct kafka_call build_request(const struct bench_stream *s)
 {
 	struct bench_run *run = s->group->run;
-	struct list_offsets_request_topic topic = { .name = str_of(run->cluster->topic) };
-	struct list_offsets_request request = { .replica_id = -1, .topics = &topic, .n_topics = 1 };
+	struct partition_query *v = arena_must(&run->mem, sizeof(*v) * (size_t)s->n_pending);
+	int32_t max_bytes = run->options->mode == BENCH_LATENCY ? LATENCY_FETCH_BYTES
+								: run->options->batch_bytes;
+	struct fetch_limits limits = { max_bytes, max_bytes, MAX_WAIT_MS, false };
+	struct str topic = str_of(run->cluster->topic);
+	int n = 0;
 
-	topic.partitions =
-		schema_new(&list_offsets_request_partition_schema, &run->mem, s->n_pending);
 	for (int32_t i = 0; i < s->n_pending; i++) {
 		const struct bench_lane *lane = get_request(s, i)->lane;
 
-		if (lane->offset < 0) {
-			topic.partitions[topic.n_partitions].partition_index = lane->partition;
-			topic.partitions[topic.n_partitions++].timestamp = lane->offset;
-		}
+		if (s->fetch_key == API_FETCH || lane->offset < 0)
+			v[n++] = (struct partition_query){ topic, lane->partition, lane->offset,
+							   .leader_epoch = -1 };
 	}
-	bench_conn_send(&s->conn, API_LIST_OFFSETS, &request);
-}
-
-static void send_fetch(struct bench_stream *s)
-{
-	struct bench_run *run = s->group->run;
-	struct fetch_request_topic topic = { .topic = str_of(run->cluster->topic),
-					     .n_partitions = s->n_pending };
-	struct fetch_request request;
-
-	schema_init(&fetch_request_schema, &request);
-	request.max_wait_ms = MAX_WAIT_MS;
-	request.min_bytes = 1;
-	request.max_bytes = run->options->mode == BENCH_LATENCY ? LATENCY_FETCH_BYTES
-								: run->options->batch_bytes;
-	request.topics = &topic;
-	request.n_topics = 1;
-	topic.partitions = schema_new(&fetch_request_partition_schema, &run->mem, s->n_pending);
-	for (int32_t i = 0; i < s->n_pending; i++) {
-		topic.partitions[i].partition = get_request(s, i)->lane->partition;
-		topic.partitions[i].fetch_offset = get_request(s, i)->lane->offset;
-		topic.partitions[i].partition_max_bytes = request.max_bytes;
-	}
-	bench_conn_send(&s->conn, API_FETCH, &request);
+	if (s->fetch_key == API_FETCH)
+		return requests_build_fetch(&run->mem, v, n, limits, NULL);
+	return requests_build_list_offsets(&run->mem, v, n, UP_TO_HIGH_WATERMARK, NULL);
 }
 
 static bool may_send(const struct bench_run *run, const struct bench_lane *lane)
@@ -88,10 +67,8 @@ static void send_request(struct bench_stream *s)
 		bench_stream_push_request(s, (struct bench_request){ lane, due_us, now_us, 0 });
 	}
 	arena_reset(&run->mem);
-	if (s->n_pending > 0 && s->fetch_key == API_FETCH)
-		send_fetch(s);
-	else if (s->n_pending > 0)
-		send_list_offsets(s);
+	if (s->n_pending > 0)
+		bench_conn_send(&s->conn, s->fetch_key, build_request(s).in);
 }
 
 /* A lane that has moved may be the only work of its new stream. */
@@ -185,7 +162,7 @@ static void schedule_lane(struct bench_run *run, struct bench_lane *lane,
 	bool is_at_end = lane->offset >= p->high_watermark;
 
 	if (o->mode == BENCH_CONSUME && is_at_end)
-		lane->offset = p->log_start_offset >= 0 ? p->log_start_offset : BENCH_EARLIEST;
+		lane->offset = p->log_start_offset >= 0 ? p->log_start_offset : LIST_EARLIEST;
 	if (got.bytes == 0 && !is_at_end)
 		return; /* the response was full; this lane is first in the next request */
 	if (o->mode == BENCH_CONSUME && o->rate > 0 && got.bytes > 0) {
@@ -219,7 +196,7 @@ static bool receive_records(struct bench_stream *s, const struct buf *frame)
 			return false;
 		if (p->error_code == KERR_OFFSET_OUT_OF_RANGE)
 			request->lane->offset =
-				run->options->mode == BENCH_LATENCY ? BENCH_LATEST : BENCH_EARLIEST;
+				run->options->mode == BENCH_LATENCY ? LIST_LATEST : LIST_EARLIEST;
 		if (p->error_code) {
 			bench_request_fail(request, p->error_code, (struct str){ 0 });
 			continue;

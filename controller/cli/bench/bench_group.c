@@ -93,9 +93,9 @@ static void send_due(void *stream)
 static void connect_stream(void *stream)
 {
 	struct bench_stream *s = stream;
+	const struct peer_addr *to = routes_find_broker(cluster_get_routes(s->conn.cli), s->broker);
 
-	bench_conn_open(&s->conn,
-			&bench_cluster_find_broker(s->group->run->cluster, s->broker)->addr);
+	bench_conn_open(&s->conn, to ? to : &s->conn.to);
 }
 
 /* The requests in flight are repeated, so a broker may get their records twice. */
@@ -202,7 +202,7 @@ static struct bench_stream *choose_stream(struct bench_group *g, int32_t broker)
 
 static int32_t get_leader(const struct bench_group *g, const struct bench_lane *lane)
 {
-	return g->run->cluster->partitions[lane->partition].leader;
+	return g->run->cluster->leaders[lane->partition];
 }
 
 void bench_group_follow_leaders(struct bench_group *g)
@@ -240,7 +240,7 @@ void bench_group_start(struct bench_group *g, struct bench_run *run, const struc
 		heap_node_init(&g->lanes[i].node);
 		g->lanes[i].partition = i % n_partitions;
 		g->lanes[i].offset =
-			run->options->mode == BENCH_LATENCY ? BENCH_LATEST : BENCH_EARLIEST;
+			run->options->mode == BENCH_LATENCY ? LIST_LATEST : LIST_EARLIEST;
 	}
 	bench_group_follow_leaders(g);
 }

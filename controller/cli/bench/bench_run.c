@@ -310,11 +310,13 @@ static void on_phase_end(void *arg)
 static void request_metadata(struct bench_conn *c)
 {
 	struct bench_run *run = CONTAINER_OF(c, struct bench_run, metadata);
-	struct metadata_request_topic topic;
-	struct metadata_request request = bench_cluster_build_request(run->cluster, &topic);
+	struct kafka_call call;
 
-	if (bench_conn_prepare_send(c))
-		bench_conn_send(c, API_METADATA, &request);
+	if (!bench_conn_prepare_send(c))
+		return;
+	arena_reset(&run->mem);
+	call = requests_build_metadata(&run->mem, &run->cluster->topic, 1, false, NULL);
+	bench_conn_send(c, API_METADATA, call.in);
 }
 
 static void on_metadata_lost(struct bench_conn *c, bool was_ready, const char *refusal)
@@ -363,8 +365,8 @@ static void refresh_metadata(struct bench_run *run)
 		return;
 	}
 	bench_conn_close(c);
-	run->metadata_broker = (run->metadata_broker + 1) % run->cluster->n_brokers;
-	bench_conn_open(c, &run->cluster->brokers[run->metadata_broker].addr);
+	bench_conn_open(c,
+			routes_get_candidate(cluster_get_routes(run->cli), ++run->metadata_turn));
 }
 
 /* ---- the run --------------------------------------------------------------------------------- */

@@ -4,9 +4,6 @@
 #include "controller/cli/bench/bench_cluster.h"
 #include "controller/cli/bench/bench_group.h"
 
-#define BENCH_LATEST (-1) /* timestamps of ListOffsets */
-#define BENCH_EARLIEST (-2)
-
 enum bench_phase {
 	BENCH_FILL,    /* writes the records that a consume run reads from its own topic */
 	BENCH_CONNECT, /* until all connections are ready and all start offsets known */
@@ -42,7 +39,7 @@ struct bench_run {
 	bool wants_metadata;
 	int64_t metadata_sent_us; /* 0: no request is in flight */
 	int64_t metadata_timeout_us;
-	int32_t metadata_broker; /* an index */
+	uint32_t metadata_turn;
 };
 
 void bench_run_start(struct bench_run *);

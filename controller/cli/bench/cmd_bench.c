@@ -8,6 +8,8 @@
 #include "controller/cli/base/times.h"
 #include "controller/cli/bench/bench_report.h"
 #include "controller/cli/bench/bench_run.h"
+#include "controller/cli/client/bootstrap.h"
+#include "controller/cli/client/connection_pool.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -253,6 +255,7 @@ static int run_benchmark(struct bench_run *run, struct bench_options *o)
 	if (!code) {
 		if (!o->batch_bytes)
 			o->batch_bytes = choose_batch_bytes(o, run->cluster->n_partitions);
+		connection_pool_clear(run->cli->connections);
 		bench_run_start(run);
 		loops_run(loops);
 		bench_run_fini(run);
@@ -275,7 +278,7 @@ static int run_mode(struct cli *cli, enum bench_mode mode)
 				   .rate = mode == BENCH_LATENCY ? LATENCY_RATE : 0,
 				   .duration_ms = 10000,
 				   .warmup_ms = 2000 };
-	struct bench_cluster cluster;
+	struct bench_cluster cluster = { .cli = cli };
 	struct bench_run run = { .cli = cli, .options = &o, .cluster = &cluster };
 	struct timespec now;
 	int code = read_options(cli, &o);
@@ -285,7 +288,7 @@ static int run_mode(struct cli *cli, enum bench_mode mode)
 	ASSERT(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
 	run.command_start_us = now.tv_sec * 1000000 + now.tv_nsec / 1000;
 	run.result = mem_alloc(sizeof(*run.result));
-	code = bench_cluster_connect(&cluster, cli);
+	code = bootstrap_check_cluster(cli, NULL);
 	if (!code && !o.owns_topic)
 		code = open_named_topic(&cluster, &o);
 	if (!code)

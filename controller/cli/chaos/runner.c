@@ -12,6 +12,7 @@
 #include "controller/cli/chaos/schedule.h"
 #include "controller/cli/chaos/testbed/testbed.h"
 #include "controller/cli/chaos/workload/workload.h"
+#include "controller/cli/client/bootstrap.h"
 #include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/rdkafka_client.h"
 
@@ -329,7 +330,7 @@ static int connect_cluster(struct chaos_run *run)
 	struct text why;
 	int code;
 
-	if ((code = run->address ? rdkafka_check_cluster(run->cli, NULL) : start_testbed(run)))
+	if ((code = run->address ? bootstrap_check_cluster(run->cli, NULL) : start_testbed(run)))
 		return code;
 	text_init(&why, reason, sizeof(reason));
 	*probe = (struct probe){ .cli = run->cli,

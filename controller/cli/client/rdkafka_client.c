@@ -5,10 +5,7 @@
 #include "common/net/tls_export.h"
 #include "controller/cli/client/client_authn.h"
 #include "controller/cli/client/client_conf.h"
-#include "controller/cli/client/kafka_client.h"
 #include "controller/cli/client/link_targets.h"
-#include "kafka/apis.h"
-#include "kafka/metadata.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -18,8 +15,6 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define PROBE_MS 2000            /* for each address but the last */
-#define PROBE_METADATA_VERSION 4 /* librdkafka uses it too, so every cluster supports it */
 #define ERROR_BYTES 512
 #define CORRECT_SCRAM_SINCE 0x02060100 /* librdkafka 2.6.1 */
 
@@ -41,74 +36,6 @@ static const char *format_brokers(struct cli *cli, const struct broker_addresses
 			       .at;
 	}
 	return list;
-}
-
-static enum err probe_broker(struct cli *cli, struct addr at, int64_t timeout_ms,
-			     const char **refusal)
-{
-	int64_t deadline_ms = cli_now_ms() + timeout_ms;
-	struct metadata_request_topic none;
-	struct metadata_request in;
-	struct metadata_response out;
-	struct kafka_call call = { API_METADATA,
-				   PROBE_METADATA_VERSION,
-				   &metadata_request_schema,
-				   &metadata_response_schema,
-				   &in,
-				   &out };
-	struct kafka k;
-	enum err e = kafka_open(&k, cli, at, deadline_ms);
-
-	schema_init(&metadata_request_schema, &in);
-	in.topics = &none;
-	in.n_topics = 0;
-	if (!e)
-		e = kafka_exchange(&k, &call, deadline_ms);
-	if (e && !*refusal)
-		*refusal = kafka_refusal(&k);
-	kafka_close(&k);
-	return e;
-}
-
-static const char *describe_failure(struct cli *cli, enum err e)
-{
-	if (e != ERR_CLOSED)
-		return err_text(e);
-	if (cli->tls)
-		return "connection closed: not a broker, or a port without TLS";
-	return arena_printf(&cli->mem,
-			    "connection closed: not a broker, or a port that needs TLS or SASL: %s",
-			    client_conf_describe_remedy(cli))
-		.at;
-}
-
-int rdkafka_check_cluster(struct cli *cli, const char *bootstrap)
-{
-	const char *refusal = NULL;
-	struct broker_addresses brokers;
-	char tried[1024];
-	struct text t;
-
-	if (!link_find_brokers(cli, bootstrap, &brokers))
-		return CLI_USAGE;
-	text_init(&t, tried, sizeof(tried));
-	for (int i = 0; i < brokers.n; i++) {
-		struct addr at = brokers.at[i];
-		int64_t timeout_ms =
-			i + 1 < brokers.n ? i64_min(cli->timeout_ms, PROBE_MS) : cli->timeout_ms;
-		enum err e = probe_broker(cli, at, timeout_ms, &refusal);
-
-		if (!e)
-			return CLI_OK;
-		text_printf(&t, "%s%s:%d (%s)", i ? ", " : "", at.host, at.port,
-			    describe_failure(cli, e));
-	}
-	if (refusal)
-		return cli_fail(cli, CLI_UNREACHABLE, "%s", refusal);
-	return cli_fail(cli, CLI_UNREACHABLE,
-			"cannot reach a broker at %s. Give the cluster's address with -b "
-			"host:port, or start a cluster: weir local up",
-			tried);
 }
 
 /* ---- credentials ----------------------------------------------------------------------------- */

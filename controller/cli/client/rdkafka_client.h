@@ -2,15 +2,14 @@
  *
  * The commands that produce and consume records use librdkafka, and so does the workload of
  * `weir chaos`, whose verdict must not depend on Weir's own protocol code.  Share consumers are
- * the exception: share_consumer.h. */
+ * the exception: share_consumer.h.
+ *
+ * Call bootstrap_check_cluster first, because librdkafka retries in silence. */
 #pragma once
 #include "controller/cli/base/cli.h"
 
 #include <librdkafka/rdkafka.h>
 
-/* Call this first: librdkafka retries in silence, whereas this fails at once, with the cause, if no
- * broker responds or accepts the credentials.  Returns an exit code. */
-must_check int rdkafka_check_cluster(struct cli *, const char *bootstrap);
 /* Returns a configuration with the TLS and SASL settings that the other commands use.  `bootstrap`
  * NULL: the address from the flags, the environment or the profile.  NULL: an error was printed. */
 rd_kafka_conf_t *rdkafka_new_conf(struct cli *, const char *bootstrap);

@@ -7,6 +7,7 @@
  * Without --group it uses librdkafka's simple consumer, which needs no coordinator and no ACL on a
  * group. */
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/bootstrap.h"
 #include "controller/cli/client/permission_note.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/records/consume.h"
@@ -470,7 +471,7 @@ int consume_sink_run(struct cli *cli, const struct consume_sink *sink, int *endi
 	int code;
 
 	record_printer_init(&c->printer, cli);
-	if (!(code = read_flags(&r)) && !(code = rdkafka_check_cluster(cli, NULL)) &&
+	if (!(code = read_flags(&r)) && !(code = bootstrap_check_cluster(cli, NULL)) &&
 	    !(code = open_client(&r)) && !(code = open_topics(c)) &&
 	    !(code = consume_watch_start(c)) &&
 	    !(code = c->group ? consume_group_join(c) : start_simple_consumer(&r))) {

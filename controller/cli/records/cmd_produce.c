@@ -3,6 +3,7 @@
  * The first failure stops the reading.  The records that were queued by then are still delivered,
  * so that the error can name a line before which everything was written. */
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/bootstrap.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/records/produce_input.h"
 #include "controller/cli/records/record_client.h"
@@ -229,7 +230,7 @@ static int connect_to_topic(struct produce *p)
 	int32_t partition = p->input.given.partition;
 	int code;
 
-	if ((code = rdkafka_check_cluster(p->cli, NULL)) ||
+	if ((code = bootstrap_check_cluster(p->cli, NULL)) ||
 	    (code = open_client(p, BATCH_BYTES_DEFAULT)))
 		return code;
 	if (partition >= p->topic.n_partitions)

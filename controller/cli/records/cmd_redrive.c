@@ -4,6 +4,7 @@
  * after it has been written, and the next run continues with it. */
 #include "common/base/map.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/bootstrap.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/compat/compat.h"
 #include "controller/cli/records/consume_sink.h"
@@ -285,7 +286,7 @@ static int send_letters(struct redrive *r, int *ending_signal)
 	if (r->to && !is_valid_target(r, str_of(r->to)))
 		return cli_fail(r->cli, CLI_USAGE,
 				"--to %s: it is internal, or the dead-letter topic itself", r->to);
-	if ((code = rdkafka_check_cluster(r->cli, NULL)) || (code = open_producer(r)) ||
+	if ((code = bootstrap_check_cluster(r->cli, NULL)) || (code = open_producer(r)) ||
 	    (r->to && (code = get_target(r, str_of(r->to))->code)))
 		return code;
 	code = consume_sink_run(r->cli, &r->sink, ending_signal);

@@ -7,10 +7,11 @@
 #include "controller/cli/records/consume_share.h"
 
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/bootstrap.h"
 #include "controller/cli/client/permission_note.h"
 #include "controller/cli/client/rdkafka_client.h"
-#include "controller/cli/client/share_admin.h"
-#include "controller/cli/client/share_consumer.h"
+#include "controller/cli/client/share/share_admin.h"
+#include "controller/cli/client/share/share_consumer.h"
 #include "controller/cli/local/local.h"
 #include "controller/cli/records/record_printer.h"
 #include "controller/cli/records/stop_signal.h"
@@ -135,7 +136,7 @@ static int read_flags(struct share_run *r)
 static int check_cluster(struct share_run *r)
 {
 	struct share_support support;
-	int code = rdkafka_check_cluster(r->cli, NULL);
+	int code = bootstrap_check_cluster(r->cli, NULL);
 
 	if (code)
 		return code;

@@ -1,6 +1,6 @@
 /* acquired_records_test.c - a share consumer gets exactly the acquired records, and their gaps. */
 #include "common/base/text.h"
-#include "controller/cli/client/acquired_records.h"
+#include "controller/cli/client/share/acquired_records.h"
 #include "tests/lib/test.h"
 
 static uint8_t bytes[4096];

@@ -4,6 +4,7 @@
 #include "common/base/text.h"
 #include "controller/cli/chaos/workload/workload_admin.h"
 #include "controller/cli/chaos/workload/workload_queue.h"
+#include "controller/cli/client/bootstrap.h"
 #include "controller/cli/client/rdkafka_client.h"
 
 #include <errno.h>
@@ -198,7 +199,7 @@ static int prepare_run(struct cli *cli, struct workload_run *run)
 	snprintf(run->member_group, sizeof(run->member_group), "%s-members", run->unique_prefix);
 	snprintf(run->copier_group, sizeof(run->copier_group), "%s-copier", run->unique_prefix);
 	snprintf(run->queue_group, sizeof(run->queue_group), "%s-workers", run->unique_prefix);
-	if ((code = rdkafka_check_cluster(cli, run->conf.bootstrap)))
+	if ((code = bootstrap_check_cluster(cli, run->conf.bootstrap)))
 		return code;
 	run->cli = cli;
 	if (!link_find_brokers(cli, run->conf.bootstrap, &run->brokers))

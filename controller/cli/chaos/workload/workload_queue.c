@@ -5,7 +5,7 @@
 #include "controller/cli/chaos/workload/workload_queue.h"
 
 #include "controller/cli/chaos/workload/workload_record.h"
-#include "controller/cli/client/share_consumer.h"
+#include "controller/cli/client/share/share_consumer.h"
 
 #define POLL_MS 20
 #define FETCH_WAIT_MS 100

@@ -1,7 +1,7 @@
 /* workload_queue_group.c - see workload_queue.h. */
 #include "controller/cli/chaos/workload/workload_queue.h"
 
-#include "controller/cli/client/share_admin.h"
+#include "controller/cli/client/share/share_admin.h"
 
 #include <stdio.h>
 

@@ -2,8 +2,7 @@
  *
  * Sessions and locks do not depend on the membership, so the consumer keeps its assignment while it
  * looks for the coordinator or joins again. */
-#include "controller/cli/client/share_consumer_priv.h"
-#include "kafka/apis.h"
+#include "controller/cli/client/share/share_consumer_priv.h"
 #include "kafka/describe_share_group_offsets.h"
 #include "kafka/share_group_heartbeat.h"
 
@@ -109,9 +108,7 @@ static void send_heartbeat(struct share_consumer *c)
 	}
 	c->may_be_member = true;
 	share_link_send(c, &c->coordinator,
-			(struct kafka_call){ API_SHARE_GROUP_HEARTBEAT, HEARTBEAT_VERSION,
-					     &share_group_heartbeat_request_schema,
-					     &share_group_heartbeat_response_schema, &in, NULL },
+			requests_make_call(API_SHARE_GROUP_HEARTBEAT, HEARTBEAT_VERSION, &in, NULL),
 			c->conf.request_ms, c->is_closing ? on_left : on_heartbeat);
 }
 
@@ -151,17 +148,15 @@ static void request_backlog(struct share_consumer *c)
 								    .n_topics = -1 };
 	struct describe_share_group_offsets_request in = { &group, 1 };
 
-	share_link_send(c, &c->coordinator,
-			(struct kafka_call){ API_DESCRIBE_SHARE_GROUP_OFFSETS, OFFSETS_VERSION,
-					     &describe_share_group_offsets_request_schema,
-					     &describe_share_group_offsets_response_schema, &in,
-					     NULL },
-			c->conf.request_ms, on_backlog);
+	share_link_send(
+		c, &c->coordinator,
+		requests_make_call(API_DESCRIBE_SHARE_GROUP_OFFSETS, OFFSETS_VERSION, &in, NULL),
+		c->conf.request_ms, on_backlog);
 }
 
 void share_membership_advance(struct share_consumer *c)
 {
-	if (!c->coordinator.port || !share_link_is_ready(&c->coordinator))
+	if (!c->coordinator.address.port || !share_link_is_ready(&c->coordinator))
 		return;
 	if (c->is_closing ? c->may_be_member : !c->failure && cli_now_ms() >= c->heartbeat_at_ms)
 		send_heartbeat(c);

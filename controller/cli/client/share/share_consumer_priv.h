@@ -7,10 +7,10 @@
  *   share_broker.c      the share session with one broker, and its fetches
  *   queued_acks.c       acknowledgements, and their results */
 #pragma once
-#include "common/base/map.h"
-#include "controller/cli/client/acquired_records.h"
-#include "controller/cli/client/kafka_client.h"
-#include "controller/cli/client/share_consumer.h"
+#include "common/client/routes.h"
+#include "controller/cli/client/share/acquired_records.h"
+#include "controller/cli/client/requests.h"
+#include "controller/cli/client/share/share_consumer.h"
 
 #define SHARE_BROKERS_MAX 1024
 #define SHARE_RETRY_MS 100
@@ -21,8 +21,7 @@ typedef void share_handler(struct share_consumer *, struct share_link *, const v
 
 struct share_link {
 	struct kafka conn; /* its fd is -1 while it is closed */
-	char host[256];
-	int32_t port;
+	struct peer_addr address;
 	struct kafka_call call;     /* in flight */
 	share_handler *on_response; /* NULL: no request is in flight */
 	/* The connection failed, and is closed. */
@@ -75,6 +74,7 @@ struct share_consumer {
 	struct share_consumer_conf conf;
 	struct cli cli; /* a copy with its own memory, which each poll resets */
 	struct acquired_reader reader;
+	struct routes routes; /* its own, because it may run on any thread */
 	struct subscribed_topic *topics;
 	struct share_broker *brokers[SHARE_BROKERS_MAX];
 	int n_brokers, next_fetcher;
@@ -82,7 +82,7 @@ struct share_consumer {
 	uint64_t n_acks;
 
 	struct share_link lookup; /* to any broker, for Metadata and FindCoordinator */
-	int next_lookup;
+	uint32_t lookup_turn;
 	int64_t metadata_at_ms, find_at_ms;
 	bool doubts_lookup; /* its broker may have stale metadata */
 
@@ -109,7 +109,6 @@ void share_note_problem(struct share_consumer *, const char *format, ...) printf
 /* Notes an error of a response, and fails the consumer if `is_fatal`.  `topic` may be NULL. */
 void share_note_error(struct share_consumer *, bool is_fatal, const char *topic, int error,
 		      struct str message, const char *what);
-void share_link_set_address(struct share_link *, struct str host, int32_t port);
 bool share_link_is_ready(const struct share_link *);
 /* Connects if it has to.  A failure is reported to on_lost, perhaps from inside this call. */
 void share_link_send(struct share_consumer *, struct share_link *, struct kafka_call,
@@ -129,7 +128,6 @@ struct subscribed_partition *share_metadata_find_partition(const struct share_co
 							   int32_t topic, int32_t partition);
 void share_metadata_request(struct share_consumer *, struct share_link *, int64_t timeout_ms,
 			    share_handler *);
-struct metadata_response;
 void share_metadata_apply(struct share_consumer *, const struct metadata_response *);
 void share_metadata_refresh_soon(struct share_consumer *);
 /* Uses the lookup link if a request is due. */

@@ -1,12 +1,8 @@
 /* share_metadata.c - a share consumer's brokers, partitions and leaders, and its coordinator.
  *
  * Any broker may have stale metadata, so the leader with the highest epoch counts. */
-#include "controller/cli/client/share_consumer_priv.h"
-#include "kafka/apis.h"
-#include "kafka/find_coordinator.h"
-#include "kafka/metadata.h"
+#include "controller/cli/client/share/share_consumer_priv.h"
 
-#define METADATA_VERSION 12
 #define FIND_VERSION 4
 #define MISSING_MS 3000     /* a broker that has just started may not know a topic yet */
 #define LOOKUP_STAY_MS 1000 /* with one broker, because a new connection may cost a login */
@@ -29,11 +25,11 @@ struct subscribed_partition *share_metadata_find_partition(const struct share_co
 
 /* ---- responses ------------------------------------------------------------------------------- */
 
-static void apply_broker(struct share_consumer *c, const struct metadata_response_broker *from)
+static void apply_broker(struct share_consumer *c, const struct routes_broker *from)
 {
 	int i = 0;
 
-	while (i < c->n_brokers && c->brokers[i]->id != from->node_id)
+	while (i < c->n_brokers && c->brokers[i]->id != from->id)
 		i++;
 	if (i == SHARE_BROKERS_MAX)
 		return;
@@ -41,12 +37,12 @@ static void apply_broker(struct share_consumer *c, const struct metadata_respons
 		struct share_broker *b = c->brokers[c->n_brokers++] = mem_alloc(sizeof(*b));
 
 		b->link = (struct share_link){ .conn.fd = -1, .on_lost = share_broker_on_lost };
-		b->id = from->node_id;
+		b->id = from->id;
 		b->session = ++c->n_sessions;
 		map_init(&b->led, 1);
 	}
 	if (c->brokers[i]->link.conn.fd < 0)
-		share_link_set_address(&c->brokers[i]->link, from->host, from->port);
+		c->brokers[i]->link.address = from->address;
 }
 
 static void add_partitions(struct subscribed_topic *t, int32_t n)
@@ -112,8 +108,9 @@ static void apply_topic(struct share_consumer *c, int32_t topic,
 
 void share_metadata_apply(struct share_consumer *c, const struct metadata_response *m)
 {
-	for (int32_t i = 0; i < m->n_brokers; i++)
-		apply_broker(c, &m->brokers[i]);
+	routes_learn_brokers(&c->routes, m);
+	for (int32_t i = c->routes.n_bootstrap; i < c->routes.n; i++)
+		apply_broker(c, &c->routes.v[i]);
 	for (int32_t i = 0; i < m->n_topics; i++)
 		for (int32_t topic = 0; topic < c->conf.n_topics; topic++)
 			if (str_eq(m->topics[i].name, str_of(c->conf.topics[topic])))
@@ -131,16 +128,18 @@ static void on_coordinator(struct share_consumer *c, struct share_link *l, const
 {
 	const struct find_coordinator_response *out = response;
 	const struct find_coordinator_response_coordinator *found = out->coordinators;
+	const struct peer_addr *address;
 
 	(void)l;
 	c->find_at_ms = cli_now_ms() + SHARE_RETRY_MS;
 	if (out->n_coordinators != 1)
 		return;
+	routes_learn_coordinators(&c->routes, FIND_VERSION, out);
 	if (found->error_code)
 		share_note_error(c, !kerr_retriable(found->error_code), NULL, found->error_code,
 				 found->error_message, "find the coordinator of share group");
-	else
-		share_link_set_address(&c->coordinator, found->host, found->port);
+	else if ((address = routes_find_broker(&c->routes, found->node_id)))
+		c->coordinator.address = *address;
 	c->doubts_lookup |= found->error_code != KERR_NONE;
 }
 
@@ -149,18 +148,10 @@ static void on_coordinator(struct share_consumer *c, struct share_link *l, const
 void share_metadata_request(struct share_consumer *c, struct share_link *l, int64_t timeout_ms,
 			    share_handler *on_response)
 {
-	struct metadata_request in = {
-		.topics = schema_new(&metadata_request_topic_schema, &c->cli.mem, c->conf.n_topics),
-		.n_topics = c->conf.n_topics,
-	};
+	struct kafka_call call =
+		requests_build_metadata(&c->cli.mem, c->conf.topics, c->conf.n_topics, false, NULL);
 
-	for (int32_t i = 0; i < in.n_topics; i++)
-		in.topics[i].name = str_of(c->conf.topics[i]);
-	share_link_send(c, l,
-			(struct kafka_call){ API_METADATA, METADATA_VERSION,
-					     &metadata_request_schema, &metadata_response_schema,
-					     &in, NULL },
-			timeout_ms, on_response);
+	share_link_send(c, l, call, timeout_ms, on_response);
 }
 
 static void request_coordinator(struct share_consumer *c)
@@ -170,9 +161,7 @@ static void request_coordinator(struct share_consumer *c)
 					       .n_coordinator_keys = 1 };
 
 	share_link_send(c, &c->lookup,
-			(struct kafka_call){ API_FIND_COORDINATOR, FIND_VERSION,
-					     &find_coordinator_request_schema,
-					     &find_coordinator_response_schema, &in, NULL },
+			requests_make_call(API_FIND_COORDINATOR, FIND_VERSION, &in, NULL),
 			share_link_get_short_timeout(c, &c->lookup), on_coordinator);
 }
 
@@ -182,36 +171,20 @@ void share_metadata_refresh_soon(struct share_consumer *c)
 	c->doubts_lookup = true;
 }
 
-/* Takes the bootstrap addresses and the known brokers in turn. */
-static void choose_lookup_broker(struct share_consumer *c)
-{
-	const struct broker_addresses *bootstrap = c->conf.bootstrap;
-	int i = c->next_lookup % (bootstrap->n + c->n_brokers);
-
-	kafka_close(&c->lookup.conn);
-	c->next_lookup = i + 1;
-	c->doubts_lookup = false;
-	if (i < bootstrap->n) {
-		share_link_set_address(&c->lookup, str_of(bootstrap->at[i].host),
-				       bootstrap->at[i].port);
-	} else {
-		const struct share_link *known = &c->brokers[i - bootstrap->n]->link;
-
-		share_link_set_address(&c->lookup, str_of(known->host), known->port);
-	}
-}
-
 void share_metadata_advance(struct share_consumer *c)
 {
 	struct share_link *l = &c->lookup;
 	int64_t now_ms = cli_now_ms();
 	bool needs_metadata = now_ms >= c->metadata_at_ms && !c->is_closing;
-	bool needs_coordinator = !c->coordinator.port && now_ms >= c->find_at_ms;
+	bool needs_coordinator = !c->coordinator.address.port && now_ms >= c->find_at_ms;
 
 	if (c->failure || !share_link_is_ready(l) || (!needs_metadata && !needs_coordinator))
 		return;
-	if (l->conn.fd < 0 || (c->doubts_lookup && now_ms - l->conn.opened_ms >= LOOKUP_STAY_MS))
-		choose_lookup_broker(c);
+	if (l->conn.fd < 0 || (c->doubts_lookup && now_ms - l->conn.opened_ms >= LOOKUP_STAY_MS)) {
+		kafka_close(&l->conn);
+		l->address = *routes_get_candidate(&c->routes, c->lookup_turn++);
+		c->doubts_lookup = false;
+	}
 	/* Metadata comes first, so that a mistyped topic creates no group. */
 	if (needs_coordinator && c->n_brokers)
 		request_coordinator(c);

@@ -2,7 +2,8 @@
  *
  * Only the wait for a response is shared with the other connections.  Connecting, sending, and
  * reading a response that has begun to arrive all block. */
-#include "controller/cli/client/share_consumer_priv.h"
+#include "controller/cli/client/cluster.h"
+#include "controller/cli/client/share/share_consumer_priv.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -36,12 +37,6 @@ void share_note_error(struct share_consumer *c, bool is_fatal, const char *topic
 	}
 }
 
-void share_link_set_address(struct share_link *l, struct str host, int32_t port)
-{
-	snprintf(l->host, sizeof(l->host), "%.*s", (int)host.n, host.at);
-	l->port = port;
-}
-
 bool share_link_is_ready(const struct share_link *l)
 {
 	return !l->on_response && cli_now_ms() >= l->retry_ms;
@@ -66,12 +61,10 @@ void share_link_drop(struct share_consumer *c, struct share_link *l)
 
 static void fail_link(struct share_consumer *c, struct share_link *l, enum err e)
 {
-	const char *refusal = kafka_refusal(&l->conn);
+	struct cluster_part failed = { 0 };
 
-	if (refusal)
-		share_note_problem(c, "%s", refusal);
-	else
-		share_note_problem(c, "%s:%d: %s", l->host, l->port, err_text(e));
+	cluster_fail_part(&failed, &l->conn, e);
+	share_note_problem(c, "%s", failed.problem);
 	share_link_drop(c, l);
 }
 
@@ -81,7 +74,7 @@ void share_link_send(struct share_consumer *c, struct share_link *l, struct kafk
 	enum err e = ERR_OK;
 
 	if (l->conn.fd < 0)
-		e = kafka_open(&l->conn, &c->cli, (struct addr){ l->host, l->port },
+		e = kafka_open(&l->conn, &c->cli, (struct addr){ l->address.host, l->address.port },
 			       cli_now_ms() + share_link_get_short_timeout(c, l));
 	l->sent_ms = cli_now_ms();
 	if (e ||

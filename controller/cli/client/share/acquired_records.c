@@ -1,5 +1,5 @@
 /* acquired_records.c - see acquired_records.h. */
-#include "controller/cli/client/acquired_records.h"
+#include "controller/cli/client/share/acquired_records.h"
 
 struct cursor {
 	struct acquired_reader *reader;

@@ -2,7 +2,7 @@
  *
  * Each goes to the session that acquired the record, and is sent once: a repetition would be
  * refused if the first had succeeded. */
-#include "controller/cli/client/share_consumer_priv.h"
+#include "controller/cli/client/share/share_consumer_priv.h"
 #include "kafka/share_acknowledge.h"
 
 #include <stdlib.h>

@@ -3,9 +3,7 @@
  * A session lives exactly as long as its connection: after any doubt about it the connection is
  * closed, and the broker releases the records.  A partition is fetched only while the broker names
  * itself as its leader on that connection, which ties each delivery to a leader epoch. */
-#include "controller/cli/client/share_consumer_priv.h"
-#include "kafka/apis.h"
-#include "kafka/metadata.h"
+#include "controller/cli/client/share/share_consumer_priv.h"
 #include "kafka/share_acknowledge.h"
 
 #define FINAL_EPOCH (-1)
@@ -295,9 +293,7 @@ void share_broker_fetch(struct share_consumer *c, struct share_broker *b, int32_
 		list_changes(c, b, topic, &in);
 	b->n_reserved = max_records;
 	share_link_send(c, &b->link,
-			(struct kafka_call){ API_SHARE_FETCH, SHARE_API_VERSION,
-					     &share_fetch_request_schema,
-					     &share_fetch_response_schema, &in, NULL },
+			requests_make_call(API_SHARE_FETCH, SHARE_API_VERSION, &in, NULL),
 			(int64_t)c->conf.request_ms + wait_ms, on_fetched);
 }
 
@@ -343,9 +339,7 @@ static void send_acknowledgements(struct share_consumer *c, struct share_broker 
 	if (!is_final)
 		queued_acks_take(c, b, &in);
 	share_link_send(c, &b->link,
-			(struct kafka_call){ API_SHARE_ACKNOWLEDGE, SHARE_API_VERSION,
-					     &share_acknowledge_request_schema,
-					     &share_acknowledge_response_schema, &in, NULL },
+			requests_make_call(API_SHARE_ACKNOWLEDGE, SHARE_API_VERSION, &in, NULL),
 			c->conf.request_ms, is_final ? on_session_ended : on_acknowledged);
 }
 

@@ -1,33 +1,27 @@
 /* share_admin.c - see share_admin.h. */
-#include "controller/cli/client/share_admin.h"
+#include "controller/cli/client/share/share_admin.h"
 
 #include "common/base/version.h"
-#include "controller/cli/client/share_consumer_priv.h"
+#include "controller/cli/client/bootstrap.h"
+#include "controller/cli/client/connection_pool.h"
+#include "controller/cli/client/share/share_consumer_priv.h"
 #include "controller/cli/model/configs.h"
 #include "kafka/api_versions.h"
-#include "kafka/apis.h"
-#include "kafka/describe_configs.h"
 #include "kafka/incremental_alter_configs.h"
 
-#define PROBE_MS 2000 /* for each address but the last */
-enum { VERSIONS_VERSION = 3, DESCRIBE_VERSION = 4, ALTER_VERSION = 1 };
+enum { VERSIONS_VERSION = 3, ALTER_VERSION = 1 };
 enum { OPERATION_SET, OPERATION_DELETE };
 
 static bool call_any_broker(struct cli *cli, const struct broker_addresses *brokers,
 			    struct kafka_call call)
 {
-	enum err e = ERR_NOT_FOUND;
+	enum err e;
 
-	for (int i = 0; e && i < brokers->n; i++) {
-		int64_t deadline_ms =
-			cli_now_ms() +
-			(i + 1 < brokers->n ? i64_min(cli->timeout_ms, PROBE_MS) : cli->timeout_ms);
-		struct kafka k;
-
-		if (!(e = kafka_open(&k, cli, brokers->at[i], deadline_ms)))
-			e = kafka_exchange(&k, &call, deadline_ms);
-		kafka_close(&k);
-	}
+	cluster_set_bootstrap(cli, brokers, brokers->n);
+	cluster_negotiate_versions(cli);
+	if (!(e = bootstrap_find_broker(cli, cli_now_ms() + cli->timeout_ms).err))
+		e = cluster_request(cli, CLUSTER_ANY_BROKER, call, cli->timeout_ms);
+	connection_pool_clear(cli->connections); /* it would be idle while the consumer runs */
 	return !e;
 }
 
@@ -40,9 +34,7 @@ bool share_admin_get_support(struct cli *cli, const struct broker_addresses *bro
 
 	*support = (struct share_support){ 0 };
 	if (!call_any_broker(cli, brokers,
-			     (struct kafka_call){ API_API_VERSIONS, VERSIONS_VERSION,
-						  &api_versions_request_schema,
-						  &api_versions_response_schema, &in, &out }))
+			     requests_make_call(API_API_VERSIONS, VERSIONS_VERSION, &in, &out)))
 		return false;
 	for (int32_t i = 0; i < out.n_api_keys; i++)
 		support->has_apis |= out.api_keys[i].api_key == API_SHARE_FETCH &&
@@ -57,17 +49,12 @@ bool share_admin_get_support(struct cli *cli, const struct broker_addresses *bro
 struct str share_admin_get_config(struct cli *cli, const struct broker_addresses *brokers,
 				  const char *group, const char *name)
 {
-	struct str key = str_of(name);
-	struct describe_configs_request_resource resource = { RESOURCE_GROUP, str_of(group), &key,
-							      1 };
-	struct describe_configs_request in = { .resources = &resource, .n_resources = 1 };
+	struct str key = str_of(name), resource = str_of(group);
 	struct describe_configs_response out;
+	struct kafka_call call = requests_build_describe_configs(&cli->mem, RESOURCE_GROUP,
+								 &resource, 1, false, &out);
 
-	if (call_any_broker(cli, brokers,
-			    (struct kafka_call){ API_DESCRIBE_CONFIGS, DESCRIBE_VERSION,
-						 &describe_configs_request_schema,
-						 &describe_configs_response_schema, &in, &out }) &&
-	    out.n_results == 1)
+	if (call_any_broker(cli, brokers, call) && out.n_results == 1)
 		for (int32_t i = 0; i < out.results->n_configs; i++)
 			if (str_eq(out.results->configs[i].name, key))
 				return out.results->configs[i].value;
@@ -91,11 +78,9 @@ enum kerr share_admin_set_configs(struct cli *cli, const struct broker_addresses
 			str_of(configs[i][1])
 		};
 	*message = STR("no broker responded");
-	if (!call_any_broker(cli, brokers,
-			     (struct kafka_call){ API_INCREMENTAL_ALTER_CONFIGS, ALTER_VERSION,
-						  &incremental_alter_configs_request_schema,
-						  &incremental_alter_configs_response_schema, &in,
-						  &out }) ||
+	if (!call_any_broker(
+		    cli, brokers,
+		    requests_make_call(API_INCREMENTAL_ALTER_CONFIGS, ALTER_VERSION, &in, &out)) ||
 	    out.n_responses != 1)
 		return KERR_NETWORK_EXCEPTION;
 	*message = out.responses->error_message;

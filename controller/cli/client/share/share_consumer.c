@@ -1,5 +1,5 @@
 /* share_consumer.c - see share_consumer.h. */
-#include "controller/cli/client/share_consumer_priv.h"
+#include "controller/cli/client/share/share_consumer_priv.h"
 
 #include <poll.h>
 #include <sys/random.h>
@@ -17,7 +17,7 @@ static void on_lookup_lost(struct share_consumer *c, struct share_link *l)
 
 static void on_coordinator_lost(struct share_consumer *c, struct share_link *l)
 {
-	l->port = 0;
+	l->address.port = 0;
 	c->awaits_backlog = false;
 	c->doubts_lookup = true;
 }
@@ -35,6 +35,10 @@ struct share_consumer *share_consumer_new(const struct cli *cli,
 	c->reader.codecs = codec_state_new();
 	codec_buf_init(&c->reader.plain, BUF_BYTES_MAX);
 	c->topics = mem_alloc((size_t)conf->n_topics * sizeof(*c->topics));
+	routes_init(&c->routes);
+	for (int i = 0; i < conf->bootstrap->n; i++)
+		routes_add_bootstrap(&c->routes, str_of(conf->bootstrap->at[i].host),
+				     conf->bootstrap->at[i].port);
 	c->lookup = (struct share_link){ .conn.fd = -1, .on_lost = on_lookup_lost };
 	c->coordinator = (struct share_link){ .conn.fd = -1, .on_lost = on_coordinator_lost };
 	if (getrandom(&prng, sizeof(prng), 0) == sizeof(prng))
@@ -61,6 +65,7 @@ void share_consumer_free(struct share_consumer *c)
 	for (int32_t i = 0; i < c->conf.n_topics; i++)
 		mem_free(c->topics[i].partitions);
 	mem_free(c->topics);
+	routes_fini(&c->routes);
 	codec_buf_fini(&c->reader.plain);
 	codec_state_free(c->reader.codecs);
 	bufpool_free(c->cli.bufs);
