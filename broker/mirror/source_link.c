@@ -35,7 +35,7 @@ struct source_link {
 	struct timer wake, setup_deadline;
 	int64_t pause_ms;
 	int64_t paused_until_us, throttled_until_us;
-	uint32_t turn; /* for source_get_candidate */
+	uint32_t turn; /* for routes_get_candidate */
 	int32_t n_attempts;
 	bool is_failure_logged;
 	char why[SOURCE_WHY_MAX]; /* of the last failure; empty after a response */
@@ -167,7 +167,7 @@ static void fail_link(struct source_link *l, enum err e)
 	fail_calls(&l->sent, e, l->why);
 	timer_after_ms(s->env, &l->wake, 0);
 	if (!was_ready && l->broker == SOURCE_ANY_BROKER && e != ERR_DENIED &&
-	    ++l->n_attempts < i32_min(s->n_bootstrap + s->n_brokers, ATTEMPTS_MAX))
+	    ++l->n_attempts < i32_min(s->routes.n, ATTEMPTS_MAX))
 		return;
 	l->n_attempts = 0;
 	if (!was_ready) {
@@ -302,8 +302,8 @@ static void connect_link(struct source_link *l)
 {
 	struct source *s = l->source;
 	const struct peer_addr *address = l->broker == SOURCE_ANY_BROKER
-						  ? source_get_candidate(s, l->turn)
-						  : source_find_broker(s, l->broker);
+						  ? routes_get_candidate(&s->routes, l->turn)
+						  : routes_find_broker(&s->routes, l->broker);
 	struct peer_conf conf = { .broker = l->broker,
 				  .area = "mirror",
 				  .name = s->client_id,
@@ -358,7 +358,7 @@ static enum err take_response(struct source_pending *p, struct reader *r, void *
 	if (call->key == API_METADATA && !source_accept_metadata(l->source, *out, &why))
 		return ERR_INVALID;
 	if (call->key == API_FIND_COORDINATOR)
-		source_learn_coordinators(l->source, call->version, *out);
+		routes_learn_coordinators(&l->source->routes, call->version, *out);
 	if ((throttle_ms = read_throttle_ms(api->response, *out)) > 0)
 		l->throttled_until_us = env_mono_us(l->source->env) + throttle_ms * 1000;
 	return ERR_OK;
@@ -418,9 +418,9 @@ static void send_call(struct source_pending *p)
 
 static bool has_moved(const struct source_link *l)
 {
-	const struct peer_addr *now = source_find_broker(l->source, l->broker);
+	const struct peer_addr *now = routes_find_broker(&l->source->routes, l->broker);
 
-	return now && (now->port != l->address.port || strcmp(now->host, l->address.host) != 0);
+	return now && !routes_is_same_address(now, &l->address);
 }
 
 /* Does the next thing that the waiting calls need. */

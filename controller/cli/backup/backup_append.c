@@ -3,7 +3,6 @@
 
 #include "common/meta/restoring.h"
 #include "common/wire/kerr.h"
-#include "kafka/apis.h"
 #include "kafka/delete_records.h"
 #include "kafka/weir_append.h"
 
@@ -34,20 +33,15 @@ static int probe_broker(struct backup_cluster *c, const struct image_broker *b, 
 {
 	struct weir_append_response out;
 	struct weir_append_request in = { 0 };
-	const struct kafka_call call = { API_WEIR_APPEND,
-					 0,
-					 &weir_append_request_schema,
-					 &weir_append_response_schema,
-					 &in,
-					 &out };
+	struct kafka_call call = requests_make_call(API_WEIR_APPEND, 0, &in, &out);
 
-	if (!backup_exchange(c, b->id, &call)) {
-		if (b->n_endpoints == 0 ||
-		    kafka_knock(c->cli, kafka_addr(c->cli, b), cli_now_ms() + KNOCK_MS)) {
+	if (!backup_exchange(c, b->id, call)) {
+		if (kafka_knock(c->cli, cluster_find_address(c->cli, b->id),
+				cli_now_ms() + KNOCK_MS)) {
 			*is_probed = false;
 			return CLI_OK;
 		}
-		if (!backup_exchange(c, b->id, &call))
+		if (!backup_exchange(c, b->id, call))
 			return cli_fail(
 				c->cli, CLI_FAILED,
 				"broker %d runs an older Weir that cannot restore a backup; "
@@ -157,14 +151,15 @@ static int read_planned(struct appending *a, struct append_task *t, int64_t offs
 
 /* ---- appending ------------------------------------------------------------------------------- */
 
-static int build_append(void *arg, struct backup_task **v, int n, void *request)
+static int build_append(void *arg, struct backup_task **v, int n, struct kafka_call *call)
 {
 	struct appending *a = arg;
-	struct weir_append_request *in = request;
 	struct arena *mem = &a->cluster->cli->mem;
+	struct weir_append_request *in = schema_new(&weir_append_request_schema, mem, 1);
 	int64_t room = REQUEST_BYTES;
 	int code = CLI_OK;
 
+	*call = requests_make_call(API_WEIR_APPEND, 0, in, NULL);
 	in->timeout_ms = (int32_t)i64_min(a->cluster->cli->timeout_ms / 2, INT32_MAX);
 	in->topics = schema_new(&weir_append_request_topic_schema, mem, n);
 	for (int i = 0; !code && i < n; i++) {
@@ -272,11 +267,13 @@ static int handle_append(void *arg, const void *response)
 
 /* ---- log starts ------------------------------------------------------------------------------ */
 
-static int build_trim(void *arg, struct backup_task **v, int n, void *request)
+static int build_trim(void *arg, struct backup_task **v, int n, struct kafka_call *call)
 {
 	struct backup_cluster *c = arg;
-	struct delete_records_request *in = request;
+	struct delete_records_request *in =
+		schema_new(&delete_records_request_schema, &c->cli->mem, 1);
 
+	*call = requests_make_call(API_DELETE_RECORDS, DELETE_VERSION, in, NULL);
 	in->timeout_ms = (int32_t)i64_min(c->cli->timeout_ms / 2, INT32_MAX);
 	in->n_topics = n;
 	in->topics = schema_new(&delete_records_request_topic_schema, &c->cli->mem, n);
@@ -322,20 +319,8 @@ static int handle_trim(void *arg, const void *response)
 
 int backup_append_all(struct backup_cluster *c, const struct backup_dir *dir)
 {
-	static const struct backup_step append = {
-		"append records",
-		{ API_WEIR_APPEND, 0, &weir_append_request_schema, &weir_append_response_schema,
-		  NULL, NULL },
-		build_append,
-		handle_append,
-	};
-	static const struct backup_step trim = {
-		"set log starts",
-		{ API_DELETE_RECORDS, DELETE_VERSION, &delete_records_request_schema,
-		  &delete_records_response_schema, NULL, NULL },
-		build_trim,
-		handle_trim,
-	};
+	static const struct backup_step append = { "append records", build_append, handle_append };
+	static const struct backup_step trim = { "set log starts", build_trim, handle_trim };
 	struct appending a = { .cluster = c, .dir = dir };
 	int code;
 

@@ -8,27 +8,20 @@
 #include <stdio.h>
 
 #define REQUEST_TASKS_MAX 5000
-#define DIAL_MS 5000
 #define RETRY_MS 100
 
-struct broker_connection {
-	struct kafka kafka;
-	char host[256];
-};
 struct topic_tasks {
 	int first, n;
 };
 struct round_part { /* one broker's share of a round */
 	struct backup_task **tasks;
 	int n;
-	struct kafka *connection; /* NULL: nothing was sent */
 };
 
 int backup_cluster_open(struct backup_cluster *c, struct cli *cli)
 {
 	*c = (struct backup_cluster){ .cli = cli };
 	arena_init(&c->mem, cli->mem.max_bytes);
-	map_init(&c->connections, 0);
 	strmap_init(&c->topics, 0);
 	if (cli_flag(cli, "saved"))
 		return cli_fail(cli, CLI_USAGE, "%s needs a running cluster, not --saved",
@@ -38,9 +31,6 @@ int backup_cluster_open(struct backup_cluster *c, struct cli *cli)
 
 void backup_cluster_close(struct backup_cluster *c)
 {
-	MAP_FOR (slot, &c->connections)
-		kafka_close(slot->value);
-	map_fini(&c->connections);
 	strmap_fini(&c->topics);
 	mem_free(c->tasks);
 	if (c->view.image)
@@ -109,6 +99,7 @@ void backup_note_problem(struct backup_cluster *c, const char *fmt, ...)
 	c->has_error = true;
 }
 
+/* A restore reads the log end before it appends again, so an unknown outcome is retried too. */
 int backup_task_failed(struct backup_cluster *c, const struct backup_task *t, int error,
 		       struct str message)
 {
@@ -136,52 +127,19 @@ int backup_cluster_retry(struct backup_cluster *c, const char *what)
 	return backup_cluster_reload(c);
 }
 
-/* ---- connections ----------------------------------------------------------------------------- */
-
-static void drop_connection(struct backup_cluster *c, int32_t broker, struct kafka *k, enum err e)
+static bool check_part(struct backup_cluster *c, const struct cluster_part *p)
 {
-	const char *refusal = kafka_refusal(k);
-
-	backup_note_problem(c, "broker %d at %s:%d: %s", broker, k->to.host, k->to.port,
-			    refusal ? refusal : err_text(e));
-	kafka_close(k);
+	if (p->err)
+		backup_note_problem(c, "broker %d%s %s", p->broker, p->to.port ? " at" : ":",
+				    p->problem);
+	return !p->err;
 }
 
-/* NULL: c->problem says why there is none. */
-static struct kafka *connect_broker(struct backup_cluster *c, int32_t id)
+bool backup_exchange(struct backup_cluster *c, int32_t broker, struct kafka_call call)
 {
-	struct broker_connection *to = map_find(&c->connections, (uint64_t)id);
-	const struct image_broker *b = image_broker(c->view.image, id);
-	struct addr addr;
-	enum err e;
+	struct cluster_part p = { .broker = broker, .call = call };
 
-	if (to && to->kafka.fd >= 0)
-		return &to->kafka;
-	if (!b || b->n_endpoints == 0) {
-		backup_note_problem(c, "broker %d has no address", id);
-		return NULL;
-	}
-	if (!to)
-		map_put(&c->connections, (uint64_t)id, to = arena_must(&c->mem, sizeof(*to)));
-	addr = kafka_addr(c->cli, b);
-	snprintf(to->host, sizeof(to->host), "%s", addr.host);
-	addr.host = to->host;
-	if (!(e = kafka_open(&to->kafka, c->cli, addr, cli_now_ms() + DIAL_MS)))
-		return &to->kafka;
-	drop_connection(c, id, &to->kafka, e);
-	return NULL;
-}
-
-bool backup_exchange(struct backup_cluster *c, int32_t broker, const struct kafka_call *call)
-{
-	struct kafka *k = connect_broker(c, broker);
-	enum err e;
-
-	if (!k)
-		return false;
-	if ((e = kafka_exchange(k, call, cli_now_ms() + c->cli->timeout_ms)))
-		drop_connection(c, broker, k, e);
-	return !e;
+	return !cluster_send(c->cli, &p, c->cli->timeout_ms) || check_part(c, &p);
 }
 
 /* ---- rounds ---------------------------------------------------------------------------------- */
@@ -221,61 +179,34 @@ static int assign_tasks(struct backup_cluster *c, struct round_part *parts)
 	return n_pending;
 }
 
-static int send_part(struct backup_cluster *c, const struct backup_step *step, void *arg,
-		     int32_t broker, struct round_part *part)
-{
-	struct kafka_call call = step->call;
-	void *request = schema_new(call.in_schema, &c->cli->mem, 1);
-	int code = step->build(arg, part->tasks, part->n, request);
-	enum err e;
-
-	call.in = request;
-	if (!code && (e = kafka_send(part->connection, &call, cli_now_ms() + c->cli->timeout_ms))) {
-		drop_connection(c, broker, part->connection, e);
-		part->connection = NULL;
-	}
-	return code;
-}
-
-static int receive_part(struct backup_cluster *c, const struct backup_step *step, void *arg,
-			int32_t broker, struct round_part *part)
-{
-	struct arena_mark mark = arena_mark(&c->cli->mem);
-	struct kafka_call call = step->call;
-	int code = CLI_OK;
-	enum err e;
-
-	call.out = schema_new(call.out_schema, &c->cli->mem, 1);
-	if ((e = kafka_receive(part->connection, &call, cli_now_ms() + c->cli->timeout_ms)))
-		drop_connection(c, broker, part->connection, e);
-	else
-		code = step->handle(arg, call.out);
-	arena_release(&c->cli->mem, mark);
-	return code;
-}
-
-/* All connections are opened first, so that the requests leave at nearly the same moment. */
 static int run_round(struct backup_cluster *c, const struct backup_step *step, void *arg,
 		     int *n_pending)
 {
 	const struct image *image = c->view.image;
 	struct arena *mem = &c->cli->mem;
 	struct round_part *parts = arena_must(mem, (size_t)(image->n_brokers + 1) * sizeof(*parts));
+	struct cluster_parts all = { .v = arena_must(mem, (size_t)(image->n_brokers + 1) *
+								  sizeof(*all.v)) };
 	size_t room = (size_t)i32_min(c->n_tasks + 1, REQUEST_TASKS_MAX);
 	int code = CLI_OK;
 
 	for (int32_t k = 0; k < image->n_brokers; k++)
 		parts[k].tasks = arena_must(mem, room * sizeof(struct backup_task *));
 	*n_pending = assign_tasks(c, parts);
-	for (int32_t k = 0; k < image->n_brokers; k++)
-		if (parts[k].n > 0)
-			parts[k].connection = connect_broker(c, image->brokers[k]->id);
-	for (int32_t k = 0; !code && k < image->n_brokers; k++)
-		if (parts[k].connection)
-			code = send_part(c, step, arg, image->brokers[k]->id, &parts[k]);
-	for (int32_t k = 0; !code && k < image->n_brokers; k++)
-		if (parts[k].connection)
-			code = receive_part(c, step, arg, image->brokers[k]->id, &parts[k]);
+	for (int32_t k = 0; k < image->n_brokers; k++) {
+		struct kafka_call *call = &all.v[all.n].call;
+
+		if (parts[k].n == 0)
+			continue;
+		if ((code = step->build(arg, parts[k].tasks, parts[k].n, call)))
+			return code;
+		call->out = schema_new(call->out_schema, mem, 1);
+		all.v[all.n++].broker = image->brokers[k]->id;
+	}
+	cluster_send_each(c->cli, &all, c->cli->timeout_ms);
+	for (int i = 0; !code && i < all.n; i++)
+		if (check_part(c, &all.v[i]))
+			code = step->handle(arg, all.v[i].call.out);
 	return code;
 }
 

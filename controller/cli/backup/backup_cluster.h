@@ -5,7 +5,7 @@
  * when no partition has made progress for --timeout.  An int result is an exit code. */
 #pragma once
 #include "common/base/map.h"
-#include "controller/cli/client/kafka_client.h"
+#include "controller/cli/client/cluster.h"
 #include "controller/cli/client/view.h"
 
 struct backup_task { /* one partition; the start of the caller's own struct */
@@ -22,7 +22,6 @@ struct backup_cluster {
 	struct cli *cli;
 	struct view view;
 	struct arena mem;           /* lasts for the run; a round releases its part of cli->mem */
-	struct map connections;     /* broker id -> struct kafka */
 	struct strmap topics;       /* name -> address of its first task */
 	struct backup_task **tasks; /* those of a topic are together, by number; heap */
 	int n_tasks;
@@ -33,9 +32,8 @@ struct backup_cluster {
 
 struct backup_step {
 	const char *what; /* "fetch records" */
-	struct kafka_call call; /* without in and out */
-	/* Fills the request, in cli->mem.  It may leave out tasks by setting their leader to -1. */
-	int (*build)(void *arg, struct backup_task **, int n, void *request);
+	/* Makes the call, without `out`.  It may leave out tasks by setting their leader to -1. */
+	int (*build)(void *arg, struct backup_task **, int n, struct kafka_call *);
 	int (*handle)(void *arg, const void *response);
 };
 
@@ -56,8 +54,8 @@ struct backup_task *backup_task_of(struct backup_cluster *, struct str topic, in
 must_check int backup_task_failed(struct backup_cluster *, const struct backup_task *, int error,
 				  struct str message);
 
-/* One request on the kept connection to a broker.  False: c->problem says why not. */
-must_check bool backup_exchange(struct backup_cluster *, int32_t broker, const struct kafka_call *);
+/* One request to a broker.  False: c->problem says why not. */
+must_check bool backup_exchange(struct backup_cluster *, int32_t broker, struct kafka_call);
 /* After a failed attempt: waits and reloads the view, or gives up with c->problem. */
 must_check int backup_cluster_retry(struct backup_cluster *, const char *what);
 void backup_note_problem(struct backup_cluster *, const char *fmt, ...) printf_like(2, 3);

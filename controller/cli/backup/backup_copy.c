@@ -5,14 +5,7 @@
 #include "common/wire/batch.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/backup/backup_txns.h"
-#include "kafka/apis.h"
-#include "kafka/fetch.h"
-#include "kafka/list_offsets.h"
 
-#define LIST_OFFSETS_VERSION 7
-#define FETCH_VERSION 13 /* with topic ids: a recreated topic is never read by mistake */
-#define TIME_LATEST (-1)
-#define TIME_EARLIEST (-2)
 #define FETCH_BYTES (8 << 20)
 #define PARTITION_BYTES (4 << 20)
 #define FILE_BYTES ((int64_t)256 << 20)
@@ -102,26 +95,25 @@ struct range_request {
 	int64_t time;
 };
 
-static int build_list_offsets(void *arg, struct backup_task **v, int n, void *request)
+/* With topic ids, so that a recreated topic is never read by mistake. */
+static struct partition_query *make_queries(struct arena *mem, struct backup_task **v, int n,
+					    int64_t position)
+{
+	struct partition_query *queries = arena_must(mem, sizeof(*queries) * (size_t)n);
+
+	for (int i = 0; i < n; i++)
+		queries[i] = (struct partition_query){ str_of(v[i]->topic), v[i]->number, position,
+						       v[i]->leader_epoch, v[i]->topic_id };
+	return queries;
+}
+
+static int build_list_offsets(void *arg, struct backup_task **v, int n, struct kafka_call *call)
 {
 	const struct range_request *r = arg;
-	struct list_offsets_request *in = request;
 	struct arena *mem = &r->copy->cluster->cli->mem;
 
-	in->replica_id = -1;
-	in->n_topics = n;
-	in->topics = schema_new(&list_offsets_request_topic_schema, mem, n);
-	for (int i = 0; i < n; i++) {
-		struct list_offsets_request_partition *p =
-			schema_new(&list_offsets_request_partition_schema, mem, 1);
-
-		in->topics[i].name = str_of(v[i]->topic);
-		in->topics[i].partitions = p;
-		in->topics[i].n_partitions = 1;
-		p->partition_index = v[i]->number;
-		p->current_leader_epoch = v[i]->leader_epoch;
-		p->timestamp = r->time;
-	}
+	*call = requests_build_list_offsets(mem, make_queries(mem, v, n, r->time), n,
+					    UP_TO_HIGH_WATERMARK, NULL);
 	return CLI_OK;
 }
 
@@ -143,7 +135,7 @@ static int handle_list_offsets(void *arg, const void *response)
 				code = backup_task_failed(cluster, t, p->error_code, STR(""));
 			if (!t || p->error_code || p->offset < 0)
 				continue;
-			if (r->time == TIME_LATEST)
+			if (r->time == LIST_LATEST)
 				copy_task_of(t)->target = p->offset;
 			else
 				move_start(copy_task_of(t), p->offset);
@@ -155,13 +147,8 @@ static int handle_list_offsets(void *arg, const void *response)
 
 static int list_offsets(struct backup_copy *c, int64_t time)
 {
-	static const struct backup_step step = {
-		"list offsets",
-		{ API_LIST_OFFSETS, LIST_OFFSETS_VERSION, &list_offsets_request_schema,
-		  &list_offsets_response_schema, NULL, NULL },
-		build_list_offsets,
-		handle_list_offsets,
-	};
+	static const struct backup_step step = { "list offsets", build_list_offsets,
+						 handle_list_offsets };
 
 	for (int i = 0; i < c->cluster->n_tasks; i++)
 		c->cluster->tasks[i]->is_pending = true;
@@ -184,7 +171,7 @@ static int choose_targets(struct backup_copy *c)
 		before = backup_txns_sample(c->cluster);
 		if (c->cluster->has_error && (code = backup_cluster_reload(c->cluster)))
 			return code;
-		code = list_offsets(c, TIME_LATEST);
+		code = list_offsets(c, LIST_LATEST);
 		c->is_atomic =
 			!code && backup_txns_were_quiet(before, backup_txns_sample(c->cluster));
 	}
@@ -199,28 +186,20 @@ static bool must_compare(const struct copy_task *t)
 	return t->saved->n_files > 0 && t->checked_epoch != t->task.leader_epoch;
 }
 
-static int build_fetch(void *arg, struct backup_task **v, int n, void *request)
+static int build_fetch(void *arg, struct backup_task **v, int n, struct kafka_call *call)
 {
 	struct backup_copy *c = arg;
-	struct fetch_request *in = request;
 	struct arena *mem = &c->cluster->cli->mem;
+	struct fetch_limits limits = { .partition_bytes = PARTITION_BYTES,
+				       .total_bytes = FETCH_BYTES };
+	struct partition_query *queries = make_queries(mem, v, n, 0);
 
-	in->max_bytes = FETCH_BYTES;
-	in->n_topics = n;
-	in->topics = schema_new(&fetch_request_topic_schema, mem, n);
 	for (int i = 0; i < n; i++) {
-		struct fetch_request_partition *p =
-			schema_new(&fetch_request_partition_schema, mem, 1);
 		const struct copy_task *t = copy_task_of(v[i]);
 
-		in->topics[i].topic_id = v[i]->topic_id;
-		in->topics[i].partitions = p;
-		in->topics[i].n_partitions = 1;
-		p->partition = v[i]->number;
-		p->current_leader_epoch = v[i]->leader_epoch;
-		p->fetch_offset = t->saved->end_offset - must_compare(t);
-		p->partition_max_bytes = PARTITION_BYTES;
+		queries[i].position = t->saved->end_offset - must_compare(t);
 	}
+	*call = requests_build_fetch(mem, queries, n, limits, NULL);
 	return CLI_OK;
 }
 
@@ -374,17 +353,11 @@ static int handle_fetch(void *arg, const void *response)
 
 int backup_copy_pass(struct backup_copy *c)
 {
-	static const struct backup_step step = {
-		"fetch records",
-		{ API_FETCH, FETCH_VERSION, &fetch_request_schema, &fetch_response_schema, NULL,
-		  NULL },
-		build_fetch,
-		handle_fetch,
-	};
+	static const struct backup_step step = { "fetch records", build_fetch, handle_fetch };
 	int code;
 
 	c->needs_pass = false;
-	if ((code = choose_targets(c)) || (code = list_offsets(c, TIME_EARLIEST)))
+	if ((code = choose_targets(c)) || (code = list_offsets(c, LIST_EARLIEST)))
 		return code;
 	c->progress.total = c->progress.done;
 	for (int i = 0; i < c->cluster->n_tasks; i++) {

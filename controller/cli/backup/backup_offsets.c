@@ -4,17 +4,14 @@
 #include "common/wire/kerr.h"
 #include "controller/cli/base/out.h"
 #include "kafka/alter_share_group_offsets.h"
-#include "kafka/apis.h"
 #include "kafka/describe_share_group_offsets.h"
-#include "kafka/find_coordinator.h"
 #include "kafka/list_groups.h"
 #include "kafka/offset_commit.h"
-#include "kafka/offset_fetch.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { LIST_VERSION = 4, FETCH_VERSION = 8, FIND_VERSION = 4, COMMIT_VERSION = 8 };
+enum { LIST_VERSION = 4, COMMIT_VERSION = 8 };
 #define RETRY (-1)     /* in place of an exit code */
 #define IS_ACTIVE (-2) /* likewise: the group has members */
 
@@ -36,23 +33,11 @@ static bool is_type_refused(int error)
 
 /* All offsets of one group, in cli->mem. */
 static int fetch_offsets(struct backup_cluster *c, int32_t broker, struct str group,
-			 const struct offset_fetch_response_group **said)
+			 struct offset_fetch_response *out)
 {
-	struct offset_fetch_response out;
-	struct offset_fetch_request in;
-
-	schema_init(&offset_fetch_request_schema, &in);
-	in.groups = schema_new(&offset_fetch_request_group_schema, &c->cli->mem, in.n_groups = 1);
-	in.groups->group_id = group;
-	in.groups->n_topics = -1;
-	if (!backup_exchange(c, broker,
-			     &(struct kafka_call){ API_OFFSET_FETCH, FETCH_VERSION,
-						   &offset_fetch_request_schema,
-						   &offset_fetch_response_schema, &in, &out }) ||
-	    out.n_groups != 1)
+	if (!backup_exchange(c, broker, requests_build_offset_fetch(&c->cli->mem, group, out)))
 		return RETRY;
-	*said = out.groups;
-	return judge_error(c, group, out.groups->error_code);
+	return judge_error(c, group, out->error_code);
 }
 
 /* All start offsets of one share group, in cli->mem; none if there can be no such group. */
@@ -66,10 +51,7 @@ static int fetch_share_starts(struct backup_cluster *c, int32_t broker, struct s
 
 	*said = (struct describe_share_group_offsets_response_group){ 0 };
 	if (!backup_exchange(c, broker,
-			     &(struct kafka_call){ API_DESCRIBE_SHARE_GROUP_OFFSETS, 0,
-						   &describe_share_group_offsets_request_schema,
-						   &describe_share_group_offsets_response_schema,
-						   &in, &out }) ||
+			     requests_make_call(API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, &in, &out)) ||
 	    out.n_groups != 1)
 		return RETRY;
 	if (is_type_refused(out.groups->error_code))
@@ -88,15 +70,16 @@ static ProtobufCBinaryData copy_bytes(struct arena *mem, struct str s)
 static int read_group(struct backup_cluster *c, int32_t broker, struct str group,
 		      Weir__BackupManifest *m)
 {
-	const struct offset_fetch_response_group *said = NULL;
-	int code = fetch_offsets(c, broker, group, &said);
+	struct offset_fetch_response *said =
+		schema_new(&offset_fetch_response_schema, &c->cli->mem, 1);
+	int code = fetch_offsets(c, broker, group, said);
 	ProtobufCBinaryData name = copy_bytes(&c->mem, group);
 
 	for (int32_t i = 0; !code && i < said->n_topics; i++) {
 		Weir__BackupTopic *t = backup_topic_named(m, cli_z(c->cli, said->topics[i].name));
 
 		for (int32_t k = 0; t && !code && k < said->topics[i].n_partitions; k++) {
-			const struct offset_fetch_response_group_partition *p =
+			const struct offset_fetch_response_partition *p =
 				&said->topics[i].partitions[k];
 			Weir__BackupCommit *commit;
 
@@ -153,9 +136,7 @@ static int read_broker(struct backup_cluster *c, int32_t broker, Weir__BackupMan
 
 	schema_init(&list_groups_request_schema, &in);
 	if (!backup_exchange(c, broker,
-			     &(struct kafka_call){ API_LIST_GROUPS, LIST_VERSION,
-						   &list_groups_request_schema,
-						   &list_groups_response_schema, &in, &out }))
+			     requests_make_call(API_LIST_GROUPS, LIST_VERSION, &in, &out)))
 		return RETRY;
 	code = judge_error(c, STR("*"), out.error_code);
 	for (int32_t i = 0; !code && i < out.n_groups; i++) {
@@ -214,26 +195,10 @@ static int compare_commits(const void *a, const void *b)
 
 static int find_coordinator(struct backup_cluster *c, struct str group, int32_t *broker)
 {
-	const struct image *image = c->view.image;
-	struct find_coordinator_response out;
-	struct find_coordinator_request in;
-	const struct kafka_call call = { API_FIND_COORDINATOR,
-					 FIND_VERSION,
-					 &find_coordinator_request_schema,
-					 &find_coordinator_response_schema,
-					 &in,
-					 &out };
+	struct str message;
+	int error = cluster_find_coordinator(c->cli, COORDINATOR_OF_GROUP, group, broker, &message);
 
-	schema_init(&find_coordinator_request_schema, &in);
-	in.coordinator_keys = &group;
-	in.n_coordinator_keys = 1;
-	for (int32_t i = 0; i < image->n_brokers; i++)
-		if (!image->brokers[i]->is_fenced &&
-		    backup_exchange(c, image->brokers[i]->id, &call) && out.n_coordinators == 1) {
-			*broker = out.coordinators->node_id;
-			return judge_error(c, group, out.coordinators->error_code);
-		}
-	return RETRY;
+	return judge_error(c, group, error);
 }
 
 /* Sets the offset to -1 if the group's existing position stays.  A higher one is replaced, because
@@ -258,7 +223,7 @@ static void drop_position(struct cli *cli, struct restored_commit *v, size_t n, 
 	found->offset = -1;
 }
 
-static void drop_existing(struct cli *cli, const struct offset_fetch_response_group *said,
+static void drop_existing(struct cli *cli, const struct offset_fetch_response *said,
 			  struct restored_commit *v, size_t n)
 {
 	for (int32_t i = 0; i < said->n_topics; i++)
@@ -314,10 +279,7 @@ static int reset_share_group(struct backup_cluster *c, struct restored_commit *v
 	if (in.n_topics == 0)
 		return CLI_OK;
 	if (!backup_exchange(c, broker,
-			     &(struct kafka_call){ API_ALTER_SHARE_GROUP_OFFSETS, 0,
-						   &alter_share_group_offsets_request_schema,
-						   &alter_share_group_offsets_response_schema, &in,
-						   &out }))
+			     requests_make_call(API_ALTER_SHARE_GROUP_OFFSETS, 0, &in, &out)))
 		return RETRY;
 	if (out.error_code == KERR_NON_EMPTY_GROUP)
 		return IS_ACTIVE;
@@ -363,7 +325,8 @@ static void build_commit(struct arena *mem, const struct restored_commit *v, siz
 
 static int commit_group(struct backup_cluster *c, struct restored_commit *v, size_t n)
 {
-	const struct offset_fetch_response_group *said = NULL;
+	struct offset_fetch_response *said =
+		schema_new(&offset_fetch_response_schema, &c->cli->mem, 1);
 	struct offset_commit_response out;
 	struct offset_commit_request in;
 	int32_t broker = -1;
@@ -372,16 +335,14 @@ static int commit_group(struct backup_cluster *c, struct restored_commit *v, siz
 	if (v->is_share)
 		return reset_share_group(c, v, n);
 	if ((code = find_coordinator(c, v->group, &broker)) ||
-	    (code = fetch_offsets(c, broker, v->group, &said)))
+	    (code = fetch_offsets(c, broker, v->group, said)))
 		return code;
 	drop_existing(c->cli, said, v, n);
 	build_commit(&c->cli->mem, v, n, &in);
 	if (in.n_topics == 0)
 		return CLI_OK;
 	if (!backup_exchange(c, broker,
-			     &(struct kafka_call){ API_OFFSET_COMMIT, COMMIT_VERSION,
-						   &offset_commit_request_schema,
-						   &offset_commit_response_schema, &in, &out }))
+			     requests_make_call(API_OFFSET_COMMIT, COMMIT_VERSION, &in, &out)))
 		return RETRY;
 	for (int32_t i = 0; i < out.n_topics; i++)
 		for (int32_t k = 0; !code && k < out.topics[i].n_partitions; k++) {

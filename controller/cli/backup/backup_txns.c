@@ -2,7 +2,6 @@
 #include "controller/cli/backup/backup_txns.h"
 
 #include "common/base/crc32c.h"
-#include "kafka/apis.h"
 #include "kafka/describe_transactions.h"
 #include "kafka/list_transactions.h"
 
@@ -27,10 +26,7 @@ static void describe_ids(struct backup_cluster *c, int32_t broker,
 	for (int32_t i = 0; i < n; i++)
 		in.transactional_ids[i] = v[i].transactional_id;
 	s->is_unsettled |= !backup_exchange(
-		c, broker,
-		&(struct kafka_call){ API_DESCRIBE_TRANSACTIONS, 0,
-				      &describe_transactions_request_schema,
-				      &describe_transactions_response_schema, &in, &out });
+		c, broker, requests_make_call(API_DESCRIBE_TRANSACTIONS, 0, &in, &out));
 	for (int32_t i = 0; !s->is_unsettled && i < out.n_transaction_states; i++) {
 		const struct describe_transactions_response_transaction_state *t =
 			&out.transaction_states[i];
@@ -49,10 +45,7 @@ static void sample_broker(struct backup_cluster *c, int32_t broker, struct txn_s
 	schema_init(&list_transactions_request_schema, &in);
 	s->is_unsettled |=
 		!backup_exchange(c, broker,
-				 &(struct kafka_call){ API_LIST_TRANSACTIONS, 0,
-						       &list_transactions_request_schema,
-						       &list_transactions_response_schema, &in,
-						       &out }) ||
+				 requests_make_call(API_LIST_TRANSACTIONS, 0, &in, &out)) ||
 		out.error_code;
 	for (int32_t i = 0; !s->is_unsettled && i < out.n_transaction_states; i += REQUEST_IDS_MAX)
 		describe_ids(c, broker, out.transaction_states + i,

@@ -1,24 +1,16 @@
 /* probe.c - see probe.h. */
 #include "controller/cli/chaos/probe.h"
 
-#include "common/base/crc32c.h"
 #include "common/base/prng.h"
-#include "common/wire/batch.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/kafka_client.h"
+#include "controller/cli/mirror/verify_reader.h"
 #include "kafka/alter_partition_reassignments.h"
-#include "kafka/apis.h"
 #include "kafka/describe_quorum.h"
-#include "kafka/fetch.h"
-#include "kafka/metadata.h"
 
 #include <stdio.h>
 
 #define RESPONSE_MS 2000
-#define FETCH_MS 30000
-#define FETCH_BYTES (1 << 20)
-#define BROKER_PORT 9092
-enum { METADATA_VERSION = 12, QUORUM_VERSION = 2, REASSIGN_VERSION = 0, FETCH_VERSION = 12 };
+enum { QUORUM_VERSION = 2, REASSIGN_VERSION = 0 };
 
 /* One broker's view of the cluster. */
 struct cluster_state {
@@ -27,58 +19,40 @@ struct cluster_state {
 	struct describe_quorum_response quorum;
 };
 
-static bool send_request(struct probe *p, struct addr to, const struct kafka_call *call,
-			 struct text *why)
+/* To any broker if `to` is empty; it is then set. */
+static bool send_request(struct probe *p, struct addr *to, struct kafka_call call, struct text *why)
 {
-	int64_t deadline_ms = cli_now_ms() + RESPONSE_MS;
-	struct kafka k;
-	enum err e = kafka_open(&k, p->cli, to, deadline_ms);
-	const char *refusal;
+	struct cluster_part part = { .broker = CLUSTER_ANY_BROKER, .to = *to, .call = call };
 
-	if (!e)
-		e = kafka_exchange(&k, call, deadline_ms);
-	if (e && why) {
+	if (cluster_send(p->cli, &part, RESPONSE_MS) && why) {
 		text_init(why, why->at, why->cap);
-		if ((refusal = kafka_refusal(&k)))
-			text_printf(why, "%s", refusal);
-		else
-			text_printf(why, "%s:%d: %s", to.host, to.port, err_text(e));
+		text_printf(why, "%s", part.problem);
 	}
-	kafka_close(&k);
-	return !e;
+	*to = part.to;
+	return !part.err;
 }
 
 static bool fetch_metadata(struct probe *p, struct addr from, bool all_topics,
 			   struct cluster_state *s, struct text *why)
 {
-	struct metadata_request_topic topics[PROBE_TOPICS_MAX] = { 0 };
-	struct metadata_request in = { .topics = all_topics ? NULL : topics,
-				       .n_topics = all_topics ? -1 : p->n_topics };
+	int n = all_topics ? METADATA_ALL_TOPICS : p->n_topics;
 
-	for (int i = 0; i < p->n_topics; i++)
-		topics[i].name = str_of(p->topics[i]);
 	s->from = from;
-	return send_request(p, from,
-			    &(struct kafka_call){ API_METADATA, METADATA_VERSION,
-						  &metadata_request_schema,
-						  &metadata_response_schema, &in, &s->metadata },
-			    why);
+	return send_request(
+		p, &s->from,
+		requests_build_metadata(&p->cli->mem, p->topics, n, false, &s->metadata), why);
 }
 
 static bool fetch_from_any(struct probe *p, struct cluster_state *s, struct text *why)
 {
-	struct str rest = str_of(p->bootstrap), one;
-	struct addr at;
+	struct broker_addresses bootstrap;
 
-	while (str_cut(&rest, ',', &one)) {
-		if (!addr_parse(p->cli, one, BROKER_PORT, &at) ||
-		    !fetch_metadata(p, at, false, s, why))
-			continue;
-		if (why)
-			text_init(why, why->at, why->cap); /* forgets the brokers that failed */
-		return true;
-	}
-	return false;
+	if (!link_find_brokers(p->cli, p->bootstrap, &bootstrap))
+		return false;
+	cluster_set_bootstrap(p->cli, &bootstrap, 0);
+	if (why)
+		text_init(why, why->at, why->cap);
+	return fetch_metadata(p, (struct addr){ 0 }, false, s, why);
 }
 
 /* NULL: no controller is active, or the request is not permitted. */
@@ -90,10 +64,8 @@ static const struct describe_quorum_response_partition *fetch_quorum(struct prob
 	struct describe_quorum_request in = { &topic, 1 };
 	const struct describe_quorum_response_partition *quorum;
 
-	if (!send_request(p, s->from,
-			  &(struct kafka_call){ API_DESCRIBE_QUORUM, QUORUM_VERSION,
-						&describe_quorum_request_schema,
-						&describe_quorum_response_schema, &in, &s->quorum },
+	if (!send_request(p, &s->from,
+			  requests_make_call(API_DESCRIBE_QUORUM, QUORUM_VERSION, &in, &s->quorum),
 			  NULL) ||
 	    s->quorum.error_code || s->quorum.n_topics < 1 || s->quorum.topics->n_partitions < 1)
 		return NULL;
@@ -357,116 +329,54 @@ bool probe_describe_partition(struct probe *p, const char *topic, int32_t partit
 
 /* ---- replicas -------------------------------------------------------------------------------- */
 
-/* The checksum of a replica's batches below `end`. */
-struct replica_digest {
-	const char *topic;
-	int32_t partition;
-	int64_t offset, end; /* end -1: the high watermark of the first response */
-	uint32_t checksum;
-};
-
-/* Since KIP-392 followers serve consumers too.  False: the fetch failed or brought nothing. */
-static bool digest_next_batches(struct kafka *k, struct replica_digest *d)
+/* Since KIP-392 followers serve consumers too. */
+static enum history_outcome compare_follower(struct probe *p, const char *topic,
+					     const struct metadata_response_partition *part,
+					     int32_t follower, struct text *why)
 {
-	const struct fetch_response_partition *got;
-	struct fetch_request_partition partition;
-	struct fetch_request_topic topic = { .topic = str_of(d->topic),
-					     .partitions = &partition,
-					     .n_partitions = 1 };
-	struct fetch_request in;
-	struct fetch_response out;
-	int64_t from = d->offset;
-	struct batch b;
+	static const struct verify_rules rules = { .end = INT64_MAX, .key_slots_max = 16 };
+	const int32_t brokers[VERIFY_SIDES] = { part->leader_id, follower };
+	struct verify_session sessions[VERIFY_SIDES];
+	struct verify_reader readers[VERIFY_SIDES];
+	struct verify_result r;
 
-	schema_init(&fetch_request_schema, &in);
-	schema_init(&fetch_request_partition_schema, &partition);
-	in.topics = &topic;
-	in.n_topics = 1;
-	partition.partition = d->partition;
-	partition.fetch_offset = from;
-	partition.partition_max_bytes = FETCH_BYTES;
-	if (kafka_exchange(k,
-			   &(struct kafka_call){ API_FETCH, FETCH_VERSION, &fetch_request_schema,
-						 &fetch_response_schema, &in, &out },
-			   cli_now_ms() + FETCH_MS) ||
-	    out.n_responses < 1 || out.responses->n_partitions < 1 ||
-	    out.responses->partitions->error_code)
-		return false;
-	got = out.responses->partitions;
-	if (d->end < 0)
-		d->end = got->high_watermark;
-	for (int64_t at = 0; at < got->records.n && d->offset < d->end; at += b.size) {
-		if (batch_view(&b, got->records.at + at, got->records.n - at) != BATCH_OK ||
-		    b.size > got->records.n - at)
-			break;
-		d->checksum = crc32c(d->checksum, b.at, (size_t)b.size);
-		d->offset = batch_last_offset(&b) + 1;
+	for (int i = 0; i < VERIFY_SIDES; i++) {
+		verify_session_init(&sessions[i], p->cli,
+				    arena_printf(&p->cli->mem, "broker %d", brokers[i]).at);
+		sessions[i].topic = str_of(topic);
+		sessions[i].tries_once = true;
+		verify_reader_init(&readers[i], &sessions[i], part->partition_index);
 	}
-	return d->offset > from || d->offset == d->end;
-}
-
-static bool digest_replica(struct probe *p, const struct metadata_response *m, int32_t broker,
-			   struct replica_digest *d, struct text *why)
-{
-	struct kafka k = { .fd = -1 };
-	bool is_good = false;
-
-	for (int32_t i = 0; i < m->n_brokers && !is_good; i++)
-		if (m->brokers[i].node_id == broker)
-			is_good = !kafka_open(&k, p->cli,
-					      (struct addr){ cli_z(p->cli, m->brokers[i].host),
-							     m->brokers[i].port },
-					      cli_now_ms() + RESPONSE_MS);
-	while (is_good && (d->end < 0 || d->offset < d->end)) {
-		struct arena_mark mark = arena_mark(&p->cli->mem);
-
-		is_good = digest_next_batches(&k, d);
-		arena_release(&p->cli->mem, mark);
+	readers[VERIFY_COPY].follower = follower;
+	r = verify_compare(&readers[VERIFY_SOURCE].log, &readers[VERIFY_COPY].log, &rules);
+	for (int i = 0; i < VERIFY_SIDES; i++) {
+		if (sessions[i].has_failed)
+			text_printf(why, "%s", sessions[i].why);
+		verify_reader_fini(&readers[i]);
+		verify_session_fini(&sessions[i]);
 	}
-	kafka_close(&k);
-	if (!is_good)
-		text_printf(why, "broker %d did not return offset %lld", broker,
-			    (long long)d->offset);
-	return is_good;
-}
-
-static enum history_outcome compare_digests(struct probe *p, const char *topic, int32_t partition,
-					    struct text *why)
-{
-	struct replica_digest leader = { topic, partition, .end = -1 };
-	struct cluster_state s;
-	const struct metadata_response_partition *part = fetch_partition(p, topic, partition, &s);
-
-	if (!part || part->leader_id < 0) {
-		text_printf(why, "the partition has no leader");
-		return HISTORY_UNKNOWN;
-	}
-	if (!digest_replica(p, &s.metadata, part->leader_id, &leader, why))
-		return HISTORY_UNKNOWN;
-	for (int32_t i = 0; i < part->n_replica_nodes; i++) {
-		struct replica_digest follower = { topic, partition, .end = leader.end };
-		int32_t broker = part->replica_nodes[i];
-
-		if (broker == part->leader_id)
-			continue;
-		if (!digest_replica(p, &s.metadata, broker, &follower, why))
-			return HISTORY_UNKNOWN;
-		if (follower.checksum != leader.checksum) {
-			text_printf(
-				why, "%s-%d differs between brokers %d and %d below offset %lld",
-				topic, partition, part->leader_id, broker, (long long)leader.end);
-			return HISTORY_FAILED;
-		}
-	}
-	return HISTORY_OK;
+	if (r.verdict != VERIFY_DIFFERENT)
+		return r.verdict == VERIFY_SAME ? HISTORY_OK : HISTORY_UNKNOWN;
+	text_printf(why, "offset %lld of %s-%d differs between brokers %d and %d",
+		    (long long)r.offset, topic, part->partition_index, part->leader_id, follower);
+	return HISTORY_FAILED;
 }
 
 enum history_outcome probe_compare_replicas(struct probe *p, const char *topic, int32_t partition,
 					    struct text *why)
 {
 	struct arena_mark mark = arena_mark(&p->cli->mem);
-	enum history_outcome outcome = compare_digests(p, topic, partition, why);
+	enum history_outcome outcome = HISTORY_OK;
+	struct cluster_state s;
+	const struct metadata_response_partition *part = fetch_partition(p, topic, partition, &s);
 
+	if (!part || part->leader_id < 0) {
+		text_printf(why, "the partition has no leader");
+		outcome = HISTORY_UNKNOWN;
+	}
+	for (int32_t i = 0; outcome == HISTORY_OK && i < part->n_replica_nodes; i++)
+		if (part->replica_nodes[i] != part->leader_id)
+			outcome = compare_follower(p, topic, part, part->replica_nodes[i], why);
 	arena_release(&p->cli->mem, mark);
 	return outcome;
 }
@@ -510,11 +420,9 @@ static bool submit_reassignment(struct probe *p, struct prng *random, struct tex
 	move.partition_index = part->partition_index;
 	move.replicas = shuffle_brokers(p->cli, &s.metadata, random);
 	move.n_replicas = p->replication_factor;
-	if (!send_request(p, s.from,
-			  &(struct kafka_call){ API_ALTER_PARTITION_REASSIGNMENTS, REASSIGN_VERSION,
-						&alter_partition_reassignments_request_schema,
-						&alter_partition_reassignments_response_schema, &in,
-						&out },
+	if (!send_request(p, &s.from,
+			  requests_make_call(API_ALTER_PARTITION_REASSIGNMENTS, REASSIGN_VERSION,
+					     &in, &out),
 			  why))
 		return false;
 	error = out.error_code;

@@ -2,10 +2,8 @@
 #include "controller/cli/client/apache_kafka.h"
 
 #include "controller/cli/compat/compat.h"
-#include "controller/cli/client/kafka_client.h"
+#include "controller/cli/client/requests.h"
 #include "kafka/api_versions.h"
-#include "kafka/apis.h"
-#include "kafka/metadata.h"
 #include "kafka/weir_control.h"
 
 enum { KAFKA_API_VOTE = 52 };  /* Weir's controllers vote in their own protocol */
@@ -13,14 +11,11 @@ enum { METADATA_VERSION = 4 }; /* of every Kafka since 0.11 */
 
 static bool is_kafka_controller(struct kafka *k, int64_t deadline_ms)
 {
-	struct api_versions_request in;
+	struct api_versions_request in = { 0 };
 	struct api_versions_response out;
+	struct kafka_call call = requests_make_call(API_API_VERSIONS, 0, &in, &out);
 
-	schema_init(&api_versions_request_schema, &in);
-	if (kafka_exchange(k,
-			   &(struct kafka_call){ API_API_VERSIONS, 0, &api_versions_request_schema,
-						 &api_versions_response_schema, &in, &out },
-			   deadline_ms))
+	if (kafka_exchange(k, &call, deadline_ms))
 		return false;
 	for (int32_t i = 0; i < out.n_api_keys; i++)
 		if (out.api_keys[i].api_key == KAFKA_API_VOTE)
@@ -34,21 +29,14 @@ static bool is_kafka_broker(struct kafka *k, int64_t deadline_ms)
 {
 	struct weir_control_request control = { .payload = STR("") };
 	struct weir_control_response refusal;
-	struct metadata_request in;
 	struct metadata_response out;
+	struct kafka_call call = requests_build_metadata(&k->cli->mem, NULL, 0, false, &out);
 
-	schema_init(&metadata_request_schema, &in);
-	if (kafka_exchange(k,
-			   &(struct kafka_call){ API_METADATA, METADATA_VERSION,
-						 &metadata_request_schema,
-						 &metadata_response_schema, &in, &out },
-			   deadline_ms))
+	call.version = METADATA_VERSION;
+	if (kafka_exchange(k, &call, deadline_ms))
 		return false;
-	return kafka_exchange(
-		       k,
-		       &(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
-					     &weir_control_response_schema, &control, &refusal },
-		       deadline_ms) == ERR_CLOSED;
+	call = requests_make_call(API_WEIR_CONTROL, 0, &control, &refusal);
+	return kafka_exchange(k, &call, deadline_ms) == ERR_CLOSED;
 }
 
 bool apache_kafka_detect(struct cli *cli, struct addr at, int64_t deadline_ms)

@@ -6,22 +6,17 @@
  * ELR, log directories. */
 #include "controller/cli/client/broker_snapshot.h"
 #include "common/meta/image.h"
-#include "controller/cli/client/kafka_client.h"
-#include "kafka/apis.h"
+#include "controller/cli/client/cluster.h"
 #include "kafka/describe_cluster.h"
-#include "kafka/describe_configs.h"
-#include "kafka/metadata.h"
 
 #include <stdlib.h>
 
 #define ANSWER_MS 2000
-enum { METADATA_VERSION = 12, CLUSTER_VERSION = 2, CONFIGS_VERSION = 4 };
-enum { SOURCE_TOPIC = 1 };
+enum { CLUSTER_VERSION = 2, SOURCE_TOPIC = 1 };
 
 struct saying {
 	struct cli *cli;
-	struct kafka conn;
-	int64_t deadline_ms;
+	struct addr broker;
 	Weir__Snapshot *to;
 	size_t cap;
 };
@@ -84,11 +79,9 @@ static enum err say_brokers(struct saying *s, Weir__ControllerState *c)
 
 	schema_init(&describe_cluster_request_schema, &in);
 	in.include_fenced_brokers = true;
-	e = kafka_exchange(&s->conn,
-			   &(struct kafka_call){ API_DESCRIBE_CLUSTER, CLUSTER_VERSION,
-						 &describe_cluster_request_schema,
-						 &describe_cluster_response_schema, &in, &out },
-			   s->deadline_ms);
+	e = cluster_request_at(s->cli, s->broker,
+			       requests_make_call(API_DESCRIBE_CLUSTER, CLUSTER_VERSION, &in, &out),
+			       ANSWER_MS);
 	if (e)
 		return e;
 	if (out.error_code)
@@ -134,18 +127,13 @@ static void say_partition(struct saying *s, ProtobufCBinaryData id,
 
 static enum err say_topics(struct saying *s)
 {
-	struct metadata_request in;
 	struct metadata_response out;
 	enum err e;
 
-	schema_init(&metadata_request_schema, &in);
-	in.n_topics = -1;
-	in.allow_auto_topic_creation = false;
-	e = kafka_exchange(&s->conn,
-			   &(struct kafka_call){ API_METADATA, METADATA_VERSION,
-						 &metadata_request_schema,
-						 &metadata_response_schema, &in, &out },
-			   s->deadline_ms);
+	e = cluster_request_at(
+		s->cli, s->broker,
+		requests_build_metadata(&s->cli->mem, NULL, METADATA_ALL_TOPICS, false, &out),
+		ANSWER_MS);
 	for (int32_t i = 0; !e && i < out.n_topics; i++) {
 		const struct metadata_response_topic *t = &out.topics[i];
 		Weir__TopicRecord *r = make(s, sizeof(*r));
@@ -183,32 +171,20 @@ static void say_config(struct saying *s, struct str topic,
 /* What somebody has set for the topic, and min.insync.replicas, whose default is the topic's. */
 static enum err say_configs(struct saying *s)
 {
-	struct describe_configs_request in;
+	struct str *names = make(s, (s->to->n_records + 1) * sizeof(*names));
 	struct describe_configs_response out;
-	size_t n = s->to->n_records;
 	enum err e;
+	int n = 0;
 
-	schema_init(&describe_configs_request_schema, &in);
-	in.resources =
-		schema_new(&describe_configs_request_resource_schema, &s->cli->mem, (int32_t)n);
-	/* One request for all topics: a cluster of thousands is still one round trip. */
-	for (size_t i = 0; i < n; i++) {
-		struct describe_configs_request_resource *r = &in.resources[in.n_resources];
-
-		if (s->to->records[i]->body_case != WEIR__METADATA_RECORD__BODY_TOPIC)
-			continue;
-		r->resource_type = IMAGE_TOPIC;
-		r->resource_name = str_of(s->to->records[i]->topic->name);
-		r->n_configuration_keys = -1;
-		in.n_resources++;
-	}
-	if (in.n_resources == 0)
+	for (size_t i = 0; i < s->to->n_records; i++)
+		if (s->to->records[i]->body_case == WEIR__METADATA_RECORD__BODY_TOPIC)
+			names[n++] = str_of(s->to->records[i]->topic->name);
+	if (n == 0)
 		return ERR_OK;
-	e = kafka_exchange(&s->conn,
-			   &(struct kafka_call){ API_DESCRIBE_CONFIGS, CONFIGS_VERSION,
-						 &describe_configs_request_schema,
-						 &describe_configs_response_schema, &in, &out },
-			   s->deadline_ms);
+	e = cluster_request_at(
+		s->cli, s->broker,
+		requests_build_describe_configs(&s->cli->mem, IMAGE_TOPIC, names, n, false, &out),
+		ANSWER_MS);
 	for (int32_t i = 0; !e && i < out.n_results; i++)
 		for (int32_t c = 0; c < out.results[i].n_configs; c++)
 			if (out.results[i].configs[c].config_source == SOURCE_TOPIC ||
@@ -221,7 +197,7 @@ static enum err say_configs(struct saying *s)
 enum err broker_snapshot_load(struct cli *cli, struct addr broker, Weir__Snapshot **snapshot,
 			      Weir__ControllerState **controller)
 {
-	struct saying s = { .cli = cli, .deadline_ms = cli_now_ms() + ANSWER_MS };
+	struct saying s = { .cli = cli, .broker = broker };
 	Weir__ControllerState *c = arena_must(&cli->mem, sizeof(*c));
 	enum err e;
 
@@ -232,10 +208,7 @@ enum err broker_snapshot_load(struct cli *cli, struct addr broker, Weir__Snapsho
 	/* How the rest of the command knows that no controller has spoken: see health.c. */
 	c->id = -1;
 	c->epoch = -1;
-	if ((e = kafka_open(&s.conn, cli, broker, s.deadline_ms)))
-		return e;
 	if (!(e = say_brokers(&s, c)) && !(e = say_topics(&s)))
 		e = say_configs(&s);
-	kafka_close(&s.conn);
 	return e;
 }

@@ -79,6 +79,11 @@ static bool is_same_address(struct addr a, const struct peer_addr *b)
 	return a.port == b->port && strcmp(a.host, b->host) == 0;
 }
 
+static bool is_endpoint_at(const struct image_endpoint *e, const struct peer_addr *at)
+{
+	return e->port == at->port && str_eq(e->host, str_of(at->host));
+}
+
 static struct addr copy_address(struct cli *cli, const struct peer_addr *from)
 {
 	return (struct addr){ cli_z(cli, str_of(from->host)), from->port };
@@ -120,7 +125,7 @@ static void identify_listener(struct cluster *c)
 		for (int32_t k = 0; known && !c->listener[0] && k < b->n_endpoints; k++) {
 			const struct image_endpoint *e = &b->endpoints[k];
 
-			if (e->port == known->port && str_eq(e->host, str_of(known->host)))
+			if (is_endpoint_at(e, known))
 				(void)snprintf(c->listener, sizeof(c->listener), "%.*s",
 					       (int)e->name.n, e->name.at);
 		}
@@ -357,7 +362,20 @@ static void add_candidate(const struct cluster *c, struct candidates *to, struct
 	to->v[to->n++] = at;
 }
 
-/* Metadata from a guessed address could move the command to another listener. */
+static bool is_fenced_address(const struct cluster *c, const struct peer_addr *at)
+{
+	for (int32_t i = 0; c->image && i < c->image->n_brokers; i++) {
+		const struct image_broker *b = c->image->brokers[i];
+		const struct image_endpoint *e = b->is_fenced ? find_listener(c, b) : NULL;
+
+		if (e && is_endpoint_at(e, at))
+			return true;
+	}
+	return false;
+}
+
+/* Metadata from a guessed address could move the command to another listener, and a fenced broker
+ * may have stale metadata. */
 static struct candidates list_candidates(struct cli *cli, int api_key)
 {
 	const struct cluster *c = cli->cluster;
@@ -367,7 +385,8 @@ static struct candidates list_candidates(struct cli *cli, int api_key)
 	struct candidates all = { .v = arena_must(&cli->mem, sizeof(*all.v) * capacity) };
 
 	for (int32_t i = 0; i < c->routes.n_bootstrap; i++)
-		add_candidate(c, &all, copy_address(cli, &c->routes.v[i].address));
+		if (brokers.n == 0 || !is_fenced_address(c, &c->routes.v[i].address))
+			add_candidate(c, &all, copy_address(cli, &c->routes.v[i].address));
 	for (int i = 0; i < brokers.n; i++)
 		if (may_guess || routes_find_broker(&c->routes, brokers.v[i].broker))
 			add_candidate(c, &all, get_address(cli, brokers.v[i].broker));
@@ -436,6 +455,20 @@ enum err cluster_request(struct cli *cli, int32_t broker, struct kafka_call call
 {
 	return cluster_send(cli, &(struct cluster_part){ .broker = broker, .call = call },
 			    timeout_ms);
+}
+
+enum err cluster_request_at(struct cli *cli, struct addr at, struct kafka_call call,
+			    int64_t timeout_ms)
+{
+	return cluster_send(cli, &(struct cluster_part){ .to = at, .call = call }, timeout_ms);
+}
+
+enum err kafka_knock(struct cli *cli, struct addr at, int64_t deadline_ms)
+{
+	struct metadata_response out;
+
+	return cluster_request_at(cli, at, requests_build_metadata(&cli->mem, NULL, 0, false, &out),
+				  deadline_ms - cli_now_ms());
 }
 
 /* ---- several brokers ------------------------------------------------------------------------- */

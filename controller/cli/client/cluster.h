@@ -52,6 +52,11 @@ must_check enum err cluster_send(struct cli *, struct cluster_part *, int64_t ti
 /* The same for callers that need only the error. */
 must_check enum err cluster_request(struct cli *, int32_t broker, struct kafka_call,
 				    int64_t timeout_ms);
+/* The same for an address, which need not belong to the cluster. */
+must_check enum err cluster_request_at(struct cli *, struct addr, struct kafka_call,
+				       int64_t timeout_ms);
+/* Checks that a broker responds at the address. */
+must_check enum err kafka_knock(struct cli *, struct addr, int64_t deadline_ms);
 /* Serves the brokers concurrently, so that silent ones cost one timeout in all.  The parts of one
  * broker are sent in order, and share its first failure.  Sets n_failed. */
 void cluster_send_each(struct cli *, struct cluster_parts *, int64_t timeout_ms);

@@ -6,13 +6,10 @@
 #include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/client_authn.h"
 #include "kafka/apis.h"
-#include "kafka/metadata.h"
 
 #include <stdio.h>
 #include <sys/random.h>
 #include <unistd.h>
-
-#define METADATA_VERSION 12
 
 struct kafka_response {
 	struct kafka_response *next;
@@ -229,22 +226,4 @@ enum err kafka_send(struct kafka *k, const struct kafka_call *c, int64_t deadlin
 	h.correlation_id = ++k->correlation_id;
 	return send_frame(k, c->key, c->version,
 			  request_frame(k->cli->bufs, &h, c->in_schema, c->in), deadline_ms);
-}
-
-enum err kafka_knock(struct cli *cli, struct addr at, int64_t deadline_ms)
-{
-	struct metadata_request in;
-	struct metadata_response out;
-	struct kafka k;
-	enum err e = kafka_open(&k, cli, at, deadline_ms);
-
-	schema_init(&metadata_request_schema, &in);
-	if (!e)
-		e = kafka_exchange(&k,
-				   &(struct kafka_call){ API_METADATA, METADATA_VERSION,
-							 &metadata_request_schema,
-							 &metadata_response_schema, &in, &out },
-				   deadline_ms);
-	kafka_close(&k);
-	return e;
 }

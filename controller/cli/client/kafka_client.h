@@ -46,5 +46,3 @@ void kafka_close(struct kafka *);
 const char *kafka_refusal(const struct kafka *);
 /* Where a client with our security.protocol reaches this broker, which has an endpoint. */
 struct addr kafka_addr(struct cli *, const struct image_broker *);
-/* Something small that a broker answers on its own: is one there? */
-must_check enum err kafka_knock(struct cli *, struct addr, int64_t deadline_ms);

@@ -11,14 +11,12 @@
 #include "controller/cli/client/apache_kafka.h"
 #include "controller/cli/client/broker_snapshot.h"
 #include "controller/cli/client/cluster.h"
-#include "controller/cli/client/kafka_client.h"
 #include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/link_targets.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/saved.h"
 #include "controller/cli/client/secret.h"
 #include "controller/cli/client/visibility.h"
-#include "kafka/apis.h"
 #include "kafka/weir_control.h"
 
 #include <stdio.h>
@@ -83,7 +81,6 @@ static enum err ask_controller(struct cli *, struct cli_link *, struct str packe
 			       int64_t deadline_ms, struct str *reply);
 static enum err broker_answers(struct cli *, struct cli_link *, int64_t deadline_ms,
 			       struct str *reply);
-static struct kafka_call call_of(struct weir_control_request *, struct weir_control_response *);
 static enum err ask_broker(struct cli *, struct cli_link *, struct str packed, int64_t deadline_ms,
 			   struct str *reply);
 
@@ -697,7 +694,7 @@ static enum err send_request(struct cli *cli, struct cli_link *link, const Weir_
 			     int64_t deadline_ms)
 {
 	struct weir_control_request in = { .payload = pack(cli, request) };
-	struct kafka_call call = call_of(&in, NULL);
+	struct kafka_call call = requests_make_call(API_WEIR_CONTROL, 0, &in, NULL);
 
 	return kafka_send(&link->conn, &call, deadline_ms);
 }
@@ -740,21 +737,11 @@ static enum err ask_controller(struct cli *cli, struct cli_link *link, struct st
 	return ERR_OK;
 }
 
-static struct kafka_call call_of(struct weir_control_request *in, struct weir_control_response *out)
-{
-	return (struct kafka_call){ API_WEIR_CONTROL,
-				    0,
-				    &weir_control_request_schema,
-				    &weir_control_response_schema,
-				    in,
-				    out };
-}
-
 static enum err ask_broker(struct cli *cli, struct cli_link *link, struct str packed,
 			   int64_t deadline_ms, struct str *reply)
 {
 	struct weir_control_request in = { .payload = packed };
-	struct kafka_call call = call_of(&in, NULL);
+	struct kafka_call call = requests_make_call(API_WEIR_CONTROL, 0, &in, NULL);
 	enum err e = kafka_send(&link->conn, &call, deadline_ms);
 
 	return e ? e : broker_answers(cli, link, deadline_ms, reply);
@@ -767,7 +754,7 @@ static enum err broker_answers(struct cli *cli, struct cli_link *link, int64_t d
 {
 	struct weir_control_request in = { 0 };
 	struct weir_control_response out;
-	struct kafka_call call = call_of(&in, &out);
+	struct kafka_call call = requests_make_call(API_WEIR_CONTROL, 0, &in, &out);
 	enum err e = kafka_receive(&link->conn, &call, deadline_ms);
 	Weir__Response refusal = WEIR__RESPONSE__INIT;
 	Weir__Status status = WEIR__STATUS__INIT;

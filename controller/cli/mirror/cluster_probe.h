@@ -1,24 +1,23 @@
 /* cluster_probe.h - read-only requests to a cluster of Weir, or of Apache Kafka 2.8 or later.
  *
- * Nothing here prints or retries.  Responses lie in the memory of the probe's cli. */
+ * Only silent leaders are reported on stderr.  Responses lie in the memory of the probe's cli. */
 #pragma once
-#include "controller/cli/client/kafka_client.h"
+#include "controller/cli/client/cluster.h"
 #include "kafka/api_versions.h"
 #include "kafka/describe_producers.h"
 #include "kafka/list_groups.h"
-#include "kafka/metadata.h"
 
 struct cluster_probe {
 	struct cli *cli;
 	struct addr at; /* the broker that responded */
 	struct api_versions_response versions;
 	struct metadata_response metadata; /* its topics are sorted by name */
-	const char *problem;               /* why it could not be opened */
+	const char *problem;               /* of the last failure */
 };
 
 struct probed_partition {
 	struct str topic;
-	int32_t number, leader;
+	int32_t number;
 	int64_t end; /* the high watermark; -1: unknown */
 	const struct describe_producers_response_partition *producers; /* NULL: unknown */
 };
@@ -27,17 +26,10 @@ struct probed_partitions { /* by topic and number */
 	int32_t n;
 };
 
-/* Tries each of "host:port,host:port".  Returns an exit code; `problem` then says why.  With
- * `cluster_id`, no other cluster is accepted. */
-must_check int cluster_probe_open(struct cluster_probe *, struct cli *, const char *bootstrap,
-				  const char *cluster_id);
-/* The addresses at which `reader` reaches the brokers of an image that are in service. */
-const char *cluster_probe_list_brokers(struct cli *reader, const struct image *);
+/* Returns an exit code; `problem` then says why.  With `cluster_id`, no other cluster will do. */
+must_check int cluster_probe_open(struct cluster_probe *, struct cli *, const char *cluster_id);
 bool cluster_probe_supports(const struct cluster_probe *, int api_key, int version);
-/* Returns `version`, or the highest one that the cluster knows if that is lower. */
-int cluster_probe_limit_version(const struct api_versions_response *, int api_key, int version);
-must_check bool cluster_probe_request(struct cluster_probe *, int32_t broker,
-				      const struct kafka_call *);
+must_check bool cluster_probe_request(struct cluster_probe *, int32_t broker, struct kafka_call);
 
 /* The partitions of those of the sorted topics that exist. */
 struct probed_partitions cluster_probe_select(struct cluster_probe *, const struct str *topics,
@@ -65,6 +57,6 @@ struct probed_group {
 	struct list_groups_response_group listed;
 	int32_t coordinator;
 };
-/* Sorted by name.  False: the groups of some brokers are missing. */
+/* Sorted by name.  False: the groups of some brokers are missing, and `problem` names them. */
 must_check bool cluster_probe_list_groups(struct cluster_probe *, struct probed_group **,
 					  int32_t *n);

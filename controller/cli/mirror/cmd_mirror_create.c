@@ -80,8 +80,7 @@ static int connect_source(struct cli *cli, const struct view *here, const Weir__
 	if ((code = source_cluster_open_by_flags(cli, old, source)) ||
 	    (code = source_cluster_pack_options(source, &r->source_options, &security)))
 		return code;
-	if ((code = cluster_probe_open(probe, &source->cli, source->bootstrap,
-				       old ? old->source_cluster_id : NULL)))
+	if ((code = cluster_probe_open(probe, &source->cli, old ? old->source_cluster_id : NULL)))
 		return cli_fail(cli, (enum cli_exit)code, "cannot use the source of mirror %s: %s",
 				r->name, probe->problem);
 	if (str_eq(probe->metadata.cluster_id, str_of(here->controller->cluster_id)))
@@ -215,7 +214,7 @@ static bool try_source(struct cli *cli, const Weir__MirrorRecord *old,
 	return has_any_flag(cli, "topics", "exclude-topics", "groups") &&
 	       !mirror_needs_credentials(cli, old) &&
 	       !source_cluster_open_by_flags(cli, old, source) &&
-	       !cluster_probe_open(probe, &source->cli, source->bootstrap, old->source_cluster_id);
+	       !cluster_probe_open(probe, &source->cli, old->source_cluster_id);
 }
 
 static int alter_mirror(const struct mirror_state *m, struct source_cluster *source,

@@ -59,7 +59,7 @@ static int open_source(struct reversal *r)
 
 	if (code)
 		return code;
-	if ((code = cluster_probe_open(&r->probe, &r->source.cli, r->source.bootstrap,
+	if ((code = cluster_probe_open(&r->probe, &r->source.cli,
 				       r->here.record->source_cluster_id)))
 		return cli_fail(r->cli, (enum cli_exit)code,
 				"a reversal needs the source of mirror %s: %s", r->here.name,
@@ -208,27 +208,54 @@ static int promote_copies(struct reversal *r)
 	return seal_source(r); /* in case a seal was lifted meanwhile */
 }
 
+/* The addresses at which `reader` reaches the brokers in service. */
+static const char *list_brokers(struct cli *reader, const struct image *image)
+{
+	const char *all = "";
+
+	for (int32_t i = 0; i < image->n_brokers; i++) {
+		struct addr at = cluster_find_address(reader, image->brokers[i]->id);
+		bool is_ipv6 = strchr(at.host, ':') != NULL;
+
+		if (!image->brokers[i]->is_fenced && at.port > 0)
+			all = arena_printf(&reader->mem, "%s%s%s%s%s:%d", all, *all ? "," : "",
+					   is_ipv6 ? "[" : "", at.host, is_ipv6 ? "]" : "", at.port)
+				      .at;
+	}
+	return all;
+}
+
+static int probe_way_back(struct reversal *r, const char *bootstrap, struct cluster_probe *probe)
+{
+	int code = source_cluster_set_bootstrap(&r->back, bootstrap);
+
+	return code ? code
+		    : cluster_probe_open(probe, &r->back.cli, r->here.view.controller->cluster_id);
+}
+
 /* An operator's machine may not reach an address that is meant for the other site. */
 static int open_way_back(struct reversal *r)
 {
 	const char *given = cli_flag(r->cli, "reverse-from");
 	const char *path = cli_flag(r->cli, "reverse-config");
 	const struct view *here = &r->here.view;
-	struct cluster_probe probe;
+	struct cluster_probe probe = { .problem = "" };
 	int code;
 
 	if (!path && (r->cli->tls || r->cli->authn))
 		return cli_fail(r->cli, CLI_USAGE,
 				"the other cluster needs credentials to read this one: add "
 				"--reverse-config FILE");
-	if ((code = source_cluster_open(
-		     r->cli, given ? given : cluster_probe_list_brokers(r->cli, here->image), path,
-		     &r->back)))
+	if ((code = source_cluster_open(r->cli, path, &r->back)))
 		return code;
+	/* The operator's listener may be a local one, so the first with the right protocol comes first. */
 	if (!given)
-		r->back.bootstrap = cluster_probe_list_brokers(&r->back.cli, here->image);
-	code = cluster_probe_open(&probe, &r->back.cli, r->back.bootstrap,
-				  here->controller->cluster_id);
+		cluster_set_image(&r->back.cli, here->image);
+	code = probe_way_back(r, given ? given : list_brokers(&r->back.cli, here->image), &probe);
+	if (code == CLI_UNREACHABLE && !given)
+		code = probe_way_back(r, list_brokers(r->cli, here->image), &probe);
+	if (code == CLI_USAGE)
+		return code;
 	if (code && (code != CLI_UNREACHABLE || !given))
 		return cli_fail(
 			r->cli, (enum cli_exit)code,
@@ -351,7 +378,7 @@ static int check_reversal(struct reversal *r)
 	    (code = write_opposite_mirror(r, true)))
 		return code;
 	warn_of_omissions(r);
-	return reverse_plan_compare_logs(&r->plan, r->source.bootstrap);
+	return reverse_plan_compare_logs(&r->plan);
 }
 
 static int ask_operator(struct reversal *r, const char *what)
@@ -371,8 +398,7 @@ static int carry_out(struct reversal *r)
 	int code;
 
 	if ((code = set_ended(r, true)) || (code = refresh_plan(r)) || (code = seal_source(r)) ||
-	    (code = promote_copies(r)) ||
-	    (code = reverse_plan_compare_logs(&r->plan, r->source.bootstrap)) ||
+	    (code = promote_copies(r)) || (code = reverse_plan_compare_logs(&r->plan)) ||
 	    (r->plan.set_aside > shown &&
 	     (code = ask_operator(r, "set aside more records than were shown, in mirror"))))
 		return code;

@@ -6,7 +6,6 @@
 #include "common/meta/mirrors.h"
 #include "controller/cli/backup/backup_progress.h"
 #include "controller/cli/base/out.h"
-#include "controller/cli/client/link_targets.h"
 #include "controller/cli/client/view.h"
 #include "controller/cli/client/visibility.h"
 #include "controller/cli/mirror/source_cluster.h"
@@ -24,7 +23,7 @@ enum { CONFIG_OF_TOPIC = 1 }; /* DescribeConfigs' config_source */
 struct verification {
 	struct cli *cli;
 	const Weir__MirrorRecord *mirror;
-	struct verify_cluster side[VERIFY_SIDES];
+	struct verify_session side[VERIFY_SIDES];
 	struct out out;
 	struct backup_progress progress;
 	int64_t partition_began; /* progress.done */
@@ -184,7 +183,7 @@ static void verify_partition(struct verification *v, const struct image_topic *t
 		.key_slots_max = KEY_SLOTS_MAX,
 	};
 	struct verify_reader reader[VERIFY_SIDES];
-	const struct verify_cluster *failed;
+	const struct verify_session *failed;
 	struct verify_result r;
 
 	for (int side = 0; side < VERIFY_SIDES; side++)
@@ -252,7 +251,7 @@ static bool has_compaction(const struct describe_configs_response_result *r)
 }
 
 /* Returns the side that could not be read, or NULL. */
-static struct verify_cluster *load_shape(struct verification *v, const struct image_topic *t,
+static struct verify_session *load_shape(struct verification *v, const struct image_topic *t,
 					 struct topic_shape *shape)
 {
 	struct describe_configs_response_result configs[VERIFY_SIDES];
@@ -260,8 +259,8 @@ static struct verify_cluster *load_shape(struct verification *v, const struct im
 	struct text text;
 
 	for (int side = 0; side < VERIFY_SIDES; side++)
-		if (!verify_cluster_load_topic(&v->side[side], t->name) ||
-		    !verify_cluster_describe_configs(&v->side[side], &configs[side]))
+		if (!verify_session_load_topic(&v->side[side], t->name) ||
+		    !verify_session_describe_configs(&v->side[side], &configs[side]))
 			return &v->side[side];
 	shape->is_compacted = has_compaction(a) || has_compaction(b);
 	text_init(&text, shape->differences, sizeof(shape->differences));
@@ -279,12 +278,12 @@ static struct verify_cluster *load_shape(struct verification *v, const struct im
 }
 
 /* A running mirror gets a few seconds, once in all, to bring over a recent change. */
-static struct verify_cluster *await_shape(struct verification *v, const struct image_topic *t,
+static struct verify_session *await_shape(struct verification *v, const struct image_topic *t,
 					  struct topic_shape *shape)
 {
 	bool is_following = !v->mirror->is_paused &&
 			    t->mirror->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_ACTIVE;
-	struct verify_cluster *failed;
+	struct verify_session *failed;
 
 	while (!(failed = load_shape(v, t, shape)) && shape->differences[0] && is_following &&
 	       v->sync_wait_ms > 0) {
@@ -309,7 +308,7 @@ static const char *explain_skip(const struct image_topic *t)
 
 static void verify_topic(struct verification *v, const struct image_topic *t)
 {
-	struct verify_cluster *source = &v->side[VERIFY_SOURCE], *failed;
+	struct verify_session *source = &v->side[VERIFY_SOURCE], *failed;
 	struct uuid source_id = t->mirror->source_topic_id;
 	int64_t topic_began = v->progress.done;
 	struct topic_shape shape;
@@ -368,20 +367,6 @@ static int check_names(struct cli *cli, const struct image *image)
 	return CLI_OK;
 }
 
-/* The address that the user gave decides which listener's addresses the brokers advertise. */
-static bool add_addresses(struct verify_cluster *side, struct cli *owner)
-{
-	struct target targets[TARGETS_MAX];
-	int n;
-
-	if (!link_find_targets(owner, targets, &n))
-		return false;
-	for (int i = 0; i < n; i++)
-		if (!targets[i].is_controller)
-			verify_cluster_add_address(side, targets[i].addr);
-	return true;
-}
-
 static int conclude(struct verification *v)
 {
 	struct cli *cli = v->cli;
@@ -412,13 +397,10 @@ static int conclude(struct verification *v)
 
 static int verify_topics(struct verification *v, const struct image *image)
 {
-	struct verify_cluster *source = &v->side[VERIFY_SOURCE], *copy = &v->side[VERIFY_COPY];
+	struct verify_session *source = &v->side[VERIFY_SOURCE];
 	const char *cluster_id = v->mirror->source_cluster_id;
 
-	source->cluster_id = cluster_id && *cluster_id ? cluster_id : NULL;
-	for (int32_t i = 0; i < image->n_brokers; i++)
-		if (!image->brokers[i]->is_fenced && image->brokers[i]->n_endpoints > 0)
-			verify_cluster_add_address(copy, kafka_addr(v->cli, image->brokers[i]));
+	cluster_get_routes(&source->cli)->cluster_id = str_of(cluster_id ? cluster_id : "");
 	out_begin(&v->out, v->cli, "MirrorVerificationList", columns, (int)ARRAY_LEN(columns));
 	backup_progress_begin(&v->progress, v->cli, "compared");
 	for (int32_t i = 0; i < image->n_topics; i++)
@@ -444,14 +426,11 @@ static int verify_mirror(struct verification *v, const struct image *image)
 	int code = source_cluster_open_by_flags(v->cli, v->mirror, &source);
 
 	if (!code) {
-		verify_cluster_init(&v->side[VERIFY_SOURCE], &source.cli, "the source");
-		verify_cluster_init(&v->side[VERIFY_COPY], v->cli, "this cluster");
-		code = add_addresses(&v->side[VERIFY_SOURCE], &source.cli) &&
-				       add_addresses(&v->side[VERIFY_COPY], v->cli)
-			       ? verify_topics(v, image)
-			       : CLI_USAGE;
+		verify_session_init(&v->side[VERIFY_SOURCE], &source.cli, "the source");
+		verify_session_init(&v->side[VERIFY_COPY], v->cli, "this cluster");
+		code = verify_topics(v, image);
 		for (int side = 0; side < VERIFY_SIDES; side++)
-			verify_cluster_fini(&v->side[side]);
+			verify_session_fini(&v->side[side]);
 	}
 	source_cluster_close(&source);
 	return code;

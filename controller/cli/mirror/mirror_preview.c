@@ -5,14 +5,12 @@
 #include "common/meta/security/acls.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/base/out.h"
-#include "kafka/apis.h"
-#include "kafka/describe_configs.h"
 
 #include <stdio.h>
 
 #define WHY_BYTES 200
 #define NAMES_SHOWN 20
-enum { CONFIGS_VERSION = 4, STABLE_OFFSETS_VERSION = 7, RESOURCE_TOPIC = 2, SET_ON_TOPIC = 1 };
+enum { STABLE_OFFSETS_VERSION = 7, RESOURCE_TOPIC = 2, SET_ON_TOPIC = 1 };
 
 int mirror_preview_check_patterns(struct cli *cli)
 {
@@ -111,7 +109,7 @@ static void match_groups(struct mirror_preview *p, const Weir__MirrorRecord *rec
 	int32_t n = 0, n_share = 0;
 
 	if (wanted && !cluster_probe_list_groups(source, &groups, &n))
-		fputs("warning: some brokers of the source did not list their groups\n", stderr);
+		fprintf(stderr, "warning: at the source, %s\n", source->problem);
 	p->groups = arena_must(&p->cli->mem, sizeof(*p->groups) * (size_t)n + 1);
 	for (int32_t i = 0; i < n; i++) {
 		if (!matches_pattern(wanted, groups[i].listed.group_id))
@@ -138,24 +136,18 @@ static bool is_config_copied(struct str name)
 static void find_local_configs(struct mirror_preview *p, struct cluster_probe *source)
 {
 	struct arena *mem = &p->cli->mem;
-	struct describe_configs_request in = {
-		.resources = schema_new(&describe_configs_request_resource_schema, mem, p->n_topics)
-	};
+	struct str *topics = arena_must(mem, sizeof(*topics) * (size_t)p->n_topics + 1);
 	struct describe_configs_response out;
 	const char *names = "";
 	struct strmap seen;
+	int n = 0;
 
 	for (int32_t i = 0; i < p->n_topics; i++)
-		if (p->topics[i].is_copied) {
-			in.resources[in.n_resources].resource_type = RESOURCE_TOPIC;
-			in.resources[in.n_resources++].resource_name = p->topics[i].name;
-		}
-	if (in.n_resources == 0 || source->metadata.n_brokers == 0 ||
-	    !cluster_probe_request(source, source->metadata.brokers[0].node_id,
-				   &(struct kafka_call){ API_DESCRIBE_CONFIGS, CONFIGS_VERSION,
-							 &describe_configs_request_schema,
-							 &describe_configs_response_schema, &in,
-							 &out }))
+		if (p->topics[i].is_copied)
+			topics[n++] = p->topics[i].name;
+	if (n == 0 || !cluster_probe_request(source, CLUSTER_ANY_BROKER,
+					     requests_build_describe_configs(
+						     mem, RESOURCE_TOPIC, topics, n, false, &out)))
 		return;
 	strmap_init(&seen, 1);
 	for (int32_t i = 0; i < out.n_results; i++)

@@ -3,11 +3,9 @@
 
 #include "controller/cli/base/json.h"
 #include "controller/cli/base/out.h"
-#include "controller/cli/client/broker_request.h"
-#include "kafka/apis.h"
+#include "controller/cli/client/dispatch.h"
 
 #include <inttypes.h>
-
 #define STATUS_TIMEOUT_MS 10000
 
 void mirror_state_select(struct mirror_state *m, const char *name)
@@ -76,25 +74,18 @@ int mirror_state_require_record(const struct mirror_state *m)
 
 void mirror_state_read_reports(struct mirror_state *m)
 {
-	const struct image *image = m->view.image;
 	struct weir_mirror_status_request in = { .mirror = str_of(m->name), .n_topics = -1 };
-	struct weir_mirror_status_response out;
-	struct kafka_call call = { API_WEIR_MIRROR_STATUS,
-				   0,
-				   &weir_mirror_status_request_schema,
-				   &weir_mirror_status_response_schema,
-				   &in,
-				   &out };
+	struct cluster_parts all = cluster_request_all(
+		m->cli, requests_make_call(API_WEIR_MIRROR_STATUS, 0, &in, NULL),
+		STATUS_TIMEOUT_MS);
+	const struct weir_mirror_status_response_managed *manager;
 
-	for (int32_t b = 0; b < image->n_brokers; b++) {
-		const struct weir_mirror_status_response_managed *manager;
-
-		if (!image->brokers[b]->is_fenced &&
-		    !broker_request(m->cli, image->brokers[b], &call, STATUS_TIMEOUT_MS) &&
-		    (manager =
-			     mirrored_topics_take_reports(m->topics, m->n_topics, in.mirror, &out)))
+	for (int i = 0; i < all.n; i++)
+		if (all.v[i].err)
+			dispatch_warn_silent(m->cli, all.v[i].broker);
+		else if ((manager = mirrored_topics_take_reports(m->topics, m->n_topics, in.mirror,
+								 all.v[i].call.out)))
 			m->manager = manager;
-	}
 }
 
 bool mirror_needs_credentials(const struct cli *cli, const Weir__MirrorRecord *record)

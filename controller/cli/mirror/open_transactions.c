@@ -245,10 +245,7 @@ void open_transactions_find_commits(struct open_transactions *all, const struct 
 	if (all->n == 0)
 		return;
 	arena_init(&s.reader.mem, m->cli->mem.max_bytes);
-	is_complete =
-		!cluster_probe_open(&s.probe, &s.reader,
-				    cluster_probe_list_brokers(&s.reader, m->view.image), NULL) &&
-		search_copies(&s, m);
+	is_complete = !cluster_probe_open(&s.probe, &s.reader, NULL) && search_copies(&s, m);
 	for (int32_t i = 0; i < all->n; i++)
 		all->v[i].is_checked = is_complete && all->v[i].last_timestamp_ms >= 0;
 	arena_fini(&s.reader.mem);

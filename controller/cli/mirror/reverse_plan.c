@@ -9,7 +9,6 @@
 
 #define EPOCH_ROUNDS_MAX 1000
 #define RETRY_MS 500
-enum { EARLIEST = -2 };
 
 /* ---- topics ---------------------------------------------------------------------------------- */
 
@@ -171,8 +170,8 @@ static bool compare_partition(const struct reverse_plan *plan, struct reversed_t
 	to->common_end = find_common_end(
 		here, there, i32_min(ours->leader_epoch, theirs->leader_epoch), to->common_end);
 	if (to->common_end < 0 ||
-	    !cluster_probe_find_offset(&here->probe, here->partition, EARLIEST, &own_start) ||
-	    !cluster_probe_find_offset(&there->probe, there->partition, EARLIEST, &start))
+	    !cluster_probe_find_offset(&here->probe, here->partition, LIST_EARLIEST, &own_start) ||
+	    !cluster_probe_find_offset(&there->probe, there->partition, LIST_EARLIEST, &start))
 		return false;
 	/* A log reports its start as the end of every epoch that it has deleted, so the logs may
 	 * differ anywhere below.  The start is read last, because it may advance. */
@@ -188,12 +187,11 @@ static bool compare_partition(const struct reverse_plan *plan, struct reversed_t
 }
 
 static int open_side(const struct reverse_plan *plan, struct compared_side *side,
-		     const struct mirror_state *m, const char *bootstrap)
+		     const struct mirror_state *m)
 {
 	struct str *names =
 		arena_must(&plan->cli->mem, sizeof(*names) * (size_t)plan->n_topics + 1);
-	int n = 0, code = cluster_probe_open(&side->probe, m->cli, bootstrap,
-					     m->view.controller->cluster_id);
+	int n = 0, code = cluster_probe_open(&side->probe, m->cli, m->view.controller->cluster_id);
 
 	if (code)
 		return cli_fail(plan->cli, (enum cli_exit)code, "compare the logs: %s",
@@ -226,9 +224,8 @@ static const char *compare_topics(struct reverse_plan *plan, struct compared_sid
 }
 
 /* A source that has just come back may still be electing its leaders. */
-int reverse_plan_compare_logs(struct reverse_plan *plan, const char *source_bootstrap)
+int reverse_plan_compare_logs(struct reverse_plan *plan)
 {
-	const char *own_bootstrap = cluster_probe_list_brokers(plan->cli, plan->here->view.image);
 	int64_t deadline_ms = cli_now_ms() + plan->cli->timeout_ms;
 
 	for (;; cli_sleep_ms(RETRY_MS)) {
@@ -236,8 +233,8 @@ int reverse_plan_compare_logs(struct reverse_plan *plan, const char *source_boot
 		const char *silent;
 		int code;
 
-		if ((code = open_side(plan, &here, plan->here, own_bootstrap)) ||
-		    (code = open_side(plan, &there, plan->there, source_bootstrap)) ||
+		if ((code = open_side(plan, &here, plan->here)) ||
+		    (code = open_side(plan, &there, plan->there)) ||
 		    !(silent = compare_topics(plan, &here, &there)))
 			return code;
 		if (cli_now_ms() >= deadline_ms)

@@ -39,7 +39,7 @@ struct reverse_plan { /* valid until one of the two states is reloaded */
 must_check int reverse_plan_make(struct reverse_plan *, const struct mirror_state *here,
 				 const struct mirror_state *there);
 /* Finds the offsets from which the source's logs differ from this cluster's. */
-must_check int reverse_plan_compare_logs(struct reverse_plan *, const char *source_bootstrap);
+must_check int reverse_plan_compare_logs(struct reverse_plan *);
 int reverse_plan_count(const struct reverse_plan *, enum reverse_step);
 bool reversed_topic_is_sealed(const struct reversed_topic *);
 void reverse_plan_print(const struct reverse_plan *);

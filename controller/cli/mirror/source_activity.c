@@ -8,16 +8,13 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
 #include "controller/cli/mirror/cluster_probe.h"
-#include "kafka/apis.h"
 #include "kafka/list_transactions.h"
-#include "kafka/offset_fetch.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #define WATCH_MS 1000
 #define RECENT_MS 60000 /* a producer that has written within this time counts as active */
-enum { OFFSET_FETCH_VERSION = 7 };
 
 static const char *name_partition(struct cli *cli, const struct probed_partition *p)
 {
@@ -52,7 +49,7 @@ static void find_transactional_ids(struct source_activity *a, struct cluster_pro
 				   const struct map *by_id)
 {
 	struct list_transactions_request in;
-	struct list_transactions_response out;
+	struct cluster_parts all;
 
 	if (a->n_producers == 0 || !cluster_probe_supports(probe, API_LIST_TRANSACTIONS, 0))
 		return;
@@ -60,19 +57,18 @@ static void find_transactional_ids(struct source_activity *a, struct cluster_pro
 	in.producer_id_filters = arena_must(&a->cli->mem, sizeof(int64_t) * (size_t)a->n_producers);
 	for (int32_t i = 0; i < a->n_producers; i++)
 		in.producer_id_filters[in.n_producer_id_filters++] = a->producers[i].id;
-	for (int32_t b = 0; b < probe->metadata.n_brokers; b++) {
-		if (!cluster_probe_request(probe, probe->metadata.brokers[b].node_id,
-					   &(struct kafka_call){ API_LIST_TRANSACTIONS, 0,
-								 &list_transactions_request_schema,
-								 &list_transactions_response_schema,
-								 &in, &out }))
-			continue;
-		for (int32_t i = 0; i < out.n_transaction_states; i++) {
+	all = cluster_request_all(probe->cli,
+				  requests_make_call(API_LIST_TRANSACTIONS, 0, &in, NULL),
+				  CLUSTER_REQUEST_MS);
+	for (int b = 0; b < all.n; b++) {
+		const struct list_transactions_response *out = all.v[b].call.out;
+
+		for (int32_t i = 0; !all.v[b].err && i < out->n_transaction_states; i++) {
 			struct active_producer *to =
-				map_find(by_id, (uint64_t)out.transaction_states[i].producer_id);
+				map_find(by_id, (uint64_t)out->transaction_states[i].producer_id);
 
 			if (to)
-				to->transactional_id = out.transaction_states[i].transactional_id;
+				to->transactional_id = out->transaction_states[i].transactional_id;
 		}
 	}
 }
@@ -106,14 +102,11 @@ static void note_group(struct source_activity *a, struct cluster_probe *probe,
 		       struct probed_partitions all, const struct probed_group *g, bool is_copied)
 {
 	struct active_group found = { g->listed.group_id, g->listed.group_state, { 0 }, is_copied };
-	struct offset_fetch_request in = { .group_id = g->listed.group_id, .n_topics = -1 };
 	struct offset_fetch_response out;
 
-	if (!cluster_probe_request(probe, g->coordinator,
-				   &(struct kafka_call){ API_OFFSET_FETCH, OFFSET_FETCH_VERSION,
-							 &offset_fetch_request_schema,
-							 &offset_fetch_response_schema, &in,
-							 &out }) ||
+	if (!cluster_probe_request(
+		    probe, g->coordinator,
+		    requests_build_offset_fetch(&a->cli->mem, g->listed.group_id, &out)) ||
 	    out.error_code)
 		out.n_topics = 0;
 	for (int32_t i = 0; i < out.n_topics; i++)
@@ -134,7 +127,7 @@ static void find_groups(struct source_activity *a, struct cluster_probe *probe,
 	int32_t n;
 
 	if (!cluster_probe_list_groups(probe, &groups, &n))
-		a->problem = "some brokers did not list their groups";
+		a->problem = probe->problem;
 	a->groups = arena_must(&a->cli->mem, sizeof(*a->groups) * (size_t)n + 1);
 	for (const struct probed_group *g = groups; g < groups + n; g++)
 		if (!str_same(g->listed.group_state, STR("Empty")) &&
@@ -186,8 +179,7 @@ int source_activity_read(struct source_activity *a, const struct mirror_state *m
 	}
 	if ((code = source_cluster_open_by_flags(m->cli, m->record, &a->source)))
 		return code;
-	a->is_reached = !cluster_probe_open(&probe, &a->source.cli, a->source.bootstrap,
-					    m->record->source_cluster_id);
+	a->is_reached = !cluster_probe_open(&probe, &a->source.cli, m->record->source_cluster_id);
 	if (a->is_reached)
 		watch_source(a, &probe, m);
 	else

@@ -40,23 +40,28 @@ static void init_cluster(struct cli *cli, struct source_cluster *s)
 		give_flag(&s->cli, "explain", cli_flag(cli, "explain"));
 }
 
-static int set_bootstrap(struct source_cluster *s, const char *bootstrap)
+int source_cluster_set_bootstrap(struct source_cluster *s, const char *bootstrap)
 {
+	struct broker_addresses addresses;
+
+	bootstrap = profile_strip_listener_names(&s->cli, bootstrap);
 	if (!bootstrap || !*bootstrap)
 		return cli_fail(&s->cli, CLI_USAGE,
 				"the source has no address: add --from HOST:PORT");
-	if (!profile_check_addresses(&s->cli, bootstrap))
+	if (!profile_check_addresses(&s->cli, bootstrap) ||
+	    !link_find_brokers(&s->cli, bootstrap, &addresses))
 		return CLI_USAGE;
 	s->bootstrap = arena_printf(&s->conf_mem, "%s", bootstrap).at;
 	give_flag(&s->cli, "bootstrap", s->bootstrap);
+	cluster_set_bootstrap(&s->cli, &addresses, 0);
+	cluster_negotiate_versions(&s->cli);
 	return CLI_OK;
 }
 
-int source_cluster_open(struct cli *cli, const char *bootstrap, const char *config_path,
-			struct source_cluster *s)
+int source_cluster_open(struct cli *cli, const char *config_path, struct source_cluster *s)
 {
 	init_cluster(cli, s);
-	return client_conf_use(&s->cli, config_path) ? set_bootstrap(s, bootstrap) : CLI_USAGE;
+	return client_conf_use(&s->cli, config_path) ? CLI_OK : CLI_USAGE;
 }
 
 static int load_profile(struct source_cluster *s, const char *name)
@@ -107,7 +112,7 @@ int source_cluster_open_by_flags(struct cli *cli, const Weir__MirrorRecord *mirr
 		bootstrap = profile_get_addresses(&s->cli, s->cli.conf, PROFILE_BROKERS);
 	else if (!bootstrap && mirror)
 		bootstrap = mirror_join_addresses(cli, mirror);
-	return set_bootstrap(s, bootstrap);
+	return source_cluster_set_bootstrap(s, bootstrap);
 }
 
 void source_cluster_close(struct source_cluster *s)

@@ -15,15 +15,15 @@
 
 /* It must not be moved or copied once it is open. */
 struct source_cluster {
-	struct cli cli; /* for link_call, view_load, kafka_open and so on; it has its own memory */
+	struct cli cli; /* for link_call, view_load and cluster.h; it has its own memory */
 	struct arena conf_mem;
 	const char *bootstrap; /* "host:port,host:port" */
 };
 
 /* Loads the properties (NULL: PLAINTEXT) without connecting.  Close it after a failure, too. */
-must_check int source_cluster_open(struct cli *, const char *bootstrap, const char *config_path,
-				   struct source_cluster *);
-/* The same by SOURCE_CLUSTER_FLAGS.  `mirror`, which may be NULL, supplies the default address, and
+must_check int source_cluster_open(struct cli *, const char *config_path, struct source_cluster *);
+must_check int source_cluster_set_bootstrap(struct source_cluster *, const char *bootstrap);
+/* Both, by SOURCE_CLUSTER_FLAGS.  `mirror`, which may be NULL, supplies the default address, and
  * tells whether credentials are required. */
 must_check int source_cluster_open_by_flags(struct cli *, const Weir__MirrorRecord *mirror,
 					    struct source_cluster *);

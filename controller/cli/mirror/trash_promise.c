@@ -1,9 +1,7 @@
 #include "controller/cli/mirror/trash_promise.h"
 
 #include "common/base/text.h"
-#include "controller/cli/mirror/cluster_probe.h"
-#include "kafka/apis.h"
-#include "kafka/describe_configs.h"
+#include "controller/cli/client/cluster.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,38 +9,20 @@
 #define RETENTION "log.trash.retention.ms"
 #define DELAY "log.segment.delete.delay.ms"
 #define BRIEF_MS 600000
-enum { CONFIGS_VERSION = 4, FROM_DEFAULT = 5 };
+enum { FROM_DEFAULT = 5 };
 
 struct broker_trash {
 	int64_t retention_ms; /* -1: unknown */
 	int64_t delay_ms;     /* -1: not set; else it replaces a retention above 0 */
 };
 
-/* Only the broker knows its options file. */
-static void read_broker(struct cluster_probe *probe, int32_t id, struct broker_trash *to)
+static void take_configs(const struct describe_configs_response *out, struct broker_trash *to)
 {
-	struct str keys[] = { STR(RETENTION), STR(DELAY) };
-	struct describe_configs_request_resource resource = {
-		.resource_type = IMAGE_BROKER,
-		.resource_name = arena_printf(&probe->cli->mem, "%d", id),
-		.configuration_keys = keys,
-		.n_configuration_keys = ARRAY_LEN(keys),
-	};
-	struct describe_configs_request in = { .resources = &resource, .n_resources = 1 };
-	struct describe_configs_response out;
-
-	if (!cluster_probe_request(probe, id,
-				   &(struct kafka_call){ API_DESCRIBE_CONFIGS, CONFIGS_VERSION,
-							 &describe_configs_request_schema,
-							 &describe_configs_response_schema, &in,
-							 &out }) ||
-	    out.n_results != 1)
-		return;
-	for (int32_t i = 0; i < out.results->n_configs; i++) {
-		const struct describe_configs_response_config *c = &out.results->configs[i];
+	for (int32_t i = 0; out->n_results == 1 && i < out->results->n_configs; i++) {
+		const struct describe_configs_response_config *c = &out->results->configs[i];
 		int64_t ms;
 
-		if (parse_i64(c->value, &ms))
+		if (str_null(c->value) || parse_i64(c->value, &ms))
 			continue;
 		if (str_eq(c->name, STR(RETENTION)))
 			to->retention_ms = ms;
@@ -51,17 +31,30 @@ static void read_broker(struct cluster_probe *probe, int32_t id, struct broker_t
 	}
 }
 
+/* Only the broker knows its options file. */
 static struct broker_trash *read_brokers(struct cli *cli, const struct image *image)
 {
 	struct broker_trash *v = arena_must(&cli->mem, sizeof(*v) * ((size_t)image->n_brokers + 1));
-	struct cluster_probe probe;
-	int code = cluster_probe_open(&probe, cli, cluster_probe_list_brokers(cli, image), NULL);
+	struct describe_configs_response *out =
+		schema_new(&describe_configs_response_schema, &cli->mem, image->n_brokers);
+	struct cluster_parts all = {
+		.v = arena_must(&cli->mem, sizeof(*all.v) * ((size_t)image->n_brokers + 1))
+	};
 
 	for (int32_t i = 0; i < image->n_brokers; i++) {
+		struct str name = arena_printf(&cli->mem, "%d", image->brokers[i]->id);
+
 		v[i] = (struct broker_trash){ -1, -1 };
-		if (code == CLI_OK)
-			read_broker(&probe, image->brokers[i]->id, &v[i]);
+		if (image->brokers[i]->is_fenced)
+			continue;
+		all.v[all.n].broker = image->brokers[i]->id;
+		all.v[all.n++].call = requests_build_describe_configs(&cli->mem, IMAGE_BROKER,
+								      &name, 1, false, &out[i]);
 	}
+	cluster_send_each(cli, &all, CLUSTER_REQUEST_MS);
+	for (int32_t i = 0, k = 0; i < image->n_brokers; i++)
+		if (!image->brokers[i]->is_fenced && !all.v[k++].err)
+			take_configs(&out[i], &v[i]);
 	return v;
 }
 

@@ -3,70 +3,59 @@
 
 #include "common/wire/kerr.h"
 #include "common/wire/marker.h"
-#include "kafka/apis.h"
-#include "kafka/list_offsets.h"
 
 #include <stdlib.h>
 
+#define LEADER_FETCH_VERSION 10 /* later ones may redirect to a follower */
 #define FETCH_BYTES (4 << 20)
 #define FETCH_WAIT_MS 500
 #define THROTTLE_MAX_MS 60000
 #define EMPTY_FETCHES 3 /* below the end, before the rest counts as compacted away */
 
-enum { FETCH_VERSION = 10, LIST_OFFSETS_VERSION = 4 };
-enum { LATEST = -1, EARLIEST = -2 };
-
 /* ---- bounds ---------------------------------------------------------------------------------- */
 
-static bool receive_offset(struct verify_reader *r, struct kafka *k, const struct kafka_call *call,
-			   int64_t *offset)
+static bool receive_offset(struct verify_reader *r, const struct kafka_call *call, int64_t *offset)
 {
-	struct verify_cluster *c = r->cluster;
+	struct verify_session *c = r->session;
 	const struct list_offsets_response *out = call->out;
 
-	if (!verify_cluster_check_io(c, k, kafka_receive(k, call, verify_cluster_get_deadline(c))))
+	if (!verify_session_receive(c, call, 0))
 		return false;
 	if (out->n_topics != 1 || out->topics->n_partitions != 1)
-		return verify_cluster_check_io(c, k, ERR_CORRUPT);
+		return verify_session_check_io(c, ERR_CORRUPT);
 	*offset = out->topics->partitions->offset;
-	return verify_cluster_check_code(c, out->topics->partitions->error_code, "DESCRIBE") &&
-	       (*offset >= 0 || verify_cluster_check_code(c, KERR_OFFSET_NOT_AVAILABLE, ""));
+	return verify_session_check_code(c, out->topics->partitions->error_code, "DESCRIBE") &&
+	       (*offset >= 0 || verify_session_check_code(c, KERR_OFFSET_NOT_AVAILABLE, ""));
 }
 
 /* Three requests in one round trip, in an order in which no bound passes the next. */
 static bool request_bounds(void *arg)
 {
 	struct verify_reader *r = arg;
-	struct verify_cluster *c = r->cluster;
+	struct verify_session *c = r->session;
 	int64_t *bounds[] = { &r->log.start, &r->log.stable_end, &r->log.end };
-	struct list_offsets_request_partition partition = { .partition_index = r->partition,
-							    .current_leader_epoch = -1 };
-	struct list_offsets_request_topic topic = { .name = c->topic,
-						    .partitions = &partition,
-						    .n_partitions = 1 };
-	struct list_offsets_request in = { .replica_id = -1, .topics = &topic, .n_topics = 1 };
+	struct partition_query query = { c->topic, r->partition, .leader_epoch = -1 };
+	struct kafka_call calls[ARRAY_LEN(bounds)];
 	struct list_offsets_response out;
-	struct kafka_call call = { API_LIST_OFFSETS,
-				   LIST_OFFSETS_VERSION,
-				   &list_offsets_request_schema,
-				   &list_offsets_response_schema,
-				   &in,
-				   &out };
-	struct kafka *k;
 
-	r->ahead = NULL;
+	r->is_ahead = false;
 	r->at = r->n_whole = 0;
-	if (!verify_cluster_connect(c, r->partition, &k))
+	for (size_t i = 0; i < ARRAY_LEN(bounds); i++) {
+		enum read_limit limit =
+			bounds[i] == &r->log.stable_end ? UP_TO_LAST_STABLE : UP_TO_HIGH_WATERMARK;
+
+		query.position = bounds[i] == &r->log.start ? LIST_EARLIEST : LIST_LATEST;
+		calls[i] = requests_build_list_offsets(&c->cli.mem, &query, 1, limit, &out);
+	}
+	if (!verify_session_connect(c, cluster_find_leader(&c->cli, c->topic, r->partition), calls))
 		return false;
 	for (size_t i = 0; i < ARRAY_LEN(bounds); i++) {
-		partition.timestamp = bounds[i] == &r->log.start ? EARLIEST : LATEST;
-		in.isolation_level = bounds[i] == &r->log.stable_end;
-		if (!verify_cluster_check_io(c, k,
-					     kafka_send(k, &call, verify_cluster_get_deadline(c))))
+		calls[i].version = calls[0].version;
+		if (!verify_session_send(c, &calls[i]))
 			return false;
 	}
 	for (size_t i = 0; i < ARRAY_LEN(bounds); i++)
-		if (!receive_offset(r, k, &call, bounds[i]))
+		if (!receive_offset(r, &calls[i], bounds[i]))
 			return false;
 	return true;
 }
@@ -75,75 +64,52 @@ static bool load_bounds(struct verify_log *log)
 {
 	struct verify_reader *r = CONTAINER_OF(log, struct verify_reader, log);
 
-	return verify_cluster_retry(r->cluster, request_bounds, r);
+	return verify_session_retry(r->session, request_bounds, r);
 }
 
 /* ---- fetching -------------------------------------------------------------------------------- */
 
-static struct kafka_call describe_fetch(const struct fetch_request *in, struct fetch_response *out)
-{
-	return (struct kafka_call){
-		API_FETCH, FETCH_VERSION, &fetch_request_schema, &fetch_response_schema, in, out
-	};
-}
-
 static bool send_fetch(struct verify_reader *r, int64_t offset)
 {
-	struct verify_cluster *c = r->cluster;
-	struct fetch_request_partition partition;
-	struct fetch_request_topic topic = { .topic = c->topic,
-					     .partitions = &partition,
-					     .n_partitions = 1 };
-	struct fetch_request in = { 0 };
-	struct kafka_call call = describe_fetch(&in, NULL);
-	struct kafka *k;
+	struct verify_session *c = r->session;
+	struct partition_query query = { c->topic, r->partition, offset, .leader_epoch = -1 };
+	struct fetch_limits limits = { FETCH_BYTES, 0, FETCH_WAIT_MS, offset < r->log.decided_end };
+	struct kafka_call call = requests_build_fetch(&c->cli.mem, &query, 1, limits, NULL);
+	int32_t broker = r->follower >= 0 ? r->follower
+					  : cluster_find_leader(&c->cli, c->topic, r->partition);
 
-	schema_init(&fetch_request_partition_schema, &partition);
-	partition.partition = r->partition;
-	partition.fetch_offset = offset;
-	partition.partition_max_bytes = FETCH_BYTES;
-	schema_init(&fetch_request_schema, &in);
-	in.max_wait_ms = FETCH_WAIT_MS;
-	in.min_bytes = 1;
-	in.isolation_level = offset < r->log.decided_end;
-	in.topics = &topic;
-	in.n_topics = 1;
-	r->ahead = NULL;
-	if (!verify_cluster_connect(c, r->partition, &k) ||
-	    !verify_cluster_check_io(c, k, kafka_send(k, &call, verify_cluster_get_deadline(c))))
-		return false;
-	r->ahead = k;
+	call.version = r->follower >= 0 ? call.version : LEADER_FETCH_VERSION;
+	r->is_ahead = verify_session_connect(c, broker, &call) && verify_session_send(c, &call);
+	r->ahead_version = call.version;
 	r->ahead_offset = offset;
-	r->is_ahead_decided = in.isolation_level;
-	return true;
+	r->is_ahead_decided = limits.is_read_committed;
+	return r->is_ahead;
 }
 
 /* Sets r->data, whose error code is then 0, OFFSET_OUT_OF_RANGE or CORRUPT_MESSAGE. */
 static bool receive_fetch(struct verify_reader *r, bool *is_throttled)
 {
-	struct verify_cluster *c = r->cluster;
+	struct verify_session *c = r->session;
 	struct fetch_response out;
-	struct kafka_call call = describe_fetch(NULL, &out);
-	struct kafka *k = r->ahead;
+	struct kafka_call call = requests_make_call(API_FETCH, r->ahead_version, NULL, &out);
 	int code;
 
-	r->ahead = NULL;
+	r->is_ahead = false;
 	r->is_decided = r->is_ahead_decided;
-	if (!verify_cluster_check_io(
-		    c, k,
-		    kafka_receive(k, &call, verify_cluster_get_deadline(c) + FETCH_WAIT_MS)) ||
-	    !verify_cluster_check_code(c, out.error_code, "READ"))
+	if (!verify_session_receive(c, &call, FETCH_WAIT_MS) ||
+	    !verify_session_check_code(c, out.error_code, "READ"))
 		return false;
 	cli_sleep_ms(i64_min(i64_max(out.throttle_time_ms, 0), THROTTLE_MAX_MS));
 	if (out.n_responses != 1 || out.responses->n_partitions != 1) {
 		*is_throttled = out.throttle_time_ms > 0;
-		return *is_throttled || verify_cluster_check_io(c, k, ERR_CORRUPT);
+		return *is_throttled || verify_session_check_io(c, ERR_CORRUPT);
 	}
 	r->data = *out.responses->partitions;
 	code = r->data.error_code;
 	*is_throttled = out.throttle_time_ms > 0 && !code && r->data.records.n <= 0;
-	return code == KERR_OFFSET_OUT_OF_RANGE || code == KERR_CORRUPT_MESSAGE ||
-	       verify_cluster_check_code(c, code, "READ");
+	/* A follower may only be behind, which is no difference. */
+	return (code == KERR_OFFSET_OUT_OF_RANGE && r->follower < 0) ||
+	       code == KERR_CORRUPT_MESSAGE || verify_session_check_code(c, code, "READ");
 }
 
 /* A new leader may not have made the offset readable yet, which is worth a retry. */
@@ -154,16 +120,16 @@ static bool fetch_records(void *arg)
 	bool is_throttled;
 
 	do {
-		bool is_sent = r->ahead && r->ahead_offset == offset &&
+		bool is_sent = r->is_ahead && r->ahead_offset == offset &&
 			       r->is_ahead_decided == (offset < r->log.decided_end);
 
-		arena_reset(&r->cluster->cli.mem);
+		arena_reset(&r->session->cli.mem);
 		if ((!is_sent && !send_fetch(r, offset)) || !receive_fetch(r, &is_throttled))
 			return false;
 	} while (is_throttled);
 	readable_end = r->is_decided ? r->data.last_stable_offset : r->data.high_watermark;
 	return r->data.error_code || r->data.records.n > 0 || offset < readable_end ||
-	       verify_cluster_check_code(r->cluster, KERR_OFFSET_NOT_AVAILABLE, "");
+	       verify_session_check_code(r->session, KERR_OFFSET_NOT_AVAILABLE, "");
 }
 
 static int compare_first_offsets(const void *a, const void *b)
@@ -206,7 +172,7 @@ static enum verify_read fetch_more(struct verify_reader *r)
 
 	r->at = r->n_whole = 0;
 	for (int n_empty = 0; log->position < log->read_end;) {
-		if (!verify_cluster_retry(r->cluster, fetch_records, r))
+		if (!verify_session_retry(r->session, fetch_records, r))
 			return VERIFY_READ_FAILED;
 		if (r->data.error_code == KERR_OFFSET_OUT_OF_RANGE) {
 			if (!load_bounds(log))
@@ -270,12 +236,13 @@ static enum verify_read read_batch(struct verify_log *log)
 	return VERIFY_READ_BATCH;
 }
 
-void verify_reader_init(struct verify_reader *r, struct verify_cluster *cluster, int32_t partition)
+void verify_reader_init(struct verify_reader *r, struct verify_session *session, int32_t partition)
 {
 	*r = (struct verify_reader){ .log = { .load_bounds = load_bounds,
 					      .read_batch = read_batch },
-				     .cluster = cluster,
-				     .partition = partition };
+				     .session = session,
+				     .partition = partition,
+				     .follower = ROUTES_NO_BROKER };
 	map_init(&r->aborting, 0);
 }
 

@@ -1,16 +1,16 @@
-/* verify_reader.h - a struct verify_log that fetches a partition from its leader.
+/* verify_reader.h - a struct verify_log that fetches a partition from its leader or a follower.
  *
  * It holds one response, and requests the next while that is being compared. */
 #pragma once
 #include "common/base/map.h"
-#include "controller/cli/mirror/verify_cluster.h"
+#include "controller/cli/mirror/verify_session.h"
 #include "controller/cli/mirror/verify_compare.h"
-#include "kafka/fetch.h"
 
 struct verify_reader {
 	struct verify_log log;
-	struct verify_cluster *cluster; /* has loaded the topic */
+	struct verify_session *session; /* has loaded the topic */
 	int32_t partition;
+	int32_t follower; /* to fetch from, within the leader's bounds; ROUTES_NO_BROKER: none */
 	void (*on_fetched)(void *arg, const struct verify_log *, int64_t bytes); /* may be NULL */
 	void *arg;
 	/* the response */
@@ -21,10 +21,11 @@ struct verify_reader {
 	int32_t next_aborted;
 	struct map aborting; /* producers whose current transaction is aborted */
 	/* the request that was sent ahead */
-	struct kafka *ahead;
+	bool is_ahead;
+	int ahead_version;
 	int64_t ahead_offset;
 	bool is_ahead_decided;
 };
 
-void verify_reader_init(struct verify_reader *, struct verify_cluster *, int32_t partition);
+void verify_reader_init(struct verify_reader *, struct verify_session *, int32_t partition);
 void verify_reader_fini(struct verify_reader *);

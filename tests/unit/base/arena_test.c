@@ -1,5 +1,6 @@
 #include "common/base/arena.h"
 
+#include "common/base/arena_merge.h"
 #include "tests/lib/test.h"
 
 TEST(memory_is_zeroed_and_aligned)
@@ -90,5 +91,29 @@ TEST(text_is_copied)
 	EXPECT(str_null(arena_str(&a, (struct str){ 0 })));
 	EXPECT(!str_null(arena_str(&a, STR(""))));
 	EXPECT_STR(arena_printf(&a, "%s-%d", "orders", 7), "orders-7");
+	arena_fini(&a);
+}
+
+TEST(merged_memory_outlives_its_arena_and_is_released_with_a_mark)
+{
+	struct arena a, b;
+	struct arena_mark mark;
+	struct str first, second;
+
+	arena_init(&a, 1 << 20);
+	arena_init(&b, 1 << 20);
+	first = arena_str(&b, STR("first"));
+	arena_merge(&a, &b);
+	mark = arena_mark(&a);
+	second = arena_str(&b, STR("second"));
+	arena_merge(&a, &b);
+	arena_merge(&a, &b);
+	arena_fini(&b);
+	memset(arena_must(&a, 1008), 0xff, 1008);
+	EXPECT(str_eq(second, STR("second")));
+	EXPECT_EQ(a.used_bytes, 1040);
+	arena_release(&a, mark);
+	EXPECT(str_eq(first, STR("first")));
+	EXPECT_EQ(a.used_bytes, 16);
 	arena_fini(&a);
 }
