@@ -80,6 +80,7 @@ int cli_run(struct cli *cli)
 
 	cli->late_code = CLI_OK;
 	cli->only_part = NULL;
+	cli->n_silent_brokers = 0;
 	cli->sight = cli->cmd->sight;
 	code = cli->cmd->run(cli);
 	/* No verdict on a part is one on the whole. */

@@ -95,6 +95,16 @@ bool cli_ids_arg(struct cli *cli, const char *text, int32_t *out, int cap, int *
 	return true;
 }
 
+void *cli_grow_array(struct cli *cli, void *array, int n, size_t element_bytes)
+{
+	void *larger;
+
+	if (n & (n - 1)) /* it is full at every power of two */
+		return array;
+	larger = arena_must(&cli->mem, element_bytes * (size_t)i32_max(2 * n, 1));
+	return n > 0 ? memcpy(larger, array, element_bytes * (size_t)n) : larger;
+}
+
 const char *cli_z(struct cli *cli, struct str s)
 {
 	return arena_printf(&cli->mem, "%.*s", (int)s.n, s.at ? s.at : "").at;

@@ -80,6 +80,7 @@ struct cmd {
 
 #define CLI_ARGS_MAX 256
 #define CLI_GIVEN_MAX 128
+#define CLI_SILENT_MAX 64
 #define CLI_PROFILE_MAX 64
 struct cluster;
 struct connection_pool;
@@ -121,6 +122,8 @@ struct cli {
 	bool reads_log;    /* the command needs the metadata log, which only controllers have */
 	bool is_orphan_told; /* that no controller answers */
 	bool is_part_told;   /* that there may be more than is shown */
+	int32_t silent_brokers[CLI_SILENT_MAX]; /* that a warning has named */
+	int n_silent_brokers;
 };
 
 int cli_main(int argc, char **argv);
@@ -157,5 +160,7 @@ must_check bool cli_partition_arg(struct cli *, const char *text, struct topic_p
 /* "12" or "1,2,3", at most cap. */
 must_check bool cli_ids_arg(struct cli *, const char *text, int32_t *out, int cap, int *n);
 const char *cli_z(struct cli *, struct str); /* NUL terminated copy in cli->mem */
+/* Returns the array with space for one more element.  It must have grown by this function alone. */
+void *cli_grow_array(struct cli *, void *array, int n, size_t element_bytes);
 int64_t cli_now_ms(void); /* monotonic */
 void cli_sleep_ms(int64_t ms);

@@ -1,6 +1,7 @@
 /* requests.c - see requests.h. */
 #include "controller/cli/client/requests.h"
 
+#include "common/base/arena_pb.h"
 #include "common/wire/header.h"
 
 enum { METADATA_VERSION = 10, OFFSET_FETCH_VERSION = 7, CONFIGS_VERSION = 4, LOG_DIRS_VERSION = 4 };
@@ -127,4 +128,24 @@ struct kafka_call requests_build_describe_log_dirs(bool with_partitions,
 
 	return requests_make_call(API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
 				  with_partitions ? &all : &none, out);
+}
+
+struct kafka_call requests_build_control(struct arena *mem, const Weir__Request *request,
+					 struct weir_control_response *out)
+{
+	struct weir_control_request *in = schema_new(&weir_control_request_schema, mem, 1);
+	uint8_t *packed = arena_must(mem, weir__request__get_packed_size(request) + 1);
+
+	in->payload = (struct str){ (const char *)packed, weir__request__pack(request, packed) };
+	return requests_make_call(API_WEIR_CONTROL, 0, in, out);
+}
+
+Weir__Response *requests_unpack_control(struct arena *mem, const struct weir_control_response *from,
+					Weir__Response__BodyCase expected)
+{
+	ProtobufCAllocator allocator = arena_pb(mem);
+	Weir__Response *m = weir__response__unpack(&allocator, from->payload.n,
+						   (const uint8_t *)from->payload.at);
+
+	return m && m->body_case == expected ? m : NULL;
 }

@@ -4,6 +4,7 @@
  * is in the arena and points to the caller's strings.  Its version is one that Apache Kafka 2.8
  * supports, unless an argument needs a later one; the caller may set another. */
 #pragma once
+#include "cluster/rpc.pb-c.h"
 #include "controller/cli/client/kafka_client.h"
 #include "kafka/apis.h"
 #include "kafka/describe_configs.h"
@@ -12,6 +13,7 @@
 #include "kafka/list_offsets.h"
 #include "kafka/metadata.h"
 #include "kafka/offset_fetch.h"
+#include "kafka/weir_control.h"
 
 /* Makes a call of any API from its request and response structs. */
 struct kafka_call requests_make_call(enum api_key, int version, const void *in, void *out);
@@ -60,3 +62,10 @@ struct kafka_call requests_build_describe_configs(struct arena *, int resource_t
 /* Version 4 (Kafka 3.3) is the first with the disks' sizes. */
 struct kafka_call requests_build_describe_log_dirs(bool with_partitions,
 						   struct describe_log_dirs_response *);
+
+/* Wraps one of Weir's own requests. */
+struct kafka_call requests_build_control(struct arena *, const Weir__Request *,
+					 struct weir_control_response *);
+/* NULL: the payload is invalid, or has another body. */
+Weir__Response *requests_unpack_control(struct arena *, const struct weir_control_response *,
+					Weir__Response__BodyCase);

@@ -2,7 +2,7 @@
 #include "common/base/text.h"
 #include "common/meta/config/dynamic_conf.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/model/broker_dirs.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
@@ -11,7 +11,6 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/view.h"
 #include "kafka/api_versions.h"
-#include "kafka/apis.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -272,6 +271,8 @@ static int cmd_brokers_describe(struct cli *cli)
 		/* A broker that is down is described all the same: that is when people look. */
 		if (broker_dirs_ask(cli, b, &dirs))
 			dirs.n_results = 0;
+		if (dirs.n_results == 0 && !out_is_for_people(cli))
+			dispatch_warn_silent(cli, b->id);
 		if (out_is_for_people(cli))
 			describe_text(cli, &v, b, &dirs);
 		else
@@ -310,11 +311,9 @@ static int cmd_brokers_api_versions(struct cli *cli)
 	if (code || (code = find_broker(cli, &v, &b)))
 		goto out;
 	schema_init(&api_versions_request_schema, &in);
-	e = broker_request(cli, b,
-			   &(struct kafka_call){ API_API_VERSIONS, API_VERSIONS_VERSION,
-						 &api_versions_request_schema,
-						 &api_versions_response_schema, &in, &out },
-			   ASK_MS);
+	e = cluster_request(cli, b->id,
+			    requests_make_call(API_API_VERSIONS, API_VERSIONS_VERSION, &in, &out),
+			    ASK_MS);
 	if (e) {
 		code = cli_fail(cli, CLI_UNREACHABLE, "broker %d: %s", b->id, err_text(e));
 		goto out;

@@ -4,10 +4,9 @@
 #include "common/wire/kerr.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/client/view.h"
 #include "controller/cli/commands.h"
-#include "kafka/apis.h"
 #include "kafka/weir_client_metrics.h"
 #include "kafka/weir_clients.h"
 
@@ -64,7 +63,7 @@ static int request_clients(struct cli *cli, const struct image_broker *b,
 			   const struct str *error_message)
 {
 	int64_t timeout_ms = b->is_fenced ? FENCED_REQUEST_MS : REQUEST_MS;
-	enum err e = broker_request(cli, b, call, timeout_ms);
+	enum err e = cluster_request(cli, b->id, *call, timeout_ms);
 
 	if (!e && *error_code)
 		return cli_fail_code(cli, *error_code, *error_message,
@@ -72,7 +71,8 @@ static int request_clients(struct cli *cli, const struct image_broker *b,
 	if (!e)
 		return CLI_OK;
 	/* A broker closes the connection when it does not know an API. */
-	if (e == ERR_CLOSED && !kafka_knock(cli, kafka_addr(cli, b), cli_now_ms() + timeout_ms)) {
+	if (e == ERR_CLOSED &&
+	    !kafka_knock(cli, cluster_find_address(cli, b->id), cli_now_ms() + timeout_ms)) {
 		(void)fprintf(
 			stderr,
 			"note: broker %d runs an older release, which cannot list its clients\n",
@@ -184,12 +184,7 @@ static int add_connections(struct out *o, const struct image_broker *b, void *ar
 {
 	const struct weir_clients_request *in = arg;
 	struct weir_clients_response r = { 0 };
-	struct kafka_call call = { API_WEIR_CLIENTS,
-				   0,
-				   &weir_clients_request_schema,
-				   &weir_clients_response_schema,
-				   in,
-				   &r };
+	struct kafka_call call = requests_make_call(API_WEIR_CLIENTS, 0, in, &r);
 	int code = request_clients(o->cli, b, &call, &r.error_code, &r.error_message);
 
 	if (code)
@@ -310,12 +305,8 @@ static int add_metrics(struct out *o, const struct image_broker *b, void *arg)
 {
 	struct metrics_listing *listing = arg;
 	struct weir_client_metrics_response r = { 0 };
-	struct kafka_call call = { API_WEIR_CLIENT_METRICS,
-				   0,
-				   &weir_client_metrics_request_schema,
-				   &weir_client_metrics_response_schema,
-				   &listing->filter,
-				   &r };
+	struct kafka_call call =
+		requests_make_call(API_WEIR_CLIENT_METRICS, 0, &listing->filter, &r);
 	int code = request_clients(o->cli, b, &call, &r.error_code, &r.error_message);
 
 	if (code)

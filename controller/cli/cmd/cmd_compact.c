@@ -5,12 +5,11 @@
 #include "common/base/text.h"
 #include "common/meta/config/topic_conf.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/compat/compat.h"
 #include "controller/cli/model/configs.h"
 #include "controller/cli/base/out.h"
-#include "kafka/apis.h"
 #include "kafka/weir_compaction.h"
 
 #include <inttypes.h>
@@ -32,7 +31,7 @@ struct replica {
 struct replicas {
 	struct replica *v;
 	int32_t n;
-	int32_t *silent, n_silent; /* brokers that did not answer */
+	struct cluster_parts parts;
 };
 
 /* The partitions of the chosen topics that have a replica there. */
@@ -63,7 +62,7 @@ static int32_t list_for(struct cli *cli, const struct view *v, int32_t broker,
 	return n;
 }
 
-static void take(struct replicas *to, const struct view *v, int32_t broker,
+static void take(struct cli *cli, struct replicas *to, const struct view *v, int32_t broker,
 		 const struct weir_compaction_response *from)
 {
 	for (int32_t i = 0; i < from->n_topics; i++)
@@ -72,6 +71,7 @@ static void take(struct replicas *to, const struct view *v, int32_t broker,
 				&from->topics[i].partitions[j];
 			int64_t all = p->clean_bytes + p->dirty_bytes;
 
+			to->v = cli_grow_array(cli, to->v, to->n, sizeof(*to->v));
 			to->v[to->n++] = (struct replica){
 				.topic = image_topic_named(v->image, from->topics[i].name),
 				.broker = broker,
@@ -105,34 +105,26 @@ static int dirtiest_first(const void *a, const void *b)
 static void ask_all(struct cli *cli, const struct view *v, bool begin, struct replicas *out)
 {
 	const struct image *im = v->image;
+	struct cluster_parts *parts = &out->parts;
 
-	*out = (struct replicas){ .silent = arena_must(&cli->mem, ((size_t)im->n_brokers + 1) *
-									  sizeof(*out->silent)) };
+	*out = (struct replicas){ 0 };
+	parts->v = arena_must(&cli->mem, (size_t)im->n_brokers * sizeof(*parts->v));
 	for (int32_t i = 0; i < im->n_brokers; i++) {
-		const struct image_broker *b = im->brokers[i];
-		struct weir_compaction_request in;
-		struct weir_compaction_response answer;
-		struct replica *more;
-		int32_t n;
+		struct weir_compaction_request *in = arena_must(&cli->mem, sizeof(*in));
+		struct weir_compaction_response *response =
+			arena_must(&cli->mem, sizeof(*response));
 
-		schema_init(&weir_compaction_request_schema, &in);
-		in.begin = begin;
-		if ((n = list_for(cli, v, b->id, &in)) == 0)
-			continue;
-		if (broker_request(cli, b,
-				   &(struct kafka_call){
-					   API_WEIR_COMPACTION, 0, &weir_compaction_request_schema,
-					   &weir_compaction_response_schema, &in, &answer },
-				   ASK_MS)) {
-			out->silent[out->n_silent++] = b->id;
-			continue;
-		}
-		more = arena_must(&cli->mem, (size_t)(out->n + n) * sizeof(*more));
-		if (out->n > 0)
-			memcpy(more, out->v, (size_t)out->n * sizeof(*more));
-		out->v = more;
-		take(out, v, b->id, &answer);
+		in->begin = begin;
+		if (list_for(cli, v, im->brokers[i]->id, in) > 0)
+			parts->v[parts->n++] = (struct cluster_part){
+				.broker = im->brokers[i]->id,
+				.call = requests_make_call(API_WEIR_COMPACTION, 0, in, response),
+			};
 	}
+	cluster_send_each(cli, parts, ASK_MS);
+	for (int i = 0; i < parts->n; i++)
+		if (!parts->v[i].err)
+			take(cli, out, v, parts->v[i].broker, parts->v[i].call.out);
 	if (out->n > 0)
 		qsort(out->v, (size_t)out->n, sizeof(*out->v), dirtiest_first);
 }
@@ -160,11 +152,12 @@ static const char *state_of(struct cli *cli, const struct replica *r)
 
 static int say_silent(const struct replicas *all)
 {
-	if (all->n_silent == 0)
+	if (all->parts.n_failed == 0)
 		return CLI_OK;
-	for (int32_t i = 0; i < all->n_silent; i++)
-		fprintf(stderr, "broker %d did not respond: its replicas are left out\n",
-			all->silent[i]);
+	for (int32_t i = 0; i < all->parts.n; i++)
+		if (all->parts.v[i].err)
+			fprintf(stderr, "broker %d did not respond: its replicas are left out\n",
+				all->parts.v[i].broker);
 	return all->n > 0 ? CLI_PARTLY : CLI_UNREACHABLE;
 }
 

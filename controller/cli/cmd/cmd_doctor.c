@@ -5,7 +5,7 @@
 #include "common/base/text.h"
 #include "common/meta/health/health.h"
 #include "controller/cli/commands.h"
-#include "controller/cli/client/kafka_client.h"
+#include "controller/cli/client/cluster.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/view.h"
 #include "kafka/apis.h"
@@ -95,7 +95,7 @@ static void check_broker(struct doctor *d, const struct image_broker *b)
 		    "describe");
 		return;
 	}
-	at = kafka_addr(cli, b);
+	at = cluster_find_address(cli, b->id);
 	if (is_loopback(at.host) && asked_from_afar(cli)) {
 		say(d, what, BROKEN,
 		    arena_printf(&cli->mem,

@@ -33,14 +33,10 @@ static int cmd_groups_list(struct cli *cli)
 		out_str(&o, l.v[i].said.group_state);
 		out_str(&o, l.v[i].said.group_type);
 		out_str(&o, l.v[i].said.protocol_type);
-		out_i64(&o, l.v[i].coordinator->id);
+		out_i64(&o, l.v[i].coordinator);
 	}
 	out_end(&o);
-	if (l.n_silent > 0)
-		code = cli_fail(
-			cli, CLI_PARTLY,
-			"%d brokers do not respond: the groups that they coordinate are not listed",
-			l.n_silent);
+	code = group_check_listing(cli, l.silent, CLI_PARTLY);
 	view_fini(&v);
 	return code;
 }
@@ -180,7 +176,7 @@ static int cmd_groups_delete(struct cli *cli)
 	out_begin(&o, cli, "GroupChangeList", columns, ARRAY_LEN(columns));
 	for (int i = 0; !code && i < cli->n_args; i++) {
 		int error = 0;
-		if ((code = group_delete(cli, &v, cli->args[i], &error)))
+		if ((code = group_delete(cli, cli->args[i], &error)))
 			break;
 		failed += error != 0;
 		missing += error == KERR_GROUP_ID_NOT_FOUND;

@@ -5,10 +5,9 @@
 #include "common/wire/kerr.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/out.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/groups/offset_plan.h"
-#include "kafka/apis.h"
 #include "kafka/leave_group.h"
 
 enum { LEAVE_VERSION = 5 };
@@ -74,11 +73,9 @@ static int send_leave(struct cli *cli, const struct group_look *g, struct member
 		in.members[i].group_instance_id = all->v[i].member->group_instance_id;
 		in.members[i].reason = STR("removed with weir groups remove-member");
 	}
-	if (broker_request(cli, g->coordinator,
-			   &(struct kafka_call){ API_LEAVE_GROUP, LEAVE_VERSION,
-						 &leave_group_request_schema,
-						 &leave_group_response_schema, &in, &out },
-			   GROUP_ASK_MS))
+	if (dispatch_to_coordinator(cli, g->coordinator,
+				    requests_make_call(API_LEAVE_GROUP, LEAVE_VERSION, &in, &out),
+				    GROUP_ASK_MS))
 		return cli_fail(cli, CLI_UNREACHABLE,
 				"broker %d does not respond; check with: weir groups members",
 				g->coordinator->id);

@@ -115,11 +115,9 @@ int cmd_groups_export(struct cli *cli)
 		return code;
 	if (cli->n_args == 0)
 		group_list(cli, &v, &all);
-	if (all.n_silent > 0)
-		code = cli_fail(
-			cli, CLI_UNREACHABLE,
-			"%d brokers do not respond: their groups would be missing from the file",
-			all.n_silent);
+	if (all.silent)
+		code = cli_fail(cli, CLI_UNREACHABLE, "%s: groups would be missing from the file",
+				all.silent);
 	for (int i = 0; !code && i < cli->n_args; i++) {
 		code = group_load_offsets(cli, &v, cli->args[i], false, &named[i]);
 		has_types |= named[i].is_share;

@@ -4,7 +4,7 @@
 #include "common/base/uuid_pb.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
-#include "controller/cli/model/epoch_offsets.h"
+#include "controller/cli/model/offsets.h"
 #include "controller/cli/client/log_reader.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/partition_history.h"
@@ -56,7 +56,7 @@ static void epoch_row(struct out *o, const struct partition_history *s, int i, i
 	out_i64(o, e->offset);
 }
 
-static void print_epochs(struct cli *cli, const struct view *v, const struct partition_history *s)
+static void print_epochs(struct cli *cli, const struct partition_history *s)
 {
 	static const struct out_column columns[] = {
 		{ "EPOCH", "leader_epoch", OUT_RIGHT },
@@ -68,23 +68,23 @@ static void print_epochs(struct cli *cli, const struct view *v, const struct par
 		{ "ISR AT START", "isr", OUT_LEFT },
 		{ "RECORD", "metadata_offset", OUT_RIGHT | OUT_WIDE },
 	};
-	struct epoch_offsets at;
 	int64_t gone_ms = -1; /* when the last leader went without a next one */
 	struct out o;
 
-	epoch_offsets_open(&at, cli, v, s->topic, s->partition);
 	out_begin(&o, cli, "EpochList", columns, ARRAY_LEN(columns));
 	for (int i = 0; i < s->n; i++) {
 		const struct partition_event *e = &s->events[i];
 
 		if (!e->sets_leader)
 			continue;
-		epoch_row(&o, s, i, e->leader < 0 ? -1 : epoch_offsets_start(&at, e->leader_epoch),
+		epoch_row(&o, s, i,
+			  e->leader < 0 ? -1
+					: offsets_find_epoch_start(cli, s->topic, s->partition,
+								   e->leader_epoch),
 			  gone_ms < 0 || e->time_ms < 0 ? 0 : e->time_ms - gone_ms);
 		gone_ms = e->leader >= 0 ? -1 : gone_ms < 0 ? e->time_ms : gone_ms;
 	}
 	out_end(&o);
-	epoch_offsets_close(&at);
 }
 
 int cmd_partitions_epochs(struct cli *cli)
@@ -95,7 +95,7 @@ int cmd_partitions_epochs(struct cli *cli)
 
 	if (!code) {
 		partition_history_note_beginning(&s);
-		print_epochs(cli, &v, &s);
+		print_epochs(cli, &s);
 	}
 	view_fini(&v);
 	return code;

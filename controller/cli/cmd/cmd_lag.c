@@ -2,6 +2,7 @@
  *
  * One request to each broker covers all groups that it coordinates.  If a broker does not support
  * that request, its groups are described one by one. */
+#include "common/base/map.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/groups/group_lag.h"
 #include "controller/cli/model/groups/groups.h"
@@ -21,12 +22,7 @@ struct lines {
 
 static void add(struct cli *cli, struct lines *l, const struct line *line)
 {
-	if ((l->n & (l->n - 1)) == 0) { /* full at every power of two */
-		struct line *v = arena_must(&cli->mem, sizeof(*v) * (size_t)i32_max(2 * l->n, 1));
-		if (l->n > 0)
-			memcpy(v, l->v, sizeof(*v) * (size_t)l->n);
-		l->v = v;
-	}
+	l->v = cli_grow_array(cli, l->v, l->n, sizeof(*l->v));
 	l->v[l->n++] = *line;
 }
 
@@ -83,33 +79,34 @@ static int look(struct cli *cli, const struct view *v, const char *id, bool is_n
 	return CLI_OK;
 }
 
-static int look_at_all(struct cli *cli, const struct view *v, struct lines *l)
+/* A listed group that the broker then omits has moved or ended, unless the ACLs hide it. */
+static int add_broker_groups(struct cli *cli, const struct view *v,
+			     const struct group_listing *listing, int32_t broker, struct lines *l)
 {
 	const struct group_lag_ask ask = { .patience_ms = GROUP_ASK_MS };
-	bool *told = arena_must(&cli->mem, (size_t)v->image->n_brokers + 1);
-	int n_told = 0, n_up = 0, code = CLI_OK;
-	struct group_listing listing;
+	const Weir__GroupLags *all = group_lag_ask(cli, broker, &ask);
+	bool is_whole = all && !all->is_cut;
+	struct strmap reported;
+	int code = CLI_OK;
 
-	for (int32_t i = 0; i < v->image->n_brokers; i++) {
-		const Weir__GroupLags *all =
-			v->image->brokers[i]->is_fenced
-				? NULL
-				: group_lag_ask(cli, v->image->brokers[i], &ask);
+	strmap_init(&reported, 1);
+	for (size_t i = 0; is_whole && i < all->n_groups; i++) {
+		Weir__GroupLag *g = all->groups[i];
 
-		n_up += !v->image->brokers[i]->is_fenced;
-		told[i] = all && !all->is_cut;
-		n_told += told[i];
-		for (size_t g = 0; told[i] && g < all->n_groups; g++)
-			add_told(cli, l, all->groups[g]);
+		strmap_put(&reported, (struct str){ (const char *)g->group.data, g->group.len }, g);
 	}
-	if (n_told == n_up)
-		return CLI_OK;
-	group_list(cli, v, &listing);
-	for (int g = 0; !code && g < listing.n; g++)
-		for (int32_t i = 0; !code && i < v->image->n_brokers; i++)
-			if (v->image->brokers[i] == listing.v[g].coordinator && !told[i])
-				code = look(cli, v, cli_z(cli, listing.v[g].said.group_id), false,
-					    l);
+	for (int i = 0; !code && i < listing->n; i++) {
+		struct str id = listing->v[i].said.group_id;
+		const Weir__GroupLag *g;
+
+		if (listing->v[i].coordinator != broker)
+			continue;
+		if ((g = strmap_find(&reported, id)))
+			add_told(cli, l, g);
+		else if (!is_whole || !all->is_filtered)
+			code = look(cli, v, cli_z(cli, id), false, l);
+	}
+	strmap_fini(&reported);
 	return code;
 }
 
@@ -156,6 +153,7 @@ static void print(struct cli *cli, const struct lines *l)
 
 int cmd_groups_lag(struct cli *cli)
 {
+	struct group_listing listing = { 0 };
 	struct lines l = { 0 };
 	struct view v;
 	int code;
@@ -163,7 +161,10 @@ int cmd_groups_lag(struct cli *cli)
 	if ((code = view_load(cli, &v)))
 		return code;
 	if (cli->n_args == 0)
-		code = look_at_all(cli, &v, &l);
+		group_list(cli, &v, &listing);
+	for (int i = 0; i < listing.parts.n && !code; i++)
+		if (!listing.parts.v[i].err)
+			code = add_broker_groups(cli, &v, &listing, listing.parts.v[i].broker, &l);
 	for (int i = 0; i < cli->n_args && !code; i++)
 		code = look(cli, &v, cli->args[i], true, &l);
 	if (cli->n_args == 0 && l.n > 0)
@@ -171,5 +172,5 @@ int cmd_groups_lag(struct cli *cli)
 	if (!code)
 		print(cli, &l);
 	view_fini(&v);
-	return code;
+	return code ? code : group_check_listing(cli, listing.missing, CLI_PARTLY);
 }

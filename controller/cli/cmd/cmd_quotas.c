@@ -1,13 +1,10 @@
 /* cmd_quotas.c - weir quotas list, set, top. */
-#include "common/base/arena_pb.h"
 #include "common/base/map.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/quotas.h"
 #include "controller/cli/client/view.h"
-#include "kafka/apis.h"
-#include "kafka/weir_control.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -158,45 +155,39 @@ struct use {
 struct top {
 	struct cli *cli;
 	struct strmap users;
-	int code, silent; /* brokers without an answer */
+	int code;
 };
 
-static struct str packed_question(struct cli *cli)
+/* Prints the first refusal. */
+static struct cluster_parts request_usage(struct top *t)
 {
 	Weir__DescribeUsage body = WEIR__DESCRIBE_USAGE__INIT;
 	Weir__Request m = WEIR__REQUEST__INIT;
-	uint8_t *at;
+	struct cluster_parts all;
 
 	m.body_case = WEIR__REQUEST__BODY_DESCRIBE_USAGE;
 	m.describe_usage = &body;
-	at = arena_must(&cli->mem, weir__request__get_packed_size(&m) + 1);
-	return (struct str){ (const char *)at, weir__request__pack(&m, at) };
+	all = cluster_request_all(t->cli, requests_build_control(&t->cli->mem, &m, NULL), ASK_MS);
+	for (int i = 0; i < all.n && !t->code; i++) {
+		const struct weir_control_response *out = all.v[i].call.out;
+
+		if (!all.v[i].err && out->error_code)
+			t->code = cli_fail_code(t->cli, out->error_code, out->error_message,
+						"broker %d", all.v[i].broker);
+	}
+	return all;
 }
 
-/* NULL: none; a refusal has been told. */
-static const Weir__Usage *ask(struct top *t, const struct image_broker *b)
+static const Weir__Usage *unpack_usage(struct cli *cli, const struct cluster_part *part)
 {
-	struct cli *cli = t->cli;
-	struct weir_control_request in = { .payload = packed_question(cli) };
-	ProtobufCAllocator mem = arena_pb(&cli->mem);
-	struct weir_control_response out;
-	const Weir__Response *said;
+	const Weir__Response *m;
 
-	if (b->is_fenced || t->code)
-		return NULL;
-	if (broker_request(cli, b,
-			   &(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
-						 &weir_control_response_schema, &in, &out },
-			   ASK_MS)) {
-		t->silent++;
+	if (part->err) {
+		dispatch_warn_silent(cli, part->broker);
 		return NULL;
 	}
-	if (out.error_code) {
-		t->code = cli_fail_code(cli, out.error_code, out.error_message, "broker %d", b->id);
-		return NULL;
-	}
-	said = weir__response__unpack(&mem, out.payload.n, (const uint8_t *)out.payload.at);
-	return said && said->body_case == WEIR__RESPONSE__BODY_USAGE ? said->usage : NULL;
+	m = requests_unpack_control(&cli->mem, part->call.out, WEIR__RESPONSE__BODY_USAGE);
+	return m ? m->usage : NULL;
 }
 
 static struct str name_of(struct cli *cli, const Weir__UsageRow *r)
@@ -294,7 +285,7 @@ static void print(struct top *t, int64_t ms)
 static int cmd_quotas_top(struct cli *cli)
 {
 	struct top t = { .cli = cli };
-	const Weir__Usage **was;
+	struct cluster_parts was, is = { 0 };
 	int64_t interval_ms, from_ms;
 	struct view v;
 	int code;
@@ -304,17 +295,18 @@ static int cmd_quotas_top(struct cli *cli)
 	if ((code = view_load(cli, &v)))
 		return code;
 	strmap_init(&t.users, 1);
-	was = arena_must(&cli->mem, (size_t)(v.image->n_brokers + 1) * sizeof(*was));
-	for (int32_t i = 0; i < v.image->n_brokers; i++)
-		was[i] = ask(&t, v.image->brokers[i]);
 	from_ms = cli_now_ms();
-	if (!t.code)
+	was = request_usage(&t);
+	if (!t.code) {
 		cli_sleep_ms(interval_ms);
-	for (int32_t i = 0; i < v.image->n_brokers; i++)
-		compare(&t, was[i], ask(&t, v.image->brokers[i]));
+		interval_ms = cli_now_ms() - from_ms; /* a silent broker lengthens it */
+		is = request_usage(&t);
+	}
+	for (int i = 0; i < is.n && i < was.n; i++)
+		compare(&t, unpack_usage(cli, &was.v[i]), unpack_usage(cli, &is.v[i]));
 	if (!t.code)
-		print(&t, i64_max(cli_now_ms() - from_ms, 1));
-	if (!t.code && t.silent)
+		print(&t, i64_max(interval_ms, 1));
+	if (!t.code && was.n_failed + is.n_failed > 0)
 		t.code = cli_fail(cli, CLI_PARTLY, "not every broker has responded");
 	strmap_fini(&t.users);
 	view_fini(&v);

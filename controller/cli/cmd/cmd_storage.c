@@ -4,14 +4,13 @@
  * Every broker reports on its own replicas (disk_forecast.h, which health uses too); this file only
  * adds the figures up. */
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/model/broker_dirs.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
 #include "controller/cli/model/trash/trash.h"
 #include "controller/cli/client/view.h"
-#include "kafka/apis.h"
 #include "kafka/weir_storage.h"
 
 #include <inttypes.h>
@@ -120,10 +119,8 @@ static void ask(struct usage *u, const struct image_broker *b)
 	struct weir_storage_request in = { .older_than_ms = u->older_than_ms };
 
 	u->n_asked++;
-	if (broker_request(u->cli, b,
-			   &(struct kafka_call){ API_WEIR_STORAGE, 0, &weir_storage_request_schema,
-						 &weir_storage_response_schema, &in, r },
-			   ASK_MS)) {
+	if (cluster_request(u->cli, b->id, requests_make_call(API_WEIR_STORAGE, 0, &in, r),
+			    ASK_MS)) {
 		fprintf(stderr, "broker %d does not respond%s\n", b->id,
 			b->is_fenced ? "" : ", or its version is too old to report disk usage");
 		u->n_silent++;

@@ -3,15 +3,13 @@
  * The command samples all offsets and directories twice, --interval apart, and shows the
  * difference.  On a terminal it repeats until it is interrupted. */
 #include "common/base/text.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/health.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/watch.h"
-#include "kafka/apis.h"
-#include "kafka/describe_log_dirs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -21,7 +19,6 @@
 #define INTERVAL_MS 1000
 #define PARTITIONS_DEFAULT 10
 #define ASK_MS 2000
-enum { LOG_DIRS_VERSION = 4 };
 
 struct picture {
 	struct offsets at;
@@ -50,20 +47,16 @@ struct top {
 
 static int64_t bytes_of(struct cli *cli, const struct image_broker *b, int64_t *written)
 {
-	struct describe_log_dirs_request in;
 	struct describe_log_dirs_response out;
 	int64_t sum = 0;
 
 	*written = -1;
-	schema_init(&describe_log_dirs_request_schema, &in);
-	in.n_topics = -1;
-	if (b->is_fenced ||
-	    broker_request(cli, b,
-			   &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
-						 &describe_log_dirs_request_schema,
-						 &describe_log_dirs_response_schema, &in, &out },
-			   ASK_MS))
+	if (b->is_fenced)
 		return -1;
+	if (cluster_request(cli, b->id, requests_build_describe_log_dirs(true, &out), ASK_MS)) {
+		dispatch_warn_silent(cli, b->id);
+		return -1;
+	}
 	*written = out.written_bytes;
 	for (int32_t d = 0; d < out.n_results; d++)
 		for (int32_t t = 0; t < out.results[d].n_topics; t++)

@@ -5,28 +5,23 @@
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/configs.h"
 #include "controller/cli/base/confirm.h"
-#include "controller/cli/model/offsets.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
 #include "controller/cli/model/trash/trash.h"
-#include "kafka/apis.h"
 #include "kafka/delete_records.h"
-#include "kafka/list_offsets.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
 
-#define ASK_MS 10000
-#define RETRY_MS 250
 #define RETRY_FOR_MS 10000 /* several elections; a partition may have no leader for days */
 #define WHY_MAX 512
 #define AT_A_TIME 200 /* partitions: their leader does nothing else meanwhile */
-enum { DELETE_VERSION = 2, OFFSETS_VERSION = 7, AS_CONSUMER = -1 };
+enum { DELETE_VERSION = 2 };
 
 struct trim {
 	const struct image_topic *topic;
@@ -40,15 +35,8 @@ struct trim {
 struct cut {
 	int32_t partition;
 	int64_t from, to, hw;
-	int code;        /* Kafka's */
-	bool is_pending; /* planned, and no leader has responded to the deletion yet */
+	int code; /* Kafka's */
 };
-
-static bool lacks_leader(const struct cut *c)
-{
-	return c->code == KERR_LEADER_NOT_AVAILABLE || c->code == KERR_NOT_LEADER_OR_FOLLOWER ||
-	       c->code == KERR_NETWORK_EXCEPTION;
-}
 
 static int read_bound(struct cli *cli, struct trim *out)
 {
@@ -131,176 +119,97 @@ static int read_what(struct cli *cli, const struct view *v, struct trim *out)
 			cli->args[0]);
 }
 
-/* The first offset whose record is as young as the bound; the high watermark when all are older. */
-static enum err offset_at(struct cli *cli, const struct image_broker *leader, const struct trim *t,
-			  int32_t partition, int64_t *out)
+/* Returns one task per cut.  Only the first lookup that fails for a partition waits for a leader. */
+static const struct partition_task *list_offsets(struct cli *cli, const struct trim *t,
+						 struct cut *cuts, int n, int64_t time_ms)
 {
-	struct list_offsets_request_partition p;
-	struct list_offsets_request_topic topic;
-	struct list_offsets_request in;
-	struct list_offsets_response answer;
-	enum err e;
+	struct partition_tasks tasks = { .leader_wait_ms = RETRY_FOR_MS };
 
-	schema_init(&list_offsets_request_schema, &in);
-	schema_init(&list_offsets_request_topic_schema, &topic);
-	schema_init(&list_offsets_request_partition_schema, &p);
-	p.partition_index = partition;
-	p.timestamp = t->time_ms;
-	topic.name = t->topic->name;
-	topic.partitions = &p;
-	topic.n_partitions = 1;
-	in.replica_id = AS_CONSUMER;
-	in.topics = &topic;
-	in.n_topics = 1;
-	e = broker_request(cli, leader,
-			   &(struct kafka_call){ API_LIST_OFFSETS, OFFSETS_VERSION,
-						 &list_offsets_request_schema,
-						 &list_offsets_response_schema, &in, &answer },
-			   ASK_MS);
-	if (!e && (answer.n_topics != 1 || answer.topics[0].n_partitions != 1 ||
-		   answer.topics[0].partitions[0].error_code))
-		e = ERR_REFUSED;
-	if (!e)
-		*out = answer.topics[0].partitions[0].offset;
-	return e;
+	for (int i = 0; i < n; i++)
+		dispatch_add_task(cli, &tasks, t->topic->name, cuts[i].partition,
+				  cuts[i].code ? DISPATCH_SKIP : DISPATCH_LEADER, time_ms);
+	dispatch_list_offsets(cli, &tasks, UP_TO_HIGH_WATERMARK, CLUSTER_REQUEST_MS);
+	for (int i = 0; i < tasks.n; i++)
+		if (tasks.v[i].error)
+			cuts[i].code = KERR_LEADER_NOT_AVAILABLE;
+	return tasks.v;
 }
 
-/* The answer comes when the followers have deleted, too, or after --timeout. */
-static void delete_below(struct cli *cli, const struct image_broker *leader,
-			 const struct image_topic *t, struct cut **cuts, int n)
-{
-	struct delete_records_request_topic topic;
-	struct delete_records_request in;
-	struct delete_records_response out;
-	bool is_answered;
-
-	schema_init(&delete_records_request_schema, &in);
-	schema_init(&delete_records_request_topic_schema, &topic);
-	topic.name = t->name;
-	topic.partitions = schema_new(&delete_records_request_partition_schema, &cli->mem, n);
-	topic.n_partitions = n;
-	for (int i = 0; i < n; i++) {
-		topic.partitions[i].partition_index = cuts[i]->partition;
-		topic.partitions[i].offset = cuts[i]->to;
-	}
-	in.topics = &topic;
-	in.n_topics = 1;
-	in.timeout_ms = (int32_t)i64_min(cli->timeout_ms, INT32_MAX);
-	is_answered =
-		!broker_request(cli, leader,
-				&(struct kafka_call){ API_DELETE_RECORDS, DELETE_VERSION,
-						      &delete_records_request_schema,
-						      &delete_records_response_schema, &in, &out },
-				(int64_t)in.timeout_ms + ASK_MS) &&
-		out.n_topics == 1;
-	for (int i = 0; i < n; i++) {
-		cuts[i]->code = KERR_NETWORK_EXCEPTION;
-		for (int32_t j = 0; is_answered && j < out.topics[0].n_partitions; j++) {
-			const struct delete_records_response_partition *p =
-				&out.topics[0].partitions[j];
-
-			if (p->partition_index != cuts[i]->partition)
-				continue;
-			cuts[i]->code = p->error_code;
-			cuts[i]->to = p->error_code ? cuts[i]->to : p->low_watermark;
-		}
-		cuts[i]->is_pending = lacks_leader(cuts[i]);
-	}
-}
-
-static void delete_at(struct cli *cli, const struct image_broker *leader,
-		      const struct image_topic *t, struct cut *cuts, int n)
-{
-	struct cut *some[AT_A_TIME];
-	int n_some = 0;
-
-	for (int i = 0; i < n; i++) {
-		if (image_partition(t, cuts[i].partition)->leader == leader->id &&
-		    cuts[i].is_pending)
-			some[n_some++] = &cuts[i];
-		if (n_some == AT_A_TIME || (n_some > 0 && i == n - 1)) {
-			delete_below(cli, leader, t, some, n_some);
-			n_some = 0;
-		}
-	}
-}
-
-static struct cut plan_cut(struct cli *cli, const struct view *v, const struct trim *t,
-			   int32_t partition, const struct replica_offsets *at)
-{
-	const struct image_broker *leader =
-		image_broker(v->image, image_partition(t->topic, partition)->leader);
-	struct cut c = { .partition = partition, .from = at->start, .to = t->offset, .hw = at->hw };
-
-	if (!leader || at->hw < 0)
-		c.code = KERR_LEADER_NOT_AVAILABLE;
-	else if (t->offset < 0 && offset_at(cli, leader, t, partition, &c.to))
-		c.code = KERR_NETWORK_EXCEPTION;
-	else if (c.to < 0)
-		c.to = at->hw;
-	c.to = i64_max(c.from, i64_min(c.to, at->hw));
-	if (!c.code && c.to > c.from && !view_topic_conf(v, t->topic).is_deleted) {
-		c.code = KERR_POLICY_VIOLATION;
-		c.to = c.from;
-	}
-	c.is_pending = !c.code && c.to > c.from;
-	return c;
-}
-
-/* A step works on the cuts that still lack a leader's response; false when none is left. */
-typedef bool trim_step(struct cli *, const struct view *, const struct trim *, struct cut *, int n);
-
-static bool plan_cuts(struct cli *cli, const struct view *v, const struct trim *t, struct cut *cuts,
+/* The high watermark is read first: a record that arrives after a lookup by time has found none
+ * must not be deleted. */
+static void plan_cuts(struct cli *cli, const struct view *v, const struct trim *t, struct cut *cuts,
 		      int n)
 {
-	const char *name = cli_z(cli, t->topic->name);
-	bool has_more = false;
-	struct offsets at;
+	const struct partition_task *hws = list_offsets(cli, t, cuts, n, LIST_LATEST);
+	const struct partition_task *starts = list_offsets(cli, t, cuts, n, LIST_EARLIEST);
+	const struct partition_task *at_time =
+		t->offset < 0 ? list_offsets(cli, t, cuts, n, t->time_ms) : NULL;
 
-	offsets_load(cli, v, &name, 1, &at);
-	for (struct cut *c = cuts; c < cuts + n; c++) {
-		if (lacks_leader(c))
-			*c = plan_cut(cli, v, t, c->partition,
-				      offsets_find(&at, t->topic, c->partition));
-		has_more |= lacks_leader(c);
+	for (int i = 0; i < n; i++) {
+		int64_t bound = at_time ? dispatch_get_offset(&at_time[i]) : t->offset;
+		struct cut *c = &cuts[i];
+
+		c->hw = dispatch_get_offset(&hws[i]);
+		c->from = dispatch_get_offset(&starts[i]);
+		c->to = i64_max(c->from, bound < 0 ? c->hw : i64_min(bound, c->hw));
+		if (!c->code && c->to > c->from && !view_topic_conf(v, t->topic).is_deleted)
+			c->code = KERR_POLICY_VIOLATION;
+		if (c->code)
+			c->to = c->from;
 	}
-	return has_more;
 }
 
-static bool apply_cuts(struct cli *cli, const struct view *v, const struct trim *t,
-		       struct cut *cuts, int n)
+/* The response comes when the followers have deleted, too, or after --timeout. */
+static struct kafka_call build_delete(struct cli *cli, const struct partition_query *v, int n,
+				      const void *arg)
 {
-	bool has_more = false;
+	struct delete_records_request *in =
+		schema_new(&delete_records_request_schema, &cli->mem, 1);
+	struct delete_records_request_partition *p = arena_must(&cli->mem, (size_t)n * sizeof(*p));
+	const struct image_topic *topic = arg;
 
-	for (int32_t i = 0; i < v->image->n_brokers; i++)
-		delete_at(cli, v->image->brokers[i], t->topic, cuts, n);
-	for (const struct cut *c = cuts; c < cuts + n; c++)
-		has_more |= c->is_pending;
-	return has_more;
+	for (int i = 0; i < n; i++) {
+		p[i].partition_index = v[i].partition;
+		p[i].offset = v[i].position;
+	}
+	in->topics = arena_must(&cli->mem, sizeof(*in->topics));
+	in->topics[in->n_topics++] = (struct delete_records_request_topic){ topic->name, p, n };
+	in->timeout_ms = (int32_t)i64_min(cli->timeout_ms, INT32_MAX);
+	return requests_make_call(API_DELETE_RECORDS, DELETE_VERSION, in, NULL);
 }
 
-/* Runs the step with current metadata, and retries it while leaders move. */
-static void run_step(struct cli *cli, const struct view *v, const struct trim *t, struct cut *cuts,
-		     int n, trim_step *step)
+/* A new topic of the same name is not the one that was confirmed. */
+static bool is_same_topic(struct cli *cli, const void *arg)
 {
-	int64_t deadline_ms = 0;
+	const struct image_topic *confirmed = arg, *now;
 	struct view fresh;
+	bool is_same;
 
-	while (!view_load(cli, &fresh)) {
-		struct trim now = *t;
-		bool has_more;
+	if (view_load(cli, &fresh))
+		return false;
+	now = image_topic_named(fresh.image, confirmed->name);
+	is_same = now && uuid_eq(now->id, confirmed->id);
+	view_fini(&fresh);
+	return is_same;
+}
 
-		fresh.fixed = v->fixed;
-		now.topic = image_topic_named(fresh.image, t->topic->name);
-		/* A new topic of the same name is not the one that was confirmed. */
-		has_more = now.topic && uuid_eq(now.topic->id, t->topic->id) &&
-			   step(cli, &fresh, &now, cuts, n);
-		view_fini(&fresh);
-		if (!deadline_ms)
-			deadline_ms = cli_now_ms() + i64_min(RETRY_FOR_MS, cli->timeout_ms);
-		if (!has_more || cli_now_ms() >= deadline_ms)
-			return;
-		cli_sleep_ms(RETRY_MS);
+static void apply_cuts(struct cli *cli, const struct trim *t, struct cut *cuts, int n)
+{
+	static const struct partition_api api = { API_DELETE_RECORDS, AT_A_TIME, build_delete,
+						  is_same_topic };
+	struct partition_tasks tasks = { .leader_wait_ms = RETRY_FOR_MS };
+
+	for (const struct cut *c = cuts; c < cuts + n; c++)
+		dispatch_add_task(cli, &tasks, t->topic->name, c->partition,
+				  c->to > c->from ? DISPATCH_LEADER : DISPATCH_SKIP, c->to);
+	dispatch_to_partitions(cli, &tasks, &api, t->topic, cli->timeout_ms);
+	for (int i = 0; i < tasks.n; i++) {
+		const struct delete_records_response_partition *deleted = tasks.v[i].result;
+
+		if (deleted)
+			cuts[i].to = deleted->low_watermark;
+		else if (tasks.v[i].replica != DISPATCH_SKIP)
+			cuts[i].code = tasks.v[i].error;
 	}
 }
 
@@ -365,9 +274,8 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 	}
 	for (int32_t p = 0; p < t->topic->n_partitions; p++)
 		if (t->partition < 0 || t->partition == p)
-			cuts[n++] =
-				(struct cut){ .partition = p, .code = KERR_LEADER_NOT_AVAILABLE };
-	run_step(cli, v, t, cuts, n, plan_cuts);
+			cuts[n++] = (struct cut){ .partition = p };
+	plan_cuts(cli, v, t, cuts, n);
 	if ((code = refuse_beyond(cli, t, cuts, n)))
 		return code;
 	if (cli_switch(cli, "dry-run"))
@@ -377,10 +285,7 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 				    ? NULL
 				    : "while they are in the trash, weir trash restore")))
 		return code;
-	for (int i = 0; i < n; i++)
-		if (cuts[i].is_pending)
-			cuts[i].code = KERR_LEADER_NOT_AVAILABLE; /* until a leader responds */
-	run_step(cli, v, t, cuts, n, apply_cuts);
+	apply_cuts(cli, t, cuts, n);
 	code = print_cuts(cli, t, cuts, n, "deleted");
 	if (cli_switch(cli, "purge") && code != CLI_FAILED)
 		purge_code = trash_purge_trimmed(cli, v, t->topic, t->partition);

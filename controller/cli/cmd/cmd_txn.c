@@ -1,15 +1,12 @@
 /* cmd_txn.c - weir txn list, describe, abort, producers: transactional ids, and what is open. */
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
-#include "controller/cli/client/coordinator.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/producers.h"
 #include "controller/cli/client/visibility.h"
 #include "controller/cli/model/txns.h"
 
 #include <stdio.h>
-
-static int list_one(struct cli *, const struct image_broker *, struct out *);
 
 /* ---- list ------------------------------------------------------------------------------------ */
 
@@ -23,49 +20,38 @@ static int cmd_txn_list(struct cli *cli)
 		{ "PRODUCER", "producer_id", OUT_RIGHT },
 		{ "COORDINATOR", "coordinator", OUT_RIGHT },
 	};
-	int code, n_silent = 0;
+	struct txn_listing l;
+	const char *silent;
 	struct view v;
 	struct out o;
+	int code;
 
 	if ((code = view_load(cli, &v)))
 		return code;
 	if (v.controller->transactions_hidden_from)
 		visibility_note_partial(cli, v.controller->transactions_hidden_from);
 	out_begin(&o, cli, "TransactionList", columns, ARRAY_LEN(columns));
-	for (int32_t i = 0; i < v.image->n_brokers; i++)
-		if (v.image->brokers[i]->is_fenced || list_one(cli, v.image->brokers[i], &o))
-			n_silent++;
+	l = txns_describe_all(cli, -1, CLUSTER_REQUEST_MS);
+	for (int i = 0; i < l.n; i++) {
+		const txn_said *t = l.v[i].said;
+
+		out_str(&o, t->transactional_id);
+		out_str(&o, t->transaction_state);
+		if (txn_open_ms(t) >= 0)
+			out_duration(&o, txn_open_ms(t));
+		else
+			out_none(&o);
+		out_i64(&o, txn_partitions(t));
+		out_i64(&o, t->producer_id);
+		out_i64(&o, l.v[i].coordinator);
+	}
 	out_end(&o);
-	if (n_silent > 0)
+	silent = dispatch_explain_missing(cli, v.image, COORDINATOR_OF_TRANSACTION, &l.parts, true);
+	if (silent)
 		code = cli_fail(cli, CLI_PARTLY,
-				"%d brokers do not respond: the transactions that they coordinate "
-				"are not listed",
-				n_silent);
+				"%s: transactions that are coordinated there are missing", silent);
 	view_fini(&v);
 	return code;
-}
-
-static int list_one(struct cli *cli, const struct image_broker *b, struct out *o)
-{
-	const txn_said *said;
-	int32_t n;
-
-	if (!txns_list_on(cli, b, -1, COORDINATOR_ASK_MS, &said, &n))
-		return CLI_UNREACHABLE;
-	for (int32_t i = 0; i < n; i++) {
-		const txn_said *t = &said[i];
-
-		out_str(o, t->transactional_id);
-		out_str(o, t->transaction_state);
-		if (txn_open_ms(t) >= 0)
-			out_duration(o, txn_open_ms(t));
-		else
-			out_none(o);
-		out_i64(o, txn_partitions(t));
-		out_i64(o, t->producer_id);
-		out_i64(o, b->id);
-	}
-	return CLI_OK;
 }
 
 /* ---- describe -------------------------------------------------------------------------------- */
@@ -75,14 +61,14 @@ static int cmd_txn_describe(struct cli *cli)
 	static const struct out_column columns[] = { { "TOPIC", "topic", OUT_LEFT },
 						     { "P", "partition", OUT_RIGHT } };
 	const txn_said *t;
-	const struct image_broker *b;
+	struct coordinator *b;
 	struct view v;
 	struct out o;
 	int code;
 
 	if ((code = view_load(cli, &v)))
 		return code;
-	if (!(code = txn_find(cli, &v, cli->args[0], &b, &t))) {
+	if (!(code = txn_find(cli, cli->args[0], &b, &t))) {
 		if (out_is_for_people(cli)) {
 			printf("%s   %s   producer %lld epoch %d   timeout %s   coordinator %d\n",
 			       text_of_user(cli, cli->args[0]),
@@ -112,19 +98,19 @@ static int cmd_txn_abort(struct cli *cli)
 	static const struct out_column columns[] = { { "ID", "id", OUT_LEFT },
 						     { "RESULT", "result", OUT_LEFT } };
 	const txn_said *t;
-	const struct image_broker *b;
+	struct coordinator *b;
 	struct view v;
 	struct out o;
 	int code;
 
 	if ((code = view_load(cli, &v)))
 		return code;
-	if (!(code = txn_find(cli, &v, cli->args[0], &b, &t)) && txn_open_ms(t) < 0)
+	if (!(code = txn_find(cli, cli->args[0], &b, &t)) && txn_open_ms(t) < 0)
 		code = cli_fail(cli, CLI_FAILED, "%s has no open transaction: it is %s",
 				cli->args[0], cli_z(cli, t->transaction_state));
 	if (!code)
 		code = confirm(cli, "abort the open transaction of", cli->args[0], NULL);
-	if (!code && !(code = txn_take_over(cli, b, cli->args[0], t))) {
+	if (!code && !(code = txn_take_over(cli, b, t))) {
 		out_begin(&o, cli, "TransactionChangeList", columns, ARRAY_LEN(columns));
 		out_z(&o, cli->args[0]);
 		out_z(&o, "aborted");

@@ -194,11 +194,10 @@ static void print_members(struct cli *cli, const struct group_look *g)
 
 static void print_state(struct cli *cli, const struct group_look *g)
 {
-	const char *at =
-		arena_printf(&cli->mem, "%.*s:%d  (%d)", (int)g->coordinator->endpoints[0].host.n,
-			     g->coordinator->endpoints[0].host.at,
-			     g->coordinator->endpoints[0].port, g->coordinator->id)
-			.at;
+	struct addr address = cluster_find_address(cli, g->coordinator->id);
+	const char *at = arena_printf(&cli->mem, "%s:%d  (%d)", address.host, address.port,
+				      g->coordinator->id)
+				 .at;
 	int width = compat_width(25, str_of(at)), group = widths_of(g).group;
 	bool is_verbose = cli_switch(cli, "verbose");
 

@@ -1,8 +1,7 @@
 /* compat_groups.c - kafka-consumer-groups: option handling and the lists. */
 #include "controller/cli/compat/compat_groups.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
-#include "kafka/apis.h"
+#include "controller/cli/client/dispatch.h"
 #include "kafka/delete_groups.h"
 
 #include <ctype.h>
@@ -186,7 +185,7 @@ static int list(struct cli *cli, const struct view *v)
 			printf(" %-20s", cli_z(cli, g->group_state));
 		putchar('\n');
 	}
-	return CLI_OK;
+	return group_check_listing(cli, l.missing, CLI_FAILED);
 }
 
 /* ---- kafka-groups ---------------------------------------------------------------------------- */
@@ -240,7 +239,7 @@ int compat_group_list(struct cli *cli)
 			       type_name(cli, l.v[i].said.group_type),
 			       cli_z(cli, l.v[i].said.protocol_type));
 	view_fini(&v);
-	return CLI_OK;
+	return group_check_listing(cli, l.missing, CLI_FAILED);
 }
 
 /* ---- deleting -------------------------------------------------------------------------------- */
@@ -250,12 +249,12 @@ static const char *quoted(struct cli *cli, const char *so_far, const char *id)
 	return arena_printf(&cli->mem, "%s%s'%s'", so_far, *so_far ? ", " : "", id).at;
 }
 
-static int delete_all(struct cli *cli, const struct view *v, const struct compat_ids *ids)
+static int delete_all(struct cli *cli, const struct compat_ids *ids)
 {
 	const char *gone = "", *failed = "";
 
 	for (int i = 0; i < ids->n; i++) {
-		int error, code = group_delete(cli, v, ids->v[i], &error);
+		int error, code = group_delete(cli, ids->v[i], &error);
 
 		if (code)
 			return CLI_FAILED;
@@ -279,7 +278,8 @@ static int delete_all(struct cli *cli, const struct view *v, const struct compat
 
 /* ---- the command line ------------------------------------------------------------------------ */
 
-static void find_ids(struct cli *cli, const struct view *v, struct compat_ids *ids)
+/* Returns why groups may be missing, or NULL. */
+static const char *find_ids(struct cli *cli, const struct view *v, struct compat_ids *ids)
 {
 	struct group_listing l = { 0 };
 	const char *id;
@@ -293,6 +293,7 @@ static void find_ids(struct cli *cli, const struct view *v, struct compat_ids *i
 			ids->v[ids->n++] = cli_z(cli, l.v[i].said.group_id);
 	for (int i = 0; l.n == 0 && (id = cli_flag_at(cli, "group", i)); i++)
 		ids->v[ids->n++] = id;
+	return l.missing;
 }
 
 static int check(struct cli *cli)
@@ -327,6 +328,7 @@ static int check(struct cli *cli)
 int compat_groups(struct cli *cli)
 {
 	struct compat_ids ids;
+	const char *missing;
 	struct view v;
 	int code = check(cli);
 
@@ -336,17 +338,17 @@ int compat_groups(struct cli *cli)
 		return compat_usage(cli, "weir checks regular expressions when a group uses them");
 	if (view_load(cli, &v))
 		return CLI_FAILED;
-	find_ids(cli, &v, &ids);
+	missing = find_ids(cli, &v, &ids);
 	if (cli_switch(cli, "list"))
 		code = list(cli, &v);
 	else if (cli_switch(cli, "describe"))
 		code = compat_groups_describe(cli, &v, &ids);
 	else if (cli_switch(cli, "delete"))
-		code = delete_all(cli, &v, &ids);
+		code = delete_all(cli, &ids);
 	else if (cli_switch(cli, "reset-offsets"))
 		code = compat_groups_reset(cli, &v, &ids);
 	else
 		code = compat_groups_delete_offsets(cli, &v, ids.v[0]);
 	view_fini(&v);
-	return code;
+	return code ? code : group_check_listing(cli, missing, CLI_FAILED);
 }

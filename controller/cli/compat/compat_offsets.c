@@ -94,34 +94,34 @@ static int by_text(const void *a, const void *b)
 	return strcmp(((const struct number *)a)->text, ((const struct number *)b)->text);
 }
 
-static int print_topic(struct cli *cli, const struct view *v, const struct image_topic *t,
-		       int64_t time_ms)
+static int print_topic(struct cli *cli, const struct image_topic *t, int64_t time_ms)
 {
 	struct number *all = arena_must(&cli->mem, sizeof(*all) * (size_t)t->n_partitions);
+	struct partition_tasks tasks = { 0 };
 	bool is_bad = false;
-	int n = 0;
 
 	for (int32_t i = 0; i < t->n_partitions; i++) {
 		snprintf(all[i].text, sizeof(all[i].text), "%d", i);
 		all[i].n = i;
 	}
 	qsort(all, (size_t)t->n_partitions, sizeof(*all), by_text);
-	for (int32_t i = 0; i < t->n_partitions; i++) {
-		int64_t offset;
+	for (int32_t i = 0; i < t->n_partitions; i++)
+		if (is_meant(cli, t, all[i].n, &is_bad))
+			dispatch_add_task(cli, &tasks, t->name, all[i].n, DISPATCH_LEADER, time_ms);
+	dispatch_list_offsets(cli, &tasks, UP_TO_HIGH_WATERMARK, CLUSTER_REQUEST_MS);
+	for (int i = 0; i < tasks.n; i++) {
+		int64_t offset = dispatch_get_offset(&tasks.v[i]);
 
-		if (!is_meant(cli, t, all[i].n, &is_bad))
-			continue;
-		n++;
-		if (offsets_ask(cli, v, t, all[i].n, time_ms, &offset))
+		if (tasks.v[i].error)
 			fprintf(stderr,
 				"Skip getting offsets for topic-partition %.*s-%d due to error: "
 				"its leader does not respond\n",
-				(int)t->name.n, t->name.at, all[i].n);
+				(int)t->name.n, t->name.at, tasks.v[i].query.partition);
 		else if (offset >= 0)
-			printf("%.*s:%d:%" PRId64 "\n", (int)t->name.n, t->name.at, all[i].n,
-			       offset);
+			printf("%.*s:%d:%" PRId64 "\n", (int)t->name.n, t->name.at,
+			       tasks.v[i].query.partition, offset);
 	}
-	return is_bad ? -1 : n;
+	return is_bad ? -1 : tasks.n;
 }
 
 int compat_offsets(struct cli *cli)
@@ -146,7 +146,7 @@ int compat_offsets(struct cli *cli)
 	if (view_load(cli, &v))
 		return CLI_FAILED;
 	for (int32_t i = 0; n >= 0 && i < v.image->n_topics; i++) {
-		int one = print_topic(cli, &v, image_topic_at(v.image, i), time_ms);
+		int one = print_topic(cli, image_topic_at(v.image, i), time_ms);
 		n = one < 0 ? one : n + one;
 	}
 	view_fini(&v);

@@ -1,9 +1,8 @@
 /* compat_quorum.c - kafka-metadata-quorum describe; the voters are compat_voters.c. */
 #include "common/base/text.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/compat/compat.h"
 #include "controller/cli/client/view.h"
-#include "kafka/apis.h"
 #include "kafka/describe_quorum.h"
 
 #include <inttypes.h>
@@ -72,26 +71,14 @@ int compat_quorum(struct cli *cli)
 	return CLI_OK;
 }
 
-static enum err exchange(struct cli *cli, const struct view *v,
-			 struct describe_quorum_response *out)
+static enum err exchange(struct cli *cli, struct describe_quorum_response *out)
 {
-	struct describe_quorum_request_partition partition;
-	struct describe_quorum_request_topic topic;
-	struct describe_quorum_request in;
+	struct describe_quorum_request_partition partition = { 0 };
+	struct describe_quorum_request_topic topic = { STR("__cluster_metadata"), &partition, 1 };
+	struct describe_quorum_request in = { .topics = &topic, .n_topics = 1 };
 
-	schema_init(&describe_quorum_request_schema, &in);
-	schema_init(&describe_quorum_request_topic_schema, &topic);
-	schema_init(&describe_quorum_request_partition_schema, &partition);
-	topic.topic_name = STR("__cluster_metadata");
-	topic.partitions = &partition;
-	topic.n_partitions = 1;
-	in.topics = &topic;
-	in.n_topics = 1;
-	return broker_request_any(
-		cli, v->image, -1,
-		&(struct kafka_call){ API_DESCRIBE_QUORUM, VERSION, &describe_quorum_request_schema,
-				      &describe_quorum_response_schema, &in, out },
-		ASK_MS);
+	return cluster_request(cli, CLUSTER_ANY_BROKER,
+			       requests_make_call(API_DESCRIBE_QUORUM, VERSION, &in, out), ASK_MS);
 }
 
 /* As Kafka's tool does: in Kafka's protocol, of any broker. */
@@ -104,7 +91,7 @@ static int ask(struct cli *cli, struct quorum *q)
 	if (view_load(cli, &v))
 		return CLI_FAILED;
 	q->cluster_id = cli_z(cli, str_of(v.controller->cluster_id));
-	e = exchange(cli, &v, out);
+	e = exchange(cli, out);
 	view_fini(&v);
 	if (e)
 		return fail(err_text(e));

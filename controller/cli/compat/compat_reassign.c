@@ -1,12 +1,10 @@
 /* compat_reassign.c - kafka-reassign-partitions. */
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/compat/compat.h"
 #include "controller/cli/model/placement/move.h"
 #include "controller/cli/model/placement/move_dirs.h"
-#include "kafka/apis.h"
-#include "kafka/describe_log_dirs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -31,7 +29,6 @@ const struct flag compat_reassign_flags[COMPAT_REASSIGN_FLAGS] = {
 };
 
 #define ASK_MS 3000
-enum { LOG_DIRS_VERSION = 4 };
 
 static int execute(struct cli *, struct view *, struct plan *);
 static int verify(struct cli *, struct view *, struct plan *);
@@ -108,31 +105,15 @@ static void print_partitions(const struct plan *plan, const bool *wanted)
 
 /* ---- the assignment as JSON ---------------------------------------------------------------- */
 
-/* Where each broker has each partition, asked once. */
-struct places {
-	const struct image *image;
-	struct describe_log_dirs_response *dirs; /* by place in image.brokers */
-	bool *answered;
-};
-
-static void load_places(struct cli *cli, const struct view *v, struct places *out)
+static struct cluster_parts load_log_dirs(struct cli *cli)
 {
-	size_t n = (size_t)v->image->n_brokers;
-	struct describe_log_dirs_request in;
+	struct cluster_parts all =
+		cluster_request_all(cli, requests_build_describe_log_dirs(true, NULL), ASK_MS);
 
-	out->image = v->image;
-	out->dirs = arena_must(&cli->mem, (n + 1) * sizeof(*out->dirs));
-	out->answered = arena_must(&cli->mem, n + 1);
-	schema_init(&describe_log_dirs_request_schema, &in);
-	in.n_topics = -1;
-	for (size_t i = 0; i < n; i++)
-		out->answered[i] = !broker_request(
-			cli, v->image->brokers[i],
-			&(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
-					      &describe_log_dirs_request_schema,
-					      &describe_log_dirs_response_schema, &in,
-					      &out->dirs[i] },
-			ASK_MS);
+	for (int i = 0; i < all.n; i++)
+		if (all.v[i].err)
+			dispatch_warn_silent(cli, all.v[i].broker);
+	return all;
 }
 
 static bool holds(const struct describe_log_dirs_response_result *d, struct str topic,
@@ -149,20 +130,22 @@ static bool holds(const struct describe_log_dirs_response_result *d, struct str 
 	return false;
 }
 
-static struct str place_of(const struct places *at, int32_t broker, struct str topic,
+static struct str place_of(const struct cluster_parts *at, int32_t broker, struct str topic,
 			   int32_t partition)
 {
-	for (int32_t i = 0; at && i < at->image->n_brokers; i++) {
-		if (at->image->brokers[i]->id != broker || !at->answered[i])
+	for (int i = 0; at && i < at->n; i++) {
+		const struct describe_log_dirs_response *dirs = at->v[i].call.out;
+
+		if (at->v[i].broker != broker || at->v[i].err)
 			continue;
-		for (int32_t d = 0; d < at->dirs[i].n_results; d++)
-			if (holds(&at->dirs[i].results[d], topic, partition))
-				return at->dirs[i].results[d].log_dir;
+		for (int32_t d = 0; d < dirs->n_results; d++)
+			if (holds(&dirs->results[d], topic, partition))
+				return dirs->results[d].log_dir;
 	}
 	return STR("any");
 }
 
-static void print_assignment(const struct plan *plan, bool old, const struct places *at)
+static void print_assignment(const struct plan *plan, bool old, const struct cluster_parts *at)
 {
 	fputs("{\"version\":1,\"partitions\":[", stdout);
 	for (int i = 0; i < plan->n; i++) {
@@ -188,7 +171,7 @@ static void print_assignment(const struct plan *plan, bool old, const struct pla
 static int execute(struct cli *cli, struct view *v, struct plan *plan)
 {
 	const Weir__ReassignResults *results;
-	struct places at;
+	struct cluster_parts at;
 	int64_t rate;
 
 	if (!cli_number(cli, "throttle", -1, &rate))
@@ -203,7 +186,7 @@ static int execute(struct cli *cli, struct view *v, struct plan *plan)
 	}
 	if (move_dirs_check(cli, v->image, plan))
 		return CLI_FAILED;
-	load_places(cli, v, &at);
+	at = load_log_dirs(cli);
 	puts("Current partition replica assignment\n");
 	print_assignment(plan, true, &at);
 	puts("\nSave this to use as the --reassignment-json-file option during rollback");
@@ -363,7 +346,7 @@ static int generate(struct cli *cli, const struct view *v)
 	struct plan moves = { 0 }, all = { 0 };
 	struct image_ids onto;
 	struct view_walk w;
-	struct places at;
+	struct cluster_parts at;
 	int n, at_move = 0;
 
 	if (!file || !brokers)
@@ -388,7 +371,7 @@ static int generate(struct cli *cli, const struct view *v)
 		plan_add(cli, &all, w.topic->name, w.number, w.partition,
 			 is_moved ? &moves.v[at_move++].replicas : &stays);
 	}
-	load_places(cli, v, &at);
+	at = load_log_dirs(cli);
 	puts("Current partition replica assignment");
 	print_assignment(&all, true, &at);
 	puts("\nProposed partition reassignment configuration");

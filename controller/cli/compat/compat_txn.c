@@ -2,14 +2,13 @@
 #include <stdio.h>
 
 #include "common/base/text.h"
-#include "controller/cli/client/broker_request.h"
+#include "common/wire/kerr.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/compat/compat.h"
-#include "controller/cli/client/coordinator.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/producers.h"
 #include "controller/cli/base/times.h"
 #include "controller/cli/model/txns.h"
-#include "kafka/apis.h"
 #include "kafka/write_txn_markers.h"
 
 #define MINUTE_MS 60000
@@ -104,38 +103,44 @@ static int find_producers(struct cli *cli, const struct view *v, struct known_pr
 
 /* ---- what coordinators know ------------------------------------------------------------------ */
 
-/* A broker that is fenced coordinates nothing. */
-static int listed(struct cli *cli, const struct image_broker *b,
-		  const struct list_transactions_request *in,
-		  struct list_transactions_response *out)
+/* Fails unless every coordinator responds. */
+static int list_ids(struct cli *cli, const struct view *v,
+		    const struct list_transactions_request *in, struct cluster_parts *all)
 {
-	*out = (struct list_transactions_response){ 0 };
-	if (!b->is_fenced && !txns_listed(cli, b, in, COORDINATOR_ASK_MS, out))
-		return compat_refuse(cli, "broker %d does not respond", b->id);
-	if (out->error_code)
-		return cli_fail_code(cli, out->error_code, (struct str){ 0 },
-				     "broker %d does not list its transactions", b->id);
-	return CLI_OK;
+	const char *missing;
+
+	*all = txns_list_ids(cli, in, CLUSTER_REQUEST_MS);
+	for (int i = 0; i < all->n; i++) {
+		const struct list_transactions_response *out = all->v[i].call.out;
+
+		if (all->v[i].err == ERR_INVALID && out->error_code)
+			return cli_fail_code(cli, out->error_code, (struct str){ 0 },
+					     "broker %d does not list its transactions",
+					     all->v[i].broker);
+	}
+	missing = dispatch_explain_missing(cli, v->image, COORDINATOR_OF_TRANSACTION, all, false);
+	return missing ? compat_refuse(cli, "%s", missing) : CLI_OK;
 }
 
 static int list(struct cli *cli, const struct view *v)
 {
 	struct list_transactions_request in = { .transactional_id_pattern = str_of(cli_flag(
 							cli, "transactional-id-pattern")) };
-	struct list_transactions_response out;
+	struct cluster_parts all;
 	struct out o;
 
-	if (!cli_number(cli, "duration-filter", -1, &in.duration_filter))
+	if (!cli_number(cli, "duration-filter", -1, &in.duration_filter) ||
+	    list_ids(cli, v, &in, &all))
 		return CLI_FAILED;
 	table_begin(&o, cli, STR("TransactionalId Coordinator ProducerId TransactionState"));
-	for (int32_t i = 0; i < v->image->n_brokers; i++) {
-		if (listed(cli, v->image->brokers[i], &in, &out))
-			return table_end(&o, CLI_FAILED);
-		for (int32_t k = 0; k < out.n_transaction_states; k++) {
-			out_str(&o, out.transaction_states[k].transactional_id);
-			out_i64(&o, v->image->brokers[i]->id);
-			out_i64(&o, out.transaction_states[k].producer_id);
-			out_str(&o, out.transaction_states[k].transaction_state);
+	for (int i = 0; i < all.n; i++) {
+		const struct list_transactions_response *out = all.v[i].call.out;
+
+		for (int32_t k = 0; k < out->n_transaction_states; k++) {
+			out_str(&o, out->transaction_states[k].transactional_id);
+			out_i64(&o, all.v[i].broker);
+			out_i64(&o, out->transaction_states[k].producer_id);
+			out_str(&o, out->transaction_states[k].transaction_state);
 		}
 	}
 	return table_end(&o, CLI_OK);
@@ -160,12 +165,13 @@ static const char *partitions_text(struct cli *cli, const txn_said *t)
 
 static int describe(struct cli *cli, const struct view *v)
 {
-	const struct image_broker *b;
+	struct coordinator *b;
 	const txn_said *t;
 	struct out o;
 	int64_t from_ms;
 
-	if (txn_find(cli, v, cli_flag(cli, "transactional-id"), &b, &t))
+	(void)v;
+	if (txn_find(cli, cli_flag(cli, "transactional-id"), &b, &t))
 		return CLI_FAILED;
 	from_ms = t->transaction_start_time_ms;
 	table_begin(&o, cli,
@@ -187,10 +193,11 @@ static int describe(struct cli *cli, const struct view *v)
 static int terminate(struct cli *cli, const struct view *v)
 {
 	const char *name = cli_flag(cli, "transactionalId");
-	const struct image_broker *b;
+	struct coordinator *b;
 	const txn_said *t;
 
-	return txn_find(cli, v, name, &b, &t) ? CLI_FAILED : txn_take_over(cli, b, name, t);
+	(void)v;
+	return txn_find(cli, name, &b, &t) ? CLI_FAILED : txn_take_over(cli, b, t);
 }
 
 /* ---- what replicas know ---------------------------------------------------------------------- */
@@ -231,16 +238,19 @@ static int judge(struct cli *cli, const struct view *v, struct known_producer *p
 	struct list_transactions_request in = { .producer_id_filters = &p->said.producer_id,
 						.n_producer_id_filters = 1,
 						.duration_filter = -1 };
-	struct list_transactions_response out = { 0 };
-	const struct image_broker *b;
+	struct cluster_parts all;
+	struct coordinator *b;
 	const txn_said *t = NULL;
 
-	for (int32_t i = 0; i < v->image->n_brokers && out.n_transaction_states == 0; i++)
-		if (listed(cli, v->image->brokers[i], &in, &out))
-			return CLI_FAILED;
-	if (out.n_transaction_states > 0 &&
-	    txn_find(cli, v, cli_z(cli, out.transaction_states->transactional_id), &b, &t))
+	if (list_ids(cli, v, &in, &all))
 		return CLI_FAILED;
+	for (int i = 0; i < all.n && !t; i++) {
+		const struct list_transactions_response *out = all.v[i].call.out;
+
+		if (out->n_transaction_states > 0 &&
+		    txn_find(cli, cli_z(cli, out->transaction_states->transactional_id), &b, &t))
+			return CLI_FAILED;
+	}
 	*hangs = !t || !has_partition(t, p);
 	return CLI_OK;
 }
@@ -304,10 +314,10 @@ static int find_hanging(struct cli *cli, const struct view *v)
 	return table_end(&o, code);
 }
 
-static int write_abort(struct cli *cli, const struct view *v, struct known_producer *p)
+static int write_abort(struct cli *cli, struct known_producer *p)
 {
-	int32_t leader =
-		image_partition(image_topic_named(v->image, p->topic), p->partition)->leader;
+	int64_t deadline_ms = cli_now_ms() + i64_min(CLUSTER_REQUEST_MS, cli->timeout_ms);
+	const char *name = cli_z(cli, p->topic);
 	struct write_txn_markers_request_topic topic = { .name = p->topic,
 							 .partition_indexes = &p->partition,
 							 .n_partition_indexes = 1 };
@@ -320,18 +330,24 @@ static int write_abort(struct cli *cli, const struct view *v, struct known_produ
 	};
 	struct write_txn_markers_request in = { .markers = &marker, .n_markers = 1 };
 	struct write_txn_markers_response out;
+	int error;
 
-	if (broker_request_any(cli, v->image, leader,
-			       &(struct kafka_call){
-				       API_WRITE_TXN_MARKERS, 1, &write_txn_markers_request_schema,
-				       &write_txn_markers_response_schema, &in, &out },
-			       COORDINATOR_ASK_MS) ||
-	    out.n_markers != 1 || out.markers->n_topics != 1 ||
-	    out.markers->topics->n_partitions != 1)
-		return compat_refuse(cli, "the partition's leader does not respond");
-	if (out.markers->topics->partitions->error_code)
-		return cli_fail_code(cli, out.markers->topics->partitions->error_code,
-				     (struct str){ 0 }, "the transaction was not aborted");
+	do {
+		int32_t leader = cluster_find_leader(cli, p->topic, p->partition);
+
+		if (cluster_request(cli, leader,
+				    requests_make_call(API_WRITE_TXN_MARKERS, 1, &in, &out),
+				    CLUSTER_REQUEST_MS) ||
+		    out.n_markers != 1 || out.markers->n_topics != 1 ||
+		    out.markers->topics->n_partitions != 1)
+			return compat_refuse(cli, "the partition's leader does not respond");
+		error = out.markers->topics->partitions->error_code;
+	} while (error == KERR_NOT_LEADER_OR_FOLLOWER &&
+		 cluster_await_retry(API_WRITE_TXN_MARKERS, error, deadline_ms) &&
+		 !cluster_load_metadata(cli, &name, 1, CLUSTER_REQUEST_MS).err);
+	if (error)
+		return cli_fail_code(cli, error, (struct str){ 0 },
+				     "the transaction was not aborted");
 	return CLI_OK;
 }
 
@@ -362,7 +378,7 @@ static int abort_one(struct cli *cli, const struct view *v)
 			p->said.producer_epoch = epoch;
 			p->said.coordinator_epoch = coordinator_epoch;
 		}
-		return write_abort(cli, v, p);
+		return write_abort(cli, p);
 	}
 	return compat_refuse(cli, "the partition has no such open transaction; describe-producers "
 				  "lists the open ones");

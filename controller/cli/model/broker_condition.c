@@ -3,12 +3,9 @@
 #include "common/base/text.h"
 #include "common/meta/config/dynamic_conf.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
-#include "kafka/apis.h"
-#include "kafka/describe_log_dirs.h"
+#include "controller/cli/client/dispatch.h"
 
 #define ASK_MS 2000
-enum { LOG_DIRS_VERSION = 4 };
 
 /* What an older broker keeps free, as far as the cluster's records say it; other brokers write
  * until nothing is left. */
@@ -43,16 +40,9 @@ static const Weir__BrokerCondition *ask(struct cli *cli, const struct view *v,
 					const struct image_broker *b)
 {
 	Weir__BrokerCondition *c = arena_must(&cli->mem, sizeof(*c));
-	struct describe_log_dirs_request in;
 	struct describe_log_dirs_response out;
 
-	schema_init(&describe_log_dirs_request_schema, &in);
-	in.n_topics = 0;
-	if (broker_request(cli, b,
-			   &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
-						 &describe_log_dirs_request_schema,
-						 &describe_log_dirs_response_schema, &in, &out },
-			   ASK_MS))
+	if (cluster_request(cli, b->id, requests_build_describe_log_dirs(false, &out), ASK_MS))
 		return NULL;
 	weir__broker_condition__init(c);
 	c->dirs = arena_must(&cli->mem, (size_t)(out.n_results + 1) * sizeof(*c->dirs));

@@ -2,25 +2,15 @@
 #include "controller/cli/model/broker_dirs.h"
 
 #include "controller/cli/base/out.h"
-#include "kafka/apis.h"
 
 #include <stdio.h>
 
 #define ASK_MS 3000
-enum { LOG_DIRS_VERSION = 4 };
 
 enum err broker_dirs_ask(struct cli *cli, const struct image_broker *b,
 			 struct describe_log_dirs_response *out)
 {
-	struct describe_log_dirs_request in;
-
-	schema_init(&describe_log_dirs_request_schema, &in);
-	in.n_topics = -1;
-	return broker_request(cli, b,
-			      &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, LOG_DIRS_VERSION,
-						    &describe_log_dirs_request_schema,
-						    &describe_log_dirs_response_schema, &in, out },
-			      ASK_MS);
+	return cluster_request(cli, b->id, requests_build_describe_log_dirs(true, out), ASK_MS);
 }
 
 bool broker_dirs_is_stray(const struct describe_log_dirs_response_topic *t)

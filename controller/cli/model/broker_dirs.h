@@ -1,8 +1,7 @@
 /* broker_dirs.h - a broker's log directories (DescribeLogDirs), including the leftovers of deleted
  * topics (describe_log_dirs.c). */
 #pragma once
-#include "controller/cli/client/broker_request.h"
-#include "kafka/describe_log_dirs.h"
+#include "controller/cli/client/dispatch.h"
 
 must_check enum err broker_dirs_ask(struct cli *, const struct image_broker *,
 				 struct describe_log_dirs_response *out);

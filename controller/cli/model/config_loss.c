@@ -2,12 +2,9 @@
 #include "controller/cli/model/config_loss.h"
 
 #include "common/base/text.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
-#include "kafka/apis.h"
-#include "kafka/describe_log_dirs.h"
-#include "kafka/list_offsets.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,7 +12,7 @@
 
 #define ASK_MS 5000
 #define UNKNOWN INT64_MIN
-enum { OFFSETS_VERSION = 7, DIRS_VERSION = 2, AS_CONSUMER = -1, LATEST = -1, EARLIEST = -2 };
+enum { DIRS_VERSION = 2 }; /* enough for the partitions' sizes, and known to Kafka 2.8 */
 enum mark { MARK_START, MARK_END, MARK_KEPT, MARKS }; /* kept: the first record young enough */
 
 /* A partition whose limits become stricter. */
@@ -197,62 +194,22 @@ static struct affected *find_led(struct survey *s, struct str topic, int32_t num
 	return a && a->leader == leader ? a : NULL;
 }
 
-static void fill_list_offsets(struct survey *s, int32_t leader, enum mark mark,
-			      struct list_offsets_request *in)
+static void load_offsets(struct survey *s, enum mark mark)
 {
-	struct list_offsets_request_partition *p;
-	struct list_offsets_request_topic *t = NULL;
+	struct partition_tasks tasks = { 0 };
 	int64_t now_ms = time_now_ms();
-	int32_t n = 0;
 
-	for (int32_t i = 0; i < s->n; i++)
-		n += s->v[i].leader == leader;
-	schema_init(&list_offsets_request_schema, in);
-	in->replica_id = AS_CONSUMER;
-	in->topics = schema_new(&list_offsets_request_topic_schema, &s->cli->mem, n);
-	p = schema_new(&list_offsets_request_partition_schema, &s->cli->mem, n);
 	for (const struct affected *a = s->v; a < s->v + s->n; a++) {
-		if (a->leader != leader)
-			continue;
-		if (!t || !str_eq(t->name, a->topic)) {
-			t = &in->topics[in->n_topics++];
-			t->name = a->topic;
-			t->partitions = p;
-		}
-		t->n_partitions++;
-		p->partition_index = a->number;
-		p->timestamp = mark == MARK_END ? LATEST : EARLIEST;
+		int64_t time_ms = mark == MARK_END ? LIST_LATEST : LIST_EARLIEST;
+
 		if (mark == MARK_KEPT && a->retention_ms >= 0 && a->retention_ms < now_ms)
-			p->timestamp = now_ms - a->retention_ms;
-		p++;
+			time_ms = now_ms - a->retention_ms;
+		dispatch_add_task(s->cli, &tasks, a->topic, a->number, DISPATCH_LEADER, time_ms);
 	}
-}
-
-/* False: the broker leads none of the partitions, or does not respond. */
-static bool load_offsets(struct survey *s, const struct image_broker *b, enum mark mark)
-{
-	struct list_offsets_request in;
-	struct list_offsets_response out;
-
-	fill_list_offsets(s, b->id, mark, &in);
-	if (in.n_topics == 0 ||
-	    broker_request(s->cli, b,
-			   &(struct kafka_call){ API_LIST_OFFSETS, OFFSETS_VERSION,
-						 &list_offsets_request_schema,
-						 &list_offsets_response_schema, &in, &out },
-			   ASK_MS))
-		return false;
-	for (int32_t i = 0; i < out.n_topics; i++)
-		for (int32_t k = 0; k < out.topics[i].n_partitions; k++) {
-			const struct list_offsets_response_partition *p =
-				&out.topics[i].partitions[k];
-			struct affected *a =
-				find_led(s, out.topics[i].name, p->partition_index, b->id);
-
-			if (a && !p->error_code)
-				a->offset[mark] = p->offset;
-		}
-	return true;
+	dispatch_list_offsets(s->cli, &tasks, UP_TO_HIGH_WATERMARK, ASK_MS);
+	for (int i = 0; i < tasks.n; i++)
+		if (!tasks.v[i].error)
+			s->v[i].offset[mark] = dispatch_get_offset(&tasks.v[i]);
 }
 
 static void take_sizes(struct survey *s, int32_t broker,
@@ -266,22 +223,20 @@ static void take_sizes(struct survey *s, int32_t broker,
 	}
 }
 
-static void load_sizes(struct survey *s, const struct image_broker *b)
+static void load_sizes(struct survey *s)
 {
-	struct describe_log_dirs_request in;
-	struct describe_log_dirs_response out;
+	struct kafka_call call = requests_build_describe_log_dirs(true, NULL);
+	struct cluster_parts all;
 
-	schema_init(&describe_log_dirs_request_schema, &in);
-	in.n_topics = -1; /* all */
-	if (broker_request(s->cli, b,
-			   &(struct kafka_call){ API_DESCRIBE_LOG_DIRS, DIRS_VERSION,
-						 &describe_log_dirs_request_schema,
-						 &describe_log_dirs_response_schema, &in, &out },
-			   ASK_MS))
-		return;
-	for (int32_t i = 0; i < out.n_results; i++)
-		for (int32_t k = 0; k < out.results[i].n_topics; k++)
-			take_sizes(s, b->id, &out.results[i].topics[k]);
+	call.version = DIRS_VERSION;
+	all = cluster_request_all(s->cli, call, ASK_MS);
+	for (int b = 0; b < all.n; b++) {
+		const struct describe_log_dirs_response *out = all.v[b].call.out;
+
+		for (int32_t i = 0; !all.v[b].err && i < out->n_results; i++)
+			for (int32_t k = 0; k < out->results[i].n_topics; k++)
+				take_sizes(s, all.v[b].broker, &out->results[i].topics[k]);
+	}
 }
 
 /* ---- sums ------------------------------------------------------------------------------------ */
@@ -342,13 +297,12 @@ void config_loss_find(struct cli *cli, struct view *v, const Weir__AlterConfigsR
 		return;
 	configs_learn_cleanup(cli, v, change->type == RESOURCE_TOPIC ? change->name : NULL);
 	find_affected(&s, v, change);
-	for (int32_t i = 0; s.n > 0 && i < v->image->n_brokers; i++) {
-		const struct image_broker *b = v->image->brokers[i];
-
-		if (load_offsets(&s, b, MARK_START) && load_offsets(&s, b, MARK_KEPT) &&
-		    load_offsets(&s, b, MARK_END))
-			load_sizes(&s, b);
-	}
+	if (s.n == 0)
+		return;
+	load_offsets(&s, MARK_START);
+	load_offsets(&s, MARK_KEPT);
+	load_offsets(&s, MARK_END);
+	load_sizes(&s);
 	loss->v = arena_must(&cli->mem, (size_t)v->image->n_topics * sizeof(*loss->v));
 	for (int32_t i = 0; i < s.n;) {
 		struct topic_loss t = { .topic = s.v[i].topic,

@@ -2,13 +2,12 @@
 #include "controller/cli/model/configs.h"
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/commands.h"
-#include "kafka/apis.h"
 
 #include <stdio.h>
 
-enum { DESCRIBE_VERSION = 4, ASK_MS = 3000 };
+enum { ASK_MS = 3000 };
 enum { SOURCE_STATIC = 4, SOURCE_DEFAULT = 5 };
 
 int configs_resource(struct cli *cli, const char *text, struct config_resource *out)
@@ -73,26 +72,17 @@ const char *configs_source(int source)
 enum err configs_ask(struct cli *cli, const struct view *v, const struct config_resource *r,
 		     struct describe_configs_response *out)
 {
-	struct describe_configs_request_resource one;
-	struct describe_configs_request in;
-	int32_t id = -1;
+	struct str name = str_of(r->name);
+	int32_t id;
 	enum err e;
 
-	schema_init(&describe_configs_request_schema, &in);
-	schema_init(&describe_configs_request_resource_schema, &one);
-	one.resource_type = (int8_t)r->type;
-	one.resource_name = str_of(r->name);
-	one.n_configuration_keys = -1;
-	in.resources = &one;
-	in.n_resources = 1;
-	in.include_synonyms = in.include_documentation = true;
-	if (r->type == RESOURCE_BROKER && parse_i32(str_of(r->name), &id))
-		id = -1;
-	e = broker_request_any(cli, v->image, id,
-			       &(struct kafka_call){ API_DESCRIBE_CONFIGS, DESCRIBE_VERSION,
-						     &describe_configs_request_schema,
-						     &describe_configs_response_schema, &in, out },
-			       ASK_MS);
+	if (r->type != RESOURCE_BROKER || parse_i32(name, &id) || id < 0)
+		id = CLUSTER_ANY_BROKER;
+	else if (!image_broker(v->image, id) || image_broker(v->image, id)->is_fenced)
+		return ERR_NOT_FOUND;
+	e = cluster_request(
+		cli, id, requests_build_describe_configs(&cli->mem, r->type, &name, 1, true, out),
+		ASK_MS);
 	/* Every topic config can be changed: see topic_conf_is_extension. */
 	if (!e && r->type == RESOURCE_TOPIC && out->n_results > 0)
 		for (int32_t i = 0; i < out->results[0].n_configs; i++)

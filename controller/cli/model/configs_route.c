@@ -3,9 +3,8 @@
 
 #include "common/base/text.h"
 #include "common/meta/config/tls_options.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/model/configs.h"
-#include "kafka/apis.h"
 #include "kafka/incremental_alter_configs.h"
 
 #define ALTER_VERSION 1
@@ -35,12 +34,12 @@ static enum err send_to_broker(struct cli *cli, const struct image *image, int32
 		one.configs[i].config_operation = (int8_t)r->configs[i]->op;
 		one.configs[i].value = str_of(r->configs[i]->value);
 	}
-	e = broker_request_any(cli, image, id,
-			       &(struct kafka_call){ API_INCREMENTAL_ALTER_CONFIGS, ALTER_VERSION,
-						     &incremental_alter_configs_request_schema,
-						     &incremental_alter_configs_response_schema,
-						     &in, &out },
-			       ALTER_TIMEOUT_MS);
+	if (!image_broker(image, id) || image_broker(image, id)->is_fenced)
+		return ERR_NOT_FOUND;
+	e = cluster_request(
+		cli, id,
+		requests_make_call(API_INCREMENTAL_ALTER_CONFIGS, ALTER_VERSION, &in, &out),
+		ALTER_TIMEOUT_MS);
 	if (e || out.n_responses != 1)
 		return e ? e : ERR_CORRUPT;
 	result->code = out.responses[0].error_code;

@@ -21,7 +21,7 @@ static bool leads_partition_of(const struct view *v, struct str topic, int32_t b
 static bool check_groups(struct cli *cli, const struct image_broker *b, Weir__NodeFindings *all)
 {
 	const struct group_lag_ask ask = { .only_troubled = true, .patience_ms = ASK_MS };
-	const Weir__GroupLags *lags = group_lag_ask(cli, b, &ask);
+	const Weir__GroupLags *lags = group_lag_ask(cli, b->id, &ask);
 
 	if (!lags || lags->is_filtered)
 		return false;
@@ -30,29 +30,35 @@ static bool check_groups(struct cli *cli, const struct image_broker *b, Weir__No
 	return true;
 }
 
-static bool check_txns(struct cli *cli, const struct image_broker *b, Weir__NodeFindings *all)
+/* The first call loads the listing of all brokers. */
+static bool check_txns(struct cli *cli, struct txn_listing *l, int32_t broker,
+		       Weir__NodeFindings *all)
 {
-	const txn_said *v;
-	int32_t n = 0;
+	if (l->parts.n == 0)
+		*l = txns_describe_all(cli, FINDINGS_TXN_MIN_MS, ASK_MS);
+	for (int i = 0; i < l->parts.n; i++)
+		if (l->parts.v[i].broker == broker && l->parts.v[i].err)
+			return false;
+	for (int i = 0; i < l->n; i++) {
+		const txn_said *t = l->v[i].said;
 
-	if (!txns_list_on(cli, b, FINDINGS_TXN_MIN_MS, ASK_MS, &v, &n))
-		return false;
-	for (int32_t i = 0; i < n; i++)
-		if (v[i].n_topics > 0 && v[i].topics[0].n_partitions > 0)
+		if (l->v[i].coordinator == broker && t->n_topics > 0 && t->topics->n_partitions > 0)
 			findings_check_txn(
 				&cli->mem, all,
-				&(struct txn_summary){ .id = v[i].transactional_id,
-						       .topic = v[i].topics[0].topic,
-						       .partition = v[i].topics[0].partitions[0],
-						       .n_partitions = txn_partitions(&v[i]),
-						       .open_ms = txn_open_ms(&v[i]),
-						       .timeout_ms = v[i].transaction_timeout_ms });
+				&(struct txn_summary){ .id = t->transactional_id,
+						       .topic = t->topics->topic,
+						       .partition = t->topics->partitions[0],
+						       .n_partitions = txn_partitions(t),
+						       .open_ms = txn_open_ms(t),
+						       .timeout_ms = t->transaction_timeout_ms });
+	}
 	return true;
 }
 
 const Weir__NodeFindings *health_check_clients(struct cli *cli, const struct view *v)
 {
 	Weir__NodeFindings *all = findings_new(&cli->mem);
+	struct txn_listing txns = { 0 };
 
 	for (int32_t i = 0; i < v->image->n_brokers; i++) {
 		const struct image_broker *b = v->image->brokers[i];
@@ -68,7 +74,7 @@ const Weir__NodeFindings *health_check_clients(struct cli *cli, const struct vie
 				findings_merge_check(&cli->mem, all, reported, c);
 		if (leads_partition_of(v, STR("__transaction_state"), b->id) &&
 		    ((reported && v->controller->transactions_hidden_from) ||
-		     !check_txns(cli, b, all)))
+		     !check_txns(cli, &txns, b->id, all)))
 			findings_merge_check(&cli->mem, all, reported, CHECK_TRANSACTIONS);
 	}
 	return all;

@@ -4,6 +4,7 @@
  * a debugging consumer (replica id -2) for its own log end.  -1: no answer. */
 #pragma once
 #include "controller/cli/client/view.h"
+#include "controller/cli/client/dispatch.h"
 
 struct replica_offsets {
 	int64_t hw, start;               /* as the leader says */
@@ -23,10 +24,18 @@ void offsets_load(struct cli *, const struct view *, const char *const *names, i
 		  struct offsets *);
 const struct replica_offsets *offsets_find(const struct offsets *, const struct image_topic *,
 					   int32_t number);
-/* One ListOffsets to the partition's leader: the first record of that time or later, or what one of
- * Kafka's special times (-1 to -6) means.  *offset -1: there is none. */
-must_check enum err offsets_ask(struct cli *, const struct view *, const struct image_topic *,
-				int32_t number, int64_t time_ms, int64_t *offset);
+/* The first offset that a leader of this epoch wrote, or would have written; -1: unknown. */
+int64_t offsets_find_epoch_start(struct cli *, const struct image_topic *, int32_t number,
+				 int32_t leader_epoch);
+
+/* As offsets_load, for partitions that the caller has chosen. */
+void offsets_fill(struct cli *, const struct view *, struct offsets *);
+/* Other offsets of the same partitions: one task per partition, or per replica, in their order. */
+struct partition_tasks offsets_query_leaders(struct cli *, const struct offsets *, int64_t time_ms,
+					     enum read_limit);
+struct partition_tasks offsets_query_replicas(struct cli *, const struct view *,
+					      const struct offsets *, int64_t time_ms);
+
 struct out;
 /* Two columns of the replica in place i: its log end, and what it lacks of the leader's. */
 void offsets_end_and_lag(struct out *, const struct image_partition *,

@@ -4,61 +4,29 @@
 #include <stdlib.h>
 
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
-#include "kafka/apis.h"
+#include "controller/cli/client/dispatch.h"
 
 #define PIECE 50 /* they share the rows of one reply */
-#define ASK_MS 10000
 
-struct asking {
-	struct cli *cli;
-	struct known_producers *found;
-	struct describe_producers_request_topic topics[PIECE];
-	int32_t numbers[PIECE], n, n_answered;
-	int16_t error; /* the last one */
-};
-
-static void keep(struct asking *a, struct str topic,
-		 const struct describe_producers_response_partition *p)
+static struct kafka_call build_request(struct cli *cli, const struct partition_query *v, int n,
+				       const void *arg)
 {
-	struct known_producers *f = a->found;
+	struct describe_producers_request *in = arena_must(&cli->mem, sizeof(*in));
+	int32_t *numbers = arena_must(&cli->mem, (size_t)n * sizeof(*numbers));
 
-	if (p->error_code) {
-		a->error = p->error_code;
-		return;
+	(void)arg;
+	in->topics = schema_new(&describe_producers_request_topic_schema, &cli->mem, n);
+	in->n_topics = n;
+	for (int i = 0; i < n; i++) {
+		numbers[i] = v[i].partition;
+		in->topics[i] =
+			(struct describe_producers_request_topic){ v[i].topic, &numbers[i], 1 };
 	}
-	a->n_answered++;
-	if (f->n + p->n_active_producers > f->cap) {
-		const struct known_producer *was = f->v;
-
-		f->cap = 2 * (f->n + p->n_active_producers);
-		f->v = arena_must(&a->cli->mem, sizeof(*was) * (size_t)f->cap);
-		if (was)
-			memcpy(f->v, was, sizeof(*was) * (size_t)f->n);
-	}
-	for (int32_t i = 0; i < p->n_active_producers; i++)
-		f->v[f->n++] = (struct known_producer){ topic, p->partition_index,
-							p->active_producers[i] };
+	return requests_make_call(API_DESCRIBE_PRODUCERS, 0, in, NULL);
 }
 
-/* False: it does not answer. */
-static bool ask_piece(struct asking *a, const struct image_broker *b)
-{
-	struct describe_producers_request in = { .topics = a->topics, .n_topics = a->n };
-	struct describe_producers_response out;
-
-	a->n = 0;
-	if (broker_request(a->cli, b,
-			   &(struct kafka_call){ API_DESCRIBE_PRODUCERS, 0,
-						 &describe_producers_request_schema,
-						 &describe_producers_response_schema, &in, &out },
-			   ASK_MS))
-		return false;
-	for (int32_t i = 0; i < out.n_topics; i++)
-		for (int32_t k = 0; k < out.topics[i].n_partitions; k++)
-			keep(a, out.topics[i].name, &out.topics[i].partitions[k]);
-	return true;
-}
+static const struct partition_api producers_api = { API_DESCRIBE_PRODUCERS, PIECE, build_request,
+						    NULL };
 
 static bool next_wanted(struct view_walk *w, const struct producers_search *s)
 {
@@ -68,28 +36,6 @@ static bool next_wanted(struct view_walk *w, const struct producers_search *s)
 			    : s->broker < 0 || image_ids_has(&w->partition->replicas, s->broker))
 			return true;
 	return false;
-}
-
-static void ask_one(struct asking *a, const struct view *v, const struct producers_search *s,
-		    const struct image_broker *b)
-{
-	struct view_walk w;
-
-	view_walk_init(&w, v, s->topics, s->n_topics);
-	while (next_wanted(&w, s)) {
-		if (b->id != (s->broker < 0 ? w.partition->leader : s->broker))
-			continue;
-		a->numbers[a->n] = w.number;
-		a->topics[a->n] =
-			(struct describe_producers_request_topic){ .name = w.topic->name,
-								   .partition_indexes =
-									   &a->numbers[a->n],
-								   .n_partition_indexes = 1 };
-		if (++a->n == PIECE && !ask_piece(a, b))
-			return;
-	}
-	if (a->n > 0)
-		(void)ask_piece(a, b);
 }
 
 static int by_place(const void *x, const void *y)
@@ -106,21 +52,35 @@ static int by_place(const void *x, const void *y)
 int producers_ask(struct cli *cli, const struct view *v, const struct producers_search *s,
 		  struct known_producers *found)
 {
-	struct asking a = { .cli = cli, .found = found };
+	struct partition_tasks tasks = { 0 };
+	int n_failed = 0, error = KERR_NONE;
 	struct view_walk w;
-	int32_t n = 0;
 
 	*found = (struct known_producers){ 0 };
-	for (int32_t i = 0; i < v->image->n_brokers; i++)
-		ask_one(&a, v, s, v->image->brokers[i]);
+	for (view_walk_init(&w, v, s->topics, s->n_topics); next_wanted(&w, s);)
+		dispatch_add_task(cli, &tasks, w.topic->name, w.number,
+				  s->broker < 0 ? DISPATCH_LEADER : s->broker, 0);
+	dispatch_to_partitions(cli, &tasks, &producers_api, NULL, CLUSTER_REQUEST_MS);
+	for (int i = 0; i < tasks.n; i++) {
+		const struct partition_task *t = &tasks.v[i];
+		const struct describe_producers_response_partition *p = t->result;
+
+		n_failed += !p;
+		if (!p && t->error != KERR_NETWORK_EXCEPTION && t->broker >= 0)
+			error = t->error;
+		for (int32_t k = 0; p && k < p->n_active_producers; k++) {
+			found->v = cli_grow_array(cli, found->v, found->n, sizeof(*found->v));
+			found->v[found->n++] =
+				(struct known_producer){ t->query.topic, p->partition_index,
+							 p->active_producers[k] };
+		}
+	}
 	if (found->n > 0)
 		qsort(found->v, (size_t)found->n, sizeof(found->v[0]), by_place);
-	for (view_walk_init(&w, v, s->topics, s->n_topics); next_wanted(&w, s);)
-		n++;
-	if (a.n_answered == n)
+	if (n_failed == 0)
 		return CLI_OK;
-	return cli_fail(cli, a.error == KERR_TOPIC_AUTHORIZATION_FAILED ? CLI_DENIED : CLI_PARTLY,
-			"the producers of %d of %d partitions are unknown: %s", n - a.n_answered, n,
-			a.error ? kerr_text(a.error)
-				: "no broker responds for them; see weir cluster health");
+	return cli_fail(cli, error == KERR_TOPIC_AUTHORIZATION_FAILED ? CLI_DENIED : CLI_PARTLY,
+			"the producers of %d of %d partitions are unknown: %s", n_failed, tasks.n,
+			error ? kerr_text(error)
+			      : "no broker responds for them; see weir cluster health");
 }

@@ -16,7 +16,7 @@ struct known_producer {
 };
 struct known_producers { /* in cli->mem; by topic, partition and id */
 	struct known_producer *v;
-	int32_t n, cap;
+	int32_t n;
 };
 /* An exit code; not CLI_OK: a sentence has said what is missing, and the rest is there. */
 must_check int producers_ask(struct cli *, const struct view *, const struct producers_search *,

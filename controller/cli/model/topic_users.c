@@ -26,34 +26,11 @@ static void load_groups(struct cli *cli, const struct view *v, struct topic_user
 		if (group_look(cli, v, cli_z(cli, all.v[i].said.group_id), true,
 			       &u->groups[u->n_groups]) == CLI_OK)
 			u->n_groups++;
-	if (all.n_silent > 0 || u->n_groups < all.n)
+	if (all.silent)
+		fprintf(stderr, "warning: %s: there may be more readers\n", all.silent);
+	else if (u->n_groups < all.n)
 		fprintf(stderr,
 			"warning: not all groups could be read: there may be more readers\n");
-}
-
-static void load_txns(struct cli *cli, const struct view *v, struct topic_users *u)
-{
-	for (int32_t i = 0; i < v->image->n_brokers; i++) {
-		const struct image_broker *b = v->image->brokers[i];
-		const txn_said *found, **all;
-		int32_t n;
-
-		if (b->is_fenced)
-			continue;
-		if (!txns_list_on(cli, b, 0, GROUP_ASK_MS, &found, &n)) {
-			fprintf(stderr,
-				"warning: broker %d does not list its transactions: more may be "
-				"open\n",
-				b->id);
-			continue;
-		}
-		all = arena_must(&cli->mem, (size_t)(u->n_txns + n + 1) * sizeof(*all));
-		for (int k = 0; k < u->n_txns; k++)
-			all[k] = u->txns[k];
-		for (int32_t k = 0; k < n; k++)
-			all[u->n_txns++] = &found[k];
-		u->txns = all;
-	}
 }
 
 void topic_users_load(struct cli *cli, const struct view *v, struct topic_users *u)
@@ -61,7 +38,10 @@ void topic_users_load(struct cli *cli, const struct view *v, struct topic_users 
 	*u = (struct topic_users){ .image = v->image };
 	offsets_load(cli, v, cli->args, cli->n_args, &u->offsets);
 	load_groups(cli, v, u);
-	load_txns(cli, v, u);
+	u->txns = txns_describe_all(cli, 0, GROUP_ASK_MS);
+	if (u->txns.parts.n_failed > 0)
+		fprintf(stderr, "warning: %s did not list transactions: more may be open\n",
+			cluster_name_failed(cli, &u->txns.parts));
 }
 
 /* Offsets from `from` to the high watermark; -1: unknown. */
@@ -158,11 +138,11 @@ void topic_users_print(struct cli *cli, const struct topic_users *u, const struc
 			printf("  read by group %s: %d member%s, unread records: %s\n",
 			       text_of_user(cli, u->groups[i].id), r.n_members,
 			       r.n_members == 1 ? "" : "s", format_count(cli, r.unread, "unknown"));
-	for (int i = 0; i < u->n_txns; i++)
-		if (is_open_in(u->txns[i], t))
+	for (int i = 0; i < u->txns.n; i++)
+		if (is_open_in(u->txns.v[i].said, t))
 			printf("  open transaction of %s, for %s\n",
-			       text_of_user_str(cli, u->txns[i]->transactional_id),
-			       text_of_duration(cli, txn_open_ms(u->txns[i])));
+			       text_of_user_str(cli, u->txns.v[i].said->transactional_id),
+			       text_of_duration(cli, txn_open_ms(u->txns.v[i].said)));
 }
 
 static const char *readers_json(struct cli *cli, const struct topic_users *u,
@@ -194,16 +174,16 @@ static const char *txns_json(struct cli *cli, const struct topic_users *u,
 	struct text json;
 	size_t cap = 3;
 
-	for (int i = 0; i < u->n_txns; i++)
-		cap += 6 * u->txns[i]->transactional_id.n + JSON_ITEM_BYTES;
+	for (int i = 0; i < u->txns.n; i++)
+		cap += 6 * u->txns.v[i].said->transactional_id.n + JSON_ITEM_BYTES;
 	text_init(&json, arena_must(&cli->mem, cap), cap);
 	text_printf(&json, "[");
-	for (int i = 0; i < u->n_txns; i++) {
-		if (!is_open_in(u->txns[i], t))
+	for (int i = 0; i < u->txns.n; i++) {
+		if (!is_open_in(u->txns.v[i].said, t))
 			continue;
 		text_printf(&json, "%s{\"transactional_id\":", json.n > 1 ? "," : "");
-		text_json(&json, u->txns[i]->transactional_id);
-		text_printf(&json, ",\"open_ms\":%" PRId64 "}", txn_open_ms(u->txns[i]));
+		text_json(&json, u->txns.v[i].said->transactional_id);
+		text_printf(&json, ",\"open_ms\":%" PRId64 "}", txn_open_ms(u->txns.v[i].said));
 	}
 	text_printf(&json, "]");
 	return json.at;

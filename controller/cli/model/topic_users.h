@@ -9,8 +9,7 @@ struct topic_users { /* of all topics; in cli->mem, and valid as long as the vie
 	struct offsets offsets;
 	struct group_look *groups;
 	int n_groups;
-	const txn_said **txns;
-	int n_txns;
+	struct txn_listing txns;
 };
 
 /* For the topics that the command line names.  What cannot be read is a warning on stderr. */

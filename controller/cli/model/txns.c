@@ -1,88 +1,91 @@
 #include "controller/cli/model/txns.h"
 
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
-#include "controller/cli/client/coordinator.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/base/times.h"
-#include "kafka/apis.h"
 #include "kafka/init_producer_id.h"
 
 #define INIT_VERSION 4
 #define LIST_VERSION 1
 #define ONGOING STR("Ongoing")
 
-bool txns_listed(struct cli *cli, const struct image_broker *b,
-		 const struct list_transactions_request *in, int64_t patience_ms,
-		 struct list_transactions_response *out)
+struct cluster_parts txns_list_ids(struct cli *cli, const struct list_transactions_request *in,
+				   int64_t timeout_ms)
 {
 	int version = str_null(in->transactional_id_pattern) ? LIST_VERSION : LIST_VERSION + 1;
 
-	return !broker_request(cli, b,
-			       &(struct kafka_call){ API_LIST_TRANSACTIONS, version,
-						     &list_transactions_request_schema,
-						     &list_transactions_response_schema, in, out },
-			       patience_ms);
+	return dispatch_to_coordinators(
+		cli, requests_make_call(API_LIST_TRANSACTIONS, version, in, NULL), timeout_ms);
 }
 
-static bool txns_named(struct cli *cli, const struct image_broker *b, const struct str *ids,
-		       int32_t n_ids, int64_t patience_ms, const txn_said **v, int32_t *n)
+static void describe_listed(struct cli *cli, struct cluster_part *part, int64_t timeout_ms,
+			    struct txn_listing *l)
 {
+	const struct list_transactions_response *listed = part->call.out;
+	struct describe_transactions_request in = { 0 };
 	struct describe_transactions_response out;
-	struct describe_transactions_request in;
 
-	schema_init(&describe_transactions_request_schema, &in);
-	in.transactional_ids = (struct str *)(uintptr_t)ids;
-	in.n_transactional_ids = n_ids;
-	if (broker_request(cli, b,
-			   &(struct kafka_call){ API_DESCRIBE_TRANSACTIONS, 0,
-						 &describe_transactions_request_schema,
-						 &describe_transactions_response_schema, &in,
-						 &out },
-			   patience_ms))
-		return false;
-	*v = out.transaction_states;
-	*n = out.n_transaction_states;
-	return true;
-}
+	if (part->err || listed->n_transaction_states == 0)
+		return;
+	in.n_transactional_ids = listed->n_transaction_states;
+	in.transactional_ids =
+		arena_must(&cli->mem, sizeof(struct str) * (size_t)in.n_transactional_ids);
+	for (int32_t i = 0; i < in.n_transactional_ids; i++)
+		in.transactional_ids[i] = listed->transaction_states[i].transactional_id;
+	part->err = cluster_request(cli, part->broker,
+				    requests_make_call(API_DESCRIBE_TRANSACTIONS, 0, &in, &out),
+				    timeout_ms);
+	for (int32_t i = 0; !part->err && i < out.n_transaction_states; i++) {
+		const txn_said *t = &out.transaction_states[i];
+		struct coordinator *moved = NULL;
 
-bool txns_list_on(struct cli *cli, const struct image_broker *b, int64_t open_ms,
-		  int64_t patience_ms, const txn_said **v, int32_t *n)
-{
-	struct list_transactions_response out;
-	struct list_transactions_request in;
-	struct str *ids, ongoing = ONGOING;
-
-	*n = 0;
-	schema_init(&list_transactions_request_schema, &in);
-	if (open_ms >= 0) {
-		in.state_filters = &ongoing;
-		in.n_state_filters = 1;
-		in.duration_filter = open_ms;
+		if (t->error_code == KERR_TRANSACTIONAL_ID_NOT_FOUND)
+			continue; /* it has expired since */
+		if (t->error_code && txn_find(cli, cli_z(cli, t->transactional_id), &moved, &t)) {
+			part->err = ERR_INVALID;
+			break;
+		}
+		l->v = cli_grow_array(cli, l->v, l->n, sizeof(*l->v));
+		l->v[l->n++] = (struct listed_txn){ t, moved ? moved->id : part->broker };
 	}
-	if (!txns_listed(cli, b, &in, patience_ms, &out) || out.error_code)
-		return false;
-	if (out.n_transaction_states == 0)
-		return true;
-	ids = arena_must(&cli->mem, sizeof(*ids) * (size_t)out.n_transaction_states);
-	for (int32_t i = 0; i < out.n_transaction_states; i++)
-		ids[i] = out.transaction_states[i].transactional_id;
-	return txns_named(cli, b, ids, out.n_transaction_states, patience_ms, v, n);
+	l->parts.n_failed += part->err != ERR_OK;
 }
 
-int txn_find(struct cli *cli, const struct view *v, const char *name, const struct image_broker **b,
-	     const txn_said **t)
+struct txn_listing txns_describe_all(struct cli *cli, int64_t open_ms, int64_t timeout_ms)
+{
+	struct str ongoing = ONGOING;
+	struct list_transactions_request in = { .state_filters = &ongoing,
+						.n_state_filters = open_ms >= 0,
+						.duration_filter = open_ms };
+	struct txn_listing l = { .parts = txns_list_ids(cli, &in, timeout_ms) };
+
+	for (int i = 0; i < l.parts.n; i++)
+		describe_listed(cli, &l.parts.v[i], timeout_ms, &l);
+	return l;
+}
+
+static int fail_silent(struct cli *cli, const struct coordinator *c)
+{
+	return cli_fail(cli, CLI_UNREACHABLE,
+			"broker %d, which coordinates transactional id %s, does not respond", c->id,
+			c->key);
+}
+
+int txn_find(struct cli *cli, const char *name, struct coordinator **c, const txn_said **t)
 {
 	struct str id = str_of(name);
-	int code = coordinator_of(cli, v, COORDINATOR_OF_TRANSACTION, name, b);
-	int32_t n;
+	struct describe_transactions_request in = { &id, 1 };
+	struct describe_transactions_response out;
+	int code = dispatch_find_coordinator(cli, COORDINATOR_OF_TRANSACTION, name, c);
 
 	if (code)
 		return code;
-	if (!txns_named(cli, *b, &id, 1, COORDINATOR_ASK_MS, t, &n) || n != 1)
-		return cli_fail(
-			cli, CLI_UNREACHABLE,
-			"broker %d, which coordinates transactional id %s, does not respond",
-			(*b)->id, name);
+	if (dispatch_to_coordinator(cli, *c,
+				    requests_make_call(API_DESCRIBE_TRANSACTIONS, 0, &in, &out),
+				    CLUSTER_REQUEST_MS) ||
+	    out.n_transaction_states != 1)
+		return fail_silent(cli, *c);
+	*t = out.transaction_states;
 	if ((*t)->error_code == KERR_TRANSACTIONAL_ID_NOT_FOUND)
 		return cli_fail(cli, CLI_MISSING,
 				"there is no transactional id %s; see: weir txn list", name);
@@ -92,27 +95,21 @@ int txn_find(struct cli *cli, const struct view *v, const char *name, const stru
 	return CLI_OK;
 }
 
-int txn_take_over(struct cli *cli, const struct image_broker *b, const char *name,
-		  const txn_said *t)
+int txn_take_over(struct cli *cli, struct coordinator *c, const txn_said *t)
 {
 	struct init_producer_id_response out;
 	struct init_producer_id_request in;
 
 	schema_init(&init_producer_id_request_schema, &in);
-	in.transactional_id = str_of(name);
+	in.transactional_id = str_of(c->key);
 	in.transaction_timeout_ms = t->transaction_timeout_ms;
-	if (broker_request(cli, b,
-			   &(struct kafka_call){ API_INIT_PRODUCER_ID, INIT_VERSION,
-						 &init_producer_id_request_schema,
-						 &init_producer_id_response_schema, &in, &out },
-			   COORDINATOR_ASK_MS))
-		return cli_fail(
-			cli, CLI_UNREACHABLE,
-			"broker %d, which coordinates transactional id %s, does not respond", b->id,
-			name);
+	if (dispatch_to_coordinator(
+		    cli, c, requests_make_call(API_INIT_PRODUCER_ID, INIT_VERSION, &in, &out),
+		    CLUSTER_REQUEST_MS))
+		return fail_silent(cli, c);
 	if (out.error_code)
 		return cli_fail_code(cli, out.error_code, (struct str){ 0 },
-				     "the transaction of %s was not aborted", name);
+				     "the transaction of %s was not aborted", c->key);
 	return CLI_OK;
 }
 

@@ -5,18 +5,15 @@
 #include "controller/cli/model/unclean_loss.h"
 #include "common/base/text.h"
 #include "common/meta/replica_dirs.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/local/local.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/offline/segments.h"
-#include "kafka/apis.h"
-#include "kafka/list_offsets.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #define ASK_MS 2000
-enum { VERSION = 7, TIME_LATEST = -1, TIME_NEWEST = -3, AS_DEBUGGER = -2 };
 
 struct candidate {
 	int32_t broker;
@@ -60,34 +57,16 @@ static bool read_files(struct cli *cli, const struct view *v, int32_t broker, co
 static bool ask_offset(struct cli *cli, const struct image_broker *b, struct str topic,
 		       int32_t partition, int64_t time, int64_t *offset, int64_t *timestamp)
 {
-	struct list_offsets_request_partition p;
-	struct list_offsets_request_topic t;
-	struct list_offsets_request in;
-	struct list_offsets_response out;
 	const struct list_offsets_response_partition *answer;
+	struct partition_tasks one = { 0 };
 
-	schema_init(&list_offsets_request_schema, &in);
-	schema_init(&list_offsets_request_topic_schema, &t);
-	schema_init(&list_offsets_request_partition_schema, &p);
-	p.partition_index = partition;
-	p.timestamp = time;
-	t.name = topic;
-	t.partitions = &p;
-	t.n_partitions = 1;
-	in.replica_id = AS_DEBUGGER;
-	in.topics = &t;
-	in.n_topics = 1;
-	if (broker_request(cli, b,
-			   &(struct kafka_call){ API_LIST_OFFSETS, VERSION,
-						 &list_offsets_request_schema,
-						 &list_offsets_response_schema, &in, &out },
-			   ASK_MS) ||
-	    out.n_topics != 1 || out.topics[0].n_partitions != 1)
+	dispatch_add_task(cli, &one, topic, partition, b->id, time);
+	dispatch_list_offsets(cli, &one, UP_TO_LOG_END, ASK_MS);
+	if (!(answer = one.v->result))
 		return false;
-	answer = &out.topics[0].partitions[0];
 	*offset = answer->offset;
 	*timestamp = answer->timestamp;
-	return answer->error_code == 0;
+	return true;
 }
 
 /* Such a replica responds only if a part of it has been fetched again. */
@@ -99,7 +78,7 @@ static void add_missing_candidates(struct cli *cli, const struct view *v, struct
 		int64_t ignored;
 
 		if (!ask_offset(cli, image_broker(v->image, c.broker), topic, partition,
-				TIME_LATEST, &c.end, &ignored))
+				LIST_LATEST, &c.end, &ignored))
 			c.end = 0;
 		out->best_end = i64_max(out->best_end, c.end);
 		out->v[out->n++] = c;
@@ -123,14 +102,15 @@ static void ask_candidates(struct cli *cli, const struct view *v, const struct i
 			continue;
 		}
 		c.answers = b && !b->is_fenced &&
-			    ask_offset(cli, b, t->name, partition, TIME_LATEST, &c.end, &ignored);
+			    ask_offset(cli, b, t->name, partition, LIST_LATEST, &c.end, &ignored);
 		if (!c.answers && read_files(cli, v, c.broker, name, out))
 			continue;
 		if (!c.answers) {
 			out->silent.v[out->silent.n++] = c.broker;
 			continue;
 		}
-		if (!ask_offset(cli, b, t->name, partition, TIME_NEWEST, &ignored, &c.newest_ms))
+		if (!ask_offset(cli, b, t->name, partition, LIST_MAX_TIMESTAMP, &ignored,
+				&c.newest_ms))
 			c.newest_ms = -1;
 		out->best_end = i64_max(out->best_end, c.end);
 		out->best_newest_ms = i64_max(out->best_newest_ms, c.newest_ms);

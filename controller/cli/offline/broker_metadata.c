@@ -2,41 +2,25 @@
  * with the highest offset has everything that the others have. */
 #include "controller/cli/offline/broker_metadata.h"
 
-#include "common/base/arena_pb.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/kafka_client.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/client/view.h"
-#include "kafka/apis.h"
-#include "kafka/weir_control.h"
 
 #include <stdio.h>
 
 #define ANSWER_MS 5000
-#define REQUEST_BYTES 64
 
 static enum err request_piece(struct cli *cli, const struct image_broker *b,
 			      Weir__ReadSnapshot *piece, struct weir_control_response *said)
 {
-	int64_t deadline_ms = cli_now_ms() + ANSWER_MS;
+	/* With an address, the request is also sent when the metadata comes from --saved. */
+	struct cluster_part part = { .to = cluster_find_address(cli, b->id) };
 	Weir__Request request = WEIR__REQUEST__INIT;
-	struct weir_control_request in;
-	uint8_t packed[REQUEST_BYTES];
-	struct kafka k;
-	enum err e;
 
-	if (b->n_endpoints == 0)
-		return ERR_NOT_FOUND;
 	request.body_case = WEIR__REQUEST__BODY_READ_KNOWN;
 	request.read_known = piece;
-	in.payload = (struct str){ (char *)packed, weir__request__pack(&request, packed) };
-	if (!(e = kafka_open(&k, cli, kafka_addr(cli, b), deadline_ms)))
-		e = kafka_exchange(&k,
-				   &(struct kafka_call){ API_WEIR_CONTROL, 0,
-							 &weir_control_request_schema,
-							 &weir_control_response_schema, &in, said },
-				   deadline_ms);
-	kafka_close(&k);
-	return e;
+	part.call = requests_build_control(&cli->mem, &request, said);
+	return part.to.port ? cluster_send(cli, &part, ANSWER_MS) : ERR_NOT_FOUND;
 }
 
 /* NULL: it is silent, of an older version or of another cluster. */
@@ -44,15 +28,14 @@ static const Weir__Snapshot *ask_head(struct cli *cli, const struct image_broker
 				      const char *cluster_id, Weir__ReadSnapshot *request,
 				      bool *has_image)
 {
-	ProtobufCAllocator memory = arena_pb(&cli->mem);
 	struct weir_control_response said;
 	Weir__Response *m;
 
 	if (request_piece(cli, b, request, &said) || said.payload.n == 0)
 		return NULL;
-	m = weir__response__unpack(&memory, said.payload.n, (const uint8_t *)said.payload.at);
-	if (!m || m->body_case != WEIR__RESPONSE__BODY_SNAPSHOT || !m->snapshot->seen ||
-	    !m->snapshot->cluster_id || strcmp(m->snapshot->cluster_id, cluster_id) != 0)
+	m = requests_unpack_control(&cli->mem, &said, WEIR__RESPONSE__BODY_SNAPSHOT);
+	if (!m || !m->snapshot->seen || !m->snapshot->cluster_id ||
+	    strcmp(m->snapshot->cluster_id, cluster_id) != 0)
 		return NULL;
 	*has_image = !said.error_code;
 	return m->snapshot;
@@ -87,7 +70,6 @@ int32_t broker_claim_recovery(struct cli *cli, const struct image_broker *b, con
 static int ask_piece(struct cli *cli, const struct image_broker *b, Weir__ReadSnapshot *piece,
 		     Weir__Snapshot **out)
 {
-	ProtobufCAllocator memory = arena_pb(&cli->mem);
 	struct weir_control_response said;
 	Weir__Response *m;
 
@@ -98,9 +80,8 @@ static int ask_piece(struct cli *cli, const struct image_broker *b, Weir__ReadSn
 	if (said.error_code)
 		return cli_fail_code(cli, said.error_code, said.error_message,
 				     "read the metadata of broker %d", b->id);
-	m = weir__response__unpack(&memory, said.payload.n, (const uint8_t *)said.payload.at);
-	if (!m || m->body_case != WEIR__RESPONSE__BODY_SNAPSHOT || !m->snapshot->cluster_id ||
-	    (m->snapshot->more && m->snapshot->n_records == 0))
+	m = requests_unpack_control(&cli->mem, &said, WEIR__RESPONSE__BODY_SNAPSHOT);
+	if (!m || !m->snapshot->cluster_id || (m->snapshot->more && m->snapshot->n_records == 0))
 		return cli_fail(cli, CLI_FAILED, "the response of broker %d is invalid", b->id);
 	if (m->status->hidden)
 		return cli_fail(cli, CLI_DENIED,
@@ -169,6 +150,7 @@ static int read_brokers(struct reading *r, struct image *list)
 	int code = CLI_OK;
 
 	image_get(list); /* it may be the best one so far, and be replaced */
+	cluster_set_image(r->cli, list);
 	for (int32_t i = 0; i < list->n_brokers && !code; i++)
 		code = read_broker(r, list->brokers[i]);
 	image_put(list);

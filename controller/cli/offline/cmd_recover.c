@@ -14,7 +14,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/json.h"
-#include "controller/cli/client/kafka_client.h"
+#include "controller/cli/client/cluster.h"
 #include "controller/cli/offline/new_quorum.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/saved.h"
@@ -122,7 +122,8 @@ static bool ask_broker(struct cli *cli, const struct image_broker *b, const stru
 
 	*names = "";
 	if (b->n_endpoints == 0 ||
-	    broker_snapshot_load(cli, kafka_addr(cli, b), &snapshot, &controller) != ERR_OK ||
+	    broker_snapshot_load(cli, cluster_find_address(cli, b->id), &snapshot, &controller) !=
+		    ERR_OK ||
 	    !(theirs = view_fold(snapshot)))
 		return false;
 	for (int32_t i = 0; i < theirs->n_topics && n < NAMED_MAX; i++)
@@ -164,6 +165,7 @@ static int refuse_loss(struct cli *cli, const struct recover *r, int32_t broker,
 
 static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
 {
+	cluster_set_image(cli, r->image);
 	for (int32_t i = 0; i < r->image->n_brokers; i++) {
 		const struct image_broker *b = r->image->brokers[i];
 		struct history_position seen;

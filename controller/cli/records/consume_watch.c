@@ -4,24 +4,19 @@
  * at the old offset and skips the new records below it.  So the topic ids are compared here, and
  * after a change of leader the last record that was read is read again. */
 #include "common/base/crc32c.h"
-#include "controller/cli/client/kafka_client.h"
-#include "controller/cli/client/link_targets.h"
+#include "controller/cli/client/cluster.h"
 #include "controller/cli/records/consume.h"
 #include "controller/cli/records/record_lookup.h"
-#include "kafka/apis.h"
-#include "kafka/metadata.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#define METADATA_VERSION 10 /* the first with topic ids: Apache Kafka 2.8 */
 #define METADATA_MS 2000
 #define LOOKUP_MS 5000
 
 struct consume_watch {
-	struct broker_addresses brokers;
-	int current; /* the address of `connection` */
-	struct kafka connection;
+	const char **topics;
+	uint32_t turn;     /* chooses the broker */
 	bool has_metadata; /* the cluster supports the request */
 	struct record_lookup lookup;
 };
@@ -77,28 +72,20 @@ void consume_watch_note_record(struct consume *c, struct consume_partition *p,
 
 /* ---- metadata -------------------------------------------------------------------------------- */
 
-/* After a failure, the next call tries the next broker. */
+/* Tries only one broker, because records wait meanwhile; the next call tries the next one. */
 static bool request_metadata(struct consume *c, int64_t timeout_ms, struct metadata_response *out)
 {
-	struct metadata_request in = { .n_topics = c->n_topics };
-	const struct kafka_call call = { API_METADATA,
-					 METADATA_VERSION,
-					 &metadata_request_schema,
-					 &metadata_response_schema,
-					 &in,
-					 out };
-	int64_t deadline_ms = cli_now_ms() + timeout_ms;
-	struct consume_watch *w = c->watch;
+	struct routes *routes = cluster_get_routes(c->cli);
+	const struct peer_addr *at = routes_get_candidate(routes, c->watch->turn);
+	struct cluster_part part = {
+		.to = { cli_z(c->cli, str_of(at->host)), at->port },
+		.call = requests_build_metadata(&c->cli->mem, c->watch->topics, c->n_topics, false,
+						out),
+	};
 
-	in.topics = schema_new(&metadata_request_topic_schema, &c->cli->mem, c->n_topics);
-	for (int i = 0; i < c->n_topics; i++)
-		in.topics[i].name = str_of(c->topics[i].about.name);
-	if ((w->connection.fd >= 0 ||
-	     !kafka_open(&w->connection, c->cli, w->brokers.at[w->current], deadline_ms)) &&
-	    !kafka_exchange(&w->connection, &call, deadline_ms))
-		return true;
-	kafka_close(&w->connection);
-	w->current = (w->current + 1) % w->brokers.n;
+	if (!cluster_send(c->cli, &part, timeout_ms))
+		return routes_learn_brokers(routes, out);
+	c->watch->turn++;
 	return false;
 }
 
@@ -147,7 +134,7 @@ void consume_watch_check(struct consume *c)
 	bool had_client = c->watch->lookup.client != NULL, has_response = false;
 	struct metadata_response now;
 
-	/* The first attempt may only find that the broker has closed the connection. */
+	/* The first attempt may only find that the broker has stopped. */
 	for (int attempt = 0; c->watch->has_metadata && !has_response && attempt < 2; attempt++)
 		has_response = request_metadata(c, METADATA_MS, &now);
 	if (has_response)
@@ -160,19 +147,20 @@ int consume_watch_start(struct consume *c)
 {
 	struct consume_watch *w = c->watch = arena_must(&c->cli->mem, sizeof(*w));
 	struct metadata_response now = { 0 };
+	struct broker_addresses brokers;
 
-	w->connection.fd = -1;
 	w->lookup.cli = c->cli;
-	if (!link_find_brokers(c->cli, NULL, &w->brokers))
+	if (!link_find_brokers(c->cli, NULL, &brokers))
 		return CLI_USAGE;
-	for (int i = 1; i <= w->brokers.n && !w->has_metadata; i++)
-		w->has_metadata = request_metadata(
-			c, i < w->brokers.n ? METADATA_MS : c->cli->timeout_ms, &now);
+	cluster_set_bootstrap(c->cli, &brokers, 0);
+	w->topics = arena_must(&c->cli->mem, (size_t)c->n_topics * sizeof(*w->topics));
+	for (int i = 0; i < c->n_topics; i++)
+		w->topics[i] = c->topics[i].about.name;
+	for (int i = 1, n = cluster_get_routes(c->cli)->n; i <= n && !w->has_metadata; i++)
+		w->has_metadata =
+			request_metadata(c, i < n ? METADATA_MS : c->cli->timeout_ms, &now);
 	if (!w->has_metadata)
 		return CLI_OK;
-	for (int32_t i = 0; i < now.n_brokers && w->brokers.n < TARGETS_MAX; i++)
-		w->brokers.at[w->brokers.n++] =
-			(struct addr){ cli_z(c->cli, now.brokers[i].host), now.brokers[i].port };
 	for (struct consume_topic *t = c->topics; t < c->topics + c->n_topics; t++)
 		for (int32_t id = 0; id < t->about.n_partitions; id++)
 			consume_range_get_partition(c, t->about.name, id); /* to hold its epoch */
@@ -182,8 +170,6 @@ int consume_watch_start(struct consume *c)
 
 void consume_watch_stop(struct consume *c)
 {
-	if (!c->watch)
-		return;
-	kafka_close(&c->watch->connection);
-	record_lookup_close(&c->watch->lookup);
+	if (c->watch)
+		record_lookup_close(&c->watch->lookup);
 }

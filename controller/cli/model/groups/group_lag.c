@@ -1,23 +1,22 @@
 /* group_lag.c - see group_lag.h. */
 #include "controller/cli/model/groups/group_lag.h"
-#include "common/base/arena_pb.h"
 #include "common/base/text.h"
 #include "common/meta/share_counts.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/visibility.h"
-#include "kafka/apis.h"
-#include "kafka/weir_control.h"
 
 #include <inttypes.h>
 
 /* ---- asking ---------------------------------------------------------------------------------- */
 
-static struct str pack(struct cli *cli, const struct group_lag_ask *ask)
+const Weir__GroupLags *group_lag_ask(struct cli *cli, int32_t broker,
+				     const struct group_lag_ask *ask)
 {
 	Weir__DescribeLag body = WEIR__DESCRIBE_LAG__INIT;
-	Weir__Request m = WEIR__REQUEST__INIT;
-	uint8_t *at;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	struct weir_control_response out;
+	const Weir__Response *m;
 
 	body.groups = arena_must(&cli->mem, (size_t)(ask->n + 1) * sizeof(*body.groups));
 	for (int i = 0; i < ask->n; i++)
@@ -25,28 +24,12 @@ static struct str pack(struct cli *cli, const struct group_lag_ask *ask)
 			(ProtobufCBinaryData){ ask->names[i].n,
 					       (uint8_t *)(uintptr_t)ask->names[i].at };
 	body.has_only_troubled = body.only_troubled = ask->only_troubled;
-	m.body_case = WEIR__REQUEST__BODY_DESCRIBE_LAG;
-	m.describe_lag = &body;
-	at = arena_must(&cli->mem, weir__request__get_packed_size(&m) + 1);
-	return (struct str){ (const char *)at, weir__request__pack(&m, at) };
-}
-
-const Weir__GroupLags *group_lag_ask(struct cli *cli, const struct image_broker *b,
-				     const struct group_lag_ask *ask)
-{
-	struct weir_control_request in = { .payload = pack(cli, ask) };
-	ProtobufCAllocator mem = arena_pb(&cli->mem);
-	struct weir_control_response out;
-	const Weir__Response *m;
-
-	if (broker_request(cli, b,
-			   &(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
-						 &weir_control_response_schema, &in, &out },
-			   ask->patience_ms) ||
-	    out.error_code)
-		return NULL;
-	m = weir__response__unpack(&mem, out.payload.n, (const uint8_t *)out.payload.at);
-	if (!m || m->body_case != WEIR__RESPONSE__BODY_GROUP_LAGS)
+	request.body_case = WEIR__REQUEST__BODY_DESCRIBE_LAG;
+	request.describe_lag = &body;
+	if (cluster_request(cli, broker, requests_build_control(&cli->mem, &request, &out),
+			    ask->patience_ms) ||
+	    out.error_code ||
+	    !(m = requests_unpack_control(&cli->mem, &out, WEIR__RESPONSE__BODY_GROUP_LAGS)))
 		return NULL;
 	if (m->group_lags->is_filtered && !ask->only_troubled)
 		visibility_note_partial(cli, "you");

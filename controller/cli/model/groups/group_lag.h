@@ -12,8 +12,7 @@ struct group_lag_ask {
 	bool only_troubled;
 	int64_t patience_ms;
 };
-const Weir__GroupLags *group_lag_ask(struct cli *, const struct image_broker *,
-				     const struct group_lag_ask *);
+const Weir__GroupLags *group_lag_ask(struct cli *, int32_t broker, const struct group_lag_ask *);
 
 struct out;
 struct out_column;

@@ -3,21 +3,19 @@
 #include "controller/cli/model/groups/groups.h"
 
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/client/permission_note.h"
-#include "controller/cli/client/coordinator.h"
 #include "controller/cli/model/groups/group_lag.h"
 #include "controller/cli/model/groups/groups_share.h"
 #include "controller/cli/model/offsets.h"
-#include "kafka/apis.h"
 #include "kafka/consumer_protocol.h"
 #include "kafka/delete_groups.h"
 #include "kafka/describe_groups.h"
-#include "kafka/offset_fetch.h"
 
 #include <stdlib.h>
 
-enum { LIST_VERSION = 5, DESCRIBE_VERSION = 5, FETCH_VERSION = 8, DELETE_VERSION = 2 };
+enum { LIST_VERSION = 5, DESCRIBE_VERSION = 5, DELETE_VERSION = 2 };
+#define LOAD_ATTEMPTS 3
 
 static int by_id(const void *a, const void *b)
 {
@@ -27,33 +25,38 @@ static int by_id(const void *a, const void *b)
 
 void group_list(struct cli *cli, const struct view *v, struct group_listing *l)
 {
-	*l = (struct group_listing){ 0 };
-	for (int32_t i = 0; i < v->image->n_brokers; i++) {
-		const struct image_broker *b = v->image->brokers[i];
-		struct list_groups_response *out = arena_must(&cli->mem, sizeof(*out));
-		struct list_groups_request in;
-		struct group_listed *all;
+	static const struct list_groups_request in = { 0 };
+	struct kafka_call call = requests_make_call(API_LIST_GROUPS, LIST_VERSION, &in, NULL);
 
-		schema_init(&list_groups_request_schema, &in);
-		if (b->is_fenced ||
-		    broker_request(cli, b,
-				   &(struct kafka_call){ API_LIST_GROUPS, LIST_VERSION,
-							 &list_groups_request_schema,
-							 &list_groups_response_schema, &in, out },
-				   GROUP_ASK_MS) ||
-		    out->error_code) {
-			l->n_silent++;
-			continue;
+	*l = (struct group_listing){ .parts = dispatch_to_coordinators(cli, call, GROUP_ASK_MS) };
+	for (int i = 0; i < l->parts.n; i++) {
+		const struct cluster_part *part = &l->parts.v[i];
+		const struct list_groups_response *out = part->call.out;
+
+		for (int32_t g = 0; !part->err && g < out->n_groups; g++) {
+			l->v = cli_grow_array(cli, l->v, l->n, sizeof(*l->v));
+			l->v[l->n++] = (struct group_listed){ out->groups[g], part->broker };
 		}
-		all = arena_must(&cli->mem, sizeof(*all) * (size_t)(l->n + out->n_groups + 1));
-		if (l->n > 0)
-			memcpy(all, l->v, sizeof(*all) * (size_t)l->n);
-		l->v = all;
-		for (int32_t g = 0; g < out->n_groups; g++)
-			l->v[l->n++] = (struct group_listed){ out->groups[g], b };
 	}
 	if (l->n > 0)
 		qsort(l->v, (size_t)l->n, sizeof(*l->v), by_id);
+	l->silent = dispatch_explain_missing(cli, v->image, COORDINATOR_OF_GROUP, &l->parts, true);
+	l->missing =
+		dispatch_explain_missing(cli, v->image, COORDINATOR_OF_GROUP, &l->parts, false);
+}
+
+int group_check_listing(struct cli *cli, const char *problem, enum cli_exit code)
+{
+	return problem ? cli_fail(cli, code, "%s: groups that are coordinated there are missing",
+				  problem)
+		       : CLI_OK;
+}
+
+int group_fail_silent(struct cli *cli, const struct group_look *g)
+{
+	return cli_fail(cli, CLI_UNREACHABLE,
+			"broker %d, which coordinates group %s, does not respond",
+			g->coordinator->id, g->id);
 }
 
 static int describe(struct cli *cli, struct group_look *g)
@@ -66,15 +69,12 @@ static int describe(struct cli *cli, struct group_look *g)
 	in.groups = &id;
 	in.n_groups = 1;
 	in.include_authorized_operations = cli_switch(cli, "dry-run");
-	if (broker_request(cli, g->coordinator,
-			   &(struct kafka_call){ API_DESCRIBE_GROUPS, DESCRIBE_VERSION,
-						 &describe_groups_request_schema,
-						 &describe_groups_response_schema, &in, out },
-			   GROUP_ASK_MS) ||
+	if (dispatch_to_coordinator(
+		    cli, g->coordinator,
+		    requests_make_call(API_DESCRIBE_GROUPS, DESCRIBE_VERSION, &in, out),
+		    GROUP_ASK_MS) ||
 	    out->n_groups != 1)
-		return cli_fail(cli, CLI_UNREACHABLE,
-				"broker %d, which coordinates group %s, does not respond",
-				g->coordinator->id, g->id);
+		return group_fail_silent(cli, g);
 	g->said = &out->groups[0];
 	if (g->said->error_code)
 		return cli_fail_code(cli, g->said->error_code, (struct str){ 0 }, "group %s",
@@ -94,11 +94,9 @@ static struct str find_type(struct cli *cli, const struct group_look *g)
 	in.types_filter = types;
 	in.n_types_filter = (int32_t)ARRAY_LEN(types);
 	if (!str_eq(g->said->group_state, STR("Dead")) ||
-	    broker_request(cli, g->coordinator,
-			   &(struct kafka_call){ API_LIST_GROUPS, LIST_VERSION,
-						 &list_groups_request_schema,
-						 &list_groups_response_schema, &in, &out },
-			   GROUP_ASK_MS))
+	    dispatch_to_coordinator(cli, g->coordinator,
+				    requests_make_call(API_LIST_GROUPS, LIST_VERSION, &in, &out),
+				    GROUP_ASK_MS))
 		return (struct str){ 0 };
 	for (int32_t i = 0; i < out.n_groups; i++)
 		if (str_eq(out.groups[i].group_id, str_of(g->id)))
@@ -108,29 +106,17 @@ static struct str find_type(struct cli *cli, const struct group_look *g)
 
 static int read_offsets(struct cli *cli, const struct view *v, struct group_look *g)
 {
-	struct offset_fetch_request_group one;
 	struct offset_fetch_response out;
-	struct offset_fetch_request in;
 
-	schema_init(&offset_fetch_request_schema, &in);
-	schema_init(&offset_fetch_request_group_schema, &one);
-	one.group_id = str_of(g->id);
-	one.n_topics = -1; /* all */
-	in.groups = &one;
-	in.n_groups = 1;
-	if (broker_request(cli, g->coordinator,
-			   &(struct kafka_call){ API_OFFSET_FETCH, FETCH_VERSION,
-						 &offset_fetch_request_schema,
-						 &offset_fetch_response_schema, &in, &out },
-			   GROUP_ASK_MS) ||
-	    out.n_groups != 1)
-		return cli_fail(cli, CLI_UNREACHABLE, "the offsets of group %s cannot be read",
-				g->id);
-	if (out.groups[0].error_code)
-		return cli_fail_code(cli, out.groups[0].error_code, (struct str){ 0 },
+	if (dispatch_to_coordinator(cli, g->coordinator,
+				    requests_build_offset_fetch(&cli->mem, str_of(g->id), &out),
+				    GROUP_ASK_MS))
+		return group_fail_silent(cli, g);
+	if (out.error_code)
+		return cli_fail_code(cli, out.error_code, (struct str){ 0 },
 				     "the offsets of group %s", g->id);
-	for (int32_t i = 0; i < out.groups[0].n_topics; i++) {
-		const struct offset_fetch_response_group_topic *t = &out.groups[0].topics[i];
+	for (int32_t i = 0; i < out.n_topics; i++) {
+		const struct offset_fetch_response_topic *t = &out.topics[i];
 		const struct image_topic *topic = image_topic_named(v->image, t->name);
 
 		for (int32_t j = 0; topic && j < t->n_partitions; j++)
@@ -208,7 +194,7 @@ static void read_lag(struct cli *cli, struct group_look *g)
 {
 	struct str id = str_of(g->id);
 	const Weir__GroupLags *all = group_lag_ask(
-		cli, g->coordinator,
+		cli, g->coordinator->id,
 		&(struct group_lag_ask){ .names = &id, .n = 1, .patience_ms = GROUP_ASK_MS });
 
 	if (!all || all->n_groups != 1)
@@ -253,15 +239,12 @@ static void read_ends(struct cli *cli, const struct view *v, struct group_look *
 	}
 }
 
-int group_load_offsets(struct cli *cli, const struct view *v, const char *id, bool may_be_new,
-		       struct group_look *g)
+static int load_group(struct cli *cli, const struct view *v, struct group_look *g)
 {
+	int code = describe(cli, g);
 	struct str type;
-	int code;
 
-	*g = (struct group_look){ .id = id };
-	if ((code = coordinator_of(cli, v, COORDINATOR_OF_GROUP, id, &g->coordinator)) ||
-	    (code = describe(cli, g)))
+	if (code)
 		return code;
 	type = find_type(cli, g);
 	code = str_eq(type, STR("share")) ? group_describe_share(cli, v, g)
@@ -271,6 +254,24 @@ int group_load_offsets(struct cli *cli, const struct view *v, const char *id, bo
 	if (!g->next)
 		read_assignments(cli, v, g);
 	merge(g);
+	return CLI_OK;
+}
+
+int group_load_offsets(struct cli *cli, const struct view *v, const char *id, bool may_be_new,
+		       struct group_look *g)
+{
+	struct coordinator *c;
+	int code = dispatch_find_coordinator(cli, COORDINATOR_OF_GROUP, id, &c);
+	int32_t asked = ROUTES_NO_BROKER;
+
+	/* A former coordinator does not list the group, so a move may have hidden its type. */
+	for (int i = 0; i == 0 || (!code && c->id != asked && i < LOAD_ATTEMPTS); i++) {
+		*g = (struct group_look){ .id = id, .coordinator = c };
+		asked = c->id;
+		code = code ? code : load_group(cli, v, g);
+	}
+	if (code)
+		return code;
 	if (!may_be_new && group_is_new(g))
 		return cli_fail(cli, CLI_MISSING, "there is no group %s; see: weir groups list",
 				id);
@@ -297,13 +298,7 @@ bool group_is_new(const struct group_look *g)
 /* What is committed and what is assigned come one after the other; merge puts them together. */
 void group_add(struct cli *cli, struct group_look *g, const struct group_partition *p)
 {
-	if ((g->n & (g->n - 1)) == 0) { /* full at every power of two */
-		struct group_partition *v =
-			arena_must(&cli->mem, sizeof(*v) * (size_t)i32_max(2 * g->n, 1));
-		if (g->n > 0)
-			memcpy(v, g->v, sizeof(*v) * (size_t)g->n);
-		g->v = v;
-	}
+	g->v = cli_grow_array(cli, g->v, g->n, sizeof(*g->v));
 	g->v[g->n++] = *p;
 }
 
@@ -350,26 +345,21 @@ int64_t group_lag(const struct group_partition *p)
 	return i64_max(p->end - i64_max(p->committed, p->start), 0);
 }
 
-int group_delete(struct cli *cli, const struct view *v, const char *id, int *error)
+int group_delete(struct cli *cli, const char *id, int *error)
 {
-	const struct image_broker *b;
-	struct delete_groups_response out;
-	struct delete_groups_request in;
 	struct str name = str_of(id);
-	int code = coordinator_of(cli, v, COORDINATOR_OF_GROUP, id, &b);
+	struct delete_groups_request in = { .groups_names = &name, .n_groups_names = 1 };
+	struct delete_groups_response out;
+	struct coordinator *c;
+	int code = dispatch_find_coordinator(cli, COORDINATOR_OF_GROUP, id, &c);
 
 	if (code)
 		return code;
-	schema_init(&delete_groups_request_schema, &in);
-	in.groups_names = &name;
-	in.n_groups_names = 1;
-	if (broker_request(cli, b,
-			   &(struct kafka_call){ API_DELETE_GROUPS, DELETE_VERSION,
-						 &delete_groups_request_schema,
-						 &delete_groups_response_schema, &in, &out },
-			   GROUP_ASK_MS) ||
+	if (dispatch_to_coordinator(
+		    cli, c, requests_make_call(API_DELETE_GROUPS, DELETE_VERSION, &in, &out),
+		    GROUP_ASK_MS) ||
 	    out.n_results != 1)
-		return cli_fail(cli, CLI_UNREACHABLE, "broker %d does not respond", b->id);
+		return cli_fail(cli, CLI_UNREACHABLE, "broker %d does not respond", c->id);
 	*error = out.results[0].error_code;
 	return CLI_OK;
 }

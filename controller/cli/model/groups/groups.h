@@ -2,19 +2,26 @@
 #pragma once
 #include "common/meta/security/acls.h"
 #include "controller/cli/client/view.h"
+#include "controller/cli/client/dispatch.h"
 #include "kafka/describe_groups.h"
 #include "kafka/list_groups.h"
 
 /* Every broker names the groups that it coordinates; by name. */
 struct group_listed {
 	struct list_groups_response_group said;
-	const struct image_broker *coordinator;
+	int32_t coordinator;
 };
 struct group_listing {
 	struct group_listed *v;
-	int n, n_silent; /* brokers without an answer */
+	int n;
+	struct cluster_parts parts;
+	/* "broker 2 does not respond", or NULL.  `silent` counts every fenced broker, `missing`
+	 * only those whose groups may have no other coordinator. */
+	const char *silent, *missing;
 };
 void group_list(struct cli *, const struct view *, struct group_listing *);
+/* With one of those texts, prints that the list is incomplete and returns `code`; else CLI_OK. */
+must_check int group_check_listing(struct cli *, const char *problem, enum cli_exit code);
 
 /* One partition of a group: committed, assigned, or both. */
 struct group_partition {
@@ -29,7 +36,7 @@ struct group_partition {
 };
 struct group_look {
 	const char *id;
-	const struct image_broker *coordinator;
+	struct coordinator *coordinator;
 	const struct describe_groups_response_group *said;
 	/* Of the consumer protocol alone, its members in the same order; NULL. */
 	const struct consumer_group_describe_response_group *next;
@@ -54,6 +61,8 @@ bool group_is_denied(const struct group_look *, enum acl_op);
 /* Prints that `action` on the group failed, and for a refusal the ACL.  Returns an exit code. */
 must_check int group_fail(struct cli *, const struct group_look *, int error, const char *action,
 			  const char *operation);
+/* Prints that the coordinator does not respond.  Returns an exit code. */
+must_check int group_fail_silent(struct cli *, const struct group_look *);
 int64_t group_lag(const struct group_partition *); /* records; -1: unknown */
 /* Adds partitions while a group is looked at. */
 void group_add(struct cli *, struct group_look *, const struct group_partition *);
@@ -64,5 +73,5 @@ void group_add_assigned(struct cli *, const struct view *, struct group_look *,
  * exit code; `next` stays NULL if the group cannot be described. */
 must_check int group_describe_consumer(struct cli *, const struct view *, struct group_look *);
 /* *error: Kafka's word about it. */
-must_check int group_delete(struct cli *, const struct view *, const char *id, int *error);
+must_check int group_delete(struct cli *, const char *id, int *error);
 #define GROUP_ASK_MS 10000

@@ -1,9 +1,8 @@
 /* groups_consumer.c - groups of the consumer protocol (KIP-848): ConsumerGroupDescribe told as a
  * DescribeGroups, so that every command shows both kinds. */
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/model/groups/groups.h"
-#include "kafka/apis.h"
 #include "kafka/consumer_group_describe.h"
 
 enum { VERSION = 0 };
@@ -19,14 +18,12 @@ int group_describe_consumer(struct cli *cli, const struct view *v, struct group_
 	in.group_ids = &id;
 	in.n_group_ids = 1;
 	in.include_authorized_operations = cli_switch(cli, "dry-run");
-	if (broker_request(cli, g->coordinator,
-			   &(struct kafka_call){ API_CONSUMER_GROUP_DESCRIBE, VERSION,
-						 &consumer_group_describe_request_schema,
-						 &consumer_group_describe_response_schema, &in,
-						 out },
-			   GROUP_ASK_MS) ||
+	if (dispatch_to_coordinator(
+		    cli, g->coordinator,
+		    requests_make_call(API_CONSUMER_GROUP_DESCRIBE, VERSION, &in, out),
+		    GROUP_ASK_MS) ||
 	    out->n_groups != 1)
-		return CLI_OK;
+		return group_fail_silent(cli, g);
 	if (out->groups[0].error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
 		return cli_fail_code(cli, out->groups[0].error_code, out->groups[0].error_message,
 				     "cannot describe group %s", g->id);

@@ -2,9 +2,8 @@
 #include "controller/cli/model/groups/groups_share.h"
 
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "kafka/alter_share_group_offsets.h"
-#include "kafka/apis.h"
 #include "kafka/delete_share_group_offsets.h"
 #include "kafka/describe_share_group_offsets.h"
 #include "kafka/share_group_describe.h"
@@ -40,14 +39,12 @@ static int read_members(struct cli *cli, const struct view *v, struct group_look
 	in.group_ids = &id;
 	in.n_group_ids = 1;
 	in.include_authorized_operations = cli_switch(cli, "dry-run");
-	if (broker_request(cli, g->coordinator,
-			   &(struct kafka_call){ API_SHARE_GROUP_DESCRIBE, DESCRIBE_VERSION,
-						 &share_group_describe_request_schema,
-						 &share_group_describe_response_schema, &in, &out },
-			   GROUP_ASK_MS) ||
+	if (dispatch_to_coordinator(
+		    cli, g->coordinator,
+		    requests_make_call(API_SHARE_GROUP_DESCRIBE, DESCRIBE_VERSION, &in, &out),
+		    GROUP_ASK_MS) ||
 	    out.n_groups != 1)
-		return cli_fail(cli, CLI_UNREACHABLE, "the members of group %s cannot be read",
-				g->id);
+		return group_fail_silent(cli, g);
 	if (out.groups->error_code == KERR_GROUP_ID_NOT_FOUND) /* deleted since it was listed */
 		return CLI_OK;
 	if (out.groups->error_code)
@@ -105,15 +102,12 @@ static int read_start_offsets(struct cli *cli, const struct view *v, struct grou
 	struct describe_share_group_offsets_request in = { .groups = &one, .n_groups = 1 };
 	struct describe_share_group_offsets_response out;
 
-	if (broker_request(cli, g->coordinator,
-			   &(struct kafka_call){ API_DESCRIBE_SHARE_GROUP_OFFSETS, OFFSETS_VERSION,
-						 &describe_share_group_offsets_request_schema,
-						 &describe_share_group_offsets_response_schema, &in,
-						 &out },
-			   SHARE_ASK_MS) ||
+	if (dispatch_to_coordinator(cli, g->coordinator,
+				    requests_make_call(API_DESCRIBE_SHARE_GROUP_OFFSETS,
+						       OFFSETS_VERSION, &in, &out),
+				    SHARE_ASK_MS) ||
 	    out.n_groups != 1)
-		return cli_fail(cli, CLI_UNREACHABLE, "the offsets of group %s cannot be read",
-				g->id);
+		return group_fail_silent(cli, g);
 	if (out.groups->error_code)
 		return cli_fail_code(cli, out.groups->error_code, out.groups->error_message,
 				     "the offsets of group %s", g->id);
@@ -188,12 +182,9 @@ int group_alter_share_offsets(struct cli *cli, const struct group_look *g, struc
 		fill_alter(cli, plan, &in);
 	if (in.n_topics == 0)
 		return CLI_OK;
-	if (broker_request(cli, g->coordinator,
-			   &(struct kafka_call){ API_ALTER_SHARE_GROUP_OFFSETS, 0,
-						 &alter_share_group_offsets_request_schema,
-						 &alter_share_group_offsets_response_schema, &in,
-						 &out },
-			   SHARE_ASK_MS))
+	if (dispatch_to_coordinator(cli, g->coordinator,
+				    requests_make_call(API_ALTER_SHARE_GROUP_OFFSETS, 0, &in, &out),
+				    SHARE_ASK_MS))
 		return fail_without_response(cli, g);
 	if (out.error_code == KERR_GROUP_AUTHORIZATION_FAILED)
 		return group_fail(cli, g, out.error_code, "set the offsets", "read");
@@ -225,12 +216,9 @@ int group_delete_share_offsets(struct cli *cli, const struct group_look *g,
 	for (int i = 0; i < plan->n; i++)
 		if (i == 0 || plan->v[i].at.topic != plan->v[i - 1].at.topic)
 			in.topics[in.n_topics++].topic_name = plan->v[i].at.topic->name;
-	if (broker_request(cli, g->coordinator,
-			   &(struct kafka_call){ API_DELETE_SHARE_GROUP_OFFSETS, 0,
-						 &delete_share_group_offsets_request_schema,
-						 &delete_share_group_offsets_response_schema, &in,
-						 &out },
-			   SHARE_ASK_MS))
+	if (dispatch_to_coordinator(
+		    cli, g->coordinator,
+		    requests_make_call(API_DELETE_SHARE_GROUP_OFFSETS, 0, &in, &out), SHARE_ASK_MS))
 		return fail_without_response(cli, g);
 	*error = out.error_code;
 	for (int i = 0; i < plan->n; i++)

@@ -2,9 +2,8 @@
 #include "controller/cli/model/groups/offset_delete.h"
 
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/model/groups/groups_share.h"
-#include "kafka/apis.h"
 #include "kafka/offset_delete.h"
 
 /* Adjacent steps of one topic share an entry. */
@@ -51,11 +50,9 @@ int offset_delete_planned(struct cli *cli, const struct group_look *g, struct of
 	schema_init(&offset_delete_request_schema, &in);
 	in.group_id = str_of(g->id);
 	fill_request(cli, plan, &in);
-	if (broker_request(cli, g->coordinator,
-			   &(struct kafka_call){ API_OFFSET_DELETE, 0,
-						 &offset_delete_request_schema,
-						 &offset_delete_response_schema, &in, &out },
-			   GROUP_ASK_MS))
+	if (dispatch_to_coordinator(cli, g->coordinator,
+				    requests_make_call(API_OFFSET_DELETE, 0, &in, &out),
+				    GROUP_ASK_MS))
 		return cli_fail(
 			cli, CLI_UNREACHABLE,
 			"broker %d does not respond; the offsets of group %s may or may not "

@@ -25,13 +25,7 @@ static struct offset_line *add(struct reading *r, int line)
 {
 	struct offset_file *f = r->out;
 
-	if ((f->n & (f->n - 1)) == 0) { /* full at every power of two */
-		struct offset_line *v =
-			arena_must(&r->cli->mem, sizeof(*v) * (size_t)i32_max(2 * f->n, 1));
-		if (f->n > 0)
-			memcpy(v, f->v, sizeof(*v) * (size_t)f->n);
-		f->v = v;
-	}
+	f->v = cli_grow_array(r->cli, f->v, f->n, sizeof(*f->v));
 	f->v[f->n] = (struct offset_line){ .metadata = STR(""), .line = line };
 	return &f->v[f->n++];
 }

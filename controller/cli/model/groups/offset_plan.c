@@ -4,12 +4,11 @@
 #include <stdio.h>
 
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/model/groups/groups_share.h"
 #include "controller/cli/model/groups/offset_file.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/base/out.h"
-#include "kafka/apis.h"
 #include "kafka/offset_commit.h"
 
 enum { COMMIT_VERSION = 8 };
@@ -27,13 +26,7 @@ static int64_t committed_of(const struct group_look *g, const struct image_topic
 void offset_plan_add(struct cli *cli, const struct group_look *g, const struct image_topic *t,
 		     int32_t partition, struct offset_plan *p)
 {
-	if ((p->n & (p->n - 1)) == 0) { /* full at every power of two */
-		struct offset_step *v =
-			arena_must(&cli->mem, sizeof(*v) * (size_t)i32_max(2 * p->n, 1));
-		if (p->n > 0)
-			memcpy(v, p->v, sizeof(*v) * (size_t)p->n);
-		p->v = v;
-	}
+	p->v = cli_grow_array(cli, p->v, p->n, sizeof(*p->v));
 	p->v[p->n++] = (struct offset_step){
 		.at = { .topic = t,
 			.number = partition,
@@ -99,10 +92,15 @@ void offset_plan_look(struct cli *cli, const struct view *v, struct offset_plan 
 static int64_t offset_at(struct cli *cli, const struct view *v, const struct group_partition *p,
 			 int64_t time_ms)
 {
+	struct partition_tasks one = { 0 };
 	int64_t offset;
 
-	if (offsets_ask(cli, v, p->topic, p->number, time_ms, &offset))
+	(void)v;
+	dispatch_add_task(cli, &one, p->topic->name, p->number, DISPATCH_LEADER, time_ms);
+	dispatch_list_offsets(cli, &one, UP_TO_HIGH_WATERMARK, CLUSTER_REQUEST_MS);
+	if (one.v->error)
 		return -1;
+	offset = dispatch_get_offset(one.v);
 	return offset < 0 ? p->end : offset;
 }
 
@@ -207,11 +205,10 @@ int offset_plan_commit(struct cli *cli, const struct group_look *g, struct offse
 	}
 	if (in.n_topics == 0)
 		return CLI_OK;
-	if (broker_request(cli, g->coordinator,
-			   &(struct kafka_call){ API_OFFSET_COMMIT, COMMIT_VERSION,
-						 &offset_commit_request_schema,
-						 &offset_commit_response_schema, &in, &out },
-			   GROUP_ASK_MS) ||
+	if (dispatch_to_coordinator(
+		    cli, g->coordinator,
+		    requests_make_call(API_OFFSET_COMMIT, COMMIT_VERSION, &in, &out),
+		    GROUP_ASK_MS) ||
 	    out.n_topics != in.n_topics)
 		return cli_fail(cli, CLI_UNREACHABLE,
 				"broker %d does not respond, so the offsets may or may not have "

@@ -2,15 +2,13 @@
  * those that it does not have yet, because the reassignment has only begun. */
 #include "controller/cli/model/placement/move_dirs.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "kafka/alter_replica_log_dirs.h"
-#include "kafka/apis.h"
-#include "kafka/describe_log_dirs.h"
 
 #define ASK_MS 3000
 #define BEGIN_MS 10000 /* a new replica is there soon after it was asked for */
 #define AGAIN_MS 100
-enum { DESCRIBE_VERSION = 4, ALTER_VERSION = 2 };
+enum { ALTER_VERSION = 2 };
 
 typedef struct alter_replica_log_dirs_request_dir ask_dir;
 typedef struct alter_replica_log_dirs_request_topic ask_topic;
@@ -43,13 +41,7 @@ static bool has_dir(const struct describe_log_dirs_response *dirs, struct str di
 static int check_broker(struct cli *cli, const struct image_broker *b, const struct plan *plan)
 {
 	struct describe_log_dirs_response dirs;
-	struct describe_log_dirs_request in;
-	struct kafka_call call = { API_DESCRIBE_LOG_DIRS,
-				   DESCRIBE_VERSION,
-				   &describe_log_dirs_request_schema,
-				   &describe_log_dirs_response_schema,
-				   &in,
-				   &dirs };
+	struct kafka_call call = requests_build_describe_log_dirs(false, &dirs);
 	struct plan_item *i;
 	struct str dir;
 	enum err e;
@@ -57,8 +49,7 @@ static int check_broker(struct cli *cli, const struct image_broker *b, const str
 
 	if (str_null(next(plan, b->id, &at, &i)))
 		return CLI_OK;
-	schema_init(&describe_log_dirs_request_schema, &in);
-	if ((e = broker_request(cli, b, &call, ASK_MS)))
+	if ((e = cluster_request(cli, b->id, call, ASK_MS)))
 		return cli_fail(
 			cli, CLI_UNREACHABLE,
 			"the plan names directories of broker %d, which does not respond: %s",
@@ -127,19 +118,15 @@ static int begin_broker(struct cli *cli, const struct image_broker *b, const str
 	int64_t deadline_ms = cli_now_ms() + BEGIN_MS;
 	struct alter_replica_log_dirs_request in;
 	struct alter_replica_log_dirs_response out;
-	struct kafka_call call = { API_ALTER_REPLICA_LOG_DIRS,
-				   ALTER_VERSION,
-				   &alter_replica_log_dirs_request_schema,
-				   &alter_replica_log_dirs_response_schema,
-				   &in,
-				   &out };
+	struct kafka_call call =
+		requests_make_call(API_ALTER_REPLICA_LOG_DIRS, ALTER_VERSION, &in, &out);
 	enum kerr code;
 	enum err e;
 
 	if (fill(cli, plan, b->id, &in) == 0)
 		return CLI_OK;
 	for (;; cli_sleep_ms(AGAIN_MS)) {
-		if ((e = broker_request(cli, b, &call, ASK_MS)))
+		if ((e = cluster_request(cli, b->id, call, ASK_MS)))
 			return cli_fail(cli, CLI_UNREACHABLE,
 					"broker %d: its replicas are moving, but not into the "
 					"directories of the plan: %s",

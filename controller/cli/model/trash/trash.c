@@ -3,14 +3,12 @@
 
 #include <stdio.h>
 
-#include "common/base/arena_pb.h"
 #include "common/base/uuid_pb.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/broker_request.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/client/visibility.h"
 #include "controller/cli/model/offsets.h"
-#include "kafka/apis.h"
-#include "kafka/weir_control.h"
+#include "controller/cli/client/connection_pool.h"
 
 #define ASK_MS 15000
 #define CHANGE_MS 3600000     /* staging reads the records, and may copy them */
@@ -18,17 +16,18 @@
 #define REMOVAL_POLL_MS 200
 
 /* A change takes as long as the records are large, so --timeout bounds only the connecting. */
-static enum err call_broker(struct cli *cli, const struct image_broker *b,
-			    const struct kafka_call *call, bool is_change)
+static enum err call_broker(struct cli *cli, const struct image_broker *b, struct kafka_call call,
+			    bool is_change)
 {
+	struct cluster_part part = { .broker = b->id, .call = call };
 	struct kafka k;
 	enum err e;
 
 	if (!is_change)
-		return broker_request(cli, b, call, ASK_MS);
-	if (!(e = kafka_open(&k, cli, kafka_addr(cli, b), cli_now_ms() + cli->timeout_ms)))
-		e = kafka_exchange(&k, call, cli_now_ms() + CHANGE_MS);
-	kafka_close(&k);
+		return cluster_send(cli, &part, ASK_MS);
+	if (!(e = cluster_connect(cli, &part, &k, cli->timeout_ms)))
+		e = kafka_exchange(&k, &call, cli_now_ms() + CHANGE_MS);
+	connection_pool_return(&k);
 	return e;
 }
 
@@ -36,31 +35,24 @@ static enum err call_broker(struct cli *cli, const struct image_broker *b,
 static int exchange(struct cli *cli, const struct image_broker *b, const Weir__TrashRequest *m,
 		    struct str *message, const Weir__TrashEntries **out)
 {
-	ProtobufCAllocator mem = arena_pb(&cli->mem);
 	Weir__Request request = WEIR__REQUEST__INIT;
 	Weir__TrashRequest body = *m;
-	struct weir_control_request in;
 	struct weir_control_response said;
 	const Weir__Response *response;
-	uint8_t *at;
 
 	request.body_case = WEIR__REQUEST__BODY_TRASH;
 	request.trash = &body;
-	at = arena_must(&cli->mem, weir__request__get_packed_size(&request));
-	in.payload = (struct str){ (char *)at, weir__request__pack(&request, at) };
 	*message = STR("it does not respond");
-	if (call_broker(cli, b,
-			&(struct kafka_call){ API_WEIR_CONTROL, 0, &weir_control_request_schema,
-					      &weir_control_response_schema, &in, &said },
+	if (call_broker(cli, b, requests_build_control(&cli->mem, &request, &said),
 			(m->purge && !m->find_remnants) || m->n_stage > 0))
 		return KERR_NETWORK_EXCEPTION;
 	*message = said.error_code == KERR_INVALID_REQUEST ? STR("it is too old to have a trash")
 							   : said.error_message;
 	if (said.error_code)
 		return said.error_code;
-	response = weir__response__unpack(&mem, said.payload.n, (const uint8_t *)said.payload.at);
+	response = requests_unpack_control(&cli->mem, &said, WEIR__RESPONSE__BODY_TRASH);
 	*message = STR("its response is invalid");
-	if (!response || response->body_case != WEIR__RESPONSE__BODY_TRASH)
+	if (!response)
 		return KERR_UNKNOWN_SERVER_ERROR;
 	if (response->status->hidden) {
 		cli->unseen |= VISIBILITY_TRASH;

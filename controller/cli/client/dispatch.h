@@ -1,0 +1,64 @@
+/* dispatch.h - requests to coordinators and partition leaders, which are followed when they move.
+ *
+ * A broker that is down is not waited for unless the caller says so: commands are needed most
+ * during an outage.  Results are in cli->mem. */
+#pragma once
+#include "controller/cli/client/cluster.h"
+#include "controller/cli/client/requests.h"
+
+/* Names the broker on stderr, once per command, for output that shows its values as unknown. */
+void dispatch_warn_silent(struct cli *, int32_t broker);
+
+struct coordinator {
+	enum coordinator_kind kind;
+	const char *key;
+	int32_t id; /* the broker; updated when the coordinator moves */
+};
+/* Returns an exit code. */
+must_check int dispatch_find_coordinator(struct cli *, enum coordinator_kind, const char *key,
+					 struct coordinator **);
+/* Sends a request about c->key.  The last response may still hold a coordinator error. */
+must_check enum err dispatch_to_coordinator(struct cli *, struct coordinator *c, struct kafka_call,
+					    int64_t timeout_ms);
+/* Sends a listing request to the brokers in service, and waits briefly for loading coordinators.
+ * A response with an error code fails its part with ERR_INVALID. */
+struct cluster_parts dispatch_to_coordinators(struct cli *, struct kafka_call, int64_t timeout_ms);
+/* Returns "broker 2 does not respond", or NULL if the listing is complete.  A fenced broker counts
+ * with `counts_fenced`, or if a coordinator on it may have no successor. */
+const char *dispatch_explain_missing(struct cli *, const struct image *, enum coordinator_kind,
+				     const struct cluster_parts *, bool counts_fenced);
+
+enum { DISPATCH_LEADER = -1, DISPATCH_SKIP = -2 };
+struct partition_task {
+	struct partition_query query;
+	int32_t replica; /* the broker to send it to, or one of DISPATCH_* */
+	/* Kafka's code.  NETWORK_EXCEPTION: no response; LEADER_NOT_AVAILABLE: also never sent. */
+	int error;
+	const void *result; /* the partition's entry of the response; NULL after an error */
+	int32_t broker;     /* of the last attempt */
+	bool is_pending;
+};
+struct partition_tasks {
+	struct partition_task *v;
+	int n;
+	int64_t leader_wait_ms; /* how long to wait for a successor of a leader that is down */
+};
+void dispatch_add_task(struct cli *, struct partition_tasks *, struct str topic, int32_t partition,
+		       int32_t replica, int64_t position);
+
+/* An API whose response has `topics`, each with a `name` and `partitions`. */
+struct partition_api {
+	enum api_key key;
+	int batch_max; /* partitions per request */
+	/* The call needs no `out`. */
+	struct kafka_call (*build)(struct cli *, const struct partition_query *, int n,
+				   const void *arg);
+	bool (*may_send)(struct cli *, const void *arg); /* before each attempt; NULL: always */
+};
+/* Sends the tasks to their brokers concurrently, and warns of those that do not respond. */
+void dispatch_to_partitions(struct cli *, struct partition_tasks *, const struct partition_api *,
+			    const void *arg, int64_t timeout_ms);
+void dispatch_list_offsets(struct cli *, struct partition_tasks *, enum read_limit,
+			   int64_t timeout_ms);
+/* After dispatch_list_offsets; -1: an error, or no such record. */
+int64_t dispatch_get_offset(const struct partition_task *);
