@@ -42,7 +42,7 @@ int cli_main(int argc, char **argv)
 	arena_init(&conf_mem, MEMORY_BYTES_MAX);
 	cli.conf_mem = &conf_mem;
 	cli.connections = connection_pool_new();
-	cli.cluster = cluster_new();
+	cli.cluster = cluster_open("");
 	cli.bufs = bufpool_new(KEEP_BYTES);
 	if (tool)
 		code = compat_main(&cli, tool, argc, argv);
@@ -53,7 +53,7 @@ int cli_main(int argc, char **argv)
 		code = CLI_USAGE;
 	code = flush_answer(&cli, code);
 	link_close(cli.link);
-	cluster_free(cli.cluster);
+	cluster_close(cli.cluster);
 	connection_pool_free(cli.connections);
 	client_tls_free(&cli);
 	arena_fini(&conf_mem);

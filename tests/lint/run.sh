@@ -51,6 +51,9 @@ awk -f "$lint/layers.awk" "$lint/layers.txt" $c_files $h_files >"$tmp/out" 2>&1
 verdict layers
 awk -f "$lint/names.awk" $(echo "$h_files" | grep -v '^tests/\|^proto/') >"$tmp/out" 2>&1
 verdict names
+grep -nE '\bkafka_(open|dial)\(' $(printf '%s\n' $c_files $h_files | grep -v '^tests/\|^controller/cli/client/') 2>&1 |
+	sed 's,$, (connect through controller/cli/client/cluster.h),' >"$tmp/out"
+verdict one-client
 awk -f "$lint/tidy.awk" $c_files $h_files >"$tmp/out" 2>&1
 verdict tidy
 sh "$lint/purity.sh" "$B/obj" "$PWD/$lint" >"$tmp/out" 2>&1

@@ -26,6 +26,7 @@ struct silence {
 };
 
 struct cluster {
+	const char *suffix;
 	struct routes routes;
 	struct image *image;        /* NULL: the command has no view */
 	char listener[256];         /* the name of the bootstrap listener; empty: unknown */
@@ -37,10 +38,11 @@ struct cluster {
 
 static void load_addresses(struct cli *);
 
-struct cluster *cluster_new(void)
+struct cluster *cluster_open(const char *suffix)
 {
 	struct cluster *c = mem_alloc(sizeof(*c));
 
+	c->suffix = suffix;
 	routes_init(&c->routes);
 	map_init(&c->silent, 0);
 	return c;
@@ -55,11 +57,16 @@ static void forget_image(struct cluster *c)
 	c->image = NULL;
 }
 
-void cluster_free(struct cluster *c)
+void cluster_close(struct cluster *c)
 {
 	forget_image(c);
 	routes_fini(&c->routes);
 	mem_free(c);
+}
+
+const char *cluster_get_suffix(const struct cli *cli)
+{
+	return cli->cluster->suffix;
 }
 
 void cluster_negotiate_versions(struct cli *cli)
@@ -257,6 +264,11 @@ static void learn_from_part(struct cluster *c, const struct cluster_part *p, int
 		c->has_addresses = false; /* the broker may have moved */
 	if (p->err != ERR_TIMEOUT)
 		return;
+	/* Otherwise two silent brokers would each outlast the memory of the other. */
+	MAP_FOR (slot, &c->silent) {
+		s = slot->value;
+		s->until_ms = i64_min(s->until_ms + timeout_ms, cli_now_ms() + s->waited_ms);
+	}
 	s = mem_alloc(sizeof(*s));
 	*s = (struct silence){ timeout_ms, cli_now_ms() + timeout_ms };
 	map_put(&c->silent, (uint32_t)p->broker, s);

@@ -16,8 +16,10 @@
 #define CLUSTER_ANY_BROKER (-2) /* not -1, which is the leader of a partition that has none */
 #define CLUSTER_REQUEST_MS 10000
 
-struct cluster *cluster_new(void);
-void cluster_free(struct cluster *);
+/* In messages, `suffix` follows "broker 2": " of the source", or "". */
+struct cluster *cluster_open(const char *suffix);
+void cluster_close(struct cluster *);
+const char *cluster_get_suffix(const struct cli *);
 /* The address at index `first` is tried first. */
 void cluster_set_bootstrap(struct cli *, const struct broker_addresses *, int first);
 /* Supplies the leaders, the brokers in service, and the addresses of fenced brokers. */

@@ -74,12 +74,6 @@ void connection_pool_take_idle(struct kafka *k, struct cli *cli, struct addr to)
 	}
 }
 
-enum err connection_pool_take(struct kafka *k, struct cli *cli, struct addr to, int64_t deadline_ms)
-{
-	connection_pool_take_idle(k, cli, to);
-	return k->fd >= 0 ? ERR_OK : kafka_open(k, cli, to, deadline_ms);
-}
-
 void connection_pool_return(struct kafka *k)
 {
 	struct connection_pool *pool = k->fd >= 0 ? k->cli->connections : NULL;

@@ -11,8 +11,5 @@ void connection_pool_clear(struct connection_pool *);
 
 /* Takes the kept connection to an address; fd is -1 if there is none. */
 void connection_pool_take_idle(struct kafka *, struct cli *, struct addr);
-/* As kafka_open, but takes a kept connection if there is one. */
-must_check enum err connection_pool_take(struct kafka *, struct cli *, struct addr,
-					 int64_t deadline_ms);
 /* As kafka_close, but keeps the connection if all its requests were answered. */
 void connection_pool_return(struct kafka *);

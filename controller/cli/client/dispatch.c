@@ -4,11 +4,13 @@
 
 #include "cluster/rpc.pb-c.h"
 #include "common/wire/kerr.h"
+#include "kafka/describe_producers.h"
 
 #include <stdio.h>
 
 #define MOVE_MS 5000 /* for a move that a broker has reported to finish */
 #define LIST_OFFSETS_BATCH 1000
+#define PRODUCERS_BATCH 50 /* Weir limits the producers of one response */
 
 void dispatch_warn_silent(struct cli *cli, int32_t broker)
 {
@@ -18,7 +20,8 @@ void dispatch_warn_silent(struct cli *cli, int32_t broker)
 	if (cli->n_silent_brokers < CLI_SILENT_MAX)
 		cli->silent_brokers[cli->n_silent_brokers++] = broker;
 	if (!cli_flag(cli, "saved"))
-		fprintf(stderr, "warning: broker %d does not respond\n", broker);
+		fprintf(stderr, "warning: broker %d%s does not respond\n", broker,
+			cluster_get_suffix(cli));
 }
 
 static int64_t compute_deadline(const struct cli *cli, int64_t ms)
@@ -354,4 +357,31 @@ int64_t dispatch_get_offset(const struct partition_task *t)
 	const struct list_offsets_response_partition *found = t->result;
 
 	return found ? found->offset : -1;
+}
+
+static struct kafka_call build_describe_producers(struct cli *cli, const struct partition_query *v,
+						  int n, const void *arg)
+{
+	struct describe_producers_request *in = arena_must(&cli->mem, sizeof(*in));
+	int32_t *numbers = arena_must(&cli->mem, (size_t)n * sizeof(*numbers));
+
+	(void)arg;
+	in->topics = schema_new(&describe_producers_request_topic_schema, &cli->mem, n);
+	for (int i = 0; i < n; i++) {
+		numbers[i] = v[i].partition;
+		if (i == 0 || !str_eq(v[i].topic, v[i - 1].topic))
+			in->topics[in->n_topics++] =
+				(struct describe_producers_request_topic){ v[i].topic, &numbers[i],
+									   0 };
+		in->topics[in->n_topics - 1].n_partition_indexes++;
+	}
+	return requests_make_call(API_DESCRIBE_PRODUCERS, 0, in, NULL);
+}
+
+void dispatch_describe_producers(struct cli *cli, struct partition_tasks *all)
+{
+	static const struct partition_api api = { API_DESCRIBE_PRODUCERS, PRODUCERS_BATCH,
+						  build_describe_producers, NULL };
+
+	dispatch_to_partitions(cli, all, &api, NULL, CLUSTER_REQUEST_MS);
 }

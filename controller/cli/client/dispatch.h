@@ -62,3 +62,4 @@ void dispatch_list_offsets(struct cli *, struct partition_tasks *, enum read_lim
 			   int64_t timeout_ms);
 /* After dispatch_list_offsets; -1: an error, or no such record. */
 int64_t dispatch_get_offset(const struct partition_task *);
+void dispatch_describe_producers(struct cli *, struct partition_tasks *);

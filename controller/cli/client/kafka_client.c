@@ -3,7 +3,6 @@
 #include "common/base/text.h"
 #include "common/net/tls_fd.h"
 #include "common/wire/header.h"
-#include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/client_authn.h"
 #include "kafka/apis.h"
 
@@ -154,20 +153,6 @@ const char *kafka_refusal(const struct kafka *k)
 	if (k->refusal)
 		return k->refusal;
 	return why ? arena_printf(&k->cli->mem, "%s:%d: %s", k->to.host, k->to.port, why).at : NULL;
-}
-
-struct addr kafka_addr(struct cli *cli, const struct image_broker *b)
-{
-	const struct image_endpoint *at = NULL;
-	struct str protocol = client_conf_get(cli, "security.protocol");
-
-	if (protocol.n == 0)
-		protocol = STR("PLAINTEXT");
-	for (int32_t i = 0; i < b->n_endpoints && !at; i++)
-		if (str_same(b->endpoints[i].protocol, protocol))
-			at = &b->endpoints[i];
-	at = at ? at : &b->endpoints[0];
-	return (struct addr){ cli_z(cli, at->host), at->port };
 }
 
 void kafka_close(struct kafka *k)

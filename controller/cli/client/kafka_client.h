@@ -44,5 +44,3 @@ must_check enum err kafka_exchange(struct kafka *, const struct kafka_call *, in
 void kafka_close(struct kafka *);
 /* A sentence about who was dialled, if TLS or the login has failed; else NULL. */
 const char *kafka_refusal(const struct kafka *);
-/* Where a client with our security.protocol reaches this broker, which has an endpoint. */
-struct addr kafka_addr(struct cli *, const struct image_broker *);

@@ -32,7 +32,7 @@ static void init_cluster(struct cli *cli, struct source_cluster *s)
 					       .sight = cli->sight,
 					       .conf_mem = &s->conf_mem,
 					       .connections = connection_pool_new(),
-					       .cluster = cluster_new(),
+					       .cluster = cluster_open(" of the source"),
 					       .bufs = cli->bufs } };
 	arena_init(&s->cli.mem, cli->mem.max_bytes);
 	arena_init(&s->conf_mem, cli->mem.max_bytes);
@@ -120,7 +120,7 @@ void source_cluster_close(struct source_cluster *s)
 	if (!s->cli.conf_mem)
 		return;
 	link_close(s->cli.link);
-	cluster_free(s->cli.cluster);
+	cluster_close(s->cli.cluster);
 	connection_pool_free(s->cli.connections);
 	client_tls_free(&s->cli);
 	arena_fini(&s->cli.mem);

@@ -1,32 +1,10 @@
-/* producers.c - each broker is asked for its partitions, PIECE at a time. */
+/* producers.c - see producers.h. */
 #include "controller/cli/model/producers.h"
 
 #include <stdlib.h>
 
 #include "common/wire/kerr.h"
 #include "controller/cli/client/dispatch.h"
-
-#define PIECE 50 /* they share the rows of one reply */
-
-static struct kafka_call build_request(struct cli *cli, const struct partition_query *v, int n,
-				       const void *arg)
-{
-	struct describe_producers_request *in = arena_must(&cli->mem, sizeof(*in));
-	int32_t *numbers = arena_must(&cli->mem, (size_t)n * sizeof(*numbers));
-
-	(void)arg;
-	in->topics = schema_new(&describe_producers_request_topic_schema, &cli->mem, n);
-	in->n_topics = n;
-	for (int i = 0; i < n; i++) {
-		numbers[i] = v[i].partition;
-		in->topics[i] =
-			(struct describe_producers_request_topic){ v[i].topic, &numbers[i], 1 };
-	}
-	return requests_make_call(API_DESCRIBE_PRODUCERS, 0, in, NULL);
-}
-
-static const struct partition_api producers_api = { API_DESCRIBE_PRODUCERS, PIECE, build_request,
-						    NULL };
 
 static bool next_wanted(struct view_walk *w, const struct producers_search *s)
 {
@@ -60,7 +38,7 @@ int producers_ask(struct cli *cli, const struct view *v, const struct producers_
 	for (view_walk_init(&w, v, s->topics, s->n_topics); next_wanted(&w, s);)
 		dispatch_add_task(cli, &tasks, w.topic->name, w.number,
 				  s->broker < 0 ? DISPATCH_LEADER : s->broker, 0);
-	dispatch_to_partitions(cli, &tasks, &producers_api, NULL, CLUSTER_REQUEST_MS);
+	dispatch_describe_producers(cli, &tasks);
 	for (int i = 0; i < tasks.n; i++) {
 		const struct partition_task *t = &tasks.v[i];
 		const struct describe_producers_response_partition *p = t->result;
