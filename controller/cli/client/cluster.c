@@ -26,6 +26,7 @@ struct silence {
 };
 
 struct cluster {
+	const char *suffix;
 	struct routes routes;
 	struct image *image;        /* NULL: the command has no view */
 	char listener[256];         /* the name of the bootstrap listener; empty: unknown */
@@ -37,10 +38,11 @@ struct cluster {
 
 static void load_addresses(struct cli *);
 
-struct cluster *cluster_new(void)
+struct cluster *cluster_open(const char *suffix)
 {
 	struct cluster *c = mem_alloc(sizeof(*c));
 
+	c->suffix = suffix;
 	routes_init(&c->routes);
 	map_init(&c->silent, 0);
 	return c;
@@ -55,11 +57,16 @@ static void forget_image(struct cluster *c)
 	c->image = NULL;
 }
 
-void cluster_free(struct cluster *c)
+void cluster_close(struct cluster *c)
 {
 	forget_image(c);
 	routes_fini(&c->routes);
 	mem_free(c);
+}
+
+const char *cluster_get_suffix(const struct cli *cli)
+{
+	return cli->cluster->suffix;
 }
 
 void cluster_negotiate_versions(struct cli *cli)
@@ -77,6 +84,11 @@ struct routes *cluster_get_routes(struct cli *cli)
 static bool is_same_address(struct addr a, const struct peer_addr *b)
 {
 	return a.port == b->port && strcmp(a.host, b->host) == 0;
+}
+
+static bool is_endpoint_at(const struct image_endpoint *e, const struct peer_addr *at)
+{
+	return e->port == at->port && str_eq(e->host, str_of(at->host));
 }
 
 static struct addr copy_address(struct cli *cli, const struct peer_addr *from)
@@ -120,7 +132,7 @@ static void identify_listener(struct cluster *c)
 		for (int32_t k = 0; known && !c->listener[0] && k < b->n_endpoints; k++) {
 			const struct image_endpoint *e = &b->endpoints[k];
 
-			if (e->port == known->port && str_eq(e->host, str_of(known->host)))
+			if (is_endpoint_at(e, known))
 				(void)snprintf(c->listener, sizeof(c->listener), "%.*s",
 					       (int)e->name.n, e->name.at);
 		}
@@ -252,6 +264,11 @@ static void learn_from_part(struct cluster *c, const struct cluster_part *p, int
 		c->has_addresses = false; /* the broker may have moved */
 	if (p->err != ERR_TIMEOUT)
 		return;
+	/* Otherwise two silent brokers would each outlast the memory of the other. */
+	MAP_FOR (slot, &c->silent) {
+		s = slot->value;
+		s->until_ms = i64_min(s->until_ms + timeout_ms, cli_now_ms() + s->waited_ms);
+	}
 	s = mem_alloc(sizeof(*s));
 	*s = (struct silence){ timeout_ms, cli_now_ms() + timeout_ms };
 	map_put(&c->silent, (uint32_t)p->broker, s);
@@ -357,7 +374,20 @@ static void add_candidate(const struct cluster *c, struct candidates *to, struct
 	to->v[to->n++] = at;
 }
 
-/* Metadata from a guessed address could move the command to another listener. */
+static bool is_fenced_address(const struct cluster *c, const struct peer_addr *at)
+{
+	for (int32_t i = 0; c->image && i < c->image->n_brokers; i++) {
+		const struct image_broker *b = c->image->brokers[i];
+		const struct image_endpoint *e = b->is_fenced ? find_listener(c, b) : NULL;
+
+		if (e && is_endpoint_at(e, at))
+			return true;
+	}
+	return false;
+}
+
+/* Metadata from a guessed address could move the command to another listener, and a fenced broker
+ * may have stale metadata. */
 static struct candidates list_candidates(struct cli *cli, int api_key)
 {
 	const struct cluster *c = cli->cluster;
@@ -367,7 +397,8 @@ static struct candidates list_candidates(struct cli *cli, int api_key)
 	struct candidates all = { .v = arena_must(&cli->mem, sizeof(*all.v) * capacity) };
 
 	for (int32_t i = 0; i < c->routes.n_bootstrap; i++)
-		add_candidate(c, &all, copy_address(cli, &c->routes.v[i].address));
+		if (brokers.n == 0 || !is_fenced_address(c, &c->routes.v[i].address))
+			add_candidate(c, &all, copy_address(cli, &c->routes.v[i].address));
 	for (int i = 0; i < brokers.n; i++)
 		if (may_guess || routes_find_broker(&c->routes, brokers.v[i].broker))
 			add_candidate(c, &all, get_address(cli, brokers.v[i].broker));
@@ -436,6 +467,20 @@ enum err cluster_request(struct cli *cli, int32_t broker, struct kafka_call call
 {
 	return cluster_send(cli, &(struct cluster_part){ .broker = broker, .call = call },
 			    timeout_ms);
+}
+
+enum err cluster_request_at(struct cli *cli, struct addr at, struct kafka_call call,
+			    int64_t timeout_ms)
+{
+	return cluster_send(cli, &(struct cluster_part){ .to = at, .call = call }, timeout_ms);
+}
+
+enum err kafka_knock(struct cli *cli, struct addr at, int64_t deadline_ms)
+{
+	struct metadata_response out;
+
+	return cluster_request_at(cli, at, requests_build_metadata(&cli->mem, NULL, 0, false, &out),
+				  deadline_ms - cli_now_ms());
 }
 
 /* ---- several brokers ------------------------------------------------------------------------- */

@@ -16,8 +16,10 @@
 #define CLUSTER_ANY_BROKER (-2) /* not -1, which is the leader of a partition that has none */
 #define CLUSTER_REQUEST_MS 10000
 
-struct cluster *cluster_new(void);
-void cluster_free(struct cluster *);
+/* In messages, `suffix` follows "broker 2": " of the source", or "". */
+struct cluster *cluster_open(const char *suffix);
+void cluster_close(struct cluster *);
+const char *cluster_get_suffix(const struct cli *);
 /* The address at index `first` is tried first. */
 void cluster_set_bootstrap(struct cli *, const struct broker_addresses *, int first);
 /* Supplies the leaders, the brokers in service, and the addresses of fenced brokers. */
@@ -52,6 +54,11 @@ must_check enum err cluster_send(struct cli *, struct cluster_part *, int64_t ti
 /* The same for callers that need only the error. */
 must_check enum err cluster_request(struct cli *, int32_t broker, struct kafka_call,
 				    int64_t timeout_ms);
+/* The same for an address, which need not belong to the cluster. */
+must_check enum err cluster_request_at(struct cli *, struct addr, struct kafka_call,
+				       int64_t timeout_ms);
+/* Checks that a broker responds at the address. */
+must_check enum err kafka_knock(struct cli *, struct addr, int64_t deadline_ms);
 /* Serves the brokers concurrently, so that silent ones cost one timeout in all.  The parts of one
  * broker are sent in order, and share its first failure.  Sets n_failed. */
 void cluster_send_each(struct cli *, struct cluster_parts *, int64_t timeout_ms);

@@ -3,16 +3,12 @@
 #include "common/base/text.h"
 #include "common/net/tls_fd.h"
 #include "common/wire/header.h"
-#include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/client_authn.h"
 #include "kafka/apis.h"
-#include "kafka/metadata.h"
 
 #include <stdio.h>
 #include <sys/random.h>
 #include <unistd.h>
-
-#define METADATA_VERSION 12
 
 struct kafka_response {
 	struct kafka_response *next;
@@ -159,20 +155,6 @@ const char *kafka_refusal(const struct kafka *k)
 	return why ? arena_printf(&k->cli->mem, "%s:%d: %s", k->to.host, k->to.port, why).at : NULL;
 }
 
-struct addr kafka_addr(struct cli *cli, const struct image_broker *b)
-{
-	const struct image_endpoint *at = NULL;
-	struct str protocol = client_conf_get(cli, "security.protocol");
-
-	if (protocol.n == 0)
-		protocol = STR("PLAINTEXT");
-	for (int32_t i = 0; i < b->n_endpoints && !at; i++)
-		if (str_same(b->endpoints[i].protocol, protocol))
-			at = &b->endpoints[i];
-	at = at ? at : &b->endpoints[0];
-	return (struct addr){ cli_z(cli, at->host), at->port };
-}
-
 void kafka_close(struct kafka *k)
 {
 	if (k->fd >= 0)
@@ -229,22 +211,4 @@ enum err kafka_send(struct kafka *k, const struct kafka_call *c, int64_t deadlin
 	h.correlation_id = ++k->correlation_id;
 	return send_frame(k, c->key, c->version,
 			  request_frame(k->cli->bufs, &h, c->in_schema, c->in), deadline_ms);
-}
-
-enum err kafka_knock(struct cli *cli, struct addr at, int64_t deadline_ms)
-{
-	struct metadata_request in;
-	struct metadata_response out;
-	struct kafka k;
-	enum err e = kafka_open(&k, cli, at, deadline_ms);
-
-	schema_init(&metadata_request_schema, &in);
-	if (!e)
-		e = kafka_exchange(&k,
-				   &(struct kafka_call){ API_METADATA, METADATA_VERSION,
-							 &metadata_request_schema,
-							 &metadata_response_schema, &in, &out },
-				   deadline_ms);
-	kafka_close(&k);
-	return e;
 }
