@@ -15,7 +15,7 @@
 struct routes_broker {
 	int32_t id; /* ROUTES_NO_BROKER: a bootstrap address */
 	struct peer_addr address;
-	bool is_listed; /* in the last Metadata response */
+	bool is_listed; /* in the last Metadata response, or learned since */
 };
 
 struct routes {

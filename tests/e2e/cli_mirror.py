@@ -71,7 +71,8 @@ def create_refuses_what_cannot_work():
         for args in (["describe"], ["alter", "--acls"], ["pause"], ["resume"], ["promote"], ["failover"], ["reverse"], ["delete"]):
             run(copy, args[0], "m", *args[1:], code=7, says="no mirror m")
         expect_eq(run_json(copy, "list")["items"], [], "the mirrors")
-        run(copy, "create", "m", *good, says="mirror m created")
+        run(copy, "create", "m", *good, "--from", f"PLAINTEXT://{source.bootstrap}", says="mirror m created")
+        expect_eq(mirror.describe(copy)["from"], [source.bootstrap], "the stored addresses")
         run(copy, "create", "m", *good, code=1, says="already exists")
         run(copy, "delete", "m", code=6, says="--yes")
         expect_eq(run_json(copy, "delete", "m", "--dry-run")["items"][0]["result"], "would be deleted", "the dry run")

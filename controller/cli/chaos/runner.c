@@ -27,6 +27,7 @@
 #define SKIP_PAUSE_MS 200
 #define TARGET_WAIT_MS 30000
 #define FINAL_READ_MS 120000 /* and 1 ms for every ten records */
+#define PROBE_PAUSE_MS 200
 #define DEFAULT_REPLICATION_FACTOR 3
 
 static const char *get_path(struct chaos_run *run, const char *name)
@@ -323,6 +324,22 @@ static int start_testbed(struct chaos_run *run)
 	return testbed_start(run->cli, &conf, &run->bed);
 }
 
+/* With a silent broker a run fails anyway, but minutes later, and it leaves its topics behind. */
+static int await_brokers(struct chaos_run *run, struct text *why)
+{
+	int64_t deadline_ms = cli_now_ms() + run->plan->recovery_timeout_ms;
+	struct probe probe = { .cli = run->cli, .bootstrap = run->address };
+
+	while (!probe_is_recovered(&probe, why)) {
+		if (cli_now_ms() >= deadline_ms || run_get_interruption())
+			return cli_fail(run->cli, CLI_UNREACHABLE,
+					"a broker does not respond: %s; see weir cluster health",
+					why->at);
+		cli_sleep_ms(PROBE_PAUSE_MS);
+	}
+	return CLI_OK;
+}
+
 static int connect_cluster(struct chaos_run *run)
 {
 	struct probe *probe = &run->probe;
@@ -346,7 +363,7 @@ static int connect_cluster(struct chaos_run *run)
 	}
 	if (!probe->replication_factor)
 		probe->replication_factor = i32_min(DEFAULT_REPLICATION_FACTOR, probe->n_brokers);
-	return CLI_OK;
+	return run->bed ? CLI_OK : await_brokers(run, &why);
 }
 
 /* Returns the plan's workloads without those that the cluster cannot run. */

@@ -122,21 +122,30 @@ void cluster_set_bootstrap(struct cli *cli, const struct broker_addresses *given
 	c->next_lookup_ms = 0;
 }
 
-/* Metadata omits fenced brokers, and does not name its listener.  The image has both. */
+static bool match_listener(struct cluster *c, const struct peer_addr *known)
+{
+	for (int32_t i = 0; i < c->image->n_brokers; i++)
+		for (int32_t k = 0; k < c->image->brokers[i]->n_endpoints; k++) {
+			const struct image_endpoint *e = &c->image->brokers[i]->endpoints[k];
+
+			if (!is_endpoint_at(e, known))
+				continue;
+			(void)snprintf(c->listener, sizeof(c->listener), "%.*s", (int)e->name.n,
+				       e->name.at);
+			return true;
+		}
+	return false;
+}
+
+/* Metadata omits fenced brokers, and does not name its listener.  The image has both.  Bootstrap
+ * addresses are matched last, because a port may be forwarded. */
 static void identify_listener(struct cluster *c)
 {
-	for (int32_t i = 0; c->image && i < c->image->n_brokers; i++) {
-		const struct image_broker *b = c->image->brokers[i];
-		const struct peer_addr *known = routes_find_broker(&c->routes, b->id);
-
-		for (int32_t k = 0; known && !c->listener[0] && k < b->n_endpoints; k++) {
-			const struct image_endpoint *e = &b->endpoints[k];
-
-			if (is_endpoint_at(e, known))
-				(void)snprintf(c->listener, sizeof(c->listener), "%.*s",
-					       (int)e->name.n, e->name.at);
-		}
-	}
+	c->listener[0] = '\0';
+	for (int32_t i = c->routes.n - 1; c->image && i >= 0; i--)
+		if ((i < c->routes.n_bootstrap || c->routes.v[i].is_listed) &&
+		    match_listener(c, &c->routes.v[i].address))
+			return;
 }
 
 static const struct image_endpoint *find_listener(const struct cluster *c,
@@ -156,7 +165,6 @@ void cluster_set_image(struct cli *cli, const struct image *image)
 	routes_forget_leaders(&c->routes);
 	/* A clone, because commands apply planned changes to their view. */
 	c->image = image_clone((struct image *)(uintptr_t)image);
-	c->listener[0] = '\0'; /* a broker's snapshot does not have the controller's names */
 	identify_listener(c);
 	c->has_addresses &= c->listener[0] != '\0';
 	for (int32_t i = 0; i < image->n_brokers; i++) {

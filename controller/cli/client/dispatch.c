@@ -118,7 +118,8 @@ enum err dispatch_to_coordinator(struct cli *cli, struct coordinator *c, struct 
 			deadline_ms = compute_deadline(cli, MOVE_MS);
 		if (part.is_rejected || !cluster_await_retry(call.key, error, deadline_ms))
 			return e;
-		if (cluster_find_coordinator(cli, c->kind, str_of(c->key), &found, &message))
+		if (routes_classify_error(call.key, error) == ROUTES_RETRY ||
+		    cluster_find_coordinator(cli, c->kind, str_of(c->key), &found, &message))
 			found = c->id;
 		if (e && found == c->id)
 			return e;

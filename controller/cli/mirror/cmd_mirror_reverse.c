@@ -248,7 +248,7 @@ static int open_way_back(struct reversal *r)
 				"--reverse-config FILE");
 	if ((code = source_cluster_open(r->cli, path, &r->back)))
 		return code;
-	/* The operator's listener may be a local one, so the first with the right protocol comes first. */
+	/* The operator's listener may be a local one, so it is the second choice. */
 	if (!given)
 		cluster_set_image(&r->back.cli, here->image);
 	code = probe_way_back(r, given ? given : list_brokers(&r->back.cli, here->image), &probe);
