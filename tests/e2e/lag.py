@@ -69,6 +69,23 @@ def lag_is_told_in_records_bytes_and_seconds():
 
 
 @test
+def lag_is_incomplete_only_while_a_coordinator_has_no_successor():
+    with Cluster(conf={"offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1}) as c:
+        c.create("t")
+        commit(c, "g", [0])
+        owner = c.partition("__consumer_offsets")["leader"]
+        other = owner % 3 + 1
+        c.kill(other)
+        wait_for(lambda: c.weir("groups", "lag", check=False).returncode == 0, 30, "a fenced broker hides no group")
+        expect(lag_of(c, "g"), "the group is not listed")
+        c.kill(owner)
+        wait_for(lambda: c.partition("__consumer_offsets")["leader"] != owner, 30, "the coordinator is fenced")
+        result = c.weir("groups", "lag", check=False)
+        expect_eq(result.returncode, 4, "the exit code of an incomplete list")
+        expect(f"broker {owner} does not respond" in result.stderr, result.stderr)
+
+
+@test
 def what_a_silent_leader_knows_is_missing_and_nothing_else():
     with Cluster(controller_conf={"broker.session.timeout.ms": 60000, "broker.stall.max.ms": 60000}) as c:
         c.create("t", assignment=[[1, 2], [2, 3], [3, 1]])

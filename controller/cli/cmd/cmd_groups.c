@@ -228,7 +228,8 @@ const struct cmd groups_commands[] = {
 	  "long). A group that never has members is stopped once its commits are that old.\n"
 	  "For a share group, LAG is its backlog and IN FLIGHT the records that consumers hold.\n"
 	  "EXHAUSTED counts records that reached the delivery limit. Like REDELIVERED and DEAD\n"
-	  "LETTERS, it restarts when a partition's leader changes or the offsets are reset.",
+	  "LETTERS, it restarts when a partition's leader changes or the offsets are reset.\n"
+	  "Exit code 4 if groups may be missing because a broker does not respond.",
 	  "weir groups lag -w",
 	  .json = "GroupLagList[group:str state:str members:int partitions:int unread:int "
 		  "lag:int?" GROUP_LAG_JSON GROUP_SHARE_JSON "]",

@@ -42,10 +42,7 @@ static void epoch_row(struct out *o, const struct partition_history *s, int i, i
 	o->color = e->leader < 0 ? OUT_RED : OUT_PLAIN;
 	out_cell(o, e->leader < 0 ? "none" : arena_printf(&o->cli->mem, "%d", e->leader).at,
 		 arena_printf(&o->cli->mem, "%d", e->leader).at);
-	if (start < 0)
-		out_none(o);
-	else
-		out_i64(o, start);
+	out_known(o, start);
 	time_cell(o, e->time_ms);
 	if (e->leader < 0 || e->is_creation)
 		out_none(o);

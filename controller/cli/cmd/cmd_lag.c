@@ -141,10 +141,7 @@ static void print(struct cli *cli, const struct lines *l)
 		out_i64(&o, line->members);
 		out_i64(&o, line->partitions);
 		out_i64(&o, line->unread);
-		if (line->lag < 0)
-			out_none(&o);
-		else
-			out_i64(&o, line->lag);
+		out_known(&o, line->lag);
 		group_lag_cells(&o, line->told);
 		group_lag_share_cells(&o, line->told ? line->told->share : NULL);
 	}

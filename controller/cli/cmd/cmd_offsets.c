@@ -10,41 +10,12 @@
 #include "controller/cli/base/times.h"
 #include "controller/cli/client/view.h"
 
-struct wanted {
-	const struct image_topic *topic;
-	int32_t from, to; /* partitions [from, to) */
-};
 struct listing {
 	struct cli *cli;
 	const struct view *view;
 	int64_t time_ms; /* -1: not asked for */
 	struct out out;
 };
-
-/* "orders", "orders-2" */
-static int read_wanted(struct cli *cli, const struct view *v, const char *text, struct wanted *out)
-{
-	struct topic_partition tp;
-
-	out->topic = image_topic_named(v->image, str_of(text));
-	out->from = 0;
-	if (out->topic) {
-		out->to = out->topic->n_partitions;
-		return CLI_OK;
-	}
-	if (!strrchr(text, '-'))
-		return view_has_topics(cli, v, &text, 1);
-	if (!cli_partition_arg(cli, text, &tp))
-		return CLI_USAGE;
-	out->topic = image_topic_named(v->image, tp.topic);
-	out->from = tp.partition;
-	out->to = tp.partition + 1;
-	if (out->topic && tp.partition < out->topic->n_partitions)
-		return CLI_OK;
-	return cli_fail(cli, CLI_MISSING, "there is no %s (UNKNOWN_TOPIC_OR_PARTITION)", text);
-}
-
-/* ---- rows ------------------------------------------------------------------------------------ */
 
 /* `starts` has one task for each replica. */
 static void add_partition_rows(struct listing *l, const struct partition_offsets *of,
@@ -72,14 +43,10 @@ static void add_partition_rows(struct listing *l, const struct partition_offsets
 	}
 }
 
-static void topic_rows(struct listing *l, const struct wanted *w)
+static void topic_rows(struct listing *l, struct offsets all)
 {
-	struct offsets all = { .n = w->to - w->from };
 	const struct partition_task *starts, *stable, *at_time = NULL;
 
-	all.v = arena_must(&l->cli->mem, (size_t)all.n * sizeof(*all.v));
-	for (int i = 0; i < all.n; i++)
-		all.v[i] = (struct partition_offsets){ .topic = w->topic, .number = w->from + i };
 	starts = offsets_query_replicas(l->cli, l->view, &all, LIST_EARLIEST).v;
 	stable = offsets_query_leaders(l->cli, &all, LIST_LATEST, UP_TO_LAST_STABLE).v;
 	offsets_fill(l->cli, l->view, &all);
@@ -88,7 +55,7 @@ static void topic_rows(struct listing *l, const struct wanted *w)
 	for (int i = 0; i < all.n; i++) {
 		add_partition_rows(l, &all.v[i], starts, dispatch_get_offset(&stable[i]),
 				   at_time ? dispatch_get_offset(&at_time[i]) : -1);
-		starts += image_partition(w->topic, all.v[i].number)->replicas.n;
+		starts += image_partition(all.v[i].topic, all.v[i].number)->replicas.n;
 	}
 }
 
@@ -103,7 +70,7 @@ int cmd_partitions_offsets(struct cli *cli)
 	};
 	struct listing l = { .cli = cli, .time_ms = -1 };
 	const char *time = cli_flag(cli, "time");
-	struct wanted *w;
+	struct offsets *w;
 	struct view v;
 	int code;
 
@@ -117,12 +84,12 @@ int cmd_partitions_offsets(struct cli *cli)
 	l.view = &v;
 	w = arena_must(&cli->mem, (size_t)cli->n_args * sizeof(*w));
 	for (int i = 0; !code && i < cli->n_args; i++)
-		code = read_wanted(cli, &v, cli->args[i], &w[i]);
+		code = offsets_select(cli, &v, cli->args[i], &w[i]);
 	if (!code) {
 		out_begin(&l.out, cli, time ? "PartitionOffsetsAtList" : "PartitionOffsetsList",
 			  columns, (int)ARRAY_LEN(columns) - !time);
 		for (int i = 0; i < cli->n_args; i++)
-			topic_rows(&l, &w[i]);
+			topic_rows(&l, w[i]);
 		out_end(&l.out);
 	}
 	view_fini(&v);

@@ -133,10 +133,7 @@ static void row(struct out *o, const Weir__Quorum *q, const Weir__QuorumMember *
 		out_z(o, arena_printf(&o->cli->mem, "%s:%d", m->host, m->port).at);
 	else
 		out_none(o);
-	if (m->log_end >= 0)
-		out_i64(o, m->log_end);
-	else
-		out_none(o);
+	out_known(o, m->log_end);
 	if (m->log_end >= 0 && leader_end >= 0)
 		out_i64(o, leader_end - m->log_end);
 	else

@@ -497,10 +497,7 @@ static void status_row(struct out *o, const struct view_walk *w, const struct re
 	out_ids(o, p->adding.v, p->adding.n);
 	out_ids(o, p->removing.v, p->removing.n);
 	out_ids(o, in_sync.v, in_sync.n);
-	if (lag < 0)
-		out_none(o);
-	else
-		out_i64(o, lag);
+	out_known(o, lag);
 }
 
 static int cmd_replicas_status(struct cli *cli)

@@ -135,14 +135,6 @@ static int64_t leader_end(const struct image_partition *p, const struct replica_
 	return -1;
 }
 
-static void offset_cell(struct out *o, int64_t v)
-{
-	if (v < 0)
-		out_none(o);
-	else
-		out_i64(o, v);
-}
-
 static void describe_row(struct out *o, const struct image_topic *t, int32_t n,
 			 const struct replica_offsets *at)
 {
@@ -160,10 +152,10 @@ static void describe_row(struct out *o, const struct image_topic *t, int32_t n,
 	out_ids(o, p->isr.v, p->isr.n);
 	o->color = OUT_YELLOW;
 	out_z(o, behind(o->cli, p, at));
-	offset_cell(o, at->start);
-	offset_cell(o, at->hw);
-	offset_cell(o, end);
-	offset_cell(o, end >= 0 && at->hw >= 0 ? end - at->hw : -1);
+	out_known(o, at->start);
+	out_known(o, at->hw);
+	out_known(o, end);
+	out_known(o, end >= 0 && at->hw >= 0 ? end - at->hw : -1);
 }
 
 /* Only where the ISR is below the minimum, or nobody leads. */

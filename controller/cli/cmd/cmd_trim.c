@@ -5,7 +5,7 @@
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/dispatch.h"
+#include "controller/cli/model/offsets.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/configs.h"
 #include "controller/cli/base/confirm.h"
@@ -96,27 +96,6 @@ static int refuse_beyond(struct cli *cli, const struct trim *t, const struct cut
 			t->offset, cli->args[0], end,
 			time ? "if it is a time, write --before " : "", time ? time : "",
 			time ? ";" : "", records);
-}
-
-/* A topic, or one of its partitions. */
-static int read_what(struct cli *cli, const struct view *v, struct trim *out)
-{
-	const char *name = cli->args[0];
-	struct topic_partition tp;
-
-	out->partition = -1;
-	out->topic = image_topic_named(v->image, str_of(name));
-	if (out->topic || !strrchr(name, '-'))
-		return out->topic ? CLI_OK : view_has_topics(cli, v, &name, 1);
-	if (!cli_partition_arg(cli, name, &tp))
-		return CLI_USAGE;
-	name = cli_z(cli, tp.topic);
-	out->topic = image_topic_named(v->image, tp.topic);
-	out->partition = tp.partition;
-	if (out->topic && tp.partition < out->topic->n_partitions)
-		return CLI_OK;
-	return cli_fail(cli, CLI_MISSING, "there is no %s (UNKNOWN_TOPIC_OR_PARTITION)",
-			cli->args[0]);
 }
 
 /* Returns one task per cut.  Only the first lookup that fails for a partition waits for a leader. */
@@ -294,13 +273,16 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 
 int cmd_topics_trim(struct cli *cli)
 {
+	struct offsets chosen;
 	struct trim t;
 	struct view v;
 	int code = read_bound(cli, &t);
 
 	if (code || (code = view_load(cli, &v)))
 		return code;
-	if (!(code = read_what(cli, &v, &t))) {
+	if (!(code = offsets_select(cli, &v, cli->args[0], &chosen))) {
+		t.topic = chosen.v->topic;
+		t.partition = str_eq(t.topic->name, str_of(cli->args[0])) ? -1 : chosen.v->number;
 		configs_learn_cleanup(cli, &v, cli_z(cli, t.topic->name));
 		code = trim(cli, &v, &t);
 	}

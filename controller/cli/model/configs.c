@@ -83,6 +83,8 @@ enum err configs_ask(struct cli *cli, const struct view *v, const struct config_
 	e = cluster_request(
 		cli, id, requests_build_describe_configs(&cli->mem, r->type, &name, 1, true, out),
 		ASK_MS);
+	if (e && id != CLUSTER_ANY_BROKER)
+		dispatch_warn_silent(cli, id);
 	/* Every topic config can be changed: see topic_conf_is_extension. */
 	if (!e && r->type == RESOURCE_TOPIC && out->n_results > 0)
 		for (int32_t i = 0; i < out->results[0].n_configs; i++)

@@ -37,6 +37,26 @@ struct partition_tasks offsets_query_replicas(struct cli *cli, const struct view
 	return tasks;
 }
 
+int offsets_select(struct cli *cli, const struct view *v, const char *text, struct offsets *out)
+{
+	const struct image_topic *t = image_topic_named(v->image, str_of(text));
+	struct topic_partition first = { 0 };
+
+	out->n = t ? t->n_partitions : 1;
+	if (!t && !strrchr(text, '-'))
+		return view_has_topics(cli, v, &text, 1);
+	if (!t && !cli_partition_arg(cli, text, &first))
+		return CLI_USAGE;
+	t = t ? t : image_topic_named(v->image, first.topic);
+	if (!t || first.partition >= t->n_partitions)
+		return cli_fail(cli, CLI_MISSING, "there is no %s (UNKNOWN_TOPIC_OR_PARTITION)",
+				text);
+	out->v = arena_must(&cli->mem, (size_t)out->n * sizeof(*out->v));
+	for (int i = 0; i < out->n; i++)
+		out->v[i] = (struct partition_offsets){ .topic = t, .number = first.partition + i };
+	return CLI_OK;
+}
+
 void offsets_fill(struct cli *cli, const struct view *v, struct offsets *o)
 {
 	struct arena_mark mark = arena_mark(&cli->mem);
@@ -144,10 +164,7 @@ void offsets_end_and_lag(struct out *o, const struct image_partition *p,
 	for (int32_t k = 0; k < p->replicas.n; k++)
 		if (p->replicas.v[k] == p->leader)
 			leader_end = at->end[k];
-	if (at->end[i] < 0)
-		out_none(o);
-	else
-		out_i64(o, at->end[i]);
+	out_known(o, at->end[i]);
 	if (at->end[i] < 0 || leader_end < 0)
 		out_none(o);
 	else

@@ -28,6 +28,9 @@ const struct replica_offsets *offsets_find(const struct offsets *, const struct 
 int64_t offsets_find_epoch_start(struct cli *, const struct image_topic *, int32_t number,
 				 int32_t leader_epoch);
 
+/* Chooses the partitions of "orders" or "orders-2".  Returns an exit code. */
+must_check int offsets_select(struct cli *, const struct view *, const char *text,
+			      struct offsets *);
 /* As offsets_load, for partitions that the caller has chosen. */
 void offsets_fill(struct cli *, const struct view *, struct offsets *);
 /* Other offsets of the same partitions: one task per partition, or per replica, in their order. */

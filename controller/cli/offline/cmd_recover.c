@@ -176,8 +176,10 @@ static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
 
 		r->seen = history_position_max(r->seen, seen);
 		s->is_behind |= is_ahead;
-		if (memory != BROKER_RESTARTED)
-			s->n_asked += ask_broker(cli, b, r->image, &names);
+		if (memory != BROKER_RESTARTED && ask_broker(cli, b, r->image, &names))
+			s->n_asked++;
+		else if (memory != BROKER_RESTARTED)
+			fprintf(stderr, "warning: broker %d does not respond\n", b->id);
 		if (verdict == HISTORY_CONTINUES) /* it may still know deleted topics */
 			continue;
 		if ((*names || (memory == BROKER_RESTARTED && is_ahead)) &&

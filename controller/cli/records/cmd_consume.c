@@ -487,6 +487,8 @@ int consume_sink_run(struct cli *cli, const struct consume_sink *sink, int *endi
 		explain_missing_records(&r);
 		code = c->code;
 	}
+	if (code == CLI_UNREACHABLE && c->client)
+		record_client_name_silent(cli);
 	close_client(&r);
 	record_printer_fini(&c->printer);
 	if (code)

@@ -412,6 +412,8 @@ int cmd_topics_produce(struct cli *cli)
 		else if (!p.is_interactive && !p.input.splitter.is_at_end)
 			ending_signal = stop_signal_get();
 	}
+	if (code == CLI_UNREACHABLE && p.client)
+		record_client_name_silent(cli);
 	close_client(&p);
 	produce_input_close(&p.input);
 	mem_free(p.totals);

@@ -2,10 +2,12 @@
 #include "controller/cli/records/record_client.h"
 
 #include "controller/cli/base/times.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/client/permission_note.h"
 #include "controller/cli/records/record_format.h"
 
 #define RETRY_MS 100
+#define PROBE_MS 2000
 
 static bool set_user_property(struct cli *cli, rd_kafka_conf_t *conf, const char *text,
 			      const struct record_property *properties, size_t n)
@@ -51,6 +53,21 @@ void record_client_note_refusal(struct cli *cli, rd_kafka_resp_err_t e, const ch
 {
 	if (e == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
 		permission_note_print(cli, operation, "topics", topic);
+}
+
+void record_client_name_silent(struct cli *cli)
+{
+	struct broker_addresses brokers;
+	struct cluster_parts all;
+
+	if (!link_find_brokers(cli, NULL, &brokers))
+		return;
+	cluster_set_bootstrap(cli, &brokers, 0);
+	all = cluster_request_all(cli, requests_build_metadata(&cli->mem, NULL, 0, false, NULL),
+				  PROBE_MS);
+	for (int i = 0; i < all.n; i++)
+		if (all.v[i].err)
+			dispatch_warn_silent(cli, all.v[i].broker);
 }
 
 bool record_client_is_transient(rd_kafka_resp_err_t e)

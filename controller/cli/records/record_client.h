@@ -38,6 +38,9 @@ const char *record_client_find_write_hint(rd_kafka_resp_err_t);
 /* After an error was printed: if ACLs refused the topic, names the one that is missing. */
 void record_client_note_refusal(struct cli *, rd_kafka_resp_err_t, const char *operation,
 				const char *topic);
+/* librdkafka does not say which broker caused a timeout, so this probes them all and names those
+ * that do not respond. */
+void record_client_name_silent(struct cli *);
 /* Whether the same request may succeed after an election or a reconnection. */
 bool record_client_is_transient(rd_kafka_resp_err_t);
 /* Reads a flag with backslash escapes; null if it is absent.  False: an error was printed. */
