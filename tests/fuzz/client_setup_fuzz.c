@@ -1,6 +1,7 @@
 /* client_setup_fuzz.c - arbitrary responses to a client's first requests: the setup ends, and a
  * failure has a reason.  A byte chooses the mechanism; each response follows its length byte. */
 #include "common/client/setup.h"
+#include "common/wire/header.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);
 
