@@ -290,13 +290,18 @@ void bench_group_resume(struct bench_group *g)
 		send_due(&g->streams[i]);
 }
 
-bool bench_group_is_connected(const struct bench_group *g)
+const struct bench_stream *bench_group_find_unready(const struct bench_group *g)
 {
-	for (int32_t i = 0; i < g->n_lanes; i++)
-		if (!g->lanes[i].stream->conn.is_ready ||
-		    (g->role == &bench_consumer && g->lanes[i].offset < 0))
-			return false;
-	return true;
+	for (int32_t i = 0; i < g->n_lanes; i++) {
+		const struct bench_lane *lane = &g->lanes[i];
+		bool is_waiting = g->role == &bench_consumer
+					  ? lane->offset < 0
+					  : lane->n_retries || lane->stream->n_pending;
+
+		if (!lane->stream->conn.is_ready || is_waiting)
+			return lane->stream;
+	}
+	return NULL;
 }
 
 bool bench_group_is_idle(const struct bench_group *g)

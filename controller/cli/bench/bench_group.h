@@ -72,7 +72,8 @@ void bench_group_follow_leaders(struct bench_group *);
 int64_t bench_group_check_timeouts(struct bench_group *);
 /* Queues every lane anew and sends, after the phase or the schedule has changed. */
 void bench_group_resume(struct bench_group *);
-bool bench_group_is_connected(const struct bench_group *);
+/* Returns a stream that holds up the fill or the start of the load, or NULL. */
+const struct bench_stream *bench_group_find_unready(const struct bench_group *);
 bool bench_group_is_idle(const struct bench_group *); /* nothing is in flight or to be retried */
 
 /* For the roles. */

@@ -271,10 +271,16 @@ static bool is_filled(const struct bench_run *run)
 	return run->acked_batches >= run->fill_batches * run->producers.n_lanes;
 }
 
+static const struct bench_stream *find_unready_stream(const struct bench_run *run)
+{
+	const struct bench_stream *s = bench_group_find_unready(&run->producers);
+
+	return s ? s : bench_group_find_unready(&run->consumers);
+}
+
 void bench_run_advance(struct bench_run *run)
 {
-	if (run->phase == BENCH_CONNECT && bench_group_is_connected(&run->producers) &&
-	    bench_group_is_connected(&run->consumers))
+	if (run->phase == BENCH_CONNECT && !find_unready_stream(run))
 		start_load(run);
 	else if (run->phase == BENCH_DRAIN && count_unconsumed(run) == 0 &&
 		 bench_group_is_idle(get_measured_group(run)))
@@ -285,7 +291,8 @@ static void on_phase_end(void *arg)
 {
 	struct bench_run *run = arg;
 	const struct bench_result *r = run->result;
-	char text[256];
+	const struct bench_stream *s;
+	char text[512];
 
 	if (run->phase == BENCH_WARMUP) {
 		start_measuring(run);
@@ -294,14 +301,17 @@ static void on_phase_end(void *arg)
 		bench_run_advance(run);
 	} else if (run->phase == BENCH_DRAIN) {
 		finish(run);
-	} else {
+	} else if ((s = find_unready_stream(run))) {
 		snprintf(text, sizeof(text),
-			 "%s within --timeout (%s): can this machine reach the addresses that the "
-			 "brokers advertise, and is the cluster healthy?",
+			 "%s within --timeout (%s): can this machine reach broker %d at %s:%d, and "
+			 "is the cluster healthy?",
 			 run->phase == BENCH_FILL ? "could not fill the topic"
 						  : "not all partition leaders were ready",
-			 r->n_error_kinds ? r->error_kinds[0].name : "no response");
+			 r->n_error_kinds ? r->error_kinds[0].name : "no response", s->broker,
+			 s->conn.to.host, s->conn.to.port);
 		bench_run_fail(run, CLI_UNREACHABLE, text);
+	} else { /* between two requests, or just complete */
+		timer_after_ms(run->env, &run->phase_end, TICK_MS);
 	}
 }
 
