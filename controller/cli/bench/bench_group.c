@@ -86,16 +86,16 @@ static void send_due(void *stream)
 {
 	struct bench_stream *s = stream;
 
-	if (s->conn.is_ready && s->group->run->phase != BENCH_DONE)
+	if (s->group->run->phase != BENCH_DONE && bench_conn_prepare_send(&s->conn))
 		s->group->role->send(s);
 }
 
 static void connect_stream(void *stream)
 {
 	struct bench_stream *s = stream;
+	const struct peer_addr *to = routes_find_broker(cluster_get_routes(s->conn.cli), s->broker);
 
-	bench_conn_open(&s->conn,
-			&bench_cluster_find_broker(s->group->run->cluster, s->broker)->addr);
+	bench_conn_open(&s->conn, to ? to : &s->conn.to);
 }
 
 /* The requests in flight are repeated, so a broker may get their records twice. */
@@ -202,7 +202,7 @@ static struct bench_stream *choose_stream(struct bench_group *g, int32_t broker)
 
 static int32_t get_leader(const struct bench_group *g, const struct bench_lane *lane)
 {
-	return g->run->cluster->partitions[lane->partition].leader;
+	return g->run->cluster->leaders[lane->partition];
 }
 
 void bench_group_follow_leaders(struct bench_group *g)
@@ -240,7 +240,7 @@ void bench_group_start(struct bench_group *g, struct bench_run *run, const struc
 		heap_node_init(&g->lanes[i].node);
 		g->lanes[i].partition = i % n_partitions;
 		g->lanes[i].offset =
-			run->options->mode == BENCH_LATENCY ? BENCH_LATEST : BENCH_EARLIEST;
+			run->options->mode == BENCH_LATENCY ? LIST_LATEST : LIST_EARLIEST;
 	}
 	bench_group_follow_leaders(g);
 }
@@ -271,9 +271,10 @@ int64_t bench_group_check_timeouts(struct bench_group *g)
 		struct bench_stream *s = &g->streams[i];
 		int64_t age_us = env_mono_us(s->conn.env);
 
-		if (!s->conn.conn || (s->conn.is_ready && s->n_pending == 0))
+		if (!s->conn.conn ||
+		    (s->conn.is_ready && !s->conn.setup.request && s->n_pending == 0))
 			continue;
-		age_us -= s->conn.is_ready ? s->ring[s->first].sent_us : s->conn.opened_us;
+		age_us -= s->n_pending ? s->ring[s->first].sent_us : s->conn.setup_began_us;
 		oldest_us = i64_max(oldest_us, age_us);
 		if (age_us > g->run->cli->timeout_ms * 1000)
 			restart_stream(s, kerr_name(KERR_REQUEST_TIMED_OUT));
@@ -289,13 +290,18 @@ void bench_group_resume(struct bench_group *g)
 		send_due(&g->streams[i]);
 }
 
-bool bench_group_is_connected(const struct bench_group *g)
+const struct bench_stream *bench_group_find_unready(const struct bench_group *g)
 {
-	for (int32_t i = 0; i < g->n_lanes; i++)
-		if (!g->lanes[i].stream->conn.is_ready ||
-		    (g->role == &bench_consumer && g->lanes[i].offset < 0))
-			return false;
-	return true;
+	for (int32_t i = 0; i < g->n_lanes; i++) {
+		const struct bench_lane *lane = &g->lanes[i];
+		bool is_waiting = g->role == &bench_consumer
+					  ? lane->offset < 0
+					  : lane->n_retries || lane->stream->n_pending;
+
+		if (!lane->stream->conn.is_ready || is_waiting)
+			return lane->stream;
+	}
+	return NULL;
 }
 
 bool bench_group_is_idle(const struct bench_group *g)

@@ -6,19 +6,17 @@
 #include "controller/cli/client/client_authn.h"
 #include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/link_targets.h"
-#include "kafka/apis.h"
-#include "kafka/metadata.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define PROBE_MS 2000            /* for each address but the last */
-#define PROBE_METADATA_VERSION 4 /* librdkafka uses it too, so every cluster supports it */
 #define ERROR_BYTES 512
+#define CORRECT_SCRAM_SINCE 0x02060100 /* librdkafka 2.6.1 */
 
 /* Not in the configuration's opaque pointer, which belongs to the caller. */
 static struct tls_context *verifying_context;
@@ -38,76 +36,6 @@ static const char *format_brokers(struct cli *cli, const struct broker_addresses
 			       .at;
 	}
 	return list;
-}
-
-static enum err probe_broker(struct cli *cli, struct addr at, int64_t timeout_ms,
-			     const char **refusal)
-{
-	int64_t deadline_ms = cli_now_ms() + timeout_ms;
-	struct metadata_request_topic none;
-	struct metadata_request in;
-	struct metadata_response out;
-	struct kafka_call call = { API_METADATA,
-				   PROBE_METADATA_VERSION,
-				   &metadata_request_schema,
-				   &metadata_response_schema,
-				   &in,
-				   &out };
-	struct kafka k;
-	enum err e = kafka_dial(&k, cli, at, deadline_ms);
-
-	schema_init(&metadata_request_schema, &in);
-	in.topics = &none;
-	in.n_topics = 0;
-	if (!e && cli->authn)
-		e = client_authn(&k, deadline_ms);
-	if (!e)
-		e = kafka_exchange(&k, &call, deadline_ms);
-	if (e && !*refusal)
-		*refusal = kafka_refusal(&k);
-	kafka_close(&k);
-	return e;
-}
-
-static const char *describe_failure(struct cli *cli, enum err e)
-{
-	if (e != ERR_CLOSED)
-		return err_text(e);
-	if (cli->tls)
-		return "connection closed: not a broker, or a port without TLS";
-	return arena_printf(&cli->mem,
-			    "connection closed: not a broker, or a port that needs TLS or SASL: %s",
-			    client_conf_describe_remedy(cli))
-		.at;
-}
-
-int rdkafka_check_cluster(struct cli *cli, const char *bootstrap)
-{
-	const char *refusal = NULL;
-	struct broker_addresses brokers;
-	char tried[1024];
-	struct text t;
-
-	if (!link_find_brokers(cli, bootstrap, &brokers))
-		return CLI_USAGE;
-	text_init(&t, tried, sizeof(tried));
-	for (int i = 0; i < brokers.n; i++) {
-		struct addr at = brokers.at[i];
-		int64_t timeout_ms =
-			i + 1 < brokers.n ? i64_min(cli->timeout_ms, PROBE_MS) : cli->timeout_ms;
-		enum err e = probe_broker(cli, at, timeout_ms, &refusal);
-
-		if (!e)
-			return CLI_OK;
-		text_printf(&t, "%s%s:%d (%s)", i ? ", " : "", at.host, at.port,
-			    describe_failure(cli, e));
-	}
-	if (refusal)
-		return cli_fail(cli, CLI_UNREACHABLE, "%s", refusal);
-	return cli_fail(cli, CLI_UNREACHABLE,
-			"cannot reach a broker at %s. Give the cluster's address with -b "
-			"host:port, or start a cluster: weir local up",
-			tried);
 }
 
 /* ---- credentials ----------------------------------------------------------------------------- */
@@ -161,7 +89,7 @@ static bool set_tls(struct cli *cli, rd_kafka_conf_t *conf)
 
 static bool set_sasl(struct cli *cli, rd_kafka_conf_t *conf)
 {
-	struct client_login login = client_authn_get_login(cli);
+	struct setup_login login = client_authn_get_setup(cli).login;
 
 	if (login.is_delegated) {
 		cli_fail(cli, CLI_USAGE,
@@ -177,17 +105,33 @@ static bool set_sasl(struct cli *cli, rd_kafka_conf_t *conf)
 			 client_conf_path(cli));
 		return false;
 	}
-	return rdkafka_set_property(cli, conf, "sasl.mechanism", cli_z(cli, login.mechanism)) &&
+	return rdkafka_set_property(cli, conf, "sasl.mechanism", sasl_name(login.mechanism).at) &&
 	       rdkafka_set_property(cli, conf, "sasl.username", cli_z(cli, login.user)) &&
 	       rdkafka_set_property(cli, conf, "sasl.password", cli_z(cli, login.password));
 }
 
 /* ---- clients --------------------------------------------------------------------------------- */
 
-static void drop_log_line(const rd_kafka_t *client, int level, const char *facility,
-			  const char *line)
+/* librdkafka retries a refused login in silence, and the command would end with a transport error.
+ * The nonce cannot be corrected from outside, because the proof signs it. */
+static void warn_of_refused_scram(const rd_kafka_t *client, int level, const char *facility,
+				  const char *line)
 {
-	(void)client, (void)level, (void)facility, (void)line;
+	static atomic_bool has_warned;
+
+	(void)client, (void)level, (void)facility;
+	if (rd_kafka_version() >= CORRECT_SCRAM_SINCE ||
+	    !strstr(line, "SASL authentication error") || !strstr(line, "SCRAM") ||
+	    atomic_exchange(&has_warned, true))
+		return;
+	fprintf(stderr,
+		"warning: a broker refused the SCRAM authentication of librdkafka %s, which this "
+		"command uses. "
+		"Unless the password has just changed, the cause is a wrong nonce, which Apache "
+		"Kafka 4 rejects: "
+		"install librdkafka 2.6.1 or later (Debian 13 has it), or authenticate with PLAIN "
+		"or a certificate\n",
+		rd_kafka_version_str());
 }
 
 rd_kafka_conf_t *rdkafka_new_conf(struct cli *cli, const char *bootstrap)
@@ -201,7 +145,7 @@ rd_kafka_conf_t *rdkafka_new_conf(struct cli *cli, const char *bootstrap)
 		return NULL;
 	conf = rd_kafka_conf_new();
 	if (!cli_switch(cli, "explain"))
-		rd_kafka_conf_set_log_cb(conf, drop_log_line);
+		rd_kafka_conf_set_log_cb(conf, warn_of_refused_scram);
 	if (rdkafka_set_property(cli, conf, "bootstrap.servers", format_brokers(cli, &brokers)) &&
 	    rdkafka_set_property(cli, conf, "client.id", "weir") &&
 	    rdkafka_set_property(cli, conf, "security.protocol",
