@@ -13,6 +13,7 @@
 #define RENEWAL_PERMILLE 850   /* of the session's lifetime, as in Kafka's clients */
 #define RENEWAL_MIN_US 1100000 /* brokers refuse to authenticate twice in a second */
 #define MARGIN_MIN_US 1500000  /* for a request to reach a busy broker */
+#define USE_MIN_US 20000       /* so that even slow renewals leave time for a request */
 #define QUOTE_BYTES_MAX 160
 #define API_VERSIONS_PREFERRED 3
 
@@ -206,10 +207,13 @@ static enum err take_mechanisms(struct setup *s, const struct sasl_handshake_res
 	return ERR_DENIED;
 }
 
-static int64_t choose_renewal_delay_us(int64_t lifetime_ms)
+/* A busy client reads the final response late, so the lifetime counts from the one before. */
+static int64_t choose_renewal_time(const struct setup *s, int64_t lifetime_ms, int64_t now_us)
 {
-	return i64_min(lifetime_ms * RENEWAL_PERMILLE,
-		       i64_max(lifetime_ms * 1000 - MARGIN_MIN_US, RENEWAL_MIN_US));
+	int64_t delay_us = i64_min(lifetime_ms * RENEWAL_PERMILLE,
+				   i64_max(lifetime_ms * 1000 - MARGIN_MIN_US, RENEWAL_MIN_US));
+
+	return i64_max(s->last_response_us + delay_us, now_us + USE_MIN_US);
 }
 
 /* The broker's own words are left out if they repeat the password. */
@@ -221,7 +225,7 @@ static enum err take_token(struct setup *s, const struct sasl_authenticate_respo
 
 	if (!out->error_code) {
 		s->session->renew_at_us =
-			lifetime_ms > 0 ? now_us + choose_renewal_delay_us(lifetime_ms) : 0;
+			lifetime_ms > 0 ? choose_renewal_time(s, lifetime_ms, now_us) : 0;
 		s->session->renewable_at_us = now_us + RENEWAL_MIN_US;
 		return answer_challenge(s, out->auth_bytes, why);
 	}
@@ -261,6 +265,7 @@ enum err setup_take_response(struct setup *s, struct reader *r, int64_t now_us, 
 	case API_SASL_AUTHENTICATE: e = take_token(s, out, now_us, why); break;
 	default: s->metadata = out; begin_next_step(s);
 	}
+	s->last_response_us = now_us;
 	if (e || s->version >= 0)
 		return e;
 	setup_explain_no_version(s->key, why);

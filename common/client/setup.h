@@ -55,6 +55,7 @@ struct setup {
 	struct prng *prng;
 	struct arena mem;
 	unsigned steps; /* that have not begun */
+	int64_t last_response_us;
 	struct sasl_client sasl;
 };
 

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define NOW_US INT64_C(5000000)
+#define LOGIN_US 300000 /* until the client reads the response to its token */
 
 static struct {
 	struct setup setup;
@@ -60,11 +61,12 @@ static struct str encode_response(int key, int version, int32_t id, const void *
 static enum err respond_to(int key, const void *response)
 {
 	struct str frame = encode_response(key, rig.setup.version, SETUP_CORRELATION_ID, response);
+	int64_t now_us = NOW_US + (key == API_SASL_AUTHENTICATE ? LOGIN_US : 0);
 	struct text why;
 
 	ASSERT(rig.setup.request && rig.setup.key == key);
 	text_init(&why, rig.why, sizeof(rig.why));
-	return setup_take_frame(&rig.setup, (struct str){ frame.at + 4, frame.n - 4 }, NOW_US,
+	return setup_take_frame(&rig.setup, (struct str){ frame.at + 4, frame.n - 4 }, now_us,
 				&why);
 }
 
@@ -111,7 +113,7 @@ TEST(a_session_is_renewed_before_it_expires_but_not_within_a_second)
 	EXPECT(!rig.setup.request);
 	EXPECT(!setup_is_expiring(&rig.session, NOW_US + 800000));
 	EXPECT(setup_is_expiring(&rig.session, NOW_US + 900000));
-	EXPECT(rig.session.renewable_at_us > NOW_US + 1000000);
+	EXPECT(rig.session.renewable_at_us > NOW_US + LOGIN_US + 1000000);
 	response.session_lifetime_ms = 3000;
 	EXPECT_OK(respond_to_login(SASL_PLAIN, response));
 	EXPECT_EQ(rig.session.renew_at_us, NOW_US + 1500000);
