@@ -294,17 +294,19 @@ def without_waiting_an_answer_comes_at_once():
 
 @test
 def explain_counts_the_requests():
-    """topics describe costs two questions to the control plane and three to each broker, however many
-    partitions there are; all of the brokers' leave before the first answer comes."""
+    """topics describe costs two requests to the control plane, one for the addresses and three to each broker, however
+    many partitions there are.  A broker's three take one round trip."""
     with Cluster() as c:
         c.weir("topics", "create", "big", "-p", "60")
         lines = c.weir("topics", "describe", "big", "--explain").stderr.splitlines()
         sent = [i for i, line in enumerate(lines) if line.startswith("-> ") and "ListOffsets" in line]
         received = [i for i, line in enumerate(lines) if line.startswith("<- ") and "ListOffsets" in line]
         expect_eq((len(sent), len(received)), (9, 9), f"questions about offsets in {lines}")
-        expect(max(sent) < min(received), f"an answer was awaited before all had been asked: {lines}")
-        control = [line for line in lines if line.startswith("-> ") and "ListOffsets" not in line]
-        expect_eq(len(control), 2, f"questions to the control plane in {lines}")
+        for address in {lines[i].split()[1] for i in sent}:     # each has its own thread
+            arrows = [line[:2] for line in lines if f" {address} " in line and "ListOffsets" in line]
+            expect_eq(arrows, ["->"] * 3 + ["<-"] * 3, f"the order at {address}")
+        others = [line.split()[2] for line in lines if line.startswith("-> ") and "ListOffsets" not in line]
+        expect_eq(others, ["WeirControl", "WeirControl", "Metadata"], f"other requests in {lines}")
 
 
 if __name__ == "__main__":

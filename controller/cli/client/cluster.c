@@ -18,6 +18,7 @@
 #define LOOKUP_PAUSE_MS 1000 /* so that a dead broker does not cause a lookup for each request */
 #define RETRY_PAUSE_MS 100
 #define SHARES_MAX 3 /* of the time left, when other addresses can still be tried */
+#define PIPELINE_MAX 3
 #define JOBS_MAX 256 /* at a time */
 #define FIND_VERSION 3
 
@@ -503,12 +504,39 @@ struct broker_job {
 	bool has_thread;
 };
 
+/* Sends the first offset lookups in one round trip.  Returns how many parts have an outcome. */
+static int pipeline_parts(struct broker_job *job)
+{
+	int64_t deadline_ms = cli_now_ms() + job->timeout_ms;
+	struct kafka *k = &job->connection;
+	bool was_idle = k->fd >= 0;
+	int n_sent = 0, n_done = 0;
+	enum err e = ERR_OK;
+
+	while (!e && n_sent < i32_min(job->n, PIPELINE_MAX) &&
+	       job->parts[n_sent]->call.key == API_LIST_OFFSETS) {
+		struct cluster_part *p = job->parts[n_sent++];
+
+		e = prepare_connection(&job->cli, p, k, deadline_ms);
+		p->is_sent = !e;
+		e = e ? e : kafka_send(k, &p->call, deadline_ms);
+	}
+	while (!e && n_done < n_sent &&
+	       !(e = kafka_receive(k, &job->parts[n_done]->call, deadline_ms)))
+		n_done++;
+	if (e == ERR_CLOSED && was_idle)
+		kafka_close(k); /* the rest is sent again */
+	else if (e)
+		cluster_fail_part(job->parts[n_done++], k, e);
+	return n_done;
+}
+
 static void *run_job(void *arg)
 {
 	struct broker_job *job = arg;
 
 	job->cli.bufs = bufpool_new(0);
-	for (int i = 0; i < job->n; i++) {
+	for (int i = pipeline_parts(job); i < job->n; i++) {
 		struct cluster_part *p = job->parts[i];
 
 		if (i > 0 && job->parts[i - 1]->err) {

@@ -248,7 +248,7 @@ static void send_pending(struct cli *cli, struct partition_tasks *all,
 		if (!first->is_pending || first->broker < 0)
 			continue;
 		for (struct partition_task *t = first; t < end && batch.n < api->batch_max; t++)
-			if (t->is_pending && t->broker == first->broker)
+			if (t->is_pending && t->broker == first->broker && t->arg == first->arg)
 				batch.v[batch.n++] = t;
 		unused += batch.n;
 		queries = arena_must(&cli->mem, (size_t)batch.n * sizeof(*queries));
@@ -257,7 +257,7 @@ static void send_pending(struct cli *cli, struct partition_tasks *all,
 			batch.v[i]->is_pending = false;
 			batch.v[i]->error = KERR_NETWORK_EXCEPTION;
 		}
-		call = api->build(cli, queries, batch.n, arg);
+		call = api->build(cli, queries, batch.n, first->arg ? first->arg : arg);
 		call.out = schema_new(call.out_schema, &cli->mem, 1);
 		batches = cli_grow_array(cli, batches, parts.n, sizeof(*batches));
 		parts.v = cli_grow_array(cli, parts.v, parts.n, sizeof(*parts.v));

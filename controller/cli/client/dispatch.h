@@ -32,6 +32,7 @@ enum { DISPATCH_LEADER = -1, DISPATCH_SKIP = -2 };
 struct partition_task {
 	struct partition_query query;
 	int32_t replica; /* the broker to send it to, or one of DISPATCH_* */
+	const void *arg; /* if set, replaces the builder's; a request's tasks have the same one */
 	/* Kafka's code.  NETWORK_EXCEPTION: no response; LEADER_NOT_AVAILABLE: also never sent. */
 	int error;
 	const void *result; /* the partition's entry of the response; NULL after an error */
@@ -58,6 +59,7 @@ struct partition_api {
 /* Sends the tasks to their brokers concurrently, and warns of those that do not respond. */
 void dispatch_to_partitions(struct cli *, struct partition_tasks *, const struct partition_api *,
 			    const void *arg, int64_t timeout_ms);
+/* A task's `arg` points to a read_limit. */
 void dispatch_list_offsets(struct cli *, struct partition_tasks *, enum read_limit,
 			   int64_t timeout_ms);
 /* After dispatch_list_offsets; -1: an error, or no such record. */

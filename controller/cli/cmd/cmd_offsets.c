@@ -47,11 +47,11 @@ static void topic_rows(struct listing *l, struct offsets all)
 {
 	const struct partition_task *starts, *stable, *at_time = NULL;
 
-	starts = offsets_query_replicas(l->cli, l->view, &all, LIST_EARLIEST).v;
-	stable = offsets_query_leaders(l->cli, &all, LIST_LATEST, UP_TO_LAST_STABLE).v;
+	starts = offsets_query(l->cli, l->view, &all, LIST_EARLIEST, UP_TO_LOG_END);
+	stable = offsets_query(l->cli, l->view, &all, LIST_LATEST, UP_TO_LAST_STABLE);
 	offsets_fill(l->cli, l->view, &all);
 	if (l->time_ms >= 0)
-		at_time = offsets_query_leaders(l->cli, &all, l->time_ms, UP_TO_HIGH_WATERMARK).v;
+		at_time = offsets_query(l->cli, l->view, &all, l->time_ms, UP_TO_HIGH_WATERMARK);
 	for (int i = 0; i < all.n; i++) {
 		add_partition_rows(l, &all.v[i], starts, dispatch_get_offset(&stable[i]),
 				   at_time ? dispatch_get_offset(&at_time[i]) : -1);

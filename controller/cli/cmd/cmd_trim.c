@@ -98,7 +98,7 @@ static int refuse_beyond(struct cli *cli, const struct trim *t, const struct cut
 			time ? ";" : "", records);
 }
 
-/* Returns one task per cut.  Only the first lookup that fails for a partition waits for a leader. */
+/* Returns one task per cut.  A partition that has failed is not waited for again. */
 static const struct partition_task *list_offsets(struct cli *cli, const struct trim *t,
 						 struct cut *cuts, int n, int64_t time_ms)
 {

@@ -6,35 +6,34 @@
 #define EPOCH_VERSION 4
 #define ANSWER_MS 2000 /* a paused broker must not hold up the picture of the others */
 
-struct partition_tasks offsets_query_leaders(struct cli *cli, const struct offsets *o,
-					     int64_t time_ms, enum read_limit limit)
+/* Adds one task per partition, or with UP_TO_LOG_END one per replica. */
+static void add_tasks(struct cli *cli, const struct view *v, const struct offsets *o,
+		      int64_t time_ms, enum read_limit limit, struct partition_tasks *tasks)
 {
-	struct partition_tasks tasks = { 0 };
-
-	for (int i = 0; i < o->n; i++)
-		dispatch_add_task(cli, &tasks, o->v[i].topic->name, o->v[i].number, DISPATCH_LEADER,
-				  time_ms);
-	dispatch_list_offsets(cli, &tasks, limit, time_ms < 0 ? ANSWER_MS : CLUSTER_REQUEST_MS);
-	return tasks;
-}
-
-struct partition_tasks offsets_query_replicas(struct cli *cli, const struct view *v,
-					      const struct offsets *o, int64_t time_ms)
-{
-	struct partition_tasks tasks = { 0 };
-
 	for (int i = 0; i < o->n; i++) {
 		const struct image_partition *p = image_partition(o->v[i].topic, o->v[i].number);
+		bool per_replica = limit == UP_TO_LOG_END;
 
-		for (int32_t k = 0; k < p->replicas.n; k++) {
-			const struct image_broker *b = image_broker(v->image, p->replicas.v[k]);
+		for (int32_t k = 0; k < (per_replica ? p->replicas.n : 1); k++) {
+			const struct image_broker *b =
+				per_replica ? image_broker(v->image, p->replicas.v[k]) : NULL;
+			int32_t replica = b && !b->is_fenced ? b->id : DISPATCH_SKIP;
 
-			dispatch_add_task(cli, &tasks, o->v[i].topic->name, o->v[i].number,
-					  b && !b->is_fenced ? b->id : DISPATCH_SKIP, time_ms);
+			dispatch_add_task(cli, tasks, o->v[i].topic->name, o->v[i].number,
+					  per_replica ? replica : DISPATCH_LEADER, time_ms);
 		}
 	}
-	dispatch_list_offsets(cli, &tasks, UP_TO_LOG_END, ANSWER_MS);
-	return tasks;
+}
+
+const struct partition_task *offsets_query(struct cli *cli, const struct view *v,
+					   const struct offsets *o, int64_t time_ms,
+					   enum read_limit limit)
+{
+	struct partition_tasks tasks = { 0 };
+
+	add_tasks(cli, v, o, time_ms, limit, &tasks);
+	dispatch_list_offsets(cli, &tasks, limit, time_ms < 0 ? ANSWER_MS : CLUSTER_REQUEST_MS);
+	return tasks.v;
 }
 
 int offsets_select(struct cli *cli, const struct view *v, const char *text, struct offsets *out)
@@ -59,21 +58,25 @@ int offsets_select(struct cli *cli, const struct view *v, const char *text, stru
 
 void offsets_fill(struct cli *cli, const struct view *v, struct offsets *o)
 {
+	static const enum read_limit of_starts = UP_TO_HIGH_WATERMARK, of_ends = UP_TO_LOG_END;
 	struct arena_mark mark = arena_mark(&cli->mem);
-	struct partition_tasks hws =
-		offsets_query_leaders(cli, o, LIST_LATEST, UP_TO_HIGH_WATERMARK);
-	struct partition_tasks starts =
-		offsets_query_leaders(cli, o, LIST_EARLIEST, UP_TO_HIGH_WATERMARK);
-	const struct partition_task *end = offsets_query_replicas(cli, v, o, LIST_LATEST).v;
+	struct partition_tasks tasks = { 0 };
+	int end = 2 * o->n;
 
+	add_tasks(cli, v, o, LIST_LATEST, UP_TO_HIGH_WATERMARK, &tasks);
+	add_tasks(cli, v, o, LIST_EARLIEST, of_starts, &tasks);
+	add_tasks(cli, v, o, LIST_LATEST, of_ends, &tasks);
+	for (int i = o->n; i < tasks.n; i++) /* a request may name a partition only once */
+		tasks.v[i].arg = i < end ? &of_starts : &of_ends;
+	dispatch_list_offsets(cli, &tasks, UP_TO_HIGH_WATERMARK, ANSWER_MS);
 	for (int i = 0; i < o->n; i++) {
 		struct partition_offsets *p = &o->v[i];
 
 		memset(&p->at, 0xff, sizeof(p->at)); /* every offset -1 */
-		p->at.hw = dispatch_get_offset(&hws.v[i]);
-		p->at.start = dispatch_get_offset(&starts.v[i]);
+		p->at.hw = dispatch_get_offset(&tasks.v[i]);
+		p->at.start = dispatch_get_offset(&tasks.v[o->n + i]);
 		for (int32_t k = 0; k < image_partition(p->topic, p->number)->replicas.n; k++)
-			p->at.end[k] = dispatch_get_offset(end++);
+			p->at.end[k] = dispatch_get_offset(&tasks.v[end++]);
 	}
 	arena_release(&cli->mem, mark);
 }

@@ -33,11 +33,10 @@ must_check int offsets_select(struct cli *, const struct view *, const char *tex
 			      struct offsets *);
 /* As offsets_load, for partitions that the caller has chosen. */
 void offsets_fill(struct cli *, const struct view *, struct offsets *);
-/* Other offsets of the same partitions: one task per partition, or per replica, in their order. */
-struct partition_tasks offsets_query_leaders(struct cli *, const struct offsets *, int64_t time_ms,
-					     enum read_limit);
-struct partition_tasks offsets_query_replicas(struct cli *, const struct view *,
-					      const struct offsets *, int64_t time_ms);
+/* Returns other offsets in order: one task per partition, or with UP_TO_LOG_END per replica. */
+const struct partition_task *offsets_query(struct cli *, const struct view *,
+					   const struct offsets *, int64_t time_ms,
+					   enum read_limit);
 
 struct out;
 /* Two columns of the replica in place i: its log end, and what it lacks of the leader's. */
