@@ -69,7 +69,7 @@ class Runner:
         self.names = {"long": f"{long_seconds * 1000:.0f}ms", "timeout": f"{timeout:.0f}s", "direct": c.brokers[1]["address"],
                       "source": source.proxies[1].address, "cluster_id": re.escape(c.weir("cluster", "id").stdout.strip()),
                       **{f"broker_{broker}": proxy.address for broker, proxy in c.proxies.items()}}
-        self.timeout = timeout
+        self.timeout, self.may_start = timeout, threading.Event()
         with open(f"{c.dir}/plan.properties", "a") as plan:    # `chaos run` takes its timeout from the plan
             plan.write(f"recovery.timeout={self.names['timeout']}\n")
 
@@ -160,8 +160,10 @@ class Runner:
             started = []
             for row in rows:
                 if re.search(CHOSEN, row.line):
+                    self.may_start = may_start = threading.Event()
                     started.append(pool.submit(self.run_row, row))
-                    futures.wait(started[-1:], 0.05 * PATIENCE)
+                    started[-1].add_done_callback(lambda _, event=may_start: event.set())
+                    may_start.wait((0.1 if row.is_long else 0.5) * PATIENCE)
         for future in started:
             future.result()
 
@@ -207,6 +209,7 @@ class SilentBrokerRunner(Runner):
     def __init__(self, c, source):
         super().__init__(c, source, timeout=3 * PATIENCE)
         c.proxies[2].is_silent = True
+        c.proxies[2].before_request = lambda _: self.may_start.set()
 
     def is_excused(self, command):
         """On stdout the name must be part of a complaint, because ordinary results name brokers too."""
@@ -242,8 +245,10 @@ def every_command_has_a_row():
 
 @test
 def with_an_unreachable_first_listener():
-    with start_clusters(unreachable_listener=True) as clusters:
-        Runner(*clusters).run_table()
+    with start_clusters(unreachable_listener=True) as (c, source):
+        expect_eq(re.findall(r"(\w+)://\S+\s+\(SASL", c.weir("brokers", "describe", "1").stdout), ["UNREACHABLE", "PROXIED"],
+                  "the order of the SASL listeners")
+        Runner(c, source).run_table()
 
 
 @test

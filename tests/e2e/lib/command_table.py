@@ -28,6 +28,7 @@ class Row:
     def __init__(self, line, *shows, code=0, effect=None, before=None, event=None, feed=()):
         self.line, self.shows, self.code = line, shows, code
         self.effect, self.before, self.event, self.feed = effect, before, event, feed
+        self.is_long = bool(event or feed or "{long}" in line)
 
 
 def lacks(text):
@@ -124,8 +125,8 @@ INDEPENDENT = [
 
     Row("backup create new-backup t", effect=("backup verify new-backup", "records 18, .* intact")),
     Row("backup restore backup t --as restored --no-acls", effect=("topics consume restored", "(?=.*r0-6).*r1-10")),
-    Row("debug bundle bundle", "bundle"),
-    Row("doctor", "broker 1 ok {broker_1}", "broker 2 ok {broker_2}"),
+    Row("debug bundle bundle", "cluster health 0", "brokers logdirs 0", "topics describe 0", "doctor 0"),
+    Row("doctor", "{broker_1} responds", "{broker_2} responds"),
     Row("cluster info", "{cluster_id}"),
     Row("cluster id", "^{cluster_id}$"),
     Row("cluster id -b {broker_2},{broker_1}", "^{cluster_id}$"),

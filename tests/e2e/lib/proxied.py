@@ -30,8 +30,8 @@ class Relay(socketserver.BaseRequestHandler):
 
     def relay_requests(self, broker):
         while request := read_frame(self.request):
+            self.server.before_request(NAMES[struct.unpack_from(">h", request)[0]])
             if not self.server.is_silent:
-                self.server.before_request(NAMES[struct.unpack_from(">h", request)[0]])
                 broker.sendall(struct.pack(">i", len(request)) + request)
 
     def relay_responses(self, broker):
@@ -63,8 +63,8 @@ def add_listeners(c, broker, port, closed_port):
     """Uses port to port+2; the first is the proxy's."""
     direct = c.brokers[broker]["address"]
     listeners = [("PLAINTEXT", direct, direct), ("PROXIED", f"127.0.0.1:{port + 1}", f"127.0.0.1:{port}")]
-    if closed_port:
-        listeners.insert(0, ("UNREACHABLE", f"127.0.0.1:{port + 2}", f"127.0.0.1:{closed_port}"))
+    if closed_port:    # the first of its protocol: a broker always registers the inter-broker listener first
+        listeners.insert(1, ("UNREACHABLE", f"127.0.0.1:{port + 2}", f"127.0.0.1:{closed_port}"))
     options = {"listeners": ",".join(f"{name}://{bound}" for name, bound, _ in listeners),
                "advertised.listeners": ",".join(f"{name}://{advertised}" for name, _, advertised in listeners),
                "listener.security.protocol.map":
