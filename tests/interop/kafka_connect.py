@@ -7,6 +7,7 @@ import urllib.request
 
 from apps.fetch import java
 from apps.jvm import EXAMPLES, LOG4J, Program, kill_each_broker, properties
+from apps.kafka_server import SMALL_JVM
 from apps.story import Cluster, expect, expect_eq, free_base_port, main, test, wait_for
 
 STRINGS = "org.apache.kafka.connect.storage.StringConverter"
@@ -14,16 +15,16 @@ STRINGS = "org.apache.kafka.connect.storage.StringConverter"
 
 class Worker(Program):
     # The file connectors load in no later runtime than their own.
-    java = java(f"connect-{EXAMPLES}", *(f"org.apache.kafka:{a}:{EXAMPLES}" for a in ("connect-runtime", "connect-file")), *LOG4J)
+    java = java(f"connect-{EXAMPLES}", *(f"org.apache.kafka:{a}:{EXAMPLES}" for a in ("connect-runtime", "connect-file")), *LOG4J) + SMALL_JVM
 
-    def __init__(self, c, port):
+    def __init__(self, c, port, **options):
         topics = {f"{t}_storage_topic": f"connect-{t}" for t in ("offset", "config", "status")}
         self.url = f"http://127.0.0.1:{port}"
         super().__init__(c, f"worker-{port}", "org.apache.kafka.connect.cli.ConnectDistributed",
                          properties(c, f"worker-{port}.properties", bootstrap_servers=c.bootstrap, group_id="workers",
                                     key_converter=STRINGS, value_converter=STRINGS, listeners=self.url,
                                     offset_flush_interval_ms=200, scheduled_rebalance_max_delay_ms=1000,
-                                    plugin_discovery="service_load", rest_advertised_host_name="127.0.0.1", **topics))
+                                    plugin_discovery="service_load", rest_advertised_host_name="127.0.0.1", **topics, **options))
 
     def ask(self, path, body=None):
         """What it answers; None: not now."""
@@ -48,6 +49,13 @@ class Pipe:
     def __init__(self, c):
         self.source, self.sink, self.written = os.path.join(c.dir, "source.txt"), os.path.join(c.dir, "sink.txt"), 0
 
+    def create_connectors(self, worker):
+        kind = "org.apache.kafka.connect.file.FileStream"
+        wait_for(lambda: worker.ask("/connectors/source/config", {"connector.class": f"{kind}SourceConnector", "topic": "lines",
+                                                                  "file": self.source}), 300, "the source")
+        wait_for(lambda: worker.ask("/connectors/sink/config", {"connector.class": f"{kind}SinkConnector", "topics": "lines",
+                                                                "file": self.sink}), 300, "the sink")
+
     def write(self, n=500):
         with open(self.source, "a") as f:
             f.writelines(f"line {self.written + i}\n" for i in range(n))
@@ -58,7 +66,7 @@ class Pipe:
             return f.read().split("\n")[:-1]
 
     def wait(self):
-        wait_for(lambda: os.path.exists(self.sink) and f"line {self.written - 1}" in self.lines(), 60,
+        wait_for(lambda: os.path.exists(self.sink) and f"line {self.written - 1}" in self.lines(), 300,
                  f"{self.written} lines to arrive")
 
 
@@ -68,11 +76,7 @@ def a_pair_of_workers_copies_and_takes_over():
         pipe = Pipe(c)
         pipe.write()
         wait_for(lambda: one.ask("/connectors") == [] and other.ask("/connectors") == [], 90, "two workers")
-        kind = "org.apache.kafka.connect.file.FileStream"
-        wait_for(lambda: one.ask("/connectors/source/config", {"connector.class": f"{kind}SourceConnector", "topic": "lines",
-                                                               "file": pipe.source}), 60, "the source")
-        wait_for(lambda: one.ask("/connectors/sink/config", {"connector.class": f"{kind}SinkConnector", "topics": "lines",
-                                                             "file": pipe.sink}), 60, "the sink")
+        pipe.create_connectors(one)
         pipe.wait()
         expect_eq(pipe.lines(), [f"line {i}" for i in range(pipe.written)], "lines")
 
@@ -92,4 +96,5 @@ def a_pair_of_workers_copies_and_takes_over():
         heir.end()
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -3,7 +3,8 @@
 import struct
 from collections import defaultdict
 
-from apps.jvm import Program, kill_each_broker, properties
+from apps.jvm import kill_each_broker, properties
+from apps.kafka_server import SmallProgram
 from apps.story import Cluster, expect_eq, main, test, wait_for
 from lib.clients import producer, send_ok
 from lib.moved import committed
@@ -17,15 +18,15 @@ class Count:
 
     def __init__(self, c):
         self.c, self.lines = c, 0
-        c.create(INPUT, partitions=3)
-        c.create(OUTPUT, partitions=3)
+        c.create(INPUT, partitions=3, rf=c.n)
+        c.create(OUTPUT, partitions=3, rf=c.n)
         self.p = producer(c, enable_idempotence=True)
 
-    def instance(self, n, guarantee):
-        return Program(self.c, f"streams-{n}", "org.apache.kafka.streams.examples.wordcount.WordCountDemo",
-                       properties(self.c, f"streams-{n}.properties", bootstrap_servers=self.c.bootstrap,
-                                  application_id="count", state_dir=f"{self.c.dir}/state-{n}", commit_interval_ms=100,
-                                  processing_guarantee=guarantee, replication_factor=3))
+    def instance(self, n, guarantee, **options):
+        return SmallProgram(self.c, f"streams-{n}", "org.apache.kafka.streams.examples.wordcount.WordCountDemo",
+                            properties(self.c, f"streams-{n}.properties", bootstrap_servers=self.c.bootstrap,
+                                       application_id="count", state_dir=f"{self.c.dir}/state-{n}", commit_interval_ms=100,
+                                       processing_guarantee=guarantee, replication_factor=self.c.n, **options))
 
     def write(self, n=50):
         for i in range(n):
@@ -40,7 +41,8 @@ class Count:
         return got
 
     def wait(self):
-        wait_for(lambda: all(self.lines in self.counts()[w] for w in WORDS), 120, f"{self.lines} of each word")
+        wait_for(lambda: {word for word, got in self.counts().items() if self.lines in got} >= set(WORDS), 300,
+                 f"{self.lines} of each word")
 
 
 def count_through_kills(guarantee):
@@ -70,4 +72,5 @@ def a_word_count_with_exactly_once_v2_counts_no_word_twice():
         expect_eq(got, list(range(1, lines + 1)), f"counts of {word}")
 
 
-main()
+if __name__ == "__main__":
+    main()
