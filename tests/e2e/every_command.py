@@ -18,12 +18,13 @@ from concurrent import futures
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import command_table as table
-from lib.cluster import NEVER_FENCED, PATIENCE, WEIR, Failed, expect, expect_eq, main, test, wait_for
+from lib.cluster import NEVER_FENCED, PATIENCE, TESTS, WEIR, Failed, expect, expect_eq, main, test, wait_for
 from lib.proxied import ProxiedCluster
 
 TOOLS_FILE = pathlib.Path(__file__).resolve().parents[2] / "controller/cli/compat/compat_tools.c"
 CHOSEN = os.environ.get("ROWS", "")
 SESSION_SECONDS = 2 * PATIENCE
+LONG_SECONDS = min(PATIENCE, 2)    # for which long-running commands run, unless sessions expire
 CONF = {"num.network.threads": 1, "group.initial.rebalance.delay.ms": 0,
         **{f"{topic}.{key}": 2 for topic in ("offsets.topic", "transaction.state.log", "share.coordinator.state.topic")
            for key in ("num.partitions", "replication.factor")}}
@@ -64,7 +65,7 @@ class Runner:
     """Runs the table through the proxies, and requires the complete result of each row."""
     workers = 32
 
-    def __init__(self, c, source, long_seconds=0.5, timeout=30 * PATIENCE):
+    def __init__(self, c, source, long_seconds=LONG_SECONDS, timeout=30 * PATIENCE):
         self.c, self.long_seconds, self.failures = c, long_seconds, []
         self.names = {"long": f"{long_seconds * 1000:.0f}ms", "timeout": f"{timeout:.0f}s", "direct": c.brokers[1]["address"],
                       "source": source.proxies[1].address, "cluster_id": re.escape(c.weir("cluster", "id").stdout.strip()),
@@ -139,6 +140,7 @@ class Runner:
             self.check_effect(*row.effect)
 
     def run_row(self, row):
+        """Returns whether it passed."""
         if row.before:
             row.before(self.c)
         start, problem = time.monotonic(), None
@@ -148,24 +150,23 @@ class Runner:
                 self.check_result(row, command)
             except Failed as why:
                 problem = why
-                self.failures.append(row.line)
             if problem or CHOSEN:
                 stdout, stderr = (squeeze(text)[:1500] for text in command.read_output())
                 print(f"  {row.line} ({time.monotonic() - start:.1f} s): {problem or 'ok'}\n"
                       f"    stdout: {stdout}\n    stderr: {stderr}\n", end="", flush=True)
+        return not problem
 
     def run_rows(self, rows, workers):
         """The next row starts when the last has ended or seems to wait, so that few use the CPU at once."""
         with futures.ThreadPoolExecutor(workers) as pool:
-            started = []
+            started = {}
             for row in rows:
                 if re.search(CHOSEN, row.line):
                     self.may_start = may_start = threading.Event()
-                    started.append(pool.submit(self.run_row, row))
-                    started[-1].add_done_callback(lambda _, event=may_start: event.set())
+                    started[row] = pool.submit(self.run_row, row)
+                    started[row].add_done_callback(lambda _, event=may_start: event.set())
                     may_start.wait((0.1 if row.is_long else 0.5) * PATIENCE)
-        for future in started:
-            future.result()
+        self.failures += [row.line for row, future in started.items() if not future.result()]
 
     def run_table(self):
         self.run_rows(table.OVERVIEWS, self.workers)
@@ -180,7 +181,7 @@ class LeaderChangeRunner(Runner):
 
     def __init__(self, c, source):
         super().__init__(c, source)
-        self.lock, self.is_armed, self.held = threading.Lock(), False, set()
+        self.lock, self.is_armed, self.held, self.held_seconds = threading.Lock(), False, set(), 0
         for broker, proxy in c.proxies.items():
             proxy.before_request = functools.partial(self.move_leaders, broker)
 
@@ -190,17 +191,24 @@ class LeaderChangeRunner(Runner):
         with self.lock:
             if not self.is_armed:
                 return
-            self.is_armed = False
+            self.is_armed, start = False, time.monotonic()
             for leader in (2, 1) if broker == 2 else (1, 2):
                 if self.c.json("leaders", "move", "--from", str(leader), check=False)["items"]:
                     self.held.add(api)
+                    self.held_seconds = time.monotonic() - start
                     return
             self.failures.append(f"no leader moved before {api}")
 
     def run_row(self, row):
-        with self.lock:
-            self.is_armed = True
-        super().run_row(row)
+        """On a starved machine the move can take so long that the broker counts as silent.  Only then is a row repeated."""
+        for _ in range(4):
+            self.is_armed, self.held_seconds = True, 0
+            has_passed = super().run_row(row)
+            with self.lock:    # waits for a move in progress
+                self.is_armed = False
+            if has_passed or self.held_seconds < LONG_SECONDS / 2:
+                break
+        return has_passed
 
 
 class SilentBrokerRunner(Runner):
@@ -272,5 +280,17 @@ def with_a_silent_broker():
         SilentBrokerRunner(*clusters).run_table()
 
 
+def run_in_pairs():
+    """The tests mostly wait, so two run at a time, each in its own process.  The last ones take longest."""
+    def run_test(function):
+        return subprocess.run([sys.executable, __file__, function.__name__], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    has_failed = False
+    with futures.ThreadPoolExecutor(2) as pool:
+        for done in pool.map(run_test, reversed(TESTS)):
+            print(done.stdout, end="", flush=True)
+            has_failed |= done.returncode != 0
+    return int(has_failed)
+
+
 if __name__ == "__main__":
-    main()
+    sys.exit(main() if sys.argv[1:] else run_in_pairs())

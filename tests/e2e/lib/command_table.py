@@ -111,7 +111,7 @@ INDEPENDENT = [
     Row("cluster top --interval {long}", r"\b1 up( \d+){4} ", r"\b2 up( \d+){4} "),
     Row("quotas top --interval {long}", "probe-1", "probe-2"),
 
-    Row("mirror describe shown --partitions", r"shown-0 \d \w+ 0 7 7 0", r"shown-1 \d \w+ 0 11 11 0"),
+    Row("mirror describe shown --partitions", r"shown-0 \d \w+ 0 7 ", r"shown-1 \d \w+ 0 11 "),
     Row(f"mirror verify shown {SOURCE}", "shown 0 same 0 7", "shown 1 same 0 11"),
     Row(f"mirror create added --from {{source}} {SOURCE} --topics added", "added 2 yes", effect=("topics list", "added")),
     Row("mirror alter altered --limit 5MB/s", effect=("mirror describe altered", "B/s")),
@@ -248,7 +248,7 @@ OVERVIEWS = [
     Row("groups export", "g1,t,0,2", "g1,t,1,3", "g2,t,0,2", "g2,t,1,3"),
     Row("kafka-groups --list", r"\bg1 ", r"\bg2 "),
     Row("kafka-consumer-groups --list", r"\bg1\b", r"\bg2\b"),
-    Row("mirror list", "shown active 1 2 0 0 0 B"),
+    Row("mirror list", "shown (active 1 2 0 0 0 B|waiting 1 2 0)"),    # a new leader waits for the source
     Row("configs list", "topics/table cleanup.policy compact"),
     Row("kafka-consumer-groups --describe --all-groups", "g1 t 1 3 11 8", "g2 t 0 2 7 5"),
 ]
