@@ -68,6 +68,7 @@ class Runner:
     def __init__(self, c, source, long_seconds=LONG_SECONDS, timeout=30 * PATIENCE):
         self.c, self.long_seconds, self.failures = c, long_seconds, []
         self.names = {"long": f"{long_seconds * 1000:.0f}ms", "timeout": f"{timeout:.0f}s", "direct": c.brokers[1]["address"],
+                      "long_bench": f"{max(long_seconds, 2 * PATIENCE):.0f}s",    # it counts no record that arrives later
                       "source": source.proxies[1].address, "cluster_id": re.escape(c.weir("cluster", "id").stdout.strip()),
                       **{f"broker_{broker}": proxy.address for broker, proxy in c.proxies.items()}}
         self.timeout, self.may_start = timeout, threading.Event()

@@ -28,7 +28,7 @@ class Row:
     def __init__(self, line, *shows, code=0, effect=None, before=None, event=None, feed=()):
         self.line, self.shows, self.code = line, shows, code
         self.effect, self.before, self.event, self.feed = effect, before, event, feed
-        self.is_long = bool(event or feed or "{long}" in line)
+        self.is_long = bool(event or feed or "{long" in line)
 
 
 def lacks(text):
@@ -89,7 +89,7 @@ NO_CLUSTER = {
 }
 
 SOURCE = "--source-config client.properties"
-BENCH = "--rate 50 --duration {long} --warmup 0 --connections 2"
+BENCH = "--rate 50 --duration {long_bench} --warmup 0 --connections 2"
 BENCH_RESULT = r"\([1-9]\d* records in .* Errors (0|\d+: NOT_LEADER_OR_FOLLOWER \d+;)"
 ALL_RECORDS = [rf"\br{partition}-{i}\b" for partition, count in enumerate((7, 11)) for i in range(count)]
 
