@@ -1,5 +1,6 @@
 #!/bin/sh
-# released.sh debug|release [COMMIT]: builds a release from the history, and prints its tree.  Default: the newest.
+# released.sh debug|release [COMMIT]: builds a release from the history, once, and prints its tree in the cache.
+#   The default is the newest release.
 # released.sh list: the commits of all releases, oldest first.
 # Exit code 2: git is not installed, or this clone lacks the commit.
 releases="f73277c b62d9f9 18147f7f"
@@ -9,13 +10,26 @@ if [ "$1" = list ]; then
 fi
 released=${2:-${releases##* }}
 cd "$(dirname "$0")/../.." || exit 1
-old=$PWD/build/upgrade/$released
+# A newer compiler's warnings must not stop a release from building; -O0 halves the time.
+options="BUILD=$1 WARN= FLAGS_debug=-O0"
+key=$({
+	echo "$options $CFLAGS $CPPFLAGS $LDFLAGS"
+	uname -m
+	${CC:-gcc} --version
+	pkg-config --modversion libevent_core libprotobuf-c openssl libcurl jose jansson rdkafka re2
+} 2>&1 | sha256sum | cut -c 1-8)
+entry=$(tests/lib/cache.py path releases)/$released-$key || exit 1
+old=$entry/$released
 
 # The clone may belong to another user; running its scripts already trusts it.
 run_git() { git -c safe.directory="$(pwd -P)" "$@"; }
 
-mkdir -p build/upgrade
+mkdir -p "$entry" && touch "$entry" || exit 1
 exec 9>"$old.lock" && flock 9 || exit 1
+if [ -e "$old.built" ]; then
+	echo "$old"
+	exit 0
+fi
 if ! [ -d "$old" ]; then
 	if ! command -v git >/dev/null; then
 		echo "git is not installed"
@@ -27,11 +41,12 @@ if ! [ -d "$old" ]; then
 	mkdir -p "$old.new" && run_git archive "$released" | tar -x -C "$old.new" && mv "$old.new" "$old" || exit 1
 fi
 # Whatever make was told about this tree is not for that one.
-# A newer compiler's warnings must not stop a release from building; -O0 halves the time.
-env -u MAKEFLAGS -u MAKELEVEL -u MFLAGS make -C "$old" -j"$(nproc)" BUILD="$1" WARN= FLAGS_debug=-O0 \
+env -u MAKEFLAGS -u MAKELEVEL -u MFLAGS make -C "$old" -j"$(nproc)" $options \
 	"build/$1/weir" "build/$1/weir-broker" "build/$1/weir-controller" >"$old.log" 2>&1 || {
 	tail -n 30 "$old.log" >&2
 	echo "$released does not build"
 	exit 1
 }
+touch "$old.built"
+rm -rf "$old/build/$1/obj" "$old/build/$1"/*.a
 echo "$old"

@@ -1,20 +1,21 @@
-"""fetch.py - software that others wrote, from its own registry, once, into build/interop.
+"""fetch.py - software that others wrote, from its own registry, once, into the cache of tests/lib/cache.py.
 
 What a machine lacks (a tool, the registry) skips the test, or the whole script when no test is running.
 Software that was fetched and then does not build is a failure."""
-import contextlib
-import fcntl
 import glob
+import hashlib
 import os
 import re
 import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "e2e"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "lib"))
+import cache
 from lib.cluster import Skipped
 
-ROOT = os.path.abspath("build/interop")
 APPS = os.path.dirname(os.path.abspath(__file__))
 NAME = os.path.splitext(os.path.basename(sys.argv[0]))[0]
 GO_VERSION = "1.26.8"    # the pinned Go clients need 1.26
@@ -52,34 +53,21 @@ def ask(*command, seconds=300, **more):
     return done.stdout
 
 
-@contextlib.contextmanager
-def lock_folder(path):
-    """Scripts that run side by side share the folders of build/interop."""
-    os.makedirs(ROOT, exist_ok=True)
-    with open(f"{path}.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        yield
-
-
 def once(name, fill):
-    """The folder build/interop/NAME.  fill(folder) makes it; half of one is never taken for whole."""
-    there, new = os.path.join(ROOT, name), os.path.join(ROOT, f"{name}.{os.getpid()}")
-    with lock_folder(there):
-        if not os.path.isdir(there):
-            os.makedirs(new)
-            try:
-                fill(new)
-                os.rename(new, there)
-            finally:
-                shutil.rmtree(new, ignore_errors=True)
-    return there
+    """A folder in the cache, which fill(folder) makes.  The name must change when the content does."""
+    return str(cache.fill_once(f"clients-{os.uname().machine}", name, fill))
+
+
+def name_content(name, *inputs):
+    return f"{name}-{hashlib.sha256(repr(inputs).encode()).hexdigest()[:8]}"
 
 
 def python(package, version, program):
     """The command that runs a program of apps/ with this package."""
     need("python3")
-    there = once(f"{package}-{version}", lambda d: ask("python3", "-m", "pip", "install", "-q", "--no-deps", "--target", d,
-                                                       "--only-binary=:all:", f"{package}=={version}"))
+    name = name_content(f"{package}-{version}", ask("python3", "--version"))
+    there = once(name, lambda d: ask("python3", "-m", "pip", "install", "-q", "--no-deps", "--target", d,
+                                     "--only-binary=:all:", f"{package}=={version}"))
     return ["env", f"PYTHONPATH={there}", "python3", os.path.join(APPS, program)]
 
 
@@ -121,7 +109,7 @@ def go(name, *modules):
     def fill(d):
         ask("go", "mod", "init", "interop", cwd=d)
         ask("go", "get", "-t", *modules, cwd=d)
-    return once(name, fill)
+    return once(name_content(name, modules), fill)
 
 
 def franz_go():
@@ -129,13 +117,16 @@ def franz_go():
 
 
 def go_program(there, *sources):
-    """Compiles sources of apps/ there; the compiler's cache makes the second time quick."""
-    program = os.path.join(there, os.path.splitext(sources[0])[0])
-    with lock_folder(there):
-        for s in sources:
-            shutil.copy(os.path.join(APPS, s), there)
-        subprocess.run(["go", "build", "-o", program, *sources], cwd=there, check=True, timeout=600)
-    return program
+    """Compiles sources of apps/ with the modules of that folder."""
+    program = os.path.splitext(sources[0])[0]
+    files = [Path(there, "go.mod"), Path(there, "go.sum"), *(Path(APPS, s) for s in sources)]
+
+    def build(d):
+        for file in files:
+            shutil.copy(file, d)
+        subprocess.run(["go", "build", "-o", program, *sources], cwd=d, check=True, timeout=600)
+    name = name_content(program, ask("go", "version"), [file.read_bytes() for file in files])
+    return os.path.join(once(name, build), program)
 
 
 def java(name, *artifacts):
@@ -145,7 +136,7 @@ def java(name, *artifacts):
     there = os.environ.get("KAFKA_JARS")
     if not there or any(not os.path.exists(os.path.join(there, j)) for j in jars):
         need("mvn")
-        there = once(name, lambda d: copy_jars(d, artifacts))
+        there = once(name_content(name, artifacts), lambda d: copy_jars(d, artifacts))
     return ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-cp", there + "/*"]
 
 
